@@ -9,25 +9,7 @@
 
 #define ROUNDS 2
 
-/* Turn off most other workloads, because they would only cost time. Rollbacks of nodes to old disk images are turned
- * off for only half of the seeds. */
-void admin_adjust_plan(struct sim_plan *p, uint64_t seed)
-{
-	static const unsigned sizes[] = {2, 3, 3, 3, 4, 5, 5};
-	struct rng r = {~seed << 6};
-
-	p->nodes = p->founders = sizes[rng_below(&r, sizeof(sizes) / sizeof(sizes[0]))];
-	p->witness = p->nodes > 2 && rng_permille(&r, 500);
-	p->run_us = ADMIN_FIRST_FAULT_US + p->run_us / 2;
-	p->job_us /= 8;
-	rfs_check(plan_set(
-	        p,
-	        "clients=1,client_think_us=100000,mounts=0,workstations=0,walkers=0,"
-	        "errand_every_us=0,history=0,first_version=0,move_every_us=0,large=0,"
-	        "editors=0,old_message=0,chunk_bytes=4096,clone=0,forge=0,change=0,rot=0,wipe=0"));
-	if (rng_permille(&r, 500))
-		p->rollback = p->fork = 0;
-}
+const struct load_kind admin_load = {.setting = PLAN_FIELD(admin)};
 
 bool admin_drops_event(const struct sim *s, const struct sim_event *e)
 {
@@ -49,7 +31,7 @@ static void freeze_node(struct sim_node *v)
 	struct sim *s = v->sim;
 
 	node_resume(v);
-	if (!v->up || v->dying || v->disk_faulty)
+	if (!v->up || v->dying || v->disk_faulty || v->is_old)
 		switch_off(v, MACHINE_OFF);
 	memfs_heal(v->disk);
 	if (v->hung_until > s->now_us)
@@ -64,8 +46,11 @@ static void freeze_node(struct sim_node *v)
 static void freeze_faults(struct sim *s)
 {
 	sim_trace(s, "the faults are frozen");
+	load_note_success(&s->loads[LOAD_ADMIN]);
+	if (s->lines != NULL)
+		sim_note_fault(s, &s->plan.links);
 	s->calm = s->is_forked = true;
-	hosts_kill_all(s);
+	loads_stop(s, NULL);
 	FOR_EACH_NODE (s, v)
 		freeze_node(v);
 	rollbacks_free(s);
@@ -170,7 +155,6 @@ void admin_run(struct sim *s)
 {
 	const unsigned rounds = s->lines != NULL ? 1 : ROUNDS;
 
-	sim_run_until(s, s->plan.run_us);
 	s->admin = mem_zalloc(sizeof(*s->admin));
 	s->admin->rng.s = rng_next(&s->rng);
 	s->admin->cuts_stall = s->admin->rng.s % 4 == 0;

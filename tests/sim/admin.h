@@ -24,6 +24,7 @@
 #define RFS_SIM_ADMIN_H
 
 #include "../../src/client/survey.h"
+#include "loads.h"
 #include "witness.h"
 
 #define ADMIN_WRITES_MAX 4096
@@ -74,7 +75,7 @@ static inline struct admin_host *admin_host_of(const struct sim_node *v)
 }
 
 /* admin.c */
-void admin_adjust_plan(struct sim_plan *p, uint64_t seed); /* call this before plan_settle() */
+extern const struct load_kind admin_load;
 void admin_run(struct sim *s);
 /* Whether the simulator must discard the event `e`. Once the simulated administrator has begun, it discards all events
  * that would end a fault or run a client. */

@@ -45,8 +45,6 @@ void admin_wait(struct sim *s, uint64_t us)
 		update_connections(v);
 	if (s->lines != NULL)
 		us *= 3;
-	/* Post a dummy event, so that the event queue is never empty. admin_drops_event() discards it. */
-	sim_post(s, us, SIM_OPERATE, 0);
 	sim_run_until(s, s->now_us + us);
 }
 

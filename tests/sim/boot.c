@@ -21,14 +21,13 @@
 
 #define DIR "/node"
 
-/* The history makes a snapshot many times larger, especially after bursts of changes. With tiny chunks and slow
- * jobs, it could not be sent in the time that the cluster has to recover. */
+/* Some loads make a snapshot many times larger. With tiny chunks and slow jobs, it could not be sent in the time that the
+ * cluster has to recover. */
 static uint64_t choose_chunk_bytes(const struct sim_plan *p)
 {
-	const uint64_t for_history = p->burst != 0 ? 1024 : p->job_us / 200;
-	const uint64_t least = p->history != SIM_HISTORY_NONE ? for_history : 0;
-
-	return p->chunk_bytes > least ? p->chunk_bytes : least;
+	if (p->history == SIM_HISTORY_NONE)
+		return p->chunk_bytes;
+	return p->chunk_bytes + (p->hog != 0 ? 16384 : p->editors != 0 ? 4096 : 1024);
 }
 
 static void make_disk(struct sim_node *v)
@@ -39,7 +38,7 @@ static void make_disk(struct sim_node *v)
 	v->disk = memfs_new(seed);
 	if (seed % 2 == 0)
 		memfs_offer_allocate(v->disk);
-	if (v->sim->plan.pool != POOL_NONE)
+	if (pool_is_used(&v->sim->plan))
 		memfs_copy_on_write(v->disk);
 	v->place = place_new();
 	f = memfs_ops(v->disk);
@@ -61,9 +60,14 @@ uint32_t node_version(const struct sim_node *v)
 {
 	const struct sim_plan *p = &v->sim->plan;
 
-	if (!v->is_old)
-		return plan_version(p);
-	return p->old_version != 0 ? (uint32_t)p->old_version : FS_VERSION_MIN;
+	return v->is_old ? (uint32_t)p->old_version : plan_version(p);
+}
+
+uint64_t node_count_founders(const struct sim *s)
+{
+	const struct sim_plan *p = &s->plan;
+
+	return p->witness != 0 && p->upgrade_us != 0 && p->old_version < FS_VERSION_0_4 ? SIM_WITNESS - 1 : p->founders;
 }
 
 void node_init(struct sim_node *v, struct sim *s, unsigned at)
@@ -71,6 +75,7 @@ void node_init(struct sim_node *v, struct sim *s, unsigned at)
 	v->sim = s;
 	v->at = at;
 	v->id = v->incarnation = at + 1;
+	node_set_port(v, (uint16_t)(at + 1));
 	v->clock = (struct sim_clock){.at_us = rng_below(&s->rng, 1000000), .rate = 1000};
 	make_disk(v);
 }
@@ -106,8 +111,8 @@ static struct replica_opts make_options(const struct sim_node *v)
 	                             .incarnation = v->incarnation},
 	                .segment_bytes = p->segment_bytes,
 	                .cache_bytes = 16384},
-	        .disk_id = p->pool,
-	        .copies_on_write = p->pool != POOL_NONE,
+	        .disk_id = pool_is_used(p),
+	        .copies_on_write = pool_is_used(p),
 	        .session_timeout_ms = (uint32_t)p->session_ms,
 	        .protocol_version_max = node_version(v),
 	        .knows_peers = p->nodes > 1,
@@ -116,10 +121,10 @@ static struct replica_opts make_options(const struct sim_node *v)
 	        .keep_bytes = 32u << 20,
 	        .memory_bytes = rng_permille(r, 300) ? rng_between(r, 8192, 65536) : 8u << 20,
 	        .keep_entries = p->keep_entries,
-	        .check_interval_ms = p->spoil != 0   ? rng_between(r, 20, 1000)
-	                             : p->admin != 0 ? 1500
-	                                             : 1ull << 50,
-	        .check_step_bytes = p->check_step_bytes != 0 ? p->check_step_bytes : 32768,
+	        .check_interval_ms = p->weights[FAULT_SPOIL] != 0 ? rng_between(r, 20, 1000)
+	                             : p->admin != 0              ? 1500
+	                                                          : 1ull << 50,
+	        .check_step_bytes = p->check_step_bytes,
 	        .flush_bytes = 1u << 20,
 	        .flush_entries = p->flush_entries,
 	        .chunk_bytes = choose_chunk_bytes(p),
@@ -138,7 +143,7 @@ static void adapt_to_lines(struct sim_node *v, struct replica_opts *o, struct re
 	o->raft.election_min_ms = 500;
 	o->raft.election_max_ms = 1000;
 	o->raft.heartbeat_ms = 100;
-	if (v->sim->plan.links != LINKS_TRANSFERS)
+	if (v->sim->plan.transfers == 0)
 		return;
 	o->raft.append_bytes_max = o->raft.inflight_msgs_max = 0;
 	o->memory_bytes = o->raft.inflight_bytes_max = v->inflight_max = 8u << 20;
@@ -184,15 +189,14 @@ static void begin_life(struct sim_node *v)
 	v->raft = replica_raft(v->replica);
 	v->wal = replica_wal(v->replica);
 	v->role = RAFT_FOLLOWER;
-	v->dying = v->disk_busy = v->rotten = v->disk_faulty = v->disk_dead = v->failed = false;
+	v->dying = v->disk_busy = v->disk_faulty = v->disk_dead = v->failed = false;
 	v->hung_until = v->wake_at_us = v->disk_since_us = 0;
 	memset(v->connected, 0, sizeof(v->connected));
 	memset(v->greeted, 0, sizeof(v->greeted));
-	for (unsigned i = 0; i < SIM_NODES_MAX; i++)
-		net_reconnect(v, i);
 	if (node_is_watched(v))
 		watch_started(v);
 	watch_forks_started(v);
+	v->rotten = false;
 	v->up = v->conf_changed = true;
 	v->conf_now = *raft_get_conf(v->raft);
 }
@@ -206,7 +210,7 @@ void node_start(struct sim_node *v)
 	if (v->broken || v->absent)
 		return;
 	power_on(v);
-	v->is_old = v->sim->now_us < v->sim->plan.upgrade_us && !node_is_witness(v);
+	v->is_old = calendar_has_old_release(v->sim) && !node_is_witness(v);
 	v->inflight_max = (uint32_t)rng_between(&v->sim->rng, 100, 32768);
 	opts = make_options(v);
 	shell.ctx = v;
@@ -222,7 +226,7 @@ void node_start(struct sim_node *v)
 	replica_set_address(v->replica, node_address(v), true);
 	moves_node_started(v);
 	begin_life(v);
-	if (v->full && v->sim->plan.pool != POOL_NONE) /* lose what the start could not sync */
+	if (v->full && pool_is_used(&v->sim->plan)) /* lose what the start could not sync */
 		v->dying = sim_chance(v->sim, 300);
 	disk_start(v); /* write to disk what the node has added to its log while it recovered */
 	node_begin_turn(v);
@@ -307,7 +311,7 @@ void node_wipe(struct sim_node *v)
 	v->broken = v->rotten = v->spoiled = v->full = v->has_started = false;
 	v->rot = 0;
 	v->lost = v->lost_before = true;
-	v->joins = !operator_trusts_file(s, v) || rng_permille(&s->rng, 500);
+	v->joins = s->certs != NULL || !operator_trusts_file(s, v) || rng_permille(&s->rng, 500);
 	v->end = END_KILL;
 	s->totals.wiped++;
 	sim_trace(s, "node %u: loses its disk, and gets the new incarnation %llx", v->at + 1,

@@ -3,14 +3,16 @@
 #include "certs.h"
 
 #include <stdlib.h>
+#include <string.h>
 #include "../../src/base/mem.h"
 
-#define TICK_US 30000u
+#define TICK_US        30000u
+#define FAULT_EVERY_US 150000u
 /* How often a host without a node asks for a newer roster of certificates. */
 #define ASK_US 700000u
-/* After the simulator has stopped injecting faults, the clocks jump forward at this interval, so that the nodes' long
+/* After the last load, the clocks jump forward at this interval, so that the nodes' long
  * timers expire. */
-#define CALM_SKIP_EVERY_US 4000000u
+#define CALM_SKIP_EVERY_US 3000000u
 #define CALM_SKIP_S        120
 
 /* ---- start and end ---- */
@@ -19,8 +21,7 @@ void certs_start(struct sim *s)
 {
 	struct sim_certs *all;
 
-	if (s->plan.errand_every_us == 0 || s->plan.founders > 1 || s->plan.clients > 0 ||
-	    s->plan.mounts > 0 || s->plan.workstations > 0)
+	if (s->plan.certs == 0)
 		return;
 	all = s->certs = mem_zalloc(sizeof(*all));
 	all->n = (unsigned)s->plan.nodes + CERT_HOSTS_MAX - SIM_NODES_MAX;
@@ -31,13 +32,14 @@ void certs_start(struct sim *s)
 			continue;
 		all->all[i].node = &s->nodes[i];
 		s->nodes[i].absent = i > 0;
+		all->all[i].added_incarnation = s->nodes[i].incarnation;
+		all->all[i].must_vote = i < s->plan.founders;
 	}
 	keyring_found_cluster(&all->all[0]);
 	all->identities[0].is_welcomed = all->identities[0].was_listed = true;
 	all->identities[0].was_voter = true;
 	roster_copy(&all->roster, &all->all[0].roster);
 	all->conf.voters[all->conf.n_voters++] = 1;
-	all->skip_at_us = s->plan.run_us + CALM_SKIP_EVERY_US;
 	sim_post(s, TICK_US, SIM_CERTS_TIMER, 0);
 }
 
@@ -51,6 +53,60 @@ void certs_free(struct sim *s)
 	free(s->certs);
 }
 
+bool certs_have_founders_joined(const struct sim *s)
+{
+	for (unsigned i = 0; s->certs != NULL && i < node_count_founders(s); i++)
+		if (s->certs->all[i].must_vote)
+			return false;
+	return true;
+}
+
+bool certs_are_settled(const struct sim *s)
+{
+	for (unsigned i = 0; s->certs != NULL && i < s->plan.nodes; i++) {
+		const struct cert_host *h = &s->certs->all[i];
+
+		if (h->step != NULL ||
+		    (watch_is_member(h) &&
+		     roster_is_newer(&s->certs->roster, h->roster.generation, h->roster.version)))
+			return false;
+	}
+	return true;
+}
+
+bool certs_is_outside(const struct sim_node *v)
+{
+	const struct sim_certs *all = v->sim->certs;
+
+	return all != NULL && !watch_is_member(&all->all[v->at]) && !all->all[v->at].must_vote;
+}
+
+void certs_restore_files(const struct sim_node *v, const struct sim *past)
+{
+	const struct cert_host *old;
+	struct cert_host *h;
+
+	if (past->certs == NULL)
+		return;
+	old = &past->certs->all[v->at];
+	h = &v->sim->certs->all[v->at];
+	roster_free(&h->roster);
+	roster_copy(&h->roster, &old->roster);
+	h->cert = old->cert;
+	h->renewal = old->renewal;
+	memcpy(h->authority_key, old->authority_key, sizeof(h->authority_key));
+}
+
+/* watch_roster_find_work() waits for the last errands. */
+static const char *find_no_work(const struct sim *s)
+{
+	(void)s;
+	return NULL;
+}
+
+const struct load_kind errands_load = {.setting = PLAN_FIELD(errand_every_us),
+                                       .find_work = find_no_work};
+
 /* ---- the replica's callbacks for sending messages and reporting applied entries ---- */
 
 static void send_to_node(void *node, raft_id to, const struct wire_message *m)
@@ -60,7 +116,7 @@ static void send_to_node(void *node, raft_id to, const struct wire_message *m)
 
 	if (m->type == FRAME_RAFT && m->raft->kind == RAFT_MSG_APPEND_RESP && !m->raft->reject &&
 	    m->raft->pos.index >= all->applied)
-		errand_note_caught_up(&all->all[v->at]);
+		errand_note_caught_up(&all->all[v->id - 1]);
 	links_send(node, to, m);
 }
 
@@ -73,7 +129,7 @@ static void note_applied(void *node, const struct raft_entry *e, const struct st
 
 void certs_adapt_shell(struct sim_node *v, struct replica_shell *shell)
 {
-	v->sim->certs->all[v->at].renewal = (struct cert_renewal){0};
+	v->sim->certs->all[v->id - 1].renewal = (struct cert_renewal){0};
 	shell->keyring = &sim_keyring;
 	shell->send = send_to_node;
 	shell->answer = links_answer;
@@ -82,13 +138,14 @@ void certs_adapt_shell(struct sim_node *v, struct replica_shell *shell)
 
 /* ---- time passes, and keys get lost ---- */
 
-/* Move the dates of all hosts forward. If a host has joined but its node is not a Raft member yet, the cluster may then
+/* If a host has joined but its node is not a Raft member yet, the cluster may then
  * drop it from the roster of certificates, so allow that. */
-static void skip_time(struct sim *s, int64_t seconds)
+void certs_note_skipped(struct sim *s, int64_t seconds)
 {
 	struct sim_certs *all = s->certs;
 
-	sim_trace(s, "%lld s pass", (long long)seconds);
+	if (all == NULL)
+		return;
 	all->skipped_s += seconds;
 	for (struct sim_token *t = all->tokens; t < all->tokens + all->n_tokens; t++)
 		t->is_dead = t->is_dead || (t->is_created && seconds > 2 * t->ttl_s);
@@ -97,12 +154,14 @@ static void skip_time(struct sim *s, int64_t seconds)
 		                        all->all[i->node_id - 1].step != NULL ||
 		                        !raft_conf_is_member(&all->conf, i->node_id)))
 			i->may_go = true;
-	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
-		if (s->calm)
-			node_set_clock(v, (uint64_t)seconds * 1000000, v->clock.rate);
-		else
-			v->clock.date_us += seconds * 1000000;
-	}
+}
+
+static void skip_time(struct sim *s, int64_t seconds)
+{
+	sim_trace(s, "all dates jump by %lld s", (long long)seconds);
+	certs_note_skipped(s, seconds);
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		v->clock.date_us += seconds * 1000000;
 }
 
 /* Delete the private key of the certificate authority on one host, or on all. The node is restarted, because it would
@@ -141,7 +200,7 @@ static bool can_spare(const struct cert_host *h)
 	return watch_is_member(h) && h->node->up && 2 * up > s->certs->conf.n_voters;
 }
 
-static void cause_something(struct sim *s)
+static void cause_fault(struct sim *s)
 {
 	static const int64_t periods_s[] = {7200, 35 * DAY_S, 35 * DAY_S, 100 * DAY_S,
 	                                    3400 * DAY_S};
@@ -150,14 +209,12 @@ static void cause_something(struct sim *s)
 	if (h == s->certs->absence.host ||
 	    (can_spare(h) && raft_conf_is_voter(&s->certs->conf, h->node->id) && absence_begin(h)))
 		return;
-	if (sim_chance(s, s->plan.skip_time))
+	if (sim_strikes(s, &s->plan.skip_time))
 		skip_time(s, periods_s[rng_below(&s->rng, sizeof(periods_s) / sizeof(*periods_s))]);
-	else if (sim_chance(s, s->plan.lose_key))
+	else if (sim_strikes(s, &s->plan.lose_key))
 		lose_key(s);
-	else if (can_spare(h) && sim_chance(s, s->plan.switch_off))
+	else if (can_spare(h) && sim_strikes(s, &s->plan.switch_off))
 		switch_off(h->node);
-	else if (h->step == NULL)
-		errand_begin(h);
 }
 
 /* ---- cleaning up after the last fault ---- */
@@ -182,7 +239,7 @@ static void tidy_up(struct sim *s)
 	struct sim_certs *all = s->certs;
 
 	all->skip_at_us = s->now_us + CALM_SKIP_EVERY_US;
-	skip_time(s, CALM_SKIP_S);
+	calendar_pass_time(s, CALM_SKIP_S * 1000000ULL);
 	for (struct cert_host *h = all->all; h < all->all + all->n; h++)
 		if (h->step == NULL && watch_is_member(h) && is_stranded(h))
 			errand_remove(h);
@@ -211,19 +268,27 @@ static void tick(struct sim *s)
 	struct sim_certs *all = s->certs;
 
 	sim_post(s, TICK_US, SIM_CERTS_TIMER, 0);
-	links_dial(s);
 	watch_absences(s);
 	absence_work(s);
-	if (!s->calm && s->now_us >= all->errand_at_us) {
-		all->errand_at_us = s->now_us + rng_below(&s->rng, 2 * s->plan.errand_every_us);
-		cause_something(s);
+	if (sim_has_faults(s) && !s->is_forked && s->now_us >= all->fault_at_us) {
+		all->fault_at_us = s->now_us + rng_below(&s->rng, 2 * FAULT_EVERY_US);
+		cause_fault(s);
 	}
-	if (s->now_us >= all->skip_at_us)
+	if (sim_has_faults(s) && s->loads[LOAD_ERRANDS].state == LOAD_RUNS &&
+	    s->now_us >= all->errand_at_us) {
+		all->errand_at_us = s->now_us + rng_below(&s->rng, 2 * s->plan.errand_every_us);
+		errand_begin(&all->all[rng_below(&s->rng, all->n)]);
+	}
+	if (!s->calm || s->is_forked || loads_find_unfinished(s) != NULL ||
+	    watch_roster_find_work(s, &(unsigned){0}) == NULL)
+		all->skip_at_us = s->now_us + CALM_SKIP_EVERY_US;
+	else if (s->now_us >= all->skip_at_us)
 		tidy_up(s);
 	for (struct cert_host *h = all->all; h < all->all + all->n; h++) {
 		if (h->owes_key != 0)
 			sim_fail(s, "node %u has not passed a new key of the authority on",
 			         h->at + 1);
+		errand_mend(h);
 		errand_work(h);
 		if (h->node == NULL && h->cert.authority != 0 && !h->identity->has_vanished &&
 		    s->now_us >= h->ask_at_us)

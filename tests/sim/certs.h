@@ -1,8 +1,7 @@
 /* Simulates a cluster that manages its own certificates (docs/operate/certificates.md), in simulations with the setting
- * `errand_every_us`. The cluster begins with one node. Hosts then join with tokens, are removed and revoked, and renew
- * their certificates while months pass. A node can only reach nodes that trust it. Such a simulation has no other
- * workload. An *errand* is one simulated raftctl command, and the *roster* is the cluster's list of accepted
- * certificates.
+ * `certs`. As after `raftctl init`, the cluster begins with one node, and the other founders join with tokens. A node can
+ * only reach nodes that trust it. With the load `errand_every_us`, hosts keep joining, and are removed and revoked.
+ * An *errand* is one simulated raftctl command, and the *roster* is the cluster's list of accepted certificates.
  *
  *   certs.c          the start, the passing of time, and lost keys
  *   certs_absence.c  a voter that is off for long, and is needed for a majority when it returns
@@ -13,6 +12,7 @@
 #ifndef RFS_SIM_CERTS_H
 #define RFS_SIM_CERTS_H
 
+#include "loads.h"
 #include "witness.h"
 
 /* All simulated hosts. The first sim_plan.nodes of them run a node, and the others only mount. */
@@ -106,6 +106,10 @@ struct cert_host {
 	/* For a host without a node: when it next asks the nodes to update its certificate files. */
 	uint64_t ask_at_us;
 
+	uint64_t
+	        added_incarnation; /* that of its node, when the node was last added to the members */
+	bool must_vote;            /* the operator types commands until its node is a voter */
+
 	/* The simulated raftctl command (errand) that is running on the host: */
 	const enum errand_step *step; /* the command's current step; NULL if no command runs */
 	uint64_t request;             /* the id of the request that the current step has sent */
@@ -117,16 +121,6 @@ static inline bool cert_host_is_witness(const struct cert_host *h)
 {
 	return h->node != NULL && node_is_witness(h->node);
 }
-
-/* The connection over which one node sends to another. */
-struct sim_link {
-	uint64_t number; /* identifies the connection; 0: it is closed */
-	/* The restart counters (sim_node.life) of both nodes when they connected. A restart of either node closes the
-	 * connection. */
-	uint64_t from_life, to_life;
-	/* The sender had a message for the other node but no connection, so it should connect. */
-	bool is_wanted;
-};
 
 /* The connection of a client on a host to a node. */
 struct sim_visit {
@@ -158,12 +152,11 @@ struct sim_certs {
 	unsigned n_identities;
 	struct sim_token tokens[TOKENS_MAX];
 	unsigned n_tokens;
-	uint64_t n_authorities, n_links, n_requests;
+	uint64_t n_authorities, n_requests;
 	int64_t skipped_s; /* by how much all dates have jumped forward */
-	uint64_t errand_at_us, skip_at_us;
+	uint64_t errand_at_us, fault_at_us, skip_at_us;
 	struct sim_absence absence;
 
-	struct sim_link links[SIM_NODES_MAX][SIM_NODES_MAX];
 	struct sim_visit admins[SIM_NODES_MAX][CERT_HOSTS_MAX];
 	struct sim_visit mounts[SIM_NODES_MAX][CERT_HOSTS_MAX];
 
@@ -178,7 +171,7 @@ struct sim_parcel {
 	/* The indexes of the host and the node between which the message travels. */
 	unsigned host, node;
 	const struct sim_identity *identity; /* the key with which the host has connected */
-	/* In a message between nodes, this is the number of the connection (sim_link.number). Between a host and a
+	/* In a message between nodes, this is the number of the connection (sim_node.dialed). Between a host and a
 	 * node, it is the id of the host's request, or 0 if the host renews its certificate. */
 	uint64_t number;
 	size_t len;
@@ -190,6 +183,15 @@ struct sim_parcel {
  * node_start(). */
 void certs_start(struct sim *s);
 void certs_free(struct sim *s);
+extern const struct load_kind errands_load;
+/* The next five functions also work in a run without managed certificates. */
+bool certs_have_founders_joined(const struct sim *s);
+/* Whether no command runs on the host of a node, and all members have the newest roster. */
+bool certs_are_settled(const struct sim *s);
+bool certs_is_outside(const struct sim_node *v); /* its host has left, or has never joined */
+void certs_note_skipped(struct sim *s, int64_t seconds); /* the dates of all nodes have jumped */
+/* Give the host of `v` the files that it has in the repeated run `past`. */
+void certs_restore_files(const struct sim_node *v, const struct sim *past);
 /* Install those callbacks of the replica (`shell`) that handle certificates. Call this each time the node starts. */
 void certs_adapt_shell(struct sim_node *v, struct replica_shell *shell);
 /* Handle a simulator event of kind SIM_CERTS_TIMER or SIM_CERTS_TO_HOST. */
@@ -204,7 +206,9 @@ bool absence_begin(struct cert_host *h);
 void absence_work(struct sim *s);
 
 /* certs_errands.c */
-/* Start a random raftctl command on `h`, which must not be running one. */
+/* Start the next command that makes the node of `h` a voter with data, if it needs one. */
+void errand_mend(struct cert_host *h);
+/* Start a random raftctl command on `h`, unless it is busy. */
 void errand_begin(struct cert_host *h);
 /* Start the raftctl command that removes the node of `h`. The host must not be running a command. */
 void errand_remove(struct cert_host *h);
@@ -215,9 +219,12 @@ void errand_note_caught_up(struct cert_host *h);
 void errand_take_answer(struct cert_host *h, const struct wire_message *m);
 
 /* certs_links.c */
-/* Open the missing connections between nodes. Two nodes connect only if each accepts the other's certificate. */
-void links_dial(struct sim *s);
+/* Whether each node accepts the other's certificate. Always true without managed certificates. */
+bool links_may_connect(const struct sim_node *from, const struct sim_node *to);
 bool links_is_open(const struct sim *s, unsigned from, unsigned to);
+/* Whether a replica's `link` to a client is a struct sim_visit, and not a connection of tcp.c. */
+bool links_is_visit(const struct sim *s, const void *link);
+void links_drop_visits(struct sim_node *v);
 /* Whether `h` trusts `other`, because its roster of accepted certificates lists that host. */
 bool links_trusts(const struct cert_host *h, const struct cert_host *other);
 /* Whether the node of `h` accepts a connection from the node of `other`. It does if its roster lists

@@ -12,9 +12,11 @@ bool absence_begin(struct cert_host *h)
 {
 	struct sim_absence *a = &h->sim->certs->absence;
 
-	if (h->sim->plan.absence == 0 || a->host != NULL || h->step != NULL)
+	if (h->sim->plan.absence == 0 || a->host != NULL || h->step != NULL ||
+	    !node_has_sound_data(h->node))
 		return false;
 	sim_trace(h->sim, "node %u: stays off", h->at + 1);
+	sim_note_fault(h->sim, &h->sim->plan.absence);
 	*a = (struct sim_absence){.host = h, .identity = h->identity};
 	node_crash(h->node, END_POWER);
 	h->node->absent = true;
@@ -121,7 +123,7 @@ void absence_work(struct sim *s)
 		return;
 	if (a->deadline_us == 0) {
 		a->is_over = a->host->identity != a->identity || !a->host->node->absent;
-		if (!a->is_over && (is_settled(s) || s->now_us > s->plan.run_us + SETTLE_US))
+		if (!a->is_over && (is_settled(s) || s->now_us > s->ends_us + SETTLE_US))
 			let_return(s);
 		return;
 	}

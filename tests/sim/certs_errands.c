@@ -23,6 +23,7 @@ static const enum errand_step add[] = {STEP_ADD, STEP_END};
 static const enum errand_step promote[] = {STEP_PROMOTE, STEP_END};
 static const enum errand_step lead[] = {STEP_LEAD, STEP_END};
 static const enum errand_step rebuild[] = {STEP_EXPECT, STEP_REMOVE, STEP_WIPE, STEP_ADD, STEP_END};
+static const enum errand_step replace_disk[] = {STEP_EXPECT, STEP_REMOVE, STEP_ADD, STEP_END};
 static const enum errand_step remove_node[] = {STEP_REMOVE, STEP_END};
 static const enum errand_step revoke_host[] = {STEP_REVOKE_HOST, STEP_END};
 
@@ -70,7 +71,7 @@ static void send_admin(struct cert_host *h, enum wire_admin_kind kind)
 		(void)snprintf(ask.name, sizeof(ask.name), "%.63s", me->key);
 	} else if (kind == WIRE_ADMIN_ADD) {
 		(void)snprintf(ask.address, sizeof(ask.address), "%s", node_address(h->node));
-		ask.learner = h->request % 5 == 0;
+		ask.learner = !h->must_vote && h->request % 5 == 0;
 	}
 	links_ask(h, h->contact, h->request,
 	          &(struct wire_message){.type = FRAME_ADMIN, .admin = &ask});
@@ -165,6 +166,8 @@ static void begin_step(struct cert_host *h, const enum errand_step *step)
 	h->step = *step != STEP_END ? step : NULL;
 	if (h->step == NULL)
 		return;
+	if (*step == STEP_ADD && !watch_is_member(h))
+		h->added_incarnation = h->node->incarnation;
 	if (*step == STEP_ADD)
 		start_node(h->node);
 	if (*step == STEP_JOIN)
@@ -187,6 +190,8 @@ static void finish_step(struct cert_host *h, int code)
 	          code == 0 ? "done" : rfs_strerror(code));
 	if (code == 0) {
 		watch_acknowledged(h);
+		if (h->sim->loads[LOAD_ERRANDS].state == LOAD_RUNS)
+			load_note_success(&h->sim->loads[LOAD_ERRANDS]);
 		me->must_go = me->must_go || h->step == remove_node || h->step == revoke_host;
 	}
 	h->sim->totals.turned_away += *h->step == STEP_JOIN && code != 0;
@@ -246,7 +251,8 @@ static const enum errand_step *prepare_join(struct cert_host *h)
 	struct sim *s = h->sim;
 	struct sim_certs *all = s->certs;
 	const enum errand_step *errand =
-	        errands[rng_below(&s->rng, sizeof(errands) / sizeof(*errands))];
+	        h->must_vote ? join
+	                     : errands[rng_below(&s->rng, sizeof(errands) / sizeof(*errands))];
 	struct sim_token *token = &all->tokens[rng_below(&s->rng, all->n_tokens)];
 	bool is_token_new = errand[0] == STEP_CREATE_TOKEN;
 
@@ -300,11 +306,64 @@ static const enum errand_step *choose_errand(struct cert_host *h)
 	return !h->identity->is_welcomed || rng_permille(r, 400) ? revoke_host : NULL;
 }
 
+/* An old release has no witness. */
+static bool can_join(const struct cert_host *h)
+{
+	return !cert_host_is_witness(h) || store_version(h->sim->newest) >= FS_VERSION_0_4;
+}
+
 void errand_begin(struct cert_host *h)
 {
-	const enum errand_step *errand = choose_errand(h);
+	const enum errand_step *errand;
 
+	if (h->step != NULL || h->must_vote || h == h->sim->certs->absence.host || !can_join(h) ||
+	    (h->node != NULL && h->node->spoiled))
+		return;
+	errand = choose_errand(h);
 	h->contact = draw_contact(h->sim);
+	if (errand != NULL)
+		begin_step(h, errand);
+}
+
+static bool has_lost_disk(const struct cert_host *h)
+{
+	return watch_is_member(h) && h->added_incarnation != h->node->incarnation;
+}
+
+/* Returns NULL if the node of `h` is a voter, or if nothing can make it one. */
+static const enum errand_step *choose_repair(struct cert_host *h)
+{
+	const struct raft_conf *conf = &h->sim->certs->conf;
+
+	if (has_lost_disk(h))
+		return replace_disk;
+	if (watch_is_member(h))
+		return raft_conf_is_voter(conf, h->node->id) ? NULL : promote;
+	if (!watch_is_listed(h))
+		return prepare_join(h);
+	return h->identity->is_welcomed && !h->identity->must_go ? add : NULL;
+}
+
+void errand_mend(struct cert_host *h)
+{
+	struct sim_node *v = h->node;
+	const enum errand_step *errand;
+
+	if (v == NULL)
+		return;
+	if (v->broken) {
+		node_wipe(v);
+		node_start(v);
+	}
+	h->must_vote |= has_lost_disk(h);
+	if (v->lost && watch_is_member(h) && !has_lost_disk(h)) {
+		v->lost = false;
+		v->seen.lost = NULL;
+	}
+	if (h->step != NULL || !h->must_vote || !can_join(h))
+		return;
+	errand = choose_repair(h);
+	h->must_vote = errand != NULL;
 	if (errand != NULL)
 		begin_step(h, errand);
 }

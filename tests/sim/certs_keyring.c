@@ -16,7 +16,7 @@ static struct cert_host *host_of(void *node)
 {
 	const struct sim_node *v = node;
 
-	return &v->sim->certs->all[v->at];
+	return &v->sim->certs->all[v->id - 1];
 }
 
 static uint64_t now_ms(const struct cert_host *h)
@@ -113,7 +113,9 @@ static void save_authority_key(void *node, const char *key)
 	struct cert_host *own = host_of(v);
 	const struct roster *r = &own->roster;
 
-	if (sim_chance(v->sim, v->sim->plan.key_crash)) {
+	if (v->is_clone)
+		return;
+	if (sim_strikes(v->sim, &v->sim->plan.key_crash)) {
 		v->failed = true;
 		return;
 	}

@@ -7,6 +7,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "certs.h"
+#include "connections.h"
 
 /* ---- messages in transit ---- */
 
@@ -28,7 +29,7 @@ static void send_frame(struct sim *s, enum sim_event_kind kind, const struct sim
 	for (unsigned copies = net_copies(s); copies > 0; copies--) {
 		uint64_t us = net_delay(s);
 
-		if (sim_chance(s, s->plan.slow_message))
+		if (sim_strikes(s, &s->plan.slow_message))
 			us += rng_below(&s->rng, 500000);
 		post_parcel(s, us, kind, head, frame);
 	}
@@ -83,55 +84,20 @@ void links_close_unlisted(struct sim_node *v)
 
 	for (unsigned from = 0; from < v->sim->plan.nodes; from++)
 		if (!links_trusts(&all->all[v->at], &all->all[from]))
-			all->links[from][v->at].number = 0;
+			connection_cut(&v->sim->nodes[from], v);
 }
 
 bool links_is_open(const struct sim *s, unsigned from, unsigned to)
 {
-	const struct sim_link *l = &s->certs->links[from][to];
-	const struct sim_node *a = &s->nodes[from], *b = &s->nodes[to];
-
-	return l->number != 0 && a->up && b->up && a->life == l->from_life && b->life == l->to_life;
+	return connection_is_open(&s->nodes[from], &s->nodes[to]);
 }
 
-/* As in src/node/peer.c, a node connects to the members, and to other nodes that it must answer. */
-static bool wants_link(const struct sim_node *a, const struct sim_node *b)
+bool links_may_connect(const struct sim_node *from, const struct sim_node *to)
 {
-	const struct sim *s = a->sim;
+	const struct sim_certs *all = from->sim->certs;
 
-	return raft_conf_is_member(raft_get_conf(a->raft), b->id) ||
-	       (s->certs->links[a->at][b->at].is_wanted && links_is_open(s, b->at, a->at));
-}
-
-static bool can_link(const struct sim_node *a, const struct sim_node *b)
-{
-	const struct sim *s = a->sim;
-	const struct cert_host *from = &s->certs->all[a->at], *to = &s->certs->all[b->at];
-
-	return !s->blocked[a->at][b->at] && links_trusts(from, to) && links_accepts(to, from);
-}
-
-static void dial(struct sim_node *a, struct sim_node *b)
-{
-	struct sim *s = a->sim;
-
-	if (!node_takes_part(a) || !node_takes_part(b) || links_is_open(s, a->at, b->at) ||
-	    !wants_link(a, b) || !can_link(a, b))
-		return;
-	s->certs->links[a->at][b->at] = (struct sim_link){
-	        .number = ++s->certs->n_links, .from_life = a->life, .to_life = b->life};
-	net_reconnect(a, b->at);
-	node_begin_turn(a);
-	replica_reached_node(a->replica, b->id);
-	node_end_turn(a);
-}
-
-void links_dial(struct sim *s)
-{
-	for (unsigned a = 0; a < s->plan.nodes; a++)
-		for (unsigned b = 0; b < s->plan.nodes; b++)
-			if (a != b)
-				dial(&s->nodes[a], &s->nodes[b]);
+	return all == NULL || (links_trusts(&all->all[from->id - 1], &all->all[to->at]) &&
+	                       links_accepts(&all->all[to->at], &all->all[from->id - 1]));
 }
 
 /* Send the roster of certificates to another node. As with TCP, the message can only be lost together with its
@@ -139,7 +105,6 @@ void links_dial(struct sim *s)
 static void send_roster(struct sim_node *v, unsigned to, const struct wire_roster *m)
 {
 	struct sim *s = v->sim;
-	struct sim_link *l = &s->certs->links[v->at][to];
 	struct buf frame = {0};
 
 	witness_check_message(v, &s->nodes[to],
@@ -149,12 +114,13 @@ static void send_roster(struct sim_node *v, unsigned to, const struct wire_roste
 		s->certs->all[v->at].owes_key &= ~(1u << to);
 	}
 	if (s->blocked[v->at][to] || net_copies(s) == 0) {
-		l->number = 0;
+		connection_cut(v, &s->nodes[to]);
 		return;
 	}
 	wire_put(&frame, FRAME_ROSTER, m);
 	post_parcel(s, net_delay(s), SIM_CERTS_TO_NODE,
-	            &(struct sim_parcel){.host = v->at, .node = to, .number = l->number}, &frame);
+	            &(struct sim_parcel){.host = v->at, .node = to, .number = v->dialed[to]},
+	            &frame);
 	buf_free(&frame);
 }
 
@@ -164,12 +130,10 @@ void links_send(void *node, raft_id to, const struct wire_message *m)
 	unsigned at = (unsigned)to - 1;
 
 	rfs_check(at < v->sim->plan.nodes);
-	if (!links_is_open(v->sim, v->at, at))
-		v->sim->certs->links[v->at][at].is_wanted = true;
-	else if (m->type == FRAME_ROSTER)
-		send_roster(v, at, m->roster);
-	else
+	if (m->type != FRAME_ROSTER)
 		net_send(v->sim, v, to, m);
+	else if (links_is_open(v->sim, v->at, at) && !v->is_clone)
+		send_roster(v, at, m->roster);
 }
 
 static void deliver_roster(struct sim_node *v, const struct sim_parcel *p,
@@ -178,8 +142,7 @@ static void deliver_roster(struct sim_node *v, const struct sim_parcel *p,
 	const struct sim *s = v->sim;
 	const struct sim_node *from = &s->nodes[p->host];
 
-	if (!links_is_open(s, p->host, v->at) ||
-	    s->certs->links[p->host][v->at].number != p->number)
+	if (!links_is_open(s, p->host, v->at) || from->dialed[v->at] != p->number)
 		return;
 	rfs_check(replica_receive(v->replica, from->id, from->incarnation, m, NULL) == 0);
 	watch_roster_received(&s->certs->all[v->at], m->roster);
@@ -189,9 +152,10 @@ void links_disconnect(struct sim_node *v, const struct roster_host *h)
 {
 	struct sim_certs *all = v->sim->certs;
 
-	if (h->role == CERT_NODE)
-		all->links[v->at][h->node_id - 1].number =
-		        all->links[h->node_id - 1][v->at].number = 0;
+	if (h->role == CERT_NODE) {
+		connection_cut(v, &v->sim->nodes[h->node_id - 1]);
+		connection_cut(&v->sim->nodes[h->node_id - 1], v);
+	}
 	for (struct sim_visit *c = all->mounts[v->at]; c < all->mounts[v->at] + all->n; c++)
 		if (c->identity != NULL && strcmp(c->identity->key, h->key) == 0)
 			c->is_cut = true;
@@ -217,16 +181,30 @@ void links_ask(struct cert_host *h, unsigned node, uint64_t request, const struc
 	send_message(h->sim, SIM_CERTS_TO_NODE, &head, m);
 }
 
-void links_answer(void *node, void *link, const struct wire_message *m)
+bool links_is_visit(const struct sim *s, const void *link)
 {
-	const struct sim_node *v = node;
-	const struct sim_visit *c = link;
+	return s->certs != NULL && (uintptr_t)link - (uintptr_t)s->certs < sizeof(*s->certs);
+}
+
+static void answer_visit(const struct sim_node *v, const struct sim_visit *c,
+                         const struct wire_message *m)
+{
 	struct sim_parcel head = {.host = c->host->at, .node = v->at, .identity = c->identity};
 
 	if (m->type == FRAME_ADMIN_REPLY)
 		head.number = m->admin_reply->id;
 	if (m->type != FRAME_STATUS && !c->is_cut)
 		send_message(v->sim, SIM_CERTS_TO_HOST, &head, m);
+}
+
+void links_answer(void *node, void *link, const struct wire_message *m)
+{
+	const struct sim_node *v = node;
+
+	if (links_is_visit(v->sim, link))
+		answer_visit(v, link, m);
+	else
+		node_shell.answer(node, link, m);
 }
 
 static void deliver_enrollment(struct sim_node *v, const struct sim_parcel *p,
@@ -254,6 +232,17 @@ static bool keep_visit(const struct sim_node *v, struct sim_visit *c,
 	replica_lost_client(c->client);
 	c->client = NULL;
 	return false;
+}
+
+void links_drop_visits(struct sim_node *v)
+{
+	struct sim_certs *all = v->sim->certs;
+
+	for (unsigned i = 0; all != NULL && i < all->n; i++) {
+		all->admins[v->at][i].is_cut = all->mounts[v->at][i].is_cut = true;
+		(void)keep_visit(v, &all->admins[v->at][i], NULL);
+		(void)keep_visit(v, &all->mounts[v->at][i], NULL);
+	}
 }
 
 static void open_visit(struct sim_node *v, struct sim_visit *c, struct cert_host *h,

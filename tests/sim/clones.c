@@ -1,10 +1,11 @@
-/* Runs a second copy (a clone) of one node, and simulates how src/node/ opens and closes the connections between
- * nodes. */
+/* Runs a second copy (a clone) of one node, and lets the nodes check from which process a connection comes. */
 #include "clones.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include "../../src/base/mem.h"
+#include "certs.h"
+#include "connections.h"
 #include "rollbacks.h"
 
 #define TICK_US 20000u
@@ -18,8 +19,6 @@
  * knows about sim.nodes[j]. A node forgets all this when it restarts. */
 struct acquaintance {
 	uint64_t life;
-	/* The other process's restart counter (sim_node.life) when this node connected to it; 0: not connected. */
-	uint64_t reached_life;
 	/* The connection that this node has accepted from the other process. accepted.conn is NULL if there is none. */
 	struct replica_run accepted;
 	/* When the last message arrived on the accepted connection, in sim_true_us(). */
@@ -28,7 +27,7 @@ struct acquaintance {
 
 struct sim_clones {
 	struct rng rng;
-	uint64_t start_us;
+	uint64_t delay_us, start_us;
 	struct sim_node *clone; /* NULL until the clone has been started */
 	/* If the clone has copied the original's memory, this is the random id (replica_run.number) that both processes
 	 * now share. Otherwise it is 0. */
@@ -42,7 +41,7 @@ void clones_start(struct sim *s)
 		return;
 	s->clones = mem_zalloc(sizeof(*s->clones));
 	s->clones->rng.s = ~s->seed << 20;
-	s->clones->start_us = rng_between(&s->clones->rng, 500000, 1500000);
+	s->clones->delay_us = rng_between(&s->clones->rng, 500000, 1500000);
 	sim_post(s, TICK_US, SIM_CLONES, 0);
 }
 
@@ -84,51 +83,45 @@ static void check_clone_hello(const struct sim_node *v, const struct sim_node *c
 	v->sim->totals.clones_accepted++;
 }
 
-static bool take_hello(struct sim_node *v, struct sim_node *from, const struct sim_message *m)
+bool clones_accept_hello(struct sim_node *v, struct sim_node *from)
 {
-	const struct replica_run run = run_of(from, m->connection);
 	struct rfs_err err = {0};
-	const int rc = replica_check_run(v->replica, &run, "node", &err);
+	struct acquaintance *a;
+	struct replica_run run;
+	int rc;
 
-	v->greeted[from->at] = m->connection;
+	if (v->sim->clones == NULL)
+		return true;
+	a = find_acquaintance(v, from->at);
+	if (a->accepted.conn != NULL) /* the sender has closed its previous connection */
+		replica_close_run(v->replica, &a->accepted);
+	a->accepted.conn = NULL;
+	run = run_of(from, from->dialed[v->at]);
+	rc = replica_check_run(v->replica, &run, "node", &err);
 	if (rc == -EEXIST)
 		replica_note_refused_run(from->replica);
 	if (rc != 0)
 		return false;
 	if (from->is_clone)
 		check_clone_hello(v, from);
-	find_acquaintance(v, from->at)->accepted = run;
-	if (replica_accept_run(v->replica, &run)) {
-		replica_lost_node(v->replica, from->id);
-		clones_link_lost(v, (unsigned)from->id - 1);
-	}
-	(void)replica_take_hello(v->replica, from->id, from->incarnation, node_address(from));
+	a->accepted = run;
+	if (replica_accept_run(v->replica, &run))
+		connection_cut(v, &v->sim->nodes[from->id - 1]);
 	return true;
 }
 
 bool clones_admit(struct sim_node *v, const struct sim_message *m)
 {
-	struct sim_node *from = &v->sim->nodes[m->from_at];
-	const bool is_open = from->up && from->dialed[v->at] == m->connection;
+	const struct sim_node *from = &v->sim->nodes[m->from_at];
 	const struct replica_run run = run_of(from, m->connection);
 	struct acquaintance *a = find_acquaintance(v, from->at);
 
-	if (m->connection > v->greeted[from->at] && is_open && a->accepted.conn != NULL) {
-		/* The message comes on a new connection, so the sender's previous connection is closed. */
-		replica_close_run(v->replica, &a->accepted);
-		a->accepted.conn = NULL;
-	}
-	if (m->connection > v->greeted[from->at] && is_open)
-		(void)take_hello(v, from, m);
-	if (replica_hear_run(v->replica, &run)) {
-		if (from->is_clone && m->connection != (uintptr_t)a->accepted.conn)
-			sim_fail(v->sim, "node %u takes a message of a refused clone", v->at + 1);
-		a->heard_us = sim_true_us(v->sim);
-		return true;
-	}
-	if (is_open)
-		net_reconnect(from, v->at);
-	return false;
+	if (!replica_hear_run(v->replica, &run))
+		return false;
+	if (from->is_clone && m->connection != (uintptr_t)a->accepted.conn)
+		sim_fail(v->sim, "node %u takes a message of a refused clone", v->at + 1);
+	a->heard_us = sim_true_us(v->sim);
+	return true;
 }
 
 void clones_node_killed(const struct sim_node *v)
@@ -144,28 +137,12 @@ void clones_node_killed(const struct sim_node *v)
 	}
 }
 
-void clones_link_lost(const struct sim_node *v, unsigned to)
-{
-	if (v->sim->clones != NULL)
-		find_acquaintance(v, to)->reached_life = 0;
-}
-
-/* `v` opens a connection to the process at the address of `to`. */
-static void reach_node(struct sim_node *v, const struct sim_node *to)
+void clones_note_reached(struct sim_node *v, const struct sim_node *to)
 {
 	const struct replica_run run = run_of(to, 0);
-	struct acquaintance *a = find_acquaintance(v, to->at);
 
-	if (!node_takes_part(v) || !node_takes_part(to) || a->reached_life == to->life ||
-	    v->sim->blocked[v->at][to->at] || v->sim->blocked[to->at][v->at])
-		return;
-	node_begin_turn(v);
-	if (a->reached_life != 0)
-		replica_lost_node(v->replica, to->id);
-	a->reached_life = to->life;
-	replica_reach_run(v->replica, &run);
-	replica_reached_node(v->replica, to->id);
-	node_end_turn(v);
+	if (v->sim->clones != NULL)
+		replica_reach_run(v->replica, &run);
 }
 
 /* ---- the clone ---- */
@@ -176,6 +153,11 @@ static void start_clone(struct sim *s)
 	struct sim_node *clone = &s->nodes[s->plan.nodes];
 	const struct sim_node *original = &s->nodes[rng_below(&all->rng, s->plan.nodes)];
 
+	if (calendar_is_upgrading(s) || !node_has_sound_data(original) ||
+	    !operator_is_settled(s, original) || original->conf_now.n_voters < 2)
+		return;
+	sim_note_fault(s, &s->plan.clone);
+	all->start_us = s->now_us;
 	all->clone = clone;
 	all->inherited_run = run_of(original, 0).number;
 	replay_clone_node(clone, original, rng_permille(&all->rng, 400), &all->rng);
@@ -202,16 +184,14 @@ static void probe_original(struct sim *s)
 void clones_work(struct sim *s)
 {
 	sim_post(s, TICK_US, SIM_CLONES, 0);
-	if (s->clones->clone == NULL && !s->calm && s->now_us >= s->clones->start_us)
+	if (s->clones->clone == NULL && sim_has_faults(s) &&
+	    s->now_us - s->began_us >= s->clones->delay_us)
 		start_clone(s);
 	probe_original(s);
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
 		if (v->up && replica_is_clone(v->replica))
 			sim_fail(s, "node %u is the original, but takes itself for a clone",
 			         v->at + 1);
-		for (const struct sim_node *to = s->nodes; to < s->nodes + s->plan.nodes; to++)
-			if (to != v)
-				reach_node(v, to);
 	}
 }
 
@@ -220,6 +200,10 @@ const char *clones_find_work(const struct sim *s)
 	const struct sim_node *clone = s->clones != NULL ? s->clones->clone : NULL;
 
 	if (clone == NULL || !clone->up || replica_is_clone(clone->replica))
+		return NULL;
+	/* Nobody answers the clone of a node that has left, or that has been replaced. */
+	if (certs_is_outside(&s->nodes[clone->id - 1]) ||
+	    s->nodes[clone->id - 1].incarnation != clone->incarnation)
 		return NULL;
 	return "is in a cluster with a clone that has not recognized itself";
 }

@@ -13,13 +13,13 @@
 void clones_start(struct sim *s); /* call this before the nodes start */
 void clones_free(struct sim *s);
 void clones_work(struct sim *s); /* handles the event SIM_CLONES */
-/* Returns whether node `v` accepts the message `m`. If `m` is the first message of its connection, the connection's
- * handshake is simulated first. */
+/* Whether node `v` accepts the new connection of `from`, or the message `m`. */
+bool clones_accept_hello(struct sim_node *v, struct sim_node *from);
 bool clones_admit(struct sim_node *v, const struct sim_message *m);
 /* Call this when the process of `v` was killed. The other nodes then see its connections close. */
 void clones_node_killed(const struct sim_node *v);
-/* Call this when `v` has lost its connection to sim.nodes[to]. `v` then connects again. */
-void clones_link_lost(const struct sim_node *v, unsigned to);
+/* Call this when `v` has opened a connection to `to`. */
+void clones_note_reached(struct sim_node *v, const struct sim_node *to);
 /* The simulation cannot end until the clone has recognized that it is a clone. Returns a text that says so, or NULL. */
 const char *clones_find_work(const struct sim *s);
 

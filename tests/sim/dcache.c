@@ -3,12 +3,13 @@
 
 #include "../../src/base/check.h"
 #include "../../src/store/store.h"
+#include "loads.h"
 
 const char *const dcache_names[DCACHE_NAMES] = {"x", "y"};
 
 void dcache_init(struct dcache *d, struct sim_host *host, uint64_t tick_ms)
 {
-	*d = (struct dcache){.host = host, .tick_ms = tick_ms, .top = {.ino = FS_ROOT_INO}};
+	*d = (struct dcache){.host = host, .tick_ms = tick_ms, .top = {.ino = host->load->ino}};
 }
 
 /* ---- time ---- */
@@ -42,7 +43,7 @@ static struct dentry *find_inode(struct dcache *d, uint64_t ino)
 	for (struct dentry *e = d->names; e < d->names + DCACHE_NAMES; e++)
 		if (e->ino == ino)
 			return e;
-	return ino == FS_ROOT_INO ? &d->top : NULL;
+	return ino == FS_ROOT_INO || ino == d->top.ino ? &d->top : NULL;
 }
 
 void dcache_evict(struct dcache *d, struct dentry *e)
@@ -122,8 +123,7 @@ static void check_name(const struct dcache *d, const struct dentry *e, const cha
 
 	if (!dcache_is_valid(d, e->name_until))
 		return;
-	res = read_newest(d,
-	                  &(struct fs_op){FS_OP_LOOKUP, .entry = {FS_ROOT_INO, fs_str_of(name)}});
+	res = read_newest(d, &(struct fs_op){FS_OP_LOOKUP, .entry = {d->top.ino, fs_str_of(name)}});
 	if (res.err != 0 || res.attr.ino != e->ino)
 		sim_fail(d->host->sim, "the kernel of %s has the old name %s of inode %llu",
 		         d->host->name, name, ull(e->ino));

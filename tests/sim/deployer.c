@@ -10,11 +10,12 @@
 #include "jobs.h"
 #include "node.h"
 #include "tree_copy.h"
+#include "watch_past.h"
 
 #define TIMEOUT_MS 2000u
 #define N_FILES    4u
-/* The files, plus the root, two directories and the symbolic link. */
-#define N_NAMES (N_FILES + 4)
+/* The files, plus two directories and the symbolic link. */
+#define N_NAMES (N_FILES + 3)
 
 struct sim_deployer {
 	struct sim *sim;
@@ -31,7 +32,7 @@ struct sim_deployer {
 
 static const char *path_of(uint64_t file, uint64_t number)
 {
-	static const char *const paths[] = {"app/a", "app/b", "app/c", "app/d0/a", "app/d1/a"};
+	static const char *const paths[] = {"+app/a", "+app/b", "+app/c", "+app/d0/a", "+app/d1/a"};
 
 	return paths[file + (file == N_FILES - 1 ? number % 2 : 0)];
 }
@@ -48,10 +49,10 @@ static uint64_t number_in(struct sim *s, const char *path)
  * tree. */
 static size_t survey_tree(struct sim_deployer *d, struct store *store, uint64_t *fingerprint)
 {
-	const struct tree_copy t = tree_copy(&d->copier, store, 0, NULL);
+	const struct tree_copy t = tree_list(&d->copier, store, d->writer->load->dir);
 
 	*fingerprint = 0;
-	for (const struct copied_file *f = t.files + 1; f < t.files + t.n; f++)
+	for (const struct copied_file *f = t.files; f < t.files + t.n; f++)
 		*fingerprint +=
 		        f->dir == FS_ROOT_INO
 		                ? f->attr.ino
@@ -79,8 +80,10 @@ static void on_deployed(void *deployer, const struct fs_result *res)
 {
 	struct sim_deployer *d = deployer;
 
-	if (res->err == -EINVAL && client_protocol_version(d->writer->client) >= FS_VERSION_0_3)
+	if (res->err == -EINVAL)
 		sim_fail(d->sim, "a valid deployment is refused");
+	if (res->err == 0 || res->err == -EDQUOT)
+		load_note_success(d->writer->load);
 	d->sim->totals.deployments += res->err == 0;
 	host_after(d->writer, rng_between(&d->sim->rng, 1000, 200000), stage_files, d);
 }
@@ -95,9 +98,9 @@ static void add_step(struct sim_deployer *d, enum file_step_kind kind, uint64_t 
 static void put_plan(struct sim_deployer *d, uint64_t ino)
 {
 	buf_clear(&d->steps);
-	add_step(d, FILE_STEP_PUT, 0, "app", 0);
+	add_step(d, FILE_STEP_PUT, 0, "+app", 0);
 	for (unsigned i = 0; i < N_FILES - 1; i++)
-		add_step(d, FILE_STEP_PUT, 1, path_of(i, 0) + strlen("app/"), ino++);
+		add_step(d, FILE_STEP_PUT, 1, path_of(i, 0) + strlen("+app/"), ino++);
 	for (unsigned i = d->number == 1; i < 2; i++) {
 		const enum file_step_kind kind =
 		        d->number % 2 == i ? FILE_STEP_PUT : FILE_STEP_REMOVE;
@@ -113,7 +116,7 @@ static void put_plan(struct sim_deployer *d, uint64_t ino)
 static void on_staged(void *deployer, const struct fs_result *res)
 {
 	struct sim_deployer *d = deployer;
-	struct fs_op op = {FS_OP_DEPLOY, .deploy = {FS_STR("app"), .fingerprint = d->fingerprint}};
+	struct fs_op op = {FS_OP_DEPLOY, .deploy = {FS_STR("+app"), .fingerprint = d->fingerprint}};
 
 	if (res->err != 0) {
 		on_deployed(d, res);
@@ -131,7 +134,7 @@ static void stage_files(void *deployer)
 	struct sim_deployer *d = deployer;
 	struct sim *s = d->sim;
 
-	d->number = number_in(s, "app/a") + 1;
+	d->number = number_in(s, "+app/a") + 1;
 	(void)survey_tree(d, s->newest, &d->fingerprint);
 	/* Do not fill the files with zeros. If the last record of the log has a sector of zeros, damage to
 	 * it looks like a torn write (docs/internals/wal-format.md). */
@@ -152,7 +155,7 @@ static void stage_files(void *deployer)
 	                         TIMEOUT_MS, on_staged, d));
 	if (sim_chance(s, 200))
 		host_after(d->writer, rng_below(&s->rng, 50000), boot_writer, d);
-	else if (sim_chance(s, s->plan.host_fault))
+	else if (sim_strikes(s, &s->plan.host_fault))
 		host_cause_fault(d->writer, 300000);
 }
 
@@ -203,65 +206,68 @@ static void read_any_file(void *deployer)
 
 /* ---- checks ---- */
 
-void deployer_check(struct sim *s)
+static void check_deployment(struct sim *s, const struct store_cmd *cmd,
+                             const struct fs_result *res)
 {
 	uint64_t number;
 
-	if (s->deployer == NULL)
-		return;
-	number = number_in(s, "app/a");
+	(void)cmd;
+	(void)res;
+	number = number_in(s, "+app/a");
 	for (unsigned i = 0; i < N_FILES; i++)
 		if (number_in(s, path_of(i, number)) != number)
 			sim_fail(s, "%s is not from deployment %llu", path_of(i, number),
 			         ull(number));
-	if (survey_tree(s->deployer, s->newest, &(uint64_t){0}) != (number != 0 ? N_NAMES : 1))
+	if (survey_tree(s->deployer, s->newest, &(uint64_t){0}) != (number != 0 ? N_NAMES : 0))
 		sim_fail(s, "deployment %llu has a wrong number of names", ull(number));
 }
 
 /* Detects files that an abandoned deployment has left behind, by counting the inodes. Removed files that the leader has
  * not freed yet are not counted. */
-const char *deployer_find_work(const struct sim_node *v)
+const char *deployer_find_work(struct sim *s)
 {
 	struct store_counts counts;
+	struct tree_copy t;
 
-	if (v->sim->deployer == NULL)
+	if (s->deployer == NULL)
 		return NULL;
-	store_get_counts(v->store, &counts);
-	return counts.inodes != 1 && counts.inodes != N_NAMES
-	               ? "has files of an abandoned deployment"
-	               : NULL;
+	store_get_counts(s->newest, &counts);
+	t = tree_copy(&s->deployer->copier, s->newest, 0,
+	              s->past != NULL ? watch_past_present(s) : NULL);
+	for (const struct copied_file *f = t.files; f < t.files + t.n; f++)
+		counts.inodes -= tree_find_inode(&t, f->attr.ino) == f;
+	free(t.files);
+	return counts.inodes != 0 ? "has files of an abandoned deployment" : NULL;
 }
 
 /* ---- start and end ---- */
 
-void deployer_start(struct sim *s)
+static void start_deployer(struct sim_load *load)
 {
+	struct sim *s = load->sim;
 	struct sim_deployer *d;
 
-	if (s->plan.deploys == 0)
-		return;
 	d = s->deployer = mem_zalloc(sizeof(*d));
 	d->sim = d->copier.sim = s;
-	d->writer = host_new(s, "deployer", 0, 1000);
-	d->reader = host_new(s, "reader", 0, 1000);
+	d->writer = load_add_host(load, "deployer", 0, 1000);
+	d->reader = load_add_host(load, "reader", 0, 1000);
 	boot_writer(d);
 	host_boot(d->reader, &(struct client_opts){.cache_bytes = 1u << 20, .prefetches = true});
 	host_after(d->reader, 1000, read_any_file, d);
 }
 
-void deployer_end(struct sim *s)
+static void free_deployer(struct sim *s)
 {
-	if (s->deployer == NULL)
-		return;
-	host_kill(s->deployer->writer);
-	host_kill(s->deployer->reader);
-}
-
-void deployer_free(struct sim *s)
-{
-	if (s->deployer == NULL)
-		return;
 	tree_copier_free(&s->deployer->copier);
 	buf_free(&s->deployer->steps);
 	free(s->deployer);
 }
+
+const struct load_kind deployer_load = {
+        .setting = PLAN_FIELD(deploys),
+        .dir = "+app",
+        .version = FS_VERSION_0_3,
+        .start = start_deployer,
+        .check = check_deployment,
+        .free = free_deployer,
+};

@@ -4,14 +4,11 @@
 #ifndef RFS_SIM_DEPLOYER_H
 #define RFS_SIM_DEPLOYER_H
 
-#include "host.h"
+#include "loads.h"
 
-void deployer_start(struct sim *s);
-void deployer_end(struct sim *s); /* call this when the simulator stops injecting faults */
-void deployer_free(struct sim *s);
-/* Check that the reference store (sim.newest) has all files of one deployment, and no others. */
-void deployer_check(struct sim *s);
-/* Returns what the simulation must still wait for on node `v` before it can end, or NULL. */
-const char *deployer_find_work(const struct sim_node *v);
+extern const struct load_kind deployer_load;
+
+/* Returns what the simulation must still wait for before it can end, or NULL. */
+const char *deployer_find_work(struct sim *s);
 
 #endif

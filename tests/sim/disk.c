@@ -19,7 +19,7 @@ static uint64_t draw_us(struct sim *s, uint64_t min_us)
 {
 	uint64_t us = rng_between(&s->rng, min_us, s->plan.disk_max_us);
 
-	return sim_chance(s, s->plan.slow_disk) ? us + rng_below(&s->rng, 500000) : us;
+	return sim_strikes(s, &s->plan.slow_disk) ? us + rng_below(&s->rng, 500000) : us;
 }
 
 void disk_start(struct sim_node *v)
@@ -81,7 +81,8 @@ void disk_fill(struct sim_node *v, uint64_t room)
 	v->sim->totals.full++;
 	/* The node may notice it only by a failed flush, and then lacks room until it tries again. */
 	v->sim->was_server_full |= !node_is_witness(v);
-	if (v->sim->plan.pool != POOL_NONE && rng_permille(&v->sim->rng, 700)) {
+	if (pool_is_used(&v->sim->plan) && rng_permille(&v->sim->rng, 700)) {
+		sim_note_fault(v->sim, &v->sim->plan.pool);
 		memfs_snapshot(v->disk);
 		room >>= rng_below(&v->sim->rng, 6);
 	}

@@ -1,4 +1,4 @@
-/* Chooses random operations for the simulated clients that edit files (editors) and that change the history's settings.
+/* Chooses random operations for the simulated clients that edit files (editors).
  * Names and inode numbers come from the present tree, so most operations succeed. */
 #include <string.h>
 #include "../../src/model/etcd.h"
@@ -20,17 +20,33 @@ static bool happens(struct sim *s, uint64_t permille)
 
 enum wanted { WANT_ANY, WANT_FILE, WANT_DIR };
 
+static bool is_editable(const struct sim *s, const struct copied_file *f)
+{
+	return load_owns(s->editors->load, f->path) && strcmp(copied_name(f), PERSON_FILE) != 0;
+}
+
+/* If the editors have no such file, this returns their directory. If that is missing too, it returns NULL. */
 static const struct copied_file *choose_in(struct sim *s, const struct tree_copy *t,
                                            enum wanted want)
 {
-	for (unsigned tries = 0; tries < 12; tries++) {
-		const struct copied_file *f = &t->files[rng_below(&s->rng, t->n)];
+	const struct copied_file *chosen = tree_find_path(t, fs_str_of(s->editors->load->dir));
+	uint64_t n = 0;
 
-		if (strcmp(f->path, SECRET_NAME) != 0 && strcmp(f->path, PERSON_FILE) != 0 &&
-		    (want == WANT_ANY || S_ISDIR(f->attr.mode) == (want == WANT_DIR)))
-			return f;
-	}
-	return t->files;
+	for (const struct copied_file *f = t->files; f < t->files + t->n; f++)
+		if ((want == WANT_ANY || S_ISDIR(f->attr.mode) == (want == WANT_DIR)) &&
+		    is_editable(s, f) && rng_below(&s->rng, ++n) == 0)
+			chosen = f;
+	return chosen;
+}
+
+size_t editor_count_files(const struct sim *s)
+{
+	const struct tree_copy *t = watch_past_present(s);
+	size_t n = 0;
+
+	for (size_t i = 0; i < t->n; i++)
+		n += load_owns(s->editors->load, t->files[i].path);
+	return n;
 }
 
 static const struct copied_file *choose_file(struct sim *s, enum wanted want)
@@ -177,11 +193,16 @@ static struct fs_op restore_file(struct sim *s)
 {
 	const uint64_t point = watch_past_any_point(s, &s->rng);
 	const struct copied_file *old = choose_in(s, &s->past->entries[point].tree, WANT_ANY);
-	const struct fs_str path = fs_str_of(old->path);
-	const struct copied_file *now = tree_find_path(watch_past_present(s), path);
-	const bool updates = now != NULL && now->attr.ino == old->attr.ino;
 	struct buf *steps = &s->editors->steps;
+	const struct copied_file *now;
+	struct fs_str path;
+	bool updates;
 
+	if (old == NULL)
+		return (struct fs_op){.kind = FS_OP_NONE};
+	path = fs_str_of(old->path);
+	now = tree_find_path(watch_past_present(s), path);
+	updates = now != NULL && now->attr.ino == old->attr.ino;
 	buf_clear(steps);
 	restore_step_put(steps, &(struct restore_step){updates ? RESTORE_UPDATE : RESTORE_CREATE,
 	                                               path, .ino = now != NULL ? now->attr.ino : 0,
@@ -196,7 +217,8 @@ static struct fs_op write_heartbeat(struct sim *s)
 {
 	const struct fs_str data = choose_data(s);
 
-	return (struct fs_op){FS_OP_PUT, FS_F_OWNED, .put = {FS_STR("beat"), data.p, data.len}};
+	return (struct fs_op){FS_OP_PUT, FS_F_OWNED,
+	                      .put = {load_path(s->editors->load, "beat"), data.p, data.len}};
 }
 
 struct fs_op editor_choose_change(struct sim *s)
@@ -208,25 +230,17 @@ struct fs_op editor_choose_change(struct sim *s)
 	        rename_file,       rename_file,       remove_name,    change_several,
 	        restore_file,      restore_file,      write_heartbeat};
 
-	if (s->editors->only_machines)
+	if (editor_count_files(s) == 0) /* this also creates their directory */
+		return write_heartbeat(s);
+	if (s->editors->only_machines && !s->calm)
 		return happens(s, 300) ? write_heartbeat(s) : (struct fs_op){.kind = FS_OP_NONE};
-	return watch_past_present(s)->n > FILES_MAX ? remove_name(s) : PICK(s, kinds)(s);
+	return editor_count_files(s) > FILES_MAX ? remove_name(s) : PICK(s, kinds)(s);
 }
 
 /* ---- the history's settings ---- */
 
-static struct fs_op set_history(struct sim *s)
-{
-	static const enum past_mode modes[] = {PAST_INHERIT, PAST_ON, PAST_METADATA, PAST_OFF};
-	const enum past_mode mode = happens(s, s->plan.modes) ? PICK(s, modes) : PAST_ON;
-
-	return (struct fs_op){FS_OP_PAST_SET,
-	                      .settings = {mode, s->plan.keep_s, s->plan.history_bytes}};
-}
-
-/* Make an operation that turns a directory's history on or off. Prefer directories that have files, or that already
- * have their own history mode. */
-static struct fs_op set_dir_mode(struct sim *s)
+/* Prefer directories that have files, or that already have their own history mode. */
+struct fs_op editor_choose_dir_mode(struct sim *s)
 {
 	static const enum past_mode modes[] = {PAST_INHERIT, PAST_ON, PAST_METADATA, PAST_OFF,
 	                                       PAST_OFF};
@@ -236,27 +250,9 @@ static struct fs_op set_dir_mode(struct sim *s)
 	                             : choose_file(s, WANT_FILE)->dir;
 	const struct copied_file *dir = tree_find_inode(watch_past_present(s), ino);
 
-	return (struct fs_op){
-	        FS_OP_ACCESS_SET,
-	        .access = {fs_str_of(dir != NULL && dir->dir != 0 ? dir->path : "a/a"),
-	                   FS_ACCESS_HISTORY, .level = PICK(s, modes)}};
-}
-
-struct fs_op editor_choose_setting(struct sim *s)
-{
-	const struct past_watch *w = s->past;
-
-	/* Change no setting yet, so that the leader has to turn the history on by itself. */
-	if (s->plan.history == SIM_HISTORY_NEW && w->modes_at == 0 &&
-	    s->now_us < s->plan.run_us / 4)
-		return (struct fs_op){.kind = FS_OP_NONE};
-	if (w->mode == PAST_OFF || w->keep_s != s->plan.keep_s ||
-	    w->bytes_max != s->plan.history_bytes || happens(s, 100))
-		return set_history(s);
-	if (s->plan.editors > 0 && happens(s, s->plan.modes / 2))
-		return set_dir_mode(s);
-	if (happens(s, 600))
-		return (struct fs_op){.kind = FS_OP_NONE};
-	return (struct fs_op){happens(s, 500) ? FS_OP_PAST_NAME : FS_OP_PAST_UNNAME,
-	                      .past.name = choose_name(s)};
+	return (struct fs_op){FS_OP_ACCESS_SET,
+	                      .access = {dir != NULL && dir->dir != 0
+	                                         ? fs_str_of(dir->path)
+	                                         : load_path(s->editors->load, "a/a"),
+	                                 FS_ACCESS_HISTORY, .level = PICK(s, modes)}};
 }

@@ -4,9 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include "../../src/raft/conf.h"
-#include "clones.h"
-#include "mount.h"
-#include "moves.h"
+#include "connections.h"
 #include "node.h"
 #include "programs.h"
 #include "rollbacks.h"
@@ -96,18 +94,6 @@ static void bridged_partition(struct sim *s, struct sim_node *v, struct rng *r)
 	partition(s, r, false, v->at);
 }
 
-static void lose_link(struct sim_node *v, raft_id peer)
-{
-	if (!node_takes_part(v))
-		return;
-	node_begin_turn(v);
-	replica_lost_node(v->replica, peer);
-	moves_close_connection(v, (unsigned)peer - 1);
-	clones_link_lost(v, (unsigned)peer - 1);
-	net_reconnect(v, (unsigned)peer - 1);
-	node_end_turn(v);
-}
-
 /* Break random connections of node `v`. Sometimes only one end notices this. */
 static void break_links(struct sim *s, struct sim_node *v, struct rng *r)
 {
@@ -115,9 +101,9 @@ static void break_links(struct sim *s, struct sim_node *v, struct rng *r)
 	for (unsigned i = 0; i < s->plan.nodes; i++) {
 		if (i == v->at || rng_permille(r, 400))
 			continue;
-		lose_link(v, i + 1);
+		connection_reset(v, &s->nodes[i]);
 		if (rng_permille(r, 700))
-			lose_link(&s->nodes[i], v->id);
+			connection_reset(&s->nodes[i], v);
 	}
 }
 
@@ -138,12 +124,18 @@ static void transfer(struct sim *s, struct sim_node *v, struct rng *r)
 	}
 }
 
-static void change(struct sim *s, struct sim_node *v, struct rng *r)
+static bool can_change(struct sim *s, const struct sim_node *v)
 {
 	/* During an upgrade, the admin adds no node of the old release: it may be too old by then. */
-	for (v = s->nodes; s->now_us >= s->plan.upgrade_us && v < s->nodes + s->plan.nodes; v++)
+	for (v = s->nodes; !calendar_has_old_release(s) && v < s->nodes + s->plan.nodes; v++)
 		if (v->is_old && !raft_conf_is_member(&v->conf_now, v->id))
-			return;
+			return false;
+	return !s->is_forked;
+}
+
+static void change(struct sim *s, struct sim_node *v, struct rng *r)
+{
+	(void)v;
 	operator_shuffle(s, r);
 }
 
@@ -154,35 +146,77 @@ void propose_at_leaders(struct sim *s, const struct fs_op *op)
 			node_propose(&s->nodes[i], op);
 }
 
+/* ---- clients, of any load ---- */
+
+static bool has_client(struct sim *s, const struct sim_node *v)
+{
+	(void)v;
+	for (const struct sim_host *h = s->hosts; h != NULL; h = h->next)
+		if (h->client != NULL)
+			return true;
+	return false;
+}
+
+static struct sim_host *choose_client(struct sim *s, struct rng *r)
+{
+	struct sim_host *chosen = NULL;
+	uint64_t n = 0;
+
+	for (struct sim_host *h = s->hosts; h != NULL; h = h->next)
+		if (h->client != NULL && rng_below(r, ++n) == 0)
+			chosen = h;
+	return chosen;
+}
+
+static void disturb_client(struct sim *s, struct sim_node *v, struct rng *r)
+{
+	(void)v;
+	host_cause_fault(choose_client(s, r), 2000000);
+}
+
 static void expire(struct sim *s, struct sim_node *v, struct rng *r)
 {
-	const struct sim_host *h = s->plan.mounts == 0 || rng_permille(r, 600)
-	                                   ? s->programs[rng_below(r, s->plan.clients)].host
-	                                   : s->mounts[rng_below(r, s->plan.mounts)].host;
+	struct sim_host *h = choose_client(s, r);
 	uint64_t session = client_session(h->client);
 
 	(void)v;
-	s->expires = true;
-	if (session != 0)
-		propose_at_leaders(s, &(struct fs_op){FS_OP_SESSION_EXPIRE, .session = session});
+	if (session == 0)
+		return;
+	h->expired_session = session;
+	propose_at_leaders(s, &(struct fs_op){FS_OP_SESSION_EXPIRE, .session = session});
 }
 
-static void break_lock(struct sim *s, struct sim_node *v, struct rng *r)
+static bool has_locks(struct sim *s, const struct sim_node *v)
 {
-	const char *path = sim_key_paths[rng_below(r, SIM_KEYS)];
-
 	(void)v;
-	propose_at_leaders(s, &(struct fs_op){FS_OP_LOCK_BREAK, .path = fs_str_of(path)});
+	for (const struct sim_load *l = s->loads; l < s->loads + SIM_LOADS; l++)
+		if (l->state == LOAD_RUNS && l->kind->n_locked > 0)
+			return true;
+	return false;
+}
+
+static void break_locks(struct sim *s, struct sim_node *v, struct rng *r)
+{
+	(void)v;
+	for (const struct sim_load *l = s->loads; l < s->loads + SIM_LOADS; l++) {
+		struct fs_op op = {.kind = FS_OP_LOCK_BREAK};
+
+		if (l->state != LOAD_RUNS || l->kind->n_locked == 0)
+			continue;
+		op.path = fs_str_of(l->kind->locked[rng_below(r, l->kind->n_locked)]);
+		propose_at_leaders(s, &op);
+	}
 }
 
 /* The limit leaves room for one number in each key, so a put always succeeds in the end. */
-static void set_quota(struct sim *s, struct sim_node *v, struct rng *r)
+static void set_quotas(struct sim *s, struct sim_node *v, struct rng *r)
 {
 	uint64_t bytes = rng_permille(r, 700) ? 8 * rng_between(r, SIM_KEYS, 2 * SIM_NUMBERS) : 0;
 
 	(void)v;
-	propose_at_leaders(s,
-	                   &(struct fs_op){FS_OP_QUOTA_SET, .quota = {FS_STR(SIM_KEY_DIR), bytes}});
+	for (const struct sim_load *l = s->loads; l < s->loads + SIM_LOADS; l++)
+		if (l->state == LOAD_RUNS && l->dir != NULL && l->dir[0] != '\0')
+			propose_at_leaders(s, &(struct fs_op){FS_OP_QUOTA_SET, .quota = {fs_str_of(l->dir), bytes}});
 }
 
 /* ---- clocks ---- */
@@ -195,6 +229,7 @@ static void clock_jump(struct sim *s, struct sim_node *v, struct rng *r)
 	sim_trace(s, "node %u: its clock jumps %llu ms, the date is off by %lld ms", v->at + 1,
 	          ull(us) / 1000, (long long)v->clock.date_us / 1000);
 	s->skipped_us += us;
+	s->clock_jumped_us = s->now_us;
 	node_set_clock(v, us, v->clock.rate);
 	/* A monotonic clock jumps only if this time has really passed, for example in a suspend.
 	 * Leases rely on that, so the time passes for the hosts, too. */
@@ -270,28 +305,33 @@ static void hanging_disk(struct sim *s, struct sim_node *v, struct rng *r)
 	v->hung_until = s->now_us + us;
 }
 
+static bool can_lose_data(struct sim *s, const struct sim_node *v)
+{
+	return node_has_sound_data(v) && !v->absent && operator_may_lose(s, v);
+}
+
 static void rot(struct sim *s, struct sim_node *v, struct rng *r)
 {
-	if (v->lost || v->rot != 0 || v->rotten || v->broken || !operator_may_lose(s, v))
-		return;
+	(void)s;
 	crash_later_restart(v, r);
 	v->rot = rng_next(r) | 1;
 }
 
 static void wipe(struct sim *s, struct sim_node *v, struct rng *r)
 {
-	if (v->lost || v->rot != 0 || v->rotten || v->broken || !operator_may_lose(s, v))
-		return;
+	(void)s;
 	crash_later_restart(v, r);
 	node_wipe(v);
 }
 
 /* Only a node that stays a voter is sure to get a copy. */
+static bool can_spoil(struct sim *s, const struct sim_node *v)
+{
+	return can_lose_data(s, v) && !v->seen.switching && operator_is_settled(s, v) && !calendar_is_upgrading(s);
+}
+
 static void spoil_store(struct sim *s, struct sim_node *v, struct rng *r)
 {
-	if (v->lost || v->rot != 0 || v->rotten || v->broken || v->spoiled || v->seen.switching ||
-	    s->certs != NULL || !operator_is_settled(s, v) || !operator_may_lose(s, v))
-		return;
 	if (rng_permille(r, 500))
 		crash_later_restart(v, r);
 	v->spoiled = place_spoil(v->place, v->up, r);
@@ -301,68 +341,77 @@ static void spoil_store(struct sim *s, struct sim_node *v, struct rng *r)
 
 /* ---- which, and when ---- */
 
-const struct sim_fault_kind sim_fault_kinds[SIM_FAULTS] = {
-        [FAULT_CRASH] = {"crash", 700, 9, crash},
-        [FAULT_CRASH_ALL] = {"crash_all", 250, 2, crash_all},
-        [FAULT_DISK_CRASH] = {"disk_crash", 700, 9, disk_crash},
-        [FAULT_PARTITION] = {"partition", 600, 9, full_partition},
-        [FAULT_ONE_WAY] = {"one_way", 400, 9, one_way_partition},
-        [FAULT_BRIDGE] = {"bridge", 300, 9, bridged_partition},
-        [FAULT_LINK] = {"link", 300, 9, break_links},
-        [FAULT_PAUSE] = {"pause", 400, 9, pause_node},
-        [FAULT_TRANSFER] = {"transfer", 500, 20, transfer},
-        [FAULT_CHANGE] = {"change", 400, 20, change},
-        [FAULT_CLOCK_JUMP] = {"clock_jump", 250, 9, clock_jump},
-        [FAULT_CLOCK_DRIFT] = {"clock_drift", 250, 9, clock_drift},
-        [FAULT_EIO] = {"eio", 250, 5, io_error},
-        [FAULT_FSYNC] = {"fsync", 250, 5, sync_error},
-        [FAULT_SHORT_WRITE] = {"short_write", 250, 9, short_write},
-        [FAULT_FULL] = {"full", 250, 9, full_disks},
-        [FAULT_HANG] = {"hang", 250, 5, hanging_disk},
-        [FAULT_ROT] = {"rot", 250, 4, rot},
-        [FAULT_WIPE] = {"wipe", 250, 4, wipe},
-        [FAULT_EXPIRE] = {"expire", 250, 9, expire},
-        [FAULT_BREAK] = {"break", 250, 20, break_lock},
-        [FAULT_QUOTA] = {"quota", 150, 9, set_quota},
+static const struct {
+	void (*happen)(struct sim *s, struct sim_node *v, struct rng *r);
+	bool (*is_possible)(struct sim *s, const struct sim_node *v); /* NULL: always */
+} kinds[SIM_FAULTS] = {
+        [FAULT_CRASH] = {crash, NULL},
+        [FAULT_CRASH_ALL] = {crash_all, NULL},
+        [FAULT_DISK_CRASH] = {disk_crash, NULL},
+        [FAULT_PARTITION] = {full_partition, NULL},
+        [FAULT_ONE_WAY] = {one_way_partition, NULL},
+        [FAULT_BRIDGE] = {bridged_partition, NULL},
+        [FAULT_LINK] = {break_links, NULL},
+        [FAULT_PAUSE] = {pause_node, NULL},
+        [FAULT_TRANSFER] = {transfer, NULL},
+        [FAULT_CHANGE] = {change, can_change},
+        [FAULT_CLOCK_JUMP] = {clock_jump, NULL},
+        [FAULT_CLOCK_DRIFT] = {clock_drift, NULL},
+        [FAULT_EIO] = {io_error, NULL},
+        [FAULT_FSYNC] = {sync_error, NULL},
+        [FAULT_SHORT_WRITE] = {short_write, NULL},
+        [FAULT_FULL] = {full_disks, NULL},
+        [FAULT_HANG] = {hanging_disk, NULL},
+        [FAULT_ROT] = {rot, can_lose_data},
+        [FAULT_WIPE] = {wipe, can_lose_data},
+        [FAULT_EXPIRE] = {expire, has_client},
+        [FAULT_BREAK] = {break_locks, has_locks},
+        [FAULT_QUOTA] = {set_quotas, NULL},
+        [FAULT_SPOIL] = {spoil_store, can_spoil},
+        [FAULT_HOST] = {disturb_client, has_client},
 };
 
-static const struct sim_fault_kind *draw_kind(const struct sim_plan *p, struct rng *r)
+void faults_cause(struct sim *s, enum sim_fault fault, struct sim_node *v, struct rng *r)
+{
+	if (!sim_has_faults(s) || (kinds[fault].is_possible != NULL && !kinds[fault].is_possible(s, v)))
+		return;
+	sim_trace(s, "fault: %s", sim_settings[PLAN_FIELD(weights) + fault].name);
+	sim_note_fault(s, &s->plan.weights[fault]);
+	kinds[fault].happen(s, v, r);
+}
+
+/* Returns SIM_FAULTS if the run has none of these faults. */
+static enum sim_fault draw_fault(const struct sim_plan *p, struct rng *r)
 {
 	uint64_t sum = 0, pick;
 	unsigned i = 0;
 
+	if (p->pool != 0 && rng_permille(r, 300))
+		return FAULT_FULL;
 	for (unsigned k = 0; k < SIM_FAULTS; k++)
 		sum += p->weights[k];
-	if (sum == 0)
-		return NULL;
-	for (pick = rng_below(r, sum); pick >= p->weights[i]; i++)
+	for (pick = rng_below(r, sum); i < SIM_FAULTS && pick >= p->weights[i]; i++)
 		pick -= p->weights[i];
-	return &sim_fault_kinds[i];
+	return i;
 }
 
 void faults_next(struct sim *s)
 {
 	uint64_t number = s->n_faults++;
 	struct rng r = {s->seed * 0x2545f4914f6cdd1du + number};
-	const struct sim_fault_kind *kind = draw_kind(&s->plan, &r);
+	const enum sim_fault fault = draw_fault(&s->plan, &r);
 	struct sim_node *v = &s->nodes[rng_below(&r, s->plan.nodes)];
 
-	if (s->calm || kind == NULL)
+	if (s->calm)
 		return;
 	sim_post(s, rng_between(&r, 1, 2 * s->plan.fault_every_us), SIM_FAULT, 0);
-	if ((s->plan.without >> (number % 64) & 1) != 0 || rollbacks_pauses_faults(s))
+	if ((s->plan.without >> (number % 64) & 1) != 0 || !sim_has_faults(s))
 		return;
-	if (witness_is_full(s)) { /* keep a server off, so that a leader needs the witness for long */
-		if (s->nodes[0].up)
-			node_crash(&s->nodes[0], END_POWER);
-		return;
-	}
-	if (s->plan.spoil != 0 && rng_permille(&r, (unsigned)s->plan.spoil)) {
-		spoil_store(s, v, &r);
-		return;
-	}
-	sim_trace(s, "fault %llu: %s", ull(number), kind->name);
-	kind->happen(s, v, &r);
+	/* Keep a server off, so that a leader needs the witness for long. */
+	if (witness_is_full(s) && s->nodes[0].up)
+		node_crash(&s->nodes[0], END_POWER);
+	if (fault != SIM_FAULTS)
+		faults_cause(s, fault, v, &r);
 }
 
 void faults_end(struct sim *s)
@@ -385,6 +434,6 @@ void faults_end(struct sim *s)
 		if (!v->up)
 			node_start(v);
 	}
-	if (s->totals.changes > 0 || s->operated || s->plan.nodes > s->plan.founders)
+	if (s->totals.changes > 0 || s->operated || s->plan.nodes > node_count_founders(s))
 		operator_start(s);
 }

@@ -112,8 +112,8 @@ void fork_memory_started(struct sim_node *v)
 		m = v->sim->rollbacks->nodes[v->at].memory = mem_zalloc(sizeof(*m));
 	if (v->sim->present != NULL)
 		v->sim->present->rollbacks->nodes[v->at].replayed_memory = m;
-	/* A new disk has no saved terms, and `raftctl recover` deletes them. */
-	if (m->incarnation != v->incarnation ||
+	/* A new or damaged disk has no saved terms, and `raftctl recover` deletes them. */
+	if (m->incarnation != v->incarnation || v->rotten ||
 	    raft_has_recovery_between(m->state.pos.term, store_applied(v->store).term))
 		m->applied.n = m->saved.n = 0;
 	m->incarnation = v->incarnation;

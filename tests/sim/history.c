@@ -37,7 +37,7 @@ static bool is_text(struct fs_str a, const char *b)
 static uint64_t value_of(const struct sim *s, const struct fs_op *op)
 {
 	for (unsigned i = 0; i < SIM_KEYS; i++) {
-		if (op->kind == FS_OP_WRITE && op->ino == s->keys[i].ino)
+		if (op->kind == FS_OP_WRITE && op->ino != 0 && op->ino == s->keys[i].ino)
 			return get_le64(op->write.data);
 		if (op->kind == FS_OP_PUT && is_text(op->put.path, sim_key_paths[i]))
 			return get_le64(op->put.data);

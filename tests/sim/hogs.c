@@ -6,9 +6,9 @@
 #include "editors.h"
 #include "watch_past.h"
 
-/* The flood stops after this many log entries. Simulated nodes trim the history in tiny steps, and would otherwise not
+/* The flood stops after this many changes. Simulated nodes trim the history in tiny steps, and would otherwise not
  * finish before the simulation times out. */
-#define ENTRIES_MAX    500u
+#define CHANGES_MAX    500u
 #define FILES_MAX      16u
 #define DATA_BYTES_MAX 6000u
 #define QUEUE          HOG_DIR "/queue/"
@@ -17,7 +17,7 @@ static struct fs_op remove_one(struct sim *s, const struct tree_copy *t)
 {
 	const char *path = t->files[rng_below(&s->rng, t->n)].path;
 
-	if (strncmp(path, QUEUE, strlen(QUEUE)) != 0)
+	if (strstr(path, QUEUE) == NULL)
 		return (struct fs_op){.kind = FS_OP_NONE};
 	return (struct fs_op){FS_OP_DELETE, FS_F_RECURSIVE, .path = fs_str_of(path)};
 }
@@ -29,9 +29,9 @@ struct fs_op hog_choose_change(struct sim *s)
 	const unsigned number = (unsigned)rng_below(&s->rng, 1000000);
 	const uint32_t len = (uint32_t)rng_below(&s->rng, number % 4 == 0 ? 50 : DATA_BYTES_MAX);
 
-	if (s->past->n_entries > ENTRIES_MAX)
+	if (s->editors->n_changes > CHANGES_MAX && !s->calm)
 		return (struct fs_op){.kind = FS_OP_NONE};
-	if (present->n > FILES_MAX)
+	if (editor_count_files(s) > FILES_MAX)
 		return remove_one(s, present);
 	if (s->plan.hog == HOG_NEW_FILES)
 		(void)snprintf(path, sizeof(path), QUEUE "%u", number);
@@ -41,5 +41,5 @@ struct fs_op hog_choose_change(struct sim *s)
 		(void)snprintf(path, sizeof(path), HOG_DIR "/%u",
 		               number % (s->plan.hog == HOG_BUSY_FILE ? 1 : 3));
 	memset(data, (int)(number % 256), len);
-	return (struct fs_op){FS_OP_PUT, .put = {fs_str_of(path), data, len}};
+	return (struct fs_op){FS_OP_PUT, .put = {load_path(s->editors->load, path), data, len}};
 }

@@ -10,11 +10,12 @@
 
 #define N_HOLDERS  3u
 #define TIMEOUT_MS 2000u
-#define LOCK_PATH  "job.lock"
+#define LOCK_PATH  "+holders/job.lock"
 
 struct sim_holder {
 	struct sim_host *host;
 	struct holder holder;
+	raft_index broken_at; /* the last entry with which an operator has broken the locks */
 };
 
 static void begin_round(void *ctx);
@@ -33,7 +34,12 @@ static void check_holder(void *ctx)
 	struct sim *s = h->host->sim;
 	struct fs_result res;
 
-	if (s->calm || !may_run(h))
+	if (!may_run(h))
+		return;
+	load_note_success(h->host->load);
+	/* An operator waits for no deadline. And a node grants a lock before it has finished that entry. */
+	if (h->holder.token < h->broken_at || h->holder.session == h->host->expired_session ||
+	    h->holder.token > store_applied(s->newest).index)
 		return;
 	rfs_check(store_read(s->newest, &op, &res, NULL) == 0);
 	if (res.err != 0 || res.value != h->holder.token)
@@ -100,17 +106,17 @@ static void begin_round(void *ctx)
 	                    on_created, h);
 }
 
-void holders_start(struct sim *s)
+static void start_holders(struct sim_load *load)
 {
-	if (s->plan.holds == 0)
-		return;
+	struct sim *s = load->sim;
+
 	s->holders = mem_calloc(N_HOLDERS, sizeof(*s->holders));
 	for (unsigned i = 0; i < N_HOLDERS; i++) {
 		struct client_opts opts = {.session_timeout_ms =
 		                                   (uint32_t)rng_between(&s->rng, 500, 1500)};
 		struct sim_holder *h = &s->holders[i];
 
-		h->host = host_new(s, "holder", i, rng_between(&s->rng, 910, 1100));
+		h->host = load_add_host(load, "holder", i, rng_between(&s->rng, 910, 1100));
 		h->host->after_event = check_holder;
 		h->host->ctx = h;
 		host_boot(h->host, &opts);
@@ -118,19 +124,26 @@ void holders_start(struct sim *s)
 	}
 }
 
-void holders_check(struct sim *s)
+static void check_holders(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
 {
-	for (unsigned i = 0; s->holders != NULL && i < N_HOLDERS; i++)
-		check_holder(&s->holders[i]);
+	for (struct sim_holder *h = s->holders; h < s->holders + N_HOLDERS; h++) {
+		if (cmd != NULL && cmd->op->kind == FS_OP_LOCK_BREAK &&
+		    res->attr.ino == h->holder.ino)
+			h->broken_at = res->index;
+		check_holder(h);
+	}
 }
 
-void holders_end(struct sim *s)
-{
-	for (unsigned i = 0; s->holders != NULL && i < N_HOLDERS; i++)
-		host_kill(s->holders[i].host);
-}
-
-void holders_free(struct sim *s)
+static void free_holders(struct sim *s)
 {
 	free(s->holders);
 }
+
+const struct load_kind holders_load = {
+        .setting = PLAN_FIELD(holds),
+        .locked = (const char *const[]){LOCK_PATH},
+        .n_locked = 1,
+        .start = start_holders,
+        .check = check_holders,
+        .free = free_holders,
+};

@@ -4,12 +4,8 @@
 #ifndef RFS_SIM_HOLDERS_H
 #define RFS_SIM_HOLDERS_H
 
-#include "host.h"
+#include "loads.h"
 
-void holders_start(struct sim *s);
-/* Check that no host has lost its lock too early. Call this after each change of the reference store (sim.newest). */
-void holders_check(struct sim *s);
-void holders_end(struct sim *s); /* call this when the simulator stops injecting faults */
-void holders_free(struct sim *s);
+extern const struct load_kind holders_load;
 
 #endif

@@ -188,6 +188,13 @@ static void open_client(struct sim_host *h, const struct client_opts *opts)
 	h->client = client_open(&shell, opts);
 }
 
+static void read_cluster_file(const struct sim *s, struct client_opts *opts)
+{
+	opts->n_nodes = s->plan.nodes;
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		opts->nodes[i] = host_node(s, i);
+}
+
 void host_boot(struct sim_host *h, struct client_opts *opts)
 {
 	struct sim *s = h->sim;
@@ -195,19 +202,18 @@ void host_boot(struct sim_host *h, struct client_opts *opts)
 	rfs_check(h->client == NULL);
 	if (rng_permille(&s->rng, 800))
 		(void)snprintf(opts->cluster, sizeof(opts->cluster), "sim");
-	opts->n_nodes = s->plan.nodes;
-	for (unsigned i = 0; i < s->plan.nodes; i++) {
-		opts->nodes[i] = host_node(s, i);
-		rfs_check(opts->nodes[i].port != 0);
-	}
+	read_cluster_file(s, opts);
 	open_client(h, opts);
 }
 
 void host_replace_client(struct sim_host *h)
 {
-	const struct client_opts opts = *client_get_opts(h->client);
+	struct client_opts opts = *client_get_opts(h->client);
 
 	sim_trace(h->sim, "%s: hands over to a new process", h->name);
+	sim_note_fault(h->sim, &h->sim->plan.handover_us);
+	h->sim->totals.handovers++;
+	read_cluster_file(h->sim, &opts);
 	end_client(h, false);
 	open_client(h, &opts);
 }
@@ -226,13 +232,19 @@ void host_kill(struct sim_host *h)
 	end_program(h, sim_chance(h->sim, 500));
 }
 
+void host_switch_off(struct sim_host *h)
+{
+	/* A simulated program that is killed during client_close() restarts at once. So repeat the kill until the host
+	 * has no client. */
+	while (h->client != NULL)
+		host_kill(h);
+	h->life++;
+}
+
 void hosts_kill_all(struct sim *s)
 {
 	for (struct sim_host *h = s->hosts; h != NULL; h = h->next)
-		/* A simulated program that is killed during client_close() restarts at once. So repeat the kill until
-		 * the host has no client. */
-		while (h->client != NULL)
-			host_kill(h);
+		host_switch_off(h);
 }
 
 /* ---- faults ---- */

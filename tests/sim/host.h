@@ -20,6 +20,7 @@ struct sim_command {
 
 struct sim_host {
 	struct sim *sim;
+	struct sim_load *load; /* NULL: it belongs to none */
 	char name[16];         /* the host's name in traces and errors, such as "mount 2" */
 	uint64_t id;           /* the id of the host's certificate, as in struct fs_caller */
 	enum fs_right right;   /* what the role of the host's certificate allows */
@@ -37,7 +38,8 @@ struct sim_host {
 	/* The host's clock is `jumped_us` ahead, and runs at `rate` permille of the simulation's speed. */
 	uint64_t jumped_us, rate;
 	uint64_t frozen_until_us;
-	unsigned line; /* see lines.h */
+	uint64_t expired_session; /* the last one that an operator has tried to end */
+	unsigned line;            /* see lines.h */
 	/* The host is cut off from each node until this time, in each direction. Frames are delayed and not
 	 * lost, because TCP retransmits them. */
 	uint64_t cut_until_us[HOST_DIRECTIONS][SIM_NODES_MAX];
@@ -61,6 +63,7 @@ void host_boot(struct sim_host *h, struct client_opts *opts);
 /* End the simulated program on `h` at once, like kill -9 or a power failure. Its pending callbacks are never called. Do
  * not call this from a callback of the client. */
 void host_kill(struct sim_host *h);
+void host_switch_off(struct sim_host *h); /* end its program and its timers for good */
 /* Simulate the handover of a mount to a new process: replace the client of `h` by a new one without a session. Unlike
  * host_kill(), this keeps the timers of host_after(). */
 void host_replace_client(struct sim_host *h);

@@ -11,7 +11,6 @@
 #define SMALL_BYTES_MAX 1360u
 #define NETWORK_US      100u
 #define CHANGE_EVERY_US 1500000u
-#define CHANGING_RUN_US 6000000u
 
 /* ---- packets ---- */
 
@@ -116,6 +115,10 @@ static void change_a_line(void *sim)
 
 	if (s->calm)
 		return;
+	sim_after(s, rng_below(r, CHANGE_EVERY_US), change_a_line, s);
+	if (!sim_has_faults(s))
+		return;
+	sim_note_fault(s, &s->plan.links);
 	line_mend(s, at);
 	if (kind == WIRE_LINK_GOOD)
 		line_drop_connections(s, at);
@@ -123,40 +126,17 @@ static void change_a_line(void *sim)
 		line_spoil(s, at, (enum wire_link_fault)kind);
 	else
 		line_weaken(s, at);
-	sim_after(s, rng_below(r, CHANGE_EVERY_US), change_a_line, s);
 }
 
 /* ---- the run ---- */
 
-/* Moves, certificates, clones and rollbacks have their own models of connections. */
-void lines_adjust_plan(struct sim_plan *p, uint64_t seed)
-{
-	static const unsigned sizes[] = {1, 2, 3, 3, 3, 3, 3, 5};
-	struct rng r = {~seed << 7};
-
-	rfs_check(plan_set(p, "move_every_us=0,errand_every_us=0,clone=0,rollback=0,fork=0,forge=0,"
-	                      "delay_min_us=10,delay_max_us=100,drop=0,duplicate=0,old_message=0"));
-	if (p->links != LINKS_TRANSFERS) {
-		p->run_us = p->admin != 0 ? 2 * p->run_us : max_u64(p->run_us, CHANGING_RUN_US);
-		return;
-	}
-	p->nodes = p->founders = sizes[rng_below(&r, sizeof(sizes) / sizeof(sizes[0]))];
-	p->witness = p->nodes == 3 && rng_permille(&r, 300);
-	rfs_check(plan_set(
-	        p, "clients=0,mounts=0,workstations=0,walkers=0,editors=0,rights_every_us=0,"
-	           "history=0,first_version=0,anonymous=1,fault_every_us=0,short_us=0,slow_disk=0,"
-	           "slow_message=0,damage=0,install_crash=0,chunk_bytes=0,segment_bytes=65536,"
-	           "uncommitted_bytes=8388608,session_ms=10000"));
-}
-
 void lines_start(struct sim *s)
 {
-	if (s->plan.links == LINKS_NONE)
+	if (s->plan.links + s->plan.transfers == 0)
 		return;
 	s->lines = mem_zalloc(sizeof(*s->lines));
 	s->lines->rng.s = rng_next(&s->rng);
-	peers_start_dialing(s);
-	if (s->plan.links == LINKS_CHANGING && s->plan.admin == 0)
+	if (s->plan.links != 0 && s->plan.admin == 0)
 		sim_after(s, CHANGE_EVERY_US, change_a_line, s);
 }
 

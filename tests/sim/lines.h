@@ -3,8 +3,8 @@
  *
  *   lines.c      what a line does to a packet, and the faults of lines
  *   pipe.h       a TCP connection between two lines
- *   peers.c      the connections between nodes
- *   transfers.c  the load and the checks of LINKS_TRANSFERS
+ *   peers.c      the pipes between nodes
+ *   transfers.c  with the setting `transfers`: no operation may take much longer than its bytes need
  *   admin_links.c  checks what raftctl says about the links (admin.h) */
 #ifndef RFS_SIM_LINES_H
 #define RFS_SIM_LINES_H
@@ -15,13 +15,6 @@
 #define LINE_KBIT_S_MIN   256u /* of a usable line */
 #define LINES_OF_HOSTS    2u   /* the hosts without a node share these */
 #define LINES             (SIM_NODES_MAX + LINES_OF_HOSTS)
-
-enum sim_links_mode {
-	LINKS_NONE,
-	LINKS_CHANGING, /* lines get and lose faults, beside the run's other loads and faults */
-	/* A majority has usable lines. No operation may time out, or take much longer than its bytes need. */
-	LINKS_TRANSFERS,
-};
 
 /* Zeros: a perfect line. The buffers of a slow line have no limit. */
 struct sim_line {
@@ -37,7 +30,6 @@ struct sim_peer {
 	struct sim_node *from, *to;
 	uint64_t from_life, to_life;
 	struct pipe *pipe; /* NULL: none */
-	bool was_ready;
 	int end_code;
 };
 
@@ -51,7 +43,6 @@ struct sim_lines {
 };
 
 /* lines.c */
-void lines_adjust_plan(struct sim_plan *p, uint64_t seed); /* call this before plan_settle() */
 void lines_start(struct sim *s);
 void lines_mend_all(struct sim *s);
 void lines_free(struct sim *s);
@@ -67,7 +58,10 @@ bool lines_carry(struct sim *s, struct sim_line *from, struct sim_line *to, uint
 
 /* peers.c */
 extern const struct replica_links peers_links;
-void peers_start_dialing(struct sim *s);
+void peers_dial(struct sim_node *from, struct sim_node *to);
+void peers_hang_up(const struct sim_node *from, raft_id to);
+/* Whether the last pipe has not ended yet. If an earlier process of `from` has left it, this call hangs up. */
+bool peers_have_pipe(const struct sim_node *from, raft_id to);
 bool peers_are_connected(const struct sim_node *from, raft_id to);
 void peers_put(const struct sim_node *from, raft_id to, const struct wire_message *m);
 

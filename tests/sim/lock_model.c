@@ -155,13 +155,14 @@ static int count_bytes(const struct model_lock *list)
 
 static void compare_with_store(struct sim *s, const struct lock_model *m)
 {
-	const struct fs_op list = {FS_OP_LOCK_LIST, .list.bytes_max = FS_READ_BYTES_MAX};
+	const struct fs_op list = {FS_OP_LOCK_LIST, .ino = m->ino,
+	                           .list.bytes_max = FS_READ_BYTES_MAX};
 	const struct fs_result res = tree_read(s, s->newest, &list);
 	struct reader r = reader_of(res.data, res.data_len);
 	int unseen = count_bytes(m->held) + count_bytes(m->waiting);
 	struct fs_lock l;
 
-	while (fs_lock_next(&r, &l)) {
+	while (fs_lock_next(&r, &l) && l.ino == m->ino) {
 		const bool waits = (l.flags & FS_F_LOCK_WAIT) != 0;
 		const struct model_lock stored = {.session = l.session,
 		                                  .owner = l.owner,
@@ -180,7 +181,8 @@ static void compare_with_store(struct sim *s, const struct lock_model *m)
 void lock_model_follow(struct sim *s, struct lock_model *m, const struct store_cmd *cmd,
                        const struct fs_result *res)
 {
-	const enum fs_op_kind kind = cmd->op->kind;
+	const enum fs_op_kind kind =
+	        cmd->op->ino == 0 || cmd->op->ino == m->ino ? cmd->op->kind : FS_OP_NONE;
 
 	if (res->err == RFS_ESESSION || res->err == RFS_EUNKNOWN || res->err == RFS_EBUSYLIMIT)
 		return;
@@ -196,6 +198,9 @@ void lock_model_follow(struct sim *s, struct lock_model *m, const struct store_c
 		unlock_bytes(m, lock_of_command(cmd));
 	} else if (kind == FS_OP_LOCK_CANCEL && res->err == 0) {
 		remove_requests(m, cmd->session, cmd->op->lock_seq);
+	} else if (kind == FS_OP_LOCK_BREAK && res->err == 0 && res->attr.ino == m->ino) {
+		while (m->held != NULL)
+			remove_lock(&m->held, m->held);
 	} else if (kind == FS_OP_SESSION_EXPIRE && res->err == 0) {
 		remove_requests(m, cmd->op->session, 0);
 	} else if (kind == FS_OP_SESSION_CLOSE) {

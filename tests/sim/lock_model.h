@@ -9,6 +9,7 @@
 #define LOCK_MODEL_BYTES 4u /* all locked ranges lie within this many bytes */
 
 struct lock_model {
+	uint64_t ino;
 	struct model_lock *held, *waiting;
 };
 

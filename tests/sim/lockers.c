@@ -10,6 +10,7 @@
 #define N_PROCESSES  9u
 #define TIMEOUT_MS   500u
 #define PAUSE_US_MAX 30000u
+#define LOCK_PATH    "+lockers/job.lock"
 
 struct locker {
 	struct sim_host *host;
@@ -51,6 +52,8 @@ static void on_locked(void *locker, const struct fs_result *res)
 	struct locker *l = locker;
 	const bool wants_more = res->err == 0 && rng_permille(&l->host->sim->rng, 300);
 
+	if (res->err == 0)
+		load_note_success(l->host->load);
 	pause_before(l, wants_more ? ask_for_lock : unlock_all);
 }
 
@@ -71,34 +74,32 @@ static void ask_for_lock(void *locker)
 	(void)client_submit(l->host->client, &op, TIMEOUT_MS, on_locked, l);
 }
 
-/* Before protocol version 6, locks behave differently from those of Linux. So the processes begin to lock only when the
- * cluster has that version. */
 static void on_created(void *locker, const struct fs_result *res)
 {
 	struct locker *l = locker;
 
-	if (res->err == 0 && client_protocol_version(l->host->client) >= FS_VERSION_1_0)
-		l->ino = res->attr.ino;
+	if (res->err == 0)
+		l->ino = l->host->sim->lockers->model.ino = res->attr.ino;
 	pause_before(l, l->ino != 0 ? ask_for_lock : create_file);
 }
 
 static void create_file(void *locker)
 {
 	struct locker *l = locker;
-	const struct fs_op op = {FS_OP_PUT, .put.path = FS_STR("job.lock")};
+	const struct fs_op op = {FS_OP_PUT, .put.path = FS_STR(LOCK_PATH)};
 
 	(void)client_submit(l->host->client, &op, TIMEOUT_MS, on_created, l);
 }
 
-void lockers_start(struct sim *s)
+static void start_lockers(struct sim_load *load)
 {
-	if (s->plan.locks == 0)
-		return;
+	struct sim *s = load->sim;
+
 	s->lockers = mem_zalloc(sizeof(*s->lockers));
 	for (unsigned i = 0; i < N_HOSTS; i++) {
 		struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms};
 
-		s->lockers->hosts[i] = host_new(s, "locker", i, 1000);
+		s->lockers->hosts[i] = load_add_host(load, "locker", i, 1000);
 		host_boot(s->lockers->hosts[i], &opts);
 	}
 	for (unsigned i = 0; i < N_PROCESSES; i++) {
@@ -111,21 +112,24 @@ void lockers_start(struct sim *s)
 	}
 }
 
-void lockers_check(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
+static void check_lockers(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
 {
-	if (s->lockers != NULL)
+	if (s->lockers->model.ino != 0 && load_is_new_command(s, cmd, res))
 		lock_model_follow(s, &s->lockers->model, cmd, res);
 }
 
-void lockers_end(struct sim *s)
+static void free_lockers(struct sim *s)
 {
-	for (unsigned i = 0; s->lockers != NULL && i < N_HOSTS; i++)
-		host_kill(s->lockers->hosts[i]);
-}
-
-void lockers_free(struct sim *s)
-{
-	if (s->lockers != NULL)
-		lock_model_free(&s->lockers->model);
+	lock_model_free(&s->lockers->model);
 	free(s->lockers);
 }
+
+const struct load_kind lockers_load = {
+        .setting = PLAN_FIELD(locks),
+        .version = FS_VERSION_1_0, /* earlier locks differ from those of Linux */
+        .locked = (const char *const[]){LOCK_PATH},
+        .n_locked = 1,
+        .start = start_lockers,
+        .check = check_lockers,
+        .free = free_lockers,
+};

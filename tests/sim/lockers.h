@@ -4,13 +4,8 @@
 #ifndef RFS_SIM_LOCKERS_H
 #define RFS_SIM_LOCKERS_H
 
-#include "host.h"
+#include "loads.h"
 
-void lockers_start(struct sim *s);
-/* Compare the store's locks with the model of Linux. Call this when the reference store (sim.newest) has executed a
- * command, but not for a duplicate that a client has resent. */
-void lockers_check(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res);
-void lockers_end(struct sim *s); /* call this when the simulator stops injecting faults */
-void lockers_free(struct sim *s);
+extern const struct load_kind lockers_load;
 
 #endif

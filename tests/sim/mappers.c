@@ -9,6 +9,7 @@
 
 #define N_MAPPERS  3u
 #define TIMEOUT_MS 2000u
+#define LOCK_PATH  "+mappers/lock.mdb"
 
 struct sim_mapper {
 	struct sim_host *host;
@@ -62,6 +63,8 @@ static void on_mapped(void *mapper, const struct fs_result *res)
 	struct sim *s = m->host->sim;
 
 	m->session = res->err == 0 ? client_session(m->host->client) : 0;
+	if (res->err == 0)
+		load_note_success(m->host->load);
 	for (const struct sim_mapper *other = s->mappers; other < s->mappers + N_MAPPERS; other++)
 		if (other != m && holds_lock(s, other->session) && holds_lock(s, m->session))
 			sim_fail(s, "%s and %s have both mapped and locked a file", m->host->name,
@@ -99,9 +102,7 @@ static void on_created(void *mapper, const struct fs_result *res)
 {
 	struct sim_mapper *m = mapper;
 
-	m->ino = res->err == 0 && client_protocol_version(m->host->client) >= FS_VERSION_0_4
-	                 ? res->attr.ino
-	                 : 0;
+	m->ino = res->err == 0 ? res->attr.ino : 0;
 	host_after(m->host, 1000, begin_round, m);
 }
 
@@ -113,32 +114,35 @@ static void begin_round(void *mapper)
 		submit(m, FS_OP_LOCK, FS_F_LOCK_BYTES, on_tried);
 	else
 		(void)client_submit(m->host->client,
-		                    &(struct fs_op){FS_OP_PUT, .put.path = FS_STR("lock.mdb")},
+		                    &(struct fs_op){FS_OP_PUT, .put.path = FS_STR(LOCK_PATH)},
 		                    TIMEOUT_MS, on_created, m);
 }
 
-void mappers_start(struct sim *s)
+static void start_mappers(struct sim_load *load)
 {
-	if (s->plan.maps == 0)
-		return;
+	struct sim *s = load->sim;
+
 	s->mappers = mem_calloc(N_MAPPERS, sizeof(*s->mappers));
 	for (unsigned i = 0; i < N_MAPPERS; i++) {
 		struct sim_mapper *m = &s->mappers[i];
 
-		m->host = host_new(s, "mapper", i, 1000);
+		m->host = load_add_host(load, "mapper", i, 1000);
 		host_boot(m->host, &(struct client_opts){.session_timeout_ms =
 		                                                 (uint32_t)s->plan.session_ms});
 		host_after(m->host, 1000, begin_round, m);
 	}
 }
 
-void mappers_end(struct sim *s)
-{
-	for (unsigned i = 0; s->mappers != NULL && i < N_MAPPERS; i++)
-		host_kill(s->mappers[i].host);
-}
-
-void mappers_free(struct sim *s)
+static void free_mappers(struct sim *s)
 {
 	free(s->mappers);
 }
+
+const struct load_kind mappers_load = {
+        .setting = PLAN_FIELD(maps),
+        .version = FS_VERSION_0_4,
+        .locked = (const char *const[]){LOCK_PATH},
+        .n_locked = 1,
+        .start = start_mappers,
+        .free = free_mappers,
+};

@@ -4,10 +4,8 @@
 #ifndef RFS_SIM_MAPPERS_H
 #define RFS_SIM_MAPPERS_H
 
-#include "host.h"
+#include "loads.h"
 
-void mappers_start(struct sim *s);
-void mappers_end(struct sim *s); /* call this when the simulator stops injecting faults */
-void mappers_free(struct sim *s);
+extern const struct load_kind mappers_load;
 
 #endif

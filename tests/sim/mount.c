@@ -1,4 +1,4 @@
-/* What simulated mounts do, and what goes wrong with them. They end when the faults end. */
+/* What simulated mounts do, and what goes wrong with them. */
 #include "mount.h"
 
 #include <stdlib.h>
@@ -8,17 +8,21 @@
 #include "../../src/base/mem.h"
 #include "../../src/client/handover.h"
 #include "../../src/store/footprint.h"
-#include "../support/engine_mem.h"
 #include "jobs.h"
 #include "node.h"
 #include "programs.h"
 
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
-#define FOREVER_MS     1000000u
+#define FOREVER_MS     (1ull << 40)
 #define LONG_LOCK_US   2000000u
 
 static void work(void *ctx);
 static void hand_over(void *ctx);
+
+static uint64_t top_of(const struct sim_mount *m)
+{
+	return m->host->load->ino;
+}
 
 /* ---- a mount's life ---- */
 
@@ -33,7 +37,7 @@ static void boot_mount(struct sim *s, struct sim_mount *m)
 	struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms / 2,
 	                           .cache_bytes = rng_permille(&s->rng, 200) ? 2000 : 1u << 20,
 	                           .read_local = (uint64_t)(m - s->mounts) < s->plan.locals,
-	                           .prefetches = s->seed >= SIM_ANY_KEY_SEED,
+	                           .prefetches = s->plan.prefetch != 0,
 	                           .on_session_lost = on_session_lost,
 	                           .ctx = m};
 
@@ -53,35 +57,24 @@ static void cause_fault(struct sim *s, struct sim_mount *m)
 	boot_mount(s, m);
 }
 
-void mounts_start(struct sim *s)
+static void start_mounts(struct sim_load *load)
 {
-	const struct store_opts opts = {.open_engine = engine_mem_open,
-	                                .version_max = plan_version(&s->plan)};
+	struct sim *s = load->sim;
 
-	rfs_check(store_open(&s->newest, "", &opts, NULL) == 0);
-	place_set_limits(s->newest);
-	place_set_key_limits(s->newest, &s->plan);
 	s->mounts = mem_calloc(SIM_MOUNTS_MAX, sizeof(*s->mounts));
 	for (unsigned i = 0; i < s->plan.mounts; i++) {
 		struct sim_mount *m = &s->mounts[i];
 
-		m->host = host_new(s, "mount", i, rng_between(&s->rng, 910, 1200));
+		m->host = load_add_host(load, "mount", i, rng_between(&s->rng, 910, 1200));
 		m->host->after_event = watch_cache;
 		m->host->ctx = m;
 		boot_mount(s, m);
 	}
 }
 
-void mounts_end(struct sim *s)
-{
-	for (unsigned i = 0; i < s->plan.mounts; i++)
-		host_kill(s->mounts[i].host);
-}
-
-void mounts_free(struct sim *s)
+static void free_mounts(struct sim *s)
 {
 	free(s->mounts);
-	store_close(s->newest);
 }
 
 /* ---- requests ---- */
@@ -99,6 +92,8 @@ static void on_result(void *ctx, const struct fs_result *res)
 	else if (r->op.kind == FS_OP_MKNOD) /* its result is cached, too */
 		PICK(s, m->reads) = (struct fs_op){
 		        FS_OP_LOOKUP, .entry = {r->op.create.parent, r->op.create.name}};
+	if (res->err == 0)
+		load_note_success(m->host->load);
 	if (r->op.kind == FS_OP_LOCK)
 		m->locked = res->err == 0;
 	if (r->op.kind == FS_OP_SETATTR && res->err == RFS_ENOQUORUM)
@@ -161,21 +156,22 @@ static void hand_over(void *ctx)
 
 static struct fs_op choose_etcd_change(struct sim *s, struct sim_mount *m, struct fs_str path)
 {
+	struct sim_load *load = m->host->load;
 	const struct etcd_step steps[] = {{ETCD_PUT, .range.key = path},
 	                                  {ETCD_DELETE, .range.key = path},
-	                                  {ETCD_DELETE, .range = {FS_STR("a/"), FS_STR("a0")}}};
+	                                  {ETCD_DELETE, .range = {load_path(load, "a/"), load_path(load, "a0")}}};
 	struct buf b = {0};
 	struct fs_op op = {.kind = FS_OP_ETCD_CHANGE};
 	struct etcd_step step = PICK(s, steps);
 
-	if (s->seed >= SIM_ANY_KEY_SEED &&
+	if (s->plan.any_key != 0 &&
 	    client_protocol_version(m->host->client) >= FS_VERSION_0_2) {
 		static const char *const keys[] = {"a", "/a", "a/a", "/a/b", "a/", "b/a", "b"};
 
 		op.flags = FS_F_ANY_KEY;
 		step.range.dialect = rng_permille(&s->rng, 800) ? ETCD_EXACT : ETCD_LOOSE;
 		if (step.range.end.len == 0)
-			step.range.key = fs_str_of(PICK(s, keys));
+			step.range.key = load_path(load, PICK(s, keys));
 	}
 	etcd_step_put(&b, &step);
 	rfs_check(b.len <= sizeof(m->steps));
@@ -189,8 +185,8 @@ static struct fs_op choose_operation(struct sim *s, struct sim_mount *m, enum fs
 {
 	static const char *const names[] = {"a", "b"}, *const paths[] = {"a", "b", "a/a", "a/b"};
 	static const uint32_t types[] = {S_IFREG, S_IFDIR, S_IFIFO};
-	uint64_t ino = PICK(s, m->inos), dir = rng_permille(&s->rng, 800) ? FS_ROOT_INO : ino;
-	struct fs_str name = fs_str_of(PICK(s, names)), path = fs_str_of(PICK(s, paths));
+	uint64_t ino = PICK(s, m->inos), dir = rng_permille(&s->rng, 800) ? top_of(m) : ino;
+	struct fs_str name = fs_str_of(PICK(s, names)), path = load_path(m->host->load, PICK(s, paths));
 
 	if (kind == FS_OP_MKNOD && s->plan.nameless != 0)
 		return (struct fs_op){kind, FS_F_TMPFILE, .create = {dir, FS_STR(""), S_IFREG}};
@@ -205,7 +201,7 @@ static struct fs_op choose_operation(struct sim *s, struct sim_mount *m, enum fs
 	if (kind == FS_OP_DELETE)
 		return (struct fs_op){kind, FS_F_RECURSIVE, .path = path};
 	if (kind == FS_OP_RENAME)
-		return (struct fs_op){kind, .entry = {dir, name, FS_ROOT_INO, FS_STR("b"), ino}};
+		return (struct fs_op){kind, .entry = {dir, name, top_of(m), FS_STR("b"), ino}};
 	if (kind == FS_OP_LOOKUP || kind == FS_OP_UNLINK)
 		return (struct fs_op){kind, .entry = {dir, name, .keep_ino = ino}};
 	if (kind == FS_OP_LINK)
@@ -255,12 +251,12 @@ static void read_something(struct sim *s, struct sim_mount *m)
 static void replace_leader(struct sim *s)
 {
 	if (s->plan.weights[FAULT_TRANSFER] > 0 && s->plan.fault_every_us > 0 && s->plan.mounts > 1)
-		sim_fault_kinds[FAULT_TRANSFER].happen(s, s->nodes, &s->rng);
+		faults_cause(s, FAULT_TRANSFER, s->nodes, &s->rng);
 }
 
 static void lock_or_unlock(struct sim *s, struct sim_mount *m)
 {
-	const struct fs_op op = {m->locked ? FS_OP_UNLOCK : FS_OP_LOCK, .ino = FS_ROOT_INO};
+	const struct fs_op op = {m->locked ? FS_OP_UNLOCK : FS_OP_LOCK, .ino = top_of(m)};
 	struct fs_result res;
 
 	m->locked = false;
@@ -269,7 +265,7 @@ static void lock_or_unlock(struct sim *s, struct sim_mount *m)
 	} else if (op.kind == FS_OP_LOCK) {
 		s->totals.local_locks++;
 		m->locked = true;
-		if (!store_lock_stays(s->newest, FS_ROOT_INO, res.value))
+		if (!store_lock_stays(s->newest, top_of(m), res.value))
 			sim_fail(s, "%s takes a lock that does not stay with it", m->host->name);
 		/* The worst moment for a fault is before the claim of a lock that is held long. */
 		if (sim_chance(s, 20 * s->plan.mount_fault)) {
@@ -296,7 +292,7 @@ static void outdate_reply(struct sim *s, struct sim_mount *m)
 	host_lose_replies(m->host, rng_below(&s->rng, 3000 * s->plan.lease_ms));
 	begin_request(other, &other->change,
 	              (struct fs_op){FS_OP_RENAME, .entry = {op->create.parent, op->create.name,
-	                                                     FS_ROOT_INO, to}});
+	                                                     top_of(m), to}});
 }
 
 /* End the mount's SETATTR when it has not been sent to the new leader yet. */
@@ -318,7 +314,7 @@ static void transfer_leadership(void *mount)
 {
 	struct sim *s = ((struct sim_mount *)mount)->host->sim;
 
-	sim_fault_kinds[FAULT_TRANSFER].happen(s, s->nodes, &s->rng);
+	faults_cause(s, FAULT_TRANSFER, s->nodes, &s->rng);
 	expire_without_leader(mount);
 }
 
@@ -326,7 +322,7 @@ static void split_nodes(void *mount)
 {
 	struct sim *s = ((struct sim_mount *)mount)->host->sim;
 
-	sim_fault_kinds[FAULT_PARTITION].happen(s, s->nodes, &s->rng);
+	faults_cause(s, FAULT_PARTITION, s->nodes, &s->rng);
 }
 
 /* Let `m` miss the revocation of the top directory, and replace the leader before its decision about the
@@ -334,7 +330,7 @@ static void split_nodes(void *mount)
 static void lose_decision(struct sim *s, struct sim_mount *m)
 {
 	struct sim_mount *other = &s->mounts[rng_below(&s->rng, s->plan.mounts)];
-	const struct fs_op read = {FS_OP_GETATTR, .ino = FS_ROOT_INO};
+	const struct fs_op read = {FS_OP_GETATTR, .ino = top_of(m)};
 
 	if (other->change.op.kind != FS_OP_NONE ||
 	    !client_answer_cached(m->host->client, &read, &(struct fs_result){0}))
@@ -343,7 +339,7 @@ static void lose_decision(struct sim *s, struct sim_mount *m)
 	host_lose_replies(m->host, 1000 * s->plan.lease_ms);
 	begin_request(
 	        other, &other->change,
-	        (struct fs_op){FS_OP_SETATTR, .ino = FS_ROOT_INO,
+	        (struct fs_op){FS_OP_SETATTR, .ino = top_of(m),
 	                       .attr = {.valid = FS_SET_MTIME, .mtime_ns = (int64_t)s->now_us}});
 	if (rng_permille(&s->rng, 600))
 		host_after(other->host, rng_below(&s->rng, 2 * s->plan.delay_max_us),
@@ -362,19 +358,29 @@ static void work(void *ctx)
 	struct sim_mount *m = ctx;
 	struct sim *s = m->host->sim;
 
-	host_after(m->host, rng_between(&s->rng, 1000, s->plan.tentative > 1 ? 5000 : 40000), work,
+	host_after(m->host, rng_between(&s->rng, 1000, s->plan.lose_decision != 0 ? 5000 : 40000), work,
 	           m);
 	read_something(s, m);
 	if (m->change.op.kind == FS_OP_NONE &&
-	    rng_permille(&s->rng, s->plan.tentative > 1 ? 50 : 150))
+	    rng_permille(&s->rng, s->plan.lose_decision != 0 ? 50 : 150))
 		begin_request(m, &m->change, choose_operation(s, m, PICK(s, changes)));
 	if (m->change.op.kind == FS_OP_MKNOD && sim_chance(s, 10 * s->plan.mount_fault))
 		outdate_reply(s, m);
 	if (m->lock.op.kind == FS_OP_NONE && s->now_us >= m->unlock_at_us &&
 	    rng_permille(&s->rng, m->locked ? 500 : 60))
 		lock_or_unlock(s, m);
-	if (s->plan.tentative > 1 && sim_chance(s, 30))
+	if (sim_strikes(s, &s->plan.lose_decision))
 		lose_decision(s, m);
-	if (sim_chance(s, s->plan.mount_fault))
+	if (sim_strikes(s, &s->plan.mount_fault))
 		cause_fault(s, m);
 }
+
+const struct load_kind mounts_load = {
+        .setting = PLAN_FIELD(mounts),
+        .dir = "+mounts",
+        .may_use_root = true,
+        .needs_inode = true,
+        .start = start_mounts,
+        .check = watch_cache_applied,
+        .free = free_mounts,
+};

@@ -1,9 +1,10 @@
 /* Simulated mounts: real clients with caches and leases. They read the keys of the programs, change a
- * few names of their own, and lock the root directory. They freeze, die, and are cut off. */
+ * few names of their own, and lock their directory. They freeze, die, and are cut off. */
 #ifndef RFS_SIM_MOUNT_H
 #define RFS_SIM_MOUNT_H
 
 #include "host.h"
+#include "loads.h"
 
 #define MOUNT_READS  8 /* a mount repeats its latest reads, so that they are often cached */
 #define MOUNT_INODES 4
@@ -32,7 +33,7 @@ struct read_versions {
 struct sim_mount {
 	struct sim_host *host;
 	struct mount_request read, change, lock; /* it has one of each kind at a time */
-	uint8_t steps[32];                       /* of the current FS_OP_ETCD_CHANGE */
+	uint8_t steps[64];                       /* of the current FS_OP_ETCD_CHANGE */
 	struct fs_op reads[MOUNT_READS];
 	uint64_t inos[MOUNT_INODES]; /* from recent results */
 
@@ -47,12 +48,10 @@ struct sim_mount {
 };
 
 /* mount.c */
-void mounts_start(struct sim *s);
-void mounts_end(struct sim *s); /* when the faults end */
-void mounts_free(struct sim *s);
+extern const struct load_kind mounts_load;
 
 /* watch_cache.c compares the mounts with a state machine that has the newest applied entry. */
-void watch_cache_applied(struct sim *s, const struct raft_entry *e, const struct store_cmd *cmd);
+load_check_fn watch_cache_applied;
 void watch_cache(void *mount);
 void watch_local_answered(const struct mount_request *r, const struct fs_result *res);
 void watch_read_asked(struct sim *s, struct mount_request *r);

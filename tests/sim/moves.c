@@ -1,4 +1,4 @@
-/* Moves nodes to new addresses, and connects them again. */
+/* Moves nodes to new addresses. */
 #include "moves.h"
 
 #include <stdio.h>
@@ -6,21 +6,6 @@
 #include <string.h>
 #include "../../src/base/mem.h"
 #include "host.h"
-
-#define TICK_US 20000u
-/* Once the faults are over, a node notices a dead connection after this time at the latest. A real one does so when it
- * sends something, because the other host answers with a reset. */
-#define NOTICE_US_MAX 1000000u
-
-/* The connection that one node has opened to another. */
-struct connection {
-	bool is_up;
-	/* The other node's restart counter (sim_node.life) when the connection was opened. The connection is dead if
-	 * that node has restarted since. */
-	uint64_t life;
-	uint64_t dial_at_us; /* when the node next tries to connect */
-	uint64_t dead_us;    /* how long the connection has been dead since the faults were over */
-};
 
 struct cluster_file {
 	uint16_t ports[SIM_NODES_MAX];
@@ -31,9 +16,7 @@ struct cluster_file {
 struct sim_moves {
 	struct rng rng;
 	uint16_t last_port;
-	uint64_t move_at_us;
 	struct cluster_file files[SIM_NODES_MAX];
-	struct connection connections[SIM_NODES_MAX][SIM_NODES_MAX];
 };
 
 static const char *format_port(uint16_t port)
@@ -57,10 +40,9 @@ void moves_start(struct sim *s)
 	s->moves = mem_zalloc(sizeof(*s->moves));
 	s->moves->rng.s = ~s->seed;
 	s->moves->last_port = SIM_NODES_MAX;
-	s->moves->move_at_us = s->plan.move_every_us;
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		update_file(s, &s->nodes[i]);
-	sim_post(s, 1, SIM_MOVES, 0);
+	sim_post(s, s->plan.move_every_us, SIM_MOVES, 0);
 }
 
 void moves_free(struct sim *s)
@@ -83,7 +65,6 @@ void moves_node_started(struct sim_node *v)
 
 	if (ms == NULL)
 		return;
-	memset(ms->connections[v->at], 0, sizeof(ms->connections[v->at]));
 	for (unsigned i = 0; i < v->sim->plan.nodes; i++)
 		replica_add_listed_address(v->replica, i + 1, moves_listed_address(v, i));
 	if (ms->files[v->at].contact != 0)
@@ -98,100 +79,38 @@ struct sim_node *moves_find_node(struct sim *s, uint16_t port)
 	return NULL;
 }
 
+static bool has_old_address(const struct sim *s, const struct raft_conf *conf)
+{
+	for (const struct raft_member *m = conf->members; m < conf->members + conf->n_members; m++)
+		if (strcmp(m->address, node_address(&s->nodes[m->id - 1])) != 0)
+			return true;
+	return false;
+}
+
 const char *moves_find_work(const struct sim_node *v)
 {
-	const struct raft_conf *conf = raft_get_conf(v->raft);
-
 	/* Skip the check while the log has no configuration entry, because the log then contains no addresses. */
 	if (v->sim->moves == NULL || raft_get_status(v->raft).conf_index == 0)
 		return NULL;
-	for (const struct raft_member *m = conf->members; m < conf->members + conf->n_members; m++)
-		if (strcmp(m->address, node_address(&v->sim->nodes[m->id - 1])) != 0)
-			return "has an old address in its configuration";
-	return NULL;
+	return has_old_address(v->sim, raft_get_conf(v->raft))
+	               ? "has an old address in its configuration"
+	               : NULL;
 }
 
-/* ---- connections ---- */
-
-bool moves_is_connected(const struct sim_node *from, unsigned to)
+bool moves_are_settled(const struct sim *s)
 {
-	const struct sim *s = from->sim;
-	const struct connection *c = s->moves != NULL ? &s->moves->connections[from->at][to] : NULL;
-
-	return c == NULL || (c->is_up && s->nodes[to].up && c->life == s->nodes[to].life);
+	for (unsigned i = 0; s->moves != NULL && i < s->plan.nodes; i++)
+		if (has_old_address(s, &s->nodes[i].conf_now))
+			return false;
+	return true;
 }
 
-void moves_close_connection(const struct sim_node *from, unsigned to)
+bool moves_dials_right_address(struct sim_node *from, const struct sim_node *to)
 {
-	if (from->sim->moves != NULL)
-		from->sim->moves->connections[from->at][to] = (struct connection){0};
-}
-
-/* Close the connection from `v` to `to`, and notify the replica of `v`. Call this between node_begin_turn() and
- * node_end_turn(). */
-static void lose_connection(struct sim_node *v, const struct sim_node *to)
-{
-	struct connection *c = &v->sim->moves->connections[v->at][to->at];
-
-	if (c->is_up)
-		replica_lost_node(v->replica, to->id);
-	*c = (struct connection){0};
-}
-
-/* Simulate the handshake of a new connection from `v` to `to`. Returns whether `to` accepts it. */
-static bool send_hello(const struct sim_node *v, struct sim_node *to)
-{
-	struct rfs_err err = {0};
-	bool accepts;
-
-	node_begin_turn(to);
-	accepts = replica_accept_node(to->replica, v->id, v->incarnation, &err) == 0;
-	if (accepts && replica_take_hello(to->replica, v->id, v->incarnation, node_address(v)))
-		lose_connection(to, v);
-	node_end_turn(to);
-	return accepts && to->up;
-}
-
-static void dial_node(struct sim_node *v, struct sim_node *to)
-{
-	struct sim *s = v->sim;
-	struct connection *c = &s->moves->connections[v->at][to->at];
-
-	c->dial_at_us = s->now_us + rng_below(&s->moves->rng, 100000);
-	if (strcmp(replica_next_address(v->replica, to->id), node_address(to)) != 0 ||
-	    !node_takes_part(to) || s->blocked[v->at][to->at] || s->blocked[to->at][v->at] ||
-	    !send_hello(v, to))
-		return;
-	sim_trace(s, "node %u: reaches node %u at %s", v->at + 1, to->at + 1, node_address(to));
-	*c = (struct connection){.is_up = true, .life = to->life};
-	replica_reached_node(v->replica, to->id);
-}
-
-/* Call this once in each tick while `c` is dead. */
-static bool notices_dead_connection(struct sim *s, struct connection *c)
-{
-	c->dead_us += s->calm ? TICK_US : 0;
-	return rng_permille(&s->moves->rng, 50) || c->dead_us >= NOTICE_US_MAX;
-}
-
-/* As in src/node/peer.c, a node connects to the members, and to nodes that have connected to it. It
- * notices a dead connection only after some time. */
-static void maintain_connection(struct sim_node *v, struct sim_node *to)
-{
-	struct sim *s = v->sim;
-	struct connection *c = &s->moves->connections[v->at][to->at];
-	bool is_lost = c->is_up && !moves_is_connected(v, to->at) && notices_dead_connection(s, c);
-	bool is_wanted = raft_conf_is_member(raft_get_conf(v->raft), to->id) ||
-	                 (to->up && moves_is_connected(to, v->at));
-
-	if (!is_lost && (c->is_up || !is_wanted || s->now_us < c->dial_at_us))
-		return;
-	node_begin_turn(v);
-	if (is_lost)
-		lose_connection(v, to);
-	else
-		dial_node(v, to);
-	node_end_turn(v);
+	if (from->sim->moves == NULL)
+		return true;
+	node_begin_turn(from);
+	return strcmp(replica_next_address(from->replica, to->id), node_address(to)) == 0;
 }
 
 /* ---- moving nodes to new addresses ---- */
@@ -205,6 +124,7 @@ static void move_node(struct sim_node *v, uint16_t port)
 	sim_trace(s, "node %u: moves from port %u to port %u", v->at + 1, v->port, port);
 	node_set_port(v, port);
 	s->totals.moves++;
+	sim_note_fault(s, &s->plan.move_every_us);
 	sim_post(s, rng_below(&s->moves->rng, 500000), SIM_RESTART, v->at);
 }
 
@@ -228,7 +148,7 @@ static void move_all(struct sim *s, const struct sim_node *contact)
 
 static bool has_fixed_members(const struct sim_plan *p)
 {
-	return p->nodes == p->founders &&
+	return p->errand_every_us + p->upgrade_us == 0 &&
 	       p->weights[FAULT_CHANGE] + p->weights[FAULT_WIPE] + p->weights[FAULT_ROT] == 0;
 }
 
@@ -271,14 +191,8 @@ static void move_some(struct sim *s)
 
 void moves_work(struct sim *s)
 {
-	if (!s->calm && s->now_us >= s->moves->move_at_us) {
-		s->moves->move_at_us =
-		        s->now_us + rng_below(&s->moves->rng, 2 * s->plan.move_every_us);
+	if (sim_has_faults(s) && !s->is_forked && !calendar_is_upgrading(s))
 		move_some(s);
-	}
-	for (unsigned i = 0; i < s->plan.nodes; i++)
-		for (unsigned k = 0; k < s->plan.nodes; k++)
-			if (k != i && node_takes_part(&s->nodes[i]))
-				maintain_connection(&s->nodes[i], &s->nodes[k]);
-	sim_post(s, TICK_US, SIM_MOVES, 0);
+	if (!s->calm)
+		sim_post(s, rng_below(&s->moves->rng, 2 * s->plan.move_every_us), SIM_MOVES, 0);
 }

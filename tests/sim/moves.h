@@ -1,5 +1,4 @@
-/* Moves nodes to new addresses. It also simulates the connections between nodes, which succeed only if a replica dials
- * the right address. In simulations without moves, all nodes are always connected.
+/* Moves nodes to new addresses.
  *
  * A node that moves gets a new cluster file. The other nodes keep their old cluster files. If all nodes move at once,
  * each gets only its own new address and that of one contact node, the same for all. */
@@ -16,9 +15,10 @@ void moves_work(struct sim *s); /* handles the event SIM_MOVES */
 const char *moves_listed_address(const struct sim_node *v, unsigned at);
 /* Give the replica of `v` the addresses in its cluster file. Call this when the node starts. */
 void moves_node_started(struct sim_node *v);
-bool moves_is_connected(const struct sim_node *from, unsigned to);
-/* Close the connection from `from` to sim.nodes[to]. `from` then connects again. */
-void moves_close_connection(const struct sim_node *from, unsigned to);
+/* Let `from` choose its next address for `to`, and return whether `to` listens there. */
+bool moves_dials_right_address(struct sim_node *from, const struct sim_node *to);
+/* Whether each node has the present address of each member in its configuration. */
+bool moves_are_settled(const struct sim *s);
 /* NULL if no node listens on that port. */
 struct sim_node *moves_find_node(struct sim *s, uint16_t port);
 /* Returns what the simulation must still wait for on node `v` before it can end, or NULL. */

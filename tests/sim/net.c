@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/mem.h"
+#include "connections.h"
 #include "lines.h"
-#include "moves.h"
 #include "rollbacks.h"
 #include "witness.h"
 
@@ -34,7 +34,7 @@ static void *copy_chunk(struct sim *s, struct wire_snapshot *m)
 {
 	uint8_t *data = mem_dup(m->data, m->len);
 
-	if (sim_chance(s, s->plan.damage))
+	if (sim_strikes(s, &s->plan.damage))
 		data[rng_below(&s->rng, m->len)] ^= (uint8_t)(1u << rng_below(&s->rng, 8));
 	m->data = data;
 	return data;
@@ -81,14 +81,9 @@ uint64_t net_delay(struct sim *s)
 
 unsigned net_copies(struct sim *s)
 {
-	if (sim_chance(s, s->plan.drop))
+	if (sim_strikes(s, &s->plan.drop))
 		return 0;
-	return sim_chance(s, s->plan.duplicate) ? 2 : 1;
-}
-
-void net_reconnect(struct sim_node *from, unsigned to)
-{
-	from->dialed[to] = ++from->sim->n_connections;
+	return sim_strikes(s, &s->plan.duplicate) ? 2 : 1;
 }
 
 void net_post(const struct sim_node *from, raft_id to, const struct wire_message *m, uint64_t us)
@@ -118,13 +113,13 @@ void net_send(struct sim *s, const struct sim_node *from, raft_id to, const stru
 		peers_put(from, to, m);
 		return;
 	}
-	while (!s->blocked[from->at][to - 1] && moves_is_connected(from, (unsigned)to - 1) &&
+	while (!s->blocked[from->at][to - 1] && connection_is_open(from, &s->nodes[to - 1]) &&
 	       copies-- > 0) {
 		uint64_t us = net_delay(s);
 
-		if (sim_chance(s, s->plan.slow_message))
+		if (sim_strikes(s, &s->plan.slow_message))
 			us += rng_below(&s->rng, 500000);
-		if (sim_chance(s, s->plan.old_message))
+		if (sim_strikes(s, &s->plan.old_message))
 			us += rng_below(&s->rng, 5000000);
 		net_post(from, to, m, us);
 	}

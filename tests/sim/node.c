@@ -12,19 +12,19 @@
 #include "../../src/replica/replica_priv.h"
 #include "certs.h"
 #include "clones.h"
-#include "editors.h"
+#include "connections.h"
 #include "lines.h"
-#include "mount.h"
 #include "moves.h"
 #include "pool.h"
 #include "programs.h"
 #include "rollbacks.h"
+#include "secrets.h"
 #include "slices.h"
 #include "watch.h"
 #include "watch_past.h"
 #include "witness.h"
 
-#define SLOW_JOBS_US 15000000u /* after the last other fault */
+#define SLOW_JOBS_US 3000000u  /* after the last other fault */
 #define SLICE_US     3000u     /* between two turns in the middle of an entry */
 
 struct sim_event *node_post(struct sim_node *v, uint64_t after_us, enum sim_event_kind kind)
@@ -110,7 +110,7 @@ void node_end_turn(struct sim_node *v)
 		more = false; /* the checks below read the store; wake_in_time() posts the next turn */
 	} else if (node_is_witness(v) && !replica_is_damaged(v->replica)) {
 		witness_check_store(v);
-	} else if (!replica_is_damaged(v->replica) && !v->is_clone) {
+	} else if (!replica_is_damaged(v->replica) && node_is_watched(v)) {
 		watch_past_turn(v);
 		secret_check_node(v);
 	} else if (replica_is_damaged(v->replica) && !v->spoiled) {
@@ -125,6 +125,11 @@ void node_end_turn(struct sim_node *v)
 bool node_is_watched(const struct sim_node *v)
 {
 	return !v->sim->is_forked && !v->is_clone;
+}
+
+bool node_has_sound_data(const struct sim_node *v)
+{
+	return v->has_started && !v->lost && v->rot == 0 && !v->rotten && !v->broken && !v->spoiled;
 }
 
 bool node_takes_part(const struct sim_node *v)
@@ -163,7 +168,7 @@ static void send(void *ctx, raft_id to, const struct wire_message *m)
 static void members_changed(void *ctx, const struct raft_conf *conf)
 {
 	(void)ctx;
-	/* a real node connects to the addresses in `conf`; simulated nodes need no connections */
+	/* connections.c looks for new members by itself */
 	(void)conf;
 }
 
@@ -175,7 +180,7 @@ static uint32_t version_of(void *ctx, raft_id id)
 	if (s->lines != NULL && id <= s->plan.nodes)
 		return peers_are_connected(v, id) ? node_version(&s->nodes[id - 1]) : 0;
 	if (id > s->plan.nodes || !s->nodes[id - 1].up || s->blocked[v->at][id - 1] ||
-	    !moves_is_connected(v, (unsigned)id - 1))
+	    !connection_is_open(v, &s->nodes[id - 1]))
 		return 0;
 	return node_version(&s->nodes[id - 1]);
 }
@@ -188,7 +193,7 @@ static bool is_witness(void *ctx, raft_id id)
 /* Slow jobs are a fault too: two snapshots in tiny chunks would take half a minute. */
 static uint64_t shorten_late(const struct sim *s, uint64_t us)
 {
-	return s->now_us > s->plan.run_us + SLOW_JOBS_US ? us / 10 : us;
+	return s->calm && s->now_us - s->ends_us > SLOW_JOBS_US ? us / 10 : us;
 }
 
 static void start_job(void *ctx, struct replica_job *job)
@@ -198,7 +203,7 @@ static void start_job(void *ctx, struct replica_job *job)
 	uint64_t us = rng_below(&s->rng, s->plan.job_us);
 	unsigned i = 0;
 
-	if (sim_chance(s, s->plan.slow_disk))
+	if (sim_strikes(s, &s->plan.slow_disk))
 		us += rng_below(&s->rng, 2000000);
 	us = shorten_late(s, us);
 	while (v->jobs[i].job != NULL)
@@ -236,9 +241,9 @@ static int replace_store(void *ctx, struct store *old, struct rfs_err *err)
 {
 	struct sim_node *v = ctx;
 	struct sim *s = v->sim;
-	uint64_t when = sim_chance(s, s->plan.install_crash) ? rng_below(&s->rng, 4) : 4;
+	uint64_t when = sim_strikes(s, &s->plan.install_crash) ? rng_below(&s->rng, 4) : 4;
 
-	if (v->full && s->plan.pool != POOL_NONE && rng_permille(&s->rng, 500))
+	if (v->full && pool_is_used(&s->plan) && rng_permille(&s->rng, 500))
 		return rfs_err_set(err, -ENOSPC, "the disk has no room to rename the store");
 	v->store = NULL;
 	v->seen.switching = true;
@@ -262,10 +267,10 @@ static int replace_store(void *ctx, struct store *old, struct rfs_err *err)
 static int founders(void *ctx, struct raft_conf *conf, struct rfs_err *err)
 {
 	const struct sim_node *v = ctx;
-	const struct sim_plan *p = &v->sim->plan;
+	const uint64_t n = v->sim->certs != NULL ? 1 : node_count_founders(v->sim);
 
 	(void)err;
-	for (unsigned i = 0; i < p->founders && !v->joins && v->id <= p->founders; i++) {
+	for (unsigned i = 0; i < n && !v->joins && v->id <= n; i++) {
 		conf->voters[conf->n_voters++] = i + 1;
 		(void)raft_conf_set_member(conf, i + 1, moves_listed_address(v, i), false);
 		if (is_witness(ctx, i + 1))
@@ -278,14 +283,18 @@ static bool disk_room(void *ctx, uint64_t *total_bytes, uint64_t *free_bytes)
 {
 	const struct sim_node *v = ctx;
 	struct sim *s = v->sim;
-	bool is_short = s->plan.short_us != 0 && !s->calm && s->now_us / s->plan.short_us % 2 == 1;
+	bool is_short = s->plan.short_us != 0 && sim_has_faults(s) && s->now_us / s->plan.short_us % 2 == 1;
 
 	*total_bytes = 64u << 20;
-	*free_bytes = v->full || is_short ? 0 : 32u << 20;
-	if (s->plan.pool != POOL_NONE)
+	*free_bytes = 32u << 20;
+	if (pool_is_used(&s->plan))
 		pool_measure_disk(v, total_bytes, free_bytes);
 	if (s->plan.full_witness != 0)
 		witness_measure_disk(v, total_bytes, free_bytes);
+	if (is_short)
+		sim_note_fault(s, &s->plan.short_us);
+	if (v->full || is_short)
+		*free_bytes = 0;
 	s->was_server_full |= *free_bytes == 0 && !node_is_witness(v);
 	return true;
 }
@@ -380,8 +389,7 @@ static void stepped(void *ctx, const struct raft_event *ev, const struct raft_ou
 	if (out->state_changed || out->n_append > 0 || ev->kind == RAFT_EV_LOG_CUT)
 		disk_start(v);
 	/* The reset of the log may have written a new term, or what had waited for room. */
-	if (ev->kind == RAFT_EV_SNAPSHOT_INSTALLED &&
-	    (!raft_get_status(v->raft).is_term_durable || v->sim->plan.pool != POOL_NONE))
+	if (ev->kind == RAFT_EV_SNAPSHOT_INSTALLED)
 		node_post(v, 1, SIM_POLL);
 	for (size_t i = 0; i < out->n_notices; i++)
 		take_notice(v, &out->notices[i]);
@@ -408,15 +416,13 @@ static void applied(void *ctx, const struct raft_entry *e, const struct store_cm
 		history_note_created(v->sim, cmd, res);
 	if (!node_is_watched(v))
 		return;
-	if (cmd != NULL) {
+	if (cmd != NULL)
 		watch_command(v->sim, e->pos.index, cmd, res);
-		slices_check_command(v->sim, cmd);
-	}
 	v->sim->totals.decisions += e->kind == RAFT_ENTRY_DECISION;
 	v->sim->totals.voided += e->kind == RAFT_ENTRY_TENTATIVE;
 	watch_applied(v);
 	if (!node_is_witness(v))
-		watch_cache_applied(v->sim, e, cmd);
+		reference_apply(v->sim, e, cmd);
 }
 
 const struct replica_shell node_shell = {
@@ -474,29 +480,20 @@ static bool accepts(struct sim_node *v, raft_id from, uint64_t incarnation)
 	return true;
 }
 
-/* Pass on the hello of a new connection before its first message. With moves, moves.c does that. */
-static void take_hello(struct sim_node *v, const struct sim_message *m)
-{
-	const struct sim_node *from = &v->sim->nodes[m->from - 1];
-
-	if (m->connection <= v->greeted[from->at] || v->sim->moves != NULL)
-		return;
-	v->greeted[from->at] = m->connection;
-	(void)replica_take_hello(v->replica, m->from, m->incarnation, node_address(from));
-}
-
 static void take_message(struct sim_node *v, const struct sim_message *m)
 {
+	const struct sim_node *from = &v->sim->nodes[m->from_at];
 	struct rfs_err err = {0};
 	int rc;
 
-	if (rollbacks_has_dropped(v, m) || !accepts(v, m->from, m->incarnation))
+	if (rollbacks_has_dropped(v, m))
 		return;
+	if (!accepts(v, m->from, m->incarnation) || (v->sim->clones != NULL && !clones_admit(v, m))) {
+		if (from->dialed[v->at] == m->connection)
+			connection_cut(from, v);
+		return;
+	}
 	watch_rollbacks_received(v, m);
-	if (v->sim->clones == NULL)
-		take_hello(v, m);
-	else if (!clones_admit(v, m))
-		return;
 	if (m->wire.type == FRAME_SNAPSHOT)
 		v->snapshot_from = m->from;
 	rc = replica_receive(v->replica, m->from, m->incarnation, &m->wire, &err);
@@ -588,6 +585,7 @@ void node_resume(struct sim_node *v)
 		return;
 	sim_trace(v->sim, "node %u: continues after its pause", v->at + 1);
 	v->paused = false;
+	v->sim->clock_jumped_us = v->sim->now_us;
 	v->held = NULL;
 	v->n_held = v->cap_held = 0;
 	give_all(v, held, n);

@@ -27,6 +27,7 @@ struct sim_clock {
 	uint64_t at_us, since_us;
 	unsigned rate;
 	int64_t date_us; /* error of the date, µs */
+	bool has_wrong_date;
 };
 
 struct watch_entry; /* watch.h */
@@ -84,7 +85,7 @@ struct sim_node {
 	bool full;
 	bool has_started; /* with this disk */
 	bool is_clone; /* see clones.h; watch.h does not check it */
-	bool is_old; /* its program supports only the first protocol version */
+	bool is_old; /* its program supports only sim_plan.old_version */
 
 	/* valid while the node runs */
 	struct replica *replica;
@@ -137,6 +138,7 @@ void node_set_clock(struct sim_node *v, uint64_t jump_us, unsigned rate);
 void node_work(struct sim_node *v, struct sim_job *job);
 void node_end_job(struct sim_node *v, struct sim_job *job);
 bool node_is_watched(const struct sim_node *v); /* by the checks of watch.h */
+bool node_has_sound_data(const struct sim_node *v); /* its disk is neither lost nor damaged */
 bool node_takes_part(const struct sim_node *v); /* it is up and not paused */
 bool node_leads(const struct sim_node *v);      /* up, not paused, and believes to be the leader */
 /* What the node's machine does with a packet for the process `life`: see pipe_handler.check. */
@@ -147,6 +149,8 @@ void node_propose(struct sim_node *v, const struct fs_op *op);
 const char *node_address(const struct sim_node *v); /* that of host_node() */
 void node_set_port(struct sim_node *v, uint16_t port);
 uint32_t node_version(const struct sim_node *v); /* the newest protocol version that it supports */
+/* The number of voters when the loads begin. An old release has no witness, so that one joins after the upgrade. */
+uint64_t node_count_founders(const struct sim *s);
 void node_init(struct sim_node *v, struct sim *s, unsigned at);
 /* does nothing if the node is absent, or if the last start failed because of a damaged disk */
 void node_start(struct sim_node *v);

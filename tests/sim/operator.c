@@ -4,6 +4,8 @@
  * voters. */
 #include "../../src/raft/conf.h"
 #include "../../src/replica/replica_priv.h"
+#include "certs.h"
+#include "rollbacks.h"
 #include "witness.h"
 
 #define EVERY_US 200000u
@@ -82,7 +84,10 @@ void operator_shuffle(struct sim *s, struct rng *r)
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		if (s->nodes[i].spoiled)
 			return;
-	change_all(s, r);
+	if (s->certs != NULL)
+		errand_begin(&s->certs->all[rng_below(r, s->plan.nodes)]);
+	else
+		change_all(s, r);
 }
 
 void operator_start(struct sim *s)
@@ -118,7 +123,7 @@ void operator_committed(struct sim *s, raft_index index, const struct raft_conf 
 {
 	sim_trace(s, "configuration %llu is committed: %u voters, %u old ones, %u learners",
 	          ull(index), conf->n_voters, conf->n_old, conf->n_learners);
-	for (unsigned i = 0; conf->n_old == 0 && i < s->plan.nodes; i++) {
+	for (unsigned i = 0; s->certs == NULL && conf->n_old == 0 && i < s->plan.nodes; i++) {
 		struct sim_node *v = &s->nodes[i];
 
 		if (!v->lost || !raft_conf_is_member(conf, v->id) || is_stale(conf, v))
@@ -137,9 +142,9 @@ bool operator_trusts_file(const struct sim *s, const struct sim_node *v)
 {
 	unsigned lost = 0;
 
-	for (unsigned i = 0; i < s->plan.founders; i++)
+	for (unsigned i = 0; i < node_count_founders(s); i++)
 		lost += s->nodes[i].lost || i == v->at;
-	return lost <= (s->plan.founders - 1) / 2;
+	return lost <= (node_count_founders(s) - 1) / 2;
 }
 
 /* Whether a majority of the nodes in `ids` still has its data if node `v` loses its disk. */
@@ -169,6 +174,8 @@ bool operator_is_settled(const struct sim *s, const struct sim_node *v)
 
 bool operator_may_lose(struct sim *s, const struct sim_node *v)
 {
+	if (rollbacks_have_lost_entries(s))
+		return false;
 	for (unsigned i = 0; i < s->plan.nodes; i++) {
 		const struct sim_node *a = &s->nodes[i];
 		const struct raft_conf *c = &a->conf_now;

@@ -1,11 +1,10 @@
-/* Keeps a pipe from each running node to each other one, as src/node/peer.c keeps connections. */
+/* The pipes that carry the connections between nodes (connections.h) in a run with lines. */
 #include <errno.h>
 #include <stdlib.h>
 #include "../../src/base/check.h"
+#include "connections.h"
 #include "host.h"
 #include "pipe.h"
-
-#define DIAL_EVERY_US 200000u
 
 static struct sim_peer *peer_of(const struct sim_node *from, raft_id to)
 {
@@ -32,16 +31,8 @@ static void on_ready(void *peer)
 {
 	struct sim_peer *p = peer;
 
-	if (!has_same_sender(p) || p->from->paused) {
+	if (!has_same_sender(p) || p->to->life != p->to_life || !connection_greet(p->from, p->to))
 		pipe_end(p->pipe, 0);
-		return;
-	}
-	sim_trace(p->from->sim, "node %u: is connected to node %u", p->from->at + 1, p->to->at + 1);
-	p->was_ready = true;
-	net_reconnect(p->from, p->to->at);
-	node_begin_turn(p->from);
-	replica_reached_node(p->from->replica, p->to->id);
-	node_end_turn(p->from);
 }
 
 static void on_frame(void *peer, unsigned from_end, const struct frame *f)
@@ -50,7 +41,7 @@ static void on_frame(void *peer, unsigned from_end, const struct frame *f)
 	void *m = wire_get(f, NULL);
 
 	rfs_check(m != NULL && from_end == 0);
-	if (has_same_sender(p))
+	if (has_same_sender(p) && connection_is_open(p->from, p->to))
 		net_post(p->from, p->to->id, &(struct wire_message){f->type, .any = m}, 0);
 	free(m);
 }
@@ -61,42 +52,30 @@ static void on_end(void *peer, int code)
 
 	p->pipe = NULL;
 	p->end_code = code;
-	if (!p->was_ready || !has_same_sender(p) || p->from->paused)
-		return;
-	sim_trace(p->from->sim, "node %u: has lost its connection to node %u: %s", p->from->at + 1,
-	          p->to->at + 1, rfs_strerror(code));
-	node_begin_turn(p->from);
-	replica_lost_node(p->from->replica, p->to->id);
-	node_end_turn(p->from);
+	if (has_same_sender(p))
+		connection_reset(p->from, p->to);
 }
 
-static void keep_connected(struct sim_node *from, struct sim_node *to)
+void peers_hang_up(const struct sim_node *from, raft_id to)
+{
+	if (peer_of(from, to)->pipe != NULL)
+		pipe_end(peer_of(from, to)->pipe, 0);
+}
+
+bool peers_have_pipe(const struct sim_node *from, raft_id to)
+{
+	if (peer_of(from, to)->from_life != from->life)
+		peers_hang_up(from, to);
+	return peer_of(from, to)->pipe != NULL;
+}
+
+void peers_dial(struct sim_node *from, struct sim_node *to)
 {
 	static const struct pipe_handler handler = {check_machines, on_ready, on_frame, on_end};
 	struct sim_peer *p = peer_of(from, to->id);
 
-	if (p->pipe != NULL && !has_same_sender(p))
-		pipe_end(p->pipe, 0);
-	if (p->pipe != NULL || !node_takes_part(from))
-		return;
 	*p = (struct sim_peer){from, to, from->life, to->life, .end_code = p->end_code};
 	p->pipe = pipe_dial(from->sim, from->at, to->at, &handler, p);
-}
-
-static void dial_all(void *sim)
-{
-	struct sim *s = sim;
-
-	for (unsigned from = 0; from < s->plan.nodes; from++)
-		for (unsigned to = 0; to < s->plan.nodes; to++)
-			if (from != to)
-				keep_connected(&s->nodes[from], &s->nodes[to]);
-	sim_after(s, DIAL_EVERY_US, dial_all, s);
-}
-
-void peers_start_dialing(struct sim *s)
-{
-	sim_after(s, 1, dial_all, s);
 }
 
 /* ---- what the replica asks for ---- */

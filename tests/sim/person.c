@@ -20,9 +20,9 @@
 
 static struct fs_str path_of_file(const struct sim *s)
 {
-	return fs_str_of(s->plan.hog != HOG_ANYTHING && s->seed / HOG_KINDS % 2 == 0 ? HOG_DIR
-	                         "/" PERSON_FILE
-	                                                                             : PERSON_FILE);
+	const bool is_in_flood = s->plan.hog != HOG_ANYTHING && s->seed % 2 == 0;
+
+	return load_path(s->editors->load, is_in_flood ? HOG_DIR "/" PERSON_FILE : PERSON_FILE);
 }
 
 static void on_result(void *sim, const struct fs_result *res)
@@ -42,7 +42,8 @@ void person_edit(void *editor)
 	char text[TEXT_BYTES];
 
 	host_after(e->host, rng_below(&s->rng, s->plan.run_us / PERSON_EDITS_MAX), person_edit, e);
-	if (e->n_unanswered > 0 || all->n_tries == PERSON_EDITS_MAX || s->past->mode != PAST_ON)
+	if (e->n_unanswered > 0 || all->n_tries == PERSON_EDITS_MAX || s->past->mode != PAST_ON ||
+	    !watch_past_has_point_policy(s->past))
 		return;
 	memset(text, (int)++all->n_tries, sizeof(text));
 	e->n_unanswered++;

@@ -9,22 +9,10 @@
 	(528u << 10) /* so little is free that a sixteenth is less than the history's limit */
 #define SHRUNK_US 1500000u
 
-void pool_settle(struct sim_plan *p)
-{
-	if (p->pool == POOL_NONE)
-		return;
-	p->history_bytes = PAST_BYTES_MIN;
-	p->short_us = 0;
-	if (p->pool == POOL_FILLS)
-		p->weights[FAULT_FULL] = 20;
-	else
-		p->weights[FAULT_FULL] = p->weights[FAULT_SHORT_WRITE] = p->weights[FAULT_ROT] = 0;
-}
-
 /* A node can know the size of its pool only if it has once seen it. */
 static bool is_shrunk(const struct sim_node *v)
 {
-	return v->sim->plan.pool == POOL_SHRINKS && v->sim->now_us / SHRUNK_US % 3 != 0 &&
+	return v->sim->plan.shrinks != 0 && v->sim->now_us / SHRUNK_US % 3 != 0 &&
 	       memfs_exists(v->disk, "/node/disk-size");
 }
 
@@ -33,5 +21,7 @@ void pool_measure_disk(const struct sim_node *v, uint64_t *total_bytes, uint64_t
 {
 	*free_bytes = v->full ? 0 : is_shrunk(v) ? SHRUNK_BYTES : POOL_BYTES - OWN_BYTES;
 	*total_bytes = *free_bytes + OWN_BYTES;
+	if (is_shrunk(v))
+		sim_note_fault(v->sim, &v->sim->plan.shrinks);
 	v->sim->totals.shrunk_disks += *total_bytes < POOL_BYTES;
 }

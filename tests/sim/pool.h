@@ -9,13 +9,13 @@
 
 #include "node.h"
 
-enum sim_pool {
-	POOL_NONE,
-	POOL_FILLS,   /* neighbours often take all of the space */
-	POOL_SHRINKS, /* they often take most of it, but leave more than the reserve */
-};
+/* With the setting `pool`, neighbours often take all of the space. With `shrinks`, they often take most of it, but leave
+ * more than the reserve. */
+static inline bool pool_is_used(const struct sim_plan *p)
+{
+	return p->pool + p->shrinks != 0;
+}
 
-void pool_settle(struct sim_plan *p);
 void pool_measure_disk(const struct sim_node *v, uint64_t *total_bytes, uint64_t *free_bytes);
 
 #endif

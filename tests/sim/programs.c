@@ -3,8 +3,10 @@
 #include "programs.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "../../src/base/mem.h"
 #include "jobs.h"
 #include "watch.h"
 
@@ -19,34 +21,25 @@ static void on_result(void *ctx, const struct fs_result *r);
 
 /* ---- starting and ending a program ---- */
 
-static bool has_clock_faults(const struct sim_plan *p)
-{
-	return p->weights[FAULT_CLOCK_JUMP] + p->weights[FAULT_CLOCK_DRIFT] +
-	               p->weights[FAULT_PAUSE] >
-	       0;
-}
-
-static bool has_faults(const struct sim_plan *p)
-{
-	return p->fault_every_us + p->drop + p->slow_message + p->old_message + p->slow_disk +
-	               p->host_fault + p->short_us + p->rollback + p->fork + p->forge + p->clone >
-	       0;
-}
-
 static void on_session_lost(void *ctx, uint64_t session)
 {
 	struct sim_program *p = ctx;
 	struct sim *s = p->host->sim;
 	uint64_t silent_ms = (s->now_us - p->heard_us) / 1000;
 
-	if (!has_faults(&s->plan))
-		sim_fail(s, "%s: its session %llu has ended, although the run has no faults",
+	if (!s->has_had_fault)
+		sim_fail(s, "%s: its session %llu has ended, although there was no fault",
 		         p->host->name, ull(session));
-	if (!s->expires && !s->is_forked && !has_clock_faults(&s->plan) &&
-	    p->heard_session == session && silent_ms + 1 < s->plan.session_ms)
+	/* The clock of a node may run 10 % too fast. And after a jump, it may already have decided to end the session. */
+	if (s->plan.weights[FAULT_CLOCK_DRIFT] != 0)
+		silent_ms += silent_ms / 10 + 1;
+	if (session != p->host->expired_session && !s->is_forked &&
+	    s->clock_jumped_us <= p->session_us && p->heard_session == session &&
+	    silent_ms + 1 < s->plan.session_ms)
 		sim_fail(s, "%s: its session has ended only %llu ms after one of its changes",
 		         p->host->name, ull(silent_ms));
 	p->workers[0].token = 0;
+	p->session_us = s->now_us;
 }
 
 static void boot_program(void *ctx)
@@ -59,6 +52,7 @@ static void boot_program(void *ctx)
 	                           .ctx = p};
 
 	*p = (struct sim_program){.host = p->host, .at = p->at, .reads_local = opts.read_local};
+	p->session_us = s->now_us;
 	p->n_working = rng_permille(&s->rng, 300) ? SIM_WORKERS_MAX : 1;
 	host_boot(p->host, &opts);
 	if (rng_permille(&s->rng, 70))
@@ -71,15 +65,19 @@ static void boot_program(void *ctx)
 	}
 }
 
-void programs_start(struct sim *s)
+static void start_programs(struct sim_load *load)
 {
+	struct sim *s = load->sim;
+
+	s->programs = mem_calloc(SIM_CLIENTS_MAX, sizeof(*s->programs));
 	for (unsigned i = 0; i < s->plan.clients; i++) {
 		/* Often let the host's clock run up to five times too fast. The client's timeouts are long, and would
 		 * otherwise rarely expire within a simulation. */
 		uint64_t rate =
 		        rng_permille(&s->rng, 600) ? rng_between(&s->rng, 1000, 5000) : 1000;
 
-		s->programs[i] = (struct sim_program){host_new(s, "client", i, rate), .at = i};
+		s->programs[i] =
+		        (struct sim_program){load_add_host(load, "client", i, rate), .at = i};
 		boot_program(&s->programs[i]);
 	}
 }
@@ -90,6 +88,16 @@ bool programs_done(const struct sim *s)
 		if (s->programs[i].host->client != NULL)
 			return false;
 	return true;
+}
+
+static const char *find_work(const struct sim *s)
+{
+	return programs_done(s) ? NULL : "a request has no answer";
+}
+
+static void free_programs(struct sim *s)
+{
+	free(s->programs);
 }
 
 static void cause_fault(struct sim *s, struct sim_program *p)
@@ -193,7 +201,7 @@ static struct fs_op lock_or_unlock(struct sim *s, struct sim_worker *c)
 		host_after(c->program->host, rng_below(&s->rng, 5 * s->plan.client_think_us),
 		           stop_waiting, c);
 	/* A fork of the Raft logs can lose an unlock. The lock would then stay held for ever, so limit the wait. */
-	else if (waits && s->plan.fork > 0)
+	else if (waits && s->plan.fork + s->plan.recover > 0)
 		host_after(c->program->host, FORKED_LOCK_WAIT_US, stop_waiting, c);
 	return (struct fs_op){.kind = unlock ? FS_OP_UNLOCK : FS_OP_LOCK,
 	                      .ino = s->keys[c->key].ino,
@@ -263,7 +271,7 @@ static void go_on(void *ctx)
 	          fs_op_name(c->op.kind), c->key, ull(s->next_value));
 	c->req = client_submit(p->host->client, &c->op, timeout_ms, on_result, c);
 	jobs_label(p->host, c->req);
-	if (sim_chance(s, s->plan.host_fault))
+	if (sim_strikes(s, &s->plan.host_fault))
 		cause_fault(s, p);
 }
 
@@ -329,6 +337,7 @@ static void take_answer(struct sim *s, struct sim_worker *c, const struct fs_res
 		sim_fail(s, "%s: the operation %s on key %u failed with the unexpected error %d",
 		         p->host->name, fs_op_name(c->op.kind), c->key, r->err);
 	history_answered(s, c, r);
+	load_note_success(p->host->load);
 	if (r->index > p->index_seen && c->op.kind != FS_OP_LOCK)
 		p->index_seen = r->index;
 	if (fs_op_is_write(c->op.kind))
@@ -361,3 +370,13 @@ static void on_result(void *ctx, const struct fs_result *r)
 	c->recorded = false;
 	host_after(h, rng_below(&s->rng, think_us), go_on, c);
 }
+
+const struct load_kind programs_load = {
+        .setting = PLAN_FIELD(clients),
+        .dir = SIM_KEY_DIR,
+        .locked = sim_key_paths,
+        .n_locked = SIM_KEYS,
+        .start = start_programs,
+        .find_work = find_work,
+        .free = free_programs,
+};

@@ -5,8 +5,9 @@
 
 #include "../../src/model/command.h"
 #include "host.h"
+#include "loads.h"
 
-#define SIM_KEY_DIR     "keys"
+#define SIM_KEY_DIR     "+keys"
 #define SIM_WORKERS_MAX 2
 
 extern const char *const sim_key_paths[SIM_KEYS];
@@ -46,6 +47,7 @@ struct sim_program {
 	/* The last known renewal of the client's session. heard_us is when the client sent its latest change that a
 	 * leader has answered. heard_session is the session of that change. */
 	uint64_t heard_us, heard_session;
+	uint64_t session_us; /* its present session is not older than this */
 	/* The client watches the test files. It has received the events of all log entries before this index; 0: no
 	 * events yet. */
 	raft_index watched;
@@ -54,7 +56,7 @@ struct sim_program {
 };
 
 /* programs.c */
-void programs_start(struct sim *s);
+extern const struct load_kind programs_load;
 bool programs_done(const struct sim *s);
 
 /* history.c */

@@ -61,7 +61,7 @@ bool recoveries_recover(struct sim_node *chosen, bool is_late)
 	if (!node_change_data(chosen, begin_epoch))
 		return false;
 	sim_trace(s, "node %u: is recovered", chosen->at + 1);
-	s->is_forked = true;
+	rollbacks_begin_fork(s);
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
 		if (!v->up)
 			continue;

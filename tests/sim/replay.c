@@ -3,6 +3,8 @@
  * nodes. */
 #include "../../src/raft/conf.h"
 #include "../../src/replica/replica_priv.h"
+#include "certs.h"
+#include "connections.h"
 #include "host.h"
 #include "rollbacks.h"
 #include "watch.h"
@@ -17,8 +19,10 @@ static void take_snapshot(struct sim_node *old, bool with_memory, struct rng *r)
 		node_crash(old, END_POWER);
 	if (old->up && !with_memory)
 		node_crash(old, ends[rng_below(r, 3)]);
-	if (old->up)
+	if (old->up) {
 		tcp_drop_clients(old);
+		links_drop_visits(old);
+	}
 	disk_empty(old);
 	memfs_heal(old->disk);
 	while (old->n_held > 0)
@@ -41,13 +45,13 @@ static void exchange_nodes(struct sim_node *v, struct sim_node *old)
 	v->clock = now.clock;
 	if (v->up)
 		v->clock = (struct sim_clock){node_now_us(&then), v->sim->now_us, then.clock.rate,
-		                              then.clock.date_us};
+		                              then.clock.date_us, then.clock.has_wrong_date};
 	if (!now.is_clone)
 		watch_restored(v, &now.seen);
 }
 
 /* Resume a node that was rolled back together with its memory. The events for its disk and its background work stayed
- * in the second simulation, so schedule them again. */
+ * in the second simulation, so schedule them again. Its connections are gone. */
 static void thaw_node(struct sim_node *v)
 {
 	((struct replica_shell *)core_shell(v->replica->core))->ctx = v;
@@ -55,24 +59,25 @@ static void thaw_node(struct sim_node *v)
 	v->hung_until = v->wake_at_us = 0;
 	disk_start(v);
 	node_post(v, 1, SIM_POLL);
+	node_begin_turn(v);
+	for (raft_id id = 1; id <= v->sim->plan.nodes; id++)
+		if (id != v->id && raft_conf_is_member(raft_get_conf(v->raft), id))
+			replica_lost_node(v->replica, id);
 	for (struct sim_job *job = v->jobs; job < v->jobs + NODE_JOBS_MAX; job++)
 		if (job->job != NULL)
 			node_post(v, 1, job->worked ? SIM_JOB_DONE : SIM_JOB)->job = job;
 }
 
-/* Notify `from` that `to` has reset their connection, as src/node/peer.c does. */
-static void dial_again(struct sim_node *from, const struct sim_node *to)
-{
-	if (!node_takes_part(from) || !raft_conf_is_member(raft_get_conf(from->raft), to->id))
-		return;
-	node_begin_turn(from);
-	replica_lost_node(from->replica, to->id);
-	node_end_turn(from);
-}
-
 static bool is_only_voter(const struct sim_node *v)
 {
 	return v->conf_now.n_voters == 1 && v->conf_now.voters[0] == v->id;
+}
+
+/* A snapshot belongs to one machine with one disk. And a former only voter would fork the log. */
+static bool can_restore(const struct sim_node *v, const struct sim_node *old)
+{
+	return old->incarnation == v->incarnation && old->port == v->port &&
+	       node_has_sound_data(old) && (v->sim->plan.rollback == 0 || !is_only_voter(old));
 }
 
 void replay_restore_nodes(struct sim *s, uint64_t at_us, unsigned nodes, unsigned with_memory)
@@ -82,9 +87,7 @@ void replay_restore_nodes(struct sim *s, uint64_t at_us, unsigned nodes, unsigne
 	for (unsigned i = 0; i < s->plan.nodes; i++) {
 		struct sim_node *v = &s->nodes[i];
 
-		/* Do not roll a node back to a time when it was the only voter, because it would fork the log. */
-		if ((nodes >> i & 1) == 0 ||
-		    (s->plan.rollback != 0 && is_only_voter(&past->nodes[i])))
+		if ((nodes >> i & 1) == 0 || !can_restore(v, &past->nodes[i]))
 			continue;
 		if (v->up)
 			node_crash(v, END_POWER);
@@ -94,6 +97,7 @@ void replay_restore_nodes(struct sim *s, uint64_t at_us, unsigned nodes, unsigne
 			with_memory &= ~(1u << i);
 		take_snapshot(&past->nodes[i], (with_memory >> i & 1) != 0, &s->rollbacks->rng);
 		exchange_nodes(v, &past->nodes[i]);
+		certs_restore_files(v, past);
 		sim_trace(s, "node %u: goes back to its %s at %.3f", i + 1,
 		          v->up ? "memory and disk" : "disk", (double)at_us / 1000);
 		s->totals.rollbacks++;
@@ -103,15 +107,11 @@ void replay_restore_nodes(struct sim *s, uint64_t at_us, unsigned nodes, unsigne
 		if (v->up)
 			thaw_node(v);
 	}
-	sim_abandon(past);
+	sim_free(past);
 	for (unsigned a = 0; a < s->plan.nodes; a++)
 		for (unsigned b = 0; b < s->plan.nodes; b++)
 			if (a != b && ((nodes >> a | nodes >> b) & 1) != 0)
-				net_reconnect(&s->nodes[a], b);
-	for (unsigned a = 0; a < s->plan.nodes; a++)
-		for (unsigned b = 0; b < s->plan.nodes; b++)
-			if (a != b && ((nodes >> a | nodes >> b) & 1) != 0)
-				dial_again(&s->nodes[a], &s->nodes[b]);
+				connection_reset(&s->nodes[a], &s->nodes[b]);
 }
 
 void replay_clone_node(struct sim_node *clone, const struct sim_node *original, bool with_memory,
@@ -121,16 +121,12 @@ void replay_clone_node(struct sim_node *clone, const struct sim_node *original, 
 
 	node_init(clone, s, (unsigned)s->plan.nodes);
 	clone->is_clone = true;
-	/* This empty node moves to `past`. sim_abandon() can restart a program there, which needs the port of each node. */
-	node_set_port(clone, original->port);
 	take_snapshot(&past->nodes[original->at], with_memory, r);
 	exchange_nodes(clone, &past->nodes[original->at]);
-	sim_abandon(past);
+	sim_free(past);
 	clone->is_clone = true;
 	clone->at = (unsigned)s->plan.nodes;
 	node_set_port(clone, (uint16_t)(clone->at + 1));
-	for (unsigned i = 0; i < s->plan.nodes; i++)
-		net_reconnect(clone, i);
 	if (clone->up)
 		thaw_node(clone);
 }

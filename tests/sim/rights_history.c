@@ -198,7 +198,7 @@ static void find_names(struct rights_history *h, struct model_state *m)
 
 		if (f->kind == MODEL_NAMED)
 			*f = (struct model_file){MODEL_NAMELESS,
-			                         {f->place.dir, false},
+			                         {f->place.dir, false, f->place.is_foreign},
 			                         .nameless_at = h->n_entries - 1};
 	}
 	h->n_names = 1;
@@ -242,9 +242,9 @@ static void follow_files(struct rights_history *h, struct model_state *m,
 
 	find_names(h, m);
 	if (op->kind == FS_OP_MKNOD && (op->flags & FS_F_TMPFILE) != 0) {
-		const struct model_place place = {model_file(m, op->create.parent).place.dir,
-		                                  false};
+		struct model_place place = model_file(m, op->create.parent).place;
 
+		place.is_exact = false;
 		*add_file(m, res->attr.ino) =
 		        (struct model_file){MODEL_NAMELESS, place, .nameless_at = res->index};
 	}
@@ -310,7 +310,8 @@ void past_init(struct rights_history *h, struct sim *s)
 	struct model_state first = {model_first_rules(), .names = mem_zalloc(sizeof(*first.names)),
 	                            .sessions = mem_zalloc(sizeof(*first.sessions))};
 
-	*add_file(&first, FS_ROOT_INO) = (struct model_file){MODEL_NAMED, .place = {0, true}};
+	*add_file(&first, FS_ROOT_INO) =
+	        (struct model_file){MODEL_NAMED, .place = {.is_exact = true}};
 	*h = (struct rights_history){s, .n_entries = 1, .n_names = 1};
 	h->entries = mem_grow(NULL, &h->cap_entries, 1, sizeof(*h->entries));
 	h->entries[0] = (struct past_entry){first, 0};

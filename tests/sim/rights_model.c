@@ -6,6 +6,7 @@
 #include <sys/param.h>
 #include "../../src/model/etcd.h"
 #include "../../src/model/txn.h"
+#include "loads.h"
 
 const char *const model_dirs[MODEL_DIRS] = {"", "a", "a/a", "a/a/a", "a/b", "b", "b/a"};
 static const uint8_t parents[MODEL_DIRS] = {0, 0, 1, 2, 1, 0, 5};
@@ -43,13 +44,13 @@ struct model_place model_place_of(struct fs_str path)
 	path = etcd_path_of(path);
 	if (path.len > 0 && path.p[path.len - 1] == '/')
 		path.len--;
-	place = (struct model_place){0, path.len == 0};
+	place = (struct model_place){0, path.len == 0, path.len > 0 && path.p[0] == LOAD_MARK};
 	for (uint8_t dir = 1; dir < MODEL_DIRS; dir++) {
 		const size_t len = strlen(model_dirs[dir]);
 
 		if (path.len >= len && memcmp(path.p, model_dirs[dir], len) == 0 &&
 		    (path.len == len || path.p[len] == '/'))
-			place = (struct model_place){dir, path.len == len};
+			place = (struct model_place){dir, path.len == len, false};
 	}
 	return place;
 }
@@ -185,6 +186,8 @@ static void change_groups(struct model_rules *r, struct reader changes)
 	while (access_change_next(&changes, &c)) {
 		const unsigned user = find_subject(c.member.id);
 
+		if (user >= MODEL_USERS) /* a host of certs.h */
+			continue;
 		if (c.kind != ACCESS_FORGET) {
 			r->is_member[user][find_subject(access_id_of_name(c.member.group)) -
 			                   MODEL_USERS] = c.kind == ACCESS_JOIN;
@@ -273,8 +276,8 @@ static struct model_place place_of_old_name(const struct model_state *m,
 	for (uint8_t child = 1; place.is_exact && child < MODEL_DIRS; child++)
 		if (parents[child] == place.dir &&
 		    model_dirs[child][strlen(model_dirs[child]) - 1] == name->letter)
-			return (struct model_place){child, true};
-	return (struct model_place){place.dir, false};
+			return (struct model_place){child, true, false};
+	return (struct model_place){place.dir, false, false};
 }
 
 enum access_level model_old_name_level(const struct model_state *m, unsigned user,
@@ -349,7 +352,7 @@ static void need_name(struct trial *t, uint64_t dir, struct fs_str name)
 
 		if (parents[child] == place.dir &&
 		    fs_str_cmp(name, fs_str_of(path + strlen(path) - 1)) == 0 &&
-		    place_level(&t->m->rules, t->user, (struct model_place){child, true}) >=
+		    place_level(&t->m->rules, t->user, (struct model_place){child, true, false}) >=
 		            ACCESS_PASS &&
 		    model_is_pinned(&t->m->rules, child))
 			return;

@@ -34,7 +34,8 @@ struct model_rules {
 struct model_place {
 	/* The index of the deepest directory in model_dirs that equals or contains the path. */
 	uint8_t dir;
-	bool is_exact; /* the path is exactly model_dirs[dir] */
+	bool is_exact;   /* the path is exactly model_dirs[dir] */
+	bool is_foreign; /* it belongs to another load */
 };
 
 struct model_file {

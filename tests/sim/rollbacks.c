@@ -8,8 +8,11 @@
 #include "../../src/base/minmax.h"
 #include "../../src/raft/conf.h"
 #include "../../src/replica/replica_priv.h"
+#include "../../src/store/past.h"
 #include "../../src/store/records/state.h"
-#include "admin.h"
+#include "certs.h"
+#include "lines.h"
+#include "moves.h"
 #include "watch.h"
 #include "witness.h"
 
@@ -17,19 +20,13 @@
 /* Keep this small: each rollback replays the whole simulation, including all earlier rollbacks. */
 #define FAULTS_MAX 3u
 
-static uint64_t first_fault_us(const struct sim *s)
-{
-	return s->plan.admin != 0 ? ADMIN_FIRST_FAULT_US : 0;
-}
-
 void rollbacks_start(struct sim *s)
 {
-	if (s->plan.rollback + s->plan.fork + s->plan.forge == 0)
+	if (s->plan.rollback + s->plan.fork + s->plan.forge + s->plan.recover == 0)
 		return;
 	s->rollbacks = mem_zalloc(sizeof(*s->rollbacks));
 	s->rollbacks->rng.s = ~s->seed << 12;
-	s->rollbacks->next_us = rng_between(&s->rollbacks->rng,
-	                                    first_fault_us(s) + s->plan.run_us / 8, s->plan.run_us);
+	s->rollbacks->next_us = rng_between(&s->rollbacks->rng, s->plan.run_us / 8, s->plan.run_us);
 	sim_post(s, TICK_US, SIM_ROLLBACKS, 0);
 }
 
@@ -44,9 +41,24 @@ void rollbacks_free(struct sim *s)
 
 bool rollbacks_pauses_faults(const struct sim *s)
 {
-	if (s->now_us < first_fault_us(s))
-		return true;
 	return s->rollbacks != NULL && (s->rollbacks->leader != NULL || s->rollbacks->is_saving);
+}
+
+bool rollbacks_have_lost_entries(const struct sim *s)
+{
+	for (unsigned i = 0; s->rollbacks != NULL && i < s->plan.nodes; i++)
+		if (s->rollbacks->nodes[i].forgotten != NULL)
+			return true;
+	return s->is_forked || rollbacks_pauses_faults(s);
+}
+
+void rollbacks_begin_fork(struct sim *s)
+{
+	sim_note_fault(s, s->plan.forge != 0     ? &s->plan.forge
+	                  : s->plan.recover != 0 ? &s->plan.recover
+	                                         : &s->plan.fork);
+	loads_stop(s, &s->loads[LOAD_PROGRAMS]);
+	s->is_forked = true;
 }
 
 /* Whether a rollback blocks the traffic between two nodes. Rolled-back followers are cut off from other followers until
@@ -85,7 +97,8 @@ static uint64_t choose_moment(const struct sim *s, struct rng *r)
 {
 	const uint64_t most_us = rng_permille(r, 400) ? 300000 : s->now_us;
 
-	return s->now_us - rng_between(r, 1, min_u64(most_us, s->now_us - first_fault_us(s)));
+	return s->now_us -
+	       rng_between(r, 1, min_u64(most_us, s->now_us - s->rollbacks->earliest_us));
 }
 
 /* Choose a random subset of the mask `nodes`. Neither `nodes` nor the result is empty. */
@@ -121,12 +134,15 @@ static bool is_sound_leader(const struct sim_node *v)
 	const struct sim *s = v->sim;
 	struct raft_status st;
 
-	if (!node_leads(v) || v->dying || v->disk_faulty || v->full || v->hung_until > s->now_us)
+	if (!node_leads(v) || !certs_are_settled(s) || v->dying || v->disk_faulty || v->full ||
+	    v->hung_until > s->now_us)
 		return false;
 	st = raft_get_status(v->raft);
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		if (s->nodes[i].seen.term > st.term || s->rollbacks->nodes[i].forgotten != NULL ||
-		    s->blocked[v->at][i] || s->blocked[i][v->at])
+		    s->blocked[v->at][i] || s->blocked[i][v->at] ||
+		    (raft_conf_is_member(&v->conf_now, i + 1) &&
+		     !node_has_sound_data(&s->nodes[i])))
 			return false;
 	return raft_term_at(v->raft, st.commit) == st.term && st.conf_index <= st.commit &&
 	       raft_get_conf(v->raft)->n_old == 0;
@@ -145,7 +161,8 @@ static bool roll_back_followers(struct sim *s)
 		if (++leader == s->nodes + s->plan.nodes)
 			return false;
 	for (unsigned i = 0; i < s->plan.nodes; i++)
-		if (i != leader->at && raft_conf_is_member(raft_get_conf(leader->raft), i + 1))
+		if (i != leader->at && !s->nodes[i].absent &&
+		    raft_conf_is_member(raft_get_conf(leader->raft), i + 1))
 			nodes |= 1u << i;
 	if (nodes == 0)
 		return false;
@@ -163,6 +180,8 @@ static bool roll_back_followers(struct sim *s)
 		        .is_unreached = true,
 		        .forgotten = held != 0 ? s->watch->committed[held] : NULL};
 	}
+	sim_note_fault(s, &s->plan.rollback);
+	lines_mend_all(s);
 	all->leader = leader;
 	all->leaders_last = raft_get_status(leader->raft).last.index;
 	all->is_saving = true;
@@ -228,7 +247,7 @@ static void roll_back_any(struct sim *s)
 	const unsigned nodes = choose_nodes((1u << s->plan.nodes) - 1, r);
 	const bool has_absence = rng_permille(r, 700);
 
-	s->is_forked = true;
+	rollbacks_begin_fork(s);
 	for (unsigned i = 0; i < s->plan.nodes; i++) {
 		struct sim_node *v = &s->nodes[i];
 		uint64_t *until_us = &s->rollbacks->nodes[i].away_until_us;
@@ -271,6 +290,16 @@ static bool end_absences(struct sim *s)
 
 /* ---- altering a node's state without a log entry ---- */
 
+static bool has_point_at(const struct store *store, raft_index index)
+{
+	struct store_point p;
+
+	for (size_t i = 0; store_get_point(store, i, &p); i++)
+		if (p.index == index)
+			return true;
+	return false;
+}
+
 /* Add a file to the store of a random node, as if the last applied entry had created it. Returns false if
  * that is not possible now, for example because the node has applied no entry. */
 static bool forge_state(struct sim *s)
@@ -286,8 +315,11 @@ static bool forge_state(struct sim *s)
 	    replica_is_mid_entry(v->replica))
 		return false;
 	pos = store_applied(v->store);
+	/* The history cannot take two changes from one entry. */
+	if (v->store->past.pending.index == pos.index || has_point_at(v->store, pos.index))
+		return false;
 	sim_trace(s, "node %u: its state after entry %llu is forged", v->at + 1, ull(pos.index));
-	s->is_forked = true;
+	rollbacks_begin_fork(s);
 	s->totals.forged++;
 	rfs_check(store_commit(v->store, NULL) == 0);
 	v->store->committed.index = --v->store->m.applied.index;
@@ -299,6 +331,21 @@ static bool forge_state(struct sim *s)
 }
 
 /* ---- timing of the faults ---- */
+
+/* Whether the checks could judge a rollback to this moment. Those for a fork count the majority among all nodes, so they
+ * need a time in which the members do not change. */
+static bool can_judge(const struct sim *s)
+{
+	if (calendar_is_upgrading(s))
+		return false;
+	if (s->plan.rollback != 0)
+		return true;
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (!node_has_sound_data(v) || v->absent || v->conf_now.n_voters != s->plan.nodes ||
+		    !operator_is_settled(s, v))
+			return false;
+	return certs_are_settled(s) && moves_are_settled(s);
+}
 
 static bool cause_fault(struct sim *s)
 {
@@ -319,6 +366,9 @@ void rollbacks_work(struct sim *s)
 	sim_post(s, TICK_US, SIM_ROLLBACKS, 0);
 	if (end_absences(s) || !s->calm)
 		all->quiet_since_us = s->now_us;
+	if (s->now_us < s->began_us || all->earliest_us < s->began_us ||
+	    (!s->is_forked && !can_judge(s)))
+		all->earliest_us = s->now_us;
 	if (all->leader != NULL) {
 		await_leader(s);
 	} else if (all->is_saving) {
@@ -327,9 +377,10 @@ void rollbacks_work(struct sim *s)
 		recoveries_judge(s);
 	} else if (s->calm && s->is_forked) {
 		watch_forks_judge(s);
-	} else if (!s->calm && s->now_us >= all->next_us && all->n_faults < FAULTS_MAX &&
+	} else if (!s->calm && s->now_us > all->earliest_us &&
+	           s->now_us - s->began_us >= all->next_us && all->n_faults < FAULTS_MAX &&
 	           cause_fault(s)) {
 		all->n_faults++;
-		all->next_us = s->now_us + rng_below(&all->rng, s->plan.run_us);
+		all->next_us = s->now_us - s->began_us + rng_below(&all->rng, s->plan.run_us);
 	}
 }

@@ -10,7 +10,7 @@
  *             those of `fork`.
  *
  *   rollbacks.c        chooses the nodes and the moments
- *   recoveries.c       `raftctl recover` instead of a rollback, if `fork` and `recover` are set
+ *   recoveries.c       `raftctl recover` instead of a rollback, with the setting `recover`
  *   replay.c           gets the earlier state of a node by repeating the simulation
  *   watch_rollbacks.c  checks the votes of rolled-back nodes, and that no node raises a false alarm
  *   watch_forks.c      the checks after a fork
@@ -65,7 +65,8 @@ struct rollback_node {
 
 struct sim_rollbacks {
 	struct rng rng;
-	uint64_t next_us; /* when the next rollback or similar fault is due */
+	uint64_t next_us; /* when the next rollback or similar fault is due, after sim.began_us */
+	uint64_t earliest_us; /* no node goes back to an earlier time */
 	unsigned n_faults;
 	struct sim_node *leader; /* the node that must reach the rolled-back followers */
 	/* The leader's last log index when the followers were rolled back. The leader must not crash before that entry
@@ -89,9 +90,13 @@ struct sim_rollbacks {
 void rollbacks_start(struct sim *s); /* call this before the nodes start */
 void rollbacks_free(struct sim *s);
 void rollbacks_work(struct sim *s); /* handles the event SIM_ROLLBACKS */
-/* Whether the simulator must delay its other faults. It must at the start of a simulation, and after a rollback of
- * followers. The second delay ends when those followers have heard from the leader, and have saved the news on disk. */
+/* Whether the simulator must delay its other faults. It must after a rollback of followers.
+ * The delay ends when those followers have heard from the leader, and have saved the news on disk. */
 bool rollbacks_pauses_faults(const struct sim *s);
+/* Whether a rollback may have taken entries from a node, so that the loss of another disk would be too much. */
+bool rollbacks_have_lost_entries(const struct sim *s);
+/* From now on, no single history exists with which answers could be compared. So all loads but the programs end. */
+void rollbacks_begin_fork(struct sim *s);
 bool rollbacks_cuts_off(const struct sim *s, unsigned from, unsigned to);
 /* Whether the message `m` to `v` is lost because a rollback has closed its connection. */
 bool rollbacks_has_dropped(const struct sim_node *v, const struct sim_message *m);
@@ -124,6 +129,7 @@ void replay_clone_node(struct sim_node *clone, const struct sim_node *original, 
 /* watch_rollbacks.c: these checks run in every simulation, also without rollbacks. */
 void watch_rollbacks_sent(const struct sim_node *v, raft_id to, const struct wire_message *m);
 void watch_rollbacks_received(const struct sim_node *v, const struct sim_message *m);
+void watch_rollbacks_greeted(const struct sim_node *v, const struct sim_node *from);
 void watch_rollbacks_turn(struct sim_node *v);
 /* Returns what the simulation must still wait for on node `v` before it can end, or NULL. */
 const char *watch_rollbacks_find_work(const struct sim_node *v);

@@ -14,7 +14,7 @@ enum script_file {
 	FILE_OWNED,   /* a file that is removed when its script ends; each mount has its own */
 };
 #define SHARED_FILES FILE_OWNED /* the number of files that all mounts share */
-#define SCRIPT_DIR   "work"     /* the directory that the simulated hosts mount */
+#define SCRIPT_DIR   "+work"    /* the directory that the simulated hosts mount */
 
 extern const char *const script_file_paths[SHARED_FILES];
 

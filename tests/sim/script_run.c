@@ -46,7 +46,7 @@ static void make_syscall(struct script_process *sp, struct syscall call)
 
 	p->call = call;
 	watch_syscall_begin(&sp->run->watch, p);
-	if (sim_chance(s, s->plan.script_fault))
+	if (sim_strikes(s, &s->plan.script_fault))
 		kernel_signal(p, rng_below(&s->rng, rng_below(&s->rng, SIGNAL_US_MAX) / 10));
 	syscall_start(p, on_syscall_returned);
 }

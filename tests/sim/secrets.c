@@ -1,17 +1,50 @@
-/* Tests `raftctl destroy`: writes a secret file, erases it with the operations of that command, and then searches each
- * node's database and log for its contents. */
+/* See secrets.h. */
+#include "secrets.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/check.h"
+#include "../../src/base/mem.h"
 #include "../../src/store/records/state.h"
 #include "../../src/store/scrub.h"
-#include "editors.h"
+#include "jobs.h"
 #include "watch.h"
 #include "watch_past.h"
 
-#define MARKER "<the secret>"
+#define SECRET_NAME "+secret"
+#define TIMEOUT_MS  3000u
+#define MARKER      "<the secret>"
+
+enum secret_step {
+	SECRET_WRITE,
+	SECRET_LABEL, /* store the secret in an extended attribute too */
+	SECRET_REPLACE,
+	SECRET_DELETE,
+	SECRET_DRAIN,
+	SECRET_DESTROY_CHUNKS,
+	SECRET_DESTROY_XATTRS,
+	SECRET_DESTROY_INODE,
+	SECRET_SCRUB,
+	SECRET_DESTROYED,
+};
+
+/* The progress of writing a secret file and then erasing it from all disks. Each simulation does this once. */
+struct sim_secret {
+	struct sim_host *host;
+	enum secret_step step;
+	uint64_t ino;
+	struct buf numbers;
+	struct past_cursor cursor;
+	/* A delayed write has created the secret again, so the disks are not checked. */
+	bool is_abandoned;
+	/* The index of the entry that erases the secret from the disks; 0: none yet. */
+	raft_index scrub_at;
+	bool is_checked[SIM_NODES_MAX];
+	/* For each node, the last entry in its Raft log that contains the secret, or NULL. */
+	const struct watch_entry *last_appended[SIM_NODES_MAX];
+};
 
 /* ---- the requests that write and destroy the secret ---- */
 
@@ -67,7 +100,7 @@ static bool is_named(struct sim *s, uint64_t content)
  * files without a name. */
 static void add_nameless_contents(struct sim *s)
 {
-	struct sim_secret *k = &s->editors->secret;
+	struct sim_secret *k = s->secret;
 	const struct record_key images = record_prefix(RECORD_CHUNK_IMAGE);
 	struct store_walk w;
 
@@ -83,7 +116,7 @@ static void add_nameless_contents(struct sim *s)
  * every content number that the history has for the secret file. */
 static void trace_contents(struct sim *s)
 {
-	struct sim_secret *k = &s->editors->secret;
+	struct sim_secret *k = s->secret;
 	uint8_t ino[8];
 	struct fs_op op = {FS_OP_PAST_TRACE, .destroy = {PAST_OLD_INODES, ino, sizeof(ino)}};
 	struct fs_result res;
@@ -107,7 +140,7 @@ static void trace_contents(struct sim *s)
 
 static struct fs_op destroy_op(struct sim *s, enum fs_op_kind kind, enum past_records records)
 {
-	struct sim_secret *k = &s->editors->secret;
+	struct sim_secret *k = s->secret;
 
 	if (records != PAST_OLD_CHUNKS || k->numbers.len == 0) {
 		buf_clear(&k->numbers);
@@ -117,13 +150,11 @@ static struct fs_op destroy_op(struct sim *s, enum fs_op_kind kind, enum past_re
 	                                        .upto = PAST_NOW, .cursor = k->cursor}};
 }
 
-struct fs_op secret_next_op(struct sim *s)
+static struct fs_op choose_next_op(struct sim *s)
 {
-	struct sim_secret *k = &s->editors->secret;
+	struct sim_secret *k = s->secret;
 	const struct fs_str secret = make_secret(s->plan.secret_bytes), path = FS_STR(SECRET_NAME);
 
-	if (store_version(s->newest) < FS_VERSION_0_2 || s->now_us < s->plan.run_us / 4)
-		return (struct fs_op){.kind = FS_OP_NONE};
 	switch (k->step) {
 	case SECRET_WRITE: return (struct fs_op){FS_OP_PUT, .put = {path, secret.p, secret.len}};
 	case SECRET_LABEL:
@@ -145,11 +176,15 @@ struct fs_op secret_next_op(struct sim *s)
 	return (struct fs_op){.kind = FS_OP_NONE};
 }
 
-void secret_take_result(struct sim *s, const struct fs_result *res)
+static void send_next_op(void *sim);
+
+static void on_result(void *sim, const struct fs_result *res)
 {
-	struct sim_secret *k = &s->editors->secret;
+	struct sim *s = sim;
+	struct sim_secret *k = s->secret;
 	struct reader r = reader_of(res->data, res->data_len);
 
+	host_after(k->host, s->calm ? 1 : rng_between(&s->rng, 1000, 100000), send_next_op, s);
 	if (res->err != 0 && !(k->step == SECRET_DELETE && res->err == -ENOENT))
 		return;
 	if (k->step == SECRET_WRITE) {
@@ -165,18 +200,30 @@ void secret_take_result(struct sim *s, const struct fs_result *res)
 	if (k->step == SECRET_SCRUB)
 		k->scrub_at = res->index;
 	k->step++;
+	load_note_success(k->host->load);
+}
+
+static void send_next_op(void *sim)
+{
+	struct sim *s = sim;
+	struct sim_host *h = s->secret->host;
+	const struct fs_op op = choose_next_op(s);
+
+	if (op.kind != FS_OP_NONE)
+		jobs_label(h, client_submit(h->client, &op, TIMEOUT_MS, on_result, s));
 }
 
 /* ---- checking that no disk has the secret ---- */
 
 /* A delayed or duplicated write of the secret can reach the log after the deletion. The secret is then legitimately
  * back on the disks, so give up the check. */
-void secret_applied(struct sim *s, const struct store_cmd *cmd)
+static void note_late_write(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
 {
-	struct sim_secret *k = s->editors != NULL ? &s->editors->secret : NULL;
+	struct sim_secret *k = s->secret;
 	const struct fs_op *op = cmd != NULL ? cmd->op : NULL;
 
-	if (k == NULL || op == NULL || k->step <= SECRET_DELETE)
+	(void)res;
+	if (op == NULL || k->step <= SECRET_DELETE)
 		return;
 	if ((op->kind == FS_OP_SETXATTR && op->ino == k->ino) ||
 	    (op->kind == FS_OP_PUT && fs_str_cmp(op->put.path, FS_STR(SECRET_NAME)) == 0))
@@ -186,11 +233,10 @@ void secret_applied(struct sim *s, const struct store_cmd *cmd)
 void secret_appended(struct sim_node *v, const struct raft_entry *e,
                      const struct watch_entry *known)
 {
-	struct sim_editors *all = v->sim->editors;
+	struct sim_secret *k = v->sim->secret;
 
-	if (all != NULL && e->len > 0 &&
-	    memmem(e->data, e->len, MARKER, sizeof(MARKER) - 1) != NULL)
-		all->secret.last_appended[v->at] = known;
+	if (k != NULL && e->len > 0 && memmem(e->data, e->len, MARKER, sizeof(MARKER) - 1) != NULL)
+		k->last_appended[v->at] = known;
 }
 
 /* Whether a delayed write of the secret has reached the Raft log of `v` after the SCRUB entry. SCRUB erases deleted
@@ -204,7 +250,7 @@ static bool has_secret_after_scrub_entry(const struct sim_node *v, const struct 
 void secret_check_node(struct sim_node *v)
 {
 	struct sim *s = v->sim;
-	struct sim_secret *k = s->editors != NULL ? &s->editors->secret : NULL;
+	struct sim_secret *k = s->secret;
 
 	if (k == NULL || k->scrub_at == 0 || k->is_abandoned || k->is_checked[v->at] ||
 	    store_scrubbed(v->store) < k->scrub_at)
@@ -222,3 +268,37 @@ const char *secret_find_work(const struct sim_node *v)
 	return store_scrubbed(v->store) < store_scrub_wanted(v->store) ? "has not finished a scrub"
 	                                                               : NULL;
 }
+
+/* ---- start and end ---- */
+
+static void start_secret(struct sim_load *load)
+{
+	struct sim *s = load->sim;
+	struct sim_host *h = load_add_host(load, "owner", 0, 1000);
+
+	s->secret = mem_zalloc(sizeof(*s->secret));
+	s->secret->host = h;
+	h->right = FS_RIGHT_ADMIN;
+	host_boot(h, &(struct client_opts){.session_timeout_ms = (uint32_t)s->plan.session_ms});
+	host_after(h, s->plan.run_us / 4, send_next_op, s);
+}
+
+static const char *find_work(const struct sim *s)
+{
+	return s->secret->step != SECRET_DESTROYED ? "the secret is not destroyed" : NULL;
+}
+
+static void free_secret(struct sim *s)
+{
+	buf_free(&s->secret->numbers);
+	free(s->secret);
+}
+
+const struct load_kind secret_load = {
+        .setting = PLAN_FIELD(secret_bytes),
+        .version = FS_VERSION_0_2,
+        .start = start_secret,
+        .check = note_late_write,
+        .find_work = find_work,
+        .free = free_secret,
+};

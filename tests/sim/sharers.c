@@ -36,7 +36,7 @@ static void take_step(struct process *p);
 
 static bool only_reads(const struct sharer *x)
 {
-	return x->host->right == FS_RIGHT_READ;
+	return x == x->host->sim->sharers->all;
 }
 
 /* Record a fact about one round, in which a writer makes two writes under its lock. The facts are "the writer has
@@ -58,6 +58,7 @@ static void check_read(struct sharer *x, const struct syscall *call)
 		sim_fail(s, "a shared flock(2) lock has not kept its version of a small file");
 	if (call->result < 0)
 		return;
+	load_note_success(x->host->load);
 	if (x->step == STEP_FIRST)
 		memcpy(x->first_read, call->bytes, FILE_BYTES);
 	else if (memcmp(x->first_read, call->bytes, FILE_BYTES) != 0)
@@ -155,13 +156,13 @@ static void boot(struct sim *s, struct sharer *x)
 {
 	struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms,
 	                           .cache_bytes = rng_permille(&s->rng, 800) ? 1u << 20 : 0,
-	                           .is_reader = only_reads(x),
+	                           .is_reader = x->host->right == FS_RIGHT_READ,
 	                           .on_session_lost = on_session_lost,
 	                           .ctx = x};
 	struct process *p;
 
 	host_boot(x->host, &opts);
-	kernel_mount_dir(&x->kernel, x->host, FS_ROOT_INO, 2000, NULL);
+	kernel_mount_dir(&x->kernel, x->host, x->host->load->ino, 2000, NULL);
 	host_plan_handover(x->host, hand_over, x);
 	p = process_fork(&x->kernel, NULL);
 	p->ctx = x;
@@ -170,32 +171,42 @@ static void boot(struct sim *s, struct sharer *x)
 
 /* In half of the simulations, the second writer makes long pauses. The first writer's mount then keeps the lock cached
  * between its rounds. */
-void sharers_start(struct sim *s)
+static void start_sharers(struct sim_load *load)
 {
-	if (s->plan.shares == 0)
-		return;
+	struct sim *s = load->sim;
+
 	s->sharers = mem_zalloc(sizeof(*s->sharers));
 	s->sharers->lock_call = rng_permille(&s->rng, 600) ? SYSCALL_FLOCK : SYSCALL_SETLK;
 	for (unsigned i = 0; i < N_SHARERS; i++) {
 		struct sharer *x = &s->sharers->all[i];
 
-		x->host = host_new(s, "sharer", i, 1000);
-		if (i == 0)
+		x->host = load_add_host(load, "sharer", i, 1000);
+		if (i == 0 && x->host->right == FS_RIGHT_CHANGE)
 			x->host->right = FS_RIGHT_READ;
 		x->pause_us_max = i == 2 && rng_permille(&s->rng, 500) ? 2000000 : 20000;
 		boot(s, x);
 	}
 }
 
-void sharers_end(struct sim *s)
+static void stop_sharers(struct sim *s)
 {
-	for (unsigned i = 0; s->sharers != NULL && i < N_SHARERS; i++) {
+	for (unsigned i = 0; i < N_SHARERS; i++)
 		kernel_halt(&s->sharers->all[i].kernel);
-		host_kill(s->sharers->all[i].host);
-	}
 }
 
-void sharers_free(struct sim *s)
+static void free_sharers(struct sim *s)
 {
 	free(s->sharers);
 }
+
+const struct load_kind sharers_load = {
+        .setting = PLAN_FIELD(shares),
+        .dir = "+sharers",
+        .needs_inode = true,
+        .version = FS_VERSION_1_0,
+        .locked = (const char *const[]){"+sharers/shared"},
+        .n_locked = 1,
+        .start = start_sharers,
+        .stop = stop_sharers,
+        .free = free_sharers,
+};

@@ -4,10 +4,8 @@
 #ifndef RFS_SIM_SHARERS_H
 #define RFS_SIM_SHARERS_H
 
-#include "host.h"
+#include "loads.h"
 
-void sharers_start(struct sim *s);
-void sharers_end(struct sim *s); /* call this when the simulator stops injecting faults */
-void sharers_free(struct sim *s);
+extern const struct load_kind sharers_load;
 
 #endif

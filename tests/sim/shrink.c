@@ -1,6 +1,7 @@
 /* Finds a smaller run that still fails in the same way: with fewer faults, nodes and clients, and
  * in less time. (The method to leave out faults: Zeller & Hildebrandt, "Simplifying and Isolating
  * Failure-Inducing Input", 2002.) */
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -26,10 +27,9 @@ static const char *try(struct search *s, const struct sim_plan *plan)
 
 	rfs_check(child >= 0);
 	if (child == 0) {
-		struct sim *sim = sim_new(s->seed);
+		struct sim *sim = sim_new(s->seed, plan);
 
 		(void)close(STDERR_FILENO);
-		sim->plan = *plan;
 		*s->said = sim_run(sim) ? NULL : sim->failure;
 		_exit(0);
 	}
@@ -50,11 +50,12 @@ static bool accept(struct search *s, const struct sim_plan *smaller)
 static bool accept_value(struct search *s, uint64_t *field, uint64_t value)
 {
 	struct sim_plan p = *s->best;
+	char text[PLAN_TEXT_BYTES];
 
-	if (*field == value)
-		return false;
 	((uint64_t *)&p)[field - (uint64_t *)s->best] = value;
-	return accept(s, &p);
+	plan_describe(&p, text);
+	return plan_make(&p, s->seed, text, NULL) == 0 && memcmp(&p, s->best, sizeof(p)) != 0 &&
+	       accept(s, &p);
 }
 
 static void shrink_once(struct search *s)
@@ -70,8 +71,9 @@ static void shrink_once(struct search *s)
 	while (p->clients > 1 && accept_value(s, &p->clients, p->clients - 1))
 		;
 	(void)accept_value(s, &p->nodes, p->founders);
-	for (uint64_t *field = &p->drop; field <= &p->fault_every_us; field++)
-		(void)accept_value(s, field, 0);
+	for (size_t i = 0; i < PLAN_FIELDS; i++)
+		if (i != PLAN_FIELD(without) && i != PLAN_FIELD(run_us) && i != PLAN_FIELD(nodes))
+			(void)accept_value(s, (uint64_t *)p + i, sim_settings[i].usual.most);
 }
 
 bool shrink(uint64_t seed, struct sim_plan *plan)

@@ -14,7 +14,7 @@
 #define SESSION_MS  600u /* the session timeout of the client that holds a lock */
 #define TIMEOUT_MS  1500u
 #define PAUSE_US    100000u /* the pause between two writes of that client */
-#define LOCK_PATH   "slices.lock"
+#define LOCK_PATH   "+slices/lock"
 
 struct sim_slices {
 	struct sim_host *host;
@@ -24,23 +24,13 @@ struct sim_slices {
 	bool must_keep_lease[SIM_MOUNTS_MAX];
 };
 
-void slices_adjust_plan(struct sim_plan *p)
-{
-	p->slices = SLICES_ONLY;
-	p->nodes = p->founders;
-	p->lease_ms = 1000;
-	p->run_us *= 2;
-	p->fault_every_us = p->move_every_us = p->short_us = p->upgrade_us = 0;
-	p->drop = p->slow_message = p->old_message = p->slow_disk = p->install_crash = 0;
-	p->mount_fault = p->host_fault = p->raise = 0;
-	p->workstations = p->editors = 0;
-}
-
 /* ---- slow entries ---- */
 
 uint32_t slices_choose_records(const struct sim *s)
 {
-	return s->plan.slices == SLICES_NONE ? UINT32_MAX : (uint32_t)(1 + s->seed % 7);
+	if (s->plan.slow_entries != 0)
+		return (uint32_t)(1 + s->seed % 7);
+	return s->plan.slices != 0 ? (uint32_t)s->plan.slices : UINT32_MAX;
 }
 
 /* Choose how long applying an entry takes. The time depends only on the seed and the index, so an entry is slow on all
@@ -49,9 +39,9 @@ uint32_t slices_choose_records(const struct sim *s)
 static uint64_t choose_entry_us(const struct sim *s, raft_index index)
 {
 	struct rng r = {s->seed << 24 ^ index};
-	const bool is_only_fault = s->plan.slices == SLICES_ONLY;
+	const bool is_only_fault = s->plan.slow_entries != 0;
 
-	if (s->calm || (is_only_fault && (s->slices == NULL || s->slices->term == 0)))
+	if (!sim_has_faults(s) || (is_only_fault && (s->slices == NULL || s->slices->term == 0)))
 		return 0;
 	if (rng_permille(&r, is_only_fault ? 20 : 3))
 		return rng_below(&r, is_only_fault ? SLOW_US_MAX : SLOW_US_MAX / 4);
@@ -71,6 +61,8 @@ bool slices_must_wait(struct sim_node *v)
 	if (v->slow_entry.index != next && rng_permille(&s->rng, 300)) {
 		v->slow_entry.index = next;
 		v->slow_entry.until_us = s->now_us + choose_entry_us(s, next);
+		if (v->slow_entry.until_us > s->now_us && s->plan.slices != 0)
+			sim_note_fault(s, &s->plan.slices);
 		s->totals.sliced += v->slow_entry.until_us > s->now_us;
 	}
 	return v->slow_entry.index == next && s->now_us < v->slow_entry.until_us;
@@ -117,7 +109,7 @@ static void write_again(void *ctx)
 	struct sim_slices *sl = ctx;
 
 	(void)client_submit(sl->host->client,
-	                    &(struct fs_op){FS_OP_PUT, .put.path = FS_STR("slices.written")},
+	                    &(struct fs_op){FS_OP_PUT, .put.path = FS_STR("+slices/written")},
 	                    TIMEOUT_MS, on_written, sl);
 }
 
@@ -144,25 +136,22 @@ static void create_lock_file(void *ctx)
 	                    on_created, sl);
 }
 
-void slices_start(struct sim *s)
+static void start_slices(struct sim_load *load)
 {
-	if (s->plan.slices != SLICES_ONLY)
-		return;
+	struct sim *s = load->sim;
+
 	s->slices = mem_zalloc(sizeof(*s->slices));
-	s->slices->host = host_new(s, "holder", 0, 1000);
+	s->slices->host = load_add_host(load, "holder", 0, 1000);
 	host_boot(s->slices->host, &(struct client_opts){.session_timeout_ms = SESSION_MS});
 	host_after(s->slices->host, 1000, create_lock_file, s->slices);
 }
 
-void slices_end(struct sim *s)
+static const char *find_work(const struct sim *s)
 {
-	if (s->slices != NULL && s->slices->term == 0)
-		sim_fail(s, "the holder has never got its lock, so no entry was slow");
-	if (s->slices != NULL)
-		host_kill(s->slices->host);
+	return s->slices->term == 0 ? "the holder has never got its lock" : NULL;
 }
 
-void slices_free(struct sim *s)
+static void free_slices(struct sim *s)
 {
 	free(s->slices);
 }
@@ -180,7 +169,7 @@ static bool is_checked(const struct sim *s)
  * record the lock in the log before it renews its lease. That request has to wait for the slow entry. */
 static void check_cache_leases(struct sim *s, bool is_mid_entry)
 {
-	for (unsigned i = 0; i < s->plan.mounts; i++) {
+	for (unsigned i = 0; s->mounts != NULL && i < s->plan.mounts; i++) {
 		const struct sim_host *h = s->mounts[i].host;
 		const uint64_t now_ms = host_now_us(h) / 1000;
 		bool *is_due = &s->slices->must_keep_lease[i];
@@ -236,8 +225,21 @@ void slices_check_turn(struct sim_node *v)
 		check_cache_leases(s, replica_is_mid_entry(v->replica));
 }
 
-void slices_check_command(struct sim *s, const struct store_cmd *cmd)
+/* The holders cut themselves off from the nodes. */
+static void check_sessions(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
 {
-	if (is_checked(s) && cmd->op->kind == FS_OP_SESSION_EXPIRE)
-		sim_fail(s, "a slow entry has ended session %llu", ull(cmd->op->session));
+	if (!is_checked(s) || cmd == NULL || cmd->op->kind != FS_OP_SESSION_EXPIRE || res->err != 0)
+		return;
+	for (const struct sim_host *h = s->hosts; h != NULL; h = h->next)
+		if (h->client != NULL && client_session(h->client) == cmd->op->session &&
+		    h->load != &s->loads[LOAD_HOLDERS])
+			sim_fail(s, "a slow entry has ended the session of %s", h->name);
 }
+
+const struct load_kind slow_entries_load = {
+        .setting = PLAN_FIELD(slow_entries),
+        .start = start_slices,
+        .check = check_sessions,
+        .find_work = find_work,
+        .free = free_slices,
+};

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "certs.h"
 #include "host.h"
 #include "moves.h"
 #include "pipe.h"
@@ -461,7 +462,7 @@ static void repeat_grant(struct client_conn *c, const struct wire_message *m)
 	struct stream *st = &c->streams[TO_HOST];
 
 	if (m->type == FRAME_REPLY && m->reply->grant.inodes_len > 0 &&
-	    sim_chance(s, s->plan.duplicate)) {
+	    sim_strikes(s, &s->plan.duplicate)) {
 		buf_clear(&c->grant);
 		wire_put(&c->grant, m->type, m->any);
 	} else if (m->type == FRAME_REVOKE && c->grant.len > 0 && !st->shut && !st->ended) {
@@ -499,16 +500,25 @@ void tcp_answer(void *node, void *conn, const struct wire_message *m)
 	repeat_grant(c, m);
 }
 
+/* NULL: the connection crosses no line. */
+static struct pipe *find_pipe(const struct sim_node *v, void *conn)
+{
+	return v->sim->lines != NULL && !links_is_visit(v->sim, conn)
+	               ? ((struct client_conn *)conn)->pipe
+	               : NULL;
+}
+
 size_t tcp_unsent_bytes(void *node, void *conn)
 {
-	const struct client_conn *c = conn;
+	struct pipe *pipe = find_pipe(node, conn);
 
-	return ((struct sim_node *)node)->sim->lines != NULL ? pipe_backlog(c->pipe, TO_HOST)->bytes
-	                                                     : 0;
+	return pipe != NULL ? pipe_backlog(pipe, TO_HOST)->bytes : 0;
 }
 
 void tcp_report_progress(void *node, void *conn)
 {
-	(void)node;
-	pipe_report_progress(((struct client_conn *)conn)->pipe);
+	struct pipe *pipe = find_pipe(node, conn);
+
+	if (pipe != NULL)
+		pipe_report_progress(pipe);
 }

@@ -148,17 +148,27 @@ static void copy_names(const struct source *from, struct tree_copy *t, size_t di
 	} while (res.err == 0 && res.value == 0);
 }
 
-/* Add the hidden directory .raft/keys to the copy, because the listing of the root omits it. It holds the etcd keys
- * that are not valid paths. */
-static void add_key_table(const struct source *from, struct tree_copy *t)
+/* Add the file with this name in the root, if it exists. */
+static void add_top_name(const struct source *from, struct tree_copy *t, struct fs_str name)
 {
-	const struct fs_str name = FS_STR(KEY_TABLE_NAME);
-	const struct fs_result table =
+	const struct fs_result res =
 	        read_source(from, (struct fs_op){FS_OP_LOOKUP, .entry = {FS_ROOT_INO, name}});
 
-	if (table.err == 0)
+	if (res.err == 0)
 		add_file(t, (struct copied_file){join_path(from->copier, "", name), FS_ROOT_INO,
-		                                 .attr = table.attr});
+		                                 .attr = res.attr});
+}
+
+struct tree_copy tree_list(struct tree_copier *c, struct store *store, const char *name)
+{
+	const struct source from = {c, store, 0};
+	struct tree_copy t = {0};
+
+	add_top_name(&from, &t, fs_str_of(name));
+	for (size_t i = 0; i < t.n; i++)
+		if (S_ISDIR(t.files[i].attr.mode))
+			copy_names(&from, &t, i);
+	return t;
 }
 
 struct tree_copy tree_copy(struct tree_copier *c, struct store *store, uint64_t at,
@@ -172,8 +182,8 @@ struct tree_copy tree_copy(struct tree_copier *c, struct store *store, uint64_t 
 	if (root.err != 0)
 		sim_fail(c->sim, "the root of point %llu gives the error %d", ull(at), root.err);
 	add_file(&t, (struct copied_file){join_path(c, "", FS_STR("")), .attr = root.attr});
-	if (c->sim->seed >= SIM_ANY_KEY_SEED)
-		add_key_table(&from, &t);
+	/* The listing of the root omits this directory. It holds the etcd keys that are not valid paths. */
+	add_top_name(&from, &t, FS_STR(KEY_TABLE_NAME));
 	for (size_t i = 0; i < t.n; i++) {
 		struct copied_file *f = &t.files[i];
 		const struct copied_file *old =

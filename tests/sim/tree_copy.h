@@ -43,6 +43,9 @@ void tree_copier_free(struct tree_copier *c);
 struct tree_copy tree_copy(struct tree_copier *c, struct store *store, uint64_t at,
                            const struct tree_copy *earlier);
 
+/* Copy only the present names and attributes of the directory `name` in the root. It may be missing. */
+struct tree_copy tree_list(struct tree_copier *c, struct store *store, const char *name);
+
 /* These return NULL if there is no such file. */
 const struct copied_file *tree_find_path(const struct tree_copy *t, struct fs_str path);
 const struct copied_file *tree_find_inode(const struct tree_copy *t, uint64_t ino);

@@ -54,7 +54,8 @@ static const struct past_name *guess_name(struct sim *s, unsigned user, bool is_
 	for (unsigned tries = 0; tries < 16; tries++) {
 		const struct past_name *name = &h->names[rng_below(&s->rng, h->n_names)];
 
-		if (is_dir && (!name->is_dir || strlen(name->path) > DEPTH_BYTES))
+		if (name->path[0] == LOAD_MARK ||
+		    (is_dir && (!name->is_dir || strlen(name->path) > DEPTH_BYTES)))
 			continue;
 		found = name;
 		if (user > USER_READER ||
@@ -62,6 +63,17 @@ static const struct past_name *guess_name(struct sim *s, unsigned user, bool is_
 			break;
 	}
 	return found;
+}
+
+/* An inode that the model does not know yet may become a file of another load. */
+static bool is_own_inode(const struct sim *s, uint64_t ino)
+{
+	const struct model_file f = model_file(past_newest(&s->users->history), ino);
+
+	for (unsigned i = 0; f.kind == MODEL_UNKNOWN && i < SIM_LOADS; i++)
+		if (i != LOAD_USERS && i != LOAD_ARCHIVIST && s->loads[i].kind != NULL)
+			return false;
+	return !f.place.is_foreign;
 }
 
 static uint64_t guess_inode(struct sim *s, unsigned user, bool is_dir)
@@ -73,7 +85,7 @@ static uint64_t guess_inode(struct sim *s, unsigned user, bool is_dir)
 		return guess_name(s, user, is_dir)->ino;
 	for (unsigned tries = 0; tries < 3 && model_file(m, ino).kind == MODEL_NAMED; tries++)
 		ino = rng_between(&s->rng, FS_ROOT_INO, m->n_files);
-	return ino;
+	return is_own_inode(s, ino) ? ino : FS_ROOT_INO;
 }
 
 /* Choose a file that is removed when a client session ends. Prefer one of the user's own session, even if the user has
@@ -84,7 +96,7 @@ static uint64_t guess_owned(struct sim *s, unsigned user, uint64_t otherwise)
 	const uint64_t session = client_session(s->users->all[user].host->client);
 
 	for (uint64_t ino = 0; ino < m->n_files; ino++)
-		if (m->files[ino].owner != 0 &&
+		if (m->files[ino].owner != 0 && is_own_inode(s, ino) &&
 		    happens(s, m->files[ino].owner == session ? 700 : 200))
 			return ino;
 	return otherwise;

@@ -6,7 +6,6 @@
 #include "../../src/model/op_table.h"
 #include "../../src/store/footprint.h"
 #include "jobs.h"
-#include "editors.h"
 #include "node.h"
 
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
@@ -38,39 +37,20 @@ static bool leads_with_rights(const struct sim_node *v)
 	return node_leads(v) && store_version(v->store) >= FS_VERSION_0_2;
 }
 
-static bool names_callers(const struct sim *s)
+static void prepare_users(struct sim *s)
 {
-	for (unsigned i = 0; i < s->plan.nodes; i++)
-		if (leads_with_rights(&s->nodes[i]))
-			return true;
-	return false;
-}
-
-/* Start the simulated user once a leader has the protocol version that supports access rights. A session that was
- * opened earlier would not be tied to a certificate. */
-static void await_version(void *ctx)
-{
-	struct sim_user *u = ctx;
-	struct sim *s = u->host->sim;
-
-	if (s->calm)
-		return;
-	if (names_callers(s))
-		boot_user(s, u);
-	else
-		host_after(u->host, 20000, await_version, u);
-}
-
-void users_start(struct sim *s)
-{
-	if (s->plan.rights_every_us == 0)
-		return;
 	s->users = mem_zalloc(sizeof(*s->users));
 	past_init(&s->users->history, s);
+}
+
+static void start_users(struct sim_load *load)
+{
+	struct sim *s = load->sim;
+
 	for (unsigned i = 0; i < MODEL_USERS; i++) {
 		struct sim_user *u = &s->users->all[i];
 		struct sim_host *h =
-		        host_new(s, model_subjects[i], i, rng_between(&s->rng, 910, 1200));
+		        load_add_host(load, model_subjects[i], i, rng_between(&s->rng, 910, 1200));
 
 		*u = (struct sim_user){.host = h, .at = i};
 		h->id = model_subject_id(i);
@@ -80,21 +60,12 @@ void users_start(struct sim *s)
 		                              : FS_RIGHT_NODE;
 		h->after_event = watch_rights_cache;
 		h->ctx = u;
-		host_after(h, 1, await_version, u);
+		boot_user(s, u);
 	}
 }
 
-void users_end(struct sim *s)
+static void free_users(struct sim *s)
 {
-	for (unsigned i = 0; s->users != NULL && i < MODEL_USERS; i++)
-		if (s->users->all[i].host->client != NULL)
-			host_kill(s->users->all[i].host);
-}
-
-void users_free(struct sim *s)
-{
-	if (s->users == NULL)
-		return;
 	for (unsigned i = 0; i < MODEL_USERS; i++)
 		for (unsigned k = 0; k < USER_READS; k++)
 			free(s->users->all[i].reads[k]);
@@ -193,7 +164,7 @@ static void change_something(struct sim *s, struct sim_user *u)
 		submit_op(u, &u->change, &op);
 	/* Sometimes lose the reply. The client then resends the change, perhaps after the user has lost the right to
 	 * make it. */
-	if (sim_chance(s, s->plan.host_fault))
+	if (sim_strikes(s, &s->plan.host_fault))
 		host_lose_replies(u->host, rng_below(&s->rng, SLOW_US));
 }
 
@@ -206,17 +177,11 @@ static void change_rights(struct sim *s, struct sim_user *admin)
 
 	if (op.kind != FS_OP_ROSTER_SET)
 		submit_op(admin, &admin->rules, &op);
-	for (unsigned i = 0; op.kind == FS_OP_ROSTER_SET && i < s->plan.nodes; i++)
+	/* If the cluster manages its certificates, only its leader writes rosters. */
+	for (unsigned i = 0; op.kind == FS_OP_ROSTER_SET && s->certs == NULL && i < s->plan.nodes;
+	     i++)
 		if (leads_with_rights(&s->nodes[i]))
 			node_propose(&s->nodes[i], &op);
-}
-
-static void change_history(struct sim *s, struct sim_user *admin)
-{
-	const struct fs_op op = editor_choose_setting(s);
-
-	if (op.kind != FS_OP_NONE)
-		submit_op(admin, &admin->rules, &op);
 }
 
 /* ---- watches ---- */
@@ -337,9 +302,6 @@ static void work(void *ctx)
 	if (u->at == USER_ADMIN && !u->rules.is_busy &&
 	    rng_below(&s->rng, s->plan.rights_every_us) < step_us)
 		change_rights(s, u);
-	if (u->at == USER_ADMIN && !u->rules.is_busy && s->past != NULL &&
-	    rng_permille(&s->rng, 100))
-		change_history(s, u);
 	if (u->at != USER_ADMIN && !u->read.is_busy)
 		read_something(s, u);
 	if (!u->change.is_busy && rng_permille(&s->rng, u->at == USER_ADMIN    ? 800
@@ -359,3 +321,13 @@ static void work(void *ctx)
 	host_kill(u->host);
 	boot_user(s, u);
 }
+
+const struct load_kind users_load = {
+        .setting = PLAN_FIELD(rights_every_us),
+        .may_use_root = true,
+        .version = FS_VERSION_0_2,
+        .prepare = prepare_users,
+        .start = start_users,
+        .check = watch_rights_applied,
+        .free = free_users,
+};

@@ -1,6 +1,6 @@
 /* Simulated users: real clients with certificates of all roles, whose rights an administrator keeps changing. They try
- * every operation, also on files for which they have no right, and send messages in the name of others. They end when
- * the simulator stops injecting faults. In these files, a file is *closed* to a user who lacks the right for it.
+ * every operation, also on files for which they have no right, and send messages in the name of others.
+ * In these files, a file is *closed* to a user who lacks the right for it.
  *
  *   users.c           starts and stops the users; the admin's changes, and forged messages
  *   user_ops.c        chooses operations
@@ -12,6 +12,7 @@
 #define RFS_SIM_USERS_H
 
 #include "host.h"
+#include "loads.h"
 #include "rights_history.h"
 
 /* The numbers of the special simulated users. All lower numbers are ordinary users with the role "client". The code
@@ -65,15 +66,13 @@ struct sim_users {
 };
 
 /* users.c */
-void users_start(struct sim *s);
-void users_end(struct sim *s); /* call this when the simulator stops injecting faults */
-void users_free(struct sim *s);
+extern const struct load_kind users_load;
 
 /* user_ops.c: the strings in an operation are borrowed until the next call. */
 struct fs_op user_choose_op(struct sim *s, unsigned user, bool changes);
 struct fs_op user_make_op(struct sim *s, unsigned user, enum fs_op_kind kind);
 
-/* watch_rights.c: these functions do nothing in a simulation without users, or after the last fault. */
+/* watch_rights.c: these functions ignore the hosts of other loads. */
 void watch_rights_sent(const struct sim_host *h, const struct wire_request *q);
 /* Call this when node `v` begins to handle the request `q`, and with `q` NULL when it has finished. `life` is the
  * restart counter of the host's program (sim_host.life) when it connected. */

@@ -102,6 +102,8 @@ static void handle_reply(void *ctx)
 	else if (t->err == 0 && t->opcode == FUSE_RENAME)
 		move_name(d, t);
 	dcache_check(d);
+	if (t->err == 0)
+		load_note_success(t->walker->host->load);
 	end_call(t);
 }
 
@@ -133,7 +135,7 @@ static void on_reply(struct process *p, int err, const void *body, size_t len)
 		memcpy(&t->reply, body, len < sizeof(t->reply) ? len : sizeof(t->reply));
 	t->deadline_ms = w->dcache.reply_deadline_ms;
 	w->dcache.reply_deadline_ms = 0;
-	if (t->deadline_ms == 0 || !sim_chance(s, s->plan.mount_fault) || !sim_chance(s, 50)) {
+	if (t->deadline_ms == 0 || !sim_strikes(s, &s->plan.mount_fault) || !sim_chance(s, 50)) {
 		write_reply(t);
 		return;
 	}
@@ -215,7 +217,7 @@ static void cause_faults(void *ctx)
 {
 	struct sim_walker *w = ctx;
 
-	if (sim_chance(w->host->sim, w->host->sim->plan.mount_fault))
+	if (sim_strikes(w->host->sim, &w->host->sim->plan.mount_fault))
 		host_cause_fault(w->host, FAULT_US_MAX);
 	host_after(w->host, FAULT_EVERY_US, cause_faults, w);
 }
@@ -228,16 +230,17 @@ static void hand_over(void *ctx)
 	host_plan_handover(w->host, hand_over, w);
 }
 
-static void boot(struct sim *s, struct sim_walker *w, unsigned number)
+static void boot(struct sim_load *load, struct sim_walker *w, unsigned number)
 {
 	static const uint64_t ticks_ms[] = {1, 4, 10};
+	struct sim *s = load->sim;
 	struct client_opts opts = {.session_timeout_ms = 10000, .cache_bytes = 1u << 20};
 
-	w->host = host_new(s, "walker", number, rng_between(&s->rng, 910, 1100));
-	w->threads_host = host_new(s, "threads", number, 1000);
+	w->host = load_add_host(load, "walker", number, rng_between(&s->rng, 910, 1100));
+	w->threads_host = load_add_host(load, "threads", number, 1000);
 	host_boot(w->host, &opts);
 	dcache_init(&w->dcache, w->host, ticks_ms[rng_below(&s->rng, 3)]);
-	kernel_mount_dir(&w->kernel, w->host, FS_ROOT_INO, 3000, &w->dcache);
+	kernel_mount_dir(&w->kernel, w->host, load->ino, 3000, &w->dcache);
 	host_plan_handover(w->host, hand_over, w);
 	host_after(w->host, FAULT_EVERY_US, cause_faults, w);
 	for (struct thread *t = w->threads; t < w->threads + THREADS; t++) {
@@ -247,29 +250,41 @@ static void boot(struct sim *s, struct sim_walker *w, unsigned number)
 	}
 }
 
-void walkers_start(struct sim *s)
+static void start_walkers(struct sim_load *load)
 {
+	struct sim *s = load->sim;
+
 	s->walkers = mem_calloc(SIM_WALKERS_MAX, sizeof(*s->walkers));
 	for (unsigned i = 0; i < s->plan.walkers; i++)
-		boot(s, &s->walkers[i], i);
+		boot(load, &s->walkers[i], i);
 }
 
-void walkers_check(const struct sim *s)
+static void check_walkers(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
 {
-	for (unsigned i = 0; i < s->plan.walkers && !s->calm; i++)
+	(void)cmd;
+	(void)res;
+	for (unsigned i = 0; i < s->plan.walkers; i++)
 		dcache_check(&s->walkers[i].dcache);
 }
 
-void walkers_end(struct sim *s)
+static void stop_walkers(struct sim *s)
 {
-	for (struct sim_walker *w = s->walkers; w < s->walkers + s->plan.walkers; w++) {
-		kernel_halt(&w->kernel);
-		host_kill(w->host);
-		w->threads_host->life++;
-	}
+	for (unsigned i = 0; i < s->plan.walkers; i++)
+		kernel_halt(&s->walkers[i].kernel);
 }
 
-void walkers_free(struct sim *s)
+static void free_walkers(struct sim *s)
 {
 	free(s->walkers);
 }
+
+const struct load_kind walkers_load = {
+        .setting = PLAN_FIELD(walkers),
+        .dir = "+walkers",
+        .may_use_root = true,
+        .needs_inode = true,
+        .start = start_walkers,
+        .check = check_walkers,
+        .stop = stop_walkers,
+        .free = free_walkers,
+};

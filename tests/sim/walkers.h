@@ -4,12 +4,8 @@
 #ifndef RFS_SIM_WALKERS_H
 #define RFS_SIM_WALKERS_H
 
-#include "sim.h"
+#include "loads.h"
 
-void walkers_start(struct sim *s);
-/* Check that no simulated kernel has stale names or attributes. Call this after each applied entry. */
-void walkers_check(const struct sim *s);
-void walkers_end(struct sim *s); /* call this when the simulator stops injecting faults */
-void walkers_free(struct sim *s);
+extern const struct load_kind walkers_load;
 
 #endif

@@ -61,6 +61,7 @@ struct sim_watch {
 	struct watch_entry **committed; /* by index */
 	raft_index n_committed;         /* the last one */
 	size_t cap_committed;
+	size_t entry_bytes_max; /* of all entries so far */
 	struct watch_term *terms; /* by term */
 	size_t n_terms, cap_terms;
 	struct watch_reply *replies;

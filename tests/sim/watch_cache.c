@@ -7,15 +7,7 @@
 #include "../../src/model/object.h"
 #include "../../src/store/footprint.h"
 #include "../../src/store/store.h"
-#include "deployer.h"
-#include "holders.h"
-#include "lockers.h"
-#include "editors.h"
 #include "mount.h"
-#include "users.h"
-#include "walkers.h"
-#include "watch_files.h"
-#include "watch_past.h"
 
 static uint64_t hash_result(const struct fs_result *res)
 {
@@ -74,7 +66,7 @@ static void watch_local_cache(struct sim_mount *m)
 		record_version(s, &m->versions[i], op);
 		if (!client_answer_cached(m->host->client, op, &res))
 			continue;
-		s->totals.cached++;
+		s->totals.local_cached++;
 		wanted = find_version(&m->versions[i], res.index);
 		if (res.index < m->index_seen)
 			sim_fail(s, "the cache of %s shows entry %llu, after a result with entry %llu",
@@ -141,42 +133,17 @@ static void check_lock(struct sim *s, struct sim_mount *m, const struct store_cm
 		         m - s->mounts);
 }
 
-void watch_cache_applied(struct sim *s, const struct raft_entry *e, const struct store_cmd *cmd)
+void watch_cache_applied(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
 {
-	struct fs_result res;
-	uint32_t version;
-
-	if (e->pos.index <= store_applied(s->newest).index ||
-	    (s->calm && s->plan.workstations == 0 && s->past == NULL))
-		return;
-	if (e->kind == RAFT_ENTRY_VERSION) {
-		rfs_check(wire_get_version(e->data, e->len, &version, NULL) == 0);
-		rfs_check(store_set_version(s->newest, e->pos, version, NULL) == 0);
-		watch_past_applied(s, NULL, NULL);
-		watch_rights_applied(s, NULL, NULL);
-		return;
-	}
-	rfs_check(store_apply(s->newest, e->pos, cmd, &res, NULL) == 0);
-	watch_past_applied(s, cmd, &res);
-	secret_applied(s, cmd);
-	watch_rights_applied(s, cmd, &res);
-	walkers_check(s);
-	deployer_check(s);
-	holders_check(s);
-	if (cmd != NULL && res.index == e->pos.index)
-		lockers_check(s, cmd, &res);
-	if (cmd != NULL && res.index == e->pos.index && s->users == NULL && s->plan.editors == 0 &&
-	    (!s->calm || s->plan.workstations > 0))
-		watch_files_applied(s, cmd, &res);
-	for (unsigned i = 0; i < s->plan.mounts && cmd != NULL && !s->calm; i++) {
+	for (unsigned i = 0; i < s->plan.mounts && cmd != NULL; i++) {
 		watch_cache(&s->mounts[i]);
 		if (cmd->op->kind == FS_OP_SETATTR && cmd->op->attr.mtime_ns != 0 &&
-		    cmd->op->attr.mtime_ns == s->mounts[i].refused_mtime_ns && res.err == 0)
+		    cmd->op->attr.mtime_ns == s->mounts[i].refused_mtime_ns && res->err == 0)
 			sim_fail(s, "entry %llu makes a change that was refused to mount %u",
-			         ull(e->pos.index), i);
-		if (cmd->op->kind == FS_OP_LOCK && cmd->op->ino == FS_ROOT_INO &&
-		    res.index == e->pos.index)
-			check_lock(s, &s->mounts[i], cmd, res.err);
+			         ull(res->index), i);
+		if (cmd->op->kind == FS_OP_LOCK && cmd->op->ino == s->loads[LOAD_MOUNTS].ino &&
+		    load_is_new_command(s, cmd, res))
+			check_lock(s, &s->mounts[i], cmd, res->err);
 	}
 }
 

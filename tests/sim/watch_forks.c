@@ -30,7 +30,7 @@ static struct rollback_node *find_record(const struct sim_node *v)
 
 static bool can_fork(const struct sim_node *v)
 {
-	return v->sim->plan.fork + v->sim->plan.forge != 0 && !v->is_clone;
+	return v->sim->plan.fork + v->sim->plan.forge + v->sim->plan.recover != 0;
 }
 
 /* Returns the next node after `v` that is not the witness, or NULL. Loops can begin at the first node, which is never

@@ -103,7 +103,7 @@ static void check_source(const struct past_watch *w, const struct store_origin *
 		sim_fail(w->sim, "entry %zu has a job, which its protocol version does not know",
 		         w->n_entries - 1);
 	if (origin->uid >= SIM_JOB_UID && origin->uid != SIM_JOB_UID + origin->source.command &&
-	    w->sim->plan.old_version == 0)
+	    w->sim->plan.upgrade_us == 0)
 		sim_fail(w->sim, "entry %zu has lost its job", w->n_entries - 1);
 }
 

@@ -65,12 +65,8 @@ static void check_election(struct sim_node *v, const struct raft_status *st)
 		         v->at + 1, ull(st->term), ull(i));
 }
 
-/* The maximum size of a log entry, which is that of a large write. The unacknowledged bytes sent to
- * a follower may exceed their limit (inflight_max) only if they are a single entry. */
-#define ENTRY_BYTES_MAX(plan)                                                                      \
-	((plan).deploys > 0   ? 4 * STORE_INLINE_BYTES + 500u                                      \
-	 : (plan).editors > 0 ? 4 * SIM_SECRET_BYTES_MAX + 500u                                    \
-	                      : SIM_NUMBERS * 8 + 200u)
+/* The unacknowledged bytes sent to a follower may exceed their limit (inflight_max) only if they are a single entry. */
+#define ENTRY_HEADER_BYTES 64u
 #define CONF_BYTES_MAX 2048u
 
 /* Whether any node is in a newer term than `term`. */
@@ -94,7 +90,7 @@ static void check_peer(struct sim_node *v, const struct raft_status *st, const s
 		         "leader %u: match index %llu is not below next index %llu of node %u",
 		         v->at + 1, ull(ps.match), ull(ps.next), p->at + 1);
 	if (ps.inflight_bytes > v->inflight_max &&
-	    ps.inflight_bytes > ENTRY_BYTES_MAX(v->sim->plan))
+	    ps.inflight_bytes > v->sim->watch->entry_bytes_max + ENTRY_HEADER_BYTES)
 		sim_fail(v->sim,
 		         "leader %u has sent %llu unacknowledged bytes to node %u; the limit is %u",
 		         v->at + 1, ull(ps.inflight_bytes), p->at + 1, v->inflight_max);

@@ -3,7 +3,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/crc.h"
 #include "../../src/base/mem.h"
-#include "editors.h"
+#include "secrets.h"
 #include "watch.h"
 #include "watch_files.h"
 #include "witness.h"
@@ -81,6 +81,8 @@ void watch_append(struct sim_node *v, const struct raft_entry *e)
 		k->appended_us = sim_true_us(v->sim);
 		k->conf = e->kind == RAFT_ENTRY_CONFIG ? e->pos.index : before->conf;
 		watch_files_appended(e, k);
+		if (e->len > w->entry_bytes_max)
+			w->entry_bytes_max = e->len;
 		HASH_ADD(hh, w->entries, pos, sizeof(k->pos), k);
 	}
 	if (k->before != before || (k->crc != crc && !node_is_witness(v)))

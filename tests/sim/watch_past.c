@@ -54,6 +54,9 @@ static void follow_settings(struct past_watch *w, const struct tree_copy *t, con
 	if (op->kind != FS_OP_ACCESS_SET && op->kind != FS_OP_ROSTER_SET &&
 	    op->kind != FS_OP_GROUPS_SET)
 		return;
+	/* A roster changes rules only through the groups of its hosts. */
+	if (op->kind == FS_OP_ROSTER_SET && w->sim->plan.rights_every_us == 0)
+		return;
 	w->modes_at = index;
 	dir = tree_find_path(t, etcd_path_of(op->access.path));
 	if (op->access.how == FS_ACCESS_HISTORY && dir != NULL)
@@ -156,12 +159,6 @@ void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct
 	if (s->past == NULL)
 		return;
 	rfs_check(index == s->past->n_entries);
-	if (cmd != NULL && s->users == NULL)
-		sim_trace(s, "entry %llu: %s of inode %llu or path '%.*s' by session %llu: %d",
-		          ull(index), fs_op_name(cmd->op->kind), ull(cmd->op->ino),
-		          (int)fs_op_path(cmd->op).len,
-		          fs_op_path(cmd->op).len > 0 ? fs_op_path(cmd->op).p : "",
-		          ull(cmd->session), res->err);
 	if (cmd != NULL && cmd->origin.lacks_room)
 		s->past->omitted_at = index;
 	if (cmd != NULL)
@@ -178,7 +175,7 @@ void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct
 	watch_jobs_applied(s->past, cmd, &before);
 	watch_undo_applied(s->past, cmd);
 	watch_loads_applied(s->past, cmd);
-	if (s->plan.hog != 0 && cmd != NULL &&
+	if (s->plan.hog != 0 && s->editors != NULL && cmd != NULL &&
 	    (cmd->op->kind == FS_OP_PAST_DROP || cmd->op->kind == FS_OP_PAST_SET))
 		person_check(s);
 }
@@ -206,7 +203,6 @@ void watch_past_start(struct sim *s)
 {
 	if (s->plan.history == SIM_HISTORY_NONE)
 		return;
-	s->jobs.rng.s = s->seed << 20;
 	s->past = mem_alloc(sizeof(*s->past));
 	*s->past = (struct past_watch){s,
 	                               {~s->seed},

@@ -290,7 +290,7 @@ static bool mark_any_point(struct past_watch *w)
 		return false;
 	for (struct watched_point *p = w->points; p < w->points + w->n_points; p++) {
 		p->is_excess = true;
-		if (!p->p.has_name)
+		if (!p->p.has_name && w->sim->calm)
 			(void)store_list_point(w->sim->newest,
 			                       &(struct past_cursor){.point = p->p.index},
 			                       add_contents, w);

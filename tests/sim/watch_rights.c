@@ -37,9 +37,9 @@ struct sent_request {
 	UT_hash_handle hh, hh_seq;
 };
 
-static bool is_watching(const struct sim *s)
+static bool is_user(const struct sim_host *h)
 {
-	return s->users != NULL && !s->calm;
+	return h->load == &h->sim->loads[LOAD_USERS] && h->load->state == LOAD_RUNS;
 }
 
 static bool is_limited(unsigned user)
@@ -115,7 +115,7 @@ void watch_rights_sent(const struct sim_host *h, const struct wire_request *q)
 	struct sim_users *us = h->sim->users;
 	struct sent_request *r, *earlier;
 
-	if (!is_watching(h->sim))
+	if (!is_user(h))
 		return;
 	earlier = find_request(h, h->life, q->id);
 	if (earlier != NULL && earlier->number[0] == q->session && earlier->number[1] == q->seq) {
@@ -164,7 +164,7 @@ void watch_rights_received(const struct sim_node *v, const struct sim_host *h, u
 	const struct sent_request *r;
 	struct raft_pos applied;
 
-	if (!is_watching(s))
+	if (!is_user(h))
 		return;
 	s->users->idle = NULL;
 	if (q == NULL || !node_leads(v))
@@ -271,7 +271,7 @@ bool watch_rights_answered(const struct sim_node *v, const struct sim_host *h, u
 	const struct sent_request *idle;
 	unsigned user;
 
-	if (!is_watching(s))
+	if (!is_user(h))
 		return true;
 	user = user_of_host(h);
 	idle = s->users->idle;
@@ -314,7 +314,7 @@ void watch_rights_cache(void *user)
 	struct fs_result cached, truth;
 	bool is_forbidden;
 
-	for (unsigned i = 0; i < USER_READS && u->caches && is_watching(s); i++) {
+	for (unsigned i = 0; i < USER_READS && u->caches && is_user(u->host); i++) {
 		const struct fs_op *op = u->reads[i];
 
 		if (op == NULL || !client_answer_cached(u->host->client, op, &cached))
@@ -390,7 +390,8 @@ static void check_command(struct sim *s, const struct store_cmd *cmd, const stru
 	struct sent_request *r;
 
 	HASH_FIND(hh_seq, s->users->by_seq, number, sizeof(number), r);
-	rfs_check(r != NULL);
+	if (r == NULL) /* it is from another load */
+		return;
 	check_origin(s, r, &cmd->origin, index);
 	if (res->err != RFS_ESESSION && is_foreign(s, index - 1, cmd->session, r->sender))
 		sim_fail(s, "%s uses another's session in entry %llu", model_subjects[r->sender],
@@ -408,6 +409,7 @@ static void check_command(struct sim *s, const struct store_cmd *cmd, const stru
 	if (res->err != 0)
 		return;
 	r->made_at = index;
+	load_note_success(&s->loads[LOAD_USERS]);
 	check_not_both(s, r);
 	check_effects(s, r, index);
 	check_token(s, r, index);
@@ -416,22 +418,14 @@ static void check_command(struct sim *s, const struct store_cmd *cmd, const stru
 void watch_rights_applied(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
 {
 	const raft_index index = store_applied(s->newest).index;
-	struct rights_history *h;
+	struct rights_history *h = &s->users->history;
 
-	if (!is_watching(s))
-		return;
-	h = &s->users->history;
 	past_add(h, cmd != NULL && res->err == 0 && res->index == index ? cmd : NULL, res);
 	s->totals.rules += past_newest(h)->rules.changed_at == index;
-	if (cmd != NULL)
-		sim_trace(s, "entry %llu: %s of inode %llu or path '%.*s': %d", ull(index),
-		          fs_op_name(cmd->op->kind), ull(cmd->op->ino),
-		          (int)fs_op_path(cmd->op).len,
-		          fs_op_path(cmd->op).len > 0 ? fs_op_path(cmd->op).p : "", res->err);
 	if (cmd != NULL && cmd->seq != 0)
 		check_command(s, cmd, res, index);
 	for (unsigned i = 0; i < MODEL_USERS; i++)
-		if (s->users->all[i].host->client != NULL)
+		if (s->users->all[i].host != NULL && s->users->all[i].host->client != NULL)
 			watch_rights_cache(&s->users->all[i]);
 }
 

@@ -73,9 +73,6 @@ void watch_rollbacks_received(const struct sim_node *v, const struct sim_message
 	if (all == NULL)
 		return;
 	n = &all->nodes[v->at];
-	if (all->leader != NULL && all->leader->id == m->from &&
-	    m->connection > v->greeted[m->from - 1])
-		n->challenge = 0; /* the node sends a new challenge on each connection */
 	if (m->wire.type != FRAME_COMPARISON)
 		return;
 	fork_memory_received(v, m->from, m->wire.comparison);
@@ -84,6 +81,15 @@ void watch_rollbacks_received(const struct sim_node *v, const struct sim_message
 	if (all->leader != NULL && all->leader->id == m->from && n->challenge != 0 &&
 	    n->challenge == m->wire.comparison->echo)
 		n->is_unreached = false;
+}
+
+/* A node sends a new challenge on each connection. */
+void watch_rollbacks_greeted(const struct sim_node *v, const struct sim_node *from)
+{
+	struct sim_rollbacks *all = v->sim->rollbacks;
+
+	if (all != NULL && all->leader == from)
+		all->nodes[v->at].challenge = 0;
 }
 
 void watch_rollbacks_turn(struct sim_node *v)

@@ -162,7 +162,10 @@ void watch_roster_applied(struct sim_node *v, const struct raft_entry *e,
 {
 	struct sim *s = v->sim;
 
-	if (e->pos.index <= s->certs->applied || node_is_witness(v))
+	/* After a fork, the operator only needs the members, to rebuild the diverged nodes. */
+	if (s->is_forked && e->kind == RAFT_ENTRY_CONFIG && v->role == RAFT_LEADER)
+		s->certs->conf = *raft_get_conf_at(v->raft, raft_get_status(v->raft).commit, NULL);
+	if (e->pos.index <= s->certs->applied || node_is_witness(v) || !node_is_watched(v))
 		return;
 	s->certs->applied = e->pos.index;
 	if (e->kind == RAFT_ENTRY_CONFIG) {
@@ -182,7 +185,7 @@ void watch_roster_used(const struct cert_host *h, const struct roster *r)
 
 	if (!roster_is_newer(r, h->roster.generation, h->roster.version))
 		sim_fail(h->sim, "host %u goes back to an older roster", h->at + 1);
-	if (roster_is_newer(r, newest->generation, newest->version))
+	if (!h->sim->is_forked && roster_is_newer(r, newest->generation, newest->version))
 		sim_fail(h->sim, "host %u uses a roster that is not committed", h->at + 1);
 }
 

@@ -1,6 +1,7 @@
 /* Checks state machines, snapshots, and the answers to clients. */
 #include <stdlib.h>
 #include "../../src/base/mem.h"
+#include "certs.h"
 #include "programs.h"
 #include "watch.h"
 #include "witness.h"
@@ -132,7 +133,7 @@ void watch_end(struct sim *s)
 	struct rfs_err err = {0};
 
 	for (unsigned i = 0; i < s->plan.nodes; i++) {
-		if (!s->nodes[i].up) /* its host is outside the cluster */
+		if (certs_is_outside(&s->nodes[i]))
 			continue;
 		check_state(&s->nodes[i]);
 		if (store_verify(s->nodes[i].store, NULL, NULL, &err) != 0)

@@ -61,13 +61,15 @@ void witness_check_store(const struct sim_node *v)
 
 bool witness_is_full(const struct sim *s)
 {
-	return s->plan.full_witness != 0 && !s->calm && s->now_us > s->plan.run_us / 2;
+	return s->plan.full_witness != 0 && !s->calm && s->now_us > s->ends_us - s->plan.run_us / 2;
 }
 
 /* Report the size and free space of a simulated node's disk. While any disk is full, the history may use only 1/512 of
  * a disk's size. The servers get tiny disks, so that the history exceeds this limit and the leader must trim it. */
 void witness_measure_disk(const struct sim_node *v, uint64_t *total_bytes, uint64_t *free_bytes)
 {
+	if (node_is_witness(v) && witness_is_full(v->sim))
+		sim_note_fault(v->sim, &v->sim->plan.full_witness);
 	*total_bytes = node_is_witness(v) ? 64u << 10 : 2u << 20;
 	*free_bytes = node_is_witness(v) && witness_is_full(v->sim) ? 0 : *total_bytes / 2;
 }

@@ -18,8 +18,7 @@ void witness_check_message(const struct sim_node *from, const struct sim_node *t
 /* Check that a roster of certificates for the witness has no secrets, and lists only nodes. */
 void witness_check_roster(struct sim *s, const struct wire_roster *m);
 void witness_check_store(const struct sim_node *v);
-/* Whether the witness's disk is full now. With the setting `full_witness`, it fills up halfway through the faults. The
- * other disks always have room. */
+/* Whether the witness's disk is full now. With the setting `full_witness`, it fills up halfway through the faults. */
 bool witness_is_full(const struct sim *s);
 void witness_measure_disk(const struct sim_node *v, uint64_t *total_bytes, uint64_t *free_bytes);
 /* Whether the cluster would keep working if node `v` lost its log. The witness cannot supply lost entries, because it

@@ -28,6 +28,7 @@ struct workstations {
 	struct workstation all[SIM_WORKSTATIONS_MAX];
 	/* What the hosts must still finish before the simulation can end, or NULL. */
 	const char *work;
+	uint64_t scripts; /* a mask: those that the hosts run */
 };
 
 /* ---- faults ---- */
@@ -72,6 +73,7 @@ static uint64_t on_script_sleeps(struct script_run *r)
 	struct sim *s = w->host->sim;
 	bool has_fault = sim_chance(s, 8 * s->plan.script_fault);
 
+	load_note_success(w->host->load);
 	return rng_below(&s->rng, has_fault ? disturb_script(w, r->script->file) : SLEEP_US_MAX);
 }
 
@@ -85,7 +87,7 @@ static void start_script(void *ctx)
 	struct workstation *w = r->ctx;
 	struct sim *s = w->host->sim;
 
-	r->script = script_choose(&s->rng, s->plan.scripts, r == &w->terminals[0]);
+	r->script = script_choose(&s->rng, s->workstations->scripts, r == &w->terminals[0]);
 	if (s->calm || r->script == NULL)
 		return;
 	r->file_name =
@@ -133,7 +135,7 @@ static void boot(struct workstation *w, uint64_t root)
 	(void)snprintf(w->owned_name, sizeof(w->owned_name), "owned%llu", ull(s->now_us));
 	opts.session_timeout_ms = w->session_ms;
 	opts.cache_bytes = w->caches ? MOUNT_CACHE_BYTES : 0;
-	opts.prefetches = w->host->sim->seed >= SIM_ANY_KEY_SEED;
+	opts.prefetches = s->plan.prefetch != 0;
 	host_boot(w->host, &opts);
 	kernel_mount_dir(&w->kernel, w->host, root,
 	                 rng_between(&s->rng, 20, rng_permille(&s->rng, 500) ? 300 : 3000), NULL);
@@ -224,26 +226,53 @@ static void tick(void *ctx)
 		host_after(w->host, rng_between(&s->rng, TICK_US / 2, TICK_US), tick, w);
 }
 
-void workstations_start(struct sim *s)
+static void start_workstations(struct sim_load *load)
 {
+	struct sim *s = load->sim;
+
 	s->workstations = mem_zalloc(sizeof(*s->workstations));
 	s->files = watch_files_new();
+	s->workstations->scripts = script_draw_mask(&(struct rng){s->plan.scripts});
 	for (unsigned i = 0; i < s->plan.workstations; i++) {
 		struct workstation *w = &s->workstations->all[i];
 
-		w->host = host_new(s, "workstation", i, rng_between(&s->rng, 910, 1200));
+		w->host = load_add_host(load, "workstation", i, rng_between(&s->rng, 910, 1200));
 		s->workstations->work = "the workstations have not shut down";
 		host_after(w->host, TICK_US, tick, w);
 	}
 }
 
-const char *workstations_find_work(const struct sim *s)
+static void check_files(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
+{
+	if (load_is_new_command(s, cmd, res))
+		watch_files_applied(s, cmd, res);
+}
+
+static void stop_workstations(struct sim *s)
+{
+	for (unsigned i = 0; i < s->plan.workstations; i++)
+		power_off(&s->workstations->all[i]);
+}
+
+static const char *find_work(const struct sim *s)
 {
 	return s->workstations->work;
 }
 
-void workstations_free(struct sim *s)
+static void free_workstations(struct sim *s)
 {
 	watch_files_free(s->files);
 	free(s->workstations);
 }
+
+const struct load_kind workstations_load = {
+        .setting = PLAN_FIELD(workstations),
+        .dir = SCRIPT_DIR,
+        .locked = script_file_paths,
+        .n_locked = SHARED_FILES,
+        .start = start_workstations,
+        .check = check_files,
+        .find_work = find_work,
+        .stop = stop_workstations,
+        .free = free_workstations,
+};

@@ -8,12 +8,8 @@
 #ifndef RFS_SIM_WORKSTATION_H
 #define RFS_SIM_WORKSTATION_H
 
-#include "sim.h"
+#include "loads.h"
 
-void workstations_start(struct sim *s);
-/* After the last fault, the simulated hosts start no more scripts, and shut down when all have ended. Returns what they
- * still wait for, or NULL. */
-const char *workstations_find_work(const struct sim *s);
-void workstations_free(struct sim *s);
+extern const struct load_kind workstations_load;
 
 #endif

@@ -95,15 +95,6 @@ static void run_writer(void)
 	node_propose(writer.at, &(struct fs_op){FS_OP_TRIM, .age_ms = UINT64_MAX});
 }
 
-static int compare_slots(const void *a, const void *b)
-{
-	const struct sim_slot *x = a, *y = b;
-
-	if (x->at_us != y->at_us)
-		return x->at_us < y->at_us ? -1 : 1;
-	return x->order < y->order ? -1 : 1;
-}
-
 static void run_for(uint64_t us)
 {
 	const uint64_t end_us = sim->now_us + us;
@@ -113,14 +104,9 @@ static void run_for(uint64_t us)
 	while (sim->heap[0].at_us <= end_us) {
 		struct sim_event *e = sim->heap[0].event;
 
-		sim->now_us = sim->heap[0].at_us;
-		sim->heap[0] = sim->heap[--sim->n_heap];
-		/* Restore the event queue by sorting it: a sorted array is a valid heap. */
-		qsort(sim->heap, sim->n_heap, sizeof(*sim->heap), compare_slots);
-		if (e->kind == SIM_DISK)
-			sim_event_free(e);
-		else
-			node_take(&sim->nodes[e->who], e);
+		if (e->kind == SIM_DISK) /* run_disk() does this work, so cancel the event */
+			e->number = 0;
+		sim_step(sim);
 		run_writer();
 		for (unsigned i = 0; i < sim->plan.nodes; i++)
 			run_disk(&sim->nodes[i]);
@@ -131,27 +117,23 @@ static void run_for(uint64_t us)
 static void start(unsigned nodes, uint64_t delay_us, uint64_t pause_us, int seed)
 {
 	log_set_level(LOG_LEVEL_ERROR);
-	sim = sim_new((uint64_t)seed + 1);
-	sim->plan = (struct sim_plan){.nodes = nodes,
-	                              .founders = nodes,
-	                              .delay_min_us = delay_us,
-	                              .delay_max_us = delay_us,
-	                              .disk_max_us = 1,
-	                              .job_us = 1,
-	                              .idle_disks = 1,
-	                              .session_ms = 10000,
-	                              .segment_bytes = 1u << 20,
-	                              .uncommitted_bytes = 1u << 20,
-	                              .chunk_bytes = 4096,
-	                              .keep_entries = 100000};
+	sim = sim_new((uint64_t)seed + 1, &(struct sim_plan){.nodes = nodes,
+	                                                     .founders = nodes,
+	                                                     .delay_min_us = delay_us,
+	                                                     .delay_max_us = delay_us,
+	                                                     .disk_max_us = 1,
+	                                                     .job_us = 1,
+	                                                     .idle_disks = 1,
+	                                                     .session_ms = 10000,
+	                                                     .segment_bytes = 1u << 20,
+	                                                     .uncommitted_bytes = 1u << 20,
+	                                                     .chunk_bytes = 4096,
+	                                                     .check_step_bytes = 32768,
+	                                                     .keep_entries = 100000});
 	sim->calm = true;
 	writer.pause_us = pause_us;
-	mounts_start(sim);
-	for (unsigned i = 0; i < nodes; i++)
-		node_init(&sim->nodes[i], sim, i);
+	sim_start_nodes(sim);
 	set_all_disks(FAST_US, FAST_US);
-	for (unsigned i = 0; i < nodes; i++)
-		node_start(&sim->nodes[i]);
 	run_for(10 * SECONDS + rng_below(&sim->rng, 3 * SECONDS));
 	ck_assert_ptr_nonnull(find_leader());
 	sim->totals.elections = 0;

@@ -27,7 +27,6 @@ struct cert_report {
 struct trust {
 	struct core *core;
 	const struct replica_keyring *keyring;
-	void *ctx; /* for the keyring */
 
 	struct roster applied;
 	uint64_t applied_hash;
@@ -38,6 +37,11 @@ struct trust {
 	size_t n_reports;
 	struct absences absences;
 };
+
+static void *shell_of(const struct trust *t)
+{
+	return core_shell(t->core)->ctx;
+}
 
 /* ---- rosters ---- */
 
@@ -53,7 +57,7 @@ uint64_t trust_applied_hash(const struct trust *t)
 
 const struct roster *trust_in_use(const struct trust *t)
 {
-	return t->keyring->roster(t->ctx);
+	return t->keyring->roster(shell_of(t));
 }
 
 bool trust_lists_former_voter(const struct trust *t)
@@ -96,7 +100,7 @@ int trust_prepare_authority(struct trust *t, char cert[ROSTER_PEM_BYTES], struct
 {
 	/* A retry reuses the new certificate authority: the first proposal may still be applied. */
 	if (t->proposed.cert[0] == '\0' &&
-	    t->keyring->create_authority(t->ctx, &t->proposed, err) != 0)
+	    t->keyring->create_authority(shell_of(t), &t->proposed, err) != 0)
 		return err->code;
 	memcpy(cert, t->proposed.cert, sizeof(t->proposed.cert));
 	return 0;
@@ -124,7 +128,7 @@ static void sign_if_possible(struct trust *t, const struct roster_host *h,
 	struct rfs_err err = {0};
 
 	if (h != NULL && trust_can_sign(t) &&
-	    t->keyring->sign(t->ctx, &t->authority, h, cert, &err) != 0)
+	    t->keyring->sign(shell_of(t), &t->authority, h, cert, &err) != 0)
 		log_error("%s", err.msg);
 }
 
@@ -132,11 +136,11 @@ static void renew_own_cert(struct trust *t)
 {
 	char cert[ROSTER_PEM_BYTES];
 
-	if (!t->keyring->needs_cert(t->ctx) || !trust_can_sign(t))
+	if (!t->keyring->needs_cert(shell_of(t)) || !trust_can_sign(t))
 		return;
 	cert[0] = '\0';
 	sign_if_possible(t, roster_find_node(trust_in_use(t), core_id(t->core)), cert);
-	t->keyring->use_cert(t->ctx, cert);
+	t->keyring->use_cert(shell_of(t), cert);
 }
 
 /* ---- the certificates of services ---- */
@@ -214,8 +218,7 @@ struct trust *trust_new(struct core *core)
 	rfs_check(core_shell(core)->keyring != NULL);
 	t->core = core;
 	t->keyring = core_shell(core)->keyring;
-	t->ctx = core_shell(core)->ctx;
-	t->keyring->load_authority_key(t->ctx, key);
+	t->keyring->load_authority_key(shell_of(t), key);
 	(void)use_authority_key(t, key);
 	return t;
 }
@@ -265,7 +268,7 @@ static void send_to_node(struct trust *t, const struct roster_host *h)
 	struct wire_roster m = {0};
 	struct buf bytes;
 
-	if (!t->keyring->is_connected(t->ctx, h))
+	if (!t->keyring->is_connected(shell_of(t), h))
 		return;
 	if (roster_may_know_key(h) && trust_can_sign(t))
 		memcpy(m.authority_key, t->authority.key, sizeof(m.authority_key));
@@ -344,7 +347,7 @@ static void disconnect_revoked(void *change, const struct roster_host *h)
 	else
 		log_info("the certificate of host %s (role %s) is revoked: closing its connections",
 		         h->name, cert_role_name(h->role));
-	t->keyring->disconnect(t->ctx, h);
+	t->keyring->disconnect(shell_of(t), h);
 }
 
 static void log_old_certs(const struct roster *r)
@@ -365,17 +368,17 @@ static void adopt_roster(struct trust *t, const struct roster *r, const char key
 {
 	const struct roster *old = trust_in_use(t);
 	bool is_new = roster_is_newer(r, old->generation, old->version) &&
-	              roster_find_key(r, t->keyring->own_key(t->ctx)) != NULL;
+	              roster_find_key(r, t->keyring->own_key(shell_of(t))) != NULL;
 
 	if (is_new) {
 		if (r->generation != old->generation)
 			log_old_certs(r);
 		roster_for_each_revoked(old, r, disconnect_revoked,
 		                        &(struct roster_change){t, old, r});
-		t->keyring->use_roster(t->ctx, r);
+		t->keyring->use_roster(shell_of(t), r);
 	}
 	if (use_authority_key(t, key)) {
-		t->keyring->save_authority_key(t->ctx, key);
+		t->keyring->save_authority_key(shell_of(t), key);
 		is_new = true; /* pass the key on, even if the roster has arrived before it */
 	}
 	if (is_new)
@@ -395,7 +398,7 @@ int trust_receive_roster(struct trust *t, const struct wire_roster *m, struct rf
 		return err->code;
 	adopt_roster(t, &r, m->authority_key);
 	roster_free(&r);
-	t->keyring->use_cert(t->ctx, m->cert);
+	t->keyring->use_cert(shell_of(t), m->cert);
 	return 0;
 }
 

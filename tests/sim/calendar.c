@@ -1,0 +1,96 @@
+/* What the passing of time does to a cluster: long pauses, wrong dates, and a new release. */
+#include "certs.h"
+#include "editors.h"
+#include "node.h"
+
+#define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
+#define US_PER_S       1000000
+#define WRONG_US       (1000 * DAY_S * US_PER_S)
+/* Beside a flood of changes, a pause has this length. After a longer one, the leader would no longer treat the flooded
+ * files as constantly changing. */
+#define HOG_PAUSE_S 25
+
+void calendar_pass_time(struct sim *s, uint64_t us)
+{
+	sim_trace(s, "%llu s pass", ull(us / US_PER_S));
+	s->skipped_us += us;
+	s->clock_jumped_us = s->now_us;
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		node_set_clock(&s->nodes[i], us, s->nodes[i].clock.rate);
+	for (struct sim_host *h = s->hosts; h != NULL; h = h->next)
+		host_jump(h, us);
+	certs_note_skipped(s, (int64_t)(us / US_PER_S));
+}
+
+static void pause_all(struct sim *s)
+{
+	static const uint64_t short_s[] = {3, 3, 70, 70, 70, 1500, 5000},
+	                      long_s[] = {DAY_S / 2, DAY_S + 4000, 2 * DAY_S, 31 * DAY_S};
+	const uint64_t seconds = rng_permille(&s->rng, 200) ? PICK(s, long_s) : PICK(s, short_s);
+
+	calendar_pass_time(s, US_PER_S * (s->plan.hog != 0 ? HOG_PAUSE_S : seconds));
+	editors_note_pause(s);
+}
+
+static void set_date(struct sim_node *v, bool is_wrong)
+{
+	if (v->clock.has_wrong_date == is_wrong)
+		return;
+	v->clock.has_wrong_date = is_wrong;
+	v->clock.date_us += is_wrong ? WRONG_US : -WRONG_US;
+	sim_trace(v->sim, "node %u: its date is %s", v->at + 1,
+	          is_wrong ? "years ahead" : "right again");
+}
+
+/* ---- the upgrade ---- */
+
+bool calendar_has_old_release(const struct sim *s)
+{
+	return s->plan.upgrade_us != 0 && !s->calm &&
+	       (s->now_us < s->began_us || s->now_us - s->began_us < s->plan.upgrade_us);
+}
+
+bool calendar_is_upgrading(const struct sim *s)
+{
+	if (s->plan.upgrade_us == 0)
+		return false;
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (v->is_old)
+			return true;
+	return store_version(s->newest) < FS_VERSION_MAX;
+}
+
+/* Upgrade one node that still runs the old release, by restarting it. */
+static void upgrade_a_node(struct sim *s)
+{
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
+		if (!v->up || !v->is_old)
+			continue;
+		sim_note_fault(s, &s->plan.upgrade_us);
+		node_crash(v, END_KILL);
+		sim_post(s, 1000, SIM_RESTART, v->at);
+		return;
+	}
+}
+
+static void turn_page(void *sim)
+{
+	struct sim *s = sim;
+	struct sim_node *chosen = &s->nodes[rng_below(&s->rng, s->plan.nodes)];
+
+	sim_after(s, rng_between(&s->rng, 10000, 300000), turn_page, s);
+	if (!calendar_has_old_release(s))
+		upgrade_a_node(s);
+	if (sim_strikes(s, &s->plan.long_pause))
+		pause_all(s);
+	if (sim_strikes(s, &s->plan.wrong_date))
+		set_date(chosen, !chosen->clock.has_wrong_date);
+	for (unsigned i = 0; s->calm && i < s->plan.nodes; i++)
+		set_date(&s->nodes[i], false);
+}
+
+void calendar_start(struct sim *s)
+{
+	if (s->plan.upgrade_us + s->plan.long_pause + s->plan.wrong_date != 0)
+		sim_after(s, 1, turn_page, s);
+}

@@ -1,0 +1,47 @@
+/* Counts what the runs have really done, so that a simulator which tests nothing fails. */
+#ifndef RFS_SIM_COVERAGE_H
+#define RFS_SIM_COVERAGE_H
+
+#include "plan.h"
+
+struct sim;
+
+/* Counters of events in a run. coverage.c has their names, and their minimums. */
+struct sim_totals {
+	uint64_t steps, syscalls, stale, elections, transfers, changes, committed, answered,
+	        crashes, wiped, refused, cuts, snapshots, former, expired, waits, full, cached,
+	        kernel_cached, local_locks, not_made, forwarded;
+	uint64_t joined, turned_away, revoked, renewed, authorities;
+	uint64_t rules, allowed, forbidden, events;
+	uint64_t points, samples, dropped, points_read, not_kept, restored, scrubs;
+	uint64_t versions_kept, versions_left_out, versions_defended;
+	uint64_t moves;
+	uint64_t decisions, voided, spoiled, repairs;
+	uint64_t rollbacks, thawed, noticed, forged, diverged, splits, overwritten;
+	uint64_t clones, clones_accepted;
+	uint64_t verdicts, tried_failures, advised, rebuilds, recoveries;
+	uint64_t deployments;
+	uint64_t undone, undos_refused, undo_gaps;
+	uint64_t returns; /* of voters that a majority needs */
+	uint64_t sliced;  /* entries in the middle of which a turn has ended */
+	uint64_t poor_lines, pieces, transferred, named_links;
+	uint64_t starts_without_room, shrunk_disks;
+	uint64_t as_init, local_cached, handovers, api_calls, copies_checked;
+};
+
+#define SIM_TOTALS (sizeof(struct sim_totals) / sizeof(uint64_t))
+
+/* The sums of many runs. Several processes can add to it at once. */
+struct coverage {
+	_Atomic uint64_t runs, totals[SIM_TOTALS];
+	/* For each fault, a mask of the loads that it has met: it happened while they ran, and they did some work. */
+	_Atomic unsigned met[PLAN_FIELDS];
+};
+
+void coverage_add(struct coverage *c, const struct sim *s);
+void coverage_print(const struct coverage *c);
+/* Print the pairs of load and fault that have not met, and what is below its minimum. Returns the number of the latter.
+ * The minimums are for runs whose seeds have drawn all settings. */
+unsigned coverage_judge(const struct coverage *c);
+
+#endif

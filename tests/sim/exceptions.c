@@ -1,0 +1,169 @@
+/* The only limits on what one run can combine. */
+#include <errno.h>
+#include <string.h>
+#include "../../src/base/check.h"
+#include "plan.h"
+
+/* No run has a setting of `some` together with one of `others`. That the product fails is no reason for a row. */
+static const struct exception {
+	const char *some, *others, *reason;
+} exceptions[] = {
+        {"anonymous", "certs rights_every_us", "rights belong to certificates"},
+        {"first_version",
+         "certs history witness rights_every_us deploys maps locks shares holds api copies admin "
+         "upgrade_us move_every_us rollback fork forge recover clone",
+         "protocol version 1 lacks that feature"},
+        {"transfers", "loads faults history first_version slow_entries",
+         "a transfer has only the time that its bytes need on an idle line"},
+        {"slow_entries", "faults admin errand_every_us raise",
+         "each election and each lost session is blamed on a slow entry"},
+        {"admin", "certs change rot wipe spoil move_every_us forge recover clone",
+         "the administrator damages and replaces hosts itself, and counts the losses"},
+        {"rollback fork forge recover clone", "rollback fork forge recover clone",
+         "each of them allows what the checks of the others forbid"},
+        {"clone", "move_every_us", "a copy at a new address is a move while its original is down"},
+};
+
+/* The settings of `some` have no effect without the setting `needed`. */
+static const struct need {
+	const char *some, *needed;
+} needs[] = {
+        {"hog", "editors"},
+        {"editors secret_bytes", "history"},
+        {"errand_every_us absence skip_time lose_key key_crash switch_off", "certs"},
+        {"fork forge recover", "clients"},
+        {"lose_decision", "mounts"},
+        {"lose_decision", "tentative"},
+        {"transfers", "anonymous"},
+        {"full_witness", "witness"},
+};
+
+/* ---- the tables by the numbers of the fields ---- */
+
+static const char *reasons[PLAN_FIELDS][PLAN_FIELDS];
+/* [a][b]: a needs b, directly or through another setting. Each setting needs itself. */
+static bool implies[PLAN_FIELDS][PLAN_FIELDS];
+
+/* Put the fields that `list` names into `fields`, and return their number. */
+static size_t parse_list(const char *list, size_t fields[PLAN_FIELDS])
+{
+	size_t n = 0;
+
+	while (*list != '\0') {
+		const size_t len = strcspn(list, " "), before = n, named = setting_find(list, len);
+
+		for (size_t i = 0; i < PLAN_FIELDS; i++)
+			if (i == named || setting_is_in_group(i, list, len))
+				fields[n++] = i;
+		rfs_check(n > before);
+		list += len + (list[len] == ' ');
+	}
+	return n;
+}
+
+static void add_need(const struct need *row)
+{
+	size_t some[PLAN_FIELDS], needed[PLAN_FIELDS];
+
+	rfs_check(parse_list(row->needed, needed) == 1);
+	for (size_t i = parse_list(row->some, some); i-- > 0;)
+		for (size_t a = 0; a < PLAN_FIELDS; a++)
+			implies[a][needed[0]] |= implies[a][some[i]];
+}
+
+/* The settings that need `a` or `b` inherit their exception. */
+static void exclude_pair(size_t a, size_t b, const char *reason)
+{
+	for (size_t i = 0; a != b && i < PLAN_FIELDS; i++)
+		for (size_t k = 0; implies[i][a] && k < PLAN_FIELDS; k++)
+			if (implies[k][b])
+				reasons[i][k] = reasons[k][i] = reason;
+}
+
+static void add_exception(const struct exception *row)
+{
+	size_t some[PLAN_FIELDS], others[PLAN_FIELDS];
+	const size_t n_others = parse_list(row->others, others);
+
+	for (size_t i = parse_list(row->some, some); i-- > 0;)
+		for (size_t k = 0; k < n_others; k++)
+			exclude_pair(some[i], others[k], row->reason);
+}
+
+static void parse_tables(void)
+{
+	if (implies[0][0])
+		return;
+	for (size_t i = 0; i < PLAN_FIELDS; i++)
+		implies[i][i] = true;
+	for (size_t i = 0; i < sizeof(needs) / sizeof(needs[0]); i++)
+		add_need(&needs[i]);
+	for (size_t i = 0; i < sizeof(exceptions) / sizeof(exceptions[0]); i++)
+		add_exception(&exceptions[i]);
+}
+
+const char *exceptions_find(size_t a, size_t b)
+{
+	parse_tables();
+	return reasons[a][b];
+}
+
+/* ---- a plan ---- */
+
+/* Returns a field of `p` that keeps `field` from being on, or PLAN_FIELDS. */
+static size_t find_obstacle(const struct sim_plan *p, const bool is_final[PLAN_FIELDS],
+                            size_t field)
+{
+	for (size_t i = 0; i < PLAN_FIELDS; i++)
+		if (is_final[i] &&
+		    (plan_get(p, i) != 0 ? reasons[field][i] != NULL : implies[field][i]))
+			return i;
+	return PLAN_FIELDS;
+}
+
+static void keep_setting(struct sim_plan *p, bool is_final[PLAN_FIELDS], size_t field)
+{
+	for (size_t i = 0; i < PLAN_FIELDS; i++) {
+		if (implies[field][i] && plan_get(p, i) == 0)
+			plan_put(p, i, sim_settings[i].chosen.least);
+		is_final[i] |= implies[field][i];
+	}
+}
+
+static size_t find_rarest(const struct sim_plan *p, const bool is_final[PLAN_FIELDS])
+{
+	size_t rarest = PLAN_FIELDS;
+
+	for (size_t i = 0; i < PLAN_FIELDS; i++)
+		if (!is_final[i] && plan_get(p, i) != 0 &&
+		    (rarest == PLAN_FIELDS || sim_settings[i].odds < sim_settings[rarest].odds))
+			rarest = i;
+	return rarest;
+}
+
+int exceptions_apply(struct sim_plan *p, const bool is_given[PLAN_FIELDS], struct rfs_err *err)
+{
+	bool is_final[PLAN_FIELDS];
+	size_t i, other;
+
+	parse_tables();
+	memcpy(is_final, is_given, sizeof(is_final));
+	for (i = 0; i < PLAN_FIELDS; i++) {
+		if (!is_given[i] || plan_get(p, i) == 0)
+			continue;
+		other = find_obstacle(p, is_final, i);
+		if (other != PLAN_FIELDS && implies[i][other])
+			return rfs_err_set(err, -EINVAL, "%s needs %s", sim_settings[i].name,
+			                   sim_settings[other].name);
+		if (other != PLAN_FIELDS)
+			return rfs_err_set(err, -EINVAL, "%s excludes %s: %s", sim_settings[i].name,
+			                   sim_settings[other].name, reasons[i][other]);
+		keep_setting(p, is_final, i);
+	}
+	while ((i = find_rarest(p, is_final)) != PLAN_FIELDS)
+		if (find_obstacle(p, is_final, i) == PLAN_FIELDS)
+			keep_setting(p, is_final, i);
+		else
+			plan_put(p, i, 0);
+	return 0;
+}

@@ -1,0 +1,207 @@
+/* The plan of a run: how the cluster is set up, which loads work on it, and which faults it meets.
+ *
+ * A seed draws each setting independently of all others. So a run has few loads and faults, but any two can meet (swarm
+ * testing: Groce et al., ISSTA 2012).
+ *
+ *   settings.c    the name and the odds of each setting
+ *   exceptions.c  the settings that need each other, and the pairs that cannot be judged
+ *   plan.c        draws, parses and prints plans */
+#ifndef RFS_SIM_PLAN_H
+#define RFS_SIM_PLAN_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include "../../src/base/err.h"
+
+#define SIM_NODES_MAX        7
+#define SIM_CLIENTS_MAX      6
+#define SIM_MOUNTS_MAX       8
+#define SIM_WORKSTATIONS_MAX 3
+#define SIM_WALKERS_MAX      2
+#define SIM_EDITORS_MAX      3
+#define SIM_JOBS_MAX         4 /* of one client */
+#define SIM_SECRET_BYTES_MAX 17000
+
+/* The faults that happen one after another (faults.c). */
+enum sim_fault {
+	FAULT_CRASH,
+	FAULT_CRASH_ALL,
+	FAULT_DISK_CRASH, /* a node loses power while it writes its log */
+	FAULT_PARTITION,
+	FAULT_ONE_WAY,
+	FAULT_BRIDGE, /* two groups of nodes are separated, but one node can reach both */
+	FAULT_LINK,   /* some connections of a node break */
+	FAULT_PAUSE,
+	FAULT_TRANSFER,
+	FAULT_CHANGE, /* the members of the cluster change */
+	FAULT_CLOCK_JUMP,
+	FAULT_CLOCK_DRIFT,
+	FAULT_EIO,
+	FAULT_FSYNC,
+	FAULT_SHORT_WRITE,
+	FAULT_FULL,
+	FAULT_HANG,
+	FAULT_ROT,    /* a bit in a node's files flips while the node is down */
+	FAULT_WIPE,   /* a node loses its disk, and starts again under the same id */
+	FAULT_EXPIRE, /* an operator ends a client's session */
+	FAULT_BREAK,  /* an operator releases a client's lock by force */
+	FAULT_QUOTA,  /* an operator limits the size of the keys, or removes that limit */
+	FAULT_SPOIL,  /* a node's store loses or gains a record */
+	FAULT_HOST,   /* any client freezes, or is cut off */
+	SIM_FAULTS,
+};
+
+enum sim_history {
+	SIM_HISTORY_NONE,
+	SIM_HISTORY_NEW,      /* the leader turns the history on */
+	SIM_HISTORY_BY_ADMIN, /* as after an upgrade */
+};
+
+/* A feature, a load or a fault is off if its field is 0. Probabilities are in permille. */
+struct sim_plan {
+	/* ---- the cluster ---- */
+	uint64_t nodes, founders; /* all nodes, and those that are voters when the loads begin */
+	uint64_t certs;           /* it manages its certificates (certs.h) */
+	uint64_t anonymous;       /* clients have no certificates, as without TLS */
+	uint64_t history;         /* an enum sim_history */
+	uint64_t witness;         /* see witness.h */
+	uint64_t tentative;       /* leaders use tentative entries */
+	uint64_t idle_disks;      /* nodes probe idle disks, and with `admin` these die */
+	uint64_t raise;           /* it changes to a future protocol version */
+	uint64_t first_version;   /* it stays at the first protocol version instead */
+	uint64_t sorting;         /* even small directories are sorted, name by name */
+	uint64_t name_hashes;     /* names in directories have only this number of hashes */
+
+	/* ---- the loads (loads.h) ---- */
+	uint64_t clients, mounts, workstations, walkers, editors; /* how many of each */
+	uint64_t deploys, maps, locks, shares, holds, api, copies, admin;
+	uint64_t rights_every_us; /* average time between two changes of rights (users.h) */
+	uint64_t errand_every_us; /* average time between two errands (certs.h) */
+	uint64_t secret_bytes;    /* size of a file that is destroyed */
+
+	/* ---- variations of the loads ---- */
+	uint64_t transfers;    /* large files must cross poor lines in time (transfers.c) */
+	uint64_t slow_entries; /* entries take seconds, and nothing may time out (slices.h) */
+	uint64_t locals;       /* so many of the mounts have read=local */
+	uint64_t nameless;     /* mounts create files without names, and other mounts read them */
+	uint64_t prefetch;     /* mounts read whole directories ahead */
+	uint64_t any_key;      /* mounts write keys that are no paths */
+	uint64_t fleet;        /* errands also use fleet tokens */
+	uint64_t hog;          /* an enum hog_kind: the editors flood the history */
+	uint64_t jobs;         /* that share each client */
+	uint64_t burst;        /* further changes that an editor sends at once */
+	uint64_t modes;        /* probability that the admin may choose other modes than PAST_ON */
+	uint64_t huge;    /* probability that an editor's file grows to the limit of the history */
+	uint64_t large;   /* probability that a client's write has SIM_NUMBERS numbers */
+	uint64_t scripts; /* chooses those that the workstations run */
+
+	/* ---- faults with a probability ---- */
+	uint64_t drop, duplicate;
+	uint64_t slow_message;  /* a message arrives up to 0.5 s late */
+	uint64_t old_message;   /* a message arrives up to 5 s late */
+	uint64_t slow_disk;     /* a write takes up to 0.5 s longer, and a job up to 2 s */
+	uint64_t damage;        /* a snapshot chunk arrives with a flipped bit */
+	uint64_t install_crash; /* a node crashes while it installs a snapshot */
+	uint64_t mount_fault;   /* a mount has a fault after one of its steps */
+	uint64_t host_fault;    /* a program has a fault after it began a request */
+	uint64_t script_fault;  /* a system call meets a signal; other faults are in proportion */
+	uint64_t lose_decision; /* a leader is replaced while a tentative entry waits */
+	uint64_t long_pause;    /* seconds or days pass */
+	uint64_t wrong_date;    /* the date of a node jumps by years */
+	uint64_t skip_time;     /* all dates jump by hours or years */
+	uint64_t lose_key;      /* the authority's key is lost */
+	uint64_t key_crash;     /* a node ends before it saves that key */
+	uint64_t switch_off;    /* a host is off for seconds */
+
+	/* ---- faults with their own schedule ---- */
+	uint64_t upgrade_us;    /* until then, the nodes support only old_version */
+	uint64_t short_us;      /* in turn for this time, all disks have only the reserve left */
+	uint64_t handover_us;   /* average time until a mount moves to a new process */
+	uint64_t move_every_us; /* average time between two moves of nodes (moves.h) */
+	uint64_t rollback, fork, forge, recover; /* see rollbacks.h */
+	uint64_t clone;                          /* see clones.h */
+	uint64_t absence;                        /* see certs_absence.c */
+	uint64_t full_witness;                   /* see witness.h */
+	uint64_t pool, shrinks;                  /* see pool.h */
+	uint64_t slices; /* the records in one slice of an entry (slices.h) */
+	uint64_t links;  /* see lines.h */
+
+	/* ---- faults that are chosen in proportion to their weights ---- */
+	uint64_t weights[SIM_FAULTS];
+	uint64_t fault_every_us; /* average time between two of them */
+	uint64_t without; /* if bit i is set, the faults i, i + 64, i + 128, … are skipped */
+
+	/* ---- sizes and times ---- */
+	uint64_t run_us;            /* time with faults */
+	uint64_t client_timeout_ms; /* impatient requests have a timeout of up to this */
+	uint64_t client_think_us;
+	uint64_t delay_min_us, delay_max_us; /* how long a message takes */
+	uint64_t disk_min_us, disk_max_us;   /* how long a write to the log takes */
+	uint64_t job_us;     /* longest delay until a thread begins slow work, such as a flush */
+	uint64_t session_ms; /* a session ends if its client sends no change for this time */
+	/* as in struct replica_opts */
+	uint64_t segment_bytes, uncommitted_bytes, chunk_bytes, flush_entries, keep_entries;
+	uint64_t lease_ms, lease_quiet_ms, lease_holds, check_step_bytes;
+	uint64_t keep_s, history_bytes; /* the limits that the admin sets for the history */
+	uint64_t past_steps;            /* as in struct store_limits */
+	uint64_t old_version;
+	uint64_t variant; /* another run with the same settings and faults */
+};
+
+#define PLAN_FIELDS     (sizeof(struct sim_plan) / sizeof(uint64_t))
+#define PLAN_TEXT_BYTES (PLAN_FIELDS * 48)
+/* The number of a field, such as PLAN_FIELD(drop). */
+#define PLAN_FIELD(name) (offsetof(struct sim_plan, name) / sizeof(uint64_t))
+
+static inline uint64_t plan_get(const struct sim_plan *p, size_t field)
+{
+	return ((const uint64_t *)p)[field];
+}
+
+static inline void plan_put(struct sim_plan *p, size_t field, uint64_t value)
+{
+	((uint64_t *)p)[field] = value;
+}
+
+/* ---- settings.c ---- */
+
+enum setting_kind { SETTING_OTHER, SETTING_LOAD, SETTING_FAULT };
+
+/* In `odds` of 1,000 runs, the value lies in the range `chosen`, and otherwise in the range `usual`. */
+extern const struct setting {
+	const char *name;
+	enum setting_kind kind;
+	unsigned odds;
+	struct setting_range {
+		uint64_t least, most;
+	} chosen, usual;
+} sim_settings[PLAN_FIELDS];
+
+size_t setting_find(const char *name, size_t len); /* PLAN_FIELDS: no setting has that name */
+/* Whether `name` is "loads" or "faults", and the field is one of these. */
+bool setting_is_in_group(size_t field, const char *name, size_t len);
+
+/* ---- exceptions.c ---- */
+
+/* Turn on what the settings of `p` need. Of two settings that exclude each other, turn the more common one off. A
+ * field with `is_given` never changes. Errors: -EINVAL if those fields contradict each other. */
+int exceptions_apply(struct sim_plan *p, const bool is_given[PLAN_FIELDS], struct rfs_err *err);
+const char *exceptions_find(size_t a, size_t b); /* why two fields never meet, or NULL */
+
+/* ---- plan.c ---- */
+
+/* Draw the plan of `seed`, with the changes that `text` lists between commas:
+ *
+ *   NAME=VALUE         sets a field
+ *   NAME               turns it on, with a value that the seed draws
+ *   loads=0, faults=0  turn off all of them that `text` does not name
+ *   plain              gives each other field the end of its usual range, so that the seed draws nothing
+ *
+ * Errors: -EINVAL. */
+int plan_make(struct sim_plan *p, uint64_t seed, const char *text, struct rfs_err *err);
+/* Write a text from which plan_make() makes `p` with any seed. */
+void plan_describe(const struct sim_plan *p, char text[PLAN_TEXT_BYTES]);
+uint32_t plan_version(const struct sim_plan *p); /* the newest one that the nodes support */
+
+#endif
