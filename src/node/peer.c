@@ -57,7 +57,9 @@ static void on_retry(uv_timer_t *t)
 		                  &peer_handler, p);
 		return;
 	}
-	if (p->logged_error == 0)
+	if (p->logged_error == 0 && p->address[0] == '\0')
+		log_warn("no address of node %llu is known", ull(p->id));
+	else if (p->logged_error == 0)
 		log_warn("node %llu: \"%s\" is not a valid address", ull(p->id), p->address);
 	p->logged_error = -EINVAL;
 	(void)uv_timer_start(&p->retry, on_retry, PEER_RETRY_MAX, 0);
@@ -89,10 +91,24 @@ static void add_listed(struct node *n, const struct config_node *nodes, size_t c
 	}
 }
 
+static void dial_presumed_members(struct node *n)
+{
+	raft_id ids[REPLICA_PRESUMED_MAX];
+
+	for (size_t i = replica_presume_members(n->replica, ids); i-- > 0;) {
+		struct node_peer *p = peer_by_id(n, ids[i]);
+
+		if (p == NULL)
+			p = peer_add(n, ids[i]);
+		p->member = true;
+	}
+}
+
 void peers_add_listed(struct node *n)
 {
 	add_listed(n, n->config.nodes, n->config.n_nodes);
 	add_listed(n, n->config.contacts, n->config.n_contacts);
+	dial_presumed_members(n);
 }
 
 /* The pauses begin anew too, because this attempt may go to an old address, or be closed. */
@@ -370,4 +386,5 @@ void peers_update(void *node, const struct raft_conf *conf)
 	for (unsigned i = 0; i < conf->n_members; i++)
 		if (raft_conf_is_member(conf, conf->members[i].id))
 			keep_or_dial(n, conf, conf->members[i].id);
+	dial_presumed_members(n);
 }

@@ -296,6 +296,12 @@ const char *replica_next_address(struct replica *r, raft_id id);
 /* After a failed attempt: whether the next one has another address, and so need not wait long. */
 bool replica_has_untried_address(struct replica *r, raft_id id);
 
+#define REPLICA_PRESUMED_MAX (3u * RAFT_MEMBERS_MAX)
+/* If a damaged store has lost the configuration, list the nodes that this node has met or that its
+ * cluster file names. Returns their number, or 0 if nothing is lost. The caller must connect to them
+ * as to members, because they may not know this node's address. members_changed() may call this. */
+size_t replica_presume_members(const struct replica *r, raft_id ids[REPLICA_PRESUMED_MAX]);
+
 /* ---- clones: see runs.h ---- */
 
 /* A process of another node, according to its hello or its answer to a hello. */

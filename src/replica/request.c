@@ -159,6 +159,11 @@ bool replica_has_untried_address(struct replica *r, raft_id id)
 	return addresses_has_untried(r->addresses, id);
 }
 
+size_t replica_presume_members(const struct replica *r, raft_id ids[REPLICA_PRESUMED_MAX])
+{
+	return addresses_presume_members(r->addresses, ids);
+}
+
 /* ---- clones ---- */
 
 int replica_check_run(struct replica *r, const struct replica_run *run, const char *from,

@@ -13,6 +13,7 @@
 #define ADDRESS_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:[]%"
 
 _Static_assert(WIRE_MEMBERS_MAX >= RAFT_MEMBERS_MAX, "all members must fit into a message");
+_Static_assert(REPLICA_PRESUMED_MAX >= RAFT_MEMBERS_MAX + ROUTES_MAX, "all known nodes must fit");
 
 typedef char address_text[RAFT_ADDRESS_MAX + 1];
 
@@ -142,6 +143,30 @@ void addresses_add_listed(struct addresses *as, raft_id id, const char *address)
 }
 
 /* ---- connecting ---- */
+
+size_t addresses_presume_members(const struct addresses *as, raft_id ids[REPLICA_PRESUMED_MAX])
+{
+	size_t n = 0;
+
+	if (core_conf(as->core)->n_voters > 0 || core_damage(as->core) == NULL)
+		return 0;
+	for (; n < incarnations_count(as->incarnations); n++)
+		ids[n] = incarnations_id_at(as->incarnations, n);
+	for (const struct route *rt = as->routes; rt < as->routes + ROUTES_MAX; rt++)
+		if (rt->listed[0] != '\0' && incarnations_of(as->incarnations, rt->id) == 0)
+			ids[n++] = rt->id;
+	return n;
+}
+
+static bool may_be_member(const struct addresses *as, raft_id id)
+{
+	raft_id ids[REPLICA_PRESUMED_MAX];
+
+	for (size_t i = addresses_presume_members(as, ids); i-- > 0;)
+		if (ids[i] == id)
+			return true;
+	return is_member(as, id);
+}
 
 static const char *address_from(const struct addresses *as, const struct route *rt, unsigned source)
 {
@@ -293,7 +318,7 @@ void addresses_receive(struct addresses *as, raft_id from, uint64_t incarnation,
 	for (const struct wire_address *a = m->reached; a < m->reached + m->n_reached; a++) {
 		if (a->id == core_id(as->core))
 			(void)copy_address(as->reached_at, a->address);
-		else if (is_member(as, a->id))
+		else if (may_be_member(as, a->id))
 			take_rumor(as, a->id, a->address);
 	}
 }
@@ -308,7 +333,8 @@ void addresses_share(struct addresses *as)
 	m = &(struct wire_addresses){.is_configured = as->is_configured};
 	(void)copy_address(m->own, core_address_of(as->core, core_id(as->core)));
 	for (const struct route *rt = as->routes; rt < as->routes + ROUTES_MAX; rt++) {
-		if (!rt->is_connected || !is_member(as, rt->id))
+		if (!rt->is_connected || !may_be_member(as, rt->id) ||
+		    m->n_reached == WIRE_MEMBERS_MAX)
 			continue;
 		m->reached[m->n_reached].id = rt->id;
 		(void)copy_address(m->reached[m->n_reached++].address, rt->dialed);

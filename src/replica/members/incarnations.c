@@ -142,6 +142,12 @@ size_t incarnations_count(const struct incarnations *in)
 	return in->n;
 }
 
+raft_id incarnations_id_at(const struct incarnations *in, size_t i)
+{
+	rfs_check(i < in->n);
+	return in->records[i].id;
+}
+
 uint64_t incarnations_find(const struct incarnations *in, raft_id id)
 {
 	const struct raft_member *m = raft_conf_member(core_conf(in->core), id);

@@ -38,5 +38,6 @@ uint64_t incarnations_find(const struct incarnations *in, raft_id id);
 /* The recorded incarnation of node `id`; 0: none. */
 uint64_t incarnations_of(const struct incarnations *in, raft_id id);
 size_t incarnations_count(const struct incarnations *in); /* of the recorded nodes */
+raft_id incarnations_id_at(const struct incarnations *in, size_t i); /* `i` is below that count */
 
 #endif

@@ -135,6 +135,18 @@ def test_a_node_that_starts_without_a_record_gets_a_copy(env):
 
 
 @limit(60)
+def test_a_node_that_loses_its_members_at_a_new_address_gets_a_copy(env):
+    with Fragile(env) as c:
+        c.change_members()
+        c.stop(1)
+        c.lose(1, "M")
+        old, c.ports[1] = c.ports[1], free_ports(1)[0]
+        c.edit(rf"\nport = {old}\n", f"\nport = {c.ports[1]}\n")
+        c.start(1)
+        c.check_healed(1)
+
+
+@limit(60)
 def test_a_backup_that_meets_damage_heals_its_node_and_comes_from_another(env):
     with Fragile(env) as c:
         for times, kind in enumerate("Ii", 1):
