@@ -376,6 +376,24 @@ START_TEST(test_a_rolled_back_node_with_a_leader_is_a_warning)
 }
 END_TEST
 
+START_TEST(test_a_learner_ahead_of_rolled_back_voters_is_recovered)
+{
+	set_nodes("+++");
+	for (size_t i = 0; i < NODES; i++)
+		survey.nodes[i].status.members[0].learner = true;
+	survey.nodes[2].status.is_rolled_back = true;
+	run();
+	ASSERT(!says("is a learner and cannot lead"));
+	survey.nodes[0].status.last++;
+	run();
+	ASSERT(says("recovery of node 1 keeps") && says("--keep 2 ") &&
+	       !insists_on("raftctl recover"));
+	survey.nodes[0].status.is_damaged = true;
+	run();
+	ASSERT(!says("raftctl recover /data"));
+}
+END_TEST
+
 START_TEST(test_an_incomplete_saved_copy_is_reported)
 {
 	set_mount_status("saved: /s\nsaved_filling: yes\n");
@@ -753,6 +771,7 @@ int main(void)
 	tcase_add_test(tc, test_a_data_directory_without_a_host_needs_init_or_join);
 	tcase_add_test(tc, test_an_address_that_leads_to_another_member_needs_move);
 	tcase_add_test(tc, test_a_rolled_back_node_with_a_leader_is_a_warning);
+	tcase_add_test(tc, test_a_learner_ahead_of_rolled_back_voters_is_recovered);
 	tcase_add_test(tc, test_an_incomplete_saved_copy_is_reported);
 	tcase_add_test(tc, test_only_whole_lines_of_the_status_of_a_mount_count);
 	tcase_add_test(tc,

@@ -88,6 +88,9 @@ bool diagnose_can_rebuild(const struct diagnosis *d, const struct node_facts *no
 /* Add `raftctl recover` as the last resort to the advice for a lost majority, unless the facts show that a majority may
  * still exist. */
 void diagnose_lost_majority(struct diagnosis *d);
+/* Advise a recovery if rolled-back voters elect no leader because a learner has the newest log. Call this only if all
+ * nodes answer. */
+void diagnose_learner_ahead(struct diagnosis *d);
 
 /* diagnose_file_system.c; a part of diagnose_disks() */
 void diagnose_file_system(struct diagnosis *d, const struct node_facts *node);

@@ -404,6 +404,7 @@ void diagnose_agreement(struct diagnosis *d)
 	const struct survey *s = d->survey;
 	const struct survey_node *first = find_main_diverged(d->facts);
 	bool is_well = first == NULL && d->facts->outsider.id == 0, has_compared = false;
+	bool is_any_rolled_back = false;
 
 	if (d->facts->outsider.id != 0)
 		report_outsider(d);
@@ -426,10 +427,13 @@ void diagnose_agreement(struct diagnosis *d)
 			report_add(d->report, FINDING_OK,
 			           "node %llu had gone back in time, and has caught up",
 			           ull(d->sorted[i]->at.id));
+		is_any_rolled_back |= health == NODE_ROLLED_BACK;
 		is_well &= health != NODE_ROLLED_BACK && health != NODE_DIVERGED;
 		for (size_t k = 0; k < st->n_members; k++)
 			has_compared |= st->members[k].agrees && st->members[k].id != st->node_id;
 	}
+	if (is_any_rolled_back && !d->has_quorum && !d->explains_no_quorum && !is_any_silent(d))
+		diagnose_learner_ahead(d);
 	if (is_well)
 		report_add(d->report, has_compared ? FINDING_OK : FINDING_SKIPPED, "%s",
 		           has_compared ? "the nodes that have compared their data agree"

@@ -313,3 +313,54 @@ void diagnose_lost_majority(struct diagnosis *d)
 	else
 		advise_doctor_on(d, all.newest);
 }
+
+/* ---- a learner that blocks the elections ---- */
+
+/* Returns the learner with the newest log if that log is newer than the one of `voter`, or NULL. */
+static const struct survey_node *find_learner_ahead(const struct survey *s,
+                                                    const struct survey_node *voter)
+{
+	const struct survey_node *newest = voter;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		const struct wire_status *st = &n->status;
+
+		if (!n->hidden && n->reachable && !is_voter(s, n->at.id) && !st->is_diverged &&
+		    st->last != 0 && is_newer(st, &newest->status) &&
+		    (st->last != voter->status.last || st->last_term != voter->status.last_term))
+			newest = n;
+	}
+	return newest != voter ? newest : NULL;
+}
+
+void diagnose_learner_ahead(struct diagnosis *d)
+{
+	const struct other_voters all = find_other_voters(d->survey, 0);
+	const struct survey_node *learner, *survivor;
+	const struct node_facts *own;
+	struct other_voters others;
+
+	if (all.newest == NULL || !is_election_impossible(d->survey, &all) ||
+	    refusals_find_leader_contact(d->survey, &(struct wire_health){0}))
+		return;
+	learner = find_learner_ahead(d->survey, all.newest);
+	if (learner == NULL)
+		return;
+	survivor = can_be_recovered(learner) ? learner : all.newest;
+	report_add(d->report, FINDING_PROBLEM,
+	           "no quorum: node %llu has changes that no voter has, but it is a learner and "
+	           "cannot "
+	           "lead. The voters that have gone back in time elect no node that may lack "
+	           "acknowledged changes. A recovery of node %llu %s these changes",
+	           ull(learner->at.id), ull(survivor->at.id),
+	           survivor == learner ? "keeps" : "gives up");
+	report_step(d->report, "raftctl doctor  # again in a minute");
+	report_only_if(d->report, "there is still no leader");
+	own = facts_own_node(d->facts, survivor->at.id);
+	others = find_other_voters(d->survey, survivor->at.id);
+	if (own != NULL)
+		advise_recover(d, own, others.running, others.kept);
+	else
+		advise_doctor_on(d, survivor);
+	d->explains_no_quorum = true;
+}

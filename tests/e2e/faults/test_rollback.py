@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import time
 import urllib.error
 import urllib.request
 
@@ -98,6 +99,27 @@ def test_a_follower_that_went_back_catches_up_by_itself(env):
         equal([c.metric(node, name) for name in ("rollbacks_total", "rolled_back", "diverged")], [1, 0, 0], "the metrics")
         c.stop(next(id for id in c.ids if id not in (node, c.wait_leader())))
         c.ctl("set", "conf", "with two nodes")
+
+
+@limit(60)
+def test_a_change_that_only_a_learner_has_is_kept_by_recovering_the_learner(env):
+    with Machines(env) as c:
+        c.join(4)
+        c.ctl("member", "add", 4, c.address(4), "--learner")
+        c.wait_agreed()
+        c.take_snapshots(1, 2, 3)
+        c.ctl("set", "today", "only on node 4")
+        wait_for_stored_commit(c.data(4), c.wait_agreed()[4]["last"])
+        time.sleep(1)  # the voters report their progress to the learner every 250 ms
+        c.kill(1, 2, 3)
+        for id in (1, 2, 3):
+            roll_back(c.data(id))
+        c.start(1, 2, 3)
+        wait_for(lambda: "recovery of node 4 keeps" in text_of(c.ctl("doctor", code=None)), 20, "doctor to name the learner")
+        c.stop(1, 2, 3, 4)
+        c.ctl("recover", c.data(4), "--yes-i-may-lose-data")
+        c.start(1, 2, 3, 4)
+        equal(c.ctl("--endpoint", c.address(4), "get", "today", alone=True).stdout, b"only on node 4", "the learner's change")
 
 
 def check_serves_nothing(env, c, mount):
