@@ -40,6 +40,9 @@ struct peer_record {
 	 * vote until it has reached this term and log position. They are usually the last ones that the peer has seen
 	 * this node reach. */
 	struct node_progress ours;
+	/* Set only for the latest leader that has reached this node since such a rollback: the end of its log at that
+	 * time. */
+	struct raft_pos led_to;
 	/* The index of a log entry after which the peer's state differed from this node's; 0 if no difference is
 	 * known. */
 	raft_index differs_at;

@@ -184,8 +184,8 @@ static bool has_diverged(const struct comparison *cm)
  * does not vote until it has a recent message from every voter. Then it votes only for a candidate whose log is at
  * least as new as the logs of all voters. Voters whose data conflicts with this node's are ignored.
  *
- * This node may have forgotten that voters were added. So any peer that remembers a later state of this node is treated
- * as a voter too. */
+ * This node may have forgotten that voters were added. So any peer that remembers a later state of this node, or has led
+ * since the rollback, must be heard too. rollback_needed_log() decides how much of its log counts. */
 static struct raft_abstention abstention_after_rollback(struct comparison *cm)
 {
 	const struct raft_conf *conf = core_conf(cm->core);
@@ -202,15 +202,17 @@ static struct raft_abstention abstention_after_rollback(struct comparison *cm)
 	for (size_t i = 0; i < cm->records->n_peers; i++) {
 		const struct peer_record *peer = &cm->records->peers[i];
 		const struct link *link = &cm->links[i];
+		struct raft_pos needed;
 
-		if (peer->differs_at != 0 ||
-		    (!raft_conf_is_voter(conf, peer->id) && peer->ours.term == 0))
+		if (peer->differs_at != 0 || (!raft_conf_is_voter(conf, peer->id) &&
+		                              peer->ours.term == 0 && peer->led_to.index == 0))
 			continue;
 		if (!link->has_checked || core_now_ms(cm->core) - link->heard_ms >= HEARD_MS)
 			return never;
 		a.term = max_u64(a.term, link->first_term);
-		if (!link->latest.is_diverged && raft_pos_is_older(a.floor, link->latest.last))
-			a.floor = link->latest.last;
+		needed = rollback_needed_log(cm->rollback, peer, &link->latest);
+		if (!link->latest.is_diverged && raft_pos_is_older(a.floor, needed))
+			a.floor = needed;
 	}
 	/* Raise this node's own term too. If it then starts an election, it uses a term that no voter had reached. */
 	a.own_term = a.term;
@@ -461,6 +463,7 @@ static void take_agreement(struct comparison *cm, struct peer_record *peer,
                            const struct wire_comparison *m)
 {
 	const struct node_progress ours = peer->ours;
+	const raft_term led_term = peer->led_to.term;
 
 	rfs_check(link_of(cm, peer)->has_checked);
 	if (peer->differs_at != 0)
@@ -474,7 +477,7 @@ static void take_agreement(struct comparison *cm, struct peer_record *peer,
 		expire_other_links(cm, link_of(cm, peer));
 	/* If the message shows that this node was rolled back, save that at once. This node may crash, and the peer
 	 * that has reported the rollback may be down afterwards. */
-	if (memcmp(&ours, &peer->ours, sizeof(ours)) != 0)
+	if (memcmp(&ours, &peer->ours, sizeof(ours)) != 0 || led_term != peer->led_to.term)
 		lineage_file_work(cm->file, true);
 }
 

@@ -120,6 +120,12 @@ static bool has_leader_gone_back(const struct rollback *rb, const struct wire_co
 	return false;
 }
 
+static void forget_leader(struct rollback *rb)
+{
+	for (size_t i = 0; i < rb->records->n_peers; i++)
+		rb->records->peers[i].led_to = (struct raft_pos){0};
+}
+
 void rollback_take_message(struct rollback *rb, struct peer_record *peer,
                            const struct wire_comparison *m)
 {
@@ -135,6 +141,40 @@ void rollback_take_message(struct rollback *rb, struct peer_record *peer,
 	if (peer->id == st.leader && m->term == st.term && has_leader_gone_back(rb, m))
 		raise_progress(&peer->ours, st.term + 1, (struct raft_pos){0});
 	rollback_work(rb);
+	if (rb->is_behind && m->health.leader_id == peer->id && m->term >= st.term) {
+		forget_leader(rb);
+		peer->led_to = m->last;
+	}
+}
+
+/* Whether the sender of `m` can be elected, as far as this node knows. */
+static bool is_known_voter(const struct rollback *rb, raft_id id, const struct wire_comparison *m)
+{
+	return raft_conf_is_voter(core_conf(rb->core), id) &&
+	       m->health.conf_index == core_status(rb->core).conf_index;
+}
+
+struct raft_pos rollback_needed_log(const struct rollback *rb, const struct peer_record *peer,
+                                    const struct wire_comparison *m)
+{
+	const struct peer_record *leader = NULL;
+	struct node_progress committed = {0};
+
+	for (size_t i = 0; i < rb->records->n_peers; i++) {
+		const struct peer_record *other = &rb->records->peers[i];
+
+		raise_progress(&committed, 0, other->ours.held);
+		if (other->led_to.index != 0 && other->differs_at == 0)
+			leader = other;
+	}
+	if (leader == NULL || leader == peer || is_known_voter(rb, peer->id, m))
+		return m->last;
+	/* The leader's report proves nothing if the leader had lost entries itself, or has a successor. */
+	if (raft_pos_is_older(leader->led_to, committed.held) ||
+	    leader->led_to.term < m->state.pos.term)
+		return m->last;
+	raise_progress(&committed, 0, m->state.pos);
+	return raft_pos_is_older(committed.held, m->last) ? committed.held : m->last;
 }
 
 static void begin_rollback(struct rollback *rb, const struct raft_status *st,
@@ -189,6 +229,8 @@ void rollback_work(struct rollback *rb)
 			rb->records->peers[i].ours = (struct node_progress){0};
 		rb->is_behind = false;
 	}
+	if (!rb->is_behind)
+		forget_leader(rb);
 }
 
 raft_term rollback_own_term(const struct rollback *rb)

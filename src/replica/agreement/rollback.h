@@ -6,7 +6,12 @@
  * that is behind what a peer remembers abstains from elections until it has caught up with a leader.
  *
  * If a majority abstains, there is no leader to catch up with. So a node that hears from all voters may vote again, but
- * only for a log that is as new as all of theirs, and only in a later term than theirs. */
+ * only for a log that is as new as all of theirs, and only in a later term than theirs.
+ *
+ * A learner cannot be elected, so its log can block all elections. That is intended if the log may have the last copy
+ * of an acknowledged change; `raftctl doctor` then advises a recovery. But if a leader has reached this node since the
+ * rollback, it has reported the committed entries that this node has lost. A leader also has each change on its own
+ * disk before it acknowledges the change. In that case, only the learner's committed entries count. */
 #ifndef RFS_REPLICA_ROLLBACK_H
 #define RFS_REPLICA_ROLLBACK_H
 
@@ -30,6 +35,10 @@ void rollback_check_log_end(struct rollback *rb, raft_id id, struct raft_pos las
  * the two nodes does not conflict. */
 void rollback_take_message(struct rollback *rb, struct peer_record *peer,
                            const struct wire_comparison *m);
+/* Returns the position in the log of `peer` that a candidate's log must reach to get this rolled-back node's vote.
+ * `m` is the peer's latest message. The caller must also demand the log of the peer that has `led_to` set. */
+struct raft_pos rollback_needed_log(const struct rollback *rb, const struct peer_record *peer,
+                                    const struct wire_comparison *m);
 /* Call this in each turn of the event loop. It updates rollback_is_behind(). */
 void rollback_work(struct rollback *rb);
 /* Returns the highest term that this node had before it went back in time, according to its peers. Returns 0 unless
