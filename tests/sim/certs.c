@@ -268,6 +268,10 @@ static void tick(struct sim *s)
 	struct sim_certs *all = s->certs;
 
 	sim_post(s, TICK_US, SIM_CERTS_TIMER, 0);
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		if (s->nodes[i]
+		            .clock.has_wrong_date) /* as a leader, it takes each join for overdue */
+			certs_note_skipped(s, 0);
 	watch_absences(s);
 	absence_work(s);
 	if (sim_has_faults(s) && !s->is_forked && s->now_us >= all->fault_at_us) {

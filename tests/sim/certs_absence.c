@@ -4,6 +4,7 @@
  * leader in bounded time. */
 #include "../../src/raft/conf.h"
 #include "certs.h"
+#include "moves.h"
 
 #define SETTLE_US   5000000u /* time for the last raftctl commands to end */
 #define ELECTION_US 5000000u
@@ -109,6 +110,7 @@ static void let_return(struct sim *s)
 		a->deadline_us = s->now_us + ELECTION_US;
 		s->totals.returns++;
 	}
+	moves_update_file(v);
 	v->absent = false;
 	node_start(v);
 	a->is_over = a->deadline_us == 0;

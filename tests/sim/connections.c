@@ -118,12 +118,21 @@ bool connection_greet(struct sim_node *from, struct sim_node *to)
 	return true;
 }
 
+static bool takes_for_member(const struct sim_node *v, raft_id id)
+{
+	raft_id ids[REPLICA_PRESUMED_MAX];
+
+	for (size_t i = replica_presume_members(v->replica, ids); i-- > 0;)
+		if (ids[i] == id)
+			return true;
+	return raft_conf_is_member(raft_get_conf(v->raft), id);
+}
+
 /* A node connects to the members, and to nodes that have connected to it. */
 static bool is_wanted(const struct sim_node *from, const struct sim_node *to)
 {
 	return !replica_is_clone(from->replica) &&
-	       (raft_conf_is_member(raft_get_conf(from->raft), to->id) ||
-	        connection_is_open(to, from));
+	       (takes_for_member(from, to->id) || connection_is_open(to, from));
 }
 
 static void dial(struct sim_node *from, struct sim_node *to)

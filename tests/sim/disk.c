@@ -75,12 +75,29 @@ void disk_break(struct sim_node *v, bool only_syncs)
 		memfs_power_off(v->disk);
 }
 
+void disk_note_shortage(struct sim_node *v)
+{
+	if (!node_is_witness(v))
+		v->sim->seems_full_until_us = v->sim->now_us + sim_news_us(v->sim);
+}
+
+bool disk_may_seem_full(const struct sim *s)
+{
+	return s->now_us < s->seems_full_until_us;
+}
+
+void disk_prolong_shortage(struct sim *s)
+{
+	for (unsigned i = 0; disk_may_seem_full(s) && i < s->plan.nodes; i++)
+		if (s->nodes[i].full || node_is_held_up(&s->nodes[i]))
+			disk_note_shortage(&s->nodes[i]);
+}
+
 void disk_fill(struct sim_node *v, uint64_t room)
 {
 	v->full = true;
 	v->sim->totals.full++;
-	/* The node may notice it only by a failed flush, and then lacks room until it tries again. */
-	v->sim->was_server_full |= !node_is_witness(v);
+	disk_note_shortage(v);
 	if (pool_is_used(&v->sim->plan) && rng_permille(&v->sim->rng, 700)) {
 		sim_note_fault(v->sim, &v->sim->plan.pool);
 		memfs_snapshot(v->disk);

@@ -46,6 +46,7 @@ struct sim_editors {
 		unsigned letter;
 	} edits[PERSON_EDITS_MAX];
 	unsigned n_edits, n_tries;
+	raft_index excused_at; /* the history may have lost the edits up to this entry */
 };
 
 /* editors.c */

@@ -274,7 +274,8 @@ static void sync_error(struct sim *s, struct sim_node *v, struct rng *r)
 
 static void short_write(struct sim *s, struct sim_node *v, struct rng *r)
 {
-	s->was_server_full |= !node_is_witness(v); /* the log takes it for a full disk */
+	(void)s;
+	disk_note_shortage(v); /* the log takes it for a full disk */
 	memfs_short_write(v->disk, rng_between(r, 1, 3), rng_between(r, 1, 600));
 }
 

@@ -27,9 +27,11 @@ static const char *format_port(uint16_t port)
 	return address;
 }
 
-static void update_file(struct sim *s, const struct sim_node *v)
+void moves_update_file(const struct sim_node *v)
 {
-	for (unsigned i = 0; i < s->plan.nodes; i++)
+	struct sim *s = v->sim;
+
+	for (unsigned i = 0; s->moves != NULL && i < s->plan.nodes; i++)
 		s->moves->files[v->at].ports[i] = s->nodes[i].port;
 }
 
@@ -41,7 +43,7 @@ void moves_start(struct sim *s)
 	s->moves->rng.s = ~s->seed;
 	s->moves->last_port = SIM_NODES_MAX;
 	for (unsigned i = 0; i < s->plan.nodes; i++)
-		update_file(s, &s->nodes[i]);
+		moves_update_file(&s->nodes[i]);
 	sim_post(s, s->plan.move_every_us, SIM_MOVES, 0);
 }
 
@@ -183,7 +185,7 @@ static void move_some(struct sim *s)
 		move_all(s, v);
 	} else if (knows_all_nodes(v)) {
 		move_node(v, moves_find_node(s, port) == NULL ? port : ++ms->last_port);
-		update_file(s, v);
+		moves_update_file(v);
 	}
 	for (struct sim_host *h = s->hosts; h != NULL; h = h->next)
 		host_after(h, 1, list_nodes, h);

@@ -19,6 +19,8 @@ void moves_node_started(struct sim_node *v);
 bool moves_dials_right_address(struct sim_node *from, const struct sim_node *to);
 /* Whether each node has the present address of each member in its configuration. */
 bool moves_are_settled(const struct sim *s);
+/* Write the present addresses into the cluster file of `v`, as an operator would. */
+void moves_update_file(const struct sim_node *v);
 /* NULL if no node listens on that port. */
 struct sim_node *moves_find_node(struct sim *s, uint16_t port);
 /* Returns what the simulation must still wait for on node `v` before it can end, or NULL. */

@@ -105,6 +105,7 @@ void node_end_turn(struct sim_node *v)
 		disk_start(v);
 	if (!v->disk_busy && wal_has_queued_probe(v->wal))
 		disk_start(v);
+	disk_prolong_shortage(s);
 	slices_check_turn(v);
 	if (replica_is_mid_entry(v->replica)) {
 		more = false; /* the checks below read the store; wake_in_time() posts the next turn */
@@ -130,6 +131,14 @@ bool node_is_watched(const struct sim_node *v)
 bool node_has_sound_data(const struct sim_node *v)
 {
 	return v->has_started && !v->lost && v->rot == 0 && !v->rotten && !v->broken && !v->spoiled;
+}
+
+bool node_is_held_up(const struct sim_node *v)
+{
+	for (unsigned i = 0; i < v->sim->plan.nodes; i++)
+		if (v->sim->blocked[v->at][i] || v->sim->blocked[i][v->at])
+			return true;
+	return v->life > 0 && (!node_takes_part(v) || v->lost || v->spoiled || v->hung_until > v->sim->now_us);
 }
 
 bool node_takes_part(const struct sim_node *v)
@@ -285,7 +294,7 @@ static bool disk_room(void *ctx, uint64_t *total_bytes, uint64_t *free_bytes)
 	struct sim *s = v->sim;
 	bool is_short = s->plan.short_us != 0 && sim_has_faults(s) && s->now_us / s->plan.short_us % 2 == 1;
 
-	*total_bytes = 64u << 20;
+	*total_bytes = SIM_DISK_BYTES;
 	*free_bytes = 32u << 20;
 	if (pool_is_used(&s->plan))
 		pool_measure_disk(v, total_bytes, free_bytes);
@@ -295,7 +304,8 @@ static bool disk_room(void *ctx, uint64_t *total_bytes, uint64_t *free_bytes)
 		sim_note_fault(s, &s->plan.short_us);
 	if (v->full || is_short)
 		*free_bytes = 0;
-	s->was_server_full |= *free_bytes == 0 && !node_is_witness(v);
+	if (*free_bytes == 0)
+		disk_note_shortage(ctx);
 	return true;
 }
 

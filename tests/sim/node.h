@@ -139,6 +139,8 @@ void node_work(struct sim_node *v, struct sim_job *job);
 void node_end_job(struct sim_node *v, struct sim_job *job);
 bool node_is_watched(const struct sim_node *v); /* by the checks of watch.h */
 bool node_has_sound_data(const struct sim_node *v); /* its disk is neither lost nor damaged */
+/* Whether a fault keeps the node from working, or from reporting to the other nodes. */
+bool node_is_held_up(const struct sim_node *v);
 bool node_takes_part(const struct sim_node *v); /* it is up and not paused */
 bool node_leads(const struct sim_node *v);      /* up, not paused, and believes to be the leader */
 /* What the node's machine does with a packet for the process `life`: see pipe_handler.check. */
@@ -170,6 +172,11 @@ void disk_work(struct sim_node *v);
 void disk_break(struct sim_node *v, bool only_syncs);
 void disk_fill(struct sim_node *v, uint64_t room);
 void disk_empty(struct sim_node *v);
+/* Call this when the disk of `v` refuses a write, or reports that it has no room. */
+void disk_note_shortage(struct sim_node *v);
+/* Whether a leader may believe that the disk of a server is full. */
+bool disk_may_seem_full(const struct sim *s);
+void disk_prolong_shortage(struct sim *s); /* call this after each turn */
 
 /* place.c */
 struct sim_place *place_new(void);

@@ -9,11 +9,10 @@
 #include "../../src/store/past.h"
 #include "editors.h"
 #include "jobs.h"
+#include "pool.h"
 #include "watch_past.h"
 
 #define TIMEOUT_MS 3000u
-/* The most that the history may use: a sixteenth of a simulated disk. */
-#define DISK_SHARE_BYTES (4u << 20)
 /* The size of the simulated person's file. It is large enough that the leader could gain space by removing one of its
  * versions. */
 #define TEXT_BYTES 520u
@@ -73,16 +72,21 @@ static void check_edit(struct sim *s, const struct person_edit *edit)
 	s->totals.versions_defended++;
 }
 
-/* Check that the history has kept each edit of the simulated person. Skip the check if a disk has been full, or if
- * snapshots take all the space that the history may use, because the history may then drop old versions of any file. */
+/* Check that the history has kept each edit of the simulated person. It may drop old versions of any file while a disk is
+ * full, or while snapshots take all the space that it may use. That excuses only the edits up to that time. */
 void person_check(struct sim *s)
 {
 	const struct past_status status = store_past_status(s->newest);
+	const uint64_t disk_bytes = pool_is_used(&s->plan) || s->plan.full_witness != 0
+	                                    ? SIM_SMALL_DISK_BYTES
+	                                    : SIM_DISK_BYTES;
 	struct sim_editors *all = s->editors;
 
-	if (status.n_names > 0 && status.bytes > DISK_SHARE_BYTES)
-		all->n_edits = 0;
-	for (unsigned i = 0; s->totals.full == 0 && s->past->omitted_at == 0 && i < all->n_edits;
-	     i++)
-		check_edit(s, &all->edits[i]);
+	if (watch_past_may_lack_room(s->past) ||
+	    (status.n_names > 0 && status.bytes > disk_bytes / PAST_DISK_PART))
+		all->excused_at = s->past->n_entries;
+	for (unsigned i = 0; i < all->n_edits; i++)
+		if (all->edits[i].index > all->excused_at &&
+		    all->edits[i].index > s->past->omitted_at)
+			check_edit(s, &all->edits[i]);
 }

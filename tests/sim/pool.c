@@ -3,8 +3,7 @@
 
 #include "../../src/model/past.h"
 
-#define POOL_BYTES (2u << 20)
-#define OWN_BYTES  (16u << 10)
+#define OWN_BYTES (16u << 10)
 #define SHRUNK_BYTES                                                                               \
 	(528u << 10) /* so little is free that a sixteenth is less than the history's limit */
 #define SHRUNK_US 1500000u
@@ -19,9 +18,9 @@ static bool is_shrunk(const struct sim_node *v)
 /* As on ZFS, the size is the node's own data plus the free space. */
 void pool_measure_disk(const struct sim_node *v, uint64_t *total_bytes, uint64_t *free_bytes)
 {
-	*free_bytes = v->full ? 0 : is_shrunk(v) ? SHRUNK_BYTES : POOL_BYTES - OWN_BYTES;
+	*free_bytes = v->full ? 0 : is_shrunk(v) ? SHRUNK_BYTES : SIM_SMALL_DISK_BYTES - OWN_BYTES;
 	*total_bytes = *free_bytes + OWN_BYTES;
 	if (is_shrunk(v))
 		sim_note_fault(v->sim, &v->sim->plan.shrinks);
-	v->sim->totals.shrunk_disks += *total_bytes < POOL_BYTES;
+	v->sim->totals.shrunk_disks += *total_bytes < SIM_SMALL_DISK_BYTES;
 }

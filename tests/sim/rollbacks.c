@@ -190,20 +190,6 @@ static bool roll_back_followers(struct sim *s)
 	return true;
 }
 
-/* Whether a power cut of `leader` could block all elections. A learner may then have the newest log, and rolled-back
- * nodes refuse every candidate with an older one. This is a known limit (docs/internals/rare-cases.md). */
-static bool may_learner_block_elections(const struct sim_node *leader)
-{
-	const struct raft_status st = raft_get_status(leader->raft);
-	const struct raft_conf *conf = raft_get_conf(leader->raft);
-	unsigned n_rolled_back = 0;
-
-	for (unsigned i = 0; i < conf->n_voters; i++)
-		n_rolled_back += leader->sim->rollbacks->nodes[conf->voters[i] - 1].has_gone_back;
-	return conf->n_learners > 0 && st.durable < st.last.index &&
-	       2 * n_rolled_back >= conf->n_voters;
-}
-
 static void await_leader(struct sim *s)
 {
 	struct sim_rollbacks *all = s->rollbacks;
@@ -217,7 +203,7 @@ static void await_leader(struct sim *s)
 		return;
 	sim_trace(s, "node %u: has reached the rolled-back nodes", leader->at + 1);
 	all->leader = NULL;
-	if (!all->kills_leader || s->calm || may_learner_block_elections(leader))
+	if (!all->kills_leader || s->calm)
 		return;
 	node_crash(leader, END_POWER);
 	sim_post(s, rng_between(&all->rng, 10000, 3000000), SIM_RESTART, leader->at);

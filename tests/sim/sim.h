@@ -45,6 +45,8 @@
 #include "coverage.h"
 #include "plan.h"
 
+#define SIM_DISK_BYTES       (64u << 20)
+#define SIM_SMALL_DISK_BYTES (2u << 20) /* in a pool, and beside a full witness */
 #define SIM_KEYS             3       /* files that the clients share */
 #define SIM_NUMBERS          520     /* in a large write; too many for the file's inode record */
 #define SIM_HISTORY_MAX      4096    /* operations on one key in a run */
@@ -196,7 +198,8 @@ struct sim {
 	bool calm;     /* the faults are over */
 	bool is_forked; /* the history may have forked, so watch.h checks nothing any more */
 	uint64_t last_hang_ends_us; /* a write that hangs when the faults are over may take until then */
-	bool was_server_full; /* the disk of a node with data has been full */
+	uint64_t seems_full_until_us; /* see disk_may_seem_full() */
+	uint64_t differs_until_us;    /* a damaged store may count as a difference until then */
 	uint64_t clock_jumped_us; /* when a clock has last jumped, or a pause of a node has ended */
 	bool operated; /* the queue has a SIM_OPERATE event, which changes the members */
 	uint64_t n_faults, n_connections, next_value;
@@ -240,6 +243,8 @@ void sim_trace(const struct sim *s, const char *fmt, ...) __attribute__((format(
 /* Returns true with a probability of `permille` / 1000, and always false after the faults have
  * ended. */
 bool sim_chance(struct sim *s, uint64_t permille);
+/* The time in which working nodes notice that a fault has ended, and report that to each other. */
+uint64_t sim_news_us(const struct sim *s);
 bool sim_has_faults(const struct sim *s); /* whether a fault may begin now */
 /* Call this when a fault really happens. `setting` is its field in s->plan. */
 void sim_note_fault(struct sim *s, const uint64_t *setting);

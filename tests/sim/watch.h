@@ -25,6 +25,7 @@ struct watch_entry {
 	raft_term committed_in;
 	/* digest of the state machine after this entry; 0: no node has applied the entry */
 	uint64_t digest;
+	bool may_lack_room; /* disk_may_seem_full() when it was appended */
 	bool changes_key; /* the entry has changed the contents of one of the keys */
 	uint64_t expired_session; /* the session that the entry ends; 0: none */
 	unsigned broken_files; /* bit i: the entry breaks the locks of the scripts' shared file i */

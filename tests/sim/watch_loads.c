@@ -60,7 +60,7 @@ static void note_emptied(struct past_watch *w, const struct fs_op *op)
 {
 	struct reader r = reader_of(op->past.images, op->past.images_len);
 
-	if (reader_left(&r) > 0 && !w->was_too_large && w->sim->plan.short_us == 0)
+	if (reader_left(&r) > 0 && !w->was_too_large && !watch_past_may_lack_room(w))
 		sim_fail(w->sim, "contents are removed, although the limits allow them to stay");
 	while (reader_left(&r) > 0) {
 		const struct past_cursor at = past_cursor_get(&r);
@@ -81,7 +81,7 @@ void watch_loads_applied(struct past_watch *w, const struct store_cmd *cmd)
 
 	if (cmd != NULL && cmd->op->kind == FS_OP_PAST_DROP)
 		note_emptied(w, cmd->op);
-	w->was_too_large |= w->status.bytes > w->bytes_max;
+	w->was_too_large |= w->status.bytes > MIN(w->bytes_max, SIM_DISK_BYTES / PAST_DISK_PART);
 	if (watch_past_has_point_policy(w))
 		return;
 	if (cmd != NULL)

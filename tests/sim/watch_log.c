@@ -79,6 +79,7 @@ void watch_append(struct sim_node *v, const struct raft_entry *e)
 		k = mem_zalloc(sizeof(*k));
 		*k = (struct watch_entry){.pos = e->pos, .before = before, .crc = crc};
 		k->appended_us = sim_true_us(v->sim);
+		k->may_lack_room = disk_may_seem_full(v->sim);
 		k->conf = e->kind == RAFT_ENTRY_CONFIG ? e->pos.index : before->conf;
 		watch_files_appended(e, k);
 		if (e->len > w->entry_bytes_max)

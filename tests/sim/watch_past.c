@@ -10,6 +10,7 @@
 #include "../../src/model/restore.h"
 #include "../../src/store/records/state.h"
 #include "editors.h"
+#include "watch.h"
 
 static struct watched_inode *add_inode(struct past_watch *w, uint64_t ino)
 {
@@ -178,6 +179,11 @@ void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct
 	if (s->plan.hog != 0 && s->editors != NULL && cmd != NULL &&
 	    (cmd->op->kind == FS_OP_PAST_DROP || cmd->op->kind == FS_OP_PAST_SET))
 		person_check(s);
+}
+
+bool watch_past_may_lack_room(const struct past_watch *w)
+{
+	return w->sim->watch->committed[w->n_entries - 1]->may_lack_room;
 }
 
 void watch_past_allow_destroying(struct sim *s, uint64_t ino)

@@ -134,6 +134,8 @@ static inline bool watch_past_has_point_policy(const struct past_watch *w)
 
 /* ---- watch_past.c ---- */
 
+/* Whether the leader may have known of a full disk when it made the newest entry. */
+bool watch_past_may_lack_room(const struct past_watch *w);
 void watch_past_start(struct sim *s);
 void watch_past_free(struct sim *s);
 /* Call this when the reference store (sim.newest) has applied an entry. `cmd` is NULL if the entry has no command. */

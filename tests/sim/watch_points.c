@@ -240,11 +240,10 @@ static bool may_be_older(const struct past_watch *w, raft_index index, uint64_t 
 
 static void check_dropped(const struct past_watch *w, size_t i)
 {
-	const struct sim *s = w->sim;
 	const struct watched_point *old = &w->points[i];
 
 	w->sim->totals.dropped++;
-	if (w->mode == PAST_OFF || old->is_excess || s->was_server_full ||
+	if (w->mode == PAST_OFF || old->is_excess || watch_past_may_lack_room(w) ||
 	    may_be_older(w, find_end(w, old->p.index), old->keep_s))
 		return;
 	sim_fail(w->sim, "point %llu is dropped, although the limits allow it to stay",
@@ -286,7 +285,7 @@ static bool add_contents(void *watch, const struct store_listed *image)
 static bool mark_any_point(struct past_watch *w)
 {
 	w->removable_bytes = 0;
-	if (w->status.bytes <= w->bytes_max)
+	if (w->status.bytes <= MIN(w->bytes_max, SIM_DISK_BYTES / PAST_DISK_PART))
 		return false;
 	for (struct watched_point *p = w->points; p < w->points + w->n_points; p++) {
 		p->is_excess = true;

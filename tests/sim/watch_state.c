@@ -171,7 +171,7 @@ static bool check_reply(struct sim *s, uint64_t session, uint64_t seq, const str
 void watch_command(struct sim *s, raft_index index, const struct store_cmd *cmd,
                    const struct fs_result *r)
 {
-	if (cmd->origin.lacks_room && !s->was_server_full)
+	if (cmd->origin.lacks_room && !s->watch->committed[index]->may_lack_room)
 		sim_fail(s, "entry %llu keeps no contents for the history, although all servers have room",
 		         ull(index));
 	if (cmd->session != 0 && !check_reply(s, cmd->session, cmd->seq, r))

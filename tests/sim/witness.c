@@ -70,7 +70,7 @@ void witness_measure_disk(const struct sim_node *v, uint64_t *total_bytes, uint6
 {
 	if (node_is_witness(v) && witness_is_full(v->sim))
 		sim_note_fault(v->sim, &v->sim->plan.full_witness);
-	*total_bytes = node_is_witness(v) ? 64u << 10 : 2u << 20;
+	*total_bytes = node_is_witness(v) ? 64u << 10 : SIM_SMALL_DISK_BYTES;
 	*free_bytes = node_is_witness(v) && witness_is_full(v->sim) ? 0 : *total_bytes / 2;
 }
 

@@ -38,6 +38,11 @@ void sim_fail(struct sim *s, const char *fmt, ...)
 	siglongjmp(s->failed, 1);
 }
 
+uint64_t sim_news_us(const struct sim *s)
+{
+	return s->plan.old_message + s->plan.slow_disk + s->plan.links != 0 ? 8000000 : 3000000;
+}
+
 bool sim_has_faults(const struct sim *s)
 {
 	return s->now_us >= s->began_us && !s->calm && !rollbacks_pauses_faults(s);
