@@ -13,7 +13,6 @@
 #include "../base/mem.h"
 #include "../datadir/lock.h"
 #include "../net/revocation.h"
-#include "../store/access.h"
 #include "../tls/managed.h"
 #include "host_memory.h"
 
@@ -80,7 +79,7 @@ static void on_turn_timer(uv_timer_t *t)
 /* Apply committed log entries for about NODE_TURN_APPLY_MS. Returns true if there are more. */
 static bool apply_entries(struct node *n)
 {
-	raft_index before = store_applied(replica_store(n->replica)).index;
+	raft_index before = outline_applied(replica_outline(n->replica)).index;
 	uint64_t begin_ns = clock_mono_ns(), took_ns;
 	bool more;
 
@@ -90,7 +89,7 @@ static bool apply_entries(struct node *n)
 			conns_flush(n);
 		took_ns = clock_mono_ns() - begin_ns;
 	} while (more && took_ns < NODE_TURN_APPLY_MS * 1000000ull);
-	if (store_applied(replica_store(n->replica)).index != before)
+	if (outline_applied(replica_outline(n->replica)).index != before)
 		histogram_add(&n->counts.apply, took_ns / 1000);
 	return more;
 }
@@ -105,8 +104,7 @@ static void warn_if_rules_are_evadable(struct node *n)
 {
 	bool was_evadable = n->are_rules_evadable;
 
-	n->are_rules_evadable = accepts_plain(n) &&
-	                        access_is_restricted(store_access_table(replica_store(n->replica)));
+	n->are_rules_evadable = accepts_plain(n) && outline_is_restricted(replica_outline(n->replica));
 	if (n->are_rules_evadable && !was_evadable)
 		log_warn(
 		        "the cluster is restricted, but this node accepts connections without TLS, "

@@ -83,12 +83,10 @@ static void put_log(const struct wire_status *st, struct buf *b)
 static void put_state(struct node *n, const struct wire_status *st, struct buf *b)
 {
 	uint64_t disk_bytes = 0, free_bytes = 0;
-	struct store_counts counts;
-	struct store_freeing freeing;
+	const struct store_counts counts = outline_totals(replica_outline(n->replica)).counts;
+	const struct store_freeing freeing = outline_totals(replica_outline(n->replica)).freeing;
 
 	(void)node_disk_room(n, &disk_bytes, &free_bytes);
-	store_get_counts(replica_store(n->replica), &counts);
-	store_get_freeing(replica_store(n->replica), &freeing);
 	expo_gauge(b, "raftfs_store_bytes", "Size of the state machine on disk.", st->store_bytes);
 	expo_gauge(b, "raftfs_store_checked_seconds",
 	           "Date of the last good check of the store, in seconds since 1970; 0: none since "
@@ -352,7 +350,7 @@ static void put_latencies(struct node *n, const struct replica_counts *r, struct
 
 static void put_events(struct node *n, struct buf *b)
 {
-	const struct store_history_reach reach = store_history_reach(replica_store(n->replica));
+	const struct store_history_reach reach = outline_totals(replica_outline(n->replica)).events;
 	const uint64_t now_s = clock_real_ns() / 1000000000u;
 
 	expo_gauge(b, "raftfs_events_first_revision",

@@ -114,10 +114,9 @@ static void put_leases(const struct wire_status *st, json_t *o)
 static void put_size(struct node *n, const struct wire_status *st, json_t *o)
 {
 	uint64_t disk_bytes = 0, free_bytes = 0;
-	struct store_counts counts;
+	const struct store_counts counts = outline_totals(replica_outline(n->replica)).counts;
 
 	(void)node_disk_room(n, &disk_bytes, &free_bytes);
-	store_get_counts(replica_store(n->replica), &counts);
 	set(o, "log_bytes", st->log_bytes);
 	set(o, "disk_free", free_bytes);
 	set(o, "disk_size", disk_bytes);

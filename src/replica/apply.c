@@ -202,9 +202,7 @@ void replica_end_slice(void *replica)
 	 * is nothing to pause. */
 	if (r->applier == NULL || !fiber_is_running(r->applier->fiber))
 		return;
-	core_set_mid_entry(r->core, true);
-	fiber_pause(r->applier->fiber);
-	core_set_mid_entry(r->core, false);
+	core_pause_entry(r->core, r->applier->fiber);
 }
 
 /* ---- outside of the fiber ---- */
@@ -243,7 +241,6 @@ static bool begin_group(struct replica *r)
 	struct applier *a = r->applier;
 	enum decision fate;
 
-	rfs_check(!core_is_mid_entry(r->core));
 	if (a == NULL) {
 		a = r->applier = mem_zalloc(sizeof(*a));
 		a->fiber = fiber_new();
@@ -254,9 +251,7 @@ static bool begin_group(struct replica *r)
 		return false;
 	if (a->rc == 0)
 		a->rc = read_group(r, &a->group, fate, &a->err);
-	/* Call store_epoch() now, so that the store caches the result. Message handlers need it even while an entry is
-	 * half applied, and the store cannot read any record then. */
-	(void)store_epoch(core_store(r->core));
+	core_freeze_outline(r->core);
 	if (a->rc == 0 && !fiber_start(a->fiber, apply_group, r))
 		return true;
 	return end_group(r);

@@ -96,7 +96,6 @@ void replica_stop_serving(struct replica *r)
 {
 	const bool has_just_diverged = core_is_diverged(r->core) && !r->was_diverged;
 
-	rfs_check(!core_is_mid_entry(r->core));
 	r->was_diverged = core_is_diverged(r->core);
 	if (!repair_begin(r->repair) && !has_just_diverged)
 		return;

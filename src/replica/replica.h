@@ -40,6 +40,7 @@
 #include "../wal/wal.h"
 #include "../wire/codec.h"
 #include "../wire/link/facts.h"
+#include "core/outline.h"
 #include "keyring.h"
 
 struct backlog;
@@ -336,7 +337,7 @@ bool replica_is_clone(const struct replica *r); /* then close and refuse all con
 void replica_propose(struct replica *r);
 /* Apply some committed entries, or a slice of a long one. Returns true if there is more to apply. */
 bool replica_apply(struct replica *r);
-/* Whether an entry is half applied. Then store_opts.on_slice_end says how replica_store() may be used. */
+/* Whether an entry is half applied. Then only replica_outline() describes the state machine. */
 bool replica_is_mid_entry(const struct replica *r);
 void replica_end_turn(struct replica *r);
 /* The monotonic time at which the next turn must begin at the latest. */
@@ -355,7 +356,9 @@ uint64_t replica_reclaims_ended(const struct replica *r);
 
 const struct raft *replica_raft(const struct replica *r);
 struct wal *replica_wal(const struct replica *r);
-struct store *replica_store(const struct replica *r); /* borrowed until the next event */
+/* Asserts that no entry is half applied. Borrowed until the next event or replica_apply(). */
+struct store *replica_store(const struct replica *r);
+const struct outline *replica_outline(const struct replica *r); /* may be used at any time */
 /* Whether this node has once caught up with the cluster. Before that, its rights may be those from
  * before a restriction, however old that is. */
 bool replica_was_current(const struct replica *r);

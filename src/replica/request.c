@@ -8,6 +8,36 @@
 
 #define SUSPEND_MS_MAX 3600000u
 
+/* ---- events in the middle of an entry ---- */
+
+/* Whether a client's message may need records of the state machine, or must not overtake one that does. */
+static bool needs_whole_entries(const struct wire_message *m)
+{
+	if (m->type == FRAME_REQUEST)
+		return !reads_is_renewal(m->request);
+	if (m->type == FRAME_WATCH)
+		return m->watch->recent != 0;
+	return m->type == FRAME_LEASE || m->type == FRAME_ADMIN || m->type == FRAME_BACKUP;
+}
+
+/* Each event that may need the state machine passes here first. Returns false if the caller must handle the event
+ * now. Otherwise handle_postponed() gets it after the entry, unless it was refused because the queue is full. */
+static bool postpone(struct replica *r, enum postponed_kind kind, struct replica_client *c,
+                     const struct wire_message *m, struct replica_job *job)
+{
+	if (!core_is_mid_entry(r->core) || (kind == POSTPONED_REQUEST && !needs_whole_entries(m)))
+		return false;
+	if (m == NULL) {
+		postponed_add(r->postponed, (struct postponed_event){kind, c, .job = job});
+	} else if (m->type == FRAME_REQUEST && postponed_is_full(r->postponed, m->request->op_len)) {
+		client_begin_request(c);
+		client_refuse(c, m->request->id, RFS_EBUSYLIMIT);
+	} else {
+		postponed_add(r->postponed, (struct postponed_event){kind, c, .message = *m});
+	}
+	return true;
+}
+
 /* ---- nodes ---- */
 
 int replica_accept_node(struct replica *r, raft_id id, uint64_t incarnation, struct rfs_err *err)
@@ -29,10 +59,9 @@ static int check_addresses(const struct replica *r, raft_id sender, raft_id from
 
 static void handle_snapshot_message(struct replica *r, const struct wire_message *m)
 {
-	if (core_is_mid_entry(r->core))
-		postponed_add(r->postponed,
-		              (struct postponed_event){POSTPONED_SNAPSHOT, .message = *m});
-	else if (m->type == FRAME_SNAPSHOT)
+	if (postpone(r, POSTPONED_SNAPSHOT, NULL, m, NULL))
+		return;
+	if (m->type == FRAME_SNAPSHOT)
 		receiver_handle(r->receiver, m->snapshot);
 	else if (m->snapshot_ack->is_damaged)
 		repair_take_report(r->repair, m->snapshot_ack);
@@ -101,7 +130,7 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 /* `recover` and `restore` give up later members on purpose. */
 void replica_note_stranger(struct replica *r, raft_id id)
 {
-	if (!core_is_inactive(r->core) && store_epoch(core_store(r->core)) == 0)
+	if (!core_is_inactive(r->core) && outline_epoch(core_outline(r->core)) == 0)
 		comparison_note_stranger(r->comparison, id);
 }
 
@@ -226,10 +255,8 @@ void replica_lost_client(struct replica_client *c)
 {
 	struct replica *r = c->replica;
 
-	if (core_is_mid_entry(r->core)) {
+	if (postpone(r, POSTPONED_LOST_CLIENT, c, NULL, NULL)) {
 		c->link = NULL;
-		postponed_add(r->postponed,
-		              (struct postponed_event){POSTPONED_LOST_CLIENT, .client = c});
 		return;
 	}
 	lock_waits_client_lost(r->lock_waits, c);
@@ -283,7 +310,7 @@ static bool is_foreign_session(const struct replica *r, const struct replica_cli
 {
 	if (is_reader(c))
 		return session != 0 && !readers_owns_session(r->readers, c, session);
-	return store_session_is_foreign(core_store(r->core), session, client_caller(c));
+	return outline_session_is_foreign(core_outline(r->core), session, client_caller(c));
 }
 
 /* Whether a change of rules may leave a directory in which not everyone may write. */
@@ -358,7 +385,7 @@ static bool may_report_for(const struct replica *r, const struct replica_client 
 {
 	if (session == 0 || is_foreign_session(r, c, session))
 		return false;
-	return !client_caller(c).is_limited || store_session_known(core_store(r->core), session) ||
+	return !client_caller(c).is_limited || outline_session_known(core_outline(r->core), session) ||
 	       core_is_up_to_date(r->core);
 }
 
@@ -461,12 +488,12 @@ static void handle_keep_alive(struct replica *r, struct replica_client *c, uint6
 	if (!core_is_up_to_date(r->core))
 		return;
 	reply.expired = is_foreign_session(r, c, session) ||
-	                !store_session_has_client(core_store(r->core), session);
+	                !outline_session_has_client(core_outline(r->core), session);
 	if (!reply.expired)
 		sessions_heard(r->sessions, session);
 	if (!reply.expired && client_caller(c).id != 0 && !core_is_mid_entry(r->core) &&
-	    store_version(core_store(r->core)) >= FS_VERSION_0_2 &&
-	    store_session_caller(core_store(r->core), session) == 0)
+	    outline_version(core_outline(r->core)) >= FS_VERSION_0_2 &&
+	    outline_session_caller(core_outline(r->core), session) == 0)
 		changes_add_session_owner(r->changes, session, client_caller(c));
 	client_send(c, &(struct wire_message){.type = FRAME_KEEP_ALIVE_REPLY,
 	                                      .keep_alive_reply = &reply});
@@ -546,7 +573,6 @@ static void change_members(struct replica *r, struct replica_client *c,
 
 static void handle_admin(struct replica *r, struct replica_client *c, const struct wire_admin *ask)
 {
-	rfs_check(!core_is_mid_entry(r->core));
 	if (ask->kind == WIRE_ADMIN_MOUNTS) {
 		send_mounts(r, c, ask->id);
 		return;
@@ -631,38 +657,14 @@ static bool answer_witness(struct replica *r, struct replica_client *c,
 	return true;
 }
 
-/* Whether a client's message may need records of the state machine, or must not overtake one that does. */
-static bool needs_whole_entries(const struct wire_message *m)
-{
-	if (m->type == FRAME_REQUEST)
-		return !reads_is_renewal(m->request);
-	if (m->type == FRAME_WATCH)
-		return m->watch->recent != 0;
-	return m->type == FRAME_LEASE || m->type == FRAME_ADMIN || m->type == FRAME_BACKUP;
-}
-
-static void postpone_request(struct replica *r, struct replica_client *c,
-                             const struct wire_message *m)
-{
-	rfs_check(core_is_mid_entry(r->core));
-	if (m->type == FRAME_REQUEST && postponed_is_full(r->postponed, m->request->op_len)) {
-		client_begin_request(c);
-		client_refuse(c, m->request->id, RFS_EBUSYLIMIT);
-		return;
-	}
-	postponed_add(r->postponed, (struct postponed_event){POSTPONED_REQUEST, c, .message = *m});
-}
-
 int replica_receive_request(struct replica_client *c, const struct wire_message *m,
                             struct rfs_err *err)
 {
 	struct replica *r = c->replica;
 
 	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
-	if (core_is_mid_entry(r->core) && needs_whole_entries(m)) {
-		postpone_request(r, c, m);
+	if (postpone(r, POSTPONED_REQUEST, c, m, NULL))
 		return 0;
-	}
 	if ((c->witness != 0 && answer_witness(r, c, m)) || answer_about_certs(r, c, m) ||
 	    core_is_inactive(r->core))
 		return 0;
@@ -722,9 +724,7 @@ void replica_enroll(struct replica *r, const struct replica_enrollment *e, struc
 
 void replica_end_job(struct replica *r, struct replica_job *job)
 {
-	if (core_is_mid_entry(r->core))
-		postponed_add(r->postponed, (struct postponed_event){POSTPONED_JOB, .job = job});
-	else
+	if (!postpone(r, POSTPONED_JOB, NULL, NULL, job))
 		job->done(job);
 }
 
@@ -748,7 +748,6 @@ static void handle_postponed(void *replica, const struct postponed_event *e)
 
 void replica_run_postponed(struct replica *r)
 {
-	rfs_check(!core_is_mid_entry(r->core));
 	postponed_run(r->postponed, handle_postponed, r);
 }
 

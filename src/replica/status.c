@@ -1,6 +1,4 @@
 /* Collects the status of this node for `raftctl status` and the metrics. Asks no other node. */
-#include "../store/past.h"
-#include "../store/scrub.h"
 #include "replica_priv.h"
 
 #include <stdio.h>
@@ -144,7 +142,7 @@ static uint64_t store_bytes(struct replica *r)
 	uint64_t now = core_now_ms(r->core);
 
 	if (r->store_bytes_ms == 0 || now - r->store_bytes_ms >= STORE_BYTES_MS) {
-		r->store_bytes = store_disk_bytes(core_store(r->core));
+		r->store_bytes = outline_disk_bytes(core_outline(r->core));
 		r->store_bytes_ms = now;
 	}
 	return r->store_bytes;
@@ -207,7 +205,7 @@ static void fill_history(const struct replica *r, struct wire_status *st)
 	const uint64_t of_disk = space_stable_bytes(r->space) / PAST_DISK_PART;
 	struct past_status *h = &st->history;
 
-	*h = store_past_status(core_store(r->core));
+	*h = outline_totals(core_outline(r->core)).history;
 	if (of_disk != 0 && of_disk < h->bytes_max)
 		h->bytes_max = of_disk;
 	st->is_history_short =
@@ -230,10 +228,9 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	struct raft_status rs = core_status(r->core);
 	const struct replica_opts *o = &r->opts;
 	struct store_digest digest;
-	struct store_counts counts;
+	const struct store_counts counts = outline_totals(core_outline(r->core)).counts;
 
-	store_get_digest(core_store(r->core), &digest);
-	store_get_counts(core_store(r->core), &counts);
+	outline_get_digest(core_outline(r->core), &digest);
 	st->node_id = core_id(r->core);
 	st->incarnation = r->opts.raft.incarnation;
 	st->run = o->run;
@@ -269,15 +266,15 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	st->inodes = counts.inodes;
 	st->checked_s = checking_last_good_s(r->checking);
 	repair_get_status(r->repair, st);
-	st->scrubbed = store_scrubbed(core_store(r->core));
+	st->scrubbed = outline_scrubbed(core_outline(r->core));
 	if (st->scrubbed != 0 || st->repairs != 0 || r->had_set_aside)
-		store_find_set_aside(core_store(r->core), st->set_aside, sizeof(st->set_aside));
+		outline_find_set_aside(core_outline(r->core), st->set_aside, sizeof(st->set_aside));
 
-	st->protocol_version = store_version(core_store(r->core));
+	st->protocol_version = outline_version(core_outline(r->core));
 	st->protocol_version_max = o->protocol_version_max;
 	st->lists_mounts = true;
 	st->accepts_plain = o->accepts_plain;
-	st->is_restricted = access_is_restricted(store_access_table(core_store(r->core)));
+	st->is_restricted = outline_is_restricted(core_outline(r->core));
 	st->election_min_ms = o->raft.election_min_ms;
 	st->election_max_ms = o->raft.election_max_ms;
 	st->heartbeat_ms = o->raft.heartbeat_ms;
@@ -322,6 +319,11 @@ struct wal *replica_wal(const struct replica *r)
 struct store *replica_store(const struct replica *r)
 {
 	return core_store(r->core);
+}
+
+const struct outline *replica_outline(const struct replica *r)
+{
+	return core_outline(r->core);
 }
 
 uint64_t replica_incarnation(const struct replica *r)

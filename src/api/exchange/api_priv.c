@@ -10,9 +10,14 @@ struct store *api_store(const struct api *a)
 	return replica_store(a->opts.replica);
 }
 
+const struct outline *api_outline(const struct api *a)
+{
+	return replica_outline(a->opts.replica);
+}
+
 raft_index api_applied(const struct api *a)
 {
-	return store_applied(api_store(a)).index;
+	return outline_applied(api_outline(a)).index;
 }
 
 bool api_knows_leader(const struct api *a)
@@ -29,7 +34,7 @@ void api_emit_header(const struct api *a, struct emitter *e, raft_index revision
 	const char *cluster = a->opts.config->name;
 	/* A cluster that was restored from a backup gets a new cluster_id. Its Raft term may be lower than before, and
 	 * clients would refuse a lower term under the old id. */
-	uint64_t id = XXH3_64bits_withSeed(cluster, strlen(cluster), store_epoch(api_store(a)));
+	uint64_t id = XXH3_64bits_withSeed(cluster, strlen(cluster), outline_epoch(api_outline(a)));
 	const size_t header = emit_begin(e, 1, "header");
 
 	emit_number(e, 1, "cluster_id", id & INT64_MAX);

@@ -72,7 +72,10 @@ void api_log_refusal(struct api *a, const struct api_client *c, const char *why)
 void api_wake(struct api *a, uint64_t ms);
 void api_unref(void *api);
 
-struct store *api_store(const struct api *a); /* borrowed until api_work() returns */
+/* Borrowed until api_work() returns. Not for the renewal of a lease, or for callbacks of connections: these
+ * also run in the middle of an entry, and use api_outline(). */
+struct store *api_store(const struct api *a);
+const struct outline *api_outline(const struct api *a);
 raft_index api_applied(const struct api *a);
 bool api_knows_leader(const struct api *a);
 /* Complete `request` as an FS_OP_ETCD_READ, and pass it to this node's replica. A read without steps

@@ -249,7 +249,7 @@ void call_leader(struct call *c, const struct fs_op *op, call_fn next)
 	if (c->rights.is_reader && fs_op_right(op->kind) > FS_RIGHT_READ)
 		api_error_deny(&c->error,
 		               "the certificate has the role 'reader', which allows no changes");
-	if (fs_op_fits(op, store_version(api_store(c->api)))) {
+	if (fs_op_fits(op, outline_version(api_outline(c->api)))) {
 		send_to_leader(c, op, next);
 		return;
 	}

@@ -31,7 +31,7 @@ enum etcd_dialect call_dialect(const struct call *c)
 {
 	if (c->format == API_PROTOBUF)
 		return ETCD_EXACT;
-	return store_version(api_store(c->api)) >= FS_VERSION_0_2 ? ETCD_LOOSE : ETCD_PATHS;
+	return outline_version(api_outline(c->api)) >= FS_VERSION_0_2 ? ETCD_LOOSE : ETCD_PATHS;
 }
 
 struct emitter *call_begin_answer(struct call *c, raft_index revision)

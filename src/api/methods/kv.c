@@ -51,7 +51,7 @@ static void answer_change(struct call *c)
 /* A change whose result is too large has changed nothing. */
 static void answer_or_repeat_change(struct call *c)
 {
-	if (c->result.err == -EMSGSIZE && store_version(api_store(c->api)) >= FS_VERSION_0_2)
+	if (c->result.err == -EMSGSIZE && outline_version(api_outline(c->api)) >= FS_VERSION_0_2)
 		send_change(c, true, answer_change);
 	else
 		answer_change(c);

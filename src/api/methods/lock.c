@@ -161,7 +161,7 @@ static void leave_queue(struct call *c)
 	w->call = NULL;
 	w->rights = c->rights;
 	w->source = (struct change_source){c->rights.job, .command = c->command};
-	if (!w->is_queued || store_version(api_store(c->api)) < FS_VERSION_0_2)
+	if (!w->is_queued || outline_version(api_outline(c->api)) < FS_VERSION_0_2)
 		waiter_free(w);
 	else if (w->revision != 0)
 		remove_key(w);

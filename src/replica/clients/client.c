@@ -236,11 +236,14 @@ void client_grant_changed_inode(struct replica_client *c, uint64_t ino, struct w
 /* A replica has no store after it has failed to install a snapshot. */
 static void send_reply(struct replica_client *c, struct wire_reply *reply)
 {
-	struct store *s = core_store(c->all->core);
+	const struct core *core = c->all->core;
+	const bool has_store = outline_has_store(core_outline(core));
 
-	reply->protocol_version = s != NULL ? store_version(s) : 0;
-	if (s != NULL && c->listed_index != 0 && reply->result.index > c->listed_index) {
-		changed_objects_list(&c->all->changed, s, client_caller(c), c->listed_index, reply);
+	reply->protocol_version = has_store ? outline_version(core_outline(core)) : 0;
+	if (has_store && c->listed_index != 0 && reply->result.index > c->listed_index) {
+		if (!core_is_mid_entry(core)) /* without a list, the client empties its cache */
+			changed_objects_list(&c->all->changed, core_store(core), client_caller(c),
+			                     c->listed_index, reply);
 		c->listed_index = reply->result.index;
 	}
 	if (reply->result.index != 0)

@@ -210,7 +210,6 @@ static const struct event *find_event(const struct events *ev, raft_index index,
 
 void events_begin(struct events *ev)
 {
-	rfs_check(!core_is_mid_entry(ev->core));
 	while (ev->n > 0)
 		drop_oldest(ev);
 	ev->start = core_applied(ev->core) + 1;
@@ -391,7 +390,6 @@ bool events_send(struct events *ev, bool was_current)
 	uint64_t visited = 0;
 	bool more = false;
 
-	rfs_check(!core_is_mid_entry(ev->core));
 	ev->is_postponed = core_now_ms(ev->core) < ev->resume_ms;
 	if (ev->is_postponed)
 		return false;
@@ -435,7 +433,6 @@ static void send_latest(struct events *ev, struct replica_client *c, const struc
 	size_t most = q->recent < FRAME_EVENTS_MAX ? q->recent : FRAME_EVENTS_MAX, bytes = 0;
 	const struct event *e = NULL;
 
-	rfs_check(!core_is_mid_entry(ev->core));
 	while (!waits && m.n < most && bytes < FRAME_BYTES_MAX &&
 	       (e = event_before(ev, e)) != NULL) {
 		const struct wire_event decoded = decode_event(ev, e);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include "../../base/check.h"
+#include "../../base/fiber.h"
 #include "../../base/mem.h"
 #include "../../base/no_room.h"
 #include "../../raft/clock.h"
@@ -20,6 +21,7 @@ struct core {
 	void *ctx; /* for on_step() */
 	const struct store_opts *store_opts;
 	struct store *store;
+	struct outline *outline;
 	unsigned store_users;
 	bool is_mid_entry;
 	struct rfs_err damage; /* of the store; code 0: none */
@@ -57,6 +59,7 @@ struct core *core_new(const struct replica_opts *opts, const struct replica_shel
 	c->on_step = on_step;
 	c->ctx = ctx;
 	c->store_opts = store_opts;
+	c->outline = outline_new(&c->store, &c->is_mid_entry);
 	(void)snprintf(c->dir, sizeof(c->dir), "%s", opts->dir);
 	return c;
 }
@@ -69,6 +72,7 @@ void core_free(struct core *c, struct store **store)
 		*store = c->store;
 	else
 		store_close(c->store);
+	outline_free(c->outline);
 	raft_free(c->raft);
 	free(c->entries);
 	free(c);
@@ -135,7 +139,7 @@ int core_start(struct core *c, const struct wal_recovered *rec, struct raft_reco
 
 static void read_steady_clock(struct core *c)
 {
-	c->steady.ns = store_steady_ns(c->store);
+	c->steady.ns = store_steady_ns(core_store(c));
 	c->steady.mono_ns = c->mono_ns;
 }
 
@@ -163,11 +167,10 @@ int core_open_placeholder(struct core *c, struct rfs_err *err)
 
 int core_replace_store(struct core *c, struct rfs_err *err)
 {
-	struct store *old = c->store;
+	struct store *old = core_store(c);
 	/* The mark decides whether the old store is kept. A full disk may have prevented it before. */
 	int rc = store_set_damage_mark(old, c->damage.code != 0, err);
 
-	rfs_check(!c->is_mid_entry);
 	rfs_check(c->store_users == 0);
 	if (rc != 0)
 		return rc;
@@ -216,6 +219,11 @@ struct store *core_store(const struct core *c)
 	return c->store;
 }
 
+const struct outline *core_outline(const struct core *c)
+{
+	return c->outline;
+}
+
 raft_index core_applied(const struct core *c)
 {
 	return store_applied(c->store).index;
@@ -226,10 +234,16 @@ bool core_is_mid_entry(const struct core *c)
 	return c->is_mid_entry;
 }
 
-void core_set_mid_entry(struct core *c, bool is_mid_entry)
+void core_freeze_outline(struct core *c)
 {
-	rfs_check(c->is_mid_entry != is_mid_entry);
-	c->is_mid_entry = is_mid_entry;
+	outline_freeze(c->outline);
+}
+
+void core_pause_entry(struct core *c, struct fiber *fiber)
+{
+	c->is_mid_entry = true;
+	fiber_pause(fiber);
+	c->is_mid_entry = false;
 }
 
 void core_hold_store(struct core *c)
@@ -295,7 +309,7 @@ uint64_t core_steady_ns(const struct core *c)
 void core_follow_steady_clock(struct core *c)
 {
 	if (c->steady.ns == 0 || !core_leads(c) || !core_is_up_to_date(c) ||
-	    store_steady_ns(c->store) > core_steady_ns(c))
+	    store_steady_ns(core_store(c)) > core_steady_ns(c))
 		read_steady_clock(c);
 }
 

@@ -9,6 +9,7 @@
 #include "../replica.h"
 
 struct core;
+struct fiber;
 
 #define CORE_DIR_MAX 4096 /* maximum size of a data directory's path, with its final 0 */
 
@@ -47,11 +48,16 @@ int core_open_placeholder(struct core *c, struct rfs_err *err);
 /* Replace the state machine by the received snapshot. If the disk has no room and there is still a store,
  * nothing has changed. After other errors, call core_fail(). */
 int core_replace_store(struct core *c, struct rfs_err *err);
-struct store *core_store(const struct core *c); /* borrowed until core_replace_store() */
+/* The only way to the state machine. Asserts that no entry is half applied, so never keep the result beyond the
+ * present event. Code that also runs in the middle of an entry uses core_outline(). Thread: loop. */
+struct store *core_store(const struct core *c);
+const struct outline *core_outline(const struct core *c);
 raft_index core_applied(const struct core *c);  /* the last applied entry */
-/* Whether the next entry is half applied. See store_opts.on_slice_end for what is allowed then. */
-bool core_is_mid_entry(const struct core *c);
-void core_set_mid_entry(struct core *c, bool is_mid_entry);
+/* Call this before each group of entries is applied. */
+void core_freeze_outline(struct core *c);
+/* Pause `fiber`, which is applying an entry. The state machine is out of reach until the fiber is resumed. */
+void core_pause_entry(struct core *c, struct fiber *fiber);
+bool core_is_mid_entry(const struct core *c); /* whether an entry is paused */
 
 /* Reading or writing the state machine has failed. After RFS_ECORRUPT it counts as damaged, until
  * core_replace_store(); repair.h says what follows. Other errors go to core_fail(). */

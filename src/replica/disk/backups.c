@@ -174,7 +174,6 @@ void backups_handle(struct backups *bs, struct replica_client *c, const struct w
 {
 	struct backup *b;
 
-	rfs_check(!core_is_mid_entry(bs->core));
 	DL_FOREACH (bs->first, b)
 		if (b->client == c && b->id == ask->id)
 			break;
@@ -203,7 +202,6 @@ void backups_work(struct backups *bs)
 {
 	struct backup *b, *next;
 
-	rfs_check(!core_is_mid_entry(bs->core));
 	DL_FOREACH_SAFE (bs->first, b, next) {
 		note_progress(b);
 		if (core_now_ms(bs->core) - b->heard_ms <= SILENCE_MS) {

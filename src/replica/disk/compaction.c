@@ -168,7 +168,6 @@ static void make_store_writable(struct compaction *cp)
 
 void compaction_work(struct compaction *cp)
 {
-	rfs_check(!core_is_mid_entry(cp->core));
 	if (compaction_waits_for_store(cp) && !core_store_is_held(cp->core))
 		make_store_writable(cp);
 	if (core_applied(cp->core) >

@@ -313,7 +313,6 @@ void receiver_handle(struct receiver *rv, const struct wire_snapshot *s)
 	bool is_offer = s->data == NULL;
 	struct incoming *in = rv->in;
 
-	rfs_check(!core_is_mid_entry(rv->core));
 	if (in != NULL &&
 	    (in->from != s->from || in->pos.index != s->pos.index || in->pos.term != s->pos.term))
 		handle_other(rv, s);
@@ -398,7 +397,6 @@ void receiver_work(struct receiver *rv)
 	enum raft_snapshot_fate fate;
 	struct rfs_err err = {0};
 
-	rfs_check(!core_is_mid_entry(rv->core));
 	if (rv->resume_ms != 0)
 		end_pause_if_due(rv);
 	if (in == NULL || in->abandoned)

@@ -14,6 +14,7 @@
 struct reclaiming {
 	struct replica_job job;
 	struct core *core;
+	struct store *job_store; /* only for the thread of the job */
 	bool is_running, is_requested;
 	uint64_t n_ended, began_ms, ended_ms;
 	uint64_t reason_ms;       /* the time of the last reason to compact; 0: none */
@@ -75,7 +76,7 @@ uint64_t reclaiming_count_ended(const struct reclaiming *r)
 
 static void compact_store(struct replica_job *job)
 {
-	store_reclaim(core_store(((struct reclaiming *)job)->core));
+	store_reclaim(((struct reclaiming *)job)->job_store);
 }
 
 static void on_store_compacted(struct replica_job *job)
@@ -126,5 +127,6 @@ void reclaiming_work(struct reclaiming *r, struct disk_level disk)
 	r->began_ms = core_now_ms(r->core);
 	r->tried_bytes = disk.free_bytes;
 	core_hold_store(r->core);
+	r->job_store = core_store(r->core);
 	core_start_job(r->core, &r->job, REPLICA_JOB_RECLAIM, compact_store, on_store_compacted);
 }

@@ -71,7 +71,7 @@ void repair_take_report(struct repair *rp, const struct wire_snapshot_ack *repor
 	const struct fs_op harmless = {.kind = FS_OP_TRIM, .age_ms = UINT64_MAX};
 	struct core *core = rp->core;
 
-	rfs_check(report->is_damaged && !core_is_mid_entry(core));
+	rfs_check(report->is_damaged);
 	*core_find_report(rp->damaged, report->from) =
 	        (struct node_report){report->from, report->next, core_now_ms(core)};
 	if (!core_leads(core) || !raft_conf_is_member(core_conf(core), report->from))

@@ -25,6 +25,7 @@ enum scrub_step {
 
 struct scrubbing {
 	struct replica_job job;
+	struct store *job_store; /* only for the thread of the job */
 	struct core *core;
 	struct compaction *compaction;
 	struct snapshots *snapshots;
@@ -100,7 +101,7 @@ static void rewrite_store(struct replica_job *job)
 {
 	struct scrubbing *sc = (struct scrubbing *)job;
 
-	sc->rc = store_scrub_work(core_store(sc->core), sc->index, &sc->err);
+	sc->rc = store_scrub_work(sc->job_store, sc->index, &sc->err);
 }
 
 static void on_store_rewritten(struct replica_job *job)
@@ -137,6 +138,7 @@ static void start_rewriting(struct scrubbing *sc)
 	/* If the background job is cancelled before it runs, `rc` stays -EAGAIN, which causes a retry. */
 	sc->rc = -EAGAIN;
 	core_hold_store(sc->core);
+	sc->job_store = core_store(sc->core);
 	core_start_job(sc->core, &sc->job, REPLICA_JOB_RECLAIM, rewrite_store, on_store_rewritten);
 }
 
@@ -147,7 +149,6 @@ void scrubbing_work(struct scrubbing *sc)
 	struct store *store = core_store(sc->core);
 	const raft_index wanted = store_scrub_wanted(store);
 
-	rfs_check(!core_is_mid_entry(sc->core));
 	if (sc->step == SCRUB_REWRITING || wanted <= store_scrubbed(store) ||
 	    store_is_unwritable(store))
 		return;

@@ -145,7 +145,6 @@ static void begin_transfer(struct transfer *s)
 	struct rfs_err err = {0};
 
 	rfs_check(s->state == WAITING && s->chunks == NULL);
-	rfs_check(!core_is_mid_entry(ss->core));
 	if (core_damage(ss->core) == NULL)
 		store_save_events(core_store(ss->core));
 	if (chunks_open(&s->chunks, ss->core, ss->changes, core_opts(ss->core)->chunk_bytes,

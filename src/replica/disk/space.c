@@ -163,12 +163,12 @@ static uint64_t own_lacking_bytes(const struct space *s)
 
 static enum room room_now(const struct space *s)
 {
-	const struct store *store = core_store(s->core);
+	const struct outline *store = core_outline(s->core);
 
 	if ((s->log_waits && !ballast_may_help(s->ballast)) ||
-	    ((s->flush_failed || store_is_unwritable(store)) && store_is_full(store)))
+	    ((s->flush_failed || outline_is_unwritable(store)) && outline_is_full(store)))
 		return ROOM_NONE;
-	if (s->log_waits || s->probe_failed || s->lacks_for_snapshot || store_is_unwritable(store))
+	if (s->log_waits || s->probe_failed || s->lacks_for_snapshot || outline_is_unwritable(store))
 		return ROOM_SHORT;
 	return own_lacking_bytes(s) > 0 ? ROOM_SHORT : ROOM_ENOUGH;
 }
@@ -592,7 +592,6 @@ void space_work(struct space *s)
 	uint64_t now = core_now_ms(s->core);
 	bool trimmed = s->trim_applied;
 
-	rfs_check(!core_is_mid_entry(s->core));
 	s->trim_applied = false;
 	if (core_leads(s->core))
 		limit_copies(s);

@@ -207,7 +207,6 @@ void lingering_work(struct lingering *l)
 	struct fs_op op = {.kind = FS_OP_FREE};
 	size_t n_due, n;
 
-	rfs_check(!core_is_mid_entry(l->core));
 	if (!begin_lingering(l))
 		return;
 	if (now - l->worked_ms > LATE_MS)

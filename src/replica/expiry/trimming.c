@@ -243,7 +243,6 @@ void trimming_work(struct trimming *t)
 {
 	const uint64_t now = core_now_ms(t->core);
 
-	rfs_check(!core_is_mid_entry(t->core));
 	if (!core_leads(t->core))
 		thinning_restart(t->thinning);
 	if (now < t->due_ms)

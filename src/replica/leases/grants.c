@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 
@@ -211,7 +210,7 @@ static void renew_lease(struct grants *gr, struct replica_client *c,
 	struct lease *l = NULL;
 
 	if (!core_leads(gr->core) || report->term != core_status(gr->core).term ||
-	    !store_session_caches(core_store(gr->core), report->session) ||
+	    !outline_session_caches(core_outline(gr->core), report->session) ||
 	    gate_session_is_ending(gr->gate, report->session))
 		return;
 	if (!is_reader(c)) {
@@ -234,7 +233,6 @@ void grants_for_read(struct grants *gr, struct replica_client *c, const struct w
 	const struct fs_result *res = &reply->result;
 	struct wire_grant *grant = &reply->grant;
 
-	rfs_check(op->kind == FS_OP_RENEW || !core_is_mid_entry(gr->core));
 	if (op->kind == FS_OP_RENEW)
 		renew_lease(gr, c, report, grant);
 	if (l == NULL || !object_read_is_cacheable(op) || res->err == -EACCES)

@@ -94,7 +94,7 @@ struct fs_caller readers_session_owner(const struct replica_client *c)
 bool readers_owns_session(const struct readers *rs, const struct replica_client *c,
                           uint64_t session)
 {
-	const uint64_t owner = store_session_caller(core_store(rs->core), session);
+	const uint64_t owner = outline_session_caller(core_outline(rs->core), session);
 
 	return owner != 0 && owner == readers_session_owner(c).id;
 }

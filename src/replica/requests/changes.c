@@ -327,7 +327,7 @@ int changes_add(struct changes *ch, struct replica_client *c, const struct wire_
 	size_t start = ch->bytes.len;
 	struct change *change;
 
-	rfs_check(core_leads(ch->core) && !core_is_mid_entry(ch->core));
+	rfs_check(core_leads(ch->core));
 	rfs_check(c->unanswered > 0);
 	if (object_op_is_claim(&r->op) ? must_retry_claim(ch, r) : !has_room_for(ch, c))
 		return RFS_EBUSYLIMIT;
@@ -357,7 +357,7 @@ void changes_add_own(struct changes *ch, const struct fs_op *op)
 	const struct store_cmd cmd = {.time_ns = core_date_ns(ch->core), .op = op};
 	size_t start = ch->bytes.len;
 
-	rfs_check(core_status(ch->core).role == RAFT_LEADER && !core_is_mid_entry(ch->core));
+	rfs_check(core_status(ch->core).role == RAFT_LEADER);
 	rfs_check(fs_op_version(op) <= store_version(core_store(ch->core)));
 	wire_put_command(&ch->bytes, &cmd);
 	add_or_wait(ch, start, new_change(ch), op);
@@ -487,7 +487,6 @@ static void void_late_entries(struct changes *ch)
 
 void changes_propose(struct changes *ch)
 {
-	rfs_check(!core_is_mid_entry(ch->core));
 	if (gate_has_news(ch->gate))
 		admit_waiting(ch);
 	if (ch->n > 0 && (ch->is_urgent || !waits_for_more(ch)))

@@ -191,7 +191,6 @@ void long_reads_work(struct long_reads *lr)
 {
 	struct long_read *r, *next;
 
-	rfs_check(!core_is_mid_entry(lr->core));
 	close_unused_readers(lr);
 	DL_FOREACH_SAFE (lr->waiting, r, next) {
 		if (lr->running != NULL)

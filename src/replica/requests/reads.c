@@ -258,7 +258,6 @@ void reads_answer_ready(struct reads *rd)
 {
 	struct batch *b, *next;
 
-	rfs_check(!core_is_mid_entry(rd->core));
 	rfs_check(core_damage(rd->core) == NULL && !core_is_diverged(rd->core));
 	if (rd->saved_commit != 0 && core_applied(rd->core) >= rd->saved_commit)
 		rd->was_current = true; /* the node had caught up before its restart */

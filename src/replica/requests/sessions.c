@@ -133,7 +133,6 @@ void sessions_expire(struct sessions *ss)
 {
 	uint64_t now = core_now_ms(ss->core), since = now - ss->expired_ms;
 
-	rfs_check(!core_is_mid_entry(ss->core));
 	if (!core_leads(ss->core) || !complete_table(ss))
 		return;
 	ss->expired_ms = now;
@@ -182,9 +181,9 @@ void sessions_finish_read(struct sessions *ss, const struct fs_op *op, struct fs
 bool sessions_answer_early(struct sessions *ss, struct fs_caller caller, const struct fs_op *op,
                            struct buf *data, struct fs_result *res)
 {
-	const struct store *store = core_store(ss->core);
-	const uint64_t id = store_find_permitted_lease(store, caller, op),
-	               timeout_ms = store_session_timeout_ms(store, id);
+	const struct outline *outline = core_outline(ss->core);
+	const uint64_t id = outline_find_permitted_lease(outline, caller, op),
+	               timeout_ms = outline_session_timeout_ms(outline, id);
 
 	rfs_check(fs_op_has(op->kind, FS_RETURNS_TIME_LEFT));
 	if (id == 0 || op->flags != 0 || session_table_is_ending(&ss->table, id) ||
