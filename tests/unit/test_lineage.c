@@ -17,6 +17,16 @@ struct store *core_store(const struct core *c)
 	return c->kit.s;
 }
 
+const struct outline *core_outline(const struct core *c)
+{
+	static const bool is_paused = false;
+	static struct outline *latest;
+
+	outline_free(latest);
+	latest = outline_new(&c->kit.s, &is_paused);
+	return latest;
+}
+
 raft_index core_applied(const struct core *c)
 {
 	return store_applied(c->kit.s).index;

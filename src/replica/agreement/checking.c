@@ -134,7 +134,6 @@ void checking_work(struct checking *ck, bool must_yield)
 {
 	const uint64_t now = core_now_ms(ck->core);
 
-	rfs_check(!core_is_mid_entry(ck->core));
 	if (ck->is_in_step)
 		return;
 	if (must_yield)

@@ -279,7 +279,7 @@ bool comparison_admits(struct comparison *cm, raft_id id)
 		return peer->differs_at == 0;
 	return core_opts(cm->core)->protocol_version_max < FS_VERSION_0_3 ||
 	       (core_version_of(cm->core, id) < FS_VERSION_0_3 &&
-	        store_version(core_store(cm->core)) < FS_VERSION_0_3);
+	        outline_version(core_outline(cm->core)) < FS_VERSION_0_3);
 }
 
 /* After finding a conflict, this node ignores each other peer until that peer agrees with it again. That normally takes
@@ -376,7 +376,7 @@ static void begin_difference(struct comparison *cm, struct peer_record *peer, ra
 static bool concerns_own_store(const struct comparison *cm, raft_index index)
 {
 	return core_damage(cm->core) == NULL && index >= cm->records->repaired &&
-	       index >= store_epoch(core_store(cm->core));
+	       index >= outline_epoch(core_outline(cm->core));
 }
 
 /* Detect a conflict through a third node. Suppose that node C is known to conflict with this node, and a peer reports
@@ -544,7 +544,7 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 		if (differs_at == 0)
 			take_agreement(cm, peer, m);
 		else if (!peer->was_member && !m->is_answer &&
-		         m->state.pos.index >= store_epoch(core_store(cm->core)))
+		         m->state.pos.index >= outline_epoch(core_outline(cm->core)))
 			comparison_note_stranger(cm, from);
 	}
 	decide(cm);

@@ -3,7 +3,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../model/etcd.h"
 #include "../../model/txn.h"
@@ -155,7 +154,6 @@ static struct wire_change search_log(struct core *core, raft_index last)
 	struct buf path = {0};
 	uint64_t bytes = 0, session = 0;
 
-	rfs_check(!core_is_mid_entry(core));
 	for (raft_index i = last; i > 0 && last - i < SEARCH_ENTRIES_MAX; i--) {
 		struct store_cmd cmd;
 		struct raft_entry e;

@@ -86,7 +86,7 @@ void lineage_get_fingerprint(const struct lineage *l, struct wire_fingerprint *f
 	*f = (struct wire_fingerprint){0};
 	if (core_damage(l->core) != NULL)
 		return;
-	store_get_digest(core_store(l->core), &now);
+	outline_get_digest(core_outline(l->core), &now);
 	f->pos = now.pos;
 	f->digest = core_is_witness(l->core) ? 0 : now.value;
 	while (n > 0 && rs->terms[n - 1].term > now.pos.term)

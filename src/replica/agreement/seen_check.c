@@ -51,7 +51,7 @@ struct wire_seen_answer seen_check_answer(struct seen_check *s, struct core *cor
 		return a;
 	if (a.verdict == WIRE_SEEN_FITS) {
 		a.session = q->session;
-		store_session_get_numbers(core_store(s->core), q->session, &a.lowest, &a.seq);
+		outline_session_get_numbers(core_outline(s->core), q->session, &a.lowest, &a.seq);
 	} else if (s->round != 0 && passed_round >= s->round) {
 		a.verdict = WIRE_SEEN_LOST;
 		lineage_get_fingerprint(s->lineage, &a.state);
@@ -66,7 +66,8 @@ bool seen_check_differs(struct seen_check *s)
 
 void seen_check_get_news(struct seen_check *s, struct wire_fingerprint *out)
 {
-	if (s->core == NULL || core_store(s->core) == NULL || core_applied(s->core) <= s->sent ||
+	if (s->core == NULL || !outline_has_store(core_outline(s->core)) ||
+	    core_applied(s->core) <= s->sent ||
 	    (s->is_open && judge_state(s, &s->seen[WIRE_SEEN_OWN]) != WIRE_SEEN_FITS))
 		return;
 	lineage_get_fingerprint(s->lineage, out);

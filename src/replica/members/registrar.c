@@ -82,7 +82,7 @@ static bool can_propose(const struct registrar *rg)
 	const struct raft_status st = core_status(rg->core);
 
 	return st.role == RAFT_LEADER && !core_is_inactive(rg->core) && !is_proposal_pending(rg) &&
-	       store_applied(core_store(rg->core)).term == st.term && st.conf_index <= st.commit &&
+	       outline_applied(core_outline(rg->core)).term == st.term && st.conf_index <= st.commit &&
 	       core_conf(rg->core)->n_old == 0 && !core_is_mid_entry(rg->core);
 }
 
@@ -256,7 +256,6 @@ bool registrar_work(struct registrar *rg)
 {
 	uint64_t now_ms = core_now_ms(rg->core);
 
-	rfs_check(!core_is_mid_entry(rg->core));
 	if (is_proposal_recent(rg)) /* a proposal reaches the log only in a later turn */
 		rg->proposed.last_index = core_status(rg->core).last.index;
 	if (!core_leads(rg->core) || trust_can_sign(rg->trust))

@@ -41,7 +41,7 @@ void settings_free(struct settings *st)
 
 static bool is_new_cluster(const struct settings *st)
 {
-	return core_opts(st->core)->starts_history && store_is_unused(core_store(st->core));
+	return core_opts(st->core)->starts_history && outline_is_unused(core_outline(st->core));
 }
 
 static bool waits_for_absent_member(const struct settings *st, raft_id id)
@@ -95,7 +95,7 @@ int settings_check_version(const struct settings *st, uint32_t needed)
 	uint32_t common;
 
 	rfs_check(core_leads(st->core));
-	if (needed <= store_version(core_store(st->core)))
+	if (needed <= outline_version(core_outline(st->core)))
 		return 0;
 	if (needed > core_opts(st->core)->protocol_version_max)
 		return -EOPNOTSUPP;
@@ -187,7 +187,6 @@ void settings_propose(struct settings *st)
 	uint64_t now = core_now_ms(st->core);
 	bool proposed;
 
-	rfs_check(!core_is_mid_entry(st->core));
 	if (is_new_cluster(st))
 		look_for_older_member(st);
 	if (now >= settings_wake_ms(st)) {

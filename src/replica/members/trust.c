@@ -406,7 +406,6 @@ void trust_work(struct trust *t)
 {
 	const struct store_roster stored = store_get_roster(core_store(t->core));
 
-	rfs_check(!core_is_mid_entry(t->core));
 	if (stored.hash != t->applied_hash) {
 		struct rfs_err err = {0};
 
