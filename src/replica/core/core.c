@@ -216,6 +216,7 @@ bool core_is_diverged(const struct core *c)
 
 struct store *core_store(const struct core *c)
 {
+	rfs_check(!c->is_mid_entry);
 	return c->store;
 }
 

@@ -5,9 +5,10 @@ import os
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from urllib.request import urlopen
 
-from etcd_api import api_cluster
-from harness import Proc, check, equal, limit, program, run, text_of, wait_for
+from etcd_api import api_cluster, http_request
+from harness import Proc, check, equal, free_ports, limit, program, run, text_of, wait_for
 
 FILES = 48000  # each one makes the quota's entry at least 0.4 ms longer
 LONG_S = 6.5  # longer than the lease, the mount's timeout, and the patience of the holder and of read=available
@@ -28,10 +29,12 @@ def make_slow_cluster(env):
     cluster.wait_agreed()
     cluster.stop()
     slowed = {"LD_PRELOAD": str(library), "ASAN_OPTIONS": "verify_asan_link_order=0", "SLOW_WHILE": str(switch)}
-    for id in cluster.ids:
-        cluster.nodes[id] = Proc(f"raftd {id}", [program("raftd"), "--cluster", cluster.toml, "--id", id], cluster.log(id), slowed)
+    pages = [f"127.0.0.1:{port}" for port in free_ports(len(cluster.ids))]
+    for id, page in zip(cluster.ids, pages):
+        command = [program("raftd"), "--cluster", cluster.toml, "--id", id, "--metrics", page]
+        cluster.nodes[id] = Proc(f"raftd {id}", command, cluster.log(id), slowed)
     cluster.wait_ready()
-    return cluster, switch
+    return cluster, switch, pages
 
 
 def start_holder(cluster):
@@ -42,14 +45,25 @@ def start_holder(cluster):
     return holder
 
 
+def ask_for_everything(cluster, pages):
+    """Read what each node answers in the middle of an entry. Also send requests that must wait, and give them up."""
+    for id, page in zip(cluster.ids, pages):
+        waiting = [cluster.api(id).connect(http_request(path, {})) for path in ("kv/range", "watch", "maintenance/status")]
+        for path in ("", "api/status", "metrics", "health"):
+            with urlopen(f"http://{page}/{path}", timeout=10) as answer:
+                check(answer.read(), f"node {id} has sent an empty /{path}")
+        for connection in waiting:
+            connection.close()
+
+
 def renew(api):
     equal(api.call("lease/keepalive", ID=7)["result"].get("TTL"), str(LEASE_S), "TTL after a renewal")
 
 
 @limit(120)
 def test_a_long_entry_causes_no_election_no_lost_lock_and_no_failed_write(env):
-    cluster, switch = make_slow_cluster(env)
-    with cluster, ThreadPoolExecutor(2) as pool:
+    cluster, switch, pages = make_slow_cluster(env)
+    with cluster, ThreadPoolExecutor(3) as pool:
         mount = cluster.mount(options="read=available,timeout=3")
         holder, api = start_holder(cluster), cluster.api(cluster.follower())
         leader = cluster.wait_leader()
@@ -70,6 +84,7 @@ def test_a_long_entry_causes_no_election_no_lost_lock_and_no_failed_write(env):
         wait_for(is_applying, 20, "the leader to answer in the middle of the entry")
         began = time.monotonic()
         write = pool.submit(os.write, file, b"during")
+        asked = pool.submit(ask_for_everything, cluster, pages)
         while time.monotonic() < began + LONG_S:
             renew(api)
             equal({id: node["term"] for id, node in cluster.status().items()}, dict.fromkeys(cluster.ids, term), "terms of the nodes")
@@ -81,6 +96,7 @@ def test_a_long_entry_causes_no_election_no_lost_lock_and_no_failed_write(env):
         switch.unlink()
 
         quota.result()
+        asked.result()
         equal(write.result(), 6, "result of the write that had to wait")
         os.close(file)
         equal(api.get(key=b"/leased"), [(b"/leased", b"1")], "the key of the lease")
@@ -92,7 +108,7 @@ def test_a_long_entry_causes_no_election_no_lost_lock_and_no_failed_write(env):
 
 @limit(120)
 def test_nodes_that_stop_or_die_in_the_middle_of_an_entry_apply_it_whole(env):
-    cluster, switch = make_slow_cluster(env)
+    cluster, switch, _ = make_slow_cluster(env)
     with cluster, ThreadPoolExecutor(1) as pool:
         leader = cluster.wait_leader()
         killed, stopped = (id for id in cluster.ids if id != leader)
