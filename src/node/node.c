@@ -128,8 +128,7 @@ static void propose_and_send(struct node *n)
 	wal_delay_wake_up(replica_wal(n->replica), true);
 	replica_propose(n->replica);
 	peers_flush(n);
-	if (!n->stopping) /* node_opts.on_fatal may have closed the log */
-		wal_delay_wake_up(replica_wal(n->replica), false);
+	wal_delay_wake_up(replica_wal(n->replica), false);
 }
 
 /* Called when the event loop has processed all input. Messages to other nodes are sent before

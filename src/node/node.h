@@ -52,7 +52,8 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
                struct rfs_err *err);
 
 /* Stop: transfer the leadership if the node leads, and write everything to disk. Calls stopped()
- * when the node has been freed. */
+ * when the node has been freed. A failed node begins to stop only in the next turn of the event loop, so
+ * on_fatal() may call this. */
 void node_stop(struct node *n, void (*stopped)(void *ctx), void *ctx);
 
 uint16_t node_port(const struct node *n); /* the port it listens on */

@@ -69,7 +69,7 @@ static bool transfer_leadership(struct node *n)
 	struct raft_status st = raft_get_status(replica_raft(n->replica));
 
 	node_set_time(n);
-	if (st.role != RAFT_LEADER || n->failed || replica_transfer(n->replica, 0) != 0)
+	if (st.role != RAFT_LEADER || replica_transfer(n->replica, 0) != 0)
 		return false;
 	n->leaving = true;
 	(void)uv_timer_start(&n->handover, on_handover_end, 2u * n->config.election_max_ms, 0);
@@ -82,6 +82,9 @@ void node_stop(struct node *n, void (*stopped)(void *ctx), void *ctx)
 	rfs_check(n->stopped == NULL);
 	n->stopped = stopped;
 	n->stopped_ctx = ctx;
-	if (!transfer_leadership(n))
+	/* The replica calls node_opts.on_fatal in the middle of its work, and cannot be stopped from there. */
+	if (n->failed)
+		(void)uv_timer_start(&n->handover, on_handover_end, 0, 0);
+	else if (!transfer_leadership(n))
 		node_stop_now(n);
 }

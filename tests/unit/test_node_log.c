@@ -78,10 +78,19 @@ static void check_keys(struct store *s, const char *wanted)
 	}
 }
 
+static struct node *node;
+
+static void check_not_closing(uv_handle_t *handle, void *ctx)
+{
+	(void)ctx;
+	ck_assert_msg(!uv_is_closing(handle), "the node has stopped within its own call");
+}
+
 static void on_fatal(void *failure, const struct rfs_err *err)
 {
 	*(struct rfs_err *)failure = *err;
-	uv_stop(uv_default_loop());
+	node_stop(node, NULL, NULL);
+	uv_walk(uv_default_loop(), check_not_closing, NULL);
 }
 
 static struct rfs_err run_node_until_it_fails(const char *dir)
@@ -90,13 +99,10 @@ static struct rfs_err run_node_until_it_fails(const char *dir)
 	struct rfs_err failure = {0};
 	const struct node_opts opts = {
 	        .config = config, .id = 1, .data_dir = dir, .on_fatal = on_fatal, .ctx = &failure};
-	struct node *n;
 	uv_loop_t *loop = uv_default_loop();
 
 	config_single(config, dir, 0);
-	ck_assert_msg(node_start(&n, loop, &opts, &failure) == 0, "%s", failure.msg);
-	(void)uv_run(loop, UV_RUN_DEFAULT);
-	node_stop(n, NULL, NULL);
+	ck_assert_msg(node_start(&node, loop, &opts, &failure) == 0, "%s", failure.msg);
 	(void)uv_run(loop, UV_RUN_DEFAULT);
 	ck_assert_int_eq(uv_loop_close(loop), 0);
 	free(config);
