@@ -18,7 +18,7 @@ struct saved_client {
 };
 
 /* An unfinished change, as it is saved for the new process. This struct also saves a lock that the client has granted
- * without waiting for the cluster. For such a lock, only `op` and `r.sent` are set. */
+ * without waiting for the cluster. For such a lock, only `op`, `r.origin` and `r.sent` are set. */
 struct saved_change {
 	/* If r.err is set, the change has ended, but its callback was not called yet. */
 	struct client_req r;
@@ -130,7 +130,9 @@ void client_save(const struct client *c, struct buf *out)
 	DL_FOREACH (c->requests.lists[REQ_DONE], r)
 		save_change(&changes, r);
 	DL_FOREACH (c->lease.followed.session == s.session ? c->lease.locks : NULL, k)
-		put_change(&locks, (struct saved_change){.r.sent = k->claimed}, &k->claim);
+		put_change(&locks,
+		           (struct saved_change){.r.origin = k->origin, .r.sent = k->claimed},
+		           &k->claim);
 	s.changes = changes.data;
 	s.changes_len = (uint32_t)changes.len;
 	s.locks = locks.data;
@@ -280,7 +282,7 @@ static void load_lease(struct client_lease *lease, const struct saved_client *sa
 
 	lease_inherit(lease, saved->session, saved->lease_epoch);
 	while (next_change(&list, &s, &claim))
-		lease_inherit_lock(lease, &claim, s.r.sent);
+		lease_inherit_lock(lease, &claim, &s.r.origin, s.r.sent);
 }
 
 static void load_session(struct client *c, const struct saved_client *saved)
@@ -291,6 +293,9 @@ static void load_session(struct client *c, const struct saved_client *saved)
 	c->session.id = c->links.question.session = saved->session;
 	c->session.keep_alive_at_ms = client_now(&c->core);
 	c->requests.last_seq = saved->last_seq;
+	/* The saved state does not say whether a LOCK has ended without an answer. Assume that the last change was one,
+	 * so that requests for locks wait until the loaded changes have their replies. */
+	c->requests.abandoned_lock_seq = saved->last_seq;
 	/* The nodes keep the timeout with which the session was opened, so use that one if it is shorter than this
 	 * client's. */
 	if (saved->session_timeout_ms != 0 && saved->session_timeout_ms < opts->session_timeout_ms)

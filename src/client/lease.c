@@ -443,10 +443,11 @@ void lease_inherit(struct client_lease *l, uint64_t session, uint64_t epoch)
 	follow(l, &(struct lease_leader){.session = session});
 }
 
-void lease_inherit_lock(struct client_lease *l, const struct fs_op *claim, bool is_claimed)
+void lease_inherit_lock(struct client_lease *l, const struct fs_op *claim,
+                        const struct store_origin *origin, bool is_claimed)
 {
 	struct local_lock *k = mem_alloc(sizeof(*k));
 
-	*k = (struct local_lock){.claim = *claim, .claimed = is_claimed};
+	*k = (struct local_lock){.claim = *claim, .origin = *origin, .claimed = is_claimed};
 	DL_APPEND(l->locks, k);
 }

@@ -77,6 +77,7 @@ uint64_t lease_due(const struct client_lease *l);
 /* Continue after a client with this session and epoch (handover.h). The first report ends that client's
  * lease, but only after its locks have been claimed. */
 void lease_inherit(struct client_lease *l, uint64_t session, uint64_t epoch);
-void lease_inherit_lock(struct client_lease *l, const struct fs_op *claim, bool is_claimed);
+void lease_inherit_lock(struct client_lease *l, const struct fs_op *claim,
+                        const struct store_origin *origin, bool is_claimed);
 
 #endif

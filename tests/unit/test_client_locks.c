@@ -1,5 +1,7 @@
 /* Tests the client library (src/client/) with requests that wait for a lock: lost and repeated
  * answers, interruptions, and changes of the leader. */
+#include "../../src/client/client_priv.h"
+#include "../../src/client/handover.h"
 #include "client_kit.h"
 
 static struct client_req *lock(struct got *g, uint64_t timeout_ms)
@@ -275,6 +277,62 @@ START_TEST(test_a_lock_that_times_out_before_its_first_answer_leaves_the_queue)
 }
 END_TEST
 
+/* Replace the client by a successor. The leader must swallow requests, so that the session stays open. */
+static void hand_over(void)
+{
+	struct buf state = {0};
+
+	client_save(client, &state);
+	client_close(client, on_closed, NULL);
+	RUN_UNTIL(client == NULL);
+	client = client_new(&loop, &opts);
+	ck_assert_int_eq(client_load(client, state.data, state.len, NULL), 0);
+	buf_free(&state);
+}
+
+START_TEST(test_a_successor_releases_no_lock_while_an_abandoned_request_can_take_it)
+{
+	const struct fs_op take = {.kind = FS_OP_LOCK, .ino = 5, .lock_owner = 1},
+	                   release = {.kind = FS_OP_UNLOCK, .ino = 5, .lock_owner = 1};
+	struct got earlier, taken = {0}, released = {0};
+	struct client_req *r;
+	uint64_t abandoned_seq;
+
+	put_and_wait();
+	fake_node(f, 1)->swallows_requests = true;
+	(void)put(&earlier, LONG_MS);
+	r = client_submit(client, &take, LONG_MS, on_answer, &taken);
+	RUN_UNTIL(r->sent);
+	abandoned_seq = r->seq;
+	client_expire(r);
+	RUN_UNTIL(taken.calls == 1);
+	hand_over();
+	fake_node(f, 1)->swallows_requests = false;
+	(void)client_submit(client, &release, LONG_MS, on_answer, &released);
+	RUN_UNTIL(released.calls == 1);
+	ck_assert_int_eq(last_seen(1)->kind, FS_OP_UNLOCK);
+	ck_assert_uint_eq(n_lost, 0);
+	ck_assert_uint_gt(last_seen(1)->lowest, abandoned_seq);
+}
+END_TEST
+
+START_TEST(test_a_successor_knows_who_has_taken_an_unclaimed_lock)
+{
+	const struct store_origin origin = {.uid = 1000, .source.program = "flock"};
+	const struct local_lock *k;
+
+	put_and_wait();
+	fake_node(f, 1)->swallows_requests = true;
+	opts.cache_bytes = 1u << 20;
+	hand_over(); /* to a client with a cache */
+	lease_inherit_lock(&client->lease, &(struct fs_op){FS_OP_LOCK, .ino = 5}, &origin, false);
+	hand_over();
+	k = lease_find_lock(&client->lease, 5);
+	ck_assert_uint_eq(k->origin.uid, 1000);
+	ck_assert_str_eq(k->origin.source.program, "flock");
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("client locks");
@@ -295,5 +353,7 @@ int main(void)
 	tcase_add_test(t, test_a_lock_ends_with_its_session);
 	tcase_add_test(t, test_a_lock_without_an_answer_ends_with_its_session_too);
 	tcase_add_test(t, test_a_lock_that_times_out_before_its_first_answer_leaves_the_queue);
+	tcase_add_test(t, test_a_successor_releases_no_lock_while_an_abandoned_request_can_take_it);
+	tcase_add_test(t, test_a_successor_knows_who_has_taken_an_unclaimed_lock);
 	return run_suite(s);
 }
