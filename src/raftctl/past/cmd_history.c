@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/hash.h"
@@ -41,14 +42,22 @@ static const struct {
                    "the file into a directory of its own"},
 };
 
-static int change_history(struct ctl *ctl, const char *what, const struct fs_op *op)
+/* Print why a mode cannot be set, and return an exit code. CTL_DONE: `rc` is none of the reasons. */
+static int explain_refusal(struct ctl *ctl, const char *what, int rc)
 {
-	struct fs_result result;
-	const int rc = ctl_ask(ctl, op, &result);
-
 	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
 		if (reasons[i].code == rc)
 			return ctl_error(ctl, CTL_NO, "%s: %s", what, reasons[i].text);
+	return CTL_DONE;
+}
+
+static int change_history(struct ctl *ctl, const char *what, const struct fs_op *op)
+{
+	struct fs_result result;
+	const int rc = ctl_ask(ctl, op, &result), status = explain_refusal(ctl, what, rc);
+
+	if (status != CTL_DONE)
+		return status;
 	if (rc == -EOPNOTSUPP)
 		return ctl_past_failed(ctl, what, rc, true);
 	return ctl_finish_change(ctl, what, rc, &result, NULL);
@@ -242,8 +251,12 @@ static int set_dir_mode(struct ctl *ctl, const char *dir, enum past_mode mode)
 
 	if (rc != 0 && !is_new)
 		return ctl_past_failed(ctl, dir, rc, false);
-	if ((status = ctl_check_new_key(ctl, dir)) != CTL_DONE ||
-	    (!is_new && (status = confirm_loss_in_snapshots(ctl, dir, mode)) != CTL_DONE) ||
+	if ((status = ctl_check_new_key(ctl, dir)) != CTL_DONE)
+		return status;
+	/* The state machine would refuse this too, but only after it has added a point. */
+	if (mode == PAST_OFF && !is_new && !S_ISDIR(attr.mode))
+		return explain_refusal(ctl, dir, -ENOTDIR);
+	if ((!is_new && (status = confirm_loss_in_snapshots(ctl, dir, mode)) != CTL_DONE) ||
 	    (status = change_history(ctl, dir, &op)) != CTL_DONE)
 		return status;
 	if (is_new)

@@ -155,6 +155,7 @@ static int add_zone(struct store *s, struct access_table *draft, const struct st
 		top = add_dirs(draft, t, known, at->path);
 	if (is_new)
 		top->zone = ++draft->last_zone;
+	/* This may add a point although the checks below fail. Entries of released versions must keep that effect. */
 	if (top != NULL && at->sets_history)
 		set_history(s, top, at->history);
 	if ((rc = store_rights_check_limits(draft)) != 0 || !is_new ||

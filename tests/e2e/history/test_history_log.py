@@ -208,3 +208,17 @@ def test_modes_and_limits_decide_what_is_kept(env):
     ctl("history", "off", "--yes")
     for command in (["log"], ["diff", "--from", "1h-ago"], ["ls", "--at", "v1"], ["snapshot", "create", "v3"]):
         check("the history is off" in text_of(ctl(*command, code=1)), f"{command} without a history")
+
+
+def test_history_off_for_a_file_adds_no_point(env):
+    cluster = env.cluster(n=1)
+    mount = cluster.mount()
+
+    def count_points():
+        return re.findall(r"in (\d+) points", text_of(cluster.ctl("history")))[0]
+
+    for value in range(1000):  # the last of many quick changes has no point yet
+        (mount / "file").write_text(str(value))
+    before = count_points()
+    check("only directories have a mode" in text_of(cluster.ctl("history", "off", "file", code=1)), "the reason")
+    equal(count_points(), before, "points after the refusal")
