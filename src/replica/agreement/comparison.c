@@ -8,6 +8,7 @@
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../../raft/conf.h"
+#include "../../roster/roster.h"
 #include "rollback.h"
 
 #define PERIOD_MS 250u
@@ -180,6 +181,60 @@ static bool has_diverged(const struct comparison *cm)
 	        raft_conf_quorum(core_conf(cm->core), count_agreement, cm) == 0);
 }
 
+/* NULL: the cluster does not manage its certificates. */
+static const struct roster *find_roster(const struct comparison *cm)
+{
+	const struct replica_shell *shell = core_shell(cm->core);
+
+	return shell->keyring != NULL ? shell->keyring->roster(shell->ctx) : NULL;
+}
+
+/* Whether the roster proves that the members in this node's log are outdated. It lists every voter, and each peer sends
+ * its roster when it connects. */
+static bool has_outdated_voters(const struct comparison *cm)
+{
+	const struct raft_conf *conf = core_conf(cm->core);
+	const struct roster *roster = find_roster(cm);
+	raft_id ids[3 * RAFT_MEMBERS_MAX];
+
+	for (size_t i = raft_conf_members(conf, ids); roster != NULL && i-- > 0;)
+		if (raft_conf_is_voter(conf, ids[i]) && roster_find_node(roster, ids[i]) == NULL)
+			return true;
+	return false;
+}
+
+/* Whether node `id` counts as a voter after a rollback. A removed voter never answers again. So if the log still names
+ * one, the roster decides. */
+static bool may_be_voter(const struct comparison *cm, raft_id id)
+{
+	const bool is_voter = raft_conf_is_voter(core_conf(cm->core), id);
+	const struct roster_host *h;
+
+	if (!has_outdated_voters(cm))
+		return is_voter;
+	h = roster_find_node(find_roster(cm), id);
+	return h != NULL && (is_voter || h->has_voted);
+}
+
+static bool is_unmet_voter(const struct comparison *cm, raft_id id)
+{
+	return id != core_id(cm->core) && may_be_voter(cm, id) && find_peer(cm, id) == NULL;
+}
+
+static bool has_unmet_voter(const struct comparison *cm)
+{
+	const struct roster *roster = find_roster(cm);
+	raft_id ids[3 * RAFT_MEMBERS_MAX];
+
+	for (size_t i = raft_conf_members(core_conf(cm->core), ids); i-- > 0;)
+		if (is_unmet_voter(cm, ids[i]))
+			return true;
+	for (size_t i = 0; roster != NULL && i < roster->n_hosts; i++)
+		if (roster->hosts[i].has_voted && is_unmet_voter(cm, roster->hosts[i].node_id))
+			return true;
+	return false;
+}
+
 /* Decide in which elections this node may vote after it was rolled back to an old disk image (rollback.h). This node
  * does not vote until it has a recent message from every voter. Then it votes only for a candidate whose log is at
  * least as new as the logs of all voters. Voters whose data conflicts with this node's are ignored.
@@ -188,24 +243,20 @@ static bool has_diverged(const struct comparison *cm)
  * since the rollback, must be heard too. rollback_needed_log() decides how much of its log counts. */
 static struct raft_abstention abstention_after_rollback(struct comparison *cm)
 {
-	const struct raft_conf *conf = core_conf(cm->core);
 	const raft_term own_term = rollback_own_term(cm->rollback);
 	const struct raft_abstention never = {.term = RAFT_TERM_NEVER, .own_term = own_term};
 	struct raft_abstention a = {.term = own_term};
-	raft_id ids[3 * RAFT_MEMBERS_MAX];
 
 	rfs_check(rollback_is_behind(cm->rollback));
-	for (size_t i = raft_conf_members(conf, ids); i-- > 0;)
-		if (ids[i] != core_id(cm->core) && raft_conf_is_voter(conf, ids[i]) &&
-		    find_peer(cm, ids[i]) == NULL)
-			return never;
+	if (has_unmet_voter(cm))
+		return never;
 	for (size_t i = 0; i < cm->records->n_peers; i++) {
 		const struct peer_record *peer = &cm->records->peers[i];
 		const struct link *link = &cm->links[i];
 		struct raft_pos needed;
 
-		if (peer->differs_at != 0 || (!raft_conf_is_voter(conf, peer->id) &&
-		                              peer->ours.term == 0 && peer->led_to.index == 0))
+		if (peer->differs_at != 0 || (!may_be_voter(cm, peer->id) && peer->ours.term == 0 &&
+		                              peer->led_to.index == 0))
 			continue;
 		if (!link->has_checked || core_now_ms(cm->core) - link->heard_ms >= HEARD_MS)
 			return never;
