@@ -147,6 +147,7 @@ void certs_note_skipped(struct sim *s, int64_t seconds)
 	if (all == NULL)
 		return;
 	all->skipped_s += seconds;
+	watch_absences(s);
 	for (struct sim_token *t = all->tokens; t < all->tokens + all->n_tokens; t++)
 		t->is_dead = t->is_dead || (t->is_created && seconds > 2 * t->ttl_s);
 	for (struct sim_identity *i = all->identities; i < all->identities + all->n_identities; i++)

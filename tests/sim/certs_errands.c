@@ -111,8 +111,11 @@ static unsigned draw_contact(struct sim *s)
  * request now, so that it races with the promotion. */
 void errand_note_caught_up(struct cert_host *h)
 {
+	const uint64_t repeat_at_us = h->repeat_at_us;
+
 	if (h->step != NULL && *h->step == STEP_UNDO_JOIN)
 		send_request(h);
+	h->repeat_at_us = repeat_at_us;
 }
 
 void errand_work(struct cert_host *h)
@@ -312,12 +315,21 @@ static bool can_join(const struct cert_host *h)
 	return !cert_host_is_witness(h) || store_version(h->sim->newest) >= FS_VERSION_0_4;
 }
 
+/* raftctl then refuses a removal that would leave no majority; admin_claims.c checks that. */
+static bool has_member_without_data(const struct sim *s)
+{
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (!certs_is_outside(v) && !node_has_sound_data(v))
+			return true;
+	return false;
+}
+
 void errand_begin(struct cert_host *h)
 {
 	const enum errand_step *errand;
 
 	if (h->step != NULL || h->must_vote || h == h->sim->certs->absence.host || !can_join(h) ||
-	    (h->node != NULL && h->node->spoiled))
+	    (watch_is_member(h) && has_member_without_data(h->sim)))
 		return;
 	errand = choose_errand(h);
 	h->contact = draw_contact(h->sim);

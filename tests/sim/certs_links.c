@@ -284,7 +284,7 @@ static void deliver_renewal(struct sim_node *v, const struct sim_parcel *p,
 		open_visit(v, c, h, h->identity);
 	}
 	if (raft_get_status(v->raft).role == RAFT_LEADER)
-		h->identity->heard_us = v->sim->now_us;
+		h->identity->heard_us = sim_true_us(v->sim);
 	rfs_check(replica_receive_request(c->client, m, NULL) == 0);
 }
 

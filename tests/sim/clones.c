@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "../../src/base/mem.h"
+#include "../../src/raft/conf.h"
 #include "certs.h"
 #include "connections.h"
 #include "rollbacks.h"
@@ -195,15 +196,27 @@ void clones_work(struct sim *s)
 	}
 }
 
+/* Whether the cluster still has the original, and another node that the clone knows. */
+static bool can_be_refused(const struct sim_node *clone)
+{
+	const struct sim *s = clone->sim;
+	const struct sim_node *original = &s->nodes[clone->id - 1];
+
+	if (certs_is_outside(original) || original->incarnation != clone->incarnation)
+		return false;
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (v != original && !certs_is_outside(v) &&
+		    raft_conf_is_member(&clone->conf_now, v->id) && links_may_connect(clone, v))
+			return true;
+	return false;
+}
+
 const char *clones_find_work(const struct sim *s)
 {
 	const struct sim_node *clone = s->clones != NULL ? s->clones->clone : NULL;
 
-	if (clone == NULL || !clone->up || replica_is_clone(clone->replica))
-		return NULL;
-	/* Nobody answers the clone of a node that has left, or that has been replaced. */
-	if (certs_is_outside(&s->nodes[clone->id - 1]) ||
-	    s->nodes[clone->id - 1].incarnation != clone->incarnation)
+	if (clone == NULL || !clone->up || replica_is_clone(clone->replica) ||
+	    !can_be_refused(clone))
 		return NULL;
 	return "is in a cluster with a clone that has not recognized itself";
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include "../../src/raft/conf.h"
+#include "certs.h"
 #include "connections.h"
 #include "node.h"
 #include "programs.h"
@@ -308,7 +309,7 @@ static void hanging_disk(struct sim *s, struct sim_node *v, struct rng *r)
 
 static bool can_lose_data(struct sim *s, const struct sim_node *v)
 {
-	return node_has_sound_data(v) && !v->absent && operator_may_lose(s, v);
+	return node_has_sound_data(v) && !v->absent && certs_are_settled(s) && operator_may_lose(s, v);
 }
 
 static void rot(struct sim *s, struct sim_node *v, struct rng *r)

@@ -9,6 +9,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/etcd.h"
+#include "../../src/store/records/state.h"
 #include "../../src/store/store.h"
 
 /* ---- access levels for reading old versions (docs/internals/rights.md, "The past") ---- */
@@ -235,6 +236,16 @@ static void follow_pinned(const struct rights_history *h, struct model_state *m,
 		         model_dirs[old.place.dir]);
 }
 
+/* Other loads also create files that no listing shows: staged ones, hidden keys, and those that last for one entry. */
+static void add_unseen_files(const struct rights_history *h, struct model_state *m)
+{
+	for (uint64_t ino = FS_ROOT_INO; ino < h->sim->newest->m.next_ino; ino++)
+		if (add_file(m, ino)->kind == MODEL_UNKNOWN)
+			m->files[ino] = (struct model_file){MODEL_NAMELESS,
+			                                    {.is_foreign = true},
+			                                    .nameless_at = h->n_entries - 1};
+}
+
 static void follow_files(struct rights_history *h, struct model_state *m,
                          const struct store_cmd *cmd, const struct fs_result *res)
 {
@@ -248,6 +259,8 @@ static void follow_files(struct rights_history *h, struct model_state *m,
 		*add_file(m, res->attr.ino) =
 		        (struct model_file){MODEL_NAMELESS, place, .nameless_at = res->index};
 	}
+	if (!cmd->origin.caller.is_limited)
+		add_unseen_files(h, m);
 	for (uint64_t ino = FS_ROOT_INO; ino < m->n_files; ino++) {
 		follow_pinned(h, m, cmd, ino);
 		if (m->files[ino].version == res->index || ino == op->ino)

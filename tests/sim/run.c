@@ -164,8 +164,10 @@ static const char *find_any_work(struct sim *s, unsigned *who)
 		return work;
 	if (s->certs != NULL)
 		work = watch_roster_find_work(s, who);
-	if (work == NULL)
-		work = clones_find_work(s);
+	if (work != NULL)
+		return work;
+	*who = 0;
+	work = clones_find_work(s);
 	if (work == NULL)
 		work = deployer_find_work(s);
 	return work != NULL ? work : watch_points_find_work(s);

@@ -1,5 +1,6 @@
 /* Checks that nodes do not vote after they were rolled back to an old disk image, or have diverged. Also checks that no
  * node reports either without a cause. */
+#include "certs.h"
 #include "rollbacks.h"
 #include "watch.h"
 
@@ -47,7 +48,9 @@ static void check_vote(const struct sim_node *v, const struct sim_node *candidat
 	    watch_contains(v->seen.durable, n->forgotten))
 		return;
 	for (unsigned i = 0; i < conf->n_voters; i++)
-		if (conf->voters[i] != v->id && (n->heard >> (conf->voters[i] - 1) & 1) == 0)
+		if (conf->voters[i] != v->id &&
+		    !certs_is_outside(&v->sim->nodes[conf->voters[i] - 1]) &&
+		    (n->heard >> (conf->voters[i] - 1) & 1) == 0)
 			sim_fail(v->sim, "node %u votes, although it has forgotten entry %llu",
 			         v->at + 1, ull(n->forgotten->pos.index));
 	if (!watch_contains(candidate->seen.durable, n->forgotten))
