@@ -192,7 +192,8 @@ static void finish_step(struct cert_host *h, int code)
 	sim_trace(h->sim, "%s: the answer to its request to %s: %s", me->key, step_names[*h->step],
 	          code == 0 ? "done" : rfs_strerror(code));
 	if (code == 0) {
-		watch_acknowledged(h);
+		if (!h->sim->is_forked)
+			watch_acknowledged(h);
 		if (h->sim->loads[LOAD_ERRANDS].state == LOAD_RUNS)
 			load_note_success(&h->sim->loads[LOAD_ERRANDS]);
 		me->must_go = me->must_go || h->step == remove_node || h->step == revoke_host;

@@ -77,7 +77,8 @@ static void check_clone_hello(const struct sim_node *v, const struct sim_node *c
 {
 	const struct acquaintance *original = find_acquaintance(v, (unsigned)clone->id - 1);
 
-	if (original->accepted.conn != NULL && sim_true_us(v->sim) - original->heard_us < ANSWER_US)
+	/* If the original has a new disk, the incarnations keep the two apart. */
+	if (original->accepted.conn != NULL && original->accepted.incarnation == clone->incarnation && sim_true_us(v->sim) - original->heard_us < ANSWER_US)
 		sim_fail(v->sim,
 		         "node %u accepts the clone of node %llu, although the original answers",
 		         v->at + 1, ull(clone->id));

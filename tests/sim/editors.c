@@ -16,6 +16,7 @@ static void on_result(void *ctx, const struct fs_result *res)
 	struct sim_editor *e = ctx;
 
 	e->n_unanswered--;
+	e->host->sim->editors->n_changes += res->err == 0;
 	if (res->err == 0 || res->err == -EDQUOT)
 		load_note_success(e->host->load);
 }
@@ -28,7 +29,6 @@ static void submit_op(struct sim_editor *e, struct fs_op op)
 	if (op.kind == FS_OP_NONE)
 		return;
 	e->n_unanswered++;
-	e->host->sim->editors->n_changes++;
 	r = client_submit(e->host->client, &op, TIMEOUT_MS, on_result, e);
 	if (hog == HOG_SHORT_JOBS || hog == HOG_BUSY_FILE)
 		jobs_label_new_command(e->host, r, hog == HOG_SHORT_JOBS);

@@ -63,7 +63,9 @@ static void fit_history(struct sim_plan *p)
 		p->keep_s = long_keep_s[p->keep_s % 3];
 	if (p->hog + p->pool + p->shrinks + p->full_witness != 0)
 		p->history_bytes = PAST_BYTES_MIN;
-	if (p->burst != 0 && p->editors != 0) {
+	if (p->hog > HOG_ANYTHING) /* or no place would get busy in so short a run */
+		p->burst = MAX(p->burst, 11);
+	if (p->burst > 10 && p->editors != 0) {
 		p->editors = 1;
 		p->huge = 0;
 		p->client_think_us = MAX(p->client_think_us, 70000);

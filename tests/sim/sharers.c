@@ -93,6 +93,9 @@ static void on_return(struct process *p)
 	else if (x->step == STEP_SECOND && result > 0)
 		add_fact(s, x->round, ROUND_FINISHED);
 	x->step = choose_next_step(x, result < 0);
+	/* The lock of a reader keeps no writer out, so the reader needs a gap between the writers. */
+	if (s->calm && !only_reads(x))
+		x->pause_us_max = 2000000;
 	kernel_schedule(
 	        p,
 	        rng_below(&s->rng, x->step <= STEP_LOCK || only_reads(x) ? x->pause_us_max : 3000),

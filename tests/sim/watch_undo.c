@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/check.h"
+#include "../../src/model/key_table.h"
 #include "../../src/raftctl/past/undo_request.h"
 #include "../../src/store/records/state.h"
 #include "../support/engine_mem.h"
@@ -315,6 +316,8 @@ static void check_path(const struct trial *t, const struct tree_copy *result, co
 	const bool is_own = is_done && is_changed_in(w, t->first, t->last, path) &&
 	                    (before != NULL || find_at(w, t->last, path) != NULL);
 
+	if (strcmp(path, KEY_TABLE_NAME) == 0) /* this hidden directory is no part of any command */
+		return;
 	if (vanishes(before) || vanishes(now) || is_alike(got, is_own ? before : now))
 		return;
 	/* Undo never changes a file that is removed when its client's session ends. But such a file gets another path
