@@ -43,7 +43,7 @@ static void set_date(struct sim_node *v, bool is_wrong)
 
 bool calendar_has_old_release(const struct sim *s)
 {
-	return s->plan.upgrade_us != 0 && !s->calm &&
+	return s->plan.upgrade_us != 0 &&
 	       (s->now_us < s->began_us || s->now_us - s->began_us < s->plan.upgrade_us);
 }
 
