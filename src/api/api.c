@@ -3,15 +3,13 @@
 
 #include "../base/mem.h"
 #include "../replica/refusal.h"
-#include "exchange/exchange_priv.h"
 #include "methods/backups.h"
 #include "methods/call.h"
 #include "transport/conns.h"
 #include "transport/http.h"
 #include "transport/listener.h"
-#include "methods/methods.h"
 #include "methods/streams.h"
-#include "methods/waiters.h"
+#include "service.h"
 
 /* ---- turns ---- */
 
@@ -24,15 +22,7 @@ void api_work(struct api *a)
 	api_conns_set_refusal(a->conns, refusal_reason(a->opts.replica));
 	api_conns_receive(a->conns);
 	(void)api_http_work(a); /* receives requests */
-	if (replica_is_mid_entry(a->opts.replica)) {
-		calls_renew_leases(a->calls);
-	} else {
-		waiters_work(a->waiters);
-		calls_work(a->calls);
-		api_backups_work(a);
-		streams_work(a->streams);
-	}
-	exchanges_work(a);
+	api_service_work(a);
 	(void)api_http_work(a); /* sends answers */
 	api_conns_send(a->conns);
 }
@@ -54,19 +44,11 @@ void api_close_revoked(struct api *a, const char *key)
 
 struct api *api_new(uv_loop_t *loop, const struct api_opts *opts)
 {
-	struct api *a = mem_alloc(sizeof(*a));
+	struct api *a = mem_zalloc(sizeof(*a));
 
-	*a = (struct api){.loop = loop,
-	                  .opts = *opts,
-	                  .refs = 1,
-	                  .begin_method = method_begin,
-	                  .wake.data = a};
-	api_init_budgets(a);
-	(void)uv_timer_init(loop, &a->wake);
+	api_use_loop(a, loop);
+	api_service_start(a, opts);
 	a->conns = api_conns_new(a);
-	a->calls = calls_new(a);
-	a->streams = streams_new(a);
-	a->waiters = waiters_new(a);
 	return a;
 }
 
@@ -88,8 +70,6 @@ void api_stop(struct api *a)
 	api_listener_close(a->local);
 	api_conns_free(a->conns);
 	api_http_stop(a);
-	streams_free(a->streams);
-	waiters_free(a->waiters);
-	calls_free(a->calls);
+	api_service_stop(a);
 	uv_close((uv_handle_t *)&a->wake, on_wake_closed);
 }

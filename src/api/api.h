@@ -12,6 +12,9 @@
  *   codec/         reads requests (body.h, kv_request.h), and writes answers (emit.h, answer.h) and
  *                  errors (error.h), in JSON or protobuf. All layers use it.
  *
+ * service.h is all of this except transport/. It gets its clocks and timers from exchange/shell.h, so that the
+ * simulator can run it.
+ *
  * Callbacks of the event loop only note that there is work. api_work() does it, and stops after a
  * few milliseconds, so that many clients do not delay Raft's heartbeats.
  *

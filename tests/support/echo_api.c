@@ -133,9 +133,9 @@ struct echo_api *echo_api_new(unsigned files_max)
 	struct echo_api *e = mem_zalloc(sizeof(*e));
 	struct api *a = &e->api;
 
-	*a = (struct api){
-	        .loop = &e->loop, .opts.files_max = files_max, .begin_method = begin_method};
-	rfs_check(uv_loop_init(&e->loop) == 0 && uv_timer_init(&e->loop, &a->wake) == 0);
+	*a = (struct api){.opts.files_max = files_max, .begin_method = begin_method};
+	rfs_check(uv_loop_init(&e->loop) == 0);
+	api_use_loop(a, &e->loop);
 	api_init_budgets(a);
 	a->conns = api_conns_new(a);
 	return e;

@@ -55,7 +55,7 @@ void api_send_read(struct api *a, struct replica_client *from, struct wire_reque
 		request->op.etcd.steps = empty.data;
 		request->op.etcd.steps_len = (uint32_t)empty.len;
 	}
-	replica_set_time(a->opts.replica, clock_mono_ns(), clock_real_ns());
+	api_set_replica_time(a);
 	(void)replica_receive_request(
 	        from, &(struct wire_message){.type = FRAME_REQUEST, .request = request}, NULL);
 	buf_free(&empty);
@@ -68,16 +68,29 @@ void api_log_refusal(struct api *a, const struct api_client *c, const char *why)
 		log_info("etcd's API: refused a request of %s: %s", c->name, why);
 }
 
-/* Does nothing: the timer only wakes the event loop, and the node calls api_work() after each pass of the loop. */
-static void on_wake(uv_timer_t *t)
+uint64_t api_now_ns(const struct api *a)
 {
-	(void)t;
+	return a->shell.mono_ns(a->shell.ctx);
+}
+
+uint64_t api_now_ms(const struct api *a)
+{
+	return api_shell_now_ms(&a->shell);
+}
+
+uint64_t api_random(const struct api *a)
+{
+	return a->shell.random(a->shell.ctx);
+}
+
+void api_set_replica_time(const struct api *a)
+{
+	replica_set_time(a->opts.replica, api_now_ns(a), a->shell.real_ns(a->shell.ctx));
 }
 
 void api_wake(struct api *a, uint64_t ms)
 {
-	if (!uv_is_active((uv_handle_t *)&a->wake) || ms < uv_timer_get_due_in(&a->wake))
-		(void)uv_timer_start(&a->wake, on_wake, ms, 0);
+	a->shell.wake(a->shell.ctx, ms);
 }
 
 void api_unref(void *api)
@@ -92,20 +105,21 @@ void api_unref(void *api)
 
 /* ---- memory ---- */
 
-static struct budget budget_of_mib(size_t account, size_t shared, size_t room)
+static struct budget budget_of_mib(const struct api *a, size_t account, size_t shared, size_t room)
 {
 	return (struct budget){BUDGET_FREE_BYTES, account << 20, shared << 20,
-	                       .room_bytes = room << 20};
+	                       .room_bytes = room << 20, .shell = &a->shell};
 }
 
 void api_init_budgets(struct api *a)
 {
-	a->requests = budget_of_mib(8, 16, 32);
-	a->buffers = (struct budget){1024, 1 << 20, SIZE_MAX, .room_bytes = SIZE_MAX};
-	a->answers = budget_of_mib(16, 16, 32);
-	a->medium_reads = budget_of_mib(2, 8, 16);
-	a->large_reads = budget_of_mib(4, 16, 32);
-	a->changes = budget_of_mib(4, 8, 16);
+	a->requests = budget_of_mib(a, 8, 16, 32);
+	a->buffers = (struct budget){1024, 1 << 20, SIZE_MAX, .room_bytes = SIZE_MAX,
+	                             .shell = &a->shell};
+	a->answers = budget_of_mib(a, 16, 16, 32);
+	a->medium_reads = budget_of_mib(a, 2, 8, 16);
+	a->large_reads = budget_of_mib(a, 4, 16, 32);
+	a->changes = budget_of_mib(a, 4, 8, 16);
 }
 
 void api_client_init(struct api_client *c, struct api *a)

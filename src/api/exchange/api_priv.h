@@ -35,6 +35,7 @@ struct api_client {
 struct exchange;
 
 struct api {
+	struct api_shell shell;
 	uv_loop_t *loop;
 	struct api_opts opts;
 	uv_timer_t wake;
@@ -62,12 +63,18 @@ struct api {
 	struct api_backup *backups; /* a list */
 };
 
+/* Set a->shell for a real machine. The caller must later close a->wake. */
+void api_use_loop(struct api *a, uv_loop_t *loop);
 void api_init_budgets(struct api *a);
 void api_client_init(struct api_client *c, struct api *a); /* except for its rights */
 void api_client_note_progress(struct api_client *c);       /* it has accepted bytes of an answer */
 /* Log why a request was refused, unless that happens too often. */
 void api_log_refusal(struct api *a, const struct api_client *c, const char *why);
 
+uint64_t api_now_ns(const struct api *a); /* monotonic */
+uint64_t api_now_ms(const struct api *a);
+uint64_t api_random(const struct api *a);
+void api_set_replica_time(const struct api *a); /* call this before passing it a request */
 /* Let api_work() run again after `ms` at the latest. */
 void api_wake(struct api *a, uint64_t ms);
 void api_unref(void *api);

@@ -3,7 +3,6 @@
 
 #include <sys/param.h>
 #include <utlist.h>
-#include "../../base/clock.h"
 
 /* ---- shares ---- */
 
@@ -26,7 +25,7 @@ void budget_set(struct budget *b, struct budget_share *s, size_t bytes)
 	if (bytes <= b->free_bytes)
 		return;
 	resize_share(b, s, bytes);
-	s->progress_ms = clock_mono_ms();
+	s->progress_ms = api_shell_now_ms(b->shell);
 	if (s->account != NULL)
 		s->account->progress_ms = s->progress_ms;
 	DL_APPEND(b->shares, s);
@@ -42,7 +41,7 @@ void budget_update(struct budget *b, struct budget_share *s, size_t bytes, bool 
 
 void budget_note_progress(struct budget_account *a)
 {
-	a->accepted_ms = a->progress_ms = clock_mono_ms();
+	a->accepted_ms = a->progress_ms = api_shell_now_ms(a->budget->shell);
 	if (a->record == BUDGET_HAS_STALLED)
 		a->record = BUDGET_NO_RECORD;
 }
@@ -65,7 +64,7 @@ static size_t count_used(const struct budget *b)
  * `owner`, only its shares are considered, and the progress of one does not protect the others. */
 static bool evict_share(struct budget *b, uint64_t idle_ms, const struct budget_account *owner)
 {
-	const uint64_t now_ms = clock_mono_ms();
+	const uint64_t now_ms = api_shell_now_ms(b->shell);
 
 	for (struct budget_share *s = b->shares; s != NULL && now_ms - s->progress_ms >= idle_ms;
 	     s = s->next) {
@@ -117,7 +116,7 @@ static bool fits_account(const struct budget_account *a, size_t used)
 	/* While stalled clients fill the room again and again, a reserve serves those that work. */
 	return used < b->room_bytes ||
 	       (a->record == BUDGET_HAS_FINISHED && used < b->room_bytes + b->room_bytes / 4 &&
-	        clock_mono_ms() - b->evicted_ms < 2ull * BUDGET_STALLED_MS);
+	        api_shell_now_ms(a->budget->shell) - b->evicted_ms < 2ull * BUDGET_STALLED_MS);
 }
 
 bool budget_has_room(const struct budget_account *a)

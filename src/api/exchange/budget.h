@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include "shell.h"
 
 /* The size up to which a request or an answer is small, and never waits for the memory of others. */
 #define BUDGET_FREE_BYTES 16384u
@@ -19,6 +20,7 @@ struct budget {
 	size_t account_bytes; /* of one connection */
 	size_t shared_bytes;  /* above this, only connections without a share get room */
 	size_t room_bytes;    /* above this, all connections wait */
+	const struct api_shell *shell;
 
 	/* private */
 	size_t bytes;

@@ -92,8 +92,8 @@ static void request_chunks(struct api_backup *b)
 	const struct wire_backup request = {.id = b->id, .next = b->n_received};
 
 	b->n_acknowledged = b->n_received;
-	b->asked_ms = clock_mono_ms();
-	replica_set_time(b->api->opts.replica, clock_mono_ns(), clock_real_ns());
+	b->asked_ms = api_now_ms(b->api);
+	api_set_replica_time(b->api);
 	(void)replica_receive_request(
 	        b->replica, &(struct wire_message){.type = FRAME_BACKUP, .backup = &request}, NULL);
 }
@@ -107,7 +107,7 @@ void api_backups_work(struct api *a)
 			continue;
 		if (b->n_acknowledged < b->n_received && exchange_can_send(b->exchange))
 			request_chunks(b);
-		else if (clock_mono_ms() - b->asked_ms > SILENCE_MS)
+		else if (api_now_ms(a) - b->asked_ms > SILENCE_MS)
 			end_backup(b, "this node reads no further data");
 		api_wake(a, SILENCE_MS);
 	}

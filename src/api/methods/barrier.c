@@ -44,7 +44,7 @@ bool barrier_take_reply(struct barrier *b, struct api *a, const struct wire_repl
 	if (reply->result.err == 0)
 		b->passed = MAX(b->passed, number);
 	if (number == b->sent)
-		b->resend_ms = reply->result.err == 0 ? 0 : clock_mono_ms() + RETRY_MS;
+		b->resend_ms = reply->result.err == 0 ? 0 : api_now_ms(a) + RETRY_MS;
 	api_wake(a, 0);
 	return true;
 }

@@ -13,7 +13,7 @@
 #include <sys/param.h>
 #include <utlist.h>
 #include "new_keys.h"
-#include "../../client/uv/client_uv.h"
+#include "../../client/client.h"
 #include "../../model/op_codec.h"
 #include "../../model/op_table.h"
 #include "../../replica/requests/long_reads.h"
@@ -160,7 +160,7 @@ static void wait_for_turn(struct call *c, struct budget_account *account)
 	call_set_state(c, CALL_QUEUED);
 	call_move_to_queue(c, &c->api->calls->timed);
 	budget_wait(account, &c->waiter);
-	c->queued_ms = clock_mono_ms();
+	c->queued_ms = api_now_ms(c->api);
 	api_wake(c->api, 0);
 }
 
@@ -175,7 +175,7 @@ void call_wait_for_memory(struct call *c, call_fn next)
 {
 	c->then = next;
 	c->is_confirmed = false;
-	c->deadline_ms = clock_mono_ms() + c->timeout_ms;
+	c->deadline_ms = api_now_ms(c->api) + c->timeout_ms;
 	use_account(c, &c->client->changes);
 	if (budget_has_room(&c->client->changes))
 		reserve_for_change(c);
@@ -198,7 +198,7 @@ static struct client *new_leader_client(const struct api *a)
 	                           .owner = config->owner};
 
 	memcpy(opts.cluster, config->name, sizeof(opts.cluster));
-	return client_new(a->loop, &opts);
+	return a->shell.new_client(a->shell.ctx, &opts);
 }
 
 static void on_leader_result(void *call, const struct fs_result *result)
@@ -307,7 +307,7 @@ void call_read(struct call *c, call_fn next)
 	call_release_values(c);
 	call_set_state(c, CALL_MUST_READ);
 	c->then = next;
-	c->deadline_ms = clock_mono_ms() + c->timeout_ms;
+	c->deadline_ms = api_now_ms(c->api) + c->timeout_ms;
 	c->min_index = c->serializable ? c->api->acknowledged : 0;
 }
 
@@ -334,7 +334,7 @@ static void send_read(struct calls *all, struct call *c, uint32_t bytes_max)
 	c->bytes_max = bytes_max;
 	if (is_large(c)) {
 		all->large_read_id = c->id;
-		c->deadline_ms = all->large_read_deadline_ms = clock_mono_ms() + LARGE_READ_MS;
+		c->deadline_ms = all->large_read_deadline_ms = api_now_ms(all->api) + LARGE_READ_MS;
 	}
 	call_set_state(c, CALL_READING);
 	api_send_read(all->api, all->replica, &request);
@@ -443,10 +443,10 @@ struct call *calls_take_turn(struct calls *all, struct budget *b)
 	struct call *c;
 
 	if (b->waiting == NULL ||
-	    (b == &a->large_reads && clock_mono_ms() < all->large_read_deadline_ms) ||
+	    (b == &a->large_reads && api_now_ms(all->api) < all->large_read_deadline_ms) ||
 	    (c = budget_take_turn(b)) == NULL)
 		return NULL;
-	c->deadline_ms += clock_mono_ms() - c->queued_ms;
+	c->deadline_ms += api_now_ms(all->api) - c->queued_ms;
 	if (b == &a->changes) {
 		reserve_for_change(c);
 	} else if (b == &a->large_reads) {

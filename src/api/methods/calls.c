@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <utlist.h>
-#include "../../base/clock.h"
 #include "../../base/mem.h"
 #include "../../client/client.h"
 
@@ -118,7 +117,7 @@ static void receive_request(struct calls *all, struct call *c)
 		call_set_state(c, c->is_local ? CALL_MUST_READ : CALL_RUNNABLE);
 		if (c->is_local) {
 			c->min_index = c->api->acknowledged;
-			c->deadline_ms = clock_mono_ms() + c->timeout_ms;
+			c->deadline_ms = api_now_ms(all->api) + c->timeout_ms;
 		}
 		call_move_to_queue(c, message.len > BUDGET_FREE_BYTES ? &all->ready_large
 		                                                      : &all->ready);
@@ -154,7 +153,7 @@ void call_wait(struct call *c, uint64_t ms, call_fn next)
 {
 	call_set_state(c, CALL_WAITING);
 	c->then = next;
-	c->deadline_ms = clock_mono_ms() + ms;
+	c->deadline_ms = api_now_ms(c->api) + ms;
 }
 
 void call_sleep(struct call *c, call_fn next)
@@ -270,21 +269,21 @@ static void advance_queue(struct calls *all, struct call *const *queue)
 
 	if (*queue == NULL)
 		return;
-	end_ns = clock_mono_ns() + API_SLICE_NS;
+	end_ns = api_now_ns(all->api) + API_SLICE_NS;
 	do
 		advance_call(all, *queue);
-	while (*queue != NULL && clock_mono_ns() < end_ns);
+	while (*queue != NULL && api_now_ns(all->api) < end_ns);
 }
 
 static void give_turns(struct calls *all, struct budget *b)
 {
-	const uint64_t end_ns = b->waiting != NULL ? clock_mono_ns() + API_SLICE_NS : 0;
+	const uint64_t end_ns = b->waiting != NULL ? api_now_ns(all->api) + API_SLICE_NS : 0;
 	struct call *c;
 
 	while ((c = calls_take_turn(all, b)) != NULL) {
 		if (c->state == CALL_RUNNABLE)
 			advance_call(all, c);
-		if (clock_mono_ns() >= end_ns) {
+		if (api_now_ns(all->api) >= end_ns) {
 			api_wake(all->api, 0);
 			return;
 		}
@@ -328,7 +327,7 @@ static void end_streams_without_leader(struct calls *all, uint64_t now_ms)
 
 void calls_work(struct calls *all)
 {
-	const uint64_t now_ms = clock_mono_ms();
+	const uint64_t now_ms = api_now_ms(all->api);
 
 	if (now_ms >= all->check_ms ||
 	    (all->awaited != 0 && api_applied(all->api) >= all->awaited)) {
@@ -358,17 +357,17 @@ static struct call *find_ready_renewal(struct call *from)
 
 void calls_renew_leases(struct calls *all)
 {
-	const uint64_t end_ns = clock_mono_ns() + API_SLICE_NS;
+	const uint64_t end_ns = api_now_ns(all->api) + API_SLICE_NS;
 	struct call *c;
 
-	while (clock_mono_ns() < end_ns && (c = find_ready_renewal(all->ready)) != NULL)
+	while (api_now_ns(all->api) < end_ns && (c = find_ready_renewal(all->ready)) != NULL)
 		advance_call(all, c);
 }
 
 struct calls *calls_new(struct api *a)
 {
 	/* An image in the history names a command only by its number, so nodes must not count alike. */
-	const struct calls all = {.api = a, .last_command = (uint32_t)clock_random_u64()};
+	const struct calls all = {.api = a, .last_command = (uint32_t)api_random(a)};
 
 	return mem_dup(&all, sizeof(all));
 }

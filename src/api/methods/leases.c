@@ -48,7 +48,7 @@ void method_grant(struct call *c)
 	if (c->lease_ttl_s > ETCD_TTL_S_MAX)
 		api_error_set(&c->error, API_OUT_OF_RANGE, "etcdserver: too large lease TTL");
 	while (c->lease_id == 0)
-		c->lease_id = clock_random_u64() % ETCD_SESSION_LEASES;
+		c->lease_id = api_random(c->api) % ETCD_SESSION_LEASES;
 	send_lease_op(c, FS_OP_ETCD_GRANT, 0, answer_grant);
 }
 

@@ -51,7 +51,7 @@ void recipe_choose_lease(struct call *c, int64_t id)
 	c->lease_id = (uint64_t)id;
 	c->lease_ttl_s = id == 0 ? NEW_LEASE_TTL_S : 0;
 	while (c->lease_id == 0)
-		c->lease_id = clock_random_u64() % ETCD_SESSION_LEASES;
+		c->lease_id = api_random(c->api) % ETCD_SESSION_LEASES;
 }
 
 void recipe_grant_lease(struct call *c, call_fn next)

@@ -199,7 +199,7 @@ static void remove_watch(struct stream *s, struct watch *w)
 static void enter_barrier(struct stream *s)
 {
 	s->barrier = barrier_enter(&s->all->barrier);
-	s->barrier_deadline_ms = clock_mono_ms() + CALL_TIMEOUT_MS;
+	s->barrier_deadline_ms = api_now_ms(s->all->api) + CALL_TIMEOUT_MS;
 }
 
 bool streams_take_reply(struct streams *all, const struct wire_reply *reply)
@@ -532,7 +532,7 @@ static void serve_stream(struct stream *s, uint64_t end_ns)
 	if (!s->has_ended && has_lost_leader(s))
 		end_with_code(s, RFS_ENOQUORUM);
 	while (take_step(s)) {
-		if (clock_mono_ns() >= end_ns) {
+		if (api_now_ns(s->all->api) >= end_ns) {
 			make_ready(s);
 			return;
 		}
@@ -605,17 +605,17 @@ void streams_work(struct streams *all)
 {
 	if (all->list == NULL)
 		return;
-	all->now_ms = clock_mono_ms();
+	all->now_ms = api_now_ms(all->api);
 	if (all->applied != api_applied(all->api))
 		examine_new_entries(all);
 	if (all->now_ms >= all->check_ms)
 		find_due_streams(all);
 	if (all->ready != NULL) {
-		const uint64_t end_ns = clock_mono_ns() + API_SLICE_NS;
+		const uint64_t end_ns = api_now_ns(all->api) + API_SLICE_NS;
 
 		do
 			serve_stream(all->ready, end_ns);
-		while (all->ready != NULL && clock_mono_ns() < end_ns);
+		while (all->ready != NULL && api_now_ns(all->api) < end_ns);
 	}
 	barrier_send_read(&all->barrier, all->api, all->now_ms);
 	api_wake(all->api,
@@ -654,14 +654,14 @@ void method_watch(struct call *c)
 
 	store_history_enlarge(api_store(c->api));
 	if (all->list == NULL) {
-		all->leader_seen_ms = clock_mono_ms();
+		all->leader_seen_ms = api_now_ms(c->api);
 		all->applied = api_applied(c->api);
 	}
 	*s = (struct stream){.all = all,
 	                     .exchange = call_hand_over(c),
 	                     .client = c->client,
 	                     .message.format = c->format,
-	                     .progress_ms = clock_mono_ms() + PROGRESS_MS};
+	                     .progress_ms = api_now_ms(c->api) + PROGRESS_MS};
 	DL_APPEND(all->list, s);
 	exchange_attach(s->exchange, &handler, s);
 	if (is_json(s))

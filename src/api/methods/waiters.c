@@ -205,7 +205,7 @@ void waiters_work(struct waiters *all)
 	watch_collect_changes(&changes, api_store(all->api), all->applied + 1);
 	all->applied = api_applied(all->api);
 	all->is_behind = false;
-	end_ns = clock_mono_ns() + API_SLICE_NS;
+	end_ns = api_now_ns(all->api) + API_SLICE_NS;
 	DL_FOREACH_SAFE (all->list, w, next) {
 		if (!must_examine(w, &changes) || all->is_behind)
 			continue;
@@ -214,7 +214,7 @@ void waiters_work(struct waiters *all)
 		 * out. */
 		DL_DELETE(all->list, w);
 		DL_APPEND(all->list, w);
-		all->is_behind = clock_mono_ns() >= end_ns;
+		all->is_behind = api_now_ns(all->api) >= end_ns;
 	}
 	if (all->is_behind)
 		api_wake(all->api, 0);
