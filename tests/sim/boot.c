@@ -7,6 +7,7 @@
 #include "../../src/base/mem.h"
 #include "../../src/datadir/paths.h"
 #include "../../src/replica/replica_priv.h"
+#include "api_clients.h"
 #include "certs.h"
 #include "clones.h"
 #include "node.h"
@@ -264,6 +265,7 @@ static struct store *end_life(struct sim_node *v)
 	for (size_t i = 0; i < v->n_held; i++)
 		sim_event_free(v->held[i]);
 	v->n_held = 0;
+	api_node_stop(v);
 	v->up = v->paused = false;
 	core_stop(v->replica->core); /* unlike replica_stop(), this sends nothing more */
 	for (unsigned i = 0; i < NODE_JOBS_MAX; i++)

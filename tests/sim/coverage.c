@@ -92,6 +92,11 @@ static const struct counter {
         COUNTER(local_cached, "cached reads with read=local", 0),
         COUNTER(handovers, "handovers of mounts", 0),
         COUNTER(api_calls, "calls of etcd's API checked", 0),
+        COUNTER(api_events, "events of etcd's watches checked", 0),
+        COUNTER(api_locks, "etcd's locks and elections won", 0),
+        COUNTER(api_expired, "etcd's leases expired", 0),
+        COUNTER(api_not_made, "changes that etcd's API refused", 0),
+        COUNTER(api_mid_entry, "calls of etcd's API that met a paused entry", 0),
         COUNTER(copies_checked, "saved copies checked", 0),
 };
 

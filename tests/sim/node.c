@@ -10,6 +10,7 @@
 #include "../../src/model/object.h"
 #include "../../src/raft/conf.h"
 #include "../../src/replica/replica_priv.h"
+#include "api_clients.h"
 #include "certs.h"
 #include "clones.h"
 #include "connections.h"
@@ -95,6 +96,7 @@ void node_end_turn(struct sim_node *v)
 	while (s->calm && replica_is_mid_entry(v->replica)) /* the last checks read the stores */
 		more = replica_apply(v->replica);
 	replica_end_turn(v->replica);
+	api_node_work(v);
 	if (v->failed) {
 		node_crash(v, v->dying ? END_POWER : END_KILL);
 		sim_post(s, rng_between(&s->rng, 1000, 1000000), SIM_RESTART, v->at);

@@ -192,6 +192,7 @@ struct sim {
 	struct sim_lockers *lockers;
 	struct sim_sharers *sharers;
 	struct sim_holder *holders;
+	struct sim_api *api;
 	struct files_watch *files;
 	struct store *newest; /* a reference store with every entry that any node has applied */
 	bool blocked[SIM_NODES_MAX][SIM_NODES_MAX];

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "api_clients.h"
 #include "certs.h"
 #include "host.h"
 #include "moves.h"
@@ -485,6 +486,8 @@ void tcp_answer(void *node, void *conn, const struct wire_message *m)
 	const struct sim_node *v = node;
 	struct client_conn *c = conn;
 
+	if (api_node_take_reply(v, conn, m))
+		return;
 	if (m->type == FRAME_REPLY)
 		sim_trace(v->sim, "node %u: answers request %llu of %s with %d", v->at + 1,
 		          ull(m->reply->id), c->host->name, m->reply->result.err);
@@ -503,7 +506,7 @@ void tcp_answer(void *node, void *conn, const struct wire_message *m)
 /* NULL: the connection crosses no line. */
 static struct pipe *find_pipe(const struct sim_node *v, void *conn)
 {
-	return v->sim->lines != NULL && !links_is_visit(v->sim, conn)
+	return v->sim->lines != NULL && !links_is_visit(v->sim, conn) && !api_node_is_link(v, conn)
 	               ? ((struct client_conn *)conn)->pipe
 	               : NULL;
 }
