@@ -183,9 +183,9 @@ static void free_call(void *call)
 	call_set_state(c, CALL_ENDED);
 	call_move_to_queue(c, NULL);
 	free_answer(c);
-	free(c->held_op);
 	if (c->on_free != NULL)
 		c->on_free(c);
+	free(c->held_op);
 	mem_free(c);
 }
 

@@ -153,7 +153,9 @@ static void find_place(struct waiter *w)
 }
 
 /* Runs when the request ends. If the waiter is still in the queue, remove its key, unless another request may hold the
- * lock with that key (see the top of this file). */
+ * lock with that key (see the top of this file). A put that is still held back has created no key.
+ *
+ * This must not use the store: a node that stops because it could not install a snapshot has none. */
 static void leave_queue(struct call *c)
 {
 	struct waiter *w = c->wait;
@@ -161,7 +163,7 @@ static void leave_queue(struct call *c)
 	w->call = NULL;
 	w->rights = c->rights;
 	w->source = (struct change_source){c->rights.job, .command = c->command};
-	if (!w->is_queued || outline_version(api_outline(c->api)) < FS_VERSION_0_2)
+	if (!w->is_queued || c->held_op != NULL)
 		waiter_free(w);
 	else if (w->revision != 0)
 		remove_key(w);
