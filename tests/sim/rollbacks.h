@@ -53,6 +53,7 @@ struct rollback_node {
 	const struct fork_state *best;
 	/* A restart has undone applied entries, and the node has then continued on another branch of the fork. */
 	bool has_changed_side;
+	bool is_rebuilt; /* after the fork */
 	struct fork_memory *memory; /* NULL until the node starts */
 	/* That of the same node in the replayed simulation; valid only during a rollback. */
 	const struct fork_memory *replayed_memory;

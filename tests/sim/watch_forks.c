@@ -303,15 +303,15 @@ static bool await_reports(struct sim *s)
 static void rebuild_diverged_nodes(struct sim *s)
 {
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
-		/* A node with a new incarnation has already got a new disk. It must not diverge again, and a second
-		 * rebuild would hide that. */
-		if (!replica_is_diverged(v->replica) || v->incarnation != v->id)
+		/* A rebuilt node must not diverge again, and a second rebuild would hide that. */
+		if (!replica_is_diverged(v->replica) || find_record(v)->is_rebuilt)
 			continue;
 		s->totals.diverged++;
 		if (s->rollbacks->is_split)
 			continue;
 		node_crash(v, END_KILL);
 		node_wipe(v);
+		find_record(v)->is_rebuilt = true;
 		find_record(v)->best = NULL;
 		node_start(v);
 	}
