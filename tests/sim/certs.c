@@ -6,8 +6,9 @@
 #include <string.h>
 #include "../../src/base/mem.h"
 
-#define TICK_US        30000u
-#define FAULT_EVERY_US 150000u
+#define TICK_US         30000u
+#define PAUSE_COUNTS_US 2000000u /* of a pause of any length, for an ephemeral host */
+#define FAULT_EVERY_US  150000u
 /* How often a host without a node asks for a newer roster of certificates. */
 #define ASK_US 700000u
 /* After the last load, the clocks jump forward at this interval, so that the nodes' long
@@ -147,6 +148,8 @@ void certs_note_skipped(struct sim *s, int64_t seconds)
 	if (all == NULL)
 		return;
 	all->skipped_s += seconds;
+	for (unsigned i = 0; seconds > 0 && i < all->n_identities; i++)
+		all->identities[i].paused_us += PAUSE_COUNTS_US;
 	watch_absences(s);
 	for (struct sim_token *t = all->tokens; t < all->tokens + all->n_tokens; t++)
 		t->is_dead = t->is_dead || (t->is_created && seconds > 2 * t->ttl_s);
@@ -284,8 +287,8 @@ static void tick(struct sim *s)
 		all->errand_at_us = s->now_us + rng_below(&s->rng, 2 * s->plan.errand_every_us);
 		errand_begin(&all->all[rng_below(&s->rng, all->n)]);
 	}
-	if (!s->calm || s->is_forked || loads_find_unfinished(s) != NULL ||
-	    watch_roster_find_work(s, &(unsigned){0}) == NULL)
+	if (!s->calm || s->is_forked || (all->absence.host != NULL && !all->absence.is_over) ||
+	    loads_find_unfinished(s) != NULL || watch_roster_find_work(s, &(unsigned){0}) == NULL)
 		all->skip_at_us = s->now_us + CALM_SKIP_EVERY_US;
 	else if (s->now_us >= all->skip_at_us)
 		tidy_up(s);

@@ -54,6 +54,8 @@ struct sim_identity {
 	/* The host was only temporary (ephemeral), and is now switched off for ever. */
 	bool has_vanished;
 	uint64_t heard_us; /* when the host joined, or last reached a leader */
+	uint64_t
+	        paused_us; /* how much the jumps of the clocks since then may count as its absence */
 
 	/* Whether a committed log entry has ever put the host on the roster of certificates, or made its node a
 	 * voter. */

@@ -283,8 +283,10 @@ static void deliver_renewal(struct sim_node *v, const struct sim_parcel *p,
 			return;
 		open_visit(v, c, h, h->identity);
 	}
-	if (raft_get_status(v->raft).role == RAFT_LEADER)
-		h->identity->heard_us = sim_true_us(v->sim);
+	if (raft_get_status(v->raft).role == RAFT_LEADER) {
+		h->identity->heard_us = v->sim->now_us;
+		h->identity->paused_us = 0;
+	}
 	rfs_check(replica_receive_request(c->client, m, NULL) == 0);
 }
 

@@ -47,7 +47,7 @@ void watch_absences(struct sim *s)
 		struct sim_identity *id = &s->certs->identities[i];
 
 		if (is_ephemeral(id) && id->was_listed &&
-		    sim_true_us(s) - id->heard_us > id->token->ephemeral_s * 500000ull)
+		    s->now_us + id->paused_us - id->heard_us > id->token->ephemeral_s * 500000ull)
 			id->may_go = true;
 	}
 }
@@ -90,7 +90,8 @@ static void check_admitted(struct sim *s, struct sim_identity *id, const struct 
 	id->token->holder = id;
 	id->was_listed = true;
 	id->removed_at = 0;
-	id->heard_us = sim_true_us(s);
+	id->heard_us = s->now_us;
+	id->paused_us = 0;
 	s->totals.joined++;
 }
 
