@@ -5,17 +5,15 @@
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
-#include "../linux_mount.h"
 #include "quorum.h"
 #include "saver.h"
-#include "../../src/base/clock.h"
 #include "../../src/base/local_host.h"
 #include "../../src/base/mem.h"
-#include "../../src/client/uv/client_uv.h"
 #include "../../src/config/config.h"
 #include "../../src/tls/managed.h"
 
 struct available {
+	struct available_shell shell;
 	struct available_settings settings;
 	struct available_state state;
 	struct quorum_monitor *monitor;
@@ -99,7 +97,7 @@ static void begin_stale_reads(struct available *a)
 {
 	log_warn("no quorum answers: reads are stale and come from %s%s; changes fail with EROFS",
 	         source_name(a), a->local != NULL ? ", or fail if it serves no data" : "");
-	a->state.stale_since_s = (time_t)(clock_real_ns() / 1000000000u);
+	a->state.stale_since_s = a->shell.date_s(a->shell.ctx);
 	if (a->local != NULL)
 		pass_on_seen(a->settings.client, a->local);
 	if (a->root_lookup == NULL)
@@ -178,6 +176,11 @@ struct available_state available_state(const struct available *a)
 	return state;
 }
 
+struct copy *available_copy(const struct available *a)
+{
+	return a->saver != NULL ? saver_copy(a->saver) : NULL;
+}
+
 void available_assume_stale(struct available *a, time_t since_s)
 {
 	quorum_assume_lost(a->monitor);
@@ -185,15 +188,13 @@ void available_assume_stale(struct available *a, time_t since_s)
 		a->state.stale_since_s = since_s;
 }
 
-void available_note_answer(struct mount *m)
+void available_note_quorum(struct available *a)
 {
-	quorum_note_answer(linux_mount_of(m)->available->monitor);
+	quorum_note_answer(a->monitor);
 }
 
-void available_note_stale_answer(struct mount *m)
+void available_note_source(struct available *a)
 {
-	const struct available *a = linux_mount_of(m)->available;
-
 	if (a->local != NULL)
 		pass_on_seen(a->local, a->settings.client);
 }
@@ -206,10 +207,8 @@ static bool reads_history(const struct fs_op *op)
 	return op->at != 0 || op->kind == FS_OP_PAST_LIST || op->kind == FS_OP_PAST_FIND;
 }
 
-enum available_route available_route(const struct mount *m, const struct fs_op *op)
+enum available_route available_choose_route(const struct available *a, const struct fs_op *op)
 {
-	const struct available *a = linux_mount_of(m)->available;
-
 	/* RELEASE only frees a closed file, and no process waits for it. */
 	if (!a->state.stale || op->kind == FS_OP_RELEASE)
 		return a->state.root != 0 ? AVAILABLE_CLUSTER : AVAILABLE_WAIT;
@@ -220,10 +219,10 @@ enum available_route available_route(const struct mount *m, const struct fs_op *
 	return a->local_root_lookup != NULL ? AVAILABLE_WAIT : AVAILABLE_REFUSE;
 }
 
-struct client_req *available_read(struct mount *m, const struct fs_op *op, uint64_t timeout_ms,
-                                  struct fs_result *res, client_cb cb, void *ctx)
+struct client_req *available_read_source(struct available *a, const struct fs_op *op,
+                                         uint64_t timeout_ms, struct fs_result *res, client_cb cb,
+                                         void *ctx)
 {
-	const struct available *a = linux_mount_of(m)->available;
 	const struct buf *space = quorum_last_space(a->monitor);
 	struct client_info info;
 
@@ -242,10 +241,8 @@ struct client_req *available_read(struct mount *m, const struct fs_op *op, uint6
 	return NULL;
 }
 
-void available_put_status(const struct mount *m, struct buf *b)
+void available_describe(const struct available *a, struct buf *b)
 {
-	const struct available *a = linux_mount_of(m)->available;
-
 	buf_printf(b, "patience_ms: %llu\nreads_without_quorum: from %s\n",
 	           (unsigned long long)a->settings.options->patience_ms, source_name(a));
 	if (a->saver != NULL)
@@ -255,7 +252,8 @@ void available_put_status(const struct mount *m, struct buf *b)
 /* ---- choosing the source ---- */
 
 /* Returns a client for the nodes of the cluster file that are on this host; NULL: there is none. */
-static struct client *connect_to_local_nodes(uv_loop_t *loop, const struct available_settings *s)
+static struct client *connect_to_local_nodes(const struct available_shell *shell,
+                                             const struct available_settings *s)
 {
 	struct client_opts opts = *s->client_opts;
 	raft_id own = s->own_id;
@@ -284,7 +282,7 @@ static struct client *connect_to_local_nodes(uv_loop_t *loop, const struct avail
 		*spare = (struct config_node){.port = opts.nodes[i].port, .is_contact = true};
 		config_spare_host(opts.cluster, opts.nodes[i].id, spare->host);
 	}
-	return opts.n_nodes > 0 ? client_new(loop, &opts) : NULL;
+	return opts.n_nodes > 0 ? shell->new_client(shell->ctx, &opts) : NULL;
 }
 
 /* Returns the directory for the saved copy, which the caller frees; NULL: error. By default each
@@ -301,7 +299,8 @@ static char *choose_saved_dir(const struct available_settings *s, struct rfs_err
 	                  (unsigned long long)XXH3_64bits(s->mountpoint, strlen(s->mountpoint)));
 }
 
-static int open_saved_copy(struct available *a, uv_loop_t *loop, struct rfs_err *err)
+static int open_saved_copy(struct available *a, const struct available_shell *shell,
+                           struct rfs_err *err)
 {
 	const struct available_settings *s = &a->settings;
 	const char *subdir = s->options->subdir != NULL ? s->options->subdir : "";
@@ -321,7 +320,7 @@ static int open_saved_copy(struct available *a, uv_loop_t *loop, struct rfs_err 
 		buf_printf(&nodes, "%s ", tls_managed_key(s->client_opts->tls));
 	buf_put_u8(&nodes, 0);
 	origin.nodes = (const char *)nodes.data;
-	rc = saver_open(&a->saver, loop, s->client, dir, &origin,
+	rc = saver_open(&a->saver, shell, s->client, dir, &origin,
 	                (uint64_t)s->options->saved_max_mib << 20, s->is_inherited, err);
 	buf_free(&nodes);
 	free(dir);
@@ -330,20 +329,21 @@ static int open_saved_copy(struct available *a, uv_loop_t *loop, struct rfs_err 
 
 /* ---- start and stop ---- */
 
-int available_start(struct available **out, uv_loop_t *loop, const struct available_settings *s,
-                    struct rfs_err *err)
+int available_open(struct available **out, const struct available_shell *shell,
+                   const struct available_settings *s, struct rfs_err *err)
 {
 	struct available *a = mem_zalloc(sizeof(*a));
 
+	a->shell = *shell;
 	a->settings = *s;
 	if (s->options->saved == NULL)
-		a->local = connect_to_local_nodes(loop, s);
-	if (a->local == NULL && open_saved_copy(a, loop, err) != 0) {
+		a->local = connect_to_local_nodes(shell, s);
+	if (a->local == NULL && open_saved_copy(a, shell, err) != 0) {
 		free(a);
 		return rfs_err_prefix(err,
 		                      "cannot use the saved copy's directory (set -o saved=DIR)");
 	}
-	a->monitor = quorum_start(loop, s->client, s->options->patience_ms, on_quorum_change, a);
+	a->monitor = quorum_start(shell, s->client, s->options->patience_ms, on_quorum_change, a);
 	if (s->options->subdir != NULL && s->root == 0) {
 		a->root_lookup = look_up_subdir(a, s->client, on_subdir_found);
 	} else {

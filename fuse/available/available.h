@@ -8,6 +8,7 @@
  *   copy_rights.c removes from the saved copy what the host may not read
  *   copy_locks.c  marks the files in the saved copy that a writer had locked
  *   copy.c        the saved copy in memory; copy_file.c stores it on disk
+ *   shell.h       clocks, timers and threads; copy_disk.h has the system calls for the disk
  *
  * Thread: the event loop's. */
 #ifndef RFS_FUSE_AVAILABLE_AVAILABLE_H
@@ -17,6 +18,7 @@
 #include <uv.h>
 #include "../core/shell.h"
 #include "../options.h"
+#include "shell.h"
 #include "../../src/client/client.h"
 
 struct available;
@@ -42,6 +44,9 @@ struct available_settings {
  * callback itself. Errors: -errno: the directory for the saved copy cannot be used. */
 int available_start(struct available **out, uv_loop_t *loop, const struct available_settings *s,
                     struct rfs_err *err);
+/* The same with any shell, which is copied. */
+int available_open(struct available **out, const struct available_shell *shell,
+                   const struct available_settings *s, struct rfs_err *err);
 /* Call no more callbacks, and keep the present state. Call this when the mount begins to stop. */
 void available_freeze(struct available *a);
 /* Takes `a`. Calls `stopped`, perhaps at once, when `a` has no connection any more. */
@@ -69,24 +74,35 @@ struct available_state {
 	bool has_saved_files;
 };
 struct available_state available_state(const struct available *a);
+struct copy *available_copy(const struct available *a); /* only for reading; NULL: none is kept */
 /* The previous process had no quorum. Become stale at once, unless a quorum has answered this one. */
 void available_assume_stale(struct available *a, time_t since_s);
 
-/* ---- for struct mount_available; they use the struct available of `m` ---- */
+/* ---- for struct mount_available ---- */
 
-enum available_route available_route(const struct mount *m, const struct fs_op *op);
+enum available_route available_choose_route(const struct available *a, const struct fs_op *op);
 
 /* Execute a stale read. With a local node, this returns the request, as client_submit() does. With
  * the saved copy, it returns NULL and fills `res`, whose data is borrowed until the next call. */
-struct client_req *available_read(struct mount *m, const struct fs_op *op, uint64_t timeout_ms,
-                                  struct fs_result *res, client_cb cb, void *ctx);
+struct client_req *available_read_source(struct available *a, const struct fs_op *op,
+                                         uint64_t timeout_ms, struct fs_result *res, client_cb cb,
+                                         void *ctx);
 
 /* Record that a quorum has answered a request of the mount. */
-void available_note_answer(struct mount *m);
+void available_note_quorum(struct available *a);
 /* The source has answered a read. The next quorum must confirm that the cluster has the source's state. */
-void available_note_stale_answer(struct mount *m);
+void available_note_source(struct available *a);
 
 /* Append the lines of .raft/status that describe the source. */
+void available_describe(const struct available *a, struct buf *b);
+
+/* ---- linux_shell.c: the same five functions, for the struct available of a struct linux_mount ---- */
+
+enum available_route available_route(const struct mount *m, const struct fs_op *op);
+struct client_req *available_read(struct mount *m, const struct fs_op *op, uint64_t timeout_ms,
+                                  struct fs_result *res, client_cb cb, void *ctx);
+void available_note_answer(struct mount *m);
+void available_note_stale_answer(struct mount *m);
 void available_put_status(const struct mount *m, struct buf *b);
 
 #endif

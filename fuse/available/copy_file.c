@@ -1,32 +1,23 @@
 /* Writes the saved copy of the mounted directory to disk, and loads it again. */
 #include "copy_file.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
-#include <unistd.h>
 #include "../../src/base/crc.h"
-#include "../../src/base/fsdir.h"
 #include "../../src/base/mem.h"
 
-#define FILE_NAME     "copy"
-#define NEW_FILE_NAME "copy.new"
 #define FORMAT        3u
 #define FORMAT_MIN    2u
 #define HEAD_BYTES    8u         /* of a record */
 #define SLACK_BYTES   (1u << 20) /* extra growth allowed before the file is rewritten */
-#define LOCK_TRIES    500u
-#define LOCK_EVERY_MS 10
 
 enum { RECORD_HEADER = 'H', RECORD_INODE = 'I', RECORD_PATCH = 'P', RECORD_COMMIT = 'C' };
 
 struct copy_file {
 	char *path; /* of the directory, for messages */
-	DIR *dir;
+	const struct copy_disk *disk;
+	void *dir;
 	bool is_locked;
 	char *cluster, *subdir, *nodes; /* struct copy_origin */
 	FILE *out;                      /* NULL: the next update writes a new file */
@@ -42,74 +33,35 @@ static uint64_t file_bytes_max(uint64_t copy_bytes)
 
 /* ---- the directory ---- */
 
-static bool has_other_files(DIR *dir)
-{
-	const struct dirent *d;
-
-	while ((d = readdir(dir)) != NULL)
-		if (strcmp(d->d_name, ".") != 0 && strcmp(d->d_name, "..") != 0 &&
-		    strcmp(d->d_name, FILE_NAME) != 0 && strcmp(d->d_name, NEW_FILE_NAME) != 0)
-			return true;
-	return false;
-}
-
-static int make_private(DIR *dir, const char *path, struct rfs_err *err)
-{
-	struct stat st;
-
-	if (fstat(dirfd(dir), &st) != 0)
-		return rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
-	if (st.st_uid != geteuid())
-		return rfs_err_set(err, -EPERM, "%s belongs to another user", path);
-	if ((st.st_mode & 0077) == 0)
-		return 0;
-	/* Do not change the mode of a directory that others need, such as /tmp. */
-	if (has_other_files(dir))
-		return rfs_err_set(err, -EPERM,
-		                   "other users can access %s, and raftfs does not change its "
-		                   "mode because it contains unrelated files",
-		                   path);
-	if (fchmod(dirfd(dir), 0700) != 0)
-		return rfs_err_set(err, -errno, "cannot make %s private: %s", path,
-		                   rfs_strerror(-errno));
-	return 0;
-}
-
-static int lock_dir(struct copy_file *f, unsigned tries, struct rfs_err *err)
+static int lock_dir(struct copy_file *f, bool waits, struct rfs_err *err)
 {
 	if (f->is_locked)
 		return 0;
-	while (flock(dirfd(f->dir), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
-		if (--tries == 0)
-			return rfs_err_set(err, -EBUSY, "another mount uses %s", f->path);
-		(void)poll(NULL, 0, LOCK_EVERY_MS);
-	}
+	if (f->disk->lock_dir(f->dir, waits) != 0)
+		return rfs_err_set(err, -EBUSY, "another mount uses %s", f->path);
 	f->is_locked = true;
-	(void)unlinkat(dirfd(f->dir), NEW_FILE_NAME, 0); /* a crash may have left it */
+	(void)f->disk->unlink(f->dir, COPY_NEW_NAME); /* a crash may have left it */
 	return 0;
 }
 
-int copy_file_open(struct copy_file **out, const char *dir, const struct copy_origin *origin,
-                   bool is_inherited, struct rfs_err *err)
+int copy_file_open(struct copy_file **out, const struct copy_disk *disk, const char *dir,
+                   const struct copy_origin *origin, bool is_inherited, struct rfs_err *err)
 {
-	int rc = fsdir_make(dir, err);
 	struct copy_file *f;
-	DIR *opened;
+	void *opened;
+	int rc = disk->open_dir(disk->ctx, dir, &opened, err);
 
 	if (rc != 0)
 		return rc;
-	opened = opendir(dir);
-	if (opened == NULL)
-		return rfs_err_set(err, -errno, "cannot open %s: %s", dir, rfs_strerror(-errno));
 	f = mem_alloc(sizeof(*f));
 	*f = (struct copy_file){.path = mem_strdup(dir),
+	                        .disk = disk,
 	                        .dir = opened,
 	                        .cluster = mem_strdup(origin->cluster),
 	                        .subdir = mem_strdup(origin->subdir),
 	                        .nodes = mem_strdup(origin->nodes)};
-	rc = make_private(opened, dir, err);
-	if (rc == 0 && !is_inherited)
-		rc = lock_dir(f, 1, err);
+	if (!is_inherited)
+		rc = lock_dir(f, false, err);
 	if (rc == 0)
 		*out = f;
 	else
@@ -127,23 +79,12 @@ static void close_output(struct copy_file *f)
 void copy_file_close(struct copy_file *f)
 {
 	close_output(f);
-	(void)closedir(f->dir);
+	f->disk->close_dir(f->dir);
 	free(f->path);
 	free(f->cluster);
 	free(f->subdir);
 	free(f->nodes);
 	free(f);
-}
-
-/* Returns NULL and sets errno after an error. */
-static FILE *open_in_dir(const struct copy_file *f, const char *name, int flags)
-{
-	int fd = openat(dirfd(f->dir), name, flags | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0600);
-	FILE *stream = fd >= 0 ? fdopen(fd, flags == O_RDONLY ? "r" : "w") : NULL;
-
-	if (fd >= 0 && stream == NULL)
-		(void)close(fd);
-	return stream;
 }
 
 /* ---- loading ---- */
@@ -275,25 +216,21 @@ static int set_load_error(const struct copy_file *f, int rc, struct rfs_err *err
 		      "used";
 	else if (rc == -EFBIG)
 		why = "the saved copy is larger than saved_max= allows, and is not used";
-	return rfs_err_set(err, rc, "%s/" FILE_NAME ": %s", f->path, why);
+	return rfs_err_set(err, rc, "%s/" COPY_FILE_NAME ": %s", f->path, why);
 }
 
 int copy_file_load(struct copy_file *f, struct copy *c, uint64_t bytes_max, struct rfs_err *err)
 {
-	FILE *in = open_in_dir(f, FILE_NAME, O_RDONLY);
-	struct stat st;
-	int rc;
+	uint64_t size;
+	FILE *in;
+	int rc = f->disk->open(f->dir, COPY_FILE_NAME, &in, &size);
 
-	if (in == NULL)
-		return errno == ENOENT ? 0 : set_load_error(f, -errno, err);
-	if (fstat(fileno(in), &st) != 0)
-		rc = -errno;
-	else if (st.st_uid != geteuid())
-		rc = -EPERM;
-	else if ((uint64_t)st.st_size > file_bytes_max(bytes_max) + bytes_max) /* the last update */
+	if (rc != 0)
+		return rc == -ENOENT ? 0 : set_load_error(f, rc, err);
+	if (size > file_bytes_max(bytes_max) + bytes_max) /* the last update */
 		rc = -EFBIG;
 	else
-		rc = load_records(f, in, (uint64_t)st.st_size, c);
+		rc = load_records(f, in, size, c);
 	(void)fclose(in);
 	return rc == 0 ? 0 : set_load_error(f, rc, err);
 }
@@ -356,30 +293,32 @@ static int write_commit(struct copy_file *f, const struct copy *c)
 	buf_put_u64(&f->body, c->seen.digest);
 	buf_put_u64(&f->body, c->seen.term_id);
 	write_record(f);
-	if (f->out_error == 0 && (fflush(f->out) != 0 || fdatasync(fileno(f->out)) != 0))
-		f->out_error = -errno;
+	if (f->out_error == 0)
+		f->out_error = fflush(f->out) != 0 ? -errno : f->disk->sync(f->dir, f->out);
 	return f->out_error;
 }
 
 static int write_new_file(struct copy_file *f, const struct copy *c)
 {
-	int rc, dir = dirfd(f->dir);
+	int rc;
 
 	close_output(f);
-	(void)unlinkat(dir, NEW_FILE_NAME, 0);
-	f->out = open_in_dir(f, NEW_FILE_NAME, O_WRONLY | O_CREAT | O_EXCL);
-	if (f->out == NULL)
-		return -errno;
+	(void)f->disk->unlink(f->dir, COPY_NEW_NAME);
+	rc = f->disk->create(f->dir, COPY_NEW_NAME, &f->out);
+	if (rc != 0)
+		return rc;
 	f->out_bytes = 0;
 	f->out_error = 0;
 	write_header(f);
 	for (const struct copy_inode *n = c->inodes; n != NULL; n = n->hh.next)
 		write_inode(f, n, false);
 	rc = write_commit(f, c);
-	if (rc == 0 && (renameat(dir, NEW_FILE_NAME, dir, FILE_NAME) != 0 || fsync(dir) != 0))
-		rc = -errno;
+	if (rc == 0)
+		rc = f->disk->rename(f->dir, COPY_NEW_NAME, COPY_FILE_NAME);
+	if (rc == 0)
+		rc = f->disk->sync_dir(f->dir);
 	if (rc != 0)
-		(void)unlinkat(dir, NEW_FILE_NAME, 0);
+		(void)f->disk->unlink(f->dir, COPY_NEW_NAME);
 	return rc;
 }
 
@@ -397,17 +336,14 @@ static int append_update(struct copy_file *f, const struct copy *c, const uint64
 
 static bool can_append(const struct copy_file *f, const struct copy *c)
 {
-	struct stat st;
-
-	/* st_nlink is 0 if somebody has deleted the file. */
 	return f->out != NULL && f->out_bytes <= file_bytes_max(c->bytes) &&
-	       fstat(fileno(f->out), &st) == 0 && st.st_nlink > 0;
+	       f->disk->has_name(f->dir, f->out);
 }
 
 int copy_file_store(struct copy_file *f, const struct copy *c, const uint64_t *changed, size_t n,
                     struct rfs_err *err)
 {
-	int rc = lock_dir(f, LOCK_TRIES, err);
+	int rc = lock_dir(f, true, err);
 
 	if (rc != 0)
 		return rc;
@@ -416,7 +352,8 @@ int copy_file_store(struct copy_file *f, const struct copy *c, const uint64_t *c
 	if (rc == 0)
 		return 0;
 	close_output(f);
-	return rfs_err_set(err, rc, "cannot write %s/" FILE_NAME ": %s", f->path, rfs_strerror(rc));
+	return rfs_err_set(err, rc, "cannot write %s/" COPY_FILE_NAME ": %s", f->path,
+	                   rfs_strerror(rc));
 }
 
 int copy_file_replace(struct copy_file *f, const struct copy *c, struct rfs_err *err)
@@ -432,12 +369,15 @@ int copy_file_replace(struct copy_file *f, const struct copy *c, struct rfs_err 
 
 int copy_file_delete(struct copy_file *f, struct rfs_err *err)
 {
-	const int dir = dirfd(f->dir);
+	int rc;
 
 	close_output(f);
-	(void)unlinkat(dir, NEW_FILE_NAME, 0);
-	if ((unlinkat(dir, FILE_NAME, 0) == 0 || errno == ENOENT) && fsync(dir) == 0)
+	(void)f->disk->unlink(f->dir, COPY_NEW_NAME);
+	rc = f->disk->unlink(f->dir, COPY_FILE_NAME);
+	if (rc == 0 || rc == -ENOENT)
+		rc = f->disk->sync_dir(f->dir);
+	if (rc == 0)
 		return 0;
-	return rfs_err_set(err, -errno, "cannot delete %s/" FILE_NAME ": %s", f->path,
-	                   rfs_strerror(-errno));
+	return rfs_err_set(err, rc, "cannot delete %s/" COPY_FILE_NAME ": %s", f->path,
+	                   rfs_strerror(rc));
 }

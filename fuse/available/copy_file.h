@@ -24,7 +24,7 @@
 #define RFS_FUSE_AVAILABLE_COPY_FILE_H
 
 #include "copy.h"
-#include "../../src/base/err.h"
+#include "copy_disk.h"
 
 struct copy_file;
 
@@ -42,8 +42,8 @@ struct copy_origin {
  *
  * `is_inherited`: the previous process of the mount may still have the lock. Loading does not need it.
  * Storing waits for it, and fails with -EBUSY after some seconds. */
-int copy_file_open(struct copy_file **out, const char *dir, const struct copy_origin *origin,
-                   bool is_inherited, struct rfs_err *err);
+int copy_file_open(struct copy_file **out, const struct copy_disk *disk, const char *dir,
+                   const struct copy_origin *origin, bool is_inherited, struct rfs_err *err);
 void copy_file_close(struct copy_file *f);
 
 /* Load the file into the empty copy `c`. A missing file is no error. After an error, `c` contains

@@ -19,7 +19,8 @@ struct quorum_monitor {
 	uint64_t patience_ms;
 	quorum_cb cb;
 	void *ctx;
-	uv_timer_t timer;
+	struct available_shell shell;
+	void *timer;
 	uint64_t ticked_ms;
 
 	struct client_req *read; /* the read that tests for a quorum; NULL: none is running */
@@ -115,7 +116,7 @@ static void report_answer(struct quorum_monitor *q)
 	}
 }
 
-static void on_quorum_tick(uv_timer_t *t);
+static void on_quorum_tick(void *monitor);
 
 static void on_quorum_read(void *ctx, const struct fs_result *res)
 {
@@ -130,17 +131,18 @@ static void on_quorum_read(void *ctx, const struct fs_result *res)
 	}
 	q->waiting = false;
 	q->has_answered = true;
-	(void)uv_timer_start(&q->timer, on_quorum_tick, READ_EVERY_MS, TICK_MS);
+	q->shell.set_timer(q->timer, READ_EVERY_MS);
 	report_answer(q);
 }
 
-static void on_quorum_tick(uv_timer_t *t)
+static void on_quorum_tick(void *monitor)
 {
 	const struct fs_op op = {.kind = FS_OP_STATFS};
-	struct quorum_monitor *q = t->data;
-	uint64_t passed_ms = uv_now(t->loop) - q->ticked_ms;
+	struct quorum_monitor *q = monitor;
+	const uint64_t now_ms = q->shell.now_ms(q->shell.ctx), passed_ms = now_ms - q->ticked_ms;
 
-	q->ticked_ms = uv_now(t->loop);
+	q->ticked_ms = now_ms;
+	q->shell.set_timer(q->timer, TICK_MS);
 	if (q->waiting)
 		q->silent_ms += passed_ms < TICK_MS_MAX ? passed_ms : TICK_MS_MAX;
 	if (client_leader_is_busy(q->client) && q->has_answered)
@@ -154,15 +156,15 @@ static void on_quorum_tick(uv_timer_t *t)
 	survey_voters_if_silent(q);
 }
 
-struct quorum_monitor *quorum_start(uv_loop_t *loop, struct client *c, uint64_t patience_ms,
-                                    quorum_cb cb, void *ctx)
+struct quorum_monitor *quorum_start(const struct available_shell *shell, struct client *c,
+                                    uint64_t patience_ms, quorum_cb cb, void *ctx)
 {
 	struct quorum_monitor *q = mem_alloc(sizeof(*q));
 
 	*q = (struct quorum_monitor){.client = c, .patience_ms = patience_ms, .cb = cb, .ctx = ctx};
-	(void)uv_timer_init(loop, &q->timer);
-	q->timer.data = q;
-	(void)uv_timer_start(&q->timer, on_quorum_tick, 0, TICK_MS);
+	q->shell = *shell;
+	q->timer = shell->new_timer(shell->ctx, on_quorum_tick, q);
+	q->shell.set_timer(q->timer, 0);
 	return q;
 }
 
@@ -171,18 +173,12 @@ const struct buf *quorum_last_space(const struct quorum_monitor *q)
 	return &q->space;
 }
 
-static void free_monitor(uv_handle_t *timer)
-{
-	struct quorum_monitor *q = timer->data;
-
-	buf_free(&q->space);
-	free(q);
-}
-
 void quorum_stop(struct quorum_monitor *q)
 {
 	if (q->read != NULL)
 		client_cancel(q->read);
 	end_survey(q);
-	uv_close((uv_handle_t *)&q->timer, free_monitor);
+	q->shell.free_timer(q->timer);
+	buf_free(&q->space);
+	free(q);
 }

@@ -11,8 +11,7 @@
 #ifndef RFS_FUSE_AVAILABLE_QUORUM_H
 #define RFS_FUSE_AVAILABLE_QUORUM_H
 
-#include <uv.h>
-#include "../../src/client/client.h"
+#include "shell.h"
 
 #define QUORUM_ELECTIONS 4u
 
@@ -22,8 +21,8 @@ struct quorum_monitor;
 typedef void (*quorum_cb)(void *ctx, bool lost);
 
 /* Start to monitor. At first the quorum does not count as lost. Borrows `c` until quorum_stop(). */
-struct quorum_monitor *quorum_start(uv_loop_t *loop, struct client *c, uint64_t patience_ms,
-                                    quorum_cb cb, void *ctx);
+struct quorum_monitor *quorum_start(const struct available_shell *shell, struct client *c,
+                                    uint64_t patience_ms, quorum_cb cb, void *ctx);
 /* Takes `q`. The callback is not called any more. */
 void quorum_stop(struct quorum_monitor *q);
 

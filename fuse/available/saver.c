@@ -25,13 +25,15 @@
 enum saver_state { SAVER_IDLE, SAVER_FETCHING, SAVER_STORING };
 
 struct saver {
+	struct available_shell shell;
 	struct client *client;
 	char *dir;
 	struct copy_file *file;
 	struct copy copy;
 	uint64_t root;
 	enum saver_state state;
-	uv_timer_t timer; /* starts the next update */
+	void *timer; /* starts the next update */
+	bool is_timer_set;
 	uint64_t pause_ms;
 	bool closing;
 	bool has_updated; /* since this process has started */
@@ -66,7 +68,6 @@ struct saver {
 
 	/* While a thread writes the update to disk, that thread reads `copy`, and owns `file` and
 	 * the following members. */
-	uv_work_t work;
 	struct buf updated; /* an array of inode numbers */
 	bool replaces_file;
 	struct rfs_err work_err;
@@ -77,16 +78,26 @@ struct saver {
 
 /* ---- planning the next update ---- */
 
-static void begin_update(uv_timer_t *timer);
+static uint64_t now_ms(const struct saver *s)
+{
+	return s->shell.now_ms(s->shell.ctx);
+}
+
+static void stop_timer(struct saver *s)
+{
+	s->is_timer_set = false;
+	s->shell.stop_timer(s->timer);
+}
 
 /* The watch must start before an update does. Otherwise a change in between would be missed. An
  * update also needs the present rights. */
 static void schedule_update(struct saver *s)
 {
 	if (s->state == SAVER_IDLE && s->watched_index != 0 && (s->wants_update || s->wants_full) &&
-	    !s->must_ask_rights && s->rights_query.req == NULL &&
-	    !uv_is_active((uv_handle_t *)&s->timer))
-		(void)uv_timer_start(&s->timer, begin_update, s->pause_ms, 0);
+	    !s->must_ask_rights && s->rights_query.req == NULL && !s->is_timer_set) {
+		s->is_timer_set = true;
+		s->shell.set_timer(s->timer, s->pause_ms);
+	}
 }
 
 /* Returns NULL if too many inodes have changed. */
@@ -165,7 +176,7 @@ static void stop_watching(struct saver *s)
 	rights_query_cancel(&s->rights_query);
 	s->must_ask_rights = rights_can_limit(s->client);
 	s->rights_event_index = 0;
-	(void)uv_timer_stop(&s->timer);
+	stop_timer(s);
 }
 
 void saver_follow(struct saver *s, uint64_t root)
@@ -180,10 +191,9 @@ void saver_follow(struct saver *s, uint64_t root)
 
 /* ---- the end of an update ---- */
 
-static void free_saver(uv_handle_t *timer)
+static void free_saver(struct saver *s)
 {
-	struct saver *s = timer->data;
-
+	s->shell.free_timer(s->timer);
 	copy_file_close(s->file);
 	copy_locks_free(&s->locks);
 	copy_rights_clear(&s->rights);
@@ -197,7 +207,7 @@ static void free_saver(uv_handle_t *timer)
 
 static void end_update(struct saver *s)
 {
-	s->pause_ms = 2 * (uv_now(s->timer.loop) - s->began_ms);
+	s->pause_ms = 2 * (now_ms(s) - s->began_ms);
 	if (s->pause_ms < PAUSE_MS_MIN)
 		s->pause_ms = PAUSE_MS_MIN;
 	if (s->pause_ms > PAUSE_MS_MAX || s->disk_err.code != 0)
@@ -210,9 +220,9 @@ static void end_update(struct saver *s)
 	schedule_update(s);
 }
 
-static void store_update_work(uv_work_t *work)
+static void store_update_work(void *saver)
 {
-	struct saver *s = work->data;
+	struct saver *s = saver;
 
 	s->work_err = (struct rfs_err){0};
 	if (s->replaces_file)
@@ -225,11 +235,10 @@ static void store_update_work(uv_work_t *work)
 
 static void drop_forbidden_data(struct saver *s);
 
-static void on_update_stored(uv_work_t *work, int status)
+static void on_update_stored(void *saver)
 {
-	struct saver *s = work->data;
+	struct saver *s = saver;
 
-	(void)status;
 	if (s->work_err.code != 0 && s->work_err.code != s->disk_err.code)
 		log_warn("%s; the saved copy on disk stays out of date until a write succeeds",
 		         s->work_err.msg);
@@ -237,14 +246,14 @@ static void on_update_stored(uv_work_t *work, int status)
 	end_update(s);
 	drop_forbidden_data(s);
 	if (s->closing && s->state != SAVER_STORING)
-		uv_close((uv_handle_t *)&s->timer, free_saver);
+		free_saver(s);
 }
 
 static void store_update(struct saver *s, bool replaces_file)
 {
 	s->state = SAVER_STORING;
 	s->replaces_file = replaces_file;
-	(void)uv_queue_work(s->timer.loop, &s->work, store_update_work, on_update_stored);
+	s->shell.start_job(s->shell.ctx, store_update_work, on_update_stored, s);
 }
 
 /* Log once that the copy is too small. If the update has freed room, fetch what is lacking. */
@@ -298,7 +307,7 @@ static void abandon_update(struct saver *s)
 	s->wants_full = true;
 	if (s->state == SAVER_FETCHING)
 		s->state = SAVER_IDLE;
-	(void)uv_timer_stop(&s->timer);
+	stop_timer(s);
 }
 
 static void delete_copy(struct saver *s)
@@ -320,7 +329,7 @@ static void drop_forbidden_data(struct saver *s)
 	if (s->wants_deletion)
 		delete_copy(s);
 	s->wants_restriction = s->wants_deletion = false;
-	s->began_ms = uv_now(s->timer.loop);
+	s->began_ms = now_ms(s);
 	if (restricts && copy_rights_restrict(&s->rights, &s->copy)) {
 		s->has_closed_data = true;
 		store_update(s, true);
@@ -499,13 +508,14 @@ static void on_locks_listed(void *ctx)
 	s->root_check = client_submit(s->client, &op, UINT64_MAX, on_root_checked, s);
 }
 
-static void begin_update(uv_timer_t *timer)
+static void begin_update(void *saver)
 {
-	struct saver *s = timer->data;
+	struct saver *s = saver;
 	struct inode_item *item, *next;
 
+	s->is_timer_set = false;
 	s->state = SAVER_FETCHING;
-	s->began_ms = uv_now(timer->loop);
+	s->began_ms = now_ms(s);
 	s->is_full = s->wants_full;
 	s->scrubs |= s->wants_scrub;
 	s->wants_update = s->wants_full = s->wants_scrub = false;
@@ -526,14 +536,14 @@ static void begin_update(uv_timer_t *timer)
 
 /* ---- opening and closing ---- */
 
-int saver_open(struct saver **out, uv_loop_t *loop, struct client *c, const char *dir,
-               const struct copy_origin *origin, uint64_t bytes_max, bool is_inherited,
-               struct rfs_err *err)
+int saver_open(struct saver **out, const struct available_shell *shell, struct client *c,
+               const char *dir, const struct copy_origin *origin, uint64_t bytes_max,
+               bool is_inherited, struct rfs_err *err)
 {
 	struct rfs_err load_err = {0};
 	struct copy_file *file;
 	struct saver *s;
-	int rc = copy_file_open(&file, dir, origin, is_inherited, err);
+	int rc = copy_file_open(&file, shell->disk, dir, origin, is_inherited, err);
 
 	if (rc != 0)
 		return rc;
@@ -548,8 +558,8 @@ int saver_open(struct saver **out, uv_loop_t *loop, struct client *c, const char
 		log_warn("%s; the mount saves a new copy when a quorum answers", load_err.msg);
 	s->stored_index = s->copy.index;
 	client_add_seen(c, &s->copy.seen);
-	(void)uv_timer_init(loop, &s->timer);
-	s->timer.data = s->work.data = s;
+	s->shell = *shell;
+	s->timer = shell->new_timer(shell->ctx, begin_update, s);
 	return 0;
 }
 
@@ -559,7 +569,7 @@ void saver_close(struct saver *s)
 	stop_watching(s);
 	abandon_update(s);
 	if (s->state != SAVER_STORING)
-		uv_close((uv_handle_t *)&s->timer, free_saver);
+		free_saver(s);
 }
 
 struct copy *saver_copy(struct saver *s)

@@ -21,7 +21,7 @@ static void set_up(void)
 	dir = mem_strdup("/tmp/raftfs-copy-XXXXXX");
 	ck_assert_ptr_nonnull(mkdtemp(dir));
 	path = mem_printf("%s/copy", dir);
-	ck_assert_int_eq(copy_file_open(&file, dir, &ours, false, &err), 0);
+	ck_assert_int_eq(copy_file_open(&file, &copy_disk_posix, dir, &ours, false, &err), 0);
 }
 
 static void tear_down(void)
@@ -78,7 +78,7 @@ static int load_again(void)
 static int load_for(struct copy_origin origin)
 {
 	copy_file_close(file);
-	ck_assert_int_eq(copy_file_open(&file, dir, &origin, false, &err), 0);
+	ck_assert_int_eq(copy_file_open(&file, &copy_disk_posix, dir, &origin, false, &err), 0);
 	return load_again();
 }
 
@@ -155,11 +155,11 @@ START_TEST(test_the_directory_is_private_and_for_one_mount)
 	char *other = mem_printf("%s/other", dir);
 	struct stat st;
 
-	ck_assert_int_eq(copy_file_open(&file, dir, &ours, false, &err), -EBUSY);
+	ck_assert_int_eq(copy_file_open(&file, &copy_disk_posix, dir, &ours, false, &err), -EBUSY);
 	copy_file_close(file);
 	ck_assert(chmod(dir, 0755) == 0 && mkdir(other, 0755) == 0);
-	ck_assert_int_eq(copy_file_open(&file, dir, &ours, false, &err), -EPERM);
-	ck_assert_int_eq(copy_file_open(&file, other, &ours, false, &err), 0);
+	ck_assert_int_eq(copy_file_open(&file, &copy_disk_posix, dir, &ours, false, &err), -EPERM);
+	ck_assert_int_eq(copy_file_open(&file, &copy_disk_posix, other, &ours, false, &err), 0);
 	ck_assert(stat(other, &st) == 0 && (st.st_mode & 0777) == 0700);
 	free(other);
 }

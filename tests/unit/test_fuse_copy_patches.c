@@ -23,8 +23,9 @@ static uint64_t model[GROUPS][ORDINALS];
 static void set_up(void)
 {
 	ck_assert_ptr_nonnull(mkdtemp(dir));
-	ck_assert_int_eq(
-	        copy_file_open(&file, dir, &(struct copy_origin){"a", "", "a:1 "}, false, &err), 0);
+	ck_assert_int_eq(copy_file_open(&file, &copy_disk_posix, dir,
+	                                &(struct copy_origin){"a", "", "a:1 "}, false, &err),
+	                 0);
 }
 
 static void tear_down(void)

@@ -47,9 +47,9 @@ static void set_up(void)
 {
 	ck_assert_int_eq(fsdir_make_temporary("raftfs-copy", dir, &err), 0);
 	path = mem_printf("%s/copy", dir);
-	ck_assert_int_eq(
-	        copy_file_open(&file, dir, &(struct copy_origin){"demo", "", "a:1 "}, false, &err),
-	        0);
+	ck_assert_int_eq(copy_file_open(&file, &copy_disk_posix, dir,
+	                                &(struct copy_origin){"demo", "", "a:1 "}, false, &err),
+	                 0);
 	put_dir(ROOT, "web", WEB, "db", DB);
 	put_dir(WEB, "index", INDEX, "private", PRIVATE);
 	put_dir(PRIVATE, "key", KEY, NULL, 0);

@@ -1,0 +1,146 @@
+/* Connects read=available to libuv, and to the mount of raftfs. */
+#include <stdlib.h>
+#include "../linux_mount.h"
+#include "available.h"
+#include "../../src/base/clock.h"
+#include "../../src/base/mem.h"
+#include "../../src/client/uv/client_uv.h"
+
+struct loop_timer {
+	uv_timer_t handle; /* must be first */
+	available_fn *run;
+	void *arg;
+};
+
+struct loop_job {
+	uv_work_t request; /* must be first */
+	available_fn *work, *done;
+	void *arg;
+};
+
+/* ---- time ---- */
+
+static uint64_t now_ms(void *loop)
+{
+	return uv_now(loop);
+}
+
+static time_t date_s(void *loop)
+{
+	(void)loop;
+	return (time_t)(clock_real_ns() / 1000000000u);
+}
+
+static void *new_timer(void *loop, available_fn *run, void *arg)
+{
+	struct loop_timer *t = mem_alloc(sizeof(*t));
+
+	*t = (struct loop_timer){.run = run, .arg = arg};
+	(void)uv_timer_init(loop, &t->handle);
+	return t;
+}
+
+static void on_timer(uv_timer_t *handle)
+{
+	const struct loop_timer *t = (struct loop_timer *)handle;
+
+	t->run(t->arg);
+}
+
+static void set_timer(void *timer, uint64_t after_ms)
+{
+	(void)uv_timer_start(timer, on_timer, after_ms, 0);
+}
+
+static void stop_timer(void *timer)
+{
+	(void)uv_timer_stop(timer);
+}
+
+static void on_timer_closed(uv_handle_t *timer)
+{
+	free(timer);
+}
+
+static void free_timer(void *timer)
+{
+	uv_close(timer, on_timer_closed);
+}
+
+/* ---- threads ---- */
+
+static void run_job(uv_work_t *request)
+{
+	const struct loop_job *job = (struct loop_job *)request;
+
+	job->work(job->arg);
+}
+
+static void on_job_done(uv_work_t *request, int status)
+{
+	struct loop_job *job = (struct loop_job *)request;
+
+	(void)status;
+	job->done(job->arg);
+	free(job);
+}
+
+static void start_job(void *loop, available_fn *work, available_fn *done, void *arg)
+{
+	struct loop_job *job = mem_alloc(sizeof(*job));
+
+	*job = (struct loop_job){.work = work, .done = done, .arg = arg};
+	(void)uv_queue_work(loop, &job->request, run_job, on_job_done);
+}
+
+/* ---- starting ---- */
+
+static struct client *new_client(void *loop, const struct client_opts *opts)
+{
+	return client_new(loop, opts);
+}
+
+int available_start(struct available **out, uv_loop_t *loop, const struct available_settings *s,
+                    struct rfs_err *err)
+{
+	const struct available_shell shell = {.ctx = loop,
+	                                      .now_ms = now_ms,
+	                                      .date_s = date_s,
+	                                      .new_timer = new_timer,
+	                                      .set_timer = set_timer,
+	                                      .stop_timer = stop_timer,
+	                                      .free_timer = free_timer,
+	                                      .start_job = start_job,
+	                                      .new_client = new_client,
+	                                      .disk = &copy_disk_posix};
+
+	return available_open(out, &shell, s, err);
+}
+
+/* ---- for struct mount_available ---- */
+
+enum available_route available_route(const struct mount *m, const struct fs_op *op)
+{
+	return available_choose_route(linux_mount_of(m)->available, op);
+}
+
+struct client_req *available_read(struct mount *m, const struct fs_op *op, uint64_t timeout_ms,
+                                  struct fs_result *res, client_cb cb, void *ctx)
+{
+	return available_read_source(linux_mount_of(m)->available, op, timeout_ms, res, cb, ctx);
+}
+
+void available_note_answer(struct mount *m)
+{
+	available_note_quorum(linux_mount_of(m)->available);
+}
+
+void available_note_stale_answer(struct mount *m)
+{
+	available_note_source(linux_mount_of(m)->available);
+}
+
+void available_put_status(const struct mount *m, struct buf *b)
+{
+	available_describe(linux_mount_of(m)->available, b);
+}
