@@ -1,12 +1,354 @@
+/* Runs a mount with a saved copy, cuts it off and restarts it, and reads files through it. */
 #include "copies.h"
 
-static const char *none(const struct sim *s)
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include "../../fuse/available/available.h"
+#include "../../fuse/option_list.h"
+#include "../../src/base/mem.h"
+#include "../../src/base/minmax.h"
+#include "../../src/store/scrub.h"
+#include "../../src/store/store.h"
+#include "copies_machine.h"
+#include "copies_model.h"
+#include "kernel.h"
+#include "secrets.h"
+
+#define DIR_NAME      "+copies"
+#define SAVED_MAX_MIB 1u
+#define TICK_US       40000u
+#define OUTAGE_US_MAX 1500000u
+#define PAUSE_US_MAX  400000u /* of the reader */
+
+struct sim_copies {
+	struct sim *sim;
+	struct sim_host *host;
+	struct kernel kernel;
+	struct copies_machine machine;
+	struct copies_model model;
+	struct copies_writer writer;
+
+	struct copy_verdict verdict; /* on the copy in memory */
+	raft_index checked_index;    /* copy.index at that time */
+	/* The digests of the copies that a restart may find: the last one that was written without an error, and all
+	 * later ones. */
+	struct buf on_disk;
+	raft_index
+	        goal; /* the copy must reach this entry after the last fault; 0: not chosen yet */
+	const char *work;
+
+	/* Since the reader has begun to open its file: */
+	raft_index oldest; /* the oldest state that the mount was allowed to show */
+	bool was_always_stale, was_always_whole;
+};
+
+static struct copy *copy_of(const struct sim_copies *c)
 {
-	(void)s;
+	return available_copy(c->kernel.available);
+}
+
+/* ---- the copy in memory and on disk ---- */
+
+static void check_copy(struct sim_copies *c)
+{
+	c->verdict = copies_model_check(&c->model, copy_of(c));
+	c->checked_index = copy_of(c)->index;
+}
+
+static void before_write(struct sim *s)
+{
+	sim_trace(s, "%s: saves index %llu", s->copies->host->name, ull(copy_of(s->copies)->index));
+	check_copy(s->copies);
+	buf_put_u64(&s->copies->on_disk, s->copies->verdict.digest);
+}
+
+/* A mount that cannot replace the file deletes it, because it may have destroyed values. */
+static void after_write(struct sim *s, bool has_failed)
+{
+	struct buf *on_disk = &s->copies->on_disk;
+
+	if (!has_failed)
+		buf_consume(on_disk, on_disk->len - 8);
+	else if (s->copies->machine.has_deleted)
+		buf_put_u64(on_disk, 0);
+}
+
+static void check_loaded_copy(struct sim_copies *c)
+{
+	copies_model_forget_answers(&c->model);
+	check_copy(c);
+	c->sim->totals.copies_loaded += c->verdict.digest != 0;
+	for (size_t at = 0; at < c->on_disk.len; at += 8)
+		if (get_le64(c->on_disk.data + at) == c->verdict.digest)
+			return;
+	sim_fail(c->sim, "a new process does not find the copy that the mount has saved");
+}
+
+static void observe_mount(void *copies)
+{
+	struct sim_copies *c = copies;
+	const bool is_stale = c->kernel.mount.stale;
+
+	if (copy_of(c)->index != c->checked_index)
+		check_copy(c);
+	if (is_stale)
+		c->oldest = min_u64(c->oldest, copy_of(c)->index);
+	c->was_always_stale &= is_stale;
+	c->was_always_whole &= !c->verdict.lacks_files;
+	if (is_stale && c->sim->plan.slow_entries != 0 && c->verdict.digest != 0)
+		sim_fail(c->sim, "a slow entry has made the reads of %s stale", c->host->name);
+}
+
+/* ---- the reader ---- */
+
+static void check_call(struct sim_copies *c, const struct process *p)
+{
+	const struct syscall *call = &p->call;
+	const bool is_answer = call->result >= 0 || call->result == -ENOENT;
+	const bool must_answer = c->was_always_stale && c->was_always_whole;
+	struct sim *s = c->sim;
+
+	if (call->flags == O_WRONLY) {
+		if (must_answer && call->result != -EROFS && call->result != -ENOENT)
+			sim_fail(s, "in an outage, opening a file for writing returns %d",
+			         call->result);
+		return;
+	}
+	if (must_answer && !is_answer)
+		sim_fail(s, "a read fails with %d, although the saved copy is complete",
+		         call->result);
+	if (is_answer && !c->kernel.mount.stale)
+		load_note_success(c->host->load);
+	if (call->kind != SYSCALL_READ || call->result < 0)
+		return;
+	if (!copies_model_had(&c->model, p->fds[0]->ino,
+	                      (struct fs_str){(const char *)call->bytes, (uint32_t)call->result},
+	                      c->oldest))
+		sim_fail(s, "%s reads data that inode %llu has not had since entry %llu",
+		         c->host->name, ull(p->fds[0]->ino), ull(c->oldest));
+	s->totals.stale_answers += c->was_always_stale;
+}
+
+static void take_step(struct process *p);
+
+static void on_return(struct process *p)
+{
+	kernel_schedule(p, 1, take_step);
+}
+
+static struct syscall choose_open(struct sim_copies *c)
+{
+	static const char *const paths[] = {DIR_NAME "/a", DIR_NAME "/b", DIR_NAME "/d/a"};
+	const char *path = paths[rng_below(&c->sim->rng, sizeof(paths) / sizeof(paths[0]))];
+
+	return (struct syscall){
+	        SYSCALL_OPEN, .name = c->model.root == FS_ROOT_INO ? path : path + sizeof(DIR_NAME),
+	        .flags = c->kernel.mount.stale && rng_permille(&c->sim->rng, 200) ? O_WRONLY
+	                                                                          : O_RDONLY};
+}
+
+static void open_file(struct process *p)
+{
+	struct sim_copies *c = p->ctx;
+
+	c->oldest = c->writer.confirmed;
+	c->was_always_stale = c->was_always_whole = true;
+	p->call = choose_open(c);
+	syscall_start(p, on_return);
+}
+
+static void take_step(struct process *p)
+{
+	struct sim_copies *c = p->ctx;
+	struct sim *s = c->sim;
+	const uint64_t us_max = s->calm || c->kernel.mount.stale ? PAUSE_US_MAX / 4 : PAUSE_US_MAX;
+
+	sim_trace(s, "%s: system call %d returns %d", c->host->name, p->call.kind, p->call.result);
+	if (p->call.kind != SYSCALL_CLOSE)
+		check_call(c, p);
+	if (p->fds[0] == NULL) {
+		kernel_schedule(p, rng_below(&s->rng, us_max), open_file);
+		return;
+	}
+	if (p->call.kind == SYSCALL_OPEN && p->call.flags == O_RDONLY)
+		p->call = (struct syscall){SYSCALL_READ, .size = SYSCALL_BYTES_MAX};
+	else
+		p->call = (struct syscall){.kind = SYSCALL_CLOSE};
+	syscall_start(p, on_return);
+}
+
+/* ---- the life of the mount ---- */
+
+static void hand_over(void *copies)
+{
+	struct sim_copies *c = copies;
+
+	if (c->sim->calm)
+		return;
+	/* Most chances are skipped, so that a process lives long enough to save something. */
+	if (rng_permille(&c->sim->rng, 300)) {
+		kernel_hand_over(&c->kernel);
+		check_loaded_copy(c);
+	}
+	host_plan_handover(c->host, hand_over, c);
+}
+
+/* The load stops before the history can fork. */
+static void on_went_back(void *sim, uint64_t index)
+{
+	sim_fail(sim, "a mount believes that the cluster has gone back to index %llu", ull(index));
+}
+
+static void boot(struct sim_copies *c)
+{
+	struct sim *s = c->sim;
+	const bool is_patient = s->plan.slow_entries != 0 || rng_permille(&s->rng, 200);
+	const struct mount_options options = {
+	        .timeout_ms = 2000,
+	        .read = READ_AVAILABLE,
+	        .subdir = c->model.root != FS_ROOT_INO ? DIR_NAME : NULL,
+	        .patience_ms = is_patient ? MOUNT_PATIENCE_MS_DEFAULT : MOUNT_PATIENCE_MS_MIN,
+	        .saved = "saved",
+	        .saved_max_mib = SAVED_MAX_MIB};
+	struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms,
+	                           .cache_bytes = rng_permille(&s->rng, 800) ? 1u << 20 : 0,
+	                           .prefetches = s->plan.prefetch != 0,
+	                           .on_went_back = on_went_back,
+	                           .ctx = s};
+	struct process *p;
+
+	host_boot(c->host, &opts);
+	kernel_mount_available(&c->kernel, c->host, &options, &c->machine.shell);
+	check_loaded_copy(c);
+	host_plan_handover(c->host, hand_over, c);
+	p = process_fork(&c->kernel, NULL);
+	p->ctx = c;
+	kernel_schedule(p, 1000, open_file);
+}
+
+static void stop_mount(struct sim *s)
+{
+	kernel_halt(&s->copies->kernel);
+	copies_machine_crash(&s->copies->machine);
+	host_switch_off(s->copies->host);
+}
+
+/* Cut the host off, restart it, or both. */
+static void cause_fault(struct sim_copies *c)
+{
+	struct sim *s = c->sim;
+	const uint64_t kind = rng_below(&s->rng, 3),
+	               until_us =
+	                       min_u64(s->now_us + rng_below(&s->rng, OUTAGE_US_MAX), s->ends_us);
+
+	if (kind != 0) {
+		sim_trace(s, "%s: is cut off until %llu ms", c->host->name, ull(until_us / 1000));
+		for (unsigned i = 0; i < s->plan.nodes; i++)
+			c->host->cut_until_us[TO_NODE][i] = c->host->cut_until_us[TO_HOST][i] =
+			        until_us;
+	}
+	if (kind != 1) {
+		stop_mount(s);
+		boot(c);
+	}
+}
+
+/* ---- the end ---- */
+
+static const char *compare_with_cluster(struct sim_copies *c)
+{
+	struct sim *s = c->sim;
+	/* Large files may use only a part of the room, and an update needs room for old and new files. */
+	const bool must_fit = c->model.bytes_max < (SAVED_MAX_MIB << 20) / 3;
+
+	if (c->model.root == FS_ROOT_INO && s->loads[LOAD_SECRET].state != LOAD_IS_OFF)
+		return "the secret is not destroyed";
+	if (c->goal == 0)
+		c->goal = store_applied(s->newest).index;
+	if (c->kernel.mount.stale || !c->host->load->has_recovered)
+		return "the mount does not read from the cluster";
+	check_copy(c);
+	if (c->verdict.digest == 0 || (c->verdict.lacks_files && must_fit))
+		return "the saved copy lacks files";
+	if (c->verdict.until <= c->goal)
+		return "the saved copy is out of date";
+	if (c->on_disk.len > 8)
+		return "the saved copy is not on the disk";
+	if (store_scrub_wanted(s->newest) > c->model.secret_at &&
+	    memfs_contains(c->machine.disk, SECRET_MARKER))
+		return "the file of the saved copy has the destroyed secret";
 	return NULL;
+}
+
+static void tend_mount(void *copies)
+{
+	struct sim_copies *c = copies;
+	struct sim *s = c->sim;
+
+	if (c->host->load->state != LOAD_RUNS)
+		return;
+	if (sim_strikes(s, &s->plan.mount_fault))
+		cause_fault(c);
+	if (s->calm)
+		c->work = compare_with_cluster(c);
+	if (c->work != NULL) {
+		sim_after(s, TICK_US, tend_mount, c);
+		return;
+	}
+	/* The final copy must survive a crash too. */
+	stop_mount(s);
+	boot(c);
+	stop_mount(s);
+}
+
+static void start_copies(struct sim_load *load)
+{
+	struct sim *s = load->sim;
+	struct sim_copies *c = s->copies = mem_zalloc(sizeof(*c));
+
+	c->sim = s;
+	c->work = "the faults are not over";
+	c->host = load_add_host(load, "saver", 0, 1000);
+	c->host->after_event = observe_mount;
+	c->host->ctx = c;
+	c->machine = (struct copies_machine){c->host, before_write, .after_write = after_write};
+	buf_put_u64(&c->on_disk, 0);
+	copies_machine_start(&c->machine);
+	copies_model_start(&c->model, s, rng_permille(&s->rng, 200) ? FS_ROOT_INO : load->ino);
+	copies_writer_start(&c->writer, load);
+	boot(c);
+	sim_after(s, TICK_US, tend_mount, c);
+}
+
+static void follow_entry(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
+{
+	(void)cmd;
+	(void)res;
+	copies_model_follow(&s->copies->model);
+}
+
+static const char *find_work(const struct sim *s)
+{
+	return s->copies->work;
+}
+
+static void free_copies(struct sim *s)
+{
+	copies_machine_free(&s->copies->machine);
+	copies_model_free(&s->copies->model);
+	buf_free(&s->copies->on_disk);
+	free(s->copies);
 }
 
 const struct load_kind copies_load = {
         .setting = PLAN_FIELD(copies),
-        .find_work = none,
+        .dir = DIR_NAME,
+        .needs_inode = true,
+        .version = FS_VERSION_0_2,
+        .start = start_copies,
+        .check = follow_entry,
+        .find_work = find_work,
+        .stop = stop_mount,
+        .free = free_copies,
 };

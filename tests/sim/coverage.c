@@ -98,6 +98,8 @@ static const struct counter {
         COUNTER(api_not_made, "changes that etcd's API refused", 0),
         COUNTER(api_mid_entry, "calls of etcd's API that met a paused entry", 0),
         COUNTER(copies_checked, "saved copies checked", 0),
+        COUNTER(stale_answers, "reads that a saved copy answered in an outage", 0),
+        COUNTER(copies_loaded, "saved copies loaded", 0),
 };
 
 void coverage_add(struct coverage *c, const struct sim *s)

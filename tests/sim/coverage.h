@@ -26,6 +26,7 @@ struct sim_totals {
 	uint64_t sliced;  /* entries in the middle of which a turn has ended */
 	uint64_t poor_lines, pieces, transferred, named_links;
 	uint64_t starts_without_room, shrunk_disks;
+	uint64_t stale_answers, copies_loaded;
 	uint64_t as_init, local_cached, handovers, api_calls, copies_checked;
 	uint64_t api_events, api_locks, api_expired, api_not_made, api_mid_entry;
 };

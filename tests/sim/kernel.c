@@ -7,7 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/uio.h>
+#include "../../fuse/available/available.h"
 #include "../../fuse/core/messages.h"
+#include "../../fuse/core/request.h"
 #include "../../fuse/core/resume.h"
 #include "../../fuse/core/saved_core.h"
 
@@ -293,6 +295,27 @@ static bool expire_attributes(struct mount *m, uint64_t ino)
 	return dcache_expire(kernel_of(m)->dcache, ino);
 }
 
+static enum available_route choose_route(const struct mount *m, const struct fs_op *op)
+{
+	return available_choose_route(kernel_of(m)->available, op);
+}
+
+static struct client_req *read_source(struct mount *m, const struct fs_op *op, uint64_t timeout_ms,
+                                      struct fs_result *res, client_cb cb, void *ctx)
+{
+	return available_read_source(kernel_of(m)->available, op, timeout_ms, res, cb, ctx);
+}
+
+static void note_answer(struct mount *m)
+{
+	available_note_quorum(kernel_of(m)->available);
+}
+
+static void note_stale_answer(struct mount *m)
+{
+	available_note_source(kernel_of(m)->available);
+}
+
 static const struct mount_processes process_questions = {
         .has_descriptor = has_descriptor,
         .descends_from = descends_from,
@@ -318,7 +341,60 @@ static const struct mount_shell shell = {
                    .expire_attributes = expire_attributes,
                    .grow_file = grow_file,
                    .prune = cannot_prune},
+        .available = {.route = choose_route,
+                      .read = read_source,
+                      .note_answer = note_answer,
+                      .note_stale_answer = note_stale_answer},
 };
+
+/* ---- read=available ---- */
+
+static void on_available_change(void *kernel)
+{
+	struct kernel *k = kernel;
+	const struct available_state state = available_state(k->available);
+
+	k->mount.stale = state.stale;
+	k->mount.view.root = state.root != 0 ? state.root : FS_ROOT_INO;
+	requests_reroute(&k->mount);
+}
+
+static void on_bad_subdir(void *kernel, const struct fs_result *res)
+{
+	const struct kernel *k = kernel;
+
+	sim_fail(k->host->sim, "%s cannot mount its directory: %s", k->host->name,
+	         rfs_strerror(res->err));
+}
+
+/* `old` is the state in the mount's previous process, or NULL. */
+static void start_available(struct kernel *k, const struct available_state *old)
+{
+	/* A host of `raftctl join` recognizes its copy by its key. A fixed address stands for that key. */
+	static const struct client_opts origin = {
+	        .cluster = "sim", .n_nodes = 1, .nodes = {{.host = "key"}}};
+	const struct available_settings settings = {
+	        .options = &k->options,
+	        .client = k->host->client,
+	        .client_opts = &origin,
+	        .is_inherited = old != NULL,
+	        .root = old != NULL && old->is_root_confirmed ? old->root : 0,
+	        .on_change = on_available_change,
+	        .on_bad_subdir = on_bad_subdir,
+	        .ctx = k};
+	struct rfs_err err = {0};
+
+	if (available_open(&k->available, k->available_shell, &settings, &err) != 0)
+		sim_fail(k->host->sim, "%s cannot mount: %s", k->host->name, err.msg);
+	if (old != NULL && old->stale)
+		available_assume_stale(k->available, old->stale_since_s);
+	on_available_change(k);
+}
+
+static void on_available_stopped(void *kernel)
+{
+	((struct kernel *)kernel)->available = NULL;
+}
 
 /* ---- mounting ---- */
 
@@ -361,6 +437,8 @@ static void end_core(struct kernel *k)
 	mount_free(&k->mount);
 	fuse_session_destroy(k->session);
 	k->session = NULL;
+	if (k->available != NULL)
+		available_stop(k->available, on_available_stopped, k);
 }
 
 void kernel_mount_dir(struct kernel *k, struct sim_host *host, uint64_t root, uint64_t timeout_ms,
@@ -375,8 +453,22 @@ void kernel_mount_dir(struct kernel *k, struct sim_host *host, uint64_t root, ui
 	start_session(k);
 }
 
+void kernel_mount_available(struct kernel *k, struct sim_host *host,
+                            const struct mount_options *options,
+                            const struct available_shell *machine)
+{
+	*k = (struct kernel){
+	        .options = *options, .host = host, .available_shell = machine, .newest_pid = 100};
+	init_core(k, FS_ROOT_INO);
+	mount_begin(&k->mount);
+	start_session(k);
+	start_available(k, NULL);
+}
+
 void kernel_hand_over(struct kernel *k)
 {
+	const struct available_state old =
+	        k->available != NULL ? available_state(k->available) : (struct available_state){0};
 	struct rfs_err err = {0};
 	struct buf state = {0};
 	struct reader requests;
@@ -391,6 +483,8 @@ void kernel_hand_over(struct kernel *k)
 		sim_fail(k->host->sim, "%s refuses its own state: %s", k->host->name, err.msg);
 	mount_begin(&k->mount);
 	start_session(k);
+	if (k->available_shell != NULL)
+		start_available(k, &old);
 	resume_requests(&k->mount, k->session, requests);
 	buf_free(&state);
 }

@@ -5,7 +5,7 @@
  *   kernel.c    the libfuse session, the mount's callbacks, timers and signals
  *   syscalls.c  processes and their system calls
  *
- * Each process has one thread, runs as root, and is visible in /proc. All files are in the top directory of the mount.
+ * Each process has one thread, runs as root, and is visible in /proc. It creates files only in the top directory.
  * The kernel has no page cache, and never sends FUSE_FORGET. */
 #ifndef RFS_SIM_KERNEL_H
 #define RFS_SIM_KERNEL_H
@@ -73,6 +73,7 @@ struct process {
 	/* The call has failed with ESTALE, and is being retried with a new lookup. */
 	bool is_repeated;
 	uint64_t ino;              /* the inode that the lookup of call.name has found */
+	const char *unresolved;    /* the rest of call.name */
 	struct open_file *closing; /* the file that a running close(2) is closing, or NULL */
 
 	uint64_t unique; /* the id of the process's unanswered FUSE request; 0: none */
@@ -88,6 +89,9 @@ struct kernel {
 	struct mount mount;
 	struct mount_options options;
 	struct sim_host *host;
+	/* Both are NULL without read=available. */
+	const struct available_shell *available_shell;
+	struct available *available;
 	struct dcache *dcache;        /* NULL: the kernel caches no names and attributes */
 	struct fuse_session *session; /* NULL: nothing is mounted */
 	/* When each timer of the mount expires, on the host's clock. */
@@ -104,6 +108,10 @@ struct kernel {
 /* Mount the directory with the inode `root`. The host must have a client. */
 void kernel_mount_dir(struct kernel *k, struct sim_host *host, uint64_t root, uint64_t timeout_ms,
                       struct dcache *dcache);
+/* Mount with read=available and a saved copy. Borrows `machine` and the strings of `options`. */
+void kernel_mount_available(struct kernel *k, struct sim_host *host,
+                            const struct mount_options *options,
+                            const struct available_shell *machine);
 /* Move the mount and its client to a new process. */
 void kernel_hand_over(struct kernel *k);
 /* Simulate that the host dies with all its processes. Call this before its client is freed. */

@@ -15,7 +15,7 @@
 
 #define SECRET_NAME "+secret"
 #define TIMEOUT_MS  3000u
-#define MARKER      "<the secret>"
+#define MARKER      SECRET_MARKER
 
 enum secret_step {
 	SECRET_WRITE,

@@ -5,6 +5,8 @@
 
 #include "loads.h"
 
+#define SECRET_MARKER "<the secret>" /* the secret repeats this text */
+
 extern const struct load_kind secret_load;
 
 struct watch_entry;

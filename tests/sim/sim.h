@@ -193,6 +193,7 @@ struct sim {
 	struct sim_sharers *sharers;
 	struct sim_holder *holders;
 	struct sim_api *api;
+	struct sim_copies *copies;
 	struct files_watch *files;
 	struct store *newest; /* a reference store with every entry that any node has applied */
 	bool blocked[SIM_NODES_MAX][SIM_NODES_MAX];

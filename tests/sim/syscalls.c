@@ -87,6 +87,7 @@ static void send_struct(struct process *p, uint32_t opcode, uint64_t ino, const 
 /* ---- system calls that take a path: open(2) and truncate(2) ---- */
 
 static void send_lookup(struct process *p);
+static void look_up_next_name(struct process *p);
 
 /* After ESTALE, Linux resolves the path once more. */
 static void end_named_call(struct process *p, int err)
@@ -169,7 +170,10 @@ static void on_looked_up(struct process *p, int err, const void *body, size_t le
 	(void)len;
 	if (err == 0) {
 		p->ino = ((const struct fuse_entry_out *)body)->nodeid;
-		continue_call(p, p->call.kind == SYSCALL_OPEN ? send_open : send_truncate);
+		if (*p->unresolved != '\0')
+			continue_call(p, look_up_next_name);
+		else
+			continue_call(p, p->call.kind == SYSCALL_OPEN ? send_open : send_truncate);
 	} else if (err == -ENOENT && (p->call.flags & O_CREAT) != 0) {
 		continue_call(p, send_create);
 	} else {
@@ -177,10 +181,20 @@ static void on_looked_up(struct process *p, int err, const void *body, size_t le
 	}
 }
 
+static void look_up_next_name(struct process *p)
+{
+	const size_t len = strcspn(p->unresolved, "/");
+	const struct kernel_request r = {FUSE_LOOKUP, p->ino, p->unresolved, "", len, 1};
+
+	p->unresolved += len + (p->unresolved[len] == '/');
+	kernel_send(p, &r, on_looked_up);
+}
+
 static void send_lookup(struct process *p)
 {
-	send_struct(p, FUSE_LOOKUP, FUSE_ROOT_ID, p->call.name, strlen(p->call.name) + 1,
-	            on_looked_up);
+	p->ino = FUSE_ROOT_ID;
+	p->unresolved = p->call.name;
+	look_up_next_name(p);
 }
 
 /* ---- open files ---- */
