@@ -230,6 +230,7 @@ static void on_fetch_result(void *ctx, const struct fs_result *res)
 	struct fetch *f = ctx;
 
 	f->req = NULL;
+	f->index = res->index;
 	if (res->err != 0 || !res->has_attr) {
 		end_fetch(f, res->err != 0 ? res->err : RFS_EPROTO);
 		return;

@@ -41,6 +41,7 @@ struct fetch {
 
 	struct client_req *req; /* NULL: the fetch is not running */
 	enum fs_op_kind kind;   /* of `req` */
+	uint64_t index;         /* log index of the latest answer */
 	struct copy_inode *inode;
 	uint64_t reserved_bytes;
 	struct buf xattr_names; /* names of the attributes not read yet; each ends with a NUL */

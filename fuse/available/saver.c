@@ -11,6 +11,7 @@
 #include "inode_set.h"
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
+#include "../../src/base/minmax.h"
 
 #define FETCHES_MAX 32u    /* at the same time */
 #define CHANGED_MAX 65536u /* if more inodes have changed, the next update is a full one */
@@ -54,6 +55,7 @@ struct saver {
 	size_t n_changed_names;
 	bool wants_update, wants_full;
 	bool wants_scrub; /* values were destroyed, so the update must replace the file */
+	uint64_t awaited_index; /* an earlier update does not advance the index of the copy */
 
 	/* The running update: */
 	struct copy_update update;
@@ -63,6 +65,8 @@ struct saver {
 	struct client_req *root_check;
 	struct inode_item *wanted;
 	struct inode_item *last_started; /* in `wanted`; NULL: none */
+	struct inode_item *gone;         /* inodes that could not be fetched any more */
+	uint64_t gone_index;             /* all of them were removed up to this log index */
 	struct fetch fetches[FETCHES_MAX];
 	struct fetch_budget budget;
 
@@ -185,6 +189,7 @@ void saver_follow(struct saver *s, uint64_t root)
 
 	stop_watching(s);
 	s->root = root;
+	s->awaited_index = s->gone_index = 0; /* the cluster may have been restored */
 	s->wants_full = true;
 	s->watch = client_watch(s->client, &everything, on_changes, s);
 }
@@ -268,14 +273,25 @@ static void check_room(struct saver *s, uint64_t bytes_before)
 	s->wants_full |= s->too_small && s->copy.bytes < bytes_before;
 }
 
+/* An inode can be removed after its directory was fetched. The copy then keeps its old version, and
+ * so must keep its old index, until an update includes the removal. */
+static void set_index(struct saver *s, uint64_t index_before)
+{
+	for (const struct inode_item *item = s->gone; item != NULL; item = item->hh.next)
+		if (copy_find(&s->copy, item->ino) != NULL)
+			s->awaited_index = s->gone_index;
+	inode_set_clear(&s->gone);
+	s->copy.index = s->update.index >= s->awaited_index ? s->update.index : index_before;
+}
+
 static void commit_update(struct saver *s)
 {
-	uint64_t bytes_before = s->copy.bytes;
+	uint64_t bytes_before = s->copy.bytes, index_before = s->copy.index;
 
 	inode_set_clear(&s->wanted);
 	s->last_started = NULL;
 	if (s->update.inodes == NULL && s->disk_err.code == 0 && !s->scrubs) {
-		s->copy.index = s->update.index;
+		set_index(s, index_before);
 		check_room(s, bytes_before);
 		end_update(s);
 		return;
@@ -283,6 +299,7 @@ static void commit_update(struct saver *s)
 	for (const struct copy_inode *n = s->update.inodes; n != NULL; n = n->next)
 		buf_put(&s->updated, &n->attr.ino, sizeof(n->attr.ino));
 	copy_merge(&s->copy, &s->update);
+	set_index(s, index_before);
 	s->copy.seen = client_seen(s->client);
 	s->has_updated = true;
 	check_room(s, bytes_before);
@@ -303,6 +320,7 @@ static void abandon_update(struct saver *s)
 		fetch_cancel(&s->fetches[i]);
 	copy_update_clear(&s->update);
 	inode_set_clear(&s->wanted);
+	inode_set_clear(&s->gone);
 	s->last_started = NULL;
 	s->wants_full = true;
 	if (s->state == SAVER_FETCHING)
@@ -420,7 +438,10 @@ static void on_fetched(struct fetch *f, int code, struct copy_inode *n)
 
 	if (code == 0) {
 		add_to_update(s, n, is_new);
-	} else if (code != -ESTALE && code != -EACCES && !(code == -ENOSPC && is_new)) {
+	} else if (code == -ESTALE) {
+		(void)inode_set_add(&s->gone, f->ino);
+		s->gone_index = max_u64(s->gone_index, f->index);
+	} else if (code != -EACCES && !(code == -ENOSPC && is_new)) {
 		fetch_again_later(s, f->ino);
 		s->wants_full |= is_new; /* an update finds new inodes only in listings */
 	}
