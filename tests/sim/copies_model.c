@@ -105,6 +105,8 @@ static struct version read_version(struct sim *s, struct copy *c, const struct f
 	v.hashes[PART_XATTR] = hash_data(&v, read_from(s, c, value), 0);
 	if (S_ISDIR(a->mode)) {
 		v.hashes[PART_CONTENT] = hash_listing(s, c, a->ino, children);
+	} else if (!S_ISREG(a->mode) && !S_ISLNK(a->mode)) {
+		v.hashes[PART_CONTENT] = v.hashes[PART_ATTR];
 	} else {
 		const struct fs_result res = read_from(s, c, S_ISLNK(a->mode) ? target : data);
 
@@ -229,6 +231,12 @@ static raft_index check_answer(struct sim *s, struct model_file *f, enum part pa
 	return f->versions[n - 1].until;
 }
 
+static void note_lack(struct sim *s, struct copy_verdict *verdict, uint64_t ino, enum part part)
+{
+	sim_trace(s, "the saved copy lacks the %s of inode %llu", part_names[part], ull(ino));
+	verdict->lacks_files = true;
+}
+
 static void check_file(struct copies_model *m, struct copy *c, uint64_t ino, struct buf *children,
                        struct copy_verdict *verdict)
 {
@@ -237,7 +245,8 @@ static void check_file(struct copies_model *m, struct copy *c, uint64_t ino, str
 	struct model_file *f = find_file(m, ino);
 	struct version v;
 
-	verdict->lacks_files |= res.err != 0;
+	if (res.err != 0)
+		note_lack(m->sim, verdict, ino, PART_ATTR);
 	if (res.err != 0 || f->checked == m->n_checks)
 		return;
 	f->checked = m->n_checks;
@@ -245,7 +254,7 @@ static void check_file(struct copies_model *m, struct copy *c, uint64_t ino, str
 	verdict->digest = XXH3_64bits_withSeed(v.hashes, sizeof(v.hashes), verdict->digest);
 	for (enum part part = 0; part < PARTS; part++)
 		if (v.hashes[part] == 0)
-			verdict->lacks_files = true;
+			note_lack(m->sim, verdict, ino, part);
 		else
 			verdict->until =
 			        min_u64(verdict->until,

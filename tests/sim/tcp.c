@@ -144,6 +144,7 @@ static void report_end(struct client_conn *c, int code, const char *why)
 	shut_stream(c, TO_NODE);
 	if (!c->closed)
 		(void)rfs_err_set(&err, code, "%s", why);
+	err.is_stranger = code == RFS_EIDENTITY; /* as in a TLS handshake with the wrong node */
 	sim_trace(c->host->sim, "%s: connection to node %llu: %s", c->host->name,
 	          ull(c->dialed->id), why);
 	client_disconnected(c->host->client, c, &err);
