@@ -21,6 +21,7 @@ struct copy_file {
 	bool is_locked;
 	char *cluster, *subdir, *nodes; /* struct copy_origin */
 	FILE *out;                      /* NULL: the next update writes a new file */
+	bool may_append;
 	uint64_t out_bytes;
 	int out_error;   /* the first error of this update */
 	struct buf body; /* the body of the record that is being read or written */
@@ -307,6 +308,7 @@ static int write_new_file(struct copy_file *f, const struct copy *c)
 	rc = f->disk->create(f->dir, COPY_NEW_NAME, &f->out);
 	if (rc != 0)
 		return rc;
+	f->may_append = true;
 	f->out_bytes = 0;
 	f->out_error = 0;
 	write_header(f);
@@ -336,7 +338,7 @@ static int append_update(struct copy_file *f, const struct copy *c, const uint64
 
 static bool can_append(const struct copy_file *f, const struct copy *c)
 {
-	return f->out != NULL && f->out_bytes <= file_bytes_max(c->bytes) &&
+	return f->out != NULL && f->may_append && f->out_bytes <= file_bytes_max(c->bytes) &&
 	       f->disk->has_name(f->dir, f->out);
 }
 
@@ -354,6 +356,11 @@ int copy_file_store(struct copy_file *f, const struct copy *c, const uint64_t *c
 	close_output(f);
 	return rfs_err_set(err, rc, "cannot write %s/" COPY_FILE_NAME ": %s", f->path,
 	                   rfs_strerror(rc));
+}
+
+void copy_file_stop_appending(struct copy_file *f)
+{
+	f->may_append = false;
 }
 
 int copy_file_replace(struct copy_file *f, const struct copy *c, struct rfs_err *err)

@@ -16,8 +16,8 @@
  * same, but has no 'P'.
  *
  * A new file replaces the old one with rename(2): for the first update of each process, after an
- * error, when more than half of the file is obsolete, when the host has lost a right, and after
- * `raftctl destroy`.
+ * error, when more than half of the file is obsolete, when the host has lost a right, after
+ * `raftctl destroy`, and after an outage, in which the mount may have missed that command.
  *
  * All functions block. Thread: any, one at a time. */
 #ifndef RFS_FUSE_AVAILABLE_COPY_FILE_H
@@ -56,6 +56,8 @@ int copy_file_load(struct copy_file *f, struct copy *c, uint64_t bytes_max, stru
  * updates. */
 int copy_file_store(struct copy_file *f, const struct copy *c, const uint64_t *changed, size_t n,
                     struct rfs_err *err);
+/* Let the next copy_file_store() write a new file. This function does not block. */
+void copy_file_stop_appending(struct copy_file *f);
 /* Like copy_file_store(), but nothing of the older updates remains, also after an error. */
 int copy_file_replace(struct copy_file *f, const struct copy *c, struct rfs_err *err);
 /* Delete the stored copy. The directory stays locked. Error: -errno. */

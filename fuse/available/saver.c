@@ -55,6 +55,7 @@ struct saver {
 	size_t n_changed_names;
 	bool wants_update, wants_full;
 	bool wants_scrub; /* values were destroyed, so the update must replace the file */
+	bool wants_new_file; /* values may have been destroyed while no watch was running */
 	uint64_t awaited_index; /* an earlier update does not advance the index of the copy */
 
 	/* The running update: */
@@ -190,7 +191,7 @@ void saver_follow(struct saver *s, uint64_t root)
 	stop_watching(s);
 	s->root = root;
 	s->awaited_index = s->gone_index = 0; /* the cluster may have been restored */
-	s->wants_full = true;
+	s->wants_full = s->wants_new_file = true;
 	s->watch = client_watch(s->client, &everything, on_changes, s);
 }
 
@@ -539,7 +540,9 @@ static void begin_update(void *saver)
 	s->began_ms = now_ms(s);
 	s->is_full = s->wants_full;
 	s->scrubs |= s->wants_scrub;
-	s->wants_update = s->wants_full = s->wants_scrub = false;
+	if (s->wants_new_file)
+		copy_file_stop_appending(s->file);
+	s->wants_update = s->wants_full = s->wants_scrub = s->wants_new_file = false;
 	s->update.root = s->root;
 	s->update.index = s->watched_index;
 	s->budget.bytes = s->copy.bytes;

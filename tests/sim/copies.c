@@ -200,6 +200,7 @@ static void on_went_back(void *sim, uint64_t index)
 	sim_fail(sim, "a mount believes that the cluster has gone back to index %llu", ull(index));
 }
 
+/* Few mounts have a cache, because renewing its lease costs more time than the rest of this load. */
 static void boot(struct sim_copies *c)
 {
 	struct sim *s = c->sim;
@@ -212,7 +213,7 @@ static void boot(struct sim_copies *c)
 	        .saved = "saved",
 	        .saved_max_mib = SAVED_MAX_MIB};
 	struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms,
-	                           .cache_bytes = rng_permille(&s->rng, 800) ? 1u << 20 : 0,
+	                           .cache_bytes = rng_permille(&s->rng, 150) ? 1u << 20 : 0,
 	                           .prefetches = s->plan.prefetch != 0,
 	                           .on_went_back = on_went_back,
 	                           .ctx = s};
