@@ -190,7 +190,6 @@ void saver_follow(struct saver *s, uint64_t root)
 
 	stop_watching(s);
 	s->root = root;
-	s->awaited_index = s->gone_index = 0; /* the cluster may have been restored */
 	s->wants_full = s->wants_new_file = true;
 	s->watch = client_watch(s->client, &everything, on_changes, s);
 }
@@ -543,6 +542,9 @@ static void begin_update(void *saver)
 	if (s->wants_new_file)
 		copy_file_stop_appending(s->file);
 	s->wants_update = s->wants_full = s->wants_scrub = s->wants_new_file = false;
+	s->gone_index = 0;
+	if (s->is_full) /* it finds all removals, and the cluster may have been restored */
+		s->awaited_index = 0;
 	s->update.root = s->root;
 	s->update.index = s->watched_index;
 	s->budget.bytes = s->copy.bytes;
