@@ -249,6 +249,8 @@ static void cause_fault(struct sim_copies *c)
 			c->host->cut_until_us[TO_NODE][i] = c->host->cut_until_us[TO_HOST][i] =
 			        until_us;
 	}
+	if (kind == 1 && rng_permille(&s->rng, 700)) /* the delayed events never arrive */
+		host_lose_replies(c->host, until_us - s->now_us);
 	if (kind != 1) {
 		stop_mount(s);
 		boot(c);
