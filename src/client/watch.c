@@ -164,7 +164,8 @@ static void start_at_some_node(struct client_watch *w)
 	if (w->avoid_until_ms <= client_now(all->core))
 		w->avoid = 0;
 	l = choose_link(all, w->refused | w->avoid);
-	if (l == NULL && w->avoid != 0) /* no other node can send events */
+	/* Use a failed node if no other one can send events, but not instead of skipping lost ones. */
+	if (l == NULL && w->avoid != 0 && (w->refused == 0 || may_find_lost_events(w)))
 		l = choose_link(all, w->refused);
 	if (l != NULL)
 		request_events(w, l);
@@ -256,7 +257,9 @@ void watch_take_events(struct client_watches *all, struct link *l, const struct 
 		handle_lost_events(w, ev);
 		return;
 	}
-	w->refused = 0;
+	/* A node without a leader, such as a removed one, may never get the next event. */
+	if (ev->has_leader || ev->next_index != w->next_index)
+		w->refused = 0;
 	w->next_index = ev->next_index;
 	w->next_sub = ev->next_sub;
 	w->cb(w->ctx, ev);
