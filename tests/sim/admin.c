@@ -159,6 +159,8 @@ void admin_run(struct sim *s)
 	s->admin->rng.s = rng_next(&s->rng);
 	s->admin->cuts_stall = s->admin->rng.s % 4 == 0;
 	freeze_faults(s);
+	if (s->plan.old_message != 0) /* a late message would show a link that is cut by now */
+		admin_wait(s, sim_news_us(s));
 	for (unsigned round = 0; round < rounds + s->plan.idle_disks; round++) {
 		if (round >= rounds)
 			admin_break_idle_disk(s);

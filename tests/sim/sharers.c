@@ -8,6 +8,7 @@
 #include <string.h>
 #include "../../fuse/core/locks.h"
 #include "../../src/base/mem.h"
+#include "../../src/store/store.h"
 #include "kernel.h"
 
 #define N_SHARERS  3u /* the number of simulated hosts; the first one reads, and the others write */
@@ -23,6 +24,8 @@ struct sharer {
 	enum step step;
 	uint64_t round, pause_us_max;
 	uint8_t first_read[FILE_BYTES];
+	uint64_t session; /* in which it has got its lock */
+	bool is_broken;   /* an operator has broken the locks since it asked for its own */
 };
 
 struct sim_sharers {
@@ -50,10 +53,25 @@ static void add_fact(struct sim *s, uint64_t round, enum round_fact fact)
 		sim_fail(s, "the holder of a shared lock has seen half of round %llu", ull(round));
 }
 
+/* With a role that may write, the reader gets a lock from the cluster, and so can lose it. */
+static bool has_lost_real_lock(const struct sharer *x)
+{
+	return x->host->right != FS_RIGHT_READ &&
+	       (x->is_broken || !store_session_known(x->host->sim->newest, x->session));
+}
+
+static void note_break(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
+{
+	s->sharers->all[0].is_broken |=
+	        cmd != NULL && cmd->op->kind == FS_OP_LOCK_BREAK && res->err == 0;
+}
+
 static void check_read(struct sharer *x, const struct syscall *call)
 {
 	struct sim *s = x->host->sim;
 
+	if (has_lost_real_lock(x))
+		return;
 	if (call->result == -ESTALE && s->sharers->lock_call == SYSCALL_FLOCK)
 		sim_fail(s, "a shared flock(2) lock has not kept its version of a small file");
 	if (call->result < 0)
@@ -88,6 +106,8 @@ static void on_return(struct process *p)
 	          result);
 	if (x->step == STEP_LOCK && result == -EACCES)
 		sim_fail(s, "%s may not lock the file", x->host->name);
+	if (x->step == STEP_LOCK)
+		x->session = client_session(x->host->client);
 	if (p->call.kind == SYSCALL_READ)
 		check_read(x, &p->call);
 	else if (x->step == STEP_SECOND && result > 0)
@@ -125,6 +145,7 @@ static void take_step(struct process *p)
 		                           .flags = only_reads(x) ? O_RDONLY : O_RDWR | O_CREAT};
 		break;
 	case STEP_LOCK:
+		x->is_broken = false;
 		p->call = (struct syscall){s->sharers->lock_call,
 		                           .flags = only_reads(x) ? F_RDLCK : F_WRLCK,
 		                           .waits = rng_permille(&s->rng, 700)};
@@ -210,6 +231,7 @@ const struct load_kind sharers_load = {
         .locked = (const char *const[]){"+sharers/shared"},
         .n_locked = 1,
         .start = start_sharers,
+        .check = note_break,
         .stop = stop_sharers,
         .free = free_sharers,
 };
