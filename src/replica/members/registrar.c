@@ -8,7 +8,7 @@
 #include "../../roster/callers.h"
 #include "../../store/access.h"
 
-#define PROPOSAL_LOST_MS 1000u /* a proposal that is not in the log after this time is lost */
+#define RETRY_MS         1000u /* pause before a failed proposal is repeated */
 #define CHECK_MS         1000u /* interval of the check for expired hosts and authorities */
 #define NO_KEY_MS        3000u /* how long a leader waits for the authority's key */
 #define AUTHORITY_LEFT_S (365 * 86400) /* replace an authority that expires within this time */
@@ -17,7 +17,7 @@
 struct registrar_moment {
 	raft_term term;
 	uint64_t roster_hash;
-	raft_index conf_index, last_index;
+	raft_index conf_index;
 	uint64_t at_ms;
 };
 
@@ -56,24 +56,25 @@ static struct registrar_moment get_moment(const struct registrar *rg)
 	return (struct registrar_moment){.term = st.term,
 	                                 .roster_hash = trust_applied_hash(rg->trust),
 	                                 .conf_index = st.conf_index,
-	                                 .last_index = st.last.index,
 	                                 .at_ms = core_now_ms(rg->core)};
 }
 
 /* ---- proposing ---- */
 
-static bool is_proposal_recent(const struct registrar *rg)
+/* Whether a roster may still follow the one that trust.h has. */
+static bool is_proposal_pending(const struct registrar *rg)
 {
-	return core_now_ms(rg->core) - rg->proposed.at_ms < PROPOSAL_LOST_MS;
+	return changes_have_roster(rg->changes) ||
+	       store_get_roster(core_store(rg->core)).hash != trust_applied_hash(rg->trust);
 }
 
-/* Whether the last proposal may still be applied. */
-static bool is_proposal_pending(const struct registrar *rg)
+/* Whether the last proposal is recent, and has had no effect yet. */
+static bool must_wait_to_retry(const struct registrar *rg)
 {
 	const struct registrar_moment now = get_moment(rg);
 
 	return rg->proposed.term == now.term && rg->proposed.roster_hash == now.roster_hash &&
-	       (is_proposal_recent(rg) || core_applied(rg->core) < rg->proposed.last_index);
+	       now.at_ms - rg->proposed.at_ms < RETRY_MS;
 }
 
 /* Whether this node leads, and no change of the roster or of the members is in progress. */
@@ -81,9 +82,9 @@ static bool can_propose(const struct registrar *rg)
 {
 	const struct raft_status st = core_status(rg->core);
 
-	return st.role == RAFT_LEADER && !core_is_inactive(rg->core) && !is_proposal_pending(rg) &&
+	return st.role == RAFT_LEADER && !core_is_inactive(rg->core) && !must_wait_to_retry(rg) &&
 	       outline_applied(core_outline(rg->core)).term == st.term && st.conf_index <= st.commit &&
-	       core_conf(rg->core)->n_old == 0 && !core_is_mid_entry(rg->core);
+	       core_conf(rg->core)->n_old == 0 && !core_is_mid_entry(rg->core) && !is_proposal_pending(rg);
 }
 
 /* Whether this leader has found that the applied roster agrees with the present members. */
@@ -256,8 +257,6 @@ bool registrar_work(struct registrar *rg)
 {
 	uint64_t now_ms = core_now_ms(rg->core);
 
-	if (is_proposal_recent(rg)) /* a proposal reaches the log only in a later turn */
-		rg->proposed.last_index = core_status(rg->core).last.index;
 	if (!core_leads(rg->core) || trust_can_sign(rg->trust))
 		rg->no_key_since_ms = 0;
 	else if (rg->no_key_since_ms == 0)

@@ -36,6 +36,7 @@ struct change {
 	/* While the change waits, and `pos` is a tentative entry: when that becomes void. */
 	uint64_t void_at_ms;
 	bool was_tentative;
+	bool sets_roster;
 	struct change *prev, *next;
 };
 
@@ -65,6 +66,7 @@ struct changes {
 
 	struct change *proposed; /* entries that are not applied yet */
 	uint64_t n_proposed;
+	unsigned n_rosters; /* changes with `sets_roster`, in all three lists */
 	uint64_t applied_ns; /* when the last change was applied */
 	struct buf refusal;  /* of the current reply */
 
@@ -84,8 +86,9 @@ struct changes *changes_new(struct core *core, struct gate *gate, struct grants 
 	return ch;
 }
 
-static void free_change(struct change *c)
+static void free_change(struct changes *ch, struct change *c)
 {
+	ch->n_rosters -= c->sets_roster;
 	mem_free(c->ticket.footprint.items);
 	buf_free(&c->payload);
 	buf_free(&c->refusal);
@@ -104,7 +107,7 @@ static void refuse_all(struct changes *ch, struct change **list, int code)
 			client_refuse(c->client, c->request,
 			              c->was_tentative ? RFS_EUNKNOWN : code);
 		gate_release(ch->gate, &c->ticket);
-		free_change(c);
+		free_change(ch, c);
 	}
 	*list = NULL;
 }
@@ -344,7 +347,7 @@ int changes_add(struct changes *ch, struct replica_client *c, const struct wire_
 	wire_put_encoded_command(&ch->bytes, &cmd, r->op_bytes, r->op_len);
 	if (ch->bytes.len - start > RAFT_ENTRY_BYTES_MAX - WIRE_STAMP_BYTES_MAX) {
 		ch->bytes.len = start;
-		free_change(change);
+		free_change(ch, change);
 		return -EFBIG;
 	}
 	add_or_wait(ch, start, change, &r->op);
@@ -355,12 +358,20 @@ int changes_add(struct changes *ch, struct replica_client *c, const struct wire_
 void changes_add_own(struct changes *ch, const struct fs_op *op)
 {
 	const struct store_cmd cmd = {.time_ns = core_date_ns(ch->core), .op = op};
+	struct change *c = new_change(ch);
 	size_t start = ch->bytes.len;
 
 	rfs_check(core_status(ch->core).role == RAFT_LEADER);
 	rfs_check(fs_op_version(op) <= store_version(core_store(ch->core)));
 	wire_put_command(&ch->bytes, &cmd);
-	add_or_wait(ch, start, new_change(ch), op);
+	c->sets_roster = op->kind == FS_OP_ROSTER_SET;
+	ch->n_rosters += c->sets_roster;
+	add_or_wait(ch, start, c, op);
+}
+
+bool changes_have_roster(const struct changes *ch)
+{
+	return ch->n_rosters > 0;
 }
 
 /* The command has no sequence number, so it does nothing else. */
@@ -543,7 +554,7 @@ bool changes_take_request(struct changes *ch, struct raft_pos pos, const struct 
 	if (first->client != NULL)
 		histogram_add(&core_counts(ch->core)->commit,
 		              (core_now_ns(ch->core) - first->arrived_ns) / 1000);
-	free_change(first);
+	free_change(ch, first);
 	return *c != NULL;
 }
 

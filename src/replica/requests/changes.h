@@ -18,6 +18,8 @@ void changes_free(struct changes *ch); /* after changes_fail_all() */
 int changes_add(struct changes *ch, struct replica_client *c, const struct wire_request *r);
 /* Add a change that no client has requested, but the leader itself makes, to the next proposal. */
 void changes_add_own(struct changes *ch, const struct fs_op *op);
+/* Whether such a change has a new roster, and is neither applied nor given up yet. */
+bool changes_have_roster(const struct changes *ch);
 /* Give a session from before FS_VERSION_0_2 to the certificate that uses it. */
 void changes_add_session_owner(struct changes *ch, uint64_t session, struct fs_caller owner);
 void changes_add_version(struct changes *ch, uint32_t version);
