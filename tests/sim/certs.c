@@ -50,6 +50,7 @@ void certs_free(struct sim *s)
 		return;
 	for (unsigned i = 0; i < s->certs->n; i++)
 		roster_free(&s->certs->all[i].roster);
+	roster_free(&s->certs->clone.roster);
 	roster_free(&s->certs->roster);
 	free(s->certs);
 }
@@ -89,8 +90,11 @@ void certs_restore_files(const struct sim_node *v, const struct sim *past)
 
 	if (past->certs == NULL)
 		return;
-	old = &past->certs->all[v->at];
-	h = &v->sim->certs->all[v->at];
+	old = &past->certs->all[v->id - 1];
+	h = cert_host_of(v);
+	if (v->is_clone)
+		*h = (struct cert_host){v->sim, v->at, &v->sim->nodes[v->at],
+		                        .identity = v->sim->certs->all[v->id - 1].identity};
 	roster_free(&h->roster);
 	roster_copy(&h->roster, &old->roster);
 	h->cert = old->cert;
@@ -117,7 +121,7 @@ static void send_to_node(void *node, raft_id to, const struct wire_message *m)
 
 	if (m->type == FRAME_RAFT && m->raft->kind == RAFT_MSG_APPEND_RESP && !m->raft->reject &&
 	    m->raft->pos.index >= all->applied)
-		errand_note_caught_up(&all->all[v->id - 1]);
+		errand_note_caught_up(cert_host_of(v));
 	links_send(node, to, m);
 }
 
@@ -130,7 +134,7 @@ static void note_applied(void *node, const struct raft_entry *e, const struct st
 
 void certs_adapt_shell(struct sim_node *v, struct replica_shell *shell)
 {
-	v->sim->certs->all[v->id - 1].renewal = (struct cert_renewal){0};
+	cert_host_of(v)->renewal = (struct cert_renewal){0};
 	shell->keyring = &sim_keyring;
 	shell->send = send_to_node;
 	shell->answer = links_answer;

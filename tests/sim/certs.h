@@ -150,6 +150,7 @@ struct sim_absence {
 struct sim_certs {
 	struct cert_host all[CERT_HOSTS_MAX];
 	unsigned n;
+	struct cert_host clone; /* see clones.h */
 	struct sim_identity identities[IDENTITIES_MAX];
 	unsigned n_identities;
 	struct sim_token tokens[TOKENS_MAX];
@@ -167,6 +168,11 @@ struct sim_certs {
 	struct raft_conf conf;
 	raft_index applied;
 };
+
+static inline struct cert_host *cert_host_of(const struct sim_node *v)
+{
+	return v->is_clone ? &v->sim->certs->clone : &v->sim->certs->all[v->at];
+}
 
 /* A message in transit. It is the payload of a simulator event of kind SIM_CERTS_TO_NODE or SIM_CERTS_TO_HOST. */
 struct sim_parcel {
@@ -192,7 +198,7 @@ bool certs_have_founders_joined(const struct sim *s);
 bool certs_are_settled(const struct sim *s);
 bool certs_is_outside(const struct sim_node *v); /* its host has left, or has never joined */
 void certs_note_skipped(struct sim *s, int64_t seconds); /* the dates of all nodes have jumped */
-/* Give the host of `v` the files that it has in the repeated run `past`. */
+/* Give the host of `v` the files that it, or its original, has in the repeated run `past`. */
 void certs_restore_files(const struct sim_node *v, const struct sim *past);
 /* Install those callbacks of the replica (`shell`) that handle certificates. Call this each time the node starts. */
 void certs_adapt_shell(struct sim_node *v, struct replica_shell *shell);

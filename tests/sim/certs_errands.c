@@ -198,6 +198,8 @@ static void finish_step(struct cert_host *h, int code)
 			load_note_success(&h->sim->loads[LOAD_ERRANDS]);
 		me->must_go = me->must_go || h->step == remove_node || h->step == revoke_host;
 	}
+	if (cert_host_is_witness(h) && code == -EINVAL && h->sim->now_us > h->sim->began_us)
+		h->must_vote = false; /* it needs two servers */
 	h->sim->totals.turned_away += *h->step == STEP_JOIN && code != 0;
 	/* ENOENT counts as success: the request was a retry, and the first attempt has already removed the node or the
 	 * token. */

@@ -12,13 +12,6 @@
 #include "../../src/tls/issue.h"
 #include "certs.h"
 
-static struct cert_host *host_of(void *node)
-{
-	const struct sim_node *v = node;
-
-	return &v->sim->certs->all[v->id - 1];
-}
-
 static uint64_t now_ms(const struct cert_host *h)
 {
 	return (h->node != NULL ? node_now_us(h->node) : h->sim->now_us) / 1000;
@@ -50,7 +43,7 @@ static bool can_sign(const struct authority *a)
 
 static int create_authority(void *node, struct authority *a, struct rfs_err *err)
 {
-	struct cert_host *h = host_of(node);
+	struct cert_host *h = cert_host_of(node);
 	uint64_t number = h->identity->authority = ++h->sim->certs->n_authorities;
 
 	(void)err;
@@ -68,10 +61,10 @@ static int sign_cert(void *node, const struct authority *a, const struct roster_
 
 	(void)err;
 	rfs_check(can_sign(a));
-	watch_signing(host_of(node), h);
+	watch_signing(cert_host_of(node), h);
 	cert_name_uri(&name, uri);
 	(void)snprintf(cert, ROSTER_PEM_BYTES, "%llu %lld %s %s", ull(keyring_authority(a->key)),
-	               (long long)keyring_date_s(host_of(node)) + AUTHORITY_CERT_DAYS * DAY_S,
+	               (long long)keyring_date_s(cert_host_of(node)) + AUTHORITY_CERT_DAYS * DAY_S,
 	               h->key, uri);
 	return 0;
 }
@@ -102,7 +95,7 @@ bool keyring_descends(const struct roster *r, uint64_t authority, uint64_t ances
 
 static void load_authority_key(void *node, char key[ROSTER_PEM_BYTES])
 {
-	memcpy(key, host_of(node)->authority_key, ROSTER_PEM_BYTES);
+	memcpy(key, cert_host_of(node)->authority_key, ROSTER_PEM_BYTES);
 }
 
 /* Save the private key of the certificate authority. Sometimes crash the node instead. If this node has just created
@@ -110,11 +103,9 @@ static void load_authority_key(void *node, char key[ROSTER_PEM_BYTES])
 static void save_authority_key(void *node, const char *key)
 {
 	struct sim_node *v = node;
-	struct cert_host *own = host_of(v);
+	struct cert_host *own = cert_host_of(v);
 	const struct roster *r = &own->roster;
 
-	if (v->is_clone)
-		return;
 	if (sim_strikes(v->sim, &v->sim->plan.key_crash)) {
 		v->failed = true;
 		return;
@@ -160,17 +151,17 @@ static void take_cert(struct cert_host *h, const char *text)
 
 static const char *get_own_key(void *node)
 {
-	return host_of(node)->identity->key;
+	return cert_host_of(node)->identity->key;
 }
 
 static bool needs_cert(void *node)
 {
-	return keyring_needs_cert(host_of(node));
+	return keyring_needs_cert(cert_host_of(node));
 }
 
 static void use_cert(void *node, const char *cert)
 {
-	take_cert(host_of(node), cert);
+	take_cert(cert_host_of(node), cert);
 }
 
 /* ---- the replica's callbacks for the roster of certificates and for connections ---- */
@@ -185,12 +176,12 @@ static void save_roster(struct cert_host *h, const struct roster *r)
 
 static const struct roster *get_roster(void *node)
 {
-	return &host_of(node)->roster;
+	return &cert_host_of(node)->roster;
 }
 
 static void use_roster(void *node, const struct roster *r)
 {
-	save_roster(host_of(node), r);
+	save_roster(cert_host_of(node), r);
 	links_close_unlisted(node);
 }
 

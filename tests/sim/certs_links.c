@@ -83,7 +83,7 @@ void links_close_unlisted(struct sim_node *v)
 	struct sim_certs *all = v->sim->certs;
 
 	for (unsigned from = 0; from < v->sim->plan.nodes; from++)
-		if (!links_trusts(&all->all[v->at], &all->all[from]))
+		if (!links_trusts(cert_host_of(v), &all->all[from]))
 			connection_cut(&v->sim->nodes[from], v);
 }
 
@@ -96,8 +96,8 @@ bool links_may_connect(const struct sim_node *from, const struct sim_node *to)
 {
 	const struct sim_certs *all = from->sim->certs;
 
-	return all == NULL || (links_trusts(&all->all[from->id - 1], &all->all[to->at]) &&
-	                       links_accepts(&all->all[to->at], &all->all[from->id - 1]));
+	return all == NULL || (links_trusts(cert_host_of(from), &all->all[to->at]) &&
+	                       links_accepts(&all->all[to->at], cert_host_of(from)));
 }
 
 /* Send the roster of certificates to another node. As with TCP, the message can only be lost together with its

@@ -73,16 +73,29 @@ static struct replica_run run_of(const struct sim_node *v, uint64_t connection)
 	                            (const void *)(uintptr_t)connection};
 }
 
+/* Whether the original has a new disk, in a cluster whose certificates show the clone that it is the same node. */
+static bool is_rebuilt_beside(const struct sim_node *clone)
+{
+	return clone->sim->certs != NULL &&
+	       clone->sim->nodes[clone->id - 1].incarnation != clone->incarnation;
+}
+
 static void check_clone_hello(const struct sim_node *v, const struct sim_node *clone)
 {
 	const struct acquaintance *original = find_acquaintance(v, (unsigned)clone->id - 1);
 
 	/* If the original has a new disk, the incarnations keep the two apart. */
-	if (original->accepted.conn != NULL && original->accepted.incarnation == clone->incarnation && sim_true_us(v->sim) - original->heard_us < ANSWER_US)
+	if (original->accepted.conn != NULL &&
+	    original->accepted.incarnation == clone->incarnation &&
+	    sim_true_us(v->sim) - original->heard_us < ANSWER_US)
 		sim_fail(v->sim,
 		         "node %u accepts the clone of node %llu, although the original answers",
 		         v->at + 1, ull(clone->id));
 	v->sim->totals.clones_accepted++;
+	/* If the clone greets a node before the rebuilt original does, that node says that the original has lost its data.
+	 * The operator then rebuilds it once more (docs/internals/rare-cases.md). */
+	if (is_rebuilt_beside(clone) && !raft_conf_is_voter(&v->sim->certs->conf, clone->id))
+		v->sim->certs->all[clone->id - 1].added_incarnation = clone->incarnation;
 }
 
 bool clones_accept_hello(struct sim_node *v, struct sim_node *from)
@@ -178,7 +191,8 @@ static void probe_original(struct sim *s)
 {
 	struct sim_clones *all = s->clones;
 
-	if (all->inherited_run != 0 && s->now_us >= all->start_us + PROBE_US && all->clone->up &&
+	if (all->clone != NULL && (all->inherited_run != 0 || is_rebuilt_beside(all->clone)) &&
+	    s->now_us >= all->start_us + PROBE_US && all->clone->up &&
 	    node_takes_part(&s->nodes[all->clone->id - 1]))
 		replica_set_original_found(all->clone->replica, true);
 }

@@ -309,6 +309,11 @@ static void hanging_disk(struct sim *s, struct sim_node *v, struct rng *r)
 
 static bool can_lose_data(struct sim *s, const struct sim_node *v)
 {
+	const struct raft_member *m = s->certs != NULL ? raft_conf_member(&s->certs->conf, v->id) : NULL;
+
+	/* The leader may be about to make it one of two voters. */
+	if (m != NULL && m->promote && s->certs->conf.n_voters == 1)
+		return false;
 	return node_has_sound_data(v) && !v->absent && certs_are_settled(s) && operator_may_lose(s, v);
 }
 

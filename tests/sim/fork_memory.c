@@ -29,6 +29,7 @@ struct process {
 	struct {
 		struct raft_pos pos; /* of the state in the peer's last comparison */
 		enum recall recall;
+		uint64_t incarnation; /* of the peer, when it sent `pos` */
 		raft_index sent_difference;
 	} peers[SIM_NODES_MAX];
 };
@@ -193,8 +194,10 @@ void fork_memory_received(const struct sim_node *v, raft_id from, const struct w
 {
 	struct fork_memory *m = find_model(v);
 
-	if (m == NULL || !m->process.compares)
+	/* A node that has lost its disk is ignored until it is added again. */
+	if (m == NULL || !m->process.compares || v->sim->nodes[from - 1].lost)
 		return;
+	m->process.peers[from - 1].incarnation = v->sim->nodes[from - 1].incarnation;
 	m->process.peers[from - 1].pos = c->state.pos;
 	m->process.peers[from - 1].recall = fork_memory_recall(v, c->state.pos, c->state.digest);
 }
@@ -210,7 +213,8 @@ void fork_memory_sent(const struct sim_node *v, raft_id to, const struct wire_co
 	m->process.compares = true;
 	m->process.peers[to - 1].recall = RECALL_NOTHING;
 	m->process.peers[to - 1].sent_difference = c->differs_at;
-	if (recall == RECALL_NOTHING || c->differs_at != 0 || v->spoiled)
+	if (recall == RECALL_NOTHING || c->differs_at != 0 || v->spoiled ||
+	    m->process.peers[to - 1].incarnation != v->sim->nodes[to - 1].incarnation)
 		return;
 	if (recall == RECALL_OTHER || !c->confirms)
 		sim_fail(v->sim, "node %u does not notice that node %llu %s after entry %llu",

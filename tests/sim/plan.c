@@ -31,6 +31,8 @@ static void fit_nodes(struct sim_plan *p)
 	if (p->witness + p->absence != 0)
 		p->founders = MAX(p->founders, SIM_WITNESS);
 	p->nodes = changes_members ? MAX(p->nodes, p->founders) : p->founders;
+	if (p->errand_every_us != 0 && p->fork + p->forge + p->recover != 0) /* these wait until all nodes vote */
+		p->nodes = p->founders;
 	if (p->clone != 0) /* it needs a place */
 		p->nodes = MIN(p->nodes, SIM_NODES_MAX - 1);
 	if (p->admin != 0 && p->witness != 0) /* the administrator expects each node to vote */

@@ -123,9 +123,10 @@ void replay_clone_node(struct sim_node *clone, const struct sim_node *original, 
 	clone->is_clone = true;
 	take_snapshot(&past->nodes[original->at], with_memory, r);
 	exchange_nodes(clone, &past->nodes[original->at]);
-	sim_free(past);
 	clone->is_clone = true;
 	clone->at = (unsigned)s->plan.nodes;
+	certs_restore_files(clone, past);
+	sim_free(past);
 	node_set_port(clone, (uint16_t)(clone->at + 1));
 	if (clone->up)
 		thaw_node(clone);
