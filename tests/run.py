@@ -7,7 +7,6 @@ Environment:
                        while a core is idle, up to 3 for each core, or 2 with sanitizers; at most 12)
   E2E_ONLY             a regular expression for the names of the end-to-end tests to run, instead of those of the suite
   SIM_SEEDS            a..b: the seeds to run, instead of those of the suite
-  SIM_FRESH            N or N:FAMILY: run N seeds of each family from a random seed on, instead of those of the suite
   EMULATOR             a program that runs the unit tests and the simulator of another architecture
   UNIT_EXCEPT          the programs with unit tests to leave out
 """
@@ -34,7 +33,6 @@ from results import Result, print_failures  # noqa: E402
 B = os.environ.get("B") or "build/release"
 EMULATOR = shlex.split(os.environ.get("EMULATOR", ""))
 CORES = len(os.sched_getaffinity(0))
-SIM_PARTS = 10
 PROGRESS_SECONDS = 20  # between two lines, if the output is no terminal
 
 
@@ -155,22 +153,23 @@ def run_golden(tier):
 
 def run_sim(tier):
     """All seeds together count as one test that passes, but each seed that fails is one failure."""
-    simulator, seeds, fresh = [*EMULATOR, f"{B}/simulator"], os.environ.get("SIM_SEEDS"), os.environ.get("SIM_FRESH")
-    choice = ["--fresh", fresh] if fresh else ["--seeds", seeds] if seeds else ["--suite", tier.suite]
-    counts = []
+    simulator, seeds = [*EMULATOR, f"{B}/simulator"], os.environ.get("SIM_SEEDS")
 
-    def run_part(part):
-        argv = [*simulator, *choice, "--part", f"{part}/{SIM_PARTS}"]
+    def run_seeds(choice):
+        argv = [*simulator, *choice, "--jobs", str(CORES)]
         status, output = PROCESSES.run(["nice", "-n", "5", *argv])
-        counts.extend(map(int, re.findall(r"^sim: (\d+) passed", output, re.M)))
-        failures = [Result(f"seed {seed}", "FAIL", message=message, repeat=f"{shlex.join(simulator)} {options}") for seed, message, options
-                    in re.findall(r"^seed (\d+) FAILED (.*?)\n  replay: simulator ([^\n]*)", output, re.M | re.S)]
-        return with_end(failures, "the simulator", status, output, shlex.join(argv)) if status else []
+        passed = sum(map(int, re.findall(r"^sim: (\d+) passed", output, re.M)))
+        pairs = "".join(re.findall(r"^pairs:( \d+ of \d+ pairs of load and fault have met)", output, re.M))
+        tier.remark = f"({passed} seeds passed{';' if pairs else ''}{pairs})"
+        results = [Result(f"seed {seed}", "FAIL", message=message, repeat=f"{shlex.join(simulator)} {options}") for seed, message, options
+                   in re.findall(r"^seed (\d+) FAILED (.*?)\n  replay: simulator ([^\n]*)", output, re.M | re.S)]
+        results += [Result("the simulator's coverage", "FAIL", message=message, repeat=shlex.join(argv))
+                    for message in re.findall(r"^coverage FAILED: (.*)", output, re.M)]
+        if passed and status == 0:
+            results.append(Result("the simulator", "ok"))
+        return with_end(results, "the simulator", status, output, shlex.join(argv))
 
-    tier.run_steps(run_part, range(1, SIM_PARTS + 1), CORES)
-    tier.remark = f"({sum(counts)} seeds passed)"
-    if not tier.results:
-        tier.results = with_end([Result("the simulator", "ok")] if sum(counts) else [], "the simulator", 0, "", shlex.join(sys.argv))
+    tier.run_steps(run_seeds, [["--seeds", seeds] if seeds else ["--suite", tier.suite]], 1)
 
 
 def run_e2e(tier):

@@ -14,12 +14,12 @@ LAST_RELEASE := 1.0.0
 ## sim: the cluster simulator over SEEDS=a..b
 sim: deps-test
 	@$(MAKE) $(PARALLEL) $(SIM)
-	$(SIM) --seeds $(SEEDS)
+	$(SIM) --seeds $(SEEDS) --jobs $$(nproc)
 
-## sim-fresh: FRESH=2000 random seeds of each family of the simulator; FRESH=2000:rollbacks: of one family
+## sim-fresh: FRESH=3000 random seeds of the simulator; FRESH=3000:rollback,locks: with these settings
 sim-fresh: deps-test
 	@$(MAKE) $(PARALLEL) $(SIM)
-	@B='$(B)' SIM_FRESH='$(or $(FRESH),2000)' tests/run.py sim
+	$(SIM) --jobs $$(nproc) --fresh $(subst :, --set ,$(or $(FRESH),3000))
 
 ## mutants: does the simulator find each of the defects in tests/mutants? (also: sim-mutants)
 mutants sim-mutants: deps-test
