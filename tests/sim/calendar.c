@@ -29,6 +29,11 @@ static void pause_all(struct sim *s)
 	editors_note_pause(s);
 }
 
+int64_t calendar_right_date_us(const struct sim_node *v)
+{
+	return (int64_t)node_date_us(v) - (v->clock.has_wrong_date ? WRONG_US : 0);
+}
+
 static void set_date(struct sim_node *v, bool is_wrong)
 {
 	if (v->clock.has_wrong_date == is_wrong)

@@ -92,10 +92,17 @@ static void check_clone_hello(const struct sim_node *v, const struct sim_node *c
 		         "node %u accepts the clone of node %llu, although the original answers",
 		         v->at + 1, ull(clone->id));
 	v->sim->totals.clones_accepted++;
-	/* If the clone greets a node before the rebuilt original does, that node says that the original has lost its data.
-	 * The operator then rebuilds it once more (docs/internals/rare-cases.md). */
-	if (is_rebuilt_beside(clone) && !raft_conf_is_voter(&v->sim->certs->conf, clone->id))
-		v->sim->certs->all[clone->id - 1].added_incarnation = clone->incarnation;
+}
+
+/* If the leader meets the clone before the rebuilt original, it says that the original has lost its data. The operator
+ * then rebuilds that node once more (docs/internals/rare-cases.md). */
+void clones_note_refusal(const struct sim_node *by, const struct sim_node *refused)
+{
+	const struct sim_node *clone = by->sim->clones != NULL ? by->sim->clones->clone : NULL;
+
+	if (clone != NULL && clone != refused && clone->id == refused->id &&
+	    is_rebuilt_beside(clone) && node_leads(by))
+		cert_host_of(refused)->added_incarnation = clone->incarnation;
 }
 
 bool clones_accept_hello(struct sim_node *v, struct sim_node *from)

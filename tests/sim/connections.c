@@ -83,8 +83,12 @@ static bool accepts_hello(struct sim_node *to, struct sim_node *from)
 	const struct sim_node *member = &from->sim->nodes[from->id - 1];
 	struct rfs_err err = {0};
 
-	if (replica_accept_node(to->replica, from->id, from->incarnation, &err) != 0 ||
-	    !clones_accept_hello(to, from))
+	if (replica_accept_node(to->replica, from->id, from->incarnation, &err) != 0) {
+		if (err.code == RFS_EIDENTITY)
+			clones_note_refusal(to, from);
+		return false;
+	}
+	if (!clones_accept_hello(to, from))
 		return false;
 	to->connected[member->at] = from->incarnation;
 	to->greeted[from->at] = from->dialed[to->at];

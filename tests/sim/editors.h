@@ -18,7 +18,7 @@
 
 /* Beside a flood of changes, a pause has this length. After a longer one, the leader would no longer treat the flooded
  * files as constantly changing. */
-#define HOG_PAUSE_S 35
+#define HOG_PAUSE_S 65
 
 /* The ways in which the simulated clients can flood the history with changes. sim_plan.hog selects one. */
 enum hog_kind {

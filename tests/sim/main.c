@@ -8,7 +8,6 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
-#include <time.h> /*TMP*/
 #include <unistd.h>
 #include "../../src/base/check.h"
 #include "../../src/base/clock.h"
@@ -71,7 +70,6 @@ static void run_seed(const struct options *o, struct progress *p, uint64_t seed,
 	s->verbose = o->verbose;
 	plan_describe(&plan, text);
 	sim_trace(s, "plan: %s", text);
-	clock_t c0 = clock(); /*TMP*/
 	if (!sim_run(s)) {
 		p->failed++;
 		(void)dprintf(STDOUT_FILENO,
@@ -80,7 +78,6 @@ static void run_seed(const struct options *o, struct progress *p, uint64_t seed,
 		              settings[0] != '\0' ? " --set " : "", settings);
 		return;
 	}
-	if (getenv("COST")) printf("cost %ld %llu %s\n", clock() - c0, ull(seed), text); /*TMP*/
 	p->passed++;
 	p->simulated_us += s->now_us;
 	if (settings == o->settings) /* kept plans do not count towards the minimums */

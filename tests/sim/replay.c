@@ -96,7 +96,9 @@ void replay_restore_nodes(struct sim *s, uint64_t at_us, unsigned nodes, unsigne
 		if (s->plan.rollback != 0 && past->nodes[i].role == RAFT_LEADER)
 			with_memory &= ~(1u << i);
 		take_snapshot(&past->nodes[i], (with_memory >> i & 1) != 0, &s->rollbacks->rng);
+		s->rollbacks->nodes[i].date_lag_us += calendar_right_date_us(v);
 		exchange_nodes(v, &past->nodes[i]);
+		s->rollbacks->nodes[i].date_lag_us -= calendar_right_date_us(v);
 		certs_restore_files(v, past);
 		sim_trace(s, "node %u: goes back to its %s at %.3f", i + 1,
 		          v->up ? "memory and disk" : "disk", (double)at_us / 1000);

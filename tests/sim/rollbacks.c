@@ -176,6 +176,7 @@ static bool roll_back_followers(struct sim *s)
 		rfs_check(raft_get_peer(leader->raft, i + 1, &peer));
 		held = min_u64(peer.match, raft_get_status(leader->raft).commit);
 		all->nodes[i] = (struct rollback_node){
+		        .date_lag_us = all->nodes[i].date_lag_us,
 		        .has_gone_back = true,
 		        .is_unreached = true,
 		        .forgotten = held != 0 ? s->watch->committed[held] : NULL};
@@ -350,6 +351,10 @@ void rollbacks_work(struct sim *s)
 	struct sim_rollbacks *all = s->rollbacks;
 
 	sim_post(s, TICK_US, SIM_ROLLBACKS, 0);
+	for (unsigned i = 0; s->calm && i < s->plan.nodes; i++) {
+		s->nodes[i].clock.date_us += all->nodes[i].date_lag_us;
+		all->nodes[i].date_lag_us = 0;
+	}
 	if (end_absences(s) || !s->calm)
 		all->quiet_since_us = s->now_us;
 	if (s->now_us < s->began_us || all->earliest_us < s->began_us ||

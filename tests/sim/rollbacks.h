@@ -29,6 +29,7 @@ struct rollback_node {
 	/* Connections are numbered in the order of their creation. Those of this node with a lower number were closed
 	 * by its last rollback. */
 	uint64_t first_connection;
+	int64_t date_lag_us; /* its date has gone back with its memory, until the faults end */
 
 	/* Only in simulations with the setting `rollback`: */
 	bool has_gone_back;
@@ -53,7 +54,7 @@ struct rollback_node {
 	const struct fork_state *best;
 	/* A restart has undone applied entries, and the node has then continued on another branch of the fork. */
 	bool has_changed_side;
-	bool is_rebuilt; /* after the fork */
+	bool is_rebuilt;            /* after the fork */
 	struct fork_memory *memory; /* NULL until the node starts */
 	/* That of the same node in the replayed simulation; valid only during a rollback. */
 	const struct fork_memory *replayed_memory;

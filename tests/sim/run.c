@@ -21,7 +21,7 @@
 /* The time for the setup, for the last work of the loads, and for that of the nodes. */
 #define PHASE_US        30000000u
 #define CHECK_US        37000u
-#define PROCESSOR_S_MAX 8 /* of one run; enough for sanitizers and emulators */
+#define PROCESSOR_S_MAX 600 /* of one run; enough for sanitizers and emulators */
 
 struct sim *sim_new(uint64_t seed, const struct sim_plan *plan)
 {

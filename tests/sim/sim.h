@@ -262,6 +262,7 @@ void reference_apply(struct sim *s, const struct raft_entry *e, const struct sto
 void calendar_start(struct sim *s);
 /* Let time pass on all machines, as if nothing had happened meanwhile. */
 void calendar_pass_time(struct sim *s, uint64_t us);
+int64_t calendar_right_date_us(const struct sim_node *v); /* without the fault `wrong_date` */
 bool calendar_has_old_release(const struct sim *s); /* for a node that starts now */
 bool calendar_is_upgrading(const struct sim *s);    /* some node has an old protocol version */
 

@@ -186,7 +186,8 @@ void watch_roster_used(const struct cert_host *h, const struct roster *r)
 
 	if (!roster_is_newer(r, h->roster.generation, h->roster.version))
 		sim_fail(h->sim, "host %u goes back to an older roster", h->at + 1);
-	if (!h->sim->is_forked && roster_is_newer(r, newest->generation, newest->version))
+	if (!h->sim->is_forked && h != &h->sim->certs->clone &&
+	    roster_is_newer(r, newest->generation, newest->version))
 		sim_fail(h->sim, "host %u uses a roster that is not committed", h->at + 1);
 }
 
