@@ -7,6 +7,7 @@
 #include "../../src/raftctl/doctor/diagnose.h"
 #include "../../src/replica/core/witness.h"
 #include "admin.h"
+#include "connections.h"
 
 #define SET_TEXT(field, ...) (void)snprintf(field, sizeof(field), __VA_ARGS__)
 
@@ -50,6 +51,13 @@ void admin_wait(struct sim *s, uint64_t us)
 
 /* ---- asking all nodes for their status ---- */
 
+static bool is_refused(const struct sim_node *from, const struct sim_node *to)
+{
+	const int rc = try_to_connect(from, to);
+
+	return rc == RFS_EIDENTITY || (rc == 0 && connection_was_refused(from, to));
+}
+
 static void fetch_status(struct sim_node *v, bool is_for_witness, struct wire_status *st)
 {
 	static struct wire_status all;
@@ -57,6 +65,8 @@ static void fetch_status(struct sim_node *v, bool is_for_witness, struct wire_st
 	all = (struct wire_status){0};
 	node_begin_turn(v);
 	replica_get_status(v->replica, &all);
+	for (struct wire_member *m = all.members; m < all.members + all.n_members; m++)
+		m->is_refused = !m->up && is_refused(v, &v->sim->nodes[m->id - 1]);
 	if (is_for_witness && !node_is_witness(v))
 		witness_redact_status(&all, st);
 	else

@@ -17,6 +17,7 @@ struct connection {
 	 * that it has no connection, and to_life is 0 if the connection was cut. */
 	uint64_t from_life, to_life;
 	uint64_t dial_at_us;
+	uint64_t refused_life; /* the sender's life if its last hello was refused, or else 0 */
 };
 
 struct sim_connections {
@@ -37,6 +38,11 @@ static bool seems_open(const struct sim_node *from, const struct sim_node *to)
 bool connection_is_open(const struct sim_node *from, const struct sim_node *to)
 {
 	return seems_open(from, to) && to->up && connection_of(from, to)->to_life == to->life;
+}
+
+bool connection_was_refused(const struct sim_node *from, const struct sim_node *to)
+{
+	return connection_of(from, to)->refused_life == from->life;
 }
 
 static bool is_blocked(const struct sim_node *from, const struct sim_node *to)
@@ -83,12 +89,11 @@ static bool accepts_hello(struct sim_node *to, struct sim_node *from)
 	const struct sim_node *member = &from->sim->nodes[from->id - 1];
 	struct rfs_err err = {0};
 
-	if (replica_accept_node(to->replica, from->id, from->incarnation, &err) != 0) {
-		if (err.code == RFS_EIDENTITY)
-			clones_note_refusal(to, from);
-		return false;
+	if (replica_accept_node(to->replica, from->id, from->incarnation, &err) == RFS_EIDENTITY) {
+		connection_of(from, to)->refused_life = from->life;
+		clones_note_refusal(to, from);
 	}
-	if (!clones_accept_hello(to, from))
+	if (err.code != 0 || !clones_accept_hello(to, from))
 		return false;
 	to->connected[member->at] = from->incarnation;
 	to->greeted[from->at] = from->dialed[to->at];
@@ -103,9 +108,13 @@ bool connection_greet(struct sim_node *from, struct sim_node *to)
 {
 	bool is_accepted;
 
-	if (!node_takes_part(from) || !node_takes_part(to) || is_blocked(from, to) ||
-	    !links_may_connect(from, to))
+	connection_of(from, to)->refused_life = 0;
+	if (!node_takes_part(from) || !node_takes_part(to) || is_blocked(from, to))
 		return false;
+	if (!links_may_connect(from, to)) {
+		connection_of(from, to)->refused_life = from->life;
+		return false;
+	}
 	from->dialed[to->at] = ++from->sim->n_connections;
 	node_begin_turn(to);
 	is_accepted = accepts_hello(to, from);

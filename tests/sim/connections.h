@@ -9,6 +9,8 @@
 void connections_start(struct sim *s);
 /* Whether both ends still have the connection. */
 bool connection_is_open(const struct sim_node *from, const struct sim_node *to);
+/* Whether the last exchange of certificates and hellos has ended with a refusal. */
+bool connection_was_refused(const struct sim_node *from, const struct sim_node *to);
 /* End the connection. `from` notices that soon, and connects again. */
 void connection_cut(const struct sim_node *from, const struct sim_node *to);
 /* The same, but `from` notices it now if it runs. Do not call this during a turn of `from`. */
