@@ -157,6 +157,27 @@ START_TEST(test_changes_that_all_nodes_lack_are_reported_as_lost)
 }
 END_TEST
 
+/* The last one or two nodes were removed after change 4. The others have deleted the changes 5 to 14. */
+START_TEST(test_nodes_without_a_leader_do_not_keep_a_watch_from_skipping_lost_changes)
+{
+	const uint64_t n_members = 3 - (uint64_t)_i;
+
+	change(4);
+	for (uint64_t id = 1; id <= 3; id++) {
+		fake_node(f, id)->leaderless = id > n_members;
+		fake_node(f, id)->events_from = id > n_members ? 0 : 15;
+	}
+	begin_at(5);
+	RUN_UNTIL(lost_to != 0);
+	ck_assert_uint_gt(fake_node(f, 3)->n_watches, 0);
+	ck_assert_uint_eq(lost_from, 5);
+	ck_assert_uint_eq(lost_to, 14);
+	change(16);
+	RUN_UNTIL(last == 20);
+	ck_assert_uint_eq(n_told, 6);
+}
+END_TEST
+
 START_TEST(test_a_watch_may_end_in_its_own_callback)
 {
 	change(5);
@@ -211,6 +232,9 @@ int main(void)
 	tcase_add_test(t, test_a_watch_leaves_a_silent_node_and_one_without_a_leader);
 	tcase_add_test(t, test_changes_that_one_node_lacks_come_from_another);
 	tcase_add_test(t, test_changes_that_all_nodes_lack_are_reported_as_lost);
+	tcase_add_loop_test(
+	        t, test_nodes_without_a_leader_do_not_keep_a_watch_from_skipping_lost_changes, 1,
+	        3);
 	tcase_add_test(t, test_a_watch_may_end_in_its_own_callback);
 	tcase_add_test(t, test_the_latest_changes_can_be_requested_once);
 	return run_suite(s);
