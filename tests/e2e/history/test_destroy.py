@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from disks import MIB, SmallDisk
 from etcd_api import api_cluster
 from harness import check, equal, errno_of, limit, program, sanitizer_env, slow, text_of, wait_for
-from saved_copies import IMPATIENT, wait_saved
+from saved_copies import IMPATIENT, is_stale, wait_saved
 
 LZ4 = ctypes.CDLL("liblz4.so.1")
 
@@ -132,3 +132,23 @@ def test_a_destroyed_value_is_in_no_file(env):
         cluster.wait_ready()
         check(all("removing old values" not in cluster.nodes[id].said().rsplit("recovered: ", 1)[1] for id in cluster.ids),
               "a node repeats a finished scrub after a restart")
+
+
+def test_the_saved_copy_has_no_old_value_after_an_outage(env):
+    """The mount may have missed a `raftctl destroy`. The test runs none, because its event could still arrive, and would
+    then remove the value too."""
+    markers = {"old": secrets.token_hex(16).encode()}
+    with env.cluster(1) as cluster:
+        mount = cluster.mount("a", f"{IMPATIENT},saved={env.dir}/saved")
+
+        def saves_old_value():
+            for value in (markers["old"], "new"):
+                cluster.ctl("set", "password", value)
+                wait_saved(cluster, mount)
+            return find(env.dir / "saved", markers)
+
+        wait_for(saves_old_value, 10, "an old value in the file of the saved copy")
+        cluster.pause(1)
+        wait_for(lambda: is_stale(mount.path), 10, "stale reads")
+        cluster.resume(1)
+        wait_for(lambda: markers["old"] not in (env.dir / "saved/copy").read_bytes(), 10, "a file without the old value")
