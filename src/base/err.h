@@ -32,7 +32,7 @@ enum rfs_code {
 /* An error code and its message. `msg` is "" while `code` is 0. */
 struct rfs_err {
 	int code;
-	/* With RFS_EIDENTITY: the other end has no certificate that this program trusts. */
+	/* With RFS_EIDENTITY: the other end is not the dialled node, or has no certificate that this program trusts. */
 	bool is_stranger;
 	char msg[512];
 };

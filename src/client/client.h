@@ -329,7 +329,7 @@ struct client_info {
 	char passed_on_why[80];
 	bool is_revoked;      /* the certificate is revoked; `last_error` says so */
 	int refused;          /* error code if every node that answers refuses this client, or 0 */
-	/* With `refused`: this client trusts none of these nodes, as after a restore at their addresses. */
+	/* With `refused`: only other or untrusted nodes answer at the addresses, as after a move or a restore. */
 	bool finds_only_strangers;
 	char last_error[256]; /* the last error of a connection, request or session; "": none */
 };

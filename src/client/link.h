@@ -37,7 +37,7 @@ struct link {
 	bool named_cluster;
 	bool tried;       /* the last connection has ended or failed, and no new one is ready */
 	int refused;      /* RFS_EIDENTITY or RFS_EVERSION: the node refuses this client */
-	bool is_stranger; /* the node has no certificate that this client trusts */
+	bool is_stranger; /* see rfs_err.is_stranger */
 	uint64_t dial_at_ms, dialed_ms; /* time of the next and of the last attempt to connect */
 	uint64_t down_ms;               /* time when the connection was lost */
 	/* The upper limit of the pause before the next attempt to connect. retry_ms() doubles it after each failure. */

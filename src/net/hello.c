@@ -12,6 +12,10 @@
 #include "owner.h"
 #include "revocation.h"
 
+/* The beginning of the refusal of a hello that was meant for another node. Released nodes mark that refusal only by this
+ * text, so it must not change. */
+#define WRONG_NODE_PREFIX "this is node "
+
 struct versions {
 	uint32_t min, max;
 };
@@ -203,7 +207,7 @@ static int check_hello(const struct net_conn *c, const struct wire_hello *h, uin
 		        "this node belongs to cluster \"%s\", the connecting program to \"%s\"",
 		        self->hello.cluster, h->cluster);
 	if (h->to_node != 0 && h->to_node != self->hello.node_id)
-		return rfs_err_set(err, RFS_EIDENTITY, "this is node %llu, not node %llu",
+		return rfs_err_set(err, RFS_EIDENTITY, WRONG_NODE_PREFIX "%llu, not node %llu",
 		                   (unsigned long long)self->hello.node_id,
 		                   (unsigned long long)h->to_node);
 	if (h->node_id != 0 && h->node_id == self->hello.node_id)
@@ -360,6 +364,17 @@ static bool cert_is_for_node(const struct net_conn *c, uint64_t node_id)
 	return c->tls == NULL || tls_stream_peer(c->tls, &none)->node_id == node_id;
 }
 
+static void fail_with_refusal(struct net_conn *c, const struct wire_hello_reply *r)
+{
+	struct rfs_err err;
+
+	(void)rfs_err_set(&err, r->code, "%s: refused: %s", c->peer.name, r->text);
+	err.is_stranger = r->code == RFS_EIDENTITY &&
+	                  (c->peer.witness != 0 ||
+	                   strncmp(r->text, WRONG_NODE_PREFIX, strlen(WRONG_NODE_PREFIX)) == 0);
+	conn_end(c, &err);
+}
+
 static void handle_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 {
 	struct versions own = own_versions(c->self, &c->self->hello);
@@ -379,7 +394,7 @@ static void handle_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 	if (revocation_reason(c->self->revocation) != NULL)
 		conn_fail(c, RFS_EIDENTITY, "%s", revocation_reason(c->self->revocation));
 	else if (r->code != 0)
-		conn_fail(c, r->code, "refused: %s", r->text);
+		fail_with_refusal(c, r);
 	else if (check_owner(c, &err) != 0)
 		conn_fail(c, err.code, "%s", err.msg);
 	else if (legacy_is_hello_reply(r, c->self->was_migrated))

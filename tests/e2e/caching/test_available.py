@@ -158,6 +158,20 @@ def test_a_host_that_the_nodes_refuse_does_not_read_its_saved_copy(env):
         wait_for(lambda: errno_of((mount / "color").read_text) == "ETIMEDOUT", 10, "reads to fail")
 
 
+def test_the_saved_copy_is_read_while_a_node_answers_at_the_address_of_another(env):
+    with env.cluster(3) as cluster:
+        cluster.ctl("set", "color", "blue")
+        mount = cluster.mount("a", f"{IMPATIENT},saved={env.dir}/saved")
+        wait_saved(cluster, mount)
+        cluster.kill(*cluster.ids)
+        first, second = (f"port = {cluster.ports[id]}\n" for id in (1, 2))
+        swapped = {first: second, second: first}
+        cluster.toml.write_text("".join(swapped.get(line, line) for line in cluster.toml.read_text().splitlines(True)))
+        cluster.start(2)
+        wait_for(lambda: "this is node 2, not node 1" in mount.proc.said(), 10, "the mount to reach the wrong node")
+        equal((mount / "color").read_text(), "blue", "a read without a quorum")
+
+
 def test_a_subdir_is_mounted_before_its_node_starts(env):
     with env.cluster() as cluster:
         cluster.ctl("set", "app/color", "blue")
