@@ -19,6 +19,8 @@
 #define ACCESS_NAME_BYTES_MAX  63u /* the longest name of a group or a certificate */
 #define ACCESS_EVERYONE        "everyone"
 
+#define ACCESS_NEW_ZONE_INODES_MAX 50000u /* a larger tree cannot become a zone */
+
 /* What a caller may do with a file or directory. Each level includes those before it. The numbers are part of the
  * protocol and of the log. A rule has the level NONE, READ or WRITE. */
 enum access_level {

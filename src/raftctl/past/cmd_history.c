@@ -19,6 +19,7 @@
 #include "../keys/take_key.h"
 #include "../plan/plan.h"
 #include "cmd_destroy.h"
+#include "new_zone.h"
 #include "off_dirs.h"
 
 /* Shortening --keep below this needs a confirmation, because the user has probably mistaken the unit. */
@@ -238,6 +239,18 @@ static void warn_if_overruled(struct ctl *ctl, const char *dir)
 	}
 }
 
+/* The state machine adds a point before it refuses to turn the history off in `dir`, so find the refusal first. `attr`
+ * is NULL if `dir` does not exist. Prints errors, and returns an exit code. */
+static int check_off(struct ctl *ctl, const char *dir, const struct fs_attr *attr)
+{
+	const int rc = attr != NULL && !S_ISDIR(attr->mode)
+	                       ? -ENOTDIR
+	                       : new_zone_check(ctl, attr != NULL ? attr->ino : 0);
+	const int status = explain_refusal(ctl, dir, rc);
+
+	return rc == 0 || status != CTL_DONE ? status : ctl_past_failed(ctl, dir, rc, false);
+}
+
 static int set_dir_mode(struct ctl *ctl, const char *dir, enum past_mode mode)
 {
 	const struct fs_op op = {FS_OP_ACCESS_SET,
@@ -253,9 +266,8 @@ static int set_dir_mode(struct ctl *ctl, const char *dir, enum past_mode mode)
 		return ctl_past_failed(ctl, dir, rc, false);
 	if ((status = ctl_check_new_key(ctl, dir)) != CTL_DONE)
 		return status;
-	/* The state machine would refuse this too, but only after it has added a point. */
-	if (mode == PAST_OFF && !is_new && !S_ISDIR(attr.mode))
-		return explain_refusal(ctl, dir, -ENOTDIR);
+	if (mode == PAST_OFF && (status = check_off(ctl, dir, is_new ? NULL : &attr)) != CTL_DONE)
+		return status;
 	if ((!is_new && (status = confirm_loss_in_snapshots(ctl, dir, mode)) != CTL_DONE) ||
 	    (status = change_history(ctl, dir, &op)) != CTL_DONE)
 		return status;

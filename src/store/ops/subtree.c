@@ -14,6 +14,7 @@
 
 #define MEMBER_SLOT_BITS 17u
 _Static_assert(STORE_QUOTA_TAGGED_MAX < UINT16_MAX, "a position fits into a slot");
+_Static_assert(STORE_QUOTA_TAGGED_MAX == ACCESS_NEW_ZONE_INODES_MAX, "raftctl predicts -E2BIG");
 
 void store_subtree_free(struct store_subtree *all)
 {

@@ -9,7 +9,7 @@ import stat
 import subprocess
 from pathlib import Path
 
-from harness import check, equal, program, run, text_of
+from harness import check, equal, limit, program, run, text_of
 
 
 def sh(directory, script):
@@ -210,15 +210,44 @@ def test_modes_and_limits_decide_what_is_kept(env):
         check("the history is off" in text_of(ctl(*command, code=1)), f"{command} without a history")
 
 
-def test_history_off_for_a_file_adds_no_point(env):
-    cluster = env.cluster(n=1)
-    mount = cluster.mount()
-
+def check_refusal_adds_no_point(cluster, mount, key, reason):
     def count_points():
         return re.findall(r"in (\d+) points", text_of(cluster.ctl("history")))[0]
 
     for value in range(1000):  # the last of many quick changes has no point yet
         (mount / "file").write_text(str(value))
     before = count_points()
-    check("only directories have a mode" in text_of(cluster.ctl("history", "off", "file", code=1)), "the reason")
-    equal(count_points(), before, "points after the refusal")
+    check(reason in text_of(cluster.ctl("history", "off", key, code=1)), f"the reason for {key}")
+    equal(count_points(), before, f"points after the refusal for {key}")
+
+
+def test_history_off_for_a_file_adds_no_point(env):
+    cluster = env.cluster(n=1)
+    check_refusal_adds_no_point(cluster, cluster.mount(), "file", "only directories have a mode")
+
+
+def test_history_off_with_a_hard_link_outside_adds_no_point(env):
+    cluster = env.cluster(n=1)
+    mount = cluster.mount()
+    cluster.ctl("set", "app/deep/first", "value")
+    for name in ("app/second", "outside"):
+        os.link(mount / "app/deep/first", mount / name)
+    check_refusal_adds_no_point(cluster, mount, "app", "has a hard link outside")
+    (mount / "outside").unlink()
+    cluster.ctl("history", "off", "app")
+
+
+@limit(120)
+def test_history_off_beyond_a_limit_adds_no_point(env):
+    cluster = env.cluster(n=1)
+    mount = cluster.mount()
+    cluster.ctl("history", "on", "large/own")  # a directory with its own mode does not count
+    for first in range(0, 50000, 1000):
+        cluster.ctl("txn", data="".join(f"set large/{first + i} x\n" for i in range(1000)).encode())
+    check_refusal_adds_no_point(cluster, mount, "large", "more than 50,000 files")
+    (mount / "large/0").unlink()
+    cluster.ctl("history", "off", "large")
+
+    cluster.ctl("shell", data="".join(f"history on many/{i}\n" for i in range(1022)).encode())
+    check_refusal_adds_no_point(cluster, mount, "many", "already 1,024 directories")
+    cluster.ctl("history", "off", "large/own")
