@@ -575,6 +575,15 @@ START_TEST(test_the_host_with_blocked_outgoing_connections_is_named)
 }
 END_TEST
 
+START_TEST(test_a_hanging_disk_that_has_room_again_is_not_called_full)
+{
+	survey.nodes[0].status.room = WIRE_ROOM_NONE;
+	own->disk = (struct disk_facts){
+	        .total_bytes = 1u << 30, .free_bytes = 1u << 29, .code = -ETIMEDOUT};
+	expect_one_problem("the disk hangs", "dmesg");
+}
+END_TEST
+
 START_TEST(test_a_refusal_is_not_blamed_on_a_firewall)
 {
 	for (size_t i = 0; i < 2; i++)
@@ -782,6 +791,7 @@ int main(void)
 	tcase_add_test(tc, test_a_node_that_answers_but_does_not_work_is_a_problem);
 	tcase_add_test(tc, test_any_missing_connections_are_a_problem);
 	tcase_add_test(tc, test_the_host_with_blocked_outgoing_connections_is_named);
+	tcase_add_test(tc, test_a_hanging_disk_that_has_room_again_is_not_called_full);
 	tcase_add_test(tc, test_a_refusal_is_not_blamed_on_a_firewall);
 	tcase_add_test(tc,
 	               test_recover_is_not_offered_on_a_node_with_a_later_term_but_an_older_log);

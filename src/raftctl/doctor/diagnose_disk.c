@@ -49,10 +49,12 @@ static bool check_free_space(struct diagnosis *d, const struct node_facts *node)
 	const struct survey_node *n = facts_answer_of(d->facts, node->at.id);
 	const struct disk_facts *disk = &node->disk;
 	const uint64_t reserve = reserve_of(node, n), free_mib = disk->free_bytes >> 20;
+	/* A node whose disk hangs cannot notice that the disk has room again. */
+	const bool hangs = disk->code == -ETIMEDOUT && disk->syncs == 0;
 	bool is_full;
 
 	is_full = disk->free_bytes < reserve || disk->code == -ENOSPC || disk->code == -EDQUOT ||
-	          (n != NULL && ctl_disk_is_full(&n->status));
+	          (n != NULL && !hangs && ctl_disk_is_full(&n->status));
 	if (!is_full && disk->free_bytes >= ample_bytes_of(node, n)) {
 		report_add(d->report, FINDING_OK, "%s: %llu MiB are free", node->data_dir,
 		           ull(free_mib));
