@@ -144,7 +144,6 @@ bool admin_join(struct sim_node *v)
 static bool begin_epoch(struct sim_node *v, struct store *store, struct wal *wal,
                         const struct wal_recovered *log)
 {
-	place_set_key_limits(store, &v->sim->plan);
 	return recoveries_write_epoch(v, store, wal, log, &v->sim->admin->recovered);
 }
 

@@ -247,6 +247,7 @@ bool node_change_data(struct sim_node *v, node_change_fn *change)
 	rfs_check(wal_open(&wal, DIR "/" DATADIR_LOG, &opts.log, &log, NULL) == 0);
 	rfs_check(place_open(v->place, &(struct store_opts){.version_max = node_version(v)}, &store,
 	                     NULL) == 0);
+	place_set_key_limits(store, &v->sim->plan);
 	has_changed = change(v, store, wal, &log);
 	if (has_changed && f->unlink(f->ctx, DIR "/" DATADIR_LINEAGE) == 0)
 		rfs_check(f->sync_dir(f->ctx, DIR) == 0);
