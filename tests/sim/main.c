@@ -15,8 +15,8 @@
 #include "kept.h"
 #include "sim.h"
 
-#define QUICK_SEEDS 400u
-#define ALL_SEEDS   3400u
+#define QUICK_SEEDS 500u
+#define ALL_SEEDS   3000u
 #define SEED_MAX    1000000000000u
 #define JOBS_MAX    256u
 

@@ -344,7 +344,7 @@ static void fill_numbers(struct sim *s, struct fs_op *op)
 		op->attr.valid = FS_SET_MTIME_NOW;
 	if (kind == FS_OP_QUOTA_SET && happens(s, 700)) {
 		op->quota.path = join_texts(s, "/", guess_name(s, USER_ADMIN, true)->path, "");
-		op->quota.bytes_max = 1u << 20;
+		op->quota.bytes_max = 1ULL << 40; /* that of the root must not stop other loads */
 	}
 	if (kind == FS_OP_ETCD_GRANT) {
 		op->lease.id = rng_between(&s->rng, 1, LEASES);
