@@ -31,6 +31,9 @@ struct process {
 		enum recall recall;
 		uint64_t incarnation; /* of the peer, when it sent `pos` */
 		raft_index sent_difference;
+		/* If that comparison had more entries of this leader's term than the leader: the term, and the echo. */
+		raft_term outrun_term;
+		uint64_t echo;
 	} peers[SIM_NODES_MAX];
 };
 
@@ -190,6 +193,24 @@ raft_index fork_memory_sent_difference(const struct sim_node *v, raft_id to)
 
 /* ---- checking the comparisons ---- */
 
+/* A log has all entries that were committed up to the term of its last entry (Raft paper, 5.4). So `v` can see a fork
+ * at an entry that only the sender of `c` has applied. */
+static bool lacks_committed_entry(const struct sim_node *v, const struct wire_comparison *c)
+{
+	const struct raft_pos last = raft_get_status(v->raft).last, pos = c->state.pos;
+
+	return !v->spoiled && pos.index > find_model(v)->state.pos.index && last.term >= c->term &&
+	       last.term > pos.term && raft_term_at(v->raft, pos.index) != pos.term;
+}
+
+static bool is_outrun_leader(const struct sim_node *v, const struct wire_comparison *c)
+{
+	const struct raft_status st = raft_get_status(v->raft);
+
+	return st.role == RAFT_LEADER && c->differs_at == 0 && c->last.term == st.term &&
+	       c->last.index > st.last.index;
+}
+
 void fork_memory_received(const struct sim_node *v, raft_id from, const struct wire_comparison *c)
 {
 	struct fork_memory *m = find_model(v);
@@ -200,6 +221,23 @@ void fork_memory_received(const struct sim_node *v, raft_id from, const struct w
 	m->process.peers[from - 1].incarnation = v->sim->nodes[from - 1].incarnation;
 	m->process.peers[from - 1].pos = c->state.pos;
 	m->process.peers[from - 1].recall = fork_memory_recall(v, c->state.pos, c->state.digest);
+	if (lacks_committed_entry(v, c))
+		m->process.peers[from - 1].recall = RECALL_OTHER;
+	m->process.peers[from - 1].outrun_term = is_outrun_leader(v, c) ? c->last.term : 0;
+	m->process.peers[from - 1].echo = c->echo;
+}
+
+/* Only the leader writes the entries of its term. So a peer with more of them proves that the leader has gone back, if
+ * the peer's comparison has echoed the present challenge. */
+static void check_outrun_leader(const struct sim_node *v, raft_id to,
+                                const struct wire_comparison *c)
+{
+	const struct process *p = &find_model(v)->process;
+
+	if (v->role == RAFT_LEADER && c->term == p->peers[to - 1].outrun_term &&
+	    c->challenge == p->peers[to - 1].echo && c->differs_at == 0 && !c->is_rolled_back)
+		sim_fail(v->sim, "leader %u does not notice that node %llu has more of its entries",
+		         v->at + 1, ull(to));
 }
 
 void fork_memory_sent(const struct sim_node *v, raft_id to, const struct wire_comparison *c)
@@ -209,6 +247,7 @@ void fork_memory_sent(const struct sim_node *v, raft_id to, const struct wire_co
 
 	if (m == NULL || !v->up)
 		return;
+	check_outrun_leader(v, to, c);
 	recall = m->process.peers[to - 1].recall;
 	m->process.compares = true;
 	m->process.peers[to - 1].recall = RECALL_NOTHING;

@@ -97,6 +97,14 @@ void net_post(const struct sim_node *from, raft_id to, const struct wire_message
 	e->message->connection = from->dialed[to - 1];
 }
 
+/* Whether to delay `m`, so that a replaced leader gets other messages before it learns of its successor. */
+static bool delays_later_term(struct sim *s, const struct sim_node *to,
+                              const struct wire_message *m)
+{
+	return s->plan.lose_decision != 0 && s->plan.old_message != 0 && sim_has_faults(s) &&
+	       node_leads(to) && m->type == FRAME_RAFT && m->raft->term > to->seen.term;
+}
+
 void net_send(struct sim *s, const struct sim_node *from, raft_id to, const struct wire_message *m)
 {
 	unsigned copies = net_copies(s);
@@ -119,7 +127,8 @@ void net_send(struct sim *s, const struct sim_node *from, raft_id to, const stru
 
 		if (sim_strikes(s, &s->plan.slow_message))
 			us += rng_below(&s->rng, 500000);
-		if (sim_strikes(s, &s->plan.old_message))
+		if (sim_strikes(s, &s->plan.old_message) ||
+		    delays_later_term(s, &s->nodes[to - 1], m))
 			us += rng_below(&s->rng, 5000000);
 		net_post(from, to, m, us);
 	}

@@ -275,6 +275,40 @@ static void go_on(void *ctx)
 		cause_fault(s, p);
 }
 
+/* ---- the order of LOCK and UNLOCK ---- */
+
+/* A LOCK without an answer may still be on its way. The next UNLOCK must make the nodes ignore it, or nobody would
+ * release that lock. */
+void programs_check_sent(const struct sim_host *h, const struct wire_request *q)
+{
+	struct sim *s = h->sim;
+	struct sent_lock *l;
+
+	if (h->load != &s->loads[LOAD_PROGRAMS] || s->is_forked ||
+	    (q->op.kind != FS_OP_LOCK && q->op.kind != FS_OP_UNLOCK))
+		return;
+	l = &s->programs[q->op.lock_owner / SIM_WORKERS_MAX].workers[0].sent_lock;
+	if (q->session == l->session && q->seq <= l->seq)
+		return;
+	if (q->op.kind == FS_OP_LOCK)
+		*l = (struct sent_lock){.session = q->session, .seq = q->seq};
+	else if (q->session == l->session && l->is_unanswered && !l->is_executed &&
+	         q->lowest <= l->seq)
+		sim_fail(s, "%s: its UNLOCK can overtake a LOCK that has ended without an answer",
+		         h->name);
+}
+
+static void note_executed_lock(struct sim *s, const struct store_cmd *cmd,
+                               const struct fs_result *res)
+{
+	(void)res;
+	for (unsigned i = 0; cmd != NULL && i < s->plan.clients; i++) {
+		struct sent_lock *l = &s->programs[i].workers[0].sent_lock;
+
+		l->is_executed |= cmd->session == l->session && cmd->seq == l->seq;
+	}
+}
+
 /* ---- answers ---- */
 
 /* Whether an error guarantees that the request was not executed, and never will be. (A mount reports RFS_ENOQUORUM as
@@ -299,6 +333,7 @@ static void take_lock_answer(struct sim_worker *c, const struct fs_result *r)
 		c->may_hold = r->err != 0;
 	if (c->op.kind != FS_OP_LOCK)
 		return;
+	c->sent_lock.is_unanswered = r->err == RFS_EUNKNOWN;
 	c->token = r->err == 0 ? r->value : 0;
 	c->may_hold = !is_refusal(c, r->err);
 }
@@ -377,6 +412,7 @@ const struct load_kind programs_load = {
         .locked = sim_key_paths,
         .n_locked = SIM_KEYS,
         .start = start_programs,
+        .check = note_executed_lock,
         .find_work = find_work,
         .free = free_programs,
 };

@@ -36,6 +36,11 @@ struct sim_worker {
 	uint64_t token;      /* the fencing token of the worker's lock; 0: none */
 	unsigned locked_key; /* the key that the worker asked to lock last */
 	bool may_hold; /* the worker may hold a lock, so its next lock operation is an unlock */
+	struct sent_lock { /* the last LOCK that the client has sent for this worker */
+		uint64_t session, seq;
+		bool is_executed;
+		bool is_unanswered; /* it has ended with RFS_EUNKNOWN */
+	} sent_lock;
 };
 
 struct sim_program {
@@ -58,6 +63,8 @@ struct sim_program {
 /* programs.c */
 extern const struct load_kind programs_load;
 bool programs_done(const struct sim *s);
+/* Check a request that a host sends. The hosts of other loads are ignored. */
+void programs_check_sent(const struct sim_host *h, const struct wire_request *q);
 
 /* history.c */
 /* Record a worker's request, so that its file can be checked for linearizability. For a write, `value` and `more`

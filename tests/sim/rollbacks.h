@@ -43,6 +43,9 @@ struct rollback_node {
 	/* Bit i: this node has heard from sim.nodes[i] since it was rolled back. Only a wire_comparison counts, the
 	 * message with which nodes compare their states. */
 	unsigned heard;
+	/* After the rollback, the leader of reported_term has learned that this node's log ends at reported_last. */
+	raft_term reported_term;
+	raft_index reported_last;
 
 	/* Only in simulations with the setting `fork` or `forge`: */
 	/* The node stays stopped or cut off until this time; 0: it is not absent. */
@@ -132,6 +135,8 @@ void replay_clone_node(struct sim_node *clone, const struct sim_node *original, 
 void watch_rollbacks_sent(const struct sim_node *v, raft_id to, const struct wire_message *m);
 void watch_rollbacks_received(const struct sim_node *v, const struct sim_message *m);
 void watch_rollbacks_greeted(const struct sim_node *v, const struct sim_node *from);
+/* Whether the leader of `term` has learned that a rollback has taken the entry `index` from `v`. */
+bool watch_rollbacks_is_loss_known(const struct sim_node *v, raft_term term, raft_index index);
 void watch_rollbacks_turn(struct sim_node *v);
 /* Returns what the simulation must still wait for on node `v` before it can end, or NULL. */
 const char *watch_rollbacks_find_work(const struct sim_node *v);

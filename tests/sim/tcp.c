@@ -10,6 +10,7 @@
 #include "host.h"
 #include "moves.h"
 #include "pipe.h"
+#include "programs.h"
 #include "users.h"
 #include "witness.h"
 
@@ -269,6 +270,8 @@ void tcp_send(struct client_conn *c, enum frame_type type, const void *message)
 	if (c->host->client == NULL)
 		return; /* the client is being freed, so nothing is sent any more */
 	rfs_check(c->streams[TO_HOST].greeted && !c->streams[TO_HOST].ended);
+	if (type == FRAME_REQUEST)
+		programs_check_sent(c->host, q);
 	if (type == FRAME_REQUEST)
 		sim_trace(c->host->sim,
 		          "%s: sends request %llu (%s, session %llu, number %llu) to node %llu",

@@ -91,5 +91,7 @@ void watch_rights_free(struct sim_users *us);
 void watch_reply_leaks(const struct sim_node *v, unsigned user, const struct fs_op *op,
                        const struct wire_reply *reply);
 void watch_event_leaks(const struct sim_node *v, unsigned user, const struct wire_events *ev);
+/* Call this after each entry. It tries the reads on sim.newest that the users would rarely send at the right moment. */
+void watch_rare_leaks(struct sim *s);
 
 #endif

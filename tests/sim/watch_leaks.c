@@ -2,9 +2,11 @@
  * against the access rules in the state that has produced it. Events, and data that a client gets for its cache, are
  * checked against the node's present state. */
 #include <errno.h>
+#include "../../src/base/check.h"
 #include "../../src/model/etcd.h"
 #include "../../src/model/object.h"
 #include "../../src/model/op_table.h"
+#include "../../src/store/past.h"
 #include "node.h"
 #include "users.h"
 
@@ -225,6 +227,56 @@ void watch_reply_leaks(const struct sim_node *v, unsigned user, const struct fs_
 	if (res->err == 0)
 		check_lists(&w, op->kind, res);
 	check_grant(&granted, op, &reply->grant);
+}
+
+/* ---- reads that users rarely send ---- */
+
+static void read_as_each_user(struct sim *s, const struct fs_op *op)
+{
+	const struct model_state *m = past_newest(&s->users->history);
+
+	for (unsigned user = 0; user <= USER_READER; user++) {
+		const struct viewer w = {s, user, fs_op_name(op->kind), m, m, op->at};
+		const struct fs_caller caller = {model_subject_id(user), true};
+		struct fs_result res;
+
+		rfs_check(store_read_as(s->newest, caller, op, &res, NULL) == 0);
+		if (res.err != 0)
+			continue;
+		if (res.has_attr)
+			check_file(&w, res.attr.ino, ACCESS_STAT);
+		check_lists(&w, op->kind, &res);
+	}
+}
+
+/* Read the files that had one of the paths in model_dirs at `point`, and have another path now. */
+static void read_renamed_files(struct sim *s, uint64_t point)
+{
+	const struct model_state *then = past_state(&s->users->history, point);
+
+	for (const struct model_name *n = then->names; n < then->names + then->n_names; n++) {
+		const struct model_file now = model_file(past_newest(&s->users->history), n->ino);
+
+		if (model_file(then, n->ino).place.is_exact && now.kind == MODEL_NAMED &&
+		    !now.place.is_exact)
+			read_as_each_user(
+			        s, &(struct fs_op){FS_OP_GETATTR, .ino = n->ino, .at = point});
+	}
+}
+
+void watch_rare_leaks(struct sim *s)
+{
+	const struct model_state *m = past_newest(&s->users->history);
+	struct store_point p;
+
+	/* A lock can exist longer than its file. */
+	for (const struct sim_user *u = s->users->all; u < s->users->all + MODEL_USERS; u++)
+		if (model_file(m, u->locked).kind == MODEL_NAMELESS)
+			read_as_each_user(s, &(struct fs_op){FS_OP_LOCK_TEST, .ino = u->locked});
+	if (m->rules.changed_at != store_applied(s->newest).index)
+		return;
+	for (size_t i = 0; store_get_point(s->newest, i, &p); i++)
+		read_renamed_files(s, p.index);
 }
 
 /* ---- watch events ---- */

@@ -3,6 +3,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/crc.h"
 #include "../../src/base/mem.h"
+#include "rollbacks.h"
 #include "secrets.h"
 #include "watch.h"
 #include "watch_files.h"
@@ -194,13 +195,17 @@ bool watch_quorum(const struct raft_conf *c, bool (*has)(const void *ctx, raft_i
 struct copies {
 	const struct sim *sim;
 	const struct watch_entry *of;
+	raft_term term; /* of the leader that counts them */
 };
 
 static bool has_copy(const void *ctx, raft_id id)
 {
 	const struct copies *c = ctx;
+	const struct sim_node *v = &c->sim->nodes[id - 1];
 
-	return watch_is_durable(&c->sim->nodes[id - 1], c->of);
+	if (watch_rollbacks_is_loss_known(v, c->term, c->of->pos.index))
+		return watch_contains(v->seen.durable, c->of);
+	return watch_is_durable(v, c->of);
 }
 
 /* Node `v` is the first one that commits entry `e`. Check that a quorum has the entry on disk. The
@@ -208,7 +213,7 @@ static bool has_copy(const void *ctx, raft_id id)
 static void commit(struct sim_node *v, struct watch_entry *e, raft_term term)
 {
 	struct sim_watch *w = v->sim->watch;
-	const struct copies copies = {v->sim, e};
+	const struct copies copies = {v->sim, e, term};
 
 	if (!watch_quorum(&v->conf_before, has_copy, &copies))
 		sim_fail(v->sim, "node %u commits entry %llu, which no quorum has on disk",

@@ -427,6 +427,7 @@ void watch_rights_applied(struct sim *s, const struct store_cmd *cmd, const stru
 	for (unsigned i = 0; i < MODEL_USERS; i++)
 		if (s->users->all[i].host != NULL && s->users->all[i].host->client != NULL)
 			watch_rights_cache(&s->users->all[i]);
+	watch_rare_leaks(s);
 }
 
 void watch_rights_free(struct sim_users *us)

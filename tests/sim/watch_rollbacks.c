@@ -75,6 +75,23 @@ void watch_rollbacks_sent(const struct sim_node *v, raft_id to, const struct wir
 		s->rollbacks->nodes[v->at].challenge = m->comparison->challenge;
 }
 
+static void note_reported_log(const struct sim_node *leader, const struct sim_message *m)
+{
+	struct rollback_node *sender = &leader->sim->rollbacks->nodes[m->from - 1];
+
+	if (!sender->is_unreached || m->connection < sender->first_connection)
+		return;
+	sender->reported_term = leader->seen.term;
+	sender->reported_last = m->wire.comparison->last.index;
+}
+
+bool watch_rollbacks_is_loss_known(const struct sim_node *v, raft_term term, raft_index index)
+{
+	const struct rollback_node *n = has_gone_back(v) ? &v->sim->rollbacks->nodes[v->at] : NULL;
+
+	return n != NULL && !v->lost && n->reported_term == term && n->reported_last < index;
+}
+
 void watch_rollbacks_received(const struct sim_node *v, const struct sim_message *m)
 {
 	struct sim_rollbacks *all = v->sim->rollbacks;
@@ -87,6 +104,8 @@ void watch_rollbacks_received(const struct sim_node *v, const struct sim_message
 		return;
 	fork_memory_received(v, m->from, m->wire.comparison);
 	recoveries_watch_received(v, m->wire.comparison);
+	if (all->leader == v && v->role == RAFT_LEADER)
+		note_reported_log(v, m);
 	n->heard |= 1u << (m->from - 1);
 	if (all->leader != NULL && all->leader->id == m->from && n->challenge != 0 &&
 	    n->challenge == m->wire.comparison->echo)

@@ -3,6 +3,7 @@
 #include "witness.h"
 
 #include "../../src/base/check.h"
+#include "../../src/raft/conf.h"
 #include "../../src/wire/link/quality.h"
 #include "certs.h"
 #include "watch.h"
@@ -27,6 +28,28 @@ void witness_check_roster(struct sim *s, const struct wire_roster *m)
 	roster_free(&r);
 }
 
+/* A leader that is being removed cannot be elected again. So a server that stays a voter must have each uncommitted
+ * entry that the witness gets, or the witness might vote for nobody. */
+static void check_entry_stays(const struct sim_node *leader, struct raft_pos pos)
+{
+	struct sim *s = leader->sim;
+	const struct raft_conf *conf = raft_get_conf(leader->raft);
+	const struct raft_status st = raft_get_status(leader->raft);
+
+	if (st.role != RAFT_LEADER || raft_conf_stays_voter(conf, leader->id) ||
+	    pos.index <= st.commit || pos.index < st.conf_index)
+		return;
+	for (unsigned i = 0; i < conf->n_voters; i++) {
+		const struct sim_node *v = &s->nodes[conf->voters[i] - 1];
+
+		/* In a later term, the server may have replaced the entry. */
+		if (!node_is_witness(v) &&
+		    (v->seen.term > st.term || watch_is_durable(v, watch_entry_of(leader, pos))))
+			return;
+	}
+	sim_fail(s, "the witness gets entry %llu, which no remaining server has", ull(pos.index));
+}
+
 void witness_check_message(const struct sim_node *from, const struct sim_node *to,
                            const struct wire_message *m)
 {
@@ -41,6 +64,8 @@ void witness_check_message(const struct sim_node *from, const struct sim_node *t
 		if (e->len > 0 && e->kind != RAFT_ENTRY_CONFIG && e->kind != RAFT_ENTRY_VERSION)
 			sim_fail(from->sim, "the witness gets the payload of entry %llu",
 			         ull(e->pos.index));
+		if (node_is_watched(from))
+			check_entry_stays(from, e->pos);
 	}
 	if (m->type == FRAME_COMPARISON && m->comparison->state.digest != 0)
 		sim_fail(from->sim, "the witness gets a digest");
