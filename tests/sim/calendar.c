@@ -6,6 +6,9 @@
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
 #define US_PER_S       1000000
 #define WRONG_US       (1000 * DAY_S * US_PER_S)
+/* Beside a flood of changes, a pause has this length. After a longer one, the leader would no longer treat the flooded
+ * files as constantly changing. */
+#define HOG_PAUSE_S 25
 
 void calendar_pass_time(struct sim *s, uint64_t us)
 {

@@ -2,6 +2,7 @@
 #include "coverage.h"
 
 #include <stdio.h>
+#include <string.h>
 #include "loads.h"
 
 #define RUNS_FOR_MINIMUMS 500u
@@ -48,7 +49,7 @@ static const struct counter {
         COUNTER(forbidden, "operations forbidden", 30000),
         COUNTER(events, "events checked", 100000),
         COUNTER(points, "points", 100000),
-        COUNTER(samples, "samples", 4),
+        COUNTER(samples, "samples", 0), /* too rare, so a kept plan demands them */
         COUNTER(dropped, "points dropped", 70000),
         COUNTER(points_read, "points read", 90000),
         COUNTER(not_kept, "contents not kept", 20000),
@@ -113,6 +114,14 @@ void coverage_add(struct coverage *c, const struct sim *s)
 		working |= s->loads[i].has_worked ? 1U << i : 0;
 	for (size_t i = 0; i < PLAN_FIELDS; i++)
 		c->met[i] |= s->met[i] & working;
+}
+
+uint64_t coverage_count(const struct sim *s, const char *name)
+{
+	for (size_t i = 0; i < SIM_TOTALS; i++)
+		if (strcmp(counters[i].name, name) == 0)
+			return ((const uint64_t *)&s->totals)[i];
+	return 0;
 }
 
 void coverage_print(const struct coverage *c)

@@ -41,6 +41,7 @@ struct coverage {
 };
 
 void coverage_add(struct coverage *c, const struct sim *s);
+uint64_t coverage_count(const struct sim *s, const char *name); /* 0 if no counter has that name */
 void coverage_print(const struct coverage *c);
 /* Print the pairs of load and fault that have not met, and what is below its minimum. Returns the number of the latter.
  * The minimums are for runs whose seeds have drawn all settings. */

@@ -16,10 +16,6 @@
 #define PERSON_EDITS_MAX 6u
 #define HOG_DIR          "srv"
 
-/* Beside a flood of changes, a pause has this length. After a longer one, the leader would no longer treat the flooded
- * files as constantly changing. */
-#define HOG_PAUSE_S 65
-
 /* The ways in which the simulated clients can flood the history with changes. sim_plan.hog selects one. */
 enum hog_kind {
 	HOG_ANYTHING = 1,

@@ -15,7 +15,7 @@ static const struct exception {
          "protocol version 1 lacks that feature"},
         {"transfers", "loads faults history first_version slow_entries",
          "a transfer has only the time that its bytes need on an idle line"},
-        {"slow_entries", "faults admin errand_every_us hog raise",
+        {"slow_entries", "faults admin errand_every_us raise",
          "each election and each lost session is blamed on a slow entry"},
         {"admin", "certs change rot wipe spoil move_every_us forge recover clone",
          "the administrator damages and replaces hosts itself, and counts the losses"},

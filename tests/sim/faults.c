@@ -129,8 +129,9 @@ static bool can_change(struct sim *s, const struct sim_node *v)
 {
 	/* During an upgrade, the admin adds no node of the old release: it may be too old by then. */
 	for (v = s->nodes; !calendar_has_old_release(s) && v < s->nodes + s->plan.nodes; v++)
-		if (v->is_old && !raft_conf_is_member(&v->conf_now, v->id))
-			return false;
+		for (unsigned i = 0; v->is_old && i < s->plan.nodes; i++)
+			if (node_leads(&s->nodes[i]) && !raft_conf_is_member(&s->nodes[i].conf_now, v->id))
+				return false;
 	return !s->is_forked;
 }
 

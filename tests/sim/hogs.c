@@ -22,12 +22,6 @@ static struct fs_op remove_one(struct sim *s, const struct tree_copy *t)
 	return (struct fs_op){FS_OP_DELETE, FS_F_RECURSIVE, .path = fs_str_of(path)};
 }
 
-/* A flood gets a sample each minute. */
-static void pause_flood(void *sim)
-{
-	calendar_pass_time(sim, HOG_PAUSE_S * 1000000ULL);
-}
-
 struct fs_op hog_choose_change(struct sim *s)
 {
 	static char path[64], data[DATA_BYTES_MAX];
@@ -37,8 +31,6 @@ struct fs_op hog_choose_change(struct sim *s)
 
 	if (s->editors->n_changes > CHANGES_MAX && !s->calm)
 		return (struct fs_op){.kind = FS_OP_NONE};
-	if (s->editors->n_changes > CHANGES_MAX / 2 && sim_chance(s, 50))
-		sim_after(s, 1, pause_flood, s);
 	if (editor_count_files(s) > FILES_MAX)
 		return remove_one(s, present);
 	if (s->plan.hog == HOG_NEW_FILES)

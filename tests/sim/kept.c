@@ -2,110 +2,150 @@
 #include "kept.h"
 
 const struct kept_plan kept_plans[] = {
-        {"quiet_cluster", 1, "plain,certs=1,history=1,clients=2,mounts=2"},
+        /* The history samples files that only programs write. */
+        {"samples", 1,
+         "plain,editors=2,founders=1,long_pause=700,run_us=20000000,upgrade_us=600000000,old_"
+         "version=4",
+         "samples"},
+        /* A damaged node is repaired at a new address. */
+        {"damaged_node_moves", 1,
+         "plain,clients=2,witness=1,move_every_us=1000000,spoil=1,fault_every_us=300000",
+         "repaired stores"},
+        /* The new process of a mount finds nodes that have moved. */
+        {"handover_beside_moves", 1,
+         "plain,workstations=2,mounts=2,handover_us=150000,move_every_us=600000", "moves of nodes"},
+        /* Rolled-back voters elect a leader beside a learner. */
+        {"rollback_beside_learners", 1,
+         "plain,clients=2,rollback=1,change=1,fault_every_us=300000,nodes=4,disk_max_us=30000",
+         "rollbacks noticed"},
+        /* Rolled-back voters elect a leader, although a voter has lost its certificate since. */
+        {"rollback_beside_removals", 1, "plain,clients=1,rollback=1,errand_every_us=100000",
+         "hosts removed"},
         /* A session lasts while full disks refuse its changes. */
         {"session_beside_full_disks", 5574,
          "plain,clients=3,founders=1,run_us=6000000,flush_entries=3,keep_entries=0,drop=129,"
          "short_us=3000000,fault_every_us=170000,crash=1,partition=7,one_way=8,pause=9,eio=3,"
-         "session_ms=2662"},
+         "session_ms=2662",
+         NULL},
         /* A client survives if full disks refuse its session. */
         {"session_refused_by_full_disks", 1587,
          "plain,rights_every_us=170654,founders=4,run_us=5500000,flush_entries=3,"
          "keep_entries=120,drop=144,slow_disk=20,fault_every_us=690000,crash=9,crash_all=2,"
-         "disk_crash=7,pause=2,full=5,change=17,nodes=7"},
+         "disk_crash=7,pause=2,full=5,change=17,nodes=7",
+         NULL},
         /* An UNLOCK of an ended session ends after a late refusal. */
         {"unlock_of_ended_session", 3819,
          "plain,clients=5,workstations=3,founders=5,run_us=3400000,flush_entries=3,"
          "keep_entries=359,drop=67,old_message=23,short_us=415921,fault_every_us=260000,"
-         "disk_crash=6,one_way=5,pause=13,transfer=26,wipe=3,expire=4,scripts=488"},
+         "disk_crash=6,one_way=5,pause=13,transfer=26,wipe=3,expire=4,scripts=488",
+         NULL},
         /* Full disks do not prevent the removal of an owned file. */
         {"owned_file_beside_full_disks", 56039,
          "plain,clients=4,workstations=3,founders=4,run_us=3300000,flush_entries=1,"
          "keep_entries=1,drop=187,old_message=13,slow_disk=6,fault_every_us=520000,crash=4,"
-         "partition=3,link=2,full=6,scripts=503"},
+         "partition=3,link=2,full=6,scripts=503",
+         NULL},
         /* An older node that was just removed does not get the new protocol version. */
         {"old_node_leaves", 10172,
          "plain,editors=3,jobs=3,long_pause=264,founders=5,run_us=3100000,flush_entries=3,"
          "keep_entries=215,fault_every_us=310000,disk_crash=3,partition=5,pause=5,transfer=11,"
-         "full=4,change=19,expire=9,upgrade_us=607230,old_version=3,nodes=6"},
+         "full=4,change=19,expire=9,upgrade_us=607230,old_version=3,nodes=6",
+         NULL},
         /* A leader does not take the entries of a lost disk for those of the new one. */
         {"lost_disk_in_upgrade", 3017,
          "plain,editors=2,jobs=3,keep_s=7200,long_pause=414,founders=3,run_us=3400000,"
          "flush_entries=12,keep_entries=352,fault_every_us=170000,disk_crash=6,pause=8,"
-         "transfer=1,full=5,change=4,wipe=4,upgrade_us=1023258,nodes=3"},
+         "transfer=1,full=5,change=4,wipe=4,upgrade_us=1023258,nodes=3",
+         NULL},
         /* A failed write and a restart do not bring back a removed node's incarnation. */
         {"incarnation_of_removed_node", 1293,
          "plain,errand_every_us=175916,founders=1,run_us=6000000,flush_entries=4,"
          "keep_entries=54,drop=136,fault_every_us=710000,crash=4,disk_crash=6,pause=1,"
-         "transfer=2,eio=5,nodes=3"},
+         "transfer=2,eio=5,nodes=3",
+         NULL},
         /* A late hello does not move a node back to an old address for good. */
         {"late_hello", 1638852,
          "plain,clients=6,founders=5,run_us=5200000,flush_entries=9,keep_entries=0,drop=191,"
          "old_message=29,slow_disk=1,fault_every_us=380000,crash=1,disk_crash=8,link=5,"
-         "pause=2,transfer=8,move_every_us=340659"},
+         "pause=2,transfer=8,move_every_us=340659",
+         NULL},
         /* A witness does not wait for the snapshot of a dead leader. */
         {"witness_snapshot_of_dead_leader", 302760,
          "plain,clients=6,founders=3,witness=1,run_us=2700000,flush_entries=4,keep_entries=2,"
          "drop=3,fault_every_us=420000,crash=1,disk_crash=8,partition=5,link=4,transfer=6,"
-         "eio=5"},
+         "eio=5",
+         NULL},
         /* A name that comes and goes in one entry does not hide who has removed it before. */
         {"passing_name", 12181,
          "plain,editors=1,burst=23,jobs=3,founders=4,run_us=5500000,flush_entries=682,"
-         "keep_entries=36"},
+         "keep_entries=36",
+         NULL},
         /* The leader's steady clock is not behind its own commands. */
         {"steady_clock", 322324,
          "plain,editors=1,jobs=3,keep_s=600,long_pause=173,founders=4,run_us=4200000,"
          "flush_entries=354,keep_entries=8,drop=189,slow_disk=37,fault_every_us=820000,crash=6,"
-         "disk_crash=2,partition=7,pause=9,transfer=3,upgrade_us=1299749"},
+         "disk_crash=2,partition=7,pause=9,transfer=3,upgrade_us=1299749",
+         NULL},
         /* A change pays for its points once, however often a full log refuses it. */
         {"hog_with_full_log", 307870,
          "plain,editors=1,hog=1,burst=11,jobs=4,uncommitted_bytes=251,founders=3,"
          "run_us=3400000,flush_entries=5,keep_entries=306,fault_every_us=490000,crash=9,"
-         "disk_crash=5,partition=6,pause=1,session_ms=1542"},
+         "disk_crash=5,partition=6,pause=1,session_ms=1542",
+         NULL},
         /* A directory that is removed later has its names between two points. */
         {"hog_removes_tree", 216808,
          "plain,editors=2,hog=1,burst=11,founders=4,run_us=5800000,flush_entries=1,"
-         "keep_entries=0,drop=68,change=20,nodes=4"},
+         "keep_entries=0,drop=68,change=20,nodes=4",
+         NULL},
         /* A peer that cannot see a difference does not overwrite a diverged node. */
         {"unseen_difference", 4000052,
          "plain,fork=1,clients=4,founders=5,run_us=4500000,flush_entries=2,keep_entries=2,"
          "fault_every_us=530000,crash=4,crash_all=2,disk_crash=4,partition=6,one_way=2,"
-         "transfer=19"},
+         "transfer=19",
+         NULL},
         /* A node remembers a difference after a restart. */
         {"difference_after_restart", 4000393,
          "plain,forge=1,clients=3,founders=3,run_us=4800000,flush_entries=15,keep_entries=5,"
-         "slow_disk=17,fault_every_us=420000,crash=6,one_way=8,link=4,transfer=3"},
+         "slow_disk=17,fault_every_us=420000,crash=6,one_way=8,link=4,transfer=3",
+         NULL},
         /* A node that restarts below its difference notices that it is alone. */
         {"restart_below_difference", 4000926,
          "plain,forge=1,clients=5,founders=3,run_us=3100000,flush_entries=18,keep_entries=2,"
-         "drop=146,fault_every_us=890000,crash=4,disk_crash=7,one_way=4"},
+         "drop=146,fault_every_us=890000,crash=4,disk_crash=7,one_way=4",
+         NULL},
         /* A node of the majority that restarts with an empty state does not stay diverged. */
         {"restart_with_empty_state", 4001239,
          "plain,fork=1,clients=1,founders=3,run_us=2500000,flush_entries=2,keep_entries=1,"
          "drop=28,slow_disk=39,fault_every_us=250000,crash=8,partition=6,link=8,pause=7,"
-         "transfer=10"},
+         "transfer=10",
+         NULL},
         /* Two peers with entries of the same later term cause no false difference. */
         {"same_later_term", 4000680,
          "plain,fork=1,clients=1,founders=3,run_us=2500000,flush_entries=7,keep_entries=2,"
-         "drop=36,fault_every_us=960000,one_way=3,link=4,pause=1"},
+         "drop=36,fault_every_us=960000,one_way=3,link=4,pause=1",
+         NULL},
         /* The rolled-back node with the newest log begins an election. */
         {"newest_log_rolled_back", 4000192,
          "plain,fork=1,clients=2,founders=4,run_us=3800000,flush_entries=8,keep_entries=7,"
-         "old_message=1"},
+         "old_message=1",
+         NULL},
         /* A rolled-back node does not demand the log of a diverged one. */
         {"newest_log_diverged", 252673230,
          "plain,fork=1,clients=2,founders=3,run_us=6000000,flush_entries=1,keep_entries=1,"
          "drop=74,fault_every_us=780000,crash=3,disk_crash=6,partition=8,one_way=8,transfer=4,"
-         "eio=2"},
+         "eio=2",
+         NULL},
         /* A follower catches up although its leader uses a term again. */
         {"term_used_again", 420790055,
          "plain,fork=1,clients=2,founders=3,run_us=6000000,flush_entries=59,keep_entries=184,"
-         "drop=42,slow_disk=28,fault_every_us=1680000,crash=4,disk_crash=9,one_way=9"},
+         "drop=42,slow_disk=28,fault_every_us=1680000,crash=4,disk_crash=9,one_way=9",
+         NULL},
         /* A former leader catches up with a second leader of its term. */
         {"two_leaders_in_a_term", 4001125,
          "plain,fork=1,clients=1,founders=3,run_us=2500000,flush_entries=4,keep_entries=5,"
-         "fault_every_us=370000,crash=1,disk_crash=5,partition=2,one_way=7,transfer=1"},
+         "fault_every_us=370000,crash=1,disk_crash=5,partition=2,one_way=7,transfer=1",
+         NULL},
         /* A transfer ends in time although other connections fill the line of the leader. */
-        {"leader_on_filled_line", 446858, "plain,transfers=1,founders=3"},
+        {"leader_on_filled_line", 446858, "plain,transfers=1,founders=3", NULL},
 };
 const size_t n_kept_plans = sizeof(kept_plans) / sizeof(kept_plans[0]);

@@ -1,4 +1,4 @@
-/* Runs that have once failed. Each has its whole plan, so it does not change with the odds in settings.c. */
+/* Runs that have once failed, or that reach a rare situation. Each has its whole plan, so it does not change with the odds in settings.c. */
 #ifndef RFS_SIM_KEPT_H
 #define RFS_SIM_KEPT_H
 
@@ -9,6 +9,7 @@ extern const struct kept_plan {
 	const char *name;
 	uint64_t seed;
 	const char *settings; /* as `simulator --shrink` prints them */
+	const char *counter;  /* NULL, or the name of one (coverage.c) that the run must raise */
 } kept_plans[];
 extern const size_t n_kept_plans;
 

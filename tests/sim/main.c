@@ -59,7 +59,9 @@ static void make_plan(struct sim_plan *plan, uint64_t seed, const char *settings
 	exit(2);
 }
 
-static void run_seed(const struct options *o, struct progress *p, uint64_t seed, const char *settings)
+/* `kept` is NULL if the seed draws the plan. */
+static void run_seed(const struct options *o, struct progress *p, uint64_t seed, const char *settings,
+                     const struct kept_plan *kept)
 {
 	char text[PLAN_TEXT_BYTES];
 	struct sim_plan plan;
@@ -80,8 +82,12 @@ static void run_seed(const struct options *o, struct progress *p, uint64_t seed,
 	}
 	p->passed++;
 	p->simulated_us += s->now_us;
-	if (settings == o->settings) /* kept plans do not count towards the minimums */
+	if (kept == NULL) {
 		coverage_add(&p->coverage, s);
+	} else if (kept->counter != NULL && coverage_count(s, kept->counter) == 0) {
+		(void)printf("coverage FAILED: the plan '%s' has no %s\n", kept->name, kept->counter);
+		p->failed++;
+	}
 	sim_free(s);
 }
 
@@ -90,7 +96,7 @@ static void run_kept(const struct options *o, struct progress *p, const struct k
 	char settings[2 * PLAN_TEXT_BYTES];
 
 	(void)snprintf(settings, sizeof(settings), "%s%s%s", kept->settings, o->settings[0] != '\0' ? "," : "", o->settings);
-	run_seed(o, p, kept->seed, settings);
+	run_seed(o, p, kept->seed, settings, kept);
 }
 
 static void take_runs(const struct options *o, struct progress *p)
@@ -101,7 +107,7 @@ static void take_runs(const struct options *o, struct progress *p)
 		if (i < o->n_kept)
 			run_kept(o, p, &kept_plans[o->first_kept + i]);
 		else
-			run_seed(o, p, o->first_seed + i - o->n_kept, o->settings);
+			run_seed(o, p, o->first_seed + i - o->n_kept, o->settings, NULL);
 }
 
 static void share_runs(const struct options *o, struct progress *p)
@@ -153,7 +159,7 @@ static int run_shrink(const struct options *o, struct progress *p, struct sim_pl
 		return 1;
 	}
 	plan_describe(plan, text);
-	run_seed(o, p, o->first_seed, text);
+	run_seed(o, p, o->first_seed, text, NULL);
 	return 0;
 }
 

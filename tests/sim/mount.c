@@ -210,9 +210,12 @@ static struct fs_op choose_operation(struct sim *s, struct sim_mount *m, enum fs
 		return (struct fs_op){kind, FS_F_NAMES, dir, .list.bytes_max = 4096};
 	if (kind == FS_OP_SETATTR)
 		return (struct fs_op){kind, .ino = ino, .attr.valid = FS_SET_MTIME_NOW};
-	if (kind == FS_OP_READ)
-		return (struct fs_op){kind, .ino = s->keys[rng_below(&s->rng, SIM_KEYS)].ino,
+	if (kind == FS_OP_READ) {
+		const uint64_t key = s->keys[rng_below(&s->rng, SIM_KEYS)].ino;
+
+		return (struct fs_op){kind, .ino = s->plan.clients != 0 ? key : ino,
 		                      .range.size = FS_READ_BYTES_MAX};
+	}
 	return (struct fs_op){kind, .ino = ino};
 }
 

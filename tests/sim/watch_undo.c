@@ -68,7 +68,7 @@ static bool is_same_version(const struct copied_file *a, const struct copied_fil
 
 static bool vanishes(const struct copied_file *f)
 {
-	return f != NULL && f->attr.owner != 0;
+	return f != NULL && (f->attr.owner != 0 || f->attr.ttl_s != 0);
 }
 
 /* ---- finding the log entries of a user's command ---- */

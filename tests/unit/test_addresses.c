@@ -14,6 +14,7 @@ static struct addresses *as;
 static struct wire_addresses sent;
 
 #pragma GCC diagnostic ignored "-Wunused-parameter"
+/* NOLINTBEGIN(misc-unused-parameters): stubs */
 /* clang-format off */
 const struct raft_conf *core_conf(const struct core *c) { return &c->conf; }
 const char *core_damage(const struct core *c) { return c->damage; }
@@ -32,6 +33,7 @@ uint64_t incarnations_find(const struct incarnations *in, raft_id id) { return i
 bool members_is_removed(const struct members *ms) { return false; }
 int members_change(struct members *ms, const struct raft_conf *conf) { return 0; }
 /* clang-format on */
+/* NOLINTEND(misc-unused-parameters) */
 
 static void set_up(void)
 {
