@@ -44,8 +44,8 @@ struct fork_memory {
 	raft_index opened; /* the applied index when the node opened its store */
 	uint64_t digests[DIGESTS];
 	struct terms applied;       /* the most that the node can remember */
-	struct terms known;         /* what it must remember now */
-	struct terms saving, saved; /* what it must remember after a crash: soon, and already */
+	struct terms known;         /* the node must remember these now */
+	struct terms saving, saved; /* these must survive a crash: soon, and already */
 };
 
 static struct fork_memory *find_model(const struct sim_node *v)

@@ -95,7 +95,7 @@ void loads_free(struct sim *s);
 /* As host_new(). */
 struct sim_host *load_add_host(struct sim_load *load, const char *kind, unsigned number,
                                uint64_t rate);
-/* Call this when the load has done what it exists for, such as getting a lock. */
+/* Call this when the load has reached its goal once, for example a lock. */
 void load_note_success(struct sim_load *load);
 const char *load_find_work(const struct sim_load *load);
 /* Returns `path` below the load's directory, with a leading slash if `path` has one. It is valid for the whole run. */
