@@ -1,4 +1,4 @@
-/* What the exchanges and the methods need from the machine that they run on. There are two shells: shell_uv.c uses
+/* What the exchanges and the methods need from the machine that they run on. There are two shells: methods/shell_uv.c uses
  * libuv, and tests/sim/api_nodes.c runs the same methods in virtual time. */
 #ifndef RFS_API_SHELL_H
 #define RFS_API_SHELL_H

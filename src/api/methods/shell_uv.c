@@ -1,6 +1,6 @@
 /* The API's shell (shell.h) on a real machine. */
 #include "../../client/uv/client_uv.h"
-#include "api_priv.h"
+#include "../exchange/api_priv.h"
 
 static uint64_t read_mono_ns(void *api)
 {
