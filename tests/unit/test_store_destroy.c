@@ -442,6 +442,31 @@ START_TEST(test_a_page_returns_to_images_that_have_moved_behind_its_cursor)
 }
 END_TEST
 
+/* The images of dropped points move in later steps. Until then, each page repeats those before its cursor. */
+START_TEST(test_a_trace_passes_the_images_of_dropped_points)
+{
+	uint8_t number[8];
+	struct fs_op op = {FS_OP_PAST_TRACE, .destroy = {PAST_OLD_INODES, number, 8}};
+	struct reader r;
+
+	for (int i = 0; i < 5; i++) {
+		(void)edit("key", MARKER);
+		(void)edit("other", "");
+	}
+	put_le64(number, ino_of("key"));
+	k.s->limits.past_steps = 0;
+	for (int pages = 0; run(&op) == 0 && k.res.value == 0; pages++) {
+		ck_assert_int_lt(pages, 20);
+		r = reader_of(k.res.data, k.res.data_len);
+		op.destroy.cursor = past_cursor_get(&r);
+		if (pages < 2)
+			drop_some(op.destroy.cursor.point);
+	}
+	OK(k.res.err);
+	ck_assert(store_past_status(k.s).is_dropping);
+}
+END_TEST
+
 START_TEST(test_stored_replies_and_events_lose_the_value)
 {
 	struct buf steps = {0};
@@ -497,6 +522,7 @@ int main(void)
 	tcase_add_test(tc, test_the_names_of_copies);
 	tcase_add_loop_test(tc, test_points_may_be_dropped_meanwhile, 0, 3);
 	tcase_add_test(tc, test_a_page_returns_to_images_that_have_moved_behind_its_cursor);
+	tcase_add_test(tc, test_a_trace_passes_the_images_of_dropped_points);
 	tcase_add_test(tc, test_stored_replies_and_events_lose_the_value);
 	tcase_add_test(tc, test_a_scrub_waits_only_for_older_readers);
 	suite_add_tcase(suite, tc);

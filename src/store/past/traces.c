@@ -30,6 +30,8 @@ struct scan {
 	/* The work done, and its limit for one page. Both depend only on the records, so all nodes stop at the
 	 * same record. */
 	uint64_t steps, steps_max;
+	/* A trace first has to pass its cursor. Otherwise, the records that it repeats could fill every page. */
+	bool may_stop;
 	/* This is called for each scanned record or old value. In both cases, `image` contains the value. */
 	void (*visit)(struct scan *sc, const struct record_key_parts *key,
 	              struct record_image *image);
@@ -113,8 +115,10 @@ static bool scan_records(struct scan *sc, struct record_key range, uint64_t firs
 	     next_record(sc)) {
 		if (!is_before(&w->key, &sc->next)) {
 			sc->next = (struct past_cursor){w->key.third, w->key.first, w->key.second};
-			if (sc->steps >= sc->steps_max || sc->s->out.len >= PAST_PAGE_BYTES_MAX)
+			if (sc->may_stop &&
+			    (sc->steps >= sc->steps_max || sc->s->out.len >= PAST_PAGE_BYTES_MAX))
 				return false;
+			sc->may_stop = true;
 			sc->steps += 1 + w->value.len / BYTES_A_STEP;
 		}
 		visit_record(sc, w);
@@ -313,9 +317,9 @@ int store_past_scan(struct store *s, const struct fs_op *op)
 {
 	const enum past_records records = op->destroy.records;
 	const bool destroys = op->kind == FS_OP_PAST_DESTROY;
-	struct scan sc = {s, op, .visit = destroys ? destroy_image : trace_record,
-	                  .steps_max =
-	                          destroys ? s->limits.past_steps : s->limits.read_budget / 2 + 1};
+	struct scan sc = {
+	        s, op, .visit = destroys ? destroy_image : trace_record, .may_stop = destroys,
+	        .steps_max = destroys ? s->limits.past_steps : s->limits.read_budget / 2 + 1};
 	int rc;
 
 	if (destroys && (op->destroy.numbers_len == 0 ||
