@@ -360,10 +360,13 @@ static void check_creation(struct call *c)
 	struct reader r = reader_of(c->result.data, c->result.data_len);
 	struct etcd_result range;
 
-	if (c->result.err == 0 && etcd_result_next(&r, &range) && range.count == 1)
-		end_waiting(c, c->wait->revision);
-	else
+	if (c->result.err != 0 || !etcd_result_next(&r, &range) || range.count != 1) {
 		write_key(c);
+		return;
+	}
+	/* Clients use the answer's revision as a fence, and the key may be gone at the revision of this read. */
+	c->result.index = c->wait->joined;
+	end_waiting(c, c->wait->revision);
 }
 
 static void check_join(struct call *c)
