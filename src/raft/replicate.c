@@ -259,6 +259,7 @@ void raft_leader_peer_forgot(struct raft *r, raft_id id)
 		return;
 	p->match = 0;
 	p->is_spare = false;
+	p->caught_up = false;
 	raft_leader_probe(r, p, last_index(r) + 1);
 }
 

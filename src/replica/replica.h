@@ -314,7 +314,8 @@ struct replica_run {
 };
 
 /* Check a hello, after replica_accept_node(). `from` is the sender's IP address. Errors: -EEXIST: another
- * process answers as this node; -EALREADY: the same run does. Otherwise call replica_accept_run() before replica_take_hello(). */
+ * process answers at that node's address; -EALREADY: the node has another connection.
+ * Otherwise call replica_accept_run() before replica_take_hello(). */
 int replica_check_run(struct replica *r, const struct replica_run *run, const char *from,
                       struct rfs_err *err);
 /* true: the connection that this node has opened leads to another process. Open a new one. */

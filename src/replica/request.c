@@ -42,7 +42,8 @@ static bool postpone(struct replica *r, enum postponed_kind kind, struct replica
 
 int replica_accept_node(struct replica *r, raft_id id, uint64_t incarnation, struct rfs_err *err)
 {
-	return incarnations_check(r->incarnations, id, incarnation, RAFT_MSG_APPEND, err);
+	return incarnations_check(r->incarnations, incarnation,
+	                          &(struct raft_msg){RAFT_MSG_APPEND, .from = id}, false, err);
 }
 
 /* Check that a message of node `sender` is from that node and to this one. */
@@ -73,7 +74,7 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
                     const struct wire_message *m, struct rfs_err *err)
 {
 	/* for incarnations_check(): messages that acknowledge nothing are treated like APPEND */
-	enum raft_msg_kind like = RAFT_MSG_APPEND;
+	struct raft_msg like = {RAFT_MSG_APPEND, .from = from};
 	int rc;
 
 	if (core_is_witness(r->core) ? !witness_may_get(m) : witness_is_only_receiver(m))
@@ -90,12 +91,12 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 		return 0;
 	}
 	if (m->type == FRAME_RAFT) {
-		like = m->raft->kind;
+		like = *m->raft;
 		rc = check_addresses(r, from, m->raft->from, m->raft->to, err);
 	} else if (m->type == FRAME_SNAPSHOT) {
 		rc = check_addresses(r, from, m->snapshot->from, m->snapshot->to, err);
 	} else if (m->type == FRAME_SNAPSHOT_ACK) {
-		like = RAFT_MSG_APPEND_RESP;
+		like.kind = RAFT_MSG_APPEND_RESP;
 		rc = check_addresses(r, from, m->snapshot_ack->from, m->snapshot_ack->to, err);
 	} else if (m->type == FRAME_COMPARISON) {
 		rc = 0;
@@ -107,7 +108,8 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 		                   ull(from), m->type);
 	}
 	if (rc == 0)
-		rc = incarnations_check(r->incarnations, from, incarnation, like, err);
+		rc = incarnations_check(r->incarnations, incarnation, &like,
+		                        comparison_is_rolled_back(r->comparison), err);
 	if (rc != 0)
 		return rc;
 	peer_health_receive(r->peer_health, from, m);

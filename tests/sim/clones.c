@@ -94,17 +94,6 @@ static void check_clone_hello(const struct sim_node *v, const struct sim_node *c
 	v->sim->totals.clones_accepted++;
 }
 
-/* If the leader meets the clone before the rebuilt original, it says that the original has lost its data. The operator
- * then rebuilds that node once more (docs/internals/rare-cases.md). */
-void clones_note_refusal(const struct sim_node *by, const struct sim_node *refused)
-{
-	const struct sim_node *clone = by->sim->clones != NULL ? by->sim->clones->clone : NULL;
-
-	if (clone != NULL && clone != refused && clone->id == refused->id &&
-	    is_rebuilt_beside(clone) && node_leads(by))
-		cert_host_of(refused)->added_incarnation = clone->incarnation;
-}
-
 bool clones_accept_hello(struct sim_node *v, struct sim_node *from)
 {
 	struct rfs_err err = {0};
@@ -192,13 +181,27 @@ static void start_clone(struct sim *s)
 	node_start(clone);
 }
 
+/* A node with an empty log accepts whichever process connects first. */
+static bool is_accepted_by_stranger(const struct sim_node *clone)
+{
+	const struct sim *s = clone->sim;
+
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (connection_is_open(clone, v) &&
+		    !raft_conf_is_member(raft_get_conf(v->raft), clone->id))
+			return true;
+	return false;
+}
+
 /* A clone with the original's memory has the same random id as the original's process, so the other nodes cannot tell
  * the two apart. The clone itself finds out, by connecting to the original's address. */
 static void probe_original(struct sim *s)
 {
 	struct sim_clones *all = s->clones;
 
-	if (all->clone != NULL && (all->inherited_run != 0 || is_rebuilt_beside(all->clone)) &&
+	if (all->clone != NULL &&
+	    (all->inherited_run != 0 || is_rebuilt_beside(all->clone) ||
+	     is_accepted_by_stranger(all->clone)) &&
 	    s->now_us >= all->start_us + PROBE_US && all->clone->up &&
 	    node_takes_part(&s->nodes[all->clone->id - 1]))
 		replica_set_original_found(all->clone->replica, true);

@@ -89,10 +89,8 @@ static bool accepts_hello(struct sim_node *to, struct sim_node *from)
 	const struct sim_node *member = &from->sim->nodes[from->id - 1];
 	struct rfs_err err = {0};
 
-	if (replica_accept_node(to->replica, from->id, from->incarnation, &err) == RFS_EIDENTITY) {
+	if (replica_accept_node(to->replica, from->id, from->incarnation, &err) == RFS_EIDENTITY)
 		connection_of(from, to)->refused_life = from->life;
-		clones_note_refusal(to, from);
-	}
 	if (err.code != 0 || !clones_accept_hello(to, from))
 		return false;
 	to->connected[member->at] = from->incarnation;

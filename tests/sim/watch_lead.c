@@ -101,6 +101,9 @@ static void check_peer(struct sim_node *v, const struct raft_status *st, const s
 	if (ps.leaving || ps.match <= st->base.index || p->seen.term > st->term ||
 	    (p->lost_before && is_outdated(v->sim, st->term)))
 		return;
+	/* A late acknowledgement can also arrive after the node was added again. A learner's does not count. */
+	if (p->lost_before && !raft_conf_is_voter(raft_get_conf(v->raft), p->id) && !ps.caught_up)
+		return;
 	if (!watch_is_durable(p, watch_entry_at(v, ps.match)))
 		sim_fail(v->sim,
 		         "leader %u believes that node %u has entry %llu, but this node does not "

@@ -5,10 +5,11 @@
 #include <stdlib.h>
 #include "../../src/replica/agreement/runs.h"
 
-/* A stub for the replica's core.c: node 1, with only a clock and a leader. */
+/* A stub for the replica's core.c: node 1, with only a clock, a leader and the members. */
 struct core {
 	uint64_t now_ms;
 	raft_id leader;
+	struct raft_conf conf;
 };
 
 raft_id core_id(const struct core *c)
@@ -25,6 +26,11 @@ uint64_t core_raft_ms(const struct core *c)
 struct raft_status core_status(const struct core *c)
 {
 	return (struct raft_status){.leader = c->leader};
+}
+
+const struct raft_conf *core_conf(const struct core *c)
+{
+	return &c->conf;
 }
 
 static struct core core;
@@ -56,7 +62,7 @@ static struct wire_member status(void)
 
 static void setup(void)
 {
-	core = (struct core){0};
+	core = (struct core){.conf = {.voters = {1, 2}, .n_voters = 2}};
 	runs = runs_new(&core);
 	ck_assert(connects(&original));
 }
@@ -125,7 +131,23 @@ START_TEST(test_the_connection_to_a_dead_process_does_not_admit_a_clone_of_its_m
 	ck_assert(!runs_accept(runs, &original));
 	core.now_ms += 1500;
 	ck_assert(runs_accept(runs, &other));
-	ck_assert_int_eq(runs_check(runs, &same_memory, "10.0.0.9", &err), -EEXIST);
+	ck_assert_int_eq(runs_check(runs, &same_memory, "10.0.0.9", &err), -EALREADY);
+}
+END_TEST
+
+/* This node may have an empty log, or its connection to the other node may be blocked. */
+START_TEST(test_the_second_process_is_no_clone_only_because_it_is_the_second)
+{
+	if (_i == 1) {
+		core.conf.n_voters = 0;
+		runs_reach(runs, &original);
+	}
+	for (; core.now_ms <= 5000; core.now_ms += 1000) {
+		ck_assert(runs_hear(runs, &original));
+		ck_assert_int_eq(runs_check(runs, &other, "10.0.0.9", &(struct rfs_err){0}),
+		                 -EALREADY);
+	}
+	ck_assert_str_eq(status().clone_at, "");
 }
 END_TEST
 
@@ -160,6 +182,8 @@ int main(void)
 	tcase_add_test(tc,
 	               test_the_connection_to_a_dead_process_does_not_admit_a_clone_of_its_memory);
 	tcase_add_loop_test(tc, test_only_lasting_refusals_without_a_leader_make_this_node_a_clone,
+	                    0, 2);
+	tcase_add_loop_test(tc, test_the_second_process_is_no_clone_only_because_it_is_the_second,
 	                    0, 2);
 	suite_add_tcase(suite, tc);
 	srunner_run_all(runner, CK_ENV);

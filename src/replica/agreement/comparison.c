@@ -189,16 +189,21 @@ static const struct roster *find_roster(const struct comparison *cm)
 	return shell->keyring != NULL ? shell->keyring->roster(shell->ctx) : NULL;
 }
 
+/* Whether node `id` has been removed, and can never connect again. */
+static bool is_locked_out(const struct comparison *cm, raft_id id)
+{
+	return find_roster(cm) != NULL && roster_find_node(find_roster(cm), id) == NULL;
+}
+
 /* Whether the roster proves that the members in this node's log are outdated. It lists every voter, and each peer sends
  * its roster when it connects. */
 static bool has_outdated_voters(const struct comparison *cm)
 {
 	const struct raft_conf *conf = core_conf(cm->core);
-	const struct roster *roster = find_roster(cm);
 	raft_id ids[3 * RAFT_MEMBERS_MAX];
 
-	for (size_t i = raft_conf_members(conf, ids); roster != NULL && i-- > 0;)
-		if (raft_conf_is_voter(conf, ids[i]) && roster_find_node(roster, ids[i]) == NULL)
+	for (size_t i = raft_conf_members(conf, ids); i-- > 0;)
+		if (raft_conf_is_voter(conf, ids[i]) && is_locked_out(cm, ids[i]))
 			return true;
 	return false;
 }
@@ -240,7 +245,8 @@ static bool has_unmet_voter(const struct comparison *cm)
  * least as new as the logs of all voters. Voters whose data conflicts with this node's are ignored.
  *
  * This node may have forgotten that voters were added. So any peer that remembers a later state of this node, or has led
- * since the rollback, must be heard too. rollback_needed_log() decides how much of its log counts. */
+ * since the rollback, must be heard too. rollback_needed_log() decides how much of its log counts. If that peer was
+ * removed meanwhile, only its report counts. */
 static struct raft_abstention abstention_after_rollback(struct comparison *cm)
 {
 	const raft_term own_term = rollback_own_term(cm->rollback);
@@ -258,10 +264,14 @@ static struct raft_abstention abstention_after_rollback(struct comparison *cm)
 		if (peer->differs_at != 0 || (!may_be_voter(cm, peer->id) && peer->ours.term == 0 &&
 		                              peer->led_to.index == 0))
 			continue;
-		if (!link->has_checked || core_now_ms(cm->core) - link->heard_ms >= HEARD_MS)
+		if (link->has_checked && core_now_ms(cm->core) - link->heard_ms < HEARD_MS) {
+			a.term = max_u64(a.term, link->first_term);
+			needed = rollback_needed_log(cm->rollback, peer, &link->latest);
+		} else if (is_locked_out(cm, peer->id)) {
+			needed = peer->ours.held;
+		} else {
 			return never;
-		a.term = max_u64(a.term, link->first_term);
-		needed = rollback_needed_log(cm->rollback, peer, &link->latest);
+		}
 		if (!link->latest.is_diverged && raft_pos_is_older(a.floor, needed))
 			a.floor = needed;
 	}

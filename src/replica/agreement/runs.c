@@ -125,6 +125,12 @@ static bool may_connect(const struct runs *rs, const struct record *r, uint64_t 
 	       (r->accepted.conn == NULL || r->accepted.number != number);
 }
 
+/* Only the address in the log shows which process is the original. The first one to connect can be either. */
+static bool knows_original(const struct runs *rs, const struct record *r)
+{
+	return r->is_reached && raft_conf_is_member(core_conf(rs->core), r->accepted.id);
+}
+
 int runs_check(struct runs *rs, const struct replica_run *run, const char *from,
                struct rfs_err *err)
 {
@@ -139,9 +145,12 @@ int runs_check(struct runs *rs, const struct replica_run *run, const char *from,
 		                   ull(run->id));
 	add_refusal(rs, &r->refusals);
 	if (!proves_clone(&r->refusals))
-		return rfs_err_set(err, -EEXIST,
+		return rfs_err_set(err, knows_original(rs, r) ? -EEXIST : -EALREADY,
 		                   "the previous connection of node %llu has not timed out yet, "
 		                   "which is normal just after a restart",
+		                   ull(run->id));
+	if (!knows_original(rs, r))
+		return rfs_err_set(err, -EALREADY, "another process has connected as node %llu",
 		                   ull(run->id));
 	note_sighting(rs, &r->clone, from);
 	return rfs_err_set(err, -EEXIST,

@@ -9,8 +9,9 @@
  * If two processes claim to be the same node, this node accepts the one that its own outgoing connection reaches. That
  * is the original, because this node first tries the address in the log.
  *
- * A node knows that it is a clone if the others keep refusing it, or if it finds another process with its id at its
- * address in the log. It then serves no data, and stays away from the other nodes, so that it does not take over while
+ * A node knows that it is a clone if the others keep refusing it while they reach another process at its address in the
+ * log, or if it finds that process itself.
+ * It then serves no data, and stays away from the other nodes, so that it does not take over while
  * the original restarts. That lasts until the clone is restarted. */
 #ifndef RFS_REPLICA_RUNS_H
 #define RFS_REPLICA_RUNS_H

@@ -13,8 +13,7 @@
 #define LINE_BYTES_MAX 64u
 #define CHECKSUM_BYTES 13u
 #define FILE_BYTES_MAX (RAFT_MEMBERS_MAX * LINE_BYTES_MAX + CHECKSUM_BYTES + 1)
-/* When a node that has lost its data sends anything but APPEND and READ_RESP, refuse these two from
- * it as well, for this time. */
+/* When a message shows that its sender has lost its data, refuse all its messages for this time. */
 #define REFUSE_MS 5000u
 
 struct record {
@@ -155,12 +154,24 @@ uint64_t incarnations_find(const struct incarnations *in, raft_id id)
 	return m != NULL && m->incarnation != 0 ? m->incarnation : incarnations_of(in, id);
 }
 
+/* Whether the recorded incarnation of `id` may still be that of its predecessor or of a clone. */
+static bool is_unproven_learner(const struct incarnations *in, raft_id id)
+{
+	const struct raft_conf *conf = core_conf(in->core);
+	const struct raft_member *m = raft_conf_member(conf, id);
+	struct raft_peer_status st;
+
+	return m != NULL && m->incarnation == 0 && !raft_conf_is_voter(conf, id) &&
+	       !(raft_get_peer(core_raft(in->core), id, &st) && st.caught_up);
+}
+
 void incarnations_fill(const struct incarnations *in, struct raft_conf *conf)
 {
 	for (unsigned i = 0; i < conf->n_members; i++) {
 		struct raft_member *m = &conf->members[i];
 
-		if (m->incarnation == 0)
+		if (m->incarnation == 0 &&
+		    (raft_conf_is_voter(conf, m->id) || !is_unproven_learner(in, m->id)))
 			m->incarnation = m->id == core_id(in->core)
 			                         ? core_opts(in->core)->raft.incarnation
 			                         : incarnations_of(in, m->id);
@@ -203,54 +214,83 @@ void incarnations_begin(struct incarnations *in)
 
 /* ---- checks ---- */
 
-static int check_node(struct incarnations *in, raft_id id, uint64_t incarnation,
-                      struct rfs_err *err)
+static int add_record(struct incarnations *in, struct record record, struct rfs_err *err)
 {
-	uint64_t known = incarnations_find(in, id);
 	int rc;
 
-	/* Votes of a node that is no member do not count. But it may have been added again since,
-	 * and may need this node's vote. */
-	if (!raft_conf_is_member(core_conf(in->core), id))
+	if (in->n == RAFT_MEMBERS_MAX)
 		return 0;
-	if (known != 0 && known != incarnation)
-		return rfs_err_set(
-		        err, RFS_EIDENTITY,
-		        "node %llu has lost its data (its incarnation was %016llx, now "
-		        "%016llx) and could vote twice: it must be removed from the "
-		        "cluster and added again ('raftctl doctor' on its host says how)",
-		        ull(id), ull(known), ull(incarnation));
-	if (known != 0 || in->n == RAFT_MEMBERS_MAX)
-		return 0;
-	in->records[in->n++] = (struct record){id, incarnation};
+	in->records[in->n++] = record;
 	rc = write_records(in, err);
 	if (rc != 0)
 		in->n--;
 	return rc;
 }
 
-int incarnations_check(struct incarnations *in, raft_id id, uint64_t incarnation,
-                       enum raft_msg_kind kind, struct rfs_err *err)
+/* A new learner is the process that acknowledges entries, whichever process has sent the first message. */
+static int replace_learner(struct incarnations *in, struct record record, struct rfs_err *err)
 {
-	int rc = check_node(in, id, incarnation, err);
+	for (size_t i = in->n; i-- > 0;)
+		if (in->records[i].id == record.id)
+			in->records[i] = in->records[--in->n];
+	(void)core_step(in->core,
+	                (struct raft_event){.kind = RAFT_EV_PEER_FORGOT, .peer = record.id});
+	return add_record(in, record, err);
+}
+
+/* Whether the sender of `m` may have been removed and added again, in entries that this node lacks. Such a message is
+ * neither a vote nor an acknowledgement.
+ *
+ * A candidate counts its own vote. But if its log is newer than one that names its incarnation, it knows that name too,
+ * and stands only after it was added again. A rolled-back node votes only for a log with the entries that it has lost. */
+static bool may_be_added_again(const struct incarnations *in, const struct raft_msg *m,
+                               bool is_rolled_back)
+{
+	const struct raft_member *member = raft_conf_member(core_conf(in->core), m->from);
+
+	switch (m->kind) {
+	case RAFT_MSG_APPEND:
+	case RAFT_MSG_READ_RESP: return true;
+	case RAFT_MSG_PRE_VOTE:
+	case RAFT_MSG_VOTE:
+		return raft_pos_is_older(core_status(in->core).last, m->pos) &&
+		       (is_rolled_back || (member != NULL && member->incarnation != 0));
+	case RAFT_MSG_PRE_VOTE_RESP:
+	case RAFT_MSG_VOTE_RESP: return m->reject;
+	case RAFT_MSG_APPEND_RESP:
+	case RAFT_MSG_READ:
+	case RAFT_MSG_TIMEOUT_NOW: break;
+	}
+	return false;
+}
+
+int incarnations_check(struct incarnations *in, uint64_t incarnation, const struct raft_msg *m,
+                       bool is_rolled_back, struct rfs_err *err)
+{
+	const struct record sender = {m->from, incarnation};
+	const uint64_t known = incarnations_find(in, sender.id);
 	raft_id leader;
 
-	if (rc != RFS_EIDENTITY)
-		return rc;
-	/* Only leaders send APPEND and READ_RESP, which are neither votes nor acknowledgements.
-	 * After any other message, refuse the node for some time. */
-	if (kind != RAFT_MSG_APPEND && kind != RAFT_MSG_READ_RESP) {
-		in->refused = id;
+	/* Votes of a node that is no member do not count. But it may have been added again since,
+	 * and may need this node's vote. */
+	if (known == incarnation || !raft_conf_is_member(core_conf(in->core), sender.id))
+		return 0;
+	if (known == 0)
+		return add_record(in, sender, err);
+	if (is_unproven_learner(in, sender.id))
+		return m->kind == RAFT_MSG_APPEND_RESP ? replace_learner(in, sender, err) : 0;
+	if (!may_be_added_again(in, m, is_rolled_back)) {
+		in->refused = sender.id;
 		in->refused_until_ms = core_now_ms(in->core) + REFUSE_MS;
 	}
-	/* A node with a new incarnation may have been removed and added again while this node was
-	 * not running, and may even be the leader now. Then this node must accept its AppendEntries
-	 * messages, which contain the new configuration. But refuse them if this node knows another
-	 * leader, or if the other node has recently sent other messages. */
+	/* If this node follows another leader, that one sends the entries that it lacks. */
 	leader = core_status(in->core).leader;
-	if ((leader != 0 && leader != id) ||
-	    (in->refused == id && core_now_ms(in->core) < in->refused_until_ms))
-		return rc;
-	*err = (struct rfs_err){0};
-	return 0;
+	if ((leader == 0 || leader == sender.id) &&
+	    (in->refused != sender.id || core_now_ms(in->core) >= in->refused_until_ms))
+		return 0;
+	return rfs_err_set(err, RFS_EIDENTITY,
+	                   "node %llu has lost its data (its incarnation was %016llx, now "
+	                   "%016llx) and could vote twice: it must be removed from the "
+	                   "cluster and added again ('raftctl doctor' on its host says how)",
+	                   ull(sender.id), ull(known), ull(incarnation));
 }

@@ -21,10 +21,10 @@ void incarnations_free(struct incarnations *in);
 /* Read the file if it exists. Errors: RFS_ECORRUPT, -errno. */
 int incarnations_load(struct incarnations *in, struct rfs_err *err);
 
-/* Check whether to accept a message from node `id`. Returns 0 or RFS_EIDENTITY, or an error of the
- * disk. On an error, the caller must close the connection. */
-int incarnations_check(struct incarnations *in, raft_id id, uint64_t incarnation,
-                       enum raft_msg_kind kind, struct rfs_err *err);
+/* Check whether to accept the message `m` from this incarnation of its sender. `is_rolled_back` describes this node.
+ * Returns 0 or RFS_EIDENTITY, or an error of the disk. On an error, the caller must close the connection. */
+int incarnations_check(struct incarnations *in, uint64_t incarnation, const struct raft_msg *m,
+                       bool is_rolled_back, struct rfs_err *err);
 
 /* Update the recorded incarnations from the committed `conf`. Delete those of former members. */
 void incarnations_update(struct incarnations *in, const struct raft_conf *conf);
