@@ -213,6 +213,8 @@ void rpc_check_error(struct rpc *c)
 {
 	if (says(c, "connection reset") || says(c, "timed out"))
 		return;
+	if (says(c, "answer was lost") && c->sim->api->scrubbed > c->floor)
+		return;
 	if (!is_refusal_justified(c))
 		sim_fail(c->sim, "call %llu (%s) fails without a reason: %s", ull(c->number),
 		         rpc_path(c), c->error.text);

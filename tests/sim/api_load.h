@@ -104,7 +104,8 @@ struct sim_api {
 	uint64_t n_keys;
 	raft_index seen;                        /* the highest revision in any answer */
 	raft_index acknowledged[SIM_NODES_MAX]; /* the last put that each process has answered */
-	unsigned fastest_rate;                  /* of the clock of any leader so far */
+	raft_index scrubbed;   /* the last entry that has erased the stored replies */
+	unsigned fastest_rate; /* of the clock of any leader so far */
 };
 
 /* api_clients.c */

@@ -198,10 +198,12 @@ static void follow_key(struct sim *s, uint64_t key)
 
 void api_model_follow(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
 {
-	const struct sim_api *all = s->api;
+	struct sim_api *all = s->api;
 
 	if (cmd == NULL)
 		return;
+	if (cmd->op->kind == FS_OP_SCRUB)
+		all->scrubbed = store_applied(s->newest).index;
 	if (cmd->op->kind == FS_OP_ETCD_GRANT && res->err == 0 && load_is_new_command(s, cmd, res))
 		note_grant(s, cmd->op->lease.id);
 	for (uint64_t lease = API_PLAIN_KEYS; lease < all->n_keys; lease++) {

@@ -41,6 +41,7 @@ static void set_date(struct sim_node *v, bool is_wrong)
 {
 	if (v->clock.has_wrong_date == is_wrong)
 		return;
+	certs_note_skipped(v->sim, 0);
 	v->clock.has_wrong_date = is_wrong;
 	v->clock.date_us += is_wrong ? WRONG_US : -WRONG_US;
 	sim_trace(v->sim, "node %u: its date is %s", v->at + 1,

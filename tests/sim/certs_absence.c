@@ -42,7 +42,8 @@ static bool is_settled(const struct sim *s)
 	for (const struct cert_host *h = all->all; h < all->all + all->n; h++) {
 		if (h->step != NULL)
 			return false;
-		if (watch_is_member(h) && h != all->absence.host && watch_member_work(h) != NULL)
+		if (watch_is_member(h) && h != all->absence.host &&
+		    (watch_member_work(h) != NULL || !node_has_sound_data(h->node)))
 			return false;
 	}
 	return all->conf.n_old == 0 && find_working_leader(s) != NULL;

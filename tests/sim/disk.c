@@ -86,10 +86,23 @@ bool disk_may_seem_full(const struct sim *s)
 	return s->now_us < s->seems_full_until_us;
 }
 
+/* A node that had no room for a snapshot counts as full until its next attempt. */
+static bool needs_snapshot(const struct sim_node *v)
+{
+	const struct sim *s = v->sim;
+
+	for (const struct sim_node *l = s->nodes; v->up && l < s->nodes + s->plan.nodes; l++)
+		if (node_leads(l) && raft_conf_is_member(&l->conf_now, v->id) &&
+		    raft_get_status(l->raft).base.index > raft_get_status(v->raft).commit)
+			return true;
+	return false;
+}
+
 void disk_prolong_shortage(struct sim *s)
 {
 	for (unsigned i = 0; disk_may_seem_full(s) && i < s->plan.nodes; i++)
-		if (s->nodes[i].full || node_is_held_up(&s->nodes[i]))
+		if (s->nodes[i].full || node_is_held_up(&s->nodes[i]) ||
+		    needs_snapshot(&s->nodes[i]))
 			disk_note_shortage(&s->nodes[i]);
 }
 

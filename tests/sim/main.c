@@ -15,7 +15,7 @@
 #include "kept.h"
 #include "sim.h"
 
-#define FIRST_SEED  968491208575u /* of the suite; a range without the failures in open-seeds.txt */
+#define FIRST_SEED  1u /* of the suite */
 #define QUICK_SEEDS 500u
 #define ALL_SEEDS   3000u
 #define SEED_MAX    1000000000000u

@@ -11,6 +11,7 @@
 #include "../../src/store/past.h"
 #include "../../src/store/records/state.h"
 #include "certs.h"
+#include "connections.h"
 #include "lines.h"
 #include "moves.h"
 #include "watch.h"
@@ -148,6 +149,13 @@ static bool is_sound_leader(const struct sim_node *v)
 	       raft_get_conf(v->raft)->n_old == 0;
 }
 
+/* No other node can pass on a new address of `v` while rollbacks_cuts_off() isolates it. */
+static bool can_reach_alone(const struct sim_node *leader, const struct sim_node *v)
+{
+	return !v->absent && raft_conf_is_member(raft_get_conf(leader->raft), v->id) &&
+	       (v->sim->moves == NULL || connection_is_open(leader, v));
+}
+
 /* Roll back some followers. Returns false if no node passes is_sound_leader() now, or if that leader has no
  * followers. */
 static bool roll_back_followers(struct sim *s)
@@ -161,8 +169,7 @@ static bool roll_back_followers(struct sim *s)
 		if (++leader == s->nodes + s->plan.nodes)
 			return false;
 	for (unsigned i = 0; i < s->plan.nodes; i++)
-		if (i != leader->at && !s->nodes[i].absent &&
-		    raft_conf_is_member(raft_get_conf(leader->raft), i + 1))
+		if (i != leader->at && can_reach_alone(leader, &s->nodes[i]))
 			nodes |= 1u << i;
 	if (nodes == 0)
 		return false;

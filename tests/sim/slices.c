@@ -107,10 +107,12 @@ static void on_written(void *ctx, const struct fs_result *res)
 static void write_again(void *ctx)
 {
 	struct sim_slices *sl = ctx;
+	/* A write may also wait until the cache lease of a silent client has ended. */
+	const uint32_t timeout_ms = TIMEOUT_MS + (uint32_t)sl->host->sim->plan.lease_ms;
 
 	(void)client_submit(sl->host->client,
 	                    &(struct fs_op){FS_OP_PUT, .put.path = FS_STR("+slices/written")},
-	                    TIMEOUT_MS, on_written, sl);
+	                    timeout_ms, on_written, sl);
 }
 
 static void on_created(void *ctx, const struct fs_result *res)

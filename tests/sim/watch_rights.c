@@ -229,6 +229,9 @@ static void check_read(const struct sim_node *v, const struct sent_request *r,
 		return;
 	}
 	check_verdict(s, r, res->err, res->index, res->index);
+	/* The time that a lease has left is for its owner, whatever the rights are. */
+	if (fs_op_has(r->op->kind, FS_RETURNS_TIME_LEFT) && r->op->flags == 0)
+		return;
 	if (!r->is_local && r->op->kind != FS_OP_IN_USE && res->index < changed_at)
 		sim_fail(s, "the %s of %s ignores the earlier change of rights in entry %llu",
 		         fs_op_name(r->op->kind), model_subjects[r->user], ull(changed_at));

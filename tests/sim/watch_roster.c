@@ -97,6 +97,9 @@ static void check_admitted(struct sim *s, struct sim_identity *id, const struct 
 
 static void check_removed(struct sim *s, struct sim_identity *id, raft_index index)
 {
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		if (s->nodes[i].clock.has_wrong_date) /* the time for a join seems to be over */
+			certs_note_skipped(s, 0);
 	if (!id->may_go)
 		sim_fail(s, "%s is removed from the roster without a reason", id->key);
 	id->removed_at = index;

@@ -172,7 +172,7 @@ void witness_try_failure(struct sim *s)
 	struct sim_node *v = &s->nodes[rng_below(&s->rng, s->plan.nodes)];
 	raft_index last;
 
-	sim_run_until(s, s->now_us + SETTLE_US);
+	sim_run_until(s, s->now_us + (s->plan.old_message != 0 ? sim_news_us(s) : SETTLE_US));
 	if (s->certs != NULL && s->certs->conf.n_voters < 3)
 		return;
 	last = cut_power_during_writes(v);
