@@ -459,8 +459,8 @@ START_TEST(test_a_trace_passes_the_images_of_dropped_points)
 		ck_assert_int_lt(pages, 20);
 		r = reader_of(k.res.data, k.res.data_len);
 		op.destroy.cursor = past_cursor_get(&r);
-		if (pages < 2)
-			drop_some(op.destroy.cursor.point);
+		for (uint64_t back = 0; pages == 0 && back < 2; back++)
+			drop_some(op.destroy.cursor.point - back);
 	}
 	OK(k.res.err);
 	ck_assert(store_past_status(k.s).is_dropping);
