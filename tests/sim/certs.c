@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/mem.h"
+#include "connections.h"
 
 #define TICK_US         30000u
 #define PAUSE_COUNTS_US 2000000u /* of a pause of any length, for an ephemeral host */
@@ -242,12 +243,27 @@ static bool is_stranded(const struct cert_host *h)
 	return all->conf.n_voters > 1 || !raft_conf_is_voter(&all->conf, h->node->id);
 }
 
+/* A jump of the clocks would be a fault for it, because its sender times out. */
+static bool is_snapshot_on_its_way(const struct sim *s)
+{
+	struct raft_peer_status peer;
+
+	for (const struct sim_node *l = s->nodes; l < s->nodes + s->plan.nodes; l++)
+		for (const struct sim_node *v = s->nodes;
+		     node_leads(l) && v < s->nodes + s->plan.nodes; v++)
+			if (connection_is_open(v, l) && raft_get_peer(l->raft, v->id, &peer) &&
+			    peer.snapshot)
+				return true;
+	return false;
+}
+
 static void tidy_up(struct sim *s)
 {
 	struct sim_certs *all = s->certs;
 
 	all->skip_at_us = s->now_us + CALM_SKIP_EVERY_US;
-	calendar_pass_time(s, CALM_SKIP_S * 1000000ULL);
+	if (!is_snapshot_on_its_way(s))
+		calendar_pass_time(s, CALM_SKIP_S * 1000000ULL);
 	for (struct cert_host *h = all->all; h < all->all + all->n; h++)
 		if (h->step == NULL && watch_is_member(h) && is_stranded(h))
 			errand_remove(h);

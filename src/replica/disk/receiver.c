@@ -18,6 +18,7 @@
 #define GAIN_PART    8u
 #define PAUSE_MS_MIN 5000u
 #define PAUSE_MS_MAX 120000u
+#define GROWTH_MAX   3u /* on disk, a snapshot takes at most this many times its bytes */
 
 struct chunk {
 	struct chunk *next;
@@ -52,7 +53,8 @@ struct receiver {
 	receiver_installed_fn *installed;
 	void *ctx;
 	struct incoming *in; /* NULL: none */
-	uint64_t tried_bytes; /* so much was free when the last snapshot began */
+	uint64_t tried_bytes; /* so much room had the last snapshot */
+	uint64_t received_bytes; /* of the last snapshot */
 	uint64_t pause_ms, resume_ms; /* resume_ms 0: offers are welcome */
 };
 
@@ -148,6 +150,8 @@ static void end_pause_if_due(struct receiver *rv)
 {
 	const struct disk_level disk = space_level(rv->space);
 
+	/* If less is free than the snapshot can explain, something else has filled the disk, and may free it again. */
+	rv->tried_bytes = min_u64(rv->tried_bytes, disk.free_bytes + GROWTH_MAX * rv->received_bytes);
 	if (core_now_ms(rv->core) < rv->resume_ms &&
 	    disk.free_bytes <= rv->tried_bytes + disk.reserve_bytes / GAIN_PART)
 		return;
@@ -270,6 +274,7 @@ static void handle_offer(struct receiver *rv, const struct wire_snapshot *s)
 	if (!is_from_leader(rv, s) || rv->resume_ms != 0)
 		return;
 	rv->tried_bytes = space_level(rv->space).free_bytes;
+	rv->received_bytes = 0;
 	log_info("snapshot of entry %llu offered by node %llu: receiving it", ull(s->pos.index),
 	         ull(s->from));
 	rv->in = mem_zalloc(sizeof(*rv->in));
@@ -302,6 +307,7 @@ static void handle_chunk(struct incoming *in, const struct wire_snapshot *s)
 		return;
 	c = mem_alloc(sizeof(*c) + s->len);
 	c->len = s->len;
+	in->rv->received_bytes += s->len;
 	memcpy(c->bytes, s->data, s->len);
 	LL_APPEND(in->queue, c);
 	in->expected++;
