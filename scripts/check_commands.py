@@ -47,7 +47,7 @@ def fault_in(text: str, start: re.Pattern[str]) -> str | None:
     for match in start.finditer(text):
         rest = text[match.end():]
         words = END.split(rest, maxsplit=1)[0]
-        if "%" in re.sub(r"%%|date \+\S+", "", words):
+        if "%" in re.sub(r"%%|%$|date \+\S+", "", words):
             return "a format string builds a command. Use SHELL_LINE()"
         if words == rest and words.endswith((" ", "=")):
             return "a string ends in the middle of a command. Use SHELL_LINE()"
