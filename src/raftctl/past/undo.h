@@ -122,6 +122,9 @@ struct undo {
 	bool touches;     /* the option --touch is given */
 	/* The undo has failed because of other commands' changes, so `raftctl revert` is suggested instead. */
 	bool needs_revert;
+	/* If not NULL, undo_run() prints the steps on standard error after the warnings, and calls this instead of
+	 * plan_confirm(). It returns CTL_DONE to go on. */
+	int (*ask)(struct undo *u);
 	struct plan plan;
 	struct own_rights rights;
 	struct past_status history;

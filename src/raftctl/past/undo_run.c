@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/mem.h"
 #include "../core/identity.h"
@@ -37,6 +38,8 @@ struct run {
 	/* The name of the snapshot that was made before the first step, or "". */
 	char snapshot[PAST_NAME_BYTES_MAX + 1];
 };
+
+static void print_steps(const struct run *r, FILE *out);
 
 /* ---- before any change ---- */
 
@@ -117,6 +120,10 @@ static int confirm(const struct run *r)
 	for (size_t i = 0, n = 0; i < u->n_steps; i++)
 		u->steps[i].loses_contents =
 		        find_effects(&u->steps[i]) != 0 && plan->files[n++].loss != NULL;
+	if (status == CTL_DONE && u->ask != NULL) {
+		print_steps(r, stderr);
+		return u->ask(u);
+	}
 	return status == CTL_DONE && u->n_steps > 0
 	               ? plan_confirm(plan, !r->is_atomic || plan->has_sure_loss)
 	               : status;
@@ -357,21 +364,31 @@ static void print_json(const struct run *r, uint64_t point)
 	ctl_json_print(o);
 }
 
-static void print_text(const struct run *r)
+static void print_steps(const struct run *r, FILE *out)
 {
 	const size_t n = r->u->n_steps;
 	size_t n_lines = 0;
 
 	for (const struct undo_step *s = r->u->steps; s < r->u->steps + n; s++)
 		if (!s->is_implied && (n_lines++ < PLAN_LINES_MAX || r->is_dry))
-			text_print(stdout, "%-8s %s%s%s%s\n", action_of(s),
+			text_print(out, "%-8s %s%s%s%s\n", action_of(s),
 			           s->from != NULL ? s->from : "", s->from != NULL ? " -> " : "",
 			           s->key, undo_is_dir(s->name) ? "/" : "");
 	if (n_lines > PLAN_LINES_MAX && !r->is_dry)
-		(void)printf("and %zu more\n", n_lines - PLAN_LINES_MAX);
+		(void)fprintf(out, "and %zu more\n", n_lines - PLAN_LINES_MAX);
 	if (n == 0)
-		(void)puts("nothing to change");
-	else if (r->is_dry)
+		(void)fputs("nothing to change\n", out);
+}
+
+static void print_text(const struct run *r)
+{
+	const size_t n = r->u->n_steps;
+
+	if (r->u->ask == NULL || !isatty(STDOUT_FILENO))
+		print_steps(r, stdout);
+	if (n == 0)
+		return;
+	if (r->is_dry)
 		(void)printf("dry run: %zu step%s, nothing was changed\n", n, n == 1 ? "" : "s");
 	else
 		(void)printf("done at index %" PRIu64 ": %zu step%s\n", r->index, n,
