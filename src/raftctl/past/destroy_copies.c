@@ -17,6 +17,13 @@
 /* The key's files may have had other names too. Copies are searched for at most this many of those names. */
 #define OTHER_NAMES_MAX 16u
 
+enum suspicion {
+	SUSPICION_NONE,
+	/* The file has lived only during a command or job that has written the key, or its name contains the key's. */
+	SUSPICION_SHORT_LIVED,
+	SUSPICION_STRONG, /* it has the name of a copy, or was renamed to the key */
+};
+
 /* A file that may be a copy of the destroyed key. */
 struct candidate {
 	uint64_t ino;
@@ -27,9 +34,12 @@ struct candidate {
 	bool exists, has_value;
 	/* What the names of the file say about whether it is a copy:
 	 * - is_certain: at least one name proves it.
-	 * - is_suspect: at least one name suggests it.
-	 * - is_doubtful: at least one name does not prove it. */
-	bool is_certain, is_suspect, is_doubtful;
+	 * - is_doubtful: at least one name does not prove it.
+	 * - has_own_name: at least one name is neither temporary nor like that of the key. */
+	bool is_certain, is_doubtful, has_own_name;
+	/* The strongest reason to report the file, and the index in `names` of the name that gives this reason. */
+	enum suspicion suspicion;
+	size_t suspect_name;
 	/* All names that the file has had. Its present name, if any, comes first. */
 	struct destroy_paths names;
 	UT_hash_handle hh;
@@ -38,8 +48,8 @@ struct candidate {
 struct search {
 	struct destruction *f;
 	struct candidate *by_ino;
-	/* The command_id() of each user command that has written the key. */
-	struct destroy_numbers commands;
+	/* The command_id() of each user command that has written the key, and their jobs. */
+	struct destroy_numbers commands, jobs;
 	/* The log indexes at which the key's inodes were changed. */
 	struct destroy_numbers versions;
 };
@@ -118,6 +128,8 @@ static void note_own_inode(struct destroy_step *step, const struct past_trace *t
 		destroy_add_number(&s->versions, t->changed_at);
 	if (command_id(t) != 0)
 		destroy_add_number(&s->commands, command_id(t));
+	if (t->job != 0)
+		destroy_add_number(&s->jobs, t->job);
 }
 
 static struct candidate *find_candidate(const struct search *s, uint64_t ino)
@@ -169,6 +181,15 @@ static bool resembles_other_name(const struct destroy_paths *others, const char 
 	return false;
 }
 
+/* Note a reason that the file's latest entry in c->names gives. */
+static void suspect(struct candidate *c, enum suspicion suspicion)
+{
+	if (suspicion < c->suspicion)
+		return;
+	c->suspicion = suspicion;
+	c->suspect_name = c->exists ? 0 : c->names.n - 1;
+}
+
 static void judge_name(const struct search *s, struct candidate *c, const struct past_trace *t,
                        const char *name)
 {
@@ -184,12 +205,14 @@ static void judge_name(const struct search *s, struct candidate *c, const struct
 
 	c->is_certain |= is_certain;
 	c->is_doubtful |= !is_certain;
-	c->is_suspect |=
-	        is_certain || c->was_renamed || sign == COPY_LIKELY ||
-	        (!c->exists &&
-	         (is_of_writer ||
-	          (is_of_one_job && (sign == COPY_CONTAINS || copy_name_is_temporary(name))))) ||
-	        resembles_other_name(&f->former, name) || resembles_other_name(&f->kept, name);
+	c->has_own_name |= sign == COPY_NO_SIGN && !copy_name_is_temporary(name);
+	if (is_certain || c->was_renamed || sign == COPY_LIKELY ||
+	    resembles_other_name(&f->former, name) || resembles_other_name(&f->kept, name))
+		suspect(c, SUSPICION_STRONG);
+	else if (!c->exists && is_of_one_job &&
+	         (is_of_writer || sign == COPY_CONTAINS ||
+	          (copy_name_is_temporary(name) && destroy_has_number(&s->jobs, t->job))))
+		suspect(c, SUSPICION_SHORT_LIVED);
 }
 
 static void note_version(struct destroy_step *step, const struct past_trace *t)
@@ -204,15 +227,26 @@ static void note_version(struct destroy_step *step, const struct past_trace *t)
 	if (t->path.len == 0)
 		return;
 	destroy_add_path(&c->names, t->path);
-	judge_name(s, c, t, basename(c->names.at[c->names.n - 1]));
 	if (c->names.n > 1 && strcmp(c->names.at[c->names.n - 1], c->names.at[c->names.n - 2]) == 0)
 		free(c->names.at[--c->names.n]);
+	judge_name(s, c, t, basename(c->names.at[c->names.n - 1]));
+}
+
+/* Whether a removed file was a version of another file: it was renamed to an ordinary name, as by `sed -i`, or a present
+ * file has its name. */
+static bool is_version_of_other(const struct candidate *c, const struct destroy_paths *present)
+{
+	for (size_t i = 0; i < present->n; i++)
+		if (strcmp(present->at[i], c->names.at[c->suspect_name]) == 0)
+			return true;
+	return c->has_own_name && c->names.n > 1;
 }
 
 /* Add a candidate to f->copies, which are destroyed, or to f->suspects, which are only reported, or to neither. A file
  * that has also had an ordinary name may have contents of its own, so it is destroyed only if it was renamed to the
  * key. */
-static void take_candidate(struct destruction *f, const struct candidate *c)
+static void take_candidate(struct destruction *f, const struct candidate *c,
+                           const struct destroy_paths *present)
 {
 	const bool is_copy = !c->exists && c->is_certain && (c->was_renamed || !c->is_doubtful);
 
@@ -220,25 +254,31 @@ static void take_candidate(struct destruction *f, const struct candidate *c)
 		destroy_add_number(&f->copies, c->ino);
 	for (size_t i = 0; is_copy && c->has_value && i < c->names.n; i++)
 		destroy_add_path(&f->copy_names, fs_str_of(c->names.at[i]));
-	if (!is_copy && c->is_suspect && c->has_value)
-		destroy_add_path(&f->suspects,
-		                 fs_str_of(c->names.at[c->exists ? 0 : c->names.n - 1]));
+	if (is_copy || !c->has_value || c->suspicion == SUSPICION_NONE)
+		return;
+	if (c->suspicion == SUSPICION_STRONG || !is_version_of_other(c, present))
+		destroy_add_path(&f->suspects, fs_str_of(c->names.at[c->suspect_name]));
 }
 
 static void take_candidates(struct search *s)
 {
 	const struct destroy_paths none = {0};
+	struct destroy_paths present = {0};
 	struct candidate *c = s->by_ino;
 
+	for (const struct candidate *o = c; o != NULL; o = o->hh.next)
+		if (o->exists && o->names.n > 0)
+			destroy_add_path(&present, fs_str_of(o->names.at[0]));
 	HASH_CLEAR(hh, s->by_ino);
 	while (c != NULL) {
 		struct candidate *next = c->hh.next;
 
-		take_candidate(s->f, c);
+		take_candidate(s->f, c, &present);
 		destroy_free_paths(&c->names);
 		free(c);
 		c = next;
 	}
+	destroy_free_paths(&present);
 	destroy_sort_numbers(&s->f->copies);
 	destroy_sort_paths(&s->f->copy_names, &none);
 	destroy_sort_paths(&s->f->suspects, &s->f->kept);
@@ -254,6 +294,7 @@ void destroy_find_copies(struct destruction *f)
 	for (enum past_records r = PAST_INODES; r <= PAST_OLD_INODES; r++)
 		destroy_run_step(&step, r, &f->inodes);
 	destroy_sort_numbers(&s.commands);
+	destroy_sort_numbers(&s.jobs);
 	destroy_sort_numbers(&s.versions);
 	step.on_trace = note_name;
 	for (enum past_records r = PAST_ENTRIES; r <= PAST_OLD_ENTRIES; r++)
@@ -267,5 +308,6 @@ void destroy_find_copies(struct destruction *f)
 	take_candidates(&s);
 	destroy_free_numbers(&step.found);
 	destroy_free_numbers(&s.commands);
+	destroy_free_numbers(&s.jobs);
 	destroy_free_numbers(&s.versions);
 }

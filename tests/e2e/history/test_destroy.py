@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from disks import MIB, SmallDisk
 from etcd_api import api_cluster
-from harness import check, equal, errno_of, limit, program, sanitizer_env, slow, text_of, wait_for
+from harness import check, equal, errno_of, limit, program, run, sanitizer_env, slow, text_of, wait_for
 from saved_copies import IMPATIENT, is_stale, wait_saved
 
 LZ4 = ctypes.CDLL("liblz4.so.1")
@@ -152,3 +152,15 @@ def test_the_saved_copy_has_no_old_value_after_an_outage(env):
         wait_for(lambda: is_stale(mount.path), 10, "stale reads")
         cluster.resume(1)
         wait_for(lambda: markers["old"] not in (env.dir / "saved/copy").read_bytes(), 10, "a file without the old value")
+
+
+def test_only_files_that_concern_the_destroyed_one_are_named(env):
+    with env.cluster(1) as cluster:
+        mount = cluster.mount()
+        for name in "settings", "both", "key", "key.pub", ".key.swp":
+            cluster.ctl("set", name, "0")
+        for script in ("sed -i s/0/1/ settings key.pub", "sed -i s/1/2/ settings key.pub", "sed -i s/0/1/ both key; sed -i s/1/2/ both key",
+                       "echo x >other.tmp; rm other.tmp"):
+            equal(run(["setsid", "--wait", "sh", "-c", script], env.dir, cwd=mount.path).returncode, 0, f"exit code of {script}")
+        named = {file["key"] for file in json.loads(cluster.ctl("destroy", "key", "--json").stdout)["possible_copies"]}
+        equal(named, {".key.swp"}, "the possible copies")
