@@ -42,6 +42,19 @@ struct joining {
 	char key_pem[ROSTER_PEM_BYTES]; /* the token is already bound to this key; or "" */
 };
 
+/* Read up to the byte `end`, or to the end of the file. A token is ASCII, so all other bytes are dropped. That decodes
+ * UTF-16, which PowerShell writes, and removes a byte order mark. */
+static void read_ascii(FILE *f, int end, char text[TOKEN_LINE_BYTES])
+{
+	size_t n = 0;
+	int c;
+
+	for (size_t i = 1; i < TOKEN_LINE_BYTES && (c = getc(f)) != EOF && c != end; i++)
+		if (c != 0 && c < 0x80)
+			text[n++] = (char)c;
+	text[n] = '\0';
+}
+
 static int read_token(struct joining *j, struct rfs_err *err)
 {
 	const char *source = j->token_file != NULL ? j->token_file : "standard input";
@@ -53,9 +66,10 @@ static int read_token(struct joining *j, struct rfs_err *err)
 		return 0;
 	f = j->token_file != NULL ? fopen(j->token_file, "re") : stdin;
 	if (f != NULL && j->token_file == NULL) {
-		found = fgets(j->line, sizeof(j->line), f);
+		read_ascii(f, '\n', j->line);
+		found = j->line;
 	} else if (f != NULL) { /* the file may have the whole command of `raftctl token` */
-		j->line[fread(j->line, 1, sizeof(j->line) - 1, f)] = '\0';
+		read_ascii(f, EOF, j->line);
 		found = strstr(j->line, "raftfs1-");
 	}
 	if (f == NULL || ferror(f))

@@ -54,6 +54,11 @@ def test_wrong_options_and_nodes_are_refused_and_use_nothing(env):
                                    (["--token-file", "/dev/null"], 2, "contains no token")):
             said = new.fail("join", address, *args, code=code)
             check(reason in said and token not in said, f"wanted '{reason}' and no token: {said}")
+        for encoding in "utf-8", "utf-16-le", "utf-16-be":  # only a token that was understood has this error
+            text = f"\ufeff{token}\r\n".encode(encoding)
+            (env.dir / "token").write_bytes(text)
+            for args in ["--token-file", env.dir / "token"], ["-"]:
+                check("does not allow a node" in new.fail("join", address, *args, code=4, data=text), f"{args} in {encoding}")
         check("not both" in new.ctl("join", address, token, "--token-file", "x", "--foreground", code=2), "join accepts two tokens")
         equal(a.ctl("token", "list").split()[-2:], ["3", "-"], "the columns 'uses left' and 'ephemeral'")
 
