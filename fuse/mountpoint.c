@@ -17,6 +17,7 @@
 #include "../src/base/fsdir.h"
 #include "../src/base/log.h"
 #include "../src/base/mountinfo.h"
+#include "../src/base/shell_line.h"
 #include "../src/base/subprocess.h"
 
 #define DEAD_STACK_MAX 16 /* unmount at most so many dead mounts at one path */
@@ -113,9 +114,8 @@ static bool is_dead_mount(const char *path)
 
 static int refuse_second_mount(const char *path, struct rfs_err *err)
 {
-	return rfs_err_set(err, -EBUSY,
-	                   "%s: another raftfs is mounted there; unmount it first: umount %s", path,
-	                   path);
+	return rfs_err_set(err, -EBUSY, "%s: another raftfs is mounted there; unmount it first: %s",
+	                   path, SHELL_LINE("umount", shell_path(path).text).text);
 }
 
 int mountpoint_unmount_dead(const char *path, bool keeps_one, struct rfs_err *err)

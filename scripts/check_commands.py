@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Refuse C code that builds a command for the user's shell from strings. Such a command is a list of words: see src/base/shell_line.h.
 
-Checks the given files, or all in src/ and fuse/.
+Also refuses a newline in the message of a struct rfs_err. Checks the given files, or all in src/ and fuse/.
 """
 
 import re
@@ -15,6 +15,7 @@ MACRO = r"\b(?:PRI\w+|[A-Z][A-Z0-9_]+)\b(?!\()"
 # Comments and characters are matched only to skip them. The group has adjacent strings and macros, which the compiler joins.
 TOKEN = re.compile(rf"/\*.*?\*/|//[^\n]*|'(?:\\.|[^'\\])+'|((?:{STRING}|{MACRO})(?:(?:\s|\\\n)*(?:{STRING}|{MACRO}))*)", re.S)
 DEFINITION = re.compile(rf"^#define (\w+)((?:(?:[ \t]|\\\n)+(?:{STRING}|{MACRO}))+)", re.M)
+ONE_LINE_FORMAT = re.compile(rf'\brfs_err_(?:set|prefix)\([^";]*({STRING}(?:\s*(?:{STRING}|{MACRO}))*)')
 
 # These names are no English words, so whatever follows them is a command.
 TOOLS = ("apt|chattr|chgrp|chmod|chown|cp|curl|df|du|etcdctl|findmnt|fuser|fusermount3?|iconv|journalctl|ln|ls|mkdir|modprobe|mv|nft|"
@@ -27,7 +28,7 @@ END = re.compile(r"(?<![ =])'|\n|[.,:;](?: |$)")
 
 def text_of(source: str, macros: dict[str, str]) -> str:
     parts = re.findall(f"{STRING}|{MACRO}", source)
-    return "".join(part[1:-1].replace("\\n", "\n") if part[0] == '"' else macros.get(part, "u") for part in parts)
+    return "".join(part[1:-1].replace("\\\\", "/").replace("\\n", "\n") if part[0] == '"' else macros.get(part, "u") for part in parts)
 
 
 def macros_in(source: str) -> dict[str, str]:
@@ -37,7 +38,7 @@ def macros_in(source: str) -> dict[str, str]:
 def command_start(sources: list[str]) -> re.Pattern[str]:
     """Matches the beginning of a command. `sources` define the commands of raftctl."""
     names = "|".join(name for source in sources for name in re.findall(r'struct ctl_command \w+ = \{\s*\.name = "([\w-]+)"', source))
-    return re.compile(rf"(?:(?<![\w/.-])|(?<=%s))(?<!usage: )(?:raftctl(?= (?:(?:{names})\b|[-%]|$)|%)|(?:{TOOLS})(?= )|(?:{WORDS})(?= -))"
+    return re.compile(rf"(?:(?<![\w/.-])|(?<=%s))(?<!usage: )(?<!cannot )(?:raftctl(?= (?:(?:{names})\b|[-%]|$)|(?:%s)+ )|(?:{TOOLS})(?= )|(?:{WORDS})(?= -))"
                       rf"|{INTRODUCTION}(?:{WORDS})(?= )|\b[Tt]ype: [a-z][\w-]*(?= )")
 
 
@@ -61,6 +62,9 @@ def faults_in(source: str, macros: dict[str, str], start: re.Pattern[str]) -> It
     for token in TOKEN.finditer(source):
         if token[1] and '"' in token[1] and (fault := fault_in(text_of(token[1], macros), start)):
             yield source.count("\n", 0, token.start()) + 1, fault
+    for call in ONE_LINE_FORMAT.finditer(source):
+        if "\n" in text_of(call[1], macros):
+            yield source.count("\n", 0, call.start()) + 1, "the message of an error is one line: users would see this newline as \\n"
 
 
 def main() -> int:

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "../../src/base/shell_line.h"
 #include "predecessor.h"
 #include "../available/available.h"
 #include "../core/past_choice.h"
@@ -38,10 +39,10 @@ static void report_no_quorum(const struct program *p)
 		            "is a quorum\n",
 		            stderr);
 	else
-		text_print(
-		        stderr,
-		        "raftfs: nothing is mounted; to see the nodes, run: raftctl%s%s status\n",
-		        cluster != NULL ? " --cluster " : "", cluster != NULL ? cluster : "");
+		text_print(stderr, "raftfs: nothing is mounted. To see the nodes, run:\n  %s\n",
+		           SHELL_LINE("raftctl", cluster != NULL ? "--cluster" : NULL, cluster,
+		                      "status")
+		                   .text);
 }
 
 /* Report that every node that answers refuses this host, and stop raftfs. Waiting would not help. */

@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+#include "../../src/base/shell_line.h"
 #include "takeover.h"
 #include "service.h"
 #include "standby.h"
@@ -76,9 +77,8 @@ static void restart_node(struct candidate *c)
 	if (c->pidfd >= 0 && syscall(SYS_pidfd_send_signal, c->pidfd, SIGKILL, NULL, 0) == 0)
 		(void)poll(&(struct pollfd){.fd = c->pidfd, .events = POLLIN}, 1, KILLED_MS);
 	if (program_start_node(c->program) != 0)
-		log_error("the mount continues without its node; to start the node, run: raftfs %s "
-		          "--take-over",
-		          c->program->mountpoint);
+		log_error("the mount continues without its node; to start the node, run: %s",
+		          SHELL_LINE("raftfs", c->program->mountpoint, "--take-over").text);
 }
 
 static void continue_serving(struct candidate *c, const char *why)

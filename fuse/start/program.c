@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
+#include "../../src/base/shell_line.h"
 #include "service.h"
 #include "../available/available.h"
 #include "../core/locks.h"
@@ -239,10 +240,12 @@ void program_report_closed_subdir(struct program *p)
 
 	cert_name_describe(tls_context_name(p->client_keeper.tls), name);
 	text_print(stderr,
-	           "raftfs: cannot mount -o subdir=%s: permission denied: the certificate (%s) "
-	           "has no right to read there. An administrator can run: raftctl access grant "
-	           "NAME read %s\n",
-	           p->options.subdir, name, p->options.subdir);
+	           "raftfs: cannot mount -o subdir=%s: permission denied: the certificate (%s) has "
+	           "no right to read there.\nAn administrator can run:\n  %s\n",
+	           p->options.subdir, name,
+	           SHELL_LINE("raftctl", "access", "grant", "NAME", "read",
+	                      shell_key(p->options.subdir).text)
+	                   .text);
 	if (p->available != NULL)
 		available_delete_copy(p->available);
 	program_stop(p, EXIT_REFUSED);

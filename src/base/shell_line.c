@@ -130,6 +130,14 @@ struct shell_line shell_line_of(const char *const *words, size_t n)
 	return line;
 }
 
+struct shell_line shell_line_of_syntax(const char *syntax)
+{
+	struct shell_line line = {0};
+
+	shell_line_add_syntax(&line, syntax);
+	return line;
+}
+
 struct shell_digits shell_number(uint64_t n)
 {
 	struct shell_digits digits;

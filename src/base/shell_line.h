@@ -34,6 +34,10 @@ struct shell_line {
 struct shell_line shell_line_of(const char *const *words, size_t n);
 void shell_line_add(struct shell_line *line, const char *const *words, size_t n);
 
+/* A command without variable parts, written as the user would type it. */
+#define SHELL_LITERAL(literal) shell_line_of_syntax("" literal)
+struct shell_line shell_line_of_syntax(const char *syntax);
+
 /* Append a string literal that the shell is to interpret, such as " |" or "*". No blank is inserted before it. */
 #define SHELL_ADD_SYNTAX(line, literal) shell_line_add_syntax((line), "" literal)
 void shell_line_add_syntax(struct shell_line *line, const char *syntax);

@@ -1,6 +1,7 @@
 /* Decides whether a node starts with the founders of its cluster (src/datadir/founder_ids.h) as its
  * first configuration, and compares the members with cluster.toml. */
 #include "../base/log.h"
+#include "../base/shell_line.h"
 #include "../datadir/founder_ids.h"
 #include "../tls/managed.h"
 #include "node_priv.h"
@@ -42,11 +43,14 @@ int founders_check(const struct node *n, struct rfs_err *err)
 		const struct raft_member *m = raft_conf_member(conf, conf->voters[i]);
 
 		if (m != NULL && m->address[0] == '\0')
-			return rfs_err_set(err, RFS_ECONFIG,
-			                   "%s does not name node %llu, which is a member of the "
-			                   "cluster. Add it to the file again. To remove the node "
-			                   "from the cluster, use 'raftctl member remove %llu'",
-			                   n->config.path, ull(m->id), ull(m->id));
+			return rfs_err_set(
+			        err, RFS_ECONFIG,
+			        "%s does not name node %llu, which is a member of the cluster. Add "
+			        "it to the file again. To remove the node from the cluster, use "
+			        "'%s'",
+			        n->config.path, ull(m->id),
+			        SHELL_LINE("raftctl", "member", "remove", shell_number(m->id).text)
+			                .text);
 	}
 	for (size_t i = 0; !n->has_roster && conf->n_voters > 0 && i < n->config.n_nodes; i++)
 		if (!raft_conf_is_member(conf, n->config.nodes[i].id))

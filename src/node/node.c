@@ -1,5 +1,6 @@
 /* Starts a node, and runs the turns of its event loop. */
 #include "node.h"
+#include "../base/shell_line.h"
 #include "node_priv.h"
 
 #include <errno.h>
@@ -314,7 +315,6 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 static void log_membership(const struct node *n, bool is_added)
 {
 	const struct raft_conf *conf = raft_get_conf(replica_raft(n->replica));
-	const char *quote = n->address[0] == '[' ? "\"" : "";
 
 	if (conf->n_voters == 0 && replica_is_damaged(n->replica))
 		log_info("this node starts no election until a copy has brought it the list of "
@@ -324,9 +324,10 @@ static void log_membership(const struct node *n, bool is_added)
 	else if (conf->n_voters == 0 && n->has_roster)
 		log_info("this node waits until the cluster adds it");
 	else if (conf->n_voters == 0)
-		log_info("this node waits to be added: unless that is done, run 'raftctl "
-		         "member add %llu %s%s%s'",
-		         ull(n->id), quote, n->address, quote);
+		log_info(
+		        "this node waits to be added: unless that is done, run: %s",
+		        SHELL_LINE("raftctl", "member", "add", shell_number(n->id).text, n->address)
+		                .text);
 	else if (!raft_conf_is_member(conf, n->id))
 		log_warn("this node (%llu) is not a member of cluster %s, according to its log",
 		         ull(n->id), n->config.name);
@@ -338,8 +339,10 @@ static int check_witness(const struct node *n, struct rfs_err *err)
 		return rfs_err_set(
 		        err, RFS_ECONFIG,
 		        "node %llu is a witness, but its certificate is that of a node with data. "
-		        "To make the right one: raftctl cert witness DIR %llu",
-		        ull(n->id), ull(n->id));
+		        "To make the right one: %s",
+		        ull(n->id),
+		        SHELL_LINE("raftctl", "cert", "witness", "DIR", shell_number(n->id).text)
+		                .text);
 	if (n->dir.is_witness && n->config.protocol_version_max < FS_VERSION_0_4)
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "a witness needs a protocol_version_max of 5 or more");

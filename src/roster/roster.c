@@ -8,6 +8,7 @@
 #include "../base/fields.h"
 #include "../base/log.h"
 #include "../base/mem.h"
+#include "../base/shell_line.h"
 #include "../base/text.h"
 #include "../model/access.h"
 
@@ -595,11 +596,11 @@ int roster_join(struct roster *r, const char *hash, const struct roster_host *wi
 	role = t->role == CERT_NODE && wish->address[0] == '\0' ? CERT_CLIENT : t->role;
 	if (known != NULL && (known->role != role || known->is_witness != t->is_witness ||
 	                      (known->is_service && t->uses != 0)))
-		return rfs_err_set(
-		        err, -EEXIST,
-		        "this host has already joined with the role %s. First run 'raftctl "
-		        "cert revoke %s' on a host with a node",
-		        cert_role_label(known->role, known->is_witness), known->name);
+		return rfs_err_set(err, -EEXIST,
+		                   "this host has already joined with the role %s. First run '%s' "
+		                   "on a host with a node",
+		                   cert_role_label(known->role, known->is_witness),
+		                   SHELL_LINE("raftctl", "cert", "revoke", known->name).text);
 	if (known == NULL && add_new_host(r, role, t, wish, now_s, err) != 0)
 		return err->code;
 	use_token(t, roster_find_key(r, wish->key));

@@ -371,6 +371,19 @@ static const json_t *find_first(const struct report *r, const char *result)
 	return NULL;
 }
 
+/* Type a step as the line "COMMAND  # EXPLANATION", in which either part may be missing. */
+static bool type_step(struct visit *w, const json_t *step)
+{
+	const char *command = get_text(step, "bare_command"),
+	           *explanation = get_text(step, "explanation");
+	char line[1024];
+
+	if (command == NULL || explanation == NULL)
+		return type_line(w, get_text(step, "command"));
+	(void)snprintf(line, sizeof(line), "%s  # %s", command, explanation);
+	return type_line(w, line);
+}
+
 static void type_steps(struct visit *w, const json_t *steps)
 {
 	const char *condition = NULL;
@@ -385,7 +398,7 @@ static void type_steps(struct visit *w, const json_t *steps)
 			sim_trace(w->on->sim, "  only if %s: %s", condition,
 			          applies ? "yes" : "no");
 		}
-		goes_on = !applies || type_line(w, get_text(step, "command"));
+		goes_on = !applies || type_step(w, step);
 	}
 	FOR_EACH_NODE (w->on->sim, v)
 		if ((w->stopped >> v->at & 1) != 0)

@@ -149,6 +149,22 @@ static bool insists_on(const char *words)
 	return false;
 }
 
+/* Whether the report advises `command`, with an explanation that has this beginning. */
+static bool explains(const char *command, const char *beginning)
+{
+	for (size_t i = 0; i < json_array_size(report.findings); i++) {
+		json_t *steps = json_object_get(json_array_get(report.findings, i), "steps");
+		const char *bare, *explanation;
+
+		for (size_t k = 0; k < json_array_size(steps); k++)
+			if (json_unpack(json_array_get(steps, k), "{s:s, s:s}", "bare_command",
+			                &bare, "explanation", &explanation) == 0 &&
+			    strcmp(bare, command) == 0 && text_has_prefix(explanation, beginning))
+				return true;
+	}
+	return false;
+}
+
 #define ASSERT(condition)                                                                          \
 	ck_assert_msg(condition, "%s in:\n%.1500s", #condition, (const char *)text.data)
 
@@ -293,7 +309,8 @@ START_TEST(test_only_the_newest_survivor_is_recovered)
 	}
 	expect_one_problem("no quorum", "--keep 2");
 	survey.nodes[1].status.last++;
-	expect_one_problem("no quorum", "raftctl doctor  # on host2");
+	expect_one_problem("no quorum", "raftctl doctor");
+	ASSERT(explains("raftctl doctor", "on host2"));
 	ASSERT(!says("raftctl recover"));
 }
 END_TEST
@@ -315,18 +332,20 @@ START_TEST(test_a_diverged_node_is_saved_before_the_user_chooses_a_side)
 	let_node_diverge(0);
 	expect_one_problem("a\\x1bb, by web1", "raftctl rebuild");
 	ASSERT(insists_on("--from-data /data") && !insists_on("rebuild") && !insists_on("recover"));
-	ASSERT(says("systemctl stop raftd@3  # on host3") && says("--keep 2,3"));
+	ASSERT(explains("systemctl stop raftd@3", "on host3") && says("--keep 2,3"));
 
 	set_nodes("+L+");
 	let_node_diverge(2);
-	expect_one_problem("node 3 differs", "raftctl doctor  # on host3");
+	expect_one_problem("node 3 differs", "raftctl doctor");
+	ASSERT(explains("raftctl doctor", "on host3"));
 	ASSERT(!says("rebuild") && !says("recover"));
 
 	set_nodes("++-");
 	let_node_diverge(0);
 	let_node_diverge(1);
-	expect_one_problem("no majority agrees", "raftctl doctor  # on host3");
-	ASSERT(!says("rebuild") && !insists_on("recover") && says("--keep 2 "));
+	expect_one_problem("no majority agrees", "raftctl doctor");
+	ASSERT(explains("raftctl doctor", "on host3"));
+	ASSERT(!says("rebuild") && !insists_on("recover") && says("--keep 2\n"));
 }
 END_TEST
 
@@ -386,7 +405,7 @@ START_TEST(test_a_learner_ahead_of_rolled_back_voters_is_recovered)
 	ASSERT(!says("is a learner and cannot lead"));
 	survey.nodes[0].status.last++;
 	run();
-	ASSERT(says("recovery of node 1 keeps") && says("--keep 2 ") &&
+	ASSERT(says("recovery of node 1 keeps") && says("--keep 2\n") &&
 	       !insists_on("raftctl recover"));
 	survey.nodes[0].status.is_damaged = true;
 	run();
@@ -521,7 +540,8 @@ START_TEST(test_a_node_that_is_behind_is_a_problem_unless_it_advances)
 	set_nodes("+L+");
 	leader->last++;
 	watch(stand_still);
-	expect_one_problem("node 2 has made no progress", "raftctl doctor  # on host2");
+	expect_one_problem("node 2 has made no progress", "raftctl doctor");
+	ASSERT(explains("raftctl doctor", "on host2"));
 	set_nodes("+L+");
 	leader->members[2].learner = leader->members[2].promote = true;
 	watch(stand_still);
@@ -560,7 +580,8 @@ START_TEST(test_the_host_with_blocked_outgoing_connections_is_named)
 {
 	survey.nodes[2].status.members[0].up = survey.nodes[2].status.members[1].up = false;
 	survey.nodes[1].status.members[2].up = false;
-	expect_one_problem("(node 3, host3) cannot open", "nft list ruleset  # on host3");
+	expect_one_problem("(node 3, host3) cannot open", "nft list ruleset");
+	ASSERT(explains("nft list ruleset", "on host3"));
 	set_nodes("+--");
 	f->heard_node = 2;
 	expect_one_problem("this host (node 1", "nft list ruleset");
@@ -590,7 +611,8 @@ START_TEST(test_a_refusal_is_not_blamed_on_a_firewall)
 		survey.nodes[2].status.members[i] =
 		        (struct wire_member){.id = i + 1, .is_refused = true};
 	survey.nodes[1].status.members[2].up = false;
-	expect_one_problem("one of them refuses", "journalctl -t raftd -n 30  # on host3");
+	expect_one_problem("one of them refuses", "journalctl -t raftd -n 30");
+	ASSERT(explains("journalctl -t raftd -n 30", "on host3"));
 	ASSERT(!says("nft"));
 }
 END_TEST
@@ -629,7 +651,8 @@ START_TEST(test_the_saved_sides_are_deleted_last_and_only_on_a_condition)
 {
 	survey.nodes[0].status.is_diverged = true;
 	expect_one_problem("differs from that of the majority", "mkdir -p -m 700 /data.sides-9");
-	ASSERT(says("next: rm -r /data.sides-9  # the saved sides contain all secrets\nok"));
+	ASSERT(says("# the saved sides contain all secrets\n") &&
+	       says("next: rm -r /data.sides-9\nok"));
 	ASSERT(!insists_on("rm -r /data.sides-9"));
 }
 END_TEST
@@ -639,10 +662,10 @@ START_TEST(test_a_stopped_node_that_has_diverged_is_started_first)
 	set_nodes("cL+");
 	survey.nodes[1].status.members[0].differs = true;
 	run();
-	ASSERT(says("serves nothing") && !says("raftctl doctor  # on host1"));
+	ASSERT(says("serves nothing") && !explains("raftctl doctor", "on host1"));
 	ASSERT(strstr(strstr((const char *)text.data, "serves nothing"),
 	              "next: systemctl restart"));
-	ASSERT(says("then: raftctl doctor  # again, when node 1 answers"));
+	ASSERT(explains("raftctl doctor", "again, when node 1 answers"));
 }
 END_TEST
 
@@ -686,7 +709,7 @@ START_TEST(test_hosts_whose_mounts_need_the_upgrade_are_named)
 	SET_TEXT(add_mount("web\033", "0.3.0", WIRE_MOUNT_OK)->mount_point, "/second");
 	(void)add_mount("www", "0.4.0", WIRE_MOUNT_STALE);
 	run();
-	ASSERT(says("(/m, 0.3.0), www (/m, 0.4.0)") && says("raftctl upgrade  # on each"));
+	ASSERT(says("(/m, 0.3.0), www (/m, 0.4.0)") && explains("raftctl upgrade", "on each"));
 	ASSERT(!says("\033") && !says("/second") && report.n_problems == 0);
 	for (char host[] = "xa"; host[1] <= 'k'; host[1]++)
 		(void)add_mount(host, "0.4.0", WIRE_MOUNT_OK);
@@ -758,6 +781,20 @@ START_TEST(test_no_state_of_three_nodes_gets_harmful_advice)
 }
 END_TEST
 
+START_TEST(test_the_advice_to_leave_says_what_happens_to_the_data)
+{
+	f->has_damaged_roster = true;
+	run();
+	ASSERT(explains("raftctl leave --force", "deletes the data") && !says("deletes none"));
+	f->nodes[0].may_have_only_copy = true;
+	run();
+	ASSERT(explains("raftctl leave --force", "renames the data"));
+	f->host.state = HOST_REMOVED;
+	run();
+	ASSERT(explains("raftctl leave", "deletes the data") && !says("renames"));
+}
+END_TEST
+
 int main(void)
 {
 	Suite *suite = suite_create("diagnose");
@@ -802,6 +839,7 @@ int main(void)
 	tcase_add_test(tc, test_upgrade_names_older_and_silent_hosts_once);
 	tcase_add_test(tc, test_only_a_leader_before_version_0_3_sends_no_copy);
 	tcase_add_test(tc, test_no_state_of_three_nodes_gets_harmful_advice);
+	tcase_add_test(tc, test_the_advice_to_leave_says_what_happens_to_the_data);
 	suite_add_tcase(suite, tc);
 	srunner_run_all(runner, CK_ENV);
 	failed = srunner_ntests_failed(runner);

@@ -1,6 +1,7 @@
 /* cert create: makes a directory with a key, a certificate and a cluster file, with which a service or a person can
  * connect. The files are first created empty, so that most errors occur before anything has changed in the cluster. */
 #include "../../base/files.h"
+#include "../core/offer.h"
 #include "cmd_cert.h"
 
 #include <errno.h>
@@ -175,10 +176,12 @@ static int create_with_token(struct creation *c)
 	                           : enroll_service(c, &token);
 	is_withdrawn = ctl_withdraw_token(c->ctl, &listed) == 0;
 	if (status != CTL_DONE && !(is_withdrawn && remove_service(c)))
-		(void)ctl_error(c->ctl, CTL_NO,
-		                "the key is deleted, but the cluster may still list the name. To "
-		                "free it: raftctl cert revoke %s",
-		                c->who.name);
+		(void)ctl_offer(
+		        c->ctl, CTL_NO,
+		        ctl_on_same_cluster(c->ctl,
+		                            SHELL_LINE("raftctl", "cert", "revoke", c->who.name))
+		                .text,
+		        "the key is deleted, but the cluster may still list the name. To free it");
 	return status;
 }
 

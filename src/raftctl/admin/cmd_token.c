@@ -6,8 +6,8 @@
 #include <time.h>
 #include "../../model/when.h"
 #include "../../tls/authority.h"
+#include "../core/offer.h"
 #include "../keys/own_rights.h"
-#include "../core/shell_words.h"
 #include "admin.h"
 
 #define TTL_S_DEFAULT 86400u
@@ -28,14 +28,18 @@ static json_t *add_uses(json_t *object, const struct roster_token *t)
 static void format_join_command(struct ctl *ctl, const struct token *token,
                                 const struct roster_token *listed, char command[CTL_JOIN_COMMAND_BYTES])
 {
+	struct shell_line join = SHELL_LINE("raftctl", "join");
 	char text[TOKEN_TEXT_BYTES];
 	struct client_info info;
 
 	client_get_info(ctl->client, &info);
 	token_format(token, text);
-	(void)snprintf(command, CTL_JOIN_COMMAND_BYTES, "raftctl join %.600s %s%s%s",
-	               words_quote_address(info.leader_address).text, text, listed->role == CERT_NODE ? "" : " --mount-only",
-	               listed->uses != 0 ? " --wait 10m" : "");
+	SHELL_ADD(&join, info.leader_address, text,
+	          listed->role == CERT_NODE ? NULL : "--mount-only");
+	if (listed->uses != 0)
+		SHELL_ADD(&join, "--wait", "10m");
+	(void)snprintf(command, CTL_JOIN_COMMAND_BYTES, "%.*s", (int)CTL_JOIN_COMMAND_BYTES - 1,
+	               join.text);
 }
 
 static void print_new_token(struct ctl *ctl, const struct token *token,
@@ -351,11 +355,16 @@ static void warn_of_used_token(struct ctl *ctl, struct roster *r, const char *id
 	const struct roster_host *h = t != NULL ? roster_find_key(r, t->key) : NULL;
 
 	if (h != NULL)
-		(void)ctl_error(ctl, CTL_DONE,
-		                "warning: host %s has already joined with this token, and stays in "
-		                "the cluster. To remove it: raftctl %s %s",
-		                h->name, h->role == CERT_NODE ? "member remove" : "cert revoke",
-		                h->name);
+		(void)ctl_offer(
+		        ctl, CTL_DONE,
+		        ctl_on_same_cluster(
+		                ctl, h->role == CERT_NODE
+		                             ? SHELL_LINE("raftctl", "member", "remove", h->name)
+		                             : SHELL_LINE("raftctl", "cert", "revoke", h->name))
+		                .text,
+		        "warning: host %s has already joined with this token, and stays in the "
+		        "cluster. To remove it",
+		        h->name);
 	else if (t != NULL && t->used > 0)
 		(void)ctl_error(ctl, CTL_DONE,
 		                "warning: the hosts that have joined with this token stay in the "

@@ -152,7 +152,7 @@ static void advise_certificate(const struct ctl *ctl, struct rfs_err *err)
 	const struct rfs_err why = *err;
 
 	if (geteuid() != 0 && (why.code == -EACCES || rc == -ENOENT))
-		(void)rfs_err_set(err, why.code, "%s\n" CTL_CERT_ADVICE, why.msg);
+		(void)rfs_err_set(err, why.code, "%s. " CTL_CERT_ADVICE, why.msg);
 }
 
 /* ---- the loop ---- */

@@ -43,3 +43,28 @@ void offer_print(FILE *f, const char *command, const char *fmt, ...)
 	text_print(f, "%s\n  %s\n", (const char *)explanation.data, command);
 	buf_free(&explanation);
 }
+
+static void add_if_given(struct shell_line *command, const char *option, const char *value)
+{
+	if (value != NULL)
+		SHELL_ADD(command, option, value);
+}
+
+struct shell_line ctl_on_same_cluster(const struct ctl *ctl, struct shell_line command)
+{
+	const struct ctl_args *args = &ctl->args;
+	char address[CTL_ADDRESS_BYTES];
+
+	if (ctl->shell != NULL) /* the shell of raftctl stays with its cluster */
+		return command;
+	add_if_given(&command, "--cluster", args->cluster);
+	for (const struct config_node *n = args->endpoints; n < args->endpoints + args->n_endpoints;
+	     n++) {
+		config_format_endpoint(n->host, n->port, address, sizeof(address));
+		SHELL_ADD(&command, "--endpoint", address);
+	}
+	add_if_given(&command, "--ca", args->tls.ca);
+	add_if_given(&command, "--cert", args->tls.cert);
+	add_if_given(&command, "--key", args->tls.key);
+	return command;
+}

@@ -17,4 +17,8 @@ int ctl_offer(const struct ctl *ctl, enum ctl_exit status, const char *command, 
 void offer_print(FILE *f, const char *command, const char *fmt, ...)
         __attribute__((format(printf, 3, 4)));
 
+/* Returns `command`, a command of raftctl, with the options by which the user has chosen the cluster and the
+ * certificate. Without them, it could change another cluster. */
+struct shell_line ctl_on_same_cluster(const struct ctl *ctl, struct shell_line command);
+
 #endif

@@ -9,6 +9,7 @@
 #include "../../base/progress.h"
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../../base/shell_line.h"
 #include "../../base/time_zone.h"
 #include "../../model/when.h"
 #include "json_text.h"
@@ -145,14 +146,16 @@ json_t *ctl_history_json(const struct past_status *st)
 struct ctl_history_loss ctl_history_loss(const struct past_status *st)
 {
 	const uint64_t enough = MAX(st->lost_bytes, st->bytes_max) * 2;
+	const struct shell_arg bytes =
+	        shell_format("%lluM", (unsigned long long)(enough >> 20) + 1);
 	struct ctl_history_loss loss;
 
 	(void)snprintf(loss.what, sizeof(loss.what),
 	               "the command or script of %s has removed or overwritten %s. That is too "
 	               "much for the history, so old contents of these files were not kept",
 	               ctl_local_date(st->lost_ns).text, ctl_size(st->lost_bytes).text);
-	(void)snprintf(loss.command, sizeof(loss.command), "raftctl history set --bytes %lluM",
-	               (unsigned long long)(enough >> 20) + 1);
+	(void)snprintf(loss.command, sizeof(loss.command), "%.63s",
+	               SHELL_LINE("raftctl", "history", "set", "--bytes", bytes.text).text);
 	return loss;
 }
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
+#include "../../base/shell_line.h"
 
 #define WORD_MAX        31u /* a longer word gets no suggestions */
 #define SUGGESTIONS_MAX 3u
@@ -68,16 +69,30 @@ static void consider(struct search *s, const char *name)
 		(void)snprintf(s->best[s->n++], sizeof(s->best[0]), "%s", name);
 }
 
-static const char *ask_about(const struct search *s, const char *prefix, char out[SUGGESTION_BYTES])
+static const char *ask_about(const struct search *s, struct shell_line prefix,
+                             char out[SUGGESTION_BYTES])
 {
 	size_t used = 0;
 
 	out[0] = '\0';
-	for (size_t i = 0; i < s->n && used < SUGGESTION_BYTES; i++)
-		used += (size_t)snprintf(out + used, SUGGESTION_BYTES - used, "%s'%s%s'%s",
-		                         i == 0 ? "Did you mean " : " or ", prefix, s->best[i],
+	for (size_t i = 0; i < s->n && used < SUGGESTION_BYTES; i++) {
+		struct shell_line meant = prefix;
+
+		shell_line_add_syntax(&meant, s->best[i]); /* from raftctl's own tables */
+		used += (size_t)snprintf(out + used, SUGGESTION_BYTES - used, "%s'%s'%s",
+		                         i == 0 ? "Did you mean " : " or ", meant.text,
 		                         i + 1 == s->n ? "?" : "");
+	}
 	return out;
+}
+
+/* Returns "raftctl" and `command`, which may be NULL, with a blank at the end. */
+static struct shell_line begin_command(const char *command)
+{
+	struct shell_line line = SHELL_LINE("raftctl", command);
+
+	SHELL_ADD_SYNTAX(&line, " ");
+	return line;
 }
 
 /* ---- synonyms that users know from other tools ---- */
@@ -137,24 +152,24 @@ const char *suggest_command(const char *word, char out[SUGGESTION_BYTES])
 	for (const struct ctl_foreign_word *f = ctl_foreign_words; f->words != NULL; f++) {
 		if (!is_among(s.word, f->words))
 			continue;
-		if (f->command != NULL)
-			(void)snprintf(out, SUGGESTION_BYTES, "Did you mean 'raftctl %s'?",
-			               f->command);
-		else
-			(void)snprintf(out, SUGGESTION_BYTES, "%s", f->advice);
+		if (f->command != NULL) {
+			(void)snprintf(s.best[s.n++], sizeof(s.best[0]), "%s", f->command);
+			return ask_about(&s, begin_command(NULL), out);
+		}
+		(void)snprintf(out, SUGGESTION_BYTES, "%s", f->advice);
 		return out;
 	}
 	for (size_t i = 0; (c = ctl_command_at(i)) != NULL; i++)
 		consider(&s, c->name);
 	consider(&s, "help");
-	return ask_about(&s, "raftctl ", out);
+	return ask_about(&s, begin_command(NULL), out);
 }
 
 const char *suggest_subcommand(const struct ctl_command *c, const char *word,
                                char out[SUGGESTION_BYTES])
 {
 	struct search s = begin_search(word, strlen(word));
-	char name[CTL_SUBCOMMAND_BYTES], prefix[2 * WORD_MAX];
+	char name[CTL_SUBCOMMAND_BYTES];
 
 	out[0] = '\0';
 	for (size_t i = 0; ctl_subcommand_at(c, i, name) != NULL; i++) {
@@ -162,8 +177,7 @@ const char *suggest_subcommand(const struct ctl_command *c, const char *word,
 			return out;
 		consider_meaning(&s, name);
 	}
-	(void)snprintf(prefix, sizeof(prefix), "raftctl %s ", c->name);
-	return ask_about(&s, prefix, out);
+	return ask_about(&s, begin_command(c->name), out);
 }
 
 const char *suggest_option(const struct ctl_command *c, const char *arg, char out[SUGGESTION_BYTES])
@@ -175,5 +189,5 @@ const char *suggest_option(const struct ctl_command *c, const char *arg, char ou
 	for (size_t i = 0; (o = ctl_option_at(c, i)) != NULL; i++)
 		if (o->name[1] != '\0')
 			consider_meaning(&s, o->name);
-	return ask_about(&s, "--", out);
+	return ask_about(&s, SHELL_LITERAL("--"), out);
 }

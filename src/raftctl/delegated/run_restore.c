@@ -4,6 +4,7 @@
 #include <string.h>
 #include "../../datadir/paths.h"
 #include "../../datadir/restore.h"
+#include "../core/offer.h"
 #include "../core/output.h"
 #include "../data/backup_input.h"
 #include "run.h"
@@ -68,11 +69,13 @@ static void print_restored(const struct ctl *ctl, const struct restoring *r)
 	           "%s: cluster %s, node %" PRIu64 ", state of index %" PRIu64
 	           ", digest %016" PRIx64 ", %" PRIu64 " inodes\n",
 	           r->dir, r->config.name, id, info->pos.index, info->digest, info->inodes);
-	text_print(stdout,
-	           "The new cluster has only this node. Start it, then start each other node "
-	           "with --rebuild:\n  raftd --cluster %s --id %" PRIu64
-	           "\n  raftd --cluster %s --id N --rebuild\n",
-	           r->config.path, id, r->config.path);
+	offer_print(stdout,
+	            SHELL_LINE("raftd", "--cluster", r->config.path, "--id", shell_number(id).text)
+	                    .text,
+	            "The new cluster has only this node. Start it");
+	offer_print(stdout,
+	            SHELL_LINE("raftd", "--cluster", r->config.path, "--id", "N", "--rebuild").text,
+	            "Then start each other node with --rebuild");
 }
 
 int run_restore(struct ctl *ctl)

@@ -6,56 +6,52 @@
 #include "../../base/log.h"
 
 #define TOKEN_COMMENT ADVICE_ON_WORKING_HOST "; prints ADDRESS and TOKEN"
-#define TOKEN_STEP    "raftctl token  # " TOKEN_COMMENT
-
-/* A part of a command line. */
-struct command_part {
-	char text[4 * sizeof(struct shell_word)];
-};
-
-/* Append " NAME VALUE", with the value as one word for the shell. */
-static void add_option(struct command_part *o, const char *name, const char *value)
-{
-	const size_t len = strlen(o->text);
-
-	(void)snprintf(o->text + len, sizeof(o->text) - len, " %s %s", name,
-	               words_quote(value).text);
-}
 
 /* ---- commands for a host that `raftctl init` or `raftctl join` has set up ---- */
 
-static void add_data_dir(struct command_part *o, const struct host *h)
+void advise_host_command(struct diagnosis *d, struct shell_line command, const char *explanation)
 {
-	if (strcmp(h->data_dir, HOST_DEFAULT_DATA_DIR) != 0)
-		add_option(o, "--data-dir", h->data_dir);
+	host_add_data_dir(&command, &d->facts->host);
+	if (explanation != NULL)
+		report_explained(d->report, command, "%s", explanation);
+	else
+		report_step(d->report, command);
 }
 
-void advise_host_command(struct diagnosis *d, const char *command, const char *comment)
+void advise_leave(struct diagnosis *d, const char *option)
 {
-	struct command_part o = {""};
+	const struct facts *f = d->facts;
+	const struct leave_facts leave = {
+	        .state = f->host.state,
+	        .is_clone = option != NULL && strcmp(option, "--clone") == 0,
+	        .is_revoked = f->is_revoked,
+	        .may_have_only_copy = f->n_nodes > 0 && f->nodes[0].may_have_only_copy,
+	};
 
-	add_data_dir(&o, &d->facts->host);
-	report_step(d->report, "raftctl %s%s%s%s", command, o.text, comment != NULL ? "  # " : "",
-	            comment != NULL ? comment : "");
+	advise_host_command(d, SHELL_LINE("raftctl", "leave", option), leave_describe(leave));
 }
 
-/* Returns the options for `raftctl init` or `join` that reproduce this host's setup. Set `is_set_up` if host.json will
- * still exist when the user runs the command. The mount point and the addresses are then omitted, because the command
- * reads them from that file. */
-static struct command_part setup_options(const struct host *h, bool is_set_up)
+void advise_installing(struct diagnosis *d)
 {
-	struct command_part o;
+	report_explained(d->report, SHELL_LITERAL("apt install ./raftd_*.deb ./raftfs_*.deb"),
+	                 "the newer packages, or use ./install.sh of the newer archive");
+}
 
-	(void)snprintf(o.text, sizeof(o.text), "%s%s", host_has_node(h) ? "" : " --mount-only",
-	               h->foreground ? " --foreground" : "");
-	add_data_dir(&o, h);
+/* Returns `command`, an init or a join, with the options that reproduce this host's setup. Set `is_set_up` if host.json
+ * will still exist when the user runs the command. The mount point and the addresses are then omitted, because the
+ * command reads them from that file. */
+static struct shell_line with_setup(struct shell_line command, const struct host *h, bool is_set_up)
+{
+	SHELL_ADD(&command, host_has_node(h) ? NULL : "--mount-only",
+	          h->foreground ? "--foreground" : NULL);
+	host_add_data_dir(&command, h);
 	if (!is_set_up && !h->is_witness && strcmp(h->mount, HOST_DEFAULT_MOUNT) != 0)
-		add_option(&o, "--mount", h->mount);
+		SHELL_ADD(&command, "--mount", h->mount);
 	if (!is_set_up && host_has_node(h))
-		add_option(&o, "--listen", h->listen[0] != '\0' ? h->listen : h->address);
+		SHELL_ADD(&command, "--listen", h->listen[0] != '\0' ? h->listen : h->address);
 	if (!is_set_up && h->listen[0] != '\0')
-		add_option(&o, "--advertise", h->address);
-	return o;
+		SHELL_ADD(&command, "--advertise", h->address);
+	return command;
 }
 
 void advise_setup(struct diagnosis *d)
@@ -63,38 +59,41 @@ void advise_setup(struct diagnosis *d)
 	const struct host *h = &d->facts->host;
 	const struct host_origin origin = d->facts->origin;
 	const bool is_ready = h->state == HOST_READY;
-	const struct command_part o = setup_options(h, is_ready);
+	struct shell_line command =
+	        SHELL_LINE("raftctl", origin.kind == ORIGIN_JOIN ? "join" : "init");
 
-	if (origin.kind == ORIGIN_JOIN)
-		report_step(d->report, "raftctl join %s TOKEN%s  # %s",
-		            words_quote_address(origin.operand).text, o.text,
-		            !is_ready && d->facts->config_path[0] == '\0'
-		                    ? "with the token of the first attempt, or a new one"
-		                    : "any word serves as TOKEN");
-	else if (origin.kind == ORIGIN_RESTORE && !(is_ready && h->foreground))
-		report_step(d->report, "raftctl init --restore %s%s",
-		            words_quote(origin.operand).text, o.text);
-	else
-		report_step(d->report, "raftctl init%s", o.text);
+	if (origin.kind == ORIGIN_JOIN) {
+		SHELL_ADD(&command, origin.operand, "TOKEN");
+		report_explained(d->report, with_setup(command, h, is_ready), "%s",
+		                 !is_ready && d->facts->config_path[0] == '\0'
+		                         ? "with the token of the first attempt, or a new one"
+		                         : "any word serves as TOKEN");
+		return;
+	}
+	if (origin.kind == ORIGIN_RESTORE && !(is_ready && h->foreground))
+		SHELL_ADD(&command, "--restore", origin.operand);
+	report_step(d->report, with_setup(command, h, is_ready));
 }
 
-/* Advise the command `before`, followed by --role and --group options and by `after`. The options give a new
- * certificate the same role and groups as this host's present one. */
-static void advise_same_role(struct diagnosis *d, const char *before, const char *after)
+/* Returns `command` with the options that give a new certificate the role and the groups of this host's present one. */
+static struct shell_line with_same_role(struct shell_line command, const struct facts *f)
 {
-	const struct facts *f = d->facts;
-	char group[ACCESS_NAME_BYTES_MAX + 1];
-	struct buf text = {0};
-
-	buf_printf(&text, "--role %s", cert_role_name(f->role != 0 ? f->role : CERT_READER));
+	SHELL_ADD(&command, "--role", cert_role_name(f->role != 0 ? f->role : CERT_READER));
 	for (size_t i = 0; f->rights != NULL && i < f->rights->n_members; i++) {
 		const struct fs_str name = f->rights->members[i].group;
 
-		(void)snprintf(group, sizeof(group), "%.*s", (int)name.len, name.p);
-		buf_printf(&text, " --group %s", words_quote(group).text);
+		SHELL_ADD(&command, "--group", shell_format("%.*s", (int)name.len, name.p).text);
 	}
-	report_step(d->report, "%s %s%s", before, (const char *)text.data, after);
-	buf_free(&text);
+	return command;
+}
+
+void advise_token(struct diagnosis *d, bool is_for_witness)
+{
+	struct shell_line command = SHELL_LINE("raftctl", "token");
+
+	if (is_for_witness)
+		SHELL_ADD(&command, "--role", "witness");
+	report_explained(d->report, command, TOKEN_COMMENT);
 }
 
 /* Advise creating a join token that gives this host its present role and groups. Set `is_listed` if the cluster still
@@ -103,22 +102,20 @@ static void advise_same_role(struct diagnosis *d, const char *before, const char
 static void advise_same_token(struct diagnosis *d, bool is_listed)
 {
 	const struct facts *f = d->facts;
-	const struct shell_word name = words_quote(f->host.name);
+	const bool knows_groups = f->rights != NULL || f->role >= CERT_ADMIN;
 
-	if (f->host.is_witness) {
-		report_step(d->report, "raftctl token --role witness  # " TOKEN_COMMENT);
-	} else if (host_has_node(&f->host)) {
-		report_step(d->report, TOKEN_STEP);
+	if (f->host.is_witness || host_has_node(&f->host)) {
+		advise_token(d, f->host.is_witness);
 	} else if (is_listed) {
-		report_step(d->report, "raftctl token --like %s  # " TOKEN_COMMENT, name.text);
-		report_step(d->report, "raftctl cert revoke %s  # " ADVICE_ON_WORKING_HOST,
-		            name.text);
-	} else if (f->rights != NULL || f->role >= CERT_ADMIN) {
-		advise_same_role(d, "raftctl token", "  # " TOKEN_COMMENT);
+		report_explained(d->report, SHELL_LINE("raftctl", "token", "--like", f->host.name),
+		                 TOKEN_COMMENT);
+		report_explained(d->report, SHELL_LINE("raftctl", "cert", "revoke", f->host.name),
+		                 ADVICE_ON_WORKING_HOST);
 	} else {
-		advise_same_role(d, "raftctl token",
-		                 "  # " TOKEN_COMMENT
-		                 ". Add --group for each group that this host had");
+		report_explained(d->report, with_same_role(SHELL_LINE("raftctl", "token"), f),
+		                 TOKEN_COMMENT "%s",
+		                 knows_groups ? ""
+		                              : ". Add --group for each group that this host had");
 	}
 }
 
@@ -127,52 +124,63 @@ static void advise_same_token(struct diagnosis *d, bool is_listed)
 static void advise_same_rules(struct diagnosis *d)
 {
 	const struct access_table *t = d->facts->rights;
-	const struct shell_word name = words_quote(d->facts->host.name);
+	const struct shell_arg subject = shell_format("cert:%s", d->facts->host.name);
 	char path[PATH_MAX];
 
 	for (size_t i = 0; t != NULL && i < t->n_rules; i++) {
 		const struct access_rule *rule = &t->rules[i];
 		const bool grants = rule->level != ACCESS_NONE;
 
-		(void)snprintf(path, sizeof(path), "/%.*s", (int)rule->path.len, rule->path.p);
+		(void)snprintf(path, sizeof(path), "%.*s", (int)rule->path.len, rule->path.p);
 		if (access_id_is_key(rule->subject))
-			report_step(d->report,
-			            "raftctl access %s cert:%s %s%s%s  # " ADVICE_ON_WORKING_HOST,
-			            grants ? "grant" : "revoke", name.text,
-			            grants ? access_level_name(rule->level) : "", grants ? " " : "",
-			            words_quote(rule->path.len > 0 ? path + 1 : path).text);
+			report_explained(d->report,
+			                 SHELL_LINE("raftctl", "access",
+			                            grants ? "grant" : "revoke", subject.text,
+			                            grants ? access_level_name(rule->level) : NULL,
+			                            shell_key(path).text),
+			                 ADVICE_ON_WORKING_HOST);
 	}
 }
 
 void advise_joining_again(struct diagnosis *d, bool force, bool replaces)
 {
 	const struct host *h = &d->facts->host;
-	struct command_part o = setup_options(h, false);
-	char replace[32] = "";
+	struct shell_line join = SHELL_LINE("raftctl", "join", "ADDRESS", "TOKEN");
 
 	if (h->is_witness)
-		report_step(d->report, "# " ADVICE_TWO_SERVERS);
-	advise_host_command(d, force ? "leave --force" : "leave",
-	                    "renames the data of this host, and deletes none");
+		report_task(d->report, ADVICE_TWO_SERVERS);
+	advise_leave(d, force ? "--force" : NULL);
 	/* A witness may not remove other nodes, so it cannot use `join --replace`. Another host must remove its old
 	 * node. */
 	if (replaces && h->is_witness)
-		report_step(d->report, "raftctl member remove %llu  # " ADVICE_ON_WORKING_HOST,
-		            ull(h->id));
+		report_explained(
+		        d->report,
+		        SHELL_LINE("raftctl", "member", "remove", shell_number(h->id).text),
+		        ADVICE_ON_WORKING_HOST);
 	advise_same_token(d, replaces);
 	if (replaces && h->id != 0 && !h->is_witness)
-		(void)snprintf(replace, sizeof(replace), " --replace %llu", ull(h->id));
+		SHELL_ADD(&join, "--replace", shell_number(h->id).text);
+	join = with_setup(join, h, false);
 	if (h->name[0] != '\0' && strcmp(h->name, d->facts->hostname) != 0)
-		add_option(&o, "--name", h->name);
-	report_step(d->report, "raftctl join ADDRESS TOKEN%s%s", replace, o.text);
+		SHELL_ADD(&join, "--name", h->name);
+	report_step(d->report, join);
 	advise_same_rules(d);
 }
 
 void advise_stopping_left_out(struct diagnosis *d, const struct survey_node *n)
 {
-	report_step(d->report,
-	            "# stop node %llu on %s until this host is done; it was also left out",
+	report_task(d->report, "stop node %llu on %s until this host is done. It was also left out",
 	            ull(n->at.id), n->at.host);
+}
+
+static void advise_listing_old_data(struct diagnosis *d)
+{
+	const struct host *h = &d->facts->host;
+	struct shell_line command = SHELL_LINE("ls", "-d", h->data_dir);
+
+	SHELL_ADD_SYNTAX(&command, "/" HOST_NODES_DIR ".left-*/");
+	shell_line_extend(&command, shell_number(h->id).text);
+	report_explained(d->report, command, ADVICE_OLD_DATA);
 }
 
 /* The advice begins with stopping the other nodes that answer, and only then has `raftctl leave`. `raftctl recover` may
@@ -192,46 +200,55 @@ void advise_returning(struct diagnosis *d)
 	}
 	advise_joining_again(d, false, false);
 	if (host_has_node(&f->host) && !f->host.is_witness)
-		report_step(d->report,
-		            "ls -d %s/" HOST_NODES_DIR ".left-*/%llu  # " ADVICE_OLD_DATA,
-		            words_quote(f->host.data_dir).text, ull(f->host.id));
+		advise_listing_old_data(d);
 }
 
 void advise_quota(struct diagnosis *d, uint64_t bytes_max, uint64_t inodes_max)
 {
-	char bytes[32] = "", inodes[32] = "";
-	struct command_part o = {""};
+	struct shell_line command = SHELL_LINE("raftctl", "quota", "set", "/");
 
 	if (bytes_max != 0)
-		(void)snprintf(bytes, sizeof(bytes), " --bytes %llu", ull(bytes_max));
+		SHELL_ADD(&command, "--bytes", shell_number(bytes_max).text);
 	if (inodes_max != 0)
-		(void)snprintf(inodes, sizeof(inodes), " --inodes %llu", ull(inodes_max));
+		SHELL_ADD(&command, "--inodes", shell_number(inodes_max).text);
 	if (d->facts->has_record)
-		add_data_dir(&o, &d->facts->host);
+		host_add_data_dir(&command, &d->facts->host);
 	else if (d->facts->cfg.path[0] != '\0')
-		add_option(&o, "--cluster", d->facts->cfg.path);
-	report_step(d->report, "raftctl quota set /%s%s%s  # as an admin; or delete files", bytes,
-	            inodes, o.text);
+		SHELL_ADD(&command, "--cluster", d->facts->cfg.path);
+	report_explained(d->report, command, "as an admin; or delete files");
 }
 
 void advise_new_service(struct diagnosis *d)
 {
-	advise_same_role(d, "raftctl cert create --help  # shows how to get a new one. Use", "");
+	report_explained(d->report, SHELL_LITERAL("raftctl cert create --help"),
+	                 "shows how to get a new one. Use %s",
+	                 with_same_role((struct shell_line){0}, d->facts).text);
 }
 
 /* ---- commands that only show information ---- */
 
+void advise_doctor(struct diagnosis *d, const char *when)
+{
+	report_explained(d->report, SHELL_LITERAL("raftctl doctor"), "%s", when);
+}
+
+void advise_disk_log(struct diagnosis *d)
+{
+	report_explained(d->report, SHELL_LITERAL("dmesg | tail -n 30"),
+	                 "shows errors of the disk");
+}
+
 void advise_doctor_on(struct diagnosis *d, const struct survey_node *n)
 {
-	report_step(d->report, "raftctl doctor  # on %s%s", n->at.host,
-	            n->reachable ? "" : "; if that host is off, start it");
+	report_explained(d->report, SHELL_LITERAL("raftctl doctor"), "on %s%s", n->at.host,
+	                 n->reachable ? "" : "; if that host is off, start it");
 }
 
 void advise_opening_port(struct diagnosis *d, const struct survey_node *n)
 {
-	report_step(d->report,
-	            "nft list ruleset  # on %s; every firewall on the way must allow TCP port %u",
-	            n->at.host, n->at.port);
+	report_explained(d->report, SHELL_LITERAL("nft list ruleset"),
+	                 "on %s; every firewall on the way must allow TCP port %u", n->at.host,
+	                 n->at.port);
 }
 
 void advise_if_running(struct diagnosis *d, const struct survey_node *n)
@@ -251,63 +268,68 @@ void advise_if_any_running(struct diagnosis *d)
 
 void advise_sudo(struct diagnosis *d, const char *cluster_file)
 {
-	report_step(d->report, "sudo raftctl doctor --cluster %s", words_quote(cluster_file).text);
+	report_step(d->report, SHELL_LINE("sudo", "raftctl", "doctor", "--cluster", cluster_file));
 }
 
 void advise_log(struct diagnosis *d, const struct unit_facts *unit, const char *program)
 {
 	if (d->facts->has_services && unit->name[0] != '\0')
-		report_step(d->report, "journalctl -n 30 -u %s", words_quote(unit->name).text);
+		report_step(d->report, SHELL_LINE("journalctl", "-n", "30", "-u", unit->name));
 	else if (d->facts->has_record)
-		report_step(d->report, "# read the output of 'raftctl --foreground'");
+		report_task(d->report, "read the output of 'raftctl --foreground'");
 	else
-		report_step(d->report, "# read the output of %s", program);
+		report_task(d->report, "read the output of %s", program);
 }
 
 /* ---- commands for a node ---- */
 
-/* Returns the prefix that runs a command as the node's user, or "" if doctor runs as that user. Files that root creates
+/* Returns the words that run a command as the node's user, or none if doctor runs as that user. Files that root creates
  * in the data directory would keep the node from starting. */
-static struct command_part as_user_of(const struct node_facts *node)
+static struct shell_line as_user_of(const struct node_facts *node)
 {
-	struct command_part o = {""};
-
-	if (node->user_name[0] != '\0')
-		(void)snprintf(o.text, sizeof(o.text), "runuser -u %s -- ",
-		               words_quote(node->user_name).text);
-	return o;
+	if (node->user_name[0] == '\0')
+		return (struct shell_line){0};
+	return SHELL_LINE("runuser", "-u", node->user_name, "--");
 }
 
-static void advise_raftd(struct diagnosis *d, const struct node_facts *node, const char *more)
+static struct shell_line raftd_command(const struct diagnosis *d, const struct node_facts *node,
+                                       const char *option)
 {
-	report_step(d->report, "%sraftd --cluster %s --id %llu%s", as_user_of(node).text,
-	            words_quote(d->facts->cfg.path).text, ull(node->at.id), more);
+	struct shell_line command = as_user_of(node);
+
+	SHELL_ADD(&command, "raftd", "--cluster", d->facts->cfg.path, "--id",
+	          shell_number(node->at.id).text, option);
+	return command;
 }
 
 void advise_node_start(struct diagnosis *d, const struct node_facts *node)
 {
 	if (d->facts->has_services)
-		report_step(d->report, "systemctl restart --no-block %s", node->unit.name);
+		report_step(d->report,
+		            SHELL_LINE("systemctl", "restart", "--no-block", node->unit.name));
 	else if (!d->facts->has_record)
-		advise_raftd(d, node, "");
+		report_step(d->report, raftd_command(d, node, NULL));
 }
 
 void advise_node_restart(struct diagnosis *d, const struct node_facts *node)
 {
 	if (!d->facts->has_services && node->lock.pid > 0)
-		report_step(d->report, "kill -KILL %ld%s", node->lock.pid,
-		            d->facts->has_record ? "  # a new raftd starts by itself" : "");
+		report_explained(
+		        d->report,
+		        SHELL_LINE("kill", "-KILL", shell_number((uint64_t)node->lock.pid).text),
+		        "ends the node%s",
+		        d->facts->has_record ? "; a new raftd starts by itself" : "");
 	advise_node_start(d, node);
 }
 
 void advise_node_stop(struct diagnosis *d, const struct node_facts *node)
 {
 	if (d->facts->has_services)
-		report_step(d->report, "systemctl stop %s", node->unit.name);
+		report_step(d->report, SHELL_LINE("systemctl", "stop", node->unit.name));
 	else if (d->facts->has_record)
-		report_step(d->report, "# stop 'raftctl --foreground'");
+		report_task(d->report, "stop 'raftctl --foreground'");
 	else if (node->lock.is_held)
-		report_step(d->report, "# stop the raftd of node %llu", ull(node->at.id));
+		report_task(d->report, "stop the raftd of node %llu", ull(node->at.id));
 }
 
 void advise_node_resume(struct diagnosis *d, const struct node_facts *node)
@@ -321,16 +343,16 @@ void advise_node_resume(struct diagnosis *d, const struct node_facts *node)
 void advise_rebuild(struct diagnosis *d, const struct node_facts *node)
 {
 	if (d->facts->has_record) {
-		advise_host_command(d, "rebuild", "gets a copy from the other nodes");
+		advise_host_command(d, SHELL_LITERAL("raftctl rebuild"),
+		                    "gets a copy from the other nodes");
 	} else if (d->facts->has_services) {
 		advise_node_stop(d, node);
-		advise_raftd(d, node,
-		             " --rebuild  # press Ctrl-C when 'raftctl member list' shows it as a "
-		             "voter");
+		report_explained(d->report, raftd_command(d, node, "--rebuild"),
+		                 "press Ctrl-C when 'raftctl member list' shows it as a voter");
 		advise_node_start(d, node);
 	} else {
 		advise_node_stop(d, node);
-		advise_raftd(d, node, " --rebuild");
+		report_step(d->report, raftd_command(d, node, "--rebuild"));
 	}
 }
 
@@ -339,29 +361,35 @@ void advise_replacing_host(struct diagnosis *d, raft_id lost)
 	const struct wire_member *m = survey_member_of(view_members(d->survey), lost);
 
 	if (facts_is_managed(d->facts) && m != NULL && m->is_witness) {
-		report_step(d->report, "raftctl member remove %llu", ull(lost));
-		report_step(d->report, "raftctl token --role witness  # " TOKEN_COMMENT);
-		report_step(d->report, "raftctl join ADDRESS TOKEN  # on the new host");
-	} else if (facts_is_managed(d->facts)) {
-		report_step(d->report, TOKEN_STEP);
 		report_step(d->report,
-		            "raftctl join ADDRESS TOKEN --replace %llu  # on the new host",
-		            ull(lost));
+		            SHELL_LINE("raftctl", "member", "remove", shell_number(lost).text));
+		advise_token(d, true);
+		report_explained(d->report, SHELL_LITERAL("raftctl join ADDRESS TOKEN"),
+		                 "on the new host");
+	} else if (facts_is_managed(d->facts)) {
+		advise_token(d, false);
+		report_explained(d->report,
+		                 SHELL_LINE("raftctl", "join", "ADDRESS", "TOKEN", "--replace",
+		                            shell_number(lost).text),
+		                 "on the new host");
 	} else {
-		report_step(d->report, "raftctl member --help  # shows how to add a new node");
-		report_step(d->report, "raftctl member remove %llu", ull(lost));
+		report_explained(d->report, SHELL_LITERAL("raftctl member --help"),
+		                 "shows how to add a new node");
+		report_step(d->report,
+		            SHELL_LINE("raftctl", "member", "remove", shell_number(lost).text));
 	}
 }
 
 void advise_adding_hosts(struct diagnosis *d)
 {
 	if ((d->facts->n_nodes == 0 || d->facts->host.is_witness) && facts_is_managed(d->facts))
-		report_step(d->report, TOKEN_STEP);
+		advise_token(d, false);
 	else if (d->facts->has_record)
-		advise_host_command(d, "token",
+		advise_host_command(d, SHELL_LITERAL("raftctl token"),
 		                    "prints the command that adds a host, which gets all data");
 	else
-		report_step(d->report, "raftctl member --help  # shows how to add new nodes");
+		report_explained(d->report, SHELL_LITERAL("raftctl member --help"),
+		                 "shows how to add new nodes");
 }
 
 void advise_recover_command(struct diagnosis *d, const struct node_facts *node, const char *kept)
@@ -372,11 +400,14 @@ void advise_recover_command(struct diagnosis *d, const struct node_facts *node, 
 
 void advise_recover_stopped(struct diagnosis *d, const struct node_facts *node, const char *kept)
 {
-	report_step(d->report,
-	            "%sraftctl recover %s --cluster %s%s%s  # shows what may be lost, and the "
-	            "option that confirms it",
-	            as_user_of(node).text, words_quote(node->data_dir).text,
-	            words_quote(d->facts->cfg.path).text, kept[0] != '\0' ? " --keep " : "", kept);
+	struct shell_line command = as_user_of(node);
+
+	SHELL_ADD(&command, "raftctl", "recover", shell_path(node->data_dir).text, "--cluster",
+	          d->facts->cfg.path);
+	if (kept[0] != '\0')
+		SHELL_ADD(&command, "--keep", kept);
+	report_explained(d->report, command,
+	                 "shows what may be lost, and the option that confirms it");
 	advise_node_resume(d, node);
 }
 
@@ -384,7 +415,7 @@ void advise_recover(struct diagnosis *d, const struct node_facts *node, const ch
                     const char *kept)
 {
 	if (running[0] != '\0')
-		report_step(d->report, "# stop the nodes %s, and start them again at the end",
+		report_task(d->report, "stop the nodes %s, and start them again at the end",
 		            running);
 	advise_recover_command(d, node, kept);
 	advise_adding_hosts(d);
@@ -393,13 +424,14 @@ void advise_recover(struct diagnosis *d, const struct node_facts *node, const ch
 void advise_restore(struct diagnosis *d)
 {
 	if (!d->facts->has_record) {
-		report_step(d->report, "raftctl restore --help  # shows how to restore a backup");
+		report_explained(d->report, SHELL_LITERAL("raftctl restore --help"),
+		                 "shows how to restore a backup");
 		return;
 	}
-	advise_host_command(d, "leave --force", "renames the data of this host, and deletes none");
-	report_step(d->report,
-	            "raftctl init --restore BACKUP%s  # BACKUP is a file, or a directory of "
-	            "backups. Later changes are lost",
-	            setup_options(&d->facts->host, false).text);
+	advise_leave(d, "--force");
+	report_explained(
+	        d->report,
+	        with_setup(SHELL_LITERAL("raftctl init --restore BACKUP"), &d->facts->host, false),
+	        "BACKUP is a file, or a directory of backups. Later changes are lost");
 	advise_adding_hosts(d);
 }

@@ -6,21 +6,25 @@
 #ifndef RFS_RAFTCTL_DOCTOR_ADVICE_H
 #define RFS_RAFTCTL_DOCTOR_ADVICE_H
 
+#include "../host/host_offer.h"
 #include "diagnose.h"
 
 #define ADVICE_ON_WORKING_HOST "on a host whose node works"
 #define ADVICE_TWO_SERVERS                                                                         \
 	"a witness needs two servers. If the cluster has only one, first add the second: "         \
 	"'raftctl token' there prints the command"
-#define ADVICE_INSTALL                                                                             \
-	"apt install ./raftd_*.deb ./raftfs_*.deb  # the newer packages; or ./install.sh of the "  \
-	"newer archive"
 #define ADVICE_OLD_DATA                                                                            \
 	"the old data. For its files: raftctl backup FILE --from-data DIR, and raftctl extract"
 
-/* Advise running `raftctl COMMAND` on this host. --data-dir is added if the host does not use the default directory.
- * `command` may include operands and options. `comment` may be NULL. */
-void advise_host_command(struct diagnosis *d, const char *command, const char *comment);
+/* Advise running a command of raftctl on this host. --data-dir is added if the host does not use the default directory.
+ * `explanation` may be NULL. */
+void advise_host_command(struct diagnosis *d, struct shell_line command, const char *explanation);
+/* Advise running doctor once more. `when` is the explanation. */
+void advise_doctor(struct diagnosis *d, const char *when);
+void advise_installing(struct diagnosis *d);
+void advise_disk_log(struct diagnosis *d);
+/* Advise creating a token for a node. */
+void advise_token(struct diagnosis *d, bool is_for_witness);
 void advise_doctor_on(struct diagnosis *d, const struct survey_node *n);
 void advise_opening_port(struct diagnosis *d, const struct survey_node *n);
 /* If node `n` has not answered, advise opening its port, under the condition "only if the node already runs". That
@@ -46,6 +50,8 @@ void advise_adding_hosts(struct diagnosis *d);
 
 /* ---- advice that discards data or removes a member ---- */
 
+/* Advise `raftctl leave OPTION` on this host, and say what it does with the data. `option` may be NULL. */
+void advise_leave(struct diagnosis *d, const char *option);
 void advise_rebuild(struct diagnosis *d, const struct node_facts *node);
 /* Advise running `raftctl leave` and `raftctl join` on this host, keeping its name and rights. `force` adds --force to
  * the leave. Set `replaces` if the cluster still lists the host, so that its old entry must be replaced. */

@@ -38,7 +38,7 @@ static void run_check(struct diagnosis *d, const struct check *check)
 	} else {
 		report_add(r, FINDING_PROBLEM, "cannot ask the nodes: %s",
 		           d->facts->survey_err.msg);
-		report_step(r, "raftctl doctor --cluster FILE");
+		report_step(r, SHELL_LITERAL("raftctl doctor --cluster FILE"));
 	}
 }
 
@@ -49,10 +49,11 @@ static void report_running_command(const struct facts *f, struct report *r)
 	report_clear(r);
 	r->check = "config";
 	if (f->host.state == HOST_UNFINISHED)
-		report_add(r, FINDING_PROBLEM, "'raftctl %s' is still running", f->host.origin);
+		report_add(r, FINDING_PROBLEM, "'%s' is still running",
+		           host_origin_command(&f->host).text);
 	else
 		report_add(r, FINDING_PROBLEM, "another raftctl is changing this host");
-	report_step(r, "raftctl doctor  # again, when that command has ended");
+	report_explained(r, SHELL_LITERAL("raftctl doctor"), "again, when that command has ended");
 }
 
 void diagnose(const struct facts *f, struct report *r)

@@ -44,7 +44,7 @@ struct diagnosis {
 };
 
 /* The advice for a warning that is only the effect of a problem further up in the report. */
-#define DIAGNOSE_AGAIN "raftctl doctor  # again, when the problem above is solved"
+#define DIAGNOSE_AGAIN "again, when the problem above is solved"
 
 /* ---- the checks, by file; diagnose() sets their order ---- */
 

@@ -7,23 +7,24 @@ static void advise_move(struct diagnosis *d, const struct survey_node *n)
 {
 	struct report *r = d->report;
 
-	report_step(r, "ip -brief address  # on the host of node %llu", ull(n->at.id));
+	report_explained(r, SHELL_LITERAL("ip -brief address"), "on the host of node %llu",
+	                 ull(n->at.id));
 	if (!facts_is_managed(d->facts)) {
-		report_step(
-		        r,
-		        "# correct the address of node %llu in the cluster files, and restart it",
-		        ull(n->at.id));
+		report_task(r,
+		            "correct the address of node %llu in the cluster files, and restart it",
+		            ull(n->at.id));
 	} else if (facts_own_node(d->facts, n->at.id) != NULL) {
 		report_only_if(r, "this host is not behind NAT");
-		advise_host_command(d, "move --advertise off", NULL);
+		advise_host_command(d, SHELL_LITERAL("raftctl move --advertise off"), NULL);
 		report_only_if(r, "this host is behind NAT");
-		advise_host_command(d, "move --advertise ADDRESS", "with its public address");
+		advise_host_command(d, SHELL_LITERAL("raftctl move --advertise ADDRESS"),
+		                    "with its public address");
 	} else {
 		report_only_if(r, "the host of node %llu is not behind NAT", ull(n->at.id));
-		report_step(r, "raftctl move --advertise off  # on that host");
+		report_explained(r, SHELL_LITERAL("raftctl move --advertise off"), "on that host");
 		report_only_if(r, "that host is behind NAT");
-		report_step(r,
-		            "raftctl move --advertise ADDRESS  # there, with its public address");
+		report_explained(r, SHELL_LITERAL("raftctl move --advertise ADDRESS"),
+		                 "on that host, with its public address");
 	}
 }
 

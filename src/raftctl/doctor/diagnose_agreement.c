@@ -18,7 +18,7 @@ struct sides {
 	 * this is the leader. */
 	const struct survey_node *other;
 	bool has_majority;
-	struct shell_word dir; /* where the user is advised to back up the data of both nodes */
+	struct shell_arg dir; /* where the user is advised to back up the data of both nodes */
 };
 
 static bool says_differs(const struct survey_node *from, raft_id id)
@@ -69,28 +69,31 @@ static bool advise_starting_others(struct diagnosis *d)
 static void advise_saving(struct diagnosis *d, const struct node_facts *node,
                           const struct sides *sides)
 {
-	const unsigned long long id = node->at.id;
-	const char *dir = sides->dir.text;
+	const struct shell_arg own = shell_format("%s/node%llu", sides->dir.text, ull(node->at.id));
+	const struct shell_arg other = shell_format("%s/majority", sides->dir.text);
+	const struct shell_arg own_backup = shell_format("%s.backup", own.text);
+	const struct shell_arg other_backup = shell_format("%s.backup", other.text);
+	struct shell_line compare =
+	        SHELL_LINE("diff", "-r", "--no-dereference", own.text, other.text);
 	struct report *r = d->report;
 
-	report_step(r, "mkdir -p -m 700 %s", dir);
+	report_step(r, SHELL_LINE("mkdir", "-p", "-m", "700", sides->dir.text));
 	advise_node_stop(d, node);
-	report_step(r, "raftctl backup %s/node%llu.backup --with-history --from-data %s", dir, id,
-	            words_quote(node->data_dir).text);
+	report_step(r, SHELL_LINE("raftctl", "backup", own_backup.text, "--with-history",
+	                          "--from-data", node->data_dir));
 	advise_node_resume(d, node);
 	if (!sides->has_majority) {
-		report_step(r, "raftctl extract %s/node%llu.backup --list", dir, id);
+		report_step(r, SHELL_LINE("raftctl", "extract", own_backup.text, "--list"));
 		return;
 	}
-	report_step(r, "raftctl backup %s/majority.backup --with-history --cluster %s", dir,
-	            words_quote(d->facts->cfg.path).text);
-	report_step(r, "rm -rf %s/node%llu %s/majority  # of an earlier comparison", dir, id, dir);
-	report_step(r, "raftctl extract %s/node%llu.backup --to %s/node%llu", dir, id, dir, id);
-	report_step(r, "raftctl extract %s/majority.backup --to %s/majority", dir, dir);
-	report_step(
-	        r,
-	        "diff -r --no-dereference %s/node%llu %s/majority | cat -v  # compares the sides",
-	        dir, id, dir);
+	report_step(r, SHELL_LINE("raftctl", "backup", other_backup.text, "--with-history",
+	                          "--cluster", d->facts->cfg.path));
+	report_explained(r, SHELL_LINE("rm", "-rf", own.text, other.text),
+	                 "deletes the files of an earlier comparison");
+	report_step(r, SHELL_LINE("raftctl", "extract", own_backup.text, "--to", own.text));
+	report_step(r, SHELL_LINE("raftctl", "extract", other_backup.text, "--to", other.text));
+	SHELL_ADD_SYNTAX(&compare, " | cat -v");
+	report_explained(r, compare, "compares the sides");
 }
 
 /* ---- continuing with the data of the diverged node ---- */
@@ -127,10 +130,12 @@ static void advise_other_nodes(struct diagnosis *d, const struct sides *sides, c
 		    (strcmp(verb, "start") == 0 && !stays_voter(sides, n)))
 			continue;
 		if (d->facts->has_services)
-			report_step(d->report, "systemctl %s raftd@%llu  # on %s", verb,
-			            ull(n->at.id), n->at.host);
+			report_explained(d->report,
+			                 SHELL_LINE("systemctl", verb,
+			                            shell_format("raftd@%llu", ull(n->at.id)).text),
+			                 "on %s", n->at.host);
 		else
-			report_step(d->report, "# on %s: %s node %llu (%s)", n->at.host, verb,
+			report_task(d->report, "on %s: %s node %llu, which is %s", n->at.host, verb,
 			            ull(n->at.id),
 			            d->facts->has_record ? "'raftctl --foreground'" : "raftd");
 	}
@@ -148,19 +153,20 @@ static void advise_keeping_diverged(struct diagnosis *d, const struct node_facts
 			continue;
 		buf_printf(&kept, "%s%llu", kept.len > 0 ? "," : "", ull(n->at.id));
 		if (n->status.is_diverged)
-			report_step(d->report,
-			            "raftctl doctor  # on %s; type only its commands that save "
-			            "node %llu",
-			            n->at.host, ull(n->at.id));
+			report_explained(d->report, SHELL_LITERAL("raftctl doctor"),
+			                 "on %s; type only its commands that save node %llu",
+			                 n->at.host, ull(n->at.id));
 	}
 	buf_put_u8(&kept, 0);
 	if (has_working_side) {
 		advise_other_nodes(d, sides, "stop");
-		report_step(
+		report_explained(
 		        d->report,
-		        "raftctl backup %s/majority-last.backup --with-history --without-majority "
-		        "--cluster %s  # has the changes since the first backup, too",
-		        sides->dir.text, words_quote(d->facts->cfg.path).text);
+		        SHELL_LINE("raftctl", "backup",
+		                   shell_format("%s/majority-last.backup", sides->dir.text).text,
+		                   "--with-history", "--without-majority", "--cluster",
+		                   d->facts->cfg.path),
+		        "has the changes since the first backup, too");
 	}
 	advise_recover_command(d, node, (const char *)kept.data);
 	if (has_working_side)
@@ -180,13 +186,12 @@ static void advise_choosing(struct diagnosis *d, const struct node_facts *node, 
 	 * repeated runs of doctor name the same directory. */
 	(void)snprintf(dir, sizeof(dir), "%s.sides-%llu", node->data_dir,
 	               ull(sides->diverged->status.last));
-	sides->dir = words_quote(dir);
+	sides->dir = shell_path(dir);
 	advise_saving(d, node, sides);
 	is_any_missing = !sides->has_majority && advise_starting_others(d);
 	if (!sides->has_majority && !is_any_missing && sides->other != NULL &&
 	    !sides->other->status.is_diverged) {
-		report_step(d->report,
-		            "raftctl doctor  # again, when the other nodes have a leader");
+		advise_doctor(d, "again, when the other nodes have a leader");
 		report_only_if(d->report, "they elect none within a minute");
 		for (size_t i = 0; i < d->n_sorted; i++)
 			if (!d->sorted[i]->status.is_diverged)
@@ -215,8 +220,9 @@ static void advise_choosing(struct diagnosis *d, const struct node_facts *node, 
 		advise_doctor_on(d, sides->other);
 	}
 	report_only_if(d->report, "the cluster works again, and has all files that you need");
-	report_step(d->report, "rm -r %s  # the saved sides contain all secrets%s", sides->dir.text,
-	            may_leave ? ". 'leave' moves them to " HOST_NODES_DIR ".left-TIME" : "");
+	report_explained(d->report, SHELL_LINE("rm", "-r", sides->dir.text),
+	                 "the saved sides contain all secrets%s",
+	                 may_leave ? ". 'leave' moves them to " HOST_NODES_DIR ".left-TIME" : "");
 }
 
 /* Advise starting this host's diverged node. Doctor needs its status before it can help the user to choose which data
@@ -225,9 +231,9 @@ static void advise_starting_own(struct diagnosis *d, const struct node_facts *no
 {
 	if (!node->lock.is_held && !d->facts->is_supervised)
 		advise_node_resume(d, node);
-	report_step(d->report,
-	            "raftctl doctor  # again, when node %llu answers; shows how to choose a side",
-	            ull(node->at.id));
+	report_explained(d->report, SHELL_LITERAL("raftctl doctor"),
+	                 "again, when node %llu answers; shows how to choose a side",
+	                 ull(node->at.id));
 }
 
 /* Append a description of a node's last change as "DATE, PATH, by AUTHOR". Unknown parts are left out. */
@@ -237,7 +243,7 @@ static void put_change(struct buf *out, const struct wire_change *c)
 	           c->date_ns != 0 ? ctl_local_date((int64_t)c->date_ns).text : "not known");
 	if (c->path[0] != '\0')
 		buf_printf(out, ", ");
-	text_put_escaped(out, c->path, strlen(c->path));
+	shell_put_explanation(out, c->path);
 	if (c->author[0] != '\0')
 		buf_printf(out, ", by ");
 	text_put_escaped(out, c->author, strlen(c->author));
@@ -301,7 +307,7 @@ static void report_diverged_witness(struct diagnosis *d, const struct survey_nod
 	           "vote. Perhaps machines were rolled back, and acknowledged changes are lost",
 	           ull(n->at.id));
 	if (!can_rebuild)
-		report_step(d->report, "raftctl doctor  # again, when the servers work");
+		advise_doctor(d, "again, when the servers work");
 	else if (own != NULL)
 		advise_rebuild(d, own);
 	else
@@ -340,7 +346,7 @@ static void report_rolled_back(struct diagnosis *d, const struct survey_node *n)
 		diagnose_lost_majority(d);
 		d->explains_no_quorum = true;
 	} else {
-		report_step(d->report, "raftctl doctor  # again in a minute");
+		advise_doctor(d, "again in a minute");
 	}
 }
 
@@ -374,16 +380,17 @@ static void report_outsider(struct diagnosis *d)
 	        "'raftctl recover' has left out node %llu, but a node still runs at its address, "
 	        "and may belong to a second cluster",
 	        ull(f->outsider.id));
-	report_step(d->report, "raftctl doctor  # on %s", f->outsider.host);
+	report_explained(d->report, SHELL_LITERAL("raftctl doctor"), "on %s", f->outsider.host);
 	report_only_if(d->report, "it says the same there, and you give up the data of this side");
 	if (f->has_record && members != NULL && members->n_members == 1)
 		advise_joining_again(d, true, false);
 	else
-		report_step(d->report,
-		            "# save this side with 'raftctl backup', stop its nodes, and "
-		            "add their hosts to the other side");
+		report_task(d->report, "save this side with 'raftctl backup', stop its nodes, and "
+		                       "add their hosts to the other side");
 	report_only_if(d->report, "that node has nothing to do with this cluster");
-	report_step(d->report, "rm %s/" DATADIR_LEFT_OUT, words_quote(f->nodes[0].data_dir).text);
+	report_step(d->report, SHELL_LINE("rm", shell_format("%s/" DATADIR_LEFT_OUT,
+	                                                     shell_path(f->nodes[0].data_dir).text)
+	                                                .text));
 }
 
 static void report_former_witness(struct diagnosis *d)
@@ -396,7 +403,7 @@ static void report_former_witness(struct diagnosis *d)
 	           ull(at->id));
 	if (tolerance_of_survey(d->survey).voters < 2)
 		advise_adding_hosts(d);
-	report_step(d->report, "raftctl doctor  # on %s", at->host);
+	report_explained(d->report, SHELL_LITERAL("raftctl doctor"), "on %s", at->host);
 }
 
 void diagnose_agreement(struct diagnosis *d)

@@ -19,10 +19,11 @@ static bool report_finding(struct diagnosis *d, const struct survey_node *n,
 		advise_doctor_on(d, n);
 	} else if (what == BACKUP_COPY_FAILS || what == BACKUP_FOREIGN ||
 	           n->status.backup.error[0] != '\0') {
-		advise_host_command(d, "backups now", "after you have removed that cause");
+		advise_host_command(d, SHELL_LITERAL("raftctl backups now"),
+		                    "after you have removed that cause");
 	} else {
-		advise_host_command(d, "backups on", NULL);
-		advise_host_command(d, "backups now", NULL);
+		advise_host_command(d, SHELL_LITERAL("raftctl backups on"), NULL);
+		advise_host_command(d, SHELL_LITERAL("raftctl backups now"), NULL);
 	}
 	return is_urgent;
 }
@@ -34,11 +35,11 @@ static bool check_own_backups(struct diagnosis *d, const struct wire_backup_repo
 
 	if (own->enabled_s != 0 && f->is_backup_timer_off) {
 		report_add(d->report, FINDING_WARNING, "the timer of the daily backup is off");
-		advise_host_command(d, "backups on", NULL);
+		advise_host_command(d, SHELL_LITERAL("raftctl backups on"), NULL);
 	} else if (own->enabled_s != 0 && f->lacks_backup_file) {
 		report_add(d->report, FINDING_WARNING, "the last backup no longer exists: %s",
 		           own->file);
-		advise_host_command(d, "backups now", NULL);
+		advise_host_command(d, SHELL_LITERAL("raftctl backups now"), NULL);
 	} else {
 		return true;
 	}
@@ -57,15 +58,14 @@ static bool are_all_off(const struct survey *s)
 static void report_old_data(const struct old_data *old, struct report *r)
 {
 	for (size_t i = 0; i < old->n; i++) {
-		struct buf text = {0}, command = {0};
+		struct buf text = {0};
 
-		old_data_describe(&old->items[i], &text, &command);
+		old_data_describe(&old->items[i], &text);
 		report_add(r, FINDING_WARNING, "%s", (const char *)text.data);
-		report_step(r, "ls -l %s", words_quote(old->items[i].dir).text);
+		report_step(r, SHELL_LINE("ls", "-l", old->items[i].dir));
 		report_only_if(r, "the cluster works, and you need nothing of that");
-		report_step(r, "%s", (const char *)command.data);
+		report_step(r, old_data_delete_command(&old->items[i]));
 		buf_free(&text);
-		buf_free(&command);
 	}
 	if (old->code != 0)
 		report_add(r, FINDING_SKIPPED, "cannot search this host for old backups: %s",
@@ -103,8 +103,8 @@ void diagnose_backups(struct diagnosis *d)
 	backup_status_describe(f->survey, &text);
 	if (own != NULL && are_all_off(f->survey)) {
 		report_add(r, FINDING_WARNING, "no host makes backups");
-		advise_host_command(d, "backups on", NULL);
-		advise_host_command(d, "backups now", NULL);
+		advise_host_command(d, SHELL_LITERAL("raftctl backups on"), NULL);
+		advise_host_command(d, SHELL_LITERAL("raftctl backups now"), NULL);
 	} else if (!is_backup_bad) {
 		report_add(r, FINDING_OK, "the last backup: %s", (const char *)text.data);
 	}

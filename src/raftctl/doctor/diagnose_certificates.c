@@ -19,24 +19,33 @@ static bool is_service(const struct facts *f)
 
 static void report_file_fault(struct report *r, const struct file_fault *fault)
 {
-	const struct shell_word path = words_quote(fault->path);
+	const struct shell_arg path = shell_path(fault->path);
 
 	switch (fault->kind) {
 	case FILE_WRITABLE_BY_ALL:
 		report_add(r, FINDING_PROBLEM, "every user can change %s", fault->path);
-		report_step(r, "chmod go-w %s", path.text);
+		report_step(r, SHELL_LINE("chmod", "go-w", path.text));
 		break;
 	case FILE_KEY_EXPOSED:
 		report_add(r, FINDING_PROBLEM, "other users can access the key %s (mode %04o)",
 		           fault->path, fault->mode & 07777);
-		report_step(r, "chmod 600 %s", path.text);
+		report_step(r, SHELL_LINE("chmod", "600", path.text));
 		break;
 	case FILE_WRONG_OWNER:
 		report_add(r, FINDING_PROBLEM, "%s belongs to user %u instead of user %u",
 		           fault->path, fault->owner, fault->user);
-		report_step(r, "chown -h %u %s", fault->user, path.text);
+		report_step(r,
+		            SHELL_LINE("chown", "-h", shell_number(fault->user).text, path.text));
 		break;
 	}
+}
+
+static void advise_moving_aside(struct report *r, const char *file)
+{
+	const struct shell_arg path = shell_path(file);
+
+	report_step(r, SHELL_LINE("mv", "--backup=numbered", path.text,
+	                          shell_format("%s.old", path.text).text));
 }
 
 static void advise_certificate_by_hand(struct diagnosis *d, const struct identity_facts *who)
@@ -46,27 +55,34 @@ static void advise_certificate_by_hand(struct diagnosis *d, const struct identit
 	struct report *r = d->report;
 
 	if (who->authority_expires) {
-		report_step(
-		        r,
-		        "raftctl cert init --all NEW-DIR  # then replace the files on all hosts");
+		report_explained(r, SHELL_LITERAL("raftctl cert init --all NEW-DIR"),
+		                 "then replace the files on all hosts");
 		return;
 	}
 	/* Move the existing files aside, because `raftctl cert` never overwrites a file. */
-	if (who->expiry_s != 0 || who->begins_s != 0)
-		report_step(r, "for f in %s %s; do mv --backup=numbered \"$f\" \"$f.old\"; done",
-		            words_quote(who->files.cert).text, words_quote(who->files.key).text);
+	if (who->expiry_s != 0 || who->begins_s != 0) {
+		advise_moving_aside(r, who->files.cert);
+		advise_moving_aside(r, who->files.key);
+	}
 	if (node == NULL) {
-		report_step(r, "raftctl cert %s DIR NAME  # %s", cert_role_name(who->role), hint);
+		report_explained(
+		        r, SHELL_LINE("raftctl", "cert", cert_role_name(who->role), "DIR", "NAME"),
+		        "%s", hint);
 		return;
 	}
-	report_step(r, "raftctl cert node DIR %llu  # %s", ull(who->node_id), hint);
+	report_explained(
+	        r, SHELL_LINE("raftctl", "cert", "node", "DIR", shell_number(who->node_id).text),
+	        "%s", hint);
 	if (node->user != d->facts->user)
-		report_step(r, "chown %u %s %s", node->user, words_quote(who->files.cert).text,
-		            words_quote(who->files.key).text);
+		report_step(r, SHELL_LINE("chown", shell_number(node->user).text,
+		                          shell_path(who->files.cert).text,
+		                          shell_path(who->files.key).text));
 	if (!node->lock.is_held)
 		advise_node_start(d, node);
 	else
-		report_step(r, "kill -HUP %ld  # the node loads the new files", node->lock.pid);
+		report_explained(
+		        r, SHELL_LINE("kill", "-HUP", shell_number((uint64_t)node->lock.pid).text),
+		        "the node loads the new files");
 }
 
 static void advise_new_certificate(struct diagnosis *d, const struct identity_facts *who)
@@ -75,13 +91,13 @@ static void advise_new_certificate(struct diagnosis *d, const struct identity_fa
 	struct report *r = d->report;
 
 	if (is_service(f) && who->err.code == 0) {
-		report_step(r, "raftctl cert renew %s", words_quote(f->cfg.tls.managed).text);
+		report_step(r, SHELL_LINE("raftctl", "cert", "renew",
+		                          shell_path(f->cfg.tls.managed).text));
 	} else if (!facts_is_managed(f)) {
 		advise_certificate_by_hand(d, who);
 	} else if (who->err.code == 0) {
-		report_step(r,
-		            "raftctl doctor  # again in a minute; the cluster renews it when this "
-		            "host runs and has a quorum");
+		advise_doctor(d, "again in a minute; the cluster renews it when this host runs and "
+		                 "has a quorum");
 		if (f->n_nodes > 0)
 			advise_log(d, &f->nodes[0].unit, "raftd");
 		else
@@ -89,8 +105,8 @@ static void advise_new_certificate(struct diagnosis *d, const struct identity_fa
 	} else if (!f->has_record) {
 		advise_new_service(d);
 	} else {
-		report_step(r, "ls -l %s  # if you have a copy of the file, put it back",
-		            words_quote(f->cfg.tls.managed).text);
+		report_explained(r, SHELL_LINE("ls", "-l", shell_path(f->cfg.tls.managed).text),
+		                 "if you have a copy of the file, put it back");
 		report_only_if(r, "the file is lost for good, and the other hosts have a leader");
 		advise_joining_again(d, true, true);
 	}
@@ -143,7 +159,7 @@ static void report_future_certificate(struct diagnosis *d, const struct identity
 	        r, who->err.code != 0 ? FINDING_PROBLEM : FINDING_WARNING,
 	        "%s is not valid before %s: a clock was ahead when it was issued, or is behind now",
 	        who->files.cert, ctl_date(who->begins_s).text);
-	report_step(r, "date -u  # if that is wrong: timedatectl set-ntp true");
+	report_explained(r, SHELL_LITERAL("date -u"), "if that is wrong: timedatectl set-ntp true");
 	if (!facts_is_managed(f) || is_service(f))
 		report_only_if(r, "the date is right");
 	advise_new_certificate(d, who);
@@ -166,9 +182,10 @@ static bool check_identity(struct diagnosis *d, const struct identity_facts *who
 		if (d->facts->user != 0)
 			advise_sudo(d, d->facts->cfg.path);
 		else
-			report_step(r,
-			            "chown -h %u %s  # the user also needs access to its directory",
-			            who->user, words_quote(who->unreadable).text);
+			report_explained(r,
+			                 SHELL_LINE("chown", "-h", shell_number(who->user).text,
+			                            shell_path(who->unreadable).text),
+			                 "the user also needs access to its directory");
 		return true;
 	}
 	if (who->begins_s > d->facts->now_s) {
@@ -182,7 +199,7 @@ static bool check_identity(struct diagnosis *d, const struct identity_facts *who
 	report_add(r, FINDING_PROBLEM, "%s", who->err.msg);
 	d->explains_no_quorum |= who->is_forbidden;
 	if (who->is_forbidden)
-		report_step(r, "# change that setting of OpenSSL, and restart raftfs on this host");
+		report_task(r, "change that setting of OpenSSL, and restart raftfs on this host");
 	else
 		advise_new_certificate(d, who);
 	return true;
@@ -196,16 +213,14 @@ static void check_trust(const struct facts *f, struct report *r)
 		        "the owners of these certificates still trust an old authority, whose key "
 		        "a removed node may have: %s",
 		        (const char *)f->old_certificates.data);
-		report_step(r, "raftctl cert renew DIR  # for each, with the directory from 'cert "
-		               "create'");
+		report_explained(r, SHELL_LITERAL("raftctl cert renew DIR"),
+		                 "for each, with the directory from 'cert create'");
 	}
 	if (f->cfg.tls.optional) {
 		report_add(r, FINDING_WARNING,
 		           "the nodes also accept connections without a certificate");
-		report_step(
-		        r,
-		        "editor %s  # remove mode = \"optional\" when all hosts have certificates",
-		        words_quote(f->cfg.path).text);
+		report_explained(r, SHELL_LINE("editor", shell_path(f->cfg.path).text),
+		                 "remove 'mode = \"optional\"' when all hosts have certificates");
 	}
 }
 

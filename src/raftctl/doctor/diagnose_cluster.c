@@ -71,7 +71,8 @@ static void advise_if_left_out(struct diagnosis *d, const struct survey_node *n)
 		report_only_if(d->report,
 		               "node %llu was recovered, and you keep the data of this side",
 		               ull(n->at.id));
-		report_step(d->report, "# on %s, type 'raftctl leave --force'", n->at.host);
+		report_task(d->report, "on %s, type 'raftctl leave --force'. That %s", n->at.host,
+		            leave_describe((struct leave_facts){.state = HOST_READY}));
 		advise_replacing_host(d, n->at.id);
 	}
 	report_only_if(d->report,
@@ -95,19 +96,19 @@ static void report_stalled_node(struct diagnosis *d, const struct survey_node *n
 	           "this host cannot reach node %llu, although it runs: %s %s. Probably the link "
 	           "drops large packets, or the process is frozen",
 	           ull(n->at.id), n->address, survey_sign_text(SIGN_STALLS));
-	report_step(r,
-	            "raftctl doctor  # on %s; finds a frozen process, and shows whether the "
-	            "cluster works there",
-	            n->at.host);
-	report_step(r, "ping -c 3 -s 9000 %s  # sends packets of full size",
-	            words_quote_address(n->at.host).text);
+	report_explained(r, SHELL_LITERAL("raftctl doctor"),
+	                 "on %s; finds a frozen process, and shows whether the cluster works there",
+	                 n->at.host);
+	report_explained(r, SHELL_LINE("ping", "-c", "3", "-s", "9000", n->at.host),
+	                 "sends packets of full size");
 	report_only_if(r, "that ping gets no answer, but one without -s does");
-	report_step(r, "ip link  # shows the MTU. Lower it on both hosts, or correct that of the "
-	               "tunnel between them");
+	report_explained(r, SHELL_LITERAL("ip link"),
+	                 "shows the MTU. Lower it on both hosts, or correct that of the tunnel "
+	                 "between them");
 	report_only_if(r, "that node cannot be repaired");
-	report_step(
-	        r, "# switch off %s, or the proxy in front of it. Then type 'raftctl doctor' again",
-	        n->at.host);
+	report_task(r,
+	            "switch off %s, or the proxy in front of it. Then type 'raftctl doctor' again",
+	            n->at.host);
 }
 
 static void report_missing_answer(struct diagnosis *d, const struct survey_node *n)
@@ -122,8 +123,8 @@ static void report_missing_answer(struct diagnosis *d, const struct survey_node 
 	else
 		report_add(r, FINDING_PROBLEM, "this host cannot reach a node: %s", n->err.msg);
 	if (n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION) {
-		report_step(r, "journalctl -t raftd -n 30  # on %s; shows why it refuses",
-		            n->at.host);
+		report_explained(r, SHELL_LITERAL("journalctl -t raftd -n 30"),
+		                 "on %s; shows why it refuses", n->at.host);
 		advise_doctor_on(d, n);
 		advise_if_left_out(d, n);
 	} else if (view_node_runs(d->survey, n->at.id)) {
@@ -132,11 +133,9 @@ static void report_missing_answer(struct diagnosis *d, const struct survey_node 
 			report_only_if(r,
 			               "that host is behind NAT, and %s is not its public address",
 			               n->at.host);
-			report_step(r,
-			            "raftctl move --advertise ADDRESS  # on the host of node %llu, "
-			            "with "
-			            "its public address",
-			            ull(n->at.id));
+			report_explained(r, SHELL_LITERAL("raftctl move --advertise ADDRESS"),
+			                 "on the host of node %llu, with its public address",
+			                 ull(n->at.id));
 		}
 	} else {
 		advise_doctor_on(d, n);
@@ -173,10 +172,9 @@ static bool check_refusals(struct diagnosis *d)
 		           "node %llu reaches node %llu at %s, but one of them refuses the other's "
 		           "certificate, data or version",
 		           ull(from->at.id), ull(to->at.id), to->address);
-		report_step(d->report,
-		            "journalctl -t raftd -n 30  # on %s; the line \"node %llu is not "
-		            "reachable\" has the reason",
-		            from->at.host, ull(to->at.id));
+		report_explained(d->report, SHELL_LITERAL("journalctl -t raftd -n 30"),
+		                 "on %s; the line 'node %llu is not reachable' has the reason",
+		                 from->at.host, ull(to->at.id));
 		d->explains_no_quorum = true;
 		return true;
 	}
@@ -216,8 +214,8 @@ static void check_connections_to(struct diagnosis *d, const struct survey_node *
 		advise_opening_port(d, to);
 		if (found == 1 && !is_reached_by_a_node(d->survey, to)) {
 			report_only_if(d->report, "the port is open there");
-			report_step(d->report,
-			            "# allow outgoing connections on the host of node %.*s",
+			report_task(d->report,
+			            "allow outgoing connections on the host of node %.*s",
 			            (int)ids.len, (const char *)ids.data);
 		}
 		d->explains_no_quorum = true;
@@ -267,10 +265,10 @@ static void report_blocked_node(struct diagnosis *d, const struct config_node *a
 	        d->report, FINDING_PROBLEM,
 	        "%s (node %llu, %s) cannot open connections to the other nodes, although they run",
 	        is_own ? "this host" : "a host", ull(at->id), at->host);
-	report_step(d->report,
-	            "nft list ruleset  # on %s; its firewall must allow outgoing TCP connections "
-	            "to the ports of the nodes",
-	            at->host);
+	report_explained(
+	        d->report, SHELL_LITERAL("nft list ruleset"),
+	        "on %s; its firewall must allow outgoing TCP connections to the ports of the nodes",
+	        at->host);
 	d->explains_no_quorum = true;
 }
 
@@ -361,7 +359,7 @@ static void advise_examining_nodes(struct diagnosis *d)
 		if (facts_own_node(f, d->sorted[i]->at.id) == NULL)
 			advise_doctor_on(d, d->sorted[i]);
 	if (d->n_sorted == 0 && f->n_nodes == 0)
-		report_step(d->report, "raftctl doctor  # on a host with a node");
+		advise_doctor(d, "on a host with a node");
 	report_only_if(d->report, "no log and no other host names a cause");
 	for (size_t i = 0; i < f->n_nodes; i++)
 		advise_node_restart(d, &f->nodes[i]);
@@ -389,15 +387,16 @@ static void report_missing_majority(struct diagnosis *d, struct buf *text)
 	if (n_missing == 0)
 		advise_examining_nodes(d);
 	if (may_have_moved && !f->survey->answered)
-		report_step(d->report, "nft list ruleset  # if those hosts run, this host may "
-		                       "block outgoing connections");
+		report_explained(d->report, SHELL_LITERAL("nft list ruleset"),
+		                 "if those hosts run, this host may block outgoing connections");
 	advise_if_any_running(d);
 	if (may_have_moved && f->has_record) {
 		report_only_if(d->report, "those hosts have new addresses");
-		advise_host_command(d, "move ADDRESS", "the new address of one of them");
+		advise_host_command(d, SHELL_LITERAL("raftctl move ADDRESS"),
+		                    "the new address of one of them");
 		if (f->host.listen[0] != '\0') {
 			report_only_if(d->report, "this host has a new public address");
-			advise_host_command(d, "move --advertise ADDRESS",
+			advise_host_command(d, SHELL_LITERAL("raftctl move --advertise ADDRESS"),
 			                    "its new public address");
 		}
 	}
@@ -446,11 +445,9 @@ void diagnose_quorum(struct diagnosis *d)
 		report_add(r, is_healthy ? FINDING_OK : FINDING_WARNING, "%.*s", (int)text.len,
 		           (const char *)text.data);
 		if (!is_healthy)
-			report_step(
-			        r, "%s",
-			        r->n_problems > 0
-			                ? DIAGNOSE_AGAIN
-			                : "raftctl doctor  # again, when the nodes have caught up");
+			advise_doctor(d, r->n_problems > 0
+			                         ? DIAGNOSE_AGAIN
+			                         : "again, when the nodes have caught up");
 	}
 	if (is_healthy && t.voters == 2 && !t.joint) {
 		report_add(r, FINDING_WARNING, "%s", warnings_of_two_voters(s, 0));

@@ -22,8 +22,8 @@ static void report_clock_offset(struct diagnosis *d, const struct survey_node *n
 	           "the clock of this host is %.0f s %s that of node %llu",
 	           (double)llabs(offset_ms) / 1000, offset_ms < 0 ? "ahead of" : "behind",
 	           ull(n->at.id));
-	report_step(d->report, "timedatectl set-ntp true  # on %s%s",
-	            wrong_here ? "this host, then on " : "", n->at.host);
+	report_explained(d->report, SHELL_LITERAL("timedatectl set-ntp true"), "on %s%s",
+	                 wrong_here ? "this host, then on " : "", n->at.host);
 }
 
 void diagnose_clock(struct diagnosis *d)
@@ -53,16 +53,15 @@ static void report_other_version(struct diagnosis *d, const struct survey_node *
 	           "node %llu runs version %s, but this raftctl has version %s", ull(n->at.id),
 	           n->status.version, RAFTFS_VERSION);
 	if (strverscmp(n->status.version, RAFTFS_VERSION) > 0)
-		report_step(d->report, ADVICE_INSTALL);
+		advise_installing(d);
 	else if (d->facts->has_record)
-		report_step(d->report,
-		            "raftctl upgrade  # on %s, after installing this version there",
-		            n->at.host);
+		report_explained(d->report, SHELL_LITERAL("raftctl upgrade"),
+		                 "on %s, after installing this version there", n->at.host);
 	else
-		report_step(d->report,
-		            "systemctl restart raftd@%llu"
-		            "  # on %s, after installing this version there",
-		            ull(n->at.id), n->at.host);
+		report_explained(d->report,
+		                 SHELL_LINE("systemctl", "restart",
+		                            shell_format("raftd@%llu", ull(n->at.id)).text),
+		                 "on %s, after installing this version there", n->at.host);
 }
 
 /* Whether `m` is a mount on this host. Such mounts are skipped here, because diagnose_mount.c reports them. */
@@ -88,9 +87,11 @@ static void report_old_mounts(struct diagnosis *d)
 		           "can "
 		           "fail there: %s",
 		           RAFTFS_VERSION, (const char *)hosts.older.text.data);
-		report_step(d->report, "%s  # on each of them, after installing this version there",
-		            d->facts->has_record ? "raftctl upgrade"
-		                                 : "raftfs MOUNTPOINT --take-over");
+		report_explained(d->report,
+		                 d->facts->has_record
+		                         ? SHELL_LITERAL("raftctl upgrade")
+		                         : SHELL_LITERAL("raftfs MOUNTPOINT --take-over"),
+		                 "on each of them, after installing this version there");
 	}
 	old_hosts_free(&hosts);
 }

@@ -105,8 +105,8 @@ static void advise_without_majority(struct diagnosis *d, const struct node_facts
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
 		if (!n->hidden && n->at.id != node->at.id)
 			advise_doctor_on(d, n);
-	report_step(d->report, "ls -l %s  # if its disk is not mounted, mount it",
-	            words_quote(node->data_dir).text);
+	report_explained(d->report, SHELL_LINE("ls", "-l", shell_path(node->data_dir).text),
+	                 "if its disk is not mounted, mount it");
 	advise_if_any_running(d);
 	if (others.newest != NULL || others.is_any_hidden)
 		return;
@@ -121,7 +121,7 @@ static void advise_new_data(struct diagnosis *d, const struct node_facts *node, 
 	} else if (is_proven) {
 		advise_rebuild(d, node);
 	} else {
-		report_step(d->report, "# read the log of the leader");
+		report_task(d->report, "read the log of the leader");
 		report_only_if(d->report, "it says that node %llu has lost its data",
 		               ull(node->at.id));
 		advise_rebuild(d, node);
@@ -151,6 +151,15 @@ static bool has_damaged_data(const struct facts *f, const struct node_facts *nod
 	return !node->lock.is_held || node->starts > 0;
 }
 
+static void advise_moving_store(struct diagnosis *d, const struct node_facts *node)
+{
+	const struct shell_arg store = shell_format("%s/store", shell_path(node->data_dir).text);
+	struct shell_line command = SHELL_LINE("mv", store.text, store.text);
+
+	SHELL_ADD_SYNTAX(&command, ".damaged-$(date -u +%Y%m%dT%H%M%SZ)");
+	report_explained(d->report, command, "the node builds a new one from its log");
+}
+
 /* Advise restarting a node whose store (its database) is damaged, but whose log is intact. That helps if the node can
  * get a new store from the other nodes, or build one from its log. Returns whether advice was added. */
 static bool advise_new_store(struct diagnosis *d, const struct node_facts *node)
@@ -160,13 +169,9 @@ static bool advise_new_store(struct diagnosis *d, const struct node_facts *node)
 	if (!node->lock.has_damaged_store || (!has_source && !node->lock.has_whole_log))
 		return false;
 	if (!has_source)
-		report_step(
-		        d->report,
-		        "mv %s/store %s/store.damaged-$(date -u +%%Y%%m%%dT%%H%%M%%SZ)  # the node "
-		        "builds a new one from its log",
-		        words_quote(node->data_dir).text, words_quote(node->data_dir).text);
+		advise_moving_store(d, node);
 	advise_node_start(d, node);
-	report_step(d->report, "raftctl doctor  # again, when the node runs");
+	advise_doctor(d, "again, when the node runs");
 	d->explains_no_quorum = true;
 	return true;
 }
@@ -203,11 +208,12 @@ static void report_damaged_store(struct diagnosis *d, const struct survey_node *
 	report_add(d->report, has_source ? FINDING_PROBLEM : FINDING_WARNING,
 	           "the store of node %llu is damaged: %s", ull(n->at.id), n->status.damage);
 	if (has_source && strverscmp(leader->status.version, "0.3") < 0)
-		report_step(d->report, "# upgrade node %llu: its release sends no copy",
+		report_task(d->report, "upgrade node %llu: its release sends no copy",
 		            ull(leader->at.id));
 	else
-		report_step(d->report, "raftctl doctor  # again, when the node has got its copy%s",
-		            has_source ? "" : ". First solve the other problems");
+		report_explained(d->report, SHELL_LITERAL("raftctl doctor"),
+		                 "again, when the node has got its copy%s",
+		                 has_source ? "" : ". First solve the other problems");
 }
 
 static void report_replaced_store(struct diagnosis *d, const struct survey_node *n)
@@ -220,9 +226,9 @@ static void report_replaced_store(struct diagnosis *d, const struct survey_node 
 		advise_doctor_on(d, n);
 		return;
 	}
-	report_step(d->report, "dmesg | tail -n 30  # shows errors of the disk");
-	report_step(d->report, "rm -r %s  # deletes the damaged store",
-	            words_quote(st->set_aside).text);
+	advise_disk_log(d);
+	report_explained(d->report, SHELL_LINE("rm", "-r", shell_path(st->set_aside).text),
+	                 "deletes the damaged store");
 }
 
 /* Warn if the history of old file versions is full, or has lost recent versions. */
@@ -233,16 +239,17 @@ static void check_history(struct diagnosis *d)
 	if (st != NULL && st->history.is_full) {
 		report_add(d->report, FINDING_WARNING,
 		           "the history is full, and keeps no new versions");
-		report_step(d->report,
-		            "raftctl history  # then delete snapshots, or raise --bytes");
+		report_explained(d->report, SHELL_LITERAL("raftctl history"),
+		                 "then delete snapshots, or raise --bytes");
 	}
 	if (st != NULL && st->history.lost_ns != 0) {
 		const struct ctl_history_loss loss = ctl_history_loss(&st->history);
 
 		report_add(d->report, FINDING_WARNING, "%s", loss.what);
-		report_step(d->report, "raftctl log --since 1d  # shows the files. If you need "
-		                       "them, get them from a backup");
-		report_step(d->report, "%s  # for the next time", loss.command);
+		report_explained(d->report, SHELL_LITERAL("raftctl log --since 1d"),
+		                 "shows the files. If you need them, get them from a backup");
+		report_explained(d->report, shell_line_of_syntax(loss.command),
+		                 "for the next time");
 	}
 }
 
@@ -354,7 +361,7 @@ void diagnose_learner_ahead(struct diagnosis *d)
 	           "acknowledged changes. A recovery of node %llu %s these changes",
 	           ull(learner->at.id), ull(survivor->at.id),
 	           survivor == learner ? "keeps" : "gives up");
-	report_step(d->report, "raftctl doctor  # again in a minute");
+	advise_doctor(d, "again in a minute");
 	report_only_if(d->report, "there is still no leader");
 	own = facts_own_node(d->facts, survivor->at.id);
 	others = find_other_voters(d->survey, survivor->at.id);

@@ -33,14 +33,15 @@ static uint64_t ample_bytes_of(const struct node_facts *node, const struct surve
 static void advise_on_shared_space(struct report *r, const struct node_facts *node)
 {
 	if (node->file_system.dataset[0] != '\0')
-		report_step(r,
-		            "zfs list -o space,refreservation  # snapshots and other datasets use "
-		            "the same pool. A dataset with a refreservation keeps its room");
+		report_explained(r, SHELL_LITERAL("zfs list -o space,refreservation"),
+		                 "snapshots and other datasets use the same pool. A dataset with a "
+		                 "refreservation keeps its room");
 	else if (strcmp(node->file_system.type, "btrfs") == 0)
-		report_step(r,
-		            "btrfs subvolume list -s %s  # deleting a file frees nothing while one "
-		            "of these snapshots has it",
-		            words_quote(node->data_dir).text);
+		report_explained(
+		        r,
+		        SHELL_LINE("btrfs", "subvolume", "list", "-s",
+		                   shell_path(node->data_dir).text),
+		        "deleting a file frees nothing while one of these snapshots has it");
 }
 
 /* Report the free space on the node's disk. Returns whether the disk is full. */
@@ -67,10 +68,11 @@ static bool check_free_space(struct diagnosis *d, const struct node_facts *node)
 	                   ? ", but a quota or the inodes are used up, or the node must catch up, "
 	                     "and a second copy of its store does not fit"
 	                   : "");
-	report_step(d->report,
-	            "df -h --output=target,avail,iavail %s  # delete other files on this disk, or "
-	            "enlarge it. Delete nothing in this directory",
-	            words_quote(node->data_dir).text);
+	report_explained(
+	        d->report,
+	        SHELL_LINE("df", "-h", "--output=target,avail,iavail",
+	                   shell_path(node->data_dir).text),
+	        "delete other files on this disk, or enlarge it. Delete nothing in this directory");
 	advise_on_shared_space(d->report, node);
 	d->explains_stopped_node |= is_full && node->lock.failure.code == -ENOSPC;
 	return is_full;
@@ -78,9 +80,9 @@ static bool check_free_space(struct diagnosis *d, const struct node_facts *node)
 
 static void advise_faster_disk(struct report *r)
 {
-	report_step(r, "vmstat 1 3  # the columns bi, bo and wa show whether other programs keep "
-	               "the disk busy. Move them "
-	               "away, or give the node a faster disk");
+	report_explained(r, SHELL_LITERAL("vmstat 1 3"),
+	                 "the columns bi, bo and wa show whether other programs keep the disk "
+	                 "busy. Move them away, or give the node a faster disk");
 }
 
 /* Returns a sentence that tells the user how the slow disk of this node affects the cluster. */
@@ -104,9 +106,10 @@ static void report_starved_node(struct diagnosis *d, const struct survey_node *n
 	           "that is a wait for a processor",
 	           ull(n->at.id), ms);
 	if (is_own)
-		report_step(d->report, "vmstat 1 3  # if the column id is near 0, other programs "
-		                       "keep the processors busy. Otherwise raise the node's "
-		                       "limit, such as CPUQuota= or --cpus");
+		report_explained(
+		        d->report, SHELL_LITERAL("vmstat 1 3"),
+		        "if the column id is near 0, other programs keep the processors busy. "
+		        "Otherwise raise the limit of the node, such as CPUQuota= or --cpus");
 	else
 		advise_doctor_on(d, n);
 }
@@ -162,7 +165,7 @@ static bool report_failing_disk(struct diagnosis *d, raft_id id)
 
 static void advise_kernel_log(struct diagnosis *d)
 {
-	report_step(d->report, "dmesg | tail -n 30  # shows errors of the disk");
+	advise_disk_log(d);
 	d->explains_stopped_node = true;
 }
 
@@ -206,10 +209,9 @@ static void check_quota(struct diagnosis *d)
 	           ull(lacks_bytes ? q->bytes_max : q->inodes_max),
 	           lacks_bytes ? "bytes" : "inodes");
 	if (lacks_bytes && d->facts->cfg.quota_bytes != 0)
-		report_step(d->report,
-		            "editor %s  # raise quota_bytes on each host and restart its node, or "
-		            "delete files",
-		            words_quote(d->facts->cfg.path).text);
+		report_explained(
+		        d->report, SHELL_LINE("editor", shell_path(d->facts->cfg.path).text),
+		        "raise quota_bytes on each host and restart its node, or delete files");
 	else
 		advise_quota(d, lacks_bytes ? 2 * q->bytes : q->bytes_max,
 		             lacks_inodes ? 2 * q->inodes : q->inodes_max);

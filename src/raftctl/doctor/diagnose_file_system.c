@@ -11,13 +11,13 @@ static void report_unsafe_setting(struct report *r, const struct node_facts *nod
 	           "acknowledged writes",
 	           node->data_dir, fs->unsafe_setting);
 	if (fs->dataset[0] != '\0')
-		report_step(r, "zfs set sync=standard %s", words_quote(fs->dataset).text);
+		report_step(r, SHELL_LINE("zfs", "set", "sync=standard", fs->dataset));
 	else if (strcmp(fs->unsafe_setting, "nobarrier") == 0)
-		report_step(r, "mount -o remount,barrier %s  # also correct its line in /etc/fstab",
-		            words_quote(fs->mount_point).text);
+		report_explained(r, SHELL_LINE("mount", "-o", "remount,barrier", fs->mount_point),
+		                 "also correct its line in /etc/fstab");
 	else
-		report_step(r, "findmnt %s  # mount it without this option",
-		            words_quote(fs->mount_point).text);
+		report_explained(r, SHELL_LINE("findmnt", fs->mount_point),
+		                 "mount it without this option");
 }
 
 static void report_snapper(struct report *r, const struct node_facts *node)
@@ -26,10 +26,10 @@ static void report_snapper(struct report *r, const struct node_facts *node)
 	           "%s is part of the snapshots in %s. They keep deleted data and destroyed "
 	           "secrets, and a rollback takes the node back in time",
 	           node->data_dir, node->file_system.snapper_dir);
-	report_step(r,
-	            "btrfs subvolume list -s %s  # lists them. Move the data to a subvolume of "
-	            "its own, as operate/file-systems.md in the manual shows",
-	            words_quote(node->data_dir).text);
+	report_explained(
+	        r, SHELL_LINE("btrfs", "subvolume", "list", "-s", shell_path(node->data_dir).text),
+	        "lists them. Move the data to a subvolume of its own, as operate/file-systems.md "
+	        "in the manual shows");
 }
 
 void diagnose_file_system(struct diagnosis *d, const struct node_facts *node)

@@ -16,7 +16,7 @@
 static void advise_user(struct diagnosis *d, const char *cluster_file)
 {
 	advise_sudo(d, cluster_file);
-	report_step(d->report, "# " CTL_CERT_ADVICE);
+	report_task(d->report, CTL_CERT_ADVICE);
 }
 
 static void report_unreadable_record(struct diagnosis *d)
@@ -27,22 +27,24 @@ static void report_unreadable_record(struct diagnosis *d)
 	if (f->record_err.code == -EACCES && f->user != 0)
 		advise_user(d, f->record_dir);
 	else
-		report_step(d->report, "ls -l %s/" HOST_RECORD_FILE,
-		            words_quote(f->record_dir).text);
+		report_step(d->report, SHELL_LINE("ls", "-l",
+		                                  shell_format("%s/" HOST_RECORD_FILE,
+		                                               shell_path(f->record_dir).text)
+		                                          .text));
 }
 
 static void report_unfinished_command(struct diagnosis *d)
 {
 	const struct host *h = &d->facts->host;
 
-	report_add(d->report, FINDING_PROBLEM, "'raftctl %s' was interrupted",
-	           h->state == HOST_UNFINISHED ? h->origin : "leave");
+	report_add(d->report, FINDING_PROBLEM, "'%s' was interrupted",
+	           h->state == HOST_UNFINISHED ? host_origin_command(h).text : "raftctl leave");
 	if (h->state == HOST_UNFINISHED && d->facts->is_revoked)
 		advise_joining_again(d, false, false);
 	else if (h->state == HOST_UNFINISHED)
 		advise_setup(d);
 	else
-		advise_host_command(d, "leave", NULL);
+		advise_leave(d, NULL);
 }
 
 static void report_lost_keys(struct diagnosis *d)
@@ -54,8 +56,8 @@ static void report_lost_keys(struct diagnosis *d)
 		           f->host.data_dir);
 	else
 		report_add(d->report, FINDING_PROBLEM, "%s", f->config_err.msg);
-	report_step(d->report, "ls -lR %s  # if its disk is not mounted, mount it",
-	            words_quote(f->host.data_dir).text);
+	report_explained(d->report, SHELL_LINE("ls", "-lR", f->host.data_dir),
+	                 "if its disk is not mounted, mount it");
 	report_only_if(d->report, "the files are lost for good, and the other hosts have a leader");
 	advise_joining_again(d, true, true);
 	if (host_has_node(&f->host)) {
@@ -74,7 +76,7 @@ static void report_lost_settings(struct diagnosis *d)
 	        f->host.data_dir, host_has_node(&f->host) ? " and the node" : "", f->host.name,
 	        f->host.cluster);
 	advise_host_command(
-	        d, "reconfigure",
+	        d, SHELL_LITERAL("raftctl reconfigure"),
 	        f->loss == HOST_LOST_FILES
 	                ? "keeps the data"
 	                : "keeps the data. If you had --mount, --api-port or --metrics, add them");
@@ -91,36 +93,38 @@ static void report_bad_cluster_file(struct diagnosis *d)
 	if (f->config_path[0] != '\0' && f->config_err.code == -EACCES)
 		advise_user(d, f->config_path);
 	else if (f->config_path[0] != '\0')
-		report_step(r, "editor %s", words_quote(f->config_path).text);
+		report_step(r, SHELL_LINE("editor", shell_path(f->config_path).text));
 	else if (f->has_record)
-		report_step(r,
-		            "editor %s/" HOST_CLUSTER_FILE
-		            "  # copy the file of another host. This "
-		            "host has the node id %llu (0: none), and the address \"%s\"",
-		            words_quote(f->record_dir).text, ull(f->host.id), f->host.address);
+		report_explained(r,
+		                 SHELL_LINE("editor", shell_format("%s/" HOST_CLUSTER_FILE,
+		                                                   shell_path(f->record_dir).text)
+		                                              .text),
+		                 "copy the file of another host. This host has the node id %llu, "
+		                 "where 0 means none, and the address '%s'",
+		                 ull(f->host.id), f->host.address);
 	else if (f->user != 0)
-		report_step(r, "raftctl doctor --cluster FILE  # " CTL_CERT_ADVICE);
+		report_explained(r, SHELL_LITERAL("raftctl doctor --cluster FILE"),
+		                 CTL_CERT_ADVICE);
 	else
-		report_step(
-		        r, "raftctl doctor --cluster FILE  # or --data-dir DIR. If a file that you "
-		           "wrote is lost, copy it from another host; for a new host: raftctl "
-		           "init, or "
-		           "raftctl join");
+		report_explained(
+		        r, SHELL_LITERAL("raftctl doctor --cluster FILE"),
+		        "or --data-dir DIR. If a file that you wrote is lost, copy it from another "
+		        "host; for a new host: raftctl init, or raftctl join");
 }
 
 static void report_no_host(struct diagnosis *d)
 {
-	const struct shell_word dir = words_quote(d->facts->config_path);
+	const char *dir = d->facts->config_path;
 
 	report_add(d->report, FINDING_PROBLEM,
 	           "this host is not set up: %s has no " HOST_CLUSTER_FILE, d->facts->config_path);
-	report_step(d->report,
-	            "raftctl join ADDRESS TOKEN --data-dir %s  # 'raftctl token' on a host of the "
-	            "cluster prints ADDRESS and TOKEN. Without systemd, add --foreground",
-	            dir.text);
+	report_explained(d->report,
+	                 SHELL_LINE("raftctl", "join", "ADDRESS", "TOKEN", "--data-dir", dir),
+	                 "'raftctl token' on a host of the cluster prints ADDRESS and TOKEN. "
+	                 "Without systemd, add --foreground");
 	report_only_if(d->report, "this is the first host of a new cluster");
-	report_step(d->report, "raftctl init --data-dir %s  # instead of the command above",
-	            dir.text);
+	report_explained(d->report, SHELL_LINE("raftctl", "init", "--data-dir", dir),
+	                 "instead of the command above");
 }
 
 void diagnose_config(struct diagnosis *d)
@@ -152,18 +156,15 @@ void diagnose_config(struct diagnosis *d)
 static void advise_fresh_host(struct diagnosis *d)
 {
 	const struct host *h = &d->facts->host;
-	struct buf join = {0};
+	struct shell_line join = SHELL_LITERAL("raftctl join ADDRESS TOKEN --name NAME");
 
-	advise_host_command(d, "leave --clone",
-	                    "renames the data of this host; the cluster does not change");
+	advise_leave(d, "--clone");
 	report_only_if(d->report, "this host is to join the cluster with a node of its own");
-	report_step(d->report,
-	            "raftctl token  # on a host whose node works; prints ADDRESS and TOKEN");
-	buf_printf(&join, "join ADDRESS TOKEN --name NAME%s", h->foreground ? " --foreground" : "");
+	advise_token(d, false);
+	SHELL_ADD(&join, h->foreground ? "--foreground" : NULL);
 	if (strcmp(h->mount, HOST_DEFAULT_MOUNT) != 0)
-		buf_printf(&join, " --mount %s", words_quote(h->mount).text);
-	advise_host_command(d, (const char *)join.data, "with a NAME that no other host has");
-	buf_free(&join);
+		SHELL_ADD(&join, "--mount", h->mount);
+	advise_host_command(d, join, "with a NAME that no other host has");
 }
 
 static void report_own_clone(struct diagnosis *d, const struct node_facts *node)
@@ -176,15 +177,19 @@ static void report_own_clone(struct diagnosis *d, const struct node_facts *node)
 	if (f->has_record) {
 		advise_fresh_host(d);
 	} else {
-		report_step(r, "# stop the raftd of node %llu on this host", ull(node->at.id));
-		report_step(r, "mv %s %s.clone  # the original has the data",
-		            words_quote(node->data_dir).text, words_quote(node->data_dir).text);
+		report_task(r, "stop the raftd of node %llu on this host", ull(node->at.id));
+		report_explained(
+		        r,
+		        SHELL_LINE("mv", shell_path(node->data_dir).text,
+		                   shell_format("%s.clone", shell_path(node->data_dir).text).text),
+		        "the original has the data");
 	}
 	report_only_if(r, "this host is to replace the other machine, and that one stays off");
 	if (f->has_record)
-		advise_host_command(d, "move", "instead of the commands above");
+		advise_host_command(d, SHELL_LITERAL("raftctl move"),
+		                    "instead of the commands above");
 	else
-		report_step(r, "# instead of the commands above, restart the node");
+		report_task(r, "instead of the commands above, restart the node");
 	d->explains_all = true;
 }
 
@@ -194,16 +199,17 @@ static void report_own_clone(struct diagnosis *d, const struct node_facts *node)
 static void advise_on_clone(struct diagnosis *d, raft_id id, const char *at)
 {
 	const struct facts *f = d->facts;
-	char *where = mem_printf("on %s, and not on the original", at);
+	char *where = mem_printf(
+	        "on %s, and not on the original; %s", at,
+	        leave_describe((struct leave_facts){.state = HOST_READY, .is_clone = true}));
 
 	if (f->has_record && f->host.id == id)
-		advise_host_command(d, "leave --clone", where);
+		advise_host_command(d, SHELL_LITERAL("raftctl leave --clone"), where);
 	else if (facts_is_managed(f))
-		report_step(d->report,
-		            "raftctl leave --clone  # %s. Add --data-dir if the original has it",
-		            where);
+		report_explained(d->report, SHELL_LITERAL("raftctl leave --clone"),
+		                 "%s. Add --data-dir if the original has it", where);
 	else
-		report_step(d->report, "raftctl doctor  # on %s", at);
+		report_explained(d->report, SHELL_LITERAL("raftctl doctor"), "on %s", at);
 	free(where);
 }
 
@@ -277,15 +283,15 @@ static void report_refusal(struct diagnosis *d, const struct survey_node *by)
 {
 	report_add(d->report, FINDING_PROBLEM, "the other nodes refuse this host: %s", by->err.msg);
 	if (d->facts->has_record && !host_has_node(&d->facts->host))
-		report_step(
+		report_task(
 		        d->report,
-		        "# if the cluster was restored, only type its 'raftctl join' command here");
-	report_step(d->report, "raftctl cert list  # on %s", by->at.host);
+		        "if the cluster was restored, only type its 'raftctl join' command here");
+	report_explained(d->report, SHELL_LITERAL("raftctl cert list"), "on %s", by->at.host);
 	for (size_t i = 0; i < d->n_sorted; i++)
 		if (facts_own_node(d->facts, d->sorted[i]->at.id) == NULL)
 			advise_doctor_on(d, d->sorted[i]);
 	advise_if_any_running(d);
-	report_only_if(d->report, "the cluster works there, and the list lacks this host (%s)",
+	report_only_if(d->report, "the cluster works there, and the list lacks this host, %s",
 	               d->facts->host.name);
 	advise_returning(d);
 }
@@ -299,7 +305,8 @@ static void report_former_member(struct diagnosis *d, const struct node_facts *n
 	if (d->facts->has_record)
 		advise_rebuild(d, node);
 	else
-		report_step(d->report, "raftctl member list  # then add the node, or stop it");
+		report_explained(d->report, SHELL_LITERAL("raftctl member list"),
+		                 "then add the node, or stop it");
 }
 
 /* Detect that `raftctl recover` has excluded node `id`, which has data and still considers itself a member. Returns the
@@ -336,7 +343,7 @@ static void report_left_out_node(struct diagnosis *d, const struct node_facts *n
 		    survey_member_of(&leader->status, n->at.id) == NULL)
 			advise_stopping_left_out(d, n);
 	advise_rebuild(d, node);
-	report_step(r, "# %s.* then has " ADVICE_OLD_DATA, node->data_dir);
+	report_task(r, "%s.* then has " ADVICE_OLD_DATA, node->data_dir);
 }
 
 static void check_nodes_are_members(struct diagnosis *d)

@@ -11,19 +11,20 @@ static void advise_examining(struct report *r, uint32_t fault, const char *from,
 	const unsigned payload_bytes = strchr(to, ':') != NULL ? 1452 : 1472;
 
 	if (fault == WIRE_LINK_DROPS_LARGE)
-		report_step(
-		        r,
-		        "ping -c 3 -M do -s %u %s  # on %s. If only smaller packets pass, lower "
-		        "the MTU of both hosts, or correct that of the tunnel between them",
-		        payload_bytes, words_quote(to).text, from);
+		report_explained(r,
+		                 SHELL_LINE("ping", "-c", "3", "-M", "do", "-s",
+		                            shell_number(payload_bytes).text, to),
+		                 "on %s. If only smaller packets pass, lower the MTU of both "
+		                 "hosts, or correct that of the tunnel between them",
+		                 from);
 	else if (fault == WIRE_LINK_SLOW)
-		report_step(
-		        r, "raftctl log  # shows what was written. Large files need a faster link");
+		report_explained(r, SHELL_LITERAL("raftctl log"),
+		                 "shows what was written. Large files need a faster link");
 	else
-		report_step(r,
-		            "ping -c 60 %s  # on %s. Check the cables, switches, tunnels and "
-		            "firewalls on the way, and whether other traffic fills the link",
-		            words_quote(to).text, from);
+		report_explained(r, SHELL_LINE("ping", "-c", "60", to),
+		                 "on %s. Check the cables, switches, tunnels and firewalls on the "
+		                 "way, and whether other traffic fills the link",
+		                 from);
 }
 
 static struct config_node place_of(const struct view_node *n)

@@ -5,19 +5,27 @@
 #include "../../base/log.h"
 #include "advice.h"
 
+static struct shell_line mount_command(const struct facts *f, const struct mount_facts *m)
+{
+	struct shell_line command = SHELL_LINE("raftfs", m->path);
+
+	if (f->cfg.path[0] != '\0')
+		SHELL_ADD(&command, "--cluster", f->cfg.path);
+	if (m->subdir[0] != '\0')
+		SHELL_ADD(&command, "-o", shell_format("subdir=%s", m->subdir).text);
+	return command;
+}
+
 static void advise_mounting_by_hand(struct diagnosis *d, const struct mount_facts *m)
 {
 	const struct facts *f = d->facts;
 
 	if (m->is_in_fstab)
-		report_step(d->report, "mount %s", words_quote(m->path).text);
+		report_step(d->report, SHELL_LINE("mount", m->path));
 	else
-		report_step(d->report,
-		            "raftfs %s%s%s%s%s  # add your mount options. If it was a bind mount, "
-		            "bind it again instead",
-		            words_quote(m->path).text, f->cfg.path[0] != '\0' ? " --cluster " : "",
-		            words_quote(f->cfg.path).text,
-		            m->subdir[0] != '\0' ? " -o subdir=" : "", words_quote(m->subdir).text);
+		report_explained(
+		        d->report, mount_command(f, m),
+		        "add your mount options. If it was a bind mount, bind it again instead");
 }
 
 /* Advise starting a new raftfs on top of a mount whose process has ended. The advice does not unmount first, because
@@ -27,8 +35,8 @@ static void advise_new_mount(struct diagnosis *d, const struct mount_facts *m)
 	if (!m->is_of_host)
 		advise_mounting_by_hand(d, m);
 	else if (d->facts->has_services)
-		report_step(d->report, "systemctl restart %s",
-		            words_quote(d->facts->mount_unit.name).text);
+		report_step(d->report,
+		            SHELL_LINE("systemctl", "restart", d->facts->mount_unit.name));
 }
 
 static void report_hanging_mount(struct diagnosis *d, const struct mount_facts *m)
@@ -36,15 +44,25 @@ static void report_hanging_mount(struct diagnosis *d, const struct mount_facts *
 	report_add(d->report, FINDING_PROBLEM, "%s does not answer: %s", m->path,
 	           rfs_strerror(m->code));
 	if (m->pid != 0)
-		report_step(d->report, "kill -KILL %ld  # its raftfs%s", m->pid,
-		            m->is_of_host ? "; a new one starts by itself" : "");
+		report_explained(
+		        d->report, SHELL_LINE("kill", "-KILL", shell_number((uint64_t)m->pid).text),
+		        "ends its raftfs%s", m->is_of_host ? "; a new one starts by itself" : "");
 	else
-		report_step(d->report, "pgrep -a raftfs  # end the one of this mount with SIGKILL");
+		report_explained(d->report, SHELL_LITERAL("pgrep -a raftfs"),
+		                 "end the one of this mount with SIGKILL");
 	if (!m->is_of_host)
 		advise_mounting_by_hand(d, m);
 }
 
 /* ---- the copy of the files that a mount saves on disk ---- */
+
+static void advise_moving_large_files(struct diagnosis *d, const struct mount_facts *m)
+{
+	struct shell_line command = SHELL_LINE("du", "-ah", m->path);
+
+	SHELL_ADD_SYNTAX(&command, " | sort -h | tail");
+	report_explained(d->report, command, "move large files elsewhere");
+}
 
 static void advise_larger_copy(struct diagnosis *d, const struct mount_facts *m)
 {
@@ -52,21 +70,21 @@ static void advise_larger_copy(struct diagnosis *d, const struct mount_facts *m)
 	const struct facts *f = d->facts;
 
 	if (!m->is_of_host) {
-		report_step(d->report,
-		            "raftfs %s --take-over --cluster %s -o read=available,saved=%s,"
-		            "saved_max=%llu%s%s  # add your other mount options",
-		            words_quote(m->path).text, words_quote(f->cfg.path).text,
-		            words_quote(m->status.saved.dir).text, ull(mib),
-		            m->subdir[0] != '\0' ? ",subdir=" : "", words_quote(m->subdir).text);
+		report_explained(
+		        d->report,
+		        SHELL_LINE("raftfs", m->path, "--take-over", "--cluster", f->cfg.path, "-o",
+		                   shell_format("read=available,saved=%s,saved_max=%llu%s%s",
+		                                m->status.saved.dir, ull(mib),
+		                                m->subdir[0] != '\0' ? ",subdir=" : "", m->subdir)
+		                           .text),
+		        "add your other mount options");
 	} else if (f->has_services) {
-		report_step(d->report,
-		            "systemctl edit %s  # in [Service], add: "
-		            "Environment=MORE_OPTIONS=saved_max=%llu",
-		            words_quote(f->mount_unit.name).text, ull(mib));
-		advise_host_command(d, "upgrade", NULL);
+		report_explained(d->report, SHELL_LINE("systemctl", "edit", f->mount_unit.name),
+		                 "in '[Service]', add: Environment=MORE_OPTIONS=saved_max=%llu",
+		                 ull(mib));
+		advise_host_command(d, SHELL_LITERAL("raftctl upgrade"), NULL);
 	} else {
-		report_step(d->report, "du -ah %s | sort -h | tail  # move large files elsewhere",
-		            words_quote(m->path).text);
+		advise_moving_large_files(d, m);
 	}
 }
 
@@ -80,8 +98,8 @@ static void check_saved_copy(struct diagnosis *d, const struct mount_facts *m)
 	if (saved->has_failed) {
 		report_add(r, FINDING_PROBLEM, "the saved copy of %s is out of date on disk: %s",
 		           m->path, saved->error);
-		report_step(r, "df -h %s  # if the disk is full, delete other files on it",
-		            words_quote(saved->dir).text);
+		report_explained(r, SHELL_LINE("df", "-h", saved->dir),
+		                 "if the disk is full, delete other files on it");
 	} else if (saved->is_too_small) {
 		report_add(r, FINDING_PROBLEM,
 		           "the saved copy of %s lacks %s. Without a quorum, they cannot be read",
@@ -90,7 +108,7 @@ static void check_saved_copy(struct diagnosis *d, const struct mount_facts *m)
 	} else if (saved->is_filling) {
 		report_add(r, FINDING_WARNING, "the saved copy of %s is still being filled%s%s",
 		           m->path, saved->lacks[0] != '\0' ? "; it lacks " : "", saved->lacks);
-		report_step(r, "raftctl doctor  # again in a minute; filling needs a quorum");
+		advise_doctor(d, "again in a minute; filling needs a quorum");
 	} else {
 		report_add(r, FINDING_OK, "the saved copy of %s is complete", m->path);
 	}
@@ -119,10 +137,11 @@ static void report_cut_off_mount(struct diagnosis *d, const struct mount_facts *
 	else
 		report_add(d->report, result, "%s reaches no leader", m->path);
 	if (d->explains_no_quorum)
-		report_step(d->report, DIAGNOSE_AGAIN);
+		advise_doctor(d, DIAGNOSE_AGAIN);
 	else
-		report_step(d->report, "cat %s/.raft/status  # shows which nodes the mount reaches",
-		            words_quote(m->path).text);
+		report_explained(d->report,
+		                 SHELL_LINE("cat", shell_format("%s/.raft/status", m->path).text),
+		                 "shows which nodes the mount reaches");
 }
 
 static void check_hidden_files(struct diagnosis *d, const struct mount_facts *m)
@@ -132,7 +151,7 @@ static void check_hidden_files(struct diagnosis *d, const struct mount_facts *m)
 	report_add(d->report, FINDING_WARNING,
 	           "%s hides local files, which are not in the cluster: %s", m->path,
 	           m->hidden_files);
-	report_step(d->report, "# stop the mount or its container, use 'chattr -i' on the mount "
+	report_task(d->report, "stop the mount or its container, use 'chattr -i' on the mount "
 	                       "point, move the files away, and start it again");
 }
 
@@ -150,11 +169,10 @@ static void check_answering_mount(struct diagnosis *d, const struct mount_facts 
 	           "%s runs version %s, but this raftctl has version %s", m->path,
 	           m->status.version, RAFTFS_VERSION);
 	if (m->is_of_host)
-		advise_host_command(d, "upgrade", NULL);
+		advise_host_command(d, SHELL_LITERAL("raftctl upgrade"), NULL);
 	else
-		report_step(d->report,
-		            "raftfs %s --take-over  # if that fails, unmount and mount again",
-		            words_quote(m->path).text);
+		report_explained(d->report, SHELL_LINE("raftfs", m->path, "--take-over"),
+		                 "if that fails, unmount and mount again");
 }
 
 static void report_ended_mount(struct diagnosis *d, const struct mount_facts *m)
@@ -196,10 +214,9 @@ static void report_unsafe_mount(struct diagnosis *d, const struct unsafe_mount *
 	           m->path, m->allows_suid ? "set-user-ID files" : "",
 	           m->allows_suid && m->allows_devices ? " and " : "",
 	           m->allows_devices ? "devices" : "");
-	report_step(d->report,
-	            "mount -i -o remount,bind,nosuid,nodev %s  # also add nosuid,nodev to its line "
-	            "in /etc/fstab, or to its unit",
-	            words_quote(m->path).text);
+	report_explained(d->report,
+	                 SHELL_LINE("mount", "-i", "-o", "remount,bind,nosuid,nodev", m->path),
+	                 "also add nosuid,nodev to its line in /etc/fstab, or to its unit");
 }
 
 void diagnose_mounts(struct diagnosis *d)

@@ -14,20 +14,19 @@
 static void check_running_unit(struct diagnosis *d, const struct unit_facts *unit,
                                enum finding_result if_wrong)
 {
-	const struct shell_word name = words_quote(unit->name);
 	struct report *r = d->report;
 
 	if (unit->err.code != 0) {
 		report_add(r, if_wrong, "%s: %s", unit->name, unit->err.msg);
-		report_step(r, "systemctl status %s", name.text);
+		report_step(r, SHELL_LINE("systemctl", "status", unit->name));
 	} else if (strcmp(unit->state, "dead") == 0 || strcmp(unit->state, "failed") == 0) {
 		report_add(r, if_wrong, "the program of %s runs, but not as this service",
 		           unit->name);
-		report_step(r, "systemctl enable %s  # then end the program, and start the service",
-		            name.text);
+		report_explained(r, SHELL_LINE("systemctl", "enable", unit->name),
+		                 "then end the program, and start the service");
 	} else if (strcmp(unit->at_boot, "enabled") != 0) {
 		report_add(r, if_wrong, "%s does not start at boot", unit->name);
-		report_step(r, "systemctl enable %s", name.text);
+		report_step(r, SHELL_LINE("systemctl", "enable", unit->name));
 	} else {
 		report_add(r, FINDING_OK, "%s runs, and starts at boot", unit->name);
 	}
@@ -57,9 +56,20 @@ static void report_running_node(struct diagnosis *d, const struct node_facts *no
 
 /* ---- causes that keep a node from starting ---- */
 
+static struct shell_line chown_command(const char *data_dir, uid_t user)
+{
+	const struct shell_digits owner = shell_number(user);
+	struct shell_line command = SHELL_LINE("chown", "-h", owner.text, data_dir);
+
+	SHELL_ADD_SYNTAX(&command, " &&");
+	SHELL_ADD(&command, "chown", "-R", owner.text,
+	          shell_format("%s/" HOST_NODES_DIR, data_dir).text,
+	          shell_format("%s/" HOST_TLS_DIR, data_dir).text);
+	return command;
+}
+
 static void report_wrong_owner(struct diagnosis *d, const struct node_facts *node, bool works)
 {
-	const struct shell_word top = words_quote(d->facts->host.data_dir);
 	struct report *r = d->report;
 
 	report_add(r, FINDING_PROBLEM, "%s does not belong to the user %s, who runs node %llu",
@@ -67,11 +77,10 @@ static void report_wrong_owner(struct diagnosis *d, const struct node_facts *nod
 	           node->user_name[0] != '\0' ? node->user_name : "of this command",
 	           ull(node->at.id));
 	if (d->facts->has_record)
-		report_step(r,
-		            "chown -h %u %s && chown -R %u %s/" HOST_NODES_DIR " %s/" HOST_TLS_DIR,
-		            node->user, top.text, node->user, top.text, top.text);
+		report_step(r, chown_command(d->facts->host.data_dir, node->user));
 	else
-		report_step(r, "chown -R %u %s", node->user, words_quote(node->data_dir).text);
+		report_step(r, SHELL_LINE("chown", "-R", shell_number(node->user).text,
+		                          shell_path(node->data_dir).text));
 	if (!works)
 		advise_node_start(d, node);
 }
@@ -82,23 +91,24 @@ static void report_lost_address(struct diagnosis *d, const struct node_facts *no
 
 	report_add(r, FINDING_PROBLEM, "this host no longer has the address of node %llu, %s",
 	           ull(node->at.id), config_listen_host(&node->at));
-	report_step(r, "ip -brief address  # if the network is down, repair it");
+	report_explained(r, SHELL_LITERAL("ip -brief address"),
+	                 "if the network is down, repair it");
 	if (d->facts->has_record) {
 		report_only_if(r,
 		               "this host has a new address, and the other hosts have kept theirs");
-		advise_host_command(d, "move", NULL);
+		advise_host_command(d, SHELL_LITERAL("raftctl move"), NULL);
 		report_only_if(r, "all hosts have new addresses");
-		advise_host_command(d, "move ADDRESS",
+		advise_host_command(d, SHELL_LITERAL("raftctl move ADDRESS"),
 		                    "for every host, with the new address of the same one");
 		if (node->at.listen_port == 0) {
 			report_only_if(r, "the other hosts reach this one through NAT");
-			advise_host_command(d, "move --advertise ADDRESS",
+			advise_host_command(d, SHELL_LITERAL("raftctl move --advertise ADDRESS"),
 			                    "with its public address");
 		}
 	} else {
 		report_only_if(r, "this host has a new address");
-		report_step(r, "editor %s  # change the addresses, also for the other hosts",
-		            words_quote(d->facts->cfg.path).text);
+		report_explained(r, SHELL_LINE("editor", shell_path(d->facts->cfg.path).text),
+		                 "change the addresses, also for the other hosts");
 		advise_node_start(d, node);
 	}
 	d->explains_all = true;
@@ -110,14 +120,18 @@ static void report_temporary_address(struct diagnosis *d, const struct node_fact
 	           "node %llu has a temporary IPv6 address. It fails when the kernel drops that "
 	           "address, usually within a week",
 	           ull(node->at.id));
-	report_step(d->report,
-	            "ip -6 address show scope global -temporary  # shows the stable ones");
+	report_explained(d->report, SHELL_LITERAL("ip -6 address show scope global -temporary"),
+	                 "shows the stable ones");
 	if (d->facts->has_record) {
-		advise_host_command(d, node->at.listen_port != 0 ? "move --advertise off" : "move",
+		advise_host_command(d,
+		                    node->at.listen_port != 0
+		                            ? SHELL_LITERAL("raftctl move --advertise off")
+		                            : SHELL_LITERAL("raftctl move"),
 		                    "chooses a stable address");
 	} else {
-		report_step(d->report, "editor %s  # give the node a stable address",
-		            words_quote(d->facts->cfg.path).text);
+		report_explained(d->report,
+		                 SHELL_LINE("editor", shell_path(d->facts->cfg.path).text),
+		                 "give the node a stable address");
 		advise_node_restart(d, node);
 	}
 }
@@ -127,8 +141,10 @@ static void report_busy_port(struct diagnosis *d, const struct node_facts *node)
 	report_add(d->report, FINDING_PROBLEM,
 	           "node %llu cannot start, because another program uses its port %u",
 	           ull(node->at.id), node->busy_port);
-	report_step(d->report, "ss -ltnp sport = :%u  # shows the program; stop it",
-	            node->busy_port);
+	report_explained(
+	        d->report,
+	        SHELL_LINE("ss", "-ltnp", "sport", "=", shell_format(":%u", node->busy_port).text),
+	        "shows the program; stop it");
 	advise_node_start(d, node);
 }
 
@@ -139,11 +155,11 @@ static void report_failure(struct diagnosis *d, const struct node_facts *node)
 
 	report_add(r, FINDING_PROBLEM, "node %llu has failed: %s", ull(node->at.id), failure->msg);
 	if (failure->code == -EIO || failure->code == -EROFS)
-		report_step(r, "dmesg | tail -n 30  # shows whether the disk has errors");
+		advise_disk_log(d);
 	else if (failure->code == RFS_EVERSION)
-		report_step(r, ADVICE_INSTALL);
+		advise_installing(d);
 	else if (failure->code == RFS_ECONFIG)
-		report_step(r, "editor %s", words_quote(d->facts->cfg.path).text);
+		report_step(r, SHELL_LINE("editor", shell_path(d->facts->cfg.path).text));
 	else
 		advise_log(d, &node->unit, "raftd");
 	advise_node_start(d, node);
@@ -164,15 +180,25 @@ static void report_silent_node(struct diagnosis *d, const struct node_facts *nod
 	advise_node_restart(d, node);
 }
 
+static struct shell_line continue_group_command(long pid)
+{
+	struct shell_line command = SHELL_LITERAL("kill -CONT -- -$(($(ps -o pgid= -p");
+
+	SHELL_ADD(&command, shell_number((uint64_t)pid).text);
+	SHELL_ADD_SYNTAX(&command, ")))");
+	return command;
+}
+
 static void report_paused_node(struct diagnosis *d, const struct node_facts *node)
 {
 	report_add(d->report, FINDING_PROBLEM, "a signal has stopped the process of node %llu",
 	           ull(node->at.id));
-	report_step(d->report, "kill -CONT %ld", node->lock.pid);
+	report_step(d->report,
+	            SHELL_LINE("kill", "-CONT", shell_number((uint64_t)node->lock.pid).text));
 	if (!d->facts->is_supervised)
 		return;
 	report_only_if(d->report, "'raftctl --foreground' was stopped too, for example by Ctrl-Z");
-	report_step(d->report, "kill -CONT -- -$(($(ps -o pgid= -p %ld)))", node->lock.pid);
+	report_step(d->report, continue_group_command(node->lock.pid));
 }
 
 /* ---- one node ---- */
@@ -266,8 +292,8 @@ void diagnose_services(struct diagnosis *d)
 	const struct facts *f = d->facts;
 
 	if (f->has_record && f->host.foreground && !f->is_supervised) {
-		report_add(d->report, FINDING_PROBLEM, "'raftctl %s --foreground' does not run",
-		           f->host.origin);
+		report_add(d->report, FINDING_PROBLEM, "'%s --foreground' does not run",
+		           host_origin_command(&f->host).text);
 		advise_setup(d);
 		d->explains_stopped_mount = d->explains_no_quorum = true;
 		return;
@@ -275,7 +301,8 @@ void diagnose_services(struct diagnosis *d)
 	for (size_t i = 0; i < f->n_nodes; i++)
 		check_node(d, &f->nodes[i]);
 	if (f->is_supervised)
-		report_add(d->report, FINDING_OK, "'raftctl %s --foreground' runs", f->host.origin);
+		report_add(d->report, FINDING_OK, "'%s --foreground' runs",
+		           host_origin_command(&f->host).text);
 	else if (f->has_record && f->n_mounts > 0 && f->mounts[0].code == 0)
 		check_running_unit(d, &f->mount_unit, FINDING_PROBLEM);
 	else if (!f->has_record && f->n_nodes == 0)

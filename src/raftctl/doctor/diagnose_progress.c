@@ -25,12 +25,12 @@ static void advise_for_stuck_node(struct diagnosis *d, const struct survey_node 
 	}
 	advise_log(d, &own->unit, "raftd");
 	if (n->status.disk_hangs)
-		report_step(d->report, "dmesg | tail -n 30  # shows errors of the disk");
+		advise_disk_log(d);
 	report_only_if(d->report, "that names no cause");
 	advise_node_restart(d, own);
 	if (leader != NULL && leader != n) {
 		report_only_if(d->report, "the node is still stuck after its restart");
-		report_step(d->report, "# read the log of the leader, on %s", leader->at.host);
+		report_task(d->report, "read the log of the leader, on %s", leader->at.host);
 		if (diagnose_can_rebuild(d, own))
 			advise_rebuild(d, own);
 	}

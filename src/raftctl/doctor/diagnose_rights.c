@@ -21,21 +21,26 @@ static bool may_read_in(const struct facts *f, const char *subdir)
 
 static void report_closed_mount(struct diagnosis *d, const struct mount_facts *m)
 {
-	const struct shell_word name = words_quote(d->facts->cert_name);
+	const char *name = d->facts->cert_name;
 	struct report *r = d->report;
 
 	report_add(r, FINDING_PROBLEM, "the certificate %s has no right for anything in %s",
 	           d->facts->cert_name, m->path);
-	report_step(r, "raftctl access list  # " ADVICE_ON_WORKING_HOST
-	               "; shows the groups and their rights");
+	report_explained(r, SHELL_LITERAL("raftctl access list"),
+	                 ADVICE_ON_WORKING_HOST "; shows the groups and their rights");
 	if (facts_is_managed(d->facts)) {
 		report_only_if(r, "a group has the rights that this host needs");
-		report_step(r, "raftctl group add GROUP %s  # " ADVICE_ON_WORKING_HOST, name.text);
+		report_explained(r, SHELL_LINE("raftctl", "group", "add", "GROUP", name),
+		                 ADVICE_ON_WORKING_HOST);
 		report_only_if(r, "no group has them");
 	}
-	report_step(r, "raftctl access grant %s%s read %s  # " ADVICE_ON_WORKING_HOST,
-	            facts_is_managed(d->facts) ? "cert:" : "", name.text,
-	            m->subdir[0] != '\0' ? words_quote(m->subdir).text : "DIRECTORY");
+	report_explained(
+	        r,
+	        SHELL_LINE(
+	                "raftctl", "access", "grant",
+	                shell_format("%s%s", facts_is_managed(d->facts) ? "cert:" : "", name).text,
+	                "read", m->subdir[0] != '\0' ? shell_key(m->subdir).text : "DIRECTORY"),
+	        ADVICE_ON_WORKING_HOST);
 }
 
 void diagnose_rights(struct diagnosis *d)
@@ -54,10 +59,12 @@ void diagnose_rights(struct diagnosis *d)
 		           "the cluster is restricted, but node %llu accepts connections without "
 		           "TLS, which may read and change everything",
 		           ull(d->sorted[i]->at.id));
-		report_step(d->report,
-		            "systemctl restart raftd@%llu  # on %s, after setting mode = "
-		            "\"required\" in [tls] of its cluster file",
-		            ull(d->sorted[i]->at.id), d->sorted[i]->at.host);
+		report_explained(
+		        d->report,
+		        SHELL_LINE("systemctl", "restart",
+		                   shell_format("raftd@%llu", ull(d->sorted[i]->at.id)).text),
+		        "on %s, after setting 'mode = \"required\"' in '[tls]' of its cluster file",
+		        d->sorted[i]->at.host);
 	}
 	if (d->report->n_warnings == warnings_before)
 		report_add(d->report, FINDING_OK,

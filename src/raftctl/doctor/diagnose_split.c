@@ -13,14 +13,14 @@ static const char *find_host_of(const struct diagnosis *d, raft_id id)
 }
 
 /* Returns the path for a backup of this side. `leave` and a rebuild do not move it. */
-static struct shell_word name_backup(const struct facts *f, const struct node_facts *node)
+static struct shell_arg name_backup(const struct facts *f, const struct node_facts *node)
 {
 	char path[FACTS_PATH_MAX + 64];
 
 	(void)snprintf(path, sizeof(path), "%s/left-out-%llu-after-%llu.backup",
 	               f->has_record ? f->host.data_dir : f->cfg.data_directory, ull(node->at.id),
 	               ull(node->split.common));
-	return words_quote(path);
+	return shell_path(path);
 }
 
 static void advise_carrying_over(struct diagnosis *d, const struct node_facts *node,
@@ -30,55 +30,57 @@ static void advise_carrying_over(struct diagnosis *d, const struct node_facts *n
 	if (d->facts->has_record) {
 		advise_joining_again(d, false, false);
 	} else {
-		report_step(d->report, "# stop the other nodes that were left out");
+		report_task(d->report, "stop the other nodes that were left out");
 		advise_rebuild(d, node);
 	}
 	report_only_if(d->report, "you continue with the recovered cluster, and no other host has "
 	                          "carried these changes over");
-	report_step(d->report,
-	            "raftctl merge %s --after %llu --cluster %s  # names the files that both sides "
-	            "have changed",
-	            backup, ull(node->split.common), words_quote(d->facts->cfg.path).text);
+	report_explained(d->report,
+	                 SHELL_LINE("raftctl", "merge", backup, "--after",
+	                            shell_number(node->split.common).text, "--cluster",
+	                            d->facts->cfg.path),
+	                 "names the files that both sides have changed");
 }
 
 static void advise_keeping_this_side(struct diagnosis *d, const struct node_facts *node)
 {
 	const char *other = find_host_of(d, node->split.recovered);
-	const unsigned long long common = node->split.common;
+	const struct shell_digits common = shell_number(node->split.common);
+	const struct shell_arg file = shell_format("recovered-after-%s.backup", common.text);
+	struct shell_line backup = SHELL_LITERAL("raftctl backup ~/"),
+	                  merge = SHELL_LITERAL("raftctl merge ~/");
 	struct report *r = d->report;
 
 	report_only_if(r, "you continue with this side instead");
-	report_step(r, "# stop the programs that write to the recovered cluster");
-	report_step(r, "raftctl backup ~/recovered-after-%llu.backup --with-history  # on %s",
-	            common, other);
+	report_task(r, "stop the programs that write to the recovered cluster");
+	shell_line_extend(&backup, file.text);
+	SHELL_ADD(&backup, "--with-history");
+	report_explained(r, backup, "on %s", other);
 	if (d->facts->has_record)
-		report_step(r,
-		            "raftctl leave --force  # on %s, and on each other host with a node, "
-		            "except this one",
-		            other);
+		report_explained(r, SHELL_LITERAL("raftctl leave --force"),
+		                 "on %s, and on each other host with a node, except this one; %s",
+		                 other, leave_describe((struct leave_facts){.state = HOST_READY}));
 	else
-		report_step(r, "# stop all other nodes, of both sides");
+		report_task(r, "stop all other nodes, of both sides");
 	advise_recover_stopped(d, node, "");
 	if (d->facts->has_record) {
-		advise_host_command(d, "token",
+		advise_host_command(d, SHELL_LITERAL("raftctl token"),
 		                    "once for each of those hosts; prints ADDRESS and TOKEN. A "
 		                    "witness needs --role witness, and joins last");
-		report_step(r, "raftctl join ADDRESS TOKEN  # on each of those hosts, with its "
-		               "former options");
+		report_explained(r, SHELL_LITERAL("raftctl join ADDRESS TOKEN"),
+		                 "on each of those hosts, with its former options");
 	} else {
-		report_step(r,
-		            "# start each other node with 'raftd --rebuild', one after the other");
+		report_task(r, "start each other node with 'raftd --rebuild', one after the other");
 	}
-	report_step(r,
-	            "raftctl merge ~/recovered-after-%llu.backup --after %llu  # on %s; carries "
-	            "its changes over",
-	            common, common, other);
+	shell_line_extend(&merge, file.text);
+	SHELL_ADD(&merge, "--after", common.text);
+	report_explained(r, merge, "on %s; carries its changes over", other);
 }
 
 bool diagnose_split(struct diagnosis *d, const struct node_facts *node)
 {
 	const struct split *s = &node->split;
-	const struct shell_word backup = name_backup(d->facts, node);
+	const struct shell_arg backup = name_backup(d->facts, node);
 	const bool has_changes =
 	        split_has_changes(s) && !node->at.is_witness && !d->facts->host.is_witness;
 
@@ -99,11 +101,12 @@ bool diagnose_split(struct diagnosis *d, const struct node_facts *node)
 	           ull(node->at.id), ull(s->recovered), s->is_partial ? "at least " : "",
 	           ull(s->changes), ull(s->common));
 	advise_node_stop(d, node);
-	report_step(d->report, "raftctl backup %s --with-history --from-data %s", backup.text,
-	            words_quote(node->data_dir).text);
+	report_step(d->report, SHELL_LINE("raftctl", "backup", backup.text, "--with-history",
+	                                  "--from-data", node->data_dir));
 	advise_carrying_over(d, node, backup.text);
 	advise_keeping_this_side(d, node);
 	report_only_if(d->report, "the cluster works again, and has all files that you need");
-	report_step(d->report, "rm %s  # each of these backups contains all secrets", backup.text);
+	report_explained(d->report, SHELL_LINE("rm", backup.text),
+	                 "each of these backups contains all secrets");
 	return true;
 }

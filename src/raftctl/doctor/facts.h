@@ -70,9 +70,10 @@ struct node_facts {
 	bool lacks_address; /* this host lacks the IP address that the node listens on */
 	/* The node uses a temporary IPv6 address, which the kernel will drop. */
 	bool has_temporary_address;
-	uint16_t busy_port; /* a port of the node that another program uses, or 0 */
-	bool is_paused;     /* a signal such as SIGSTOP has suspended the node's process */
-	struct split split; /* what the node has noted when a recovery has left it out */
+	uint16_t busy_port;      /* a port of the node that another program uses, or 0 */
+	bool is_paused;          /* a signal such as SIGSTOP has suspended the node's process */
+	struct split split;      /* what the node has noted when a recovery has left it out */
+	bool may_have_only_copy; /* see struct leave_facts */
 	struct disk_facts disk;
 	struct file_system_facts file_system;
 	struct unit_facts unit; /* valid only if systemd runs the node */

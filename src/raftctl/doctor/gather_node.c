@@ -14,6 +14,7 @@
 #include "../../base/log.h"
 #include "../../datadir/paths.h"
 #include "../core/probe.h"
+#include "../host/host_offer.h"
 #include "gather.h"
 
 /* How many syncs the disk test times. Only the fastest one counts, because other programs can delay any single sync. */
@@ -216,6 +217,12 @@ static int probe_split(const void *dir, void *split)
 	return 0;
 }
 
+static int probe_only_copy(const void *dir, void *answer)
+{
+	*(bool *)answer = host_may_have_only_copy(dir);
+	return 0;
+}
+
 void gather_node(const struct facts *f, struct node_facts *node, uint64_t timeout_ms)
 {
 	(void)snprintf(node->unit.name, sizeof(node->unit.name), HOST_NODE_UNIT "%llu.service",
@@ -230,6 +237,9 @@ void gather_node(const struct facts *f, struct node_facts *node, uint64_t timeou
 	if (node->lock_code == 0)
 		(void)probe_run(node->data_dir, &node->split, sizeof(node->split), timeout_ms,
 		                probe_split);
+	if (node->lock_code == 0 && f->has_record)
+		(void)probe_run(node->data_dir, &node->may_have_only_copy, sizeof(bool), timeout_ms,
+		                probe_only_copy);
 	if (facts_answer_of(f, node->at.id) == NULL)
 		gather_addresses(node);
 	node->disk.code =

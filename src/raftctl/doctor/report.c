@@ -4,7 +4,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include "../../base/check.h"
+#include "../../base/mem.h"
 #include "../../base/text.h"
 
 #define STEP_INDENT 23
@@ -59,23 +61,55 @@ void report_add(struct report *r, enum finding_result result, const char *fmt, .
 	                                                   "text", text, "next", "steps"));
 }
 
-void report_step(struct report *r, const char *fmt, ...)
+/* Returns the JSON field "command". Scripts recognize a task, and a command for another host, by its comment. So these
+ * two kinds of steps have their explanation in the field. */
+static json_t *format_script_line(const char *command, const char *explanation)
 {
-	json_t *command, *finding = json_array_get(r->findings, json_array_size(r->findings) - 1);
-	json_t *steps = json_object_get(finding, "steps");
-	va_list ap;
+	if (explanation == NULL || (command != NULL && !text_has_prefix(explanation, "on ")))
+		return json_string(command);
+	return json_sprintf("%s%s# %s", command != NULL ? command : "", command != NULL ? "  " : "",
+	                    explanation);
+}
 
-	va_start(ap, fmt);
-	command = format_line(fmt, ap);
-	va_end(ap);
+/* Takes `explanation`. Either it or `command` may be NULL. */
+static void add_step(struct report *r, const char *command, json_t *explanation)
+{
+	json_t *finding = json_array_get(r->findings, json_array_size(r->findings) - 1);
+	json_t *steps = json_object_get(finding, "steps");
+	json_t *line = format_script_line(command, json_string_value(explanation));
+
 	if (json_array_size(steps) == 0) {
 		/* The first step also becomes the JSON field "next". Scripts may run it unconditionally, so it must not
 		 * have an "only if" condition. */
 		rfs_check(r->condition == NULL);
-		(void)json_object_set(finding, "next", command);
+		(void)json_object_set(finding, "next", line);
 	}
-	(void)json_array_append_new(
-	        steps, json_pack("{s:o, s:O?}", "command", command, "only_if", r->condition));
+	(void)json_array_append_new(steps, json_pack("{s:o, s:O?, s:o?, s:s?}", "command", line,
+	                                             "only_if", r->condition, "explanation",
+	                                             explanation, "bare_command", command));
+}
+
+void report_step(struct report *r, struct shell_line command)
+{
+	add_step(r, command.text, NULL);
+}
+
+void report_explained(struct report *r, struct shell_line command, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	add_step(r, command.text, format_line(fmt, ap));
+	va_end(ap);
+}
+
+void report_task(struct report *r, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	add_step(r, NULL, format_line(fmt, ap));
+	va_end(ap);
 }
 
 void report_only_if(struct report *r, const char *fmt, ...)
@@ -92,6 +126,33 @@ static const char *get_text(const json_t *object, const char *key)
 	return json_string_value(json_object_get(object, key));
 }
 
+static void put_comments(const char *explanation, int indent, struct buf *out)
+{
+	while (explanation != NULL) {
+		const char *end = strstr(explanation, "; ");
+		char *part = mem_strndup(explanation, end != NULL ? (size_t)(end - explanation)
+		                                                  : strlen(explanation));
+
+		buf_printf(out, "%*s# ", indent, "");
+		shell_put_explanation(out, part);
+		buf_printf(out, "\n");
+		free(part);
+		explanation = end != NULL ? end + 2 : NULL;
+	}
+}
+
+static void put_step(const json_t *step, int indent, const char *label, struct buf *out)
+{
+	const char *command = get_text(step, "bare_command");
+
+	if (command != NULL)
+		put_comments(get_text(step, "explanation"), indent, out);
+	buf_printf(out, "%*s%s: %s", indent, "", label, command != NULL ? command : "# ");
+	if (command == NULL)
+		shell_put_explanation(out, get_text(step, "explanation"));
+	buf_printf(out, "\n");
+}
+
 static void put_steps(const json_t *steps, struct buf *out)
 {
 	const char *earlier_condition = NULL;
@@ -103,12 +164,27 @@ static void put_steps(const json_t *steps, struct buf *out)
 		const char *condition = get_text(step, "only_if");
 		bool is_first = i == 0 || condition != earlier_condition;
 
-		if (is_first && condition != NULL)
-			buf_printf(out, "%*sonly if %s:\n", STEP_INDENT, "", condition);
-		buf_printf(out, "%*s%s: %s\n", STEP_INDENT + (condition != NULL ? 2 : 0), "",
-		           is_first ? "next" : "then", get_text(step, "command"));
+		if (is_first && condition != NULL) {
+			buf_printf(out, "%*sonly if ", STEP_INDENT, "");
+			shell_put_explanation(out, condition);
+			buf_printf(out, ":\n");
+		}
+		put_step(step, STEP_INDENT + (condition != NULL ? 2 : 0),
+		         is_first ? "next" : "then", out);
 		earlier_condition = condition;
 	}
+}
+
+/* Whether a finding has a name that a shell could execute, if the user pastes the finding along with its commands. Only
+ * then is its text escaped, because many ordinary texts have parentheses or a semicolon. */
+static bool has_awkward_name(const json_t *finding)
+{
+	const json_t *steps = json_object_get(finding, "steps");
+
+	for (size_t i = 0; i < json_array_size(steps); i++)
+		if (strchr(get_text(json_array_get(steps, i), "command"), '\\') != NULL)
+			return true;
+	return strpbrk(get_text(finding, "text"), "$`<>|&") != NULL;
 }
 
 void report_put_text(const struct report *r, struct buf *out)
@@ -118,8 +194,13 @@ void report_put_text(const struct report *r, struct buf *out)
 
 	json_array_foreach(r->findings, i, finding)
 	{
-		buf_printf(out, "%-9s%-14s%s\n", get_text(finding, "result"),
-		           get_text(finding, "check"), get_text(finding, "text"));
+		buf_printf(out, "%-9s%-14s", get_text(finding, "result"),
+		           get_text(finding, "check"));
+		if (has_awkward_name(finding))
+			shell_put_explanation(out, get_text(finding, "text"));
+		else
+			buf_printf(out, "%s", get_text(finding, "text"));
+		buf_printf(out, "\n");
 		put_steps(json_object_get(finding, "steps"), out);
 	}
 	buf_printf(out, "%zu problem%s, %zu warning%s\n", r->n_problems,

@@ -3,8 +3,7 @@
 #define RFS_RAFTCTL_DOCTOR_REPORT_H
 
 #include <jansson.h>
-#include "../core/shell_words.h"
-#include "../../base/buf.h"
+#include "../../base/shell_line.h"
 
 enum finding_result {
 	FINDING_OK,
@@ -25,9 +24,14 @@ struct report {
 /* Add a finding. After a warning or a problem, call report_step(). */
 void report_add(struct report *r, enum finding_result result, const char *fmt, ...)
         __attribute__((format(printf, 3, 4)));
-/* Add a step to the latest finding. A step is a line for the user's shell: a command, a comment, or both. A comment
- * that begins with "on HOST" tells the user to run the command on that host. */
-void report_step(struct report *r, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/* Add a command as a step to the latest finding. */
+void report_step(struct report *r, struct shell_line command);
+/* Like report_step(), with an explanation. One that begins with "on " names the host on which to run the command. It is
+ * printed before the command, and each "; " starts a new line. Avoid what shell_put_explanation() escapes. */
+void report_explained(struct report *r, struct shell_line command, const char *fmt, ...)
+        __attribute__((format(printf, 3, 4)));
+/* Add a step for which there is no command, such as "stop the other nodes". */
+void report_task(struct report *r, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /* Make the following steps depend on a condition that only the user can check, such as that a host is lost for good.
  * The text is printed after the words "only if". */
 void report_only_if(struct report *r, const char *fmt, ...) __attribute__((format(printf, 2, 3)));

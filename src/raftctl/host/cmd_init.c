@@ -65,8 +65,8 @@ int init_host(struct host *h, int (*restore)(const struct host *h, struct rfs_er
 		        err, RFS_ECONFIG,
 		        "--cluster-name %s: use 1 to %u letters, digits, '.', '_' and '-'", name,
 		        CERT_WORD_MAX);
-	(void)snprintf(h->origin, sizeof(h->origin), "init%s%s",
-	               backup != NULL ? " --restore " : "", backup != NULL ? backup : "");
+	(void)snprintf(h->origin, sizeof(h->origin), "%s%s",
+	               backup != NULL ? "init --restore " : "init", backup != NULL ? backup : "");
 	return host_set_up(h, &setup, err);
 }
 

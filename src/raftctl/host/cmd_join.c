@@ -13,12 +13,12 @@
 #include "../admin/cert_removal.h"
 #include "../core/confirm.h"
 #include "../core/survey.h"
-#include "../core/shell_words.h"
 #include "host_address.h"
 #include "host_backups.h"
 #include "host_cluster.h"
 #include "host_command.h"
 #include "host_nat.h"
+#include "host_offer.h"
 #include "host_options.h"
 #include "host_setup.h"
 #include "host_wait.h"
@@ -186,10 +186,11 @@ static int check_same_cluster(const struct host *h, void *ctx, struct rfs_err *e
 			                j->contact);
 		return 0;
 	}
-	return rfs_err_set(err, RFS_ECONFIG,
-	                   "the token and %s belong to another cluster than this host, or to a "
-	                   "restored one. To join it, first type: raftctl leave --data-dir %s",
-	                   j->contact, words_quote(h->data_dir).text);
+	(void)rfs_err_set(err, RFS_ECONFIG,
+	                  "the token and %s belong to another cluster than this host, or to a "
+	                  "restored one. To join it, first type:",
+	                  j->contact);
+	return host_offer_leave(h, h, NULL, err);
 }
 
 static int explain_refusal(const struct host *h, const struct joining *j, struct rfs_err *err)
@@ -273,11 +274,12 @@ static int request_certificate(struct host *h, void *ctx, struct rfs_err *err)
 	        .on_retry = join_on_retry,
 	        .ctx = j,
 	};
-	if (j->replaced != NULL && h->is_witness)
-		return rfs_err_set(err, RFS_ECONFIG,
-		                   "a witness may not remove other nodes. Omit --replace, and "
-		                   "first type on a host with data: raftctl member remove %s",
-		                   words_quote(j->replaced).text);
+	if (j->replaced != NULL && h->is_witness) {
+		(void)rfs_err_set(err, RFS_ECONFIG,
+		                  "a witness may not remove other nodes. Omit --replace, and first "
+		                  "type on a host with data:");
+		return host_offer(h, SHELL_LINE("raftctl", "member", "remove", j->replaced), err);
+	}
 	if (j->replaced != NULL && ctl_parse_id(j->replaced, &id) && id == h->id)
 		return rfs_err_set(
 		        err, RFS_ECONFIG,
@@ -383,7 +385,7 @@ static int explain_used_address(const struct host *h, struct rfs_err *err)
 	return rfs_err_set(err, -EADDRINUSE,
 	                   "%s is the address of another node. If this host takes its place, add "
 	                   "--replace %s",
-	                   h->address, words_quote_address(h->address).text);
+	                   h->address, SHELL_LINE(h->address).text);
 }
 
 static int add_node(struct host *h, void *ctx, struct rfs_err *err)

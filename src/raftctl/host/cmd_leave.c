@@ -6,7 +6,6 @@
 #include <unistd.h>
 #include "../../base/log.h"
 #include "../../client/uv/enroll.h"
-#include "../../datadir/paths.h"
 #include "../core/confirm.h"
 #include "host.h"
 #include "host_backups.h"
@@ -14,6 +13,7 @@
 #include "host_cluster.h"
 #include "host_command.h"
 #include "host_data.h"
+#include "host_offer.h"
 #include "leave_effects.h"
 #include "old_data.h"
 
@@ -79,26 +79,19 @@ static int remove_from_cluster(const struct host *h, bool *is_unmounted, struct 
 	return enroll_leave(&cfg, h->ctl->timeout_ms, err);
 }
 
-static int refuse_to_leave(const struct rfs_err *why, struct rfs_err *err)
+static int refuse_to_leave(const struct host *h, const struct rfs_err *why, struct rfs_err *err)
 {
-	return rfs_err_set(
-	        err, why->code,
-	        "%s.%s To leave anyway, and keep a copy of the data: raftctl leave --force",
-	        why->msg, why->code == RFS_ENOQUORUM ? " 'raftctl doctor' says what to do." : "");
-}
-
-/* A diverged node, or a copy that was set aside, may have changes that the remaining nodes lack. */
-static bool may_have_only_copy(const struct host *h)
-{
-	char dir[PATH_MAX];
-
-	return datadir_is_diverged(host_node_path(h, dir)) || datadir_has_other_side(dir);
+	(void)rfs_err_set(err, why->code, "%s.%s To leave anyway:", why->msg,
+	                  why->code == RFS_ENOQUORUM ? " 'raftctl doctor' says what to do." : "");
+	return host_offer_leave(h, h, "--force", err);
 }
 
 /* Ask the cluster to remove this host, and record the result. */
 static int begin_leaving(struct host *h, struct rfs_err *err)
 {
 	struct rfs_err why = {0}, ignored = {0};
+	/* Before the removal, because that revokes the host. */
+	struct leave_facts facts = host_get_leave_facts(h, false);
 	bool is_unmounted = false;
 	int rc = remove_from_cluster(h, &is_unmounted, &why);
 
@@ -115,10 +108,11 @@ static int begin_leaving(struct host *h, struct rfs_err *err)
 	} else {
 		if (is_unmounted)
 			(void)host_control(h, RUNNER_START, HOST_MOUNT, &ignored);
-		return host_check_interrupt(err) != 0 ? err->code : refuse_to_leave(&why, err);
+		return host_check_interrupt(err) != 0 ? err->code : refuse_to_leave(h, &why, err);
 	}
-	h->state = rc == 0 && !may_have_only_copy(h) ? HOST_REMOVED : HOST_ABANDONED;
-	if (rc == 0 && h->state == HOST_ABANDONED)
+	facts.may_have_only_copy |= host_get_leave_facts(h, false).may_have_only_copy;
+	h->state = leave_deletes_data(facts, rc == 0) ? HOST_REMOVED : HOST_ABANDONED;
+	if (rc == 0 && facts.may_have_only_copy)
 		host_print_step("the nodes have differed, so this host may have the only copy of "
 		                "some changes");
 	return host_save(h, err);
@@ -133,7 +127,9 @@ static int ask_user(const struct host *h, struct rfs_err *err)
 		        ctl_confirm(h->ctl, "this machine stops being the host %s", h->name), err);
 	return host_check_consent(
 	        ctl_confirm(h->ctl, "%s leaves cluster %s, and its data and keys are %s", h->name,
-	                    h->cluster, host_is_revoked(h) || may_have_only_copy(h) ? "renamed" : "deleted"),
+	                    h->cluster,
+	                    leave_deletes_data(host_get_leave_facts(h, false), true) ? "deleted"
+	                                                                             : "renamed"),
 	        err);
 }
 
@@ -146,7 +142,8 @@ static int refuse_early(const struct host *h, struct rfs_err *err)
 	if (h->state == HOST_READY && host_has_node(h) && host_option(h, "force") == NULL &&
 	    host_option(h, "clone") == NULL && check_removal(h, &view, &why) != 0 &&
 	    why.code != RFS_EIDENTITY && why.code != -ENOTUNIQ)
-		return refuse_to_leave(&why, err);
+		return refuse_to_leave(h, &why, err);
+	buf_clear(h->next_command); /* it belongs to `why` */
 	return 0;
 }
 
@@ -173,6 +170,9 @@ static int leave_cluster(struct host *h, struct rfs_err *err)
 		return err->code;
 	affects_others = h->state == HOST_READY &&
 	                 (is_clone ? leave_print_local_effects(h) : leave_print_effects(h));
+	if (h->state == HOST_READY)
+		host_print_step("- the command %s",
+		                leave_describe(host_get_leave_facts(h, is_clone)));
 	if (refuse_early(h, err) != 0)
 		return err->code;
 	if (host_option(h, "dry-run") != NULL) {

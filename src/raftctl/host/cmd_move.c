@@ -12,7 +12,7 @@
 #include "../../base/log.h"
 #include "../../tls/host_files.h"
 #include "../../tls/managed.h"
-#include "../core/shell_words.h"
+#include "../core/offer.h"
 #include "../core/survey.h"
 #include "host.h"
 #include "host_address.h"
@@ -473,12 +473,12 @@ static int wait_for_cluster(const struct move *m, struct rfs_err *err)
 		                now.has_other ? "another node answers"
 		                              : "no other node answers yet");
 	else
-		host_print_step("done on this host, but no other node answers yet. If all hosts "
-		                "have new addresses, type on each other host: raftctl move %s%s",
-		                words_quote_address(h->address).text,
-		                m->node.listen_port != 0
-		                        ? "; behind NAT, add --advertise with its public address"
-		                        : "");
+		offer_print(stdout, SHELL_LINE("raftctl", "move", h->address).text,
+		            "this host is done, but no other node answers yet. If all hosts have "
+		            "new addresses, type this on each other host%s",
+		            m->node.listen_port != 0
+		                    ? ". Behind NAT, add --advertise with its public address"
+		                    : "");
 	return 0;
 }
 

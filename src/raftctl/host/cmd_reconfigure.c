@@ -10,8 +10,8 @@
 #include "host_data.h"
 #include "host_lost_settings.h"
 #include "host_mount_point.h"
+#include "host_offer.h"
 #include "host_options.h"
-#include "../core/shell_words.h"
 #include "host.h"
 #include "host_runner.h"
 
@@ -42,7 +42,7 @@ static int choose_addresses(struct host *h, struct rfs_err *err)
 	        "this host does not have the node's address %s. If NAT leads from there to "
 	        "this host, add --advertise %s. If the address has changed, add --listen "
 	        "with the new one",
-	        config_listen_host(&node), words_quote_address(h->address).text);
+	        config_listen_host(&node), SHELL_LINE(h->address).text);
 }
 
 static int check_host(struct host *h, enum host_loss loss, struct rfs_err *err)
@@ -53,11 +53,12 @@ static int check_host(struct host *h, enum host_loss loss, struct rfs_err *err)
 	if (!h->foreground && geteuid() != 0)
 		return rfs_err_set(err, -EACCES, "only root can set up services. Use sudo");
 	if (!h->foreground && host_load(&other, HOST_ETC_DIR, err) == 0 &&
-	    strcmp(other.data_dir, h->data_dir) != 0)
-		return rfs_err_set(err, -EEXIST,
-		                   HOST_ETC_DIR " now belongs to the host in %s. First type: "
-		                                "raftctl leave --force --data-dir %s",
-		                   other.data_dir, words_quote(other.data_dir).text);
+	    strcmp(other.data_dir, h->data_dir) != 0) {
+		(void)rfs_err_set(
+		        err, -EEXIST,
+		        HOST_ETC_DIR " now belongs to the host in %s. First type:", other.data_dir);
+		return host_offer_leave(h, &other, "--force", err);
+	}
 	if (loss == HOST_LOST_ALL && host_has_node(h) && choose_addresses(h, err) != 0)
 		return err->code;
 	if (loss == HOST_LOST_ALL)

@@ -54,7 +54,7 @@ struct host {
 	uint16_t api_port;  /* port of etcd's API, only known during init and join; 0: none */
 	bool is_mount_only; /* only during join: --mount-only or the token says so */
 	struct ctl *ctl;
-	struct buf *next_command; /* a command to print below the error of a failed one */
+	struct buf *next_command; /* lines to print below the error; see host_offer() */
 	/* Runs the programs: host_services(), host_children() or host_remote(). */
 	int (*runner)(const struct host *h, enum runner_action action, enum host_program program,
 	              struct rfs_err *err);

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/clock.h"
+#include "../../base/shell_line.h"
 #include "../core/confirm.h"
 #include "../data/kept_backups.h"
 #include "host_backup_checks.h"
@@ -359,8 +360,8 @@ void host_backups_set_up(const struct host *h)
 		enable_timer_again(h);
 	else if (host_backups_switch(h, on, false, &err) != 0)
 		host_print_step("warning: cannot set up the daily backups: %s. To try again, type "
-		                "'raftctl backups %s' with your options",
-		                err.msg, on ? "on" : "off");
+		                "'%s' with your options",
+		                err.msg, SHELL_LINE("raftctl", "backups", on ? "on" : "off").text);
 }
 
 /* Tell the user that the backups in `dir` stay. Add `dir` to the list in kept_backups.h, so that commands still find

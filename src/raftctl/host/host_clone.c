@@ -10,7 +10,7 @@
 #include "../admin/mount_list.h"
 #include "host_cluster.h"
 #include "host_mount_point.h"
-#include "../core/shell_words.h"
+#include "host_offer.h"
 
 /* How long to wait for the nodes' status. It is shorter than --timeout, so that a host can leave a dead cluster
  * quickly. */
@@ -63,7 +63,6 @@ static enum host_original ask_nodes(const struct host *h)
 
 int host_refuse_clone(const struct host *h, struct rfs_err *err)
 {
-	const bool is_default = strcmp(h->data_dir, HOST_DEFAULT_DATA_DIR) == 0;
 	char why[sizeof(h->name) + 80];
 
 	if (host_has_node(h))
@@ -73,12 +72,10 @@ int host_refuse_clone(const struct host *h, struct rfs_err *err)
 		(void)snprintf(why, sizeof(why),
 		               "clones share this host's certificate: another machine mounts as %s",
 		               h->name);
-	return rfs_err_set(
+	(void)rfs_err_set(
 	        err, -ENOTUNIQ,
-	        "%s. Nothing was changed. To make this a fresh host, type: raftctl leave "
-	        "--clone%s%s",
-	        why, is_default ? "" : " --data-dir ",
-	        is_default ? "" : words_quote(h->data_dir).text);
+	        "%s. Nothing was changed. 'raftctl leave --clone' makes this a fresh host", why);
+	return host_offer_leave(h, h, "--clone", err);
 }
 
 static bool confirm_original(const struct host *h, enum host_original found)

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/clock.h"
-#include "../core/shell_words.h"
+#include "../core/offer.h"
 #include "host_lost_settings.h"
 #include "host_options.h"
 #include "host_origin.h"
@@ -19,6 +19,18 @@
 #define PROBE_EVERY_MS 10
 
 static int lock_fd = -1;
+
+static int print_error_with_command(const struct host *h, const struct rfs_err *err)
+{
+	struct buf text = {0};
+	int status;
+
+	shell_put_explanation(&text, err->msg);
+	status = ctl_error(h->ctl, ctl_exit_of(err->code), "%s", (const char *)text.data);
+	(void)fputs((const char *)h->next_command->data, stderr);
+	buf_free(&text);
+	return status;
+}
 
 int host_run_command(struct ctl *ctl, int (*command)(struct host *h, struct rfs_err *err))
 {
@@ -46,11 +58,11 @@ int host_run_command(struct ctl *ctl, int (*command)(struct host *h, struct rfs_
 		status = CTL_DONE;
 	} else if (err.code == -ECANCELED && err.msg[0] == '\0') {
 		status = CTL_NO;
+	} else if (next_command.len > 0) {
+		status = print_error_with_command(&h, &err);
 	} else {
 		status = ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
 	}
-	if (status != CTL_DONE && next_command.len > 0)
-		text_print(stderr, "    %s\n", (const char *)next_command.data);
 	buf_free(&next_command);
 	return status;
 }
@@ -128,8 +140,9 @@ int host_open(struct host *h, struct rfs_err *err)
 int host_check_ready(const struct host *h, struct rfs_err *err)
 {
 	if (h->state != HOST_READY)
-		return rfs_err_set(err, -EBUSY, "'raftctl %s' has not finished. Repeat it first",
-		                   h->state == HOST_UNFINISHED ? h->origin : "leave");
+		return rfs_err_set(err, -EBUSY, "'%s' has not finished. Repeat it first",
+		                   h->state == HOST_UNFINISHED ? host_origin_command(h).text
+		                                               : "raftctl leave");
 	return 0;
 }
 
@@ -139,9 +152,9 @@ int host_open_ready(struct host *h, struct rfs_err *err)
 		return err->code;
 	if (h->foreground && !host_is_supervised(h))
 		return rfs_err_set(err, -ESRCH,
-		                   "raftfs is stopped on this host. First repeat 'raftctl %s' with "
+		                   "raftfs is stopped on this host. First repeat '%s' with "
 		                   "--foreground",
-		                   h->origin);
+		                   host_origin_command(h).text);
 	return 0;
 }
 
@@ -149,10 +162,12 @@ void host_print_start_command(const struct host *h)
 {
 	const struct host_origin origin = host_origin_of(h);
 	const bool has_joined = origin.kind == ORIGIN_JOIN;
+	struct shell_line command = SHELL_LINE("raftctl", has_joined ? "join" : "init");
 
-	host_print_step(
-	        "to start this host, type: raftctl %s%s%s%s --foreground --data-dir %s%s",
-	        has_joined ? "join " : "init", has_joined ? words_quote_address(origin.operand).text : "",
-	        has_joined ? " TOKEN" : "", host_has_node(h) ? "" : " --mount-only",
-	        words_quote(h->data_dir).text, has_joined ? "  # any word serves as TOKEN" : "");
+	if (has_joined)
+		SHELL_ADD(&command, origin.operand, "TOKEN");
+	SHELL_ADD(&command, host_has_node(h) ? NULL : "--mount-only", "--foreground", "--data-dir",
+	          h->data_dir);
+	offer_print(stdout, command.text, "to start this host, type%s",
+	            has_joined ? " this, with any word as TOKEN" : "");
 }

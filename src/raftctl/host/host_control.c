@@ -11,6 +11,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 #include "../../base/accept_pause.h"
+#include "host_origin.h"
 #include "host_runner.h"
 
 #define REPLY_OK "ok"
@@ -87,6 +88,18 @@ bool host_is_supervised(const struct host *h)
 	return fd >= 0;
 }
 
+pid_t host_find_supervisor(const struct host *h)
+{
+	const int fd = open_socket(h, false);
+	struct ucred peer = {0};
+
+	if (fd >= 0) {
+		(void)getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof(peer)});
+		(void)close(fd);
+	}
+	return peer.pid;
+}
+
 /* Errors: -ESRCH if no raftctl runs the programs, or if it has ended without a reply. */
 int host_remote(const struct host *h, enum runner_action action, enum host_program program,
                 struct rfs_err *err)
@@ -104,6 +117,6 @@ int host_remote(const struct host *h, enum runner_action action, enum host_progr
 	if (reply[0] == '\0' && action == RUNNER_REMOVE)
 		return 0;
 	if (reply[0] == '\0')
-		return rfs_err_set(err, -ESRCH, "'raftctl %s' no longer runs", h->origin);
+		return rfs_err_set(err, -ESRCH, "'%s' no longer runs", host_origin_command(h).text);
 	return strcmp(reply, REPLY_OK) == 0 ? 0 : rfs_err_set(err, -EIO, "%s", reply);
 }

@@ -9,10 +9,10 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../../base/shell_line.h"
 #include "../../tls/host_files.h"
 #include "../../tls/issue.h"
 #include "host_options.h"
-#include "../core/shell_words.h"
 
 #define FILE_BYTES_MAX (1u << 20)
 #define MOUNT_UNITS    HOST_UNITS_DIR "/" HOST_MOUNT_UNIT
@@ -224,6 +224,7 @@ int host_check_no_loss(const char *data_dir, struct rfs_err *err)
 		return 0;
 	return rfs_err_set(err, -EEXIST,
 	                   "%s has the host %s of cluster %s, which has lost its settings. To get "
-	                   "them back, type: raftctl reconfigure --data-dir %s",
-	                   h.data_dir, h.name, h.cluster, words_quote(h.data_dir).text);
+	                   "them back, type: %s",
+	                   h.data_dir, h.name, h.cluster,
+	                   SHELL_LINE("raftctl", "reconfigure", "--data-dir", h.data_dir).text);
 }

@@ -5,47 +5,43 @@
 #include <string.h>
 #include "../../base/listen.h"
 #include "../../tls/host_files.h"
-#include "../core/shell_words.h"
-
-static void put_option(struct buf *command, const char *name, const char *value)
-{
-	buf_printf(command, " --%s", name);
-	if (value[0] != '\0')
-		buf_printf(command, " %s", words_quote(value).text);
-}
+#include "host_offer.h"
 
 /* Append the command line that the user has typed, changed to have `--advertise announced`. A join token is replaced by
  * the word TOKEN, because the output may go to a log. */
 static void put_command(const struct host *h, const char *announced, bool keeps_listen,
-                        struct buf *command)
+                        struct shell_line *command)
 {
 	const struct ctl_args *args = &h->ctl->args;
 
-	buf_printf(command, "raftctl %s", args->command->name);
+	SHELL_ADD(command, "raftctl", args->command->name);
 	for (size_t i = 0; i < args->n_operands; i++) {
 		const char *word = args->operands[i];
 		const bool is_token = i == 1 && strcmp(args->command->name, "join") == 0 &&
 		                      strcmp(word, "-") != 0;
 
-		buf_printf(command, " %s", is_token ? "TOKEN" : words_quote_address(word).text);
+		SHELL_ADD(command, is_token ? "TOKEN" : word);
 	}
-	buf_printf(command, " --advertise %s", words_quote_address(announced).text);
+	SHELL_ADD(command, "--advertise", announced);
 	for (const struct ctl_given *o = args->given; o < args->given + args->n_given; o++)
 		if (strcmp(o->name, "advertise") != 0 &&
 		    (keeps_listen || strcmp(o->name, "listen") != 0))
-			put_option(command, o->name, o->value);
+			SHELL_ADD(command, shell_format("--%s", o->name).text,
+			          o->value[0] != '\0' ? o->value : NULL);
 	if (args->data_dir != NULL)
-		put_option(command, "data-dir", args->data_dir);
+		SHELL_ADD(command, "--data-dir", args->data_dir);
 }
 
 static void add_advice(const struct host *h, const char *condition, const char *announced,
                        bool keeps_listen, struct rfs_err *err)
 {
 	const struct rfs_err cause = *err;
+	struct shell_line command = {0};
 	bool has_token;
 
-	put_command(h, announced, keeps_listen, h->next_command);
-	has_token = strstr((const char *)h->next_command->data, " TOKEN ") != NULL;
+	put_command(h, announced, keeps_listen, &command);
+	(void)host_offer(h, command, err);
+	has_token = strstr(command.text, " TOKEN ") != NULL;
 	(void)rfs_err_set(err, cause.code, "%s. %s, type%s:", cause.msg, condition,
 	                  has_token ? " this with the same token" : "");
 }
@@ -107,8 +103,7 @@ void host_nat_explain_contact(const struct host *h, const char *contact, struct 
 		        "addresses, such as %s, and do not answer there. If the host at %s is "
 		        "behind NAT, type this there, and then join again:",
 		        contact, announced, contact);
-		buf_printf(h->next_command, "raftctl move --advertise %s",
-		           words_quote_address(contact).text);
+		(void)host_offer(h, SHELL_LINE("raftctl", "move", "--advertise", contact), err);
 	}
 	roster_free(&r);
 }

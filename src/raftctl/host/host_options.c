@@ -6,7 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 #include "host_address.h"
-#include "../core/shell_words.h"
+#include "host_offer.h"
+#include "host_origin.h"
 #include "host_runner.h"
 
 /* These characters need no quotes in the cluster file, in a unit and in mount options. */
@@ -163,18 +164,23 @@ int host_compare_options(const struct host *h, const struct host *saved, struct 
 
 	if (option == NULL && is_same_command(h, saved))
 		return 0;
-	if ((is_listen || is_advertise) && host_has_node(saved) && saved->state == HOST_READY)
-		return rfs_err_set(
-		        err, RFS_ECONFIG,
-		        "this host already has a node of cluster %s, at %s. Omit %s, "
-		        "or first type: raftctl move %s %s --data-dir %s",
-		        saved->cluster, is_listen ? listen_address_of(saved) : saved->address, option,
-		        option, words_quote_address(is_listen ? listen_address_of(h) : h->address).text,
-		        words_quote(saved->data_dir).text);
-	return rfs_err_set(
-	        err, RFS_ECONFIG,
-	        "this host already belongs to cluster %s: 'raftctl %s' has set it up%s%s. "
-	        "To start over, first type: raftctl leave --data-dir %s",
-	        saved->cluster, saved->origin, option != NULL ? " with another value for " : "",
-	        option != NULL ? option : "", words_quote(saved->data_dir).text);
+	if ((is_listen || is_advertise) && host_has_node(saved) && saved->state == HOST_READY) {
+		(void)rfs_err_set(err, RFS_ECONFIG,
+		                  "this host already has a node of cluster %s, at %s. Omit %s, or "
+		                  "first type:",
+		                  saved->cluster,
+		                  is_listen ? listen_address_of(saved) : saved->address, option);
+		return host_offer(h,
+		                  SHELL_LINE("raftctl", "move", option,
+		                             is_listen ? listen_address_of(h) : h->address,
+		                             "--data-dir", saved->data_dir),
+		                  err);
+	}
+	(void)rfs_err_set(err, RFS_ECONFIG,
+	                  "this host already belongs to cluster %s: '%s' has set it up%s%s. To "
+	                  "start over, first type:",
+	                  saved->cluster, host_origin_command(saved).text,
+	                  option != NULL ? " with another value for " : "",
+	                  option != NULL ? option : "");
+	return host_offer_leave(h, saved, NULL, err);
 }

@@ -13,3 +13,14 @@ struct host_origin host_origin_of(const struct host *h)
 		return (struct host_origin){ORIGIN_RESTORE, h->origin + strlen(restore)};
 	return (struct host_origin){ORIGIN_INIT, ""};
 }
+
+struct shell_line host_origin_command(const struct host *h)
+{
+	const struct host_origin origin = host_origin_of(h);
+
+	if (origin.kind == ORIGIN_JOIN)
+		return SHELL_LINE("raftctl", "join", origin.operand);
+	if (origin.kind == ORIGIN_RESTORE)
+		return SHELL_LINE("raftctl", "init", "--restore", origin.operand);
+	return SHELL_LINE("raftctl", "init");
+}

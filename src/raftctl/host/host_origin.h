@@ -3,6 +3,7 @@
 #ifndef RFS_RAFTCTL_HOST_HOST_ORIGIN_H
 #define RFS_RAFTCTL_HOST_HOST_ORIGIN_H
 
+#include "../../base/shell_line.h"
 #include "host.h"
 
 struct host_origin {
@@ -12,5 +13,7 @@ struct host_origin {
 };
 
 struct host_origin host_origin_of(const struct host *h);
+/* The beginning of that command, by which messages name it. */
+struct shell_line host_origin_command(const struct host *h);
 
 #endif

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "../core/shell_words.h"
+#include "../core/offer.h"
 
 #define LEFT_FILE "has-left"
 #define POLL_MS   200
@@ -36,9 +36,9 @@ bool host_wait_while_left(const struct host *h)
 		(void)unlink(path);
 		return true;
 	}
-	host_print_step("this host has left its cluster, so nothing starts. Remove its container "
-	                "or service. To set the host up again instead, type: rm %s",
-	                words_quote(path).text);
+	offer_print(stdout, SHELL_LINE("rm", path).text,
+	            "this host has left its cluster, so nothing starts. Remove its container or "
+	            "service. To set the host up again instead, type");
 	while (access(path, F_OK) == 0 && !ctl_interrupted())
 		(void)poll(NULL, 0, POLL_MS);
 	return !ctl_interrupted();

@@ -42,6 +42,8 @@ int host_supervise(struct host *h, int listener, struct rfs_err *err);
 int host_remote(const struct host *h, enum runner_action action, enum host_program program,
                 struct rfs_err *err);
 bool host_is_supervised(const struct host *h);
+/* Returns the process id of that raftctl, or 0 if it is not known. */
+pid_t host_find_supervisor(const struct host *h);
 /* Listen for the requests that other raftctl processes send through host_remote. Returns the
  * listening socket, or an error. */
 int host_control_listen(const struct host *h, struct rfs_err *err);

@@ -7,6 +7,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 #include "../../base/fsdir.h"
+#include "../../base/shell_line.h"
 #include "../process/process.h"
 #include "host_runner.h"
 
@@ -24,7 +25,8 @@ static int read_systemctl(const char *verb, const char *unit, const char *option
 	int code = 0, rc = process_run(argv, output, OUTPUT_BYTES, &code, err);
 
 	if (rc == 0 && code != 0)
-		return rfs_err_set(err, -EIO, "'systemctl %s' failed: %s", verb, output);
+		return rfs_err_set(err, -EIO, "'%s' failed: %s", SHELL_LINE("systemctl", verb).text,
+		                   output);
 	return rc;
 }
 
@@ -206,8 +208,8 @@ static int check_service(const char *unit, struct rfs_err *err)
 	if (read_systemctl("show", unit, "--property=Result", output, err) != 0)
 		return err->code;
 	if (strcmp(output, "Result=success") != 0)
-		return rfs_err_set(err, -EIO, "%s has failed. To see why: journalctl -u '%s'", unit,
-		                   unit);
+		return rfs_err_set(err, -EIO, "%s has failed. To see why: %s", unit,
+		                   SHELL_LINE("journalctl", "-u", unit).text);
 	return 0;
 }
 
@@ -294,7 +296,8 @@ int host_services(const struct host *h, enum runner_action action, enum host_pro
 	case RUNNER_CAN_HAND_OVER: break;
 	case RUNNER_HAND_OVER:
 		if (host_systemctl("reload", unit, NULL, NULL) != 0)
-			return rfs_err_set(err, -EIO, "to see why, type: journalctl -u '%s'", unit);
+			return rfs_err_set(err, -EIO, "to see why, type: %s",
+			                   SHELL_LINE("journalctl", "-u", unit).text);
 		break;
 	}
 	return 0;

@@ -23,6 +23,7 @@
 #include "host_data.h"
 #include "host_lost_settings.h"
 #include "host_mount_point.h"
+#include "host_origin.h"
 #include "host_page.h"
 #include "host_permanent.h"
 #include "host_options.h"
@@ -311,7 +312,7 @@ static int finish_setup(struct attempt *a, struct rfs_err *err)
 	const struct host *h = a->host;
 
 	if (a->is_continued)
-		host_print_step("continuing an unfinished 'raftctl %s'", h->origin);
+		host_print_step("continuing an unfinished '%s'", host_origin_command(h).text);
 	else if (create_record(a, err) != 0)
 		return err->code;
 	if (run_steps(a, err) != 0) {

@@ -9,8 +9,8 @@
 #include "../../base/mem.h"
 #include "../../datadir/paths.h"
 #include "../../tls/host_files.h"
+#include "../core/offer.h"
 #include "../core/probe.h"
-#include "../core/shell_words.h"
 #include "../data/backup_dir.h"
 #include "../data/backup_plan.h"
 #include "../data/kept_backups.h"
@@ -171,13 +171,29 @@ void old_data_find(struct old_data *old, const struct host *h, uint64_t timeout_
 	        probe_run(&(struct search){.host = h}, old, sizeof(*old), timeout_ms, probe_host);
 }
 
-static void put_backup_pattern(const struct old_item *item, bool without_majority, struct buf *out)
+static void add_backup_pattern(const struct old_item *item, bool without_majority,
+                               struct shell_line *command)
 {
-	buf_printf(out, " %s/*Z-%s%s", words_quote(item->dir).text, words_quote(item->maker).text,
-	           backup_name_end_pattern(without_majority));
+	SHELL_ADD(command, item->dir);
+	SHELL_ADD_SYNTAX(command, "/*Z-");
+	shell_line_extend(command, item->maker);
+	shell_line_add_syntax(command, backup_name_end_pattern(without_majority));
 }
 
-void old_data_describe(const struct old_item *item, struct buf *text, struct buf *command)
+struct shell_line old_data_delete_command(const struct old_item *item)
+{
+	struct shell_line command = SHELL_LINE("rm");
+
+	if (item->kind != OLD_BACKUPS)
+		return SHELL_LINE("rm", "-r", item->dir);
+	if (item->n_files > item->n_without_majority)
+		add_backup_pattern(item, false, &command);
+	if (item->n_without_majority > 0)
+		add_backup_pattern(item, true, &command);
+	return command;
+}
+
+void old_data_describe(const struct old_item *item, struct buf *text)
 {
 	static const char *const contents[] = {
 	        [OLD_NODE] = "the unencrypted data of a former node",
@@ -187,17 +203,10 @@ void old_data_describe(const struct old_item *item, struct buf *text, struct buf
 
 	if (item->kind != OLD_BACKUPS) {
 		buf_printf(text, "%s still has %s", item->dir, contents[item->kind]);
-		buf_printf(command, "rm -r %s", words_quote(item->dir).text);
 		return;
 	}
-	buf_printf(text, "%s still has %u backup%s of all files by %s (%u not encrypted)",
-	           item->dir, item->n_files, item->n_files == 1 ? "" : "s", item->maker,
-	           item->n_unencrypted);
-	buf_printf(command, "rm");
-	if (item->n_files > item->n_without_majority)
-		put_backup_pattern(item, false, command);
-	if (item->n_without_majority > 0)
-		put_backup_pattern(item, true, command);
+	buf_printf(text, "%s still has %u backup%s of all files by %s, %u not encrypted", item->dir,
+	           item->n_files, item->n_files == 1 ? "" : "s", item->maker, item->n_unencrypted);
 }
 
 static void print_found(const struct search *s)
@@ -206,13 +215,13 @@ static void print_found(const struct search *s)
 
 	old->code = probe_run(s, old, sizeof(*old), s->host->ctl->timeout_ms, probe_host);
 	for (size_t i = 0; i < old->n; i++) {
-		struct buf text = {0}, command = {0};
+		struct buf text = {0};
 
-		old_data_describe(&old->items[i], &text, &command);
-		host_print_step("warning: %s. If you need nothing of that, type: %s",
-		                (const char *)text.data, (const char *)command.data);
+		old_data_describe(&old->items[i], &text);
+		offer_print(stdout, old_data_delete_command(&old->items[i]).text,
+		            "warning: %s. If you need nothing of that, type",
+		            (const char *)text.data);
 		buf_free(&text);
-		buf_free(&command);
 	}
 	if (old->code != 0)
 		host_print_step("warning: cannot search this host for old backups: %s",

@@ -4,6 +4,7 @@
 #ifndef RFS_RAFTCTL_HOST_OLD_DATA_H
 #define RFS_RAFTCTL_HOST_OLD_DATA_H
 
+#include "../../base/shell_line.h"
 #include "host.h"
 
 /* A search reports at most this many items. The next search finds the others once the user has deleted these. */
@@ -28,8 +29,9 @@ struct old_data {
 /* Search this host for old data. The search has a time limit, because a backup directory may be on a network file
  * system that hangs. */
 void old_data_find(struct old_data *old, const struct host *h, uint64_t timeout_ms);
-/* Append a sentence about the item to `text`, and the shell command that deletes it to `command`. */
-void old_data_describe(const struct old_item *item, struct buf *text, struct buf *command);
+/* Append a sentence about the item to `text`. */
+void old_data_describe(const struct old_item *item, struct buf *text);
+struct shell_line old_data_delete_command(const struct old_item *item);
 /* Search this host for old data, and print a warning for each item, with the command that deletes it. */
 void old_data_print(const struct host *h);
 /* Like old_data_print(), but only for backups outside of `used_dir`, the present directory for backups. */

@@ -6,6 +6,7 @@
 #include "../../base/clock.h"
 #include "../core/identity.h"
 #include "../core/json_text.h"
+#include "../core/offer.h"
 #include "../core/output.h"
 #include "call.h"
 #include "own_rights.h"
@@ -80,12 +81,12 @@ static void handle_loss(struct watching *w)
 	if (w->exec.command != NULL) {
 		watch_exec_add_unknown(&w->exec);
 	} else if (!w->allow_loss) {
-		w->status = ctl_error(w->ctl, CTL_NO,
-		                      "%sread the current values with 'raftctl show', then "
-		                      "continue with: raftctl "
-		                      "watch --from %llu",
-		                      w->state.path != NULL ? "delete the state file, " : "",
-		                      ull(w->next.index));
+		w->status = ctl_offer(
+		        w->ctl, CTL_NO,
+		        SHELL_LINE("raftctl", "watch", "--from", shell_number(w->next.index).text)
+		                .text,
+		        "%sread the current values with 'raftctl show', then continue with",
+		        w->state.path != NULL ? "delete the state file, " : "");
 		w->ended = true;
 	}
 }

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include "../../model/key_table.h"
 #include "../core/identity.h"
+#include "../core/offer.h"
 #include "../core/old_protocol.h"
 #include "list_dir.h"
 
@@ -47,15 +48,14 @@ static int explain_not_directory(struct ctl *ctl, const char *key, bool change)
 	return ctl_error(ctl, CTL_NO, "%s: not a directory", key);
 }
 
-/* Error messages for operations on a key. If a text ends with a space, the key is appended to it. */
+/* Error messages for operations on a key. offer_command() prints a command after some of them. */
 static const struct {
 	int code;
 	const char *text;
 } reasons[] = {
         {-ENOENT, "no such key"},
-        {-EISDIR, "this is a directory, not a file. To list it: raftctl ls "},
-        {-ENOTEMPTY, "the directory is not empty. To delete it with everything in it: raftctl "
-                     "delete --recursive "},
+        {-EISDIR, "this is a directory, not a file. To list it"},
+        {-ENOTEMPTY, "the directory is not empty. To delete it with everything in it"},
         {-ELOOP, "the path contains a symbolic link, and raftctl does not follow links"},
         {-EINVAL, "this is a fifo, a socket or a device, which has no value"},
         {-EAGAIN, "the value kept changing while it was read. Try again, or raise --timeout"},
@@ -64,8 +64,7 @@ static const struct {
          "delete', and only if the cluster has protocol version 4, and " KEY_TABLE_NAME
          " has no key below it. "
          "'raftctl access reset DIR' removes the rules of a directory, and 'raftctl "
-         "history inherit DIR' its own mode of the history. To see the rules: "
-         "raftctl access list "},
+         "history inherit DIR' its own mode of the history. To see the rules"},
         {-EXDEV, "a hard link cannot cross the border of a directory with a quota or with rules, "
                  "or with its own mode of the history"},
         {RFS_ENOTKEPT,
@@ -79,6 +78,13 @@ static const struct {
         {-EDQUOT, "the quota of a parent directory is used up. 'raftctl quota list' shows the "
                   "quotas"},
 };
+
+static int offer_command(const struct ctl *ctl, struct shell_line command, const char *key,
+                         const char *text)
+{
+	SHELL_ADD(&command, shell_key(key).text);
+	return ctl_offer(ctl, CTL_NO, ctl_on_same_cluster(ctl, command).text, "%s: %s", key, text);
+}
 
 int ctl_failed(struct ctl *ctl, const char *key, int code, bool change)
 {
@@ -112,6 +118,12 @@ int ctl_failed(struct ctl *ctl, const char *key, int code, bool change)
 	if (ctl->at == 0 && code == -ENOENT && key[0] != '/' && lstat(key, &local) == 0)
 		text = "no such key. The current directory has a file with this name, but that is "
 		       "not a key of this cluster";
-	return ctl_error(ctl, code == -EAGAIN ? CTL_NO_ANSWER : status, "%s: %s%s", key, text,
-	                 text[strlen(text) - 1] == ' ' ? key : "");
+	if (code == -EISDIR)
+		return offer_command(ctl, SHELL_LINE("raftctl", "ls"), key, text);
+	if (code == -ENOTEMPTY)
+		return offer_command(ctl, SHELL_LINE("raftctl", "delete", "--recursive"), key,
+		                     text);
+	if (code == -EBUSY)
+		return offer_command(ctl, SHELL_LINE("raftctl", "access", "list"), key, text);
+	return ctl_error(ctl, code == -EAGAIN ? CTL_NO_ANSWER : status, "%s: %s", key, text);
 }

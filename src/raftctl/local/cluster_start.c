@@ -6,9 +6,9 @@
 #include "../../base/clock.h"
 #include "../../datadir/founder_ids.h"
 #include "../../datadir/paths.h"
+#include "../core/offer.h"
 #include "../core/output.h"
 #include "../core/survey.h"
-#include "../core/shell_words.h"
 #include "../process/process.h"
 #include "cluster.h"
 #include "processes.h"
@@ -113,12 +113,13 @@ static int restart_changed(struct start *s, const struct config_node *node, cons
 
 	if (strstr(changed, "cluster.name") != NULL || strstr(changed, "tls.mode") != NULL ||
 	    strstr(changed, "node.address") != NULL)
-		return ctl_error(s->c->ctl, CTL_NO,
-		                 "node %" PRIu64
-		                 ": a setting in %s has changed that must be the same on all "
-		                 "nodes: %s. Stop all nodes, then start them again. To stop them: "
-		                 "raftctl --cluster %s cluster stop",
-		                 node->id, s->c->file, changed, words_quote(s->c->file).text);
+		return ctl_offer(
+		        s->c->ctl, CTL_NO,
+		        SHELL_LINE("raftctl", "--cluster", s->c->file, "cluster", "stop").text,
+		        "node %" PRIu64
+		        ": a setting in %s has changed that must be the same on all nodes: %s. "
+		        "Stop all nodes, then start them again. To stop them",
+		        node->id, s->c->file, changed);
 	(void)fprintf(s->notes, "node %" PRIu64 " is restarted, because %s has changed: %s\n",
 	              node->id, s->c->file, changed);
 	(void)fflush(s->notes);
@@ -189,12 +190,13 @@ static int select_nodes(struct start *s, bool named)
 			continue;
 		}
 		s->incomplete = true;
-		(void)ctl_error(s->c->ctl, CTL_NO,
-		                "node %" PRIu64
-		                " is new in %s, and not yet a member of the cluster. To add it "
-		                "while the other nodes run:\n  raftd --cluster %s --id %" PRIu64
-		                " --rebuild",
-		                node->id, s->c->file, s->c->file, node->id);
+		(void)ctl_offer(s->c->ctl, CTL_NO,
+		                SHELL_LINE("raftd", "--cluster", s->c->file, "--id",
+		                           shell_number(node->id).text, "--rebuild")
+		                        .text,
+		                "node %" PRIu64 " is new in %s, and not yet a member of the "
+		                "cluster. To add it while the other nodes run",
+		                node->id, s->c->file);
 	}
 	s->choice.n = n;
 	return here > 0 ? status

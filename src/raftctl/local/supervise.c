@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/log.h"
+#include "../../base/shell_line.h"
 #include "../../base/subprocess.h"
 #include "../process/process.h"
 #include "../process/supervisor.h"
@@ -136,9 +137,11 @@ static void restart_or_give_up(struct local_nodes *s, size_t i)
 		return;
 	}
 	if (ctl_has_option(s->cluster->ctl, "no-auto-restart")) {
-		log_info("node %" PRIu64 " is not started again (--no-auto-restart). To start it: "
-		         "raftctl cluster restart %" PRIu64,
-		         c->id, c->id);
+		log_info(
+		        "node %" PRIu64
+		        " is not started again (--no-auto-restart). To start it: %s",
+		        c->id,
+		        SHELL_LINE("raftctl", "cluster", "restart", shell_number(c->id).text).text);
 		return;
 	}
 	supervisor_plan_restart(&s->supervisor, i);

@@ -10,8 +10,8 @@
 #include "../../base/log.h"
 #include "../core/confirm.h"
 #include "../core/identity.h"
+#include "../core/offer.h"
 #include "../core/survey.h"
-#include "../core/shell_words.h"
 #include "../data/kept_backups.h"
 #include "../keys/call.h"
 #include "../keys/list_dir.h"
@@ -166,33 +166,38 @@ static bool is_complete(const struct destroy_command *d)
 
 /* ---- the report ---- */
 
-/* Print the heading `meaning` and the paths, if there are any. With `as_commands`, print each path as a
+/* Print the heading `meaning` and the paths, if there are any. Unless `ctl` is NULL, print each path as a
  * `raftctl destroy` command. */
-static void print_paths(FILE *to, const struct destroy_paths *paths, bool as_commands,
+static void print_paths(FILE *to, const struct destroy_paths *paths, const struct ctl *ctl,
                         const char *meaning)
 {
 	if (paths->n > 0)
 		(void)fprintf(to, "%s\n", meaning);
 	for (size_t i = 0; i < paths->n && i < SHOWN_MAX; i++)
-		if (as_commands)
-			text_print(to, "  raftctl destroy %s\n",
-			           words_quote_key(paths->at[i]).text);
+		if (ctl != NULL)
+			text_print(
+			        to, "  %s\n",
+			        ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "destroy",
+			                                            shell_key(paths->at[i]).text))
+			                .text);
 		else
 			text_print(to, "  %s\n", paths->at[i]);
 	if (paths->n > SHOWN_MAX)
 		(void)fprintf(to, "  and %zu more, which --json lists\n", paths->n - SHOWN_MAX);
 }
 
-static void print_other_names(FILE *to, const struct destruction *f)
+static void print_other_names(FILE *to, const struct destroy_command *d)
 {
-	print_paths(to, &f->copy_names, false,
+	const struct destruction *f = &d->f;
+
+	print_paths(to, &f->copy_names, NULL,
 	            "These removed files were copies that tools have made. Their values go too:");
-	print_paths(to, &f->former, false,
+	print_paths(to, &f->former, NULL,
 	            "These files have also had other names. Their old values go there too:");
-	print_paths(to, &f->kept, false,
+	print_paths(to, &f->kept, NULL,
 	            "These files still have other names. Their old values go there too, but their\n"
 	            "present values stay until you destroy these names:");
-	print_paths(to, &f->suspects, true,
+	print_paths(to, &f->suspects, d->ctl,
 	            "These files may be copies, and stay. To destroy them too:");
 }
 
@@ -243,7 +248,7 @@ static void print_report(const struct destroy_command *d)
 		           f->inodes.n == 1 ? "" : "s", f->is_recursive ? " or one below it" : "");
 	if (f->was_dir && !f->is_recursive)
 		(void)printf("A directory has had this name too. Its files need --recursive.\n");
-	print_other_names(stdout, f);
+	print_other_names(stdout, d);
 	(void)printf("%zu of %zu nodes have scrubbed their disks.\n", d->n_nodes - count_missing(d),
 	             d->n_nodes);
 	print_file_systems(d);
@@ -435,7 +440,7 @@ static bool is_confirmed(const struct destroy_command *d)
 {
 	if (ctl_has_option(d->ctl, "yes") || !isatty(STDIN_FILENO))
 		return true;
-	print_other_names(stderr, &d->f);
+	print_other_names(stderr, d);
 	if (has_found_nothing(&d->f)) {
 		text_print(stderr, "Found nothing: neither the tree nor the history has %s.\n",
 		           d->shown);

@@ -6,10 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/mem.h"
+#include "../../base/shell_line.h"
 #include "../admin/admin.h"
 #include "../core/confirm.h"
 #include "../core/output.h"
-#include "../core/shell_words.h"
 #include "../core/survey.h"
 #include "../keys/call.h"
 #include "../keys/list_dir.h"
@@ -234,9 +234,8 @@ static void warn_about_subject(struct rights *r, const struct change *c)
 	else if (c->how == FS_ACCESS_GRANT && r->has_roster && !access_id_is_key(s->id) &&
 	         !subject_is_everyone(s->id) && !rights_has_members(r->own.table, s->name) &&
 	         !rights_token_names_group(r, s->name))
-		rights_warn(
-		        r, "the group %s has no members yet. To add one: raftctl group add %s NAME",
-		        s->name, s->name);
+		rights_offer(r, SHELL_LINE("raftctl", "group", "add", s->name, "NAME"),
+		             "the group %s has no members yet. To add one", s->name);
 }
 
 static void warn_about_unlimited_members(struct rights *r, const struct change *c)
@@ -281,11 +280,9 @@ static void warn_about_other_rules(struct rights *r, const struct change *c,
 	    all->level >= c->level) {
 		char *path = mem_printf("/%.*s", (int)all->path.len, all->path.p);
 
-		rights_warn(
-		        r,
-		        "the rule has no effect while everyone may %s /%s. To end that: raftctl "
-		        "access revoke everyone %s",
-		        access_level_name(all->level), c->path, words_quote(path).text);
+		rights_offer(r, SHELL_LINE("raftctl", "access", "revoke", "everyone", path),
+		             "the rule has no effect while everyone may %s /%s. To end that",
+		             access_level_name(all->level), c->path);
 		free(path);
 		return;
 	}

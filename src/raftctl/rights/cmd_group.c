@@ -5,6 +5,7 @@
 #include "../admin/admin.h"
 #include "../core/confirm.h"
 #include "../core/identity.h"
+#include "../core/offer.h"
 #include "../core/output.h"
 #include "subject.h"
 
@@ -219,11 +220,13 @@ static int remove_run(struct rights *r)
 		access_change_put(&changes,
 		                  &(struct access_change){ACCESS_FORGET, {.id = group.id}});
 	else if (is_whole)
-		status =
-		        ctl_error(r->ctl, CTL_NO,
-		                  "the group %s has no members. To remove the rules for this name: "
-		                  "raftctl access revoke --recursive %s /",
-		                  group.name, group.name);
+		status = ctl_offer(
+		        r->ctl, CTL_NO,
+		        ctl_on_same_cluster(r->ctl, SHELL_LINE("raftctl", "access", "revoke",
+		                                               "--recursive", group.name, "/"))
+		                .text,
+		        "the group %s has no members. To remove the rules for this name",
+		        group.name);
 	if (is_whole && rights_token_names_group(r, group.name))
 		rights_warn(r, "an unused token still names the group. See 'raftctl token list'");
 	if (status == CTL_DONE && is_whole)

@@ -8,6 +8,7 @@
 #include "../../base/mem.h"
 #include "../admin/admin.h"
 #include "../core/identity.h"
+#include "../core/offer.h"
 #include "../core/output.h"
 #include "../keys/condition.h"
 #include "../keys/failure.h"
@@ -110,20 +111,42 @@ enum access_level rights_level_for_role(const struct access_rule *rule, enum cer
 
 /* ---- output ---- */
 
-void rights_warn(struct rights *r, const char *fmt, ...)
+/* `command` may be NULL. */
+__attribute__((format(printf, 3, 0))) static void add_warning(struct rights *r, const char *command,
+                                                              const char *fmt, va_list ap)
 {
 	struct buf printable = {0};
 	char text[2 * FS_PATH_BYTES_MAX + 512];
-	va_list ap;
 
-	va_start(ap, fmt);
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
-	va_end(ap);
 	text_put_printable(&printable, text, strlen(text));
-	(void)ctl_error(r->ctl, CTL_DONE, "note: %s", text);
+	if (command != NULL) {
+		buf_printf(&printable, ": %s", command);
+		(void)ctl_offer(r->ctl, CTL_DONE, command, "note: %s", text);
+	} else {
+		(void)ctl_error(r->ctl, CTL_DONE, "note: %s", text);
+	}
 	(void)json_array_append_new(r->warnings,
 	                            json_stringn((const char *)printable.data, printable.len));
 	buf_free(&printable);
+}
+
+void rights_warn(struct rights *r, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	add_warning(r, NULL, fmt, ap);
+	va_end(ap);
+}
+
+void rights_offer(struct rights *r, struct shell_line command, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	add_warning(r, ctl_on_same_cluster(r->ctl, command).text, fmt, ap);
+	va_end(ap);
 }
 
 void rights_print_json(const struct rights *r, json_t *object)

@@ -4,6 +4,7 @@
 #define RFS_RAFTCTL_RIGHTS_RIGHTS_H
 
 #include <jansson.h>
+#include "../../base/shell_line.h"
 #include "../../roster/roster.h"
 #include "../keys/own_rights.h"
 
@@ -38,6 +39,9 @@ enum access_level rights_level_for_role(const struct access_rule *rule, enum cer
 
 /* Print a warning on standard error, and keep it for rights_print_json(). */
 void rights_warn(struct rights *r, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/* Like rights_warn(), with a command for the user. */
+void rights_offer(struct rights *r, struct shell_line command, const char *fmt, ...)
+        __attribute__((format(printf, 3, 4)));
 /* Print the object with the additional member "warnings", and free it. */
 void rights_print_json(const struct rights *r, json_t *object);
 /* Append a directory's path for display: with a slash in front, and with special characters escaped. */

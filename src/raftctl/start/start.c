@@ -10,6 +10,7 @@
 #include "../../base/inherited.h"
 #include "../../base/log.h"
 #include "../../base/mem.h"
+#include "../../base/shell_line.h"
 #include "../../base/subprocess.h"
 #include "../../base/time_zone.h"
 #include "../core/command.h"
@@ -72,8 +73,8 @@ int ctl_main(int argc, char **argv, const struct ctl_delegated *delegated)
 	if (rc != 0) {
 		const struct ctl_command *c = ctl.args.command;
 
-		return ctl_error(&ctl, CTL_USAGE, "%s\nTry 'raftctl %s%s--help'.", err.msg,
-		                 c != NULL ? c->name : "", c != NULL ? " " : "");
+		return ctl_error(&ctl, CTL_USAGE, "%s\nTry '%s'.", err.msg,
+		                 SHELL_LINE("raftctl", c != NULL ? c->name : NULL, "--help").text);
 	}
 	if (ctl.args.help) {
 		ctl_help(ctl.args.command);

@@ -7,6 +7,7 @@
 #include <string.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../../base/shell_line.h"
 #include "../core/witness.h"
 
 struct roster_requests {
@@ -185,10 +186,13 @@ static int revoke_host(const struct roster_requests *rr, struct roster *next, co
 		        "there is no host %s, and no such service. 'raftctl cert list' shows them",
 		        name);
 	if (h->role == CERT_NODE && raft_conf_is_member(core_conf(rr->core), h->node_id))
-		return rfs_err_set(err, -EBUSY,
-		                   "host %s runs a member of the cluster. To remove the member and "
-		                   "revoke its certificate, run 'raftctl member remove %llu'",
-		                   name, ull(h->node_id));
+		return rfs_err_set(
+		        err, -EBUSY,
+		        "host %s runs a member of the cluster. To remove the member and revoke its "
+		        "certificate, run '%s'",
+		        name,
+		        SHELL_LINE("raftctl", "member", "remove", shell_number(h->node_id).text)
+		                .text);
 	roster_remove_host(next, h);
 	return 0;
 }

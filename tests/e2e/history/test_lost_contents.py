@@ -68,7 +68,7 @@ def test_destroy_prints_the_commands_for_copies_that_stay(env):
         equal((report["destroyed_copies"], report["possible_copies"]), ([{"key": "db/.it's.swp"}], [{"key": "db/it's~"}]), "the copies")
         check("destroyed" in text_of(c.ctl("get", "db/.it's.swp", "--at", "s", code=1)), "the swap file is readable")
         commands = [shlex.split(line) for line in text_of(c.ctl("destroy", "db/it's")).splitlines() if "raftctl destroy" in line]
-        equal(commands, [["raftctl", "destroy", "db/it's~"]], "the printed commands")
+        equal(commands, [["raftctl", "destroy", "db/it's~", "--cluster", str(c.toml)]], "the printed commands")
 
 
 def test_the_undo_of_a_revert_is_exact(env):

@@ -6,6 +6,10 @@ import re
 from harness import check, equal, program, run, slow, text_of, wait_for
 
 
+def line_of(step):
+    return "{bare_command}  # {explanation}".format(**step) if step["bare_command"] and step["explanation"] else step["command"]
+
+
 class Doctor:
     """Runs `raftctl doctor` for a cluster file. `inside`: a command prefix."""
 
@@ -20,7 +24,7 @@ class Doctor:
         equal(done.returncode, int(any(f["result"] == "problem" for f in found)), f"exit code for {found}")
         for f in found:
             equal(bool(f["next"]), f["result"] in ("problem", "warning"), f"whether {f} has a next command")
-        return ["{result} {check}: {text} -> {next}".format(**f) + "".join(f" => {s['command']}" for s in f["steps"][1:]) for f in found]
+        return ["{result} {check}: {text} -> ".format(**f) + (" => ".join(map(line_of, f["steps"])) or "None") for f in found]
 
     def healthy(self):
         """The first run must find no problem. Returns the text of the report."""

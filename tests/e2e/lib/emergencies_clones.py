@@ -28,7 +28,7 @@ def cloned_host(night):
             check("is a clone" in clone.ctl(*command, code=1), f"{command} does not recognize the clone")
         check("is not a clone" in original.ctl("leave", "--clone", code=1), "the original leaves as a clone")
         warning = night.find(original, f"a clone of node {original.id} runs on {clone.ip}", at_once=False, result="warning")
-        where = f"# on {clone.ip}, and not on the original"
+        where = f"# on {clone.ip}, and not on the original; renames the data and the keys of the host, and deletes none"
         equal(warning.steps, [(None, f"raftctl leave --clone --data-dir {clone.data}  {where}")], "the advice on the original")
         warning = night.find(first, f"a clone of node {original.id}", at_once=False, result="warning")
         equal(warning.steps, [(None, f"raftctl leave --clone  {where}. Add --data-dir if the original has it")], "the advice elsewhere")

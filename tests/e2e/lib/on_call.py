@@ -37,19 +37,24 @@ def read_table():
 class Finding:
     result: str
     text: str
-    steps: list = field(default_factory=list)  # (condition or None, line for a shell)
+    steps: list = field(default_factory=list)  # (condition or None, "COMMAND  # EXPLANATION")
 
 
 def parse_report(text):
-    findings, condition = [], None
+    findings, condition, comments = [], None, []
     for line in text.splitlines()[:-1]:
         if not line.startswith(" "):
             findings.append(Finding(line.split()[0], line))
             condition = None
         elif line.strip().startswith("only if "):
             condition = line.strip()
+        elif line.strip().startswith("# "):
+            comments.append(line.strip()[2:])
         else:
-            findings[-1].steps.append((condition, re.fullmatch(r" *(?:next|then): (.*)", line)[1]))
+            command = re.fullmatch(r" *(?:next|then): (.*)", line)[1]
+            check(" # " not in command, f"zsh would take this comment for arguments: {command}")
+            findings[-1].steps.append((condition, f"{command}  # {'; '.join(comments)}" if comments else command))
+            comments = []
     return findings
 
 

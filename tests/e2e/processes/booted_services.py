@@ -104,7 +104,7 @@ def test_doctor_brings_back_a_host_that_has_lost_etc_raftfs(env):
         for has_copies in (True, False):
             machine.must("rm -r /etc/raftfs" + ("" if has_copies else " /srv/data/*.copy; systemctl stop 'raftfs@srv*' raftd@1"))
             check("raftctl reconfigure" in machine.run(f"{ctl} raftctl init").stderr, "init does not name the way back")
-            step = machine.run(f"{ctl} raftctl doctor").stdout.split("next: ")[1].split("  #")[0]
+            step = machine.run(f"{ctl} raftctl doctor").stdout.split("next: ")[1].splitlines()[0]
             machine.must(f"{ctl} {step}" + ("" if has_copies else f" --api-port {api} --metrics off"))
             machine.eventually(f"{ctl} raftctl doctor && grep blue /srv/a-b/color && echo x >/srv/a-b/new")
             check(not has_copies or machine.must("cat /etc/raftfs/*") == settings, "the settings have changed")

@@ -37,7 +37,7 @@ def test_a_permanent_host_takes_no_local_file_and_stays_out_after_leaving(env):
             host.launch().wait_said("has left its cluster")
             host.stop()
             check(not host.toml.exists(), "the host has a new cluster")
-            os.unlink(host.launch().wait_said(r"type: rm (\S+)\n")[1])
+            os.unlink(host.launch().wait_said(r"type:\n  rm (\S+)\n")[1])
             host.wait_ready().stop()
         finally:
             if host.proc.running():

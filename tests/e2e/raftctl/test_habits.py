@@ -53,6 +53,7 @@ def test_a_user_without_a_certificate_learns_how_to_get_one(env):
         for command in "ls", "doctor", "token":
             for more in [], ["--data-dir", "/var/lib/raftfs"]:
                 said = text_of(run(["unshare", "--mount", "sh", "-c", script, host.data, command, *more], env.dir, cwd=env.dir))
+                check("\\n" not in said, f"an escaped newline: {said}")
                 check("cert create NAME --owner" in said and "raftctl init" not in said, f"{command} {more}: {said}")
 
 

@@ -1,0 +1,20 @@
+/* Decides whether `raftctl leave` deletes or renames the data of a host. */
+#include "leave_plan.h"
+
+bool leave_deletes_data(struct leave_facts f, bool is_confirmed)
+{
+	if (f.state == HOST_REMOVED ||
+	    f.state == HOST_ABANDONED) /* an interrupted leave has decided */
+		return f.state == HOST_REMOVED;
+	return is_confirmed && !f.is_clone && !f.is_revoked && !f.may_have_only_copy;
+}
+
+const char *leave_describe(struct leave_facts f)
+{
+	if (leave_deletes_data(f, false))
+		return "deletes the data and the keys of the host";
+	if (leave_deletes_data(f, true))
+		return "deletes the data and the keys of the host if the cluster confirms its "
+		       "removal, and otherwise renames them";
+	return "renames the data and the keys of the host, and deletes none";
+}
