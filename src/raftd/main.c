@@ -45,7 +45,7 @@ struct args {
 	const char *data_dir;
 	const char *join, *listen, *advertise, *metrics, *api;
 	const char *ca, *cert, *key;
-	bool rebuild, is_witness;
+	bool rebuild, is_witness, only_checks;
 	raft_id id;
 };
 
@@ -74,6 +74,7 @@ static const char usage_text[] =
         "                    TLS files for --join (default: [tls] in the cluster file)\n"
         "  --rebuild         the data is damaged or lost: replace it with a copy from the other\n"
         "                    nodes. The old data is kept as DIR.damaged-TIME\n"
+        "  --check           only load the cluster file and the certificate, and exit\n"
         "  --log-level L     error, warn, info (default) or debug\n"
         "  --help, --version\n"
         "\n"
@@ -118,6 +119,8 @@ static int check_option_combinations(const struct args *a)
 		return usage_error("--api needs HOST:PORT", a->api);
 	if (a->join != NULL && config_parse_endpoint(a->join, host, &port) != 0)
 		return usage_error("--join needs HOST:PORT of a node of the cluster", a->join);
+	if (a->join != NULL && a->only_checks)
+		return usage_error("--join and --check cannot be used together", NULL);
 	if (a->join != NULL && a->rebuild)
 		return usage_error("--join and --rebuild cannot be used together", NULL);
 	if (a->join != NULL && a->listen == NULL && a->advertise == NULL)
@@ -152,6 +155,7 @@ static int parse_args(int argc, char **argv, struct args *a)
 	        {"ca", required_argument, NULL, 'A'},
 	        {"cert", required_argument, NULL, 'C'},
 	        {"key", required_argument, NULL, 'K'},
+	        {"check", no_argument, NULL, 'k'},
 	        {"log-level", required_argument, NULL, 'l'},
 	        {"help", no_argument, NULL, 'h'},
 	        {"version", no_argument, NULL, 'v'},
@@ -171,6 +175,7 @@ static int parse_args(int argc, char **argv, struct args *a)
 		case 'e': a->api = optarg; break;
 		case 'r': a->rebuild = true; break;
 		case 'w': a->is_witness = true; break;
+		case 'k': a->only_checks = true; break;
 		case 'A': a->ca = optarg; break;
 		case 'C': a->cert = optarg; break;
 		case 'K': a->key = optarg; break;
@@ -471,6 +476,10 @@ int main(int argc, char **argv)
 	    config_tls_node(&config, args.id, &tls, &err) != 0) {
 		log_error("%s", err.msg);
 		return EXIT_USAGE;
+	}
+	if (args.only_checks) {
+		tls_context_free(tls);
+		return EXIT_DONE;
 	}
 	if (config.core_dumps)
 		inherited_allow_core_dumps();

@@ -20,6 +20,7 @@
 #include "host_mount_point.h"
 #include "host_page.h"
 #include "host_runner.h"
+#include "host_trial.h"
 #include "host_wait.h"
 
 #define POLL_MS      100u
@@ -329,7 +330,8 @@ static int replace_programs(struct host *h, struct rfs_err *err)
 	bool force = host_option(h, "force") != NULL;
 	enum mount_plan plan = PLAN_START;
 
-	if ((host_has_node(h) && !force && check_quorum(h, err) != 0) ||
+	if (host_try_programs(h, !force, err) != 0 ||
+	    (host_has_node(h) && !force && check_quorum(h, err) != 0) ||
 	    (!h->is_witness && plan_mount(h, force, &plan, err) != 0))
 		return err->code;
 	if (host_create_mount_point(h, err) != 0 ||
@@ -373,13 +375,15 @@ static const struct ctl_option options[] = {
 
 static const char details[] =
         "  apt install ./raftd_*.deb ./raftfs_*.deb && raftctl upgrade\n"
-        "  ./install.sh && raftctl upgrade      # on a host that was installed from the archive\n"
+        "  ./install.sh && raftctl upgrade\n"
         "\n"
         "Run this on one host after the other. It checks that the cluster can do without this\n"
         "node, hands the mount over to the installed raftfs, restarts the node, and waits until\n"
         "the node has caught up. Programs keep their open files and locks, and only notice a\n"
         "pause. If the handover fails, the old raftfs continues. At the end, the command names\n"
         "the hosts whose node or mount still runs an older version.\n"
+        "\n"
+        "If the installed raftd or raftfs cannot start, nothing is changed, even with --force.\n"
         "\n"
         "A mount of version 0.1.0 cannot hand over, and neither can one whose kernel options,\n"
         "such as ro or acl, have changed. The command then mounts again, and programs lose\n"

@@ -44,6 +44,25 @@ def signal_raftfs(host, number):
     check(raftfs_of(host) != pid, "the old raftfs still serves the mount")
 
 
+def test_upgrade_stops_nothing_for_a_program_that_cannot_start(env):
+    def check_refused(path, contents, words, *options):
+        real = path.rename(path.with_suffix(".real"))
+        path.write_bytes(contents)
+        path.chmod(0o755)
+        said = a.ctl("upgrade", *options, code=1)
+        real.rename(path)
+        check("nothing was changed" in said and words in said, said)
+        equal(a.processes(), before, "the processes")
+
+    with installed_cluster(env) as cluster:
+        a = cluster.host("a").init()
+        before, raftd = a.processes(), harness.BIN / "raftd"
+        check_refused(raftd, raftd.read_bytes()[:300000], "raftd cannot start")
+        check_refused(raftd, b"", "raftd cannot start", "--force")
+        check_refused(harness.BIN / "raftfs", b"#!/bin/sh\n", "raftfs cannot start", "--force")
+        check_refused(a.toml, a.toml.read_bytes() + b"[broken", "cluster.toml")
+
+
 @limit(120)
 def test_programs_notice_nothing_of_upgrades_and_restarts(env):
     with installed_cluster(env) as cluster:
@@ -66,7 +85,7 @@ def test_programs_notice_nothing_of_upgrades_and_restarts(env):
 
             before = a.processes()
             for script, words in [("echo no library; exit 127", "nothing was changed"),
-                                  ('case "$*" in *--check*) exec $REAL "$@";; esac; kill -KILL $$', "the old raftfs continues")]:
+                                  ('case "$*" in *--check*|--version) exec $REAL "$@";; esac; kill -KILL $$', "the old raftfs continues")]:
                 with raftfs_replaced_by(script):
                     said = a.ctl("upgrade", code=1)
                 check(words in said, f"a failed upgrade does not say '{words}': {said}")
