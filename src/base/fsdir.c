@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
+#include "clock.h"
 #include "files.h"
 
 static int sync_with(const char *path, int (*sync)(int fd))
@@ -77,11 +78,35 @@ FILE *fsdir_new_file(const char *path, char temporary[PATH_MAX], struct rfs_err 
 	return fd >= 0 ? fdopen(fd, "w") : NULL;
 }
 
+FILE *fsdir_new_unnamed(const char *path, char temporary[PATH_MAX], struct rfs_err *err)
+{
+	const unsigned number = (unsigned)clock_random_u64() & 0xffffff;
+	char dir[PATH_MAX];
+	int fd = -1;
+
+	if (snprintf(temporary, PATH_MAX, "%s.%06x", path, number) < PATH_MAX &&
+	    access(temporary, F_OK) != 0 && errno == ENOENT && access("/proc/self/fd", X_OK) == 0 &&
+	    fsdir_parent(temporary, dir) == 0)
+		fd = open(dir, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+	return fd >= 0 ? fdopen(fd, "w") : fsdir_new_file(path, temporary, err);
+}
+
+/* Returns 0, or -1 and sets errno. */
+static int link_if_unnamed(int fd, const char *name)
+{
+	char self[32];
+
+	if ((fcntl(fd, F_GETFL) & O_TMPFILE) != O_TMPFILE)
+		return 0;
+	(void)snprintf(self, sizeof(self), "/proc/self/fd/%d", fd);
+	return linkat(AT_FDCWD, self, AT_FDCWD, name, AT_SYMLINK_FOLLOW);
+}
+
 int fsdir_finish_file(FILE *f, const char *temporary, const char *path, int rc, struct rfs_err *err)
 {
 	errno = EIO;
 	if (rc == 0 && (fflush(f) != 0 || ferror(f) != 0 || fsync(fileno(f)) != 0 ||
-	                rename(temporary, path) != 0))
+	                link_if_unnamed(fileno(f), temporary) != 0 || rename(temporary, path) != 0))
 		rc = rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
 	if (rc != 0)
 		(void)unlink(temporary);

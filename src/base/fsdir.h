@@ -28,6 +28,9 @@ int fsdir_sync_parent(const char *path, struct rfs_err *err);
 
 /* Create a temporary file next to `path`, with mode 0600. Returns NULL after an error. */
 FILE *fsdir_new_file(const char *path, char temporary[PATH_MAX], struct rfs_err *err);
+/* The same, but a killed process leaves nothing behind: if the file system allows that, the file gets the name
+ * `temporary` only in fsdir_finish_file(). */
+FILE *fsdir_new_unnamed(const char *path, char temporary[PATH_MAX], struct rfs_err *err);
 /* Finish a file from fsdir_new_file(): sync it, rename it to `path`, and close it. If `rc` is an
  * error, delete the file instead and return `rc`. */
 int fsdir_finish_file(FILE *f, const char *temporary, const char *path, int rc,

@@ -3,7 +3,6 @@
 #include "archive.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -12,14 +11,12 @@
 #include "../../model/acl.h"
 #include "../../model/etcd.h"
 #include "../../model/file_step.h"
-#include "../../base/clock.h"
 #include "../../base/mem.h"
 #include "../keys/failure.h"
 #include "../keys/list_dir.h"
+#include "../keys/staging.h"
 #include "../keys/value.h"
 #include "../keys/xattrs.h"
-
-#define TEMPORARY_BYTES 32u /* enough for the name of a temporary file */
 
 /* A file that is stored after all others: see enum archive_key_kind. */
 struct postponed {
@@ -114,40 +111,15 @@ static int find_place(struct importing *im, struct place *p)
 	return 0;
 }
 
-static int create_at(struct importing *im, struct fs_op op, struct place p)
-{
-	if (op.kind == FS_OP_LINK) {
-		op.entry.parent = p.parent;
-		op.entry.name = p.name;
-	} else {
-		op.create.parent = p.parent;
-		op.create.name = p.name;
-	}
-	return change(im, &op);
-}
-
 /* Run `op`, a MKNOD or a LINK, at `p`. An existing file is replaced in one step, but no directory.
  * im->result then describes the new file. */
 static int create_or_replace(struct importing *im, const struct fs_op *op, struct place p)
 {
-	char name[TEMPORARY_BYTES];
-	struct fs_op move = {.kind = FS_OP_RENAME, .entry = {p.parent, {name}, p.parent, p.name}};
-	int rc = create_at(im, *op, p);
+	const struct fs_op create = ctl_with_name(*op, p.parent, p.name),
+	                   move = {FS_OP_RENAME, .entry = {.new_parent = p.parent, p.name}};
+	const int rc = change(im, &create);
 
-	if (rc != -EEXIST)
-		return rc;
-	(void)snprintf(name, sizeof(name), ".raftctl-%016" PRIx64, clock_random_u64());
-	move.entry.name = fs_str_of(name);
-	rc = create_at(im, *op, (struct place){p.parent, move.entry.name});
-	if (rc != 0)
-		return rc;
-	rc = change(im, &move);
-	/* The temporary name also remains if both names were the same file already. */
-	if (rc != 0 || im->result.attr.nlink > 1)
-		(void)ctl_ask(im->ctl,
-		              &(struct fs_op){FS_OP_UNLINK, .entry = {p.parent, move.entry.name}},
-		              NULL);
-	return rc;
+	return rc == -EEXIST ? ctl_create_and_rename(im->ctl, *op, move, &im->result) : rc;
 }
 
 /* ---- attributes ---- */
@@ -302,7 +274,7 @@ static int import_regular(struct importing *im, struct archive_entry *e, struct 
 	if (rc != 0 && rc != -ENOENT)
 		return rc;
 	if (rc != 0 || !S_ISREG(old.mode) || old.nlink > 1 ||
-	    im->x->key.len + TEMPORARY_BYTES > FS_PATH_BYTES_MAX)
+	    im->x->key.len + STAGING_NAME_BYTES > FS_PATH_BYTES_MAX)
 		return create_regular(im, e, p, fd);
 	rc = ctl_value_store_fd(im->ctl, &(struct ctl_put){.key = archive_key(im->x)}, fd,
 	                        &im->result, &im->err);

@@ -46,11 +46,12 @@ static int open_output(struct backup_output *o, struct rfs_err *err)
 
 	o->chunks = o->bytes = 0;
 	o->age_err = (struct rfs_err){0};
-	o->file = strcmp(o->path, "-") == 0 ? stdout : fsdir_new_file(partial, o->temporary, err);
+	o->file =
+	        strcmp(o->path, "-") == 0 ? stdout : fsdir_new_unnamed(partial, o->temporary, err);
 	free(partial);
 	if (o->file == NULL && err->code == -ENAMETOOLONG) {
 		*err = (struct rfs_err){0};
-		o->file = fsdir_new_file(o->path, o->temporary, err);
+		o->file = fsdir_new_unnamed(o->path, o->temporary, err);
 	}
 	if (o->file == NULL)
 		return rfs_err_set(err, err->code, "%s: %s", o->path, rfs_strerror(err->code));
@@ -119,7 +120,7 @@ static int read_back(struct backup_output *o, struct rfs_err *err)
 	/* Drop the cached pages, so that the check reads what is really on the disk. */
 	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
 	plain = o->key != 0 ? age_decrypt(o->key, fd, true, &o->age_err)
-	                    : fopen(o->temporary, "re");
+	                    : fdopen(fcntl(fd, F_DUPFD_CLOEXEC, 0), "r");
 	if (plain == NULL)
 		rc = output_failed(o, err);
 	else if (backup_is_newer(&o->info))

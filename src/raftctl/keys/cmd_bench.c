@@ -7,7 +7,10 @@
 #include "../../base/clock.h"
 #include "../../base/log.h"
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
+#include "../../model/etcd.h"
 #include "../../model/when.h"
+#include "../core/offer.h"
 #include "../core/output.h"
 #include "../../client/uv/client_uv.h"
 #include "../../client/uv/local_source.h"
@@ -41,6 +44,10 @@ struct bench {
 	char dir[32];
 	uint8_t *random_bytes; /* random data for the values, so that they cannot be compressed */
 	uint64_t *inos;        /* of the keys */
+	/* The first `connections` of these send the load. The session of each owns FS_OWNED_MAX keys, so that they
+	 * vanish if raftctl is killed. */
+	struct client *clients[CONNECTIONS_MAX];
+	uint64_t n_clients;
 	struct worker *workers;
 	uint64_t running; /* workers with a request */
 	uint64_t filled;  /* keys that were created or are being created */
@@ -61,6 +68,7 @@ static void send_request(struct worker *w, enum fs_op_kind kind, client_cb done)
 	struct bench *b = w->bench;
 	const uint8_t *value = b->random_bytes + random_below(FS_WRITE_BYTES_MAX);
 	struct fs_op op = {.kind = kind};
+	struct client *client = w->client;
 	struct client_req *req;
 	char path[64];
 
@@ -78,7 +86,11 @@ static void send_request(struct worker *w, enum fs_op_kind kind, client_cb done)
 		                    .lock_owner = (uint64_t)(w - b->workers)};
 	w->locking = kind == FS_OP_LOCK;
 	b->running++;
-	req = client_submit(w->client, &op, b->ctl->timeout_ms, done, w);
+	if (b->end_ns == 0 && w->key / FS_OWNED_MAX < b->n_clients) { /* creates the key */
+		client = b->clients[w->key / FS_OWNED_MAX];
+		op.flags = FS_F_OWNED;
+	}
+	req = client_submit(client, &op, b->ctl->timeout_ms, done, w);
 	if (kind != FS_OP_GET)
 		client_set_source(req, local_source_of_raftctl());
 }
@@ -96,6 +108,26 @@ static bool count_end(struct bench *b, const struct fs_result *r)
 }
 
 /* ---- creating the keys ---- */
+
+/* A directory that etcd's API has created vanishes with its last key. So create the first key in that way. After an
+ * error, FS_OP_PUT creates an ordinary directory, or fails too. */
+static void create_dir(struct bench *b)
+{
+	char *key = mem_printf("%s/0", b->dir);
+	struct fs_op op = {.kind = FS_OP_ETCD_CHANGE};
+	struct ctl_call create = {0};
+	struct buf steps = {0};
+
+	etcd_step_put(&steps, &(struct etcd_step){ETCD_PUT, .range.key = fs_str_of(key)});
+	op.etcd.steps = steps.data;
+	op.etcd.steps_len = (uint32_t)steps.len;
+	ctl_start(b->ctl, &create, &op);
+	op = (struct fs_op){FS_OP_PUT, FS_F_OWNED, .put.path = fs_str_of(key)};
+	(void)ctl_ask(b->ctl, &op, NULL);
+	ctl_call_end(&create);
+	buf_free(&steps);
+	free(key);
+}
 
 static void on_filled(void *ctx, const struct fs_result *r);
 
@@ -208,14 +240,14 @@ static void print_result(struct bench *b, double seconds)
 		             us[n / 2], us[n * 9 / 10], us[n * 99 / 100], us[n * 999 / 1000]);
 }
 
-static int measure(struct bench *b, struct client *const *clients)
+static int measure(struct bench *b)
 {
 	uint64_t n = b->concurrency > FILL_WORKERS ? b->concurrency : FILL_WORKERS, began_ns;
 
 	b->workers = mem_calloc(n, sizeof(*b->workers));
 	for (uint64_t i = 0; i < n; i++) {
 		/* NOLINTNEXTLINE(clang-analyzer-core.DivideZero): the minimum is 1 */
-		b->workers[i] = (struct worker){.bench = b, .client = clients[i % b->connections]};
+		b->workers[i] = (struct worker){b, .client = b->clients[i % b->connections]};
 		fill_next_key(&b->workers[i]);
 	}
 	wait_for_workers(b, "keys created", &b->filled);
@@ -283,20 +315,21 @@ static int parse_options(struct ctl *ctl, struct bench *b)
 
 static void on_connection_closed(void *ctx)
 {
-	((struct bench *)ctx)->connections--;
+	((struct bench *)ctx)->n_clients--;
 }
 
 static int connect_and_measure(struct bench *b)
 {
-	struct client *clients[CONNECTIONS_MAX];
+	const uint64_t n_owners = min_u64((b->keys - 1) / FS_OWNED_MAX + 1, CONNECTIONS_MAX);
 	int status;
 
-	for (uint64_t i = 0; i < b->connections; i++)
-		clients[i] = client_new(b->ctl->loop, client_get_opts(b->ctl->client));
-	status = measure(b, clients);
-	for (uint64_t i = 0; i < b->connections; i++)
-		client_close(clients[i], on_connection_closed, b);
-	while (b->connections > 0)
+	create_dir(b);
+	while (b->n_clients < max_u64(b->connections, n_owners))
+		b->clients[b->n_clients++] = client_new(b->ctl->loop, client_get_opts(b->ctl->client));
+	status = measure(b);
+	for (uint64_t i = 0; i < b->n_clients; i++)
+		client_close(b->clients[i], on_connection_closed, b);
+	while (b->n_clients > 0)
 		ctl_turn(b->ctl, 100);
 	return status;
 }
@@ -310,9 +343,10 @@ static int remove_keys(struct bench *b)
 	rc = ctl_ask(b->ctl, &op, NULL);
 	if (rc == 0 || rc == -ENOENT || (rc == -EACCES && b->inos[0] == 0)) /* no key was created */
 		return CTL_DONE;
-	return ctl_error(b->ctl, ctl_exit_of(rc),
-	                 "cannot remove the keys: %s. Later, run 'raftctl delete --recursive %s'",
-	                 rfs_strerror(rc), b->dir);
+	return ctl_offer(b->ctl, ctl_exit_of(rc),
+	                 SHELL_LINE("raftctl", "delete", "--recursive", b->dir).text,
+	                 "cannot remove the keys: %s. If they are still there later, run",
+	                 rfs_strerror(rc));
 }
 
 static int bench_run(struct ctl *ctl)
@@ -370,7 +404,7 @@ static const char details[] =
         "append adds bytes to files. lock takes a lock and releases it, as one operation.\n"
         "\n"
         "The command creates its keys in a new directory bench-XXXXXXXXXXXX, and removes it at\n"
-        "the end, also after Ctrl-C. Other clients are slower while it runs.\n"
+        "the end, even if it is killed. Other clients are slower while it runs.\n"
         "\n"
         "Exit codes: 0 done; 1 some operations failed; 2 wrong usage or configuration; 3 no\n"
         "answer from a majority in time; 4 permission denied.\n";

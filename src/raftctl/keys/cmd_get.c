@@ -27,7 +27,7 @@ static int write_file(struct ctl *ctl, const struct ctl_value *v, const char *fi
 	struct stat old;
 	bool there = stat(file, &old) == 0, replace = !there || S_ISREG(old.st_mode);
 	mode_t mask = umask(0);
-	FILE *f = replace ? fsdir_new_file(file, temporary, err) : fopen(file, "we");
+	FILE *f = replace ? fsdir_new_unnamed(file, temporary, err) : fopen(file, "we");
 	int rc;
 
 	(void)umask(mask);

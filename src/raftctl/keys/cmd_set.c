@@ -4,11 +4,11 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../core/offer.h"
 #include "call.h"
 #include "condition.h"
 #include "take_key.h"
 #include "value.h"
-#include "../core/shell_words.h"
 
 static int store_file(struct ctl *ctl, const struct ctl_put *put, const char *file,
                       struct fs_result *result, struct rfs_err *err)
@@ -42,10 +42,10 @@ static int check_source(const struct ctl *ctl, const char *key, const char *valu
 		                 "--file FILE",
 		                 key);
 	if (value != NULL && strlen(value) > FS_WRITE_BYTES_MAX)
-		return ctl_error(ctl, CTL_USAGE,
-		                 "%s: the value is too long for the command line. Use: raftctl set "
-		                 "%s --file FILE",
-		                 key, words_quote_key(key).text);
+		return ctl_offer(
+		        ctl, CTL_USAGE,
+		        SHELL_LINE("raftctl", "set", shell_key(key).text, "--file", "FILE").text,
+		        "%s: the value is too long for the command line. Use", key);
 	return CTL_DONE;
 }
 
@@ -113,7 +113,7 @@ static const char details[] =
         "USER and GROUP are numbers, or names on this host.\n"
         "\n"
         "Readers see the old value or the new one, never a part of it. A value of more than 1\n"
-        "MiB is written to a temporary key first and then renamed. The key keeps its attributes,\n"
+        "MiB goes into a new file, which then replaces the old one. The key keeps its attributes,\n"
         "ACL, time to live and owner, but other hard links and locks stay with the old value.\n"
         "\n"
         "The version of a key is the log index of its last change. These commands show it:\n"

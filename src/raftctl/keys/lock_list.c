@@ -17,7 +17,8 @@ static int read_page(struct ctl *ctl, struct fs_op *op, struct reader *page)
 {
 	const int rc = ctl_ask_data(ctl, op, page);
 
-	if (rc != 0 || op->flags != 0 || client_protocol_version(ctl->client) < FS_VERSION_0_3)
+	if (rc != 0 || op->flags != 0 || ctl->client == NULL ||
+	    client_protocol_version(ctl->client) < FS_VERSION_0_3)
 		return rc;
 	op->flags = FS_F_EACH;
 	return ctl_ask_data(ctl, op, page);

@@ -1,11 +1,10 @@
 /* Read and write values of any size. One operation carries at most 1 MiB. Larger values are read
- * in pieces that must have the same version. They are written to a temporary key, which is then
- * renamed, so that readers never see an incomplete value. Holes in files are kept. */
+ * in pieces that must have the same version. They are written to a file without a name, which
+ * then replaces the key, so that readers never see an incomplete value. Holes in files are kept. */
 #include "value.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -16,19 +15,20 @@
 #include "../../base/minmax.h"
 #include "../../model/modes.h"
 #include "list_dir.h"
+#include "staging.h"
 #include "xattrs.h"
 
 #define SPARSE_BYTES_MIN 65536 /* smaller files are stored without looking for holes */
-#define DISCARD_MS       1000u /* timeout for deleting a temporary file in the cluster */
 
 /* tmpfile(3) ignores TMPDIR. */
 FILE *ctl_temporary_file(void)
 {
-	const char *dir = getenv("TMPDIR");
-	char *path = mem_printf("%s/raftctl-XXXXXX", dir != NULL && dir[0] != '\0' ? dir : "/tmp");
-	const int fd = mkostemp(path, O_CLOEXEC);
+	const char *given = getenv("TMPDIR");
+	const char *dir = given != NULL && given[0] != '\0' ? given : "/tmp";
+	char *path = mem_printf("%s/raftctl-XXXXXX", dir);
+	int fd = open(dir, O_TMPFILE | O_EXCL | O_RDWR | O_CLOEXEC, 0600);
 
-	if (fd >= 0)
+	if (fd < 0 && (fd = mkostemp(path, O_CLOEXEC)) >= 0)
 		(void)unlink(path);
 	free(path);
 	return fd >= 0 ? fdopen(fd, "w+") : NULL;
@@ -396,68 +396,100 @@ static int inherit_from_key(struct ctl *ctl, const struct ctl_put *put, const st
 	return is_removed && rc == -ESTALE ? 0 : rc;
 }
 
-/* Write a value to the file `temporary`, then rename it to the key. `next_bytes` has the first `n`
- * bytes of the value, and `fd` has the rest. */
-static int write_and_rename(struct ctl *ctl, const struct ctl_put *put, const char *temporary,
-                            int fd, size_t n, struct fs_result *result, struct rfs_err *err)
+/* Find the directory `path`. If it is missing, create it with `modes`, as FS_OP_PUT does. If `modes` is NULL,
+ * find the nearest directory above it instead. */
+static int find_dir(struct ctl *ctl, struct fs_str path, const struct fs_modes *modes,
+                    struct fs_attr *dir)
 {
-	struct ctl_modes modes = put->modes;
-	const char *key = put->key, *slash = strrchr(key, '/');
-	struct fs_op rename = {.kind = FS_OP_RENAME,
-	                       .entry = {.name = fs_str_of(basename(temporary)),
-	                                 .new_name = fs_str_of(basename(key))}};
-	struct fs_attr old, dir;
-	uint64_t ino;
-	int rc = look_at_old(ctl, key, &old);
+	struct fs_op mkdir = {FS_OP_MKNOD, FS_F_EXCL | FS_F_ACL,
+	                      .create = {.uid = geteuid(), .gid = getegid()}};
+	int rc = ctl_resolve(ctl, path.p, path.len, dir);
+
+	if (rc != -ENOENT || path.len == 0 ||
+	    (rc = find_dir(ctl, fs_path_parent(path), modes, dir)) != 0 || modes == NULL)
+		return rc;
+	mkdir = ctl_with_name(mkdir, dir->ino, fs_path_last_name(path));
+	mkdir.create.mode = S_IFDIR | (modes->dir_mode != 0 ? modes->dir_mode : 0755);
+	mkdir.create.umask = modes->umask & ~(uint32_t)(S_IWUSR | S_IXUSR);
+	rc = ctl_ask(ctl, &mkdir, NULL);
+	return rc == 0 || rc == -EEXIST ? ctl_resolve(ctl, path.p, path.len, dir) : rc;
+}
+
+/* Create a file without a name, with the rights that FS_OP_PUT would give a new key. */
+static int create_nameless(struct ctl *ctl, const struct ctl_put *put, uint64_t *ino)
+{
+	const struct fs_modes *more = &put->modes.more;
+	const uint32_t mode = S_IFREG | (put->modes.new_file != 0 ? put->modes.new_file : 0644);
+	struct fs_op op = {FS_OP_MKNOD, FS_F_TMPFILE | FS_F_ACL,
+	                   .create = {.mode = mode, geteuid(), getegid(), more->umask}};
+	struct fs_result made;
+	struct fs_attr dir;
+	int rc = find_dir(ctl, fs_path_parent(fs_str_of(put->key)), NULL, &dir);
 
 	if (rc != 0)
 		return rc;
-	/* Until the new file has the rights of the old one, nobody else may open it. */
-	if (old.mode != 0) {
-		modes.new_file = 0600;
-		modes.more.mode &= 0600;
-	}
-	rc = ctl_change(ctl, ctl_put_op(temporary, &modes, next_bytes, n), NULL, result);
-	ino = result->attr.ino;
+	op.create.parent = dir.ino;
+	if ((rc = ctl_ask(ctl, &op, &made)) != 0)
+		return rc;
+	*ino = made.attr.ino;
+	op = (struct fs_op){FS_OP_SETATTR, .ino = *ino,
+	                    .attr = {more->mode, more->uid, more->gid, more->valid}};
+	return more->valid != 0 ? ctl_ask(ctl, &op, NULL) : 0;
+}
+
+/* Write a value to the new file *ino, which then replaces the key. `next_bytes` has the first `n`
+ * bytes of the value, and `fd` has the rest. */
+static int write_and_rename(struct ctl *ctl, const struct ctl_put *put, uint64_t *ino, int fd,
+                            size_t n, struct fs_result *result, struct rfs_err *err)
+{
+	struct fs_op rename = {FS_OP_RENAME, .entry.new_name = fs_str_of(basename(put->key))},
+	             first = {FS_OP_WRITE, .write = {0, next_bytes, (uint32_t)n}};
+	struct fs_attr old, dir;
+	uint64_t session;
+	int rc = look_at_old(ctl, put->key, &old);
+
 	if (rc == 0)
-		rc = result->has_attr ? ctl_value_write_fd(ctl, ino, n, fd, err) : -EIO;
+		rc = create_nameless(ctl, put, ino);
+	session = client_session(ctl->client);
+	first.ino = *ino;
+	if (rc == 0 && n > 0)
+		rc = ctl_ask(ctl, &first, NULL);
 	if (rc == 0)
-		rc = inherit_from_key(ctl, put, &old, ino, &rename, err);
+		rc = ctl_value_write_fd(ctl, *ino, n, fd, err);
 	if (rc == 0)
-		rc = ctl_resolve(ctl, key, slash != NULL ? (size_t)(slash - key) : 0, &dir);
+		rc = inherit_from_key(ctl, put, &old, *ino, &rename, err);
+	if (rc == 0)
+		rc = find_dir(ctl, fs_path_parent(fs_str_of(put->key)), &put->modes.more, &dir);
 	if (rc == -EINTR)
 		return rfs_err_set(err, -EINTR, "interrupted; nothing was stored");
-	/* It is unknown whether the temporary file has changed, but `key` has certainly not. */
-	if (rc == RFS_EUNKNOWN || rc == RFS_ESESSION)
+	/* The new file may have changed, or has ended with its session. But the key has certainly not changed. */
+	if (rc == RFS_EUNKNOWN || rc == RFS_ESESSION || session != client_session(ctl->client))
 		return RFS_ENOQUORUM;
 	if (rc != 0)
 		return rc;
-	rename.entry.parent = rename.entry.new_parent = dir.ino;
-	return ctl_change(ctl, rename, put->only_if, result);
+	rename.entry.new_parent = dir.ino;
+	if (put->only_if != NULL && put->only_if->is_set) {
+		rename.flags |= FS_F_IF_VERSION;
+		rename.version = put->only_if->version;
+	}
+	return ctl_create_and_rename(ctl, (struct fs_op){FS_OP_LINK, FS_F_TMPFILE, .ino = *ino},
+	                             rename, result);
 }
 
-/* Store a large value through a temporary file next to the key, with a unique name. */
+/* Store a large value. If raftctl is killed, the nodes free the new file when the session ends. */
 static int upload(struct ctl *ctl, const struct ctl_put *put, int fd, size_t n,
                   struct fs_result *result, struct rfs_err *err)
 {
-	char *temporary =
-	        mem_printf("%.*s.raftctl-%016" PRIx64, (int)(basename(put->key) - put->key),
-	                   put->key, clock_random_u64());
-	const struct fs_op discard = {.kind = FS_OP_DELETE, .path = fs_str_of(temporary)};
-	bool caught = ctl_catch_interrupts(ctl); /* delete the temporary file also after Ctrl-C */
-	int rc = write_and_rename(ctl, put, temporary, fd, n, result, err);
+	bool caught = ctl_catch_interrupts(ctl);
+	uint64_t ino = 0;
+	int rc = write_and_rename(ctl, put, &ino, fd, n, result, err);
 
-	if (rc != 0 && rc != RFS_EUNKNOWN && rc != RFS_ESESSION) {
-		uint64_t timeout_ms = ctl->timeout_ms;
-
+	if (rc != 0 && ctl_exit_of(rc) != CTL_NO_ANSWER) {
 		ctl_forget_interrupt();
-		ctl->timeout_ms = timeout_ms < DISCARD_MS ? timeout_ms : DISCARD_MS;
-		(void)ctl_ask(ctl, &discard, NULL);
-		ctl->timeout_ms = timeout_ms;
+		ctl_unstage(ctl, ino);
 	}
 	if (caught)
 		ctl_release_interrupts(ctl);
-	free(temporary);
 	return rc;
 }
 

@@ -7,6 +7,7 @@ import signal
 import subprocess
 import time
 from pathlib import Path
+from contextlib import suppress
 
 from backup_tools import backdate, ctl, fake_age, metrics, new_key, report, status
 from commands import says
@@ -59,6 +60,14 @@ def check_killed_extract(env, newest, key):
     wait_for(lambda: not os.listdir(scratch), 10, "the plain text to be removed")
 
 
+def read_unnamed(pid, directory):
+    for fd in Path(f"/proc/{pid}/fd").iterdir():
+        with suppress(FileNotFoundError):
+            if os.readlink(fd).startswith(f"{directory}/#") and fd.stat().st_size > 100_000:
+                return fd.read_bytes()
+    return None
+
+
 def check_failures(env, a, b, directory, port):
     """Failed backups delete nothing, leave nothing, and are reported."""
     before = sorted(os.listdir(directory))
@@ -71,12 +80,14 @@ def check_failures(env, a, b, directory, port):
 
     stalls = fake_age(env, '(head -c 500000; sleep 60) | $AGE "$@"')
     proc = Proc("backup", [program("raftctl"), "backups", "now", "--data-dir", a.data], env.dir / "job.log", stalls)
-    partial = wait_for(lambda: [path for path in directory.glob("*.partial.*") if path.stat().st_size > 100_000], 20, "a part of the file")
+    text = wait_for(lambda: read_unnamed(proc.pid, directory), 20, "a part of the file")
     equal(report(b, 1)["error"], None, "the error of a running backup")
     os.killpg(proc.pid, signal.SIGKILL)
     proc.wait(10)
     says(report(b, 1)["error"], "killed")
-    check(b"RFSC" not in partial[0].read_bytes(), "the unfinished backup has plain text")
+    check(b"RFSC" not in text, "the unfinished backup has plain text")
+    equal(sorted(os.listdir(directory)), before, "the files after a killed backup")
+    (directory / (max(before) + ".partial.123456")).write_bytes(text)  # as on a file system without O_TMPFILE
     check(".partial." not in a.ctl("check", "latest", "--identity", env.dir / "key"), "the unfinished backup counts as the latest")
 
 
