@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <xxhash.h>
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
@@ -15,6 +16,7 @@
 #include "../../model/etcd.h"
 #include "../../model/op_table.h"
 #include "../../model/txn.h"
+#include "../../store/past.h"
 #include "../../store/places.h"
 
 #define SAMPLE_S 60u
@@ -81,6 +83,9 @@ struct budget {
 	        jobs[OTHER_SLOTS];
 	struct account dir_guests[OTHER_SLOTS], rewriting_guests[OTHER_SLOTS];
 	struct account file_guests[OTHER_SLOTS], all_guests[OTHER_SLOTS];
+	/* The applied index at the time when a command last changed what may be a directory, without getting a point after
+	 * that change. 0: a point has followed. */
+	uint64_t dir_changed_at;
 	/* An undo log: the old values of the accounts that were charged since the last budget_settle(). That function
 	 * restores them if Raft has refused the proposal. */
 	struct saved_account *saved;
@@ -349,6 +354,31 @@ static enum past_keep choose_keep(struct budget *b, struct store *s,
 	return most == PAST_KEEP_CHANGE && !is_early ? PAST_KEEP_VERSIONS : most;
 }
 
+/* A file that vanishes changes its directory, which then no longer shows the command that has created it or set its
+ * attributes. That command could not be undone, so the tree is kept first. This costs one point for each such change. */
+static enum past_keep keep_directory(struct budget *b, const struct store *s,
+                                     const struct fs_op *op)
+{
+	const uint64_t n = b->dir_changed_at != 0 ? store_past_status(s).n_points : 0;
+	struct store_point p;
+
+	if (n == 0 || (op->kind != FS_OP_REMOVE_EXPIRED && op->kind != FS_OP_REMOVE_OWNED &&
+	               op->kind != FS_OP_SESSION_EXPIRE && op->kind != FS_OP_SESSION_CLOSE &&
+	               op->kind != FS_OP_ETCD_REVOKE))
+		return PAST_KEEP_NOTHING;
+	for (size_t i = n - 1; store_get_point(s, i, &p); i++)
+		if (p.index > b->dir_changed_at)
+			b->dir_changed_at = 0;
+	return b->dir_changed_at != 0 ? PAST_KEEP_VERSIONS : PAST_KEEP_NOTHING;
+}
+
+static bool may_change_directory(const struct fs_op *op)
+{
+	return op->kind == FS_OP_SETATTR || op->kind == FS_OP_SETXATTR ||
+	       op->kind == FS_OP_REMOVEXATTR || op->kind == FS_OP_RENAME ||
+	       op->kind == FS_OP_IMPORT || (op->kind == FS_OP_MKNOD && S_ISDIR(op->create.mode));
+}
+
 struct point_policy budget_choose(struct budget *b, struct store *s,
                                   const struct store_origin *origin, uint64_t session,
                                   const struct fs_op *op, uint64_t now_ns)
@@ -357,10 +387,13 @@ struct point_policy budget_choose(struct budget *b, struct store *s,
 	struct charge c = {
 	        open_account(b, b->jobs, &of_job, key_of_job(origin, session, author), now_ns),
 	        .author = author};
+	const enum past_keep keep =
+	        edits_files(op) ? choose_keep(b, s, origin, op, &c) : keep_directory(b, s, op);
 
-	return (struct point_policy){
-	        edits_files(op) ? choose_keep(b, s, origin, op, &c) : PAST_KEEP_NOTHING, SAMPLE_S,
-	        past_owner_of(author, hash_number(c.job->key, c.job->note))};
+	if (keep == PAST_KEEP_VERSIONS && origin->source.job != 0 && may_change_directory(op))
+		b->dir_changed_at = store_applied(s).index;
+	return (struct point_policy){keep, SAMPLE_S,
+	                             past_owner_of(author, hash_number(c.job->key, c.job->note))};
 }
 
 void budget_settle(struct budget *b, bool is_in_log)
