@@ -3,7 +3,7 @@
  *   core/      what every command needs: the command line, the connection, the output
  *   process/   starts and supervises other programs
  *   keys/      reads and changes keys
- *   plan/      shows the risks of a change to many files, and asks
+ *   plan/      compares two trees, shows the risks of the change, and asks
  *   past/      the history: log, diff, undo and snapshots
  *   admin/     members, the leader, tokens, certificates and cluster files
  *   rights/    who may read and write where: rules and groups

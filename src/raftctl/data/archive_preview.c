@@ -19,7 +19,9 @@ struct affected {
 
 struct archive_preview {
 	struct copying *x;
-	struct affected replaced, changed_dirs;
+	/* Only the files that exist and will change. Each whole key is one name below the root, because an import removes
+	 * and moves nothing, and its tree can be too deep for the stack. */
+	struct trees trees;
 	struct pipeline lookups;
 	struct asked_file {
 		struct archive_preview *preview;
@@ -45,27 +47,35 @@ static bool is_same_file(const struct fs_attr *old, const struct stat *st)
 	       old->size == (uint64_t)st->st_size;
 }
 
+static void add_both(struct trees *t, const struct asked_file *f, const struct fs_attr *old)
+{
+	const struct fs_attr attr = {
+	        .mode = f->st.st_mode, .uid = f->st.st_uid, .gid = f->st.st_gid};
+	const enum tree_likeness likeness =
+	        trees_compare_files(old, &attr, is_same_file(old, &f->st));
+	/* The import writes equal files too. It keeps the inode of a small file with one name. */
+	const bool replaces = S_ISREG(old->mode) && (old->nlink > 1 || f->st.st_nlink > 1 ||
+	                                             f->st.st_size >= FS_WRITE_BYTES_MAX);
+	struct tree_file *wanted;
+
+	if (S_ISDIR(old->mode) != S_ISDIR(attr.mode) || (likeness == TREE_SAME && !replaces))
+		return;
+	trees_add(t, t->present.root, fs_str_of(f->key), old, false)->file->is_spared = false;
+	wanted = trees_add(t, t->wanted.root, fs_str_of(f->key), &attr, false)->file;
+	wanted->replaces = replaces;
+	trees_set_likeness(wanted, likeness);
+}
+
 /* Handle the answer to a lookup. Errors such as EACCES are ignored here, because the import will report
  * them. */
 static int compare_with_old(void *asked_file, struct ctl_call *call)
 {
 	const struct asked_file *f = asked_file;
-	const struct fs_attr *old = &call->result.attr;
-	const struct stat *st = &f->st;
-	const bool differs =
-	        old->mode != st->st_mode || old->uid != st->st_uid || old->gid != st->st_gid;
 	const int rc = call->result.err;
 
-	if (rc != 0)
-		return ctl_exit_of(rc) == CTL_NO_ANSWER || rc == -EINTR ? rc : 0;
-	if (!S_ISDIR(old->mode) && !S_ISDIR(st->st_mode) && (differs || !is_same_file(old, st)))
-		note_affected(&f->preview->replaced, f->key);
-	else if (S_ISDIR(old->mode) && S_ISDIR(st->st_mode) && differs)
-		note_affected(&f->preview->changed_dirs, f->key);
-	if (!S_ISDIR(old->mode) && !S_ISDIR(st->st_mode))
-		plan_add(&f->preview->x->plan, f->key, old,
-		         PLAN_TAKES_NAME | (is_same_file(old, st) ? 0 : PLAN_ENDS_CONTENTS));
-	return 0;
+	if (rc == 0)
+		add_both(&f->preview->trees, f, &call->result.attr);
+	return ctl_exit_of(rc) == CTL_NO_ANSWER || rc == -EINTR ? rc : 0;
 }
 
 static int check_lookups(struct archive_preview *p, int rc)
@@ -85,23 +95,30 @@ int archive_preview_add(struct archive_preview *p, struct archive_entry *e,
 
 int archive_preview_confirm(struct archive_preview *p)
 {
-	const struct affected *files = &p->replaced, *dirs = &p->changed_dirs;
+	struct affected files = {0}, dirs = {0};
 	int status = check_lookups(p, pipeline_drain(&p->lookups));
 	struct buf text = {0};
 
 	if (status != CTL_DONE)
 		return status;
-	if (files->n > 0)
-		buf_printf(&text, "replaces %" PRIu64 " existing %s (%s)", files->n,
-		           files->n == 1 ? "file" : "files", (const char *)files->keys.data);
-	if (dirs->n > 0)
+	trees_pair(&p->trees);
+	trees_list_steps(&p->trees);
+	plan_take_steps(&p->x->plan, &p->trees);
+	TREES_EACH_CHILD (name, p->trees.wanted.root)
+		if (name->file->likeness != TREE_SAME)
+			note_affected(trees_is_dir(name) ? &dirs : &files, name->key);
+	if (files.n > 0)
+		buf_printf(&text, "replaces %" PRIu64 " existing %s (%s)", files.n,
+		           files.n == 1 ? "file" : "files", (const char *)files.keys.data);
+	if (dirs.n > 0)
 		buf_printf(&text, "%schanges the mode or owner of %" PRIu64 " existing %s (%s)",
-		           files->n > 0 ? ", and " : "", dirs->n,
-		           dirs->n == 1 ? "directory" : "directories",
-		           (const char *)dirs->keys.data);
+		           files.n > 0 ? ", and " : "", dirs.n,
+		           dirs.n == 1 ? "directory" : "directories", (const char *)dirs.keys.data);
 	if (text.len > 0)
 		plan_warn(&p->x->plan, "the import %s", (const char *)text.data);
 	buf_free(&text);
+	buf_free(&files.keys);
+	buf_free(&dirs.keys);
 	status = plan_show(&p->x->plan);
 	return status == CTL_DONE ? plan_confirm(&p->x->plan, false) : status;
 }
@@ -111,6 +128,8 @@ struct archive_preview *archive_preview_new(struct copying *x)
 	struct archive_preview *p = mem_zalloc(sizeof(*p));
 
 	p->x = x;
+	p->x->plan.is_own_lock = plan_is_lock_of_caller;
+	trees_begin(&p->trees);
 	p->lookups.ctl = x->ctl;
 	return p;
 }
@@ -120,7 +139,6 @@ void archive_preview_free(struct archive_preview *p)
 	pipeline_cancel(&p->lookups);
 	for (size_t i = 0; i < N_ASKED; i++)
 		free(p->asked[i].key);
-	buf_free(&p->replaced.keys);
-	buf_free(&p->changed_dirs.keys);
+	trees_free(&p->trees);
 	free(p);
 }

@@ -23,17 +23,7 @@ static int ask_cluster(struct deploy *d)
 		        FS_VERSION_0_3);
 	if (rc == 0)
 		rc = ctl_past_status(d->ctl, &d->history);
-	return rc == 0 ? CTL_DONE : deploy_failed(d, d->root, rc);
-}
-
-static uint64_t count_old_files(const struct deploy_name *name, bool only_removed)
-{
-	uint64_t n = name->old.mode != 0 && !S_ISDIR(name->old.mode) && name->kept == NULL &&
-	             (!only_removed || name->action == DEPLOY_REMOVE);
-
-	DEPLOY_EACH_CHILD (child, name)
-		n += count_old_files(child, only_removed);
-	return n;
+	return rc == 0 ? CTL_DONE : deploy_failed(d, d->trees.wanted.root, rc);
 }
 
 /* Set *most to the number of files that --max-remove allows to be removed. The option may give a percentage of `all`
@@ -57,8 +47,7 @@ static bool find_max_remove(const struct deploy *d, uint64_t all, uint64_t *most
 
 static int check_removals(const struct deploy *d, bool is_dry)
 {
-	const uint64_t all = count_old_files(d->top, false),
-	               removed = count_old_files(d->top, true);
+	const uint64_t all = d->x->plan.n_present, removed = d->x->plan.n_removed;
 	uint64_t most;
 
 	if (find_max_remove(d, all, &most) && removed > most)
@@ -75,8 +64,7 @@ static int check_removals(const struct deploy *d, bool is_dry)
 		                 "the tar file is empty, as after an error of tar. To remove all "
 		                 "files in %s/, add --yes",
 		                 d->top->key);
-	plan_warn(&d->x->plan, "this removes %" PRIu64 " of the %" PRIu64 " files in %s/", removed,
-	          all, d->top->key);
+	plan_warn_of_removals(&d->x->plan, d->top->key);
 	return CTL_DONE;
 }
 
@@ -94,7 +82,9 @@ static int deploy_stages(struct deploy *d, int fd)
 		        d->ctl, "--max-remove must be a number of files, or a share such as 20%",
 		        ctl_args_option(&d->ctl->args, "max-remove"));
 	if (status != CTL_DONE || (status = deploy_take_patterns(d)) != CTL_DONE ||
-	    (status = ask_cluster(d)) != CTL_DONE || (status = deploy_read_target(d)) != CTL_DONE ||
+	    (status = ask_cluster(d)) != CTL_DONE || (status = deploy_find_top(d)) != CTL_DONE ||
+	    (status = deploy_choose_readings(d, fd)) != CTL_DONE ||
+	    (status = deploy_read_target(d)) != CTL_DONE ||
 	    (status = deploy_read_source(d, fd)) != CTL_DONE ||
 	    (status = deploy_plan(d)) != CTL_DONE ||
 	    (status = deploy_check_patterns(d)) != CTL_DONE)
@@ -109,7 +99,7 @@ static int deploy_stages(struct deploy *d, int fd)
 	if ((status = check_removals(d, is_dry)) != CTL_DONE ||
 	    (status = plan_show(&d->x->plan)) != CTL_DONE)
 		return status;
-	if (!is_dry && d->n_steps > 0 && (status = plan_confirm(&d->x->plan, false)) == CTL_DONE)
+	if (!is_dry && d->n_changes > 0 && (status = plan_confirm(&d->x->plan, false)) == CTL_DONE)
 		status = deploy_send(d);
 	return status == CTL_DONE ? deploy_report(d, is_dry) : status;
 }
@@ -117,19 +107,23 @@ static int deploy_stages(struct deploy *d, int fd)
 static int deploy_files(struct copying *x)
 {
 	struct deploy d = {x->ctl, x, .source = x->is_tar ? NULL : realpath(x->path, NULL),
-	                   .root = deploy_child(NULL, FS_STR(""))};
+	                   .trees.file_bytes = sizeof(struct deploy_file)};
 	int fd, status = archive_open_source(x, &fd);
 
+	trees_begin(&d.trees);
 	if (status == CTL_DONE) {
 		status = deploy_stages(&d, fd);
 		(void)close(fd);
 	}
-	deploy_free_names(d.root);
+	for (const struct tree_file *f = d.trees.files; f != NULL; f = f->next)
+		buf_free(&deploy_file(f->names)->data);
+	trees_free(&d.trees);
 	own_rights_free(&d.rights);
 	buf_free(&d.excluded);
 	json_decref(d.unmatched);
+	deploy_free_readings(&d);
 	free(d.source);
-	free(d.steps);
+	free(d.changes);
 	plan_free(&x->plan);
 	return status;
 }

@@ -5,7 +5,7 @@
 #include "../../datadir/paths.h"
 #include "../../datadir/scratch.h"
 #include "../core/confirm.h"
-#include "../core/shell_words.h"
+#include "../core/offer.h"
 #include "../data/archive.h"
 #include "../data/merge_plan.h"
 #include "../keys/call.h"
@@ -127,11 +127,13 @@ static int merge_backup(struct ctl *ctl, struct ctl *backup, raft_index common,
 		status = apply_merge_plan(ctl, backup, plan);
 	if (status != CTL_DONE || plan->conflicts.n == 0)
 		return status;
-	return ctl_error(
-	        ctl, CTL_NO,
-	        "all is merged except for the conflicts (%zu), where the cluster's files stay. To "
-	        "get the backup's version of one: raftctl extract %s KEY --to DIR",
-	        plan->conflicts.n, words_quote(ctl->args.operands[0]).text);
+	return ctl_offer(ctl, CTL_NO,
+	                 SHELL_LINE("raftctl", "extract", shell_path(ctl->args.operands[0]).text,
+	                            "KEY", "--to", "DIR")
+	                         .text,
+	                 "all is merged except for %zu conflict%s, where the files of the cluster "
+	                 "stay. To get the version of one from the backup",
+	                 plan->conflicts.n, plan->conflicts.n == 1 ? "" : "s");
 }
 
 int run_merge(struct ctl *ctl)

@@ -1,9 +1,10 @@
-/* `raftctl deploy` (model/deploy.h) describes the cluster's directory and the source in one tree of names:
+/* `raftctl deploy` (model/deploy.h) compares the cluster's directory with the source (plan/trees.h):
  *
  *   patterns.c knows which names are excluded
- *   target.c   adds what the cluster has
- *   source.c   adds what the source has, and keeps the contents that differ
- *   plan.c     decides what happens to each name, and reports the risks to plan/plan.h
+ *   readings.c finds out what the user has meant by a pattern that matches nothing
+ *   target.c   reads the present tree
+ *   source.c   reads the wanted tree, and keeps the contents that differ
+ *   plan.c     chooses the owners, and checks and sorts the steps of the comparison
  *   send.c     sends the contents and the plan
  *   report.c   prints the differences and the result
  *
@@ -11,7 +12,6 @@
 #ifndef RFS_RAFTCTL_DEPLOY_DEPLOY_H
 #define RFS_RAFTCTL_DEPLOY_DEPLOY_H
 
-#include "../../base/hash.h"
 #include "../../model/deploy.h"
 #include "../data/archive.h"
 #include "../keys/own_rights.h"
@@ -22,32 +22,11 @@
 /* The exit code of --dry-run if it finds differences. */
 #define DEPLOY_DIFFERS 5
 
-enum deploy_action {
-	DEPLOY_NOTHING,
-	DEPLOY_CREATE,
-	DEPLOY_REPLACE,
-	DEPLOY_RIGHTS,
-	DEPLOY_REMOVE,
-	DEPLOY_ACTIONS,
-};
-
-struct deploy_name {
-	/* Points back to the deployment, because the callbacks that compare contents receive only this struct. NULL
-	 * until the file's contents were read from the source. */
+/* tree_file.own, for wanted files. */
+struct deploy_file {
+	/* For the callbacks that compare contents. NULL until the contents were read from the source. */
 	struct deploy *deploy;
-	struct deploy_name *parent, *children;
-	char *key;
-	const char *text; /* the last component of `key` */
-	unsigned depth;   /* the number of components in `key` */
-
-	/* The file that the cluster has under this name. Its mode is 0 if there is none. */
-	struct fs_attr old;
-	/* A name at or below this one that the deployment must not remove, or NULL. Such a name is excluded, or belongs
-	 * to a session, or has a time to live (deploy_spares()). */
-	const struct deploy_name *kept;
-
-	/* The mode, uid, gid and size that the file should get. The mode is 0 if the source lacks this name. */
-	struct fs_attr wanted;
+	struct tree_name *present; /* the same name in the cluster, or NULL */
 	/* Whether etcd's API shows the file's key with a leading slash ("/a") or without ("a"). Only some sources
 	 * record this. */
 	enum etcd_spelling spelling;
@@ -56,11 +35,13 @@ struct deploy_name {
 	/* The new contents or link target. The contents are freed if the cluster's file turns out to be equal. */
 	struct buf data;
 	size_t compared; /* how many bytes of `data` were compared with the old file */
-
-	enum deploy_action action;
-	bool has_step; /* this name or one below it is changed */
 	uint64_t staged;
-	UT_hash_handle hh;
+};
+
+/* A name that is changed. One of `old` and `wanted` may be NULL. */
+struct deploy_change {
+	const struct tree_name *name; /* one of the other two */
+	const struct tree_name *old, *wanted;
 };
 
 struct deploy {
@@ -69,6 +50,8 @@ struct deploy {
 	struct buf excluded; /* the patterns of --exclude, each followed by a NUL */
 	/* For each offset in `excluded`: whether the pattern that begins there has matched a name. */
 	bool has_matched[DEPLOY_EXCLUDED_BYTES_MAX];
+	struct reading *readings;
+	size_t n_readings, cap_readings;
 	json_t *unmatched; /* the patterns that have matched nothing */
 	/* The real path of the source directory, or NULL if the source is not a directory. */
 	char *source;
@@ -76,7 +59,8 @@ struct deploy {
 	struct own_rights rights;
 	struct past_status history;
 
-	struct deploy_name *root, *top;
+	struct trees trees;
+	struct tree_name *top; /* the deployed directory in the wanted tree */
 	struct pipeline comparisons;
 	uint64_t fingerprint;
 	/* The number of names below `top` in the cluster, and in the source. */
@@ -85,45 +69,63 @@ struct deploy {
 	/* The number of source files whose set-ID bits or ACL were dropped. */
 	uint64_t n_stripped;
 
-	/* The names that are changed, and the directories above them, in the order of the plan. */
-	struct deploy_name **steps;
-	size_t n_steps, cap_steps;
-	uint64_t counts[DEPLOY_ACTIONS];
+	struct deploy_change *changes; /* each directory before its files */
+	size_t n_changes;
 	/* The log index of the deployment, or 0 if nothing was changed. */
 	uint64_t index;
 };
 
-/* NOLINTBEGIN(bugprone-macro-parentheses): `child` is declared here */
-#define DEPLOY_EACH_CHILD(child, dir)                                                              \
-	for (struct deploy_name *child = (dir)->children; (child) != NULL;                         \
-	     (child) = (child)->hh.next)
-/* NOLINTEND(bugprone-macro-parentheses) */
+static inline struct deploy_file *deploy_file(const struct tree_name *wanted)
+{
+	return wanted->file->own;
+}
 
 /* ---- names.c ---- */
 
-/* Find the child `text` of the directory `dir`, or add it. If `dir` is NULL, create the root of a tree. */
-struct deploy_name *deploy_child(struct deploy_name *dir, struct fs_str text);
-void deploy_free_names(struct deploy_name *name);
+/* Find or add the name `text` in the wanted directory `dir`. A new one has the mode 0. */
+struct tree_name *deploy_child(struct deploy *d, struct tree_name *dir, struct fs_str text);
+/* Returns the attributes that the cluster has under a wanted name. They are all zero if there is no such file. */
+const struct fs_attr *deploy_old(const struct tree_name *wanted);
 /* Refuse a name whose path is too deep or too long. Also refuse it if the source or the target has too many names:
  * `number` is the count so far, and the limit is DEPLOY_NAMES_MAX. */
-int deploy_check_name(struct deploy *d, const struct deploy_name *name, uint64_t number);
+int deploy_check_name(struct deploy *d, const struct tree_name *name, uint64_t number);
 int deploy_refuse_size(struct deploy *d, uint64_t limit, const char *what);
 /* Print why an operation on `name` has failed with `code`, and that nothing was deployed. */
-int deploy_failed(struct deploy *d, const struct deploy_name *name, int code);
+int deploy_failed(struct deploy *d, const struct tree_name *name, int code);
 
 /* ---- patterns.c ---- */
 
 int deploy_take_patterns(struct deploy *d);
+/* Whether `text` is a valid path, and uses no syntax that only other programs support, such as **. */
+bool deploy_is_pattern(const char *text);
+int deploy_check_patterns_fit(const struct deploy *d);
+/* `path` is relative to the deployed directory. */
+bool deploy_matches(const char *pattern, struct fs_str path, bool is_dir);
 /* Whether a pattern of --exclude matches `key`, which must be below the deployed directory. */
 bool deploy_is_excluded(struct deploy *d, struct fs_str key, bool is_dir);
 /* Warn about patterns of --exclude that have matched nothing, and refuse one that would fail to protect a file from
  * removal. Call this after deploy_plan(). */
 int deploy_check_patterns(struct deploy *d);
 
+/* ---- readings.c ---- */
+
+/* Remember what else `given` may mean. Call this before it is appended to d->excluded. Returns whether it is a local
+ * path in the source or the target. */
+bool deploy_add_readings(struct deploy *d, const char *given);
+/* Replace the patterns that match nothing by their other meanings that do. This may read the source `fd`, which can
+ * then be read again. */
+int deploy_choose_readings(struct deploy *d, int fd);
+void deploy_free_readings(struct deploy *d);
+
 /* ---- the stages, in their order: target.c, source.c, plan.c, send.c and report.c ---- */
 
+/* Add the deployed directory and those above it to both trees, and set d->top. */
+int deploy_find_top(struct deploy *d);
 int deploy_read_target(struct deploy *d);
 int deploy_read_source(struct deploy *d, int fd);
+/* Whether `test` is true for `e` or a directory above it. A tar file also lists the files in an excluded directory. */
+bool deploy_any_level(struct deploy *d, struct archive_entry *e,
+                      bool (*test)(struct deploy *d, struct fs_str key, bool is_dir));
 int deploy_plan(struct deploy *d);
 int deploy_send(struct deploy *d);
 int deploy_report(struct deploy *d, bool is_dry);

@@ -1,44 +1,25 @@
-/* Builds the tree of names that a deployment compares, checks its limits, and prints the errors that all stages
+/* Adds the wanted names of a deployment, checks its limits, and prints the errors that all stages
  * share. */
 #include <errno.h>
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
-#include "../../base/mem.h"
 #include "../keys/failure.h"
 #include "deploy.h"
 
-struct deploy_name *deploy_child(struct deploy_name *dir, struct fs_str text)
+struct tree_name *deploy_child(struct deploy *d, struct tree_name *dir, struct fs_str text)
 {
-	struct deploy_name *name = NULL;
+	struct tree_name *name = trees_add(&d->trees, dir, text, &(struct fs_attr){0}, false);
 
-	if (dir != NULL)
-		HASH_FIND(hh, dir->children, text.p, text.len, name);
-	if (name != NULL)
-		return name;
-	name = mem_zalloc(sizeof(*name));
-	name->parent = dir;
-	name->depth = dir != NULL ? dir->depth + 1 : 0;
-	name->key = mem_printf("%s%s%.*s", dir != NULL ? dir->key : "", name->depth > 1 ? "/" : "",
-	                       (int)text.len, text.p);
-	name->text = name->key + strlen(name->key) - text.len;
-	if (dir != NULL)
-		HASH_ADD_KEYPTR(hh, dir->children, name->text, text.len, name);
+	deploy_file(name)->present = trees_find_name(deploy_file(dir)->present, name->text);
 	return name;
 }
 
-void deploy_free_names(struct deploy_name *name)
+const struct fs_attr *deploy_old(const struct tree_name *wanted)
 {
-	struct deploy_name *child = name->children;
+	static const struct fs_attr missing;
+	const struct tree_name *present = deploy_file(wanted)->present;
 
-	HASH_CLEAR(hh, name->children);
-	for (struct deploy_name *next; child != NULL; child = next) {
-		next = child->hh.next;
-		deploy_free_names(child);
-	}
-	buf_free(&name->data);
-	free(name->key);
-	free(name);
+	return present != NULL ? &present->file->attr : &missing;
 }
 
 int deploy_refuse_size(struct deploy *d, uint64_t limit, const char *what)
@@ -50,7 +31,7 @@ int deploy_refuse_size(struct deploy *d, uint64_t limit, const char *what)
 	                 limit, what);
 }
 
-int deploy_check_name(struct deploy *d, const struct deploy_name *name, uint64_t number)
+int deploy_check_name(struct deploy *d, const struct tree_name *name, uint64_t number)
 {
 	if (ctl_interrupted())
 		return deploy_failed(d, d->top, -EINTR);
@@ -63,7 +44,7 @@ int deploy_check_name(struct deploy *d, const struct deploy_name *name, uint64_t
 	               : CTL_DONE;
 }
 
-int deploy_failed(struct deploy *d, const struct deploy_name *name, int code)
+int deploy_failed(struct deploy *d, const struct tree_name *name, int code)
 {
 	const char *key = name->key[0] != '\0' ? name->key : "/";
 	int status;

@@ -1,8 +1,9 @@
-/* Decides whether a deployment creates, replaces or removes each name. Actions that the nodes would refuse fail here,
+/* Compares the two trees of a deployment, and lists the changed names. Changes that the nodes would refuse fail here,
  * before anything is sent. */
-#include <string.h>
+#include <stdlib.h>
 #include <unistd.h>
 #include "../../base/mem.h"
+#include "../past/groups.h"
 #include "deploy.h"
 
 /* Choose the uid and gid of a deployed file. A file that is not replaced keeps them. As on a local disk, a new file in
@@ -10,54 +11,65 @@
  *
  * --owner overrides both ids. It does not apply above the deployed directory, nor to that directory if it exists
  * already. */
-static void choose_owner(const struct deploy *d, struct deploy_name *name)
+static void choose_owner(const struct deploy *d, struct tree_name *name)
 {
-	const struct fs_attr *dir = name->parent != NULL ? &name->parent->wanted : &name->old;
-	const uint32_t set_gid = (name->keeps_inode ? name->old.mode : dir->mode) & S_ISGID;
-	struct fs_attr *wanted = &name->wanted;
+	const bool keeps_inode = deploy_file(name)->keeps_inode;
+	const struct fs_attr *old = deploy_old(name);
+	const struct fs_attr *dir = name->parent != NULL ? &name->parent->file->attr : old;
+	const uint32_t set_gid = (keeps_inode ? old->mode : dir->mode) & S_ISGID;
+	struct fs_attr *wanted = &name->file->attr;
 
-	wanted->uid = name->keeps_inode ? name->old.uid : geteuid();
-	wanted->gid = name->keeps_inode ? name->old.gid : set_gid != 0 ? dir->gid : getegid();
+	wanted->uid = keeps_inode ? old->uid : geteuid();
+	wanted->gid = keeps_inode ? old->gid : set_gid != 0 ? dir->gid : getegid();
 	if (S_ISDIR(wanted->mode))
 		wanted->mode |= set_gid;
-	if (name->depth < d->top->depth || (name == d->top && name->keeps_inode))
+	if (name->depth < d->top->depth || (name == d->top && keeps_inode))
 		return;
 	wanted->uid = (d->owner.valid & FS_SET_UID) != 0 ? d->owner.uid : wanted->uid;
 	wanted->gid = (d->owner.valid & FS_SET_GID) != 0 ? d->owner.gid : wanted->gid;
 }
 
-static enum deploy_action choose_action(const struct deploy_name *name)
+static void compare_files(const struct deploy *d, struct tree_name *name)
 {
-	const struct fs_attr *old = &name->old, *wanted = &name->wanted;
+	struct tree_file *f = name->file;
 
-	if (wanted->mode == 0)
-		return old->mode != 0 && name->kept == NULL ? DEPLOY_REMOVE : DEPLOY_NOTHING;
-	if (!name->keeps_inode)
-		return old->mode == 0 ? DEPLOY_CREATE : DEPLOY_REPLACE;
-	return old->mode != wanted->mode || old->uid != wanted->uid || old->gid != wanted->gid
-	               ? DEPLOY_RIGHTS
-	               : DEPLOY_NOTHING;
+	choose_owner(d, name);
+	f->replaces = !deploy_file(name)->keeps_inode;
+	trees_set_likeness(f, trees_compare_files(deploy_old(name), &f->attr, !f->replaces));
+	TREES_EACH_CHILD (child, name)
+		compare_files(d, child);
 }
 
-static int check_action(const struct deploy *d, const struct deploy_name *name)
+/* A step removes the file `spared`, because the source needs its name, or that of a directory above it. */
+static int refuse_spared(const struct deploy *d, const struct tree_name *spared)
 {
-	const bool removes = name->action == DEPLOY_REMOVE || name->action == DEPLOY_REPLACE;
+	const struct tree_name *name = spared;
 
-	if (name->kept != NULL && (removes || (name->kept == name && name->wanted.mode != 0)))
-		return ctl_error(d->ctl, CTL_NO,
-		                 "cannot replace %s, because %s %s. Nothing was changed", name->key,
-		                 name->kept == name ? "it" : name->kept->key,
-		                 deploy_spares(&name->kept->old)
-		                         ? "is owned by a running program or has a time to live"
-		                         : "is excluded");
-	if (name->spelling != ETCD_EITHER && name->action == DEPLOY_CREATE &&
+	while (trees_find_rival(name) == NULL)
+		name = name->parent;
+	return ctl_error(d->ctl, CTL_NO, "cannot replace %s, because %s %s. Nothing was changed",
+	                 name->key, name == spared ? "it" : spared->key,
+	                 deploy_spares(&spared->file->attr)
+	                         ? "is owned by a running program or has a time to live"
+	                         : "is excluded");
+}
+
+static int check_step(const struct deploy *d, const struct tree_step *step)
+{
+	const struct tree_name *name = step->name;
+
+	if (name->file->is_spared)
+		return refuse_spared(d, name);
+	if (step->kind == RESTORE_CREATE && deploy_file(name)->spelling != ETCD_EITHER &&
+	    deploy_file(name)->present == NULL &&
 	    client_protocol_version(d->ctl->client) < FS_VERSION_0_4)
 		return ctl_error(
 		        d->ctl, CTL_NO,
 		        "cannot create %s as a key of etcd's API before protocol version %u. "
 		        "Nothing was changed. Use 'raftctl import'",
 		        name->key, FS_VERSION_0_4);
-	if (removes && access_find_ino(d->rights.table, name->old.ino) != NULL)
+	if (step->kind == RESTORE_REMOVE &&
+	    access_find_ino(d->rights.table, name->file->attr.ino) != NULL)
 		return ctl_error(
 		        d->ctl, CTL_NO,
 		        "cannot remove %s, because this directory or one below it has rules "
@@ -67,45 +79,33 @@ static int check_action(const struct deploy *d, const struct deploy_name *name)
 	return CTL_DONE;
 }
 
-static int compare_names(const struct deploy_name *a, const struct deploy_name *b)
+static int compare_changes(const void *a, const void *b)
 {
-	return strcmp(a->text, b->text);
-}
-
-static int plan_name(struct deploy *d, struct deploy_name *name)
-{
-	const size_t first = d->n_steps;
-	int status;
-
-	if (name->wanted.mode != 0)
-		choose_owner(d, name);
-	name->action = choose_action(name);
-	d->counts[name->action]++;
-	d->steps = mem_grow(d->steps, &d->cap_steps, first + 1, sizeof(struct deploy_name *));
-	d->steps[d->n_steps++] = name;
-	status = check_action(d, name);
-	if ((name->action == DEPLOY_REMOVE || name->action == DEPLOY_REPLACE) &&
-	    !S_ISDIR(name->old.mode))
-		plan_add(&d->x->plan, name->key, &name->old, PLAN_ENDS_CONTENTS | PLAN_TAKES_NAME);
-	HASH_SORT(name->children, compare_names);
-	DEPLOY_EACH_CHILD (child, name)
-		if (status == CTL_DONE)
-			status = plan_name(d, child);
-	name->has_step = name->action != DEPLOY_NOTHING || d->n_steps > first + 1;
-	if (!name->has_step)
-		d->n_steps = first;
-	return status;
+	return past_path_cmp(((const struct deploy_change *)a)->name->key,
+	                     ((const struct deploy_change *)b)->name->key);
 }
 
 int deploy_plan(struct deploy *d)
 {
-	const int status = plan_name(d, d->root);
-	const uint64_t *n = d->counts;
+	compare_files(d, d->trees.wanted.root);
+	trees_pair(&d->trees);
+	trees_list_steps(&d->trees);
+	plan_take_steps(&d->x->plan, &d->trees);
+	d->changes = mem_calloc(d->trees.n_steps + 1, sizeof(*d->changes));
+	TREES_EACH_STEP (step, &d->trees) {
+		const struct tree_name *name = step->name, *rival = trees_find_rival(name);
 
-	if (status == CTL_DONE &&
-	    n[DEPLOY_CREATE] + n[DEPLOY_REPLACE] + n[DEPLOY_RIGHTS] + n[DEPLOY_REMOVE] >
-	            DEPLOY_CHANGES_MAX)
-		return deploy_refuse_size(d, DEPLOY_CHANGES_MAX,
-		                          "created, changed or removed names");
-	return status;
+		if (check_step(d, step) != CTL_DONE)
+			return CTL_NO;
+		/* The removal and the creation of the same name are one change. */
+		if (name->is_present)
+			d->changes[d->n_changes++] = (struct deploy_change){name, name, rival};
+		else if (rival == NULL)
+			d->changes[d->n_changes++] = (struct deploy_change){name, NULL, name};
+	}
+	qsort(d->changes, d->n_changes, sizeof(*d->changes), compare_changes);
+	return d->n_changes <= DEPLOY_CHANGES_MAX
+	               ? CTL_DONE
+	               : deploy_refuse_size(d, DEPLOY_CHANGES_MAX,
+	                                    "created, changed or removed names");
 }

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <unistd.h>
+#include "../../base/shell_line.h"
 #include "../../client/uv/local_source.h"
 #include "../keys/own_rights.h"
 #include "../past/gaps.h"
@@ -11,29 +12,36 @@
 #include "deploy.h"
 #include "../past/print.h"
 
-static struct past_line line_of(const struct deploy_name *name)
+static struct past_line line_of(const struct deploy_change *c)
 {
-	static const enum past_verb verbs[DEPLOY_ACTIONS] = {[DEPLOY_CREATE] = PAST_CREATED,
-	                                                     [DEPLOY_REPLACE] = PAST_CHANGED,
-	                                                     [DEPLOY_RIGHTS] = PAST_ATTRIBUTES,
-	                                                     [DEPLOY_REMOVE] = PAST_REMOVED};
-	struct past_line line = {verbs[name->action], name->key,           .from = PAST_NOW,
-	                         .to = PAST_NOW,      .before = name->old, .after = name->wanted};
+	struct past_line line = {PAST_REMOVED, c->name->key, .from = PAST_NOW, .to = PAST_NOW};
 
-	if (name->wanted.mode != 0)
-		line.after.ino = name->keeps_inode ? name->old.ino : UINT64_MAX;
-	line.after.version = name->old.version;
+	if (c->old != NULL)
+		line.before = c->old->file->attr;
+	if (c->wanted != NULL) {
+		const struct tree_file *f = c->wanted->file;
+
+		line.verb = c->old == NULL ? PAST_CREATED
+		            : f->replaces  ? PAST_CHANGED
+		                           : PAST_ATTRIBUTES;
+		line.after = f->attr;
+		line.after.ino = f->replaces ? UINT64_MAX : line.before.ino;
+	}
+	line.after.version = line.before.version;
 	return line;
 }
 
 /* Print how the deployment changes one name. With --json, add that to the array `list` instead. */
-static int report_name(struct deploy *d, const struct deploy_name *name, bool is_dry, json_t *list)
+static int report_name(struct deploy *d, const struct deploy_change *c, bool is_dry, json_t *list)
 {
-	const struct past_line line = line_of(name);
+	const struct past_line line = line_of(c);
+	const struct tree_name *name = c->wanted != NULL ? c->wanted : c->old;
 	struct past_patch patch = {0};
 	struct rfs_err err = {0};
 	const bool has_diff = is_dry && !ctl_has_option(d->ctl, "names-only");
-	int rc = has_diff ? past_patch_make(d->ctl, &line, true, &name->data, &patch, &err) : 0;
+	int rc = has_diff ? past_patch_make(d->ctl, &line, true, &deploy_file(name)->data, &patch,
+	                                    &err)
+	                  : 0;
 
 	if (rc == 0 && list != NULL) {
 		json_t *o = past_line_json(&line);
@@ -69,8 +77,8 @@ static int check_undo(const struct deploy *d)
 
 	for (size_t i = 0; is_kept && i < d->x->plan.n; i++)
 		is_kept = d->x->plan.files[i].loss == NULL;
-	for (size_t i = 0; is_kept && i < d->n_steps; i++)
-		is_kept = past_find_off_dir(rights.table, d->steps[i]->key) == NULL;
+	for (size_t i = 0; is_kept && i < d->n_changes; i++)
+		is_kept = past_find_off_dir(rights.table, d->changes[i].name->key) == NULL;
 	own_rights_free(&rights);
 	if (!is_kept || (rc = past_find_gap(d->ctl, &command, false, "", &gap)) != 0)
 		return rc;
@@ -82,7 +90,9 @@ static void print_undo(const struct deploy *d)
 	const int rc = check_undo(d);
 
 	if (rc > 0)
-		(void)printf("; undo with: raftctl undo %" PRIu64 " --touch", d->index);
+		(void)printf(
+		        "; undo with: %s",
+		        SHELL_LINE("raftctl", "undo", shell_number(d->index).text, "--touch").text);
 	else if (rc == 0)
 		(void)printf("; this cannot be undone: the history lacks the version before");
 	else
@@ -91,13 +101,17 @@ static void print_undo(const struct deploy *d)
 
 static void print_result(const struct deploy *d, bool is_dry, json_t *list)
 {
-	const uint64_t changed = d->counts[DEPLOY_REPLACE] + d->counts[DEPLOY_RIGHTS],
-	               created = d->counts[DEPLOY_CREATE], removed = d->counts[DEPLOY_REMOVE];
+	uint64_t changed = 0, created = 0, removed = 0;
 	/* A dry run prints a patch on standard output, so its summary goes to standard error. */
 	FILE *out = is_dry ? stderr : stdout;
 
+	for (const struct deploy_change *c = d->changes; c < d->changes + d->n_changes; c++) {
+		changed += c->old != NULL && c->wanted != NULL;
+		created += c->old == NULL;
+		removed += c->wanted == NULL;
+	}
 	if (list != NULL) {
-		json_t *o = json_pack("{s:b, s:b, s:I, s:I, s:I, s:O}", "differs", d->n_steps > 0,
+		json_t *o = json_pack("{s:b, s:b, s:I, s:I, s:I, s:O}", "differs", d->n_changes > 0,
 		                      "done", !is_dry, "changed", (json_int_t)changed, "created",
 		                      (json_int_t)created, "removed", (json_int_t)removed,
 		                      "changes", list);
@@ -106,7 +120,7 @@ static void print_result(const struct deploy *d, bool is_dry, json_t *list)
 		plan_put_json(&d->x->plan, o);
 		(void)json_object_set(o, "unmatched", d->unmatched);
 		ctl_json_print(o);
-	} else if (d->n_steps == 0) {
+	} else if (d->n_changes == 0) {
 		(void)fputs("nothing to change\n", out);
 	} else {
 		(void)fprintf(out,
@@ -123,11 +137,10 @@ int deploy_report(struct deploy *d, bool is_dry)
 	json_t *list = d->ctl->args.json ? json_array() : NULL;
 	int status = CTL_DONE;
 
-	for (size_t i = 0; status == CTL_DONE && i < d->n_steps; i++)
-		if (d->steps[i]->action != DEPLOY_NOTHING)
-			status = report_name(d, d->steps[i], is_dry, list);
+	for (size_t i = 0; status == CTL_DONE && i < d->n_changes; i++)
+		status = report_name(d, &d->changes[i], is_dry, list);
 	if (status == CTL_DONE)
 		print_result(d, is_dry, list);
 	json_decref(list);
-	return status == CTL_DONE && is_dry && d->n_steps > 0 ? DEPLOY_DIFFERS : status;
+	return status == CTL_DONE && is_dry && d->n_changes > 0 ? DEPLOY_DIFFERS : status;
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "../../base/mem.h"
+#include "../../model/key_table.h"
 #include "../keys/failure.h"
 #include "../keys/staging.h"
 #include "deploy.h"
@@ -11,21 +12,22 @@
 struct sending {
 	struct deploy *d;
 	struct buf steps;
-	struct deploy_name **names; /* for each encoded step in `steps`, the name that it acts on */
+	const struct tree_name *
+	        *names; /* for each encoded step in `steps`, the name that it acts on */
 	size_t n, cap;
 	/* The inode of the uploaded plan, if the plan is too large for one operation; otherwise 0. */
 	uint64_t staged_plan;
 };
 
-static void add_step(struct sending *s, struct deploy_name *name, struct file_step t)
+static void add_step(struct sending *s, const struct tree_name *name, struct file_step t)
 {
-	const struct fs_attr *a = name->wanted.mode != 0 ? &name->wanted : &name->old;
+	const struct fs_attr *a = &name->file->attr;
 
 	t.mode = a->mode;
 	t.uid = a->uid;
 	t.gid = a->gid;
 	file_step_put(&s->steps, &t);
-	s->names = mem_grow(s->names, &s->cap, s->n + 1, sizeof(struct deploy_name *));
+	s->names = mem_grow(s->names, &s->cap, s->n + 1, sizeof(const struct tree_name *));
 	s->names[s->n++] = name;
 }
 
@@ -49,7 +51,7 @@ static int flush_staged(struct sending *s)
 		if (rc != 0 || res.value == 0)
 			return rc != 0 ? rc : RFS_EPROTO;
 		for (uint64_t left = res.value; left > 0 && file_step_next(&rest, &t); left--) {
-			s->names[i++]->staged = res.attr.ino + 1 - left;
+			deploy_file(s->names[i++])->staged = res.attr.ino + 1 - left;
 			progress_set(progress, progress->done + t.data.len);
 		}
 	}
@@ -58,19 +60,22 @@ static int flush_staged(struct sending *s)
 	return 0;
 }
 
-static int stage_file(struct sending *s, struct deploy_name *name)
+static int stage_file(struct sending *s, const struct tree_name *name)
 {
-	const struct fs_attr *a = &name->wanted;
-	const struct file_step t = {
-	        FILE_STEP_PUT,   fs_str_of(name->key),
-	        .mode = a->mode, .uid = a->uid,
-	        .gid = a->gid,   .data = {(const char *)name->data.data, (uint32_t)name->data.len}};
+	const struct fs_attr *a = &name->file->attr;
+	const struct file_step t = {FILE_STEP_PUT,
+	                            fs_str_of(name->key),
+	                            .mode = a->mode,
+	                            .uid = a->uid,
+	                            .gid = a->gid,
+	                            .data = {(const char *)deploy_file(name)->data.data,
+	                                     (uint32_t)deploy_file(name)->data.len}};
 	const bool is_large = t.data.len > STAGING_PIECE_BYTES;
 	int rc = is_large || !file_step_fits(&s->steps, s->n, &t) ? flush_staged(s) : 0;
 
 	if (rc == 0 && !is_large)
 		add_step(s, name, t);
-	else if (rc == 0 && (rc = ctl_stage(s->d->ctl, t, &name->staged)) == 0)
+	else if (rc == 0 && (rc = ctl_stage(s->d->ctl, t, &deploy_file(name)->staged)) == 0)
 		progress_set(&s->d->x->progress, s->d->x->progress.done + t.data.len);
 	return rc;
 }
@@ -79,41 +84,47 @@ static int stage_files(struct sending *s)
 {
 	int rc = 0;
 
-	for (size_t i = 0; rc == 0 && i < s->d->n_steps; i++)
-		if (S_ISREG(s->d->steps[i]->wanted.mode) && !s->d->steps[i]->keeps_inode)
-			rc = stage_file(s, s->d->steps[i]);
+	for (size_t i = 0; rc == 0 && i < s->d->n_changes; i++) {
+		const struct tree_name *name = s->d->changes[i].wanted;
+
+		if (name != NULL && S_ISREG(name->file->attr.mode) && name->file->replaces)
+			rc = stage_file(s, name);
+	}
 	return rc != 0 ? rc : flush_staged(s);
 }
 
 /* ---- the plan ---- */
 
-static void put_plan_of_dir(struct sending *s, struct deploy_name *dir);
-
-static void put_plan_step(struct sending *s, struct deploy_name *name, enum file_step_kind kind)
+static void put_plan_step(struct sending *s, const struct tree_name *name, enum file_step_kind kind)
 {
-	struct file_step t = {kind, fs_str_of(name->text), name->depth - 1,
-	                      .spelling = name->spelling, .ino = name->staged};
+	const struct deploy_file *f = deploy_file(name);
+	const struct tree_name *dir = name->parent;
+	struct file_step t = {kind, fs_str_of(name->text), name->depth - 1, .spelling = f->spelling,
+	                      .ino = f->staged};
 
-	if (kind == FILE_STEP_PUT && S_ISLNK(name->wanted.mode))
-		t.data = (struct fs_str){(const char *)name->data.data, (uint32_t)name->data.len};
+	/* The plan enters an unchanged directory with a PUT, unless the previous step is already there. */
+	if (dir->depth > 0 && (s->n == 0 || !key_path_is_within(fs_str_of(s->names[s->n - 1]->key),
+	                                                        fs_str_of(dir->key))))
+		put_plan_step(s, dir, FILE_STEP_PUT);
+	if (kind == FILE_STEP_PUT && S_ISLNK(name->file->attr.mode))
+		t.data = (struct fs_str){(const char *)f->data.data, (uint32_t)f->data.len};
 	add_step(s, name, t);
-	if (name->action != DEPLOY_REPLACE ||
-	    S_ISDIR(kind == FILE_STEP_REMOVE ? name->old.mode : name->wanted.mode))
-		put_plan_of_dir(s, name);
 }
 
-static void put_plan_of_dir(struct sending *s, struct deploy_name *dir)
+/* Encode change `i`. If it removes a directory, also encode the changes in there. Returns the index of the next one. */
+static size_t put_change(struct sending *s, size_t i)
 {
-	DEPLOY_EACH_CHILD (name, dir) {
-		const bool are_files = S_ISREG(name->old.mode) && S_ISREG(name->wanted.mode);
+	const struct deploy_change *all = s->d->changes, *c = &all[i++];
 
-		if (name->action == DEPLOY_REMOVE || (name->action == DEPLOY_REPLACE && !are_files))
-			put_plan_step(s, name, FILE_STEP_REMOVE);
-		if (name->has_step && name->action != DEPLOY_REMOVE)
-			put_plan_step(s, name,
-			              name->action == DEPLOY_RIGHTS ? FILE_STEP_RIGHTS
-			                                            : FILE_STEP_PUT);
+	if (c->old != NULL && c->old->match == NULL) {
+		put_plan_step(s, c->old, FILE_STEP_REMOVE);
+		while (i < s->d->n_changes && all[i].name->parent == c->old)
+			i = put_change(s, i);
 	}
+	if (c->wanted != NULL)
+		put_plan_step(s, c->wanted,
+		              c->wanted->file->replaces ? FILE_STEP_PUT : FILE_STEP_RIGHTS);
+	return i;
 }
 
 static int stage_plan(struct sending *s)
@@ -139,7 +150,8 @@ static int send_plan(struct sending *s)
 	struct fs_result res;
 	int rc = 0;
 
-	put_plan_of_dir(s, d->root);
+	for (size_t i = 0; i < d->n_changes;)
+		i = put_change(s, i);
 	if (s->steps.len > DEPLOY_PLAN_BYTES_MAX)
 		return deploy_refuse_size(d, DEPLOY_PLAN_BYTES_MAX >> 20, "MiB of names and links");
 	if (s->steps.len > FS_WRITE_BYTES_MAX) {
@@ -175,8 +187,9 @@ int deploy_send(struct deploy *d)
 	status = rc == 0 ? send_plan(&s) : deploy_failed(d, d->top, rc);
 	if (d->ctl->shell != NULL)
 		ctl_forget_interrupt();
-	for (size_t i = 0; d->index == 0 && status != CTL_NO_ANSWER && i < d->n_steps; i++)
-		ctl_unstage(d->ctl, d->steps[i]->staged);
+	for (size_t i = 0; d->index == 0 && status != CTL_NO_ANSWER && i < d->n_changes; i++)
+		if (d->changes[i].wanted != NULL)
+			ctl_unstage(d->ctl, deploy_file(d->changes[i].wanted)->staged);
 	ctl_unstage(d->ctl, s.staged_plan);
 	if (catches)
 		ctl_release_interrupts(d->ctl);

@@ -16,48 +16,52 @@ static int refuse_entry(struct deploy *d, struct archive_entry *e, const char *w
 
 /* ---- names ---- */
 
-/* Whether `e` or a directory above it is excluded. The directories must be checked too, because a tar file
- * still lists the files in an excluded directory. */
-static bool is_left_out(void *deploy, struct archive_entry *e)
+bool deploy_any_level(struct deploy *d, struct archive_entry *e,
+                      bool (*test)(struct deploy *d, struct fs_str key, bool is_dir))
 {
-	struct deploy *d = deploy;
 	const struct buf *key = &d->x->key;
 
 	if (archive_set_key(d->x, archive_entry_pathname(e)) != NULL)
 		return false;
 	for (size_t len = d->x->root_len + 1; len <= key->len; len++)
 		if ((len == key->len || key->data[len] == '/') &&
-		    deploy_is_excluded(d, (struct fs_str){(const char *)key->data, (uint32_t)len},
-		                       len < key->len || archive_entry_filetype(e) == AE_IFDIR))
+		    test(d, (struct fs_str){(const char *)key->data, (uint32_t)len},
+		         len < key->len || archive_entry_filetype(e) == AE_IFDIR))
 			return true;
 	return false;
 }
 
-static int want_name(struct deploy *d, struct deploy_name *name, uint32_t mode)
+static bool is_left_out(void *deploy, struct archive_entry *e)
 {
-	d->n_wanted += name->wanted.mode == 0;
-	name->wanted.mode = mode;
-	name->keeps_inode = S_ISDIR(mode) && S_ISDIR(name->old.mode);
+	return deploy_any_level(deploy, e, deploy_is_excluded);
+}
+
+static int want_name(struct deploy *d, struct tree_name *name, uint32_t mode)
+{
+	d->n_wanted += name->file->attr.mode == 0;
+	name->file->attr.mode = mode;
+	deploy_file(name)->keeps_inode = S_ISDIR(mode) && S_ISDIR(deploy_old(name)->mode);
 	return deploy_check_name(d, name, d->n_wanted);
 }
 
-/* Find or add the deploy_name for a path in the source. Missing directories above it are added too, because a tar file
+/* Find or add the wanted name for a path in the source. Missing directories above it are added too, because a tar file
  * need not list them. */
 static int find_name(struct deploy *d, struct archive_entry *e, const char *path,
-                     struct deploy_name **out)
+                     struct tree_name **out)
 {
 	const char *bad = archive_set_key(d->x, path);
 	struct fs_str rest = fs_str_of(archive_key(d->x) + d->x->root_len), text;
-	struct deploy_name *name = *out = d->top;
+	struct tree_name *name = *out = d->top;
 	int status = bad == NULL ? CTL_DONE : refuse_entry(d, e, bad);
 
 	while (status == CTL_DONE && fs_path_next(&rest, &text)) {
-		if (name->wanted.mode == 0)
-			status = want_name(
-			        d, name, S_ISDIR(name->old.mode) ? name->old.mode : S_IFDIR | 0755);
-		if (!S_ISDIR(name->wanted.mode))
+		if (name->file->attr.mode == 0)
+			status = want_name(d, name,
+			                   S_ISDIR(deploy_old(name)->mode) ? deploy_old(name)->mode
+			                                                   : S_IFDIR | 0755);
+		if (!S_ISDIR(name->file->attr.mode))
 			return refuse_entry(d, e, "a name above it is no directory");
-		name = *out = deploy_child(name, text);
+		name = *out = deploy_child(d, name, text);
 		if (strcmp(name->key, ".raft") == 0)
 			return refuse_entry(d, e, "the key .raft is reserved");
 	}
@@ -82,45 +86,48 @@ static uint32_t take_permissions(struct deploy *d, struct archive_entry *e)
 
 /* Whether the cluster's file can stay if its contents turn out to equal those in the source. A file with several hard
  * links cannot stay if its mode or owner changes, because that would affect its other names. */
-static bool may_keep_inode(const struct deploy *d, const struct deploy_name *name)
+static bool may_keep_inode(const struct deploy *d, const struct tree_name *name)
 {
-	const struct fs_attr *old = &name->old;
+	const struct fs_attr *old = deploy_old(name);
 	const bool changes_rights =
-	        old->mode != name->wanted.mode ||
+	        old->mode != name->file->attr.mode ||
 	        ((d->owner.valid & FS_SET_UID) != 0 && old->uid != d->owner.uid) ||
 	        ((d->owner.valid & FS_SET_GID) != 0 && old->gid != d->owner.gid);
 
-	return ((old->mode ^ name->wanted.mode) & S_IFMT) == 0 && old->size == name->data.len &&
-	       (old->nlink == 1 || !changes_rights);
+	return ((old->mode ^ name->file->attr.mode) & S_IFMT) == 0 &&
+	       old->size == deploy_file(name)->data.len && (old->nlink == 1 || !changes_rights);
 }
 
-static int end_comparison(struct deploy_name *name)
+static int end_comparison(struct tree_name *name)
 {
-	if (name->keeps_inode && S_ISREG(name->wanted.mode))
-		buf_free(&name->data);
-	name->deploy->bytes += name->data.len;
-	return name->deploy->bytes <= DEPLOY_BYTES_MAX ? 0 : -EFBIG;
+	struct deploy_file *f = deploy_file(name);
+
+	if (f->keeps_inode && S_ISREG(name->file->attr.mode))
+		buf_free(&f->data);
+	f->deploy->bytes += f->data.len;
+	return f->deploy->bytes <= DEPLOY_BYTES_MAX ? 0 : -EFBIG;
 }
 
 /* Compare the next piece of a source file with the nodes' answer. For a regular file, the answer is a checksum of that
  * piece. For a symbolic link, it is the target. */
-static int compare_piece(void *deploy_name, struct ctl_call *call)
+static int compare_piece(void *tree_name, struct ctl_call *call)
 {
-	struct deploy_name *name = deploy_name;
-	const uint8_t *ours = name->data.data + name->compared;
-	size_t len = MIN(name->data.len - name->compared, FS_READ_BYTES_MAX);
+	struct tree_name *name = tree_name;
+	struct deploy_file *f = deploy_file(name);
+	const uint8_t *ours = f->data.data + f->compared;
+	size_t len = MIN(f->data.len - f->compared, FS_READ_BYTES_MAX);
 	uint8_t sum[DEPLOY_CHECKSUM_BYTES];
 
 	if (call->result.err != 0)
 		return call->result.err;
-	name->compared += len;
-	if (S_ISREG(name->wanted.mode)) {
+	f->compared += len;
+	if (S_ISREG(name->file->attr.mode)) {
 		deploy_checksum(ours, len, sum);
 		ours = sum;
 		len = sizeof(sum);
 	}
-	name->keeps_inode &= call->data.len == len && memcmp(call->data.data, ours, len) == 0;
-	return name->compared == name->data.len ? end_comparison(name) : 0;
+	f->keeps_inode &= call->data.len == len && memcmp(call->data.data, ours, len) == 0;
+	return f->compared == f->data.len ? end_comparison(name) : 0;
 }
 
 static int check_comparisons(struct deploy *d, int rc)
@@ -132,28 +139,29 @@ static int check_comparisons(struct deploy *d, int rc)
 
 /* Record `data` as the wanted contents of `name`, and take ownership of it. The comparison with the cluster's file is
  * only started here, so that the next files are read while the nodes answer. */
-static int want_contents(struct deploy *d, struct deploy_name *name, struct buf *data)
+static int want_contents(struct deploy *d, struct tree_name *name, struct buf *data)
 {
+	struct deploy_file *f = deploy_file(name);
 	const size_t size = data->len;
 	int rc = 0;
 
 	/* A tar file may have a name twice. Then the last one counts, so forget the earlier contents. */
-	d->bytes -= name->data.len;
-	buf_free(&name->data);
-	name->data = *data;
+	d->bytes -= f->data.len;
+	buf_free(&f->data);
+	f->data = *data;
 	*data = (struct buf){0};
-	name->deploy = d;
-	name->wanted.size = size;
-	name->compared = 0;
-	name->keeps_inode = may_keep_inode(d, name);
-	if (!name->keeps_inode || size == 0)
+	f->deploy = d;
+	name->file->attr.size = size;
+	f->compared = 0;
+	f->keeps_inode = may_keep_inode(d, name);
+	if (!f->keeps_inode || size == 0)
 		return check_comparisons(d, end_comparison(name));
 	for (size_t at = 0; rc == 0 && at < size; at += FS_READ_BYTES_MAX) {
-		const struct fs_op link = {FS_OP_READLINK, .ino = name->old.ino},
-		                   piece = {FS_OP_CHECKSUM, .ino = name->old.ino,
+		const struct fs_op link = {FS_OP_READLINK, .ino = deploy_old(name)->ino},
+		                   piece = {FS_OP_CHECKSUM, .ino = deploy_old(name)->ino,
 		                            .range = {at, MIN(size - at, FS_READ_BYTES_MAX)}};
 
-		rc = pipeline_send(&d->comparisons, S_ISLNK(name->wanted.mode) ? &link : &piece,
+		rc = pipeline_send(&d->comparisons, S_ISLNK(name->file->attr.mode) ? &link : &piece,
 		                   compare_piece, name);
 	}
 	return check_comparisons(d, rc);
@@ -161,14 +169,14 @@ static int want_contents(struct deploy *d, struct deploy_name *name, struct buf 
 
 /* A hard link in the source is deployed as a copy of `first`, the file that it links to. If `first` is unchanged, its
  * contents were already freed, so read them from the cluster. */
-static int copy_linked(struct deploy *d, const struct deploy_name *first, struct buf *data)
+static int copy_linked(struct deploy *d, const struct tree_name *first, struct buf *data)
 {
 	struct rfs_err err = {0};
 	struct ctl_value v;
 	int rc;
 
-	if (!first->keeps_inode || S_ISLNK(first->wanted.mode)) {
-		buf_put(data, first->data.data, first->data.len);
+	if (!deploy_file(first)->keeps_inode || S_ISLNK(first->file->attr.mode)) {
+		buf_put(data, deploy_file(first)->data.data, deploy_file(first)->data.len);
 		return CTL_DONE;
 	}
 	if ((rc = ctl_value_get(d->ctl, first->key, &v, &err)) == 0 &&
@@ -202,13 +210,13 @@ static int read_contents(struct deploy *d, struct archive_entry *e, int fd, stru
 static int describe_entry(struct deploy *d, struct archive_entry *e, int fd, uint32_t *mode,
                           struct buf *data)
 {
-	struct deploy_name *first;
+	struct tree_name *first;
 	int status;
 
 	if (archive_entry_hardlink(e) != NULL) {
 		if ((status = find_name(d, e, archive_entry_hardlink(e), &first)) != CTL_DONE)
 			return status;
-		*mode = first->wanted.mode;
+		*mode = first->file->attr.mode;
 		return *mode == 0 || S_ISDIR(*mode)
 		               ? refuse_entry(d, e,
 		                              "it is a hard link to a missing or excluded file")
@@ -228,22 +236,23 @@ static int describe_entry(struct deploy *d, struct archive_entry *e, int fd, uin
 static int add_entry(void *deploy, struct archive_entry *e, int fd)
 {
 	struct deploy *d = deploy;
-	struct deploy_name *name;
+	struct tree_name *name;
 	struct buf data = {0};
 	uint32_t mode = 0;
 	int status = find_name(d, e, archive_entry_pathname(e), &name);
 
-	if (status == CTL_DONE && (name->deploy != NULL || archive_entry_hardlink(e) != NULL))
+	if (status == CTL_DONE &&
+	    (deploy_file(name)->deploy != NULL || archive_entry_hardlink(e) != NULL))
 		status = check_comparisons(d, pipeline_drain(&d->comparisons));
 	if (status == CTL_DONE)
 		status = describe_entry(d, e, fd, &mode, &data);
-	if (status == CTL_DONE && S_ISDIR(name->wanted.mode) != S_ISDIR(mode) &&
-	    name->wanted.mode != 0)
+	if (status == CTL_DONE && S_ISDIR(name->file->attr.mode) != S_ISDIR(mode) &&
+	    name->file->attr.mode != 0)
 		status = refuse_entry(d, e, "it is both a directory and a file");
-	if (status == CTL_DONE && (name != d->top || name->old.mode == 0))
+	if (status == CTL_DONE && (name != d->top || deploy_old(name)->mode == 0))
 		status = want_name(d, name, mode);
 	if (status == CTL_DONE && S_ISREG(mode))
-		name->spelling = archive_exact_spelling(e);
+		deploy_file(name)->spelling = archive_exact_spelling(e);
 	if (status == CTL_DONE && !S_ISDIR(mode))
 		status = want_contents(d, name, &data);
 	if (status == CTL_DONE)

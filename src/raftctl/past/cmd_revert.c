@@ -4,7 +4,7 @@
 #include "../../base/mem.h"
 #include "../../model/key_table.h"
 #include "../core/confirm.h"
-#include "../core/shell_words.h"
+#include "../core/offer.h"
 #include "../keys/mount_path.h"
 #include "../keys/point.h"
 #include "../keys/take_key.h"
@@ -16,8 +16,8 @@ static int revert_key(struct undo *u, const char *key, uint64_t point)
 {
 	/* The directory .raft/keys itself is never removed or created, so only the keys in it are reverted. */
 	const bool is_table = strcmp(key, KEY_TABLE_NAME) == 0;
-	struct undo_name *now = is_table ? NULL : undo_add_key(u, key, PAST_NOW, NULL);
-	struct undo_name *old = is_table ? NULL : undo_add_key(u, key, point, NULL);
+	struct tree_name *now = is_table ? NULL : undo_add_key(u, key, PAST_NOW, NULL);
+	struct tree_name *old = is_table ? NULL : undo_add_key(u, key, point, NULL);
 	size_t n_table_keys = undo_add_table_keys(u, key, PAST_NOW);
 
 	n_table_keys += undo_add_table_keys(u, key, point);
@@ -26,7 +26,7 @@ static int revert_key(struct undo *u, const char *key, uint64_t point)
 		return ctl_error(u->ctl, CTL_NO,
 		                 "%s: no such key, neither now nor at point %" PRIu64, key,
 		                 exact_index_of(point));
-	u->reverted_dir = now == NULL || undo_is_dir(now) ? key : NULL;
+	u->reverted_dir = now == NULL || trees_is_dir(now) ? key : NULL;
 	if (now != NULL)
 		undo_list_tree(u, now);
 	if (old != NULL)
@@ -93,11 +93,12 @@ static int confirm_overlap(struct ctl *ctl, const char *key, const struct past_f
 		return ctl_past_failed(ctl, key, rc, false);
 	if (rc == 0 || ctl_has_option(ctl, "force"))
 		return CTL_DONE;
-	return ctl_confirm(ctl,
-	                   "another command has changed %s while command %" PRIu64
-	                   " ran, and that is "
-	                   "reverted too. To keep it: raftctl undo %" PRIu64,
-	                   o.key, command->number, command->number);
+	(void)ctl_offer(ctl, CTL_DONE,
+	                SHELL_LINE("raftctl", "undo", shell_number(command->number).text).text,
+	                "another command has changed %s while command %" PRIu64
+	                " ran, and that is reverted too. To keep it",
+	                o.key, command->number);
+	return plan_confirm(&(struct plan){ctl, .must_ask = true}, false);
 }
 
 /* For --before: find the history point that has the key as it was just before the first change of the command with the
@@ -123,10 +124,10 @@ static int find_point_before(struct ctl *ctl, const char *key, const char *text,
 		                   text);
 	else if (status == CTL_DONE &&
 	         (status = ctl_find_point(ctl, "before", index, point)) == CTL_NO)
-		(void)ctl_error(ctl, CTL_NO,
-		                "the state just before command %s is %s. To take back only this "
-		                "command: raftctl undo %s",
-		                text, index, text);
+		(void)ctl_offer(
+		        ctl, CTL_NO, SHELL_LINE("raftctl", "undo", text).text,
+		        "the state just before command %s is %s. To take back only this command",
+		        text, index);
 	if (status == CTL_DONE)
 		status = confirm_overlap(ctl, key, &found);
 	past_found_free(&found);
@@ -175,8 +176,10 @@ static int revert_run(struct ctl *ctl)
 	if (point == PAST_NOW)
 		return ctl_usage_error(ctl, "--to must be a point in the past", to);
 	status = undo_begin(&u, ctl);
-	u.again = mem_printf("raftctl revert %s --to %" PRIu64 "%s", words_quote_key(key).text,
-	                     exact_index_of(point), u.touches ? " --touch" : "");
+	u.again = mem_strdup(SHELL_LINE("raftctl", "revert", shell_key(key).text, "--to",
+	                                shell_number(exact_index_of(point)).text,
+	                                u.touches ? "--touch" : NULL)
+	                             .text);
 	if (status == CTL_DONE)
 		status = revert_key(&u, key, point);
 	undo_end(&u);
@@ -203,7 +206,8 @@ static const char details[] =
         "A revert is a new change, which 'raftctl log' shows and which can be undone. It fails\n"
         "if another client changes one of its files while it runs. It is atomic up to 75,000\n"
         "steps and 64 MiB. A larger one asks first and makes a snapshot; after an interruption,\n"
-        "run it again.\n"
+        "run it again. If another program has an exclusive lock on a file that revert must\n"
+        "write into, it waits for 3 s, and then fails.\n"
         "\n"
         "Exit codes: 0 done; 1 not done, or not completely; 2 wrong usage; 3 no answer from a\n"
         "majority in time; 4 permission denied.\n";

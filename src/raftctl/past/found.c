@@ -54,6 +54,18 @@ void past_found_set(struct past_found *found, const struct past_group *g)
 	buf_free(&who);
 }
 
+static int compare_with_line(const void *path, const void *line)
+{
+	return past_path_cmp(path, ((const struct past_line *)line)->path);
+}
+
+struct past_line *past_found_line(const struct past_found *found, const char *path)
+{
+	return found->n > 0 ? bsearch(path, found->lines, found->n, sizeof(*found->lines),
+	                              compare_with_line)
+	                    : NULL;
+}
+
 static int take_any_group(const struct past_group *g, void *found)
 {
 	past_found_set(found, g);

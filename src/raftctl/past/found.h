@@ -38,5 +38,7 @@ int past_find_command(struct ctl *ctl, struct past_spans *spans, const struct pa
  * period `span` are included. */
 int past_find_choice(struct ctl *ctl, const struct past_choice *choice,
                      const struct past_span *span, const char *key, struct past_found *found);
+/* Returns the line for `path` in the result of one of these functions, or NULL. */
+struct past_line *past_found_line(const struct past_found *found, const char *path);
 
 #endif

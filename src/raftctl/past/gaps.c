@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include "../../model/deploy.h"
 #include "../../model/key_table.h"
 #include "links.h"
 
@@ -34,12 +35,22 @@ static bool is_own(const struct past_choice *own, const struct past_stamp *stamp
 	               past_command_cmp) != NULL;
 }
 
+bool past_is_vanishing(const struct fs_attr *before, const struct fs_attr *after)
+{
+	return deploy_spares(before->ino != 0 ? before : after) &&
+	       (after->ino == 0 || deploy_spares(after));
+}
+
 /* Whether a version that the undo needs was lost in the change `c`. To undo a whole job, only the version before the
  * job's first change is needed. So versions that were lost between the job's own commands do not matter. */
 static bool is_gap(const struct gap_search *s, const struct past_change *c)
 {
+	if (past_is_vanishing(&c->before, &c->after))
+		return false;
+	/* A foreign item without attributes leaves a file as it was, so there is nothing to take back. The nodes also
+	 * send one for a directory in which a file has expired. */
 	if (!is_own(&s->found->choice, &c->stamp))
-		return s->covers_own;
+		return s->covers_own && (c->before.ino != 0 || c->after.ino != 0);
 	return c->is_sampled &&
 	       (!s->is_job || s->covers_other_job || c->first_index < s->found->span.first);
 }
@@ -61,6 +72,8 @@ static int take_change(const struct past_change *c, void *search)
 	named.path = fs_str_of(path);
 	if (is_gap(s, c) && (!past_change_is_scratch(&named) || strcmp(path, s->key) == 0))
 		note_gap(s->gap, path, c->from, c->to);
+	s->gap->removes_scratch |=
+	        c->after.ino == 0 && is_own(own, &c->stamp) && past_change_is_scratch(&named);
 	s->covers_own = s->covers_other_job = false;
 	return 0;
 }
@@ -81,9 +94,12 @@ int past_find_gap(struct ctl *ctl, const struct past_found *found, bool is_job, 
 	struct gap_search s = {found, is_job, key, .gap = gap};
 
 	gap->from = 0;
+	gap->removes_scratch = false;
 	for (size_t i = 0; i < found->n; i++) {
 		const struct past_line *line = &found->lines[i];
 
+		if (past_is_vanishing(&line->before, &line->after))
+			continue;
 		if ((line->is_sampled && !is_job) || is_moved_by_other(line, key))
 			note_gap(gap, line->path, line->from, line->to);
 	}

@@ -11,7 +11,12 @@ struct past_gap {
 	char key[FS_PATH_BYTES_MAX + 1];
 	/* The history points before and after the gap. `from` is 0 if there is no gap, and `to` may be PAST_NOW. */
 	uint64_t from, to;
+	bool removes_scratch; /* the command has also removed a scratch file of an editor */
 };
+
+/* Whether a change concerns only a file that belongs to a session or has a time to live. An undo leaves such a file
+ * alone, and so needs none of its versions. */
+bool past_is_vanishing(const struct fs_attr *before, const struct fs_attr *after);
 
 /* Find the oldest missing version at or below `key` that an undo of `found` would need. `is_job` says that `found` is a
  * whole job instead of one command. Errors: those of ctl_wait(). */

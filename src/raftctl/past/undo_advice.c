@@ -6,9 +6,11 @@
 #include <string.h>
 #include "../../base/mem.h"
 #include "../../model/key_table.h"
-#include "../core/shell_words.h"
+#include "../core/offer.h"
 #include "../keys/call.h"
 #include "../keys/point.h"
+
+#define OTHERS_SHOWN 3u
 
 /* Add `key` to `places`, the paths for which a revert is suggested. Keys below the same top-level directory are merged
  * into their common ancestor. So the suggestion covers the whole tree only if the top directory itself has changed. */
@@ -51,15 +53,46 @@ static bool is_kept_at(struct ctl *ctl, const char *key, uint64_t index)
 
 enum outlook { REVERT_WORKS, REVERT_REMOVES, REVERT_SKIPS_SOME, REVERT_FAILS };
 
+static bool is_changed_by(const struct past_found *command, const char *key)
+{
+	char *path = mem_strdup(key), *slash;
+	bool is_changed = past_found_line(command, path) != NULL;
+
+	while (!is_changed && (slash = strrchr(path, '/')) != NULL) {
+		const struct past_line *dir;
+
+		*slash = '\0';
+		dir = past_found_line(command, path);
+		is_changed = dir != NULL && dir->verb != PAST_ATTRIBUTES;
+	}
+	free(path);
+	return is_changed;
+}
+
+/* Append the first few files that the steps change, although `command` has not. */
+static void put_other_files(const struct trees *t, const struct past_found *command,
+                            struct buf *out)
+{
+	size_t n = 0;
+
+	TREES_EACH_STEP (step, t)
+		if (!step->is_implied && step->kind != RESTORE_MTIME &&
+		    !is_changed_by(command, step->name->key) && n++ < OTHERS_SHOWN)
+			buf_printf(out, "%s%s", n > 1 ? ", " : ", such as ", step->name->key);
+	if (n > OTHERS_SHOWN)
+		buf_printf(out, " and %zu more", n - OTHERS_SHOWN);
+}
+
 /* Predict the outcome of a revert with a dry run. It is not enough that the key existed at `point`, because the history
  * may have kept a file without its contents. */
-static enum outlook rehearse_revert(struct ctl *ctl, const char *key, uint64_t point)
+static enum outlook rehearse_revert(const struct undo_request *r, const char *key, uint64_t point,
+                                    struct buf *others)
 {
 	enum outlook outlook = REVERT_WORKS;
 	struct undo u;
 
-	if (undo_begin(&u, ctl) == CTL_DONE && strcmp(key, KEY_TABLE_NAME) != 0) {
-		struct undo_name *now = undo_add_key(&u, key, PAST_NOW, NULL),
+	if (undo_begin(&u, r->u.ctl) == CTL_DONE && strcmp(key, KEY_TABLE_NAME) != 0) {
+		struct tree_name *now = undo_add_key(&u, key, PAST_NOW, NULL),
 		                 *old = undo_add_key(&u, key, point, NULL);
 
 		if (now != NULL && old == NULL)
@@ -69,6 +102,7 @@ static enum outlook rehearse_revert(struct ctl *ctl, const char *key, uint64_t p
 		if (old != NULL)
 			undo_list_tree(&u, old);
 		undo_match(&u);
+		put_other_files(&u.trees, &r->part, others);
 		for (size_t i = 0; i < u.n_skips; i++)
 			if (u.skips[i].why != 0)
 				outlook = strcmp(u.skips[i].key, key) == 0 ? REVERT_FAILS
@@ -80,27 +114,33 @@ static enum outlook rehearse_revert(struct ctl *ctl, const char *key, uint64_t p
 
 /* Print the `raftctl revert` command that restores `key` to the history point `point`. If that is the state just before
  * a user command, `command` is that command's number, and the suggestion uses --before. Otherwise `command` is 0. */
-static void print_revert(const struct undo *u, const char *key, uint64_t point, uint64_t command)
+static void print_revert(const struct undo_request *r, const char *key, uint64_t point,
+                         uint64_t command)
 {
-	const enum outlook outlook = rehearse_revert(u->ctl, key, point);
+	struct buf others = {0};
+	const enum outlook outlook = rehearse_revert(r, key, point, &others);
+	const struct shell_line revert = SHELL_LINE(
+	        "raftctl", "revert", shell_key(key).text, command != 0 ? "--before" : "--to",
+	        shell_number(command != 0 ? command : point).text, r->u.touches ? "--touch" : NULL,
+	        outlook == REVERT_SKIPS_SOME ? "--skip-missing" : NULL);
 
-	if (outlook == REVERT_FAILS) {
-		(void)ctl_error(u->ctl, CTL_DONE,
+	buf_put_u8(&others, '\0');
+	if (outlook == REVERT_FAILS)
+		(void)ctl_offer(r->u.ctl, CTL_DONE,
+		                SHELL_LINE("raftctl", "log", "-p", shell_key(key).text).text,
 		                "the contents of %s at point %" PRIu64
-		                " were not kept either. 'raftctl log -p %s' shows the versions "
-		                "that are left",
-		                key, point, words_quote_key(key).text);
-		return;
-	}
-	(void)ctl_error(u->ctl, CTL_DONE,
-	                "to go back to %s%s, and lose all later changes there: "
-	                "raftctl revert %s --%s %" PRIu64 "%s%s",
-	                command != 0 ? "the state before the command"
-	                             : "the nearest earlier version",
-	                outlook == REVERT_REMOVES ? ", in which this key does not exist" : "",
-	                words_quote_key(key).text, command != 0 ? "before" : "to",
-	                command != 0 ? command : point, u->touches ? " --touch" : "",
-	                outlook == REVERT_SKIPS_SOME ? " --skip-missing" : "");
+		                " were not kept either. To see the versions that are left",
+		                key, point);
+	else
+		(void)ctl_offer(r->u.ctl, CTL_DONE, revert.text,
+		                "a revert also rolls back what other programs have written%s. To "
+		                "go back to %s%s, and lose all later changes there",
+		                (const char *)others.data,
+		                command != 0 ? "the state before the command"
+		                             : "the nearest earlier version",
+		                outlook == REVERT_REMOVES ? ", in which this key does not exist"
+		                                          : "");
+	buf_free(&others);
 }
 
 void undo_advise_revert(const struct undo_request *r)
@@ -117,12 +157,12 @@ void undo_advise_revert(const struct undo_request *r)
 	for (size_t i = 0; r->key == NULL && i < g->n; i++)
 		add_place(&places, g->lines[i].path);
 	if (places.n > PLAN_LINES_MAX)
-		print_revert(&r->u, "", from, 0);
+		print_revert(r, "", from, 0);
 	for (size_t i = 0; places.n <= PLAN_LINES_MAX && i < places.n; i++) {
 		const bool is_before = !r->is_job && r->gap.from == 0 &&
 		                       is_kept_at(r->u.ctl, places.at[i].name, g->first_index - 1);
 
-		print_revert(&r->u, places.at[i].name, from, is_before ? g->number : 0);
+		print_revert(r, places.at[i].name, from, is_before ? g->number : 0);
 	}
 	ctl_dir_free(&places);
 }
@@ -161,6 +201,6 @@ void undo_advise_for_lost_number(struct undo_request *r, uint64_t number)
 		        "point %" PRIu64 ". If the command has changed one of these keys:",
 		        lost.from);
 	for (size_t i = 0; i < lost.places.n; i++)
-		print_revert(&r->u, lost.places.at[i].name, lost.from, 0);
+		print_revert(r, lost.places.at[i].name, lost.from, 0);
 	ctl_dir_free(&lost.places);
 }

@@ -1,21 +1,24 @@
-/* Pairs each file of the old tree with the present file that the undo will turn into it, its *counterpart*.
- *
- * An inode that is in both trees is its own counterpart, wherever it has moved. Otherwise the file with the same name
- * is the counterpart, because text editors replace a file at each save, and an earlier revert has made copies. The
- * nodes then compare the counterparts, so that no contents cross the network. */
+/* Finds out how each file of the old tree differs from its present counterpart. The nodes compare the two, so that
+ * hardly any contents cross the network. */
 #include <stdlib.h>
 #include "../../base/mem.h"
+#include "../../model/key_table.h"
 #include "../keys/call.h"
+#include "../keys/point.h"
 #include "undo.h"
 #include "undo_touch.h"
 
 #define QUESTIONS_PAGE 512u
+/* has_same_contents() reads this much in all. A round trip counts as TRIP_BYTES. */
+#define COMPARED_BYTES_MAX (16u << 20)
+#define TRIP_BYTES         (64u << 10)
 
 /* ---- asking the nodes to compare old and present files ---- */
 
 struct questions {
+	const struct trees *trees;
 	struct question {
-		struct undo_name *name;
+		struct tree_name *name;
 		uint64_t point, old_ino, ino;
 		struct restore_verdict verdict;
 		uint64_t index; /* the log index at which the node compared the two files */
@@ -58,11 +61,11 @@ static int ask_page(struct undo *u, struct questions *all, size_t *i)
 
 /* Let the nodes compare files of the tree `root`. `ask` collects the pairs of files to compare, and `take` is called
  * with the result for each pair. */
-static void ask_nodes(struct undo *u, struct undo_name *root,
-                      void (*ask)(struct questions *all, struct undo_name *name),
+static void ask_nodes(struct undo *u, struct tree_name *root,
+                      void (*ask)(struct questions *all, struct tree_name *name),
                       void (*take)(struct undo *u, const struct question *q))
 {
-	struct questions all = {0};
+	struct questions all = {.trees = &u->trees};
 	int rc;
 
 	ask(&all, root);
@@ -80,42 +83,39 @@ static void ask_nodes(struct undo *u, struct undo_name *root,
 
 /* Whether --touch is given, and the present file `now` differs from its old version only by a newer mtime. An earlier
  * `undo --touch` may have set that mtime, so the file counts as unchanged. */
-static bool is_only_touched(struct undo *u, const struct question *q, const struct undo_file *now)
+static bool is_only_touched(struct undo *u, const struct question *q, const struct tree_file *now)
 {
 	return u->touches && q->verdict.likeness == RESTORE_DIFFERS && q->verdict.err == 0 &&
 	       undo_is_only_touched(u, q->point, q->old_ino, &now->attr);
 }
 
-static void ask_if_changed(struct questions *all, struct undo_name *name)
+static void ask_if_changed(struct questions *all, struct tree_name *name)
 {
-	if (name->then_ino != 0)
-		add_question(all, (struct question){name, .point = name->then_point, name->then_ino,
-		                                    name->file->attr.ino});
-	UNDO_EACH_CHILD (child, name)
+	if (undo_name(name)->then_ino != 0)
+		add_question(all,
+		             (struct question){name, .point = undo_name(name)->then_point,
+		                               undo_name(name)->then_ino, name->file->attr.ino});
+	TREES_EACH_CHILD (child, name)
 		ask_if_changed(all, child);
 }
 
 static void take_if_changed(struct undo *u, const struct question *q)
 {
-	q->name->is_changed =
+	undo_name(q->name)->is_changed =
 	        q->verdict.likeness != RESTORE_SAME && !is_only_touched(u, q, q->name->file);
 }
 
 /* ---- finding removed hard links whose inode still exists; they are restored as links, not as copies ---- */
 
-static bool has_names_outside(const struct undo_file *f)
+static void ask_if_alive(struct questions *all, struct tree_name *name)
 {
-	return !S_ISDIR(f->attr.mode) && f->attr.nlink > f->n_names;
-}
+	const struct tree_file *f = name->file;
 
-static void ask_if_alive(struct questions *all, struct undo_name *name)
-{
-	const struct undo_file *f = name->file;
-
-	if (name == f->names && f->counterpart == NULL && has_names_outside(f) && !undo_vanishes(f))
-		add_question(all,
-		             (struct question){name, .point = f->point, f->attr.ino, f->attr.ino});
-	UNDO_EACH_CHILD (child, name)
+	if (name == f->names && f->counterpart == NULL && trees_has_names_outside(all->trees, f) &&
+	    !f->is_spared)
+		add_question(all, (struct question){name, .point = undo_file(f)->point, f->attr.ino,
+		                                    f->attr.ino});
+	TREES_EACH_CHILD (child, name)
 		ask_if_alive(all, child);
 }
 
@@ -123,77 +123,88 @@ static void take_if_alive(struct undo *u, const struct question *q)
 {
 	(void)u;
 	q->name->file->is_alive = q->verdict.likeness == RESTORE_SAME;
-	q->name->file->verdict = q->verdict;
-	q->name->file->version = q->index;
+	undo_file(q->name->file)->bytes = q->verdict.bytes;
+	undo_file(q->name->file)->version = q->index;
 }
 
-/* ---- pairing old and present files ---- */
+/* ---- comparing counterparts ---- */
 
-static bool may_be_counterparts(const struct undo_file *old, const struct undo_file *now)
+static void ask_if_same(struct questions *all, struct tree_name *name)
 {
-	return old->counterpart == NULL && now->counterpart == NULL && !old->is_alive &&
-	       ((old->attr.mode ^ now->attr.mode) & S_IFMT) == 0 && !undo_vanishes(old) &&
-	       !undo_vanishes(now) && !has_names_outside(now);
-}
-
-static void match_names(struct undo_name *old, struct undo_name *now)
-{
-	old->match = now;
-	now->match = old;
-}
-
-/* Pair old and present files that have the same name in the same directory, at any depth below the old directory `dir`.
- * Files that are already paired by their inode stay so. Also sets `match` in the names of paired directories. */
-static void pair_by_name(struct undo_name *dir)
-{
-	UNDO_EACH_CHILD (old, dir) {
-		struct undo_name *now = undo_find_name(dir->match, old->text);
-
-		if (now != NULL && may_be_counterparts(old->file, now->file)) {
-			old->file->counterpart = now->file;
-			now->file->counterpart = old->file;
-		}
-		if (undo_is_dir(old) && old->file->counterpart != NULL)
-			match_names(old, old->file->counterpart->names);
-		pair_by_name(old);
-	}
-}
-
-static void ask_if_same(struct questions *all, struct undo_name *name)
-{
-	const struct undo_file *f = name->file, *counterpart = f->counterpart;
+	const struct tree_file *f = name->file, *counterpart = f->counterpart;
 	const bool is_unchanged =
 	        counterpart != NULL &&
 	        (name->is_frame || (counterpart->attr.ino == f->attr.ino &&
 	                            counterpart->attr.version == f->attr.version));
 
-	if (name == f->names && name->file->point != 0 && !name->is_skipped && !is_unchanged &&
-	    !f->is_alive && !undo_vanishes(f))
+	if (name == f->names && undo_file(name->file)->point != 0 && !name->is_skipped &&
+	    !is_unchanged && !f->is_alive && !f->is_spared)
 		add_question(all,
-		             (struct question){name, .point = f->point, f->attr.ino,
+		             (struct question){name, .point = undo_file(f)->point, f->attr.ino,
 		                               counterpart != NULL ? counterpart->attr.ino : 0});
-	UNDO_EACH_CHILD (child, name)
+	TREES_EACH_CHILD (child, name)
 		ask_if_same(all, child);
+}
+
+/* Whether to restore a file as a new inode instead of overwriting it. If the change being undone has replaced the
+ * inode, the undo does so too, because a program may be running from the present file. A file with hard links is
+ * overwritten, so that its names stay one file. */
+static bool must_replace(const struct undo *u, const struct tree_file *old)
+{
+	const struct fs_attr *then = &old->attr, *now = &old->counterpart->attr;
+
+	return then->ino != now->ino && S_ISREG(then->mode) && old->n_names == 1 &&
+	       now->nlink == 1 &&
+	       !key_table_has_path(fs_str_of(old->names->key), &(struct fs_str){0}) &&
+	       !ctl_is_too_large_to_keep(u->ctl, then->size) &&
+	       undo_file(old)->bytes >= then->size && u->version >= FS_VERSION_0_4;
+}
+
+/* The nodes do not say whether the contents or only attributes differ, so read the contents. Among many files, assume
+ * that they differ, unless the change looks like a chmod or chown. If the nodes can restore a file without its old
+ * contents, these are unchanged. */
+static bool has_same_contents(struct undo *u, const struct tree_file *old)
+{
+	const struct fs_attr *then = &old->attr, *now = &old->counterpart->attr;
+
+	if (!S_ISREG(then->mode))
+		return true;
+	if (then->size != now->size)
+		return false;
+	if (then->size == 0 || undo_file(old)->bytes < then->size)
+		return true;
+	u->compared_bytes += TRIP_BYTES + then->size;
+	if (u->compared_bytes <= COMPARED_BYTES_MAX)
+		return undo_has_same_contents(u, undo_file(old)->point, then->ino, now);
+	return then->mtime_ns == now->mtime_ns && trees_compare_files(now, then, true) != TREE_SAME;
+}
+
+/* A file that cannot be restored in place for lack of its old version keeps TREE_SAME, so that it gets no step. */
+static void take_likeness(struct undo *u, const struct question *q)
+{
+	struct tree_file *f = q->name->file;
+
+	if (q->verdict.likeness == RESTORE_UNLIKE && !S_ISDIR(f->attr.mode))
+		trees_set_likeness(f, TREE_UNLIKE);
+	if (f->counterpart == NULL || q->verdict.likeness == RESTORE_SAME || q->verdict.err != 0 ||
+	    (undo_name(f->counterpart->names)->is_changed && is_only_touched(u, q, f->counterpart)))
+		return;
+	f->replaces = must_replace(u, f);
+	trees_set_likeness(f, !f->replaces && has_same_contents(u, f) ? TREE_OTHER_ATTRIBUTES
+	                                                              : TREE_OTHER_CONTENTS);
 }
 
 static void take_if_same(struct undo *u, const struct question *q)
 {
-	struct undo_file *f = q->name->file;
+	struct tree_file *f = q->name->file;
 	const int err = q->verdict.likeness != RESTORE_SAME ? q->verdict.err : 0;
 
-	f->verdict = q->verdict;
-	if (f->counterpart != NULL && f->counterpart->names->is_changed &&
-	    is_only_touched(u, q, f->counterpart))
-		f->verdict.likeness = RESTORE_SAME;
-	if (f->counterpart != NULL && q->verdict.likeness == RESTORE_UNLIKE &&
-	    !S_ISDIR(f->attr.mode)) {
-		f->counterpart->counterpart = NULL;
-		f->counterpart = NULL;
-	}
+	undo_file(f)->bytes = q->verdict.bytes;
+	take_likeness(u, q);
 	if (err != 0 && err != RFS_ENOTKEPT && err != RFS_EDESTROYED)
 		undo_fail(u, q->name, err);
-	for (struct undo_name *name = f->names; err != 0 && name != NULL; name = name->next_name) {
-		undo_skip(u, name, err);
+	for (struct tree_name *name = f->names; err != 0 && name != NULL; name = name->next_name) {
+		undo_skip(u, name->key, err);
 		/* The history lacks a part of this file. Skip the name only if the file is not paired with a present
 		 * one. For example, a directory that still exists can get its old files back, even if its old extended
 		 * attributes are lost. */
@@ -201,48 +212,33 @@ static void take_if_same(struct undo *u, const struct question *q)
 	}
 }
 
-/* ---- the names of files ---- */
+/* ---- files that vanish are neither brought back nor removed ---- */
 
-static void match_in_place(struct undo *u, struct undo_name *dir)
+static void skip_vanishing(struct undo *u, struct tree_name *name)
 {
-	UNDO_EACH_CHILD (old, dir) {
-		struct undo_name *now = undo_find_name(dir->match, old->text);
+	if (name->is_left) {
+		undo_skip(u, name->key, 0);
+	} else if (!name->is_present && name->file->is_spared) {
+		const struct tree_name *now = trees_find_rival(name);
 
-		if (undo_vanishes(old->file)) {
-			old->is_skipped = true;
-			if (now == NULL || now->file->attr.version != old->file->attr.version)
-				undo_skip(u, old, 0);
-		} else if (now != NULL && now->file == old->file->counterpart) {
-			match_names(old, now);
-		}
-		match_in_place(u, old);
+		name->is_skipped = true;
+		if (now == NULL || now->file->attr.version != name->file->attr.version)
+			undo_skip(u, name->key, 0);
 	}
-}
-
-/* Find the renames that give a file its old names back. `f` is the file in the old tree. Each of its names that has no
- * `match` yet is matched with such a name of the present file. */
-static void match_moved(const struct undo_file *f)
-{
-	struct undo_name *now = f->counterpart->names;
-
-	for (struct undo_name *old = f->names; old != NULL; old = old->next_name) {
-		while (now != NULL && now->match != NULL)
-			now = now->next_name;
-		if (old->match == NULL && now != NULL)
-			match_names(old, now);
-	}
+	TREES_EACH_CHILD (child, name)
+		skip_vanishing(u, child);
 }
 
 void undo_match(struct undo *u)
 {
 	(void)progress_end(&u->progress);
-	ask_nodes(u, u->now.root, ask_if_changed, take_if_changed);
-	ask_nodes(u, u->old.root, ask_if_alive, take_if_alive);
-	match_names(u->old.root, u->now.root);
-	pair_by_name(u->old.root);
-	ask_nodes(u, u->old.root, ask_if_same, take_if_same);
-	match_in_place(u, u->old.root);
-	for (const struct undo_file *f = u->files; f != NULL; f = f->next)
-		if (f->counterpart != NULL && f->point != PAST_NOW)
-			match_moved(f);
+	ask_nodes(u, u->trees.present.root, ask_if_changed, take_if_changed);
+	ask_nodes(u, u->trees.wanted.root, ask_if_alive, take_if_alive);
+	trees_pair(&u->trees);
+	ask_nodes(u, u->trees.wanted.root, ask_if_same, take_if_same);
+	if (u->status != CTL_DONE)
+		return;
+	skip_vanishing(u, u->trees.wanted.root);
+	trees_list_steps(&u->trees);
+	skip_vanishing(u, u->trees.present.root);
 }

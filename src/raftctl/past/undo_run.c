@@ -8,12 +8,16 @@
 #include "../../base/clock.h"
 #include "../../base/mem.h"
 #include "../core/identity.h"
+#include "../core/offer.h"
 #include "../keys/call.h"
 #include "../keys/point.h"
 #include "../keys/staging.h"
 #include "undo.h"
 #include "undo_marks.h"
 #include "undo_touch.h"
+
+#define LOCK_WAIT_MS 3000u
+#define LOCK_POLL_MS 20u
 
 /* The limits for one FS_OP_RESTORE operation. A larger plan is sent in several parts. */
 struct part_limits {
@@ -33,6 +37,7 @@ struct run {
 	bool is_dry, is_atomic;
 	const struct part_limits *limits;
 	size_t n_done;
+	uint64_t session; /* that has the locks of plan_lock() */
 	/* The log index of the part of the plan that was sent last. */
 	uint64_t index;
 	/* The name of the snapshot that was made before the first step, or "". */
@@ -42,54 +47,6 @@ struct run {
 static void print_steps(const struct run *r, FILE *out);
 
 /* ---- before any change ---- */
-
-/* Returns whether a step removes a file's name, its contents, or both, as bits of enum plan_effect.
- *
- * For RESTORE_UPDATE this is a guess, because the nodes do not say whether the contents or only attributes differ. The
- * contents count as overwritten if the size or the mtime differs. The mtime is ignored if the nodes have not loaded the
- * old contents, which shows as a verdict.bytes below the old size. */
-static unsigned find_effects(const struct undo_step *step)
-{
-	const struct undo_file *f = step->name->file, *old = step->old;
-
-	if (S_ISDIR(f->attr.mode))
-		return 0;
-	if (step->kind == RESTORE_REMOVE)
-		return PLAN_TAKES_NAME |
-		       (f->counterpart == NULL && f->n_names >= f->attr.nlink ? PLAN_ENDS_CONTENTS
-		                                                              : 0);
-	if (step->kind != RESTORE_UPDATE)
-		return 0;
-	if (step->replaces)
-		return PLAN_TAKES_NAME | PLAN_ENDS_CONTENTS;
-	return old->attr.size != f->attr.size || (old->attr.mtime_ns != f->attr.mtime_ns &&
-	                                          old->verdict.bytes >= old->attr.size)
-	               ? PLAN_ENDS_CONTENTS
-	               : 0;
-}
-
-static uint64_t count_files(const struct undo_name *name)
-{
-	uint64_t n = !undo_is_dir(name);
-
-	UNDO_EACH_CHILD (child, name)
-		n += count_files(child);
-	return n;
-}
-
-/* Warn if a revert removes more than half of the files. The user has probably named the wrong directory or time. */
-static void warn_of_removals(struct undo *u)
-{
-	const uint64_t all = count_files(u->now.root);
-	uint64_t removed = 0;
-
-	for (const struct undo_step *s = u->steps; s < u->steps + u->n_steps; s++)
-		removed += s->kind == RESTORE_REMOVE && !undo_is_dir(s->name) &&
-		           undo_find_name(s->name->parent->match, s->name->text) == NULL;
-	if (removed > all / 2)
-		plan_warn(&u->plan, "this removes %" PRIu64 " of the %" PRIu64 " files in %s/",
-		          removed, all, u->reverted_dir);
-}
 
 /* Show the risks of the plan, and ask the user on a terminal. Without a terminal, --force is needed only if the plan is
  * not atomic, or surely loses contents. */
@@ -106,27 +63,58 @@ static int confirm(const struct run *r)
 		          "not atomic: other clients will see it half done",
 		          r->command);
 	if (u->reverted_dir != NULL)
-		warn_of_removals(u);
+		plan_warn_of_removals(plan, u->reverted_dir);
 	plan->has_snapshot =
 	        !r->is_atomic && !ctl_is_limited(u->ctl) && u->history.n_names < PAST_NAMES_MAX;
-	for (const struct undo_step *step = u->steps; step < u->steps + u->n_steps; step++) {
-		char *key = find_effects(step) != 0 ? undo_path(step->name) : NULL;
-
-		if (key != NULL)
-			plan_add(plan, key, &step->name->file->attr, find_effects(step));
-		free(key);
-	}
+	plan->waits_for_locks = !r->is_dry && !ctl_has_option(u->ctl, "force");
+	plan->is_own_lock = plan_is_lock_of_caller;
 	status = plan_show(plan);
-	for (size_t i = 0, n = 0; i < u->n_steps; i++)
-		u->steps[i].loses_contents =
-		        find_effects(&u->steps[i]) != 0 && plan->files[n++].loss != NULL;
 	if (status == CTL_DONE && u->ask != NULL) {
 		print_steps(r, stderr);
 		return u->ask(u);
 	}
-	return status == CTL_DONE && u->n_steps > 0
+	return status == CTL_DONE && u->trees.n_steps > 0
 	               ? plan_confirm(plan, !r->is_atomic || plan->has_sure_loss)
 	               : status;
+}
+
+static int fail_locked(const struct run *r)
+{
+	const struct plan *plan = &r->u->plan;
+
+	for (size_t i = 0, n = 0; i < plan->n; i++)
+		if (plan->files[i].is_blocked && n++ < PLAN_LINES_MAX)
+			(void)ctl_error(
+			        plan->ctl, CTL_NO,
+			        "%s is locked by another program, so %s does not write into it",
+			        plan->files[i].key, r->command);
+	return ctl_error(plan->ctl, CTL_NO,
+	                 UNDO_NOTHING_DONE
+	                 ". 'raftctl lock list' shows who has the lock. Stop that program, or try "
+	                 "again later. --force ignores the lock, and can damage the file");
+}
+
+static int await_locks(struct run *r)
+{
+	const uint64_t give_up_ms = clock_mono_ms() + LOCK_WAIT_MS;
+	struct ctl *ctl = r->u->ctl;
+	int rc;
+
+	while ((rc = plan_lock(&r->u->plan)) == -EAGAIN && !ctl_interrupted()) {
+		const uint64_t next_ms = clock_mono_ms() + LOCK_POLL_MS;
+
+		if (next_ms > give_up_ms)
+			return fail_locked(r);
+		while (clock_mono_ms() < next_ms)
+			ctl_turn(ctl, LOCK_POLL_MS);
+	}
+	r->session = client_session(ctl->client);
+	if (rc == 0)
+		return CTL_DONE;
+	return ctl_error(ctl,
+	                 (enum ctl_exit)ctl_past_failed(ctl, r->command,
+	                                                ctl_interrupted() ? -EINTR : rc, false),
+	                 UNDO_NOTHING_DONE);
 }
 
 static int make_snapshot(struct run *r)
@@ -152,14 +140,35 @@ static int make_snapshot(struct run *r)
 	if (rc != 0)
 		return ctl_past_failed(ctl, name, rc, false);
 	memcpy(r->snapshot, name, sizeof(name));
-	return ctl_error(
-	        ctl, CTL_DONE,
-	        "the snapshot %s has the present tree. To free its space later: raftctl snapshot "
-	        "delete %s",
-	        name, name);
+	return ctl_offer(ctl, CTL_DONE, SHELL_LINE("raftctl", "snapshot", "delete", name).text,
+	                 "the snapshot %s has the present tree. To free its space later", name);
 }
 
 /* ---- sending ---- */
+
+void undo_put_step(struct buf *b, const struct tree_step *step)
+{
+	const struct tree_file *f = step->name->file;
+	struct restore_step t = {
+	        step->kind == RESTORE_UPDATE && step->wanted->replaces ? RESTORE_CREATE
+	                                                               : step->kind,
+	        fs_str_of(step->key), fs_str_of(step->from != NULL ? step->from : ""),
+	        .version = undo_file(f)->version};
+
+	if (step->name->is_present || (step->kind == RESTORE_LINK && step->from == NULL))
+		t.ino = f->attr.ino;
+	/* Skip the version check for a directory, because other clients may add names to it meanwhile. Only a step that
+	 * restores its attributes needs the check. */
+	if (S_ISDIR(f->attr.mode) && step->kind != RESTORE_UPDATE)
+		t.version = UINT64_MAX;
+	if (step->kind == RESTORE_MTIME) {
+		t.mtime_ns = step->wanted->attr.mtime_ns;
+	} else if (step->kind == RESTORE_CREATE || step->kind == RESTORE_UPDATE) {
+		t.point = undo_file(step->wanted)->point;
+		t.old_ino = step->wanted->attr.ino;
+	}
+	restore_step_put(b, &t);
+}
 
 /* Encode into `b` as many of the remaining steps as fit into one operation. Returns their number. */
 static size_t put_part(const struct run *r, struct buf *b)
@@ -167,16 +176,19 @@ static size_t put_part(const struct run *r, struct buf *b)
 	size_t n = 0, bytes = 0, links = 0;
 
 	buf_clear(b);
-	for (; n < r->limits->steps && r->n_done + n < r->u->n_steps; n++) {
-		const struct undo_step *step = &r->u->steps[r->n_done + n];
+	for (; r->n_done + n < r->u->trees.n_steps; n++) {
+		const struct tree_step *step = &r->u->trees.steps[r->n_done + n];
 		const size_t len = b->len;
+		/* If possible, end no part while a file has a temporary name, which a killed command would leave. */
+		const struct part_limits *limits =
+		        r->limits == &small && n > 0 && step[-1].leaves_aside ? &direct : r->limits;
 
 		if (step->kind == RESTORE_CREATE || step->kind == RESTORE_UPDATE)
-			bytes += step->old->verdict.bytes;
+			bytes += undo_file(step->wanted)->bytes;
 		links += step->is_link;
 		undo_put_step(b, step);
-		if (n > 0 && (bytes > r->limits->old_bytes || links > RESTORE_LINKS_MAX ||
-		              b->len > r->limits->encoded_bytes)) {
+		if (n > 0 && (n >= limits->steps || bytes > limits->old_bytes ||
+		              links > RESTORE_LINKS_MAX || b->len > limits->encoded_bytes)) {
 			b->len = len;
 			break;
 		}
@@ -185,7 +197,7 @@ static size_t put_part(const struct run *r, struct buf *b)
 }
 
 /* A directory could not be removed, because somebody has created a file in it. Report that file. */
-static int fail_not_empty(const struct run *r, const struct undo_step *step)
+static int fail_not_empty(const struct run *r, const struct tree_step *step)
 {
 	struct ctl_dir list = {0};
 	const char *found = "";
@@ -194,7 +206,7 @@ static int fail_not_empty(const struct run *r, const struct undo_step *step)
 
 	(void)ctl_list_dir(r->u->ctl, step->name->file->attr.ino, &list);
 	for (size_t i = 0; i < list.n; i++)
-		if (undo_find_name(step->name, list.at[i].name) == NULL)
+		if (trees_find_name(step->name, list.at[i].name) == NULL)
 			found = list.at[i].name;
 	key = mem_printf("%s/%s", step->key, found);
 	status = undo_fail_changed(r->u, key);
@@ -203,13 +215,17 @@ static int fail_not_empty(const struct run *r, const struct undo_step *step)
 	return status;
 }
 
-static int explain_failure(const struct run *r, const struct undo_step *step, int code)
+static int explain_failure(const struct run *r, const struct tree_step *step, int code)
 {
 	struct ctl *ctl = r->u->ctl;
 	int status;
 
 	if (code == -ENOTEMPTY)
 		status = fail_not_empty(r, step);
+	else if (code == -ENOLCK)
+		status = ctl_error(
+		        ctl, CTL_NO,
+		        "the session has ended, so other programs may have locked the files");
 	else if (code == -EBUSY && (step->kind == RESTORE_CREATE || step->kind == RESTORE_UPDATE))
 		status = ctl_error(
 		        ctl, CTL_NO,
@@ -228,15 +244,15 @@ static int explain_failure(const struct run *r, const struct undo_step *step, in
 		return ctl_error(ctl, (enum ctl_exit)status, UNDO_NOTHING_DONE);
 	if (code == -ESTALE)
 		return ctl_error(ctl, CTL_NO, "%zu of %zu steps are done", r->n_done,
-		                 r->u->n_steps);
-	return ctl_error(ctl, (enum ctl_exit)status, "%zu of %zu steps are done. To continue: %s",
-	                 r->n_done, r->u->n_steps, r->u->again);
+		                 r->u->trees.n_steps);
+	return ctl_offer(ctl, (enum ctl_exit)status, r->u->again,
+	                 "%zu of %zu steps are done. To continue", r->n_done, r->u->trees.n_steps);
 }
 
 /* Restore a file as a copy if restoring it as a hard link has failed with `code`. Returns true if `step` was changed
  * accordingly. This applies only to links to an inode outside the files being restored. Such a link fails, for example,
  * if the inode has changed or is under another quota. */
-static bool falls_back_to_copy(struct undo_step *step, int code)
+static bool falls_back_to_copy(struct tree_step *step, int code)
 {
 	if (step->kind != RESTORE_LINK || step->from != NULL ||
 	    (code != -EXDEV && code != -EACCES && code != -EMLINK && code != RFS_EPRECONDITION))
@@ -252,9 +268,9 @@ static int stage_steps(const struct run *r, struct buf *b, uint64_t *ino)
 {
 	const int rc = ctl_stage(
 	        r->u->ctl,
-	        (struct file_step){FILE_STEP_PUT, fs_str_of(r->u->steps[r->u->n_steps / 2].key),
-	                           .mode = S_IFREG,
-	                           .data = {(const char *)b->data, (uint32_t)b->len}},
+	        (struct file_step){
+	                FILE_STEP_PUT, fs_str_of(r->u->trees.steps[r->u->trees.n_steps / 2].key),
+	                .mode = S_IFREG, .data = {(const char *)b->data, (uint32_t)b->len}},
 	        ino);
 
 	buf_clear(b);
@@ -265,15 +281,17 @@ static int stage_steps(const struct run *r, struct buf *b, uint64_t *ino)
 static int send_part(struct run *r, struct buf *b)
 {
 	const size_t n = put_part(r, b);
-	struct undo_step *steps = r->u->steps + r->n_done, *failed;
+	struct tree_step *steps = r->u->trees.steps + r->n_done, *failed;
 	struct fs_result result = {0};
 	uint64_t ino = 0;
 	int rc = r->limits == &staged ? stage_steps(r, b, &ino) : 0;
+	struct fs_op op = {FS_OP_RESTORE, .txn = {b->data, (uint32_t)b->len}};
 
+	plan_fence(&r->u->plan, r->session, &op);
 	if (rc == 0)
-		rc = ctl_ask(r->u->ctl,
-		             &(struct fs_op){FS_OP_RESTORE, .txn = {b->data, (uint32_t)b->len}},
-		             &result);
+		rc = ctl_ask(r->u->ctl, &op, &result);
+	if (rc == -ESTALE && op.flags != 0 && op.lock_session != client_session(r->u->ctl->client))
+		rc = -ENOLCK;
 	ctl_unstage(r->u->ctl, ino);
 	failed = steps + (result.value - 1 < n ? result.value - 1 : 0);
 	r->index = result.index;
@@ -284,14 +302,13 @@ static int send_part(struct run *r, struct buf *b)
 		return explain_failure(r, failed, rc);
 	}
 	for (size_t i = 0; i < n; i++)
-		steps[i].name->file->version = r->index;
+		undo_file(steps[i].name->file)->version = r->index;
 	r->n_done += n;
 	return CTL_DONE;
 }
 
 static int send_steps(struct run *r, struct buf *b)
 {
-	const bool catches = ctl_catch_interrupts(r->u->ctl);
 	/* Record a large undo as unfinished, so that it can be continued. Do that even if it is one atomic operation:
 	 * if the user interrupts the wait for it, the outcome is unknown. */
 	const bool marks = r->limits != &direct && r->u->number != 0;
@@ -299,10 +316,11 @@ static int send_steps(struct run *r, struct buf *b)
 
 	if (marks)
 		past_mark_unfinished(r->u->ctl, r->u->number);
-	progress_begin(&r->u->progress, r->command, r->u->n_steps, false);
-	while (status == CTL_DONE && r->n_done < r->u->n_steps) {
-		status = ctl_interrupted() ? explain_failure(r, &r->u->steps[r->n_done], -EINTR)
-		                           : send_part(r, b);
+	progress_begin(&r->u->progress, r->command, r->u->trees.n_steps, false);
+	while (status == CTL_DONE && r->n_done < r->u->trees.n_steps) {
+		status = ctl_interrupted()
+		                 ? explain_failure(r, &r->u->trees.steps[r->n_done], -EINTR)
+		                 : send_part(r, b);
 		if (status == CTL_DONE)
 			progress_set(&r->u->progress, r->n_done);
 	}
@@ -311,14 +329,34 @@ static int send_steps(struct run *r, struct buf *b)
 		past_unmark_unfinished(r->u->ctl, r->u->number, false);
 	else if (marks && r->n_done == 0 && status != CTL_NO_ANSWER && !ctl_interrupted())
 		past_unmark_unfinished(r->u->ctl, r->u->number, true);
+	return status;
+}
+
+static int change_files(struct run *r, struct buf *b)
+{
+	struct undo *u = r->u;
+	const bool catches = ctl_catch_interrupts(u->ctl);
+	int status = u->plan.waits_for_locks ? await_locks(r) : CTL_DONE;
+
+	if (status == CTL_DONE && !r->is_atomic)
+		status = make_snapshot(r);
+	if (status == CTL_DONE)
+		status = send_steps(r, b);
+	if (status == CTL_DONE && u->touches)
+		status = undo_touch_files(u, &r->index);
+	/* Outside `raftctl shell`, the session ends after a failure, and its locks with it. */
+	if (u->plan.n_guarded > 0 && (status == CTL_DONE || u->ctl->shell != NULL)) {
+		ctl_forget_interrupt();
+		plan_unlock(&u->plan);
+	}
 	if (catches)
-		ctl_release_interrupts(r->u->ctl);
+		ctl_release_interrupts(u->ctl);
 	return status;
 }
 
 /* ---- output ---- */
 
-static const char *action_of(const struct undo_step *step)
+static const char *action_of(const struct tree_step *step)
 {
 	switch (step->kind) {
 	case RESTORE_CREATE: return "create";
@@ -334,20 +372,22 @@ static const char *action_of(const struct undo_step *step)
 
 static void print_json(const struct run *r, uint64_t point)
 {
+	const struct plan_file *f = r->u->plan.files, *end = f + r->u->plan.n;
 	json_t *steps = json_array(), *skipped = json_array(), *o;
 
-	for (const struct undo_step *s = r->u->steps; s < r->u->steps + r->u->n_steps; s++) {
+	TREES_EACH_STEP (s, &r->u->trees) {
 		o = json_pack("{s:s}", "action", action_of(s));
 		ctl_json_set_bytes(o, "key", s->key, strlen(s->key));
 		if (s->from != NULL)
 			ctl_json_set_bytes(o, "from", s->from, strlen(s->from));
-		if (s->loses_contents)
+		if (f < end && f->step == s && f++->loss != NULL)
 			(void)json_object_set_new(o, "loses_contents", json_true());
 		(void)json_array_append_new(steps, o);
 	}
 	for (const struct undo_skip *s = r->u->skips; s < r->u->skips + r->u->n_skips; s++) {
 		o = json_pack("{s:s}", "reason",
 		              s->why == 0                ? "vanishes"
+		              : s->why == UNDO_SCRATCH   ? "scratch"
 		              : s->why == RFS_EDESTROYED ? "destroyed"
 		                                         : "not_kept");
 		ctl_json_set_bytes(o, "key", s->key, strlen(s->key));
@@ -366,14 +406,14 @@ static void print_json(const struct run *r, uint64_t point)
 
 static void print_steps(const struct run *r, FILE *out)
 {
-	const size_t n = r->u->n_steps;
+	const size_t n = r->u->trees.n_steps;
 	size_t n_lines = 0;
 
-	for (const struct undo_step *s = r->u->steps; s < r->u->steps + n; s++)
+	TREES_EACH_STEP (s, &r->u->trees)
 		if (!s->is_implied && (n_lines++ < PLAN_LINES_MAX || r->is_dry))
 			text_print(out, "%-8s %s%s%s%s\n", action_of(s),
 			           s->from != NULL ? s->from : "", s->from != NULL ? " -> " : "",
-			           s->key, undo_is_dir(s->name) ? "/" : "");
+			           s->key, trees_is_dir(s->name) ? "/" : "");
 	if (n_lines > PLAN_LINES_MAX && !r->is_dry)
 		(void)fprintf(out, "and %zu more\n", n_lines - PLAN_LINES_MAX);
 	if (n == 0)
@@ -382,7 +422,7 @@ static void print_steps(const struct run *r, FILE *out)
 
 static void print_text(const struct run *r)
 {
-	const size_t n = r->u->n_steps;
+	const size_t n = r->u->trees.n_steps;
 
 	if (r->u->ask == NULL || !isatty(STDOUT_FILENO))
 		print_steps(r, stdout);
@@ -404,17 +444,13 @@ int undo_run(struct undo *u, uint64_t point)
 	if (status != CTL_DONE)
 		return status;
 	r.is_dry = ctl_has_option(u->ctl, "dry-run");
-	if (put_part(&r, &b) < u->n_steps && u->version >= FS_VERSION_0_4)
+	if (put_part(&r, &b) < u->trees.n_steps && u->version >= FS_VERSION_0_4)
 		r.limits = &staged;
-	r.is_atomic = put_part(&r, &b) == u->n_steps;
+	r.is_atomic = put_part(&r, &b) == u->trees.n_steps;
 	r.limits = r.is_atomic ? r.limits : &small;
 	status = confirm(&r);
-	if (status == CTL_DONE && !r.is_dry && !r.is_atomic)
-		status = make_snapshot(&r);
 	if (status == CTL_DONE && !r.is_dry)
-		status = send_steps(&r, &b);
-	if (status == CTL_DONE && !r.is_dry && u->touches)
-		status = undo_touch_files(u, &r.index);
+		status = change_files(&r, &b);
 	if (status == CTL_DONE && u->ctl->args.json)
 		print_json(&r, point);
 	else if (status == CTL_DONE)

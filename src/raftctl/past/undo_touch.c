@@ -50,6 +50,18 @@ static bool has_same_xattrs(const struct file_pair *p)
 	return is_same;
 }
 
+bool undo_has_same_contents(struct undo *u, uint64_t point, uint64_t old_ino,
+                            const struct fs_attr *now)
+{
+	const struct file_pair pair = {u->ctl, point, old_ino, now->ino};
+
+	for (uint64_t at = 0; at < now->size; at += FS_READ_BYTES_MAX)
+		if (!reads_same(&pair,
+		                (struct fs_op){FS_OP_READ, .range = {at, FS_READ_BYTES_MAX}}))
+			return false;
+	return true;
+}
+
 bool undo_is_only_touched(struct undo *u, uint64_t point, uint64_t old_ino,
                           const struct fs_attr *now)
 {
@@ -62,11 +74,7 @@ bool undo_is_only_touched(struct undo *u, uint64_t point, uint64_t old_ino,
 	    old.attr.mode != now->mode || old.attr.uid != now->uid || old.attr.gid != now->gid ||
 	    old.attr.size != now->size || old.attr.mtime_ns >= now->mtime_ns)
 		return false;
-	for (uint64_t at = 0; at < now->size; at += FS_READ_BYTES_MAX)
-		if (!reads_same(&pair,
-		                (struct fs_op){FS_OP_READ, .range = {at, FS_READ_BYTES_MAX}}))
-			return false;
-	return has_same_xattrs(&pair);
+	return undo_has_same_contents(u, point, old_ino, now) && has_same_xattrs(&pair);
 }
 
 /* ---- touching ---- */
@@ -95,19 +103,20 @@ static int take_index(void *last, struct ctl_call *call)
 
 int undo_touch_files(struct undo *u, uint64_t *index)
 {
-	uint64_t *inos = mem_calloc(u->n_steps + 1, sizeof(*inos));
+	uint64_t *inos = mem_calloc(u->trees.n_steps + 1, sizeof(*inos));
 	struct pipeline p = {.ctl = u->ctl};
 	int status;
 
-	for (size_t i = 0; i < u->n_steps; i++)
-		if (u->steps[i].kind != RESTORE_REMOVE &&
-		    S_ISREG(u->steps[i].name->file->attr.mode))
+	for (size_t i = 0; i < u->trees.n_steps; i++)
+		if (u->trees.steps[i].kind != RESTORE_REMOVE &&
+		    S_ISREG(u->trees.steps[i].name->file->attr.mode))
 			(void)pipeline_send(
 			        &p,
-			        &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(u->steps[i].key)},
+			        &(struct fs_op){FS_OP_RESOLVE,
+			                        .path = fs_str_of(u->trees.steps[i].key)},
 			        take_inode, &inos[i]);
 	(void)pipeline_drain(&p);
-	for (size_t i = 0; i < u->n_steps; i++)
+	for (size_t i = 0; i < u->trees.n_steps; i++)
 		if (inos[i] != 0)
 			(void)pipeline_send(&p,
 			                    &(struct fs_op){FS_OP_SETATTR, .ino = inos[i],

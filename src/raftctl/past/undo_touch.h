@@ -8,6 +8,9 @@
  * the only difference is that `now` has a later mtime. */
 bool undo_is_only_touched(struct undo *u, uint64_t point, uint64_t old_ino,
                           const struct fs_attr *now);
+/* Compare only the contents of two such regular files, which must have the same size. */
+bool undo_has_same_contents(struct undo *u, uint64_t point, uint64_t old_ino,
+                            const struct fs_attr *now);
 /* Set the mtime of the restored files to the present time, and raise *index to the log index of the last of these
  * changes. Returns an exit code. */
 int undo_touch_files(struct undo *u, uint64_t *index);

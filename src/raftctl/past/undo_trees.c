@@ -12,133 +12,41 @@
 
 /* ---- names and files ---- */
 
-struct undo_file *undo_find_file(const struct undo_tree *t, uint64_t ino)
-{
-	struct undo_file *f;
-
-	HASH_FIND(hh, t->by_ino, &ino, sizeof(ino), f);
-	return f;
-}
-
-struct undo_name *undo_find_name(const struct undo_name *dir, const char *text)
-{
-	struct undo_name *name = NULL;
-
-	if (dir != NULL)
-		HASH_FIND_STR(dir->children, text, name);
-	return name;
-}
-
-static void put_path(struct buf *b, const struct undo_name *name)
-{
-	if (name->parent == NULL)
-		return;
-	put_path(b, name->parent);
-	buf_printf(b, "%s%s", b->len > 0 ? "/" : "", name->text);
-}
-
-char *undo_path(const struct undo_name *name)
-{
-	struct buf b = {0};
-	char *path;
-
-	put_path(&b, name);
-	path = mem_strndup(b.len > 0 ? (const char *)b.data : "", b.len);
-	buf_free(&b);
-	return path;
-}
-
 static void fail_at_key(struct undo *u, const char *key, int code)
 {
 	(void)progress_end(&u->progress);
 	u->status = ctl_past_failed(u->ctl, key, code, false);
 }
 
-void undo_fail(struct undo *u, const struct undo_name *name, int code)
+void undo_fail(struct undo *u, const struct tree_name *name, int code)
 {
-	char *path = undo_path(name);
-
-	fail_at_key(u, path, code);
-	free(path);
+	fail_at_key(u, name->key, code);
 }
 
-void undo_skip(struct undo *u, const struct undo_name *name, int why)
+void undo_skip(struct undo *u, const char *key, int why)
 {
 	u->skips = mem_grow(u->skips, &u->cap_skips, u->n_skips + 1, sizeof(*u->skips));
-	u->skips[u->n_skips++] = (struct undo_skip){undo_path(name), why};
+	u->skips[u->n_skips++] = (struct undo_skip){mem_strdup(key), why};
 }
 
-static size_t find_region(const struct undo *u, const struct undo_name *dir)
-{
-	char *path = undo_path(dir);
-	size_t i = u->borders.n;
-
-	while (i > 0 && strcmp(u->borders.at[i - 1].name, path) != 0 &&
-	       u->borders.at[i - 1].attr.ino != dir->file->attr.ino)
-		i--;
-	free(path);
-	return i > 0 || dir->parent == NULL ? i : dir->parent->region;
-}
-
-static bool is_in_reach(const struct undo_name *a, const struct undo_name *b)
-{
-	return a->parent == NULL || b->parent == NULL || a->parent->region == b->parent->region;
-}
-
-/* Set name->file to the undo_file of the inode `attr`; hard links share one. If the other tree has the same inode, pair
- * the two files.
- *
- * A directory with is_frame set is only an ancestor of the files to restore. It gets a separate undo_file, which is
- * neither paired nor entered in by_ino. */
-static void attach_file(struct undo *u, struct undo_name *name, const struct fs_attr *attr,
-                        uint64_t point)
-{
-	struct undo_tree *own = point == PAST_NOW ? &u->now : &u->old,
-	                 *other = point == PAST_NOW ? &u->old : &u->now;
-	struct undo_file *known = undo_find_file(own, attr->ino), *f = known, *counterpart;
-
-	if (name->is_frame || f == NULL || S_ISDIR(attr->mode) || !is_in_reach(f->names, name)) {
-		f = mem_dup(&(struct undo_file){*attr, .point = point, .version = attr->version,
-		                                .next = u->files},
-		            sizeof(*f));
-		u->files = f;
-	} else if (point < f->point) {
-		f->attr = *attr;
-		f->point = point;
-	}
-	name->file = f;
-	name->next_name = f->names;
-	f->names = name;
-	f->n_names++;
-	if (name->is_frame || known != NULL)
-		return;
-	HASH_ADD(hh, own->by_ino, attr.ino, sizeof(attr->ino), f);
-	counterpart = undo_find_file(other, attr->ino);
-	if (counterpart != NULL && is_in_reach(counterpart->names, name) &&
-	    !undo_vanishes(own == &u->old ? f : counterpart)) {
-		f->counterpart = counterpart;
-		counterpart->counterpart = f;
-	}
-}
-
-static struct undo_name *add_name(struct undo *u, struct undo_name *dir, const char *text,
+static struct tree_name *add_name(struct undo *u, struct tree_name *dir, const char *text,
                                   const struct fs_attr *attr, uint64_t point, bool is_frame)
 {
-	struct undo_name *name = undo_find_name(dir, text);
+	const bool is_new = trees_find_name(dir, text) == NULL;
+	struct tree_name *name = trees_add(&u->trees, dir, fs_str_of(text), attr, is_frame);
+	struct undo_file *f = undo_file(name->file);
 
-	if (name != NULL && (is_frame || !name->is_frame))
-		return name;
-	if (name == NULL) {
-		name = mem_zalloc(sizeof(*name) + strlen(text) + 1);
-		memcpy(name->text, text, strlen(text));
-		name->parent = dir;
-		if (dir != NULL)
-			HASH_ADD_STR(dir->children, text, name);
+	if (f->point == 0) {
+		*f = (struct undo_file){point, .version = attr->version};
+	} else if (is_new && point < f->point) { /* of several hard links, the oldest counts */
+		name->file->attr = *attr;
+		name->file->is_spared = deploy_spares(attr);
+		f->point = point;
 	}
-	name->is_frame = is_frame;
-	attach_file(u, name, attr, point);
-	if (undo_is_dir(name))
-		name->region = find_region(u, name);
+	for (size_t i = 0; trees_is_dir(name) && name->parent != NULL && i < u->borders.n; i++)
+		if (strcmp(u->borders.at[i].name, name->key) == 0 ||
+		    u->borders.at[i].attr.ino == name->file->attr.ino)
+			name->region = i + 1;
 	return name;
 }
 
@@ -155,10 +63,10 @@ static int resolve_at(struct undo *u, uint64_t point, const char *key, size_t le
 	return rc;
 }
 
-struct undo_name *undo_add_key(struct undo *u, const char *key, uint64_t point,
+struct tree_name *undo_add_key(struct undo *u, const char *key, uint64_t point,
                                const struct fs_attr *known)
 {
-	struct undo_name *name = point == PAST_NOW ? u->now.root : u->old.root;
+	struct tree_name *name = point == PAST_NOW ? u->trees.present.root : u->trees.wanted.root;
 	struct fs_str rest = fs_str_of(key), part;
 	char text[FS_NAME_BYTES_MAX + 1];
 	struct fs_attr attr;
@@ -166,17 +74,15 @@ struct undo_name *undo_add_key(struct undo *u, const char *key, uint64_t point,
 
 	if (u->status != CTL_DONE)
 		return NULL;
-	if (key[0] == '\0' && (rc = resolve_at(u, point, key, 0, &attr)) == 0) {
-		name->is_frame = false;
-		attach_file(u, name, &attr, point);
-	}
+	if (key[0] == '\0' && (rc = resolve_at(u, point, key, 0, &attr)) == 0)
+		(void)add_name(u, name, "", &attr, point, false);
 	while (rc == 0 && key_table_path_next(fs_str_of(key), &rest, &part)) {
 		const size_t len = (size_t)(part.p - key) + part.len;
-		struct undo_name *above;
+		struct tree_name *above;
 
 		(void)snprintf(text, sizeof(text), "%.*s", (int)part.len, part.p);
-		above = undo_find_name(name, text);
-		if (!undo_is_dir(name) || (known != NULL && key[len] == '\0' && known->ino == 0))
+		above = trees_find_name(name, text);
+		if (!trees_is_dir(name) || (known != NULL && key[len] == '\0' && known->ino == 0))
 			rc = -ENOENT;
 		else if (above != NULL && key[len] != '\0')
 			name = above;
@@ -245,7 +151,7 @@ size_t undo_add_table_keys(struct undo *u, const char *key, uint64_t point)
 
 /* Whether the certificate lacks the right to read `dir`. The nodes would then silently omit names from its listing, and
  * the plan would be incomplete. */
-static bool is_closed(const struct undo *u, const struct undo_name *dir)
+static bool is_closed(const struct undo *u, const struct tree_name *dir)
 {
 	const struct access_table *t = u->rights.table;
 
@@ -255,43 +161,43 @@ static bool is_closed(const struct undo *u, const struct undo_name *dir)
 	return false;
 }
 
-void undo_list_dir(struct undo *u, struct undo_name *dir)
+void undo_list_dir(struct undo *u, struct tree_name *dir)
 {
-	const struct undo_file *f = dir->file;
+	const struct tree_file *f = dir->file;
 	struct ctl_dir list = {0};
 	int rc;
 
 	if (u->status != CTL_DONE)
 		return;
 	if (is_closed(u, dir)) {
-		char *path = undo_path(dir);
-
 		(void)progress_end(&u->progress);
-		u->status = ctl_refuse_right(u->ctl, u->ctl->args.command->name, ACCESS_READ, path);
-		free(path);
+		u->status =
+		        ctl_refuse_right(u->ctl, u->ctl->args.command->name, ACCESS_READ, dir->key);
 		return;
 	}
-	rc = undo_list_at(u, f->point, f->attr.ino, &list);
+	rc = undo_list_at(u, undo_file(f)->point, f->attr.ino, &list);
 	for (size_t i = 0; rc == 0 && i < list.n; i++)
-		(void)add_name(u, dir, list.at[i].name, &list.at[i].attr, f->point, false);
+		(void)add_name(u, dir, list.at[i].name, &list.at[i].attr, undo_file(f)->point,
+		               false);
 	ctl_dir_free(&list);
 	dir->is_listed = rc == 0;
 	if (rc == RFS_ENOTKEPT) {
 		dir->is_skipped = true;
-		undo_skip(u, dir, rc);
+		undo_skip(u, dir->key, rc);
 	} else if (rc != 0) {
-		undo_fail(u, dir, rc == -ESTALE && f->point == PAST_NOW ? -ENOENT : rc);
+		undo_fail(u, dir, rc == -ESTALE && undo_file(f)->point == PAST_NOW ? -ENOENT : rc);
 	}
 }
 
-void undo_list_tree(struct undo *u, struct undo_name *name)
+void undo_list_tree(struct undo *u, struct tree_name *name)
 {
-	const struct undo_file *f = name->file;
+	const struct tree_file *f = name->file;
 
-	if (undo_is_dir(name) && !name->is_frame &&
-	    (f->point == PAST_NOW || f->counterpart == NULL || f->counterpart->names->is_listed))
+	if (trees_is_dir(name) && !name->is_frame &&
+	    (undo_file(f)->point == PAST_NOW || f->counterpart == NULL ||
+	     f->counterpart->names->is_listed))
 		undo_list_dir(u, name);
-	UNDO_EACH_CHILD (child, name)
+	TREES_EACH_CHILD (child, name)
 		undo_list_tree(u, child);
 }
 
@@ -325,57 +231,33 @@ static int read_borders(struct undo *u)
 
 int undo_begin(struct undo *u, struct ctl *ctl)
 {
-	const struct fs_attr root = {.ino = FS_ROOT_INO, .mode = S_IFDIR};
 	int rc;
 
 	*u = (struct undo){.ctl = ctl,
 	                   .plan = {ctl, .needs_no_room = true},
+	                   .trees = {.follows_inodes = true,
+	                             .sets_dir_times = true,
+	                             .name_bytes = sizeof(struct undo_name),
+	                             .file_bytes = sizeof(struct undo_file)},
 	                   .touches = ctl_has_option(ctl, "touch")};
 	if ((rc = ctl_need_history(ctl, &u->history)) != CTL_DONE)
 		return rc;
 	if ((rc = read_borders(u)) != 0)
 		return ctl_past_failed(ctl, "", rc, false);
 	u->version = ctl->client != NULL ? client_protocol_version(ctl->client) : FS_VERSION_MAX;
-	u->old.root = add_name(u, NULL, "", &root, 0, true);
-	u->now.root = add_name(u, NULL, "", &root, PAST_NOW, true);
+	trees_begin(&u->trees);
+	undo_file(u->trees.present.root->file)->point = PAST_NOW;
 	progress_begin(&u->progress, "reading", 0, false);
 	return CTL_DONE;
 }
 
-static void free_names(struct undo_name *name)
-{
-	struct undo_name *child = name->children;
-
-	HASH_CLEAR(hh, name->children);
-	while (child != NULL) {
-		struct undo_name *next = child->hh.next;
-
-		free_names(child);
-		child = next;
-	}
-	free(name);
-}
-
 void undo_end(struct undo *u)
 {
-	if (u->old.root != NULL) {
+	if (u->trees.wanted.root != NULL)
 		(void)progress_end(&u->progress);
-		free_names(u->old.root);
-		free_names(u->now.root);
-	}
-	HASH_CLEAR(hh, u->old.by_ino);
-	HASH_CLEAR(hh, u->now.by_ino);
-	for (struct undo_file *f = u->files; f != NULL; f = u->files) {
-		u->files = f->next;
-		free(f);
-	}
-	for (size_t i = 0; i < u->n_steps; i++) {
-		free(u->steps[i].key);
-		free(u->steps[i].from);
-	}
+	trees_free(&u->trees);
 	for (size_t i = 0; i < u->n_skips; i++)
 		free(u->skips[i].key);
-	free(u->steps);
 	free(u->skips);
 	free(u->again);
 	free(u->who);

@@ -1,6 +1,4 @@
-/* Finds the files whose contents a command is about to overwrite or remove, and of which the history will keep no old
- * version. */
-#include "../../model/key_table.h"
+/* Asks the cluster what its history keeps, and whether it has room for the contents that a command will end. */
 #include "../core/survey.h"
 #include "../keys/own_rights.h"
 #include "../keys/point.h"
@@ -14,41 +12,6 @@
 /* Old contents of up to this many bytes are assumed to fit on the nodes' disks, so the nodes are not asked for their
  * free space. plan.needs_no_room overrides this. */
 #define SURVEY_BYTES (1u << 20)
-
-enum past_mode plan_history_mode(const struct access_table *t, enum past_mode mode,
-                                 struct fs_str path)
-{
-	struct fs_str in_table;
-	const bool is_in_table = key_table_has_path(path, &in_table);
-	uint32_t len = 0;
-
-	for (const struct access_dir *d = t->dirs; d < t->dirs + t->n_dirs && mode != PAST_OFF;
-	     d++) {
-		if (d->history == PAST_INHERIT || (d->path.len < len && d->history != PAST_OFF) ||
-		    !(is_in_table ? key_table_is_within(in_table, d->path)
-		                  : key_path_is_within(path, d->path)))
-			continue;
-		mode = d->history;
-		len = d->path.len;
-	}
-	return mode;
-}
-
-/* If the history will certainly not keep the contents of `f`, returns the reason. Otherwise returns NULL. `mode` is the
- * cluster's default for what the history keeps. */
-static const char *find_sure_loss(const struct ctl *ctl, const struct access_table *t,
-                                  enum past_mode mode, const struct plan_file *f)
-{
-	if (ctl_is_too_large_to_keep(ctl, f->size))
-		return ctl->keeps_large ? "the history does not keep files above 1.5 MiB"
-		                        : "the history does not keep files above 1 MiB";
-	mode = plan_history_mode(t, mode, fs_str_of(f->key));
-	if (mode == PAST_OFF)
-		return "the history is off in this directory";
-	return mode == PAST_METADATA && f->size > 0
-	               ? "the history keeps only metadata in this directory"
-	               : NULL;
-}
 
 /* If the history has no room for `bytes` more of old file contents, returns the reason. Otherwise returns NULL. Sets
  * *keeps_some if a part of the contents will fit. */
@@ -95,18 +58,8 @@ int plan_find_losses(struct plan *plan)
 
 	if (rc == 0 && client_protocol_version(plan->ctl->client) >= FS_VERSION_0_2)
 		rc = ctl_past_status(plan->ctl, &history);
-	for (struct plan_file *f = plan->files; rc == 0 && history.mode != PAST_OFF && f < end;
-	     f++) {
-		if ((f->effects & PLAN_ENDS_CONTENTS) == 0)
-			continue;
-		f->loss = find_sure_loss(plan->ctl, rights.table, history.mode, f);
-		plan->has_sure_loss |= ctl_is_too_large_to_keep(plan->ctl, f->size) ||
-		                       (f->loss != NULL && !f->vanishes);
-		if (f->loss == NULL && f->vanishes)
-			f->loss =
-			        "files that are owned or have a time to live are not brought back";
-		bytes += f->loss == NULL ? f->size : 0;
-	}
+	if (rc == 0 && history.mode != PAST_OFF)
+		bytes = plan_judge_losses(plan, rights.table, history.mode);
 	shortage = bytes > 0 && !plan->has_snapshot
 	                   ? find_shortage(plan, &history, bytes, &keeps_some)
 	                   : NULL;

@@ -2,23 +2,14 @@
 #include "plan.h"
 
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 #include "../../base/check.h"
-#include "../../base/mem.h"
 #include "../core/confirm.h"
 #include "../keys/failure.h"
-#include "../keys/lock_list.h"
-
-void plan_add(struct plan *plan, const char *key, const struct fs_attr *present, unsigned effects)
-{
-	plan->files = mem_grow(plan->files, &plan->cap, plan->n + 1, sizeof(*plan->files));
-	plan->files[plan->n++] =
-	        (struct plan_file){mem_strdup(key), present->ino, present->size, effects,
-	                           .vanishes = present->owner != 0 || present->ttl_s != 0};
-}
 
 /* Append the object {member: text} to the JSON array *list, creating the array if necessary. Returns the new object. */
 static json_t *add_element(json_t **list, const char *member, const char *text)
@@ -44,6 +35,13 @@ void plan_warn(struct plan *plan, const char *fmt, ...)
 	(void)add_element(&plan->warnings, "text", text);
 	plan->must_ask = true;
 	free(text);
+}
+
+void plan_warn_of_removals(struct plan *plan, const char *dir)
+{
+	if (plan->n_removed > plan->n_present / 2)
+		plan_warn(plan, "this removes %" PRIu64 " of the %" PRIu64 " files in %s/",
+		          plan->n_removed, plan->n_present, dir);
 }
 
 /* ---- listing lost and locked files ---- */
@@ -75,23 +73,22 @@ static void show_losses(struct plan *plan)
 
 static int show_locks(struct plan *plan)
 {
-	struct lock_list locks = {.ctl = plan->ctl};
-	const int rc = lock_list_get(&locks, 0);
+	const int rc = plan_find_locks(plan);
 	size_t n = 0;
 
 	for (const struct plan_file *f = plan->files; f < plan->files + plan->n; f++) {
-		if ((f->effects & PLAN_TAKES_NAME) == 0 || lock_list_find(&locks, f->ino) == NULL)
+		if (!f->is_locked && (!f->is_blocked || plan->waits_for_locks))
 			continue;
 		(void)add_element(&plan->locked, "key", f->key);
 		if (shows_line(plan, &n))
-			(void)ctl_error(
-			        plan->ctl, CTL_DONE,
-			        "%s is locked. The lock stays with the old file, so a second "
-			        "program can get one under this name",
-			        f->key);
+			(void)ctl_error(plan->ctl, CTL_DONE, "%s is locked. %s", f->key,
+			                (f->effects & PLAN_OVERWRITES) != 0
+			                        ? "The program that has the lock does not expect "
+			                          "other contents"
+			                        : "The lock stays with the old file, so a second "
+			                          "program can get one under this name");
 	}
 	end_lines(plan, n);
-	lock_list_free(&locks);
 	return rc;
 }
 

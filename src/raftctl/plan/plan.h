@@ -1,6 +1,6 @@
-/* Warns about the risks of `deploy`, `import`, `undo` and `revert`. The command lists the existing files that it will
- * change in a *plan*. This module finds those that are locked, and those whose contents the history will not keep. It
- * prints them, and asks the user before anything changes.
+/* Warns about the risks of `deploy`, `import`, `undo` and `revert`. A *plan* lists the existing files that the steps of
+ * a comparison (trees.h) will change. risks.c decides, without I/O, which of them are locked, and whose contents the
+ * history will not keep. The other files fetch the facts, print the risks, and ask the user before anything changes.
  *
  * A script gets the same warnings as a terminal, on standard error and in the JSON, but is not asked.
  *
@@ -9,6 +9,8 @@
 #define RFS_RAFTCTL_PLAN_PLAN_H
 
 #include "../core/output.h"
+#include "../keys/lock_list.h"
+#include "trees.h"
 
 #define PLAN_LINES_MAX 20u /* the most lines of a printed list, except with --dry-run */
 
@@ -18,9 +20,11 @@ enum plan_effect {
 	/* The file is removed, or is replaced by another file with the same name. A lock on the old file no longer
 	 * protects that name. */
 	PLAN_TAKES_NAME = 2,
+	PLAN_OVERWRITES = 4, /* other contents are written into the same inode */
 };
 
 struct plan_file {
+	const struct tree_step *step; /* valid as long as the trees are */
 	char *key;
 	uint64_t ino, size;
 	unsigned effects;
@@ -30,6 +34,9 @@ struct plan_file {
 	/* The old contents may survive although `loss` is set, because the history has room for some of the files that
 	 * the command changes. */
 	bool may_stay;
+	bool is_locked; /* the user gets a warning about a lock */
+	/* The file is overwritten, and another program has an exclusive lock on it. */
+	bool is_blocked;
 };
 
 /* The existing files that a command will change, and the warnings about them. Initialize it with `ctl`, and zeros
@@ -45,9 +52,17 @@ struct plan {
 	 * history cannot keep the old contents. So with this flag, the free space is checked even if the files are
 	 * small. */
 	bool needs_no_room;
+	/* The command calls plan_lock(), so plan_show() need not warn about the locks for which it waits. */
+	bool waits_for_locks;
+	/* Whether a lock on an overwritten file is held for this command. NULL: none is. */
+	bool (*is_own_lock)(struct ctl *ctl, const struct fs_lock *lock);
 
 	struct plan_file *files;
 	size_t n, cap;
+	/* The number of present files, and how many of their names go away. Directories do not count. */
+	uint64_t n_present, n_removed;
+	/* plan_lock() has requested locks for the files before this index. */
+	size_t n_guarded;
 	json_t *locked, *warnings; /* JSON arrays for the output; NULL while they are empty */
 	bool must_ask;
 	/* Set if the contents of some file will certainly be lost, because the file is too large for the history, or
@@ -57,9 +72,10 @@ struct plan {
 
 /* ---- plan.c ---- */
 
-void plan_add(struct plan *plan, const char *key, const struct fs_attr *present, unsigned effects);
 /* Print a warning that is specific to the calling command. plan_confirm() will then ask the user. */
 void plan_warn(struct plan *plan, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/* Warn if more than half of the files in `dir` are removed. The user has probably named a wrong directory or time. */
+void plan_warn_of_removals(struct plan *plan, const char *dir);
 /* Find and print the files whose old contents will be lost, and those that are locked. Returns an exit code. */
 int plan_show(struct plan *plan);
 /* Whether the user should be asked for confirmation: there is a terminal, and the command has none of --yes, --force
@@ -73,15 +89,41 @@ int plan_confirm(const struct plan *plan, bool needs_force);
 void plan_put_json(const struct plan *plan, json_t *o);
 void plan_free(struct plan *plan);
 
-/* ---- losses.c ---- */
+/* ---- risks.c ---- */
 
+/* List the files that the steps of `t` change, in the order of the steps. */
+void plan_take_steps(struct plan *plan, const struct trees *t);
+/* Set `loss` in the files that the history does not keep, however much room it has. `mode` is the cluster's default.
+ * Returns the bytes of the other contents that end. */
+uint64_t plan_judge_losses(struct plan *plan, const struct access_table *t, enum past_mode mode);
+/* Set `is_locked` and `is_blocked` in `f`, for one of its locks. */
+void plan_judge_lock(struct plan_file *f, const struct fs_lock *lock, bool is_own);
 /* Returns what the history keeps for `path`: contents, only metadata, or nothing. `mode` is the cluster's default,
  * which the directories in `t` may override. */
 enum past_mode plan_history_mode(const struct access_table *t, enum past_mode mode,
                                  struct fs_str path);
+
+/* ---- losses.c ---- */
+
 /* Find the files of the plan whose old contents will be lost. Sets their `loss` fields, and plan->has_sure_loss.
  * Errors: those of ctl_wait(). */
 int plan_find_losses(struct plan *plan);
+
+/* ---- locks.c; errors are those of ctl_wait() ---- */
+
+/* Set `is_locked` and `is_blocked` in all files. */
+int plan_find_locks(struct plan *plan);
+/* Try once to keep other programs from getting an exclusive lock on the overwritten files. That lasts until
+ * plan_unlock(), or until the session ends. -EAGAIN: some files have `is_blocked`, and nothing is locked. */
+int plan_lock(struct plan *plan);
+/* Make `op` fail with -ESTALE if `session`, in which plan_lock() has run, has ended. */
+void plan_fence(const struct plan *plan, uint64_t session, struct fs_op *op);
+void plan_unlock(struct plan *plan);
+
+/* ---- own_locks.c ---- */
+
+/* For plan.is_own_lock: whether raftctl runs under this lock, as in `flock FILE raftctl undo FILE`. */
+bool plan_is_lock_of_caller(struct ctl *ctl, const struct fs_lock *lock);
 
 /* ---- share.c ---- */
 

@@ -121,9 +121,8 @@ def test_mistakes_change_nothing(env):
         refused(cluster, "KEY is empty", empty, "", code=2)
         refused(cluster, "needs a directory", empty, "app/a")
         refused(cluster, "No such file", env.dir / "missing", "app")
-        refused(cluster, "would not protect app/cache", empty, "app", "--exclude", "app/cache", code=2)
-        for top in source, cluster.mount() / "app":
-            refused(cluster, "Write /cache", source, "app", "--exclude", top / "cache", code=2)
+        refused(cluster, "would not protect app/cache", make(env.dir / "nested", {"app/cache": ""}), "app",
+                "--exclude", "app/cache", code=2)
         for tar in b"", bytes(10240), tar_of(source)[:1024]:
             cluster.ctl("deploy", "-", "app", data=tar, code=1)
         with open(empty / "huge", "w") as huge:

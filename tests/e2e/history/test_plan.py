@@ -13,7 +13,6 @@ import tarfile
 from contextlib import ExitStack
 from pathlib import Path
 
-import terminals
 from commands import in_own_job
 from harness import check, equal, limit, program, run, slow, text_of, wait_for
 from inotify_events import Watch
@@ -103,16 +102,23 @@ def test_max_remove_and_names_only(env):
 
 # ---- patterns ----
 
-def test_a_path_in_the_source_gets_a_question_as_a_pattern_in_each_spelling(env):
+def test_a_path_excludes_its_file_in_each_spelling(env):
     with env.cluster(n=1) as cluster:
-        source = make_tree(env.dir / "srv/conf", {"a": "1", "private/dev.key": "dev"})
+        source = make_tree(env.dir / "srv/conf", {"a": "1", "private/dev.key": "dev", "b[1]": "2"})
+        os.mkfifo(source / "private/fifo")
         (env.dir / "link").symlink_to(source)
         cluster.ctl("set", "app/private/live.key", "live")
+        mount, tar = cluster.mount().path, tar_of({"a": b"1", "private/dev.key": b"dev", "b[1]": b"2"})
         for given, pattern in ((source, "conf/private"), (source, f"{env.dir}/link/private"), (env.dir / "link", f"{source}/private"),
-                               (env.dir / "link", "./conf/private/"), (source, "private\r"), (source, "app/private")):
-            argv = [program("raftctl"), "--cluster", cluster.toml, "deploy", given, "app", "--exclude", pattern]
-            code, said = terminals.on_terminal(cluster, argv, b"n")
-            check(code == 1 and "matches nothing, and" in said and "[y/N]" in said, f"{pattern}: {said}")
+                               (env.dir / "link", "./conf/private/"), (source, "private\r"), (source, "app/private"),
+                               ("conf", "./conf/private/\r"), ("conf/", "../srv/conf//private"), ("conf", "conf/priv*"),
+                               ("conf", mount / "app/private"), ("-", "private\r"), ("-", "/app/private")):
+            argv = [program("raftctl"), "--cluster", cluster.toml, "deploy", given, "app", "--exclude", pattern, "--exclude", "b[1]"]
+            done = subprocess.run(argv, input=tar, cwd=source.parent, capture_output=True, timeout=slow(30))
+            check(done.returncode == 0 and b"matches nothing" not in done.stderr, f"{pattern!r}: {text_of(done)}")
+            equal(sorted(p.name for p in mount.glob("app/**/*")), ["a", "live.key", "private"], f"the files with {pattern!r}")
+        cluster.ctl("deploy", make_tree(env.dir / "web", {"web/x": "", "x": ""}), "web", "--exclude", "web/x")
+        equal(list(mount.glob("web/**/x")), [mount / "web/x"], "the files with a pattern that matches as it is")
         done = cluster.ctl("deploy", source, "app", "--exclude", "/private", "--exclude", "*.pdi", "--json")
         check(b"*.pdi matches nothing" in done.stderr, text_of(done))
         equal(json.loads(done.stdout)["unmatched"], ["*.pdi"], "the patterns without a match")

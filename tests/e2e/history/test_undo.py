@@ -256,7 +256,7 @@ def test_a_large_change_asks_first_and_can_be_continued(env):
         ctl("undo big", "not atomic", "add --force", code=1)
         ctl("quota set / --inodes 800")
         wait_for(lambda: ctl.json("quota get /")["inodes"] < 5, 10, "the removed tree is freed")
-        said = ctl("undo big --force", f"To continue: raftctl undo {removal}", code=1)
+        said = ctl("undo big --force", f"To continue:\n  raftctl undo {removal}", code=1)
         snapshot = re.search(r"the snapshot (before-undo-\S+) has", said)[1]
         equal(ctl(f"ls --at {snapshot}"), "", "the tree of the snapshot")
         ctl("quota remove /")

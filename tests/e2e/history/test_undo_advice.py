@@ -11,7 +11,7 @@ from questions import on_terminal
 
 
 def printed(done, verb):
-    found = re.search(rf": raftctl ({verb} .*)", text_of(done))
+    found = re.search(rf":\s+raftctl ({verb} .*)", text_of(done))
     check(found, f"no {verb} is printed: {text_of(done)}")
     return shlex.split(found[1])
 
@@ -44,7 +44,10 @@ def test_the_printed_commands_take_back_deployments_with_new_mtimes(env):
         undo = printed(cluster.ctl("deploy", env.dir / "src", "app"), "undo")
         in_own_job("mkdir __pycache__; echo 3 > __pycache__/main.pyc", file.parent)
         mtime = file.stat().st_mtime_ns
-        revert = printed(cluster.ctl(*undo, code=1), "revert")
+        cluster.ctl("set", "app/service.log", "x")
+        refusal = cluster.ctl(*undo, code=1)
+        check("other programs have written, such as app/service.log." in text_of(refusal), text_of(refusal))
+        revert = printed(refusal, "revert")
         equal(revert, ["revert", "app", "--before", undo[1], "--touch"], "the advice")
         cluster.ctl(*revert)
         check(file.read_text() == "1" and file.stat().st_mtime_ns > mtime, "the revert has not restored and touched the file")

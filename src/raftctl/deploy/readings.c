@@ -1,0 +1,287 @@
+/* Patterns of --exclude are relative to the deployed directory. But users also write a local path or a whole key, and a
+ * script from Windows adds a CR. Each such meaning is a *reading* of the pattern. If a pattern matches nothing as it is,
+ * its readings count instead.
+ *
+ * That is decided in a pass over the names alone, because an excluded file may be unreadable or very large. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../base/mem.h"
+#include "../keys/list_dir.h"
+#include "../keys/mount_path.h"
+#include "deploy.h"
+
+struct reading {
+	size_t of; /* the offset of the pattern in deploy.excluded */
+	char *text;
+	bool is_sure; /* it counts even if the pattern also matches as it is */
+	bool has_matched;
+};
+
+/* ---- finding the readings of a pattern ---- */
+
+/* Returns the part of `path` below the source directory, or NULL if `path` is not below it. Compares
+ * inodes, so any path to the source is recognized. */
+static const char *part_below_source(const struct deploy *d, const char *path)
+{
+	const char *below = NULL;
+	struct stat source, st;
+
+	if (d->x->is_tar || stat(d->x->path, &source) != 0)
+		return NULL;
+	for (const char *slash = strchr(path, '/'); slash != NULL && slash[1] != '\0';
+	     slash = strchr(slash + 1, '/')) {
+		char *dir = mem_strndup(path, (size_t)(slash - path));
+
+		if (stat(dir, &st) == 0 && st.st_dev == source.st_dev && st.st_ino == source.st_ino)
+			below = slash + 1;
+		free(dir);
+	}
+	return below;
+}
+
+/* Returns what follows "DIR/" at the start of `path`, or NULL if `path` does not begin like that. */
+static const char *part_behind(const char *path, const char *dir)
+{
+	size_t n = strlen(dir);
+
+	n -= n > 0 && dir[n - 1] == '/';
+	return strncmp(path, dir, n) == 0 && path[n] == '/' && path[n + 1] != '\0' ? path + n + 1
+	                                                                           : NULL;
+}
+
+/* Whether the source directory, such as "site", contains its own path again: "site/site". A pattern that begins with
+ * "site/" may then be correct, and not a local path. */
+static bool repeats_own_path(const struct deploy *d)
+{
+	char *inner = mem_printf("%s/%s", d->x->path, d->x->path);
+	const bool exists = access(inner, F_OK) == 0;
+
+	free(inner);
+	return exists;
+}
+
+/* Resolve as many directories at the start of `path` as exist. Returns NULL if none does. The caller frees it. */
+static char *resolve_start(const char *path)
+{
+	char *dir = mem_strdup(path), *whole = NULL, real[PATH_MAX];
+
+	for (char *slash; whole == NULL && (slash = strrchr(dir, '/')) != NULL;) {
+		const char *rest = path + (slash - dir);
+
+		*slash = '\0';
+		if (rest[1] != '\0' && realpath(dir, real) != NULL)
+			whole = mem_printf("%s%s", real, rest);
+	}
+	free(dir);
+	return whole;
+}
+
+/* Takes `text`. */
+static void add_reading(struct deploy *d, char *text, bool is_sure)
+{
+	bool is_new = deploy_is_pattern(text);
+
+	for (size_t i = d->n_readings; is_new && i-- > 0 && d->readings[i].of == d->excluded.len;)
+		is_new = strcmp(d->readings[i].text, text) != 0;
+	if (!is_new) {
+		free(text);
+		return;
+	}
+	d->readings =
+	        mem_grow(d->readings, &d->cap_readings, d->n_readings + 1, sizeof(*d->readings));
+	d->readings[d->n_readings++] = (struct reading){d->excluded.len, text, is_sure, false};
+}
+
+/* In the path of a file, a bracket stands for itself. */
+static void add_literal(struct deploy *d, const char *prefix, const char *path)
+{
+	struct buf text = {0};
+
+	if (strchr(path, '[') == NULL)
+		return;
+	for (; *path != '\0'; path++)
+		buf_printf(&text, "%c%s", *path, *path == '[' ? "[]" : "");
+	add_reading(d, mem_printf("%s%s", prefix, (const char *)text.data), false);
+	buf_free(&text);
+}
+
+/* `path` is relative to the deployed directory, or NULL. */
+static void add_path(struct deploy *d, const char *path, bool is_sure)
+{
+	if (path == NULL)
+		return;
+	add_reading(d, mem_printf("/%s", path), is_sure);
+	add_literal(d, "/", path);
+}
+
+static void add_path_in_mount(struct deploy *d, const char *path)
+{
+	const size_t top = d->x->root_len;
+	struct mount_path p;
+
+	if (mount_path_begin(&p, d->ctl, path) &&
+	    mount_path_finish(&p, &(struct rfs_err){0}) == 0 &&
+	    access_path_is_below(fs_str_of(p.key), fs_str_of(archive_key(d->x))))
+		add_path(d, p.key + top + (top > 0), path[0] == '/');
+	mount_path_end(&p);
+}
+
+bool deploy_add_readings(struct deploy *d, const char *given)
+{
+	const size_t len = strlen(given), n_before = d->n_readings;
+	const bool has_cr = len > 1 && given[len - 1] == '\r';
+	char *path = mem_strndup(given, len - has_cr), *resolved = resolve_start(path);
+	const char *pattern = path + (strncmp(path, "./", 2) == 0),
+	           *relative = pattern + (pattern[0] == '/');
+	bool is_local;
+
+	add_path(d, part_behind(path, d->x->path), !has_cr && !repeats_own_path(d));
+	add_path(d, part_below_source(d, path), false);
+	add_path(d, part_below_source(d, relative), false);
+	if (resolved != NULL) {
+		add_path(d, part_below_source(d, resolved), false);
+		add_path_in_mount(d, path);
+	}
+	is_local = d->n_readings > n_before;
+	if (d->source != NULL)
+		add_path(d, part_behind(relative, basename(d->source)), false);
+	add_path(d, part_behind(relative, archive_key(d->x)), false);
+	add_literal(d, "", pattern);
+	if (has_cr)
+		add_reading(d, mem_strdup(pattern), false);
+	free(path);
+	free(resolved);
+	return is_local;
+}
+
+/* ---- the pass over the names; the later stages report what cannot be read ---- */
+
+/* Returns whether a pattern excludes `key` as it is. */
+static bool try_name(struct deploy *d, struct fs_str key, bool is_dir)
+{
+	const uint32_t skipped = (uint32_t)d->x->root_len + (d->x->root_len > 0);
+
+	for (struct reading *r = d->readings; r < d->readings + d->n_readings; r++)
+		r->has_matched |= deploy_matches(
+		        r->text, (struct fs_str){key.p + skipped, key.len - skipped}, is_dir);
+	return deploy_is_excluded(d, key, is_dir);
+}
+
+static int try_target(struct deploy *d, const char *dir, uint64_t ino, unsigned depth)
+{
+	struct ctl_dir list = {0};
+	int rc = depth <= DEPLOY_DEPTH_MAX ? ctl_list_dir(d->ctl, ino, &list) : 0;
+
+	for (size_t i = 0; rc == 0 && i < list.n; i++) {
+		const struct ctl_entry *e = &list.at[i];
+		char *key = mem_printf("%s%s%s", dir, depth > 0 ? "/" : "", e->name);
+
+		if (!try_name(d, fs_str_of(key), S_ISDIR(e->attr.mode)) && S_ISDIR(e->attr.mode))
+			rc = try_target(d, key, e->attr.ino, depth + 1);
+		free(key);
+	}
+	ctl_dir_free(&list);
+	return rc == -EACCES || ctl_is_gone(d->ctl, rc) ? 0 : rc;
+}
+
+/* Skips everything but the local directories that must be entered. The working directory is the parent of `e`. */
+static bool try_entry(void *deploy, struct archive_entry *e)
+{
+	struct deploy *d = deploy;
+
+	return deploy_any_level(d, e, try_name) || d->x->is_tar ||
+	       archive_entry_filetype(e) != AE_IFDIR ||
+	       faccessat(AT_FDCWD, basename(archive_entry_pathname(e)), R_OK | X_OK, AT_EACCESS) !=
+	               0;
+}
+
+static int ignore_entry(void *deploy, struct archive_entry *e, int fd)
+{
+	(void)deploy;
+	(void)e;
+	(void)fd;
+	return CTL_DONE;
+}
+
+/* Replace the pipe `fd` by a copy in memory, because it may have secrets. */
+static int keep_pipe(struct deploy *d, int fd)
+{
+	const int copy = ctl_memory_file(NULL, 0);
+	char piece[65536];
+	ssize_t n = copy < 0 ? copy : 1;
+
+	for (off_t at = 0; n > 0 && (n = ctl_read(d->ctl, fd, piece, sizeof(piece))) > 0; at += n)
+		if (pwrite(copy, piece, (size_t)n, at) != n)
+			n = -ENOMEM;
+	if (n == 0 && dup3(copy, fd, O_CLOEXEC) < 0)
+		n = -errno;
+	if (copy >= 0)
+		(void)close(copy);
+	return n == 0 ? CTL_DONE
+	              : ctl_error(d->ctl, CTL_NO, "%s: %s", d->x->path, rfs_strerror((int)n));
+}
+
+static int try_source(struct deploy *d, int fd)
+{
+	const struct archive_importer names = {
+	        .add = ignore_entry, .skips = try_entry, .ctx = d, .bytes_max = DEPLOY_BYTES_MAX};
+	const off_t start = lseek(fd, 0, SEEK_CUR);
+	int status = start < 0 && d->x->is_tar && !isatty(fd) ? keep_pipe(d, fd) : CTL_DONE;
+
+	if (status == CTL_DONE)
+		status = archive_read_source(d->x, &names, fd);
+	(void)lseek(fd, start > 0 ? start : 0, SEEK_SET);
+	return status;
+}
+
+/* ---- choosing ---- */
+
+/* Append to `chosen` what the pattern at the offset `at` means. */
+static void put_meaning(const struct deploy *d, size_t at, struct buf *chosen)
+{
+	const char *pattern = (const char *)d->excluded.data + at;
+	const size_t len = chosen->len;
+
+	for (const struct reading *r = d->readings; r < d->readings + d->n_readings; r++) {
+		if (r->of != at || strcmp(r->text, pattern) == 0 ||
+		    (!r->is_sure && (d->has_matched[at] || !r->has_matched)))
+			continue;
+		(void)ctl_error(d->ctl, CTL_DONE,
+		                "--exclude %s is taken as %s in the deployed directory", pattern,
+		                r->text);
+		buf_put(chosen, r->text, strlen(r->text) + 1);
+	}
+	if (chosen->len == len || d->has_matched[at])
+		buf_put(chosen, pattern, strlen(pattern) + 1);
+}
+
+int deploy_choose_readings(struct deploy *d, int fd)
+{
+	const uint64_t top = deploy_old(d->top)->ino;
+	struct buf chosen = {0};
+	int rc, status;
+
+	if (d->n_readings == 0)
+		return CTL_DONE;
+	if ((status = try_source(d, fd)) != CTL_DONE)
+		return status;
+	if (top != 0 && (rc = try_target(d, d->top->key, top, d->top->depth)) != 0)
+		return deploy_failed(d, d->top, rc);
+	for (size_t at = 0; at < d->excluded.len;
+	     at += strlen((const char *)d->excluded.data + at) + 1)
+		put_meaning(d, at, &chosen);
+	buf_free(&d->excluded);
+	d->excluded = chosen;
+	memset(d->has_matched, 0, sizeof(d->has_matched));
+	return deploy_check_patterns_fit(d);
+}
+
+void deploy_free_readings(struct deploy *d)
+{
+	while (d->n_readings > 0)
+		free(d->readings[--d->n_readings].text);
+	free(d->readings);
+}

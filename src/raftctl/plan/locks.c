@@ -1,0 +1,164 @@
+/* Keeps a command from writing into a file on which another program has an exclusive lock.
+ *
+ * The command takes shared locks on each file that it overwrites: one as with flock(2), and one on all bytes as with
+ * fcntl(2). These conflict with exactly the exclusive locks, and nobody gets such a lock until they are released. They
+ * also revoke a lock that stays with a mount, which no list shows. What the caller has locked exclusively is left out. */
+#include <errno.h>
+#include <unistd.h>
+#include "../keys/pipeline.h"
+#include "plan.h"
+
+/* A session can have 65,536 locks. Further files are only checked against the list of locks. */
+#define GUARDED_FILES_MAX 32000u
+#define END_OF_BYTES      (1ull << 63)
+
+/* The locks of one file, as a part of a struct lock_list. */
+struct file_locks {
+	const struct named_lock *at;
+	size_t n;
+};
+
+static struct file_locks find_locks_of(const struct lock_list *all, uint64_t ino)
+{
+	struct file_locks of = {lock_list_find(all, ino), 0};
+
+	if (of.at == NULL)
+		return of;
+	while (of.at > all->at && of.at[-1].lock.ino == ino)
+		of.at--;
+	while (of.at + of.n < all->at + all->n && of.at[of.n].lock.ino == ino)
+		of.n++;
+	return of;
+}
+
+/* Fill `all`, and judge the files. Returns -EAGAIN if one is blocked. */
+static int judge_files(struct plan *plan, struct lock_list *all)
+{
+	int rc = lock_list_get(all, 0);
+
+	if (rc != 0)
+		return rc;
+	for (struct plan_file *f = plan->files; f < plan->files + plan->n; f++) {
+		const struct file_locks of = find_locks_of(all, f->ino);
+
+		f->is_locked = f->is_blocked = false;
+		for (size_t i = 0; i < of.n; i++) {
+			const struct fs_lock *l = &of.at[i].lock;
+
+			plan_judge_lock(f, l,
+			                (f->effects & PLAN_OVERWRITES) != 0 &&
+			                        (l->flags & FS_F_LOCK_WAIT) == 0 &&
+			                        plan->is_own_lock != NULL &&
+			                        plan->is_own_lock(plan->ctl, l));
+		}
+		if (f->is_blocked)
+			rc = -EAGAIN;
+	}
+	return rc;
+}
+
+int plan_find_locks(struct plan *plan)
+{
+	struct lock_list all = {.ctl = plan->ctl};
+	const int rc = judge_files(plan, &all);
+
+	lock_list_free(&all);
+	return rc == -EAGAIN ? 0 : rc;
+}
+
+/* ---- taking and releasing locks ---- */
+
+/* -ENOLCK: a program has locked the file and mapped it for writing, which excludes all other hosts. -ESTALE: the file
+ * is gone, so its step will fail. */
+static int take_answer(void *plan_file, struct ctl_call *call)
+{
+	struct plan_file *f = plan_file;
+	const int rc = call->result.err;
+
+	f->is_blocked |= rc == -EAGAIN || rc == -ENOLCK;
+	return rc == -EAGAIN || rc == -ENOLCK || rc == -ESTALE ? 0 : rc;
+}
+
+/* Returns the first exclusive lock that is held from the offset `at` on, or NULL. */
+static const struct fs_lock *find_exclusive(struct file_locks of, uint32_t kind, uint64_t at)
+{
+	const struct fs_lock *first = NULL;
+
+	for (size_t i = 0; i < of.n; i++) {
+		const struct fs_lock *l = &of.at[i].lock;
+
+		if (l->flags == kind && l->offset >= at &&
+		    (first == NULL || l->offset < first->offset))
+			first = l;
+	}
+	return first;
+}
+
+/* `kind` is 0 or FS_F_LOCK_BYTES. The file is not blocked, so the exclusive locks in `of` are the caller's. */
+static void lock_around_own(struct pipeline *p, struct plan_file *f, struct file_locks of,
+                            uint32_t kind)
+{
+	for (uint64_t at = 0; at < END_OF_BYTES;) {
+		const struct fs_lock *own = find_exclusive(of, kind, at);
+		const struct fs_op op = {
+		        FS_OP_LOCK, kind | FS_F_LOCK_SHARED, f->ino,
+		        .lock = {at, own != NULL ? own->offset - at : 0, (uint32_t)getpid()}};
+
+		if (own == NULL || own->offset > at)
+			(void)pipeline_send(p, &op, take_answer, f);
+		at = own != NULL && own->size != 0 ? own->offset + own->size : END_OF_BYTES;
+	}
+}
+
+int plan_lock(struct plan *plan)
+{
+	struct lock_list all = {.ctl = plan->ctl};
+	struct pipeline p = {.ctl = plan->ctl};
+	int rc = 0;
+
+	for (size_t i = 0, n = 0; i < plan->n && n < GUARDED_FILES_MAX; i++) {
+		struct plan_file *f = &plan->files[i];
+
+		if ((f->effects & PLAN_OVERWRITES) == 0)
+			continue;
+		if (n++ == 0 && (rc = judge_files(plan, &all)) != 0)
+			break;
+		lock_around_own(&p, f, find_locks_of(&all, f->ino), 0);
+		lock_around_own(&p, f, find_locks_of(&all, f->ino), FS_F_LOCK_BYTES);
+		plan->n_guarded = p.n_sent > 0 ? i + 1 : 0;
+	}
+	lock_list_free(&all);
+	if (pipeline_drain(&p) != 0)
+		return p.rc;
+	for (size_t i = 0; i < plan->n_guarded; i++)
+		rc = plan->files[i].is_blocked ? -EAGAIN : rc;
+	/* Keep no lock while waiting, because the other program may need it to finish. */
+	if (rc != 0)
+		plan_unlock(plan);
+	return rc;
+}
+
+void plan_fence(const struct plan *plan, uint64_t session, struct fs_op *op)
+{
+	if (plan->n_guarded == 0)
+		return;
+	op->flags |= FS_F_FENCED;
+	op->lock_session = session;
+}
+
+void plan_unlock(struct plan *plan)
+{
+	struct pipeline p = {.ctl = plan->ctl};
+
+	for (; plan->n_guarded > 0; plan->n_guarded--) {
+		struct plan_file *f = &plan->files[plan->n_guarded - 1];
+		struct fs_op op = {FS_OP_UNLOCK, .ino = f->ino};
+
+		if ((f->effects & PLAN_OVERWRITES) == 0)
+			continue;
+		(void)pipeline_send(&p, &op, take_answer, f);
+		op.flags = FS_F_LOCK_BYTES;
+		(void)pipeline_send(&p, &op, take_answer, f);
+	}
+	(void)pipeline_drain(&p);
+}

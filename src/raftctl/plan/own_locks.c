@@ -1,0 +1,130 @@
+/* Finds out whether raftctl runs under a lock: it has inherited the locked descriptor, or flock(1) or `raftctl lock run`
+ * has started it. Other locks of its ancestors do not count: a service may run raftctl during a transaction. */
+#include <dirent.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+#include "../../base/files.h"
+#include "../keys/list_dir.h"
+#include "../keys/mount_path.h"
+#include "plan.h"
+
+#define PROC_PATH_BYTES 48u
+
+/* ---- descriptors ---- */
+
+static bool is_path_of(struct ctl *ctl, const char *path, uint64_t ino)
+{
+	struct mount_path p;
+	struct fs_attr attr;
+	const bool is_same = mount_path_begin(&p, ctl, path) &&
+	                     mount_path_finish(&p, &(struct rfs_err){0}) == 0 &&
+	                     ctl_resolve(ctl, p.key, strlen(p.key), &attr) == 0 && attr.ino == ino;
+
+	mount_path_end(&p);
+	return is_same;
+}
+
+/* Returns false only if the lock has certainly ended. */
+static bool is_still_held(struct ctl *ctl, const struct fs_lock *lock)
+{
+	struct lock_list all = {.ctl = ctl};
+	bool is_held = lock_list_get(&all, lock->session) != 0;
+
+	for (size_t i = 0; i < all.n; i++)
+		is_held |= all.at[i].lock.ino == lock->ino && all.at[i].lock.id == lock->id;
+	lock_list_free(&all);
+	return is_held;
+}
+
+static bool is_range_free(int fd, int command, const struct fs_lock *lock)
+{
+	struct flock range = {
+	        .l_type = F_WRLCK, .l_start = (off_t)lock->offset, .l_len = (off_t)lock->size};
+
+	return fcntl(fd, command, &range) == 0 && range.l_type == F_UNLCK;
+}
+
+/* A lock conflicts with everybody but its holder. flock(2) has no test, so the lock is requested again. */
+static bool is_held_through(struct ctl *ctl, int fd, const struct fs_lock *lock)
+{
+	if ((lock->flags & FS_F_LOCK_BYTES) != 0)
+		return (is_range_free(fd, F_OFD_GETLK, lock) || is_range_free(fd, F_GETLK, lock)) &&
+		       is_still_held(ctl, lock);
+	if ((lock->flags & FS_F_LOCK_SHARED) != 0 || flock(fd, LOCK_EX | LOCK_NB) != 0)
+		return false;
+	if (is_still_held(ctl, lock))
+		return true;
+	(void)flock(fd, LOCK_UN); /* another program had just released its lock */
+	return false;
+}
+
+/* Whether the process has the locked file open. For raftctl itself, that descriptor must also hold the lock. */
+static bool has_descriptor(struct ctl *ctl, pid_t pid, const struct fs_lock *lock)
+{
+	const struct dirent *e;
+	char path[PATH_MAX];
+	bool has = false;
+	DIR *fds;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd", pid);
+	if ((fds = opendir(path)) == NULL)
+		return false;
+	while (!has && (e = readdir(fds)) != NULL) {
+		const ssize_t len = readlinkat(dirfd(fds), e->d_name, path, sizeof(path) - 1);
+
+		path[len > 0 ? len : 0] = '\0';
+		has = path[0] == '/' && is_path_of(ctl, path, lock->ino) &&
+		      (pid != getpid() ||
+		       is_held_through(ctl, (int)strtol(e->d_name, NULL, 10), lock));
+	}
+	(void)closedir(fds);
+	return has;
+}
+
+/* ---- ancestors; sudo passes on neither descriptors nor variables ---- */
+
+static bool has_token(pid_t pid, const struct fs_lock *lock)
+{
+	char path[PROC_PATH_BYTES], wanted[48], *variable = NULL;
+	bool has = false;
+	size_t cap = 0;
+	FILE *f;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/environ", pid);
+	(void)snprintf(wanted, sizeof(wanted), "RAFTFS_LOCK_TOKEN=%" PRIu64, lock->token);
+	if ((f = fopen(path, "re")) == NULL)
+		return false;
+	while (!has && getdelim(&variable, &cap, '\0', f) > 0)
+		has = strcmp(variable, wanted) == 0;
+	free(variable);
+	(void)fclose(f);
+	return has;
+}
+
+static bool is_held_by_wrapper(struct ctl *ctl, const struct fs_lock *lock)
+{
+	for (pid_t pid = getpid(); pid > 0;) {
+		char path[PROC_PATH_BYTES], stat[128];
+		const char *end;
+
+		(void)snprintf(path, sizeof(path), "/proc/%d/stat", pid);
+		(void)files_read_start(path, stat, sizeof(stat)); /* "PID (NAME) S PARENT ..." */
+		if (has_token(pid, lock) ||
+		    (lock->pid == (uint32_t)pid && strstr(stat, " (flock) ") != NULL &&
+		     has_descriptor(ctl, pid, lock)))
+			return true;
+		end = strrchr(stat, ')');
+		pid = end != NULL ? (pid_t)strtol(end + strlen(") S"), NULL, 10) : 0;
+	}
+	return false;
+}
+
+bool plan_is_lock_of_caller(struct ctl *ctl, const struct fs_lock *lock)
+{
+	return ((lock->flags & FS_F_LOCK_BYTES) == 0 && is_held_by_wrapper(ctl, lock)) ||
+	       has_descriptor(ctl, getpid(), lock);
+}
