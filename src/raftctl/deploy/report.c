@@ -2,8 +2,8 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <unistd.h>
-#include "../../base/shell_line.h"
 #include "../../client/uv/local_source.h"
+#include "../core/offer.h"
 #include "../keys/own_rights.h"
 #include "../past/gaps.h"
 #include "../past/listing.h"
@@ -88,11 +88,13 @@ static int check_undo(const struct deploy *d)
 static void print_undo(const struct deploy *d)
 {
 	const int rc = check_undo(d);
+	struct shell_line undo =
+	        SHELL_LINE("raftctl", "undo", shell_number(d->index).text, "--touch");
 
+	if (isatty(STDOUT_FILENO)) /* scripts take the number from the end of this line */
+		undo = ctl_on_same_cluster(d->ctl, undo);
 	if (rc > 0)
-		(void)printf(
-		        "; undo with: %s",
-		        SHELL_LINE("raftctl", "undo", shell_number(d->index).text, "--touch").text);
+		(void)printf("; undo with: %s", undo.text);
 	else if (rc == 0)
 		(void)printf("; this cannot be undone: the history lacks the version before");
 	else

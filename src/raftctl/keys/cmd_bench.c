@@ -344,7 +344,7 @@ static int remove_keys(struct bench *b)
 	if (rc == 0 || rc == -ENOENT || (rc == -EACCES && b->inos[0] == 0)) /* no key was created */
 		return CTL_DONE;
 	return ctl_offer(b->ctl, ctl_exit_of(rc),
-	                 SHELL_LINE("raftctl", "delete", "--recursive", b->dir).text,
+	                 ctl_on_same_cluster(b->ctl, SHELL_LINE("raftctl", "delete", "--recursive", b->dir)).text,
 	                 "cannot remove the keys: %s. If they are still there later, run",
 	                 rfs_strerror(rc));
 }

@@ -94,7 +94,9 @@ static int confirm_overlap(struct ctl *ctl, const char *key, const struct past_f
 	if (rc == 0 || ctl_has_option(ctl, "force"))
 		return CTL_DONE;
 	(void)ctl_offer(ctl, CTL_DONE,
-	                SHELL_LINE("raftctl", "undo", shell_number(command->number).text).text,
+	                ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "undo",
+	                                                    shell_number(command->number).text))
+	                        .text,
 	                "another command has changed %s while command %" PRIu64
 	                " ran, and that is reverted too. To keep it",
 	                o.key, command->number);
@@ -125,7 +127,8 @@ static int find_point_before(struct ctl *ctl, const char *key, const char *text,
 	else if (status == CTL_DONE &&
 	         (status = ctl_find_point(ctl, "before", index, point)) == CTL_NO)
 		(void)ctl_offer(
-		        ctl, CTL_NO, SHELL_LINE("raftctl", "undo", text).text,
+		        ctl, CTL_NO,
+		        ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "undo", text)).text,
 		        "the state just before command %s is %s. To take back only this command",
 		        text, index);
 	if (status == CTL_DONE)
@@ -176,10 +179,12 @@ static int revert_run(struct ctl *ctl)
 	if (point == PAST_NOW)
 		return ctl_usage_error(ctl, "--to must be a point in the past", to);
 	status = undo_begin(&u, ctl);
-	u.again = mem_strdup(SHELL_LINE("raftctl", "revert", shell_key(key).text, "--to",
-	                                shell_number(exact_index_of(point)).text,
-	                                u.touches ? "--touch" : NULL)
-	                             .text);
+	u.again =
+	        mem_strdup(ctl_on_same_cluster(
+	                           ctl, SHELL_LINE("raftctl", "revert", shell_key(key).text, "--to",
+	                                           shell_number(exact_index_of(point)).text,
+	                                           u.touches ? "--touch" : NULL))
+	                           .text);
 	if (status == CTL_DONE)
 		status = revert_key(&u, key, point);
 	undo_end(&u);

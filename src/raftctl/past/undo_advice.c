@@ -132,7 +132,7 @@ static void print_revert(const struct undo_request *r, const char *key, uint64_t
 		                " were not kept either. To see the versions that are left",
 		                key, point);
 	else
-		(void)ctl_offer(r->u.ctl, CTL_DONE, revert.text,
+		(void)ctl_offer(r->u.ctl, CTL_DONE, ctl_on_same_cluster(r->u.ctl, revert).text,
 		                "a revert also rolls back what other programs have written%s. To "
 		                "go back to %s%s, and lose all later changes there",
 		                (const char *)others.data,

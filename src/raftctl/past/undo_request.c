@@ -274,13 +274,15 @@ static void add_partners(struct undo_request *r)
 					add_line(u, line, NULL, false);
 			} else if (line->verb == PAST_RENAMED || line->verb == PAST_MOVED_AWAY) {
 				(void)progress_end(&u->progress);
-				u->status = ctl_offer(u->ctl, CTL_NO,
-				                      SHELL_LINE("raftctl", "undo",
-				                                 shell_number(all->number).text)
-				                              .text,
-				                      "the last change of %s is the rename of the "
-				                      "directory %s. To undo that",
-				                      key, line->path);
+				u->status = ctl_offer(
+				        u->ctl, CTL_NO,
+				        ctl_on_same_cluster(
+				                u->ctl, SHELL_LINE("raftctl", "undo",
+				                                   shell_number(all->number).text))
+				                .text,
+				        "the last change of %s is the rename of the "
+				        "directory %s. To undo that",
+				        key, line->path);
 			}
 		}
 	}

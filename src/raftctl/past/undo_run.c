@@ -140,8 +140,10 @@ static int make_snapshot(struct run *r)
 	if (rc != 0)
 		return ctl_past_failed(ctl, name, rc, false);
 	memcpy(r->snapshot, name, sizeof(name));
-	return ctl_offer(ctl, CTL_DONE, SHELL_LINE("raftctl", "snapshot", "delete", name).text,
-	                 "the snapshot %s has the present tree. To free its space later", name);
+	return ctl_offer(
+	        ctl, CTL_DONE,
+	        ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "snapshot", "delete", name)).text,
+	        "the snapshot %s has the present tree. To free its space later", name);
 }
 
 /* ---- sending ---- */

@@ -6,8 +6,8 @@ import re
 import signal
 import subprocess
 import time
-from pathlib import Path
 from contextlib import suppress
+from pathlib import Path
 
 from backup_tools import backdate, ctl, fake_age, metrics, new_key, report, status
 from commands import says

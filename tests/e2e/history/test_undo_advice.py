@@ -48,7 +48,7 @@ def test_the_printed_commands_take_back_deployments_with_new_mtimes(env):
         refusal = cluster.ctl(*undo, code=1)
         check("other programs have written, such as app/service.log." in text_of(refusal), text_of(refusal))
         revert = printed(refusal, "revert")
-        equal(revert, ["revert", "app", "--before", undo[1], "--touch"], "the advice")
+        equal(revert, ["revert", "app", "--before", undo[1], "--touch", "--cluster", str(cluster.toml)], "the advice")
         cluster.ctl(*revert)
         check(file.read_text() == "1" and file.stat().st_mtime_ns > mtime, "the revert has not restored and touched the file")
 
