@@ -38,7 +38,8 @@ def macros_in(source: str) -> dict[str, str]:
 def command_start(sources: list[str]) -> re.Pattern[str]:
     """Matches the beginning of a command. `sources` define the commands of raftctl."""
     names = "|".join(name for source in sources for name in re.findall(r'struct ctl_command \w+ = \{\s*\.name = "([\w-]+)"', source))
-    return re.compile(rf"(?:(?<![\w/.-])|(?<=%s))(?<!usage: )(?<!cannot )(?:raftctl(?= (?:(?:{names})\b|[-%]|$)|(?:%s)+ )|(?:{TOOLS})(?= )|(?:{WORDS})(?= -))"
+    return re.compile(rf"(?:(?<![\w/.-])|(?<=%s))(?<!usage: )(?<!cannot )"
+                      rf"(?:raftctl(?= (?:(?:{names})\b|[-%]|$)|(?:%s)+ )|(?:{TOOLS})(?= )|(?:{WORDS})(?= -))"
                       rf"|{INTRODUCTION}(?:{WORDS})(?= )|\b[Tt]ype: [a-z][\w-]*(?= )")
 
 
