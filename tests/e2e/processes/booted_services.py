@@ -87,16 +87,34 @@ def test_the_service_continues_a_mount_of_release_1_0_0(env):
     upgrade_in_each_way(env, "1.0.0")
 
 
+def prepare_for_init(machine):
+    for unit in ("raftd@.service", "raftfs-backup.service", "raftfs-backup.timer"):
+        text = (harness.TREE / "contrib/systemd" / unit).read_text()
+        (machine.root / "etc/systemd/system" / unit).write_text(text.replace("@bindir@", "/opt/bin"))
+    machine.must(f"systemctl stop app.path {UNIT}; rm -r /etc/raftfs; systemctl daemon-reload; "
+                 "echo raftfs:x:990:990::/:/bin/false >>/etc/passwd; echo raftfs:x:990: >>/etc/group")
+
+
+@limit(120)
+def test_upgrade_tries_the_raftd_of_the_unit_as_its_user(env):
+    pid = "systemctl show -P MainPID raftd@1"
+    with booted(env) as (cluster, machine):
+        prepare_for_init(machine)
+        machine.must(f"/opt/bin/raftctl init --listen 127.0.0.1:{harness.free_ports(1)[0]} --api-port 0 --metrics off --mount /srv/m")
+        machine.must("install -m 700 /opt/bin/raftd /srv; sed -i s,/opt/bin/raftd,/srv/raftd, /etc/systemd/system/raftd@.service")
+        before, said = machine.must(pid), machine.run("/opt/bin/raftctl upgrade").stderr
+        check("/srv/raftd: Permission denied" in said, said)
+        equal(machine.must(pid), before, "the process of the node")
+        machine.must("chmod 755 /srv/raftd; /opt/bin/raftctl upgrade")
+        check(machine.must(pid) != before, "the node was not restarted")
+
+
 @limit(180)
 def test_doctor_brings_back_a_host_that_has_lost_etc_raftfs(env):
     """First with the copies while the services run, then without copies while they are stopped."""
     ctl = "export PATH=/opt/bin:$PATH; "
     with booted(env) as (cluster, machine):
-        for unit in ("raftd@.service", "raftfs-backup.service", "raftfs-backup.timer"):
-            text = (harness.TREE / "contrib/systemd" / unit).read_text()
-            (machine.root / "etc/systemd/system" / unit).write_text(text.replace("@bindir@", "/opt/bin"))
-        machine.must(f"systemctl stop app.path {UNIT}; rm -r /etc/raftfs; systemctl daemon-reload; "
-                     "echo raftfs:x:990:990::/:/bin/false >>/etc/passwd; echo raftfs:x:990: >>/etc/group")
+        prepare_for_init(machine)
         node, api = harness.free_ports(2)
         machine.must(f"{ctl} raftctl init --listen 127.0.0.1:{node} --api-port {api} --metrics off --data-dir /srv/data --mount /srv/a-b "
                      "--backup-keep 30; echo blue >/srv/a-b/color")
