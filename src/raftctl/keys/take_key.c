@@ -38,12 +38,15 @@ static int find_key(struct ctl *ctl, const char *text)
 /* Whether the history shows that `key` once existed. Looks for the key just before each of its recorded changes. */
 static bool is_in_history(struct ctl *ctl, const char *key)
 {
+	const size_t n = strlen(key);
+	const struct fs_str path = {key, (uint32_t)(n - (n > 1 && key[n - 1] == '/'))};
 	struct ctl_pages p = {
-	        .op = {FS_OP_PAST_CHANGES, FS_F_EACH, .past = {fs_str_of(key), .to = PAST_NOW}}};
+	        .op = {FS_OP_PAST_CHANGES, FS_F_EACH, .past = {.path = path, .to = PAST_NOW}}};
 	struct past_status st;
 	struct past_change c;
 
-	if (ctl->read_local != NULL || ctl_past_status(ctl, &st) != 0 || st.oldest_index == 0)
+	if (ctl->read_local != NULL || fs_path_check(path) != 0 || ctl_past_status(ctl, &st) != 0 ||
+	    st.oldest_index == 0)
 		return false;
 	p.op.past.from = st.oldest_index;
 	while (ctl_next_page(ctl, &p)) {
