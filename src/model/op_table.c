@@ -399,7 +399,7 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	OP(FS_OP_PAST_LIST, "history-list", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   FS_F_NAMES,
-	   ARGS(past, NUMBER(past.to), NUMBER(past.count)))
+	   ARGS(past, NUMBER(past.to), NUMBER(past.count), BYTES(DATA, past.points)))
 	OP(FS_OP_PAST_FIND, "history-find", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   FS_F_RECURSIVE | FS_F_EACH,
@@ -409,7 +409,7 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	OP(FS_OP_PAST_CHANGES, "history-changes", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   FS_F_EACH | FS_F_NAMES,
-	   ARGS(past, PATH(PASS, past.path), NUMBER(past.from), NUMBER(past.to),
+	   ARGS(past, PATH(PASS, past.path), NUMBER(past.from), NUMBER(past.to), BYTES(DATA, past.points),
 	        NUMBER(past.cursor.point), NUMBER(past.cursor.first), NUMBER(past.cursor.second)))
 	OP(FS_OP_PAST_USAGE, "history-usage", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,

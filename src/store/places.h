@@ -28,6 +28,10 @@ void store_locator_free(struct store_locator *l); /* `l` may be NULL */
 const struct store_place *store_locator_find(struct store_locator *l, struct store *s,
                                              struct past_cursor image);
 
+/* Points that the store has loaded from its disk lack the tags that make searches quick (past/tags.h). Tag some of them,
+ * with about `work` reads of records. Returns whether more remain. */
+bool store_past_tag_some(struct store *s, uint64_t work);
+
 /* The directory that has the inode's oldest name now; 0: there is none. */
 uint64_t store_find_parent(struct store *s, uint64_t ino);
 

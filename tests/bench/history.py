@@ -3,18 +3,20 @@
 
 puts   two clusters, with and without history, take turns for 130 s, so that the run includes two samples of all keys
 mount  operations in a mount, with and without history
-busy   one key is overwritten at full speed for five minutes, after a person has changed another one"""
+busy   one key is overwritten at full speed for five minutes, after a person has changed another one
+search `log`, `diff` and `undo` of a small change, in a full history with 10,000 other commands and in an empty one; the two take turns"""
 
 import argparse
 import json
 import signal
+import statistics
 import subprocess
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 
 from kit import fsbench, harness, new_cluster, usage_of
-from report import Row
+from report import Row, Target
 from slices import loads_in_turn
 
 TURN_S = 0.1  # after a longer pause, the next changes of a key would count as those of a person
@@ -86,12 +88,43 @@ def busy(seconds: int = 300) -> Iterator[Row]:
         yield Row("the history afterwards", "B", json.loads(cluster.ctl("history", "--json").stdout)["bytes"])
 
 
+def fill_history(cluster: harness.Cluster, commands: int) -> None:
+    """Scripts of 20 commands each change files in their own directories. The limit then makes the history full."""
+    top = cluster.mount().path
+    for job in range(commands // 20):
+        script = f"mkdir -p other/{job}; cd other/{job}; for i in $(seq 19); do echo $i > file; done"
+        subprocess.run(["sh", "-ec", script], cwd=top, check=True, start_new_session=True)
+    cluster.ctl("history", "set", "--yes", "--bytes", json.loads(cluster.ctl("history", "--json").stdout)["bytes"])
+
+
+def ms_of(cluster: harness.Cluster, line: str) -> float:
+    argv = [harness.program("raftctl"), "--cluster", cluster.toml, *line.split()]
+    began = time.perf_counter()
+    subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, check=True)
+    return (time.perf_counter() - began) * 1000
+
+
+def search(commands: int = 10000, turns: int = 15) -> Iterator[Row]:
+    with new_cluster() as full, new_cluster() as empty:
+        for key in "older", "newer":
+            for cluster in full, empty:
+                cluster.ctl("set", f"{key}/conf", "good")
+                cluster.ctl("snapshot", "create", key)
+                cluster.ctl("set", f"{key}/conf", "bad")
+            if key == "older":
+                fill_history(full, commands)
+        forms = "log KEY", "log KEY/conf", "diff KEY", "diff KEY --from KEY", "undo KEY --dry-run", "undo KEY/conf --dry-run"
+        for line in [form.replace("KEY", key) for key in ("older", "newer") for form in forms] + ["log -n1", "undo older"]:
+            ours, theirs = map(statistics.median, zip(*((ms_of(full, line), ms_of(empty, line)) for _ in range(turns))))
+            yield Row(f"`raftctl {line}`", "ms", ours, "empty history", theirs, target=Target(most=3))
+
+
 def main() -> None:
-    parts: dict[str, Callable[[], Iterator[Row]]] = {"puts": puts, "mount": mount, "busy": busy}
+    parts: dict[str, Callable[[], Iterator[Row]]] = {"puts": puts, "mount": mount, "busy": busy, "search": search}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("part", choices=parts)
     for row in parts[parser.parse_args().part]():
-        print(row.markdown(), flush=True)
+        print(row.markdown(), row.verdict().split()[0] if row.target else "", flush=True)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,8 @@
 /* Tests what the reads behind `raftctl log`, `diff` and `history` cost. Set $PAST_COST_FILES to choose the number of
  * files in the smaller of the two test trees, and to print the figures. */
+#include "../../src/raftctl/past/found.h"
 #include "../../src/store/past/past_tree.h"
+#include "../../src/store/places.h"
 #include "past_kit.h"
 
 static void add_files(unsigned from, unsigned to)
@@ -65,6 +67,101 @@ START_TEST(test_log_and_diff_cost_no_more_in_a_larger_tree)
 }
 END_TEST
 
+/* ---- searches beside other commands ---- */
+
+enum { OWN_JOBS, ONE_JOB, RESTARTED, LIMITED_USER, N_VARIANTS };
+
+static void run_command(uint64_t job, const char *path)
+{
+	as.source = (struct change_source){job, .command = as.source.command + 1};
+	OK(put(path, "x"));
+}
+
+static void read_counted(struct ctl *ctl, const struct fs_op *op, struct fs_result *res)
+{
+	++*(uint64_t *)ctl->local_data;
+	(void)run(op);
+	*res = k.res;
+}
+
+/* Find the last command at `key` as `raftctl undo` does, and compare as `raftctl diff --from` does. Stores the number
+ * of requests in cost[0], and the store's work in cost[1]. */
+static void measure_search(const char *key, uint64_t cost[2])
+{
+	struct ctl ctl = {.read_local = read_counted, .local_data = cost};
+	struct past_spans *spans = past_spans_new(&ctl);
+	const uint64_t before = store_past_work(k.s);
+	struct past_found found = {0};
+	struct past_choice job;
+	size_t n = 0;
+
+	cost[0] = 0;
+	OK(past_find_newest(&ctl, &(struct past_query){key, .to = PAST_NOW}, &found));
+	OK(past_find_number(&ctl, spans, found.number, &found));
+	ck_assert_uint_eq(found.n, 1);
+	ck_assert_int_ge(past_spans_find_neighbours(spans, &found.stamp, &found.span, &job,
+	                                            &(struct past_span){0}),
+	                 0);
+	(void)list_changes(
+	        (struct fs_op){.past = {.path = kit_str(key), .from = found.from, .to = PAST_NOW}},
+	        count_change, &n);
+	ck_assert_uint_eq(n, 1);
+	cost[1] = store_past_work(k.s) - before;
+	free(job.commands);
+	past_found_free(&found);
+	past_spans_free(spans);
+}
+
+static void run_others(unsigned n, int variant)
+{
+	char path[32];
+
+	become("admin");
+	as.source.command = (uint32_t)k.pos.index;
+	for (unsigned i = 0; i < n; i++) {
+		(void)snprintf(path, sizeof(path), "other/%u/%u", n, i / 10);
+		run_command(variant == ONE_JOB ? 1 : k.pos.index / 10 + 10, path);
+	}
+	run_command(2, "newer/conf");
+	OK(store_commit(k.s, NULL));
+	if (variant == RESTARTED)
+		kit_reopen_disk(&k);
+	while (store_past_tag_some(k.s, 100))
+		continue;
+	if (variant == LIMITED_USER)
+		become("web1");
+}
+
+START_TEST(test_a_search_costs_no_more_beside_more_commands)
+{
+	static const char *const keys[] = {"older", "older/conf", "newer", ""};
+	uint64_t few[4][2], many[2];
+
+	if (_i == RESTARTED) {
+		kit_close(&k);
+		kit_open_disk(&k);
+		raise_version();
+		become("admin");
+		OK(RUN(FS_OP_PAST_SET, .settings.mode = PAST_ON));
+	}
+	OK(revoke_from("everyone", "closed"));
+	run_command(3, "newer/conf");
+	run_command(3, "older/conf");
+	run_command(1, "older/conf");
+	run_others(100, _i);
+	for (size_t i = 0; i < 4; i++)
+		measure_search(keys[i], few[i]);
+	run_others(1200, _i);
+	for (size_t i = 0; i < 4; i++) {
+		measure_search(keys[i], many);
+		ck_assert_uint_le(many[0], few[i][0] + 4);
+		ck_assert_uint_le(many[1], 2 * few[i][1]);
+	}
+}
+END_TEST
+
+/* ---- the usage ---- */
+
 /* Returns the bytes of history that FS_OP_PAST_USAGE attributes to files below `dir`. */
 static uint64_t usage_of(const char *dir, size_t *pages)
 {
@@ -117,6 +214,7 @@ int main(void)
 	tcase_add_checked_fixture(tc, open_with_history, teardown);
 	tcase_add_test(tc, test_log_and_diff_cost_no_more_in_a_larger_tree);
 	tcase_add_test(tc, test_the_usage_is_paged_and_omits_closed_directories);
+	tcase_add_loop_test(tc, test_a_search_costs_no_more_beside_more_commands, 0, N_VARIANTS);
 	suite_add_tcase(suite, tc);
 	return kit_run(suite);
 }

@@ -1,5 +1,8 @@
 /* Tests the history with random operations, and copies the whole tree after each. Reading any point of the history must
  * give the copy from that moment, and the changes between two points must be the difference of their copies. */
+#include "../../src/store/past/points.h"
+#include "../../src/store/past/tags.h"
+#include "../../src/store/places.h"
 #include "../support/rng.h"
 #include "past_kit.h"
 
@@ -181,6 +184,40 @@ static void check_changes(uint64_t from, uint64_t to)
 	}
 }
 
+struct search {
+	struct past_source source;
+	struct buf found;
+};
+
+static void note_found(void *search, const struct past_change *c)
+{
+	struct search *s = search;
+
+	if (past_source_has(s->source, c->stamp.job, c->stamp.command))
+		past_change_put(&s->found, c);
+}
+
+/* A search must find the same changes as one that has no tags to skip points with. */
+static void check_tags(struct fs_op op, struct past_source source)
+{
+	struct point_tags *const tags = k.s->points->tags;
+	struct search slow = {.source = source}, quick = {0};
+	struct buf room = {0};
+
+	k.s->points->tags = mem_calloc(k.s->points->n, sizeof(*tags));
+	(void)list_changes(op, note_found, &slow);
+	free(k.s->points->tags);
+	k.s->points->tags = tags;
+	past_source_put(&op, source, &room);
+	(void)list_changes(op, note_found, &quick);
+	ck_assert_uint_eq(quick.found.len, slow.found.len);
+	ck_assert(slow.found.len == 0 ||
+	          memcmp(quick.found.data, slow.found.data, slow.found.len) == 0);
+	buf_free(&slow.found);
+	buf_free(&quick.found);
+	buf_free(&room);
+}
+
 /* ---- random operations ---- */
 
 static uint64_t any_point(void)
@@ -270,6 +307,25 @@ static void take_step(void)
 	copies[n_copies++] = copy_tree(0);
 }
 
+/* Sometimes the store first forgets its tags, as in a restart. */
+static void check_searches(uint64_t from, uint64_t to)
+{
+	struct fs_op op = {.past = {.path = kit_str(any_file(true)->path), .from = from, .to = to}};
+
+	if (rng_below(&rng, 16) == 0) {
+		for (size_t i = 0; i < k.s->points->n; i++)
+			store_tags_free(k.s, &k.s->points->at[i]);
+		k.s->points->lacks_tags = true;
+	}
+	(void)store_past_tag_some(k.s, rng_below(&rng, 20000));
+	check_tags(op, (struct past_source){0});
+	op.flags = FS_F_EACH | FS_F_NAMES;
+	check_tags(op, (struct past_source){0});
+	op.flags = FS_F_EACH;
+	op.past.path = FS_STR("");
+	check_tags(op, (struct past_source){1 + rng_below(&rng, 3), rng_below(&rng, 3)});
+}
+
 START_TEST(test_each_point_shows_the_tree_that_it_had)
 {
 	static const uint64_t pauses_s[] = {0, 0, 2, 70, 5000};
@@ -291,6 +347,14 @@ START_TEST(test_each_point_shows_the_tree_that_it_had)
 		check_changes(a < b ? a : b, step % 5 == 0 ? PAST_NOW : a < b ? b : a);
 		if (rng_below(&rng, pause_in) == 0)
 			wait_s(pauses_s[rng_below(&rng, 5)]);
+		if (step % 8 == 0)
+			check_searches(a, a + 40 < last_point()
+			                          ? store_point_at(k.s, a + 40)->stamp.index
+			                          : PAST_NOW);
+		if (_i % 4 != 0 && rng_below(&rng, 5) == 0) {
+			as.source.job = 1 + rng_below(&rng, 3);
+			as.source.command = 1 + (uint32_t)rng_below(&rng, 2);
+		}
 		take_step();
 		if (step % 50 == 0)
 			kit_verify(&k);

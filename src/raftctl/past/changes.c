@@ -10,11 +10,17 @@ static int read_pages(struct ctl *ctl, const struct past_query *q, uint32_t flag
 	struct ctl_pages p = {
 	        .op = {FS_OP_PAST_CHANGES, flags,
 	               .past = {.path = fs_str_of(q->key), .from = q->from, .to = q->to}}};
+	struct buf source = {0};
 	struct past_change c;
 
-	while (ctl_next_page(ctl, &p))
+	past_source_put(&p.op, q->source, &source);
+	while (ctl_next_page(ctl, &p)) {
 		while (p.rc == 0 && past_change_next(&p.page, &c))
 			p.rc = cb(&c, ctx);
+		if (q->n_pages != NULL)
+			++*q->n_pages;
+	}
+	buf_free(&source);
 	return p.rc;
 }
 
@@ -37,9 +43,11 @@ int past_read_covered(struct ctl *ctl, const struct past_query *q, past_change_c
 
 static int list_points(struct ctl *ctl, const struct fs_op *op, struct past_points *out)
 {
-	struct reader r;
-	int rc = ctl_ask_data(ctl, op, &r);
+	struct fs_result result = {0};
+	int rc = ctl_ask(ctl, op, &result);
+	struct reader r = reader_of(result.data, rc == 0 ? result.data_len : 0);
 
+	out->listed = (enum past_listed)result.value;
 	out->n = 0;
 	if (rc == 0 && !past_status_next(&r, &(struct past_status){0}))
 		rc = RFS_EPROTO;
@@ -48,13 +56,23 @@ static int list_points(struct ctl *ctl, const struct fs_op *op, struct past_poin
 	return rc;
 }
 
+int past_read_points_of(struct ctl *ctl, struct past_source source, uint64_t newest,
+                        struct past_points *out)
+{
+	struct fs_op op = {FS_OP_PAST_LIST, .past = {.to = newest == PAST_NOW ? 0 : newest + 1,
+	                                             .count = PAST_POINTS_PAGE}};
+	struct buf room = {0};
+	int rc;
+
+	past_source_put(&op, source, &room);
+	rc = list_points(ctl, &op, out);
+	buf_free(&room);
+	return rc;
+}
+
 int past_read_points(struct ctl *ctl, uint64_t newest, struct past_points *out)
 {
-	const struct fs_op op = {
-	        FS_OP_PAST_LIST,
-	        .past = {.to = newest == PAST_NOW ? 0 : newest + 1, .count = PAST_POINTS_PAGE}};
-
-	return list_points(ctl, &op, out);
+	return past_read_points_of(ctl, (struct past_source){0}, newest, out);
 }
 
 int past_read_snapshots(struct ctl *ctl, struct past_points *out)
@@ -71,9 +89,14 @@ struct past_step past_step_of(const struct past_point *from, const struct past_p
 
 /* ---- groups ---- */
 
+/* Asking where a command begins pays only if the caller wants few groups. */
+#define PROBES_MAX 64u
+
 struct group_reader {
 	struct ctl *ctl;
+	const struct past_query *query;
 	struct past_grouper *grouper;
+	unsigned n_probes;
 	struct past_points points;
 };
 
@@ -105,12 +128,36 @@ static int add_change(const struct past_change *c, void *ctx)
 	return past_grouper_add(g->grouper, c, &step);
 }
 
+/* Sends one request. If its answer is not final, the command may have an earlier change. */
+static bool has_no_earlier_change(const struct past_stamp *stamp, uint64_t index, void *ctx)
+{
+	struct group_reader *g = ctx;
+	struct fs_op op = {
+	        FS_OP_PAST_CHANGES, FS_F_EACH,
+	        .past = {.path = fs_str_of(g->query->key), .from = g->query->from, .to = index}};
+	struct buf source = {0};
+	struct fs_result result;
+	int rc;
+
+	if (g->n_probes == PROBES_MAX)
+		return false;
+	g->n_probes++;
+	past_source_put(&op, (struct past_source){stamp->job, stamp->command}, &source);
+	rc = ctl_ask(g->ctl, &op, &result);
+	buf_free(&source);
+	if (rc != 0)
+		g->n_probes = PROBES_MAX;
+	return rc == 0 && result.value == 1 && result.data_len == PAST_CURSOR_BYTES;
+}
+
 int past_read_groups(struct ctl *ctl, const struct past_query *q, past_group_cb *cb, void *ctx)
 {
 	struct group_reader g = {
-	        ctl, .grouper = past_grouper_new(q->key, q->has_scratch, q->choice, cb, ctx)};
-	int rc = past_read_steps(ctl, q, add_change, &g);
+	        ctl, q, .grouper = past_grouper_new(q->key, q->has_scratch, q->choice, cb, ctx)};
+	int rc;
 
+	past_grouper_set_probe(g.grouper, has_no_earlier_change, &g);
+	rc = past_read_steps(ctl, q, add_change, &g);
 	if (rc == 0)
 		rc = past_grouper_flush(g.grouper);
 	past_grouper_free(g.grouper);

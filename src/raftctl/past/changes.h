@@ -3,6 +3,7 @@
 #ifndef RFS_RAFTCTL_PAST_CHANGES_H
 #define RFS_RAFTCTL_PAST_CHANGES_H
 
+#include "../../model/past_source.h"
 #include "../core/ctl.h"
 #include "groups.h"
 
@@ -14,6 +15,8 @@ struct past_query {
 	bool has_scratch;
 	/* If not NULL, past_read_groups() reports only these commands, as a single group. */
 	const struct past_choice *choice;
+	struct past_source source; /* the nodes may omit the changes of all others */
+	uint64_t *n_pages;         /* if not NULL, it counts the requests */
 };
 
 #define PAST_POINTS_PAGE 128u
@@ -22,11 +25,15 @@ struct past_query {
 struct past_points {
 	struct past_point at[PAST_POINTS_PAGE];
 	size_t n;
+	enum past_listed listed;
 };
 
 /* Read one page of consecutive history points, going backwards from the log index `newest`. Errors: those of
  * ctl_wait(). */
 int past_read_points(struct ctl *ctl, uint64_t newest, struct past_points *out);
+/* The same, but the nodes may omit the points that do not concern `source`. out->listed says what they have done. */
+int past_read_points_of(struct ctl *ctl, struct past_source source, uint64_t newest,
+                        struct past_points *out);
 /* Read the points that are named snapshots. Errors: those of ctl_wait(). */
 int past_read_snapshots(struct ctl *ctl, struct past_points *out);
 struct past_step past_step_of(const struct past_point *from, const struct past_point *to);

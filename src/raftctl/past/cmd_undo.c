@@ -101,8 +101,7 @@ static int widen_to_job(struct undo_request *r)
 		        "%" PRIu64 ": the history does not know the job of this change, because an "
 		        "older version has made it. Use 'raftctl revert DIR --before NUMBER'",
 		        number);
-	rc = past_spans_find_job(r->spans, &r->part.stamp, &r->part.span, PAST_REACH_ALL, &job,
-	                         &span);
+	rc = past_spans_find_job(r->spans, &r->part.stamp, &r->part.span, &job, &span);
 	status = rc == 0 ? past_find_choice(ctl, &job, &span, "", &r->part)
 	                 : ctl_past_failed(ctl, "history", rc, false);
 	r->part.number = number;
@@ -133,16 +132,20 @@ static bool is_part_of_job(const struct undo_request *r)
 
 	if (g->stamp.job == 0 || r->is_job)
 		return false;
-	(void)past_spans_find_job(r->spans, &g->stamp, &g->span, 0, &job, &span);
+	has_others = past_spans_find_neighbours(r->spans, &g->stamp, &g->span, &job, &span) ==
+	             PAST_HAS_MANY;
 	for (size_t i = 0; i < job.n; i++)
 		if (job.commands[i] != g->stamp.command)
 			job.commands[n++] = job.commands[i];
 	job.n = n;
 	/* If there are only one or two other commands, check that they have made a visible change. They may only have
 	 * created and removed a text editor's swap file. */
-	if (n == 1 || n == 2)
-		(void)past_find_choice(r->u.ctl, &job, &span, "", &others);
-	has_others = n > 2 || others.n > 0;
+	if (n > 0 && !has_others)
+		(void)past_find_newest(r->u.ctl,
+		                       &(struct past_query){"", span.first - 1, span.last,
+		                                            .choice = &job, .source.job = job.job},
+		                       &others);
+	has_others |= others.n > 0;
 	past_found_free(&others);
 	free(job.commands);
 	return has_others;

@@ -37,6 +37,8 @@ struct past_grouper {
 	int64_t step_ns;
 	/* The number of edits that the last report_groups() has left in the buffer. */
 	size_t n_left;
+	past_probe_cb *probe; /* may be NULL */
+	void *probe_ctx;
 };
 
 #define ORDER(a, b) (((a) > (b)) - ((a) < (b)))
@@ -372,6 +374,12 @@ static void number_commands(struct past_grouper *g)
 	}
 }
 
+static bool is_complete(const struct past_grouper *g, const struct past_edit *e, int64_t unread_ns)
+{
+	return e->begin_ns > unread_ns + PAST_COMMAND_GAP_NS ||
+	       (g->probe != NULL && g->probe(&e->c.stamp, g->step_from, g->probe_ctx));
+}
+
 /* Pass the complete groups to the callback, the newest first. The history is read backwards, and the changes up to the
  * date `unread_ns` are still unread. A group that begins soon after that date may be incomplete, so stop there. */
 static int report_groups(struct past_grouper *g, int64_t unread_ns)
@@ -389,7 +397,7 @@ static int report_groups(struct past_grouper *g, int64_t unread_ns)
 	sort_edits(&g->edits, by_group);
 	for (size_t i = 0; i < g->edits.n && rc == 0; i++) {
 		if (at[i]->number < newest_unlinked ||
-		    at[i]->begin_ns <= unread_ns + PAST_COMMAND_GAP_NS)
+		    (i == first && !is_complete(g, at[i], unread_ns)))
 			break;
 		if (i + 1 < g->edits.n && at[i + 1]->number == at[i]->number)
 			continue;
@@ -453,6 +461,12 @@ static bool is_chosen(const struct past_choice *choice, const struct past_stamp 
 	                                            sizeof(uint32_t), past_command_cmp) != NULL;
 }
 
+/* Whether `c` removes a file that is owned or has a time to live. That conflicts with no undo. */
+static bool is_vanishing(const struct past_change *c)
+{
+	return c->after.ino == 0 && (c->before.owner != 0 || c->before.ttl_s != 0);
+}
+
 int past_grouper_add(struct past_grouper *g, const struct past_change *c,
                      const struct past_step *step)
 {
@@ -464,7 +478,7 @@ int past_grouper_add(struct past_grouper *g, const struct past_change *c,
 	g->step_ns = step->first_ns;
 	e->is_left_out = !g->has_scratch && past_change_is_scratch(&e->c) &&
 	                 strcmp(e->c.path.p, g->key) != 0;
-	if (e->is_left_out && (is_other || c->stamp.job == 0)) {
+	if ((e->is_left_out && (is_other || c->stamp.job == 0)) || (is_other && is_vanishing(c))) {
 		free(e);
 	} else if (is_other || c->stamp.job != 0) {
 		add_edit(is_other ? &g->others : &g->edits, e);
@@ -483,6 +497,12 @@ struct past_grouper *past_grouper_new(const char *key, bool has_scratch,
 	const struct past_grouper g = {key, has_scratch, cb, ctx, choice, .oldest_ns = INT64_MAX};
 
 	return mem_dup(&g, sizeof(g));
+}
+
+void past_grouper_set_probe(struct past_grouper *g, past_probe_cb *probe, void *ctx)
+{
+	g->probe = probe;
+	g->probe_ctx = ctx;
 }
 
 void past_grouper_free(struct past_grouper *g)

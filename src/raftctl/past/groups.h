@@ -88,6 +88,10 @@ typedef int past_group_cb(const struct past_group *g, void *ctx);
 struct past_grouper *past_grouper_new(const char *key, bool has_scratch,
                                       const struct past_choice *choice, past_group_cb *cb,
                                       void *ctx);
+/* Returns true if the command of `stamp` has certainly made no change up to the history point `index`. */
+typedef bool past_probe_cb(const struct past_stamp *stamp, uint64_t index, void *ctx);
+/* Without a probe, a group is complete only when the changes of the minute before it have been added. */
+void past_grouper_set_probe(struct past_grouper *g, past_probe_cb *probe, void *ctx);
 /* Add a change from past_read_steps(), and call `cb` for each group that is complete by now. Changes must be added in
  * the order of past_read_steps(), which goes backwards in time. */
 int past_grouper_add(struct past_grouper *g, const struct past_change *c,

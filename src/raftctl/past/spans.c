@@ -1,7 +1,10 @@
 /* Reads the points of the history, and records when each user command has made changes.
  *
  * A *step* is the interval between two consecutive points. If a step has only one change, the newer point records the
- * command that made it. Only for other steps must the nodes compare the two trees, which costs more. */
+ * command that made it. Only for other steps must the nodes compare the two trees, which costs more.
+ *
+ * A search normally reads only the steps of its own job or command. But if many searches concern the same minutes, as
+ * in a long log, it is cheaper to read all steps of that time once. */
 #include "spans.h"
 
 #include <stdlib.h>
@@ -14,6 +17,13 @@
 
 /* Whenever more of the history must be read, this much extra time is read and cached too. */
 #define EXTRA_NS 5000000000ll
+/* A leaky bucket counts the requests. It loses one for each REQUEST_NS between the changes that are searched for. From
+ * the time that it is full until it is empty, the searches read all steps. */
+#define REQUESTS_MAX 256u
+#define REQUEST_NS   250000000ll
+/* The swap file of an editor needs fewer commands and changes than this. */
+#define MANY_COMMANDS 3u
+#define MANY_CHANGES  32u
 
 struct marks {
 	struct past_span *at;
@@ -33,6 +43,14 @@ struct known_command {
 struct past_spans {
 	struct ctl *ctl;
 	struct known_command *commands;
+	struct past_source scope; /* `commands` has only these */
+	uint64_t n_requests;
+	int64_t searched_ns; /* the date of the change of the last search */
+	bool reads_all;
+	/* Only in past_spans_find_neighbours(): the job's period so far, the command whose neighbours are wanted, and how
+	 * many changes they have made near that period. */
+	const struct past_span *centre;
+	uint32_t own_command, n_near;
 	bool has_period;
 	/* The period of the history that has been read into `commands`. */
 	int64_t from_ns, to_ns;
@@ -64,6 +82,14 @@ static void add_mark(struct marks *m, const struct past_span *span)
 	}
 	m->at = mem_grow(m->at, &m->cap, m->n + 1, sizeof(*m->at));
 	m->at[m->n++] = *span;
+}
+
+static bool has_mark_near(const struct marks *m, const struct past_span *span, int64_t gap_ns)
+{
+	for (size_t i = 0; i < m->n; i++)
+		if (is_near(&m->at[i], span, gap_ns))
+			return true;
+	return false;
 }
 
 static int by_first_date(const void *a, const void *b)
@@ -171,24 +197,44 @@ static struct past_span span_of_change(const struct past_spans *s, const struct 
 	return span;
 }
 
+static size_t count_neighbours(const struct past_spans *s)
+{
+	size_t n = 0;
+
+	for (const struct known_command *c = s->commands; c != NULL; c = c->hh.next)
+		n += c->id.command != s->own_command &&
+		     has_mark_near(&c->marks, s->centre, SOURCE_PAUSE_NS);
+	return n;
+}
+
+static int note_span(struct past_spans *s, const struct past_stamp *stamp, struct past_span span)
+{
+	add_mark(marks_of(s, stamp), &span);
+	if (s->centre == NULL || stamp->command == s->own_command ||
+	    !is_near(&span, s->centre, SOURCE_PAUSE_NS))
+		return 0;
+	return ++s->n_near == MANY_CHANGES || count_neighbours(s) >= MANY_COMMANDS ? PAST_HAS_MANY
+	                                                                           : 0;
+}
+
+static bool is_in_scope(const struct past_spans *s, const struct past_stamp *stamp)
+{
+	return stamp->job != 0 && past_source_has(s->scope, stamp->job, stamp->command);
+}
+
 static int note_change(const struct past_change *c, void *ctx)
 {
 	struct past_spans *s = ctx;
 
-	if (c->stamp.job != 0) {
-		const struct past_span span = span_of_change(s, c);
-
-		add_mark(marks_of(s, &c->stamp), &span);
-	}
-	return 0;
+	return is_in_scope(s, &c->stamp) ? note_span(s, &c->stamp, span_of_change(s, c)) : 0;
 }
 
-static int read_step(struct past_spans *s, const struct past_point *from, past_change_cb *cb,
-                     void *ctx)
+static int read_steps(struct past_spans *s, uint64_t from, uint64_t to, past_change_cb *cb)
 {
-	const uint64_t index = from->stamp.index;
+	const struct past_query q = {"", from, to, .source = s->scope,
+	                             .n_pages = s->reads_all ? NULL : &s->n_requests};
 
-	return past_read_steps(s->ctl, &(struct past_query){"", index, .to = index + 1}, cb, ctx);
+	return past_read_steps(s->ctl, &q, cb, s);
 }
 
 /* Make the interval between the history points `from` and `to` the current one. `to` is NULL if the newer point is not
@@ -205,15 +251,46 @@ static int note_step(struct past_spans *s, const struct past_point *from,
                      const struct past_point *to)
 {
 	enter_step(s, from, to);
-	if (s->last_change.job != 0) {
-		const struct past_span span = span_of(&s->last_change);
+	if (is_in_scope(s, &s->last_change) &&
+	    note_span(s, &s->last_change, span_of(&s->last_change)) != 0)
+		return PAST_HAS_MANY;
+	if (s->step.is_exact && s->last_change.job != 0)
+		return 0;
+	return read_steps(s, from->stamp.index, from->stamp.index + 1, note_change);
+}
 
-		add_mark(marks_of(s, &s->last_change), &span);
-	}
-	return s->step.is_exact && s->last_change.job != 0 ? 0 : read_step(s, from, note_change, s);
+/* Like note_change(), but the step of `c` is not the current one yet. Only a directory needs it. */
+static int note_change_and_step(const struct past_change *c, void *ctx)
+{
+	struct past_spans *s = ctx;
+	struct past_points page;
+	int rc;
+
+	if (!S_ISDIR(c->before.mode) && !S_ISDIR(c->after.mode))
+		return note_change(c, s);
+	if ((rc = past_read_points(s->ctl, c->to, &page)) != 0)
+		return rc;
+	if (page.n >= 2)
+		enter_step(s, &page.at[1], &page.at[0]);
+	return note_change(c, s);
 }
 
 /* ---- reading a period of the history into the cache ---- */
+
+/* Continue read_period() from the point `newest` for a user who may not learn the authors of points. */
+static int read_without_points(struct past_spans *s, int64_t from_ns, uint64_t newest,
+                               uint64_t index)
+{
+	const struct when begin = {PAST_BY_DATE, .value = (uint64_t)MAX(from_ns - 1, 1)};
+	struct past_point p;
+	const int rc = ctl_ask_point(s->ctl, &begin, &p);
+	const uint64_t from = rc == 0 ? p.stamp.index : 0;
+
+	if (rc != 0 && rc != RFS_ENOTKEPT)
+		return rc;
+	return read_steps(s, index != 0 ? MIN(from, index - 1) : from, newest,
+	                  note_change_and_step);
+}
 
 /* Read the changes between two dates into the cache. Unless `index` is 0, also read as far as that log index. Clocks
  * can jump, so the dates alone may miss it. */
@@ -232,8 +309,12 @@ static int read_period(struct past_spans *s, int64_t from_ns, int64_t to_ns, uin
 		rc = note_step(s, &top, NULL);
 	}
 	while (rc == 0 && page.n == PAST_POINTS_PAGE) {
-		rc = past_read_points(s->ctl, newest, &page);
-		for (size_t i = 1; rc == 0 && i < page.n; i++) {
+		rc = past_read_points_of(s->ctl, s->scope, newest, &page);
+		if (rc == 0 && page.listed == PAST_LISTED_NONE)
+			return read_without_points(s, from_ns, newest, index);
+		s->n_requests += !s->reads_all;
+		for (size_t i = 1; rc == 0 && i < page.n;
+		     i += page.listed == PAST_LISTED_PAIRS ? 2 : 1) {
 			const struct past_point *from = &page.at[i], *to = from - 1;
 
 			if (to->stamp.date_ns < from_ns && (index == 0 || to->stamp.index < index))
@@ -248,6 +329,7 @@ static int read_period(struct past_spans *s, int64_t from_ns, int64_t to_ns, uin
 
 static int know_period(struct past_spans *s, int64_t from_ns, int64_t to_ns, uint64_t index)
 {
+	const int64_t extra_ns = s->centre == NULL ? EXTRA_NS : 0;
 	int rc = 0;
 
 	if (!s->has_period || to_ns < s->from_ns || from_ns > s->to_ns) {
@@ -255,13 +337,32 @@ static int know_period(struct past_spans *s, int64_t from_ns, int64_t to_ns, uin
 		s->has_period = true;
 		s->from_ns = from_ns;
 		s->to_ns = to_ns;
-		return read_period(s, from_ns, to_ns + EXTRA_NS, index);
+		return read_period(s, from_ns, to_ns + extra_ns, index);
 	}
 	if (from_ns < s->from_ns)
-		rc = read_period(s, from_ns - EXTRA_NS, s->from_ns - 1, 0);
+		rc = read_period(s, from_ns - extra_ns, s->from_ns - 1, 0);
 	if (rc == 0 && to_ns > s->to_ns)
-		rc = read_period(s, s->to_ns, to_ns + EXTRA_NS, 0);
+		rc = read_period(s, s->to_ns, to_ns + extra_ns, 0);
 	return rc;
+}
+
+static void set_scope(struct past_spans *s, struct past_source scope)
+{
+	s->has_period &= scope.job == s->scope.job && scope.command == s->scope.command;
+	s->scope = scope;
+}
+
+static void choose_scope(struct past_spans *s, const struct past_stamp *change)
+{
+	const uint64_t leaked =
+	        (uint64_t)llabs(change->date_ns / REQUEST_NS - s->searched_ns / REQUEST_NS);
+
+	s->searched_ns = change->date_ns;
+	s->n_requests -= MIN(s->n_requests, leaked);
+	s->reads_all = s->n_requests >= (s->reads_all ? 1 : REQUESTS_MAX);
+	s->n_requests = MIN(s->n_requests + 1, REQUESTS_MAX);
+	set_scope(s, s->reads_all ? (struct past_source){0}
+	                          : (struct past_source){change->job, change->command});
 }
 
 /* ---- searches ---- */
@@ -310,6 +411,7 @@ int past_spans_find_command(struct past_spans *s, const struct past_stamp *chang
 	int rc;
 
 	*out = span_of(change);
+	choose_scope(s, change);
 	do {
 		known = *out;
 		rc = know_period(
@@ -357,24 +459,47 @@ static struct past_span choose_commands(const struct past_spans *s, const struct
 	return all;
 }
 
-int past_spans_find_job(struct past_spans *s, const struct past_stamp *change,
-                        const struct past_span *command, int64_t reach_ns,
-                        struct past_choice *choice, struct past_span *out)
+/* Read the job of `change` until `margin_ns` before and after it are known. */
+static int find_job(struct past_spans *s, const struct past_stamp *change, struct past_span *job,
+                    int64_t margin_ns, struct past_choice *choice)
 {
-	struct past_span job = *command, known;
+	struct past_span known;
 	int rc;
 
 	*choice = (struct past_choice){.job = change->job};
+	set_scope(s, (struct past_source){.job = change->job});
 	do {
-		known = job;
-		rc = know_period(
-		        s, MAX(job.first_ns - PAST_COMMAND_GAP_NS, command->first_ns - reach_ns),
-		        MIN(job.last_ns + PAST_COMMAND_GAP_NS, command->last_ns + reach_ns),
-		        change->index);
-		grow_job(s, change->job, &job);
-	} while (rc == 0 && (job.first_ns != known.first_ns || job.last_ns != known.last_ns));
-	*out = choose_commands(s, &job, choice);
+		known = *job;
+		rc = know_period(s, job->first_ns - margin_ns, job->last_ns + margin_ns,
+		                 change->index);
+		grow_job(s, change->job, job);
+	} while (rc == 0 && (job->first_ns != known.first_ns || job->last_ns != known.last_ns));
+	*job = choose_commands(s, job, choice);
 	return rc;
+}
+
+int past_spans_find_job(struct past_spans *s, const struct past_stamp *change,
+                        const struct past_span *command, struct past_choice *choice,
+                        struct past_span *out)
+{
+	*out = *command;
+	return find_job(s, change, out, PAST_COMMAND_GAP_NS, choice);
+}
+
+int past_spans_find_neighbours(struct past_spans *s, const struct past_stamp *change,
+                               const struct past_span *command, struct past_choice *choice,
+                               struct past_span *out)
+{
+	int rc;
+
+	*out = *command;
+	s->centre = out;
+	s->own_command = change->command;
+	s->n_near = 0;
+	rc = find_job(s, change, out, SOURCE_PAUSE_NS, choice);
+	s->centre = NULL;
+	s->has_period = false;
+	return rc == 0 && choice->n > MANY_COMMANDS ? PAST_HAS_MANY : rc;
 }
 
 struct past_spans *past_spans_new(struct ctl *ctl)

@@ -13,6 +13,8 @@
 #define PAST_REACH_NS  3600000000000ll
 #define PAST_REACH_ALL (INT64_MAX / 4)
 
+#define PAST_HAS_MANY 1
+
 /* The log indexes and dates of the first and the last change of a command or job. */
 struct past_span {
 	uint64_t first, last;
@@ -34,10 +36,13 @@ int past_spans_find_command(struct past_spans *s, const struct past_stamp *chang
 /* Find the whole job that has made `change`: the series of commands that one script or terminal has run without a long
  * pause. Stores the commands in `choice`, and their period in `out`. The caller frees choice->commands.
  *
- * `command` is the period of the command that made `change`. The search reaches about `reach_ns` beyond each end of
- * that period. */
+ * `command` is the period of the command that made `change`. */
 int past_spans_find_job(struct past_spans *s, const struct past_stamp *change,
-                        const struct past_span *command, int64_t reach_ns,
-                        struct past_choice *choice, struct past_span *out);
+                        const struct past_span *command, struct past_choice *choice,
+                        struct past_span *out);
+/* The same, but it stops and returns PAST_HAS_MANY once it has found several other commands, or many changes of them. */
+int past_spans_find_neighbours(struct past_spans *s, const struct past_stamp *change,
+                               const struct past_span *command, struct past_choice *choice,
+                               struct past_span *out);
 
 #endif

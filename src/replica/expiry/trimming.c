@@ -1,4 +1,5 @@
-/* Proposes the FS_OP_PAST_DROP entries that shrink the history, one at a time. */
+/* Proposes the FS_OP_PAST_DROP entries that shrink the history, one at a time. In between, it lets the store tag
+ * the points that lack their tags. */
 #include "trimming.h"
 
 #include <stdlib.h>
@@ -7,11 +8,13 @@
 #include "../../base/minmax.h"
 #include "../../base/text.h"
 #include "../../store/large_jobs.h"
+#include "../../store/places.h"
 #include "retention.h"
 
 #define CHECK_MS            1000u
 #define LOST_MS             2000u /* if a proposal is not applied within this time, propose another */
 #define STEP_MS             3u    /* the pause between two steps of a search for versions to drop */
+#define TAGGING_WORK        16384u /* for one step of store_past_tag_some() */
 #define EXCUSED_BYTES_LEAST (32ull << 20)
 
 /* What the leader does while the disks are full. Each time counts from the first change for which the history
@@ -231,6 +234,7 @@ static bool propose_drop(struct trimming *t)
 		thinning_restart(t->thinning);
 	t->is_searching = !has_work && st.n_points > 0 &&
 	                  !retention_choose(s, can_thin ? t->thinning : NULL, &limits, &order);
+	t->is_searching |= !has_work && store_past_tag_some(s, TAGGING_WORK);
 	if (!has_work && drop_order_is_empty(&order))
 		return false;
 	op = drop_order_to_op(&order);

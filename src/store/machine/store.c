@@ -217,7 +217,7 @@ static void free_store(struct store *s)
 	store_zones_free(s);
 	store_authors_free(s);
 	free(s->notes->at);
-	free(s->points->at);
+	store_points_free(s);
 	store_backlog_free(s);
 	store_listings_free(s);
 	store_paths_free(s);

@@ -1,5 +1,6 @@
 /* The operations that configure the history, name and drop its points, and list them and their changes: PAST_SET,
  * PAST_NAME, PAST_UNNAME, PAST_DROP, PAST_LIST, PAST_FIND and PAST_CHANGES. */
+#include "../past/tags.h"
 #include "op_fn.h"
 
 #include <errno.h>
@@ -195,17 +196,44 @@ static void list_points(struct store *s, uint64_t before, uint32_t count)
 	}
 }
 
+/* List the pairs of neighbouring points between which `source` may have made a change. */
+static void list_pairs(struct store *s, struct past_source source, uint64_t before, uint32_t count)
+{
+	const struct tag_search q = store_tags_of_source(source);
+	const struct record_point pending = pending_point(s);
+	const struct record_point *p = pending.stamp.index != 0 && pending.stamp.index < before
+	                                       ? &pending
+	                                       : store_point_at(s, before - 1),
+	                          *newer;
+
+	for (; p != NULL && count >= 2; count -= 2) {
+		p = store_tags_find(s, &q, 0, p->stamp.index);
+		if (p == NULL || (p = store_point_at(s, p->stamp.index)) == NULL)
+			return;
+		newer = store_point_after(s, p->stamp.index);
+		put_point(s, newer != NULL ? newer : &pending, NULL);
+		put_point(s, p, NULL);
+	}
+}
+
 int store_op_past_list(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	const struct past_status status = store_past_status(s);
+	const struct past_source source = past_source_get(op);
+	const uint64_t before = op->past.to != 0 ? op->past.to : PAST_NOW;
+	const uint32_t count = MIN(op->past.count, LISTED_MAX);
 
-	(void)res;
 	past_status_put(&s->out, &status);
-	if ((op->flags & FS_F_NAMES) != 0)
+	if ((op->flags & FS_F_NAMES) != 0) {
 		list_named(s);
-	else
-		list_points(s, op->past.to != 0 ? op->past.to : PAST_NOW,
-		            op->past.count < LISTED_MAX ? op->past.count : LISTED_MAX);
+	} else if (source.job == 0) {
+		list_points(s, before, count);
+	} else if (s->view == NULL) {
+		list_pairs(s, source, before, count);
+		res->value = PAST_LISTED_PAIRS;
+	} else {
+		res->value = PAST_LISTED_NONE;
+	}
 	return 0;
 }
 

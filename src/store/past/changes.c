@@ -25,6 +25,7 @@
 #include "../../model/key_table.h"
 #include "../records/authors.h"
 #include "covered.h"
+#include "tags.h"
 
 /* This value of past_cursor.first says that one pair of history points is compared completely. The next page continues
  * with the points before past_cursor.point. That field is the older point of the pair, or lower if
@@ -42,6 +43,7 @@ struct comparison {
 	/* Compare each history point with the next one, as for `raftctl log`, and not only the first with the last. */
 	bool is_log;
 	bool lists_covered;
+	struct past_source source; /* only its changes are reported */
 	/* Several log entries have changed files between the two history points, so a later change may hide an earlier
 	 * one. */
 	bool may_cover;
@@ -173,6 +175,8 @@ static void put_change(struct comparison *c, const struct record_image *image)
 	struct past_change out = {c->from.point, c->to.point, c->path.text, c->old_path.text,
 	                          .stamp = store_stamp_export(c->s, &stamp)};
 
+	if (!past_source_has(c->source, stamp.source.job, stamp.source.command))
+		return;
 	if (is_hidden(&c->from, &c->before, c->old_path.text) ||
 	    is_hidden(&c->to, &c->after, c->path.text)) {
 		c->hides_change |= access_level_of_path(c->s->view, c->path.text) >= ACCESS_READ &&
@@ -278,15 +282,14 @@ static bool copy_dentry(struct past_tree *t, struct past_subject of, struct reco
 }
 
 /* Compare the directory entry at one position (cookie) in the older and the newer tree. The position may hold two
- * different names, if these have the same hash. */
+ * different names, if these have the same hash. Call compares_dir() for the directory first. */
 static void compare_name(struct comparison *c, struct past_subject of,
                          const struct record_image *image)
 {
 	char old_name[FS_NAME_BYTES_MAX], name[FS_NAME_BYTES_MAX];
 	struct record_dentry old, now;
 
-	if (!compares_dir(c, of.first) || !copy_dentry(&c->from, of, &old, old_name) ||
-	    !copy_dentry(&c->to, of, &now, name))
+	if (!copy_dentry(&c->from, of, &old, old_name) || !copy_dentry(&c->to, of, &now, name))
 		return;
 	if (old.ino == now.ino)
 		put_cancelled(c, of.first, image, image->removal);
@@ -361,6 +364,8 @@ static void compare_listed(void *comparison, struct past_subject of)
 	int rc;
 
 	if (of.first >= c->from.next_ino || (of.kind != RECORD_INODE && of.kind != RECORD_DENTRY))
+		return;
+	if (of.kind == RECORD_DENTRY && !compares_dir(c, of.first))
 		return;
 	rc = point == c->from.point
 	             ? store_image_get(c->s, of, point, &image)
@@ -505,7 +510,9 @@ static int open_trees(struct comparison *c, uint64_t from, uint64_t to)
 static bool compare_trees(struct comparison *c)
 {
 	const bool begins = c->next.point == 0 || c->next.point >= c->to.point;
-	size_t i = store_points_before(c->s, begins ? c->to.point : c->next.point + 1);
+	uint64_t end = begins ? c->to.point : c->next.point + 1;
+	const struct record_point *p;
+	struct tag_search dirs;
 
 	if (c->from.point >= c->to.point)
 		return true;
@@ -513,9 +520,10 @@ static bool compare_trees(struct comparison *c)
 	c->compares_tree = !is_table_path(c->filter) && compare_filter(c, begins);
 	if (!c->compares_tree && c->table == 0)
 		return true;
-	while (i-- > 0 && c->s->points->at[i].stamp.index >= c->from.point) {
-		const struct record_point *p = &c->s->points->at[i];
-
+	dirs = store_tags_of_dirs(c->compares_tree ? c->before.n.attr.ino : 0, c->table);
+	store_tags_widen(c->s, &dirs, c->from.point, c->to.point);
+	for (; (p = store_tags_find(c->s, &dirs, c->from.point, end)) != NULL;
+	     end = p->stamp.index) {
 		if (p->stamp.index != c->next.point) {
 			c->next = (struct past_cursor){.point = p->stamp.index};
 			if (store_past_page_is_full(c->s, c->work_end) &&
@@ -551,20 +559,17 @@ static uint64_t find_name_change(struct comparison *c, uint64_t dir, struct fs_s
 	return index;
 }
 
-/* Returns a log index since which the requested file had not changed at the time of the older tree, c->from. The caller
- * can skip the history points in between.
- *
- * This function examines only the file's inode and the names on its path. So it skips nothing if the path is a
- * directory, or if etcd keys in the hidden directory .raft/keys may match the path. */
-static uint64_t find_earlier_change(struct comparison *c)
+/* Returns a log index since which `path` had led to the same directory, to the same version of a file, or to nothing at
+ * the time of the older tree, c->from. In the first case, *found is set to the directory. */
+static uint64_t find_path_change(struct comparison *c, struct fs_str path, uint64_t *found)
 {
 	struct past_inode *at = &c->before;
-	struct fs_str rest = c->filter, name;
+	struct fs_str rest = path, name;
 	struct record_dentry d;
 	uint64_t index = 1, cookie;
-	int rc = c->table == 0 ? store_past_inode(&c->from, FS_ROOT_INO, at) : RFS_ENOTKEPT;
+	int rc = store_past_inode(&c->from, FS_ROOT_INO, at);
 
-	while (rc == 0 && key_table_path_next(c->filter, &rest, &name)) {
+	while (rc == 0 && key_table_path_next(path, &rest, &name)) {
 		const uint64_t dir = at->n.attr.ino;
 
 		rc = store_past_lookup(&c->from, at, name, at, &cookie);
@@ -573,34 +578,64 @@ static uint64_t find_earlier_change(struct comparison *c)
 		if (rc == -ENOENT)
 			index = find_name_change(c, dir, name, index);
 	}
-	if (rc == 0 && !S_ISDIR(at->n.attr.mode))
+	if (rc == 0 && S_ISDIR(at->n.attr.mode))
+		*found = at->n.attr.ino;
+	else if (rc == 0)
 		index = MAX(index, at->n.attr.version);
 	else if (rc != -ENOENT && rc != -ENOTDIR)
 		return c->from.point;
 	return MIN(index, c->from.point);
 }
 
+/* Returns a log index since which nothing at or below the requested path had changed at the time of the older tree,
+ * c->from. The caller can skip the history points in between. The search ends at the point `oldest`. */
+static uint64_t find_earlier_change(struct comparison *c, uint64_t oldest)
+{
+	uint64_t dir = 0, table = 0;
+	const uint64_t of_path = find_path_change(c, c->filter, &dir),
+	               of_table = c->table != 0
+	                                  ? find_path_change(c, FS_STR(KEY_TABLE_NAME), &table)
+	                                  : 0,
+	               index = MAX(MAX(of_path, of_table), oldest);
+	const struct tag_search dirs = store_tags_of_dirs(dir, table);
+	const struct record_point *p =
+	        (dir | table) != 0 ? store_tags_find(c->s, &dirs, index, c->from.point) : NULL;
+
+	return p != NULL ? p->stamp.index + 1 : index;
+}
+
+/* Returns the older point of the next pair to compare, or NULL if there is none from the point `oldest` on. */
+static const struct record_point *find_next_pair(const struct comparison *c, uint64_t oldest,
+                                                 uint64_t to)
+{
+	const struct tag_search source = store_tags_of_source(c->source);
+	const struct record_point *p, *newer;
+
+	if (c->next.point != 0 && c->next.first != AFTER_POINT)
+		return store_point_at(c->s, c->next.point);
+	newer = store_point_after(c->s, (c->next.point != 0 ? c->next.point : to) - 1);
+	p = store_tags_find(c->s, &source, oldest, newer != NULL ? newer->stamp.index : PAST_NOW);
+	return p != NULL ? store_point_at(c->s, p->stamp.index) : NULL;
+}
+
 static int compare_each(struct comparison *c, uint64_t from, uint64_t to)
 {
-	for (;;) {
-		const bool has_ended = c->next.first == AFTER_POINT;
-		const struct record_point *older = store_point_at(
-		                                  c->s, c->next.point == 0
-		                                                ? to - 1
-		                                                : c->next.point - has_ended),
-		                          *newer = older != NULL ? store_point_after(
-		                                                           c->s, older->stamp.index)
-		                                                 : NULL;
+	const struct record_point *first = store_point_at(c->s, from);
+	const uint64_t oldest = first != NULL ? first->stamp.index : 0;
 
-		if (older == NULL || (newer != NULL && newer->stamp.index <= from))
+	for (;;) {
+		const struct record_point *older = find_next_pair(c, oldest, to), *newer;
+
+		if (older == NULL || older->stamp.index < oldest)
 			return 1;
-		if (has_ended)
+		newer = store_point_after(c->s, older->stamp.index);
+		if (c->next.first == AFTER_POINT)
 			c->next = (struct past_cursor){0};
 		if (open_trees(c, older->stamp.index,
 		               newer != NULL ? newer->stamp.index : PAST_NOW) != 0 ||
 		    !compare_trees(c))
 			return 0;
-		c->next = (struct past_cursor){find_earlier_change(c), AFTER_POINT, 0};
+		c->next = (struct past_cursor){find_earlier_change(c, oldest), AFTER_POINT, 0};
 		if (store_past_page_is_full(c->s, c->work_end))
 			return 0;
 	}
@@ -621,7 +656,8 @@ int store_past_changes(struct store *s, const struct fs_op *op)
 	                       store_past_work(s) + s->limits.read_budget,
 	                       op->past.cursor,
 	                       .is_log = (op->flags & FS_F_EACH) != 0,
-	                       .lists_covered = (op->flags & FS_F_NAMES) != 0};
+	                       .lists_covered = (op->flags & FS_F_NAMES) != 0,
+	                       .source = past_source_get(op)};
 	int rc = check_changes(op);
 
 	if (rc != 0)

@@ -8,6 +8,7 @@
 #include "drop.h"
 
 #include <sys/param.h>
+#include "tags.h"
 
 /* Moving the old value of a file chunk to another history point counts as this many steps of work. */
 #define CHUNK_STEPS 16u
@@ -98,6 +99,8 @@ void store_past_drop_some(struct store *s)
 			previous = p;
 			continue;
 		}
+		if (previous != NULL)
+			store_tags_pass_on(s, p, previous);
 		if (p->bytes > 0)
 			drop_images(s, p, previous, &steps);
 		if (p->bytes > 0)

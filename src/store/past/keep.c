@@ -9,6 +9,7 @@
 #include "../records/authors.h"
 #include "../records/notes.h"
 #include "drop.h"
+#include "tags.h"
 
 /* ---- saving the old values of records ---- */
 
@@ -189,6 +190,8 @@ static void save_images(struct store *s, struct record_point *newest, bool must_
 
 		if (note->kind == RECORD_DENTRY && !s->e->batch[note->change].record->exists)
 			s->points->lacks_removal = false;
+		if (point != NULL)
+			store_tags_note_record(s, point, note, has_changed_since(s, note, point));
 		/* Skip a record whose old value is saved already, so that a frequently written file needs no search. */
 		if (point != NULL && has_changed_since(s, note, point))
 			continue;
@@ -201,6 +204,7 @@ static void save_images(struct store *s, struct record_point *newest, bool must_
 		else
 			store_point_save(s, point);
 	}
+	store_tags_note_entry(s);
 	if (must_save_newest)
 		store_point_save(s, newest);
 }

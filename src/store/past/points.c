@@ -1,6 +1,7 @@
 /* Keeps the points of the history (the states of the tree that can be read) in memory and in their records. */
 #include "points.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
 #include "../../base/check.h"
@@ -11,6 +12,7 @@
 #include "../records/authors.h"
 #include "../records/notes.h"
 #include "../records/steady.h"
+#include "tags.h"
 
 #define LOSS_REPORT_NS (86400 * NS_PER_S)
 
@@ -89,6 +91,8 @@ static struct record_point *append_point(struct store_points *all, const struct 
 {
 	all->at = mem_grow(all->at, &all->cap, all->n + 1, sizeof(*all->at));
 	all->at[all->n] = *p;
+	all->tags = mem_grow(all->tags, &all->cap_tags, all->n + 1, sizeof(*all->tags));
+	all->tags[all->n] = (struct point_tags){0};
 	all->n_dropped += p->is_dropped != 0;
 	return &all->at[all->n++];
 }
@@ -106,6 +110,7 @@ void store_point_add(struct store *s, enum past_point_kind kind, struct record_s
 	record_put_point(&s->rec, append_point(s->points, &p));
 	(void)store_past_add(s, &k, &s->rec);
 	s->past.bytes += STORE_POINT_BYTES;
+	s->points->tags[s->points->n - 1].is_complete = true;
 	s->points->lacks_removal = true;
 	s->past.pending = (struct record_stamp){0};
 	s->past.has_precious = s->past.has_removal = 0;
@@ -130,17 +135,29 @@ void store_points_remove_dropped(struct store *s, size_t n)
 		const struct record_key k = key_of_point(&all->at[i]);
 
 		if (all->at[i].is_dropped == 0) {
+			all->tags[kept] = all->tags[i];
 			all->at[kept++] = all->at[i];
 			continue;
 		}
+		store_tags_free(s, &all->at[i]);
 		store_past_put(s, &k, NULL);
 		s->past.bytes -= STORE_POINT_BYTES;
 		all->n_dropped--;
 		n--;
 	}
-	if (i > kept)
+	if (i > kept) {
 		memmove(all->at + kept, all->at + i, (all->n - i) * sizeof(*all->at));
+		memmove(all->tags + kept, all->tags + i, (all->n - i) * sizeof(*all->tags));
+	}
 	all->n -= i - kept;
+}
+
+void store_points_free(struct store *s)
+{
+	for (size_t i = 0; i < s->points->n; i++)
+		store_tags_free(s, &s->points->at[i]);
+	free(s->points->tags);
+	free(s->points->at);
 }
 
 void store_point_name_save(struct store *s, size_t i)
@@ -303,6 +320,7 @@ const char *store_point_load(struct store *s, const struct store_walk *w, void *
 	    (s->past.pending.index != 0 && p.stamp.index >= s->past.pending.index))
 		return "the point is listed twice, or is newer than the last change";
 	(void)append_point(s->points, &p);
+	s->points->lacks_tags = true;
 	return NULL;
 }
 

@@ -5,6 +5,13 @@
 
 #include "../past.h"
 #include "../records/state.h"
+#include "tag_set.h"
+
+struct point_tags {
+	struct tag_set set;
+	uint32_t n_inherited; /* from dropped points */
+	bool is_complete;
+};
 
 /* An in-memory copy of the records of all history points (p) and of their names (s). */
 struct store_points {
@@ -12,6 +19,11 @@ struct store_points {
 	struct record_point *at;
 	size_t n, cap;
 	size_t n_dropped;
+	/* The tags of each point in `at` (tags.h), and how many they are together. */
+	struct point_tags *tags;
+	size_t cap_tags, n_tags;
+	bool lacks_tags;           /* the tags of some points may be incomplete */
+	struct past_cursor tagged; /* where store_past_tag_some() continues */
 	/* True if it is certain that no name was removed since the newest history point. A new name then has no old
 	 * value there, which saves a search. */
 	bool lacks_removal;
@@ -59,6 +71,7 @@ uint64_t store_point_make_current(struct store *s);
 void store_point_save(struct store *s, const struct record_point *p);
 /* Delete the records of the `n` oldest dropped history points. They must hold no old values any more. */
 void store_points_remove_dropped(struct store *s, size_t n);
+void store_points_free(struct store *s);
 /* Write the record of the snapshot s->points->names[i], or delete the record if that slot is empty. */
 void store_point_name_save(struct store *s, size_t i);
 
