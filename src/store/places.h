@@ -12,6 +12,7 @@
 /* A path from the root. Each component is given as its cookie, the number that identifies a name in its directory. */
 struct store_place {
 	uint64_t names[STORE_PLACE_DEPTH_MAX];
+	uint64_t dirs[STORE_PLACE_DEPTH_MAX]; /* the directory that has each name */
 	unsigned depth;
 	/* The old value belongs to a file that has no path in any kept tree. `depth` is then 0. */
 	bool is_unnamed;
@@ -27,6 +28,11 @@ void store_locator_free(struct store_locator *l); /* `l` may be NULL */
  * points, the oldest first; several may have the same point. The result is borrowed until the next call. */
 const struct store_place *store_locator_find(struct store_locator *l, struct store *s,
                                              struct past_cursor image);
+
+/* Returns 0 unless the name `cookie` in `dir` is *short-lived*: it is gone, and has existed for less than a day.
+ * Otherwise returns its *sort*, a small number. Names of one sort are all directories or all files, and have
+ * lived about equally long. */
+unsigned store_sort_short_lived(struct store *s, uint64_t dir, uint64_t cookie);
 
 /* Points that the store has loaded from its disk lack the tags that make searches quick (past/tags.h). Tag some of them,
  * with about `work` reads of records. Returns whether more remain. */

@@ -342,6 +342,40 @@ START_TEST(test_a_snapshot_keeps_the_contents_of_a_large_job)
 }
 END_TEST
 
+/* Let 8 files, or directories with a file, pass through app. */
+static void pass_jobs(unsigned batch, bool are_dirs)
+{
+	char path[64];
+
+	begin_job();
+	for (unsigned i = 8 * batch; i < 8 * batch + 8; i++) {
+		(void)snprintf(path, sizeof(path), "app/%u%s", i, are_dirs ? "/job" : "");
+		OK(put(path, text_of_size(4000, 'j')));
+	}
+	begin_job();
+	for (unsigned i = 8 * batch; i < 8 * batch + 8; i++)
+		OK(RUN(FS_OP_DELETE, FS_F_RECURSIVE, .path = kit_str(path_of("app", i))));
+	finish_removals();
+}
+
+/* The neighbour is overwritten, removed while it is young, or removed when it is old. */
+START_TEST(test_a_queue_costs_its_neighbour_no_version)
+{
+	const uint64_t point = fill("app/etc", 6, 4000);
+
+	wait_s(_i / 2 == 2 ? 2 * 86400 : 0);
+	for (unsigned batch = 0; batch < 16; batch++) {
+		if (batch == 4)
+			replace_all("app/etc", 6,
+			            _i / 2 == 0 ? BY_OVERWRITING : BY_DELETE_RECURSIVE);
+		pass_jobs(batch, _i % 2 != 0);
+	}
+	ck_assert_uint_le(store_past_status(k.s).bytes, LIMIT);
+	for (unsigned i = 0; i < 6; i++)
+		ck_assert(was(point, path_of("app/etc", i), text_of_size(4000, 'a')));
+}
+END_TEST
+
 int main(void)
 {
 	Suite *suite = suite_create("store_loads");
@@ -361,6 +395,7 @@ int main(void)
 	                    WAYS);
 	tcase_add_loop_test(tc, test_a_snapshot_keeps_the_contents_of_a_large_job, 0, WAYS);
 	tcase_add_loop_test(tc, test_a_large_job_does_not_lose_the_tree_of_another, 0, 2);
+	tcase_add_loop_test(tc, test_a_queue_costs_its_neighbour_no_version, 0, 6);
 	suite_add_tcase(suite, tc);
 	return kit_run(suite);
 }

@@ -22,15 +22,21 @@
  *
  * UNNAMED: the child of the root that counts all files that have no name anywhere in the history.
  *
- * The GROUPS values below UNNAMED: the children that count the names of a directory beyond CHILDREN_MAX. */
-#define ITSELF  UINT64_MAX
-#define UNNAMED (UINT64_MAX - 1)
+ * SHORT_LIVED: the child that counts the short-lived names of a directory. The names of its children are sorts.
+ *
+ * The GROUPS values below SHORT_LIVED: the children that count the names of a directory beyond CHILDREN_MAX. */
+#define ITSELF      UINT64_MAX
+#define UNNAMED     (UINT64_MAX - 1)
+#define SHORT_LIVED (UINT64_MAX - 2)
 
 struct share {
 	struct share_key {
 		struct share *parent;
 		uint64_t name;
 	} key;
+	/* The node that has this one among its children. That is key.parent, or the sort of a short-lived name. So a name is
+	 * found again if it comes or goes during a round. */
+	struct share *payer;
 	struct share *children, *sibling;
 	unsigned n_children, depth;
 	uint64_t weight; /* the history that this file or whole subtree uses */
@@ -69,7 +75,7 @@ void shares_free(struct shares *all)
 
 /* ---- the tree ---- */
 
-static struct share *get_child(struct shares *all, struct share *parent, uint64_t name, bool adds)
+static struct share *find_child(struct shares *all, struct share *parent, uint64_t name)
 {
 	struct share_key key;
 	struct share *child;
@@ -78,51 +84,75 @@ static struct share *get_child(struct shares *all, struct share *parent, uint64_
 	key.parent = parent;
 	key.name = name;
 	HASH_FIND(hh, all->others, &key, sizeof(key), child);
-	if (child != NULL || !adds)
-		return child;
-	child = mem_zalloc(sizeof(*child));
-	*child = (struct share){key, .sibling = parent->children, .depth = parent->depth + 1};
-	parent->children = child;
-	parent->n_children++;
+	return child;
+}
+
+static struct share *add_child(struct shares *all, struct share_key key, struct share *payer)
+{
+	struct share *child = mem_zalloc(sizeof(*child));
+
+	*child = (struct share){key, payer, .sibling = payer->children, .depth = payer->depth + 1};
+	payer->children = child;
+	payer->n_children++;
 	all->depth = (unsigned)max_u64(all->depth, child->depth);
 	HASH_ADD(hh, all->others, key, sizeof(key), child);
 	return child;
 }
 
-static struct share *walk_to(struct shares *all, const struct store_place *place, bool adds)
+static struct share *get_child(struct shares *all, struct share *parent, uint64_t name, bool adds)
 {
-	struct share *at = &all->root;
+	struct share *child = find_child(all, parent, name);
+
+	return child != NULL || !adds ? child
+	                              : add_child(all, (struct share_key){parent, name}, parent);
+}
+
+/* Returns the node that counts the names of this sort in `dir`, or `dir` if there is none. */
+static struct share *get_payer(struct shares *all, struct share *dir, unsigned sort, bool adds)
+{
+	struct share *at = sort != 0 ? get_child(all, dir, SHORT_LIVED, adds) : NULL;
+
+	at = at != NULL ? get_child(all, at, sort, adds) : NULL;
+	return at != NULL ? at : dir;
+}
+
+static struct share *walk_to(struct shares *all, struct store *s, const struct store_place *place,
+                             bool adds)
+{
+	struct share *at = &all->root, *child, *payer;
 
 	if (place->is_unnamed)
 		return get_child(all, at, UNNAMED, adds);
-	for (unsigned i = 0; i < place->depth; i++) {
-		const bool is_large = at->n_children >= CHILDREN_MAX;
+	for (unsigned i = 0; i < place->depth; i++, at = child) {
 		const bool is_full = i > 0 && HASH_COUNT(all->others) >= PLACES_MAX;
-		struct share *child =
-		        get_child(all, at, place->names[i], adds && !is_large && !is_full);
+		const uint64_t name = place->names[i];
 
-		if (child == NULL && is_large)
-			return get_child(all, at, UNNAMED - 1 - place->names[i] % GROUPS, adds);
-		if (child == NULL)
-			return is_full ? get_child(all, at, ITSELF, adds) : NULL;
-		at = child;
+		if ((child = find_child(all, at, name)) != NULL)
+			continue;
+		payer = get_payer(all, at, store_sort_short_lived(s, place->dirs[i], name),
+		                  adds && !is_full);
+		if (payer->n_children >= CHILDREN_MAX)
+			return get_child(all, payer, SHORT_LIVED - 1 - name % GROUPS, adds);
+		if (is_full || !adds)
+			return is_full ? get_child(all, payer, ITSELF, adds) : NULL;
+		child = add_child(all, (struct share_key){at, name}, payer);
 	}
 	return get_child(all, at, ITSELF, adds);
 }
 
-void shares_add(struct shares *all, const struct store_place *place, uint64_t weight,
-                uint64_t version)
+void shares_add(struct shares *all, struct store *s, const struct store_place *place,
+                uint64_t weight, uint64_t version)
 {
 	rfs_check(!all->is_divided);
-	for (struct share *at = walk_to(all, place, true); at != NULL; at = at->key.parent) {
+	for (struct share *at = walk_to(all, s, place, true); at != NULL; at = at->payer) {
 		at->weight += weight;
 		at->last_version = max_u64(at->last_version, version);
 	}
 }
 
-struct share *shares_find(struct shares *all, const struct store_place *place)
+struct share *shares_find(struct shares *all, struct store *s, const struct store_place *place)
 {
-	return walk_to(all, place, false);
+	return walk_to(all, s, place, false);
 }
 
 /* ---- dividing ---- */
@@ -183,7 +213,7 @@ unsigned shares_depth(const struct shares *all)
 
 bool share_is_exceeded(const struct share *sh, unsigned depth)
 {
-	for (const struct share *at = sh; at != NULL; at = at->key.parent)
+	for (const struct share *at = sh; at != NULL; at = at->payer)
 		if (at->depth <= depth &&
 		    (!at->was_above || at->weight <= at->share - at->share / SHARES_SLACK_PART))
 			return false;
@@ -198,6 +228,6 @@ uint64_t share_last_version(const struct share *sh)
 void share_subtract(struct share *sh, uint64_t weight)
 {
 	weight = min_u64(weight, sh->weight);
-	for (struct share *at = sh; at != NULL; at = at->key.parent)
+	for (struct share *at = sh; at != NULL; at = at->payer)
 		at->weight -= weight;
 }

@@ -1,7 +1,10 @@
 /* Divides the space of the history fairly among the files and directories (docs/internals/past.md, "Dropping").
  *
  * A *place* is a file or a directory. The root has the whole limit as its share. A directory divides its share equally
- * among the places in it, and what one of them does not use goes to the others. */
+ * among the places in it, and what one of them does not use goes to the others.
+ *
+ * The short-lived names of a directory count as one place. That place is divided among their sorts (store/places.h),
+ * and each sort among its names. So a queue does not even displace a young neighbour that was removed by mistake. */
 #ifndef RFS_REPLICA_SHARES_H
 #define RFS_REPLICA_SHARES_H
 
@@ -23,8 +26,8 @@ void shares_free(struct shares *all); /* `all` may be NULL */
  *
  * After the last shares_add(), call shares_divide() once. It divides `limit`, the permitted size of the history, among
  * the files and directories. */
-void shares_add(struct shares *all, const struct store_place *place, uint64_t weight,
-                uint64_t version);
+void shares_add(struct shares *all, struct store *s, const struct store_place *place,
+                uint64_t weight, uint64_t version);
 void shares_divide(struct shares *all, uint64_t limit);
 
 /* Returns how much of the history all files and directories use together. */
@@ -32,7 +35,7 @@ uint64_t shares_weight(const struct shares *all);
 unsigned shares_depth(const struct shares *all); /* the depth of the deepest file or directory */
 
 /* Find the file or directory `place`. Returns NULL if shares_add() was not called for it. */
-struct share *shares_find(struct shares *all, const struct store_place *place);
+struct share *shares_find(struct shares *all, struct store *s, const struct store_place *place);
 /* Whether the file or directory `sh`, and each directory above it, use more of the history than their shares. Levels of
  * the tree deeper than `depth` are ignored. */
 bool share_is_exceeded(const struct share *sh, unsigned depth);

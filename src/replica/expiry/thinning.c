@@ -121,7 +121,7 @@ static void take_image(struct thinning *t, const struct store_listed *image,
                        const struct store_place *place)
 {
 	struct round *r = &t->round;
-	struct share *sh = shares_find(r->shares, place);
+	struct share *sh = shares_find(r->shares, t->store, place);
 	const bool is_exceeded = sh != NULL && share_is_exceeded(sh, r->depth);
 	/* Once one chunk of a file's version is removed, its other chunks are useless, so remove them too. */
 	const bool is_rest = sh != NULL && image->is_chunk && image->at.first == r->emptied;
@@ -147,7 +147,7 @@ static bool visit_image(void *thinning, const struct store_listed *image)
 
 	rfs_check(r->phase != PHASE_IDLE && t->steps_left > 0);
 	if (r->phase == PHASE_COUNTING) {
-		shares_add(r->shares, place, weigh_image(r, image),
+		shares_add(r->shares, t->store, place, weigh_image(r, image),
 		           image->is_chunk ? 0 : image->at.point);
 		large_jobs_count(&t->jobs, image);
 	} else {
@@ -186,7 +186,7 @@ static bool end_list(struct thinning *t, uint64_t now_ns)
 
 	if (r->phase == PHASE_COUNTING) {
 		if (r->point.bytes == STORE_POINT_BYTES)
-			shares_add(r->shares, &(struct store_place){.is_unnamed = true},
+			shares_add(r->shares, t->store, &(struct store_place){.is_unnamed = true},
 			           r->by_points ? POINT_WEIGHT : STORE_POINT_BYTES, 0);
 		return begin_point_after(r, t->store, r->point.index);
 	}

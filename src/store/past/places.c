@@ -1,5 +1,7 @@
 /* Finds the path of the file to which a saved old value belongs. It follows the file's parent directories up to the
  * root, as they were at that point in the history. */
+#include <sys/param.h>
+#include "../../base/units.h"
 #include "../places.h"
 
 #include <errno.h>
@@ -12,7 +14,10 @@
 #include "past_tree.h"
 
 /* Follow at most this many parents towards the root, because names from different times could form a cycle. */
-#define PARENTS_MAX (FS_PATH_BYTES_MAX / 2)
+#define PARENTS_MAX   (FS_PATH_BYTES_MAX / 2)
+#define SHORT_LIFE_NS (86400 * NS_PER_S)
+/* A name with more images than this keeps coming back, so it is not short-lived. */
+#define SHORT_LIFE_IMAGES 16u
 
 struct name {
 	/* Identifies a directory entry. `dir` is 0 if the file's name is not known. */
@@ -132,7 +137,9 @@ static void find_place(struct store_locator *l, struct store *s, struct name nam
 	for (unsigned i = 0; name.dir != 0 && i < PARENTS_MAX; i++) {
 		p->depth += p->depth < STORE_PLACE_DEPTH_MAX;
 		memmove(p->names + 1, p->names, (p->depth - 1) * sizeof(p->names[0]));
+		memmove(p->dirs + 1, p->dirs, (p->depth - 1) * sizeof(p->dirs[0]));
 		p->names[0] = name.cookie;
+		p->dirs[0] = name.dir;
 		if (name.dir == FS_ROOT_INO)
 			return;
 		name = find_name(l, s, name.dir, point);
@@ -164,6 +171,68 @@ const struct store_place *store_locator_find(struct store_locator *l, struct sto
 	l->last = (struct past_cursor){image.point, of.first, 0};
 	return &l->place;
 }
+
+/* ---- short-lived names ---- */
+
+struct life {
+	uint64_t first, last; /* log indexes; `last` is 0 if no point has the name */
+	bool is_dir;
+};
+
+/* Returns false if the name has too many images. */
+static bool read_life(struct store *s, uint64_t dir, uint64_t cookie, struct life *life)
+{
+	const struct record_key prefix = record_key(store_image_kind(RECORD_DENTRY), dir, cookie);
+	struct record_image image;
+	struct record_dentry d;
+	struct store_walk w;
+	unsigned n = 0;
+
+	*life = (struct life){.first = UINT64_MAX};
+	store_walk_open(s, &w, &prefix, &prefix);
+	while (store_walk_next(s, &w) == 1 && ++n <= SHORT_LIFE_IMAGES)
+		if (record_get_image(w.value, &image) == NULL && image.state == IMAGE_KEPT &&
+		    record_get_dentry(image.value, &d) == NULL && d.ino != 0)
+			*life = (struct life){MIN(life->first, d.since),
+			                      MAX(image.first_change, image.removal.index),
+			                      S_ISDIR((uint32_t)d.type << 12)};
+	store_walk_close(&w);
+	return n <= SHORT_LIFE_IMAGES;
+}
+
+/* A name that is older than the history counts as long-lived. */
+static bool is_long(const struct store *s, const struct life *life)
+{
+	const struct record_point *first = store_point_after(s, life->first - 1),
+	                          *last = store_point_at(s, life->last - 1);
+
+	if (life->first == 0 || store_point_at(s, life->first - 1) == NULL)
+		return true;
+	return first != NULL && last != NULL &&
+	       last->until_steady_ns >= first->stamp.steady_ns + SHORT_LIFE_NS;
+}
+
+/* The sorts measure a life in log entries, by powers of four. */
+unsigned store_sort_short_lived(struct store *s, uint64_t dir, uint64_t cookie)
+{
+	const struct record_key key = record_key(RECORD_DENTRY, dir, cookie);
+	struct engine_bytes value;
+	struct record_dentry d;
+	struct life life;
+	unsigned sort;
+
+	if (store_state_peek(s, &key, &value) == 1 && record_get_dentry(value, &d) == NULL &&
+	    d.ino != 0)
+		return 0;
+	if (!read_life(s, dir, cookie, &life) || (life.last != 0 && is_long(s, &life)))
+		return 0;
+	sort = life.is_dir ? 2 : 1;
+	for (uint64_t entries = life.last - MIN(life.first, life.last); entries >= 4; entries /= 4)
+		sort += 2;
+	return sort;
+}
+
+/* ---- the present tree ---- */
 
 uint64_t store_find_parent(struct store *s, uint64_t ino)
 {
