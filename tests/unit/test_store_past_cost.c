@@ -201,6 +201,37 @@ START_TEST(test_the_usage_is_paged_and_omits_closed_directories)
 }
 END_TEST
 
+static void note_lingering(void *inos, uint64_t ino, uint64_t index, uint64_t bytes)
+{
+	(void)index;
+	(void)bytes;
+	buf_put_u64(inos, ino);
+}
+
+/* With one command for all, most files have a name at no point. */
+START_TEST(test_the_usage_includes_files_that_were_freed_late)
+{
+	static char text[20000];
+	struct buf inos = {0};
+	size_t pages;
+
+	memset(text, 'x', sizeof(text) - 1);
+	for (uint32_t i = 0; i < 60; i++) {
+		as.source = (struct change_source){1, .command = _i == 0 ? 1 : i + 1};
+		OK(put("app/queue/job", text));
+		OK(RUN(FS_OP_DELETE, .path = FS_STR("app/queue/job")));
+	}
+	for (uint64_t job = 2; job < 6; job++)
+		run_command(job, "other");
+	(void)store_each_lingering(k.s, 0, 60, note_lingering, &inos);
+	ck_assert_uint_gt(inos.len, 0);
+	OK(administer(&(struct fs_op){
+	        FS_OP_FREE, .linger = {.inos = inos.data, .inos_len = (uint32_t)inos.len}}));
+	ck_assert_uint_gt(usage_of("app", &pages), store_past_status(k.s).bytes / 10 * 9);
+	buf_free(&inos);
+}
+END_TEST
+
 static void teardown(void)
 {
 	kit_close(&k);
@@ -215,6 +246,7 @@ int main(void)
 	tcase_add_test(tc, test_log_and_diff_cost_no_more_in_a_larger_tree);
 	tcase_add_test(tc, test_the_usage_is_paged_and_omits_closed_directories);
 	tcase_add_loop_test(tc, test_a_search_costs_no_more_beside_more_commands, 0, N_VARIANTS);
+	tcase_add_loop_test(tc, test_the_usage_includes_files_that_were_freed_late, 0, 2);
 	suite_add_tcase(suite, tc);
 	return kit_run(suite);
 }

@@ -12,6 +12,8 @@
 #include "past_tree.h"
 
 #define SAMPLES 4096u
+/* The most images that are examined to find the directory of one sample. */
+#define TRIES_MAX 16u
 
 struct usage {
 	struct store *s;
@@ -37,23 +39,85 @@ static bool find_dir_at(struct usage *u, uint64_t point, uint64_t ino)
 	       access_level_of_path(u->s->view, u->tree.dir_path.text) >= ACCESS_READ;
 }
 
-/* Add to the result that the directory of the inode `ino` uses u->bytes of the history. If the inode has no path at the
- * current history point, try the previous point, because a recursive delete frees its files only later, when they no
- * longer have a path. */
-static void put_sample(struct usage *u, uint64_t ino)
+/* Like find_dir_at(), for the oldest points at which the inode has images. */
+static bool find_former_dir(struct usage *u, uint64_t ino)
+{
+	const struct past_subject of = {RECORD_INODE, ino, 0};
+	uint64_t point = 0;
+
+	for (unsigned i = 0;
+	     i < TRIES_MAX && store_image_seek(u->s, of, point, NULL, &point, NULL) == 1; i++)
+		if (find_dir_at(u, point++, ino))
+			return true;
+	return false;
+}
+
+/* Returns the position of the first point that is newer than this inode or content number. */
+static size_t find_birth(const struct store_points *all, uint64_t number)
+{
+	size_t low = 0, high = all->n;
+
+	while (low < high) {
+		const size_t middle = low + (high - low) / 2;
+
+		if (all->at[middle].next_ino <= number)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+/* Guess the directory of a file that no point shows: one that has changed after `point`, the last point before the
+ * file was created. If no directory has changed, it is that of a changed file. */
+static bool guess_dir(struct usage *u, uint64_t point)
+{
+	struct past_inode file;
+	struct past_subject of;
+	struct store_walk w;
+	uint64_t found = 0;
+	bool is_dir = false;
+
+	store_journal_open(u->s, &w, (struct past_cursor){.point = point});
+	for (unsigned i = 0; !is_dir && i < TRIES_MAX && store_walk_next(u->s, &w) == 1; i++) {
+		if (!store_journal_subject(&w.key, &of) || !find_dir_at(u, point, of.first))
+			continue;
+		found = of.first;
+		is_dir = store_past_inode(&u->tree, found, &file) == 0 && S_ISDIR(file.n.attr.mode);
+	}
+	store_walk_close(&w);
+	return found != 0 && find_dir_at(u, point, found);
+}
+
+/* A removed file is freed later, so it often has no path at the point that has its contents. A caller whom rules limit
+ * gets no guesses, because the file may have been in a closed directory. */
+static bool find_dir(struct usage *u, uint64_t ino)
 {
 	const struct record_point *before = store_point_at(u->s, u->next.point - 1);
+	const struct store_points *all = u->s->points;
+	const size_t birth = find_birth(all, ino);
 
 	if (find_dir_at(u, u->next.point, ino) ||
 	    (before != NULL && find_dir_at(u, before->stamp.index, ino)))
+		return true;
+	return u->s->view == NULL &&
+	       (find_former_dir(u, ino) ||
+	        (birth < all->n && find_dir_at(u, all->at[birth].stamp.index, ino)) ||
+	        (birth > 0 && guess_dir(u, all->at[birth - 1].stamp.index)));
+}
+
+/* Add to the result that the directory of the inode `ino` uses u->bytes of the history. */
+static void put_sample(struct usage *u, uint64_t ino)
+{
+	if (find_dir(u, ino))
 		fs_quota_put(&u->s->out,
 		             &(struct fs_quota){.bytes = u->bytes, .path = u->tree.dir_path.text});
 	u->bytes = 0;
 }
 
-/* Add up the sizes of the old values at the history point u->next.point, beginning at the cursor u->next. Returns false
+/* Add up the sizes of the old values at the history point `p`, beginning at the cursor u->next. Returns false
  * if it has stopped because the page of results is full. */
-static bool sum_point(struct usage *u)
+static bool sum_point(struct usage *u, const struct record_point *p)
 {
 	struct store *s = u->s;
 	bool is_full = false;
@@ -68,7 +132,7 @@ static bool sum_point(struct usage *u)
 		u->next.second = w.key.third + 1;
 		if (record_get_journal(w.value, &j) != NULL || !store_journal_subject(&w.key, &of))
 			continue;
-		u->bytes += j.bytes;
+		u->bytes += j.bytes + STORE_POINT_BYTES * j.bytes / p->bytes;
 		/* Count this step against the page's limit of work, because store_past_work() does not count each step
 		 * of a walk. */
 		u->work_end--;
@@ -91,7 +155,7 @@ static bool sum_points(struct usage *u)
 
 		if (p->stamp.index != u->next.point)
 			u->next = (struct past_cursor){.point = p->stamp.index};
-		if (p->bytes > 0 && !sum_point(u))
+		if (p->bytes > 0 && !sum_point(u, p))
 			return false;
 	}
 	return true;
