@@ -10,7 +10,7 @@
 #include "../../base/mem.h"
 #include "../../base/units.h"
 #include "../core/confirm.h"
-#include "../core/shell_words.h"
+#include "../core/offer.h"
 #include "../keys/call.h"
 #include "../keys/condition.h"
 #include "../keys/list_dir.h"
@@ -274,11 +274,12 @@ static int set_dir_mode(struct ctl *ctl, const char *dir, enum past_mode mode)
 	if (is_new)
 		(void)ctl_error(ctl, CTL_DONE, "%s: did not exist, and was created", dir);
 	else if (mode == PAST_OFF || mode == PAST_METADATA)
-		(void)ctl_error(
+		(void)ctl_offer(
 		        ctl, CTL_DONE,
-		        "%s: its older versions stay in the history. To delete them: raftctl "
-		        "history forget --recursive %s",
-		        dir, words_quote_key(dir).text);
+		        ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "history", "forget",
+		                                            "--recursive", shell_key(dir).text))
+		                .text,
+		        "%s: its older versions stay in the history. To delete them", dir);
 	if (mode == PAST_ON || mode == PAST_METADATA)
 		warn_if_overruled(ctl, dir);
 	return CTL_DONE;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../core/identity.h"
+#include "../core/offer.h"
 #include "../keys/call.h"
 #include "../keys/point.h"
 #include "changes.h"
@@ -47,10 +48,11 @@ static int list_snapshots(struct ctl *ctl)
 static int explain_failure(struct ctl *ctl, const char *name, int code)
 {
 	if (code == -EEXIST)
-		return ctl_error(
+		return ctl_offer(
 		        ctl, CTL_NO,
-		        "%s: this snapshot exists. To remove it: raftctl snapshot delete %s", name,
-		        name);
+		        ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "snapshot", "delete", name))
+		                .text,
+		        "%s: this snapshot exists. To remove it", name);
 	if (code == -EUSERS)
 		return ctl_error(ctl, CTL_NO,
 		                 "there are already %u snapshots, which is the limit. 'raftctl "
