@@ -8,9 +8,13 @@
 #include "../../base/mem.h"
 #include "../../client/uv/local_source.h"
 #include "../core/confirm.h"
+#include "../core/offer.h"
 #include "../keys/point.h"
 #include "../keys/take_key.h"
+#include "keyboard.h"
 #include "own_undos.h"
+#include "recent.h"
+#include "typed.h"
 #include "undo_advice.h"
 #include "undo_marks.h"
 #include "undo_request.h"
@@ -19,6 +23,12 @@
  * searches for one at most this far back, in time and in commands. */
 #define COVERED_NS_MAX     (600ll * 1000000000)
 #define COVERED_GROUPS_MAX 10000u
+
+static struct shell_line undo_line(const struct undo_request *r, uint64_t number, bool is_job)
+{
+	return ctl_on_same_cluster(r->u.ctl, SHELL_LINE("raftctl", "undo", is_job ? "--job" : NULL,
+	                                                shell_number(number).text));
+}
 
 /* ---- finding the command ---- */
 
@@ -36,22 +46,24 @@ static int find_interrupted(struct undo_request *r, const char *key)
 		return ctl_error(r->u.ctl, CTL_DONE,
 		                 "continuing the interrupted undo of command %" PRIu64,
 		                 r->u.number);
-	return ctl_error(
-	        r->u.ctl, CTL_NO,
+	return ctl_offer(
+	        r->u.ctl, CTL_NO, undo_line(r, r->u.number, false).text,
 	        "an undo was interrupted here, and other commands have followed. For one of those, "
 	        "give its number from 'raftctl log', or delete the snapshot whose name begins with "
-	        "unfinished-undo. To continue the undo: raftctl undo %" PRIu64,
-	        r->u.number);
+	        "unfinished-undo. To continue the undo");
 }
 
-static int find_by_key(struct undo_request *r, const char *key)
+/* Find the command that has made the change `chosen`, or if that is NULL, the last one at `key`. */
+static int find_by_key(struct undo_request *r, const char *key, const struct past_stamp *chosen)
 {
 	struct ctl *ctl = r->u.ctl;
-	const struct past_query q = {key, .to = r->u.number != 0 ? r->u.number : PAST_NOW};
-	int status = past_find_newest(ctl, &q, &r->part);
-	const struct past_stamp change = r->part.stamp;
+	const uint64_t to = chosen != NULL ? chosen->index : r->u.number;
+	const struct past_query q = {key, .to = to != 0 ? to : PAST_NOW};
+	const bool is_known = chosen != NULL && chosen->job != 0;
+	int status = is_known ? CTL_DONE : past_find_newest(ctl, &q, &r->part);
+	const struct past_stamp change = is_known ? *chosen : r->part.stamp;
 
-	if (status != CTL_DONE || r->part.n == 0)
+	if (status != CTL_DONE || change.index == 0)
 		return status;
 	if (change.job == 0)
 		return r->key != NULL ? past_find_number(ctl, r->spans, change.index, &r->all)
@@ -182,10 +194,10 @@ static void name_covered_command(const struct undo_request *r)
 	                       take_covered, &s);
 	if (s.is_covered && s.found.stamp.job != 0 &&
 	    past_spans_find_command(r->spans, &s.found.stamp, 0, PAST_REACH_NS, &span) == 0)
-		(void)ctl_error(r->u.ctl, CTL_DONE,
-		                "while that was running, %s has changed %s. If you mean this "
-		                "command: raftctl undo %" PRIu64,
-		                s.found.who, s.found.lines[0].path, span.last);
+		(void)ctl_offer(
+		        r->u.ctl, CTL_DONE, undo_line(r, span.last, false).text,
+		        "while that was running, %s has changed %s. If you mean this command",
+		        s.found.who, s.found.lines[0].path);
 	past_found_free(&s.found);
 }
 
@@ -202,18 +214,16 @@ static void print_notices(struct undo_request *r, bool is_by_key)
 		        "so undo takes back only the changes after %" PRIu64,
 		        r->cut_index);
 	else if (r->left_key != NULL)
-		(void)ctl_error(
-		        ctl, CTL_DONE,
-		        "this command has changed more than %s, such as %s. To take back all "
-		        "of it: raftctl undo %" PRIu64,
-		        r->key, r->left_key, r->all.number);
-	if (!r->is_of_job)
+		(void)ctl_offer(
+		        ctl, CTL_DONE, undo_line(r, r->all.number, false).text,
+		        "this command has changed more than %s, such as %s. To take back all of it",
+		        r->key, r->left_key);
+	if (!r->is_of_job || r->u.ask != NULL)
 		return;
-	(void)ctl_error(ctl, CTL_DONE,
+	(void)ctl_offer(ctl, CTL_DONE, undo_line(r, g->number, true).text,
 	                "command %" PRIu64
-	                ", by %s, was part of a script or loop. To take back all "
-	                "of that: raftctl undo --job %" PRIu64,
-	                g->number, g->who, g->number);
+	                ", by %s, was part of a script or loop. To take back all of that",
+	                g->number, g->who);
 	if (is_by_key)
 		name_covered_command(r);
 }
@@ -238,29 +248,32 @@ static int choose_extent(struct undo_request *r)
 		(void)ctl_error(r->u.ctl, CTL_DONE, "%s", text);
 	free(text);
 	r->is_of_job = is_part_of_job(r);
-	if (r->is_of_job && plan_can_ask(&r->u.plan) &&
+	if (r->is_of_job && r->u.ask == NULL && plan_can_ask(&r->u.plan) &&
 	    ctl_user_agrees(r->u.ctl, "It was part of a script or loop. Take back all of that, not "
-	                              "only this command?")) {
+	                              "only this command?"))
 		r->is_job = true;
-		r->is_of_job = false;
-		r->key = NULL;
-		r->cut_index = 0;
-	}
-	return r->is_job ? widen_to_job(r) : CTL_DONE;
+	if (!r->is_job)
+		return CTL_DONE;
+	r->is_of_job = false;
+	r->key = NULL;
+	r->cut_index = 0;
+	return widen_to_job(r);
 }
 
 static int undo_found(struct undo_request *r, bool is_by_key)
 {
 	struct undo *u = &r->u;
 	const struct past_found *g = &r->part;
+	struct shell_line again;
 	int status;
 
 	u->status = choose_extent(r);
 	status = undo_read_request(r);
 	if (status == CTL_DONE || u->needs_revert)
 		print_notices(r, is_by_key);
-	u->again = mem_printf("raftctl undo %s%" PRIu64 "%s", r->is_job ? "--job " : "", g->number,
-	                      u->touches ? " --touch" : "");
+	again = undo_line(r, g->number, r->is_job);
+	SHELL_ADD(&again, u->touches ? "--touch" : NULL);
+	u->again = mem_strdup(again.text);
 	u->number = u->number != 0 ? u->number : g->number;
 	if (status == CTL_DONE)
 		status = undo_run(u, g->from);
@@ -285,20 +298,122 @@ static int undo_number(struct undo_request *r, const char *text, uint64_t number
 	return CTL_NO;
 }
 
-static int undo_key(struct undo_request *r, const char *text, const char *key)
+static int fail_without_change(struct ctl *ctl)
+{
+	return ctl_error(ctl, CTL_NO, "%s: the history has no change of this key",
+	                 ctl->args.operands[0]);
+}
+
+static int undo_at_key(struct undo_request *r, const char *key, const struct past_stamp *chosen)
 {
 	int status;
 
 	r->key = key[0] != '\0' ? key : NULL;
-	status = find_interrupted(r, key);
-	if (status == CTL_DONE)
-		status = find_by_key(r, key);
+	status = find_by_key(r, key, chosen);
 	if (status == CTL_DONE)
 		status = cut_at_other_change(r, key);
 	if (status == CTL_DONE && r->part.n == 0)
-		return ctl_error(r->u.ctl, CTL_NO, "%s: the history has no change of this key",
-		                 text);
+		return fail_without_change(r->u.ctl);
 	return status == CTL_DONE ? undo_found(r, true) : status;
+}
+
+/* ---- letting a person choose ---- */
+
+struct menu {
+	struct undo_request r; /* first, so that confirm_choice() finds the menu */
+	struct recent list;
+	size_t chosen;
+	bool is_job;
+	bool has_asked, has_new_choice; /* for the present request */
+	unsigned n_keys;
+};
+
+/* Ask for one key. Returns CTL_DONE if the person confirms the plan. */
+static int ask_for_choice(struct menu *m, bool has_plan)
+{
+	const bool has_job = m->r.is_of_job || m->is_job;
+	const size_t n = m->list.n;
+	int key;
+
+	if (n > 1)
+		(void)fprintf(stderr, "Press 1 to %zu for another command.\n", n);
+	if (has_job)
+		(void)fputs(m->is_job
+		                    ? "Press j for only the one command.\n"
+		                    : "It was part of a script or loop. Press j for all of that.\n",
+		            stderr);
+	key = keyboard_ask(m->r.u.ctl,
+	                   has_plan ? "Continue? [y/N] " : "Or press q to quit: ", m->n_keys++ > 0);
+	m->has_asked = true;
+	if (key == 'y' && has_plan)
+		return CTL_DONE;
+	if (key == KEYBOARD_UP || key == KEYBOARD_DOWN)
+		m->chosen = (m->chosen + (key == KEYBOARD_UP ? n - 1 : 1)) % n;
+	else if (key >= '1' && key < '1' + (int)n)
+		m->chosen = (size_t)(key - '1');
+	else if (key != 'j' || !has_job)
+		return ctl_error(m->r.u.ctl, CTL_NO, "nothing was changed");
+	m->is_job = key == 'j' && !m->is_job;
+	m->has_new_choice = true;
+	(void)fputc('\n', stderr);
+	return CTL_NO;
+}
+
+static int confirm_choice(struct undo *u)
+{
+	_Static_assert(offsetof(struct menu, r.u) == 0, "a menu begins with its undo");
+	return ask_for_choice((struct menu *)u, true);
+}
+
+/* Show the list and the plan for the chosen command, and run the plan if the person confirms it. */
+static int offer_choice(struct ctl *ctl, struct menu *m, const char *key)
+{
+	int status;
+
+	m->r = (struct undo_request){.spans = past_spans_new(ctl), .is_job = m->is_job};
+	m->has_asked = m->has_new_choice = false;
+	text_print(stderr, "The last commands that have changed %s:\n", key[0] != '\0' ? key : "/");
+	recent_print(&m->list, m->chosen);
+	(void)fprintf(stderr, "To take back %s[%zu]%s:\n", m->is_job ? "the whole job of " : "",
+	              m->chosen + 1,
+	              m->list.at[m->chosen].is_running ? ", which is still running" : "");
+	status = undo_begin(&m->r.u, ctl);
+	m->r.u.ask = confirm_choice;
+	if (status == CTL_DONE)
+		status = undo_at_key(&m->r, key, &m->list.at[m->chosen].found.stamp);
+	if (status == CTL_NO && !m->has_asked && !ctl_interrupted() &&
+	    (m->list.n > 1 || m->r.is_of_job || m->is_job))
+		status = ask_for_choice(m, false);
+	undo_request_free(&m->r);
+	return status;
+}
+
+static int undo_by_menu(struct ctl *ctl, const char *key)
+{
+	struct menu m = {0};
+	int status = recent_read(ctl, key, &m.list);
+
+	if (status == CTL_DONE && m.list.n == 0)
+		status = fail_without_change(ctl);
+	for (m.has_new_choice = status == CTL_DONE; m.has_new_choice;)
+		status = offer_choice(ctl, &m, key);
+	recent_free(&m.list);
+	return status;
+}
+
+/* ---- the command ---- */
+
+static int undo_key(struct undo_request *r, const char *key)
+{
+	struct ctl *ctl = r->u.ctl;
+	const int status = find_interrupted(r, key);
+
+	if (status != CTL_DONE)
+		return status;
+	if (r->u.number != 0 || ctl->args.json || !plan_can_ask(&r->u.plan) || !ctl_is_typed(ctl))
+		return undo_at_key(r, key, NULL);
+	(void)progress_end(&r->u.progress);
+	return undo_by_menu(ctl, key);
 }
 
 static int undo_command(struct ctl *ctl)
@@ -327,7 +442,7 @@ static int undo_command(struct ctl *ctl)
 	r.spans = past_spans_new(ctl);
 	status = undo_begin(&r.u, ctl);
 	if (status == CTL_DONE)
-		status = is_number ? undo_number(&r, text, number) : undo_key(&r, text, key);
+		status = is_number ? undo_number(&r, text, number) : undo_key(&r, key);
 	undo_request_free(&r);
 	return status;
 }
@@ -349,6 +464,9 @@ static const char details[] =
         "below it, and says so if that command has changed more. Write a key that is a number\n"
         "with a slash: /1207.\n"
         "\n"
+        "If you type it with KEY on a terminal, it first lists the last commands there, and shows\n"
+        "what it will do. Press y to confirm, or a digit to choose another command.\n"
+        "\n"
         "A job is all commands of one terminal, script or service up to a pause of 2 s. If the\n"
         "command was part of one, a terminal gets the choice, and --job takes back all of it.\n"
         "\n"
@@ -359,6 +477,9 @@ static const char details[] =
         "\n"
         "It also fails if the history has not kept the version just before the command. In both\n"
         "cases, it changes nothing, and prints a 'raftctl revert' that you can use instead.\n"
+        "\n"
+        "If another program has an exclusive lock on a file that undo must write into, undo waits\n"
+        "for 3 s, and then fails.\n"
         "\n"
         "An undo is atomic up to 75,000 steps and 64 MiB. A larger one asks first and makes a\n"
         "snapshot; after an interruption, repeat the command.\n"

@@ -69,8 +69,8 @@ def test_each_command_names_each_risk_first(env):
 
 def test_a_terminal_chooses_between_a_command_and_its_job(env):
     with env.cluster(n=1) as cluster:
-        for answer, wanted in (b"n", {"conf", "one"}), (b"y", {"conf"}):
-            top = make_tree((cluster.mounts.get("a") or cluster.mount()) / answer.decode(), {"conf": "1"})
+        for answer, wanted in (b"y", {"conf", "one"}), (b"j\ny", {"conf"}):
+            top = make_tree((cluster.mounts.get("a") or cluster.mount()) / answer[:1].decode(), {"conf": "1"})
             in_own_job("touch one; touch two", top)
             code, said = on_terminal(cluster, answer, f"undo {top.name}")
             check(code == 0 and re.search(r"was run by .* touch at", said), f"undo exits with {code}: {said}")

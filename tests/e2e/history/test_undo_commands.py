@@ -314,7 +314,7 @@ def test_undo_spares_what_others_did_meanwhile(env):
 
     in_script("echo 1 > other; setsid -w rm link; echo 2 > other", mount / "app")
     said = text_of(cluster.ctl("undo", "app"))
-    check(f"If you mean this command: raftctl undo {newest(cluster, 'app/link')}" in said, said)
+    check(f"If you mean this command:\n  raftctl undo {newest(cluster, 'app/link')}" in said, said)
 
 
 def test_a_pause_ends_a_job_but_not_an_open_file(env):

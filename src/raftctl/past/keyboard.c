@@ -1,0 +1,100 @@
+#include "keyboard.h"
+
+#include <ctype.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <strings.h>
+#include <termios.h>
+#include <unistd.h>
+
+#define TURN_MS 100
+
+static const int signals[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGTSTP, SIGALRM, SIGUSR1, SIGUSR2};
+#define N_SIGNALS (sizeof(signals) / sizeof(signals[0]))
+
+static volatile sig_atomic_t caught;
+
+static void note_signal(int number)
+{
+	caught = number;
+}
+
+static bool read_waiting_byte(char *byte)
+{
+	return poll(&(struct pollfd){STDIN_FILENO, .events = POLLIN}, 1, 0) > 0 &&
+	       read(STDIN_FILENO, byte, 1) == 1;
+}
+
+/* Also read the rest of a line that has arrived with the key. A pasted "yum update" must not mean yes, and the shell
+ * must not run a part of it. */
+static int read_key(void)
+{
+	char text[8] = "", byte;
+	size_t n = 1;
+
+	if (!read_waiting_byte(&text[0]))
+		return KEYBOARD_OTHER;
+	if (text[0] == '\n' || isdigit((unsigned char)text[0]))
+		return text[0];
+	while (!(text[0] == '\033' && n == 3) && read_waiting_byte(&byte) && byte != '\n')
+		if (n < sizeof(text) - 1)
+			text[n++] = byte;
+	if (text[0] == '\033' && (text[2] == 'A' || text[2] == 'B'))
+		return text[2] == 'A' ? KEYBOARD_UP : KEYBOARD_DOWN;
+	return n == 1 || strcasecmp(text, "yes") == 0 ? tolower((unsigned char)text[0])
+	                                              : KEYBOARD_OTHER;
+}
+
+static int wait_for_key(struct ctl *ctl)
+{
+	while (caught == 0 && !ctl_interrupted())
+		if (ctl_poll(ctl, STDIN_FILENO, TURN_MS) != 0)
+			return read_key();
+	return KEYBOARD_OTHER;
+}
+
+static int ask_once(struct ctl *ctl, const char *prompt, bool skips_enter)
+{
+	struct termios before, raw;
+	int key;
+
+	/* In the background, tcdrain() stops the program. Otherwise it would save the settings of the shell's editor. */
+	if (tcdrain(STDIN_FILENO) != 0 || tcgetattr(STDIN_FILENO, &before) != 0)
+		return KEYBOARD_OTHER;
+	raw = before;
+	raw.c_iflag |= ICRNL;
+	raw.c_lflag &= ~(tcflag_t)(ICANON | ECHO);
+	raw.c_cc[VMIN] = 1;
+	raw.c_cc[VTIME] = 0;
+	if (tcsetattr(STDIN_FILENO, TCSANOW, &raw) != 0)
+		return KEYBOARD_OTHER;
+	(void)fputs(prompt, stderr);
+	key = wait_for_key(ctl);
+	if (key == '\n' && skips_enter)
+		key = wait_for_key(ctl);
+	(void)tcsetattr(STDIN_FILENO, TCSANOW, &before);
+	(void)fprintf(stderr, "%c\n", key > ' ' && key <= '~' ? key : ' ');
+	return key;
+}
+
+int keyboard_ask(struct ctl *ctl, const char *prompt, bool skips_enter)
+{
+	const struct sigaction note = {.sa_handler = note_signal};
+	struct sigaction before[N_SIGNALS];
+	int key;
+
+	do {
+		caught = 0;
+		for (size_t i = 0; i < N_SIGNALS; i++)
+			if (sigaction(signals[i], NULL, &before[i]) == 0 &&
+			    before[i].sa_handler != SIG_IGN)
+				(void)sigaction(signals[i], &note, NULL);
+		key = ask_once(ctl, prompt, skips_enter);
+		for (size_t i = 0; i < N_SIGNALS; i++)
+			(void)sigaction(signals[i], &before[i], NULL);
+		if (caught != 0)
+			(void)raise(caught);
+	} while (caught == SIGTSTP);
+	return caught == 0 ? key : KEYBOARD_OTHER;
+}

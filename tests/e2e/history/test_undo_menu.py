@@ -1,0 +1,89 @@
+"""On a terminal, `undo KEY` shows the last commands and its plan, and waits for a key. Scripts are not asked."""
+
+import os
+import shlex
+import signal
+import subprocess
+import termios
+from contextlib import contextmanager
+
+from harness import check, equal, program
+from terminals import Terminal, on_terminal
+
+QUESTION = r"\[y/N\] "
+
+
+def in_new_job(script, directory):
+    subprocess.run(["sh", "-ec", script], cwd=directory, check=True, start_new_session=True)
+
+
+@contextmanager
+def undoing(env, cluster):
+    terminal = Terminal(env.dir, "--cluster", cluster.toml, "undo", "app")
+    try:
+        terminal.expect(QUESTION)
+        yield terminal
+    finally:
+        terminal.popen.kill()
+        terminal.popen.wait()
+
+
+def test_a_person_chooses_the_command_before_that_of_a_running_service(env):
+    with env.cluster(1) as cluster:
+        app = cluster.mount() / "app"
+        in_new_job("mkdir app; echo 1 > app/conf", app.parent)
+        with open(app / "log\033[2J", "ab", buffering=0) as log:
+            log.write(b"1")
+            in_new_job("rm conf", app)
+            log.write(b"2")
+            with undoing(env, cluster) as terminal:
+                marked = [line for line in terminal.said.splitlines() if "(still running)" in line]
+                check(len(marked) == 1 and "app/log" in marked[0] and "remove   app/log" in terminal.said, terminal.said)
+                check("\033[2J" not in terminal.said, "a name has reached the terminal unescaped")
+                terminal.type("2")
+                terminal.expect(f"(?s)create   app/conf.*{QUESTION}")
+                terminal.type("\ny")
+                equal(terminal.end(), 0, f"the exit code after {terminal.said}")
+        equal(len(os.listdir(app)), 2, "the number of files")
+
+
+def test_a_repeating_program_and_a_refusal_leave_the_choice(env):
+    with env.cluster(1) as cluster:
+        app = cluster.mount() / "app"
+        for script in "mkdir app", "touch app/wrong", "for i in 1 2 3 4 5 6 7 8 9; do echo $i > app/state; done":
+            in_new_job(script, app.parent)
+        with undoing(env, cluster) as terminal:
+            terminal.type("\033[B")
+            terminal.expect("(?s)has changed since.*q to quit")
+            terminal.type("4")
+            terminal.expect(QUESTION)
+            terminal.type("y")
+            equal(terminal.end(), 0, f"the exit code after {terminal.said}")
+        equal(os.listdir(app), ["state"], "the files")
+
+
+def test_other_keys_and_signals_change_nothing_and_restore_the_terminal(env):
+    with env.cluster(1) as cluster:
+        cluster.ctl("set", "app/conf", "1")
+        for end in "n", "\n", "\033", "\004", "\003", "yum update\n", signal.SIGTERM, signal.SIGHUP:
+            with undoing(env, cluster) as terminal, open(os.dup(terminal.master), "rb") as master:
+                terminal.type("\032")
+                terminal.expect(QUESTION)  # the kernel stops no process that lacks a shell
+                (terminal.type if isinstance(end, str) else terminal.popen.send_signal)(end)
+                check(terminal.end() != 0, f"success after {end!r}")
+                modes = termios.ECHO | termios.ICANON
+                equal(termios.tcgetattr(master)[3] & modes, modes, f"the terminal's modes after {end!r}")
+            cluster.ctl("get", "app/conf")
+
+
+def test_only_a_typed_command_asks(env):
+    with env.cluster(1) as cluster:
+        top = cluster.mount() / "."
+        undo = shlex.join([str(program("raftctl")), "--cluster", str(cluster.toml), "undo", "app"])
+        wrapped = f"flock {env.dir}/lock {undo}"
+        for line, asks in ((undo, True), (wrapped, True), (f"{undo} --yes", False), (f"{undo} --json", False),
+                           (f"sh -c '{undo}; true'", False), (f"sh -c '{wrapped}; true'", False),
+                           (f"sh -c 'timeout 60 {undo}; true'", False)):
+            in_new_job("mkdir app", top)
+            _, said = on_terminal(cluster, ["setsid", "--ctty", "--wait", "sh", "-i"], f"{line}; exit\ny".encode())
+            equal(("[y/N]" in said, (top / "app").exists()), (asks, False), f"the question and the directory after {said}")
