@@ -1,5 +1,4 @@
-/* Splits a line of raftctl's shell or of a transaction into words, and quotes words for commands that raftctl
- * prints. */
+/* Splits a line of raftctl's shell or of a transaction into words. */
 #ifndef RFS_RAFTCTL_CORE_SHELL_WORDS_H
 #define RFS_RAFTCTL_CORE_SHELL_WORDS_H
 
@@ -23,20 +22,6 @@ struct words {
  * Error: -EINVAL. After an error, or if the line has no words, nothing needs to be freed. */
 int words_split(struct words *w, const char *line, struct rfs_err *err);
 void words_free(struct words *w);
-
-/* A quoted word, returned by value. Use words_quote(name).text for each name in a command that raftctl prints for the
- * user to run. */
-struct shell_word {
-	char text[4 * 4096 + 8]; /* has room for any key and any path */
-};
-/* Quote `text` as one word for the shell. Any POSIX shell understands the result, unless `text` has
- * unprintable bytes. Those need bash, zsh or a shell of POSIX.1-2024. */
-struct shell_word words_quote(const char *text);
-/* Like words_quote(), for "HOST:PORT". An IPv6 address is quoted, because zsh would take its brackets for a pattern. */
-struct shell_word words_quote_address(const char *address);
-/* Like words_quote(), for a key, which is a path in the cluster. The result never looks like an option or a number. The
- * empty key becomes "/". */
-struct shell_word words_quote_key(const char *key);
 
 /* Check that `n` bytes of a script or a transaction are neither UTF-16 nor binary. Error: -EINVAL. */
 int words_check_encoding(const char *text, size_t n, struct rfs_err *err);

@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shlex
 
 from harness import BIN, check, equal, program, run, text_of
 from managed import ManagedCluster
@@ -41,6 +42,16 @@ def test_commands_for_keys(env):
             c.ctl("set", name, "x")
         said = text_of(c.ctl("get", AWKWARD, code=1)) + offers_in(text_of(c.ctl("destroy", key)))
         check_pasted(env, said, [["raftctl", "ls", AWKWARD, *here], ["raftctl", "destroy", f"{key}~", *here]])
+
+
+def test_commands_for_the_history(env):
+    with env.cluster(1) as c:
+        key = f"{AWKWARD}/key"
+        point = [json.loads(c.ctl("set", key, value, "--json").stdout)["index"] for value in "abc"][1]
+        said = offers_in(text_of(c.ctl("undo", point, code=1)) + text_of(c.ctl("history", "off", AWKWARD, "--yes")))
+        commands = [shlex.split(line) for line in said.splitlines() if line.startswith(" ")]
+        check(any(key in words for words in commands) and any(AWKWARD in words for words in commands), said)
+        check_pasted(env, said, commands)
 
 
 def test_commands_for_a_cluster_file(env):
