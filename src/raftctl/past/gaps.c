@@ -37,8 +37,7 @@ static bool is_own(const struct past_choice *own, const struct past_stamp *stamp
 
 bool past_is_vanishing(const struct fs_attr *before, const struct fs_attr *after)
 {
-	return deploy_spares(before->ino != 0 ? before : after) &&
-	       (after->ino == 0 || deploy_spares(after));
+	return before->ino == after->ino && deploy_spares(before) && deploy_spares(after);
 }
 
 /* Whether a version that the undo needs was lost in the change `c`. To undo a whole job, only the version before the
@@ -47,10 +46,11 @@ static bool is_gap(const struct gap_search *s, const struct past_change *c)
 {
 	if (past_is_vanishing(&c->before, &c->after))
 		return false;
-	/* A foreign item without attributes leaves a file as it was, so there is nothing to take back. The nodes also
-	 * send one for a directory in which a file has expired. */
+	/* Nothing is left to take back if a file has vanished, or if a foreign item has no attributes: its file is as it
+	 * was. The nodes also send such an item for a directory in which a file has vanished. */
 	if (!is_own(&s->found->choice, &c->stamp))
-		return s->covers_own && (c->before.ino != 0 || c->after.ino != 0);
+		return s->covers_own &&
+		       (c->after.ino != 0 || (c->before.ino != 0 && !deploy_spares(&c->before)));
 	return c->is_sampled &&
 	       (!s->is_job || s->covers_other_job || c->first_index < s->found->span.first);
 }

@@ -15,7 +15,7 @@ struct past_gap {
 };
 
 /* Whether a change concerns only a file that belongs to a session or has a time to live. An undo leaves such a file
- * alone, and so needs none of its versions. */
+ * alone, and so needs none of its versions. If the inodes differ, an ordinary file may have had the name in between. */
 bool past_is_vanishing(const struct fs_attr *before, const struct fs_attr *after);
 
 /* Find the oldest missing version at or below `key` that an undo of `found` would need. `is_job` says that `found` is a
