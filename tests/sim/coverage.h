@@ -22,6 +22,8 @@ struct sim_totals {
 	uint64_t verdicts, tried_failures, advised, rebuilds, recoveries;
 	uint64_t deployments;
 	uint64_t undone, undos_refused, undo_gaps;
+	uint64_t undos_locked_out, undos_under_lock, undo_rivals, undos_overlapping,
+	        undos_after_vanishing;
 	uint64_t returns; /* of voters that a majority needs */
 	uint64_t sliced;  /* entries in the middle of which a turn has ended */
 	uint64_t poor_lines, pieces, transferred, named_links;

@@ -1,15 +1,14 @@
 /* Tests `raftctl undo` in simulations with the setting `hog`. The real code of undo plans how to take back a user's
- * command, and this file applies the plan to a copy of the store. An undo must restore exactly the files from before
+ * command, and undo_copy.c applies the plan to a copy of the store. An undo must restore exactly the files from before
  * that command, or fail and change nothing. The expected files come from the simulator's copies of the tree, and not
  * from the history. */
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/check.h"
+#include "../../src/base/mem.h"
 #include "../../src/model/key_table.h"
 #include "../../src/raftctl/past/undo_request.h"
-#include "../../src/store/records/state.h"
-#include "../support/engine_mem.h"
-#include "watch_past.h"
+#include "undo_copy.h"
 
 #define EVERY_ENTRIES 12u
 #define BACK_MAX      60u /* entries */
@@ -17,10 +16,12 @@
 struct trial {
 	struct past_watch *w;
 	raft_index first, last; /* the first and last log entry of the command that is undone */
-	struct buf steps;
+	bool overlaps;          /* other commands have changed files between these entries */
+	/* They have changed the same files, or directories above them. No copy of the tree then shows what an undo must
+	 * give. */
+	bool is_entangled;
 	/* The history points before and after the command; `to` may be the present. */
 	raft_index from, to;
-	bool lacks_version; /* undo has refused because the history lacks a version that it needs */
 	char said[400];
 };
 
@@ -77,8 +78,7 @@ static bool vanishes(const struct copied_file *f)
  * and set t->first and t->last to its first and last entry.
  *
  * Returns false if an undo of the command cannot be checked. One cause is a jump of the clock, which splits the command
- * in two. Another is a foreign change between its entries: the simulator then has no copy of the tree that lacks only
- * this command. */
+ * in two. */
 static bool find_command(struct trial *t, raft_index index)
 {
 	const struct watched_entry *all = t->w->entries, *own = &all[index];
@@ -91,12 +91,13 @@ static bool find_command(struct trial *t, raft_index index)
 			continue;
 		if (all[i].job != own->job || all[i].command != own->command) {
 			has_ended = t->first != 0;
-		} else if (has_ended || !all[i].is_in_history ||
+		} else if (!all[i].is_in_history ||
 		           llabs(all[i].date_ns - own->date_ns) >= PAST_COMMAND_GAP_NS) {
 			return false;
 		} else {
 			t->first = t->first != 0 ? t->first : i;
 			t->last = i;
+			t->overlaps = has_ended;
 		}
 	}
 	t->to = t->w->n_entries - 1;
@@ -109,6 +110,62 @@ static bool find_command(struct trial *t, raft_index index)
 	return t->from != 0;
 }
 
+static bool is_own_entry(const struct trial *t, raft_index i)
+{
+	const struct watched_entry *all = t->w->entries;
+
+	return all[i].job == all[t->last].job && all[i].command == all[t->last].command;
+}
+
+static bool is_changed_by_command(const struct trial *t, raft_index first, raft_index last,
+                                  const char *path)
+{
+	while (first <= last && !(is_own_entry(t, first) && is_changed_by(t->w, first, path)))
+		first++;
+	return first <= last;
+}
+
+/* Collect the old and new versions of the files that the command has changed, or that others have changed meanwhile. */
+static struct tree_copy list_changed(const struct trial *t, bool own)
+{
+	struct tree_copy changed = {0};
+
+	for (raft_index i = t->first; i <= t->last; i++) {
+		if (is_own_entry(t, i) != own || !t->w->entries[i].owns_tree)
+			continue;
+		for (raft_index side = i - 1; side <= i; side++) {
+			const struct tree_copy *tree = &t->w->entries[side].tree;
+
+			for (const struct copied_file *f = tree->files; f < tree->files + tree->n;
+			     f++) {
+				if (!is_changed_by(t->w, i, f->path))
+					continue;
+				changed.files = mem_grow(changed.files, &changed.cap, changed.n + 1,
+				                         sizeof(*f));
+				changed.files[changed.n++] = *f;
+			}
+		}
+	}
+	return changed;
+}
+
+static bool is_entangled(const struct trial *t)
+{
+	const struct tree_copy own = list_changed(t, true), others = list_changed(t, false);
+	bool is = false;
+
+	for (size_t i = 0; !is && i < own.n * others.n; i++) {
+		const struct copied_file *a = &own.files[i % own.n], *b = &others.files[i / own.n];
+
+		is = a->attr.ino == b->attr.ino ||
+		     key_path_is_within(fs_str_of(a->path), fs_str_of(b->path)) ||
+		     key_path_is_within(fs_str_of(b->path), fs_str_of(a->path));
+	}
+	free(own.files);
+	free(others.files);
+	return is;
+}
+
 /* ---- running the undo ---- */
 
 static void read_newest(struct ctl *ctl, const struct fs_op *op, struct fs_result *res)
@@ -118,86 +175,34 @@ static void read_newest(struct ctl *ctl, const struct fs_op *op, struct fs_resul
 	*res = tree_read(s, s->newest, op);
 }
 
-/* Let the real code of `raftctl undo` plan its steps, and store them in t->steps. Returns false if it refuses. */
-static bool plan_undo(struct trial *t)
+/* Let the real code of `raftctl undo` plan its steps. Returns false if it refuses. The caller frees `r`. */
+static bool plan_undo(struct trial *t, struct ctl *ctl, struct undo_request *r)
 {
 	static const struct ctl_command command = {.name = "undo"};
-	struct ctl ctl = {
-	        .args.command = &command, .read_local = read_newest, .local_data = t->w->sim};
-	struct undo_request r = {.spans = past_spans_new(&ctl)};
 	FILE *const terminal = stderr;
 	bool is_planned;
 
+	ctl->args.command = &command;
+	*r = (struct undo_request){.spans = past_spans_new(ctl)};
 	stderr = fmemopen(t->said, sizeof(t->said) - 1, "w");
 	rfs_check(stderr != NULL);
-	is_planned = undo_begin(&r.u, &ctl) == CTL_DONE &&
-	             past_find_number(&ctl, r.spans, t->last, &r.part) == CTL_DONE &&
-	             r.part.n > 0 && undo_read_request(&r) == CTL_DONE &&
-	             undo_prepare(&r.u) == CTL_DONE;
+	is_planned = undo_begin(&r->u, ctl) == CTL_DONE &&
+	             past_find_number(ctl, r->spans, t->last, &r->part) == CTL_DONE &&
+	             r->part.n > 0 && undo_read_request(r) == CTL_DONE &&
+	             undo_prepare(&r->u) == CTL_DONE;
 	(void)fclose(stderr);
 	stderr = terminal;
-	for (size_t i = 0; i < r.part.n; i++) {
-		const struct past_line *line = &r.part.lines[i];
+	for (size_t i = 0; i < r->part.n; i++) {
+		const struct past_line *line = &r->part.lines[i];
 
 		sim_trace(t->w->sim, "undo %llu: '/%s' had inode %llu at %llu, then %llu",
 		          ull(t->last), line->path, ull(line->before.ino), ull(line->from),
 		          ull(line->after.ino));
 	}
-	for (size_t i = 0; is_planned && i < r.u.n_steps; i++) {
-		sim_trace(t->w->sim, "undo %llu: step %d of '/%s'", ull(t->last), r.u.steps[i].kind,
-		          r.u.steps[i].key);
-		undo_put_step(&t->steps, &r.u.steps[i]);
-	}
-	t->lacks_version = r.gap.from != 0;
-	undo_request_free(&r);
+	TREES_EACH_STEP (step, &r->u.trees)
+		sim_trace(t->w->sim, "undo %llu: step %d of '/%s'", ull(t->last), step->kind,
+		          step->key);
 	return is_planned;
-}
-
-static struct store_engine *copy_records(struct store *from)
-{
-	struct store_engine *copy = engine_mem_open();
-	struct engine_bytes key, value;
-	struct engine_iter it;
-
-	rfs_check(store_commit(from, NULL) == 0);
-	for (uint8_t kind = 1; kind < 128; kind++) {
-		const struct engine_bytes prefix = {&kind, 1};
-
-		engine_iter_open(from->e, &it, prefix, prefix);
-		while (engine_iter_next(&it, &key, &value, NULL) == 1)
-			engine_put(copy, key, value);
-		engine_iter_close(&it);
-	}
-	engine_commit(copy);
-	return copy;
-}
-
-/* Apply the planned undo to a copy of the store, and put the resulting tree into `result`. Returns whether the store
- * has accepted the undo. */
-static bool apply_to_copy(struct trial *t, struct tree_copy *result)
-{
-	struct sim *s = t->w->sim;
-	const struct fs_op op = {FS_OP_RESTORE, .txn = {t->steps.data, (uint32_t)t->steps.len}};
-	const struct store_opts opts = {.engine = copy_records(s->newest),
-	                                .version_max = s->newest->opts.version_max};
-	struct raft_pos pos = store_applied(s->newest);
-	struct fs_result res = {0};
-	struct rfs_err err = {0};
-	struct store *copy;
-
-	if (store_open(&copy, "", &opts, &err) != 0)
-		sim_fail(s, "a copy of the store does not open: %s", err.msg);
-	copy->limits = s->newest->limits;
-	pos.index++;
-	if (t->steps.len > 0)
-		rfs_check(store_apply(copy, pos,
-		                      &(struct store_cmd){.time_ns = t->w->last_change.date_ns,
-		                                          .op = &op},
-		                      &res, NULL) == 0);
-	*result = tree_copy(&t->w->copier, copy, 0, watch_past_present(s));
-	store_abandon(copy);
-	engine_close(opts.engine);
-	return res.err == 0;
 }
 
 /* ---- checks ---- */
@@ -313,7 +318,7 @@ static void check_path(const struct trial *t, const struct tree_copy *result, co
 	                         *got = tree_find_path(result, fs_str_of(path));
 	/* Whether undo must revert this path, because the undone command has changed it. A temporary file that the
 	 * command has created and removed again does not count: a later file of that name must stay. */
-	const bool is_own = is_done && is_changed_in(w, t->first, t->last, path) &&
+	const bool is_own = is_done && is_changed_by_command(t, t->first, t->last, path) &&
 	                    (before != NULL || find_at(w, t->last, path) != NULL);
 
 	if (strcmp(path, KEY_TABLE_NAME) == 0) /* this hidden directory is no part of any command */
@@ -332,31 +337,137 @@ static void check_path(const struct trial *t, const struct tree_copy *result, co
 	         ull(t->first), ull(t->last), path, is_own ? "changed" : "not changed");
 }
 
+static bool has_point(const struct past_watch *w, raft_index index)
+{
+	for (size_t i = 0; i < w->n_points; i++)
+		if (w->points[i].p.index == index)
+			return true;
+	return false;
+}
+
+/* If the history shows that another command has written into a file between two writes of the undone one, the undo
+ * must not change that file. */
+static void check_shared_file(const struct trial *t, const struct tree_copy *result,
+                              const struct copied_file *now)
+{
+	const struct past_watch *w = t->w;
+	bool has_own = false, has_other = false;
+
+	if (!S_ISREG(now->attr.mode) || vanishes(now) ||
+	    is_alike(now, tree_find_path(result, fs_str_of(now->path))))
+		return;
+	for (raft_index i = t->first; i <= t->last; i++) {
+		const struct copied_file *f = find_at(w, i, now->path);
+
+		if (f == NULL || f->attr.ino != now->attr.ino)
+			return;
+		if (!is_changed_by(w, i, now->path) || !has_point(w, i - 1) || !has_point(w, i))
+			continue;
+		if (has_other && is_own_entry(t, i))
+			sim_fail(w->sim,
+			         "the undo of the entries %llu to %llu takes back another "
+			         "command's change of '/%s'",
+			         ull(t->first), ull(t->last), now->path);
+		has_other |= has_own && !is_own_entry(t, i);
+		has_own |= is_own_entry(t, i);
+	}
+}
+
+static bool run_and_check(struct trial *t, struct undo *u)
+{
+	struct past_watch *w = t->w;
+	struct undo_copy *copy =
+	        undo_copy_new(w, w->sim->seed << 32 ^ w->n_entries << 16 ^ t->last);
+	struct tree_copy result;
+	const struct tree_copy *now = watch_past_present(w->sim),
+	                       *trees[] = {&result, &w->entries[t->first - 1].tree, now};
+	const bool is_done = undo_copy_run(copy, u, &result);
+
+	t->is_entangled = is_done && t->overlaps && is_entangled(t);
+	for (size_t k = 0; t->is_entangled && k < now->n; k++)
+		check_shared_file(t, &result, &now->files[k]);
+	for (size_t i = 0; !t->is_entangled && i < sizeof(trees) / sizeof(trees[0]); i++)
+		for (size_t k = 0; k < trees[i]->n; k++)
+			check_path(t, &result, trees[i]->files[k].path, is_done);
+	free(result.files);
+	undo_copy_free(copy);
+	return is_done;
+}
+
+/* Whether the history needs a point before `f` vanishes: since the last point before the command, an ordinary file has
+ * had its name or inode, or a directory above it was created or changed. */
+static bool needs_point(const struct trial *t, const struct copied_file *f)
+{
+	const struct tree_copy *now = watch_past_present(t->w->sim);
+
+	for (raft_index i = t->from; i < t->w->n_entries; i++) {
+		const struct copied_file *named = find_at(t->w, i, f->path),
+		                         *same = tree_find_inode(&t->w->entries[i].tree,
+		                                                 f->attr.ino);
+
+		if ((named != NULL && !vanishes(named)) || (same != NULL && !vanishes(same)))
+			return true;
+	}
+	for (const struct copied_file *dir = now->files; dir < now->files + now->n; dir++)
+		if (access_path_is_below(fs_str_of(f->path), fs_str_of(dir->path)) &&
+		    is_changed_in(t->w, t->from + 1, t->w->n_entries - 1, dir->path))
+			return true;
+	return false;
+}
+
+/* The history has the versions for this undo. It must still have them after all owned files have vanished. */
+static void check_after_vanishing(struct trial *t)
+{
+	const struct tree_copy *now = watch_past_present(t->w->sim);
+	struct undo_request r;
+	struct undo_copy *copy;
+	struct ctl ctl = {0};
+	const bool continues = t->last == t->w->n_entries - 1;
+	size_t n_owned = 0;
+
+	for (const struct copied_file *f = now->files; f < now->files + now->n; f++) {
+		if (f->attr.owner != 0 && needs_point(t, f))
+			return;
+		n_owned += f->attr.owner != 0;
+	}
+	if (n_owned == 0 && !continues)
+		return;
+	copy = undo_copy_new(t->w, 0);
+	for (const struct copied_file *f = now->files; f < now->files + now->n; f++)
+		if (f->attr.owner != 0)
+			undo_copy_expire(copy, f->attr.owner);
+	if (continues)
+		undo_copy_continue(copy, &t->w->entries[t->last]);
+	undo_copy_connect(copy, &ctl);
+	t->w->sim->totals.undos_after_vanishing += plan_undo(t, &ctl, &r);
+	if (r.gap.from != 0)
+		sim_fail(t->w->sim, "a file that has vanished blocks the undo of entry %llu: %s",
+		         ull(t->last), t->said);
+	undo_request_free(&r);
+	undo_copy_free(copy);
+}
+
 static void try_undo(struct past_watch *w, raft_index index)
 {
+	struct ctl ctl = {.read_local = read_newest, .local_data = w->sim};
+	struct sim_totals *totals = &w->sim->totals;
 	struct trial t = {.w = w};
-	struct tree_copy result;
-	bool is_done = false;
+	struct undo_request r;
+	bool is_done;
 
 	if (!find_command(&t, index))
 		return;
-	if (plan_undo(&t)) {
-		const struct tree_copy *trees[] = {&result, &w->entries[t.first - 1].tree,
-		                                   watch_past_present(w->sim)};
-
-		is_done = apply_to_copy(&t, &result);
-		for (size_t i = 0; i < sizeof(trees) / sizeof(trees[0]); i++)
-			for (size_t k = 0; k < trees[i]->n; k++)
-				check_path(&t, &result, trees[i]->files[k].path, is_done);
-		free(result.files);
-	}
-	if (t.lacks_version && is_alone(&t))
+	is_done = plan_undo(&t, &ctl, &r) && run_and_check(&t, &r.u);
+	if (r.gap.from != 0 && !t.overlaps && is_alone(&t))
 		sim_fail(w->sim, "the undo of entry %llu is refused without need: %s", ull(t.last),
 		         t.said);
-	w->sim->totals.undone += is_done;
-	w->sim->totals.undos_refused += !is_done;
-	w->sim->totals.undo_gaps += t.lacks_version;
-	buf_free(&t.steps);
+	totals->undone += is_done;
+	totals->undos_refused += !is_done;
+	totals->undo_gaps += r.gap.from != 0;
+	totals->undos_overlapping += is_done && t.overlaps && !t.is_entangled;
+	undo_request_free(&r);
+	if (is_done)
+		check_after_vanishing(&t);
 }
 
 /* Choose a log entry that is hard to undo, or return 0 if there is none. Such an entry directly follows a change of

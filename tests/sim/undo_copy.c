@@ -1,0 +1,233 @@
+/* See undo_copy.h. The check of the locks knows only which requests the store has granted. */
+#include "undo_copy.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include "../../src/base/check.h"
+#include "../../src/base/mem.h"
+#include "../../src/model/op_table.h"
+#include "../../src/store/records/state.h"
+#include "../support/engine_mem.h"
+
+#define LOCKS_MAX 16u
+
+struct undo_copy {
+	struct past_watch *w;
+	struct rng rng;
+	struct store_engine *engine;
+	struct store *store;
+	uint64_t seq;
+	struct store_origin origin; /* of the next change */
+	/* The sessions of raftctl, of the script that runs it, and of another program. */
+	uint64_t raftctl, caller, rival;
+	const struct trees *trees;  /* not NULL while the rival requests locks */
+	uint64_t locked[LOCKS_MAX]; /* the inodes on which the rival has exclusive locks */
+	size_t n_locked;
+};
+
+/* ---- the store ---- */
+
+static struct store_engine *copy_records(struct store *from)
+{
+	struct store_engine *copy = engine_mem_open();
+	struct engine_bytes key, value;
+	struct engine_iter it;
+
+	rfs_check(store_commit(from, NULL) == 0);
+	for (uint8_t kind = 1; kind < 128; kind++) {
+		const struct engine_bytes prefix = {&kind, 1};
+
+		engine_iter_open(from->e, &it, prefix, prefix);
+		while (engine_iter_next(&it, &key, &value, NULL) == 1)
+			engine_put(copy, key, value);
+		engine_iter_close(&it);
+	}
+	engine_commit(copy);
+	return copy;
+}
+
+struct undo_copy *undo_copy_new(struct past_watch *w, uint64_t seed)
+{
+	struct store *from = w->sim->newest;
+	struct undo_copy c = {w,
+	                      {seed},
+	                      .engine = copy_records(from),
+	                      .origin.point_policy.keep = PAST_KEEP_NOTHING};
+	const struct store_opts opts = {.engine = c.engine, .version_max = from->opts.version_max};
+	struct rfs_err err = {0};
+
+	if (store_open(&c.store, "", &opts, &err) != 0)
+		sim_fail(w->sim, "a copy of the store does not open: %s", err.msg);
+	c.store->limits = from->limits;
+	return mem_dup(&c, sizeof(c));
+}
+
+void undo_copy_free(struct undo_copy *c)
+{
+	store_abandon(c->store);
+	engine_close(c->engine);
+	free(c);
+}
+
+static struct fs_result apply_op(struct undo_copy *c, uint64_t session, const struct fs_op *op)
+{
+	const uint64_t seq = session != 0 ? ++c->seq : 0;
+	const struct store_cmd cmd = {
+	        session, seq, seq, c->w->last_change.date_ns, op, .origin = c->origin};
+	struct raft_pos pos = store_applied(c->store);
+	struct fs_result res;
+
+	pos.index++;
+	rfs_check(store_apply(c->store, pos, &cmd, &res, NULL) == 0);
+	return res;
+}
+
+static uint64_t open_session(struct undo_copy *c)
+{
+	return apply_op(c, 0, &(struct fs_op){FS_OP_SESSION_OPEN, .timeout_ms = 1000}).value;
+}
+
+void undo_copy_expire(struct undo_copy *c, uint64_t session)
+{
+	(void)apply_op(c, 0, &(struct fs_op){FS_OP_SESSION_EXPIRE, .session = session});
+}
+
+void undo_copy_continue(struct undo_copy *c, const struct watched_entry *of)
+{
+	const uint64_t service = open_session(c), user = open_session(c);
+	const struct store_origin plain = c->origin;
+
+	c->origin.point_policy.keep = PAST_KEEP_CHANGE;
+	(void)apply_op(
+	        c, service,
+	        &(struct fs_op){FS_OP_PUT, FS_F_OWNED, .put.path = FS_STR("+service/alive")});
+	c->origin = (struct store_origin){.source = {of->job, .command = of->command},
+	                                  .point_policy.keep = PAST_KEEP_VERSIONS};
+	(void)apply_op(c, user, &(struct fs_op){FS_OP_PUT, .put.path = FS_STR("+service/conf")});
+	c->origin = plain;
+	undo_copy_expire(c, service);
+}
+
+/* ---- the locks of others ---- */
+
+/* Sometimes request a random lock on a file of the undo. Returns whether an exclusive one was granted. */
+static bool try_lock(struct undo_copy *c, uint64_t session, unsigned permille)
+{
+	const struct tree_name *name = c->trees->steps[rng_below(&c->rng, c->trees->n_steps)].name;
+	struct fs_op op = {FS_OP_LOCK, .ino = name->file->attr.ino, .lock_owner = c->seq};
+	int err;
+
+	if (!rng_permille(&c->rng, permille) || !name->is_present || c->n_locked == LOCKS_MAX)
+		return false;
+	if (rng_permille(&c->rng, 600)) {
+		op.flags = FS_F_LOCK_BYTES;
+		op.lock.offset = rng_below(&c->rng, 4) << 30;
+		op.lock.size = rng_below(&c->rng, 3);
+	}
+	op.flags |= rng_permille(&c->rng, 300) ? FS_F_LOCK_SHARED : 0;
+	err = apply_op(c, session, &op).err;
+	c->w->sim->totals.undo_rivals += err == -EAGAIN;
+	if (err != 0 || (op.flags & FS_F_LOCK_SHARED) != 0)
+		return false;
+	if (session == c->rival)
+		c->locked[c->n_locked++] = op.ino;
+	return true;
+}
+
+static void answer_op(struct ctl *ctl, const struct fs_op *op, struct fs_result *res)
+{
+	struct undo_copy *c = ctl->local_data;
+
+	if (c->trees != NULL)
+		(void)try_lock(c, c->rival, 60);
+	*res = fs_op_is_write(op->kind) ? apply_op(c, c->raftctl, op)
+	                                : tree_read(c->w->sim, c->store, op);
+}
+
+void undo_copy_connect(struct undo_copy *c, struct ctl *ctl)
+{
+	ctl->read_local = answer_op;
+	ctl->local_data = c;
+}
+
+/* The locks of the simulation's loads count as the caller's too, so that only the rival is an obstacle. */
+static bool is_own_lock(struct ctl *ctl, const struct fs_lock *lock)
+{
+	return lock->session != ((const struct undo_copy *)ctl->local_data)->rival;
+}
+
+/* ---- the undo ---- */
+
+static bool send_steps(struct undo_copy *c, const struct undo *u)
+{
+	struct fs_op op = {.kind = FS_OP_RESTORE};
+	struct buf steps = {0};
+	int err;
+
+	TREES_EACH_STEP (step, &u->trees)
+		undo_put_step(&steps, step);
+	op.txn.steps = steps.data;
+	op.txn.steps_len = (uint32_t)steps.len;
+	plan_fence(&u->plan, c->raftctl, &op);
+	/* If its session has ended, the client sends a change in a new one. */
+	if (rng_permille(&c->rng, 100)) {
+		undo_copy_expire(c, c->raftctl);
+		c->raftctl = open_session(c);
+	}
+	(void)try_lock(c, c->rival, 1000);
+	err = apply_op(c, c->raftctl, &op).err;
+	buf_free(&steps);
+	return err == 0;
+}
+
+static bool lock_and_send(struct undo_copy *c, struct undo *u)
+{
+	struct lock_list left = {.ctl = u->ctl};
+	struct sim *s = c->w->sim;
+	bool has_own, is_done;
+	int rc;
+
+	c->raftctl = open_session(c);
+	c->caller = open_session(c);
+	c->rival = open_session(c);
+	c->trees = &u->trees;
+	undo_copy_connect(c, u->ctl);
+	u->plan.is_own_lock = is_own_lock;
+	has_own = try_lock(c, c->caller, 400);
+	(void)try_lock(c, c->rival, 150);
+	rc = plan_lock(&u->plan);
+	if (rc != 0 && (rc != -EAGAIN || c->n_locked == 0))
+		sim_fail(
+		        s,
+		        "an undo gets no locks, although no other program has an exclusive one: %d",
+		        rc);
+	is_done = rc == 0 && send_steps(c, u);
+	s->totals.undos_locked_out += rc != 0;
+	s->totals.undos_under_lock += is_done && has_own && u->plan.n_guarded > 0;
+	c->trees = NULL;
+	if (rc == 0)
+		plan_unlock(&u->plan);
+	if (lock_list_get(&left, c->raftctl) != 0 || left.n > 0)
+		sim_fail(s, "an undo keeps %zu locks", left.n);
+	lock_list_free(&left);
+	return is_done;
+}
+
+bool undo_copy_run(struct undo_copy *c, struct undo *u, struct tree_copy *result)
+{
+	const struct tree_copy *before = watch_past_present(c->w->sim);
+	const bool is_done = u->trees.n_steps == 0 || lock_and_send(c, u);
+
+	*result = tree_copy(&c->w->copier, c->store, 0, before);
+	for (size_t i = 0; i < c->n_locked; i++) {
+		const struct copied_file *a = tree_find_inode(before, c->locked[i]),
+		                         *b = tree_find_inode(result, c->locked[i]);
+
+		if (a != NULL && b != NULL &&
+		    a->parts[COPIED_CONTENT].hash != b->parts[COPIED_CONTENT].hash)
+			sim_fail(c->w->sim,
+			         "an undo writes into '/%s', which another program has locked",
+			         a->path);
+	}
+	return is_done;
+}

@@ -1,0 +1,21 @@
+/* A copy of the reference store, on which watch_undo.c runs an undo. Meanwhile other sessions lock its files. */
+#ifndef RFS_SIM_UNDO_COPY_H
+#define RFS_SIM_UNDO_COPY_H
+
+#include "../../src/raftctl/past/undo.h"
+#include "watch_past.h"
+
+struct undo_copy *undo_copy_new(struct past_watch *w, uint64_t seed);
+void undo_copy_free(struct undo_copy *c);
+/* From now on, the operations of `ctl` go to the copy. */
+void undo_copy_connect(struct undo_copy *c, struct ctl *ctl);
+/* End a session, so that its files vanish. The history gets no point for that. */
+void undo_copy_expire(struct undo_copy *c, uint64_t session);
+/* Let the command of an entry create one more file, beside a file that then vanishes. */
+void undo_copy_continue(struct undo_copy *c, const struct watched_entry *of);
+/* Lock the files of the prepared undo, and apply its steps. The simulation fails if that changes the contents of a file
+ * on which another program has an exclusive lock, or if it is refused without such a lock. Returns whether the undo is
+ * done. The caller frees result->files. */
+bool undo_copy_run(struct undo_copy *c, struct undo *u, struct tree_copy *result);
+
+#endif
