@@ -160,6 +160,24 @@ START_TEST(test_a_search_costs_no_more_beside_more_commands)
 }
 END_TEST
 
+START_TEST(test_a_diff_finds_what_has_changed_while_its_directory_was_elsewhere)
+{
+	const uint64_t from = edit("app/sub/file", "old");
+	uint64_t app;
+	size_t n = 0;
+
+	OK(RUN(FS_OP_RESOLVE, .path = FS_STR("app")));
+	app = k.res.attr.ino;
+	OK(RUN(FS_OP_RENAME, .entry = {app, FS_STR("sub"), FS_ROOT_INO, FS_STR("away")}));
+	(void)edit("away/file", "new");
+	OK(RUN(FS_OP_RENAME, .entry = {FS_ROOT_INO, FS_STR("away"), app, FS_STR("sub")}));
+	(void)list_changes(
+	        (struct fs_op){.past = {.path = FS_STR("app"), .from = from, .to = PAST_NOW}},
+	        count_change, &n);
+	ck_assert_uint_eq(n, 1);
+}
+END_TEST
+
 /* ---- the usage ---- */
 
 /* Returns the bytes of history that FS_OP_PAST_USAGE attributes to files below `dir`. */
@@ -247,6 +265,7 @@ int main(void)
 	tcase_add_test(tc, test_the_usage_is_paged_and_omits_closed_directories);
 	tcase_add_loop_test(tc, test_a_search_costs_no_more_beside_more_commands, 0, N_VARIANTS);
 	tcase_add_loop_test(tc, test_the_usage_includes_files_that_were_freed_late, 0, 2);
+	tcase_add_test(tc, test_a_diff_finds_what_has_changed_while_its_directory_was_elsewhere);
 	suite_add_tcase(suite, tc);
 	return kit_run(suite);
 }

@@ -1,0 +1,27 @@
+"""`log`, `diff` and `undo` send no more requests after other commands. test_store_past_cost.c counts the work of each."""
+
+import subprocess
+
+from harness import check, program, run, text_of
+
+LINES = "log app", "log -n1", "log app/none", "diff app", "undo app --dry-run", "undo app/conf --dry-run"
+
+
+def count_writes(env, cluster, line):
+    trace = env.dir / "trace"
+    done = run(["strace", "-o", trace, "-e", "trace=write,writev", program("raftctl"), "--cluster", cluster.toml, *line.split()], env.dir)
+    check(("other/" if line == "log -n1" else "app/") in text_of(done), f"{line} says: {text_of(done)}")
+    return len(trace.read_text().splitlines())
+
+
+def test_requests_do_not_grow_with_the_commands_in_other_directories(env):
+    with env.cluster(1) as cluster:
+        top, counts = cluster.mount() / ".", []
+        for value in "good", "bad":
+            cluster.ctl("set", "app/conf", value)
+        for jobs in 1, 8:
+            for job in range(jobs):
+                script = f"mkdir -p other/{job}; for i in $(seq 50); do echo $i > other/{job}/file; done"
+                subprocess.run(["sh", "-ec", script], cwd=top, check=True, start_new_session=True)
+            counts.append({line: count_writes(env, cluster, line) for line in LINES})
+        check(all(counts[1][line] <= counts[0][line] + 8 for line in LINES), f"the numbers of writes, before and after: {counts}")
