@@ -21,6 +21,8 @@
  * the time that it is full until it is empty, the searches read all steps. */
 #define REQUESTS_MAX 256u
 #define REQUEST_NS   250000000ll
+/* Reading a step again for another command also counts as one request for this many of its bytes. */
+#define REQUEST_BYTES 1024u
 /* The swap file of an editor needs fewer commands and changes than this. */
 #define MANY_COMMANDS 3u
 #define MANY_CHANGES  32u
@@ -46,6 +48,7 @@ struct past_spans {
 	struct past_source scope; /* `commands` has only these */
 	uint64_t n_requests;
 	int64_t searched_ns; /* the date of the change of the last search */
+	uint64_t last_read;  /* the older point of the step that was read last */
 	bool reads_all;
 	/* Only in past_spans_find_neighbours(): the job's period so far, the command whose neighbours are wanted, and how
 	 * many changes they have made near that period. */
@@ -256,6 +259,9 @@ static int note_step(struct past_spans *s, const struct past_point *from,
 		return PAST_HAS_MANY;
 	if (s->step.is_exact && s->last_change.job != 0)
 		return 0;
+	if (from->stamp.index == s->last_read && !s->reads_all)
+		s->n_requests += from->bytes / REQUEST_BYTES;
+	s->last_read = from->stamp.index;
 	return read_steps(s, from->stamp.index, from->stamp.index + 1, note_change);
 }
 
