@@ -30,6 +30,22 @@ static struct shell_line undo_line(const struct undo_request *r, uint64_t number
 	                                                shell_number(number).text));
 }
 
+struct plain_who {
+	char text[160];
+};
+
+/* Returns found->who without its parentheses, which ctl_offer() would escape. */
+static struct plain_who plain_who(const struct past_found *found)
+{
+	struct plain_who plain = {""};
+	size_t n = 0;
+
+	for (const char *c = found->who; *c != '\0' && n < sizeof(plain.text) - 1; c++)
+		if (*c != '(' && *c != ')')
+			plain.text[n++] = *c;
+	return plain;
+}
+
 /* ---- finding the command ---- */
 
 /* Look for an interrupted undo at or below `key`, so that repeating `raftctl undo KEY` continues it. If there is one,
@@ -197,7 +213,7 @@ static void name_covered_command(const struct undo_request *r)
 		(void)ctl_offer(
 		        r->u.ctl, CTL_DONE, undo_line(r, span.last, false).text,
 		        "while that was running, %s has changed %s. If you mean this command",
-		        s.found.who, s.found.lines[0].path);
+		        plain_who(&s.found).text, s.found.lines[0].path);
 	past_found_free(&s.found);
 }
 
@@ -223,7 +239,7 @@ static void print_notices(struct undo_request *r, bool is_by_key)
 	(void)ctl_offer(ctl, CTL_DONE, undo_line(r, g->number, true).text,
 	                "command %" PRIu64
 	                ", by %s, was part of a script or loop. To take back all of that",
-	                g->number, g->who);
+	                g->number, plain_who(g).text);
 	if (is_by_key)
 		name_covered_command(r);
 }
