@@ -241,6 +241,15 @@ static bool holds_vanishing_file(const struct tree_copy *tree, const char *dir)
 	return false;
 }
 
+/* Whether the file had got an owner when the command first changed it. Getting an owner is itself no change. */
+static bool vanishes_at_first_change(const struct trial *t, const char *path)
+{
+	for (raft_index i = t->first; i <= t->last; i++)
+		if (is_changed_by(t->w, i, path))
+			return vanishes(find_at(t->w, i - 1, path));
+	return false;
+}
+
 /* Whether undo is allowed to leave `path` different from its state before the undone command. docs/use/undo.md lists
  * these exceptions. `got` is the file that undo has left at `path`, or NULL. */
 static bool is_excused(const struct trial *t, const char *path, const struct copied_file *got)
@@ -250,6 +259,8 @@ static bool is_excused(const struct trial *t, const char *path, const struct cop
 	const struct copied_file *now = find_at(w, newest, path);
 	const bool is_changed_later = is_changed_in(w, t->last + 1, newest, path);
 
+	if (is_alike(got, now) && vanishes_at_first_change(t, path))
+		return true;
 	if (is_changed_after_move(t, path) ||
 	    (is_alike(got, now) && holds_vanishing_file(watch_past_present(w->sim), path)))
 		return true;
