@@ -15,7 +15,8 @@
 #define TIMEOUT_MS 3000u
 /* The size of the simulated person's file. It is large enough that the leader could gain space by removing one of its
  * versions. */
-#define TEXT_BYTES 520u
+#define TEXT_BYTES    520u
+#define VERSION_BYTES 800ull /* in the history, with its point */
 
 static struct fs_str path_of_file(const struct sim *s)
 {
@@ -33,6 +34,18 @@ static void on_result(void *sim, const struct fs_result *res)
 	all->person.n_unanswered--;
 }
 
+/* The file's old versions must fit into its share. Each load has a directory with an equal share, and so have the files
+ * without a name. The flood has three more places beside the person's file. */
+static bool has_room_for_edit(const struct sim *s)
+{
+	uint64_t places = 1;
+
+	for (const struct sim_load *load = s->loads; load < s->loads + SIM_LOADS; load++)
+		places += load->kind != NULL;
+	return s->editors->n_tries < PERSON_EDITS_MAX &&
+	       s->editors->n_tries * VERSION_BYTES <= s->plan.history_bytes / places / 4;
+}
+
 void person_edit(void *editor)
 {
 	struct sim_editor *e = editor;
@@ -41,7 +54,7 @@ void person_edit(void *editor)
 	char text[TEXT_BYTES];
 
 	host_after(e->host, rng_below(&s->rng, s->plan.run_us / PERSON_EDITS_MAX), person_edit, e);
-	if (e->n_unanswered > 0 || all->n_tries == PERSON_EDITS_MAX || s->past->mode != PAST_ON ||
+	if (e->n_unanswered > 0 || !has_room_for_edit(s) || s->past->mode != PAST_ON ||
 	    !watch_past_has_point_policy(s->past))
 		return;
 	memset(text, (int)++all->n_tries, sizeof(text));
