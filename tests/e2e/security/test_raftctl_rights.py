@@ -40,6 +40,12 @@ def test_the_example_of_the_manual_and_its_rights_survive_restart_rebuild_and_re
         contains(said, "web may read and write /web\n", "no effect while everyone may write /web")
         check("no members" not in said, f"the token names the group, but grant says: {said}")
         a.ctl(*"access grant db write service/pg".split())
+        patroni = [program("raftctl"), "--cluster", env.dir / "patroni/cluster.toml"]
+        equal(a.ctl(*"access revoke everyone web".split()).splitlines()[0], "everyone has no right for /web", "output of revoke")
+        equal([run([*patroni, "set", key, "x"], env.dir).returncode for key in ("service/x", "web/index")], [0, 4],
+              "exit codes of set while everyone may write /")
+        a.ctl(*"access reset web".split())
+        a.ctl(*"access grant web read web".split())
         equal(a.ctl(*"access revoke everyone /".split()), "everyone has no right for /\n", "output of revoke")
         web = cluster.host("web1").join(invitation, "--mount-only")
 
@@ -47,7 +53,6 @@ def test_the_example_of_the_manual_and_its_rights_survive_restart_rebuild_and_re
         shown = web.ctl("show")
         contains(shown, "web/index: hello\n", "skips /, except the readable directories")
         check("service" not in shown and "secret" not in shown, f"show on the web host: {shown}")
-        patroni = [program("raftctl"), "--cluster", env.dir / "patroni/cluster.toml"]
         equal([run([*patroni, "set", key, "x"], env.dir).returncode for key in ("service/pg/leader", "web/index")], [0, 4],
               "exit codes of set")
         contains(a.ctl(*"access check patroni service/pg/leader write".split()), "the rule for db in /service/pg says write")
