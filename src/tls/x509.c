@@ -11,7 +11,7 @@
 #include <unistd.h>
 #include "../base/check.h"
 #include "../base/fsdir.h"
-#include "../base/shell_line.h"
+#include "../base/remedy.h"
 #include "tls_priv.h"
 
 const char *tls_reason(void)
@@ -53,9 +53,10 @@ static int check_secret(const char *path, const struct stat *st, struct rfs_err 
 		                   path, (unsigned)st->st_uid);
 	if ((st->st_mode & 0777 & ~allowed) != 0)
 		return rfs_err_set(err, -EACCES,
-		                   "%s: other users can access the key file (mode %04o): %s", path,
-		                   (unsigned)(st->st_mode & 07777),
-		                   SHELL_LINE("chmod", "600", shell_path(path).text).text);
+		                   "%s: other users can access the key file, which has the mode "
+		                   "%04o. To change that%s",
+		                   path, (unsigned)(st->st_mode & 07777),
+		                   remedy_text(SHELL_LINE("chmod", "600", shell_path(path).text)));
 	return 0;
 }
 

@@ -13,10 +13,12 @@
 #include "../../base/files.h"
 #include "../../base/inherited.h"
 #include "../../base/mem.h"
+#include "../../base/sentence.h"
 #include "../../base/time_zone.h"
 #include "../../client/uv/local_source.h"
 #include "../../client/uv/client_uv.h"
 #include "../../tls/host_files.h"
+#include "offer.h"
 #include "suggest.h"
 
 /* How often to check for Ctrl-C: poll(2) does not notice a signal that arrives just before it. */
@@ -24,14 +26,28 @@
 /* With a shorter --timeout, there is no time to wait for a former leader that is silent now. */
 #define LIKELY_LEADER_TIMEOUT_MS_MIN 1000u
 
-void ctl_vprint_notice(const struct ctl *ctl, const char *fmt, va_list ap)
+__attribute__((format(printf, 3, 0))) static void
+print_notice(const struct ctl *ctl, bool may_be_pasted, const char *fmt, va_list ap)
 {
 	(void)fflush(stdout);
 	(void)fputs("raftctl: ", stderr);
 	if (ctl->place != NULL)
 		text_print(stderr, "%s: ", ctl->place);
-	text_vprint(stderr, fmt, ap);
+	/* A second line may be a command, which must stay as it is. */
+	if (may_be_pasted && strchr(fmt, '\n') == NULL) {
+		char *sentence = sentence_vformat(fmt, ap);
+
+		text_print(stderr, "%s", sentence);
+		free(sentence);
+	} else {
+		text_vprint(stderr, fmt, ap);
+	}
 	(void)fputc('\n', stderr);
+}
+
+void ctl_vprint_notice(const struct ctl *ctl, const char *fmt, va_list ap)
+{
+	print_notice(ctl, ctl_may_offer(ctl), fmt, ap);
 }
 
 int ctl_error(const struct ctl *ctl, enum ctl_exit status, const char *fmt, ...)
@@ -39,7 +55,7 @@ int ctl_error(const struct ctl *ctl, enum ctl_exit status, const char *fmt, ...)
 	va_list ap;
 
 	va_start(ap, fmt);
-	ctl_vprint_notice(ctl, fmt, ap);
+	print_notice(ctl, status != CTL_USAGE && ctl_may_offer(ctl), fmt, ap);
 	va_end(ap);
 	return (int)status;
 }
@@ -315,7 +331,7 @@ int ctl_run(struct ctl *ctl)
 		(void)ctl_error(ctl, CTL_DONE, "%s", zone_warning);
 	ctl->timeout_ms = ctl->args.timeout_ms != 0 ? ctl->args.timeout_ms : CTL_TIMEOUT_MS_DEFAULT;
 	if (!command->offline && ctl->client == NULL && ctl_open(ctl, &err) != 0)
-		status = ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
+		status = ctl_print_failure(ctl, &err);
 	else
 		status = is_delegated ? run_delegated(ctl) : command->run(ctl);
 	if (status == CTL_USAGE && ctl->args.n_operands > 0 &&

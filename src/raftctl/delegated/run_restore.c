@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
+#include "../../base/sentence.h"
 #include "../../datadir/paths.h"
 #include "../../datadir/restore.h"
 #include "../core/offer.h"
@@ -68,7 +69,8 @@ static void print_restored(const struct ctl *ctl, const struct restoring *r)
 	text_print(stdout,
 	           "%s: cluster %s, node %" PRIu64 ", state of index %" PRIu64
 	           ", digest %016" PRIx64 ", %" PRIu64 " inodes\n",
-	           r->dir, r->config.name, id, info->pos.index, info->digest, info->inodes);
+	           sentence_first_name(r->dir).text, r->config.name, id, info->pos.index,
+	           info->digest, info->inodes);
 	offer_print(stdout,
 	            SHELL_LINE("raftd", "--cluster", r->config.path, "--id", shell_number(id).text)
 	                    .text,

@@ -1,14 +1,29 @@
 /* The command 'raftctl doctor'. facts.h describes its parts. */
 #include "../../base/mem.h"
+#include "../core/offer.h"
 #include "../core/output.h"
 #include "diagnose.h"
 #include "gather.h"
 
 #define DOCTOR_TIMEOUT_MS 5000u
 
+/* Returns this command with the options that have chosen the host, the cluster and the certificate. */
+static struct shell_line own_command(const struct ctl_args *args)
+{
+	struct shell_line command = SHELL_LINE("raftctl", "doctor");
+	struct ctl others = {.args = *args};
+
+	if (args->data_dir != NULL)
+		SHELL_ADD(&command, "--data-dir", args->data_dir);
+	if (args->cluster == args->data_dir)
+		others.args.cluster = NULL;
+	return ctl_on_same_cluster(&others, command);
+}
+
 static int print_diagnosis(const struct ctl *ctl, const struct facts *f)
 {
-	struct report report = {0};
+	const struct shell_line again = own_command(&ctl->args);
+	struct report report = {.own_command = again.text};
 	struct buf text = {0};
 	int status;
 

@@ -7,6 +7,7 @@
 #include <string.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../../base/sentence.h"
 #include "../../base/text.h"
 
 #define STEP_INDENT 23
@@ -48,24 +49,32 @@ void report_add(struct report *r, enum finding_result result, const char *fmt, .
 	json_t *text;
 	va_list ap;
 
+	if (r->findings == NULL) {
+		r->findings = json_array();
+		r->awkward = json_array();
+	}
 	va_start(ap, fmt);
+	(void)json_array_append_new(r->awkward, json_boolean(sentence_has_awkward_part(fmt, ap)));
 	text = format_line(fmt, ap);
 	va_end(ap);
 	r->n_problems += result == FINDING_PROBLEM;
 	r->n_warnings += result == FINDING_WARNING;
 	set_condition(r, NULL);
-	if (r->findings == NULL)
-		r->findings = json_array();
 	(void)json_array_append_new(r->findings, json_pack("{s:s, s:s, s:o, s:n, s:[]}", "check",
 	                                                   r->check, "result", result_names[result],
 	                                                   "text", text, "next", "steps"));
+}
+
+static bool is_for_other_host(const char *explanation)
+{
+	return explanation != NULL && text_has_prefix(explanation, "on ");
 }
 
 /* Returns the JSON field "command". Scripts recognize a task, and a command for another host, by its comment. So these
  * two kinds of steps have their explanation in the field. */
 static json_t *format_script_line(const char *command, const char *explanation)
 {
-	if (explanation == NULL || (command != NULL && !text_has_prefix(explanation, "on ")))
+	if (explanation == NULL || (command != NULL && !is_for_other_host(explanation)))
 		return json_string(command);
 	return json_sprintf("%s%s# %s", command != NULL ? command : "", command != NULL ? "  " : "",
 	                    explanation);
@@ -76,8 +85,12 @@ static void add_step(struct report *r, const char *command, json_t *explanation)
 {
 	json_t *finding = json_array_get(r->findings, json_array_size(r->findings) - 1);
 	json_t *steps = json_object_get(finding, "steps");
-	json_t *line = format_script_line(command, json_string_value(explanation));
+	json_t *line;
 
+	if (r->own_command != NULL && command != NULL && strcmp(command, "raftctl doctor") == 0 &&
+	    !is_for_other_host(json_string_value(explanation)))
+		command = r->own_command;
+	line = format_script_line(command, json_string_value(explanation));
 	if (json_array_size(steps) == 0) {
 		/* The first step also becomes the JSON field "next". Scripts may run it unconditionally, so it must not
 		 * have an "only if" condition. */
@@ -177,14 +190,14 @@ static void put_steps(const json_t *steps, struct buf *out)
 
 /* Whether a finding has a name that a shell could execute, if the user pastes the finding along with its commands. Only
  * then is its text escaped, because many ordinary texts have parentheses or a semicolon. */
-static bool has_awkward_name(const json_t *finding)
+static bool has_awkward_name(const struct report *r, size_t index)
 {
-	const json_t *steps = json_object_get(finding, "steps");
+	const json_t *steps = json_object_get(json_array_get(r->findings, index), "steps");
 
 	for (size_t i = 0; i < json_array_size(steps); i++)
 		if (strchr(get_text(json_array_get(steps, i), "command"), '\\') != NULL)
 			return true;
-	return strpbrk(get_text(finding, "text"), "$`<>|&") != NULL;
+	return json_is_true(json_array_get(r->awkward, index));
 }
 
 void report_put_text(const struct report *r, struct buf *out)
@@ -196,7 +209,7 @@ void report_put_text(const struct report *r, struct buf *out)
 	{
 		buf_printf(out, "%-9s%-14s", get_text(finding, "result"),
 		           get_text(finding, "check"));
-		if (has_awkward_name(finding))
+		if (has_awkward_name(r, i))
 			shell_put_explanation(out, get_text(finding, "text"));
 		else
 			buf_printf(out, "%s", get_text(finding, "text"));
@@ -217,5 +230,6 @@ void report_clear(struct report *r)
 {
 	json_decref(r->findings);
 	json_decref(r->condition);
-	*r = (struct report){0};
+	json_decref(r->awkward);
+	*r = (struct report){.own_command = r->own_command};
 }

@@ -17,6 +17,10 @@ struct report {
 	const char *check; /* the name of the check that adds the next findings */
 	size_t n_problems, n_warnings;
 	json_t *findings;
+	json_t *awkward; /* for each finding: whether its text has an awkward part (base/sentence.h) */
+	/* The command that examines the same host and cluster again, or NULL. It replaces a plain "raftctl doctor" in
+	 * each step that is not for another host. Borrowed; report_clear() keeps it. */
+	const char *own_command;
 	/* The "only if" condition that applies to the next steps, or NULL. report_only_if() sets it. */
 	json_t *condition;
 };

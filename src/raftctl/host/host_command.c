@@ -61,7 +61,7 @@ int host_run_command(struct ctl *ctl, int (*command)(struct host *h, struct rfs_
 	} else if (next_command.len > 0) {
 		status = print_error_with_command(&h, &err);
 	} else {
-		status = ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
+		status = ctl_print_failure(ctl, &err);
 	}
 	buf_free(&next_command);
 	return status;

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../../base/remedy.h"
 #include "../../base/shell_line.h"
 #include "../../tls/host_files.h"
 #include "../../tls/issue.h"
@@ -222,9 +223,10 @@ int host_check_no_loss(const char *data_dir, struct rfs_err *err)
 
 	if (host_find_loss(&h, data_dir) == HOST_LOST_NOTHING)
 		return 0;
-	return rfs_err_set(err, -EEXIST,
-	                   "%s has the host %s of cluster %s, which has lost its settings. To get "
-	                   "them back, type: %s",
-	                   h.data_dir, h.name, h.cluster,
-	                   SHELL_LINE("raftctl", "reconfigure", "--data-dir", h.data_dir).text);
+	return rfs_err_set(
+	        err, -EEXIST,
+	        "%s has the host %s of cluster %s, which has lost its settings. To get "
+	        "them back, type%s",
+	        h.data_dir, h.name, h.cluster,
+	        remedy_text(SHELL_LINE("raftctl", "reconfigure", "--data-dir", h.data_dir)));
 }

@@ -7,6 +7,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 #include "../../base/fsdir.h"
+#include "../../base/remedy.h"
 #include "../../base/shell_line.h"
 #include "../process/process.h"
 #include "host_runner.h"
@@ -208,8 +209,8 @@ static int check_service(const char *unit, struct rfs_err *err)
 	if (read_systemctl("show", unit, "--property=Result", output, err) != 0)
 		return err->code;
 	if (strcmp(output, "Result=success") != 0)
-		return rfs_err_set(err, -EIO, "%s has failed. To see why: %s", unit,
-		                   SHELL_LINE("journalctl", "-u", unit).text);
+		return rfs_err_set(err, -EIO, "%s has failed. To see why%s", unit,
+		                   remedy_text(SHELL_LINE("journalctl", "-u", unit)));
 	return 0;
 }
 
@@ -296,8 +297,8 @@ int host_services(const struct host *h, enum runner_action action, enum host_pro
 	case RUNNER_CAN_HAND_OVER: break;
 	case RUNNER_HAND_OVER:
 		if (host_systemctl("reload", unit, NULL, NULL) != 0)
-			return rfs_err_set(err, -EIO, "to see why, type: %s",
-			                   SHELL_LINE("journalctl", "-u", unit).text);
+			return rfs_err_set(err, -EIO, "to see why, type%s",
+			                   remedy_text(SHELL_LINE("journalctl", "-u", unit)));
 		break;
 	}
 	return 0;

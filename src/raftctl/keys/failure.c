@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "../../base/sentence.h"
 #include "../../model/key_table.h"
 #include "../core/identity.h"
 #include "../core/offer.h"
@@ -14,7 +15,10 @@ static int failed_in_time(struct ctl *ctl, const char *key, int code, bool chang
 {
 	struct client_info info;
 	const char *outcome = "";
+	const struct shell_line escaped = sentence_name(key);
 
+	if (ctl_may_offer(ctl)) /* ctl_error() escapes nothing in a message of two lines */
+		key = escaped.text;
 	client_get_info(ctl->client, &info);
 	if (change)
 		outcome = code == RFS_ENOQUORUM ? "; nothing was changed"

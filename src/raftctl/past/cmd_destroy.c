@@ -8,6 +8,7 @@
 #include "../../base/clock.h"
 #include "../../base/file_system.h"
 #include "../../base/log.h"
+#include "../../base/sentence.h"
 #include "../core/confirm.h"
 #include "../core/identity.h"
 #include "../core/offer.h"
@@ -166,22 +167,27 @@ static bool is_complete(const struct destroy_command *d)
 
 /* ---- the report ---- */
 
-/* Print the heading `meaning` and the paths, if there are any. Unless `ctl` is NULL, print each path as a
- * `raftctl destroy` command. */
-static void print_paths(FILE *to, const struct destroy_paths *paths, const struct ctl *ctl,
-                        const char *meaning)
+/* Returns `name` for the beginning of a line. It is escaped only if the report offers commands. */
+static struct shell_line first_name(const struct destroy_command *d, const char *name)
+{
+	return d->f.suspects.n > 0 ? sentence_first_name(name) : shell_line_of_syntax(name);
+}
+
+/* Print the heading `meaning` and the paths, if there are any. Possible copies are printed as commands. */
+static void print_paths(FILE *to, const struct destroy_paths *paths,
+                        const struct destroy_command *d, const char *meaning)
 {
 	if (paths->n > 0)
 		(void)fprintf(to, "%s\n", meaning);
 	for (size_t i = 0; i < paths->n && i < SHOWN_MAX; i++)
-		if (ctl != NULL)
-			text_print(
-			        to, "  %s\n",
-			        ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "destroy",
-			                                            shell_key(paths->at[i]).text))
-			                .text);
+		if (paths == &d->f.suspects)
+			text_print(to, "  %s\n",
+			           ctl_on_same_cluster(d->ctl,
+			                               SHELL_LINE("raftctl", "destroy",
+			                                          shell_key(paths->at[i]).text))
+			                   .text);
 		else
-			text_print(to, "  %s\n", paths->at[i]);
+			text_print(to, "  %s\n", first_name(d, paths->at[i]).text);
 	if (paths->n > SHOWN_MAX)
 		(void)fprintf(to, "  and %zu more, which --json lists\n", paths->n - SHOWN_MAX);
 }
@@ -190,14 +196,14 @@ static void print_other_names(FILE *to, const struct destroy_command *d)
 {
 	const struct destruction *f = &d->f;
 
-	print_paths(to, &f->copy_names, NULL,
+	print_paths(to, &f->copy_names, d,
 	            "These removed files were copies that tools have made. Their values go too:");
-	print_paths(to, &f->former, NULL,
+	print_paths(to, &f->former, d,
 	            "These files have also had other names. Their old values go there too:");
-	print_paths(to, &f->kept, NULL,
+	print_paths(to, &f->kept, d,
 	            "These files still have other names. Their old values go there too, but their\n"
 	            "present values stay until you destroy these names:");
-	print_paths(to, &f->suspects, d->ctl,
+	print_paths(to, &f->suspects, d,
 	            "These files may be copies, and stay. To destroy them too:");
 }
 
@@ -215,12 +221,14 @@ static void print_backups(const struct destroy_command *d)
 			        "  the daily backups on node %llu, such as %s:\n    type 'raftctl "
 			        "backups now' there, and delete the older ones;\n"
 			        "    'raftctl backups' there also names former directories\n",
-			        ull(n->id), n->backup.file);
+			        ull(n->id), sentence_name(n->backup.file).text);
 		if (n->backup.copy.good_s != 0)
-			text_print(stdout, "  their copies in %s\n", n->backup.copy.target);
+			text_print(stdout, "  their copies in %s\n",
+			           sentence_name(n->backup.copy.target).text);
 	}
 	for (size_t i = 0; i < d->kept.n; i++)
-		text_print(stdout, "  the earlier backups in %s on this host\n", d->kept.dirs[i]);
+		text_print(stdout, "  the earlier backups in %s on this host\n",
+		           sentence_name(d->kept.dirs[i]).text);
 }
 
 static void print_file_systems(const struct destroy_command *d)
@@ -241,10 +249,11 @@ static void print_report(const struct destroy_command *d)
 		text_print(stdout,
 		           "%s: neither the tree nor the history has this key, so there was "
 		           "nothing to destroy.\n",
-		           d->shown);
+		           first_name(d, d->shown).text);
 	else
 		text_print(stdout, "%s: destroyed %s of %zu file%s that had this name%s\n",
-		           d->shown, f->deletes_key ? "all values" : "the old values", f->inodes.n,
+		           first_name(d, d->shown).text,
+		           f->deletes_key ? "all values" : "the old values", f->inodes.n,
 		           f->inodes.n == 1 ? "" : "s", f->is_recursive ? " or one below it" : "");
 	if (f->was_dir && !f->is_recursive)
 		(void)printf("A directory has had this name too. Its files need --recursive.\n");
@@ -263,7 +272,7 @@ static void print_report(const struct destroy_command *d)
 			text_print(stdout,
 			           "  %s on node %llu, and other directories that were set aside "
 			           "there: delete them\n",
-			           d->nodes[i].set_aside, ull(d->nodes[i].id));
+			           first_name(d, d->nodes[i].set_aside).text, ull(d->nodes[i].id));
 	print_backups(d);
 	for (size_t i = 0; i < sizeof(beyond_reach) / sizeof(beyond_reach[0]); i++)
 		(void)printf("  %s\n", beyond_reach[i]);
@@ -443,13 +452,13 @@ static bool is_confirmed(const struct destroy_command *d)
 	print_other_names(stderr, d);
 	if (has_found_nothing(&d->f)) {
 		text_print(stderr, "Found nothing: neither the tree nor the history has %s.\n",
-		           d->shown);
+		           sentence_name(d->shown).text);
 		return ctl_user_agrees(d->ctl,
 		                       "Erase already deleted values from the disks anyway?");
 	}
 	text_print(stderr, "Destroy %s of %s (files: %zu)? ",
-	           d->f.deletes_key ? "the present and all old values" : "all old values", d->shown,
-	           d->f.inodes.n);
+	           d->f.deletes_key ? "the present and all old values" : "all old values",
+	           sentence_name(d->shown).text, d->f.inodes.n);
 	return ctl_user_agrees(d->ctl, "This cannot be undone.");
 }
 
@@ -486,7 +495,7 @@ static int destroy_values(struct destroy_command *d)
 		text_print(stdout,
 		           "warning: found nothing named %s. If the secret has another key, it is "
 		           "still there.\n",
-		           d->shown);
+		           sentence_name(d->shown).text);
 	return is_complete(d) ? CTL_DONE : report_missing_nodes(d);
 }
 

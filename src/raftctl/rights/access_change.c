@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/mem.h"
+#include "../../base/sentence.h"
 #include "../../base/shell_line.h"
 #include "../admin/admin.h"
 #include "../core/confirm.h"
@@ -362,7 +363,7 @@ static int change_rule(struct rights *r, struct change *c)
 	dir = access_find_path(r->own.table, fs_str_of(c->path), &is_exact);
 	level = rights_level_for_role(rights_best_rule(r->own.table, c->who.id, dir), c->who.role);
 	if (!r->ctl->args.json)
-		access_print_level(&c->who, level, c->path, "");
+		access_print_level(&c->who, level, sentence_name(c->path).text, "");
 	if (!c->changed && !c->was_missing)
 		rights_warn(r, "nothing changed: %s",
 		            c->how == FS_ACCESS_GRANT ? "the rule existed already"

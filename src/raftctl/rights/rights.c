@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
+#include "../../base/sentence.h"
 #include "../admin/admin.h"
 #include "../core/identity.h"
 #include "../core/offer.h"
@@ -117,6 +118,7 @@ __attribute__((format(printf, 3, 0))) static void add_warning(struct rights *r, 
 {
 	struct buf printable = {0};
 	char text[2 * FS_PATH_BYTES_MAX + 512];
+	char *sentence = sentence_vformat(fmt, ap);
 
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
 	text_put_printable(&printable, text, strlen(text));
@@ -124,8 +126,9 @@ __attribute__((format(printf, 3, 0))) static void add_warning(struct rights *r, 
 		buf_printf(&printable, ": %s", command);
 		(void)ctl_offer(r->ctl, CTL_DONE, command, "note: %s", text);
 	} else {
-		(void)ctl_error(r->ctl, CTL_DONE, "note: %s", text);
+		(void)ctl_error(r->ctl, CTL_DONE, "note: %s", sentence);
 	}
+	free(sentence);
 	(void)json_array_append_new(r->warnings,
 	                            json_stringn((const char *)printable.data, printable.len));
 	buf_free(&printable);

@@ -1,5 +1,6 @@
 """A command that raftctl prints means the same in each shell, also if the user pastes its explanation along with it."""
 
+import fcntl
 import json
 import os
 import re
@@ -40,15 +41,32 @@ def test_commands_for_keys(env):
         here, key = ["--cluster", c.toml], f"{AWKWARD}/\x01key"
         for name in key, f"{key}~":
             c.ctl("set", name, "x")
-        said = text_of(c.ctl("get", AWKWARD, code=1)) + offers_in(text_of(c.ctl("destroy", key)))
+        said = text_of(c.ctl("get", AWKWARD, code=1)) + text_of(c.ctl("destroy", key))
         check_pasted(env, said, [["raftctl", "ls", AWKWARD, *here], ["raftctl", "destroy", f"{key}~", *here]])
+
+
+def test_names_in_the_other_sentences(env):
+    with env.cluster(1) as c:
+        said, names = "", ["x>victim y", "harm x", "a; harm x", "*(e:harm:)"]
+        for name in names:
+            c.ctl("set", name, "x")
+            c.ctl("set", f"{name}~", "x")
+            said += text_of(c.ctl("destroy", name))
+        said += "".join(text_of(c.ctl("undo", "--", f"no/{name}", code=1)) for name in NAMES)
+        check_pasted(env, said, [["raftctl", "destroy", f"{name}~", "--cluster", c.toml] for name in names])
+        c.ctl("set", "q;harm;>x/file", "x")
+        c.ctl("snapshot", "create", "before")
+        said = text_of(c.ctl("history", "off", "q;harm;>x")).replace("(1)", "1")  # a syntax error would hide the name
+        check_pasted(env, said, [["raftctl", "history", "forget", "--recursive", "q;harm;>x", "--cluster", c.toml]])
+        ordinary = "grün #2 (old)~"
+        equal(text_of(c.ctl("history", "off", ordinary)), f"raftctl: {ordinary}: did not exist, and was created\n", "an ordinary name")
 
 
 def test_commands_for_the_history(env):
     with env.cluster(1) as c:
         key = f"{AWKWARD}/key"
         point = [json.loads(c.ctl("set", key, value, "--json").stdout)["index"] for value in "abc"][1]
-        said = offers_in(text_of(c.ctl("undo", point, code=1)) + text_of(c.ctl("history", "off", AWKWARD, "--yes")))
+        said = text_of(c.ctl("undo", point, code=1)) + text_of(c.ctl("history", "off", AWKWARD, "--yes"))
         commands = [shlex.split(line) for line in said.splitlines() if line.startswith(" ")]
         check(any(key in words for words in commands) and any(AWKWARD in words for words in commands), said)
         check_pasted(env, said, commands)
@@ -82,10 +100,33 @@ def test_commands_for_a_host(env):
         a.data = env.dir / "data=~"  # init refuses other special characters
         a.init().ctl("set", f"{AWKWARD}/file", "x")
         a.ctl("backups", "now")
-        said = offers_in(a.ctl("access", "grant", "web", "read", AWKWARD) + a.ctl("leave", code=1))
+        said = a.ctl("access", "grant", "web", "read", f"a>victim {AWKWARD}") + offers_in(a.ctl("leave", code=1))
         check("# deletes the data and the keys of the host if" in said, said)
         check_pasted(env, said, [["raftctl", "group", "add", "web", "NAME", "--cluster", a.data],
                                  ["raftctl", "access", "revoke", "everyone", "/", "--cluster", a.data],
                                  ["raftctl", "leave", "--force", "--data-dir", a.data]])
         said = offers_in(a.ctl("backups", "on", "--backup-dir", env.dir / "elsewhere"))
         check_pasted(env, said, [["rm", *sorted(a.data.glob("backups/*.backup"))]])
+
+
+def test_doctor_advises_itself_for_the_same_host(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a = cluster.host("a").init()
+        a.kill()
+        lock = os.open(a.data, os.O_RDONLY)
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX)  # as a command that changes the host does
+            for option, value in ("--data-dir", a.data), ("--cluster", a.toml):
+                report = text_of(run([program("raftctl"), "doctor", option, value, "--timeout", "0.3"], env.dir))
+                check(f"next: raftctl doctor {option} {value}\n" in report, report)
+        finally:
+            os.close(lock)
+
+
+def test_the_remedy_of_an_error(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        cluster.host("a").init().ctl("cert", "create", "web", "--out", env.dir / "web")
+    files = (env.dir / "web").rename(env.dir / AWKWARD)
+    key, = files.rglob("*.key")
+    key.chmod(0o644)
+    check_pasted(env, text_of(run([program("raftctl"), "ls", "--cluster", files], env.dir)), [["chmod", "600", key]])

@@ -1,0 +1,25 @@
+/* Remembers the command that an error's message ends with. */
+#include "remedy.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define MESSAGE_BYTES ((int)sizeof((struct rfs_err){0}.msg))
+
+/* Longer than a message, so that a command that was cut never matches. */
+static _Thread_local char latest[MESSAGE_BYTES + sizeof(REMEDY_SEPARATOR)];
+
+const char *remedy_text(struct shell_line command)
+{
+	(void)snprintf(latest, sizeof(latest), REMEDY_SEPARATOR "%.*s", MESSAGE_BYTES,
+	               command.text);
+	return latest;
+}
+
+const char *remedy_find(const struct rfs_err *err)
+{
+	const size_t len = strlen(err->msg), n = strlen(latest);
+
+	return n > 0 && n < len && strcmp(err->msg + len - n, latest) == 0 ? err->msg + len - n
+	                                                                   : NULL;
+}
