@@ -97,6 +97,9 @@ struct group_reader {
 	const struct past_query *query;
 	struct past_grouper *grouper;
 	unsigned n_probes;
+	size_t n_points;
+	uint64_t last_point;
+	bool is_cut; /* by query->points_max */
 	struct past_points points;
 };
 
@@ -118,6 +121,11 @@ static int add_change(const struct past_change *c, void *ctx)
 	/* find_step() fails if the history has meanwhile dropped the point before `c`. The date of `c` is used then. */
 	struct past_step step = {c->stamp.date_ns, c->stamp.date_ns, false};
 
+	g->n_points += c->from != g->last_point;
+	g->last_point = c->from;
+	g->is_cut = g->query->points_max != 0 && g->n_points > g->query->points_max;
+	if (g->is_cut)
+		return 1;
 	if (!find_step(g, c, &step)) {
 		const int rc = past_read_points(g->ctl, c->to, &g->points);
 
@@ -158,7 +166,7 @@ int past_read_groups(struct ctl *ctl, const struct past_query *q, past_group_cb 
 
 	past_grouper_set_probe(g.grouper, has_no_earlier_change, &g);
 	rc = past_read_steps(ctl, q, add_change, &g);
-	if (rc == 0)
+	if (rc == 0 || g.is_cut)
 		rc = past_grouper_flush(g.grouper);
 	past_grouper_free(g.grouper);
 	return rc;

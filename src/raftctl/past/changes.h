@@ -17,6 +17,8 @@ struct past_query {
 	const struct past_choice *choice;
 	struct past_source source; /* the nodes may omit the changes of all others */
 	uint64_t *n_pages;         /* if not NULL, it counts the requests */
+	/* If not 0, past_read_groups() reads only this many points with changes. The groups may then be incomplete. */
+	size_t points_max;
 };
 
 #define PAST_POINTS_PAGE 128u

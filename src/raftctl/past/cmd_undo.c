@@ -14,15 +14,20 @@
 #include "keyboard.h"
 #include "own_undos.h"
 #include "recent.h"
+#include "screen.h"
 #include "typed.h"
 #include "undo_advice.h"
 #include "undo_marks.h"
 #include "undo_request.h"
 
 /* If the newest change is a script's, the user may want to undo an older command instead. name_covered_command()
- * searches for one at most this far back, in time and in commands. */
+ * searches for one at most this far back: in time, in pages of the script's own points, and in points before those. */
 #define COVERED_NS_MAX     (600ll * 1000000000)
-#define COVERED_GROUPS_MAX 10000u
+#define COVERED_PAGES_MAX  4u
+#define COVERED_POINTS_MAX 32u
+
+/* The rows that the menu needs for its headings, the author, "and 9 more", the keys and the question. */
+#define MENU_ROWS 9u
 
 static struct shell_line undo_line(const struct undo_request *r, uint64_t number, bool is_job)
 {
@@ -185,7 +190,6 @@ static bool is_part_of_job(const struct undo_request *r)
 struct covered_search {
 	const struct past_stamp *newest;
 	struct past_found found;
-	size_t n_groups;
 	bool is_covered;
 };
 
@@ -196,18 +200,35 @@ static int take_covered(const struct past_group *g, void *ctx)
 	if (g->stamp.job != s->newest->job && s->found.n == 0)
 		past_found_set(&s->found, g);
 	s->is_covered = s->found.n > 0 && (g->stamp.job == s->newest->job);
-	return s->is_covered || s->newest->date_ns - g->stamp.date_ns > COVERED_NS_MAX ||
-	       ++s->n_groups == COVERED_GROUPS_MAX;
+	return s->is_covered || s->newest->date_ns - g->stamp.date_ns > COVERED_NS_MAX;
+}
+
+/* Returns the last point before `change` that may be of another job, or 0. Points cost far less than their changes. */
+static uint64_t find_point_of_other_job(struct ctl *ctl, const struct past_stamp *change)
+{
+	struct past_points page = {.n = PAST_POINTS_PAGE};
+	uint64_t index = change->index;
+
+	for (unsigned n = 0; n < COVERED_PAGES_MAX && page.n == PAST_POINTS_PAGE; n++) {
+		(void)past_read_points(ctl, index, &page);
+		for (size_t i = 0; i < page.n; i++) {
+			index = page.at[i].stamp.index;
+			if (page.at[i].stamp.job != change->job)
+				return index;
+		}
+	}
+	return 0;
 }
 
 static void name_covered_command(const struct undo_request *r)
 {
 	const char *key = r->key != NULL ? r->key : "";
 	struct covered_search s = {.newest = &r->part.stamp};
+	const struct past_query q = {key, .to = find_point_of_other_job(r->u.ctl, s.newest),
+	                             .points_max = COVERED_POINTS_MAX};
 	struct past_span span;
 
-	(void)past_read_groups(r->u.ctl, &(struct past_query){key, .to = r->part.stamp.index},
-	                       take_covered, &s);
+	(void)past_read_groups(r->u.ctl, &q, take_covered, &s);
 	if (s.is_covered && s.found.stamp.job != 0 &&
 	    past_spans_find_command(r->spans, &s.found.stamp, 0, PAST_REACH_NS, &span) == 0)
 		(void)ctl_offer(
@@ -344,13 +365,16 @@ struct menu {
 	unsigned n_keys;
 };
 
-/* Ask for one key. Returns CTL_DONE if the person confirms the plan. */
-static int ask_for_choice(struct menu *m, bool has_plan)
+/* Ask for one key, unless there is nothing to choose. Returns whether the person confirms the plan. */
+static bool ask_for_choice(struct menu *m, bool has_plan)
 {
 	const bool has_job = m->r.is_of_job || m->is_job;
 	const size_t n = m->list.n;
 	int key;
 
+	m->has_asked = true;
+	if (!has_plan && !has_job && n == 1)
+		return false;
 	if (n > 1)
 		(void)fprintf(stderr, "Press 1 to %zu for another command.\n", n);
 	if (has_job)
@@ -360,46 +384,50 @@ static int ask_for_choice(struct menu *m, bool has_plan)
 		            stderr);
 	key = keyboard_ask(m->r.u.ctl,
 	                   has_plan ? "Continue? [y/N] " : "Or press q to quit: ", m->n_keys++ > 0);
-	m->has_asked = true;
-	if (key == 'y' && has_plan)
-		return CTL_DONE;
 	if (key == KEYBOARD_UP || key == KEYBOARD_DOWN)
 		m->chosen = (m->chosen + (key == KEYBOARD_UP ? n - 1 : 1)) % n;
 	else if (key >= '1' && key < '1' + (int)n)
 		m->chosen = (size_t)(key - '1');
 	else if (key != 'j' || !has_job)
-		return ctl_error(m->r.u.ctl, CTL_NO, "nothing was changed");
+		return key == 'y' && has_plan;
 	m->is_job = key == 'j' && !m->is_job;
 	m->has_new_choice = true;
 	(void)fputc('\n', stderr);
-	return CTL_NO;
+	return false;
 }
 
 static int confirm_choice(struct undo *u)
 {
+	struct menu *m = (struct menu *)u;
+	const bool has_plan = u->trees.n_steps > 0, agrees = ask_for_choice(m, has_plan);
+
 	_Static_assert(offsetof(struct menu, r.u) == 0, "a menu begins with its undo");
-	return ask_for_choice((struct menu *)u, true);
+	if (m->has_new_choice)
+		return CTL_NO;
+	screen_end();
+	return agrees || !has_plan ? CTL_DONE : ctl_error(u->ctl, CTL_NO, "nothing was changed");
 }
 
 /* Show the list and the plan for the chosen command, and run the plan if the person confirms it. */
 static int offer_choice(struct ctl *ctl, struct menu *m, const char *key)
 {
+	size_t rows;
 	int status;
 
 	m->r = (struct undo_request){.spans = past_spans_new(ctl), .is_job = m->is_job};
 	m->has_asked = m->has_new_choice = false;
 	text_print(stderr, "The last commands that have changed %s:\n", key[0] != '\0' ? key : "/");
-	recent_print(&m->list, m->chosen);
+	rows = recent_print(&m->list, m->chosen);
 	(void)fprintf(stderr, "To take back %s[%zu]%s:\n", m->is_job ? "the whole job of " : "",
 	              m->chosen + 1,
 	              m->list.at[m->chosen].is_running ? ", which is still running" : "");
 	status = undo_begin(&m->r.u, ctl);
 	m->r.u.ask = confirm_choice;
+	m->r.u.ask_rows = rows + MENU_ROWS;
 	if (status == CTL_DONE)
 		status = undo_at_key(&m->r, key, &m->list.at[m->chosen].found.stamp);
-	if (status == CTL_NO && !m->has_asked && !ctl_interrupted() &&
-	    (m->list.n > 1 || m->r.is_of_job || m->is_job))
-		status = ask_for_choice(m, false);
+	if (status == CTL_NO && !m->has_asked && !ctl_interrupted())
+		(void)ask_for_choice(m, false);
 	undo_request_free(&m->r);
 	return status;
 }
@@ -411,13 +439,21 @@ static int undo_by_menu(struct ctl *ctl, const char *key)
 
 	if (status == CTL_DONE && m.list.n == 0)
 		status = fail_without_change(ctl);
+	screen_begin();
 	for (m.has_new_choice = status == CTL_DONE; m.has_new_choice;)
 		status = offer_choice(ctl, &m, key);
+	screen_end();
 	recent_free(&m.list);
 	return status;
 }
 
 /* ---- the command ---- */
+
+static bool has_person(const struct ctl *ctl)
+{
+	return isatty(STDIN_FILENO) && (isatty(STDERR_FILENO) || ctl_is_foreground_job()) &&
+	       ctl_is_typed(ctl);
+}
 
 static int undo_key(struct undo_request *r, const char *key)
 {
@@ -426,7 +462,7 @@ static int undo_key(struct undo_request *r, const char *key)
 
 	if (status != CTL_DONE)
 		return status;
-	if (r->u.number != 0 || ctl->args.json || !plan_can_ask(&r->u.plan) || !ctl_is_typed(ctl))
+	if (r->u.number != 0 || ctl->args.json || plan_is_decided(&r->u.plan) || !has_person(ctl))
 		return undo_at_key(r, key, NULL);
 	(void)progress_end(&r->u.progress);
 	return undo_by_menu(ctl, key);

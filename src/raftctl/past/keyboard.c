@@ -7,8 +7,12 @@
 #include <strings.h>
 #include <termios.h>
 #include <unistd.h>
+#include "../../base/clock.h"
+#include "typed.h"
 
 #define TURN_MS 100
+/* Discarded input may have come from a program, which will not answer again. So the question then ends by itself. */
+#define SECOND_ANSWER_S 15u
 
 static const int signals[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGTSTP, SIGALRM, SIGUSR1, SIGUSR2};
 #define N_SIGNALS (sizeof(signals) / sizeof(signals[0]))
@@ -46,9 +50,24 @@ static int read_key(void)
 	                                              : KEYBOARD_OTHER;
 }
 
-static int wait_for_key(struct ctl *ctl)
+/* Discard what was typed before the question. Returns the time until which to wait for a key. */
+static uint64_t discard_early_keys(void)
 {
-	while (caught == 0 && !ctl_interrupted())
+	bool has_keys = false;
+	char byte;
+
+	for (size_t n = 0; n < BUFSIZ && read_waiting_byte(&byte); n++)
+		has_keys |= byte != '\n';
+	if (!has_keys)
+		return UINT64_MAX;
+	(void)fprintf(stderr, "Keys typed before this question do not count. Answer within %u s.\n",
+	              SECOND_ANSWER_S);
+	return clock_mono_ms() + SECOND_ANSWER_S * 1000ull;
+}
+
+static int wait_for_key(struct ctl *ctl, uint64_t end_ms)
+{
+	while (caught == 0 && !ctl_interrupted() && clock_mono_ms() < end_ms)
 		if (ctl_poll(ctl, STDIN_FILENO, TURN_MS) != 0)
 			return read_key();
 	return KEYBOARD_OTHER;
@@ -57,6 +76,7 @@ static int wait_for_key(struct ctl *ctl)
 static int ask_once(struct ctl *ctl, const char *prompt, bool skips_enter)
 {
 	struct termios before, raw;
+	uint64_t end_ms;
 	int key;
 
 	/* In the background, tcdrain() stops the program. Otherwise it would save the settings of the shell's editor. */
@@ -69,10 +89,11 @@ static int ask_once(struct ctl *ctl, const char *prompt, bool skips_enter)
 	raw.c_cc[VTIME] = 0;
 	if (tcsetattr(STDIN_FILENO, TCSANOW, &raw) != 0)
 		return KEYBOARD_OTHER;
+	end_ms = ctl_is_foreground_job() ? discard_early_keys() : UINT64_MAX;
 	(void)fputs(prompt, stderr);
-	key = wait_for_key(ctl);
+	key = wait_for_key(ctl, end_ms);
 	if (key == '\n' && skips_enter)
-		key = wait_for_key(ctl);
+		key = wait_for_key(ctl, end_ms);
 	(void)tcsetattr(STDIN_FILENO, TCSANOW, &before);
 	(void)fprintf(stderr, "%c\n", key > ' ' && key <= '~' ? key : ' ');
 	return key;

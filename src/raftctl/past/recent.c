@@ -1,13 +1,16 @@
 #include "recent.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include "../../base/clock.h"
+#include "../../base/mem.h"
 #include "../../model/writers.h"
 #include "../keys/call.h"
 #include "../keys/point.h"
 #include "listing.h"
+#include "screen.h"
 
 /* One program gets at most this many lines, so that a service cannot fill the list. */
 #define REPEATS_MAX 3u
@@ -15,6 +18,7 @@
 #define FILES_MAX   256u  /* of one command, about which the leader is asked */
 /* If a command has made a change within this time, the list waits as long for another one. */
 #define WATCH_MS 200u
+#define INDENT   "      "
 
 /* ---- whether a command still runs ---- */
 
@@ -155,25 +159,53 @@ int recent_read(struct ctl *ctl, const char *key, struct recent *out)
 	return rc == 0 ? CTL_DONE : ctl_past_failed(ctl, key, rc, false);
 }
 
-void recent_print(const struct recent *list, size_t chosen)
+/* Returns how much of each date is left out: the year, and also the day if all commands are of today. */
+static size_t count_obvious_date_bytes(const struct recent *list)
 {
+	const size_t day_len = strlen("2026-12-24 ");
+
+	for (size_t i = 0; i < list->n; i++)
+		if (strncmp(ctl_local_date(list->at[i].found.stamp.date_ns).text,
+		            ctl_local_date((int64_t)clock_real_ns()).text, day_len) != 0)
+			return strlen("2026-");
+	return day_len;
+}
+
+/* Print the summary behind `head`, or below it if the terminal is too narrow. Returns the number of rows. */
+static size_t print_command(const char *head, const struct recent_command *c)
+{
+	const char *mark = c->is_running ? "  (still running)" : "";
+	const size_t len = c->summary.len + strlen(mark);
+	const bool fits = screen_rows_of(strlen(head) + strlen("  ") + len) == 1;
+
+	text_print(stderr, "%s", head);
+	(void)fputs(fits ? "  " : "\n" INDENT, stderr);
+	(void)fwrite(c->summary.data, 1, c->summary.len, stderr);
+	(void)fprintf(stderr, "%s\n", mark);
+	if (c->n_omitted > 0)
+		(void)fprintf(stderr, INDENT "and %zu more of the same programs\n", c->n_omitted);
+	return screen_rows_of(strlen(head)) + (fits ? 0 : screen_rows_of(strlen(INDENT) + len)) +
+	       (c->n_omitted > 0);
+}
+
+size_t recent_print(const struct recent *list, size_t chosen)
+{
+	const size_t skipped = count_obvious_date_bytes(list);
+	size_t rows = 0;
 	int width = 0;
 
 	for (size_t i = 0; i < list->n; i++)
 		width = MAX(width, (int)strlen(list->at[i].found.who));
 	for (size_t i = 0; i < list->n; i++) {
-		const struct recent_command *c = &list->at[i];
+		const struct past_found *f = &list->at[i].found;
+		char *head = mem_printf(
+		        "%s [%zu] %5" PRIu64 "  %s  %-*s", i == chosen ? "*" : " ", i + 1,
+		        f->number, ctl_local_date(f->stamp.date_ns).text + skipped, width, f->who);
 
-		text_print(stderr, "%s [%zu] %5" PRIu64 "  %s  %-*s  ", i == chosen ? "*" : " ",
-		           i + 1, c->found.number,
-		           ctl_local_date(c->found.stamp.date_ns).text + strlen("2026-"), width,
-		           c->found.who);
-		(void)fwrite(c->summary.data, 1, c->summary.len, stderr);
-		(void)fputs(c->is_running ? "  (still running)\n" : "\n", stderr);
-		if (c->n_omitted > 0)
-			(void)fprintf(stderr, "      and %zu more of the same programs\n",
-			              c->n_omitted);
+		rows += print_command(head, &list->at[i]);
+		free(head);
 	}
+	return rows;
 }
 
 void recent_free(struct recent *list)

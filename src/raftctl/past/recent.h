@@ -21,8 +21,8 @@ struct recent {
 
 /* Returns an exit code. Call recent_free() in any case. */
 int recent_read(struct ctl *ctl, const char *key, struct recent *out);
-/* Print the list on standard error, with a star at position `chosen`. */
-void recent_print(const struct recent *list, size_t chosen);
+/* Print the list on standard error, with a star at position `chosen`. Returns the rows that it takes. */
+size_t recent_print(const struct recent *list, size_t chosen);
 void recent_free(struct recent *list);
 
 #endif

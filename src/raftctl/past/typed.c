@@ -104,3 +104,8 @@ bool ctl_is_typed(const struct ctl *ctl)
 	}
 	return true;
 }
+
+bool ctl_is_foreground_job(void)
+{
+	return tcgetpgrp(STDIN_FILENO) == getpgrp() && getpgrp() != getsid(0);
+}

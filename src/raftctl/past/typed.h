@@ -6,5 +6,8 @@
 
 /* Standard input must be a terminal. */
 bool ctl_is_typed(const struct ctl *ctl);
+/* Whether raftctl is the foreground job of a shell on its standard input. It is not if the terminal was made for this
+ * one command, as by `ssh -t HOST COMMAND` or script(1). */
+bool ctl_is_foreground_job(void);
 
 #endif

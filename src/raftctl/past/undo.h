@@ -73,6 +73,7 @@ struct undo {
 	/* If not NULL, undo_run() prints the steps on standard error after the warnings, and calls this instead of
 	 * plan_confirm(). It returns CTL_DONE to go on. */
 	int (*ask)(struct undo *u);
+	size_t ask_rows; /* the rows of the terminal that the steps must leave free */
 	struct plan plan;
 	struct own_rights rights;
 	struct past_status history;

@@ -99,6 +99,7 @@ int undo_prepare(struct undo *u)
 	if (u->status != CTL_DONE)
 		return u->status;
 	plan_take_steps(&u->plan, &u->trees);
+	u->plan.database_steps = &u->trees;
 	for (size_t i = 0; status == CTL_DONE && i < u->trees.n_steps; i++)
 		status = check_step(u, &u->trees.steps[i]);
 	return status == CTL_DONE ? report_skips(u)

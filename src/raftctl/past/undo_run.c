@@ -12,12 +12,16 @@
 #include "../keys/call.h"
 #include "../keys/point.h"
 #include "../keys/staging.h"
+#include "screen.h"
 #include "undo.h"
 #include "undo_marks.h"
 #include "undo_touch.h"
 
 #define LOCK_WAIT_MS 3000u
 #define LOCK_POLL_MS 20u
+
+#define SHOWN_STEPS_MIN 3u
+#define WARNING_ROWS    2u
 
 /* The limits for one FS_OP_RESTORE operation. A larger plan is sent in several parts. */
 struct part_limits {
@@ -44,9 +48,29 @@ struct run {
 	char snapshot[PAST_NAME_BYTES_MAX + 1];
 };
 
-static void print_steps(const struct run *r, FILE *out);
+static void print_steps(const struct run *r, FILE *out, size_t lines_max);
 
 /* ---- before any change ---- */
+
+/* Returns how many steps the terminal can show below the warnings. */
+static size_t count_fitting_steps(const struct undo *u)
+{
+	size_t rows = u->ask_rows + WARNING_ROWS * u->n_skips, n = 0;
+
+	for (size_t i = 0; i < u->plan.n; i++)
+		if (u->plan.files[i].loss != NULL || u->plan.files[i].is_locked)
+			rows += WARNING_ROWS;
+	TREES_EACH_STEP (s, &u->trees) {
+		if (s->is_implied)
+			continue;
+		rows += screen_rows_of(strlen("restore  /") + strlen(s->key) +
+		                       (s->from != NULL ? strlen(s->from) + strlen(" -> ") : 0));
+		if (n == PLAN_LINES_MAX || (n >= SHOWN_STEPS_MIN && rows > screen_height()))
+			break;
+		n++;
+	}
+	return n;
+}
 
 /* Show the risks of the plan, and ask the user on a terminal. Without a terminal, --force is needed only if the plan is
  * not atomic, or surely loses contents. */
@@ -66,11 +90,11 @@ static int confirm(const struct run *r)
 		plan_warn_of_removals(plan, u->reverted_dir);
 	plan->has_snapshot =
 	        !r->is_atomic && !ctl_is_limited(u->ctl) && u->history.n_names < PAST_NAMES_MAX;
-	plan->waits_for_locks = !r->is_dry && !ctl_has_option(u->ctl, "force");
+	plan->waits_for_locks = !ctl_has_option(u->ctl, "force");
 	plan->is_own_lock = plan_is_lock_of_caller;
 	status = plan_show(plan);
 	if (status == CTL_DONE && u->ask != NULL) {
-		print_steps(r, stderr);
+		print_steps(r, stderr, count_fitting_steps(u));
 		return u->ask(u);
 	}
 	return status == CTL_DONE && u->trees.n_steps > 0
@@ -84,10 +108,12 @@ static int fail_locked(const struct run *r)
 
 	for (size_t i = 0, n = 0; i < plan->n; i++)
 		if (plan->files[i].is_blocked && n++ < PLAN_LINES_MAX)
-			(void)ctl_error(
-			        plan->ctl, CTL_NO,
-			        "%s is locked by another program, so %s does not write into it",
-			        plan->files[i].key, r->command);
+			(void)ctl_error(plan->ctl, CTL_NO,
+			                "%s is locked by another program, so %s does not %s",
+			                plan->files[i].key, r->command,
+			                (plan->files[i].effects & PLAN_CHANGES_DATABASE) != 0
+			                        ? "change this database"
+			                        : "write into it");
 	return ctl_error(plan->ctl, CTL_NO,
 	                 UNDO_NOTHING_DONE
 	                 ". 'raftctl lock list' shows who has the lock. Stop that program, or try "
@@ -406,18 +432,18 @@ static void print_json(const struct run *r, uint64_t point)
 	ctl_json_print(o);
 }
 
-static void print_steps(const struct run *r, FILE *out)
+static void print_steps(const struct run *r, FILE *out, size_t lines_max)
 {
 	const size_t n = r->u->trees.n_steps;
 	size_t n_lines = 0;
 
 	TREES_EACH_STEP (s, &r->u->trees)
-		if (!s->is_implied && (n_lines++ < PLAN_LINES_MAX || r->is_dry))
+		if (!s->is_implied && n_lines++ < lines_max)
 			text_print(out, "%-8s %s%s%s%s\n", action_of(s),
 			           s->from != NULL ? s->from : "", s->from != NULL ? " -> " : "",
 			           s->key, trees_is_dir(s->name) ? "/" : "");
-	if (n_lines > PLAN_LINES_MAX && !r->is_dry)
-		(void)fprintf(out, "and %zu more\n", n_lines - PLAN_LINES_MAX);
+	if (n_lines > lines_max)
+		(void)fprintf(out, "and %zu more\n", n_lines - lines_max);
 	if (n == 0)
 		(void)fputs("nothing to change\n", out);
 }
@@ -427,7 +453,7 @@ static void print_text(const struct run *r)
 	const size_t n = r->u->trees.n_steps;
 
 	if (r->u->ask == NULL || !isatty(STDOUT_FILENO))
-		print_steps(r, stdout);
+		print_steps(r, stdout, r->is_dry ? SIZE_MAX : PLAN_LINES_MAX);
 	if (n == 0)
 		return;
 	if (r->is_dry)

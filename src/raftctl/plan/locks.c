@@ -2,7 +2,9 @@
  *
  * The command takes shared locks on each file that it overwrites: one as with flock(2), and one on all bytes as with
  * fcntl(2). These conflict with exactly the exclusive locks, and nobody gets such a lock until they are released. They
- * also revoke a lock that stays with a mount, which no list shows. What the caller has locked exclusively is left out. */
+ * also revoke a lock that stays with a mount, which no list shows. What the caller has locked exclusively is left out.
+ *
+ * All files of a changed database are *guarded* in the same way. In WAL mode, the lock on their bytes is exclusive. */
 #include <errno.h>
 #include <unistd.h>
 #include "../keys/pipeline.h"
@@ -46,8 +48,7 @@ static int judge_files(struct plan *plan, struct lock_list *all)
 			const struct fs_lock *l = &of.at[i].lock;
 
 			plan_judge_lock(f, l,
-			                (f->effects & PLAN_OVERWRITES) != 0 &&
-			                        (l->flags & FS_F_LOCK_WAIT) == 0 &&
+			                plan_is_guarded(f) && (l->flags & FS_F_LOCK_WAIT) == 0 &&
 			                        plan->is_own_lock != NULL &&
 			                        plan->is_own_lock(plan->ctl, l));
 		}
@@ -60,8 +61,10 @@ static int judge_files(struct plan *plan, struct lock_list *all)
 int plan_find_locks(struct plan *plan)
 {
 	struct lock_list all = {.ctl = plan->ctl};
-	const int rc = judge_files(plan, &all);
+	int rc = plan_find_databases(plan);
 
+	if (rc == 0 && plan->n > 0)
+		rc = judge_files(plan, &all);
 	lock_list_free(&all);
 	return rc == -EAGAIN ? 0 : rc;
 }
@@ -98,10 +101,12 @@ static const struct fs_lock *find_exclusive(struct file_locks of, uint32_t kind,
 static void lock_around_own(struct pipeline *p, struct plan_file *f, struct file_locks of,
                             uint32_t kind)
 {
+	const uint32_t mode = f->is_in_wal_mode && kind != 0 ? 0 : FS_F_LOCK_SHARED;
+
 	for (uint64_t at = 0; at < END_OF_BYTES;) {
 		const struct fs_lock *own = find_exclusive(of, kind, at);
 		const struct fs_op op = {
-		        FS_OP_LOCK, kind | FS_F_LOCK_SHARED, f->ino,
+		        FS_OP_LOCK, kind | mode, f->ino,
 		        .lock = {at, own != NULL ? own->offset - at : 0, (uint32_t)getpid()}};
 
 		if (own == NULL || own->offset > at)
@@ -114,12 +119,14 @@ int plan_lock(struct plan *plan)
 {
 	struct lock_list all = {.ctl = plan->ctl};
 	struct pipeline p = {.ctl = plan->ctl};
-	int rc = 0;
+	int rc = plan_find_databases(plan);
 
+	if (rc != 0)
+		return rc;
 	for (size_t i = 0, n = 0; i < plan->n && n < GUARDED_FILES_MAX; i++) {
 		struct plan_file *f = &plan->files[i];
 
-		if ((f->effects & PLAN_OVERWRITES) == 0)
+		if (!plan_is_guarded(f))
 			continue;
 		if (n++ == 0 && (rc = judge_files(plan, &all)) != 0)
 			break;
@@ -154,7 +161,7 @@ void plan_unlock(struct plan *plan)
 		struct plan_file *f = &plan->files[plan->n_guarded - 1];
 		struct fs_op op = {FS_OP_UNLOCK, .ino = f->ino};
 
-		if ((f->effects & PLAN_OVERWRITES) == 0)
+		if (!plan_is_guarded(f))
 			continue;
 		(void)pipeline_send(&p, &op, take_answer, f);
 		op.flags = FS_F_LOCK_BYTES;

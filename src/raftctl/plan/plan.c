@@ -71,22 +71,30 @@ static void show_losses(struct plan *plan)
 	end_lines(plan, n);
 }
 
+static const char *explain_lock(const struct plan *plan, const struct plan_file *f)
+{
+	if (f->is_blocked && plan->waits_for_locks && ctl_has_option(plan->ctl, "dry-run"))
+		return "Without --dry-run, this command will refuse to change anything, unless the "
+		       "other program releases its lock";
+	if ((f->effects & PLAN_TAKES_NAME) != 0)
+		return "The lock stays with the old file, so a second program can get one under "
+		       "this name";
+	return "The program that has the lock does not expect other contents";
+}
+
 static int show_locks(struct plan *plan)
 {
+	const bool will_wait = plan->waits_for_locks && !ctl_has_option(plan->ctl, "dry-run");
 	const int rc = plan_find_locks(plan);
 	size_t n = 0;
 
 	for (const struct plan_file *f = plan->files; f < plan->files + plan->n; f++) {
-		if (!f->is_locked && (!f->is_blocked || plan->waits_for_locks))
+		if (!f->is_locked && (!f->is_blocked || will_wait))
 			continue;
 		(void)add_element(&plan->locked, "key", f->key);
 		if (shows_line(plan, &n))
 			(void)ctl_error(plan->ctl, CTL_DONE, "%s is locked. %s", f->key,
-			                (f->effects & PLAN_OVERWRITES) != 0
-			                        ? "The program that has the lock does not expect "
-			                          "other contents"
-			                        : "The lock stays with the old file, so a second "
-			                          "program can get one under this name");
+			                explain_lock(plan, f));
 	}
 	end_lines(plan, n);
 	return rc;
@@ -97,14 +105,14 @@ int plan_show(struct plan *plan)
 	int rc = plan->n > 0 ? plan_find_losses(plan) : 0;
 
 	show_losses(plan);
-	if (rc == 0 && plan->n > 0)
+	if (rc == 0)
 		rc = show_locks(plan);
 	return rc == 0 ? CTL_DONE : ctl_failed(plan->ctl, plan->ctl->args.command->name, rc, false);
 }
 
 /* ---- asking for confirmation ---- */
 
-static bool is_decided(const struct plan *plan)
+bool plan_is_decided(const struct plan *plan)
 {
 	return ctl_has_option(plan->ctl, "yes") || ctl_has_option(plan->ctl, "force") ||
 	       ctl_has_option(plan->ctl, "dry-run");
@@ -112,7 +120,7 @@ static bool is_decided(const struct plan *plan)
 
 bool plan_can_ask(const struct plan *plan)
 {
-	return !is_decided(plan) && isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+	return !plan_is_decided(plan) && isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
 }
 
 int plan_confirm(const struct plan *plan, bool needs_force)
@@ -125,7 +133,7 @@ int plan_confirm(const struct plan *plan, bool needs_force)
 		(void)close(tty);
 	}
 	if (!plan_can_ask(plan))
-		return needs_force && !is_decided(plan)
+		return needs_force && !plan_is_decided(plan)
 		               ? ctl_error(plan->ctl, CTL_NO,
 		                           "nothing was changed. To go on, add --force")
 		               : CTL_DONE;

@@ -21,10 +21,13 @@ enum plan_effect {
 	 * protects that name. */
 	PLAN_TAKES_NAME = 2,
 	PLAN_OVERWRITES = 4, /* other contents are written into the same inode */
+	/* The file belongs to a database of which the command changes some file, maybe another one. */
+	PLAN_CHANGES_DATABASE = 8,
 };
 
 struct plan_file {
-	const struct tree_step *step; /* valid as long as the trees are */
+	/* Valid as long as the trees are. NULL if databases.c has added the file. */
+	const struct tree_step *step;
 	char *key;
 	uint64_t ino, size;
 	unsigned effects;
@@ -35,9 +38,16 @@ struct plan_file {
 	 * the command changes. */
 	bool may_stay;
 	bool is_locked; /* the user gets a warning about a lock */
-	/* The file is overwritten, and another program has an exclusive lock on it. */
+	/* The file is guarded, and another program has an exclusive lock on it. */
 	bool is_blocked;
+	/* The file belongs to a database in WAL mode, so each lock on its bytes counts as exclusive. */
+	bool is_in_wal_mode;
 };
+
+static inline bool plan_is_guarded(const struct plan_file *f)
+{
+	return (f->effects & (PLAN_OVERWRITES | PLAN_CHANGES_DATABASE)) != 0;
+}
 
 /* The existing files that a command will change, and the warnings about them. Initialize it with `ctl`, and zeros
  * elsewhere. */
@@ -52,9 +62,11 @@ struct plan {
 	 * history cannot keep the old contents. So with this flag, the free space is checked even if the files are
 	 * small. */
 	bool needs_no_room;
-	/* The command calls plan_lock(), so plan_show() need not warn about the locks for which it waits. */
+	/* The command calls plan_lock(), or would without --dry-run. */
 	bool waits_for_locks;
-	/* Whether a lock on an overwritten file is held for this command. NULL: none is. */
+	/* If not NULL, the databases that these steps change are guarded as a whole. */
+	const struct trees *database_steps;
+	/* Whether a lock on a guarded file is held for this command. NULL: none is. */
 	bool (*is_own_lock)(struct ctl *ctl, const struct fs_lock *lock);
 
 	struct plan_file *files;
@@ -78,8 +90,9 @@ void plan_warn(struct plan *plan, const char *fmt, ...) __attribute__((format(pr
 void plan_warn_of_removals(struct plan *plan, const char *dir);
 /* Find and print the files whose old contents will be lost, and those that are locked. Returns an exit code. */
 int plan_show(struct plan *plan);
-/* Whether the user should be asked for confirmation: there is a terminal, and the command has none of --yes, --force
- * and --dry-run. */
+/* Whether the command has --yes, --force or --dry-run. */
+bool plan_is_decided(const struct plan *plan);
+/* Whether the user should be asked for confirmation: there is a terminal, and the plan is not decided. */
 bool plan_can_ask(const struct plan *plan);
 /* Decide whether the command may continue, and return an exit code. With --yes, --force or --dry-run, it always may.
  * Otherwise, on a terminal, the user is asked if a warning was printed. Without a terminal, the command may continue
@@ -109,11 +122,17 @@ enum past_mode plan_history_mode(const struct access_table *t, enum past_mode mo
  * Errors: those of ctl_wait(). */
 int plan_find_losses(struct plan *plan);
 
+/* ---- databases.c ---- */
+
+/* Give PLAN_CHANGES_DATABASE to all present files of the databases that plan->database_steps change. Files that the
+ * plan lacks are appended. Errors: those of ctl_wait(). */
+int plan_find_databases(struct plan *plan);
+
 /* ---- locks.c; errors are those of ctl_wait() ---- */
 
 /* Set `is_locked` and `is_blocked` in all files. */
 int plan_find_locks(struct plan *plan);
-/* Try once to keep other programs from getting an exclusive lock on the overwritten files. That lasts until
+/* Try once to keep other programs from getting an exclusive lock on the guarded files. That lasts until
  * plan_unlock(), or until the session ends. -EAGAIN: some files have `is_blocked`, and nothing is locked. */
 int plan_lock(struct plan *plan);
 /* Make `op` fail with -ESTALE if `session`, in which plan_lock() has run, has ended. */

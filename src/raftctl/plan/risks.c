@@ -49,14 +49,14 @@ void plan_take_steps(struct plan *plan, const struct trees *t)
 /* If the name goes to another file, even the caller's own lock no longer protects it. */
 void plan_judge_lock(struct plan_file *f, const struct fs_lock *lock, bool is_own)
 {
-	const bool is_shared = (lock->flags & FS_F_LOCK_SHARED) != 0;
+	const bool is_held_by_other = !is_own && (lock->flags & FS_F_LOCK_WAIT) == 0;
+	const bool is_shared = (lock->flags & FS_F_LOCK_SHARED) != 0 &&
+	                       !(f->is_in_wal_mode && (lock->flags & FS_F_LOCK_BYTES) != 0);
 
-	if ((f->effects & PLAN_TAKES_NAME) != 0) {
+	if (plan_is_guarded(f) && is_held_by_other && !is_shared)
+		f->is_blocked = true;
+	else if (is_held_by_other || (f->effects & PLAN_TAKES_NAME) != 0)
 		f->is_locked = true;
-	} else if (!is_own && (lock->flags & FS_F_LOCK_WAIT) == 0) {
-		f->is_locked |= is_shared;
-		f->is_blocked |= !is_shared;
-	}
 }
 
 /* ---- losses ---- */

@@ -25,3 +25,13 @@ def test_requests_do_not_grow_with_the_commands_in_other_directories(env):
                 subprocess.run(["sh", "-ec", script], cwd=top, check=True, start_new_session=True)
             counts.append({line: count_writes(env, cluster, line) for line in LINES})
         check(all(counts[1][line] <= counts[0][line] + 8 for line in LINES), f"the numbers of writes, before and after: {counts}")
+
+
+def test_requests_do_not_grow_with_the_earlier_commands_of_a_loop(env):
+    with env.cluster(1) as cluster:
+        top, counts = cluster.mount() / ".", []
+        for pairs in 10, 100:
+            script = f"mkdir -p app/{pairs}; cd app/{pairs}; for i in $(seq {pairs}); do echo > $i; rm $i; done"
+            subprocess.run(["sh", "-ec", script], cwd=top, check=True, start_new_session=True)
+            counts.append(count_writes(env, cluster, f"undo app/{pairs} --dry-run"))
+        check(counts[1] <= counts[0] + 8, f"the numbers of writes: {counts}")

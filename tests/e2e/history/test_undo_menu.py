@@ -1,14 +1,16 @@
 """On a terminal, `undo KEY` shows the last commands and its plan, and waits for a key. Scripts are not asked."""
 
+import fcntl
 import os
 import shlex
 import signal
+import struct
 import subprocess
 import termios
 from contextlib import contextmanager
 
 from harness import check, equal, program
-from terminals import Terminal, on_terminal
+from terminals import Terminal
 
 QUESTION = r"\[y/N\] "
 
@@ -18,14 +20,25 @@ def in_new_job(script, directory):
 
 
 @contextmanager
-def undoing(env, cluster):
-    terminal = Terminal(env.dir, "--cluster", cluster.toml, "undo", "app")
+def showing(pattern, terminal):
     try:
-        terminal.expect(QUESTION)
+        terminal.expect(pattern)
         yield terminal
     finally:
         terminal.popen.kill()
         terminal.popen.wait()
+
+
+def undoing(env, cluster):
+    return showing(QUESTION, Terminal(env.dir, "--cluster", cluster.toml, "undo", "app"))
+
+
+def shell(env):
+    return showing("ready>", Terminal(env.dir, "-i", command="sh", env={"PS1": "ready>"}))
+
+
+def undo_line(cluster):
+    return shlex.join([str(program("raftctl")), "--cluster", str(cluster.toml), "undo", "app"])
 
 
 def test_a_person_chooses_the_command_before_that_of_a_running_service(env):
@@ -79,11 +92,44 @@ def test_other_keys_and_signals_change_nothing_and_restore_the_terminal(env):
 def test_only_a_typed_command_asks(env):
     with env.cluster(1) as cluster:
         top = cluster.mount() / "."
-        undo = shlex.join([str(program("raftctl")), "--cluster", str(cluster.toml), "undo", "app"])
+        undo = undo_line(cluster)
         wrapped = f"flock {env.dir}/lock {undo}"
         for line, asks in ((undo, True), (wrapped, True), (f"{undo} --yes", False), (f"{undo} --json", False),
+                           (f"{undo} 2>&1 | cat", True), (f"{undo} 2>/dev/null", True), (f"sh -c '{undo} 2>&1 | cat'", False),
                            (f"sh -c '{undo}; true'", False), (f"sh -c '{wrapped}; true'", False),
                            (f"sh -c 'timeout 60 {undo}; true'", False)):
             in_new_job("mkdir app", top)
-            _, said = on_terminal(cluster, ["setsid", "--ctty", "--wait", "sh", "-i"], f"{line}; exit\ny".encode())
-            equal(("[y/N]" in said, (top / "app").exists()), (asks, False), f"the question and the directory after {said}")
+            with shell(env) as terminal:
+                terminal.type(f"{line}; exit\n")
+                if asks:
+                    terminal.expect(QUESTION)
+                    terminal.type("y")
+                terminal.end()
+            check(not (top / "app").exists(), f"the directory is left after {terminal.said}")
+
+
+def test_a_key_that_was_typed_ahead_confirms_nothing(env):
+    with env.cluster(1) as cluster, shell(env) as terminal:
+        cluster.ctl("set", "app/conf", "1")
+        terminal.type(f"{undo_line(cluster)}; exit\ny\n")
+        terminal.expect(f"(?s)do not count.*{QUESTION}")
+        terminal.type("n")
+        equal(terminal.end(), 1, f"the exit code after {terminal.said}")
+        cluster.ctl("get", "app/conf")
+
+
+def test_the_dialogue_fits_the_screen_and_confirms_no_empty_plan(env):
+    with env.cluster(1) as cluster, shell(env) as terminal:
+        app = cluster.mount() / "app"
+        for script in "mkdir app", f"touch app/{'long' * 12}", "cd app; touch $(seq 40)":
+            in_new_job(script, app.parent)
+        fcntl.ioctl(terminal.master, termios.TIOCSWINSZ, struct.pack("4H", 24, 80, 0, 0))
+        terminal.type(f"{undo_line(cluster)}; {undo_line(cluster)}; exit\n")
+        lines = terminal.expect(f"(?s)The last commands.*{QUESTION}")[0].split("\r\n")
+        check(len(lines) <= 24 and all(len(line) <= 80 for line in lines if "[" in line[:3]), terminal.said)
+        terminal.type("y")
+        terminal.expect(QUESTION)
+        terminal.type("2")
+        terminal.expect("(?s)nothing to change.*q to quit")
+        terminal.type("q")
+        equal(terminal.end(), 0, f"the exit code after {terminal.said}")

@@ -13,10 +13,10 @@ from harness import Failure, program, sanitizer_env, slow, wait_for
 class Terminal:
     """A shell on a terminal, as an interactive user sees it."""
 
-    def __init__(self, directory, *args, env=None):
+    def __init__(self, directory, *args, env=None, command=None):
         self.master, slave = pty.openpty()
         env = {"TERM": "xterm", "HOME": str(directory), "LC_ALL": "C.UTF-8", **(env or {})}
-        self.popen = subprocess.Popen([program("raftctl"), *map(str, args)], stdin=slave, stdout=slave, stderr=slave,
+        self.popen = subprocess.Popen([command or program("raftctl"), *map(str, args)], stdin=slave, stdout=slave, stderr=slave,
                                       start_new_session=True, env=sanitizer_env(directory, env),
                                       preexec_fn=lambda: __import__("fcntl").ioctl(0, __import__("termios").TIOCSCTTY, 0))
         os.close(slave)

@@ -1,0 +1,161 @@
+/* Finds the files that form one SQLite database: NAME, and its *companions* NAME-journal, NAME-wal and NAME-shm. A lock
+ * on one of them protects all.
+ *
+ * In WAL mode, a connection has a shared lock on NAME for as long as it is open. It trusts its cached pages and its
+ * open companions even between transactions, and needs no further lock on NAME to write. So only an exclusive lock
+ * makes a change of such a database safe. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+#include "../keys/pipeline.h"
+#include "plan.h"
+
+/* From "The Database Header" in SQLite's description of its file format. */
+#define MAGIC          "SQLite format 3"
+#define VERSION_OFFSET 19u
+#define VERSION_WAL    2
+#define PAGE_BYTES_MIN 512u
+
+enum { MAIN, JOURNAL, WAL, SHM, N_MEMBERS };
+static const char *const suffixes[N_MEMBERS] = {"", "-journal", "-wal", "-shm"};
+
+/* A name that may be that of a database. */
+struct candidate {
+	char *keys[N_MEMBERS];
+	uint64_t inos[N_MEMBERS]; /* 0: there is no such regular file */
+	bool is_database, is_in_wal_mode;
+};
+
+struct candidates {
+	struct candidate *at;
+	size_t n, cap;
+};
+
+static bool has_whole_pages(const struct tree_file *f)
+{
+	return f != NULL && f->attr.size > 0 && f->attr.size % PAGE_BYTES_MIN == 0;
+}
+
+static void add_candidate(struct candidates *all, const struct tree_step *step, const char *key)
+{
+	struct candidate c = {0};
+	size_t len = strlen(key);
+
+	for (size_t i = JOURNAL; i < N_MEMBERS && !c.is_database; i++) {
+		const size_t n = strlen(suffixes[i]);
+
+		c.is_database = len > n && strcmp(key + len - n, suffixes[i]) == 0;
+		len -= c.is_database ? n : 0;
+	}
+	if (!c.is_database && !has_whole_pages(step->name->file) && !has_whole_pages(step->wanted))
+		return;
+	for (size_t i = 0; i < N_MEMBERS; i++)
+		c.keys[i] = mem_printf("%.*s%s", (int)len, key, suffixes[i]);
+	all->at = mem_grow(all->at, &all->cap, all->n + 1, sizeof(*all->at));
+	all->at[all->n++] = c;
+}
+
+static void list_candidates(const struct trees *t, struct candidates *all)
+{
+	TREES_EACH_STEP (step, t) {
+		if (!S_ISREG(step->name->file->attr.mode) ||
+		    (step->kind == RESTORE_UPDATE && !step->wanted->replaces &&
+		     step->wanted->likeness != TREE_OTHER_CONTENTS))
+			continue;
+		add_candidate(all, step, step->name->key);
+		if (strcmp(step->key, step->name->key) != 0)
+			add_candidate(all, step, step->key);
+	}
+}
+
+static int ignore_absence(int rc)
+{
+	const bool is_absent = rc == -ENOENT || rc == -ESTALE || rc == -ENOTDIR || rc == -ELOOP ||
+	                       rc == -ENAMETOOLONG || rc == -EINVAL || rc == -EACCES;
+
+	return is_absent ? 0 : rc;
+}
+
+static int take_inode(void *ino, struct ctl_call *call)
+{
+	if (call->result.err == 0 && S_ISREG(call->result.attr.mode))
+		*(uint64_t *)ino = call->result.attr.ino;
+	return ignore_absence(call->result.err);
+}
+
+static int take_header(void *candidate, struct ctl_call *call)
+{
+	const uint8_t *header = call->result.data;
+	struct candidate *c = candidate;
+
+	if (call->result.err == 0 && call->result.data_len > VERSION_OFFSET &&
+	    memcmp(header, MAGIC, sizeof(MAGIC)) == 0) {
+		c->is_database = true;
+		c->is_in_wal_mode |= header[VERSION_OFFSET] == VERSION_WAL;
+	}
+	return ignore_absence(call->result.err);
+}
+
+static int read_candidates(struct ctl *ctl, struct candidates *all)
+{
+	struct pipeline p = {.ctl = ctl};
+
+	for (size_t i = 0; i < all->n; i++) {
+		for (size_t k = 0; k < N_MEMBERS; k++) {
+			const struct fs_op op = {FS_OP_RESOLVE,
+			                         .path = fs_str_of(all->at[i].keys[k])};
+
+			if (op.path.len <= FS_PATH_BYTES_MAX)
+				(void)pipeline_send(&p, &op, take_inode, &all->at[i].inos[k]);
+		}
+	}
+	(void)pipeline_drain(&p);
+	for (size_t i = 0; i < all->n; i++) {
+		struct candidate *c = &all->at[i];
+		const struct fs_op op = {FS_OP_READ, .ino = c->inos[MAIN],
+		                         .range.size = VERSION_OFFSET + 1};
+
+		/* An encrypted or damaged database has no header. */
+		c->is_in_wal_mode = c->inos[WAL] != 0 || c->inos[SHM] != 0;
+		c->is_database |= c->is_in_wal_mode || c->inos[JOURNAL] != 0;
+		if (op.ino != 0)
+			(void)pipeline_send(&p, &op, take_header, c);
+	}
+	return pipeline_drain(&p);
+}
+
+static void guard_member(struct plan *plan, const struct candidate *c, size_t member)
+{
+	size_t i = 0;
+
+	while (i < plan->n && plan->files[i].ino != c->inos[member])
+		i++;
+	if (i == plan->n) {
+		plan->files = mem_grow(plan->files, &plan->cap, plan->n + 1, sizeof(*plan->files));
+		plan->files[plan->n++] = (struct plan_file){.key = mem_strdup(c->keys[member]),
+		                                            .ino = c->inos[member]};
+	}
+	plan->files[i].effects |= PLAN_CHANGES_DATABASE;
+	plan->files[i].is_in_wal_mode |= c->is_in_wal_mode;
+}
+
+int plan_find_databases(struct plan *plan)
+{
+	struct candidates all = {0};
+	int rc;
+
+	if (plan->database_steps == NULL)
+		return 0;
+	list_candidates(plan->database_steps, &all);
+	rc = read_candidates(plan->ctl, &all);
+	for (size_t i = 0; i < all.n; i++) {
+		for (size_t k = 0; k < N_MEMBERS; k++) {
+			if (all.at[i].is_database && all.at[i].inos[k] != 0)
+				guard_member(plan, &all.at[i], k);
+			free(all.at[i].keys[k]);
+		}
+	}
+	free(all.at);
+	return rc;
+}

@@ -1,0 +1,56 @@
+"""undo and revert treat an SQLite database and its -journal, -wal and -shm as one thing."""
+
+import os
+import shlex
+import sqlite3
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing
+
+from commands import in_own_job
+from harness import equal
+from make_trees import make_tree
+from questions import says
+
+RUN_SQL = "import sqlite3, sys; db = sqlite3.connect('db'); db.executescript(sys.argv[1]); db.close()"
+WRITE, READ = "begin immediate; insert into t values (2)", "select * from t"
+
+
+def make_database(directory, mode):
+    make_tree(directory, {"conf": ""})
+    for sql in f"pragma journal_mode={mode}; create table t(a)", "insert into t values (1)":
+        in_own_job(shlex.join([sys.executable, "-c", RUN_SQL, sql]), directory)
+    return directory / "db"
+
+
+def test_no_file_of_a_database_in_use_is_written_removed_or_created(env):
+    # The key of the undo: the journal mode, a command before the connection, and what the connection does.
+    cases = {"writing/db": ("wal", "true", WRITE), "idle/db": ("wal", "true", READ), "companions": ("wal", "true", READ),
+             "journal": ("delete", "true", WRITE), "creation": ("delete", "touch db-journal; setsid -w rm db-journal", "begin immediate")}
+    with env.cluster(n=1) as cluster, ExitStack() as stack, ThreadPoolExecutor(len(cases)) as pool:
+        mount, refusals = cluster.mount(), []
+        for key, (mode, command, sql) in cases.items():
+            path = make_database(mount / key.split("/")[0], mode)
+            in_own_job(command, path.parent)
+            stack.enter_context(closing(sqlite3.connect(path))).executescript(sql)
+            says(cluster.ctl("undo", key, "--dry-run"), "will refuse")
+            refusals.append(pool.submit(cluster.ctl, "undo", key, code=1))
+        for refusal in refusals:
+            says(refusal.result(), "does not change this database")
+        stack.close()
+        cluster.ctl("undo", "idle/db")
+        with closing(sqlite3.connect(mount / "idle/db")) as db:
+            equal(db.execute(READ).fetchall(), [], "the rows of a database that was closed")
+
+
+def test_a_reader_gets_a_warning_and_other_files_are_free(env):
+    with env.cluster(n=1) as cluster:
+        path = make_database(cluster.mount() / "app", "delete")
+        with closing(sqlite3.connect(path)) as db:
+            db.executescript(f"begin; {READ}")
+            says(cluster.ctl("undo", "app/db"), "app/db is locked. The program")
+            db.rollback()
+            db.executescript(WRITE)
+            in_own_job("rm conf", path.parent)
+            cluster.ctl("undo", "app/conf")
+        equal(sorted(os.listdir(path.parent)), ["conf", "db"], "the files")
