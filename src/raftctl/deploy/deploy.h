@@ -50,6 +50,8 @@ struct deploy {
 	struct buf excluded; /* the patterns of --exclude, each followed by a NUL */
 	/* For each offset in `excluded`: whether the pattern that begins there has matched a name. */
 	bool has_matched[DEPLOY_EXCLUDED_BYTES_MAX];
+	struct buf
+	        dotted; /* the patterns that were typed with "./" in front, each followed by a NUL */
 	struct reading *readings;
 	size_t n_readings, cap_readings;
 	json_t *unmatched; /* the patterns that have matched nothing */
@@ -99,6 +101,8 @@ int deploy_take_patterns(struct deploy *d);
 /* Whether `text` is a valid path, and uses no syntax that only other programs support, such as **. */
 bool deploy_is_pattern(const char *text);
 int deploy_check_patterns_fit(const struct deploy *d);
+/* Returns a pattern of d->excluded as the user has typed it. */
+const char *deploy_as_typed(const struct deploy *d, const char *pattern);
 /* `path` is relative to the deployed directory. */
 bool deploy_matches(const char *pattern, struct fs_str path, bool is_dir);
 /* Whether a pattern of --exclude matches `key`, which must be below the deployed directory. */

@@ -31,6 +31,16 @@ int deploy_check_patterns_fit(const struct deploy *d)
 	                           DEPLOY_EXCLUDED_BYTES_MAX);
 }
 
+const char *deploy_as_typed(const struct deploy *d, const char *pattern)
+{
+	const char *all = (const char *)d->dotted.data;
+
+	for (size_t at = 0; at < d->dotted.len; at += strlen(all + at) + 1)
+		if (strcmp(all + at + 1, pattern) == 0)
+			return all + at;
+	return pattern;
+}
+
 static int add_pattern(struct deploy *d, const char *given, const char *place)
 {
 	const char *pattern = given + (strncmp(given, "./", 2) == 0);
@@ -41,6 +51,8 @@ static int add_pattern(struct deploy *d, const char *given, const char *place)
 		                 "[a-z]: '%s'",
 		                 place, given);
 	buf_put(&d->excluded, pattern, strlen(pattern) + 1);
+	if (pattern != given)
+		buf_put(&d->dotted, given, strlen(given) + 1);
 	return deploy_check_patterns_fit(d);
 }
 
@@ -164,6 +176,7 @@ static void report_unmatched(struct deploy *d, const char *pattern)
 	buf_put_u8(&shown, '\0');
 	(void)json_array_append_new(d->unmatched, json_string((const char *)shown.data));
 	buf_free(&shown);
+	pattern = deploy_as_typed(d, pattern);
 	if (!text_is_printable(pattern))
 		plan_warn(
 		        &d->x->plan,

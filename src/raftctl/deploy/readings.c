@@ -1,5 +1,5 @@
 /* Patterns of --exclude are relative to the deployed directory. But users also write a local path or a whole key, and a
- * script from Windows adds a CR. Each such meaning is a *reading* of the pattern. If a pattern matches nothing as it is,
+ * script may add a CR or a blank. Each such meaning is a *reading* of the pattern. If a pattern matches nothing as it is,
  * its readings count instead.
  *
  * That is decided in a pass over the names alone, because an excluded file may be unreadable or very large. */
@@ -13,11 +13,17 @@
 #include "../keys/mount_path.h"
 #include "deploy.h"
 
+#define STRAY " \t\r\n"
+
 struct reading {
 	size_t of; /* the offset of the pattern in deploy.excluded */
 	char *text;
-	bool is_sure; /* it counts even if the pattern also matches as it is */
+	bool is_sure;     /* it counts even if the pattern also matches as it is */
+	bool is_for_file; /* it lacks the final slash of the pattern */
 	bool has_matched;
+	/* The pattern matches as it is. If the reading is a path, only a match from the top of the deployed directory
+	 * counts: that the key app/x also matches sub/app/x is an accident. */
+	bool is_overruled;
 };
 
 /* ---- finding the readings of a pattern ---- */
@@ -92,7 +98,8 @@ static void add_reading(struct deploy *d, char *text, bool is_sure)
 	}
 	d->readings =
 	        mem_grow(d->readings, &d->cap_readings, d->n_readings + 1, sizeof(*d->readings));
-	d->readings[d->n_readings++] = (struct reading){d->excluded.len, text, is_sure, false};
+	d->readings[d->n_readings++] =
+	        (struct reading){.of = d->excluded.len, .text = text, .is_sure = is_sure};
 }
 
 /* In the path of a file, a bracket stands for itself. */
@@ -117,7 +124,7 @@ static void add_path(struct deploy *d, const char *path, bool is_sure)
 	add_literal(d, "/", path);
 }
 
-static void add_path_in_mount(struct deploy *d, const char *path)
+static void add_path_in_mount(struct deploy *d, const char *path, bool is_as_given)
 {
 	const size_t top = d->x->root_len;
 	struct mount_path p;
@@ -125,48 +132,103 @@ static void add_path_in_mount(struct deploy *d, const char *path)
 	if (mount_path_begin(&p, d->ctl, path) &&
 	    mount_path_finish(&p, &(struct rfs_err){0}) == 0 &&
 	    access_path_is_below(fs_str_of(p.key), fs_str_of(archive_key(d->x))))
-		add_path(d, p.key + top + (top > 0), path[0] == '/');
+		add_path(d, p.key + top + (top > 0), is_as_given && path[0] == '/');
 	mount_path_end(&p);
 }
 
-bool deploy_add_readings(struct deploy *d, const char *given)
+/* Returns whether `path` is a local path in the source or the target. */
+static bool add_spelling(struct deploy *d, const char *path, bool is_as_given)
 {
-	const size_t len = strlen(given), n_before = d->n_readings;
-	const bool has_cr = len > 1 && given[len - 1] == '\r';
-	char *path = mem_strndup(given, len - has_cr), *resolved = resolve_start(path);
+	const size_t n_before = d->n_readings;
+	char *resolved = resolve_start(path);
 	const char *pattern = path + (strncmp(path, "./", 2) == 0),
-	           *relative = pattern + (pattern[0] == '/');
+	           *relative = pattern + (pattern[0] == '/'), *below_any = part_behind(path, "*");
 	bool is_local;
 
-	add_path(d, part_behind(path, d->x->path), !has_cr && !repeats_own_path(d));
+	add_path(d, part_behind(path, d->x->path), is_as_given && !repeats_own_path(d));
 	add_path(d, part_below_source(d, path), false);
 	add_path(d, part_below_source(d, relative), false);
 	if (resolved != NULL) {
 		add_path(d, part_below_source(d, resolved), false);
-		add_path_in_mount(d, path);
+		add_path_in_mount(d, path, is_as_given);
 	}
 	is_local = d->n_readings > n_before;
 	if (d->source != NULL)
 		add_path(d, part_behind(relative, basename(d->source)), false);
 	add_path(d, part_behind(relative, archive_key(d->x)), false);
+	/* For tar and find, the first star also stands for the source itself. Stars alone choose a depth. */
+	if (below_any != NULL && below_any[strspn(below_any, "*/")] != '\0')
+		add_reading(d, mem_strdup(below_any), false);
 	add_literal(d, "", pattern);
-	if (has_cr)
+	if (!is_as_given)
 		add_reading(d, mem_strdup(pattern), false);
-	free(path);
 	free(resolved);
+	return is_local;
+}
+
+/* Returns `given` without blanks around it, and with "~/" expanded. The caller frees it. */
+static char *tidy_pattern(const char *given)
+{
+	const char *start = given + strspn(given, STRAY), *home = getenv("HOME");
+	int len = (int)strlen(start);
+
+	while (len > 0 && strchr(STRAY, start[len - 1]) != NULL)
+		len--;
+	if (home != NULL && strncmp(start, "~/", 2) == 0)
+		return mem_printf("%s%.*s", home, len - 1, start + 1);
+	return mem_strndup(start, (size_t)len);
+}
+
+bool deploy_add_readings(struct deploy *d, const char *given)
+{
+	char *path = tidy_pattern(given);
+	const size_t len = strlen(path);
+	const bool is_tidy = strcmp(path, given) == 0;
+	bool is_local = len > 0 && add_spelling(d, path, is_tidy);
+
+	if (!is_tidy) /* the blanks may belong to a name */
+		is_local |= add_spelling(d, given, false);
+	if (len > 1 && path[len - 1] == '/') {
+		const size_t first = d->n_readings;
+
+		path[len - 1] = '\0';
+		/* Behind a wildcard, the slash chooses the directories among the matches. */
+		if (strpbrk(basename(path), "*?") == NULL)
+			(void)add_spelling(d, path, false);
+		for (size_t i = first; i < d->n_readings; i++)
+			d->readings[i].is_for_file = true;
+	}
+	free(path);
 	return is_local;
 }
 
 /* ---- the pass over the names; the later stages report what cannot be read ---- */
 
+static size_t count_levels(struct fs_str path)
+{
+	size_t n = 1;
+
+	for (uint32_t i = 1; i + 1 < path.len; i++)
+		n += path.p[i] == '/';
+	return n;
+}
+
 /* Returns whether a pattern excludes `key` as it is. */
 static bool try_name(struct deploy *d, struct fs_str key, bool is_dir)
 {
 	const uint32_t skipped = (uint32_t)d->x->root_len + (d->x->root_len > 0);
+	const struct fs_str path = {key.p + skipped, key.len - skipped};
+	const size_t levels = count_levels(path);
 
-	for (struct reading *r = d->readings; r < d->readings + d->n_readings; r++)
-		r->has_matched |= deploy_matches(
-		        r->text, (struct fs_str){key.p + skipped, key.len - skipped}, is_dir);
+	for (struct reading *r = d->readings; r < d->readings + d->n_readings; r++) {
+		const char *pattern = (const char *)d->excluded.data + r->of;
+
+		r->has_matched |=
+		        !(is_dir && r->is_for_file) && deploy_matches(r->text, path, is_dir);
+		r->is_overruled |=
+		        deploy_matches(pattern, path, is_dir) &&
+		        (r->text[0] != '/' || count_levels(fs_str_of(pattern)) == levels);
+	}
 	return deploy_is_excluded(d, key, is_dir);
 }
 
@@ -247,11 +309,11 @@ static void put_meaning(const struct deploy *d, size_t at, struct buf *chosen)
 
 	for (const struct reading *r = d->readings; r < d->readings + d->n_readings; r++) {
 		if (r->of != at || strcmp(r->text, pattern) == 0 ||
-		    (!r->is_sure && (d->has_matched[at] || !r->has_matched)))
+		    (!r->is_sure && (r->is_overruled || !r->has_matched)))
 			continue;
-		(void)ctl_error(d->ctl, CTL_DONE,
-		                "--exclude %s is taken as %s in the deployed directory", pattern,
-		                r->text);
+		(void)ctl_error(
+		        d->ctl, CTL_DONE, "--exclude %s is %staken as %s in the deployed directory",
+		        deploy_as_typed(d, pattern), d->has_matched[at] ? "also " : "", r->text);
 		buf_put(chosen, r->text, strlen(r->text) + 1);
 	}
 	if (chosen->len == len || d->has_matched[at])
@@ -284,4 +346,5 @@ void deploy_free_readings(struct deploy *d)
 	while (d->n_readings > 0)
 		free(d->readings[--d->n_readings].text);
 	free(d->readings);
+	buf_free(&d->dotted);
 }

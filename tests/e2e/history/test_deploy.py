@@ -207,3 +207,25 @@ def test_an_import_sends_many_files_in_one_entry(env):
         cluster.ctl("export", env.dir / "copy", "app")
         equal(describe(env.dir / "copy"), describe(source), "the exported tree")
         equal((mount / "kept").read_text(), "0", "the other name of a replaced file")
+
+
+def test_a_pattern_with_a_slip_excludes_what_was_meant(env):
+    with env.cluster(n=1) as cluster:
+        def preview(pattern):
+            argv = ["env", f"HOME={env.dir}", program("raftctl"), "--cluster", cluster.toml, "deploy", "conf", "app", "--dry-run"]
+            done = run([*argv, "--names-only", "--exclude", pattern], env.dir, cwd=env.dir)
+            check(b"app/public" in done.stdout, f"{pattern!r}: {text_of(done)}")
+            return done
+
+        def check_excludes(pattern):
+            done = preview(pattern)
+            check(b"secret" not in done.stdout and f"--exclude {pattern} is ".encode() in done.stderr, text_of(done))
+
+        source = make(env.dir / "conf", {"public": "1", "secret": "2"})
+        for pattern in "~/conf/secret", "secret/", "*/secret", "secret ", " ~/conf/secret/ ", "./conf/secret":
+            check_excludes(pattern)
+        for pattern in "*/", "*/*", "./other":
+            check(f"{pattern} matches nothing" in text_of(preview(pattern)), f"{pattern} has got another meaning")
+        (source / "sub/app").mkdir(parents=True)
+        (source / "sub/app/secret").touch()
+        check_excludes("app/secret")
