@@ -13,6 +13,7 @@
  *   archive_import.c      stores in the cluster each file that one of these reads:
  *   archive_from_dir.c      a directory
  *   archive_from_tar.c      a tar file
+ *   archive_file.c        replaces the previous tar file in one step
  *   archive_kind.c        tells directories and tar files apart by their names
  *   archive_preview.c     finds the files that an import will replace
  *   archive_acl.c         converts access control lists to and from those of tar files
@@ -40,6 +41,7 @@ struct copying {
 	const json_t *chosen;
 	struct archive *archive;          /* the open tar file */
 	int write_error;                  /* export: the errno of a failed write to it */
+	struct archive_file *file;        /* export: where it is written; `archive` owns this */
 	json_t *first_names;              /* maps "DEVICE:INODE" to a path: see archive_link() */
 	struct read_ahead *ahead;         /* export */
 	struct buf key;                   /* of the file that is being copied */

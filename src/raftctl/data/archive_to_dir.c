@@ -160,16 +160,33 @@ static int write_to_file(struct copying *x, void *fd, const void *p, size_t n, o
 
 /* ---- the callbacks of struct archive_sink ---- */
 
+/* If the file system allows that, the file gets its name only when it has all its contents. */
 static int create_regular(struct copying *x, struct archive_entry *e, const struct ctl_value *v)
 {
-	int fd = open(name_of(e), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600), status;
+	int fd = access("/proc/self/fd", X_OK) == 0
+	                 ? open(".", O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600)
+	                 : -1;
+	bool has_name = fd < 0;
+	char self[32];
+	int status;
 
+	if (has_name)
+		fd = open(name_of(e), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return cannot_write(x, e);
 	status = archive_each_piece(x, v, true, write_to_file, &fd);
 	if (status == CTL_DONE && ftruncate(fd, (off_t)v->attr.size) != 0)
 		status = cannot_write(x, e);
-	return close(fd) != 0 && status == CTL_DONE ? cannot_write(x, e) : status;
+	if (status == CTL_DONE && !has_name) {
+		(void)snprintf(self, sizeof(self), "/proc/self/fd/%d", fd);
+		has_name = linkat(AT_FDCWD, self, AT_FDCWD, name_of(e), AT_SYMLINK_FOLLOW) == 0;
+		status = has_name ? CTL_DONE : cannot_write(x, e);
+	}
+	if (close(fd) != 0 && status == CTL_DONE)
+		status = cannot_write(x, e);
+	if (status != CTL_DONE && has_name)
+		(void)unlink(name_of(e));
+	return status;
 }
 
 static int add_to_dir(struct copying *x, struct archive_entry *e, const struct ctl_value *v)

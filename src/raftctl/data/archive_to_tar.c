@@ -5,16 +5,16 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 #include <zstd.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../keys/value.h"
+#include "archive_file.h"
 
 /* The output file. raftctl writes it instead of libarchive, which would ignore errors of close(2), and would write no
  * checksum for zstd. */
 struct tar_output {
-	FILE *file;
+	struct archive_file file;
 	ZSTD_CCtx *zstd; /* the compressor; NULL unless the format is zstd */
 	/* Receives the errno of a failed write, which archive_write_close() may not report. */
 	int *error;
@@ -33,12 +33,13 @@ static bool put_output(struct tar_output *out, ZSTD_inBuffer in, ZSTD_EndDirecti
 	size_t left;
 
 	if (out->zstd == NULL)
-		return fwrite(in.src, 1, in.size, out->file) == in.size;
+		return fwrite(in.src, 1, in.size, out->file.stream) == in.size;
 	do {
 		ZSTD_outBuffer packed = {bytes, sizeof(bytes), 0};
 
 		left = ZSTD_compressStream2(out->zstd, &packed, &in, mode);
-		if (ZSTD_isError(left) || fwrite(bytes, 1, packed.pos, out->file) != packed.pos)
+		if (ZSTD_isError(left) ||
+		    fwrite(bytes, 1, packed.pos, out->file.stream) != packed.pos)
 			return false;
 	} while (mode == ZSTD_e_end ? left > 0 : in.pos < in.size);
 	return true;
@@ -50,26 +51,18 @@ static la_ssize_t write_output(struct archive *a, void *out, const void *p, size
 	                                                                  : fail_output(a, out);
 }
 
-static int close_output(struct archive *a, void *output)
+static int close_output(struct archive *a, void *out)
 {
-	struct tar_output *out = output;
-	int rc = put_output(out, (ZSTD_inBuffer){"", 0, 0}, ZSTD_e_end) ? ARCHIVE_OK
-	                                                                : fail_output(a, out);
-
-	if (fclose(out->file) != 0)
-		rc = fail_output(a, out);
-	out->file = NULL;
-	return rc;
+	return put_output(out, (ZSTD_inBuffer){"", 0, 0}, ZSTD_e_end) ? ARCHIVE_OK
+	                                                              : fail_output(a, out);
 }
 
-/* Free the output. The file may still be open, because libarchive does not call close_output() after an error. */
 static int free_output(struct archive *a, void *output)
 {
 	struct tar_output *out = output;
 
 	(void)a;
-	if (out->file != NULL)
-		(void)fclose(out->file);
+	archive_file_drop(&out->file);
 	(void)ZSTD_freeCCtx(out->zstd);
 	free(out);
 	return ARCHIVE_OK;
@@ -78,22 +71,22 @@ static int free_output(struct archive *a, void *output)
 static int open_output(struct copying *x)
 {
 	const int filter = archive_filter_of_path(x->path);
-	struct tar_output out = {.error = &x->write_error};
+	struct tar_output out = {.error = &x->write_error}, *kept;
 
 	if (filter != ARCHIVE_FILTER_ZSTD &&
 	    archive_write_add_filter(x->archive, filter) < ARCHIVE_WARN)
 		return ARCHIVE_FATAL;
-	out.file =
-	        strcmp(x->path, "-") == 0 ? fdopen(dup(STDOUT_FILENO), "w") : fopen(x->path, "we");
-	if (out.file == NULL)
+	errno = -archive_file_open(&out.file, x->path);
+	if (errno != 0)
 		return fail_output(x->archive, &out);
 	if (filter == ARCHIVE_FILTER_ZSTD) {
 		out.zstd = ZSTD_createCCtx();
 		rfs_check(out.zstd != NULL);
 		(void)ZSTD_CCtx_setParameter(out.zstd, ZSTD_c_checksumFlag, 1);
 	}
-	return archive_write_open2(x->archive, mem_dup(&out, sizeof(out)), NULL, write_output,
-	                           close_output, free_output);
+	kept = mem_dup(&out, sizeof(out));
+	x->file = &kept->file;
+	return archive_write_open2(x->archive, kept, NULL, write_output, close_output, free_output);
 }
 
 static int write_header(struct copying *x, struct archive_entry *e)
@@ -158,10 +151,15 @@ static int add_to_tar(struct copying *x, struct archive_entry *e, const struct c
 
 static int close_tar(struct copying *x, struct archive_entry *top)
 {
+	int rc;
+
 	(void)top;
-	return archive_write_close(x->archive) == ARCHIVE_OK && x->write_error == 0
-	               ? CTL_DONE
-	               : archive_failed(x);
+	if (archive_write_close(x->archive) != ARCHIVE_OK || x->write_error != 0)
+		return archive_failed(x);
+	rc = archive_file_finish(x->file);
+	return rc == 0 ? CTL_DONE
+	               : ctl_error(x->ctl, CTL_NO, "%s: cannot be written: %s", x->path,
+	                           rfs_strerror(rc));
 }
 
 const struct archive_sink archive_to_tar = {open_tar, add_to_tar, NULL, close_tar};

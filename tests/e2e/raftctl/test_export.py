@@ -290,3 +290,30 @@ def test_an_export_while_clients_write_has_each_file_in_one_version(env):
             for t in threads:
                 t.join()
         equal(failed, [], "failures of the writers")
+
+
+def test_an_interrupted_export_keeps_the_previous_archive(env):
+    with env.cluster(n=1) as cluster:
+        out = env.dir / "exports"
+        out.mkdir()
+        tar, link = out / "real.tar", out / "link.tar"
+        link.symlink_to(tar.name)
+        cluster.ctl("set", "small", "1")
+        cluster.ctl("export", link)
+        os.chown(tar, 1234, 1234)
+        tar.chmod(0o640)
+        before = tar.read_bytes()
+        cluster.ctl("set", "large", "x" * 100000)
+        for path in link, out / "new.tar", out / "dir":
+            done = run(["prlimit", "--fsize=50000", "--core=0", program("raftctl"), "--cluster", cluster.toml, "export", path], env.dir)
+            check(done.returncode != 0, f"the limit has not stopped the export to {path}")
+        check(tar.read_bytes() == before, "the previous archive has changed")
+        equal({p.name for p in out.rglob("*")} - {"small"}, {"real.tar", "link.tar", "dir"}, "the files afterwards")
+        cluster.ctl("export", link)
+        st = tar.stat()
+        equal((st.st_size > 100000, st.st_uid, stat.S_IMODE(st.st_mode)), (True, 1234, 0o640), "the new archive")
+        os.link(tar, out / "second.tar")
+        cluster.ctl("export", tar)
+        check(tar.samefile(out / "second.tar"), "the hard link is broken")
+        (out / "stdout.tar").symlink_to("/dev/stdout")
+        check(b"x" * 1000 in cluster.ctl("export", out / "stdout.tar").stdout, "the archive is not on standard output")
