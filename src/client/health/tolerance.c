@@ -132,6 +132,12 @@ static bool is_connected(const struct view *v, const struct view_node *n)
 	return v->leader != NULL ? (v->leader->links & n->bit) != 0 : n->runs;
 }
 
+/* Without a leader, a voter that has lost its data shows no other fault. But the others refuse its vote. */
+static bool lacks_data(const struct view *v, const struct view_node *n)
+{
+	return v->leader == NULL && n->answer != NULL && n->answer->last == 0 && v->members->last != 0;
+}
+
 static struct tolerance count_voters(const struct view *v, node_set group)
 {
 	struct tolerance t = {0};
@@ -141,7 +147,7 @@ static struct tolerance count_voters(const struct view *v, node_set group)
 			continue;
 		t.voters++;
 		t.connected += is_connected(v, n);
-		t.working += n->health == NODE_WORKS;
+		t.working += n->health == NODE_WORKS && !lacks_data(v, n);
 		t.full += n->health == NODE_DISK_FULL;
 	}
 	t.has_quorum = v->leader != NULL && t.connected >= majority_of(&t);

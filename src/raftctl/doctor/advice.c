@@ -346,9 +346,14 @@ void advise_rebuild(struct diagnosis *d, const struct node_facts *node)
 		advise_host_command(d, SHELL_LITERAL("raftctl rebuild"),
 		                    "gets a copy from the other nodes");
 	} else if (d->facts->has_services) {
+		const struct wire_member *m =
+		        d->survey != NULL ? survey_member_of(view_members(d->survey), node->at.id)
+		                          : NULL;
+
 		advise_node_stop(d, node);
 		report_explained(d->report, raftd_command(d, node, "--rebuild"),
-		                 "press Ctrl-C when 'raftctl member list' shows it as a voter");
+		                 "press Ctrl-C when 'raftctl member list' shows it as a %s",
+		                 m != NULL && m->learner && !m->promote ? "follower" : "voter");
 		advise_node_start(d, node);
 	} else {
 		advise_node_stop(d, node);

@@ -83,6 +83,8 @@ bool diagnose_split(struct diagnosis *d, const struct node_facts *node);
 
 /* If the node's data is damaged or lost, report that with advice, and return true. */
 bool diagnose_node_data(struct diagnosis *d, const struct node_facts *node);
+/* Report `n` if it is a permanent learner that has lost its data. Returns whether it is. */
+bool diagnose_empty_learner(struct diagnosis *d, const struct survey_node *n);
 /* Whether `node` can be rebuilt from the other nodes, because they have a leader and form a majority without it. */
 bool diagnose_can_rebuild(const struct diagnosis *d, const struct node_facts *node);
 /* Add `raftctl recover` as the last resort to the advice for a lost majority, unless the facts show that a majority may

@@ -324,7 +324,8 @@ void diagnose_ports(struct diagnosis *d)
 		bool is_blocked = does_other_stall(d, to) ||
 		                  (!to->reachable && view_node_runs(d->survey, to->at.id));
 
-		if (is_removed(to) || (!is_explained && diagnose_wrong_address(d, to)))
+		if (is_removed(to) || (!is_explained && (diagnose_wrong_address(d, to) ||
+		                                         diagnose_empty_learner(d, to))))
 			continue;
 		if (!has_data(to) && (is_explained || (!d->has_quorum && !is_blocked)))
 			is_complete = false;

@@ -176,6 +176,39 @@ static bool advise_new_store(struct diagnosis *d, const struct node_facts *node)
 	return true;
 }
 
+/* A new learner has an empty log too. But the leader has no acknowledgement from it, and does not refuse it. */
+static bool has_learner_lost_data(const struct survey *s, const struct survey_node *n)
+{
+	const struct wire_status *st = view_members(s);
+	const struct wire_member *m = survey_member_of(st, n->at.id), *back;
+
+	if (!n->reachable || n->status.last != 0 || m == NULL || !m->learner || m->promote ||
+	    view_health_of(s, m->id) != NODE_CUT_OFF)
+		return false;
+	back = survey_member_of(&n->status, st->node_id);
+	return m->match > 0 || m->is_refused || (back != NULL && back->is_refused);
+}
+
+bool diagnose_empty_learner(struct diagnosis *d, const struct survey_node *n)
+{
+	const struct node_facts *own = facts_own_node(d->facts, n->at.id);
+
+	if (!d->has_quorum || !has_learner_lost_data(d->survey, n))
+		return false;
+	report_add(d->report, FINDING_PROBLEM,
+	           "node %llu is a learner, but has no data, and receives none", ull(n->at.id));
+	if (own != NULL)
+		advise_rebuild(d, own);
+	else if (facts_is_managed(d->facts))
+		advise_doctor_on(d, n);
+	else
+		report_task(d->report,
+		            "on %s, stop the raftd of node %llu, and start it once with --rebuild "
+		            "added",
+		            n->at.host, ull(n->at.id));
+	return true;
+}
+
 bool diagnose_node_data(struct diagnosis *d, const struct node_facts *node)
 {
 	const struct facts *f = d->facts;
