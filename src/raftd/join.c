@@ -10,9 +10,11 @@
 #include "../base/fsdir.h"
 #include "../base/listen.h"
 #include "../base/log.h"
+#include "../client/health/view.h"
 #include "../client/survey.h"
 #include "../client/uv/client_uv.h"
 #include "../datadir/datadir.h"
+#include "../datadir/learner_mark.h"
 #include "../datadir/lock.h"
 #include "../datadir/paths.h"
 
@@ -157,14 +159,10 @@ int join_config(struct config *cfg, const char *endpoint, raft_id id, const char
 
 /* ---- rebuild ---- */
 
-static int ask_cluster(struct asker *a, enum wire_admin_kind kind, raft_id id, const char *address,
-                       bool is_witness)
+static int ask_cluster(struct asker *a, const struct wire_admin *what)
 {
-	struct wire_admin what = {.kind = kind, .member = id, .is_witness = is_witness};
-
-	(void)snprintf(what.address, sizeof(what.address), "%s", address);
 	a->done = false;
-	client_admin(a->client, NULL, &what, ADMIN_MS, on_admin, a);
+	client_admin(a->client, NULL, what, ADMIN_MS, on_admin, a);
 	while (!a->done)
 		(void)uv_run(&a->loop, UV_RUN_ONCE);
 	if (a->code == 0)
@@ -172,13 +170,27 @@ static int ask_cluster(struct asker *a, enum wire_admin_kind kind, raft_id id, c
 	return a->code;
 }
 
+/* The settings from --join are no data. If they cannot be kept, the next start asks for them again. */
+static void keep_cluster_file(const char *old_dir, const char *dir)
+{
+	char from[DATADIR_PATH_MAX], to[DATADIR_PATH_MAX];
+
+	if (datadir_has(old_dir, DATADIR_CLUSTER_FILE) &&
+	    fsdir_make_one(dir, &(struct rfs_err){0}) == 0 &&
+	    link(datadir_path(from, old_dir, DATADIR_CLUSTER_FILE),
+	         datadir_path(to, dir, DATADIR_CLUSTER_FILE)) != 0)
+		log_warn("cannot keep %s: %s", to, rfs_strerror(-errno));
+}
+
 static int rename_damaged_data(const char *dir, struct rfs_err *err)
 {
 	char to[PATH_MAX];
 	int rc = datadir_set_aside(dir, to, err);
 
-	if (rc == 0)
+	if (rc == 0) {
 		log_info("the old data is in %s. Delete it when the node has caught up", to);
+		keep_cluster_file(to, dir);
+	}
 	return rc == -ENOENT ? 0 : rc;
 }
 
@@ -228,16 +240,66 @@ static int check_no_original(struct asker *a, const struct client_opts *opts, ra
 	return 0;
 }
 
+/* Set add->learner, if the node is a member. Returns false if no node with a leader has answered. */
+static bool find_role(struct asker *a, const struct client_opts *opts, uint64_t timeout_ms,
+                      struct wire_admin *add)
+{
+	struct survey *s =
+	        survey_start(a->client, opts->nodes, opts->n_nodes, timeout_ms, ASK_MS, NULL, NULL);
+	const struct wire_status *st;
+	const struct wire_member *m;
+	bool is_known;
+
+	while (s->pending > 0)
+		(void)uv_run(&a->loop, UV_RUN_ONCE);
+	st = view_members(s);
+	is_known = st != NULL && st->leader_id != 0;
+	if (st != NULL && (m = survey_member_of(st, add->member)) != NULL)
+		add->learner = m->learner && !m->promote;
+	survey_end(s);
+	return is_known;
+}
+
+/* Remove the node of `add` from the cluster, and add it again in the same role. */
+static int replace_member(struct asker *a, const struct client_opts *opts, bool is_managed,
+                          struct wire_admin *add, const char *dir, struct rfs_err *err)
+{
+	const raft_id id = add->member;
+	int rc = 0;
+
+	if (is_managed)
+		rc = ask_cluster(a, &(struct wire_admin){.kind = WIRE_ADMIN_EXPECT, .member = id});
+	/* Adding a node that is a member changes nothing, but waits for a leader. */
+	if (rc == 0 && !find_role(a, opts, ASK_MS, add) &&
+	    ((rc = ask_cluster(a, add)) == 0 || rc == -EEXIST)) {
+		(void)find_role(a, opts, ADMIN_MS, add);
+		rc = 0;
+	}
+	if (rc == 0 && learner_mark_set(dir, add->learner, err) != 0)
+		return err->code;
+	if (rc == 0)
+		rc = ask_cluster(a, &(struct wire_admin){.kind = WIRE_ADMIN_REMOVE, .member = id});
+	if (rc == 0 || rc == -ENOENT)
+		rc = ask_cluster(a, add);
+	if (rc != 0)
+		return rfs_err_set(err, rc, "the cluster cannot replace node %llu: %s", ull(id),
+		                   a->text[0] != '\0' ? a->text : rfs_strerror(rc));
+	return learner_mark_set(dir, false, err);
+}
+
 int join_rebuild(const struct config *cfg, const struct config_node *self, const char *dir,
                  struct tls_context *tls, struct rfs_err *err)
 {
 	static struct asker a;
 	const raft_id id = self->id;
-	char address[CONFIG_ENDPOINT_BYTES];
+	struct wire_admin add = {.kind = WIRE_ADMIN_ADD,
+	                         .member = id,
+	                         .learner = learner_mark_exists(dir),
+	                         .is_witness = datadir_has(dir, DATADIR_WITNESS) || self->is_witness};
 	struct client_opts opts = {.tls = tls, .owner = cfg->owner};
 	int rc = datadir_check_unused(dir, err);
 
-	config_format_endpoint(self->host, self->port, address, sizeof(address));
+	config_format_endpoint(self->host, self->port, add.address, sizeof(add.address));
 	if (rc == 0)
 		rc = check_rebuild_address(config_listen_host(self), err);
 	if (rc != 0)
@@ -250,20 +312,9 @@ int join_rebuild(const struct config *cfg, const struct config_node *self, const
 		return rfs_err_set(err, -EINVAL, "cannot rebuild the node: %s lists no other node",
 		                   cfg->path);
 	asker_open(&a, &opts);
-	if (check_no_original(&a, &opts, id, err) != 0) {
-		asker_close(&a);
-		return err->code;
-	}
-	if (cfg->tls.managed[0] != '\0')
-		rc = ask_cluster(&a, WIRE_ADMIN_EXPECT, id, "", false);
+	rc = check_no_original(&a, &opts, id, err);
 	if (rc == 0)
-		rc = ask_cluster(&a, WIRE_ADMIN_REMOVE, id, "", false);
-	if (rc == 0 || rc == -ENOENT)
-		rc = ask_cluster(&a, WIRE_ADMIN_ADD, id, address,
-		                 datadir_has(dir, DATADIR_WITNESS) || self->is_witness);
+		rc = replace_member(&a, &opts, cfg->tls.managed[0] != '\0', &add, dir, err);
 	asker_close(&a);
-	if (rc != 0)
-		return rfs_err_set(err, rc, "the cluster cannot replace node %llu: %s", ull(id),
-		                   a.text[0] != '\0' ? a.text : rfs_strerror(rc));
-	return rename_damaged_data(dir, err);
+	return rc == 0 ? rename_damaged_data(dir, err) : rc;
 }

@@ -12,8 +12,8 @@
 int join_config(struct config *cfg, const char *endpoint, raft_id id, const char *dir,
                 struct rfs_err *err);
 
-/* Replace a node that has lost its data: remove `self` from the cluster, add it again as
- * a learner, and rename `dir` to DIR.damaged-TIME. The node then starts without data and gets it
+/* Replace a node that has lost its data: remove `self` from the cluster, add it again in
+ * its role, and rename `dir` to DIR.damaged-TIME. The node then starts without data and gets it
  * from the others. Errors: -EBUSY (the node runs), RFS_ENOQUORUM, RFS_EUNKNOWN, RFS_EIDENTITY,
  * -EINVAL (there is no other voter), -errno. After an error, the call can be repeated. */
 int join_rebuild(const struct config *cfg, const struct config_node *self, const char *dir,

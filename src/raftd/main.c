@@ -121,8 +121,6 @@ static int check_option_combinations(const struct args *a)
 		return usage_error("--join needs HOST:PORT of a node of the cluster", a->join);
 	if (a->join != NULL && a->only_checks)
 		return usage_error("--join and --check cannot be used together", NULL);
-	if (a->join != NULL && a->rebuild)
-		return usage_error("--join and --rebuild cannot be used together", NULL);
 	if (a->join != NULL && a->listen == NULL && a->advertise == NULL)
 		return usage_error("--join also needs --listen HOST:PORT, the address of this node",
 		                   NULL);
@@ -448,6 +446,7 @@ static int rebuild(const struct config *config, const struct args *a, struct tls
 		(void)snprintf(dir, sizeof(dir), "%s", a->data_dir);
 	else
 		(void)datadir_of_node(dir, sizeof(dir), config->data_directory, a->id);
+	self.is_witness |= a->is_witness;
 	return join_rebuild(config, &self, dir, tls, err);
 }
 

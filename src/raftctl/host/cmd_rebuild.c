@@ -2,6 +2,7 @@
  * A node without its data could vote twice in a term, so it is removed and added again. */
 #include <errno.h>
 #include <inttypes.h>
+#include "../../datadir/learner_mark.h"
 #include "../../datadir/paths.h"
 #include "host_address.h"
 #include "host_cluster.h"
@@ -9,15 +10,18 @@
 #include "host_data.h"
 #include "host_wait.h"
 
-static int check_other_nodes(const struct host *h, struct rfs_err *err)
+static int check_other_nodes(const struct host *h, bool *stays_learner, struct rfs_err *err)
 {
 	struct rfs_err why = {0};
 	struct host_view view;
+	char dir[PATH_MAX];
 
 	if (!host_has_node(h))
 		return rfs_err_set(err, RFS_ECONFIG, "this host has no node to rebuild");
 	if (host_view_node(h, h->id, &view, err) != 0)
 		return err->code;
+	*stays_learner =
+	        view.is_member ? view.stays_learner : learner_mark_exists(host_node_path(h, dir));
 	if (view.is_refused)
 		return rfs_err_set(
 		        err, RFS_EIDENTITY,
@@ -26,6 +30,17 @@ static int check_other_nodes(const struct host *h, struct rfs_err *err)
 		return rfs_err_set(err, why.code, "nothing was changed: %s. Type 'raftctl doctor'",
 		                   why.msg);
 	return 0;
+}
+
+static int set_learner_mark(const struct host *h, bool stays_learner, struct rfs_err *err)
+{
+	char dir[PATH_MAX];
+	int rc = host_begin_node_user(h, err);
+
+	if (rc == 0)
+		rc = learner_mark_set(host_node_path(h, dir), stays_learner, err);
+	host_end_node_user();
+	return rc;
 }
 
 static int remove_stopped_node(const struct host *h, struct rfs_err *err)
@@ -60,12 +75,14 @@ static int move_data_aside(const struct host *h, struct rfs_err *err)
 static int rebuild_node(struct host *h, struct rfs_err *err)
 {
 	struct rfs_err ignored = {0};
+	bool stays_learner = false;
 
 	if (host_open_ready(h, err) != 0 || host_check_unmoved(h, err) != 0 ||
-	    check_other_nodes(h, err) != 0)
+	    check_other_nodes(h, &stays_learner, err) != 0 ||
+	    set_learner_mark(h, stays_learner, err) != 0)
 		return err->code;
 	if (remove_stopped_node(h, err) != 0 || move_data_aside(h, err) != 0 ||
-	    host_admin(h, WIRE_ADMIN_ADD, h->id, err) != 0) {
+	    host_add_node(h, stays_learner, err) != 0 || set_learner_mark(h, false, err) != 0) {
 		(void)host_control(h, RUNNER_START, HOST_NODE,
 		                   &ignored); /* it may still be a voter */
 		return rfs_err_prefix(err, "the rebuild is not finished, so repeat the command");

@@ -133,6 +133,7 @@ static void summarize_members(const struct wire_status *st, raft_id id,
 		if (m->id == id) {
 			view->is_member = true;
 			view->is_voter = !m->learner;
+			view->stays_learner = m->learner && !m->promote;
 		} else if (!m->learner) {
 			view->other_voters++;
 		}
@@ -216,9 +217,10 @@ int host_check_refusal(const struct host *h, refusal_fn *refusal, struct rfs_err
 	return rc;
 }
 
-int host_admin(const struct host *h, enum wire_admin_kind kind, raft_id id, struct rfs_err *err)
+static int change_member(const struct host *h, enum wire_admin_kind kind, raft_id id,
+                         bool stays_learner, struct rfs_err *err)
 {
-	struct wire_admin what = {.kind = kind, .member = id};
+	struct wire_admin what = {.kind = kind, .member = id, .learner = stays_learner};
 	struct ctl *client = host_connect(h, err);
 	char text[WIRE_TEXT_MAX];
 	int rc;
@@ -235,6 +237,16 @@ int host_admin(const struct host *h, enum wire_admin_kind kind, raft_id id, stru
 	return rfs_err_set(err, rc, "cannot %s node %llu: %s",
 	                   kind == WIRE_ADMIN_ADD ? "add" : "remove", (unsigned long long)id,
 	                   text[0] != '\0' ? text : rfs_strerror(rc));
+}
+
+int host_admin(const struct host *h, enum wire_admin_kind kind, raft_id id, struct rfs_err *err)
+{
+	return change_member(h, kind, id, false, err);
+}
+
+int host_add_node(const struct host *h, bool stays_learner, struct rfs_err *err)
+{
+	return change_member(h, WIRE_ADMIN_ADD, h->id, stays_learner, err);
 }
 
 /* ---- the top directory ---- */

@@ -15,8 +15,9 @@ struct host_view {
 	bool is_clone;   /* this host runs the node, but another machine answers with the same id */
 	bool is_member;
 	bool is_voter;
-	bool is_settled; /* no membership change is in progress */
-	bool runs;       /* the node answers, or another node receives its messages */
+	bool stays_learner; /* until `raftctl member promote` */
+	bool is_settled;    /* no membership change is in progress */
+	bool runs;          /* the node answers, or another node receives its messages */
 	struct catch_up progress;
 	uint64_t applied, leader_commit;
 	unsigned other_voters;
@@ -40,6 +41,8 @@ int host_check_refusal(const struct host *h, refusal_fn *refusal, struct rfs_err
 /* Ask the leader to add or remove node `id`, depending on `kind`. Removing a node that is not a member counts as
  * success. */
 int host_admin(const struct host *h, enum wire_admin_kind kind, raft_id id, struct rfs_err *err);
+/* Add this host's node. It becomes a voter when it has caught up, unless it `stays_learner`. */
+int host_add_node(const struct host *h, bool stays_learner, struct rfs_err *err);
 /* If the root directory of the cluster's files still belongs to root, change its owner to the user of this process. */
 int host_take_top_directory(const struct host *h, struct rfs_err *err);
 

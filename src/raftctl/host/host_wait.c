@@ -65,7 +65,7 @@ int host_start(const struct host *h, enum host_program program, struct rfs_err *
 	return 0;
 }
 
-/* Returns 0 when the node has applied what was committed when it became a voter. */
+/* Returns 0 when the node has applied what was committed when it got its final role. */
 static int follow_catching_up(const struct host *h, struct catch_up_display *display,
                               struct host_view *view, struct rfs_err *err)
 {
@@ -74,7 +74,8 @@ static int follow_catching_up(const struct host *h, struct catch_up_display *dis
 	do {
 		if (host_view_node(h, h->id, view, err) != 0)
 			return err->code;
-		if (goal == 0 && view->has_leader && view->is_voter && view->is_settled)
+		if (goal == 0 && view->has_leader && (view->is_voter || view->stays_learner) &&
+		    view->is_settled)
 			goal = view->leader_commit;
 		if (goal != 0 && view->applied >= goal)
 			return 0;
@@ -97,8 +98,9 @@ int host_wait_for_vote(const struct host *h, struct rfs_err *err)
 
 	catch_up_hide(&display);
 	if (rc == 0)
-		host_print_step("node %llu votes; voters in the cluster: %u", ull(h->id),
-		                view.other_voters + 1);
+		host_print_step("node %llu %s; voters in the cluster: %u", ull(h->id),
+		                view.stays_learner ? "has caught up as a learner" : "votes",
+		                view.other_voters + !view.stays_learner);
 	if (rc != RFS_ENOQUORUM)
 		return rc;
 	return rfs_err_set(err, RFS_ENOQUORUM,

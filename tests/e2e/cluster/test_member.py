@@ -100,6 +100,39 @@ def test_a_learner_becomes_a_voter_only_when_it_is_promoted(env):
         check("a voter already" in text_of(cluster.ctl("member", "promote", "4")), "output of a second promote")
 
 
+def test_a_learner_that_has_lost_its_data_is_rebuilt_as_a_learner(env):
+    with env.cluster(n=1) as cluster:
+        def restart_empty(*more):
+            cluster.kill(2)
+            shutil.rmtree(cluster.data(2))
+            cluster.nodes[2] = Proc("raftd 2", [*argv, *more], cluster.log(2))
+
+        def rebuild():
+            restart_empty("--rebuild")
+            wait_for(lambda: facts_of(cluster, 2).get("applied", 0) >= cluster.last(), 20, "the learner to catch up")
+            check("becomes a voter" not in cluster.log(2).read_text(), "the learner will be promoted")
+            equal(cluster.members()[2][0], "learner", "the kind of the rebuilt node")
+
+        add(cluster, 2, "--learner", "--wait")
+        argv = [program("raftd"), "--join", cluster.address(1), "--id", 2, "--listen", cluster.address(2), "--data-dir", cluster.data(2)]
+        wait_for(lambda: "node 2 has caught up" in cluster.log(1).read_text(), 20, "the leader to know the learner")
+        cluster.ctl("member", "add", "3", "127.0.0.1:1", "--learner")  # this change records the learner's incarnation
+        cluster.ctl("member", "remove", "3")
+        restart_empty()
+        wait_for(lambda: "with --rebuild" in text_of(cluster.ctl("doctor", code=None)), 20, "doctor to advise a rebuild")
+        rebuild()
+        # what a rebuild leaves if it is interrupted after the removal
+        mark = cluster.data(2).with_suffix(".learner")
+        mark.touch()
+        cluster.ctl("member", "remove", "2")
+        rebuild()
+        check(not mark.exists(), "the mark outlives the rebuild")
+        cluster.ctl("member", "promote", "2")
+        restart_empty()
+        wait_for(lambda: facts_of(cluster, 2) and facts_of(cluster, 1).get("role") != "leader", 20, "the leader to step down")
+        check("1 of 2 voters works" in text_of(cluster.ctl("status", code=None)), "a voter without data counts as working")
+
+
 def start_with_slow_elections(cluster):
     """Returns the leader."""
     cluster.toml.write_text(cluster.toml.read_text().replace("min = 150, max = 300", "min = 3000, max = 4000"))
