@@ -8,6 +8,7 @@
 #include "../../roster/callers.h"
 #include "../../store/access.h"
 
+#define GRACE_S 300 /* for a join or a rebuild whose deadline cannot be right */
 #define RETRY_MS         1000u /* pause before a failed proposal is repeated */
 #define CHECK_MS         1000u /* interval of the check for expired hosts and authorities */
 #define NO_KEY_MS        3000u /* how long a leader waits for the authority's key */
@@ -183,6 +184,9 @@ static void follow_member(const struct registrar *rg, struct roster *next, struc
 	const struct raft_member *m = raft_conf_member(conf, h->node_id);
 	bool expected = h->expected_until_s > core_date_s(rg->core);
 
+	/* After a leader with a wrong date, a removed node could otherwise keep its certificate for years. */
+	if (h->expected_until_s > core_date_s(rg->core) + 2 * (int64_t)ROSTER_JOIN_S)
+		h->expected_until_s = core_date_s(rg->core) + GRACE_S;
 	if (!raft_conf_is_member(conf, h->node_id)) {
 		if (expected)
 			h->expected_after = 0;
