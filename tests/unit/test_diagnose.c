@@ -795,6 +795,23 @@ START_TEST(test_the_advice_to_leave_says_what_happens_to_the_data)
 }
 END_TEST
 
+START_TEST(test_a_step_on_this_host_changes_the_examined_cluster)
+{
+	struct report aimed = {.cluster_options = "--cluster test.toml"};
+	struct buf shown = {0};
+
+	report_add(&aimed, FINDING_PROBLEM, "two nodes are lost");
+	report_step(&aimed, SHELL_LITERAL("raftctl member remove 2"));
+	report_explained(&aimed, SHELL_LITERAL("raftctl member remove 3"), "on another host");
+	report_put_text(&aimed, &shown);
+	buf_put_u8(&shown, 0);
+	ck_assert_ptr_nonnull(strstr((char *)shown.data, "remove 2 --cluster test.toml\n"));
+	ck_assert_ptr_nonnull(strstr((char *)shown.data, "remove 3\n"));
+	buf_free(&shown);
+	report_clear(&aimed);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *suite = suite_create("diagnose");
@@ -840,6 +857,7 @@ int main(void)
 	tcase_add_test(tc, test_only_a_leader_before_version_0_3_sends_no_copy);
 	tcase_add_test(tc, test_no_state_of_three_nodes_gets_harmful_advice);
 	tcase_add_test(tc, test_the_advice_to_leave_says_what_happens_to_the_data);
+	tcase_add_test(tc, test_a_step_on_this_host_changes_the_examined_cluster);
 	suite_add_tcase(suite, tc);
 	srunner_run_all(runner, CK_ENV);
 	failed = srunner_ntests_failed(runner);

@@ -23,7 +23,8 @@ static struct shell_line own_command(const struct ctl_args *args)
 static int print_diagnosis(const struct ctl *ctl, const struct facts *f)
 {
 	const struct shell_line again = own_command(&ctl->args);
-	struct report report = {.own_command = again.text};
+	const struct shell_line options = ctl_on_same_cluster(ctl, (struct shell_line){0});
+	struct report report = {.own_command = again.text, .cluster_options = options.text};
 	struct buf text = {0};
 	int status;
 

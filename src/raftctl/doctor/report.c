@@ -80,16 +80,44 @@ static json_t *format_script_line(const char *command, const char *explanation)
 	                    explanation);
 }
 
+static bool changes_cluster(const char *command)
+{
+	static const char *const names[] = {" member remove ", " quota set ",    " history set ",
+	                                    " cert revoke ",   " access grant ", " group add "};
+
+	for (size_t i = 0;
+	     text_has_prefix(command, "raftctl") && i < sizeof(names) / sizeof(names[0]); i++)
+		if (text_has_prefix(command + strlen("raftctl"), names[i]))
+			return true;
+	return false;
+}
+
+/* Returns `command` with the options that keep it from acting on another cluster than the examined one. */
+static struct shell_line aim_command(const struct report *r, const char *command)
+{
+	const bool is_own = r->own_command != NULL && strcmp(command, "raftctl doctor") == 0;
+	struct shell_line aimed = shell_line_of_syntax(is_own ? r->own_command : command);
+
+	if (r->cluster_options != NULL && r->cluster_options[0] != '\0' &&
+	    changes_cluster(command)) {
+		SHELL_ADD_SYNTAX(&aimed, " ");
+		shell_line_add_syntax(&aimed, r->cluster_options);
+	}
+	return aimed;
+}
+
 /* Takes `explanation`. Either it or `command` may be NULL. */
 static void add_step(struct report *r, const char *command, json_t *explanation)
 {
 	json_t *finding = json_array_get(r->findings, json_array_size(r->findings) - 1);
 	json_t *steps = json_object_get(finding, "steps");
+	struct shell_line aimed;
 	json_t *line;
 
-	if (r->own_command != NULL && command != NULL && strcmp(command, "raftctl doctor") == 0 &&
-	    !is_for_other_host(json_string_value(explanation)))
-		command = r->own_command;
+	if (command != NULL && !is_for_other_host(json_string_value(explanation))) {
+		aimed = aim_command(r, command);
+		command = aimed.text;
+	}
 	line = format_script_line(command, json_string_value(explanation));
 	if (json_array_size(steps) == 0) {
 		/* The first step also becomes the JSON field "next". Scripts may run it unconditionally, so it must not
@@ -231,5 +259,5 @@ void report_clear(struct report *r)
 	json_decref(r->findings);
 	json_decref(r->condition);
 	json_decref(r->awkward);
-	*r = (struct report){.own_command = r->own_command};
+	*r = (struct report){.own_command = r->own_command, .cluster_options = r->cluster_options};
 }

@@ -21,6 +21,8 @@ struct report {
 	/* The command that examines the same host and cluster again, or NULL. It replaces a plain "raftctl doctor" in
 	 * each step that is not for another host. Borrowed; report_clear() keeps it. */
 	const char *own_command;
+	/* The options that choose the same cluster, or NULL. They are added to such steps that change it. Borrowed too. */
+	const char *cluster_options;
 	/* The "only if" condition that applies to the next steps, or NULL. report_only_if() sets it. */
 	json_t *condition;
 };
