@@ -18,12 +18,8 @@
 struct reading {
 	size_t of; /* the offset of the pattern in deploy.excluded */
 	char *text;
-	bool is_sure;     /* it counts even if the pattern also matches as it is */
-	bool is_for_file; /* it lacks the final slash of the pattern */
+	bool is_sure; /* it counts even if the pattern also matches as it is */
 	bool has_matched;
-	/* The pattern matches as it is. If the reading is a path, only a match from the top of the deployed directory
-	 * counts: that the key app/x also matches sub/app/x is an accident. */
-	bool is_overruled;
 };
 
 /* ---- finding the readings of a pattern ---- */
@@ -142,7 +138,7 @@ static bool add_spelling(struct deploy *d, const char *path, bool is_as_given)
 	const size_t n_before = d->n_readings;
 	char *resolved = resolve_start(path);
 	const char *pattern = path + (strncmp(path, "./", 2) == 0),
-	           *relative = pattern + (pattern[0] == '/'), *below_any = part_behind(path, "*");
+	           *relative = pattern + (pattern[0] == '/');
 	bool is_local;
 
 	add_path(d, part_behind(path, d->x->path), is_as_given && !repeats_own_path(d));
@@ -156,9 +152,6 @@ static bool add_spelling(struct deploy *d, const char *path, bool is_as_given)
 	if (d->source != NULL)
 		add_path(d, part_behind(relative, basename(d->source)), false);
 	add_path(d, part_behind(relative, archive_key(d->x)), false);
-	/* For tar and find, the first star also stands for the source itself. Stars alone choose a depth. */
-	if (below_any != NULL && below_any[strspn(below_any, "*/")] != '\0')
-		add_reading(d, mem_strdup(below_any), false);
 	add_literal(d, "", pattern);
 	if (!is_as_given)
 		add_reading(d, mem_strdup(pattern), false);
@@ -188,47 +181,20 @@ bool deploy_add_readings(struct deploy *d, const char *given)
 
 	if (!is_tidy) /* the blanks may belong to a name */
 		is_local |= add_spelling(d, given, false);
-	if (len > 1 && path[len - 1] == '/') {
-		const size_t first = d->n_readings;
-
-		path[len - 1] = '\0';
-		/* Behind a wildcard, the slash chooses the directories among the matches. */
-		if (strpbrk(basename(path), "*?") == NULL)
-			(void)add_spelling(d, path, false);
-		for (size_t i = first; i < d->n_readings; i++)
-			d->readings[i].is_for_file = true;
-	}
 	free(path);
 	return is_local;
 }
 
 /* ---- the pass over the names; the later stages report what cannot be read ---- */
 
-static size_t count_levels(struct fs_str path)
-{
-	size_t n = 1;
-
-	for (uint32_t i = 1; i + 1 < path.len; i++)
-		n += path.p[i] == '/';
-	return n;
-}
-
 /* Returns whether a pattern excludes `key` as it is. */
 static bool try_name(struct deploy *d, struct fs_str key, bool is_dir)
 {
 	const uint32_t skipped = (uint32_t)d->x->root_len + (d->x->root_len > 0);
 	const struct fs_str path = {key.p + skipped, key.len - skipped};
-	const size_t levels = count_levels(path);
 
-	for (struct reading *r = d->readings; r < d->readings + d->n_readings; r++) {
-		const char *pattern = (const char *)d->excluded.data + r->of;
-
-		r->has_matched |=
-		        !(is_dir && r->is_for_file) && deploy_matches(r->text, path, is_dir);
-		r->is_overruled |=
-		        deploy_matches(pattern, path, is_dir) &&
-		        (r->text[0] != '/' || count_levels(fs_str_of(pattern)) == levels);
-	}
+	for (struct reading *r = d->readings; r < d->readings + d->n_readings; r++)
+		r->has_matched |= deploy_matches(r->text, path, is_dir);
 	return deploy_is_excluded(d, key, is_dir);
 }
 
@@ -309,7 +275,7 @@ static void put_meaning(const struct deploy *d, size_t at, struct buf *chosen)
 
 	for (const struct reading *r = d->readings; r < d->readings + d->n_readings; r++) {
 		if (r->of != at || strcmp(r->text, pattern) == 0 ||
-		    (!r->is_sure && (r->is_overruled || !r->has_matched)))
+		    (!r->is_sure && (d->has_matched[at] || !r->has_matched)))
 			continue;
 		(void)ctl_error(
 		        d->ctl, CTL_DONE, "--exclude %s is %staken as %s in the deployed directory",

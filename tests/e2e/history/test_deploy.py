@@ -221,11 +221,8 @@ def test_a_pattern_with_a_slip_excludes_what_was_meant(env):
             done = preview(pattern)
             check(b"secret" not in done.stdout and f"--exclude {pattern} is ".encode() in done.stderr, text_of(done))
 
-        source = make(env.dir / "conf", {"public": "1", "secret": "2"})
-        for pattern in "~/conf/secret", "secret/", "*/secret", "secret ", " ~/conf/secret/ ", "./conf/secret":
+        make(env.dir / "conf", {"public": "1", "secret": "2"})
+        for pattern in "~/conf/secret", "secret ", " ~/conf/secret ", "./conf/secret":
             check_excludes(pattern)
-        for pattern in "*/", "*/*", "./other":
+        for pattern in "secret/", "*/secret", "*/", "*/*", "./other":
             check(f"{pattern} matches nothing" in text_of(preview(pattern)), f"{pattern} has got another meaning")
-        (source / "sub/app").mkdir(parents=True)
-        (source / "sub/app/secret").touch()
-        check_excludes("app/secret")
