@@ -797,7 +797,7 @@ END_TEST
 
 START_TEST(test_a_step_on_this_host_changes_the_examined_cluster)
 {
-	struct report aimed = {.cluster_options = "--cluster test.toml"};
+	struct report aimed = {.check = "cluster", .cluster_options = "--cluster test.toml"};
 	struct buf shown = {0};
 
 	report_add(&aimed, FINDING_PROBLEM, "two nodes are lost");

@@ -8,7 +8,7 @@
 #include "../../roster/callers.h"
 #include "../../store/access.h"
 
-#define GRACE_S 300 /* for a join or a rebuild whose deadline cannot be right */
+#define GRACE_S          300   /* for a join or a rebuild whose deadline cannot be right */
 #define RETRY_MS         1000u /* pause before a failed proposal is repeated */
 #define CHECK_MS         1000u /* interval of the check for expired hosts and authorities */
 #define NO_KEY_MS        3000u /* how long a leader waits for the authority's key */
