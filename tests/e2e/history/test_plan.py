@@ -272,10 +272,15 @@ def test_damaged_and_unfinished_tar_files_fail(env):
                          bz2.compress(whole) + b"BZh", bz2.compress(whole) + gzip.compress(whole)):
                 cluster.ctl(command, "-", "bad", data=data, code=1)
                 cluster.ctl("get", "bad/a", code=1)
-        done = subprocess.run(["strace", "-f", "-o", os.devnull, "-P", env.dir / "x.tar", "-e", "inject=close:error=EDQUOT",
-                               program("raftctl"), "--cluster", cluster.toml, "export", env.dir / "x.tar", "app"],
-                              capture_output=True, timeout=slow(30))
-        check(done.returncode == 1 and b"quota" in done.stderr.lower(), f"export with a failed close: {done}")
+        (env.dir / "x.tar").touch()
+        os.link(env.dir / "x.tar", env.dir / "link.tar")  # so x.tar is written in place
+        for name, fault in (("x.tar", ["-P", env.dir / "x.tar", "-e", "inject=close:error=EDQUOT"]),
+                            ("new.tar", ["-e", "inject=fsync,fdatasync:error=EDQUOT"])):
+            done = subprocess.run(["strace", "-f", "-o", os.devnull, *fault,
+                                   program("raftctl"), "--cluster", cluster.toml, "export", env.dir / name, "app"],
+                                  capture_output=True, timeout=slow(30))
+            check(done.returncode == 1 and b"quota" in done.stderr.lower(), f"export with a late error: {done}")
+        check(not (env.dir / "new.tar").exists(), "the failed export has left a file")
 
 
 def test_deploy_reads_a_pipe_without_a_temporary_file(env):
