@@ -31,8 +31,10 @@
 
 static struct shell_line undo_line(const struct undo_request *r, uint64_t number, bool is_job)
 {
-	return ctl_on_same_cluster(r->u.ctl, SHELL_LINE("raftctl", "undo", is_job ? "--job" : NULL,
-	                                                shell_number(number).text));
+	return ctl_on_same_cluster(
+	        r->u.ctl,
+	        SHELL_LINE("raftctl", "undo", is_job ? "--job" : NULL, shell_number(number).text,
+	                   ctl_has_option(r->u.ctl, "dry-run") ? "--dry-run" : NULL));
 }
 
 struct plain_who {

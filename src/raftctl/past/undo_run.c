@@ -105,15 +105,21 @@ static int confirm(const struct run *r)
 static int fail_locked(const struct run *r)
 {
 	const struct plan *plan = &r->u->plan;
+	size_t n = 0;
 
-	for (size_t i = 0, n = 0; i < plan->n; i++)
-		if (plan->files[i].is_blocked && n++ < PLAN_LINES_MAX)
+	for (size_t i = 0; i < plan->n; i++)
+		if (plan->files[i].is_unmerged_log)
+			(void)ctl_error(plan->ctl, CTL_NO, "%s " PLAN_UNMERGED_LOG,
+			                plan->files[i].key);
+		else if (plan->files[i].is_blocked && n++ < PLAN_LINES_MAX)
 			(void)ctl_error(plan->ctl, CTL_NO,
 			                "%s is locked by another program, so %s does not %s",
 			                plan->files[i].key, r->command,
 			                (plan->files[i].effects & PLAN_CHANGES_DATABASE) != 0
 			                        ? "change this database"
 			                        : "write into it");
+	if (n == 0)
+		return ctl_error(plan->ctl, CTL_NO, UNDO_NOTHING_DONE ". --force ignores that");
 	return ctl_error(plan->ctl, CTL_NO,
 	                 UNDO_NOTHING_DONE
 	                 ". 'raftctl lock list' shows who has the lock. Stop that program, or try "

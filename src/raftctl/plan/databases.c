@@ -23,7 +23,10 @@ static const char *const suffixes[N_MEMBERS] = {"", "-journal", "-wal", "-shm"};
 /* A name that may be that of a database. */
 struct candidate {
 	char *keys[N_MEMBERS];
-	uint64_t inos[N_MEMBERS]; /* 0: there is no such regular file */
+	struct member {
+		uint64_t ino; /* 0: there is no such regular file */
+		uint64_t size;
+	} files[N_MEMBERS];
 	bool is_database, is_in_wal_mode;
 };
 
@@ -77,10 +80,11 @@ static int ignore_absence(int rc)
 	return is_absent ? 0 : rc;
 }
 
-static int take_inode(void *ino, struct ctl_call *call)
+static int take_inode(void *member, struct ctl_call *call)
 {
 	if (call->result.err == 0 && S_ISREG(call->result.attr.mode))
-		*(uint64_t *)ino = call->result.attr.ino;
+		*(struct member *)member =
+		        (struct member){call->result.attr.ino, call->result.attr.size};
 	return ignore_absence(call->result.err);
 }
 
@@ -107,37 +111,50 @@ static int read_candidates(struct ctl *ctl, struct candidates *all)
 			                         .path = fs_str_of(all->at[i].keys[k])};
 
 			if (op.path.len <= FS_PATH_BYTES_MAX)
-				(void)pipeline_send(&p, &op, take_inode, &all->at[i].inos[k]);
+				(void)pipeline_send(&p, &op, take_inode, &all->at[i].files[k]);
 		}
 	}
 	(void)pipeline_drain(&p);
 	for (size_t i = 0; i < all->n; i++) {
 		struct candidate *c = &all->at[i];
-		const struct fs_op op = {FS_OP_READ, .ino = c->inos[MAIN],
+		const struct fs_op op = {FS_OP_READ, .ino = c->files[MAIN].ino,
 		                         .range.size = VERSION_OFFSET + 1};
 
 		/* An encrypted or damaged database has no header. */
-		c->is_in_wal_mode = c->inos[WAL] != 0 || c->inos[SHM] != 0;
-		c->is_database |= c->is_in_wal_mode || c->inos[JOURNAL] != 0;
+		c->is_in_wal_mode = c->files[WAL].ino != 0 || c->files[SHM].ino != 0;
+		c->is_database |= c->is_in_wal_mode || c->files[JOURNAL].ino != 0;
+		c->is_database &= c->files[MAIN].size % PAGE_BYTES_MIN == 0;
 		if (op.ino != 0)
 			(void)pipeline_send(&p, &op, take_header, c);
 	}
 	return pipeline_drain(&p);
 }
 
+static bool ends_contents(const struct plan *plan, uint64_t ino)
+{
+	for (size_t i = 0; i < plan->n; i++)
+		if (plan->files[i].ino == ino && (plan->files[i].effects & PLAN_ENDS_CONTENTS) != 0)
+			return true;
+	return false;
+}
+
 static void guard_member(struct plan *plan, const struct candidate *c, size_t member)
 {
 	size_t i = 0;
 
-	while (i < plan->n && plan->files[i].ino != c->inos[member])
+	while (i < plan->n && plan->files[i].ino != c->files[member].ino)
 		i++;
 	if (i == plan->n) {
 		plan->files = mem_grow(plan->files, &plan->cap, plan->n + 1, sizeof(*plan->files));
 		plan->files[plan->n++] = (struct plan_file){.key = mem_strdup(c->keys[member]),
-		                                            .ino = c->inos[member]};
+		                                            .ino = c->files[member].ino};
 	}
 	plan->files[i].effects |= PLAN_CHANGES_DATABASE;
 	plan->files[i].is_in_wal_mode |= c->is_in_wal_mode;
+	if (member == WAL)
+		plan->files[i].is_unmerged_log = c->files[WAL].size > 0 &&
+		                                 !ends_contents(plan, c->files[WAL].ino) &&
+		                                 ends_contents(plan, c->files[MAIN].ino);
 }
 
 int plan_find_databases(struct plan *plan)
@@ -148,10 +165,12 @@ int plan_find_databases(struct plan *plan)
 	if (plan->database_steps == NULL)
 		return 0;
 	list_candidates(plan->database_steps, &all);
+	for (size_t i = 0; i < plan->n; i++)
+		plan->files[i].is_unmerged_log = false;
 	rc = read_candidates(plan->ctl, &all);
 	for (size_t i = 0; i < all.n; i++) {
 		for (size_t k = 0; k < N_MEMBERS; k++) {
-			if (all.at[i].is_database && all.at[i].inos[k] != 0)
+			if (all.at[i].is_database && all.at[i].files[k].ino != 0)
 				guard_member(plan, &all.at[i], k);
 			free(all.at[i].keys[k]);
 		}

@@ -43,7 +43,8 @@ static int judge_files(struct plan *plan, struct lock_list *all)
 	for (struct plan_file *f = plan->files; f < plan->files + plan->n; f++) {
 		const struct file_locks of = find_locks_of(all, f->ino);
 
-		f->is_locked = f->is_blocked = false;
+		f->is_locked = false;
+		f->is_blocked = f->is_unmerged_log;
 		for (size_t i = 0; i < of.n; i++) {
 			const struct fs_lock *l = &of.at[i].lock;
 

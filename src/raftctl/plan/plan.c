@@ -91,6 +91,10 @@ static int show_locks(struct plan *plan)
 	for (const struct plan_file *f = plan->files; f < plan->files + plan->n; f++) {
 		if (!f->is_locked && (!f->is_blocked || will_wait))
 			continue;
+		if (f->is_unmerged_log) {
+			(void)ctl_error(plan->ctl, CTL_DONE, "%s " PLAN_UNMERGED_LOG, f->key);
+			continue;
+		}
 		(void)add_element(&plan->locked, "key", f->key);
 		if (shows_line(plan, &n))
 			(void)ctl_error(plan->ctl, CTL_DONE, "%s is locked. %s", f->key,

@@ -13,6 +13,9 @@
 #include "trees.h"
 
 #define PLAN_LINES_MAX 20u /* the most lines of a printed list, except with --dry-run */
+#define PLAN_UNMERGED_LOG                                                                          \
+	"has transactions that would damage the restored database. To merge them, stop its "       \
+	"programs, and open and close it once"
 
 /* What the command will do to an existing file. The values are bits that can be combined. */
 enum plan_effect {
@@ -42,6 +45,8 @@ struct plan_file {
 	bool is_blocked;
 	/* The file belongs to a database in WAL mode, so each lock on its bytes counts as exclusive. */
 	bool is_in_wal_mode;
+	/* This is a -wal file with transactions, which SQLite would apply to the changed database. It blocks as a lock does. */
+	bool is_unmerged_log;
 };
 
 static inline bool plan_is_guarded(const struct plan_file *f)

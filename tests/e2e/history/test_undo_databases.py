@@ -1,5 +1,6 @@
 """undo and revert treat an SQLite database and its -journal, -wal and -shm as one thing."""
 
+import fcntl
 import os
 import shlex
 import sqlite3
@@ -54,3 +55,25 @@ def test_a_reader_gets_a_warning_and_other_files_are_free(env):
             in_own_job("rm conf", path.parent)
             cluster.ctl("undo", "app/conf")
         equal(sorted(os.listdir(path.parent)), ["conf", "db"], "the files")
+
+
+def test_the_log_of_a_killed_program_protects_its_database(env):
+    with env.cluster(n=1) as cluster:
+        path = make_database(cluster.mount() / "app", "wal")
+        crash = RUN_SQL.replace("db.close()", "import os; os._exit(0)")
+        in_own_job(shlex.join([sys.executable, "-c", crash, "insert into t values (2)"]), path.parent)
+        says(cluster.ctl("undo", "app/db", code=1), "app/db-wal has transactions")
+        with closing(sqlite3.connect(path)) as db:
+            equal(db.execute(READ).fetchall(), [(1,), (2,)], "the rows")
+        cluster.ctl("undo", "app/db")
+
+
+def test_a_text_file_is_no_database_whatever_its_name(env):
+    with env.cluster(n=1) as cluster:
+        mount = cluster.mount()
+        for text in "old", "new":
+            in_own_job(f"echo {text} | tee x x-wal", mount / ".")
+        with open(mount / "x") as held:
+            fcntl.flock(held, fcntl.LOCK_EX)
+            cluster.ctl("undo", "x-wal")
+        equal((mount / "x-wal").read_text(), "old\n", "the restored file")
