@@ -11,6 +11,7 @@ import threading
 import urllib.request
 from pathlib import Path
 
+from backup_tools import unfinished_files
 from harness import Cluster, Proc, check, cluster_toml, equal, free_ports, limit, program, run, sanitizer_env, text_of, wait_for
 from make_trees import fill
 from trees import tree
@@ -118,7 +119,7 @@ def test_a_backup_starts_again_with_another_node_when_its_node_dies(env):
         with Writers(mount.path):
             made = Proc("backup", [program("raftctl"), "--cluster", cluster.toml, "backup", folder / "backup", "--with-history"],
                         env.dir / "backup.log")
-            wait_for(lambda: sum(p.stat().st_size for p in folder.iterdir()) > 4 << 20, 20, "a part of the backup")
+            wait_for(lambda: sum(unfinished_files(made, folder)) > 4 << 20, 20, "a part of the backup")
             cluster.pause(leader) # the backup must not finish before the node is killed
             check(not (folder / "backup").exists(), "the backup was done before the leader could be stopped")
         others = [id for id in cluster.ids if id != leader]

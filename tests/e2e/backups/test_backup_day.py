@@ -7,7 +7,7 @@ import shutil
 import signal
 import subprocess
 
-from backup_tools import back_up, new_key, on_terminal
+from backup_tools import back_up, new_key, on_terminal, unfinished_files
 from commands import says
 from harness import Proc, check, equal, limit, program, run, wait_for
 from make_trees import fill
@@ -176,7 +176,8 @@ def test_a_backup_has_nothing_of_files_without_a_name(env):
 def test_an_interrupted_backup_leaves_no_file(env):
     age = env.dir / "slow" / "age"
     age.parent.mkdir()
-    age.write_text(f'#!/bin/sh\nls {env.dir}/backup.* >/dev/null 2>&1 && read -r _ <{env.dir}/gate\nexec {shutil.which("age")} "$@"\n')
+    age.write_text(f'#!/bin/sh\nls -l /proc/$PPID/fd | grep -qF "{env.dir}/#" && read -r _ <{env.dir}/gate\n'
+                   f'exec {shutil.which("age")} "$@"\n')
     age.chmod(0o755)
     os.mkfifo(env.dir / "gate")
     gate = os.open(env.dir / "gate", os.O_RDWR)
@@ -184,7 +185,7 @@ def test_an_interrupted_backup_leaves_no_file(env):
         cluster.ctl("set", "--file", program("raftctl"), "large")
         job = Proc("backup", [program("raftctl"), "--cluster", cluster.toml, "backup", env.dir / "backup", "--encrypt-to",
                               new_key(env, "key")[1]], env.dir / "job.log", {"PATH": f"{age.parent}:{os.environ['PATH']}"})
-        wait_for(lambda: list(env.dir.glob("backup.*")), 20, "the unfinished file")
+        wait_for(lambda: unfinished_files(job, env.dir), 20, "the unfinished file")
         job.popen.send_signal(signal.SIGINT)
         os.write(gate, b"\n\n\n")
         check(job.wait(20) != 0, "the interrupted backup has succeeded")

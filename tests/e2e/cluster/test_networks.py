@@ -184,7 +184,7 @@ def test_a_cluster_file_and_raftd_name_announced_addresses(env):
             wait_for(lambda: "2 of 2 voters work" in ctl(id, "status"), 30, f"host {id} to reach both nodes")
         third = Proc("raftd 3", [*hosts.inside(3), program("raftd"), "--join", f"{hosts.address(1)}:7001", "--id", 3, "--data-dir",
                                  env.dir / "data3", "--advertise", f"{hosts.address(3)}:7001"], env.dir / "node3.log")
-        ctl(1, *wait_for(lambda: re.search(r"run 'raftctl (member add 3 10\.79\.0\.3:7001)'", third.said()), 20, "the advice")[1].split())
+        ctl(1, *wait_for(lambda: re.search(r"run: raftctl (member add 3 10\.79\.0\.3:7001)\n", third.said()), 20, "the advice")[1].split())
         wait_for(lambda: "survives 1 more failure" in ctl(2, "status"), 30, "the third node to vote")
     finally:
         hosts.close()

@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import time
 import urllib.request
+from contextlib import suppress
 from pathlib import Path
 
 from harness import equal, program, run, sanitizer_env, slow, text_of
@@ -79,3 +80,13 @@ def on_terminal(env, prompt, answer, *args):
             pass
     os.close(ours)
     return proc.returncode, said.decode()
+
+
+def unfinished_files(job, folder):
+    """The sizes of the files that the Proc `job` has open in `folder`, and that have no name yet."""
+    sizes = []
+    with suppress(FileNotFoundError):
+        for fd in Path(f"/proc/{job.popen.pid}/fd").iterdir():
+            if fd.readlink().parent == folder and fd.stat().st_nlink == 0:
+                sizes.append(fd.stat().st_size)
+    return sizes
