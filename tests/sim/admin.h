@@ -65,6 +65,7 @@ struct sim_admin {
 	bool cuts_stall; /* a cut link drops only large packets: TCP connects, but TLS stalls */
 	struct survey survey; /* the nodes' answers to the latest admin_ask() */
 	bool must_survive[ADMIN_WRITES_MAX];
+	bool is_in_reused_term[ADMIN_WRITES_MAX];
 	unsigned n_writes;
 	struct raft_conf recovered; /* the members after the latest recovery */
 };
