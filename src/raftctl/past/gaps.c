@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include "../../model/deploy.h"
 #include "../../model/key_table.h"
 #include "links.h"
@@ -40,6 +41,12 @@ bool past_is_vanishing(const struct fs_attr *before, const struct fs_attr *after
 	return before->ino == after->ino && deploy_spares(before) && deploy_spares(after);
 }
 
+/* Whether the removal `c` was no command. A directory of etcd's API vanishes with its last key. */
+static bool has_vanished(const struct past_change *c)
+{
+	return deploy_spares(&c->before) || (S_ISDIR(c->before.mode) && c->stamp.job == 0);
+}
+
 /* Whether a version that the undo needs was lost in the change `c`. To undo a whole job, only the version before the
  * job's first change is needed. So versions that were lost between the job's own commands do not matter. */
 static bool is_gap(const struct gap_search *s, const struct past_change *c)
@@ -50,7 +57,7 @@ static bool is_gap(const struct gap_search *s, const struct past_change *c)
 	 * was. The nodes also send such an item for a directory in which a file has vanished. */
 	if (!is_own(&s->found->choice, &c->stamp))
 		return s->covers_own &&
-		       (c->after.ino != 0 || (c->before.ino != 0 && !deploy_spares(&c->before)));
+		       (c->after.ino != 0 || (c->before.ino != 0 && !has_vanished(c)));
 	return c->is_sampled &&
 	       (!s->is_job || s->covers_other_job || c->first_index < s->found->span.first);
 }
