@@ -13,12 +13,12 @@
 #include "../../base/files.h"
 #include "../../base/inherited.h"
 #include "../../base/mem.h"
+#include "../../base/remedy.h"
 #include "../../base/sentence.h"
 #include "../../base/time_zone.h"
 #include "../../client/uv/local_source.h"
 #include "../../client/uv/client_uv.h"
 #include "../../tls/host_files.h"
-#include "offer.h"
 #include "suggest.h"
 
 /* How often to check for Ctrl-C: poll(2) does not notice a signal that arrives just before it. */
@@ -45,6 +45,19 @@ print_notice(const struct ctl *ctl, bool may_be_pasted, const char *fmt, va_list
 	(void)fputc('\n', stderr);
 }
 
+bool ctl_may_offer(const struct ctl *ctl)
+{
+	static const char *const names[] = {"access",  "destroy", "group",
+	                                    "history", "revert",  "undo"};
+
+	if (ctl->client == NULL || ctl->args.command == NULL)
+		return false;
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (strcmp(ctl->args.command->name, names[i]) == 0)
+			return true;
+	return false;
+}
+
 void ctl_vprint_notice(const struct ctl *ctl, const char *fmt, va_list ap)
 {
 	print_notice(ctl, ctl_may_offer(ctl), fmt, ap);
@@ -57,6 +70,24 @@ int ctl_error(const struct ctl *ctl, enum ctl_exit status, const char *fmt, ...)
 	va_start(ap, fmt);
 	print_notice(ctl, status != CTL_USAGE && ctl_may_offer(ctl), fmt, ap);
 	va_end(ap);
+	return (int)status;
+}
+
+int ctl_print_failure(const struct ctl *ctl, const struct rfs_err *err)
+{
+	const enum ctl_exit status = ctl_exit_of(err->code);
+	const char *remedy = remedy_find(err);
+	char cause[sizeof(err->msg)];
+	struct buf explanation = {0};
+
+	if (remedy == NULL)
+		return ctl_error(ctl, status, "%s", err->msg);
+	(void)snprintf(cause, sizeof(cause), "%.*s", (int)(remedy - err->msg), err->msg);
+	shell_put_explanation(&explanation, cause);
+	buf_put_u8(&explanation, 0);
+	(void)ctl_error(ctl, status, "%s:\n  %s", (const char *)explanation.data,
+	                remedy + strlen(REMEDY_SEPARATOR));
+	buf_free(&explanation);
 	return (int)status;
 }
 

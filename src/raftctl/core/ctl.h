@@ -101,6 +101,10 @@ void ctl_forget_interrupt(void);
  * that a command can return the result. */
 int ctl_error(const struct ctl *ctl, enum ctl_exit status, const char *fmt, ...)
         __attribute__((format(printf, 3, 4)));
+/* Print the message of `err`, and offer its remedy (base/remedy.h) if it has one. Returns the exit code. */
+int ctl_print_failure(const struct ctl *ctl, const struct rfs_err *err);
+/* Whether the running command may print both notices with keys and an offer. Its notices then follow base/sentence.h. */
+bool ctl_may_offer(const struct ctl *ctl);
 void ctl_vprint_notice(const struct ctl *ctl, const char *fmt, va_list ap)
         __attribute__((format(printf, 2, 0)));
 /* Print an error such as "ID must be a number, not x" (x: `found`, or NULL) and the usage. */

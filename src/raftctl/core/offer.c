@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/check.h"
-#include "../../base/remedy.h"
 
 /* The caller frees the result. */
 __attribute__((format(printf, 1, 0))) static struct buf format_explanation(const char *fmt,
@@ -44,29 +43,6 @@ void offer_print(FILE *f, const char *command, const char *fmt, ...)
 	va_end(ap);
 	text_print(f, "%s\n  %s\n", (const char *)explanation.data, command);
 	buf_free(&explanation);
-}
-
-int ctl_print_failure(const struct ctl *ctl, const struct rfs_err *err)
-{
-	const char *remedy = remedy_find(err);
-
-	if (remedy == NULL)
-		return ctl_error(ctl, ctl_exit_of(err->code), "%s", err->msg);
-	return ctl_offer(ctl, ctl_exit_of(err->code), remedy + strlen(REMEDY_SEPARATOR), "%.*s",
-	                 (int)(remedy - err->msg), err->msg);
-}
-
-bool ctl_may_offer(const struct ctl *ctl)
-{
-	static const char *const names[] = {"access",  "destroy", "group",
-	                                    "history", "revert",  "undo"};
-
-	if (ctl->client == NULL || ctl->args.command == NULL)
-		return false;
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		if (strcmp(ctl->args.command->name, names[i]) == 0)
-			return true;
-	return false;
 }
 
 static void add_if_given(struct shell_line *command, const char *option, const char *value)

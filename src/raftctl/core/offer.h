@@ -17,12 +17,6 @@ int ctl_offer(const struct ctl *ctl, enum ctl_exit status, const char *command, 
 void offer_print(FILE *f, const char *command, const char *fmt, ...)
         __attribute__((format(printf, 3, 4)));
 
-/* Print the message of `err`, and offer its remedy (base/remedy.h) if it has one. Returns the exit code. */
-int ctl_print_failure(const struct ctl *ctl, const struct rfs_err *err);
-
-/* Whether the running command may print both notices with keys and an offer. Its notices then follow base/sentence.h. */
-bool ctl_may_offer(const struct ctl *ctl);
-
 /* Returns `command`, a command of raftctl, with the options by which the user has chosen the cluster and the
  * certificate. Without them, it could change another cluster. */
 struct shell_line ctl_on_same_cluster(const struct ctl *ctl, struct shell_line command);

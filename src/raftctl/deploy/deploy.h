@@ -1,5 +1,6 @@
 /* `raftctl deploy` (model/deploy.h) compares the cluster's directory with the source (plan/trees.h):
  *
+ *   excludes.c reads --exclude and --exclude-from
  *   patterns.c knows which names are excluded
  *   readings.c finds out what the user has meant by a pattern that matches nothing
  *   target.c   reads the present tree
@@ -95,9 +96,12 @@ int deploy_refuse_size(struct deploy *d, uint64_t limit, const char *what);
 /* Print why an operation on `name` has failed with `code`, and that nothing was deployed. */
 int deploy_failed(struct deploy *d, const struct tree_name *name, int code);
 
-/* ---- patterns.c ---- */
+/* ---- excludes.c ---- */
 
 int deploy_take_patterns(struct deploy *d);
+
+/* ---- patterns.c ---- */
+
 /* Whether `text` is a valid path, and uses no syntax that only other programs support, such as **. */
 bool deploy_is_pattern(const char *text);
 int deploy_check_patterns_fit(const struct deploy *d);

@@ -1,17 +1,8 @@
-/* Reads the patterns of --exclude and --exclude-from, and reports those that match nothing. */
-#include <errno.h>
-#include <fcntl.h>
-#include <stdlib.h>
+/* Matches names against the patterns of --exclude, and reports the patterns that match nothing. */
 #include <string.h>
-#include <unistd.h>
-#include "../../base/mem.h"
-#include "../core/shell_words.h"
 #include "deploy.h"
 
-#define FILE_BYTES_MAX (1u << 20)
-#define BLANKS         " \t"
-
-/* ---- reading ---- */
+/* ---- the list ---- */
 
 bool deploy_is_pattern(const char *text)
 {
@@ -39,100 +30,6 @@ const char *deploy_as_typed(const struct deploy *d, const char *pattern)
 		if (strcmp(all + at + 1, pattern) == 0)
 			return all + at;
 	return pattern;
-}
-
-static int add_pattern(struct deploy *d, const char *given, const char *place)
-{
-	const char *pattern = given + (strncmp(given, "./", 2) == 0);
-
-	if (!deploy_add_readings(d, given) && !deploy_is_pattern(pattern))
-		return ctl_error(d->ctl, CTL_USAGE,
-		                 "%s needs a name or a path, whose only special parts are *, ? and "
-		                 "[a-z]: '%s'",
-		                 place, given);
-	buf_put(&d->excluded, pattern, strlen(pattern) + 1);
-	if (pattern != given)
-		buf_put(&d->dotted, given, strlen(given) + 1);
-	return deploy_check_patterns_fit(d);
-}
-
-/* Add the pattern in one line of --exclude-from. Refuses the special syntax of Git and rsync, and a shell's
- * quotes, because taken literally such a pattern would match nothing. */
-static int add_line(struct deploy *d, char *line, const char *place)
-{
-	size_t len;
-
-	line = words_trim_line(line);
-	line += strspn(line, BLANKS);
-	for (len = strlen(line); len > 0 && strchr(BLANKS, line[len - 1]) != NULL; len--)
-		line[len - 1] = '\0';
-	if (len == 0 || line[0] == '#' || line[0] == ';')
-		return CTL_DONE;
-	if (!text_is_printable(line))
-		return ctl_error(d->ctl, CTL_USAGE,
-		                 "%s cannot have control characters or invalid UTF-8; use ? for "
-		                 "such a byte: '%s'",
-		                 place, line);
-	if (strchr("!\"'", line[0]) != NULL || (strchr("+-", line[0]) != NULL && line[1] == ' ') ||
-	    strstr(line, " #") != NULL || strstr(line, "\xc2\xa0") != NULL)
-		return ctl_error(
-		        d->ctl, CTL_USAGE,
-		        "%s must be one pattern, without quotes, a sign in front, a comment "
-		        "behind, or no-break spaces: '%s'",
-		        place, line);
-	return add_pattern(d, line, place);
-}
-
-static int read_whole(struct deploy *d, const char *path, struct buf *text, struct rfs_err *err)
-{
-	const int fd = open(path, O_RDONLY | O_CLOEXEC);
-	const int rc = fd >= 0 ? ctl_read_text(d->ctl, fd, FILE_BYTES_MAX, text) : -errno;
-
-	if (fd >= 0)
-		(void)close(fd);
-	if (rc != 0)
-		return rfs_err_set(err, rc, "%s", rfs_strerror(rc));
-	return words_check_encoding((const char *)text->data, text->len, err);
-}
-
-static int add_file(struct deploy *d, const char *path)
-{
-	struct rfs_err err = {0};
-	struct buf text = {0};
-	int status = read_whole(d, path, &text, &err) == 0
-	                     ? CTL_DONE
-	                     : ctl_error(d->ctl, CTL_USAGE, "--exclude-from %s: %s", path, err.msg);
-	char *line = (char *)text.data;
-
-	for (unsigned number = 1; status == CTL_DONE && *line != '\0'; number++) {
-		char *end = line + strcspn(line, "\r\n"),
-		     *place = mem_printf("%s: line %u", path, number);
-		const size_t gap = strncmp(end, "\r\n", 2) == 0 ? 2 : *end != '\0';
-
-		*end = '\0';
-		status = add_line(d, line, place);
-		line = end + gap;
-		free(place);
-	}
-	buf_free(&text);
-	return status;
-}
-
-int deploy_take_patterns(struct deploy *d)
-{
-	const struct ctl_args *args = &d->ctl->args;
-	int status = CTL_DONE;
-	const char *given;
-
-	buf_put(&d->excluded, ".git", sizeof(".git"));
-	for (size_t i = 0;
-	     status == CTL_DONE && (given = ctl_args_repeated(args, "exclude", i)) != NULL; i++)
-		status = add_pattern(d, given, "--exclude");
-	for (size_t i = 0;
-	     status == CTL_DONE && (given = ctl_args_repeated(args, "exclude-from", i)) != NULL;
-	     i++)
-		status = add_file(d, given);
-	return status;
 }
 
 /* ---- matching ---- */

@@ -12,7 +12,6 @@
 #include "../records/authors.h"
 #include "../records/notes.h"
 #include "../records/steady.h"
-#include "tags.h"
 
 #define LOSS_REPORT_NS (86400 * NS_PER_S)
 
@@ -139,7 +138,7 @@ void store_points_remove_dropped(struct store *s, size_t n)
 			all->at[kept++] = all->at[i];
 			continue;
 		}
-		store_tags_free(s, &all->at[i]);
+		store_point_free_tags(s, &all->at[i]);
 		store_past_put(s, &k, NULL);
 		s->past.bytes -= STORE_POINT_BYTES;
 		all->n_dropped--;
@@ -152,10 +151,21 @@ void store_points_remove_dropped(struct store *s, size_t n)
 	all->n -= i - kept;
 }
 
+void store_point_free_tags(struct store *s, const struct record_point *point)
+{
+	struct point_tags *tags = &s->points->tags[point - s->points->at];
+
+	s->points->n_tags -= tags->set.n;
+	tag_set_free(&tags->set);
+	*tags = (struct point_tags){0};
+	if (s->points->tagged.point == point->stamp.index)
+		s->points->tagged = (struct past_cursor){0};
+}
+
 void store_points_free(struct store *s)
 {
 	for (size_t i = 0; i < s->points->n; i++)
-		store_tags_free(s, &s->points->at[i]);
+		store_point_free_tags(s, &s->points->at[i]);
 	free(s->points->tags);
 	free(s->points->at);
 }

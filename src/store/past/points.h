@@ -71,6 +71,7 @@ uint64_t store_point_make_current(struct store *s);
 void store_point_save(struct store *s, const struct record_point *p);
 /* Delete the records of the `n` oldest dropped history points. They must hold no old values any more. */
 void store_points_remove_dropped(struct store *s, size_t n);
+void store_point_free_tags(struct store *s, const struct record_point *point);
 void store_points_free(struct store *s);
 /* Write the record of the snapshot s->points->names[i], or delete the record if that slot is empty. */
 void store_point_name_save(struct store *s, size_t i);

@@ -211,17 +211,6 @@ void store_tags_note_record(struct store *s, const struct record_point *point,
 	}
 }
 
-void store_tags_free(struct store *s, const struct record_point *point)
-{
-	struct point_tags *tags = tags_of(s, point);
-
-	s->points->n_tags -= tags->set.n;
-	tag_set_free(&tags->set);
-	*tags = (struct point_tags){0};
-	if (s->points->tagged.point == point->stamp.index)
-		s->points->tagged = (struct past_cursor){0};
-}
-
 /* A point that has inherited too many tags forgets them, because most describe images that are gone. */
 void store_tags_pass_on(struct store *s, const struct record_point *dropped,
                         const struct record_point *previous)
@@ -234,7 +223,7 @@ void store_tags_pass_on(struct store *s, const struct record_point *dropped,
 		to->n_inherited += from->set.slots[i] != 0 && add_tag(&t, from->set.slots[i]);
 	if (from->is_complete && to->is_complete && to->n_inherited <= count_allowed(&t))
 		return;
-	store_tags_free(s, previous);
+	store_point_free_tags(s, previous);
 	s->points->lacks_tags = true;
 }
 

@@ -34,6 +34,5 @@ void store_tags_note_record(struct store *s, const struct record_point *point,
 /* Call this before images move from a dropped point to the previous one. */
 void store_tags_pass_on(struct store *s, const struct record_point *dropped,
                         const struct record_point *previous);
-void store_tags_free(struct store *s, const struct record_point *point);
 
 #endif
