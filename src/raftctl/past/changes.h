@@ -33,7 +33,7 @@ struct past_points {
 /* Read one page of consecutive history points, going backwards from the log index `newest`. Errors: those of
  * ctl_wait(). */
 int past_read_points(struct ctl *ctl, uint64_t newest, struct past_points *out);
-/* The same, but the nodes may omit the points that do not concern `source`. out->listed says what they have done. */
+/* The same, but the nodes may omit the points that do not concern `source`. out->listed describes the result. */
 int past_read_points_of(struct ctl *ctl, struct past_source source, uint64_t newest,
                         struct past_points *out);
 /* Read the points that are named snapshots. Errors: those of ctl_wait(). */

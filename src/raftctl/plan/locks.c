@@ -1,7 +1,7 @@
 /* Keeps a command from writing into a file on which another program has an exclusive lock.
  *
  * The command takes shared locks on each file that it overwrites: one as with flock(2), and one on all bytes as with
- * fcntl(2). These conflict with exactly the exclusive locks, and nobody gets such a lock until they are released. They
+ * fcntl(2). These conflict with exactly the exclusive locks, and no program gets such a lock until they are released. They
  * also revoke a lock that stays with a mount, which no list shows. What the caller has locked exclusively is left out.
  *
  * All files of a changed database are *guarded* in the same way. In WAL mode, the lock on their bytes is exclusive. */

@@ -89,7 +89,7 @@ static bool guess_dir(struct usage *u, uint64_t point)
 	return found != 0 && find_dir_at(u, point, found);
 }
 
-/* A removed file is freed later, so it often has no path at the point that has its contents. A caller whom rules limit
+/* A removed file is freed later, so it often has no path at the point that has its contents. A caller with limited rights
  * gets no guesses, because the file may have been in a closed directory. */
 static bool find_dir(struct usage *u, uint64_t ino)
 {
