@@ -314,7 +314,7 @@ static void check_searches(uint64_t from, uint64_t to)
 
 	if (rng_below(&rng, 16) == 0) {
 		for (size_t i = 0; i < k.s->points->n; i++)
-			store_tags_free(k.s, &k.s->points->at[i]);
+			store_point_free_tags(k.s, &k.s->points->at[i]);
 		k.s->points->lacks_tags = true;
 	}
 	(void)store_past_tag_some(k.s, rng_below(&rng, 20000));
