@@ -1,0 +1,50 @@
+/* The *board* of the synced directory KEY is the directory .sync/KEY, in which the hosts publish their reports:
+ *
+ *   HOST.report  see report.h. With TLS, it counts only if the certificate of HOST has written it.
+ *   HOST.alive   vanishes with the host's session
+ *   .turn        an empty file that is written whenever a test begins or fails
+ *
+ * HOST is the name of the certificate. If hosts share a certificate, a colon and another name follow. */
+#ifndef RFS_SYNC_BOARD_H
+#define RFS_SYNC_BOARD_H
+
+#include "calls.h"
+#include "report.h"
+
+#define SYNC_BOARDS     ".sync"
+#define SYNC_REPORT     ".report"
+#define SYNC_ALIVE      ".alive"
+#define SYNC_TURN       ".turn"
+#define SYNC_NAME_BYTES 160u
+#define SYNC_HOSTS_MAX  8192u
+
+struct sync_host {
+	char name[SYNC_NAME_BYTES];
+	struct fs_attr file, alive;   /* of its two files; zero if one is missing */
+	bool is_valid;                /* otherwise `report` is zero */
+	char forger[SYNC_NAME_BYTES]; /* another certificate that has written the report, or "" */
+	struct sync_report report;
+};
+
+struct sync_board {
+	struct sync_host **hosts; /* sorted by name */
+	size_t n, cap;
+	uint64_t turn; /* the version of .turn before the reports were read; 0: it is missing */
+};
+
+/* Returns the path of a file of the board, such as ("nginx", "web1", SYNC_REPORT). The caller frees it. */
+char *sync_board_path(const char *key, const char *host, const char *suffix);
+/* Update `b`, which is zero at first. Only reports that have changed are read again. A missing board is empty.
+ * Unless `only` is NULL, other hosts are left out. Errors: -EAGAIN: the reports keep changing; -E2BIG; and those of the
+ * cluster. After an error, `b` can only be updated or freed. */
+int sync_board_read(const struct sync_cluster *c, const char *key, const char *only,
+                    struct sync_board *b);
+struct sync_host *sync_board_find(const struct sync_board *b, const char *name);
+void sync_board_free(struct sync_board *b);
+
+static inline bool sync_host_is_up(const struct sync_host *h)
+{
+	return h->alive.owner != 0;
+}
+
+#endif

@@ -1,0 +1,33 @@
+/* How this folder sends operations to the cluster. Its code waits for each answer, so raftctl runs the event loop
+ * meanwhile, and the simulator pauses a fiber. */
+#ifndef RFS_SYNC_CALLS_H
+#define RFS_SYNC_CALLS_H
+
+#include "../base/err.h"
+#include "../model/op.h"
+#include "../model/result.h"
+
+#define SYNC_CALLS_MAX 32u
+
+struct sync_call {
+	struct fs_op op;
+	struct fs_result res; /* res.data points into `data` */
+	struct buf data;
+};
+
+struct sync_cluster {
+	/* Send up to SYNC_CALLS_MAX operations at once, and pass each result to sync_call_finish(). */
+	void (*ask)(void *ctx, struct sync_call *calls, size_t n);
+	void *ctx;
+	bool has_tls; /* the nodes know which certificate has written a file */
+};
+
+/* Copy `res` and its data into the struct sync_call at `call`. */
+void sync_call_finish(void *call, const struct fs_result *res);
+void sync_calls_free(struct sync_call *calls, size_t n);
+/* Send one operation, and return its error. `res` may be NULL, and gets no data. */
+int sync_ask(const struct sync_cluster *c, const struct fs_op *op, struct fs_result *res);
+/* Append the entries (struct fs_dirent) of a directory at the point `at` to `entries`. Some may have the inode 0. */
+int sync_list(const struct sync_cluster *c, uint64_t ino, uint64_t at, struct buf *entries);
+
+#endif

@@ -1,0 +1,43 @@
+/* What a host says about itself. It stores the report on its disk, and publishes it on the board (board.h).
+ * docs/internals/sync.md has the format. */
+#ifndef RFS_SYNC_REPORT_H
+#define RFS_SYNC_REPORT_H
+
+#include "../base/buf.h"
+#include "../model/name.h"
+#include "version.h"
+
+#define SYNC_MESSAGE_BYTES    400u
+#define SYNC_FAILURES_MAX     8u
+#define SYNC_REPORT_BYTES_MAX 8192u
+#define SYNC_TURNS_MAX        500u
+
+struct sync_failure {
+	uint64_t id;    /* of the version */
+	uint64_t index; /* a log index from before the test */
+	char message[SYNC_MESSAGE_BYTES];
+};
+
+struct sync_report {
+	uint64_t instance; /* a random number that identifies the local directory */
+	uint64_t turns;    /* how many hosts may test at once; 0: this host takes no turns */
+	uint64_t commands; /* sync_settings.commands of the last test */
+	struct sync_version good; /* the last version that has passed here */
+	/* The last version that has passed here and on all other running hosts. The host never goes back further. */
+	struct sync_version settled;
+	uint64_t good_copy, settled_copy; /* their local copies (shell.h) */
+	struct sync_version testing;
+	uint64_t test_index, test_session; /* the log index and the session when the test began */
+	struct sync_failure failures[SYNC_FAILURES_MAX]; /* the oldest first */
+	size_t n_failures;
+	/* Why the host cannot get the version that it should load; "": no problem. */
+	char problem[SYNC_MESSAGE_BYTES];
+};
+
+void sync_report_put(struct buf *b, const struct sync_report *r);
+/* Returns false, and clears `r`, unless `text` is a whole report. */
+bool sync_report_parse(struct fs_str text, struct sync_report *r);
+/* Copy `text` as one line. A text that is too long ends with "...". */
+void sync_set_message(char message[SYNC_MESSAGE_BYTES], const char *text);
+
+#endif

@@ -1,0 +1,42 @@
+/* What the agent (agent.h) needs from its host: the disk, the user's commands and the clock.
+ *
+ * A *copy* is one version on the local disk. The agent numbers the copies from 1. The local directory shows one of
+ * them at a time. Copy 0 stands for whatever the directory was before the first version.
+ *
+ * A function that returns an int returns 0, or sets `err`. The client must keep running during a slow function. */
+#ifndef RFS_SYNC_SHELL_H
+#define RFS_SYNC_SHELL_H
+
+#include "tree.h"
+
+enum sync_step { SYNC_CHECK, SYNC_RELOAD, SYNC_HEALTH };
+
+struct sync_shell {
+	uint64_t (*now_ms)(void *ctx);
+	/* Run the client until it has handled an event, at most for `ms`. */
+	void (*wait)(void *ctx, uint64_t ms);
+	bool (*must_stop)(void *ctx);
+	void (*log)(void *ctx, bool is_error, const char *text);
+
+	/* Replace the stored report, atomically and durably. */
+	int (*save)(void *ctx, struct fs_str report, struct rfs_err *err);
+	/* Write a new copy durably, with sync_tree_read(). After an error, a part of it may remain. */
+	int (*make_copy)(void *ctx, uint64_t copy, const struct sync_tree *t, struct rfs_err *err);
+	/* Compare names, types, modes, owners and contents. False after an error. */
+	bool (*are_equal)(void *ctx, uint64_t copy, uint64_t other);
+	/* Let the directory show a copy, in one step; it may show it already. Unless `is_trial`, this is durable. */
+	int (*show)(void *ctx, uint64_t copy, bool is_trial, struct rfs_err *err);
+	/* Remove all copies except these. The list can contain zeros. */
+	void (*keep_only)(void *ctx, const uint64_t *copies, size_t n);
+	/* Remove one file from a copy if `is_destroyed` returns true for its relative path. */
+	void (*erase_files)(void *ctx, uint64_t copy,
+	                    bool (*is_destroyed)(void *arg, const char *path), void *arg);
+
+	/* Run the user's command for a step, if there is one. SYNC_CHECK comes before show(), and must find the copy
+	 * at the directory's path; the shell may show it as a trial for that. `err` gets a text such as "the health test
+	 * has ended with 22". A reload that is no trial must run even if must_stop() is true. */
+	int (*run)(void *ctx, enum sync_step step, uint64_t copy, const struct sync_version *v,
+	           bool is_trial, struct rfs_err *err);
+};
+
+#endif

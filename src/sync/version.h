@@ -1,0 +1,28 @@
+/* The versions of a synced directory, and what a person can order for one. */
+#ifndef RFS_SYNC_VERSION_H
+#define RFS_SYNC_VERSION_H
+
+#include <stdint.h>
+
+/* One state of the directory. */
+struct sync_version {
+	/* A hash of the names, attributes and log indexes of the files; 0: no version. It does not depend on
+	 * the contents, so it reveals nothing about a secret. */
+	uint64_t id;
+	/* For people: the log index of the last change. An ignored file can raise it, and leave `id` as it is. */
+	uint64_t number;
+	uint64_t seen; /* a log index at which the directory had this state */
+};
+
+enum sync_order_kind { SYNC_NO_ORDER, SYNC_RETRY, SYNC_URGENT };
+
+/* An order is an extended attribute of the directory, so it needs the same right as a change of the files. */
+struct sync_order {
+	enum sync_order_kind kind;
+	uint64_t id;    /* of the version */
+	uint64_t index; /* tests that began before this log index no longer count as failures */
+};
+
+#define SYNC_ORDER_XATTR "user.raftctl.sync"
+
+#endif
