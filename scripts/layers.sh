@@ -12,7 +12,7 @@ REPLICA="base model metrics raft wal store/interface roster wire legacy replica/
 # What each folder of src/api/ but codec/ may include.
 API="base model metrics raft wal store/interface roster wire replica tls config api/codec api/exchange"
 # What each folder of commands in src/raftctl/ may include.
-RAFTCTL="base model metrics roster wire tls config datadir client raftctl/core"
+RAFTCTL="base model metrics roster wire tls config datadir client sync raftctl/core"
 
 # Print the layers that a file may include, directly or through other headers. A layer is fuse/, or a folder
 # of src/ or vendor/, with all folders below it.
@@ -58,17 +58,19 @@ may_include() { # FILE
 	src/datadir/*) echo "base model metrics raft wal engine store/interface store/records store/older/features.h store/snapshot roster wire legacy tls config datadir" ;;
 	src/client/uv/*) echo "base model roster wire tls net config client" ;;
 	src/client/*) echo "base model wire config client" ;;
+	src/sync/*) echo "base model wire config client sync" ;;
 	src/api/codec/*) echo "base model api/codec" ;;
 	src/api/exchange/*) echo "$API" ;;
 	src/api/transport/*) echo "$API datadir api/transport" ;;
 	src/api/methods/*) echo "$API datadir client api/methods" ;;
 	src/api/*/*) ;; # a new folder needs a row
 	src/api/*) echo "$API api" ;;
-	src/node/*) echo "base model metrics raft wal store/interface roster wire legacy replica tls net config datadir client api node" ;;
+	src/node/*) echo "base model metrics raft wal store/interface roster wire legacy replica tls net config datadir client sync api node" ;;
 	src/raftd/*) echo "base model roster wire legacy tls config datadir client node raftd" ;;
 	src/raftctl/core/*) echo "$RAFTCTL" ;;
 	src/raftctl/process/*) echo "base raftctl/process" ;;
 	src/raftctl/keys/*) echo "$RAFTCTL raftctl/process raftctl/keys" ;;
+	src/raftctl/sync/*) echo "$RAFTCTL" raftctl/{process,keys,sync} ;;
 	src/raftctl/plan/*) echo "$RAFTCTL raftctl/keys raftctl/plan" ;;
 	src/raftctl/past/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/past raftctl/data/kept_backups.h" ;;
 	src/raftctl/admin/*) echo "$RAFTCTL raftctl/keys raftctl/admin" ;;
@@ -162,8 +164,8 @@ out=$(grep -rnE --include='*.[ch]' '#include <(uv|time|pthread|unistd|stdio|sys/
 
 # A replica, a client and the rules of the roster have no threads, sockets, clocks or randomness of their own.
 out=$(grep -rnE --include='*.[ch]' --exclude-dir=uv '#include (<(uv|time|pthread|sys/|unistd|openssl)|"(.*base/clock|uv/))' \
-	src/replica src/client src/roster 2>&1)
-[ -z "$out" ] || fail "src/replica/, src/client/ and src/roster/ must not know the machine that they run on:"$'\n'"$out"
+	src/replica src/client src/sync src/roster 2>&1)
+[ -z "$out" ] || fail "src/replica/, src/client/, src/sync/ and src/roster/ must not know the machine that they run on:"$'\n'"$out"
 
 # The core of a mount reaches the machine only through core/shell.h, and knows no file of its shell.
 out=$(grep -rnE --include='*.[ch]' '#include (<(uv|pthread|unistd|dirent|signal|sys/(syscall|ioctl|uio))|".*base/clock|"\.\./[^.])' fuse/core 2>&1)

@@ -47,4 +47,11 @@ static inline bool sync_host_is_up(const struct sync_host *h)
 	return h->alive.owner != 0;
 }
 
+/* Whether the host has a turn, and has been running since it took it. */
+static inline bool sync_host_is_testing(const struct sync_host *h)
+{
+	return h->report.testing.id != 0 && sync_host_is_up(h) &&
+	       h->alive.owner == h->report.test_session;
+}
+
 #endif

@@ -29,5 +29,9 @@ void sync_calls_free(struct sync_call *calls, size_t n);
 int sync_ask(const struct sync_cluster *c, const struct fs_op *op, struct fs_result *res);
 /* Append the entries (struct fs_dirent) of a directory at the point `at` to `entries`. Some may have the inode 0. */
 int sync_list(const struct sync_cluster *c, uint64_t ino, uint64_t at, struct buf *entries);
+/* The same, but -EACCES if the rights hide some entries. */
+int sync_list_whole(const struct sync_cluster *c, uint64_t ino, uint64_t at, struct buf *entries);
+/* Whether an operation has failed only because the cluster has not answered. */
+bool sync_is_outage(int code);
 
 #endif

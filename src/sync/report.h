@@ -12,6 +12,8 @@
 #define SYNC_REPORT_BYTES_MAX 8192u
 #define SYNC_TURNS_MAX        500u
 
+#define SYNC_LOST_IN_TEST "the host has stopped or lost its connection during the test"
+
 struct sync_failure {
 	uint64_t id;    /* of the version */
 	uint64_t index; /* a log index from before the test */
@@ -19,13 +21,15 @@ struct sync_failure {
 };
 
 struct sync_report {
-	uint64_t instance; /* a random number that identifies the local directory */
-	uint64_t turns;    /* how many hosts may test at once; 0: this host takes no turns */
-	uint64_t commands; /* sync_settings.commands of the last test */
+	uint64_t instance;        /* a random number that identifies the local directory */
+	uint64_t turns;           /* how many hosts may test at once; 0: this host takes no turns */
+	uint64_t commands;        /* sync_settings.commands of the last test */
 	struct sync_version good; /* the last version that has passed here */
 	/* The last version that has passed here and on all other running hosts. The host never goes back further. */
 	struct sync_version settled;
-	uint64_t good_copy, settled_copy; /* their local copies (shell.h) */
+	/* Their local copies (shell.h). A first copy that no host has tested has no version. */
+	uint64_t good_copy, settled_copy;
+	uint64_t has_erased; /* not 0: a copy lacks a file that was destroyed */
 	struct sync_version testing;
 	uint64_t test_index, test_session; /* the log index and the session when the test began */
 	struct sync_failure failures[SYNC_FAILURES_MAX]; /* the oldest first */
@@ -37,6 +41,12 @@ struct sync_report {
 void sync_report_put(struct buf *b, const struct sync_report *r);
 /* Returns false, and clears `r`, unless `text` is a whole report. */
 bool sync_report_parse(struct fs_str text, struct sync_report *r);
+/* Returns the failure of this version, or NULL. */
+const struct sync_failure *sync_report_failure(const struct sync_report *r, uint64_t id);
+/* Record a failure. It replaces an earlier one of the same version, or the oldest one if the list is full. */
+void sync_report_add_failure(struct sync_report *r, uint64_t id, uint64_t index,
+                             const char *message);
+void sync_report_remove_failure(struct sync_report *r, uint64_t id);
 /* Copy `text` as one line. A text that is too long ends with "...". */
 void sync_set_message(char message[SYNC_MESSAGE_BYTES], const char *text);
 

@@ -32,6 +32,8 @@ struct sync_shell {
 	void (*erase_files)(void *ctx, uint64_t copy,
 	                    bool (*is_destroyed)(void *arg, const char *path), void *arg);
 
+	/* Whether the service runs, so that a test says something about a version. NULL: always. */
+	bool (*can_test)(void *ctx);
 	/* Run the user's command for a step, if there is one. SYNC_CHECK comes before show(), and must find the copy
 	 * at the directory's path; the shell may show it as a trial for that. `err` gets a text such as "the health test
 	 * has ended with 22". A reload that is no trial must run even if must_stop() is true. */

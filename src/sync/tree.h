@@ -41,6 +41,11 @@ typedef int sync_piece_fn(void *ctx, const struct sync_file *f, uint64_t offset,
 int sync_tree_read(const struct sync_cluster *c, const struct sync_tree *t, sync_piece_fn *take,
                    void *ctx, struct rfs_err *err);
 
+/* Returns 1 if `raftctl destroy` has removed the file that had the relative `path` in the version `v`, otherwise 0 or
+ * an error for which sync_is_outage() is true. */
+int sync_tree_is_destroyed(const struct sync_cluster *c, const char *key,
+                           const struct sync_version *v, const char *path);
+
 /* Give an order for the version that sync_tree_scan() has just listed. Errors: those of the cluster. */
 int sync_tree_give_order(const struct sync_cluster *c, const struct sync_tree *t,
                          enum sync_order_kind kind);

@@ -1,0 +1,274 @@
+#include "board.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../base/mem.h"
+#include "../base/minmax.h"
+
+#define PASSES_MAX 8u
+
+char *sync_board_path(const char *key, const char *host, const char *suffix)
+{
+	return mem_printf(SYNC_BOARDS "%s%s%s%s%s", key[0] != '\0' ? "/" : "", key,
+	                  host[0] != '\0' || suffix[0] != '\0' ? "/" : "", host, suffix);
+}
+
+void sync_board_free(struct sync_board *b)
+{
+	for (size_t i = 0; i < b->n; i++)
+		free(b->hosts[i]);
+	free(b->hosts);
+	*b = (struct sync_board){0};
+}
+
+static size_t find_place(const struct sync_board *b, const char *name)
+{
+	size_t low = 0, high = b->n;
+
+	while (low < high) {
+		const size_t middle = (low + high) / 2;
+
+		if (strcmp(b->hosts[middle]->name, name) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+struct sync_host *sync_board_find(const struct sync_board *b, const char *name)
+{
+	const size_t i = find_place(b, name);
+
+	return i < b->n && strcmp(b->hosts[i]->name, name) == 0 ? b->hosts[i] : NULL;
+}
+
+/* ---- the names ---- */
+
+static struct sync_host *enter_host(struct sync_board *b, const char name[SYNC_NAME_BYTES])
+{
+	const size_t i = find_place(b, name);
+
+	if (i == b->n || strcmp(b->hosts[i]->name, name) != 0) {
+		b->hosts = mem_grow(b->hosts, &b->cap, b->n + 1, sizeof(struct sync_host *));
+		memmove(b->hosts + i + 1, b->hosts + i, (b->n++ - i) * sizeof(struct sync_host *));
+		b->hosts[i] = mem_zalloc(sizeof(struct sync_host));
+		memcpy(b->hosts[i]->name, name, strlen(name));
+	}
+	return b->hosts[i];
+}
+
+static bool split_name(struct fs_str file, const char *suffix, char host[SYNC_NAME_BYTES])
+{
+	const size_t n = strlen(suffix), len = file.len - n;
+
+	if (file.len <= n || len >= SYNC_NAME_BYTES || memcmp(file.p + len, suffix, n) != 0)
+		return false;
+	memcpy(host, file.p, len);
+	host[len] = '\0';
+	return true;
+}
+
+static int enter_file(struct sync_board *b, struct fs_str file, const struct fs_attr *attr)
+{
+	char host[SYNC_NAME_BYTES];
+
+	if (S_ISREG(attr->mode) && split_name(file, SYNC_REPORT, host))
+		enter_host(b, host)->file = *attr;
+	else if (attr->owner != 0 && split_name(file, SYNC_ALIVE, host))
+		enter_host(b, host)->alive = *attr;
+	return b->n > SYNC_HOSTS_MAX ? -E2BIG : 0;
+}
+
+/* Get the attributes of two files of the board. Those of a missing file are zero. */
+static int resolve_pair(const struct sync_cluster *c, const char *key, const char *host,
+                        const char *const suffixes[2], struct fs_attr attrs[2])
+{
+	struct sync_call calls[2] = {0};
+	char *paths[2];
+	int rc = 0;
+
+	for (size_t i = 0; i < 2; i++) {
+		paths[i] = sync_board_path(key, host, suffixes[i]);
+		calls[i].op = (struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(paths[i])};
+	}
+	c->ask(c->ctx, calls, 2);
+	for (size_t i = 0; i < 2; i++) {
+		attrs[i] = calls[i].res.err == 0 ? calls[i].res.attr : (struct fs_attr){0};
+		rc = rc == 0 && calls[i].res.err != -ENOENT ? calls[i].res.err : rc;
+		free(paths[i]);
+	}
+	sync_calls_free(calls, 2);
+	return rc;
+}
+
+static int list_one_host(const struct sync_cluster *c, const char *key, const char *name,
+                         struct sync_board *b)
+{
+	static const char *const suffixes[] = {SYNC_REPORT, SYNC_ALIVE};
+	struct fs_attr attrs[2];
+	int rc = resolve_pair(c, key, name, suffixes, attrs);
+
+	for (size_t i = 0; rc == 0 && i < 2; i++) {
+		char *file = mem_printf("%s%s", name, suffixes[i]);
+
+		rc = enter_file(b, fs_str_of(file), &attrs[i]);
+		free(file);
+	}
+	return rc;
+}
+
+static int list_hosts(const struct sync_cluster *c, const char *key, struct sync_board *b)
+{
+	struct buf entries = {0};
+	struct fs_attr attrs[2];
+	int rc = resolve_pair(c, key, "", (const char *const[]){"", SYNC_TURN}, attrs);
+	struct fs_dirent e;
+	struct reader r;
+
+	if (rc != 0 || attrs[0].ino == 0)
+		return rc;
+	b->turn = attrs[1].version;
+	rc = sync_list_whole(c, attrs[0].ino, 0, &entries);
+	for (r = reader_of(entries.data, entries.len); rc == 0 && fs_dirent_next(&r, &e);)
+		rc = enter_file(b, e.name, &e.attr);
+	buf_free(&entries);
+	return rc == -ENOENT || rc == -ESTALE ? -EAGAIN : rc;
+}
+
+/* ---- the reports ---- */
+
+static bool is_same_file(const struct fs_attr *a, const struct fs_attr *b)
+{
+	return a->ino == b->ino && a->version == b->version && a->ctime_ns == b->ctime_ns;
+}
+
+/* `author` is the value of FS_XATTR_AUTHOR. */
+static void find_forger(struct sync_host *h, const struct buf *author)
+{
+	char name[SYNC_NAME_BYTES], *uid;
+
+	(void)snprintf(name, sizeof(name), "%.*s", author->len > 0 ? (int)author->len : 1,
+	               author->len > 0 ? (const char *)author->data : "?");
+	uid = strstr(name, " (uid ");
+	if (uid != NULL)
+		*uid = '\0';
+	if (strlen(name) != strcspn(h->name, ":") || strncmp(name, h->name, strlen(name)) != 0)
+		memcpy(h->forger, name, strlen(name) + 1);
+}
+
+/* A host cannot have seen a later state than that in which it wrote its report. */
+static void limit_indexes(struct sync_report *r, uint64_t written)
+{
+	uint64_t *const indexes[] = {&r->good.seen, &r->settled.seen, &r->testing.seen,
+	                             &r->test_index};
+
+	for (size_t i = 0; i < sizeof(indexes) / sizeof(indexes[0]); i++)
+		*indexes[i] = min_u64(*indexes[i], written);
+	for (size_t i = 0; i < r->n_failures; i++)
+		r->failures[i].index = min_u64(r->failures[i].index, written);
+}
+
+/* `author` is NULL without TLS. */
+static int take_report(struct sync_host *h, const struct sync_call *text,
+                       const struct sync_call *author)
+{
+	int rc = text->res.err;
+
+	if (rc == 0 && author != NULL && author->res.err != -ENODATA)
+		rc = author->res.err == 0 && !is_same_file(&author->res.attr, &text->res.attr)
+		             ? -EAGAIN
+		             : author->res.err;
+	if (rc != 0)
+		return rc == -ENOENT || rc == -ESTALE ? -EAGAIN : rc;
+	h->file = text->res.attr;
+	if (author != NULL)
+		find_forger(h, &author->data);
+	h->is_valid =
+	        h->forger[0] == '\0' && sync_report_parse(fs_str_of_buf(&text->data), &h->report);
+	limit_indexes(&h->report, h->file.version);
+	return 0;
+}
+
+/* Read up to SYNC_CALLS_MAX / 2 reports. */
+static int read_reports(const struct sync_cluster *c, struct sync_host *const *hosts, size_t n)
+{
+	struct sync_call *calls = mem_calloc(2 * n, sizeof(*calls));
+	int rc = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		const uint64_t ino = hosts[i]->file.ino;
+
+		calls[i].op = (struct fs_op){FS_OP_READ, .ino = ino,
+		                             .range.size = SYNC_REPORT_BYTES_MAX + 1};
+		calls[n + i].op = (struct fs_op){FS_OP_GETXATTR, .ino = ino,
+		                                 .xattr.name = FS_STR(FS_XATTR_AUTHOR)};
+	}
+	c->ask(c->ctx, calls, c->has_tls ? 2 * n : n);
+	for (size_t i = 0; rc == 0 && i < n; i++)
+		rc = take_report(hosts[i], &calls[i], c->has_tls ? &calls[n + i] : NULL);
+	sync_calls_free(calls, 2 * n);
+	free(calls);
+	return rc;
+}
+
+/* Fill in the reports of `b`, from `old` if they have not changed. */
+static int fill_reports(const struct sync_cluster *c, const struct sync_board *old,
+                        struct sync_board *b)
+{
+	struct sync_host *changed[SYNC_CALLS_MAX / 2];
+	size_t n = 0;
+	int rc = 0;
+
+	for (size_t i = 0; i < b->n; i++) {
+		struct sync_host *h = b->hosts[i];
+		const struct sync_host *known = sync_board_find(old, h->name);
+
+		if (known != NULL && known->is_valid && is_same_file(&known->file, &h->file)) {
+			h->is_valid = true;
+			h->report = known->report;
+		} else if (h->file.ino != 0 && rc == 0) {
+			changed[n++] = h;
+		}
+		if (n == SYNC_CALLS_MAX / 2 || (n > 0 && i + 1 == b->n)) {
+			rc = read_reports(c, changed, n);
+			n = 0;
+		}
+	}
+	return rc;
+}
+
+/* A host's two files are read at different times. So it counts as lost in its test only if two passes agree. */
+static bool has_new_loss(const struct sync_board *old, const struct sync_board *b)
+{
+	for (size_t i = 0; i < b->n; i++) {
+		const struct sync_host *h = b->hosts[i], *known = sync_board_find(old, h->name);
+
+		if (h->report.testing.id != 0 && !sync_host_is_testing(h) &&
+		    (known == NULL || sync_host_is_testing(known) ||
+		     !is_same_file(&known->file, &h->file)))
+			return true;
+	}
+	return false;
+}
+
+int sync_board_read(const struct sync_cluster *c, const char *key, const char *only,
+                    struct sync_board *b)
+{
+	int rc = -EAGAIN;
+
+	for (unsigned pass = 0; rc == -EAGAIN && pass < PASSES_MAX; pass++) {
+		struct sync_board old = *b;
+
+		*b = (struct sync_board){0};
+		rc = only != NULL ? list_one_host(c, key, only, b) : list_hosts(c, key, b);
+		if (rc == 0)
+			rc = fill_reports(c, &old, b);
+		if (rc == 0 && has_new_loss(&old, b))
+			rc = -EAGAIN;
+		sync_board_free(&old);
+	}
+	return rc;
+}

@@ -1,0 +1,77 @@
+#include "calls.h"
+
+#include <errno.h>
+#include "../model/access.h"
+
+#define PAGE_BYTES (256u << 10)
+
+void sync_call_finish(void *call, const struct fs_result *res)
+{
+	struct sync_call *c = call;
+
+	buf_clear(&c->data);
+	buf_put(&c->data, res->data, res->data_len);
+	c->res = *res;
+	c->res.data = c->data.data;
+}
+
+void sync_calls_free(struct sync_call *calls, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		buf_free(&calls[i].data);
+}
+
+int sync_ask(const struct sync_cluster *c, const struct fs_op *op, struct fs_result *res)
+{
+	struct sync_call call = {.op = *op};
+
+	c->ask(c->ctx, &call, 1);
+	sync_calls_free(&call, 1);
+	call.res.data = NULL;
+	call.res.data_len = 0;
+	if (res != NULL)
+		*res = call.res;
+	return call.res.err;
+}
+
+static int list_pages(const struct sync_cluster *c, uint64_t ino, uint64_t at,
+                      enum access_level needed, struct buf *entries)
+{
+	struct sync_call call = {
+	        .op = {FS_OP_READDIR, .ino = ino, .at = at, .list.bytes_max = PAGE_BYTES}};
+	int rc;
+
+	do {
+		struct fs_dirent e;
+		struct reader r;
+
+		c->ask(c->ctx, &call, 1);
+		r = reader_of(call.data.data, call.data.len);
+		for (call.op.list.after = 0; fs_dirent_next(&r, &e);)
+			call.op.list.after = e.cookie;
+		rc = r.bad ? RFS_EPROTO : call.res.err;
+		if (rc == 0 && call.res.attr.limit != 0 && call.res.attr.limit < needed)
+			rc = -EACCES;
+		if (rc == 0)
+			buf_move(entries, &call.data);
+	} while (rc == 0 && call.op.list.after != 0 && call.res.value != 1);
+	sync_calls_free(&call, 1);
+	return rc;
+}
+
+int sync_list(const struct sync_cluster *c, uint64_t ino, uint64_t at, struct buf *entries)
+{
+	return list_pages(c, ino, at, ACCESS_NONE, entries);
+}
+
+int sync_list_whole(const struct sync_cluster *c, uint64_t ino, uint64_t at, struct buf *entries)
+{
+	return list_pages(c, ino, at, ACCESS_READ, entries);
+}
+
+bool sync_is_outage(int code)
+{
+	return code == RFS_ENOQUORUM || code == RFS_EUNKNOWN || code == RFS_ESESSION ||
+	       code == RFS_ESHUTDOWN || code == RFS_EBUSYLIMIT || code == RFS_EIDENTITY ||
+	       code == RFS_EVERSION || code == -EINTR;
+}

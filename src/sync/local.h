@@ -1,0 +1,44 @@
+/* The copies on one host, and the test of a new one. A crash may come after any step: the stored report then names a
+ * whole copy that has passed, and says whether the service may have loaded another one. */
+#ifndef RFS_SYNC_LOCAL_H
+#define RFS_SYNC_LOCAL_H
+
+#include "report.h"
+#include "settings.h"
+
+struct sync_local {
+	const struct sync_settings *s;
+	struct sync_report report;
+	struct buf saved;            /* the report on the disk */
+	uint64_t next_id, next_copy; /* the version that is ready for its test, or 0 */
+	bool has_unused_copies;
+};
+
+void sync_log(const struct sync_settings *s, bool is_error, const char *fmt, ...)
+        __attribute__((format(printf, 3, 4)));
+
+/* Save the report if it has changed, and then remove the copies that are no longer needed. */
+int sync_local_save(struct sync_local *l, struct rfs_err *err);
+/* Show the good copy. If a test has begun, it counts as failed, and the service reloads. */
+int sync_local_go_back(struct sync_local *l, struct rfs_err *err);
+
+/* Make `v` the next version. It comes from `head`, from the settled copy, or from the history. */
+int sync_local_fetch(struct sync_local *l, const struct sync_tree *head,
+                     const struct sync_version *v, struct rfs_err *err);
+void sync_local_drop_next(struct sync_local *l);
+/* If the next version has the same files as the good one, accept it without a test. */
+bool sync_local_adopt(struct sync_local *l, const struct sync_version *v);
+/* Test the next version, which report.testing names. -ECANCELED: it has failed. If report.testing is still set after an
+ * error, the caller must go back. */
+int sync_local_test(struct sync_local *l, struct rfs_err *err);
+/* Show the next version as the first copy, for a service that does not run yet. Only the check runs; -ECANCELED: it has
+ * failed. Unless `is_trusted`, the version still needs its test. */
+int sync_local_prepare(struct sync_local *l, const struct sync_version *v, bool is_trusted,
+                       struct rfs_err *err);
+/* Give up the way back from the good version. */
+void sync_local_settle(struct sync_local *l);
+
+/* Remove destroyed files from the copies of other versions than `head_id`. False: the cluster has not answered. */
+bool sync_local_erase(struct sync_local *l, uint64_t head_id);
+
+#endif

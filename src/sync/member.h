@@ -1,0 +1,30 @@
+/* Writes one host's files on the board. Each write names the version of the file that it replaces, so a request that
+ * arrives after its timeout cannot overwrite a later one.
+ *
+ * Errors: -EAGAIN: the board has changed; -EBUSY: another agent has the name; and those of the cluster. */
+#ifndef RFS_SYNC_MEMBER_H
+#define RFS_SYNC_MEMBER_H
+
+#include "board.h"
+#include "settings.h"
+
+struct sync_member {
+	const struct sync_settings *s;
+	struct sync_board board; /* without turns, it has no other hosts */
+	struct sync_host *self;  /* in `board`; NULL after an error */
+	struct buf published;    /* the last report that was written, and the version of its file */
+	uint64_t version;
+};
+
+/* Read the board, and make sure that it shows this host as running. If the board has the report of a local directory
+ * that was lost, `r` inherits its failures. */
+int sync_member_join(struct sync_member *m, struct sync_report *r, struct rfs_err *err);
+/* Write the report, unless the board has it already. */
+int sync_member_publish(struct sync_member *m, const struct sync_report *r, struct rfs_err *err);
+/* Write the report, unless a test has begun or failed since the board was read. That takes a turn. */
+int sync_member_claim(struct sync_member *m, const struct sync_report *r, struct rfs_err *err);
+/* Send a report with a new failure, and do not wait for the answer. */
+void sync_member_warn(struct sync_member *m, const struct sync_report *r);
+void sync_member_free(struct sync_member *m);
+
+#endif

@@ -1,0 +1,151 @@
+#include "report.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../base/mem.h"
+#include "../base/text.h"
+
+#define FIRST_LINE "raftfs sync report\n"
+#define LAST_LINE  "\nend\n"
+
+/* The lines that consist of a word and numbers. Each fills a member that has only uint64_t. */
+#define LINE(member)                                                                               \
+	{                                                                                          \
+#member " ", offsetof(struct sync_report, member),                                 \
+		        sizeof((struct sync_report){0}.member)                                     \
+	}
+static const struct line {
+	const char *word;
+	size_t offset, bytes;
+} lines[] = {
+        LINE(instance),  LINE(turns),      LINE(commands),     LINE(good),
+        LINE(good_copy), LINE(settled),    LINE(settled_copy), LINE(has_erased),
+        LINE(testing),   LINE(test_index), LINE(test_session),
+};
+#define LINES_END (lines + sizeof(lines) / sizeof(lines[0]))
+
+void sync_set_message(char message[SYNC_MESSAGE_BYTES], const char *text)
+{
+	size_t end = SYNC_MESSAGE_BYTES - sizeof("...");
+
+	if (snprintf(message, SYNC_MESSAGE_BYTES, "%s", text) >= (int)SYNC_MESSAGE_BYTES) {
+		while (end > 0 && (message[end] & 0xc0) == 0x80) /* inside a character of UTF-8 */
+			end--;
+		memcpy(message + end, "...", sizeof("..."));
+	}
+	for (char *p = message; (p = strchr(p, '\n')) != NULL;)
+		*p = ' ';
+}
+
+const struct sync_failure *sync_report_failure(const struct sync_report *r, uint64_t id)
+{
+	for (size_t i = 0; i < r->n_failures; i++)
+		if (r->failures[i].id == id)
+			return &r->failures[i];
+	return NULL;
+}
+
+void sync_report_remove_failure(struct sync_report *r, uint64_t id)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < r->n_failures; i++)
+		if (r->failures[i].id != id)
+			r->failures[kept++] = r->failures[i];
+	r->n_failures = kept;
+}
+
+void sync_report_add_failure(struct sync_report *r, uint64_t id, uint64_t index,
+                             const char *message)
+{
+	struct sync_failure f = {.id = id, .index = index};
+
+	sync_set_message(f.message, message);
+	sync_report_remove_failure(r, id);
+	if (r->n_failures == SYNC_FAILURES_MAX)
+		sync_report_remove_failure(r, r->failures[0].id);
+	r->failures[r->n_failures++] = f;
+}
+
+void sync_report_put(struct buf *b, const struct sync_report *r)
+{
+	buf_printf(b, FIRST_LINE);
+	for (const struct line *l = lines; l < LINES_END; l++) {
+		buf_printf(b, "%s", l->word);
+		for (size_t at = 0; at < l->bytes; at += sizeof(uint64_t)) {
+			uint64_t n;
+
+			memcpy(&n, (const char *)r + l->offset + at, sizeof(n));
+			buf_printf(b, "%" PRIu64 "%c", n, at + sizeof(n) < l->bytes ? ' ' : '\n');
+		}
+	}
+	for (const struct sync_failure *f = r->failures; f < r->failures + r->n_failures; f++)
+		buf_printf(b, "failure %" PRIu64 " %" PRIu64 " %s\n", f->id, f->index, f->message);
+	buf_printf(b, "problem %s" LAST_LINE, r->problem);
+}
+
+static bool take_word(char **rest, const char *word)
+{
+	if (!text_has_prefix(*rest, word))
+		return false;
+	*rest += strlen(word);
+	return true;
+}
+
+static bool take_number(char **rest, void *to)
+{
+	uint64_t n;
+
+	if (**rest < '0' || **rest > '9')
+		return false;
+	errno = 0;
+	n = strtoull(*rest, rest, 10);
+	memcpy(to, &n, sizeof(n));
+	return errno == 0 && (**rest == '\0' || take_word(rest, " "));
+}
+
+/* Unknown lines come from a later release, and are ignored. */
+static bool parse_line(char *rest, struct sync_report *r)
+{
+	const struct line *l = lines;
+	uint64_t id, index;
+
+	if (take_word(&rest, "problem ")) {
+		sync_set_message(r->problem, rest);
+		return true;
+	}
+	if (take_word(&rest, "failure ")) {
+		if (!take_number(&rest, &id) || !take_number(&rest, &index))
+			return false;
+		sync_report_add_failure(r, id, index, rest);
+		return true;
+	}
+	while (l < LINES_END && !take_word(&rest, l->word))
+		l++;
+	for (size_t at = 0; l < LINES_END && at < l->bytes; at += sizeof(uint64_t))
+		if (!take_number(&rest, (char *)r + l->offset + at))
+			return false;
+	return true;
+}
+
+bool sync_report_parse(struct fs_str text, struct sync_report *r)
+{
+	char *copy, *rest;
+	bool ok;
+
+	*r = (struct sync_report){0};
+	if (text.len > SYNC_REPORT_BYTES_MAX || !fs_str_has_prefix(text, FS_STR(FIRST_LINE)))
+		return false;
+	copy = rest = mem_strndup(text.p, text.len);
+	ok = strlen(copy) == text.len &&
+	     strcmp(copy + text.len - strlen(LAST_LINE), LAST_LINE) == 0;
+	while (ok && rest != NULL)
+		ok = parse_line(strsep(&rest, "\n"), r);
+	free(copy);
+	if (!ok)
+		*r = (struct sync_report){0};
+	return ok;
+}

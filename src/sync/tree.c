@@ -1,0 +1,350 @@
+/* A listing takes several requests. But each change gives a file or its directory a higher version, so two equal
+ * listings prove that the directory had this state between them. That works without the history. */
+#include "tree.h"
+
+#include <endian.h>
+#include <errno.h>
+#include <fnmatch.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+#include "../base/mem.h"
+#include "../base/minmax.h"
+#include "../model/deploy.h"
+#include "../model/exact.h"
+#include "board.h"
+
+#define LISTINGS_MAX 8u
+#define PIECE_BYTES  (128u << 10)
+#define ORDER_BYTES  64u
+
+static const char *const order_names[] = {[SYNC_RETRY] = "retry ", [SYNC_URGENT] = "urgent "};
+
+bool sync_ignores_name(struct fs_str name)
+{
+	static const char *const patterns[] = {".*.sw[a-px]", ".*.swpx", "*~", ".#*", "#*#"};
+	char text[FS_NAME_BYTES_MAX + 1];
+
+	(void)snprintf(text, sizeof(text), "%.*s", (int)name.len, name.len > 0 ? name.p : "");
+	for (size_t i = 0; i < sizeof(patterns) / sizeof(patterns[0]); i++)
+		if (fnmatch(patterns[i], text, 0) == 0)
+			return true;
+	return false;
+}
+
+void sync_tree_free(struct sync_tree *t)
+{
+	for (size_t i = 0; i < t->n; i++)
+		free(t->files[i].path);
+	free(t->files);
+	*t = (struct sync_tree){0};
+}
+
+static char *join_path(const char *dir, struct fs_str name)
+{
+	return mem_printf("%s%s%.*s", dir, dir[0] != '\0' && name.len > 0 ? "/" : "", (int)name.len,
+	                  name.p);
+}
+
+static int explain_error(int code, const char *key, const char *path, struct rfs_err *err)
+{
+	char *whole = join_path(key, fs_str_of(path));
+
+	if (code == -ENOENT)
+		(void)rfs_err_set(err, code, "the cluster has no directory %s", whole);
+	else if (code == -ENOTDIR)
+		(void)rfs_err_set(err, code, "%s is not a directory", whole);
+	else if (code == -EACCES)
+		(void)rfs_err_set(err, code, "this host lacks the right read for /%s", whole);
+	else if (code == -EAGAIN)
+		(void)rfs_err_set(err, code, "%s changes faster than it can be read", whole);
+	else if (code == -E2BIG)
+		(void)rfs_err_set(err, code, "%s has more than %u files, %u levels or %llu MiB",
+		                  key, DEPLOY_NAMES_MAX, DEPLOY_DEPTH_MAX,
+		                  SYNC_TREE_BYTES_MAX >> 20);
+	else
+		(void)rfs_err_set(err, code, "cannot read %s: %s", whole, rfs_strerror(code));
+	free(whole);
+	return code;
+}
+
+static int explain_loss(const struct sync_version *v, struct rfs_err *err)
+{
+	return rfs_err_set(err, RFS_ENOTKEPT,
+	                   "version %" PRIu64 " has passed, but the cluster no longer has it",
+	                   v->number);
+}
+
+/* ---- one listing ---- */
+
+/* An ignored file changes the version and the times of its directory, so those do not count. The time of a file tells
+ * it from one with the same version in a cluster that was restored. Hosts of all releases must get the same hash. */
+static uint64_t hash_file(const char *path, const struct fs_attr *a)
+{
+	const bool is_dir = S_ISDIR(a->mode);
+	const uint64_t numbers[] = {
+	        htole64(a->ino), htole64(a->mode), htole64((uint64_t)a->uid << 32 | a->gid),
+	        htole64(is_dir ? 0 : a->version), htole64(is_dir ? 0 : (uint64_t)a->ctime_ns)};
+
+	return XXH3_64bits_withSeed(path, strlen(path), XXH3_64bits(numbers, sizeof(numbers)));
+}
+
+static void add_file(struct sync_tree *t, char *path, const struct fs_attr *a)
+{
+	t->files = mem_grow(t->files, &t->cap, t->n + 1, sizeof(*t->files));
+	t->files[t->n++] = (struct sync_file){path, *a};
+	t->version.id += hash_file(path, a);
+	if (a->version >= t->version.number) {
+		t->version.number = a->version;
+		t->changed_ns = a->ctime_ns;
+	}
+}
+
+static bool is_copied(const struct fs_attr *dir, const struct fs_dirent *e)
+{
+	if (S_ISDIR(e->attr.mode))
+		return dir->ino != FS_ROOT_INO || fs_str_cmp(e->name, FS_STR(SYNC_BOARDS)) != 0;
+	return (S_ISREG(e->attr.mode) || S_ISLNK(e->attr.mode)) && !sync_ignores_name(e->name);
+}
+
+static int add_entries(const struct sync_cluster *c, struct sync_tree *t, struct sync_file dir)
+{
+	struct buf entries = {0};
+	int rc = sync_list_whole(c, dir.attr.ino, t->at, &entries);
+	struct reader r = reader_of(entries.data, entries.len);
+	struct fs_dirent e;
+
+	while (rc == 0 && fs_dirent_next(&r, &e))
+		if (e.attr.ino != 0 && (rc = fs_name_check(e.name)) == 0 &&
+		    is_copied(&dir.attr, &e))
+			add_file(t, join_path(dir.path, e.name), &e.attr);
+	buf_free(&entries);
+	return rc == -ENOENT || rc == -ESTALE ? -EAGAIN : rc;
+}
+
+static bool is_too_deep(const char *path)
+{
+	size_t levels = 1;
+
+	for (; *path != '\0'; path++)
+		levels += *path == '/';
+	return levels > DEPLOY_DEPTH_MAX;
+}
+
+static int list_tree(const struct sync_cluster *c, const char *key, uint64_t at,
+                     struct sync_tree *t, struct rfs_err *err)
+{
+	const struct fs_op root = {FS_OP_GETATTR, .ino = FS_ROOT_INO, .at = at};
+	const struct fs_op resolve = {FS_OP_RESOLVE, .path = fs_str_of(key), .at = at};
+	struct fs_result top;
+	uint64_t bytes = 0;
+	int rc = sync_ask(c, key[0] == '\0' ? &root : &resolve, &top);
+
+	sync_tree_free(t);
+	if (rc != 0 || !S_ISDIR(top.attr.mode))
+		return explain_error(rc != 0 ? rc : -ENOTDIR, key, "", err);
+	t->at = at;
+	t->version.seen = top.index;
+	add_file(t, mem_strdup(""), &top.attr);
+	for (size_t i = 0; i < t->n; i++) {
+		const struct sync_file f = t->files[i];
+
+		if (S_ISDIR(f.attr.mode))
+			rc = add_entries(c, t, f);
+		else
+			bytes += f.attr.size;
+		if (t->n > DEPLOY_NAMES_MAX + 1 || bytes > SYNC_TREE_BYTES_MAX ||
+		    is_too_deep(f.path))
+			rc = -E2BIG;
+		if (rc != 0)
+			return explain_error(rc, key, f.path, err);
+	}
+	t->version.id |= 1;
+	return 0;
+}
+
+/* ---- orders ---- */
+
+/* An order that names a later index than its own change was imported from another cluster. */
+static struct sync_order parse_order(const struct fs_result *res)
+{
+	char text[ORDER_BYTES] = "", *end;
+
+	if (res->data_len > 0 && res->data_len < sizeof(text))
+		memcpy(text, res->data, res->data_len);
+	for (struct sync_order o = {.kind = SYNC_RETRY}; o.kind <= SYNC_URGENT; o.kind++) {
+		const size_t len = strlen(order_names[o.kind]);
+
+		if (strncmp(text, order_names[o.kind], len) != 0)
+			continue;
+		o.id = strtoull(text + len, &end, 10);
+		o.index = strtoull(end, &end, 10);
+		if (*end == '\0' && o.index <= res->attr.version)
+			return o;
+	}
+	return (struct sync_order){0};
+}
+
+static int read_order(const struct sync_cluster *c, const char *key, struct sync_tree *t,
+                      struct rfs_err *err)
+{
+	struct sync_call call = {.op = {FS_OP_GETXATTR, .ino = t->files[0].attr.ino,
+	                                .xattr.name = FS_STR(SYNC_ORDER_XATTR)}};
+	int rc;
+
+	c->ask(c->ctx, &call, 1);
+	t->order = parse_order(&call.res);
+	sync_calls_free(&call, 1);
+	rc = call.res.err == -ENOENT || call.res.err == -ESTALE ? -EAGAIN : call.res.err;
+	return rc == 0 || rc == -ENODATA ? 0 : explain_error(rc, key, "", err);
+}
+
+int sync_tree_give_order(const struct sync_cluster *c, const struct sync_tree *t,
+                         enum sync_order_kind kind)
+{
+	char text[ORDER_BYTES];
+	const int len = snprintf(text, sizeof(text), "%s%" PRIu64 " %" PRIu64, order_names[kind],
+	                         t->version.id, t->version.seen + 1);
+
+	return sync_ask(c,
+	                &(struct fs_op){FS_OP_SETXATTR, .ino = t->files[0].attr.ino,
+	                                .xattr = {FS_STR(SYNC_ORDER_XATTR), text, (uint32_t)len}},
+	                NULL);
+}
+
+/* ---- one state ---- */
+
+static uint64_t sum_versions(const struct sync_tree *t)
+{
+	uint64_t sum = t->version.id;
+
+	for (size_t i = 0; i < t->n; i++)
+		sum += t->files[i].attr.version;
+	return sum;
+}
+
+int sync_tree_scan(const struct sync_cluster *c, const char *key, struct sync_tree *t,
+                   struct rfs_err *err)
+{
+	int rc = 0;
+
+	for (unsigned i = 0; i < LISTINGS_MAX && (rc == 0 || rc == -EAGAIN); i++) {
+		const uint64_t before = sum_versions(t);
+		const struct sync_order order = t->order;
+
+		rc = list_tree(c, key, 0, t, err);
+		if (rc == 0 && sum_versions(t) == before) {
+			t->order = order;
+			return 0;
+		}
+		rc = rc == 0 ? read_order(c, key, t, err) : rc;
+		if (rc != 0)
+			sync_tree_free(t);
+	}
+	sync_tree_free(t);
+	return rc != 0 ? rc : explain_error(-EAGAIN, key, "", err);
+}
+
+int sync_tree_find(const struct sync_cluster *c, const char *key, const struct sync_version *v,
+                   struct sync_tree *t, struct rfs_err *err)
+{
+	const int rc = list_tree(c, key, v->seen | EXACT_BETWEEN, t, err);
+
+	if (rc == 0 && t->version.id == v->id) {
+		t->version = *v;
+		return 0;
+	}
+	sync_tree_free(t);
+	return sync_is_outage(rc) ? rc : explain_loss(v, err);
+}
+
+int sync_tree_is_destroyed(const struct sync_cluster *c, const char *key,
+                           const struct sync_version *v, const char *path)
+{
+	char *whole = join_path(key, fs_str_of(path));
+	int rc = sync_ask(c, &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(whole)}, NULL);
+
+	if (rc == -ENOENT)
+		rc = sync_ask(c,
+		              &(struct fs_op){FS_OP_GET, .path = fs_str_of(whole),
+		                              .at = v->seen | EXACT_BETWEEN},
+		              NULL);
+	free(whole);
+	return sync_is_outage(rc) ? rc : rc == RFS_EDESTROYED;
+}
+
+/* ---- the contents ---- */
+
+struct piece {
+	const struct sync_file *file;
+	uint64_t offset;
+};
+
+static uint64_t size_of_piece(struct piece p)
+{
+	return S_ISDIR(p.file->attr.mode) ? 0 : min_u64(p.file->attr.size - p.offset, PIECE_BYTES);
+}
+
+static struct piece next_piece(struct piece p)
+{
+	p.offset += PIECE_BYTES;
+	return S_ISREG(p.file->attr.mode) && p.offset < p.file->attr.size
+	               ? p
+	               : (struct piece){p.file + 1, 0};
+}
+
+static struct fs_op op_for_piece(struct piece p, uint64_t at)
+{
+	if (S_ISLNK(p.file->attr.mode))
+		return (struct fs_op){FS_OP_READLINK, .ino = p.file->attr.ino, .at = at};
+	return (struct fs_op){FS_OP_READ, .ino = p.file->attr.ino, .at = at,
+	                      .range = {.offset = p.offset, .size = size_of_piece(p)}};
+}
+
+static int check_piece(const struct sync_tree *t, struct piece p, const struct fs_result *res,
+                       struct rfs_err *err)
+{
+	const struct sync_file *f = p.file;
+	const bool is_same =
+	        S_ISLNK(f->attr.mode) || hash_file("", &res->attr) == hash_file("", &f->attr);
+
+	if (res->err == 0 && is_same && res->data_len == size_of_piece(p))
+		return 0;
+	if (t->at != 0 && !sync_is_outage(res->err))
+		return explain_loss(&t->version, err);
+	return explain_error(res->err == 0 || res->err == -ENOENT || res->err == -ESTALE ? -EAGAIN
+	                                                                                 : res->err,
+	                     "", f->path, err);
+}
+
+int sync_tree_read(const struct sync_cluster *c, const struct sync_tree *t, sync_piece_fn *take,
+                   void *ctx, struct rfs_err *err)
+{
+	struct sync_call *calls = mem_calloc(SYNC_CALLS_MAX, sizeof(*calls));
+	const struct sync_file *end = t->files + t->n;
+	size_t n = 0, used = 0;
+	int rc = 0;
+
+	for (struct piece p = {t->files, 0}; rc == 0 && p.file < end; p = next_piece(p)) {
+		if (size_of_piece(p) == 0) {
+			rc = take(ctx, p.file, 0, FS_STR(""), err);
+			continue;
+		}
+		if (used == n) {
+			n = used = 0;
+			for (struct piece q = p; q.file < end && n < SYNC_CALLS_MAX;
+			     q = next_piece(q))
+				if (size_of_piece(q) > 0)
+					calls[n++].op = op_for_piece(q, t->at);
+			c->ask(c->ctx, calls, n);
+		}
+		rc = check_piece(t, p, &calls[used].res, err);
+		if (rc == 0)
+			rc = take(ctx, p.file, p.offset, fs_str_of_buf(&calls[used++].data), err);
+	}
+	sync_calls_free(calls, SYNC_CALLS_MAX);
+	free(calls);
+	return rc;
+}
