@@ -69,7 +69,8 @@ may_include() { # FILE
 	src/raftd/*) echo "base model roster wire legacy tls config datadir client node raftd" ;;
 	src/raftctl/core/*) echo "$RAFTCTL" ;;
 	src/raftctl/process/*) echo "base raftctl/process" ;;
-	src/raftctl/keys/*) echo "$RAFTCTL raftctl/process raftctl/keys" ;;
+	src/raftctl/run/*) echo "$RAFTCTL raftctl/process raftctl/run" ;;
+	src/raftctl/keys/*) echo "$RAFTCTL raftctl/process raftctl/run raftctl/keys" ;;
 	src/raftctl/sync/*) echo "$RAFTCTL" raftctl/{process,keys,sync} ;;
 	src/raftctl/plan/*) echo "$RAFTCTL raftctl/keys raftctl/plan" ;;
 	src/raftctl/past/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/past raftctl/data/kept_backups.h" ;;

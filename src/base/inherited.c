@@ -15,6 +15,7 @@
 static int *inherited;
 static size_t n_inherited;
 static struct rlimit inherited_core_limit;
+static sigset_t inherited_blocked, inherited_ignored;
 
 static void open_standard_fds(void)
 {
@@ -64,6 +65,16 @@ void inherited_allow_core_dumps(void)
 	limit_core_dumps(true);
 }
 
+static void remember_ignored_signals(void)
+{
+	struct sigaction action;
+
+	(void)sigemptyset(&inherited_ignored);
+	for (int signum = 1; signum < NSIG; signum++)
+		if (sigaction(signum, NULL, &action) == 0 && action.sa_handler == SIG_IGN)
+			(void)sigaddset(&inherited_ignored, signum);
+}
+
 void inherited_prepare(void)
 {
 	sigset_t none;
@@ -71,7 +82,8 @@ void inherited_prepare(void)
 	open_standard_fds();
 	mark_inherited_fds();
 	(void)sigemptyset(&none);
-	(void)sigprocmask(SIG_SETMASK, &none, NULL);
+	(void)sigprocmask(SIG_SETMASK, &none, &inherited_blocked);
+	remember_ignored_signals();
 	(void)signal(SIGCHLD, SIG_DFL);
 	(void)getrlimit(RLIMIT_CORE, &inherited_core_limit);
 	limit_core_dumps(false);
@@ -82,6 +94,10 @@ void inherited_restore(void)
 	for (size_t i = 0; i < n_inherited; i++)
 		(void)fcntl(inherited[i], F_SETFD, 0);
 	(void)setrlimit(RLIMIT_CORE, &inherited_core_limit);
+	for (int signum = 1; signum < NSIG; signum++)
+		(void)signal(signum,
+		             sigismember(&inherited_ignored, signum) == 1 ? SIG_IGN : SIG_DFL);
+	(void)sigprocmask(SIG_SETMASK, &inherited_blocked, NULL);
 }
 
 void inherited_close(void)

@@ -21,8 +21,8 @@ void inherited_allow_core_dumps(void);
  * after it has read all files that its arguments name. */
 void inherited_close(void);
 
-/* Before a child process executes the user's program: let the program inherit the descriptors and
- * the limit of core dumps that this process had at its start. */
+/* Before a child process executes the user's program: let the program inherit the descriptors, the
+ * ignored and blocked signals, and the limit of core dumps that this process had at its start. */
 void inherited_restore(void);
 
 #endif

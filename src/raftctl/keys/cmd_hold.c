@@ -1,13 +1,12 @@
 /* The command 'raftctl hold': stores a key that exists as long as a program runs. */
 #include <errno.h>
 #include <string.h>
-#include <unistd.h>
 #include "../../base/clock.h"
+#include "../run/runner.h"
 #include "call.h"
 #include "condition.h"
 #include "failure.h"
 #include "list_dir.h"
-#include "program.h"
 #include "session_timeout.h"
 #include "take_key.h"
 #include "value.h"
@@ -59,7 +58,7 @@ static int store_key_again(struct holding *h)
  * anyway, try to store the key again. */
 static void keep_key(struct holding *h)
 {
-	ctl_turn(h->ctl, RETRY_MS);
+	runner_turn(h->ctl, RETRY_MS);
 	if (client_session(h->ctl->client) == h->session || clock_mono_ms() < h->retry_at_ms)
 		return;
 	if (h->retry_at_ms == 0)
@@ -92,13 +91,16 @@ static void remove_key(struct holding *h)
 
 static int hold_during_program(struct holding *h, char *const argv[])
 {
-	int rc = program_start(PROGRAM_FOREGROUND, argv, STDIN_FILENO), status;
+	struct runner_result result = {0};
+	int rc = runner_start(h->ctl, &(struct runner_command){.argv = argv});
 
+	while (rc == 0 && !runner_has_ended(&result))
+		keep_key(h);
+	if (result.outcome == RUNNER_FAILED)
+		rc = -result.status;
 	if (rc != 0)
 		return ctl_error(h->ctl, CTL_NO, "cannot run %s: %s", argv[0], rfs_strerror(rc));
-	while (!program_has_ended(&status))
-		keep_key(h);
-	return status;
+	return result.status;
 }
 
 static int hold_key(struct holding *h, char *const argv[])
@@ -122,7 +124,7 @@ static int hold_run(struct ctl *ctl)
 {
 	struct holding h = {
 	        .ctl = ctl, .key = ctl->args.operands[0], .value = ctl->args.operands[1]};
-	int status;
+	int status, signum;
 
 	if (ctl->args.program != NULL && ctl->args.program[0] == NULL)
 		return ctl_usage_error(ctl, "hold: missing COMMAND after --", NULL);
@@ -131,9 +133,11 @@ static int hold_run(struct ctl *ctl)
 	if (ctl_check_new_key(ctl, h.key) != CTL_DONE || session_timeout_take(ctl) != CTL_DONE ||
 	    ctl_modes_take(ctl, &h.modes) != CTL_DONE)
 		return CTL_USAGE;
-	program_catch_signals();
+	runner_catch_signals();
 	status = hold_key(&h, ctl->args.program);
-	(void)program_release_signals();
+	signum = runner_release_signals();
+	if (ctl->args.program != NULL)
+		runner_die_of(ctl, signum);
 	return status;
 }
 

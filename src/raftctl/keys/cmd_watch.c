@@ -1,5 +1,4 @@
 /* The command 'raftctl watch': prints each change of the cluster's files when it happens. */
-#include <signal.h>
 #include <string.h>
 #include "../../base/log.h"
 #include "../../base/text.h"
@@ -8,9 +7,9 @@
 #include "../core/json_text.h"
 #include "../core/offer.h"
 #include "../core/output.h"
+#include "../run/runner.h"
 #include "call.h"
 #include "own_rights.h"
-#include "program.h"
 #include "take_key.h"
 #include "watch_exec.h"
 #include "watch_state.h"
@@ -297,16 +296,14 @@ static int open_state(struct watching *w)
  * is saved. */
 static int watch_with_clean_end(struct ctl *ctl, struct watching *w)
 {
-	int status = w->state.path != NULL ? open_state(w) : CTL_DONE, signum;
+	int status = w->state.path != NULL ? open_state(w) : CTL_DONE;
 
-	program_catch_signals();
+	runner_catch_signals();
 	if (status == CTL_DONE)
 		status = watch_changes(ctl, w);
 	watch_exec_free(&w->exec);
 	json_decref(w->state.json);
-	signum = program_release_signals();
-	if (signum != 0)
-		(void)raise(signum);
+	runner_die_of(ctl, runner_release_signals());
 	return status;
 }
 

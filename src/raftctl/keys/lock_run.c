@@ -1,4 +1,4 @@
-/* Runs a program under a lock. client/holder.h computes until when the lock is surely held, and guard.h stops the
+/* Runs a program under a lock. client/holder.h computes until when the lock is surely held, and the runner stops the
  * program by then. */
 #include "lock_run.h"
 
@@ -9,16 +9,17 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/minmax.h"
+#include "../../client/holder.h"
 #include "../../client/uv/local_source.h"
 #include "../../model/when.h"
 #include "../../tls/managed.h"
 #include "../core/identity.h"
+#include "../process/descendants.h"
+#include "../run/runner.h"
 #include "call.h"
 #include "condition.h"
 #include "failure.h"
-#include "guard.h"
 #include "list_dir.h"
-#include "program.h"
 #include "session_timeout.h"
 #include "take_key.h"
 #include "value.h"
@@ -136,20 +137,27 @@ static int get_lock(struct locked_run *r)
 
 /* Run the program, and keep renewing the lock until the program ends. Prints nothing, because a write to a full pipe
  * would block the renewals. Returns 0 or -errno. */
-static int run_guarded(struct locked_run *r, struct guard *g)
+static int run_guarded(struct locked_run *r, struct runner_result *result)
 {
+	const struct holder_deadlines *d = &r->holder.deadlines;
 	char variable[48];
+	const struct runner_command command = {.argv = r->ctl->args.program,
+	                                       .variables = (char *[]){variable, NULL},
+	                                       .stop_ms = max_u64(d->stop_ms, 1),
+	                                       .grace_ms = max_u64(d->kill_ms - d->stop_ms, 1),
+	                                       .stops_leftovers = true,
+	                                       .guard_name = "lock-guard"};
 	int rc;
 
 	(void)snprintf(variable, sizeof(variable), "RAFTFS_LOCK_TOKEN=%" PRIu64, r->holder.token);
-	if ((rc = guard_start(g, r->ctl->args.program, variable, r->holder.deadlines)) != 0)
+	if ((rc = runner_start(r->ctl, &command)) != 0)
 		return rc;
-	while (!guard_has_ended(g)) {
-		ctl_turn(r->ctl, HOLDER_WORK_MS);
+	while (!runner_has_ended(result)) {
+		runner_turn(r->ctl, HOLDER_WORK_MS);
 		holder_work(&r->holder);
-		guard_set_deadlines(g, r->holder.deadlines);
+		runner_set_deadlines(d->stop_ms, d->kill_ms);
 	}
-	return g->outcome == GUARD_FAILED ? -g->status : 0;
+	return result->outcome == RUNNER_FAILED ? -result->status : 0;
 }
 
 /* Release the lock. If the nodes do not answer in time, give up: the lock then ends when the session expires. */
@@ -165,17 +173,15 @@ static void release_lock(struct locked_run *r)
 }
 
 /* Returns why the lock was lost, or NULL if it was held until the program ended. */
-static const char *explain_loss(const struct holder *h, const struct guard *g)
+static const char *explain_loss(const struct holder *h, enum runner_outcome outcome)
 {
 	if (h->err == -ECANCELED)
 		return "it was removed with 'raftctl lock break'";
 	if (h->err == -ESTALE)
 		return "its file was removed, renamed or replaced";
-	/* If the user has interrupted raftctl, that signal may have killed the guard process while it started. That
-	 * does not count as a lost lock. */
-	if (g->outcome == GUARD_KILLED && !ctl_interrupted())
+	if (outcome == RUNNER_GUARD_KILLED)
 		return "the process lock-guard was killed";
-	if (g->outcome != GUARD_EXPIRED)
+	if (outcome != RUNNER_EXPIRED)
 		return NULL;
 	return h->err == RFS_ESESSION ? "the nodes have ended the session"
 	                              : "it was not renewed in time: no majority of the nodes has "
@@ -184,16 +190,16 @@ static const char *explain_loss(const struct holder *h, const struct guard *g)
 
 static int run_and_release(struct locked_run *r)
 {
-	struct guard g;
-	const int rc = run_guarded(r, &g);
+	struct runner_result result = {0};
+	const int rc = run_guarded(r, &result);
 	const char *loss;
 
 	release_lock(r);
 	if (rc != 0)
 		return ctl_error(r->ctl, CTL_NO, "cannot run %s: %s", r->ctl->args.program[0],
 		                 rfs_strerror(rc));
-	if ((loss = explain_loss(&r->holder, &g)) == NULL)
-		return g.status;
+	if ((loss = explain_loss(&r->holder, result.outcome)) == NULL)
+		return result.status;
 	(void)ctl_error(r->ctl, CTL_NO,
 	                "%s: the lock is lost, because %s. The command has ended, and its work may "
 	                "be incomplete",
@@ -250,7 +256,7 @@ static int take_arguments(struct locked_run *r)
 int lock_run_program(struct ctl *ctl)
 {
 	struct locked_run r = {.ctl = ctl, .give_up_ms = UINT64_MAX};
-	int status = take_arguments(&r);
+	int status = take_arguments(&r), signum;
 
 	if (status != CTL_DONE)
 		return status;
@@ -258,13 +264,13 @@ int lock_run_program(struct ctl *ctl)
 		return ctl_error(ctl, CTL_NO,
 		                 "lock run needs /proc of its own PID namespace, to find the "
 		                 "children of the command");
-	program_catch_signals();
-	if ((status = get_lock(&r)) != CTL_DONE) {
-		const int signum = program_release_signals();
-
-		return signum != 0 ? 128 + signum : status;
-	}
-	status = run_and_release(&r);
-	(void)program_release_signals();
+	runner_catch_signals();
+	if ((status = get_lock(&r)) == CTL_DONE)
+		status = run_and_release(&r);
+	else if (runner_stop_signal() != 0)
+		status = 128 + runner_stop_signal();
+	signum = runner_release_signals();
+	if (status == 128 + signum) /* a lost lock keeps its exit code */
+		runner_die_of(ctl, signum);
 	return status;
 }

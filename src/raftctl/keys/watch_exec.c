@@ -8,7 +8,7 @@
 #include "../../base/clock.h"
 #include "../../base/hash.h"
 #include "../../base/mem.h"
-#include "program.h"
+#include "../run/runner.h"
 #include "value.h"
 #include "who.h"
 
@@ -128,17 +128,19 @@ static int write_keys(struct watch_exec *x)
 	return fd;
 }
 
-static void export_lines(struct watch_lines *all, const char *variable)
+/* Returns "NAME=lines". The caller frees it. */
+static char *export_lines(struct watch_lines *all, const char *variable)
 {
 	struct buf text = {0};
 
+	buf_put(&text, variable, strlen(variable));
+	buf_put_u8(&text, '=');
 	if (all->text.len > 1) {
 		all->passed = all->text.len - 1;
 		buf_put(&text, all->text.data + 1, all->text.len - 2);
 	}
 	buf_put_u8(&text, '\0');
-	(void)setenv(variable, (const char *)text.data, 1);
-	buf_free(&text);
+	return (char *)text.data;
 }
 
 static void drop_passed_lines(struct watch_lines *all)
@@ -147,34 +149,40 @@ static void drop_passed_lines(struct watch_lines *all)
 	all->passed = 0;
 }
 
-static int start_command(struct watch_exec *x)
+static int start_command(struct watch_exec *x, struct ctl *ctl)
 {
 	char *argv[] = {"/bin/sh", "-c", (char *)x->command, NULL};
+	char *variables[3] = {NULL};
 	int fd = write_keys(x), rc;
+	const struct runner_command command = {
+	        .argv = argv, .variables = variables, .mode = RUNNER_BACKGROUND, .input = fd};
 
 	if (fd < 0)
 		return fd;
-	export_lines(&x->authors, AUTHORS_VARIABLE);
-	export_lines(&x->programs, PROGRAMS_VARIABLE);
-	rc = program_start(PROGRAM_BACKGROUND, argv, fd);
-	(void)unsetenv(AUTHORS_VARIABLE);
-	(void)unsetenv(PROGRAMS_VARIABLE);
+	variables[0] = export_lines(&x->authors, AUTHORS_VARIABLE);
+	variables[1] = export_lines(&x->programs, PROGRAMS_VARIABLE);
+	rc = runner_start(ctl, &command);
+	free(variables[0]);
+	free(variables[1]);
 	(void)close(fd);
 	return rc;
 }
 
 static int run_command(struct watch_exec *x, struct ctl *ctl)
 {
-	int rc = start_command(x), status;
+	struct runner_result result = {0};
+	int rc = start_command(x, ctl);
 
+	while (rc == 0 && !runner_has_ended(&result))
+		runner_turn(ctl, 1000);
+	if (result.outcome == RUNNER_FAILED)
+		rc = -result.status;
 	if (rc != 0)
 		return ctl_error(ctl, CTL_NO, "watch: cannot start the command: %s",
 		                 rfs_strerror(rc));
-	while (!program_has_ended(&status))
-		ctl_turn(ctl, 1000);
-	if (status != 0)
+	if (result.status != 0)
 		return ctl_error(ctl, CTL_NO, "watch: the command has failed with exit code %d",
-		                 status);
+		                 result.status);
 	return CTL_DONE;
 }
 

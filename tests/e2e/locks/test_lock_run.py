@@ -114,7 +114,7 @@ def test_it_excludes_flock_in_a_mount(env, shared):
             c.ctl("lock", "run", path, *options, "--timeout", 20, "--", "true", code=NOT_GOT)
         interrupted = Job(env, c, path).waits()
         interrupted.signal(signal.SIGTERM)
-        interrupted.ends(128 + signal.SIGTERM)
+        interrupted.ends(-signal.SIGTERM)
         fcntl.flock(f, fcntl.LOCK_SH)
         c.ctl("lock", "run", path, "--shared", "--", "flock", "-sn", path, "true")
         fcntl.flock(f, fcntl.LOCK_UN)

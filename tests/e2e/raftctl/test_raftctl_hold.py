@@ -82,7 +82,7 @@ def test_after_a_lost_session_the_key_is_stored_again_but_not_stolen(env, shared
     wait_for(lambda: "is stored again" in old.said(), 10, "the old holder to store the key")
     equal((a / "key").read_text(), "old", "the value after the successor")
     old.signal(signal.SIGTERM)
-    equal((old.wait(10), os.listdir(a)), (128 + signal.SIGTERM, []), "exit code and keys")
+    equal((old.wait(10), os.listdir(a)), (-signal.SIGTERM, []), "exit code and keys")
 
 
 def test_after_a_restore_only_living_holders_keep_their_keys(env):

@@ -1,0 +1,41 @@
+/* Matches the reports of signals. */
+#include "relay.h"
+
+#include <signal.h>
+#include <string.h>
+
+const int relay_signums[RELAY_N_SIGNUMS] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
+
+bool relay_add(struct relay *r, struct relay_signal signal, enum relay_receiver receiver,
+               uint64_t now_ms)
+{
+	bool is_new = true;
+
+	for (struct relay_waiting *w = r->waiting; w < r->waiting + r->n; w++) {
+		if (w->signal.signum != signal.signum || (w->receivers & receiver) != 0)
+			continue;
+		w->receivers |= receiver;
+		if (receiver == RELAY_RAFTCTL)
+			w->signal = signal;
+		is_new = false;
+	}
+	if (is_new && r->n < RELAY_WAITING_MAX)
+		r->waiting[r->n++] = (struct relay_waiting){signal, receiver, now_ms};
+	return is_new;
+}
+
+enum relay_reach relay_take(struct relay *r, int *signum)
+{
+	const struct relay_waiting w = r->waiting[0];
+
+	r->n--;
+	memmove(r->waiting, r->waiting + 1, r->n * sizeof(w));
+	*signum = w.signal.signum;
+	if (w.signal.is_from_keyboard) /* this needs no bystander, and so no /bin/sh */
+		return RELAY_GROUP;
+	if ((w.receivers & RELAY_BYSTANDER) == 0)
+		return RELAY_ALONE;
+	if ((w.receivers & RELAY_GUARD) != 0)
+		return RELAY_CGROUP;
+	return (w.receivers & RELAY_RAFTCTL) != 0 ? RELAY_GROUP : RELAY_NONE;
+}
