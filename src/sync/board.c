@@ -155,6 +155,8 @@ static void find_forger(struct sync_host *h, const struct buf *author)
 	uid = strstr(name, " (uid ");
 	if (uid != NULL)
 		*uid = '\0';
+	for (char *p = name; (p = strchr(p, '/')) != NULL;) /* such as node/3 */
+		*p = '-';
 	if (strlen(name) != strcspn(h->name, ":") || strncmp(name, h->name, strlen(name)) != 0)
 		memcpy(h->forger, name, strlen(name) + 1);
 }

@@ -11,7 +11,7 @@ static const struct exception {
         {"anonymous", "certs rights_every_us", "rights belong to certificates"},
         {"first_version",
          "certs history witness rights_every_us deploys maps locks shares holds api copies admin "
-         "upgrade_us move_every_us rollback fork forge recover clone",
+         "sync_turns upgrade_us move_every_us rollback fork forge recover clone",
          "protocol version 1 lacks that feature"},
         {"transfers", "loads faults history first_version slow_entries",
          "a transfer has only the time that its bytes need on an idle line"},

@@ -24,6 +24,7 @@ struct sim_host {
 	char name[16];         /* the host's name in traces and errors, such as "mount 2" */
 	uint64_t id;           /* the id of the host's certificate, as in struct fs_caller */
 	enum fs_right right;   /* what the role of the host's certificate allows */
+	bool is_author;        /* the nodes record the name with each change */
 	struct client *client; /* NULL while the host's program is not running */
 	/* The restart counter of the host's client program. A timer that was set before the latest restart is
 	 * ignored. */

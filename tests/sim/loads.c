@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "../../src/sync/board.h"
 #include "admin.h"
 #include "api_clients.h"
 #include "archivist.h"
@@ -22,6 +23,7 @@
 #include "secrets.h"
 #include "sharers.h"
 #include "slices.h"
+#include "syncers.h"
 #include "tree_copy.h"
 #include "users.h"
 #include "walkers.h"
@@ -41,6 +43,7 @@ const struct load_kind *const load_kinds[SIM_LOADS] = {
         [LOAD_LOCKERS] = &lockers_load,
         [LOAD_SHARERS] = &sharers_load,
         [LOAD_HOLDERS] = &holders_load,
+        [LOAD_SYNCERS] = &syncers_load,
         [LOAD_API] = &api_clients_load,
         [LOAD_COPIES] = &copies_load,
         [LOAD_SECRET] = &secret_load,
@@ -103,6 +106,11 @@ bool load_owns(const struct sim_load *load, const char *path)
 	if (len == 0)
 		return path[0] != LOAD_MARK && path[0] != '.';
 	return strncmp(path, load->dir, len) == 0 && (path[len] == '\0' || path[len] == '/');
+}
+
+bool load_is_foreign_path(struct fs_str path)
+{
+	return (path.len > 0 && path.p[0] == LOAD_MARK) || fs_str_has_prefix(path, FS_STR(SYNC_BOARDS));
 }
 
 bool load_is_new_command(const struct sim *s, const struct store_cmd *cmd,

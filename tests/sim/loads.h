@@ -11,6 +11,7 @@
  *   lockers.h      clients whose locks are compared with a model of Linux
  *   sharers.h      a reader with shared locks, beside writers
  *   holders.h      clients that hold a lock until a deadline
+ *   syncers.h      hosts that load and test the versions of a directory in turns
  *   api_clients.h  clients of etcd's API
  *   copies.h       a mount with a saved copy
  *   secrets.h      an admin who writes a secret, and destroys it
@@ -39,6 +40,7 @@ enum sim_load_id {
 	LOAD_LOCKERS,
 	LOAD_SHARERS,
 	LOAD_HOLDERS,
+	LOAD_SYNCERS,
 	LOAD_API,
 	LOAD_COPIES,
 	LOAD_SECRET,
@@ -102,6 +104,8 @@ const char *load_find_work(const struct sim_load *load);
 struct fs_str load_path(struct sim_load *load, const char *path);
 /* Whether `path` is the load's directory, or one of its files. */
 bool load_owns(const struct sim_load *load, const char *path);
+/* Whether the load in the root must leave `path` alone. */
+bool load_is_foreign_path(struct fs_str path);
 /* Whether the store has executed `cmd`, and has not only repeated an earlier result. */
 bool load_is_new_command(const struct sim *s, const struct store_cmd *cmd,
                          const struct fs_result *res);

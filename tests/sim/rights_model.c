@@ -44,7 +44,7 @@ struct model_place model_place_of(struct fs_str path)
 	path = etcd_path_of(path);
 	if (path.len > 0 && path.p[path.len - 1] == '/')
 		path.len--;
-	place = (struct model_place){0, path.len == 0, path.len > 0 && path.p[0] == LOAD_MARK};
+	place = (struct model_place){0, path.len == 0, load_is_foreign_path(path)};
 	for (uint8_t dir = 1; dir < MODEL_DIRS; dir++) {
 		const size_t len = strlen(model_dirs[dir]);
 

@@ -192,6 +192,7 @@ struct sim {
 	struct sim_lockers *lockers;
 	struct sim_sharers *sharers;
 	struct sim_holder *holders;
+	struct sim_syncers *syncers;
 	struct sim_api *api;
 	struct sim_copies *copies;
 	struct files_watch *files;

@@ -427,9 +427,12 @@ static void receive_frame(struct sim_node *v, struct client_conn *c, const struc
 	struct rfs_err err = {0};
 	void *m = wire_get(f, &err);
 
-	if (c->client == NULL)
+	if (c->client == NULL) {
 		c->client = replica_add_client(v->replica, c, c->host->right, c->host->id,
 		                               c->host->name);
+		if (c->host->is_author)
+			replica_identify_client(c->client, "", c->host->name, 0);
+	}
 	if (m != NULL && f->type == FRAME_REQUEST)
 		watch_rights_received(v, c->host, c->host_life, m);
 	if (m == NULL || replica_receive_request(

@@ -54,7 +54,7 @@ static const struct past_name *guess_name(struct sim *s, unsigned user, bool is_
 	for (unsigned tries = 0; tries < 16; tries++) {
 		const struct past_name *name = &h->names[rng_below(&s->rng, h->n_names)];
 
-		if (name->path[0] == LOAD_MARK ||
+		if (load_is_foreign_path(fs_str_of(name->path)) ||
 		    (is_dir && (!name->is_dir || strlen(name->path) > DEPTH_BYTES)))
 			continue;
 		found = name;

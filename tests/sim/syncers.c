@@ -1,0 +1,265 @@
+/* After the last fault, the hosts must first reach the newest version that passes without any help. Then one host is
+ * switched off, and a last good version must reach all others. */
+#include "syncers.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include "../../src/base/mem.h"
+#include "../../src/model/txn.h"
+#include "../../src/store/store.h"
+#include "syncers_machine.h"
+
+#define TIMEOUT_MS 2000u
+#define EXTRA_FILE (SYNCED_FILES - 1)
+
+struct sim_syncers {
+	struct syncers_model model;
+	struct syncer hosts[SYNCERS_MAX];
+	unsigned n;
+	struct sim_host *person;
+	uint64_t pause_us;
+	uint16_t serial, last_serial; /* of the last good version; 0: it is too early for that */
+};
+
+static void act(void *syncers);
+
+static const struct synced_version *find_head(const struct sim_syncers *all)
+{
+	return syncers_model_find(&all->model, all->model.head.version.id);
+}
+
+/* ---- the person ---- */
+
+static void on_done(void *syncers, const struct fs_result *res)
+{
+	struct sim_syncers *all = syncers;
+	struct sim *s = all->model.sim;
+
+	(void)res;
+	host_after(all->person,
+	           rng_below(&s->rng, s->calm || sim_chance(s, 300) ? 40000 : all->pause_us), act,
+	           all);
+}
+
+static void put_file(struct buf *steps, const char *path, struct synced_value value)
+{
+	fs_txn_put(steps, &(struct fs_txn_step){value.serial != 0 ? FS_TXN_SET : FS_TXN_DELETE,
+	                                        fs_str_of(path), .data = &value,
+	                                        .data_len = value.serial != 0 ? sizeof(value) : 0});
+}
+
+static void send_steps(struct sim_syncers *all, struct buf *steps)
+{
+	(void)client_submit(all->person->client,
+	                    &(struct fs_op){FS_OP_TXN, .txn = {steps->data, (uint32_t)steps->len}},
+	                    TIMEOUT_MS, on_done, all);
+	buf_free(steps);
+}
+
+static void deploy_value(struct sim_syncers *all, struct synced_value value)
+{
+	struct buf steps = {0};
+
+	for (unsigned i = 0; i < EXTRA_FILE; i++)
+		put_file(&steps, synced_paths[i], value);
+	send_steps(all, &steps);
+}
+
+static void edit_file(struct sim_syncers *all, const char *path, struct synced_value value)
+{
+	struct buf steps = {0};
+
+	put_file(&steps, path, value);
+	send_steps(all, &steps);
+}
+
+static void send_order(void *syncers, struct sync_call *calls, size_t n)
+{
+	struct sim_syncers *all = syncers;
+
+	(void)n;
+	(void)client_submit(all->person->client, &calls->op, TIMEOUT_MS, on_done, all);
+}
+
+static void give_order(struct sim_syncers *all, enum sync_order_kind kind)
+{
+	struct sync_tree head = all->model.head;
+
+	head.version.seen = store_applied(all->model.sim->newest).index;
+	(void)sync_tree_give_order(&(struct sync_cluster){send_order, all, false}, &head, kind);
+}
+
+static void change_something(struct sim_syncers *all)
+{
+	struct rng *r = &all->model.sim->rng;
+	const struct synced_version *head = find_head(all);
+	const uint64_t choice = head == NULL ? 0 : rng_below(r, 20);
+	struct synced_value value = {++all->serial,
+	                             .fails_at = (uint8_t)rng_below(r, SYNC_HEALTH + 1)};
+
+	if (rng_permille(r, 450))
+		value.fails_on =
+		        (uint8_t)(rng_permille(r, 600) ? ALL_SYNCERS : 1U << rng_below(r, all->n));
+	if (choice < 9)
+		deploy_value(all, value);
+	else if (choice < 11) /* an undo */
+		deploy_value(all, head[head > all->model.versions ? -1 : 0].files.at[0]);
+	else if (choice < 13)
+		edit_file(all, synced_paths[rng_below(r, EXTRA_FILE)], value);
+	else if (choice < 17)
+		edit_file(all, synced_paths[EXTRA_FILE],
+		          head->files.at[EXTRA_FILE].serial != 0 ? (struct synced_value){0}
+		                                                 : value);
+	else if (choice < 18)
+		edit_file(all, SYNCED_DIR "/.main.swp", value);
+	else
+		give_order(all, rng_permille(r, 300) ? SYNC_URGENT : SYNC_RETRY);
+}
+
+/* ---- the end ---- */
+
+/* The newest version that is present or that a host has, among those that have never failed; or NULL. */
+static const struct synced_version *find_newest_good(const struct sim_syncers *all)
+{
+	const struct synced_version *best = NULL;
+
+	if (find_head(all) == NULL || !find_head(all)->has_failed)
+		return find_head(all);
+	for (const struct syncer *m = all->hosts; m < all->hosts + all->n; m++) {
+		const struct synced_version *v = syncers_model_find(&all->model, m->stored.good.id);
+
+		if (m->turns > 0 && v != NULL && !v->has_failed &&
+		    (best == NULL || v->began > best->began))
+			best = v;
+	}
+	return best;
+}
+
+static bool has_failed_anywhere(const struct sim_syncers *all, uint64_t id)
+{
+	for (const struct syncer *m = all->hosts; m < all->hosts + all->n; m++)
+		if (m->turns > 0 && sync_report_failure(&m->stored, id) != NULL)
+			return true;
+	return false;
+}
+
+static const char *find_lag(const struct sim_syncers *all, const struct syncer *m)
+{
+	const struct synced_version *wanted = find_newest_good(all), *head = find_head(all);
+	const struct sync_report *r = &m->stored;
+	const struct synced_version *own = syncers_model_find(&all->model, r->good.id);
+
+	if (!m->is_idle || r->testing.id != 0)
+		return "a host is busy";
+	if (head == NULL || (m->turns == 0 && sync_report_failure(r, head->id) != NULL))
+		return NULL;
+	if (m->turns == 0 || wanted == head)
+		return own == head ? NULL : "a host lacks the present version";
+	if (own != NULL && own->attempts == 1 && !own->was_settled &&
+	    has_failed_anywhere(all, own->id) && r->settled.id != 0 &&
+	    sync_report_failure(r, r->settled.id) == NULL)
+		return "a host keeps a rejected version";
+	if (wanted == NULL || r->good.seen >= wanted->began ||
+	    strstr(all->model.reports[m->number].problem, "no longer has") != NULL)
+		return NULL;
+	return "a host lacks the newest version that has passed";
+}
+
+static const char *find_first_lag(const struct sim_syncers *all)
+{
+	const char *lag = NULL;
+
+	for (unsigned i = 0; lag == NULL && i < all->n; i++)
+		lag = find_lag(all, &all->hosts[i]);
+	return lag;
+}
+
+static const char *find_work(const struct sim *s)
+{
+	const struct sim_syncers *all = s->syncers;
+
+	if (all->last_serial == 0)
+		return find_first_lag(all) != NULL ? find_first_lag(all) : "the person is busy";
+	for (const struct syncer *m = all->hosts + 1; m < all->hosts + all->n; m++) {
+		if (m->loaded.at[0].serial != all->last_serial || !m->is_idle)
+			return "a good version does not reach all running hosts";
+		if (syncer_count_copies(m) != 1)
+			return "a host keeps an old copy";
+	}
+	return NULL;
+}
+
+static void act(void *syncers)
+{
+	struct sim_syncers *all = syncers;
+	const struct synced_version *head = find_head(all);
+
+	if (!all->model.sim->calm) {
+		change_something(all);
+		return;
+	}
+	if (all->last_serial == 0 && find_first_lag(all) == NULL) {
+		all->last_serial = ++all->serial;
+		all->hosts[0].stays_down = true;
+		syncer_crash(&all->hosts[0]);
+	}
+	if (all->last_serial != 0 && (head == NULL || head->files.at[0].serial != all->last_serial))
+		deploy_value(all, (struct synced_value){.serial = all->last_serial});
+	else
+		on_done(all, NULL);
+}
+
+/* ---- the load ---- */
+
+static void start_syncers(struct sim_load *load)
+{
+	struct sim *s = load->sim;
+	struct sim_syncers *all = s->syncers = mem_zalloc(sizeof(*all));
+	const uint64_t crash_permille = s->plan.slow_entries != 0 ? 0 : rng_below(&s->rng, 12);
+
+	all->n = (unsigned)rng_between(&s->rng, 3, SYNCERS_MAX);
+	all->model.sim = s;
+	all->model.turns = (unsigned)s->plan.sync_turns;
+	all->pause_us = rng_between(&s->rng, 200000, 1500000);
+	for (unsigned i = 0; i < all->n; i++) {
+		all->hosts[i] = (struct syncer){
+		        load_add_host(load, "syncer", i, rng_between(&s->rng, 910, 1100)),
+		        &all->model, i, i == SYNCERS_MAX - 1 ? 0 : all->model.turns,
+		        .crash_permille = crash_permille};
+		host_after(all->hosts[i].host, rng_below(&s->rng, i == 0 ? s->plan.run_us : 1000),
+		           syncer_boot, &all->hosts[i]);
+	}
+	all->person = load_add_host(load, "sync admin", 0, 1000);
+	host_boot(all->person, &(struct client_opts){.session_timeout_ms = TIMEOUT_MS});
+	host_after(all->person, 1, act, all);
+}
+
+static void check_syncers(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
+{
+	if (load_is_new_command(s, cmd, res) && res->err == 0)
+		syncers_model_apply(&s->syncers->model, cmd->op);
+}
+
+static void stop_syncers(struct sim *s)
+{
+	for (struct syncer *m = s->syncers->hosts; m < s->syncers->hosts + s->syncers->n; m++) {
+		m->stays_down = true;
+		syncer_crash(m);
+	}
+}
+
+static void free_syncers(struct sim *s)
+{
+	syncers_model_free(&s->syncers->model);
+	free(s->syncers);
+}
+
+const struct load_kind syncers_load = {
+        .setting = PLAN_FIELD(sync_turns),
+        .version = FS_VERSION_0_2,
+        .start = start_syncers,
+        .check = check_syncers,
+        .find_work = find_work,
+        .stop = stop_syncers,
+        .free = free_syncers,
+};
