@@ -8,7 +8,7 @@
 
 #include <sys/types.h>
 #include "relay.h"
-#include "runner.h"
+#include "runner_command.h"
 
 /* A message from raftctl to the guard. */
 struct guard_order {

@@ -10,15 +10,20 @@ bool relay_add(struct relay *r, struct relay_signal signal, enum relay_receiver 
                uint64_t now_ms)
 {
 	bool is_new = true;
+	size_t n_kept = 0;
 
 	for (struct relay_waiting *w = r->waiting; w < r->waiting + r->n; w++) {
-		if (w->signal.signum != signal.signum || (w->receivers & receiver) != 0)
-			continue;
-		w->receivers |= receiver;
-		if (receiver == RELAY_RAFTCTL)
-			w->signal = signal;
-		is_new = false;
+		if (w->signal.signum == signal.signum && (w->receivers & receiver) == 0) {
+			if (!is_new)
+				continue;
+			is_new = false;
+			w->receivers |= receiver;
+			if (receiver == RELAY_RAFTCTL)
+				w->signal = signal;
+		}
+		r->waiting[n_kept++] = *w;
 	}
+	r->n = n_kept;
 	if (is_new && r->n < RELAY_WAITING_MAX)
 		r->waiting[r->n++] = (struct relay_waiting){signal, receiver, now_ms};
 	return is_new;

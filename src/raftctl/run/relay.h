@@ -41,8 +41,8 @@ struct relay {
 	size_t n;
 };
 
-/* Record a report. It counts for all waiting signals of that number, because Linux merges equal signals. Returns true if
- * it belongs to none of them, and so is a new signal. */
+/* Record a report. The waiting signals of that number which `receiver` has not reported become one, because timeout(1)
+ * sends its signal to raftctl twice. Returns true if there are none, so that this is a new signal. */
 bool relay_add(struct relay *r, struct relay_signal signal, enum relay_receiver receiver,
                uint64_t now_ms);
 /* Remove the oldest signal, and return its reach. RELAY_NONE: only the bystander has got it. */
