@@ -2,7 +2,9 @@
  *
  *   core/      what every command needs: the command line, the connection, the output
  *   process/   starts and supervises other programs
+ *   run/       runs a command of the user, and forwards signals to it
  *   keys/      reads and changes keys
+ *   sync/      keeps a local directory equal to one in the cluster, and shows rollouts
  *   plan/      compares two trees, shows the risks of the change, and asks
  *   past/      the history: log, diff, undo and snapshots
  *   admin/     members, the leader, tokens, certificates and cluster files
@@ -39,6 +41,8 @@ extern const struct ctl_command cmd_backup, cmd_extract, cmd_restore, cmd_check,
         cmd_export, cmd_import;
 /* deploy/ */
 extern const struct ctl_command cmd_deploy;
+/* sync/ */
+extern const struct ctl_command cmd_sync;
 /* host/ */
 extern const struct ctl_command cmd_init, cmd_join, cmd_backups, cmd_leave, cmd_move, cmd_rebuild,
         cmd_upgrade;
@@ -62,7 +66,7 @@ const struct ctl_group ctl_groups[] = {
 
         {"Read and change keys",
          COMMANDS(&cmd_get, &cmd_set, &cmd_delete, &cmd_ls, &cmd_show, &cmd_watch, &cmd_txn,
-                  &cmd_deploy, &cmd_hold, &cmd_lock, &cmd_quota)},
+                  &cmd_deploy, &cmd_sync, &cmd_hold, &cmd_lock, &cmd_quota)},
 
         {"See and undo changes", COMMANDS(&cmd_log, &cmd_diff, &cmd_undo, &cmd_revert,
                                           &cmd_snapshot, &cmd_history, &cmd_destroy)},
@@ -121,7 +125,7 @@ const struct ctl_foreign_word ctl_foreign_words[] = {
         {"user users hosts certs", .command = "cert list"},
         {"tail follow", .command = "watch"},
         {"rollback", .advice = "Did you mean 'raftctl undo' or 'raftctl revert'?"},
-        {"sync rsync apply push", .command = "deploy"},
+        {"rsync apply push", .command = "deploy"},
         {"save", .command = "backup"},
         {"fsck verify", .command = "check"},
         {"df du", .command = "quota list"},

@@ -1,0 +1,237 @@
+/* The command 'raftctl sync': runs the agent (src/sync/agent.h) on this host. Each file uses only those before it:
+ *
+ *   disk.h     trees of local files          options.h   the command line, and settings_file.h
+ *   state.h    the state directory           steps.h     the user's commands, and service.h
+ *   copies.h   the copies in it              rescue.h    ends a test after kill -9
+ *   links.h    changes DIR in place          machine.h   the agent's shell
+ *   view.h     lets DIR show a copy          claim.h     takes charge of DIR */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include <xxhash.h>
+#include "../../base/clock.h"
+#include "../../base/mem.h"
+#include "../../base/service_manager.h"
+#include "../../sync/board.h"
+#include "../core/identity.h"
+#include "../core/output.h"
+#include "../run/runner.h"
+#include "claim.h"
+#include "cluster_calls.h"
+#include "disk.h"
+#include "view.h"
+
+static void name_host(const struct machine *m, char name[SYNC_NAME_BYTES])
+{
+	const char *given = m->options.name;
+
+	if (m->ctl->tls != NULL)
+		(void)snprintf(name, SYNC_NAME_BYTES, "%s%s%s", ctl_cert_name(m->ctl),
+		               given != NULL ? ":" : "", given != NULL ? given : "");
+	else if (given != NULL || gethostname(name, SYNC_NAME_BYTES) != 0 || name[0] == '\0')
+		(void)snprintf(name, SYNC_NAME_BYTES, "%s", given != NULL ? given : "localhost");
+	for (char *slash; (slash = strchr(name, '/')) != NULL;)
+		*slash = '-';
+}
+
+static uint64_t hash_test(const struct sync_options *o)
+{
+	const uint64_t numbers[] = {o->test_timeout_ms, o->health_wait_ms, o->health_for_ms,
+	                            o->owner.uid, o->owner.gid};
+	uint64_t hash = XXH3_64bits(numbers, sizeof(numbers));
+
+	for (size_t i = 0; i <= SYNC_HEALTH; i++)
+		hash = XXH3_64bits_withSeed(
+		        o->commands[i], o->commands[i] != NULL ? strlen(o->commands[i]) : 0, hash);
+	return hash;
+}
+
+static int run_agent(struct machine *m, struct rfs_err *err)
+{
+	const struct sync_options *o = &m->options;
+	const struct sync_cluster cluster = ctl_sync_cluster(m->ctl);
+	char name[SYNC_NAME_BYTES];
+	const struct sync_settings settings = {
+	        .key = o->key,
+	        .name = name,
+	        .mode = o->mode,
+	        .turns = o->turns,
+	        .quiet_ms = o->quiet_ms,
+	        .random = clock_random_u64() | 1,
+	        .commands = hash_test(o),
+	        .client = m->ctl->client,
+	        .cluster = &cluster,
+	        .shell = &machine_shell,
+	        .ctx = m,
+	};
+
+	name_host(m, name);
+	if (o->mode == SYNC_FOREVER)
+		machine_log(m, "keeping %s up to date, as the host %s", m->state.dir, name);
+	return sync_agent_run(&settings, &m->stored, err);
+}
+
+static int connect_once(struct ctl *ctl, struct rfs_err *err)
+{
+	return ctl->client == NULL ? ctl_open(ctl, err) : 0;
+}
+
+static int prepare_dir(struct machine *m, struct rfs_err *err)
+{
+	int rc = claim_restore_dir(m, err);
+
+	if (rc != 0 || view_is_own(&m->state))
+		return rc;
+	/* A service that already runs gets its first version from the agent, with the whole test. */
+	if (service_get_state(m->ctl, m->options.service) == UNIT_RUNNING)
+		return 0;
+	rc = connect_once(m->ctl, err);
+	return rc != 0 ? rc : run_agent(m, err);
+}
+
+static int keep_dir(struct machine *m, struct rfs_err *err)
+{
+	int rc = connect_once(m->ctl, err);
+
+	if (rc != 0) {
+		(void)claim_restore_dir(m, &(struct rfs_err){0});
+		return rc;
+	}
+	if (m->options.mode == SYNC_FOREVER) {
+		service_manager_notify("READY=1");
+		service_manager_flush();
+	}
+	rc = claim_restore_dir(m, err);
+	return rc != 0 ? rc : run_agent(m, err);
+}
+
+static void print_json(const struct machine *m, bool has_changed)
+{
+	json_t *o = json_pack("{s:I, s:b}", "version", (json_int_t)m->stored.good.number, "changed",
+	                      has_changed);
+
+	ctl_json_print(ctl_json_with_path("key", m->options.key,
+	                                  ctl_json_with_path("dir", m->state.dir, o)));
+}
+
+static int claim_and_run(struct machine *m, struct rfs_err *err)
+{
+	int rc = claim_dir(m, err);
+	const uint64_t before = rc == 0 && m->ctl->args.json ? view_digest(&m->state) : 0;
+
+	if (rc == 0)
+		rc = m->options.mode == SYNC_PREPARE ? prepare_dir(m, err) : keep_dir(m, err);
+	if (m->ctl->args.json && (rc == 0 || rc == -EALREADY))
+		print_json(m, rc == 0 && view_digest(&m->state) != before);
+	rescuer_dismiss(&m->rescuer);
+	state_close(&m->state);
+	return rc == -EALREADY ? 0 : rc;
+}
+
+static void turn_loop(void *ctl)
+{
+	ctl_turn(ctl, 0);
+}
+
+static int run_machine(struct machine *m)
+{
+	const struct sync_options *o = &m->options;
+	struct rfs_err err = {0};
+	int rc, signum;
+
+	if (o->must_service_exist && service_get_state(m->ctl, o->service) == UNIT_MISSING)
+		return ctl_error(m->ctl, CTL_USAGE, "sync: systemd has no service %s", o->service);
+	m->steps = (struct steps){.ctl = m->ctl, .options = o, .state = &m->state};
+	m->certificate_ms = clock_mono_ms();
+	runner_catch_signals();
+	disk_set_tick(turn_loop, m->ctl);
+	do {
+		m->is_damaged = false;
+		rc = claim_and_run(m, &err);
+	} while (m->is_damaged && runner_stop_signal() == 0);
+	disk_set_tick(NULL, NULL);
+	signum = runner_release_signals();
+	runner_die_of(m->ctl, signum);
+	if (rc == 0 || (signum != 0 && o->mode == SYNC_FOREVER))
+		return CTL_DONE;
+	err.code = rc;
+	return ctl_print_failure(m->ctl, &err);
+}
+
+static int sync_run(struct ctl *ctl)
+{
+	struct machine *m = mem_zalloc(sizeof(*m));
+	int status = sync_options_take(ctl, &m->options);
+
+	m->ctl = ctl;
+	if (status == CTL_DONE)
+		status = run_machine(m);
+	settings_file_free(&m->options.file);
+	free(m);
+	return status;
+}
+
+static const struct ctl_option options[] = {
+        {"check", "COMMAND", "check each new version with this shell command"},
+        {"exec", "COMMAND", "then reload the service with this one"},
+        {"health", "COMMAND", "then test the service with this one"},
+        {"one-at-a-time", NULL, "take turns with the other hosts, and stop at the first failure"},
+        {"at-a-time", "N", "the same, with up to N hosts at once"},
+        {"once", NULL, "end when DIR is up to date"},
+        {"prepare", NULL, "only make sure that DIR has a version, before the service starts"},
+        {"settings", "FILE", "read key, dir and these options from lines NAME = VALUE"},
+        {"service", "UNIT", "do not reload and test while this unit of systemd is stopped"},
+        {"name", "NAME", "tell this host from others with its certificate or host name"},
+        {"owner", "USER[:GROUP]", "give all files to this owner"},
+        {"in-place", NULL, "never replace DIR itself, because a container has mounted it"},
+        {"quiet-time", "TIME", "wait until KEY is unchanged for this long (default: 500ms)"},
+        {"test-timeout", "TIME", "stop a command after this time (default: 60s)"},
+        {"health-wait", "TIME", "the health test may fail for this long at first (default: 5s)"},
+        {"health-for", "TIME",
+         "then it must pass for this long (default: 1s plus the check's time)"},
+        {"report-output", NULL,
+         "publish the end of a failed command's output, even a secret in it"},
+        {"force", NULL, "use a DIR that has other files, and keep those under another name"},
+        {"yes", NULL, "the same as --force"},
+        {0},
+};
+
+static const char details[] =
+        "  raftctl sync nginx /etc/nginx/site --check 'nginx -t' --exec 'nginx -s reload' \\\n"
+        "      --health 'curl -fs localhost/health' --one-at-a-time\n"
+        "  raftctl sync secrets/app /run/app --once --owner app\n"
+        "  raftctl sync --settings /etc/raftfs/sync/nginx.conf\n"
+        "\n"
+        "Keeps the local directory DIR equal to the directory KEY of the cluster, until it is\n"
+        "stopped. Each version appears in one step, with its modes and owners. DIR keeps its\n"
+        "files during an outage. To copy files into the cluster, use 'raftctl deploy'.\n"
+        "\n"
+        "If the check, the reload or the health test fails, the last good version comes back,\n"
+        "and the service is reloaded again. The check finds the new files in DIR. The commands\n"
+        "get the variables RAFTFS_SYNC_KEY, RAFTFS_SYNC_DIR and RAFTFS_SYNC_VERSION.\n"
+        "\n"
+        "With turns, no further host loads a version that has failed. 'raftctl rollout' shows\n"
+        "the hosts. A host needs the right to read KEY, and for turns also to write .sync/KEY.\n"
+        "\n"
+        "To run it as a service, write /etc/raftfs/sync/NAME.conf, and enable the unit\n"
+        "raftfs-sync@NAME. The file can also set cluster, ca, cert, cert-key and timeout.\n"
+        "\n"
+        "With --json, --once and --prepare print key, dir, version and changed.\n"
+        "\n"
+        "Exit codes: 0 DIR has the right version; 1 the version has failed, KEY is missing, or\n"
+        "another sync keeps DIR; 2 wrong usage or settings, or DIR has other files; 3 no\n"
+        "answer; 4 permission denied. Without --once and --prepare, sync outlasts failed\n"
+        "versions and all errors of the cluster.\n";
+
+const struct ctl_command cmd_sync = {
+        .name = "sync",
+        .operands = "[KEY DIR]",
+        .summary = "keep a local directory up to date, and test each version",
+        .details = details,
+        .operands_max = 2,
+        .options = options,
+        .offline = true,
+        .notices_revocation = true,
+        .run = sync_run,
+};

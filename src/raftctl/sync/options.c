@@ -1,0 +1,222 @@
+#include "options.h"
+
+#include <fnmatch.h>
+#include <grp.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+#include "../../model/when.h"
+#include "../../sync/board.h"
+#include "../keys/call.h"
+#include "../keys/take_key.h"
+
+#define QUIET_MS        500u
+#define TEST_TIMEOUT_MS 60000u
+#define HEALTH_WAIT_MS  5000u
+#define TIME_MS_MAX     86400000u
+#define NAME_BYTES_MAX  64u
+
+struct taking {
+	struct ctl *ctl;
+	struct sync_options *o;
+	int status; /* of the first error */
+};
+
+static const char *value_of(const struct taking *t, const char *name)
+{
+	const char *given = ctl_args_option(&t->ctl->args, name);
+	const struct setting *s = settings_file_find(&t->o->file, name);
+
+	return given != NULL || s == NULL ? given : s->value;
+}
+
+static const char *text_of(const struct taking *t, const char *name)
+{
+	const char *text = value_of(t, name);
+
+	return text != NULL && text[0] != '\0' ? text : NULL;
+}
+
+static void refuse_value(struct taking *t, const char *name, const char *why)
+{
+	const struct setting *s = settings_file_find(&t->o->file, name);
+	const char *value = value_of(t, name);
+
+	if (t->status != CTL_DONE)
+		return;
+	if (s != NULL && !ctl_has_option(t->ctl, name))
+		t->status = ctl_error(t->ctl, CTL_USAGE, "%s, line %u: %s = %s: %s",
+		                      t->o->file.path, s->line, name, value, why);
+	else
+		t->status = ctl_error(t->ctl, CTL_USAGE, "sync: --%s%s%s: %s", name,
+		                      text_of(t, name) != NULL ? " " : "", value, why);
+}
+
+static uint64_t take_time(struct taking *t, const char *name, uint64_t min_ms, uint64_t ms)
+{
+	const char *text = value_of(t, name);
+
+	if (text != NULL && !when_parse_ms(text, min_ms, TIME_MS_MAX, &ms))
+		refuse_value(t, name,
+		             "must be a duration such as 500ms, 10s or 5m, and at most a day");
+	return ms;
+}
+
+static void take_turns(struct taking *t)
+{
+	const bool is_typed = ctl_has_option(t->ctl, "one-at-a-time");
+	const char *text = value_of(t, "at-a-time");
+	uint64_t n = value_of(t, "one-at-a-time") != NULL;
+
+	if (text != NULL && n == 1 && is_typed == ctl_has_option(t->ctl, "at-a-time"))
+		refuse_value(t, "at-a-time", "cannot be combined with one-at-a-time");
+	else if (text != NULL && !is_typed &&
+	         (!text_to_number(text, &n) || n == 0 || n > SYNC_TURNS_MAX))
+		refuse_value(t, "at-a-time", "must be a number of hosts from 1 to 500");
+	t->o->turns = (uint32_t)n;
+}
+
+static bool parse_id(const char *text, uint32_t *id)
+{
+	uint64_t n;
+
+	if (!text_to_number(text, &n) || n >= COPY_SAME_ID)
+		return false;
+	*id = (uint32_t)n;
+	return true;
+}
+
+static void take_owner(struct taking *t, const char *text)
+{
+	struct copy_owner *owner = &t->o->owner;
+	char *group = mem_strdup(text), *user = strsep(&group, ":");
+	const bool has_group = group != NULL && group[0] != '\0';
+	const struct passwd *pw = getpwnam(user); // NOLINT(concurrency-mt-unsafe)
+	const struct group *gr =
+	        has_group ? getgrnam(group) : NULL; // NOLINT(concurrency-mt-unsafe)
+
+	if (pw != NULL)
+		*owner = (struct copy_owner){pw->pw_uid, group != NULL ? pw->pw_gid : COPY_SAME_ID};
+	else if ((user[0] != '\0' || !has_group) && !parse_id(user, &owner->uid))
+		refuse_value(t, "owner", "this host has no such user");
+	if (gr != NULL)
+		owner->gid = gr->gr_gid;
+	else if (has_group && !parse_id(group, &owner->gid))
+		refuse_value(t, "owner", "this host has no such group");
+	free(user);
+}
+
+static void take_service(struct taking *t)
+{
+	const char *unit = value_of(t, "service");
+
+	t->o->must_service_exist = unit != NULL;
+	if (unit == NULL)
+		unit = getenv("RAFTFS_SYNC_SERVICE"); // NOLINT(concurrency-mt-unsafe)
+	if (unit != NULL && unit[0] != '\0' && strcmp(unit, "none") != 0)
+		t->o->service = unit;
+}
+
+static void take_connection(struct taking *t)
+{
+	struct ctl_args *a = &t->ctl->args;
+	const char **const paths[] = {&a->cluster, &a->tls.ca, &a->tls.cert, &a->tls.key};
+	static const char *const names[] = {"cluster", "ca", "cert", "cert-key"};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		if (t->ctl->shell != NULL && text_of(t, names[i]) != NULL)
+			refuse_value(t, names[i], "cannot be used in raftctl's shell");
+		else if (*paths[i] == NULL)
+			*paths[i] = text_of(t, names[i]);
+	}
+	if (a->timeout_ms == 0 && value_of(t, "timeout") != NULL)
+		t->ctl->timeout_ms = a->timeout_ms = take_time(t, "timeout", 1, 0);
+}
+
+static void take_values(struct taking *t)
+{
+	struct sync_options *o = t->o;
+
+	o->commands[SYNC_CHECK] = text_of(t, "check");
+	o->commands[SYNC_RELOAD] = text_of(t, "exec");
+	o->commands[SYNC_HEALTH] = text_of(t, "health");
+	o->mode = value_of(t, "once") != NULL ? SYNC_ONCE : SYNC_FOREVER;
+	if (ctl_has_option(t->ctl, "prepare"))
+		o->mode = SYNC_PREPARE;
+	if (o->mode == SYNC_PREPARE && ctl_has_option(t->ctl, "once"))
+		refuse_value(t, "once", "cannot be combined with --prepare");
+	o->quiet_ms = take_time(t, "quiet-time", 0, QUIET_MS);
+	o->test_timeout_ms = take_time(t, "test-timeout", 1, TEST_TIMEOUT_MS);
+	o->health_wait_ms = take_time(t, "health-wait", 0, HEALTH_WAIT_MS);
+	o->health_for_ms = take_time(t, "health-for", 0, UINT64_MAX);
+	o->is_in_place = value_of(t, "in-place") != NULL;
+	o->reports_output = value_of(t, "report-output") != NULL;
+	o->may_replace = value_of(t, "force") != NULL || value_of(t, "yes") != NULL;
+	o->name = value_of(t, "name");
+	if (o->name != NULL &&
+	    (strlen(o->name) > NAME_BYTES_MAX ||
+	     fnmatch("[a-zA-Z0-9]*([a-zA-Z0-9._-])", o->name, FNM_EXTMATCH) != 0))
+		refuse_value(t, "name",
+		             "must be a name such as web1, with up to 64 letters, digits, '.', '_' "
+		             "and '-'");
+	if (value_of(t, "owner") != NULL)
+		take_owner(t, value_of(t, "owner"));
+	take_turns(t);
+	take_service(t);
+	take_connection(t);
+}
+
+/* Only a path in a mount needs the cluster, so sync can start during an outage. */
+static int take_key(struct ctl *ctl, const char *text, char key[FS_PATH_BYTES_MAX + 1])
+{
+	struct rfs_err err = {0};
+	int status;
+	size_t n;
+
+	if (text[0] == '/' || text[0] == '.') {
+		if (ctl->client == NULL && ctl_open(ctl, &err) != 0)
+			return ctl_print_failure(ctl, &err);
+		if ((status = ctl_take_key(ctl, &text, CTL_KEY_PREFIX)) != CTL_DONE)
+			return status;
+	}
+	text += text[0] == '/';
+	n = strlen(text);
+	n -= n > 0 && text[n - 1] == '/';
+	(void)snprintf(key, FS_PATH_BYTES_MAX + 1, "%.*s", (int)n, text);
+	if (n == 0 || strcmp(key, SYNC_BOARDS) == 0 || text_has_prefix(key, SYNC_BOARDS "/"))
+		return ctl_error(
+		        ctl, CTL_USAGE,
+		        "sync: /%s contains the reports of the hosts. Choose another directory",
+		        key);
+	return ctl_check_new_key(ctl, n > FS_PATH_BYTES_MAX ? text : key);
+}
+
+int sync_options_take(struct ctl *ctl, struct sync_options *o)
+{
+	const struct ctl_args *a = &ctl->args;
+	struct taking t = {.ctl = ctl, .o = o};
+	struct rfs_err err = {0};
+	const char *key;
+
+	*o = (struct sync_options){.owner = {COPY_SAME_ID, COPY_SAME_ID},
+	                           .file.path = ctl_args_option(a, "settings")};
+	if (a->n_operands == 1 || (a->n_operands == 0 && o->file.path == NULL))
+		return ctl_usage_error(ctl, "too few arguments", NULL);
+	for (size_t i = 0; i < a->n_given; i++)
+		if (a->given[i].value[0] != '\0' &&
+		    ctl_args_repeated(a, a->given[i].name, 1) != NULL)
+			return ctl_error(ctl, CTL_USAGE, "sync: --%s is given twice",
+			                 a->given[i].name);
+	if (o->file.path != NULL && settings_file_read(&o->file, a->command, &err) != 0)
+		return ctl_print_failure(ctl, &err);
+	key = a->n_operands > 0 ? a->operands[0] : text_of(&t, "key");
+	o->dir = a->n_operands > 0 ? a->operands[1] : text_of(&t, "dir");
+	if (key == NULL || o->dir == NULL)
+		return ctl_error(ctl, CTL_USAGE, "%s lacks a line such as '%s'", o->file.path,
+		                 key == NULL ? "key = nginx" : "dir = /etc/nginx/site");
+	if (o->dir[0] == '\0')
+		return ctl_usage_error(ctl, "DIR must be a path", NULL);
+	take_values(&t);
+	return t.status != CTL_DONE ? t.status : take_key(ctl, key, o->key);
+}

@@ -1,0 +1,27 @@
+/* What the user has asked of `raftctl sync`. The command line takes precedence over the settings file. */
+#ifndef RFS_RAFTCTL_SYNC_OPTIONS_H
+#define RFS_RAFTCTL_SYNC_OPTIONS_H
+
+#include "../../sync/agent.h"
+#include "copies.h"
+#include "settings_file.h"
+
+struct sync_options {
+	char key[FS_PATH_BYTES_MAX + 1];
+	const char *dir;
+	const char *name, *service;            /* may be NULL */
+	const char *commands[SYNC_HEALTH + 1]; /* by enum sync_step; NULL: none */
+	enum sync_mode mode;
+	uint32_t turns;
+	uint64_t quiet_ms, test_timeout_ms, health_wait_ms;
+	uint64_t health_for_ms; /* UINT64_MAX: it depends on the duration of the check */
+	struct copy_owner owner;
+	bool is_in_place, reports_output, may_replace;
+	bool must_service_exist;
+	struct settings_file file; /* the caller frees it, also after an error */
+};
+
+/* Also passes the file's settings for the connection to `ctl`. Returns 0, or an exit code after printing an error. */
+int sync_options_take(struct ctl *ctl, struct sync_options *o);
+
+#endif

@@ -1,0 +1,56 @@
+#include "service.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+#include "../../base/subprocess.h"
+
+#define ANSWER_MS 10000u
+
+static void read_properties(struct ctl *ctl, const char *unit, char *text, size_t size)
+{
+	char *const argv[] = {"systemctl", "show",       "-p", "LoadState,ActiveState,SubState,Job",
+	                      "--",        (char *)unit, NULL};
+	const uint64_t end_ms = clock_mono_ms() + ANSWER_MS;
+	ssize_t n = 1;
+	int ends[2];
+	pid_t pid;
+
+	if (pipe2(ends, O_CLOEXEC) != 0)
+		return;
+	pid = subprocess_start(&(struct subprocess){
+	        .argv = argv, .fds = (int[]){-1, ends[1], -1}, .n_fds = 3, .is_detached = true});
+	(void)close(ends[1]);
+	for (size_t len = 0; n > 0 && clock_mono_ms() < end_ms;)
+		if (ctl_poll(ctl, ends[0], 100) != 0 &&
+		    (n = read(ends[0], text + len, size - 1 - len)) > 0)
+			len += (size_t)n;
+	(void)close(ends[0]);
+	if (pid > 0)
+		(void)kill(pid, SIGKILL);
+	(void)subprocess_wait(pid);
+}
+
+enum unit_state service_get_state(struct ctl *ctl, const char *unit)
+{
+	char text[512] = "";
+	const char *job;
+
+	if (unit != NULL)
+		read_properties(ctl, unit, text, sizeof(text));
+	if (text[0] == '\0')
+		return UNIT_UNKNOWN;
+	job = strstr(text, "Job=");
+	if (strstr(text, "LoadState=not-found") != NULL)
+		return UNIT_MISSING;
+	if (strstr(text, "SubState=auto-restart") != NULL)
+		return UNIT_FAILED;
+	if ((job != NULL && strspn(job + strlen("Job="), "123456789") > 0) ||
+	    strstr(text, "activating\n") != NULL)
+		return UNIT_BUSY;
+	if (strstr(text, "ActiveState=failed") != NULL)
+		return UNIT_FAILED;
+	return strstr(text, "ActiveState=inactive") != NULL ? UNIT_STOPPED : UNIT_RUNNING;
+}

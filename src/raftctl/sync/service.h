@@ -1,0 +1,19 @@
+/* Asks systemd whether the user's service runs. A service that does not run cannot test a version. */
+#ifndef RFS_RAFTCTL_SYNC_SERVICE_H
+#define RFS_RAFTCTL_SYNC_SERVICE_H
+
+#include "../core/ctl.h"
+
+enum unit_state {
+	UNIT_UNKNOWN, /* no unit is named, or systemd does not answer */
+	UNIT_RUNNING,
+	UNIT_MISSING,
+	UNIT_BUSY, /* it starts, stops or reloads, or is about to */
+	UNIT_STOPPED,
+	UNIT_FAILED,
+};
+
+/* `unit` may be NULL. The client keeps running. */
+enum unit_state service_get_state(struct ctl *ctl, const char *unit);
+
+#endif

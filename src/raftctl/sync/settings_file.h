@@ -1,0 +1,27 @@
+/* Reads the file of `raftctl sync --settings`: lines of the form "name = value" (docs/reference/sync.md). */
+#ifndef RFS_RAFTCTL_SYNC_SETTINGS_FILE_H
+#define RFS_RAFTCTL_SYNC_SETTINGS_FILE_H
+
+#include "../core/ctl.h"
+
+#define SETTINGS_MAX 48
+
+struct setting {
+	const char *name;
+	char *value; /* of an option without a value: "" for yes, NULL for no */
+	unsigned line;
+};
+
+struct settings_file {
+	const char *path;
+	struct setting settings[SETTINGS_MAX];
+	size_t n;
+};
+
+/* Read f->path. The names are the options of `command`, and those of the operands and the connection. Error: RFS_ECONFIG. */
+int settings_file_read(struct settings_file *f, const struct ctl_command *command,
+                       struct rfs_err *err);
+const struct setting *settings_file_find(const struct settings_file *f, const char *name);
+void settings_file_free(struct settings_file *f);
+
+#endif
