@@ -77,15 +77,21 @@ static int connect_once(struct ctl *ctl, struct rfs_err *err)
 	return ctl->client == NULL ? ctl_open(ctl, err) : 0;
 }
 
+/* Whether a service will read DIR at its start. Otherwise the first version needs a reload, so the agent must load it. */
+static bool is_before_start(const struct machine *m)
+{
+	const enum unit_state state = service_get_state(m->ctl, m->options.service);
+
+	return state == UNIT_STOPPED || state == UNIT_DUE ||
+	       (state == UNIT_UNKNOWN && !m->options.has_no_service);
+}
+
 static int prepare_dir(struct machine *m, struct rfs_err *err)
 {
 	int rc = claim_restore_dir(m, err);
 
-	if (rc != 0 || view_is_own(&m->state))
+	if (rc != 0 || view_is_own(&m->state) || !is_before_start(m))
 		return rc;
-	/* A service that already runs gets its first version from the agent, with the whole test. */
-	if (service_get_state(m->ctl, m->options.service) == UNIT_RUNNING)
-		return 0;
 	rc = connect_once(m->ctl, err);
 	return rc != 0 ? rc : run_agent(m, err);
 }

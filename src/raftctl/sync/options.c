@@ -114,7 +114,8 @@ static void take_service(struct taking *t)
 	t->o->must_service_exist = unit != NULL;
 	if (unit == NULL)
 		unit = getenv("RAFTFS_SYNC_SERVICE"); // NOLINT(concurrency-mt-unsafe)
-	if (unit != NULL && unit[0] != '\0' && strcmp(unit, "none") != 0)
+	t->o->has_no_service = unit != NULL && (unit[0] == '\0' || strcmp(unit, "none") == 0);
+	if (!t->o->has_no_service)
 		t->o->service = unit;
 }
 

@@ -18,6 +18,7 @@ struct sync_options {
 	struct copy_owner owner;
 	bool is_in_place, reports_output, may_replace;
 	bool must_service_exist;
+	bool has_no_service;       /* it is "none" */
 	struct settings_file file; /* the caller frees it, also after an error */
 };
 

@@ -1,6 +1,7 @@
 #include "service.h"
 
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
@@ -36,21 +37,22 @@ static void read_properties(struct ctl *ctl, const char *unit, char *text, size_
 enum unit_state service_get_state(struct ctl *ctl, const char *unit)
 {
 	char text[512] = "";
-	const char *job;
+	bool has_job;
 
 	if (unit != NULL)
 		read_properties(ctl, unit, text, sizeof(text));
 	if (text[0] == '\0')
 		return UNIT_UNKNOWN;
-	job = strstr(text, "Job=");
+	has_job = fnmatch("*Job=[1-9]*", text, 0) == 0;
 	if (strstr(text, "LoadState=not-found") != NULL)
 		return UNIT_MISSING;
 	if (strstr(text, "SubState=auto-restart") != NULL)
 		return UNIT_FAILED;
-	if ((job != NULL && strspn(job + strlen("Job="), "123456789") > 0) ||
-	    strstr(text, "activating\n") != NULL)
-		return UNIT_BUSY;
+	if (strstr(text, "SubState=start-pre") != NULL)
+		return UNIT_DUE;
 	if (strstr(text, "ActiveState=failed") != NULL)
-		return UNIT_FAILED;
-	return strstr(text, "ActiveState=inactive") != NULL ? UNIT_STOPPED : UNIT_RUNNING;
+		return has_job ? UNIT_DUE : UNIT_FAILED;
+	if (strstr(text, "ActiveState=inactive") != NULL)
+		return has_job ? UNIT_DUE : UNIT_STOPPED;
+	return has_job || strstr(text, "activating\n") != NULL ? UNIT_BUSY : UNIT_RUNNING;
 }

@@ -8,7 +8,8 @@ enum unit_state {
 	UNIT_UNKNOWN, /* no unit is named, or systemd does not answer */
 	UNIT_RUNNING,
 	UNIT_MISSING,
-	UNIT_BUSY, /* it starts, stops or reloads, or is about to */
+	UNIT_DUE,  /* it is about to start, and has not read its files yet */
+	UNIT_BUSY, /* it starts, stops or reloads */
 	UNIT_STOPPED,
 	UNIT_FAILED,
 };

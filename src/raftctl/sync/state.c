@@ -57,12 +57,47 @@ static int make_dirs(const struct mountinfo *mounts, const char *path) // NOLINT
 	return rc == -EEXIST ? 0 : rc;
 }
 
+static char *path_beside(const char *dir)
+{
+	const char *name = strrchr(dir, '/') + 1;
+
+	return mem_printf("%.*s.%s" STATE_NAME, (int)(name - dir), dir, name);
+}
+
+/* Replacing a directory would take everything below it along. */
+static int refuse_nesting(const struct state_dir *s, const struct mountinfo *mounts,
+                          struct rfs_err *err)
+{
+	char above[PATH_MAX];
+	bool is_synced = false;
+
+	for (const struct mountinfo_row *row = mounts->rows;
+	     row != NULL && row < mounts->rows + mounts->n; row++)
+		if (text_has_prefix(row->path, s->dir) && row->path[strlen(s->dir)] == '/')
+			return rfs_err_set(
+			        err, RFS_ECONFIG,
+			        "something is mounted at %s. Choose a DIR with no mount in it",
+			        row->path);
+	memcpy(above, s->dir, sizeof(above));
+	while (!is_synced && strrchr(above, '/') != above) {
+		char *state;
+
+		*strrchr(above, '/') = '\0';
+		state = path_beside(above);
+		is_synced = disk_has(AT_FDCWD, state);
+		if (is_synced)
+			(void)rfs_err_set(err, RFS_ECONFIG,
+			                  "%s is in %s, which another sync replaces. If that has "
+			                  "ended for good, remove %s",
+			                  s->dir, above, state);
+		free(state);
+	}
+	return is_synced ? RFS_ECONFIG : 0;
+}
+
 static void set_place(struct state_dir *s, bool is_in_place)
 {
-	const char *name = strrchr(s->dir, '/') + 1;
-	char *path = is_in_place
-	                     ? mem_printf("%s/" STATE_NAME, s->dir)
-	                     : mem_printf("%.*s.%s" STATE_NAME, (int)(name - s->dir), s->dir, name);
+	char *path = is_in_place ? mem_printf("%s/" STATE_NAME, s->dir) : path_beside(s->dir);
 
 	(void)snprintf(s->path, sizeof(s->path), "%s", path);
 	s->is_in_place = is_in_place;
@@ -169,7 +204,7 @@ int state_open(struct state_dir *s, const char *dir, bool wants_in_place, struct
 		(void)rfs_err_set(err, rc, "cannot use %s: %s", dir, rfs_strerror(rc));
 	else if (strcmp(s->dir, "/") == 0)
 		rc = rfs_err_set(err, RFS_ECONFIG, "DIR cannot be the root directory");
-	else
+	else if ((rc = refuse_nesting(s, &mounts, err)) == 0)
 		rc = choose_place(s, &mounts, wants_in_place, err);
 	mountinfo_free(&mounts);
 	if (rc != 0)

@@ -193,7 +193,8 @@ static enum unit_state wait_for_unit(const struct steps *s)
 	const uint64_t end_ms = clock_mono_ms() + s->options->test_timeout_ms;
 	enum unit_state state;
 
-	while ((state = service_get_state(s->ctl, s->options->service)) == UNIT_BUSY &&
+	while (((state = service_get_state(s->ctl, s->options->service)) == UNIT_BUSY ||
+	        state == UNIT_DUE) &&
 	       runner_stop_signal() == 0 && clock_mono_ms() < end_ms)
 		pause_for(s, UNIT_PAUSE_MS);
 	return state;
