@@ -39,6 +39,7 @@ COMMANDS = {
     "reconfigure": "emergencies.lost_settings",
     "recover": "recover.one_of_three_nodes",
     "revert": "undo.random_trees",
+    "sync": "sync_directory.settings_as_people",
     "undo": "undo.undo_takes_back_one_command",
 }
 

@@ -224,6 +224,9 @@ check | too few
 check {dir}/none | none
 export | too few
 export a b c | too many
+sync a | too few
+sync a b --at-a-time 0 | --at-a-time
+sync / b | reports
 deploy a | too few
 deploy a ../b | '../b'
 import | too few

@@ -1,0 +1,176 @@
+"""What `raftctl sync` does to the local disk, and its settings."""
+
+import json
+import os
+import shutil
+import subprocess
+import tempfile
+from pathlib import Path
+
+from harness import Skipped, check, equal, program, run, text_of
+from make_trees import make
+from questions import asks, on_terminal, says
+from synced import SyncedHost, files_in, mounted
+
+LAYOUTS = {"replaced": [], "in-place": ["--in-place"]}
+
+
+def attributes(path):
+    st = path.stat()
+    return st.st_mode & 0o7777, st.st_uid, st.st_gid
+
+
+def test_files_keep_their_modes_owners_links_and_dates(env):
+    with env.cluster(1) as cluster:
+        app = cluster.mount("a") / "app"
+        for name, options in LAYOUTS.items():
+            make(app, {"conf": "1", "closed/key": "k" * 1_200_000, "closed/up": "->../../own", "tool": "", "gone/x": "x"})
+            os.chown(app / "closed/key", 12, 34)
+            for path, mode in ("closed/key", 0o640), ("closed", 0o550), ("tool", 0o6755):
+                os.chmod(app / path, mode)
+            host = SyncedHost(cluster, name, *options)
+            (host.home / "own").write_text("own")
+            equal([json.loads(host.once("--json").stdout)["changed"] for _ in range(2)], [True, False], "changed")
+            equal([attributes(host.dir / p) for p in ("closed/key", "closed", "tool")], [(0o640, 12, 34), (0o550, 0, 0), (0o755, 0, 0)],
+                  "the attributes")
+            dates, tool = [int((host.dir / "conf").stat().st_mtime)], (host.dir / "tool").stat().st_mtime_ns
+            shutil.rmtree(app / "gone")
+            for conf, code in ("2", 0), ("bad-health", 1):
+                (app / "conf").write_text(conf)
+                host.once(code=code)
+                dates.append(int((host.dir / "conf").stat().st_mtime))
+            check(dates[0] < dates[1] < dates[2], f"the dates of conf are {dates}")
+            equal((host.dir / "tool").stat().st_mtime_ns, tool, "the date of an unchanged file")
+            equal(files_in(host.dir), {"conf": "2", "closed/key": "k" * 1_200_000, "closed/up": "own", "tool": ""}, "the files")
+            check(not os.path.lexists(host.dir / "gone"), "a removed name is left")
+        (env.dir / "secret").mkdir(0o700)
+        cluster.ctl("sync", app, env.dir / "secret", "--once", "--owner", "7:8")
+        equal([attributes(env.dir / p) for p in ("secret", ".secret.raftctl-sync")], [(0o700, 7, 8), (0o700, 0, 0)], "a closed DIR")
+        says(cluster.ctl("sync", "app", env.dir / "secret/closed", "--once", code=2), "which another sync replaces")
+        says(cluster.ctl("sync", "app", app / "new/dir", "--once", code=2), "in a mount of raftfs")
+        check(not (app / "new").exists(), "sync has created a directory in the mount")
+
+
+def test_the_files_of_the_user_are_never_lost(env):
+    with env.cluster(1) as cluster:
+        cluster.ctl("set", "other/conf", "other")
+        mine = {"conf": "mine", "sub/file": "mine"}
+        for name, options in LAYOUTS.items():
+            host = SyncedHost(cluster, name, *options)
+            make(host.dir, mine)
+            cluster.ctl("set", "app/conf", "bad-health")
+            says(host.once(code=2), "has not made", "--force")
+            asks(cluster, f"sync app {host.dir} --once", "has not made")
+            equal(list(host.home.rglob(".*")), [], "what a refusal leaves behind")
+            host.once("--force", code=1)
+            equal((files_in(host.dir), host.steps()[-1]), (mine, "exec mine"), "the state after a failure")
+            cluster.ctl("set", "app/conf", "good")
+            kept = on_terminal(cluster, b"y", f"sync app {host.dir} --once")[1].split("are kept in ")[1].split()[0]
+            equal((files_in(Path(kept)), files_in(host.dir)), (mine, {"conf": "good"}), "the old and the new files")
+            says(cluster.ctl("sync", "other", host.dir, "--once", code=2), "another KEY")
+            cluster.ctl("sync", "other", host.dir, "--once", "--force")
+            equal(files_in(host.dir), {"conf": "other"}, "the files of another key")
+            subprocess.run(["cp", "-a", host.home, env.dir / f"restored-{name}"], check=True)
+            cluster.ctl("sync", "other", env.dir / f"restored-{name}/site", "--once")
+            make(host.dir, mine)
+            says(cluster.ctl("sync", "other", host.dir, "--once", code=2), "has not made")
+
+
+def test_damage_heals(env):
+    with env.cluster(1) as cluster:
+        for name, options in LAYOUTS.items():
+            cluster.ctl("set", "app/conf", "good")
+            with SyncedHost(cluster, name, "--name", name, *options) as host:
+                state = host.dir / ".raftctl-sync" if options else host.state
+                host.once()
+                for damage in ("echo x >$d/conf", "rm $d/conf", "rm -r $d", "rm $s/copy-*/conf", "rm -r $s/copy-* $d/conf",
+                               "echo x >$s/report"):
+                    subprocess.run(["sh", "-ec", f"d={host.dir} s={state}; {damage}"], check=True)
+                    host.once()
+                    equal(files_in(host.dir), {"conf": "good"}, f"the files after {damage}")
+                (state / "report").write_text("")
+                cluster.ctl("set", "app/conf", "bad-exec")
+                host.once(code=1)
+                equal(files_in(host.dir), {"conf": "good"}, "the files after a failure without a report")
+                cluster.ctl("set", "app/conf", "new")
+                host.start().wait_said("has passed")
+                says(host.once(code=1), "another sync")
+                host.dir.rename(host.home / "away")
+                host.wait_files(conf="new")
+
+
+def test_a_full_tmpfs_loses_nothing(env):
+    with env.cluster(1) as cluster, mounted("tmpfs", cluster.directory / "h/site", "size=256k") as top:
+        host = SyncedHost(cluster, "h")
+        cluster.ctl("set", "app/conf", "good")
+        host.once()
+        equal(sorted(os.listdir(host.home)), ["site", "steps"], "the names outside of the tmpfs")
+        says(cluster.ctl("sync", "app", host.home, "--once", "--force", code=2), "is mounted")
+        for size in 300_000, 150_000:
+            cluster.ctl("set", "app/conf", "-", data=b"x" * size)
+            says(host.once(code=1), "o space left")
+        equal((files_in(top), len(host.steps())), ({"conf": "good"}, 3), "the files and the number of commands")
+        cluster.ctl("set", "app/conf", "new")
+        says(cluster.ctl("sync", "app", top, "--once", "--exec", f"cat /dev/zero >>{top}/filler", code=1), "has ended with 1")
+        equal((top / "conf").read_text(), "good", "the file after the disk has filled up in a test")
+        cluster.ctl("sync", "app", top, "--prepare")
+        (top / "filler").unlink()
+        host.once()
+        equal(files_in(top), {"conf": "new"}, "the files")
+
+
+def test_a_directory_of_a_container_image(env):
+    if "overlay" not in Path("/proc/filesystems").read_text():
+        raise Skipped("the kernel has no overlayfs")
+    with env.cluster(1) as cluster, mounted("tmpfs", env.dir / "layers", "size=4m") as layers:
+        image = make(layers / "image", {"lower/site/sub/file": "old", "upper": None, "work": None})
+        with mounted("overlay", env.dir / "root", f"lowerdir={image}/lower,upperdir={image}/upper,workdir={image}/work") as root:
+            cluster.ctl("set", "app/conf", "good")
+            cluster.ctl("sync", "app", root / "site", "--once", "--force", "--exec", "false", code=1)
+            equal(files_in(root / "site"), {"sub/file": "old"}, "the files after a failure")
+            for name in "site", "new":
+                cluster.ctl("sync", "app", root / name, "--once", "--force")
+                equal(files_in(root / name), {"conf": "good"}, "the files")
+
+
+def test_an_ordinary_user(env):
+    with env.cluster(1, start=False) as cluster, tempfile.TemporaryDirectory(dir="/tmp") as public:
+        top = Path(public)
+        cluster.certify()
+        cluster.start()
+        cluster.wait_ready()
+        for file in program("raftctl"), *cluster.certificate("reader", "r")[1::2], cluster.tls / "ca.pem":
+            os.chown(shutil.copy(file, top), 1234, 1234)
+        top.chmod(0o755)
+        app = make(cluster.mount("a") / "app", {"sub/key": "0"})
+        for path, mode in ("sub/key", 0o640), ("sub", 0o555), ("", 0o555):
+            os.chmod(app / path, mode)
+        for own, target in ("home", "home/site"), ("volume", "volume"):
+            os.chown(make(top / own, {}), 1234, 1234)
+            for value, code, result in ("1", 0, "1"), ("2", 0, "2"), ("bad", 1, "2"):
+                (app / "sub/key").write_text(value)
+                done = run(["setpriv", "--reuid=1234", "--regid=1234", "--clear-groups", "./raftctl", "--endpoint", cluster.address(1),
+                            *"--ca ca.pem --cert reader-r.pem --key reader-r.key sync app --once".split(), target,
+                            "--check", '! grep -q bad "$RAFTFS_SYNC_DIR/sub/key"'], env.dir, cwd=top)
+                equal((done.returncode, files_in(top / target)), (code, {"sub/key": result}), text_of(done))
+            equal(attributes(top / target / "sub/key"), (0o600, 1234, 1234), "a file whose group cannot be kept")
+            equal(sum(path.endswith("/sub") for path, _, _ in os.walk(top / own)), 2, "the number of trees")
+
+
+def test_settings_as_people_write_them(env):
+    with env.cluster(1) as cluster:
+        cluster.ctl("set", "app/conf", "good")
+        file = env.dir / "app.conf"
+        file.write_text(f"\ufeff# web\r\nKey = 'app/' # why\r\n\r\n\tdir=my site\u00a0\r\ncluster = \"{cluster.toml}\"\r\n--once\r\n"
+                        "one_at_a_time = no # yet\r\ncheck = \"test \\\"a\\\" = a\"\r\nexec = 'echo' 'a # b' \"$RAFTFS_SYNC_KEY\"")
+        equal(cluster.ctl("sync", "--settings", file, alone="bare").stdout, b"a # b app\n", "the output")
+        equal(files_in(env.dir / "my site"), {"conf": "good"}, "the files")
+        for line, message in (("helth = x", "health"), ("key = b", "already set in line 1"), ("exec: x", "NAME = VALUE"),
+                              ("at-a-time = 0", "from 1 to 500"), ("force = maybe", "yes or no"), ("name = 'a", "quotes"),
+                              ("owner = no-such", "no such user"), ("health-for = soon", "duration")):
+            file.write_text(f"key = app\r\ndir = x\r\n{line}\n")
+            says(cluster.ctl("sync", "--settings", file, code=2), "line 3", message)
+        file.write_text("key = app\n", encoding="utf-16")
+        says(cluster.ctl("sync", "--settings", file, code=2), "UTF-16")
+        file.chmod(0o666)
+        says(cluster.ctl("sync", "--settings", file, code=2), "another user")

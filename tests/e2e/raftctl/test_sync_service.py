@@ -1,0 +1,143 @@
+"""How `raftctl sync` tests a version: failures, signals, turns and outages."""
+
+import os
+import signal
+import socket
+import subprocess
+from pathlib import Path
+
+from clusters import with_history
+from harness import check, equal, slow, wait_for
+from limited_rights import restricted
+from questions import says
+from synced import SyncedHost, files_in
+
+STEPS = "check", "exec", "health"
+
+
+def test_a_failed_or_killed_step_brings_the_good_version_back(env):
+    with env.cluster(1) as cluster, SyncedHost(cluster, "h") as host:
+        cluster.ctl("set", "app/conf", "good")
+        host.once()
+        for step in STEPS:
+            cluster.ctl("set", "app/conf", f"bad-{step}")
+            says(host.once(code=1), "has ended with 22")
+            equal(host.steps()[-2:], [f"{step} bad-{step}", "exec good"], "the last steps")
+        for step in STEPS:
+            cluster.ctl("set", "app/conf", f"hang-{step}")
+            host.start().wait_step(f"{step} hang-{step}")
+            cluster.ctl(*host.args, "--prepare")
+            equal(files_in(host.dir), {"conf": "good" if step == "check" else f"hang-{step}"}, "what the service sees")
+            os.killpg(host.proc.pid, signal.SIGKILL)
+            host.proc.wait(10)
+            if step != "check":
+                host.wait_said("the good files are back")
+                equal(host.steps()[-1], "exec good", "the last step")
+            equal(files_in(host.dir), {"conf": "good"}, "the files")
+
+
+def test_a_host_starts_after_a_power_cut_during_an_outage(env):
+    with env.cluster(1) as cluster, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        manager.bind("")
+        manager.settimeout(slow(20))
+        with SyncedHost(cluster, "h") as host:
+            cluster.ctl("set", "app/conf", "good")
+            cluster.ctl(*host.args, "--prepare", "--service", "none")
+            equal(files_in(host.dir), {}, "the files for no service")
+            cluster.ctl(*host.args, "--prepare")
+            equal(host.steps(), ["check good"], "the steps of --prepare")
+            cluster.ctl("set", "app/conf", "hang-health")
+            host.start().wait_step("health hang-health")
+            os.kill(next(p for p in host.children() if Path(f"/proc/{p}/comm").read_text() == "sync-rescuer\n"), signal.SIGKILL)
+            host.proc.kill()
+            cluster.kill(1)
+            cluster.ctl(*host.args, "--prepare")
+            equal(files_in(host.dir), {"conf": "good"}, "the files")
+            host.once("--timeout", "0.1", code=3)
+            host.env = {"NOTIFY_SOCKET": "@" + manager.getsockname()[1:].decode()}
+            host.start()
+            equal(manager.recv(100), b"READY=1", "the message to systemd")
+            cluster.start(1)
+            cluster.ctl("set", "app/conf", "new")
+            host.wait_step("health new")
+
+
+def test_sigterm_lets_a_test_finish_and_ctrl_c_ends_it(env):
+    with env.cluster(1) as cluster, SyncedHost(cluster, "h", "--one-at-a-time") as host:
+        cluster.ctl("set", "app/conf", "hang-health")
+        host.start().wait_step("health hang-health")
+        host.proc.signal(signal.SIGTERM)
+        host.wait_said("stopping when")
+        (host.home / "go").touch()
+        equal(host.proc.wait(20), -signal.SIGTERM, "the end of sync")
+        (host.home / "go").unlink()
+        cluster.ctl("set", "app/conf", "hang-exec")
+        host.start().wait_step("exec hang-exec")
+        host.proc.signal(signal.SIGINT)
+        host.proc.wait(20)
+        equal(host.steps()[-1], "exec hang-health", "the last step")
+
+
+def test_the_health_test_must_begin_to_pass_and_keep_passing(env):
+    with env.cluster(1) as cluster:
+        cluster.ctl("set", "app/conf", "good")
+
+        def sync(name, health, *options, code):
+            count = f"echo >>{env.dir}/{name}.runs; n=$(wc -l <{env.dir}/{name}.runs); "
+            return cluster.ctl("sync", "app", env.dir / name, "--once", "--health", count + health, *options, code=code)
+        sync("restart", "[ $n -gt 1 ]", "--health-wait", "1m", "--health-for", "0", code=0)
+        says(sync("reload", "echo why; [ $n = 1 ]", "--health-for", "1m", "--report-output", code=1), "has ended with 1: why")
+        says(sync("hang", "sleep 100", "--test-timeout", "0.1", "--health-wait", "0", code=1), "has not ended within 0.1 s")
+
+
+def test_a_stopped_service_is_not_reloaded(env):
+    (env.dir / "systemctl").write_text("#!/bin/sh\nprintf 'LoadState=loaded\\nActiveState=inactive\\nSubState=dead\\nJob=\\n'\n")
+    (env.dir / "systemctl").chmod(0o755)
+    path = {"PATH": f"{env.dir}:{os.environ['PATH']}"}
+    with env.cluster(1) as cluster, SyncedHost(cluster, "h", "--service", "web", env=path) as host:
+        cluster.ctl("set", "app/conf", "good")
+        equal(host.start("--once", "--one-at-a-time").proc.wait(20), 1, "the exit code of a host that would go first")
+        equal(host.start("--once").proc.wait(20), 0, "the exit code without turns")
+        equal(host.steps(), ["check good"], "the steps")
+
+
+def test_a_bad_edit_reaches_one_host_with_limited_rights(env):
+    with restricted(env) as cluster:
+        cluster.ctl("set", "app/conf", "good")
+        web = cluster.certificate("client", "web")
+        node = ["--cert", cluster.tls / "node-1.pem", "--key", cluster.tls / "node-1.key"]
+        SyncedHost(cluster, "reader", *web).once(code=4)
+        cluster.ctl("access", "grant", "web", "read", "app")
+        SyncedHost(cluster, "reader", *web).once()
+        says(SyncedHost(cluster, "reader", *web).once("--one-at-a-time", code=4), ".sync/app")
+        cluster.ctl("access", "grant", "web", "write", ".sync/app")
+        app = cluster.mount("m") / "app"
+        with SyncedHost(cluster, "a", *web) as a, SyncedHost(cluster, "b", *web, "--name", "b") as b, SyncedHost(cluster, "c", *node) as c:
+            for host in a, b, c:
+                host.start("--one-at-a-time").wait_said("has passed")
+            (app / ".conf.swp").write_text("swap")
+            (app / "conf~").write_text("bad-health")
+            (app / "conf~").rename(app / "conf")
+            for host in a, b, c:
+                host.wait_said("is rejected")
+                host.wait_files(conf="good")
+            (app / "conf").rename(app / "conf~")
+            (app / "conf").write_text("better")
+            for host in a, b, c:
+                host.wait_step("health better")
+                equal(files_in(host.dir), {"conf": "better"}, "the files")
+            equal(sum(host.steps().count("exec bad-health") for host in (a, b, c)), 1, "the loads of the bad version")
+
+
+def test_a_destroyed_secret_leaves_no_copy(env):
+    with env.cluster(1) as cluster, SyncedHost(cluster, "h") as host:
+        with_history(cluster)
+        cluster.ctl("txn", data=b"set app/conf good\nset app/one secret-one\nset app/two secret-two\n")
+        host.start().wait_said("has passed")
+        for name, conf in ("one", "good"), ("two", "bad-check"):
+            cluster.ctl("set", "app/conf", conf)
+            cluster.ctl("delete", f"app/{name}")
+            cluster.ctl("destroy", f"app/{name}", "--yes")
+            wait_for(lambda: subprocess.run(["grep", "-rqs", f"secret-{name}", host.home]).returncode == 1, 20, "the erasure", 0.05)
+        check(host.proc.running(), "sync has ended")
+        host.wait_files(conf="good")
