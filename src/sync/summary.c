@@ -1,0 +1,167 @@
+/* Judges the hosts of a rollout, and the rollout as a whole. */
+#include "summary.h"
+
+#include <stdio.h>
+
+#define STALL_NS (SYNC_STALL_S * 1000000000ll)
+
+static const char *failure_of(const struct sync_summary *s, const struct sync_host *h)
+{
+	const uint64_t id = s->head.version.id;
+
+	return id != 0 ? sync_host_failure(h, &s->head.order, id) : NULL;
+}
+
+static bool lacks_target(const struct sync_summary *s, const struct sync_host *h)
+{
+	const bool goes_back = s->state == SYNC_STATE_REJECTED && h->report.turns != 0 &&
+	                       h->report.settled.id != s->head.version.id;
+	const uint64_t id = goes_back ? s->fallback_id : s->head.version.id;
+
+	return id != 0 && id != h->report.good.id;
+}
+
+static bool has_bad_report(const struct sync_host *h)
+{
+	return h->file.ino != 0 && !h->is_valid;
+}
+
+enum sync_result sync_host_result(const struct sync_summary *s, const struct sync_host *h)
+{
+	const bool avoids_head = s->state == SYNC_STATE_REJECTED && h->report.turns != 0;
+
+	if (h->forger[0] != '\0')
+		return SYNC_HOST_FORGED;
+	if (failure_of(s, h) != NULL)
+		return SYNC_HOST_FAILED;
+	if (!sync_host_is_up(h))
+		return SYNC_HOST_DOWN;
+	if (sync_host_is_testing(h))
+		return avoids_head && h->report.good.id == s->head.version.id ? SYNC_HOST_GOING_BACK
+		                                                              : SYNC_HOST_TESTING;
+	if (has_bad_report(h) || h->report.problem[0] != '\0' || s->head.version.id == 0)
+		return SYNC_HOST_PROBLEM;
+	if (h->report.good.id == s->head.version.id)
+		return avoids_head && lacks_target(s, h) ? SYNC_HOST_GOING_BACK : SYNC_HOST_OK;
+	return avoids_head ? SYNC_HOST_NOT_LOADED : SYNC_HOST_WAITING;
+}
+
+size_t sync_count_hosts(const struct sync_summary *s, enum sync_result result)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < s->board.n; i++)
+		n += sync_host_result(s, s->board.hosts[i]) == result;
+	return n;
+}
+
+uint64_t sync_host_number(const struct sync_summary *s, const struct sync_host *h)
+{
+	return h->report.good.id == s->head.version.id ? s->head.version.number
+	                                               : h->report.good.number;
+}
+
+bool sync_host_is_behind(const struct sync_summary *s, const struct sync_host *h)
+{
+	switch (sync_host_result(s, h)) {
+	case SYNC_HOST_OK:
+	case SYNC_HOST_TESTING: return false;
+	case SYNC_HOST_FAILED: return s->state != SYNC_STATE_REJECTED;
+	case SYNC_HOST_DOWN: return s->state != SYNC_STATE_RUNNING && lacks_target(s, h);
+	case SYNC_HOST_WAITING:
+	case SYNC_HOST_NOT_LOADED:
+	case SYNC_HOST_GOING_BACK: return s->is_stalled && lacks_target(s, h);
+	case SYNC_HOST_PROBLEM:
+	case SYNC_HOST_FORGED: break;
+	}
+	return true;
+}
+
+/* A date far in the future is from a wrong clock, and must not hide a stall until then. */
+static bool is_recent(int64_t date_ns, int64_t now_ns)
+{
+	return date_ns > now_ns - STALL_NS && date_ns < now_ns + STALL_NS;
+}
+
+static enum sync_state judge_accepted(const struct sync_summary *s)
+{
+	enum sync_state state = s->n_up > 0 ? SYNC_STATE_DONE : SYNC_STATE_NO_HOSTS;
+
+	for (size_t i = 0; i < s->board.n; i++) {
+		const struct sync_host *h = s->board.hosts[i];
+		const enum sync_result result = sync_host_result(s, h);
+
+		if (result == SYNC_HOST_TESTING || result == SYNC_HOST_WAITING)
+			return SYNC_STATE_RUNNING;
+		if (result != SYNC_HOST_OK && sync_host_is_up(h))
+			state = SYNC_STATE_INCOMPLETE;
+	}
+	return state;
+}
+
+void sync_summary_judge(struct sync_summary *s, int64_t now_ns)
+{
+	bool has_news = now_ns == 0 || is_recent(s->head.changed_ns, now_ns);
+
+	s->n_up = s->n_testing = 0;
+	for (size_t i = 0; i < s->board.n; i++) {
+		const struct sync_host *h = s->board.hosts[i];
+
+		s->n_up += sync_host_is_up(h);
+		s->n_testing += sync_host_is_testing(h);
+		has_news |=
+		        is_recent(h->file.ctime_ns, now_ns) || is_recent(h->alive.ctime_ns, now_ns);
+	}
+	s->is_stalled = !has_news && s->n_testing == 0;
+	s->state = SYNC_STATE_MISSING;
+	if (s->head.version.id != 0)
+		s->state = sync_is_rejected(&s->board, &s->head.order, s->head.version.id)
+		                   ? SYNC_STATE_REJECTED
+		                   : judge_accepted(s);
+	if (s->state == SYNC_STATE_REJECTED)
+		s->fallback_id = sync_newest_passed(&s->board, &s->head.order).id;
+}
+
+/* ---- words ---- */
+
+struct sync_reason sync_host_reason(const struct sync_summary *s, const struct sync_host *h)
+{
+	const char *text = failure_of(s, h);
+	struct sync_reason r;
+
+	if (text == NULL)
+		text = has_bad_report(h) ? "its report cannot be parsed" : h->report.problem;
+	if (h->forger[0] != '\0')
+		(void)snprintf(r.text, sizeof(r.text), "its report was written by %s", h->forger);
+	else
+		(void)snprintf(r.text, sizeof(r.text), "%s", text);
+	return r;
+}
+
+const char *sync_result_name(enum sync_result result)
+{
+	static const char *const names[] = {
+	        [SYNC_HOST_OK] = "ok",
+	        [SYNC_HOST_TESTING] = "testing",
+	        [SYNC_HOST_WAITING] = "waiting",
+	        [SYNC_HOST_FAILED] = "failed",
+	        [SYNC_HOST_NOT_LOADED] = "not loaded",
+	        [SYNC_HOST_GOING_BACK] = "going back",
+	        [SYNC_HOST_PROBLEM] = "problem",
+	        [SYNC_HOST_DOWN] = "down",
+	        [SYNC_HOST_FORGED] = "forged",
+	};
+
+	return names[result];
+}
+
+const char *sync_state_name(enum sync_state state)
+{
+	static const char *const names[] = {
+	        [SYNC_STATE_DONE] = "done",         [SYNC_STATE_RUNNING] = "running",
+	        [SYNC_STATE_NO_HOSTS] = "no hosts", [SYNC_STATE_INCOMPLETE] = "incomplete",
+	        [SYNC_STATE_MISSING] = "missing",   [SYNC_STATE_REJECTED] = "rejected",
+	};
+
+	return names[state];
+}

@@ -1,0 +1,148 @@
+/* Finds the synced directories, and reads the facts that summary.c judges. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../base/mem.h"
+#include "../model/key_table.h"
+#include "summary.h"
+
+/* The search is breadth-first, so that junk deep in one board does not hide the other boards. */
+struct search {
+	const struct sync_cluster *cluster;
+	const struct access_view *view;
+	struct fs_str near;
+	struct sync_summaries *found;
+	struct search_dir {
+		char *path;
+		uint64_t ino;
+	} * dirs;
+	size_t n, cap;
+};
+
+static bool has_right(struct search *s, const char *path, enum access_level needed)
+{
+	if (access_level_of_path(s->view, fs_str_of(path)) >= needed)
+		return true;
+	if (s->found->closed == NULL)
+		s->found->closed = mem_strdup(path);
+	return false;
+}
+
+static const char *key_of_board(const char *path)
+{
+	return strchr(path, '/') != NULL ? strchr(path, '/') + 1 : "";
+}
+
+/* Takes `path`. */
+static void queue_dir(struct search *s, char *path, uint64_t ino)
+{
+	const struct fs_str key = fs_str_of(key_of_board(path));
+
+	if (s->n > SYNC_DIRS_MAX || strlen(path) + SYNC_NAME_BYTES > FS_PATH_BYTES_MAX ||
+	    (!key_path_is_within(key, s->near) && !key_path_is_within(s->near, key)) ||
+	    !has_right(s, path, ACCESS_PASS)) {
+		free(path);
+		return;
+	}
+	s->dirs = mem_grow(s->dirs, &s->cap, s->n + 1, sizeof(*s->dirs));
+	s->dirs[s->n++] = (struct search_dir){path, ino};
+}
+
+static bool is_report(const struct fs_dirent *e)
+{
+	const size_t len = strlen(SYNC_REPORT);
+
+	return S_ISREG(e->attr.mode) && e->name.len > len &&
+	       memcmp(e->name.p + e->name.len - len, SYNC_REPORT, len) == 0;
+}
+
+static bool is_gone(int rc)
+{
+	return rc == -ENOENT || rc == -ENOTDIR || rc == -ELOOP || rc == -ESTALE;
+}
+
+static int search_dir(struct search *s, struct search_dir dir)
+{
+	const char *key = key_of_board(dir.path);
+	struct sync_summaries *all = s->found;
+	struct buf entries = {0};
+	const int rc = sync_list(s->cluster, dir.ino, 0, &entries);
+	struct reader r = reader_of(entries.data, entries.len);
+	bool has_report = false;
+	struct fs_dirent e;
+
+	while (rc == 0 && fs_dirent_next(&r, &e)) {
+		has_report |= is_report(&e);
+		if (S_ISDIR(e.attr.mode))
+			queue_dir(s, mem_printf("%s/%.*s", dir.path, (int)e.name.len, e.name.p),
+			          e.attr.ino);
+	}
+	buf_free(&entries);
+	if (has_report && key[0] != '\0' && has_right(s, key, ACCESS_READ)) {
+		all->at = mem_grow(all->at, &all->cap, all->n + 1, sizeof(*all->at));
+		all->at[all->n++] = (struct sync_summary){.key = mem_strdup(key)};
+	}
+	return is_gone(rc) ? 0 : rc;
+}
+
+static int compare_keys(const void *a, const void *b)
+{
+	return strcmp(((const struct sync_summary *)a)->key, ((const struct sync_summary *)b)->key);
+}
+
+int sync_find_boards(const struct sync_cluster *c, const struct access_view *view, const char *near,
+                     struct sync_summaries *all)
+{
+	struct search s = {c, view, fs_str_of(near), .found = all};
+	struct fs_result top;
+	int rc;
+
+	if (!has_right(&s, SYNC_BOARDS, ACCESS_PASS))
+		return 0;
+	rc = sync_ask(c, &(struct fs_op){FS_OP_RESOLVE, .path = FS_STR(SYNC_BOARDS)}, &top);
+	if (rc != 0)
+		return is_gone(rc) ? 0 : rc;
+	queue_dir(&s, mem_strdup(SYNC_BOARDS), top.attr.ino);
+	for (size_t i = 0; i < s.n; i++) {
+		if (rc == 0)
+			rc = i < SYNC_DIRS_MAX ? search_dir(&s, s.dirs[i]) : -E2BIG;
+		free(s.dirs[i].path);
+	}
+	free(s.dirs);
+	if (all->n > 0)
+		qsort(all->at, all->n, sizeof(*all->at), compare_keys);
+	return rc;
+}
+
+/* The board comes first, so that no report names a later version than the head. */
+int sync_summary_read(const struct sync_cluster *c, struct sync_summary *s, int64_t now_ns)
+{
+	int rc = sync_board_read(c, s->key, NULL, &s->board);
+
+	if (rc == 0) {
+		rc = sync_tree_scan(c, s->key, &s->head, &(struct rfs_err){0});
+		rc = is_gone(rc) || rc == -E2BIG ? 0 : rc;
+	}
+	if (rc != 0)
+		sync_summary_clear(s);
+	sync_summary_judge(s, now_ns);
+	return rc;
+}
+
+void sync_summary_clear(struct sync_summary *s)
+{
+	sync_board_free(&s->board);
+	sync_tree_free(&s->head);
+	*s = (struct sync_summary){.key = s->key};
+}
+
+void sync_summaries_free(struct sync_summaries *all)
+{
+	for (size_t i = 0; i < all->n; i++) {
+		sync_summary_clear(&all->at[i]);
+		free(all->at[i].key);
+	}
+	free(all->at);
+	free(all->closed);
+	*all = (struct sync_summaries){0};
+}
