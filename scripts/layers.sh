@@ -74,13 +74,13 @@ may_include() { # FILE
 	src/raftctl/sync/*) echo "$RAFTCTL" raftctl/{process,run,keys,sync} ;;
 	src/raftctl/plan/*) echo "$RAFTCTL raftctl/keys raftctl/plan" ;;
 	src/raftctl/past/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/past raftctl/data/kept_backups.h" ;;
-	src/raftctl/admin/*) echo "$RAFTCTL raftctl/keys raftctl/admin" ;;
+	src/raftctl/admin/*) echo "$RAFTCTL raftctl/keys raftctl/sync raftctl/admin" ;;
 	src/raftctl/rights/*) echo "$RAFTCTL raftctl/keys raftctl/admin raftctl/rights" ;;
 	src/raftctl/data/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/data raftctl/host/host_layout.h" ;;
-	src/raftctl/deploy/*) echo "$RAFTCTL" raftctl/{keys,plan,past,data,deploy} ;;
+	src/raftctl/deploy/*) echo "$RAFTCTL" raftctl/{keys,sync,plan,past,data,deploy} ;;
 	src/raftctl/local/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/local" ;;
 	src/raftctl/host/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/admin raftctl/data raftctl/host" ;;
-	src/raftctl/doctor/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/admin raftctl/data raftctl/host raftctl/doctor" ;;
+	src/raftctl/doctor/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/admin raftctl/data raftctl/host raftctl/sync raftctl/doctor" ;;
 	src/raftctl/shell/*) echo "$RAFTCTL raftctl/keys raftctl/admin raftctl/shell" ;;
 	src/raftctl/monitor/*) echo "$RAFTCTL raftctl/monitor" ;;
 	src/raftctl/start/*) echo "$RAFTCTL raftctl/process raftctl/start" ;;

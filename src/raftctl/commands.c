@@ -42,7 +42,7 @@ extern const struct ctl_command cmd_backup, cmd_extract, cmd_restore, cmd_check,
 /* deploy/ */
 extern const struct ctl_command cmd_deploy;
 /* sync/ */
-extern const struct ctl_command cmd_sync;
+extern const struct ctl_command cmd_sync, cmd_rollout;
 /* host/ */
 extern const struct ctl_command cmd_init, cmd_join, cmd_backups, cmd_leave, cmd_move, cmd_rebuild,
         cmd_upgrade;
@@ -66,7 +66,7 @@ const struct ctl_group ctl_groups[] = {
 
         {"Read and change keys",
          COMMANDS(&cmd_get, &cmd_set, &cmd_delete, &cmd_ls, &cmd_show, &cmd_watch, &cmd_txn,
-                  &cmd_deploy, &cmd_sync, &cmd_hold, &cmd_lock, &cmd_quota)},
+                  &cmd_deploy, &cmd_sync, &cmd_rollout, &cmd_hold, &cmd_lock, &cmd_quota)},
 
         {"See and undo changes", COMMANDS(&cmd_log, &cmd_diff, &cmd_undo, &cmd_revert,
                                           &cmd_snapshot, &cmd_history, &cmd_destroy)},
@@ -87,7 +87,7 @@ const struct ctl_group ctl_groups[] = {
 };
 
 const struct ctl_form ctl_forms[] = {
-        {"@(backups|cluster|connect|join|move|snapshot|token) *", 0, NULL},
+        {"@(backups|cluster|connect|join|move|rollout|snapshot|token) *", 0, NULL},
         {"@(cert list|history set|member list|quota list)", 1, NULL},
         {"@(access @(list|reset)|cert @(create|init|renew|revoke|show))", 2, NULL},
         {"member @(promote|remove)", 2, NULL},

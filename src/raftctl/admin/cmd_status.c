@@ -5,6 +5,7 @@
 #include "../core/backup_status.h"
 #include "../core/identity.h"
 #include "../core/output.h"
+#include "../sync/rollout.h"
 #include "host_table.h"
 #include "mount_list.h"
 
@@ -183,6 +184,27 @@ static void judge_backups(const struct survey *s, struct verdict *v)
 	}
 }
 
+static void judge_rollouts(struct ctl *ctl, const struct survey *s, uint64_t timeout_ms,
+                           struct verdict *v)
+{
+	struct sync_summaries all = {0};
+	struct buf text = {0};
+
+	if (!rollout_glance(ctl, s, timeout_ms, &all)) {
+		buf_printf(&text, ROLLOUT_UNREAD ". To see them, type: raftctl rollout");
+		verdict_add_warning(v, &text, false);
+	}
+	for (size_t i = 0; i < all.n; i++) {
+		for (enum rollout_warning what = 0; what < ROLLOUT_WARNINGS; what++) {
+			if (rollout_put_warning(&text, &all.at[i], what) == NULL)
+				continue;
+			buf_printf(&text, ". To see all hosts, type: raftctl rollout");
+			verdict_add_warning(v, &text, false);
+		}
+	}
+	sync_summaries_free(&all);
+}
+
 static int status_run(struct ctl *ctl)
 {
 	uint64_t given_ms = ctl->args.timeout_ms;
@@ -196,6 +218,7 @@ static int status_run(struct ctl *ctl)
 	verdict_begin(&v, s);
 	host_table_judge_mounts(s, &mounts, &v);
 	judge_backups(s, &v);
+	judge_rollouts(ctl, s, given_ms != 0 ? given_ms : STATUS_TIMEOUT_MS, &v);
 	(ctl->args.json ? print_json : print_text)(ctl, s, &mounts, &v);
 	verdict_end(&v);
 	free(mounts.at);
@@ -252,6 +275,7 @@ static const char details[] =
         "host can see\" (\"partial_view\"). After a warning, 'raftctl doctor' finds the cause.\n"
         "\n"
         "A warning names each link that has been poor in the last 15 minutes (\"poor_links\").\n"
+        "Others name each synced directory with a rejected version, or a host that stays behind.\n"
         "\n"
         "Waits up to 2 s for the nodes, longer on a poor link, or as --timeout says.\n"
         "Exit codes: 0 at least one node answered; 1 the data of the nodes differs; 2 wrong\n"

@@ -4,6 +4,7 @@
 #include "../core/output.h"
 #include "diagnose.h"
 #include "gather.h"
+#include "rollouts.h"
 
 #define DOCTOR_TIMEOUT_MS 5000u
 
@@ -20,7 +21,7 @@ static struct shell_line own_command(const struct ctl_args *args)
 	return ctl_on_same_cluster(&others, command);
 }
 
-static int print_diagnosis(const struct ctl *ctl, const struct facts *f)
+static int print_diagnosis(const struct ctl *ctl, struct ctl *connection, const struct facts *f)
 {
 	const struct shell_line again = own_command(&ctl->args);
 	const struct shell_line options = ctl_on_same_cluster(ctl, (struct shell_line){0});
@@ -29,6 +30,8 @@ static int print_diagnosis(const struct ctl *ctl, const struct facts *f)
 	int status;
 
 	diagnose(f, &report);
+	if (f->survey != NULL)
+		doctor_check_rollouts(connection, f->survey, &report);
 	if (ctl->args.json) {
 		ctl_json_print(report_to_json(&report));
 	} else {
@@ -50,7 +53,7 @@ static int doctor_run(struct ctl *ctl)
 	connection->args = ctl->args;
 	gather_facts(f, connection,
 	             ctl->args.timeout_ms != 0 ? ctl->args.timeout_ms : DOCTOR_TIMEOUT_MS);
-	rc = ctl_interrupted() ? ctl_error(ctl, CTL_NO, "interrupted") : print_diagnosis(ctl, f);
+	rc = ctl_interrupted() ? ctl_error(ctl, CTL_NO, "interrupted") : print_diagnosis(ctl, connection, f);
 	ctl_free_second(ctl, connection);
 	facts_free(f);
 	return rc;
@@ -90,6 +93,8 @@ static const char details[] =
         "                so does a host whose mount has an older version\n"
         "  rights        this host may read something in each mount. In a restricted cluster, a\n"
         "                node that accepts connections without TLS causes a warning\n"
+        "  sync          a rejected version of a synced directory causes a warning, and so does\n"
+        "                a host that stays behind, or that a rule allows to change the files\n"
         "\n"
         "Waits 5 s for the nodes, for each disk and for each mount, or as --timeout says.\n"
         "Exit codes: 0 no problem, but perhaps warnings; 1 at least one problem; 2 wrong usage.\n";

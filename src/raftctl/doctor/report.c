@@ -83,7 +83,8 @@ static json_t *format_script_line(const char *command, const char *explanation)
 static bool changes_cluster(const char *command)
 {
 	static const char *const names[] = {" member remove ", " quota set ",    " history set ",
-	                                    " cert revoke ",   " access grant ", " group add "};
+	                                    " cert revoke ",   " access grant ", " group add ",
+	                                    " rollout "};
 
 	for (size_t i = 0;
 	     text_has_prefix(command, "raftctl") && i < sizeof(names) / sizeof(names[0]); i++)

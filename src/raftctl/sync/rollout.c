@@ -1,0 +1,134 @@
+/* Finds the synced directories, and describes them as text and as JSON. */
+#include "rollout.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+#include "../core/identity.h"
+#include "../core/json_text.h"
+#include "../keys/failure.h"
+#include "../keys/own_rights.h"
+#include "cluster_calls.h"
+
+#define READ_TRIES 5u
+
+static int read_summary(struct ctl *ctl, struct sync_summary *s)
+{
+	const struct sync_cluster cluster = ctl_sync_cluster(ctl);
+	int rc = -EAGAIN;
+
+	for (unsigned i = 0; rc == -EAGAIN && i < READ_TRIES; i++)
+		rc = sync_summary_read(&cluster, s, 0);
+	return rc == 0 ? CTL_DONE : ctl_failed(ctl, s->key, rc, false);
+}
+
+int rollout_find(struct ctl *ctl, const char *key, bool needs_all, struct sync_summaries *all)
+{
+	const struct sync_cluster cluster = ctl_sync_cluster(ctl);
+	char *board = mem_printf(SYNC_BOARDS "%s%s", key[0] != '\0' ? "/" : "", key);
+	struct own_rights rights = {0};
+	int rc = ctl_is_limited(ctl) ? own_rights_get(ctl, &rights) : 0, status = CTL_DONE;
+	const char *closed;
+
+	if (rc == 0)
+		rc = sync_find_boards(&cluster, rights.view, key, all);
+	closed = access_level_of_path(rights.view, fs_str_of(board)) < ACCESS_READ ? board
+	                                                                           : all->closed;
+	if (rc != 0)
+		status = ctl_failed(ctl, SYNC_BOARDS, rc, false);
+	else if (closed != NULL && (needs_all || all->n == 0))
+		status = ctl_refuse_right(ctl, ctl->args.command->name, ACCESS_READ, closed);
+	for (size_t i = 0; status == CTL_DONE && i < all->n; i++)
+		status = read_summary(ctl, &all->at[i]);
+	own_rights_free(&rights);
+	free(board);
+	return status;
+}
+
+int rollout_fail_without_hosts(const struct ctl *ctl, const char *key)
+{
+	return ctl_error(ctl, CTL_NO,
+	                 "no running host reports that it syncs %s. For that, a host runs 'raftctl "
+	                 "sync', and needs the right to write " SYNC_BOARDS "/%s",
+	                 key[0] != '\0' ? key : "a directory", key[0] != '\0' ? key : "KEY");
+}
+
+struct shell_line rollout_command(const char *verb, const char *key)
+{
+	return SHELL_LINE("raftctl", "rollout", verb, shell_key(key).text);
+}
+
+/* ---- as text ---- */
+
+void rollout_put_host(struct buf *out, const struct sync_summary *s, const struct sync_host *h)
+{
+	const struct sync_reason reason = sync_host_reason(s, h);
+
+	text_put_escaped(out, h->name, strlen(h->name));
+	buf_printf(out, ": %s%s", sync_result_name(sync_host_result(s, h)),
+	           reason.text[0] != '\0' ? ": " : "");
+	text_put_printable(out, reason.text, strlen(reason.text));
+	buf_put_u8(out, 0);
+	out->len--;
+}
+
+void rollout_put_state(struct buf *out, const struct sync_summary *s)
+{
+	const size_t n_ok = sync_count_hosts(s, SYNC_HOST_OK);
+
+	text_put_escaped(out, s->key, strlen(s->key));
+	if (s->state == SYNC_STATE_MISSING) {
+		buf_printf(
+		        out,
+		        ": the directory is missing or too large, so the hosts keep their copies");
+		return;
+	}
+	buf_printf(out, ": version %" PRIu64, s->head.version.number);
+	if (s->state == SYNC_STATE_REJECTED)
+		buf_printf(out, " is rejected");
+	else if (s->state == SYNC_STATE_NO_HOSTS)
+		buf_printf(out, " is the newest, but all hosts are down");
+	else
+		buf_printf(out, " runs on %zu of %zu host%s%s", n_ok, s->board.n,
+		           s->board.n == 1 ? "" : "s",
+		           s->state == SYNC_STATE_RUNNING ? " so far" : "");
+}
+
+/* ---- as JSON ---- */
+
+static json_t *number_json(uint64_t number)
+{
+	return number != 0 ? json_integer((json_int_t)number) : json_null();
+}
+
+static json_t *host_json(const struct sync_summary *s, const struct sync_host *h)
+{
+	const struct sync_reason reason = sync_host_reason(s, h);
+
+	return ctl_json_with_path("name", h->name,
+	                          json_pack("{s:o, s:s, s:o, s:b, s:I}", "version",
+	                                    number_json(sync_host_number(s, h)), "result",
+	                                    sync_result_name(sync_host_result(s, h)), "message",
+	                                    ctl_json_message(reason.text, strlen(reason.text)),
+	                                    "up", sync_host_is_up(h), "at_a_time",
+	                                    (json_int_t)h->report.turns));
+}
+
+json_t *rollout_json(const struct sync_summaries *all)
+{
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < all->n; i++) {
+		const struct sync_summary *s = &all->at[i];
+		json_t *hosts = json_array(), *o;
+
+		for (size_t k = 0; k < s->board.n; k++)
+			(void)json_array_append_new(hosts, host_json(s, s->board.hosts[k]));
+		o = json_pack("{s:o, s:s, s:o}", "version", number_json(s->head.version.number),
+		              "state", sync_state_name(s->state), "hosts", hosts);
+		(void)json_array_append_new(list, ctl_json_with_path("key", s->key, o));
+	}
+	return list;
+}

@@ -1,0 +1,74 @@
+/* Shows rollouts (sync/summary.h) to people:
+ *
+ *   rollout.c           finds the synced directories, and describes them
+ *   rollout_wait.c      follows rollouts to their end
+ *   rollout_warnings.c  for `status` and `doctor`
+ *   rollout_command.c   `raftctl rollout` */
+#ifndef RFS_RAFTCTL_SYNC_ROLLOUT_H
+#define RFS_RAFTCTL_SYNC_ROLLOUT_H
+
+#include "../../base/shell_line.h"
+#include "../../client/survey.h"
+#include "../../sync/summary.h"
+#include "../core/output.h"
+
+/* The exit code if the version is in the cluster, but not known to be on all running hosts. */
+#define ROLLOUT_UNFINISHED 6
+
+#define ROLLOUT_OPTION_TIMEOUT                                                                     \
+	{                                                                                          \
+		"wait-timeout", "TIME", "stop waiting for the hosts after this time"               \
+	}
+
+/* ---- rollout.c ---- */
+
+/* Read the synced directories at, above and below `key` into the empty `all`. With `needs_all`, it is an error if the
+ * rights hide one. Prints errors, and returns an exit code. The caller frees `all` in any case. */
+int rollout_find(struct ctl *ctl, const char *key, bool needs_all, struct sync_summaries *all);
+int rollout_fail_without_hosts(const struct ctl *ctl, const char *key); /* returns CTL_NO */
+struct shell_line rollout_command(const char *verb, const char *key);
+
+/* The next two functions append text that is safe for a terminal, with a NUL after its end. */
+
+/* "web1: failed: the health test has ended with 22" */
+void rollout_put_host(struct buf *out, const struct sync_summary *s, const struct sync_host *h);
+/* "nginx: version 17 is rejected" */
+void rollout_put_state(struct buf *out, const struct sync_summary *s);
+json_t *rollout_json(const struct sync_summaries *all); /* an array */
+
+/* ---- rollout_wait.c ---- */
+
+struct rollout_wait {
+	struct ctl *ctl;
+	struct sync_summaries all;
+	uint64_t limit_ms; /* of --wait-timeout, or 0 */
+	bool prints_only_faults;
+	/* Called with the first versions, and whenever they have changed. It returns 0, or an error that ends the wait. May be NULL. */
+	int (*on_version)(void *ctx);
+	void *ctx;
+	enum sync_state state; /* the result: the worst state of a directory */
+};
+
+/* Initialize `w`, and read --wait-timeout. Returns an exit code. */
+int rollout_wait_begin(struct rollout_wait *w, struct ctl *ctl);
+/* Print the hosts' results as they come, until a version is rejected or all rollouts have ended. Outlasts outages.
+ * Errors: -ETIMEDOUT; -EINTR; and those of the cluster and of w->on_version. */
+int rollout_wait(struct rollout_wait *w);
+/* Print the state of each directory, or the error `rc` of rollout_wait(). Returns the exit code. */
+int rollout_print_end(const struct rollout_wait *w, int rc);
+
+/* ---- rollout_warnings.c ---- */
+
+/* Read all synced directories that the certificate may read, within about `timeout_ms`. Reads nothing unless `s` shows
+ * that the leader will answer. Returns false if some were found, but could not be read. */
+bool rollout_glance(struct ctl *ctl, const struct survey *s, uint64_t timeout_ms,
+                    struct sync_summaries *all);
+#define ROLLOUT_UNREAD "some synced directories could not be read in time"
+
+enum rollout_warning { ROLLOUT_WARN_REJECTED, ROLLOUT_WARN_BEHIND, ROLLOUT_WARNINGS };
+
+/* If the warning applies, append its text as rollout_put_host() does, and return the first host concerned. Otherwise NULL. */
+const struct sync_host *rollout_put_warning(struct buf *out, const struct sync_summary *s,
+                                            enum rollout_warning what);
+
+#endif

@@ -1,0 +1,247 @@
+/* The command 'raftctl rollout': shows and steers the hosts that run 'raftctl sync'. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../core/confirm.h"
+#include "../core/offer.h"
+#include "../keys/call.h"
+#include "../keys/failure.h"
+#include "../keys/take_key.h"
+#include "cluster_calls.h"
+#include "rollout.h"
+
+enum verb { STATUS, WAIT, RETRY, URGENT, FORGET, VERBS };
+
+static const char *const verbs[VERBS] = {"status", "wait", "retry", "urgent", "forget"};
+
+static void print_hosts(const struct ctl *ctl, const struct sync_summary *s)
+{
+	struct buf title = {0}, cells = {0};
+
+	rollout_put_state(&title, s);
+	buf_printf(&title, "\n");
+	ctl_print_buf(&title);
+	buf_printf(&cells, "host\tversion\tresult\tmessage\n");
+	for (size_t i = 0; i < s->board.n; i++) {
+		const struct sync_host *h = s->board.hosts[i];
+		const struct sync_reason reason = sync_host_reason(s, h);
+		const uint64_t number = sync_host_number(s, h);
+
+		text_put_escaped(&cells, h->name, strlen(h->name));
+		buf_printf(&cells, "\t%s\t%s\t%s", number != 0 ? shell_number(number).text : "-",
+		           sync_result_name(sync_host_result(s, h)),
+		           reason.text[0] != '\0' ? "" : "-");
+		text_put_printable(&cells, reason.text, strlen(reason.text));
+		buf_printf(&cells, "\n");
+	}
+	ctl_print_table(ctl, NULL, &cells);
+	if (s->state == SYNC_STATE_REJECTED)
+		offer_print(stdout, ctl_on_same_cluster(ctl, rollout_command("retry", s->key)).text,
+		            "To go on, correct the files. Or, to test this version again");
+}
+
+static int show_rollouts(struct rollout_wait *w, bool waits)
+{
+	const int rc = waits ? rollout_wait(w) : 0;
+
+	if (w->ctl->args.json && (rc == 0 || rc == -ETIMEDOUT))
+		ctl_json_print(json_pack("{s:o}", "directories", rollout_json(&w->all)));
+	if (waits)
+		return rollout_print_end(w, rc);
+	if (w->ctl->args.json)
+		return CTL_DONE;
+	if (w->all.n == 0)
+		(void)puts("no host reports that it syncs a directory");
+	for (size_t i = 0; i < w->all.n; i++) {
+		(void)fputs(i > 0 ? "\n" : "", stdout);
+		print_hosts(w->ctl, &w->all.at[i]);
+	}
+	return CTL_DONE;
+}
+
+static int give_order(struct ctl *ctl, const struct sync_summary *s, enum sync_order_kind kind)
+{
+	const struct sync_cluster cluster = ctl_sync_cluster(ctl);
+	const int rc = s->state != SYNC_STATE_MISSING
+	                       ? sync_tree_give_order(&cluster, &s->head, kind)
+	                       : -ENOENT;
+
+	if (rc != 0)
+		return ctl_failed(ctl, s->key, rc, true);
+	if (ctl->args.json)
+		ctl_json_print(ctl_json_with_path("key", s->key, json_pack("{s:b}", "done", true)));
+	else
+		offer_print(
+		        stdout, ctl_on_same_cluster(ctl, rollout_command("wait", s->key)).text,
+		        "The hosts that lack the newest version now test it%s. To see the results",
+		        kind == SYNC_URGENT ? " all at once" : "");
+	return CTL_DONE;
+}
+
+static int remove_report(struct ctl *ctl, const char *key, const struct sync_host *h)
+{
+	char *path = sync_board_path(key, h->name, SYNC_REPORT);
+	const struct fs_op op = {FS_OP_DELETE, FS_F_IF_VERSION, .version = h->file.version,
+	                         .path = fs_str_of(path)};
+	const int rc = ctl_ask(ctl, &op, NULL);
+	const int status = rc == 0 ? CTL_DONE : ctl_failed(ctl, path, rc, true);
+
+	free(path);
+	return status;
+}
+
+static bool is_named(const struct ctl *ctl, const char *host)
+{
+	for (size_t i = 2; i < ctl->args.n_operands; i++)
+		if (strcmp(ctl->args.operands[i], host) == 0)
+			return true;
+	return false;
+}
+
+static int forget_hosts(struct ctl *ctl, struct sync_summary *s)
+{
+	const bool was_rejected = s->state == SYNC_STATE_REJECTED;
+	bool lifts;
+	int status;
+
+	for (size_t i = 2; i < ctl->args.n_operands; i++) {
+		const char *name = ctl->args.operands[i];
+		struct sync_host *h = sync_board_find(&s->board, name);
+
+		if (h == NULL)
+			return ctl_error(ctl, CTL_NO, "%s has no report for %s", name, s->key);
+		if (sync_host_is_up(h))
+			return ctl_error(ctl, CTL_NO,
+			                 "%s still syncs %s. Stop 'raftctl sync' there first", name,
+			                 s->key);
+		h->report = (struct sync_report){0};
+	}
+	sync_summary_judge(s, 0);
+	lifts = was_rejected && s->state != SYNC_STATE_REJECTED;
+	status = lifts ? ctl_confirm(
+	                         ctl,
+	                         "this lifts the rejection, so another host will load that version")
+	               : CTL_DONE;
+	for (size_t i = 0; status == CTL_DONE && i < s->board.n; i++)
+		if (is_named(ctl, s->board.hosts[i]->name))
+			status = remove_report(ctl, s->key, s->board.hosts[i]);
+	if (status == CTL_DONE && ctl->args.json)
+		ctl_json_print(ctl_json_with_path("key", s->key,
+		                                  json_pack("{s:b}", "lifts_rejection", lifts)));
+	else if (status == CTL_DONE && lifts)
+		text_print(stdout,
+		           "%s: version %" PRIu64
+		           " is no longer rejected, so the other hosts test it\n",
+		           s->key, s->head.version.number);
+	return status;
+}
+
+/* Hosts that may not report also follow an order, so the key needs no board. */
+static int steer_rollout(struct rollout_wait *w, enum verb verb, char *key)
+{
+	const struct sync_cluster cluster = ctl_sync_cluster(w->ctl);
+	struct sync_summary s = {.key = key};
+	bool is_synced = w->all.n == 0;
+	int rc, status;
+
+	for (size_t i = 0; i < w->all.n; i++)
+		is_synced |= strcmp(w->all.at[i].key, key) == 0;
+	if (!is_synced)
+		return ctl_error(w->ctl, CTL_NO, "the hosts sync %s, not %s", w->all.at[0].key,
+		                 key);
+	if ((rc = sync_summary_read(&cluster, &s, 0)) != 0)
+		return ctl_failed(w->ctl, key, rc, false);
+	status = verb == FORGET ? forget_hosts(w->ctl, &s)
+	                        : give_order(w->ctl, &s, verb == RETRY ? SYNC_RETRY : SYNC_URGENT);
+	if (status == CTL_DONE && verb != FORGET && s.n_up == 0)
+		(void)rollout_fail_without_hosts(w->ctl, key);
+	sync_summary_clear(&s);
+	return status;
+}
+
+static int take_operands(struct ctl *ctl, enum verb *verb, char key[FS_PATH_BYTES_MAX + 1])
+{
+	const size_t n = ctl->args.n_operands;
+	size_t key_at = 0;
+	int status;
+
+	for (enum verb v = 0; n > 0 && v < VERBS; v++) {
+		if (strcmp(ctl->args.operands[0], verbs[v]) == 0) {
+			*verb = v;
+			key_at = 1;
+		}
+	}
+	if (key_at == 0 && n > 1)
+		return ctl_usage_error(
+		        ctl, "the subcommand must be status, wait, retry, urgent or forget",
+		        ctl->args.operands[0]);
+	if (*verb != STATUS && n < (*verb == FORGET ? 3 : 2))
+		return ctl_usage_error(ctl, "too few arguments", NULL);
+	if (*verb != FORGET && n > 2)
+		return ctl_usage_error(ctl, "too many arguments", NULL);
+	if (*verb != WAIT && ctl_has_option(ctl, "wait-timeout"))
+		return ctl_usage_error(ctl, "--wait-timeout is only for wait", NULL);
+	status = ctl_take_folder(ctl, key_at, key);
+	if (status == CTL_DONE && *verb > WAIT && key[0] == '\0')
+		return ctl_usage_error(ctl, "KEY must be a synced directory", NULL);
+	return status;
+}
+
+static int rollout_run(struct ctl *ctl)
+{
+	char key[FS_PATH_BYTES_MAX + 1] = "";
+	enum verb verb = STATUS;
+	struct rollout_wait w;
+	int status = take_operands(ctl, &verb, key);
+
+	if (status != CTL_DONE || (status = rollout_wait_begin(&w, ctl)) != CTL_DONE)
+		return status;
+	status = rollout_find(ctl, key, verb == WAIT, &w.all);
+	if (status == CTL_DONE && verb > WAIT)
+		status = steer_rollout(&w, verb, key);
+	else if (status == CTL_DONE && w.all.n == 0 && (verb == WAIT || key[0] != '\0'))
+		status = rollout_fail_without_hosts(ctl, key);
+	else if (status == CTL_DONE)
+		status = show_rollouts(&w, verb == WAIT);
+	sync_summaries_free(&w.all);
+	return status;
+}
+
+static const struct ctl_option options[] = {
+        ROLLOUT_OPTION_TIMEOUT,
+        CTL_OPTION_YES,
+        {0},
+};
+
+static const char details[] =
+        "  raftctl rollout\n"
+        "  raftctl rollout retry nginx && raftctl rollout wait nginx\n"
+        "  raftctl rollout forget nginx web3\n"
+        "\n"
+        "Lists the hosts that run 'raftctl sync' at, above or below KEY. It shows the version "
+        "that\n"
+        "each host has, and its result for the newest version.\n"
+        "\n"
+        "  wait    print the results as they come, until the rollout has ended\n"
+        "  retry   test the newest version again where it has failed\n"
+        "  urgent  like retry, but all hosts test it at once, without turns\n"
+        "  forget  remove the reports of retired hosts, and their failures\n"
+        "\n"
+        "It needs the right to read KEY and .sync/KEY. retry and urgent write KEY, and forget\n"
+        "writes .sync/KEY. With --json, status and wait print the list directories, with key,\n"
+        "version, state and hosts. A host has name, version, result, message, up and at_a_time.\n"
+        "\n"
+        "Exit codes: 0 done; 1 failed, or wait has found the version rejected; 2 wrong usage; 3\n"
+        "no answer from a majority in time; 4 permission denied; 6 wait has ended, but a running\n"
+        "host lacks the version, or no host runs.\n";
+
+const struct ctl_command cmd_rollout = {
+        .name = "rollout",
+        .operands = "[status] [KEY] | wait|retry|urgent KEY | forget KEY HOST...",
+        .summary = "show which version each syncing host has",
+        .details = details,
+        .options = options,
+        .operands_max = CTL_OPERANDS_MAX,
+        .run = rollout_run,
+};

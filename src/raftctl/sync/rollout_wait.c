@@ -1,0 +1,234 @@
+/* Follows rollouts to their end. It polls, so an outage or a new leader needs no special care. */
+#include <errno.h>
+#include <string.h>
+#include <sys/param.h>
+#include "../../base/clock.h"
+#include "../../model/when.h"
+#include "../keys/failure.h"
+#include "cluster_calls.h"
+#include "rollout.h"
+
+#define POLL_MS      100u
+#define LIMIT_MS_MAX (30ull * 24 * 3600 * 1000)
+/* How long a host gets to come back, or to withdraw a problem that it had before this version. */
+#define GRACE_MS 20000u
+
+struct following {
+	struct rollout_wait *w;
+	json_t *printed; /* the lines so far, as keys */
+	json_t *seen_up; /* the hosts that have been running, as keys */
+	/* Sums of the versions of the directories, and of the reports. They only reveal changes. */
+	uint64_t versions, reports;
+	uint64_t progress_ms;
+};
+
+int rollout_wait_begin(struct rollout_wait *w, struct ctl *ctl)
+{
+	const char *limit = ctl_args_option(&ctl->args, "wait-timeout");
+
+	*w = (struct rollout_wait){.ctl = ctl};
+	return limit == NULL || when_parse_ms(limit, 1, LIMIT_MS_MAX, &w->limit_ms)
+	               ? CTL_DONE
+	               : ctl_usage_error(ctl, "--wait-timeout must be a time such as 90s or 10m",
+	                                 limit);
+}
+
+/* ---- printing ---- */
+
+/* Frees `text`. */
+static void print_once(struct following *f, const struct sync_summary *s, struct buf *text)
+{
+	struct buf line = {0};
+
+	buf_printf(&line, "%s%s%s", f->w->all.n > 1 ? s->key : "", f->w->all.n > 1 ? ": " : "",
+	           (const char *)text->data);
+	if (!f->w->ctl->args.json && json_object_get(f->printed, (const char *)line.data) == NULL) {
+		(void)json_object_set_new_nocheck(f->printed, (const char *)line.data, json_true());
+		text_print(stdout, "%s\n", (const char *)line.data);
+		if (fflush(stdout) != 0)
+			ctl_note_stdout_error(f->w->ctl);
+	}
+	buf_free(&line);
+	buf_free(text);
+}
+
+static void print_each(struct following *f, const struct sync_summary *s, enum sync_result result)
+{
+	for (size_t i = 0; i < s->board.n; i++) {
+		struct buf text = {0};
+
+		if (sync_host_result(s, s->board.hosts[i]) != result)
+			continue;
+		rollout_put_host(&text, s, s->board.hosts[i]);
+		print_once(f, s, &text);
+	}
+}
+
+static void print_together(struct following *f, const struct sync_summary *s,
+                           enum sync_result result, const char *singular, const char *plural)
+{
+	struct buf text = {0};
+	size_t n = 0;
+
+	for (size_t i = 0; i < s->board.n; i++)
+		if (sync_host_result(s, s->board.hosts[i]) == result)
+			buf_printf(&text, "%s%s", n++ > 0 ? ", " : "", s->board.hosts[i]->name);
+	if (n == 0)
+		return;
+	buf_printf(&text, ": %s", n == 1 ? singular : plural);
+	print_once(f, s, &text);
+}
+
+static void print_results(struct following *f, const struct sync_summary *s, bool is_last)
+{
+	if (f->w->prints_only_faults && s->state == SYNC_STATE_MISSING)
+		return;
+	if (!f->w->prints_only_faults)
+		print_each(f, s, SYNC_HOST_OK);
+	print_each(f, s, SYNC_HOST_FAILED);
+	if (!is_last)
+		return;
+	print_each(f, s, SYNC_HOST_PROBLEM);
+	print_each(f, s, SYNC_HOST_FORGED);
+	print_together(f, s, SYNC_HOST_TESTING, "is still testing", "are still testing");
+	print_together(f, s, SYNC_HOST_WAITING, "has no result yet", "have no result yet");
+	if (f->w->prints_only_faults)
+		return;
+	print_together(f, s, SYNC_HOST_GOING_BACK, "is going back", "are going back");
+	print_together(f, s, SYNC_HOST_NOT_LOADED, "has not loaded it", "have not loaded it");
+	print_together(f, s, SYNC_HOST_DOWN, "is down", "are down");
+}
+
+int rollout_print_end(const struct rollout_wait *w, int rc)
+{
+	struct buf text = {0};
+
+	if (rc == -ETIMEDOUT || rc == -EINTR) {
+		(void)ctl_error(w->ctl, CTL_NO, "%s, but the rollout goes on",
+		                rc == -EINTR ? "interrupted"
+		                             : "the hosts have not finished in time");
+		return ROLLOUT_UNFINISHED;
+	}
+	if (rc != 0)
+		return ctl_failed(w->ctl, SYNC_BOARDS, rc, false);
+	for (size_t i = 0; !w->ctl->args.json && i < w->all.n; i++) {
+		rollout_put_state(&text, &w->all.at[i]);
+		buf_printf(&text, "\n");
+	}
+	if (text.len > 0)
+		ctl_print_buf(&text);
+	return w->state == SYNC_STATE_DONE       ? CTL_DONE
+	       : w->state == SYNC_STATE_REJECTED ? CTL_NO
+	                                         : ROLLOUT_UNFINISHED;
+}
+
+/* ---- waiting ---- */
+
+static void note_progress(struct following *f)
+{
+	uint64_t reports = f->versions;
+	bool is_testing = false;
+
+	for (size_t i = 0; i < f->w->all.n; i++) {
+		const struct sync_board *b = &f->w->all.at[i].board;
+
+		is_testing |= f->w->all.at[i].n_testing > 0;
+		for (size_t k = 0; k < b->n; k++) {
+			reports += b->hosts[k]->file.version + b->hosts[k]->alive.version;
+			if (sync_host_is_up(b->hosts[k]))
+				(void)json_object_set_new_nocheck(f->seen_up, b->hosts[k]->name,
+				                                  json_true());
+		}
+	}
+	if (is_testing || reports != f->reports)
+		f->progress_ms = clock_mono_ms();
+	f->reports = reports;
+}
+
+static int read_rollouts(struct following *f)
+{
+	struct rollout_wait *w = f->w;
+	const struct sync_cluster cluster = ctl_sync_cluster(w->ctl);
+	uint64_t versions = 1;
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < w->all.n; i++) {
+		rc = sync_summary_read(&cluster, &w->all.at[i], 0);
+		versions += w->all.at[i].head.version.id;
+	}
+	if (rc == 0 && versions != f->versions && w->on_version != NULL)
+		rc = w->on_version(w->ctx);
+	if (rc != 0)
+		return rc;
+	f->versions = versions;
+	note_progress(f);
+	return 0;
+}
+
+static bool may_recover(const struct following *f, const struct sync_summary *s,
+                        const struct sync_host *h)
+{
+	const enum sync_result result = sync_host_result(s, h);
+
+	if (result == SYNC_HOST_DOWN)
+		return json_object_get(f->seen_up, h->name) != NULL && sync_host_is_behind(s, h);
+	return (result == SYNC_HOST_PROBLEM || result == SYNC_HOST_FORGED) && sync_host_is_up(h) &&
+	       h->file.version < MAX(s->head.version.number, s->head.order.index);
+}
+
+static bool has_ended(struct following *f)
+{
+	const bool is_patient = clock_mono_ms() - f->progress_ms < GRACE_MS;
+	struct rollout_wait *w = f->w;
+	bool goes_on = false;
+
+	w->state = SYNC_STATE_DONE;
+	for (size_t i = 0; i < w->all.n; i++) {
+		const struct sync_summary *s = &w->all.at[i];
+
+		w->state = MAX(w->state, s->state);
+		goes_on |= s->state == SYNC_STATE_RUNNING || s->n_testing > 0;
+		for (size_t k = 0; is_patient && !goes_on && k < s->board.n; k++)
+			goes_on = may_recover(f, s, s->board.hosts[k]);
+	}
+	return w->state == SYNC_STATE_REJECTED || !goes_on;
+}
+
+/* Returns -EAGAIN if the wait goes on. */
+static int poll_rollouts(struct following *f, uint64_t began_ms)
+{
+	const struct rollout_wait *w = f->w;
+	const int read = ctl_interrupted() ? -EINTR : read_rollouts(f);
+	const bool is_outage = ctl_exit_of(read) == CTL_NO_ANSWER;
+	const bool is_late = w->limit_ms != 0
+	                             ? clock_mono_ms() - began_ms >= w->limit_ms
+	                             : clock_mono_ms() - f->progress_ms >= SYNC_STALL_S * 1000ull;
+	int rc = is_outage || (read == 0 && !has_ended(f)) ? -EAGAIN : read;
+
+	if (rc == -EAGAIN && is_late)
+		rc = is_outage ? read : -ETIMEDOUT;
+	else if (is_outage)
+		(void)ctl_error(w->ctl, CTL_DONE, "the cluster does not answer; still waiting");
+	for (size_t i = 0; read == 0 && i < w->all.n; i++)
+		print_results(f, &w->all.at[i], rc != -EAGAIN);
+	return rc;
+}
+
+int rollout_wait(struct rollout_wait *w)
+{
+	const uint64_t began_ms = clock_mono_ms();
+	struct following f = {w, json_object(), json_object(), .progress_ms = began_ms};
+	uint64_t poll_ms = began_ms;
+	int rc;
+
+	note_progress(&f);
+	while ((rc = poll_rollouts(&f, began_ms)) == -EAGAIN) {
+		/* Large directories are read less often. */
+		poll_ms = clock_mono_ms() + POLL_MS + MIN(2 * (clock_mono_ms() - poll_ms), 2000u);
+		while (clock_mono_ms() < poll_ms && !ctl_interrupted())
+			ctl_turn(w->ctl, POLL_MS / 4);
+	}
+	json_decref(f.printed);
+	json_decref(f.seen_up);
+	return rc;
+}
