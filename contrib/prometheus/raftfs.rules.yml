@@ -287,6 +287,26 @@ groups:
           description: >-
             `raftctl doctor` on its host says how to renew the certificate.
 
+      - alert: RaftfsVersionRejected
+        expr: max by (job) (raftfs_sync_rejected) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The hosts that sync a directory have rejected its newest version, and keep an older one.
+          description: >-
+            `raftctl rollout` shows why. Correct the files, or undo the change.
+
+      - alert: RaftfsHostBehind
+        expr: max by (job) (raftfs_sync_hosts_behind) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: A host that syncs a directory lacks the version that it should have.
+          description: >-
+            `raftctl rollout` shows the host and the reason. `raftctl rollout forget` removes a retired host.
+
       - alert: RaftfsRequestDenied
         expr: increase(raftfs_denied_total[10m]) > 0
         labels:

@@ -396,6 +396,8 @@ void report_metrics(struct node *n, struct buf *out)
 	put_events(n, out);
 	put_backups(n, out);
 	put_mounts(n, out);
+	if (!st.is_witness)
+		rollouts_put_metrics(n->web->rollouts, out);
 	put_connections(n, &counts, out);
 	put_peers(n, &st, out);
 	put_links(n, &st, out);

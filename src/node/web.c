@@ -245,6 +245,7 @@ int web_start(struct node *n, struct rfs_err *err)
 	(void)uv_timer_init(n->loop, &w->second);
 	w->second.data = w;
 	await_second(w);
+	w->rollouts = rollouts_new(n);
 	n->web = w;
 	return 0;
 }
@@ -259,6 +260,7 @@ void web_stop(struct node *n)
 	if (n->web == NULL)
 		return;
 	overview_stop(&n->web->overview, n);
+	rollouts_stop(n->web->rollouts);
 	if (n->web->http != NULL)
 		http_stop(n->web->http);
 	uv_close((uv_handle_t *)&n->web->second, on_timer_closed);

@@ -33,6 +33,7 @@ struct node_web {
 	struct http *http; /* NULL: the node could not listen */
 	bool retries;      /* to listen, once a second */
 	struct overview overview;
+	struct rollouts *rollouts;
 	uv_timer_t second;
 	uint64_t sampled_ms;
 	struct history history;
@@ -40,6 +41,11 @@ struct node_web {
 
 void report_metrics(struct node *n, struct buf *out);
 void report_status(struct node_web *w, uint64_t since_s, uint64_t events_after_ms, struct buf *out);
+
+struct rollouts *rollouts_new(struct node *n);
+/* Appends nothing while the node is not ready, because its data may then be old. Not for a witness. */
+void rollouts_put_metrics(struct rollouts *r, struct buf *out);
+void rollouts_stop(struct rollouts *r); /* also frees it */
 
 /* Keep surveying for a while. Returns false until the first survey has finished. */
 bool overview_want(struct overview *o, struct node *n);

@@ -229,3 +229,18 @@ tests:
           - {labels: '{instance="near-reserve"}', value: 1}
           - {labels: '{instance="began-in-full-pool"}', value: 1}
           - {labels: '{instance="falls-fast"}', value: 1}
+
+  # In raftfs-well, a rejected deployment is undone at once, and a host misses a rollout while it reboots.
+  - interval: 1m
+    input_series:
+      - {series: 'raftfs_sync_rejected{job="raftfs-ill", instance="a"}', values: 1x40}
+      - {series: 'raftfs_sync_rejected{job="raftfs-ill", instance="b"}', values: 1x40}
+      - {series: 'raftfs_sync_hosts_behind{job="raftfs-ill"}', values: 2x40}
+      - {series: 'raftfs_sync_rejected{job="raftfs-well"}', values: 0x39 1}
+      - {series: 'raftfs_sync_hosts_behind{job="raftfs-well"}', values: 0x25 1x14}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="RaftfsVersionRejected", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsHostBehind", job="raftfs-ill"}', value: 1}

@@ -1,0 +1,131 @@
+/* The metrics about rollouts (sync/summary.h). They are only numbers, because the metrics must not show keys or hosts.
+ *
+ * A request for the metrics starts a count in this node's store. The count runs in a fiber, in short slices. If it needs more
+ * than one slice, the request gets the result of the previous count. */
+#include <stdlib.h>
+#include "../base/clock.h"
+#include "../base/fiber.h"
+#include "../base/mem.h"
+#include "../metrics/expo.h"
+#include "../sync/summary.h"
+#include "web.h"
+
+#define SLICE_MS 2u
+#define PAUSE_MS 20u  /* between two slices */
+#define REST_MS  200u /* after a count, for each of its slices */
+
+struct rollout_counts {
+	uint64_t rejected, behind;
+};
+
+struct rollouts {
+	struct node *node;
+	struct fiber *fiber;
+	uv_timer_t timer;
+	bool is_counting, is_stopping;
+	uint64_t slice_end_ms, next_count_ms;
+	struct rollout_counts counts;
+};
+
+static void pause_if_due(struct rollouts *r)
+{
+	while (!r->is_stopping &&
+	       (clock_mono_ms() >= r->slice_end_ms || replica_is_mid_entry(r->node->replica)))
+		fiber_pause(r->fiber);
+}
+
+static bool may_read_store(const struct rollouts *r)
+{
+	return !r->is_stopping && node_is_ready(r->node);
+}
+
+static void read_store(void *rollouts, struct sync_call *calls, size_t n)
+{
+	struct rollouts *r = rollouts;
+
+	for (size_t i = 0; i < n; i++) {
+		struct fs_result res;
+
+		pause_if_due(r);
+		if (!may_read_store(r) ||
+		    store_read(replica_store(r->node->replica), &calls[i].op, &res, NULL) != 0)
+			res = (struct fs_result){.err = RFS_ESHUTDOWN};
+		sync_call_finish(&calls[i], &res);
+	}
+}
+
+static void count_rollouts(void *rollouts)
+{
+	struct rollouts *r = rollouts;
+	const struct sync_cluster store = {read_store, r, r->node->tls != NULL};
+	struct sync_summaries all = {0};
+	struct rollout_counts counts = {0};
+	int rc = sync_find_boards(&store, NULL, "", &all);
+
+	for (size_t i = 0; rc != RFS_ESHUTDOWN && i < all.n; i++) {
+		struct sync_summary *s = &all.at[i];
+
+		rc = sync_summary_read(&store, s, (int64_t)clock_real_ns());
+		counts.rejected += s->state == SYNC_STATE_REJECTED;
+		for (size_t k = 0; k < s->board.n && !r->is_stopping; k++) {
+			counts.behind += sync_host_is_behind(s, s->board.hosts[k]);
+			pause_if_due(r);
+		}
+		sync_summary_clear(s);
+	}
+	sync_summaries_free(&all);
+	if (rc != RFS_ESHUTDOWN)
+		r->counts = counts;
+}
+
+static void run_slice(uv_timer_t *timer)
+{
+	struct rollouts *r = timer->data;
+
+	r->is_stopping |= r->node->failed || r->node->stopping;
+	r->slice_end_ms = clock_mono_ms() + SLICE_MS;
+	r->next_count_ms += REST_MS;
+	r->is_counting = !(r->is_counting ? fiber_resume(r->fiber)
+	                                  : fiber_start(r->fiber, count_rollouts, r));
+	if (r->is_counting)
+		(void)uv_timer_start(timer, run_slice, PAUSE_MS, 0);
+}
+
+struct rollouts *rollouts_new(struct node *n)
+{
+	struct rollouts *r = mem_zalloc(sizeof(*r));
+
+	r->node = n;
+	r->fiber = fiber_new();
+	(void)uv_timer_init(n->loop, &r->timer);
+	r->timer.data = r;
+	return r;
+}
+
+void rollouts_put_metrics(struct rollouts *r, struct buf *out)
+{
+	if (!may_read_store(r))
+		return;
+	if (!r->is_counting && clock_mono_ms() >= r->next_count_ms) {
+		r->next_count_ms = clock_mono_ms();
+		run_slice(&r->timer);
+	}
+	expo_gauge(out, "raftfs_sync_rejected",
+	           "Synced directories whose newest version is rejected.", r->counts.rejected);
+	expo_gauge(out, "raftfs_sync_hosts_behind",
+	           "Hosts that stay behind, summed over all synced directories.", r->counts.behind);
+}
+
+static void on_timer_closed(uv_handle_t *timer)
+{
+	free(timer->data);
+}
+
+void rollouts_stop(struct rollouts *r)
+{
+	r->is_stopping = true;
+	if (r->is_counting)
+		run_slice(&r->timer);
+	fiber_free(r->fiber);
+	uv_close((uv_handle_t *)&r->timer, on_timer_closed);
+}
