@@ -3,6 +3,17 @@
 #include "changes.h"
 
 #include "../keys/call.h"
+#include "sync_traces.h"
+
+static bool is_hidden(struct ctl *ctl, const struct past_query *q, uint32_t flags,
+                      const struct past_change *c)
+{
+	if (q->hides_reports && q->key[0] == '\0' && past_is_report(c->path))
+		return true;
+	return flags == FS_F_EACH && S_ISDIR(c->after.mode) && c->before.ino == c->after.ino &&
+	       fs_str_cmp(c->stamp.program, FS_STR("raftctl")) == 0 &&
+	       past_is_order(ctl, c->after.ino, c->from, c->to);
+}
 
 static int read_pages(struct ctl *ctl, const struct past_query *q, uint32_t flags,
                       past_change_cb *cb, void *ctx)
@@ -16,7 +27,7 @@ static int read_pages(struct ctl *ctl, const struct past_query *q, uint32_t flag
 	past_source_put(&p.op, q->source, &source);
 	while (ctl_next_page(ctl, &p)) {
 		while (p.rc == 0 && past_change_next(&p.page, &c))
-			p.rc = cb(&c, ctx);
+			p.rc = is_hidden(ctl, q, flags, &c) ? 0 : cb(&c, ctx);
 		if (q->n_pages != NULL)
 			++*q->n_pages;
 	}

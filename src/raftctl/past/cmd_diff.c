@@ -137,7 +137,8 @@ static int report_gaps(struct diff *d)
 
 static int list_differences(struct diff *d)
 {
-	const struct past_query q = {d->key, MIN(d->from, d->to), .to = MAX(d->from, d->to)};
+	const struct past_query q = {d->key, MIN(d->from, d->to), .to = MAX(d->from, d->to),
+	                             .hides_reports = true};
 	const int before = check_key_at(d, d->from);
 	int rc = before == 0 || before == -ENOENT ? check_key_at(d, d->to) : before;
 	/* The key exists at neither point. It may still be an etcd key that is stored in .raft/keys, so this is an
@@ -257,8 +258,9 @@ static int take_group(const struct past_group *g, void *ctx)
  * Returns an exit code. */
 static int find_last_change(struct diff *d)
 {
-	const int rc =
-	        past_read_groups(d->ctl, &(struct past_query){d->key, .to = d->to}, take_group, d);
+	const int rc = past_read_groups(
+	        d->ctl, &(struct past_query){d->key, .to = d->to, .hides_reports = true},
+	        take_group, d);
 	char to[24] = "now";
 
 	if (rc < 0)

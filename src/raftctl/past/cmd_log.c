@@ -466,6 +466,7 @@ static int log_run(struct ctl *ctl)
 	    (status = past_report_off_dirs(ctl, l.key)) != CTL_DONE)
 		return status;
 	l.spans = past_spans_new(ctl);
+	l.query.hides_reports = true;
 	rc = past_read_groups(ctl, &l.query, print_group, &l);
 	if (rc == 0)
 		rc = print_omitted(&l);

@@ -52,7 +52,7 @@ static int is_earlier_change(const struct past_change *c, void *ctx)
 static uint64_t index_before(struct ctl *ctl, const char *key, struct past_found *command)
 {
 	const uint64_t index = command->first_index - 1;
-	const struct past_query step = {key, index, .to = index + 1};
+	const struct past_query step = {key, index, .to = index + 1, .hides_reports = true};
 	struct past_point p;
 
 	if (command->n > 0 &&
@@ -85,7 +85,8 @@ static int find_overlap(const struct past_change *c, void *ctx)
  * as older than `command`, so the user expects them to stay. */
 static int confirm_overlap(struct ctl *ctl, const char *key, const struct past_found *command)
 {
-	const struct past_query during = {key, command->first_index, .to = command->number};
+	const struct past_query during = {key, command->first_index, .to = command->number,
+	                                  .hides_reports = true};
 	struct overlap o = {.command = command};
 	const int rc = past_read_steps(ctl, &during, find_overlap, &o);
 

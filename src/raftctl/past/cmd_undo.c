@@ -81,7 +81,7 @@ static int find_by_key(struct undo_request *r, const char *key, const struct pas
 {
 	struct ctl *ctl = r->u.ctl;
 	const uint64_t to = chosen != NULL ? chosen->index : r->u.number;
-	const struct past_query q = {key, .to = to != 0 ? to : PAST_NOW};
+	const struct past_query q = {key, .to = to != 0 ? to : PAST_NOW, .hides_reports = true};
 	const bool is_known = chosen != NULL && chosen->job != 0;
 	int status = is_known ? CTL_DONE : past_find_newest(ctl, &q, &r->part);
 	const struct past_stamp change = is_known ? *chosen : r->part.stamp;
@@ -227,7 +227,7 @@ static void name_covered_command(const struct undo_request *r)
 	const char *key = r->key != NULL ? r->key : "";
 	struct covered_search s = {.newest = &r->part.stamp};
 	const struct past_query q = {key, .to = find_point_of_other_job(r->u.ctl, s.newest),
-	                             .points_max = COVERED_POINTS_MAX};
+	                             .points_max = COVERED_POINTS_MAX, .hides_reports = true};
 	struct past_span span;
 
 	(void)past_read_groups(r->u.ctl, &q, take_covered, &s);

@@ -152,8 +152,8 @@ int recent_read(struct ctl *ctl, const char *key, struct recent *out)
 	int rc;
 
 	*out = (struct recent){0};
-	rc = past_read_groups(ctl, &(struct past_query){key, .to = PAST_NOW}, take_group,
-	                      &(struct reading){ctl, .list = out});
+	rc = past_read_groups(ctl, &(struct past_query){key, .to = PAST_NOW, .hides_reports = true},
+	                      take_group, &(struct reading){ctl, .list = out});
 	if (rc >= 0)
 		rc = watch_commands(ctl, out);
 	return rc == 0 ? CTL_DONE : ctl_past_failed(ctl, key, rc, false);

@@ -5,6 +5,7 @@
 #include "../../model/key_table.h"
 #include "../keys/call.h"
 #include "../keys/point.h"
+#include "sync_traces.h"
 #include "undo.h"
 #include "undo_touch.h"
 
@@ -101,8 +102,10 @@ static void ask_if_changed(struct questions *all, struct tree_name *name)
 
 static void take_if_changed(struct undo *u, const struct question *q)
 {
-	undo_name(q->name)->is_changed =
-	        q->verdict.likeness != RESTORE_SAME && !is_only_touched(u, q, q->name->file);
+	undo_name(q->name)->is_changed = q->verdict.likeness != RESTORE_SAME &&
+	                                 !is_only_touched(u, q, q->name->file) &&
+	                                 !(trees_is_dir(q->name) && q->old_ino == q->ino &&
+	                                   past_is_order(u->ctl, q->ino, q->point, PAST_NOW));
 }
 
 /* ---- finding removed hard links whose inode still exists; they are restored as links, not as copies ---- */

@@ -8,6 +8,7 @@
 #include "../keys/list_dir.h"
 #include "../keys/point.h"
 #include "off_dirs.h"
+#include "sync_traces.h"
 #include "undo.h"
 
 /* ---- names and files ---- */
@@ -177,8 +178,9 @@ void undo_list_dir(struct undo *u, struct tree_name *dir)
 	}
 	rc = undo_list_at(u, undo_file(f)->point, f->attr.ino, &list);
 	for (size_t i = 0; rc == 0 && i < list.n; i++)
-		(void)add_name(u, dir, list.at[i].name, &list.at[i].attr, undo_file(f)->point,
-		               false);
+		if (dir->parent != NULL || !past_is_report(fs_str_of(list.at[i].name)))
+			(void)add_name(u, dir, list.at[i].name, &list.at[i].attr,
+			               undo_file(f)->point, false);
 	ctl_dir_free(&list);
 	dir->is_listed = rc == 0;
 	if (rc == RFS_ENOTKEPT) {
