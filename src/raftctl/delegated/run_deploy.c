@@ -97,11 +97,14 @@ static int deploy_stages(struct deploy *d, int fd)
 		                "%" PRIu64,
 		                d->n_stripped);
 	if ((status = check_removals(d, is_dry)) != CTL_DONE ||
+	    (status = deploy_wait_prepare(d, is_dry)) != CTL_DONE ||
 	    (status = plan_show(&d->x->plan)) != CTL_DONE)
 		return status;
 	if (!is_dry && d->n_changes > 0 && (status = plan_confirm(&d->x->plan, false)) == CTL_DONE)
 		status = deploy_send(d);
-	return status == CTL_DONE ? deploy_report(d, is_dry) : status;
+	if (status != CTL_DONE)
+		return status;
+	return d->wait != NULL && !is_dry ? deploy_wait(d) : deploy_report(d, is_dry);
 }
 
 static int deploy_files(struct copying *x)
@@ -115,8 +118,11 @@ static int deploy_files(struct copying *x)
 		status = deploy_stages(&d, fd);
 		(void)close(fd);
 	}
-	for (const struct tree_file *f = d.trees.files; f != NULL; f = f->next)
+	for (const struct tree_file *f = d.trees.files; f != NULL; f = f->next) {
 		buf_free(&deploy_file(f->names)->data);
+		buf_free(&deploy_file(f->names)->xattrs);
+	}
+	deploy_wait_free(&d);
 	trees_free(&d.trees);
 	own_rights_free(&d.rights);
 	buf_free(&d.excluded);

@@ -1,5 +1,6 @@
 /* The options and the help text of 'raftctl deploy'. The code that runs it is in delegated/run_deploy.c. */
 #include "../core/confirm.h"
+#include "../sync/rollout.h"
 
 static const struct ctl_option options[] = {
         {"dry-run", NULL, "only show the differences, as 'raftctl diff' does"},
@@ -9,6 +10,9 @@ static const struct ctl_option options[] = {
         {"max-remove", "N|N%", "fail if more files would be removed"},
         {"names-only", NULL, "with --dry-run: show no contents, which may be secret"},
         {"owner", "USER[:GROUP]", "give all files this user and group"},
+        {"wait", NULL, "wait for the hosts that sync KEY, and undo what they reject"},
+        {"urgent", NULL, "like --wait, but all hosts load it at once, without turns"},
+        ROLLOUT_OPTION_TIMEOUT,
         CTL_OPTION_YES,
         CTL_OPTION_FORCE,
         {0},
@@ -32,13 +36,18 @@ static const char details[] =
         "file, or contents that the history will not keep. A PATTERN that matches nothing, but\n"
         "is the local path or the key of a file, excludes that file.\n"
         "\n"
+        "--wait prints the results of the hosts that run 'raftctl sync', and needs the right to\n"
+        "read .sync/KEY. If no such host runs, nothing is deployed. Hosts that are down do not\n"
+        "count. After Ctrl-C or --wait-timeout, the rollout goes on, and nothing is undone.\n"
+        "\n"
         "A deployment can change 25,000 names and send 512 MiB. With --json: an object with\n"
         "differs, done, changed, created, removed, index, and the lists changes, lost, locked,\n"
-        "warnings and unmatched.\n"
+        "warnings and unmatched. --wait adds rollout, with state, undone and directories.\n"
         "\n"
         "Exit codes: 0 done, or nothing differs; 1 nothing was changed, because of an error; 2\n"
         "wrong usage; 3 no answer from a majority in time; 4 permission denied; 5 --dry-run has\n"
-        "found differences.\n";
+        "found differences. With --wait: 0 all running hosts have the files; 1 also if they were\n"
+        "rejected, and the directory is as before; 6 deployed, but not on all running hosts.\n";
 
 const struct ctl_command cmd_deploy = {
         .name = "deploy",

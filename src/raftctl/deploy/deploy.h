@@ -8,6 +8,8 @@
  *   plan.c     chooses the owners, and checks and sorts the steps of the comparison
  *   send.c     sends the contents and the plan
  *   report.c   prints the differences and the result
+ *   way_back.c deploys the old tree again
+ *   wait.c     waits for the hosts that sync the directory
  *
  * Functions that return an int return an exit code, and have printed the error. */
 #ifndef RFS_RAFTCTL_DEPLOY_DEPLOY_H
@@ -23,7 +25,7 @@
 /* The exit code of --dry-run if it finds differences. */
 #define DEPLOY_DIFFERS 5
 
-/* tree_file.own, for wanted files. */
+/* tree_file.own, for wanted files. deploy_keep_old() also uses it for present ones. */
 struct deploy_file {
 	/* For the callbacks that compare contents. NULL until the contents were read from the source. */
 	struct deploy *deploy;
@@ -37,6 +39,9 @@ struct deploy_file {
 	struct buf data;
 	size_t compared; /* how many bytes of `data` were compared with the old file */
 	uint64_t staged;
+	/* The extended attributes of an old file: for each a name with its NUL, a length of 8 bytes, and the value. */
+	struct buf xattrs;
+	bool has_xattrs;
 };
 
 /* A name that is changed. One of `old` and `wanted` may be NULL. */
@@ -48,7 +53,8 @@ struct deploy_change {
 struct deploy {
 	struct ctl *ctl;
 	struct copying *x;
-	struct buf excluded; /* the patterns of --exclude, each followed by a NUL */
+	struct buf excluded;  /* the patterns of --exclude, each followed by a NUL */
+	size_t builtin_bytes; /* the beginning of `excluded` that the user has not given */
 	/* For each offset in `excluded`: whether the pattern that begins there has matched a name. */
 	bool has_matched[DEPLOY_EXCLUDED_BYTES_MAX];
 	struct buf
@@ -76,6 +82,10 @@ struct deploy {
 	size_t n_changes;
 	/* The log index of the deployment, or 0 if nothing was changed. */
 	uint64_t index;
+
+	struct deploy_wait *wait; /* NULL without --wait */
+	json_t *rollout;          /* its result, for deploy_report() */
+	bool is_way_back;         /* this deployment takes another one back */
 };
 
 static inline struct deploy_file *deploy_file(const struct tree_name *wanted)
@@ -136,6 +146,26 @@ bool deploy_any_level(struct deploy *d, struct archive_entry *e,
                       bool (*test)(struct deploy *d, struct fs_str key, bool is_dir));
 int deploy_plan(struct deploy *d);
 int deploy_send(struct deploy *d);
+/* Give the inode `ino` the extended attributes of a wanted name. Errors: those of ctl_wait(). */
+int deploy_send_xattrs(const struct deploy *d, const struct tree_name *name, uint64_t ino);
 int deploy_report(struct deploy *d, bool is_dry);
+
+/* ---- way_back.c ---- */
+
+/* Returns why deploy_go_back() could not take the planned deployment back, or NULL. */
+const char *deploy_find_obstacle(const struct deploy *d);
+/* Before deploy_send(): read the files that it will replace or remove. */
+int deploy_keep_old(struct deploy *d);
+/* These two return no exit code. Errors: RFS_EPRECONDITION: the directory has changed since the deployment; -ECANCELED: an
+ * error was printed; and those of ctl_wait(). */
+int deploy_check_unchanged(struct deploy *d);
+int deploy_go_back(struct deploy *d);
+
+/* ---- wait.c ---- */
+
+/* After deploy_plan(): set d->wait if an option asks for it, and fail if no host would report a result. */
+int deploy_wait_prepare(struct deploy *d, bool is_dry);
+int deploy_wait(struct deploy *d); /* also calls deploy_report() */
+void deploy_wait_free(struct deploy *d);
 
 #endif

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/mem.h"
+#include "../../sync/board.h"
 #include "../core/shell_words.h"
 #include "deploy.h"
 
@@ -95,6 +96,9 @@ int deploy_take_patterns(struct deploy *d)
 	const char *given;
 
 	buf_put(&d->excluded, ".git", sizeof(".git"));
+	if (d->x->root_len == 0)
+		buf_put(&d->excluded, "/" SYNC_BOARDS "/", sizeof("/" SYNC_BOARDS "/"));
+	d->builtin_bytes = d->excluded.len;
 	for (size_t i = 0;
 	     status == CTL_DONE && (given = ctl_args_repeated(args, "exclude", i)) != NULL; i++)
 		status = add_pattern(d, given, "--exclude");

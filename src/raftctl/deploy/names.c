@@ -71,5 +71,6 @@ int deploy_failed(struct deploy *d, const struct tree_name *name, int code)
 		                   "%s has too many names for these patterns of --exclude", key);
 	else
 		status = ctl_failed(d->ctl, key, code, code == -EACCES);
-	return ctl_error(d->ctl, (enum ctl_exit)status, "nothing was deployed");
+	return d->is_way_back ? status
+	                      : ctl_error(d->ctl, (enum ctl_exit)status, "nothing was deployed");
 }

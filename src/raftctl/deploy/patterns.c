@@ -88,7 +88,7 @@ int deploy_check_patterns(struct deploy *d)
 	const char *all = (const char *)d->excluded.data;
 
 	d->unmatched = json_array();
-	for (size_t at = sizeof(".git"); at < d->excluded.len; at += strlen(all + at) + 1) {
+	for (size_t at = d->builtin_bytes; at < d->excluded.len; at += strlen(all + at) + 1) {
 		/* In the deployed directory app, `app/cache` may match app/web/app/cache, and still be meant as a whole
 		 * key. Fail if that file would be removed. */
 		const struct tree_name *removed = find_removed(d, all + at);

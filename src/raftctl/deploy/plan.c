@@ -33,7 +33,8 @@ static void compare_files(const struct deploy *d, struct tree_name *name)
 {
 	struct tree_file *f = name->file;
 
-	choose_owner(d, name);
+	if (!d->is_way_back)
+		choose_owner(d, name);
 	f->replaces = !deploy_file(name)->keeps_inode;
 	trees_set_likeness(f, trees_compare_files(deploy_old(name), &f->attr, !f->replaces));
 	TREES_EACH_CHILD (child, name)

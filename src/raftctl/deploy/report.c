@@ -121,6 +121,8 @@ static void print_result(const struct deploy *d, bool is_dry, json_t *list)
 		ctl_json_set_nonzero(o, "index", d->index);
 		plan_put_json(&d->x->plan, o);
 		(void)json_object_set(o, "unmatched", d->unmatched);
+		if (d->rollout != NULL)
+			(void)json_object_set(o, "rollout", d->rollout);
 		ctl_json_print(o);
 	} else if (d->n_changes == 0) {
 		(void)fputs("nothing to change\n", out);

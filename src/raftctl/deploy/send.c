@@ -3,10 +3,12 @@
  * requests. */
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include "../../base/mem.h"
 #include "../../model/key_table.h"
 #include "../keys/failure.h"
 #include "../keys/staging.h"
+#include "../keys/xattrs.h"
 #include "deploy.h"
 
 struct sending {
@@ -80,6 +82,21 @@ static int stage_file(struct sending *s, const struct tree_name *name)
 	return rc;
 }
 
+int deploy_send_xattrs(const struct deploy *d, const struct tree_name *name, uint64_t ino)
+{
+	const struct buf *list = &deploy_file(name)->xattrs;
+	int rc = 0;
+
+	for (size_t at = 0; rc == 0 && at < list->len;) {
+		const char *xattr = (const char *)list->data + at;
+		const size_t value_at = at + strlen(xattr) + 1 + 8;
+
+		at = value_at + get_le64(list->data + value_at - 8);
+		rc = xattrs_set(d->ctl, ino, xattr, list->data + value_at, at - value_at);
+	}
+	return rc;
+}
+
 static int stage_files(struct sending *s)
 {
 	int rc = 0;
@@ -90,7 +107,15 @@ static int stage_files(struct sending *s)
 		if (name != NULL && S_ISREG(name->file->attr.mode) && name->file->replaces)
 			rc = stage_file(s, name);
 	}
-	return rc != 0 ? rc : flush_staged(s);
+	if (rc == 0)
+		rc = flush_staged(s);
+	for (size_t i = 0; rc == 0 && i < s->d->n_changes; i++) {
+		const struct tree_name *name = s->d->changes[i].wanted;
+
+		if (name != NULL && deploy_file(name)->staged != 0)
+			rc = deploy_send_xattrs(s->d, name, deploy_file(name)->staged);
+	}
+	return rc;
 }
 
 /* ---- the plan ---- */
@@ -166,7 +191,7 @@ static int send_plan(struct sending *s)
 	rc = ctl_ask(d->ctl, &op, &res);
 	(void)progress_end(&d->x->progress);
 	d->index = rc == 0 ? res.index : 0;
-	if (rc == RFS_EUNKNOWN || rc == RFS_ESESSION || rc == -EINTR)
+	if (!d->is_way_back && (rc == RFS_EUNKNOWN || rc == RFS_ESESSION || rc == -EINTR))
 		return ctl_error(
 		        d->ctl, (enum ctl_exit)ctl_failed(d->ctl, d->top->key, rc, false),
 		        "the directory has either the whole old tree or the whole new one. "

@@ -1,0 +1,287 @@
+/* `deploy --wait`: follows the rollouts that a deployment starts, and takes a rejected deployment back. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include "../../base/mem.h"
+#include "../../model/key_table.h"
+#include "../core/identity.h"
+#include "../core/offer.h"
+#include "../sync/cluster_calls.h"
+#include "../sync/rollout.h"
+#include "deploy.h"
+
+#define UNDO_TIMEOUT_MS 60000u
+#define WAS_REJECTED    "the version before it is rejected, and the hosts would test that again"
+#define WAS_CHANGED     "somebody else has changed the directory since"
+
+struct deploy_wait {
+	struct rollout_wait rollout;
+	/* For each of rollout.all: */
+	struct followed {
+		uint64_t old_id, new_id;
+		struct sync_order old_order;
+		bool has_begun;
+	} * dirs;
+	const char *obstacle; /* why the deployment must not be undone, or NULL */
+};
+
+/* The hosts reject no urgent version, and none at all without turns. It is still bad if it fails on half of them. */
+static bool has_bad_version(const struct sync_summaries *all)
+{
+	for (size_t i = 0; i < all->n; i++) {
+		const struct sync_summary *s = &all->at[i];
+
+		if (s->state == SYNC_STATE_REJECTED ||
+		    sync_count_hosts(s, SYNC_HOST_FAILED) >=
+		            MAX(sync_count_hosts(s, SYNC_HOST_OK), 1))
+			return true;
+	}
+	return false;
+}
+
+/* ---- before the deployment ---- */
+
+static bool is_changed_by(const struct deploy *d, const char *key)
+{
+	for (size_t i = 0; i < d->n_changes; i++)
+		if (key_path_is_within(fs_str_of(d->changes[i].name->key), fs_str_of(key)))
+			return true;
+	return false;
+}
+
+/* Keep only the synced directories that the deployment changes. If there are none, keep all, so that a repeated
+ * command still waits for the hosts. */
+static void choose_dirs(struct deploy *d)
+{
+	struct sync_summaries *all = &d->wait->rollout.all;
+	size_t n = 0;
+
+	for (size_t i = 0; i < all->n; i++) {
+		const struct sync_summary s = all->at[i];
+
+		if (is_changed_by(d, s.key)) {
+			all->at[i] = all->at[n];
+			all->at[n++] = s;
+		}
+	}
+	while (n > 0 && all->n > n) {
+		sync_summary_clear(&all->at[--all->n]);
+		free(all->at[all->n].key);
+	}
+}
+
+static int check_dirs(struct deploy *d)
+{
+	struct deploy_wait *w = d->wait;
+	const struct sync_summaries *all = &w->rollout.all;
+	size_t n_up = 0;
+
+	choose_dirs(d);
+	w->dirs = mem_calloc(all->n + 1, sizeof(*w->dirs));
+	w->obstacle = deploy_find_obstacle(d);
+	if (w->obstacle != NULL)
+		plan_warn(&d->x->plan, "--wait cannot undo this deployment, because %s",
+		          w->obstacle);
+	for (size_t i = 0; i < all->n; i++) {
+		const struct sync_summary *s = &all->at[i];
+
+		if (ctl_has_option(d->ctl, "urgent") &&
+		    access_level_of_path(d->rights.view, fs_str_of(s->key)) < ACCESS_WRITE)
+			return ctl_refuse_right(d->ctl, "--urgent", ACCESS_WRITE, s->key);
+		w->dirs[i] = (struct followed){s->head.version.id, .old_order = s->head.order};
+		n_up += s->n_up;
+	}
+	if (has_bad_version(all))
+		w->obstacle = WAS_REJECTED;
+	return n_up > 0 ? CTL_DONE
+	                : rollout_fail_without_hosts(d->ctl,
+	                                             all->n > 0 ? all->at[0].key : d->top->key);
+}
+
+int deploy_wait_prepare(struct deploy *d, bool is_dry)
+{
+	int status;
+
+	if (!ctl_has_option(d->ctl, "wait") && !ctl_has_option(d->ctl, "urgent") &&
+	    !ctl_has_option(d->ctl, "wait-timeout"))
+		return CTL_DONE;
+	d->wait = mem_zalloc(sizeof(*d->wait));
+	if ((status = rollout_wait_begin(&d->wait->rollout, d->ctl)) != CTL_DONE)
+		return status;
+	if ((status = rollout_find(d->ctl, d->top->key, true, &d->wait->rollout.all)) != CTL_DONE ||
+	    (status = check_dirs(d)) != CTL_DONE)
+		return ctl_error(d->ctl, (enum ctl_exit)status,
+		                 "nothing was deployed, because --wait would get no results");
+	return is_dry || d->wait->obstacle != NULL ? CTL_DONE : deploy_keep_old(d);
+}
+
+void deploy_wait_free(struct deploy *d)
+{
+	if (d->wait == NULL)
+		return;
+	sync_summaries_free(&d->wait->rollout.all);
+	free(d->wait->dirs);
+	free(d->wait);
+}
+
+/* ---- after it ---- */
+
+/* A deployment that only removes files can repeat a version that has failed before. */
+static bool has_failed_earlier(const struct deploy *d, const struct sync_summary *s)
+{
+	const struct sync_order since = {SYNC_RETRY, s->head.version.id, d->index};
+	bool has_failed = false;
+
+	for (size_t i = 0; i < s->board.n; i++) {
+		if (sync_host_failure(s->board.hosts[i], &since, since.id) != NULL)
+			return false;
+		has_failed |= sync_host_result(s, s->board.hosts[i]) == SYNC_HOST_FAILED;
+	}
+	return has_failed;
+}
+
+/* Returns -EAGAIN after an order, because `s` is then outdated. */
+static int begin_rollout(struct deploy *d, const struct sync_summary *s, struct followed *dir)
+{
+	const struct sync_cluster cluster = ctl_sync_cluster(d->ctl);
+	const bool is_urgent = ctl_has_option(d->ctl, "urgent");
+	int rc;
+
+	dir->new_id = s->head.version.id;
+	dir->has_begun = true;
+	if (dir->new_id == 0 ||
+	    (!is_urgent && (dir->new_id == dir->old_id || !has_failed_earlier(d, s))))
+		return 0;
+	rc = sync_tree_give_order(&cluster, &s->head, is_urgent ? SYNC_URGENT : SYNC_RETRY);
+	dir->has_begun = ctl_exit_of(rc) != CTL_NO_ANSWER;
+	if (rc == -EACCES && !is_urgent)
+		return 0; /* the earlier failure counts */
+	return rc == 0 ? -EAGAIN : rc;
+}
+
+/* If others have changed only files outside the deployment, their version contains it, so the wait goes on. */
+static int check_versions(void *deploy)
+{
+	struct deploy *d = deploy;
+	struct deploy_wait *w = d->wait;
+	int rc = deploy_check_unchanged(d);
+
+	for (size_t i = 0; rc == 0 && i < w->rollout.all.n; i++)
+		if (!w->dirs[i].has_begun)
+			rc = begin_rollout(d, &w->rollout.all.at[i], &w->dirs[i]);
+	return rc;
+}
+
+static const char *find_reason_to_stay(const struct deploy_wait *w)
+{
+	for (size_t i = 0; w->obstacle == NULL && i < w->rollout.all.n; i++) {
+		const struct sync_summary *s = &w->rollout.all.at[i];
+		const struct followed *dir = &w->dirs[i];
+
+		if (s->head.version.id != dir->new_id)
+			return WAS_CHANGED;
+		if (dir->old_id != 0 && sync_is_rejected(&s->board, &dir->old_order, dir->old_id))
+			return WAS_REJECTED;
+	}
+	return w->obstacle;
+}
+
+static int offer_status(const struct deploy *d, int status, const char *what, const char *why)
+{
+	(void)ctl_offer(d->ctl, CTL_NO,
+	                ctl_on_same_cluster(d->ctl, rollout_command("status", d->top->key)).text,
+	                "%s%s%s. To see the hosts", what, why != NULL ? ", because " : "",
+	                why != NULL ? why : "");
+	return status;
+}
+
+static int await_return(struct deploy *d)
+{
+	struct rollout_wait *r = &d->wait->rollout;
+	int rc;
+
+	r->on_version = NULL;
+	r->prints_only_faults = true;
+	rc = rollout_wait(r);
+	if (!d->ctl->args.json)
+		(void)puts("the deployment is undone");
+	if (rc != 0 || (r->state != SYNC_STATE_DONE && r->state != SYNC_STATE_MISSING))
+		return offer_status(d, CTL_NO, "not all hosts have reported the old files yet",
+		                    NULL);
+	return CTL_NO;
+}
+
+static int undo_rejected(struct deploy *d)
+{
+	const char *reason = find_reason_to_stay(d->wait);
+	const uint64_t timeout_ms = d->ctl->timeout_ms;
+	int rc;
+
+	if (d->index == 0)
+		return offer_status(d, CTL_NO, "the hosts have rejected these files", NULL);
+	if (reason != NULL)
+		return offer_status(d, ROLLOUT_UNFINISHED,
+		                    "the deployment is rejected, but not undone", reason);
+	d->ctl->timeout_ms = MAX(timeout_ms, UNDO_TIMEOUT_MS);
+	rc = deploy_go_back(d);
+	/* An outage may have ended the session. The fingerprint makes a second try safe. */
+	if (ctl_exit_of(rc) == CTL_NO_ANSWER && !ctl_interrupted() && deploy_go_back(d) == 0)
+		rc = 0;
+	d->ctl->timeout_ms = timeout_ms;
+	if (ctl_exit_of(rc) == CTL_NO_ANSWER)
+		return offer_status(d, CTL_NO_ANSWER,
+		                    "the deployment is rejected, and may or may not be undone",
+		                    NULL);
+	if (rc != 0)
+		return offer_status(d, ROLLOUT_UNFINISHED,
+		                    "the deployment is rejected, but not undone",
+		                    rc == RFS_EPRECONDITION ? WAS_CHANGED : "the undo has failed");
+	(void)json_object_set_new(d->rollout, "undone", json_true());
+	return await_return(d);
+}
+
+static int follow_rollouts(struct deploy *d)
+{
+	struct rollout_wait *r = &d->wait->rollout;
+	int rc, status;
+
+	r->on_version = check_versions;
+	r->ctx = d;
+	rc = rollout_wait(r);
+	if (rc == 0 && has_bad_version(&r->all))
+		r->state = SYNC_STATE_REJECTED;
+	d->rollout = json_pack("{s:s, s:b, s:o}", "state",
+	                       rc == RFS_EPRECONDITION
+	                               ? "superseded"
+	                               : sync_state_name(rc == 0 ? r->state : SYNC_STATE_RUNNING),
+	                       "undone", false, "directories",
+	                       rc == 0 || rc == -ETIMEDOUT ? rollout_json(&r->all) : json_array());
+	if (rc == RFS_EPRECONDITION)
+		return offer_status(d, ROLLOUT_UNFINISHED, "the deployment has no result",
+		                    WAS_CHANGED);
+	if (rc == 0 && r->state == SYNC_STATE_REJECTED)
+		return undo_rejected(d);
+	if ((status = rollout_print_end(r, rc)) == CTL_DONE)
+		return status;
+	return offer_status(d, status == CTL_NO_ANSWER ? status : ROLLOUT_UNFINISHED,
+	                    "the deployment stays in the cluster", NULL);
+}
+
+int deploy_wait(struct deploy *d)
+{
+	const bool catches = ctl_catch_interrupts(d->ctl);
+	int status;
+
+	if (!d->ctl->args.json)
+		(void)deploy_report(d, false);
+	if (fflush(stdout) != 0)
+		ctl_note_stdout_error(d->ctl);
+	status = follow_rollouts(d);
+	if (d->ctl->args.json)
+		(void)deploy_report(d, false);
+	json_decref(d->rollout);
+	if (catches)
+		ctl_release_interrupts(d->ctl);
+	return status;
+}
