@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/subprocess.h"
+#include "../../sync/version.h"
 #include "../keys/call.h"
 #include "../keys/list_dir.h"
 #include "../keys/point.h"
@@ -152,6 +153,8 @@ static void put_xattrs(struct past_patch *p, const struct version *v, const stru
 		const json_t *other_value = json_object_get(other->xattrs, name);
 		const bool is_in_both = other_value != NULL;
 
+		if (strcmp(name, SYNC_ORDER_XATTR) == 0)
+			continue;
 		if (is_in_both && (!lists_changed || json_equal(value, other_value)))
 			continue;
 		buf_printf(begin_note(p, v, "change extended attributes"), "%s the attribute ",
