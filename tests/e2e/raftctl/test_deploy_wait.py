@@ -229,4 +229,4 @@ def test_reports_and_orders_are_not_in_the_way(env):
             text = text_of(c.ctl(*command, code=None))
             check(".sync" not in text and "web/app/conf" in text, f"{command} prints: {text}")
         equal(site.conf(), "1", "the file after the undo")
-        says(c.ctl("log", ".sync"), "h0.report")
+        says(c.ctl("log", ".sync", "--all"), "h0.report")

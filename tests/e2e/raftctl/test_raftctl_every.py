@@ -37,6 +37,7 @@ WORKS = [
     ("history set --keep 30d", "", "key index"),
     ("lock run number -- true", "", None),
     ("lock list", "", []),
+    ("rollout", r"no host reports that it syncs a directory\n", "directories"),
     ("quota set deep --bytes 1M", "", "key index"),
     ("quota get deep", r"/deep  bytes \d+ of 1048576  inodes \d+\n", "key bytes bytes_max inodes"),
     ("quota list", r"/deep .*\n", []),
@@ -227,6 +228,8 @@ export a b c | too many
 sync a | too few
 sync a b --at-a-time 0 | --at-a-time
 sync / b | reports
+rollout retry | too few
+rollout rerty a | rerty
 deploy a | too few
 deploy a ../b | '../b'
 import | too few
