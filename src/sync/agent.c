@@ -122,14 +122,17 @@ static struct sync_version choose_target(struct agent *a)
 		return head->version;
 	/* A new host first gets a version to which it can go back. */
 	v = r->good.id == 0 ? sync_newest_passed(b, &head->order) : (struct sync_version){0};
-	if (v.id != 0 && (a->s->mode == SYNC_PREPARE ||
-	                  (v.id != a->lost_id && find_own_failure(a, v.id) == NULL)))
+	if (v.id != 0 &&
+	    (a->s->mode == SYNC_PREPARE ||
+	     (v.id != a->lost_id && (a->may_repeat || find_own_failure(a, v.id) == NULL))))
 		return v;
 	if (a->may_repeat && !sync_others_reject(b, &head->order, head->version.id, a->member.self))
 		return head->version;
 	v = sync_target(b, head, &(struct sync_host){.report = *r});
-	if (v.id != head->version.id && a->rejected_id != head->version.id) {
-		sync_log(a->s, true, "version %" PRIu64 " is rejected", head->version.number);
+	if (v.id != 0 && v.id != head->version.id && a->rejected_id != head->version.id) {
+		sync_log(a->s, true,
+		         "version %" PRIu64 " is rejected, so this host uses version %" PRIu64,
+		         head->version.number, v.number);
 		a->rejected_id = head->version.id;
 	}
 	/* The settled version is still better than a rejected one. */

@@ -77,43 +77,51 @@ bool sync_has_passed(const struct sync_board *b, uint64_t id)
 	return count_settled(b, id) > 0;
 }
 
+/* `h` may be NULL. */
+static bool may_load(const struct sync_board *b, const struct sync_order *order, uint64_t id,
+                     const struct sync_host *h)
+{
+	return (h == NULL || sync_host_failure(h, order, id) == NULL) &&
+	       !sync_is_rejected(b, order, id);
+}
+
 static void prefer_newer(const struct sync_board *b, const struct sync_order *order,
-                         const struct sync_version *v, struct sync_version *best)
+                         const struct sync_host *h, const struct sync_version *v,
+                         struct sync_version *best)
 {
 	if (v->id != 0 && v->seen > best->seen &&
-	    (v->id == best->id || !sync_is_rejected(b, order, v->id)))
+	    (v->id == best->id || may_load(b, order, v->id, h)))
 		*best = *v;
 }
 
-/* A host forgets a failure when it settles on a later version. So an unfinished rollout from before that does not count. */
-struct sync_version sync_newest_passed(const struct sync_board *b, const struct sync_order *order)
+static struct sync_version find_newest_passed(const struct sync_board *b,
+                                              const struct sync_order *order,
+                                              const struct sync_host *h)
 {
-	struct sync_version best = {0};
-	uint64_t forgotten = 0;
+	struct sync_version best = h != NULL ? h->report.settled : (struct sync_version){0};
 
 	for (size_t i = 0; i < b->n; i++) {
 		if (!takes_turns(b->hosts[i]))
 			continue;
-		forgotten = max_u64(forgotten, b->hosts[i]->report.settled.seen);
-		prefer_newer(b, order, &b->hosts[i]->report.settled, &best);
+		prefer_newer(b, order, h, &b->hosts[i]->report.settled, &best);
+		prefer_newer(b, order, h, &b->hosts[i]->report.good, &best);
 	}
-	for (size_t i = 0; i < b->n; i++)
-		if (takes_turns(b->hosts[i]) && b->hosts[i]->report.good.seen > forgotten)
-			prefer_newer(b, order, &b->hosts[i]->report.good, &best);
 	return best;
+}
+
+struct sync_version sync_newest_passed(const struct sync_board *b, const struct sync_order *order)
+{
+	return find_newest_passed(b, order, NULL);
 }
 
 struct sync_version sync_target(const struct sync_board *b, const struct sync_tree *head,
                                 const struct sync_host *h)
 {
-	const struct sync_version *own = &h->report.settled;
-	struct sync_version passed;
+	const uint64_t id = head->version.id;
 
-	if (!takes_turns(h) || own->id == head->version.id ||
-	    !sync_is_rejected(b, &head->order, head->version.id))
+	if (!takes_turns(h) || h->report.settled.id == id || may_load(b, &head->order, id, h))
 		return head->version;
-	passed = sync_newest_passed(b, &head->order);
-	return passed.seen > own->seen ? passed : *own;
+	return find_newest_passed(b, &head->order, h);
 }
 
 bool sync_may_settle(const struct sync_board *b, const struct sync_order *order, uint64_t id)

@@ -147,5 +147,12 @@ const struct kept_plan kept_plans[] = {
          NULL},
         /* A transfer ends in time although other connections fill the line of the leader. */
         {"leader_on_filled_line", 446858, "plain,transfers=1,founders=3", NULL},
+        /* An urgent version that fails everywhere interrupts the rollout of a good one. */
+        {"urgent_version_fails", 228, "plain,sync_turns,history,founders=1",
+         "returns to the last good version"},
+        /* A new host fails the version on which the others have settled. */
+        {"new_host_fails", 10088, "loads=0,sync_turns", "returns to the last good version"},
+        /* A version is rejected after one host has settled on it. */
+        {"settled_version_is_rejected", 20143, "sync_turns", "returns to the last good version"},
 };
 const size_t n_kept_plans = sizeof(kept_plans) / sizeof(kept_plans[0]);

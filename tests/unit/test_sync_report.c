@@ -1,0 +1,79 @@
+/* Tests the text of a report, which comes from disks and from other hosts. */
+#include <check.h>
+#include <string.h>
+#include "../../src/base/text.h"
+#include "../../src/sync/report.h"
+
+/* Hosts of later releases must still read this. */
+static const char stored[] =
+        "raftfs sync report\ninstance 18446744073709551615\nturns 2\ncommands 3\n"
+        "good 5 6 7\ngood_copy 8\nsettled 9 10 11\nsettled_copy 12\nhas_erased 1\n"
+        "testing 13 14 15\ntest_index 16\ntest_session 17\n"
+        "failure 19 20 the check has ended with 1\nproblem no room\nend\n";
+
+START_TEST(test_a_stored_report_is_read_whole)
+{
+	struct sync_report r;
+	struct buf again = {0};
+
+	ck_assert(sync_report_parse(FS_STR(stored), &r));
+	ck_assert(r.instance == UINT64_MAX && r.good.id == 5 && r.good.number == 6 &&
+	          r.good.seen == 7);
+	ck_assert_str_eq(sync_report_failure(&r, 19)->message, "the check has ended with 1");
+	sync_report_put(&again, &r);
+	ck_assert_int_eq(fs_str_cmp(fs_str_of_buf(&again), FS_STR(stored)), 0);
+	buf_free(&again);
+}
+END_TEST
+
+START_TEST(test_a_cut_or_damaged_report_is_refused)
+{
+	struct sync_report r;
+
+	for (uint32_t len = 0; len < sizeof(stored) - 1; len++)
+		ck_assert(!sync_report_parse((struct fs_str){stored, len}, &r));
+	ck_assert(!sync_report_parse(FS_STR("raftfs sync report\ngood 1 2\nend\n"), &r));
+	ck_assert_uint_eq(r.good.id, 0);
+	ck_assert(!sync_report_parse(
+	        FS_STR("raftfs sync report\nturns 18446744073709551616\nend\n"), &r));
+	ck_assert(!sync_report_parse(FS_STR("raftfs sync report\n\0\nend\n"), &r));
+	ck_assert(sync_report_parse(FS_STR("raftfs sync report\nlater x\nend\n"), &r));
+}
+END_TEST
+
+START_TEST(test_long_messages_fit_and_add_no_lines)
+{
+	char message[2 * SYNC_MESSAGE_BYTES] = "xy\nturns 7\n";
+	struct sync_report r = {0};
+	struct buf text = {0};
+
+	for (size_t at = strlen(message); at + sizeof("ü") < sizeof(message); at += strlen("ü"))
+		memcpy(message + at, "ü", sizeof("ü"));
+	for (uint64_t id = 1; id <= SYNC_FAILURES_MAX + 1; id++)
+		sync_report_add_failure(&r, id, UINT64_MAX, message);
+	sync_set_message(r.problem, message);
+	sync_report_put(&text, &r);
+	ck_assert(text_is_utf8(text.data, text.len));
+	ck_assert(sync_report_parse(fs_str_of_buf(&text), &r));
+	ck_assert(r.turns == 0 && r.n_failures == SYNC_FAILURES_MAX && r.failures[0].id == 2);
+	ck_assert_str_eq(r.problem + strlen(r.problem) - 3, "...");
+	buf_free(&text);
+}
+END_TEST
+
+int main(void)
+{
+	Suite *suite = suite_create("sync_report");
+	TCase *tc = tcase_create("sync_report");
+	SRunner *runner = srunner_create(suite);
+	int failed;
+
+	tcase_add_test(tc, test_a_stored_report_is_read_whole);
+	tcase_add_test(tc, test_a_cut_or_damaged_report_is_refused);
+	tcase_add_test(tc, test_long_messages_fit_and_add_no_lines);
+	suite_add_tcase(suite, tc);
+	srunner_run_all(runner, CK_ENV);
+	failed = srunner_ntests_failed(runner);
+	srunner_free(runner);
+	return failed != 0;
+}
