@@ -93,9 +93,9 @@ install_all() {
 
 remove_all() {
 	[ -f "$manifest" ] || fail "no archive is installed in $prefix"
-	if has_systemd && systemctl --quiet is-active 'raftd@*' 'raftfs@*'; then
+	if has_systemd && systemctl --quiet is-active 'raftd@*' 'raftfs@*' 'raftfs-sync@*'; then
 		fail "raftfs still runs. To take this host out of its cluster, type: raftctl leave
-To keep it a member, type: systemctl stop 'raftfs-backup.*' 'raftfs@*' 'raftd@*'"
+To keep it a member, type: systemctl stop 'raftfs-sync@*' 'raftfs-backup.*' 'raftfs@*' 'raftd@*'"
 	fi
 	[ "$(readlink /sbin/mount.raftfs)" != "$prefix/bin/raftfs" ] || rm /sbin/mount.raftfs
 	xargs rm -f <"$manifest"

@@ -29,7 +29,7 @@ install-files:
 	$(INSTALL_DATA) docs/man/*.5 '$(DESTDIR)$(MANDIR)/man5/'
 	$(INSTALL_DATA) docs/man/*.8 '$(DESTDIR)$(MANDIR)/man8/'
 	for p in raftd raftfs raftctl; do $(INSTALL_DATA) contrib/completion/raftfs.bash "$(DESTDIR)$(COMPDIR)/$$p" || exit 1; done
-	for u in raftd@.service raftfs@.service raftfs-backup.service raftfs-backup.timer; do \
+	for u in raftd@.service raftfs@.service raftfs-sync@.service raftfs-sync-prepare@.service raftfs-backup.service raftfs-backup.timer; do \
 		sed 's|@bindir@|$(BINDIR)|' contrib/systemd/$$u >"$(DESTDIR)$(UNITDIR)/$$u" && \
 		chmod 0644 "$(DESTDIR)$(UNITDIR)/$$u" || exit 1; done
 	$(INSTALL_DATA) contrib/systemd/raftfs.sysusers '$(DESTDIR)$(USERSDIR)/raftfs.conf'

@@ -16,7 +16,7 @@ for n in 1 2 3 4; do
 done
 
 say "the units are valid, and the packages have the alarms"
-must 1 'systemd-analyze --man=no verify raftd@1.service raftfs@mnt-raft.service raftfs-backup.timer 2>&1 | not grep .
+must 1 'systemd-analyze --man=no verify raftd@1.service raftfs-sync@app.service raftfs@mnt-raft.service raftfs-backup.timer 2>&1 | not grep .
 	grep -q alert: $(dpkg -L raftd | grep rules.yml)'
 
 say "status names the hosts and their mounts"

@@ -14,6 +14,7 @@
 #include "host_command.h"
 #include "host_data.h"
 #include "host_offer.h"
+#include "host_sync.h"
 #include "leave_effects.h"
 #include "old_data.h"
 
@@ -183,6 +184,7 @@ static int leave_cluster(struct host *h, struct rfs_err *err)
 		return err->code;
 	if (!has_begun && (is_clone ? begin_leaving_as_clone(h, err) : begin_leaving(h, err)) != 0)
 		return err->code;
+	host_sync_stop(h);
 	host_backups_remove(h);
 	if (host_control(h, RUNNER_REMOVE, HOST_NODE, err) != 0)
 		return err->code;

@@ -14,6 +14,7 @@
 #include "host_options.h"
 #include "host.h"
 #include "host_runner.h"
+#include "host_sync.h"
 
 /* Choose the node's addresses after all copies of the settings are lost. The default is the node's address in the
  * cluster's list of hosts.
@@ -130,6 +131,7 @@ static int start_programs(const struct host *h, struct rfs_err *err)
 	    host_control(h, RUNNER_START, HOST_MOUNT, err) != 0)
 		return err->code;
 	host_backups_set_up(h);
+	host_sync_start(h);
 	return 0;
 }
 

@@ -20,6 +20,7 @@
 #include "host_mount_point.h"
 #include "host_page.h"
 #include "host_runner.h"
+#include "host_sync.h"
 #include "host_trial.h"
 #include "host_wait.h"
 
@@ -342,6 +343,7 @@ static int replace_programs(struct host *h, struct rfs_err *err)
 	    (!force && host_wait_for_fresh_mount(h, err) != 0))
 		return err->code;
 	host_backups_set_up(h);
+	host_sync_restart(h);
 	host_print_page(h);
 	return 0;
 }
@@ -381,7 +383,8 @@ static const char details[] =
         "node, hands the mount over to the installed raftfs, restarts the node, and waits until\n"
         "the node has caught up. Programs keep their open files and locks, and only notice a\n"
         "pause. If the handover fails, the old raftfs continues. At the end, the command names\n"
-        "the hosts whose node or mount still runs an older version.\n"
+        "the hosts whose node or mount still runs an older version. It also restarts the\n"
+        "running raftfs-sync@ services.\n"
         "\n"
         "If the installed raftd or raftfs cannot start, nothing is changed, even with --force.\n"
         "\n"

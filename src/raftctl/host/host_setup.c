@@ -28,6 +28,7 @@
 #include "host_permanent.h"
 #include "host_options.h"
 #include "host_runner.h"
+#include "host_sync.h"
 #include "host_wait.h"
 #include "old_data.h"
 
@@ -388,5 +389,6 @@ int host_set_up(struct host *h, const struct host_setup *setup, struct rfs_err *
 	if (find_earlier_run(&a, err) != 0 || host_backups_check_options(h, err) != 0 ||
 	    (h->state == HOST_READY ? start_again(&a, err) : finish_setup(&a, err)) != 0)
 		return err->code;
+	host_sync_start(h);
 	return h->foreground ? host_supervise(h, a.listener, err) : 0;
 }

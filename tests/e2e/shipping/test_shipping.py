@@ -96,6 +96,7 @@ def test_make_install_puts_everything_in_its_place(env):
     equal(done.returncode, 0, f"exit code of make install-files: {text_of(done)}")
     for path, mode in (("usr/bin/raftd", 0o755), ("usr/bin/raftfs", 0o755), ("usr/bin/raftctl", 0o755), ("usr/lib/systemd/system/raftd@.service", 0o644),
                        ("usr/lib/systemd/system/raftfs@.service", 0o644), ("usr/share/raftfs/etcd-copy", 0o755),
+                       ("usr/lib/systemd/system/raftfs-sync@.service", 0o644), ("usr/lib/systemd/system/raftfs-sync-prepare@.service", 0o644),
                        ("usr/lib/sysusers.d/raftfs.conf", 0o644), ("usr/lib/tmpfiles.d/raftfs.conf", 0o644), ("usr/share/man/man8/mount.raftfs.8", 0o644),
                        ("usr/share/man/man5/cluster.toml.5", 0o644), ("usr/share/bash-completion/completions/raftctl", 0o644),
                        ("usr/share/doc/raftfs/internals/leases.md", 0o644), ("usr/share/raftfs/prometheus/raftfs.rules.yml", 0o644),
@@ -119,7 +120,7 @@ def test_the_packages_have_every_document():
 def test_the_units_pass_systemd_analyze_verify(env):
     if shutil.which("systemd-analyze") is None:
         raise Skipped("no systemd-analyze here")
-    for unit in ("raftd@.service", "raftfs@.service"):
+    for unit in ("raftd@.service", "raftfs@.service", "raftfs-sync@.service", "raftfs-sync-prepare@.service"):
         (env.dir / unit).write_text((TREE / "contrib/systemd" / unit).read_text().replace("@bindir@", str(Path(program("raftd")).parent)))
     mount = env.dir / "mnt-raft.mount"
     shutil.copy(TREE / "contrib/systemd/mnt-raft.mount", mount)
@@ -127,7 +128,8 @@ def test_the_units_pass_systemd_analyze_verify(env):
     for page in MANUALS.iterdir():
         (manuals / f"man{page.suffix[1:]}").mkdir(parents=True, exist_ok=True)
         shutil.copy(page, manuals / f"man{page.suffix[1:]}")
-    done = run(["systemd-analyze", "verify", "--recursive-errors=no", env.dir / "raftd@1.service", env.dir / "raftfs@mnt-raft.service", mount], env.dir, 60,
+    done = run(["systemd-analyze", "verify", "--recursive-errors=no", env.dir / "raftd@1.service", env.dir / "raftfs@mnt-raft.service", mount,
+                env.dir / "raftfs-sync@app.service", env.dir / "raftfs-sync-prepare@app.service"], env.dir, 60,
                env={"MANPATH": str(manuals), "SYSTEMD_UNIT_PATH": f"{env.dir}:"})
     equal((done.returncode, text_of(done)), (0, ""), "output of systemd-analyze verify")
 
