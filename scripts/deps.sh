@@ -29,7 +29,7 @@ TEST="acl age ccache check mold python3 sqlite3 strace rsync patch git tar attr 
 	btrfs-progs curl jq rclone etcd-client etcd-server patroni python3-etcd python3-etcd3gw python3-grpcio python3-yaml zsh"
 HEAVY="acl fio nfs-ganesha-vfs libnfs-utils postgresql stress-ng vim"
 WEB="chromium"
-RECIPES="haproxy lego nginx pebble procps systemd-container"
+RECIPES="haproxy idn2 lego nginx pebble procps systemd-container"
 # In Debian 12, promtool is part of the server's package.
 if grep -qs '^12' /etc/debian_version; then ALARMS=prometheus; else ALARMS=promtool; fi
 DEB="apt-utils debhelper dpkg-dev fakeroot lintian debootstrap systemd-container iproute2 e2fsprogs"

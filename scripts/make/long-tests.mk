@@ -132,7 +132,7 @@ test-recipes: deps-test
 	@scripts/deps.sh recipes
 	@$(MAKE) $(PARALLEL) programs
 	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v -j 2 \
-		recipes_rollout.py recipes_certificate.py recipes_secrets.py recipes_peers.py
+		recipes_rollout.py recipes_certificate.py recipes_secrets.py recipes_peers.py recipes_units.py recipes_released.py
 
 ## test-last-upgrade: the part of test-upgrade that upgrades running nodes and mounts of the last release
 test-last-upgrade: deps-test

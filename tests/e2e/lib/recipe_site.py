@@ -18,6 +18,7 @@ import re
 import shutil
 import signal
 import subprocess
+import textwrap
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
@@ -36,6 +37,12 @@ FOLDERS = ["etc/default", "etc/ssl", "etc/systemd/system", "home", "mnt", "opt",
 MASKED = ["systemd-firstboot.service", "ldconfig.service", "systemd-journal-catalog-update.service", "systemd-sysctl.service",
           "systemd-binfmt.service", "systemd-logind.service", "getty.target", "apt-daily.timer", "systemd-tmpfiles-clean.timer"]
 ENVIRONMENT = ["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin", "HOME=/root", "LANG=C.UTF-8"]
+
+
+def blocks_in(title, page=None):
+    """The examples in a section of the text `page`, by default of docs/use/recipes.md. The hosts have their packages already."""
+    section = (page or (harness.TREE / "docs/use/recipes.md").read_text()).split(f"## {title}\n")[1].split("\n## ")[0]
+    return [re.sub(r"apt-get .*\n", "", textwrap.dedent(block)) for block in re.findall(r"(?m)(?:^    .*\n)+", section)]
 
 
 class Host:

@@ -6,12 +6,10 @@ For Pebble, the domains lead to web2, so web2 answers every challenge.
 
 import json
 import re
-import textwrap
 from contextlib import contextmanager
 
-import harness
 from harness import check, equal, limit, wait_for
-from recipe_site import booted_site
+from recipe_site import blocks_in, booted_site
 
 SHARED = "/mnt/raft/certificate"
 RENEW = "systemctl start certificate-renew"
@@ -22,16 +20,11 @@ PEBBLE = {"listenAddress": ":14000", "managementListenAddress": ":15000", "certi
           "httpPort": 80, "tlsPort": 443}
 
 
-def blocks_of_the_page():
-    page = (harness.TREE / "docs/use/recipes.md").read_text()
-    section = page.split("## One certificate for all proxies\n")[1].split("\n## ")[0]
-    return [re.sub(r"apt-get .*\n", "", textwrap.dedent(block)) for block in re.findall(r"(?m)(?:^    .*\n)+", section)]
-
-
 def start_pebble(site):
     ca = site["ca"]
     (ca.root / "srv/pebble.json").write_text(json.dumps({"pebble": PEBBLE}))
-    ca.must(f"echo {site['web2'].address} site.test www.site.test new.site.test >>/etc/hosts; {SELF_SIGNED}DNS:ca; systemd-run -u pebble "
+    ca.must(f"echo {site['web2'].address} site.test www.site.test xn--bcher-kva.test >>/etc/hosts; {SELF_SIGNED}DNS:ca; "
+            "systemd-run -u pebble "
             "-E PEBBLE_VA_NOSLEEP=1 -E PEBBLE_AUTHZREUSE=0 -E PEBBLE_WFE_NONCEREJECT=0 pebble -config /srv/pebble.json")
     ca.eventually("curl -sSf --cacert /run/test.crt https://ca:15000/roots/0 >/srv/root.pem")
     return ca.must("cat /run/test.crt")
@@ -50,7 +43,7 @@ def configure_nginx(host, lines):
 
 @contextmanager
 def proxies_with_a_certificate(env):
-    on_a_node, on_each_proxy, for_http, first_renewal, for_https = blocks_of_the_page()
+    on_a_node, on_each_proxy, for_http, first_renewal, for_https = blocks_in("One certificate for all proxies")
     with booted_site(env, ["web1"], {"web2": None, "web3": None, "ca": None}) as site:
         proxies = site.hosts[:3]
         trusted = start_pebble(site)
@@ -67,7 +60,7 @@ def proxies_with_a_certificate(env):
         site.each(set_up, proxies)
         site["web3"].must(first_renewal)
         for host in proxies:
-            host.eventually("test -e /var/lib/certificate/nginx.conf")
+            host.eventually("test -e /var/lib/raftfs-certificate/live/site.pem")
             configure_nginx(host, for_http + for_https)
         wait_until_served(proxies)
         yield site, proxies
@@ -121,7 +114,7 @@ def test_one_of_three_timers_renews_and_only_root_on_a_proxy_has_the_key(env):
 
         key = line_of_the_key(web1)
         for host in proxies:
-            host.eventually("[ $(ls /var/lib/certificate | wc -l) = 2 ] && [ ! -e /run/certificate-renew ]")
+            host.eventually(f"! grep -rF '{old_key}' /var/lib/raftfs-certificate && [ ! -e /run/certificate-renew ]")
             copies = files_with(host, key, f"/etc /run /tmp /var {SHARED}")
             check(len(copies) >= 2, f"the search finds too few copies of the key: {copies}")
             for command in [*(f"cat {path}" for path in [*copies, f"{SHARED}/account.tar"]), "raftctl get certificate/site.pem"]:
@@ -136,8 +129,8 @@ def test_one_of_three_timers_renews_and_only_root_on_a_proxy_has_the_key(env):
         wait_for(lambda: not any(files_with(host, old_key) for host in site.hosts), 20, "the old key to vanish from all disks", every=0.5)
 
         before = served_by(web2)
-        web1.must("raftctl destroy certificate/site.pem")
-        equal(served_by(web2), before, "the certificate after destroy")
+        web1.must("raftctl delete certificate/site.pem")
+        equal(served_by(web2), before, "the certificate after its removal")
         web3.must(RENEW)
         check(wait_until_served(proxies) != before and line_of_the_key(web1) != key, "the key is not replaced")
 
@@ -163,7 +156,8 @@ def test_handshakes_succeed_during_renewals_and_bad_files(env):
         # nginx itself would accept this pair, because the key is of another type.
         web1.must(f"(openssl x509 -in {SHARED}/site.pem; openssl genrsa) >/run/bad; raftctl set certificate/site.pem --file /run/bad")
         for host in proxies:
-            host.eventually("journalctl -u certificate-load | grep 'does not fit'")
+            host.eventually("journalctl -u raftfs-sync@certificate -n 3 | grep 'the check has'")
+            equal(served_by(host), good, "the certificate after a bad file")
         change_setting(web1, "DOMAINS", "www.site.test")
         web2.must(RENEW)
         check(wait_until_served(proxies) != good, "the bad file is not replaced")
@@ -181,7 +175,7 @@ def test_another_host_finishes_for_a_dead_one_which_catches_up_after_an_outage(e
     with proxies_with_a_certificate(env) as (site, proxies):
         web1, web2, web3 = proxies
         old = served_by(web3)
-        change_setting(web1, "DOMAINS", "site.test www.site.test new.site.test")
+        change_setting(web1, "DOMAINS", "site.test WWW.site.test Bücher.test")
         web2.must("systemctl kill -s STOP nginx")  # the challenge hangs
         web3.must(f"{RENEW} --no-block")
         web1.eventually(f"ls {SHARED}/challenges/.well-known/acme-challenge | grep .")
@@ -190,7 +184,8 @@ def test_another_host_finishes_for_a_dead_one_which_catches_up_after_an_outage(e
         equal(wait_until_served([web1, web2]), old, "the certificate after an interrupted renewal")
         web1.must(RENEW, 60)
         check(wait_until_served([web1, web2]) != old, "the certificate is not renewed")
-        site["ca"].must("curl -sSf --cacert /srv/root.pem https://new.site.test/")
+        site["ca"].must("curl -sSf --cacert /srv/root.pem https://xn--bcher-kva.test/")
+        web2.must(f"{RENEW}; journalctl --sync; journalctl -u certificate-renew | grep 'is valid for more'")
 
         web3.boot(connected=False)
         equal(web3.must(f"openssl s_client -connect localhost:443 | {SERIAL}"), old, "the certificate of a host that boots alone")

@@ -4,7 +4,7 @@ import shlex
 from datetime import datetime, timedelta, timezone
 
 from harness import check, equal, limit, slow, wait_for
-from recipe_site import booted_site
+from recipe_site import blocks_in, booted_site
 
 # The commands of docs/use/recipes.md.
 NIGHTLY = """cd /recipes/nightly
@@ -18,15 +18,7 @@ cp register@.service /etc/systemd/system/
 printf 'BACKEND=web\nADDRESS=10.0.0.5:80\n' >/etc/default/register-nginx
 systemctl enable --now register@nginx
 """
-PROXY = """cd /recipes/backends
-install backends-list backends-update /usr/local/bin/
-cp backends@.service /etc/systemd/system/
-cp svc-web.head /etc/haproxy/
-echo CONFIG=/etc/haproxy >>/etc/default/haproxy
-systemctl enable haproxy
-systemctl restart haproxy
-systemctl enable --now backends@web
-"""
+PROXY = "cd /recipes/backends\n" + blocks_in("HAProxy finds its servers")[1]
 
 # ---- nightly ----
 
@@ -164,7 +156,7 @@ def wait_for_servers(proxy, *names):
 
 
 def wait_for_message(proxy, text):
-    proxy.eventually(f"journalctl -b -u backends@web | grep -E {shlex.quote(text)}")
+    proxy.eventually(f"journalctl -b -u raftfs-sync@backends-web | grep -E {shlex.quote(text)}")
 
 
 @limit(150)
@@ -196,7 +188,7 @@ def test_haproxy_follows_the_servers_and_fails_no_request(env):
         web1.must("\n".join(shlex.join(["raftctl", "set", f"svc/web/{name}", value]) for name, value in bad))
         web1.must(f"cd /mnt/raft/svc/web; mkfifo fifo; ln -s {web1.address}:80 link; echo {web1.address}:80 >zz")
         wait_for_servers(proxy, "web1-nginx", "web2-nginx", "zz")
-        equal(proxy.must("backends-list web 2>&1 | grep -c ^ignored"), str(len(bad) + 2), "the number of ignored registrations")
+        equal(proxy.must("backends-load web 2>&1 | grep -c ^ignored"), str(len(bad) + 1), "the number of ignored registrations")
         proxy.must("! grep evil /etc/haproxy/svc-web.cfg && [ ! -e /srv/evil ]")
 
         web2.power_off()
@@ -225,18 +217,16 @@ def test_a_proxy_keeps_its_list_and_catches_up(env):
 
         n1.must("raftctl access revoke proxy svc/web")
         web2.must("systemctl start nginx")
-        proxy.eventually("journalctl -b -u backends@web | grep status=4/")
+        wait_for_message(proxy, "cannot (read|list) .*svc/web.*(denied|right)")
         equal(loaded_servers(proxy), ["web1-nginx"], "the servers without the right")
         n1.must("raftctl access grant proxy read svc/web")
         wait_for_servers(proxy, "web2-nginx")
 
         # A mistake in the local file does not reach HAProxy either.
-        proxy.must("echo nonsense >>/etc/haproxy/svc-web.head; systemctl restart backends@web")
-        wait_for_message(proxy, "unknown keyword 'nonsense'")
+        proxy.must("echo nonsense >>/etc/haproxy/svc-web.head; backends-load web 2>&1 | grep 'unknown keyword .nonsense'")
         check("nonsense" not in (proxy.root / "etc/haproxy/svc-web.cfg").read_text(), "the wrong file is installed")
         equal(proxy.must("systemctl restart haproxy; curl -s http://localhost/"), "web2", "the answer after a restart")
         # HAProxy's check accepts an address that the host does not have.
-        proxy.must("systemctl stop backends@web\n"
-                   "sed 's/bind :80/bind 10.0.0.99:80/' /recipes/backends/svc-web.head >/etc/haproxy/svc-web.head")
-        check("has not loaded" in proxy.run("backends-update web", 60).stderr, "the message after a failed reload")
+        proxy.must("sed 's/bind :80/bind 10.0.0.99:80/' /recipes/backends/svc-web.head >/etc/haproxy/svc-web.head")
+        check("has not loaded" in proxy.run("backends-load web", 60).stderr, "the message after a failed reload")
         equal(proxy.must("systemctl restart haproxy; curl -s http://localhost/"), "web2", "the answer after a failed reload and a restart")

@@ -5,6 +5,7 @@ shell function that adds --foreground to init and join. tests/deb/lifecycle.sh r
 """
 
 import re
+import signal
 from pathlib import Path
 
 from etcd_calls import served
@@ -100,6 +101,20 @@ def check_uses(manual, a, b):
     b.type("cat /mnt/raft/app/port && rm -r /mnt/raft/app", "5432")
 
 
+def check_rollout(manual, a):
+    a.add_program("nginx", "test -s /etc/nginx/site/port")
+    a.add_program("systemctl", "cp /etc/nginx/site/port /run/loaded")
+    a.add_program("curl", "grep -q 5432 /run/loaded || exit 22")
+    a.type("raftctl deploy /run/conf nginx")
+    agent = a.start("exec " + "\n".join(manual.block(README, "raftctl sync")) + " --health-wait 0.2 --health-for 0")
+    a.type("until [ -e /run/loaded ]; do sleep 0.05; done; raftctl rollout wait nginx")
+    deploy, failed, _, undone = manual.block(README, "$ raftctl deploy")  # recipes_rollout.py has several hosts
+    a.type(f"cd /run && echo 0 >conf/port && {deploy.removeprefix('$ ')}", failed.removeprefix("web1"), undone, code=1)
+    agent.signal(signal.SIGTERM)
+    agent.wait(10)
+    a.type("cat /run/loaded && rm -r /mnt/raft/nginx /mnt/raft/.sync", "5432")
+
+
 def check_web_host(web):
     web.type("cat /mnt/raft/web/index", "hello")
     equal(web.type("ls /mnt/raft"), "web\n", "names in the mount of the web host")
@@ -182,6 +197,7 @@ def test_every_example_does_what_its_page_promises(env):
         a, b, c, web1, web7, viewer = hosts
         start_three_hosts(manual, [a, b, c])
         check_uses(manual, a, b)
+        check_rollout(manual, a)
         check_recipe_of_readme(manual, a, web1)
         check_recipe_of_rights(manual, a, web7)
         check_table_of_rights(manual, a, web7)

@@ -19,6 +19,12 @@ from releases import RELEASES
 RELEASED = Path(__file__).with_name("released")
 RECORD = os.environ.get("E2E_RECORD")
 SETTLE_S = 15  # after this time, a release has noticed each fault of interface_states.py
+# Examples that `raftctl sync` has replaced. Users run their own copies of them, which recipes_released.py tests.
+REPLACED = {f"installed /usr/local/share/doc/raftfs/examples/recipes/{name}" for name in (
+    "backends/backends-list", "backends/backends-update", "backends/backends@.service", "certificate/certificate-load",
+    "certificate/certificate-load.service", "rollout/nginx-rollout", "rollout/nginx-rollout-agent", "rollout/nginx-rollout-check",
+    "rollout/nginx-rollout-switch", "rollout/nginx-rollout.default", "rollout/nginx-rollout.service", "secrets/raftfs-secrets",
+    "secrets/raftfs-secrets@.service")}
 
 
 def released_lines(name, since):
@@ -34,7 +40,7 @@ def compare(name, lines, since=RELEASES[0]):
         (Path(RECORD) / name).write_text("".join(f"{line}\n" for line in sorted(found)))
         return
     equal(sorted(path.name for path in RELEASED.iterdir()), sorted(RELEASES), f"the releases in {RELEASED}")
-    lost = [f"{version}: {line}" for version, line in released_lines(name, since) if line not in found]
+    lost = [f"{version}: {line}" for version, line in released_lines(name, since) if line not in found and line not in REPLACED]
     check(not lost, "\n  ".join(["the programs no longer offer what was released:", *lost]))
 
 
