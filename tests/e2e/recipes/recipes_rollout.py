@@ -155,9 +155,9 @@ def test_the_check_leaves_nginx_working_and_ignored_files_are_no_success(env):
         # nginx -t accepts a port that is in use. The reload then fails, and the old workers are healthy.
         f.on_all("systemd-run --socket-property ListenStream=0.0.0.0:8081 true")
         ends(f.deploy("port", more="server { listen 8081; }"), 1, "has not loaded the configuration")
+        f.wait_for_all(1)
         f.on_all("rm /etc/nginx/conf.d/site.conf")
         ends(f.deploy("unused"), 1, "the check")
-        f.wait_for_all(1)
 
 
 @limit(240)
