@@ -200,12 +200,13 @@ def test_haproxy_follows_the_servers_and_fails_no_request(env):
 def test_a_proxy_keeps_its_list_and_catches_up(env):
     with booted_site(env, clients={"proxy": "proxy", "web1": "web", "web2": "web"}) as site:
         n1, proxy, web1, web2 = set_up_backends(site)
+        proxy.eventually("journalctl -u raftfs-sync@backends-web -n 1 | grep 'has passed'")
         proxy.power_off()
         web2.must("systemctl stop nginx")
         n1.cut_off()
         proxy.boot()
         web1.must("systemctl restart nginx")
-        wait_for_message(proxy, "majority|no node has answered")
+        wait_for_message(proxy, "no quorum|no node has answered")
         equal(loaded_servers(proxy), ["web1-nginx", "web2-nginx"], "the servers in the outage")
         equal(proxy.must("curl -s http://localhost/"), "web1", "the answer in the outage")
         n1.reconnect()
