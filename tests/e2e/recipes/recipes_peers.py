@@ -218,7 +218,7 @@ def test_a_proxy_keeps_its_list_and_catches_up(env):
 
         n1.must("raftctl access revoke proxy svc/web")
         web2.must("systemctl start nginx")
-        wait_for_message(proxy, "cannot (read|list) .*svc/web.*(denied|right)")
+        wait_for_message(proxy, "lacks the right read")
         equal(loaded_servers(proxy), ["web1-nginx"], "the servers without the right")
         n1.must("raftctl access grant proxy read svc/web")
         wait_for_servers(proxy, "web2-nginx")
