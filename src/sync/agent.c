@@ -29,8 +29,9 @@ struct agent {
 	uint64_t lost_id;     /* a version that the history no longer has */
 	uint64_t random;
 	unsigned failed_rounds, restless_rounds;
-	bool must_compare; /* somebody may have changed the local files */
-	bool may_repeat;   /* a test that has failed on this host */
+	bool must_compare;          /* somebody may have changed the local files */
+	bool may_repeat;            /* a test that has failed on this host */
+	struct rfs_err failed_test; /* the last one of this process */
 	/* So that each is logged once: */
 	struct rfs_err last_error;
 	int report_error;
@@ -201,6 +202,8 @@ static int load_version(struct agent *a, const struct sync_version *v, struct rf
 	rc = sync_local_test(&a->local, err);
 	a->news.must_erase = true;
 	if (rc == -ECANCELED) {
+		(void)rfs_err_set(&a->failed_test, rc, "version %" PRIu64 " is not loaded: %s",
+		                  v->number, err->msg);
 		if (a->member.self != NULL)
 			sync_member_warn(&a->member, &a->local.report);
 		rc = sync_local_go_back(&a->local, err);
@@ -351,6 +354,10 @@ static int run_rounds(struct agent *a, struct rfs_err *err)
 	while (!a->s->shell->must_stop(a->s->ctx)) {
 		const int rc = run_round(a, err);
 
+		if (a->s->mode == SYNC_ONCE && rc == 0 && a->failed_test.code != 0) {
+			*err = a->failed_test;
+			return err->code;
+		}
 		if (a->s->mode != SYNC_FOREVER && !is_under_way(rc))
 			return rc;
 		wait_after_round(a, rc, err);
