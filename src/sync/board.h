@@ -1,4 +1,4 @@
-/* The *board* of the synced directory KEY is the directory .sync/KEY, in which the hosts publish their reports:
+/* The *board* of the synced directory KEY is the directory .raftfs-sync/KEY, in which the hosts publish their reports:
  *
  *   HOST.report  see report.h. With TLS, it counts only if the certificate of HOST has written it.
  *   HOST.alive   vanishes with the host's session
@@ -11,7 +11,7 @@
 #include "calls.h"
 #include "report.h"
 
-#define SYNC_BOARDS     ".sync"
+#define SYNC_BOARDS     ".raftfs-sync"
 #define SYNC_REPORT     ".report"
 #define SYNC_ALIVE      ".alive"
 #define SYNC_TURN       ".turn"

@@ -19,7 +19,7 @@ struct past_query {
 	uint64_t *n_pages;         /* if not NULL, it counts the requests */
 	/* If not 0, past_read_groups() reads only this many points with changes. The groups may then be incomplete. */
 	size_t points_max;
-	bool hides_reports; /* if `key` is "", leave out .sync */
+	bool hides_reports; /* if `key` is "", leave out .raftfs-sync */
 };
 
 #define PAST_POINTS_PAGE 128u

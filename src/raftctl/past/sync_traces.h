@@ -4,7 +4,7 @@
 
 #include "../core/ctl.h"
 
-bool past_is_report(struct fs_str path); /* whether it is .sync, or in there */
+bool past_is_report(struct fs_str path); /* whether it is .raftfs-sync, or in there */
 /* Whether the directory `ino` has got an order (sync/version.h) between two points, and has kept its mode and owner. */
 bool past_is_order(struct ctl *ctl, uint64_t ino, uint64_t from, uint64_t to);
 

@@ -192,25 +192,25 @@ def test_rights_and_forged_reports(env):
     with certified(env.cluster(1, start=False)) as c, Site(c) as site:
         web1, web2, ci = (c.certificate("client", name) for name in ("web1", "web2", "ci"))
         site.deploy({"conf": "1"})
-        for rule in ("web1 read web/app", "web1 write .sync/web/app", "web2 write .sync/web/app", "ci write web/app"):
+        for rule in ("web1 read web/app", "web1 write .raftfs-sync/web/app", "web2 write .raftfs-sync/web/app", "ci write web/app"):
             c.ctl("access", "grant", *rule.split())
         c.ctl("access", "revoke", "everyone", "/", "--yes")
         site.start("web1", "--one-at-a-time", *web1)
         site.reaches("ok")
-        says(site.deploy({"conf": "2"}, "--wait", *ci, code=4), ".sync/web/app", "nothing was deployed")
+        says(site.deploy({"conf": "2"}, "--wait", *ci, code=4), ".raftfs-sync/web/app", "nothing was deployed")
         c.ctl("status", *ci)
         c.ctl("status", *web2)
         check("refused" not in c.nodes[1].said(), "the node has refused a request, which raises an alarm")
-        c.ctl("access", "grant", "ci", "read", ".sync/web/app")
+        c.ctl("access", "grant", "ci", "read", ".raftfs-sync/web/app")
         says(site.deploy({"conf": "bad"}, "--wait", *ci, code=1), "web1: failed", "undone")
         c.ctl("rollout", "urgent", "web/app", *web1, code=4)
         equal([f["result"] for f in site.findings()], ["ok"], "findings of doctor")
         c.ctl("access", "grant", "web1", "write", "web/app")
         check("lets it change" in str(site.findings()), "doctor accepts a host that may write")
 
-        report = c.ctl("get", ".sync/web/app/web1.report").stdout
-        c.ctl("set", ".sync/web/app/web3.report", "-", *web2, data=report)
-        c.ctl("set", ".sync/web/app/web2.report", "-", *web2, data=report.replace(b"problem ", b"problem \x1b[2J\t\xff"))
+        report = c.ctl("get", ".raftfs-sync/web/app/web1.report").stdout
+        c.ctl("set", ".raftfs-sync/web/app/web3.report", "-", *web2, data=report)
+        c.ctl("set", ".raftfs-sync/web/app/web2.report", "-", *web2, data=report.replace(b"problem ", b"problem \x1b[2J\t\xff"))
         equal(site.results(), ["down", "forged", "ok"], "the results")
         says(c.ctl("rollout"), "its report was written by web2", r"\x1b[2J\t\xff")
 
@@ -227,6 +227,6 @@ def test_reports_and_orders_are_not_in_the_way(env):
         c.ctl("rollout", "retry", "web/app")
         for command in (["log"], ["diff", "--from", "start"], ["revert", "/", "--to", "start", "--dry-run"], ["undo", "/"]):
             text = text_of(c.ctl(*command, code=None))
-            check(".sync" not in text and "web/app/conf" in text, f"{command} prints: {text}")
+            check(".raftfs-sync" not in text and "web/app/conf" in text, f"{command} prints: {text}")
         equal(site.conf(), "1", "the file after the undo")
-        says(c.ctl("log", ".sync", "--all"), "h0.report")
+        says(c.ctl("log", ".raftfs-sync", "--all"), "h0.report")

@@ -109,8 +109,8 @@ def test_a_bad_edit_reaches_one_host_with_limited_rights(env):
         SyncedHost(cluster, "reader", *web).once(code=4)
         cluster.ctl("access", "grant", "web", "read", "app")
         SyncedHost(cluster, "reader", *web).once()
-        says(SyncedHost(cluster, "reader", *web).once("--one-at-a-time", code=4), ".sync/app")
-        cluster.ctl("access", "grant", "web", "write", ".sync/app")
+        says(SyncedHost(cluster, "reader", *web).once("--one-at-a-time", code=4), ".raftfs-sync/app")
+        cluster.ctl("access", "grant", "web", "write", ".raftfs-sync/app")
         app = cluster.mount("m") / "app"
         with SyncedHost(cluster, "a", *web) as a, SyncedHost(cluster, "b", *web, "--name", "b") as b, SyncedHost(cluster, "c", *node) as c:
             for host in a, b, c:

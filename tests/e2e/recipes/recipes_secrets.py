@@ -19,7 +19,7 @@ def site_with_demo(env, nodes, **more_clients):
         site["n1"].must(ON_A_NODE.replace(" app2", ""))
         for host in (site["app1"], site["n1"]):
             host.must(f"cd /recipes/secrets\n{ON_EACH_HOST}")
-        site["n1"].eventually("[ $(raftctl ls .sync/secrets/demo | grep -c report) = 2 ] && raftctl rollout wait secrets/demo")
+        site["n1"].eventually("[ $(raftctl ls .raftfs-sync/secrets/demo | grep -c report) = 2 ] && raftctl rollout wait secrets/demo")
         for host in (site["app1"], site["n1"]):
             wait_for_secrets(host, "first-password")
         yield site

@@ -112,7 +112,7 @@ def check_rollout(manual, a):
     a.type(f"cd /run && echo 0 >conf/port && {deploy.removeprefix('$ ')}", failed.removeprefix("web1"), undone, code=1)
     agent.signal(signal.SIGTERM)
     agent.wait(10)
-    a.type("cat /run/loaded && rm -r /mnt/raft/nginx /mnt/raft/.sync", "5432")
+    a.type("cat /run/loaded && rm -r /mnt/raft/nginx /mnt/raft/.raftfs-sync", "5432")
 
 
 def check_web_host(web):
