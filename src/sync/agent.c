@@ -28,6 +28,7 @@ struct agent {
 	uint64_t order_index; /* of the last order */
 	uint64_t lost_id;     /* a version that the history no longer has */
 	uint64_t random;
+	uint64_t tested_ms; /* when the last test has ended */
 	unsigned failed_rounds, restless_rounds;
 	bool must_compare;          /* somebody may have changed the local files */
 	bool may_repeat;            /* a test that has failed on this host */
@@ -208,6 +209,7 @@ static int load_version(struct agent *a, const struct sync_version *v, struct rf
 			sync_member_warn(&a->member, &a->local.report);
 		rc = sync_local_go_back(&a->local, err);
 	}
+	a->tested_ms = s->shell->now_ms(s->ctx);
 	return rc != 0 ? rc : -EINPROGRESS;
 }
 
@@ -322,9 +324,17 @@ static uint64_t choose_pause_ms(struct agent *a, bool waits)
 	return ms / 2 + (a->random >> 33) % (ms + 1);
 }
 
+static uint64_t time_to_repeat_ms(const struct agent *a)
+{
+	const uint64_t passed_ms = a->s->shell->now_ms(a->s->ctx) - a->tested_ms;
+
+	return a->s->repeat_ms - min_u64(passed_ms, a->s->repeat_ms);
+}
+
 static void wait_after_round(struct agent *a, int rc, const struct rfs_err *err)
 {
 	const bool is_error = rc != 0 && rc != -ECANCELED && !is_under_way(rc);
+	const bool repeats = rc == -ECANCELED && a->s->repeat_ms != 0;
 	uint64_t retry_ms = UINT64_MAX, pause_ms = choose_pause_ms(a, rc == RFS_EWAITING);
 
 	if ((is_error || rc == -ECANCELED) && rc != -EINTR &&
@@ -341,7 +351,10 @@ static void wait_after_round(struct agent *a, int rc, const struct rfs_err *err)
 		pause_ms = retry_ms;
 	if (is_under_way(rc))
 		retry_ms = rc == -EINPROGRESS ? 0 : pause_ms + RETRY_MAX_MS;
+	if (repeats)
+		retry_ms = min_u64(retry_ms, time_to_repeat_ms(a));
 	sync_news_wait(&a->news, pause_ms, retry_ms);
+	a->may_repeat |= repeats && time_to_repeat_ms(a) == 0;
 }
 
 static bool is_prepared(const struct agent *a)

@@ -16,9 +16,10 @@ struct sync_settings {
 	const char *key;  /* without a slash at either end */
 	const char *name; /* of this host on the board (board.h) */
 	enum sync_mode mode;
-	uint32_t turns;    /* see struct sync_report */
-	uint64_t quiet_ms; /* how long the directory must be unchanged before the agent reads it */
-	uint64_t random;   /* any random number except 0 */
+	uint32_t turns;     /* see struct sync_report */
+	uint64_t quiet_ms;  /* how long the directory must be unchanged before the agent reads it */
+	uint64_t repeat_ms; /* without turns: when to repeat a failed test; 0: never */
+	uint64_t random;    /* any random number except 0 */
 	/* A hash of the user's commands. If it has changed, the host repeats a test that has failed here. */
 	uint64_t commands;
 

@@ -164,6 +164,9 @@ static void take_values(struct taking *t)
 	if (value_of(t, "owner") != NULL)
 		take_owner(t, value_of(t, "owner"));
 	take_turns(t);
+	o->repeat_ms = take_time(t, "retry-every", 1, 0);
+	if (o->repeat_ms != 0 && o->turns != 0)
+		refuse_value(t, "retry-every", "cannot be combined with turns");
 	take_service(t);
 	take_connection(t);
 }

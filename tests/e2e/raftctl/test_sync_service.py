@@ -141,3 +141,22 @@ def test_a_destroyed_secret_leaves_no_copy(env):
             wait_for(lambda: subprocess.run(["grep", "-rqs", f"secret-{name}", host.home]).returncode == 1, 20, "the erasure", 0.05)
         check(host.proc.running(), "sync has ended")
         host.wait_files(conf="good")
+
+
+def test_a_host_without_turns_repeats_a_failed_test_if_asked_to(env):
+    with env.cluster(1) as cluster, SyncedHost(cluster, "h") as host:
+        cluster.ctl("set", "app/conf", "bad-exec")
+        says(host.once("--retry-every", "1s", "--one-at-a-time", code=2), "cannot be combined")
+        host.start("--retry-every", "100ms")
+        wait_for(lambda: host.steps().count("exec bad-exec") >= 3, 20, "the third test")
+
+
+def test_once_with_turns_fails_only_on_the_host_that_has_tested(env):
+    with env.cluster(1) as cluster:
+        hosts = [SyncedHost(cluster, name, "--name", name, "--one-at-a-time") for name in ("a", "b")]
+        for conf, codes in ("good", (0, 0)), ("bad-health", (1, 0)):
+            cluster.ctl("set", "app/conf", conf)
+            for host, code in zip(hosts, codes):
+                host.once(code=code)
+                equal(files_in(host.dir), {"conf": "good"}, "the files")
+        equal(hosts[1].steps(), [f"{step} good" for step in STEPS], "the steps of the second host")
