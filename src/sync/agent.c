@@ -11,8 +11,9 @@
 #include "news.h"
 #include "rules.h"
 
-#define RETRY_MS     250u
-#define RETRY_MAX_MS 8000u
+#define DESTRUCTION_MS 300000u
+#define RETRY_MS       250u
+#define RETRY_MAX_MS   8000u
 /* All hosts that wait for a turn together read the board once in this time. The others read it less often. */
 #define WAITING_PAUSE_MS 10u
 #define IDLE_PAUSE_MS    30u
@@ -25,8 +26,10 @@ struct agent {
 	struct sync_member member;
 	struct sync_news news;
 	struct sync_tree head;
-	uint64_t order_index; /* of the last order */
-	uint64_t lost_id;     /* a version that the history no longer has */
+	uint64_t scanned_index, scanned_ms; /* of the last scan that has succeeded */
+	uint64_t order_index;               /* of the last order */
+	uint64_t lost_id;                   /* a version that the history no longer has */
+	uint64_t tried_id;                  /* a version that has not revived the failed service */
 	uint64_t random;
 	uint64_t tested_ms; /* when the last test has ended */
 	unsigned failed_rounds, restless_rounds;
@@ -62,7 +65,12 @@ static int scan_head(struct agent *a, struct rfs_err *err)
 	if (rc != 0)
 		return rc;
 	a->news.must_scan = false;
-	a->must_compare |= a->head.order.index != a->order_index;
+	if (a->head.order.index != a->order_index) {
+		a->must_compare = true;
+		a->tried_id = 0;
+	}
+	a->scanned_index = a->head.version.seen;
+	a->scanned_ms = a->s->shell->now_ms(a->s->ctx);
 	a->order_index = a->head.order.index;
 	forget_future(&a->local.report, a->head.version.seen);
 	return 0;
@@ -152,7 +160,8 @@ static int begin_test(struct agent *a, const struct sync_version *v, struct rfs_
 	int rc;
 
 	if ((a->news.has_changes && !a->news.is_restless) || a->s->shell->must_stop(a->s->ctx) ||
-	    (needs_turn && !sync_has_free_turn(&m->board, m->self)))
+	    (needs_turn && (!sync_has_free_turn(&m->board, m->self) ||
+	                    sync_must_yield(&m->board, &a->head.order, v->id, m->self))))
 		return RFS_EWAITING;
 	r->problem[0] = '\0';
 	r->testing = *v;
@@ -170,7 +179,41 @@ static bool is_trusted(const struct agent *a, uint64_t id)
 {
 	const struct sync_board *b = &a->member.board;
 
-	return a->s->turns == 0 || sync_has_passed(b, id) || sync_is_urgent(b, &a->head.order, id);
+	return a->s->turns == 0 || sync_has_passed(b, id) ||
+	       (sync_is_urgent(b, &a->head.order, id) && !sync_others_can_test(b, a->member.self));
+}
+
+/* If the service has failed on all hosts, the version may be the cure. So each host tries it once. */
+static bool may_go_first(const struct agent *a, uint64_t id)
+{
+	const enum sync_service service = a->s->shell->get_service(a->s->ctx);
+
+	return service == SYNC_SERVICE_RUNS ||
+	       (service == SYNC_SERVICE_HAS_FAILED && a->tried_id != id &&
+	        !sync_others_can_test(&a->member.board, a->member.self));
+}
+
+static int test_version(struct agent *a, const struct sync_version *v, struct rfs_err *err)
+{
+	const int result = sync_local_test(&a->local, is_trusted(a, v->id), err);
+	int rc = result;
+
+	a->must_compare = a->may_repeat = false;
+	a->news.must_erase = true;
+	if (result == -ECANCELED) {
+		(void)rfs_err_set(&a->failed_test, rc, "version %" PRIu64 " is not loaded: %s",
+		                  v->number, err->msg);
+		if (a->member.self != NULL)
+			sync_member_warn(&a->member, &a->local.report);
+	}
+	if (result == -ECANCELED || result == -ESRCH)
+		rc = sync_local_go_back(&a->local, err);
+	if (result == -ESRCH) {
+		sync_report_remove_failure(&a->local.report, v->id);
+		a->tried_id = v->id;
+	}
+	a->tested_ms = a->s->shell->now_ms(a->s->ctx);
+	return rc != 0 ? rc : -EINPROGRESS;
 }
 
 static int load_version(struct agent *a, const struct sync_version *v, struct rfs_err *err)
@@ -191,33 +234,23 @@ static int load_version(struct agent *a, const struct sync_version *v, struct rf
 	}
 	if (s->mode == SYNC_PREPARE)
 		return sync_local_prepare(&a->local, v, is_trusted(a, v->id), err);
-	if (!is_trusted(a, v->id) && s->shell->can_test != NULL && !s->shell->can_test(s->ctx))
+	if (!is_trusted(a, v->id) && !may_go_first(a, v->id))
 		return rfs_err_set(err, -ESRCH,
 		                   "the service does not run, so version %" PRIu64
-		                   " must first pass on another host, or be urgent",
+		                   " must first pass on another host, "
+		                   "or be sent with 'raftctl rollout urgent'",
 		                   v->number);
 	rc = begin_test(a, v, err);
-	if (rc != 0)
-		return rc;
-	a->must_compare = a->may_repeat = false;
-	rc = sync_local_test(&a->local, err);
-	a->news.must_erase = true;
-	if (rc == -ECANCELED) {
-		(void)rfs_err_set(&a->failed_test, rc, "version %" PRIu64 " is not loaded: %s",
-		                  v->number, err->msg);
-		if (a->member.self != NULL)
-			sync_member_warn(&a->member, &a->local.report);
-		rc = sync_local_go_back(&a->local, err);
-	}
-	a->tested_ms = s->shell->now_ms(s->ctx);
-	return rc != 0 ? rc : -EINPROGRESS;
+	return rc != 0 ? rc : test_version(a, v, err);
 }
 
-static void keep_version(struct agent *a)
+static void review_good_version(struct agent *a)
 {
 	const struct sync_board *b = &a->member.board;
 	struct sync_report *r = &a->local.report;
 
+	if (r->untested[0] != '\0' && a->s->shell->get_service(a->s->ctx) == SYNC_SERVICE_RUNS)
+		r->untested[0] = '\0';
 	/* The directory has returned to this version, which is therefore newer than those in between. */
 	if (r->good.id == a->head.version.id && sync_has_later_version(b, &r->good))
 		r->good = a->head.version;
@@ -241,7 +274,6 @@ static int take_step(struct agent *a, struct rfs_err *err)
 		                   a->head.version.number);
 	if (v.id != good->id || (a->must_compare && v.id == a->head.version.id))
 		return load_version(a, &v, err);
-	keep_version(a);
 	return 0;
 }
 
@@ -260,12 +292,35 @@ static int read_and_step(struct agent *a, struct rfs_err *err)
 	rc = rc == 0 ? read_board(a, err) : rc;
 	if (rc == 0 && sync_head_is_stale(&a->member.board, &a->head))
 		rc = scan_head(a, err);
+	if (rc == 0 && a->local.report.good.id != 0)
+		review_good_version(a);
 	return rc == 0 ? take_step(a, err) : rc;
 }
 
 static bool is_under_way(int rc)
 {
 	return rc == -EINPROGRESS || rc == RFS_EWAITING;
+}
+
+static bool is_closed(const struct agent *a)
+{
+	return sync_ask(a->s->cluster, &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(a->s->key)},
+	                NULL) == -EACCES;
+}
+
+/* `destroy -r` removes a directory together with its rights, so the host cannot ask what was destroyed. If it loses
+ * its right at about the time of a destruction, it erases all files. */
+static void erase_destroyed(struct agent *a, int rc)
+{
+	const bool is_suspect = rc == -EACCES && a->scanned_index != 0 &&
+	                        a->news.scrub_index > a->scanned_index &&
+	                        a->s->shell->now_ms(a->s->ctx) - a->scanned_ms < DESTRUCTION_MS;
+
+	if (!a->news.must_erase)
+		return;
+	a->news.must_erase = false;
+	if (!sync_local_erase(&a->local, a->head.version.id, is_suspect && is_closed(a)))
+		a->news.must_erase = true;
 }
 
 static int run_round(struct agent *a, struct rfs_err *err)
@@ -285,11 +340,7 @@ static int run_round(struct agent *a, struct rfs_err *err)
 	if (!is_under_way(rc) && l->report.testing.id == 0) {
 		if (rc != -ESRCH)
 			sync_local_drop_next(l);
-		if (a->news.must_erase) {
-			a->news.must_erase = false;
-			if (!sync_local_erase(l, a->head.version.id))
-				a->news.must_erase = true;
-		}
+		erase_destroyed(a, rc);
 	}
 	sync_set_message(l->report.problem,
 	                 rc == 0 || rc == -ECANCELED || is_under_way(rc) ? "" : err->msg);

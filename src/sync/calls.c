@@ -49,7 +49,7 @@ static int list_pages(const struct sync_cluster *c, uint64_t ino, uint64_t at,
 		r = reader_of(call.data.data, call.data.len);
 		for (call.op.list.after = 0; fs_dirent_next(&r, &e);)
 			call.op.list.after = e.cookie;
-		rc = r.bad ? RFS_EPROTO : call.res.err;
+		rc = call.res.err == 0 && r.bad ? RFS_EPROTO : call.res.err;
 		if (rc == 0 && call.res.attr.limit != 0 && call.res.attr.limit < needed)
 			rc = -EACCES;
 		if (rc == 0)

@@ -157,7 +157,7 @@ static int run_step(struct sync_local *l, enum sync_step step, struct rfs_err *e
 	return l->s->shell->run(l->s->ctx, step, l->next_copy, &l->report.testing, true, err);
 }
 
-static int run_steps(struct sync_local *l, struct rfs_err *err)
+static int run_steps(struct sync_local *l, bool is_trusted, struct rfs_err *err)
 {
 	const struct sync_settings *s = l->s;
 	int rc = run_step(l, SYNC_CHECK, err);
@@ -165,10 +165,15 @@ static int run_steps(struct sync_local *l, struct rfs_err *err)
 	rc = rc == 0 ? s->shell->show(s->ctx, l->next_copy, true, err) : rc;
 	rc = rc == 0 ? run_step(l, SYNC_RELOAD, err) : rc;
 	rc = rc == 0 ? run_step(l, SYNC_HEALTH, err) : rc;
-	return rc == 0 ? s->shell->show(s->ctx, l->next_copy, false, err) : rc;
+	if (rc != 0 && !(rc == -ESRCH && is_trusted))
+		return rc;
+	if (s->shell->show(s->ctx, l->next_copy, false, err) != 0)
+		return -ECANCELED;
+	sync_set_message(l->report.untested, rc != 0 ? err->msg : "");
+	return 0;
 }
 
-int sync_local_test(struct sync_local *l, struct rfs_err *err)
+int sync_local_test(struct sync_local *l, bool is_trusted, struct rfs_err *err)
 {
 	struct sync_report *r = &l->report;
 	const struct sync_version v = r->testing;
@@ -181,15 +186,17 @@ int sync_local_test(struct sync_local *l, struct rfs_err *err)
 		return rc;
 	}
 	sync_log(l->s, false, "loading version %" PRIu64, v.number);
-	if (run_steps(l, err) != 0) {
+	rc = run_steps(l, is_trusted, err);
+	if (rc != 0) {
 		sync_report_add_failure(r, v.id, r->test_index, err->msg);
 		sync_log(l->s, true, "version %" PRIu64 " has failed: %s", v.number, err->msg);
-		return -ECANCELED;
+		return rc == -ESRCH ? rc : -ECANCELED;
 	}
 	r->has_erased = r->has_erased != 0 && l->next_copy == r->settled_copy;
 	accept_version(l, v, l->next_copy);
 	rc = sync_local_save(l, err);
-	sync_log(l->s, false, "version %" PRIu64 " has passed", v.number);
+	sync_log(l->s, false, "version %" PRIu64 " %s%s", v.number,
+	         r->untested[0] != '\0' ? "is in place, but " : "has passed", r->untested);
 	return rc;
 }
 
@@ -219,29 +226,31 @@ int sync_local_prepare(struct sync_local *l, const struct sync_version *v, bool 
 struct erasure {
 	struct sync_local *local;
 	const struct sync_version *version;
-	bool has_failed;
+	bool erases_all, has_failed;
 };
 
 static bool is_destroyed(void *erasure, const char *path)
 {
 	struct erasure *e = erasure;
 	const struct sync_settings *s = e->local->s;
-	const int rc =
-	        e->has_failed ? 0 : sync_tree_is_destroyed(s->cluster, s->key, e->version, path);
+	const int rc = e->erases_all || e->has_failed
+	                       ? e->erases_all
+	                       : sync_tree_is_destroyed(s->cluster, s->key, e->version, path);
 
 	e->has_failed |= rc < 0;
 	if (rc != 1)
 		return false;
-	sync_log(s, true, "erasing %s from version %" PRIu64 ", because it was destroyed", path,
-	         e->version->number);
+	sync_log(s, true, "erasing %s from version %" PRIu64 ", because %s", path,
+	         e->version->number,
+	         e->erases_all ? "it may have been destroyed" : "it was destroyed");
 	e->local->report.has_erased = 1;
 	return true;
 }
 
-bool sync_local_erase(struct sync_local *l, uint64_t head_id)
+bool sync_local_erase(struct sync_local *l, uint64_t head_id, bool erases_all)
 {
 	const struct sync_report *r = &l->report;
-	struct erasure e = {l, .version = &r->good};
+	struct erasure e = {l, &r->good, erases_all, false};
 
 	if (r->good.id != 0 && r->good.id != head_id)
 		l->s->shell->erase_files(l->s->ctx, r->good_copy, is_destroyed, &e);

@@ -28,9 +28,9 @@ int sync_local_fetch(struct sync_local *l, const struct sync_tree *head,
 void sync_local_drop_next(struct sync_local *l);
 /* If the next version has the same files as the good one, accept it without a test. */
 bool sync_local_adopt(struct sync_local *l, const struct sync_version *v);
-/* Test the next version, which report.testing names. -ECANCELED: it has failed. If report.testing is still set after an
- * error, the caller must go back. */
-int sync_local_test(struct sync_local *l, struct rfs_err *err);
+/* Test the next version, which report.testing names. Errors after which the caller must go back:
+ * -ECANCELED: it has failed; -ESRCH: the service does not run, and the version is not trusted. */
+int sync_local_test(struct sync_local *l, bool is_trusted, struct rfs_err *err);
 /* Show the next version as the first copy, for a service that does not run yet. Only the check runs; -ECANCELED: it has
  * failed. Unless `is_trusted`, the version still needs its test. */
 int sync_local_prepare(struct sync_local *l, const struct sync_version *v, bool is_trusted,
@@ -38,7 +38,7 @@ int sync_local_prepare(struct sync_local *l, const struct sync_version *v, bool 
 /* Give up the way back from the good version. */
 void sync_local_settle(struct sync_local *l);
 
-/* Remove destroyed files from the copies of other versions than `head_id`. False: the cluster has not answered. */
-bool sync_local_erase(struct sync_local *l, uint64_t head_id);
+/* Remove the destroyed files, or all files, from the copies of other versions than `head_id`. False: the cluster has not answered. */
+bool sync_local_erase(struct sync_local *l, uint64_t head_id, bool erases_all);
 
 #endif

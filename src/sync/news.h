@@ -5,6 +5,8 @@
 
 #include "settings.h"
 
+#define SYNC_WRITES 16u
+
 struct sync_news {
 	const struct sync_settings *s;
 	struct client_watch *files, *board;
@@ -13,6 +15,11 @@ struct sync_news {
 	bool has_changes;           /* of the files, since the last sync_news_wait() */
 	uint64_t first_ms, last_ms; /* of these changes */
 	bool is_restless;           /* the last wait has ended although the files kept changing */
+	/* The last files that were written. Their programs may not have finished. */
+	struct sync_write {
+		uint64_t session, ino;
+	} writes[SYNC_WRITES];
+	uint64_t scrub_index; /* of the last destruction anywhere in the cluster */
 	bool has_reports;
 	uint64_t scan_ms; /* of the next regular scan */
 
@@ -23,7 +30,7 @@ struct sync_news {
 void sync_news_begin(struct sync_news *n, const struct sync_settings *s, bool with_board);
 void sync_news_end(struct sync_news *n);
 /* Wait until the files have changed, at most for `retry_ms`. After `pause_ms`, a change of the board ends the wait too. In
- * any case, wait until the files are quiet. */
+ * any case, wait until the files are quiet and closed. */
 void sync_news_wait(struct sync_news *n, uint64_t pause_ms, uint64_t retry_ms);
 
 #endif

@@ -84,6 +84,8 @@ void sync_report_put(struct buf *b, const struct sync_report *r)
 	}
 	for (const struct sync_failure *f = r->failures; f < r->failures + r->n_failures; f++)
 		buf_printf(b, "failure %" PRIu64 " %" PRIu64 " %s\n", f->id, f->index, f->message);
+	if (r->untested[0] != '\0')
+		buf_printf(b, "untested %s\n", r->untested);
 	buf_printf(b, "problem %s" LAST_LINE, r->problem);
 }
 
@@ -115,6 +117,10 @@ static bool parse_line(char *rest, struct sync_report *r)
 
 	if (take_word(&rest, "problem ")) {
 		sync_set_message(r->problem, rest);
+		return true;
+	}
+	if (take_word(&rest, "untested ")) {
+		sync_set_message(r->untested, rest);
 		return true;
 	}
 	if (take_word(&rest, "failure ")) {

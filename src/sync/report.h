@@ -34,6 +34,7 @@ struct sync_report {
 	uint64_t test_index, test_session; /* the log index and the session when the test began */
 	struct sync_failure failures[SYNC_FAILURES_MAX]; /* the oldest first */
 	size_t n_failures;
+	char untested[SYNC_MESSAGE_BYTES]; /* why the good version had no test here, or "" */
 	/* Why the host cannot get the version that it should load; "": no problem. */
 	char problem[SYNC_MESSAGE_BYTES];
 };

@@ -7,6 +7,11 @@ static bool takes_turns(const struct sync_host *h)
 	return h->report.turns > 0;
 }
 
+static bool can_test(const struct sync_host *h)
+{
+	return takes_turns(h) && sync_host_is_up(h) && h->report.problem[0] == '\0';
+}
+
 /* Such a host has just started, or will repair its report in a moment. It may be testing, or may have failed. */
 static bool is_unknown(const struct sync_host *h)
 {
@@ -133,11 +138,37 @@ bool sync_may_settle(const struct sync_board *b, const struct sync_order *order,
 	for (size_t i = 0; i < b->n; i++) {
 		const struct sync_host *h = b->hosts[i];
 
-		if (is_unknown(h) || (takes_turns(h) && sync_host_is_up(h) &&
-		                      h->report.good.id != id && h->report.problem[0] == '\0'))
+		if (is_unknown(h) || (can_test(h) && h->report.good.id != id))
 			return false;
 	}
 	return true;
+}
+
+bool sync_others_can_test(const struct sync_board *b, const struct sync_host *h)
+{
+	for (size_t i = 0; i < b->n; i++)
+		if (b->hosts[i] != h && can_test(b->hosts[i]))
+			return true;
+	return false;
+}
+
+static bool has_failed_lately(const struct sync_host *h)
+{
+	const struct sync_report *r = &h->report;
+
+	return r->n_failures > 0 && r->failures[r->n_failures - 1].index > r->good.seen;
+}
+
+bool sync_must_yield(const struct sync_board *b, const struct sync_order *order, uint64_t id,
+                     const struct sync_host *h)
+{
+	if (has_failed_lately(h) || sync_has_passed(b, id))
+		return false;
+	for (size_t i = 0; i < b->n; i++)
+		if (can_test(b->hosts[i]) && has_failed_lately(b->hosts[i]) &&
+		    sync_host_failure(b->hosts[i], order, id) == NULL)
+			return true;
+	return false;
 }
 
 /* If the hosts disagree about the number of turns, the lowest number among those that test applies. */

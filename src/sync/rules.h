@@ -25,6 +25,11 @@ struct sync_version sync_target(const struct sync_board *b, const struct sync_tr
                                 const struct sync_host *h);
 /* Whether the rollout of the version has ended well. */
 bool sync_may_settle(const struct sync_board *b, const struct sync_order *order, uint64_t id);
+/* Whether a running host other than `h` takes turns, and has no problem. */
+bool sync_others_can_test(const struct sync_board *b, const struct sync_host *h);
+/* Whether `h` must leave the first test of the version to a host on which the previous one has failed. */
+bool sync_must_yield(const struct sync_board *b, const struct sync_order *order, uint64_t id,
+                     const struct sync_host *h);
 bool sync_has_free_turn(const struct sync_board *b, const struct sync_host *h);
 /* Whether a host has seen another version than `v` after v->seen. */
 bool sync_has_later_version(const struct sync_board *b, const struct sync_version *v);

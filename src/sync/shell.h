@@ -11,6 +11,8 @@
 
 enum sync_step { SYNC_CHECK, SYNC_RELOAD, SYNC_HEALTH };
 
+enum sync_service { SYNC_SERVICE_RUNS, SYNC_SERVICE_IS_STOPPED, SYNC_SERVICE_HAS_FAILED };
+
 struct sync_shell {
 	uint64_t (*now_ms)(void *ctx);
 	/* Run the client until it has handled an event, at most for `ms`. */
@@ -32,11 +34,11 @@ struct sync_shell {
 	void (*erase_files)(void *ctx, uint64_t copy,
 	                    bool (*is_destroyed)(void *arg, const char *path), void *arg);
 
-	/* Whether the service runs, so that a test says something about a version. NULL: always. */
-	bool (*can_test)(void *ctx);
+	enum sync_service (*get_service)(void *ctx);
 	/* Run the user's command for a step, if there is one. SYNC_CHECK comes before show(), and must find the copy
 	 * at the directory's path; the shell may show it as a trial for that. `err` gets a text such as "the health test
-	 * has ended with 22". A reload that is no trial must run even if must_stop() is true. */
+	 * has ended with 22". A reload that is no trial must run even if must_stop() is true.
+	 * -ESRCH: the step says nothing about the version, because the service did not run before the test. */
 	int (*run)(void *ctx, enum sync_step step, uint64_t copy, const struct sync_version *v,
 	           bool is_trial, struct rfs_err *err);
 };

@@ -86,6 +86,7 @@ static bool is_recent(int64_t date_ns, int64_t now_ns)
 static enum sync_state judge_accepted(const struct sync_summary *s)
 {
 	enum sync_state state = s->n_up > 0 ? SYNC_STATE_DONE : SYNC_STATE_NO_HOSTS;
+	size_t n_untested = 0;
 
 	for (size_t i = 0; i < s->board.n; i++) {
 		const struct sync_host *h = s->board.hosts[i];
@@ -95,8 +96,10 @@ static enum sync_state judge_accepted(const struct sync_summary *s)
 			return SYNC_STATE_RUNNING;
 		if (result != SYNC_HOST_OK && sync_host_is_up(h))
 			state = SYNC_STATE_INCOMPLETE;
+		n_untested += result == SYNC_HOST_OK && h->report.turns > 0 &&
+		              h->report.untested[0] != '\0';
 	}
-	return state;
+	return n_untested > 0 && n_untested == s->n_up ? SYNC_STATE_INCOMPLETE : state;
 }
 
 void sync_summary_judge(struct sync_summary *s, int64_t now_ns)
@@ -131,6 +134,8 @@ struct sync_reason sync_host_reason(const struct sync_summary *s, const struct s
 
 	if (text == NULL)
 		text = has_bad_report(h) ? "its report cannot be parsed" : h->report.problem;
+	if (text[0] == '\0')
+		text = h->report.untested;
 	if (h->forger[0] != '\0')
 		(void)snprintf(r.text, sizeof(r.text), "its report was written by %s", h->forger);
 	else

@@ -14,7 +14,6 @@
 #include "../base/minmax.h"
 #include "../model/deploy.h"
 #include "../model/exact.h"
-#include "board.h"
 
 #define LISTINGS_MAX 8u
 #define PIECE_BYTES  (128u << 10)
@@ -102,10 +101,10 @@ static void add_file(struct sync_tree *t, char *path, const struct fs_attr *a)
 	}
 }
 
-static bool is_copied(const struct fs_attr *dir, const struct fs_dirent *e)
+static bool is_copied(const struct fs_dirent *e)
 {
 	if (S_ISDIR(e->attr.mode))
-		return dir->ino != FS_ROOT_INO || fs_str_cmp(e->name, FS_STR(SYNC_BOARDS)) != 0;
+		return fs_str_cmp(e->name, FS_STR(SYNC_GIT)) != 0;
 	return (S_ISREG(e->attr.mode) || S_ISLNK(e->attr.mode)) && !sync_ignores_name(e->name);
 }
 
@@ -117,8 +116,7 @@ static int add_entries(const struct sync_cluster *c, struct sync_tree *t, struct
 	struct fs_dirent e;
 
 	while (rc == 0 && fs_dirent_next(&r, &e))
-		if (e.attr.ino != 0 && (rc = fs_name_check(e.name)) == 0 &&
-		    is_copied(&dir.attr, &e))
+		if (e.attr.ino != 0 && (rc = fs_name_check(e.name)) == 0 && is_copied(&e))
 			add_file(t, join_path(dir.path, e.name), &e.attr);
 	buf_free(&entries);
 	return rc == -ENOENT || rc == -ESTALE ? -EAGAIN : rc;
@@ -143,6 +141,9 @@ static int list_tree(const struct sync_cluster *c, const char *key, uint64_t at,
 	int rc = sync_ask(c, key[0] == '\0' ? &root : &resolve, &top);
 
 	sync_tree_free(t);
+	if (rc == 0 && S_ISLNK(top.attr.mode))
+		return rfs_err_set(err, -ENOTDIR, "%s is a symbolic link, and not a directory",
+		                   key);
 	if (rc != 0 || !S_ISDIR(top.attr.mode))
 		return explain_error(rc != 0 ? rc : -ENOTDIR, key, "", err);
 	t->at = at;

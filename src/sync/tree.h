@@ -1,11 +1,12 @@
 /* Reads one version of a directory from the cluster. The temporary files of editors are no part of a version, and
- * neither are devices, fifos and sockets. */
+ * neither are git's directories, devices, fifos and sockets. */
 #ifndef RFS_SYNC_TREE_H
 #define RFS_SYNC_TREE_H
 
 #include "calls.h"
 #include "version.h"
 
+#define SYNC_GIT            ".git"
 #define SYNC_TREE_BYTES_MAX (1ull << 30)
 
 struct sync_file {

@@ -239,6 +239,12 @@ static void erase_files(void *syncer, uint64_t number,
 
 /* ---- the service ---- */
 
+static enum sync_service get_service(void *syncer)
+{
+	(void)syncer;
+	return SYNC_SERVICE_RUNS;
+}
+
 static int run_command(void *syncer, enum sync_step step, uint64_t number,
                        const struct sync_version *v, bool is_trial, struct rfs_err *err)
 {
@@ -306,6 +312,7 @@ static const struct sync_shell shell = {
         .show = show_copy,
         .keep_only = keep_only,
         .erase_files = erase_files,
+        .get_service = get_service,
         .run = run_command,
 };
 

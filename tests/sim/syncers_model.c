@@ -120,6 +120,9 @@ static void check_board(struct syncers_model *m, const struct sync_cluster *c)
 		if (r->testing.id != 0 && r->testing.id != old->testing.id &&
 		    sync_report_failure(r, r->testing.id) == NULL)
 			check_claim(m, h);
+		if (r->instance != old->instance && r->n_failures < old->n_failures)
+			sim_fail(m->sim, "%s has lost its failures together with its copies",
+			         h->name);
 		*old = *r;
 	}
 }

@@ -175,12 +175,14 @@ static void shell_erase_files(void *machine, uint64_t copy,
 
 /* ---- the commands ---- */
 
-static bool shell_can_test(void *machine)
+static enum sync_service shell_get_service(void *machine)
 {
 	const struct machine *m = machine;
 	const enum unit_state state = service_get_state(m->ctl, m->options.service);
 
-	return state == UNIT_RUNNING || state == UNIT_MISSING || state == UNIT_UNKNOWN;
+	if (state == UNIT_RUNNING || state == UNIT_MISSING || state == UNIT_UNKNOWN)
+		return SYNC_SERVICE_RUNS;
+	return state == UNIT_FAILED ? SYNC_SERVICE_HAS_FAILED : SYNC_SERVICE_IS_STOPPED;
 }
 
 static int check_copy(struct machine *m, uint64_t copy, uint64_t version, struct rfs_err *err)
@@ -217,6 +219,6 @@ const struct sync_shell machine_shell = {
         .show = shell_show,
         .keep_only = shell_keep_only,
         .erase_files = shell_erase_files,
-        .can_test = shell_can_test,
+        .get_service = shell_get_service,
         .run = shell_run,
 };

@@ -150,6 +150,8 @@ static int explain_result(const struct attempt *a, const struct runner_result *r
 		                   (double)o->test_timeout_ms / 1000);
 	if (r->status == 0)
 		return 0;
+	if (r->status == 127 && tail[0] == '\0')
+		tail = "a command was not found";
 	if (strlen(tail) > REPORTED_BYTES)
 		tail += strlen(tail) - REPORTED_BYTES;
 	return rfs_err_set(err, -ECANCELED, "%s has ended with %d%s%s", name, r->status,
@@ -215,9 +217,12 @@ int steps_check(struct steps *s, uint64_t version, bool is_private, struct rfs_e
 }
 
 /* A service that had failed before must not reject a version for the other hosts. */
-static bool is_excused(const struct steps *s)
+static int excuse_failure(const struct steps *s, struct rfs_err *err)
 {
-	return s->unit == UNIT_STOPPED || (s->unit == UNIT_FAILED && s->options->turns > 0);
+	if (s->unit != UNIT_FAILED || s->options->turns == 0)
+		return err->code;
+	err->code = -ESRCH;
+	return rfs_err_prefix(err, "%s had failed before, and still fails", s->options->service);
 }
 
 int steps_reload(struct steps *s, uint64_t version, struct rfs_err *err)
@@ -225,12 +230,11 @@ int steps_reload(struct steps *s, uint64_t version, struct rfs_err *err)
 	int rc;
 
 	if (s->unit == UNIT_STOPPED && (s->unit = wait_for_unit(s)) == UNIT_STOPPED)
-		return ctl_error(s->ctl, CTL_DONE,
-		                 "%s: no reload and no health test, because %s does not run",
-		                 s->options->key, s->options->service);
+		return rfs_err_set(err, -ESRCH, "not tested, because %s does not run",
+		                   s->options->service);
 	s->has_reloaded = true;
 	rc = run_once(&(struct attempt){s, SYNC_RELOAD, .version = version}, err);
-	return is_excused(s) ? 0 : rc;
+	return rc == 0 ? 0 : excuse_failure(s, err);
 }
 
 int steps_reload_good(struct steps *s, uint64_t version, struct rfs_err *err)
@@ -252,7 +256,7 @@ int steps_test_health(struct steps *s, uint64_t version, struct rfs_err *err)
 	uint64_t failed_ms = begin_ms;
 	bool has_passed = false;
 
-	if (o->commands[SYNC_HEALTH] == NULL || is_excused(s))
+	if (o->commands[SYNC_HEALTH] == NULL)
 		return 0;
 	for (bool pauses = for_ms > 0;; pauses = true) {
 		pause_for(s, pauses ? HEALTH_PAUSE_MS : 0);
@@ -267,5 +271,5 @@ int steps_test_health(struct steps *s, uint64_t version, struct rfs_err *err)
 			break;
 	}
 	print_output(&a);
-	return err->code;
+	return excuse_failure(s, err);
 }

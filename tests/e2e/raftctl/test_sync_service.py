@@ -4,6 +4,7 @@ import os
 import signal
 import socket
 import subprocess
+import time
 from pathlib import Path
 
 from clusters import with_history
@@ -121,12 +122,19 @@ def test_a_bad_edit_reaches_one_host_with_limited_rights(env):
             for host in a, b, c:
                 host.wait_said("is rejected")
                 host.wait_files(conf="good")
-            (app / "conf").rename(app / "conf~")
-            (app / "conf").write_text("better")
+            (tester,) = (host for host in (a, b, c) if "exec bad-health" in host.steps())
+            for times in 2, 3, 4:
+                (app / "conf").touch()
+                wait_for(lambda: all(host.proc.said().count("is rejected") == times for host in (a, b, c)), 20, "the next rejection")
+            equal(tester.steps().count("exec bad-health"), 4, "the loads on the host that has failed first")
+            (app / ".git").mkdir()
+            (app / ".git/index").write_text("git")
+            (app / "conf.new~").write_text("better")
+            (app / "conf.new~").rename(app / "conf")
             for host in a, b, c:
                 host.wait_step("health better")
                 equal(files_in(host.dir), {"conf": "better"}, "the files")
-            equal(sum(host.steps().count("exec bad-health") for host in (a, b, c)), 1, "the loads of the bad version")
+            equal(sum(host.steps().count("exec bad-health") for host in (a, b, c)), 4, "the loads of the bad version")
 
 
 def test_a_destroyed_secret_leaves_no_copy(env):
@@ -160,3 +168,47 @@ def test_once_with_turns_fails_only_on_the_host_that_has_tested(env):
                 host.once(code=code)
                 equal(files_in(host.dir), {"conf": "good"}, "the files")
         equal(hosts[1].steps(), [f"{step} good" for step in STEPS], "the steps of the second host")
+
+
+def test_a_version_can_revive_a_failed_service(env):
+    (env.dir / "systemctl").write_text("#!/bin/sh\nprintf 'LoadState=loaded\\nActiveState=failed\\nSubState=failed\\nJob=\\n'\n")
+    (env.dir / "systemctl").chmod(0o755)
+    path = {"PATH": f"{env.dir}:{os.environ['PATH']}"}
+    with env.cluster(1) as cluster, SyncedHost(cluster, "h", "--service", "web", "--one-at-a-time", env=path) as host:
+        cluster.ctl("set", "app/conf", "good")
+        host.start().wait_said("has passed")
+        cluster.ctl("set", "app/conf", "bad-health")
+        host.wait_said("must first pass on another host")
+        equal(files_in(host.dir), {"conf": "good"}, "the files")
+        cluster.ctl("rollout", "urgent", "app")
+        host.wait_said("is in place, but web had failed before")
+        wait_for(lambda: b"still fails" in cluster.ctl("rollout", "wait", "app", code=6).stdout, 20, "the host's remark")
+
+
+def test_a_destroyed_directory_with_rights_leaves_no_copy(env):
+    with restricted(env) as cluster, SyncedHost(cluster, "h", *cluster.certificate("client", "web")) as host:
+        with_history(cluster)
+        cluster.ctl("set", "app/conf", "good")
+        cluster.ctl("access", "grant", "web", "read", "app")
+        cluster.ctl("access", "revoke", "web", "app/closed")
+        says(host.once(code=4), "lacks the right read for /app/closed")
+        cluster.ctl("delete", "-r", "app/closed")
+        host.start().wait_said("has passed")
+        cluster.ctl("set", "app/password", "secret-one")
+        host.wait_files(conf="good", password="secret-one")
+        cluster.ctl("destroy", "-r", "app", "--yes")
+        wait_for(lambda: subprocess.run(["grep", "-rqs", "secret-one", host.home]).returncode == 1, 20, "the erasure", 0.05)
+
+
+def test_a_file_is_not_loaded_while_its_writer_has_it_open(env):
+    with env.cluster(1) as cluster, SyncedHost(cluster, "h") as host:
+        host.args[host.args.index("20ms")] = "500ms"
+        cluster.ctl("set", "app/conf", "good")
+        host.start().wait_said("has passed")
+        with open(cluster.mount("m") / "app/conf", "ab", buffering=0) as file:
+            time.sleep(1)  # a slow writer
+            file.write(b"-half")
+            time.sleep(1.5)
+            file.write(b"-whole")
+        host.wait_step("health good-half-whole")
+        check("check good-half" not in host.steps(), "the unfinished file was loaded")
