@@ -26,7 +26,9 @@
 #define TURN_MS 25
 /* How long the command's children may run on after it has ended. A `tee` needs a moment to write the last lines. */
 #define LEFTOVER_MS 1000u
-#define NEVER       UINT64_MAX
+/* How long the children of a background command are awaited after a signal. One of them may be a daemon. */
+#define CLEANUP_MS 30000u
+#define NEVER      UINT64_MAX
 
 /* The descriptors of the guard, after it has closed all others. */
 enum { CHANNEL_FD, STARTER_FD, SIGNALS_FD, N_FDS };
@@ -35,6 +37,8 @@ struct guard {
 	const struct runner_command *command;
 	pid_t pid, bystander; /* each becomes 0 when the process has ended */
 	pid_t raftctl_group;
+	pid_t group; /* of a background command, or 0 */
+	int signum;  /* the last signal that the command has got, or 0 */
 	struct runner_result result;
 	uint64_t stop_ms, kill_ms, ended_ms;
 	bool has_raftctl, sees_descendants, is_stopping;
@@ -133,8 +137,45 @@ static bool has_left_cgroup(const struct guard *g)
 	       files_read_start(path, other, sizeof(other)) >= 0 && strcmp(own, other) != 0;
 }
 
-static void forward_signal(const struct guard *g, int signum, enum relay_reach reach)
+static bool ignores_signal(pid_t pid, int signum)
 {
+	static const char label[] = "\nSigIgn:";
+	char path[32], text[4096];
+	const char *line;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/status", pid);
+	return files_read_start(path, text, sizeof(text)) >= 0 &&
+	       (line = strstr(text, label)) != NULL &&
+	       (strtoull(line + strlen(label), NULL, 16) >> (signum - 1) & 1) != 0;
+}
+
+/* `sh -c` dies of a signal at once, while its children may still handle it. Those that were started with & or nohup(1)
+ * ignore some signals, but not SIGTERM. */
+static bool is_cleaning_up(const struct guard *g)
+{
+	struct descendants all;
+	bool is_busy = false;
+
+	if (g->group == 0 || g->signum == 0 || !g->has_raftctl ||
+	    clock_mono_ms() >= g->ended_ms + CLEANUP_MS ||
+	    (kill(-g->group, 0) != 0 && errno == ESRCH))
+		return false;
+	if (g->signum == SIGTERM || !g->sees_descendants)
+		return true;
+	all = descendants_find(NULL);
+	for (size_t i = 0; !is_busy && i < all.n; i++)
+		is_busy = getpgid(all.at[i].pid) == g->group &&
+		          !ignores_signal(all.at[i].pid, g->signum);
+	free(all.at);
+	return is_busy;
+}
+
+static void forward_signal(struct guard *g, int signum, enum relay_reach reach)
+{
+	if (g->pid == 0 && reach != RELAY_CGROUP && is_cleaning_up(g))
+		(void)kill(-g->group, signum);
+	if (g->pid != 0)
+		g->signum = signum;
 	if ((reach == RELAY_GROUP && getpgid(g->pid) == g->raftctl_group) ||
 	    (reach == RELAY_CGROUP && !has_left_cgroup(g)))
 		return;
@@ -146,16 +187,19 @@ static void send_report(struct guard_report report)
 	(void)send(CHANNEL_FD, &report, sizeof(report), MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
-static void report_signals(void)
+static void report_signals(struct guard *g)
 {
 	struct signalfd_siginfo info;
 
-	while (read(SIGNALS_FD, &info, sizeof(info)) == sizeof(info))
+	while (read(SIGNALS_FD, &info, sizeof(info)) == sizeof(info)) {
+		if (info.ssi_signo == SIGTERM)
+			g->signum = SIGTERM; /* the whole service is being stopped */
 		if (info.ssi_signo != SIGCHLD)
 			send_report(
 			        (struct guard_report){.kind = GUARD_SIGNALED,
 			                              .signal = {.signum = (int)info.ssi_signo,
 			                                         .sender = (pid_t)info.ssi_pid}});
+	}
 }
 
 /* ---- the loop ---- */
@@ -276,6 +320,8 @@ static void start_children(struct guard *g, int channel, const int bystander_end
 	/* The command comes first, so that it receives every signal that the bystander reports. */
 	if ((g->pid = fork_command(g->command, channel, bystander_ends[1], &starter)) < 0)
 		report_failure(channel, g->pid);
+	if (g->command->mode == RUNNER_BACKGROUND)
+		g->group = g->pid;
 	if (g->command->mode != RUNNER_UNDISTURBED)
 		g->bystander = bystander_start(bystander_ends);
 	(void)setsid();
@@ -304,13 +350,14 @@ _Noreturn void guard_run(const struct runner_command *command, int channel,
 	enforce_deadlines(&g);
 	if (g.is_stopping || write(STARTER_FD, "", 1) != 1)
 		(void)kill(g.pid, SIGKILL);
-	while (spares_leftovers(&g) ? g.bystander != 0 : descendants_exist()) {
+	while (spares_leftovers(&g) ? g.bystander != 0 || is_cleaning_up(&g)
+	                            : descendants_exist()) {
 		wait_for_event(&g);
-		report_signals();
+		report_signals(&g);
 		collect_children(&g);
 		receive_orders(&g);
 		enforce_deadlines(&g);
 	}
-	report_signals();
+	report_signals(&g);
 	report_and_exit(CHANNEL_FD, g.result);
 }

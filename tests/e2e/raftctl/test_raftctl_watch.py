@@ -185,3 +185,15 @@ def test_changes_that_no_node_remembers_are_reported_as_lost(env):
         wait_for(lambda: len(w.lines()) >= 2, 10, "a change after the loss")
         w.stop()
         equal(w.events()[1]["key"], "color", "the change after the loss")
+
+
+def test_a_signal_lets_the_job_clean_up(env):
+    with env.cluster(1) as c:
+        job = env.dir / "job"
+        job.write_text(f"cd {env.dir}; trap 'sleep 0.5; touch clean; exit' TERM; touch began; while sleep 0.05; do :; done\n")
+        watch = Watch(c, "key", "--exec", f"sh {job}; true")
+        try:
+            wait_for(lambda: index_of(c, "key", "1") and (env.dir / "began").exists(), 20, "the job to begin", 0.4)
+        finally:
+            watch.stop()
+        check((env.dir / "clean").exists(), "watch has ended before its job")
