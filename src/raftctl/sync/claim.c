@@ -69,8 +69,13 @@ static int bind_to_key(struct machine *m, struct rfs_err *err)
 	const uint64_t old = state_get_note(s, KEY_NOTE).first;
 
 	if (old != 0 && old != key.first) {
-		if (view_is_own(s) && get_consent(m, "has the files of another KEY",
-		                                  "They will be removed", err) != 0)
+		char fact[FS_PATH_BYTES_MAX + 128];
+
+		(void)snprintf(fact, sizeof(fact),
+		               "has the files of another KEY than '%s'. First check that this key "
+		               "is right",
+		               m->options.key);
+		if (view_is_own(s) && get_consent(m, fact, "The files will be removed", err) != 0)
 			return err->code;
 		m->stored = (struct sync_report){.instance = clock_random_u64() | 1};
 		if (save_stored(m, err) != 0)
@@ -94,6 +99,7 @@ int claim_dir(struct machine *m, struct rfs_err *err)
 
 	if (rc != 0)
 		return rc;
+	s->is_forced = m->options.may_replace;
 	rc = take_locks(m, err);
 	if (!state_load_report(s, &m->stored))
 		m->stored.instance = instance;

@@ -2,8 +2,8 @@
  *
  *   disk.h     trees of local files          options.h   the command line, and settings_file.h
  *   state.h    the state directory           steps.h     the user's commands, and service.h
- *   copies.h   the copies in it              rescue.h    ends a test after kill -9
- *   links.h    changes DIR in place          machine.h   the agent's shell
+ *   links.h    changes DIR in place          rescue.h    ends a test after kill -9
+ *   copies.h   the copies of versions        machine.h   the agent's shell
  *   view.h     lets DIR show a copy          claim.h     takes charge of DIR */
 #include <errno.h>
 #include <stdlib.h>
@@ -122,9 +122,16 @@ static void print_json(const struct machine *m, bool has_changed)
 	                                  ctl_json_with_path("dir", m->state.dir, o)));
 }
 
+static bool has_tested_nothing(const struct machine *m)
+{
+	return m->stored.good_copy == 0 && m->stored.testing.id == 0 && m->stored.n_failures == 0 &&
+	       !view_is_own(&m->state);
+}
+
 static int claim_and_run(struct machine *m, struct rfs_err *err)
 {
 	int rc = claim_dir(m, err);
+	const bool is_claimed = rc == 0;
 	const uint64_t before = rc == 0 && m->ctl->args.json ? view_digest(&m->state) : 0;
 
 	if (rc == 0)
@@ -132,6 +139,8 @@ static int claim_and_run(struct machine *m, struct rfs_err *err)
 	if (m->ctl->args.json && (rc == 0 || rc == -EALREADY))
 		print_json(m, rc == 0 && view_digest(&m->state) != before);
 	rescuer_dismiss(&m->rescuer);
+	if (is_claimed && rc != 0 && m->options.mode == SYNC_ONCE && has_tested_nothing(m))
+		state_remove_new(&m->state);
 	state_close(&m->state);
 	return rc == -EALREADY ? 0 : rc;
 }

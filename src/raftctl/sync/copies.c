@@ -9,6 +9,7 @@
 #include "../../base/mem.h"
 #include "../../base/text.h"
 #include "disk.h"
+#include "links.h"
 
 #define COPY_PREFIX "copy-"
 #define SUM_PREFIX  "sum-"
@@ -188,8 +189,8 @@ static int set_attributes(const struct fetch *f, const struct sync_file *file)
 	return 0;
 }
 
-int copy_fetch(const struct state_dir *s, uint64_t copy, const struct sync_cluster *c,
-               const struct sync_tree *t, struct copy_owner owner, struct rfs_err *err)
+static int write_copy(const struct state_dir *s, uint64_t copy, const struct sync_cluster *c,
+                      const struct sync_tree *t, struct copy_owner owner, struct rfs_err *err)
 {
 	struct fetch f = {.state = s, .owner = owner};
 	int rc;
@@ -206,6 +207,21 @@ int copy_fetch(const struct state_dir *s, uint64_t copy, const struct sync_clust
 	if (rc != 0)
 		return finish_copy(s, copy, rc);
 	return state_explain(s, finish_copy(s, copy, 0), "write a copy of", err);
+}
+
+int copy_fetch(const struct state_dir *s, uint64_t copy, const struct sync_cluster *c,
+               const struct sync_tree *t, struct copy_owner owner, struct rfs_err *err)
+{
+	for (size_t i = 0; s->is_in_place && !s->is_forced && i < t->n; i++) {
+		const char *name = t->files[i].path;
+
+		if (strchr(name, '/') == NULL && links_is_taken(s, name))
+			return rfs_err_set(err, -EEXIST,
+			                   "sync has not made %s/%s, but the new version has that "
+			                   "name too. Move it away",
+			                   s->dir, name);
+	}
+	return write_copy(s, copy, c, t, owner, err);
 }
 
 /* ---- removing ---- */

@@ -23,6 +23,7 @@ bool copies_have_sum(const struct state_dir *s, uint64_t sum);
 
 /* If the user has closed DIR to others, close the top directory of all later copies in the same way. */
 int copies_keep_closed(const struct state_dir *s);
+/* -EEXIST: the version would displace a file that the user has added to DIR. */
 int copy_fetch(const struct state_dir *s, uint64_t copy, const struct sync_cluster *c,
                const struct sync_tree *t, struct copy_owner owner, struct rfs_err *err);
 /* Make a copy from a local tree. */

@@ -3,8 +3,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include "../../base/mem.h"
+#include "../../base/text.h"
 #include "disk.h"
 
 #define TREE_A   STATE_NAME "-a"
@@ -12,6 +15,7 @@
 #define NEW_LINK "link.new"
 
 struct links {
+	const char *state_path;
 	int state, dir;
 	int to; /* for move_stranger() */
 };
@@ -41,16 +45,16 @@ static bool is_own_link(int at, const char *name)
 	return points_to(at, name, target_of(name).text);
 }
 
-static int set_link(const struct links *l, const char *name, const char *target)
+static int set_shown_tree(const struct links *l, const char *tree)
 {
 	int rc;
 
 	(void)unlinkat(l->state, NEW_LINK, 0);
-	if (symlinkat(target, l->state, NEW_LINK) != 0)
+	if (symlinkat(tree, l->state, NEW_LINK) != 0)
 		return -errno;
-	rc = disk_result(renameat(l->state, NEW_LINK, l->dir, name));
-	if (rc == -EISDIR && (rc = disk_remove(l->dir, name)) == 0)
-		rc = disk_result(renameat(l->state, NEW_LINK, l->dir, name));
+	rc = disk_result(renameat(l->state, NEW_LINK, l->dir, LINKS_NOW));
+	if (rc == -EISDIR && (rc = disk_remove(l->dir, LINKS_NOW)) == 0)
+		rc = disk_result(renameat(l->state, NEW_LINK, l->dir, LINKS_NOW));
 	return rc;
 }
 
@@ -58,12 +62,6 @@ static int find_missing_link(int at, const char *name, const struct stat *st, vo
 {
 	(void)at, (void)st;
 	return !is_own_link(((struct links *)links)->dir, name);
-}
-
-static int add_link(int at, const char *name, const struct stat *st, void *links)
-{
-	return find_missing_link(at, name, st, links) ? set_link(links, name, target_of(name).text)
-	                                              : 0;
 }
 
 static int remove_outdated(int at, const char *name, const struct stat *st, void *links)
@@ -103,6 +101,37 @@ static int move_stranger(int at, const char *name, const struct stat *st, void *
 	return renameat(l->state, STATE_NEW, l->to, name) != 0 ? -errno : disk_remove(at, name);
 }
 
+static int set_stranger_aside(struct links l, const char *name)
+{
+	char *path = mem_printf("%s-before-XXXXXX", l.state_path);
+	int rc;
+
+	l.to = mkdtemp(path) != NULL ? disk_open_dir(AT_FDCWD, path) : -errno;
+	rc = l.to < 0 ? l.to : move_stranger(l.dir, name, NULL, &l);
+	if (rc == 0)
+		rc = disk_result(fsync(l.to));
+	if (l.to >= 0 && rmdir(path) != 0)
+		text_print(stderr, "raftctl: sync has not made %s, so it is kept in %s\n", name,
+		           path);
+	disk_close(l.to);
+	free(path);
+	return rc;
+}
+
+/* Unlike rename(2), symlink(2) never replaces a file. */
+static int add_link(int at, const char *name, const struct stat *st, void *links)
+{
+	const struct links *l = links;
+	int rc;
+
+	if (!find_missing_link(at, name, st, links))
+		return 0;
+	rc = disk_result(symlinkat(target_of(name).text, l->dir, name));
+	if (rc == -EEXIST && (rc = set_stranger_aside(*l, name)) == 0)
+		rc = disk_result(symlinkat(target_of(name).text, l->dir, name));
+	return rc;
+}
+
 static int repair_links(struct links *l)
 {
 	int rc = disk_each(l->dir, ".", remove_outdated, l);
@@ -136,7 +165,7 @@ static int switch_links(struct links *l)
 	if (rc == 0)
 		rc = disk_result(fsync(l->dir));
 	if (rc == 0)
-		rc = set_link(l, LINKS_NOW, next);
+		rc = set_shown_tree(l, next);
 	repaired = repair_links(l);
 	return rc != 0 ? rc : repaired;
 }
@@ -162,7 +191,7 @@ static int check_links(struct links *l)
 
 static int with_dir(const struct state_dir *s, int (*work)(struct links *l))
 {
-	struct links l = {.state = s->fd, .dir = disk_open_dir(s->fd, "..")};
+	struct links l = {s->path, .state = s->fd, .dir = disk_open_dir(s->fd, "..")};
 	const int rc = l.dir < 0 ? l.dir : work(&l);
 
 	disk_close(l.dir);
@@ -172,6 +201,17 @@ static int with_dir(const struct state_dir *s, int (*work)(struct links *l))
 bool links_has_strangers(const struct state_dir *s)
 {
 	return disk_each(s->fd, "..", find_stranger, NULL) != 0;
+}
+
+bool links_is_taken(const struct state_dir *s, const char *name)
+{
+	const int dir = disk_open_dir(s->fd, "..");
+	const bool is_taken = disk_has(dir, LINKS_NOW "/.") && disk_has(dir, name) &&
+	                      find_stranger(dir, name, NULL, NULL) &&
+	                      !disk_has(dir, target_of(name).text);
+
+	disk_close(dir);
+	return is_taken;
 }
 
 bool links_are_complete(const struct state_dir *s)

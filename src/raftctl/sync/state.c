@@ -36,7 +36,8 @@ static bool is_on(const struct mountinfo *mounts, const char *path, const char *
 }
 
 /* Like mkdir -p. The umask does not apply, because the service must reach its files. -EREMOTE: `path` is in raftfs. */
-static int make_dirs(const struct mountinfo *mounts, const char *path) // NOLINT(misc-no-recursion)
+// NOLINTNEXTLINE(misc-no-recursion)
+static int make_dirs(const struct mountinfo *mounts, const char *path, char made[PATH_MAX])
 {
 	char parent[PATH_MAX];
 	struct stat st;
@@ -47,12 +48,14 @@ static int make_dirs(const struct mountinfo *mounts, const char *path) // NOLINT
 	if (rc == 0)
 		return S_ISDIR(st.st_mode) ? 0 : -ENOTDIR;
 	if (rc != -ENOENT || fsdir_parent(path, parent) != 0 || strcmp(parent, path) == 0 ||
-	    (rc = make_dirs(mounts, parent)) != 0)
+	    (rc = make_dirs(mounts, parent, made)) != 0)
 		return rc;
 	const mode_t mask = umask(0);
 
 	rc = disk_result(mkdir(path, 0755));
 	(void)umask(mask);
+	if (rc == 0 && made[0] == '\0' && realpath(path, made) == NULL)
+		made[0] = '\0';
 	(void)fsdir_sync(parent);
 	return rc == -EEXIST ? 0 : rc;
 }
@@ -192,8 +195,10 @@ static int open_descriptors(struct state_dir *s, struct rfs_err *err)
 int state_open(struct state_dir *s, const char *dir, bool wants_in_place, struct rfs_err *err)
 {
 	struct mountinfo mounts = mountinfo_read_own();
-	int rc = make_dirs(&mounts, dir);
+	int rc;
 
+	s->made[0] = '\0';
+	rc = make_dirs(&mounts, dir, s->made);
 	s->fd = s->lock_fd = -1;
 	if (rc == 0 && realpath(dir, s->dir) == NULL)
 		rc = -errno;
@@ -209,7 +214,8 @@ int state_open(struct state_dir *s, const char *dir, bool wants_in_place, struct
 	mountinfo_free(&mounts);
 	if (rc != 0)
 		return rc;
-	if (mkdir(s->path, 0700) != 0 && errno != EEXIST)
+	s->is_new = mkdir(s->path, 0700) == 0;
+	if (!s->is_new && errno != EEXIST)
 		return state_explain(s, -errno, "write to", err);
 	(void)fsdir_sync_parent(s->path, &(struct rfs_err){0});
 	return open_descriptors(s, err);
@@ -232,6 +238,17 @@ void state_remove_unused(const struct state_dir *s)
 {
 	if (disk_each(s->fd, ".", find_other_than_lock, NULL) == 0 && unlinkat(s->fd, LOCK, 0) == 0)
 		(void)rmdir(s->path);
+}
+
+void state_remove_new(const struct state_dir *s)
+{
+	char path[PATH_MAX];
+
+	if (!s->is_new || disk_has(s->fd, STATE_ORIGINAL) || disk_remove(AT_FDCWD, s->path) != 0)
+		return;
+	memcpy(path, s->dir, sizeof(path));
+	while (s->made[0] != '\0' && text_has_prefix(path, s->made) && rmdir(path) == 0)
+		*strrchr(path, '/') = '\0';
 }
 
 bool state_is_removed(const struct state_dir *s)

@@ -24,7 +24,11 @@
 struct state_dir {
 	char dir[PATH_MAX];       /* DIR, without symbolic links */
 	char path[PATH_MAX + 32]; /* of the state directory */
+	char made
+	        [PATH_MAX]; /* the highest directory on the way to DIR that state_open() has created, or "" */
+	bool is_new; /* state_open() has created the state directory */
 	bool is_in_place;
+	bool is_forced; /* a new version may move a file of the user aside; the caller sets this */
 	int fd, lock_fd;
 };
 
@@ -33,6 +37,8 @@ int state_open(struct state_dir *s, const char *dir, bool wants_in_place, struct
 void state_close(struct state_dir *s);
 /* Remove the state directory if it has nothing but the lock. */
 void state_remove_unused(const struct state_dir *s);
+/* Remove the directories that state_open() has created, unless they have files of the user. */
+void state_remove_new(const struct state_dir *s);
 bool state_is_removed(const struct state_dir *s);
 
 /* Whether an entry of DIR belongs to sync or to the file system. */

@@ -67,13 +67,40 @@ def test_the_files_of_the_user_are_never_lost(env):
             cluster.ctl("set", "app/conf", "good")
             kept = on_terminal(cluster, b"y", f"sync app {host.dir} --once")[1].split("are kept in ")[1].split()[0]
             equal((files_in(Path(kept)), files_in(host.dir)), (mine, {"conf": "good"}), "the old and the new files")
-            says(cluster.ctl("sync", "other", host.dir, "--once", code=2), "another KEY")
+            says(cluster.ctl("sync", "other", host.dir, "--once", code=2), "another KEY than 'other'")
             cluster.ctl("sync", "other", host.dir, "--once", "--force")
             equal(files_in(host.dir), {"conf": "other"}, "the files of another key")
             subprocess.run(["cp", "-a", host.home, env.dir / f"restored-{name}"], check=True)
             cluster.ctl("sync", "other", env.dir / f"restored-{name}/site", "--once")
             make(host.dir, mine)
             says(cluster.ctl("sync", "other", host.dir, "--once", code=2), "has not made")
+
+
+def test_a_later_version_spares_what_the_user_has_added_in_place(env):
+    with env.cluster(1) as cluster:
+        host = SyncedHost(cluster, "h", "--in-place")
+        cluster.ctl("set", "app/conf", "good")
+        host.once()
+        mine = {"file": "mine", "sub/file": "mine"}
+        (host.dir / "sub").mkdir()
+        for name, text in mine.items():
+            (host.dir / name).write_text(text)
+        for name in "file", "sub":
+            cluster.ctl("set", f"app/{name}", "theirs")
+        says(host.once(code=1), "has not made", "Move it away")
+        equal((files_in(host.dir), len(host.steps())), ({"conf": "good", **mine}, 3), "the files and the number of commands")
+        says(host.once("--force"), "is kept in")
+        equal({k: v for kept in host.dir.glob(".*-before-*") for k, v in files_in(kept).items()}, mine, "the kept files")
+        equal(files_in(host.dir), {"conf": "good", "file": "theirs", "sub": "theirs"}, "the files")
+
+
+def test_a_wrong_key_leaves_no_directories(env):
+    with env.cluster(1) as cluster:
+        top = make(env.dir / "top", {"old": None})
+        for options in LAYOUTS.values():
+            for name in "old", "old/new/site":
+                cluster.ctl("sync", "missing", top / name, "--once", *options, code=1)
+                equal(list(top.rglob("*")), [top / "old"], "the directories")
 
 
 def test_damage_heals(env):
