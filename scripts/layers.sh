@@ -73,7 +73,7 @@ may_include() { # FILE
 	src/raftctl/keys/*) echo "$RAFTCTL raftctl/process raftctl/run raftctl/keys" ;;
 	src/raftctl/sync/*) echo "$RAFTCTL" raftctl/{process,run,keys,sync} ;;
 	src/raftctl/plan/*) echo "$RAFTCTL raftctl/keys raftctl/plan" ;;
-	src/raftctl/past/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/past raftctl/data/kept_backups.h" ;;
+	src/raftctl/past/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/past raftctl/data/kept_backups.h raftctl/sync/cluster_calls.h" ;;
 	src/raftctl/admin/*) echo "$RAFTCTL raftctl/keys raftctl/sync raftctl/admin" ;;
 	src/raftctl/rights/*) echo "$RAFTCTL raftctl/keys raftctl/admin raftctl/rights" ;;
 	src/raftctl/data/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/data raftctl/host/host_layout.h" ;;

@@ -9,6 +9,7 @@
 #include "../../base/file_system.h"
 #include "../../base/log.h"
 #include "../../base/sentence.h"
+#include "../../sync/summary.h"
 #include "../core/confirm.h"
 #include "../core/identity.h"
 #include "../core/offer.h"
@@ -19,6 +20,7 @@
 #include "../keys/point.h"
 #include "../keys/take_key.h"
 #include "../keys/tree_walk.h"
+#include "../sync/cluster_calls.h"
 #include "destroy.h"
 #include "../core/json_text.h"
 
@@ -231,6 +233,20 @@ static void print_backups(const struct destroy_command *d)
 		           sentence_name(d->kept.dirs[i]).text);
 }
 
+static void print_synced_copies(const struct destroy_command *d)
+{
+	const struct sync_cluster cluster = ctl_sync_cluster(d->ctl);
+	struct sync_summaries all = {0};
+
+	(void)sync_find_boards(&cluster, NULL, d->key, &all);
+	for (size_t i = 0; i < all.n; i++)
+		text_print(stdout,
+		           "  the local copies on the hosts that sync %s,\n"
+		           "    until 'raftctl rollout' shows these hosts as ok\n",
+		           sentence_name(all.at[i].key).text);
+	sync_summaries_free(&all);
+}
+
 static void print_file_systems(const struct destroy_command *d)
 {
 	for (const struct scrubbing_node *n = d->nodes; n < d->nodes + d->n_nodes; n++)
@@ -274,6 +290,7 @@ static void print_report(const struct destroy_command *d)
 			           "there: delete them\n",
 			           first_name(d, d->nodes[i].set_aside).text, ull(d->nodes[i].id));
 	print_backups(d);
+	print_synced_copies(d);
 	for (size_t i = 0; i < sizeof(beyond_reach) / sizeof(beyond_reach[0]); i++)
 		(void)printf("  %s\n", beyond_reach[i]);
 }
