@@ -13,7 +13,9 @@
 
 #define UNDO_TIMEOUT_MS 60000u
 #define WAS_REJECTED    "the version before it is rejected, and the hosts would test that again"
-#define WAS_CHANGED     "somebody else has changed the directory since"
+#define WAS_UNTESTED                                                                               \
+	"no host has passed the version before it. The hosts keep their last good version"
+#define WAS_CHANGED "somebody else has changed the directory since"
 
 struct deploy_wait {
 	struct rollout_wait rollout;
@@ -21,22 +23,42 @@ struct deploy_wait {
 	struct followed {
 		uint64_t old_id, new_id;
 		struct sync_order old_order;
+		bool old_has_passed;
+		bool is_first; /* the directory was missing, or it was empty and no host had a version */
 		bool has_begun;
 	} * dirs;
 	const char *obstacle; /* why the deployment must not be undone, or NULL */
 };
 
 /* The hosts reject no urgent version, and none at all without turns. It is still bad if it fails on half of them. */
+static bool is_bad(const struct sync_summary *s)
+{
+	return s->state == SYNC_STATE_REJECTED ||
+	       sync_count_hosts(s, SYNC_HOST_FAILED) >= MAX(sync_count_hosts(s, SYNC_HOST_OK), 1);
+}
+
 static bool has_bad_version(const struct sync_summaries *all)
 {
-	for (size_t i = 0; i < all->n; i++) {
-		const struct sync_summary *s = &all->at[i];
-
-		if (s->state == SYNC_STATE_REJECTED ||
-		    sync_count_hosts(s, SYNC_HOST_FAILED) >=
-		            MAX(sync_count_hosts(s, SYNC_HOST_OK), 1))
+	for (size_t i = 0; i < all->n; i++)
+		if (is_bad(&all->at[i]))
 			return true;
-	}
+	return false;
+}
+
+/* Unlike sync_has_passed(), this also counts hosts without turns. */
+static bool is_on_a_host(const struct sync_board *b, uint64_t id)
+{
+	for (size_t i = 0; i < b->n; i++)
+		if (b->hosts[i]->report.good.id == id || b->hosts[i]->report.settled.id == id)
+			return true;
+	return false;
+}
+
+static bool has_other_version(const struct sync_board *b, uint64_t id)
+{
+	for (size_t i = 0; i < b->n; i++)
+		if (b->hosts[i]->report.good.id != 0 && b->hosts[i]->report.good.id != id)
+			return true;
 	return false;
 }
 
@@ -90,10 +112,13 @@ static int check_dirs(struct deploy *d)
 		    access_level_of_path(d->rights.view, fs_str_of(s->key)) < ACCESS_WRITE)
 			return ctl_refuse_right(d->ctl, "--urgent", ACCESS_WRITE, s->key);
 		w->dirs[i] = (struct followed){s->head.version.id, .old_order = s->head.order};
+		w->dirs[i].old_has_passed = is_on_a_host(&s->board, s->head.version.id);
+		w->dirs[i].is_first = s->head.version.id == 0 ||
+		                      (s->head.n == 1 && !has_other_version(&s->board, 0));
+		if (!w->dirs[i].is_first && is_bad(s))
+			w->obstacle = WAS_REJECTED;
 		n_up += s->n_up;
 	}
-	if (has_bad_version(all))
-		w->obstacle = WAS_REJECTED;
 	return n_up > 0 ? CTL_DONE
 	                : rollout_fail_without_hosts(d->ctl,
 	                                             all->n > 0 ? all->at[0].key : d->top->key);
@@ -181,8 +206,13 @@ static const char *find_reason_to_stay(const struct deploy_wait *w)
 
 		if (s->head.version.id != dir->new_id)
 			return WAS_CHANGED;
-		if (dir->old_id != 0 && sync_is_rejected(&s->board, &dir->old_order, dir->old_id))
+		if (dir->is_first)
+			continue;
+		if (sync_is_rejected(&s->board, &dir->old_order, dir->old_id))
 			return WAS_REJECTED;
+		if (!dir->old_has_passed && !is_on_a_host(&s->board, dir->old_id) &&
+		    has_other_version(&s->board, dir->new_id))
+			return WAS_UNTESTED;
 	}
 	return w->obstacle;
 }
@@ -199,13 +229,23 @@ static int offer_status(const struct deploy *d, int status, const char *what, co
 static int await_return(struct deploy *d)
 {
 	struct rollout_wait *r = &d->wait->rollout;
+	bool had_files = false;
 	int rc;
 
+	for (size_t i = 0; i < r->all.n; i++)
+		had_files |= !d->wait->dirs[i].is_first;
 	r->on_version = NULL;
-	r->prints_only_faults = true;
-	rc = rollout_wait(r);
+	r->is_after_undo = true;
+	rc = had_files ? rollout_wait(r) : 0;
 	if (!d->ctl->args.json)
 		(void)puts("the deployment is undone");
+	if (fflush(stdout) != 0)
+		ctl_note_stdout_error(d->ctl);
+	if (!had_files)
+		return CTL_NO;
+	for (size_t i = 0; i < r->all.n; i++)
+		if (sync_count_hosts(&r->all.at[i], SYNC_HOST_FAILED) > 0)
+			return offer_status(d, CTL_NO, "the restored files have failed too", NULL);
 	if (rc != 0 || (r->state != SYNC_STATE_DONE && r->state != SYNC_STATE_MISSING))
 		return offer_status(d, CTL_NO, "not all hosts have reported the old files yet",
 		                    NULL);
@@ -278,6 +318,7 @@ int deploy_wait(struct deploy *d)
 	if (fflush(stdout) != 0)
 		ctl_note_stdout_error(d->ctl);
 	status = follow_rollouts(d);
+	rollout_point_to_log(&d->wait->rollout);
 	if (d->ctl->args.json)
 		(void)deploy_report(d, false);
 	json_decref(d->rollout);

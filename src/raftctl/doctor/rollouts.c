@@ -26,6 +26,18 @@ static void report_warning(struct report *r, const struct sync_summary *s,
 	}
 }
 
+static void report_mixed_turns(struct report *r, const struct sync_summary *s)
+{
+	struct buf text = {0};
+
+	if (!rollout_put_mixed_turns(&text, s))
+		return;
+	report_add(r, FINDING_WARNING, "%s", (const char *)text.data);
+	buf_free(&text);
+	report_explained(r, rollout_command("status", s->key),
+	                 "shows the hosts; give all of them the same at-a-time");
+}
+
 static bool applies_to(const struct access_table *t, const struct access_rule *rule,
                        const struct sync_host *h)
 {
@@ -79,6 +91,7 @@ void doctor_check_rollouts(struct ctl *connection, const struct survey *survey, 
 	for (size_t i = 0; i < all.n; i++) {
 		for (enum rollout_warning what = 0; what < ROLLOUT_WARNINGS; what++)
 			report_warning(r, &all.at[i], what);
+		report_mixed_turns(r, &all.at[i]);
 		if (rights.table != NULL)
 			report_writer(r, rights.table, &all.at[i]);
 	}

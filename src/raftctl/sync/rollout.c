@@ -9,6 +9,7 @@
 #include "../core/identity.h"
 #include "../core/json_text.h"
 #include "../keys/failure.h"
+#include "../keys/list_dir.h"
 #include "../keys/own_rights.h"
 #include "cluster_calls.h"
 
@@ -79,12 +80,6 @@ void rollout_put_state(struct buf *out, const struct sync_summary *s)
 	const size_t n_ok = sync_count_hosts(s, SYNC_HOST_OK);
 
 	text_put_escaped(out, s->key, strlen(s->key));
-	if (s->state == SYNC_STATE_MISSING) {
-		buf_printf(
-		        out,
-		        ": the directory is missing or too large, so the hosts keep their copies");
-		return;
-	}
 	buf_printf(out, ": version %" PRIu64, s->head.version.number);
 	if (s->state == SYNC_STATE_REJECTED)
 		buf_printf(out, " is rejected");
@@ -94,6 +89,33 @@ void rollout_put_state(struct buf *out, const struct sync_summary *s)
 		buf_printf(out, " runs on %zu of %zu host%s%s", n_ok, s->board.n,
 		           s->board.n == 1 ? "" : "s",
 		           s->state == SYNC_STATE_RUNNING ? " so far" : "");
+}
+
+static const char *explain_missing(struct ctl *ctl, const char *key)
+{
+	struct fs_attr attr;
+	const int rc = ctl_resolve(ctl, key, strlen(key), &attr);
+
+	if (rc == 0)
+		return S_ISDIR(attr.mode) ? "the directory is too large"
+		                          : "this is not a directory";
+	return rc == -ENOENT || rc == -ENOTDIR ? "the directory is missing"
+	                                       : "the directory cannot be read";
+}
+
+void rollout_print_state(struct ctl *ctl, const struct sync_summary *s)
+{
+	struct buf line = {0};
+
+	if (s->state == SYNC_STATE_MISSING) {
+		text_put_escaped(&line, s->key, strlen(s->key));
+		buf_printf(&line, ": %s, so the hosts keep their copies",
+		           explain_missing(ctl, s->key));
+	} else {
+		rollout_put_state(&line, s);
+	}
+	buf_printf(&line, "\n");
+	ctl_print_buf(&line);
 }
 
 /* ---- as JSON ---- */

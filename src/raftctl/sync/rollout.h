@@ -32,8 +32,10 @@ struct shell_line rollout_command(const char *verb, const char *key);
 
 /* "web1: failed: the health test has ended with 22" */
 void rollout_put_host(struct buf *out, const struct sync_summary *s, const struct sync_host *h);
-/* "nginx: version 17 is rejected" */
+/* "nginx: version 17 is rejected"; not for SYNC_STATE_MISSING */
 void rollout_put_state(struct buf *out, const struct sync_summary *s);
+/* Print any state as a line. */
+void rollout_print_state(struct ctl *ctl, const struct sync_summary *s);
 json_t *rollout_json(const struct sync_summaries *all); /* an array */
 
 /* ---- rollout_wait.c ---- */
@@ -41,12 +43,13 @@ json_t *rollout_json(const struct sync_summaries *all); /* an array */
 struct rollout_wait {
 	struct ctl *ctl;
 	struct sync_summaries all;
-	uint64_t limit_ms; /* of --wait-timeout, or 0 */
-	bool prints_only_faults;
+	uint64_t limit_ms;  /* of --wait-timeout, or 0 */
+	bool is_after_undo; /* print only faults */
 	/* Called with the first versions, and whenever they have changed. It returns 0, or an error that ends the wait. May be NULL. */
 	int (*on_version)(void *ctx);
 	void *ctx;
-	enum sync_state state; /* the result: the worst state of a directory */
+	enum sync_state state;        /* the result: the worst state of a directory */
+	char failed[SYNC_NAME_BYTES]; /* the first host that has failed, or "" */
 };
 
 /* Initialize `w`, and read --wait-timeout. Returns an exit code. */
@@ -56,6 +59,8 @@ int rollout_wait_begin(struct rollout_wait *w, struct ctl *ctl);
 int rollout_wait(struct rollout_wait *w);
 /* Print the state of each directory, or the error `rc` of rollout_wait(). Returns the exit code. */
 int rollout_print_end(const struct rollout_wait *w, int rc);
+/* If a host has failed, say on stderr where the details are. */
+void rollout_point_to_log(const struct rollout_wait *w);
 
 /* ---- rollout_warnings.c ---- */
 
@@ -70,5 +75,7 @@ enum rollout_warning { ROLLOUT_WARN_REJECTED, ROLLOUT_WARN_BEHIND, ROLLOUT_WARNI
 /* If the warning applies, append its text as rollout_put_host() does, and return the first host concerned. Otherwise NULL. */
 const struct sync_host *rollout_put_warning(struct buf *out, const struct sync_summary *s,
                                             enum rollout_warning what);
+/* If only some of the running hosts take turns, append a warning that names the others, and return true. */
+bool rollout_put_mixed_turns(struct buf *out, const struct sync_summary *s);
 
 #endif

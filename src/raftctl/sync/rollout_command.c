@@ -15,13 +15,11 @@ enum verb { STATUS, WAIT, RETRY, URGENT, FORGET, VERBS };
 
 static const char *const verbs[VERBS] = {"status", "wait", "retry", "urgent", "forget"};
 
-static void print_hosts(const struct ctl *ctl, const struct sync_summary *s)
+static void print_hosts(struct ctl *ctl, const struct sync_summary *s)
 {
-	struct buf title = {0}, cells = {0};
+	struct buf cells = {0}, warning = {0};
 
-	rollout_put_state(&title, s);
-	buf_printf(&title, "\n");
-	ctl_print_buf(&title);
+	rollout_print_state(ctl, s);
 	buf_printf(&cells, "host\tversion\tresult\tmessage\n");
 	for (size_t i = 0; i < s->board.n; i++) {
 		const struct sync_host *h = s->board.hosts[i];
@@ -36,6 +34,9 @@ static void print_hosts(const struct ctl *ctl, const struct sync_summary *s)
 		buf_printf(&cells, "\n");
 	}
 	ctl_print_table(ctl, NULL, &cells);
+	if (rollout_put_mixed_turns(&warning, s))
+		(void)printf("warning: %s\n", (const char *)warning.data);
+	buf_free(&warning);
 	if (s->state == SYNC_STATE_REJECTED)
 		offer_print(stdout, ctl_on_same_cluster(ctl, rollout_command("retry", s->key)).text,
 		            "To go on, correct the files. Or, to test this version again");
@@ -71,6 +72,10 @@ static int give_order(struct ctl *ctl, const struct sync_summary *s, enum sync_o
 		return ctl_failed(ctl, s->key, rc, true);
 	if (ctl->args.json)
 		ctl_json_print(ctl_json_with_path("key", s->key, json_pack("{s:b}", "done", true)));
+	else if (s->state == SYNC_STATE_DONE && sync_count_hosts(s, SYNC_HOST_FAILED) == 0)
+		(void)puts("All running hosts have the newest version, so they only compare their "
+		           "copies with it.\n"
+		           "To repeat a deployment that was undone, deploy it again.");
 	else
 		offer_print(
 		        stdout, ctl_on_same_cluster(ctl, rollout_command("wait", s->key)).text,
@@ -204,6 +209,7 @@ static int rollout_run(struct ctl *ctl)
 		status = rollout_fail_without_hosts(ctl, key);
 	else if (status == CTL_DONE)
 		status = show_rollouts(&w, verb == WAIT);
+	rollout_point_to_log(&w);
 	sync_summaries_free(&w.all);
 	return status;
 }

@@ -12,6 +12,11 @@
 #define LIMIT_MS_MAX (30ull * 24 * 3600 * 1000)
 /* How long a host gets to come back, or to withdraw a problem that it had before this version. */
 #define GRACE_MS 20000u
+/* How long a host gets to withdraw a problem after the report of another host. */
+#define REACTION_MS          2000u
+#define REACTION_PER_HOST_MS 50u
+#define SILENCE_MS           10000u /* after this time without a report, the awaited hosts are named */
+#define NAMED_MAX            10u
 
 struct following {
 	struct rollout_wait *w;
@@ -19,7 +24,8 @@ struct following {
 	json_t *seen_up; /* the hosts that have been running, as keys */
 	/* Sums of the versions of the directories, and of the reports. They only reveal changes. */
 	uint64_t versions, reports;
-	uint64_t progress_ms;
+	uint64_t changed_ms, progress_ms; /* a running test is progress, but no change */
+	bool has_named_awaited;           /* since the last change */
 };
 
 int rollout_wait_begin(struct rollout_wait *w, struct ctl *ctl)
@@ -40,6 +46,8 @@ static void print_once(struct following *f, const struct sync_summary *s, struct
 {
 	struct buf line = {0};
 
+	if (f->w->is_after_undo)
+		buf_printf(&line, "with the restored files: ");
 	buf_printf(&line, "%s%s%s", f->w->all.n > 1 ? s->key : "", f->w->all.n > 1 ? ": " : "",
 	           (const char *)text->data);
 	if (!f->w->ctl->args.json && json_object_get(f->printed, (const char *)line.data) == NULL) {
@@ -59,6 +67,8 @@ static void print_each(struct following *f, const struct sync_summary *s, enum s
 
 		if (sync_host_result(s, s->board.hosts[i]) != result)
 			continue;
+		if (result == SYNC_HOST_FAILED && f->w->failed[0] == '\0')
+			memcpy(f->w->failed, s->board.hosts[i]->name, sizeof(f->w->failed));
 		rollout_put_host(&text, s, s->board.hosts[i]);
 		print_once(f, s, &text);
 	}
@@ -81,9 +91,9 @@ static void print_together(struct following *f, const struct sync_summary *s,
 
 static void print_results(struct following *f, const struct sync_summary *s, bool is_last)
 {
-	if (f->w->prints_only_faults && s->state == SYNC_STATE_MISSING)
+	if (f->w->is_after_undo && s->state == SYNC_STATE_MISSING)
 		return;
-	if (!f->w->prints_only_faults)
+	if (!f->w->is_after_undo)
 		print_each(f, s, SYNC_HOST_OK);
 	print_each(f, s, SYNC_HOST_FAILED);
 	if (!is_last)
@@ -92,7 +102,7 @@ static void print_results(struct following *f, const struct sync_summary *s, boo
 	print_each(f, s, SYNC_HOST_FORGED);
 	print_together(f, s, SYNC_HOST_TESTING, "is still testing", "are still testing");
 	print_together(f, s, SYNC_HOST_WAITING, "has no result yet", "have no result yet");
-	if (f->w->prints_only_faults)
+	if (f->w->is_after_undo)
 		return;
 	print_together(f, s, SYNC_HOST_GOING_BACK, "is going back", "are going back");
 	print_together(f, s, SYNC_HOST_NOT_LOADED, "has not loaded it", "have not loaded it");
@@ -101,8 +111,6 @@ static void print_results(struct following *f, const struct sync_summary *s, boo
 
 int rollout_print_end(const struct rollout_wait *w, int rc)
 {
-	struct buf text = {0};
-
 	if (rc == -ETIMEDOUT || rc == -EINTR) {
 		(void)ctl_error(w->ctl, CTL_NO, "%s, but the rollout goes on",
 		                rc == -EINTR ? "interrupted"
@@ -111,15 +119,21 @@ int rollout_print_end(const struct rollout_wait *w, int rc)
 	}
 	if (rc != 0)
 		return ctl_failed(w->ctl, SYNC_BOARDS, rc, false);
-	for (size_t i = 0; !w->ctl->args.json && i < w->all.n; i++) {
-		rollout_put_state(&text, &w->all.at[i]);
-		buf_printf(&text, "\n");
-	}
-	if (text.len > 0)
-		ctl_print_buf(&text);
+	for (size_t i = 0; !w->ctl->args.json && i < w->all.n; i++)
+		rollout_print_state(w->ctl, &w->all.at[i]);
 	return w->state == SYNC_STATE_DONE       ? CTL_DONE
 	       : w->state == SYNC_STATE_REJECTED ? CTL_NO
 	                                         : ROLLOUT_UNFINISHED;
+}
+
+void rollout_point_to_log(const struct rollout_wait *w)
+{
+	if (w->failed[0] == '\0' || w->ctl->args.json)
+		return;
+	if (fflush(stdout) != 0)
+		ctl_note_stdout_error(w->ctl);
+	(void)ctl_error(w->ctl, CTL_DONE, "the log of sync on %s has the details of the failure",
+	                w->failed);
 }
 
 /* ---- waiting ---- */
@@ -142,6 +156,10 @@ static void note_progress(struct following *f)
 	}
 	if (is_testing || reports != f->reports)
 		f->progress_ms = clock_mono_ms();
+	if (reports != f->reports) {
+		f->changed_ms = clock_mono_ms();
+		f->has_named_awaited = false;
+	}
 	f->reports = reports;
 }
 
@@ -170,6 +188,9 @@ static bool may_recover(const struct following *f, const struct sync_summary *s,
 {
 	const enum sync_result result = sync_host_result(s, h);
 
+	if (result == SYNC_HOST_PROBLEM && s->state == SYNC_STATE_INCOMPLETE &&
+	    clock_mono_ms() - f->changed_ms < REACTION_MS + REACTION_PER_HOST_MS * s->board.n)
+		return true;
 	if (result == SYNC_HOST_DOWN)
 		return json_object_get(f->seen_up, h->name) != NULL && sync_host_is_behind(s, h);
 	return (result == SYNC_HOST_PROBLEM || result == SYNC_HOST_FORGED) && sync_host_is_up(h) &&
@@ -194,6 +215,30 @@ static bool has_ended(struct following *f)
 	return w->state == SYNC_STATE_REJECTED || !goes_on;
 }
 
+static void name_awaited(const struct following *f, const struct sync_summary *s)
+{
+	struct buf names = {0};
+	size_t n = 0;
+
+	for (size_t i = 0; i < s->board.n; i++) {
+		const struct sync_host *h = s->board.hosts[i];
+		const bool is_awaited = s->n_testing > 0
+		                                ? sync_host_is_testing(h)
+		                                : sync_host_result(s, h) == SYNC_HOST_WAITING ||
+		                                          may_recover(f, s, h);
+
+		if (is_awaited && ++n <= NAMED_MAX)
+			buf_printf(&names, "%s%s", n > 1 ? ", " : "", h->name);
+	}
+	if (n > NAMED_MAX)
+		buf_printf(&names, " and %zu more", n - NAMED_MAX);
+	if (n > 0)
+		(void)ctl_error(f->w->ctl, CTL_DONE,
+		                "%s: still waiting for %s. The log of sync there says why", s->key,
+		                (const char *)names.data);
+	buf_free(&names);
+}
+
 /* Returns -EAGAIN if the wait goes on. */
 static int poll_rollouts(struct following *f, uint64_t began_ms)
 {
@@ -211,13 +256,20 @@ static int poll_rollouts(struct following *f, uint64_t began_ms)
 		(void)ctl_error(w->ctl, CTL_DONE, "the cluster does not answer; still waiting");
 	for (size_t i = 0; read == 0 && i < w->all.n; i++)
 		print_results(f, &w->all.at[i], rc != -EAGAIN);
+	if (read == 0 && rc == -EAGAIN && !f->has_named_awaited &&
+	    clock_mono_ms() - f->changed_ms >= SILENCE_MS) {
+		f->has_named_awaited = true;
+		for (size_t i = 0; i < w->all.n; i++)
+			name_awaited(f, &w->all.at[i]);
+	}
 	return rc;
 }
 
 int rollout_wait(struct rollout_wait *w)
 {
 	const uint64_t began_ms = clock_mono_ms();
-	struct following f = {w, json_object(), json_object(), .progress_ms = began_ms};
+	struct following f = {w, json_object(), json_object(), .changed_ms = began_ms,
+	                      .progress_ms = began_ms};
 	uint64_t poll_ms = began_ms;
 	int rc;
 

@@ -103,3 +103,27 @@ const struct sync_host *rollout_put_warning(struct buf *out, const struct sync_s
 	rollout_put_host(out, s, first);
 	return first;
 }
+
+bool rollout_put_mixed_turns(struct buf *out, const struct sync_summary *s)
+{
+	bool has_turns = false;
+	size_t n = 0;
+
+	for (size_t i = 0; i < s->board.n; i++)
+		has_turns |=
+		        sync_host_is_up(s->board.hosts[i]) && s->board.hosts[i]->report.turns > 0;
+	for (size_t i = 0; has_turns && i < s->board.n; i++) {
+		const struct sync_host *h = s->board.hosts[i];
+
+		if (!h->is_valid || !sync_host_is_up(h) || h->report.turns > 0)
+			continue;
+		if (n++ == 0)
+			text_put_escaped(out, s->key, strlen(s->key));
+		buf_printf(out, "%s",
+		           n == 1 ? ": some hosts take turns, but at-a-time is not set on " : ", ");
+		text_put_escaped(out, h->name, strlen(h->name));
+	}
+	if (n > 0)
+		buf_printf(out, ". A bad version is loaded there at once");
+	return n > 0;
+}

@@ -185,6 +185,11 @@ def test_hosts_without_turns_and_a_repeated_version(env):
         says(site.deploy({"other": "o"}, "--wait", code=1), "h0: failed", "h1: failed", "undone")
         (site.dir / "forgive").touch()
         site.deploy({"other": "o"}, "--wait")
+        site.deploy({"conf": "2"}, "--wait")
+        (site.dir / "forgive").unlink()
+        site.start("h2", "--name", "h2", "--exec", "false")
+        site.reaches("ok", "ok", "failed")
+        says(site.deploy({"conf": "bad"}, "--wait", code=1), "with the restored files: h2: failed", "have failed too")
 
 
 @limit(90)
@@ -230,3 +235,35 @@ def test_reports_and_orders_are_not_in_the_way(env):
             check(".raftfs-sync" not in text and "web/app/conf" in text, f"{command} prints: {text}")
         equal(site.conf(), "1", "the file after the undo")
         says(c.ctl("log", ".raftfs-sync", "--all"), "h0.report")
+
+
+@limit(90)
+def test_an_undo_restores_an_empty_directory_but_no_untested_files(env):
+    with env.cluster(1) as c, Site(c) as site:
+        (c.mount() / "web/app").mkdir(parents=True)
+        site.start("h0", "--name", "h0", "--one-at-a-time")
+        site.reaches("failed")
+        says(site.deploy({"conf": "bad"}, "--wait", code=1), "the deployment is undone", "the log of sync on h0")
+        site.deploy({"conf": "1"}, "--wait")
+        first = site.deploy_slowly("first", "2")
+        wait_for(lambda: "still waiting for h0" in first.said(), 30, "the host to be named")
+        site.deploy({"conf": "bad and untested"})
+        last = site.deploy_slowly("last", "bad")
+        (site.dir / "go").touch()
+        equal((last.wait(20), site.conf()), (6, "slow bad"), f"the result of: {last.said()}")
+        check("no host has passed" in last.said(), last.said())
+
+
+@limit(90)
+def test_remarks_about_turns_retries_and_destroyed_files(env):
+    with env.cluster(1) as c, Site(c) as site:
+        site.start_all(1, "--one-at-a-time")
+        site.start("h1", "--name", "h1")
+        site.reaches("ok", "ok")
+        says(c.ctl("rollout"), "at-a-time is not set on h1.")
+        check("is not set on h1." in str(site.findings()), "doctor accepts a host without turns")
+        says(c.ctl("rollout", "retry", "web/app"), "only compare")
+        says(c.ctl("history", "forget", "web/app/conf"), "hosts that sync web/app")
+        check("hosts that sync" not in text_of(c.ctl("destroy", "other")), "destroy names hosts that lack the key")
+        says(c.ctl("destroy", "-r", "web"), "hosts that sync web/app")
+        says(c.ctl("rollout"), "the directory is missing, so")
