@@ -32,24 +32,15 @@
 #define TICK_US 40000u
 
 const struct load_kind *const load_kinds[SIM_LOADS] = {
-        [LOAD_USERS] = &users_load,
-        [LOAD_EDITORS] = &editors_load,
-        [LOAD_MOUNTS] = &mounts_load,
-        [LOAD_WALKERS] = &walkers_load,
-        [LOAD_PROGRAMS] = &programs_load,
-        [LOAD_WORKSTATIONS] = &workstations_load,
-        [LOAD_DEPLOYER] = &deployer_load,
-        [LOAD_MAPPERS] = &mappers_load,
-        [LOAD_LOCKERS] = &lockers_load,
-        [LOAD_SHARERS] = &sharers_load,
-        [LOAD_HOLDERS] = &holders_load,
-        [LOAD_SYNCERS] = &syncers_load,
-        [LOAD_API] = &api_clients_load,
-        [LOAD_COPIES] = &copies_load,
-        [LOAD_SECRET] = &secret_load,
-        [LOAD_ARCHIVIST] = &archivist_load,
-        [LOAD_ERRANDS] = &errands_load,
-        [LOAD_SLOW_ENTRIES] = &slow_entries_load,
+        [LOAD_USERS] = &users_load,       [LOAD_EDITORS] = &editors_load,
+        [LOAD_MOUNTS] = &mounts_load,     [LOAD_WALKERS] = &walkers_load,
+        [LOAD_PROGRAMS] = &programs_load, [LOAD_WORKSTATIONS] = &workstations_load,
+        [LOAD_DEPLOYER] = &deployer_load, [LOAD_MAPPERS] = &mappers_load,
+        [LOAD_LOCKERS] = &lockers_load,   [LOAD_SHARERS] = &sharers_load,
+        [LOAD_HOLDERS] = &holders_load,   [LOAD_SYNCERS] = &syncers_load,
+        [LOAD_API] = &api_clients_load,   [LOAD_COPIES] = &copies_load,
+        [LOAD_SECRET] = &secret_load,     [LOAD_ARCHIVIST] = &archivist_load,
+        [LOAD_ERRANDS] = &errands_load,   [LOAD_SLOW_ENTRIES] = &slow_entries_load,
         [LOAD_ADMIN] = &admin_load,
 };
 
@@ -110,7 +101,8 @@ bool load_owns(const struct sim_load *load, const char *path)
 
 bool load_is_foreign_path(struct fs_str path)
 {
-	return (path.len > 0 && path.p[0] == LOAD_MARK) || fs_str_has_prefix(path, FS_STR(SYNC_BOARDS));
+	return (path.len > 0 && path.p[0] == LOAD_MARK) ||
+	       fs_str_has_prefix(path, FS_STR(SYNC_BOARDS));
 }
 
 bool load_is_new_command(const struct sim *s, const struct store_cmd *cmd,
