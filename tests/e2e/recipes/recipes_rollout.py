@@ -69,7 +69,8 @@ class Farm:
         return host.start(f"raftctl deploy {self.write(host, version, status, more)}/conf {self.service} --wait --yes")
 
     def edit(self, version, status=200):
-        return self.n1.start(f"cp {self.write(self.n1, version, status)}/conf/* /mnt/raft/{self.service}; raftctl rollout wait {self.service}")
+        source = self.write(self.n1, version, status)
+        return self.n1.start(f"cp {source}/conf/* /mnt/raft/{self.service}; raftctl rollout wait {self.service}")
 
     def served(self, version):
         """The hosts that have ever answered the load with this version."""
