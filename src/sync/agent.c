@@ -11,9 +11,8 @@
 #include "news.h"
 #include "rules.h"
 
-#define DESTRUCTION_MS 300000u
-#define RETRY_MS       250u
-#define RETRY_MAX_MS   8000u
+#define RETRY_MS     250u
+#define RETRY_MAX_MS 8000u
 /* All hosts that wait for a turn together read the board once in this time. The others read it less often. */
 #define WAITING_PAUSE_MS 10u
 #define IDLE_PAUSE_MS    30u
@@ -26,10 +25,9 @@ struct agent {
 	struct sync_member member;
 	struct sync_news news;
 	struct sync_tree head;
-	uint64_t scanned_index, scanned_ms; /* of the last scan that has succeeded */
-	uint64_t order_index;               /* of the last order */
-	uint64_t lost_id;                   /* a version that the history no longer has */
-	uint64_t tried_id;                  /* a version that has not revived the failed service */
+	uint64_t order_index; /* of the last order */
+	uint64_t lost_id;     /* a version that the history no longer has */
+	uint64_t tried_id;    /* a version that has not revived the failed service */
 	uint64_t random;
 	uint64_t tested_ms; /* when the last test has ended */
 	unsigned failed_rounds, restless_rounds;
@@ -69,8 +67,7 @@ static int scan_head(struct agent *a, struct rfs_err *err)
 		a->must_compare = true;
 		a->tried_id = 0;
 	}
-	a->scanned_index = a->head.version.seen;
-	a->scanned_ms = a->s->shell->now_ms(a->s->ctx);
+	a->news.scanned_index = a->head.version.seen;
 	a->order_index = a->head.order.index;
 	forget_future(&a->local.report, a->head.version.seen);
 	return 0;
@@ -193,6 +190,29 @@ static bool may_go_first(const struct agent *a, uint64_t id)
 	        !sync_others_can_test(&a->member.board, a->member.self));
 }
 
+static int explain_waiting(const struct agent *a, const struct sync_version *v, struct rfs_err *err)
+{
+	const char *more = "";
+
+	if (a->tried_id == v->id)
+		more = ". It has not revived the service here";
+	else if (!sync_is_urgent(&a->member.board, &a->head.order, v->id))
+		more = ", or be sent with 'raftctl rollout urgent'";
+	return rfs_err_set(err, -ESRCH,
+	                   "the service does not run, so version %" PRIu64
+	                   " must first pass on another host%s",
+	                   v->number, more);
+}
+
+/* Whether the directory has never had a file, as after mkdir or `raftctl access grant`, while the host has a version. */
+static bool is_placeholder(const struct agent *a)
+{
+	const struct sync_tree *t = &a->head;
+
+	return t->n == 1 && t->files->attr.mtime_ns == t->files->attr.atime_ns &&
+	       t->order.id != t->version.id && a->local.report.good.id != 0;
+}
+
 static int test_version(struct agent *a, const struct sync_version *v, struct rfs_err *err)
 {
 	const int result = sync_local_test(&a->local, is_trusted(a, v->id), err);
@@ -234,12 +254,11 @@ static int load_version(struct agent *a, const struct sync_version *v, struct rf
 	}
 	if (s->mode == SYNC_PREPARE)
 		return sync_local_prepare(&a->local, v, is_trusted(a, v->id), err);
+	if (v->id == a->head.version.id && is_placeholder(a))
+		return rfs_err_set(err, -ENODATA,
+		                   "%s is new and empty, so this host keeps its files", s->key);
 	if (!is_trusted(a, v->id) && !may_go_first(a, v->id))
-		return rfs_err_set(err, -ESRCH,
-		                   "the service does not run, so version %" PRIu64
-		                   " must first pass on another host, "
-		                   "or be sent with 'raftctl rollout urgent'",
-		                   v->number);
+		return explain_waiting(a, v, err);
 	rc = begin_test(a, v, err);
 	return rc != 0 ? rc : test_version(a, v, err);
 }
@@ -308,18 +327,14 @@ static bool is_closed(const struct agent *a)
 	                NULL) == -EACCES;
 }
 
-/* `destroy -r` removes a directory together with its rights, so the host cannot ask what was destroyed. If it loses
- * its right at about the time of a destruction, it erases all files. */
-static void erase_destroyed(struct agent *a, int rc)
+/* `destroy -r` removes a directory together with its rights, so the host cannot ask which files were destroyed. */
+static void erase_destroyed(struct agent *a)
 {
-	const bool is_suspect = rc == -EACCES && a->scanned_index != 0 &&
-	                        a->news.scrub_index > a->scanned_index &&
-	                        a->s->shell->now_ms(a->s->ctx) - a->scanned_ms < DESTRUCTION_MS;
-
 	if (!a->news.must_erase)
 		return;
 	a->news.must_erase = false;
-	if (!sync_local_erase(&a->local, a->head.version.id, is_suspect && is_closed(a)))
+	if (!sync_local_erase(&a->local, a->head.version.id,
+	                      sync_news_blames_destroy(&a->news) && is_closed(a)))
 		a->news.must_erase = true;
 }
 
@@ -340,7 +355,7 @@ static int run_round(struct agent *a, struct rfs_err *err)
 	if (!is_under_way(rc) && l->report.testing.id == 0) {
 		if (rc != -ESRCH)
 			sync_local_drop_next(l);
-		erase_destroyed(a, rc);
+		erase_destroyed(a);
 	}
 	sync_set_message(l->report.problem,
 	                 rc == 0 || rc == -ECANCELED || is_under_way(rc) ? "" : err->msg);
@@ -424,6 +439,9 @@ static int run_rounds(struct agent *a, struct rfs_err *err)
 		}
 		if (a->s->mode != SYNC_FOREVER && !is_under_way(rc))
 			return rc;
+		if (a->member.is_muted)
+			return rfs_err_set(err, -ECONNABORTED,
+			                   "this host has lost its right to report");
 		wait_after_round(a, rc, err);
 	}
 	return rfs_err_set(err, -EINTR, "interrupted");

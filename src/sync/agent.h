@@ -16,7 +16,8 @@
  *
  * Returns 0 if the host has the version that it should have, which with turns can be an earlier one. Errors: -EINTR:
  * must_stop(); -ECANCELED: the version has failed here, or is rejected and there is no other; RFS_ENOTKEPT; -ESRCH: the service does not run;
- * -EBUSY: another agent has this name; and those of sync_tree_scan() and of the shell. The caller prints `err`. */
+ * -EBUSY: another agent has this name; and those of sync_tree_scan() and of the shell. The caller prints `err`.
+ * -ECONNABORTED: the others wait for a report that this host may not write; run the agent again with a new client. */
 int sync_agent_run(const struct sync_settings *settings, const struct sync_report *stored,
                    struct rfs_err *err);
 

@@ -240,9 +240,8 @@ static bool is_destroyed(void *erasure, const char *path)
 	e->has_failed |= rc < 0;
 	if (rc != 1)
 		return false;
-	sync_log(s, true, "erasing %s from version %" PRIu64 ", because %s", path,
-	         e->version->number,
-	         e->erases_all ? "it may have been destroyed" : "it was destroyed");
+	sync_log(s, true, "erasing %s from version %" PRIu64 ", because it was destroyed", path,
+	         e->version->number);
 	e->local->report.has_erased = 1;
 	return true;
 }

@@ -19,6 +19,7 @@ static int explain_error(struct sync_member *m, int code, struct rfs_err *err)
 	const struct sync_settings *s = m->s;
 
 	m->self = NULL;
+	m->is_muted |= m->has_joined && code == -EACCES;
 	if (code == -EBUSY)
 		return rfs_err_set(err, code,
 		                   "another process syncs %s under the name %s. If both are to "
@@ -94,6 +95,7 @@ int sync_member_join(struct sync_member *m, struct sync_report *r, struct rfs_er
 	}
 	if (rc != 0 || !is_shown_running(m))
 		return explain_error(m, rc != 0 ? rc : -EAGAIN, err);
+	m->has_joined = true;
 	if (r->turns > 0 && m->self->report.instance != r->instance)
 		inherit_failures(r, &m->self->report);
 	return 0;

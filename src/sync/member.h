@@ -14,6 +14,7 @@ struct sync_member {
 	struct sync_host *self;  /* in `board`; NULL after an error */
 	struct buf published;    /* the last report that was written, and the version of its file */
 	uint64_t version;
+	bool has_joined, is_muted; /* muted: it has lost its right since it has joined */
 };
 
 /* Read the board, and make sure that it shows this host as running. If the board has the report of a local directory

@@ -43,11 +43,17 @@ static void on_file_events(void *news, const struct wire_events *ev)
 	struct sync_news *n = news;
 	bool is_unknown = has_gap(ev, &n->watches_files);
 
+	if (ev->lost_to != 0 || ev->went_back) {
+		n->scanned_index = 0;
+		n->rights.index = 0;
+	}
 	for (size_t i = 0; i < ev->n; i++) {
 		const struct wire_event *e = &ev->events[i];
 
-		if (e->kind == STORE_CHANGE_SCRUB)
-			n->scrub_index = e->index;
+		if (e->kind == STORE_CHANGE_RIGHTS && n->rights.index <= n->scanned_index)
+			n->rights = (struct sync_rights_change){e->index, e->session, false};
+		if (e->kind == STORE_CHANGE_SCRUB && e->session == n->rights.session)
+			n->rights.has_destroyed = true;
 		is_unknown |= e->kind == STORE_CHANGE_RIGHTS || e->kind == STORE_CHANGE_SCRUB;
 		if (is_in_version(n, e, e->path) || is_in_version(n, e, e->old_path)) {
 			n->writes[e->ino % SYNC_WRITES] = (struct sync_write){
@@ -64,6 +70,12 @@ static void on_file_events(void *news, const struct wire_events *ev)
 		n->must_erase = true;
 		n->scan_ms = 0;
 	}
+}
+
+bool sync_news_blames_destroy(const struct sync_news *n)
+{
+	return n->scanned_index != 0 && n->rights.index > n->scanned_index &&
+	       n->rights.has_destroyed;
 }
 
 static void on_board_events(void *news, const struct wire_events *ev)

@@ -19,7 +19,11 @@ struct sync_news {
 	struct sync_write {
 		uint64_t session, ino;
 	} writes[SYNC_WRITES];
-	uint64_t scrub_index; /* of the last destruction anywhere in the cluster */
+	uint64_t scanned_index; /* of the last successful scan; the agent sets it */
+	struct sync_rights_change {
+		uint64_t index, session;
+		bool has_destroyed; /* the same session, afterwards */
+	} rights;                   /* the first one after a scan */
 	bool has_reports;
 	uint64_t scan_ms; /* of the next regular scan */
 
@@ -29,6 +33,8 @@ struct sync_news {
 
 void sync_news_begin(struct sync_news *n, const struct sync_settings *s, bool with_board);
 void sync_news_end(struct sync_news *n);
+/* Whether `raftctl destroy` has made the first change of rights since the last successful scan. */
+bool sync_news_blames_destroy(const struct sync_news *n);
 /* Wait until the files have changed, at most for `retry_ms`. After `pause_ms`, a change of the board ends the wait too. In
  * any case, wait until the files are quiet and closed. */
 void sync_news_wait(struct sync_news *n, uint64_t pause_ms, uint64_t retry_ms);

@@ -165,7 +165,9 @@ static int run_machine(struct machine *m)
 	do {
 		m->is_damaged = false;
 		rc = claim_and_run(m, &err);
-	} while (m->is_damaged && runner_stop_signal() == 0);
+		if (rc == -ECONNABORTED)
+			ctl_close(m->ctl);
+	} while ((m->is_damaged || rc == -ECONNABORTED) && runner_stop_signal() == 0);
 	disk_set_tick(NULL, NULL);
 	signum = runner_release_signals();
 	runner_die_of(m->ctl, signum);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 #include "../../base/mem.h"
 #include "../../base/text.h"
+#include "../../model/acl.h"
 #include "disk.h"
 #include "links.h"
 
@@ -81,6 +82,8 @@ int copy_adopt(const struct state_dir *s, uint64_t copy, int at, const char *nam
 
 struct fetch {
 	const struct state_dir *state;
+	const struct sync_cluster *cluster;
+	uint64_t at;
 	struct copy_owner owner;
 	int top;
 };
@@ -164,6 +167,27 @@ static struct fs_attr attr_of_top(const struct state_dir *s, struct fs_attr a)
 	return a;
 }
 
+/* With an ACL, the mode shows its mask, which can allow more than the file's group may do. */
+static int limit_to_acl(const struct fetch *f, uint64_t ino, uint32_t *mode)
+{
+	struct sync_call call = {.op = {FS_OP_GETXATTR, .ino = ino, .at = f->at,
+	                                .xattr.name = FS_STR(ACL_XATTR_ACCESS)}};
+	struct acl acl;
+	int rc;
+
+	if (*mode == without_rights_of_group(*mode))
+		return 0;
+	f->cluster->ask(f->cluster->ctx, &call, 1);
+	rc = call.res.err != 0 ? call.res.err : acl_get(&acl, call.data.data, call.data.len);
+	for (uint32_t i = 0; rc == 0 && i < acl.n; i++)
+		if (acl.entries[i].tag == ACL_GROUP_OBJ)
+			*mode &= ~070u | (uint32_t)acl.entries[i].perm << 3;
+	sync_calls_free(&call, 1);
+	if (rc == -ENOENT || rc == -ESTALE)
+		return -EAGAIN;
+	return rc == -ENODATA ? 0 : rc;
+}
+
 static int set_attributes(const struct fetch *f, const struct sync_file *file)
 {
 	const bool is_top = file->path[0] == '\0';
@@ -171,7 +195,10 @@ static int set_attributes(const struct fetch *f, const struct sync_file *file)
 	const struct fs_attr a = is_top ? attr_of_top(f->state, file->attr) : file->attr;
 	const char *path = is_top ? "." : file->path;
 	uint32_t mode = a.mode & 01777;
+	const int rc = limit_to_acl(f, a.ino, &mode);
 
+	if (rc != 0)
+		return rc;
 	if (fchownat(f->top, path, COPY_SAME_ID, has_gid ? f->owner.gid : a.gid,
 	             AT_SYMLINK_NOFOLLOW) != 0) {
 		if (has_gid || (errno != EPERM && errno != EINVAL))
@@ -192,7 +219,7 @@ static int set_attributes(const struct fetch *f, const struct sync_file *file)
 static int write_copy(const struct state_dir *s, uint64_t copy, const struct sync_cluster *c,
                       const struct sync_tree *t, struct copy_owner owner, struct rfs_err *err)
 {
-	struct fetch f = {.state = s, .owner = owner};
+	struct fetch f = {s, c, t->at, .owner = owner};
 	int rc;
 
 	(void)disk_remove(s->fd, STATE_NEW);

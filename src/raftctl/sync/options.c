@@ -165,8 +165,9 @@ static void take_values(struct taking *t)
 		take_owner(t, value_of(t, "owner"));
 	take_turns(t);
 	o->repeat_ms = take_time(t, "retry-every", 1, 0);
-	if (o->repeat_ms != 0 && o->turns != 0)
-		refuse_value(t, "retry-every", "cannot be combined with turns");
+	if (o->repeat_ms != 0 &&
+	    (o->turns != 0 || (ctl_has_option(t->ctl, "retry-every") && o->mode == SYNC_ONCE)))
+		refuse_value(t, "retry-every", "cannot be combined with turns or --once");
 	take_service(t);
 	take_connection(t);
 }

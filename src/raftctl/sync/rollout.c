@@ -85,6 +85,8 @@ void rollout_put_state(struct buf *out, const struct sync_summary *s)
 		buf_printf(out, " is rejected");
 	else if (s->state == SYNC_STATE_NO_HOSTS)
 		buf_printf(out, " is the newest, but all hosts are down");
+	else if (s->state == SYNC_STATE_INCOMPLETE && n_ok == s->n_up)
+		buf_printf(out, " is copied, but the service runs on no host");
 	else
 		buf_printf(out, " runs on %zu of %zu host%s%s", n_ok, s->board.n,
 		           s->board.n == 1 ? "" : "s",

@@ -241,7 +241,7 @@ static const char details[] =
         "\n"
         "Exit codes: 0 done; 1 failed, or wait has found the version rejected; 2 wrong usage; 3\n"
         "no answer from a majority in time; 4 permission denied; 6 wait has ended, but a running\n"
-        "host lacks the version, or no host runs.\n";
+        "host lacks the version, or no host runs the service.\n";
 
 const struct ctl_command cmd_rollout = {
         .name = "rollout",

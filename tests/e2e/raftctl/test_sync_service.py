@@ -196,6 +196,13 @@ def test_a_destroyed_directory_with_rights_leaves_no_copy(env):
         host.start().wait_said("has passed")
         cluster.ctl("set", "app/password", "secret-one")
         host.wait_files(conf="good", password="secret-one")
+        cluster.ctl("access", "revoke", "web", "app")
+        host.wait_said("lacks the right read")
+        cluster.ctl("destroy", "other", "--yes")
+        cluster.ctl("access", "grant", "web", "read", "app")
+        cluster.ctl("set", "app/conf", "better")
+        host.wait_step("health better")
+        check("erasing" not in host.proc.said(), "the destruction of another key has erased the copy")
         cluster.ctl("destroy", "-r", "app", "--yes")
         wait_for(lambda: subprocess.run(["grep", "-rqs", "secret-one", host.home]).returncode == 1, 20, "the erasure", 0.05)
 
@@ -212,3 +219,33 @@ def test_a_file_is_not_loaded_while_its_writer_has_it_open(env):
             file.write(b"-whole")
         host.wait_step("health good-half-whole")
         check("check good-half" not in host.steps(), "the unfinished file was loaded")
+
+
+def test_a_host_that_loses_its_right_to_report_counts_as_down(env):
+    with restricted(env) as cluster, SyncedHost(cluster, "h", "--one-at-a-time", *cluster.certificate("client", "web")) as host:
+        cluster.ctl("set", "app/conf", "good")
+        cluster.ctl("access", "grant", "web", "read", "app")
+        cluster.ctl("access", "grant", "web", "write", ".raftfs-sync/app")
+        host.start().wait_said("has passed")
+        cluster.ctl("access", "revoke", "web", ".raftfs-sync/app")
+        wait_for(lambda: b"all hosts are down" in cluster.ctl("rollout").stdout, 30, "the end of its session")
+        cluster.ctl("access", "grant", "web", "write", ".raftfs-sync/app")
+        cluster.ctl("set", "app/conf", "better")
+        host.wait_step("health better")
+
+
+def test_a_new_empty_directory_and_an_acl_do_no_harm(env):
+    with env.cluster(1) as cluster:
+        host, app = SyncedHost(cluster, "h"), cluster.mount("m", options="acl") / "app"
+        cluster.ctl("set", "app/conf", "good")
+        subprocess.run(["setfacl", "--set", "u::rw,u:1:rw,g::-,o::-", app / "conf"], check=True)
+        host.once()
+        equal((host.dir / "conf").stat().st_mode & 0o777, 0o600, "the mode")
+        cluster.ctl("delete", "-r", "app")
+        app.mkdir()
+        says(host.once(code=1), "new and empty")
+        equal(files_in(host.dir), {"conf": "good"}, "the files")
+        (app / "conf").touch()
+        (app / "conf").unlink()
+        host.once()
+        equal(files_in(host.dir), {}, "the files of an emptied directory")
