@@ -212,7 +212,7 @@ class NewFiles(Repository):
 class Layers(Repository):
     def setUp(self):
         super().setUp()
-        for path in ("src/raft/raft.h", "src/replica/replica.h", "src/client/client.h",
+        for path in ("src/raft/raft.h", "src/replica/replica.h", "src/client/client.h", "src/sync/agent.h",
                      "src/legacy/legacy.h", "src/raftctl/keys/call.h", "fuse/mount.h", "fuse/core/core.h",
                      "src/store/store.h", "src/store/ops/op.h"):
             self.write(path, "#pragma once\n")
@@ -241,6 +241,7 @@ class Layers(Repository):
             ("src/raft/deep/a.c", "#include <stdio.h>\n", "must stay pure"),
             ("src/replica/a.c", "#include <time.h>\n", "must not know the machine"),
             ("src/client/a.c", "#include <uv.h>\n", "must not know the machine"),
+            ("src/sync/a.c", "#include <uv.h>\n", "must not know the machine"),
             ("src/node/a.c", "/*\n#include <rocksdb/c.h>\n*/\n", "only src/engine/ may use RocksDB"),
             ("src/raftctl/core/a.c", function("int a(void)", "return fork();"), "may start processes"),
             ("fuse/a.c", function("void a(void)", '(void)system("true");'), "may start processes"),
