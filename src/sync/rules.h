@@ -20,7 +20,7 @@ bool sync_others_reject(const struct sync_board *b, const struct sync_order *ord
 bool sync_has_passed(const struct sync_board *b, uint64_t id); /* on some host */
 /* The newest version that has passed on some host and is not rejected; id 0: there is none. */
 struct sync_version sync_newest_passed(const struct sync_board *b, const struct sync_order *order);
-/* The version that the host should have; id 0: it should keep what it has. */
+/* The version that the host should have; id 0: the host keeps its present files. */
 struct sync_version sync_target(const struct sync_board *b, const struct sync_tree *head,
                                 const struct sync_host *h);
 /* Whether the rollout of the version has ended well. */

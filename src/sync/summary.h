@@ -9,7 +9,7 @@
 #define SYNC_STALL_S  600u  /* after this time without a test, a rollout stands still */
 #define SYNC_DIRS_MAX 4096u /* sync_find_boards() lists this many directories */
 
-/* What has become of the present version on one host. */
+/* The result of the present version on one host. */
 enum sync_result {
 	SYNC_HOST_OK,
 	SYNC_HOST_TESTING,

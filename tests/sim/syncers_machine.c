@@ -233,7 +233,7 @@ static void erase_files(void *syncer, uint64_t number,
 	const struct syncer *m = syncer;
 
 	if (is_destroyed(arg, synced_paths[SYNCED_FILES - 1] + sizeof(SYNCED_DIR)))
-		sim_fail(m->host->sim, "%s erases a file of copy %llu that nobody has destroyed",
+		sim_fail(m->host->sim, "%s erases a file of copy %llu that was not destroyed",
 		         m->host->name, ull(number));
 }
 

@@ -10,7 +10,7 @@ static const struct ctl_option options[] = {
         {"max-remove", "N|N%", "fail if more files would be removed"},
         {"names-only", NULL, "with --dry-run: show no contents, which may be secret"},
         {"owner", "USER[:GROUP]", "give all files this user and group"},
-        {"wait", NULL, "wait for the hosts that sync KEY, and undo what they reject"},
+        {"wait", NULL, "wait for the hosts that sync KEY, and undo a rejected version"},
         {"urgent", NULL, "like --wait, but all hosts load it at once, without turns"},
         ROLLOUT_OPTION_TIMEOUT,
         CTL_OPTION_YES,

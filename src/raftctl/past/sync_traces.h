@@ -1,4 +1,4 @@
-/* Recognizes what `raftctl sync` and `rollout` leave in the history. People who look for their own changes do not mean these. */
+/* Recognizes what `raftctl sync` and `rollout` leave in the history. log, diff and undo skip these changes. */
 #ifndef RFS_RAFTCTL_PAST_SYNC_TRACES_H
 #define RFS_RAFTCTL_PAST_SYNC_TRACES_H
 

@@ -1,5 +1,5 @@
 /* The *bystander* is an idle process that reports the signals which it receives. It has the same parent, process group
- * and cgroup as a foreground command. relay.h says what it is for.
+ * and cgroup as a foreground command. relay.h explains its purpose.
  *
  * It is a /bin/sh. A copy of raftctl would also get the signal of `kill $(pidof raftctl)`, which the command does not get. */
 #ifndef RFS_RAFTCTL_RUN_BYSTANDER_H

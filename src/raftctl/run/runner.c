@@ -203,7 +203,7 @@ static bool is_busy(pid_t pid)
 	       (strstr(text, "\nState:\tR") != NULL || strstr(text, "\nState:\tD") != NULL);
 }
 
-/* Whether no further report of this signal is to be expected. */
+/* Whether all processes have had time to report this signal. */
 static bool has_settled(const struct relay_waiting *w)
 {
 	const uint64_t age_ms = clock_mono_ms() - w->since_ms;

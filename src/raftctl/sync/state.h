@@ -1,7 +1,7 @@
 /* The *state directory* of a synced directory DIR. Only its owner can enter it. It is .NAME.raftctl-sync beside DIR, or
  * .raftctl-sync in DIR if DIR is changed in place (links.h). It contains:
  *
- *   lock      see enum state_lock             copy-N    a copy (src/sync/shell.h); nobody else sees it
+ *   lock      see enum state_lock             copy-N    a copy (src/sync/shell.h); only sync reads it
  *   report    the stored report               sum-N     a note with its disk_digest()
  *   key       a note with a hash of KEY       spare     the tree that DIR shows next, or has just shown
  *   made      a note: see view.c              original  what was in DIR before, until a version has passed
