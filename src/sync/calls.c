@@ -4,6 +4,8 @@
 #include "../model/access.h"
 
 #define PAGE_BYTES (256u << 10)
+/* The largest version fits, even with the longest names. */
+#define LISTING_BYTES_MAX (32u << 20)
 
 void sync_call_finish(void *call, const struct fs_result *res)
 {
@@ -52,6 +54,8 @@ static int list_pages(const struct sync_cluster *c, uint64_t ino, uint64_t at,
 		rc = call.res.err == 0 && r.bad ? RFS_EPROTO : call.res.err;
 		if (rc == 0 && call.res.attr.limit != 0 && call.res.attr.limit < needed)
 			rc = -EACCES;
+		if (rc == 0 && entries->len > LISTING_BYTES_MAX)
+			rc = -E2BIG;
 		if (rc == 0)
 			buf_move(entries, &call.data);
 	} while (rc == 0 && call.op.list.after != 0 && call.res.value != 1);

@@ -27,7 +27,8 @@ void sync_call_finish(void *call, const struct fs_result *res);
 void sync_calls_free(struct sync_call *calls, size_t n);
 /* Send one operation, and return its error. `res` may be NULL, and gets no data. */
 int sync_ask(const struct sync_cluster *c, const struct fs_op *op, struct fs_result *res);
-/* Append the entries (struct fs_dirent) of a directory at the point `at` to `entries`. Some may have the inode 0. */
+/* Append the entries (struct fs_dirent) of a directory at the point `at` to `entries`. Some may have the inode 0.
+ * -E2BIG: the directory is far larger than a version or a board may be. */
 int sync_list(const struct sync_cluster *c, uint64_t ino, uint64_t at, struct buf *entries);
 /* The same, but -EACCES if the rights hide some entries. */
 int sync_list_whole(const struct sync_cluster *c, uint64_t ino, uint64_t at, struct buf *entries);

@@ -134,11 +134,10 @@ static bool is_too_deep(const char *path)
 static int list_tree(const struct sync_cluster *c, const char *key, uint64_t at,
                      struct sync_tree *t, struct rfs_err *err)
 {
-	const struct fs_op root = {FS_OP_GETATTR, .ino = FS_ROOT_INO, .at = at};
 	const struct fs_op resolve = {FS_OP_RESOLVE, .path = fs_str_of(key), .at = at};
 	struct fs_result top;
 	uint64_t bytes = 0;
-	int rc = sync_ask(c, key[0] == '\0' ? &root : &resolve, &top);
+	int rc = sync_ask(c, &resolve, &top);
 
 	sync_tree_free(t);
 	if (rc == 0 && S_ISLNK(top.attr.mode))
