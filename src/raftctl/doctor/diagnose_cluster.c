@@ -181,13 +181,24 @@ static bool check_refusals(struct diagnosis *d)
 	return false;
 }
 
+/* Whether the status of `from` shows if the network carries its messages to `to`. The others may refuse or ignore a node
+ * without data. But a new node also stays without data if it cannot connect to the leader at all. */
+static bool shows_network(const struct survey_node *from, const struct survey_node *to)
+{
+	const struct wire_member *m = survey_member_of(&from->status, to->at.id);
+
+	return has_data(from) ||
+	       (from->reachable && !is_removed(from) && m != NULL && !m->up && !m->is_refused &&
+	        hears(from, to));
+}
+
 /* Whether the connection from node `from` to node `to` is broken. A leader also marks a follower as unreachable if only
  * the follower's answers get lost. That case is excluded here, because the fault is in the other direction. */
 static bool cannot_connect(const struct survey_node *from, const struct survey_node *to)
 {
 	bool is_leader = from->status.leader_id == from->at.id;
 
-	return has_data(from) && !to->status.is_diverged &&
+	return shows_network(from, to) && !to->status.is_diverged &&
 	       !(has_data(to) && is_refused(from, to)) && !reaches(from, to, true) &&
 	       !(is_leader && !reaches(to, from, true));
 }

@@ -64,6 +64,19 @@ def test_a_port_that_is_closed_in_one_direction_and_a_silent_host(env):
 
 
 @limit(90)
+def test_a_new_node_that_cannot_connect_to_the_leader(env):
+    with HostCluster(env.dir / "cluster", clients=["control"], name="ports", start=False) as cluster:
+        cluster.hosts.nft(3, f"add rule ip e2e input ip saddr {cluster.host(2)} tcp dport {cluster.ports[3]} drop")
+        cluster.start(1, 3)
+        transfer = [*cluster.inside(1), program("raftctl"), "--cluster", cluster.toml, "transfer", 3]
+        wait_for(lambda: run(transfer, env.dir).returncode == 0, 30, "node 3 to lead")
+        cluster.start(2)
+        doctor = Doctor(env, cluster.toml, cluster.inside(1))
+        doctor.finds(f"problem ports: node 2 cannot reach node 3 .* # on {cluster.host(3)};.* port {cluster.ports[3]}")
+        cluster.kill(1, 2, 3)
+
+
+@limit(90)
 def test_a_mount_that_hangs_or_is_dead(env):
     with own_cluster(env) as cluster:
         doctor, mount = Doctor(env, cluster.toml), cluster.mount("with space")
