@@ -50,6 +50,7 @@ may_include() { # FILE
 	src/replica/members/*) echo "$REPLICA" replica/{agreement,clients,leases,requests,members} ;;
 	src/replica/disk/*) echo "$REPLICA" replica/{agreement,clients,leases,requests,members,disk} ;;
 	src/replica/expiry/*) echo "$REPLICA" replica/{agreement,clients,leases,requests,disk,expiry} ;;
+	src/replica/sites/*) echo "$REPLICA" replica/{agreement,clients,leases,requests,members,disk,sites} ;;
 	src/replica/*/*) ;; # a new folder needs a row
 	src/replica/*) echo "$REPLICA replica" ;;
 	src/tls/*) echo "base roster tls" ;;
@@ -66,7 +67,7 @@ may_include() { # FILE
 	src/api/*/*) ;; # a new folder needs a row
 	src/api/*) echo "$API api" ;;
 	src/node/*) echo "base model metrics raft wal store/interface roster wire legacy replica tls net config datadir client sync api node" ;;
-	src/raftd/*) echo "base model roster wire legacy tls config datadir client node raftd" ;;
+	src/raftd/*) echo "base model raft roster wire legacy tls config datadir client node raftd" ;;
 	src/raftctl/core/*) echo "$RAFTCTL" ;;
 	src/raftctl/process/*) echo "base raftctl/process" ;;
 	src/raftctl/run/*) echo "$RAFTCTL raftctl/process raftctl/run" ;;

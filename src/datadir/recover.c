@@ -10,6 +10,7 @@
 #include "../base/clock.h"
 #include "../base/fsdir.h"
 #include "../base/mem.h"
+#include "../raft/conf.h"
 #include "founder_ids.h"
 #include "left_out.h"
 #include "lock.h"
@@ -218,8 +219,12 @@ size_t survivor_get_other_members(const struct survivor *s,
 
 /* ---- the new voters ---- */
 
-bool survivor_keep_voter(struct survivor *s, raft_id id)
+bool survivor_keep(struct survivor *s, raft_id id)
 {
+	if (raft_conf_is_standby(&s->conf, id) && !raft_conf_is_member(&s->next, id))
+		s->next.learners[s->next.n_learners++] = id;
+	if (raft_conf_is_learner(&s->next, id))
+		return true;
 	if (raft_conf_is_voter(&s->next, id))
 		return raft_conf_is_voter(&s->conf, id);
 	if (!raft_conf_is_voter(&s->conf, id) || s->next.n_voters == RAFT_MEMBERS_MAX)
@@ -231,16 +236,18 @@ bool survivor_keep_voter(struct survivor *s, raft_id id)
 int survivor_find_addresses(struct survivor *s, struct rfs_err *err)
 {
 	struct raft_conf *next = &s->next;
+	raft_id ids[3 * RAFT_MEMBERS_MAX];
+	const size_t n = raft_conf_members(next, ids);
 
-	for (unsigned i = 0; i < next->n_voters; i++) {
-		const struct raft_member *m = raft_conf_member(&s->conf, next->voters[i]);
+	for (size_t i = 0; i < n; i++) {
+		const struct raft_member *m = raft_conf_member(&s->conf, ids[i]);
 
 		if (m == NULL || m->address[0] == '\0')
 			return rfs_err_set(
 			        err, RFS_ECONFIG,
 			        "the address of node %" PRIu64 " is unknown. It must be a "
 			        "member of the cluster, and be named in the cluster file",
-			        next->voters[i]);
+			        ids[i]);
 		if (raft_conf_set_member(next, m->id, m->address, false))
 			(void)raft_conf_set_incarnation(next, m->id, m->incarnation);
 		if (m->is_witness)
@@ -273,6 +280,14 @@ void survivor_get_plan(const struct survivor *s, struct survivor_plan *plan)
 	list_voters(&s->conf, NULL, &plan->before);
 	list_voters(&s->next, NULL, &plan->after);
 	list_voters(&s->conf, &s->next, &plan->removed);
+	for (const raft_id *id = s->conf.learners; id < s->conf.learners + s->conf.n_learners; id++) {
+		struct survivor_voters *list = raft_conf_is_member(&s->next, *id)
+		                                       ? &plan->kept_standbys
+		                                       : &plan->removed_standbys;
+
+		if (raft_conf_is_standby(&s->conf, *id) && *id != plan->node_id)
+			list->ids[list->n++] = *id;
+	}
 	if (raft_conf_witness(&s->next) == 0)
 		plan->removed_witness = raft_conf_witness(&s->conf);
 }
@@ -299,7 +314,7 @@ static int note_left_out(const struct survivor *s, struct rfs_err *err)
 	const size_t n = survivor_get_other_members(s, list.nodes);
 
 	for (size_t i = 0; i < n; i++)
-		if (!list.nodes[i].is_contact && !raft_conf_is_voter(&s->next, list.nodes[i].id))
+		if (!list.nodes[i].is_contact && !raft_conf_is_member(&s->next, list.nodes[i].id))
 			list.nodes[list.n++] = list.nodes[i];
 	return list.n > 0 ? left_out_write(s->dir, &list, err) : 0;
 }
@@ -346,4 +361,19 @@ static int change_data(void *survivor, struct rfs_err *err)
 int survivor_recover(struct survivor *s, struct rfs_err *err)
 {
 	return new_epoch_as_owner(s->lock_path, change_data, s, err);
+}
+
+int survivor_take_over(const char *dir, const struct config *file, const struct raft_conf *members,
+                       struct rfs_err *err)
+{
+	char absolute[CONFIG_PATH_MAX];
+	struct survivor *s;
+	int rc;
+
+	if (config_absolute(dir, absolute, err) != 0 || survivor_open(&s, absolute, file, err) != 0)
+		return err->code;
+	s->next = *members;
+	rc = survivor_recover(s, err);
+	survivor_close(s);
+	return rc;
 }

@@ -7,6 +7,7 @@
 
 #include "../config/config.h"
 
+struct raft_conf;
 struct survivor;
 
 /* Lock and read the data directory `dir`, an absolute path. Like raftd, remove an incomplete last write from the log.
@@ -16,8 +17,8 @@ struct survivor;
 int survivor_open(struct survivor **out, const char *dir, const struct config *file,
                   struct rfs_err *err);
 
-/* Let node `id` stay a voter besides this node. Returns false if it is no voter now. */
-bool survivor_keep_voter(struct survivor *s, raft_id id);
+/* Let node `id` stay a voter besides this node, or stay a standby. Returns false if it is neither now. */
+bool survivor_keep(struct survivor *s, raft_id id);
 /* Find the addresses of the remaining voters. Error: RFS_ECONFIG: an address is unknown. */
 int survivor_find_addresses(struct survivor *s, struct rfs_err *err);
 
@@ -38,6 +39,7 @@ struct survivor_plan {
 	raft_index applied;      /* the last applied log index before the recovery */
 	uint64_t last_change_ns; /* time of the newest change in the log; 0: unknown */
 	struct survivor_voters before, after, removed;
+	struct survivor_voters kept_standbys, removed_standbys;
 	raft_id removed_witness; /* the id of the witness that the recovery removes; 0: none */
 };
 /* Describe what survivor_recover() will do, or has done. */
@@ -48,5 +50,9 @@ void survivor_get_plan(const struct survivor *s, struct survivor_plan *plan);
 int survivor_recover(struct survivor *s, struct rfs_err *err);
 
 void survivor_close(struct survivor *s);
+
+/* Do all of the above for a standby that takes over, with `members` as the new configuration. */
+int survivor_take_over(const char *dir, const struct config *file, const struct raft_conf *members,
+                       struct rfs_err *err);
 
 #endif

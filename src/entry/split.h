@@ -11,6 +11,13 @@ struct split {
 	bool is_partial; /* not all later entries were counted, because the log is compacted or very long */
 };
 
+/* Whether a recovery has left this node out. `own` is the term of its last log entry, or 0. `theirs` is that of a node
+ * whose roster lacks this one. The rosters alone cannot show it, because both sides may have changed theirs. */
+static inline bool split_leaves_out(raft_term own, raft_term theirs)
+{
+	return own != 0 && raft_has_recovery_between(own, theirs);
+}
+
 static inline bool split_has_changes(const struct split *s)
 {
 	return s->changes > 0 || s->is_partial;

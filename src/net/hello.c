@@ -228,6 +228,7 @@ static void send_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 		r->roster_generation = roster->generation;
 		r->roster_version = roster->version;
 		r->is_unlisted = roster_find_key(roster, c->peer.key) == NULL;
+		r->last_term = r->is_unlisted ? c->self->last_term : 0;
 	}
 	if (r->code == 0 || r->is_unlisted)
 		r->recovery = c->self->recovery;
@@ -388,7 +389,7 @@ static void handle_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 		return;
 	if (c->tls != NULL &&
 	    c->peer.witness == 0) /* handshake.c has checked the node's certificate */
-		revocation_note_reply(c->self->revocation, r);
+		revocation_note_reply(c->self->revocation, r, c->self->last_term);
 	if (r->recovery.last.index != 0 && c->self->on_recovery != NULL && c->peer.witness == 0)
 		c->self->on_recovery(c->self->judge_ctx, c->to_node, &r->recovery);
 	if (revocation_reason(c->self->revocation) != NULL)

@@ -74,6 +74,7 @@ struct net_identity {
 	 * if that node refuses the connection. `ctx` is judge_ctx. May be NULL. */
 	struct wire_recovery recovery;
 	void (*on_recovery)(void *ctx, uint64_t id, const struct wire_recovery *recovery);
+	raft_term last_term; /* of a node's log, for split_leaves_out(); 0: a client, or an empty log */
 	/* A host that joins or leaves sends `enrollment` instead of a hello. Its connection never
 	 * becomes ready; on_frame gets the answer and must close the connection. */
 	const struct wire_enrollment *enrollment;

@@ -10,6 +10,7 @@
 #include "../base/fsdir.h"
 #include "../base/log.h"
 #include "../base/mem.h"
+#include "../entry/split.h"
 #include "../tls/host_files.h"
 #include "../tls/managed.h"
 
@@ -132,7 +133,16 @@ static void note_lacking(struct revocation *r, struct roster_mark roster)
 		         err.msg);
 }
 
-void revocation_note_reply(struct revocation *r, const struct wire_hello_reply *reply)
+/* The side that a recovery has left out may have changed its roster more often than the recovered side. So count the
+ * next edition of its own roster as one that lacks the certificate. */
+static void note_left_out(struct revocation *r)
+{
+	if (revocation_reason(r) == NULL)
+		note_lacking(r, (struct roster_mark){r->listed.generation, r->listed.version + 1});
+}
+
+void revocation_note_reply(struct revocation *r, const struct wire_hello_reply *reply,
+                           raft_term last_term)
 {
 	const struct roster_mark roster = {reply->roster_generation, reply->roster_version};
 
@@ -143,6 +153,8 @@ void revocation_note_reply(struct revocation *r, const struct wire_hello_reply *
 		keep_newer(&r->listed, roster);
 	else if (reply->is_unlisted)
 		note_lacking(r, roster);
+	if (reply->is_unlisted && split_leaves_out(last_term, reply->last_term))
+		note_left_out(r);
 	if (r->was_revoked != (revocation_reason(r) != NULL))
 		(void)uv_timer_start(&r->timer, on_check_timer, 0, CHECK_MS);
 }

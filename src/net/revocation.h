@@ -6,7 +6,8 @@
  *
  * The certificate is revoked if an authenticated node lacks it in its roster, and no roster that lists it is known to
  * be as new. The host's own copy of the roster always lists the certificate. A still newer roster that lists the
- * certificate ends the revocation. No clock is used.
+ * certificate ends the revocation. No clock is used. A node also counts as revoked if the other one lacks it, and has a
+ * log from after a recovery that this node has missed.
  *
  * The file "revoked" beside the host's key records the revocation, for restarts and for the other programs of the host.
  * It is one line: the generation and the version of the roster that lacks the certificate, and the host's public key.
@@ -33,7 +34,8 @@ void revocation_stop(struct revocation *r); /* frees `r` */
 /* Returns a message for the user if the certificate is known to be revoked, and otherwise NULL. */
 const char *revocation_reason(const struct revocation *r);
 /* Learn from a node's reply to the hello message whether that node accepts the certificate. TLS must have proved that
- * the sender is a node of this cluster. */
-void revocation_note_reply(struct revocation *r, const struct wire_hello_reply *reply);
+ * the sender is a node of this cluster. `last_term`: see struct net_identity. */
+void revocation_note_reply(struct revocation *r, const struct wire_hello_reply *reply,
+                           raft_term last_term);
 
 #endif

@@ -153,6 +153,13 @@ static void stepped(void *ctx, const struct raft_event *ev, const struct raft_ou
 		event_log_notice(ctx, &out->notices[i]);
 }
 
+static void take_over(void *ctx, const struct raft_conf *conf)
+{
+	struct node *n = ctx;
+
+	n->on_takeover(n->ctx, n->dir.path, conf);
+}
+
 struct replica_shell node_shell(struct node *n)
 {
 	return (struct replica_shell){
@@ -167,6 +174,7 @@ struct replica_shell node_shell(struct node *n)
 	        .answer = answer,
 	        .unsent_bytes = unsent_bytes,
 	        .start_job = start_job,
+	        .take_over = n->on_takeover != NULL ? take_over : NULL,
 	        .store_open = open_store,
 	        .store_import = import_store,
 	        .store_replace = replace_store,

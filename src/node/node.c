@@ -12,12 +12,14 @@
 #include "../base/clock.h"
 #include "../base/file_system.h"
 #include "../base/mem.h"
+#include "../datadir/current_date.h"
 #include "../datadir/lock.h"
 #include "../net/revocation.h"
 #include "../tls/managed.h"
 #include "host_memory.h"
 
 #define ADDRESS_CHECK_MS 3000u
+#define SAVE_DATE_MS     2000u /* see save_current_date() */
 #define MEMORY_BYTES     (64u << 20) /* with few files, unless the cluster file has a size */
 
 /* A witness may be a small machine, and its entries have no payload. */
@@ -114,6 +116,17 @@ static void warn_if_rules_are_evadable(struct node *n)
 		        n->config.path);
 }
 
+static void save_current_date(struct node *n)
+{
+	const uint64_t date_ms = replica_current_date_ms(n->replica);
+
+	if (date_ms == 0 || date_ms == n->saved_date_ms || clock_mono_ms() < n->save_date_at_ms)
+		return;
+	current_date_write(n->dir.path, date_ms);
+	n->saved_date_ms = date_ms;
+	n->save_date_at_ms = clock_mono_ms() + SAVE_DATE_MS;
+}
+
 static void sleep_until(struct node *n, uint64_t wake_ms)
 {
 	uint64_t now_ms = clock_mono_ms();
@@ -156,6 +169,7 @@ static void on_end_of_turn(uv_prepare_t *p)
 		check_own_address(n);
 		clone_work(n);
 		recovery_work(n);
+		save_current_date(n);
 		api_work(n->api);
 	}
 	sleep_until(n, has_more ? 0 : replica_wake_ms(n->replica));
@@ -198,6 +212,7 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	        .incarnations_name = DATADIR_INCARNATIONS,
 	        .lineage_name = DATADIR_LINEAGE,
 	        .run = n->identity.hello.run,
+	        .current_date_ms = current_date_read(n->dir.path),
 	        .raft = {.id = n->id,
 	                 .seed = clock_random_u64(),
 	                 .election_min_ms = c->election_min_ms,
@@ -362,6 +377,7 @@ static struct node *new_node(uv_loop_t *loop, const struct node_opts *opts)
 	n->identity.hello.run = clock_random_u64() | 1;
 	n->on_fatal = opts->on_fatal;
 	n->on_leader = opts->on_leader;
+	n->on_takeover = opts->on_takeover;
 	n->tls = opts->tls;
 	n->has_roster = tls_managed_roster(n->tls) != NULL;
 	n->ctx = opts->ctx;

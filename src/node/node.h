@@ -13,6 +13,7 @@
 #include "../config/config.h"
 
 struct node;
+struct raft_conf;
 
 struct node_opts {
 	const struct config *config; /* copied */
@@ -41,6 +42,9 @@ struct node_opts {
 	/* Called when the leader has changed; 0: it is unknown. May be NULL. It must not call the
 	 * node. */
 	void (*on_leader)(void *ctx, raft_id leader);
+	/* Called when an administrator lets this standby take over. In a later turn, the caller must stop the node, call
+	 * survivor_take_over() on `dir`, and start the node again. It must not call the node. NULL: refuse a takeover. */
+	void (*on_takeover)(void *ctx, const char *dir, const struct raft_conf *conf);
 	void *ctx;
 };
 

@@ -120,6 +120,8 @@ struct node {
 	void (*on_fatal)(void *ctx, const struct rfs_err *err);
 	void (*on_leader)(void *ctx, raft_id leader);
 	void *ctx;
+	void (*on_takeover)(void *ctx, const char *dir, const struct raft_conf *conf);
+	uint64_t saved_date_ms, save_date_at_ms; /* see save_current_date() */
 
 	struct replica *replica;
 	uv_async_t log_news; /* the log has written something */

@@ -18,19 +18,18 @@ void recovery_start(struct node *n)
 {
 	n->identity.recovery = split_files_read_recovery(n->dir.path);
 	n->identity.on_recovery = on_recovery;
+	n->identity.last_term = raft_get_status(replica_raft(n->replica)).last.term;
 }
 
 void recovery_work(struct node *n)
 {
 	struct node_recovery *r = &n->recovery;
-	struct raft_pos last;
+	const struct raft_pos last = raft_get_status(replica_raft(n->replica)).last;
 	struct rfs_err err;
 	struct split s;
 
-	if (r->of == 0 || !replica_has_given_up(n->replica))
-		return;
-	last = raft_get_status(replica_raft(n->replica)).last;
-	if (r->counted == last.index)
+	n->identity.last_term = last.term;
+	if (r->of == 0 || !replica_has_given_up(n->replica) || r->counted == last.index)
 		return;
 	r->counted = last.index;
 	s = split_measure(replica_wal(n->replica), last, r->of, &r->at);

@@ -7,7 +7,8 @@
  *   2   u16  0
  *   4   n members of 152 bytes, each id once:
  *         0   u64  id, not 0
- *         8   u8   flags: 1 voter, 2 voter of the old half, 4 learner, 8 promote, 16 witness
+ *         8   u8   flags: 1 voter, 2 voter of the old half, 4 learner, 8 promote, 16 witness,
+ *                  32 preferred leader (since protocol version 7)
  *         9   u8   length of the address
  *        10   u8   address[128], padded with 0
  *       138   u8   0[6]
@@ -33,6 +34,7 @@ enum {
 	IS_LEARNER = 4,
 	IS_PROMOTE = 8,
 	IS_WITNESS = 16,
+	IS_PREFERRED = 32,
 };
 
 _Static_assert(RAFT_CONF_BYTES_MAX == HEADER_BYTES + RAFT_MEMBERS_MAX * MEMBER_BYTES,
@@ -76,6 +78,23 @@ const struct raft_member *raft_conf_member(const struct raft_conf *c, raft_id id
 	return NULL;
 }
 
+bool raft_conf_is_standby(const struct raft_conf *c, raft_id id)
+{
+	const struct raft_member *m = raft_conf_is_learner(c, id) ? raft_conf_member(c, id) : NULL;
+
+	return m != NULL && !m->promote && !m->is_witness;
+}
+
+bool raft_conf_may_take_over(const struct raft_conf *c, raft_id id)
+{
+	if (c->n_old == 0 || !raft_conf_stays_voter(c, id))
+		return raft_conf_is_standby(c, id);
+	for (unsigned i = 0; i < c->n_old; i++)
+		if (raft_conf_stays_voter(c, c->old[i]) && c->old[i] != raft_conf_witness(c))
+			return false; /* an ordinary change of the members */
+	return id != raft_conf_witness(c) && raft_conf_member(c, id) != NULL;
+}
+
 raft_id raft_conf_witness(const struct raft_conf *c)
 {
 	for (unsigned i = 0; i < c->n_members; i++)
@@ -106,6 +125,7 @@ bool raft_conf_set_member(struct raft_conf *c, raft_id id, const char *address, 
 	        .id = id,
 	        .promote = promote,
 	        .is_witness = i < c->n_members && c->members[i].is_witness,
+	        .is_preferred = i < c->n_members && c->members[i].is_preferred,
 	        .incarnation = i < c->n_members ? c->members[i].incarnation : 0,
 	};
 	memcpy(c->members[i].address, address, len);
@@ -222,6 +242,7 @@ static bool records_are_equal(const struct raft_conf *a, const struct raft_conf 
 	x = x != NULL ? x : &none;
 	y = y != NULL ? y : &none;
 	return x->promote == y->promote && x->is_witness == y->is_witness &&
+	       x->is_preferred == y->is_preferred &&
 	       x->incarnation == y->incarnation && strcmp(x->address, y->address) == 0;
 }
 
@@ -306,6 +327,7 @@ size_t raft_conf_encode(const struct raft_conf *c, uint8_t out[RAFT_CONF_BYTES_M
 		flags |= learner ? IS_LEARNER : 0;
 		flags |= learner && m != NULL && m->promote ? IS_PROMOTE : 0;
 		flags |= m != NULL && m->is_witness ? IS_WITNESS : 0;
+		flags |= m != NULL && m->is_preferred ? IS_PREFERRED : 0;
 		put_le64(p, ids[i]);
 		p[8] = (uint8_t)flags;
 		if (m == NULL)
@@ -325,7 +347,7 @@ static bool decode_member(struct raft_conf *c, const uint8_t *p)
 	size_t len = p[9];
 
 	if (len > RAFT_ADDRESS_MAX || (flags & (IS_VOTER | IS_OLD | IS_LEARNER)) == 0 ||
-	    flags > (IS_VOTER | IS_OLD | IS_LEARNER | IS_PROMOTE | IS_WITNESS) ||
+	    flags > (IS_VOTER | IS_OLD | IS_LEARNER | IS_PROMOTE | IS_WITNESS | IS_PREFERRED) ||
 	    (flags & (IS_LEARNER | IS_PROMOTE)) == IS_PROMOTE || raft_conf_is_member(c, id))
 		return false;
 	memcpy(address, p + ADDRESS_AT, len);
@@ -340,8 +362,10 @@ static bool decode_member(struct raft_conf *c, const uint8_t *p)
 		c->old[c->n_old++] = id;
 	if ((flags & IS_LEARNER) != 0)
 		c->learners[c->n_learners++] = id;
-	return raft_conf_set_member(c, id, address, (flags & IS_PROMOTE) != 0) &&
-	       ((flags & IS_WITNESS) == 0 || raft_conf_set_witness(c, id)) &&
+	if (!raft_conf_set_member(c, id, address, (flags & IS_PROMOTE) != 0))
+		return false;
+	c->members[c->n_members - 1].is_preferred = (flags & IS_PREFERRED) != 0;
+	return ((flags & IS_WITNESS) == 0 || raft_conf_set_witness(c, id)) &&
 	       raft_conf_set_incarnation(c, id, get_le64(p + INCARNATION_AT));
 }
 

@@ -17,6 +17,9 @@ uint64_t raft_conf_quorum(const struct raft_conf *c, raft_value_fn value, const 
 /* Whether node `id` is a voter, and remains one when a joint configuration ends. */
 bool raft_conf_stays_voter(const struct raft_conf *c, raft_id id);
 
+/* Whether node `id` is a standby, or a switchover that has not finished makes it a voter. */
+bool raft_conf_may_take_over(const struct raft_conf *c, raft_id id);
+
 /* Returns NULL, or the reason why the configuration `c` is not valid. */
 const char *raft_conf_fault(const struct raft_conf *c);
 bool raft_conf_same(const struct raft_conf *a, const struct raft_conf *b);

@@ -97,6 +97,7 @@ static void update_peers(struct raft *r)
 	for (size_t i = 0; i < n; i++) {
 		update_peer(r, raft_peer_find(r, ids[i]), &peers[i], ids[i]);
 		peers[i].is_witness = ids[i] == raft_conf_witness(&r->conf);
+		peers[i].is_standby = raft_conf_is_standby(&r->conf, ids[i]);
 	}
 	n = keep_removed_peers(r, peers, n);
 	free(r->peers);

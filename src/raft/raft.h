@@ -57,6 +57,7 @@ struct raft_member {
 	raft_id id;
 	bool promote; /* learner: the leader makes it a voter as soon as it has caught up */
 	bool is_witness; /* it has no data, and never leads (witness.c); at most one member is */
+	bool is_preferred; /* as the leader, while it is a voter; the algorithm itself ignores this */
 	/* Random number of the member's data directory; 0: unknown. A new number shows that the
 	 * member has lost its log and its votes. */
 	uint64_t incarnation;
@@ -83,12 +84,14 @@ struct raft_conf {
 bool raft_conf_is_voter(const struct raft_conf *c, raft_id id);
 /* Whether node `id` is a learner, and not a voter that is being turned into one. */
 bool raft_conf_is_learner(const struct raft_conf *c, raft_id id);
+/* Whether node `id` is a standby: a learner with data that is not about to become a voter. */
+bool raft_conf_is_standby(const struct raft_conf *c, raft_id id);
 bool raft_conf_is_member(const struct raft_conf *c, raft_id id);
 raft_id raft_conf_witness(const struct raft_conf *c); /* the member that is a witness; 0: none */
 /* The record of member `id` in the configuration `c`, or NULL. Borrowed from `c`. */
 const struct raft_member *raft_conf_member(const struct raft_conf *c, raft_id id);
-/* Add or replace the record of member `id`, but keep its incarnation and `is_witness`. Returns false if there are
- * too many members, or if `address` is longer than RAFT_ADDRESS_MAX. */
+/* Add or replace the record of member `id`, but keep its incarnation, `is_witness` and `is_preferred`. Returns false if
+ * there are too many members, or if `address` is longer than RAFT_ADDRESS_MAX. */
 bool raft_conf_set_member(struct raft_conf *c, raft_id id, const char *address, bool promote);
 /* Set the incarnation in the record of member `id`. Returns false if there is no such record. */
 bool raft_conf_set_incarnation(struct raft_conf *c, raft_id id, uint64_t incarnation);

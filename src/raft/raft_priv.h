@@ -72,6 +72,8 @@ struct raft_peer {
 	unsigned rounds; /* successive rounds that took too long */
 	bool caught_up;
 
+	bool is_standby;
+
 	/* See witness.c. */
 	bool is_witness, had_short_lap;
 	raft_index lap_target;

@@ -14,7 +14,7 @@
  * A commit needs only the fastest peers. A peer is spare if it answers quickly, but later than a
  * quorum. The leader sends small entries to a spare peer in groups, which saves the peer most of its
  * disk syncs. If a faster peer fails, a commit is late by at most raft_opts.spare_delay_ms. The spare
- * peer then acknowledges first, and is no longer spare.
+ * peer then acknowledges first, and is no longer spare. A standby always gets its entries in groups.
  *
  * Only raft_leader_flush() sends messages. The other functions only prepare that. */
 #include "raft_priv.h"
@@ -332,8 +332,10 @@ static uint64_t commit_due(const struct raft *r, const struct raft_peer *p)
  * may need them on the peer. */
 static bool holds_back_entries(const struct raft *r, const struct raft_peer *p)
 {
-	if (!p->is_spare || p->is_witness || !p->replicating || p->next > last_index(r) ||
-	    r->n_reads > 0 || r->transfer != 0 || heartbeat_due(r, p) <= r->now_ms ||
+	const bool can_wait = p->is_standby || (p->is_spare && r->n_reads == 0 && r->transfer == 0);
+
+	if (!can_wait || p->is_witness || !p->replicating || p->next > last_index(r) ||
+	    heartbeat_due(r, p) <= r->now_ms ||
 	    commit_due(r, p) <= r->now_ms)
 		return false;
 	return r->now_ms < p->sent_ms + r->opts.spare_delay_ms &&

@@ -16,7 +16,9 @@
 #include "../config/address_options.h"
 #include "../config/config.h"
 #include "../datadir/paths.h"
+#include "../datadir/recover.h"
 #include "../node/node.h"
+#include "../raft/raft.h"
 #include "../tls/keeper.h"
 #include "join.h"
 
@@ -36,6 +38,11 @@ struct daemon {
 	uv_work_t
 	        lookup; /* looking up a name blocks, and the isolated node must answer meanwhile */
 	int lookup_result;
+	struct {
+		uv_timer_t timer; /* stops the node */
+		char dir[CONFIG_PATH_MAX];
+		struct raft_conf members;
+	} takeover;
 	bool ready, stopping, is_restarting;
 	int status;
 };
@@ -225,6 +232,7 @@ static void stop(struct daemon *d)
 	d->stopping = true;
 	service_manager_notify("STOPPING=1");
 	(void)uv_timer_stop(&d->probe);
+	(void)uv_timer_stop(&d->takeover.timer);
 	if (d->node != NULL)
 		node_stop(d->node, on_stopped, d);
 	else if (!d->is_restarting)
@@ -299,7 +307,7 @@ static void start_node(struct daemon *d);
 
 static void on_probe(uv_timer_t *timer);
 
-static void on_isolated_node_stopped(void *ctx)
+static void start_stopped_node(void *ctx)
 {
 	struct daemon *d = ctx;
 
@@ -327,12 +335,14 @@ static void on_looked_up(uv_work_t *work, int status)
 		return;
 	if (d->lookup_result != 0) {
 		(void)uv_timer_start(&d->probe, on_probe, PROBE_MS, 0);
+	} else if (d->is_restarting) { /* for a takeover */
+		return;
 	} else if (isolated == NULL) {
 		start_node(d);
 	} else {
 		d->node = NULL;
 		d->is_restarting = true;
-		node_stop(isolated, on_isolated_node_stopped, d);
+		node_stop(isolated, start_stopped_node, d);
 	}
 }
 
@@ -341,6 +351,43 @@ static void on_probe(uv_timer_t *timer)
 	struct daemon *d = timer->data;
 
 	(void)uv_queue_work(&d->loop, &d->lookup, lookup_work, on_looked_up);
+}
+
+/* If the takeover fails, the node starts as a standby again. */
+static void take_over(void *ctx)
+{
+	struct daemon *d = ctx;
+	struct rfs_err err = {0};
+
+	service_manager_suspend_watchdog();
+	if (survivor_take_over(d->takeover.dir, d->opts.config, &d->takeover.members, &err) == 0)
+		log_warn("this node has taken over, and is the only voter");
+	else
+		log_error("cannot take over: %s", err.msg);
+	start_stopped_node(d);
+}
+
+static void stop_for_takeover(uv_timer_t *timer)
+{
+	struct daemon *d = timer->data;
+	struct node *standby = d->node;
+
+	if (standby == NULL)
+		return;
+	d->node = NULL;
+	d->is_restarting = true;
+	node_stop(standby, take_over, d);
+}
+
+static void on_takeover(void *ctx, const char *dir, const struct raft_conf *members)
+{
+	struct daemon *d = ctx;
+
+	if (d->stopping)
+		return;
+	(void)snprintf(d->takeover.dir, sizeof(d->takeover.dir), "%s", dir);
+	d->takeover.members = *members;
+	(void)uv_timer_start(&d->takeover.timer, stop_for_takeover, 0, 0);
 }
 
 /* An address may appear late at boot, so a node without its address waits instead of failing. */
@@ -396,11 +443,13 @@ static int run(struct daemon *d, const struct config *config, const struct args 
 	        .is_added = a->rebuild,
 	        .on_fatal = on_fatal,
 	        .on_leader = on_leader,
+	        .on_takeover = on_takeover,
 	        .ctx = d,
 	};
 	raise_priority(); /* before any thread starts: threads inherit the priority */
 	(void)uv_timer_init(&d->loop, &d->probe);
-	d->probe.data = d->lookup.data = d;
+	(void)uv_timer_init(&d->loop, &d->takeover.timer);
+	d->probe.data = d->lookup.data = d->takeover.timer.data = d;
 	start_node(d);
 	(void)uv_run(&d->loop, UV_RUN_DEFAULT);
 	return d->status;

@@ -20,6 +20,7 @@
 #define LEASE_QUIET_MS  1000u
 #define LEASE_HOLDS_MAX 262144u
 #define FAR_US          750u
+#define PATIENCE_MS     10000u
 #define SLICE_RECORDS   256u       /* less than a millisecond */
 #define CHECK_BYTES     (1u << 20) /* a few milliseconds */
 
@@ -38,6 +39,7 @@ static void handle_notice(struct replica *r, const struct raft_notice *note)
 		members_transfer_failed(r->members, note->text);
 	} else if (note->kind == RAFT_NOTE_LEADER && note->peer != 0) {
 		members_leader_elected(r->members, note->peer);
+		preference_note_leader(r->preference, note->peer);
 		reads_probe(r->reads);
 	}
 }
@@ -254,6 +256,8 @@ static void set_defaults(struct replica_opts *o)
 		o->lease_holds_max = LEASE_HOLDS_MAX;
 	if (o->far_us == 0)
 		o->far_us = FAR_US;
+	if (o->patience_ms == 0)
+		o->patience_ms = PATIENCE_MS;
 	if (o->slice_records == 0)
 		o->slice_records = SLICE_RECORDS;
 	if (o->check_step_bytes == 0)
@@ -332,6 +336,11 @@ static void make_parts(struct replica *r)
 
 	r->lingering = lingering_new(core, r->changes, r->space);
 	r->trimming = trimming_new(core, r->changes, r->space);
+
+	r->standby_lag = standby_lag_new(core, r->reads);
+	r->preference = preference_new(core, r->peer_links, r->slow_disk);
+	r->site_requests =
+	        site_requests_new(core, r->peer_health, r->members, r->settings, r->standby_lag);
 
 	r->checking = checking_new(core);
 	r->lineage_file = lineage_file_new(core);
@@ -440,6 +449,10 @@ static void free_parts(struct replica *r)
 	lineage_free(r->lineage);
 	lineage_file_free(r->lineage_file);
 	checking_free(r->checking);
+
+	site_requests_free(r->site_requests);
+	preference_free(r->preference);
+	standby_lag_free(r->standby_lag);
 
 	trimming_free(r->trimming);
 	lingering_free(r->lingering);

@@ -131,6 +131,10 @@ struct replica_shell {
 	/* Get the report of this host's daily backups, for the status. May be NULL. */
 	void (*backup_report)(void *ctx, struct wire_backup_report *report);
 
+	/* Stop the replica after this turn, begin a new epoch with the members `conf` (src/datadir/new_epoch.h), and start
+	 * it again. NULL: the shell cannot do that. */
+	void (*take_over)(void *ctx, const struct raft_conf *conf);
+
 	/* The replica has failed, for example because the disk does not work or the log is damaged.
 	 * After this, the program may only finish jobs, and stop and free the replica. */
 	void (*failed)(void *ctx, const struct rfs_err *err);
@@ -164,6 +168,8 @@ struct replica_opts {
 	uint64_t disk_id;
 	bool copies_on_write; /* the file system may need space for an overwrite */
 
+	uint64_t current_date_ms; /* a result of replica_current_date_ms() from before this start, or 0 */
+
 	uint32_t session_timeout_ms; /* for sessions whose own timeout is not known yet */
 	uint32_t protocol_version_max;
 	bool allow_suspend;   /* whether WIRE_ADMIN_SUSPEND is allowed */
@@ -187,6 +193,7 @@ struct replica_opts {
 	uint32_t lease_ms, lease_quiet_ms, lease_holds_max;
 	/* The shortest round trip to a majority at which a leader uses tentative entries. 0: default. */
 	uint32_t far_us;
+	uint64_t patience_ms; /* see sites/preference.h; 0: default */
 	uint32_t slice_records; /* see struct store_opts; 0: default */
 };
 
@@ -363,6 +370,9 @@ const struct outline *replica_outline(const struct replica *r); /* may be used a
 /* Whether this node has once caught up with the cluster. Before that, its rights may be those from
  * before a restriction, however old that is. */
 bool replica_was_current(const struct replica *r);
+/* A standby has all changes that were acknowledged before this date, in ms since 1970. The shell should save it from
+ * time to time. 0: this node is no standby, or does not know. */
+uint64_t replica_current_date_ms(const struct replica *r);
 bool replica_is_damaged(const struct replica *r);  /* see repair.h */
 bool replica_is_diverged(const struct replica *r); /* see comparison.h */
 /* Whether one of these two holds, or the node is a witness. Then no client may get an answer from the store. */

@@ -56,6 +56,9 @@
 #include "requests/long_reads.h"
 #include "requests/reads.h"
 #include "requests/sessions.h"
+#include "sites/preference.h"
+#include "sites/site_requests.h"
+#include "sites/standby_lag.h"
 
 #define REPLICA_MAGIC 0x7265706cu
 
@@ -107,6 +110,10 @@ struct replica {
 
 	struct lingering *lingering;
 	struct trimming *trimming;
+
+	struct standby_lag *standby_lag;
+	struct preference *preference;
+	struct site_requests *site_requests;
 
 	struct checking *checking;
 	struct lineage_file *lineage_file;

@@ -115,6 +115,8 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 	peer_health_receive(r->peer_health, from, m);
 	if (m->type == FRAME_ROOM)
 		slow_disk_receive(r->slow_disk, from, m->room);
+	if (m->type == FRAME_COMPARISON)
+		standby_lag_receive(r->standby_lag, from, &m->comparison->health);
 	disk_health_receive(r->disk_health, from, m);
 	if (m->type == FRAME_COMPARISON)
 		comparison_receive(r->comparison, from, incarnation, m->comparison);
@@ -555,7 +557,8 @@ static void send_mounts(struct replica *r, struct replica_client *c, uint64_t re
 	buf_free(&list);
 }
 
-/* Only a witness's own host or an administrator knows that it is one, unless there is a roster. */
+/* Only a witness's own host or an administrator knows that it is one, unless there is a roster. The roster also says
+ * which hosts have joined as standbys. */
 static void change_members(struct replica *r, struct replica_client *c,
                            const struct wire_admin *given)
 {
@@ -565,6 +568,7 @@ static void change_members(struct replica *r, struct replica_client *c,
 	int rc = 0;
 
 	ask.is_witness = h != NULL ? h->is_witness : ask.is_witness || c->witness != 0;
+	ask.learner |= h != NULL && h->is_standby;
 	if (ask.kind == WIRE_ADMIN_ADD && ask.is_witness && core_leads(r->core))
 		rc = settings_check_version(r->settings, FS_VERSION_0_4);
 	if (rc != 0)
@@ -591,7 +595,7 @@ static void handle_admin(struct replica *r, struct replica_client *c, const stru
 		              ull(ask->member));
 	else if (ask->kind == WIRE_ADMIN_SUSPEND)
 		suspend_node(r, c, ask);
-	else
+	else if (!site_requests_handle(r->site_requests, c, ask))
 		change_members(r, c, ask);
 }
 

@@ -46,6 +46,8 @@ static void fill_member(struct replica *r, struct wire_status *st, raft_id id)
 	m->up = id == core_id(r->core) || core_version_of(r->core, id) != 0;
 	m->is_refused = !m->up && sh->is_refused != NULL && sh->is_refused(sh->ctx, id);
 	m->is_witness = id == raft_conf_witness(conf);
+	m->is_preferred = rm != NULL && rm->is_preferred;
+	standby_lag_get_status(r->standby_lag, m);
 	m->is_full = space_is_full_at(r->space, id);
 	m->disk_error = disk_health_error_of(r->disk_health, id);
 	snapshots_get_status(r->snapshots, m);
@@ -99,6 +101,7 @@ void replica_get_health(void *replica, struct wire_health *h)
 	                          .is_diverged = replica_is_diverged(r),
 	                          .is_rolled_back = comparison_is_rolled_back(r->comparison),
 	                          .needs_witness = raft_needs_witness(core_raft(r->core)),
+	                          .behind_ms = standby_lag_ms(r->standby_lag, rs.id),
 	                          .n_contacts = peer_health_list_heard(r->peer_health, heard)};
 	for (size_t i = 0; i < h->n_contacts; i++)
 		h->contacts[i] = describe_contact(r, heard[i]);
@@ -175,6 +178,11 @@ static void fill_load(struct replica *r, struct wire_status *st)
 bool replica_was_current(const struct replica *r)
 {
 	return reads_was_current(r->reads);
+}
+
+uint64_t replica_current_date_ms(const struct replica *r)
+{
+	return standby_lag_current_date_ms(r->standby_lag);
 }
 
 bool replica_is_damaged(const struct replica *r)

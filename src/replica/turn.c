@@ -55,6 +55,8 @@ static void work_periodically(struct replica *r)
 	keepers_check(r->keepers);
 	readers_work(r->readers);
 	reads_probe(r->reads);
+	standby_lag_work(r->standby_lag);
+	preference_work(r->preference);
 	kept_results_expire(r->kept_results, now);
 	replica_mark_commit(r);
 }

@@ -28,6 +28,7 @@ static const struct field host[] = {
 	[6] = FIELD(has_voted), FIELD(expected_until_s), FIELD(expected_after), FIELD(is_service),
 	[10] = FIELD(cert_expires_s), FIELD(cert_generation), FIELD(wanted_name),
 	[13] = FIELD(token_id), FIELD(ephemeral_s), FIELD(is_witness),
+	[16] = FIELD(is_standby), FIELD(has_stood_by),
 };
 #undef STRUCT
 static const struct fields host_fields = FIELDS(host, struct roster_host);
@@ -35,7 +36,7 @@ static const struct fields host_fields = FIELDS(host, struct roster_host);
 #define STRUCT roster_token
 static const struct field token[] = {
 	[1] = FIELD(hash), FIELD(role), FIELD(expires_s), FIELD(key), FIELD(groups), FIELD(service),
-	[7] = FIELD(uses), FIELD(used), FIELD(ephemeral_s), FIELD(is_witness),
+	[7] = FIELD(uses), FIELD(used), FIELD(ephemeral_s), FIELD(is_witness), FIELD(is_standby),
 };
 #undef STRUCT
 static const struct fields token_fields = FIELDS(token, struct roster_token);
@@ -68,7 +69,8 @@ static bool has_valid_uses(const struct roster_token *t)
 {
 	if (t->uses == 0)
 		return t->ephemeral_s == 0;
-	return t->role <= CERT_CLIENT && t->service[0] == '\0' && t->uses <= ROSTER_USES_MAX &&
+	return (t->role <= CERT_CLIENT || (t->is_standby && t->ephemeral_s == 0)) &&
+	       t->service[0] == '\0' && t->uses <= ROSTER_USES_MAX &&
 	       t->used <= t->uses &&
 	       (t->ephemeral_s == 0 || t->ephemeral_s >= ROSTER_EPHEMERAL_S_MIN);
 }
@@ -77,6 +79,7 @@ static bool is_valid_token(const struct roster_token *t)
 {
 	return is_role(t->role) && t->expires_s > 0 && has_valid_uses(t) &&
 	       (!t->is_witness || (t->role == CERT_NODE && t->groups[0] == '\0')) &&
+	       (!t->is_standby || (t->role == CERT_NODE && !t->is_witness)) &&
 	       strspn(t->hash, "0123456789abcdef") == ROSTER_HASH_BYTES - 1 &&
 	       roster_check_groups(t->groups, NULL) == 0 &&
 	       (t->service[0] == '\0' || (cert_word_ok(t->service) && t->role != CERT_NODE));
@@ -200,7 +203,12 @@ struct roster_token *roster_find_token(struct roster *r, const char *hash)
 
 bool roster_may_know_key(const struct roster_host *h)
 {
-	return h->has_voted && !h->is_witness;
+	return (h->has_voted || h->has_stood_by) && !h->is_witness;
+}
+
+const char *roster_token_role(const struct roster_token *t)
+{
+	return t->is_standby ? "standby" : cert_role_label(t->role, t->is_witness);
 }
 
 uint32_t roster_uses_left(const struct roster_token *t)
@@ -490,6 +498,8 @@ static const char *find_token_problem(const struct roster_token *t, const struct
 		       "'raftctl join --mount-only'";
 	if (t->is_witness && wish->address[0] == '\0')
 		return "the token is for a witness, which cannot mount";
+	if (t->is_standby && wish->address[0] == '\0')
+		return "the token is for a standby, which needs a node; omit --mount-only";
 	if (t->uses != 0 && t->used == t->uses && !roster_has_used(known, t))
 		return "the token has no uses left";
 	return NULL;
@@ -545,6 +555,7 @@ static int add_new_host(struct roster *r, enum cert_role role, const struct rost
 	if (role == CERT_NODE) {
 		h.node_id = wish->node_id != 0 ? wish->node_id : r->last_node_id + 1;
 		h.expected_until_s = now_s + ROSTER_JOIN_S;
+		h.is_standby = t->is_standby;
 		memcpy(h.address, wish->address, sizeof(h.address));
 		if (strcmp(h.name, wish->name) != 0)
 			memcpy(h.wanted_name, wish->name, sizeof(h.wanted_name));
@@ -595,11 +606,12 @@ int roster_join(struct roster *r, const char *hash, const struct roster_host *wi
 		                   ROSTER_TOKEN_ID_CHARS, hash, problem);
 	role = t->role == CERT_NODE && wish->address[0] == '\0' ? CERT_CLIENT : t->role;
 	if (known != NULL && (known->role != role || known->is_witness != t->is_witness ||
+	                      (known->is_standby != t->is_standby && !roster_has_used(known, t)) ||
 	                      (known->is_service && t->uses != 0)))
 		return rfs_err_set(err, -EEXIST,
 		                   "this host has already joined with the role %s. First run '%s' "
 		                   "on a host with a node",
-		                   cert_role_label(known->role, known->is_witness),
+		                   known->is_standby ? "standby" : cert_role_label(known->role, known->is_witness),
 		                   SHELL_LINE("raftctl", "cert", "revoke", known->name).text);
 	if (known == NULL && add_new_host(r, role, t, wish, now_s, err) != 0)
 		return err->code;
@@ -614,11 +626,11 @@ int roster_leave(struct roster *r, const char *hash, const char *key, struct rfs
 
 	if (h == NULL)
 		return 0;
-	if (h->has_voted)
+	if (h->has_voted || h->has_stood_by)
 		return rfs_err_set(err, -EBUSY,
-		                   "cannot undo the join, because node %llu is already a voter. "
+		                   "cannot undo the join, because node %llu is already a %s. "
 		                   "Run 'raftctl leave'",
-		                   ull(h->node_id));
+		                   ull(h->node_id), h->has_voted ? "voter" : "standby");
 	if (t != NULL && roster_has_used(h, t)) {
 		t->key[0] = '\0';
 		if (t->used > 0)

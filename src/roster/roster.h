@@ -44,6 +44,9 @@
 #define ROSTER_WITNESS_NEEDS_UPGRADE                                                               \
 	"a witness needs protocol version 5. Upgrade all nodes, and remove "  \
 	"protocol_version_max from their cluster files"
+#define ROSTER_SITES_NEED_UPGRADE                                                                  \
+	"standbys and preferred leaders need protocol version 7. Upgrade all nodes, and remove "   \
+	"protocol_version_max from their cluster files"
 #define ROSTER_NEEDS_UPGRADE                                                                       \
 	"groups and certificates for services need protocol version 3. Upgrade all nodes, "        \
 	"and remove protocol_version_max from their cluster files"
@@ -58,6 +61,8 @@ struct roster_host {
 	char address[ROSTER_ADDRESS_BYTES];
 	bool is_witness;
 	bool has_voted; /* the node is or was a voter: see roster_may_know_key() */
+	bool is_standby; /* the node is a standby, or becomes one when it is added */
+	bool has_stood_by; /* the node has had the data as a standby: see roster_may_know_key() */
 	/* Not 0: the node is joining or being rebuilt. Until this time it stays in the roster,
 	 * although it is no member. */
 	int64_t expected_until_s;
@@ -82,14 +87,14 @@ struct roster_host {
 struct roster_token {
 	char hash[ROSTER_HASH_BYTES]; /* of the token's secret */
 	enum cert_role role;
-	bool is_witness; /* with the role CERT_NODE */
+	bool is_witness, is_standby; /* with the role CERT_NODE */
 	int64_t expires_s;
 	char key[ROSTER_KEY_BYTES]; /* public key of the host that used the token; "": unused */
 	char groups[ROSTER_GROUPS_BYTES]; /* the host joins these groups when it uses the token */
 	char service[CERT_WORD_MAX + 1];  /* not "": the token is for the service with this name */
 
-	/* If `uses` is not 0, this is a fleet token: it admits so many clients or readers. `key` then
-	 * stays empty, and each host records the token instead. */
+	/* If `uses` is not 0, this is a fleet token: it admits so many clients, readers or standbys. `key`
+	 * then stays empty, and each host records the token instead. */
 	uint32_t uses, used;
 	uint32_t ephemeral_s; /* for roster_host.ephemeral_s */
 };
@@ -140,7 +145,10 @@ bool roster_text_names_node(const char *text, uint64_t node_id, const char *name
 int roster_check_node_named(const struct roster *r, const char *text, struct rfs_err *err);
 /* `hash`: the hash of a token's secret, or at least its first ROSTER_TOKEN_ID_CHARS characters. */
 struct roster_token *roster_find_token(struct roster *r, const char *hash);
-bool roster_may_know_key(const struct roster_host *h); /* that of the authority */
+/* Whether the host may have the key of the authority. A standby needs that key, so that after a takeover the old authority
+ * can sign the new one. */
+bool roster_may_know_key(const struct roster_host *h);
+const char *roster_token_role(const struct roster_token *t); /* such as "client" or "standby" */
 uint32_t roster_uses_left(const struct roster_token *t);
 /* Whether the host `h`, which may be NULL, has joined with the token `t`. */
 bool roster_has_used(const struct roster_host *h, const struct roster_token *t);
@@ -183,7 +191,7 @@ int roster_revoke_token(struct roster *r, const char *id, struct rfs_err *err);
 int roster_join(struct roster *r, const char *hash, const struct roster_host *wish, int64_t now_s,
                 struct rfs_err *err);
 /* Undo the join of the host with this key, if it is listed. If the host has used the token with this
- * hash, the token gets this use back. Error: -EBUSY: the host's node has been a voter. */
+ * hash, the token gets this use back. Error: -EBUSY: the host's node has been a voter, or has caught up as a standby. */
 int roster_leave(struct roster *r, const char *hash, const char *key, struct rfs_err *err);
 /* Keep a node listed for a few minutes, while it is removed from the members and added again.
  * `index` is the last applied log entry. Errors: those of roster_check_node(). */

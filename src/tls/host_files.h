@@ -4,7 +4,7 @@
  *   host.key   the host's private key; never changes, and never leaves the host
  *   host.pem   its certificate, which the node, the mount and raftctl on this host all use
  *   ca.pem     the certificate of the authority
- *   ca.key     the authority's private key; only on hosts whose node votes
+ *   ca.key     the authority's private key; only on hosts with a voter or a standby
  *   roster     a copy of the cluster's roster (roster.h)
  *   contacts   addresses of nodes, one in each line, which the roster may still lack; `raftctl move`
  *              writes the file, and a roster with new addresses deletes it

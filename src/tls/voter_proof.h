@@ -1,9 +1,9 @@
 /* Lets a node accept a voter that is missing from the node's roster (its list of accepted certificates). That happens
  * if the voter joined while the node was down.
  *
- * Only voters have the private key of the certificate authority, and removing a voter replaces the authority. The
- * node's roster names an authority. So a peer with this authority's private key is a voter, and was not removed before
- * the roster was written.
+ * Only voters and standbys have the private key of the certificate authority, and removing one of them replaces the
+ * authority. The node's roster names an authority. So a peer with this authority's private key is such a member, and
+ * was not removed before the roster was written.
  *
  * The peer proves in each hello message that it has the key: it signs the text "raftfs voter " followed by its own
  * public key. A certificate would not be enough, because a learner keeps a valid one after its removal. */

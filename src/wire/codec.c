@@ -27,6 +27,7 @@ static const struct field hello_reply[] = {
 	[6] = FIELD(text), FIELD(version_known), FIELD(roster_generation), FIELD(roster_version),
 	[10] = FIELD(is_unlisted), FIELD(run), FIELD(is_witness), FIELD(paces),
 	[20] = FIELD(recovery.last.index), FIELD(recovery.last.term), FIELD(recovery.applied),
+	[23] = FIELD(last_term),
 };
 #undef STRUCT
 
@@ -113,6 +114,7 @@ static const struct field member[] = {
 	[7] = FIELD(snapshot), FIELD(only_old), FIELD(only_new), FIELD(name), FIELD(is_full),
 	[12] = FIELD(snapshot_sent), FIELD(snapshot_bytes), FIELD(agrees), FIELD(differs),
 	[16] = FIELD(is_refused), FIELD(is_witness), FIELD(lags),
+	[19] = FIELD(is_preferred), FIELD(behind_ms), FIELD(is_lag_unknown),
 };
 #undef STRUCT
 static const struct fields member_fields = FIELDS(member, struct wire_member);
@@ -134,13 +136,13 @@ static const struct field link_report[] = {[1] = LINK_FIELDS()};
 #undef STRUCT
 static const struct fields link_fields = FIELDS(link_report, struct wire_link);
 
-/* 14 fields. `in` is empty, or the name of a struct wire_health with a dot. */
+/* 15 fields. `in` is empty, or the name of a struct wire_health with a dot. */
 #define HEALTH_FIELDS(in) \
 	FIELD(in id), FIELD(in last.index), FIELD(in last.term), FIELD(in term), FIELD(in leader_id), \
 	FIELD(in conf_index), FIELD(in room), FIELD(in disk_hangs), FIELD(in is_damaged), \
 	FIELD(in is_diverged), FIELD(in is_rolled_back), FIELD(in needs_witness), \
 	FIELD_ARRAY(in contacts, in n_contacts, contact_fields), \
-	FIELD_ARRAY(in links, in n_links, link_fields)
+	FIELD_ARRAY(in links, in n_links, link_fields), FIELD(in behind_ms)
 
 #define STRUCT wire_health
 static const struct field health[] = {[1] = HEALTH_FIELDS()};
@@ -209,6 +211,7 @@ static const struct field admin[] = {
 	[1] = FIELD(id), FIELD(kind), FIELD(member), FIELD(address), FIELD(learner),
 	[6] = FIELD(period_ms), FIELD(name), FIELD(role), FIELD(groups), FIELD(service),
 	[11] = FIELD(uses), FIELD(ephemeral_s), FIELD(is_witness),
+	[14] = FIELD_ARRAY(members, n_members, number_fields), FIELD(is_forced), FIELD(term),
 };
 #undef STRUCT
 

@@ -82,6 +82,7 @@ struct wire_hello_reply {
 	bool is_witness; /* as in struct wire_hello */
 	bool paces;      /* as in struct wire_hello */
 	struct wire_recovery recovery; /* lets a left-out node count what the sender lacks */
+	raft_term last_term; /* with is_unlisted: of the node's log, for split_leaves_out() */
 };
 
 /* Identifies the state after an entry, and the way to it (src/replica/agreement/lineage.h). Index 0: no state. */
@@ -246,7 +247,19 @@ struct wire_member {
 	bool is_refused;
 	bool is_witness;
 	bool lags; /* only from the leader of a cluster with a witness: this voter does not keep up */
+	bool is_preferred; /* as the leader */
+	/* Of a standby: it has all changes that were acknowledged longer ago than this. With is_lag_unknown, the
+	 * answering node only knows that this is the least possible value. 0: that node's release does not say. */
+	uint64_t behind_ms;
+	bool is_lag_unknown;
 };
+
+#define WIRE_SWITCH_LAG_MS 5000u /* a standby that is further behind cannot become a voter in a switchover */
+
+static inline bool wire_member_is_standby(const struct wire_member *m)
+{
+	return m != NULL && m->learner && !m->promote && !m->is_witness;
+}
 
 static inline const char *wire_member_kind(const struct wire_member *m)
 {
@@ -297,6 +310,7 @@ struct wire_health {
 	size_t n_contacts;
 	struct wire_link links[WIRE_CONTACTS_MAX]; /* since release 1.1.0; good links are left out */
 	size_t n_links;
+	uint64_t behind_ms; /* of a standby, as in struct wire_member; 0: not known */
 };
 
 static inline struct wire_link wire_find_link(const struct wire_health *h, uint64_t id)
@@ -476,6 +490,12 @@ enum wire_admin_kind {
 
 	/* nothing. Any node answers any role; `roster` of the reply is a list of struct wire_mount. */
 	WIRE_ADMIN_MOUNTS = 20,
+
+	/* Since FS_VERSION_1_1 (src/replica/sites/): */
+	WIRE_ADMIN_SWITCH = 21, /* members: they become the voters, and all others become standbys */
+	WIRE_ADMIN_PREFER = 22, /* members: the preferred leaders */
+	/* members term is_forced. The receiving standby continues without the voters, and then promotes `members`. */
+	WIRE_ADMIN_TAKE_OVER = 23,
 };
 
 /* An administrative request. Only the leader changes members and transfers the leadership. Other
@@ -485,7 +505,7 @@ struct wire_admin {
 	enum wire_admin_kind kind;
 	uint64_t member;
 	char address[WIRE_TEXT_MAX];
-	bool learner; /* ADD: the member stays a learner until an operator promotes it */
+	bool learner; /* ADD, TOKEN_ADD: the node is a standby, until an operator promotes it */
 	uint64_t period_ms;
 	char name[65];
 	uint32_t role;              /* enum cert_role */
@@ -493,7 +513,19 @@ struct wire_admin {
 	char service[64];           /* TOKEN_ADD: see struct roster_token */
 	uint32_t uses, ephemeral_s; /* TOKEN_ADD: see struct roster_token */
 	bool is_witness;            /* ADD, TOKEN_ADD */
+	uint64_t members[WIRE_MEMBERS_MAX];
+	size_t n_members;
+	raft_term term; /* TAKE_OVER: of the receiver's last log entry, so that a repetition does nothing */
+	bool is_forced; /* TAKE_OVER: even if the receiver follows a leader */
 };
+
+static inline bool wire_admin_names(const struct wire_admin *ask, uint64_t id)
+{
+	for (size_t i = 0; i < ask->n_members; i++)
+		if (ask->members[i] == id)
+			return true;
+	return false;
+}
 
 struct wire_admin_reply {
 	uint64_t id;

@@ -5,7 +5,7 @@
 #include "../core/command.h"
 
 static const struct ctl_option options[] = {
-        {"keep", "ID,...", "other surviving nodes that stay voters"},
+        {"keep", "ID,...", "other surviving nodes that stay voters or standbys"},
         {RECOVER_YES, NULL, "make the change; otherwise only show what would change"},
         {RECOVER_SPLIT, NULL, "lock out the other nodes and their mounts, although they work"},
         {NULL, NULL, NULL},

@@ -52,9 +52,14 @@ static void print_plan(const char *dir, const struct survivor_plan *p)
 	print_ids("voters before: ", &p->before);
 	print_ids("voters after:  ", &p->after);
 	print_ids("removed:       ", &p->removed);
+	if (p->kept_standbys.n > 0)
+		print_ids("standbys after: ", &p->kept_standbys);
+	if (p->removed_standbys.n > 0)
+		print_ids("standbys that are removed, unless --keep names them: ",
+		          &p->removed_standbys);
 	(void)printf("\nYou may lose data: changes that this node lacks are lost. It is not known "
 	             "how many\nthere are, and their clients get no error.\n");
-	if (p->after.n > 1)
+	if (p->after.n > 1 || p->kept_standbys.n > 0)
 		(void)printf("The data of the kept nodes is replaced by that of this node, even if "
 		             "theirs is newer.\nEach keeps its old store as store.replaced-TIME, "
 		             "unless it runs release 0.2 or older.\nTo get at their files easily, "
@@ -234,9 +239,9 @@ static int choose_voters(const struct ctl *ctl, struct survivor *s, struct rfs_e
 		if (n >= sizeof(one) || !ctl_parse_id(one, &id))
 			return rfs_err_set(err, RFS_ECONFIG,
 			                   "--keep %s: must be the ids of nodes, such as 1,3", one);
-		if (!survivor_keep_voter(s, id))
+		if (!survivor_keep(s, id))
 			return rfs_err_set(err, RFS_ECONFIG,
-			                   "--keep: node %s is no voter of this cluster", one);
+			                   "--keep: node %s is no voter of this cluster, and no standby", one);
 	}
 	return survivor_find_addresses(s, err);
 }

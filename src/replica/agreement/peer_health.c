@@ -120,3 +120,11 @@ const struct wire_health *peer_health_of(const struct peer_health *ph, raft_id i
 			return &p->report;
 	return NULL;
 }
+
+bool peer_health_is_sound(const struct peer_health *ph, raft_id id)
+{
+	const struct wire_health *h = peer_health_of(ph, id);
+
+	return h != NULL && !h->disk_hangs && !h->is_damaged && !h->is_diverged &&
+	       !h->is_rolled_back && h->room == WIRE_ROOM_ENOUGH;
+}

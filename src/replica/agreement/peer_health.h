@@ -26,5 +26,7 @@ bool peer_health_is_recent(const struct peer_health *ph, raft_id id, uint64_t he
 size_t peer_health_list_heard(const struct peer_health *ph, raft_id ids[WIRE_CONTACTS_MAX]);
 /* Returns the last health report of node `id`, or NULL if there is no recent one. Releases before 1.0.0 send none. */
 const struct wire_health *peer_health_of(const struct peer_health *ph, raft_id id);
+/* Whether there is such a report, and it names no fault of the node's disk or data. */
+bool peer_health_is_sound(const struct peer_health *ph, raft_id id);
 
 #endif

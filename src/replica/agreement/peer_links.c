@@ -177,7 +177,8 @@ static void follow_members(struct peer_links *pl)
 			pl->links[find_slot(pl, 0)] = (struct peer_link){.id = ids[i]};
 }
 
-/* A follower waits only for its leader, so a poor link to a third node delays no failover. */
+/* A follower waits only for its leader, so a poor link to a third node delays no failover. No voter waits for a
+ * standby. */
 static uint32_t choose_raft_slack_ms(const struct peer_links *pl)
 {
 	const raft_id leader = core_status(pl->core).leader;
@@ -186,7 +187,8 @@ static uint32_t choose_raft_slack_ms(const struct peer_links *pl)
 	if (leader != 0 && leader != core_id(pl->core))
 		return peer_links_slack_ms(pl, leader);
 	for (const struct peer_link *l = pl->links; l < pl->links + RAFT_MEMBERS_MAX; l++)
-		if (l->id != 0 && core_version_of(pl->core, l->id) != 0)
+		if (l->id != 0 && core_version_of(pl->core, l->id) != 0 &&
+		    !raft_conf_is_standby(core_conf(pl->core), l->id))
 			most_ms = max_u64(most_ms, peer_links_slack_ms(pl, l->id));
 	return (uint32_t)most_ms;
 }
@@ -257,15 +259,22 @@ static uint64_t grade_majority_of(const struct peer_links *pl, raft_id id)
 	return raft_conf_quorum(core_conf(pl->core), grade_link, &(struct viewpoint){pl, id});
 }
 
+static bool can_lead(const struct peer_links *pl, raft_id id)
+{
+	return peer_health_is_sound(pl->health, id) && id != raft_conf_witness(core_conf(pl->core));
+}
+
+bool peer_links_would_keep_lead(const struct peer_links *pl, raft_id id)
+{
+	return can_lead(pl, id) && grade_majority_of(pl, id) != GRADE_POOR;
+}
+
 static bool is_better_leader(const struct peer_links *pl, raft_id id)
 {
-	const struct wire_health *h = peer_health_of(pl->health, id);
 	const raft_id self = core_id(pl->core);
 
-	if (h == NULL || h->disk_hangs || h->is_damaged || h->is_diverged || h->is_rolled_back ||
-	    h->room != WIRE_ROOM_ENOUGH || id == raft_conf_witness(core_conf(pl->core)))
-		return false;
-	return (is_poor_now(report_of(pl, self, id)) || is_poor_now(report_of(pl, id, self))) &&
+	return can_lead(pl, id) &&
+	       (is_poor_now(report_of(pl, self, id)) || is_poor_now(report_of(pl, id, self))) &&
 	       grade_majority_of(pl, id) == GRADE_GOOD;
 }
 
@@ -315,7 +324,8 @@ static bool is_good_moment(const struct peer_links *pl)
 static bool is_sending_reliably(const struct peer_links *pl)
 {
 	for (const struct peer_link *l = pl->links; l < pl->links + RAFT_MEMBERS_MAX; l++)
-		if (l->id != 0 && peer_links_is_sending(pl, l->id) && !is_unreliable(pl, l->id))
+		if (l->id != 0 && !raft_conf_is_standby(core_conf(pl->core), l->id) &&
+		    peer_links_is_sending(pl, l->id) && !is_unreliable(pl, l->id))
 			return true;
 	return false;
 }

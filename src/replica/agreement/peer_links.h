@@ -23,6 +23,8 @@ uint64_t peer_links_wake_ms(const struct peer_links *pl);
 /* Whether bulk data is moving from this node to node `id`, or from there to here. */
 bool peer_links_is_sending(const struct peer_links *pl, raft_id id);
 bool peer_links_is_receiving(const struct peer_links *pl, raft_id id);
+/* Whether the other node `id` reports no fault, and has links to a majority that are not poor. */
+bool peer_links_would_keep_lead(const struct peer_links *pl, raft_id id);
 uint32_t peer_links_slack_ms(const struct peer_links *pl, raft_id id); /* see quality_slack_ms() */
 void peer_links_get_health(const struct peer_links *pl, struct wire_health *h); /* sets h->links */
 

@@ -281,6 +281,11 @@ static uint64_t outpaces(const void *ctx, raft_id id)
 	return us != 0 && is_much_slower(confirmed_us(s), us) && !space_is_full_at(s->space, id);
 }
 
+bool slow_disk_would_keep_lead(const struct slow_disk *s, raft_id id)
+{
+	return !is_slower_than_others(s, id, sync_us_of(s, id));
+}
+
 /* ---- handing over ---- */
 
 static void time_acknowledgements(struct slow_disk *s)

@@ -24,6 +24,8 @@ void slow_disk_receive(struct slow_disk *s, raft_id from, const struct wire_room
 /* Call this in each turn of the event loop. Pass false for `fit` if this node cannot serve clients. It then does not
  * report its speed, so no leader chooses it as its successor. */
 void slow_disk_work(struct slow_disk *s, bool fit);
+/* Whether the disk of voter `id` is not much slower than those of the others. */
+bool slow_disk_would_keep_lead(const struct slow_disk *s, raft_id id);
 void slow_disk_get_status(const struct slow_disk *s, struct wire_status *st);
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
+#include "standby_mounts.h"
 
 #define CHANGE_ITEMS_MAX 16u /* the reply to a change grants at most this many objects */
 /* Limits of one reply to a wire_prefetch. */
@@ -213,7 +214,10 @@ static void renew_lease(struct grants *gr, struct replica_client *c,
 	    !outline_session_caches(core_outline(gr->core), report->session) ||
 	    gate_session_is_ending(gr->gate, report->session))
 		return;
-	if (!is_reader(c)) {
+	if (standby_mounts_refuse_lease(gr->core, client_caller(c).id)) {
+		grant->epoch = report->epoch;
+		grant->pause_ms = core_opts(gr->core)->lease_ms;
+	} else if (!is_reader(c)) {
 		grant->lease_ms = core_opts(gr->core)->lease_ms;
 		l = leases_renew(gr->leases, c, report, grant->lease_ms, NULL);
 	} else if (gate_is_open(gr->gate)) {

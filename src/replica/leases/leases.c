@@ -8,6 +8,7 @@
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../../store/footprint.h"
+#include "standby_mounts.h"
 
 /* A new leader remembers at most this many sessions that gave up their old leases. With more
  * sessions, the leader waits until the old leases expire. */
@@ -73,6 +74,7 @@ struct leases {
 
 	bool others_ended;
 	struct confirmed *confirmed;
+	struct standby_mounts standby_mounts;
 };
 
 /* A tenth more than the lease, because the clocks of leader and mount may drift. */
@@ -394,9 +396,12 @@ struct roll_call {
 static void check_session(void *ctx, uint64_t id, uint64_t timeout_ms)
 {
 	struct roll_call *call = ctx;
+	const struct leases *ls = call->leases;
 
 	(void)timeout_ms;
-	call->is_complete = call->is_complete && !is_silent(call->leases, id);
+	call->is_complete = call->is_complete &&
+	                    (!is_silent(ls, id) ||
+	                     standby_mounts_lack_lease(&ls->standby_mounts, ls->core, id, ls->hold_ms));
 }
 
 bool leases_of_others_given_up(const struct leases *ls)
@@ -491,6 +496,7 @@ void leases_expire(struct leases *ls)
 	uint64_t now = core_now_ms(ls->core);
 	struct lease *l, *next;
 
+	standby_mounts_work(&ls->standby_mounts, ls->core);
 	make_room(ls, &ls->of_writers);
 	make_room(ls, &ls->of_readers);
 	if (now < ls->wake_ms)

@@ -255,10 +255,8 @@ bool members_conf_committed(struct members *ms, raft_index index)
 
 /* ---- requests ---- */
 
-/* Propose the configuration `next`. When it is committed, answer `ask` with the text `fmt`. */
-__attribute__((format(printf, 5, 6))) static void
-change_members(struct members *ms, struct replica_client *c, const struct wire_admin *ask,
-               const struct raft_conf *next, const char *fmt, ...)
+void members_propose(struct members *ms, struct replica_client *c, const struct wire_admin *ask,
+                     const struct raft_conf *next, const char *fmt, ...)
 {
 	char text[WIRE_TEXT_MAX];
 	va_list ap;
@@ -315,7 +313,7 @@ static void add_member(struct members *ms, struct replica_client *c, const struc
 		next.learners[next.n_learners++] = ask->member;
 		if (ask->is_witness)
 			(void)raft_conf_set_witness(&next, ask->member);
-		change_members(
+		members_propose(
 		        ms, c, ask, &next, "node %llu at %s added as a learner%s", ull(ask->member),
 		        ask->address,
 		        ask->learner ? "" : "; the learner becomes a voter once it has caught up");
@@ -334,10 +332,10 @@ static void promote_member(struct members *ms, struct replica_client *c,
 	} else if (raft_get_peer(core_raft(ms->core), ask->member, &ps) && ps.caught_up) {
 		delete_member(&next, ask->member);
 		next.voters[next.n_voters++] = ask->member;
-		change_members(ms, c, ask, &next, "node %llu is a voter now", ull(ask->member));
+		members_propose(ms, c, ask, &next, "node %llu is a voter now", ull(ask->member));
 	} else if (raft_conf_set_member(&next, ask->member, core_address_of(ms->core, ask->member),
 	                                true)) {
-		change_members(ms, c, ask, &next, "node %llu becomes a voter once it has caught up",
+		members_propose(ms, c, ask, &next, "node %llu becomes a voter once it has caught up",
 		               ull(ask->member));
 	} else {
 		members_reply(ms, c, ask->id, -EINVAL, "node %llu has no address",
@@ -359,7 +357,7 @@ static void remove_member(struct members *ms, struct replica_client *c,
 		return;
 	}
 	if (ask->member != core_id(ms->core)) {
-		change_members(ms, c, ask, &next, "node %llu removed", ull(ask->member));
+		members_propose(ms, c, ask, &next, "node %llu removed", ull(ask->member));
 		return;
 	}
 	/* A leader does not remove itself. It transfers the leadership, and the client sends the

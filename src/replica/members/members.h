@@ -22,6 +22,10 @@ int members_change(struct members *ms, const struct raft_conf *conf);
 void members_promote(struct members *ms);
 /* Handle a request of `raftctl member` or `transfer`. Call client_begin_request() before. */
 void members_handle(struct members *ms, struct replica_client *c, const struct wire_admin *ask);
+/* Let this leader propose the configuration `next`. When that is committed, end the request with the text `fmt`. */
+void members_propose(struct members *ms, struct replica_client *c, const struct wire_admin *ask,
+                     const struct raft_conf *next, const char *fmt, ...)
+        __attribute__((format(printf, 5, 6)));
 /* End a request with the answer `code` and a text. */
 void members_reply(struct members *ms, struct replica_client *c, uint64_t request, int code,
                    const char *fmt, ...) __attribute__((format(printf, 5, 6)));

@@ -177,6 +177,19 @@ static void start_from_saved_roster(const struct registrar *rg, struct roster *n
 	}
 }
 
+/* A node of an older release would drop these fields from the roster, and so forget who has the authority's key. A
+ * standby gets that key only when it has the data. Until then, its join can be undone without a new authority. */
+static void follow_standby(const struct registrar *rg, struct roster_host *h)
+{
+	struct raft_peer_status ps;
+
+	if (store_version(core_store(rg->core)) < FS_VERSION_1_1)
+		return;
+	h->is_standby = raft_conf_is_standby(core_conf(rg->core), h->node_id);
+	if (h->is_standby && raft_get_peer(core_raft(rg->core), h->node_id, &ps))
+		h->has_stood_by |= ps.match >= core_status(rg->core).conf_index;
+}
+
 /* Update the host `h`, which has a node, from the committed members. May remove the host. */
 static void follow_member(const struct registrar *rg, struct roster *next, struct roster_host *h)
 {
@@ -199,6 +212,7 @@ static void follow_member(const struct registrar *rg, struct roster *next, struc
 		h->expected_after = 0;
 	}
 	h->has_voted = h->has_voted || raft_conf_is_voter(conf, h->node_id);
+	follow_standby(rg, h);
 	if (m != NULL)
 		(void)snprintf(h->address, sizeof(h->address), "%s", m->address);
 }

@@ -152,6 +152,7 @@ static int add_token(const struct roster_requests *rr, struct roster *next,
 	const int64_t now_s = core_date_s(rr->core);
 	struct roster_token t = {.role = (enum cert_role)ask->role,
 	                         .is_witness = ask->is_witness,
+	                         .is_standby = ask->learner,
 	                         .uses = ask->uses,
 	                         .ephemeral_s = ask->ephemeral_s,
 	                         .expires_s = now_s + (int64_t)(ask->period_ms / 1000)};
@@ -166,6 +167,8 @@ static int add_token(const struct roster_requests *rr, struct roster *next,
 		return err->code;
 	if (ask->is_witness &&
 	    require_version(rr, FS_VERSION_0_4, ROSTER_WITNESS_NEEDS_UPGRADE, err) != 0)
+		return err->code;
+	if (ask->learner && require_version(rr, FS_VERSION_1_1, ROSTER_SITES_NEED_UPGRADE, err) != 0)
 		return err->code;
 	if (ask->is_witness && core_conf(rr->core)->n_voters < 2)
 		return rfs_err_set(err, -EINVAL, WITNESS_NEEDS_TWO);
@@ -214,6 +217,9 @@ static int change_roster(const struct roster_requests *rr, struct roster *next,
 	case WIRE_ADMIN_REMOVE:
 	case WIRE_ADMIN_TRANSFER:
 	case WIRE_ADMIN_MOUNTS:
+	case WIRE_ADMIN_SWITCH:
+	case WIRE_ADMIN_PREFER:
+	case WIRE_ADMIN_TAKE_OVER:
 	case WIRE_ADMIN_SUSPEND: break;
 	}
 	return 0;
@@ -242,7 +248,8 @@ bool roster_requests_answer_admin(struct roster_requests *rr, struct replica_cli
 	/* A request to change the Raft members is rejected with RFS_EBUSYLIMIT until the list of permitted hosts
 	 * matches the present members. The client then retries. */
 	bool of_members = ask->kind == WIRE_ADMIN_ADD || ask->kind == WIRE_ADMIN_PROMOTE ||
-	                  ask->kind == WIRE_ADMIN_REMOVE;
+	                  ask->kind == WIRE_ADMIN_REMOVE || ask->kind == WIRE_ADMIN_SWITCH ||
+	                  ask->kind == WIRE_ADMIN_PREFER;
 	bool of_roster = ask->kind >= WIRE_ADMIN_ROSTER && ask->kind <= WIRE_ADMIN_EXPECT;
 	struct wire_admin_reply reply = {.id = ask->id};
 	struct rfs_err err = {0};

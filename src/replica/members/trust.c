@@ -261,8 +261,8 @@ void trust_put_welcome(struct trust *t, const struct roster_host *h, const char 
 	buf_free(&bytes);
 }
 
-/* Only this function sends the authority's key: to a voter with data, on a connection that this node has
- * opened. */
+/* Only this function sends the authority's key: to a voter with data or a standby, on a connection that
+ * this node has opened. */
 static void send_to_node(struct trust *t, const struct roster_host *h)
 {
 	struct wire_roster m = {0};

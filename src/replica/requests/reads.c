@@ -32,7 +32,7 @@ struct batch {
 	uint64_t ctx; /* number of the round */
 	bool ready;   /* the round is confirmed: answer the reads when `index` is applied */
 	raft_index index;
-	uint64_t started_ns;
+	struct reads_moment started;
 	struct read *reads;
 	struct batch *prev, *next;
 };
@@ -46,6 +46,7 @@ struct reads {
 	struct batch *next_batch; /* the reads of this turn; NULL: none */
 	struct batch *started;    /* rounds that have been started */
 	uint64_t last_ctx, passed_ctx;
+	struct reads_moment passed; /* when the round `passed_ctx` began */
 	/* Whether local reads are allowed: this node has once caught up with the cluster. */
 	bool was_current;
 	raft_index saved_commit; /* stored in the log; 0: none */
@@ -172,7 +173,7 @@ void reads_start_round(struct reads *rd)
 	rd->next_batch = NULL;
 	rfs_check(b->ctx == 0 && !b->ready);
 	b->ctx = ++rd->last_ctx;
-	b->started_ns = core_now_ns(rd->core);
+	b->started = (struct reads_moment){core_now_ns(rd->core), core_date_ns(rd->core)};
 	DL_APPEND(rd->started, b);
 	(void)core_step(rd->core, (struct raft_event){.kind = RAFT_EV_READ, .read_ctx = b->ctx});
 }
@@ -186,6 +187,11 @@ uint64_t reads_request_round(struct reads *rd)
 uint64_t reads_passed_round(const struct reads *rd)
 {
 	return rd->passed_ctx;
+}
+
+struct reads_moment reads_last_current(const struct reads *rd)
+{
+	return rd->passed;
 }
 
 void reads_on_ready(struct reads *rd, const struct raft_read_ready *ready)
@@ -202,7 +208,7 @@ void reads_on_ready(struct reads *rd, const struct raft_read_ready *ready)
 	if (ready->failed)
 		fail_batch(rd, b, RFS_ENOTLEADER);
 	else if (core_leads(rd->core))
-		tentative_note_round(rd->tentative, core_now_ns(rd->core) - b->started_ns);
+		tentative_note_round(rd->tentative, core_now_ns(rd->core) - b->started.mono_ns);
 }
 
 /* ---- answering ---- */
@@ -267,8 +273,10 @@ void reads_answer_ready(struct reads *rd)
 		if (!answer_batch(rd, b))
 			return;
 		rd->was_current = true;
-		if (b->ctx > rd->passed_ctx)
+		if (b->ctx > rd->passed_ctx) {
 			rd->passed_ctx = b->ctx;
+			rd->passed = b->started;
+		}
 		if (b->reads == NULL)
 			drop_batch(rd, b);
 	}
@@ -394,7 +402,9 @@ bool reads_was_current(const struct reads *rd)
 
 void reads_probe(struct reads *rd)
 {
-	if (!rd->was_current && rd->started == NULL && !core_is_witness(rd->core))
+	const bool is_standby = raft_conf_is_standby(core_conf(rd->core), core_id(rd->core));
+
+	if ((!rd->was_current || is_standby) && rd->started == NULL && !core_is_witness(rd->core))
 		(void)next_batch(rd);
 }
 

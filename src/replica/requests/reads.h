@@ -14,6 +14,10 @@
 
 struct reads;
 
+struct reads_moment {
+	uint64_t mono_ns, date_ns;
+};
+
 /* raft_opts.seed must differ at each start. */
 struct reads *reads_new(struct core *core, struct grants *grants, struct sessions *sessions,
                         struct long_reads *long_reads, struct tentative *tentative);
@@ -30,6 +34,8 @@ void reads_start_round(struct reads *rd);
 uint64_t reads_request_round(struct reads *rd);
 /* The latest round that is confirmed, and whose read index is applied; 0: none. */
 uint64_t reads_passed_round(const struct reads *rd);
+/* When that round began. This node has all changes on its disk that were acknowledged before. Zeros: no round. */
+struct reads_moment reads_last_current(const struct reads *rd);
 /* A read round has ended: reject its reads if it has failed, or let reads_answer_ready() answer. */
 void reads_on_ready(struct reads *rd, const struct raft_read_ready *ready);
 /* Answer the reads whose round is confirmed and whose read index has been applied. */
@@ -48,7 +54,8 @@ void reads_set_saved_commit(struct reads *rd, raft_index commit);
  * the latest time for the next call. */
 uint64_t reads_save_commit(struct reads *rd, bool now);
 bool reads_was_current(const struct reads *rd); /* whether local reads are allowed */
-/* If local reads are not allowed yet, check with a read round whether this node has caught up. */
+/* If local reads are not allowed yet, check with a read round whether this node has caught up. A standby
+ * always does that, to know how far it is behind. */
 void reads_probe(struct reads *rd);
 /* The state machine will be replaced: refuse local reads until the new one has caught up. */
 void reads_catch_up_again(struct reads *rd);

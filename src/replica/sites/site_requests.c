@@ -1,0 +1,216 @@
+/* Computes the members after a switchover, a takeover or a new preference, and checks that the change is safe. */
+#include "site_requests.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "../../raft/conf.h"
+#include "../agreement/peer_health.h"
+
+struct site_requests {
+	struct core *core;
+	const struct peer_health *health;
+	struct members *members;
+	const struct settings *settings;
+	const struct standby_lag *lag;
+};
+
+struct site_requests *site_requests_new(struct core *core, const struct peer_health *health,
+                                        struct members *members, const struct settings *settings,
+                                        const struct standby_lag *lag)
+{
+	struct site_requests *sr = mem_alloc(sizeof(*sr));
+
+	*sr = (struct site_requests){core, health, members, settings, lag};
+	return sr;
+}
+
+void site_requests_free(struct site_requests *sr)
+{
+	free(sr);
+}
+
+/* Check that this node may change the members, and that `ask` names only members with data. */
+static int check_at_leader(const struct site_requests *sr, const struct wire_admin *ask,
+                           struct rfs_err *err)
+{
+	const struct raft_conf *conf = core_conf(sr->core);
+	const struct raft_status st = core_status(sr->core);
+	int rc;
+
+	if (!core_leads(sr->core))
+		return rfs_err_set(err, RFS_ENOTLEADER, "node %llu is not the leader", ull(st.id));
+	rc = settings_check_version(sr->settings, FS_VERSION_1_1);
+	if (rc != 0)
+		return rfs_err_set(err, rc, ROSTER_SITES_NEED_UPGRADE);
+	if (conf->n_old > 0 || st.conf_index > st.commit)
+		return rfs_err_set(err, RFS_EBUSYLIMIT, "a change of the members is in progress");
+	for (const raft_id *id = ask->members; id < ask->members + ask->n_members; id++) {
+		if (!raft_conf_is_member(conf, *id) || raft_conf_member(conf, *id) == NULL)
+			return rfs_err_set(err, -ENOENT, "node %llu is not a member", ull(*id));
+		if (*id == raft_conf_witness(conf))
+			return rfs_err_set(err, -EINVAL,
+			                   "node %llu is a witness, which has no data and cannot lead",
+			                   ull(*id));
+	}
+	return 0;
+}
+
+/* ---- the preferred leaders ---- */
+
+static int set_preferred(struct site_requests *sr, struct replica_client *c,
+                         const struct wire_admin *ask, struct rfs_err *err)
+{
+	struct raft_conf next = *core_conf(sr->core);
+
+	if (check_at_leader(sr, ask, err) != 0)
+		return err->code;
+	for (struct raft_member *m = next.members; m < next.members + next.n_members; m++)
+		m->is_preferred = wire_admin_names(ask, m->id);
+	members_propose(sr->members, c, ask, &next, "the preferred leaders are set");
+	return 0;
+}
+
+/* ---- a switchover ---- */
+
+/* During the switchover, each commit needs a majority of the new voters too. */
+static int check_new_voter(const struct site_requests *sr, raft_id id, struct rfs_err *err)
+{
+	const uint64_t lag_ms = standby_lag_ms(sr->lag, id);
+
+	if (raft_conf_is_voter(core_conf(sr->core), id))
+		return 0;
+	if (!peer_health_is_sound(sr->health, id))
+		return rfs_err_set(err, -EAGAIN, "node %llu is silent, or reports a fault", ull(id));
+	if (lag_ms == 0 || lag_ms > WIRE_SWITCH_LAG_MS)
+		return rfs_err_set(err, -EAGAIN, "node %llu has not caught up", ull(id));
+	return 0;
+}
+
+/* The witness votes only if it makes the number of voters odd. */
+static struct raft_conf plan_switchover(const struct raft_conf *now, const struct wire_admin *ask)
+{
+	struct raft_conf next = *now;
+	const raft_id witness = raft_conf_witness(now);
+	raft_id ids[3 * RAFT_MEMBERS_MAX];
+	const size_t n = raft_conf_members(now, ids);
+
+	next.n_voters = next.n_learners = 0;
+	for (size_t i = 0; i < n; i++)
+		if (wire_admin_names(ask, ids[i]))
+			next.voters[next.n_voters++] = ids[i];
+		else if (ids[i] != witness)
+			next.learners[next.n_learners++] = ids[i];
+	if (witness != 0 && next.n_voters % 2 == 0)
+		next.voters[next.n_voters++] = witness;
+	else if (witness != 0)
+		next.learners[next.n_learners++] = witness;
+	for (unsigned i = 0; i < next.n_members; i++)
+		next.members[i].promote = false;
+	return next;
+}
+
+static int switch_over(struct site_requests *sr, struct replica_client *c,
+                       const struct wire_admin *ask, struct rfs_err *err)
+{
+	struct raft_conf next;
+
+	if (check_at_leader(sr, ask, err) != 0)
+		return err->code;
+	if (ask->n_members == 0)
+		return rfs_err_set(err, -EINVAL, "a cluster needs at least one voter");
+	for (size_t i = 0; i < ask->n_members; i++)
+		if (check_new_voter(sr, ask->members[i], err) != 0)
+			return err->code;
+	next = plan_switchover(core_conf(sr->core), ask);
+	members_propose(sr->members, c, ask, &next, "the voters are switched");
+	return 0;
+}
+
+/* ---- a takeover ---- */
+
+/* This node votes alone, so that the cluster works at once. The others first need a copy of its data. */
+static struct raft_conf plan_takeover(const struct site_requests *sr, const struct wire_admin *ask)
+{
+	const struct raft_conf *now = core_conf(sr->core);
+	struct raft_conf next = {.voters = {core_id(sr->core)}, .n_voters = 1};
+
+	for (const struct raft_member *m = now->members; m < now->members + now->n_members; m++) {
+		struct raft_member *kept = &next.members[next.n_members];
+
+		if (!raft_conf_may_take_over(now, m->id))
+			continue;
+		*kept = *m;
+		next.n_members++;
+		if (m->id == core_id(sr->core)) {
+			kept->incarnation = core_opts(sr->core)->raft.incarnation;
+			continue;
+		}
+		kept->promote = wire_admin_names(ask, m->id);
+		next.learners[next.n_learners++] = m->id;
+	}
+	return next;
+}
+
+static int check_takeover(const struct site_requests *sr, const struct wire_admin *ask,
+                          struct rfs_err *err)
+{
+	const struct raft_status st = core_status(sr->core);
+
+	if (!raft_conf_may_take_over(core_conf(sr->core), st.id) || members_is_removed(sr->members))
+		return rfs_err_set(err, -EINVAL, "node %llu is no standby", ull(st.id));
+	if (core_shell(sr->core)->take_over == NULL)
+		return rfs_err_set(err, -EOPNOTSUPP,
+		                   "node %llu runs inside a mount. Run it with raftd, or use "
+		                   "'raftctl recover'",
+		                   ull(st.id));
+	if (core_damage(sr->core) != NULL)
+		return rfs_err_set(err, RFS_ECORRUPT, "the store of node %llu is damaged", ull(st.id));
+	if (raft_has_recovery_between(st.last.term, st.term) && !ask->is_forced)
+		return rfs_err_set(err, -EBUSY, "node %llu waits for a node that has taken over",
+		                   ull(st.id));
+	if (st.leader != 0 && !ask->is_forced)
+		return rfs_err_set(err, -EBUSY, "node %llu is in contact with the leader, node %llu",
+		                   ull(st.id), ull(st.leader));
+	return 0;
+}
+
+static int take_over(struct site_requests *sr, struct replica_client *c,
+                     const struct wire_admin *ask, struct rfs_err *err)
+{
+	const struct replica_shell *sh = core_shell(sr->core);
+	const struct raft_status st = core_status(sr->core);
+	struct raft_conf next;
+
+	if (raft_has_recovery_between(ask->term, st.last.term) &&
+	    raft_conf_is_voter(core_conf(sr->core), st.id)) {
+		members_reply(sr->members, c, ask->id, 0, "node %llu has taken over", ull(st.id));
+		return 0;
+	}
+	if (check_takeover(sr, ask, err) != 0)
+		return err->code;
+	next = plan_takeover(sr, ask);
+	log_warn("an administrator lets this standby take over");
+	members_reply(sr->members, c, ask->id, 0, "node %llu takes over", ull(st.id));
+	sh->take_over(sh->ctx, &next);
+	return 0;
+}
+
+bool site_requests_handle(struct site_requests *sr, struct replica_client *c,
+                          const struct wire_admin *ask)
+{
+	struct rfs_err err = {0};
+	int rc;
+
+	if (ask->kind == WIRE_ADMIN_PREFER)
+		rc = set_preferred(sr, c, ask, &err);
+	else if (ask->kind == WIRE_ADMIN_SWITCH)
+		rc = switch_over(sr, c, ask, &err);
+	else if (ask->kind == WIRE_ADMIN_TAKE_OVER)
+		rc = take_over(sr, c, ask, &err);
+	else
+		return false;
+	if (rc != 0)
+		members_reply(sr->members, c, ask->id, rc, "%s", err.msg);
+	return true;
+}

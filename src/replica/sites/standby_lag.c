@@ -1,0 +1,114 @@
+/* Keeps the last report of each standby, and computes the lag of this node. */
+#include "standby_lag.h"
+
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "../../base/minmax.h"
+
+#define NS_PER_MS     1000000u
+#define REPORT_MS_MAX (1ull << 48) /* far enough from an overflow */
+
+struct standby_lag {
+	struct core *core;
+	const struct reads *reads;
+	/* `value` is wire_health.behind_ms. While that is 0, `heard_ms` is when this node learned of the standby. */
+	struct node_report reports[RAFT_MEMBERS_MAX];
+};
+
+struct standby_lag *standby_lag_new(struct core *core, const struct reads *reads)
+{
+	struct standby_lag *sl = mem_zalloc(sizeof(*sl));
+
+	sl->core = core;
+	sl->reads = reads;
+	return sl;
+}
+
+void standby_lag_free(struct standby_lag *sl)
+{
+	free(sl);
+}
+
+/* ---- this node ---- */
+
+uint64_t standby_lag_current_date_ms(const struct standby_lag *sl)
+{
+	const struct reads_moment at = reads_last_current(sl->reads);
+
+	if (!raft_conf_is_standby(core_conf(sl->core), core_id(sl->core)))
+		return 0;
+	return at.date_ns != 0 ? at.date_ns / NS_PER_MS : core_opts(sl->core)->current_date_ms;
+}
+
+/* The monotonic clock stands still while a machine is suspended, and the date can be set back. So the larger age
+ * counts. Only the date reaches back to before a restart. */
+static uint64_t own_lag_ms(const struct standby_lag *sl)
+{
+	const struct reads_moment at = reads_last_current(sl->reads);
+	const uint64_t then_ms = standby_lag_current_date_ms(sl);
+	const uint64_t date_ms = core_date_ns(sl->core) / NS_PER_MS;
+	const uint64_t by_date_ms = then_ms != 0 && then_ms <= date_ms ? date_ms - then_ms + 1 : 0;
+
+	if (core_damage(sl->core) != NULL || core_is_diverged(sl->core))
+		return 0;
+	if (at.date_ns == 0)
+		return by_date_ms;
+	return max_u64(by_date_ms, (core_now_ns(sl->core) - at.mono_ns) / NS_PER_MS + 1);
+}
+
+/* ---- other nodes ---- */
+
+/* Returns RAFT_MEMBERS_MAX if no slot has this id. */
+static size_t find_slot(const struct standby_lag *sl, raft_id id)
+{
+	size_t i = 0;
+
+	while (i < RAFT_MEMBERS_MAX && sl->reports[i].id != id)
+		i++;
+	return i;
+}
+
+void standby_lag_work(struct standby_lag *sl)
+{
+	const struct raft_conf *conf = core_conf(sl->core);
+
+	for (size_t i = 0; i < RAFT_MEMBERS_MAX; i++)
+		if (!raft_conf_is_standby(conf, sl->reports[i].id))
+			sl->reports[i].id = 0;
+	for (const raft_id *id = conf->learners; id < conf->learners + conf->n_learners; id++)
+		if (raft_conf_is_standby(conf, *id) && find_slot(sl, *id) == RAFT_MEMBERS_MAX)
+			sl->reports[find_slot(sl, 0)] =
+			        (struct node_report){*id, .heard_ms = core_now_ms(sl->core)};
+}
+
+void standby_lag_receive(struct standby_lag *sl, raft_id from, const struct wire_health *report)
+{
+	const size_t slot = find_slot(sl, from);
+
+	if (slot < RAFT_MEMBERS_MAX && report->behind_ms != 0)
+		sl->reports[slot] = (struct node_report){
+		        from, min_u64(report->behind_ms, REPORT_MS_MAX), core_now_ms(sl->core)};
+}
+
+uint64_t standby_lag_ms(const struct standby_lag *sl, raft_id id)
+{
+	const size_t slot = find_slot(sl, id);
+
+	if (!raft_conf_is_standby(core_conf(sl->core), id))
+		return 0;
+	if (id == core_id(sl->core))
+		return own_lag_ms(sl);
+	if (slot == RAFT_MEMBERS_MAX || sl->reports[slot].value == 0)
+		return 0;
+	return sl->reports[slot].value + core_now_ms(sl->core) - sl->reports[slot].heard_ms;
+}
+
+void standby_lag_get_status(const struct standby_lag *sl, struct wire_member *m)
+{
+	const size_t slot = find_slot(sl, m->id);
+
+	m->behind_ms = standby_lag_ms(sl, m->id);
+	m->is_lag_unknown = m->behind_ms == 0 && wire_member_is_standby(m);
+	if (m->is_lag_unknown && slot < RAFT_MEMBERS_MAX)
+		m->behind_ms = core_now_ms(sl->core) - sl->reports[slot].heard_ms;
+}
