@@ -81,11 +81,12 @@ may_include() { # FILE
 	src/raftctl/deploy/*) echo "$RAFTCTL" raftctl/{keys,sync,plan,past,data,deploy} ;;
 	src/raftctl/local/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/local" ;;
 	src/raftctl/host/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/admin raftctl/data raftctl/host" ;;
+	src/raftctl/sites/*) echo "$RAFTCTL" raftctl/{process,run,admin,data,host,sites} ;;
 	src/raftctl/doctor/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/admin raftctl/data raftctl/host raftctl/sync raftctl/doctor" ;;
 	src/raftctl/shell/*) echo "$RAFTCTL raftctl/keys raftctl/admin raftctl/shell" ;;
 	src/raftctl/monitor/*) echo "$RAFTCTL raftctl/monitor" ;;
 	src/raftctl/start/*) echo "$RAFTCTL raftctl/process raftctl/start" ;;
-	src/raftctl/delegated/*) echo "$RAFTCTL" raftctl/{process,keys,plan,data,deploy,host,start,delegated} ;;
+	src/raftctl/delegated/*) echo "$RAFTCTL" raftctl/{process,run,keys,plan,data,deploy,host,sites,start,delegated} ;;
 	src/raftctl/*/*) ;; # a new folder needs a row
 	src/raftctl/*) echo "$RAFTCTL raftctl/start raftctl/keys/operands.h" ;;
 	fuse/start/*) echo "base model roster wire tls config client node raftctl/delegated fuse" ;; # may also start a node, or be raftctl

@@ -18,6 +18,7 @@ struct client_backup {
 	void *ctx;
 	uint64_t min_index, timeout_ms, deadline_ms;
 	bool with_history;
+	raft_id only_from;
 	unsigned requests; /* all attempts */
 	unsigned tries;    /* attempts that failed after a chunk had arrived */
 
@@ -52,6 +53,12 @@ void client_backup_with_history(struct client_backup *b)
 {
 	RFS_MAGIC_CHECK(b, BACKUP_MAGIC);
 	b->with_history = true;
+}
+
+void client_backup_only_from(struct client_backup *b, raft_id id)
+{
+	RFS_MAGIC_CHECK(b, BACKUP_MAGIC);
+	b->only_from = id;
 }
 
 static void stop_node(struct client_backup *b)
@@ -122,6 +129,11 @@ static struct link *choose_node(const struct client_backup *b)
 	const struct client_backups *all = b->all;
 	const size_t n = all->links->n;
 
+	if (b->only_from != 0) {
+		struct link *l = link_find(all->links, b->only_from, "", 0);
+
+		return can_send_backup(l) ? l : NULL;
+	}
 	if (can_send_backup(all->chosen->link) && b->not_now.code == 0)
 		return all->chosen->link;
 	if (b->requests % 2 == 0 && can_send_backup(all->leader->target))

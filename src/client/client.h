@@ -285,6 +285,8 @@ struct client_backup *client_backup(struct client *c, uint64_t min_index, uint64
                                     client_backup_cb cb, void *ctx);
 /* Let a backup that was just begun include the history. */
 void client_backup_with_history(struct client_backup *b);
+/* Let only node `id` send a backup that was just begun. 0: any node. */
+void client_backup_only_from(struct client_backup *b, raft_id id);
 void client_backup_end(struct client_backup *b);
 
 /* Choose a node that receives every request except FS_OP_LOCK first, until its connection is lost

@@ -16,7 +16,7 @@ static void add_listed_nodes(struct config *cfg, const struct roster *r)
 		const struct roster_host *h = &r->hosts[i];
 		struct config_node node = {
 		        .id = h->node_id, .is_witness = h->is_witness, .metrics_host = "127.0.0.1"};
-		bool is_joining = h->expected_until_s != 0 && !h->has_voted;
+		bool is_joining = h->expected_until_s != 0 && !h->has_voted && !h->has_stood_by;
 
 		if (h->role == CERT_NODE && h->node_id != cfg->own_id && !is_joining &&
 		    config_parse_endpoint(h->address, node.host, &node.port) == 0)

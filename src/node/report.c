@@ -245,6 +245,21 @@ static void put_peers(struct node *n, const struct wire_status *st, struct buf *
 	}
 }
 
+static void put_standbys(const struct wire_status *st, struct buf *b)
+{
+	char labels[40];
+
+	expo_family(b, "raftfs_standby_behind_seconds", "gauge",
+	            "The standby has all changes that are older than this. Without a report from "
+	            "it: the time for which this node has waited for one.");
+	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++) {
+		(void)snprintf(labels, sizeof(labels), "standby=\"%llu\"", ull(m->id));
+		if (wire_member_is_standby(m))
+			expo_sample(b, "raftfs_standby_behind_seconds", labels,
+			            (m->behind_ms + 999) / 1000);
+	}
+}
+
 static void put_links(const struct node *n, const struct wire_status *st, struct buf *b)
 {
 	const struct node_peer *p;
@@ -400,6 +415,7 @@ void report_metrics(struct node *n, struct buf *out)
 		rollouts_put_metrics(n->web->rollouts, out);
 	put_connections(n, &counts, out);
 	put_peers(n, &st, out);
+	put_standbys(&st, out);
 	put_links(n, &st, out);
 	put_counts(n, &counts, out);
 	put_latencies(n, &counts, out);

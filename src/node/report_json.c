@@ -6,6 +6,7 @@
 #include "../base/mem.h"
 #include "../client/backup_status.h"
 #include "../client/health/poor_links.h"
+#include "../client/health/standbys.h"
 #include "../client/health/warnings.h"
 #include "../metrics/events.h"
 #include "web.h"
@@ -176,6 +177,15 @@ static const char *role_of(const struct wire_member *m, const struct survey_node
 	return m->id == leader ? "leader" : "follower";
 }
 
+static void set_standby(json_t *o, struct standby_age age)
+{
+	struct buf text = {0};
+
+	standbys_put_age(age, &text);
+	set_text(o, "standby", (const char *)text.data);
+	buf_free(&text);
+}
+
 static json_t *surveyed_node(const struct overview *v, const struct wire_member *m, raft_id leader)
 {
 	const struct survey_node *answer = survey_answer_of(v->latest, m->id);
@@ -193,6 +203,8 @@ static json_t *surveyed_node(const struct overview *v, const struct wire_member 
 	if (answer != NULL || (health != NODE_DOWN && health != NODE_UNREACHABLE))
 		set_text(o, "role", role_of(m, answer, leader));
 	set(o, "match", m->match);
+	if (wire_member_is_standby(m))
+		set_standby(o, standbys_age_of(v->latest, m->id));
 	if (answer == NULL)
 		return o;
 	set(o, "last", answer->status.last);

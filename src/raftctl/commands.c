@@ -13,6 +13,7 @@
  *   deploy/    makes a directory equal to a source
  *   local/     runs a whole cluster on this machine, for tests
  *   host/      sets up this host
+ *   sites/     standbys at another site: takeover, switchover, the way back and drills
  *   doctor/    checks this host
  *   shell/     reads commands line by line
  *   monitor/   shows the cluster on a screen
@@ -47,6 +48,8 @@ extern const struct ctl_command cmd_sync, cmd_rollout;
 extern const struct ctl_command cmd_init, cmd_join, cmd_backups, cmd_leave, cmd_move, cmd_rebuild,
         cmd_upgrade;
 extern const struct ctl_command cmd_reconfigure;
+/* sites/ */
+extern const struct ctl_command cmd_drill, cmd_switchover, cmd_takeover, cmd_rejoin, cmd_prefer;
 /* local/, doctor/, shell/ and monitor/ */
 extern const struct ctl_command cmd_cluster, cmd_demo, cmd_doctor, cmd_shell, cmd_connect,
         cmd_monitor;
@@ -77,6 +80,9 @@ const struct ctl_group ctl_groups[] = {
         {"Manage and repair nodes", COMMANDS(&cmd_member, &cmd_transfer, &cmd_rebuild,
                                              &cmd_reconfigure, &cmd_recover, &cmd_merge, &cmd_config)},
 
+        {"Use a second site",
+         COMMANDS(&cmd_drill, &cmd_switchover, &cmd_takeover, &cmd_rejoin, &cmd_prefer)},
+
         {"Control access", COMMANDS(&cmd_cert, &cmd_access, &cmd_group, &cmd_whoami)},
 
         {"Try things out", COMMANDS(&cmd_demo, &cmd_cluster, &cmd_bench, &cmd_suspend)},
@@ -87,7 +93,7 @@ const struct ctl_group ctl_groups[] = {
 };
 
 const struct ctl_form ctl_forms[] = {
-        {"@(backups|cluster|connect|join|move|rollout|snapshot|token) *", 0, NULL},
+        {"@(backups|cluster|connect|join|move|prefer|rejoin|rollout|snapshot|switchover|token) *", 0, NULL},
         {"@(cert list|history set|member list|quota list)", 1, NULL},
         {"@(access @(list|reset)|cert @(create|init|renew|revoke|show))", 2, NULL},
         {"member @(promote|remove)", 2, NULL},
@@ -116,7 +122,10 @@ const struct ctl_foreign_word ctl_foreign_words[] = {
         {"health endpoint info state alarm ping mounts", .command = "status"},
         {"diagnose debug repair fix", .command = "doctor"},
         {"top metrics stats", .command = "monitor"},
-        {"move-leader switchover failover stepdown", .command = "transfer"},
+        {"move-leader stepdown", .command = "transfer"},
+        {"failover", .advice = "Did you mean 'raftctl transfer' or 'raftctl takeover'?"},
+        {"failback switchback", .command = "switchover"},
+        {"standby", .command = "token create --role standby"},
         {"lease elect", .command = "hold"},
         {"flock", .command = "lock run"},
         {"locks", .command = "lock list"},

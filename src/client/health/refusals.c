@@ -75,7 +75,8 @@ int refusal_of_restart(const struct survey *s, raft_id id, struct rfs_err *err)
 	struct view v;
 	const node_set node = init_view_for(&v, s, id);
 
-	if (node == 0 || !view_find(&v, id)->runs || tolerance_survives(&v, node, find_need(&v)))
+	if ((node & (v.old_voters | v.new_voters)) == 0 || !view_find(&v, id)->runs ||
+	    tolerance_survives(&v, node, find_need(&v)))
 		return 0;
 	/* If all voters already run, waiting cannot make the restart safer. Then allow it in two cases: the other
 	 * voters are no majority, or the cluster cannot commit anyway. */
@@ -168,13 +169,21 @@ bool refusals_find_leader_contact(const struct survey *s, struct wire_health *re
 	return false;
 }
 
-/* Whether a majority of the nodes refuses connections from this host. Those nodes run, so they may have a leader. */
+/* While the members are unknown, every node counts as a voter. */
+static bool may_vote(const struct survey *s, raft_id id)
+{
+	const struct wire_member *m = survey_member_of(view_members(s), id);
+
+	return m == NULL || !m->learner;
+}
+
+/* Whether a majority of the voters refuses connections from this host. Those nodes run, so they may have a leader. */
 static bool does_majority_refuse(const struct survey *s, raft_id id)
 {
-	size_t all = 1, refusing = 0;
+	size_t all = may_vote(s, id), refusing = 0;
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
-		if (n->hidden || n->at.id == id)
+		if (n->hidden || n->at.id == id || !may_vote(s, n->at.id))
 			continue;
 		all++;
 		refusing += survey_sign_of(n) == SIGN_REJECTS;
@@ -187,12 +196,10 @@ static bool does_majority_refuse(const struct survey *s, raft_id id)
 static const struct survey_node *find_stalled_voter(const struct survey *s, raft_id id)
 {
 	const struct survey_node *stalled = NULL;
-	size_t all = 1, may_run = 0;
+	size_t all = may_vote(s, id), may_run = 0;
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
-		const struct wire_member *m = survey_member_of(view_members(s), n->at.id);
-
-		if (n->hidden || n->at.id == id || (m != NULL && m->learner))
+		if (n->hidden || n->at.id == id || !may_vote(s, n->at.id))
 			continue;
 		all++;
 		may_run += survey_sign_of(n) != SIGN_PORT_CLOSED;

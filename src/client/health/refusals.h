@@ -19,7 +19,7 @@ int refusal_of_rebuild(const struct survey *s, raft_id id, struct rfs_err *err);
 /* Check whether `raftctl leave` or `member remove` may remove the node: the remaining voters must be able to commit.
  * Errors: -EBUSY: the node is the last voter with data; RFS_ENOQUORUM. */
 int refusal_of_removal(const struct survey *s, raft_id id, struct rfs_err *err);
-/* Check whether `raftctl recover` may run on the node: the cluster must have lost its majority. Errors: -EBUSY: a
+/* Check whether `raftctl recover` or `takeover` may run on the node: the cluster must have lost its majority. Errors: -EBUSY: a
  * majority runs without the node, or a voter with SIGN_STALLS may belong to one; -EAGAIN: no majority is seen, but
  * some node is in contact with a leader. If that leader has just lost its majority, it steps down soon. */
 int refusal_of_recovery(const struct survey *s, raft_id id, struct rfs_err *err);

@@ -5,6 +5,7 @@
  *   tolerance.h   whether the cluster takes writes, and how many more failures it survives
  *   warnings.h    sentences about faults
  *   poor_links.h  links that are slow, lossy or unsteady
+ *   standbys.h    how old the data of the standbys is, and which of them would take over
  *   refusals.h    whether a node may be stopped, removed or recovered
  *
  * Each answer has the node's own report, and those of the nodes that it hears (struct wire_health). So the view also

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 #include "../../base/log.h"
+#include "standbys.h"
 
 /* ---- one node ---- */
 
@@ -189,4 +190,4 @@ bool warnings_put_witness(const struct survey *s, struct buf *out)
 }
 
 warning_fn *const warnings_of_cluster[] = {warnings_put_links, put_missing_route,
-                                           warnings_put_witness, NULL};
+                                           warnings_put_witness, standbys_put_late, NULL};

@@ -119,12 +119,18 @@ int ctl_revoke(struct ctl *ctl, enum wire_admin_kind kind, const char *name)
 	return print_answer(ctl, &a);
 }
 
-int ctl_admin_request(struct ctl *ctl, const struct wire_admin *what, char text[WIRE_TEXT_MAX])
+int ctl_admin_ask_node(struct ctl *ctl, const struct config_node *node,
+                       const struct wire_admin *what, char text[WIRE_TEXT_MAX])
 {
-	const struct answer a = send_request(ctl, NULL, what, ctl->timeout_ms, NULL);
+	const struct answer a = send_request(ctl, node, what, ctl->timeout_ms, NULL);
 
 	memcpy(text, a.text, sizeof(a.text));
 	return a.code;
+}
+
+int ctl_admin_request(struct ctl *ctl, const struct wire_admin *what, char text[WIRE_TEXT_MAX])
+{
+	return ctl_admin_ask_node(ctl, NULL, what, text);
 }
 
 void ctl_list_rule(struct buf *list, const struct access_rule *rule)

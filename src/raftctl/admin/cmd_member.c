@@ -34,8 +34,10 @@ static void print_member(const struct survey *s, const struct wire_member *m, js
 	}
 	o = json_pack("{s:I, s:s, s:s, s:s, s:b}", "id", (json_int_t)m->id, "address", m->address,
 	              "kind", kind, "role", role, "promote", m->promote);
-	if (o != NULL)
+	if (o != NULL) {
 		ctl_json_set_text(o, "name", survey_name_of(s, m->id));
+		ctl_json_set_site(o, s, m->id);
+	}
 	(void)json_array_append_new(list, o);
 }
 
@@ -257,10 +259,10 @@ static const char details[] =
         "\n"
         "Clients can continue meanwhile. A new node starts as a learner, without a vote, and\n"
         "receives the data. It becomes a voter as soon as it has caught up. With --learner it\n"
-        "stays a learner until 'raftctl member promote NODE', which returns when the node\n"
-        "votes. A leader that is removed first transfers its leadership.\n"
+        "is a standby: it stays a learner until 'raftctl member promote NODE', which returns\n"
+        "when the node votes. A leader that is removed first transfers its leadership.\n"
         "\n"
-        "In a cluster from 'raftctl init', remove also locks out the node's host. Removing a voter\n"
+        "In a cluster from 'raftctl init', remove also locks out the node's host. Removing a node\n"
         "with data makes all tokens invalid. The command says so, and asks on a terminal.\n"
         "\n"
         "The cluster makes one change at a time. Repeating a command is safe. If a node has\n"

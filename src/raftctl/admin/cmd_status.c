@@ -123,6 +123,34 @@ static void print_store_checks(const struct survey *s)
 	buf_free(&text);
 }
 
+static void print_sites(const struct survey *s)
+{
+	const struct wire_status *st = view_members(s);
+	raft_id preferred[WIRE_MEMBERS_MAX];
+	struct buf text = {0};
+	size_t n = 0;
+
+	for (size_t i = 0; st != NULL && i < st->n_members; i++) {
+		const struct wire_member *m = &st->members[i];
+
+		if (m->is_preferred)
+			preferred[n++] = m->id;
+		if (!wire_member_is_standby(m))
+			continue;
+		buf_printf(&text, "standby: ");
+		ctl_put_node(&text, s, m->id);
+		buf_printf(&text, " is ");
+		standbys_put_age(standbys_age_of(s, m->id), &text);
+		buf_printf(&text, "\n");
+	}
+	if (n > 0) {
+		buf_printf(&text, "preferred as the leader: ");
+		ctl_put_nodes(&text, s, preferred, n);
+		buf_printf(&text, "\n");
+	}
+	ctl_print_buf(&text);
+}
+
 static void print_text(const struct ctl *ctl, const struct survey *s,
                        const struct mount_list *mounts, const struct verdict *v)
 {
@@ -130,6 +158,7 @@ static void print_text(const struct ctl *ctl, const struct survey *s,
 	if (!s->answered)
 		return;
 	print_hosts(ctl, s, mounts);
+	print_sites(s);
 	if (has_history(ctl_newest_status(s)))
 		print_history(ctl_newest_status(s));
 	if (!ctl_is_witness(ctl)) { /* the nodes do not tell a witness these things */
@@ -262,6 +291,8 @@ static const char details[] =
         "  unmounted  it was stopped, and its host has no other mount\n"
         "  unknown    no report reaches the nodes that answer; older releases send none\n"
         "\n"
+        "A line for each standby says how far it is behind (\"behind_seconds\"): it has all\n"
+        "changes that were acknowledged longer ago than that.\n"
         "The line \"history\" says how large the history is, and how far back it reaches. The\n"
         "cluster is restricted if there is a directory in which not everyone may write.\n"
         "Each node checks its store after its start and then daily; one line says when.\n"

@@ -36,7 +36,7 @@ static void format_join_command(struct ctl *ctl, const struct token *token,
 	token_format(token, text);
 	SHELL_ADD(&join, info.leader_address, text,
 	          listed->role == CERT_NODE ? NULL : "--mount-only");
-	if (listed->uses != 0)
+	if (listed->uses != 0 && !listed->is_standby)
 		SHELL_ADD(&join, "--wait", "10m");
 	(void)snprintf(command, CTL_JOIN_COMMAND_BYTES, "%.*s", (int)CTL_JOIN_COMMAND_BYTES - 1,
 	               join.text);
@@ -55,7 +55,7 @@ static void print_new_token(struct ctl *ctl, const struct token *token,
 		ctl_json_print(add_uses(
 		        json_pack("{s:s#, s:s, s:s, s:s, s:s, s:s, s:o}", "id", listed->hash,
 		                  ROSTER_TOKEN_ID_CHARS, "token", text, "role",
-		                  cert_role_label(listed->role, listed->is_witness), "expires",
+		                  roster_token_role(listed), "expires",
 		                  ctl_date(listed->expires_s).text, "address", info.leader_address,
 		                  "command", command, "groups", ctl_json_groups(listed->groups)),
 		        listed));
@@ -158,6 +158,9 @@ int ctl_add_token(struct ctl *ctl, struct wire_admin *what, struct token *token,
 	} else if (found->is_witness != what->is_witness) {
 		(void)ctl_withdraw_token(ctl, found);
 		status = ctl_error(ctl, CTL_NO, ROSTER_WITNESS_NEEDS_UPGRADE);
+	} else if (found->is_standby != what->learner) {
+		(void)ctl_withdraw_token(ctl, found);
+		status = ctl_error(ctl, CTL_NO, ROSTER_SITES_NEED_UPGRADE);
 	} else if (found->uses != what->uses) {
 		(void)ctl_withdraw_token(ctl, found);
 		status = ctl_error(ctl, CTL_NO, ROSTER_USES_NEED_UPGRADE);
@@ -245,6 +248,7 @@ static int copy_host(struct ctl *ctl, const char *name, struct wire_admin *what)
 	if (h != NULL) {
 		what->role = h->role;
 		what->is_witness = h->is_witness;
+		what->learner = h->is_standby;
 		status = copy_groups(ctl, h, what->groups);
 	} else {
 		status =
@@ -289,9 +293,12 @@ static int create_run(struct ctl *ctl)
 	if (what.uses != 0)
 		role = CERT_CLIENT;
 	what.is_witness = role_name != NULL && strcmp(role_name, "witness") == 0;
-	if (role_name != NULL && !cert_role_parse(what.is_witness ? "node" : role_name, &role))
-		return ctl_usage_error(ctl, "--role must be node, witness, admin, client or reader",
-		                       role_name);
+	what.learner = role_name != NULL && strcmp(role_name, "standby") == 0;
+	if (role_name != NULL &&
+	    !cert_role_parse(what.is_witness || what.learner ? "node" : role_name, &role))
+		return ctl_usage_error(
+		        ctl, "--role must be node, standby, witness, admin, client or reader",
+		        role_name);
 	if (what.is_witness && ctl_has_option(ctl, "group"))
 		return ctl_usage_error(ctl, "a witness has no rights, so it joins no group", NULL);
 	if (ttl != NULL && !parse_ttl(ttl, &ttl_s))
@@ -302,7 +309,8 @@ static int create_run(struct ctl *ctl)
 	what.role = role;
 	what.period_ms = ttl_s * 1000;
 	status = like != NULL ? copy_host(ctl, like, &what) : CTL_DONE;
-	if (status == CTL_DONE && what.uses != 0 && what.role > CERT_CLIENT)
+	if (status == CTL_DONE && what.uses != 0 && what.role > CERT_CLIENT &&
+	    (!what.learner || what.ephemeral_s != 0))
 		return ctl_usage_error(
 		        ctl, "--uses and --ephemeral allow only the roles client and reader",
 		        cert_role_name((enum cert_role)what.role));
@@ -332,14 +340,14 @@ static int list_tokens(struct ctl *ctl)
 		if (t->expires_s <= (int64_t)time(NULL))
 			continue;
 		buf_printf(&cells, "%.*s\t%s\t%s\t%s\t%s\t%u\t%s\n", ROSTER_TOKEN_ID_CHARS, t->hash,
-		           cert_role_label(t->role, t->is_witness), ctl_date(t->expires_s).text,
+		           roster_token_role(t), ctl_date(t->expires_s).text,
 		           h != NULL ? h->name : "-", t->groups[0] != '\0' ? t->groups : "-",
 		           roster_uses_left(t),
 		           t->ephemeral_s != 0 ? when_format_duration(t->ephemeral_s, absence)
 		                               : "-");
 		item = json_pack("{s:s#, s:s, s:s, s:s?, s:o}", "id", t->hash,
 		                 ROSTER_TOKEN_ID_CHARS, "role",
-		                 cert_role_label(t->role, t->is_witness), "expires",
+		                 roster_token_role(t), "expires",
 		                 ctl_date(t->expires_s).text, "used_by", h != NULL ? h->name : NULL,
 		                 "groups", ctl_json_groups(t->groups));
 		(void)json_array_append_new(list, add_uses(item, t));
@@ -413,9 +421,9 @@ static const struct ctl_option options[] = {
         {"ephemeral", "TIME", "create: remove a host that has been gone for this time, such as 1h"},
         {"group", "GROUP", "create: the host joins this group; may be repeated"},
         {"like", "NAME", "create: with the role and the groups of this host"},
-        {"role", "ROLE", "create: node (default), witness, admin, client or reader"},
+        {"role", "ROLE", "create: node (default), standby, witness, admin, client or reader"},
         {"ttl", "TIME", "create: how long the token is valid, such as 15m (default: 1d)"},
-        {"uses", "N", "create: so many hosts may join, as clients or readers"},
+        {"uses", "N", "create: so many hosts may join, as clients, readers or standbys"},
         {0},
 };
 
@@ -423,6 +431,7 @@ static const char details[] =
         "  raftctl token create                 prints the command for the next host\n"
         "  raftctl token create --role reader   for a host that mounts and only reads\n"
         "  raftctl token create --role witness  for a host that only votes, and gets no data\n"
+        "  raftctl token create --role standby  for a host that gets all data, and never votes\n"
         "  raftctl token create --group web     for a host that mounts with the rights of web\n"
         "  raftctl token create --uses 50       for 50 hosts that mount\n"
         "  raftctl token list\n"
@@ -430,14 +439,15 @@ static const char details[] =
         "\n"
         "A token lets one host join a cluster that 'raftctl init' has created. Keep it secret\n"
         "until it is used. The cluster stores only a hash, so it cannot print a token again,\n"
-        "and list shows no secrets. All tokens become invalid when a voting node is removed.\n"
+        "and list shows no secrets. All tokens become invalid when a node with data is removed.\n"
         "\n"
         "A host with a node has all data, and rules limit neither nodes nor admins. So --group\n"
         "implies the role client. With admin, client and reader, the host only mounts.\n"
         "\n"
         "--uses and --ephemeral also imply the role client, and allow only client and reader.\n"
-        "Each host gets its own certificate. A name that is in use gets a number. An ephemeral\n"
-        "host that was removed must run 'raftctl leave' before it joins again.\n"
+        "--uses also allows standby. Each host gets its own certificate. A name that is in use\n"
+        "gets a number. An ephemeral host that was removed must run 'raftctl leave' before it\n"
+        "joins again.\n"
         "\n"
         "Revoking a token does not remove a host that has already used it. For that, use\n"
         "'raftctl cert revoke NAME' or 'raftctl member remove ID'.\n"

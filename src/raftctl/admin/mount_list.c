@@ -167,7 +167,8 @@ static void doubt_lost_mounts(const struct survey *s, struct mount_list *list)
 	}
 }
 
-void mount_list_fetch(struct ctl *ctl, const struct survey *s, struct mount_list *list)
+void mount_list_fetch_from(struct ctl *ctl, const struct survey *s, raft_id id,
+                           struct mount_list *list)
 {
 	struct fetch f = {.list = list};
 	const uint64_t answer_ms = ANSWER_MS + 2 * client_slack_ms(ctl->client);
@@ -175,7 +176,7 @@ void mount_list_fetch(struct ctl *ctl, const struct survey *s, struct mount_list
 
 	*list = (struct mount_list){0};
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
-		if (!n->reachable || n->hidden || !n->status.lists_mounts)
+		if (!n->reachable || n->hidden || !n->status.lists_mounts || (id != 0 && n->at.id != id))
 			continue;
 		has_roster |= n->status.members[0].name[0] != '\0';
 		f.pending++;
@@ -187,6 +188,11 @@ void mount_list_fetch(struct ctl *ctl, const struct survey *s, struct mount_list
 	mount_list_merge(list, has_roster);
 	if (list->n > 0)
 		doubt_lost_mounts(s, list);
+}
+
+void mount_list_fetch(struct ctl *ctl, const struct survey *s, struct mount_list *list)
+{
+	mount_list_fetch_from(ctl, s, 0, list);
 }
 
 /* ---- as JSON ---- */

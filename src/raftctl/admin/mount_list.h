@@ -17,6 +17,9 @@ struct mount_list {
 /* Fetch the lists of mounts from the nodes that have answered in `s`, and merge them into `list`. The caller frees
  * list->at. */
 void mount_list_fetch(struct ctl *ctl, const struct survey *s, struct mount_list *list);
+/* The same, but ask only node `id`, unless that is 0. */
+void mount_list_fetch_from(struct ctl *ctl, const struct survey *s, raft_id id,
+                           struct mount_list *list);
 /* Whether this host reaches only a part of the cluster. A mount that seems lost may then still be working with the
  * nodes that this host cannot reach. */
 bool mount_list_may_miss_reports(const struct survey *s);

@@ -178,6 +178,7 @@ static int find_nodes(struct ctl *ctl, struct config *cfg, struct rfs_err *err)
 		(void)snprintf(ctl->host_record, sizeof(ctl->host_record), "%.*s/" HOST_RECORD_FILE,
 		               (int)(strrchr(path, '/') - path), path);
 		ctl->n_nodes = config_get_all_nodes(cfg, ctl->nodes, CONFIG_NODES_MAX);
+		ctl->own_id = cfg->own_id;
 		return 0;
 	}
 	/* The nodes of --endpoint may belong to another cluster than the cluster file. */

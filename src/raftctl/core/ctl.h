@@ -46,6 +46,7 @@ struct ctl {
 	struct client *client;                      /* exists between ctl_open() and ctl_close() */
 	struct config_node nodes[CONFIG_NODES_MAX]; /* nodes to connect to; id 0: unknown */
 	size_t n_nodes;
+	raft_id own_id;                    /* of this host's node; 0: none, or not known */
 	char cluster[CONFIG_NAME_MAX + 1]; /* "" if unknown */
 	char host_record[CONFIG_PATH_MAX +
 	                 sizeof(HOST_RECORD_FILE)]; /* beside the cluster file, or "" */

@@ -147,6 +147,14 @@ void ctl_put_node(struct buf *out, const struct survey *s, raft_id id)
 	buf_printf(out, ")");
 }
 
+void ctl_put_nodes(struct buf *out, const struct survey *s, const raft_id *ids, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		buf_printf(out, "%s", i > 0 ? ", " : "");
+		ctl_put_node(out, s, ids[i]);
+	}
+}
+
 static void add_to_list(struct buf *list, const struct survey *s, raft_id id)
 {
 	buf_printf(list, "%s", list->len > 0 ? ", " : "");
@@ -226,6 +234,21 @@ static void set_health(json_t *object, const struct survey *s, raft_id id)
 	                          "catching_up", progress));
 }
 
+json_t *ctl_json_age(struct standby_age age)
+{
+	return age.is_known ? json_real((double)age.ms / 1000) : json_null();
+}
+
+void ctl_json_set_site(json_t *object, const struct survey *s, raft_id id)
+{
+	const struct wire_member *m = survey_member_of(view_members(s), id);
+
+	(void)json_object_update_new(
+	        object, json_pack("{s:b, s:o, s:b}", "standby", wire_member_is_standby(m),
+	                          "behind_seconds", ctl_json_age(standbys_age_of(s, id)),
+	                          "preferred", m != NULL && m->is_preferred));
+}
+
 static json_t *store_check_json(const struct wire_status *st)
 {
 	json_t *o =
@@ -289,6 +312,7 @@ json_t *ctl_node_json(const struct survey_node *n)
 
 	ctl_json_set_text(o, "name", survey_name_of(n->survey, n->at.id));
 	set_health(o, n->survey, n->at.id);
+	ctl_json_set_site(o, n->survey, n->at.id);
 	if (!n->reachable) {
 		(void)json_object_update_new(o, json_pack("{s:n, s:n, s:n, s:n, s:n, s:n}", "role",
 		                                          "term", "last", "commit", "applied",

@@ -5,6 +5,7 @@
 
 #include <jansson.h>
 #include "../../client/health/refusals.h"
+#include "../../client/health/standbys.h"
 #include "ctl.h"
 
 /* Ask all nodes for their status. After the first answer, the other nodes have `grace_ms`
@@ -41,6 +42,10 @@ const char *ctl_find_clone(const struct survey *s, raft_id id);
 json_t *ctl_node_json(const struct survey_node *n);
 /* Returns a node id as a JSON number, or JSON null if the id is 0. */
 json_t *ctl_json_id(raft_id id);
+/* Returns the age in seconds, or JSON null if it is not known. */
+json_t *ctl_json_age(struct standby_age age);
+/* Add whether node `id` is a standby, how far it is behind, and whether it is a preferred leader. */
+void ctl_json_set_site(json_t *object, const struct survey *s, raft_id id);
 /* Returns the status of the node that has applied the most entries, or NULL if there is none. Witnesses, and nodes
  * whose data has diverged from the others, do not count. */
 const struct wire_status *ctl_newest_status(const struct survey *s);
@@ -49,6 +54,8 @@ const struct wire_status *ctl_newest_status(const struct survey *s);
 
 /* Append "node 2 (beta)", or "node 2" if the name is not known. The text is safe for a terminal. */
 void ctl_put_node(struct buf *out, const struct survey *s, raft_id id);
+/* Append the `n` nodes in `ids` as ctl_put_node() does, with commas between them. */
+void ctl_put_nodes(struct buf *out, const struct survey *s, const raft_id *ids, size_t n);
 
 /* Find the member that `text` names by its id, host name or address. Errors: RFS_ENOQUORUM if no node has answered;
  * -ENOENT if no member has this id; RFS_ECONFIG if no member has this name, or several have it. */

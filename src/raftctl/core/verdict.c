@@ -26,7 +26,9 @@ static void judge_member(struct verdict *v, const struct survey *s, const struct
 	if (fault == NULL)
 		return;
 	ctl_put_node(&text, s, m->id);
-	buf_printf(&text, "%s %s", m->learner ? ", a learner," : "", fault);
+	if (m->learner)
+		buf_printf(&text, ", a %s,", wire_member_is_standby(m) ? "standby" : "learner");
+	buf_printf(&text, " %s", fault);
 	if (catches_up)
 		buf_printf(&text, ": %s", catch_up_describe(&progress, how_far));
 	/* It is normal for a new node to catch up as a learner, so that does not count as a fault. */

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include "../../datadir/stopped_backup.h"
+#include "../../tls/managed.h"
 #include "../core/survey.h"
 #include "../keys/call.h"
 
@@ -90,7 +91,7 @@ static void on_backup_part(void *ctx, const void *p, size_t n, const struct rfs_
 	r->done |= r->err->code != 0;
 }
 
-static int receive_backup(const struct backup_source *from, struct ctl *ctl,
+static int receive_from(raft_id sender, const struct backup_source *from, struct ctl *ctl,
                           struct backup_output *to, struct rfs_err *err)
 {
 	struct receiving r = {.ctl = ctl, .to = to, .err = err};
@@ -100,10 +101,29 @@ static int receive_backup(const struct backup_source *from, struct ctl *ctl,
 	*err = (struct rfs_err){0};
 	if (from->with_history)
 		client_backup_with_history(b);
+	client_backup_only_from(b, sender);
 	while (!r.done && !ctl_interrupted())
 		ctl_turn(ctl, 1000);
 	client_backup_end(b);
 	return r.done ? err->code : rfs_err_set(err, -EINTR, "interrupted");
+}
+
+static bool is_on_standby(const struct ctl *ctl)
+{
+	const struct roster *r = tls_managed_roster(ctl->tls);
+	const struct roster_host *own = r != NULL ? roster_find_node(r, ctl->own_id) : NULL;
+
+	return own != NULL && own->is_standby;
+}
+
+/* A backup from the leader would load the link between the sites. */
+static int receive_backup(const struct backup_source *from, struct ctl *ctl,
+                          struct backup_output *to, struct rfs_err *err)
+{
+	if (from->only_from == 0 && is_on_standby(ctl) &&
+	    (receive_from(ctl->own_id, from, ctl, to, err) != -ETIMEDOUT || to->file != NULL))
+		return err->code;
+	return receive_from(from->only_from, from, ctl, to, err);
 }
 
 static int write_chunk(void *to, const void *p, size_t n, struct rfs_err *err)

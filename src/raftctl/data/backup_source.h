@@ -10,6 +10,8 @@ struct backup_source {
 	const char *stopped_dir;
 	raft_index min_index; /* the backup must include the log entries up to this index */
 	bool with_history;
+	/* Only this node may send the backup. 0: any node, but a standby on this host is tried first. */
+	raft_id only_from;
 	bool without_majority;
 	/* Only for a backup that no majority has confirmed: the node that supplies the data, and the last index in its
 	 * log. */

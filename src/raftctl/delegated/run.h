@@ -9,6 +9,7 @@ int run_backup(struct ctl *ctl);
 int run_backups(struct ctl *ctl);
 int run_check(struct ctl *ctl);
 int run_deploy(struct ctl *ctl);
+int run_drill(struct ctl *ctl);
 int run_export(struct ctl *ctl);
 int run_extract(struct ctl *ctl);
 int run_import(struct ctl *ctl);

@@ -8,7 +8,7 @@
 #include "../../client/health/refusals.h"
 #include "../../datadir/recover.h"
 #include "../core/output.h"
-#include "../core/survey.h"
+#include "../core/signs.h"
 #include "../data/cmd_recover.h"
 #include "../host/host.h"
 #include "run.h"
@@ -102,39 +102,13 @@ static void print_result_json(const char *dir, const struct survivor_plan *p, js
 
 /* ---- the other nodes ---- */
 
-/* Print what this host has seen of each other node, and add it to the JSON array `others`. */
-static void report_signs(const struct ctl *ctl, const struct survey *s, raft_id own, json_t *others)
-{
-	static const char *const names[] = {
-	        [SIGN_ANSWERS] = "answers",         [SIGN_REJECTS] = "rejects",
-	        [SIGN_STALLS] = "stalls",           [SIGN_HANGS_UP] = "hangs up",
-	        [SIGN_PORT_CLOSED] = "port closed", [SIGN_NONE] = "nothing"};
-	const struct survey_node *nodes[SURVEY_NODES_MAX];
-	const size_t count = ctl_sort_nodes(s, nodes);
-
-	for (size_t i = 0; i < count; i++) {
-		const struct survey_node *n = nodes[i];
-		const enum survey_sign sign = survey_sign_of(n);
-
-		if (n->at.id == own)
-			continue;
-		(void)ctl_error(ctl, CTL_DONE, "node %" PRIu64 " %s (%s)", n->at.id,
-		                survey_sign_text(sign), n->reachable ? n->address : n->err.msg);
-		(void)json_array_append_new(others, json_pack("{s:o, s:s, s:s}", "id",
-		                                              ctl_json_id(n->at.id), "address",
-		                                              n->address, "seen", names[sign]));
-	}
-}
-
 static void warn_of_newer_nodes(const struct ctl *ctl, const struct survey *s,
                                 const struct survivor_plan *plan)
 {
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		const struct wire_status *st = &n->status;
 
-		if (n->reachable && !n->hidden &&
-		    (st->last_term != plan->last.term ? st->last_term > plan->last.term
-		                                      : st->last > plan->last.index))
+		if (signs_show_newer_log(n, plan->last))
 			(void)ctl_error(ctl, CTL_DONE,
 			                "warning: node %" PRIu64
 			                " runs, and has a newer log (entry %" PRIu64
@@ -182,7 +156,7 @@ static int judge_other_nodes(const struct ctl *ctl, struct ctl *ask,
 	}
 	if (ctl_interrupted())
 		return ctl_error(ctl, CTL_NO, "interrupted; nothing was changed");
-	report_signs(ctl, s, plan->node_id, others);
+	signs_report(ctl, s, plan->node_id, others);
 	if (why.code == 0) {
 		warn_of_newer_nodes(ctl, s, plan);
 		return CTL_DONE;

@@ -87,13 +87,19 @@ static struct shell_line with_same_role(struct shell_line command, const struct 
 	return command;
 }
 
-void advise_token(struct diagnosis *d, bool is_for_witness)
+void advise_token(struct diagnosis *d, const char *role)
 {
 	struct shell_line command = SHELL_LINE("raftctl", "token");
 
-	if (is_for_witness)
-		SHELL_ADD(&command, "--role", "witness");
+	if (role != NULL)
+		SHELL_ADD(&command, "--role", role);
 	report_explained(d->report, command, TOKEN_COMMENT);
+}
+
+/* A host that replaces a standby must not get a vote. */
+static const char *role_like(const struct diagnosis *d, raft_id id)
+{
+	return d->survey != NULL && standbys_include(d->survey, id) ? "standby" : NULL;
 }
 
 /* Advise creating a join token that gives this host its present role and groups. Set `is_listed` if the cluster still
@@ -105,7 +111,7 @@ static void advise_same_token(struct diagnosis *d, bool is_listed)
 	const bool knows_groups = f->rights != NULL || f->role >= CERT_ADMIN;
 
 	if (f->host.is_witness || host_has_node(&f->host)) {
-		advise_token(d, f->host.is_witness);
+		advise_token(d, f->host.is_witness ? "witness" : role_like(d, f->host.id));
 	} else if (is_listed) {
 		report_explained(d->report, SHELL_LINE("raftctl", "token", "--like", f->host.name),
 		                 TOKEN_COMMENT);
@@ -368,11 +374,11 @@ void advise_replacing_host(struct diagnosis *d, raft_id lost)
 	if (facts_is_managed(d->facts) && m != NULL && m->is_witness) {
 		report_step(d->report,
 		            SHELL_LINE("raftctl", "member", "remove", shell_number(lost).text));
-		advise_token(d, true);
+		advise_token(d, "witness");
 		report_explained(d->report, SHELL_LITERAL("raftctl join ADDRESS TOKEN"),
 		                 "on the new host");
 	} else if (facts_is_managed(d->facts)) {
-		advise_token(d, false);
+		advise_token(d, role_like(d, lost));
 		report_explained(d->report,
 		                 SHELL_LINE("raftctl", "join", "ADDRESS", "TOKEN", "--replace",
 		                            shell_number(lost).text),
@@ -388,7 +394,7 @@ void advise_replacing_host(struct diagnosis *d, raft_id lost)
 void advise_adding_hosts(struct diagnosis *d)
 {
 	if ((d->facts->n_nodes == 0 || d->facts->host.is_witness) && facts_is_managed(d->facts))
-		advise_token(d, false);
+		advise_token(d, NULL);
 	else if (d->facts->has_record)
 		advise_host_command(d, SHELL_LITERAL("raftctl token"),
 		                    "prints the command that adds a host, which gets all data");
@@ -424,6 +430,24 @@ void advise_recover(struct diagnosis *d, const struct node_facts *node, const ch
 		            running);
 	advise_recover_command(d, node, kept);
 	advise_adding_hosts(d);
+}
+
+void advise_takeover(struct diagnosis *d)
+{
+	struct shell_line command = SHELL_LINE("raftctl", "takeover");
+
+	if (d->facts->has_record)
+		host_add_data_dir(&command, &d->facts->host);
+	else if (d->facts->cfg.path[0] != '\0')
+		SHELL_ADD(&command, "--cluster", d->facts->cfg.path);
+	report_explained(d->report, command, "shows what may be lost, and asks");
+}
+
+void advise_rejoining(struct diagnosis *d)
+{
+	advise_token(d, "standby");
+	advise_host_command(d, SHELL_LITERAL("raftctl rejoin ADDRESS TOKEN"),
+	                    "makes this host a standby, and saves the changes that only it has");
 }
 
 void advise_restore(struct diagnosis *d)

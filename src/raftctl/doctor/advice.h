@@ -23,8 +23,8 @@ void advise_host_command(struct diagnosis *d, struct shell_line command, const c
 void advise_doctor(struct diagnosis *d, const char *when);
 void advise_installing(struct diagnosis *d);
 void advise_disk_log(struct diagnosis *d);
-/* Advise creating a token for a node. */
-void advise_token(struct diagnosis *d, bool is_for_witness);
+/* Advise creating a token for a node. `role` is "witness", "standby" or NULL. */
+void advise_token(struct diagnosis *d, const char *role);
 void advise_doctor_on(struct diagnosis *d, const struct survey_node *n);
 void advise_opening_port(struct diagnosis *d, const struct survey_node *n);
 /* If node `n` has not answered, advise opening its port, under the condition "only if the node already runs". That
@@ -73,6 +73,9 @@ void advise_recover(struct diagnosis *d, const struct node_facts *node, const ch
 void advise_recover_command(struct diagnosis *d, const struct node_facts *node, const char *kept);
 /* The same, if an earlier step has stopped the node. */
 void advise_recover_stopped(struct diagnosis *d, const struct node_facts *node, const char *kept);
+void advise_takeover(struct diagnosis *d);
+/* Advise `raftctl rejoin` on this host, which a takeover has left out. */
+void advise_rejoining(struct diagnosis *d);
 void advise_restore(struct diagnosis *d);
 
 #endif

@@ -4,6 +4,7 @@
 #include "../../base/log.h"
 #include "../../client/health/tolerance.h"
 #include "../core/output.h"
+#include "../core/signs.h"
 #include "advice.h"
 
 #define ID_LIST_BYTES (SURVEY_NODES_MAX * 21ul)
@@ -18,7 +19,7 @@ struct other_voters {
 	/* The voter with the newest log among those on which `raftctl recover` could be run. NULL if there is none. */
 	const struct survey_node *newest;
 	/* Two lists of node ids, such as "4,5". `running` has the running voters that have data. `kept` has those that
-	 * should stay voters after `raftctl recover`.
+	 * should stay voters after `raftctl recover`, and the standbys.
 	 *
 	 * `kept` omits a node that was rolled back to an old disk image. Such a node does not vote until it has heard
 	 * from all voters, so it would wait for ever for the lost ones. */
@@ -65,6 +66,8 @@ static struct other_voters find_other_voters(const struct survey *s, raft_id own
 	struct other_voters v = {0};
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (!n->hidden && n->at.id != own && standbys_include(s, n->at.id))
+			add_id(v.kept, n->at.id);
 		if (n->hidden || (own != 0 && n->at.id == own) || !is_voter(s, n->at.id))
 			continue;
 		v.all++;
@@ -335,17 +338,41 @@ static bool is_election_impossible(const struct survey *s, const struct other_vo
 	       all->newest->status.is_rolled_back || view_awaits_recovered_node(&newest);
 }
 
+/* Returns the standby that would take over, unless `voter` has at least as much. `voter` may be NULL. */
+static const struct survey_node *find_standby_ahead(const struct survey *s,
+                                                    const struct survey_node *voter)
+{
+	struct rfs_err why = {0};
+	const struct survey_node *n = standbys_plan_takeover(s, &(struct wire_admin){0}, &why);
+
+	if (n == NULL || refusal_of_recovery(s, n->at.id, &why) != 0)
+		return NULL;
+	return voter == NULL || signs_show_newer_log(n, (struct raft_pos){voter->status.last,
+	                                                                  voter->status.last_term})
+	               ? n
+	               : NULL;
+}
+
 void diagnose_lost_majority(struct diagnosis *d)
 {
 	const struct other_voters all = find_other_voters(d->survey, 0);
+	const struct survey_node *standby = find_standby_ahead(d->survey, all.newest);
 	const struct node_facts *own;
 	struct other_voters others;
 
-	if (all.newest == NULL || all.is_any_hidden || !is_election_impossible(d->survey, &all) ||
+	if ((all.newest == NULL && standby == NULL) || all.is_any_hidden ||
+	    (all.newest != NULL && !is_election_impossible(d->survey, &all)) ||
 	    refusals_find_leader_contact(d->survey, &(struct wire_health){0}))
 		return;
 	report_only_if(d->report,
 	               "the data of those nodes is lost for good, and no other host has a leader");
+	if (standby != NULL) {
+		if (d->facts->n_nodes > 0 && !d->facts->host.is_witness)
+			advise_takeover(d);
+		else
+			advise_doctor_on(d, standby);
+		return;
+	}
 	own = facts_own_node(d->facts, all.newest->at.id);
 	others = find_other_voters(d->survey, all.newest->at.id);
 	if (own != NULL)

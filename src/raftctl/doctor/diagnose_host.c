@@ -160,7 +160,7 @@ static void advise_fresh_host(struct diagnosis *d)
 
 	advise_leave(d, "--clone");
 	report_only_if(d->report, "this host is to join the cluster with a node of its own");
-	advise_token(d, false);
+	advise_token(d, NULL);
 	SHELL_ADD(&join, h->foreground ? "--foreground" : NULL);
 	if (strcmp(h->mount, HOST_DEFAULT_MOUNT) != 0)
 		SHELL_ADD(&join, "--mount", h->mount);

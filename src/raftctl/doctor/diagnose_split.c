@@ -77,6 +77,24 @@ static void advise_keeping_this_side(struct diagnosis *d, const struct node_fact
 	report_explained(r, merge, "on %s; carries its changes over", other);
 }
 
+/* This host's node still has the members from before the takeover. */
+static bool report_takeover(struct diagnosis *d, const struct node_facts *node)
+{
+	const struct survey_node *own = facts_answer_of(d->facts, node->at.id);
+	const struct split *s = &node->split;
+
+	if (own == NULL || !d->facts->has_record || d->facts->host.is_witness ||
+	    !wire_member_is_standby(survey_member_of(&own->status, s->recovered)))
+		return false;
+	report_add(d->report, FINDING_PROBLEM,
+	           "node %llu has given up, because the standby node %llu on %s has taken over. That "
+	           "node lacks %s%llu of its changes",
+	           ull(node->at.id), ull(s->recovered), find_host_of(d, s->recovered),
+	           s->is_partial ? "at least " : "", ull(s->changes));
+	advise_rejoining(d);
+	return true;
+}
+
 bool diagnose_split(struct diagnosis *d, const struct node_facts *node)
 {
 	const struct split *s = &node->split;
@@ -86,6 +104,8 @@ bool diagnose_split(struct diagnosis *d, const struct node_facts *node)
 
 	if (s->recovered == 0 || (!has_changes && !d->facts->has_record))
 		return false;
+	if (report_takeover(d, node))
+		return true;
 	if (!has_changes) {
 		report_add(d->report, FINDING_PROBLEM,
 		           "node %llu has given up, because 'raftctl recover' has left it out. It "

@@ -170,6 +170,14 @@ int host_view_node(const struct host *h, raft_id id, struct host_view *view, str
 	return host_check_interrupt(err);
 }
 
+bool host_is_standby(const struct host *h)
+{
+	struct host_view view;
+
+	return host_has_data(h) && host_view_node(h, h->id, &view, &(struct rfs_err){0}) == 0 &&
+	       view.stays_learner;
+}
+
 int host_find_node(const struct host *h, const char *text, raft_id *id, struct rfs_err *err)
 {
 	struct ctl *client = host_connect(h, err);

@@ -31,6 +31,7 @@ struct ctl *host_connect(const struct host *h, struct rfs_err *err);
 /* Ask all nodes for their status. The result belongs to `client`. */
 const struct survey *host_survey(struct ctl *client);
 int host_view_node(const struct host *h, raft_id id, struct host_view *view, struct rfs_err *err);
+bool host_is_standby(const struct host *h);
 /* Find the member that `text` names. Errors: those of ctl_find_node(). */
 int host_find_node(const struct host *h, const char *text, raft_id *id, struct rfs_err *err);
 /* Print the warnings about the nodes, and how many failures the cluster survives. */

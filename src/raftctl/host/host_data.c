@@ -170,7 +170,7 @@ static int delete_config_file(const struct host *h, const char *name, struct rfs
 	return fsdir_sync_parent(path, err);
 }
 
-static int keep_aside(const struct host *h, const char *name, struct rfs_err *err)
+int host_keep_aside(const struct host *h, const char *name, struct rfs_err *err)
 {
 	char path[PATH_MAX], kept[PATH_MAX];
 	int rc = host_begin_node_user(h, err);
@@ -202,8 +202,8 @@ int host_delete_data(const struct host *h, struct rfs_err *err)
 int host_delete_files(const struct host *h, struct rfs_err *err)
 {
 	if (h->state == HOST_ABANDONED &&
-	    (keep_aside(h, HOST_NODES_DIR, err) != 0 || keep_aside(h, HOST_SAVED_DIR, err) != 0 ||
-	     keep_aside(h, HOST_TLS_DIR, err) != 0))
+	    (host_keep_aside(h, HOST_NODES_DIR, err) != 0 || host_keep_aside(h, HOST_SAVED_DIR, err) != 0 ||
+	     host_keep_aside(h, HOST_TLS_DIR, err) != 0))
 		return err->code;
 	if (host_delete_data(h, err) != 0 || delete_in_data_dir(h, HOST_TLS_DIR, err) != 0 ||
 	    delete_config_file(h, HOST_RECORD_FILE, err) != 0)

@@ -13,6 +13,8 @@ void host_end_node_user(void);
 int host_check_data_dir(const struct host *h, struct rfs_err *err);
 int host_create_data_dir(struct host *h, struct rfs_err *err);
 int host_write_cluster_file(const struct host *h, struct rfs_err *err);
+/* Rename the entry `name` of the data directory to NAME.left-TIME, if it exists. */
+int host_keep_aside(const struct host *h, const char *name, struct rfs_err *err);
 /* Delete the cluster file and the node's data. The host's keys and host.json stay. */
 int host_delete_data(const struct host *h, struct rfs_err *err);
 /* Delete all files of the host. If it leaves without the cluster's confirmation (HOST_ABANDONED), its data and keys are

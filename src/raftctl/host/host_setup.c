@@ -336,7 +336,9 @@ static int finish_setup(struct attempt *a, struct rfs_err *err)
 	}
 	host_print_step("ready: %s is the directory of cluster %s", h->mount, h->cluster);
 	explain_foreign_top(h);
-	if (host_has_node(h))
+	if (host_is_standby(h))
+		host_print_step("this host is a standby. To rehearse a takeover, type: raftctl drill");
+	else if (host_has_node(h))
 		print_next_commands(h);
 	return 0;
 }

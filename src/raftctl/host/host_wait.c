@@ -99,7 +99,7 @@ int host_wait_for_vote(const struct host *h, struct rfs_err *err)
 	catch_up_hide(&display);
 	if (rc == 0)
 		host_print_step("node %llu %s; voters in the cluster: %u", ull(h->id),
-		                view.stays_learner ? "has caught up as a learner" : "votes",
+		                view.stays_learner ? "has caught up as a standby, and does not vote" : "votes",
 		                view.other_voters + !view.stays_learner);
 	if (rc != RFS_ENOQUORUM)
 		return rc;

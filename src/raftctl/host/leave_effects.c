@@ -67,15 +67,28 @@ static void print_names(struct names *names, const char *effect)
 
 /* ---- the node ---- */
 
-/* Print how many failures the cluster will survive without this host's node. Returns whether that node is a voter. */
+static void print_loss_of_standby(const struct host *h, const struct survey *s)
+{
+	struct wire_admin others;
+
+	standbys_plan_switchover(s, &h->id, 1, &others);
+	host_print_step("- the cluster loses %s, node %llu",
+	                others.n_members == 0 ? "its only standby" : "a standby", ull(h->id));
+	host_print_step("- unused tokens become invalid");
+}
+
+/* Print how many failures the cluster will survive without this host's node. Returns whether that node is a voter or a
+ * standby. */
 static bool print_tolerance(const struct host *h, const struct survey *s)
 {
 	const struct wire_member *m = survey_member_of(view_members(s), h->id);
 	const struct tolerance after = tolerance_without(s, h->id);
 	struct buf text = {0};
 
+	if (wire_member_is_standby(m))
+		print_loss_of_standby(h, s);
 	if (m == NULL || m->learner)
-		return false;
+		return wire_member_is_standby(m);
 	if (refusal_of_removal(s, h->id, &(struct rfs_err){0}) == -EBUSY) {
 		host_print_step("- the cluster ends, because node %llu is its last voter%s",
 		                ull(h->id), after.voters > 0 ? " with data" : "");

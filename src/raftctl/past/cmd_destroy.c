@@ -35,7 +35,7 @@
 
 struct scrubbing_node {
 	raft_id id;
-	bool is_done, answers;
+	bool is_done, answers, is_standby;
 	uint64_t heard_ms;
 	char address[WIRE_TEXT_MAX], set_aside[WIRE_TEXT_MAX];
 	char file_system[sizeof((struct wire_status){0}.file_system)];
@@ -118,6 +118,7 @@ static void update_nodes(struct destroy_command *d, const struct survey *s)
 		n_nodes++;
 		*n = find_node(d, members->members[i].id);
 		memcpy(n->address, members->members[i].address, sizeof(n->address));
+		n->is_standby = wire_member_is_standby(&members->members[i]);
 		if (answer == NULL)
 			continue;
 		n->answers = true;
@@ -310,8 +311,8 @@ static json_t *paths_json(const struct destroy_paths *paths)
 
 static json_t *node_json(const struct scrubbing_node *n)
 {
-	json_t *o = json_pack("{s:I, s:b, s:b}", "id", (json_int_t)n->id, "scrubbed", n->is_done,
-	                      "reachable", n->answers);
+	json_t *o = json_pack("{s:I, s:b, s:b, s:b}", "id", (json_int_t)n->id, "scrubbed", n->is_done,
+	                      "reachable", n->answers, "standby", n->is_standby);
 
 	ctl_json_set_bytes(o, "address", n->address, strlen(n->address));
 	if (n->set_aside[0] != '\0')
@@ -357,8 +358,10 @@ static int report_missing_nodes(const struct destroy_command *d)
 	for (size_t i = 0; i < d->n_nodes; i++)
 		if (!d->nodes[i].is_done)
 			(void)ctl_error(
-			        d->ctl, CTL_NO, "node %llu (%s) %s", ull(d->nodes[i].id),
+			        d->ctl, CTL_NO, "node %llu (%s)%s %s", ull(d->nodes[i].id),
 			        d->nodes[i].address,
+			        d->nodes[i].is_standby ? ", a standby, still has the values on its disk. It"
+			                               : "",
 			        d->nodes[i].answers
 			                ? "has not finished its scrub; its log shows the progress, "
 			                  "or a lack of disk space"

@@ -15,6 +15,7 @@ struct preference {
 	bool is_preferred_leading;
 	uint64_t preferred_since_ms;
 	unsigned doublings;
+	bool has_tried; /* this node has begun a transfer, and no preferred node has led since */
 	/* While this node leads. Indexed like raft_conf.members; 0: not healthy, or not preferred. */
 	uint64_t healthy_since_ms[RAFT_MEMBERS_MAX];
 	raft_index conf_index;
@@ -64,6 +65,7 @@ void preference_note_leader(struct preference *pf, raft_id leader)
 
 	forget_health(pf);
 	pf->is_preferred_leading = is_preferred(pf, leader);
+	pf->has_tried &= !pf->is_preferred_leading;
 	if (pf->is_preferred_leading == was_preferred)
 		return;
 	if (pf->is_preferred_leading)
@@ -132,5 +134,7 @@ void preference_work(struct preference *pf)
 	log_info("node %llu is preferred: transferring the leadership to that node", ull(to));
 	forget_health(pf);
 	/* A transfer that fails stops writes for an election timeout. So it must become rarer too. */
-	double_patience(pf);
+	if (pf->has_tried)
+		double_patience(pf);
+	pf->has_tried = true;
 }

@@ -1,0 +1,176 @@
+/* Finds the age of each standby's data, and chooses the voters for a takeover or a switchover. */
+#include "standbys.h"
+
+#include <errno.h>
+#include "../../base/log.h"
+#include "../backup_status.h"
+
+bool standbys_include(const struct survey *s, raft_id id)
+{
+	return wire_member_is_standby(survey_member_of(view_members(s), id));
+}
+
+/* ---- the age of the data ---- */
+
+static bool is_better_bound(const struct wire_member *m, struct standby_age age)
+{
+	if (m->is_lag_unknown)
+		return !age.is_known && m->behind_ms > age.ms;
+	return m->behind_ms != 0 && (!age.is_known || m->behind_ms < age.ms);
+}
+
+/* The standby knows best. The others have added the time since its last report, so their least value counts. */
+struct standby_age standbys_age_of(const struct survey *s, raft_id id)
+{
+	const struct survey_node *own = survey_answer_of(s, id);
+	struct standby_age age = {0};
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		const struct wire_member *m = survey_member_of(&n->status, id);
+
+		if (n->reachable && (own == NULL || n == own) && wire_member_is_standby(m) &&
+		    is_better_bound(m, age))
+			age = (struct standby_age){m->behind_ms, !m->is_lag_unknown};
+	}
+	return age;
+}
+
+/* A known age is rounded up, so that the text promises no more than the standby has. */
+void standbys_put_age(struct standby_age age, struct buf *out)
+{
+	const uint64_t tenths = (age.ms + 99) / 100;
+
+	if (!age.is_known && age.ms < STANDBYS_LATE_MS) {
+		buf_printf(out, "behind by an unknown time");
+		return;
+	}
+	buf_printf(out, "%s", age.is_known ? "" : "at least ");
+	if (tenths < 100) {
+		buf_printf(out, "%llu.%llu s", ull(tenths / 10), ull(tenths % 10));
+	} else {
+		const uint64_t seconds = (age.ms + (age.is_known ? 999 : 0)) / 1000;
+
+		buf_printf(out, "%llu s", ull(seconds));
+		if (seconds >= 120) {
+			buf_printf(out, " (");
+			backup_status_put_age(out, seconds);
+			buf_printf(out, ")");
+		}
+	}
+	buf_printf(out, " behind");
+}
+
+bool standbys_put_late(const struct survey *s, struct buf *out)
+{
+	const struct wire_status *st = view_members(s);
+	unsigned found = 0;
+
+	for (size_t i = 0; st != NULL && i < st->n_members; i++) {
+		const raft_id id = st->members[i].id;
+		const struct standby_age age = standbys_age_of(s, id);
+
+		if (!wire_member_is_standby(&st->members[i]) || age.ms < STANDBYS_LATE_MS)
+			continue;
+		buf_printf(out, "%s node %llu is ", found++ == 0 ? "the standby" : ", and", ull(id));
+		standbys_put_age(age, out);
+	}
+	return found > 0;
+}
+
+/* ---- new voters ---- */
+
+/* The node's own list of members counts, because that node would act on it. */
+static bool can_take_over(const struct survey_node *n)
+{
+	const struct wire_status *st = &n->status;
+
+	return n->reachable && !n->hidden && st->last != 0 && !st->is_damaged && !st->is_diverged &&
+	       wire_member_is_standby(survey_member_of(st, st->node_id));
+}
+
+/* All hosts choose the same node, even if several nodes have the same log. */
+static bool is_newer(const struct wire_status *a, const struct wire_status *b)
+{
+	if (a->last_term != b->last_term)
+		return a->last_term > b->last_term;
+	return a->last != b->last ? a->last > b->last : a->node_id < b->node_id;
+}
+
+const struct survey_node *standbys_find_newest(const struct survey *s)
+{
+	const struct survey_node *newest = NULL;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (can_take_over(n) && (newest == NULL || is_newer(&n->status, &newest->status)))
+			newest = n;
+	return newest;
+}
+
+static int explain_missing_standby(const struct survey *s, struct rfs_err *err)
+{
+	const struct wire_status *st = view_members(s);
+
+	if (st == NULL)
+		return rfs_err_set(err, RFS_ENOQUORUM, "no node answers");
+	for (size_t i = 0; i < st->n_members; i++)
+		if (wire_member_is_standby(&st->members[i]))
+			return rfs_err_set(err, RFS_ENOQUORUM, "no standby with intact data answers");
+	return rfs_err_set(err, -ENOENT, "the cluster has no standby");
+}
+
+const struct survey_node *standbys_plan_takeover(const struct survey *s, struct wire_admin *ask,
+                                                 struct rfs_err *err)
+{
+	const struct survey_node *newest = standbys_find_newest(s);
+
+	if (newest == NULL) {
+		(void)explain_missing_standby(s, err);
+		return NULL;
+	}
+	if (newest->status.protocol_version_max < FS_VERSION_1_1) {
+		(void)rfs_err_set(err, RFS_EVERSION,
+		                  "node %llu has the newest data, but does not support protocol "
+		                  "version %d. Upgrade it, or use 'raftctl recover'",
+		                  ull(newest->at.id), FS_VERSION_1_1);
+		return NULL;
+	}
+	*ask = (struct wire_admin){.kind = WIRE_ADMIN_TAKE_OVER, .term = newest->status.last_term};
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (n->reachable && !n->hidden && ask->n_members < WIRE_MEMBERS_MAX &&
+		    wire_member_is_standby(survey_member_of(&newest->status, n->at.id)))
+			ask->members[ask->n_members++] = n->at.id;
+	return newest;
+}
+
+void standbys_plan_switchover(const struct survey *s, const raft_id *without, size_t n,
+                              struct wire_admin *ask)
+{
+	const struct wire_status *st = view_members(s);
+
+	*ask = (struct wire_admin){.kind = WIRE_ADMIN_SWITCH};
+	for (size_t i = 0; st != NULL && i < st->n_members; i++) {
+		bool is_chosen = wire_member_is_standby(&st->members[i]);
+
+		for (size_t k = 0; k < n; k++)
+			is_chosen &= without[k] != st->members[i].id;
+		if (is_chosen)
+			ask->members[ask->n_members++] = st->members[i].id;
+	}
+}
+
+bool standbys_have_votes(const struct survey *s, const struct wire_admin *ask)
+{
+	const struct wire_status *st = view_members(s);
+	const struct wire_member *leader = st != NULL ? survey_member_of(st, st->leader_id) : NULL;
+
+	if (leader == NULL || leader->learner || st->leader_id != st->node_id || st->conf_joint ||
+	    st->conf_index > st->commit)
+		return false;
+	for (size_t i = 0; i < ask->n_members; i++) {
+		const struct wire_member *m = survey_member_of(st, ask->members[i]);
+
+		if (m == NULL || m->learner)
+			return false;
+	}
+	return true;
+}

@@ -1,0 +1,131 @@
+/* Runs 'raftctl drill'. */
+#include <errno.h>
+#include "../../base/clock.h"
+#include "../../base/log.h"
+#include "../core/offer.h"
+#include "../data/backup_source.h"
+#include "../run/runner.h"
+#include "../sites/private_copy.h"
+#include "../sites/readiness.h"
+#include "run.h"
+
+#define GRACE_MS 3000u
+#define TURN_MS  200u
+
+/* This host's own standby is the one that the user means, even if another one is a little newer. */
+static const struct survey_node *choose_standby(const struct ctl *ctl, const struct survey *s,
+                                                struct rfs_err *err)
+{
+	const struct survey_node *n = survey_answer_of(s, ctl->own_id);
+	struct wire_admin unused;
+
+	if (survey_refused(s, err))
+		return NULL;
+	if (!standbys_include(s, ctl->own_id))
+		n = standbys_plan_takeover(s, &unused, err);
+	else if (n == NULL)
+		(void)rfs_err_set(err, RFS_ENOQUORUM, "the standby of this host does not answer");
+	if (n == NULL || standbys_include(s, n->at.id))
+		return n;
+	(void)rfs_err_set(err, -EBUSY, "the members are changing");
+	return NULL;
+}
+
+static int make_copy(struct ctl *ctl, const struct wire_status *standby, struct private_copy *copy,
+                     struct rfs_err *err)
+{
+	const uint64_t began_ms = clock_mono_ms();
+	struct backup_source from = {.only_from = standby->node_id,
+	                             .min_index = standby->applied,
+	                             .with_history = true};
+	struct backup_output to = {.path = copy->backup,
+	                           .recipients = &(struct buf){0},
+	                           .spares_disk = true,
+	                           .node_reserve_bytes = standby->disk_reserve};
+
+	if (private_copy_prepare(copy, ctl->args.n_operands > 0 ? ctl->args.operands[0] : NULL,
+	                         standby->store_bytes, standby->disk_reserve, err) != 0 ||
+	    backup_source_copy(&from, ctl, &to, err) != 0 || private_copy_start(copy, ctl, err) != 0)
+		return err->code;
+	(void)printf("%-9sa copy of node %llu with %llu inodes is intact, and took writes after %.1f s\n",
+	             "ok", ull(standby->node_id), ull(to.info.inodes),
+	             (double)(clock_mono_ms() - began_ms) / 1000);
+	return 0;
+}
+
+static int run_user_command(struct ctl *ctl, const struct private_copy *copy)
+{
+	char variable[PRIVATE_PATH_MAX + 16];
+	const struct runner_command command = {.argv = ctl->args.program,
+	                                       .variables = (char *const[]){variable, NULL}};
+	struct runner_result result;
+	int rc;
+
+	(void)snprintf(variable, sizeof(variable), "RAFTFS_CLUSTER=%s", copy->cluster_file);
+	rc = runner_start(ctl, &command);
+	if (rc != 0)
+		return ctl_error(ctl, CTL_NO, "cannot run %s: %s", command.argv[0], rfs_strerror(rc));
+	while (!runner_has_ended(&result))
+		runner_turn(ctl, TURN_MS);
+	if (result.outcome == RUNNER_FINISHED && result.status == 0)
+		return CTL_DONE;
+	return ctl_error(ctl, CTL_NO, "%s has failed with the status %d", command.argv[0],
+	                 result.status);
+}
+
+static int keep_mounted(struct ctl *ctl, struct private_copy *copy)
+{
+	text_print(stdout, "the copy is mounted at %s until you press Ctrl-C\n", copy->mount);
+	offer_print(stdout, SHELL_LINE("raftctl", "status", "--cluster", copy->cluster_file).text,
+	            "To use raftctl on the copy, add --cluster as in");
+	(void)fflush(stdout);
+	while (!ctl_interrupted() && private_copy_runs(copy))
+		ctl_turn(ctl, TURN_MS);
+	return ctl_interrupted() ? CTL_DONE : ctl_error(ctl, CTL_NO, "the copy has stopped");
+}
+
+static int use_copy(struct ctl *ctl, struct private_copy *copy, unsigned problems)
+{
+	int status = CTL_DONE;
+
+	(void)puts(problems == 0 ? "a takeover would work"
+	                         : "a takeover would not fully work: see the problems above");
+	(void)fflush(stdout);
+	if (ctl->args.program != NULL)
+		status = run_user_command(ctl, copy);
+	else if (ctl->args.n_operands > 0)
+		status = keep_mounted(ctl, copy);
+	return problems == 0 ? status : CTL_NO;
+}
+
+int run_drill(struct ctl *ctl)
+{
+	const struct survey_node *standby;
+	struct private_copy copy;
+	struct rfs_err err = {0};
+	const struct survey *s;
+	unsigned problems;
+	int status;
+
+	if (ctl->args.json || (ctl->args.program != NULL && ctl->args.program[0] == NULL))
+		return ctl_usage_error(ctl, ctl->args.json ? "drill does not work with --json"
+		                                           : "a command must follow --", NULL);
+	s = ctl_survey(ctl, ctl->timeout_ms, GRACE_MS);
+	standby = choose_standby(ctl, s, &err);
+	if (standby == NULL)
+		return ctl_error(ctl, ctl_exit_of(err.code), "a takeover would not work, because %s",
+		                 err.msg);
+	problems = readiness_report(ctl, s, standby);
+	(void)fflush(stdout);
+	runner_catch_signals();
+	if (make_copy(ctl, &standby->status, &copy, &err) == 0)
+		status = use_copy(ctl, &copy, problems);
+	else
+		status = ctl_error(ctl, err.code == RFS_ECONFIG ? CTL_USAGE : CTL_NO,
+		                   "the drill has failed: %s", err.msg);
+	private_copy_end(&copy);
+	if (err.code == 0)
+		(void)puts("removed the copy");
+	(void)runner_release_signals();
+	return status;
+}

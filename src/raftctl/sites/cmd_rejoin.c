@@ -1,0 +1,223 @@
+/* The command 'raftctl rejoin': makes a host of the old site a standby after a takeover. The host keeps its name, its
+ * id and its settings, and gets new keys and new data.
+ *
+ * The files show how far an earlier run has come:
+ *
+ *   NEW_TLS_DIR exists                 The token may be used. The old node and its data may still exist.
+ *   the cluster accepts HOST_TLS_DIR   Only adding and starting the node may be left. */
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../base/fsdir.h"
+#include "../../base/log.h"
+#include "../../client/uv/enroll.h"
+#include "../../tls/token.h"
+#include "../host/host_address.h"
+#include "../host/host_cluster.h"
+#include "../host/host_command.h"
+#include "../host/host_data.h"
+#include "../host/host_sync.h"
+#include "../host/host_wait.h"
+#include "left_changes.h"
+
+#define NEW_TLS_DIR HOST_TLS_DIR ".new"
+
+static bool exists(const struct host *h, const char *name)
+{
+	char path[PATH_MAX];
+
+	return access(host_data_path(h, name, path), F_OK) == 0;
+}
+
+/* ---- what is left to do ---- */
+
+/* Returns 1 if the node at `contact` refuses this host's certificate, 0 if it accepts it, or an error. */
+static int ask_contact(const struct host *h, const char *contact, struct rfs_err *err)
+{
+	struct ctl *client = host_connect(h, err);
+	const struct wire_member *own;
+	const struct survey_node *n;
+	int rc = 0;
+
+	if (client == NULL)
+		return err->code;
+	client->n_nodes = 1;
+	client->nodes[0] = (struct config_node){0};
+	(void)config_parse_endpoint(contact, client->nodes[0].host, &client->nodes[0].port);
+	n = &ctl_survey(client, client->timeout_ms, 0)->nodes[0];
+	own = survey_member_of(&n->status, h->id);
+	if (!n->reachable && n->err.code == RFS_EIDENTITY)
+		rc = 1;
+	else if (!n->reachable)
+		rc = rfs_err_set(err, RFS_ENOQUORUM, "nothing was changed: %s", n->err.msg);
+	else if (own != NULL && !wire_member_is_standby(own))
+		rc = rfs_err_set(err, -EEXIST,
+		                 "nothing was changed, because this host is a voter for the node at %s. "
+		                 "Give the address of a node that has taken over",
+		                 contact);
+	ctl_free_second(h->ctl, client);
+	return rc;
+}
+
+static int check_host_and_token(const struct host *h, const char *token, struct rfs_err *err)
+{
+	if (!host_has_node(h))
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "this host only mounts, so it follows a takeover by itself. If it "
+		                   "does not, type: raftctl doctor");
+	if (h->is_witness)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "a witness has no data, and cannot be a standby. For the commands "
+		                   "that bring it back, type: raftctl doctor");
+	if (token_is_mount_only(token) || token_is_for_witness(token))
+		return rfs_err_set(err, -EACCES,
+		                   "the token allows no node with data. Create one with 'raftctl token "
+		                   "create --role standby'");
+	return 0;
+}
+
+/* ---- the steps ---- */
+
+static int enroll_again(const struct host *h, const char *contact, const char *token,
+                        struct rfs_err *err)
+{
+	char dir[PATH_MAX];
+	const struct enroll_opts opts = {.dir = host_data_path(h, NEW_TLS_DIR, dir),
+	                                 .contact = contact,
+	                                 .token = token,
+	                                 .name = h->name,
+	                                 .address = h->address,
+	                                 .node_id = h->id,
+	                                 .timeout_ms = h->ctl->timeout_ms};
+	struct cert_name me;
+
+	if (enroll_join(&opts, &me, err) != 0)
+		return err->code;
+	if (strcmp(me.cluster, h->cluster) == 0)
+		return 0;
+	(void)enroll_undo(&opts, &(struct rfs_err){0});
+	(void)fsdir_remove_tree(dir);
+	return rfs_err_set(err, RFS_EIDENTITY,
+	                   "nothing was changed, because %s belongs to cluster %s, and this host "
+	                   "to cluster %s",
+	                   contact, me.cluster, h->cluster);
+}
+
+static int get_new_keys(const struct host *h, const char *contact, const char *token,
+                        struct rfs_err *err)
+{
+	int rc = host_begin_node_user(h, err);
+
+	if (rc == 0)
+		rc = enroll_again(h, contact, token, err);
+	host_end_node_user();
+	if (rc == 0)
+		host_print_step("received a new certificate from cluster %s", h->cluster);
+	return rc;
+}
+
+static int stop_old_node(const struct host *h, struct rfs_err *err)
+{
+	char dir[PATH_MAX];
+
+	if (access(host_node_path(h, dir), F_OK) == 0) {
+		(void)host_control(h, RUNNER_START, HOST_NODE, &(struct rfs_err){0});
+		if (!left_changes_await_count(h) && !ctl_interrupted())
+			host_print_step("warning: node %llu has not learned which of its changes the "
+			                "cluster lacks. To get its files from the old data, use 'raftctl "
+			                "backup FILE --from-data DIR'",
+			                ull(h->id));
+	}
+	if (host_check_interrupt(err) != 0 || host_control(h, RUNNER_STOP, HOST_MOUNT, err) != 0 ||
+	    host_control(h, RUNNER_STOP, HOST_NODE, err) != 0)
+		return err->code;
+	host_print_step("stopped node %llu and the mount", ull(h->id));
+	return left_changes_save(h, err);
+}
+
+/* The data goes first, so that the old data never runs with the new keys. */
+static int replace_keys(const struct host *h, struct rfs_err *err)
+{
+	char from[PATH_MAX], to[PATH_MAX];
+	int rc;
+
+	if (host_keep_aside(h, HOST_NODES_DIR, err) != 0 || host_keep_aside(h, HOST_TLS_DIR, err) != 0)
+		return err->code;
+	rc = host_begin_node_user(h, err);
+	if (rc == 0 &&
+	    rename(host_data_path(h, NEW_TLS_DIR, from), host_data_path(h, HOST_TLS_DIR, to)) != 0)
+		rc = host_errno(err, "rename", from);
+	if (rc == 0)
+		rc = fsdir_sync_parent(to, err);
+	host_end_node_user();
+	if (rc == 0)
+		host_print_step("kept the old data and keys as %s/*.left-*. They contain all secrets, "
+		                "so delete them when you no longer need them",
+		                h->data_dir);
+	return rc;
+}
+
+static int start_standby(const struct host *h, struct rfs_err *err)
+{
+	if (host_add_node(h, true, err) != 0 || host_start(h, HOST_NODE, err) != 0 ||
+	    host_start(h, HOST_MOUNT, err) != 0 || host_wait_for_vote(h, err) != 0 ||
+	    host_wait_for_fresh_mount(h, err) != 0)
+		return err->code;
+	host_sync_restart(h);
+	return 0;
+}
+
+static int rejoin_host(struct host *h, struct rfs_err *err)
+{
+	const char *token = h->ctl->args.operands[1];
+	char contact[CTL_ADDRESS_BYTES];
+	int is_left_out;
+
+	if (host_open_ready(h, err) != 0 || check_host_and_token(h, token, err) != 0 ||
+	    host_check_unmoved(h, err) != 0 ||
+	    host_parse_address(h->ctl->args.operands[0], contact, err) != 0)
+		return err->code;
+	is_left_out = exists(h, NEW_TLS_DIR) ? 1 : ask_contact(h, contact, err);
+	if (is_left_out < 0 || (is_left_out && get_new_keys(h, contact, token, err) != 0))
+		return err->code;
+	if ((is_left_out && (stop_old_node(h, err) != 0 || replace_keys(h, err) != 0)) ||
+	    start_standby(h, err) != 0)
+		return rfs_err_prefix(err, "the host is no standby yet, so repeat the command");
+	host_print_step("ready: this host is a standby of cluster %s", h->cluster);
+	left_changes_print(h);
+	return 0;
+}
+
+static int rejoin_run(struct ctl *ctl)
+{
+	return host_run_command(ctl, rejoin_host);
+}
+
+static const char details[] =
+        "  raftctl rejoin 10.1.0.4 TOKEN\n"
+        "\n"
+        "Type this on each host of the old site when it returns after 'raftctl takeover'.\n"
+        "ADDRESS is a node that has taken over. 'raftctl token create --role standby' on its\n"
+        "host prints ADDRESS and TOKEN; with --uses 3, one token serves three hosts.\n"
+        "\n"
+        "The host becomes a standby, and keeps its name, its id and its settings. Its mount\n"
+        "restarts. If its node has changes that the cluster lacks, the command saves them in a\n"
+        "backup, lists the files, and prints the command that carries them over. The old data\n"
+        "stays in the data directory as nodes.left-TIME.\n"
+        "\n"
+        "Repeating the command is safe. To let this site lead again, use 'raftctl switchover'.\n"
+        "\n"
+        "Exit codes: 0 the host is a standby; 1 failed; 2 wrong usage, or the host is not set\n"
+        "up; 3 no answer in time; 4 the token was refused, or permission denied.\n";
+
+const struct ctl_command cmd_rejoin = {
+        .name = "rejoin",
+        .operands = "ADDRESS TOKEN",
+        .summary = "make a host of the old site a standby after a takeover",
+        .details = details,
+        .ignores = CTL_OPTIONS_NOT_FOR_HOST,
+        .operands_min = 2,
+        .operands_max = 2,
+        .offline = true,
+        .run = rejoin_run,
+};

@@ -1,0 +1,142 @@
+/* The command 'raftctl switchover': makes the standbys the voters, and the voters standbys. */
+#include <errno.h>
+#include "../../base/clock.h"
+#include "../../base/log.h"
+#include "../admin/admin.h"
+#include "../core/confirm.h"
+#include "../core/output.h"
+#include "votes.h"
+
+#define AGAIN_MS 200u
+
+static int find_left_out(struct ctl *ctl, const struct survey *s, raft_id target,
+                         raft_id ids[WIRE_MEMBERS_MAX], size_t *n)
+{
+	struct rfs_err err = {0};
+	const char *text;
+
+	for (*n = 0; (text = ctl_args_repeated(&ctl->args, "without", *n)) != NULL; (*n)++) {
+		if (*n == WIRE_MEMBERS_MAX)
+			return ctl_usage_error(ctl, "--without is given too often", NULL);
+		if (ctl_find_node(s, text, &ids[*n], &err) != 0)
+			return ctl_error(ctl, ctl_exit_of(err.code), "--without: %s", err.msg);
+		if (ids[*n] == target || !standbys_include(s, ids[*n]))
+			return ctl_usage_error(ctl, "--without must name another standby", text);
+	}
+	return CTL_DONE;
+}
+
+static int confirm_switchover(struct ctl *ctl, const struct survey *s, const struct wire_admin *ask)
+{
+	struct buf names = {0};
+	int status;
+
+	ctl_put_nodes(&names, s, ask->members, ask->n_members);
+	status = ctl_confirm(ctl, "the present voters become standbys, and only %s will vote",
+	                     (const char *)names.data);
+	buf_free(&names);
+	return status;
+}
+
+/* A standby may be behind for a moment, and another change of the members may have to end first. */
+static int request_switchover(struct ctl *ctl, const struct wire_admin *ask)
+{
+	const uint64_t deadline_ms = clock_mono_ms() + ctl->timeout_ms;
+	char text[WIRE_TEXT_MAX];
+	int rc;
+
+	while ((rc = ctl_admin_request(ctl, ask, text)) == -EAGAIN && !ctl_interrupted() &&
+	       clock_mono_ms() < deadline_ms)
+		uv_sleep(AGAIN_MS);
+	if (rc == 0 || rc == RFS_EUNKNOWN)
+		return CTL_DONE;
+	return ctl_error(ctl, rc == -EAGAIN ? CTL_NO : ctl_exit_of(rc), "nothing was changed: %s%s",
+	                 text[0] != '\0' ? text : rfs_strerror(rc),
+	                 rc == -EAGAIN         ? ". Wait for that node, or leave it out with --without"
+	                 : rc == RFS_ENOQUORUM ? ". A switchover needs a majority of the present "
+	                                         "voters. If they are lost, use 'raftctl takeover'"
+	                                       : "");
+}
+
+static int begin_switchover(struct ctl *ctl, const struct survey *s, raft_id target,
+                            struct wire_admin *ask)
+{
+	raft_id without[WIRE_MEMBERS_MAX];
+	size_t n;
+	int status = find_left_out(ctl, s, target, without, &n);
+
+	if (status != CTL_DONE)
+		return status;
+	standbys_plan_switchover(s, without, n, ask);
+	status = confirm_switchover(ctl, s, ask);
+	return status == CTL_DONE ? request_switchover(ctl, ask) : status;
+}
+
+static int switchover_run(struct ctl *ctl)
+{
+	const struct survey *s = ctl_survey(ctl, ctl->timeout_ms, VOTES_GRACE_MS);
+	struct wire_admin ask = {.n_members = 1};
+	const struct wire_member *m;
+	struct rfs_err err = {0};
+	int status = CTL_DONE;
+
+	if (ctl_find_node(s, ctl->args.operands[0], &ask.members[0], &err) != 0)
+		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
+	m = survey_member_of(view_members(s), ask.members[0]);
+	if (m->is_witness || (m->learner && m->promote))
+		return ctl_error(ctl, CTL_NO, "node %llu is no standby, but %s", ull(m->id),
+		                 m->is_witness ? "a witness" : "a node that joins as a voter");
+	if (m->only_old)
+		return ctl_error(ctl, CTL_NO,
+		                 "node %llu is about to lose its vote. Repeat the command when "
+		                 "'raftctl status' shows that change as finished",
+		                 ull(m->id));
+	if (m->learner)
+		status = begin_switchover(ctl, s, m->id, &ask);
+	else
+		(void)ctl_error(ctl, CTL_DONE, "node %llu is already a voter", ull(m->id));
+	if (status != CTL_DONE)
+		return status;
+	s = votes_wait(ctl, &ask);
+	if (s == NULL)
+		return ctl_error(ctl, CTL_NO_ANSWER,
+		                 "the switchover is not confirmed, but may still happen. It needs a "
+		                 "majority at both sites. Repeat the command, which is safe");
+	votes_print(ctl, s, json_object());
+	return CTL_DONE;
+}
+
+static const struct ctl_option options[] = {
+        {"without", "NODE", "this standby stays a standby; may be repeated"},
+        CTL_OPTION_YES,
+        {0},
+};
+
+static const char details[] =
+        "  raftctl switchover delta                  to the site of the standby delta\n"
+        "  raftctl switchover alpha                  and back\n"
+        "  raftctl switchover delta --without zeta\n"
+        "\n"
+        "Makes all standbys voters, and all voters standbys. NODE is one of the standbys: an id,\n"
+        "the name of a host, or an address. Type the command on any host with a node.\n"
+        "\n"
+        "No write is lost, and sessions, locks and mounts continue. Both sites must work. The\n"
+        "command refuses if a new voter is silent, or more than 5 seconds behind. A witness\n"
+        "votes afterwards only if the number of the other voters is even.\n"
+        "\n"
+        "Repeating the command is safe: if NODE already votes, it only waits for the end of the\n"
+        "change.\n"
+        "\n"
+        "Exit codes: 0 NODE votes; 1 refused; 2 wrong usage or configuration; 3 no answer from\n"
+        "a majority in time; 4 permission denied.\n";
+
+const struct ctl_command cmd_switchover = {
+        .name = "switchover",
+        .operands = "NODE",
+        .summary = "let the standbys and the voters change places, without a loss",
+        .details = details,
+        .operands_min = 1,
+        .operands_max = 1,
+        .options = options,
+        .run = switchover_run,
+};

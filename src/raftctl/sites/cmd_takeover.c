@@ -1,0 +1,285 @@
+/* The command 'raftctl takeover': lets the standbys continue without the main site. */
+#include <errno.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+#include "../../base/log.h"
+#include "../admin/admin.h"
+#include "../core/confirm.h"
+#include "../core/offer.h"
+#include "../core/output.h"
+#include "../core/signs.h"
+#include "../data/cmd_recover.h"
+#include "votes.h"
+
+#define ASK_MS   3000u
+#define AGAIN_MS 200u
+
+struct takeover {
+	struct survey *survey;
+	const struct survey_node *chosen; /* NULL: none is possible, or the takeover has begun */
+	struct wire_admin ask;
+	bool has_begun;
+};
+
+/* ---- the plan ---- */
+
+/* Whether this host's node votes, or soon will, under a leader that a takeover or a recovery has led to. Then only
+ * the nodes that still wait for their vote are left of the plan. */
+static bool has_begun(const struct ctl *ctl, struct takeover *t)
+{
+	const struct wire_status *st = view_members(t->survey);
+	const struct wire_member *own = survey_member_of(st, ctl->own_id);
+
+	if (own == NULL || wire_member_is_standby(own) || st->leader_id != st->node_id ||
+	    !raft_has_recovery_between(1, st->term))
+		return false;
+	t->ask = (struct wire_admin){0};
+	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++)
+		if (m->learner && m->promote)
+			t->ask.members[t->ask.n_members++] = m->id;
+	return true;
+}
+
+static int plan_once(struct ctl *ctl, struct takeover *t, struct rfs_err *why)
+{
+	const bool is_forced = ctl_has_option(ctl, RECOVER_SPLIT);
+
+	ctl_surveys_end(ctl);
+	*why = (struct rfs_err){0};
+	*t = (struct takeover){.survey = ctl_survey(ctl, ASK_MS, ASK_MS)};
+	if (ctl_interrupted())
+		return rfs_err_set(why, -EINTR, "the command was interrupted");
+	t->has_begun = has_begun(ctl, t);
+	if (t->has_begun || survey_refused(t->survey, why))
+		return why->code;
+	t->chosen = standbys_plan_takeover(t->survey, &t->ask, why);
+	t->ask.is_forced = is_forced;
+	if (t->chosen != NULL && !is_forced)
+		(void)refusal_of_recovery(t->survey, t->chosen->at.id, why);
+	return why->code;
+}
+
+/* A standby names its leader for a moment after that leader has failed. */
+static int make_plan(struct ctl *ctl, struct takeover *t, struct rfs_err *why)
+{
+	const uint64_t deadline_ms = clock_mono_ms() + 3 * (uint64_t)ASK_MS;
+
+	while (plan_once(ctl, t, why) == -EAGAIN && clock_mono_ms() < deadline_ms)
+		uv_sleep(AGAIN_MS);
+	return why->code;
+}
+
+static int refuse_takeover(const struct ctl *ctl, const struct takeover *t,
+                           const struct rfs_err *why)
+{
+	if (t->chosen == NULL)
+		return ctl_error(ctl, why->code == RFS_EVERSION ? CTL_NO : ctl_exit_of(why->code),
+		                 "nothing was changed, because %s. Type 'raftctl doctor'", why->msg);
+	return ctl_error(ctl, CTL_NO,
+	                 "nothing was changed, because %s. A takeover would lock out the other "
+	                 "site. To change sites without a loss, use 'raftctl switchover'. To give "
+	                 "up the other site, first stop its nodes, or add --" RECOVER_SPLIT,
+	                 why->msg);
+}
+
+/* ---- the question ---- */
+
+static void put_age_of_data(const struct takeover *t, struct buf *text)
+{
+	const struct standby_age age = standbys_age_of(t->survey, t->chosen->at.id);
+	const uint64_t date_ms = t->chosen->status.date_ms;
+
+	buf_printf(text, "The newest standby is ");
+	ctl_put_node(text, t->survey, t->chosen->at.id);
+	buf_printf(text, ". It is ");
+	standbys_put_age(age, text);
+	if (age.is_known && age.ms < date_ms)
+		buf_printf(text, ":\nit has all changes that were acknowledged before %s",
+		           ctl_local_date((int64_t)(date_ms - age.ms) * 1000000).text);
+	buf_printf(text, ".\nIts log ends with entry %llu of term %llu.\n",
+	           ull(t->chosen->status.last), ull(t->chosen->status.last_term));
+}
+
+static void put_effects(const struct takeover *t, struct buf *text)
+{
+	const struct wire_status *st = &t->chosen->status;
+	raft_id removed[WIRE_MEMBERS_MAX];
+	size_t n = 0;
+
+	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++)
+		if (!wire_member_is_standby(m))
+			removed[n++] = m->id;
+	buf_printf(text, "\nvoters after: ");
+	ctl_put_nodes(text, t->survey, t->ask.members, t->ask.n_members);
+	buf_printf(text, "\nlocked out:   ");
+	ctl_put_nodes(text, t->survey, removed, n);
+	buf_printf(text, "\n\nYou may lose data: later changes are missing until their site returns. "
+	                 "Changes that\nwere never acknowledged may appear. All sessions and locks "
+	                 "end.\n");
+}
+
+static void warn_of_newer_nodes(const struct ctl *ctl, const struct takeover *t)
+{
+	const struct raft_pos last = {t->chosen->status.last, t->chosen->status.last_term};
+
+	for (const struct survey_node *n = t->survey->nodes; n < t->survey->nodes + t->survey->n; n++)
+		if (signs_show_newer_log(n, last) && !n->status.is_witness)
+			(void)ctl_error(ctl, CTL_DONE,
+			                "warning: node %llu runs, and has a newer log (entry %llu, term "
+			                "%llu). To keep its changes, use 'raftctl recover' on that node "
+			                "instead",
+			                ull(n->at.id), ull(n->status.last), ull(n->status.last_term));
+}
+
+/* Print the plan, or with --json add it to `result`. */
+static void show_plan(const struct ctl *ctl, const struct takeover *t, json_t *result)
+{
+	const raft_id id = t->chosen->at.id;
+	struct buf text = {0};
+
+	warn_of_newer_nodes(ctl, t);
+	(void)json_object_update_new(
+	        result, json_pack("{s:o, s:o, s:I, s:I}", "id", ctl_json_id(id), "behind_seconds",
+	                          ctl_json_age(standbys_age_of(t->survey, id)), "last",
+	                          (json_int_t)t->chosen->status.last, "term",
+	                          (json_int_t)t->chosen->status.last_term));
+	if (ctl->args.json)
+		return;
+	put_age_of_data(t, &text);
+	put_effects(t, &text);
+	ctl_print_buf(&text);
+	(void)fflush(stdout);
+}
+
+/* The main site may return while the user thinks, so the plan is made again after the answer. */
+static int confirm_plan(struct ctl *ctl, struct takeover *t)
+{
+	const raft_id shown = t->chosen->at.id;
+	struct rfs_err why;
+
+	if (ctl_has_option(ctl, RECOVER_YES))
+		return CTL_DONE;
+	if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO) || ctl->args.json)
+		return ctl_error(ctl, CTL_NO,
+		                 "nothing was changed. To take over, add --" RECOVER_YES);
+	if (!ctl_user_agrees(ctl, "Take over?"))
+		return ctl_error(ctl, CTL_NO, "nothing was changed");
+	if (make_plan(ctl, t, &why) != 0)
+		return refuse_takeover(ctl, t, &why);
+	if (t->has_begun || t->chosen->at.id == shown)
+		return CTL_DONE;
+	return ctl_error(ctl, CTL_NO,
+	                 "nothing was changed, because node %llu is no longer the newest standby "
+	                 "that answers. Repeat the command",
+	                 ull(shown));
+}
+
+/* ---- the change ---- */
+
+static int start_takeover(struct ctl *ctl, const struct takeover *t)
+{
+	const struct wire_admin alone = {.members = {t->chosen->at.id}, .n_members = 1};
+	char text[WIRE_TEXT_MAX];
+	const int rc = ctl_admin_ask_node(ctl, &t->chosen->at, &t->ask, text);
+
+	/* The node restarts, so its answer may get lost. */
+	if (rc != 0 && rc != RFS_EUNKNOWN)
+		return ctl_error(ctl, rc == -EACCES ? CTL_REFUSED : CTL_NO, "nothing was changed: %s",
+		                 text[0] != '\0' ? text : rfs_strerror(rc));
+	if (votes_wait(ctl, &alone) == NULL)
+		return ctl_error(ctl, CTL_NO_ANSWER,
+		                 "node %llu does not lead yet. Repeat the command, which is safe, or "
+		                 "type 'raftctl doctor' on its host",
+		                 ull(alone.members[0]));
+	if (!ctl->args.json)
+		(void)printf("\nnode %llu has taken over, and the cluster takes writes\n",
+		             ull(alone.members[0]));
+	(void)fflush(stdout);
+	return CTL_DONE;
+}
+
+static int finish_takeover(struct ctl *ctl, const struct takeover *t, json_t *result)
+{
+	const struct survey *s = votes_wait(ctl, &t->ask);
+
+	if (s == NULL)
+		return ctl_error(ctl, CTL_NO_ANSWER,
+		                 "the takeover has happened, but not all standbys vote yet. Each gets "
+		                 "its vote when it has caught up. See 'raftctl status'");
+	votes_print(ctl, s, json_incref(result));
+	if (!ctl->args.json && ctl->tls_files.managed[0] != '\0')
+		offer_print(stdout,
+		            ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "token", "create", "--role",
+		                                                "standby"))
+		                    .text,
+		            "When a host of the old site returns, it needs raftctl rejoin with a "
+		            "token from");
+	return CTL_DONE;
+}
+
+static int take_over(struct ctl *ctl, json_t *result)
+{
+	struct takeover t;
+	struct rfs_err why;
+	int status;
+
+	(void)make_plan(ctl, &t, &why);
+	if (t.chosen != NULL)
+		signs_report(ctl, t.survey, t.chosen->at.id, json_object_get(result, "others"));
+	if (why.code != 0)
+		return refuse_takeover(ctl, &t, &why);
+	if (t.has_begun) {
+		(void)ctl_error(ctl, CTL_DONE, "the site of this host has already taken over");
+		return finish_takeover(ctl, &t, result);
+	}
+	show_plan(ctl, &t, result);
+	status = confirm_plan(ctl, &t);
+	if (status != CTL_DONE && ctl->args.json)
+		ctl_json_print(json_incref(result));
+	if (status == CTL_DONE && !t.has_begun)
+		status = start_takeover(ctl, &t);
+	return status == CTL_DONE ? finish_takeover(ctl, &t, result) : status;
+}
+
+static int takeover_run(struct ctl *ctl)
+{
+	json_t *result = json_pack("{s:b, s:[]}", "done", false, "others");
+	const int status = take_over(ctl, result);
+
+	json_decref(result);
+	return status;
+}
+
+static const struct ctl_option options[] = {
+        {RECOVER_YES, NULL, "take over without asking"},
+        {RECOVER_SPLIT, NULL, "lock out the other site, although it works"},
+        {0},
+};
+
+static const char details[] =
+        "  raftctl takeover\n"
+        "  raftctl takeover --" RECOVER_YES "\n"
+        "\n"
+        "Type this on the host of a standby if the main site is lost. If that site still works,\n"
+        "use 'raftctl switchover', which loses nothing.\n"
+        "\n"
+        "The command says what it has seen of each node, and how old the data of the newest\n"
+        "standby is. Then it asks. Without a terminal, it changes nothing unless it has\n"
+        "--" RECOVER_YES ". It refuses in the same cases as 'raftctl recover'.\n"
+        "\n"
+        "The standbys that answer become the voters, with the data of the newest one. Other\n"
+        "standbys stay standbys. All other nodes are locked out; 'raftctl rejoin' brings them\n"
+        "back. Hosts that only mount follow by themselves. All sessions and locks end.\n"
+        "Repeating the command on the same host is safe.\n"
+        "\n"
+        "Exit codes: 0 done; 1 not done (not confirmed, a majority runs, no standby); 2 wrong\n"
+        "usage or configuration; 3 no answer in time; 4 permission denied.\n";
+
+const struct ctl_command cmd_takeover = {
+        .name = "takeover",
+        .operands = "",
+        .summary = "continue on the standbys after the main site is lost",
+        .details = details,
+        .options = options,
+        .run = takeover_run,
+};

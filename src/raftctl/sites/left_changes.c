@@ -1,0 +1,97 @@
+/* Runs `raftctl backup` and `raftctl merge --dry-run`, which only raftfs contains. */
+#include "left_changes.h"
+
+#include <errno.h>
+#include <glob.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+#include "../../base/log.h"
+#include "../../base/subprocess.h"
+#include "../../datadir/split_files.h"
+#include "../host/host_offer.h"
+#include "../process/process.h"
+
+#define POLL_MS      100u
+#define BACKUP_NAME  "left-out-%llu-after-%llu.backup" /* as in the advice of doctor */
+#define BACKUP_NAMES "left-out-*-after-*.backup"
+
+static struct split read_split(const struct host *h)
+{
+	char dir[PATH_MAX];
+
+	return split_files_read(host_node_path(h, dir));
+}
+
+/* argv[0] is filled in. Returns the exit code, or -errno. */
+static int run_raftctl(char **argv, bool shows_output)
+{
+	const int fds[] = {-1, shows_output ? STDOUT_FILENO : -1, STDERR_FILENO};
+	char raftctl[PROCESS_PATH_MAX];
+
+	process_find_program("raftctl", raftctl);
+	argv[0] = raftctl;
+	(void)fflush(stdout);
+	return subprocess_wait(
+	        subprocess_start(&(struct subprocess){.argv = argv, .fds = fds, .n_fds = 3}));
+}
+
+bool left_changes_await_count(const struct host *h)
+{
+	const uint64_t deadline_ms = clock_mono_ms() + 3 * h->ctl->timeout_ms;
+
+	while (read_split(h).recovered == 0 && !ctl_interrupted() && clock_mono_ms() < deadline_ms)
+		uv_sleep(POLL_MS);
+	return read_split(h).recovered != 0;
+}
+
+int left_changes_save(const struct host *h, struct rfs_err *err)
+{
+	const struct split s = read_split(h);
+	char name[96], file[PATH_MAX], dir[PATH_MAX];
+	char *argv[] = {NULL, "backup", file, "--with-history", "--from-data", dir, "--yes", NULL};
+
+	if (s.recovered == 0)
+		return 0;
+	if (!split_has_changes(&s)) {
+		host_print_step("node %llu has no change that the cluster lacks", ull(h->id));
+		return 0;
+	}
+	(void)snprintf(name, sizeof(name), BACKUP_NAME, ull(h->id), ull(s.common));
+	(void)host_data_path(h, name, file);
+	(void)host_node_path(h, dir);
+	if (run_raftctl(argv, false) != 0)
+		return rfs_err_set(err, -EIO, "cannot save the changes of node %llu in %s",
+		                   ull(h->id), file);
+	host_print_step("saved %s%llu changes that the cluster lacks", s.is_partial ? "at least " : "",
+	                ull(s.changes));
+	return 0;
+}
+
+static void print_backup(const struct host *h, char *file)
+{
+	const char *digits = strrchr(file, '-') + 1;
+	char after[24], cluster[PATH_MAX];
+	char *argv[] = {NULL, "merge", file, "--after", after, "--cluster", cluster, "--dry-run", NULL};
+	struct shell_line merge;
+
+	(void)snprintf(after, sizeof(after), "%.*s", (int)strspn(digits, "0123456789"), digits);
+	(void)host_config_path(h, HOST_CLUSTER_FILE, cluster);
+	host_print_step("these changes were made only at the old site, and are kept in %s:", file);
+	(void)run_raftctl(argv, true);
+	merge = SHELL_LINE("raftctl", "merge", file, "--after", after);
+	host_add_data_dir(&merge, h);
+	offer_print(stdout, merge.text,
+	            "To carry them over, type this on the host that has saved the most changes");
+}
+
+void left_changes_print(const struct host *h)
+{
+	char pattern[PATH_MAX];
+	glob_t found = {0};
+
+	if (glob(host_data_path(h, BACKUP_NAMES, pattern), 0, NULL, &found) == 0)
+		for (size_t i = 0; i < found.gl_pathc; i++)
+			print_backup(h, found.gl_pathv[i]);
+	globfree(&found);
+}

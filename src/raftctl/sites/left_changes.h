@@ -1,0 +1,15 @@
+/* Saves and names the changes that only a node of the old site has. They are kept in a backup in the host's data
+ * directory, whose name says where the two sites have parted. */
+#ifndef RFS_RAFTCTL_SITES_LEFT_CHANGES_H
+#define RFS_RAFTCTL_SITES_LEFT_CHANGES_H
+
+#include "../host/host.h"
+
+/* Wait until the running node has learned from the new site where they have parted. Returns false if it does not. */
+bool left_changes_await_count(const struct host *h);
+/* Make the backup, if the stopped node has such changes. */
+int left_changes_save(const struct host *h, struct rfs_err *err);
+/* For each such backup on this host, list the files, and print the command that carries them over. */
+void left_changes_print(const struct host *h);
+
+#endif

@@ -1,0 +1,52 @@
+"""A main site and standbys, on the hosts of managed.py."""
+
+import json
+
+from harness import program, wait_for
+
+
+def join_standbys(cluster, inviter, *names):
+    """One token serves all of them."""
+    invitation = inviter.invite("--role", "standby", "--uses", len(names))
+    hosts = [cluster.host(name) for name in names]
+    for host in hosts:
+        host.launch("join", *invitation).wait_said("this host is a standby")
+    return hosts
+
+
+def status_of(host):
+    return json.loads(host.ctl("status", "--json"))
+
+
+def standbys_of(host):
+    """{id: seconds behind, or None}"""
+    return {n["id"]: n["behind_seconds"] for n in status_of(host)["nodes"] if n["standby"]}
+
+
+def voters_of(host):
+    return sorted(id for id, kind in host.members().items() if kind == "voter")
+
+
+def wait_applied(standby, leader):
+    """Wait until the standby has applied all that is committed now."""
+    goal = max(n["commit"] or 0 for n in status_of(leader)["nodes"])
+    wait_for(lambda: any(n["id"] == standby.id and (n["applied"] or 0) >= goal for n in status_of(standby)["nodes"]), 20,
+             f"the standby {standby.name} to catch up")
+
+
+def raftctl_argv(host, *args):
+    return [*host.inside, program("raftctl"), "--data-dir", host.data, *args]
+
+
+def reads(path, text):
+    try:
+        return path.read_text() == text
+    except OSError:
+        return False
+
+
+def writes(path, text):
+    try:
+        return path.write_text(text) == len(text)
+    except OSError:
+        return False
