@@ -16,6 +16,7 @@
 #include "moves.h"
 #include "pool.h"
 #include "rollbacks.h"
+#include "sites.h"
 #include "slices.h"
 #include "watch.h"
 #include "witness.h"
@@ -116,6 +117,8 @@ static struct replica_opts make_options(const struct sim_node *v)
 	        .copies_on_write = pool_is_used(p),
 	        .session_timeout_ms = (uint32_t)p->session_ms,
 	        .protocol_version_max = node_version(v),
+	        .patience_ms = SITES_PATIENCE_MS,
+	        .current_date_ms = v->current_date_ms,
 	        .knows_peers = p->nodes > 1,
 	        .trusts_idle_disk = p->idle_disks == 0,
 	        .starts_history = p->history == SIM_HISTORY_NEW,
@@ -312,7 +315,7 @@ void node_wipe(struct sim_node *v)
 	v->incarnation = rng_next(&s->rng) | 0x100;
 	memset(v->met, 0, sizeof(v->met));
 	v->broken = v->rotten = v->spoiled = v->full = v->has_started = false;
-	v->rot = 0;
+	v->rot = v->current_date_ms = 0;
 	v->lost = v->lost_before = true;
 	v->joins = s->certs != NULL || !operator_trusts_file(s, v) || rng_permille(&s->rng, 500);
 	v->end = END_KILL;

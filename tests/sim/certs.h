@@ -28,7 +28,7 @@ struct sim_token {
 	/* The hash of the token's secret, and in the simulator also the secret itself. */
 	char hash[ROSTER_HASH_BYTES];
 	enum cert_role role;
-	bool is_witness;
+	bool is_witness, is_standby;
 	int64_t ttl_s;
 	bool is_created; /* the cluster has acknowledged the creation of the token */
 	bool is_dead; /* the token's revocation was acknowledged, or the token expired long ago */
@@ -58,8 +58,8 @@ struct sim_identity {
 	        paused_us; /* how much the jumps of the clocks since then may count as its absence */
 
 	/* Whether a committed log entry has ever put the host on the roster of certificates, or made its node a
-	 * voter. */
-	bool was_listed, was_voter;
+	 * voter or a standby. */
+	bool was_listed, was_voter, was_standby;
 	/* The log entry that has removed the host from the roster of certificates; 0: none. */
 	raft_index removed_at;
 
@@ -111,6 +111,7 @@ struct cert_host {
 	uint64_t
 	        added_incarnation; /* that of its node, when the node was last added to the members */
 	bool must_vote;            /* the operator types commands until its node is a voter */
+	bool stands_by;            /* with must_vote: a standby is enough */
 
 	/* The simulated raftctl command (errand) that is running on the host: */
 	const enum errand_step *step; /* the command's current step; NULL if no command runs */
@@ -216,6 +217,7 @@ void absence_work(struct sim *s);
 /* certs_errands.c */
 /* Start the next command that makes the node of `h` a voter with data, if it needs one. */
 void errand_mend(struct cert_host *h);
+void errand_join_as_standby(struct cert_host *h);
 /* Start a random raftctl command on `h`, unless it is busy. */
 void errand_begin(struct cert_host *h);
 /* Start the raftctl command that removes the node of `h`. The host must not be running a command. */

@@ -64,6 +64,7 @@ static void send_admin(struct cert_host *h, enum wire_admin_kind kind)
 		memcpy(ask.name, me->token->hash, sizeof(ask.name));
 		ask.role = me->token->role;
 		ask.is_witness = me->token->is_witness;
+		ask.learner = me->token->is_standby;
 		ask.uses = me->token->uses;
 		ask.ephemeral_s = me->token->ephemeral_s;
 		ask.period_ms = (uint64_t)me->token->ttl_s * 1000;
@@ -279,6 +280,7 @@ static const enum errand_step *prepare_join(struct cert_host *h)
 		                             ? CERT_NODE
 		                             : rng_between(&s->rng, CERT_READER, CERT_NODE));
 	token->is_witness |= cert_host_is_witness(h);
+	token->is_standby |= is_token_new && h->stands_by;
 	keyring_reset(h);
 	h->identity->token = token;
 	if (h->node != NULL)
@@ -353,7 +355,7 @@ static const enum errand_step *choose_repair(struct cert_host *h)
 	if (has_lost_disk(h))
 		return replace_disk;
 	if (watch_is_member(h))
-		return raft_conf_is_voter(conf, h->node->id) ? NULL : promote;
+		return raft_conf_is_voter(conf, h->node->id) || h->stands_by ? NULL : promote;
 	if (!watch_is_listed(h))
 		return prepare_join(h);
 	return h->identity->is_welcomed && !h->identity->must_go ? add : NULL;
@@ -381,6 +383,11 @@ void errand_mend(struct cert_host *h)
 	h->must_vote = errand != NULL;
 	if (errand != NULL)
 		begin_step(h, errand);
+}
+
+void errand_join_as_standby(struct cert_host *h)
+{
+	h->must_vote = h->stands_by = true;
 }
 
 void errand_remove(struct cert_host *h)

@@ -19,6 +19,7 @@ struct sim_totals {
 	uint64_t decisions, voided, spoiled, repairs;
 	uint64_t rollbacks, thawed, noticed, forged, diverged, splits, overwritten;
 	uint64_t clones, clones_accepted;
+	uint64_t ages, switchovers, takeovers, preferred;
 	uint64_t verdicts, tried_failures, advised, rebuilds, recoveries;
 	uint64_t deployments;
 	uint64_t sync_turns, sync_returns, sync_crashes, sync_from_history;

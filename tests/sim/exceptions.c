@@ -11,7 +11,7 @@ static const struct exception {
         {"anonymous", "certs rights_every_us", "rights belong to certificates"},
         {"first_version",
          "certs history witness rights_every_us deploys maps locks shares holds api copies admin "
-         "sync_turns upgrade_us move_every_us rollback fork forge recover clone",
+         "sync_turns upgrade_us move_every_us rollback fork forge recover clone standbys",
          "protocol version 1 lacks that feature"},
         {"transfers", "loads faults history first_version slow_entries",
          "a transfer has only the time that its bytes need on an idle line"},
@@ -19,8 +19,9 @@ static const struct exception {
          "each election and each lost session is blamed on a slow entry"},
         {"admin", "certs change rot wipe spoil move_every_us forge recover clone",
          "the administrator damages and replaces hosts itself, and counts the losses"},
-        {"rollback fork forge recover clone", "rollback fork forge recover clone",
+        {"rollback fork forge recover clone takeover", "rollback fork forge recover clone takeover",
          "each of them allows what the checks of the others forbid"},
+        {"standbys", "admin fork forge recover", "their checks count each node as a voter"},
         {"clone", "move_every_us", "a copy at a new address is a move while its original is down"},
 };
 
@@ -31,7 +32,8 @@ static const struct need {
         {"hog", "editors"},
         {"editors secret_bytes", "history"},
         {"errand_every_us absence skip_time lose_key key_crash switch_off", "certs"},
-        {"fork forge recover", "clients"},
+        {"fork forge recover takeover", "clients"},
+        {"takeover", "standbys"},
         {"lose_decision", "mounts"},
         {"lose_decision", "tentative"},
         {"transfers", "anonymous"},

@@ -11,6 +11,7 @@
 #include "jobs.h"
 #include "node.h"
 #include "programs.h"
+#include "sites.h"
 
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
 #define FOREVER_MS     (1ull << 40)
@@ -66,6 +67,8 @@ static void start_mounts(struct sim_load *load)
 		struct sim_mount *m = &s->mounts[i];
 
 		m->host = load_add_host(load, "mount", i, rng_between(&s->rng, 910, 1200));
+		if (i == 0)
+			sites_place_host(m->host);
 		m->host->after_event = watch_cache;
 		m->host->ctx = m;
 		boot_mount(s, m);

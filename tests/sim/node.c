@@ -20,6 +20,7 @@
 #include "programs.h"
 #include "rollbacks.h"
 #include "secrets.h"
+#include "sites.h"
 #include "slices.h"
 #include "watch.h"
 #include "watch_past.h"
@@ -120,6 +121,7 @@ void node_end_turn(struct sim_node *v)
 		sim_fail(s, "node %u takes its intact store for damaged", v->at + 1);
 	}
 	watch_rollbacks_turn(v);
+	watch_ages_turn(v);
 	if (more)
 		node_post(v, 1, SIM_WAKE);
 	wake_in_time(v);
@@ -445,6 +447,7 @@ const struct replica_shell node_shell = {
         .answer = tcp_answer,
         .unsent_bytes = tcp_unsent_bytes,
         .start_job = start_job,
+        .take_over = takeovers_begin,
         .store_open = open_store,
         .store_import = import_store,
         .store_replace = replace_store,

@@ -86,6 +86,7 @@ struct sim_node {
 	bool has_started; /* with this disk */
 	bool is_clone; /* see clones.h; watch.h does not check it */
 	bool is_old; /* its program supports only sim_plan.old_version */
+	uint64_t current_date_ms; /* see struct replica_opts */
 
 	/* valid while the node runs */
 	struct replica *replica;

@@ -6,6 +6,7 @@
 #include "../../src/replica/replica_priv.h"
 #include "certs.h"
 #include "rollbacks.h"
+#include "sites.h"
 #include "witness.h"
 
 #define EVERY_US 200000u
@@ -32,7 +33,7 @@ enum place { OUTSIDE, LEARNER, VOTER };
 /* Choose the role of node `v` in the next configuration. `now` is the current one. */
 static enum place find_place(const struct sim_node *v, const struct raft_conf *now)
 {
-	if (v->sim->calm || v->lost || raft_conf_is_voter(now, v->id))
+	if ((v->sim->calm && sites_find_work(v->sim) == NULL) || v->lost || raft_conf_is_voter(now, v->id))
 		return VOTER;
 	return raft_conf_is_member(now, v->id) ? LEARNER : OUTSIDE;
 }
@@ -44,7 +45,7 @@ static void change_all(struct sim *s, struct rng *r)
 {
 	static const enum place any[] = {OUTSIDE, LEARNER, VOTER, VOTER, VOTER};
 
-	for (unsigned i = 0; i < s->plan.nodes; i++) {
+	for (unsigned i = 0; i < s->plan.nodes && !takeovers_have_split(s); i++) {
 		struct sim_node *leader = &s->nodes[i];
 		struct raft_conf conf = {0};
 
@@ -70,6 +71,9 @@ static void change_all(struct sim *s, struct rng *r)
 			(void)raft_conf_set_incarnation(&conf, v->id, v->incarnation);
 			if (node_is_witness(v))
 				(void)raft_conf_set_witness(&conf, v->id);
+			conf.members[conf.n_members - 1].is_preferred =
+			        raft_conf_is_member(now, v->id) &&
+			        raft_conf_member(now, v->id)->is_preferred;
 		}
 		if (raft_conf_fault(&conf) != NULL)
 			continue;
@@ -174,7 +178,7 @@ bool operator_is_settled(const struct sim *s, const struct sim_node *v)
 
 bool operator_may_lose(struct sim *s, const struct sim_node *v)
 {
-	if (rollbacks_have_lost_entries(s))
+	if (rollbacks_have_lost_entries(s) || sites_may_promote(s))
 		return false;
 	for (unsigned i = 0; i < s->plan.nodes; i++) {
 		const struct sim_node *a = &s->nodes[i];

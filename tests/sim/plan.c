@@ -33,6 +33,10 @@ static void fit_nodes(struct sim_plan *p)
 	p->nodes = changes_members ? MAX(p->nodes, p->founders) : p->founders;
 	if (p->errand_every_us != 0 && p->fork + p->forge + p->recover != 0) /* these wait until all nodes vote */
 		p->nodes = p->founders;
+	if (p->standbys != 0) {
+		p->founders = MIN(p->founders, SIM_NODES_MAX - 1 - p->standbys);
+		p->nodes = p->founders + p->standbys;
+	}
 	if (p->clone != 0) /* it needs a place */
 		p->nodes = MIN(p->nodes, SIM_NODES_MAX - 1);
 	if (p->admin != 0 && p->witness != 0) /* the administrator expects each node to vote */
@@ -83,7 +87,7 @@ static void fit_times(struct sim_plan *p)
 {
 	if (p->links + p->transfers != 0) /* the lines add the delay */
 		p->delay_max_us = p->delay_min_us;
-	if (p->links + p->slow_entries + p->errand_every_us != 0)
+	if (p->links + p->slow_entries + p->errand_every_us + p->takeover != 0)
 		p->run_us = MAX(p->run_us, 6000000);
 	if (p->admin != 0) {
 		p->job_us = MIN(p->job_us, 10000);
@@ -147,6 +151,7 @@ static int check_limits(const struct sim_plan *p, struct rfs_err *err)
 	        {PLAN_FIELD(editors), 0, SIM_EDITORS_MAX},
 	        {PLAN_FIELD(jobs), 0, SIM_JOBS_MAX},
 	        {PLAN_FIELD(hog), 0, HOG_KINDS},
+	        {PLAN_FIELD(standbys), 0, 3},
 	        {PLAN_FIELD(secret_bytes), 0, SIM_SECRET_BYTES_MAX},
 	        {PLAN_FIELD(delay_min_us), 0, p->delay_max_us},
 	        {PLAN_FIELD(disk_min_us), 0, p->disk_max_us},

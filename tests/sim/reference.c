@@ -4,6 +4,7 @@
 #include "../support/engine_mem.h"
 #include "loads.h"
 #include "node.h"
+#include "sites.h"
 #include "watch_past.h"
 
 void reference_start(struct sim *s)
@@ -35,6 +36,7 @@ void reference_apply(struct sim *s, const struct raft_entry *e, const struct sto
 		          (int)fs_op_path(cmd->op).len,
 		          fs_op_path(cmd->op).len > 0 ? fs_op_path(cmd->op).p : "",
 		          ull(cmd->session), res.err);
+	watch_ages_applied(s, e->pos.index);
 	watch_past_applied(s, cmd, &res);
 	loads_check(s, cmd, &res);
 }

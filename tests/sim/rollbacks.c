@@ -14,6 +14,7 @@
 #include "connections.h"
 #include "lines.h"
 #include "moves.h"
+#include "sites.h"
 #include "watch.h"
 #include "witness.h"
 
@@ -23,11 +24,13 @@
 
 void rollbacks_start(struct sim *s)
 {
-	if (s->plan.rollback + s->plan.fork + s->plan.forge + s->plan.recover == 0)
+	if (s->plan.rollback + s->plan.fork + s->plan.forge + s->plan.recover + s->plan.takeover == 0)
 		return;
 	s->rollbacks = mem_zalloc(sizeof(*s->rollbacks));
 	s->rollbacks->rng.s = ~s->seed << 12;
 	s->rollbacks->next_us = rng_between(&s->rollbacks->rng, s->plan.run_us / 8, s->plan.run_us);
+	if (s->plan.takeover != 0) /* it also has to wait for a moment without a switchover */
+		s->rollbacks->next_us /= 2;
 	sim_post(s, TICK_US, SIM_ROLLBACKS, 0);
 }
 
@@ -57,6 +60,7 @@ void rollbacks_begin_fork(struct sim *s)
 {
 	sim_note_fault(s, s->plan.forge != 0     ? &s->plan.forge
 	                  : s->plan.recover != 0 ? &s->plan.recover
+	                  : s->plan.takeover != 0 ? &s->plan.takeover
 	                                         : &s->plan.fork);
 	loads_stop(s, &s->loads[LOAD_PROGRAMS]);
 	s->is_forked = true;
@@ -334,6 +338,8 @@ static bool can_judge(const struct sim *s)
 		return false;
 	if (s->plan.rollback != 0)
 		return true;
+	if (s->plan.takeover != 0)
+		return certs_are_settled(s) && moves_are_settled(s);
 	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
 		if (!node_has_sound_data(v) || v->absent || v->conf_now.n_voters != s->plan.nodes ||
 		    !operator_is_settled(s, v))
@@ -349,6 +355,8 @@ static bool cause_fault(struct sim *s)
 		return forge_state(s);
 	if (s->plan.recover != 0)
 		return recoveries_cause(s);
+	if (s->plan.takeover != 0)
+		return takeovers_cause(s);
 	roll_back_any(s);
 	return true;
 }
@@ -371,6 +379,8 @@ void rollbacks_work(struct sim *s)
 		await_leader(s);
 	} else if (all->is_saving) {
 		await_saving(s);
+	} else if (s->is_forked && s->plan.takeover != 0) {
+		takeovers_work(s);
 	} else if (s->calm && all->epoch_term != 0) {
 		recoveries_judge(s);
 	} else if (s->calm && s->is_forked) {

@@ -14,6 +14,7 @@
 #include "programs.h"
 #include "rollbacks.h"
 #include "secrets.h"
+#include "sites.h"
 #include "watch.h"
 #include "watch_past.h"
 #include "witness.h"
@@ -41,6 +42,7 @@ struct sim *sim_new(uint64_t seed, const struct sim_plan *plan)
 
 void sim_free(struct sim *s)
 {
+	sites_stop(s);
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_free(&s->nodes[i]);
 	clones_free(s);
@@ -53,6 +55,7 @@ void sim_free(struct sim *s)
 	certs_free(s);
 	moves_free(s);
 	rollbacks_free(s);
+	sites_free(s);
 	lines_free(s);
 	watch_free(s->watch);
 	free(s->connections);
@@ -78,6 +81,7 @@ void sim_start_nodes(struct sim *s)
 	moves_start(s);
 	rollbacks_start(s);
 	clones_start(s);
+	sites_prepare(s);
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_start(&s->nodes[i]);
 }
@@ -99,6 +103,7 @@ static void begin(struct sim *s)
 	s->ends_us = s->now_us + s->plan.run_us;
 	s->totals.as_init = s->plan.certs != 0 && s->plan.history != 0 && s->plan.copies != 0;
 	loads_start(s);
+	sites_start(s);
 	calendar_start(s);
 	if (s->plan.fault_every_us > 0)
 		sim_post(s, rng_below(&s->rng, s->plan.fault_every_us), SIM_FAULT, 0);
@@ -173,12 +178,26 @@ static const char *find_any_work(struct sim *s, unsigned *who)
 	return work != NULL ? work : watch_points_find_work(s);
 }
 
+static void await_sites(struct sim *s)
+{
+	const char *work;
+
+	while ((work = sites_find_work(s)) != NULL) {
+		if (s->now_us > s->ends_us + PHASE_US)
+			sim_fail(s, "%u s after the last fault, the administrator of the sites %s",
+			         PHASE_US / 1000000, work);
+		sim_run_until(s, s->now_us + CHECK_US);
+	}
+	sites_stop(s);
+}
+
 static void await_loads(struct sim *s)
 {
+	const uint64_t deadline_us = s->now_us + PHASE_US;
 	const struct sim_load *load;
 
 	while (!is_split(s) && (load = loads_find_unfinished(s)) != NULL) {
-		if (s->now_us > s->ends_us + PHASE_US)
+		if (s->now_us > deadline_us)
 			sim_fail(s, "%u s after the last fault, the load '%s' is not done: %s",
 			         PHASE_US / 1000000, sim_settings[load->kind->setting].name,
 			         load_find_work(load));
@@ -218,12 +237,14 @@ static void run(struct sim *s)
 	}
 	s->calm = true;
 	faults_end(s);
+	await_sites(s);
 	await_loads(s);
 	await_nodes(s);
 	watch_rollbacks_end(s);
 	history_judge(s);
 	if (s->is_forked) {
-		watch_forks_end(s);
+		if (s->plan.takeover == 0)
+			watch_forks_end(s);
 		return;
 	}
 	watch_end(s);
@@ -243,6 +264,7 @@ struct sim *sim_replay(struct sim *s, uint64_t until_us)
 	begin(past);
 	sim_run_until(past, until_us);
 	loads_stop(past, NULL);
+	sites_stop(past);
 	log_set_level(s->verbose ? LOG_LEVEL_INFO : LOG_LEVEL_OFF);
 	return past;
 }

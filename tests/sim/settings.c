@@ -90,6 +90,8 @@ const struct setting sim_settings[PLAN_FIELDS] = {
         FAULT(forge, 22, 1, 1),
         FAULT(recover, 21, 1, 1),
         FAULT(clone, 30, 1, 1),
+        FAULT(standbys, 60, 1, 3),
+        FAULT(takeover, 25, 1, 1),
         FAULT(absence, 60, 1, 1),
         FAULT(full_witness, 30, 1, 1),
         FAULT(pool, 80, 1, 1),

@@ -19,6 +19,7 @@
  *   moves.h        gives nodes new addresses
  *   rollbacks.h    puts nodes back into earlier states
  *   clones.h       starts a copy of a node
+ *   sites.h        standbys, switchovers and takeovers
  *   slices.h       entries that take long to apply
  *
  *   watch.h        checks the invariants of Raft after every step
@@ -181,6 +182,7 @@ struct sim {
 	struct sim_moves *moves;     /* NULL: no node moves in this run */
 	struct sim_rollbacks *rollbacks; /* NULL: no node goes back in this run */
 	struct sim_clones *clones; /* NULL: the run has no clone */
+	struct sim_sites *sites;   /* NULL: the run has no standbys */
 	struct {
 		struct rng rng;
 		uint32_t n_commands;

@@ -150,6 +150,8 @@ static void check_voters(struct sim *s)
 	struct sim_certs *all = s->certs;
 
 	for (struct cert_host *h = all->all; h < all->all + s->plan.nodes; h++) {
+		if (raft_conf_is_standby(&all->conf, h->node->id) && h->identity != NULL)
+			h->identity->was_standby = true;
 		if (!raft_conf_is_voter(&all->conf, h->node->id))
 			continue;
 		if (!watch_is_listed(h))
@@ -223,8 +225,9 @@ void watch_authority_key_sent(struct cert_host *to, const char *key)
 	struct sim_identity *id = to->identity;
 	uint64_t authority = keyring_authority(key);
 
-	if (!id->was_voter)
-		sim_fail(to->sim, "%s gets the authority's key, but was never a voter", id->key);
+	if (!id->was_voter && !id->was_standby)
+		sim_fail(to->sim, "%s gets the authority's key, but was never a voter or a standby",
+		         id->key);
 	if (authority != keyring_authority(to->sim->certs->roster.authority))
 		return;
 	if (!watch_is_listed(to))
@@ -293,6 +296,9 @@ const char *watch_member_work(const struct cert_host *h)
 	if (raft_conf_is_voter(&all->conf, v->id) && !node_is_witness(v) &&
 	    keyring_authority(h->authority_key) != keyring_authority(all->roster.authority))
 		return "is a voter without the key of the authority";
+	if (raft_conf_is_standby(&all->conf, v->id) && store_version(v->store) >= FS_VERSION_1_1 &&
+	    keyring_authority(h->authority_key) != keyring_authority(all->roster.authority))
+		return "is a standby without the key of the authority";
 	for (const struct cert_host *other = all->all; other < all->all + all->n; other++)
 		if (!watch_is_listed(other) && is_still_connected(v, other))
 			return "is still connected to a removed host";

@@ -86,7 +86,7 @@ static bool hear(enum answer answer, uint64_t roster_generation, uint64_t roster
 	                                       .roster_version = roster_version,
 	                                       .is_unlisted = answer == LACKS_KEY};
 
-	revocation_note_reply(revocation, &reply);
+	revocation_note_reply(revocation, &reply, 0);
 	return is_revoked();
 }
 

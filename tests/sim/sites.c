@@ -1,0 +1,294 @@
+/* The administrator of a cluster with standbys: asks all nodes for their status, sends at most one request, and begins
+ * again. */
+#include "sites.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include "../../src/base/mem.h"
+#include "../../src/raft/conf.h"
+#include "../../src/roster/callers.h"
+#include "certs.h"
+
+#define PAUSE_US   150000u
+#define TIMEOUT_MS 1000u
+#define GRACE_MS   300u
+#define STEADY_US  (5000u * SITES_PATIENCE_MS)
+
+static void look(void *sites);
+
+static void look_later(struct sim_sites *all)
+{
+	host_after(all->host, rng_between(&all->rng, 1, PAUSE_US), look, all);
+}
+
+/* ---- requests ---- */
+
+static void on_answer(void *sites, int code, const char *text)
+{
+	struct sim_sites *all = sites;
+
+	sim_trace(all->sim, "sites: the answer is %d: %s", code, text);
+	/* After the last fault, a standby that is refused must become fit. */
+	if (code == -ENOENT || code == -EINVAL || (code == -EAGAIN && !all->sim->calm))
+		all->switching.kind = 0;
+	look_later(all);
+}
+
+void sites_send(struct sim_sites *all, const struct sim_node *to, const struct wire_admin *ask)
+{
+	const struct config_node at = host_node(all->sim, to != NULL ? to->at : 0);
+
+	sim_trace(all->sim, "sites: sends the request %d with %zu members", ask->kind,
+	          ask->n_members);
+	client_admin(all->host->client, to != NULL ? &at : NULL, ask,
+	             rng_between(&all->rng, all->sim->calm ? TIMEOUT_MS : 1, TIMEOUT_MS), on_answer,
+	             all);
+}
+
+/* A join can fail for good, for example if its token expires in a long pause. */
+static bool has_given_up_joining(const struct sim_node *v)
+{
+	return v->sim->certs != NULL && cert_host_of(v)->stands_by && !cert_host_of(v)->must_vote;
+}
+
+static bool add_standby(struct sim_sites *all)
+{
+	struct sim *s = all->sim;
+
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
+		struct wire_admin ask = {.kind = WIRE_ADMIN_ADD, .member = v->id, .learner = true};
+
+		if (survey_member_of(view_members(all->survey), v->id) != NULL || has_given_up_joining(v))
+			all->unadded &= ~(1u << v->at);
+		if ((all->unadded >> v->at & 1) == 0 || v->is_old)
+			continue;
+		if (s->certs != NULL) {
+			errand_join_as_standby(cert_host_of(v));
+			continue;
+		}
+		(void)snprintf(ask.address, sizeof(ask.address), "%s", node_address(v));
+		sites_send(all, NULL, &ask);
+		return true;
+	}
+	return false;
+}
+
+static bool is_all_data_sound(const struct sim *s)
+{
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (!certs_is_outside(v) && !node_has_sound_data(v))
+			return false;
+	return true;
+}
+
+static void plan_switchover(struct sim_sites *all)
+{
+	const raft_id without = rng_between(&all->rng, 1, 2 * all->sim->plan.nodes);
+
+	standbys_plan_switchover(all->survey, &without, !all->sim->calm, &all->switching);
+	if (all->switching.n_members == 0 || !is_all_data_sound(all->sim))
+		all->switching.kind = 0;
+}
+
+/* As a user does after an interruption, send the same request until the survey shows its effect. */
+static bool continue_switchover(struct sim_sites *all)
+{
+	if (all->switching.kind == 0)
+		return false;
+	if (!standbys_have_votes(all->survey, &all->switching)) {
+		sites_send(all, NULL, &all->switching);
+		return true;
+	}
+	sim_trace(all->sim, "sites: the switchover is finished");
+	if (!all->sim->calm)
+		sim_note_fault(all->sim, &all->sim->plan.standbys);
+	all->sim->totals.switchovers++;
+	all->switching.kind = 0;
+	return false;
+}
+
+static bool is_preferable(const struct wire_member *m)
+{
+	return !m->is_witness && !m->learner;
+}
+
+static void prefer_nodes(struct sim_sites *all, const struct wire_status *st)
+{
+	struct wire_admin ask = {.kind = WIRE_ADMIN_PREFER};
+
+	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++)
+		if (all->sim->calm ? is_preferable(m) && m->id != st->leader_id && ask.n_members == 0
+		                   : !m->is_witness && rng_permille(&all->rng, 400))
+			ask.members[ask.n_members++] = m->id;
+	sites_send(all, NULL, &ask);
+}
+
+/* ---- after the last fault ---- */
+
+static bool has_preferred_voter(const struct wire_status *st)
+{
+	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++)
+		if (m->is_preferred && is_preferable(m))
+			return true;
+	return false;
+}
+
+/* The nodes remember a poor link or a slow disk for minutes, and old messages can still cause an election. */
+static bool can_judge_preference(const struct sim *s, const struct wire_status *st)
+{
+	return has_preferred_voter(st) && s->plan.links + s->plan.old_message == 0;
+}
+
+static void await_preferred_leader(struct sim_sites *all, const struct wire_status *st)
+{
+	struct sim *s = all->sim;
+
+	if (!can_judge_preference(s, st)) {
+		all->finale = FINALE_DONE;
+	} else if (all->preferred_term == 0) {
+		all->preferred_term = survey_member_of(st, st->node_id)->is_preferred ? st->term : 0;
+		all->preferred_us = s->now_us;
+	} else if (st->term > all->preferred_term && certs_are_settled(s)) {
+		sim_fail(s, "the preferred leader is replaced without a fault");
+	} else if (s->now_us > all->preferred_us + STEADY_US) {
+		s->totals.preferred++;
+		all->finale = FINALE_DONE;
+	}
+}
+
+static bool play_finale(struct sim_sites *all, const struct wire_status *st)
+{
+	if (!standbys_have_votes(all->survey, &(struct wire_admin){0}) || !is_all_data_sound(all->sim))
+		return false;
+	switch (all->finale) {
+	case FINALE_SWITCH:
+		all->finale = FINALE_PREFER;
+		plan_switchover(all);
+		return continue_switchover(all);
+	case FINALE_PREFER:
+		all->finale = FINALE_LEAD;
+		prefer_nodes(all, st);
+		return true;
+	case FINALE_LEAD: await_preferred_leader(all, st); break;
+	case FINALE_DONE: break;
+	}
+	return false;
+}
+
+const char *sites_find_work(const struct sim *s)
+{
+	const struct sim_sites *all = s->sites;
+
+	if (all == NULL || all->finale == FINALE_DONE)
+		return NULL;
+	if (takeovers_have_split(s))
+		return "waits for the end of a takeover";
+	if (all->unadded != 0)
+		return "waits for a standby to join";
+	if (all->switching.kind != 0)
+		return "waits for the end of a switchover";
+	return all->finale == FINALE_LEAD ? "waits for a preferred leader" : "waits for a settled cluster";
+}
+
+/* ---- the loop ---- */
+
+/* Returns whether a request was sent. */
+static bool decide(struct sim_sites *all)
+{
+	const struct wire_status *st = view_members(all->survey);
+	const uint64_t choice = rng_below(&all->rng, 100);
+	struct sim *s = all->sim;
+
+	if (st == NULL || store_version(s->newest) < FS_VERSION_1_1)
+		return false;
+	if (all->takeover.state == TAKEOVER_WANTED || all->takeover.state == TAKEOVER_DONE)
+		return takeovers_decide(all);
+	if (continue_switchover(all) || add_standby(all))
+		return true;
+	if (s->calm)
+		return all->unadded == 0 && play_finale(all, st);
+	if (choice < 10) {
+		prefer_nodes(all, st);
+		return true;
+	}
+	if (choice < 35)
+		plan_switchover(all);
+	return continue_switchover(all);
+}
+
+static void on_surveyed(void *sites)
+{
+	struct sim_sites *all = sites;
+	const bool has_sent = decide(all);
+
+	survey_end(all->survey);
+	if (!has_sent && all->finale != FINALE_DONE)
+		look_later(all);
+}
+
+static void look(void *sites)
+{
+	struct sim_sites *all = sites;
+	struct config_node nodes[SIM_NODES_MAX];
+
+	for (unsigned i = 0; i < all->sim->plan.nodes; i++)
+		nodes[i] = host_node(all->sim, i);
+	if (all->takeover.state == TAKEOVER_WANTED) /* a new raftctl has no connection yet */
+		host_replace_client(all->host);
+	all->takeover.asked_us = all->sim->now_us;
+	all->survey = survey_start(all->host->client, nodes, all->sim->plan.nodes, TIMEOUT_MS, GRACE_MS,
+	                           on_surveyed, all);
+}
+
+bool sites_may_promote(const struct sim *s)
+{
+	return s->sites != NULL &&
+	       (s->sites->switching.kind != 0 || s->sites->takeover.state == TAKEOVER_WANTED);
+}
+
+void sites_place_host(struct sim_host *h)
+{
+	const struct sim *s = h->sim;
+
+	if (s->plan.standbys == 0 || s->plan.anonymous != 0)
+		return;
+	h->id = cert_caller(&(struct cert_name){.role = CERT_NODE, .node_id = 1},
+	                    s->certs != NULL ? s->certs->all[0].identity->key : "")
+	                .id;
+}
+
+void sites_prepare(struct sim *s)
+{
+	if (s->plan.standbys == 0)
+		return;
+	s->sites = mem_zalloc(sizeof(*s->sites));
+	s->sites->sim = s;
+	s->sites->rng.s = ~s->seed << 16;
+	s->sites->unadded = (1u << s->plan.nodes) - (1u << s->plan.founders);
+}
+
+void sites_start(struct sim *s)
+{
+	struct sim_sites *all = s->sites;
+
+	if (all == NULL)
+		return;
+	all->host = host_new(s, "sites", 0, 1000);
+	all->host->right = FS_RIGHT_ADMIN;
+	host_boot(all->host, &(struct client_opts){0});
+	look_later(all);
+}
+
+void sites_stop(struct sim *s)
+{
+	if (s->sites != NULL && s->sites->host != NULL)
+		host_switch_off(s->sites->host);
+}
+
+void sites_free(struct sim *s)
+{
+	if (s->sites != NULL)
+		free(s->sites->applied_us);
+	free(s->sites);
+}

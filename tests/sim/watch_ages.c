@@ -1,0 +1,61 @@
+/* Checks that a standby is no older than it says. */
+#include "../../src/base/mem.h"
+#include "sites.h"
+#include "watch.h"
+
+#define SLOWEST_CLOCK 700u /* permille, with the fault `clock_drift` */
+
+void watch_ages_applied(struct sim *s, raft_index index)
+{
+	struct sim_sites *all = s->sites;
+
+	if (all == NULL)
+		return;
+	all->applied_us = mem_grow(all->applied_us, &all->cap_applied, index + 1, sizeof(uint64_t));
+	while (all->n_applied <= index)
+		all->applied_us[all->n_applied++] = s->now_us;
+}
+
+/* No node can know the age better than its clock allows. */
+uint64_t watch_ages_promise_us(const struct sim *s, uint64_t asked_us, uint64_t age_ms)
+{
+	const uint64_t rate = s->plan.weights[FAULT_CLOCK_DRIFT] != 0 ? SLOWEST_CLOCK : 1000;
+	const uint64_t age_us = (age_ms + 1) * 1000000 / rate;
+
+	return s->plan.wrong_date == 0 && age_us < asked_us ? asked_us - age_us : 0;
+}
+
+void watch_ages_check(const struct sim_node *v, uint64_t safe_us, const char *when)
+{
+	struct sim *s = v->sim;
+	const struct sim_sites *all = s->sites;
+	raft_index index = all->n_applied;
+
+	while (index > 0 && (index == all->n_applied || all->applied_us[index] >= safe_us))
+		index--;
+	if (index == 0 || index > s->watch->n_committed)
+		return;
+	s->totals.ages++;
+	if (!watch_contains(v->seen.durable, s->watch->committed[index]))
+		sim_fail(s, "%s, the standby %u lacks entry %llu, although its age promises it", when,
+		         v->at + 1, ull(index));
+}
+
+/* A node that went back with its memory cannot know how long ago that was. */
+void watch_ages_turn(struct sim_node *v)
+{
+	static struct wire_status st;
+	struct sim *s = v->sim;
+	const struct wire_member *own;
+
+	if (s->sites == NULL || !node_is_watched(v) || s->totals.thawed > 0 ||
+	    replica_current_date_ms(v->replica) == 0 || !rng_permille(&s->sites->rng, 100))
+		return;
+	v->current_date_ms = replica_current_date_ms(v->replica);
+	st = (struct wire_status){0};
+	replica_get_status(v->replica, &st);
+	own = survey_member_of(&st, v->id);
+	if (wire_member_is_standby(own) && !own->is_lag_unknown)
+		watch_ages_check(v, watch_ages_promise_us(s, s->now_us, own->behind_ms),
+		                 "in its status");
+}
