@@ -140,6 +140,17 @@ groups:
           description: >-
             `raftctl status` shows the node. Type `iostat -x 1` on its host.
 
+      # A node that is cut off from the standby reports too high a value, so the least one counts.
+      - alert: RaftfsStandbyBehind
+        expr: min by (job, standby) (raftfs_standby_behind_seconds) > 60
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A standby lacks the changes of more than a minute, or cannot be reached. A takeover would lose them.
+          description: >-
+            `raftctl status` shows the node. Type `raftctl doctor` on its host.
+
       - alert: RaftfsFrequentSnapshots
         expr: increase(raftfs_snapshots_needed_total[1h]) > 2
         labels:

@@ -1,6 +1,6 @@
 # The benchmarks.
 
-.PHONY: bench bench-release bench-scale bench-witness
+.PHONY: bench bench-release bench-scale bench-standby bench-witness
 
 ## bench: measure the table of docs/reference/performance.md (installs etcd and Go); BENCH=mount, etcd or trees: only these rows
 bench: all
@@ -19,6 +19,10 @@ bench-release: all
 bench-scale: all
 	@$(MAKE) --no-print-directory $(B)/holders
 	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/scale.py $(SCALE)
+
+## bench-standby: what a distant or dead standby costs the writes
+bench-standby: all
+	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/standby.py
 
 ## bench-witness: what a distant witness costs the writes, and its memory and disk
 bench-witness: all

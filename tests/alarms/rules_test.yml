@@ -189,6 +189,18 @@ tests:
           - {labels: '{alertname="RaftfsNoWrites", job="raftfs-full"}', value: 1}
           - {labels: '{alertname="RaftfsNoFailover", job="raftfs-link"}', value: 1}
 
+  # Standby 4 is dead. Only node b cannot reach standby 5.
+  - interval: 1m
+    input_series:
+      - {series: 'raftfs_standby_behind_seconds{job="raftfs", instance="a", standby="4"}', values: 1+60x9}
+      - {series: 'raftfs_standby_behind_seconds{job="raftfs", instance="a", standby="5"}', values: 1x9}
+      - {series: 'raftfs_standby_behind_seconds{job="raftfs", instance="b", standby="5"}', values: 1+60x9}
+    promql_expr_test:
+      - expr: count by (standby) (ALERTS{alertname="RaftfsStandbyBehind", alertstate="firing"})
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{standby="4"}', value: 1}
+
   # A link that loses packets most of the time, and one that was slow for one large file.
   - interval: 1m
     input_series:

@@ -167,6 +167,22 @@ def test_a_takeover_the_return_of_the_old_site_and_the_way_back(env):
 
 
 @limit(120)
+def test_a_single_host_is_replaced_by_its_standby_and_returns(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a = cluster.host("a").init()
+        d, = join_standbys(cluster, a, "d")
+        a.ctl("set", "color", "blue")
+        wait_applied(d, a)
+        a.kill()
+        result = json.loads(d.ctl("takeover", CONFIRM, "--json").split("raftctl:")[0])
+        equal((result["done"], result["voters"], result["others"][0]["seen"]), (True, [d.id], "port closed"), "the result")
+        a.launch().wait_said("started node|is mounted at")
+        says(a.ctl("rejoin", *d.invite("--role", "standby")), "no change that the cluster lacks")
+        a.ctl("switchover", "a")
+        equal((voters_of(a), (a / "color").read_text()), ([a.id], "blue"), "the voters and the file")
+
+
+@limit(120)
 def test_a_drill_changes_nothing_and_leaves_nothing(env):
     with ManagedCluster(env.dir, namespaces=["a", "d", "web"], quick_end=True) as cluster:
         a = cluster.host("a").init()
@@ -219,9 +235,7 @@ def test_a_drill_changes_nothing_and_leaves_nothing(env):
 def test_the_leadership_returns_to_a_preferred_node(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         a, b, c = cluster.grow("a", "b", "c")
-        says(a.ctl("prefer", "nobody", code=2), "The members are")
-        a.ctl("prefer", "c", "c")
-        equal(json.loads(b.ctl("prefer", "--json")), {"preferred": [c.id]}, "the preferred nodes")
+        a.ctl("prefer", "c")
         wait_for(lambda: status_of(a)["leader"] == c.id, 30, "c to lead", every=0.3)
         c.kill()
         wait_for(lambda: status_of(a)["leader"] in (a.id, b.id), 20, "another leader", every=0.3)
@@ -229,5 +243,14 @@ def test_the_leadership_returns_to_a_preferred_node(env):
         c.start()
         wait_for(lambda: status_of(a)["leader"] == c.id, 60, "c to lead again", every=0.3)
         check(time.monotonic() - started > 10, "c leads again before it has been healthy for a while")
+
+
+def test_only_members_with_data_can_be_preferred(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a = cluster.host("a").init()
+        says(a.ctl("prefer", "nobody", code=2), "The members are")
+        a.ctl("prefer", "a", "1")
+        equal(json.loads(a.ctl("prefer", "--json")), {"preferred": [a.id]}, "the preferred nodes")
+        says(a.ctl("status"), r"preferred as the leader: node 1 \(a\)")
         says(a.ctl("prefer", "--none"), "no node is preferred")
         check(not any(n["preferred"] for n in status_of(a)["nodes"]), "a node is still preferred")
