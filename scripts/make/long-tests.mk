@@ -120,12 +120,12 @@ test-upgrade: deps-test
 	@E2E_FULL=1 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
 		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py upgrade_services.py test_migration.py
 
-## test-systemd: restart, kill and freeze a mount ROUNDS=100 times under a real systemd that reads it (needs root)
+## test-systemd: under a real systemd, restart, kill and freeze a mount ROUNDS=100 times, make backups, and change sites (needs root)
 test-systemd: deps-test
 	@scripts/deps.sh deb
 	@scripts/build-release.sh 0.2.0 0.3.0 0.4.0 1.0.0
 	@$(MAKE) $(PARALLEL) programs
-	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py booted_backups.py
+	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py booted_backups.py booted_sites.py
 
 ## test-recipes: the files of examples/recipes/ on hosts with systemd, nginx, HAProxy, lego and Pebble (installs them; needs root)
 test-recipes: deps-test

@@ -54,8 +54,6 @@ static int become_owner(const char *path, struct rfs_err *err)
 	char folder[PATH_MAX];
 	struct stat st = {0};
 
-	if (geteuid() != 0)
-		return 0;
 	(void)snprintf(folder, sizeof(folder), "%s", path);
 	do { /* find the nearest parent that exists */
 		char *slash = strrchr(folder, '/');
@@ -75,8 +73,12 @@ int new_epoch_as_owner(const char *path, int (*work)(void *ctx, struct rfs_err *
 {
 	uid_t uid = geteuid();
 	gid_t gid = getegid();
-	int rc = become_owner(path, err);
+	int rc;
 
+	/* Only root can change its user. The unit of raftd forbids even an attempt. */
+	if (uid != 0)
+		return work(ctx, err);
+	rc = become_owner(path, err);
 	if (rc == 0)
 		rc = work(ctx, err);
 	/* Become the original user again, because `raftctl shell` may run more commands in this process. */

@@ -14,11 +14,11 @@
 /* The random id of each member's data directory (src/replica/members/incarnations.h). */
 #define DATADIR_INCARNATIONS "peers"
 /* The node's recent digests, and whether it has diverged (src/replica/agreement/lineage_file.h). */
-#define DATADIR_LINEAGE   "lineage"
-#define DATADIR_FOUNDERS  "founders"  /* the cluster's first members (founder_ids.h) */
-#define DATADIR_LEFT_OUT  "left-out"  /* the voters that a recovery removed (left_out.h) */
-#define DATADIR_RECOVERED "recovered" /* where the log ended before a recovery (split_files.h) */
-#define DATADIR_SPLIT     "split" /* what a recovered cluster lacks of this node (split_files.h) */
+#define DATADIR_LINEAGE    "lineage"
+#define DATADIR_FOUNDERS   "founders"  /* the cluster's first members (founder_ids.h) */
+#define DATADIR_LEFT_OUT   "left-out"  /* the voters that a recovery removed (left_out.h) */
+#define DATADIR_RECOVERED  "recovered" /* where the log ended before a recovery (split_files.h) */
+#define DATADIR_SPLIT      "split" /* what a recovered cluster lacks of this node (split_files.h) */
 #define DATADIR_CURRENT_AT "current-at" /* when a standby last had all changes (current_date.h) */
 /* An empty file that says that the node was started to join a cluster. */
 #define DATADIR_JOINS "joins"

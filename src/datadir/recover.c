@@ -34,6 +34,7 @@ struct survivor {
 	struct raft_conf conf; /* the newest membership in the log or in the state */
 	raft_index conf_index;
 	struct raft_conf next;   /* the membership after the recovery */
+	raft_term term_step;     /* by how much the recovery raises the term */
 	raft_index applied;      /* the last applied log index before the recovery */
 	uint64_t last_change_ns; /* time of the newest change in the log; 0: unknown */
 };
@@ -177,6 +178,7 @@ int survivor_open(struct survivor **out, const char *dir, const struct config *f
 	int rc = datadir_check_has_data(dir, err);
 
 	s->lock_fd = -1;
+	s->term_step = RAFT_RECOVERY_TERM_STEP;
 	if (rc == 0)
 		rc = datadir_lock_for_change(dir, &s->lock_fd, err);
 	s->file = file;
@@ -280,7 +282,8 @@ void survivor_get_plan(const struct survivor *s, struct survivor_plan *plan)
 	list_voters(&s->conf, NULL, &plan->before);
 	list_voters(&s->next, NULL, &plan->after);
 	list_voters(&s->conf, &s->next, &plan->removed);
-	for (const raft_id *id = s->conf.learners; id < s->conf.learners + s->conf.n_learners; id++) {
+	for (const raft_id *id = s->conf.learners; id < s->conf.learners + s->conf.n_learners;
+	     id++) {
 		struct survivor_voters *list = raft_conf_is_member(&s->next, *id)
 		                                       ? &plan->kept_standbys
 		                                       : &plan->removed_standbys;
@@ -330,8 +333,8 @@ static int note_end_of_log(const struct survivor *s, struct rfs_err *err)
 
 static int begin_epoch(struct survivor *s, struct rfs_err *err)
 {
-	const struct new_epoch epoch = {s->log.term + RAFT_RECOVERY_TERM_STEP, &s->next,
-	                                clock_real_ns(), clock_random_u64()};
+	const struct new_epoch epoch = {s->log.term + s->term_step, &s->next, clock_real_ns(),
+	                                clock_random_u64()};
 
 	if (replay_log(s->store, s->wal, s->log.last.index, err) != 0)
 		return rfs_err_prefix(err, "%s", s->dir);
@@ -364,7 +367,7 @@ int survivor_recover(struct survivor *s, struct rfs_err *err)
 }
 
 int survivor_take_over(const char *dir, const struct config *file, const struct raft_conf *members,
-                       struct rfs_err *err)
+                       raft_term term_step, struct rfs_err *err)
 {
 	char absolute[CONFIG_PATH_MAX];
 	struct survivor *s;
@@ -373,6 +376,7 @@ int survivor_take_over(const char *dir, const struct config *file, const struct 
 	if (config_absolute(dir, absolute, err) != 0 || survivor_open(&s, absolute, file, err) != 0)
 		return err->code;
 	s->next = *members;
+	s->term_step = term_step;
 	rc = survivor_recover(s, err);
 	survivor_close(s);
 	return rc;

@@ -53,6 +53,6 @@ void survivor_close(struct survivor *s);
 
 /* Do all of the above for a standby that takes over, with `members` as the new configuration. */
 int survivor_take_over(const char *dir, const struct config *file, const struct raft_conf *members,
-                       struct rfs_err *err);
+                       raft_term term_step, struct rfs_err *err);
 
 #endif

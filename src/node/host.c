@@ -153,11 +153,11 @@ static void stepped(void *ctx, const struct raft_event *ev, const struct raft_ou
 		event_log_notice(ctx, &out->notices[i]);
 }
 
-static void take_over(void *ctx, const struct raft_conf *conf)
+static void take_over(void *ctx, const struct raft_conf *conf, raft_term term_step)
 {
 	struct node *n = ctx;
 
-	n->on_takeover(n->ctx, n->dir.path, conf);
+	n->on_takeover(n->ctx, n->dir.path, conf, term_step);
 }
 
 struct replica_shell node_shell(struct node *n)

@@ -44,7 +44,7 @@ struct node_opts {
 	void (*on_leader)(void *ctx, raft_id leader);
 	/* Called when an administrator lets this standby take over. In a later turn, the caller must stop the node, call
 	 * survivor_take_over() on `dir`, and start the node again. It must not call the node. NULL: refuse a takeover. */
-	void (*on_takeover)(void *ctx, const char *dir, const struct raft_conf *conf);
+	void (*on_takeover)(void *ctx, const char *dir, const struct raft_conf *conf, raft_term term_step);
 	void *ctx;
 };
 

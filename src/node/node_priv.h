@@ -120,7 +120,7 @@ struct node {
 	void (*on_fatal)(void *ctx, const struct rfs_err *err);
 	void (*on_leader)(void *ctx, raft_id leader);
 	void *ctx;
-	void (*on_takeover)(void *ctx, const char *dir, const struct raft_conf *conf);
+	void (*on_takeover)(void *ctx, const char *dir, const struct raft_conf *conf, raft_term term_step);
 	uint64_t saved_date_ms, save_date_at_ms; /* see save_current_date() */
 
 	struct replica *replica;

@@ -42,6 +42,7 @@ struct daemon {
 		uv_timer_t timer; /* stops the node */
 		char dir[CONFIG_PATH_MAX];
 		struct raft_conf members;
+		raft_term term_step;
 	} takeover;
 	bool ready, stopping, is_restarting;
 	int status;
@@ -360,7 +361,7 @@ static void take_over(void *ctx)
 	struct rfs_err err = {0};
 
 	service_manager_suspend_watchdog();
-	if (survivor_take_over(d->takeover.dir, d->opts.config, &d->takeover.members, &err) == 0)
+	if (survivor_take_over(d->takeover.dir, d->opts.config, &d->takeover.members, d->takeover.term_step, &err) == 0)
 		log_warn("this node has taken over, and is the only voter");
 	else
 		log_error("cannot take over: %s", err.msg);
@@ -379,7 +380,7 @@ static void stop_for_takeover(uv_timer_t *timer)
 	node_stop(standby, take_over, d);
 }
 
-static void on_takeover(void *ctx, const char *dir, const struct raft_conf *members)
+static void on_takeover(void *ctx, const char *dir, const struct raft_conf *members, raft_term term_step)
 {
 	struct daemon *d = ctx;
 
@@ -387,6 +388,7 @@ static void on_takeover(void *ctx, const char *dir, const struct raft_conf *memb
 		return;
 	(void)snprintf(d->takeover.dir, sizeof(d->takeover.dir), "%s", dir);
 	d->takeover.members = *members;
+	d->takeover.term_step = term_step;
 	(void)uv_timer_start(&d->takeover.timer, stop_for_takeover, 0, 0);
 }
 

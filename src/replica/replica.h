@@ -131,9 +131,9 @@ struct replica_shell {
 	/* Get the report of this host's daily backups, for the status. May be NULL. */
 	void (*backup_report)(void *ctx, struct wire_backup_report *report);
 
-	/* Stop the replica after this turn, begin a new epoch with the members `conf` (src/datadir/new_epoch.h), and start
-	 * it again. NULL: the shell cannot do that. */
-	void (*take_over)(void *ctx, const struct raft_conf *conf);
+	/* Stop the replica after this turn, begin a new epoch with the members `conf` (src/datadir/new_epoch.h) and a term
+	 * that is `term_step` higher, and start it again. NULL: the shell cannot do that. */
+	void (*take_over)(void *ctx, const struct raft_conf *conf, raft_term term_step);
 
 	/* The replica has failed, for example because the disk does not work or the log is damaged.
 	 * After this, the program may only finish jobs, and stop and free the replica. */

@@ -494,7 +494,7 @@ enum wire_admin_kind {
 	/* Since FS_VERSION_1_1 (src/replica/sites/): */
 	WIRE_ADMIN_SWITCH = 21, /* members: they become the voters, and all others become standbys */
 	WIRE_ADMIN_PREFER = 22, /* members: the preferred leaders */
-	/* members term is_forced. The receiving standby continues without the voters, and then promotes `members`. */
+	/* members term is_forced. The receiving standby continues without the voters. `members`: the standbys that answer. */
 	WIRE_ADMIN_TAKE_OVER = 23,
 };
 

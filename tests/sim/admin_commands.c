@@ -144,7 +144,8 @@ bool admin_join(struct sim_node *v)
 static bool begin_epoch(struct sim_node *v, struct store *store, struct wal *wal,
                         const struct wal_recovered *log)
 {
-	return recoveries_write_epoch(v, store, wal, log, &v->sim->admin->recovered);
+	return recoveries_write_epoch(v, store, wal, log, &v->sim->admin->recovered,
+	                              RAFT_RECOVERY_TERM_STEP);
 }
 
 static void keep_voter(struct raft_conf *conf, const struct sim_node *v)

@@ -9,6 +9,7 @@
 #include "node.h"
 #include "programs.h"
 #include "rollbacks.h"
+#include "sites.h"
 #include "witness.h"
 
 /* Choose how long a fault lasts, in µs. */
@@ -132,7 +133,7 @@ static bool can_change(struct sim *s, const struct sim_node *v)
 		for (unsigned i = 0; v->is_old && i < s->plan.nodes; i++)
 			if (node_leads(&s->nodes[i]) && !raft_conf_is_member(&s->nodes[i].conf_now, v->id))
 				return false;
-	return !s->is_forked;
+	return !s->is_forked && !takeovers_have_cut(s);
 }
 
 static void change(struct sim *s, struct sim_node *v, struct rng *r)

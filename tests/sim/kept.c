@@ -154,5 +154,9 @@ const struct kept_plan kept_plans[] = {
         {"new_host_fails", 10088, "loads=0,sync_turns", "returns to the last good version"},
         /* A version is rejected after one host has settled on it. */
         {"settled_version_is_rejected", 20143, "sync_turns", "returns to the last good version"},
+        /* The old site returns as standbys, and the administrator switches back. */
+        {"takeover_and_way_back", 1, "plain,clients=2,standbys=2,takeover=1", "takeovers"},
+        /* A standby takes over with a roster that is newer than its log. */
+        {"takeover_with_newer_roster", 1279, "takeover", NULL},
 };
 const size_t n_kept_plans = sizeof(kept_plans) / sizeof(kept_plans[0]);

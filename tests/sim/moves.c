@@ -6,6 +6,7 @@
 #include <string.h>
 #include "../../src/base/mem.h"
 #include "host.h"
+#include "sites.h"
 
 struct cluster_file {
 	uint16_t ports[SIM_NODES_MAX];
@@ -150,7 +151,7 @@ static void move_all(struct sim *s, const struct sim_node *contact)
 
 static bool has_fixed_members(const struct sim_plan *p)
 {
-	return p->errand_every_us + p->upgrade_us == 0 &&
+	return p->errand_every_us + p->upgrade_us + p->standbys == 0 &&
 	       p->weights[FAULT_CHANGE] + p->weights[FAULT_WIPE] + p->weights[FAULT_ROT] == 0;
 }
 
@@ -193,7 +194,8 @@ static void move_some(struct sim *s)
 
 void moves_work(struct sim *s)
 {
-	if (sim_has_faults(s) && !s->is_forked && !calendar_is_upgrading(s))
+	if (sim_has_faults(s) && !s->is_forked && !calendar_is_upgrading(s) &&
+	    !takeovers_have_cut(s))
 		move_some(s);
 	if (!s->calm)
 		sim_post(s, rng_below(&s->moves->rng, 2 * s->plan.move_every_us), SIM_MOVES, 0);

@@ -25,9 +25,10 @@ static bool continues_state(struct wal *wal, const struct wal_recovered *log,
 }
 
 bool recoveries_write_epoch(struct sim_node *v, struct store *store, struct wal *wal,
-                            const struct wal_recovered *log, const struct raft_conf *conf)
+                            const struct wal_recovered *log, const struct raft_conf *conf,
+                            raft_term term_step)
 {
-	const struct new_epoch epoch = {.term = log->term + RAFT_RECOVERY_TERM_STEP,
+	const struct new_epoch epoch = {.term = log->term + term_step,
 	                                .conf = conf,
 	                                .date_ns = node_date_us(v) * 1000,
 	                                .random =
@@ -45,7 +46,7 @@ bool recoveries_write_epoch(struct sim_node *v, struct store *store, struct wal 
 static bool begin_epoch(struct sim_node *v, struct store *store, struct wal *wal,
                         const struct wal_recovered *log)
 {
-	if (!recoveries_write_epoch(v, store, wal, log, &v->conf_now))
+	if (!recoveries_write_epoch(v, store, wal, log, &v->conf_now, RAFT_RECOVERY_TERM_STEP))
 		return false;
 	v->sim->rollbacks->epoch_term = log->term + RAFT_RECOVERY_TERM_STEP;
 	return true;

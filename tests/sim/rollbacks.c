@@ -24,7 +24,8 @@
 
 void rollbacks_start(struct sim *s)
 {
-	if (s->plan.rollback + s->plan.fork + s->plan.forge + s->plan.recover + s->plan.takeover == 0)
+	if (s->plan.rollback + s->plan.fork + s->plan.forge + s->plan.recover + s->plan.takeover ==
+	    0)
 		return;
 	s->rollbacks = mem_zalloc(sizeof(*s->rollbacks));
 	s->rollbacks->rng.s = ~s->seed << 12;
@@ -58,10 +59,10 @@ bool rollbacks_have_lost_entries(const struct sim *s)
 
 void rollbacks_begin_fork(struct sim *s)
 {
-	sim_note_fault(s, s->plan.forge != 0     ? &s->plan.forge
-	                  : s->plan.recover != 0 ? &s->plan.recover
+	sim_note_fault(s, s->plan.forge != 0      ? &s->plan.forge
+	                  : s->plan.recover != 0  ? &s->plan.recover
 	                  : s->plan.takeover != 0 ? &s->plan.takeover
-	                                         : &s->plan.fork);
+	                                          : &s->plan.fork);
 	loads_stop(s, &s->loads[LOAD_PROGRAMS]);
 	s->is_forked = true;
 }

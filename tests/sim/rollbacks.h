@@ -119,7 +119,8 @@ void recoveries_judge(struct sim *s);
 /* Rewrite the store and the log of `v` as `raftctl recover` does. `conf` lists the members of the recovered cluster.
  * Call this from a node_change_fn. Returns false if raftctl would refuse. */
 bool recoveries_write_epoch(struct sim_node *v, struct store *store, struct wal *wal,
-                            const struct wal_recovered *log, const struct raft_conf *conf);
+                            const struct wal_recovered *log, const struct raft_conf *conf,
+                            raft_term term_step);
 
 /* replay.c */
 /* Put the nodes in the mask `nodes` back into their state at `at_us`. A node continues to run if it was

@@ -59,7 +59,8 @@ static bool add_standby(struct sim_sites *all)
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
 		struct wire_admin ask = {.kind = WIRE_ADMIN_ADD, .member = v->id, .learner = true};
 
-		if (survey_member_of(view_members(all->survey), v->id) != NULL || has_given_up_joining(v))
+		if (survey_member_of(view_members(all->survey), v->id) != NULL ||
+		    has_given_up_joining(v))
 			all->unadded &= ~(1u << v->at);
 		if ((all->unadded >> v->at & 1) == 0 || v->is_old)
 			continue;
@@ -118,8 +119,9 @@ static void prefer_nodes(struct sim_sites *all, const struct wire_status *st)
 	struct wire_admin ask = {.kind = WIRE_ADMIN_PREFER};
 
 	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++)
-		if (all->sim->calm ? is_preferable(m) && m->id != st->leader_id && ask.n_members == 0
-		                   : !m->is_witness && rng_permille(&all->rng, 400))
+		if (all->sim->calm
+		            ? is_preferable(m) && m->id != st->leader_id && ask.n_members == 0
+		            : !m->is_witness && rng_permille(&all->rng, 400))
 			ask.members[ask.n_members++] = m->id;
 	sites_send(all, NULL, &ask);
 }
@@ -147,7 +149,8 @@ static void await_preferred_leader(struct sim_sites *all, const struct wire_stat
 	if (!can_judge_preference(s, st)) {
 		all->finale = FINALE_DONE;
 	} else if (all->preferred_term == 0) {
-		all->preferred_term = survey_member_of(st, st->node_id)->is_preferred ? st->term : 0;
+		all->preferred_term =
+		        survey_member_of(st, st->node_id)->is_preferred ? st->term : 0;
 		all->preferred_us = s->now_us;
 	} else if (st->term > all->preferred_term && certs_are_settled(s)) {
 		sim_fail(s, "the preferred leader is replaced without a fault");
@@ -159,7 +162,11 @@ static void await_preferred_leader(struct sim_sites *all, const struct wire_stat
 
 static bool play_finale(struct sim_sites *all, const struct wire_status *st)
 {
-	if (!standbys_have_votes(all->survey, &(struct wire_admin){0}) || !is_all_data_sound(all->sim))
+	const struct sim_certs *certs = all->sim->certs;
+
+	if (!standbys_have_votes(all->survey, &(struct wire_admin){0}) ||
+	    !is_all_data_sound(all->sim) ||
+	    (certs != NULL && certs->absence.host != NULL && !certs->absence.is_over))
 		return false;
 	switch (all->finale) {
 	case FINALE_SWITCH:
@@ -188,7 +195,8 @@ const char *sites_find_work(const struct sim *s)
 		return "waits for a standby to join";
 	if (all->switching.kind != 0)
 		return "waits for the end of a switchover";
-	return all->finale == FINALE_LEAD ? "waits for a preferred leader" : "waits for a settled cluster";
+	return all->finale == FINALE_LEAD ? "waits for a preferred leader"
+	                                  : "waits for a settled cluster";
 }
 
 /* ---- the loop ---- */
@@ -208,6 +216,9 @@ static bool decide(struct sim_sites *all)
 		return true;
 	if (s->calm)
 		return all->unadded == 0 && play_finale(all, st);
+	if (s->seed % 2 == 0 &&
+	    s->totals.switchovers > 0) /* the members must also stay the same for a while */
+		return false;
 	if (choice < 10) {
 		prefer_nodes(all, st);
 		return true;
@@ -237,14 +248,13 @@ static void look(void *sites)
 	if (all->takeover.state == TAKEOVER_WANTED) /* a new raftctl has no connection yet */
 		host_replace_client(all->host);
 	all->takeover.asked_us = all->sim->now_us;
-	all->survey = survey_start(all->host->client, nodes, all->sim->plan.nodes, TIMEOUT_MS, GRACE_MS,
-	                           on_surveyed, all);
+	all->survey = survey_start(all->host->client, nodes, all->sim->plan.nodes, TIMEOUT_MS,
+	                           GRACE_MS, on_surveyed, all);
 }
 
 bool sites_may_promote(const struct sim *s)
 {
-	return s->sites != NULL &&
-	       (s->sites->switching.kind != 0 || s->sites->takeover.state == TAKEOVER_WANTED);
+	return takeovers_have_cut(s) || (s->sites != NULL && s->sites->switching.kind != 0);
 }
 
 void sites_place_host(struct sim_host *h)

@@ -25,8 +25,10 @@ struct sim_takeover {
 	enum { TAKEOVER_NONE, TAKEOVER_WANTED, TAKEOVER_DONE, TAKEOVER_OVER } state;
 	unsigned old_site; /* a mask of nodes */
 	uint64_t asked_us; /* the start of the last survey */
-	uint64_t safe_us[SIM_NODES_MAX]; /* the age that was shown has promised all changes before this time */
+	uint64_t safe_us
+	        [SIM_NODES_MAX]; /* the age that was shown has promised all changes before this time */
 	struct raft_conf members;
+	raft_term term_step;
 	raft_term epoch_term; /* the first term after the takeover */
 };
 
@@ -35,7 +37,7 @@ struct sim_sites {
 	struct rng rng;
 	struct sim_host *host;
 	struct survey *survey;
-	unsigned unadded;         /* a mask of the nodes that must still join as standbys */
+	unsigned unadded;            /* a mask of the nodes that must still join as standbys */
 	struct wire_admin switching; /* the switchover that is not finished; kind 0: none */
 	enum { FINALE_SWITCH, FINALE_PREFER, FINALE_LEAD, FINALE_DONE } finale;
 	raft_term preferred_term; /* in which a preferred node was first seen to lead */
@@ -64,9 +66,13 @@ void sites_send(struct sim_sites *all, const struct sim_node *to, const struct w
 bool takeovers_cause(struct sim *s);
 /* Act on the survey during a takeover. Returns whether a request was sent. */
 bool takeovers_decide(struct sim_sites *all);
-void takeovers_begin(void *node, const struct raft_conf *members); /* replica_shell.take_over */
+void takeovers_begin(void *node, const struct raft_conf *members,
+                     raft_term term_step); /* replica_shell.take_over */
 /* Call this regularly. */
 void takeovers_work(struct sim *s);
+/* Whether the main site is cut off, and the administrator wants to take over. Nobody removes or moves a node then,
+ * because a site that no longer dials the standbys never hears of a takeover. */
+bool takeovers_have_cut(const struct sim *s);
 bool takeovers_have_split(const struct sim *s); /* the old site has not returned yet */
 
 /* watch_ages.c */

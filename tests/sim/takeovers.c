@@ -16,6 +16,11 @@ static bool is_of_old_site(const struct sim_node *v)
 	return (v->sim->sites->takeover.old_site >> v->at & 1) != 0;
 }
 
+bool takeovers_have_cut(const struct sim *s)
+{
+	return s->sites != NULL && s->sites->takeover.state == TAKEOVER_WANTED;
+}
+
 bool takeovers_have_split(const struct sim *s)
 {
 	return s->sites != NULL && s->sites->takeover.state == TAKEOVER_DONE;
@@ -40,7 +45,8 @@ bool takeovers_cause(struct sim *s)
 {
 	struct sim_sites *all = s->sites;
 	const struct raft_conf *conf = &s->nodes[0].conf_now;
-	const uint64_t until_us = s->now_us + rng_between(&all->rng, ABSENCE_US_MAX / 8, ABSENCE_US_MAX);
+	const uint64_t until_us =
+	        s->now_us + rng_between(&all->rng, ABSENCE_US_MAX / 8, ABSENCE_US_MAX);
 	const unsigned loss_permille = rng_permille(&all->rng, 500) ? 0 : 700;
 	unsigned old_site = 0;
 
@@ -69,9 +75,11 @@ bool takeovers_cause(struct sim *s)
 static bool begin_epoch(struct sim_node *v, struct store *store, struct wal *wal,
                         const struct wal_recovered *log)
 {
-	if (!recoveries_write_epoch(v, store, wal, log, &v->sim->sites->takeover.members))
+	struct sim_takeover *t = &v->sim->sites->takeover;
+
+	if (!recoveries_write_epoch(v, store, wal, log, &t->members, t->term_step))
 		return false;
-	v->sim->sites->takeover.epoch_term = log->term + RAFT_RECOVERY_TERM_STEP;
+	t->epoch_term = log->term + t->term_step;
 	return true;
 }
 
@@ -94,11 +102,12 @@ static void rewrite_data(void *node)
 	rollbacks_begin_fork(s);
 }
 
-void takeovers_begin(void *node, const struct raft_conf *members)
+void takeovers_begin(void *node, const struct raft_conf *members, raft_term term_step)
 {
 	struct sim_node *v = node;
 
 	v->sim->sites->takeover.members = *members;
+	v->sim->sites->takeover.term_step = term_step;
 	sim_after(v->sim, 1, rewrite_data, v);
 }
 
@@ -131,7 +140,8 @@ bool takeovers_decide(struct sim_sites *all)
 		return false;
 	}
 	age = standbys_age_of(all->survey, chosen->at.id);
-	t->safe_us[chosen->at.id - 1] = age.is_known ? watch_ages_promise_us(s, t->asked_us, age.ms) : 0;
+	t->safe_us[chosen->at.id - 1] =
+	        age.is_known ? watch_ages_promise_us(s, t->asked_us, age.ms) : 0;
 	sites_send(all, &s->nodes[chosen->at.id - 1], &ask);
 	return true;
 }
@@ -174,8 +184,9 @@ static bool have_standbys_followed(const struct sim *s, const struct sim_node *l
 	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
 		const struct raft_member *m = raft_conf_member(conf, v->id);
 
-		if (!is_of_old_site(v) && (m == NULL || m->promote || !v->up ||
-		                           store_applied(v->store).term < s->sites->takeover.epoch_term))
+		if (!is_of_old_site(v) &&
+		    (m == NULL || m->promote || !v->up ||
+		     store_applied(v->store).term < s->sites->takeover.epoch_term))
 			return false;
 	}
 	return conf->n_old == 0;
@@ -219,7 +230,9 @@ void takeovers_work(struct sim *s)
 		return;
 	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
 		if (node_leads(v) && last_term_of(v) < t->epoch_term)
-			sim_fail(s, "node %u of the old site still leads, although it reaches the new one",
+			sim_fail(s,
+			         "node %u of the old site still leads, although it reaches the new "
+			         "one",
 			         v->at + 1);
 	if (s->now_us > s->rollbacks->quiet_since_us + TOLD_US + 1000000 && leader != NULL &&
 	    have_standbys_followed(s, leader))

@@ -37,8 +37,8 @@ void watch_ages_check(const struct sim_node *v, uint64_t safe_us, const char *wh
 		return;
 	s->totals.ages++;
 	if (!watch_contains(v->seen.durable, s->watch->committed[index]))
-		sim_fail(s, "%s, the standby %u lacks entry %llu, although its age promises it", when,
-		         v->at + 1, ull(index));
+		sim_fail(s, "%s, the standby %u lacks entry %llu, although its age promises it",
+		         when, v->at + 1, ull(index));
 }
 
 /* A node that went back with its memory cannot know how long ago that was. */
@@ -51,7 +51,9 @@ void watch_ages_turn(struct sim_node *v)
 	if (s->sites == NULL || !node_is_watched(v) || s->totals.thawed > 0 ||
 	    replica_current_date_ms(v->replica) == 0 || !rng_permille(&s->sites->rng, 100))
 		return;
-	v->current_date_ms = replica_current_date_ms(v->replica);
+	if (s->plan.weights[FAULT_CLOCK_JUMP] ==
+	    0) /* across a restart, only the date shows the age */
+		v->current_date_ms = replica_current_date_ms(v->replica);
 	st = (struct wire_status){0};
 	replica_get_status(v->replica, &st);
 	own = survey_member_of(&st, v->id);

@@ -110,6 +110,24 @@ START_TEST(test_only_a_later_roster_without_the_key_is_a_proof)
 }
 END_TEST
 
+START_TEST(test_the_term_of_a_recovery_is_a_proof_even_with_an_older_roster)
+{
+	struct wire_hello_reply reply = {.code = RFS_EIDENTITY,
+	                                 .roster_generation = generation,
+	                                 .roster_version = OWN_VERSION - 1,
+	                                 .is_unlisted = true,
+	                                 .last_term = 9};
+
+	revocation_note_reply(revocation, &reply, 5);
+	ck_assert(!is_revoked());
+	reply.last_term += RAFT_RECOVERY_TERM_STEP;
+	revocation_note_reply(revocation, &reply, 0); /* a new node has no log yet */
+	ck_assert(!is_revoked());
+	revocation_note_reply(revocation, &reply, 5);
+	ck_assert(is_revoked());
+}
+END_TEST
+
 START_TEST(test_a_revocation_outlasts_restarts_and_nodes_with_old_rosters)
 {
 	ck_assert(hear(LACKS_KEY, generation, OWN_VERSION + 2));
@@ -177,6 +195,7 @@ int main(void)
 	tcase_set_timeout(t, 60);
 	tcase_add_checked_fixture(t, set_up, tear_down);
 	tcase_add_test(t, test_only_a_later_roster_without_the_key_is_a_proof);
+	tcase_add_test(t, test_the_term_of_a_recovery_is_a_proof_even_with_an_older_roster);
 	tcase_add_test(t, test_a_revocation_outlasts_restarts_and_nodes_with_old_rosters);
 	tcase_add_test(t, test_a_new_roster_on_the_host_ends_a_revocation);
 	tcase_add_test(t, test_a_proof_about_another_key_is_ignored);

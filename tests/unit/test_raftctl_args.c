@@ -119,7 +119,7 @@ START_TEST(test_all_commands_have_the_same_short_options)
 	const struct ctl_command *c;
 
 	for (size_t i = 0; (c = ctl_command_at(i)) != NULL; i++) {
-		const bool has_yes = strcmp(c->name, "recover") != 0;
+		const bool has_yes = strcmp(c->name, "recover") != 0 && strcmp(c->name, "takeover") != 0;
 
 		ck_assert_msg(takes_option(c, "--yes", "yes") == has_yes, "%s", c->name);
 		ck_assert_msg(takes_option(c, "-y", "yes") == has_yes, "%s", c->name);

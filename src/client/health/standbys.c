@@ -71,7 +71,8 @@ bool standbys_put_late(const struct survey *s, struct buf *out)
 
 		if (!wire_member_is_standby(&st->members[i]) || age.ms < STANDBYS_LATE_MS)
 			continue;
-		buf_printf(out, "%s node %llu is ", found++ == 0 ? "the standby" : ", and", ull(id));
+		buf_printf(out, "%s node %llu is ", found++ == 0 ? "the standby" : ", and",
+		           ull(id));
 		standbys_put_age(age, out);
 	}
 	return found > 0;
@@ -114,7 +115,8 @@ static int explain_missing_standby(const struct survey *s, struct rfs_err *err)
 		return rfs_err_set(err, RFS_ENOQUORUM, "no node answers");
 	for (size_t i = 0; i < st->n_members; i++)
 		if (wire_member_is_standby(&st->members[i]))
-			return rfs_err_set(err, RFS_ENOQUORUM, "no standby with intact data answers");
+			return rfs_err_set(err, RFS_ENOQUORUM,
+			                   "no standby with intact data answers");
 	return rfs_err_set(err, -ENOENT, "the cluster has no standby");
 }
 

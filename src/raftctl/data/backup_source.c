@@ -92,7 +92,7 @@ static void on_backup_part(void *ctx, const void *p, size_t n, const struct rfs_
 }
 
 static int receive_from(raft_id sender, const struct backup_source *from, struct ctl *ctl,
-                          struct backup_output *to, struct rfs_err *err)
+                        struct backup_output *to, struct rfs_err *err)
 {
 	struct receiving r = {.ctl = ctl, .to = to, .err = err};
 	struct client_backup *b =

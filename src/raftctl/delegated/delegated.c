@@ -7,14 +7,23 @@
 #include "../start/start.h"
 #include "run.h"
 
-extern const struct ctl_command cmd_backup, cmd_backups, cmd_check, cmd_deploy, cmd_drill, cmd_export,
-        cmd_extract, cmd_import, cmd_init, cmd_merge, cmd_recover, cmd_restore;
+extern const struct ctl_command cmd_backup, cmd_backups, cmd_check, cmd_deploy, cmd_drill,
+        cmd_export, cmd_extract, cmd_import, cmd_init, cmd_merge, cmd_recover, cmd_restore;
 
 static const struct ctl_delegated commands[] = {
-        {&cmd_backup, run_backup},   {&cmd_backups, run_backups}, {&cmd_check, run_check},
-        {&cmd_export, run_export},   {&cmd_extract, run_extract}, {&cmd_import, run_import},
-        {&cmd_init, run_init},       {&cmd_merge, run_merge},     {&cmd_recover, run_recover},
-        {&cmd_restore, run_restore}, {&cmd_deploy, run_deploy},   {&cmd_drill, run_drill}, {0},
+        {&cmd_backup, run_backup},
+        {&cmd_backups, run_backups},
+        {&cmd_check, run_check},
+        {&cmd_export, run_export},
+        {&cmd_extract, run_extract},
+        {&cmd_import, run_import},
+        {&cmd_init, run_init},
+        {&cmd_merge, run_merge},
+        {&cmd_recover, run_recover},
+        {&cmd_restore, run_restore},
+        {&cmd_deploy, run_deploy},
+        {&cmd_drill, run_drill},
+        {0},
 };
 
 bool delegated_is_asked(int argc, char **argv)

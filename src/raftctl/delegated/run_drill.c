@@ -35,9 +35,8 @@ static int make_copy(struct ctl *ctl, const struct wire_status *standby, struct 
                      struct rfs_err *err)
 {
 	const uint64_t began_ms = clock_mono_ms();
-	struct backup_source from = {.only_from = standby->node_id,
-	                             .min_index = standby->applied,
-	                             .with_history = true};
+	struct backup_source from = {
+	        .only_from = standby->node_id, .min_index = standby->applied, .with_history = true};
 	struct backup_output to = {.path = copy->backup,
 	                           .recipients = &(struct buf){0},
 	                           .spares_disk = true,
@@ -45,9 +44,11 @@ static int make_copy(struct ctl *ctl, const struct wire_status *standby, struct 
 
 	if (private_copy_prepare(copy, ctl->args.n_operands > 0 ? ctl->args.operands[0] : NULL,
 	                         standby->store_bytes, standby->disk_reserve, err) != 0 ||
-	    backup_source_copy(&from, ctl, &to, err) != 0 || private_copy_start(copy, ctl, err) != 0)
+	    backup_source_copy(&from, ctl, &to, err) != 0 ||
+	    private_copy_start(copy, ctl, err) != 0)
 		return err->code;
-	(void)printf("%-9sa copy of node %llu with %llu inodes is intact, and took writes after %.1f s\n",
+	(void)printf("%-9sa copy of node %llu with %llu inodes is intact, and took writes after "
+	             "%.1f s\n",
 	             "ok", ull(standby->node_id), ull(to.info.inodes),
 	             (double)(clock_mono_ms() - began_ms) / 1000);
 	return 0;
@@ -64,7 +65,8 @@ static int run_user_command(struct ctl *ctl, const struct private_copy *copy)
 	(void)snprintf(variable, sizeof(variable), "RAFTFS_CLUSTER=%s", copy->cluster_file);
 	rc = runner_start(ctl, &command);
 	if (rc != 0)
-		return ctl_error(ctl, CTL_NO, "cannot run %s: %s", command.argv[0], rfs_strerror(rc));
+		return ctl_error(ctl, CTL_NO, "cannot run %s: %s", command.argv[0],
+		                 rfs_strerror(rc));
 	while (!runner_has_ended(&result))
 		runner_turn(ctl, TURN_MS);
 	if (result.outcome == RUNNER_FINISHED && result.status == 0)
@@ -107,21 +109,26 @@ int run_drill(struct ctl *ctl)
 	unsigned problems;
 	int status;
 
-	if (ctl->args.json || (ctl->args.program != NULL && ctl->args.program[0] == NULL))
-		return ctl_usage_error(ctl, ctl->args.json ? "drill does not work with --json"
-		                                           : "a command must follow --", NULL);
+	if (ctl->args.json)
+		return ctl_usage_error(ctl, "drill does not work with --json", NULL);
+	if (ctl->args.n_unescaped < ctl->args.n_operands ||
+	    (ctl->args.program != NULL && ctl->args.program[0] == NULL))
+		return ctl_usage_error(ctl, "give DIR before --, and a command after it", NULL);
 	s = ctl_survey(ctl, ctl->timeout_ms, GRACE_MS);
 	standby = choose_standby(ctl, s, &err);
 	if (standby == NULL)
-		return ctl_error(ctl, ctl_exit_of(err.code), "a takeover would not work, because %s",
-		                 err.msg);
+		return ctl_error(ctl, ctl_exit_of(err.code),
+		                 "a takeover would not work, because %s", err.msg);
 	problems = readiness_report(ctl, s, standby);
 	(void)fflush(stdout);
 	runner_catch_signals();
 	if (make_copy(ctl, &standby->status, &copy, &err) == 0)
 		status = use_copy(ctl, &copy, problems);
 	else
-		status = ctl_error(ctl, err.code == RFS_ECONFIG ? CTL_USAGE : CTL_NO,
+		status = ctl_error(ctl,
+		                   err.code == RFS_ECONFIG || err.code == -EACCES
+		                           ? ctl_exit_of(err.code)
+		                           : CTL_NO,
 		                   "the drill has failed: %s", err.msg);
 	private_copy_end(&copy);
 	if (err.code == 0)

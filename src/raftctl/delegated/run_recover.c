@@ -214,8 +214,9 @@ static int choose_voters(const struct ctl *ctl, struct survivor *s, struct rfs_e
 			return rfs_err_set(err, RFS_ECONFIG,
 			                   "--keep %s: must be the ids of nodes, such as 1,3", one);
 		if (!survivor_keep(s, id))
-			return rfs_err_set(err, RFS_ECONFIG,
-			                   "--keep: node %s is no voter of this cluster, and no standby", one);
+			return rfs_err_set(
+			        err, RFS_ECONFIG,
+			        "--keep: node %s is no voter of this cluster, and no standby", one);
 	}
 	return survivor_find_addresses(s, err);
 }

@@ -187,9 +187,8 @@ static bool shows_network(const struct survey_node *from, const struct survey_no
 {
 	const struct wire_member *m = survey_member_of(&from->status, to->at.id);
 
-	return has_data(from) ||
-	       (from->reachable && !is_removed(from) && m != NULL && !m->up && !m->is_refused &&
-	        hears(from, to));
+	return has_data(from) || (from->reachable && !is_removed(from) && m != NULL && !m->up &&
+	                          !m->is_refused && hears(from, to));
 }
 
 /* Whether the connection from node `from` to node `to` is broken. A leader also marks a follower as unreachable if only

@@ -86,11 +86,12 @@ static bool report_takeover(struct diagnosis *d, const struct node_facts *node)
 	if (own == NULL || !d->facts->has_record || d->facts->host.is_witness ||
 	    !wire_member_is_standby(survey_member_of(&own->status, s->recovered)))
 		return false;
-	report_add(d->report, FINDING_PROBLEM,
-	           "node %llu has given up, because the standby node %llu on %s has taken over. That "
-	           "node lacks %s%llu of its changes",
-	           ull(node->at.id), ull(s->recovered), find_host_of(d, s->recovered),
-	           s->is_partial ? "at least " : "", ull(s->changes));
+	report_add(
+	        d->report, FINDING_PROBLEM,
+	        "node %llu has given up, because the standby node %llu on %s has taken over. That "
+	        "node lacks %s%llu of its changes",
+	        ull(node->at.id), ull(s->recovered), find_host_of(d, s->recovered),
+	        s->is_partial ? "at least " : "", ull(s->changes));
 	advise_rejoining(d);
 	return true;
 }

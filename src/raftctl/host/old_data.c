@@ -198,7 +198,7 @@ void old_data_describe(const struct old_item *item, struct buf *text)
 	static const char *const contents[] = {
 	        [OLD_NODE] = "the unencrypted data of a former node",
 	        [OLD_SAVED_COPY] = "the unencrypted saved copy of a former mount",
-	        [OLD_AUTHORITY_KEY] = "a key that has signed a cluster's certificates",
+	        [OLD_AUTHORITY_KEY] = "a key that has signed the certificates of a cluster",
 	};
 
 	if (item->kind != OLD_BACKUPS) {

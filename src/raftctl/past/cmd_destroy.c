@@ -311,8 +311,8 @@ static json_t *paths_json(const struct destroy_paths *paths)
 
 static json_t *node_json(const struct scrubbing_node *n)
 {
-	json_t *o = json_pack("{s:I, s:b, s:b, s:b}", "id", (json_int_t)n->id, "scrubbed", n->is_done,
-	                      "reachable", n->answers, "standby", n->is_standby);
+	json_t *o = json_pack("{s:I, s:b, s:b, s:b}", "id", (json_int_t)n->id, "scrubbed",
+	                      n->is_done, "reachable", n->answers, "standby", n->is_standby);
 
 	ctl_json_set_bytes(o, "address", n->address, strlen(n->address));
 	if (n->set_aside[0] != '\0')
@@ -360,8 +360,9 @@ static int report_missing_nodes(const struct destroy_command *d)
 			(void)ctl_error(
 			        d->ctl, CTL_NO, "node %llu (%s)%s %s", ull(d->nodes[i].id),
 			        d->nodes[i].address,
-			        d->nodes[i].is_standby ? ", a standby, still has the values on its disk. It"
-			                               : "",
+			        d->nodes[i].is_standby
+			                ? ", a standby, still has the values on its disk. It"
+			                : "",
 			        d->nodes[i].answers
 			                ? "has not finished its scrub; its log shows the progress, "
 			                  "or a lack of disk space"

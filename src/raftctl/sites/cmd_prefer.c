@@ -21,7 +21,8 @@ static void print_preferred(const struct ctl *ctl, const struct survey *s,
 
 		(void)json_array_append_new(list, ctl_json_id(id));
 		if (standbys_include(s, id))
-			buf_printf(&text, "node %llu is a standby, so it leads only once it votes\n",
+			buf_printf(&text,
+			           "node %llu is a standby, so it leads only once it votes\n",
 			           ull(id));
 	}
 	if (ctl->args.json)

@@ -31,8 +31,13 @@ static bool exists(const struct host *h, const char *name)
 
 /* ---- what is left to do ---- */
 
-/* Returns 1 if the node at `contact` refuses this host's certificate, 0 if it accepts it, or an error. */
-static int ask_contact(const struct host *h, const char *contact, struct rfs_err *err)
+struct needs {
+	bool keys; /* the cluster refuses this host's certificate */
+	bool data; /* the node is no member, so its data is that of the old site */
+};
+
+static int ask_contact(const struct host *h, const char *contact, struct needs *needs,
+                       struct rfs_err *err)
 {
 	struct ctl *client = host_connect(h, err);
 	const struct wire_member *own;
@@ -46,15 +51,15 @@ static int ask_contact(const struct host *h, const char *contact, struct rfs_err
 	(void)config_parse_endpoint(contact, client->nodes[0].host, &client->nodes[0].port);
 	n = &ctl_survey(client, client->timeout_ms, 0)->nodes[0];
 	own = survey_member_of(&n->status, h->id);
-	if (!n->reachable && n->err.code == RFS_EIDENTITY)
-		rc = 1;
-	else if (!n->reachable)
+	*needs = (struct needs){.keys = !n->reachable, .data = own == NULL};
+	if (!n->reachable && n->err.code != RFS_EIDENTITY)
 		rc = rfs_err_set(err, RFS_ENOQUORUM, "nothing was changed: %s", n->err.msg);
 	else if (own != NULL && !wire_member_is_standby(own))
-		rc = rfs_err_set(err, -EEXIST,
-		                 "nothing was changed, because this host is a voter for the node at %s. "
-		                 "Give the address of a node that has taken over",
-		                 contact);
+		rc = rfs_err_set(
+		        err, -EEXIST,
+		        "nothing was changed, because this host is a voter for the node at %s. "
+		        "Give the address of a node that has taken over",
+		        contact);
 	ctl_free_second(h->ctl, client);
 	return rc;
 }
@@ -62,17 +67,20 @@ static int ask_contact(const struct host *h, const char *contact, struct rfs_err
 static int check_host_and_token(const struct host *h, const char *token, struct rfs_err *err)
 {
 	if (!host_has_node(h))
-		return rfs_err_set(err, RFS_ECONFIG,
-		                   "this host only mounts, so it follows a takeover by itself. If it "
-		                   "does not, type: raftctl doctor");
+		return rfs_err_set(
+		        err, RFS_ECONFIG,
+		        "this host only mounts, so it follows a takeover by itself. If it "
+		        "does not, type: raftctl doctor");
 	if (h->is_witness)
-		return rfs_err_set(err, RFS_ECONFIG,
-		                   "a witness has no data, and cannot be a standby. For the commands "
-		                   "that bring it back, type: raftctl doctor");
+		return rfs_err_set(
+		        err, RFS_ECONFIG,
+		        "a witness has no data, and cannot be a standby. For the commands "
+		        "that bring it back, type: raftctl doctor");
 	if (token_is_mount_only(token) || token_is_for_witness(token))
-		return rfs_err_set(err, -EACCES,
-		                   "the token allows no node with data. Create one with 'raftctl token "
-		                   "create --role standby'");
+		return rfs_err_set(
+		        err, -EACCES,
+		        "the token allows no node with data. Create one with 'raftctl token "
+		        "create --role standby'");
 	return 0;
 }
 
@@ -123,10 +131,11 @@ static int stop_old_node(const struct host *h, struct rfs_err *err)
 	if (access(host_node_path(h, dir), F_OK) == 0) {
 		(void)host_control(h, RUNNER_START, HOST_NODE, &(struct rfs_err){0});
 		if (!left_changes_await_count(h) && !ctl_interrupted())
-			host_print_step("warning: node %llu has not learned which of its changes the "
-			                "cluster lacks. To get its files from the old data, use 'raftctl "
-			                "backup FILE --from-data DIR'",
-			                ull(h->id));
+			host_print_step(
+			        "warning: node %llu has not learned which of its changes the "
+			        "cluster lacks. To get its files from the old data, use 'raftctl "
+			        "backup FILE --from-data DIR'",
+			        ull(h->id));
 	}
 	if (host_check_interrupt(err) != 0 || host_control(h, RUNNER_STOP, HOST_MOUNT, err) != 0 ||
 	    host_control(h, RUNNER_STOP, HOST_NODE, err) != 0)
@@ -135,13 +144,22 @@ static int stop_old_node(const struct host *h, struct rfs_err *err)
 	return left_changes_save(h, err);
 }
 
-/* The data goes first, so that the old data never runs with the new keys. */
+static int set_data_aside(const struct host *h, struct rfs_err *err)
+{
+	if (stop_old_node(h, err) != 0 || host_keep_aside(h, HOST_NODES_DIR, err) != 0)
+		return err->code;
+	host_print_step("kept the old data in %s/*.left-*. It contains all secrets, so delete it "
+	                "when you no longer need it",
+	                h->data_dir);
+	return 0;
+}
+
 static int replace_keys(const struct host *h, struct rfs_err *err)
 {
 	char from[PATH_MAX], to[PATH_MAX];
 	int rc;
 
-	if (host_keep_aside(h, HOST_NODES_DIR, err) != 0 || host_keep_aside(h, HOST_TLS_DIR, err) != 0)
+	if (host_keep_aside(h, HOST_TLS_DIR, err) != 0)
 		return err->code;
 	rc = host_begin_node_user(h, err);
 	if (rc == 0 &&
@@ -150,10 +168,6 @@ static int replace_keys(const struct host *h, struct rfs_err *err)
 	if (rc == 0)
 		rc = fsdir_sync_parent(to, err);
 	host_end_node_user();
-	if (rc == 0)
-		host_print_step("kept the old data and keys as %s/*.left-*. They contain all secrets, "
-		                "so delete them when you no longer need them",
-		                h->data_dir);
 	return rc;
 }
 
@@ -171,17 +185,18 @@ static int rejoin_host(struct host *h, struct rfs_err *err)
 {
 	const char *token = h->ctl->args.operands[1];
 	char contact[CTL_ADDRESS_BYTES];
-	int is_left_out;
+	struct needs needs = {true, true};
 
 	if (host_open_ready(h, err) != 0 || check_host_and_token(h, token, err) != 0 ||
 	    host_check_unmoved(h, err) != 0 ||
 	    host_parse_address(h->ctl->args.operands[0], contact, err) != 0)
 		return err->code;
-	is_left_out = exists(h, NEW_TLS_DIR) ? 1 : ask_contact(h, contact, err);
-	if (is_left_out < 0 || (is_left_out && get_new_keys(h, contact, token, err) != 0))
+	if ((!exists(h, NEW_TLS_DIR) && ask_contact(h, contact, &needs, err) != 0) ||
+	    (needs.keys && get_new_keys(h, contact, token, err) != 0))
 		return err->code;
-	if ((is_left_out && (stop_old_node(h, err) != 0 || replace_keys(h, err) != 0)) ||
-	    start_standby(h, err) != 0)
+	/* The data goes first, so that the old data never runs with the new keys. */
+	if ((needs.data && set_data_aside(h, err) != 0) ||
+	    (needs.keys && replace_keys(h, err) != 0) || start_standby(h, err) != 0)
 		return rfs_err_prefix(err, "the host is no standby yet, so repeat the command");
 	host_print_step("ready: this host is a standby of cluster %s", h->cluster);
 	left_changes_print(h);

@@ -1,5 +1,6 @@
 /* The command 'raftctl switchover': makes the standbys the voters, and the voters standbys. */
 #include <errno.h>
+#include <string.h>
 #include "../../base/clock.h"
 #include "../../base/log.h"
 #include "../admin/admin.h"
@@ -7,7 +8,8 @@
 #include "../core/output.h"
 #include "votes.h"
 
-#define AGAIN_MS 200u
+#define AGAIN_MS   200u
+#define MEASURE_MS 3000u
 
 static int find_left_out(struct ctl *ctl, const struct survey *s, raft_id target,
                          raft_id ids[WIRE_MEMBERS_MAX], size_t *n)
@@ -52,7 +54,7 @@ static int request_switchover(struct ctl *ctl, const struct wire_admin *ask)
 		return CTL_DONE;
 	return ctl_error(ctl, rc == -EAGAIN ? CTL_NO : ctl_exit_of(rc), "nothing was changed: %s%s",
 	                 text[0] != '\0' ? text : rfs_strerror(rc),
-	                 rc == -EAGAIN         ? ". Wait for that node, or leave it out with --without"
+	                 rc == -EAGAIN ? ". Wait for that node, or leave it out with --without"
 	                 : rc == RFS_ENOQUORUM ? ". A switchover needs a majority of the present "
 	                                         "voters. If they are lost, use 'raftctl takeover'"
 	                                       : "");
@@ -72,6 +74,38 @@ static int begin_switchover(struct ctl *ctl, const struct survey *s, raft_id tar
 	return status == CTL_DONE ? request_switchover(ctl, ask) : status;
 }
 
+/* A new standby needs a moment to measure its age. Until then, it reports one that is far too high. */
+static int find_unmeasured_standby(const struct survey *s, raft_id id, struct rfs_err *err)
+{
+	(void)id;
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		const struct standby_age age = standbys_age_of(s, n->at.id);
+
+		if (n->reachable && standbys_include(s, n->at.id) &&
+		    (!age.is_known || age.ms > WIRE_SWITCH_LAG_MS))
+			return rfs_err_set(err, -EAGAIN, "a standby is behind");
+	}
+	return 0;
+}
+
+static int finish_switchover(struct ctl *ctl, const struct wire_admin *ask)
+{
+	const struct survey *s = votes_wait(ctl, ask);
+
+	if (s != NULL) {
+		(void)ctl_check_refusal(ctl, find_unmeasured_standby, 0, MEASURE_MS,
+		                        &(struct rfs_err){0});
+		s = votes_wait(ctl, ask);
+	}
+	if (s == NULL)
+		return ctl_error(
+		        ctl, CTL_NO_ANSWER,
+		        "the switchover is not confirmed, but may still happen. It needs a "
+		        "majority at both sites. Repeat the command, which is safe");
+	votes_print(ctl, s, json_object());
+	return CTL_DONE;
+}
+
 static int switchover_run(struct ctl *ctl)
 {
 	const struct survey *s = ctl_survey(ctl, ctl->timeout_ms, VOTES_GRACE_MS);
@@ -83,6 +117,11 @@ static int switchover_run(struct ctl *ctl)
 	if (ctl_find_node(s, ctl->args.operands[0], &ask.members[0], &err) != 0)
 		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
 	m = survey_member_of(view_members(s), ask.members[0]);
+	if (strcmp(view_members(s)->role, "removed") == 0)
+		return ctl_error(
+		        ctl, CTL_NO,
+		        "the nodes that answer were removed from the cluster, for example by a "
+		        "takeover. Type 'raftctl doctor'");
 	if (m->is_witness || (m->learner && m->promote))
 		return ctl_error(ctl, CTL_NO, "node %llu is no standby, but %s", ull(m->id),
 		                 m->is_witness ? "a witness" : "a node that joins as a voter");
@@ -97,13 +136,7 @@ static int switchover_run(struct ctl *ctl)
 		(void)ctl_error(ctl, CTL_DONE, "node %llu is already a voter", ull(m->id));
 	if (status != CTL_DONE)
 		return status;
-	s = votes_wait(ctl, &ask);
-	if (s == NULL)
-		return ctl_error(ctl, CTL_NO_ANSWER,
-		                 "the switchover is not confirmed, but may still happen. It needs a "
-		                 "majority at both sites. Repeat the command, which is safe");
-	votes_print(ctl, s, json_object());
-	return CTL_DONE;
+	return finish_switchover(ctl, &ask);
 }
 
 static const struct ctl_option options[] = {

@@ -13,6 +13,8 @@
 
 #define ASK_MS   3000u
 #define AGAIN_MS 200u
+/* For some seconds after the main site has failed, the standbys still report that they hear it. */
+#define PATIENCE_MS 9000u
 
 struct takeover {
 	struct survey *survey;
@@ -24,7 +26,7 @@ struct takeover {
 /* ---- the plan ---- */
 
 /* Whether this host's node votes, or soon will, under a leader that a takeover or a recovery has led to. Then only
- * the nodes that still wait for their vote are left of the plan. */
+ * the running nodes that still wait for their vote are left of the plan. */
 static bool has_begun(const struct ctl *ctl, struct takeover *t)
 {
 	const struct wire_status *st = view_members(t->survey);
@@ -35,7 +37,7 @@ static bool has_begun(const struct ctl *ctl, struct takeover *t)
 		return false;
 	t->ask = (struct wire_admin){0};
 	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++)
-		if (m->learner && m->promote)
+		if (m->learner && m->promote && view_node_runs(t->survey, m->id))
 			t->ask.members[t->ask.n_members++] = m->id;
 	return true;
 }
@@ -59,12 +61,21 @@ static int plan_once(struct ctl *ctl, struct takeover *t, struct rfs_err *why)
 	return why->code;
 }
 
-/* A standby names its leader for a moment after that leader has failed. */
+static bool does_voter_answer(const struct survey *s)
+{
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (n->reachable && !standbys_include(s, n->at.id))
+			return true;
+	return false;
+}
+
 static int make_plan(struct ctl *ctl, struct takeover *t, struct rfs_err *why)
 {
-	const uint64_t deadline_ms = clock_mono_ms() + 3 * (uint64_t)ASK_MS;
+	const uint64_t deadline_ms = clock_mono_ms() + PATIENCE_MS;
 
-	while (plan_once(ctl, t, why) == -EAGAIN && clock_mono_ms() < deadline_ms)
+	while ((plan_once(ctl, t, why) == -EAGAIN ||
+	        (why->code == -EBUSY && !does_voter_answer(t->survey))) &&
+	       clock_mono_ms() < deadline_ms)
 		uv_sleep(AGAIN_MS);
 	return why->code;
 }
@@ -74,7 +85,8 @@ static int refuse_takeover(const struct ctl *ctl, const struct takeover *t,
 {
 	if (t->chosen == NULL)
 		return ctl_error(ctl, why->code == RFS_EVERSION ? CTL_NO : ctl_exit_of(why->code),
-		                 "nothing was changed, because %s. Type 'raftctl doctor'", why->msg);
+		                 "nothing was changed, because %s. Type 'raftctl doctor'",
+		                 why->msg);
 	return ctl_error(ctl, CTL_NO,
 	                 "nothing was changed, because %s. A takeover would lock out the other "
 	                 "site. To change sites without a loss, use 'raftctl switchover'. To give "
@@ -113,22 +125,39 @@ static void put_effects(const struct takeover *t, struct buf *text)
 	ctl_put_nodes(text, t->survey, t->ask.members, t->ask.n_members);
 	buf_printf(text, "\nlocked out:   ");
 	ctl_put_nodes(text, t->survey, removed, n);
-	buf_printf(text, "\n\nYou may lose data: later changes are missing until their site returns. "
-	                 "Changes that\nwere never acknowledged may appear. All sessions and locks "
-	                 "end.\n");
+	buf_printf(text,
+	           "\n\nYou may lose data: later changes are missing until their site returns. "
+	           "Changes that\nwere never acknowledged may appear. All sessions and locks "
+	           "end.\n");
 }
 
 static void warn_of_newer_nodes(const struct ctl *ctl, const struct takeover *t)
 {
 	const struct raft_pos last = {t->chosen->status.last, t->chosen->status.last_term};
 
-	for (const struct survey_node *n = t->survey->nodes; n < t->survey->nodes + t->survey->n; n++)
+	for (const struct survey_node *n = t->survey->nodes; n < t->survey->nodes + t->survey->n;
+	     n++)
 		if (signs_show_newer_log(n, last) && !n->status.is_witness)
-			(void)ctl_error(ctl, CTL_DONE,
-			                "warning: node %llu runs, and has a newer log (entry %llu, term "
-			                "%llu). To keep its changes, use 'raftctl recover' on that node "
-			                "instead",
-			                ull(n->at.id), ull(n->status.last), ull(n->status.last_term));
+			(void)ctl_error(
+			        ctl, CTL_DONE,
+			        "warning: node %llu runs, and has a newer log (entry %llu, term "
+			        "%llu). To keep its changes, use 'raftctl recover' on that node "
+			        "instead",
+			        ull(n->at.id), ull(n->status.last), ull(n->status.last_term));
+}
+
+static void warn_of_silent_standbys(const struct ctl *ctl, const struct takeover *t)
+{
+	const struct wire_status *st = &t->chosen->status;
+
+	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++)
+		if (wire_member_is_standby(m) && !wire_admin_names(&t->ask, m->id))
+			(void)ctl_error(
+			        ctl, CTL_DONE,
+			        "warning: the standby node %llu does not answer. It becomes a "
+			        "voter when it returns. Make sure that nobody takes over there "
+			        "too: only one side would keep its changes",
+			        ull(m->id));
 }
 
 /* Print the plan, or with --json add it to `result`. */
@@ -138,6 +167,7 @@ static void show_plan(const struct ctl *ctl, const struct takeover *t, json_t *r
 	struct buf text = {0};
 
 	warn_of_newer_nodes(ctl, t);
+	warn_of_silent_standbys(ctl, t);
 	(void)json_object_update_new(
 	        result, json_pack("{s:o, s:o, s:I, s:I}", "id", ctl_json_id(id), "behind_seconds",
 	                          ctl_json_age(standbys_age_of(t->survey, id)), "last",
@@ -179,18 +209,24 @@ static int confirm_plan(struct ctl *ctl, struct takeover *t)
 static int start_takeover(struct ctl *ctl, const struct takeover *t)
 {
 	const struct wire_admin alone = {.members = {t->chosen->at.id}, .n_members = 1};
+	const uint64_t deadline_ms = clock_mono_ms() + PATIENCE_MS;
 	char text[WIRE_TEXT_MAX];
-	const int rc = ctl_admin_ask_node(ctl, &t->chosen->at, &t->ask, text);
+	int rc;
 
+	while ((rc = ctl_admin_ask_node(ctl, &t->chosen->at, &t->ask, text)) == -EAGAIN &&
+	       clock_mono_ms() < deadline_ms)
+		uv_sleep(AGAIN_MS);
 	/* The node restarts, so its answer may get lost. */
 	if (rc != 0 && rc != RFS_EUNKNOWN)
-		return ctl_error(ctl, rc == -EACCES ? CTL_REFUSED : CTL_NO, "nothing was changed: %s",
+		return ctl_error(ctl, rc == -EACCES ? CTL_REFUSED : CTL_NO,
+		                 "nothing was changed: %s",
 		                 text[0] != '\0' ? text : rfs_strerror(rc));
 	if (votes_wait(ctl, &alone) == NULL)
-		return ctl_error(ctl, CTL_NO_ANSWER,
-		                 "node %llu does not lead yet. Repeat the command, which is safe, or "
-		                 "type 'raftctl doctor' on its host",
-		                 ull(alone.members[0]));
+		return ctl_error(
+		        ctl, CTL_NO_ANSWER,
+		        "node %llu does not lead yet. Repeat the command, which is safe, or "
+		        "read the log of that node",
+		        ull(alone.members[0]));
 	if (!ctl->args.json)
 		(void)printf("\nnode %llu has taken over, and the cluster takes writes\n",
 		             ull(alone.members[0]));
@@ -203,14 +239,15 @@ static int finish_takeover(struct ctl *ctl, const struct takeover *t, json_t *re
 	const struct survey *s = votes_wait(ctl, &t->ask);
 
 	if (s == NULL)
-		return ctl_error(ctl, CTL_NO_ANSWER,
-		                 "the takeover has happened, but not all standbys vote yet. Each gets "
-		                 "its vote when it has caught up. See 'raftctl status'");
+		return ctl_error(
+		        ctl, CTL_NO_ANSWER,
+		        "the takeover has happened, but not all standbys vote yet. Each gets "
+		        "its vote when it has caught up. See 'raftctl status'");
 	votes_print(ctl, s, json_incref(result));
-	if (!ctl->args.json && ctl->tls_files.managed[0] != '\0')
+	if (!t->has_begun && !ctl->args.json && ctl->tls_files.managed[0] != '\0')
 		offer_print(stdout,
-		            ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "token", "create", "--role",
-		                                                "standby"))
+		            ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "token", "create",
+		                                                "--role", "standby"))
 		                    .text,
 		            "When a host of the old site returns, it needs raftctl rejoin with a "
 		            "token from");
@@ -229,7 +266,9 @@ static int take_over(struct ctl *ctl, json_t *result)
 	if (why.code != 0)
 		return refuse_takeover(ctl, &t, &why);
 	if (t.has_begun) {
-		(void)ctl_error(ctl, CTL_DONE, "the site of this host has already taken over");
+		(void)ctl_error(
+		        ctl, CTL_DONE,
+		        "there is nothing to take over: the site of this host already leads");
 		return finish_takeover(ctl, &t, result);
 	}
 	show_plan(ctl, &t, result);
@@ -267,10 +306,10 @@ static const char details[] =
         "standby is. Then it asks. Without a terminal, it changes nothing unless it has\n"
         "--" RECOVER_YES ". It refuses in the same cases as 'raftctl recover'.\n"
         "\n"
-        "The standbys that answer become the voters, with the data of the newest one. Other\n"
-        "standbys stay standbys. All other nodes are locked out; 'raftctl rejoin' brings them\n"
-        "back. Hosts that only mount follow by themselves. All sessions and locks end.\n"
-        "Repeating the command on the same host is safe.\n"
+        "The standbys become the voters, with the data of the newest one that answers. All other\n"
+        "nodes are locked out; 'raftctl rejoin' brings them back. Hosts that only mount follow\n"
+        "by themselves. All sessions and locks end. Repeating the command on the same host is\n"
+        "safe.\n"
         "\n"
         "Exit codes: 0 done; 1 not done (not confirmed, a majority runs, no standby); 2 wrong\n"
         "usage or configuration; 3 no answer in time; 4 permission denied.\n";

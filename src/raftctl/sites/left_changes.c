@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <glob.h>
-#include <string.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/log.h"
@@ -12,9 +11,8 @@
 #include "../host/host_offer.h"
 #include "../process/process.h"
 
-#define POLL_MS      100u
-#define BACKUP_NAME  "left-out-%llu-after-%llu.backup" /* as in the advice of doctor */
-#define BACKUP_NAMES "left-out-*-after-*.backup"
+#define POLL_MS     100u
+#define BACKUP_FILE "/changes.backup"
 
 static struct split read_split(const struct host *h)
 {
@@ -48,7 +46,7 @@ bool left_changes_await_count(const struct host *h)
 int left_changes_save(const struct host *h, struct rfs_err *err)
 {
 	const struct split s = read_split(h);
-	char name[96], file[PATH_MAX], dir[PATH_MAX];
+	char file[PATH_MAX], dir[PATH_MAX];
 	char *argv[] = {NULL, "backup", file, "--with-history", "--from-data", dir, "--yes", NULL};
 
 	if (s.recovered == 0)
@@ -57,25 +55,28 @@ int left_changes_save(const struct host *h, struct rfs_err *err)
 		host_print_step("node %llu has no change that the cluster lacks", ull(h->id));
 		return 0;
 	}
-	(void)snprintf(name, sizeof(name), BACKUP_NAME, ull(h->id), ull(s.common));
-	(void)host_data_path(h, name, file);
+	(void)host_data_path(h, HOST_NODES_DIR BACKUP_FILE, file);
 	(void)host_node_path(h, dir);
 	if (run_raftctl(argv, false) != 0)
 		return rfs_err_set(err, -EIO, "cannot save the changes of node %llu in %s",
 		                   ull(h->id), file);
-	host_print_step("saved %s%llu changes that the cluster lacks", s.is_partial ? "at least " : "",
-	                ull(s.changes));
+	host_print_step("saved %s%llu changes that the cluster lacks",
+	                s.is_partial ? "at least " : "", ull(s.changes));
 	return 0;
 }
 
-static void print_backup(const struct host *h, char *file)
+static void print_backup(const struct host *h, const char *old_nodes)
 {
-	const char *digits = strrchr(file, '-') + 1;
-	char after[24], cluster[PATH_MAX];
-	char *argv[] = {NULL, "merge", file, "--after", after, "--cluster", cluster, "--dry-run", NULL};
+	char file[PATH_MAX], dir[PATH_MAX], after[24], cluster[PATH_MAX];
+	char *argv[] = {NULL,        "merge", file,        "--after", after,
+	                "--cluster", cluster, "--dry-run", NULL};
 	struct shell_line merge;
 
-	(void)snprintf(after, sizeof(after), "%.*s", (int)strspn(digits, "0123456789"), digits);
+	(void)snprintf(file, sizeof(file), "%s" BACKUP_FILE, old_nodes);
+	(void)snprintf(dir, sizeof(dir), "%s/%llu", old_nodes, ull(h->id));
+	(void)snprintf(after, sizeof(after), "%llu", ull(split_files_read(dir).common));
+	if (access(file, F_OK) != 0)
+		return;
 	(void)host_config_path(h, HOST_CLUSTER_FILE, cluster);
 	host_print_step("these changes were made only at the old site, and are kept in %s:", file);
 	(void)run_raftctl(argv, true);
@@ -90,8 +91,8 @@ void left_changes_print(const struct host *h)
 	char pattern[PATH_MAX];
 	glob_t found = {0};
 
-	if (glob(host_data_path(h, BACKUP_NAMES, pattern), 0, NULL, &found) == 0)
-		for (size_t i = 0; i < found.gl_pathc; i++)
-			print_backup(h, found.gl_pathv[i]);
+	/* The names end with the date, so the last one is the newest. */
+	if (glob(host_data_path(h, HOST_NODES_DIR ".left-*", pattern), 0, NULL, &found) == 0)
+		print_backup(h, found.gl_pathv[found.gl_pathc - 1]);
 	globfree(&found);
 }

@@ -1,5 +1,5 @@
-/* Saves and names the changes that only a node of the old site has. They are kept in a backup in the host's data
- * directory, whose name says where the two sites have parted. */
+/* Saves and names the changes that only a node of the old site has. They are kept in a backup beside the
+ * node's data, and are set aside together with it. */
 #ifndef RFS_RAFTCTL_SITES_LEFT_CHANGES_H
 #define RFS_RAFTCTL_SITES_LEFT_CHANGES_H
 
@@ -9,7 +9,7 @@
 bool left_changes_await_count(const struct host *h);
 /* Make the backup, if the stopped node has such changes. */
 int left_changes_save(const struct host *h, struct rfs_err *err);
-/* For each such backup on this host, list the files, and print the command that carries them over. */
+/* If the data that was set aside last has such a backup, list the files, and print the command that carries them over. */
 void left_changes_print(const struct host *h);
 
 #endif

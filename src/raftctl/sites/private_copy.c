@@ -37,7 +37,8 @@ static int check_room(const struct private_copy *c, uint64_t needed, struct rfs_
 	if ((uint64_t)fs.f_bavail * fs.f_frsize >= needed)
 		return 0;
 	return rfs_err_set(err, -ENOSPC,
-	                   "the copy needs %s, but %s has only %s. Name another directory in TMPDIR",
+	                   "the copy and the reserve of a node need %s, but %s has only %s. Name "
+	                   "another directory in TMPDIR",
 	                   ctl_size(needed).text, c->dir.path,
 	                   ctl_size((uint64_t)fs.f_bavail * fs.f_frsize).text);
 }
@@ -94,10 +95,13 @@ static int spawn_init(struct private_copy *c, struct rfs_err *err)
 {
 	char raftctl[PROCESS_PATH_MAX], path[PRIVATE_PATH_MAX], data[PRIVATE_PATH_MAX];
 	char address[32], name[32];
-	char *const argv[] = {raftctl,     "init",    "--foreground", "--restore",  c->backup,
-	                      "--data-dir", data,      "--mount",      c->mount,     "--listen",
-	                      address,      "--cluster-name", name,    "--api-port", "0",
-	                      "--metrics",  "off",     "--no-backups", "--yes",      NULL};
+	char *const argv[] = {raftctl,     "init",       "--foreground",
+	                      "--restore", c->backup,    "--data-dir",
+	                      data,        "--mount",    c->mount,
+	                      "--listen",  address,      "--cluster-name",
+	                      name,        "--api-port", "0",
+	                      "--metrics", "off",        "--no-backups",
+	                      "--yes",     NULL};
 	const int log = open(name_file(c, "log", path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	pid_t pid;
 

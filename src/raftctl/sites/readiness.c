@@ -28,7 +28,8 @@ static unsigned check_standby(const struct view *v, const struct view_node *n,
 		fault = "does not answer this host, so it would not become a voter";
 	else if (n->answer->protocol_version_max < FS_VERSION_1_1)
 		fault = "does not support a takeover. Upgrade it";
-	else if (n->health != NODE_WORKS && n->health != NODE_CUT_OFF && n->health != NODE_CATCHING_UP)
+	else if (n->health != NODE_WORKS && n->health != NODE_CUT_OFF &&
+	         n->health != NODE_CATCHING_UP)
 		fault = warnings_of_node(v->survey, n->id);
 	else if ((drilled->links & n->bit) == 0)
 		fault = "cannot exchange messages with the standby of this drill";
@@ -53,8 +54,10 @@ static unsigned check_authority_key(const struct ctl *ctl, raft_id standby)
 		buf_printf(&text, "this host has the key of the authority, so other hosts will "
 		                  "trust it");
 	else
-		buf_printf(&text, "this host lacks the key of the authority, which the leader sends "
-		                  "to a standby that has caught up: %s", err.msg);
+		buf_printf(&text,
+		           "this host lacks the key of the authority, which the leader sends "
+		           "to a standby that has caught up: %s",
+		           err.msg);
 	explicit_bzero(pem, sizeof(pem));
 	return print_finding(err.code == 0, &text);
 }
@@ -73,6 +76,22 @@ static bool has_node(const struct survey *s, const char *host)
 		if (strcmp(survey_name_of(s, n->at.id), host) == 0)
 			return true;
 	return false;
+}
+
+static void print_silent_hosts(const struct survey *s, const struct mount_list *all)
+{
+	const char *last = "";
+	unsigned n = 0;
+
+	for (const struct wire_mount *m = all->at; m < all->at + all->n && n < NAMES_MAX; m++) {
+		if (has_running_mount(all, m->host) || has_node(s, m->host) ||
+		    strcmp(m->host, last) == 0)
+			continue;
+		last = m->host;
+		n++;
+		text_print(stdout, "%-9shost %s, because no node hears from its mount\n", "skipped",
+		           m->host);
+	}
 }
 
 /* Each mount reports to all nodes that it reaches. */
@@ -100,10 +119,12 @@ static unsigned check_mounts(struct ctl *ctl, const struct survey *s, raft_id st
 	if (missing > 0)
 		buf_printf(&text, ". These would not follow: %.*s%s", (int)names.len,
 		           (const char *)names.data, missing > NAMES_MAX ? ", and more" : "");
+	(void)print_finding(missing == 0, &text);
+	print_silent_hosts(s, &all);
 	buf_free(&names);
 	free(all.at);
 	free(here.at);
-	return print_finding(missing == 0, &text);
+	return missing > 0;
 }
 
 unsigned readiness_report(struct ctl *ctl, const struct survey *s,

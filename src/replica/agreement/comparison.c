@@ -558,6 +558,19 @@ void comparison_note_stranger(struct comparison *cm, raft_id id)
 	decide(cm);
 }
 
+/* Two standbys have both taken over. Each side is its own quorum, so the side with the lower term must give way. */
+static void yield_to_other_takeover(struct comparison *cm, raft_id id,
+                                    const struct wire_comparison *m)
+{
+	if (cm->records->forgotten != 0 || !is_member(cm, id) ||
+	    !raft_has_recovery_between(0, core_status(cm->core).last.term) ||
+	    !raft_has_recovery_between(core_status(cm->core).last.term, m->state.pos.term))
+		return;
+	log_error("node %llu belongs to another takeover or recovery, which continues instead",
+	          ull(id));
+	cm->records->forgotten = id;
+}
+
 /* Handle the first message from a new incarnation (a new data directory) of a peer. Discard what the peer has
  * acknowledged so far, because those entries may have been in its old data directory. */
 static void begin_incarnation(struct comparison *cm, struct peer_record *peer, uint64_t incarnation)
@@ -602,6 +615,8 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 		link->is_admitted = link->is_admitted || (m->has_checked && m->differs_at == 0);
 		link->latest = *m;
 		link->heard_ms = core_now_ms(cm->core);
+		if (differs_at != 0)
+			yield_to_other_takeover(cm, from, m);
 		if (differs_at == 0)
 			take_agreement(cm, peer, m);
 		else if (!peer->was_member && !m->is_answer &&

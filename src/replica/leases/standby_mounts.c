@@ -47,5 +47,6 @@ bool standby_mounts_lack_lease(const struct standby_mounts *sm, const struct cor
 {
 	return sm->conf_index != 0 && sm->conf_index == core_status(core).conf_index &&
 	       core_now_ms(core) - sm->since_ms >= hold_ms &&
-	       is_standby(core, core_conf(core), outline_session_caller(core_outline(core), session));
+	       is_standby(core, core_conf(core),
+	                  outline_session_caller(core_outline(core), session));
 }

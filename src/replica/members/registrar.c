@@ -160,10 +160,13 @@ int registrar_propose_if_changed(struct registrar *rg, struct roster *next, stru
 /* ---- following the members ---- */
 
 /* Begin with the roster on this host's disk. That is needed in a new cluster, and after `raftctl
- * restore` or `recover`. The other nodes stay listed for a while, so that they can be rebuilt. */
+ * restore` or `recover`. The other nodes stay listed for a while, so that they can be rebuilt. After a takeover they
+ * do not: the old site must be locked out, and must not get the new key. */
 static void start_from_saved_roster(const struct registrar *rg, struct roster *next)
 {
 	const struct raft_conf *conf = core_conf(rg->core);
+	const struct roster_host *own = roster_find_node(trust_in_use(rg->trust), core_id(rg->core));
+	const bool has_taken_over = own != NULL && own->is_standby;
 
 	roster_copy(next, trust_in_use(rg->trust));
 	if (next->version != 0)
@@ -172,7 +175,7 @@ static void start_from_saved_roster(const struct registrar *rg, struct roster *n
 		struct roster_host *h = &next->hosts[i];
 		bool missing = h->role == CERT_NODE && !raft_conf_is_member(conf, h->node_id);
 
-		h->expected_until_s = missing ? core_date_s(rg->core) + ROSTER_JOIN_S : 0;
+		h->expected_until_s = missing && !has_taken_over ? core_date_s(rg->core) + ROSTER_JOIN_S : 0;
 		h->expected_after = 0;
 	}
 }

@@ -168,7 +168,8 @@ static int add_token(const struct roster_requests *rr, struct roster *next,
 	if (ask->is_witness &&
 	    require_version(rr, FS_VERSION_0_4, ROSTER_WITNESS_NEEDS_UPGRADE, err) != 0)
 		return err->code;
-	if (ask->learner && require_version(rr, FS_VERSION_1_1, ROSTER_SITES_NEED_UPGRADE, err) != 0)
+	if (ask->learner &&
+	    require_version(rr, FS_VERSION_1_1, ROSTER_SITES_NEED_UPGRADE, err) != 0)
 		return err->code;
 	if (ask->is_witness && core_conf(rr->core)->n_voters < 2)
 		return rfs_err_set(err, -EINVAL, WITNESS_NEEDS_TWO);

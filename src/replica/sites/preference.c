@@ -80,8 +80,8 @@ void preference_note_leader(struct preference *pf, raft_id leader)
 
 static bool is_fit(const struct preference *pf, const struct raft_member *m)
 {
-	const uint64_t silence_ms = core_opts(pf->core)->raft.election_min_ms +
-	                            peer_links_slack_ms(pf->links, m->id);
+	const uint64_t silence_ms =
+	        core_opts(pf->core)->raft.election_min_ms + peer_links_slack_ms(pf->links, m->id);
 	struct raft_peer_status ps;
 
 	return m->is_preferred && raft_conf_is_voter(core_conf(pf->core), m->id) &&

@@ -49,9 +49,10 @@ static int check_at_leader(const struct site_requests *sr, const struct wire_adm
 		if (!raft_conf_is_member(conf, *id) || raft_conf_member(conf, *id) == NULL)
 			return rfs_err_set(err, -ENOENT, "node %llu is not a member", ull(*id));
 		if (*id == raft_conf_witness(conf))
-			return rfs_err_set(err, -EINVAL,
-			                   "node %llu is a witness, which has no data and cannot lead",
-			                   ull(*id));
+			return rfs_err_set(
+			        err, -EINVAL,
+			        "node %llu is a witness, which has no data and cannot lead",
+			        ull(*id));
 	}
 	return 0;
 }
@@ -81,7 +82,8 @@ static int check_new_voter(const struct site_requests *sr, raft_id id, struct rf
 	if (raft_conf_is_voter(core_conf(sr->core), id))
 		return 0;
 	if (!peer_health_is_sound(sr->health, id))
-		return rfs_err_set(err, -EAGAIN, "node %llu is silent, or reports a fault", ull(id));
+		return rfs_err_set(err, -EAGAIN, "node %llu is silent, or reports a fault",
+		                   ull(id));
 	if (lag_ms == 0 || lag_ms > WIRE_SWITCH_LAG_MS)
 		return rfs_err_set(err, -EAGAIN, "node %llu has not caught up", ull(id));
 	return 0;
@@ -130,7 +132,7 @@ static int switch_over(struct site_requests *sr, struct replica_client *c,
 /* ---- a takeover ---- */
 
 /* This node votes alone, so that the cluster works at once. The others first need a copy of its data. */
-static struct raft_conf plan_takeover(const struct site_requests *sr, const struct wire_admin *ask)
+static struct raft_conf plan_takeover(const struct site_requests *sr)
 {
 	const struct raft_conf *now = core_conf(sr->core);
 	struct raft_conf next = {.voters = {core_id(sr->core)}, .n_voters = 1};
@@ -146,10 +148,21 @@ static struct raft_conf plan_takeover(const struct site_requests *sr, const stru
 			kept->incarnation = core_opts(sr->core)->raft.incarnation;
 			continue;
 		}
-		kept->promote = wire_admin_names(ask, m->id);
+		kept->promote = true;
 		next.learners[next.n_learners++] = m->id;
 	}
 	return next;
+}
+
+/* Standbys that cannot reach each other may both take over. No two of them choose the same step, so the one with the
+ * lower term later follows the other, as after a recovery. The side with more standbys wins, and then the lower id. */
+static raft_term choose_term_step(const struct raft_conf *next, const struct wire_admin *ask)
+{
+	raft_term steps = 1;
+
+	for (const raft_id *id = next->learners; id < next->learners + next->n_learners; id++)
+		steps += (*id > next->voters[0]) + wire_admin_names(ask, *id) * next->n_members;
+	return steps * RAFT_RECOVERY_TERM_STEP;
 }
 
 static int check_takeover(const struct site_requests *sr, const struct wire_admin *ask,
@@ -165,13 +178,15 @@ static int check_takeover(const struct site_requests *sr, const struct wire_admi
 		                   "'raftctl recover'",
 		                   ull(st.id));
 	if (core_damage(sr->core) != NULL)
-		return rfs_err_set(err, RFS_ECORRUPT, "the store of node %llu is damaged", ull(st.id));
+		return rfs_err_set(err, RFS_ECORRUPT, "the store of node %llu is damaged",
+		                   ull(st.id));
 	if (raft_has_recovery_between(st.last.term, st.term) && !ask->is_forced)
 		return rfs_err_set(err, -EBUSY, "node %llu waits for a node that has taken over",
 		                   ull(st.id));
 	if (st.leader != 0 && !ask->is_forced)
-		return rfs_err_set(err, -EBUSY, "node %llu is in contact with the leader, node %llu",
-		                   ull(st.id), ull(st.leader));
+		return rfs_err_set(err, -EAGAIN,
+		                   "node %llu is in contact with the leader, node %llu", ull(st.id),
+		                   ull(st.leader));
 	return 0;
 }
 
@@ -189,10 +204,10 @@ static int take_over(struct site_requests *sr, struct replica_client *c,
 	}
 	if (check_takeover(sr, ask, err) != 0)
 		return err->code;
-	next = plan_takeover(sr, ask);
+	next = plan_takeover(sr);
 	log_warn("an administrator lets this standby take over");
 	members_reply(sr->members, c, ask->id, 0, "node %llu takes over", ull(st.id));
-	sh->take_over(sh->ctx, &next);
+	sh->take_over(sh->ctx, &next, choose_term_step(&next, ask));
 	return 0;
 }
 

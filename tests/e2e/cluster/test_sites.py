@@ -139,7 +139,7 @@ def test_a_takeover_the_return_of_the_old_site_and_the_way_back(env):
         code, said = on_terminal(d, raftctl_argv(d, "takeover"), b"y")
         equal(code, 0, f"exit code after yes: {said}")
         equal(voters_of(d), [d.id, e.id, f.id], "the voters")
-        says(f.ctl("takeover", CONFIRM), "already taken over")
+        says(f.ctl("takeover", CONFIRM), "already leads")
 
         wait_for(lambda: writes(web / "web" / "new", "followed"), 60, "the host that only mounts to follow")
         check(not writes(web / "forbidden", "x"), "the host has more rights than before")
@@ -166,6 +166,25 @@ def test_a_takeover_the_return_of_the_old_site_and_the_way_back(env):
         (web / "web" / "new").write_text("back")
 
 
+@limit(180)
+def test_of_two_takeovers_the_side_with_more_standbys_wins(env):
+    with ManagedCluster(env.dir, namespaces="adef", quick_end=True) as cluster:
+        a = cluster.host("a").init()
+        d, e, f = join_standbys(cluster, a, "d", "e", "f")
+        cut_sites(cluster, [d], [e, f])
+        a.kill()
+        for host in e, d:
+            says(host.ctl("takeover", CONFIRM), "does not answer. It becomes a voter when it returns")
+            host.ctl("set", "side", host.name)
+        cluster.network.heal()
+        wait_for(lambda: reads(d / "side", "e"), 60, "d to follow the other side")
+        Doctor(env, d.toml, d.inside).finds(r"problem agreement: .*raftctl rebuild", others=".")
+        d.ctl("rebuild")
+        wait_for(lambda: voters_of(f) == [d.id, e.id, f.id] and status_of(f)["survives_failures"] == 1, 60, "three voters", every=0.5)
+        check(list((d.data / "nodes").glob(f"{d.id}.*")), "d has not kept its data")
+        (d / "side").write_text("both")
+
+
 @limit(120)
 def test_a_single_host_is_replaced_by_its_standby_and_returns(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
@@ -176,7 +195,7 @@ def test_a_single_host_is_replaced_by_its_standby_and_returns(env):
         a.kill()
         result = json.loads(d.ctl("takeover", CONFIRM, "--json").split("raftctl:")[0])
         equal((result["done"], result["voters"], result["others"][0]["seen"]), (True, [d.id], "port closed"), "the result")
-        a.launch().wait_said("started node|is mounted at")
+        a.launch().wait_said("already belongs to cluster")
         says(a.ctl("rejoin", *d.invite("--role", "standby")), "no change that the cluster lacks")
         a.ctl("switchover", "a")
         equal((voters_of(a), (a / "color").read_text()), ([a.id], "blue"), "the voters and the file")
