@@ -87,6 +87,13 @@ rebuild x | too many
 reconfigure x | too many
 move --listen | needs a value
 upgrade x | too many
+drill a b | too many
+drill -- true | give DIR
+switchover | too few
+switchover nobody | The members are
+takeover x | too many
+rejoin a | too few
+prefer 1 --none | not both
 set | too few
 set a | VALUE
 set a b c | too many
