@@ -28,6 +28,7 @@ def large_packets_dropped(night):
         return next((f for f in findings if re.search(night.row.says, f.text)), None)
     night.typed += [line for _, line in night.wait_for_report(host, judge, "that the nodes stall").steps]
     network.nft(host.name, "delete table ip hole")
+    night.warnings += "|dropped large packets until"  # doctor names a fault of a link for 15 minutes, if the host has measured it
     host.wait_said("is mounted at")
 
 
