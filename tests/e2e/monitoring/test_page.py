@@ -70,8 +70,8 @@ def test_a_follower_shows_all_nodes_and_the_verdict_of_status(env):
         check_names_are_completed(b, True)
 
         metrics = {name.split("{")[0] for name in samples(get(printed_port(a), "/metrics")[2])}
-        equal({m for rule in RULES for m in re.findall(r"raftfs_\w+", rule["expr"])} - metrics, set(),
-              "metrics of the alarms that a leader lacks")
+        equal({m for rule in RULES for m in re.findall(r"raftfs_\w+", rule["expr"])} - metrics, {"raftfs_standby_behind_seconds"},
+              "metrics of the alarms that a leader without standbys lacks")
 
         c.kill()
         equal(wait_states(port, ("leader", "ok"), ("follower", "ok"), (None, "down"))["level"], "warn", "the level with a dead node")
