@@ -43,7 +43,7 @@ const struct setting sim_settings[PLAN_FIELDS] = {
         LOAD(sync_turns, 60, 1, 2),
         LOAD(api, 130, 1, 1),
         LOAD(copies, 800, 1, 1),
-        LOAD(admin, 45, 1, 1),
+        LOAD(admin, 58, 1, 1),
         LOAD(rights_every_us, 90, 20000, 200000),
         LOAD(errand_every_us, 130, 50000, 200000),
         LOAD(secret_bytes, 100, 100, SIM_SECRET_BYTES_MAX),
