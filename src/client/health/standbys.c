@@ -2,6 +2,7 @@
 #include "standbys.h"
 
 #include <errno.h>
+#include <string.h>
 #include "../../base/log.h"
 #include "../backup_status.h"
 
@@ -113,6 +114,10 @@ static int explain_missing_standby(const struct survey *s, struct rfs_err *err)
 
 	if (st == NULL)
 		return rfs_err_set(err, RFS_ENOQUORUM, "no node answers");
+	if (strcmp(st->role, "removed") == 0)
+		return rfs_err_set(
+		        err, -EBUSY,
+		        "the nodes that answer were removed, for example by an earlier takeover");
 	for (size_t i = 0; i < st->n_members; i++)
 		if (wire_member_is_standby(&st->members[i]))
 			return rfs_err_set(err, RFS_ENOQUORUM,

@@ -25,7 +25,8 @@ bool standbys_put_late(const struct survey *s, struct buf *out);
 /* Returns the answer of the standby with the newest intact data, or NULL. */
 const struct survey_node *standbys_find_newest(const struct survey *s);
 /* Build the request for the node of standbys_find_newest(), which it returns. The caller must also check
- * refusal_of_recovery(). Returns NULL after an error: -ENOENT: the cluster has no standby; RFS_ENOQUORUM: no standby
+ * refusal_of_recovery(). Returns NULL after an error: -ENOENT: the cluster has no standby; -EBUSY: the nodes that answer were removed;
+ * RFS_ENOQUORUM: no standby
  * with intact data answers; RFS_EVERSION: its release cannot take over. */
 const struct survey_node *standbys_plan_takeover(const struct survey *s, struct wire_admin *ask,
                                                  struct rfs_err *err);

@@ -13,6 +13,7 @@
 #include "../../client/uv/enroll.h"
 #include "../../tls/token.h"
 #include "../host/host_address.h"
+#include "../host/host_backup_files.h"
 #include "../host/host_cluster.h"
 #include "../host/host_command.h"
 #include "../host/host_data.h"
@@ -124,34 +125,50 @@ static int get_new_keys(const struct host *h, const char *contact, const char *t
 	return rc;
 }
 
-static int stop_old_node(const struct host *h, struct rfs_err *err)
+static int stop_programs(const struct host *h, struct rfs_err *err)
 {
-	char dir[PATH_MAX];
-
-	if (access(host_node_path(h, dir), F_OK) == 0) {
-		(void)host_control(h, RUNNER_START, HOST_NODE, &(struct rfs_err){0});
-		if (!left_changes_await_count(h) && !ctl_interrupted())
-			host_print_step(
-			        "warning: node %llu has not learned which of its changes the "
-			        "cluster lacks. To get its files from the old data, use 'raftctl "
-			        "backup FILE --from-data DIR'",
-			        ull(h->id));
-	}
 	if (host_check_interrupt(err) != 0 || host_control(h, RUNNER_STOP, HOST_MOUNT, err) != 0 ||
 	    host_control(h, RUNNER_STOP, HOST_NODE, err) != 0)
 		return err->code;
 	host_print_step("stopped node %llu and the mount", ull(h->id));
-	return left_changes_save(h, err);
+	return 0;
 }
 
-static int set_data_aside(const struct host *h, struct rfs_err *err)
+/* The report of the daily backups lies beside the node's data, but stays valid. */
+static int move_nodes_dir(const struct host *h, struct rfs_err *err)
 {
-	if (stop_old_node(h, err) != 0 || host_keep_aside(h, HOST_NODES_DIR, err) != 0)
+	struct wire_backup_report report;
+	char dir[PATH_MAX];
+	int rc;
+
+	host_backups_read_report(h, &report);
+	if (host_keep_aside(h, HOST_NODES_DIR, err) != 0)
 		return err->code;
 	host_print_step("kept the old data in %s/*.left-*. It contains all secrets, so delete it "
 	                "when you no longer need it",
 	                h->data_dir);
-	return 0;
+	rc = host_begin_node_user(h, err);
+	if (rc == 0)
+		rc = fsdir_make(host_data_path(h, HOST_NODES_DIR, dir), err);
+	host_end_node_user();
+	return rc != 0 ? rc : host_backups_write_report(h, &report, NULL, err);
+}
+
+static int set_data_aside(const struct host *h, struct rfs_err *err)
+{
+	char dir[PATH_MAX];
+
+	if (access(host_node_path(h, dir), F_OK) != 0)
+		return stop_programs(h, err);
+	(void)host_control(h, RUNNER_START, HOST_NODE, &(struct rfs_err){0});
+	if (!left_changes_await_count(h) && !ctl_interrupted())
+		host_print_step("warning: node %llu has not learned which of its changes the "
+		                "cluster lacks. To get its files from the old data, use 'raftctl "
+		                "backup FILE --from-data DIR'",
+		                ull(h->id));
+	if (stop_programs(h, err) != 0 || left_changes_save(h, err) != 0)
+		return err->code;
+	return move_nodes_dir(h, err);
 }
 
 static int replace_keys(const struct host *h, struct rfs_err *err)

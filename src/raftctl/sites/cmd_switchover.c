@@ -34,8 +34,9 @@ static int confirm_switchover(struct ctl *ctl, const struct survey *s, const str
 	int status;
 
 	ctl_put_nodes(&names, s, ask->members, ask->n_members);
-	status = ctl_confirm(ctl, "the present voters become standbys, and only %s will vote",
-	                     (const char *)names.data);
+	status = ctl_confirm(
+	        ctl, "the present voters with data become standbys. Instead of them, %s will vote",
+	        (const char *)names.data);
 	buf_free(&names);
 	return status;
 }

@@ -114,8 +114,8 @@ static unsigned check_mounts(struct ctl *ctl, const struct survey *s, raft_id st
 		buf_printf(&names, "%s", missing > 1 ? ", " : "");
 		text_put_escaped(&names, m->host, strlen(m->host));
 	}
-	buf_printf(&text, "%u of %u hosts that only mount reach node %llu", hosts - missing, hosts,
-	           ull(standby));
+	buf_printf(&text, "%u of %u running hosts that only mount reach node %llu", hosts - missing,
+	           hosts, ull(standby));
 	if (missing > 0)
 		buf_printf(&text, ". These would not follow: %.*s%s", (int)names.len,
 		           (const char *)names.data, missing > NAMES_MAX ? ", and more" : "");

@@ -197,6 +197,7 @@ def test_a_single_host_is_replaced_by_its_standby_and_returns(env):
         equal((result["done"], result["voters"], result["others"][0]["seen"]), (True, [d.id], "port closed"), "the result")
         a.launch().wait_said("already belongs to cluster")
         says(a.ctl("rejoin", *d.invite("--role", "standby")), "no change that the cluster lacks")
+        check(status_of(a)["nodes"][0]["backup"]["enabled"], "the node no longer reports the daily backups of its host")
         a.ctl("switchover", "a")
         equal((voters_of(a), (a / "color").read_text()), ([a.id], "blue"), "the voters and the file")
 
@@ -223,7 +224,7 @@ def test_a_drill_changes_nothing_and_leaves_nothing(env):
         def is_clean():
             return not is_mounted(copy) and not list(temporary.iterdir())
 
-        wait_for(lambda: "1 of 1 hosts" in d.ctl("drill", code=None), 20, "the mount of web to report")
+        wait_for(lambda: "1 of 1 running hosts" in d.ctl("drill", code=None), 20, "the mount of web to report")
         proc = drill()
         equal((copy / "color").read_text(), "blue", "the file in the copy")
         (copy / "color").write_text("red")
