@@ -9,7 +9,7 @@ static const char details[] =
         "\n"
         "Type this on the host of a standby. The command copies the standby's files and history\n"
         "into a private cluster of one node, mounts that, and writes to it. Then it says whether\n"
-        "a real takeover would work, and names what stands in the way. The standby keeps\n"
+        "a real takeover would work, and names each problem. The standby keeps\n"
         "following the main site.\n"
         "\n"
         "The copy has a name and a certificate authority of its own, listens only on 127.0.0.1,\n"

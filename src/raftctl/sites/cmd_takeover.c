@@ -302,7 +302,7 @@ static const char details[] =
         "Type this on the host of a standby if the main site is lost. If that site still works,\n"
         "use 'raftctl switchover', which loses nothing.\n"
         "\n"
-        "The command says what it has seen of each node, and how old the data of the newest\n"
+        "The command shows which nodes answer, and how old the data of the newest\n"
         "standby is. Then it asks. Without a terminal, it changes nothing unless it has\n"
         "--" RECOVER_YES ". It refuses in the same cases as 'raftctl recover'.\n"
         "\n"

@@ -180,7 +180,7 @@ static void start_from_saved_roster(const struct registrar *rg, struct roster *n
 	}
 }
 
-/* A node of an older release would drop these fields from the roster, and so forget who has the authority's key. A
+/* A node of an older release would drop these fields from the roster, and so forget which hosts have the authority's key. A
  * standby gets that key only when it has the data. Until then, its join can be undone without a new authority. */
 static void follow_standby(const struct registrar *rg, struct roster_host *h)
 {
