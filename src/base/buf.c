@@ -10,7 +10,7 @@
 
 void buf_free(struct buf *b)
 {
-	mem_free(b->data);
+	free(b->data);
 	*b = (struct buf){0};
 }
 

@@ -1,79 +1,14 @@
 /* Allocates memory, and ends the process if there is none, so that callers need not check. */
 #include "mem.h"
 
-#include <malloc.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include "check.h"
-#include "minmax.h"
 
 #define CACHED_BLOCK_BYTES 1024u
-#define RECYCLED_BLOCK_MAX (17u << 10) /* enough for the record of a file chunk */
-#define RECYCLED_BYTES_MAX (2u << 20)
-#define CLASS_BYTES        16u
-
-/* Freed blocks. A block in class i has room for each size whose mem_cost() is i * CLASS_BYTES. It
- * begins with a pointer to the next block of its class. */
-struct recycled {
-	size_t bytes;
-	void *classes[RECYCLED_BLOCK_MAX / CLASS_BYTES];
-};
-
-static _Thread_local struct recycled *recycled; /* NULL: this thread does not recycle */
-
-static void *take_recycled(size_t class)
-{
-	void **block = recycled->classes[class];
-
-	if (block != NULL) {
-		recycled->classes[class] = *block;
-		__builtin_prefetch(*block, 1); /* it has probably left the processor's cache */
-		recycled->bytes -= class * CLASS_BYTES;
-	}
-	return block;
-}
-
-static void free_recycled(void)
-{
-	for (size_t i = 0; recycled->bytes > 0; i++)
-		while (recycled->classes[i] != NULL)
-			free(take_recycled(i));
-}
-
-static bool may_be_recycled(size_t size)
-{
-	return recycled != NULL && size < RECYCLED_BLOCK_MAX - 2 * CLASS_BYTES;
-}
-
-void mem_free(void *p)
-{
-	const size_t size = p != NULL && recycled != NULL ? malloc_usable_size(p) : SIZE_MAX;
-	const size_t class = (size + sizeof(size_t)) / CLASS_BYTES; /* with malloc's header */
-
-	if (!may_be_recycled(size)) {
-		free(p);
-		return;
-	}
-	if (recycled->bytes > RECYCLED_BYTES_MAX) /* other sizes are needed now */
-		free_recycled();
-	*(void **)p = recycled->classes[class];
-	recycled->classes[class] = p;
-	recycled->bytes += class * CLASS_BYTES;
-}
-
-void mem_set_recycling(bool is_on)
-{
-	if (recycled != NULL)
-		free_recycled();
-	free(recycled);
-#ifdef __SANITIZE_ADDRESS__
-	is_on = false; /* it would hide a use after mem_free() */
-#endif
-	recycled = is_on ? mem_calloc(1, sizeof(*recycled)) : NULL;
-}
 
 static void *check_allocated(void *p, size_t size)
 {
@@ -84,9 +19,7 @@ static void *check_allocated(void *p, size_t size)
 
 void *mem_alloc(size_t size)
 {
-	void *p = may_be_recycled(size) ? take_recycled(mem_cost(size) / CLASS_BYTES) : NULL;
-
-	return p != NULL ? p : check_allocated(malloc(size > 0 ? size : 1), size);
+	return check_allocated(malloc(size > 0 ? size : 1), size);
 }
 
 /* glibc's calloc() does not use its cache of small blocks, and takes a lock. */
@@ -94,7 +27,7 @@ void *mem_zalloc(size_t size)
 {
 	void *p;
 
-	if (size > CACHED_BLOCK_BYTES && !may_be_recycled(size))
+	if (size > CACHED_BLOCK_BYTES)
 		return check_allocated(calloc(1, size), size);
 	p = mem_alloc(size);
 	explicit_bzero(p, size); /* the compiler would turn memset() into calloc() */
@@ -108,15 +41,7 @@ void *mem_calloc(size_t n, size_t size)
 
 void *mem_realloc(void *p, size_t size)
 {
-	void *moved;
-
-	if (!may_be_recycled(size))
-		return check_allocated(realloc(p, size > 0 ? size : 1), size);
-	moved = mem_alloc(size);
-	if (p != NULL)
-		memcpy(moved, p, min_u64(malloc_usable_size(p), size));
-	mem_free(p);
-	return moved;
+	return check_allocated(realloc(p, size > 0 ? size : 1), size);
 }
 
 void *mem_grow(void *p, size_t *cap, size_t need, size_t size)

@@ -19,13 +19,6 @@ char *mem_strndup(const char *s, size_t n);
 char *mem_printf(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 void *mem_dup(const void *p, size_t n);
 
-/* Like free(), which also accepts all blocks. But a thread that recycles keeps the block for its next
- * allocation of that size. Use this for blocks that each request allocates. */
-void mem_free(void *p);
-/* Begin or end recycling in the calling thread. malloc() itself has quick access to only seven blocks
- * of each size, and a node frees those of hundreds of requests at once. */
-void mem_set_recycling(bool is_on);
-
 /* The memory that an allocation of `size` bytes really takes, with malloc's header and padding. */
 static inline size_t mem_cost(size_t size)
 {

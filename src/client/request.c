@@ -215,8 +215,8 @@ void req_drop(struct client_req *r)
 		req_detach(r);
 	req_move(r, REQ_NOWHERE);
 	r->magic = 0;
-	mem_free(r->op);
-	mem_free(r);
+	free(r->op);
+	free(r);
 }
 
 void req_drop_all(struct requests *rs)

@@ -139,7 +139,7 @@ static int dispatch(struct client *c, struct link *l, const struct frame *f, str
 		(void)rfs_err_set(err, RFS_EPROTO,
 		                  "received a frame of type %u, which is not for clients", f->type);
 	}
-	mem_free(m);
+	free(m);
 	return err->code;
 }
 

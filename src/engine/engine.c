@@ -31,7 +31,7 @@
 static void free_cached(struct store_engine *e, struct engine_record *r)
 {
 	e->cached_bytes -= engine_record_bytes(r);
-	mem_free(r);
+	free(r);
 }
 
 /* The cache always gets an eighth of the memory, even if views hold many layers. */
@@ -201,7 +201,7 @@ void engine_commit(struct store_engine *e)
 		const struct engine_undo *undo = &e->batch[--e->n_batch];
 
 		if (undo->old_was_current || undo->old_was_cached)
-			mem_free(undo->old);
+			free(undo->old);
 		else if (undo->old != NULL && undo->old->in_layer)
 			undo->old->replaced = true; /* a flush or a view still reads it */
 		else if (undo->old != NULL)

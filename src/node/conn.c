@@ -110,7 +110,7 @@ static int handle_frame(struct node_conn *c, const struct frame *f, struct rfs_e
 		rc = replica_receive(n->replica, c->peer_id, c->run.incarnation, &m, err);
 	else
 		net_conn_close(c->net);
-	mem_free(message);
+	free(message);
 	return rc;
 }
 

@@ -397,7 +397,6 @@ static void configure_malloc(void)
 	(void)mallopt(M_ARENA_MAX, 1);
 	(void)mallopt(M_MMAP_THRESHOLD, 2200 << 10); /* a little more than the largest entry */
 	(void)mallopt(M_TRIM_THRESHOLD, 8 << 20);
-	mem_set_recycling(true);
 }
 
 int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,

@@ -38,37 +38,6 @@ START_TEST(test_varints_of_each_length_are_read_back_whatever_follows_them)
 }
 END_TEST
 
-START_TEST(test_recycled_blocks_have_their_size_and_only_one_owner)
-{
-	struct {
-		uint8_t *p;
-		size_t size;
-	} blocks[251] = {0};
-
-	mem_set_recycling(true);
-	for (size_t step = 0; step < 30000; step++) {
-		const size_t i = step % 251, size = step * 7919 % (step % 2 ? 200 : 18000);
-
-		for (size_t k = 0; k < blocks[i].size; k++)
-			if (blocks[i].p[k] != i)
-				ck_abort_msg("step %zu: byte %zu has changed", step, k);
-		if (step % 3 == 0) {
-			blocks[i].p = mem_realloc(blocks[i].p, size);
-			ck_assert(size == 0 || blocks[i].size == 0 || blocks[i].p[0] == i);
-		} else {
-			mem_free(blocks[i].p);
-			blocks[i].p = mem_zalloc(size);
-			ck_assert(size == 0 || (blocks[i].p[0] == 0 && blocks[i].p[size - 1] == 0));
-		}
-		ck_assert_uint_ge(malloc_usable_size(blocks[i].p), size);
-		memset(blocks[i].p, (int)i, blocks[i].size = size);
-	}
-	for (size_t i = 0; i < 251; i++)
-		mem_free(blocks[i].p);
-	mem_set_recycling(false);
-}
-END_TEST
-
 START_TEST(test_operations_that_need_space_are_distinguished_from_those_that_free_it)
 {
 	const enum fs_op_kind frees[] = {
@@ -283,7 +252,6 @@ int main(void)
 	tcase_add_test(t, test_every_code_has_a_text);
 	tcase_add_test(t, test_reader_stops_at_the_end_and_stays_bad);
 	tcase_add_test(t, test_varints_of_each_length_are_read_back_whatever_follows_them);
-	tcase_add_test(t, test_recycled_blocks_have_their_size_and_only_one_owner);
 	tcase_add_test(t, test_buf_keeps_bytes_while_it_grows);
 	tcase_add_test(t, test_crc32c_matches_the_published_vector_and_chains);
 	tcase_add_test(t, test_invalid_file_names_are_refused);

@@ -297,6 +297,6 @@ enum kv_access kv_request_parse(struct body *body, enum etcd_step_kind kind,
 	struct parser p = {.body = body, .dialect = dialect, .steps = steps};
 
 	parse_op(&p, kind, body_next(body), TXN_OPS_MAX);
-	mem_free(p.changes);
+	free(p.changes);
 	return p.access;
 }

@@ -186,7 +186,7 @@ static void free_call(void *call)
 	if (c->on_free != NULL)
 		c->on_free(c);
 	free(c->held_op);
-	mem_free(c);
+	free(c);
 }
 
 static void on_client_ready(void *call)

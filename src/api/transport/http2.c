@@ -137,7 +137,7 @@ static void free_stream(struct http2 *h, struct stream *s)
 	h->n_streams--;
 	h->api->n_http2_streams--;
 	free(s->head);
-	mem_free(s);
+	free(s);
 }
 
 static void reset_stream(struct stream *s, uint32_t code)
@@ -520,7 +520,7 @@ static void *allocate(size_t size, void *unused)
 static void deallocate(void *p, void *unused)
 {
 	(void)unused;
-	mem_free(p);
+	free(p);
 }
 
 static void *allocate_zeroed(size_t n, size_t size, void *unused)

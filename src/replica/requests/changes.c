@@ -89,11 +89,11 @@ struct changes *changes_new(struct core *core, struct gate *gate, struct grants 
 static void free_change(struct changes *ch, struct change *c)
 {
 	ch->n_rosters -= c->sets_roster;
-	mem_free(c->ticket.footprint.items);
+	free(c->ticket.footprint.items);
 	buf_free(&c->payload);
 	buf_free(&c->refusal);
-	mem_free(c->op);
-	mem_free(c);
+	free(c->op);
+	free(c);
 }
 
 /* Reject the requests of a list of changes, and free the list. Even a void entry makes its change if

@@ -169,7 +169,7 @@ static int execute_request(struct store *s, struct store_request rq, struct fs_r
 	}
 	res->value = rc == 0 ? p.rq.deferred_bytes : p.number;
 	store_search_free(&p.rq.search);
-	mem_free(p.chosen);
+	free(p.chosen);
 	return rc;
 }
 

@@ -265,7 +265,7 @@ static void summarize_events(struct store_history *h, size_t end)
 static void release_value(struct shared_value **v)
 {
 	if (*v != NULL && --(*v)->refs == 0)
-		mem_free(*v);
+		free(*v);
 	*v = NULL;
 }
 
