@@ -1,6 +1,11 @@
-/* Switches between two stacks with swapcontext(3), and tells the sanitizers about each switch. */
+/* Switches between two stacks, and tells the sanitizers about each switch.
+ *
+ * setcontext(3) enters the new stack once. Later switches use siglongjmp(3), because swapcontext(3) would make a system
+ * call for the signal mask each time. */
+#undef _FORTIFY_SOURCE /* its siglongjmp() refuses to go to another stack */
 #include "fiber.h"
 
+#include <setjmp.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <ucontext.h>
@@ -24,10 +29,11 @@ enum fiber_state { FIBER_IDLE, FIBER_RUNNING, FIBER_PAUSED };
 
 /* The saved context and the stack of one side of a switch: the fiber, or its caller. */
 struct side {
-	ucontext_t context;
+	sigjmp_buf context;
+	bool has_context;
 	const void *stack;
 	size_t stack_bytes;
-	void *tsan;
+	void *fake_stack, *tsan; /* for the sanitizers */
 };
 
 struct fiber {
@@ -51,20 +57,38 @@ static void note_arrival(void *fake_stack, struct side *from)
 #endif
 }
 
+static void run_functions(void);
+
+static _Noreturn void enter_new_stack(const struct side *to)
+{
+	ucontext_t context;
+
+	rfs_check(getcontext(&context) == 0);
+	context.uc_link = NULL;
+	context.uc_stack = (stack_t){.ss_sp = (void *)to->stack, .ss_size = to->stack_bytes};
+	makecontext(&context, run_functions, 0);
+	(void)setcontext(&context);
+	rfs_die("cannot enter the stack of a fiber");
+}
+
 /* Save the current context in `from`, and continue `to`. Returns when `to` switches back. */
 static void switch_sides(struct side *from, struct side *to)
 {
-	void *fake_stack = NULL;
-
+	from->has_context = true;
+	if (sigsetjmp(from->context, 0) != 0) {
+		note_arrival(from->fake_stack, to);
+		return;
+	}
 #ifdef __SANITIZE_ADDRESS__
-	__sanitizer_start_switch_fiber(&fake_stack, to->stack, to->stack_bytes);
+	__sanitizer_start_switch_fiber(&from->fake_stack, to->stack, to->stack_bytes);
 #endif
 #ifdef __SANITIZE_THREAD__
 	from->tsan = __tsan_get_current_fiber();
 	__tsan_switch_to_fiber(to->tsan, 0);
 #endif
-	rfs_check(swapcontext(&from->context, &to->context) == 0);
-	note_arrival(fake_stack, to);
+	if (to->has_context)
+		siglongjmp(to->context, 1);
+	enter_new_stack(to);
 }
 
 static void run_functions(void)
@@ -92,10 +116,8 @@ struct fiber *fiber_new(void)
 	stack = (char *)f->mapping + GUARD_BYTES;
 	/* Forbid huge pages, with which even a shallow stack would take 2 MiB of memory. */
 	(void)madvise(stack, STACK_BYTES, MADV_NOHUGEPAGE);
-	rfs_check(getcontext(&f->own.context) == 0);
-	f->own.stack = f->own.context.uc_stack.ss_sp = stack;
-	f->own.stack_bytes = f->own.context.uc_stack.ss_size = STACK_BYTES;
-	makecontext(&f->own.context, run_functions, 0);
+	f->own.stack = stack;
+	f->own.stack_bytes = STACK_BYTES;
 #ifdef __SANITIZE_THREAD__
 	f->own.tsan = __tsan_create_fiber(0);
 #endif
