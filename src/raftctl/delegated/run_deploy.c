@@ -109,7 +109,9 @@ static int deploy_stages(struct deploy *d, int fd)
 
 static int deploy_files(struct copying *x)
 {
-	struct deploy d = {x->ctl, x, .source = x->is_tar ? NULL : realpath(x->path, NULL),
+	struct spool spool = {0};
+	struct deploy d = {x->ctl, x, .spool = &spool,
+	                   .source = x->is_tar ? NULL : realpath(x->path, NULL),
 	                   .trees.file_bytes = sizeof(struct deploy_file)};
 	int fd, status = archive_open_source(x, &fd);
 
@@ -119,9 +121,11 @@ static int deploy_files(struct copying *x)
 		(void)close(fd);
 	}
 	for (const struct tree_file *f = d.trees.files; f != NULL; f = f->next) {
-		buf_free(&deploy_file(f->names)->data);
+		buf_free(&deploy_file(f->names)->data.rest);
 		buf_free(&deploy_file(f->names)->xattrs);
 	}
+	spool_free(&spool);
+	buf_free(&d.piece);
 	deploy_wait_free(&d);
 	trees_free(&d.trees);
 	own_rights_free(&d.rights);

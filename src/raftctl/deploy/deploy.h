@@ -4,6 +4,7 @@
  *   patterns.c knows which names are excluded
  *   readings.c finds out what the user has meant by a pattern that matches nothing
  *   target.c   reads the present tree
+ *   spool.h    keeps contents outside of the memory
  *   source.c   reads the wanted tree, and keeps the contents that differ
  *   plan.c     chooses the owners, and checks and sorts the steps of the comparison
  *   send.c     sends the contents and the plan
@@ -19,8 +20,9 @@
 #include "../data/archive.h"
 #include "../keys/own_rights.h"
 #include "../keys/pipeline.h"
+#include "spool.h"
 
-/* The limit for all new contents together, because raftctl keeps them in memory. */
+/* The limit for all new contents together. The nodes need room for the old and the new ones at once. */
 #define DEPLOY_BYTES_MAX (512u << 20)
 /* The exit code of --dry-run if it finds differences. */
 #define DEPLOY_DIFFERS 5
@@ -36,7 +38,7 @@ struct deploy_file {
 	/* The file in the cluster already has the wanted type and contents, so it is not replaced. */
 	bool keeps_inode;
 	/* The new contents or link target. The contents are freed if the cluster's file turns out to be equal. */
-	struct buf data;
+	struct spooled data;
 	size_t compared; /* how many bytes of `data` were compared with the old file */
 	uint64_t staged;
 	/* The extended attributes of an old file: for each a name with its NUL, a length of 8 bytes, and the value. */
@@ -71,6 +73,8 @@ struct deploy {
 	struct trees trees;
 	struct tree_name *top; /* the deployed directory in the wanted tree */
 	struct pipeline comparisons;
+	struct spool *spool;
+	struct buf piece; /* for deploy_read_piece() */
 	uint64_t fingerprint;
 	/* The number of names below `top` in the cluster, and in the source. */
 	uint64_t n_old, n_wanted;
@@ -105,6 +109,9 @@ int deploy_check_name(struct deploy *d, const struct tree_name *name, uint64_t n
 int deploy_refuse_size(struct deploy *d, uint64_t limit, const char *what);
 /* Print why an operation on `name` has failed with `code`, and that nothing was deployed. */
 int deploy_failed(struct deploy *d, const struct tree_name *name, int code);
+
+/* Put `n` bytes of the contents of `name`, from `at` on, into d->piece. Errors: -ECANCELED, after printing the cause. */
+int deploy_read_piece(struct deploy *d, const struct tree_name *name, uint64_t at, size_t n);
 
 /* ---- excludes.c ---- */
 

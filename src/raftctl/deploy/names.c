@@ -74,3 +74,18 @@ int deploy_failed(struct deploy *d, const struct tree_name *name, int code)
 	return d->is_way_back ? status
 	                      : ctl_error(d->ctl, (enum ctl_exit)status, "nothing was deployed");
 }
+
+int deploy_read_piece(struct deploy *d, const struct tree_name *name, uint64_t at, size_t n)
+{
+	int rc;
+
+	buf_clear(&d->piece);
+	rc = spool_read(d->spool, &deploy_file(name)->data, at, n, &d->piece);
+	if (rc == 0)
+		return 0;
+	(void)progress_end(&d->x->progress);
+	(void)ctl_error(d->ctl, CTL_NO,
+	                "%s: cannot read its contents back from the temporary file: %s", name->key,
+	                rfs_strerror(rc));
+	return -ECANCELED;
+}

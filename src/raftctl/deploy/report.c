@@ -5,6 +5,7 @@
 #include "../../client/uv/local_source.h"
 #include "../core/offer.h"
 #include "../keys/own_rights.h"
+#include "../keys/point.h"
 #include "../past/gaps.h"
 #include "../past/listing.h"
 #include "../past/off_dirs.h"
@@ -39,10 +40,14 @@ static int report_name(struct deploy *d, const struct deploy_change *c, bool is_
 	struct past_patch patch = {0};
 	struct rfs_err err = {0};
 	const bool has_diff = is_dry && !ctl_has_option(d->ctl, "names-only");
-	int rc = has_diff ? past_patch_make(d->ctl, &line, true, &deploy_file(name)->data, &patch,
-	                                    &err)
-	                  : 0;
+	const uint64_t size = spooled_len(&deploy_file(name)->data);
+	int rc = 0;
 
+	if (has_diff) /* a patch has no contents of a large file */
+		rc = deploy_read_piece(d, name, 0,
+		                       ctl_is_too_large_to_keep(d->ctl, size) ? 0 : size);
+	if (has_diff && rc == 0)
+		rc = past_patch_make(d->ctl, &line, true, &d->piece, &patch, &err);
 	if (rc == 0 && list != NULL) {
 		json_t *o = past_line_json(&line);
 

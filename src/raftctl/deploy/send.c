@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include "../../base/mem.h"
 #include "../../model/key_table.h"
 #include "../keys/failure.h"
@@ -19,6 +20,7 @@ struct sending {
 	size_t n, cap;
 	/* The inode of the uploaded plan, if the plan is too large for one operation; otherwise 0. */
 	uint64_t staged_plan;
+	bool has_failed; /* the target of a link could not be read */
 };
 
 static void add_step(struct sending *s, const struct tree_name *name, struct file_step t)
@@ -62,23 +64,42 @@ static int flush_staged(struct sending *s)
 	return 0;
 }
 
+static int stage_large_file(struct sending *s, const struct tree_name *name, struct file_step t)
+{
+	struct deploy *d = s->d;
+	struct deploy_file *f = deploy_file(name);
+	const uint64_t size = spooled_len(&f->data);
+	int rc = flush_staged(s);
+
+	for (uint64_t at = 0; rc == 0 && at < size; at += STAGING_PIECE_BYTES) {
+		rc = ctl_interrupted()
+		             ? -EINTR
+		             : deploy_read_piece(d, name, at, MIN(size - at, STAGING_PIECE_BYTES));
+		t.data = fs_str_of_buf(&d->piece);
+		if (rc == 0 && (rc = ctl_stage(d->ctl, t, &f->staged)) == 0)
+			progress_set(&d->x->progress, d->x->progress.done + t.data.len);
+		t.kind = FILE_STEP_APPEND;
+		t.ino = f->staged;
+	}
+	return rc;
+}
+
 static int stage_file(struct sending *s, const struct tree_name *name)
 {
 	const struct fs_attr *a = &name->file->attr;
-	const struct file_step t = {FILE_STEP_PUT,
-	                            fs_str_of(name->key),
-	                            .mode = a->mode,
-	                            .uid = a->uid,
-	                            .gid = a->gid,
-	                            .data = {(const char *)deploy_file(name)->data.data,
-	                                     (uint32_t)deploy_file(name)->data.len}};
-	const bool is_large = t.data.len > STAGING_PIECE_BYTES;
-	int rc = is_large || !file_step_fits(&s->steps, s->n, &t) ? flush_staged(s) : 0;
+	const uint64_t size = spooled_len(&deploy_file(name)->data);
+	struct file_step t = {FILE_STEP_PUT, fs_str_of(name->key), .mode = a->mode, .uid = a->uid,
+	                      .gid = a->gid};
+	int rc;
 
-	if (rc == 0 && !is_large)
+	if (size > STAGING_PIECE_BYTES)
+		return stage_large_file(s, name, t);
+	rc = deploy_read_piece(s->d, name, 0, size);
+	t.data = fs_str_of_buf(&s->d->piece);
+	if (rc == 0 && !file_step_fits(&s->steps, s->n, &t))
+		rc = flush_staged(s);
+	if (rc == 0)
 		add_step(s, name, t);
-	else if (rc == 0 && (rc = ctl_stage(s->d->ctl, t, &deploy_file(name)->staged)) == 0)
-		progress_set(&s->d->x->progress, s->d->x->progress.done + t.data.len);
 	return rc;
 }
 
@@ -131,8 +152,10 @@ static void put_plan_step(struct sending *s, const struct tree_name *name, enum 
 	if (dir->depth > 0 && (s->n == 0 || !key_path_is_within(fs_str_of(s->names[s->n - 1]->key),
 	                                                        fs_str_of(dir->key))))
 		put_plan_step(s, dir, FILE_STEP_PUT);
-	if (kind == FILE_STEP_PUT && S_ISLNK(name->file->attr.mode))
-		t.data = (struct fs_str){(const char *)f->data.data, (uint32_t)f->data.len};
+	if (kind == FILE_STEP_PUT && S_ISLNK(name->file->attr.mode)) {
+		s->has_failed |= deploy_read_piece(s->d, name, 0, spooled_len(&f->data)) != 0;
+		t.data = fs_str_of_buf(&s->d->piece);
+	}
 	add_step(s, name, t);
 }
 
@@ -177,6 +200,8 @@ static int send_plan(struct sending *s)
 
 	for (size_t i = 0; i < d->n_changes;)
 		i = put_change(s, i);
+	if (s->has_failed)
+		return deploy_failed(d, d->top, -ECANCELED);
 	if (s->steps.len > DEPLOY_PLAN_BYTES_MAX)
 		return deploy_refuse_size(d, DEPLOY_PLAN_BYTES_MAX >> 20, "MiB of names and links");
 	if (s->steps.len > FS_WRITE_BYTES_MAX) {

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/param.h>
+#include <unistd.h>
 #include "../../model/acl.h"
 #include "deploy.h"
 
@@ -95,7 +96,8 @@ static bool may_keep_inode(const struct deploy *d, const struct tree_name *name)
 	        ((d->owner.valid & FS_SET_GID) != 0 && old->gid != d->owner.gid);
 
 	return ((old->mode ^ name->file->attr.mode) & S_IFMT) == 0 &&
-	       old->size == deploy_file(name)->data.len && (old->nlink == 1 || !changes_rights);
+	       old->size == spooled_len(&deploy_file(name)->data) &&
+	       (old->nlink == 1 || !changes_rights);
 }
 
 static int end_comparison(struct tree_name *name)
@@ -103,8 +105,8 @@ static int end_comparison(struct tree_name *name)
 	struct deploy_file *f = deploy_file(name);
 
 	if (f->keeps_inode && S_ISREG(name->file->attr.mode))
-		buf_free(&f->data);
-	f->deploy->bytes += f->data.len;
+		spool_clear(f->deploy->spool, &f->data);
+	f->deploy->bytes += spooled_len(&f->data);
 	return f->deploy->bytes <= DEPLOY_BYTES_MAX ? 0 : -EFBIG;
 }
 
@@ -114,12 +116,14 @@ static int compare_piece(void *tree_name, struct ctl_call *call)
 {
 	struct tree_name *name = tree_name;
 	struct deploy_file *f = deploy_file(name);
-	const uint8_t *ours = f->data.data + f->compared;
-	size_t len = MIN(f->data.len - f->compared, FS_READ_BYTES_MAX);
+	size_t len = MIN(spooled_len(&f->data) - f->compared, FS_READ_BYTES_MAX);
+	const int rc = call->result.err != 0 ? call->result.err
+	                                     : deploy_read_piece(f->deploy, name, f->compared, len);
+	const uint8_t *ours = f->deploy->piece.data;
 	uint8_t sum[DEPLOY_CHECKSUM_BYTES];
 
-	if (call->result.err != 0)
-		return call->result.err;
+	if (rc != 0)
+		return rc;
 	f->compared += len;
 	if (S_ISREG(name->file->attr.mode)) {
 		deploy_checksum(ours, len, sum);
@@ -127,7 +131,7 @@ static int compare_piece(void *tree_name, struct ctl_call *call)
 		len = sizeof(sum);
 	}
 	f->keeps_inode &= call->data.len == len && memcmp(call->data.data, ours, len) == 0;
-	return f->compared == f->data.len ? end_comparison(name) : 0;
+	return f->compared == spooled_len(&f->data) ? end_comparison(name) : 0;
 }
 
 static int check_comparisons(struct deploy *d, int rc)
@@ -139,17 +143,17 @@ static int check_comparisons(struct deploy *d, int rc)
 
 /* Record `data` as the wanted contents of `name`, and take ownership of it. The comparison with the cluster's file is
  * only started here, so that the next files are read while the nodes answer. */
-static int want_contents(struct deploy *d, struct tree_name *name, struct buf *data)
+static int want_contents(struct deploy *d, struct tree_name *name, struct spooled *data)
 {
 	struct deploy_file *f = deploy_file(name);
-	const size_t size = data->len;
+	const size_t size = spooled_len(data);
 	int rc = 0;
 
 	/* A tar file may have a name twice. Then the last one counts, so forget the earlier contents. */
-	d->bytes -= f->data.len;
-	buf_free(&f->data);
+	d->bytes -= spooled_len(&f->data);
+	spool_clear(d->spool, &f->data);
 	f->data = *data;
-	*data = (struct buf){0};
+	*data = (struct spooled){0};
 	f->deploy = d;
 	name->file->attr.size = size;
 	f->compared = 0;
@@ -167,48 +171,80 @@ static int want_contents(struct deploy *d, struct tree_name *name, struct buf *d
 	return check_comparisons(d, rc);
 }
 
+static int copy_spooled(struct deploy *d, const struct tree_name *from, struct spooled *data)
+{
+	const uint64_t size = spooled_len(&deploy_file(from)->data);
+
+	for (uint64_t at = 0; at < size; at += d->piece.len) {
+		if (deploy_read_piece(d, from, at, MIN(size - at, FS_READ_BYTES_MAX)) != 0)
+			return deploy_failed(d, from, -ECANCELED);
+		spool_append(d->spool, data, d->piece.data, d->piece.len);
+	}
+	return CTL_DONE;
+}
+
 /* A hard link in the source is deployed as a copy of `first`, the file that it links to. If `first` is unchanged, its
  * contents were already freed, so read them from the cluster. */
-static int copy_linked(struct deploy *d, const struct tree_name *first, struct buf *data)
+static int copy_linked(struct deploy *d, const struct tree_name *first, struct spooled *data)
 {
 	struct rfs_err err = {0};
 	struct ctl_value v;
 	int rc;
 
-	if (!deploy_file(first)->keeps_inode || S_ISLNK(first->file->attr.mode)) {
-		buf_put(data, deploy_file(first)->data.data, deploy_file(first)->data.len);
-		return CTL_DONE;
-	}
+	if (!deploy_file(first)->keeps_inode || S_ISLNK(first->file->attr.mode))
+		return copy_spooled(d, first, data);
 	if ((rc = ctl_value_get(d->ctl, first->key, &v, &err)) == 0 &&
 	    (rc = ctl_value_load(&v, &err)) == 0)
-		buf_put(data, v.data.data, v.data.len);
+		spool_append(d->spool, data, v.data.data, v.data.len);
 	ctl_value_free(&v);
 	if (err.code != 0)
 		return ctl_error(d->ctl, CTL_NO, "%s: %s", first->key, err.msg);
 	return rc == 0 ? CTL_DONE : deploy_failed(d, first, rc);
 }
 
-static int read_contents(struct deploy *d, struct archive_entry *e, int fd, struct buf *data)
+/* The last read asks for one byte more than is expected, to notice a file that has grown. */
+static int read_regular(struct deploy *d, struct archive_entry *e, int fd, struct spooled *data)
+{
+	const uint64_t size = (uint64_t)archive_entry_size(e);
+	struct rfs_err err = {0};
+	ssize_t n;
+
+	do {
+		const uint64_t left = size - spooled_len(data);
+		const size_t most = left <= FS_READ_BYTES_MAX ? left + 1 : FS_READ_BYTES_MAX;
+
+		buf_clear(&d->piece);
+		n = pread(fd, buf_reserve(&d->piece, most), most, (off_t)spooled_len(data));
+		if (n > 0)
+			spool_append(d->spool, data, d->piece.data, (size_t)n);
+	} while (n > 0 && spooled_len(data) < size);
+	if (n >= 0)
+		return spooled_len(data) == size
+		               ? CTL_DONE
+		               : refuse_entry(d, e, "its size has changed meanwhile");
+	(void)rfs_err_set(&err, -EIO, "it cannot be read: %s", rfs_strerror(-errno));
+	return refuse_entry(d, e, err.msg);
+}
+
+static int read_contents(struct deploy *d, struct archive_entry *e, int fd, struct spooled *data)
 {
 	const char *target = archive_entry_symlink(e);
-	struct rfs_err err = {0};
 
 	if (archive_entry_filetype(e) == AE_IFREG) {
 		if (archive_entry_size(e) > DEPLOY_BYTES_MAX)
 			return deploy_refuse_size(d, DEPLOY_BYTES_MAX >> 20, "MiB in a file");
-		return archive_read_file(e, fd, data, &err) == 0 ? CTL_DONE
-		                                                 : refuse_entry(d, e, err.msg);
+		return read_regular(d, e, fd, data);
 	}
 	if (target == NULL || target[0] == '\0' || strlen(target) > FS_PATH_BYTES_MAX)
 		return refuse_entry(d, e, "its target is empty or too long");
-	buf_put(data, target, strlen(target));
+	spool_append(d->spool, data, target, strlen(target));
 	return CTL_DONE;
 }
 
 /* ---- entries ---- */
 
 static int describe_entry(struct deploy *d, struct archive_entry *e, int fd, uint32_t *mode,
-                          struct buf *data)
+                          struct spooled *data)
 {
 	struct tree_name *first;
 	int status;
@@ -237,7 +273,7 @@ static int add_entry(void *deploy, struct archive_entry *e, int fd)
 {
 	struct deploy *d = deploy;
 	struct tree_name *name;
-	struct buf data = {0};
+	struct spooled data = {0};
 	uint32_t mode = 0;
 	int status = find_name(d, e, archive_entry_pathname(e), &name);
 
@@ -257,7 +293,7 @@ static int add_entry(void *deploy, struct archive_entry *e, int fd)
 		status = want_contents(d, name, &data);
 	if (status == CTL_DONE)
 		archive_count(d->x, e);
-	buf_free(&data);
+	spool_clear(d->spool, &data);
 	return status;
 }
 

@@ -1,4 +1,4 @@
-/* Takes a deployment back by deploying the old tree. The old contents stay in memory, so this needs no history, and is one
+/* Takes a deployment back by deploying the old tree. The old contents stay in the spool, so this needs no history, and is one
  * step at any size. The fingerprint protects the changes of others. */
 #include <errno.h>
 #include <string.h>
@@ -17,7 +17,9 @@ static bool loses_inode(const struct deploy_change *c)
 
 static int keep_piece(void *file, struct ctl_call *call)
 {
-	buf_put(&((struct deploy_file *)file)->data, call->data.data, call->data.len);
+	struct deploy_file *f = file;
+
+	spool_append(f->deploy->spool, &f->data, call->data.data, call->data.len);
 	return call->result.err;
 }
 
@@ -47,11 +49,12 @@ static int keep_xattr(void *list, const char *name, const void *value, size_t le
 	return 0;
 }
 
-static void request_old_file(struct pipeline *p, const struct tree_name *old)
+static void request_old_file(struct deploy *d, struct pipeline *p, const struct tree_name *old)
 {
 	const struct fs_attr *a = &old->file->attr;
 	struct deploy_file *f = deploy_file(old);
 
+	f->deploy = d;
 	if (S_ISLNK(a->mode))
 		(void)pipeline_send(p, &(struct fs_op){FS_OP_READLINK, .ino = a->ino}, keep_piece,
 		                    f);
@@ -96,7 +99,7 @@ int deploy_keep_old(struct deploy *d)
 
 	for (const struct deploy_change *c = d->changes; c < end; c++)
 		if (loses_inode(c))
-			request_old_file(&p, c->old);
+			request_old_file(d, &p, c->old);
 	rc = pipeline_drain(&p);
 	for (const struct deploy_change *c = d->changes; rc == 0 && c < end; c++)
 		if (loses_inode(c) && deploy_file(c->old)->has_xattrs)
@@ -166,6 +169,7 @@ static int begin_way_back(struct deploy *d, struct deploy *back)
 	                        d->x,
 	                        d->excluded,
 	                        .rights = d->rights,
+	                        .spool = d->spool,
 	                        .is_way_back = true,
 	                        .trees.file_bytes = sizeof(struct deploy_file)};
 	trees_begin(&back->trees);
@@ -211,7 +215,7 @@ static void want_old(struct deploy *back, struct tree_name *dir, const struct tr
 	*f = *deploy_file(old);
 	f->present = now;
 	f->keeps_inode = now != NULL && now->file->attr.ino == model->attr.ino;
-	back->bytes += f->data.len;
+	back->bytes += spooled_len(&f->data);
 	TREES_EACH_CHILD (child, old)
 		want_old(back, name, child, trees_find_name(now, child->text));
 }
@@ -251,6 +255,7 @@ int deploy_go_back(struct deploy *d)
 		restore_xattrs_of_dirs(&back);
 	plan_free(&x.plan);
 	free(back.changes);
+	buf_free(&back.piece);
 	trees_free(&back.trees);
 	return rc;
 }
