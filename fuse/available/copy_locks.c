@@ -11,6 +11,7 @@ static void request_page(struct copy_locks *l, const struct fs_lock *after)
 	        .kind = FS_OP_LOCK_LIST, .ino = after->ino, .list = {after->id, PAGE_BYTES}};
 
 	l->req = client_submit(l->client, &op, UINT64_MAX, on_page, l);
+	client_set_background(l->req);
 }
 
 static void on_page(void *ctx, const struct fs_result *res)

@@ -18,6 +18,7 @@ static void send_read(struct fetch *f, struct fs_op op)
 	op.ino = f->ino;
 	f->kind = op.kind;
 	f->req = client_submit(f->client, &op, UINT64_MAX, on_fetch_result, f);
+	client_set_background(f->req);
 	client_allow_passing(f->req);
 }
 

@@ -8,6 +8,7 @@
 
 #define READ_EVERY_MS   200u
 #define READ_TIMEOUT_MS 10000u
+#define SPACE_EVERY_MS  30000u /* the read also fetches the free space, at least this often */
 #define TICK_MS         50u /* interval of the timer while the cluster has not answered */
 /* One tick adds at most this time to silent_ms. If this process was stopped for a while, the answer
  * may already be waiting in the socket. */
@@ -21,7 +22,7 @@ struct quorum_monitor {
 	void *ctx;
 	struct available_shell shell;
 	void *timer;
-	uint64_t ticked_ms;
+	uint64_t ticked_ms, answered_ms;
 
 	struct client_req *read; /* the read that tests for a quorum; NULL: none is running */
 	bool waiting;            /* the last read has not succeeded */
@@ -131,6 +132,7 @@ static void on_quorum_read(void *ctx, const struct fs_result *res)
 	}
 	q->waiting = false;
 	q->has_answered = true;
+	q->answered_ms = q->shell.now_ms(q->shell.ctx);
 	q->shell.set_timer(q->timer, READ_EVERY_MS);
 	report_answer(q);
 }
@@ -142,6 +144,11 @@ static void on_quorum_tick(void *monitor)
 	const uint64_t now_ms = q->shell.now_ms(q->shell.ctx), passed_ms = now_ms - q->ticked_ms;
 
 	q->ticked_ms = now_ms;
+	if (!q->waiting && q->has_answered && now_ms - q->answered_ms < SPACE_EVERY_MS &&
+	    client_lease_shows_quorum(q->client)) {
+		q->shell.set_timer(q->timer, READ_EVERY_MS);
+		return;
+	}
 	q->shell.set_timer(q->timer, TICK_MS);
 	if (q->waiting)
 		q->silent_ms += passed_ms < TICK_MS_MAX ? passed_ms : TICK_MS_MAX;
@@ -163,6 +170,7 @@ struct quorum_monitor *quorum_start(const struct available_shell *shell, struct 
 
 	*q = (struct quorum_monitor){.client = c, .patience_ms = patience_ms, .cb = cb, .ctx = ctx};
 	q->shell = *shell;
+	survey_be_sparing(c);
 	q->timer = shell->new_timer(shell->ctx, on_quorum_tick, q);
 	q->shell.set_timer(q->timer, 0);
 	return q;

@@ -186,7 +186,7 @@ static void stop_watching(struct saver *s)
 
 void saver_follow(struct saver *s, uint64_t root)
 {
-	const struct client_watch_opts everything = {.prefix = {"", 0}, .with_silent = true};
+	const struct client_watch_opts everything = {.prefix = {"", 0}, .with_silent = true, .is_background = true};
 
 	stop_watching(s);
 	s->root = root;
@@ -527,6 +527,7 @@ static void on_locks_listed(void *ctx)
 
 	copy_locks_want_released(&s->locks, &s->copy, &s->wanted);
 	s->root_check = client_submit(s->client, &op, UINT64_MAX, on_root_checked, s);
+	client_set_background(s->root_check);
 }
 
 static void begin_update(void *saver)

@@ -3,7 +3,6 @@
 
 #include "handle.h"
 
-#define REPORT_EVERY_MS 1000u
 /* The leader lists newly removed files in batches. The mount pauses this long before it asks for the next batch, so
  * that the kernel has time to forget the files of the previous one. */
 #define NEXT_PAGE_MS      50u
@@ -20,20 +19,29 @@ static void ask_kernel_to_drop_unused(struct mount *m)
 	buf_free(&inos);
 }
 
+static uint64_t choose_pause_ms(const struct mount *m, size_t n_new)
+{
+	if (n_new >= FS_IN_USE_PAGE)
+		return NEXT_PAGE_MS;
+	return n_new == 0 && !m->in_use.has_listed && client_is_in_crowd(m->client)
+	               ? IN_USE_QUIET_MS
+	               : IN_USE_EVERY_MS;
+}
+
 static void on_answer(void *ctx, const struct fs_result *res)
 {
 	struct mount *m = mount_of_session(ctx);
 	struct in_use *u = &m->in_use;
-	bool has_more = false;
+	size_t n_new = 0;
 
 	rfs_check(u->sent != NULL);
 	u->sent = NULL;
 	if (res->err == 0 && u->is_report) {
-		has_more = removed_files_add(&u->files, res) >= FS_IN_USE_PAGE;
+		n_new = removed_files_add(&u->files, res);
 		u->seen = res->value;
 		ask_kernel_to_drop_unused(m);
 	}
-	mount_set_timer(m, MOUNT_TIMER_IN_USE, has_more ? NEXT_PAGE_MS : REPORT_EVERY_MS);
+	mount_set_timer(m, MOUNT_TIMER_IN_USE, choose_pause_ms(m, n_new));
 }
 
 void in_use_report(struct mount *m)
@@ -46,6 +54,7 @@ void in_use_report(struct mount *m)
 	removed_files_report(&u->files, &m->kernel_inodes, &m->inodes, u->is_pruned, &inos);
 	op.linger.inos = inos.data;
 	op.linger.inos_len = (uint32_t)inos.len;
+	u->has_listed = inos.len > 0;
 	u->is_report = client_protocol_version(m->client) >= fs_op_version(&op);
 	/* The cluster is too old for FS_OP_IN_USE. Send a GETATTR instead, because any reply shows whether the cluster
 	 * has been upgraded. */

@@ -9,6 +9,10 @@
 
 #include "mount_state.h"
 
+#define IN_USE_EVERY_MS 1000u
+/* The pause if the leader has many clients, and the last report and its answer have listed no file. */
+#define IN_USE_QUIET_MS 3000u
+
 /* Send the next report. Call this when MOUNT_TIMER_IN_USE expires. */
 void in_use_report(struct mount *m);
 

@@ -26,19 +26,20 @@ static void connect_parts(struct client *c)
 	c->chosen = (struct chosen){core, .requests = requests};
 	*leader = (struct leader){core, links, requests, .heard_ms = CLIENT_NEVER,
 	                          .no_target_since_ms = client_now(core)};
+	c->crowd = (struct crowd){core, requests, .leader = leader};
 	c->session = (struct session){core, requests, .leader = leader};
 	c->lease = (struct client_lease){core, requests, leader, .session = &c->session};
 	c->local_cache = (struct local_cache){core, .nearest = &c->nearest};
 	c->renewal = (struct renewal){core, .links = links};
 	c->presence = (struct presence){core, links, leader, .session = &c->session};
 	c->admins = (struct admins){core, links, .leader = leader};
-	c->watches = (struct client_watches){core, links, leader, .chosen = &c->chosen};
+	c->watches = (struct client_watches){core, links, leader, &c->crowd, .chosen = &c->chosen};
 	c->backups = (struct client_backups){core, links, leader, .chosen = &c->chosen};
 	c->surveys = (struct surveys){core, .links = links};
 	c->scouts = (struct scouts){core, .links = links};
-	c->route =
-	        (struct route){core,       requests,    leader,    &c->nearest,
-	                       &c->chosen, &c->session, &c->lease, .local_cache = &c->local_cache};
+	c->route = (struct route){core,        requests,    leader,
+	                          &c->crowd,   &c->nearest, &c->chosen,
+	                          &c->session, &c->lease,   .local_cache = &c->local_cache};
 }
 
 struct client *client_open(const struct client_shell *shell, const struct client_opts *opts)
@@ -234,6 +235,22 @@ void client_allow_caching(struct client_req *r)
 	r->may_cache = true;
 }
 
+void client_set_background(struct client_req *r)
+{
+	rfs_check(!req_is_change(r));
+	r->is_background = true;
+}
+
+bool client_is_in_crowd(const struct client *c)
+{
+	return crowd_surrounds(&c->leader);
+}
+
+bool client_lease_shows_quorum(const struct client *c)
+{
+	return crowd_surrounds(&c->leader) && lease_is_undisturbed(&c->lease);
+}
+
 void client_ask_leader(struct client_req *r)
 {
 	r->needs_leader = true;
@@ -296,6 +313,11 @@ struct survey *survey_start(struct client *c, const struct config_node *nodes, s
                             void *ctx)
 {
 	return surveys_start(&c->surveys, nodes, n, timeout_ms, grace_ms, done, ctx);
+}
+
+void survey_be_sparing(struct client *c)
+{
+	c->surveys.is_sparing = true;
 }
 
 void survey_end_all(struct client *c)

@@ -74,6 +74,8 @@ struct client_opts {
 	uint64_t cache_bytes;
 	bool prefetches; /* fill the cache ahead of programs that walk a directory (prefetch.h) */
 	bool gathers;    /* let the changes of many writers share one message (gathering.h) */
+	/* With this many clients, the leader is spared (crowd.h); 0: the default. */
+	uint32_t crowd_min;
 	bool is_reader;  /* the certificate has the role reader; the shell sets this */
 	/* Connect only to `nodes`: not to other members, and not through a node to the leader. */
 	bool only_given_nodes;
@@ -166,6 +168,13 @@ uint64_t client_lease_until_ms(const struct client *c);
 void client_allow_caching(struct client_req *r);
 /* Let the leader answer a read that was just submitted, even with client_opts.read_local. */
 void client_ask_leader(struct client_req *r);
+/* No program waits for this read, which was just submitted. So a follower may answer it, if the leader has many
+ * clients (crowd.h). The read is still linearizable. */
+void client_set_background(struct client_req *r);
+bool client_is_in_crowd(const struct client *c); /* whether the leader has many clients */
+/* Whether the leader has many clients, and the renewals of the cache lease show that a quorum answers. False while a
+ * program waits for an answer. */
+bool client_lease_shows_quorum(const struct client *c);
 
 /* Call `cb` whenever the cache drops an object (model/object.h). `is_revoked`: a change of the object
  * waits until the client has confirmed that. Of the client's functions, `cb` may call only the next. */
@@ -253,6 +262,7 @@ struct client_watch_opts {
 	uint32_t recent;
 	uint64_t timeout_ms;
 	bool with_silent; /* see struct wire_watch */
+	bool is_background; /* a follower may send the events, if the leader has many clients */
 };
 struct client_watch *client_watch(struct client *c, const struct client_watch_opts *opts,
                                   client_watch_cb cb, void *ctx);

@@ -16,6 +16,7 @@
  *   lock.h         requests that wait for a lock
  *   session.h      open the session and keep it alive
  *   forward.h      reach the leader through another node
+ *   crowd.h        spare a leader that has many clients
  *   leader.h       find the leader
  *   chosen_node.h  client_choose()
  *   nearest.h      client_opts.read_local
@@ -47,6 +48,7 @@ struct client {
 	struct nearest nearest;
 	struct chosen chosen;
 	struct leader leader;
+	struct crowd crowd;
 	struct session session;
 	struct client_lease lease;
 	struct local_cache local_cache;

@@ -3,11 +3,15 @@
 
 #include <errno.h>
 #include <string.h>
+#include "crowd.h"
 
 /* If the client cannot reach the leader for this time, it sends requests through another node. */
 #define CLIENT_DIRECT_MS 200u
 /* If the leader does not answer through a forwarding node in this time, try the next node. */
 #define CLIENT_FORWARD_MS 1000u
+/* Forwarding costs two more handshakes. In a crowd, the leader may only be busy with those of others. So the client
+ * tries it only after this time, and only this often through each node. */
+#define CLIENT_CROWD_MS 3000u
 
 static uint64_t unreachable_at(const struct link *l)
 {
@@ -34,6 +38,8 @@ static struct link *choose_forwarder(const struct leader *ld, uint64_t *due_ms)
 			continue;
 		leader = link_find(ld->links, l->leader_id, "", 0);
 		at = leader != NULL ? unreachable_at(leader) : 0;
+		if (leader != NULL && !leader->up && crowd_is_at(l))
+			at = max_u64(at, max_u64(leader->down_ms, l->forward_ms) + CLIENT_CROWD_MS);
 		if (leader != NULL && link_needs_detour(leader) && !link_has_had_fault(l))
 			at = 0;
 		if (at > now)

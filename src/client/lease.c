@@ -7,12 +7,14 @@
 #include "../base/log.h"
 #include "../base/mem.h"
 #include "cache.h"
+#include "crowd.h"
 #include "prefetch.h"
 
 #define RENEW_AGAIN_MS 50u /* pause before a renewal that was not granted is repeated */
 /* After a process has held a locally granted lock for this long, the mount enters the lock into the
  * log. Other hosts then see who holds it. */
 #define CLAIM_MS 5u
+#define RENEWAL_LATE_MS 100u /* a renewal normally has its answer in this time */
 
 /* Not the loop's time: the process may have been stopped since the loop has read the clock. */
 static uint64_t exact_ms(const struct client_lease *l)
@@ -163,7 +165,7 @@ static void follow(struct client_lease *l, const struct lease_leader *leader)
 		free_lock(l, l->locks); /* locks end with their session */
 	l->followed = *leader;
 	l->epoch++;
-	l->seen = l->until_ms = l->renew_at_ms = l->paused_until_ms = 0;
+	l->seen = l->until_ms = l->renew_at_ms = l->idle_renew_at_ms = l->paused_until_ms = 0;
 	l->must_report = true;
 	drop_object(l, OBJECT_ALL);
 }
@@ -240,6 +242,9 @@ void lease_take_reply(struct client_lease *l, const struct fs_op *op,
 		/* End the lease a tenth early: the clocks of mount and leader may drift. */
 		l->until_ms = grant->asked_ms + grant->lease_ms - grant->lease_ms / 10;
 		l->renew_at_ms = grant->asked_ms + grant->lease_ms / 3;
+		/* Counted from the answer, so that the mounts which have shared a read round also share the next one. */
+		if (exact_ms(l) - grant->asked_ms <= grant->lease_ms / 10)
+			l->idle_renew_at_ms = exact_ms(l) + grant->lease_ms * 3 / 4;
 	}
 	add_entries(l, grant);
 	while (object_inode_next(&r, &n))
@@ -256,6 +261,23 @@ static bool has_open_change(const struct client_lease *l, uint64_t ino)
 		if (r->op->ino == ino && req_is_change(r))
 			return true;
 	return false;
+}
+
+/* Whether the mount is in a crowd, and no program has read since its last renewal. */
+static bool is_idle(const struct client_lease *l)
+{
+	return l->counts.hits == l->reported.hits && l->counts.misses == l->reported.misses &&
+	       crowd_surrounds(l->leader);
+}
+
+bool lease_is_undisturbed(const struct client_lease *l)
+{
+	const uint64_t now_ms = exact_ms(l);
+
+	for (const struct client_req *r = l->requests->by_id; r != NULL; r = r->hh.next)
+		if (r->owner == REQ_OF_CALLER && !r->is_background)
+			return false;
+	return now_ms < l->until_ms && (!l->renewing || now_ms < l->asked_ms + RENEWAL_LATE_MS);
 }
 
 bool lease_answer(struct client_lease *l, const struct fs_op *op, struct fs_result *res)
@@ -277,6 +299,8 @@ bool lease_answer(struct client_lease *l, const struct fs_op *op, struct fs_resu
 	}
 	if (!object_read_is_cacheable(op))
 		return false;
+	if (l->idle_renew_at_ms != 0 && is_idle(l))
+		client_schedule(l->core); /* the renewal is now due earlier */
 	hit = now_ms < l->until_ms && cache_answer(l->cache, op, res);
 	l->counts.hits += hit;
 	l->counts.misses += !hit;
@@ -376,7 +400,8 @@ void lease_prepare(struct client_lease *l, const struct client_req *r, const str
 	if (q->op.kind == FS_OP_UNLOCK && object_op_is_flock(&q->op) && q->lease.is_valid)
 		q->op.flags |= FS_F_LEASED;
 	if (q->op.kind == FS_OP_RENEW) {
-		q->lease.asked_ms = now_ms;
+		q->lease.asked_ms = l->asked_ms = now_ms;
+		l->idle_renew_at_ms = 0;
 		q->lease.hits = l->counts.hits - l->reported.hits;
 		q->lease.misses = l->counts.misses - l->reported.misses;
 		l->reported = l->counts;
@@ -389,18 +414,20 @@ void lease_prepare(struct client_lease *l, const struct client_req *r, const str
 
 /* ---- the turn ---- */
 
+/* An idle mount renews less than half as often. If its lease then lapses, it only has to wait for the next renewal. */
 static uint64_t renew_at_ms(const struct client_lease *l)
 {
-	return !l->renewing && l->followed.wants_lease && may_report(l) ? l->renew_at_ms
-	                                                                : CLIENT_NEVER;
+	if (l->renewing || !l->followed.wants_lease || !may_report(l))
+		return CLIENT_NEVER;
+	return is_idle(l) ? max_u64(l->renew_at_ms, l->idle_renew_at_ms) : l->renew_at_ms;
 }
 
-void lease_work(struct client_lease *l)
+bool lease_work(struct client_lease *l)
 {
 	const uint64_t now_ms = exact_ms(l);
 
 	if (l->cache == NULL)
-		return;
+		return false;
 	/* A mount without a lease sends no renewals, and the leader may have missed its last report. */
 	l->must_report |= l->keep_alives != l->session->keep_alives && !l->followed.wants_lease;
 	l->keep_alives = l->session->keep_alives;
@@ -411,14 +438,13 @@ void lease_work(struct client_lease *l)
 		link_send_in_turn(l->leader->target, FRAME_LEASE, &report);
 	}
 	if (l->core->closing != CLOSE_NOT)
-		return;
+		return false;
 	send_due_claims(l, now_ms);
-	if (renew_at_ms(l) <= now_ms) {
-		l->renewing = true;
-		req_move(req_new(l->requests, &(struct fs_op){.kind = FS_OP_RENEW},
-		                 REQ_RENEWS_LEASE),
-		         REQ_OUTBOX);
-	}
+	if (renew_at_ms(l) > now_ms)
+		return false;
+	l->renewing = true;
+	req_move(req_new(l->requests, &(struct fs_op){.kind = FS_OP_RENEW}, REQ_RENEWS_LEASE), REQ_OUTBOX);
+	return true;
 }
 
 uint64_t lease_due(const struct client_lease *l)

@@ -38,6 +38,8 @@ struct client_lease {
 	uint64_t epoch; /* grows whenever the mount gives up its lease */
 	uint64_t seen;  /* serial number of the leader's last message in this epoch */
 	uint64_t until_ms, renew_at_ms, paused_until_ms;
+	uint64_t asked_ms;         /* when the last renewal was sent */
+	uint64_t idle_renew_at_ms; /* 0: that renewal had no quick answer */
 	bool renewing; /* an FS_OP_RENEW has no answer yet */
 	bool must_report;
 	bool holds_reports;     /* client_hold_confirmations() */
@@ -55,6 +57,8 @@ struct lease_counts lease_get_counts(const struct client_lease *l);
 
 /* client_answer_cached() */
 bool lease_answer(struct client_lease *l, const struct fs_op *op, struct fs_result *res);
+/* Whether the lease is valid, its renewal is not late, and no program waits for an answer. */
+bool lease_is_undisturbed(const struct client_lease *l);
 struct local_lock *lease_find_lock(const struct client_lease *l, uint64_t ino); /* or NULL */
 
 /* Whether `op` may be sent now. If not, ask again after lease_claim_ended(). */
@@ -71,7 +75,7 @@ void lease_take_revoke(struct client_lease *l, const struct wire_revoke *m);
 /* Handle the result `err` of the request that enters a local lock of file `ino` into the log. */
 void lease_claim_ended(struct client_lease *l, uint64_t ino, int err);
 
-void lease_work(struct client_lease *l);
+bool lease_work(struct client_lease *l); /* returns true if this turn sends a renewal */
 uint64_t lease_due(const struct client_lease *l);
 
 /* Continue after a client with this session and epoch (handover.h). The first report ends that client's

@@ -406,6 +406,7 @@ int link_take_status(struct link *l, const struct wire_status *st, struct rfs_er
 	                         ? st->sync_us - st->others_sync_us
 	                         : 0;
 	l->leader_id = st->leader_id;
+	l->n_clients = st->clients;
 	if (l->leader_id != l->id)
 		links_dial_others(l->links);
 	l->lists_mounts = st->lists_mounts;

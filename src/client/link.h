@@ -42,7 +42,8 @@ struct link {
 	uint64_t down_ms;               /* time when the connection was lost */
 	/* The upper limit of the pause before the next attempt to connect. retry_ms() doubles it after each failure. */
 	uint32_t retry_span_ms;
-	raft_id leader_id; /* the leader, according to this node's last status; 0: none */
+	raft_id leader_id;  /* the leader, according to this node's last status; 0: none */
+	uint64_t n_clients; /* of the node, according to the same status */
 	/* When the client last chose this node to forward its messages to the leader. */
 	uint64_t forward_ms;
 	/* Used only for the forwarding connection (links.forward): the node that relays messages to the leader. */

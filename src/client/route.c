@@ -13,6 +13,7 @@ void route_link_lost(struct route *rt, struct link *l)
 {
 	struct client_req *r, *next;
 
+	crowd_leave(rt->crowd, l);
 	HASH_ITER (hh, rt->requests->by_id, r, next) {
 		if (r->waits_at == l)
 			r->waits_at = NULL;
@@ -162,6 +163,9 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 		else if (l == rt->nearest->link)
 			nearest_note_lag(rt->nearest);
 		retry_busy_later(rt, r);
+	} else if (l == crowd_follower_for(rt->crowd, r) && l != rt->leader->target && err <= RFS_ENOTLEADER) {
+		crowd_leave(rt->crowd, l);
+		retry_busy_later(rt, r);
 	} else if (err == RFS_ENOTLEADER || err == RFS_ESHUTDOWN || err == RFS_EUNKNOWN) {
 		if (err == RFS_EUNKNOWN)
 			req_set_maybe(r, l);
@@ -205,6 +209,7 @@ static struct link *choose_link(struct route *rt, const struct client_req *r)
 	if (nearest_answers(rt->nearest, r))
 		return nearest_choose(rt->nearest);
 	l = chosen_for(rt->chosen, r);
+	l = l != NULL ? l : crowd_follower_for(rt->crowd, r);
 	return l != NULL ? l : rt->leader->target;
 }
 

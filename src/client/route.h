@@ -4,6 +4,7 @@
 #define RFS_CLIENT_ROUTE_H
 
 #include "chosen_node.h"
+#include "crowd.h"
 #include "gathering.h"
 #include "lease.h"
 #include "local_cache.h"
@@ -13,6 +14,7 @@ struct route {
 	struct client_core *core;
 	struct requests *requests;
 	struct leader *leader;
+	struct crowd *crowd;
 	struct nearest *nearest;
 	struct chosen *chosen;
 	struct session *session;

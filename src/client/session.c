@@ -5,10 +5,12 @@
 #include <stdio.h>
 #include "../base/check.h"
 #include "../base/log.h"
+#include "crowd.h"
 
 #define CLIENT_KEEP_ALIVE_RETRY_MS 1000u /* time until an unanswered keep-alive is repeated */
 #define CLIENT_READER_RETRY_MS     5000u /* time until a reader asks for a refused session again */
 #define CLIENT_BYE_MS              1000u /* time limit for closing the session in client_close() */
+#define CLIENT_CROWD_ASK_MS 30000u /* time between status requests to a leader with a crowd */
 
 static uint64_t keep_alive_period(const struct session *s)
 {
@@ -16,6 +18,11 @@ static uint64_t keep_alive_period(const struct session *s)
 	const unsigned parts = links_slack_ms(s->leader->links) > 0 ? 10 : 3;
 
 	return max_u64(s->core->opts.session_timeout_ms / parts, 1);
+}
+
+static uint64_t status_period(const struct session *s)
+{
+	return crowd_surrounds(s->leader) ? CLIENT_CROWD_ASK_MS : s->core->opts.session_timeout_ms / 4;
 }
 
 /* ---- opening ---- */
@@ -181,7 +188,7 @@ void session_take_keep_alive(struct session *s, const struct wire_keep_alive_rep
 	s->keep_alive_open = false;
 	s->keep_alive_at_ms = client_now(s->core) + keep_alive_period(s);
 	if (s->leader->target != NULL && client_now(s->core) - s->leader->target->last_asked_ms >=
-	                                         s->core->opts.session_timeout_ms / 4)
+	                                         status_period(s))
 		link_ask(s->leader->target); /* learn of new members regularly */
 }
 
@@ -256,6 +263,13 @@ void session_work(struct session *s)
 		session_open(s);
 	if (s->state == SESSION_OPEN && s->leader->target != NULL &&
 	    s->keep_alive_at_ms <= client_now(s->core))
+		send_keep_alive(s);
+}
+
+void session_keep_alive_early(struct session *s)
+{
+	if (s->state == SESSION_OPEN && s->leader->target != NULL && !s->keep_alive_open &&
+	    s->keep_alive_at_ms <= client_now(s->core) + keep_alive_period(s) / 4)
 		send_keep_alive(s);
 }
 

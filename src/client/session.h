@@ -43,6 +43,8 @@ void session_keep_alive_now(struct session *s);
 /* Whether the leader is late to answer a keep-alive. */
 bool session_in_doubt(const struct session *s);
 void session_work(struct session *s);
+/* Send the next keep-alive now if it is almost due, because another message is leaving anyway. */
+void session_keep_alive_early(struct session *s);
 uint64_t session_due(const struct session *s);
 /* Ask the leader to end the session. This is the client's last request. */
 void session_close(struct session *s);

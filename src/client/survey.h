@@ -46,6 +46,9 @@ struct survey {
 struct survey *survey_start(struct client *c, const struct config_node *nodes, size_t n,
                             uint64_t timeout_ms, uint64_t grace_ms, void (*done)(void *ctx),
                             void *ctx);
+/* From now on, a node counts as silent while the client's own connection to it waits for its handshake. Otherwise a
+ * survey opens a second connection. This is for programs of which thousands connect at once. */
+void survey_be_sparing(struct client *c);
 /* Stop asking the nodes for their status, and free `s`. `done` is not called any more. */
 void survey_end(struct survey *s);
 void survey_end_all(struct client *c);

@@ -29,6 +29,9 @@ static void ask_node(struct survey *s, const struct config_node *at)
 		link_request_status(l, s->id);
 		return;
 	}
+	/* If a node is too busy for one handshake, a second one would only delay it further. */
+	if (l != NULL && l->conn != NULL && s->all->is_sparing && sh->was_accepted(l->conn))
+		return;
 	n->conn = sh->dial(sh->ctx, &(struct client_dial){.host = at->host,
 	                                                  .port = at->port,
 	                                                  .node = at->id,

@@ -10,6 +10,7 @@ struct surveys {
 	struct client_core *core;
 	const struct links *links;
 	struct survey *list;
+	bool is_sparing; /* see survey_be_sparing() */
 };
 
 /* These two implement survey_start() and survey_end_all() of survey.h. */

@@ -170,7 +170,7 @@ static struct leader_need need_of_leader(const struct client *c)
 	                            .in_doubt = session_in_doubt(&c->session)};
 }
 
-static uint64_t next_turn_ms(const struct client *c)
+static uint64_t next_turn_ms(const struct client *c, bool reports_wait)
 {
 	uint64_t due = req_due(&c->requests);
 
@@ -187,6 +187,8 @@ static uint64_t next_turn_ms(const struct client *c)
 	due = min_u64(due, admin_due(&c->admins));
 	due = min_u64(due, watch_due(&c->watches));
 	due = min_u64(due, backup_due(&c->backups));
+	if (reports_wait)
+		return due;
 	due = min_u64(due, presence_due(&c->presence));
 	return min_u64(due, renewal_due(&c->renewal));
 }
@@ -249,6 +251,7 @@ void client_turn(struct client *c)
 {
 	struct client_core *core = &c->core;
 	uint64_t due_ms;
+	bool renews, reports_wait;
 
 	RFS_MAGIC_CHECK(c, CLIENT_MAGIC);
 	if (core->closing == CLOSE_SHUT)
@@ -266,18 +269,26 @@ void client_turn(struct client *c)
 	maintain_links(c);
 	scouts_work(&c->scouts);
 	session_work(&c->session);
-	lease_work(&c->lease);
+	renews = lease_work(&c->lease);
+	/* Each packet costs the leader more than its messages. So in a crowd, the regular ones share the packet of the
+	 * next renewal. */
+	reports_wait = !renews && client_lease_shows_quorum(c);
+	if (renews && crowd_surrounds(&c->leader))
+		session_keep_alive_early(&c->session);
 	nearest_work(&c->nearest);
 	chosen_work(&c->chosen);
 	leader_work(&c->leader, need_of_leader(c));
+	crowd_work(&c->crowd, watch_has_background(&c->watches));
 	route_work(&c->route);
 	admin_work(&c->admins);
 	watch_work(&c->watches);
 	backup_work(&c->backups);
-	renewal_work(&c->renewal);
-	presence_work(&c->presence);
+	if (!reports_wait) {
+		renewal_work(&c->renewal);
+		presence_work(&c->presence);
+	}
 	if (core->closing == CLOSE_ASKED && c->requests.by_id == NULL && !core->scheduled)
 		client_shut(c);
-	else if ((due_ms = next_turn_ms(c)) != CLIENT_NEVER)
+	else if ((due_ms = next_turn_ms(c, reports_wait)) != CLIENT_NEVER)
 		core->shell.wake(core->shell.ctx, due_ms);
 }

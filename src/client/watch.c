@@ -33,11 +33,12 @@ struct client_watch {
 	uint32_t next_sub;
 	uint32_t recent;      /* client_watch_opts.recent */
 	uint64_t deadline_ms; /* only if `recent` is not 0 */
-	bool with_silent;
+	bool with_silent, is_background;
 
 	uint64_t id;       /* id of the request to `link` */
 	struct link *link; /* the node that sends the events; NULL: none */
 	uint64_t heard_ms; /* time of its last message */
+	bool is_at_follower; /* `link` was the follower for background work (crowd.h) */
 	uint64_t led_ms;   /* time when the node last said that it knows a leader */
 	/* Nodes that the watch must not use before avoid_until_ms, as bits (1 << link.slot). */
 	uint32_t avoid;
@@ -60,12 +61,17 @@ static bool can_send_events(const struct link *l, uint32_t not_these)
 	       (not_these & 1u << l->slot) == 0;
 }
 
-/* Select the node that sends the events: the chosen node (client_choose()), or else the leader, or
- * else any node. `not_these`: nodes that must not be used; one bit (1 << link.slot) each. */
-static struct link *choose_link(const struct client_watches *all, uint32_t not_these)
+/* Select the node that sends the events: the chosen node (client_choose()), or else the follower for
+ * background work, or else the leader, or else any node. `not_these`: nodes that must not be used; one
+ * bit (1 << link.slot) each. */
+static struct link *choose_link(const struct client_watch *w, uint32_t not_these)
 {
+	const struct client_watches *all = w->all;
+
 	if (can_send_events(all->chosen->link, not_these))
 		return all->chosen->link;
+	if (w->is_background && can_send_events(all->crowd->follower, not_these))
+		return all->crowd->follower;
 	if (can_send_events(all->leader->target, not_these))
 		return all->leader->target;
 	for (size_t i = 0; i < all->links->n; i++)
@@ -87,6 +93,7 @@ struct client_watch *watch_start(struct client_watches *all, const struct client
 	w->next_sub = (uint32_t)opts->from_sub;
 	w->recent = opts->recent;
 	w->with_silent = opts->with_silent;
+	w->is_background = opts->is_background;
 	w->deadline_ms =
 	        opts->recent != 0 ? client_now(all->core) + opts->timeout_ms : CLIENT_NEVER;
 	w->prefix_len = opts->prefix.len;
@@ -128,6 +135,7 @@ static void request_events(struct client_watch *w, struct link *l)
 
 	w->id = q.id;
 	w->link = l;
+	w->is_at_follower = w->is_background && l == all->crowd->follower;
 	w->heard_ms = w->led_ms = client_now(all->core);
 	link_send(l, FRAME_WATCH, &q);
 }
@@ -163,10 +171,10 @@ static void start_at_some_node(struct client_watch *w)
 
 	if (w->avoid_until_ms <= client_now(all->core))
 		w->avoid = 0;
-	l = choose_link(all, w->refused | w->avoid);
+	l = choose_link(w, w->refused | w->avoid);
 	/* Use a failed node if no other one can send events, but not instead of skipping lost ones. */
 	if (l == NULL && w->avoid != 0 && (w->refused == 0 || may_find_lost_events(w)))
-		l = choose_link(all, w->refused);
+		l = choose_link(w, w->refused);
 	if (l != NULL)
 		request_events(w, l);
 	else if (w->refused != 0 && !may_find_lost_events(w))
@@ -186,8 +194,30 @@ static void leave_failed_node(struct client_watch *w)
 	if (w->link != NULL && (w->link->refuses_reads || now >= leave_node_at(w))) {
 		w->avoid |= 1u << w->link->slot;
 		w->avoid_until_ms = now + AVOID_MS;
+		crowd_leave(w->all->crowd, w->link);
 		stop_node(w);
 	}
+}
+
+/* A background watch moves when the client has chosen or left a follower. A watch that has no position yet stays. */
+static void follow_crowd(struct client_watch *w)
+{
+	const struct link *follower = w->all->crowd->follower;
+
+	if (w->link == NULL || !w->is_background || w->next_index == 0)
+		return;
+	if (w->link == follower)
+		w->is_at_follower = true;
+	else if (w->is_at_follower || (follower != NULL && choose_link(w, w->refused | w->avoid) == follower))
+		stop_node(w);
+}
+
+bool watch_has_background(const struct client_watches *all)
+{
+	const struct client_watch *w;
+
+	DL_SEARCH_SCALAR(all->list, w, is_background, true);
+	return w != NULL;
 }
 
 void watch_work(struct client_watches *all)
@@ -203,6 +233,7 @@ void watch_work(struct client_watches *all)
 			w->cb(w->ctx, NULL);
 		} else {
 			leave_failed_node(w);
+			follow_crowd(w);
 			if (w->link == NULL)
 				start_at_some_node(w);
 		}
@@ -251,6 +282,7 @@ void watch_take_events(struct client_watches *all, struct link *l, const struct 
 	if (w == NULL)
 		return;
 	w->heard_ms = client_now(all->core);
+	crowd_note_applied(all->crowd, l, ev->applied);
 	if (ev->has_leader)
 		w->led_ms = w->heard_ms;
 	if (ev->lost_to != 0) {

@@ -3,12 +3,13 @@
 #define RFS_CLIENT_WATCH_H
 
 #include "chosen_node.h"
-#include "leader.h"
+#include "crowd.h"
 
 struct client_watches {
 	struct client_core *core;
 	const struct links *links;
 	const struct leader *leader;
+	struct crowd *crowd;
 	const struct chosen *chosen;
 	struct client_watch *list;
 };
@@ -20,6 +21,7 @@ void watch_link_lost(struct client_watches *all, const struct link *l);
 /* Report to each watch that the cluster was rolled back to an older state (seen.h). The watches continue after the log
  * entry `index`. */
 void watch_go_back(struct client_watches *all, uint64_t index);
+bool watch_has_background(const struct client_watches *all);
 void watch_work(struct client_watches *all);
 uint64_t watch_due(const struct client_watches *all);
 /* End all watches. The next watch_work() frees them. */

@@ -128,7 +128,7 @@ bool listener_is_too_late(const struct net_conn *c)
 	socklen_t len = sizeof(info);
 	uv_os_fd_t fd;
 
-	return uv_now(c->listener->loop) < c->listener->busy_until_ms &&
+	return net_listener_is_busy(c->listener) &&
 	       uv_fileno((const uv_handle_t *)&c->tcp, &fd) == 0 &&
 	       getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
 	       info.tcpi_last_data_recv > c->limits->connect_timeout_ms / 2;

@@ -223,6 +223,8 @@ int net_listen(struct net_listener **out, uv_loop_t *loop, const struct net_iden
                const struct net_limits *limits, const char *host, uint16_t port,
                const struct net_handler *handler, void *ctx, struct rfs_err *err);
 uint16_t net_listener_port(const struct net_listener *l);
+/* Whether clients have lately had to wait for their TLS handshakes, because so many connect. */
+bool net_listener_is_busy(const struct net_listener *l);
 /* Whether this machine has lost the address on which `l` listens. */
 bool net_listener_is_stranded(const struct net_listener *l);
 /* Stop listening, close all accepted connections, and free `l`. `done` is called after the last

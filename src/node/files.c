@@ -20,7 +20,7 @@
 /* The limit for connections without a first message (hello) yet is between these two numbers. */
 #define STRANGERS_MIN 16u
 #define STRANGERS_MAX 256u
-#define CLIENTS_MAX   4096u
+#define CLIENTS_MAX   8192u
 /* File descriptors reserved for mounts and raftctl. etcd's API gets half of the remaining ones. */
 #define CLIENTS_FIRST 256u
 #define API_FILES_MIN 6u

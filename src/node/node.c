@@ -156,6 +156,8 @@ static void on_end_of_turn(uv_prepare_t *p)
 		return;
 	node_set_time(n);
 	replica_check_log_stall(n->replica, wal_stalled_ms(replica_wal(n->replica)));
+	if (n->listener != NULL && net_listener_is_busy(n->listener))
+		replica_note_waiting_clients(n->replica);
 	propose_and_send(n);
 	forwards_flush(n);
 	has_more = apply_entries(n);

@@ -215,6 +215,9 @@ void replica_free(struct replica *r, struct store **store);
 
 /* Set the time of the next events. `mono_ns` never decreases. `date_ns` (since 1970) may jump. */
 void replica_set_time(struct replica *r, uint64_t mono_ns, uint64_t date_ns);
+/* More clients want to connect than this node can accept at once, as after a power cut. Their silence then shows
+ * nothing, so a new leader begins the timeouts of all sessions again. Call this in each such turn. */
+void replica_note_waiting_clients(struct replica *r);
 
 /* Check whether node `id` may connect. Returns 0 or the reason to refuse it: RFS_EIDENTITY if it
  * has lost its data and cannot be the leader, or an error of the disk. */

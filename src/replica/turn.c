@@ -11,6 +11,11 @@ void replica_set_time(struct replica *r, uint64_t mono_ns, uint64_t date_ns)
 	core_set_time(r->core, mono_ns, date_ns);
 }
 
+void replica_note_waiting_clients(struct replica *r)
+{
+	sessions_note_waiting_clients(r->sessions);
+}
+
 /* ---- the log ---- */
 
 void replica_poll_log(struct replica *r)
@@ -233,6 +238,7 @@ void replica_end_turn(struct replica *r)
 		wake = 0;
 	wake = min_u64(wake, snapshots_wake_ms(r->snapshots));
 	wake = min_u64(wake, changes_wake_ms(r->changes));
+	wake = min_u64(wake, reads_wake_ms(r->reads));
 	wake = min_u64(wake, tentative_wake_ms(r->tentative));
 	wake = min_u64(wake, space_wake_ms(r->space));
 	wake = min_u64(wake, lingering_wake_ms(r->lingering));

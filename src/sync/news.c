@@ -88,8 +88,8 @@ static void on_board_events(void *news, const struct wire_events *ev)
 /* Frees `prefix`. */
 static struct client_watch *watch_prefix(struct sync_news *n, char *prefix, client_watch_cb cb)
 {
-	const struct client_watch_opts opts = {fs_str_of(prefix),
-	                                       .with_silent = cb == on_file_events};
+	const struct client_watch_opts opts = {
+	        fs_str_of(prefix), .with_silent = cb == on_file_events, .is_background = true};
 	struct client_watch *w = client_watch(n->s->client, &opts, cb, n);
 
 	free(prefix);

@@ -17,8 +17,8 @@
 #include "../../roster/roster.h"
 #include "../../wire/codec.h"
 
-#define MOUNT_TABLE_MAX      4096u
-#define MOUNT_TABLE_HOST_MAX 1024u /* the most mounts that are listed for one host */
+#define MOUNT_TABLE_MAX      8192u
+#define MOUNT_TABLE_HOST_MAX 6144u /* the most mounts that are listed for one host */
 /* A mount that has not reported for longer than this is shown as lost. */
 #define MOUNT_LOST_MS   (3 * WIRE_MOUNT_REPORT_MS)
 #define MOUNT_FORGET_MS (24 * 3600 * 1000ull)

@@ -8,49 +8,47 @@
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../../store/footprint.h"
+#include "holdings.h"
 #include "standby_mounts.h"
+#include "unseen_grants.h"
 
 /* A new leader remembers at most this many sessions that gave up their old leases. With more
  * sessions, the leader waits until the old leases expire. */
 #define CONFIRMED_MAX 65536u
+/* A lease that was not renewed in time stays in the table for this many lease periods. */
+#define LAPSED_LEASES 10u
 
-struct object {
-	uint64_t number;
-	struct hold *holds;
-	UT_hash_handle hh;
-};
-
-/* Records that a certain mount may be caching a certain object. */
-struct hold {
-	struct lease *lease;
-	struct object *object;
-	uint64_t serial;     /* number of the last message that granted or revoked the object */
-	uint64_t until_ms;   /* revoked: when the mount can no longer use the object; otherwise 0 */
+/* A revocation that the mount has not confirmed yet. */
+struct revocation {
+	struct held_object *object; /* NULL: OBJECT_ALL */
+	uint64_t serial;
+	uint64_t until_ms;   /* when the mount can no longer use the object */
 	uint64_t awaited_ms; /* of a reader: since when a change waits for it; 0: none does */
-	struct hold *object_prev, *object_next;
-	struct hold *prev, *next; /* in lease->granted or lease->revoked */
-	/* links in pool->by_age, which omits revoked holds and holds of OBJECT_ALL */
-	struct hold *age_prev, *age_next;
-	UT_hash_handle hh; /* in lease->by_object */
+	struct revocation *prev, *next;
 };
 
-/* Holds that share the limit `holds_max`. */
+/* Leases that share the limit `holds_max`, for their objects and for their revocations. */
 struct pool {
-	struct hold *by_age;
-	uint64_t n_holds, n_aging;
+	struct lease *leases;
+	struct held_objects objects;
+	uint64_t n_revocations;
 };
 
 struct lease {
 	struct pool *pool;
+	struct lease *prev, *next; /* in the pool */
+	struct holdings holdings;  /* granted or being revoked */
 	struct lease_delay *delay; /* NULL: the mount is no reader */
 	uint64_t session, epoch;
 	struct replica_client *client;
 	uint64_t serial; /* of the last message to the mount */
 	uint64_t until_ms;
-	struct hold *granted, *revoked; /* `revoked` is in the order of the revocations */
-	struct hold *by_object;         /* both kinds; the key is the address of the object */
-	struct hold *all;               /* a mount that holds any object also holds OBJECT_ALL */
-	uint64_t n_locks;               /* holds of locks, granted or revoked */
+	/* The mount cannot use its objects, but keeps them. No change waits for it. */
+	bool has_lapsed;
+	bool holds_all; /* a mount that holds any object also holds OBJECT_ALL */
+	struct unseen_grants unseen;
+	struct revocation *revocations; /* in the order of sending; none follows OBJECT_ALL */
+	uint64_t n_locks;               /* among the holdings */
 	UT_hash_handle hh;
 };
 
@@ -66,11 +64,10 @@ struct leases {
 	uint64_t hold_ms; /* how long the leader respects a lease */
 	uint64_t holds_max;
 	struct lease *by_session;
-	struct object *objects;
 	struct pool of_writers, of_readers;
 	uint64_t wake_ms; /* no lease or revocation ends before this time */
 	uint64_t progress;
-	uint64_t leases_begun;
+	uint64_t leases_begun, n_lapsed;
 
 	bool others_ended;
 	struct confirmed *confirmed;
@@ -107,166 +104,160 @@ static void wake_by(struct leases *ls, uint64_t at_ms)
 		ls->wake_ms = at_ms;
 }
 
-/* ---- holds ---- */
-
-static struct object *find_object(const struct leases *ls, uint64_t number)
-{
-	struct object *o;
-
-	HASH_FIND(hh, ls->objects, &number, sizeof(number), o);
-	return o;
-}
-
-static struct hold *find_hold(const struct leases *ls, const struct lease *l, uint64_t number)
-{
-	const struct object *o = find_object(ls, number);
-	struct hold *h;
-
-	HASH_FIND_PTR(l->by_object, &o, h);
-	return h;
-}
-
 static bool is_lock(uint64_t object)
 {
 	return object_locked_ino(object) != 0;
 }
 
-static struct hold *new_hold(struct leases *ls, struct lease *l, uint64_t number)
+static void remove_holding(struct leases *ls, struct lease *l, struct held_object *o)
 {
-	struct object *o = find_object(ls, number);
-	struct hold *h = mem_zalloc(sizeof(*h));
-
-	if (o == NULL) {
-		o = mem_zalloc(sizeof(*o));
-		o->number = number;
-		HASH_ADD(hh, ls->objects, number, sizeof(o->number), o);
-	}
-	h->lease = l;
-	h->object = o;
-	DL_PREPEND2(o->holds, h, object_prev, object_next);
-	DL_APPEND(l->granted, h);
-	HASH_ADD_PTR(l->by_object, object, h);
-	l->pool->n_holds++;
-	l->n_locks += is_lock(number);
-	return h;
-}
-
-static void stop_aging(struct hold *h)
-{
-	if (h->age_prev == NULL)
-		return;
-	rfs_check(h->lease->pool->n_aging > 0);
-	DL_DELETE2(h->lease->pool->by_age, h, age_prev, age_next);
-	h->age_prev = NULL;
-	h->lease->pool->n_aging--;
-}
-
-static void begin_delay(const struct leases *ls, struct hold *h)
-{
-	struct lease_delay *d = h->lease->delay;
-
-	if (d == NULL || h->awaited_ms != 0)
-		return;
-	h->awaited_ms = core_now_ms(ls->core);
-	if (d->n_awaited++ == 0)
-		d->since_ns = core_now_ns(ls->core);
-}
-
-static void end_delay(const struct leases *ls, const struct hold *h)
-{
-	struct lease_delay *d = h->lease->delay;
-
-	if (h->awaited_ms == 0)
-		return;
-	rfs_check(d->n_awaited > 0);
-	d->longest_ms = max_u64(d->longest_ms, core_now_ms(ls->core) - h->awaited_ms);
-	if (--d->n_awaited == 0)
-		d->total_ns += core_now_ns(ls->core) - d->since_ns;
-}
-
-static void free_hold(struct leases *ls, struct hold *h)
-{
-	struct object *o = h->object;
-	struct lease *l = h->lease;
-
-	rfs_check(l->pool->n_holds > 0);
-	stop_aging(h);
-	end_delay(ls, h);
-	if (h->until_ms != 0)
-		DL_DELETE(l->revoked, h);
-	else
-		DL_DELETE(l->granted, h);
-	HASH_DEL(l->by_object, h);
-	DL_DELETE2(o->holds, h, object_prev, object_next);
 	l->n_locks -= is_lock(o->number);
-	if (o->holds == NULL) {
-		ls->progress += h->until_ms != 0;
-		HASH_DEL(ls->objects, o);
-		free(o);
-	}
-	l->pool->n_holds--;
-	free(h);
-}
-
-static void free_all_holds(struct leases *ls, struct lease *l)
-{
-	while (l->granted != NULL)
-		free_hold(ls, l->granted);
-	while (l->revoked != NULL)
-		free_hold(ls, l->revoked);
-	l->all = NULL;
+	ls->progress += holdings_remove(&l->holdings, &l->pool->objects, o);
 }
 
 /* ---- revoking ---- */
 
-/* Ask the mount to drop the object. The leader waits at most until the current end of the lease.
- * A later renewal does not extend this wait: the mount receives the revocation first, or notices
- * from the renewal's serial number that a message is missing. */
-static void revoke_hold(struct leases *ls, struct hold *h)
+static void begin_delay(const struct leases *ls, const struct lease *l, struct revocation *r)
 {
-	struct lease *l = h->lease;
-	const struct wire_revoke m = {l->epoch, ++l->serial, h->object->number};
+	if (l->delay == NULL || l->has_lapsed || r->awaited_ms != 0)
+		return;
+	r->awaited_ms = core_now_ms(ls->core);
+	if (l->delay->n_awaited++ == 0)
+		l->delay->since_ns = core_now_ns(ls->core);
+}
 
-	rfs_check(h->until_ms == 0);
-	stop_aging(h);
-	DL_DELETE(l->granted, h);
-	DL_APPEND(l->revoked, h);
-	h->serial = m.serial;
-	h->until_ms = l->until_ms;
-	wake_by(ls, h->until_ms);
+static void end_delay(const struct leases *ls, struct lease_delay *d, const struct revocation *r)
+{
+	if (r->awaited_ms == 0)
+		return;
+	rfs_check(d->n_awaited > 0);
+	d->longest_ms = max_u64(d->longest_ms, core_now_ms(ls->core) - r->awaited_ms);
+	if (--d->n_awaited == 0)
+		d->total_ns += core_now_ns(ls->core) - d->since_ns;
+}
+
+static bool is_all_revoked(const struct lease *l)
+{
+	return l->revocations != NULL && l->revocations->prev->object == NULL;
+}
+
+/* Ask the mount to drop `o`, or everything if `o` is NULL. The leader waits at most until the current end of the lease.
+ * A later renewal does not extend this wait: the mount receives the revocation first, or notices from the renewal's
+ * serial number that a message is missing. */
+static void send_revocation(struct leases *ls, struct lease *l, struct held_object *o)
+{
+	const struct wire_revoke m = {l->epoch, ++l->serial, o != NULL ? o->number : OBJECT_ALL};
+	struct revocation *r = mem_alloc(sizeof(*r));
+
+	*r = (struct revocation){o, m.serial, .until_ms = l->until_ms};
+	DL_APPEND(l->revocations, r);
+	l->pool->n_revocations++;
+	wake_by(ls, r->until_ms);
 	core_counts(ls->core)->leases.revocations++;
 	client_send(l->client, &(struct wire_message){.type = FRAME_REVOKE, .revoke = &m});
 }
 
-bool leases_revoke(struct leases *ls, uint64_t object)
+/* A change of thousands of files in a fleet would need millions of revocations. So above a limit, each mount gets a
+ * single one, for everything. */
+static void revoke_object(struct leases *ls, struct pool *p, struct held_object *o)
 {
-	const struct object *o = find_object(ls, object);
+	uint32_t n_left = o->n_holders;
+
+	held_objects_set_revoked(&p->objects, o);
+	for (struct lease *l = p->leases; n_left > 0; l = l->next) {
+		if (!holdings_have(&l->holdings, o))
+			continue;
+		n_left--;
+		if (!is_all_revoked(l))
+			send_revocation(ls, l, p->n_revocations < ls->holds_max ? o : NULL);
+	}
+}
+
+/* The revocation that takes `o` from a holder. */
+static struct revocation *find_revocation(const struct lease *l, const struct held_object *o)
+{
+	struct revocation *r = l->revocations->prev;
+
+	while (r->object != o && r->object != NULL)
+		r = r->prev;
+	return r;
+}
+
+static bool revoke_in_pool(struct leases *ls, struct pool *p, uint64_t object)
+{
+	struct held_object *o = held_objects_find(&p->objects, object);
 
 	if (o == NULL)
 		return true;
-	for (struct hold *h = o->holds; h != NULL; h = h->object_next) {
-		if (h->until_ms == 0)
-			revoke_hold(ls, h);
-		begin_delay(ls, h);
-	}
+	if (!o->is_revoked)
+		revoke_object(ls, p, o);
+	if (p == &ls->of_readers && !o->is_awaited)
+		for (struct lease *l = p->leases; l != NULL; l = l->next)
+			if (holdings_have(&l->holdings, o))
+				begin_delay(ls, l, find_revocation(l, o));
+	o->is_awaited = true;
 	return false;
+}
+
+static bool revoke_everything(struct leases *ls)
+{
+	bool is_done = true;
+
+	for (struct lease *l = ls->by_session; l != NULL; l = l->hh.next) {
+		if (!l->holds_all)
+			continue;
+		if (!is_all_revoked(l))
+			send_revocation(ls, l, NULL);
+		begin_delay(ls, l, find_revocation(l, NULL));
+		is_done = false;
+	}
+	return is_done;
+}
+
+bool leases_revoke(struct leases *ls, uint64_t object)
+{
+	bool is_done;
+
+	if (object == OBJECT_ALL)
+		return revoke_everything(ls);
+	is_done = revoke_in_pool(ls, &ls->of_writers, object);
+	return revoke_in_pool(ls, &ls->of_readers, object) && is_done;
+}
+
+static void free_revocation(struct leases *ls, struct lease *l, struct revocation *r)
+{
+	end_delay(ls, l->delay, r);
+	DL_DELETE(l->revocations, r);
+	l->pool->n_revocations--;
+	free(r);
+}
+
+static void remove_all_holdings(struct leases *ls, struct lease *l)
+{
+	while (l->revocations != NULL)
+		free_revocation(ls, l, l->revocations);
+	ls->progress += holdings_clear(&l->holdings, &l->pool->objects) + l->holds_all;
+	l->holds_all = false;
+	l->n_locks = 0;
 }
 
 /* Forget the revoked objects that the mount has dropped, or can no longer use. */
 static void end_revocations(struct leases *ls, struct lease *l, uint64_t seen)
 {
 	uint64_t now = core_now_ms(ls->core);
-	struct hold *h;
+	struct revocation *r;
 
-	while ((h = l->revoked) != NULL && (h->serial <= seen || h->until_ms <= now)) {
-		bool ends_lock = h == l->all ? l->n_locks > 0 : is_lock(h->object->number);
+	while ((r = l->revocations) != NULL && (r->serial <= seen || r->until_ms <= now)) {
+		struct held_object *o = r->object;
+		bool ends_lock = o == NULL ? l->n_locks > 0 : is_lock(o->number);
 
-		if (ends_lock && h->serial > seen)
-			keepers_doubt(ls->keepers, l->session, l->epoch, h->serial);
-		if (h == l->all)
-			free_all_holds(ls, l);
+		if (ends_lock && r->serial > seen)
+			keepers_doubt(ls->keepers, l->session, l->epoch, r->serial);
+		free_revocation(ls, l, r);
+		if (o == NULL)
+			remove_all_holdings(ls, l);
 		else
-			free_hold(ls, h);
+			remove_holding(ls, l, o);
 	}
 }
 
@@ -274,19 +265,16 @@ static void end_revocations(struct leases *ls, struct lease *l, uint64_t seen)
 
 bool leases_add_holder(struct leases *ls, struct lease *l, uint64_t object)
 {
-	struct hold *h = find_hold(ls, l, object);
+	struct held_objects *all = &l->pool->objects;
+	const struct held_object *o = held_objects_find(all, object);
 
-	if (l->all == NULL)
-		l->all = new_hold(ls, l, OBJECT_ALL);
-	if (l->all->until_ms != 0 ||
-	    (h != NULL ? h->until_ms != 0 : l->pool->n_holds >= ls->holds_max))
+	if (l->has_lapsed || is_all_revoked(l) ||
+	    (o != NULL ? o->is_revoked : held_objects_count(all) >= ls->holds_max))
 		return false;
-	if (h == NULL)
-		h = new_hold(ls, l, object);
-	h->serial = l->serial + 1;
-	stop_aging(h);
-	DL_APPEND2(l->pool->by_age, h, age_prev, age_next);
-	l->pool->n_aging++;
+	if (holdings_add(&l->holdings, all, object))
+		l->n_locks += is_lock(object);
+	l->holds_all = true;
+	unseen_grants_add(&l->unseen, object, l->serial + 1);
 	return true;
 }
 
@@ -308,8 +296,10 @@ static struct lease *find_session(const struct leases *ls, uint64_t session)
 
 static void end_lease(struct leases *ls, struct lease *l)
 {
-	free_all_holds(ls, l);
-	rfs_check(l->by_object == NULL && l->n_locks == 0);
+	remove_all_holdings(ls, l);
+	unseen_grants_free(&l->unseen);
+	ls->n_lapsed -= l->has_lapsed;
+	DL_DELETE(l->pool->leases, l);
 	HASH_DEL(ls->by_session, l);
 	client_unref(l->client);
 	free(l);
@@ -344,8 +334,11 @@ struct lease *leases_renew(struct leases *ls, struct replica_client *c,
 		 * lease. */
 		l->serial = ++ls->leases_begun << 36;
 		client_ref(c);
+		DL_APPEND(l->pool->leases, l);
 		HASH_ADD(hh, ls->by_session, session, sizeof(l->session), l);
 	}
+	ls->n_lapsed -= l->has_lapsed;
+	l->has_lapsed = false;
 	l->until_ms = core_now_ms(ls->core) + with_margin_ms(lease_ms);
 	wake_by(ls, l->until_ms);
 	return l;
@@ -358,7 +351,9 @@ bool leases_exist(const struct leases *ls)
 
 bool leases_session_has_one(const struct leases *ls, uint64_t session)
 {
-	return find_session(ls, session) != NULL;
+	const struct lease *l = find_session(ls, session);
+
+	return l != NULL && !l->has_lapsed;
 }
 
 /* ---- the leases of earlier leaders ---- */
@@ -447,17 +442,19 @@ bool leases_of_others_ended(struct leases *ls)
 
 /* ---- reports of mounts ---- */
 
-/* Free the holds of the objects that the mount reports as dropped. Keep a hold if the mount had
- * not yet received the last message about it: that message may grant the object again. */
+/* Forget the objects that the mount reports as dropped. Keep an object if a message that the mount had not received yet
+ * may grant it again. A revoked object stays until its revocation ends. */
 static void forget_dropped(struct leases *ls, struct lease *l, const struct wire_lease *report)
 {
 	struct reader r = reader_of(report->dropped, report->dropped_len);
 
+	unseen_grants_confirm(&l->unseen, report->seen);
 	for (unsigned i = 0; i < WIRE_DROPPED_MAX && reader_left(&r) >= sizeof(uint64_t); i++) {
-		struct hold *h = find_hold(ls, l, reader_u64(&r));
+		struct held_object *o = held_objects_find(&l->pool->objects, reader_u64(&r));
 
-		if (h != NULL && h != l->all && h->serial <= report->seen)
-			free_hold(ls, h);
+		if (o != NULL && !o->is_revoked && holdings_have(&l->holdings, o) &&
+		    !unseen_grants_may_have(&l->unseen, o->number, report->seen))
+			remove_holding(ls, l, o);
 	}
 }
 
@@ -485,10 +482,29 @@ bool leases_take_report(struct leases *ls, const struct wire_lease *report)
 /* ---- time ---- */
 
 /* Make room in the pool before it is full, because a revocation takes time. */
-static void make_room(struct leases *ls, const struct pool *p)
+static void make_room(struct leases *ls, struct pool *p)
 {
-	while (p->n_aging > ls->holds_max - ls->holds_max / 4)
-		revoke_hold(ls, p->by_age);
+	while (p->objects.n_aging > ls->holds_max - ls->holds_max / 4)
+		revoke_object(ls, p, p->objects.by_age);
+}
+
+/* The time of `l` is over. A late renewal shall not cost the mount its cache, because a whole fleet would read its files
+ * again after each stall of the leader. So the lease only lapses, and the leader keeps sending revocations. */
+static void lapse_or_end(struct leases *ls, struct lease *l)
+{
+	const uint64_t end_ms = l->until_ms + LAPSED_LEASES * ls->hold_ms;
+
+	/* The mount drops its locks when it sees the gap before its next lease. */
+	if (l->n_locks > 0)
+		keepers_doubt(ls->keepers, l->session, l->epoch, l->serial + 1);
+	if (l->n_locks > 0 || !client_is_connected(l->client) || end_ms <= core_now_ms(ls->core)) {
+		end_lease(ls, l);
+		return;
+	}
+	ls->progress += !l->has_lapsed;
+	ls->n_lapsed += !l->has_lapsed;
+	l->has_lapsed = true;
+	wake_by(ls, end_ms);
 }
 
 void leases_expire(struct leases *ls)
@@ -504,13 +520,10 @@ void leases_expire(struct leases *ls)
 	ls->wake_ms = UINT64_MAX;
 	HASH_ITER (hh, ls->by_session, l, next) {
 		end_revocations(ls, l, 0);
-		/* The mount drops its locks when it sees the gap before its next lease. */
-		if (l->until_ms <= now && l->n_locks > 0)
-			keepers_doubt(ls->keepers, l->session, l->epoch, l->serial + 1);
 		if (l->until_ms <= now)
-			end_lease(ls, l);
+			lapse_or_end(ls, l);
 		else
-			wake_by(ls, l->revoked != NULL ? l->revoked->until_ms : l->until_ms);
+			wake_by(ls, l->revocations != NULL ? l->revocations->until_ms : l->until_ms);
 	}
 }
 
@@ -526,8 +539,8 @@ uint64_t leases_progress(const struct leases *ls)
 
 void leases_get_counts(const struct leases *ls, struct wire_lease_counts *out)
 {
-	out->leases = HASH_COUNT(ls->by_session);
-	out->objects = ls->of_writers.n_aging + ls->of_readers.n_aging;
+	out->leases = HASH_COUNT(ls->by_session) - ls->n_lapsed;
+	out->objects = ls->of_writers.objects.n_holdings + ls->of_readers.objects.n_holdings;
 }
 
 /* ---- the end ---- */
@@ -542,7 +555,7 @@ void leases_clear(struct leases *ls)
 		HASH_DEL(ls->confirmed, c);
 		free(c);
 	}
-	rfs_check(ls->objects == NULL);
-	rfs_check(ls->of_writers.n_holds == 0 && ls->of_readers.n_holds == 0);
+	held_objects_free(&ls->of_writers.objects);
+	held_objects_free(&ls->of_readers.objects);
 	ls->others_ended = false;
 }

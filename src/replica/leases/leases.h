@@ -39,8 +39,8 @@ struct lease *leases_find(const struct leases *ls, const struct replica_client *
 struct lease *leases_renew(struct leases *ls, struct replica_client *c,
                            const struct wire_lease *report, uint64_t lease_ms,
                            struct lease_delay *delay);
-/* Record that the next message to the mount grants `object`. Returns false if the table is full, or
- * if the object is being revoked from this mount. */
+/* Record that the next message to the mount grants `object`. Returns false if the table is full, if
+ * the object is being revoked, or if the lease has lapsed. */
 bool leases_add_holder(struct leases *ls, struct lease *l, uint64_t object);
 /* Number the next message to the mount, which the caller must send at once. */
 void leases_stamp(struct lease *l, struct wire_grant *grant);
@@ -55,8 +55,8 @@ bool leases_of_others_given_up(const struct leases *ls);
 uint64_t leases_hold_ms(const struct leases *ls); /* how long a leader respects a lease */
 /* Revoke `object` from all mounts, unless that was done before. Returns true if none holds it. */
 bool leases_revoke(struct leases *ls, uint64_t object);
-bool leases_exist(const struct leases *ls);
-bool leases_session_has_one(const struct leases *ls, uint64_t session);
+bool leases_exist(const struct leases *ls); /* lapsed ones count */
+bool leases_session_has_one(const struct leases *ls, uint64_t session); /* lapsed ones do not */
 /* A number that grows whenever a revocation is complete or a lease has ended. */
 uint64_t leases_progress(const struct leases *ls);
 

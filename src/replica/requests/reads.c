@@ -17,6 +17,8 @@
 #define SAVE_BURST    20u
 /* A client's reads wait while more bytes than this are not sent to the client yet. */
 #define UNSENT_BYTES_MAX (8u << 20)
+/* The renewals of valid cache leases share one read round in this part of a lease period. */
+#define RENEWALS_PART 50u
 
 struct read {
 	struct replica_client *client;
@@ -31,6 +33,7 @@ struct read {
 struct batch {
 	uint64_t ctx; /* number of the round */
 	bool ready;   /* the round is confirmed: answer the reads when `index` is applied */
+	bool may_wait; /* it has only renewals of valid cache leases */
 	raft_index index;
 	struct reads_moment started;
 	struct read *reads;
@@ -46,6 +49,7 @@ struct reads {
 	struct batch *next_batch; /* the reads of this turn; NULL: none */
 	struct batch *started;    /* rounds that have been started */
 	uint64_t last_ctx, passed_ctx;
+	uint64_t renewals_ms;       /* the earliest start of a round that may wait */
 	struct reads_moment passed; /* when the round `passed_ctx` began */
 	/* Whether local reads are allowed: this node has once caught up with the cluster. */
 	bool was_current;
@@ -102,10 +106,13 @@ static void fail_batch(struct reads *rd, struct batch *b, int code)
 	drop_batch(rd, b);
 }
 
-static struct batch *next_batch(struct reads *rd)
+static struct batch *next_batch(struct reads *rd, bool may_wait)
 {
-	if (rd->next_batch == NULL)
+	if (rd->next_batch == NULL) {
 		rd->next_batch = mem_zalloc(sizeof(*rd->next_batch));
+		rd->next_batch->may_wait = true;
+	}
+	rd->next_batch->may_wait &= may_wait;
 	return rd->next_batch;
 }
 
@@ -153,7 +160,7 @@ void reads_add(struct reads *rd, struct replica_client *c, const struct wire_req
 	core_counts(rd->core)->reads += r->op.kind != FS_OP_RENEW;
 	if (answer_under_lease(rd, c, r))
 		return;
-	b = next_batch(rd);
+	b = next_batch(rd, r->op.kind == FS_OP_RENEW && r->lease.is_valid);
 	read = mem_alloc(sizeof(*read));
 	*read = (struct read){.client = c,
 	                      .request = r->id,
@@ -168,8 +175,9 @@ void reads_start_round(struct reads *rd)
 {
 	struct batch *b = rd->next_batch;
 
-	if (b == NULL)
+	if (b == NULL || (b->may_wait && core_now_ms(rd->core) < rd->renewals_ms))
 		return;
+	rd->renewals_ms = core_now_ms(rd->core) + core_opts(rd->core)->lease_ms / RENEWALS_PART;
 	rd->next_batch = NULL;
 	rfs_check(b->ctx == 0 && !b->ready);
 	b->ctx = ++rd->last_ctx;
@@ -178,9 +186,14 @@ void reads_start_round(struct reads *rd)
 	(void)core_step(rd->core, (struct raft_event){.kind = RAFT_EV_READ, .read_ctx = b->ctx});
 }
 
+uint64_t reads_wake_ms(const struct reads *rd)
+{
+	return rd->next_batch != NULL && rd->next_batch->may_wait ? rd->renewals_ms : UINT64_MAX;
+}
+
 uint64_t reads_request_round(struct reads *rd)
 {
-	(void)next_batch(rd);
+	(void)next_batch(rd, false);
 	return rd->last_ctx + 1;
 }
 
@@ -405,7 +418,7 @@ void reads_probe(struct reads *rd)
 	const bool is_standby = raft_conf_is_standby(core_conf(rd->core), core_id(rd->core));
 
 	if ((!rd->was_current || is_standby) && rd->started == NULL && !core_is_witness(rd->core))
-		(void)next_batch(rd);
+		(void)next_batch(rd, false);
 }
 
 void reads_fail_all(struct reads *rd, int code)

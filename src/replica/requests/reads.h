@@ -28,8 +28,10 @@ void reads_free(struct reads *rd); /* after reads_fail_all() */
 void reads_add(struct reads *rd, struct replica_client *c, const struct wire_request *r);
 void reads_answer_local(struct reads *rd, struct replica_client *c, const struct wire_request *r);
 
-/* Start a read round for this turn's reads: the leader asks a quorum whether it still leads. */
+/* Start a read round for this turn's reads: the leader asks a quorum whether it still leads.
+ * Renewals of valid cache leases wait a moment for others, at most until reads_wake_ms(). */
 void reads_start_round(struct reads *rd);
+uint64_t reads_wake_ms(const struct reads *rd);
 /* Start a read round in this turn even without reads, and return its number. Numbers grow. */
 uint64_t reads_request_round(struct reads *rd);
 /* The latest round that is confirmed, and whose read index is applied; 0: none. */

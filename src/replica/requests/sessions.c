@@ -11,6 +11,9 @@
 /* If sessions_expire() was not called for longer than this, the process was suspended and may have
  * unread messages of clients. Then all timeouts begin again. */
 #define LATE_MS 2000u
+/* For this long after its election, a leader does not count the time in which clients wait to connect. The limit keeps
+ * a flood of connections from holding the locks of dead hosts. */
+#define CONNECTING_MS 300000u
 /* The leader proposes the removal of this many expired files, and then waits until they are applied,
  * but not for longer than EXPIRING_MS. */
 #define EXPIRING_MAX 256u
@@ -22,6 +25,7 @@ struct sessions {
 	struct session_table table;
 	bool complete;        /* the table contains all sessions */
 	uint64_t expired_ms;  /* last call of sessions_expire() */
+	bool have_clients_waited; /* to connect, since that call */
 	size_t expiring;      /* removals of expired files that are not applied yet */
 	uint64_t expiring_ms; /* when they were proposed */
 	struct log_limit log;
@@ -129,6 +133,12 @@ static void propose_session_end(void *ctx, uint64_t id)
 	changes_add_own(ss->changes, &(struct fs_op){.kind = FS_OP_SESSION_EXPIRE, .session = id});
 }
 
+void sessions_note_waiting_clients(struct sessions *ss)
+{
+	ss->have_clients_waited |= core_leads(ss->core) &&
+	                           core_now_ms(ss->core) - core_led_since_ms(ss->core) < CONNECTING_MS;
+}
+
 void sessions_expire(struct sessions *ss)
 {
 	uint64_t now = core_now_ms(ss->core), since = now - ss->expired_ms;
@@ -136,10 +146,11 @@ void sessions_expire(struct sessions *ss)
 	if (!core_leads(ss->core) || !complete_table(ss))
 		return;
 	ss->expired_ms = now;
-	if (since > LATE_MS)
+	if (since > LATE_MS || ss->have_clients_waited)
 		session_table_heard_all(&ss->table, now);
 	else
 		session_table_each_silent(&ss->table, now, propose_session_end, ss);
+	ss->have_clients_waited = false;
 }
 
 void sessions_expire_files(struct sessions *ss)

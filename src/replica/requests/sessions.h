@@ -25,6 +25,8 @@ uint64_t sessions_last_proposed(const struct sessions *ss, uint64_t id); /* 0: n
 
 /* Propose the end of all sessions that have been silent for too long. Call this regularly. */
 void sessions_expire(struct sessions *ss);
+/* See replica_note_waiting_clients(). */
+void sessions_note_waiting_clients(struct sessions *ss);
 
 /* Propose the removal of files whose time to live has passed. Call this in every turn. */
 void sessions_expire_files(struct sessions *ss);

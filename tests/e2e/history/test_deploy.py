@@ -4,6 +4,7 @@ import json
 import os
 import random
 import subprocess
+import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -226,3 +227,41 @@ def test_a_pattern_with_a_slip_excludes_what_was_meant(env):
             check_excludes(pattern)
         for pattern in "secret/", "*/secret", "*/", "*/*", "./other":
             check(f"{pattern} matches nothing" in text_of(preview(pattern)), f"{pattern} has got another meaning")
+
+
+def deploy_measured(cluster, tmp, *args):
+    """Returns the peak memory of raftctl in MiB."""
+    script = "import resource, subprocess, sys; subprocess.run(sys.argv[1:], check=True); print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)"
+    done = run(["env", f"TMPDIR={tmp}", "ASAN_OPTIONS=quarantine_size_mb=1", sys.executable, "-c", script,
+                program("raftctl"), "--cluster", cluster.toml, "deploy", *args], cluster.directory, 90)
+    equal(done.returncode, 0, f"exit code of deploy: {text_of(done)}")
+    return int(done.stdout.split()[-1]) >> 10
+
+
+@limit(180)
+def test_large_contents_need_no_memory_and_no_temporary_directory(env):
+    source, tmp = env.dir / "src", env.dir / "tmp"
+    tmp.mkdir()
+    make(source, {"first": "x"})
+    with env.cluster(1) as cluster:
+        mount = cluster.mount()
+
+        def fill(large_mib):
+            (source / "large").write_bytes(random.randbytes(large_mib * MIB + 3))
+            for i in range(large_mib * 4):
+                (source / f"small-{i}").write_bytes(random.randbytes(100001))
+        fill(12)
+        few = deploy_measured(cluster, tmp, source, "app")
+        fill(50)
+        (source / "small-0").write_bytes((mount / "app/small-0").read_bytes())
+        os.symlink("large", source / "z-link")
+        kept = (mount / "app/small-0").stat().st_ino
+        many = deploy_measured(cluster, tmp, source, "app")
+        check(many < few + 25, f"raftctl needs {few} MiB for 17 MiB, and {many} MiB for 70 MiB")
+        equal(shape(mount / "app"), shape(source), "the deployed tree")
+        equal((mount / "app/small-0").stat().st_ino, kept, "the inode of the unchanged file")
+        equal(list(tmp.iterdir()), [], "the temporary directory")
+
+        fill(12)
+        deploy_measured(cluster, env.dir / "missing", source, "app")
+        equal(shape(mount / "app"), shape(source), "the tree after a deployment without a temporary directory")

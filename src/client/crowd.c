@@ -1,0 +1,102 @@
+/* Chooses the follower that does a client's background work, and notices when it is unfit. */
+#include "crowd.h"
+
+#define CROWD_MIN_DEFAULT 100u
+#define CHOOSE_EVERY_MS   5000u
+#define SILENT_MS         5000u /* the longest time without an answer to a waiting read */
+#define BEHIND_MS         3000u /* the longest time by which the follower may lag */
+/* The round trip to the follower may take twice as long as that to the leader, and this much more. */
+#define FARTHER_US 20000u
+
+bool crowd_is_at(const struct link *l)
+{
+	const uint32_t least = l->links->core->opts.crowd_min;
+
+	return l->n_clients >= (least != 0 ? least : CROWD_MIN_DEFAULT);
+}
+
+bool crowd_surrounds(const struct leader *ld)
+{
+	return ld->target != NULL && crowd_is_at(ld->target);
+}
+
+struct link *crowd_follower_for(const struct crowd *cr, const struct client_req *r)
+{
+	return r->is_background ? cr->follower : NULL;
+}
+
+void crowd_leave(struct crowd *cr, const struct link *l)
+{
+	if (l == NULL || l != cr->follower)
+		return;
+	for (struct client_req *r = cr->requests->by_id; r != NULL; r = r->hh.next)
+		if (r->is_background && r->where == REQ_NOWHERE)
+			req_move(r, REQ_OUTBOX);
+	cr->follower = NULL;
+	cr->choose_at_ms = client_now(cr->core) + CHOOSE_EVERY_MS;
+	client_schedule(cr->core);
+}
+
+void crowd_note_applied(struct crowd *cr, const struct link *l, uint64_t applied)
+{
+	if (l != cr->follower)
+		return;
+	if (applied >= cr->due_index) {
+		cr->due_index = l->links->question.seen[WIRE_SEEN_OWN].pos.index;
+		cr->due_ms = client_now(cr->core) + BEHIND_MS;
+	} else if (client_now(cr->core) >= cr->due_ms) {
+		crowd_leave(cr, l);
+	}
+}
+
+/* True also during an election, and while the node has not answered who leads. */
+static bool may_follow_leader(const struct crowd *cr, const struct link *l)
+{
+	const struct link *leader = cr->leader->target;
+
+	return l->usable && !l->refuses_reads &&
+	       (leader == NULL || (l->id != leader->id &&
+	                           (l->leader_id == leader->id || l->asked_ms != CLIENT_NEVER)));
+}
+
+static bool is_fit(const struct crowd *cr, const struct link *l)
+{
+	return may_follow_leader(cr, l) && l->asked_ms == CLIENT_NEVER && l->n_open == 0 &&
+	       l->round_trip_us <= 2 * cr->leader->target->round_trip_us + FARTHER_US &&
+	       !link_has_had_fault(l);
+}
+
+/* Take one of the fit nodes at random. If there is none, ask all nodes again for the next attempt. */
+static void choose_follower(struct crowd *cr)
+{
+	const struct links *ls = cr->leader->links;
+	const struct client_shell *sh = &cr->core->shell;
+	uint64_t n_fit = 0;
+
+	for (size_t i = 0; i < ls->n; i++)
+		if (is_fit(cr, ls->nodes[i]) && sh->random(sh->ctx) % ++n_fit == 0)
+			cr->follower = ls->nodes[i];
+	for (size_t i = 0; n_fit == 0 && i < ls->n; i++)
+		link_ask(ls->nodes[i]);
+	cr->due_index = 0;
+	cr->choose_at_ms = client_now(cr->core) + CHOOSE_EVERY_MS;
+}
+
+static bool is_silent(const struct crowd *cr, const struct link *l)
+{
+	return l->n_open > 0 && link_limit_at(l, l->progress_ms, SILENT_MS) <= client_now(cr->core);
+}
+
+void crowd_work(struct crowd *cr, bool has_background_work)
+{
+	struct link *l = cr->follower;
+
+	if (l != NULL && cr->targets != cr->leader->targets)
+		link_ask(l);
+	cr->targets = cr->leader->targets;
+	if (l != NULL && (!may_follow_leader(cr, l) || is_silent(cr, l)))
+		crowd_leave(cr, l);
+	if (cr->follower == NULL && has_background_work && crowd_surrounds(cr->leader) &&
+	    cr->choose_at_ms <= client_now(cr->core))
+		choose_follower(cr);
+}
