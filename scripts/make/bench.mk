@@ -1,6 +1,6 @@
 # The benchmarks.
 
-.PHONY: bench bench-release bench-scale bench-standby bench-witness
+.PHONY: bench bench-release bench-scale bench-small bench-standby bench-witness
 
 ## bench: measure the table of docs/reference/performance.md (installs etcd and Go); BENCH=mount, etcd or trees: only these rows
 bench: all
@@ -15,7 +15,7 @@ bench-release: all
 	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/compare.py \
 		--against "$${RAFTFS_RELEASES:-build/releases}/$(LAST_RELEASE)/bin" overwrite one_writer puts_with_history
 
-## bench-scale: 1,000 clients, a million files, and distant hosts (needs root); SCALE=files: only this part
+## bench-scale: 5,000 mounts, a million files, and distant hosts (needs root); SCALE=files: only this part
 bench-scale: all
 	@$(MAKE) --no-print-directory $(B)/holders
 	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/scale.py $(SCALE)
@@ -27,3 +27,12 @@ bench-standby: all
 ## bench-witness: what a distant witness costs the writes, and its memory and disk
 bench-witness: all
 	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/witness.py
+
+## bench-small: run each other script that gives the manual a figure, in a small size (needs root)
+bench-small: export RAFTFS_BIN = $(abspath $(BIN))
+bench-small: all
+	@$(MAKE) --no-print-directory bench-scale SCALE='fleets distance --clients 110 --cached 100'
+	@/usr/bin/python3 tests/bench/elections.py --seconds 2 --busy 2 --failovers 1
+	@/usr/bin/python3 tests/bench/rollout.py --hosts 4
+	@/usr/bin/python3 tests/bench/waiting.py --files 2000 --gib 1 --locks 40
+	@/usr/bin/python3 tests/bench/reverting.py --files 1000

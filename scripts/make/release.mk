@@ -94,4 +94,4 @@ release-check:
 		'exercise EXERCISE_OPS=50000' 'heavy LARGE_DIR_FILES=20000' test-kernels test-programs test-recipes test-s3 test-web test-alarms \
 		test-archive-hosts test-deb 'tidy &' 'sim-mutants &' 'test-debian13 TESTS=golden &' 'test-readme &' \
 		'tsan SIM_SEEDS=1..100 &' 'asan-programs &' 'asan SIM_SEEDS=1..100' known-bugs test-platforms 'bench BENCH=--quick' \
-		bench-release 'bench-scale SCALE=distance'
+		bench-release bench-small bench-standby bench-witness

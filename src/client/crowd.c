@@ -1,10 +1,9 @@
 /* Chooses the follower that does a client's background work, and notices when it is unfit. */
 #include "crowd.h"
 
-#define CROWD_MIN_DEFAULT 100u
-#define CHOOSE_EVERY_MS   5000u
-#define SILENT_MS         5000u /* the longest time without an answer to a waiting read */
-#define BEHIND_MS         3000u /* the longest time by which the follower may lag */
+#define CHOOSE_EVERY_MS 5000u
+#define SILENT_MS       5000u /* the longest time without an answer to a waiting read */
+#define BEHIND_MS       3000u /* the longest time by which the follower may lag */
 /* The round trip to the follower may take twice as long as that to the leader, and this much more. */
 #define FARTHER_US 20000u
 
@@ -12,7 +11,7 @@ bool crowd_is_at(const struct link *l)
 {
 	const uint32_t least = l->links->core->opts.crowd_min;
 
-	return l->n_clients >= (least != 0 ? least : CROWD_MIN_DEFAULT);
+	return l->n_clients >= (least != 0 ? least : WIRE_CROWD_MIN);
 }
 
 bool crowd_surrounds(const struct leader *ld)

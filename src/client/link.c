@@ -187,7 +187,7 @@ static uint64_t next_dial_at(const struct link *l)
 {
 	const struct links *ls = l->links;
 
-	return max_u64(l->dial_at_ms, l->id != ls->core->opts.likely_leader ? ls->others_at_ms : 0);
+	return max_u64(max_u64(l->dial_at_ms, l->spared_until_ms), l->id != ls->core->opts.likely_leader ? ls->others_at_ms : 0);
 }
 
 void links_dial_others(struct links *ls)
@@ -273,6 +273,7 @@ void link_connected(struct link *l, raft_id node, uint32_t version)
 	}
 	l->up = l->was_up = true;
 	l->complained = l->tried = false;
+	l->busy_span_ms = 0;
 	l->refused = 0;
 	/* The peer of a forwarded connection is the node that forwards. The leader's id will be in
 	 * its status message. */
@@ -319,6 +320,16 @@ static void log_refusal(struct link *l, const struct rfs_err *err)
 	log_warn("%s rejects this program, or is rejected by it: %s", name, err->msg);
 }
 
+/* The node has accepted the connection, and has not finished the handshake. If a whole crowd tried again at once, most
+ * attempts would time out. So the pause doubles, until it fits the time that the node needs for all of them. */
+static void spare_busy_node(struct link *l)
+{
+	const struct client_core *core = l->links->core;
+
+	l->busy_span_ms = (uint32_t)clamp_u64(2, 2ull * l->busy_span_ms, WIRE_CROWD_PAUSE_MS);
+	l->spared_until_ms = client_now(core) + core->shell.random(core->shell.ctx) % (l->busy_span_ms * l->links->most_clients);
+}
+
 bool link_disconnected(struct link *l, const struct rfs_err *why)
 {
 	struct links *ls = l->links;
@@ -339,6 +350,8 @@ bool link_disconnected(struct link *l, const struct rfs_err *why)
 		memcpy(ls->refusal, ls->conn_error, sizeof(ls->refusal));
 		wait_ms = CLIENT_REDIAL_ALIEN_MS;
 	}
+	if (!l->up && ls->most_clients >= WIRE_CROWD_MIN && sh->was_accepted(l->conn))
+		spare_busy_node(l);
 	l->dial_at_ms = client_now(ls->core) + wait_ms;
 	swap_addresses(l);
 	l->conn = NULL;
@@ -407,6 +420,7 @@ int link_take_status(struct link *l, const struct wire_status *st, struct rfs_er
 	                         : 0;
 	l->leader_id = st->leader_id;
 	l->n_clients = st->clients;
+	l->links->most_clients = max_u64(l->links->most_clients, min_u64(st->clients, WIRE_CROWD_MAX));
 	if (l->leader_id != l->id)
 		links_dial_others(l->links);
 	l->lists_mounts = st->lists_mounts;

@@ -40,6 +40,8 @@ struct link {
 	bool is_stranger; /* see rfs_err.is_stranger */
 	uint64_t dial_at_ms, dialed_ms; /* time of the next and of the last attempt to connect */
 	uint64_t down_ms;               /* time when the connection was lost */
+	uint64_t spared_until_ms; /* no attempt before this time, because the node seems too busy */
+	uint32_t busy_span_ms;    /* the limit of that pause, for each client of the cluster */
 	/* The upper limit of the pause before the next attempt to connect. retry_ms() doubles it after each failure. */
 	uint32_t retry_span_ms;
 	raft_id leader_id;  /* the leader, according to this node's last status; 0: none */
@@ -68,6 +70,7 @@ struct link {
 
 struct links {
 	struct client_core *core;
+	uint64_t most_clients; /* that a node has ever reported */
 	struct link *nodes[CONFIG_NODES_MAX];
 	size_t n;
 	struct link forward; /* the connection to the leader through another node; not in `nodes` */

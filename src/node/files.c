@@ -20,7 +20,6 @@
 /* The limit for connections without a first message (hello) yet is between these two numbers. */
 #define STRANGERS_MIN 16u
 #define STRANGERS_MAX 256u
-#define CLIENTS_MAX   8192u
 /* File descriptors reserved for mounts and raftctl. etcd's API gets half of the remaining ones. */
 #define CLIENTS_FIRST 256u
 #define API_FILES_MIN 6u
@@ -58,6 +57,6 @@ int node_share_files(struct node *n, struct rfs_err *err)
 	rfs_check(others < limit);
 	n->limits.nodes_max = NODES_ACCEPTED;
 	n->limits.strangers_max = strangers;
-	n->limits.clients_max = (unsigned)clamp_u64(1, limit - others, CLIENTS_MAX);
+	n->limits.clients_max = (unsigned)clamp_u64(1, limit - others, WIRE_CROWD_MAX);
 	return 0;
 }

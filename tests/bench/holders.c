@@ -3,16 +3,22 @@
  *
  * usage: holders CLUSTER_FILE CLIENTS INODE [DIR]
  *
- * With DIR, each client works like a mount with read=available, and has its saved copy below DIR.
- * For each empty line on standard input, all clients cache the inode, and then the program prints a
- * line. For any other line, it waits until all clients are connected to all nodes. It ends with its
- * input. */
+ * With DIR, each client works like a mount with read=available, and has its saved copy of the
+ * directory SAVED_KEY below DIR. The program reads commands from standard input, and ends with it:
+ *
+ *   (an empty line)  all clients cache the inode
+ *   walk INODE N     all clients cache the files 0 to N - 1 of this directory, with their contents
+ *   connect          wait until all clients are connected to all nodes
+ *
+ * After each command, it prints how many sessions the clients have lost so far, and how many reads
+ * of walks have missed their caches. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 #include "../../fuse/available/available.h"
+#include "../../fuse/core/in_use.h"
 #include "../../src/base/files.h"
 #include "../../src/base/mem.h"
 #include "../../src/client/uv/client_uv.h"
@@ -21,7 +27,21 @@
 /* The TLS handshakes of more clients could time out, because they all share one thread. */
 #define CONNECTING_MAX 16u
 
-static struct client_opts opts = {.cache_bytes = 1u << 20};
+#define WALKERS_MAX 16u /* clients that wait for a read of a walk */
+#define SAVED_KEY      "saved"
+
+/* The state of one client in a walk. */
+struct walker {
+	struct client *client;
+	unsigned long next; /* the first file that is not known to be cached */
+	bool has_missed;    /* in this pass over the directory */
+};
+
+static void count_lost_session(void *ctx, uint64_t session);
+
+static struct client_opts opts = {.cache_bytes = 16u << 20, .prefetches = true, .on_session_lost = count_lost_session};
+static unsigned long n_lost, n_missed, walked_dir, n_files;
+static size_t n_walkers; /* that have begun */
 static const char *saved_dir;
 static struct client **clients;
 static size_t n_wanted, n_clients, n_reading;
@@ -32,6 +52,13 @@ static _Noreturn void fail(const struct rfs_err *err)
 {
 	(void)fprintf(stderr, "%s\n", err->msg);
 	exit(2);
+}
+
+static void count_lost_session(void *ctx, uint64_t session)
+{
+	(void)ctx;
+	(void)session;
+	n_lost++;
 }
 
 static void ignore_change(void *ctx)
@@ -53,6 +80,7 @@ static void keep_saved_copy(struct client *c)
 
 	options_init(options);
 	options->read = READ_AVAILABLE;
+	options->subdir = mem_strdup(SAVED_KEY);
 	options->saved = mem_printf("%s/%zu", saved_dir, n_clients);
 	if (options_finish(options, true, &err) != 0 ||
 	    available_start(&available, uv_default_loop(), &settings, &err) != 0)
@@ -62,13 +90,50 @@ static void keep_saved_copy(struct client *c)
 	client_set_mount(c, &report);
 }
 
+/* A mount's regular report about removed files (in_use.h). */
+struct reporter {
+	uv_timer_t timer;
+	struct client *client;
+	uint64_t seen;
+};
+
+static void send_report(uv_timer_t *timer);
+
+static void on_report_answered(void *reporter, const struct fs_result *res)
+{
+	struct reporter *r = reporter;
+
+	r->seen = res->err == 0 ? res->value : r->seen;
+	(void)uv_timer_start(&r->timer, send_report, client_is_in_crowd(r->client) ? IN_USE_QUIET_MS : IN_USE_EVERY_MS, 0);
+}
+
+static void send_report(uv_timer_t *timer)
+{
+	struct reporter *r = timer->data;
+	const struct fs_op op = {FS_OP_IN_USE, .linger = {.mount = (uintptr_t)r, .seen = r->seen}};
+
+	(void)client_submit(r->client, &op, 60000, on_report_answered, r);
+}
+
+static void begin_reports(struct client *c)
+{
+	struct reporter *r = mem_zalloc(sizeof(*r));
+
+	(void)uv_timer_init(uv_default_loop(), &r->timer);
+	r->timer.data = r;
+	r->client = c;
+	send_report(&r->timer);
+}
+
 static void add_clients(uv_timer_t *timer)
 {
 	while (n_clients < n_wanted && (n_clients < CONNECTING_MAX ||
 	                                client_session(clients[n_clients - CONNECTING_MAX]) != 0)) {
 		clients[n_clients] = client_new(timer->loop, &opts);
-		if (saved_dir != NULL)
+		if (saved_dir != NULL) {
 			keep_saved_copy(clients[n_clients]);
+			begin_reports(clients[n_clients]);
+		}
 		n_clients++;
 	}
 	if (n_clients == n_wanted)
@@ -85,7 +150,7 @@ static void on_read(void *ctx, const struct fs_result *res)
 static void report_done(uv_timer_t *timer)
 {
 	(void)uv_timer_stop(timer);
-	if (puts("done") == EOF || fflush(stdout) != 0)
+	if (printf("%lu %lu\n", n_lost, n_missed) < 0 || fflush(stdout) != 0)
 		exit(1);
 }
 
@@ -119,16 +184,80 @@ static void fill_caches(uv_timer_t *timer)
 		report_done(timer);
 }
 
+/* ---- walks ---- */
+
+static void continue_walk(void *walker, const struct fs_result *last);
+
+static bool read_cached(struct walker *w, const struct fs_op *op, struct fs_result *res)
+{
+	if (client_answer_cached(w->client, op, res))
+		return true;
+	w->has_missed = true;
+	n_missed++;
+	client_allow_caching(client_submit(w->client, op, 10000, continue_walk, w));
+	return false;
+}
+
+/* Returns false if the client waits for the leader. */
+static bool pass_over_files(struct walker *w)
+{
+	for (; w->next < n_files; w->next++) {
+		char name[24];
+		struct fs_result res;
+
+		(void)snprintf(name, sizeof(name), "%lu", w->next);
+		if (!read_cached(w, &(struct fs_op){FS_OP_LOOKUP, .entry = {walked_dir, fs_str_of(name)}}, &res) ||
+		    !read_cached(w, &(struct fs_op){FS_OP_READ, .ino = res.attr.ino, .range.size = res.attr.size}, &res))
+			return false;
+	}
+	return true;
+}
+
+/* A client is done when its cache has answered a whole pass. The walker then takes the next client. */
+static void continue_walk(void *walker, const struct fs_result *last)
+{
+	struct walker *w = walker;
+
+	(void)last;
+	while (pass_over_files(w)) {
+		if (!w->has_missed && n_walkers == n_clients) {
+			if (--n_reading == 0)
+				report_done(&retry);
+			return;
+		}
+		*w = (struct walker){.client = w->has_missed ? w->client : clients[n_walkers++]};
+	}
+}
+
+static void begin_walk(const char *operands)
+{
+	static struct walker walkers[WALKERS_MAX];
+	char *rest;
+
+	walked_dir = strtoul(operands, &rest, 10);
+	n_files = strtoul(rest, NULL, 10);
+	n_walkers = n_reading = n_clients < WALKERS_MAX ? n_clients : WALKERS_MAX;
+	for (size_t i = 0, n = n_walkers; i < n; i++) {
+		walkers[i] = (struct walker){.client = clients[i]};
+		continue_walk(&walkers[i], NULL);
+	}
+}
+
+/* ---- the program ---- */
+
 static void on_input(uv_poll_t *input, int status, int events)
 {
-	char line[64];
+	char line[64] = {0};
 
 	(void)input;
 	(void)status;
 	(void)events;
-	if (read(STDIN_FILENO, line, sizeof(line)) <= 0)
+	if (read(STDIN_FILENO, line, sizeof(line) - 1) <= 0)
 		exit(0);
-	(void)uv_timer_start(&retry, line[0] == '\n' ? fill_caches : check_connections, 0, 100);
+	if (strncmp(line, "walk ", 5) == 0)
+		begin_walk(line + 5);
+	else
+		(void)uv_timer_start(&retry, line[0] == '\n' ? fill_caches : check_connections, 0, 100);
 }
 
 int main(int argc, char **argv)

@@ -82,7 +82,7 @@ def caching_clients(cluster, count, file):
 
 
 @contextmanager
-def new_cluster(api=False, prefix=()):
+def new_cluster(api=False, prefix=(), tls=False):
     """Three nodes with the default settings. `api`: with `api_ports` for etcd's API. `prefix`: the command that starts each node."""
     with tempfile.TemporaryDirectory(prefix="raftfs-bench-") as directory:
         cluster = harness.Cluster(directory, name="bench", start=False)
@@ -91,6 +91,8 @@ def new_cluster(api=False, prefix=()):
         for id, port in cluster.api_ports.items():
             text = text.replace(f"\nid = {id}\n", f"\nid = {id}\napi_port = {port}\n")
         cluster.toml.write_text(text)
+        if tls:
+            cluster.certify()
         cluster.inside = lambda _: prefix
         try:
             cluster.start()

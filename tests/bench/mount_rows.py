@@ -86,6 +86,14 @@ def one_writer(systems: Systems) -> Iterator[Row]:
         yield Row("mount: write 8 MiB in pieces of 128 KiB", "MB/s", a["MB_s"], "bare commits", b.get("MB_s"))
 
 
+def tls(systems: Systems) -> Iterator[Row]:
+    with new_cluster(tls=True) as secure, new_cluster() as plain:
+        mounts = secure.mount().path, plain.mount().path
+        for threads, name in (1, "1 thread"), (64, "64 threads"):
+            a, b = loads_in_turn(*(fsbench(mount, "overwrite", threads) for mount in mounts), rounds=20)
+            yield Row(f"mount: overwrite with TLS, {name}", "/s", a["ops_s"], "without", b["ops_s"])
+
+
 def many_holders(systems: Systems) -> Iterator[Row]:
     with systems.host() as host:
         popular, other = host.mount / "popular", host.mount / "other"
@@ -179,4 +187,4 @@ def command(systems: Systems) -> Iterator[Row]:
         yield set_beside_etcdctl(systems, "one `raftctl set` with TLS", ["--data-dir", host.data], certificates)
 
 
-PARTS = noise, stat, read, local, overwrite, one_writer, many_holders, unpack, walk, command
+PARTS = noise, stat, read, local, overwrite, one_writer, tls, many_holders, unpack, walk, command

@@ -12,7 +12,9 @@ from typing import NamedTuple
 from slices import Figure, ratio
 
 BEGIN, END = "<!-- `make bench` writes from here -->", "<!-- to here -->"
+FLEET_BEGIN = "<!-- `make bench-scale` writes from here -->"
 GROUPS = {"mount": re.compile(r"^\| (mount|one `raftctl)"), "trees": re.compile(r"^\| `raftctl "),
+          "fleet": re.compile(r"^\| idle leader"),
           "etcd": re.compile(r"^\| (put(?!.*percentile)|linearizable|list)")}  # finds their lines in a table
 
 
@@ -92,11 +94,11 @@ def this_machine():
     return f"{os.cpu_count()} cores, {gib:.0f} GiB of memory, {file_system()}, {platform.freedesktop_os_release()['PRETTY_NAME']}"
 
 
-def replace_marked(page, text):
-    """Replace what the page has between BEGIN and END."""
-    new, count = re.subn(f"{re.escape(BEGIN)}.*?{re.escape(END)}", lambda _: f"{BEGIN}\n\n{text}\n\n{END}", page.read_text(), flags=re.S)
+def replace_marked(page, text, begin=BEGIN):
+    """Replace what the page has between `begin` and END."""
+    new, count = re.subn(f"{re.escape(begin)}.*?{re.escape(END)}", lambda _: f"{begin}\n\n{text}\n\n{END}", page.read_text(), flags=re.S)
     if count != 1:
-        raise ValueError(f"{page} must have the lines {BEGIN} and {END} once")
+        raise ValueError(f"{page} must have the lines {begin} and {END} once")
     page.write_text(new)
 
 
@@ -107,11 +109,19 @@ def with_other_rows(page, lines, group):
     return old[:first] + lines + [text for text in old[first:] if not GROUPS[group].search(text)]
 
 
+def write_fleet(tree, text, headline):
+    """Write the table of fleets into docs/reference/performance.md, and its row into README.md."""
+    replace_marked(tree / "docs/reference/performance.md", text, FLEET_BEGIN)
+    readme = tree / "README.md"
+    replace_marked(readme, table(with_other_rows(readme, [headline], "fleet")) + f"\n\nThe machine: {this_machine()}.")
+
+
 def write_pages(tree, rows, group=None):
     """Write all rows into docs/reference/performance.md, and the headlines into README.md. With a `group`, the other rows stay."""
     def table_for(page, shown):
         lines = [row.markdown(shown[:i]) for i, row in enumerate(shown)]
-        return table(with_other_rows(page, lines, group) if group else lines)
+        fleet = [text for text in page.read_text().splitlines() if GROUPS["fleet"].search(text)]  # from `make bench-scale`
+        return table(with_other_rows(page, lines, group) if group else lines + fleet)
     machine, page, readme = this_machine(), tree / "docs/reference/performance.md", tree / "README.md"
     replace_marked(page, f"Measured on {time.strftime('%F')} with {machine}.\n\n{table_for(page, rows)}")
     replace_marked(readme, table_for(readme, [row for row in rows if row.headline]) + f"\n\nThe machine: {machine}.")

@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
 """Measures the figures of the section "Sizing" in docs/reference/performance.md, in clusters from `raftctl init`.
 
-usage: tests/bench/scale.py [clients] [copies] [files] [distance] [--clients 1000] [--files 1000000] [--keep DIR]
+usage: tests/bench/scale.py [fleets] [files] [distance] [--clients 1000,5000] [--cached 5000] [--files 1000000] [--keep DIR]
 
-  clients    many caching clients read while a mount writes
-  copies     the same, and each client keeps a saved copy, as a mount with read=available does on a host without a node
+  fleets     many caching clients with saved copies; with the default numbers, this writes its table into the manual
   files      memory, disk, restarts and a rebuild with many files; --keep DIR keeps them for the next run
   distance   three hosts, with 1 ms and with 30 ms for a round trip
 
@@ -13,168 +12,19 @@ Needs root, the programs that `make bench-scale` builds, and an idle machine."""
 import argparse
 import json
 import os
-import select
-import subprocess
-import sys
 import tempfile
 import time
-from contextlib import contextmanager
 from pathlib import Path
-from statistics import mean, median
+from statistics import median
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "e2e/lib"))
-from distance import Distance  # noqa: E402
-from harness import TREE, check, wait_for  # noqa: E402
-from managed import ManagedCluster  # noqa: E402
+import fleet
+import kit  # noqa: F401  (finds the modules of tests/e2e/lib)
+from distance import Distance
+from harness import check, wait_for
+from managed import ManagedCluster
+from probes import QUIET_S, Node, leader_among, ms_of, nodes_of, row
 
-QUIET_S = 1.1  # after a change, the leader does not grant a file for a second
 FILES_PER_DIRECTORY = 1000  # one transaction creates them
-
-
-def row(name, value):
-    print(f"| {name} | {value} |", flush=True)
-
-
-def ms_of(call, *args):
-    begin = time.monotonic()
-    call(*args)
-    return 1000 * (time.monotonic() - begin)
-
-
-def nodes_of(host):
-    status, _ = json.JSONDecoder().raw_decode(host.ctl("status", "--json", code=None))  # an error message may follow
-    return {node["id"]: node for node in status["nodes"]}
-
-
-def leader_among(hosts):
-    nodes = nodes_of(hosts[0])
-    return next((host for host in hosts if nodes[host.id].get("role") == "leader"), None)
-
-
-class Node:
-    """The process of a host's node."""
-
-    def __init__(self, host):
-        self.pid = host.processes()["raftd"]
-        self.proc = Path(f"/proc/{self.pid}")
-
-    def processor_ms(self):
-        return 1000 * time.clock_gettime(~self.pid << 3 | 2)  # as clock_getcpuclockid(3)
-
-    def memory_mib(self, field="VmRSS"):
-        return int((self.proc / "status").read_text().split(field + ":")[1].split()[0]) >> 10
-
-    def descriptors(self):
-        return len(os.listdir(self.proc / "fd"))
-
-
-def load_during(nodes, call, *args):
-    """The share of one core that each node uses during the call."""
-    before = [node.processor_ms() for node in nodes]
-    took_ms = ms_of(call, *args)
-    return ", ".join(f"{(node.processor_ms() - ms) / took_ms:.0%}" for node, ms in zip(nodes, before))
-
-
-# ---- many clients ----
-
-class Holders:
-    """Many clients in one process (holders.c)."""
-
-    def __init__(self, process):
-        self.process = process
-
-    def begin_reading(self):
-        self.process.stdin.write(b"\n")
-
-    def wait_connected(self):
-        self.process.stdin.write(b"connect\n")
-        self.wait()
-
-    def wait(self):
-        check(select.select([self.process.stdout], [], [], 300)[0] and self.process.stdout.readline(), "the clients do not finish")
-
-    def cache(self):
-        self.begin_reading()
-        self.wait()
-
-
-@contextmanager
-def holders_of(host, count, file, saved):
-    certificate = host.directory / "holders"
-    host.ctl("cert", "create", "holders", "--out", certificate)
-    argv = ["nice", "-n", -10, TREE / os.environ.get("B", "build/release") / "holders",  # the priority of the nodes
-            certificate / "cluster.toml", count, file.stat().st_ino, *saved]
-    with open(host.directory / "holders.log", "w") as log, \
-            subprocess.Popen(list(map(str, argv)), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, bufsize=0) as process:
-        try:
-            yield Holders(process)
-        finally:
-            process.kill()
-
-
-def write_often(file, times):
-    for _ in range(10):
-        times.append(ms_of(file.write_text, "x"))
-        time.sleep(0.3)
-
-
-def measure_writes(file, holders, nodes):
-    times, costs = [], []
-    for _ in range(5):
-        time.sleep(QUIET_S)
-        holders.cache()
-        before = nodes[0].processor_ms()
-        times.append(ms_of(file.write_text, "x"))
-        costs.append(nodes[0].processor_ms() - before)
-    row("write a file that all have cached; processor time of the leader", f"{median(times):.1f} ms; {median(costs):.1f} ms")
-    times = []
-    holders.begin_reading()
-    load = load_during(nodes, write_often, file, times)
-    row("write it 3 times a second while each reads it 10 times; load of the nodes", f"{median(times):.1f} ms; {load}")
-    holders.wait()
-    times = [ms_of(file.with_name("other").write_text, "x") for _ in range(200)]
-    row("write another file without a pause", f"{mean(times):.1f} ms")
-
-
-def measure_election(leader, survivor, holders):
-    term, begin = nodes_of(survivor)[survivor.id]["term"], time.monotonic()
-    leader.kill()
-    (survivor / "popular").write_text("y")
-    written = time.monotonic()
-    holders.cache()
-    row("kill the leader's host: next write; all cache again; elections",
-        f"{written - begin:.1f} s; {time.monotonic() - begin:.1f} s; {nodes_of(survivor)[survivor.id]['term'] - term}")
-
-
-def many_clients(directory, count, saved=()):
-    with ManagedCluster(directory, quick_end=True) as cluster:
-        hosts = cluster.grow("a", "b", "c")
-        file, nodes = hosts[0] / "popular", [Node(host) for host in hosts]
-        file.write_text("x")
-        memory = nodes[0].memory_mib()
-        with holders_of(hosts[0], count, file, saved) as holders:
-            row("all connect and cache a file", f"{ms_of(holders.cache) / 1000:.1f} s")
-            time.sleep(3)
-            row("idle: load of the leader and the followers", load_during(nodes, time.sleep, 3))
-            check(leader_among(hosts) is hosts[0], "the leader has changed")
-            measure_writes(file, holders, nodes)
-            row("more memory of the leader; descriptors of the nodes",
-                f"{nodes[0].memory_mib() - memory} MiB; {', '.join(str(node.descriptors()) for node in nodes)}")
-            measure_election(hosts[0], hosts[1], holders)
-            if not saved:  # one thread cannot keep all copies current and also make the handshakes
-                hosts[0].start()
-                row("start that host again: all are connected to it", f"{ms_of(holders.wait_connected) / 1000:.1f} s")
-
-
-def clients(directory, args):
-    print(f"\n| {args.clients:,} caching clients | |\n|---|---|")
-    many_clients(directory, args.clients)
-
-
-def copies(directory, args):
-    print(f"\n| {args.clients:,} caching clients with saved copies | |\n|---|---|")
-    with tempfile.TemporaryDirectory(dir="/dev/shm") as saved:  # each real host has its own disk
-        many_clients(directory, args.clients, [saved])
 
 
 # ---- many files ----
@@ -317,11 +167,16 @@ def distance(directory, args):
             row(name, " | ".join(f"{median(cell):.1f} ms" for cell in cells) + f" | {sorted(cells[-1])[2] // 30:.0f}")
 
 
+def fleets(directory, args):
+    fleet.measure(directory, args.clients, args.cached)
+
+
 def main():
-    parts = {part.__name__: part for part in (clients, copies, files, distance)}
+    parts = {part.__name__: part for part in (fleets, files, distance)}
     parser = argparse.ArgumentParser(usage=__doc__.split("usage: ")[1])
     parser.add_argument("parts", nargs="*", choices=[[], *parts], help=argparse.SUPPRESS)
-    parser.add_argument("--clients", type=int, default=1000)
+    parser.add_argument("--clients", type=lambda text: [int(n) for n in text.split(",")], default=fleet.SIZES)
+    parser.add_argument("--cached", type=int, default=fleet.CACHED)
     parser.add_argument("--files", type=int, default=1000000)
     parser.add_argument("--keep", metavar="DIR", type=Path)
     args = parser.parse_args()

@@ -85,7 +85,8 @@ int main(void)
 	tcase_add_test(t, test_a_fleet_needs_less_than_a_byte_for_each_cached_object);
 	tcase_add_test(t, test_a_revoked_object_ends_with_its_last_holder_and_passes_on_no_holder);
 	tcase_add_test(t, test_a_report_that_was_overtaken_is_not_believed);
-	tcase_add_test(t, test_a_mount_that_confirms_nothing_takes_little_memory_and_is_not_believed);
+	tcase_add_test(t,
+	               test_a_mount_that_confirms_nothing_takes_little_memory_and_is_not_believed);
 	suite_add_tcase(s, t);
 	r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 #include "ending_leases.h"
 #include "session_table.h"
 
@@ -25,7 +26,7 @@ struct sessions {
 	struct session_table table;
 	bool complete;        /* the table contains all sessions */
 	uint64_t expired_ms;  /* last call of sessions_expire() */
-	bool have_clients_waited; /* to connect, since that call */
+	uint64_t connecting_until_ms; /* until then, a silent client may still be waiting to connect */
 	size_t expiring;      /* removals of expired files that are not applied yet */
 	uint64_t expiring_ms; /* when they were proposed */
 	struct log_limit log;
@@ -133,10 +134,13 @@ static void propose_session_end(void *ctx, uint64_t id)
 	changes_add_own(ss->changes, &(struct fs_op){.kind = FS_OP_SESSION_EXPIRE, .session = id});
 }
 
+/* The clients that were turned away may pause before they try again. */
 void sessions_note_waiting_clients(struct sessions *ss)
 {
-	ss->have_clients_waited |= core_leads(ss->core) &&
-	                           core_now_ms(ss->core) - core_led_since_ms(ss->core) < CONNECTING_MS;
+	const uint64_t now = core_now_ms(ss->core);
+
+	if (core_leads(ss->core) && now - core_led_since_ms(ss->core) < CONNECTING_MS)
+		ss->connecting_until_ms = now + LATE_MS + WIRE_CROWD_PAUSE_MS * min_u64(ss->table.n, WIRE_CROWD_MAX);
 }
 
 void sessions_expire(struct sessions *ss)
@@ -146,11 +150,10 @@ void sessions_expire(struct sessions *ss)
 	if (!core_leads(ss->core) || !complete_table(ss))
 		return;
 	ss->expired_ms = now;
-	if (since > LATE_MS || ss->have_clients_waited)
+	if (since > LATE_MS || now < ss->connecting_until_ms)
 		session_table_heard_all(&ss->table, now);
 	else
 		session_table_each_silent(&ss->table, now, propose_session_end, ss);
-	ss->have_clients_waited = false;
 }
 
 void sessions_expire_files(struct sessions *ss)

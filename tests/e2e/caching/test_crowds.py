@@ -13,7 +13,7 @@ from locker import Locker
 from rawpeer import fields, frame, message
 from saved_copies import AVAILABLE, IMPATIENT, is_stale, wait_saved
 
-CROWD = 100  # src/client/crowd.c
+CROWD = 100  # WIRE_CROWD_MIN
 READS = 32  # the field of a status
 
 
