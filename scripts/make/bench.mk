@@ -15,7 +15,7 @@ bench-release: all
 	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/compare.py \
 		--against "$${RAFTFS_RELEASES:-build/releases}/$(LAST_RELEASE)/bin" overwrite one_writer puts_with_history
 
-## bench-scale: 5,000 mounts, a million files, and distant hosts (needs root); SCALE=files: only this part
+## bench-scale: thousands of mounts, a million files, and distant hosts (needs root); SCALE=files: only this part
 bench-scale: all
 	@$(MAKE) --no-print-directory $(B)/holders
 	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/scale.py $(SCALE)

@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 import time
 from contextlib import contextmanager
+from itertools import zip_longest
 from statistics import median
 
 import kit  # noqa: F401  (finds the modules of tests/e2e/lib)
@@ -17,9 +18,10 @@ from harness import TREE, check, wait_for
 from managed import ManagedCluster
 from probes import QUIET_S, Node, leader_among, ms_of, nodes_of
 
-SIZES = [1000, 5000]
-CACHED = 5000  # files in each cache, in the smallest fleet; larger fleets cache fewer, so that they fit into this machine
+SIZES = [1000, 3000]  # with 5,000, the clients and the nodes together would need more than two cores
+CACHED = 5000  # files in each cache, in the smallest fleet; larger fleets cache far fewer, so that one thread can play them
 FILES_PER_DIRECTORY = 1000
+POWER_CUT_MAX = 1000  # one thread cannot make the handshakes of more clients in time
 SETTLE_S = 12  # until each client has found out that the leader has a crowd, and has chosen a follower
 
 
@@ -132,7 +134,8 @@ def measure_fleet(directory, count, cached):
             yield "additional memory of the leader", nodes[0].memory_mib() - memory, "MiB"
             yield "time to write a file that all have cached", median(write_ms(file, holders) for _ in range(5)), "ms"
             yield from measure_election(hosts, holders)
-            yield from measure_power_cut(hosts, holders)
+            if count <= POWER_CUT_MAX:
+                yield from measure_power_cut(hosts, holders)
 
 
 def cell(value, unit):
@@ -144,13 +147,14 @@ def measure(directory, sizes, cached):
     for count in sizes:
         (directory / str(count)).mkdir()
         columns.append([])
-        for name, value, unit in measure_fleet(directory / str(count), count, cached * sizes[0] // count):
+        for name, value, unit in measure_fleet(directory / str(count), count, cached if count == sizes[0] else cached // 25):
             print(f"{count:,} mounts, {name}: {cell(value, unit)}", flush=True)
             columns[-1].append((name, value, unit))
     lines = [["", *(f"{count:,} mounts" for count in sizes), "ratio"], ["---"] * (len(sizes) + 2)]
-    for rows in zip(*columns):
-        (name, first, unit), last = rows[0], rows[-1][1]
-        lines.append([name, *(cell(value, unit) for _, value, _ in rows), f"{last / first:.1f}" if unit and first else ""])
+    for rows in zip_longest(*columns):
+        name, first, unit = rows[0]
+        lines.append([name, *(cell(*row[1:]) if row else "not measured" for row in rows),
+                      f"{rows[-1][1] / first:.1f}" if rows[-1] and unit and first else ""])
     table = "\n".join(report.line(*line) for line in lines)
     print(table)
     if (sizes, cached) == (SIZES, CACHED):

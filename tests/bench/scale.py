@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures the figures of the section "Sizing" in docs/reference/performance.md, in clusters from `raftctl init`.
 
-usage: tests/bench/scale.py [fleets] [files] [distance] [--clients 1000,5000] [--cached 5000] [--files 1000000] [--keep DIR]
+usage: tests/bench/scale.py [fleets] [files] [distance] [--clients 1000,3000] [--cached 5000] [--files 1000000] [--keep DIR]
 
   fleets     many caching clients with saved copies; with the default numbers, this writes its table into the manual
   files      memory, disk, restarts and a rebuild with many files; --keep DIR keeps them for the next run
@@ -12,6 +12,8 @@ Needs root, the programs that `make bench-scale` builds, and an idle machine."""
 import argparse
 import json
 import os
+import signal
+import sys
 import tempfile
 import time
 from pathlib import Path
@@ -180,6 +182,7 @@ def main():
     parser.add_argument("--files", type=int, default=1000000)
     parser.add_argument("--keep", metavar="DIR", type=Path)
     args = parser.parse_args()
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # unwind, so that no node and no mount is left
     for name in args.parts or parts:
         with tempfile.TemporaryDirectory(prefix="raftfs-bench-") as directory:
             parts[name](Path(directory), args)
