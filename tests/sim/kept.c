@@ -158,5 +158,7 @@ const struct kept_plan kept_plans[] = {
         {"takeover_and_way_back", 1, "plain,clients=2,standbys=2,takeover=1", "takeovers"},
         /* A standby takes over with a roster that is newer than its log. */
         {"takeover_with_newer_roster", 1279, "takeover", NULL},
+        /* A removed file is truncated while the whole tree has a quota. */
+        {"truncated_lingering_file", 564595959883, "crowd", NULL},
 };
 const size_t n_kept_plans = sizeof(kept_plans) / sizeof(kept_plans[0]);

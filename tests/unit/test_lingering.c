@@ -84,6 +84,28 @@ START_TEST(test_a_removed_symbolic_link_can_be_read_until_it_is_freed)
 }
 END_TEST
 
+START_TEST(test_truncating_a_removed_file_does_not_fill_the_quota)
+{
+	const uint64_t named = kit_file(&k, FS_ROOT_INO, "a"),
+	               removed = kit_file(&k, FS_ROOT_INO, "b");
+	struct store_counts counts;
+
+	k.pos.index++;
+	ck_assert_int_eq(store_set_version(k.s, k.pos, FS_VERSION_1_1, &k.err), 0);
+	ck_assert_int_eq(
+	        kit_do(&k, &(struct fs_op){FS_OP_QUOTA_SET, .quota = {FS_STR("/"), 1u << 20}}), 0);
+	ck_assert_int_eq(kit_resize(&k, removed, 30000) | kit_unlink(&k, FS_ROOT_INO, "b"), 0);
+	ck_assert_int_eq(kit_resize(&k, removed, 10), 0);
+	ck_assert_int_eq(kit_resize(&k, named, 7), 0);
+	kit_verify(&k);
+	store_get_counts(k.s, &counts);
+	ck_assert_uint_eq(counts.bytes, 7);
+	ck_assert_int_eq(free_in_store(removed), 0);
+	store_get_counts(k.s, &counts);
+	ck_assert_uint_eq(counts.bytes, 7);
+}
+END_TEST
+
 START_TEST(test_only_lingering_files_are_freed_and_only_by_the_leader)
 {
 	uint64_t named = kit_file(&k, FS_ROOT_INO, "a"), removed = kit_file(&k, FS_ROOT_INO, "b");
@@ -243,6 +265,7 @@ int main(void)
 	tcase_set_timeout(c, 60);
 	tcase_add_test(c, test_neither_time_nor_size_frees_a_file_but_the_leader_does);
 	tcase_add_test(c, test_a_removed_symbolic_link_can_be_read_until_it_is_freed);
+	tcase_add_test(c, test_truncating_a_removed_file_does_not_fill_the_quota);
 	tcase_add_test(c, test_only_lingering_files_are_freed_and_only_by_the_leader);
 	tcase_add_test(c, test_pages_of_lingering_files_end_with_a_log_entry);
 	tcase_add_test(c, test_an_unused_file_lingers_long_unless_disks_are_full);

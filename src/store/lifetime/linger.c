@@ -65,6 +65,23 @@ void store_linger(struct store *s, struct store_inode *n)
 	enqueue_lingering(s, &l);
 }
 
+void store_linger_note_change(struct store *s, uint64_t ino)
+{
+	struct store_lingering *l;
+	struct store_inode n;
+	struct record_key k;
+
+	HASH_FIND(hh, s->lingering->by_ino, &ino, sizeof(ino), l);
+	if (l == NULL || !store_has(s, FEATURE_SHRUNK_LINGERING) ||
+	    store_inode_read(s, ino, STORE_FAILED, &n) != 0 || n.attr.size >= l->r.bytes)
+		return;
+	store_quota_count(s, 0, 0, (int64_t)(l->r.bytes - n.attr.size));
+	s->lingering->bytes -= l->r.bytes - n.attr.size;
+	l->r.bytes = n.attr.size;
+	k = record_key(RECORD_LINGER, l->index, l->ordinal);
+	store_state_put_numbers(s, &k, &l->r, sizeof(l->r));
+}
+
 static void free_lingering(struct store *s, struct store_lingering *l)
 {
 	struct record_key k = record_key(RECORD_LINGER, l->index, l->ordinal);

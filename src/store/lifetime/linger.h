@@ -24,6 +24,9 @@ struct store_linger_queue {
 /* Call this when the inode `n` has no name, and no session holds it open. The file is not freed yet but lingers for a
  * while, because programs on other mounts may still use it. `n` must not be a directory. */
 void store_linger(struct store *s, struct store_inode *n);
+/* Call this after an operation on the inode `ino`. If that is a lingering file and has shrunk, its lost bytes were
+ * subtracted from those in use, although they did not count any more. This corrects that. */
+void store_linger_note_change(struct store *s, uint64_t ino);
 /* Free the removed file `ino` now. Does nothing if it is not on the list of lingering files. */
 void store_linger_free(struct store *s, uint64_t ino);
 /* Count the removed files that still wait to be freed. Only files that began to wait at or before the log index `upto`

@@ -76,6 +76,10 @@ enum store_feature {
 	/* In earlier protocol versions, a lock request also waits for earlier requests that conflict with it, unless
 	 * its owner already holds a lock. */
 	FEATURE_LOCKS_PASS = FS_VERSION_1_0,
+
+	/* In earlier protocol versions, truncating a lingering file subtracts its bytes from those in use a second time,
+	 * until the file is freed. */
+	FEATURE_SHRUNK_LINGERING = FS_VERSION_1_1,
 };
 
 #endif

@@ -10,6 +10,7 @@
 #include "op_path.h"
 #include "op_write.h"
 #include "op_xattr.h"
+#include "../lifetime/linger.h"
 #include "permit.h"
 #include "roster.h"
 
@@ -118,5 +119,8 @@ int store_execute(struct store *s, const struct fs_op *op, bool changes, struct 
 		return rc;
 	if ((op->flags & FS_F_FENCED) != 0 && changes && !store_lock_stands(s, op))
 		return -ESTALE;
-	return dispatch(s, op, res);
+	rc = dispatch(s, op, res);
+	if (rc == 0 && changes)
+		store_linger_note_change(s, op->ino);
+	return rc;
 }
