@@ -68,6 +68,19 @@ static int report_name(struct deploy *d, const struct deploy_change *c, bool is_
 	return rc == 0 ? CTL_DONE : rc == -EPIPE ? DEPLOY_DIFFERS : deploy_failed(d, name, rc);
 }
 
+/* Whether the history has the tree directly before and directly after the deployment. That is the normal case, and it
+ * saves reading thousands of changes. */
+static bool lies_between_points(const struct deploy *d)
+{
+	struct past_point p;
+
+	return ctl_ask_point(d->ctl, &(struct when){PAST_BY_INDEX, .value = d->index - 1}, &p) ==
+	               0 &&
+	       p.stamp.index < d->index && p.until_index == d->index &&
+	       ctl_ask_point(d->ctl, &(struct when){PAST_BY_INDEX, .value = d->index}, &p) == 0 &&
+	       p.stamp.index == d->index;
+}
+
 /* Returns 1 if the history has everything that is needed to undo the deployment, otherwise 0. Errors: those
  * of ctl_wait(). */
 static int check_undo(const struct deploy *d)
@@ -85,6 +98,8 @@ static int check_undo(const struct deploy *d)
 	for (size_t i = 0; is_kept && i < d->n_changes; i++)
 		is_kept = past_find_off_dir(rights.table, d->changes[i].name->key) == NULL;
 	own_rights_free(&rights);
+	if (is_kept && lies_between_points(d))
+		return 1;
 	if (!is_kept || (rc = past_find_gap(d->ctl, &command, false, "", &gap)) != 0)
 		return rc;
 	return gap.from == 0;
