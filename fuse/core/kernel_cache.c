@@ -7,7 +7,6 @@
 #include <utlist.h>
 #include "handle.h"
 #include "lost_inodes.h"
-#include "ops.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/object.h"
 

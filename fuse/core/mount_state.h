@@ -398,4 +398,10 @@ static inline bool mount_reads_available(const struct mount *m)
 	return m->options->read == READ_AVAILABLE;
 }
 
+/* Whether attributes from the cluster say that the mount's rights for the inode are below `level`. */
+static inline bool ops_lacks_level(const struct fs_attr *attr, enum access_level level)
+{
+	return attr->limit != 0 && attr->limit < level;
+}
+
 #endif

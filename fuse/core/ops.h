@@ -72,12 +72,6 @@ void op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name);
 
 /* ---- what the operations share ---- */
 
-/* Whether attributes from the cluster say that the mount's rights for the inode are below `level`. */
-static inline bool ops_lacks_level(const struct fs_attr *attr, enum access_level level)
-{
-	return attr->limit != 0 && attr->limit < level;
-}
-
 /* ops_xattr.c: request and store the root's access control list; see ops_meta.c. */
 void ops_learn_root_acl(struct mount *m);
 
