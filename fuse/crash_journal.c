@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
-#include "core/messages.h"
+#include "core/handover/messages.h"
 
 #define SLOTS 1024u
 /* The offset of the log index that crash_journal_note_notified() stores. It follows the slots. */

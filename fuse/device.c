@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "core/messages.h"
+#include "core/handover/messages.h"
 #include "crash_journal.h"
 #include "reply_deadline.h"
 #include "../src/base/clock.h"

@@ -11,8 +11,8 @@
 #include <string.h>
 #include <sys/uio.h>
 #include <unistd.h>
-#include "core/messages.h"
-#include "core/ops.h"
+#include "core/handover/messages.h"
+#include "core/ops/ops.h"
 #include "crash_journal.h"
 #include "device.h"
 #include "../src/base/files.h"
@@ -92,7 +92,7 @@ void protocol_on_init(void *userdata, struct fuse_conn_info *conn)
 	 *     state.
 	 *   - Asynchronous direct I/O would split requests.
 	 *   - READDIRPLUS sends attributes with a listing. The kernel would still look up each
-	 *     file, because the name of a file gets no timeout (core/kernel_cache.h). */
+	 *     file, because the name of a file gets no timeout (core/caches/kernel_cache.h). */
 	conn->want = conn->capable & (wanted | choose_acl_features(p, conn));
 	conn->max_write = FS_WRITE_BYTES_MAX;
 	conn->max_read = FS_READ_BYTES_MAX;

@@ -2,7 +2,7 @@
 #ifndef RFS_FUSE_KERNEL_MOUNT_H
 #define RFS_FUSE_KERNEL_MOUNT_H
 
-#include "core/fuse_api.h"
+#include "core/state/fuse_api.h"
 #include "options.h"
 
 struct kernel_mount {

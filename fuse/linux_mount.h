@@ -4,7 +4,7 @@
 #define RFS_FUSE_LINUX_MOUNT_H
 
 #include <uv.h>
-#include "core/mount_state.h"
+#include "core/state/mount_state.h"
 
 struct available;
 struct linux_mount;
@@ -14,7 +14,7 @@ struct notify;
 struct fuse_protocol {
 	bool acl; /* -o acl: the kernel checks access control lists, and sends the umask */
 	/* Before INIT, whether the mount wants to allow idmapped mounts. After INIT, whether they are allowed
-	 * (core/requester.h). */
+	 * (core/open_files/requester.h). */
 	bool idmap;
 	bool too_old;         /* -o acl was given, but the kernel is too old to support it. */
 	uint64_t init_unique; /* id of the unanswered INIT request; 0: none */

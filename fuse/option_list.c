@@ -6,7 +6,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
-#include "core/past_choice.h"
+#include "core/dot_raft/past_choice.h"
 #include "../src/base/check.h"
 #include "../src/base/clock.h"
 #include "../src/base/mem.h"

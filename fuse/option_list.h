@@ -6,7 +6,7 @@
 #define RFS_FUSE_OPTION_LIST_H
 
 #include <sys/mount.h>
-#include "core/mount_options.h"
+#include "core/state/mount_options.h"
 #include "../src/base/err.h"
 
 #define MOUNT_CACHE_BYTES_DEFAULT (64u << 20)

@@ -5,7 +5,7 @@
  *   u32      1, the format
  *   u32      CRC32C of the rest
  *   item     the fields of struct saved_mount (base/fields.h)
- *   rest     the core (core/records.h), or nothing */
+ *   rest     the core (core/handover/records.h), or nothing */
 #ifndef RFS_FUSE_SAVED_MOUNT_H
 #define RFS_FUSE_SAVED_MOUNT_H
 
@@ -24,14 +24,14 @@ struct saved_mount {
 	bool idmap; /* the kernel allows idmapped mounts */
 	bool stale; /* The mount has no quorum, and serves stale reads (-o read=available). */
 	int64_t stale_since_s;
-	/* The open files, locks and session (core/saved_core.h). It is NULL in the state that is stored for a crash,
+	/* The open files, locks and session (core/handover/saved_core.h). It is NULL in the state that is stored for a crash,
 	 * which loses them. */
 	const uint8_t *core;
 	size_t core_len;
 };
 
 /* Write the header and the fields of `s` into the empty buffer `out`. The caller may append the saved
- * core (core/saved_core.h), and must then call saved_mount_finish(). s->fixed is not used. */
+ * core (core/handover/saved_core.h), and must then call saved_mount_finish(). s->fixed is not used. */
 void saved_mount_begin(struct buf *out, const struct saved_mount *s, const struct mount_options *o,
                        const char *cluster);
 void saved_mount_finish(struct buf *out);

@@ -4,7 +4,7 @@
 #include <unistd.h>
 #include "available/available.h"
 #include "core/core.h"
-#include "core/pages.h"
+#include "core/caches/pages.h"
 #include "fuse_protocol.h"
 #include "page_cache.h"
 #include "proc/processes.h"

@@ -74,10 +74,10 @@ may_include() { # FILE
 	src/raftctl/keys/*) echo "$RAFTCTL raftctl/process raftctl/run raftctl/keys" ;;
 	src/raftctl/sync/*) echo "$RAFTCTL" raftctl/{process,run,keys,sync} ;;
 	src/raftctl/plan/*) echo "$RAFTCTL raftctl/keys raftctl/plan" ;;
-	src/raftctl/past/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/past raftctl/data/kept_backups.h raftctl/sync/cluster_calls.h" ;;
+	src/raftctl/past/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/past raftctl/data/backups/kept_backups.h raftctl/sync/cluster_calls.h" ;;
 	src/raftctl/admin/*) echo "$RAFTCTL raftctl/keys raftctl/sync raftctl/admin" ;;
 	src/raftctl/rights/*) echo "$RAFTCTL raftctl/keys raftctl/admin raftctl/rights" ;;
-	src/raftctl/data/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/data raftctl/host/host_layout.h" ;;
+	src/raftctl/data/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/data raftctl/host/state/host_layout.h" ;;
 	src/raftctl/deploy/*) echo "$RAFTCTL" raftctl/{keys,sync,plan,past,data,deploy} ;;
 	src/raftctl/local/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/local" ;;
 	src/raftctl/host/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/admin raftctl/data raftctl/host" ;;
@@ -88,7 +88,7 @@ may_include() { # FILE
 	src/raftctl/start/*) echo "$RAFTCTL raftctl/process raftctl/start" ;;
 	src/raftctl/delegated/*) echo "$RAFTCTL" raftctl/{process,run,keys,plan,data,deploy,host,sites,start,delegated} ;;
 	src/raftctl/*/*) ;; # a new folder needs a row
-	src/raftctl/*) echo "$RAFTCTL raftctl/start raftctl/keys/operands.h" ;;
+	src/raftctl/*) echo "$RAFTCTL raftctl/start raftctl/keys/calls/operands.h" ;;
 	fuse/start/*) echo "base model roster wire tls config client node raftctl/delegated fuse" ;; # may also start a node, or be raftctl
 	fuse/*) echo "base model roster wire tls config client fuse" ;;
 	esac

@@ -7,7 +7,7 @@
 #include <xxhash.h>
 #include "quorum.h"
 #include "saver.h"
-#include "../../src/base/local_host.h"
+#include "../../src/base/network/local_host.h"
 #include "../../src/base/mem.h"
 #include "../../src/config/config.h"
 #include "../../src/tls/managed.h"

@@ -1,5 +1,5 @@
 /* Finds the files in the mount's local copy that a writer may have left half changed. During an outage, the mount
- * grants no shared lock on them (core/optimistic_grant.h).
+ * grants no shared lock on them (core/ops/optimistic_grant.h).
  *
  * Before each update of the copy, the mount lists all locks of the cluster. A fetched file is known to be complete if
  * that list has no exclusive lock on it, and the file has not changed since. Any other file gets the flag COPY_LOCKED,

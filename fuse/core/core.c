@@ -1,15 +1,15 @@
 /* Starts and ends the core of a mount, and lists its operations for libfuse. */
 #include "core.h"
 
-#include "in_use.h"
-#include "kernel_cache.h"
-#include "going_back.h"
-#include "messages.h"
-#include "ops.h"
-#include "pages.h"
-#include "request.h"
-#include "virtual.h"
-#include "writing.h"
+#include "open_files/in_use.h"
+#include "caches/kernel_cache.h"
+#include "caches/going_back.h"
+#include "handover/messages.h"
+#include "ops/ops.h"
+#include "caches/pages.h"
+#include "requests/request.h"
+#include "dot_raft/virtual.h"
+#include "open_files/writing.h"
 
 /* There is no fsyncdir, so fsync(2) of a directory succeeds at once. That is correct, because a change
  * is already durable when its system call returns. */

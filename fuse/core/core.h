@@ -10,7 +10,7 @@
 #ifndef RFS_FUSE_CORE_CORE_H
 #define RFS_FUSE_CORE_CORE_H
 
-#include "mount_state.h"
+#include "state/mount_state.h"
 
 /* The arguments of mount_init(). The pointers are borrowed until mount_free(). */
 struct mount_setup {

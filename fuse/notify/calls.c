@@ -10,10 +10,10 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "../core/entries.h"
-#include "../core/ops.h"
-#include "../core/reply.h"
-#include "../core/request.h"
+#include "../core/caches/entries.h"
+#include "../core/ops/ops.h"
+#include "../core/state/reply.h"
+#include "../core/requests/request.h"
 
 static bool ends_in_name(struct fs_str path, const char *name)
 {

@@ -9,9 +9,9 @@
 #include <utlist.h>
 #include "../crash_journal.h"
 #include "closes.h"
-#include "../core/handle.h"
-#include "../core/lost_inodes.h"
-#include "../core/ops.h"
+#include "../core/open_files/handle.h"
+#include "../core/state/lost_inodes.h"
+#include "../core/ops/ops.h"
 #include "../../src/base/files.h"
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
@@ -44,7 +44,7 @@ struct outgoing {
 /* An open request of execve(2) that waits until the notifier has closed the file. */
 struct held_open {
 	fuse_req_t req;
-	uint64_t unique; /* see core/messages.h */
+	uint64_t unique; /* see core/handover/messages.h */
 	int flags;
 	struct held_open *next;
 };

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 #include <uv.h>
-#include "../core/kernel_cache.h"
+#include "../core/caches/kernel_cache.h"
 
 /* Wait until the kernel's cache has no more names from release 0.2.0. When the loop ends, the timeout of each such name
  * has started. But the loop waits only for this release's timeout, and that of 0.2.0 is longer. The sleep covers it. */

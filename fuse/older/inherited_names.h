@@ -4,7 +4,7 @@
 #ifndef RFS_FUSE_OLDER_INHERITED_NAMES_H
 #define RFS_FUSE_OLDER_INHERITED_NAMES_H
 
-#include "../core/mount_state.h"
+#include "../core/state/mount_state.h"
 
 #define INHERITED_NAMES_MS 100u
 

@@ -8,7 +8,7 @@
 #include "../../src/base/shell_line.h"
 #include "predecessor.h"
 #include "../available/available.h"
-#include "../core/past_choice.h"
+#include "../core/dot_raft/past_choice.h"
 #include "../daemon.h"
 #include "../probe.h"
 #include "../../src/base/clock.h"

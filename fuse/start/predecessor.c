@@ -14,7 +14,7 @@
 #include "service.h"
 #include "standby.h"
 #include "../memory_file.h"
-#include "../../src/base/accept_pause.h"
+#include "../../src/base/network/accept_pause.h"
 #include "../../src/base/check.h"
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"

@@ -19,7 +19,7 @@
 #include <unistd.h>
 #include "takeover.h"
 #include "../mountpoint.h"
-#include "../../src/base/accept_pause.h"
+#include "../../src/base/network/accept_pause.h"
 #include "../../src/base/check.h"
 #include "../../src/base/clock.h"
 #include "../../src/base/log.h"

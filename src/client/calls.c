@@ -7,7 +7,7 @@
 #include "../base/check.h"
 #include "../base/mem.h"
 #include "client_priv.h"
-#include "lock.h"
+#include "sessions/lock.h"
 
 #define CLIENT_SESSION_MS_DEFAULT 10000u /* client_opts.session_timeout_ms */
 

@@ -29,14 +29,14 @@
 #ifndef RFS_CLIENT_CLIENT_PRIV_H
 #define RFS_CLIENT_CLIENT_PRIV_H
 
-#include "admin.h"
-#include "backup.h"
-#include "presence.h"
-#include "renewal.h"
+#include "services/admin.h"
+#include "services/backup.h"
+#include "services/presence.h"
+#include "services/renewal.h"
 #include "route.h"
-#include "scouts.h"
-#include "surveys.h"
-#include "watch.h"
+#include "links/scouts.h"
+#include "services/surveys.h"
+#include "services/watch.h"
 
 #define CLIENT_MAGIC 0x636c6e74u
 

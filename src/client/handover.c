@@ -4,7 +4,7 @@
 #include <errno.h>
 #include "../base/fields.h"
 #include "client_priv.h"
-#include "lock.h"
+#include "sessions/lock.h"
 #include "seen.h"
 
 /* ---- the format of the saved state. Later releases read it, so never reuse a field number. ---- */

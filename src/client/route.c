@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include "lock.h"
+#include "sessions/lock.h"
 
 #define CLIENT_BUSY_MS    10u /* time until a request is repeated after RFS_EBUSYLIMIT */
 #define CLIENT_STALLED_MS 10u /* time until the client checks a full send buffer again */

@@ -3,12 +3,12 @@
 #ifndef RFS_CLIENT_ROUTE_H
 #define RFS_CLIENT_ROUTE_H
 
-#include "chosen_node.h"
-#include "crowd.h"
-#include "gathering.h"
-#include "lease.h"
-#include "local_cache.h"
-#include "nearest.h"
+#include "nodes/chosen_node.h"
+#include "nodes/crowd.h"
+#include "nodes/gathering.h"
+#include "caches/lease.h"
+#include "caches/local_cache.h"
+#include "nodes/nearest.h"
 
 struct route {
 	struct client_core *core;

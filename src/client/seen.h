@@ -10,7 +10,7 @@
 #ifndef RFS_CLIENT_SEEN_H
 #define RFS_CLIENT_SEEN_H
 
-#include "link.h"
+#include "links/link.h"
 
 struct client;
 

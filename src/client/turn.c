@@ -5,7 +5,7 @@
 #include "../base/check.h"
 #include "../base/mem.h"
 #include "client_priv.h"
-#include "forward.h"
+#include "nodes/forward.h"
 #include "seen.h"
 
 /* ---- connections ---- */

@@ -2,7 +2,7 @@
 #include "address_options.h"
 
 #include <string.h>
-#include "../base/listen.h"
+#include "../base/network/listen.h"
 
 static int refuse_address(const char *option, const char *text, struct rfs_err *err)
 {

@@ -13,7 +13,7 @@
 #include "../base/buf.h"
 #include "../base/check.h"
 #include "../base/files.h"
-#include "../base/listen.h"
+#include "../base/network/listen.h"
 #include "../base/mem.h"
 #include "../model/op.h"
 #include "page_address.h"

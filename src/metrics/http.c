@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../base/accept_pause.h"
+#include "../base/network/accept_pause.h"
 #include "../base/check.h"
-#include "../base/listen.h"
+#include "../base/network/listen.h"
 #include "../base/log.h"
 #include "../base/mem.h"
 

@@ -118,7 +118,7 @@ struct fs_arg {
 	uint32_t at;      /* offset in struct fs_op of the number, or of the pointer to the bytes */
 	uint32_t size;    /* the size of a number, 4 or 8 bytes; 0: the argument is a byte string */
 	uint32_t len_at;  /* offset in struct fs_op of a byte string's uint32_t length */
-	/* The access level that the caller needs for the inode, path or directory in this argument; store/ops/permit.c
+	/* The access level that the caller needs for the inode, path or directory in this argument; store/ops/common/permit.c
 	 * checks it. For an FS_ARG_DIR, ACCESS_STAT means that the caller must be allowed to see the name in the next
 	 * argument. Not used for a transaction, whose steps are checked one by one. */
 	enum access_level needs;

@@ -1,5 +1,5 @@
 /* The messages by which one mount learns that programs on another mount have closed a file. The log does not record
- * close(2). So each mount reports its open files to the leader (fuse/core/writing.h), and mounts with `-o notify` ask
+ * close(2). So each mount reports its open files to the leader (fuse/core/open_files/writing.h), and mounts with `-o notify` ask
  * the leader (fuse/notify/closes.h).
  *
  * Both messages reuse the operation FS_OP_IN_USE. Its field linger.inos holds one byte for the kind of message, and

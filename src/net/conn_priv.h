@@ -14,9 +14,9 @@
 #define RFS_NET_CONN_PRIV_H
 
 #include <sys/socket.h>
-#include "../base/listen.h"
+#include "../base/network/listen.h"
 #include "../base/log.h"
-#include "../base/resolver.h"
+#include "../base/network/resolver.h"
 #include "../tls/stream.h"
 #include "../wire/link/pacer.h"
 #include "net.h"

@@ -6,7 +6,7 @@
 #include <unistd.h>
 #include <utlist.h>
 #include "../base/check.h"
-#include "../base/listen.h"
+#include "../base/network/listen.h"
 #include "../base/log.h"
 #include "../base/mem.h"
 #include "conn_priv.h"

@@ -170,7 +170,7 @@ struct net_limits {
 	                     .frames_bytes_max = 256u << 20})
 
 /* Connect to a server. `to_node`: the node that must answer; 0: any node. The host name is looked
- * up asynchronously (base/resolver.h). Then each of its addresses has connect_timeout_ms.
+ * up asynchronously (base/network/resolver.h). Then each of its addresses has connect_timeout_ms.
  *
  * The returned connection is valid until on_close. Errors are reported by on_close, never by this
  * call. `handler`, `self` and `limits` must be valid until then. */

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include "../base/listen.h"
+#include "../base/network/listen.h"
 #include "../config/address_options.h"
 
 static int explain_missing(const struct node *n, int code, struct rfs_err *err)

@@ -24,7 +24,7 @@
 #include <string.h>
 #include "core/args.h"
 #include "core/command.h"
-#include "keys/operands.h"
+#include "keys/calls/operands.h"
 
 /* keys/ */
 extern const struct ctl_command cmd_set, cmd_setval, cmd_get, cmd_getval, cmd_delete, cmd_show,

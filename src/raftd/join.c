@@ -8,7 +8,7 @@
 #include <unistd.h>
 #include <uv.h>
 #include "../base/fsdir.h"
-#include "../base/listen.h"
+#include "../base/network/listen.h"
 #include "../base/log.h"
 #include "../client/health/view.h"
 #include "../client/survey.h"

@@ -8,7 +8,7 @@
 #include <sys/resource.h>
 #include <uv.h>
 #include "../base/inherited.h"
-#include "../base/listen.h"
+#include "../base/network/listen.h"
 #include "../base/log.h"
 #include "../base/service_manager.h"
 #include "../base/text.h"

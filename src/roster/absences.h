@@ -1,7 +1,7 @@
 /* Decides when an ephemeral host (one whose token had --ephemeral) has been silent for long enough to be removed from
  * the cluster's list of hosts, the roster.
  *
- * A running host contacts every node every two seconds (src/client/renewal.h). Once in each *round* of
+ * A running host contacts every node every two seconds (src/client/services/renewal.h). Once in each *round* of
  * ABSENCES_ROUND_MS, the followers report these hosts to the leader. So a host needs to reach only one node.
  *
  * Only the present leader counts the time. It stores nothing, and begins at 0 in each term. A jump of the clock counts

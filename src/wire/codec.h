@@ -454,7 +454,7 @@ enum wire_mount_state {
 /* From where a mount answers reads without a quorum. */
 enum wire_mount_fallback { WIRE_FALLBACK_NONE = 0, WIRE_FALLBACK_NODE = 1, WIRE_FALLBACK_COPY = 2 };
 
-/* A node with WIRE_CROWD_MIN clients has a *crowd* (client/crowd.h). After a failed handshake, such a client may pause for
+/* A node with WIRE_CROWD_MIN clients has a *crowd* (client/nodes/crowd.h). After a failed handshake, such a client may pause for
  * WIRE_CROWD_PAUSE_MS times their number. */
 #define WIRE_CROWD_MIN 100u
 #define WIRE_CROWD_MAX 8192u /* the most clients of a node */

@@ -18,7 +18,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../fuse/available/available.h"
-#include "../../fuse/core/in_use.h"
+#include "../../fuse/core/open_files/in_use.h"
 #include "../../src/base/files.h"
 #include "../../src/base/mem.h"
 #include "../../src/client/uv/client_uv.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 #include "../../src/client/health/tolerance.h"
 #include "../../src/raft/conf.h"
-#include "../../src/raftctl/doctor/report.h"
+#include "../../src/raftctl/doctor/facts/report.h"
 #include "admin.h"
 
 #define VISITS_MAX 80

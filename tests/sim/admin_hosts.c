@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 #include "../../src/base/mem.h"
-#include "../../src/raftctl/doctor/diagnose.h"
+#include "../../src/raftctl/doctor/diagnose/diagnose.h"
 #include "../../src/replica/core/witness.h"
 #include "admin.h"
 #include "connections.h"

@@ -271,7 +271,7 @@ static void tidy_up(struct sim *s)
 
 /* ---- handling simulator events ---- */
 
-/* Ask the nodes for a newer roster and certificate, as src/client/renewal.c does. Sometimes the next
+/* Ask the nodes for a newer roster and certificate, as src/client/services/renewal.c does. Sometimes the next
  * request comes late, as if the host had been switched off. */
 static void ask_for_news(struct cert_host *h)
 {

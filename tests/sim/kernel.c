@@ -8,10 +8,10 @@
 #include <string.h>
 #include <sys/uio.h>
 #include "../../fuse/available/available.h"
-#include "../../fuse/core/messages.h"
-#include "../../fuse/core/request.h"
-#include "../../fuse/core/resume.h"
-#include "../../fuse/core/saved_core.h"
+#include "../../fuse/core/handover/messages.h"
+#include "../../fuse/core/requests/request.h"
+#include "../../fuse/core/handover/resume.h"
+#include "../../fuse/core/handover/saved_core.h"
 
 #define MESSAGE_BYTES_MAX 512u
 /* A fake descriptor of /dev/fuse, because libfuse requires one. The simulator does all I/O through callbacks, so

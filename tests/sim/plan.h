@@ -87,7 +87,7 @@ struct sim_plan {
 	uint64_t locals;       /* so many of the mounts have read=local */
 	uint64_t nameless;     /* mounts create files without names, and other mounts read them */
 	uint64_t prefetch;     /* mounts read whole directories ahead */
-	uint64_t crowd;        /* with so many clients, a leader has a crowd (src/client/crowd.h) */
+	uint64_t crowd;        /* with so many clients, a leader has a crowd (src/client/nodes/crowd.h) */
 	uint64_t any_key;      /* mounts write keys that are no paths */
 	uint64_t fleet;        /* errands also use fleet tokens */
 	uint64_t hog;          /* an enum hog_kind: the editors flood the history */

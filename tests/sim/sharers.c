@@ -6,7 +6,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../../fuse/core/locks.h"
+#include "../../fuse/core/locks/locks.h"
 #include "../../src/base/mem.h"
 #include "../../src/store/store.h"
 #include "kernel.h"

@@ -7,7 +7,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/key_table.h"
-#include "../../src/raftctl/past/undo_request.h"
+#include "../../src/raftctl/past/undo/undo_request.h"
 #include "undo_copy.h"
 
 #define EVERY_ENTRIES 12u

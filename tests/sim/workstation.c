@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include "../../fuse/core/locks.h"
+#include "../../fuse/core/locks/locks.h"
 #include "../../src/base/mem.h"
 #include "../../src/store/store.h"
 #include "script_run.h"

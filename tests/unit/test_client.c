@@ -1,6 +1,6 @@
 /* Tests the client library (src/client/) with nodes that misbehave: finding the leader, sending
  * changes again but executing them once, time limits, sessions, and errors. */
-#include "../../src/client/gathering.h"
+#include "../../src/client/nodes/gathering.h"
 #include "client_kit.h"
 #include "../../src/base/mem.h"
 

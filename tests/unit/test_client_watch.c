@@ -1,4 +1,4 @@
-/* Tests how clients watch changes (src/client/watch.c): each change must be reported once and in
+/* Tests how clients watch changes (src/client/services/watch.c): each change must be reported once and in
  * order, even if nodes fail. Changes that no node can report any more must be reported as lost. */
 #include "client_kit.h"
 

@@ -6,8 +6,8 @@
 #include "../../src/base/mem.h"
 #include "../../src/raftctl/admin/old_hosts.h"
 #include "../../src/raftctl/core/old_protocol.h"
-#include "../../src/raftctl/doctor/diagnose.h"
-#include "../../src/raftctl/doctor/gather.h"
+#include "../../src/raftctl/doctor/diagnose/diagnose.h"
+#include "../../src/raftctl/doctor/gather/gather.h"
 
 #define NODES                  3
 #define SET_TEXT(field, value) (void)snprintf(field, sizeof(field), "%s", value)

@@ -1,7 +1,7 @@
 /* Runs a mount's cache beside a store, with random operations of every kind. After each change,
  * only the objects in its footprint are dropped. All other cached answers must still be right. */
 #include "../../src/base/check.h"
-#include "../../src/client/cache.h"
+#include "../../src/client/caches/cache.h"
 #include "../../src/model/op_table.h"
 #include "../../src/store/footprint.h"
 #include "../support/any_op.h"

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
-#include "../../fuse/core/commands.h"
-#include "../../fuse/core/handle.h"
+#include "../../fuse/core/open_files/commands.h"
+#include "../../fuse/core/open_files/handle.h"
 #include "../../src/model/op_table.h"
 
 #define DIR      1u

@@ -8,11 +8,11 @@
 #include <string.h>
 #include "fuse_client.h"
 #include "fuse_shell.h"
-#include "../../fuse/core/handle.h"
-#include "../../fuse/core/ops.h"
-#include "../../fuse/core/request.h"
-#include "../../fuse/core/truncation.h"
-#include "../../fuse/core/writing.h"
+#include "../../fuse/core/open_files/handle.h"
+#include "../../fuse/core/ops/ops.h"
+#include "../../fuse/core/requests/request.h"
+#include "../../fuse/core/locks/truncation.h"
+#include "../../fuse/core/open_files/writing.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/writers.h"
 

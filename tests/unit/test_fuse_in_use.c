@@ -3,8 +3,8 @@
 #include <check.h>
 #include <errno.h>
 #include <stdlib.h>
-#include "../../fuse/core/handle.h"
-#include "../../fuse/core/removed_files.h"
+#include "../../fuse/core/open_files/handle.h"
+#include "../../fuse/core/state/removed_files.h"
 
 #define INO 7u
 

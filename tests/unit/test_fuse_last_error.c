@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../../fuse/core/last_error.h"
+#include "../../fuse/core/state/last_error.h"
 #include "../../src/base/err.h"
 
 static struct buf text;

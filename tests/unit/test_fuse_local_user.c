@@ -1,6 +1,6 @@
 /* Tests which permissions a mode or an access control list gives to a user of the mount's host. */
 #include <unistd.h>
-#include "../../fuse/core/local_user.h"
+#include "../../fuse/core/state/local_user.h"
 #include "acl_kit.h"
 
 enum { OWNER = 1, USER = 2, FILE_GROUP = 10, TEAM = 11, OTHER_GROUP = 12, UNKNOWN = 0 };

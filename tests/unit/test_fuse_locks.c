@@ -9,11 +9,11 @@
 #include <unistd.h>
 #include "fuse_client.h"
 #include "fuse_shell.h"
-#include "../../fuse/core/handle.h"
-#include "../../fuse/core/locks.h"
-#include "../../fuse/core/ops.h"
-#include "../../fuse/core/request.h"
-#include "../../fuse/core/truncation.h"
+#include "../../fuse/core/open_files/handle.h"
+#include "../../fuse/core/locks/locks.h"
+#include "../../fuse/core/ops/ops.h"
+#include "../../fuse/core/requests/request.h"
+#include "../../fuse/core/locks/truncation.h"
 #include "../../src/base/log.h"
 
 #define INO   12u

@@ -3,8 +3,8 @@
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include "../../fuse/core/past_walks.h"
-#include "../../fuse/core/past_inodes.h"
+#include "../../fuse/core/state/past_walks.h"
+#include "../../fuse/core/open_files/past_inodes.h"
 
 #define TID 7
 #define DIR 42

@@ -2,7 +2,7 @@
 #include <check.h>
 #include <errno.h>
 #include <stdlib.h>
-#include "../../fuse/core/reply.h"
+#include "../../fuse/core/state/reply.h"
 #include "../../src/base/err.h"
 
 START_TEST(test_a_change_that_was_certainly_not_applied_is_erofs)

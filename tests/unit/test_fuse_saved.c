@@ -8,11 +8,11 @@
 #include <string.h>
 #include <unistd.h>
 #include "fuse_shell.h"
-#include "../../fuse/core/kernel_cache.h"
-#include "../../fuse/core/ops.h"
-#include "../../fuse/core/records.h"
-#include "../../fuse/core/resume.h"
-#include "../../fuse/core/saved_core.h"
+#include "../../fuse/core/caches/kernel_cache.h"
+#include "../../fuse/core/ops/ops.h"
+#include "../../fuse/core/handover/records.h"
+#include "../../fuse/core/handover/resume.h"
+#include "../../fuse/core/handover/saved_core.h"
 #include "../../fuse/older/inherited_names.h"
 #include "../../fuse/saved_mount.h"
 #include "../../src/base/clock.h"

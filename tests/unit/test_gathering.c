@@ -1,5 +1,5 @@
 /* Tests when a client waits for further changes, so that it can send them together. */
-#include "../../src/client/gathering.h"
+#include "../../src/client/nodes/gathering.h"
 #include "store_kit.h"
 
 #define NOW      1000u

@@ -1,7 +1,7 @@
-/* Tests the client's cache for the mount option read=local (src/client/local_cache.h). The replies come from the real
+/* Tests the client's cache for the mount option read=local (src/client/caches/local_cache.h). The replies come from the real
  * node code (src/replica/clients/changed_objects.h) and a real store. */
-#include "../../src/client/cache.h"
-#include "../../src/client/local_cache.h"
+#include "../../src/client/caches/cache.h"
+#include "../../src/client/caches/local_cache.h"
 #include "../../src/replica/clients/changed_objects.h"
 #include "rights_kit.h"
 

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "../../src/base/local_host.h"
+#include "../../src/base/network/local_host.h"
 #include "../support/netbed.h"
 
 #define CONNECT_MS 500u

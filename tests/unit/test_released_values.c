@@ -4,13 +4,13 @@
 #include <errno.h>
 #include <sys/stat.h>
 #include "../../src/client/health/view.h"
-#include "../../src/client/watch.h"
+#include "../../src/client/services/watch.h"
 #include "../../src/model/access.h"
 #include "../../src/raft/raft.h"
 #include "../../src/raftctl/admin/mount_list.h"
-#include "../../src/raftctl/doctor/report.h"
-#include "../../src/raftctl/keys/list_dir.h"
-#include "../../src/raftctl/past/groups.h"
+#include "../../src/raftctl/doctor/facts/report.h"
+#include "../../src/raftctl/keys/calls/list_dir.h"
+#include "../../src/raftctl/past/reading/groups.h"
 
 #define NODES 3u
 

@@ -1,6 +1,6 @@
 /* Tests what the reads behind `raftctl log`, `diff` and `history` cost. Set $PAST_COST_FILES to choose the number of
  * files in the smaller of the two test trees, and to print the figures. */
-#include "../../src/raftctl/past/found.h"
+#include "../../src/raftctl/past/reading/found.h"
 #include "../../src/store/past/past_tree.h"
 #include "../../src/store/places.h"
 #include "past_kit.h"

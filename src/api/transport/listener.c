@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 #include "../../base/check.h"
-#include "../../base/listen.h"
+#include "../../base/network/listen.h"
 #include "../../base/log.h"
 #include "../../base/mem.h"
 #include "../../base/no_room.h"

@@ -5,7 +5,7 @@
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "../../tls/host_files.h"
-#include "../keys/call.h"
+#include "../keys/calls/call.h"
 
 int cert_report_error(const struct ctl *ctl, const struct rfs_err *err)
 {

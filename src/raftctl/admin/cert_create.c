@@ -17,7 +17,7 @@
 #include "../../tls/host_files.h"
 #include "../../tls/issue.h"
 #include "../../tls/service_dir.h"
-#include "../keys/modes.h"
+#include "../keys/calls/modes.h"
 #include "admin.h"
 #include "cmd_token.h"
 

@@ -31,7 +31,7 @@ static int print_renewed(const struct ctl *ctl, const char *file)
 }
 
 /* Wait until a node has signed the new certificate. No request for it is sent here, because the client asks each node
- * by itself as soon as it is connected (client/renewal.h). */
+ * by itself as soon as it is connected (client/services/renewal.h). */
 static int await_certificate(struct ctl *own)
 {
 	const struct fs_op ping = {.kind = FS_OP_STATFS};

@@ -7,7 +7,7 @@
 #include "../../model/when.h"
 #include "../../tls/authority.h"
 #include "../core/offer.h"
-#include "../keys/own_rights.h"
+#include "../keys/calls/own_rights.h"
 #include "admin.h"
 
 #define TTL_S_DEFAULT 86400u

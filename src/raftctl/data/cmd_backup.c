@@ -1,6 +1,6 @@
 /* The command 'raftctl backup': writes all files of the cluster to a backup file. */
 #include "../core/command.h"
-#include "age.h"
+#include "backups/age.h"
 
 static const struct ctl_option options[] = {
         {"with-history", NULL, "also write the history, with old and removed values"},

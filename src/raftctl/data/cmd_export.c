@@ -2,8 +2,8 @@
  * directory or tar file, and back. */
 #include "../core/command.h"
 #include "../core/confirm.h"
-#include "../keys/point.h"
-#include "archive.h"
+#include "../keys/calls/point.h"
+#include "archives/archive.h"
 
 static const char export_details[] =
         "  raftctl export /srv/copy\n"

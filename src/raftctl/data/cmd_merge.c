@@ -1,6 +1,6 @@
 /* The command 'raftctl merge': carries the changes of one side of a split cluster over to the other side. */
 #include "../core/command.h"
-#include "backup_input.h"
+#include "backups/backup_input.h"
 
 static const struct ctl_option options[] = {
         {"after", "INDEX", "the last log entry that both sides have"},

@@ -1,6 +1,6 @@
 /* restore BACKUP: create a data directory from a backup. */
 #include "../core/command.h"
-#include "backup_input.h"
+#include "backups/backup_input.h"
 
 static const struct ctl_option options[] = {
         {"data-dir", "DIR", "the directory to create (default: data_directory/N)"},

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <xxhash.h>
 #include "../../base/mem.h"
-#include "../keys/call.h"
-#include "../keys/tree_walk.h"
-#include "../keys/xattrs.h"
+#include "../keys/calls/call.h"
+#include "../keys/calls/tree_walk.h"
+#include "../keys/calls/xattrs.h"
 
 struct side_file {
 	const char *path;

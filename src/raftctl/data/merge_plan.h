@@ -9,7 +9,7 @@
 #ifndef RFS_RAFTCTL_DATA_MERGE_PLAN_H
 #define RFS_RAFTCTL_DATA_MERGE_PLAN_H
 
-#include "../keys/list_dir.h"
+#include "../keys/calls/list_dir.h"
 
 /* Each list has full paths. In `removed`, a directory comes after its files. */
 struct merge_plan {

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 #include "../../datadir/backup_view.h"
-#include "../data/backup_input.h"
+#include "../data/backups/backup_input.h"
 
 static void read_backup(struct ctl *ctl, const struct fs_op *op, struct fs_result *res)
 {

@@ -10,8 +10,8 @@
 #include <unistd.h>
 #include "../../base/mem.h"
 #include "../core/output.h"
-#include "../data/archive.h"
-#include "../keys/mount_path.h"
+#include "../data/archives/archive.h"
+#include "../keys/calls/mount_path.h"
 
 /* Refuse a local path that leads through a mount into the copied tree, because the command would copy its
  * own output for ever. Returns an exit code. */

@@ -5,9 +5,9 @@
 #include <unistd.h>
 #include "../core/confirm.h"
 #include "../core/output.h"
-#include "../keys/failure.h"
-#include "../data/age.h"
-#include "../data/backup_source.h"
+#include "../keys/calls/failure.h"
+#include "../data/backups/age.h"
+#include "../data/backups/backup_source.h"
 #include "run.h"
 
 static bool has_digest(const struct backup_info *info)

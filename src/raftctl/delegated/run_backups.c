@@ -4,13 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../core/output.h"
-#include "../data/backup_order.h"
-#include "../host/host_backup_files.h"
-#include "../host/host_backup_job.h"
-#include "../host/host_backup_policy.h"
-#include "../host/host_backups.h"
-#include "../host/host_command.h"
-#include "../host/old_data.h"
+#include "../data/backups/backup_order.h"
+#include "../host/backups/host_backup_files.h"
+#include "../host/backups/host_backup_job.h"
+#include "../host/backups/host_backup_policy.h"
+#include "../host/backups/host_backups.h"
+#include "../host/programs/host_command.h"
+#include "../host/state/old_data.h"
 #include "run.h"
 
 static void print_settings(const struct host *h, const struct backup_plan *plan)

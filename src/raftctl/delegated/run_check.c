@@ -7,8 +7,8 @@
 #include "../../datadir/check.h"
 #include "../../datadir/paths.h"
 #include "../core/output.h"
-#include "../data/backup_dir.h"
-#include "../data/backup_input.h"
+#include "../data/backups/backup_dir.h"
+#include "../data/backups/backup_input.h"
 #include "run.h"
 
 static const char *const sources[] = {

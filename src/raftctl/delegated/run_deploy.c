@@ -6,8 +6,8 @@
 #include "../../base/mem.h"
 #include "../core/old_protocol.h"
 #include "../deploy/deploy.h"
-#include "../keys/point.h"
-#include "../keys/take_key.h"
+#include "../keys/calls/point.h"
+#include "../keys/calls/take_key.h"
 #include "copy_files.h"
 #include "run.h"
 

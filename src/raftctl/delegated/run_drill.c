@@ -3,7 +3,7 @@
 #include "../../base/clock.h"
 #include "../../base/log.h"
 #include "../core/offer.h"
-#include "../data/backup_source.h"
+#include "../data/backups/backup_source.h"
 #include "../run/runner.h"
 #include "../sites/private_copy.h"
 #include "../sites/readiness.h"

@@ -3,9 +3,9 @@
 
 #include <inttypes.h>
 #include <string.h>
-#include "../data/archive.h"
-#include "../keys/point.h"
-#include "../keys/take_key.h"
+#include "../data/archives/archive.h"
+#include "../keys/calls/point.h"
+#include "../keys/calls/take_key.h"
 #include "copy_files.h"
 #include "run.h"
 

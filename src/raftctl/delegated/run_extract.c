@@ -3,11 +3,11 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../keys/cmd_ls.h"
-#include "../keys/failure.h"
-#include "../keys/take_key.h"
-#include "../keys/tree_walk.h"
-#include "../keys/value.h"
-#include "../data/archive.h"
+#include "../keys/calls/failure.h"
+#include "../keys/calls/take_key.h"
+#include "../keys/calls/tree_walk.h"
+#include "../keys/calls/value.h"
+#include "../data/archives/archive.h"
 #include "backup_reader.h"
 #include "run.h"
 #include "run_export.h"

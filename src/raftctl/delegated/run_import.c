@@ -1,6 +1,6 @@
 /* Runs 'raftctl import'. */
-#include "../data/archive.h"
-#include "../keys/take_key.h"
+#include "../data/archives/archive.h"
+#include "../keys/calls/take_key.h"
 #include "copy_files.h"
 #include "run.h"
 

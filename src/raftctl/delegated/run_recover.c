@@ -10,7 +10,7 @@
 #include "../core/output.h"
 #include "../core/signs.h"
 #include "../data/cmd_recover.h"
-#include "../host/host.h"
+#include "../host/state/host.h"
 #include "run.h"
 
 #define ASK_MS   3000u

@@ -7,7 +7,7 @@
 #include "../../datadir/restore.h"
 #include "../core/offer.h"
 #include "../core/output.h"
-#include "../data/backup_input.h"
+#include "../data/backups/backup_input.h"
 #include "run.h"
 
 struct restoring {

@@ -17,9 +17,9 @@
 #define RFS_RAFTCTL_DEPLOY_DEPLOY_H
 
 #include "../../model/deploy.h"
-#include "../data/archive.h"
-#include "../keys/own_rights.h"
-#include "../keys/pipeline.h"
+#include "../data/archives/archive.h"
+#include "../keys/calls/own_rights.h"
+#include "../keys/calls/pipeline.h"
 #include "spool.h"
 
 /* The limit for all new contents together. The nodes need room for the old and the new ones at once. */

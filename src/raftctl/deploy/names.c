@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
-#include "../keys/failure.h"
+#include "../keys/calls/failure.h"
 #include "deploy.h"
 
 struct tree_name *deploy_child(struct deploy *d, struct tree_name *dir, struct fs_str text)

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 #include "../../base/mem.h"
-#include "../past/groups.h"
+#include "../past/reading/groups.h"
 #include "deploy.h"
 
 /* Choose the uid and gid of a deployed file. A file that is not replaced keeps them. As on a local disk, a new file in

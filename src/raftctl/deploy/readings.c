@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/mem.h"
-#include "../keys/list_dir.h"
-#include "../keys/mount_path.h"
+#include "../keys/calls/list_dir.h"
+#include "../keys/calls/mount_path.h"
 #include "deploy.h"
 
 #define STRAY " \t\r\n"

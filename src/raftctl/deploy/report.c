@@ -4,14 +4,14 @@
 #include <unistd.h>
 #include "../../client/uv/local_source.h"
 #include "../core/offer.h"
-#include "../keys/own_rights.h"
-#include "../keys/point.h"
-#include "../past/gaps.h"
-#include "../past/listing.h"
-#include "../past/off_dirs.h"
-#include "../past/patch.h"
+#include "../keys/calls/own_rights.h"
+#include "../keys/calls/point.h"
+#include "../past/reading/gaps.h"
+#include "../past/reading/listing.h"
+#include "../past/reading/off_dirs.h"
+#include "../past/reading/patch.h"
 #include "deploy.h"
-#include "../past/print.h"
+#include "../past/reading/print.h"
 
 static struct past_line line_of(const struct deploy_change *c)
 {

@@ -7,9 +7,9 @@
 #include <sys/param.h>
 #include "../../base/mem.h"
 #include "../../model/key_table.h"
-#include "../keys/failure.h"
-#include "../keys/staging.h"
-#include "../keys/xattrs.h"
+#include "../keys/calls/failure.h"
+#include "../keys/calls/staging.h"
+#include "../keys/calls/xattrs.h"
 #include "deploy.h"
 
 struct sending {

@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <string.h>
 #include "../core/identity.h"
-#include "../keys/list_dir.h"
+#include "../keys/calls/list_dir.h"
 #include "deploy.h"
 
 static int list_target_dir(struct deploy *d, struct tree_name *dir);

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <sys/param.h>
 #include "../../sync/tree.h"
-#include "../keys/list_dir.h"
-#include "../keys/xattrs.h"
+#include "../keys/calls/list_dir.h"
+#include "../keys/calls/xattrs.h"
 #include "deploy.h"
 
 /* ---- before the deployment ---- */

@@ -2,8 +2,8 @@
 #include "../../base/mem.h"
 #include "../core/offer.h"
 #include "../core/output.h"
-#include "diagnose.h"
-#include "gather.h"
+#include "diagnose/diagnose.h"
+#include "gather/gather.h"
 #include "rollouts.h"
 
 #define DOCTOR_TIMEOUT_MS 5000u

@@ -2,7 +2,7 @@
 
 #include <string.h>
 #include "../core/survey.h"
-#include "../keys/own_rights.h"
+#include "../keys/calls/own_rights.h"
 #include "../sync/rollout.h"
 
 static void report_warning(struct report *r, const struct sync_summary *s,

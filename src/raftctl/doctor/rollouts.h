@@ -4,7 +4,7 @@
 
 #include "../../client/survey.h"
 #include "../core/ctl.h"
-#include "report.h"
+#include "facts/report.h"
 
 /* Adds no finding if no directory is synced, and never a problem. */
 void doctor_check_rollouts(struct ctl *connection, const struct survey *survey, struct report *r);

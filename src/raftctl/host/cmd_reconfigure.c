@@ -3,18 +3,18 @@
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
-#include "../../base/listen.h"
-#include "host_address.h"
-#include "host_backups.h"
-#include "host_command.h"
-#include "host_data.h"
-#include "host_lost_settings.h"
-#include "host_mount_point.h"
-#include "host_offer.h"
-#include "host_options.h"
-#include "host.h"
-#include "host_runner.h"
-#include "host_sync.h"
+#include "../../base/network/listen.h"
+#include "addresses/host_address.h"
+#include "backups/host_backups.h"
+#include "programs/host_command.h"
+#include "programs/host_data.h"
+#include "programs/host_lost_settings.h"
+#include "state/host_mount_point.h"
+#include "state/host_offer.h"
+#include "programs/host_options.h"
+#include "state/host.h"
+#include "programs/host_runner.h"
+#include "programs/host_sync.h"
 
 /* Choose the node's addresses after all copies of the settings are lost. The default is the node's address in the
  * cluster's list of hosts.

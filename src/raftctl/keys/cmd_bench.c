@@ -15,9 +15,9 @@
 #include "../../client/uv/client_uv.h"
 #include "../../client/uv/local_source.h"
 #include "../core/identity.h"
-#include "call.h"
-#include "failure.h"
-#include "list_dir.h"
+#include "calls/call.h"
+#include "calls/failure.h"
+#include "calls/list_dir.h"
 
 #define SECONDS_MAX     86400u
 #define CONCURRENCY_MAX 4096u

@@ -2,11 +2,11 @@
 #include <errno.h>
 #include "../core/confirm.h"
 #include "../core/identity.h"
-#include "call.h"
-#include "condition.h"
-#include "list_dir.h"
-#include "own_rights.h"
-#include "take_key.h"
+#include "calls/call.h"
+#include "calls/condition.h"
+#include "calls/list_dir.h"
+#include "calls/own_rights.h"
+#include "calls/take_key.h"
 
 static void mention_table_keys(struct ctl *ctl, const char *key)
 {

@@ -5,12 +5,12 @@
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "../core/output.h"
-#include "call.h"
-#include "failure.h"
-#include "list_dir.h"
-#include "point.h"
-#include "take_key.h"
-#include "value.h"
+#include "calls/call.h"
+#include "calls/failure.h"
+#include "calls/list_dir.h"
+#include "calls/point.h"
+#include "calls/take_key.h"
+#include "calls/value.h"
 
 static bool ends_with_newline(const struct ctl_value *v)
 {

@@ -3,13 +3,13 @@
 #include <string.h>
 #include "../../base/clock.h"
 #include "../run/runner.h"
-#include "call.h"
-#include "condition.h"
-#include "failure.h"
-#include "list_dir.h"
-#include "session_timeout.h"
-#include "take_key.h"
-#include "value.h"
+#include "calls/call.h"
+#include "calls/condition.h"
+#include "calls/failure.h"
+#include "calls/list_dir.h"
+#include "calls/session_timeout.h"
+#include "calls/take_key.h"
+#include "calls/value.h"
 
 #define RETRY_MS 1000u
 

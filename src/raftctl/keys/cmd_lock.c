@@ -3,13 +3,13 @@
 #include <inttypes.h>
 #include <string.h>
 #include "../core/output.h"
-#include "call.h"
-#include "failure.h"
-#include "lock_list.h"
-#include "lock_run.h"
-#include "own_rights.h"
-#include "take_key.h"
-#include "who.h"
+#include "calls/call.h"
+#include "calls/failure.h"
+#include "locks/lock_list.h"
+#include "locks/lock_run.h"
+#include "calls/own_rights.h"
+#include "calls/take_key.h"
+#include "calls/who.h"
 
 /* ---- list ---- */
 

@@ -8,9 +8,9 @@
 #include <unistd.h>
 #include "../../base/time_zone.h"
 #include "../core/output.h"
-#include "failure.h"
-#include "point.h"
-#include "take_key.h"
+#include "calls/failure.h"
+#include "calls/point.h"
+#include "calls/take_key.h"
 
 static void format_details(struct buf *b, const struct fs_attr *a)
 {

@@ -7,11 +7,11 @@
 #include "../core/confirm.h"
 #include "../core/identity.h"
 #include "../core/output.h"
-#include "call.h"
-#include "condition.h"
-#include "failure.h"
-#include "own_rights.h"
-#include "take_key.h"
+#include "calls/call.h"
+#include "calls/condition.h"
+#include "calls/failure.h"
+#include "calls/own_rights.h"
+#include "calls/take_key.h"
 
 static bool is_root(const char *key)
 {

@@ -5,10 +5,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../core/offer.h"
-#include "call.h"
-#include "condition.h"
-#include "take_key.h"
-#include "value.h"
+#include "calls/call.h"
+#include "calls/condition.h"
+#include "calls/take_key.h"
+#include "calls/value.h"
 
 static int store_file(struct ctl *ctl, const struct ctl_put *put, const char *file,
                       struct fs_result *result, struct rfs_err *err)

@@ -7,14 +7,14 @@
 #include "../../base/mem.h"
 #include "../../base/text.h"
 #include "../core/output.h"
-#include "call.h"
-#include "failure.h"
-#include "list_dir.h"
-#include "own_rights.h"
-#include "point.h"
-#include "take_key.h"
-#include "tree_walk.h"
-#include "value.h"
+#include "calls/call.h"
+#include "calls/failure.h"
+#include "calls/list_dir.h"
+#include "calls/own_rights.h"
+#include "calls/point.h"
+#include "calls/take_key.h"
+#include "calls/tree_walk.h"
+#include "calls/value.h"
 
 #define VALUES_WINDOW 32u /* values requested at a time */
 

@@ -11,11 +11,11 @@
 #include "../core/json_text.h"
 #include "../core/output.h"
 #include "../core/shell_words.h"
-#include "call.h"
-#include "failure.h"
-#include "modes.h"
-#include "take_key.h"
-#include "value.h"
+#include "calls/call.h"
+#include "calls/failure.h"
+#include "calls/modes.h"
+#include "calls/take_key.h"
+#include "calls/value.h"
 
 #define TEXT_BYTES_MAX (8u << 20)
 

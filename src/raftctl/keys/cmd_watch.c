@@ -8,12 +8,12 @@
 #include "../core/offer.h"
 #include "../core/output.h"
 #include "../run/runner.h"
-#include "call.h"
-#include "own_rights.h"
-#include "take_key.h"
-#include "watch_exec.h"
-#include "watch_state.h"
-#include "who.h"
+#include "calls/call.h"
+#include "calls/own_rights.h"
+#include "calls/take_key.h"
+#include "watching/watch_exec.h"
+#include "watching/watch_state.h"
+#include "calls/who.h"
 
 struct watching {
 	struct ctl *ctl;

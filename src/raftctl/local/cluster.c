@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/fsdir.h"
-#include "../../base/local_host.h"
+#include "../../base/network/local_host.h"
 
 #define ASK_MS 1000u
 

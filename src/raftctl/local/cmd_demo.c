@@ -10,11 +10,11 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
-#include "../../base/listen.h"
+#include "../../base/network/listen.h"
 #include "../../base/subprocess.h"
 #include "../core/output.h"
 #include "../core/survey.h"
-#include "../keys/value.h"
+#include "../keys/calls/value.h"
 #include "../process/process.h"
 #include "cluster.h"
 #include "processes.h"

@@ -6,16 +6,16 @@
 #include <sys/param.h>
 #include <unistd.h>
 #include "../../base/mem.h"
-#include "../keys/call.h"
-#include "../keys/list_dir.h"
-#include "../keys/own_rights.h"
-#include "../keys/point.h"
-#include "../keys/take_key.h"
-#include "changes.h"
-#include "listing.h"
-#include "off_dirs.h"
-#include "patch.h"
-#include "print.h"
+#include "../keys/calls/call.h"
+#include "../keys/calls/list_dir.h"
+#include "../keys/calls/own_rights.h"
+#include "../keys/calls/point.h"
+#include "../keys/calls/take_key.h"
+#include "reading/changes.h"
+#include "reading/listing.h"
+#include "reading/off_dirs.h"
+#include "reading/patch.h"
+#include "reading/print.h"
 
 #define OBSTACLES_SHOWN_MAX 10u
 

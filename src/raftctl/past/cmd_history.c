@@ -11,16 +11,16 @@
 #include "../../base/units.h"
 #include "../core/confirm.h"
 #include "../core/offer.h"
-#include "../keys/call.h"
-#include "../keys/condition.h"
-#include "../keys/list_dir.h"
-#include "../keys/own_rights.h"
-#include "../keys/point.h"
-#include "../keys/take_key.h"
+#include "../keys/calls/call.h"
+#include "../keys/calls/condition.h"
+#include "../keys/calls/list_dir.h"
+#include "../keys/calls/own_rights.h"
+#include "../keys/calls/point.h"
+#include "../keys/calls/take_key.h"
 #include "../plan/plan.h"
 #include "cmd_destroy.h"
 #include "new_zone.h"
-#include "off_dirs.h"
+#include "reading/off_dirs.h"
 
 /* Shortening --keep below this needs a confirmation, because the user has probably mistaken the unit. */
 #define SHORT_KEEP_S 86400u

@@ -5,12 +5,12 @@
 #include "../../model/key_table.h"
 #include "../core/confirm.h"
 #include "../core/offer.h"
-#include "../keys/mount_path.h"
-#include "../keys/point.h"
-#include "../keys/take_key.h"
-#include "changes.h"
-#include "found.h"
-#include "undo.h"
+#include "../keys/calls/mount_path.h"
+#include "../keys/calls/point.h"
+#include "../keys/calls/take_key.h"
+#include "reading/changes.h"
+#include "reading/found.h"
+#include "undo/undo.h"
 
 static int revert_key(struct undo *u, const char *key, uint64_t point)
 {

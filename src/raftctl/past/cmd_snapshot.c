@@ -5,9 +5,9 @@
 #include <string.h>
 #include "../core/identity.h"
 #include "../core/offer.h"
-#include "../keys/call.h"
-#include "../keys/point.h"
-#include "changes.h"
+#include "../keys/calls/call.h"
+#include "../keys/calls/point.h"
+#include "reading/changes.h"
 
 static int by_age(const void *a, const void *b)
 {

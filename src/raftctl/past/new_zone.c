@@ -6,9 +6,9 @@
 #include <sys/stat.h>
 #include "../../base/hash.h"
 #include "../../base/mem.h"
-#include "../keys/call.h"
-#include "../keys/list_dir.h"
-#include "../keys/own_rights.h"
+#include "../keys/calls/call.h"
+#include "../keys/calls/list_dir.h"
+#include "../keys/calls/own_rights.h"
 
 /* An inode that the zone would have. */
 struct member {

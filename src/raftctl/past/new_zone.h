@@ -1,5 +1,5 @@
 /* Predicts whether a directory can get a history mode of its own, which makes it a zone (model/access.h). The rules are
- * those of store/ops/rezone.c. */
+ * those of store/ops/cluster/rezone.c. */
 #ifndef RFS_RAFTCTL_PAST_NEW_ZONE_H
 #define RFS_RAFTCTL_PAST_NEW_ZONE_H
 

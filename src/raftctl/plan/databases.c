@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
-#include "../keys/pipeline.h"
+#include "../keys/calls/pipeline.h"
 #include "plan.h"
 
 /* From "The Database Header" in SQLite's description of its file format. */

@@ -7,7 +7,7 @@
  * All files of a changed database are *guarded* in the same way. In WAL mode, the lock on their bytes is exclusive. */
 #include <errno.h>
 #include <unistd.h>
-#include "../keys/pipeline.h"
+#include "../keys/calls/pipeline.h"
 #include "plan.h"
 
 /* A session can have 65,536 locks. Further files are only checked against the list of locks. */

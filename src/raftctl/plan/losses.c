@@ -1,7 +1,7 @@
 /* Asks the cluster what its history keeps, and whether it has room for the contents that a command will end. */
 #include "../core/survey.h"
-#include "../keys/own_rights.h"
-#include "../keys/point.h"
+#include "../keys/calls/own_rights.h"
+#include "../keys/calls/point.h"
 #include "plan.h"
 
 #define SURVEY_MS 2000u

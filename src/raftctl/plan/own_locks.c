@@ -8,8 +8,8 @@
 #include <sys/file.h>
 #include <unistd.h>
 #include "../../base/files.h"
-#include "../keys/list_dir.h"
-#include "../keys/mount_path.h"
+#include "../keys/calls/list_dir.h"
+#include "../keys/calls/mount_path.h"
 #include "plan.h"
 
 #define PROC_PATH_BYTES 48u

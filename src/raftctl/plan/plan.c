@@ -9,7 +9,7 @@
 #include <unistd.h>
 #include "../../base/check.h"
 #include "../core/confirm.h"
-#include "../keys/failure.h"
+#include "../keys/calls/failure.h"
 
 /* Append the object {member: text} to the JSON array *list, creating the array if necessary. Returns the new object. */
 static json_t *add_element(json_t **list, const char *member, const char *text)

@@ -9,7 +9,7 @@
 #define RFS_RAFTCTL_PLAN_PLAN_H
 
 #include "../core/output.h"
-#include "../keys/lock_list.h"
+#include "../keys/locks/lock_list.h"
 #include "trees.h"
 
 #define PLAN_LINES_MAX 20u /* the most lines of a printed list, except with --dry-run */

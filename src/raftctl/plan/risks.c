@@ -1,7 +1,7 @@
 /* Decides what the steps of a comparison put at risk. Does no I/O. */
 #include "../../base/mem.h"
 #include "../../model/key_table.h"
-#include "../keys/point.h"
+#include "../keys/calls/point.h"
 #include "plan.h"
 
 /* ---- effects ---- */

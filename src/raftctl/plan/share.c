@@ -9,8 +9,8 @@
 #include "../../base/hash.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
-#include "../keys/call.h"
-#include "../keys/point.h"
+#include "../keys/calls/call.h"
+#include "../keys/calls/point.h"
 #include "plan.h"
 
 /* A file or directory that competes for space in the history with the files that the command will change. If these

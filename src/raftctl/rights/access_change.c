@@ -12,8 +12,8 @@
 #include "../core/confirm.h"
 #include "../core/output.h"
 #include "../core/survey.h"
-#include "../keys/call.h"
-#include "../keys/list_dir.h"
+#include "../keys/calls/call.h"
+#include "../keys/calls/list_dir.h"
 #include "access_priv.h"
 
 /* When asking all nodes for their status: how long to wait for the others after the first has answered. */

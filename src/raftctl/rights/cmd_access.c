@@ -2,9 +2,9 @@
 #include <string.h>
 #include "../core/confirm.h"
 #include "../core/identity.h"
-#include "../keys/failure.h"
-#include "../keys/list_dir.h"
-#include "../keys/take_key.h"
+#include "../keys/calls/failure.h"
+#include "../keys/calls/list_dir.h"
+#include "../keys/calls/take_key.h"
 #include "access_priv.h"
 
 /* Refuse a path that contains a symbolic link. The rules of the link's target are the ones that apply, so the command's

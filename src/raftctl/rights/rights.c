@@ -11,8 +11,8 @@
 #include "../core/identity.h"
 #include "../core/offer.h"
 #include "../core/output.h"
-#include "../keys/condition.h"
-#include "../keys/failure.h"
+#include "../keys/calls/condition.h"
+#include "../keys/calls/failure.h"
 
 int rights_run(struct ctl *ctl, int (*run)(struct rights *r))
 {

@@ -13,9 +13,9 @@
 #include "../core/identity.h"
 #include "../core/parser.h"
 #include "../core/survey.h"
-#include "../keys/call.h"
-#include "../keys/list_dir.h"
-#include "../keys/own_rights.h"
+#include "../keys/calls/call.h"
+#include "../keys/calls/list_dir.h"
+#include "../keys/calls/own_rights.h"
 #include "shell.h"
 
 #define ANSWER_MS  700u /* the time limit for fetching names from the cluster */

@@ -8,7 +8,7 @@
 #include "../../base/log.h"
 #include "../../base/subprocess.h"
 #include "../../datadir/split_files.h"
-#include "../host/host_offer.h"
+#include "../host/state/host_offer.h"
 #include "../process/process.h"
 
 #define POLL_MS     100u

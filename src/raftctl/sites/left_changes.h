@@ -3,7 +3,7 @@
 #ifndef RFS_RAFTCTL_SITES_LEFT_CHANGES_H
 #define RFS_RAFTCTL_SITES_LEFT_CHANGES_H
 
-#include "../host/host.h"
+#include "../host/state/host.h"
 
 /* Wait until the running node has learned from the new site where they have parted. Returns false if it does not. */
 bool left_changes_await_count(const struct host *h);

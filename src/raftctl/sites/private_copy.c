@@ -11,11 +11,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "../../base/clock.h"
-#include "../../base/listen.h"
+#include "../../base/network/listen.h"
 #include "../../base/subprocess.h"
 #include "../core/output.h"
-#include "../host/host.h"
-#include "../host/host_options.h"
+#include "../host/state/host.h"
+#include "../host/programs/host_options.h"
 #include "../process/process.h"
 
 #define COPIES  3u /* the backup, the new store, and room for that to grow */

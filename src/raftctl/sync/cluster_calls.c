@@ -1,7 +1,7 @@
 #include "cluster_calls.h"
 
 #include "../../base/check.h"
-#include "../keys/call.h"
+#include "../keys/calls/call.h"
 
 static void ask_cluster(void *ctx, struct sync_call *calls, size_t n)
 {

@@ -8,8 +8,8 @@
 #include "../../base/mem.h"
 #include "../../model/when.h"
 #include "../../sync/board.h"
-#include "../keys/call.h"
-#include "../keys/take_key.h"
+#include "../keys/calls/call.h"
+#include "../keys/calls/take_key.h"
 
 #define QUIET_MS        500u
 #define TEST_TIMEOUT_MS 60000u

@@ -8,9 +8,9 @@
 #include "../../base/mem.h"
 #include "../core/identity.h"
 #include "../core/json_text.h"
-#include "../keys/failure.h"
-#include "../keys/list_dir.h"
-#include "../keys/own_rights.h"
+#include "../keys/calls/failure.h"
+#include "../keys/calls/list_dir.h"
+#include "../keys/calls/own_rights.h"
 #include "cluster_calls.h"
 
 #define READ_TRIES 5u

@@ -5,9 +5,9 @@
 #include <string.h>
 #include "../core/confirm.h"
 #include "../core/offer.h"
-#include "../keys/call.h"
-#include "../keys/failure.h"
-#include "../keys/take_key.h"
+#include "../keys/calls/call.h"
+#include "../keys/calls/failure.h"
+#include "../keys/calls/take_key.h"
 #include "cluster_calls.h"
 #include "rollout.h"
 

@@ -4,7 +4,7 @@
 #include <sys/param.h>
 #include "../../base/clock.h"
 #include "../../model/when.h"
-#include "../keys/failure.h"
+#include "../keys/calls/failure.h"
 #include "cluster_calls.h"
 #include "rollout.h"
 

@@ -3,8 +3,8 @@
 #include "../../base/clock.h"
 #include "../../client/health/tolerance.h"
 #include "../core/identity.h"
-#include "../keys/call.h"
-#include "../keys/own_rights.h"
+#include "../keys/calls/call.h"
+#include "../keys/calls/own_rights.h"
 #include "rollout.h"
 
 #define FIRST_ANSWER_MS 700u

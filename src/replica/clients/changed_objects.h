@@ -1,7 +1,7 @@
 /* Remembers which inodes and names (*objects*, model/object.h) the latest log entries have changed.
  *
  * A mount with read=local has a cache, but no cache lease. Instead, each reply to it lists the objects that have
- * changed since the newest state that the mount knew (client/local_cache.h). So a node does not know what such a mount
+ * changed since the newest state that the mount knew (client/caches/local_cache.h). So a node does not know what such a mount
  * caches, and never waits for it.
  *
  * A node records the objects only while such mounts send requests to it. */

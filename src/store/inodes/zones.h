@@ -42,7 +42,7 @@ uint64_t store_zone_of_key(const struct store *s, struct fs_str path);
 void store_zone_note_nameless(const struct store *s, struct store_inode *n);
 /* Check whether `n` may lose its name. Returns -EBUSY if `n` is a directory with its own access rules or history mode,
  * or is above one. Without this check, a caller who may write the parent could replace a protected directory with one
- * of its own. ops/zone_move.h has the exception for admins. */
+ * of its own. ops/common/zone_move.h has the exception for admins. */
 int store_zone_check_remove(const struct store *s, const struct store_inode *n);
 /* Check whether `n` may get a name in the directory `to`. Returns -EXDEV if `to` is in another zone, where other access
  * rules apply, and -EBUSY if store_zone_check_remove() does. */

@@ -2,7 +2,7 @@
  * it is the key `a`, the key `/a`, both, or no key.
  *
  * A new file gets the default spelling of its directory, normally both (ETCD_EITHER). The exception is a directory that
- * is reserved for etcd's API, such as /registry of Kubernetes (ops/etcd_put.c). There, a new file is no key, so that an
+ * is reserved for etcd's API, such as /registry of Kubernetes (ops/etcd/etcd_put.c). There, a new file is no key, so that an
  * editor's swap file cannot break a program that lists the keys.
  *
  * Text editors replace a file in one of two ways. Some rename a new file over the old one. Others rename the old file

@@ -17,7 +17,7 @@
 #include "../names/report.h"
 #include "../older/linger_age.h"
 #include "../ops/execute.h"
-#include "../ops/op_access.h"
+#include "../ops/cluster/op_access.h"
 #include "../past/keep.h"
 #include "../records/authors.h"
 #include "../records/notes.h"

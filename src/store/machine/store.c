@@ -19,7 +19,7 @@
 #include "../names/report.h"
 #include "../names/sorted.h"
 #include "../older/linger_age.h"
-#include "../ops/roster.h"
+#include "../ops/cluster/roster.h"
 #include "../past/points.h"
 #include "../records/authors.h"
 #include "../records/notes.h"

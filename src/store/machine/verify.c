@@ -15,7 +15,7 @@
 #include "../keys/path.h"
 #include "../lifetime/pending_unlinks.h"
 #include "../lifetime/tree.h"
-#include "../ops/roster.h"
+#include "../ops/cluster/roster.h"
 #include "../names/names.h"
 #include "../names/sorted.h"
 #include "../names/table_lookup.h"

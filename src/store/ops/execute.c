@@ -3,16 +3,16 @@
 
 #include <errno.h>
 #include "../watch_backlog/compaction.h"
-#include "etcd_steps.h"
-#include "op_access.h"
-#include "op_files.h"
-#include "op_lock.h"
-#include "op_path.h"
-#include "op_write.h"
-#include "op_xattr.h"
+#include "etcd/etcd_steps.h"
+#include "cluster/op_access.h"
+#include "files/op_files.h"
+#include "cluster/op_lock.h"
+#include "files/op_path.h"
+#include "files/op_write.h"
+#include "files/op_xattr.h"
 #include "../lifetime/linger.h"
-#include "permit.h"
-#include "roster.h"
+#include "common/permit.h"
+#include "cluster/roster.h"
 
 /* The switch has no default, so the compiler rejects a new operation until it has a case here. */
 static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *res)

@@ -14,8 +14,8 @@
 #include "../names/names.h"
 #include "../names/table_lookup.h"
 #include "../sessions/session.h"
-#include "deploy_check.h"
-#include "op_xattr.h"
+#include "files/deploy_check.h"
+#include "files/op_xattr.h"
 
 /* A change with a larger footprint touches OBJECT_ALL instead. */
 #define ITEMS_MAX 8192u

@@ -15,7 +15,7 @@ struct store_authors {
 };
 
 /* Set s->author and s->source, which say who has sent the current command, and store names that are new. Do not call
- * this during the trial run of a transaction (ops/trial.h). */
+ * this during the trial run of a transaction (ops/common/trial.h). */
 void store_authors_enter(struct store *s);
 /* The uid of the user who has sent the current command, plus 1, or 0 if it is not known. Records store uids in this
  * form. */

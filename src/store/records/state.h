@@ -76,7 +76,7 @@ struct store {
 	uint64_t author; /* the number under which the name of the command's author is stored */
 	/* The program, the user and the job (terminal or script) that have sent the command. */
 	struct record_source source;
-	/* A transaction is running on trial (ops/trial.h). Its changes will be undone, so they are not reported. */
+	/* A transaction is running on trial (ops/common/trial.h). Its changes will be undone, so they are not reported. */
 	bool trial;
 
 	struct store_recent recent[STORE_RECENT_MAX];

@@ -1,0 +1,68 @@
+/* Replies to lookups and creations with a directory entry, and remembers the last entry that each thread has got. */
+#include "entries.h"
+
+#include <errno.h>
+#include "kernel_cache.h"
+#include "../open_files/past_inodes.h"
+#include "../state/reply.h"
+#include "../requests/request.h"
+
+#define LOOKUP_CURRENT_MS 20u
+
+const struct last_lookup *entries_last_lookup(const struct mount *m, pid_t pid, uint64_t ino)
+{
+	const struct last_lookup *l = &m->lookups[(unsigned)pid % MOUNT_LOOKUPS];
+
+	return l->pid == pid && l->ino == ino && !l->is_removed ? l : NULL;
+}
+
+bool entries_lookup_is_current(const struct mount *m, const struct last_lookup *l)
+{
+	return mount_now_ms(m) - l->at_ms <= LOOKUP_CURRENT_MS;
+}
+
+static void reply_timed_entry(struct request *r, const struct fs_attr *attr,
+                              struct kernel_timeouts timeouts)
+{
+	struct mount *m = r->mount;
+	struct inode *i = inode_find(&m->inodes, attr->ino);
+	pid_t pid = fuse_req_ctx(r->req)->pid;
+	struct fuse_entry_param e;
+	struct kernel_inode *k;
+
+	if (r->args.op.at != 0 && past_collides(r, attr->ino)) {
+		request_reply_code(r, EOVERFLOW);
+		return;
+	}
+	m->lookups[(unsigned)pid % MOUNT_LOOKUPS] =
+	        (struct last_lookup){pid, attr->ino, mount_now_ms(m), *attr, false};
+	if (i != NULL)
+		i->kernel_size = attr->size;
+	reply_entry(&e, &m->view, attr);
+	e.entry_timeout = timeouts.name_s;
+	e.attr_timeout = timeouts.attr_s;
+	if (fuse_reply_entry(request_take(r), &e) != 0)
+		return;
+	k = kernel_inodes_add(&m->kernel_inodes, attr);
+	if (k != NULL) {
+		k->point = r->args.op.at;
+		k->past_base = r->args.past_base;
+	}
+	if (r->name[0] != '\0')
+		inode_add_name(&m->inodes, attr, r->parent, fs_str_of(r->name));
+}
+
+void entries_reply(struct request *r, const struct fs_attr *attr)
+{
+	reply_timed_entry(r, attr, (struct kernel_timeouts){0});
+}
+
+void entries_reply_lookup(struct request *r, const struct fs_attr *attr)
+{
+	reply_timed_entry(r, attr, kernel_cache_choose(r, attr));
+}
+
+void entries_done(struct request *r, const struct fs_result *res)
+{
+	entries_reply(r, &res->attr);
+}

@@ -1,0 +1,343 @@
+/* Decides what the kernel may cache, and remembers it until it has expired. */
+#include "kernel_cache.h"
+
+#include <fcntl.h>
+#include <linux/fuse.h>
+#include <stdlib.h>
+#include <utlist.h>
+#include "../open_files/handle.h"
+#include "../state/lost_inodes.h"
+#include "../../../src/base/mem.h"
+#include "../../../src/model/object.h"
+
+#define CHECK_EVERY_MS 2u
+/* Before the mount confirms a revocation to the leader, it may have to wait until a thread has processed a cacheable
+ * reply. It does not wait for a reply of this age or older, because the leader has stopped waiting by then. */
+#define REPLY_AGE_MS_MAX 1200u
+/* The kernel may cache the name of a directory only after this many lookups in quick succession, during which the
+ * directory has not changed. Caching rarely used names is not worth it, because a rename or removal must wait until the
+ * cached name has expired. */
+#define BUSY_LOOKUPS 4u
+
+struct timed_object {
+	uint64_t object;
+	uint64_t until_ms; /* when the kernel's copy expires, on the kernel's clock */
+	UT_hash_handle hh;
+};
+
+static uint64_t kernel_now_ms(const struct mount *m)
+{
+	return m->shell->kernel.now_ms(m);
+}
+
+/* How long the kernel may really use a cached name or attributes. That is up to three ticks longer than the timeout in
+ * the reply: the kernel rounds the timeout up to whole ticks, includes the last tick, and its clock may be read a tick
+ * late. */
+static uint64_t lifetime_ms(const struct mount *m)
+{
+	return KERNEL_CACHE_MS + 3 * m->kernel_cache.tick_ms;
+}
+
+/* ---- the names and attributes that the kernel has cached ---- */
+
+static struct timed_object *find_object(const struct kernel_cache *c, uint64_t object)
+{
+	struct timed_object *o;
+
+	HASH_FIND(hh, c->objects, &object, sizeof(object), o);
+	return o;
+}
+
+static void free_object(struct kernel_cache *c, struct timed_object *o)
+{
+	HASH_DELETE(hh, c->objects, o);
+	free(o);
+}
+
+static void free_expired(struct kernel_cache *c, uint64_t now_ms)
+{
+	while (c->objects != NULL && c->objects->until_ms <= now_ms)
+		free_object(c, c->objects);
+}
+
+static void add_object(struct kernel_cache *c, uint64_t object, uint64_t until_ms)
+{
+	struct timed_object *o = find_object(c, object);
+
+	if (o != NULL && o->until_ms == until_ms)
+		return;
+	if (o != NULL)
+		free_object(c, o);
+	o = mem_alloc(sizeof(*o));
+	*o = (struct timed_object){.object = object, .until_ms = until_ms};
+	HASH_ADD(hh, c->objects, object, sizeof(o->object), o);
+}
+
+/* ---- replies that the calling thread may not have processed yet ---- */
+
+static struct timed_reply *reply_slot(struct kernel_cache *c, pid_t tid)
+{
+	return &c->replies[(unsigned)tid % KERNEL_CACHE_THREADS];
+}
+
+static void note_handled(struct mount *m, struct timed_reply *t)
+{
+	struct kernel_cache *c = &m->kernel_cache;
+	const uint64_t now = kernel_now_ms(m);
+
+	rfs_check(t->tid != 0);
+	c->until_ms = now + lifetime_ms(m);
+	free_expired(c, now);
+	if (t->inode != 0)
+		add_object(c, t->inode, c->until_ms);
+	if (t->name != 0)
+		add_object(c, t->name, c->until_ms);
+	if (t->is_dropped)
+		c->hold_until_ms = c->until_ms;
+	*t = (struct timed_reply){0};
+}
+
+void kernel_cache_note_request(struct mount *m, pid_t tid)
+{
+	struct timed_reply *t = reply_slot(&m->kernel_cache, tid);
+
+	if (t->tid == tid && tid != 0)
+		note_handled(m, t);
+}
+
+/* Find out from /proc whether the calling thread has processed the reply `t`, which starts the reply's cache timeout.
+ * This is needed if the thread sends no further request. */
+static void check_if_handled(struct mount *m, struct timed_reply *t)
+{
+	const uint64_t age_ms = mount_now_ms(m) - t->at_ms;
+
+	if (age_ms >= REPLY_AGE_MS_MAX)
+		*t = (struct timed_reply){0};
+	else if (age_ms >= CHECK_EVERY_MS &&
+	         m->shell->processes->has_handled_reply(m, t->tid, &t->cpu_ns))
+		note_handled(m, t);
+}
+
+/* ---- removing names and attributes from the kernel's cache ---- */
+
+static void hold_confirmations(struct mount *m, uint64_t until_ms)
+{
+	struct kernel_cache *c = &m->kernel_cache;
+
+	rfs_check(until_ms != 0); /* in hold_until_ms, 0 would mean "no delay" */
+	if (c->hold_until_ms < until_ms)
+		c->hold_until_ms = until_ms;
+	mount_update_confirmations(m);
+	if (!m->timer_is_set[MOUNT_TIMER_KERNEL_CACHE])
+		mount_set_timer(m, MOUNT_TIMER_KERNEL_CACHE, CHECK_EVERY_MS);
+}
+
+static bool expire_attributes(struct mount *m, uint64_t object)
+{
+	return m->shell->kernel.expire_attributes(m, lost_inodes_kernel_ino(m, object));
+}
+
+static void drop_object(struct mount *m, struct timed_object *o)
+{
+	if (object_is_inode(o->object))
+		(void)expire_attributes(m, o->object);
+	else
+		hold_confirmations(m, o->until_ms);
+	free_object(&m->kernel_cache, o);
+}
+
+static bool includes(uint64_t dropped, uint64_t object)
+{
+	return object != 0 && (dropped == object || dropped == OBJECT_ALL);
+}
+
+/* The leader has revoked `object` (an inode or a name). The reply `t` lets the kernel cache that object, and the
+ * calling thread may not have processed the reply yet. The kernel must stop using the object before the mount confirms
+ * the revocation:
+ *   - If the kernel already has the inode, expire its attributes. The kernel then ignores those of earlier replies.
+ *   - For a name, or an inode that the kernel will only create from this reply, there is nothing to expire. Delay the
+ *     confirmation until the reply's timeout has passed. */
+static void drop_from_reply(struct mount *m, struct timed_reply *t, uint64_t object)
+{
+	if (includes(object, t->inode) && expire_attributes(m, t->inode))
+		t->inode = 0;
+	if ((!includes(object, t->inode) && !includes(object, t->name)) ||
+	    mount_now_ms(m) - t->at_ms >= REPLY_AGE_MS_MAX)
+		return;
+	t->is_dropped = true;
+	hold_confirmations(m, kernel_now_ms(m) + lifetime_ms(m));
+}
+
+void kernel_cache_drop(struct mount *m, uint64_t object)
+{
+	struct kernel_cache *c = &m->kernel_cache;
+	struct timed_object *o;
+
+	if (c->objects != NULL)
+		free_expired(c, kernel_now_ms(m));
+	while ((o = object == OBJECT_ALL ? c->objects : find_object(c, object)) != NULL)
+		drop_object(m, o);
+	for (struct timed_reply *t = c->replies; t < c->replies + KERNEL_CACHE_THREADS; t++)
+		if (includes(object, t->inode) || includes(object, t->name))
+			drop_from_reply(m, t, object);
+}
+
+void kernel_cache_check(struct mount *m)
+{
+	struct kernel_cache *c = &m->kernel_cache;
+	bool is_unhandled = false;
+
+	for (struct timed_reply *t = c->replies; t < c->replies + KERNEL_CACHE_THREADS; t++) {
+		if (t->is_dropped)
+			check_if_handled(m, t);
+		is_unhandled = is_unhandled || t->is_dropped;
+	}
+	if (is_unhandled || kernel_now_ms(m) < c->hold_until_ms) {
+		mount_set_timer(m, MOUNT_TIMER_KERNEL_CACHE, CHECK_EVERY_MS);
+		return;
+	}
+	c->hold_until_ms = 0;
+	mount_update_confirmations(m);
+	if (mount_is_stopping(m))
+		m->on_request_ended(m);
+}
+
+/* ---- choosing timeouts ---- */
+
+/* Count a lookup of the directory. Returns whether it has had BUSY_LOOKUPS lookups in quick succession. */
+static bool is_busy(struct mount *m, const struct fs_attr *attr, uint64_t now_ms)
+{
+	struct kernel_inode *k = kernel_inodes_find(&m->kernel_inodes, attr->ino);
+	struct recent_lookups *recent;
+
+	if (k == NULL)
+		return false;
+	recent = &k->recent;
+	if (recent->version != attr->version || now_ms > recent->until_ms)
+		*recent = (struct recent_lookups){.version = attr->version};
+	recent->n++;
+	recent->until_ms = now_ms + (recent->n < BUSY_LOOKUPS ? KERNEL_CACHE_MS : lifetime_ms(m));
+	return recent->n >= BUSY_LOOKUPS;
+}
+
+void kernel_cache_note_move(struct mount *m)
+{
+	m->kernel_cache.moved_until_ms = mount_now_ms(m) + KERNEL_CACHE_MARGIN_MS;
+}
+
+/* Whether this mount is renaming a directory, or has done so a moment ago. No name may be cached during that time.
+ * Otherwise a lookup could find the old name again before the kernel has processed the rename. The kernel would then
+ * move that cache entry, with its timeout, to the new name. */
+static bool may_move_directory(const struct mount *m, uint64_t now_ms)
+{
+	const struct request *r;
+
+	DL_FOREACH (m->requests, r)
+		if (r->args.moves_directory)
+			return true;
+	return now_ms < m->kernel_cache.moved_until_ms;
+}
+
+/* Whether the kernel may cache the name that `r` has looked up. It never caches the name of a file. It may not cache
+ * the name of a directory in two cases:
+ *   - With -o notify. Each lookup of the helper process that raises inotify events must reach the mount.
+ *   - If the mount's certificate may not list the directory. op_opendir() learns that from the preceding lookup. */
+static bool may_keep_name(const struct request *r, const struct fs_attr *attr)
+{
+	return r->args.op.kind == FS_OP_LOOKUP && S_ISDIR(attr->mode) &&
+	       !r->mount->options->notify && !ops_lacks_level(attr, ACCESS_PASS);
+}
+
+/* Whether the mount may report different sizes for the same version of the file. The size can depend on the calling
+ * thread (truncation.h, optimistic_locks.h), or on the pages that the kernel has cached (pages.h). */
+static bool has_varying_size(struct mount *m, uint64_t ino)
+{
+	const struct inode *i = inode_find(&m->inodes, ino);
+	const struct file *f;
+
+	DL_FOREACH (i != NULL ? i->files : NULL, f)
+		if (i->pages != NULL || i->optimistic_locks != NULL ||
+		    (f->flags & (O_ACCMODE | O_TRUNC)) != O_RDONLY)
+			return true;
+	return false;
+}
+
+/* Whether the kernel may cache these attributes. With -o acl it never may, because it would also keep using an access
+ * control list that it has read earlier.
+ *
+ * Nor may the kernel cache the attributes of a file that the mount's certificate cannot write. access(2) with W_OK must
+ * fail for such a file, but the kernel answers that call itself. The mount can only fail the GETATTR that comes
+ * first. */
+static bool may_keep_attributes(struct mount *m, const struct fs_attr *attr)
+{
+	const struct mount_options *o = m->options;
+
+	if (o->acl || (S_ISREG(attr->mode) && ops_lacks_level(attr, ACCESS_WRITE) &&
+	               o->check_permission && !o->ro))
+		return false;
+	return !has_varying_size(m, attr->ino);
+}
+
+/* Whether `r` is a LOOKUP or GETATTR of the kernel that the mount has just answered from its own cache. A SETATTR does
+ * not count, even if the mount answers it like a GETATTR. The kernel always uses the attributes in a SETATTR reply, so
+ * the mount could not invalidate them in time. */
+static bool is_cached_read(const struct request *r)
+{
+	const struct kernel_messages *all = &r->mount->messages;
+
+	return r->is_cached && r->unique == all->current &&
+	       (all->opcode == FUSE_LOOKUP || all->opcode == FUSE_GETATTR);
+}
+
+static bool may_send_timed_reply(const struct request *r, uint64_t now_ms, uint64_t lease_ms)
+{
+	struct mount *m = r->mount;
+	struct timed_reply *t = reply_slot(&m->kernel_cache, r->caller);
+
+	if (!is_cached_read(r) || r->caller == 0 || m->kernel_cache.tick_ms == 0 ||
+	    mount_is_stopping(m) || now_ms + KERNEL_CACHE_MARGIN_MS >= lease_ms)
+		return false;
+	if (t->tid != 0)
+		check_if_handled(m, t);
+	return t->tid == 0 && m->kernel_cache.hold_until_ms == 0;
+}
+
+struct kernel_timeouts kernel_cache_choose(const struct request *r, const struct fs_attr *attr)
+{
+	struct mount *m = r->mount;
+	const uint64_t lease_ms = client_lease_until_ms(m->client);
+	const double timeout_s = KERNEL_CACHE_MS / 1000.0;
+	struct timed_reply t = {.tid = r->caller, .at_ms = mount_now_ms(m)};
+
+	rfs_check(r->req != NULL);
+	if (!may_send_timed_reply(r, t.at_ms, lease_ms))
+		return (struct kernel_timeouts){0};
+	if (may_keep_name(r, attr) && is_busy(m, attr, t.at_ms) && !may_move_directory(m, t.at_ms))
+		t.name = object_of_name(view_cluster_ino(&m->view, r->parent), fs_str_of(r->name));
+	if (may_keep_attributes(m, attr))
+		t.inode = object_of_inode(view_cluster_ino(&m->view, attr->ino));
+	if ((t.name == 0 && t.inode == 0) ||
+	    !m->shell->kernel.set_reply_deadline(m, lease_ms - KERNEL_CACHE_MARGIN_MS))
+		return (struct kernel_timeouts){0};
+	rfs_check(t.tid != 0 && reply_slot(&m->kernel_cache, t.tid)->tid == 0);
+	*reply_slot(&m->kernel_cache, t.tid) = t;
+	return (struct kernel_timeouts){t.name != 0 ? timeout_s : 0, t.inode != 0 ? timeout_s : 0};
+}
+
+/* ---- start and end ---- */
+
+/* After a takeover, the kernel may still cache names and attributes from the previous process. That process's cache
+ * lease keeps them valid, but it ends when this process first confirms a revocation to the leader. So confirm none
+ * until the kernel's cache entries have expired. */
+void kernel_cache_start(struct mount *m)
+{
+	if (m->kernel_cache.until_ms != 0)
+		hold_confirmations(m, m->kernel_cache.until_ms);
+	kernel_cache_drop(m, OBJECT_ALL);
+}
+
+void kernel_cache_free(struct mount *m)
+{
+	free_expired(&m->kernel_cache, UINT64_MAX);
+	rfs_check(m->kernel_cache.objects == NULL);
+}

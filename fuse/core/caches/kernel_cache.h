@@ -1,0 +1,47 @@
+/* Lets the kernel cache attributes and the names of directories for a few milliseconds. A system call then needs one
+ * request instead of two for each part of its path. The name of a file always needs a request. docs/internals/leases.md
+ * has the rules and their reasons.
+ *
+ * A *timed reply* is a reply with a cache timeout above 0. The timeout begins only when the calling thread processes
+ * the reply, which may be much later. So the mount tracks each timed reply through two states:
+ *
+ *   struct timed_reply     written; the thread may not have processed it yet
+ *   struct timed_object    processed; the kernel may use the name or the attributes until a known time */
+#ifndef RFS_FUSE_KERNEL_CACHE_H
+#define RFS_FUSE_KERNEL_CACHE_H
+
+#include "../state/mount_state.h"
+
+#define KERNEL_CACHE_MS 4u /* how long a reply lets the kernel cache a name or attributes */
+/* A reply may let the kernel cache something only if the mount's cache lease from the leader is valid for at least this
+ * much longer. */
+#define KERNEL_CACHE_MARGIN_MS 350u
+
+/* For how many seconds a reply lets the kernel cache the name and the attributes. */
+struct kernel_timeouts {
+	double name_s, attr_s;
+};
+
+/* Choose the timeouts for the reply to the LOOKUP or GETATTR `r`, which has found `attr`. The reply
+ * must follow at once. */
+struct kernel_timeouts kernel_cache_choose(const struct request *r, const struct fs_attr *attr);
+
+/* Call this for each request of thread `tid`. A new request proves that the thread has processed its previous reply, so
+ * the kernel has started that reply's cache timeout. */
+void kernel_cache_note_request(struct mount *m, pid_t tid);
+
+/* Call this when this mount has renamed a directory. For a short time afterwards, the mount lets the kernel cache no
+ * names. */
+void kernel_cache_note_move(struct mount *m);
+
+/* Remove `object` from the kernel's cache. It is an inode, a name or OBJECT_ALL (model/object.h). The kernel cannot
+ * always drop it at once. The mount then confirms no revocation to the leader until the cache entry has expired. */
+void kernel_cache_drop(struct mount *m, uint64_t object);
+
+void kernel_cache_start(struct mount *m);
+/* Call this when MOUNT_TIMER_KERNEL_CACHE expires. It checks whether the revoked names and attributes in the kernel's
+ * cache have expired. If so, the mount resumes confirming revocations to the leader. */
+void kernel_cache_check(struct mount *m);
+void kernel_cache_free(struct mount *m);
+
+#endif

@@ -1,0 +1,38 @@
+/* Builds the reply to a READDIR request, in the kernel's format. */
+#ifndef RFS_FUSE_LISTING_H
+#define RFS_FUSE_LISTING_H
+
+#include "../state/fuse_api.h"
+#include "../../../src/model/op.h"
+
+/* The directory offsets at which a listing continues after "." and after "..". */
+#define COOKIE_DOT    1
+#define COOKIE_DOTDOT 2
+
+struct listing {
+	fuse_req_t req;
+	char *out;
+	size_t size, used;
+	/* The offset for the inode numbers of a directory below .raft/history (past_inodes.h). It is 0 for a present
+	 * directory. */
+	uint64_t past_base;
+	/* With -o compat32, collects the cluster's 64-bit offsets (cookies), and the kernel gets indexes into this
+	 * array. If it is NULL, the kernel gets the cookies themselves. */
+	struct buf *cookies;
+};
+
+/* The first function adds "." and "..", unless `offset` is past them. The second adds the entry `d`.
+ * Both return false if the reply is full. */
+bool listing_add_dots(struct listing *l, uint64_t ino, uint64_t offset);
+bool listing_add_dirent(struct listing *l, const struct fs_dirent *d);
+
+/* With -o compat32, the kernel gets small numbers as directory offsets. They are indexes into the array `cookies`,
+ * which has the cluster's 64-bit offsets. Replace such an index in *offset by the cluster's offset. Returns false if
+ * the array has no such index. */
+bool listing_cookie(struct buf *cookies, uint64_t *offset);
+
+/* Reply with the entries of directory `ino` after `offset`. `entries` is a list of struct fs_dirent. */
+void listing_reply(fuse_req_t req, uint64_t ino, const struct buf *entries, size_t size,
+                   uint64_t offset);
+
+#endif

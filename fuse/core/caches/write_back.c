@@ -1,0 +1,101 @@
+/* Writes the bytes that programs have changed in the pages of a shared mapping; see clean_pages.h. */
+#include "write_back.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include "../open_files/handle.h"
+#include "pages.h"
+#include "../state/reply.h"
+#include "../requests/request.h"
+#include "../../../src/base/mem.h"
+
+/* The most groups that fit into one WRITE. A group is a mask byte and the FS_GROUP_BYTES of data that it covers. */
+#define GROUPS_MAX (FS_WRITE_BYTES_MAX / FS_GROUP_SIZE)
+
+struct write_back {
+	struct buf groups;
+	/* The part of `groups` that is not written yet, as indexes of groups. `end` is excluded. */
+	size_t next, end;
+};
+
+static bool is_unchanged(const struct write_back *w, size_t group)
+{
+	return w->groups.data[group * FS_GROUP_SIZE] == 0;
+}
+
+static void end_write_back(fuse_req_t req, const struct request_args *a, int errnum)
+{
+	struct pages *p = a->file->inode->pages;
+	struct write_back *w = a->ctx;
+
+	rfs_check(errnum != 0 || w->next == w->end);
+	if (errnum == 0)
+		clean_pages_update(&p->clean_pages, a->offset, &w->groups);
+	buf_free(&w->groups);
+	free(w);
+	if (errnum == 0)
+		(void)fuse_reply_write(req, a->size);
+	else
+		(void)fuse_reply_err(req, errnum);
+}
+
+static void write_next(fuse_req_t req, struct request_args a)
+{
+	struct write_back *w = a.ctx;
+	size_t n;
+
+	rfs_check(w->next <= w->end && w->end * FS_GROUP_SIZE <= w->groups.len);
+	while (w->next < w->end && is_unchanged(w, w->next))
+		w->next++;
+	n = w->end - w->next < GROUPS_MAX ? w->end - w->next : GROUPS_MAX;
+	if (n == 0 || mount_of(req)->closing) {
+		end_write_back(req, &a, n == 0 ? 0 : ENOTCONN);
+		return;
+	}
+	a.op.write.offset = a.offset + w->next * FS_GROUP_BYTES;
+	a.op.write.data = w->groups.data + w->next * FS_GROUP_SIZE;
+	a.op.write.data_len = (uint32_t)(n * FS_GROUP_SIZE);
+	w->next += n;
+	request_start(mount_of(req), req, &a);
+}
+
+static void part_done(struct request *r, const struct fs_result *res)
+{
+	if (res->err != 0) {
+		end_write_back(request_take(r), &r->args, reply_errno_ino(res->err, true));
+		return;
+	}
+	pages_note_written(r->mount, r->inode, res);
+	write_next(request_take(r), r->args);
+}
+
+void write_back_start(fuse_req_t req, const struct request_args *whole)
+{
+	const struct saved_request *resumed = mount_of(req)->resumed;
+	const struct pages *p = whole->file->inode->pages;
+	struct request_args a = *whole;
+	struct write_back *w;
+
+	rfs_check(whole->kind == REQUEST_WRITE_BACK && whole->op.kind == FS_OP_WRITE);
+	if (p == NULL || client_protocol_version(mount_of(req)->client) < FS_VERSION_0_2) {
+		request_start(mount_of(req), req, whole);
+		return;
+	}
+	a.ctx = w = mem_zalloc(sizeof(*w));
+	a.offset = a.op.write.offset;
+	a.op.flags |= FS_F_MAPPED;
+	a.done = part_done;
+	a.handles_errors = true;
+	clean_pages_compare(&p->clean_pages, a.offset, a.op.write.data, a.op.write.data_len,
+	                    &w->groups);
+	w->end = w->groups.len / FS_GROUP_SIZE;
+	while (w->end > 0 && is_unchanged(w, w->end - 1))
+		w->end--;
+	/* If this process has taken over the mount during the write, skip the parts that the previous process has
+	 * written. */
+	if (resumed != NULL && resumed->write_offset > a.offset)
+		w->next = (resumed->write_offset - a.offset) / FS_GROUP_BYTES;
+	if (w->next > w->end)
+		w->next = w->end;
+	write_next(req, a);
+}

@@ -1,0 +1,22 @@
+/* The text of .raft/events for one user.
+ *
+ * A path is shown only if the user may now list and enter every directory in it, from the mount's
+ * root on. The last of these directories must still be the inode that the event names. So the names
+ * in a directory that was removed, renamed or replaced are hidden, because its former permissions are
+ * unknown. So are the names in a directory about which the cluster does not answer in time. */
+#ifndef RFS_FUSE_EVENT_LIST_H
+#define RFS_FUSE_EVENT_LIST_H
+
+#include "../state/local_user.h"
+#include "../state/mount_state.h"
+
+/* The callback takes ownership of `text`. */
+typedef void (*event_list_cb)(void *ctx, struct buf text);
+
+/* Format the events that concern this mount as `raftctl watch` prints them, without the names that `user` may not see.
+ * If `user` is NULL, nothing is hidden. `cb` gets the text exactly once: during this call or later, at the latest in
+ * requests_abandon(). Borrows `events` during the call, and `user` until `cb`. */
+void event_list_write(struct mount *m, const struct wire_events *events,
+                      const struct local_user *user, event_list_cb cb, void *ctx);
+
+#endif

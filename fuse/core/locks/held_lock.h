@@ -1,0 +1,26 @@
+/* What the mount knows about one lock that the nodes have granted. locks.h has the rules. */
+#ifndef RFS_FUSE_HELD_LOCK_H
+#define RFS_FUSE_HELD_LOCK_H
+
+#include "../state/mount_state.h"
+
+struct held_lock {
+	uint64_t owner; /* the kernel's id for the process or open file that has the lock */
+	bool bytes;     /* true for an fcntl(2) lock, false for a flock(2) lock */
+	/* The lock is lost, because the cluster has ended the mount's session. */
+	bool lost;
+	bool is_given_up;  /* The lock was lost, and the program has unlocked it since. */
+	pid_t pid;         /* the thread that last took the lock */
+	struct file *file; /* the open file through which the lock was last taken */
+	/* The fencing token that writes under this lock carry. It is 0 if the reply to the LOCK was lost. */
+	uint64_t token;
+	bool was_awaited; /* The program was willing to wait for the lock (FS_F_LOCK_WAIT). */
+	bool is_shared;   /* The owner has asked only for shared locks. */
+	/* The next three members are for the report that a program has lost this lock (lost_locks.c). */
+	bool loss_is_reported;
+	uint64_t granted_ms;
+	char program[SOURCE_PROGRAM_BYTES];
+	struct held_lock *prev, *next; /* in inode->locks */
+};
+
+#endif

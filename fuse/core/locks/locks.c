@@ -1,0 +1,420 @@
+/* Remembers the file locks that local processes hold, so that writes fail after their lock was
+ * lost. */
+#include "locks.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <utlist.h>
+#include "../open_files/handle.h"
+#include "lost_locks.h"
+#include "../../../src/base/log.h"
+#include "../../../src/base/mem.h"
+
+/* For one change, search /proc for the holders of so many shared locks. */
+#define LOCKS_ASKED_MAX 16u
+
+struct held_lock *held_lock_find(const struct inode *i, uint64_t owner, bool bytes)
+{
+	struct held_lock *l;
+
+	DL_FOREACH (i->locks, l) {
+		if (l->owner == owner && l->bytes == bytes)
+			return l;
+	}
+	return NULL;
+}
+
+struct held_lock *held_lock_find_or_add(struct file *f, uint64_t owner, bool bytes)
+{
+	struct held_lock *l = held_lock_find(f->inode, owner, bytes);
+
+	if (l == NULL) {
+		l = mem_zalloc(sizeof(*l));
+		l->owner = owner;
+		l->bytes = bytes;
+		DL_APPEND(f->inode->locks, l);
+	}
+	l->file = f;
+	return l;
+}
+
+void held_lock_remove(struct inode *i, struct held_lock *l)
+{
+	rfs_check(i->locks != NULL);
+	DL_DELETE(i->locks, l);
+	free(l);
+}
+
+static bool op_has_owner(const struct fs_op *op, uint64_t owner, bool bytes)
+{
+	return op->lock_owner == owner && lock_op_is_of_bytes(op) == bytes;
+}
+
+void held_lock_note_unlocked(struct inode *i, const struct fs_op *op, uint64_t index)
+{
+	struct held_lock *l = held_lock_find(i, op->lock_owner, lock_op_is_of_bytes(op));
+	struct request *r;
+
+	rfs_check(op->kind == FS_OP_UNLOCK);
+	DL_FOREACH2(i->lock_requests, r, list_next)
+	{
+		if (r->args.op.kind == FS_OP_LOCK &&
+		    op_has_owner(&r->args.op, op->lock_owner, lock_op_is_of_bytes(op)))
+			r->unlocked_at = index;
+	}
+	if (l != NULL && !l->lost && l->token <= index)
+		held_lock_remove(i, l);
+}
+
+/* Whether the mount has sent an UNLOCK that releases the lock completely, and has no reply yet. */
+static bool is_being_unlocked(const struct inode *i, const struct held_lock *l)
+{
+	const struct request *r;
+
+	DL_FOREACH2(i->lock_requests, r, list_next)
+	{
+		const struct fs_op *op = &r->args.op;
+
+		if (op->kind == FS_OP_UNLOCK && op->lock.offset == 0 && op->lock.size == 0 &&
+		    op_has_owner(op, l->owner, l->bytes))
+			return true;
+	}
+	return false;
+}
+
+bool locks_has_any(const struct inode *i)
+{
+	const struct held_lock *l = i->locks;
+
+	while (l != NULL && is_being_unlocked(i, l))
+		l = l->next;
+	return l != NULL;
+}
+
+static bool is_exclusive(const struct inode *i, const struct held_lock *l)
+{
+	return !l->is_shared && !l->lost && !is_being_unlocked(i, l);
+}
+
+bool locks_has_exclusive_flock(const struct inode *i)
+{
+	const struct held_lock *l = i->locks;
+
+	while (l != NULL && (l->bytes || !is_exclusive(i, l)))
+		l = l->next;
+	return l != NULL;
+}
+
+bool locks_owner_has_exclusive(const struct inode *i, const struct fs_op *op)
+{
+	const struct held_lock *l = held_lock_find(i, op->lock_owner, lock_op_is_of_bytes(op));
+
+	return l != NULL && is_exclusive(i, l);
+}
+
+void locks_note_refused_token(const struct request *r)
+{
+	struct held_lock *l =
+	        r->has_token ? held_lock_find(r->inode, r->token_owner, r->token_of_bytes) : NULL;
+
+	if (l != NULL)
+		lost_locks_report(r->mount, l);
+}
+
+void locks_lose_all(struct mount *m)
+{
+	struct held_lock *l, *next_lock;
+	struct inode *i, *next;
+	unsigned n = 0;
+
+	HASH_ITER (hh, m->inodes.by_ino, i, next) {
+		DL_FOREACH_SAFE (i->locks, l, next_lock) {
+			if (!l->lost && is_being_unlocked(i, l)) {
+				held_lock_remove(i, l);
+				continue;
+			}
+			lost_locks_report(m, l);
+			l->lost = true;
+			n++;
+		}
+	}
+	if (n > 0)
+		log_warn("%u locks of processes on this mount were lost, because the cluster ended "
+		         "the mount's session; writes "
+		         "to the locked files fail (ESTALE) until the processes close or unlock "
+		         "them",
+		         n);
+}
+
+/* ---- tokens ---- */
+
+/* Returns the lock on which a change through `f` by `owner` (0: unknown) depends. If there are
+ * several, prefer a lost lock, and then a flock(2) lock. */
+static const struct held_lock *find_lock_of_change(const struct file *f, uint64_t owner)
+{
+	const struct held_lock *l, *found = NULL;
+
+	DL_FOREACH (f->inode->locks, l) {
+		bool concerned = l->file == f || (l->bytes && owner != 0 && l->owner == owner);
+
+		if (concerned && l->lost)
+			return l;
+		if (concerned && (found == NULL || !l->bytes) &&
+		    (!l->bytes || owner == 0 || l->owner == owner))
+			found = l;
+	}
+	return found;
+}
+
+static bool descends_from_holder(const struct mount *m, pid_t tid, const struct held_lock *l)
+{
+	return m->shell->processes->descends_from(m, tid, l->pid) != PROCESS_NO ||
+	       m->shell->processes->descends_from(m, tid, l->file->pid) != PROCESS_NO;
+}
+
+static bool has_descriptor_of_lock(const struct mount *m, pid_t tid, const struct held_lock *l)
+{
+	return !l->bytes && file_is_held_by(m, l->file, tid) == PROCESS_YES;
+}
+
+static bool may_act_for(const struct mount *m, pid_t tid, const struct held_lock *l)
+{
+	return descends_from_holder(m, tid, l) || has_descriptor_of_lock(m, tid, l);
+}
+
+/* Returns a lock of `i` for which is_of_thread() is true. Prefers one that is not lost. */
+static const struct held_lock *search_locks(const struct mount *m, const struct inode *i, pid_t tid,
+                                            bool (*is_of_thread)(const struct mount *m, pid_t tid,
+                                                                 const struct held_lock *l))
+{
+	const struct held_lock *l, *lost = NULL;
+	unsigned n = 0;
+
+	DL_FOREACH (i->locks, l) {
+		if (l->is_given_up || (!l->lost && ++n > LOCKS_ASKED_MAX) ||
+		    !is_of_thread(m, tid, l))
+			continue;
+		if (!l->lost)
+			return l;
+		lost = l;
+	}
+	return lost;
+}
+
+/* Returns a lock under which thread `tid` may believe to act. Ancestors count first: in /proc, the
+ * inherited descriptor of a lost lock looks like that of the next holder. */
+static const struct held_lock *find_lock_of_thread(const struct mount *m, const struct inode *i,
+                                                   pid_t tid)
+{
+	const struct held_lock *l = search_locks(m, i, tid, descends_from_holder);
+
+	return l != NULL ? l : search_locks(m, i, tid, has_descriptor_of_lock);
+}
+
+void held_lock_give_up(const struct mount *m, struct held_lock *l)
+{
+	struct file *f;
+
+	rfs_check(l->lost);
+	DL_FOREACH (l->is_given_up ? NULL : l->file->inode->files, f) {
+		if (f->truncation.state == TRUNCATION_PENDING && may_act_for(m, f->pid, l))
+			f->truncation.lock_is_lost = true;
+	}
+	l->is_given_up = true;
+}
+
+void locks_note_truncation(const struct mount *m, struct file *f)
+{
+	const struct held_lock *l = f->pid > 0 ? find_lock_of_thread(m, f->inode, f->pid) : NULL;
+
+	rfs_check(f->truncation.state == TRUNCATION_PENDING);
+	if (l == NULL || l->lost)
+		return;
+	f->truncation.lock.exists = true;
+	f->truncation.lock.bytes = l->bytes;
+	f->truncation.lock.owner = l->owner;
+	f->truncation.lock.token = l->token;
+}
+
+bool locks_ends_lock_of_truncation(const struct fs_op *op, const struct file *f)
+{
+	const struct truncation *t = &f->truncation;
+
+	return op->kind == FS_OP_UNLOCK && t->lock.exists &&
+	       op_has_owner(op, t->lock.owner, t->lock.bytes);
+}
+
+/* Returns the lock under which `f` was opened. If that has been closed since, its UNLOCK waits for the
+ * truncation, and the result is `closed`. */
+static const struct held_lock *find_lock_of_truncation(const struct file *f,
+                                                       struct held_lock *closed)
+{
+	const struct truncation *t = &f->truncation;
+	const struct held_lock *l = held_lock_find(f->inode, t->lock.owner, t->lock.bytes);
+
+	rfs_check(t->lock.exists && closed != NULL);
+	*closed = (struct held_lock){
+	        .owner = t->lock.owner, .bytes = t->lock.bytes, .token = t->lock.token};
+	return l != NULL ? l : closed;
+}
+
+/* Returns the lock on which the change `r` depends, or NULL. */
+static const struct held_lock *find_lock_of_request(const struct request *r,
+                                                    struct held_lock *closed)
+{
+	bool is_truncation = r->args.kind == REQUEST_TRUNCATION;
+	const struct file *f = r->args.file;
+	const struct held_lock *l = f != NULL ? find_lock_of_change(f, r->args.lock_owner) : NULL;
+
+	if (l != NULL || (r->own && (f == NULL || !is_truncation)))
+		return l;
+	if (is_truncation && f->truncation.lock.exists)
+		return find_lock_of_truncation(f, closed);
+	return find_lock_of_thread(r->mount, r->inode, r->own ? f->pid : r->caller);
+}
+
+/* Whether an unanswered request unlocks or converts the lock, which makes its token invalid. An
+ * UNLOCK that waits for a truncation does not count: that truncation needs the token. */
+static bool is_token_ending(const struct inode *i, const struct held_lock *l)
+{
+	const struct request *r;
+
+	DL_FOREACH2(i->lock_requests, r, list_next)
+	{
+		const struct fs_op *op = &r->args.op;
+
+		if (op_has_owner(op, l->owner, l->bytes) &&
+		    (op->kind == FS_OP_UNLOCK || !l->bytes) &&
+		    r->waits_in != &i->truncation_waiters)
+			return true;
+	}
+	return false;
+}
+
+static bool has_usable_token(const struct inode *i, const struct held_lock *l)
+{
+	return l->token != 0 && !is_token_ending(i, l);
+}
+
+/* Returns the lock to use for the truncation `r`, which itself depends on `own` (NULL: none). If `r`
+ * is sent for a change through another open file, it also depends on the lock of that change. An
+ * operation has only one token. The older one proves both locks, because the end of a session and
+ * `raftctl lock break` each remove all locks of the file. */
+static const struct held_lock *choose_lock_of_truncation(struct request *r,
+                                                         const struct held_lock *own)
+{
+	const struct request *waiters = r->inode->truncation_waiters;
+	const struct request *change = waiters != NULL ? waiters->wait_prev : NULL; /* the last */
+	const struct held_lock *l;
+
+	if (change == NULL || change->own || !fs_op_changes_contents(&change->args.op) ||
+	    change->args.file == r->args.file || (own != NULL && own->lost))
+		return own;
+	l = find_lock_of_request(change, NULL);
+	if (l == NULL ||
+	    (own != NULL && !l->lost && (!has_usable_token(r->inode, l) || l->token >= own->token)))
+		return own;
+	r->token_lender = change->unique;
+	return l;
+}
+
+int locks_add_token(struct request *r, struct fs_op *op)
+{
+	const struct file *f = r->args.file;
+	const struct held_lock *l;
+	struct held_lock closed;
+
+	if (r->args.kind == REQUEST_TRUNCATION && f != NULL && f->truncation.lock_is_lost)
+		return -ESTALE;
+	if (r->inode == NULL || !r->is_change || r->args.ino == 0)
+		return 0;
+	l = find_lock_of_request(r, &closed);
+	if (r->args.kind == REQUEST_TRUNCATION)
+		l = choose_lock_of_truncation(r, l);
+	if (l == NULL)
+		return 0;
+	if (l->lost)
+		return -ESTALE;
+	op->flags |= FS_F_FENCED | (l->bytes ? FS_F_LOCK_BYTES : 0u);
+	op->lock_owner = l->owner;
+	if (!has_usable_token(r->inode, l)) {
+		op->lock_session = client_session(r->mount->client);
+		return 0;
+	}
+	op->lock_token = l->token;
+	r->has_token = true;
+	r->token_of_bytes = l->bytes;
+	r->token_owner = l->owner;
+	return 0;
+}
+
+/* ---- the order of requests ---- */
+
+bool locks_is_own_unlock(const struct request *r)
+{
+	return r->own && r->args.op.kind == FS_OP_UNLOCK;
+}
+
+bool locks_has_own_unlock(const struct inode *i, const struct fs_op *op)
+{
+	const struct request *r;
+
+	DL_FOREACH2(i->lock_requests, r, list_next)
+	{
+		if (locks_is_own_unlock(r) &&
+		    op_has_owner(&r->args.op, op->lock_owner, lock_op_is_of_bytes(op)) &&
+		    r->args.op.lock.offset == op->lock.offset && r->args.op.lock.size == op->lock.size)
+			return true;
+	}
+	return false;
+}
+
+static bool has_own_unlock_before(const struct request *r)
+{
+	const struct request *other;
+
+	DL_FOREACH2(r->inode->lock_requests, other, list_next)
+	{
+		if (other == r || locks_is_own_unlock(other))
+			return other != r;
+	}
+	return false;
+}
+
+static bool is_token_in_use(const struct inode *i, uint64_t owner, bool bytes)
+{
+	const struct request *r;
+
+	DL_FOREACH2(i->changes, r, list_next)
+	{
+		if (r->has_token && r->token_owner == owner && r->token_of_bytes == bytes)
+			return true;
+	}
+	return false;
+}
+
+bool locks_must_wait(const struct request *r)
+{
+	const struct fs_op *op = &r->args.op;
+	bool asks = fs_op_has(op->kind, FS_TESTS_LOCKS);
+	/* A flock(2) request can convert a lock that is already held. The old token is then
+	 * invalid. An fcntl(2) request only adds a range to the locks of a process. */
+	bool ends_token =
+	        op->kind == FS_OP_UNLOCK || (op->kind == FS_OP_LOCK && !lock_op_is_of_bytes(op));
+
+	if (r->inode == NULL || (r->args.kind == REQUEST_OPTIMISTIC && r->mount->stale))
+		return false;
+	return (asks && has_own_unlock_before(r)) ||
+	       (ends_token && is_token_in_use(r->inode, op->lock_owner, lock_op_is_of_bytes(op)));
+}
+
+bool locks_can_retry(const struct request *r)
+{
+	const struct held_lock *l;
+
+	if (r->args.op.kind != FS_OP_LOCK || r->interrupted)
+		return false;
+	l = held_lock_find(r->args.file->inode, r->args.op.lock_owner,
+	                   lock_op_is_of_bytes(&r->args.op));
+	return l == NULL || !l->lost;
+}

@@ -1,0 +1,199 @@
+/* Keeps track of the files that programs have opened through this mount. */
+#include "handle.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <stdlib.h>
+#include <string.h>
+#include <utlist.h>
+#include "../../../src/base/mem.h"
+
+/* The limits of one search in /proc. */
+#define DESCRIPTORS_MAX 4096u
+#define PROCESSES_MAX   1024
+
+struct file *file_add(struct mount *m, struct inode *i, const struct file *from)
+{
+	struct file *f = mem_dup(from, sizeof(*f));
+	struct file **list = i != NULL ? &i->files : &m->plain_files;
+
+	RFS_MAGIC_SET(f, FILE_MAGIC);
+	f->inode = i;
+	DL_APPEND(*list, f);
+	HASH_ADD(hh, m->by_handle, handle, sizeof(f->handle), f);
+	return f;
+}
+
+struct file *file_new(struct mount *m, uint64_t ino, int flags, pid_t pid)
+{
+	return file_add(m, inode_find_or_add(&m->inodes, ino),
+	                &(struct file){.handle = ++m->last_handle, .flags = flags, .pid = pid});
+}
+
+struct file *file_new_plain(struct mount *m)
+{
+	return file_add(m, NULL, &(struct file){.handle = ++m->last_handle});
+}
+
+void file_free(struct mount *m, struct file *f)
+{
+	RFS_MAGIC_CHECK(f, FILE_MAGIC);
+	HASH_DEL(m->by_handle, f);
+	f->magic = 0;
+	buf_free(&f->text);
+	buf_free(&f->reading.bytes);
+	free(f);
+}
+
+void file_free_plain(struct mount *m, struct file *f)
+{
+	rfs_check(f->inode == NULL);
+	DL_DELETE(m->plain_files, f);
+	file_free(m, f);
+}
+
+struct file *file_find(const struct mount *m, uint64_t handle)
+{
+	struct file *f;
+
+	HASH_FIND(hh, m->by_handle, &handle, sizeof(handle), f);
+	return f;
+}
+
+struct file *file_of(fuse_req_t req, const struct fuse_file_info *fi)
+{
+	struct file *f = file_find(mount_of(req), fi->fh);
+
+	if (f == NULL)
+		(void)fuse_reply_err(req, ENOTCONN);
+	return f;
+}
+
+struct file *file_with_inode(fuse_req_t req, const struct fuse_file_info *fi, int errnum)
+{
+	struct file *f = file_of(req, fi);
+
+	if (f == NULL || f->inode != NULL)
+		return f;
+	(void)fuse_reply_err(req, errnum);
+	return NULL;
+}
+
+static bool matches_any(const char *patterns, size_t len, const char *name)
+{
+	for (size_t at = 0; at < len; at += strlen(patterns + at) + 1)
+		if (fnmatch(patterns + at, name, 0) == 0)
+			return true;
+	return false;
+}
+
+/* Before Linux 6.6, a file can have either direct I/O or shared mappings, and open(2) must choose.
+ * Only direct I/O makes reads atomic, so the names decide. */
+static bool is_for_mapping(const struct mount *m, const struct file *f, const char *name)
+{
+	static const char usual[] = "*-shm\0*.mmdb\0*.cdb"; /* SQLite, MaxMind DB, cdb */
+	const struct buf *more = &m->options->mapped_names;
+	const struct known_name *known = NULL;
+
+	if (!m->kernel_refuses_mappings || f->inode == NULL || (f->flags & O_ACCMODE) == O_WRONLY ||
+	    (name == NULL && (known = inode_latest_name(&m->inodes, f->inode->ino)) == NULL))
+		return false;
+	name = name != NULL ? name : known->name;
+	return matches_any(usual, sizeof(usual), name) ||
+	       matches_any((const char *)more->data, more->len, name);
+}
+
+void file_fill_reply(const struct mount *m, struct file *f, const char *name,
+                     struct fuse_file_info *fi)
+{
+	rfs_check(f->handle != 0);
+	fi->fh = f->handle;
+	fi->direct_io = !is_for_mapping(m, f, name);
+	fi->keep_cache = 0;
+	/* The kernel need not report close(2) if that releases no lock and truncates nothing. */
+	fi->noflush = (f->flags & O_ACCMODE) == O_RDONLY &&
+	              f->truncation.state == TRUNCATION_NONE && !m->has_byte_locks;
+}
+
+bool file_is_gone(struct mount *m, const struct fs_attr *attr)
+{
+	const struct inode *i = inode_find(&m->inodes, attr->ino);
+
+	return attr->nlink == 0 && (i == NULL || i->files == NULL);
+}
+
+uint32_t file_kill_suid(uid_t uid)
+{
+	return uid != 0 ? FS_F_KILL_SUID : 0;
+}
+
+/* ---- descriptors of other processes ---- */
+
+/* Whether a descriptor of thread `tid` that looks like `f` may belong to another open file. Files
+ * that a third process opened do not count: a reader could otherwise see the truncation of `echo x
+ * > file` before the write. */
+static bool has_similar_file(const struct file *f, pid_t tid)
+{
+	const struct file *other;
+
+	DL_FOREACH (f->inode->files, other) {
+		if (other != f && (other->pid == tid || other->pid == f->pid) &&
+		    ((other->flags ^ f->flags) & (O_ACCMODE | O_APPEND)) == 0)
+			return true;
+	}
+	return false;
+}
+
+static enum process_answer ask_process(const struct mount *m, const struct file *f, pid_t tid,
+                                       unsigned *budget)
+{
+	enum process_answer answer =
+	        m->shell->processes->has_descriptor(m, tid, f->inode->ino, f->flags, budget);
+
+	return answer == PROCESS_YES && has_similar_file(f, tid) ? PROCESS_UNKNOWN : answer;
+}
+
+enum process_answer file_is_held_by(const struct mount *m, const struct file *f, pid_t tid)
+{
+	unsigned budget = DESCRIPTORS_MAX;
+
+	return ask_process(m, f, tid, &budget);
+}
+
+/* Ask `n` ids, beginning with `pid`. `step` is 1 or -1. */
+static bool is_held_in_range(const struct mount *m, const struct file *f, pid_t pid, int step,
+                             int n, pid_t except)
+{
+	for (unsigned budget = DESCRIPTORS_MAX; n > 0 && pid > 0 && budget > 0; pid += step, n--) {
+		if (pid != except && ask_process(m, f, pid, &budget) == PROCESS_YES)
+			return true;
+	}
+	return false;
+}
+
+enum process_answer file_is_held_after_close(const struct mount *m, const struct file *f, pid_t tid,
+                                             pid_t newest_pid)
+{
+	unsigned budget = DESCRIPTORS_MAX;
+	enum process_answer closer = ask_process(m, f, tid, &budget);
+	pid_t last, n, process, parent;
+
+	if (closer == PROCESS_YES ||
+	    (tid != f->pid && (ask_process(m, f, f->pid, &budget) == PROCESS_YES ||
+	                       (m->shell->processes->get_ids(m, tid, &process, &parent) &&
+	                        ask_process(m, f, parent, &budget) == PROCESS_YES))))
+		return PROCESS_YES;
+	/* A process that has inherited the file is younger than the file. */
+	last = newest_pid > 0 ? m->shell->processes->newest(m) : 0;
+	n = last - newest_pid;
+	if (last == 0)
+		return PROCESS_UNKNOWN;
+	if (n >= 0 && n <= PROCESSES_MAX)
+		return is_held_in_range(m, f, newest_pid + 1, 1, n, tid) ? PROCESS_YES : closer;
+	/* The ids have wrapped around, or are too many. Search the first and the latest ones. */
+	if (is_held_in_range(m, f, newest_pid + 1, 1, PROCESSES_MAX, tid) ||
+	    is_held_in_range(m, f, last, -1, PROCESSES_MAX, tid))
+		return PROCESS_YES;
+	return PROCESS_UNKNOWN;
+}

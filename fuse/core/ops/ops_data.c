@@ -1,0 +1,392 @@
+/* Opening, writing and closing files. Files are opened for direct I/O. So each read(2) or
+ * write(2) of up to 1 MiB is one request, and atomic. With the page cache, pages and size could
+ * come from different versions of the file. file_fill_reply() has the exception. */
+#include "ops.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <utlist.h>
+#include "../open_files/commands.h"
+#include "../caches/entries.h"
+#include "../requests/failures.h"
+#include "../open_files/handle.h"
+#include "../open_files/in_use.h"
+#include "../locks/locks.h"
+#include "../locks/optimistic_locks.h"
+#include "../open_files/owned.h"
+#include "../caches/pages.h"
+#include "../open_files/past_inodes.h"
+#include "../state/reply.h"
+#include "../requests/request.h"
+#include "../open_files/requester.h"
+#include "../locks/truncation.h"
+#include "../dot_raft/virtual.h"
+#include "../caches/write_back.h"
+#include "../open_files/writing.h"
+
+/* ---- open and close ---- */
+
+static bool opens_for_change(int flags)
+{
+	return (flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC) != 0;
+}
+
+static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_attr *attr,
+                              int flags)
+{
+	struct fuse_file_info reply = {.flags = flags};
+	struct file *f = file_new(m, attr->ino, flags, fuse_req_ctx(req)->pid);
+
+	if ((flags & O_TRUNC) != 0) {
+		truncation_begin(m, f, attr);
+		pages_note_truncated(f->inode);
+	} else if (f->inode->files == f) {
+		f->inode->kernel_size = attr->size;
+	}
+	if (attr->size == 0 && (flags & O_ACCMODE) != O_WRONLY)
+		pages_note_empty(m, f->inode);
+	f->lacks_write = ops_lacks_level(attr, ACCESS_WRITE);
+	f->uid = opens_for_change(flags) ? requester_of(req).uid : fuse_req_ctx(req)->uid;
+	if (opens_for_change(flags))
+		commands_note_open(m, f);
+	writing_note_open(m, f);
+	file_fill_reply(m, f, NULL, &reply);
+	if (fuse_reply_open(req, &reply) != 0) /* open(2) was interrupted, so free `f` */
+		file_release(m, f);
+}
+
+static bool lacks_right(const struct fs_attr *attr, int flags)
+{
+	return opens_for_change(flags) && ops_lacks_level(attr, ACCESS_WRITE);
+}
+
+/* See check_name(). */
+static void repeat_open(struct request *r)
+{
+	if (r->args.needs_leader)
+		r->mount->found[(unsigned)r->caller % MOUNT_FOUND_FILES] =
+		        (struct found_file){.pid = r->caller, .at_ms = mount_now_ms(r->mount)};
+	request_reply_code(r, ESTALE);
+}
+
+static void open_checked_done(struct request *r, const struct fs_result *res)
+{
+	if (!in_use_may_open(r->mount, r->caller, &res->attr)) {
+		repeat_open(r);
+	} else if (lacks_right(&res->attr, r->args.open_flags)) {
+		failures_note_refusal(r, "open", ACCESS_WRITE);
+		request_reply_code(r, EACCES);
+	} else {
+		reply_with_handle(r->mount, request_take(r), &res->attr, r->args.open_flags);
+	}
+}
+
+static void name_checked_done(struct request *r, const struct fs_result *res)
+{
+	if (res->err == 0 && without_alias(res->attr.ino) == without_alias(r->args.ino)) {
+		open_checked_done(r, res);
+	} else if (res->err == 0 || res->err == -ENOENT || res->err == -ESTALE) {
+		repeat_open(r);
+	} else {
+		request_reply_code(r, reply_errno(res->err, true));
+	}
+}
+
+/* With read=local, the file may have lost its name before open(2) began. So ask the leader. After ESTALE,
+ * the kernel repeats the call only once, and its lookups are then new enough. Without a leader, nothing
+ * can be written, but O_RDWR must still allow reading. Returns false if there is nothing to ask. */
+static bool check_name(struct mount *m, fuse_req_t req, struct request_args a, bool is_by_name)
+{
+	const pid_t tid = fuse_req_ctx(req)->pid;
+	struct found_file *found = &m->found[(unsigned)tid % MOUNT_FOUND_FILES];
+	const struct known_name *n;
+	struct client_info info;
+
+	if (found->pid == tid && found->name == 0) {
+		found->pid = 0;
+		if (mount_now_ms(m) - found->at_ms < REPEATED_OPEN_MS)
+			return false;
+	}
+	if (m->options->read != READ_LOCAL || !opens_for_change(a.open_flags))
+		return false;
+	client_get_info(m->client, &info);
+	if (!info.connected && (a.open_flags & (O_ACCMODE | O_TRUNC | O_APPEND)) == O_RDWR)
+		return false;
+	a.skips_cache = a.needs_leader = true;
+	if (is_by_name && (n = inode_latest_name(&m->inodes, a.ino)) != NULL) {
+		a.op = (struct fs_op){.kind = FS_OP_LOOKUP,
+		                      .entry = {n->parent, fs_str_of(n->name)}};
+		a.done = name_checked_done;
+		a.handles_errors = true;
+	}
+	request_start(m, req, &a);
+	return true;
+}
+
+/* A truncation needs the attributes at the time of open(2). */
+static bool is_good_for_truncation(struct mount *m, const struct last_lookup *l)
+{
+	const struct inode *i = inode_find(&m->inodes, l->ino);
+
+	return (i == NULL || i->files == NULL) && entries_lookup_is_current(m, l);
+}
+
+/* Whether the thread's lookup has all that open(2) must know. */
+static bool is_good_for_open(struct mount *m, const struct last_lookup *l, int flags)
+{
+	return l != NULL && !owned_is_removing(m, l->ino) && !lacks_right(&l->attr, flags) &&
+	       ((flags & O_TRUNC) == 0 || is_good_for_truncation(m, l));
+}
+
+/* Read the contents once, so that open(2) already fails if they were not kept. Otherwise cp would
+ * truncate its destination first. */
+static void open_past_file(struct mount *m, fuse_req_t req, struct request_args a)
+{
+	a.op = (struct fs_op){
+	        .kind = FS_OP_READ, .ino = a.ino, .range = {.size = FS_READ_BYTES_MAX}};
+	if (opens_for_change(a.open_flags))
+		(void)fuse_reply_err(req, EROFS);
+	else
+		request_start(m, req, &a);
+}
+
+/* An open(2) by name sends no request, because the kernel has just looked the name up. By a file
+ * handle, or through /proc/PID/fd, the kernel can open a cached inode that does not exist any more.
+ * So the mount first checks that the inode exists. It also asks again before it refuses to open a
+ * file for writing, because the lookup may be older than a grant. */
+void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+{
+	struct mount *m = mount_of(req);
+	const pid_t tid = fuse_req_ctx(req)->pid;
+	const struct request_args a = {
+	        .op = {.kind = FS_OP_GETATTR, .ino = ino},
+	        .done = open_checked_done,
+	        .ino = ino,
+	        .open_flags = fi->flags,
+	};
+	const struct last_lookup *l = entries_last_lookup(m, tid, ino);
+
+	if (virtual_is(ino))
+		virtual_open(m, req, ino, fi);
+	else if (past_has(m, ino))
+		open_past_file(m, req, a);
+	else if (m->stale && opens_for_change(fi->flags))
+		(void)fuse_reply_err(req, EROFS);
+	else if (check_name(m, req, a, l != NULL))
+		return;
+	else if (!is_good_for_open(m, l, fi->flags))
+		request_start(m, req, &a);
+	else
+		reply_with_handle(m, req, &l->attr, fi->flags);
+}
+
+/* A thread that has looked the file up before its removal must not open it without a check. */
+static void removal_done(struct request *r, const struct fs_result *res)
+{
+	(void)res;
+	for (size_t k = 0; k < MOUNT_LOOKUPS; k++)
+		if (r->mount->lookups[k].ino == r->args.ino)
+			r->mount->lookups[k].is_removed = true;
+}
+
+/* The nodes check whether this mount's session really owns the file. See owned.h. */
+void file_remove_owned(struct mount *m, uint64_t ino, uid_t uid)
+{
+	const struct request_args a = {
+	        .op = {.kind = FS_OP_REMOVE_OWNED, .ino = ino},
+	        .done = removal_done,
+	        .handles_errors = true,
+	        .ino = ino,
+	        .uid = uid,
+	};
+
+	request_start(m, NULL, &a);
+}
+
+static void end_file(struct mount *m, struct file *f)
+{
+	struct inode *i = f->inode;
+
+	rfs_check(i != NULL && i->files != NULL);
+	i->n_users++;
+	DL_DELETE(i->files, f);
+	writing_note_release(m, f);
+	if (i->truncation != NULL && i->truncation->args.file == f)
+		i->truncation->args.file = NULL;
+	reading_end(m, &f->reading);
+	if (i->files == NULL)
+		pages_end(m, i);
+	if (i->files == NULL && i->may_be_owned) {
+		i->may_be_owned = false;
+		file_remove_owned(m, i->ino, i->owning_uid);
+	}
+	lock_end_file(m, f);
+	if (i->files == NULL && i->kept) {
+		i->kept = false;
+		request_start(m, NULL,
+		              &(struct request_args){.op = {.kind = FS_OP_RELEASE, .ino = i->ino},
+		                                     .uid = f->uid});
+	}
+	file_free(m, f);
+	rfs_check(i->n_users > 0);
+	i->n_users--;
+	inode_free_if_unused(&m->inodes, i);
+}
+
+static void release_done(struct request *r, const struct fs_result *res)
+{
+	(void)res;
+	rfs_check(r->args.file->is_released);
+	end_file(r->mount, r->args.file);
+}
+
+/* close(2) did not truncate if the file seemed to have another descriptor. That must happen before
+ * the file's locks end. */
+void file_release(struct mount *m, struct file *f)
+{
+	struct request_args a = {
+	        .kind = REQUEST_QUIET, .done = release_done, .handles_errors = true, .file = f};
+
+	RFS_MAGIC_CHECK(f, FILE_MAGIC);
+	commands_note_release(m, f);
+	if (f->inode == NULL) {
+		file_free_plain(m, f);
+	} else if (f->truncation.state == TRUNCATION_PENDING) {
+		a.ino = f->inode->ino;
+		f->is_released = true;
+		request_start(m, NULL, &a);
+	} else {
+		end_file(m, f);
+	}
+}
+
+void files_drop_all(struct mount *m)
+{
+	struct inode *i, *next;
+	struct file *f;
+
+	HASH_ITER (hh, m->inodes.by_ino, i, next) {
+		while ((f = i->files) != NULL) {
+			optimistic_end_file(m, f);
+			DL_DELETE(i->files, f);
+			file_free(m, f);
+		}
+		while (i->locks != NULL)
+			held_lock_remove(i, i->locks);
+		pages_end(m, i);
+		inode_free_if_unused(&m->inodes, i);
+	}
+	while (m->plain_files != NULL)
+		file_free_plain(m, m->plain_files);
+}
+
+/* Also for directories. */
+void op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+{
+	struct file *f = file_find(mount_of(req), fi->fh);
+
+	(void)ino;
+	if (f != NULL)
+		file_release(mount_of(req), f);
+	(void)fuse_reply_err(req, 0);
+}
+
+/* ---- write ---- */
+
+static void write_done(struct request *r, const struct fs_result *res)
+{
+	if (r->args.op.write.offset + r->args.size > r->inode->kernel_size)
+		r->inode->kernel_size = r->args.op.write.offset + r->args.size;
+	(void)res;
+	/* The kernel names a lock owner only in the requests of direct I/O. */
+	if (r->mount->kernel_refuses_mappings && r->args.lock_owner == 0)
+		pages_note_unknown(r->mount, r->inode);
+	(void)fuse_reply_write(request_take(r), r->args.size);
+}
+
+void op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size, off_t off,
+              struct fuse_file_info *fi)
+{
+	/* Mapped pages are written to their own offset, even with O_APPEND. */
+	bool append = (fi->flags & O_APPEND) != 0 && !fi->writepage;
+	struct request_args a = {
+	        .kind = fi->writepage != 0 ? REQUEST_WRITE_BACK : REQUEST_ORDINARY,
+	        .op = {.kind = FS_OP_WRITE,
+	               .ino = ino,
+	               .write = {.offset = append ? 0 : (uint64_t)off,
+	                         .data = bytes,
+	                         .data_len = (uint32_t)size},
+	               .flags = (append ? FS_F_APPEND : 0) | file_kill_suid(requester_of(req).uid)},
+	        .done = write_done,
+	        .is_bulk = fi->writepage == 0,
+	        .ino = ino,
+	        .size = size,
+	        .lock_owner = fi->lock_owner,
+	};
+
+	a.file = file_with_inode(req, fi, EACCES);
+	if (a.file == NULL)
+		return;
+	if (size > FS_WRITE_BYTES_MAX) /* never: the kernel knows this limit (max_write) */
+		(void)fuse_reply_err(req, EIO);
+	else if (fi->writepage != 0)
+		write_back_start(req, &a);
+	else
+		request_start(mount_of(req), req, &a);
+}
+
+/* ---- flush and fsync ---- */
+
+/* The file is empty, so close(2) succeeds even if the time could not be set. */
+static void time_set_done(struct request *r, const struct fs_result *res)
+{
+	(void)res;
+	lock_end_process(r->mount, request_take(r), r->args.file, r->args.lock_owner, 0);
+}
+
+static void flush_done(struct request *r, const struct fs_result *res)
+{
+	struct request_args next = r->args;
+
+	rfs_check(r->args.kind == REQUEST_CLOSE && request_is_barrier(r));
+	next.done = time_set_done;
+	if (res->err == 0 && truncation_take_time_op(next.file, &next.op))
+		request_start(r->mount, request_take(r), &next);
+	else
+		lock_end_process(r->mount, request_take(r), next.file, next.lock_owner,
+		                 reply_errno_ino(res->err, true));
+}
+
+/* close(2) of one descriptor: first the truncation, then the UNLOCK. After a handover it continues at
+ * its step, because /proc may now show other descriptors. */
+void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+{
+	struct mount *m = mount_of(req);
+	const struct request_args a = {
+	        .kind = REQUEST_CLOSE,
+	        .done = flush_done,
+	        .handles_errors = true,
+	        .file = file_find(m, fi->fh),
+	        .ino = ino,
+	        .lock_owner = fi->lock_owner,
+	};
+
+	if (virtual_is(ino) || a.file == NULL)
+		(void)fuse_reply_err(req, 0);
+	else if (m->resumed != NULL && m->resumed->op_kind == FS_OP_UNLOCK)
+		lock_end_process(m, req, a.file, a.lock_owner, (int)m->resumed->close_errno);
+	else if (m->resumed == NULL && !truncation_note_close(m, a.file, fuse_req_ctx(req)->pid))
+		lock_end_process(m, req, a.file, a.lock_owner, 0);
+	else
+		request_start(m, req, &a);
+}
+
+void op_fsync(fuse_req_t req, fuse_ino_t ino, int datasync, struct fuse_file_info *fi)
+{
+	const struct request_args a = {
+	        .kind = REQUEST_FSYNC, .file = file_with_inode(req, fi, 0), .ino = ino};
+
+	(void)datasync;
+	if (a.file != NULL)
+		request_start(mount_of(req), req, &a);
+}

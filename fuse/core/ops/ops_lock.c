@@ -1,0 +1,357 @@
+/* flock(2) and fcntl(2) locks: the operations, and the UNLOCK after close(2). See locks.h. */
+#include "ops.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <utlist.h>
+#include "../open_files/handle.h"
+#include "../locks/locks.h"
+#include "../locks/lost_locks.h"
+#include "optimistic_grant.h"
+#include "../locks/optimistic_locks.h"
+#include "../caches/pages.h"
+#include "../open_files/past_inodes.h"
+#include "../state/reply.h"
+#include "../requests/request.h"
+#include "../open_files/requester.h"
+#include "../../../src/base/mem.h"
+
+/* ---- the mount's own UNLOCK ---- */
+
+static void own_unlock_done(struct request *r, const struct fs_result *res)
+{
+	if (res->value == 0 && r->inode != NULL)
+		held_lock_note_unlocked(r->inode, &r->args.op, res->index);
+}
+
+void lock_start_own_unlock(struct mount *m, const struct fs_op *op, uid_t uid)
+{
+	rfs_check(op->kind == FS_OP_UNLOCK);
+	request_start(m, NULL,
+	              &(struct request_args){.op = *op, .done = own_unlock_done, .uid = uid});
+}
+
+static struct fs_op unlock_all_op(const struct inode *i, const struct held_lock *l)
+{
+	return (struct fs_op){.kind = FS_OP_UNLOCK,
+	                      .ino = i->ino,
+	                      .lock_owner = l->owner,
+	                      .flags = l->bytes ? FS_F_LOCK_BYTES : 0};
+}
+
+/* ---- locking ---- */
+
+/* Whether the result of a LOCK request shows which locks its owner holds now. */
+static bool is_outcome_known(int code)
+{
+	return code == 0 || code == -EAGAIN || code == -EDEADLK || code == -ENOLCK ||
+	       code == -ESTALE || code == -EINVAL || code == -EOPNOTSUPP || code == RFS_ENOQUORUM ||
+	       code == RFS_ESESSION || code == -EACCES;
+}
+
+static void ask_cluster(fuse_req_t req, struct file *f, const struct fs_op *op);
+
+/* Only the cluster can turn an exclusive lock into a shared one. */
+static bool may_be_optimistic(const struct inode *i, const struct fs_op *op)
+{
+	return (op->flags & FS_F_LOCK_SHARED) != 0 && !locks_owner_has_exclusive(i, op);
+}
+
+static bool is_outage(const struct mount *m, int code)
+{
+	return m->stale && (code == RFS_ENOQUORUM || code == RFS_EUNKNOWN);
+}
+
+/* The cluster has not granted the shared lock of `r`. If it still does so later, release that lock. */
+static void fall_back_to_optimistic(struct request *r, int code)
+{
+	const struct fs_op *op = &r->args.op;
+	const struct held_lock asked = {.owner = op->lock_owner, .bytes = lock_op_is_of_bytes(op)};
+	const struct fs_op unlock = unlock_all_op(r->inode, &asked);
+
+	if (code == -EACCES)
+		r->args.file->lacks_write = true;
+	if (!is_outcome_known(code) && held_lock_find(r->inode, asked.owner, asked.bytes) == NULL)
+		lock_start_own_unlock(r->mount, &unlock, r->uid);
+	optimistic_grant(request_take(r), r->args.file, op, ask_cluster);
+}
+
+static void lock_done(struct request *r, const struct fs_result *res)
+{
+	const struct fs_op *op = &r->args.op;
+	struct inode *i = r->args.file->inode;
+	bool bytes = lock_op_is_of_bytes(op);
+	struct held_lock *l = held_lock_find(i, op->lock_owner, bytes);
+
+	rfs_check(op->kind == FS_OP_LOCK && r->inode == i);
+	if (l != NULL && l->lost) {
+		/* The request may have got a lock in the next session, which no process knows of. */
+		const struct fs_op unlock = unlock_all_op(i, l);
+
+		if (res->err == 0 || !is_outcome_known(res->err))
+			lock_start_own_unlock(r->mount, &unlock, r->uid);
+		request_reply_code(r, ESTALE);
+		return;
+	}
+	if ((res->err == -EACCES || is_outage(r->mount, res->err)) && may_be_optimistic(i, op)) {
+		fall_back_to_optimistic(r, res->err);
+		return;
+	}
+	if (!bytes && (res->err == 0 || res->err == -EAGAIN)) /* a conversion */
+		optimistic_unlock(r->mount, i, op);
+	if (res->err == 0 && res->value < r->unlocked_at) {
+		/* A later UNLOCK was answered first, so the lock does not exist any more. */
+	} else if (res->err == 0 || !is_outcome_known(res->err)) {
+		const bool keeps_exclusive = l != NULL && !l->is_shared && (bytes || res->err != 0);
+
+		l = held_lock_find_or_add(r->args.file, op->lock_owner, bytes);
+		l->token = res->err == 0 ? res->value : bytes ? l->token : 0;
+		l->pid = r->caller;
+		l->is_shared = (op->flags & FS_F_LOCK_SHARED) != 0 && !keeps_exclusive;
+		lost_locks_note_grant(r, l);
+		l->was_awaited = (op->flags & FS_F_LOCK_WAIT) != 0;
+		reading_end(r->mount, &r->args.file->reading);
+		reading_note_lock(r->mount, r->caller);
+	} else if (l != NULL && !bytes && res->err == -EAGAIN) {
+		/* As in Linux, a failed conversion of a flock(2) lock releases the lock. */
+		held_lock_remove(i, l);
+	}
+	request_reply_code(r, reply_errno_ino(res->err, true));
+}
+
+/* ---- unlocking ---- */
+
+static void unlock_done(struct request *r, const struct fs_result *res)
+{
+	int code = res->err == RFS_ESESSION ? 0 : res->err; /* The lock ended with the session. */
+	/* A reader may go on: its lock is released when the outage ends. */
+	const bool is_postponed =
+	        is_outage(r->mount, code) && !locks_owner_has_exclusive(r->inode, &r->args.op);
+
+	rfs_check(r->args.op.kind == FS_OP_UNLOCK && r->inode != NULL);
+	if (res->err == 0 && res->value == 0)
+		held_lock_note_unlocked(r->inode, &r->args.op, res->index);
+	if (code != 0 && code != RFS_ESHUTDOWN &&
+	    !(is_postponed && locks_has_own_unlock(r->inode, &r->args.op)))
+		lock_start_own_unlock(r->mount, &r->args.op, r->uid);
+	if (is_postponed)
+		code = 0;
+	request_reply_code(r, r->args.kind == REQUEST_CLOSE ? r->args.close_errno
+	                                                    : reply_errno_ino(code, true));
+}
+
+void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t owner, int errnum)
+{
+	struct held_lock *l = held_lock_find(f->inode, owner, true);
+	struct request_args a = {.kind = REQUEST_CLOSE,
+	                         .done = unlock_done,
+	                         .handles_errors = true,
+	                         .file = f,
+	                         .close_errno = errnum};
+
+	rfs_check(req != NULL);
+	optimistic_unlock(m, f->inode,
+	                  &(struct fs_op){FS_OP_UNLOCK, FS_F_LOCK_BYTES, .lock_owner = owner});
+	if (l == NULL || l->lost) {
+		if (l != NULL) {
+			held_lock_give_up(m, l);
+			held_lock_remove(f->inode, l);
+		}
+		(void)fuse_reply_err(req, errnum);
+		return;
+	}
+	lost_locks_note_release(m, l);
+	a.op = unlock_all_op(f->inode, l);
+	if (m->closing || fuse_req_interrupted(req)) {
+		lock_start_own_unlock(m, &a.op, requester_of(req).uid);
+		(void)fuse_reply_err(req, errnum);
+	} else {
+		request_start(m, req, &a);
+	}
+}
+
+void lock_end_file(struct mount *m, struct file *f)
+{
+	struct held_lock *l, *next;
+
+	optimistic_end_file(m, f);
+	DL_FOREACH_SAFE (f->inode->locks, l, next) {
+		const struct fs_op op = unlock_all_op(f->inode, l);
+		bool lost = l->lost;
+
+		if (l->file != f)
+			continue;
+		lost_locks_note_release(m, l);
+		if (lost)
+			held_lock_give_up(m, l);
+		held_lock_remove(f->inode, l);
+		if (!lost)
+			lock_start_own_unlock(m, &op, f->uid);
+	}
+}
+
+/* ---- the operations ---- */
+
+static void ask_cluster(fuse_req_t req, struct file *f, const struct fs_op *op)
+{
+	const struct request_args a = {.op = *op,
+	                               .done = op->kind == FS_OP_UNLOCK ? unlock_done : lock_done,
+	                               .handles_errors = true,
+	                               .file = f};
+
+	rfs_check(op->kind == FS_OP_LOCK || op->kind == FS_OP_UNLOCK);
+	request_start(mount_of(req), req, &a);
+}
+
+/* Whether the cluster may be about to grant a lock to the owner of `op`. */
+static bool has_request_of_owner(const struct inode *i, const struct fs_op *op)
+{
+	const struct request *r = i->lock_requests;
+
+	while (r != NULL && r->args.op.lock_owner != op->lock_owner)
+		r = r->list_next;
+	return r != NULL;
+}
+
+/* If the owner's lock was lost with its session, the UNLOCK succeeds at once. */
+static void start_unlock(fuse_req_t req, struct file *f, const struct fs_op *op)
+{
+	struct held_lock *l = held_lock_find(f->inode, op->lock_owner, lock_op_is_of_bytes(op));
+
+	optimistic_unlock(mount_of(req), f->inode, op);
+	if (l != NULL)
+		lost_locks_note_release(mount_of(req), l);
+	if (l != NULL && l->lost && op->lock.offset == 0 && op->lock.size == 0)
+		held_lock_give_up(mount_of(req), l);
+	if ((l == NULL || l->lost) && !has_request_of_owner(f->inode, op))
+		(void)fuse_reply_err(req, 0);
+	else
+		ask_cluster(req, f, op);
+}
+
+/* fcntl(2) promises that no writer comes between a shared lock and its conversion, and an optimistic
+ * lock has kept no writer away. So the program must unlock and begin again. */
+static bool is_unsafe_conversion(const struct mount *m, const struct file *f,
+                                 const struct fs_op *op)
+{
+	return (op->flags & (FS_F_LOCK_BYTES | FS_F_LOCK_SHARED)) == FS_F_LOCK_BYTES &&
+	       optimistic_find(f->inode, op) != NULL &&
+	       (!m->stale || (op->flags & FS_F_LOCK_WAIT) != 0);
+}
+
+static void start_lock(fuse_req_t req, struct file *f, const struct fs_op *op)
+{
+	const struct held_lock *l = held_lock_find(f->inode, op->lock_owner, lock_op_is_of_bytes(op));
+	const struct mount *m = mount_of(req);
+	const bool was_sent = m->resumed != NULL && m->resumed->change != 0;
+
+	if (l != NULL && l->lost)
+		(void)fuse_reply_err(req, ESTALE);
+	else if (past_has(m, op->ino) && (op->flags & FS_F_LOCK_SHARED) != 0)
+		(void)fuse_reply_err(req, 0); /* the past has no writers */
+	else if (!was_sent && is_unsafe_conversion(m, f, op))
+		(void)fuse_reply_err(req, (op->flags & FS_F_LOCK_WAIT) != 0 ? EDEADLK : EAGAIN);
+	else if (!was_sent && may_be_optimistic(f->inode, op) && optimistic_is_needed(m, f, op))
+		optimistic_grant(req, f, op, ask_cluster);
+	else
+		ask_cluster(req, f, op);
+}
+
+static void start_lock_op(fuse_req_t req, struct file *f, const struct fs_op *op)
+{
+	if (op->kind == FS_OP_UNLOCK)
+		start_unlock(req, f, op);
+	else
+		start_lock(req, f, op);
+}
+
+void op_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, int how)
+{
+	struct fs_op op = {.kind = (how & LOCK_UN) != 0 ? FS_OP_UNLOCK : FS_OP_LOCK,
+	                   .ino = ino,
+	                   .lock_owner = fi->lock_owner,
+	                   .lock = {.pid = (uint32_t)fuse_req_ctx(req)->pid}};
+	struct file *f = file_with_inode(req, fi, EOPNOTSUPP);
+
+	if (f == NULL)
+		return;
+	if (op.kind == FS_OP_LOCK)
+		op.flags = ((how & LOCK_SH) != 0 ? FS_F_LOCK_SHARED : 0) |
+		           ((how & LOCK_NB) == 0 ? FS_F_LOCK_WAIT : 0);
+	start_lock_op(req, f, &op);
+}
+
+static void set_range(struct fs_op *op, const struct flock *lock)
+{
+	op->lock.offset = (uint64_t)lock->l_start;
+	op->lock.size = (uint64_t)lock->l_len;
+	op->lock.pid = (uint32_t)lock->l_pid;
+	op->flags = FS_F_LOCK_BYTES;
+	if (lock->l_type == F_RDLCK)
+		op->flags |= FS_F_LOCK_SHARED;
+}
+
+/* Whether processes may share memory through the file. Other hosts would not see it in time. */
+static bool is_mapped(const struct mount *m, const struct inode *i)
+{
+	return i->pages != NULL && i->pages->is_writable &&
+	       client_protocol_version(m->client) >= FS_VERSION_0_2;
+}
+
+void op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *lock,
+              int sleep)
+{
+	struct fs_op op = {.kind = lock->l_type == F_UNLCK ? FS_OP_UNLOCK : FS_OP_LOCK,
+	                   .ino = ino,
+	                   .lock_owner = fi->lock_owner};
+	struct file *f = file_with_inode(req, fi, EOPNOTSUPP);
+
+	if (f == NULL)
+		return;
+	mount_of(req)->has_byte_locks = true;
+	set_range(&op, lock);
+	if (sleep != 0 && op.kind == FS_OP_LOCK)
+		op.flags |= FS_F_LOCK_WAIT;
+	if (op.kind == FS_OP_LOCK && is_mapped(mount_of(req), f->inode))
+		op.flags |= FS_F_MAPPED;
+	start_lock_op(req, f, &op);
+}
+
+static void getlk_done(struct request *r, const struct fs_result *res)
+{
+	struct flock out = {.l_type = F_UNLCK};
+	struct reader rd = reader_of(res->data, res->data_len);
+	struct fs_lock l;
+
+	if (fs_lock_next(&rd, &l)) {
+		out.l_type = (l.flags & FS_F_LOCK_SHARED) != 0 ? F_RDLCK : F_WRLCK;
+		out.l_whence = SEEK_SET;
+		out.l_start = (off_t)l.offset;
+		out.l_len = (off_t)l.size;
+		/* The id of a process that uses another mount is reported as 0. */
+		out.l_pid = l.session == client_session(r->mount->client) ? (pid_t)l.pid : 0;
+	}
+	(void)fuse_reply_lock(request_take(r), &out);
+}
+
+void op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *lock)
+{
+	struct request_args a = {
+	        .op = {.kind = FS_OP_LOCK_TEST, .ino = ino, .lock_owner = fi->lock_owner},
+	        .done = getlk_done,
+	        .needs_leader = true,
+	        .file = file_with_inode(req, fi, EOPNOTSUPP),
+	};
+
+	if (a.file == NULL)
+		return;
+	set_range(&a.op, lock);
+	if (optimistic_find(a.file->inode, &a.op) != NULL)
+		a.kind = REQUEST_OPTIMISTIC;
+	if (past_has(mount_of(req), ino))
+		(void)fuse_reply_lock(req, &(struct flock){.l_type = F_UNLCK});
+	else
+		request_start(mount_of(req), req, &a);
+}

@@ -1,0 +1,416 @@
+/* Lookups and attributes.
+ *
+ * If the kernel checks modes (default_permissions), it needs the root's attributes for every
+ * path, and with -o acl its access control list. That includes paths in .raft/, which must work
+ * without a quorum. So while the client has no connection to a leader, these requests get the last
+ * known answer after a moment (REQUEST_ROOT). Everything else below the root still waits for the
+ * cluster. Rejected: a timeout for the root's attributes that outlasts the lease, which would make
+ * them stale in a healthy cluster, too. */
+#include "ops.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "../../../src/model/object.h"
+#include "../caches/entries.h"
+#include "../open_files/handle.h"
+#include "../caches/kernel_cache.h"
+#include "../dot_raft/keys_dir.h"
+#include "../state/last_error.h"
+#include "../open_files/owned.h"
+#include "../caches/pages.h"
+#include "../dot_raft/past_dir.h"
+#include "../open_files/past_inodes.h"
+#include "../state/reply.h"
+#include "../requests/request.h"
+#include "../open_files/requester.h"
+#include "../requests/timeouts.h"
+#include "../locks/truncation.h"
+#include "../dot_raft/virtual.h"
+
+/* Reply with ESTALE if the inode was removed: the nodes keep it, but only for processes that
+ * already use it. If only a subtree is mounted, the cluster's root is also ESTALE. */
+static void lookup_dots_done(struct request *r, const struct fs_result *res)
+{
+	if (res->attr.ino == 0 || file_is_gone(r->mount, &res->attr))
+		request_reply_code(r, ESTALE);
+	else
+		entries_reply(r, &res->attr);
+}
+
+/* For open_by_handle_at(2) and NFS servers, the kernel looks up "." and "..". */
+static void lookup_dots(struct mount *m, fuse_req_t req, fuse_ino_t ino, bool parent)
+{
+	struct request_args a = {.op = {.kind = FS_OP_GETATTR, .ino = ino},
+	                         .done = lookup_dots_done};
+
+	if (parent)
+		a.op = (struct fs_op){.kind = FS_OP_LOOKUP,
+		                      .entry = {.parent = ino, .name = FS_STR("..")}};
+	if (parent && past_is_top(m, ino))
+		virtual_reply_entry(m, req, PAST_DIR);
+	else
+		request_start(m, req, &a);
+}
+
+/* The cluster has not answered a lookup, and the kernel would drop the name after an error; see
+ * submounts.h. A directory keeps its name, because getcwd(3) needs it, and the next request of the
+ * system call fails instead. Returns false if the name may be dropped. */
+static bool keep_name(struct request *r)
+{
+	struct mount *m = r->mount;
+	const struct kernel_inode *k = kernel_inodes_find(
+	        &m->kernel_inodes, inode_number_of(&m->inodes, r->parent, fs_str_of(r->name)));
+
+	if (k != NULL && k->dir != NULL) {
+		timeouts_note_answer(r, k->ino);
+		entries_reply(r, k->dir);
+		m->lookups[(unsigned)r->caller % MOUNT_LOOKUPS].ino = 0; /* it is not current */
+		return true;
+	}
+	if (!m->shell->kernel.has_submounts(m, r->parent, r->name))
+		return false;
+	timeouts_note_answer(r, 0);
+	request_reply_code(r, ENOMEM);
+	return true;
+}
+
+static void lookup_done(struct request *r, const struct fs_result *res)
+{
+	struct mount *m = r->mount;
+	struct found_file *found = &m->found[(unsigned)r->caller % MOUNT_FOUND_FILES];
+	bool drops_name = m->kernel_drops_names && res->err != -EINTR;
+
+	if (drops_name && last_error_is_for(res->err) && keep_name(r))
+		return;
+	if (res->err == 0) {
+		entries_reply_lookup(r, &res->attr);
+	} else {
+		if (found->name == 0) /* no open(2) follows */
+			found->pid = 0;
+		if (drops_name)
+			inode_remove_name(&m->inodes, r->parent, fs_str_of(r->name));
+		request_reply_code(r, reply_errno(res->err, false));
+	}
+}
+
+/* If this lookup repeats an open(2) with O_CREAT that has found a file, return the
+ * file's inode number, once. Otherwise 0. */
+static uint64_t take_found_file(struct mount *m, pid_t pid, uint64_t parent, struct fs_str name)
+{
+	struct found_file *f = &m->found[(unsigned)pid % MOUNT_FOUND_FILES];
+
+	if (pid == 0 || f->pid != pid || f->name != object_of_name(parent, name))
+		return 0;
+	f->name = 0;
+	return mount_now_ms(m) - f->at_ms < REPEATED_OPEN_MS ? f->ino : 0;
+}
+
+void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
+{
+	struct mount *m = mount_of(req);
+	struct fs_str n = fs_str_of(name);
+	const pid_t tid = fuse_req_ctx(req)->pid;
+	uint64_t found = take_found_file(m, tid, parent, n);
+	struct request_args a = {
+	        .op = {.kind = FS_OP_LOOKUP, .entry = {.parent = parent, .name = n}},
+	        .done = lookup_done,
+	        .handles_errors = found == 0,
+	        .ino = owned_find_removing(m, parent, n),
+	};
+
+	if (found != 0)
+		a.op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = found};
+	if (past_dir_has(parent))
+		past_dir_lookup(m, req, name);
+	else if (parent == KEYS_DIR)
+		keys_dir_lookup(m, req, name);
+	else if (virtual_has(parent, name))
+		virtual_lookup(m, req, parent, name);
+	else if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
+		lookup_dots(m, req, parent, name[1] == '.');
+	else if (n.len > FS_NAME_BYTES_MAX)
+		(void)fuse_reply_err(req, ENAMETOOLONG);
+	else
+		request_start(m, req, &a);
+}
+
+void op_forget(fuse_req_t req, fuse_ino_t ino, uint64_t nlookup)
+{
+	kernel_inodes_forget(&mount_of(req)->kernel_inodes, ino, nlookup);
+	fuse_reply_none(req);
+}
+
+/* ---- attributes ---- */
+
+/* If the kernel checks modes, it answers access(2) itself, after it has requested the attributes. So
+ * this request must fail. That is impossible for a directory, which may only be a part of the path. */
+static bool must_fail_access(const struct request *r, const struct fs_attr *attr)
+{
+	const struct mount *m = r->mount;
+
+	return ops_lacks_level(attr, ACCESS_WRITE) && S_ISREG(attr->mode) &&
+	       m->options->check_permission && m->shell->processes->tests_writing != NULL &&
+	       m->shell->processes->tests_writing(m, r->caller);
+}
+
+static void reply_attr_done(struct request *r, const struct fs_result *res)
+{
+	struct mount *m = r->mount;
+	struct fs_attr shown = res->attr;
+	struct kernel_timeouts timeouts;
+	struct inode *i;
+	struct stat st;
+
+	if (must_fail_access(r, &res->attr)) {
+		request_reply_code(r, EACCES);
+		return;
+	}
+	if (res->attr.ino == FS_ROOT_INO) {
+		m->root = res->attr;
+		m->root_known = true;
+	}
+	kernel_inodes_update(&m->kernel_inodes, &res->attr);
+	i = inode_find(&m->inodes, res->attr.ino);
+	if (i != NULL && truncation_is_pending_for(i, r->caller))
+		truncation_show(m, i, r->caller, &shown);
+	reply_stat(&st, &m->view, &shown);
+	if (i != NULL)
+		i->kernel_size = (uint64_t)st.st_size;
+	timeouts = kernel_cache_choose(r, &res->attr);
+	(void)fuse_reply_attr(request_take(r), &st, timeouts.attr_s);
+}
+
+/* After fstat(2), a program may map the whole file. So ask again until the kernel knows its size. */
+static void getattr_done(struct request *r, const struct fs_result *res)
+{
+	struct mount *m = r->mount;
+	struct inode *i = inode_find(&m->inodes, res->attr.ino);
+	struct request_args again = r->args;
+
+	if (again.tries++ == 0)
+		again.until_ms = mount_now_ms(m) + PAGES_CHECK_MS_MAX;
+	again.skips_cache = true;
+	if (i == NULL || r->is_stale || truncation_is_pending_for(i, r->caller) ||
+	    pages_try_growing(m, i, &res->attr) || mount_now_ms(m) >= again.until_ms)
+		reply_attr_done(r, res);
+	else
+		request_start(m, request_take(r), &again);
+}
+
+/* With read=available the mount exists even if nothing can answer reads, and with subdir= it can lose
+ * the right to read its top directory. With at=, its point can be dropped. The mount's owner and the superuser then get default
+ * attributes for this directory, so that they can enter .raft/. */
+static void root_attr_done(struct request *r, const struct fs_result *res)
+{
+	const struct fs_attr unknown = {.ino = FS_ROOT_INO,
+	                                .mode = S_IFDIR | 0700,
+	                                .nlink = 2,
+	                                .uid = r->mount->uid,
+	                                .gid = r->mount->gid};
+	struct stat st;
+
+	if (res->err == -EACCES)
+		r->mount->root_known = r->mount->root_acl_known = false;
+	if (res->err == 0) {
+		reply_attr_done(r, res);
+	} else if (mount_is_run_by(r->mount, requester_uid(r)) &&
+	           (res->err == -EACCES || (res->err == -ESTALE && r->mount->at != 0) ||
+	            (res->err == RFS_ENOQUORUM && r->mount->stale))) {
+		reply_stat(&st, &r->mount->view, r->mount->root_known ? &r->mount->root : &unknown);
+		(void)fuse_reply_attr(request_take(r), &st, 0.0);
+	} else {
+		request_reply_code(r, reply_errno_ino(res->err, false));
+	}
+}
+
+void op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+{
+	struct mount *m = mount_of(req);
+	bool is_root = ino == FS_ROOT_INO;
+	const struct request_args a = {
+	        .kind = is_root && m->options->check_permission ? REQUEST_ROOT : REQUEST_ORDINARY,
+	        .op = {.kind = FS_OP_GETATTR, .ino = ino},
+	        .done = is_root ? root_attr_done : getattr_done,
+	        .handles_errors = is_root,
+	        .has_default = is_root && mount_reads_available(m),
+	        .default_needs_owner = true,
+	};
+
+	(void)fi;
+	if (virtual_is(ino))
+		virtual_getattr(m, req, ino);
+	else
+		request_start(m, req, &a);
+}
+
+/* The kernel sends ACCESS only if it does not check modes itself. Then only root can enter the
+ * mount. Within the mount's rights, root may do everything but execute a file without any x bit. */
+static bool allows_access(const struct fs_attr *attr, int mask)
+{
+	if ((mask & X_OK) != 0 && S_ISREG(attr->mode) && (attr->mode & 0111) == 0)
+		return false;
+	return mask == F_OK ||
+	       !ops_lacks_level(attr, (mask & W_OK) != 0 ? ACCESS_WRITE : ACCESS_PASS);
+}
+
+static void access_done(struct request *r, const struct fs_result *res)
+{
+	request_reply_code(r, allows_access(&res->attr, r->args.open_flags) ? 0 : EACCES);
+}
+
+void op_access(fuse_req_t req, fuse_ino_t ino, int mask)
+{
+	const struct request_args a = {
+	        .op = {.kind = FS_OP_GETATTR, .ino = ino}, .done = access_done, .open_flags = mask};
+	struct mount *m = mount_of(req);
+	const struct last_lookup *l = entries_last_lookup(m, fuse_req_ctx(req)->pid, ino);
+
+	if ((mask & W_OK) != 0 && past_refuse_change(req, ino))
+		return;
+	if (virtual_is(ino))
+		(void)fuse_reply_err(req, (mask & W_OK) != 0 && ino != KEYS_DIR ? EACCES : 0);
+	else if ((mask == F_OK && !timeouts_has_answered(m, fuse_req_ctx(req)->pid, ino)) ||
+	         (ino == FS_ROOT_INO && (mask & W_OK) == 0) ||
+	         ((mask & X_OK) == 0 && l != NULL && entries_lookup_is_current(m, l) &&
+	          allows_access(&l->attr, mask)))
+		(void)fuse_reply_err(req, 0);
+	else
+		request_start(m, req, &a);
+}
+
+#define TICK_MS_MAX 10u /* the longest tick of Linux */
+
+/* If a chown(2) must clear set-id bits, the kernel adds the new mode to it. If it must remove
+ * capabilities, the kernel has done so before, which has changed the version. */
+static bool has_wanted_values(const struct fs_attr *attr, const struct fs_op *op)
+{
+	const uint32_t valid = op->attr.valid;
+
+	return valid != 0 && (valid & ~(uint32_t)(FS_SET_MODE | FS_SET_UID | FS_SET_GID)) == 0 &&
+	       ((valid & FS_SET_MODE) == 0 || op->attr.mode == attr->mode) &&
+	       ((valid & FS_SET_UID) == 0 || op->attr.uid == attr->uid) &&
+	       ((valid & FS_SET_GID) == 0 || op->attr.gid == attr->gid);
+}
+
+/* tar(1) and similar programs set the times, the owner and the mode of each new file, even if the file
+ * already has this owner or mode. Such a call would only advance the ctime, and a local file system does
+ * not advance it within one tick of the kernel's clock. So the mount answers the call from its cache if
+ * the same thread has set attributes of the open file less than a tick ago. */
+static bool is_redundant(struct mount *m, pid_t tid, const struct fs_op *op)
+{
+	const struct fs_op getattr = {FS_OP_GETATTR, .ino = without_alias(op->ino)};
+	const struct inode *i = inode_find(&m->inodes, op->ino);
+	struct fs_result res;
+
+	/* Under a lock, the nodes must check that the lock is not lost. */
+	if (i == NULL || i->locks != NULL || m->stale || tid == 0 || i->last_setattr.tid != tid ||
+	    mount_now_ms(m) - i->last_setattr.at_ms >= TICK_MS_MAX)
+		return false;
+	/* Without a cache lease, the cached attributes may be old. */
+	return options_need_lease(m->options) &&
+	       client_answer_cached(m->client, &getattr, &res) && res.attr.limit == 0 &&
+	       res.attr.version == i->last_setattr.version && has_wanted_values(&res.attr, op);
+}
+
+/* With read=local, the path may have led to a removed file. After ESTALE, the kernel looks it up again. */
+static void setattr_done(struct request *r, const struct fs_result *res)
+{
+	if (r->mount->options->read == READ_LOCAL && file_is_gone(r->mount, &res->attr) &&
+	    entries_last_lookup(r->mount, r->caller, r->args.ino) != NULL) {
+		request_reply_code(r, ESTALE);
+		return;
+	}
+	if (r->args.op.kind == FS_OP_SETATTR && r->inode != NULL && r->inode->files != NULL)
+		r->inode->last_setattr =
+		        (struct last_setattr){r->caller, res->attr.version, mount_now_ms(r->mount)};
+	reply_attr_done(r, res);
+}
+
+void op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
+                struct fuse_file_info *fi)
+{
+	struct request_args a = {
+	        .op = {.kind = FS_OP_SETATTR, .ino = ino},
+	        .done = setattr_done,
+	        .ino = ino,
+	};
+	int rc;
+
+	if (past_refuse_change(req, ino))
+		return;
+	if (virtual_is(ino)) {
+		(void)fuse_reply_err(req, EACCES);
+		return;
+	}
+	if (fi != NULL && (a.file = file_of(req, fi)) == NULL)
+		return;
+	rc = reply_setattr_op(&a.op, attr, to_set);
+	if (rc == 0 && is_redundant(mount_of(req), fuse_req_ctx(req)->pid, &a.op))
+		a.op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = ino};
+	if (rc != 0)
+		(void)fuse_reply_err(req, reply_errno(rc, true));
+	else
+		request_start(mount_of(req), req, &a);
+}
+
+static void readlink_done(struct request *r, const struct fs_result *res)
+{
+	char target[FS_PATH_BYTES_MAX + 1];
+
+	if (res->data_len > FS_PATH_BYTES_MAX) {
+		request_reply_code(r, EIO);
+		return;
+	}
+	if (res->data_len > 0)
+		memcpy(target, res->data, res->data_len);
+	target[res->data_len] = '\0';
+	(void)fuse_reply_readlink(request_take(r), target);
+}
+
+void op_readlink(fuse_req_t req, fuse_ino_t ino)
+{
+	const struct request_args a = {.op = {.kind = FS_OP_READLINK, .ino = ino},
+	                               .done = readlink_done};
+
+	if (past_dir_has(ino))
+		past_dir_readlink(mount_of(req), req, ino);
+	else if (virtual_is(ino))
+		(void)fuse_reply_err(req, EINVAL);
+	else
+		request_start(mount_of(req), req, &a);
+}
+
+#define STATFS_BLOCK_BYTES 4096u
+
+static void statfs_done(struct request *r, const struct fs_result *res)
+{
+	struct fs_statfs s;
+	struct reader rd = reader_of(res->data, res->data_len);
+	struct statvfs st = {
+	        .f_bsize = STATFS_BLOCK_BYTES,
+	        .f_frsize = STATFS_BLOCK_BYTES,
+	        .f_namemax = FS_NAME_BYTES_MAX,
+	};
+
+	if (!fs_statfs_get(&rd, &s)) {
+		request_reply_code(r, EIO);
+		return;
+	}
+	st.f_blocks = s.bytes_total / STATFS_BLOCK_BYTES;
+	st.f_bfree = s.bytes_free / STATFS_BLOCK_BYTES;
+	st.f_bavail = st.f_bfree;
+	/* Only disk space limits the number of inodes. Report a free inode for each free block. */
+	st.f_ffree = st.f_bfree;
+	st.f_favail = st.f_bfree;
+	st.f_files = s.inodes_used + st.f_ffree;
+	(void)fuse_reply_statfs(request_take(r), &st);
+}
+
+void op_statfs(fuse_req_t req, fuse_ino_t ino)
+{
+	const struct request_args a = {.op = {.kind = FS_OP_STATFS}, .done = statfs_done};
+
+	(void)ino;
+	request_start(mount_of(req), req, &a);
+}

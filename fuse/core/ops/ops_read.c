@@ -1,0 +1,166 @@
+/* Handles the kernel's READ requests, which come from read(2) or fill the page cache. */
+#include "ops.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include "../open_files/handle.h"
+#include "../locks/locks.h"
+#include "../caches/pages.h"
+#include "../open_files/past_inodes.h"
+#include "../requests/request.h"
+#include "../dot_raft/virtual.h"
+
+#define PAGE_TRIES_MAX 8u
+
+static struct fs_op read_op(uint64_t ino, uint64_t offset, uint64_t size)
+{
+	return (struct fs_op){
+	        .kind = FS_OP_READ,
+	        .ino = ino,
+	        .range = {.offset = offset,
+	                  .size = size < FS_READ_BYTES_MAX ? size : FS_READ_BYTES_MAX}};
+}
+
+/* ---- read(2) ---- */
+
+static void step_done(struct request *r, const struct fs_result *res);
+
+static struct read_call call_of(fuse_req_t req, const struct request_args *a)
+{
+	return (struct read_call){mount_of(req), &a->file->reading, fuse_req_ctx(req)->pid,
+	                          a->offset,     a->size,           a->ino,
+	                          a->locks_seq};
+}
+
+static void take_step(fuse_req_t req, struct request_args a, enum read_step step,
+                      const struct read_reply *reply)
+{
+	if (step == READ_REPLY) {
+		rfs_check(reply->len <= a.size);
+		(void)fuse_reply_buf(req, reply->data, reply->len);
+		return;
+	}
+	if (step == READ_CHECK)
+		a.op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = a.ino};
+	else if (step == READ_WHOLE)
+		a.op = read_op(a.ino, 0, FS_READ_BYTES_MAX);
+	else
+		a.op = read_op(a.ino, a.offset, step == READ_VERSION ? 1 : a.size);
+	a.read_step = (int)step;
+	a.locks_seq = mount_of(req)->locks_seq;
+	/* The reply to a write through the same open file must not arrive first. */
+	a.is_bulk = (a.file->flags & O_ACCMODE) == O_RDONLY;
+	a.done = step_done;
+	request_start(mount_of(req), req, &a);
+}
+
+static void step_done(struct request *r, const struct fs_result *res)
+{
+	const struct read_call c = call_of(r->req, &r->args);
+	struct read_reply reply = {0};
+	const enum read_step next =
+	        reading_take_result(&c, (enum read_step)r->args.read_step, res, &reply);
+
+	take_step(request_take(r), r->args, next, &reply);
+}
+
+/* Reply to a read of an old version of a file. Unlike for present files (reading.h), the open file keeps no copy of the
+ * contents. An old version never changes, and it must become unreadable as soon as `raftctl destroy` erases it. */
+static void past_read_done(struct request *r, const struct fs_result *res)
+{
+	(void)fuse_reply_buf(request_take(r), res->data,
+	                     res->data_len < r->args.size ? res->data_len : r->args.size);
+}
+
+/* ---- reads for the kernel's page cache ---- */
+
+static void pages_done(struct request *r, const struct fs_result *res)
+{
+	struct request_args again = r->args;
+
+	rfs_check(r->args.kind == REQUEST_PAGES && r->inode != NULL);
+	if (r->mount->pages.all_revoked_ms != 0 ||
+	    (++again.tries < PAGE_TRIES_MAX && pages_expect_change(r->mount, r->inode))) {
+		request_start(r->mount, request_take(r), &again);
+		return;
+	}
+	pages_note_read(r->mount, r->inode, r->args.offset, r->args.size, res);
+	(void)fuse_reply_buf(request_take(r), res->data,
+	                     res->data_len < r->args.size ? res->data_len : r->args.size);
+}
+
+static void read_pages(fuse_req_t req, struct request_args a)
+{
+	a.kind = REQUEST_PAGES;
+	a.op = read_op(a.ino, a.offset, a.size);
+	a.op.flags = pages_read_flags(mount_of(req));
+	a.done = pages_done;
+	a.handles_errors = false;
+	request_start(mount_of(req), req, &a);
+}
+
+static const struct held_lock *find_lock_of_bytes(const struct inode *i)
+{
+	const struct held_lock *l = i->locks;
+
+	while (l != NULL && (!l->bytes || l->lost))
+		l = l->next;
+	return l;
+}
+
+/* Handle the result of FS_OP_LOCK_MAP, which asks the nodes to let this host map a locked file. If they refuse, the
+ * program must be stopped. A failed read of a page causes SIGBUS, so the mount avoids that where it can:
+ *   - A program with non-blocking locks, such as SQLite, gets the page. Its next lock fails with ENOLCK, before it
+ *     changes anything.
+ *   - For a program with a blocking lock, such as LMDB, the read fails. LMDB takes no further lock that could fail. */
+static void mapped_done(struct request *r, const struct fs_result *res)
+{
+	const struct held_lock *l = find_lock_of_bytes(r->inode);
+
+	if (res->err != 0 && l != NULL && l->was_awaited)
+		request_reply_code(r, EIO);
+	else
+		read_pages(request_take(r), r->args);
+}
+
+/* Whether this read of pages may be the first for a writable mapping of a locked file. The nodes allow such a mapping
+ * on only one host, so the mount must ask them before the kernel gets a page. It cannot wait and ask with the next
+ * LOCK, because the process may never lock the file again. */
+static bool maps_locked_file(const struct mount *m, const struct file *f)
+{
+	if (m->resumed != NULL)
+		return m->resumed->op_kind == FS_OP_LOCK_MAP;
+	return find_lock_of_bytes(f->inode) != NULL && (f->flags & O_ACCMODE) == O_RDWR &&
+	       (f->inode->pages == NULL || !f->inode->pages->is_writable) &&
+	       client_protocol_version(m->client) >= FS_VERSION_0_4;
+}
+
+/* fi->lock_owner distinguishes a read(2) from a read for the page cache, because the kernel sets it only for direct
+ * I/O. */
+void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi)
+{
+	struct request_args a = {
+	        .file = file_of(req, fi), .ino = ino, .offset = (uint64_t)off, .size = size};
+	struct read_reply reply = {0};
+	struct read_call c;
+
+	if (a.file == NULL)
+		return;
+	c = call_of(req, &a);
+	if (virtual_is(ino)) {
+		virtual_read(req, size, off, a.file);
+	} else if (fi->lock_owner != 0 && past_has(c.mount, ino)) {
+		a.op = read_op(ino, a.offset, size);
+		a.done = past_read_done;
+		request_start(c.mount, req, &a);
+	} else if (fi->lock_owner != 0) {
+		take_step(req, a, reading_begin(&c, a.file->inode->kernel_size), &reply);
+	} else if (maps_locked_file(c.mount, a.file)) {
+		a.op = (struct fs_op){.kind = FS_OP_LOCK_MAP, .ino = ino};
+		a.done = mapped_done;
+		a.handles_errors = true;
+		request_start(c.mount, req, &a);
+	} else {
+		read_pages(req, a);
+	}
+}

@@ -1,0 +1,20 @@
+/* Reports failed requests in .raft/last_error and in the log. */
+#ifndef RFS_FUSE_FAILURES_H
+#define RFS_FUSE_FAILURES_H
+
+#include "../state/mount_state.h"
+#include "../../../src/model/access.h"
+
+/* Report `r` as failed if the cluster has not answered it or has refused it. If the mount itself sent the request,
+ * report every error, because no process would learn of it otherwise. */
+void failures_note_end(const struct request *r, const struct fs_result *res);
+
+/* Report that the mount itself refuses the system call `call`, because its certificate lacks the access right `needed`.
+ * The call concerns the inode whose attributes `r` has read. */
+void failures_note_refusal(const struct request *r, const char *call, enum access_level needed);
+
+/* Report that the mount refuses the system call `call` after the cluster has answered `r`. `reason` is the explanation
+ * for the user, such as why .raft/history lacks a name. */
+void failures_note_reason(const struct request *r, const char *call, const char *reason);
+
+#endif

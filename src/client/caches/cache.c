@@ -1,0 +1,432 @@
+/* Stores the results of reads, and answers later reads with them. */
+#include "cache.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <utlist.h>
+#include "../../base/check.h"
+#include "../../base/hash.h"
+#include "../../base/mem.h"
+#include "../../base/minmax.h"
+#include "../../model/key_table.h"
+#include "../../model/op_table.h"
+
+#define OVERHEAD_BYTES 24u   /* bytes that malloc and the hash table add per allocation */
+#define ANSWERS_MAX    1024u /* most cached answers per object, such as pages of a listing */
+/* One file may fill this part of the cache with its contents, unless the file is small. */
+#define FILE_CACHE_PART  4u
+#define SMALL_FILE_BYTES 65536u
+
+/* The arguments of a read that its result depends on. */
+struct question {
+	enum fs_op_kind kind;
+	uint64_t first, second;
+	struct fs_str name;
+};
+
+struct answer {
+	struct answer *next;
+	struct question question;
+	int err;
+	uint64_t value; /* LOOKUP: the inode; UNLOCK: its log index; otherwise as in fs_result */
+	uint32_t data_len;
+	char bytes[]; /* the result's data, then the name that the read asked for */
+};
+
+struct entry {
+	uint64_t object;
+	struct object_inode inode; /* only for the object of an inode */
+	struct answer *answers;
+	unsigned n_answers;
+	uint64_t bytes;
+	struct entry *prev, *next; /* in cache->by_use */
+	UT_hash_handle hh;
+};
+
+/* The number of a directory's names that are in the cache. It is freed when it reaches 0. */
+struct name_count {
+	uint64_t dir, n;
+	UT_hash_handle hh;
+};
+
+struct cache {
+	struct name_count *name_counts;
+	struct entry *by_object;
+	struct entry *by_use; /* the least recently used one is first */
+	uint64_t bytes, bytes_max;
+	struct buf joined; /* the latest answer that was put together from several reads */
+};
+
+struct cache *cache_new(uint64_t bytes_max)
+{
+	struct cache *c = mem_zalloc(sizeof(*c));
+
+	c->bytes_max = bytes_max;
+	return c;
+}
+
+void cache_free(struct cache *c)
+{
+	cache_drop(c, OBJECT_ALL);
+	buf_free(&c->joined);
+	free(c);
+}
+
+uint64_t cache_objects(const struct cache *c)
+{
+	return HASH_COUNT(c->by_object);
+}
+
+uint64_t cache_bytes(const struct cache *c)
+{
+	return c->bytes;
+}
+
+/* ---- the number of cached names in each directory ---- */
+
+static struct name_count *find_name_count(const struct cache *c, uint64_t dir)
+{
+	struct name_count *count;
+
+	HASH_FIND(hh, c->name_counts, &dir, sizeof(dir), count);
+	return count;
+}
+
+static bool is_existing_name(const struct answer *a)
+{
+	return a->question.kind == FS_OP_LOOKUP && a->err == 0;
+}
+
+static void count_added_name(struct cache *c, uint64_t dir)
+{
+	struct name_count *count = find_name_count(c, dir);
+
+	if (count == NULL) {
+		count = mem_zalloc(sizeof(*count));
+		count->dir = dir;
+		HASH_ADD(hh, c->name_counts, dir, sizeof(dir), count);
+		c->bytes += sizeof(*count) + OVERHEAD_BYTES;
+	}
+	count->n++;
+}
+
+static void count_dropped_name(struct cache *c, uint64_t dir)
+{
+	struct name_count *count = find_name_count(c, dir);
+
+	if (--count->n > 0)
+		return;
+	HASH_DEL(c->name_counts, count);
+	c->bytes -= sizeof(*count) + OVERHEAD_BYTES;
+	free(count);
+}
+
+/* ---- entries ---- */
+
+static struct entry *use_entry(struct cache *c, uint64_t object)
+{
+	struct entry *e;
+
+	HASH_FIND(hh, c->by_object, &object, sizeof(object), e);
+	if (e != NULL) {
+		DL_DELETE(c->by_use, e);
+		DL_APPEND(c->by_use, e);
+	}
+	return e;
+}
+
+static void *allocate_for(struct cache *c, struct entry *e, size_t size)
+{
+	e->bytes += size + OVERHEAD_BYTES;
+	c->bytes += size + OVERHEAD_BYTES;
+	return mem_alloc(size);
+}
+
+static struct entry *use_or_add_entry(struct cache *c, uint64_t object)
+{
+	struct entry *e = use_entry(c, object), empty = {.object = object};
+
+	if (e != NULL)
+		return e;
+	e = allocate_for(c, &empty, sizeof(*e));
+	*e = empty;
+	HASH_ADD(hh, c->by_object, object, sizeof(e->object), e);
+	DL_APPEND(c->by_use, e);
+	return e;
+}
+
+static void free_entry(struct cache *c, struct entry *e)
+{
+	while (e->answers != NULL) {
+		struct answer *a = e->answers;
+
+		e->answers = a->next;
+		if (is_existing_name(a))
+			count_dropped_name(c, a->question.first);
+		free(a);
+	}
+	HASH_DEL(c->by_object, e);
+	DL_DELETE(c->by_use, e);
+	c->bytes -= e->bytes;
+	free(e);
+}
+
+static void evict_down_to(struct cache *c, uint64_t bytes)
+{
+	while (c->bytes > bytes)
+		free_entry(c, c->by_use);
+}
+
+void cache_drop(struct cache *c, uint64_t object)
+{
+	struct entry *e = use_entry(c, object);
+
+	if (e != NULL)
+		free_entry(c, e);
+	if (object == OBJECT_ALL)
+		evict_down_to(c, 0);
+}
+
+/* ---- questions ---- */
+
+static struct question question_of(const struct fs_op *op)
+{
+	struct question q = {.kind = op->kind};
+	unsigned numbers = 0, names = 0;
+
+	if (op->kind == FS_OP_SEEK)
+		return (struct question){FS_OP_SEEK, op->range.offset, .second = op->flags};
+	if (!fs_op_has(op->kind, FS_CACHEABLE))
+		return q;
+	for (const struct fs_arg *a = fs_op_row(op->kind)->args; a->role != FS_ARG_END; a++) {
+		if (a->size == 0) {
+			q.name = fs_arg_string(a, op);
+			names++;
+		} else if (a->role != FS_ARG_INODE) { /* the answer is stored with its inode */
+			*(numbers++ == 0 ? &q.first : &q.second) = fs_arg_number(a, op);
+		}
+	}
+	rfs_check(numbers <= 2 && names <= 1);
+	return q;
+}
+
+static const struct answer *find_answer(const struct entry *e, struct question q)
+{
+	const struct answer *a = e != NULL ? e->answers : NULL;
+
+	while (a != NULL &&
+	       (a->question.kind != q.kind || a->question.first != q.first ||
+	        a->question.second != q.second || fs_str_cmp(a->question.name, q.name) != 0))
+		a = a->next;
+	return a;
+}
+
+/* ---- adding ---- */
+
+void cache_add_inode(struct cache *c, const struct object_inode *n)
+{
+	use_or_add_entry(c, object_of_inode(n->attr.ino))->inode = *n;
+	evict_down_to(c, c->bytes_max);
+}
+
+static void add_answer(struct cache *c, struct entry *e, struct question q,
+                       const struct fs_result *res, uint64_t value)
+{
+	struct answer *a;
+
+	if (e == NULL || e->n_answers == ANSWERS_MAX || find_answer(e, q) != NULL)
+		return;
+	a = allocate_for(c, e, sizeof(*a) + res->data_len + q.name.len);
+	*a = (struct answer){e->answers, q, res->err, value, res->data_len};
+	if (res->data_len > 0)
+		memcpy(a->bytes, res->data, res->data_len);
+	if (q.name.len > 0)
+		a->question.name.p = memcpy(a->bytes + res->data_len, q.name.p, q.name.len);
+	e->answers = a;
+	e->n_answers++;
+	if (is_existing_name(a))
+		count_added_name(c, q.first);
+}
+
+static void add_name(struct cache *c, struct object_name n, int err)
+{
+	add_answer(c, use_or_add_entry(c, object_of_name(n.dir, n.name)),
+	           (struct question){FS_OP_LOOKUP, n.dir, 0, n.name},
+	           &(struct fs_result){.err = err}, err == 0 ? n.ino : 0);
+}
+
+static void add_contents(struct cache *c, uint64_t ino, struct question q,
+                         const struct fs_result *res)
+{
+	struct entry *e = use_entry(c, object_of_inode(ino));
+
+	if (e != NULL && res->err == 0 &&
+	    (res->attr.size <= SMALL_FILE_BYTES ||
+	     e->bytes + res->data_len <= c->bytes_max / FILE_CACHE_PART))
+		add_answer(c, e, q, res, 0);
+}
+
+void cache_add_result(struct cache *c, const struct fs_op *op, const struct fs_result *res)
+{
+	const struct question q = question_of(op);
+	struct object_name names[OBJECT_NAMES_MAX];
+	const size_t n_names = object_names_after(op, res, names);
+
+	if (n_names > 0) {
+		for (size_t i = 0; i < n_names; i++)
+			add_name(c, names[i], names[i].ino != 0 ? 0 : -ENOENT);
+	} else if (op->kind == FS_OP_LOOKUP) {
+		add_name(c, (struct object_name){q.first, q.name, res->attr.ino}, res->err);
+	} else if (op->kind == FS_OP_UNLOCK) {
+		cache_drop(c, object_of_lock(op->ino));
+		add_answer(c, use_or_add_entry(c, object_of_lock(op->ino)), q, res, res->index);
+	} else if (op->kind == FS_OP_READ) {
+		add_contents(c, op->ino, q, res);
+	} else if (op->kind != FS_OP_GETATTR) {
+		add_answer(c, use_entry(c, object_of_inode(op->ino)), q, res, res->value);
+	}
+	evict_down_to(c, c->bytes_max);
+}
+
+void cache_add_entry(struct cache *c, const struct object_entry *e)
+{
+	struct fs_op read = {FS_OP_READLINK, .ino = e->inode.attr.ino};
+	struct fs_result res = {.attr = e->inode.attr};
+
+	add_name(c, (struct object_name){e->dir, e->name, res.attr.ino}, 0);
+	cache_add_inode(c, &e->inode);
+	if (e->contents.len == 0)
+		return;
+	if (S_ISREG(res.attr.mode))
+		read = (struct fs_op){FS_OP_READ, .ino = read.ino, .range.size = FS_READ_BYTES_MAX};
+	res.data = e->contents.p;
+	res.data_len = e->contents.len;
+	cache_add_result(c, &read, &res);
+}
+
+/* ---- answering ---- */
+
+static const struct answer *find_lookup(struct cache *c, uint64_t dir, struct fs_str name)
+{
+	return find_answer(use_entry(c, object_of_name(dir, name)),
+	                   (struct question){FS_OP_LOOKUP, dir, 0, name});
+}
+
+/* Whether the cache has every name of the directory. Then no other name exists there. */
+static bool has_all_names(struct cache *c, uint64_t dir)
+{
+	const struct entry *e = use_entry(c, object_of_inode(dir));
+	const struct name_count *count = find_name_count(c, dir);
+
+	return e != NULL && e->inode.attr.ino == dir && S_ISDIR(e->inode.attr.mode) &&
+	       e->inode.entries == (count != NULL ? count->n : 0);
+}
+
+uint64_t cache_find_name(struct cache *c, uint64_t dir, struct fs_str name)
+{
+	const struct answer *a = find_lookup(c, dir, name);
+
+	return a != NULL ? a->value : 0;
+}
+
+uint64_t cache_find_lock(struct cache *c, uint64_t ino)
+{
+	const struct entry *e = use_entry(c, object_of_lock(ino));
+
+	return e != NULL ? e->answers->value : 0;
+}
+
+/* The longest cached part of the file's contents that begins at `from`, up to `len` bytes. */
+static struct fs_str find_piece(const struct entry *e, uint64_t from, uint64_t len)
+{
+	struct fs_str best = {0};
+
+	for (const struct answer *a = e->answers; a != NULL && best.len < len; a = a->next) {
+		const uint64_t skipped = from - a->question.first;
+
+		if (a->question.kind == FS_OP_READ && a->question.first <= from &&
+		    skipped + best.len < a->data_len)
+			best = (struct fs_str){a->bytes + skipped,
+			                       (uint32_t)min_u64(len, a->data_len - skipped)};
+	}
+	return best;
+}
+
+/* Answer a READ with parts of earlier ones. */
+static bool answer_range(struct cache *c, const struct entry *e, const struct fs_op *op,
+                         struct fs_result *res)
+{
+	const uint64_t from = op->range.offset, size = e->inode.attr.size;
+	struct fs_str piece;
+
+	if (!S_ISREG(e->inode.attr.mode))
+		return false;
+	if (from >= size)
+		return true;
+	res->data_len = (uint32_t)min_u64(size - from, op->range.size);
+	piece = find_piece(e, from, res->data_len);
+	res->data = piece.p;
+	if (piece.len == res->data_len)
+		return true;
+	for (buf_clear(&c->joined); piece.len > 0;
+	     piece = find_piece(e, from + c->joined.len, res->data_len - c->joined.len))
+		buf_put(&c->joined, piece.p, piece.len);
+	res->data = c->joined.data;
+	return c->joined.len == res->data_len;
+}
+
+static bool is_file_without_holes(const struct fs_attr *attr)
+{
+	return S_ISREG(attr->mode) && attr->blocks * 512 >= attr->size;
+}
+
+static bool answer_error(struct fs_result *res, int err)
+{
+	*res = (struct fs_result){.err = err};
+	return true;
+}
+
+bool cache_answer(struct cache *c, const struct fs_op *op, struct fs_result *res)
+{
+	const struct answer *a;
+	const struct entry *e;
+	uint64_t ino = op->ino;
+
+	if (op->kind == FS_OP_LOOKUP) {
+		a = find_lookup(c, op->entry.parent, op->entry.name);
+		if (a == NULL)
+			return has_all_names(c, op->entry.parent) && answer_error(res, -ENOENT);
+		if (a->err != 0)
+			return answer_error(res, a->err);
+		ino = a->value;
+	}
+	e = use_entry(c, object_of_inode(ino));
+	if (e == NULL || e->inode.attr.ino != ino)
+		return false;
+	*res = (struct fs_result){.has_attr = true, .attr = e->inode.attr};
+	if (op->kind == FS_OP_LOOKUP || op->kind == FS_OP_GETATTR)
+		return true;
+	if (op->kind == FS_OP_READ)
+		return answer_range(c, e, op, res);
+	if (op->kind == FS_OP_SEEK && is_file_without_holes(&res->attr)) {
+		res->value = (op->flags & FS_F_HOLE) != 0 ? res->attr.size : op->range.offset;
+		return op->range.offset < res->attr.size || answer_error(res, -ENXIO);
+	}
+	if (op->kind == FS_OP_LISTXATTR && !e->inode.has_xattrs)
+		return true;
+	/* The kernel reads security.capability before each write, and each write drops the cached
+	 * answers. So answer from the inode's flag has_xattrs. */
+	if (op->kind == FS_OP_GETXATTR && !e->inode.has_xattrs &&
+	    fs_str_cmp(op->xattr.name, FS_STR(FS_XATTR_VERSION)) != 0 &&
+	    fs_str_cmp(op->xattr.name, FS_STR(FS_XATTR_AUTHOR)) != 0 &&
+	    !key_table_has_xattr(op->xattr.name))
+		return answer_error(res, -ENODATA);
+	a = find_answer(e, question_of(op));
+	if (a == NULL || a->err != 0)
+		return a != NULL && answer_error(res, a->err);
+	res->value = a->value;
+	res->data = a->bytes;
+	res->data_len = a->data_len;
+	return true;
+}

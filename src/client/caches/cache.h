@@ -1,0 +1,35 @@
+/* A mount's cache of read results, with one entry per object (model/object.h). When the cache is
+ * full, it evicts the least recently used object.
+ *
+ * The cache does not know whether its contents are still valid. lease.h decides that. */
+#ifndef RFS_CLIENT_CACHE_H
+#define RFS_CLIENT_CACHE_H
+
+#include "../../model/object.h"
+
+struct cache;
+
+struct cache *cache_new(uint64_t bytes_max);
+void cache_free(struct cache *c);
+
+void cache_add_inode(struct cache *c, const struct object_inode *n);
+/* Remember the result of a read, of a change of names, or of an UNLOCK whose lock stays with the
+ * mount. For reads other than LOOKUP, cache_add_inode() must come first. */
+void cache_add_result(struct cache *c, const struct fs_op *op, const struct fs_result *res);
+void cache_add_entry(struct cache *c, const struct object_entry *e);
+/* Forget an object, or OBJECT_ALL. */
+void cache_drop(struct cache *c, uint64_t object);
+
+/* Answer a read. res->data is borrowed until the next READ or change of the cache. Returns false for
+ * a miss. */
+bool cache_answer(struct cache *c, const struct fs_op *op, struct fs_result *res);
+/* The inode that has this name; 0: the name is absent or not cached. */
+uint64_t cache_find_name(struct cache *c, uint64_t dir, struct fs_str name);
+/* If the file's lock stays with the mount after an UNLOCK, returns that UNLOCK's log index.
+ * Otherwise returns 0. */
+uint64_t cache_find_lock(struct cache *c, uint64_t ino);
+
+uint64_t cache_objects(const struct cache *c);
+uint64_t cache_bytes(const struct cache *c);
+
+#endif

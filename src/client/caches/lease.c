@@ -1,0 +1,479 @@
+/* Keeps a mount's cache linearizable. Also grants processes the locks that the leader has delegated
+ * to the mount. */
+#include "lease.h"
+
+#include <stdlib.h>
+#include <utlist.h>
+#include "../../base/log.h"
+#include "../../base/mem.h"
+#include "cache.h"
+#include "../nodes/crowd.h"
+#include "prefetch.h"
+
+#define RENEW_AGAIN_MS 50u /* pause before a renewal that was not granted is repeated */
+/* After a process has held a locally granted lock for this long, the mount enters the lock into the
+ * log. Other hosts then see who holds it. */
+#define CLAIM_MS 5u
+#define RENEWAL_LATE_MS 100u /* a renewal normally has its answer in this time */
+
+/* Not the loop's time: the process may have been stopped since the loop has read the clock. */
+static uint64_t exact_ms(const struct client_lease *l)
+{
+	return client_exact_us(l->core) / 1000;
+}
+
+void lease_start(struct client_lease *l)
+{
+	if (!client_caches(l->core))
+		return;
+	l->cache = cache_new(l->core->opts.cache_bytes);
+	l->prefetch = prefetch_new(l->core->opts.cache_bytes);
+}
+
+static void free_lock(struct client_lease *l, struct local_lock *k)
+{
+	DL_DELETE(l->locks, k);
+	free(k);
+}
+
+void lease_free(struct client_lease *l)
+{
+	while (l->locks != NULL)
+		free_lock(l, l->locks);
+	if (l->cache != NULL)
+		cache_free(l->cache);
+	free(l->prefetch);
+	buf_free(&l->dropped);
+}
+
+struct lease_counts lease_get_counts(const struct client_lease *l)
+{
+	const uint64_t now_ms = exact_ms(l);
+	struct lease_counts counts = l->counts;
+
+	counts.left_ms = now_ms < l->until_ms ? l->until_ms - now_ms : 0;
+	counts.paused_ms = now_ms < l->paused_until_ms ? l->paused_until_ms - now_ms : 0;
+	counts.objects = cache_objects(l->cache);
+	counts.bytes = cache_bytes(l->cache);
+	return counts;
+}
+
+/* ---- locks that the leader has delegated to the mount ---- */
+
+struct local_lock *lease_find_lock(const struct client_lease *l, uint64_t ino)
+{
+	struct local_lock *k;
+
+	DL_SEARCH_SCALAR(l->locks, k, claim.ino, ino);
+	return k;
+}
+
+static bool take_lock(struct client_lease *l, const struct fs_op *op, uint64_t now_ms,
+                      struct fs_result *res)
+{
+	uint64_t token = now_ms < l->until_ms ? cache_find_lock(l->cache, op->ino) : 0;
+	struct local_lock *k;
+
+	if (token == 0 || lease_find_lock(l, op->ino) != NULL)
+		return false;
+	k = mem_zalloc(sizeof(*k));
+	k->claim = *op;
+	k->claim.flags = (op->flags & FS_F_LOCK_SHARED) | FS_F_LEASED;
+	k->claim.lock_token = token;
+	k->claim_at_ms = now_ms + CLAIM_MS;
+	DL_APPEND(l->locks, k);
+	*res = (struct fs_result){.value = token, .index = token};
+	return true;
+}
+
+static bool release_lock(struct client_lease *l, const struct fs_op *op, struct fs_result *res)
+{
+	struct local_lock *k = lease_find_lock(l, op->ino);
+
+	if (k == NULL || k->claimed || k->claim.lock_owner != op->lock_owner)
+		return false;
+	*res = (struct fs_result){.index = k->claim.lock_token};
+	free_lock(l, k);
+	return true;
+}
+
+static void send_due_claims(struct client_lease *l, uint64_t now_ms)
+{
+	struct local_lock *k;
+	struct client_req *r;
+
+	DL_FOREACH (l->locks, k) {
+		if (k->claimed || k->claim_at_ms > now_ms)
+			continue;
+		k->claimed = true;
+		cache_drop(l->cache, object_of_lock(k->claim.ino));
+		r = req_new(l->requests, &k->claim, REQ_CLAIMS_LOCK);
+		r->origin = k->origin;
+		req_move(r, REQ_OUTBOX);
+	}
+}
+
+void lease_claim_ended(struct client_lease *l, uint64_t ino, int err)
+{
+	struct local_lock *k = lease_find_lock(l, ino);
+
+	if (err != 0)
+		log_warn("a process has lost its lock of inode %llu, because this mount did not "
+		         "reach the leader in time; its writes to the file fail (ESTALE)",
+		         ull(ino));
+	if (k != NULL)
+		free_lock(l, k);
+}
+
+/* Drop an object. If it is a lock that a process holds, claim the lock at once. */
+static void drop_object(struct client_lease *l, uint64_t object)
+{
+	struct local_lock *k;
+
+	cache_drop(l->cache, object);
+	if (object == OBJECT_ALL)
+		prefetch_forget(l->prefetch);
+	if (l->on_drop != NULL)
+		l->on_drop(l->on_drop_ctx, object, false);
+	DL_FOREACH (l->locks, k)
+		if (object == OBJECT_ALL || object == object_of_lock(k->claim.ino))
+			k->claim_at_ms = 0;
+}
+
+/* Once the mount reports a lock as dropped, the leader may grant it to others. So the report waits
+ * until the dropped locks that processes still hold are in the log. */
+static bool may_report(const struct client_lease *l)
+{
+	const struct local_lock *k;
+
+	DL_FOREACH (l->locks, k)
+		if (k->claim_at_ms == 0)
+			return false;
+	return !l->holds_reports && l->followed.session != 0 && l->followed.connection != 0;
+}
+
+/* ---- the leader ---- */
+
+static void follow(struct client_lease *l, const struct lease_leader *leader)
+{
+	const struct lease_leader *old = &l->followed;
+
+	if (leader->session == old->session && leader->term == old->term &&
+	    leader->connection == old->connection && leader->wants_lease == old->wants_lease)
+		return;
+	while (leader->session != old->session && l->locks != NULL)
+		free_lock(l, l->locks); /* locks end with their session */
+	l->followed = *leader;
+	l->epoch++;
+	l->seen = l->until_ms = l->renew_at_ms = l->idle_renew_at_ms = l->paused_until_ms = 0;
+	l->must_report = true;
+	drop_object(l, OBJECT_ALL);
+}
+
+static void follow_leader(struct client_lease *l)
+{
+	const struct lease_leader leader = {
+	        .session = l->session->id,
+	        .term = l->leader->term,
+	        .connection = l->leader->target != NULL ? l->leader->targets : 0,
+	        .wants_lease = l->leader->target != &l->leader->links->forward &&
+	                       l->core->closing == CLOSE_NOT,
+	};
+
+	follow(l, &leader);
+}
+
+/* Returns false for a message that is old or repeated. */
+static bool accept_message(struct client_lease *l, uint64_t epoch, uint64_t serial)
+{
+	if (epoch != l->epoch || serial <= l->seen)
+		return false;
+	/* A gap in the serial numbers means that the leader has begun a new lease, or that a
+	 * message was lost. Cached objects may be stale in both cases, so empty the cache. */
+	if (serial != l->seen + 1) {
+		drop_object(l, OBJECT_ALL);
+		l->must_report = true;
+	}
+	l->seen = serial;
+	return true;
+}
+
+void lease_take_revoke(struct client_lease *l, const struct wire_revoke *m)
+{
+	if (l->cache == NULL)
+		return;
+	client_schedule(l->core);
+	if (!accept_message(l, m->epoch, m->serial))
+		return;
+	drop_object(l, m->object);
+	if (l->on_drop != NULL)
+		l->on_drop(l->on_drop_ctx, m->object, true);
+	l->must_report = true;
+	l->counts.revocations++;
+}
+
+static void add_entries(struct client_lease *l, const struct wire_grant *grant)
+{
+	struct reader r = reader_of(grant->entries, grant->entries_len);
+	struct object_entry e;
+
+	for (; object_entry_next(&r, &e); l->counts.prefetched++)
+		cache_add_entry(l->cache, &e);
+}
+
+void lease_take_reply(struct client_lease *l, const struct fs_op *op,
+                      const struct wire_reply *reply)
+{
+	const struct wire_grant *grant = &reply->grant;
+	struct reader r = reader_of(grant->inodes, grant->inodes_len);
+	struct object_inode n;
+
+	if (l->cache == NULL)
+		return;
+	if (op != NULL && object_read_is_cacheable(op))
+		prefetch_note_reply(l->prefetch, op, reply, exact_ms(l));
+	if (grant->pause_ms != 0 && grant->epoch == l->epoch) {
+		l->paused_until_ms = exact_ms(l) + grant->pause_ms;
+		l->renew_at_ms = l->paused_until_ms;
+	}
+	if (!accept_message(l, grant->epoch, grant->serial))
+		return;
+	if (grant->lease_ms != 0) {
+		/* End the lease a tenth early: the clocks of mount and leader may drift. */
+		l->until_ms = grant->asked_ms + grant->lease_ms - grant->lease_ms / 10;
+		l->renew_at_ms = grant->asked_ms + grant->lease_ms / 3;
+		/* Counted from the answer, so that the mounts which have shared a read round also share the next one. */
+		if (exact_ms(l) - grant->asked_ms <= grant->lease_ms / 10)
+			l->idle_renew_at_ms = exact_ms(l) + grant->lease_ms * 3 / 4;
+	}
+	add_entries(l, grant);
+	while (object_inode_next(&r, &n))
+		cache_add_inode(l->cache, &n);
+	if (grant->result && op != NULL)
+		cache_add_result(l->cache, op, &reply->result);
+}
+
+/* ---- answering ---- */
+
+static bool has_open_change(const struct client_lease *l, uint64_t ino)
+{
+	for (const struct client_req *r = l->requests->by_id; r != NULL; r = r->hh.next)
+		if (r->op->ino == ino && req_is_change(r))
+			return true;
+	return false;
+}
+
+/* Whether the mount is in a crowd, and no program has read since its last renewal. */
+static bool is_idle(const struct client_lease *l)
+{
+	return l->counts.hits == l->reported.hits && l->counts.misses == l->reported.misses &&
+	       crowd_surrounds(l->leader);
+}
+
+bool lease_is_undisturbed(const struct client_lease *l)
+{
+	const uint64_t now_ms = exact_ms(l);
+
+	for (const struct client_req *r = l->requests->by_id; r != NULL; r = r->hh.next)
+		if (r->owner == REQ_OF_CALLER && !r->is_background)
+			return false;
+	return now_ms < l->until_ms && (!l->renewing || now_ms < l->asked_ms + RENEWAL_LATE_MS);
+}
+
+bool lease_answer(struct client_lease *l, const struct fs_op *op, struct fs_result *res)
+{
+	uint64_t now_ms;
+	bool hit;
+
+	/* An UNLOCK must not overtake a change of the file that was made under the lock. */
+	if (l->cache == NULL || (object_op_is_flock(op) && has_open_change(l, op->ino)))
+		return false;
+	follow_leader(l);
+	now_ms = exact_ms(l);
+	if (object_op_is_flock(op)) {
+		hit = op->kind == FS_OP_LOCK ? take_lock(l, op, now_ms, res)
+		                             : release_lock(l, op, res);
+		if (hit)
+			client_schedule(l->core);
+		return hit;
+	}
+	if (!object_read_is_cacheable(op))
+		return false;
+	if (l->idle_renew_at_ms != 0 && is_idle(l))
+		client_schedule(l->core); /* the renewal is now due earlier */
+	hit = now_ms < l->until_ms && cache_answer(l->cache, op, res);
+	l->counts.hits += hit;
+	l->counts.misses += !hit;
+	prefetch_note_read(l->prefetch, op, hit ? res : NULL, now_ms);
+	return hit;
+}
+
+/* ---- sending ---- */
+
+static struct wire_lease make_report(struct client_lease *l)
+{
+	l->must_report = false;
+	return (struct wire_lease){.session = l->followed.session,
+	                           .term = l->followed.term,
+	                           .epoch = l->epoch,
+	                           .seen = l->seen};
+}
+
+/* Whether a lock of the file that the mount has granted must be in the log before `op`. For a change of
+ * the file, this shows readers without a lock that the writer has not finished. */
+static bool needs_claim(const struct fs_op *op)
+{
+	return object_op_is_flock(op) ? !object_op_is_claim(op) : (op->flags & FS_F_FENCED) != 0;
+}
+
+bool lease_may_send(struct client_lease *l, const struct fs_op *op)
+{
+	if (!needs_claim(op) || lease_find_lock(l, op->ino) == NULL)
+		return true;
+	drop_object(l, object_of_lock(op->ino));
+	return false;
+}
+
+static void give_back(struct client_lease *l, uint64_t object)
+{
+	drop_object(l, object);
+	buf_put_u64(&l->dropped, object);
+}
+
+static void give_back_name(struct client_lease *l, uint64_t dir, struct fs_str name)
+{
+	uint64_t ino = dir != 0 ? cache_find_name(l->cache, dir, name) : 0;
+
+	if (ino != 0)
+		give_back(l, object_of_inode(ino));
+	if (dir != 0) {
+		give_back(l, object_of_name(dir, name));
+		give_back(l, object_of_inode(dir));
+	}
+}
+
+/* Drop what a change will probably touch. This only saves time: the leader revokes the rest. */
+static void give_back_touched(struct client_lease *l, const struct fs_op *op)
+{
+	struct fs_place places[FS_OP_PLACES_MAX];
+
+	if (object_op_is_flock(op) && !object_op_is_claim(op))
+		give_back(l, object_of_lock(op->ino));
+	if (fs_op_has(op->kind, FS_SETS_LOCK))
+		return;
+	if (op->ino != 0)
+		give_back(l, object_of_inode(op->ino));
+	for (size_t i = 0, n = fs_op_places(op, places); i < n; i++)
+		give_back_name(l, places[i].dir, places[i].name);
+}
+
+static void ask_for_more(struct client_lease *l, struct wire_request *q, uint64_t now_ms)
+{
+	const struct fs_op *op = &q->op;
+	bool is_new;
+
+	if (!q->lease.is_valid || !object_read_is_cacheable(op))
+		return;
+	is_new = op->kind == FS_OP_LOOKUP &&
+	         cache_find_name(l->cache, op->entry.parent, op->entry.name) == 0;
+	q->lease.prefetch = prefetch_choose(l->prefetch, q, is_new, now_ms);
+}
+
+void lease_prepare(struct client_lease *l, const struct client_req *r, const struct link *to,
+                   uint32_t protocol_version, struct wire_request *q)
+{
+	uint64_t now_ms;
+
+	if (l->cache == NULL || to != l->leader->target ||
+	    (!r->may_cache && r->owner == REQ_OF_CALLER))
+		return;
+	now_ms = exact_ms(l);
+	buf_clear(&l->dropped);
+	if (fs_op_is_write(q->op.kind))
+		give_back_touched(l, &q->op);
+	if (!may_report(l) || (q->op.kind == FS_OP_RENEW && !l->followed.wants_lease))
+		return;
+	q->lease = make_report(l);
+	q->lease.is_valid = now_ms < l->until_ms;
+	q->lease.dropped = l->dropped.data;
+	q->lease.dropped_len = (uint32_t)l->dropped.len;
+	if (q->op.kind == FS_OP_UNLOCK && object_op_is_flock(&q->op) && q->lease.is_valid)
+		q->op.flags |= FS_F_LEASED;
+	if (q->op.kind == FS_OP_RENEW) {
+		q->lease.asked_ms = l->asked_ms = now_ms;
+		l->idle_renew_at_ms = 0;
+		q->lease.hits = l->counts.hits - l->reported.hits;
+		q->lease.misses = l->counts.misses - l->reported.misses;
+		l->reported = l->counts;
+		l->renew_at_ms = now_ms + RENEW_AGAIN_MS;
+	}
+	if (l->core->opts.prefetches && protocol_version >= FS_VERSION_0_2 &&
+	    to->version >= FS_VERSION_0_2)
+		ask_for_more(l, q, now_ms);
+}
+
+/* ---- the turn ---- */
+
+/* An idle mount renews less than half as often. If its lease then lapses, it only has to wait for the next renewal. */
+static uint64_t renew_at_ms(const struct client_lease *l)
+{
+	if (l->renewing || !l->followed.wants_lease || !may_report(l))
+		return CLIENT_NEVER;
+	return is_idle(l) ? max_u64(l->renew_at_ms, l->idle_renew_at_ms) : l->renew_at_ms;
+}
+
+bool lease_work(struct client_lease *l)
+{
+	const uint64_t now_ms = exact_ms(l);
+
+	if (l->cache == NULL)
+		return false;
+	/* A mount without a lease sends no renewals, and the leader may have missed its last report. */
+	l->must_report |= l->keep_alives != l->session->keep_alives && !l->followed.wants_lease;
+	l->keep_alives = l->session->keep_alives;
+	follow_leader(l);
+	if (l->must_report && may_report(l)) {
+		const struct wire_lease report = make_report(l);
+
+		link_send_in_turn(l->leader->target, FRAME_LEASE, &report);
+	}
+	if (l->core->closing != CLOSE_NOT)
+		return false;
+	send_due_claims(l, now_ms);
+	if (renew_at_ms(l) > now_ms)
+		return false;
+	l->renewing = true;
+	req_move(req_new(l->requests, &(struct fs_op){.kind = FS_OP_RENEW}, REQ_RENEWS_LEASE), REQ_OUTBOX);
+	return true;
+}
+
+uint64_t lease_due(const struct client_lease *l)
+{
+	uint64_t at_ms = renew_at_ms(l);
+	const struct local_lock *k;
+
+	DL_FOREACH (l->locks, k)
+		if (!k->claimed)
+			at_ms = min_u64(at_ms, k->claim_at_ms);
+	if (at_ms == CLIENT_NEVER || l->core->closing != CLOSE_NOT)
+		return CLIENT_NEVER;
+	return client_now(l->core) + at_ms - min_u64(at_ms, exact_ms(l));
+}
+
+/* ---- a handover ---- */
+
+void lease_inherit(struct client_lease *l, uint64_t session, uint64_t epoch)
+{
+	if (l->epoch < epoch)
+		l->epoch = epoch;
+	follow(l, &(struct lease_leader){.session = session});
+}
+
+void lease_inherit_lock(struct client_lease *l, const struct fs_op *claim,
+                        const struct store_origin *origin, bool is_claimed)
+{
+	struct local_lock *k = mem_alloc(sizeof(*k));
+
+	*k = (struct local_lock){.claim = *claim, .origin = *origin, .claimed = is_claimed};
+	DL_APPEND(l->locks, k);
+}

@@ -1,0 +1,29 @@
+/* Notices that a program walks a directory, and decides what a read asks the leader for besides its own
+ * result (docs/internals/leases.md, "Prefetching").
+ *
+ * Only a read that misses the cache asks for more, so prefetching sends no request of its own. A lookup asks for the
+ * next names with their attributes, and the first read of a file for the next contents. These decisions affect only
+ * speed: the leader revokes prefetched data like any other cached data. */
+#ifndef RFS_CLIENT_PREFETCH_H
+#define RFS_CLIENT_PREFETCH_H
+
+#include "../../wire/codec.h"
+
+struct prefetch;
+
+/* The caller frees the result with free(). */
+struct prefetch *prefetch_new(uint64_t cache_bytes);
+/* Forget which directories are being prefetched. Call this when the cache was emptied. */
+void prefetch_forget(struct prefetch *p);
+
+/* Record that a program has made a cacheable read. `hit` is the cache's answer, or NULL after a miss. */
+void prefetch_note_read(struct prefetch *p, const struct fs_op *op, const struct fs_result *hit,
+                        uint64_t now_ms);
+/* Returns what the request `q`, a cacheable read, should prefetch besides its own result. `is_new` says that `q` is a
+ * LOOKUP of a name that the cache does not know. */
+struct wire_prefetch prefetch_choose(struct prefetch *p, const struct wire_request *q, bool is_new,
+                                     uint64_t now_ms);
+void prefetch_note_reply(struct prefetch *p, const struct fs_op *op, const struct wire_reply *reply,
+                         uint64_t now_ms);
+
+#endif

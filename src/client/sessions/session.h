@@ -1,0 +1,52 @@
+/* The session, in which changes take effect exactly once. The client opens it before the first
+ * change, and keeps it open with keep-alives to the leader. The nodes can end it. */
+#ifndef RFS_CLIENT_SESSION_H
+#define RFS_CLIENT_SESSION_H
+
+#include "../nodes/leader.h"
+
+enum session_state { SESSION_NONE, SESSION_OPENING, SESSION_OPEN };
+
+struct session {
+	struct client_core *core;
+	struct requests *requests;
+	const struct leader *leader;
+	enum session_state state;
+	uint64_t id; /* the session's id; 0 unless the session is open */
+	/* Set when the cluster refuses to open a session. Until this time, the client tries again only to send a
+	 * change, and not to get a cache lease. */
+	uint64_t retry_at_ms;
+	/* The client is about to take over the session of another process (handover.h). So it opens no session of its
+	 * own to get a cache lease. */
+	bool is_awaited;
+	/* Time of the next keep-alive, and time of the first keep-alive without an answer. */
+	uint64_t keep_alive_at_ms, keep_alive_sent_ms;
+	bool keep_alive_open; /* a keep-alive has no answer yet */
+	uint64_t keep_alives; /* number of keep-alives sent */
+	/* A copy of the counter leader.targets, which grows each time the client accepts a leader. The session compares
+	 * the two to notice a change of leader. */
+	uint64_t targets;
+};
+
+void session_prepare(struct session *s); /* client_prepare_session() */
+void session_opened(struct session *s, const struct fs_result *res);
+/* Whether `r` is a change from a session that has ended. */
+bool session_is_over(const struct session *s, const struct client_req *r);
+/* Handle a change that a node has refused because the change's session has ended. */
+void session_refused(struct session *s, struct client_req *r);
+/* Stop using the session, without telling the nodes. They end it when its timeout expires. */
+void session_give_up(struct session *s);
+void session_take_status(struct session *s, const struct wire_seen_answer *a);
+void session_take_keep_alive(struct session *s, const struct wire_keep_alive_reply *reply);
+/* Make the next client_turn() send a keep-alive before any request. */
+void session_keep_alive_now(struct session *s);
+/* Whether the leader is late to answer a keep-alive. */
+bool session_in_doubt(const struct session *s);
+void session_work(struct session *s);
+/* Send the next keep-alive now if it is almost due, because another message is leaving anyway. */
+void session_keep_alive_early(struct session *s);
+uint64_t session_due(const struct session *s);
+/* Ask the leader to end the session. This is the client's last request. */
+void session_close(struct session *s);
+
+#endif

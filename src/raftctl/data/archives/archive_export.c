@@ -1,0 +1,410 @@
+/* Copy files from the cluster to a directory or a tar file. */
+#include "../../keys/calls/pipeline.h"
+#include "archive.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "../../../base/mem.h"
+#include "../../keys/calls/call.h"
+#include "../../keys/calls/failure.h"
+#include "../../keys/calls/list_dir.h"
+#include "../../keys/calls/own_rights.h"
+#include "../../keys/calls/point.h"
+#include "../../keys/calls/tree_walk.h"
+#include "../../keys/calls/value.h"
+#include "../../keys/calls/xattrs.h"
+
+#define REPLACED_TRIES 10u
+#define AHEAD_FILES_MAX 256u
+#define AHEAD_BYTES_MAX (8u << 20)
+
+/* A file that was read from the cluster. */
+struct exported {
+	struct archive_entry *entry;
+	struct ctl_value value;
+	bool is_plain; /* it is known to have no extended attributes and no spelling */
+	bool with_privileges;
+	bool stripped; /* it has lost set-ID bits or file capabilities */
+};
+
+/* ---- the next small files of a directory are read together, to save round trips ---- */
+
+struct read_ahead {
+	struct early_file {
+		struct ctl_value value;
+		bool is_usable;
+	} files[AHEAD_FILES_MAX];
+	size_t n, next;
+};
+
+static int note_answer(struct early_file *f, const struct ctl_call *call, bool is_expected)
+{
+	const int rc = call->result.err;
+
+	f->is_usable &=
+	        is_expected && (rc != 0 || call->result.attr.version == f->value.attr.version);
+	return ctl_exit_of(rc) == CTL_NO_ANSWER || rc == -EINTR ? rc : 0;
+}
+
+static int take_contents(void *early_file, struct ctl_call *call)
+{
+	struct early_file *f = early_file;
+
+	f->value.data = call->data;
+	call->data = (struct buf){0};
+	return note_answer(f, call,
+	                   call->result.err == 0 && f->value.data.len == f->value.attr.size);
+}
+
+static int take_xattr_names(void *early_file, struct ctl_call *call)
+{
+	return note_answer(early_file, call, call->result.err == 0 && call->data.len == 0);
+}
+
+static int take_spelling(void *early_file, struct ctl_call *call)
+{
+	return note_answer(early_file, call, call->result.err == -ENODATA);
+}
+
+static void drop_files(struct read_ahead *r)
+{
+	while (r->next < r->n)
+		ctl_value_free(&r->files[r->next++].value);
+	r->n = r->next = 0;
+}
+
+static bool is_small_file(const struct fs_attr *a)
+{
+	return S_ISREG(a->mode) && a->size <= FS_READ_BYTES_MAX;
+}
+
+/* A file counts only if it is still as its directory has listed it. */
+static int read_files(struct read_ahead *r, struct ctl *ctl, const struct tree_level *level)
+{
+	const struct ctl_entry *e = level->dir.at + level->next - 1,
+	                       *end = level->dir.at + level->dir.n;
+	struct pipeline p = {.ctl = ctl};
+
+	drop_files(r);
+	for (uint64_t bytes = 0; e < end && is_small_file(&e->attr) && r->n < AHEAD_FILES_MAX &&
+	                         bytes < AHEAD_BYTES_MAX;
+	     e++) {
+		struct early_file *f = &r->files[r->n++];
+		const uint64_t ino = e->attr.ino;
+		const struct fs_op read = {FS_OP_READ, .ino = ino, .range.size = e->attr.size},
+		                   list = {FS_OP_LISTXATTR, .ino = ino},
+		                   spelling = {FS_OP_GETXATTR, .ino = ino,
+		                               .xattr.name = FS_STR(FS_XATTR_SPELLING)};
+
+		*f = (struct early_file){.value.attr = e->attr, .is_usable = true};
+		bytes += e->attr.size;
+		(void)pipeline_send(&p, &read, take_contents, f);
+		(void)pipeline_send(&p, &list, take_xattr_names, f);
+		(void)pipeline_send(&p, &spelling, take_spelling, f);
+	}
+	return pipeline_drain(&p);
+}
+
+/* Get the current file of a walk. 1: the caller takes `v`, and the file has no extended attributes and no
+ * spelling. 0: the caller must read the file itself. Errors: those of ctl_wait() that mean no answer. */
+static int read_ahead_take(struct read_ahead *r, struct ctl *ctl, const struct tree_walk *w,
+                           struct ctl_value *v)
+{
+	const struct tree_level *level = &w->levels[w->depth - 1];
+	const struct fs_attr *listed = &level->dir.at[level->next - 1].attr;
+	struct early_file *f;
+	int rc;
+
+	if (!is_small_file(listed))
+		return 0;
+	if ((r->next == r->n || r->files[r->next].value.attr.ino != listed->ino) &&
+	    (rc = read_files(r, ctl, level)) != 0)
+		return rc;
+	f = &r->files[r->next++];
+	if (f->is_usable)
+		*v = f->value;
+	else
+		ctl_value_free(&f->value);
+	return f->is_usable;
+}
+
+/* ---- attributes ---- */
+
+static bool keeps_privileges(const struct copying *x)
+{
+	return x->chosen != NULL || ctl_has_option(x->ctl, "privileges");
+}
+
+static int add_xattr(void *exported, const char *name, const void *value, size_t len)
+{
+	struct exported *f = exported;
+
+	if (strcmp(name, "security.capability") == 0 && !f->with_privileges)
+		f->stripped = true;
+	else
+		archive_entry_xattr_add_entry(f->entry, name, value, len);
+	return 0;
+}
+
+static int add_target(struct copying *x, struct exported *f)
+{
+	char target[FS_PATH_BYTES_MAX + 1];
+	const int rc = ctl_read_link(x->ctl, f->value.attr.ino, target);
+
+	archive_entry_set_symlink(f->entry, target);
+	return rc;
+}
+
+/* Set the path of the current file in the copy. */
+static void set_path(struct copying *x, struct archive_entry *e)
+{
+	const char *path = archive_key(x) + (x->is_in_table ? strlen(KEY_TABLE_NAME) : x->root_len);
+	char in_table[KEY_TABLE_PATH_BYTES_MAX + 1];
+
+	if (x->is_in_table) {
+		(void)snprintf(in_table, sizeof(in_table), ARCHIVE_KEYS_DIR "%s", path);
+		archive_entry_set_pathname(e, in_table);
+	} else {
+		archive_entry_set_pathname(e, *path == '\0' ? "." : path + (x->root_len > 0));
+	}
+}
+
+/* Create f->entry for the current file, whose attributes are in f->value. */
+static int describe_file(struct copying *x, struct exported *f)
+{
+	const struct fs_attr *a = &f->value.attr;
+	struct stat st = fs_stat_of(a);
+	int rc;
+
+	f->with_privileges = keeps_privileges(x);
+	if (!f->with_privileges && !S_ISDIR(a->mode))
+		st.st_mode &= ~(mode_t)(S_ISUID | S_ISGID);
+	f->stripped = st.st_mode != a->mode;
+	f->entry = archive_entry_new();
+	archive_entry_copy_stat(f->entry, &st);
+	set_path(x, f->entry);
+	if (f->is_plain)
+		return 0;
+	rc = S_ISLNK(a->mode)   ? add_target(x, f)
+	     : S_ISREG(a->mode) ? archive_describe_key(x, f->entry, a->ino)
+	                        : 0;
+	if (rc != 0)
+		return rc;
+	rc = xattrs_each(x->ctl, a->ino, add_xattr, f);
+	/* The history may have the files of a directory, although it lacks its extended attributes. */
+	return S_ISDIR(a->mode) ? ctl_skip_unkept(x->ctl, archive_key(x), rc, &x->unkept) : rc;
+}
+
+/* ---- files ---- */
+
+static void free_exported(struct exported *f)
+{
+	archive_entry_free(f->entry);
+	ctl_value_free(&f->value);
+	*f = (struct exported){0};
+}
+
+/* Read the contents and all attributes of a file. If a client replaces it, read the new one. */
+static int read_file(struct copying *x, const struct tree_walk *w, const struct ctl_entry *listed,
+                     struct exported *f, struct rfs_err *err)
+{
+	bool is_regular = S_ISREG(listed->attr.mode);
+	const uint64_t parent = tree_walk_parent(w);
+	unsigned tries = 0;
+	int rc = read_ahead_take(x->ahead, x->ctl, w, &f->value);
+
+	f->is_plain = rc == 1;
+	if (rc != 0)
+		return f->is_plain ? describe_file(x, f) : rc;
+	do {
+		free_exported(f);
+		f->value.attr = listed->attr;
+		rc = is_regular ? ctl_value_get_at(x->ctl, parent, listed->name, &f->value, err)
+		                : 0;
+		if (rc != 0)
+			return rc;
+		rc = describe_file(x, f);
+	} while (is_regular && ctl_is_gone(x->ctl, rc) && ++tries < REPLACED_TRIES);
+	return tries == REPLACED_TRIES ? -EAGAIN : rc;
+}
+
+static int write_file(struct copying *x, const struct archive_sink *sink, struct exported *f)
+{
+	if (x->chosen != NULL && json_object_get(x->chosen, archive_key(x)) == NULL)
+		return CTL_DONE;
+	archive_link(x, f->entry);
+	if (archive_entry_hardlink(f->entry) == NULL) {
+		x->unprivileged += f->stripped;
+		x->vanishing += f->value.attr.owner != 0 || f->value.attr.ttl_s != 0;
+	}
+	archive_count(x, f->entry);
+	return sink->add(x, f->entry, &f->value);
+}
+
+/* Let the walk continue in the directory `f`. The walk takes f->entry. */
+static int enter_directory(struct copying *x, struct tree_walk *w, struct exported *f)
+{
+	int rc = tree_walk_list(w, x->ctl, f->value.attr.ino, f->entry);
+
+	f->entry = NULL;
+	rc = ctl_skip_unkept(x->ctl, archive_key(x), rc, &x->unkept);
+	return rc == 0 ? CTL_DONE : ctl_failed(x->ctl, archive_key(x), rc, false);
+}
+
+/* Export the current file of the walk. Skips a file that was removed meanwhile. */
+static int export_file(struct copying *x, const struct archive_sink *sink, struct tree_walk *w,
+                       const struct ctl_entry *listed)
+{
+	uint32_t mode = listed->attr.mode;
+	struct exported f = {0};
+	struct rfs_err err = {0};
+	int rc, status;
+
+	if (ctl_interrupted())
+		return ctl_error(x->ctl, CTL_NO, "interrupted");
+	if (S_ISSOCK(mode)) { /* archives cannot contain sockets */
+		x->skipped++;
+		return CTL_DONE;
+	}
+	if ((S_ISCHR(mode) || S_ISBLK(mode)) && !keeps_privileges(x)) {
+		x->devices++;
+		return CTL_DONE;
+	}
+	rc = read_file(x, w, listed, &f, &err);
+	if (rc != 0 && err.code != 0)
+		status = ctl_error(x->ctl, CTL_NO, "%s: %s", archive_key(x), err.msg);
+	else if (rc != 0)
+		status = ctl_is_gone(x->ctl, rc) || ctl_skip_unkept(x->ctl, archive_key(x), rc,
+		                                                    &x->unkept) == 0
+		                 ? CTL_DONE
+		                 : ctl_failed(x->ctl, archive_key(x), rc, false);
+	else if ((status = write_file(x, sink, &f)) == CTL_DONE && S_ISDIR(mode))
+		status = enter_directory(x, w, &f);
+	free_exported(&f);
+	return status;
+}
+
+static int export_table_files(struct copying *x, const struct archive_sink *sink,
+                              struct tree_walk *w, const struct fs_attr *table)
+{
+	struct exported dir = {.value.attr = *table};
+	const struct ctl_entry *listed;
+	int rc, status;
+
+	/* The modes of the directories that the keys name do not protect the files here. */
+	dir.value.attr.mode = S_IFDIR | 0700;
+	rc = describe_file(x, &dir);
+	status =
+	        rc == 0 ? write_file(x, sink, &dir) : ctl_failed(x->ctl, KEY_TABLE_NAME, rc, false);
+	while (status == CTL_DONE && (listed = tree_walk_next(w)) != NULL)
+		status = export_file(x, sink, w, listed);
+	if (status == CTL_DONE && sink->leave != NULL)
+		status = sink->leave(x, dir.entry);
+	free_exported(&dir);
+	return status;
+}
+
+/* Export the keys of the table that are below the copied directory, which is the current file. */
+static int export_table(struct copying *x, const struct archive_sink *sink)
+{
+	char *top = mem_strdup(archive_key(x)), *below = mem_printf("%s/", top);
+	struct tree_walk w = {.path = &x->key};
+	struct ctl_dir all = {0};
+	struct fs_attr table = {0};
+	const int rc = ctl_list_table(x->ctl, top, &table, &all);
+	int status = rc == 0 ? CTL_DONE : ctl_failed(x->ctl, KEY_TABLE_NAME, rc, false);
+	struct ctl_dir *files;
+
+	buf_clear(&x->key);
+	buf_printf(&x->key, KEY_TABLE_NAME);
+	x->is_in_table = true;
+	files = &tree_walk_enter(&w, table.ino, NULL)->dir;
+	for (const struct ctl_entry *e = all.at; e < all.at + all.n; e++)
+		if (top[0] == '\0' || key_table_begins_with(fs_str_of(e->name), fs_str_of(below)))
+			ctl_dir_add(files, fs_str_of(e->name), &e->attr);
+	if (status == CTL_DONE && files->n > 0)
+		status = export_table_files(x, sink, &w, &table);
+	(void)tree_walk_leave(&w);
+	x->is_in_table = false;
+	buf_clear(&x->key);
+	buf_printf(&x->key, "%s", top);
+	ctl_dir_free(&all);
+	free(below);
+	free(top);
+	return status;
+}
+
+static int export_tree(struct copying *x, const struct archive_sink *sink, struct exported *top,
+                       const struct access_view *view)
+{
+	struct tree_walk w = {.path = &x->key};
+	int status = enter_directory(x, &w, top);
+
+	while (w.depth > 0) {
+		const struct ctl_entry *listed = status == CTL_DONE ? tree_walk_next(&w) : NULL;
+		struct archive_entry *dir;
+
+		if (listed != NULL && x->only != NULL && strcmp(listed->name, x->only) != 0)
+			continue;
+		if (listed != NULL &&
+		    access_level_of_path(view, fs_str_of(archive_key(x))) < ACCESS_PASS)
+			continue;
+		if (listed != NULL) {
+			status = export_file(x, sink, &w, listed);
+			continue;
+		}
+		dir = tree_walk_leave(&w);
+		if (status == CTL_DONE && w.depth == 0 && x->only == NULL)
+			status = export_table(x, sink);
+		if (status == CTL_DONE && w.depth == 0)
+			status = sink->close(x, dir);
+		else if (status == CTL_DONE && sink->leave != NULL)
+			status = sink->leave(x, dir);
+		archive_entry_free(dir);
+	}
+	return status;
+}
+
+static int export_readable(struct copying *x, const struct access_view *view)
+{
+	const struct archive_sink *sink = x->is_tar ? &archive_to_tar : &archive_to_dir;
+	struct exported top = {0};
+	int rc = ctl_resolve(x->ctl, archive_key(x), x->key.len, &top.value.attr), status;
+
+	if (rc == 0)
+		rc = S_ISDIR(top.value.attr.mode) ? describe_file(x, &top) : -ENOTDIR;
+	status = rc == 0 ? sink->open(x, top.entry) : ctl_failed(x->ctl, archive_key(x), rc, false);
+	if (status == CTL_DONE)
+		status = export_tree(x, sink, &top, view);
+	/* An incomplete tar file must not get the end marker, which would make it look complete. */
+	if (status != CTL_DONE && x->archive != NULL)
+		(void)archive_write_fail(x->archive);
+	free_exported(&top);
+	return status;
+}
+
+int archive_export(struct copying *x)
+{
+	char *prefix = mem_printf("%s%s", archive_key(x), x->key.len > 0 ? "/" : "");
+	struct own_rights rights;
+	int status = own_rights_get_for_prefix(x->ctl, &rights, prefix);
+
+	x->ahead = mem_zalloc(sizeof(*x->ahead));
+	if (status == CTL_DONE)
+		status = export_readable(x, rights.view);
+	drop_files(x->ahead);
+	free(x->ahead);
+	if (status == CTL_DONE)
+		x->closed = own_rights_report_gaps(x->ctl, &rights, prefix);
+	own_rights_free(&rights);
+	/* A revocation during the export may have hidden names without an error. */
+	if (status == CTL_DONE && x->closed == 0 &&
+	    (status = own_rights_get_for_prefix(x->ctl, &rights, prefix)) == CTL_DONE)
+		x->closed = own_rights_report_gaps(x->ctl, &rights, prefix);
+	own_rights_free(&rights);
+	free(prefix);
+	return status;
+}

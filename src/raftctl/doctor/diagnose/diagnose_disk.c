@@ -1,0 +1,259 @@
+/* Checks the free space and the speed of the disks of this host's nodes, and reports other nodes
+ * whose disk is full or slow, fails or hangs. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include "../../../base/log.h"
+#include "../../../base/minmax.h"
+#include "../../../client/health/view.h"
+#include "advice.h"
+
+#define SYNC_WARNING_MS 50.0
+#define SYNC_PROBLEM_MS 500.0
+
+/* The size of a ZFS dataset shrinks as its pool fills, so a node that has begun in a full pool has a tiny reserve. */
+#define ZFS_AMPLE_BYTES_MIN (64u << 20)
+
+/* The disk's present size gives only an estimate, for a node that is down or too old to report its reserve. */
+static uint64_t reserve_of(const struct node_facts *node, const struct survey_node *answer)
+{
+	if (answer != NULL && answer->status.disk_reserve != 0)
+		return answer->status.disk_reserve;
+	return wire_room_reserve_bytes(node->disk.total_bytes);
+}
+
+/* With fewer free bytes, the disk is almost full. A repair or a Raft snapshot needs room for a second store. */
+static uint64_t ample_bytes_of(const struct node_facts *node, const struct survey_node *answer)
+{
+	return max_u64(2 * reserve_of(node, answer) +
+	                       (answer != NULL ? answer->status.store_bytes : 0),
+	               node->file_system.dataset[0] != '\0' ? ZFS_AMPLE_BYTES_MIN : 0);
+}
+
+static void advise_on_shared_space(struct report *r, const struct node_facts *node)
+{
+	if (node->file_system.dataset[0] != '\0')
+		report_explained(r, SHELL_LITERAL("zfs list -o space,refreservation"),
+		                 "snapshots and other datasets use the same pool. A dataset with a "
+		                 "refreservation keeps its room");
+	else if (strcmp(node->file_system.type, "btrfs") == 0)
+		report_explained(
+		        r,
+		        SHELL_LINE("btrfs", "subvolume", "list", "-s",
+		                   shell_path(node->data_dir).text),
+		        "deleting a file frees nothing while one of these snapshots has it");
+}
+
+/* Report the free space on the node's disk. Returns whether the disk is full. */
+static bool check_free_space(struct diagnosis *d, const struct node_facts *node)
+{
+	const struct survey_node *n = facts_answer_of(d->facts, node->at.id);
+	const struct disk_facts *disk = &node->disk;
+	const uint64_t reserve = reserve_of(node, n), free_mib = disk->free_bytes >> 20;
+	/* A node whose disk hangs cannot notice that the disk has room again. */
+	const bool hangs = disk->code == -ETIMEDOUT && disk->syncs == 0;
+	bool is_full;
+
+	is_full = disk->free_bytes < reserve || disk->code == -ENOSPC || disk->code == -EDQUOT ||
+	          (n != NULL && !hangs && ctl_disk_is_full(&n->status));
+	if (!is_full && disk->free_bytes >= ample_bytes_of(node, n)) {
+		report_add(d->report, FINDING_OK, "%s: %llu MiB are free", node->data_dir,
+		           ull(free_mib));
+		return false;
+	}
+	report_add(d->report, is_full ? FINDING_PROBLEM : FINDING_WARNING,
+	           "%s: the disk is %s: %llu MiB are free%s", node->data_dir,
+	           is_full ? "full" : "almost full", ull(free_mib),
+	           is_full && disk->free_bytes >= reserve + reserve / 8
+	                   ? ", but a quota or the inodes are used up, or the node must catch up, "
+	                     "and a second copy of its store does not fit"
+	                   : "");
+	report_explained(
+	        d->report,
+	        SHELL_LINE("df", "-h", "--output=target,avail,iavail",
+	                   shell_path(node->data_dir).text),
+	        "delete other files on this disk, or enlarge it. Delete nothing in this directory");
+	advise_on_shared_space(d->report, node);
+	d->explains_stopped_node |= is_full && node->lock.failure.code == -ENOSPC;
+	return is_full;
+}
+
+static void advise_faster_disk(struct report *r)
+{
+	report_explained(r, SHELL_LITERAL("vmstat 1 3"),
+	                 "the columns bi, bo and wa show whether other programs keep the disk "
+	                 "busy. Move them away, or give the node a faster disk");
+}
+
+/* Returns a sentence that tells the user how the slow disk of this node affects the cluster. */
+static const char *effect_of_slow_disk(const struct wire_status *st)
+{
+	if (st->leader_id == st->node_id)
+		return "It leads, so every write waits for this disk. It transfers the leadership "
+		       "by "
+		       "itself as soon as a majority is much faster";
+	return st->slow_handovers > 0 ? "It has handed the leadership over; writes wait for it "
+	                                "only if a majority needs it"
+	                              : "Writes wait for it only if a majority needs it";
+}
+
+static void report_starved_node(struct diagnosis *d, const struct survey_node *n, bool is_own)
+{
+	const double ms = (double)n->status.sync_us / 1000;
+
+	report_add(d->report, ms < SYNC_PROBLEM_MS ? FINDING_WARNING : FINDING_PROBLEM,
+	           "node %llu gets too little processor time: a sync takes %.1f ms, and most of "
+	           "that is a wait for a processor",
+	           ull(n->at.id), ms);
+	if (is_own)
+		report_explained(
+		        d->report, SHELL_LITERAL("vmstat 1 3"),
+		        "if the column id is near 0, other programs keep the processors busy. "
+		        "Otherwise raise the limit of the node, such as CPUQuota= or --cpus");
+	else
+		advise_doctor_on(d, n);
+}
+
+/* If the node's own status says that its disk is slow, report that and return true. */
+static bool report_slow_node(struct diagnosis *d, const struct survey_node *n, bool is_own)
+{
+	char others[64] = "";
+
+	if (n == NULL || !n->status.is_disk_slow)
+		return false;
+	if (n->status.lacks_cpu) {
+		report_starved_node(d, n, is_own);
+		return true;
+	}
+	if (n->status.others_sync_us != 0)
+		(void)snprintf(others, sizeof(others), ", and %.1f ms on the other voters",
+		               (double)n->status.others_sync_us / 1000);
+	report_add(d->report,
+	           (double)n->status.sync_us / 1000 < SYNC_PROBLEM_MS ? FINDING_WARNING
+	                                                              : FINDING_PROBLEM,
+	           "the disk of node %llu is slow: a sync takes %.1f ms%s. %s", ull(n->at.id),
+	           (double)n->status.sync_us / 1000, others, effect_of_slow_disk(&n->status));
+	if (is_own)
+		advise_faster_disk(d->report);
+	else
+		advise_doctor_on(d, n);
+	return true;
+}
+
+static void check_sync_time(struct report *r, const char *dir, double ms)
+{
+	if (ms < SYNC_WARNING_MS) {
+		report_add(r, FINDING_OK, "%s: a sync takes %.1f ms", dir, ms);
+		return;
+	}
+	report_add(r, ms < SYNC_PROBLEM_MS ? FINDING_WARNING : FINDING_PROBLEM,
+	           "%s: the disk is slow: the fastest sync took %.0f ms", dir, ms);
+	advise_faster_disk(r);
+}
+
+/* If node `id` runs and says that its disk fails, report that and return true. */
+static bool report_failing_disk(struct diagnosis *d, raft_id id)
+{
+	const struct survey *s = d->facts->survey;
+
+	if (s == NULL || view_disk_error(s, id) == 0 || view_health_of(s, id) != NODE_DISK_HANGS)
+		return false;
+	report_add(d->report, FINDING_PROBLEM, "the disk of node %llu fails: %s", ull(id),
+	           rfs_strerror(view_disk_error(s, id)));
+	return true;
+}
+
+static void advise_kernel_log(struct diagnosis *d)
+{
+	advise_disk_log(d);
+	d->explains_stopped_node = true;
+}
+
+static void check_own_disk(struct diagnosis *d, const struct node_facts *node)
+{
+	const struct disk_facts *disk = &node->disk;
+	const char *dir = node->data_dir;
+	struct report *r = d->report;
+
+	if (report_failing_disk(d, node->at.id)) {
+		advise_kernel_log(d);
+		return;
+	}
+	if (disk->total_bytes != 0 && check_free_space(d, node))
+		return;
+	if (disk->code == 0 || (disk->code == -ETIMEDOUT && disk->syncs > 0)) {
+		if (!report_slow_node(d, facts_answer_of(d->facts, node->at.id), true))
+			check_sync_time(r, dir, disk->fastest_sync_ms);
+	} else if (disk->code == -ENOENT || disk->code == -EACCES || disk->code == -EOPNOTSUPP) {
+		report_add(r, FINDING_SKIPPED, "%s: cannot create a test file: %s", dir,
+		           rfs_strerror(disk->code));
+	} else {
+		report_add(r, FINDING_PROBLEM, "%s: cannot write a test file: %s", dir,
+		           disk->code == -ETIMEDOUT ? "the disk hangs" : rfs_strerror(disk->code));
+		advise_kernel_log(d);
+	}
+}
+
+/* Report a full quota. Writes begin to fail before the last byte is used, so 99 % counts as full. */
+static void check_quota(struct diagnosis *d)
+{
+	const struct fs_quota *q = &d->facts->quota;
+	const bool lacks_bytes = q->bytes_max != 0 && q->bytes >= q->bytes_max - q->bytes_max / 100;
+	const bool lacks_inodes = q->inodes_max != 0 && q->inodes >= q->inodes_max;
+
+	if (!lacks_bytes && !lacks_inodes)
+		return;
+	report_add(d->report, FINDING_PROBLEM,
+	           "the quota of the cluster is full: %llu of %llu %s are used",
+	           ull(lacks_bytes ? q->bytes : q->inodes),
+	           ull(lacks_bytes ? q->bytes_max : q->inodes_max),
+	           lacks_bytes ? "bytes" : "inodes");
+	if (lacks_bytes && d->facts->cfg.quota_bytes != 0)
+		report_explained(
+		        d->report, SHELL_LINE("editor", shell_path(d->facts->cfg.path).text),
+		        "raise quota_bytes on each host and restart its node, or delete files");
+	else
+		advise_quota(d, lacks_bytes ? 2 * q->bytes : q->bytes_max,
+		             lacks_inodes ? 2 * q->inodes : q->inodes_max);
+}
+
+static void check_other_disk(struct diagnosis *d, const struct survey_node *n)
+{
+	const struct survey *s = d->facts->survey;
+	const enum node_health health = view_health_of(s, n->at.id);
+	const bool hangs = n->status.disk_hangs || health == NODE_DISK_HANGS;
+	const bool is_full = n->reachable ? ctl_disk_is_full(&n->status) : health == NODE_DISK_FULL;
+
+	if (report_failing_disk(d, n->at.id)) {
+		advise_doctor_on(d, n);
+	} else if (hangs || is_full) {
+		report_add(d->report, FINDING_PROBLEM, "the disk of node %llu %s", ull(n->at.id),
+		           hangs ? "hangs" : "is full");
+		advise_doctor_on(d, n);
+	} else if (health == NODE_DOWN && view_disk_error(s, n->at.id) != 0) {
+		/* A later check reports the missing node as a problem, and says how to replace it. */
+		report_add(d->report, FINDING_WARNING,
+		           "node %llu has last reported that its disk fails: %s", ull(n->at.id),
+		           rfs_strerror(view_disk_error(s, n->at.id)));
+		advise_doctor_on(d, n);
+	} else {
+		(void)report_slow_node(d, n, false);
+	}
+}
+
+void diagnose_disks(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+
+	for (size_t i = 0; i < f->n_nodes; i++) {
+		check_own_disk(d, &f->nodes[i]);
+		diagnose_file_system(d, &f->nodes[i]);
+	}
+	check_quota(d);
+	for (size_t i = 0; f->survey != NULL && i < f->survey->n; i++) {
+		const struct survey_node *n = &f->survey->nodes[i];
+
+		if (!n->hidden && facts_own_node(f, n->at.id) == NULL)
+			check_other_disk(d, n);
+	}
+}

@@ -1,0 +1,390 @@
+/* Checks whether this host is set up, and whether it still belongs to its cluster. If one of these checks finds a
+ * problem, all later checks are skipped. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../../base/log.h"
+#include "../../../base/mem.h"
+#include "advice.h"
+
+/* `raftctl recover` raises the term by this much (RAFT_RECOVERY_TERM_STEP), so such a high term shows that a cluster
+ * was recovered. */
+#define RECOVER_TERM_STEP 1000000u
+
+/* ---- host.json and the cluster file ---- */
+
+static void advise_user(struct diagnosis *d, const char *cluster_file)
+{
+	advise_sudo(d, cluster_file);
+	report_task(d->report, CTL_CERT_ADVICE);
+}
+
+static void report_unreadable_record(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+
+	report_add(d->report, FINDING_PROBLEM, "%s", f->record_err.msg);
+	if (f->record_err.code == -EACCES && f->user != 0)
+		advise_user(d, f->record_dir);
+	else
+		report_step(d->report, SHELL_LINE("ls", "-l",
+		                                  shell_format("%s/" HOST_RECORD_FILE,
+		                                               shell_path(f->record_dir).text)
+		                                          .text));
+}
+
+static void report_unfinished_command(struct diagnosis *d)
+{
+	const struct host *h = &d->facts->host;
+
+	report_add(d->report, FINDING_PROBLEM, "'%s' was interrupted",
+	           h->state == HOST_UNFINISHED ? host_origin_command(h).text : "raftctl leave");
+	if (h->state == HOST_UNFINISHED && d->facts->is_revoked)
+		advise_joining_again(d, false, false);
+	else if (h->state == HOST_UNFINISHED)
+		advise_setup(d);
+	else
+		advise_leave(d, NULL);
+}
+
+static void report_lost_keys(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+
+	if (f->lacks_key)
+		report_add(d->report, FINDING_PROBLEM, "%s has lost the key of this host",
+		           f->host.data_dir);
+	else
+		report_add(d->report, FINDING_PROBLEM, "%s", f->config_err.msg);
+	report_explained(d->report, SHELL_LINE("ls", "-lR", f->host.data_dir),
+	                 "if its disk is not mounted, mount it");
+	report_only_if(d->report, "the files are lost for good, and the other hosts have a leader");
+	advise_joining_again(d, true, true);
+	if (host_has_node(&f->host)) {
+		report_only_if(d->report, "the data of all nodes is lost for good");
+		advise_restore(d);
+	}
+}
+
+static void report_lost_settings(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+
+	report_add(
+	        d->report, FINDING_PROBLEM,
+	        "this host has lost its settings, but %s still has the key%s of %s in cluster %s",
+	        f->host.data_dir, host_has_node(&f->host) ? " and the node" : "", f->host.name,
+	        f->host.cluster);
+	advise_host_command(
+	        d, SHELL_LITERAL("raftctl reconfigure"),
+	        f->loss == HOST_LOST_FILES
+	                ? "keeps the data"
+	                : "keeps the data. If you had --mount, --api-port or --metrics, add them");
+	if (f->host.foreground && !f->is_supervised)
+		advise_setup(d);
+}
+
+static void report_bad_cluster_file(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+	struct report *r = d->report;
+
+	report_add(r, FINDING_PROBLEM, "%s", f->config_err.msg);
+	if (f->config_path[0] != '\0' && f->config_err.code == -EACCES)
+		advise_user(d, f->config_path);
+	else if (f->config_path[0] != '\0')
+		report_step(r, SHELL_LINE("editor", shell_path(f->config_path).text));
+	else if (f->has_record)
+		report_explained(r,
+		                 SHELL_LINE("editor", shell_format("%s/" HOST_CLUSTER_FILE,
+		                                                   shell_path(f->record_dir).text)
+		                                              .text),
+		                 "copy the file of another host. This host has the node id %llu, "
+		                 "where 0 means none, and the address '%s'",
+		                 ull(f->host.id), f->host.address);
+	else if (f->user != 0)
+		report_explained(r, SHELL_LITERAL("raftctl doctor --cluster FILE"),
+		                 CTL_CERT_ADVICE);
+	else
+		report_explained(
+		        r, SHELL_LITERAL("raftctl doctor --cluster FILE"),
+		        "or --data-dir DIR. If a file that you wrote is lost, copy it from another "
+		        "host; for a new host: raftctl init, or raftctl join");
+}
+
+static void report_no_host(struct diagnosis *d)
+{
+	const char *dir = d->facts->config_path;
+
+	report_add(d->report, FINDING_PROBLEM,
+	           "this host is not set up: %s has no " HOST_CLUSTER_FILE, d->facts->config_path);
+	report_explained(d->report,
+	                 SHELL_LINE("raftctl", "join", "ADDRESS", "TOKEN", "--data-dir", dir),
+	                 "'raftctl token' on a host of the cluster prints ADDRESS and TOKEN. "
+	                 "Without systemd, add --foreground");
+	report_only_if(d->report, "this is the first host of a new cluster");
+	report_explained(d->report, SHELL_LINE("raftctl", "init", "--data-dir", dir),
+	                 "instead of the command above");
+}
+
+void diagnose_config(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+
+	if (f->loss != HOST_LOST_NOTHING)
+		report_lost_settings(d);
+	else if (f->record_err.code != 0)
+		report_unreadable_record(d);
+	else if (f->has_record && f->host.state != HOST_READY)
+		report_unfinished_command(d);
+	else if (f->lacks_key || f->has_damaged_roster)
+		report_lost_keys(d);
+	else if (f->config_err.code == -EISDIR && !f->has_record)
+		report_no_host(d);
+	else if (f->config_err.code != 0)
+		report_bad_cluster_file(d);
+	else if (f->config_path[0] == '\0')
+		report_add(d->report, FINDING_SKIPPED, "there is no cluster file");
+	else
+		report_add(d->report, FINDING_OK, "%s is valid; the cluster is named %s",
+		           f->config_path, f->cfg.name);
+	d->explains_all = d->report->n_problems > 0;
+}
+
+/* ---- clones: copies of a machine that run with the same node id ---- */
+
+static void advise_fresh_host(struct diagnosis *d)
+{
+	const struct host *h = &d->facts->host;
+	struct shell_line join = SHELL_LITERAL("raftctl join ADDRESS TOKEN --name NAME");
+
+	advise_leave(d, "--clone");
+	report_only_if(d->report, "this host is to join the cluster with a node of its own");
+	advise_token(d, NULL);
+	SHELL_ADD(&join, h->foreground ? "--foreground" : NULL);
+	if (strcmp(h->mount, HOST_DEFAULT_MOUNT) != 0)
+		SHELL_ADD(&join, "--mount", h->mount);
+	advise_host_command(d, join, "with a NAME that no other host has");
+}
+
+static void report_own_clone(struct diagnosis *d, const struct node_facts *node)
+{
+	const struct facts *f = d->facts;
+	struct report *r = d->report;
+
+	report_add(r, FINDING_PROBLEM, "this host is a clone: another machine %s node %llu",
+	           f->has_original ? "runs" : "has answered as", ull(node->at.id));
+	if (f->has_record) {
+		advise_fresh_host(d);
+	} else {
+		report_task(r, "stop the raftd of node %llu on this host", ull(node->at.id));
+		report_explained(
+		        r,
+		        SHELL_LINE("mv", shell_path(node->data_dir).text,
+		                   shell_format("%s.clone", shell_path(node->data_dir).text).text),
+		        "the original has the data");
+	}
+	report_only_if(r, "this host is to replace the other machine, and that one stays off");
+	if (f->has_record)
+		advise_host_command(d, SHELL_LITERAL("raftctl move"),
+		                    "instead of the commands above");
+	else
+		report_task(r, "instead of the commands above, restart the node");
+	d->explains_all = true;
+}
+
+/* Advise running `raftctl leave --clone` on the machine at `at`, which is a clone of the host of node `id`. The command
+ * needs the clone's --data-dir, which is the same as the original's. So doctor can fill it in only if it runs on the
+ * original. */
+static void advise_on_clone(struct diagnosis *d, raft_id id, const char *at)
+{
+	const struct facts *f = d->facts;
+	char *where = mem_printf(
+	        "on %s, and not on the original; %s", at,
+	        leave_describe((struct leave_facts){.state = HOST_READY, .is_clone = true}));
+
+	if (f->has_record && f->host.id == id)
+		advise_host_command(d, SHELL_LITERAL("raftctl leave --clone"), where);
+	else if (facts_is_managed(f))
+		report_explained(d->report, SHELL_LITERAL("raftctl leave --clone"),
+		                 "%s. Add --data-dir if the original has it", where);
+	else
+		report_explained(d->report, SHELL_LITERAL("raftctl doctor"), "on %s", at);
+	free(where);
+}
+
+static void check_clones(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+	const struct wire_status *st = f->survey != NULL ? survey_membership(f->survey) : NULL;
+
+	for (const struct node_facts *node = f->nodes; node < f->nodes + f->n_nodes; node++)
+		if (f->has_original || node->lock.failure.code == -ENOTUNIQ)
+			report_own_clone(d, node);
+	for (size_t i = 0; st != NULL && i < st->n_members && !d->explains_all; i++) {
+		const char *at = ctl_find_clone(f->survey, st->members[i].id);
+
+		if (at == NULL)
+			continue;
+		report_add(d->report, FINDING_WARNING,
+		           "a clone of node %llu runs on %s. It does not take part in the cluster",
+		           ull(st->members[i].id), at);
+		advise_on_clone(d, st->members[i].id, at);
+	}
+}
+
+/* ---- membership ---- */
+
+/* Whether the nodes of other hosts accept or refuse this host's certificate. */
+struct reception {
+	bool is_accepted;
+	const struct survey_node *refusing; /* a node that refuses the certificate, or NULL */
+};
+
+static struct reception find_reception(const struct facts *f)
+{
+	struct reception found = {0};
+
+	for (size_t i = 0; f->survey != NULL && i < f->survey->n; i++) {
+		const struct survey_node *n = &f->survey->nodes[i];
+
+		if (facts_own_node(f, n->at.id) != NULL)
+			continue;
+		found.is_accepted |= n->reachable;
+		if (!n->reachable && n->err.code == RFS_EIDENTITY && f->answers_instead[i] == 0)
+			found.refusing = n;
+	}
+	return found;
+}
+
+static void report_revocation(struct diagnosis *d)
+{
+	if (!d->facts->has_record) {
+		report_add(d->report, FINDING_PROBLEM, "the cluster has revoked this certificate");
+		advise_new_service(d);
+		return;
+	}
+	if (d->facts->n_nodes > 0 && diagnose_split(d, d->facts->nodes))
+		return;
+	report_add(
+	        d->report, FINDING_PROBLEM,
+	        "the cluster has removed or replaced this host, or has revoked its certificate%s",
+	        host_has_node(&d->facts->host) && !d->facts->host.is_witness
+	                ? ". If 'raftctl recover' has left it out, its data "
+	                  "may have changes that the cluster lacks. In that case, first let its "
+	                  "node run and reach the recovered one, and repeat this command"
+	                : "");
+	advise_returning(d);
+}
+
+/* Report that the other nodes refuse this host. That does not prove that the host was removed, because another cluster
+ * may now be at their addresses. So the advice to join again is conditional. */
+static void report_refusal(struct diagnosis *d, const struct survey_node *by)
+{
+	report_add(d->report, FINDING_PROBLEM, "the other nodes refuse this host: %s", by->err.msg);
+	if (d->facts->has_record && !host_has_node(&d->facts->host))
+		report_task(
+		        d->report,
+		        "if the cluster was restored, only type its 'raftctl join' command here");
+	report_explained(d->report, SHELL_LITERAL("raftctl cert list"), "on %s", by->at.host);
+	for (size_t i = 0; i < d->n_sorted; i++)
+		if (facts_own_node(d->facts, d->sorted[i]->at.id) == NULL)
+			advise_doctor_on(d, d->sorted[i]);
+	advise_if_any_running(d);
+	report_only_if(d->report, "the cluster works there, and the list lacks this host, %s",
+	               d->facts->host.name);
+	advise_returning(d);
+}
+
+/* Report a node that is not a member, although the cluster accepts its certificate. On a host that `raftctl init` or
+ * `join` has set up, that can only result from an interrupted `raftctl rebuild`. */
+static void report_former_member(struct diagnosis *d, const struct node_facts *node)
+{
+	report_add(d->report, FINDING_PROBLEM, "node %llu is not a member of the cluster%s",
+	           ull(node->at.id), d->facts->has_record ? ": a rebuild was interrupted" : "");
+	if (d->facts->has_record)
+		advise_rebuild(d, node);
+	else
+		report_explained(d->report, SHELL_LITERAL("raftctl member list"),
+		                 "then add the node, or stop it");
+}
+
+/* Detect that `raftctl recover` has excluded node `id`, which has data and still considers itself a member. Returns the
+ * leader of the recovered cluster that does not list the node, or NULL. */
+static const struct survey_node *find_leader_without(const struct facts *f, raft_id id)
+{
+	const struct survey_node *own = facts_answer_of(f, id);
+
+	if (own == NULL || own->status.last == 0 || survey_member_of(&own->status, id) == NULL)
+		return NULL;
+	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
+	     n++)
+		if (n->reachable && n->status.leader_id == n->at.id &&
+		    n->status.term >= RECOVER_TERM_STEP && survey_member_of(&n->status, id) == NULL)
+			return n;
+	return NULL;
+}
+
+/* Report a node that `raftctl recover` has excluded, and advise rebuilding it. The other excluded nodes must be stopped
+ * first. They may have elected their own leader, and the rebuild would then copy their data instead of the recovered
+ * cluster's. */
+static void report_left_out_node(struct diagnosis *d, const struct node_facts *node,
+                                 const struct survey_node *leader)
+{
+	const struct survey *s = d->survey;
+	struct report *r = d->report;
+
+	report_add(r, FINDING_PROBLEM,
+	           "node %llu is no longer a member: 'raftctl recover' has left it out, or it was "
+	           "removed later. Its data may have changes that the cluster lacks",
+	           ull(node->at.id));
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (n->reachable && !n->hidden && n->at.id != node->at.id &&
+		    survey_member_of(&leader->status, n->at.id) == NULL)
+			advise_stopping_left_out(d, n);
+	advise_rebuild(d, node);
+	report_task(r, "%s.* then has " ADVICE_OLD_DATA, node->data_dir);
+}
+
+static void check_nodes_are_members(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+	const struct wire_status *members = survey_membership(f->survey);
+
+	for (const struct node_facts *node = f->nodes; node < f->nodes + f->n_nodes; node++)
+		if (survey_member_of(members, node->at.id) == NULL)
+			report_former_member(d, node);
+	if (d->report->n_problems == 0)
+		report_add(d->report, FINDING_OK, "the cluster accepts this host");
+}
+
+void diagnose_membership(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+	const struct reception reception = find_reception(f);
+	bool is_stopped = f->has_record && f->host.foreground && !f->is_supervised;
+	bool has_moved = f->n_nodes > 0 && f->nodes[0].lacks_address;
+
+	for (const struct node_facts *node = f->nodes; node < f->nodes + f->n_nodes; node++) {
+		const struct survey_node *leader = find_leader_without(f, node->at.id);
+
+		if (leader == NULL)
+			continue;
+		if (!split_has_changes(&node->split) || !diagnose_split(d, node))
+			report_left_out_node(d, node, leader);
+		d->explains_all = true;
+		return;
+	}
+	check_clones(d);
+	d->explains_all = d->explains_all || diagnose_announced_address(d);
+	if (d->explains_all)
+		return;
+	if (f->is_revoked && (!reception.is_accepted || reception.refusing != NULL))
+		report_revocation(d);
+	else if (f->has_record && reception.refusing != NULL && !reception.is_accepted &&
+	         !d->has_quorum && !has_moved)
+		report_refusal(d, reception.refusing);
+	else if (d->has_quorum && !is_stopped)
+		check_nodes_are_members(d);
+	d->explains_all = d->report->n_problems > 0;
+}

@@ -1,0 +1,230 @@
+/* Checks the mounts of the cluster on this host, and the copies of the files that they save on disk for use during
+ * outages. */
+#include <errno.h>
+#include <string.h>
+#include "../../../base/log.h"
+#include "advice.h"
+
+static struct shell_line mount_command(const struct facts *f, const struct mount_facts *m)
+{
+	struct shell_line command = SHELL_LINE("raftfs", m->path);
+
+	if (f->cfg.path[0] != '\0')
+		SHELL_ADD(&command, "--cluster", f->cfg.path);
+	if (m->subdir[0] != '\0')
+		SHELL_ADD(&command, "-o", shell_format("subdir=%s", m->subdir).text);
+	return command;
+}
+
+static void advise_mounting_by_hand(struct diagnosis *d, const struct mount_facts *m)
+{
+	const struct facts *f = d->facts;
+
+	if (m->is_in_fstab)
+		report_step(d->report, SHELL_LINE("mount", m->path));
+	else
+		report_explained(
+		        d->report, mount_command(f, m),
+		        "add your mount options. If it was a bind mount, bind it again instead");
+}
+
+/* Advise starting a new raftfs on top of a mount whose process has ended. The advice does not unmount first, because
+ * programs would then see an empty directory. */
+static void advise_new_mount(struct diagnosis *d, const struct mount_facts *m)
+{
+	if (!m->is_of_host)
+		advise_mounting_by_hand(d, m);
+	else if (d->facts->has_services)
+		report_step(d->report,
+		            SHELL_LINE("systemctl", "restart", d->facts->mount_unit.name));
+}
+
+static void report_hanging_mount(struct diagnosis *d, const struct mount_facts *m)
+{
+	report_add(d->report, FINDING_PROBLEM, "%s does not answer: %s", m->path,
+	           rfs_strerror(m->code));
+	if (m->pid != 0)
+		report_explained(
+		        d->report, SHELL_LINE("kill", "-KILL", shell_number((uint64_t)m->pid).text),
+		        "ends its raftfs%s", m->is_of_host ? "; a new one starts by itself" : "");
+	else
+		report_explained(d->report, SHELL_LITERAL("pgrep -a raftfs"),
+		                 "end the one of this mount with SIGKILL");
+	if (!m->is_of_host)
+		advise_mounting_by_hand(d, m);
+}
+
+/* ---- the copy of the files that a mount saves on disk ---- */
+
+static void advise_moving_large_files(struct diagnosis *d, const struct mount_facts *m)
+{
+	struct shell_line command = SHELL_LINE("du", "-ah", m->path);
+
+	SHELL_ADD_SYNTAX(&command, " | sort -h | tail");
+	report_explained(d->report, command, "move large files elsewhere");
+}
+
+static void advise_larger_copy(struct diagnosis *d, const struct mount_facts *m)
+{
+	const uint64_t mib = 2 * (m->status.saved.bytes_max >> 20);
+	const struct facts *f = d->facts;
+
+	if (!m->is_of_host) {
+		report_explained(
+		        d->report,
+		        SHELL_LINE("raftfs", m->path, "--take-over", "--cluster", f->cfg.path, "-o",
+		                   shell_format("read=available,saved=%s,saved_max=%llu%s%s",
+		                                m->status.saved.dir, ull(mib),
+		                                m->subdir[0] != '\0' ? ",subdir=" : "", m->subdir)
+		                           .text),
+		        "add your other mount options");
+	} else if (f->has_services) {
+		report_explained(d->report, SHELL_LINE("systemctl", "edit", f->mount_unit.name),
+		                 "in '[Service]', add: Environment=MORE_OPTIONS=saved_max=%llu",
+		                 ull(mib));
+		advise_host_command(d, SHELL_LITERAL("raftctl upgrade"), NULL);
+	} else {
+		advise_moving_large_files(d, m);
+	}
+}
+
+static void check_saved_copy(struct diagnosis *d, const struct mount_facts *m)
+{
+	const struct saved_status *saved = &m->status.saved;
+	struct report *r = d->report;
+
+	if (!saved->exists)
+		return;
+	if (saved->has_failed) {
+		report_add(r, FINDING_PROBLEM, "the saved copy of %s is out of date on disk: %s",
+		           m->path, saved->error);
+		report_explained(r, SHELL_LINE("df", "-h", saved->dir),
+		                 "if the disk is full, delete other files on it");
+	} else if (saved->is_too_small) {
+		report_add(r, FINDING_PROBLEM,
+		           "the saved copy of %s lacks %s. Without a quorum, they cannot be read",
+		           m->path, saved->lacks);
+		advise_larger_copy(d, m);
+	} else if (saved->is_filling) {
+		report_add(r, FINDING_WARNING, "the saved copy of %s is still being filled%s%s",
+		           m->path, saved->lacks[0] != '\0' ? "; it lacks " : "", saved->lacks);
+		advise_doctor(d, "again in a minute; filling needs a quorum");
+	} else {
+		report_add(r, FINDING_OK, "the saved copy of %s is complete", m->path);
+	}
+}
+
+/* ---- the mount ---- */
+
+/* Whether mount `m` is unable to serve even outdated reads while there is no quorum. It would need either a copy of the
+ * files on its own disk, or a node on this host whose data is neither damaged nor diverged. */
+static bool has_no_source(const struct facts *f, const struct mount_facts *m)
+{
+	return f->n_nodes == 1 && !m->status.saved.exists &&
+	       ctl_serves_no_data(facts_answer_of(f, f->nodes[0].at.id));
+}
+
+static void report_cut_off_mount(struct diagnosis *d, const struct mount_facts *m)
+{
+	enum finding_result result = d->explains_no_quorum ? FINDING_WARNING : FINDING_PROBLEM;
+
+	if (m->status.is_stale)
+		report_add(d->report, result, "%s is stale %s: %s", m->path, m->status.stale_since,
+		           has_no_source(d->facts, m)
+		                   ? "reads and writes fail, because the node of this host serves "
+		                     "no data"
+		                   : "reads may return old data, and writes fail");
+	else
+		report_add(d->report, result, "%s reaches no leader", m->path);
+	if (d->explains_no_quorum)
+		advise_doctor(d, DIAGNOSE_AGAIN);
+	else
+		report_explained(d->report,
+		                 SHELL_LINE("cat", shell_format("%s/.raft/status", m->path).text),
+		                 "shows which nodes the mount reaches");
+}
+
+static void check_hidden_files(struct diagnosis *d, const struct mount_facts *m)
+{
+	if (m->hidden_files[0] == '\0')
+		return;
+	report_add(d->report, FINDING_WARNING,
+	           "%s hides local files, which are not in the cluster: %s", m->path,
+	           m->hidden_files);
+	report_task(d->report, "stop the mount or its container, use 'chattr -i' on the mount "
+	                       "point, move the files away, and start it again");
+}
+
+static void check_answering_mount(struct diagnosis *d, const struct mount_facts *m)
+{
+	if (m->status.is_cut_off)
+		report_cut_off_mount(d, m);
+	else
+		report_add(d->report, FINDING_OK, "%s answers", m->path);
+	check_saved_copy(d, m);
+	check_hidden_files(d, m);
+	if (strcmp(m->status.version, RAFTFS_VERSION) == 0)
+		return;
+	report_add(d->report, FINDING_WARNING,
+	           "%s runs version %s, but this raftctl has version %s", m->path,
+	           m->status.version, RAFTFS_VERSION);
+	if (m->is_of_host)
+		advise_host_command(d, SHELL_LITERAL("raftctl upgrade"), NULL);
+	else
+		report_explained(d->report, SHELL_LINE("raftfs", m->path, "--take-over"),
+		                 "if that fails, unmount and mount again");
+}
+
+static void report_ended_mount(struct diagnosis *d, const struct mount_facts *m)
+{
+	const struct facts *f = d->facts;
+	bool is_restarting =
+	        m->is_of_host && (f->is_supervised || strcmp(f->mount_unit.state, "dead") != 0);
+
+	report_add(d->report, FINDING_PROBLEM, "%s is %s%s", m->path,
+	           m->code == -ENOENT ? "not mounted" : "dead: its raftfs process has ended",
+	           is_restarting ? ", and a new raftfs does not start" : "");
+	if (is_restarting)
+		advise_log(d, &f->mount_unit, "raftfs");
+	advise_new_mount(d, m);
+}
+
+static void check_mount(struct diagnosis *d, const struct mount_facts *m)
+{
+	if (m->code == 0) {
+		check_answering_mount(d, m);
+	} else if (d->explains_stopped_mount) {
+		report_add(d->report, FINDING_SKIPPED, "%s does not work; see the problem above",
+		           m->path);
+	} else if (m->code == -EACCES) {
+		report_add(d->report, FINDING_SKIPPED, "%s: %s", m->path, rfs_strerror(m->code));
+	} else if (m->code == -ENOENT || m->code == -ENOTCONN || m->code == -ECONNABORTED) {
+		report_ended_mount(d, m);
+	} else {
+		report_hanging_mount(d, m);
+	}
+}
+
+static void report_unsafe_mount(struct diagnosis *d, const struct unsafe_mount *m)
+{
+	if (!m->allows_suid && !m->allows_devices)
+		return;
+	report_add(d->report, FINDING_WARNING,
+	           "%s allows %s%s%s, so any client that may write can become root on this host",
+	           m->path, m->allows_suid ? "set-user-ID files" : "",
+	           m->allows_suid && m->allows_devices ? " and " : "",
+	           m->allows_devices ? "devices" : "");
+	report_explained(d->report,
+	                 SHELL_LINE("mount", "-i", "-o", "remount,bind,nosuid,nodev", m->path),
+	                 "also add nosuid,nodev to its line in /etc/fstab, or to its unit");
+}
+
+void diagnose_mounts(struct diagnosis *d)
+{
+	for (size_t i = 0; i < d->facts->n_mounts; i++)
+		check_mount(d, &d->facts->mounts[i]);
+	for (size_t i = 0; i < d->facts->n_unsafe_mounts; i++)
+		report_unsafe_mount(d, &d->facts->unsafe_mounts[i]);
+	if (d->facts->n_mounts == 0)
+		report_add(d->report, FINDING_SKIPPED, "this host does not mount the directory");
+}

@@ -1,0 +1,49 @@
+/* The findings of `raftctl doctor`, each with the commands that the user should type next. */
+#ifndef RFS_RAFTCTL_DOCTOR_REPORT_H
+#define RFS_RAFTCTL_DOCTOR_REPORT_H
+
+#include <jansson.h>
+#include "../../../base/shell_line.h"
+
+enum finding_result {
+	FINDING_OK,
+	FINDING_SKIPPED, /* the check was not possible, or would repeat an earlier problem */
+	FINDING_WARNING, /* needs attention, but does not change the exit code */
+	FINDING_PROBLEM,
+};
+
+/* The findings so far. A zeroed struct is an empty report. */
+struct report {
+	const char *check; /* the name of the check that adds the next findings */
+	size_t n_problems, n_warnings;
+	json_t *findings;
+	json_t *awkward; /* for each finding: whether its text has an awkward part (base/sentence.h) */
+	/* The command that examines the same host and cluster again, or NULL. It replaces a plain "raftctl doctor" in
+	 * each step that is not for another host. Borrowed; report_clear() keeps it. */
+	const char *own_command;
+	/* The options that choose the same cluster, or NULL. They are added to such steps that change it. Borrowed too. */
+	const char *cluster_options;
+	/* The "only if" condition that applies to the next steps, or NULL. report_only_if() sets it. */
+	json_t *condition;
+};
+
+/* Add a finding. After a warning or a problem, call report_step(). */
+void report_add(struct report *r, enum finding_result result, const char *fmt, ...)
+        __attribute__((format(printf, 3, 4)));
+/* Add a command as a step to the latest finding. */
+void report_step(struct report *r, struct shell_line command);
+/* Like report_step(), with an explanation. One that begins with "on " names the host on which to run the command. It is
+ * printed before the command, and each "; " starts a new line. Avoid what shell_put_explanation() escapes. */
+void report_explained(struct report *r, struct shell_line command, const char *fmt, ...)
+        __attribute__((format(printf, 3, 4)));
+/* Add a step for which there is no command, such as "stop the other nodes". */
+void report_task(struct report *r, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/* Make the following steps depend on a condition that only the user can check, such as that a host is lost for good.
+ * The text is printed after the words "only if". */
+void report_only_if(struct report *r, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+
+void report_put_text(const struct report *r, struct buf *out);
+json_t *report_to_json(const struct report *r); /* the caller frees the result */
+void report_clear(struct report *r);
+
+#endif

@@ -1,0 +1,244 @@
+/* Runs the steps that gather the facts, and watches the cluster until it has settled. */
+#include "gather.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+#include "../../../base/clock.h"
+#include "../../../client/health/warnings.h"
+#include "../../../datadir/left_out.h"
+#include "../../../tls/host_files.h"
+#include "../../core/identity.h"
+#include "../../core/probe.h"
+#include "../../keys/calls/call.h"
+#include "../../keys/calls/own_rights.h"
+#include "../../host/addresses/host_clone.h"
+
+static bool is_fully_connected(const struct survey *s)
+{
+	struct buf links = {0};
+	const bool has_broken_link = warnings_put_links(s, &links);
+
+	buf_free(&links);
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (n->hidden || strcmp(n->status.role, "removed") == 0)
+			continue;
+		if (!n->reachable || n->status.last == 0)
+			return false;
+		for (size_t k = 0; k < n->status.n_members; k++)
+			if (!n->status.members[k].up)
+				return false;
+	}
+	return !has_broken_link && tolerance_of_survey(s).has_quorum;
+}
+
+/* Whether a node of this host has only just started. Its answer proves little, because a node in a restart loop also
+ * answers for a moment after each start. */
+static bool has_new_node(const struct facts *f)
+{
+	for (size_t i = 0; i < f->n_nodes; i++) {
+		const struct survey_node *n = facts_answer_of(f, f->nodes[i].at.id);
+
+		if (n != NULL && n->status.uptime_ms < FACTS_STEADY_MS)
+			return true;
+	}
+	return false;
+}
+
+static void gather_locks(struct facts *f, uint64_t timeout_ms)
+{
+	for (size_t i = 0; i < f->n_nodes; i++)
+		gather_lock(&f->nodes[i], timeout_ms);
+}
+
+/* Ask the nodes repeatedly until the cluster looks healthy, or `timeout_ms` has passed. So only faults that outlast the
+ * timeout are reported. A shorter one may just be an election or a reconnect, especially on a busy host. */
+static void watch_cluster(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
+{
+	uint64_t deadline_ms = clock_mono_ms() + timeout_ms;
+	uint64_t patience_ms = clock_mono_ms() + 2ull * FACTS_STUCK_MS;
+
+	for (;;) {
+		bool is_behind;
+
+		f->survey = ctl_survey(connection, timeout_ms, timeout_ms);
+		gather_locks(f, timeout_ms);
+		is_behind = gather_progress(f, clock_mono_ms());
+		if (ctl_interrupted() ||
+		    (!is_behind && is_fully_connected(f->survey) && !has_new_node(f)))
+			return;
+		/* Normally stop at the deadline. If the only fault is a lagging node, go on until `patience_ms`,
+		 * because a short timeout is not enough to show whether that node is stuck. */
+		if (clock_mono_ms() >= deadline_ms &&
+		    (clock_mono_ms() >= patience_ms || !is_behind ||
+		     !is_fully_connected(f->survey)))
+			return;
+		survey_end(f->survey);
+		uv_sleep(GATHER_AGAIN_MS);
+	}
+}
+
+/* Drop the nodes that this host no longer runs from f->nodes. A cluster file that was written by hand may still list a
+ * node that was removed, or that has moved to another host. */
+static void forget_outdated_nodes(struct facts *f)
+{
+	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
+	     n++) {
+		const struct node_facts *own = facts_own_node(f, n->at.id);
+
+		if (own != NULL && n->hidden && !own->lacks_address &&
+		    own->lock.failure.code != -ENOTUNIQ && config_same_address(&own->at, &n->at))
+			f->nodes[own - f->nodes] = f->nodes[--f->n_nodes];
+	}
+}
+
+/* ---- nodes that still run although `raftctl recover` on this host has excluded them ---- */
+
+static int probe_list(const void *dir, void *list)
+{
+	left_out_read(dir, list);
+	return 0;
+}
+
+/* Whether a current member has the address `at`. A host that `raftctl recover` has excluded may have joined again
+ * since. */
+static bool belongs_to_member(const struct facts *f, const struct config_node *at)
+{
+	const struct wire_status *members = survey_membership(f->survey);
+
+	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
+	     n++)
+		if (config_same_address(&n->at, at) && survey_member_of(members, n->at.id) != NULL)
+			return true;
+	return false;
+}
+
+/* `at` is the address of a node that `raftctl recover` has excluded. If the answers in `s` show that this node still
+ * runs, record it in `f`. With TLS, the node rejects this host's certificate, so a rejection counts as an answer. */
+static void take_answer(struct facts *f, const struct config_node *at, const struct survey *s)
+{
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (config_same_address(&n->at, at) &&
+		    (n->reachable || n->err.code == RFS_EIDENTITY ||
+		     survey_sign_of(n) == SIGN_STALLS))
+			*(at->is_witness ? &f->former_witness : &f->outsider) = *at;
+}
+
+/* Check whether the nodes that `raftctl recover` has excluded are still running. Sets f->outsider and
+ * f->former_witness. */
+static void gather_left_out(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
+{
+	struct left_out list = {0};
+	struct rfs_err ignored = {0};
+	const struct survey *s;
+	struct ctl *ask;
+
+	if (f->survey == NULL || !f->survey->answered || f->n_nodes == 0 ||
+	    probe_run(f->nodes[0].data_dir, &list, sizeof(list), timeout_ms, probe_list) != 0)
+		return;
+	ask = ctl_new_second(connection);
+	ask->args.cluster = f->config_path;
+	for (size_t i = 0; i < list.n; i++)
+		if (!belongs_to_member(f, &list.nodes[i]))
+			ask->args.endpoints[ask->args.n_endpoints++] = list.nodes[i];
+	if (ask->args.n_endpoints > 0 && ctl_open(ask, &ignored) == 0) {
+		s = ctl_survey(ask, timeout_ms, timeout_ms);
+		for (size_t i = ask->args.n_endpoints; i-- > 0;)
+			take_answer(f, &ask->args.endpoints[i], s);
+	}
+	ctl_free_second(connection, ask);
+}
+
+/* ---- backups, rights and the quota ---- */
+
+static int probe_file(const void *path, void *result)
+{
+	(void)result;
+	return access(path, F_OK) == 0 ? 0 : -errno;
+}
+
+static void gather_backups(struct facts *f, uint64_t timeout_ms)
+{
+	const struct survey_node *own = facts_answer_of(f, f->host.id);
+	struct unit_facts timer = {.name = HOST_BACKUP_TIMER};
+
+	if (!f->has_record || own == NULL)
+		return;
+	f->lacks_backup_file =
+	        own->status.backup.good_s != 0 && probe_run(own->status.backup.file, &(char){0}, 1,
+	                                                    timeout_ms, probe_file) == -ENOENT;
+	if (!f->has_services)
+		return;
+	gather_unit(&timer);
+	f->is_backup_timer_off = timer.err.code == 0 && (strcmp(timer.state, "dead") == 0 ||
+	                                                 strcmp(timer.at_boot, "enabled") != 0);
+}
+
+static void gather_rights(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
+{
+	struct own_rights rights;
+	struct buf saved = {0};
+
+	connection->timeout_ms = timeout_ms;
+	if (f->survey != NULL && ctl_is_limited(connection) &&
+	    tolerance_of_survey(f->survey).reaches_leader &&
+	    own_rights_get(connection, &rights) == 0) {
+		f->rights = rights.table;
+		f->rights_id = rights.id;
+		(void)snprintf(f->cert_name, sizeof(f->cert_name), "%s", ctl_cert_name(connection));
+		free(rights.view);
+	} else if (facts_is_managed(f)) {
+		host_files_read_rights(f->cfg.tls.managed, &saved);
+		f->rights = saved.len > 0 ? access_decode(saved.data, saved.len) : NULL;
+		buf_free(&saved);
+	}
+}
+
+static void gather_quota(struct facts *f, struct ctl *connection)
+{
+	struct fs_quota q;
+	struct reader r;
+
+	if (f->survey == NULL || !tolerance_of_survey(f->survey).reaches_leader)
+		return;
+	(void)ctl_ask_data(connection, &(struct fs_op){.kind = FS_OP_QUOTA_LIST}, &r);
+	while (fs_quota_next(&r, &q))
+		if (q.path.len == 0)
+			f->quota = q;
+	f->quota.path = (struct fs_str){0};
+}
+
+void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
+{
+	f->user = geteuid();
+	(void)gethostname(f->hostname, sizeof(f->hostname) - 1);
+	gather_host(f, &connection->args);
+	/* host_has_original() may use this connection to ask the nodes again. */
+	f->host.ctl = connection;
+	gather_own_nodes(f);
+	gather_locks(f, timeout_ms);
+	if (f->config_err.code == 0 && ctl_open(connection, &f->survey_err) == 0)
+		watch_cluster(f, connection, timeout_ms);
+	if (f->survey != NULL && !facts_is_managed(f))
+		forget_outdated_nodes(f);
+	for (size_t i = 0; i < f->n_nodes && !ctl_interrupted(); i++)
+		gather_node(f, &f->nodes[i], timeout_ms);
+	gather_wrong_addresses(f, connection, timeout_ms);
+	gather_senders(f, timeout_ms);
+	if (f->has_record && host_has_node(&f->host) && f->survey != NULL)
+		f->has_original = host_has_original(&f->host, f->survey);
+	gather_left_out(f, connection, timeout_ms);
+	gather_certificates(f, timeout_ms);
+	gather_rights(f, connection, timeout_ms);
+	gather_quota(f, connection);
+	if (f->survey != NULL && !ctl_interrupted())
+		mount_list_fetch(connection, f->survey, &f->all_mounts);
+	if (f->config_err.code == 0)
+		gather_mounts(f, timeout_ms);
+	gather_backups(f, timeout_ms);
+	if (f->has_record && !host_has_data(&f->host))
+		old_data_find(&f->old_data, &f->host, timeout_ms);
+	f->now_s = time(NULL);
+}

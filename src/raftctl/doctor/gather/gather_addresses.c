@@ -1,0 +1,31 @@
+/* Finds the addresses of nodes that lead to another member. At first such an address looks like a node that refuses
+ * this host. */
+#include "../../core/node_at.h"
+#include "gather.h"
+
+static bool has_refusal(const struct survey *s)
+{
+	for (size_t i = 0; i < s->n; i++)
+		if (s->nodes[i].err.code == RFS_EIDENTITY)
+			return true;
+	return false;
+}
+
+void gather_wrong_addresses(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
+{
+	const struct survey *s = f->survey;
+
+	if (s == NULL || !has_refusal(s))
+		return;
+	for (size_t i = 0; i < s->n && !ctl_interrupted(); i++) {
+		const struct survey_node *n = &s->nodes[i];
+		raft_id id;
+
+		/* The survey has not asked this host's node behind NAT at its announced address. */
+		if (n->hidden || n->at.id == 0 || (n->err.code != RFS_EIDENTITY && !n->at.is_local))
+			continue;
+		id = ctl_find_node_at(connection, &f->cfg, &n->at, timeout_ms);
+		if (id != n->at.id && survey_member_of(survey_membership(s), id) != NULL)
+			f->answers_instead[i] = id;
+	}
+}

@@ -1,0 +1,11 @@
+/* Starts the daily backup on a host with --foreground, which has no timer of systemd. */
+#ifndef RFS_RAFTCTL_HOST_HOST_BACKUP_TIMER_H
+#define RFS_RAFTCTL_HOST_HOST_BACKUP_TIMER_H
+
+#include "../state/host.h"
+
+/* Start `raftctl backups now` as a child process if a backup is due. Call this regularly. It does not
+ * block, and the caller must reap the child. */
+void host_backup_start_if_due(const struct host *h);
+
+#endif

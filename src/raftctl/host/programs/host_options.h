@@ -1,0 +1,44 @@
+/* The options of init and join. */
+#ifndef RFS_RAFTCTL_HOST_HOST_OPTIONS_H
+#define RFS_RAFTCTL_HOST_HOST_OPTIONS_H
+
+#include "../../data/backups/age.h"
+#include "../../data/backups/backup_plan.h"
+#include "../state/host.h"
+
+/* The backup options that init, join and `backups on` share. */
+// clang-format off
+#define HOST_BACKUP_OPTIONS \
+	{"backup-dir", "DIR", "where to keep daily backups (default: " BACKUP_DEFAULT_DIR ")"}, \
+	{"backup-keep", "N", "how many daily backups to keep (default: 7)"}, \
+	AGE_OPTION_ENCRYPT_TO
+#define HOST_NO_BACKUPS_OPTION {"no-backups", NULL, "make no daily backups on this host"}
+// clang-format on
+
+/* The options that init and join share. */
+// clang-format off
+#define HOST_SETUP_OPTIONS \
+	{"listen", "ADDRESS:PORT", "where other hosts reach this node (default port: 7001)"}, \
+	{"advertise", "ADDRESS", "where they reach it if this host lacks that address, as behind NAT"}, \
+	{"api-port", "PORT", "where this node serves etcd's API; 0: nowhere (default: 2379)"}, \
+	{"metrics", "ADDRESS", "where to serve the status page, or off (default: 127.0.0.1:17001)"}, \
+	{"mount", "DIR", "where to mount the directory (default: " HOST_DEFAULT_MOUNT ")"}, \
+	{"id", "N", "the id of this node (default: the next unused one)"}, \
+	{"name", "NAME", "the name of this host in the cluster (default: its host name)"}, \
+	HOST_BACKUP_OPTIONS, \
+	HOST_NO_BACKUPS_OPTION, \
+	{"foreground", NULL, "run the node and the mount until SIGTERM, without systemd"}
+// clang-format on
+
+/* Fill in `h` from the options and their defaults. The node's address stays empty unless --listen or --advertise gives
+ * it. */
+int host_parse_options(struct host *h, struct rfs_err *err);
+/* When init or join is repeated, check that its options, parsed into `h`, agree with `saved`, the settings in the
+ * existing host.json. */
+int host_compare_options(const struct host *h, const struct host *saved, struct rfs_err *err);
+/* Convert `path`, which need not exist, to an absolute path without symbolic links. `option` is the name of the option
+ * to mention in an error. */
+int host_resolve_dir(const char *option, const char *path, char dir[HOST_DIR_BYTES],
+                     struct rfs_err *err);
+
+#endif

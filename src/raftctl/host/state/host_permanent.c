@@ -1,0 +1,45 @@
+/* Keeps a host out of the cluster that it has left, although its command starts again. */
+#include "host_permanent.h"
+
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../core/offer.h"
+
+#define LEFT_FILE "has-left"
+#define POLL_MS   200
+
+bool host_is_permanent(const struct host *h)
+{
+	const char *value = getenv("RAFTFS_PERMANENT"); // NOLINT(concurrency-mt-unsafe)
+
+	return h->foreground && value != NULL && strcmp(value, "1") == 0;
+}
+
+int host_note_leaving(const struct host *h, struct rfs_err *err)
+{
+	char path[PATH_MAX];
+
+	/* The file is empty, so that it needs no block of a full disk. */
+	return host_is_permanent(h) ? host_write_file(host_data_path(h, LEFT_FILE, path), "", err)
+	                            : 0;
+}
+
+bool host_wait_while_left(const struct host *h)
+{
+	char path[PATH_MAX];
+
+	if (access(host_data_path(h, LEFT_FILE, path), F_OK) != 0)
+		return true;
+	if (!host_is_permanent(h)) {
+		(void)unlink(path);
+		return true;
+	}
+	offer_print(stdout, SHELL_LINE("rm", path).text,
+	            "this host has left its cluster, so nothing starts. Remove its container or "
+	            "service. To set the host up again instead, type");
+	while (access(path, F_OK) == 0 && !ctl_interrupted())
+		(void)poll(NULL, 0, POLL_MS);
+	return !ctl_interrupted();
+}

@@ -1,0 +1,177 @@
+/* Resolve a path and list a directory. */
+#include "list_dir.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../../base/mem.h"
+#include "call.h"
+
+#define PAGE_BYTES 262144u
+
+/* Get the attributes of the table of keys. -ENOENT: the cluster has none yet.
+ * Nodes of earlier releases refuse the table's name, because it has a slash. */
+static int find_table(struct ctl *ctl, struct fs_attr *table)
+{
+	const int rc = ctl_lookup(ctl, FS_ROOT_INO, FS_STR(KEY_TABLE_NAME), table);
+
+	return rc == -EINVAL || rc == -EACCES ? -ENOENT : rc;
+}
+
+int ctl_resolve(struct ctl *ctl, const char *path, size_t n, struct fs_attr *attr)
+{
+	struct fs_op by_path = {.kind = FS_OP_RESOLVE, .path = {path, (uint32_t)n}};
+	struct fs_op root = {.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO};
+	struct fs_result result;
+	bool is_root = n == 0 || (n == 1 && path[0] == '/');
+	int rc;
+
+	if (key_table_is_name(FS_ROOT_INO, etcd_path_of(by_path.path)))
+		return find_table(ctl, attr);
+	rc = ctl_ask(ctl, is_root ? &root : &by_path, &result);
+	if (rc == 0 && !result.has_attr)
+		rc = -EIO;
+	*attr = result.attr;
+	return rc;
+}
+
+int ctl_lookup(struct ctl *ctl, uint64_t dir, struct fs_str name, struct fs_attr *attr)
+{
+	const struct fs_op op = {.kind = FS_OP_LOOKUP, .entry = {.parent = dir, .name = name}};
+	struct fs_result result;
+	int rc = ctl_ask(ctl, &op, &result);
+
+	*attr = result.attr;
+	return rc;
+}
+
+int ctl_read_link(struct ctl *ctl, uint64_t ino, char target[FS_PATH_BYTES_MAX + 1])
+{
+	struct reader r;
+	const int rc = ctl_ask_data(ctl, &(struct fs_op){.kind = FS_OP_READLINK, .ino = ino}, &r);
+
+	(void)snprintf(target, FS_PATH_BYTES_MAX + 1, "%.*s", (int)reader_left(&r), r.p);
+	return rc;
+}
+
+int ctl_find_link(struct ctl *ctl, const char *path, size_t *n, char target[FS_PATH_BYTES_MAX + 1])
+{
+	struct fs_attr attr;
+	const char *slash;
+	int rc;
+
+	while ((rc = ctl_resolve(ctl, path, *n, &attr)) == -ELOOP &&
+	       (slash = memrchr(path, '/', *n)) != NULL)
+		*n = (size_t)(slash - path);
+	if (rc != 0)
+		return rc;
+	return S_ISLNK(attr.mode) ? ctl_read_link(ctl, attr.ino, target) : -ENOENT;
+}
+
+const char *ctl_type_name(uint32_t mode)
+{
+	static const char *const names[16] = {
+	        [S_IFIFO >> 12] = "fifo",      [S_IFCHR >> 12] = "character device",
+	        [S_IFDIR >> 12] = "directory", [S_IFBLK >> 12] = "block device",
+	        [S_IFREG >> 12] = "file",      [S_IFLNK >> 12] = "symlink",
+	        [S_IFSOCK >> 12] = "socket"};
+
+	return names[mode >> 12 & 15] != NULL ? names[mode >> 12 & 15] : "unknown";
+}
+
+void ctl_dir_add(struct ctl_dir *dir, struct fs_str name, const struct fs_attr *attr)
+{
+	dir->at = mem_grow(dir->at, &dir->cap, dir->n + 1, sizeof(*dir->at));
+	dir->at[dir->n++] = (struct ctl_entry){mem_strndup(name.p, name.len), .attr = *attr};
+}
+
+static int by_name(const void *a, const void *b)
+{
+	return strcmp(((const struct ctl_entry *)a)->name, ((const struct ctl_entry *)b)->name);
+}
+
+void ctl_dir_sort(struct ctl_dir *dir)
+{
+	if (dir->n > 0)
+		qsort(dir->at, dir->n, sizeof(*dir->at), by_name);
+}
+
+int ctl_list_dir(struct ctl *ctl, uint64_t ino, struct ctl_dir *dir)
+{
+	struct fs_op op = {.kind = FS_OP_READDIR, .ino = ino, .list = {.bytes_max = PAGE_BYTES}};
+	struct fs_result page;
+	int rc;
+
+	do {
+		struct fs_dirent e;
+		struct reader r;
+
+		rc = ctl_ask(ctl, &op, &page);
+		r = reader_of(page.data, page.data_len);
+		op.list.after = 0;
+		while (rc == 0 && fs_dirent_next(&r, &e)) {
+			if (e.attr.ino != 0) /* a page of the past may have only a cookie */
+				ctl_dir_add(dir, e.name, &e.attr);
+			op.list.after = e.cookie;
+		}
+		rc = r.bad ? RFS_EPROTO : rc;
+	} while (rc == 0 && op.list.after != 0 && page.value != 1); /* 1: the last page */
+	ctl_dir_sort(dir);
+	return rc;
+}
+
+void ctl_dir_free(struct ctl_dir *dir)
+{
+	while (dir->n > 0)
+		free(dir->at[--dir->n].name);
+	free(dir->at);
+}
+
+/* ---- the table of keys ---- */
+
+int ctl_add_table(struct ctl *ctl, struct ctl_dir *top)
+{
+	struct fs_attr table;
+	const int rc = find_table(ctl, &table);
+
+	if (rc != 0)
+		return rc == -ENOENT ? 0 : rc;
+	ctl_dir_add(top, FS_STR(KEY_TABLE_NAME), &table);
+	ctl_dir_sort(top);
+	return 0;
+}
+
+int ctl_list_table(struct ctl *ctl, const char *dir, struct fs_attr *table, struct ctl_dir *list)
+{
+	int rc = find_table(ctl, table);
+	size_t kept = 0;
+
+	if (rc != 0)
+		return rc == -ENOENT ? 0 : rc;
+	rc = ctl_list_dir(ctl, table->ino, list);
+	for (size_t i = 0; i < list->n; i++) {
+		if (key_table_is_within(fs_str_of(list->at[i].name), fs_str_of(dir)))
+			list->at[kept++] = list->at[i];
+		else
+			free(list->at[i].name);
+	}
+	list->n = kept;
+	return rc;
+}
+
+int ctl_find_table_key(struct ctl *ctl, const char *key, char path[KEY_TABLE_PATH_BYTES_MAX + 1])
+{
+	enum etcd_spelling spelling = etcd_spelling_of(fs_str_of(key));
+	struct fs_attr table, file;
+	int rc = find_table(ctl, &table);
+
+	for (unsigned tries = rc == 0 ? 2 : 0; tries > 0; tries--) {
+		path[key_table_path(etcd_path_of(fs_str_of(key)), spelling, path).len] = '\0';
+		rc = ctl_lookup(ctl, table.ino, fs_str_of(path + sizeof(KEY_TABLE_NAME)), &file);
+		if (rc != -ENOENT)
+			break;
+		spelling = spelling == ETCD_BARE ? ETCD_SLASH : ETCD_BARE;
+	}
+	return rc;
+}

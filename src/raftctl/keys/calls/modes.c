@@ -1,0 +1,120 @@
+/* Finds the modes and owners for the files that a command stores. */
+#include "modes.h"
+
+#include <grp.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "../../../base/mem.h"
+#include "../../../base/text.h"
+#include "../../core/old_protocol.h"
+#include "call.h"
+#include "failure.h"
+
+static int take_mode(const struct ctl *ctl, const char *text, struct fs_modes *m)
+{
+	unsigned long mode = strtoul(text, NULL, 8);
+
+	if (text[0] == '\0' || text[strspn(text, "01234567")] != '\0' || mode > 07777)
+		return ctl_error(ctl, CTL_USAGE,
+		                 "--mode %s: must be an octal number up to 7777, such as 640",
+		                 text);
+	m->valid |= FS_SET_MODE;
+	m->mode = (uint32_t)mode;
+	return CTL_DONE;
+}
+
+static bool parse_id(const char *text, uint32_t *id)
+{
+	uint64_t n;
+
+	if (!text_to_number(text, &n) || n >= UINT32_MAX)
+		return false;
+	*id = (uint32_t)n;
+	return true;
+}
+
+bool ctl_find_user(const char *name, uint32_t *uid)
+{
+	const struct passwd *user = getpwnam(name);
+
+	if (user != NULL)
+		*uid = user->pw_uid;
+	return user != NULL || parse_id(name, uid);
+}
+
+bool ctl_find_group(const char *name, uint32_t *gid)
+{
+	const struct group *group = getgrnam(name);
+
+	if (group != NULL)
+		*gid = group->gr_gid;
+	return group != NULL || parse_id(name, gid);
+}
+
+static bool find_login_group(uint32_t uid, uint32_t *gid)
+{
+	const struct passwd *user = getpwuid(uid);
+
+	if (user != NULL)
+		*gid = user->pw_gid;
+	return user != NULL;
+}
+
+/* Parse --owner. As for chown(1), it is USER, USER:GROUP, :GROUP, or "USER:" for the user's login group. */
+static int take_owner(const struct ctl *ctl, const char *text, struct fs_modes *m)
+{
+	char *group = mem_printf("%s", text), *user = strsep(&group, ":");
+	const char *why = NULL;
+
+	if (user[0] == '\0' && (group == NULL || group[0] == '\0'))
+		why = "give USER, USER:GROUP or :GROUP";
+	else if (user[0] != '\0' && !ctl_find_user(user, &m->uid))
+		why = "this host has no such user. Give a name or a number";
+	else if (group != NULL && !(group[0] != '\0' ? ctl_find_group(group, &m->gid)
+	                                             : find_login_group(m->uid, &m->gid)))
+		why = "this host has no such group. Give a name or a number";
+	m->valid |= (user[0] != '\0' ? FS_SET_UID : 0) | (group != NULL ? FS_SET_GID : 0);
+	free(user);
+	return why == NULL ? CTL_DONE : ctl_error(ctl, CTL_USAGE, "--owner %s: %s", text, why);
+}
+
+int ctl_modes_take(const struct ctl *ctl, struct ctl_modes *m)
+{
+	const char *mode = ctl_args_option(&ctl->args, "mode");
+	const char *owner = ctl_args_option(&ctl->args, "owner");
+	const mode_t mask = umask(0777);
+
+	(void)umask(mask);
+	*m = (struct ctl_modes){.new_file = 0666, .more = {.dir_mode = 0777, .umask = mask}};
+	if (mode != NULL && take_mode(ctl, mode, &m->more) != CTL_DONE)
+		return CTL_USAGE;
+	return owner != NULL ? take_owner(ctl, owner, &m->more) : CTL_DONE;
+}
+
+int ctl_modes_fit_version(struct ctl *ctl, const char *key, struct ctl_modes *m)
+{
+	const uint32_t masked = m->new_file & ~m->more.umask;
+	int rc = 0;
+
+	/* The client learns the cluster's protocol version from any reply. So send a cheap request: FS_OP_RENEW reads
+	 * no data, and the leader answers it. */
+	if (client_protocol_version(ctl->client) < FS_VERSION_0_2)
+		rc = ctl_ask(ctl, &(struct fs_op){.kind = FS_OP_RENEW}, NULL);
+	if (rc != 0)
+		return ctl_failed(ctl, key, rc, true);
+	if (client_protocol_version(ctl->client) >= FS_VERSION_0_2)
+		return CTL_DONE;
+	/* Protocol versions before FS_VERSION_0_2 cannot carry --mode and --owner. They cannot carry the mode 0000
+	 * either, because the nodes take 0 for the default, 0644. */
+	if (m->more.valid != 0 || masked == 0)
+		return old_protocol_error(
+		        ctl,
+		        "%s: nothing was stored: %s protocol version %u, and the cluster "
+		        "has an older one",
+		        key, masked == 0 ? "this umask needs" : "--mode and --owner need",
+		        FS_VERSION_0_2);
+	*m = (struct ctl_modes){.new_file = masked};
+	return CTL_DONE;
+}

@@ -1,0 +1,40 @@
+/* The cluster's access rules and groups (model/access.h), as far as the certificate of raftctl may see them. */
+#ifndef RFS_RAFTCTL_KEYS_OWN_RIGHTS_H
+#define RFS_RAFTCTL_KEYS_OWN_RIGHTS_H
+
+#include "../../../model/access_view.h"
+#include "../../core/ctl.h"
+
+struct own_rights {
+	/* The rules and groups. Only admins and nodes get all of them. */
+	struct access_table *table;
+	/* What the certificate may do in each directory. NULL if rules do not limit it. */
+	struct access_view *view;
+	/* The id of raftctl's certificate, or 0 if it has none. */
+	uint64_t id;
+};
+
+/* Get the present access rights. If the cluster's protocol version has no access rules, everyone may write everywhere.
+ * Errors: those of ctl_wait(), and RFS_EPROTO. After an error, `r` is all zero. */
+int own_rights_get(struct ctl *ctl, struct own_rights *r);
+/* Like own_rights_get(), but from the result of an FS_OP_ACCESS_GET that the caller has sent. */
+int own_rights_decode(const struct ctl *ctl, const struct fs_result *result, struct own_rights *r);
+void own_rights_free(struct own_rights *r);
+
+/* ---- for commands that read all keys with a prefix; "app/" means a directory ---- */
+
+/* Refuse `prefix` if the certificate may read none of the keys that begin with it. Prints the error, and returns an
+ * exit code. */
+int own_rights_check_prefix(const struct ctl *ctl, const struct own_rights *r, const char *prefix);
+/* Combines own_rights_get() and own_rights_check_prefix(). `r` stays all zero if rules do not limit the certificate.
+ * The caller frees `r` in any case. Prints errors, and returns an exit code. */
+int own_rights_get_for_prefix(struct ctl *ctl, struct own_rights *r, const char *prefix);
+/* Print on standard error each directory whose path begins with `prefix` and that the certificate may not read. Returns
+ * their number. */
+size_t own_rights_report_gaps(const struct ctl *ctl, const struct own_rights *r,
+                              const char *prefix);
+/* Describe in the empty buffer `out` which keys with the prefix are readable. Compare two such
+ * descriptions to detect a change of the rights. */
+void own_rights_put_readable(const struct own_rights *r, const char *prefix, struct buf *out);
+
+#endif

@@ -1,0 +1,283 @@
+#include "take_key.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+#include "../../core/confirm.h"
+#include "call.h"
+#include "failure.h"
+#include "list_dir.h"
+#include "mount_path.h"
+#include "point.h"
+
+/* The timeout for the checks of a key prefix. It is short, because a watch must start even if the cluster has no
+ * majority. */
+#define PREFIX_CHECK_MS 1000u
+
+static bool is_dot_path(const char *text)
+{
+	const size_t n = strspn(text, ".");
+
+	return (n == 1 || n == 2) && (text[n] == '\0' || text[n] == '/');
+}
+
+/* Look for the key `text`, which may end with a slash. Errors: those of ctl_wait(). */
+static int find_key(struct ctl *ctl, const char *text)
+{
+	size_t n = strlen(text);
+	struct fs_attr attr;
+
+	n -= n > 1 && text[n - 1] == '/';
+	if (n > FS_PATH_BYTES_MAX ||
+	    (n > 0 && fs_path_check((struct fs_str){text, (uint32_t)n}) != 0))
+		return -ENOENT;
+	return ctl_resolve(ctl, text, n, &attr);
+}
+
+/* Whether the history shows that `key` once existed. Looks for the key just before each of its recorded changes. */
+static bool is_in_history(struct ctl *ctl, const char *key)
+{
+	const size_t n = strlen(key);
+	const struct fs_str path = {key, (uint32_t)(n - (n > 1 && key[n - 1] == '/'))};
+	struct ctl_pages p = {
+	        .op = {FS_OP_PAST_CHANGES, FS_F_EACH, .past = {.path = path, .to = PAST_NOW}}};
+	struct past_status st;
+	struct past_change c;
+
+	if (ctl->read_local != NULL || fs_path_check(path) != 0 || ctl_past_status(ctl, &st) != 0 ||
+	    st.oldest_index == 0)
+		return false;
+	p.op.past.from = st.oldest_index;
+	while (ctl_next_page(ctl, &p)) {
+		while (p.rc == 0 && past_change_next(&p.page, &c)) {
+			ctl->at = c.from;
+			p.rc = find_key(ctl, key) == 0;
+			ctl->at = 0;
+		}
+	}
+	return p.rc == 1;
+}
+
+int ctl_find_key_ever(struct ctl *ctl, const char *key)
+{
+	const int rc = find_key(ctl, key);
+
+	if (rc != -ENOENT && rc != -EACCES)
+		return rc;
+	return rc == -ENOENT && is_in_history(ctl, key) ? 0 : -ENOENT;
+}
+
+/* `text` is probably not the key that the user means. Decide whether that is an error (CTL_NO) or only a warning
+ * (CTL_DONE). It is a warning in two cases:
+ * - The command has the option --at.
+ * - The command accepts removed keys, and the history has this key. */
+static enum ctl_exit judge_doubt(struct ctl *ctl, const char *text, enum ctl_key_use use)
+{
+	char key[FS_PATH_BYTES_MAX + 1];
+	size_t n;
+
+	text += text[0] == '/';
+	n = strlen(text);
+	(void)snprintf(key, sizeof(key), "%.*s", (int)(n - (n > 0 && text[n - 1] == '/')), text);
+	if (ctl_has_option(ctl, "at"))
+		return CTL_DONE;
+	return use == CTL_KEY_ANY && is_in_history(ctl, key) ? CTL_DONE : CTL_NO;
+}
+
+/* ---- keys ---- */
+
+/* Report if a directory in the path `text` is a symbolic link. Keys do not follow links, so the history, watches and
+ * listings would silently treat such a key as missing. */
+static int check_links(struct ctl *ctl, const char *text, enum ctl_key_use use)
+{
+	const char *slash = strrchr(text, '/');
+	size_t n = slash != NULL ? (size_t)(slash - text) : 0;
+	char target[FS_PATH_BYTES_MAX + 1];
+	int rc;
+
+	if (n == 0 || n > FS_PATH_BYTES_MAX ||
+	    fs_path_check((struct fs_str){text, (uint32_t)n}) != 0)
+		return CTL_DONE;
+	rc = ctl_find_link(ctl, text, &n, target);
+	if (ctl_exit_of(rc) == CTL_NO_ANSWER && use != CTL_KEY_PREFIX)
+		return ctl_failed(ctl, text, rc, false);
+	if (rc != 0)
+		return CTL_DONE;
+	return ctl_error(ctl, judge_doubt(ctl, text, use),
+	                 "%s: %s%.*s is a symbolic link to %s, and keys do not follow links. To "
+	                 "follow it, write the path in a mount",
+	                 text, text[0] != '/' ? "/" : "", (int)n, text, target);
+}
+
+/* Whether the directory that would contain `key` exists. */
+static bool has_parent(struct ctl *ctl, const char *key)
+{
+	const char *slash = strrchr(key, '/');
+	struct fs_attr attr;
+
+	return slash == NULL || ctl_resolve(ctl, key, (size_t)(slash - key), &attr) == 0;
+}
+
+/* Whether the user probably means the file `text` in the current directory, whose key is p->key. For example, "db.conf"
+ * typed in the mounted directory app names the key db.conf, but may mean app/db.conf. */
+static bool is_likely_meant(struct ctl *ctl, const struct mount_path *p, const char *text,
+                            enum ctl_key_use use)
+{
+	if (find_key(ctl, p->key) == 0)
+		return true;
+	if (use == CTL_KEY_NEW)
+		return !has_parent(ctl, text) && has_parent(ctl, p->key);
+	return use == CTL_KEY_ANY && is_in_history(ctl, p->key);
+}
+
+#define WRITE_INSTEAD "For the file in the current directory, write ./%s or %s"
+
+/* Check a relative name that was typed inside a mount. raftctl reads it as a key from the top directory, but the user
+ * may have meant the file in the current directory. If that is likely, warn, ask or refuse. */
+static int check_bare_name(struct ctl *ctl, struct mount_path *p, const char *text,
+                           enum ctl_key_use use)
+{
+	struct rfs_err ignored = {0};
+	const int rc = find_key(ctl, text);
+	const bool is_absent = rc == -ENOENT || rc == -ENOTDIR || rc == -EACCES;
+
+	if (ctl_exit_of(rc) == CTL_NO_ANSWER && use != CTL_KEY_PREFIX)
+		return ctl_failed(ctl, text, rc, false);
+	if (!(is_absent || (rc == 0 && isatty(STDERR_FILENO))) ||
+	    mount_path_finish(p, &ignored) != 0 ||
+	    (strncmp(p->key, text, strlen(p->key)) == 0 && strlen(text) <= strlen(p->key) + 1) ||
+	    !is_likely_meant(ctl, p, text, use))
+		return CTL_DONE;
+	if (use == CTL_KEY_NEW)
+		return ctl_confirm(
+		        ctl, "%s is %s key, which starts at the top directory. " WRITE_INSTEAD,
+		        text, is_absent ? "a new" : "a", text, p->key);
+	if (!is_absent)
+		return ctl_error(ctl, CTL_DONE,
+		                 "%s is a key, which starts at the top directory. " WRITE_INSTEAD,
+		                 text, text, p->key);
+	return ctl_error(
+	        ctl, rc == -EACCES ? CTL_REFUSED : judge_doubt(ctl, text, use),
+	        "%s: no such key%s, because keys start at the top directory. " WRITE_INSTEAD, text,
+	        rc == -EACCES ? " that you may use" : "", text, p->key);
+}
+
+/* ---- paths ---- */
+
+/* Replace *text, an absolute or ./ path that leads into a mount, by the key of that file. If a key exists that is
+ * spelled like the path itself, *text stays unchanged. */
+static int take_path(struct ctl *ctl, struct mount_path *p, const char **text, enum ctl_key_use use)
+{
+	const int spelled = find_key(ctl, *text);
+	struct rfs_err err = {0};
+	const bool fails = spelled != 0 && ctl_exit_of(spelled) != CTL_NO && spelled != -EACCES;
+	const int rc = fails ? spelled : mount_path_finish(p, &err);
+	const bool has_slash = strrchr(*text, '\0')[-1] == '/';
+	/* A prefix that names a directory gets a final slash. A key that is to be created keeps a slash that the user
+	 * has typed, so that the syntax check refuses the key later. */
+	const bool gets_slash =
+	        use == CTL_KEY_PREFIX ? p->is_dir || has_slash : use == CTL_KEY_NEW && has_slash;
+
+	if (spelled == 0 && rc == 0)
+		(void)ctl_error(ctl, CTL_DONE,
+		                "%s exists as a key, so the command uses that key. For the file "
+		                "with this path, write %s",
+		                *text, p->key[0] != '\0' ? p->key : "/");
+	if (spelled == 0)
+		return CTL_DONE;
+	if (err.code != 0)
+		return ctl_error(ctl, CTL_USAGE, "%s: %s", *text, err.msg);
+	if (rc != 0)
+		return ctl_failed(ctl, *text, rc, false);
+	(void)snprintf(ctl->key, sizeof(ctl->key), "%s%s", p->key,
+	               gets_slash || p->key[0] == '\0' ? "/" : "");
+	*text = ctl->key;
+	return CTL_DONE;
+}
+
+/* Whether the first component of the absolute path `text`, such as /mnt, exists on this host but not in the cluster. */
+static bool is_only_on_host(struct ctl *ctl, const char *text)
+{
+	char first[FS_NAME_BYTES_MAX + 3];
+	const size_t n = 1 + strcspn(text + 1, "/");
+
+	if (text[0] != '/' || text[n] != '/' || n > FS_NAME_BYTES_MAX + 1)
+		return false;
+	(void)snprintf(first, sizeof(first), "%.*s", (int)n, text);
+	return access(first, F_OK) == 0 && find_key(ctl, first) == -ENOENT;
+}
+
+/* Check an absolute or ./ path that does not lead into a raftfs mount. The command would use it as a key, so refuse it
+ * or ask if that looks like a mistake. */
+static int check_outside(struct ctl *ctl, const struct mount_path *p, const char *text,
+                         enum ctl_key_use use)
+{
+	const size_t n = mount_path_find_unmounted(p);
+	const int rc = n > 0 ? find_key(ctl, text) : 0;
+
+	if (ctl_exit_of(rc) == CTL_NO_ANSWER)
+		return ctl_failed(ctl, text, rc, false);
+	if (rc != 0)
+		return ctl_error(ctl, CTL_USAGE,
+		                 "%s: raftfs is not mounted at %.*s now. Write the key instead of "
+		                 "the path",
+		                 text, (int)n, p->path);
+	if (use != CTL_KEY_EXISTING && use != CTL_KEY_PREFIX && is_only_on_host(ctl, text))
+		return ctl_confirm(ctl, "%s is not in a mount of raftfs, so it means the key %s",
+		                   text, text + 1);
+	/* A path such as ./a is no valid key, so let ctl_check_key() refuse it. Accept "." and ".." alone, which are
+	 * valid prefixes of keys. */
+	return is_dot_path(text) && strchr(text, '/') != NULL ? ctl_check_key(ctl, text) : CTL_DONE;
+}
+
+static int take_argument(struct ctl *ctl, const char **text, enum ctl_key_use use)
+{
+	const char *const typed = *text;
+	const bool is_path = typed[0] == '/' || is_dot_path(typed);
+	const uint64_t timeout_ms = ctl->timeout_ms, at = ctl->at;
+	struct mount_path p;
+	int status = CTL_DONE;
+	bool is_in_mount;
+
+	if (typed[0] == '\0' || strcmp(typed, "/") == 0)
+		return CTL_DONE;
+	is_in_mount = mount_path_begin(&p, ctl, typed);
+	ctl->at = 0;
+	if (is_path)
+		status = is_in_mount ? take_path(ctl, &p, text, use)
+		                     : check_outside(ctl, &p, typed, use);
+	if (use == CTL_KEY_PREFIX)
+		ctl->timeout_ms = MIN(timeout_ms, PREFIX_CHECK_MS);
+	if (!is_path && is_in_mount)
+		status = check_bare_name(ctl, &p, typed, use);
+	if (status == CTL_DONE && *text == typed && (use == CTL_KEY_ANY || use == CTL_KEY_PREFIX))
+		status = check_links(ctl, typed, use);
+	ctl->timeout_ms = timeout_ms;
+	ctl->at = at;
+	mount_path_end(&p);
+	return status;
+}
+
+int ctl_take_key(struct ctl *ctl, const char **text, enum ctl_key_use use)
+{
+	const int status = take_argument(ctl, text, use);
+
+	ctl_set_point_key(*text + (**text == '/'), use == CTL_KEY_PREFIX);
+	return status;
+}
+
+int ctl_take_folder(struct ctl *ctl, size_t operand, char key[FS_PATH_BYTES_MAX + 1])
+{
+	const char *text = ctl->args.n_operands > operand ? ctl->args.operands[operand] : "";
+	const int status = ctl_take_key(ctl, &text, CTL_KEY_ANY);
+	size_t n;
+
+	if (status != CTL_DONE)
+		return status;
+	text += text[0] == '/';
+	n = strlen(text);
+	n -= n > 0 && text[n - 1] == '/'; /* drop a final slash: app/ means app */
+	(void)snprintf(key, FS_PATH_BYTES_MAX + 1, "%.*s", (int)n, text);
+	return n == 0 ? CTL_DONE : ctl_check_key(ctl, n > FS_PATH_BYTES_MAX ? text : key);
+}

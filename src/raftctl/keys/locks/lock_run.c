@@ -1,0 +1,276 @@
+/* Runs a program under a lock. client/holder.h computes until when the lock is surely held, and the runner stops the
+ * program by then. */
+#include "lock_run.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "../../../base/clock.h"
+#include "../../../base/minmax.h"
+#include "../../../client/holder.h"
+#include "../../../client/uv/local_source.h"
+#include "../../../model/when.h"
+#include "../../../tls/managed.h"
+#include "../../core/identity.h"
+#include "../../process/descendants.h"
+#include "../../run/runner.h"
+#include "../calls/call.h"
+#include "../calls/condition.h"
+#include "../calls/failure.h"
+#include "../calls/list_dir.h"
+#include "../calls/session_timeout.h"
+#include "../calls/take_key.h"
+#include "../calls/value.h"
+
+enum { EXIT_NOT_GOT = 75, EXIT_LOST = 76 };
+
+#define WAIT_DAYS_MAX 365u
+/* A short --wait also shortens the default timeout of requests, but not below this. */
+#define ANSWER_MS_MIN 2000u
+/* The shortest session timeout, unless --session-timeout is given. With a shorter one, the lock could expire during an
+ * election, which would stop the program. */
+#define SESSION_MS_MIN 5000u
+
+struct locked_run {
+	struct ctl *ctl;
+	const char *key;
+	uint32_t flags;
+	uint64_t give_up_ms; /* the time at which --wait runs out */
+	bool was_queued;
+	struct ctl_modes modes;
+	struct holder holder;
+};
+
+/* ---- getting the lock ---- */
+
+static int find_or_create_file(struct locked_run *r, struct fs_attr *attr)
+{
+	const struct ctl_condition if_missing = {.is_set = true};
+	struct fs_result result;
+	int rc = ctl_resolve(r->ctl, r->key, strlen(r->key), attr);
+
+	if (rc != -ENOENT)
+		return rc;
+	rc = ctl_change(r->ctl, ctl_put_op(r->key, &r->modes, "", 0), &if_missing, &result);
+	*attr = result.attr;
+	return rc == RFS_EPRECONDITION ? 0 : rc;
+}
+
+static int await_lock(struct locked_run *r)
+{
+	const struct holder *h = &r->holder;
+
+	while (h->state < HOLDER_HOLDING) {
+		r->was_queued |= holder_is_queued(h);
+		if (holder_is_queued(h) && clock_mono_ms() >= r->give_up_ms)
+			return -EAGAIN;
+		ctl_turn(r->ctl, HOLDER_WORK_MS);
+		if (ctl_interrupted())
+			return -EINTR;
+	}
+	return h->err;
+}
+
+/* Create the lock's file if it does not exist, and wait for the lock. Errors: -ELOOP if the key is a symbolic link,
+ * -EBADF if it is any other file that is not regular, those in holder.err, and those of ctl_wait(). */
+static int try_to_lock(struct locked_run *r)
+{
+	struct client_req *request;
+	struct fs_attr attr;
+	int rc = find_or_create_file(r, &attr);
+
+	if (rc != 0)
+		return rc;
+	/* Refuse other types of file, because a lock on them would not exclude flock(2) in the mounts. flock(2) follows
+	 * symbolic links, and its locks on other types of file are local to one host. */
+	if (!S_ISREG(attr.mode))
+		return S_ISLNK(attr.mode) ? -ELOOP : -EBADF;
+	r->holder = (struct holder){.client = r->ctl->client,
+	                            .path = r->key,
+	                            .ino = attr.ino,
+	                            .flags = r->flags,
+	                            .pid = (uint32_t)getpid(),
+	                            .timeout_ms = r->ctl->timeout_ms};
+	request = holder_begin(&r->holder);
+	client_set_uid(request, getuid());
+	client_set_source(request, local_source_of_raftctl());
+	if ((rc = await_lock(r)) != 0)
+		holder_end(&r->holder);
+	return rc;
+}
+
+/* Whether to request the lock again after the error `rc`. A timeout is retried only if the request had already been
+ * queued for the lock, and only until --wait runs out. */
+static bool should_try_again(const struct locked_run *r, int rc)
+{
+	if (ctl_exit_of(rc) == CTL_NO_ANSWER)
+		return r->was_queued && clock_mono_ms() < r->give_up_ms;
+	return rc == -ESTALE || rc == -ECANCELED;
+}
+
+static int get_lock(struct locked_run *r)
+{
+	int rc;
+
+	do
+		rc = try_to_lock(r);
+	while (should_try_again(r, rc));
+	if (rc == -EAGAIN) {
+		(void)ctl_error(r->ctl, CTL_NO,
+		                "%s: the lock is not free, so the command was not started. "
+		                "'raftctl lock list' shows who has it",
+		                r->key);
+		return EXIT_NOT_GOT;
+	}
+	if (rc == -EBADF)
+		return ctl_error(r->ctl, CTL_NO, "%s: only a regular file can be locked", r->key);
+	if (rc == -EACCES && r->ctl->tls != NULL)
+		return tls_context_name(r->ctl->tls)->role == CERT_READER || ctl_is_witness(r->ctl)
+		               ? ctl_refuse_role(r->ctl, "lock run", CERT_CLIENT)
+		               : ctl_refuse_right(r->ctl, "lock run", ACCESS_WRITE, r->key);
+	return rc == 0 ? CTL_DONE : ctl_failed(r->ctl, r->key, rc, false);
+}
+
+/* ---- holding the lock ---- */
+
+/* Run the program, and keep renewing the lock until the program ends. Prints nothing, because a write to a full pipe
+ * would block the renewals. Returns 0 or -errno. */
+static int run_guarded(struct locked_run *r, struct runner_result *result)
+{
+	const struct holder_deadlines *d = &r->holder.deadlines;
+	char variable[48];
+	const struct runner_command command = {.argv = r->ctl->args.program,
+	                                       .variables = (char *[]){variable, NULL},
+	                                       .stop_ms = max_u64(d->stop_ms, 1),
+	                                       .grace_ms = max_u64(d->kill_ms - d->stop_ms, 1),
+	                                       .stops_leftovers = true,
+	                                       .guard_name = "lock-guard"};
+	int rc;
+
+	(void)snprintf(variable, sizeof(variable), "RAFTFS_LOCK_TOKEN=%" PRIu64, r->holder.token);
+	if ((rc = runner_start(r->ctl, &command)) != 0)
+		return rc;
+	while (!runner_has_ended(result)) {
+		runner_turn(r->ctl, HOLDER_WORK_MS);
+		holder_work(&r->holder);
+		runner_set_deadlines(d->stop_ms, d->kill_ms);
+	}
+	return result->outcome == RUNNER_FAILED ? -result->status : 0;
+}
+
+/* Release the lock. If the nodes do not answer in time, give up: the lock then ends when the session expires. */
+static void release_lock(struct locked_run *r)
+{
+	const uint64_t until_ms =
+	        min_u64(r->holder.deadlines.stop_ms, clock_mono_ms() + r->ctl->timeout_ms);
+
+	holder_release(&r->holder);
+	while (r->holder.state != HOLDER_ENDED && clock_mono_ms() < until_ms && !ctl_interrupted())
+		ctl_turn(r->ctl, HOLDER_WORK_MS);
+	holder_end(&r->holder);
+}
+
+/* Returns why the lock was lost, or NULL if it was held until the program ended. */
+static const char *explain_loss(const struct holder *h, enum runner_outcome outcome)
+{
+	if (h->err == -ECANCELED)
+		return "it was removed with 'raftctl lock break'";
+	if (h->err == -ESTALE)
+		return "its file was removed, renamed or replaced";
+	if (outcome == RUNNER_GUARD_KILLED)
+		return "the process lock-guard was killed";
+	if (outcome != RUNNER_EXPIRED)
+		return NULL;
+	return h->err == RFS_ESESSION ? "the nodes have ended the session"
+	                              : "it was not renewed in time: no majority of the nodes has "
+	                                "answered, or raftctl was paused";
+}
+
+static int run_and_release(struct locked_run *r)
+{
+	struct runner_result result = {0};
+	const int rc = run_guarded(r, &result);
+	const char *loss;
+
+	release_lock(r);
+	if (rc != 0)
+		return ctl_error(r->ctl, CTL_NO, "cannot run %s: %s", r->ctl->args.program[0],
+		                 rfs_strerror(rc));
+	if ((loss = explain_loss(&r->holder, result.outcome)) == NULL)
+		return result.status;
+	(void)ctl_error(r->ctl, CTL_NO,
+	                "%s: the lock is lost, because %s. The command has ended, and its work may "
+	                "be incomplete",
+	                r->key, loss);
+	return EXIT_LOST;
+}
+
+/* ---- the command line ---- */
+
+static int take_wait_limit(struct locked_run *r)
+{
+	struct ctl *ctl = r->ctl;
+	const char *text = ctl_args_option(&ctl->args, "wait");
+	uint64_t ms;
+
+	if (text == NULL)
+		return CTL_DONE;
+	if (ctl_has_option(ctl, "no-wait"))
+		return ctl_usage_error(ctl, "lock run: use either --wait or --no-wait", NULL);
+	if (!when_parse_ms(text, 0, WAIT_DAYS_MAX * 86400000ull, &ms))
+		return ctl_error(ctl, CTL_USAGE,
+		                 "lock run: --wait %s: must be a number of seconds, or a duration "
+		                 "such as 30s or 5m, of at most %u days",
+		                 text, WAIT_DAYS_MAX);
+	r->give_up_ms = clock_mono_ms() + ms;
+	if (ctl->args.timeout_ms == 0)
+		ctl->timeout_ms = min_u64(ctl->timeout_ms, max_u64(ms, ANSWER_MS_MIN));
+	return CTL_DONE;
+}
+
+static int take_arguments(struct locked_run *r)
+{
+	struct ctl *ctl = r->ctl;
+	int status;
+
+	if (ctl->args.program == NULL || ctl->args.program[0] == NULL) {
+		(void)ctl_usage_error(ctl, "lock run needs KEY, then --, and then COMMAND", NULL);
+		return CTL_USAGE;
+	}
+	r->key = ctl->args.operands[1];
+	r->flags = (ctl_has_option(ctl, "shared") ? FS_F_LOCK_SHARED : 0) |
+	           (ctl_has_option(ctl, "no-wait") ? 0 : FS_F_LOCK_WAIT);
+	if (client_get_opts(ctl->client)->session_timeout_ms < SESSION_MS_MIN)
+		(void)client_set_session_timeout(ctl->client, SESSION_MS_MIN);
+	if (take_wait_limit(r) != CTL_DONE || session_timeout_take(ctl) != CTL_DONE ||
+	    ctl_modes_take(ctl, &r->modes) != CTL_DONE)
+		return CTL_USAGE;
+	if ((status = ctl_take_key(ctl, &r->key, CTL_KEY_NEW)) != CTL_DONE ||
+	    (status = ctl_check_new_key(ctl, r->key)) != CTL_DONE)
+		return status;
+	return ctl_modes_fit_version(ctl, r->key, &r->modes);
+}
+
+int lock_run_program(struct ctl *ctl)
+{
+	struct locked_run r = {.ctl = ctl, .give_up_ms = UINT64_MAX};
+	int status = take_arguments(&r), signum;
+
+	if (status != CTL_DONE)
+		return status;
+	if (!descendants_are_visible())
+		return ctl_error(ctl, CTL_NO,
+		                 "lock run needs /proc of its own PID namespace, to find the "
+		                 "children of the command");
+	runner_catch_signals();
+	if ((status = get_lock(&r)) == CTL_DONE)
+		status = run_and_release(&r);
+	else if (runner_stop_signal() != 0)
+		status = 128 + runner_stop_signal();
+	signum = runner_release_signals();
+	if (status == 128 + signum) /* a lost lock keeps its exit code */
+		runner_die_of(ctl, signum);
+	return status;
+}

@@ -1,0 +1,184 @@
+/* Reads the history's changes from the cluster, page by page. past_read_groups() also fetches the dates of the history
+ * points around each change, because grouping needs to know the pauses. */
+#include "changes.h"
+
+#include "../../keys/calls/call.h"
+#include "sync_traces.h"
+
+static bool is_hidden(struct ctl *ctl, const struct past_query *q, uint32_t flags,
+                      const struct past_change *c)
+{
+	if (q->hides_reports && q->key[0] == '\0' && past_is_report(c->path))
+		return true;
+	return flags == FS_F_EACH && S_ISDIR(c->after.mode) && c->before.ino == c->after.ino &&
+	       fs_str_cmp(c->stamp.program, FS_STR("raftctl")) == 0 &&
+	       past_is_order(ctl, c->after.ino, c->from, c->to);
+}
+
+static int read_pages(struct ctl *ctl, const struct past_query *q, uint32_t flags,
+                      past_change_cb *cb, void *ctx)
+{
+	struct ctl_pages p = {
+	        .op = {FS_OP_PAST_CHANGES, flags,
+	               .past = {.path = fs_str_of(q->key), .from = q->from, .to = q->to}}};
+	struct buf source = {0};
+	struct past_change c;
+
+	past_source_put(&p.op, q->source, &source);
+	while (ctl_next_page(ctl, &p)) {
+		while (p.rc == 0 && past_change_next(&p.page, &c))
+			p.rc = is_hidden(ctl, q, flags, &c) ? 0 : cb(&c, ctx);
+		if (q->n_pages != NULL)
+			++*q->n_pages;
+	}
+	buf_free(&source);
+	return p.rc;
+}
+
+int past_read_changes(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx)
+{
+	return read_pages(ctl, q, 0, cb, ctx);
+}
+
+int past_read_steps(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx)
+{
+	return q->from < q->to ? read_pages(ctl, q, FS_F_EACH, cb, ctx) : 0;
+}
+
+int past_read_covered(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx)
+{
+	return read_pages(ctl, q, FS_F_EACH | FS_F_NAMES, cb, ctx);
+}
+
+/* ---- points in the history ---- */
+
+static int list_points(struct ctl *ctl, const struct fs_op *op, struct past_points *out)
+{
+	struct fs_result result = {0};
+	int rc = ctl_ask(ctl, op, &result);
+	struct reader r = reader_of(result.data, rc == 0 ? result.data_len : 0);
+
+	out->listed = (enum past_listed)result.value;
+	out->n = 0;
+	if (rc == 0 && !past_status_next(&r, &(struct past_status){0}))
+		rc = RFS_EPROTO;
+	while (rc == 0 && out->n < PAST_POINTS_PAGE && past_point_next(&r, &out->at[out->n]))
+		out->n++;
+	return rc;
+}
+
+int past_read_points_of(struct ctl *ctl, struct past_source source, uint64_t newest,
+                        struct past_points *out)
+{
+	struct fs_op op = {FS_OP_PAST_LIST, .past = {.to = newest == PAST_NOW ? 0 : newest + 1,
+	                                             .count = PAST_POINTS_PAGE}};
+	struct buf room = {0};
+	int rc;
+
+	past_source_put(&op, source, &room);
+	rc = list_points(ctl, &op, out);
+	buf_free(&room);
+	return rc;
+}
+
+int past_read_points(struct ctl *ctl, uint64_t newest, struct past_points *out)
+{
+	return past_read_points_of(ctl, (struct past_source){0}, newest, out);
+}
+
+int past_read_snapshots(struct ctl *ctl, struct past_points *out)
+{
+	_Static_assert(PAST_NAMES_MAX <= PAST_POINTS_PAGE, "all snapshots fit into a page");
+	return list_points(ctl, &(struct fs_op){FS_OP_PAST_LIST, .flags = FS_F_NAMES}, out);
+}
+
+struct past_step past_step_of(const struct past_point *from, const struct past_point *to)
+{
+	return (struct past_step){from->until_ns, to->stamp.date_ns,
+	                          from->until_index == to->stamp.index};
+}
+
+/* ---- groups ---- */
+
+/* Asking where a command begins pays only if the caller wants few groups. */
+#define PROBES_MAX 64u
+
+struct group_reader {
+	struct ctl *ctl;
+	const struct past_query *query;
+	struct past_grouper *grouper;
+	unsigned n_probes;
+	size_t n_points;
+	uint64_t last_point;
+	bool is_cut; /* by query->points_max */
+	struct past_points points;
+};
+
+static bool find_step(const struct group_reader *g, const struct past_change *c,
+                      struct past_step *step)
+{
+	for (size_t i = 1; i < g->points.n; i++) {
+		if (g->points.at[i].stamp.index == c->from) {
+			*step = past_step_of(&g->points.at[i], &g->points.at[i - 1]);
+			return true;
+		}
+	}
+	return false;
+}
+
+static int add_change(const struct past_change *c, void *ctx)
+{
+	struct group_reader *g = ctx;
+	/* find_step() fails if the history has meanwhile dropped the point before `c`. The date of `c` is used then. */
+	struct past_step step = {c->stamp.date_ns, c->stamp.date_ns, false};
+
+	g->n_points += c->from != g->last_point;
+	g->last_point = c->from;
+	g->is_cut = g->query->points_max != 0 && g->n_points > g->query->points_max;
+	if (g->is_cut)
+		return 1;
+	if (!find_step(g, c, &step)) {
+		const int rc = past_read_points(g->ctl, c->to, &g->points);
+
+		if (rc != 0)
+			return rc;
+		(void)find_step(g, c, &step);
+	}
+	return past_grouper_add(g->grouper, c, &step);
+}
+
+/* Sends one request. If its answer is not final, the command may have an earlier change. */
+static bool has_no_earlier_change(const struct past_stamp *stamp, uint64_t index, void *ctx)
+{
+	struct group_reader *g = ctx;
+	struct fs_op op = {
+	        FS_OP_PAST_CHANGES, FS_F_EACH,
+	        .past = {.path = fs_str_of(g->query->key), .from = g->query->from, .to = index}};
+	struct buf source = {0};
+	struct fs_result result;
+	int rc;
+
+	if (g->n_probes == PROBES_MAX)
+		return false;
+	g->n_probes++;
+	past_source_put(&op, (struct past_source){stamp->job, stamp->command}, &source);
+	rc = ctl_ask(g->ctl, &op, &result);
+	buf_free(&source);
+	if (rc != 0)
+		g->n_probes = PROBES_MAX;
+	return rc == 0 && result.value == 1 && result.data_len == PAST_CURSOR_BYTES;
+}
+
+int past_read_groups(struct ctl *ctl, const struct past_query *q, past_group_cb *cb, void *ctx)
+{
+	struct group_reader g = {
+	        ctl, q, .grouper = past_grouper_new(q->key, q->has_scratch, q->choice, cb, ctx)};
+	int rc;
+
+	past_grouper_set_probe(g.grouper, has_no_earlier_change, &g);
+	rc = past_read_steps(ctl, q, add_change, &g);
+	if (rc == 0 || g.is_cut)
+		rc = past_grouper_flush(g.grouper);
+	past_grouper_free(g.grouper);
+	return rc;
+}

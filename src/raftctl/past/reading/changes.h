@@ -1,0 +1,65 @@
+/* Reads the changes that the history has recorded (FS_OP_PAST_CHANGES), page by page. The history consists of *points*,
+ * each of which is the state of all files after one log entry. */
+#ifndef RFS_RAFTCTL_PAST_CHANGES_H
+#define RFS_RAFTCTL_PAST_CHANGES_H
+
+#include "../../../model/past_source.h"
+#include "../../core/ctl.h"
+#include "groups.h"
+
+struct past_query {
+	/* Only changes at or below this key are read. It has no slashes at its ends, and "" is the whole tree. */
+	const char *key;
+	uint64_t from, to; /* log indexes; `to` may be PAST_NOW */
+	/* Whether past_read_groups() also reports the swap and test files of text editors. */
+	bool has_scratch;
+	/* If not NULL, past_read_groups() reports only these commands, as a single group. */
+	const struct past_choice *choice;
+	struct past_source source; /* the nodes may omit the changes of all others */
+	uint64_t *n_pages;         /* if not NULL, it counts the requests */
+	/* If not 0, past_read_groups() reads only this many points with changes. The groups may then be incomplete. */
+	size_t points_max;
+	bool hides_reports; /* if `key` is "", leave out .raftfs-sync */
+};
+
+#define PAST_POINTS_PAGE 128u
+
+/* One page of history points. Their strings are valid until the next ctl_ask(). */
+struct past_points {
+	struct past_point at[PAST_POINTS_PAGE];
+	size_t n;
+	enum past_listed listed;
+};
+
+/* Read one page of consecutive history points, going backwards from the log index `newest`. Errors: those of
+ * ctl_wait(). */
+int past_read_points(struct ctl *ctl, uint64_t newest, struct past_points *out);
+/* The same, but the nodes may omit the points that do not concern `source`. out->listed describes the result. */
+int past_read_points_of(struct ctl *ctl, struct past_source source, uint64_t newest,
+                        struct past_points *out);
+/* Read the points that are named snapshots. Errors: those of ctl_wait(). */
+int past_read_snapshots(struct ctl *ctl, struct past_points *out);
+struct past_step past_step_of(const struct past_point *from, const struct past_point *to);
+
+/* Called for each change. `c` is valid only during the call. The callback may send other operations. If it returns a
+ * value other than 0, the reading stops and returns that value. */
+typedef int past_change_cb(const struct past_change *c, void *ctx);
+
+/* Call `cb` for each name that differs between the history points q->from and q->to. The order is arbitrary, and a name
+ * may be reported twice. Errors: those of ctl_wait(). */
+int past_read_changes(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx);
+
+/* Like past_read_changes(), but compares each history point with the next one, so that intermediate versions show up.
+ * The newest pair of points comes first. Covers the changes after the log index q->from and up to q->to. */
+int past_read_steps(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx);
+
+/* Like past_read_steps(), but also reports the commands whose version of a file was overwritten before the history had
+ * kept it (src/store/past/covered.h). Each such command arrives as a past_change without files, just before the change
+ * that overwrote it. Nodes up to release 0.4.0 report no such commands. */
+int past_read_covered(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx);
+
+/* Call `cb` for each group of changes (what one user command has done), the newest first. Covers the changes after the
+ * log index q->from and up to q->to. Errors: those of ctl_wait(). */
+int past_read_groups(struct ctl *ctl, const struct past_query *q, past_group_cb *cb, void *ctx);
+
+#endif

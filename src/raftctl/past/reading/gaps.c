@@ -1,0 +1,114 @@
+/* If a command overwrites another command's version of a file before the history has kept it, the later change *covers*
+ * that command. For each change, the nodes first send one item for each covered command, and then the change itself. */
+#include "gaps.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "../../../model/deploy.h"
+#include "../../../model/key_table.h"
+#include "links.h"
+
+struct gap_search {
+	const struct past_found *found;
+	bool is_job;
+	const char *key;
+	struct past_gap *gap;
+	/* Before each change, the nodes list the commands whose versions of the file were overwritten and not kept.
+	 * covers_own: that list has a command that is being undone. covers_other_job: it has a command of another
+	 * job. */
+	bool covers_own, covers_other_job;
+};
+
+static void note_gap(struct past_gap *gap, const char *key, uint64_t from, uint64_t to)
+{
+	if (gap->from != 0 && gap->from <= from)
+		return;
+	(void)snprintf(gap->key, sizeof(gap->key), "%s", key);
+	gap->from = from;
+	gap->to = to;
+}
+
+static bool is_own(const struct past_choice *own, const struct past_stamp *stamp)
+{
+	return (stamp->job == own->job || stamp->job == 0) &&
+	       bsearch(&stamp->command, own->commands, own->n, sizeof(uint32_t),
+	               past_command_cmp) != NULL;
+}
+
+bool past_is_vanishing(const struct fs_attr *before, const struct fs_attr *after)
+{
+	return before->ino == after->ino && deploy_spares(before) && deploy_spares(after);
+}
+
+/* Whether the removal `c` was no command. A directory of etcd's API vanishes with its last key. */
+static bool has_vanished(const struct past_change *c)
+{
+	return deploy_spares(&c->before) || (S_ISDIR(c->before.mode) && c->stamp.job == 0);
+}
+
+/* Whether a version that the undo needs was lost in the change `c`. To undo a whole job, only the version before the
+ * job's first change is needed. So versions that were lost between the job's own commands do not matter. */
+static bool is_gap(const struct gap_search *s, const struct past_change *c)
+{
+	if (past_is_vanishing(&c->before, &c->after))
+		return false;
+	/* Nothing is left to take back if a file has vanished, or if a foreign item has no attributes: its file is as it
+	 * was. The nodes also send such an item for a directory in which a file has vanished. */
+	if (!is_own(&s->found->choice, &c->stamp))
+		return s->covers_own &&
+		       (c->after.ino != 0 || (c->before.ino != 0 && !has_vanished(c)));
+	return c->is_sampled &&
+	       (!s->is_job || s->covers_other_job || c->first_index < s->found->span.first);
+}
+
+static int take_change(const struct past_change *c, void *search)
+{
+	struct gap_search *s = search;
+	const struct past_choice *own = &s->found->choice;
+	char path[FS_PATH_BYTES_MAX + 1];
+	struct past_change named = *c;
+
+	if (c->before.ino == 0 && c->after.ino == 0 && !c->is_sampled) {
+		s->covers_own |= is_own(own, &c->stamp);
+		s->covers_other_job |= c->stamp.job != 0 && c->stamp.job != own->job;
+		return 0;
+	}
+	(void)snprintf(path, sizeof(path), "%.*s", (int)c->path.len,
+	               c->path.len > 0 ? c->path.p : "");
+	named.path = fs_str_of(path);
+	if (is_gap(s, c) && (!past_change_is_scratch(&named) || strcmp(path, s->key) == 0))
+		note_gap(s->gap, path, c->from, c->to);
+	s->gap->removes_scratch |=
+	        c->after.ino == 0 && is_own(own, &c->stamp) && past_change_is_scratch(&named);
+	s->covers_own = s->covers_other_job = false;
+	return 0;
+}
+
+/* Whether the file of `line` is at or below `key`, and another command has renamed a directory above it. Such a rename
+ * makes `path` differ from `old_path`. The command being undone cannot be the cause: a directory that it has renamed
+ * has no lines for the files inside. */
+static bool is_moved_by_other(const struct past_line *line, const char *key)
+{
+	return strcmp(line->path, line->old_path) != 0 &&
+	       key_path_is_within(fs_str_of(line->path), fs_str_of(key));
+}
+
+int past_find_gap(struct ctl *ctl, const struct past_found *found, bool is_job, const char *key,
+                  struct past_gap *gap)
+{
+	const struct past_query steps = {key, found->span.first - 1, .to = found->span.last};
+	struct gap_search s = {found, is_job, key, .gap = gap};
+
+	gap->from = 0;
+	gap->removes_scratch = false;
+	for (size_t i = 0; i < found->n; i++) {
+		const struct past_line *line = &found->lines[i];
+
+		if (past_is_vanishing(&line->before, &line->after))
+			continue;
+		if ((line->is_sampled && !is_job) || is_moved_by_other(line, key))
+			note_gap(gap, line->path, line->from, line->to);
+	}
+	return found->choice.job != 0 ? past_read_covered(ctl, &steps, take_change, &s) : 0;
+}

@@ -1,0 +1,164 @@
+/* Reads the directories that exist at only one of two history points, and adds their names to the listing. The listing
+ * also serves as the queue of directories that are still to be read. */
+#include "listing.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../../base/mem.h"
+#include "../../keys/calls/call.h"
+#include "../../keys/calls/list_dir.h"
+#include "../../keys/calls/point.h"
+
+#define PROBE_BYTES 8192u
+
+const struct fs_attr *past_line_attr(const struct past_line *line)
+{
+	return line->after.ino != 0 ? &line->after : &line->before;
+}
+
+json_t *past_line_json(const struct past_line *line)
+{
+	const char *key = line->path[0] != '\0' ? line->path : "/";
+	json_t *o = json_pack("{s:s}", "action", past_verb_name(line->verb));
+
+	ctl_json_set_bytes(o, "key", key, strlen(key));
+	if (line->verb == PAST_RENAMED)
+		ctl_json_set_bytes(o, "old_key", line->other, strlen(line->other));
+	(void)json_object_set_new(o, "type",
+	                          json_string(ctl_type_name(past_line_attr(line)->mode)));
+	return o;
+}
+
+void past_line_put_path(struct buf *b, const struct past_line *line)
+{
+	const char *slash = S_ISDIR(past_line_attr(line)->mode) ? "/" : "";
+
+	if (line->verb == PAST_RENAMED) {
+		text_put_escaped(b, line->other, strlen(line->other));
+		buf_printf(b, "%s -> ", slash);
+	}
+	text_put_escaped(b, line->path, strlen(line->path));
+	buf_printf(b, "%s", slash);
+}
+
+void past_listing_add(struct past_listing *l, const struct past_line *line)
+{
+	struct past_line copy = *line;
+
+	copy.path = copy.old_path = mem_strdup(line->path);
+	copy.other = NULL;
+	copy.verb = line->before.ino == 0  ? PAST_CREATED
+	            : line->after.ino == 0 ? PAST_REMOVED
+	                                   : PAST_CHANGED;
+	l->at = mem_grow(l->at, &l->cap, l->n + 1, sizeof(*l->at));
+	l->at[l->n++] = copy;
+}
+
+void past_listing_free(struct past_listing *l)
+{
+	while (l->n > 0)
+		free((char *)l->at[--l->n].path);
+	free(l->at);
+	*l = (struct past_listing){0};
+}
+
+/* ---- directories ---- */
+
+/* Read only the first page of a directory, and return -E2BIG if that already has more than `most` names. */
+static int check_small(struct ctl *ctl, uint64_t ino, size_t most)
+{
+	const struct fs_op op = {FS_OP_READDIR, .ino = ino, .list.bytes_max = PROBE_BYTES};
+	struct fs_dirent e;
+	struct reader r;
+	int rc = ctl_ask_data(ctl, &op, &r);
+
+	for (size_t n = 1; rc == 0 && fs_dirent_next(&r, &e); n++)
+		rc = n > most ? -E2BIG : 0;
+	return rc;
+}
+
+static int list_side(struct ctl *ctl, const struct fs_attr *attr, uint64_t point, size_t most,
+                     struct ctl_dir *dir)
+{
+	int rc;
+
+	if (!S_ISDIR(attr->mode))
+		return 0;
+	ctl->at = ctl_at(point);
+	rc = most != SIZE_MAX ? check_small(ctl, attr->ino, most) : 0;
+	if (rc == 0)
+		rc = ctl_list_dir(ctl, attr->ino, dir);
+	ctl->at = 0;
+	/* In the present tree, the directory may have been removed meanwhile. Then treat it as empty. */
+	return point == PAST_NOW && (rc == -ENOENT || rc == -ESTALE) ? 0 : rc;
+}
+
+static void add_names(struct past_listing *l, const struct past_line *dir,
+                      const struct ctl_dir *old, const struct ctl_dir *now)
+{
+	for (size_t i = 0, k = 0; i < old->n || k < now->n;) {
+		const int order = i == old->n   ? 1
+		                  : k == now->n ? -1
+		                                : strcmp(old->at[i].name, now->at[k].name);
+		char *path = mem_printf("%s/%s", dir->path,
+		                        order < 0 ? old->at[i].name : now->at[k].name);
+		struct past_line line = {.path = path,
+		                         .from = dir->from,
+		                         .to = dir->to,
+		                         .is_sampled = dir->is_sampled};
+
+		if (order <= 0)
+			line.before = old->at[i++].attr;
+		if (order >= 0)
+			line.after = now->at[k++].attr;
+		if (line.before.ino != line.after.ino ||
+		    line.before.version != line.after.version || S_ISDIR(line.after.mode))
+			past_listing_add(l, &line);
+		free(path);
+	}
+}
+
+static int expand_line(struct ctl *ctl, struct past_listing *l, struct past_line dir, size_t most)
+{
+	struct ctl_dir old = {0}, now = {0};
+	int rc = list_side(ctl, &dir.before, dir.from, most, &old);
+
+	if (rc == 0)
+		rc = list_side(ctl, &dir.after, dir.to, most, &now);
+	if (rc == 0)
+		add_names(l, &dir, &old, &now);
+	ctl_dir_free(&old);
+	ctl_dir_free(&now);
+	/* Skip an unreadable directory: the listing has only what the certificate may see. */
+	if (rc == -EACCES)
+		return 0;
+	return rc == 0 && l->n > most ? -E2BIG : ctl_skip_unkept(ctl, dir.path, rc, &l->unkept);
+}
+
+static int by_path(const void *a, const void *b)
+{
+	return past_path_cmp(((const struct past_line *)a)->path,
+	                     ((const struct past_line *)b)->path);
+}
+
+int past_listing_expand(struct ctl *ctl, struct past_listing *l, size_t most)
+{
+	const size_t n_given = l->n;
+	size_t kept = 0;
+	int rc = 0;
+
+	for (size_t i = 0; i < l->n && rc == 0; i++)
+		if (i >= n_given || l->at[i].before.ino != l->at[i].after.ino)
+			rc = expand_line(ctl, l, l->at[i], most);
+	if (l->n > 0)
+		qsort(l->at, l->n, sizeof(*l->at), by_path);
+	for (size_t i = 0; i < l->n; i++) {
+		if (kept > 0 && by_path(&l->at[kept - 1], &l->at[i]) == 0)
+			free((char *)l->at[i].path);
+		else
+			l->at[kept++] = l->at[i];
+	}
+	l->n = kept;
+	return rc;
+}

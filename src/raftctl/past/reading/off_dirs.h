@@ -1,0 +1,15 @@
+/* Finds the directories for which the history is turned off. `raftctl log` and `diff` cannot show the changes in
+ * them. */
+#ifndef RFS_RAFTCTL_PAST_OFF_DIRS_H
+#define RFS_RAFTCTL_PAST_OFF_DIRS_H
+
+#include "../../../model/access.h"
+#include "../../core/output.h"
+
+/* The directory at or above `key` whose history is off; NULL: there is none. */
+const struct access_dir *past_find_off_dir(const struct access_table *t, const char *key);
+/* Print on standard error in which directories at, above or below `key` the history is off.
+ * Returns an exit code. */
+int past_report_off_dirs(struct ctl *ctl, const char *key);
+
+#endif

@@ -1,0 +1,520 @@
+/* Reads the points of the history, and records when each user command has made changes.
+ *
+ * A *step* is the interval between two consecutive points. If a step has only one change, the newer point records the
+ * command that made it. Only for other steps must the nodes compare the two trees, which costs more.
+ *
+ * A search normally reads only the steps of its own job or command. But if many searches concern the same minutes, as
+ * in a long log, it is cheaper to read all steps of that time once. */
+#include "spans.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+#include "../../../base/hash.h"
+#include "../../../base/mem.h"
+#include "../../keys/calls/call.h"
+#include "../../keys/calls/point.h"
+#include "listing.h"
+
+/* Whenever more of the history must be read, this much extra time is read and cached too. */
+#define EXTRA_NS 5000000000ll
+/* A leaky bucket counts the requests. It loses one for each REQUEST_NS between the changes that are searched for. From
+ * the time that it is full until it is empty, the searches read all steps. */
+#define REQUESTS_MAX 256u
+#define REQUEST_NS   250000000ll
+/* Reading a step again for another command also counts as one request for this many of its bytes. */
+#define REQUEST_BYTES 1024u
+/* The swap file of an editor needs fewer commands and changes than this. */
+#define MANY_COMMANDS 3u
+#define MANY_CHANGES  32u
+
+struct marks {
+	struct past_span *at;
+	size_t n, cap;
+};
+
+struct command_id {
+	uint64_t job, command;
+};
+
+struct known_command {
+	struct command_id id;
+	struct marks marks; /* the periods in which the command has made changes */
+	UT_hash_handle hh;
+};
+
+struct past_spans {
+	struct ctl *ctl;
+	struct known_command *commands;
+	struct past_source scope; /* `commands` has only these */
+	uint64_t n_requests;
+	int64_t searched_ns; /* the date of the change of the last search */
+	uint64_t last_read;  /* the older point of the step that was read last */
+	bool reads_all;
+	/* Only in past_spans_find_neighbours(): the job's period so far, the command whose neighbours are wanted, and how
+	 * many changes they have made near that period. */
+	const struct past_span *centre;
+	uint32_t own_command, n_near;
+	bool has_period;
+	/* The period of the history that has been read into `commands`. */
+	int64_t from_ns, to_ns;
+	/* The interval between two history points that is being read. */
+	struct past_step step;
+	/* The last change in that interval. Its index is 0 if it is not known. */
+	struct past_stamp last_change;
+};
+
+/* ---- the periods in which a command has made changes ---- */
+
+static void join_span(struct past_span *all, const struct past_span *part)
+{
+	*all = (struct past_span){MIN(all->first, part->first), MAX(all->last, part->last),
+	                          MIN(all->first_ns, part->first_ns),
+	                          MAX(all->last_ns, part->last_ns)};
+}
+
+static bool is_near(const struct past_span *a, const struct past_span *b, int64_t gap_ns)
+{
+	return a->first_ns - b->last_ns < gap_ns && b->first_ns - a->last_ns < gap_ns;
+}
+
+static void add_mark(struct marks *m, const struct past_span *span)
+{
+	if (m->n > 0 && is_near(&m->at[m->n - 1], span, SOURCE_PAUSE_NS)) {
+		join_span(&m->at[m->n - 1], span);
+		return;
+	}
+	m->at = mem_grow(m->at, &m->cap, m->n + 1, sizeof(*m->at));
+	m->at[m->n++] = *span;
+}
+
+static bool has_mark_near(const struct marks *m, const struct past_span *span, int64_t gap_ns)
+{
+	for (size_t i = 0; i < m->n; i++)
+		if (is_near(&m->at[i], span, gap_ns))
+			return true;
+	return false;
+}
+
+static int by_first_date(const void *a, const void *b)
+{
+	const struct past_span *x = a, *y = b;
+
+	return (x->first_ns > y->first_ns) - (x->first_ns < y->first_ns);
+}
+
+/* Extend the period `span` to include each period in `m` that is less than `gap_ns` away. The extended period may come
+ * near further ones, which are included too. */
+static void grow_span(struct past_span *span, struct marks *m, int64_t gap_ns)
+{
+	if (m->n > 0)
+		qsort(m->at, m->n, sizeof(*m->at), by_first_date);
+	for (size_t i = 0; i < m->n;) {
+		struct past_span run = m->at[i++];
+
+		while (i < m->n && is_near(&run, &m->at[i], gap_ns))
+			join_span(&run, &m->at[i++]);
+		if (is_near(&run, span, gap_ns))
+			join_span(span, &run);
+	}
+}
+
+static struct marks *marks_of(struct past_spans *s, const struct past_stamp *stamp)
+{
+	const struct command_id id = {stamp->job, stamp->command};
+	struct known_command *c;
+
+	HASH_FIND(hh, s->commands, &id, sizeof(id), c);
+	if (c == NULL) {
+		c = mem_dup(&(struct known_command){.id = id}, sizeof(*c));
+		HASH_ADD(hh, s->commands, id, sizeof(id), c);
+	}
+	return &c->marks;
+}
+
+static struct past_span span_of(const struct past_stamp *stamp)
+{
+	return (struct past_span){stamp->index, stamp->index, stamp->date_ns, stamp->date_ns};
+}
+
+static void forget_commands(struct past_spans *s)
+{
+	struct known_command *c = s->commands;
+
+	HASH_CLEAR(hh, s->commands);
+	for (struct known_command *next; c != NULL; c = next) {
+		next = c->hh.next;
+		free(c->marks.at);
+		free(c);
+	}
+}
+
+/* ---- the changes between two consecutive history points ---- */
+
+static bool is_moved_here(struct ctl *ctl, const struct past_change *c)
+{
+	return ctl_ask(ctl, &(struct fs_op){FS_OP_GETATTR, .ino = c->after.ino, .at = c->from},
+	               NULL) == 0;
+}
+
+/* If `c` creates a directory, extend `span` to the last change inside it. The nodes do not list the changes in a new
+ * directory, so list its files, and use the log index of each file's last change. */
+static void follow_new_directory(const struct past_spans *s, const struct past_change *c,
+                                 struct past_span *span)
+{
+	const struct past_stamp *last = &s->last_change;
+	struct past_listing all = {0};
+	char *path;
+
+	if (!S_ISDIR(c->after.mode) || c->before.ino == c->after.ino || s->step.is_exact ||
+	    (last->job == c->stamp.job && last->command == c->stamp.command) ||
+	    is_moved_here(s->ctl, c))
+		return;
+	path = mem_strndup(c->path.p, c->path.len);
+	past_listing_add(&all, &(struct past_line){.path = path, .to = c->to, .after = c->after});
+	(void)past_listing_expand(s->ctl, &all, SIZE_MAX);
+	for (size_t i = 0; i < all.n; i++) {
+		const struct fs_attr *a = &all.at[i].after;
+
+		if (a->version > span->last && a->version != last->index) {
+			span->last = a->version;
+			span->last_ns = a->ctime_ns;
+		}
+	}
+	past_listing_free(&all);
+	free(path);
+}
+
+static struct past_span span_of_change(const struct past_spans *s, const struct past_change *c)
+{
+	struct past_span span = span_of(&c->stamp);
+
+	span.first = past_change_first_index(c);
+	if (S_ISDIR(c->before.mode) && c->after.ino != c->before.ino && s->step.first_ns != 0)
+		/* The nodes do not list the removals inside a removed directory. So assume that they began with the
+		 * first change after the older point. */
+		span.first_ns = s->step.first_ns;
+	else if (c->first_ns != 0 && !S_ISDIR(c->before.mode))
+		span.first_ns = c->first_ns;
+	span.first_ns = MIN(span.first_ns, span.last_ns);
+	follow_new_directory(s, c, &span);
+	return span;
+}
+
+static size_t count_neighbours(const struct past_spans *s)
+{
+	size_t n = 0;
+
+	for (const struct known_command *c = s->commands; c != NULL; c = c->hh.next)
+		n += c->id.command != s->own_command &&
+		     has_mark_near(&c->marks, s->centre, SOURCE_PAUSE_NS);
+	return n;
+}
+
+static int note_span(struct past_spans *s, const struct past_stamp *stamp, struct past_span span)
+{
+	add_mark(marks_of(s, stamp), &span);
+	if (s->centre == NULL || stamp->command == s->own_command ||
+	    !is_near(&span, s->centre, SOURCE_PAUSE_NS))
+		return 0;
+	return ++s->n_near == MANY_CHANGES || count_neighbours(s) >= MANY_COMMANDS ? PAST_HAS_MANY
+	                                                                           : 0;
+}
+
+static bool is_in_scope(const struct past_spans *s, const struct past_stamp *stamp)
+{
+	return stamp->job != 0 && past_source_has(s->scope, stamp->job, stamp->command);
+}
+
+static int note_change(const struct past_change *c, void *ctx)
+{
+	struct past_spans *s = ctx;
+
+	return is_in_scope(s, &c->stamp) ? note_span(s, &c->stamp, span_of_change(s, c)) : 0;
+}
+
+static int read_steps(struct past_spans *s, uint64_t from, uint64_t to, past_change_cb *cb)
+{
+	const struct past_query q = {"", from, to, .source = s->scope,
+	                             .n_pages = s->reads_all ? NULL : &s->n_requests};
+
+	return past_read_steps(s->ctl, &q, cb, s);
+}
+
+/* Make the interval between the history points `from` and `to` the current one. `to` is NULL if the newer point is not
+ * known. */
+static void enter_step(struct past_spans *s, const struct past_point *from,
+                       const struct past_point *to)
+{
+	s->step = to != NULL ? past_step_of(from, to)
+	                     : (struct past_step){.first_ns = from->until_ns};
+	s->last_change = to != NULL ? to->stamp : (struct past_stamp){0};
+}
+
+static int note_step(struct past_spans *s, const struct past_point *from,
+                     const struct past_point *to)
+{
+	enter_step(s, from, to);
+	if (is_in_scope(s, &s->last_change) &&
+	    note_span(s, &s->last_change, span_of(&s->last_change)) != 0)
+		return PAST_HAS_MANY;
+	if (s->step.is_exact && s->last_change.job != 0)
+		return 0;
+	if (from->stamp.index == s->last_read && !s->reads_all)
+		s->n_requests += from->bytes / REQUEST_BYTES;
+	s->last_read = from->stamp.index;
+	return read_steps(s, from->stamp.index, from->stamp.index + 1, note_change);
+}
+
+/* Like note_change(), but the step of `c` is not the current one yet. Only a directory needs it. */
+static int note_change_and_step(const struct past_change *c, void *ctx)
+{
+	struct past_spans *s = ctx;
+	struct past_points page;
+	int rc;
+
+	if (!S_ISDIR(c->before.mode) && !S_ISDIR(c->after.mode))
+		return note_change(c, s);
+	if ((rc = past_read_points(s->ctl, c->to, &page)) != 0)
+		return rc;
+	if (page.n >= 2)
+		enter_step(s, &page.at[1], &page.at[0]);
+	return note_change(c, s);
+}
+
+/* ---- reading a period of the history into the cache ---- */
+
+/* Continue read_period() from the point `newest` for a user who may not learn the authors of points. */
+static int read_without_points(struct past_spans *s, int64_t from_ns, uint64_t newest,
+                               uint64_t index)
+{
+	const struct when begin = {PAST_BY_DATE, .value = (uint64_t)MAX(from_ns - 1, 1)};
+	struct past_point p;
+	const int rc = ctl_ask_point(s->ctl, &begin, &p);
+	const uint64_t from = rc == 0 ? p.stamp.index : 0;
+
+	if (rc != 0 && rc != RFS_ENOTKEPT)
+		return rc;
+	return read_steps(s, index != 0 ? MIN(from, index - 1) : from, newest,
+	                  note_change_and_step);
+}
+
+/* Read the changes between two dates into the cache. Unless `index` is 0, also read as far as that log index. Clocks
+ * can jump, so the dates alone may miss it. */
+static int read_period(struct past_spans *s, int64_t from_ns, int64_t to_ns, uint64_t index)
+{
+	const struct when end = {PAST_BY_DATE, .value = (uint64_t)MAX(to_ns, 1)};
+	struct past_points page = {.n = PAST_POINTS_PAGE};
+	struct past_point top = {0};
+	int rc = ctl_ask_point(s->ctl, &end, &top);
+	uint64_t newest = MAX(top.stamp.index, index);
+
+	s->from_ns = MIN(s->from_ns, from_ns);
+	s->to_ns = MAX(s->to_ns, to_ns);
+	if (rc == 0 && top.until_index != 0 && top.until_ns <= to_ns) {
+		s->from_ns = MIN(s->from_ns, top.until_ns);
+		rc = note_step(s, &top, NULL);
+	}
+	while (rc == 0 && page.n == PAST_POINTS_PAGE) {
+		rc = past_read_points_of(s->ctl, s->scope, newest, &page);
+		if (rc == 0 && page.listed == PAST_LISTED_NONE)
+			return read_without_points(s, from_ns, newest, index);
+		s->n_requests += !s->reads_all;
+		for (size_t i = 1; rc == 0 && i < page.n;
+		     i += page.listed == PAST_LISTED_PAIRS ? 2 : 1) {
+			const struct past_point *from = &page.at[i], *to = from - 1;
+
+			if (to->stamp.date_ns < from_ns && (index == 0 || to->stamp.index < index))
+				return 0;
+			s->from_ns = MIN(s->from_ns, from->until_ns);
+			newest = from->stamp.index;
+			rc = note_step(s, from, to);
+		}
+	}
+	return rc == RFS_ENOTKEPT ? 0 : rc;
+}
+
+static int know_period(struct past_spans *s, int64_t from_ns, int64_t to_ns, uint64_t index)
+{
+	const int64_t extra_ns = s->centre == NULL ? EXTRA_NS : 0;
+	int rc = 0;
+
+	if (!s->has_period || to_ns < s->from_ns || from_ns > s->to_ns) {
+		forget_commands(s);
+		s->has_period = true;
+		s->from_ns = from_ns;
+		s->to_ns = to_ns;
+		return read_period(s, from_ns, to_ns + extra_ns, index);
+	}
+	if (from_ns < s->from_ns)
+		rc = read_period(s, from_ns - extra_ns, s->from_ns - 1, 0);
+	if (rc == 0 && to_ns > s->to_ns)
+		rc = read_period(s, s->to_ns, to_ns + extra_ns, 0);
+	return rc;
+}
+
+static void set_scope(struct past_spans *s, struct past_source scope)
+{
+	s->has_period &= scope.job == s->scope.job && scope.command == s->scope.command;
+	s->scope = scope;
+}
+
+static void choose_scope(struct past_spans *s, const struct past_stamp *change)
+{
+	const uint64_t leaked =
+	        (uint64_t)llabs(change->date_ns / REQUEST_NS - s->searched_ns / REQUEST_NS);
+
+	s->searched_ns = change->date_ns;
+	s->n_requests -= MIN(s->n_requests, leaked);
+	s->reads_all = s->n_requests >= (s->reads_all ? 1 : REQUESTS_MAX);
+	s->n_requests = MIN(s->n_requests + 1, REQUESTS_MAX);
+	set_scope(s, s->reads_all ? (struct past_source){0}
+	                          : (struct past_source){change->job, change->command});
+}
+
+/* ---- searches ---- */
+
+struct change_search {
+	struct past_spans *spans;
+	uint64_t index;
+	struct past_stamp *out;
+};
+
+static int match_change(const struct past_change *c, void *ctx)
+{
+	const struct change_search *search = ctx;
+	const struct past_stamp *stamp = &c->stamp;
+
+	if (stamp->job == 0 || stamp->index > search->index ||
+	    (stamp->index < search->index &&
+	     span_of_change(search->spans, c).last != search->index))
+		return 0;
+	*search->out = *stamp;
+	return stamp->index == search->index;
+}
+
+int past_spans_find_change(struct past_spans *s, uint64_t index, struct past_stamp *out)
+{
+	struct past_point p;
+	int rc = ctl_ask_point(s->ctl, &(struct when){PAST_BY_INDEX, .value = index}, &p);
+
+	*out = (struct past_stamp){0};
+	if (rc != 0)
+		return rc;
+	if (p.stamp.index == index && p.stamp.job != 0) {
+		*out = p.stamp;
+		return 0;
+	}
+	enter_step(s, &p, NULL);
+	rc = past_read_steps(s->ctl, &(struct past_query){"", index - 1, .to = index}, match_change,
+	                     &(struct change_search){s, index, out});
+	return MIN(rc, 0);
+}
+
+int past_spans_find_command(struct past_spans *s, const struct past_stamp *change, int64_t back_ns,
+                            int64_t ahead_ns, struct past_span *out)
+{
+	struct past_span known;
+	int rc;
+
+	*out = span_of(change);
+	choose_scope(s, change);
+	do {
+		known = *out;
+		rc = know_period(
+		        s, MAX(out->first_ns - PAST_COMMAND_GAP_NS, change->date_ns - back_ns),
+		        MIN(out->last_ns + PAST_COMMAND_GAP_NS, change->date_ns + ahead_ns),
+		        change->index);
+		grow_span(out, marks_of(s, change), PAST_COMMAND_GAP_NS);
+	} while (rc == 0 && (out->first_ns != known.first_ns || out->last_ns != known.last_ns));
+	return rc;
+}
+
+static void grow_job(const struct past_spans *s, uint64_t job, struct past_span *span)
+{
+	struct marks all = {0};
+
+	for (const struct known_command *c = s->commands; c != NULL; c = c->hh.next)
+		for (size_t i = 0; c->id.job == job && i < c->marks.n; i++)
+			add_mark(&all, &c->marks.at[i]);
+	grow_span(span, &all, SOURCE_PAUSE_NS);
+	free(all.at);
+}
+
+/* Add to `choice` each command of choice->job that has made a change during the period `job`. Returns the period that
+ * covers these commands completely. It can be longer than `job`, because a command may keep writing to an open file. */
+static struct past_span choose_commands(const struct past_spans *s, const struct past_span *job,
+                                        struct past_choice *choice)
+{
+	struct past_span all = *job;
+
+	choice->commands = mem_calloc(HASH_COUNT(s->commands) + 1, sizeof(uint32_t));
+	for (struct known_command *c = s->commands; c != NULL; c = c->hh.next) {
+		size_t i = 0;
+		struct past_span span;
+
+		while (i < c->marks.n && !is_near(&c->marks.at[i], job, 1))
+			i++;
+		if (c->id.job != choice->job || i == c->marks.n)
+			continue;
+		span = c->marks.at[i];
+		grow_span(&span, &c->marks, PAST_COMMAND_GAP_NS);
+		join_span(&all, &span);
+		choice->commands[choice->n++] = (uint32_t)c->id.command;
+	}
+	qsort(choice->commands, choice->n, sizeof(uint32_t), past_command_cmp);
+	return all;
+}
+
+/* Read the job of `change` until `margin_ns` before and after it are known. */
+static int find_job(struct past_spans *s, const struct past_stamp *change, struct past_span *job,
+                    int64_t margin_ns, struct past_choice *choice)
+{
+	struct past_span known;
+	int rc;
+
+	*choice = (struct past_choice){.job = change->job};
+	set_scope(s, (struct past_source){.job = change->job});
+	do {
+		known = *job;
+		rc = know_period(s, job->first_ns - margin_ns, job->last_ns + margin_ns,
+		                 change->index);
+		grow_job(s, change->job, job);
+	} while (rc == 0 && (job->first_ns != known.first_ns || job->last_ns != known.last_ns));
+	*job = choose_commands(s, job, choice);
+	return rc;
+}
+
+int past_spans_find_job(struct past_spans *s, const struct past_stamp *change,
+                        const struct past_span *command, struct past_choice *choice,
+                        struct past_span *out)
+{
+	*out = *command;
+	return find_job(s, change, out, PAST_COMMAND_GAP_NS, choice);
+}
+
+int past_spans_find_neighbours(struct past_spans *s, const struct past_stamp *change,
+                               const struct past_span *command, struct past_choice *choice,
+                               struct past_span *out)
+{
+	int rc;
+
+	*out = *command;
+	s->centre = out;
+	s->own_command = change->command;
+	s->n_near = 0;
+	rc = find_job(s, change, out, SOURCE_PAUSE_NS, choice);
+	s->centre = NULL;
+	s->has_period = false;
+	return rc == 0 && choice->n > MANY_COMMANDS ? PAST_HAS_MANY : rc;
+}
+
+struct past_spans *past_spans_new(struct ctl *ctl)
+{
+	return mem_dup(&(struct past_spans){.ctl = ctl}, sizeof(struct past_spans));
+}
+
+void past_spans_free(struct past_spans *s)
+{
+	forget_commands(s);
+	free(s);
+}

@@ -1,0 +1,148 @@
+/* The shared header of the stages that `raftctl undo` and `raftctl revert` both run.
+ *
+ * Both commands read a part of the file tree twice (undo_trees.c): the present tree, and the *old* one from the history,
+ * which is the wanted tree of plan/trees.h. The nodes compare the files (undo_match.c). Then the steps are checked
+ * (undo_check.c) and sent (undo_run.c). The stages before undo_run.c need no client, so the simulator runs them through
+ * ctl.read_local.
+ *
+ * A function that fails prints the error, and sets undo.status. Later ones then send no request, so a caller checks the
+ * status only before it prints or changes something. */
+#ifndef RFS_RAFTCTL_PAST_UNDO_H
+#define RFS_RAFTCTL_PAST_UNDO_H
+
+#include "../../../base/progress.h"
+#include "../../core/confirm.h"
+#include "../../keys/calls/list_dir.h"
+#include "../../keys/calls/own_rights.h"
+#include "../../plan/plan.h"
+#include "../reading/found.h"
+
+#define UNDO_NOTHING_DONE "Nothing was changed"
+#define UNDO_SCRATCH      1 /* for undo_skip(): the name is that of an editor's swap or lock file */
+
+/* tree_file.own */
+struct undo_file {
+	uint64_t point; /* the history point from which the file was read, or PAST_NOW */
+	uint32_t bytes; /* what restoring this old file uses of RESTORE_BYTES_MAX */
+	/* If not NULL, somebody has removed this key after the change that is being undone. The file must then not be
+	 * brought back. */
+	const char *lost_key;
+	/* The log index of the last known change of this file. The nodes refuse a step if the file has changed later,
+	 * which protects the changes of other clients. For a file of the old tree, the check applies to its restored
+	 * inode. */
+	uint64_t version;
+};
+
+/* tree_name.own, for names in the present tree. */
+struct undo_name {
+	/* The file has changed again after the change that is being undone, so the undo must not touch it. */
+	bool is_changed;
+	/* Only for `undo --job`: the job has renamed this file, and an earlier undo has already renamed it back. */
+	bool is_moved_back;
+	/* The history point just after the change that is being undone, and the inode that had this name at that point.
+	 * Unless then_ino is 0, the nodes compare that version with the file. If the two are equal, later changes have
+	 * canceled each other out, and do not prevent the undo. */
+	uint64_t then_point, then_ino;
+};
+
+static inline struct undo_file *undo_file(const struct tree_file *f)
+{
+	return f->own;
+}
+
+static inline struct undo_name *undo_name(const struct tree_name *name)
+{
+	return name->own;
+}
+
+struct undo {
+	struct ctl *ctl;
+	int status; /* the exit code of the first failure */
+	/* The command line that the user must type to continue after an interruption. undo_end() frees it. */
+	char *again;
+	/* The number in `raftctl log` of the command that is being undone, or 0 for a revert. */
+	uint64_t number;
+	/* The host, user and program of the command that is being undone. undo_end() frees it. */
+	char *who;
+	/* The directory that `raftctl revert` restores. NULL for an undo, and for the revert of a single file. */
+	const char *reverted_dir;
+	uint32_t version; /* the cluster's protocol version */
+	bool touches;     /* the option --touch is given */
+	/* The undo has failed because of other commands' changes, so `raftctl revert` is suggested instead. */
+	bool needs_revert;
+	/* If not NULL, undo_run() prints the steps on standard error after the warnings, and calls this instead of
+	 * plan_confirm(). It returns CTL_DONE to go on. */
+	int (*ask)(struct undo *u);
+	size_t ask_rows; /* the rows of the terminal that the steps must leave free */
+	struct plan plan;
+	struct own_rights rights;
+	struct past_status history;
+	/* The directories that no rename or hard link can enter or leave: .raft/keys, and those with a quota or with
+	 * their own access rules. */
+	struct ctl_dir borders;
+	struct trees trees;
+	uint64_t n_listed;
+	uint64_t compared_bytes; /* see has_same_contents() */
+	struct progress progress;
+
+	struct undo_skip {
+		char *key;
+		/* Why the key is not restored: RFS_ENOTKEPT, RFS_EDESTROYED or UNDO_SCRATCH. 0 means that its file
+		 * belongs to a session or has a time to live. */
+		int why;
+	} * skips;
+	size_t n_skips, cap_skips;
+};
+
+/* ---- undo_trees.c ---- */
+
+/* Read the history's status, the access rights and u->borders, and create the roots of the old and the present tree.
+ * Returns an exit code. Call undo_end() in any case. */
+int undo_begin(struct undo *u, struct ctl *ctl);
+void undo_end(struct undo *u);
+/* Add `key` as it was at the history point `point` to the old tree, or with PAST_NOW to the present tree. The
+ * directories above it are added with is_frame set. Returns NULL if there is no such key.
+ *
+ * If the caller has the key's attributes, it can pass them in `known` to save a request. known->ino 0 means that the
+ * key does not exist. */
+struct tree_name *undo_add_key(struct undo *u, const char *key, uint64_t point,
+                               const struct fs_attr *known);
+/* Call undo_add_key() for each etcd key in .raft/keys that is `key` or below it. Returns their number. */
+size_t undo_add_table_keys(struct undo *u, const char *key, uint64_t point);
+/* Read the directory `dir` from the cluster, and add its names to its tree. */
+void undo_list_dir(struct undo *u, struct tree_name *dir);
+/* List the directory `ino` as it was at the history point `point`. Returns 0 or -errno. */
+int undo_list_at(struct undo *u, uint64_t point, uint64_t ino, struct ctl_dir *list);
+/* Call undo_list_dir() for all directories at and below `name`. An old directory is skipped if it is paired with a
+ * present directory that was not read. */
+void undo_list_tree(struct undo *u, struct tree_name *name);
+/* Print why reading `name` has failed, and set u->status. */
+void undo_fail(struct undo *u, const struct tree_name *name, int code);
+
+void undo_skip(struct undo *u, const char *key, int why);
+
+/* ---- undo_match.c, undo_check.c and undo_run.c ---- */
+
+/* Let the nodes compare the files of the two trees, and list the steps in u->trees. */
+void undo_match(struct undo *u);
+void undo_put_step(struct buf *b, const struct tree_step *step);
+/* Pair the files of the two trees, plan the steps, and check them. Returns an exit code, which is that of an earlier
+ * failure if there was one. */
+int undo_prepare(struct undo *u);
+/* Print that `key` cannot be restored because somebody has changed it meanwhile. Returns the exit code. */
+int undo_fail_changed(struct undo *u, const char *key);
+/* Plan and execute the undo or revert: call undo_prepare(), let the user confirm the plan with plan_confirm(), send the
+ * steps, and print the result. Uses the options in UNDO_OPTIONS. `point` is the restored history point, which --json
+ * prints. Returns an exit code. If u->status already has a failure, returns that. */
+int undo_run(struct undo *u, uint64_t point);
+
+/* clang-format off */
+#define UNDO_OPTIONS                                                                               \
+	{"dry-run", NULL, "only show what would change"},                                          \
+	{"touch", NULL, "give the restored files the present time as their mtime"},                \
+	CTL_OPTION_YES,                                                                            \
+	{"force", NULL, "go on even if files are locked, contents are lost, or it is not atomic"}, \
+	{"skip-missing", NULL, "leave out files whose old contents are not in the history"}
+/* clang-format on */
+
+#endif

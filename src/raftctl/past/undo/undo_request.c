@@ -1,0 +1,325 @@
+/* Builds the old and the present tree for the changes that `raftctl undo` takes back. Refuses the undo if the history
+ * lacks a needed version, or if other commands have changed the same files in between. */
+#include "undo_request.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../../base/mem.h"
+#include "../../../model/key_table.h"
+#include "../../core/offer.h"
+#include "../../keys/calls/pipeline.h"
+#include "../../keys/calls/point.h"
+
+/* ---- changes of other commands ---- */
+
+static int check_no_gap(struct undo_request *r)
+{
+	const char *key = r->key != NULL ? r->key : "";
+	const int rc = past_find_gap(r->u.ctl, &r->part, r->is_job, key, &r->gap);
+	char later[48] = "the present one";
+
+	if (rc != 0)
+		return ctl_past_failed(r->u.ctl, key, rc, false);
+	if (r->gap.from == 0)
+		return CTL_DONE;
+	if (r->gap.to != PAST_NOW)
+		(void)snprintf(later, sizeof(later), "that of point %" PRIu64, r->gap.to);
+	return ctl_error(
+	        r->u.ctl, CTL_NO,
+	        "%s: the version between command %" PRIu64 " and another one was not kept. "
+	        "The history has the version of point %" PRIu64 ", and then %s. "
+	        "Nothing was changed",
+	        r->gap.key[0] != '\0' ? r->gap.key : "/", r->part.number, r->gap.from, later);
+}
+
+static int check_unshared(const struct undo_request *r)
+{
+	const struct past_found *g = &r->part;
+
+	for (size_t i = 0; i < g->n; i++)
+		if (g->lines[i].other_index != 0 &&
+		    !past_is_vanishing(&g->lines[i].before, &g->lines[i].after))
+			return ctl_offer(
+			        r->u.ctl, CTL_NO,
+			        SHELL_LINE("raftctl", "log", shell_key(g->lines[i].path).text).text,
+			        "another command has changed %s in between, and undo does not "
+			        "overwrite that. Nothing was changed. To see the changes",
+			        g->lines[i].path);
+	return CTL_DONE;
+}
+
+/* The history hides the scratch files of editors, so r->part may begin after the command has removed some. Those in a
+ * removed directory come back with it. The others are only named: an editor removes its swap file when it ends. */
+static void add_scratch_files(struct undo_request *r)
+{
+	struct past_found *g = &r->part, all = {0};
+	const struct past_query q = {r->key != NULL ? r->key : "", g->span.first - 1, g->span.last,
+	                             .has_scratch = true, .choice = &g->choice};
+
+	r->u.status = past_find_newest(r->u.ctl, &q, &all);
+	for (const struct past_line *line = all.lines; line < all.lines + all.n; line++) {
+		struct past_line *known = past_found_line(g, line->path);
+
+		if (known == NULL && line->verb == PAST_REMOVED) {
+			undo_skip(&r->u, line->path, UNDO_SCRATCH);
+		} else if (known != NULL && line->from < known->from) {
+			known->from = line->from;
+			g->from = line->from < g->from ? line->from : g->from;
+		}
+	}
+	past_found_free(&all);
+}
+
+/* ---- the two trees ---- */
+
+/* Set undo_name(now)->is_changed if somebody has changed the file again after the command being undone. `now` is a name in the
+ * present tree. `point` is the history point just after the command. `then` has the attributes that the name had at
+ * `point`; then->ino is 0 if the name did not exist. */
+static void note_then(struct tree_name *now, uint64_t point, const struct fs_attr *then)
+{
+	const struct fs_attr *attr = &now->file->attr;
+
+	undo_name(now)->is_changed = then->ino != attr->ino || then->version != attr->version;
+	undo_name(now)->then_point = point;
+	undo_name(now)->then_ino = undo_name(now)->is_changed && point != PAST_NOW ? then->ino : 0;
+	if (point == PAST_NOW && then->ino == attr->ino && S_ISDIR(attr->mode))
+		undo_name(now)->is_changed = then->mode != attr->mode || then->uid != attr->uid ||
+		                             then->gid != attr->gid;
+}
+
+/* Add the name of `line` to the old and the present tree. `now` has its present attributes, or is NULL if they are not
+ * known. A directory's old attributes are read again, because line->before may be from a later time than line->from. */
+static void add_line(struct undo *u, const struct past_line *line, const struct fs_attr *now,
+                     bool is_of_undo)
+{
+	struct tree_name *name = undo_add_key(u, line->path, PAST_NOW, now);
+
+	if (name != NULL) {
+		note_then(name, line->to, &line->after);
+		undo_name(name)->is_moved_back |= is_of_undo && line->verb == PAST_RENAMED;
+	}
+	if (line->before.ino != 0 || is_of_undo)
+		(void)undo_add_key(u, line->old_path, line->from,
+		                   is_of_undo || S_ISDIR(line->before.mode) ? NULL : &line->before);
+}
+
+struct present_key {
+	struct fs_attr attr;
+	bool is_known;
+};
+
+static int take_present(void *present_key, struct ctl_call *call)
+{
+	struct present_key *key = present_key;
+	const int rc = call->result.err;
+
+	key->is_known = rc == -ENOENT || (rc == 0 && call->result.has_attr);
+	key->attr = rc == 0 ? call->result.attr : (struct fs_attr){0};
+	return ctl_exit_of(rc) == CTL_NO_ANSWER || rc == -EINTR ? rc : 0;
+}
+
+/* Add all changed names of `g` to the old and the present tree. The present attributes are fetched in a pipeline, to
+ * save a round trip for each name. If such a request fails, add_line() repeats it. */
+static void add_lines(struct undo *u, const struct past_found *g, bool is_of_undo)
+{
+	struct present_key *keys = mem_calloc(g->n + 1, sizeof(*keys));
+	struct pipeline p = {.ctl = u->ctl};
+
+	for (size_t i = 0; u->status == CTL_DONE && i < g->n; i++) {
+		const char *path = g->lines[i].path;
+
+		if (path[0] != '\0' && strcmp(path, KEY_TABLE_NAME) != 0)
+			(void)pipeline_send(&p,
+			                    &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(path)},
+			                    take_present, &keys[i]);
+	}
+	if (pipeline_drain(&p) != 0)
+		undo_fail(u, u->trees.present.root, p.rc);
+	for (size_t i = 0; i < g->n; i++)
+		add_line(u, &g->lines[i], keys[i].is_known ? &keys[i].attr : NULL, is_of_undo);
+	free(keys);
+}
+
+static const struct tree_name *find_in(const struct tree *t, const char *key)
+{
+	const struct tree_name *name = t->root;
+	struct fs_str rest = fs_str_of(key), part;
+	char text[FS_NAME_BYTES_MAX + 1];
+
+	while (key_table_path_next(fs_str_of(key), &rest, &part)) {
+		(void)snprintf(text, sizeof(text), "%.*s", (int)part.len, part.p);
+		name = trees_find_name(name, text);
+	}
+	return name;
+}
+
+static int compare_with_line(const void *path, const void *line)
+{
+	return strcmp(path, ((const struct past_line *)line)->path);
+}
+
+/* Set lost_key in each old file that somebody has removed after the change that is being undone. The undo must not
+ * bring such a file back. */
+static void note_lost_files(struct undo *u, const struct past_found *g,
+                            const struct past_found *undos)
+{
+	for (const struct past_line *line = g->lines; line < g->lines + g->n; line++) {
+		struct tree_file *before = trees_find_file(&u->trees.wanted, line->before.ino),
+		                 *after = trees_find_file(&u->trees.wanted, line->after.ino);
+
+		if (line->after.ino == 0 || find_in(&u->trees.present, line->path) != NULL ||
+		    (undos->n > 0 && bsearch(line->path, undos->lines, undos->n, sizeof(*line),
+		                             compare_with_line) != NULL))
+			continue;
+		if (before != NULL)
+			undo_file(before)->lost_key = line->path;
+		if (after != NULL)
+			undo_file(after)->lost_key = line->path;
+	}
+	for (size_t i = 0; i < undos->n; i++) {
+		const struct past_line *line = &undos->lines[i];
+		const bool is_last = i + 1 == undos->n || strcmp(line[1].path, line->path) != 0;
+		const struct tree_name *old = find_in(&u->trees.wanted, line->path);
+
+		if (is_last && old != NULL && line->after.ino != 0 &&
+		    find_in(&u->trees.present, line->path) == NULL)
+			undo_file(old->file)->lost_key = line->path;
+	}
+}
+
+static void compare_with_then(struct undo *u, struct tree_name *dir)
+{
+	const uint64_t point = undo_name(dir)->then_point, ino = undo_name(dir)->is_changed
+	                                                                 ? undo_name(dir)->then_ino
+	                                                                 : dir->file->attr.ino;
+	struct ctl_dir list = {0};
+	int rc = 0;
+
+	TREES_EACH_CHILD (child, dir)
+		if (undo_name(child)->then_point == 0)
+			undo_name(child)->is_changed =
+			        point != PAST_NOW || undo_name(dir)->is_changed;
+	if (point != PAST_NOW && ino != 0 && u->status == CTL_DONE)
+		rc = undo_list_at(u, point, ino, &list);
+	for (size_t i = 0; i < list.n; i++) {
+		struct tree_name *child = trees_find_name(dir, list.at[i].name);
+
+		if (child != NULL && undo_name(child)->then_point == 0)
+			note_then(child, point, &list.at[i].attr);
+	}
+	TREES_EACH_CHILD (child, dir)
+		undo_name(child)->then_point =
+		        undo_name(child)->then_point != 0 ? undo_name(child)->then_point : point;
+	ctl_dir_free(&list);
+	if (rc != 0 && rc != -ENOTDIR)
+		undo_fail(u, dir, rc);
+}
+
+/* Whether the file had another path in the old tree than it has now. `name` is in the present tree, and its file must
+ * have a counterpart. */
+static bool is_moved(const struct tree_name *name)
+{
+	return strcmp(name->key, name->file->counterpart->names->key) != 0;
+}
+
+/* Add to the present tree the files of each directory that the undo will remove, because they must be removed too.
+ *
+ * A directory that is only renamed back is normally not read, because its files move with it. Set `lists_moved` to read
+ * it anyway. That is needed if the command being undone has also changed files inside such a directory. */
+static void list_present(struct undo *u, struct tree_name *name, bool lists_moved)
+{
+	const bool lists =
+	        name->file->counterpart == NULL ||
+	        (lists_moved && name->parent != NULL &&
+	         (undo_name(name)->is_moved_back || is_moved(name) || name->parent->is_listed));
+
+	if (trees_is_dir(name) && !name->is_frame && lists) {
+		undo_list_dir(u, name);
+		compare_with_then(u, name);
+	}
+	TREES_EACH_CHILD (child, name)
+		list_present(u, child, lists_moved);
+}
+
+static bool is_at_or_below(const char *path, const char *dir)
+{
+	return strcmp(path, dir) == 0 || access_path_is_below(fs_str_of(path), fs_str_of(dir));
+}
+
+/* If the command has renamed a file into or out of r->key, also add the file's name outside that key, so that the whole
+ * rename is undone. Sets r->left_key. */
+static void add_partners(struct undo_request *r)
+{
+	struct undo *u = &r->u;
+	const char *key = r->key;
+	const struct past_found *all = &r->all;
+	bool *is_added = mem_calloc(all->n + 1, sizeof(bool)), has_grown = true;
+
+	while (has_grown) {
+		has_grown = false;
+		for (size_t i = 0; u->status == CTL_DONE && i < all->n; i++) {
+			const struct past_line *line = &all->lines[i];
+
+			if (is_added[i] || is_at_or_below(line->path, key))
+				continue;
+			if (!is_at_or_below(key, line->path)) {
+				is_added[i] =
+				        trees_find_file(&u->trees.present, line->before.ino) !=
+				                NULL ||
+				        trees_find_file(&u->trees.wanted, line->after.ino) != NULL;
+				has_grown |= is_added[i];
+				if (is_added[i])
+					add_line(u, line, NULL, false);
+			} else if (line->verb == PAST_RENAMED || line->verb == PAST_MOVED_AWAY) {
+				(void)progress_end(&u->progress);
+				u->status = ctl_offer(
+				        u->ctl, CTL_NO,
+				        ctl_on_same_cluster(
+				                u->ctl, SHELL_LINE("raftctl", "undo",
+				                                   shell_number(all->number).text))
+				                .text,
+				        "the last change of %s is the rename of the "
+				        "directory %s. To undo that",
+				        key, line->path);
+			}
+		}
+	}
+	for (size_t i = all->n; i-- > 0;)
+		if (!is_added[i] && !is_at_or_below(all->lines[i].path, key))
+			r->left_key = all->lines[i].path;
+	free(is_added);
+}
+
+int undo_read_request(struct undo_request *r)
+{
+	struct undo *u = &r->u;
+
+	if (u->status != CTL_DONE)
+		return u->status;
+	if ((u->status = check_no_gap(r)) != CTL_DONE ||
+	    (u->status = check_unshared(r)) != CTL_DONE) {
+		u->needs_revert = u->status == CTL_NO;
+		return u->status;
+	}
+	if (r->gap.removes_scratch)
+		add_scratch_files(r);
+	add_lines(u, &r->part, false);
+	add_lines(u, &r->undos, true);
+	if (r->key != NULL)
+		add_partners(r);
+	note_lost_files(u, &r->part, &r->undos);
+	list_present(u, u->trees.present.root, r->part.has_inner_changes);
+	undo_list_tree(u, u->trees.wanted.root);
+	return u->status;
+}
+
+void undo_request_free(struct undo_request *r)
+{
+	undo_end(&r->u);
+	past_found_free(&r->part);
+	past_found_free(&r->all);
+	past_found_free(&r->undos);
+	past_spans_free(r->spans);
+}

@@ -1,0 +1,33 @@
+/* Describes which changes `raftctl undo` is asked to take back. */
+#ifndef RFS_RAFTCTL_PAST_UNDO_REQUEST_H
+#define RFS_RAFTCTL_PAST_UNDO_REQUEST_H
+
+#include "../reading/gaps.h"
+#include "undo.h"
+
+struct undo_request {
+	struct undo u;
+	struct past_spans *spans;
+	/* Undo only the changes at or below this key. NULL: undo those of all keys. */
+	const char *key;
+	bool is_job;
+	/* If not 0, undo only the changes after this log index. */
+	uint64_t cut_index;
+	struct past_found part; /* the changes to undo */
+	/* Only if `key` is set: all changes of the command, also those outside `key`. */
+	struct past_found all;
+	/* Only for --job: the changes of earlier undos that have already taken back parts of the job. */
+	struct past_found undos;
+	/* The command was part of a script or loop that has also run other commands. */
+	bool is_of_job;
+	/* An example of a key that the command has changed and that is not undone, or NULL. */
+	const char *left_key;
+	struct past_gap gap;
+};
+
+/* Check that the history has the versions before the changes in r->part, and read the old and the present tree into
+ * r->u. Returns an exit code. */
+int undo_read_request(struct undo_request *r);
+void undo_request_free(struct undo_request *r);
+
+#endif

@@ -1,0 +1,15 @@
+/* Take, release and examine locks. */
+#ifndef RFS_STORE_OPS_OP_LOCK_H
+#define RFS_STORE_OPS_OP_LOCK_H
+
+#include "../common/op_fn.h"
+
+store_op_fn store_op_lock_reserve, store_op_lock, store_op_unlock, store_op_lock_map,
+        store_op_lock_cancel, store_op_lock_break, store_op_lock_test, store_op_lock_await,
+        store_op_lock_list;
+
+/* Whether a command that depends on a lock (FS_F_FENCED) may still be executed. Its session must still hold the lock
+ * whose fencing token the command carries. A command without a token must come from the session op->lock_session. */
+bool store_lock_stands(struct store *s, const struct fs_op *op);
+
+#endif

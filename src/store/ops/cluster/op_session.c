@@ -1,0 +1,134 @@
+/* The operations that open and end sessions and the leases of etcd's API. Also RELEASE, with which a session closes a
+ * file that it has unlinked while it was open. */
+#include "../common/op_fn.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include "../../../model/etcd.h"
+#include "../../inodes/owner.h"
+#include "../../keys/removal.h"
+#include "../../lifetime/orphan.h"
+#include "../../sessions/lock.h"
+#include "../../sessions/session.h"
+
+int store_op_session_open(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	const struct record_session r = {op->timeout_ms, .caches = (op->flags & FS_F_LEASED) != 0,
+	                                 .caller = store_session_user(s).id};
+
+	if (s->session != 0 || r.timeout_ms == 0 || r.timeout_ms > STORE_SESSION_TIMEOUT_MS_MAX)
+		return -EINVAL;
+	res->value = s->pos.index;
+	store_session_add(s, res->value, &r);
+	return 0;
+}
+
+/* End an open session, but leave the files that it owns. */
+static void end_store_session(struct store *s, uint64_t id)
+{
+	store_locks_end_session(s, id);
+	store_orphans_free(s, id);
+	store_session_remove(s, id);
+}
+
+static int end_with_files(struct store *s, uint64_t id)
+{
+	if (!store_session_known(s, id))
+		return -ENOENT;
+	store_remove_owned(s, id);
+	end_store_session(s, id);
+	return 0;
+}
+
+/* End a client's session, but keep the files that it owns for one more session timeout. For that time, an etcd lease
+ * with the same session id owns them. */
+static int end_but_keep_files(struct store *s, uint64_t id)
+{
+	const struct record_session r = {store_session_timeout_ms(s, id),
+	                                 .etcd_lease = ETCD_SESSION_LEASES + id,
+	                                 .caller = store_session_caller(s, id)};
+
+	if (!store_session_has_client(s, id))
+		return -ENOENT;
+	end_store_session(s, id);
+	if (store_owned_count(s, id) > 0)
+		store_session_add(s, id, &r);
+	return 0;
+}
+
+int store_op_session_close(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	(void)op;
+	(void)res;
+	return s->session != 0 ? end_with_files(s, s->session) : -EINVAL;
+}
+
+int store_op_session_expire(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	(void)res;
+	if (s->session != 0)
+		return -EINVAL;
+	return (op->flags & FS_F_OWNED) != 0 ? end_but_keep_files(s, op->session)
+	                                     : end_with_files(s, op->session);
+}
+
+int store_op_release(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	int rc = store_orphan_is_ours(s, op->ino);
+
+	(void)res;
+	if (s->session == 0)
+		return -EINVAL;
+	if (rc > 0)
+		store_orphan_free(s, s->session, op->ino);
+	return rc > 0 ? 0 : -ENOENT;
+}
+
+/* ---- leases of etcd's API ---- */
+
+/* Whether a lease id is reserved. etcd's API shows each session of a client as a lease, so the ids of present
+ * and future sessions cannot be granted. */
+static bool is_reserved_lease(struct store *s, uint64_t id)
+{
+	uint64_t session = id - ETCD_SESSION_LEASES;
+
+	return session < ETCD_SESSION_IDS ||
+	       (store_has(s, FEATURE_EPOCH_LEASES) && session - store_epoch(s) < ETCD_SESSION_IDS);
+}
+
+int store_op_etcd_grant(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	const struct record_session r = {op->lease.ttl_s * 1000, .etcd_lease = op->lease.id,
+	                                 .caller = s->origin.caller.id};
+
+	if (op->lease.id == 0 || op->lease.ttl_s == 0 || op->lease.ttl_s > ETCD_TTL_S_MAX)
+		return -EINVAL;
+	if (store_session_of_lease(s, op->lease.id) != 0 || is_reserved_lease(s, op->lease.id))
+		return -EEXIST;
+	if (store_leases_count(s) >= ETCD_LEASES_MAX)
+		return -EUSERS;
+	res->value = s->pos.index;
+	store_session_add(s, res->value, &r);
+	return 0;
+}
+
+int store_op_etcd_revoke(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	res->value = store_session_of_lease(s, op->lease.id);
+	return res->value != 0 ? end_with_files(s, res->value) : -ESRCH;
+}
+
+static int compare_ids(const void *a, const void *b)
+{
+	return (get_le64(a) > get_le64(b)) - (get_le64(a) < get_le64(b));
+}
+
+int store_op_etcd_leases(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	(void)op;
+	(void)res;
+	store_leases_list(s, &s->out);
+	if (s->out.len > 0)
+		qsort(s->out.data, s->out.len / 8, 8, compare_ids);
+	return 0;
+}
