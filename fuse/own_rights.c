@@ -2,6 +2,7 @@
 #include "own_rights.h"
 
 #include <stdlib.h>
+#include "../src/model/features.h"
 #include "../src/roster/callers.h"
 #include "../src/tls/host_files.h"
 #include "../src/tls/managed.h"
@@ -29,7 +30,7 @@ bool rights_allow_reading_in(const struct own_rights *rights, struct fs_str path
 
 static bool has_table_to_get(const struct client *c)
 {
-	return rights_can_limit(c) && client_protocol_version(c) >= FS_VERSION_0_2;
+	return rights_can_limit(c) && client_protocol_version(c) >= FEATURE_RIGHTS;
 }
 
 static void on_rights_table(void *ctx, const struct fs_result *res)

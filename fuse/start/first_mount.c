@@ -15,6 +15,7 @@
 #include "../../src/base/log.h"
 #include "../../src/base/text.h"
 #include "../../src/model/etcd.h"
+#include "../../src/model/features.h"
 
 /* At its start, raftfs waits at most this long to learn the host's access rights. */
 #define RIGHTS_QUERY_MS 1000u
@@ -253,7 +254,7 @@ static void on_rights_at_start(void *ctx, const struct own_rights *rights)
  * version yet, so that a host that is cut off starts without waiting. */
 static void check_rights_at_start(struct program *p)
 {
-	if (!rights_can_limit(p->client) || client_protocol_version(p->client) < FS_VERSION_0_2) {
+	if (!rights_can_limit(p->client) || client_protocol_version(p->client) < FEATURE_RIGHTS) {
 		program_become_ready(p);
 		return;
 	}

@@ -34,12 +34,12 @@
  *              key_tree, listings: sorted keys for pages; naming: add or remove a name;
  *              removal: remove many keys, or the files of a session;
  *              table: add to the table of keys; spelling: which keys the files of mounts are
- *   ops/       op_*, etcd_*, roster: the operations, with their steps in trial, subtree and
- *              rezone; execute: calls them; permit, footprint: what precedes them
+ *   ops/       the operations: common/ has their rights and trials; files/, etcd/ and past/; cluster/ for
+ *              sessions, locks and rules; execute: calls them; footprint: what they will touch
  *   machine/   entry, apply, membership, version, epoch: log entries; read; flush; scrub;
  *              verify, check; store: open and close
  *
- * older/ has what only log entries of earlier protocol versions need; older/features.h lists the differences.
+ * older/ has what only log entries of earlier protocol versions need; model/features.h lists the differences.
  * The other folders call into it, and a reader of today's code can skip it.
  *
  * Record formats: docs/internals/store-format.md. Thread: all functions are for the thread that opened the

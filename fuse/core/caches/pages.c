@@ -11,6 +11,7 @@
 #include "../requests/request.h"
 #include "../../../src/base/mem.h"
 #include "../../../src/model/object.h"
+#include "../../../src/model/features.h"
 
 #define CHECK_MS_MIN 1u
 /* The mount delays another host's change by at most this long while it removes the file's pages from the kernel.
@@ -243,7 +244,7 @@ bool pages_try_growing(struct mount *m, struct inode *i, const struct fs_attr *a
 
 uint32_t pages_read_flags(const struct mount *m)
 {
-	return client_protocol_version(m->client) >= FS_VERSION_0_2 ? FS_F_LEASED : 0;
+	return client_protocol_version(m->client) >= FEATURE_SHARED_PAGES ? FS_F_LEASED : 0;
 }
 
 bool pages_expect_change(struct mount *m, const struct inode *i)

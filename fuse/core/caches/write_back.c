@@ -8,6 +8,7 @@
 #include "../state/reply.h"
 #include "../requests/request.h"
 #include "../../../src/base/mem.h"
+#include "../../../src/model/features.h"
 
 /* The most groups that fit into one WRITE. A group is a mask byte and the FS_GROUP_BYTES of data that it covers. */
 #define GROUPS_MAX (FS_WRITE_BYTES_MAX / FS_GROUP_SIZE)
@@ -77,7 +78,7 @@ void write_back_start(fuse_req_t req, const struct request_args *whole)
 	struct write_back *w;
 
 	rfs_check(whole->kind == REQUEST_WRITE_BACK && whole->op.kind == FS_OP_WRITE);
-	if (p == NULL || client_protocol_version(mount_of(req)->client) < FS_VERSION_0_2) {
+	if (p == NULL || client_protocol_version(mount_of(req)->client) < FEATURE_SHARED_PAGES) {
 		request_start(mount_of(req), req, whole);
 		return;
 	}

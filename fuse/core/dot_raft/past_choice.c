@@ -5,6 +5,7 @@
 #include <time.h>
 #include "../../../src/base/log.h"
 #include "../../../src/base/time_zone.h"
+#include "../../../src/model/features.h"
 
 int past_choice_parse(const char *text, int64_t now_ns, struct when *out, struct rfs_err *err)
 {
@@ -19,7 +20,7 @@ int past_choice_parse(const char *text, int64_t now_ns, struct when *out, struct
 
 int past_choice_check_version(uint32_t version, struct rfs_err *err)
 {
-	if (version >= FS_VERSION_0_2)
+	if (version >= FEATURE_HISTORY)
 		return 0;
 	return rfs_err_set(err, -EOPNOTSUPP,
 	                   "the cluster has protocol version %u, which has no history; upgrade all "
@@ -41,7 +42,7 @@ int past_choice_take(const struct when *w, uint32_t version, const struct fs_res
 		return res->err;
 	if (!past_point_next(&rd, found) || found->stamp.index == 0)
 		return RFS_EPROTO;
-	if (version >= FS_VERSION_0_3)
+	if (version >= FEATURE_EXACT_TIMES)
 		return exact_needs_search(w, found);
 	if (when_is_exact(w, found))
 		return 0;

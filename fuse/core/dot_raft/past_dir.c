@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include "../../../src/model/features.h"
 #include "../caches/entries.h"
 #include "../requests/failures.h"
 #include "../open_files/handle.h"
@@ -72,7 +73,7 @@ static void continue_with(struct request *r, struct fs_op op, request_done done)
  * version. */
 static struct fs_op first_op(const struct mount *m, struct fs_op op)
 {
-	return client_protocol_version(m->client) >= FS_VERSION_0_2
+	return client_protocol_version(m->client) >= FEATURE_HISTORY
 	               ? op
 	               : (struct fs_op){.kind = FS_OP_STATFS};
 }

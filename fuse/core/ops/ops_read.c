@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include "../../../src/model/features.h"
 #include "../open_files/handle.h"
 #include "../locks/locks.h"
 #include "../caches/pages.h"
@@ -132,7 +133,7 @@ static bool maps_locked_file(const struct mount *m, const struct file *f)
 		return m->resumed->op_kind == FS_OP_LOCK_MAP;
 	return find_lock_of_bytes(f->inode) != NULL && (f->flags & O_ACCMODE) == O_RDWR &&
 	       (f->inode->pages == NULL || !f->inode->pages->is_writable) &&
-	       client_protocol_version(m->client) >= FS_VERSION_0_4;
+	       client_protocol_version(m->client) >= FEATURE_LOCK_MAP;
 }
 
 /* fi->lock_owner distinguishes a read(2) from a read for the page cache, because the kernel sets it only for direct

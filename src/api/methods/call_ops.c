@@ -16,6 +16,7 @@
 #include "../../client/client.h"
 #include "../../model/op_codec.h"
 #include "../../model/op_table.h"
+#include "../../model/features.h"
 #include "../../replica/requests/long_reads.h"
 
 #define MEDIUM_READ_BYTES LONG_READS_RESULT_BYTES_MIN
@@ -297,7 +298,7 @@ void call_new_revision(struct call *c, call_fn next)
 
 bool call_may_read_any_key(const struct call *c)
 {
-	return c->api->opts.config->protocol_version_max >= FS_VERSION_0_2;
+	return c->api->opts.config->protocol_version_max >= FEATURE_ANY_KEY;
 }
 
 void call_read(struct call *c, call_fn next)

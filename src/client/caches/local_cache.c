@@ -1,6 +1,7 @@
 /* Keeps the cache of a mount with the option read=local at the newest state that the client has seen. */
 #include "local_cache.h"
 
+#include "../../model/features.h"
 #include "cache.h"
 
 void local_cache_start(struct local_cache *lc)
@@ -60,7 +61,7 @@ void local_cache_prepare(const struct local_cache *lc, struct client_req *r, con
 		return;
 	if (r->first_sent_us == 0)
 		r->first_sent_us = client_exact_us(lc->core);
-	if (to->version < FS_VERSION_0_2 || protocol_version < FS_VERSION_0_2)
+	if (to->version < FEATURE_LOCAL_CACHE || protocol_version < FEATURE_LOCAL_CACHE)
 		return;
 	q->caches_local = true;
 	q->min_index = lc->nearest->index_seen;

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include "../../base/log.h"
+#include "../../model/features.h"
 #include "../backup_status.h"
 
 bool standbys_include(const struct survey *s, raft_id id)
@@ -134,11 +135,11 @@ const struct survey_node *standbys_plan_takeover(const struct survey *s, struct 
 		(void)explain_missing_standby(s, err);
 		return NULL;
 	}
-	if (newest->status.protocol_version_max < FS_VERSION_1_1) {
+	if (newest->status.protocol_version_max < FEATURE_STANDBYS) {
 		(void)rfs_err_set(err, RFS_EVERSION,
 		                  "node %llu has the newest data, but does not support protocol "
 		                  "version %d. Upgrade it, or use 'raftctl recover'",
-		                  ull(newest->at.id), FS_VERSION_1_1);
+		                  ull(newest->at.id), FEATURE_STANDBYS);
 		return NULL;
 	}
 	*ask = (struct wire_admin){.kind = WIRE_ADMIN_TAKE_OVER, .term = newest->status.last_term};

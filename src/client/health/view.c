@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include "../../model/features.h"
 #include "../../wire/link/quality.h"
 
 /* A node counts as behind if it lacks entries that were committed some seconds ago (earlier_commit). A leader of an
@@ -33,11 +34,11 @@ const char *node_health_name(enum node_health health)
 /* ---- reports ---- */
 
 /* Whether the node with the status `st` receives messages from the member `m`. This is for older releases, which send
- * no health report. From FS_VERSION_0_3 on, m->run (the id of the member's process) is set if messages arrive. An
+ * no health report. From FEATURE_COMPARISON on, m->run (the id of the member's process) is set if messages arrive. An
  * earlier status only says whether the connection is up. */
 static bool old_node_hears(const struct wire_status *st, const struct wire_member *m)
 {
-	return st->protocol_version >= FS_VERSION_0_3 && st->run != 0 ? m->run != 0 : m->up;
+	return st->protocol_version >= FEATURE_COMPARISON && st->run != 0 ? m->run != 0 : m->up;
 }
 
 void view_get_report(const struct wire_status *st, struct wire_health *report)
@@ -128,13 +129,13 @@ static bool are_linked(const struct view_node *a, const struct view_node *b)
 	       (rank_of_report(b) < rank_of_report(a) || reports_link(b, a));
 }
 
-/* Whether `n` reports that it receives messages from node `id`. Before FS_VERSION_0_3, followers sent each other
+/* Whether `n` reports that it receives messages from node `id`. Before FEATURE_COMPARISON, followers sent each other
  * nothing, so a follower noticed only late that another one was gone. With such a version, trust the report only if one
  * of the two nodes is the leader. */
 static bool hears(const struct view_node *n, raft_id id)
 {
 	return wire_find_contact(&n->report, id) != NULL &&
-	       (n->answer == NULL || n->answer->protocol_version >= FS_VERSION_0_3 ||
+	       (n->answer == NULL || n->answer->protocol_version >= FEATURE_COMPARISON ||
 	        n->report.leader_id == id || n->report.leader_id == n->id);
 }
 

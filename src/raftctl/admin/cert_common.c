@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <unistd.h>
 #include "../../base/fsdir.h"
+#include "../../model/features.h"
 #include "../../tls/host_files.h"
 #include "../keys/calls/call.h"
 
@@ -67,7 +68,7 @@ int cert_get_rights(struct ctl *ctl, struct access_table **rights)
 	/* This STATFS only serves to learn the cluster's protocol version, which comes with every answer. */
 	int status = cert_call(ctl, &(struct fs_op){.kind = FS_OP_STATFS}, NULL);
 
-	if (status != CTL_DONE || client_protocol_version(ctl->client) < FS_VERSION_0_2)
+	if (status != CTL_DONE || client_protocol_version(ctl->client) < FEATURE_ROSTER)
 		return status;
 	status = cert_call(ctl, &(struct fs_op){.kind = FS_OP_ACCESS_GET}, &bytes);
 	if (status == CTL_DONE && (*rights = access_decode(bytes.data, bytes.len)) == NULL)

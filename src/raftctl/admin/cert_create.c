@@ -13,6 +13,7 @@
 #include "../../base/mem.h"
 #include "../../client/uv/enroll.h"
 #include "../../model/access.h"
+#include "../../model/features.h"
 #include "../../tls/authority.h"
 #include "../../tls/host_files.h"
 #include "../../tls/issue.h"
@@ -227,7 +228,7 @@ static int join_groups(struct ctl *ctl, const char *name, const char *groups)
 	status = cert_call(ctl, &(struct fs_op){.kind = FS_OP_STATFS}, NULL);
 	if (status != CTL_DONE)
 		return status;
-	if (client_protocol_version(ctl->client) < FS_VERSION_0_2)
+	if (client_protocol_version(ctl->client) < FEATURE_ROSTER)
 		return ctl_error(ctl, CTL_NO, ROSTER_NEEDS_UPGRADE);
 	for (const char *at = groups; *at != '\0'; at += strspn(at, ",")) {
 		c.member.group = (struct fs_str){at, (uint32_t)strcspn(at, ",")};

@@ -5,6 +5,7 @@
 #include <string.h>
 #include "../../base/log.h"
 #include "../../base/mem.h"
+#include "../../model/features.h"
 #include "../../wire/link/fault_text.h"
 #include "../../wire/link/quality.h"
 #include "../core/output.h"
@@ -196,9 +197,9 @@ void host_table_judge_mounts(const struct survey *s, const struct mount_list *mo
 	if (mounts->n > 0)
 		judge_mount_links(mounts, v);
 	/* Mounts of old releases do not send their status to the nodes, so their state is unknown. That is normal
-	 * during an upgrade. It counts as a fault only from protocol version FS_VERSION_0_2 on. */
+	 * during an upgrade. It counts as a fault only from protocol version FEATURE_MOUNT_REPORTS on. */
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
-		all_report |= n->reachable && n->status.protocol_version >= FS_VERSION_0_2;
+		all_report |= n->reachable && n->status.protocol_version >= FEATURE_MOUNT_REPORTS;
 	all_report &= !mount_list_may_miss_reports(s);
 	for (size_t i = 0; i < mounts->n; i++)
 		faulty += mounts->at[i].state != WIRE_MOUNT_OK &&

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/mem.h"
+#include "../../model/features.h"
 #include "../core/old_protocol.h"
 #include "../deploy/deploy.h"
 #include "../keys/calls/point.h"
@@ -15,12 +16,12 @@ static int ask_cluster(struct deploy *d)
 {
 	int rc = own_rights_get(d->ctl, &d->rights);
 
-	if (rc == 0 && client_protocol_version(d->ctl->client) < FS_VERSION_0_3)
+	if (rc == 0 && client_protocol_version(d->ctl->client) < FEATURE_DEPLOY)
 		return old_protocol_error(
 		        d->ctl,
 		        "deploy needs protocol version %u, and the cluster has an older one. "
 		        "Until then, use 'raftctl import'",
-		        FS_VERSION_0_3);
+		        FEATURE_DEPLOY);
 	if (rc == 0)
 		rc = ctl_past_status(d->ctl, &d->history);
 	return rc == 0 ? CTL_DONE : deploy_failed(d, d->trees.wanted.root, rc);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 #include "../../base/mem.h"
+#include "../../model/features.h"
 #include "../past/reading/groups.h"
 #include "deploy.h"
 
@@ -63,12 +64,12 @@ static int check_step(const struct deploy *d, const struct tree_step *step)
 		return refuse_spared(d, name);
 	if (step->kind == RESTORE_CREATE && deploy_file(name)->spelling != ETCD_EITHER &&
 	    deploy_file(name)->present == NULL &&
-	    client_protocol_version(d->ctl->client) < FS_VERSION_0_4)
+	    client_protocol_version(d->ctl->client) < FEATURE_PLAN_SPELLING)
 		return ctl_error(
 		        d->ctl, CTL_NO,
 		        "cannot create %s as a key of etcd's API before protocol version %u. "
 		        "Nothing was changed. Use 'raftctl import'",
-		        name->key, FS_VERSION_0_4);
+		        name->key, FEATURE_PLAN_SPELLING);
 	if (step->kind == RESTORE_REMOVE &&
 	    access_find_ino(d->rights.table, name->file->attr.ino) != NULL)
 		return ctl_error(

@@ -10,6 +10,7 @@
 #include "../../base/fsdir.h"
 #include "../../base/network/listen.h"
 #include "../../base/log.h"
+#include "../../model/features.h"
 #include "../../tls/host_files.h"
 #include "../../tls/managed.h"
 #include "../core/offer.h"
@@ -209,7 +210,7 @@ static int ask_nodes(const struct move *m, const struct config_node *old, struct
 		if (!n->reachable || n->at.id == h->id)
 			continue;
 		out->has_other = true;
-		if (n->status.protocol_version_max < FS_VERSION_0_2)
+		if (n->status.protocol_version_max < FEATURE_MOVES)
 			out->old_node = n->at.id;
 	}
 	survey_get_leader(s, &leader);

@@ -1,5 +1,6 @@
 /* Asks the cluster what its history keeps, and whether it has room for the contents that a command will end. */
 #include "../core/survey.h"
+#include "../../model/features.h"
 #include "../keys/calls/own_rights.h"
 #include "../keys/calls/point.h"
 #include "plan.h"
@@ -56,7 +57,7 @@ int plan_find_losses(struct plan *plan)
 	uint64_t bytes = 0;
 	int rc = own_rights_get(plan->ctl, &rights);
 
-	if (rc == 0 && client_protocol_version(plan->ctl->client) >= FS_VERSION_0_2)
+	if (rc == 0 && client_protocol_version(plan->ctl->client) >= FEATURE_HISTORY)
 		rc = ctl_past_status(plan->ctl, &history);
 	if (rc == 0 && history.mode != PAST_OFF)
 		bytes = plan_judge_losses(plan, rights.table, history.mode);

@@ -7,6 +7,7 @@
 #include <string.h>
 #include "../../base/mem.h"
 #include "../../base/sentence.h"
+#include "../../model/features.h"
 #include "../admin/admin.h"
 #include "../core/identity.h"
 #include "../core/offer.h"
@@ -63,7 +64,7 @@ static const struct {
 int rights_change(struct rights *r, const struct fs_op *op, const char *what, bool *changed)
 {
 	struct fs_result result;
-	int rc = client_protocol_version(r->ctl->client) >= FS_VERSION_0_2
+	int rc = client_protocol_version(r->ctl->client) >= FEATURE_RIGHTS
 	                 ? ctl_change(r->ctl, *op, NULL, &result)
 	                 : -EOPNOTSUPP;
 

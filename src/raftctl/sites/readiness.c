@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/log.h"
+#include "../../model/features.h"
 #include "../../tls/host_files.h"
 #include "../admin/mount_list.h"
 
@@ -26,7 +27,7 @@ static unsigned check_standby(const struct view *v, const struct view_node *n,
 
 	if (n->answer == NULL)
 		fault = "does not answer this host, so it would not become a voter";
-	else if (n->answer->protocol_version_max < FS_VERSION_1_1)
+	else if (n->answer->protocol_version_max < FEATURE_STANDBYS)
 		fault = "does not support a takeover. Upgrade it";
 	else if (n->health != NODE_WORKS && n->health != NODE_CUT_OFF &&
 	         n->health != NODE_CATCHING_UP)

@@ -7,6 +7,7 @@
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
+#include "../../model/features.h"
 #include "../../raft/conf.h"
 #include "../../roster/roster.h"
 #include "rollback.h"
@@ -326,8 +327,8 @@ static void decide(struct comparison *cm)
  * accepts Raft messages only from peers that are proved to have the same data. A peer that merely reports no conflict
  * may have missed it: after installing a Raft snapshot, it has no old digests to compare.
  *
- * Peers with a version below FS_VERSION_0_3 cannot compare their data, so their messages are accepted without that
- * check. A peer of unknown version is treated likewise while the cluster's protocol version is below FS_VERSION_0_3. */
+ * Peers with a version below FEATURE_COMPARISON cannot compare their data, so their messages are accepted without that
+ * check. A peer of unknown version is treated likewise while the cluster's protocol version is below FEATURE_COMPARISON. */
 bool comparison_admits(struct comparison *cm, raft_id id)
 {
 	const struct peer_record *peer = find_peer(cm, id);
@@ -338,9 +339,9 @@ bool comparison_admits(struct comparison *cm, raft_id id)
 		return false;
 	if (peer != NULL && (peer->differs_at != 0 || link_of(cm, peer)->is_admitted))
 		return peer->differs_at == 0;
-	return core_opts(cm->core)->protocol_version_max < FS_VERSION_0_3 ||
-	       (core_version_of(cm->core, id) < FS_VERSION_0_3 &&
-	        outline_version(core_outline(cm->core)) < FS_VERSION_0_3);
+	return core_opts(cm->core)->protocol_version_max < FEATURE_COMPARISON ||
+	       (core_version_of(cm->core, id) < FEATURE_COMPARISON &&
+	        outline_version(core_outline(cm->core)) < FEATURE_COMPARISON);
 }
 
 /* After finding a conflict, this node ignores each other peer until that peer agrees with it again. That normally takes
@@ -383,9 +384,9 @@ static void send_comparison(struct comparison *cm, const struct peer_record *pee
 	                            .differs_at = peer->differs_at,
 	                            .confirms = link->confirms};
 
-	if (core_opts(cm->core)->protocol_version_max < FS_VERSION_0_3 ||
+	if (core_opts(cm->core)->protocol_version_max < FEATURE_COMPARISON ||
 	    core_is_inactive(cm->core) ||
-	    (version < FS_VERSION_0_3 && (version != 0 || !is_answer)) || !st.is_term_durable ||
+	    (version < FEATURE_COMPARISON && (version != 0 || !is_answer)) || !st.is_term_durable ||
 	    is_replaying(cm))
 		return;
 	lineage_get_fingerprint(cm->lineage, &m.state);

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include "../../base/mem.h"
+#include "../../model/features.h"
 #include "../../raft/conf.h"
 
 /* A node counts as silent after this time plus an election timeout. A running node sends at least four periodic
@@ -86,15 +87,15 @@ bool peer_health_is_recent(const struct peer_health *ph, raft_id id, uint64_t he
 	return core_raft_ms(ph->core) < heard_ms + limit_ms;
 }
 
-/* Before FS_VERSION_0_3, followers send each other no periodic messages. For such a pair, an open connection counts as
+/* Before FEATURE_COMPARISON, followers send each other no periodic messages. For such a pair, an open connection counts as
  * a sign of life. */
 static bool is_connected_without_comparisons(const struct peer_health *ph, raft_id id)
 {
 	const uint32_t version = id != core_id(ph->core) ? core_version_of(ph->core, id) : 0;
 
 	return version != 0 && !core_leads(ph->core) &&
-	       (version < FS_VERSION_0_3 ||
-	        core_opts(ph->core)->protocol_version_max < FS_VERSION_0_3);
+	       (version < FEATURE_COMPARISON ||
+	        core_opts(ph->core)->protocol_version_max < FEATURE_COMPARISON);
 }
 
 size_t peer_health_list_heard(const struct peer_health *ph, raft_id ids[WIRE_CONTACTS_MAX])

@@ -1,6 +1,7 @@
 /* Recognizes the mounts of standbys by their certificates. */
 #include "standby_mounts.h"
 
+#include "../../model/features.h"
 #include "../../roster/callers.h"
 
 static uint64_t caller_of_node(const struct core *core, raft_id id)
@@ -36,7 +37,7 @@ void standby_mounts_work(struct standby_mounts *sm, const struct core *core)
 	const struct raft_status st = core_status(core);
 
 	/* A leader of an older release grants leases to all mounts. */
-	if (st.conf_index > st.commit || outline_version(core_outline(core)) < FS_VERSION_1_1)
+	if (st.conf_index > st.commit || outline_version(core_outline(core)) < FEATURE_STANDBYS)
 		*sm = (struct standby_mounts){0};
 	else if (sm->conf_index != st.conf_index)
 		*sm = (struct standby_mounts){st.conf_index, core_now_ms(core)};

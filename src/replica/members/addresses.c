@@ -6,6 +6,7 @@
 #include <string.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../../model/features.h"
 
 #define SHARE_MS           1000u
 #define ROUTES_MAX         (2u * RAFT_MEMBERS_MAX) /* a node also connects to nodes that are not members */
@@ -340,7 +341,7 @@ void addresses_share(struct addresses *as)
 		(void)copy_address(m->reached[m->n_reached++].address, rt->dialed);
 	}
 	for (const struct wire_address *a = m->reached; a < m->reached + m->n_reached; a++)
-		if (core_version_of(as->core, a->id) >= FS_VERSION_0_2)
+		if (core_version_of(as->core, a->id) >= FEATURE_MOVES)
 			core_send(as->core, a->id,
 			          &(struct wire_message){.type = FRAME_ADDRESSES, .addresses = m});
 }

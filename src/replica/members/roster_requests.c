@@ -8,6 +8,7 @@
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/shell_line.h"
+#include "../../model/features.h"
 #include "../core/witness.h"
 
 struct roster_requests {
@@ -160,16 +161,16 @@ static int add_token(const struct roster_requests *rr, struct roster *next,
 	/* Older releases do not know a token's groups and service, and would lose them if one of their nodes became the
 	 * leader. So these need a newer protocol version. */
 	if ((ask->groups[0] != '\0' || ask->service[0] != '\0') &&
-	    require_version(rr, FS_VERSION_0_2, ROSTER_NEEDS_UPGRADE, err) != 0)
+	    require_version(rr, FEATURE_ROSTER, ROSTER_NEEDS_UPGRADE, err) != 0)
 		return err->code;
 	if (ask->uses != 0 &&
-	    require_version(rr, FS_VERSION_0_3, ROSTER_USES_NEED_UPGRADE, err) != 0)
+	    require_version(rr, FEATURE_FLEET_TOKENS, ROSTER_USES_NEED_UPGRADE, err) != 0)
 		return err->code;
 	if (ask->is_witness &&
-	    require_version(rr, FS_VERSION_0_4, ROSTER_WITNESS_NEEDS_UPGRADE, err) != 0)
+	    require_version(rr, FEATURE_WITNESS, ROSTER_WITNESS_NEEDS_UPGRADE, err) != 0)
 		return err->code;
 	if (ask->learner &&
-	    require_version(rr, FS_VERSION_1_1, ROSTER_SITES_NEED_UPGRADE, err) != 0)
+	    require_version(rr, FEATURE_STANDBYS, ROSTER_SITES_NEED_UPGRADE, err) != 0)
 		return err->code;
 	if (ask->is_witness && core_conf(rr->core)->n_voters < 2)
 		return rfs_err_set(err, -EINVAL, WITNESS_NEEDS_TWO);

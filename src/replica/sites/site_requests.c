@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "../../base/mem.h"
+#include "../../model/features.h"
 #include "../../raft/conf.h"
 #include "../agreement/peer_health.h"
 
@@ -40,7 +41,7 @@ static int check_at_leader(const struct site_requests *sr, const struct wire_adm
 
 	if (!core_leads(sr->core))
 		return rfs_err_set(err, RFS_ENOTLEADER, "node %llu is not the leader", ull(st.id));
-	rc = settings_check_version(sr->settings, FS_VERSION_1_1);
+	rc = settings_check_version(sr->settings, FEATURE_STANDBYS);
 	if (rc != 0)
 		return rfs_err_set(err, rc, ROSTER_SITES_NEED_UPGRADE);
 	if (conf->n_old > 0 || st.conf_index > st.commit)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include "../../../model/features.h"
 #include "../../keys/calls/call.h"
 #include "../state/host_cluster.h"
 
@@ -44,7 +45,7 @@ static int call_cluster(const struct host *h, uint64_t timeout_ms, const struct 
 	/* This RENEW only serves to learn the cluster's protocol version, which comes with every answer. */
 	rc = ctl_ask(client, &(struct fs_op){.kind = FS_OP_RENEW}, NULL);
 	if (rc == 0)
-		rc = client_protocol_version(client->client) >= FS_VERSION_0_3
+		rc = client_protocol_version(client->client) >= FEATURE_BACKUP_POLICY
 		             ? ctl_ask_data(client, op, answer)
 		             : -EOPNOTSUPP;
 	ctl_free_second(h->ctl, client);

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include "../../../base/mem.h"
 #include "../../../base/text.h"
+#include "../../../model/features.h"
 #include "../../core/old_protocol.h"
 #include "call.h"
 #include "failure.h"
@@ -100,13 +101,13 @@ int ctl_modes_fit_version(struct ctl *ctl, const char *key, struct ctl_modes *m)
 
 	/* The client learns the cluster's protocol version from any reply. So send a cheap request: FS_OP_RENEW reads
 	 * no data, and the leader answers it. */
-	if (client_protocol_version(ctl->client) < FS_VERSION_0_2)
+	if (client_protocol_version(ctl->client) < FEATURE_MODES)
 		rc = ctl_ask(ctl, &(struct fs_op){.kind = FS_OP_RENEW}, NULL);
 	if (rc != 0)
 		return ctl_failed(ctl, key, rc, true);
-	if (client_protocol_version(ctl->client) >= FS_VERSION_0_2)
+	if (client_protocol_version(ctl->client) >= FEATURE_MODES)
 		return CTL_DONE;
-	/* Protocol versions before FS_VERSION_0_2 cannot carry --mode and --owner. They cannot carry the mode 0000
+	/* Protocol versions before FEATURE_MODES cannot carry --mode and --owner. They cannot carry the mode 0000
 	 * either, because the nodes take 0 for the default, 0644. */
 	if (m->more.valid != 0 || masked == 0)
 		return old_protocol_error(
@@ -114,7 +115,7 @@ int ctl_modes_fit_version(struct ctl *ctl, const char *key, struct ctl_modes *m)
 		        "%s: nothing was stored: %s protocol version %u, and the cluster "
 		        "has an older one",
 		        key, masked == 0 ? "this umask needs" : "--mode and --owner need",
-		        FS_VERSION_0_2);
+		        FEATURE_MODES);
 	*m = (struct ctl_modes){.new_file = masked};
 	return CTL_DONE;
 }

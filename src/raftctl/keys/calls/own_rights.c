@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../../../model/features.h"
 #include "../../core/identity.h"
 #include "call.h"
 #include "failure.h"
@@ -13,7 +14,7 @@ int own_rights_decode(const struct ctl *ctl, const struct fs_result *result, str
 	/* A node of a release before 0.2.0 does not know FS_OP_ACCESS_GET. Treat its error as a cluster without access
 	 * rules. */
 	const bool has_no_rights = (result->err == -EOPNOTSUPP || result->err == -EINVAL) &&
-	                           client_protocol_version(ctl->client) < FS_VERSION_0_2;
+	                           client_protocol_version(ctl->client) < FEATURE_RIGHTS;
 
 	*r = (struct own_rights){0};
 	if (result->err != 0 && !has_no_rights)

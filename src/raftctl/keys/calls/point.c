@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include "../../../base/clock.h"
+#include "../../../model/features.h"
 #include "../../core/old_protocol.h"
 #include "call.h"
 #include "failure.h"
@@ -178,7 +179,7 @@ int ctl_find_point(struct ctl *ctl, const char *option, const char *text, uint64
 	if ((rc = ctl_ask_point(ctl, &w, &found)) != 0)
 		return ctl_point_failed(ctl, text, rc);
 	if (exact_needs_search(&w, &found) &&
-	    (ctl->client == NULL || client_protocol_version(ctl->client) >= FS_VERSION_0_3))
+	    (ctl->client == NULL || client_protocol_version(ctl->client) >= FEATURE_EXACT_TIMES))
 		return find_exact_point(ctl, text, &w, point);
 	if (!when_is_exact(&w, &found))
 		return explain_gap(ctl, w.value, &found);

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include "../../../base/mem.h"
 #include "../../../base/minmax.h"
+#include "../../../model/features.h"
 #include "../calls/call.h"
 #include "../calls/list_dir.h"
 
@@ -18,7 +19,7 @@ static int read_page(struct ctl *ctl, struct fs_op *op, struct reader *page)
 	const int rc = ctl_ask_data(ctl, op, page);
 
 	if (rc != 0 || op->flags != 0 || ctl->client == NULL ||
-	    client_protocol_version(ctl->client) < FS_VERSION_0_3)
+	    client_protocol_version(ctl->client) < FEATURE_SOURCES)
 		return rc;
 	op->flags = FS_F_EACH;
 	return ctl_ask_data(ctl, op, page);

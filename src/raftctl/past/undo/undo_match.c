@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include "../../../base/mem.h"
 #include "../../../model/key_table.h"
+#include "../../../model/features.h"
 #include "../../keys/calls/call.h"
 #include "../../keys/calls/point.h"
 #include "../reading/sync_traces.h"
@@ -160,7 +161,7 @@ static bool must_replace(const struct undo *u, const struct tree_file *old)
 	       now->nlink == 1 &&
 	       !key_table_has_path(fs_str_of(old->names->key), &(struct fs_str){0}) &&
 	       !ctl_is_too_large_to_keep(u->ctl, then->size) &&
-	       undo_file(old)->bytes >= then->size && u->version >= FS_VERSION_0_4;
+	       undo_file(old)->bytes >= then->size && u->version >= FEATURE_LARGE_RESTORE;
 }
 
 /* The nodes do not say whether the contents or only attributes differ, so read the contents. Among many files, assume

@@ -7,6 +7,7 @@
 #include <unistd.h>
 #include "../../../base/clock.h"
 #include "../../../base/mem.h"
+#include "../../../model/features.h"
 #include "../../core/identity.h"
 #include "../../core/offer.h"
 #include "../../keys/calls/call.h"
@@ -478,7 +479,7 @@ int undo_run(struct undo *u, uint64_t point)
 	if (status != CTL_DONE)
 		return status;
 	r.is_dry = ctl_has_option(u->ctl, "dry-run");
-	if (put_part(&r, &b) < u->trees.n_steps && u->version >= FS_VERSION_0_4)
+	if (put_part(&r, &b) < u->trees.n_steps && u->version >= FEATURE_LARGE_RESTORE)
 		r.limits = &staged;
 	r.is_atomic = put_part(&r, &b) == u->trees.n_steps;
 	r.limits = r.is_atomic ? r.limits : &small;

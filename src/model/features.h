@@ -1,13 +1,42 @@
-/* What later protocol versions have changed in the effect of a log entry. Old logs, and clusters whose
- * upgrade is not finished, must keep the earlier effect. To read today's code, take store_has() and
- * store_has_point_policy() as true, and skip this folder. */
-#ifndef RFS_STORE_OLDER_FEATURES_H
-#define RFS_STORE_OLDER_FEATURES_H
+/* Which protocol version has which feature. The value of a feature is the first version that has it, so code asks
+ * `version >= FEATURE_X`, and the store asks store_has(). To read today's code, take all these tests as true. */
+#ifndef RFS_MODEL_FEATURES_H
+#define RFS_MODEL_FEATURES_H
 
-#include "../../model/op.h"
+#include "op.h"
 
-/* The value of a feature is the first protocol version that has it. Each comment says how the store behaved
- * before that version. */
+/* What a node or a cluster offers. */
+enum cluster_feature {
+	FEATURE_HISTORY = FS_VERSION_0_2,
+	FEATURE_RIGHTS = FS_VERSION_0_2,
+	FEATURE_MODES = FS_VERSION_0_2,   /* PUT and TXN carry permissions and owners */
+	FEATURE_ANY_KEY = FS_VERSION_0_2, /* etcd's keys need not be paths */
+	FEATURE_ROSTER =
+	        FS_VERSION_0_2, /* the list of hosts is in the log, with groups and services */
+	FEATURE_MOVES = FS_VERSION_0_2, /* nodes exchange their addresses */
+	FEATURE_MOUNT_REPORTS =
+	        FS_VERSION_0_2, /* mounts report their state, and their open files */
+	FEATURE_READER_LEASES = FS_VERSION_0_2,
+	FEATURE_TENTATIVE_ENTRIES = FS_VERSION_0_2,
+	FEATURE_LOCAL_CACHE = FS_VERSION_0_2, /* replies list the changed objects, for read=local */
+	FEATURE_SHARED_PAGES =
+	        FS_VERSION_0_2, /* insisting reads, and the writing of changed bytes */
+
+	FEATURE_DEPLOY = FS_VERSION_0_3,
+	FEATURE_EXACT_TIMES = FS_VERSION_0_3,
+	FEATURE_BACKUP_POLICY = FS_VERSION_0_3,
+	FEATURE_FLEET_TOKENS = FS_VERSION_0_3,
+	FEATURE_COMPARISON =
+	        FS_VERSION_0_3, /* all nodes regularly compare their data and their health */
+
+	FEATURE_WITNESS = FS_VERSION_0_4,
+	FEATURE_LOCK_MAP = FS_VERSION_0_4,
+
+	FEATURE_STANDBYS = FS_VERSION_1_1,
+};
+
+/* What later versions have changed in the effect of a log entry. Old logs, and clusters whose upgrade is not finished,
+ * must keep the earlier effect, which each comment describes. Its longer parts are in src/store/older/. */
 enum store_feature {
 	/* Earlier protocol versions measure times to live with the leader's date, and not with the cluster's steady
 	 * clock. */
