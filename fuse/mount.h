@@ -26,40 +26,57 @@
  * options), mount_helper.c (mount.raftfs), kernel_mount.c, mountpoint.c, daemon.c, probe.c and
  * embedded.c.
  *
- * The core:
+ * The core has folders by topic. Each uses only those after it:
  *
  *   core.c             starts and ends the core, and lists its operations for libfuse
+ *   shell.h            what the core needs from its shell
+ *
+ * handover/: passes the core to another process
  *   saved_core.c       saves and loads the core, as the records of records.c; resume.c moves the
  *                      unanswered requests, and messages.c keeps them as the kernel has sent them
+ *
+ * ops/: the operations of the file system
  *   ops_*.c            the operations of the file system: ops_meta.c lookups and attributes,
  *                      ops_name.c creating, removing and renaming, ops_data.c files, ops_read.c,
  *                      ops_range.c, ops_dir.c listings, ops_xattr.c, ops_lock.c
  *   optimistic_grant.c grants the shared locks that the cluster cannot grant
- *   write_back.c       writes the changed bytes of mapped pages; clean_pages.c finds them
- *   kernel_cache.c     decides which names and attributes the kernel may keep for a moment
- *   pages.c            keeps the kernel's pages current
+ *
+ * dot_raft/: the directory .raft, with the past
  *   virtual.c          the files in .raft/; virtual_text.c writes their contents
  *   past_dir.c         .raft/history; past_choice.c finds the point that a user means
  *   keys_dir.c         .raft/keys
- *   entries.c          replies to lookups; listing.c replies with directory entries
  *   event_list.c       the text of .raft/events for one user
- *   local_user.c       what a mode or an access control list allows a user
- *   requester.c        the user behind a request
- *   in_use.c           reports to the leader which removed files are still in use
+ *
+ * caches/: what the kernel caches
+ *   write_back.c       writes the changed bytes of mapped pages; clean_pages.c finds them
+ *   kernel_cache.c     decides which names and attributes the kernel may keep for a moment
+ *   pages.c            keeps the kernel's pages current
+ *   entries.c          replies to lookups; listing.c replies with directory entries
  *   going_back.c       resets the core when the cluster has gone back
- *   writing.c          reports to the leader which files are open for writing
+ *
+ * requests/: the life of a request to the cluster
  *   request.c          the life of a request to the cluster: waiting, sending, signals, timeouts
  *   failures.c         reports failed requests
- *   past_inodes.c      converts requests for files of the past; past_walks.c keeps a time's point
  *   timeouts.c         how long a request waits after another one has timed out
+ *
+ * locks/: locks, and what waits for them
  *   truncation.c       decides when a request must wait for the truncation of open(O_TRUNC)
- *   reading.c          decides which version of a file a read(2) gets
  *   optimistic_locks.c decides what the holder of an optimistic lock reads
  *   locks.c            remembers the locks of local processes, and decides when a request must wait
  *                      for others; lost_locks.c reports the lost ones
+ *
+ * open_files/: open files, and the processes that use them
+ *   requester.c        the user behind a request
+ *   in_use.c           reports to the leader which removed files are still in use
+ *   writing.c          reports to the leader which files are open for writing
+ *   past_inodes.c      converts requests for files of the past; past_walks.c keeps a time's point
+ *   reading.c          decides which version of a file a read(2) gets
  *   owned.c            decides when a request must wait for the removal of an owned file
- *   lost_inodes.c      separates the inodes of a lost state from the present ones
  *   handle.c           open files
+ *
+ * state/: the tables of the mount
+ *   local_user.c       what a mode or an access control list allows a user
+ *   lost_inodes.c      separates the inodes of a lost state from the present ones
  *   mount_state.h      struct mount and struct request
  *   removed_files.c    decides which removed files are in use
  *   kernel_inodes.c    the inodes that the kernel holds, and answers for removed directories
@@ -68,7 +85,6 @@
  *   view.c             subtrees as roots, and other owners and modes
  *   last_error.c       the text of .raft/last_error
  *   mount_options.h    the mount options
- *   shell.h            what the core needs from its shell
  *
  * All functions must be called in the event loop's thread. */
 #ifndef RFS_FUSE_MOUNT_H

@@ -6,13 +6,25 @@ bad=0
 fail() { echo "layers: $*" >&2; bad=1; }
 
 # What each folder of src/store/ may include. The layer store/interface is the headers directly in src/store/.
-STORE="base model engine store/interface store/records store/older/features.h"
+STORE="base model engine store/interface store/records"
 # What each folder of src/replica/ may include.
 REPLICA="base model metrics raft wal store/interface roster wire legacy replica/replica.h replica/keyring.h replica/core"
 # What each folder of src/api/ but codec/ may include.
 API="base model metrics raft wal store/interface roster wire replica tls config api/codec api/exchange"
 # What each folder of commands in src/raftctl/ may include.
 RAFTCTL="base model metrics roster wire tls config datadir client sync raftctl/core"
+
+# Folders that are divided by topic, with their parts in order. A part may include only the parts before it, and of the
+# files directly in the folder only those that are named here.
+TOPICS="fuse/core shell.h state open_files locks requests caches dot_raft ops handover
+src/client client.h shell.h survey.h links nodes sessions caches services
+src/store/ops common files etcd past cluster
+src/raftctl/keys calls locks watching
+src/raftctl/past reading undo destroy
+src/raftctl/data archives backups
+src/raftctl/host state addresses programs backups setup
+src/raftctl/doctor facts gather diagnose"
+C_FILES_MAX=26 # side by side in one folder
 
 # Print the layers that a file may include, directly or through other headers. A layer is fuse/, or a folder
 # of src/ or vendor/, with all folders below it.
@@ -56,7 +68,7 @@ may_include() { # FILE
 	src/tls/*) echo "base roster tls" ;;
 	src/net/*) echo "base model roster wire legacy tls net" ;;
 	src/config/*) echo "base model roster tls config toml" ;;
-	src/datadir/*) echo "base model metrics raft wal engine store/interface store/records store/older/features.h store/snapshot roster wire legacy tls config datadir" ;;
+	src/datadir/*) echo "base model metrics raft wal engine store/interface store/records store/snapshot roster wire legacy tls config datadir" ;;
 	src/client/uv/*) echo "base model roster wire tls net config client" ;;
 	src/client/*) echo "base model wire config client" ;;
 	src/sync/*) echo "base model wire config client sync" ;;
@@ -90,6 +102,7 @@ may_include() { # FILE
 	src/raftctl/*/*) ;; # a new folder needs a row
 	src/raftctl/*) echo "$RAFTCTL raftctl/start raftctl/keys/calls/operands.h" ;;
 	fuse/start/*) echo "base model roster wire tls config client node raftctl/delegated fuse" ;; # may also start a node, or be raftctl
+	fuse/core/*) echo "base model roster wire tls config client fuse/core" ;;
 	fuse/*) echo "base model roster wire tls config client fuse" ;;
 	esac
 }
@@ -121,6 +134,29 @@ find_forbidden() { # VERB
 	done
 }
 
+# Read pairs of files, and print those that break the order of TOPICS. A part that is not listed may use all others, as
+# the files directly in the folder may.
+find_disorder() {
+	awk -v topics="$TOPICS" '
+		function place(file, folder,    part) {
+			part = substr(file, length(folder) + 2)
+			sub("/.*", "", part)
+			return (folder, part) in rank ? rank[folder, part] : 1000
+		}
+		BEGIN {
+			for (i = split(topics, lines, "\n"); i > 0; i--)
+				for (j = split(lines[i], words, " "); j > 1; j--) {
+					folders[words[1]]
+					rank[words[1], words[j]] = words[j] ~ /\.h$/ ? 0 : j
+				}
+		}
+		{
+			for (folder in folders)
+				if (index($1, folder "/") == 1 && index($2, folder "/") == 1 && place($2, folder) > place($1, folder))
+					print $1, "includes", $2
+		}'
+}
+
 # Print "A B" for each #include line, both without their suffix: a .c file and its header are one part.
 list_includes() { # FILE...
 	grep -Ho '^#include "[^"]*' "$@" |
@@ -138,8 +174,12 @@ mapfile -t files < <(find src fuse -name '*.[ch]' | sort)
 out=$(for file in "${files[@]}"; do [ -n "$(may_include "$file")" ] || echo "${file%/*}/"; done | sort -u)
 [ -z "$out" ] || fail "these folders belong to no layer. Add them to may_include() in scripts/layers.sh and to ARCHITECTURE.md:"$'\n'"$out"
 
-out=$(list_headers "${files[@]}" | find_forbidden includes | sort -u) || fail "gcc could not follow the includes: see its message above"
+headers=$(list_headers "${files[@]}") || fail "gcc could not follow the includes: see its message above"
+out=$({ find_forbidden includes <<<"$headers"; find_disorder <<<"$headers"; } | sort -u)
 [ -z "$out" ] || fail "includes that the layers forbid (to see through which header: gcc -H -fsyntax-only FILE):"$'\n'"$out"
+
+out=$(printf '%s\n' "${files[@]}" | sed -n 's|/[^/]*\.c$||p' | sort | uniq -c | awk -v most=$C_FILES_MAX '$1 > most { print $2 }')
+[ -z "$out" ] || fail "these folders have more than $C_FILES_MAX C files side by side. Divide them by topic:"$'\n'"$out"
 
 # The store's interface declares functions of all its folders, so there a call can break the layers without an include.
 out=$(find src/store -name '*.c' -exec awk -f scripts/calls.awk {} + | sort | find_forbidden calls)
@@ -170,8 +210,8 @@ out=$(grep -rnE --include='*.[ch]' --exclude-dir=uv '#include (<(uv|time|pthread
 	src/replica src/client src/sync src/roster 2>&1)
 [ -z "$out" ] || fail "src/replica/, src/client/, src/sync/ and src/roster/ must not know the machine that they run on:"$'\n'"$out"
 
-# The core of a mount reaches the machine only through core/shell.h, and knows no file of its shell.
-out=$(grep -rnE --include='*.[ch]' '#include (<(uv|pthread|unistd|dirent|signal|sys/(syscall|ioctl|uio))|".*base/clock|"\.\./[^.])' fuse/core 2>&1)
+# The core of a mount reaches the machine only through core/shell.h.
+out=$(grep -rnE --include='*.[ch]' '#include (<(uv|pthread|unistd|dirent|signal|sys/(syscall|ioctl|uio))|".*base/clock)' fuse/core 2>&1)
 [ -z "$out" ] || fail "fuse/core/ must not know the machine it runs on:"$'\n'"$out"
 
 [ "$bad" -eq 0 ] && echo "layers: ${#files[@]} files keep to their layers"

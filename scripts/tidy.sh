@@ -7,7 +7,7 @@ fail() { echo "tidy: $*" >&2; bad=1; }
 
 # ---- calls that hide an error or a length ----
 out=$(grep -nE '(^|[^_[:alnum:]])(sprintf|vsprintf|strcpy|strcat|gets|atoi|atol|atof|assert)[[:space:]]*\(' \
-	src/*/*.[ch] src/*/*/*.[ch] fuse/*.[ch] fuse/*/*.[ch] vendor/*/*.[ch] | grep -vE '_Static_assert|static_assert')
+	src/*/*.[ch] src/*/*/*.[ch] src/*/*/*/*.[ch] fuse/*.[ch] fuse/*/*.[ch] fuse/*/*/*.[ch] vendor/*/*.[ch] | grep -vE '_Static_assert|static_assert')
 [ -z "$out" ] || fail "banned calls:"$'\n'"$out"
 
 # ---- cppcheck ----

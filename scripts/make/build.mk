@@ -3,7 +3,7 @@
 .PHONY: programs deps deps-test deps-dev deps-ci check-programs
 
 MAINS    := src/raftd/main.c src/raftctl/main.c fuse/start/main.c
-LIB_SRC  := $(filter-out $(MAINS),$(wildcard src/*/*.c src/*/*/*.c src/*/*/*/*.c fuse/*.c fuse/*/*.c))
+LIB_SRC  := $(filter-out $(MAINS),$(wildcard src/*/*.c src/*/*/*.c src/*/*/*/*.c fuse/*.c fuse/*/*.c fuse/*/*/*.c))
 LIB_OBJ  := $(LIB_SRC:%.c=$(B)/%.o) $(patsubst %.cc,$(B)/%.o,$(wildcard vendor/*/*.cc)) $(B)/src/metrics/page.o
 LIB      := $(B)/libraftfs.a
 PROGRAMS := $(BIN)/raftd $(BIN)/raftctl $(BIN)/raftfs

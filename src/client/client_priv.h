@@ -6,20 +6,30 @@
  *   turn.c         passes the shell's events to the parts, and does the work of each turn
  *   seen.h         notice that the cluster has gone back, and reset the other parts
  *   route.h        send requests, and handle their replies
+ *
+ * services/: what a program can ask for, besides operations
  *   admin.h, watch.h, backup.h, surveys.h  the functions of client.h and survey.h with these names
  *   renewal.h      renew the certificate of a host without a node
  *   presence.h     report the state of a mount to the nodes
- *   scouts.h       find nodes that have moved
- *   gathering.h    let the changes of many writers share one message
+ *
+ * caches/: answers without a request
  *   lease.h        keep a lease, so that the cache (cache.h, prefetch.h) can answer reads
  *   local_cache.h  the cache of client_opts.read_local, which needs no lease
+ *
+ * sessions/: the session and its locks
  *   lock.h         requests that wait for a lock
  *   session.h      open the session and keep it alive
+ *
+ * nodes/: which node gets a request
+ *   gathering.h    let the changes of many writers share one message
  *   forward.h      reach the leader through another node
  *   crowd.h        spare a leader that has many clients
  *   leader.h       find the leader
  *   chosen_node.h  client_choose()
  *   nearest.h      client_opts.read_local
+ *
+ * links/: connections and requests
+ *   scouts.h       find nodes that have moved
  *   request.h      requests: their lists, deadlines, and how they end
  *   link.h         the connection to one node
  *   core.h         the shell (shell.h) and the options

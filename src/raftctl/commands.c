@@ -20,7 +20,8 @@
  *   start/     runs a command line, or delegates it to raftfs
  *   delegated/ runs the commands that need RocksDB or libarchive; only raftfs contains it
  *
- * A folder uses only folders above it in this list; scripts/layers.sh says which ones. */
+ * A folder uses only folders above it in this list; scripts/layers.sh says which ones. A large folder has its commands
+ * at the top, and their parts in folders by topic. */
 #include <string.h>
 #include "core/args.h"
 #include "core/command.h"

@@ -14,7 +14,6 @@
 #include "policy.h"
 #include "tls_priv.h"
 
-
 static int report_bad_file(struct rfs_err *err, const char *path, const char *why)
 {
 	return rfs_err_set(err, RFS_ECONFIG, "%s: %s", path, why);

@@ -44,9 +44,9 @@ int tls_verify_peer(X509_STORE_CTX *v, void *unused);
 int tls_choose_protocol(SSL *ssl, const unsigned char **chosen, unsigned char *chosen_len,
                         const unsigned char *offered, unsigned offered_len, void *unused);
 
-/* ---- context.c, host_files.c ---- */
+/* ---- settings.c, context.c, host_files.c ---- */
 
-/* OpenSSL's settings for raftfs, without certificates; NULL on an error. */
+/* OpenSSL's settings for raftfs, without certificates and callbacks; NULL on an error. */
 SSL_CTX *tls_new_ssl(void);
 bool tls_keep_newer_roster(struct tls_managed *m, const struct roster *r); /* false: not newer */
 /* A number that changes when the certificate or the roster on the disk changes. */

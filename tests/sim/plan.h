@@ -87,13 +87,13 @@ struct sim_plan {
 	uint64_t locals;       /* so many of the mounts have read=local */
 	uint64_t nameless;     /* mounts create files without names, and other mounts read them */
 	uint64_t prefetch;     /* mounts read whole directories ahead */
-	uint64_t crowd;        /* with so many clients, a leader has a crowd (src/client/nodes/crowd.h) */
-	uint64_t any_key;      /* mounts write keys that are no paths */
-	uint64_t fleet;        /* errands also use fleet tokens */
-	uint64_t hog;          /* an enum hog_kind: the editors flood the history */
-	uint64_t jobs;         /* that share each client */
-	uint64_t burst;        /* further changes that an editor sends at once */
-	uint64_t modes;        /* probability that the admin may choose other modes than PAST_ON */
+	uint64_t crowd; /* with so many clients, a leader has a crowd (src/client/nodes/crowd.h) */
+	uint64_t any_key; /* mounts write keys that are no paths */
+	uint64_t fleet;   /* errands also use fleet tokens */
+	uint64_t hog;     /* an enum hog_kind: the editors flood the history */
+	uint64_t jobs;    /* that share each client */
+	uint64_t burst;   /* further changes that an editor sends at once */
+	uint64_t modes;   /* probability that the admin may choose other modes than PAST_ON */
 	uint64_t huge;    /* probability that an editor's file grows to the limit of the history */
 	uint64_t large;   /* probability that a client's write has SIM_NUMBERS numbers */
 	uint64_t scripts; /* chooses those that the workstations run */
