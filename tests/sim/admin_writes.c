@@ -33,7 +33,7 @@ static bool accepts_writes(const struct sim_node *v, bool needs_room)
 }
 
 /* Whether the leader uses positions again that another node has applied before a rollback. After a restart, that node may
- * be unable to see the difference (docs/operate/virtual-machines.md, "Rare cases"). */
+ * be unable to see the difference (docs/reference/hosts.md, "Rollbacks that lose changes"). */
 static bool reuses_term(const struct sim_node *leader)
 {
 	const struct raft_pos last = raft_get_status(leader->raft).last;
