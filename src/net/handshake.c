@@ -119,6 +119,11 @@ bool listener_may_shake(struct net_conn *c, uv_timer_cb on_waited)
 	return !c->queued;
 }
 
+bool net_listener_is_busy(const struct net_listener *l)
+{
+	return uv_now(l->loop) < l->busy_until_ms;
+}
+
 /* If more clients connect than the node can serve in time, it would otherwise begin each handshake just
  * before the client gives up, and finish none. The kernel's time includes the wait for accept(2).
  * A node that has time to spare tries anyway, so that silent connections keep no client out. */

@@ -217,11 +217,6 @@ uint16_t net_listener_port(const struct net_listener *l)
 	return l->sockets.port;
 }
 
-bool net_listener_is_busy(const struct net_listener *l)
-{
-	return uv_now(l->loop) < l->busy_until_ms;
-}
-
 bool net_listener_is_stranded(const struct net_listener *l)
 {
 	return listen_is_stranded(&l->sockets);
