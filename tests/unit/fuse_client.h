@@ -98,6 +98,12 @@ void client_allow_caching(struct client_req *r)
 	(void)r;
 }
 
+bool client_is_in_crowd(const struct client *c)
+{
+	(void)c;
+	return false;
+}
+
 void client_allow_passing(struct client_req *r)
 {
 	(void)r;
