@@ -15,11 +15,11 @@ user=${1:-root} suite='' archive='' shell=bash network=()
 [ "$user" != --archive ] || user=root archive=${2:?usage: scripts/test-readme.sh --archive FILE} shell=sh network=(--net)
 [ "$user" != --packages ] || user=root suite=${2:?usage: scripts/test-readme.sh --packages SUITE} network=(--net)
 
-# Print the first three code blocks without their comments. `make test` is left to scripts/test-debian.sh.
+# Print the first three code blocks without their comments.
 # One more command checks the result of the undo.
 commands() {
 	awk '/^    / { if (!code) n++; code = 1; if (n <= 3) print substr($0, 5); next } /./ { code = 0 }' README.md |
-		sed 's/[[:space:]]*#.*//; /^make test$/d; /undo app$/a cat mnt/app/port'
+		sed 's/[[:space:]]*#.*//; /undo app$/a cat mnt/app/port'
 }
 
 # Print the expected output of a command as an extended regular expression. Fails for an unknown command.
