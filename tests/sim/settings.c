@@ -56,7 +56,7 @@ const struct setting sim_settings[PLAN_FIELDS] = {
         OPTION(crowd, 400, 1, 4),
         OPTION(any_key, 500, 1, 1),
         OPTION(fleet, 300, 1, 1),
-        OPTION(hog, 35, HOG_ANYTHING, HOG_KINDS),
+        OPTION(hog, 48, HOG_ANYTHING, HOG_KINDS),
         OPTION(jobs, 750, 2, SIM_JOBS_MAX),
         OPTION(burst, 150, 11, 23),
         OPTION(modes, 450, 1, 1000),
