@@ -6,6 +6,7 @@ import os
 import re
 import shlex
 import signal
+import sys
 import time
 
 from doctor import Doctor
@@ -38,6 +39,10 @@ def test_a_standby_shows_its_age_and_serves_its_host_without_the_link(env):
         equal((voters_of(a), (d / "color").read_text()), ([a.id], "blue"), "the voters, and the file on the standby's host")
         wait_for(lambda: (standbys_of(a)[d.id] or 99) < 3, 10, "a small age")
         says(a.ctl("status"), r"standby: node 2 \(d\) is [\d.]+ s behind")
+        # `status` has asked the standby itself. After the cut, only what the standby has reported to the main site is left.
+        fetch = "import urllib.request; print(urllib.request.urlopen('http://127.0.0.1:17001/api/status?overview=1').read().decode())"
+        wait_for(lambda: re.search(r'"standby": ?"[\d.]+ s behind"', text_of(run([*a.inside, sys.executable, "-c", fetch], env.dir))), 15,
+                 "the main site to know the age")
 
         cluster.network.cut("a", "d")
         cut_at = time.monotonic()
