@@ -30,7 +30,7 @@ enum fiber_state { FIBER_IDLE, FIBER_RUNNING, FIBER_PAUSED };
 /* The saved context and the stack of one side of a switch: the fiber, or its caller. */
 struct side {
 	sigjmp_buf context;
-	bool has_context;
+	ucontext_t *beginning; /* not NULL: `context` is not set yet, and the side begins here */
 	const void *stack;
 	size_t stack_bytes;
 	void *fake_stack, *tsan; /* for the sanitizers */
@@ -38,6 +38,7 @@ struct side {
 
 struct fiber {
 	struct side own, caller;
+	ucontext_t beginning;
 	void *mapping;
 	enum fiber_state state;
 	void (*run)(void *ctx);
@@ -57,24 +58,10 @@ static void note_arrival(void *fake_stack, struct side *from)
 #endif
 }
 
-static void run_functions(void);
-
-static _Noreturn void enter_new_stack(const struct side *to)
-{
-	ucontext_t context;
-
-	rfs_check(getcontext(&context) == 0);
-	context.uc_link = NULL;
-	context.uc_stack = (stack_t){.ss_sp = (void *)to->stack, .ss_size = to->stack_bytes};
-	makecontext(&context, run_functions, 0);
-	(void)setcontext(&context);
-	rfs_die("cannot enter the stack of a fiber");
-}
-
 /* Save the current context in `from`, and continue `to`. Returns when `to` switches back. */
 static void switch_sides(struct side *from, struct side *to)
 {
-	from->has_context = true;
+	from->beginning = NULL;
 	if (sigsetjmp(from->context, 0) != 0) {
 		note_arrival(from->fake_stack, to);
 		return;
@@ -86,9 +73,10 @@ static void switch_sides(struct side *from, struct side *to)
 	from->tsan = __tsan_get_current_fiber();
 	__tsan_switch_to_fiber(to->tsan, 0);
 #endif
-	if (to->has_context)
+	if (to->beginning == NULL)
 		siglongjmp(to->context, 1);
-	enter_new_stack(to);
+	(void)setcontext(to->beginning);
+	rfs_die("cannot enter the stack of a fiber");
 }
 
 static void run_functions(void)
@@ -116,8 +104,11 @@ struct fiber *fiber_new(void)
 	stack = (char *)f->mapping + GUARD_BYTES;
 	/* Forbid huge pages, with which even a shallow stack would take 2 MiB of memory. */
 	(void)madvise(stack, STACK_BYTES, MADV_NOHUGEPAGE);
-	f->own.stack = stack;
-	f->own.stack_bytes = STACK_BYTES;
+	rfs_check(getcontext(&f->beginning) == 0);
+	f->own.stack = f->beginning.uc_stack.ss_sp = stack;
+	f->own.stack_bytes = f->beginning.uc_stack.ss_size = STACK_BYTES;
+	makecontext(&f->beginning, run_functions, 0);
+	f->own.beginning = &f->beginning;
 #ifdef __SANITIZE_THREAD__
 	f->own.tsan = __tsan_create_fiber(0);
 #endif
