@@ -159,4 +159,5 @@ def measure(directory, sizes, cached):
     print(table)
     if (sizes, cached) == (SIZES, CACHED):
         _, few, many, ratio = lines[2]
-        report.write_fleet(TREE, table, report.line(f"idle leader with {sizes[1]:,} mounts: load of one core", many, f"{sizes[0]:,} mounts: {few}", ratio))
+        headline = report.line(f"idle leader with {sizes[1]:,} mounts: load of one core", many, f"{sizes[0]:,} mounts: {few}", ratio)
+        report.write_fleet(TREE, table, headline)

@@ -231,7 +231,8 @@ def test_a_pattern_with_a_slip_excludes_what_was_meant(env):
 
 def deploy_measured(cluster, tmp, *args):
     """Returns the peak memory of raftctl in MiB."""
-    script = "import resource, subprocess, sys; subprocess.run(sys.argv[1:], check=True); print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)"
+    script = ("import resource, subprocess, sys; subprocess.run(sys.argv[1:], check=True); "
+              "print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)")
     done = run(["env", f"TMPDIR={tmp}", "ASAN_OPTIONS=quarantine_size_mb=1", sys.executable, "-c", script,
                 program("raftctl"), "--cluster", cluster.toml, "deploy", *args], cluster.directory, 90)
     equal(done.returncode, 0, f"exit code of deploy: {text_of(done)}")
