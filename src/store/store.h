@@ -35,7 +35,7 @@
  *              removal: remove many keys, or the files of a session;
  *              table: add to the table of keys; spelling: which keys the files of mounts are
  *   ops/       the operations: common/ has their rights and trials; files/, etcd/ and past/; cluster/ for
- *              sessions, locks and rules; execute: calls them; footprint: what they will touch
+ *              sessions, locks and rules; execute: calls an operation; footprint: the cached objects it changes
  *   machine/   entry, apply, membership, version, epoch: log entries; read; flush; scrub;
  *              verify, check; store: open and close
  *

@@ -48,7 +48,7 @@ void crowd_note_applied(struct crowd *cr, const struct link *l, uint64_t applied
 	}
 }
 
-/* True also during an election, and while the node has not answered who leads. */
+/* Also returns true during an election, and while a status request to the node is unanswered. */
 static bool may_follow_leader(const struct crowd *cr, const struct link *l)
 {
 	const struct link *leader = cr->leader->target;
