@@ -1,5 +1,5 @@
 #!/bin/bash
-# Run the commands of the first three examples in README.md in a fresh Debian, and check their output.
+# Run the commands of the examples that need only one machine in a fresh Debian, and check their output.
 # usage: scripts/test-readme.sh [USER]      (needs root, the network, /dev/fuse; ports 7001 to 7003 free)
 #        scripts/test-readme.sh --packages SUITE
 #        scripts/test-readme.sh --archive FILE
@@ -15,10 +15,10 @@ user=${1:-root} suite='' archive='' shell=bash network=()
 [ "$user" != --archive ] || user=root archive=${2:?usage: scripts/test-readme.sh --archive FILE} shell=sh network=(--net)
 [ "$user" != --packages ] || user=root suite=${2:?usage: scripts/test-readme.sh --packages SUITE} network=(--net)
 
-# Print the first three code blocks without their comments.
+# Print the code blocks that contain `make up`, without their comments.
 # One more command checks the result of the undo.
 commands() {
-	awk '/^    / { if (!code) n++; code = 1; if (n <= 3) print substr($0, 5); next } /./ { code = 0 }' README.md |
+	awk -v RS= '/(^|\n)    make up/' README.md docs/start/failover.md | cut -c5- |
 		sed 's/[[:space:]]*#.*//; /undo app$/a cat mnt/app/port'
 }
 

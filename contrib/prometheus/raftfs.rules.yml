@@ -1,5 +1,5 @@
 # Alarms for raftfs, as rules for Prometheus. Each cluster needs a job of its own whose name begins with "raftfs".
-# docs/operate/monitoring.md shows the settings for prometheus.yml, and lists the same alarms.
+# docs/operate/monitoring.md shows the settings for prometheus.yml, and docs/reference/alarms.md lists the same alarms.
 groups:
   - name: raftfs
     rules:

@@ -22,6 +22,7 @@ GENERATORS = [Path(f"/lib/systemd/system-generators/systemd-{name}-generator") f
 OTHER_TESTS = {
     (README, "git clone"): "scripts/test-readme.sh",
     (README, "make up"): "scripts/test-readme.sh",
+    (README, "make test"): ".ci/run",
     (SECURITY, "[api]"): "test_the_settings_for_keys_let_a_group_read",
     **{(SECURITY, start): "test_the_units_for_an_encrypted_disk_start_in_the_described_order"
        for start in ("cryptsetup luksFormat", "# /etc/crypttab", "# /etc/fstab", "systemd-cryptsetup@", "[Unit]")},
@@ -48,9 +49,9 @@ class Manual:
     def __init__(self):
         self.examples = {(page, span) for page in PAGES for span in spans_of(page)}
         for page in PAGES:
-            for number, block in enumerate(blocks_of(page)):
+            for block in blocks_of(page):
                 test = next((test for (where, start), test in OTHER_TESTS.items() if where == page and block[0].startswith(start)), None)
-                if test is None or (page == README and number >= 3):  # scripts/test-readme.sh runs the first three blocks
+                if test is None:
                     self.examples |= {(page, without_comment(line)) for line in block}
                 else:
                     check(test in globals() or (TREE / test).exists(), f"there is no test {test}")
@@ -127,10 +128,10 @@ def check_web_host(web):
     web.type("grep ' /mnt/raft ' /proc/mounts", "nosuid", "nodev")
 
 
-def check_recipe_of_readme(manual, a, web):
-    token, *rules = manual.block(README, "raftctl token create")
+def check_token_with_group(manual, a, web):
+    token, _, grant, _, revoke = manual.block(RIGHTS, "raftctl token create")
     invitation = a.type(token)
-    for line in rules:
+    for line in grant, revoke:
         a.type(line)
     web.set_up(JOIN.replace("TOKEN", token_in(invitation)))  # the token alone must limit the host
     check_web_host(web)
@@ -198,7 +199,7 @@ def test_every_example_does_what_its_page_promises(env):
         start_three_hosts(manual, [a, b, c])
         check_uses(manual, a, b)
         check_rollout(manual, a)
-        check_recipe_of_readme(manual, a, web1)
+        check_token_with_group(manual, a, web1)
         check_recipe_of_rights(manual, a, web7)
         check_table_of_rights(manual, a, web7)
         check_security(manual, a, web1, viewer)
