@@ -12,7 +12,7 @@ REPLICA="base model metrics raft wal store/interface roster wire legacy replica/
 # What each folder of src/api/ but codec/ may include.
 API="base model metrics raft wal store/interface roster wire replica tls config api/codec api/exchange"
 # What each folder of commands in src/raftctl/ may include.
-RAFTCTL="base model metrics roster wire tls config datadir client sync raftctl/core"
+RAFTCTL="base model metrics roster wire tls config datadir client status sync raftctl/core"
 
 # Folders that are divided by topic, with their parts in order. A part may include only the parts before it, and of the
 # files directly in the folder only those that are named here.
@@ -71,6 +71,7 @@ may_include() { # FILE
 	src/datadir/*) echo "base model metrics raft wal engine store/interface store/records store/snapshot roster wire legacy tls config datadir" ;;
 	src/client/uv/*) echo "base model roster wire tls net config client" ;;
 	src/client/*) echo "base model wire config client" ;;
+	src/status/*) echo "base model metrics wire config client status" ;;
 	src/sync/*) echo "base model wire config client sync" ;;
 	src/api/codec/*) echo "base model api/codec" ;;
 	src/api/exchange/*) echo "$API" ;;
@@ -78,7 +79,7 @@ may_include() { # FILE
 	src/api/methods/*) echo "$API datadir client api/methods" ;;
 	src/api/*/*) ;; # a new folder needs a row
 	src/api/*) echo "$API api" ;;
-	src/node/*) echo "base model metrics raft wal store/interface roster wire legacy replica tls net config datadir client sync api node" ;;
+	src/node/*) echo "base model metrics raft wal store/interface roster wire legacy replica tls net config datadir client status sync api node" ;;
 	src/raftd/*) echo "base model raft roster wire legacy tls config datadir client node raftd" ;;
 	src/raftctl/core/*) echo "$RAFTCTL" ;;
 	src/raftctl/process/*) echo "base raftctl/process" ;;

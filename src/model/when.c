@@ -234,6 +234,17 @@ const char *when_format_local(int64_t date_ns, char out[WHEN_TEXT_BYTES])
 	                        out);
 }
 
+const char *when_format_utc(int64_t date_s, char out[WHEN_TEXT_BYTES])
+{
+	const time_t t = (time_t)date_s;
+	struct tm tm;
+
+	if (gmtime_r(&t, &tm) == NULL ||
+	    strftime(out, WHEN_TEXT_BYTES, "%Y-%m-%dT%H:%M:%SZ", &tm) == 0)
+		out[0] = '\0';
+	return out;
+}
+
 static void explain_clock_change(const struct wall_time *t, struct rfs_err *why)
 {
 	char with_old[WHEN_TEXT_BYTES], with_new[WHEN_TEXT_BYTES];

@@ -56,6 +56,8 @@ bool when_explain_local_time(struct fs_str text, int64_t now_ns, struct rfs_err 
 /* Write a local time as "2026-12-24 18:03:11". A time that occurs twice gets its offset, so that
  * when_parse() accepts every result. Returns `out`. */
 const char *when_format_local(int64_t date_ns, char out[WHEN_TEXT_BYTES]);
+/* Write a time as "2026-12-24T17:03:11Z", or "" if its year is out of range. Returns `out`. */
+const char *when_format_utc(int64_t date_s, char out[WHEN_TEXT_BYTES]);
 /* Whether a snapshot may have this name: a letter, and then letters, digits, '.', '_' and '-'. The words
  * "now", "today" and "yesterday" are reserved. */
 bool when_is_name(struct fs_str text);

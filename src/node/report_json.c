@@ -2,13 +2,12 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include "../base/clock.h"
 #include "../base/mem.h"
 #include "../client/backup_status.h"
-#include "../client/health/poor_links.h"
-#include "../client/health/standbys.h"
-#include "../client/health/warnings.h"
 #include "../metrics/events.h"
+#include "../status/verdict.h"
 #include "web.h"
 
 /* ---- this node ---- */
@@ -23,11 +22,21 @@ static void set(json_t *o, const char *name, uint64_t v)
 	(void)json_object_set_new(o, name, integer(v));
 }
 
-static void set_text(json_t *o, const char *name, const char *text)
+static void set_bytes(json_t *o, const char *name, const void *text, size_t n)
 {
-	json_t *v = json_string(text);
+	json_t *v = json_stringn(text, n);
 
 	(void)json_object_set_new(o, name, v != NULL ? v : json_string("?"));
+}
+
+static void set_text(json_t *o, const char *name, const char *text)
+{
+	set_bytes(o, name, text, strlen(text));
+}
+
+static struct fact_output output_to(json_t *o, enum fact_target target)
+{
+	return (struct fact_output){target, .object = o, .set_text = set_bytes};
 }
 
 static json_t *member(const struct node *n, const struct wire_member *m)
@@ -91,53 +100,6 @@ static void add_event(void *ctx, const struct event *e)
 	(void)json_array_append_new(ctx, o);
 }
 
-static void put_position(const struct node *n, const struct wire_status *st, json_t *o)
-{
-	set_text(o, "role", st->role);
-	(void)json_object_set_new(o, "ready", json_boolean(node_is_ready(n)));
-	set(o, "term", st->term);
-	set(o, "leader", st->leader_id);
-	set(o, "first", st->log_first);
-	set(o, "last", st->last);
-	set(o, "commit", st->commit);
-	set(o, "applied", st->applied);
-}
-
-static void put_leases(const struct wire_status *st, json_t *o)
-{
-	set(o, "leased_objects", st->leases.objects);
-	set(o, "cache_hits", st->leases.hits);
-	set(o, "cache_misses", st->leases.misses);
-	set(o, "revocations", st->leases.revocations);
-	set(o, "revocation_wait_us_max", st->leases.wait_us_max);
-}
-
-static void put_size(struct node *n, const struct wire_status *st, json_t *o)
-{
-	uint64_t disk_bytes = 0, free_bytes = 0;
-	const struct store_counts counts = outline_totals(replica_outline(n->replica)).counts;
-
-	(void)node_disk_room(n, &disk_bytes, &free_bytes);
-	set(o, "log_bytes", st->log_bytes);
-	set(o, "disk_free", free_bytes);
-	set(o, "disk_size", disk_bytes);
-	set(o, "inodes", counts.inodes);
-	set(o, "bytes", counts.bytes);
-	set(o, "sessions", counts.sessions);
-	set(o, "clients", st->clients);
-	put_leases(st, o);
-	set(o, "uptime_ms", st->uptime_ms);
-}
-
-/* The member "history" has the samples of the plots. */
-static void put_past(const struct past_status *h, json_t *o)
-{
-	set_text(o, "past_mode", past_mode_name(h->mode));
-	set(o, "past_bytes", h->bytes);
-	set(o, "past_bytes_max", h->bytes_max);
-	set(o, "past_oldest_ms", (uint64_t)h->oldest_ns / 1000000u);
-}
-
 /* ---- all nodes ---- */
 
 static struct history_totals totals_of(const struct wire_status *st)
@@ -177,15 +139,6 @@ static const char *role_of(const struct wire_member *m, const struct survey_node
 	return m->id == leader ? "leader" : "follower";
 }
 
-static void set_standby(json_t *o, struct standby_age age)
-{
-	struct buf text = {0};
-
-	standbys_put_age(age, &text);
-	set_text(o, "standby", (const char *)text.data);
-	buf_free(&text);
-}
-
 static json_t *surveyed_node(const struct overview *v, const struct wire_member *m, raft_id leader)
 {
 	const struct survey_node *answer = survey_answer_of(v->latest, m->id);
@@ -193,58 +146,20 @@ static json_t *surveyed_node(const struct overview *v, const struct wire_member 
 	        v->before != NULL ? survey_answer_of(v->before, m->id) : NULL;
 	enum node_health health = view_health_of(v->latest, m->id);
 	json_t *o = json_pack("{s:b}", "reachable", answer != NULL);
+	const struct fact_output out = output_to(o, FACTS_FOR_OVERVIEW);
 
 	set(o, "id", m->id);
-	set_text(o, "name", survey_name_of(v->latest, m->id));
 	set_text(o, "address", m->address);
-	set_text(o, "health", node_health_name(health));
-	if (warnings_of_node(v->latest, m->id) != NULL)
-		set_text(o, "warning", warnings_of_node(v->latest, m->id));
+	facts_of_member(&out, v->latest, m->id);
 	if (answer != NULL || (health != NODE_DOWN && health != NODE_UNREACHABLE))
 		set_text(o, "role", role_of(m, answer, leader));
 	set(o, "match", m->match);
-	if (wire_member_is_standby(m))
-		set_standby(o, standbys_age_of(v->latest, m->id));
 	if (answer == NULL)
 		return o;
-	set(o, "last", answer->status.last);
-	set(o, "commit", answer->status.commit);
-	set(o, "applied", answer->status.applied);
-	set(o, "disk_free", answer->status.disk_free);
+	facts_of_node(&out, &answer->status);
 	if (before != NULL)
 		(void)json_object_set_new(o, "sample", sample_between(before, answer));
 	return o;
-}
-
-static void put_verdict(const struct survey *s, json_t *o)
-{
-	const struct tolerance t = tolerance_of_survey(s);
-	json_t *warnings = json_array();
-	struct view view;
-	struct buf text = {0};
-
-	tolerance_describe(&t, &text);
-	set_text(o, "verdict", (const char *)text.data);
-	set_text(o, "level",
-	         !t.takes_writes || view_nodes_differ(s) ? "bad"
-	         : t.failures == 0 || !t.is_healthy ? "warn"
-	                                                   : "good");
-	if (t.voters == 2 && !t.joint)
-		(void)json_array_append_new(warnings, json_string(warnings_of_two_voters(s, 0)));
-	for (warning_fn *const *put = warnings_of_cluster; *put != NULL; put++) {
-		buf_clear(&text);
-		if ((*put)(s, &text))
-			(void)json_array_append_new(warnings, json_string((const char *)text.data));
-	}
-	view_init(&view, s);
-	for (struct poor_link l = {0}; poor_links_next(&view, &l);) {
-		buf_clear(&text);
-		poor_link_describe(&l, &text);
-		(void)json_array_append_new(warnings, json_string((const char *)text.data));
-	}
-	(void)json_object_set_new(o, "partial_view", json_boolean(t.is_partial));
-	(void)json_object_set_new(o, "warnings", warnings);
-	buf_free(&text);
 }
 
 /* The page gets neither the path of a backup nor the text of an error. */
@@ -273,9 +188,9 @@ static json_t *backups(const struct survey *s)
 	o = json_pack("{s:b, s:b, s:o, s:o}", "enabled", is_enabled, "recent",
 	              backup_status_is_recent(s), "failing", failing, "findings", findings);
 	if (newest != NULL) {
-		set(o, "node", newest->at.id);
-		set(o, "age_seconds",
-		    backup_status_age_s(&newest->status, newest->status.backup.good_s));
+		const struct fact_output out = output_to(o, FACTS_FOR_OVERVIEW);
+
+		facts_of_last_backup(&out, &newest->status);
 	}
 	return o;
 }
@@ -284,16 +199,21 @@ static json_t *overview_json(const struct overview *v)
 {
 	const struct wire_status *st = view_members(v->latest);
 	json_t *o = json_object(), *nodes = json_array();
+	const struct fact_output overview = output_to(o, FACTS_FOR_OVERVIEW);
+	const struct fact_output page = output_to(o, FACTS_FOR_PAGE);
 	struct survey_leader leader;
+	struct verdict verdict;
 
+	verdict_begin(&verdict, v->latest);
 	survey_get_leader(v->latest, &leader);
-	leader.id = tolerance_of_survey(v->latest).leader;
+	leader.id = verdict.tolerance.leader;
 	set(o, "leader", leader.id);
 	set(o, "term", leader.term);
-	put_verdict(v->latest, o);
+	verdict_put_facts(&verdict, &overview);
+	verdict_end(&verdict);
 	(void)json_object_set_new(o, "backups", backups(v->latest));
 	if (leader.claims) /* only the leader counts leases; `st` is its status */
-		put_leases(st, o);
+		facts_of_caches(&page, &st->leases);
 	for (size_t i = 0; st != NULL && i < st->n_members; i++)
 		(void)json_array_append_new(nodes, surveyed_node(v, &st->members[i], leader.id));
 	(void)json_object_set_new(o, "nodes", nodes);
@@ -305,18 +225,14 @@ void report_status(struct node_web *w, uint64_t since_s, uint64_t events_after_m
 	struct node *n = w->node;
 	struct wire_status *st = mem_zalloc(sizeof(*st));
 	json_t *o = json_object(), *history = json_array(), *events = json_array();
+	const struct fact_output page = output_to(o, FACTS_FOR_PAGE);
 	char *text;
 
-	node_set_time(n);
-	replica_get_status(n->replica, st);
 	set_text(o, "cluster", n->config.name);
-	set_text(o, "version", RAFTFS_VERSION);
 	set(o, "now_ms", clock_real_ns() / 1000000u);
 	set(o, "id", n->id);
 	set_text(o, "address", n->address);
-	put_position(n, st, o);
-	put_size(n, st, o);
-	put_past(&st->history, o);
+	report_own_facts(n, &page, st);
 	(void)json_object_set_new(o, "members", members(n, st));
 	if (overview_want(&w->overview, n))
 		(void)json_object_set_new(o, "overview", overview_json(&w->overview));

@@ -19,6 +19,7 @@
 #include "../config/page_address.h"
 #include "../metrics/history.h"
 #include "../metrics/http.h"
+#include "../status/facts.h"
 
 /* The state of all nodes. Zeros are a valid, idle overview. */
 struct overview {
@@ -39,6 +40,8 @@ struct node_web {
 	struct history history;
 };
 
+/* Write the facts about this node. Also fills `st`, which must begin as zeros. */
+void report_own_facts(struct node *n, const struct fact_output *out, struct wire_status *st);
 void report_metrics(struct node *n, struct buf *out);
 void report_status(struct node_web *w, uint64_t since_s, uint64_t events_after_ms, struct buf *out);
 

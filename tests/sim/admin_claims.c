@@ -2,7 +2,8 @@
  * a failure, this file causes the failure and tries a write. */
 #include <errno.h>
 #include "../../src/base/minmax.h"
-#include "../../src/raftctl/core/verdict.h"
+#include "../../src/client/health/refusals.h"
+#include "../../src/status/verdict.h"
 #include "admin.h"
 
 /* The time allowed for a write: enough for several elections and a Raft snapshot. */

@@ -3,11 +3,11 @@
 #include <inttypes.h>
 #include <string.h>
 #include "../../base/clock.h"
+#include "../../status/verdict.h"
 #include "../core/catch_up.h"
 #include "../core/confirm.h"
 #include "../core/output.h"
 #include "../core/survey.h"
-#include "../core/verdict.h"
 #include "admin.h"
 #include "cert_removal.h"
 
@@ -35,8 +35,10 @@ static void print_member(const struct survey *s, const struct wire_member *m, js
 	o = json_pack("{s:I, s:s, s:s, s:s, s:b}", "id", (json_int_t)m->id, "address", m->address,
 	              "kind", kind, "role", role, "promote", m->promote);
 	if (o != NULL) {
+		const struct fact_output out = ctl_fact_output(o);
+
 		ctl_json_set_text(o, "name", survey_name_of(s, m->id));
-		ctl_json_set_site(o, s, m->id);
+		facts_of_site(&out, s, m->id);
 	}
 	(void)json_array_append_new(list, o);
 }

@@ -11,6 +11,7 @@
 
 #define STATUS_TIMEOUT_MS 2000u
 #define STATUS_GRACE_MS   700u /* how long to wait for other nodes after the first answer */
+#define FACT_COLUMNS      "id\taddress\trole\tterm\tlast\tcommit\tapplied\tdigest\t"
 
 /* Get the reason why a node does not answer, without its address, which has its own column. */
 static const char *reason_of(const struct survey_node *n, const char *address)
@@ -29,29 +30,20 @@ static void print_table(const struct ctl *ctl, const struct survey *s)
 	size_t n = ctl_sort_nodes(s, nodes);
 	struct buf cells = {0};
 
-	buf_printf(&cells, "id\taddress\trole\tterm\tlast\tcommit\tapplied\tdigest\tprotocol\t"
-	                   "reachable\n");
+	buf_printf(&cells, FACT_COLUMNS "protocol\treachable\n");
 	for (size_t i = 0; i < n; i++) {
 		const struct wire_status *st = &nodes[i]->status;
-		const char *address = ctl_node_address(nodes[i]);
 
-		if (nodes[i]->at.id != 0)
-			buf_printf(&cells, "%" PRIu64, nodes[i]->at.id);
-		else
-			buf_printf(&cells, "-");
-		buf_printf(&cells, "\t%s\t", address);
+		ctl_put_node_cells(&cells, nodes[i], FACT_COLUMNS);
 		if (!nodes[i]->reachable) {
-			buf_printf(&cells, "-\t-\t-\t-\t-\t-\t-\tno: %s\n",
-			           reason_of(nodes[i], address));
+			buf_printf(&cells, "-\tno: %s\n",
+			           reason_of(nodes[i], ctl_node_address(nodes[i])));
 			continue;
 		}
-		buf_printf(&cells, "%s\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t",
-		           st->role, st->term, st->last, st->commit, st->applied);
-		buf_printf(&cells, st->digest != 0 ? "%016" PRIx64 : "-", st->digest);
-		buf_printf(&cells, "\t%u", st->protocol_version);
+		buf_printf(&cells, "%u", st->protocol_version);
 		if (st->protocol_version != st->protocol_version_max)
 			buf_printf(&cells, " of %u", st->protocol_version_max);
-		buf_printf(&cells, "\tyes%s%s%s\n", ctl_disk_is_full(st) ? ", disk full" : "",
+		buf_printf(&cells, "\tyes%s%s%s\n", status_disk_is_full(st) ? ", disk full" : "",
 		           st->is_diverged ? ", diverged" : "",
 		           st->is_rolled_back ? ", rolled back" : "");
 	}
@@ -138,7 +130,7 @@ static void print_sites(const struct survey *s)
 		if (!wire_member_is_standby(m))
 			continue;
 		buf_printf(&text, "standby: ");
-		ctl_put_node(&text, s, m->id);
+		status_put_node(&text, s, m->id);
 		buf_printf(&text, " is ");
 		standbys_put_age(standbys_age_of(s, m->id), &text);
 		buf_printf(&text, "\n");
@@ -179,6 +171,7 @@ static void print_json(const struct ctl *ctl, const struct survey *s,
 	const char *cluster = ctl->cluster;
 	size_t n = ctl_sort_nodes(s, nodes);
 	json_t *list = json_array(), *o;
+	struct fact_output out;
 
 	for (size_t i = 0; i < n; i++) {
 		(void)json_array_append_new(list, ctl_node_json(nodes[i]));
@@ -191,7 +184,8 @@ static void print_json(const struct ctl *ctl, const struct survey *s,
 	              "history", has_history(newest) ? ctl_history_json(&newest->history) : NULL,
 	              "nodes", list, "mounts", mount_list_json(mounts));
 	(void)json_object_set_new(o, "backup", backup_status_newest_json(s));
-	verdict_put_json(v, o);
+	out = ctl_fact_output(o);
+	verdict_put_facts(v, &out);
 	ctl_json_print(o);
 }
 

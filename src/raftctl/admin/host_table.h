@@ -2,7 +2,8 @@
 #ifndef RFS_RAFTCTL_ADMIN_HOST_TABLE_H
 #define RFS_RAFTCTL_ADMIN_HOST_TABLE_H
 
-#include "../core/verdict.h"
+#include "../../status/verdict.h"
+#include "../core/survey.h"
 #include "mount_list.h"
 
 /* Append the table. Unless `shows_all`, a long list is shortened; mounts with a problem come first. */

@@ -5,38 +5,14 @@
 #include <string.h>
 #include "../../base/fields.h"
 #include "../../base/mem.h"
+#include "../../client/health/tolerance.h"
 #include "../core/output.h"
-#include "../core/verdict.h"
 
 #define ANSWER_MS 2000u
-
-bool mount_is_running(const struct wire_mount *m)
-{
-	return m->state == WIRE_MOUNT_OK || m->state == WIRE_MOUNT_STALE ||
-	       m->state == WIRE_MOUNT_NO_LEADER;
-}
 
 bool mount_is_heard(const struct wire_mount *m)
 {
 	return mount_is_running(m) && m->silent_ms < MOUNT_HEARD_MS;
-}
-
-bool mount_has_poor_link(const struct wire_mount *m)
-{
-	return mount_is_running(m) && m->link.fault != WIRE_LINK_GOOD;
-}
-
-const char *mount_state_name(const struct wire_mount *m)
-{
-	switch ((enum wire_mount_state)m->state) {
-	case WIRE_MOUNT_OK: return "ok";
-	case WIRE_MOUNT_STALE: return "stale";
-	case WIRE_MOUNT_NO_LEADER: return "no leader";
-	case WIRE_MOUNT_UNMOUNTED: return "unmounted";
-	case WIRE_MOUNT_LOST: return "lost";
-	case WIRE_MOUNT_UNKNOWN: break;
-	}
-	return "unknown";
 }
 
 /* ---- merging ---- */
@@ -203,26 +179,10 @@ json_t *mount_list_json(const struct mount_list *list)
 	json_t *array = list->is_known ? json_array() : json_null();
 
 	for (size_t i = 0; list->is_known && i < list->n; i++) {
-		const struct wire_mount *m = &list->at[i];
-		json_t *o = json_object();
+		const struct fact_output out = ctl_fact_output(json_object());
 
-		ctl_json_set_text(o, "host", m->host);
-		ctl_json_set_text(o, "hostname", m->hostname);
-		ctl_json_set_text(o, "mount_point", m->mount_point);
-		ctl_json_set_text(o, "state", mount_state_name(m));
-		ctl_json_set_text(o, "fallback",
-		                  m->fallback == WIRE_FALLBACK_COPY   ? "saved copy"
-		                  : m->fallback == WIRE_FALLBACK_NODE ? "local node"
-		                                                      : "");
-		ctl_json_set_text(o, "version", m->version);
-		(void)json_object_set_new(o, "poor_link",
-		                          mount_has_poor_link(m) ? verdict_link_json(&m->link)
-		                                                 : json_null());
-		(void)json_object_set_new(o, "last_seen_ms",
-		                          m->state != WIRE_MOUNT_UNKNOWN
-		                                  ? json_integer((json_int_t)m->silent_ms)
-		                                  : json_null());
-		(void)json_array_append_new(array, o);
+		facts_of_mount(&out, &list->at[i]);
+		(void)json_array_append_new(array, out.object);
 	}
 	return array;
 }

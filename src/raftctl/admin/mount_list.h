@@ -2,7 +2,8 @@
 #ifndef RFS_RAFTCTL_ADMIN_MOUNT_LIST_H
 #define RFS_RAFTCTL_ADMIN_MOUNT_LIST_H
 
-#include "../core/verdict.h"
+#include "../../status/verdict.h"
+#include "../core/survey.h"
 
 /* A running mount sends its status to the nodes at least once within this time. */
 #define MOUNT_HEARD_MS (WIRE_MOUNT_REPORT_MS + 500u)
@@ -29,12 +30,8 @@ bool mount_list_may_miss_reports(const struct survey *s);
  * hosts, each of which should have a mount. In that case, such an entry stays if its host has no other mount. */
 void mount_list_merge(struct mount_list *list, bool has_roster);
 
-bool mount_is_running(const struct wire_mount *m);
 /* Whether the mount is running, and has sent its status to the nodes within the last MOUNT_HEARD_MS. */
 bool mount_is_heard(const struct wire_mount *m);
-bool mount_has_poor_link(const struct wire_mount *m); /* now, or in the last quarter of an hour */
-/* Returns the mount's state as a word for the user, such as "ok", "stale" or "lost". */
-const char *mount_state_name(const struct wire_mount *m);
 json_t *mount_list_json(const struct mount_list *list);
 
 #endif

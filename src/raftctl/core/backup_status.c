@@ -2,11 +2,9 @@
 #include "backup_status.h"
 
 #include <inttypes.h>
-#include <string.h>
 #include "../../base/text.h"
+#include "../../status/facts.h"
 #include "output.h"
-
-/* ---- as text ---- */
 
 static void put_age(struct buf *text, const struct wire_status *st, uint64_t date_s)
 {
@@ -72,57 +70,13 @@ void backup_status_print(const struct survey *s)
 	buf_free(&text);
 }
 
-/* ---- as JSON ---- */
-
-static json_t *good_backup_json(const struct wire_status *st)
-{
-	const struct wire_backup_report *r = &st->backup;
-	json_t *o;
-
-	if (r->good_s == 0)
-		return json_null();
-	o = json_pack("{s:I, s:s, s:I, s:b, s:b}", "node", (json_int_t)st->node_id, "date",
-	              ctl_date((int64_t)r->good_s).text, "age_seconds",
-	              (json_int_t)backup_status_age_s(st, r->good_s), "encrypted", r->is_encrypted,
-	              "without_majority", r->without_majority);
-	ctl_json_set_bytes(o, "file", r->file, strlen(r->file));
-	return o;
-}
-
 json_t *backup_status_newest_json(const struct survey *s)
 {
 	const struct survey_node *newest = backup_status_newest(s);
+	const struct fact_output out =
+	        ctl_fact_output(newest != NULL ? json_object() : json_null());
 
-	return newest != NULL ? good_backup_json(&newest->status) : json_null();
-}
-
-static json_t *copy_json(const struct wire_status *st)
-{
-	const struct wire_copy_report *r = &st->backup.copy;
-	struct buf why = {0};
-	json_t *o;
-
-	if (r->enabled_s == 0)
-		return json_null();
-	o = json_pack("{s:o, s:n}", "age_seconds",
-	              r->good_s != 0 ? json_integer((json_int_t)backup_status_age_s(st, r->good_s))
-	                             : json_null(),
-	              "error");
-	ctl_json_set_bytes(o, "target", r->target, strlen(r->target));
-	if (backup_status_finds(st, BACKUP_COPY_FAILS, &why))
-		ctl_json_set_bytes(o, "error", why.data, why.len);
-	buf_free(&why);
-	return o;
-}
-
-json_t *backup_status_node_json(const struct wire_status *st)
-{
-	const struct wire_backup_report *r = &st->backup;
-	json_t *o = json_pack("{s:b, s:b, s:o, s:n}", "enabled", r->enabled_s != 0, "overdue",
-	                      backup_status_is_overdue(st), "last", good_backup_json(st), "error");
-
-	if (r->error[0] != '\0')
-		ctl_json_set_bytes(o, "error", r->error, strlen(r->error));
-	(void)json_object_set_new(o, "copy", copy_json(st));
-	return o;
+	if (newest != NULL)
+		facts_of_last_backup(&out, &newest->status);
+	return out.object;
 }

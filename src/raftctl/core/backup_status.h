@@ -14,6 +14,5 @@ bool backup_status_describe_copy(const struct survey *s, struct buf *text);
 void backup_status_print(const struct survey *s);
 
 json_t *backup_status_newest_json(const struct survey *s);
-json_t *backup_status_node_json(const struct wire_status *st);
 
 #endif

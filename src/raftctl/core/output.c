@@ -12,6 +12,7 @@
 #include "../../base/shell_line.h"
 #include "../../base/time_zone.h"
 #include "../../model/when.h"
+#include "../../status/facts.h"
 #include "json_text.h"
 
 #define TABLE_COLUMNS_MAX 16u
@@ -105,13 +106,9 @@ struct ctl_size ctl_size(uint64_t bytes)
 
 struct ctl_date ctl_date(int64_t at_s)
 {
-	time_t t = (time_t)at_s;
 	struct ctl_date date;
-	struct tm tm;
 
-	if (gmtime_r(&t, &tm) == NULL ||
-	    strftime(date.text, sizeof(date.text), "%Y-%m-%dT%H:%M:%SZ", &tm) == 0)
-		date.text[0] = '\0';
+	(void)when_format_utc(at_s, date.text);
 	return date;
 }
 
@@ -128,19 +125,17 @@ struct ctl_date ctl_local_date(int64_t date_ns)
 	return date;
 }
 
+struct fact_output ctl_fact_output(json_t *object)
+{
+	return (struct fact_output){FACTS_FOR_CTL, .object = object, .set_text = ctl_json_set_bytes};
+}
+
 json_t *ctl_history_json(const struct past_status *st)
 {
-	return json_pack("{s:s, s:s?, s:I, s:I, s:I, s:I, s:I, s:b, s:b, s:o*}", "mode",
-	                 past_mode_name(st->mode), "oldest",
-	                 st->n_points > 0 ? ctl_date(st->oldest_ns / 1000000000).text : NULL,
-	                 "bytes", (json_int_t)st->bytes, "bytes_max", (json_int_t)st->bytes_max,
-	                 "keep_seconds", (json_int_t)st->keep_s, "points", (json_int_t)st->n_points,
-	                 "snapshots", (json_int_t)st->n_names, "sampling", st->is_sampling, "full",
-	                 st->is_full, "not_kept",
-	                 st->lost_ns == 0 ? NULL
-	                                  : json_pack("{s:s, s:I}", "time",
-	                                              ctl_date(st->lost_ns / 1000000000).text,
-	                                              "bytes", (json_int_t)st->lost_bytes));
+	const struct fact_output out = ctl_fact_output(json_object());
+
+	facts_of_history(&out, st, false);
+	return out.object;
 }
 
 struct ctl_history_loss ctl_history_loss(const struct past_status *st)

@@ -3,6 +3,7 @@
 #define RFS_RAFTCTL_CORE_OUTPUT_H
 
 #include <jansson.h>
+#include "../../status/fact.h"
 #include "ctl.h"
 
 /* Format `cells` as a table, and append it to `out`. Tabs separate the cells of a row, and a
@@ -27,6 +28,8 @@ struct ctl_date {
 struct ctl_date ctl_date(int64_t at_s);          /* "2026-11-20T12:00:00Z" */
 struct ctl_date ctl_local_date(int64_t date_ns); /* "2026-12-24 18:03:11" in the local time zone */
 
+/* Returns an output that adds facts of the status to `object`, which it borrows. */
+struct fact_output ctl_fact_output(json_t *object);
 /* Describe the state of the file history as JSON, for `raftctl status` and `raftctl history`. */
 json_t *ctl_history_json(const struct past_status *st);
 /* The two parts of the warning that old file versions were dropped from the history (st->lost_ns is set). `what`

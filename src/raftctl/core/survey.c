@@ -10,8 +10,6 @@
 #include "../../base/minmax.h"
 #include "../../client/health/tolerance.h"
 #include "../../roster/roster.h"
-#include "backup_status.h"
-#include "catch_up.h"
 #include "output.h"
 
 #define GRACE_MS 500u
@@ -71,19 +69,9 @@ const char *ctl_node_address(const struct survey_node *n)
 	return n->reachable && n->status.address[0] != '\0' ? n->status.address : n->address;
 }
 
-bool ctl_disk_is_full(const struct wire_status *st)
-{
-	return st->room != 0 && st->room < WIRE_ROOM_ENOUGH;
-}
-
 bool ctl_serves_no_data(const struct survey_node *n)
 {
 	return n != NULL && (n->status.is_diverged || n->status.is_damaged);
-}
-
-bool ctl_keeps_damaged_store(const struct wire_status *st)
-{
-	return strstr(st->set_aside, "/store.damaged-") != NULL;
 }
 
 const struct wire_status *ctl_newest_status(const struct survey *s)
@@ -105,17 +93,6 @@ bool ctl_is_restricted(const struct survey *s)
 	return newest != NULL && newest->is_restricted;
 }
 
-const char *ctl_find_clone(const struct survey *s, raft_id id)
-{
-	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
-		const struct wire_member *m = survey_member_of(&n->status, id);
-
-		if (m != NULL && m->clone_at[0] != '\0')
-			return m->clone_at;
-	}
-	return NULL;
-}
-
 static int by_id(const void *a, const void *b)
 {
 	return compare_u64((*(const struct survey_node *const *)a)->at.id,
@@ -135,30 +112,18 @@ size_t ctl_sort_nodes(const struct survey *s, const struct survey_node *nodes[SU
 
 /* ---- the names of nodes ---- */
 
-void ctl_put_node(struct buf *out, const struct survey *s, raft_id id)
-{
-	const char *name = survey_name_of(s, id);
-
-	buf_printf(out, "node %llu", ull(id));
-	if (name[0] == '\0')
-		return;
-	buf_printf(out, " (");
-	text_put_escaped(out, name, strlen(name));
-	buf_printf(out, ")");
-}
-
 void ctl_put_nodes(struct buf *out, const struct survey *s, const raft_id *ids, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
 		buf_printf(out, "%s", i > 0 ? ", " : "");
-		ctl_put_node(out, s, ids[i]);
+		status_put_node(out, s, ids[i]);
 	}
 }
 
 static void add_to_list(struct buf *list, const struct survey *s, raft_id id)
 {
 	buf_printf(list, "%s", list->len > 0 ? ", " : "");
-	ctl_put_node(list, s, id);
+	status_put_node(list, s, id);
 }
 
 int ctl_find_node(const struct survey *s, const char *text, raft_id *id, struct rfs_err *err)
@@ -216,124 +181,49 @@ json_t *ctl_json_id(raft_id id)
 	return id != 0 ? json_integer((json_int_t)id) : json_null();
 }
 
-static void set_health(json_t *object, const struct survey *s, raft_id id)
-{
-	const bool is_member = survey_member_of(view_members(s), id) != NULL;
-	const enum node_health health = view_health_of(s, id);
-	const struct catch_up c = catch_up_of(s, id);
-	json_t *progress = NULL;
-
-	if (is_member && health == NODE_CATCHING_UP)
-		progress = json_pack("{s:s, s:I, s:I}", "unit", c.is_snapshot ? "bytes" : "entries",
-		                     "done", (json_int_t)c.done, "total", (json_int_t)c.total);
-	(void)json_object_update_new(
-	        object, json_pack("{s:s?, s:o?}", "health",
-	                          is_member || health != NODE_CUT_OFF
-	                                  ? node_health_name(health)
-	                                  : NULL,
-	                          "catching_up", progress));
-}
-
 json_t *ctl_json_age(struct standby_age age)
 {
 	return age.is_known ? json_real((double)age.ms / 1000) : json_null();
 }
 
-void ctl_json_set_site(json_t *object, const struct survey *s, raft_id id)
-{
-	const struct wire_member *m = survey_member_of(view_members(s), id);
-
-	(void)json_object_update_new(
-	        object, json_pack("{s:b, s:o, s:b}", "standby", wire_member_is_standby(m),
-	                          "behind_seconds", ctl_json_age(standbys_age_of(s, id)),
-	                          "preferred", m != NULL && m->is_preferred));
-}
-
-static json_t *store_check_json(const struct wire_status *st)
-{
-	json_t *o =
-	        json_pack("{s:s?, s:b, s:I, s:n}", "last_good",
-	                  st->checked_s != 0 ? ctl_date((int64_t)st->checked_s).text : NULL,
-	                  "damaged", st->is_damaged, "repairs", (json_int_t)st->repairs, "damage");
-
-	if (st->damage[0] != '\0')
-		ctl_json_set_bytes(o, "damage", st->damage, strlen(st->damage));
-	return o;
-}
-
-static json_t *change_json(const struct wire_change *c)
-{
-	json_t *o;
-
-	if (c->date_ns == 0)
-		return json_null();
-	o = json_pack("{s:s}", "date", ctl_date((int64_t)(c->date_ns / 1000000000u)).text);
-	ctl_json_set_text(o, "path", c->path);
-	ctl_json_set_text(o, "author", c->author);
-	return o;
-}
-
-static json_t *agreement_json(const struct wire_status *st)
-{
-	json_t *differs = json_array();
-
-	for (size_t i = 0; i < st->n_members; i++)
-		if (st->members[i].differs)
-			(void)json_array_append_new(differs, ctl_json_id(st->members[i].id));
-	return json_pack("{s:b, s:o, s:o, s:b, s:I}", "diverged", st->is_diverged, "differs_from",
-	                 differs, "last_change", change_json(&st->last_change), "rolled_back",
-	                 st->is_rolled_back, "rollbacks", (json_int_t)st->rollbacks);
-}
-
 json_t *ctl_node_json(const struct survey_node *n)
 {
-	const struct wire_status *st = &n->status;
-	const struct {
-		const char *name;
-		uint64_t value;
-	} numbers[] = {
-	        {"term", st->term},
-	        {"last", st->last},
-	        {"commit", st->commit},
-	        {"applied", st->applied},
-	        {"leader_id", st->leader_id},
-	        {"log_first", st->log_first},
-	        {"log_bytes", st->log_bytes},
-	        {"sessions", st->sessions},
-	        {"inodes", st->inodes},
-	        {"uptime_ms", st->uptime_ms},
-	        {"disk_free", st->disk_free},
-	        {"sync_us", st->sync_us},
-	        {"protocol_version", st->protocol_version},
-	        {"protocol_version_max", st->protocol_version_max},
+	const struct fact_output out = ctl_fact_output(json_object());
+	const struct fact asked[] = {
+	        {fact_number(n->at.id), .ctl = "id", .is_null = n->at.id == 0},
+	        {fact_text(ctl_node_address(n)), .ctl = "address"},
+	        {fact_flag(n->reachable), .ctl = "reachable"},
 	};
-	json_t *o = json_pack("{s:o, s:s, s:b}", "id", ctl_json_id(n->at.id), "address",
-	                      ctl_node_address(n), "reachable", n->reachable);
 
-	ctl_json_set_text(o, "name", survey_name_of(n->survey, n->at.id));
-	set_health(o, n->survey, n->at.id);
-	ctl_json_set_site(o, n->survey, n->at.id);
-	if (!n->reachable) {
-		(void)json_object_update_new(o, json_pack("{s:n, s:n, s:n, s:n, s:n, s:n}", "role",
-		                                          "term", "last", "commit", "applied",
-		                                          "digest"));
-		ctl_json_set_bytes(o, "error", n->err.msg, strlen(n->err.msg));
-		return o;
+	FACTS_PUT(&out, asked);
+	facts_of_member(&out, n->survey, n->at.id);
+	if (n->reachable) {
+		facts_of_node(&out, &n->status);
+		return out.object;
 	}
-	(void)json_object_update_new(
-	        o, json_pack("{s:s, s:o?, s:b, s:s}", "role", st->role, "digest",
-	                     st->digest != 0 ? json_sprintf("%016" PRIx64, st->digest) : NULL,
-	                     "disk_full", ctl_disk_is_full(st), "version", st->version));
-	(void)json_object_set_new(o, "disk_slow", json_boolean(st->is_disk_slow));
-	(void)json_object_set_new(o, "backup", backup_status_node_json(st));
-	(void)json_object_set_new(o, "agreement", agreement_json(st));
-	(void)json_object_set_new(o, "store_check", store_check_json(st));
-	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
-		(void)json_object_set_new(o, numbers[i].name,
-		                          json_integer((json_int_t)numbers[i].value));
-	if (st->is_withheld)
-		(void)json_object_update_new(o, json_pack("{s:n, s:n, s:n, s:n, s:n, s:n}",
-		                                          "log_first", "log_bytes", "sessions",
-		                                          "inodes", "disk_free", "sync_us"));
-	return o;
+	(void)json_object_update_new(out.object,
+	                             json_pack("{s:n, s:n, s:n, s:n, s:n, s:n}", "role", "term",
+	                                       "last", "commit", "applied", "digest"));
+	ctl_json_set_bytes(out.object, "error", n->err.msg, strlen(n->err.msg));
+	return out.object;
+}
+
+void ctl_put_node_cells(struct buf *cells, const struct survey_node *n, const char *columns)
+{
+	json_t *facts = ctl_node_json(n);
+
+	for (size_t len; *columns != '\0'; columns += len + 1) {
+		const json_t *value;
+
+		len = strcspn(columns, "\t");
+		value = json_object_getn(facts, columns, len);
+		if (json_is_integer(value))
+			buf_printf(cells, "%" PRIu64, (uint64_t)json_integer_value(value));
+		else if (json_is_string(value))
+			text_put_printable(cells, json_string_value(value), json_string_length(value));
+		else
+			buf_printf(cells, "-");
+		buf_printf(cells, "\t");
+	}
+	json_decref(facts);
 }

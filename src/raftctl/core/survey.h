@@ -6,6 +6,7 @@
 #include <jansson.h>
 #include "../../client/health/refusals.h"
 #include "../../client/health/standbys.h"
+#include "../../status/facts.h"
 #include "ctl.h"
 
 /* Ask all nodes for their status. After the first answer, the other nodes have `grace_ms`
@@ -29,32 +30,24 @@ size_t ctl_sort_nodes(const struct survey *s, const struct survey_node *nodes[SU
 /* Returns the address that the node reports for itself. If it has reported none, returns the address at which raftctl
  * has asked it. */
 const char *ctl_node_address(const struct survey_node *n);
-bool ctl_disk_is_full(const struct wire_status *st);
 /* Whether the node reports that its data is damaged, or differs from that of the other nodes. `n` may be NULL. */
 bool ctl_serves_no_data(const struct survey_node *n);
-/* Whether the node has replaced its damaged store (its database), and still keeps the damaged one on its disk. */
-bool ctl_keeps_damaged_store(const struct wire_status *st);
 /* Whether the access rules keep some clients from writing to some directory, according to the most up-to-date node. */
 bool ctl_is_restricted(const struct survey *s);
-/* If some node has seen a second machine that claims to be node `id`, such as a cloned VM, returns the address of that
- * machine. Otherwise returns NULL. */
-const char *ctl_find_clone(const struct survey *s, raft_id id);
 json_t *ctl_node_json(const struct survey_node *n);
+/* Append the cells of a table's row. `columns` has names of members of ctl_node_json(), each followed by a tab. */
+void ctl_put_node_cells(struct buf *cells, const struct survey_node *n, const char *columns);
 /* Returns a node id as a JSON number, or JSON null if the id is 0. */
 json_t *ctl_json_id(raft_id id);
 /* Returns the age in seconds, or JSON null if it is not known. */
 json_t *ctl_json_age(struct standby_age age);
-/* Add whether node `id` is a standby, how far it is behind, and whether it is a preferred leader. */
-void ctl_json_set_site(json_t *object, const struct survey *s, raft_id id);
 /* Returns the status of the node that has applied the most entries, or NULL if there is none. Witnesses, and nodes
  * whose data has diverged from the others, do not count. */
 const struct wire_status *ctl_newest_status(const struct survey *s);
 
 /* ---- nodes as people name them: by id, by the name of their host, or by address ---- */
 
-/* Append "node 2 (beta)", or "node 2" if the name is not known. The text is safe for a terminal. */
-void ctl_put_node(struct buf *out, const struct survey *s, raft_id id);
-/* Append the `n` nodes in `ids` as ctl_put_node() does, with commas between them. */
+/* Append the `n` nodes in `ids` as status_put_node() does, with commas between them. */
 void ctl_put_nodes(struct buf *out, const struct survey *s, const raft_id *ids, size_t n);
 
 /* Find the member that `text` names by its id, host name or address. Errors: RFS_ENOQUORUM if no node has answered;

@@ -230,10 +230,8 @@ void monitor_put_table(const struct monitor *m, struct buf *out)
 			buf_printf(&cells, "down: %s\n", n->err.msg);
 			continue;
 		}
-		buf_printf(&cells,
-		           "%s\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t",
-		           st->role, st->term, st->last, st->commit, st->applied,
-		           growth(m->commit, st->applied));
+		ctl_put_node_cells(&cells, n, "role\tterm\tlast\tcommit\tapplied\t");
+		buf_printf(&cells, "%" PRIu64 "\t", growth(m->commit, st->applied));
 		put_bytes(&cells, st->log_bytes + st->store_bytes);
 		buf_printf(&cells, "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "s\t%s\t",
 		           st->clients, st->sessions, st->inodes, st->uptime_ms / 1000,
@@ -259,6 +257,7 @@ void monitor_put_verdict(const struct monitor *m, struct buf *out)
 void monitor_print_json(const struct monitor *m)
 {
 	json_t *nodes = json_array(), *all;
+	struct fact_output out;
 	struct verdict v;
 
 	for (size_t i = 0; i < m->n; i++) {
@@ -281,7 +280,8 @@ void monitor_print_json(const struct monitor *m)
 	                "change_p50_us", (json_int_t)m->p50_us[0], "change_p99_us",
 	                (json_int_t)m->p99_us[0]);
 	verdict_begin(&v, m->now);
-	verdict_put_json(&v, all);
+	out = ctl_fact_output(all);
+	verdict_put_facts(&v, &out);
 	verdict_end(&v);
 	ctl_json_print(all);
 }

@@ -3,8 +3,9 @@
 #ifndef RFS_RAFTCTL_MONITOR_MONITOR_H
 #define RFS_RAFTCTL_MONITOR_MONITOR_H
 
+#include "../../status/verdict.h"
 #include "../core/ctl.h"
-#include "../core/verdict.h"
+#include "../core/survey.h"
 
 #define MONITOR_SAMPLES     512u
 #define MONITOR_EVENTS      200u

@@ -29,7 +29,7 @@ static const char *find_shortage(const struct plan *plan, const struct past_stat
 
 		if (!s->nodes[i].reachable || st->leader_id != st->node_id)
 			continue;
-		if (ctl_disk_is_full(st))
+		if (status_disk_is_full(st))
 			why = "the disks are nearly full";
 		if (st->history.bytes_max != 0)
 			bytes_max = st->history.bytes_max;

@@ -102,7 +102,7 @@ static void put_age_of_data(const struct takeover *t, struct buf *text)
 	const uint64_t date_ms = t->chosen->status.date_ms;
 
 	buf_printf(text, "The newest standby is ");
-	ctl_put_node(text, t->survey, t->chosen->at.id);
+	status_put_node(text, t->survey, t->chosen->at.id);
 	buf_printf(text, ". It is ");
 	standbys_put_age(age, text);
 	if (age.is_known && age.ms < date_ms)

@@ -35,7 +35,7 @@ static unsigned check_standby(const struct view *v, const struct view_node *n,
 	else if ((drilled->links & n->bit) == 0)
 		fault = "cannot exchange messages with the standby of this drill";
 	buf_printf(&text, "the standby ");
-	ctl_put_node(&text, v->survey, n->id);
+	status_put_node(&text, v->survey, n->id);
 	buf_printf(&text, " %s", fault != NULL ? fault : "is ");
 	if (fault == NULL)
 		standbys_put_age(age, &text);

@@ -2,9 +2,10 @@
 #include "votes.h"
 
 #include "../../base/clock.h"
+#include "../../status/verdict.h"
 #include "../core/catch_up.h"
 #include "../core/output.h"
-#include "../core/verdict.h"
+#include "../core/survey.h"
 
 #define POLL_MS           100u
 #define TIMEOUTS_PER_STEP 3u

@@ -298,9 +298,9 @@ void diagnose_stores(struct diagnosis *d)
 
 		if (st->is_damaged)
 			report_damaged_store(d, d->sorted[i]);
-		else if (ctl_keeps_damaged_store(st))
+		else if (status_keeps_damaged_store(st))
 			report_replaced_store(d, d->sorted[i]);
-		is_intact &= !st->is_damaged && !ctl_keeps_damaged_store(st);
+		is_intact &= !st->is_damaged && !status_keeps_damaged_store(st);
 		is_checked |= st->checked_s != 0;
 	}
 	if (is_intact && !d->facts->host.is_witness)

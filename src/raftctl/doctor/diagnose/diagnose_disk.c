@@ -55,7 +55,7 @@ static bool check_free_space(struct diagnosis *d, const struct node_facts *node)
 	bool is_full;
 
 	is_full = disk->free_bytes < reserve || disk->code == -ENOSPC || disk->code == -EDQUOT ||
-	          (n != NULL && !hangs && ctl_disk_is_full(&n->status));
+	          (n != NULL && !hangs && status_disk_is_full(&n->status));
 	if (!is_full && disk->free_bytes >= ample_bytes_of(node, n)) {
 		report_add(d->report, FINDING_OK, "%s: %llu MiB are free", node->data_dir,
 		           ull(free_mib));
@@ -222,7 +222,8 @@ static void check_other_disk(struct diagnosis *d, const struct survey_node *n)
 	const struct survey *s = d->facts->survey;
 	const enum node_health health = view_health_of(s, n->at.id);
 	const bool hangs = n->status.disk_hangs || health == NODE_DISK_HANGS;
-	const bool is_full = n->reachable ? ctl_disk_is_full(&n->status) : health == NODE_DISK_FULL;
+	const bool is_full =
+	        n->reachable ? status_disk_is_full(&n->status) : health == NODE_DISK_FULL;
 
 	if (report_failing_disk(d, n->at.id)) {
 		advise_doctor_on(d, n);

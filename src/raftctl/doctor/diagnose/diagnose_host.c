@@ -222,7 +222,7 @@ static void check_clones(struct diagnosis *d)
 		if (f->has_original || node->lock.failure.code == -ENOTUNIQ)
 			report_own_clone(d, node);
 	for (size_t i = 0; st != NULL && i < st->n_members && !d->explains_all; i++) {
-		const char *at = ctl_find_clone(f->survey, st->members[i].id);
+		const char *at = status_find_clone(f->survey, st->members[i].id);
 
 		if (at == NULL)
 			continue;

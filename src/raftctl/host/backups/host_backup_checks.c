@@ -158,7 +158,7 @@ int host_backups_check_other_hosts(const struct host *h, struct rfs_err *err)
 		    n->status.backup.enabled_s == 0 || !n->status.backup.lacks_age)
 			continue;
 		buf_printf(&names, "%s", names.len > 0 ? ", " : "");
-		ctl_put_node(&names, s, n->at.id);
+		status_put_node(&names, s, n->at.id);
 	}
 	ctl_free_second(h->ctl, client);
 	if (names.len > 0)

@@ -8,7 +8,8 @@
 #include "../../../datadir/lock.h"
 #include "../../../tls/host_files.h"
 #include "../../admin/admin.h"
-#include "../../core/verdict.h"
+#include "../../../status/verdict.h"
+#include "../../core/survey.h"
 
 #define GRACE_MS 2000u /* a node that answers this much later than the first one counts as down */
 #define SETTLE_MS 2000u /* after a start, a node connects to the others within this time */

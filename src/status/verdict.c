@@ -1,17 +1,21 @@
 /* Collects the warnings about a cluster, and says how many failures it survives. */
 #include "verdict.h"
 
+#include <stdio.h>
 #include <string.h>
-#include "../../base/text.h"
-#include "../../client/health/poor_links.h"
+#include "../base/text.h"
+#include "../client/health/poor_links.h"
 #include "catch_up.h"
-#include "json_text.h"
-#include "output.h"
+#include "facts.h"
 
 void verdict_add_warning(struct verdict *v, struct buf *text, bool is_fault)
 {
-	(void)json_array_append_new(v->warnings, ctl_json_message(text->data, text->len));
+	struct buf safe = {0};
+
+	text_put_printable(&safe, text->data, text->len);
+	(void)json_array_append_new(v->warnings, json_stringn((const char *)safe.data, safe.len));
 	v->needs_doctor |= is_fault;
+	buf_free(&safe);
 	buf_free(text);
 }
 
@@ -25,7 +29,7 @@ static void judge_member(struct verdict *v, const struct survey *s, const struct
 
 	if (fault == NULL)
 		return;
-	ctl_put_node(&text, s, m->id);
+	status_put_node(&text, s, m->id);
 	if (m->learner)
 		buf_printf(&text, ", a %s,", wire_member_is_standby(m) ? "standby" : "learner");
 	buf_printf(&text, " %s", fault);
@@ -39,13 +43,13 @@ static void judge_disk(struct verdict *v, const struct survey *s, const struct s
 {
 	struct buf text = {0};
 
-	if (ctl_keeps_damaged_store(&n->status)) {
-		ctl_put_node(&text, s, n->at.id);
+	if (status_keeps_damaged_store(&n->status)) {
+		status_put_node(&text, s, n->at.id);
 		buf_printf(&text, " has replaced its damaged store");
 		verdict_add_warning(v, &text, true);
 	}
 	if (n->status.is_disk_slow && !n->status.disk_hangs) {
-		ctl_put_node(&text, s, n->at.id);
+		status_put_node(&text, s, n->at.id);
 		buf_printf(&text, " %s: a sync takes %.1f ms",
 		           n->status.lacks_cpu ? "gets too little processor time"
 		                               : "has a slow disk",
@@ -56,13 +60,13 @@ static void judge_disk(struct verdict *v, const struct survey *s, const struct s
 
 static void judge_clone(struct verdict *v, const struct survey *s, raft_id id)
 {
-	const char *at = ctl_find_clone(s, id);
+	const char *at = status_find_clone(s, id);
 	struct buf text = {0};
 
 	if (at == NULL)
 		return;
 	buf_printf(&text, "a clone of ");
-	ctl_put_node(&text, s, id);
+	status_put_node(&text, s, id);
 	buf_printf(&text, " runs on ");
 	text_put_escaped(&text, at, strlen(at));
 	verdict_add_warning(v, &text, true);
@@ -78,26 +82,13 @@ static void judge_former_members(struct verdict *v, const struct survey *s)
 			judge_member(v, s, &(struct wire_member){.id = n->at.id});
 }
 
-json_t *verdict_link_json(const struct wire_link *report)
-{
-	return json_pack("{s:s, s:b, s:b, s:I}", "cause", wire_link_fault_name(report->fault),
-	                 "present", report->is_present, "unreliable", report->is_unreliable,
-	                 "last_seen_s", (json_int_t)report->age_s);
-}
-
 static void judge_links(struct verdict *v, const struct survey *s)
 {
 	struct buf text = {0};
 	struct view view;
 
 	view_init(&view, s);
-	v->poor_links = json_array();
 	for (struct poor_link l = {0}; poor_links_next(&view, &l);) {
-		json_t *o = verdict_link_json(&l.report);
-
-		(void)json_object_set_new(
-		        o, "nodes", json_pack("[I, I]", (json_int_t)l.a->id, (json_int_t)l.b->id));
-		(void)json_array_append_new(v->poor_links, o);
 		poor_link_describe(&l, &text);
 		verdict_add_warning(v, &text, l.report.is_present);
 	}
@@ -116,13 +107,10 @@ bool verdict_has_two_voters(const struct survey *s)
 	return voters == 2;
 }
 
-void verdict_begin(struct verdict *v, const struct survey *s)
+static void judge_nodes(struct verdict *v, const struct survey *s)
 {
 	const struct wire_status *st = view_members(s);
-	struct buf text = {0};
 
-	*v = (struct verdict){.tolerance = tolerance_of_survey(s), .warnings = json_array()};
-	v->needs_doctor = !v->tolerance.takes_writes;
 	for (size_t i = 0; st != NULL && i < st->n_members; i++) {
 		const struct survey_node *n = survey_answer_of(s, st->members[i].id);
 
@@ -132,6 +120,17 @@ void verdict_begin(struct verdict *v, const struct survey *s)
 		judge_clone(v, s, st->members[i].id);
 	}
 	judge_former_members(v, s);
+}
+
+void verdict_begin(struct verdict *v, const struct survey *s)
+{
+	struct buf text = {0};
+
+	*v = (struct verdict){
+	        .survey = s, .tolerance = tolerance_of_survey(s), .warnings = json_array()};
+	v->needs_doctor = !v->tolerance.takes_writes;
+	judge_nodes(v, s);
+	v->n_node_warnings = json_array_size(v->warnings);
 	judge_links(v, s);
 	for (warning_fn *const *put = warnings_of_cluster; *put != NULL; put++)
 		if ((*put)(s, &text))
@@ -143,8 +142,9 @@ void verdict_begin(struct verdict *v, const struct survey *s)
 void verdict_end(struct verdict *v)
 {
 	json_decref(v->warnings);
-	json_decref(v->poor_links);
 }
+
+/* ---- as text ---- */
 
 void verdict_put_text(const struct verdict *v, struct buf *out)
 {
@@ -162,23 +162,88 @@ void verdict_print(const struct verdict *v)
 	struct buf text = {0};
 
 	verdict_put_text(v, &text);
-	ctl_print_buf(&text);
+	(void)fwrite(text.data, 1, text.len, stdout);
+	buf_free(&text);
 }
 
-void verdict_put_json(const struct verdict *v, json_t *object)
+/* ---- as facts ---- */
+
+static json_t *list_poor_links(const struct fact_output *out, const struct survey *s)
+{
+	struct fact_output item = *out;
+	json_t *list = json_array();
+	struct view view;
+
+	view_init(&view, s);
+	for (struct poor_link l = {0}; poor_links_next(&view, &l);) {
+		item.object = json_object();
+		facts_of_link(&item, &l.report);
+		(void)json_object_set_new(
+		        item.object, "nodes",
+		        json_pack("[I, I]", (json_int_t)l.a->id, (json_int_t)l.b->id));
+		(void)json_array_append_new(list, item.object);
+	}
+	return list;
+}
+
+/* The page gets the warning about a node with that node's other facts. */
+static json_t *list_cluster_warnings(const struct verdict *v)
+{
+	json_t *list = json_array();
+
+	for (size_t i = v->n_node_warnings; i < json_array_size(v->warnings); i++)
+		(void)json_array_append(list, json_array_get(v->warnings, i));
+	return list;
+}
+
+static const char *level_of_verdict(const struct verdict *v)
+{
+	if (!v->tolerance.takes_writes || view_nodes_differ(v->survey))
+		return "bad";
+	return v->tolerance.failures == 0 || !v->tolerance.is_healthy ? "warn" : "good";
+}
+
+static void put_counts(const struct fact_output *out, const struct tolerance *t)
+{
+	const struct fact facts[] = {
+	        {fact_number(t->failures), .ctl = "survives_failures", .is_null = !t->takes_writes,
+	         .metric = "raftfs_survives_failures", .help = "How many more voters may fail."},
+	        {fact_flag(t->takes_writes), .ctl = "takes_writes", .metric = "raftfs_takes_writes",
+	         .help = "1 while the cluster takes writes."},
+	        {fact_number(t->voters), .ctl = "voters", .metric = "raftfs_voters",
+	         .help = "Voters of the cluster."},
+	        {fact_number(t->working), .ctl = "working_voters",
+	         .metric = "raftfs_working_voters", .help = "Voters that work."},
+	};
+
+	/* A node that is cut off must not raise an alarm for the whole cluster. */
+	if (!t->is_partial || out->target != FACTS_FOR_METRICS)
+		FACTS_PUT(out, facts);
+}
+
+void verdict_put_facts(const struct verdict *v, const struct fact_output *out)
 {
 	const struct tolerance *t = &v->tolerance;
-	struct buf text = {0};
+	json_t *links = out->target == FACTS_FOR_CTL ? list_poor_links(out, v->survey) : NULL;
+	json_t *of_cluster = list_cluster_warnings(v);
+	struct buf sentence = {0};
 
-	tolerance_describe(t, &text);
-	(void)json_object_update_new(
-	        object, json_pack("{s:o, s:b, s:i, s:i, s:s, s:O}", "survives_failures",
-	                          t->takes_writes ? json_integer(t->failures) : json_null(),
-	                          "takes_writes", t->takes_writes, "voters", (int)t->voters,
-	                          "working_voters", (int)t->working, "verdict",
-	                          (const char *)text.data, "warnings", v->warnings));
-	(void)json_object_update_new(object, json_pack("{s:b, s:b}", "partial_view", t->is_partial,
-	                                               "reaches_leader", t->reaches_leader));
-	(void)json_object_set(object, "poor_links", v->poor_links);
-	buf_free(&text);
+	tolerance_describe(t, &sentence);
+	const struct fact facts[] = {
+	        {fact_text((const char *)sentence.data), .ctl = "verdict", .overview = "verdict"},
+	        {fact_text(level_of_verdict(v)), .overview = "level"},
+	        {fact_list(v->warnings), .ctl = "warnings"},
+	        {fact_list(of_cluster), .overview = "warnings"},
+	        {fact_flag(t->is_partial), .ctl = "partial_view", .overview = "partial_view",
+	         .metric = "raftfs_partial_view",
+	         .help = "1 while this node hears too few others to judge the whole cluster."},
+	        {fact_flag(t->reaches_leader), .ctl = "reaches_leader"},
+	        {fact_list(links), .ctl = "poor_links"},
+	};
+
+	put_counts(out, t);
+	FACTS_PUT(out, facts);
+	buf_free(&sentence);
+	json_decref(of_cluster);
+	json_decref(links);
 }

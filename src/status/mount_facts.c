@@ -1,0 +1,79 @@
+/* The facts that a mount reports to the nodes. */
+#include "../base/fields.h"
+#include "../metrics/expo.h"
+#include "facts.h"
+
+static const struct {
+	const char *name, *label;
+} states[] = {
+        [WIRE_MOUNT_OK] = {"ok", "state=\"ok\""},
+        [WIRE_MOUNT_STALE] = {"stale", "state=\"stale\""},
+        [WIRE_MOUNT_NO_LEADER] = {"no leader", "state=\"no_leader\""},
+        [WIRE_MOUNT_UNMOUNTED] = {"unmounted", "state=\"unmounted\""},
+        [WIRE_MOUNT_LOST] = {"lost", "state=\"lost\""},
+        [WIRE_MOUNT_UNKNOWN] = {"unknown", "state=\"unknown\""},
+};
+enum { STATES = sizeof(states) / sizeof(states[0]) };
+
+/* A newer release may report further states. */
+static size_t known_state(const struct wire_mount *m)
+{
+	return m->state < STATES ? m->state : WIRE_MOUNT_UNKNOWN;
+}
+
+const char *mount_state_name(const struct wire_mount *m)
+{
+	return states[known_state(m)].name;
+}
+
+bool mount_is_running(const struct wire_mount *m)
+{
+	return m->state == WIRE_MOUNT_OK || m->state == WIRE_MOUNT_STALE ||
+	       m->state == WIRE_MOUNT_NO_LEADER;
+}
+
+bool mount_has_poor_link(const struct wire_mount *m)
+{
+	return mount_is_running(m) && m->link.fault != WIRE_LINK_GOOD;
+}
+
+void facts_of_mount(const struct fact_output *out, const struct wire_mount *m)
+{
+	const bool has_copy = m->fallback == WIRE_FALLBACK_COPY;
+	const struct fact facts[] = {
+	        {fact_text(m->host), .ctl = "host", .is_null = m->host[0] == '\0'},
+	        {fact_text(m->hostname), .ctl = "hostname", .is_null = m->hostname[0] == '\0'},
+	        {fact_text(m->mount_point), .ctl = "mount_point",
+	         .is_null = m->mount_point[0] == '\0'},
+	        {fact_text(mount_state_name(m)), .ctl = "state"},
+	        {fact_text(has_copy ? "saved copy" : "local node"), .ctl = "fallback",
+	         .is_null = !has_copy && m->fallback != WIRE_FALLBACK_NODE},
+	        {fact_text(m->version), .ctl = "version", .is_null = m->version[0] == '\0'},
+	        {.ctl = "poor_link", .is_null = true},
+	        {fact_number(m->silent_ms), .ctl = "last_seen_ms",
+	         .is_null = m->state == WIRE_MOUNT_UNKNOWN},
+	};
+
+	FACTS_PUT(out, facts);
+	if (mount_has_poor_link(m)) {
+		const struct fact_output link = fact_output_in(out, "poor_link");
+
+		facts_of_link(&link, &m->link);
+	}
+}
+
+/* Only numbers, because the metrics must not show the names of clients. */
+void facts_put_mount_metrics(struct buf *text, const struct buf *list)
+{
+	struct reader r = reader_of(list->data, list->len);
+	uint64_t counts[STATES] = {0};
+	struct wire_mount m;
+
+	while (fields_next_item(&r, &wire_mount_fields, &m))
+		counts[known_state(&m)]++;
+	expo_family(text, "raftfs_mounts", "gauge",
+	            "Mounts that this node knows. A lost one has stopped reporting without "
+	            "unmounting.");
+	for (size_t i = 0; i < STATES; i++)
+		expo_sample(text, "raftfs_mounts", states[i].label, counts[i]);
+}
