@@ -160,5 +160,7 @@ const struct kept_plan kept_plans[] = {
         {"takeover_with_newer_roster", 1279, "takeover", NULL},
         /* A removed file is truncated while the whole tree has a quota. */
         {"truncated_lingering_file", 564595959883, "crowd", NULL},
+        /* One end of a lossy link measures the loss, and the other one sees only its breaks. */
+        {"loss_looks_like_breaks", 106, "admin,pool", "poor links named"},
 };
 const size_t n_kept_plans = sizeof(kept_plans) / sizeof(kept_plans[0]);

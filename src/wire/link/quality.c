@@ -289,6 +289,13 @@ struct wire_link quality_report(const struct quality *q, uint64_t id)
 	return l;
 }
 
+/* Heavy loss also causes breaks, and the other end of the link may see only those. */
+static bool explains_breaks(const struct wire_link *cause, const struct wire_link *effect)
+{
+	return cause->fault == WIRE_LINK_LOSES && cause->is_unreliable &&
+	       effect->fault == WIRE_LINK_BREAKS;
+}
+
 bool quality_is_worse(const struct wire_link *a, const struct wire_link *b)
 {
 	if (a->fault == WIRE_LINK_GOOD || b->fault == WIRE_LINK_GOOD)
@@ -297,5 +304,7 @@ bool quality_is_worse(const struct wire_link *a, const struct wire_link *b)
 		return a->is_unreliable;
 	if (a->is_present != b->is_present)
 		return a->is_present;
+	if (explains_breaks(a, b) || explains_breaks(b, a))
+		return a->fault == WIRE_LINK_LOSES;
 	return a->is_present ? a->fault < b->fault : a->age_s < b->age_s;
 }
