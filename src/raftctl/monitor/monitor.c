@@ -155,7 +155,7 @@ static void finish_survey(struct monitor *m)
 	m->before = m->now;
 	m->now = m->asked;
 	m->asked = NULL;
-	m->now_ms = clock_mono_ms();
+	m->now_ms = m->asked_ms; /* a slow node delays the end, but not the other answers */
 	m->n = ctl_sort_nodes(m->now, m->nodes);
 	m->up = 0;
 	for (size_t i = 0; i < m->n; i++) {
@@ -227,7 +227,11 @@ void monitor_put_table(const struct monitor *m, struct buf *out)
 
 		buf_printf(&cells, "%" PRIu64 "\t%s\t", n->at.id, ctl_node_address(n));
 		if (!n->reachable) {
-			buf_printf(&cells, "down: %s\n", n->err.msg);
+			const bool is_down = view_health_of(m->now, n->at.id) == NODE_DOWN;
+
+			buf_printf(&cells, "%s: %s\n",
+			           node_health_name(is_down ? NODE_DOWN : NODE_UNREACHABLE),
+			           n->err.msg);
 			continue;
 		}
 		ctl_put_node_cells(&cells, n, "role\tterm\tlast\tcommit\tapplied\t");

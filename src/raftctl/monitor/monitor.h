@@ -16,7 +16,7 @@ struct monitor {
 	/* The status of all nodes: a request in progress, and the two latest results. NULL:
 	 * none. */
 	struct survey *asked, *now, *before;
-	uint64_t asked_ms, now_ms; /* when the request `asked` was sent; when `now` was complete */
+	uint64_t asked_ms, now_ms; /* when the requests `asked` and `now` were sent */
 
 	const struct survey_node *nodes[SURVEY_NODES_MAX]; /* of `now`, ordered by id */
 	size_t n, up;

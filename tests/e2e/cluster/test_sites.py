@@ -139,6 +139,7 @@ def test_a_takeover_the_return_of_the_old_site_and_the_way_back(env):
         (a / "left").write_text("only the old site has this")
         version = int(re.search(r"\d+", a.ctl("get", "left", "--json").split('"version"')[1])[0])
         Doctor(env, d.toml, d.inside).finds(r"problem quorum: .*raftctl takeover", others=".")
+        says(d.ctl("monitor", "--once"), re.escape(a.address) + " +unreachable: ")
         says(d.ctl("takeover", code=1), r"node 1 .*\(", r"newest standby is node 4 \(e\)\. It is [\d.]+ s behind", CONFIRM)
         equal(on_terminal(d, raftctl_argv(d, "takeover"), b"n")[0], 1, "exit code after no")
         code, said = on_terminal(d, raftctl_argv(d, "takeover"), b"y")

@@ -1,8 +1,9 @@
 """The mount point of a stopped host with --foreground, and RAFTFS_PERMANENT=1 for hosts that always start again."""
 
 import os
+import shlex
 
-from harness import Skipped, check, equal, errno_of, limit, run
+from harness import Proc, Skipped, check, equal, errno_of, limit, program, run
 from managed import ManagedCluster
 
 
@@ -18,6 +19,20 @@ def test_the_mount_and_doctor_name_hidden_files(env):
         host.start()
         for said in (host.said(), host.ctl("doctor", code=None)):
             check(f"{host.mount} hides local files, which are not in the cluster: a, b, c, d, e and 2 more" in said, said)
+
+
+@limit(90)
+def test_a_stopped_host_prints_the_whole_command_that_starts_it(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        first = cluster.host("a").init()
+        host = cluster.host("b").join(first.invite("--role", "client"), "--mount-only")
+        (first / "color").write_text("blue")
+        host.stop()
+        name, *args = shlex.split(host.ctl("upgrade", code=1).splitlines()[-1])
+        equal(name, "raftctl", "the first word of the last line")
+        host.proc = Proc("the printed command", [program(name), *args], env.dir / "again.log")
+        host.wait_said("is mounted at")
+        equal((host / "color").read_text(), "blue", "the file")
 
 
 @limit(90)

@@ -270,7 +270,7 @@ static void report_revocation(struct diagnosis *d)
 	        d->report, FINDING_PROBLEM,
 	        "the cluster has removed or replaced this host, or has revoked its certificate%s",
 	        host_has_node(&d->facts->host) && !d->facts->host.is_witness
-	                ? ". If 'raftctl recover' has left it out, its data "
+	                ? ". If 'raftctl recover' or a takeover has left it out, its data "
 	                  "may have changes that the cluster lacks. In that case, first let its "
 	                  "node run and reach the recovered one, and repeat this command"
 	                : "");

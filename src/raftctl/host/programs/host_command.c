@@ -12,6 +12,7 @@
 #include "../../core/offer.h"
 #include "host_lost_settings.h"
 #include "host_options.h"
+#include "../state/host_offer.h"
 #include "../state/host_origin.h"
 #include "host_runner.h"
 
@@ -146,19 +147,7 @@ int host_check_ready(const struct host *h, struct rfs_err *err)
 	return 0;
 }
 
-int host_open_ready(struct host *h, struct rfs_err *err)
-{
-	if (host_open(h, err) != 0 || host_check_ready(h, err) != 0)
-		return err->code;
-	if (h->foreground && !host_is_supervised(h))
-		return rfs_err_set(err, -ESRCH,
-		                   "raftfs is stopped on this host. First repeat '%s' with "
-		                   "--foreground",
-		                   host_origin_command(h).text);
-	return 0;
-}
-
-void host_print_start_command(const struct host *h)
+static struct shell_line build_start_command(const struct host *h)
 {
 	const struct host_origin origin = host_origin_of(h);
 	const bool has_joined = origin.kind == ORIGIN_JOIN;
@@ -168,6 +157,28 @@ void host_print_start_command(const struct host *h)
 		SHELL_ADD(&command, origin.operand, "TOKEN");
 	SHELL_ADD(&command, host_has_node(h) ? NULL : "--mount-only", "--foreground", "--data-dir",
 	          h->data_dir);
-	offer_print(stdout, command.text, "to start this host, type%s",
-	            has_joined ? " this, with any word as TOKEN" : "");
+	return command;
+}
+
+/* Returns the words between "type" and the start command. */
+static const char *explain_token(const struct host *h)
+{
+	return host_origin_of(h).kind == ORIGIN_JOIN ? " this, with any word as TOKEN" : "";
+}
+
+void host_print_start_command(const struct host *h)
+{
+	offer_print(stdout, build_start_command(h).text, "to start this host, type%s",
+	            explain_token(h));
+}
+
+int host_open_ready(struct host *h, struct rfs_err *err)
+{
+	if (host_open(h, err) != 0 || host_check_ready(h, err) != 0)
+		return err->code;
+	if (!h->foreground || host_is_supervised(h))
+		return 0;
+	(void)rfs_err_set(err, -ESRCH,
+	                  "raftfs is stopped on this host. First type%s:", explain_token(h));
+	return host_offer(h, build_start_command(h), err);
 }
