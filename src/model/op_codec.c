@@ -72,16 +72,16 @@ static const struct {
          116},
         {FS_VERSION_0_3, 0, 120},
         {FS_VERSION_0_4, 0, 121},
-        {FS_VERSION_TEST, FS_F_TEST, 121},
+        {FS_VERSION_TEST, FS_F_TEST, sizeof(fields) / sizeof(fields[0])},
 };
 _Static_assert(FS_F_END == FS_F_ANY_KEY << 1 && sizeof(fields) / sizeof(fields[0]) == 121,
                "additions[] must name the version of a new flag or field");
 
 uint32_t fs_op_version(const struct fs_op *op)
 {
-	for (size_t i = 0; i < sizeof(additions) / sizeof(additions[0]); i++)
-		if (fs_op_fits(op, additions[i].version))
-			return additions[i].version;
+	for (uint32_t version = fs_op_row(op->kind)->version; version <= FS_VERSION_TEST; version++)
+		if (fs_op_fits(op, version))
+			return version;
 	return UINT32_MAX;
 }
 

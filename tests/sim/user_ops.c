@@ -384,18 +384,21 @@ struct fs_op user_make_op(struct sim *s, unsigned user, enum fs_op_kind kind)
 	return op;
 }
 
-static bool is_about_past(enum fs_op_kind kind)
+/* This file cannot fill the arguments of these operations. Both ranges are closed, so that users send each new one. */
+static bool needs_special_args(enum fs_op_kind kind)
 {
-	return kind >= (fs_op_is_write(kind) ? FS_OP_PAST_SET : FS_OP_PAST_LIST);
+	return (kind >= FS_OP_PAST_SET && kind <= FS_OP_LOCK_MAP) ||
+	       (kind >= FS_OP_PAST_LIST && kind <= FS_OP_BACKUP_POLICY_GET);
 }
 
 /* Whether a simulated user may send this operation. Those for sessions and cache leases are excluded, because the
  * client library sends them itself. */
 static bool is_choosable(enum fs_op_kind kind, bool changes)
 {
-	return fs_op_is_known(kind) && fs_op_is_write(kind) == changes && !is_about_past(kind) &&
-	       fs_op_by(kind) != FS_BY_SERVER && kind != FS_OP_SESSION_OPEN &&
-	       kind != FS_OP_SESSION_CLOSE && kind != FS_OP_RENEW && kind != FS_OP_LOCK_AWAIT;
+	return fs_op_is_known(kind) && fs_op_is_write(kind) == changes &&
+	       !needs_special_args(kind) && fs_op_by(kind) != FS_BY_SERVER &&
+	       kind != FS_OP_SESSION_OPEN && kind != FS_OP_SESSION_CLOSE && kind != FS_OP_RENEW &&
+	       kind != FS_OP_LOCK_AWAIT;
 }
 
 static struct fs_op make_past_read(struct sim *s, unsigned user, uint64_t point)
