@@ -227,6 +227,16 @@ void fork_memory_received(const struct sim_node *v, raft_id from, const struct w
 	m->process.peers[from - 1].echo = c->echo;
 }
 
+void fork_memory_refused(const struct sim_node *v, raft_id from)
+{
+	struct fork_memory *m = find_model(v);
+
+	if (m == NULL)
+		return;
+	m->process.peers[from - 1].recall = RECALL_NOTHING;
+	m->process.peers[from - 1].outrun_term = 0;
+}
+
 /* Only the leader writes the entries of its term. So a peer with more of them proves that the leader has gone back, if
  * the peer's comparison has echoed the present challenge. */
 static void check_outrun_leader(const struct sim_node *v, raft_id to,

@@ -162,5 +162,18 @@ const struct kept_plan kept_plans[] = {
         {"truncated_lingering_file", 564595959883, "crowd", NULL},
         /* One end of a lossy link measures the loss, and the other one sees only its breaks. */
         {"loss_looks_like_breaks", 106, "admin,pool", "poor links named"},
+        /* A node drops a comparison, because its disk fails just after a Raft snapshot. */
+        {"comparison_meets_failing_disk", 820892175117, "", NULL},
+        /* A snapshot is taken while the only voter has not yet stored the addition of a second one. */
+        {"snapshot_of_only_voter", 142,
+         "loads=0,clients,certs=0,history=0,fork=0,forge=0,recover=0,rollback=0,clone=0,links=0,"
+         "slow_entries=0,lose_decision=0,rollback,clients=2,change=100,fault_every_us=300000,nodes="
+         "4,founders=3,disk_max_us=30000,faults=0",
+         NULL},
+        /* A follower's snapshot is older than the leader, which lacks the authority's key. */
+        {"snapshot_older_than_leader", 413,
+         "loads=0,hog=0,lose_decision=0,client_think_us=100000,rollback,wipe=20,errand_every_us="
+         "100000",
+         NULL},
 };
 const size_t n_kept_plans = sizeof(kept_plans) / sizeof(kept_plans[0]);

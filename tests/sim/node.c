@@ -517,6 +517,8 @@ static void take_message(struct sim_node *v, const struct sim_message *m)
 	else if (rc != 0 && !v->disk_faulty && !v->dying && !v->full)
 		sim_fail(v->sim, "node %u refuses a message of node %llu: %s", v->at + 1,
 		         ull(m->from), err.msg);
+	else if (rc != 0 && m->wire.type == FRAME_COMPARISON && v->sim->rollbacks != NULL)
+		fork_memory_refused(v, m->from);
 }
 
 /* Do work that a real node does in another thread. The simulated node learns later that it is

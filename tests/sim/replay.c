@@ -68,16 +68,34 @@ static void thaw_node(struct sim_node *v)
 			node_post(v, 1, job->worked ? SIM_JOB_DONE : SIM_JOB)->job = job;
 }
 
+/* The old voters of a joint configuration count too, because that configuration may not be on the disk yet. */
 static bool is_only_voter(const struct sim_node *v)
 {
-	return v->conf_now.n_voters == 1 && v->conf_now.voters[0] == v->id;
+	const struct raft_conf *c = &v->conf_now;
+
+	return (c->n_voters == 1 && c->voters[0] == v->id) || (c->n_old == 1 && c->old[0] == v->id);
 }
 
-/* A snapshot belongs to one machine with one disk. And a former only voter would fork the log. */
+/* A leader that has joined since the snapshot `old` needs the authority's key to prove that it is a voter. */
+static bool would_refuse_leader(const struct sim *s, const struct sim_node *old)
+{
+	const struct cert_host *leader;
+
+	if (s->certs == NULL)
+		return false;
+	leader = &s->certs->all[s->rollbacks->leader->at];
+	return leader->authority_key[0] == '\0' &&
+	       !links_trusts(&old->sim->certs->all[old->at], leader);
+}
+
+/* A snapshot belongs to one machine with one disk. With `rollback`, the leader must also reach the node before the log
+ * can fork. */
 static bool can_restore(const struct sim_node *v, const struct sim_node *old)
 {
+	if (v->sim->plan.rollback != 0 && (is_only_voter(old) || would_refuse_leader(v->sim, old)))
+		return false;
 	return old->incarnation == v->incarnation && old->port == v->port &&
-	       node_has_sound_data(old) && (v->sim->plan.rollback == 0 || !is_only_voter(old));
+	       node_has_sound_data(old);
 }
 
 void replay_restore_nodes(struct sim *s, uint64_t at_us, unsigned nodes, unsigned with_memory)
