@@ -175,5 +175,10 @@ const struct kept_plan kept_plans[] = {
          "loads=0,hog=0,lose_decision=0,client_think_us=100000,rollback,wipe=20,errand_every_us="
          "100000",
          NULL},
+        /* A server with a spoiled store is elected by the witness while the other server is cut off. */
+        {"spoiled_server_beside_witness", 90,
+         "loads=0,clients,certs=0,history=0,fork=0,forge=0,recover=0,rollback=0,clone=0,"
+         "links=0,slow_entries=0,clients=1,mounts=3,locals=0,first_version=0,lose_decision",
+         "spoiled stores"},
 };
 const size_t n_kept_plans = sizeof(kept_plans) / sizeof(kept_plans[0]);

@@ -501,7 +501,7 @@ static void take_message(struct sim_node *v, const struct sim_message *m)
 	struct rfs_err err = {0};
 	int rc;
 
-	if (rollbacks_has_dropped(v, m))
+	if (rollbacks_has_dropped(v, m) || witness_misses(v, m))
 		return;
 	if (!accepts(v, m->from, m->incarnation) || (v->sim->clones != NULL && !clones_admit(v, m))) {
 		if (from->dialed[v->at] == m->connection)

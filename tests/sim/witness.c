@@ -121,6 +121,16 @@ bool witness_is_covered_without(const struct sim_node *v)
 	       newest->conf_now.n_old == 0 && raft_conf_is_voter(&newest->conf_now, newest->id);
 }
 
+bool witness_misses(const struct sim_node *v, const struct sim_message *m)
+{
+	const struct sim *s = v->sim;
+
+	if (s->plan.admin != 0 && s->calm) /* the administrator must cope with two failures */
+		return false;
+	return node_is_witness(v) && s->nodes[m->from_at].spoiled && m->wire.type == FRAME_RAFT &&
+	       m->wire.raft->kind == RAFT_MSG_APPEND && m->wire.raft->n > 0;
+}
+
 static void write_and_wait(struct sim *s, uint64_t us)
 {
 	propose_at_leaders(s, &(struct fs_op){FS_OP_LOCK_BREAK, .path = FS_STR("nothing")});

@@ -25,6 +25,9 @@ void witness_measure_disk(const struct sim_node *v, uint64_t *total_bytes, uint6
  * stores them without their data. So two things must hold: another node is the leader, and its disk has every entry that
  * may have reached the witness or may still reach it. These are the entries of earlier terms, and those that `v` has stored. */
 bool witness_is_covered_without(const struct sim_node *v);
+/* Whether the message `m` to `v` is lost. The witness gets no entries from a server with a spoiled store. Otherwise that
+ * store could become the only copy of a write while the other server is away, which makes two failures. */
+bool witness_misses(const struct sim_node *v, const struct sim_message *m);
 /* Call this when the cluster is healthy at the end of a simulation. It crashes a random node during writes, and checks
  * that the others go on, even after their leader has restarted. */
 void witness_try_failure(struct sim *s);
