@@ -122,6 +122,7 @@ void node_end_turn(struct sim_node *v)
 	}
 	watch_rollbacks_turn(v);
 	watch_ages_turn(v);
+	pool_check_turn(v);
 	if (more)
 		node_post(v, 1, SIM_WAKE);
 	wake_in_time(v);

@@ -76,6 +76,10 @@ struct sim_node {
 	enum node_end end;           /* how the node stopped last */
 	uint64_t rot; /* chooses a bit on the disk that flips before the next start; 0: none */
 	bool rotten;  /* a bit on the disk has flipped since the last start */
+	/* For pool_check_turn(): how long the node has run with a full disk, and with room since then. */
+	struct {
+		uint64_t turn_us, full_us, room_us;
+	} freeing;
 	bool spoiled; /* its store differs from what was written to it, and is not replaced yet */
 	bool broken;  /* the last start failed because of a damaged disk: it needs a new one */
 	bool lost;    /* the node has lost its disk, and is not a member of the cluster again yet */

@@ -1,12 +1,20 @@
 /* See pool.h. */
 #include "pool.h"
 
+#include "../../src/base/minmax.h"
 #include "../../src/model/past.h"
+#include "../../src/replica/replica_priv.h"
+#include "../../src/store/past.h"
 
 #define OWN_BYTES (16u << 10)
 #define SHRUNK_BYTES                                                                               \
 	(528u << 10) /* so little is free that a sixteenth is less than the history's limit */
 #define SHRUNK_US 1500000u
+
+#define TURN_US_MAX 100000u /* a longer gap between two turns is a pause of the node */
+#define NOTICE_US   500000u /* a node notices a full disk within this time */
+#define RETURN_US   3000000u
+#define SMALL_BYTES (64u << 10)
 
 /* A node can know the size of its pool only if it has once seen it. */
 static bool is_shrunk(const struct sim_node *v)
@@ -23,4 +31,35 @@ void pool_measure_disk(const struct sim_node *v, uint64_t *total_bytes, uint64_t
 	if (is_shrunk(v))
 		sim_note_fault(v->sim, &v->sim->plan.shrinks);
 	v->sim->totals.shrunk_disks += *total_bytes < SIM_SMALL_DISK_BYTES;
+}
+
+/* A large Raft snapshot may itself have filled the disk. The node then waits longer before it asks for the next one. */
+static bool has_little_data(const struct sim *s)
+{
+	struct store_counts counts;
+
+	store_get_counts(s->newest, &counts);
+	return counts.bytes + store_past_status(s->newest).bytes < SMALL_BYTES;
+}
+
+void pool_check_turn(struct sim_node *v)
+{
+	static struct wire_status st;
+	struct sim *s = v->sim;
+	const uint64_t us = min_u64(s->now_us - v->freeing.turn_us, TURN_US_MAX);
+
+	v->freeing.turn_us = s->now_us;
+	if (s->plan.pool == 0 || s->plan.shrinks + s->plan.full_witness != 0)
+		return;
+	if (v->full) {
+		v->freeing.full_us = v->freeing.room_us == 0 ? v->freeing.full_us + us : 0;
+		v->freeing.room_us = 0;
+		return;
+	}
+	v->freeing.room_us += us;
+	space_get_status(v->replica->space, &st);
+	if (st.room == WIRE_ROOM_ENOUGH || v->disk_faulty || v->dying || node_is_held_up(v))
+		v->freeing.full_us = 0;
+	if (v->freeing.full_us >= NOTICE_US && v->freeing.room_us > RETURN_US && has_little_data(s))
+		sim_fail(s, "node %u still reports a full disk, which has room again", v->at + 1);
 }

@@ -3,7 +3,8 @@
  * These properties hold there, besides all others:
  *   - A full disk neither ends a node (node.c), nor keeps one with a log from starting (boot.c).
  *   - A node that starts without room calls nothing durable that a power cut can still take (watch_log.c).
- *   - A disk that shrinks, but keeps room, costs the history no point (watch_points.c). */
+ *   - A disk that shrinks, but keeps room, costs the history no point (watch_points.c).
+ *   - Soon after a neighbour frees the disk, the node no longer reports it as full (pool_check_turn()). */
 #ifndef RFS_SIM_POOL_H
 #define RFS_SIM_POOL_H
 
@@ -17,5 +18,6 @@ static inline bool pool_is_used(const struct sim_plan *p)
 }
 
 void pool_measure_disk(const struct sim_node *v, uint64_t *total_bytes, uint64_t *free_bytes);
+void pool_check_turn(struct sim_node *v);
 
 #endif

@@ -5,11 +5,13 @@
 #include <stdlib.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "../../src/model/etcd.h"
 #include "../../src/model/op_table.h"
 #include "../../src/store/records/state.h"
 #include "../support/engine_mem.h"
 
 #define LOCKS_MAX 16u
+#define LEASE_ID  1000000u /* no load uses this one */
 
 struct undo_copy {
 	struct past_watch *w;
@@ -92,19 +94,37 @@ void undo_copy_expire(struct undo_copy *c, uint64_t session)
 	(void)apply_op(c, 0, &(struct fs_op){FS_OP_SESSION_EXPIRE, .session = session});
 }
 
+/* The key's directory vanishes with its last key. */
+static void put_leased_key(struct undo_copy *c, uint64_t session, struct fs_str key)
+{
+	struct fs_op put = {.kind = FS_OP_ETCD_CHANGE};
+	struct buf steps = {0};
+
+	etcd_step_put(&steps, &(struct etcd_step){ETCD_PUT, .range.key = key, .lease = LEASE_ID});
+	put.etcd.steps = steps.data;
+	put.etcd.steps_len = (uint32_t)steps.len;
+	(void)apply_op(c, session, &put);
+	buf_free(&steps);
+}
+
 void undo_copy_continue(struct undo_copy *c, const struct watched_entry *of)
 {
 	const uint64_t service = open_session(c), user = open_session(c);
 	const struct store_origin plain = c->origin;
 
 	c->origin.point_policy.keep = PAST_KEEP_CHANGE;
+	(void)apply_op(c, service,
+	               &(struct fs_op){FS_OP_ETCD_GRANT, .lease = {.id = LEASE_ID, .ttl_s = 60}});
+	put_leased_key(c, service, FS_STR("+leased/alive"));
 	(void)apply_op(
 	        c, service,
 	        &(struct fs_op){FS_OP_PUT, FS_F_OWNED, .put.path = FS_STR("+service/alive")});
 	c->origin = (struct store_origin){.source = {of->job, .command = of->command},
 	                                  .point_policy.keep = PAST_KEEP_VERSIONS};
 	(void)apply_op(c, user, &(struct fs_op){FS_OP_PUT, .put.path = FS_STR("+service/conf")});
+	put_leased_key(c, user, FS_STR("+leased/conf"));
 	c->origin = plain;
+	(void)apply_op(c, service, &(struct fs_op){FS_OP_ETCD_REVOKE, .lease.id = LEASE_ID});
 	undo_copy_expire(c, service);
 }
 

@@ -11,7 +11,8 @@ void undo_copy_free(struct undo_copy *c);
 void undo_copy_connect(struct undo_copy *c, struct ctl *ctl);
 /* End a session, so that its files vanish. The history gets no point for that. */
 void undo_copy_expire(struct undo_copy *c, uint64_t session);
-/* Let the command of an entry create one more file, beside a file that then vanishes. */
+/* Let the command of an entry create one more file, beside a file that then vanishes. A directory of etcd's API
+ * vanishes too. */
 void undo_copy_continue(struct undo_copy *c, const struct watched_entry *of);
 /* Lock the files of the prepared undo, and apply its steps. The simulation fails if that changes the contents of a file
  * on which another program has an exclusive lock, or if it is refused without such a lock. Returns whether the undo is
