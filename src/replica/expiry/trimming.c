@@ -39,6 +39,8 @@
  * KEPT_PART: a history below 1/64 of the reserve is not worth dropping. */
 #define DELAY_PART 16u
 #define KEPT_PART  64u
+/* A margin for the contents that drops copy before a flush lets the free space show it. */
+#define MOVING_BYTES (8u << 20)
 
 struct trimming {
 	struct core *core;
@@ -51,8 +53,8 @@ struct trimming {
 	bool is_full;       /* space_can_be_made() */
 	bool gives_way;     /* the history shrinks, because a change has needed its space */
 	uint64_t needed_ms; /* when a change last lacked space */
-	/* When one of the two became true, and the size of the history at that time. */
-	uint64_t full_since_ms, bytes_when_full;
+	/* When one of the two became true, and the size of the history and the free space at that time. */
+	uint64_t full_since_ms, bytes_when_full, free_when_full;
 };
 
 struct trimming *trimming_new(struct core *core, struct changes *changes, struct space *space)
@@ -103,6 +105,7 @@ static void restart_clock(struct trimming *t)
 {
 	t->full_since_ms = core_now_ms(t->core);
 	t->bytes_when_full = store_past_status(core_store(t->core)).bytes;
+	t->free_when_full = space_level(t->space).free_bytes;
 	t->due_ms = 0;
 }
 
@@ -215,6 +218,18 @@ static struct retention choose_limits(const struct trimming *t, const struct pas
 	                                  bytes_max};
 }
 
+/* A snapshot inherits old contents from the dropped points after it. They are then on the disk twice, until a compaction.
+ * So beside snapshots, a drop may use the reserve only if a change needs room, and then only half of what is free. */
+static bool has_room_to_drop(const struct trimming *t)
+{
+	const struct disk_level disk = space_level(t->space);
+
+	if (!disk.is_tight || store_past_status(core_store(t->core)).n_names == 0)
+		return true;
+	return disk.free_bytes >=
+	       (t->gives_way ? t->free_when_full / 2 : disk.reserve_bytes + MOVING_BYTES);
+}
+
 /* Propose an FS_OP_PAST_DROP if the history must shrink, and return whether one was proposed. If an earlier drop is
  * unfinished, the entry has no arguments and only continues that drop.
  *
@@ -231,6 +246,9 @@ static bool propose_drop(struct trimming *t)
 	struct drop_order order = {0};
 	struct fs_op op;
 
+	t->is_searching = false;
+	if (!has_room_to_drop(t))
+		return false;
 	if (!can_thin)
 		thinning_restart(t->thinning);
 	t->is_searching = !has_work && st.n_points > 0 &&

@@ -179,6 +179,9 @@ if FULL:
             for i in range(28):
                 os.unlink(m / f"kept{i}")
             wait_for(lambda: json.loads(cluster.ctl("history", "--json").stdout)["bytes"] > 28 * FILE_BYTES, 40, "the files to be freed")
+            for i in range(3):  # the history gives way, and its points pass their contents on to the snapshot
+                result = errno_of((m / f"more{i}").write_bytes, os.urandom(2 * MIB))
+                check(result in ("ok", "ENOSPC"), f"a write to the full disk: {result}")
             check(value_at(cluster, "kept27", "all") == last, "the snapshot has lost a file")
             cluster.ctl("snapshot", "delete", "all")
             wait_for(lambda: errno_of((m / "new").write_bytes, last) == "ok", 20, "writes to work again")
