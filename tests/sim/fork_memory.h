@@ -28,7 +28,7 @@ void fork_memory_restored(struct sim_node *v);
  * has not recognized the state which node `to` has last reported. */
 void fork_memory_turn(struct sim_node *v);
 void fork_memory_received(const struct sim_node *v, raft_id from, const struct wire_comparison *c);
-/* The node has dropped that comparison, because its disk could not record who the sender is. */
+/* The node has dropped that comparison, because its disk could not record the sender. */
 void fork_memory_refused(const struct sim_node *v, raft_id from);
 void fork_memory_sent(const struct sim_node *v, raft_id to, const struct wire_comparison *c);
 
