@@ -173,6 +173,20 @@ def test_a_takeover_the_return_of_the_old_site_and_the_way_back(env):
 
 
 @limit(180)
+def test_doctor_leads_a_stopped_host_of_the_old_site_to_rejoin(env):
+    with ManagedCluster(env.dir, "ad", quick_end=True) as cluster:
+        a = cluster.host("a").init()
+        d, = join_standbys(cluster, a, "d")
+        a.stop()
+        d.ctl("takeover", CONFIRM)
+        said = a.ctl("doctor", code=1)
+        says(said, "the other nodes refuse this host", "next: raftctl init .*--foreground")
+        check("raftctl leave" not in said, said)
+        a.launch()
+        wait_for(lambda: "raftctl rejoin" in a.ctl("doctor", code=None), 60, "doctor to advise rejoin")
+
+
+@limit(180)
 def test_of_two_takeovers_the_side_with_more_standbys_wins(env):
     with ManagedCluster(env.dir, namespaces="adef", quick_end=True) as cluster:
         a = cluster.host("a").init()

@@ -375,11 +375,11 @@ static void report_outsider(struct diagnosis *d)
 	const struct facts *f = d->facts;
 	const struct wire_status *members = survey_membership(f->survey);
 
-	report_add(
-	        d->report, FINDING_PROBLEM,
-	        "'raftctl recover' has left out node %llu, but a node still runs at its address, "
-	        "and may belong to a second cluster",
-	        ull(f->outsider.id));
+	report_add(d->report, FINDING_PROBLEM,
+	           "a takeover or 'raftctl recover' has left out node %llu, but a node still runs "
+	           "at its address, "
+	           "and may belong to a second cluster",
+	           ull(f->outsider.id));
 	report_explained(d->report, SHELL_LITERAL("raftctl doctor"), "on %s", f->outsider.host);
 	report_only_if(d->report, "it says the same there, and you give up the data of this side");
 	if (f->has_record && members != NULL && members->n_members == 1)

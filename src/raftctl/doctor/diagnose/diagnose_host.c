@@ -282,6 +282,13 @@ static void report_revocation(struct diagnosis *d)
 static void report_refusal(struct diagnosis *d, const struct survey_node *by)
 {
 	report_add(d->report, FINDING_PROBLEM, "the other nodes refuse this host: %s", by->err.msg);
+	/* Only a running node learns why it is refused, and which of its changes the others lack. */
+	if (d->facts->host.foreground && !d->facts->is_supervised &&
+	    host_has_node(&d->facts->host)) {
+		advise_setup(d);
+		report_task(d->report, "while that runs, type 'raftctl doctor' again");
+		return;
+	}
 	if (d->facts->has_record && !host_has_node(&d->facts->host))
 		report_task(
 		        d->report,
