@@ -199,6 +199,7 @@ static struct client *new_leader_client(const struct api *a)
 	                           .owner = config->owner};
 
 	memcpy(opts.cluster, config->name, sizeof(opts.cluster));
+	/* cppcheck-suppress returnDanglingLifetime ; the client copies its options */
 	return a->shell.new_client(a->shell.ctx, &opts);
 }
 

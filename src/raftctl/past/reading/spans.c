@@ -367,8 +367,10 @@ static void choose_scope(struct past_spans *s, const struct past_stamp *change)
 	s->n_requests -= MIN(s->n_requests, leaked);
 	s->reads_all = s->n_requests >= (s->reads_all ? 1 : REQUESTS_MAX);
 	s->n_requests = MIN(s->n_requests + 1, REQUESTS_MAX);
-	set_scope(s, s->reads_all ? (struct past_source){0}
-	                          : (struct past_source){change->job, change->command});
+	if (s->reads_all)
+		set_scope(s, (struct past_source){0});
+	else
+		set_scope(s, (struct past_source){change->job, change->command});
 }
 
 /* ---- searches ---- */
