@@ -199,12 +199,33 @@ static bool complete_from_log(struct sim *s, struct linear_op *op)
 	return f->made_at != 0;
 }
 
+/* Returns the log entry of a change that has got no answer, or 0. */
+static raft_index find_unanswered_entry(struct sim *s, const struct linear_op *op)
+{
+	return op->answered == LINEAR_NEVER ? find_fate(s, op->value)->made_at : 0;
+}
+
+/* After an outage, dozens of changes without an answer overlap. The search must use their order in the log. */
+static void number_unanswered(struct sim *s, struct sim_key *key)
+{
+	for (struct linear_op *op = key->ops; op < key->ops + key->n; op++) {
+		const raft_index own = find_unanswered_entry(s, op);
+
+		for (size_t i = 0; own != 0 && i < key->n; i++) {
+			const raft_index other = find_unanswered_entry(s, &key->ops[i]);
+
+			op->turn += other != 0 && other <= own;
+		}
+	}
+}
+
 void history_judge(struct sim *s)
 {
 	for (unsigned k = 0; k < SIM_KEYS; k++) {
 		struct sim_key *key = &s->keys[k];
 		size_t n = 0;
 
+		number_unanswered(s, key);
 		for (size_t i = 0; i < key->n; i++)
 			if (complete_from_log(s, &key->ops[i]))
 				key->ops[n++] = key->ops[i];

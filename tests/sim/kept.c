@@ -180,5 +180,7 @@ const struct kept_plan kept_plans[] = {
          "loads=0,clients,certs=0,history=0,fork=0,forge=0,recover=0,rollback=0,clone=0,"
          "links=0,slow_entries=0,clients=1,mounts=3,locals=0,first_version=0,lose_decision",
          "spoiled stores"},
+        /* An outage leaves two dozen changes of one key without an answer. */
+        {"many_unanswered_changes", 820892180155, "", NULL},
 };
 const size_t n_kept_plans = sizeof(kept_plans) / sizeof(kept_plans[0]);

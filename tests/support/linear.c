@@ -48,6 +48,7 @@ struct search {
 	uint64_t *keys;
 	uint64_t set;
 	size_t left; /* number of answered operations that the search must still put in order */
+	size_t turn; /* the last linear_op.turn that is in the order */
 	struct memo memo;
 	struct {
 		struct node *call;
@@ -186,12 +187,13 @@ static bool run(struct search *s)
 			const struct linear_op *op = &s->ops[at->op];
 			struct linear_state next = state;
 
-			if (takes_effect(op, &next) &&
+			if ((op->turn == 0 || op->turn == s->turn + 1) && takes_effect(op, &next) &&
 			    memo_add(&s->memo, (s->set + s->keys[at->op]) ^ (next.hash * 3))) {
 				s->stack[s->depth].call = at;
 				s->stack[s->depth++].before = state;
 				s->set += s->keys[at->op];
 				s->left -= op->answered != LINEAR_NEVER;
+				s->turn += op->turn != 0;
 				state = next;
 				lift(at);
 				at = s->head.next;
@@ -209,6 +211,7 @@ static bool run(struct search *s)
 		state = s->stack[s->depth].before;
 		s->set -= s->keys[at->op];
 		s->left += s->ops[at->op].answered != LINEAR_NEVER;
+		s->turn -= s->ops[at->op].turn != 0;
 		put_back(at);
 		at = at->next;
 	}

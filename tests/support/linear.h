@@ -35,6 +35,8 @@ struct linear_op {
 	bool refused;
 	/* how many numbers the operation writes after `value`; see linear_number() */
 	uint64_t more;
+	/* Operations whose order is known have the turns 1, 2, 3 and so on. All others have 0. */
+	size_t turn;
 };
 
 struct linear_state {
