@@ -386,7 +386,7 @@ static bool ask_for_choice(struct menu *m, bool has_plan)
 		            stderr);
 	key = keyboard_ask(m->r.u.ctl,
 	                   has_plan ? "Continue? [y/N] " : "Or press q to quit: ", m->n_keys++ > 0);
-	if (key == KEYBOARD_UP || key == KEYBOARD_DOWN)
+	if (n > 0 && (key == KEYBOARD_UP || key == KEYBOARD_DOWN))
 		m->chosen = (m->chosen + (key == KEYBOARD_UP ? n - 1 : 1)) % n;
 	else if (key >= '1' && key < '1' + (int)n)
 		m->chosen = (size_t)(key - '1');
