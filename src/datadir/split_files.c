@@ -55,16 +55,16 @@ struct wire_recovery split_files_read_recovery(const char *dir)
 
 int split_files_write(const char *dir, const struct split *s, struct rfs_err *err)
 {
-	const uint64_t v[] = {s->recovered, s->common, s->changes, s->is_partial};
+	const uint64_t v[] = {s->recovered, s->common, s->changes, s->is_partial, s->is_takeover};
 
-	return write_numbers(dir, DATADIR_SPLIT, v, 4, err);
+	return write_numbers(dir, DATADIR_SPLIT, v, 5, err);
 }
 
 struct split split_files_read(const char *dir)
 {
-	uint64_t v[4];
+	uint64_t v[5];
 
-	if (!read_numbers(dir, DATADIR_SPLIT, v, 4))
+	if (!read_numbers(dir, DATADIR_SPLIT, v, 5))
 		return (struct split){0};
-	return (struct split){v[0], v[1], v[2], v[3] != 0};
+	return (struct split){v[0], v[1], v[2], v[3] != 0, v[4] != 0};
 }

@@ -1,6 +1,7 @@
 /* If `raftctl recover` has left this node out, logs how many of its changes the recovered cluster lacks, and stores
  * that for `raftctl doctor`. The status cannot carry it, because no program of a revoked host can ask the node. */
 #include "../datadir/split_files.h"
+#include "../raft/conf.h"
 #include "../replica/agreement/split.h"
 #include "node_priv.h"
 
@@ -33,6 +34,7 @@ void recovery_work(struct node *n)
 		return;
 	r->counted = last.index;
 	s = split_measure(replica_wal(n->replica), last, r->of, &r->at);
+	s.is_takeover = raft_conf_may_take_over(raft_get_conf(replica_raft(n->replica)), r->of);
 	if (split_files_write(n->dir.path, &s, &err) != 0)
 		log_warn("'raftctl doctor' will not know of the recovery: %s", err.msg);
 	if (split_has_changes(&s) && !n->dir.is_witness)

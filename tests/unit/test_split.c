@@ -33,13 +33,13 @@ static const struct {
 	struct raft_pos recovered;
 	struct split wanted;
 } rows[] = {
-        {{12, 2}, {3, 12, 6, false}},
-        {{10, 2}, {3, 10, 8, false}},
-        {{25, 4}, {3, 20, 0, false}},
-        {{30, 2}, {3, 15, 3, false}}, /* a leader that was cut off has appended entries */
-        {{17, 3}, {3, 15, 3, false}},
-        {{8, 2}, {3, 8, 8, true}},
-        {{8, 1}, {3, 5, 8, true}}, /* only the applied entries are certainly common */
+        {{12, 2}, {3, 12, 6, false, false}},
+        {{10, 2}, {3, 10, 8, false, false}},
+        {{25, 4}, {3, 20, 0, false, false}},
+        {{30, 2}, {3, 15, 3, false, false}}, /* a leader that was cut off has appended entries */
+        {{17, 3}, {3, 15, 3, false, false}},
+        {{8, 2}, {3, 8, 8, true, false}},
+        {{8, 1}, {3, 5, 8, true, false}}, /* only the applied entries are certainly common */
         {{99, RAFT_RECOVERY_TERM_STEP}, {0}},
 };
 

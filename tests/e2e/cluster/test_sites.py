@@ -184,6 +184,9 @@ def test_doctor_leads_a_stopped_host_of_the_old_site_to_rejoin(env):
         check("raftctl leave" not in said, said)
         a.launch()
         wait_for(lambda: "raftctl rejoin" in a.ctl("doctor", code=None), 60, "doctor to advise rejoin")
+        os.kill(a.processes()["raftd"], signal.SIGSTOP)
+        says(a.ctl("doctor", "--timeout", slow(2), code=1), "has taken over", "raftctl rejoin")
+        a.kill()
 
 
 @limit(180)

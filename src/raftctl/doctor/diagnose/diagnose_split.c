@@ -77,14 +77,11 @@ static void advise_keeping_this_side(struct diagnosis *d, const struct node_fact
 	report_explained(r, merge, "on %s; carries its changes over", other);
 }
 
-/* This host's node still has the members from before the takeover. */
 static bool report_takeover(struct diagnosis *d, const struct node_facts *node)
 {
-	const struct survey_node *own = facts_answer_of(d->facts, node->at.id);
 	const struct split *s = &node->split;
 
-	if (own == NULL || !d->facts->has_record || d->facts->host.is_witness ||
-	    !wire_member_is_standby(survey_member_of(&own->status, s->recovered)))
+	if (!s->is_takeover || !d->facts->has_record || d->facts->host.is_witness)
 		return false;
 	report_add(
 	        d->report, FINDING_PROBLEM,
