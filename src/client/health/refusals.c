@@ -36,14 +36,14 @@ static int refuse(const struct view *v, raft_id id, const char *effect, struct r
 			continue;
 		buf_printf(&text, "%snode %llu %s", before, ull(n->id),
 		           warnings_of_node(v->survey, n->id));
-		before = "; ";
+		before = ", and ";
 	}
 	for (struct poor_link l = {0}; poor_links_next(v, &l);) {
 		if (!l.report.is_unreliable)
 			continue;
 		buf_printf(&text, "%s", before);
 		poor_link_describe(&l, &text);
-		before = "; ";
+		before = ", and ";
 	}
 	if (warnings_put_links(v->survey, &links))
 		buf_printf(&text, "%s%s", before, (const char *)links.data);
