@@ -3,7 +3,7 @@
  *
  * The files show how far an earlier run has come:
  *
- *   NEW_TLS_DIR exists                 The token may be used. The old node and its data may still exist.
+ *   HOST_NEW_TLS_DIR exists            The token may be used. The old node and its data may still exist.
  *   the cluster accepts HOST_TLS_DIR   Only adding and starting the node may be left. */
 #include <errno.h>
 #include <string.h>
@@ -21,8 +21,6 @@
 #include "../host/state/host_wait.h"
 #include "left_changes.h"
 
-#define NEW_TLS_DIR HOST_TLS_DIR ".new"
-
 static bool exists(const struct host *h, const char *name)
 {
 	char path[PATH_MAX];
@@ -33,8 +31,9 @@ static bool exists(const struct host *h, const char *name)
 /* ---- what is left to do ---- */
 
 struct needs {
-	bool keys; /* the cluster refuses this host's certificate */
-	bool data; /* the node is no member, so its data is that of the old site */
+	bool keys;  /* the cluster refuses this host's certificate */
+	bool data;  /* the node is no member, so its data is that of the old site */
+	bool start; /* false: a switchover has made the node a voter since an interrupted run */
 };
 
 static int ask_contact(const struct host *h, const char *contact, struct needs *needs,
@@ -52,10 +51,12 @@ static int ask_contact(const struct host *h, const char *contact, struct needs *
 	(void)config_parse_endpoint(contact, client->nodes[0].host, &client->nodes[0].port);
 	n = &ctl_survey(client, client->timeout_ms, 0)->nodes[0];
 	own = survey_member_of(&n->status, h->id);
-	*needs = (struct needs){.keys = !n->reachable, .data = own == NULL};
+	*needs = (struct needs){.keys = !n->reachable,
+	                        .data = own == NULL,
+	                        .start = own == NULL || wire_member_is_standby(own)};
 	if (!n->reachable && n->err.code != RFS_EIDENTITY)
 		rc = rfs_err_set(err, RFS_ENOQUORUM, "nothing was changed: %s", n->err.msg);
-	else if (own != NULL && !wire_member_is_standby(own))
+	else if (!needs->start && !exists(h, HOST_REJOIN_MARK))
 		rc = rfs_err_set(
 		        err, -EEXIST,
 		        "nothing was changed, because this host is a voter for the node at %s. "
@@ -91,7 +92,7 @@ static int enroll_again(const struct host *h, const char *contact, const char *t
                         struct rfs_err *err)
 {
 	char dir[PATH_MAX];
-	const struct enroll_opts opts = {.dir = host_data_path(h, NEW_TLS_DIR, dir),
+	const struct enroll_opts opts = {.dir = host_data_path(h, HOST_NEW_TLS_DIR, dir),
 	                                 .contact = contact,
 	                                 .token = token,
 	                                 .name = h->name,
@@ -154,19 +155,26 @@ static int move_nodes_dir(const struct host *h, struct rfs_err *err)
 	return rc != 0 ? rc : host_backups_write_report(h, &report, NULL, err);
 }
 
+static int count_left_changes(const struct host *h, struct rfs_err *err)
+{
+	if (left_changes_count(h) || ctl_interrupted() || host_option(h, "force") != NULL)
+		return host_check_interrupt(err);
+	return rfs_err_set(
+	        err, RFS_ENOQUORUM,
+	        "node %llu has not learned which of its changes the cluster lacks. It "
+	        "must be able to run, and to reach the node that has taken over. If that "
+	        "is impossible, add --force",
+	        ull(h->id));
+}
+
 static int set_data_aside(const struct host *h, struct rfs_err *err)
 {
 	char dir[PATH_MAX];
 
 	if (access(host_node_path(h, dir), F_OK) != 0)
 		return stop_programs(h, err);
-	(void)host_control(h, RUNNER_START, HOST_NODE, &(struct rfs_err){0});
-	if (!left_changes_await_count(h) && !ctl_interrupted())
-		host_print_step("warning: node %llu has not learned which of its changes the "
-		                "cluster lacks. To get its files from the old data, use 'raftctl "
-		                "backup FILE --from-data DIR'",
-		                ull(h->id));
-	if (stop_programs(h, err) != 0 || left_changes_save(h, err) != 0)
+	if (count_left_changes(h, err) != 0 || stop_programs(h, err) != 0 ||
+	    left_changes_save(h, err) != 0)
 		return err->code;
 	return move_nodes_dir(h, err);
 }
@@ -179,8 +187,8 @@ static int replace_keys(const struct host *h, struct rfs_err *err)
 	if (host_keep_aside(h, HOST_TLS_DIR, err) != 0)
 		return err->code;
 	rc = host_begin_node_user(h, err);
-	if (rc == 0 &&
-	    rename(host_data_path(h, NEW_TLS_DIR, from), host_data_path(h, HOST_TLS_DIR, to)) != 0)
+	if (rc == 0 && rename(host_data_path(h, HOST_NEW_TLS_DIR, from),
+	                      host_data_path(h, HOST_TLS_DIR, to)) != 0)
 		rc = host_errno(err, "rename", from);
 	if (rc == 0)
 		rc = fsdir_sync_parent(to, err);
@@ -198,32 +206,54 @@ static int start_standby(const struct host *h, struct rfs_err *err)
 	return 0;
 }
 
+/* The mark makes `raftctl doctor` advise repeating the command. */
+static int mark_unfinished(const struct host *h, bool is_unfinished, struct rfs_err *err)
+{
+	char mark[PATH_MAX];
+	int rc = host_begin_node_user(h, err);
+
+	(void)host_data_path(h, HOST_REJOIN_MARK, mark);
+	if (rc == 0 && is_unfinished)
+		rc = fsdir_make(mark, err);
+	else if (rc == 0 && rmdir(mark) != 0)
+		rc = host_errno(err, "delete", mark);
+	host_end_node_user();
+	return rc;
+}
+
 static int rejoin_host(struct host *h, struct rfs_err *err)
 {
 	const char *token = h->ctl->args.operands[1];
 	char contact[CTL_ADDRESS_BYTES];
-	struct needs needs = {true, true};
+	struct needs needs = {true, true, true};
 
 	if (host_open_ready(h, err) != 0 || check_host_and_token(h, token, err) != 0 ||
 	    host_check_unmoved(h, err) != 0 ||
 	    host_parse_address(h->ctl->args.operands[0], contact, err) != 0)
 		return err->code;
-	if ((!exists(h, NEW_TLS_DIR) && ask_contact(h, contact, &needs, err) != 0) ||
+	if ((!exists(h, HOST_NEW_TLS_DIR) && ask_contact(h, contact, &needs, err) != 0) ||
 	    (needs.keys && get_new_keys(h, contact, token, err) != 0))
 		return err->code;
 	/* The data goes first, so that the old data never runs with the new keys. */
-	if ((needs.data && set_data_aside(h, err) != 0) ||
-	    (needs.keys && replace_keys(h, err) != 0) || start_standby(h, err) != 0)
+	if (mark_unfinished(h, true, err) != 0 || (needs.data && set_data_aside(h, err) != 0) ||
+	    (needs.keys && replace_keys(h, err) != 0) ||
+	    (needs.start && start_standby(h, err) != 0))
 		return rfs_err_prefix(err, "the host is no standby yet, so repeat the command");
-	host_print_step("ready: this host is a standby of cluster %s", h->cluster);
+	host_print_step("ready: this host is a %s of cluster %s", needs.start ? "standby" : "voter",
+	                h->cluster);
 	left_changes_print(h);
-	return 0;
+	return mark_unfinished(h, false, err);
 }
 
 static int rejoin_run(struct ctl *ctl)
 {
 	return host_run_command(ctl, rejoin_host);
 }
+
+static const struct ctl_option options[] = {
+        {"force", NULL, "continue even if the node cannot find its own changes"},
+        {0},
+};
 
 static const char details[] =
         "  raftctl rejoin 10.1.0.4 TOKEN\n"
@@ -237,6 +267,10 @@ static const char details[] =
         "backup, lists the files, and prints the command that carries them over. The old data\n"
         "stays in the data directory as nodes.left-TIME.\n"
         "\n"
+        "To find these changes, the node must run, and reach the node that has taken over.\n"
+        "Otherwise the command fails. With --force, it continues, and prints the command that\n"
+        "makes a backup of the old data.\n"
+        "\n"
         "Repeating the command is safe. To let this site lead again, use 'raftctl switchover'.\n"
         "\n"
         "Exit codes: 0 the host is a standby; 1 failed; 2 wrong usage, or the host is not set\n"
@@ -248,6 +282,7 @@ const struct ctl_command cmd_rejoin = {
         .summary = "make a host of the old site a standby after a takeover",
         .details = details,
         .ignores = CTL_OPTIONS_NOT_FOR_HOST,
+        .options = options,
         .operands_min = 2,
         .operands_max = 2,
         .offline = true,

@@ -34,10 +34,17 @@ static int run_raftctl(char **argv, bool shows_output)
 	        subprocess_start(&(struct subprocess){.argv = argv, .fds = fds, .n_fds = 3}));
 }
 
-bool left_changes_await_count(const struct host *h)
+bool left_changes_count(const struct host *h)
 {
-	const uint64_t deadline_ms = clock_mono_ms() + 3 * h->ctl->timeout_ms;
+	struct rfs_err ignored = {0};
+	uint64_t deadline_ms;
 
+	if (read_split(h).recovered != 0)
+		return true;
+	host_print_step("restarting node %llu, to find the changes that only it has", ull(h->id));
+	(void)host_control(h, RUNNER_STOP, HOST_NODE, &ignored); /* it may be paused, or hang */
+	(void)host_control(h, RUNNER_START, HOST_NODE, &ignored);
+	deadline_ms = clock_mono_ms() + 3 * h->ctl->timeout_ms;
 	while (read_split(h).recovered == 0 && !ctl_interrupted() && clock_mono_ms() < deadline_ms)
 		uv_sleep(POLL_MS);
 	return read_split(h).recovered != 0;
@@ -65,20 +72,38 @@ int left_changes_save(const struct host *h, struct rfs_err *err)
 	return 0;
 }
 
+static void print_uncounted_data(const char *node_dir)
+{
+	const struct shell_arg file = shell_format("%s.backup", node_dir);
+
+	offer_print(
+	        stdout,
+	        SHELL_LINE("raftctl", "backup", file.text, "--with-history", "--from-data",
+	                   node_dir)
+	                .text,
+	        "The old data may have changes that the cluster lacks. To get a backup of it for "
+	        "'raftctl extract', type");
+}
+
 static void print_backup(const struct host *h, const char *old_nodes)
 {
 	char file[PATH_MAX], dir[PATH_MAX], after[24], cluster[PATH_MAX];
 	char *argv[] = {NULL,        "merge", file,        "--after", after,
 	                "--cluster", cluster, "--dry-run", NULL};
 	struct shell_line merge;
+	struct split s;
 
 	(void)snprintf(file, sizeof(file), "%s" BACKUP_FILE, old_nodes);
 	(void)snprintf(dir, sizeof(dir), "%s/%llu", old_nodes, ull(h->id));
-	(void)snprintf(after, sizeof(after), "%llu", ull(split_files_read(dir).common));
+	s = split_files_read(dir);
+	(void)snprintf(after, sizeof(after), "%llu", ull(s.common));
+	if (s.recovered == 0 && access(dir, F_OK) == 0)
+		print_uncounted_data(dir);
 	if (access(file, F_OK) != 0)
 		return;
 	(void)host_config_path(h, HOST_CLUSTER_FILE, cluster);
-	host_print_step("these changes were made only at the old site, and are kept in %s:", file);
+	host_print_step("%s%llu changes were made only at the old site, and are kept in %s:",
+	                s.is_partial ? "at least " : "", ull(s.changes), file);
 	(void)run_raftctl(argv, true);
 	merge = SHELL_LINE("raftctl", "merge", file, "--after", after);
 	host_add_data_dir(&merge, h);

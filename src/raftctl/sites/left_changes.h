@@ -5,8 +5,9 @@
 
 #include "../host/state/host.h"
 
-/* Wait until the running node has learned from the new site where they have parted. Returns false if it does not. */
-bool left_changes_await_count(const struct host *h);
+/* Unless the node knows where its log parts from that of the new site, restart it, and wait until it has learned that.
+ * Returns false if it does not. */
+bool left_changes_count(const struct host *h);
 /* Make the backup, if the stopped node has such changes. */
 int left_changes_save(const struct host *h, struct rfs_err *err);
 /* If the data that was set aside last has such a backup, list the files, and print the command that carries them over. */

@@ -155,6 +155,7 @@ def test_a_takeover_the_return_of_the_old_site_and_the_way_back(env):
         cluster.network.heal()
         wait_for(lambda: not writes(a / "left", "only the old site has this"), 30, "the old site to give up")
         Doctor(env, a.toml, a.inside).finds(r"problem .*has taken over.*raftctl rejoin", others=".")
+        says(a.ctl("leave", "--dry-run"), r"\d changes of this node are not carried over")
         invitation = d.invite("--role", "standby", "--uses", 2)
         says(a.ctl("rejoin", invitation[0], invitation[1][:-4] + "aaaa", code=4), "token")
         said = a.ctl("rejoin", *invitation)
@@ -187,6 +188,51 @@ def test_doctor_leads_a_stopped_host_of_the_old_site_to_rejoin(env):
         os.kill(a.processes()["raftd"], signal.SIGSTOP)
         says(a.ctl("doctor", "--timeout", slow(2), code=1), "has taken over", "raftctl rejoin")
         a.kill()
+        says(a.ctl("doctor", code=1), "next: raftctl init .*--foreground", "raftctl rejoin")
+
+
+def take_over_from_a_paused_node(cluster):
+    """Returns the old host and the new one. Only the old one has the file `left`."""
+    a = cluster.host("a").init()
+    d, = join_standbys(cluster, a, "d")
+    cut_sites(cluster, [a], [d])
+    a.ctl("set", "left", "only the old site has this")
+    os.kill(a.processes()["raftd"], signal.SIGSTOP)
+    d.ctl("takeover", CONFIRM)
+    cluster.network.heal()
+    return a, d
+
+
+@limit(180)
+def test_rejoin_saves_the_changes_of_a_paused_node(env):
+    with ManagedCluster(env.dir, namespaces="ad", quick_end=True) as cluster:
+        a, d = take_over_from_a_paused_node(cluster)
+        Doctor(env, a.toml, a.inside).finds(r"problem membership: a signal has stopped .* -> kill -CONT")
+        invitation = d.invite("--role", "standby")
+        for _ in range(2):
+            says(a.ctl("rejoin", *invitation), r"\d changes were made only at the old site", r"copy +left\n")
+        (a.data / ".rejoin").mkdir()  # as if the command had been killed at its very end
+        d.ctl("switchover", "a")
+        says(a.ctl("rejoin", *invitation), "is a voter of cluster", r"copy +left\n")
+        says(a.ctl("rejoin", *invitation, code=1), "nothing was changed")
+
+
+@limit(180)
+def test_rejoin_needs_force_if_the_node_cannot_find_its_changes(env):
+    with ManagedCluster(env.dir, namespaces="ad", quick_end=True) as cluster:
+        a, d = take_over_from_a_paused_node(cluster)
+        d.stop()
+        (d.data / "nodes" / str(d.id) / "recovered").unlink()  # as after a rebuild of that node
+        d.start()
+        says(a.ctl("rejoin", *d.invite("--role", "standby"), "--timeout", slow(4), code=3), "has not learned", "--force")
+        says(a.ctl("doctor", code=1), "'raftctl rejoin' has not finished")
+        said = a.ctl("rejoin", *d.invite("--role", "standby"), "--timeout", slow(4), "--force")
+        backup = shlex.split(re.search(r"^ *raftctl (backup .*)$", said, re.M)[1])
+        for command in backup, ["extract", backup[1], "left"]:
+            done = run([program("raftctl"), *command], env.dir)
+            equal(done.returncode, 0, f"exit code of {command}: {text_of(done)}")
+        equal(done.stdout, b"only the old site has this", "the file in the backup")
+        check("has not finished" not in a.ctl("doctor", code=None), "doctor still advises rejoin")
 
 
 @limit(180)

@@ -445,6 +445,10 @@ void advise_takeover(struct diagnosis *d)
 
 void advise_rejoining(struct diagnosis *d)
 {
+	if (d->facts->host.foreground && !d->facts->is_supervised) {
+		advise_setup(d);
+		report_task(d->report, "leave that running, although its mount fails");
+	}
 	advise_token(d, "standby");
 	advise_host_command(d, SHELL_LITERAL("raftctl rejoin ADDRESS TOKEN"),
 	                    "makes this host a standby, and saves the changes that only it has");

@@ -75,6 +75,9 @@ bool diagnose_wrong_address(struct diagnosis *d, const struct survey_node *n);
 /* The same for the address that this host's node announces from behind NAT. */
 bool diagnose_announced_address(struct diagnosis *d);
 
+/* diagnose_node.c. Report that a signal has stopped the node, with advice. */
+void diagnose_paused_node(struct diagnosis *d, const struct node_facts *node);
+
 /* diagnose_split.c. `node` is known to be no member. If it has noted that a recovery is the cause, report that with
  * advice, and return true. */
 bool diagnose_split(struct diagnosis *d, const struct node_facts *node);

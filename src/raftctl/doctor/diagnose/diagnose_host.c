@@ -47,6 +47,12 @@ static void report_unfinished_command(struct diagnosis *d)
 		advise_leave(d, NULL);
 }
 
+static void report_unfinished_rejoin(struct diagnosis *d)
+{
+	report_add(d->report, FINDING_PROBLEM, "'raftctl rejoin' has not finished");
+	advise_rejoining(d);
+}
+
 static void report_lost_keys(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
@@ -137,6 +143,8 @@ void diagnose_config(struct diagnosis *d)
 		report_unreadable_record(d);
 	else if (f->has_record && f->host.state != HOST_READY)
 		report_unfinished_command(d);
+	else if (f->is_rejoining)
+		report_unfinished_rejoin(d);
 	else if (f->lacks_key || f->has_damaged_roster)
 		report_lost_keys(d);
 	else if (f->config_err.code == -EISDIR && !f->has_record)
@@ -257,6 +265,15 @@ static struct reception find_reception(const struct facts *f)
 	return found;
 }
 
+/* Only a node that runs learns why it is refused, and which of its changes the others lack. */
+static bool report_unaware_node(struct diagnosis *d)
+{
+	if (d->facts->n_nodes == 0 || !d->facts->nodes[0].is_paused)
+		return false;
+	diagnose_paused_node(d, d->facts->nodes);
+	return true;
+}
+
 static void report_revocation(struct diagnosis *d)
 {
 	if (!d->facts->has_record) {
@@ -264,7 +281,7 @@ static void report_revocation(struct diagnosis *d)
 		advise_new_service(d);
 		return;
 	}
-	if (d->facts->n_nodes > 0 && diagnose_split(d, d->facts->nodes))
+	if ((d->facts->n_nodes > 0 && diagnose_split(d, d->facts->nodes)) || report_unaware_node(d))
 		return;
 	report_add(
 	        d->report, FINDING_PROBLEM,
@@ -281,8 +298,9 @@ static void report_revocation(struct diagnosis *d)
  * may now be at their addresses. So the advice to join again is conditional. */
 static void report_refusal(struct diagnosis *d, const struct survey_node *by)
 {
+	if (report_unaware_node(d))
+		return;
 	report_add(d->report, FINDING_PROBLEM, "the other nodes refuse this host: %s", by->err.msg);
-	/* Only a running node learns why it is refused, and which of its changes the others lack. */
 	if (d->facts->host.foreground && !d->facts->is_supervised &&
 	    host_has_node(&d->facts->host)) {
 		advise_setup(d);

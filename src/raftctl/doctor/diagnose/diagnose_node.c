@@ -189,7 +189,7 @@ static struct shell_line continue_group_command(long pid)
 	return command;
 }
 
-static void report_paused_node(struct diagnosis *d, const struct node_facts *node)
+void diagnose_paused_node(struct diagnosis *d, const struct node_facts *node)
 {
 	report_add(d->report, FINDING_PROBLEM, "a signal has stopped the process of node %llu",
 	           ull(node->at.id));
@@ -254,7 +254,7 @@ static void explain_broken_node(struct diagnosis *d, const struct node_facts *no
 		report_add(d->report, FINDING_SKIPPED,
 		           "node %llu does not work; see the problem above", ull(node->at.id));
 	else if (node->is_paused)
-		report_paused_node(d, node);
+		diagnose_paused_node(d, node);
 	else if (node->busy_port != 0)
 		report_busy_port(d, node);
 	else if (diagnose_node_data(d, node))

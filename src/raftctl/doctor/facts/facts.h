@@ -160,6 +160,7 @@ struct facts {
 	struct old_data old_data;
 	bool has_damaged_roster;
 	bool is_being_changed; /* a command such as join or rebuild is running */
+	bool is_rejoining;     /* `raftctl rejoin` has begun, and has not finished */
 	bool is_supervised;    /* `raftctl --foreground` is running this host's programs */
 	bool lacks_key;        /* the host's private key does not exist */
 	/* Whether the host has lost its host.json or its cluster file. If it has, the fields `host` and `is_supervised`

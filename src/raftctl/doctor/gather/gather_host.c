@@ -35,7 +35,7 @@ static bool is_locked(const struct host *h)
 /* Load host.json, which `raftctl init` and `raftctl join` write beside the cluster file. */
 static void gather_record(struct facts *f, const char *dir)
 {
-	char key[PATH_MAX];
+	char path[PATH_MAX];
 	int rc = host_load(&f->host, dir, &f->record_err);
 
 	(void)snprintf(f->record_dir, sizeof(f->record_dir), "%s", dir);
@@ -49,8 +49,9 @@ static void gather_record(struct facts *f, const char *dir)
 	f->has_record = true;
 	f->has_services = !f->host.foreground;
 	f->is_being_changed = is_locked(&f->host);
-	(void)host_data_path(&f->host, HOST_TLS_DIR "/" HOST_KEY_FILE, key);
-	f->lacks_key = access(key, F_OK) != 0 && errno == ENOENT;
+	f->is_rejoining = access(host_data_path(&f->host, HOST_REJOIN_MARK, path), F_OK) == 0;
+	(void)host_data_path(&f->host, HOST_TLS_DIR "/" HOST_KEY_FILE, path);
+	f->lacks_key = access(path, F_OK) != 0 && errno == ENOENT;
 }
 
 /* Whether this machine has the data of a node that runs inside a raftfs process (`raftfs --id N`). Such a node needs no

@@ -187,6 +187,8 @@ int host_delete_data(const struct host *h, struct rfs_err *err)
 	                                    HOST_NODES_DIR,
 	                                    HOST_SAVED_DIR,
 	                                    HOST_CONTROL_SOCKET,
+	                                    HOST_NEW_TLS_DIR,
+	                                    HOST_REJOIN_MARK,
 	                                    HOST_RECORD_FILE HOST_COPY_SUFFIX,
 	                                    HOST_CLUSTER_FILE HOST_COPY_SUFFIX,
 	                                    BACKUP_PLAN_FILE HOST_COPY_SUFFIX};

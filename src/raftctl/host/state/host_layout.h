@@ -12,6 +12,8 @@
 #define HOST_NODES_DIR      "nodes"   /* nodes/ID has the log and the state of the node */
 #define HOST_SAVED_DIR      "saved"   /* the mount's copy of the files, on a host without a node */
 #define HOST_CONTROL_SOCKET "control" /* exists while `--foreground` runs */
+#define HOST_NEW_TLS_DIR    "tls.new" /* from `raftctl rejoin`, until it replaces HOST_TLS_DIR */
+#define HOST_REJOIN_MARK    ".rejoin" /* an empty directory: `raftctl rejoin` has not finished */
 #define HOST_COPY_SUFFIX    ".copy"   /* of the copies of the settings (host_lost_settings.h) */
 
 /* With --foreground, this file and HOST_RECORD_FILE are in the data directory. With services they are in

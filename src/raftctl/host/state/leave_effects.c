@@ -12,6 +12,7 @@
 #include "../../../base/log.h"
 #include "../../../base/mem.h"
 #include "../../../client/health/warnings.h"
+#include "../../../datadir/split_files.h"
 #include "../../admin/mount_list.h"
 #include "../../keys/calls/call.h"
 #include "../../keys/locks/lock_list.h"
@@ -310,6 +311,18 @@ static void print_mount(struct effects *e, const struct survey *s)
 		free(e->files[i].path);
 }
 
+static void print_left_changes(const struct host *h)
+{
+	char dir[PATH_MAX];
+	const struct split s = split_files_read(host_node_path(h, dir));
+
+	if (split_has_changes(&s) && !h->is_witness)
+		host_print_step(
+		        "- %s%llu changes of this node are not carried over to the cluster. "
+		        "Until the host leaves, 'raftctl doctor' shows how to do that",
+		        s.is_partial ? "at least " : "", ull(s.changes));
+}
+
 bool leave_print_effects(const struct host *h)
 {
 	struct effects e = {.host = h, .client = host_connect(h, NULL)};
@@ -322,6 +335,7 @@ bool leave_print_effects(const struct host *h)
 	if (host_has_node(h) && host_is_revoked(h)) {
 		host_print_step(
 		        "- the cluster does not change, because this host is no longer a member");
+		print_left_changes(h);
 	} else if (host_has_node(h) && s != NULL) {
 		votes = print_tolerance(h, s);
 		if (!h->is_witness)
