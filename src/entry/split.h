@@ -9,7 +9,7 @@ struct split {
 	raft_index common; /* the newest log entry that both sides are known to have */
 	uint64_t changes;  /* later entries of this node that change files, or try to */
 	bool is_partial; /* not all later entries were counted, because the log is compacted or very long */
-	bool is_takeover; /* this node knew the recovered node as a standby */
+	bool is_takeover; /* a standby has taken over; this can be known before `recovered` is */
 };
 
 /* Whether a recovery has left this node out. `own` is the term of its last log entry, or 0. `theirs` is that of a node

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/utsname.h>
 #include "../base/check.h"
+#include "../entry/split.h"
 #include "../legacy/hello.h"
 #include "../roster/callers.h"
 #include "../tls/managed.h"
@@ -390,7 +391,9 @@ static void handle_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 	if (c->tls != NULL &&
 	    c->peer.witness == 0) /* handshake.c has checked the node's certificate */
 		revocation_note_reply(c->self->revocation, r, c->self->last_term);
-	if (r->recovery.last.index != 0 && c->self->on_recovery != NULL && c->peer.witness == 0)
+	if ((r->recovery.last.index != 0 ||
+	     (r->is_unlisted && split_leaves_out(c->self->last_term, r->last_term))) &&
+	    c->self->on_recovery != NULL && c->peer.witness == 0)
 		c->self->on_recovery(c->self->judge_ctx, c->to_node, &r->recovery);
 	if (revocation_reason(c->self->revocation) != NULL)
 		conn_fail(c, RFS_EIDENTITY, "%s", revocation_reason(c->self->revocation));

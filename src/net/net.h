@@ -71,7 +71,8 @@ struct net_identity {
 	 * peer even if it proves that it is a voter. May be NULL. */
 	bool (*on_later_node)(void *ctx, uint64_t id);
 	/* A node sends `recovery` in its answers to hellos. on_recovery gets that of the dialled node `id`, even
-	 * if that node refuses the connection. `ctx` is judge_ctx. May be NULL. */
+	 * if that node refuses the connection. It gets zeros from a node that only follows a recovered one, if the
+	 * recovery has left this node out. `ctx` is judge_ctx. May be NULL. */
 	struct wire_recovery recovery;
 	void (*on_recovery)(void *ctx, uint64_t id, const struct wire_recovery *recovery);
 	raft_term last_term; /* of a node's log, for split_leaves_out(); 0: a client, or an empty log */

@@ -102,6 +102,7 @@ struct node_recovery {
 	raft_id of; /* 0: none */
 	struct wire_recovery at;
 	raft_index counted; /* the end of this node's log at the last count; 0: none yet */
+	bool is_takeover;   /* a standby has a log from after a recovery that this node has missed */
 };
 
 /* Counters since the start of the process, besides those in struct replica_counts. */

@@ -159,12 +159,11 @@ static int count_left_changes(const struct host *h, struct rfs_err *err)
 {
 	if (left_changes_count(h) || ctl_interrupted() || host_option(h, "force") != NULL)
 		return host_check_interrupt(err);
-	return rfs_err_set(
-	        err, RFS_ENOQUORUM,
-	        "node %llu has not learned which of its changes the cluster lacks. It "
-	        "must be able to run, and to reach the node that has taken over. If that "
-	        "is impossible, add --force",
-	        ull(h->id));
+	return rfs_err_set(err, RFS_ENOQUORUM,
+	                   "node %llu has not learned which of its changes the cluster lacks. "
+	                   "First make sure that it runs, and reaches all hosts of the new site. "
+	                   "If that is impossible, add --force",
+	                   ull(h->id));
 }
 
 static int set_data_aside(const struct host *h, struct rfs_err *err)
@@ -267,7 +266,7 @@ static const char details[] =
         "backup, lists the files, and prints the command that carries them over. The old data\n"
         "stays in the data directory as nodes.left-TIME.\n"
         "\n"
-        "To find these changes, the node must run, and reach the node that has taken over.\n"
+        "To find these changes, the node must run, and reach the nodes of the new site.\n"
         "Otherwise the command fails. With --force, it continues, and prints the command that\n"
         "makes a backup of the old data.\n"
         "\n"

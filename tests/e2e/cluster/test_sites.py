@@ -224,6 +224,9 @@ def test_rejoin_needs_force_if_the_node_cannot_find_its_changes(env):
         d.stop()
         (d.data / "nodes" / str(d.id) / "recovered").unlink()  # as after a rebuild of that node
         d.start()
+        os.kill(a.processes()["raftd"], signal.SIGCONT)
+        Doctor(env, a.toml, a.inside).finds(r"problem .*a standby has taken over.*raftctl rejoin")
+        says(a.ctl("leave", "--dry-run"), "are not carried over")
         says(a.ctl("rejoin", *d.invite("--role", "standby"), "--timeout", slow(4), code=3), "has not learned", "--force")
         says(a.ctl("doctor", code=1), "'raftctl rejoin' has not finished")
         said = a.ctl("rejoin", *d.invite("--role", "standby"), "--timeout", slow(4), "--force")

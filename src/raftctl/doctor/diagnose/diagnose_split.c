@@ -83,6 +83,16 @@ static bool report_takeover(struct diagnosis *d, const struct node_facts *node)
 
 	if (!s->is_takeover || !d->facts->has_record || d->facts->host.is_witness)
 		return false;
+	if (s->recovered == 0) {
+		report_add(d->report, FINDING_PROBLEM,
+		           "node %llu has given up, because a standby has taken over. It must "
+		           "reach that "
+		           "node, to find the changes that the cluster lacks",
+		           ull(node->at.id));
+		report_task(d->report, "make sure that all hosts of the new site run");
+		advise_rejoining(d);
+		return true;
+	}
 	report_add(
 	        d->report, FINDING_PROBLEM,
 	        "node %llu has given up, because the standby node %llu on %s has taken over. That "
@@ -100,10 +110,10 @@ bool diagnose_split(struct diagnosis *d, const struct node_facts *node)
 	const bool has_changes =
 	        split_has_changes(s) && !node->at.is_witness && !d->facts->host.is_witness;
 
-	if (s->recovered == 0 || (!has_changes && !d->facts->has_record))
-		return false;
 	if (report_takeover(d, node))
 		return true;
+	if (s->recovered == 0 || (!has_changes && !d->facts->has_record))
+		return false;
 	if (!has_changes) {
 		report_add(d->report, FINDING_PROBLEM,
 		           "node %llu has given up, because 'raftctl recover' has left it out. It "

@@ -316,7 +316,11 @@ static void print_left_changes(const struct host *h)
 	char dir[PATH_MAX];
 	const struct split s = split_files_read(host_node_path(h, dir));
 
-	if (split_has_changes(&s) && !h->is_witness)
+	if (s.is_takeover && s.recovered == 0)
+		host_print_step(
+		        "- changes that only this node has are not carried over to the cluster. "
+		        "'raftctl rejoin' does that");
+	if (split_has_changes(&s))
 		host_print_step(
 		        "- %s%llu changes of this node are not carried over to the cluster. "
 		        "Until the host leaves, 'raftctl doctor' shows how to do that",
@@ -335,7 +339,8 @@ bool leave_print_effects(const struct host *h)
 	if (host_has_node(h) && host_is_revoked(h)) {
 		host_print_step(
 		        "- the cluster does not change, because this host is no longer a member");
-		print_left_changes(h);
+		if (!h->is_witness)
+			print_left_changes(h);
 	} else if (host_has_node(h) && s != NULL) {
 		votes = print_tolerance(h, s);
 		if (!h->is_witness)
