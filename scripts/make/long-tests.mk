@@ -51,9 +51,11 @@ ASAN_E2E := acl api api_compare api_services atomic bad_config deploy etcdctl gr
 asan-quick:
 	@E2E_ONLY="^test_($$(echo $(ASAN_E2E) | tr ' ' '|'))\." SIM_SEEDS=1..20 $(MAKE) --no-print-directory asan
 
-## tsan: unit tests, golden traces and simulator under ThreadSanitizer
+# These tests, like the simulator, start no thread that could race, and are very slow under ThreadSanitizer.
+ONE_THREAD = $(basename $(notdir $(shell grep -L pthread_create tests/unit/test_store*.c tests/unit/test_slow_disk.c)))
+## tsan: unit tests and golden traces under ThreadSanitizer
 tsan:
-	@$(MAKE) --no-print-directory MODE=tsan TESTS='unit golden sim' test-all
+	@UNIT_EXCEPT='$(ONE_THREAD)' $(MAKE) --no-print-directory MODE=tsan TESTS='unit golden' test-all
 
 ## fuzz: each fuzzer for FUZZ_SECONDS
 fuzz: deps-dev

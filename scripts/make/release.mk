@@ -93,5 +93,5 @@ release-check:
 	@scripts/stages.sh 'sim-fresh FRESH=10000' -- test-systemd 'soak SOAK_SECONDS=180' test-upgrade 'fuzz FUZZ_SECONDS=10' \
 		'exercise EXERCISE_OPS=50000' 'heavy LARGE_DIR_FILES=20000' test-kernels test-programs test-recipes test-s3 test-web test-alarms \
 		test-archive-hosts test-deb 'tidy &' 'sim-mutants &' 'test-debian13 TESTS=golden &' 'test-readme &' \
-		'tsan SIM_SEEDS=1..100 &' 'asan-programs &' 'asan SIM_SEEDS=1..100' known-bugs test-platforms 'bench BENCH=--quick' \
+		'tsan &' 'asan-programs &' 'asan SIM_SEEDS=1..100' known-bugs test-platforms 'bench BENCH=--quick' \
 		bench-release bench-small bench-standby bench-witness
