@@ -13,6 +13,7 @@
 #include <unistd.h>
 #include "clock.h"
 #include "files.h"
+#include "no_room.h"
 
 static int sync_with(const char *path, int (*sync)(int fd))
 {
@@ -107,7 +108,8 @@ int fsdir_finish_file(FILE *f, const char *temporary, const char *path, int rc, 
 	errno = EIO;
 	if (rc == 0 && (fflush(f) != 0 || ferror(f) != 0 || fsync(fileno(f)) != 0 ||
 	                link_if_unnamed(fileno(f), temporary) != 0 || rename(temporary, path) != 0))
-		rc = rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
+		rc = rfs_err_set(err, file_write_error(-errno), "%s: %s", path,
+		                 rfs_strerror(file_write_error(-errno)));
 	if (rc != 0)
 		(void)unlink(temporary);
 	(void)fclose(f);

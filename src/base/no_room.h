@@ -12,4 +12,11 @@ static inline bool is_no_room(int code)
 	return code == -ENOSPC || code == -EDQUOT;
 }
 
+/* Returns the error `code` of a write to a regular file, with -EAGAIN replaced. While a full Btrfs makes a snapshot, it
+ * returns that for files with preallocated blocks, and with nodatacow (btrfs_check_nocow_lock() in Linux). */
+static inline int file_write_error(int code)
+{
+	return code == -EAGAIN ? -ENOSPC : code;
+}
+
 #endif

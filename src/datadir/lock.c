@@ -54,7 +54,7 @@ int datadir_lock_for_node(const char *dir, int *fd, struct rfs_err *err)
 	/* Write this process's pid, so that another process can name it when it finds the directory locked. The lock
 	 * also works without it. */
 	(void)snprintf(holder, sizeof(holder), "%-*ld", PID_BYTES, (long)getpid());
-	if (pwrite(*fd, holder, strlen(holder), 0) < 0 && !is_no_room(-errno))
+	if (pwrite(*fd, holder, strlen(holder), 0) < 0 && !is_no_room(file_write_error(-errno)))
 		return rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
 	return 0;
 }

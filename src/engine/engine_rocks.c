@@ -16,6 +16,7 @@
 #include "../base/files.h"
 #include "../base/fsdir.h"
 #include "../base/mem.h"
+#include "../base/no_room.h"
 #include "../base/minmax.h"
 #include "rocks_abort.h"
 #include "rocks_files.h"
@@ -98,6 +99,8 @@ static int error_code_of(const char *text)
 	if (strstr(text, "lock hold by current") != NULL ||
 	    strstr(text, "LOCK: Resource temporarily unavailable") != NULL)
 		return -EBUSY;
+	if (strstr(text, strerror(EAGAIN)) != NULL)
+		return file_write_error(-EAGAIN);
 	if (strstr(text, "Permission denied") != NULL)
 		return -EACCES;
 	return -EIO;

@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include "../base/files.h"
 #include "../base/fsdir.h"
+#include "../base/no_room.h"
 #include "file.h"
 
 static int posix_open(void *ctx, const char *path, bool create, int *fd)
@@ -239,7 +240,7 @@ static int write_all(const struct file_ops *f, int fd, const uint8_t *p, size_t 
 		ssize_t put = f->pwrite(f->ctx, fd, p + done, n - done, done);
 
 		if (put <= 0 && put != -EINTR)
-			return put < 0 ? (int)put : -EIO;
+			return put < 0 ? file_write_error((int)put) : -EIO;
 		done += put > 0 ? (size_t)put : 0;
 	}
 	return f->fdatasync(f->ctx, fd);

@@ -4,6 +4,7 @@
 #include "../base/clock.h"
 #include "../base/log.h"
 #include "../base/minmax.h"
+#include "../base/no_room.h"
 #include "cpu_wait.h"
 #include "wal_priv.h"
 
@@ -105,7 +106,8 @@ int io_write(struct wal *w, int fd, const char *name, const void *p, size_t n, u
 		if (put == -EINTR)
 			continue;
 		if (put <= 0)
-			return report_io_error(w, name, "write", put < 0 ? (int)put : -EIO, err);
+			return report_io_error(w, name, "write",
+			                       put < 0 ? file_write_error((int)put) : -EIO, err);
 		done += (size_t)put;
 	}
 	return 0;

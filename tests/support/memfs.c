@@ -447,7 +447,7 @@ static ssize_t mem_pwrite(void *ctx, int fd, const void *p, size_t n, uint64_t o
 	if (reached(fs, &fs->cut, fs->calls[MEMFS_PWRITE]) && n > fs->cut.bytes)
 		n = fs->cut.bytes;
 	if (lacks_room_for_copy(fs, f->n_sectors * SECTOR + n) && draw(fs) % 2 == 0)
-		return leave(fs, -ENOSPC);
+		return leave(fs, fs->calls[MEMFS_PWRITE] % 4 == 0 ? -EAGAIN : -ENOSPC);
 	end = offset + n;
 	if (end > f->live_size && fs->used + (end - f->live_size) > fs->capacity) {
 		uint64_t room = fs->capacity > fs->used ? fs->capacity - fs->used : 0;

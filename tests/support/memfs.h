@@ -62,7 +62,8 @@ bool memfs_fired(struct memfs *fs);
  * shortened, or fails with -ENOSPC if no byte fits. UINT64_MAX: no limit. */
 void memfs_capacity(struct memfs *fs, uint64_t bytes);
 /* From now on, the disk copies on write. An overwritten sector needs new space until the next sync, and either the
- * write or the sync reports that it is lacking. Without any space, changes of names often fail too. */
+ * write or the sync reports that it is lacking. Some writes report that with -EAGAIN, as those of Btrfs do.
+ * Without any space, changes of names often fail too. */
 void memfs_copy_on_write(struct memfs *fs);
 /* Make a snapshot: overwriting or deleting the present data frees nothing until memfs_drop_snapshots(). */
 void memfs_snapshot(struct memfs *fs);

@@ -128,7 +128,7 @@ struct database {
 	uint32_t tried, flushed;
 };
 
-static const int errnos[] = {EIO, ENOSPC, EDQUOT};
+static const int errnos[] = {EIO, ENOSPC, EDQUOT, EAGAIN};
 /* Both keys begin with the same byte, so that a compaction writes only one SST file. */
 static const struct engine_bytes keys[] = {{(const uint8_t *)"ka", 2}, {(const uint8_t *)"kz", 2}};
 
@@ -368,7 +368,7 @@ START_TEST(test_a_compaction_fails)
 {
 	static const struct {
 		int nth, error;
-	} cases[] = {{1, EDQUOT}, {5, EDQUOT}, {5, ENOSPC}, {5, EIO}};
+	} cases[] = {{1, EDQUOT}, {5, EDQUOT}, {5, ENOSPC}, {5, EAGAIN}, {5, EIO}};
 	struct database d;
 
 	create_database(&d, cases[_i].error);
@@ -461,9 +461,9 @@ int main(void)
 
 	tcase_set_timeout(tc, 120);
 	tcase_add_loop_test(tc, test_database_opens_after_any_failed_call_of_a_flush, 0, 3);
-	tcase_add_loop_test(tc, test_flushes_go_on_after_any_call_has_found_no_room, 1, 3);
+	tcase_add_loop_test(tc, test_flushes_go_on_after_any_call_has_found_no_room, 1, 4);
 	tcase_add_test(tc, test_database_opens_after_two_failed_flushes);
-	tcase_add_loop_test(tc, test_a_compaction_fails, 0, 4);
+	tcase_add_loop_test(tc, test_a_compaction_fails, 0, 5);
 	tcase_add_loop_test(tc, test_no_failed_or_corrupted_read_or_write_of_a_flush_loses_a_record,
 	                    FAIL_READ, CORRUPT_WRITE + 1);
 	tcase_add_loop_test(tc, test_a_database_on_which_rocksdb_has_aborted_is_damaged, IN_OPEN,
