@@ -41,6 +41,13 @@ static void cut_off(struct sim_node *v, uint64_t until_us, bool loses_power)
 		node_crash(v, END_POWER);
 }
 
+/* The old site learns of a takeover only if it knows the address of a standby. */
+static bool may_forget_a_move(const struct sim_node *v)
+{
+	return v->sim->moves != NULL &&
+	       (!v->up || raft_get_status(v->raft).durable < raft_get_status(v->raft).conf_index);
+}
+
 bool takeovers_cause(struct sim *s)
 {
 	struct sim_sites *all = s->sites;
@@ -55,7 +62,7 @@ bool takeovers_cause(struct sim *s)
 		return false;
 	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
 		if (!raft_conf_same(&v->conf_now, conf) || !raft_conf_is_member(conf, v->id) ||
-		    !node_has_sound_data(v) || v->absent)
+		    !node_has_sound_data(v) || v->absent || may_forget_a_move(v))
 			return false;
 		old_site |= raft_conf_is_standby(conf, v->id) ? 0 : 1u << v->at;
 	}
