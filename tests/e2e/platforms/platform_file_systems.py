@@ -11,7 +11,8 @@ from no_room import check_all_answer, check_restart_without_room, give_room, tak
 
 NODES = 1 if IS_EMULATED else 3
 ROUNDS = 10
-SNAPSHOT_SECONDS = 3
+# On Btrfs, some writes must meet a snapshot in progress, because they then fail with EAGAIN.
+SNAPSHOT_SECONDS = 0.3 if os.environ.get("E2E_FILE_SYSTEM", "btrfs") == "btrfs" else 3
 
 
 @contextlib.contextmanager
