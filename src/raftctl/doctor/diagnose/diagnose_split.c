@@ -86,8 +86,7 @@ static bool report_takeover(struct diagnosis *d, const struct node_facts *node)
 	if (s->recovered == 0) {
 		report_add(d->report, FINDING_PROBLEM,
 		           "node %llu has given up, because a standby has taken over. It must "
-		           "reach that "
-		           "node, to find the changes that the cluster lacks",
+		           "reach that node, to find the changes that the cluster lacks",
 		           ull(node->at.id));
 		report_task(d->report, "make sure that all hosts of the new site run");
 		advise_rejoining(d);
