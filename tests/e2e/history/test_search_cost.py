@@ -9,7 +9,8 @@ LINES = "log app", "log -n1", "log app/none", "diff app", "undo app --dry-run", 
 
 def count_writes(env, cluster, line):
     trace = env.dir / "trace"
-    done = run(["strace", "-o", trace, "-e", "trace=write,writev", program("raftctl"), "--cluster", cluster.toml, *line.split()], env.dir)
+    strace = ["strace", "-E", "LSAN_OPTIONS=detect_leaks=0"]  # LeakSanitizer cannot run in a traced process
+    done = run([*strace, "-o", trace, "-e", "trace=write,writev", program("raftctl"), "--cluster", cluster.toml, *line.split()], env.dir)
     check(("other/" if line == "log -n1" else "app/") in text_of(done), f"{line} says: {text_of(done)}")
     return len(trace.read_text().splitlines())
 
