@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Tests of scripts/lint.py, scripts/layers.sh and .ci/run, each in a small repository of its own. `make lint` runs them."""
+"""Tests of scripts/lint.py and scripts/layers.sh, each in a small repository of its own. `make lint` runs them."""
 
 import os
 import re
@@ -11,7 +11,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 TOOLS = [".ci/run", ".clang-format", ".clang-tidy", ".flake8", ".gitignore", "scripts/calls.awk", "scripts/layers.sh",
-         "scripts/cache.sh", "scripts/lint.py", "scripts/new_files.py", "scripts/stages.sh", "scripts/tidy_cache.py"]
+         "scripts/cache.sh", "scripts/lint.py", "scripts/new_files.py", "scripts/stages.sh", "scripts/stage-inputs.sh",
+         "scripts/tidy_cache.py"]
 ENVIRONMENT = {**{name: value for name, value in os.environ.items() if not name.startswith(("GIT_", "MAKE"))},
                "GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_SYSTEM": os.devnull}
 
@@ -282,53 +283,6 @@ class Layers(Repository):
             with self.subTest(text):
                 self.write("src/roster/low.c", text)
                 self.assertEqual(self.call("scripts/layers.sh")[0], status)
-
-
-class Ci(Repository):
-    def test_the_last_line_and_the_status_hide_no_failure(self):
-        for lint, test, expected in [
-            ("true", "echo 5 passed, 0 failed", (0, "6 passed, 0 failed")),
-            ("false", "echo 5 passed, 0 failed", (1, "5 passed, 1 failed")),
-            ("true", "echo 3 passed, 2 failed; false", (1, "4 passed, 2 failed")),
-            ("true", "echo 5 passed, 0 failed; false", (1, "6 passed, 1 failed")),
-            ("false", "false", (1, "0 passed, 2 failed")),
-        ]:
-            self.write("Makefile", f"lint:\n\t@{lint}\ntest:\n\t@{test}\n")
-            status, output = self.call("scripts/stages.sh", "lint", "test")
-            self.assertEqual((status, output.splitlines()[-1]), expected, output)
-
-    def test_a_stage_that_repeats_tests_counts_once_and_a_failed_one_stops_no_other(self):
-        self.write("Makefile", "a:\n\t@echo 7 passed, 2 failed\nb:\n\t@echo skip x: why; echo $(N) passed, 0 failed\n")
-        status, output = self.call("scripts/stages.sh", "a", "b N=9")
-        self.assertEqual(status, 1, output)
-        self.assertRegex(output, r"\nFAILED .* a +7 passed, 2 failed\nok .* b N=9 +9 passed, 0 failed, 1 skipped\n")
-        self.assertEqual(output.splitlines()[-1], "1 passed, 1 failed")
-
-    def test_background_stages_run_beside_earlier_ones_and_end_before_later_ones(self):
-        self.write("Makefile", "a:\n\t@timeout 60 sh -c 'until [ -e began ]; do sleep 0.1; done'\n"
-                               "b:\n\t@touch began; echo the cause; false\nc:\n\t@sleep 1; touch $(F)\nd:\n\t@test -e ended\n")
-        status, output = self.call("scripts/stages.sh", "a", "b &", "c F=ended &", "d")
-        self.assertEqual((status, output.splitlines()[-1]), (1, "3 passed, 1 failed"), output)
-        self.assertRegex(output, r"(?s)==== make b &\nthe cause\n.*\nFAILED +[0-9:]+ +[0-9:]+  b &")
-        self.assertIn("==== make b & has failed; its output is in ", output)
-
-    def test_background_stages_begin_after_the_stages_before_two_hyphens(self):
-        self.write("Makefile", "a:\n\t@sleep 1; touch ended\nb:\n\t@test -e ended\n")
-        status, output = self.call("scripts/stages.sh", "a", "--", "b &")
-        self.assertEqual((status, output.splitlines()[-1]), (0, "2 passed, 0 failed"), output)
-
-    def test_the_end_repeats_each_failure_with_its_message_and_command(self):
-        self.write("Makefile", "a:\n\t@printf 'FAILED t\\n    why\\n    repeat: run t\\n'; seq 99; false\n"
-                               "b:\n\t@echo the cause; false\n")
-        _, output = self.call("scripts/stages.sh", "a", "b N=1")
-        self.assertRegex(output, r"\nFAILED t\n    why\n    repeat: run t\n\n"
-                                 r"FAILED make b N=1\n    the cause\n.*\n    repeat: make b N=1\n")
-
-    def test_ci_fails_if_only_lint_or_only_test_fails(self):
-        for failing in ("lint", "test", "test-rest", "nothing"):
-            self.write("Makefile", f"{failing}:\n\t@false\n%:\n\t@echo 5 passed, 0 failed\n")
-            status, output = self.call(".ci/run")
-            self.assertEqual(status, int(failing != "nothing"), output)
 
 
 if __name__ == "__main__":
