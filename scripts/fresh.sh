@@ -5,6 +5,7 @@
 #                            The base system comes from DEBIAN_MIRROR, and is cached (cache.sh)
 #   inside CMD...            run a command in it
 #   install_packages NAME... install packages in it
+#   share_objects FOLDER     let its ccache, once that is installed, use this machine's FOLDER
 #   fresh_remove             unmount everything in it, and delete it
 
 me=$(basename "$0" .sh)
@@ -44,6 +45,12 @@ fresh_make() { # DIR [SUITE]
 install_packages() { # PACKAGE...
 	inside sh -c 'apt-get -qq update && apt-get -qq -y --no-install-recommends install "$@"' sh "$@" >"$root/tmp/apt.log" 2>&1 ||
 		{ tail "$root/tmp/apt.log" >&2; fail "cannot install $*"; }
+}
+
+share_objects() { # FOLDER
+	mkdir -p "$1" "$root/ccache"
+	mount --bind "$1" "$root/ccache"
+	echo 'cache_dir = /ccache' >"$root/etc/ccache.conf"
 }
 
 inside() {

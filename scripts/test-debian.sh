@@ -51,6 +51,7 @@ inside apt-get -qq update
 inside apt-get -qq -y --no-install-recommends install git make >"$root/tmp/apt.log" 2>&1 ||
 	{ tail "$root/tmp/apt.log" >&2; fail "cannot install git and make"; }
 git clone -q --no-hardlinks . "$root/root/raftfs"
+share_objects "$(scripts/cache.sh "ccache-$suite")" # from `make test` on; the first build has no ccache
 
 step "make -j$(nproc)"
 # The nodes get their own network, because their ports may be in use on this machine.

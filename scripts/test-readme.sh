@@ -94,6 +94,12 @@ make_debian_root() {
 	fresh_make build
 	say "git and make, which a reader has"
 	install_packages git make sudo
+	# Reuse the objects that this machine has compiled. test-debian.sh builds without a cache.
+	if command -v ccache >/dev/null; then
+		install_packages ccache
+		share_objects "$(ccache --get-config cache_dir)"
+		printf '%s\n' 'read_only = true' 'stats = false' 'temporary_dir = /tmp' >>"$root/etc/ccache.conf"
+	fi
 	[ "$user" = root ] || {
 		inside useradd -m -s /bin/bash "$user"
 		echo "$user ALL=(ALL) NOPASSWD: ALL" >"$root/etc/sudoers.d/reader"

@@ -15,6 +15,7 @@ class Result:
     repeat: str = ""  # the command that runs it again
     logs: str = ""  # of the programs in a failed test
     notes: str = ""  # what the test has measured
+    cpu_seconds: float = 0  # without those of a shared cluster
 
     def to_json(self):
         return json.dumps(asdict(self))

@@ -6,6 +6,7 @@ Environment:
   E2E_JOBS             how many end-to-end tests run at the same time (default: one more than there are cores;
                        while a core is idle, up to 3 for each core, or 2 with sanitizers; at most 12)
   E2E_ONLY             a regular expression for the names of the end-to-end tests to run, instead of those of the suite
+  E2E_LONG             skip or only: what to do with the tests that tests/e2e/long.py names
   SIM_SEEDS            a..b: the seeds to run, instead of those of the suite
   EMULATOR             a program that runs the unit tests and the simulator of another architecture
   UNIT_EXCEPT          the programs with unit tests to leave out
@@ -119,7 +120,7 @@ def with_end(results, name, status, output, repeat):
 
 def run_unit_program(name):
     """A test that runs in a loop counts once. A program that cannot run exits with 77, and says why."""
-    argv = [*EMULATOR, f"{B}/tests/{name}"]
+    argv, began = [*EMULATOR, f"{B}/tests/{name}"], time.monotonic()
     with tempfile.NamedTemporaryFile("r", errors="replace") as log:
         status, output = PROCESSES.run(argv, CK_LOG_FILE_NAME=log.name)
         lines = re.findall(r"^([^:\n]+:\d+):([PFE]):([^:\n]+):(\w+):(\d+): (.*)", log.read(), re.M)
@@ -127,7 +128,7 @@ def run_unit_program(name):
         return [Result(name, "skip", message=output.strip())]
     results = {}
     for place, verdict, case, test, iteration, message in lines:
-        result = results.setdefault(test, Result(f"{name}: {test}", "ok"))
+        result = results.setdefault(test, Result(f"{name}: {test}", "ok", 0 if results else time.monotonic() - began))
         if verdict != "P" and result.verdict == "ok":
             result.verdict, result.message = "FAIL", f"{place}: {f'iteration {iteration}: ' if iteration != '0' else ''}{message}"
             result.repeat, result.logs = f"CK_RUN_CASE={shlex.quote(case)} {shlex.join(argv)}", "\n".join(output.splitlines()[-40:])
@@ -179,6 +180,8 @@ def run_e2e(tier):
     argv = ["/usr/bin/python3", "tests/e2e/run.py", "--suite", "all" if only else tier.suite, "-j", jobs, "-k", only]
     if not os.environ.get("E2E_JOBS"):
         argv += ["--busy-jobs", str(CORES + 1)]
+    if os.environ.get("E2E_LONG"):
+        argv += ["--long", os.environ["E2E_LONG"]]
     process = PROCESSES.start([*argv, "--json"])
     other_lines = ""
     for line in process.stdout:
@@ -231,6 +234,14 @@ def print_end(tiers, seconds):
     print(f"{sum(tier.count('ok') for tier in tiers)} passed, {sum(tier.count('FAIL') for tier in tiers)} failed")
 
 
+def save_times(tiers, suite):
+    """The slowest test comes first. The time of a program with unit tests stands beside its first test."""
+    results = sorted((result for tier in tiers for result in tier.results if result.seconds), key=lambda result: -result.seconds)
+    lines = [f"{result.seconds:.1f}\t{result.cpu_seconds:.1f}\t{result.name}\n" for result in results]
+    if Path(B).is_dir():
+        Path(B, f"times-{suite}.tsv").write_text("seconds\tcpu\ttest\n" + "".join(lines))
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--suite", choices=TIERS_OF_SUITE, default="all", help="quick is `make test`, and rest is what all adds to it")
@@ -259,6 +270,7 @@ def main():
     if PROCESSES.is_stopped:
         print("interrupted")
         return 130
+    save_times(tiers, args.suite)
     print_end(tiers, time.monotonic() - began)
     return 1 if any(tier.count("FAIL") for tier in tiers) else 0
 

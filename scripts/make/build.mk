@@ -32,7 +32,7 @@ deps-test:
 deps-dev:
 	@scripts/deps.sh build test dev
 deps-ci:
-	@scripts/deps.sh build test lint deb archive kernels
+	@scripts/deps.sh build test lint archive
 
 # mount(8)'s helper is the mount under another name.
 $(BIN)/mount.raftfs: $(BIN)/raftfs

@@ -2,12 +2,12 @@
 
 .PHONY: sim sim-fresh mutants sim-mutants mutants-apply known-bugs asan asan-programs asan-quick tsan fuzz fuzz-run cov \
 	test-kernels test-web test-alarms test-programs test-s3 test-upgrade test-systemd test-recipes test-last-upgrade heavy \
-	test-platforms exercise soak
+	test-platforms test-manual exercise soak
 
 SEEDS        ?= 1..20000
 FUZZ_SECONDS ?= 60
 SOAK_SECONDS ?= 600
-LAST_RELEASE := 1.0.0
+LAST_RELEASE := 1.1.0
 
 # ---- the simulator ----
 
@@ -74,6 +74,10 @@ cov: deps-dev
 
 # ---- real processes ----
 
+## test-manual: the tests of make test-all that run the manual's examples, or compare its pages with the programs
+test-manual:
+	@E2E_ONLY='^test_(manual|shipping|fleet|mount_alarms|emergencies|rollback|split)\.' $(MAKE) --no-print-directory test-all TESTS=e2e
+
 ## test-kernels: the tests that depend most on the kernel, on Debian's current KERNELS='6.1 6.12' in QEMU
 test-kernels: deps-test
 	@scripts/deps.sh kernels
@@ -117,7 +121,7 @@ test-s3: deps-test
 
 ## test-upgrade: build the earlier releases from git, and upgrade real clusters of them (long)
 test-upgrade: deps-test
-	@scripts/build-release.sh 5a7681b 908e144 0.2.0 0.3.0 0.4.0 1.0.0
+	@scripts/build-release.sh 5a7681b 908e144 0.2.0 0.3.0 0.4.0 1.0.0 1.1.0
 	@$(MAKE) $(PARALLEL) $(PROGRAMS) $(HELPER)
 	@E2E_FULL=1 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
 		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py upgrade_services.py test_migration.py
@@ -125,7 +129,7 @@ test-upgrade: deps-test
 ## test-systemd: under a real systemd, restart, kill and freeze a mount ROUNDS=100 times, make backups, and change sites (needs root)
 test-systemd: deps-test
 	@scripts/deps.sh deb
-	@scripts/build-release.sh 0.2.0 0.3.0 0.4.0 1.0.0
+	@scripts/build-release.sh 0.2.0 0.3.0 0.4.0 1.0.0 1.1.0
 	@$(MAKE) $(PARALLEL) programs
 	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py booted_backups.py booted_sites.py
 

@@ -1,6 +1,6 @@
 # Checks and formats the sources, and writes the generated parts of the manual.
 
-.PHONY: lint tidy format man picture
+.PHONY: lint tidy analyze format man picture
 
 ## lint: check the layers and the links of the docs, and run the linters on the newer files
 lint:
@@ -9,7 +9,8 @@ lint:
 		$$check || status=1; done; exit $$status
 
 ## tidy: make lint, and also banned calls, cppcheck and clang-tidy's slow analyzer
-tidy: deps-dev lint
+tidy: lint analyze
+analyze: deps-dev
 	@scripts/tidy.sh
 
 ## format: run clang-format on the files that make lint checks

@@ -57,13 +57,13 @@ OTHERS = """
 """.split()
 
 
-def choose(names):
-    """The set of the quick tests among `names`, which must be those of all tests."""
+def choose(names, entries=(*sum(GUARANTEES.values(), []), *COMMANDS.values(), *OTHERS)):
+    """The set of the tests that the entries name. `names` must be those of all tests."""
     chosen = set()
-    for entry in [*sum(GUARANTEES.values(), []), *COMMANDS.values(), *OTHERS]:
+    for entry in entries:
         file, _, beginning = entry.partition(".")
         found = {name for name in names if name.startswith(f"test_{file}.test_{beginning}")}
         if not found:
-            raise SystemExit(f"tests/e2e/quick.py names {entry}, but there is no such test")
+            raise SystemExit(f"quick.py or long.py names {entry}, but there is no such test")
         chosen |= found
     return chosen

@@ -44,6 +44,7 @@ sys.dont_write_bytecode = True
 
 import disks  # noqa: E402
 import harness  # noqa: E402
+import long  # noqa: E402
 import quick  # noqa: E402
 from results import Result, print_failures  # noqa: E402
 
@@ -207,7 +208,7 @@ class Runner:
     def run(self, name, function):
         directory = self.base / name
         directory.mkdir()
-        begin = time.monotonic()
+        begin, cpu_before = time.monotonic(), read_cpu_seconds()
         result = Result(name, "ok", repeat=command_for(name))
         arguments = {}
         try:
@@ -233,6 +234,7 @@ class Runner:
                 self.drop_shared()
         detach_below(directory)
         end_leftovers(self.keep())
+        result.cpu_seconds = read_cpu_seconds() - cpu_before
         if (directory / "notes").exists():
             result.notes = (directory / "notes").read_text()
         self.report(result)
@@ -322,11 +324,18 @@ def interrupt_once(*_):
     raise KeyboardInterrupt
 
 
+def read_cpu_seconds():
+    """Of all descendants that have ended."""
+    return os.times().children_user + os.times().children_system
+
+
 def read_idle_seconds():
-    """Of all processors that this process may use."""
+    """Of all processors that this process may use. A third of the time of background jobs with a lower priority counts too:
+    they yield to a further test, but not completely."""
     ours = {f"cpu{number}" for number in os.sched_getaffinity(0)}
     lines = [line.split() for line in Path("/proc/stat").read_text().splitlines()]
-    return sum(int(words[4]) + int(words[5]) for words in lines if words[0] in ours) / os.sysconf("SC_CLK_TCK")
+    nice, idle, iowait = (sum(int(words[column]) for words in lines if words[0] in ours) for column in (2, 4, 5))
+    return (idle + iowait + (nice / 3 if os.nice(0) <= 0 else 0)) / os.sysconf("SC_CLK_TCK")
 
 
 def await_idle_processor(queue):
@@ -430,6 +439,7 @@ def main():
     parser.add_argument("-k", metavar="PATTERN", default="", help="run only tests whose name matches this regular expression")
     parser.add_argument("--suite", choices=("quick", "rest", "all"), default="all",
                         help="quick: only the tests that quick.py names; rest: only the others")
+    parser.add_argument("--long", choices=("skip", "only"), help="what to do with the tests that long.py names")
     parser.add_argument("--list", action="store_true", help="print the names of the tests and exit")
     parser.add_argument("-v", action="store_true", help="also print the measurements of tests that pass")
     parser.add_argument("-j", type=int, metavar="N", default=1, help="run N tests at the same time (default 1)")
@@ -447,6 +457,9 @@ def main():
     if args.suite != "all":
         chosen = quick.choose([name for name, _ in collect([], "")])
         tests = [test for test in tests if (test[0] in chosen) == (args.suite == "quick")]
+    if args.long:
+        chosen = quick.choose([name for name, _ in collect([], "")], long.TESTS)
+        tests = [test for test in tests if (test[0] in chosen) == (args.long == "only")]
     if not tests:
         parser.error(f"no test matches '{args.k}'")
     if args.list:
