@@ -325,7 +325,28 @@ static const char *find_port_key(const struct config_node *n, const char *host, 
 	return port == n->api_port && strcasecmp(host, n->api_host) == 0 ? "api_port" : NULL;
 }
 
-/* Check that no node uses this host and port yet, for any purpose. Compares the hosts as text: if
+/* Whether the file shows that two nodes run on one machine. */
+static bool share_machine(const struct config_node *a, const struct config_node *b)
+{
+	/* No other machine can reach a node that announces a loopback address. */
+	if (a->id == b->id || config_host_is_loopback(a->host) || config_host_is_loopback(b->host))
+		return true;
+	if (strcasecmp(a->host, b->host) != 0)
+		return false;
+	/* The machines behind one NAT router announce the same host. */
+	return a->listen_port == 0 || b->listen_port == 0 ||
+	       (strcasecmp(a->listen_host, b->listen_host) == 0 &&
+	        a->listen_port != b->listen_port);
+}
+
+/* Whether `host`, as an address of node `n`, can exist on other machines too. Private addresses behind NAT can. */
+static bool is_per_machine(const struct config_node *n, const char *host)
+{
+	return config_host_is_loopback(host) || config_host_is_any(host) ||
+	       (n->listen_port != 0 && strcasecmp(host, n->host) != 0);
+}
+
+/* Check that no node uses this host and port of l->node yet, for any purpose. Compares the hosts as text: if
  * two names mean the same machine, the second node fails to start, because its port is used. */
 static int check_address(struct loader *l, const char *key, const char *host, uint16_t port)
 {
@@ -336,6 +357,9 @@ static int check_address(struct loader *l, const char *key, const char *host, ui
 		const char *used_as = find_port_key(o, host, port);
 
 		if (port == 0 || used_as == NULL)
+			continue;
+		if (!share_machine(o, &l->node) &&
+		    (is_per_machine(o, host) || is_per_machine(&l->node, host)))
 			continue;
 		config_format_endpoint(host, port, address, sizeof(address));
 		return report(l, key, "%s is already the %s of node %llu in line %u", address,

@@ -39,6 +39,19 @@ static struct fact_output output_to(json_t *o, enum fact_target target)
 	return (struct fact_output){target, .object = o, .set_text = set_bytes};
 }
 
+/* Whether a node other than `id` has its page at `address`, as when each host uses 127.0.0.1:9001. */
+static bool is_page_of_other(const struct config *cfg, raft_id id, const char *address)
+{
+	char other[CONFIG_PAGE_ADDRESS_BYTES];
+
+	for (size_t i = 0; i < cfg->n_nodes; i++) {
+		config_page_address(&cfg->nodes[i], other);
+		if (cfg->nodes[i].id != id && strcmp(other, address) == 0)
+			return true;
+	}
+	return false;
+}
+
 static json_t *member(const struct node *n, const struct wire_member *m)
 {
 	const struct config_node *at =
@@ -48,6 +61,8 @@ static json_t *member(const struct node *n, const struct wire_member *m)
 
 	if (at != NULL)
 		config_page_address(at, metrics);
+	if (m->id != n->id && is_page_of_other(&n->config, m->id, metrics))
+		metrics[0] = '\0'; /* a browser would reach the wrong node there */
 	set(o, "id", m->id);
 	set_text(o, "address", m->address);
 	set_text(o, "metrics", metrics);
