@@ -166,6 +166,10 @@ int mountpoint_prepare(const char *path, char resolved[MOUNTPOINT_PATH_MAX], str
 	struct stat st;
 	int rc = resolve_path(path, resolved, err);
 
+	if (rc == -ENOENT && path[0] != '\0' && lstat(path, &st) != 0)
+		return rfs_err_set(err, rc, "cannot use the mountpoint %s: %s. To create it: %s",
+		                   path, strerror(ENOENT),
+		                   SHELL_LINE("mkdir", "-p", shell_path(path).text).text);
 	if (rc == 0)
 		rc = lock_mountpoint(resolved, err);
 	if (rc != 0)

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../../src/base/shell_line.h"
+#include "own_cluster.h"
 #include "predecessor.h"
 #include "../available/available.h"
 #include "../core/dot_raft/past_choice.h"
@@ -19,6 +20,41 @@
 
 /* At its start, raftfs waits at most this long to learn the host's access rights. */
 #define RIGHTS_QUERY_MS 1000u
+#define WAIT_NOTICE_MS  1000u
+
+/* Explain the wait if no node can be reached. raftfs keeps waiting, because the nodes may be starting. */
+static void on_wait_notice(uv_timer_t *timer)
+{
+	const struct program *p = timer->data;
+	const char *cluster = p->options.cluster;
+	struct client_info info;
+
+	if (p->request == NULL)
+		return;
+	client_get_info(p->client, &info);
+	for (size_t i = 0; i < info.n_nodes; i++)
+		if (info.node_up[i])
+			return;
+	text_print(stderr, "raftfs: no node of cluster %s answers yet; waiting up to %g s\n",
+	           p->config.name, (double)p->options.timeout_ms / 1000.0);
+	if (!p->is_embedded && own_cluster_can_start(&p->config))
+		text_print(stderr, "raftfs: if the nodes are not running, start them:\n  %s\n",
+		           SHELL_LINE("raftctl", "cluster", "start", "-d",
+		                      cluster != NULL ? "--cluster" : NULL, cluster)
+		                   .text);
+}
+
+/* The timer does not keep the loop running, so program_stop() need not close it. */
+static void start_wait_notice(struct program *p)
+{
+	const uint64_t half_ms = p->options.timeout_ms / 2;
+
+	(void)uv_timer_init(&p->loop, &p->wait_notice);
+	p->wait_notice.data = p;
+	uv_unref((uv_handle_t *)&p->wait_notice);
+	(void)uv_timer_start(&p->wait_notice, on_wait_notice,
+	                     half_ms < WAIT_NOTICE_MS ? half_ms : WAIT_NOTICE_MS, 0);
+}
 
 static void report_no_quorum(const struct program *p)
 {
@@ -326,6 +362,8 @@ void first_mount_start(struct program *p)
 	/* This cannot fail, because options_parse() has checked the text. */
 	if (p->options.at != NULL)
 		(void)when_parse(fs_str_of(p->options.at), (int64_t)clock_real_ns(), &p->when);
+	if (!p->runs_node)
+		start_wait_notice(p);
 	/* Mount without waiting for a quorum in two cases:
 	 *   - -o read=available is given.
 	 *   - This process runs a node, and there is no -o subdir= or -o at= to look up first. */

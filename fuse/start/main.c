@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "first_mount.h"
+#include "own_cluster.h"
 #include "program.h"
 #include "restart.h"
 #include "service.h"
@@ -32,6 +33,23 @@ static void start_signals(struct program *p)
 		program_stop_on_signals(p);
 }
 
+/* The root directory of a new cluster belongs to root. In the user's own cluster, show it as the user's, so that the
+ * kernel lets the user write. This grants nothing that -o uid= does not. With the embedded node, all files are shown
+ * as the user's. Call this after the node of --id has created its data directory. */
+static void show_user_as_owner(struct program *p)
+{
+	struct view *v = &p->options.view;
+
+	if (geteuid() == 0 || v->has_uid)
+		return;
+	if (p->is_embedded) {
+		v->has_uid = true;
+		v->uid = geteuid();
+	} else if (own_cluster_exists(&p->config)) {
+		v->root_uid = geteuid();
+	}
+}
+
 static int run_loop(struct program *p)
 {
 	struct rfs_err err = {0};
@@ -45,6 +63,7 @@ static int run_loop(struct program *p)
 	status = program_load_certificates(p);
 	if (status == 0 && p->successor == NULL) /* otherwise the old process still runs it */
 		status = program_start_node(p);
+	show_user_as_owner(p);
 	if (status == 0)
 		status = program_start_client(p);
 	if (status == 0 && !program_stop_if_revoked(p)) {
@@ -63,16 +82,6 @@ static int run_loop(struct program *p)
 	return p->status;
 }
 
-/* The root directory of a new cluster belongs to root. Show it as owned by the user, so that an
- * ordinary user can write to the embedded node. */
-static void show_user_as_owner(struct view *v)
-{
-	if (geteuid() == 0 || v->has_uid)
-		return;
-	v->has_uid = true;
-	v->uid = geteuid();
-}
-
 /* Load the cluster file. If there is none, configure the embedded node (embedded.h) instead.
  * Returns 0 or an exit code. */
 static int find_cluster(struct program *p)
@@ -86,7 +95,6 @@ static int find_cluster(struct program *p)
 	if (rc == -ENOENT && p->options.cluster == NULL && p->options.id == 0) {
 		p->is_embedded = true;
 		path[0] = '\0';
-		show_user_as_owner(&p->options.view);
 		rc = embedded_config(&p->embedded, &p->config, &err);
 		return rc == 0 ? 0 : print_error(&err, EXIT_USAGE);
 	}

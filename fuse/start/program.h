@@ -2,6 +2,7 @@
  *
  *   main.c         arguments, signals and the event loop
  *   first_mount.c  mounts the directory, and waits until it answers
+ *   own_cluster.c  recognizes a cluster that the user runs on this machine
  *   successor.c    --take-over: continues the mount of another process
  *   predecessor.c  hands the mount over to such a process; takeover.c connects the two
  *   restart.c      leaves the mount to the next process of a service, and continues such a mount
@@ -63,6 +64,7 @@ struct program {
 	struct mount *mount;
 	/* Before mounting, raftfs asks the cluster for `root` and `at` below. This is the running request, or NULL. */
 	struct client_req *request;
+	uv_timer_t wait_notice; /* reports that `request` reaches no node */
 	uint64_t root; /* the inode to mount */
 	/* The history point that -o at= names. It is 0 without that option, and until the point is found. */
 	uint64_t at;

@@ -76,6 +76,8 @@ uint32_t view_generation(const struct view *v, uint64_t ino)
 
 void view_attr(const struct view *v, struct fs_attr *a)
 {
+	if (a->ino == FS_ROOT_INO && a->uid == 0)
+		a->uid = v->root_uid;
 	a->ino = view_ino(v, a->ino);
 	if (v->has_uid)
 		a->uid = v->uid;

@@ -15,6 +15,8 @@ struct view {
 	bool has_uid, has_gid, has_mode;
 	bool has_32_bits; /* -o compat32 */
 	uint32_t uid, gid;
+	/* The owner to show for the cluster's root directory while that belongs to root. */
+	uint32_t root_uid;
 	uint32_t mode; /* the permission bits of every inode */
 };
 

@@ -155,6 +155,20 @@ static void check_hidden_files(struct diagnosis *d, const struct mount_facts *m)
 	                       "point, move the files away, and start it again");
 }
 
+static void check_root_permissions(struct diagnosis *d, const struct mount_facts *m)
+{
+	if (!m->root.denies_writing)
+		return;
+	report_add(d->report, FINDING_WARNING,
+	           "user %u cannot create files directly in %s, which belongs to user %u and has "
+	           "mode %04o",
+	           (unsigned)d->facts->user, m->path, (unsigned)m->root.owner,
+	           (unsigned)m->root.mode);
+	report_task(d->report,
+	            "ask the administrator for a subdirectory of your own. If the cluster "
+	            "is yours, mount it with -o uid= and your user ID");
+}
+
 static void check_answering_mount(struct diagnosis *d, const struct mount_facts *m)
 {
 	if (m->status.is_cut_off)
@@ -163,6 +177,7 @@ static void check_answering_mount(struct diagnosis *d, const struct mount_facts 
 		report_add(d->report, FINDING_OK, "%s answers", m->path);
 	check_saved_copy(d, m);
 	check_hidden_files(d, m);
+	check_root_permissions(d, m);
 	if (strcmp(m->status.version, RAFTFS_VERSION) == 0)
 		return;
 	report_add(d->report, FINDING_WARNING,

@@ -79,6 +79,13 @@ struct node_facts {
 	struct unit_facts unit; /* valid only if systemd runs the node */
 };
 
+/* The root directory of a mount. */
+struct root_facts {
+	bool denies_writing; /* to the user who runs doctor; the other fields are valid only then */
+	uid_t owner;
+	mode_t mode;
+};
+
 struct mount_facts {
 	char path[PATH_MAX];
 	/* The subdirectory of the cluster that is mounted, or "" for the whole tree. */
@@ -91,6 +98,7 @@ struct mount_facts {
 	struct mount_status status; /* valid only if `code` is 0 */
 	/* The files in the local directory below the mount; "": none, or not known. */
 	char hidden_files[DIR_SUMMARY_BYTES];
+	struct root_facts root;
 };
 
 /* A mount that lacks the option nosuid or nodev. */

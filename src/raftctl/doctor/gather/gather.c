@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 #include "../../../base/clock.h"
 #include "../../../client/health/warnings.h"
@@ -196,6 +198,28 @@ static void gather_rights(struct facts *f, struct ctl *connection, uint64_t time
 	}
 }
 
+static int probe_root(const void *mount, void *result)
+{
+	struct root_facts *root = result;
+	struct statvfs fs;
+	struct stat st;
+
+	if (access(mount, W_OK) != 0 && errno == EACCES && stat(mount, &st) == 0 &&
+	    statvfs(mount, &fs) == 0 && (fs.f_flag & ST_RDONLY) == 0)
+		*root = (struct root_facts){true, st.st_uid, st.st_mode & 07777};
+	return 0;
+}
+
+static void gather_root_permissions(struct facts *f, uint64_t timeout_ms)
+{
+	for (size_t i = 0; f->user != 0 && i < f->n_mounts; i++) {
+		struct mount_facts *m = &f->mounts[i];
+
+		if (m->code == 0 && !m->status.is_cut_off)
+			(void)probe_run(m->path, &m->root, sizeof(m->root), timeout_ms, probe_root);
+	}
+}
+
 static void gather_quota(struct facts *f, struct ctl *connection)
 {
 	struct fs_quota q;
@@ -237,6 +261,7 @@ void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 		mount_list_fetch(connection, f->survey, &f->all_mounts);
 	if (f->config_err.code == 0)
 		gather_mounts(f, timeout_ms);
+	gather_root_permissions(f, timeout_ms);
 	gather_backups(f, timeout_ms);
 	if (f->has_record && !host_has_data(&f->host))
 		old_data_find(&f->old_data, &f->host, timeout_ms);
