@@ -55,6 +55,6 @@ int cert_confirm_removal(struct ctl *ctl, const struct roster *r, raft_id id)
 	if (n > 0 && removal_ends_authority(node))
 		(void)snprintf(tokens, sizeof(tokens), ", and makes %zu unused token%s invalid", n,
 		               n == 1 ? "" : "s");
-	return ctl_confirm(ctl, "removing node %" PRIu64 " also locks out host %s%s%s", id,
-	                   node->name, node->is_witness ? "" : " with its mounts", tokens);
+	return ctl_confirm_if_typed(ctl, "removing node %" PRIu64 " also locks out host %s%s%s", id,
+	                            node->name, node->is_witness ? "" : " with its mounts", tokens);
 }

@@ -336,7 +336,7 @@ static const char details[] =
         "\n"
         "list and revoke are for clusters that 'raftctl init' has created. revoke is for a\n"
         "service or a host without a node, and also ends its groups and rights. If the\n"
-        "certificate has rules of its own, revoke names them, and asks on a terminal.\n"
+        "certificate has rules of its own, revoke names them, and asks if you typed it.\n"
         "\n"
         "For a cluster that is set up by hand:\n"
         "\n"

@@ -265,7 +265,7 @@ static const char details[] =
         "when the node votes. A leader that is removed first transfers its leadership.\n"
         "\n"
         "In a cluster from 'raftctl init', remove also locks out the node's host. Removing a node\n"
-        "with data makes all tokens invalid. The command says so, and asks on a terminal.\n"
+        "with data makes all tokens invalid. The command says so, and asks if you typed it.\n"
         "\n"
         "The cluster makes one change at a time. Repeating a command is safe. If a node has\n"
         "lost its disk, remove it and add it again; 'raftctl rebuild' does both, and in a\n"

@@ -1,4 +1,7 @@
-/* Asks the user for confirmation before a command has effects that its arguments do not show. */
+/* Asks the user for confirmation before a command has effects that its arguments do not show.
+ *
+ * A script can have a terminal too. So a question that is added to a released command must use one of the functions
+ * *_if_typed(). The others are for questions that a command has asked since its first release. */
 #ifndef RFS_RAFTCTL_CORE_CONFIRM_H
 #define RFS_RAFTCTL_CORE_CONFIRM_H
 
@@ -12,11 +15,17 @@
 
 /* Print `question` and " [y/N] " on standard error. Returns whether the answer is y or yes. */
 bool ctl_user_agrees(struct ctl *ctl, const char *question);
+/* Like ctl_user_agrees(), but only a typed command (typed.h) waits for the answer. In a script, the result is
+ * `otherwise`, unless the script has already sent yes or no. Standard input must be a terminal. */
+bool ctl_agrees_if_typed(struct ctl *ctl, bool otherwise, const char *question);
 
 /* Print on standard error what the command is about to do. If standard input and standard error
  * are terminals, also ask whether to continue, unless the command has --yes.
  * Returns CTL_DONE to continue. Otherwise it says that nothing was changed, and returns CTL_NO. */
 int ctl_confirm(struct ctl *ctl, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/* Like ctl_confirm(), but a script continues without waiting for an answer. */
+int ctl_confirm_if_typed(struct ctl *ctl, const char *fmt, ...)
+        __attribute__((format(printf, 2, 3)));
 
 /* Run the command with ctl_run(). If one of its operands looks like a short option, such as -y, first ask the user to
  * confirm that it is meant as an operand. */

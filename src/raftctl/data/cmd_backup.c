@@ -26,7 +26,7 @@ static const char details[] =
         "\n"
         "FILE appears only when it is complete and checked. If a node fails during the backup,\n"
         "the command starts again with another node. It cannot do that with standard output.\n"
-        "On a terminal, the command asks before it replaces FILE.\n"
+        "If you type it, the command asks before it replaces FILE.\n"
         "If the cluster runs a newer release, the command may be able to check only the\n"
         "checksums. It then keeps FILE, prints a warning, and exits with 0.\n"
         "\n"

@@ -45,7 +45,7 @@ static const char import_details[] =
         "refuses an attribute, the command names it, copies the rest, and fails. A damaged tar\n"
         "file changes nothing; to check it first, a pipe is copied to /tmp.\n"
         "\n"
-        "Existing files are replaced. The command first says how many, and asks on a terminal.\n"
+        "Existing files are replaced. The command first says how many, and asks if you typed it.\n"
         "A directory is never replaced by a file. Each file appears complete, but the whole\n"
         "tree is not copied in one step. After an interruption, run the command again.\n"
         "\n"

@@ -86,7 +86,7 @@ static int confirm_overwriting(struct ctl *ctl, const char *path)
 	if (!isatty(STDERR_FILENO) || strcmp(path, "-") == 0 || lstat(path, &st) != 0 ||
 	    S_ISDIR(st.st_mode) || (S_ISREG(st.st_mode) && st.st_size == 0))
 		return CTL_DONE;
-	return ctl_confirm(ctl, "%s exists, and the new backup will replace it", path);
+	return ctl_confirm_if_typed(ctl, "%s exists, and the new backup will replace it", path);
 }
 
 static int make_backup(struct ctl *ctl, const struct buf *recipients)

@@ -65,6 +65,7 @@ static int check_removals(const struct deploy *d, bool is_dry)
 		                 "the tar file is empty, as after an error of tar. To remove all "
 		                 "files in %s/, add --yes",
 		                 d->top->key);
+	d->x->plan.asks_scripts = true;
 	plan_warn_of_removals(&d->x->plan, d->top->key);
 	return CTL_DONE;
 }

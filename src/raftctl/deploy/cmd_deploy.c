@@ -32,7 +32,7 @@ static const char details[] =
         "A PATTERN matches the last names of a path, with *, ? and [a-z]. With a slash in front,\n"
         "it matches from the top of the deployed directory; with one at the end, only\n"
         "directories. The name .git, owned files and files with a time to live are always left\n"
-        "alone. On a terminal, the command asks before it removes most of the files, a locked\n"
+        "alone. If you type it, the command asks before it removes most of the files, a locked\n"
         "file, or contents that the history will not keep. A PATTERN that matches nothing, but\n"
         "is the local path or the key of a file, excludes that file.\n"
         "\n"

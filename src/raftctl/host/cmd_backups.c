@@ -48,7 +48,7 @@ static const char details[] =
         "not reach the backups and copies that exist already.\n"
         "\n"
         "'on' refuses a directory or a key that would not work at night. If the new settings\n"
-        "delete backups or drop a key, it says so, and asks on a terminal.\n"
+        "delete backups or drop a key, it says so, and asks if you typed it.\n"
         "\n"
         "Without a majority, the backup has what one node knows, and its name contains\n"
         "\"no-majority\". A backup fails before it fills its disk. With --foreground, the\n"

@@ -119,18 +119,21 @@ static int begin_leaving(struct host *h, struct rfs_err *err)
 	return host_save(h, err);
 }
 
-static int ask_user(const struct host *h, struct rfs_err *err)
+static int ask_user(const struct host *h, enum leave_impact impact, struct rfs_err *err)
 {
-	if (host_option(h, "force") != NULL)
+	int (*confirm)(struct ctl *, const char *, ...) =
+	        impact == LEAVE_AFFECTS_USERS ? ctl_confirm : ctl_confirm_if_typed;
+
+	if (impact == LEAVE_AFFECTS_NOBODY || host_option(h, "force") != NULL)
 		return 0;
 	if (host_option(h, "clone") != NULL)
 		return host_check_consent(
-		        ctl_confirm(h->ctl, "this machine stops being the host %s", h->name), err);
+		        confirm(h->ctl, "this machine stops being the host %s", h->name), err);
 	return host_check_consent(
-	        ctl_confirm(h->ctl, "%s leaves cluster %s, and its data and keys are %s", h->name,
-	                    h->cluster,
-	                    leave_deletes_data(host_get_leave_facts(h, false), true) ? "deleted"
-	                                                                             : "renamed"),
+	        confirm(h->ctl, "%s leaves cluster %s, and its data and keys are %s", h->name,
+	                h->cluster,
+	                leave_deletes_data(host_get_leave_facts(h, false), true) ? "deleted"
+	                                                                         : "renamed"),
 	        err);
 }
 
@@ -159,7 +162,8 @@ static int begin_leaving_as_clone(struct host *h, struct rfs_err *err)
 static int leave_cluster(struct host *h, struct rfs_err *err)
 {
 	const bool is_clone = host_option(h, "clone") != NULL;
-	bool affects_others, has_begun;
+	enum leave_impact impact = LEAVE_AFFECTS_NOBODY;
+	bool has_begun;
 
 	if (host_open(h, err) != 0)
 		return err->code;
@@ -169,8 +173,8 @@ static int leave_cluster(struct host *h, struct rfs_err *err)
 	if (!has_begun && is_clone && host_option(h, "force") == NULL &&
 	    host_check_not_original(h, err) != 0)
 		return err->code;
-	affects_others = h->state == HOST_READY &&
-	                 (is_clone ? leave_print_local_effects(h) : leave_print_effects(h));
+	if (h->state == HOST_READY)
+		impact = is_clone ? leave_print_local_effects(h) : leave_print_effects(h);
 	if (h->state == HOST_READY)
 		host_print_step("- the command %s",
 		                leave_describe(host_get_leave_facts(h, is_clone)));
@@ -180,7 +184,7 @@ static int leave_cluster(struct host *h, struct rfs_err *err)
 		host_print_step("nothing was changed, because of --dry-run");
 		return 0;
 	}
-	if (host_check_interrupt(err) != 0 || (affects_others && ask_user(h, err) != 0))
+	if (host_check_interrupt(err) != 0 || ask_user(h, impact, err) != 0)
 		return err->code;
 	if (!has_begun && (is_clone ? begin_leaving_as_clone(h, err) : begin_leaving(h, err)) != 0)
 		return err->code;
@@ -228,7 +232,7 @@ static const char details[] =
         "\n"
         "First it says what will break: how many failures the cluster then survives, which\n"
         "programs use the mount, their locks and owned files, clients of etcd's API, and\n"
-        "backups. On a terminal, it asks if programs use this host, or if its node votes.\n"
+        "backups. If you type it, it asks if programs use this host, or if its node votes.\n"
         "\n"
         "--force is needed on the last node, if the cluster does not answer, and if the other\n"
         "nodes would have no majority. The data and the keys are then renamed to *.left-TIME\n"

@@ -41,11 +41,12 @@ static int confirm_rules(struct ctl *ctl, const char *key)
 			first = d;
 	if (first != NULL && top->parent != NULL &&
 	    client_protocol_version(ctl->client) >= FS_VERSION_0_3)
-		status = ctl_confirm(ctl,
-		                     "this also removes the rules of %.*s%s. A new directory with "
-		                     "the same name has only the rules from above",
-		                     (int)first->path.len, first->path.p,
-		                     n > 1 ? " and of other directories" : "");
+		status = ctl_confirm_if_typed(
+		        ctl,
+		        "this also removes the rules of %.*s%s. A new directory with "
+		        "the same name has only the rules from above",
+		        (int)first->path.len, first->path.p,
+		        n > 1 ? " and of other directories" : "");
 	own_rights_free(&r);
 	return status;
 }

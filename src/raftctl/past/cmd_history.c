@@ -129,7 +129,8 @@ static int confirm_limits(struct ctl *ctl, const char *keep, uint64_t keep_s, ui
 	if (bytes_max != 0)
 		put_loss_by_size(&st, bytes_max, &loss);
 	if (loss.len > 0)
-		status = ctl_confirm(ctl, "history:%.*s", (int)loss.len, (const char *)loss.data);
+		status = ctl_confirm_if_typed(ctl, "history:%.*s", (int)loss.len,
+		                              (const char *)loss.data);
 	buf_free(&loss);
 	return status;
 }
@@ -212,11 +213,12 @@ static int confirm_loss_in_snapshots(struct ctl *ctl, const char *dir, enum past
 	own_rights_free(&rights);
 	if (!loses)
 		return CTL_DONE;
-	return ctl_confirm(ctl,
-	                   "%s: when a file in this directory changes or is removed from now on, "
-	                   "its present contents are also lost in the existing snapshots (%" PRIu64
-	                   "). 'raftctl export --at NAME' saves a snapshot",
-	                   dir[0] != '\0' ? dir : "/", st.n_names);
+	return ctl_confirm_if_typed(
+	        ctl,
+	        "%s: when a file in this directory changes or is removed from now on, "
+	        "its present contents are also lost in the existing snapshots (%" PRIu64
+	        "). 'raftctl export --at NAME' saves a snapshot",
+	        dir[0] != '\0' ? dir : "/", st.n_names);
 }
 
 /* Warn if the new history mode of `dir` has no effect yet, because the history is off above it or for the whole
@@ -512,7 +514,7 @@ static const char details[] =
         "  set             change the limits; the oldest changes above them are dropped\n"
         "  forget KEY      destroy the old values of KEY, as 'raftctl destroy' does\n"
         "\n"
-        "The units of TIME are s, m (minutes), h, d, w, mo (30 days) and y. On a terminal, the\n"
+        "The units of TIME are s, m (minutes), h, d, w, mo (30 days) and y. If you type it, the\n"
         "command asks before it deletes versions or takes contents from snapshots, and before\n"
         "it shortens TIME to less than a day.\n"
         "\n"

@@ -152,9 +152,9 @@ static int confirm_whole_tree(struct ctl *ctl)
 		return CTL_DONE;
 	if (mount_path_begin(&here, ctl, ".") && mount_path_finish(&here, &ignored) == 0 &&
 	    here.key[0] != '\0')
-		status = ctl_confirm(ctl,
-		                     "this reverts the whole tree. For the current directory only, "
-		                     "write: raftctl revert .");
+		status = ctl_confirm_if_typed(
+		        ctl, "this reverts the whole tree. For the current directory only, "
+		             "write: raftctl revert .");
 	mount_path_end(&here);
 	return status;
 }
@@ -207,7 +207,7 @@ static const char details[] =
         "Makes DIR, or a single file, what it was at POINT: names, contents, modes, owners,\n"
         "mtimes, extended attributes and links. Newer files are removed. Without DIR, the whole\n"
         "tree is reverted. Owned files and files with a time to live are neither brought back\n"
-        "nor removed. On a terminal, revert asks before it removes more than half of the files.\n"
+        "nor removed. If you type it, revert asks before it removes more than half of the files.\n"
         "\n"
         "A revert is a new change, which 'raftctl log' shows and which can be undone. It fails\n"
         "if another client changes one of its files while it runs. It is atomic up to 75,000\n"

@@ -9,13 +9,13 @@
 #include "../../client/uv/local_source.h"
 #include "../core/confirm.h"
 #include "../core/offer.h"
+#include "../core/typed.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
 #include "undo/keyboard.h"
 #include "undo/own_undos.h"
 #include "undo/recent.h"
 #include "undo/screen.h"
-#include "undo/typed.h"
 #include "undo/undo_advice.h"
 #include "undo/undo_marks.h"
 #include "undo/undo_request.h"
@@ -288,8 +288,9 @@ static int choose_extent(struct undo_request *r)
 	free(text);
 	r->is_of_job = is_part_of_job(r);
 	if (r->is_of_job && r->u.ask == NULL && plan_can_ask(&r->u.plan) &&
-	    ctl_user_agrees(r->u.ctl, "It was part of a script or loop. Take back all of that, not "
-	                              "only this command?"))
+	    ctl_agrees_if_typed(r->u.ctl, false,
+	                        "It was part of a script or loop. Take back all of that, not "
+	                        "only this command?"))
 		r->is_job = true;
 	if (!r->is_job)
 		return CTL_DONE;
@@ -518,11 +519,11 @@ static const char details[] =
         "below it, and says so if that command has changed more. Write a key that is a number\n"
         "with a slash: /1207.\n"
         "\n"
-        "If you type it with KEY on a terminal, it first lists the last commands there, and shows\n"
+        "If you type it with KEY into a shell, it first lists the last commands there, and shows\n"
         "what it will do. Press y to confirm, or a digit to choose another command.\n"
         "\n"
         "A job is all commands of one terminal, script or service up to a pause of 2 s. If the\n"
-        "command was part of one, a terminal gets the choice, and --job takes back all of it.\n"
+        "command was part of one, you get the choice, and --job takes back all of it.\n"
         "\n"
         "The command refuses to overwrite what has changed since. An undo is a new change, so a\n"
         "second 'raftctl undo KEY' takes the first one back. To go further back, give the\n"

@@ -141,9 +141,11 @@ int plan_confirm(const struct plan *plan, bool needs_force)
 		               ? ctl_error(plan->ctl, CTL_NO,
 		                           "nothing was changed. To go on, add --force")
 		               : CTL_DONE;
-	return !plan->must_ask || ctl_user_agrees(plan->ctl, "Continue?")
-	               ? CTL_DONE
-	               : ctl_error(plan->ctl, CTL_NO, "nothing was changed");
+	if (!plan->must_ask ||
+	    (needs_force || plan->asks_scripts ? ctl_user_agrees(plan->ctl, "Continue?")
+	                                       : ctl_agrees_if_typed(plan->ctl, true, "Continue?")))
+		return CTL_DONE;
+	return ctl_error(plan->ctl, CTL_NO, "nothing was changed");
 }
 
 void plan_put_json(const struct plan *plan, json_t *o)

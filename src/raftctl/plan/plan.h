@@ -58,6 +58,8 @@ static inline bool plan_is_guarded(const struct plan_file *f)
  * elsewhere. */
 struct plan {
 	struct ctl *ctl;
+	/* Even a script with a terminal must answer, because every release of the command has asked (confirm.h). */
+	bool asks_scripts;
 	/* The command has read its data from standard input, so the user's answer must be read from /dev/tty. */
 	bool has_used_stdin;
 	/* The command makes a snapshot before its first change, so the old contents are kept even if the history is
@@ -100,8 +102,8 @@ bool plan_is_decided(const struct plan *plan);
 /* Whether the user should be asked for confirmation: there is a terminal, and the plan is not decided. */
 bool plan_can_ask(const struct plan *plan);
 /* Decide whether the command may continue, and return an exit code. With --yes, --force or --dry-run, it always may.
- * Otherwise, on a terminal, the user is asked if a warning was printed. Without a terminal, the command may continue
- * unless `needs_force` is set. */
+ * Otherwise, a typed command asks if a warning was printed, and a script continues. With `needs_force`, a script is
+ * asked too, and fails if it has no terminal. */
 int plan_confirm(const struct plan *plan, bool needs_force);
 /* Add the arrays "lost", "locked" and "warnings" to the command's JSON output `o`. */
 void plan_put_json(const struct plan *plan, json_t *o);

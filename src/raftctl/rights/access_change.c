@@ -83,8 +83,9 @@ static int confirm_reset(const struct rights *r, const char *path)
 			put_gain(r, top, next, &gains);
 	}
 	if (gains.len > 0)
-		status = ctl_confirm(r->ctl, "resetting /%s gives more rights than before: %s",
-		                     path, (const char *)gains.data);
+		status = ctl_confirm_if_typed(r->ctl,
+		                              "resetting /%s gives more rights than before: %s",
+		                              path, (const char *)gains.data);
 	buf_free(&gains);
 	return status;
 }
@@ -105,11 +106,11 @@ static int confirm_grant(const struct rights *r, const struct subject *s, const 
 			    level_of_subject(dir->parent, s->id) != ACCESS_WRITE)
 				ctl_list_rule(&ended, rule);
 	if (ended.len > 0)
-		status = ctl_confirm(r->ctl,
-		                     "this also deletes rules for %s further down: %s. To keep a "
-		                     "directory read-only, grant read for it again afterwards",
-		                     subject_text(s->id, fs_str_of(s->name)).text,
-		                     (const char *)ended.data);
+		status = ctl_confirm_if_typed(
+		        r->ctl,
+		        "this also deletes rules for %s further down: %s. To keep a "
+		        "directory read-only, grant read for it again afterwards",
+		        subject_text(s->id, fs_str_of(s->name)).text, (const char *)ended.data);
 	buf_free(&ended);
 	return status;
 }
@@ -174,10 +175,11 @@ static int confirm_change(const struct rights *r, const struct change *c)
 	 * would stay accessible. */
 	if (c->how == FS_ACCESS_REVOKE && c->was_missing && inherited != NULL &&
 	    inherited->level != ACCESS_NONE)
-		return ctl_confirm(r->ctl,
-		                   "there is no directory /%s. This creates it with the rule none "
-		                   "for %s, and closes no existing file",
-		                   c->path, c->who_text.text);
+		return ctl_confirm_if_typed(
+		        r->ctl,
+		        "there is no directory /%s. This creates it with the rule none "
+		        "for %s, and closes no existing file",
+		        c->path, c->who_text.text);
 	return CTL_DONE;
 }
 

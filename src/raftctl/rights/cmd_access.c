@@ -107,7 +107,7 @@ static const char details[] =
         "rules can be renamed or removed only by admins, and files cannot be renamed or linked\n"
         "across its border (EXDEV). After reset, the rules above DIR count again.\n"
         "\n"
-        "A change that does more than it names says so first, and asks on a terminal: a reset\n"
+        "A change that does more than it names says so first, and asks if typed: a reset\n"
         "that gives somebody more rights, a grant that deletes rules further down, and a revoke\n"
         "that creates DIR. 'reset /' lets everyone write / again. Symbolic links are refused.\n"
         "\n"

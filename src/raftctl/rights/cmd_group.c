@@ -276,7 +276,7 @@ static const char details[] =
         "group needs no creation, and cannot contain groups. A host also becomes a member if it\n"
         "joins with a token of 'raftctl token create --group GROUP'.\n"
         "\n"
-        "Before it removes a whole group, remove names the group's rules, and asks on a terminal.\n"
+        "Before it removes a whole group, remove names the group's rules, and asks if typed.\n"
         "Only admins may change groups. Other certificates see only their own membership.\n"
         "\n"
         "Exit codes: 0 done; 1 no such group, certificate or member; 2 wrong usage; 3 no answer\n"

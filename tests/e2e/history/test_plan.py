@@ -49,7 +49,7 @@ def check_risk(env, cluster, command, risk):
     with ExitStack() as stack:
         if risk == "lock":
             fcntl.flock(stack.enter_context((top / "new").open()), fcntl.LOCK_EX)
-        code, said = on_terminal(cluster, b"n\nn", " ".join(map(str, [command, *args])))
+        code, said = on_terminal(cluster, b"n\nn", " ".join(map(str, [command, *args])), typed=True)
         check(code == 1 and words in said and "Continue?" in said, f"{key} on a terminal exits with {code}: {said}")
         equal((top / "new").read_text(), before, f"the file after a no to {key}")
         done = cluster.ctl(command, *args, "--json", *(["--force"] if command in ("undo", "revert") else []))
@@ -72,7 +72,7 @@ def test_a_terminal_chooses_between_a_command_and_its_job(env):
         for answer, wanted in (b"y", {"conf", "one"}), (b"j\ny", {"conf"}):
             top = make_tree((cluster.mounts.get("a") or cluster.mount()) / answer[:1].decode(), {"conf": "1"})
             in_own_job("touch one; touch two", top)
-            code, said = on_terminal(cluster, answer, f"undo {top.name}")
+            code, said = on_terminal(cluster, answer, f"undo {top.name}", typed=True)
             check(code == 0 and re.search(r"was run by .* touch at", said), f"undo exits with {code}: {said}")
             equal(set(os.listdir(top)), wanted, f"the files after the answer {answer}")
 

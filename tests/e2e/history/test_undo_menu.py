@@ -1,4 +1,4 @@
-"""On a terminal, `undo KEY` shows the last commands and its plan, and waits for a key. Scripts are not asked."""
+"""Typed into a shell, `undo KEY` shows the last commands and its plan, and waits for a key. Scripts are not asked."""
 
 import fcntl
 import os
@@ -7,10 +7,9 @@ import signal
 import struct
 import subprocess
 import termios
-from contextlib import contextmanager
 
 from harness import check, equal, program
-from terminals import Terminal
+from terminals import Terminal, showing
 
 QUESTION = r"\[y/N\] "
 
@@ -19,18 +18,11 @@ def in_new_job(script, directory):
     subprocess.run(["sh", "-ec", script], cwd=directory, check=True, start_new_session=True)
 
 
-@contextmanager
-def showing(pattern, terminal):
-    try:
-        terminal.expect(pattern)
-        yield terminal
-    finally:
-        terminal.popen.kill()
-        terminal.popen.wait()
-
-
 def undoing(env, cluster):
-    return showing(QUESTION, Terminal(env.dir, "--cluster", cluster.toml, "undo", "app"))
+    """The shell has no job control, so Ctrl-Z stops nothing."""
+    terminal = Terminal(env.dir, "-i", "+m", command="dash")
+    terminal.type(f"trap : INT TERM HUP; {undo_line(cluster)}; exit\n")
+    return showing(QUESTION, terminal)
 
 
 def shell(env):
@@ -81,8 +73,11 @@ def test_other_keys_and_signals_change_nothing_and_restore_the_terminal(env):
         for end in "n", "\n", "\033", "\004", "\003", "yum update\n", signal.SIGTERM, signal.SIGHUP:
             with undoing(env, cluster) as terminal, open(os.dup(terminal.master), "rb") as master:
                 terminal.type("\032")
-                terminal.expect(QUESTION)  # the kernel stops no process that lacks a shell
-                (terminal.type if isinstance(end, str) else terminal.popen.send_signal)(end)
+                terminal.expect(QUESTION)
+                if isinstance(end, str):
+                    terminal.type(end)
+                else:
+                    os.killpg(terminal.popen.pid, end)
                 check(terminal.end() != 0, f"success after {end!r}")
                 modes = termios.ECHO | termios.ICANON
                 equal(termios.tcgetattr(master)[3] & modes, modes, f"the terminal's modes after {end!r}")

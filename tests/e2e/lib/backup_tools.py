@@ -13,6 +13,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from harness import equal, program, run, sanitizer_env, slow, text_of
+from terminals import type_into_shell
 
 DAY = 86400
 
@@ -64,10 +65,11 @@ def back_up(host, *options, code=0):
 
 
 def on_terminal(env, prompt, answer, *args):
-    """Run raftctl on a terminal, and answer one prompt. Returns the exit code, and the text."""
+    """Type a command of raftctl into a shell, and answer one prompt. Returns the exit code, and the text."""
     ours, theirs = pty.openpty()
     said, line = b"", answer + b"\n"
-    with subprocess.Popen(["setsid", "--ctty", program("raftctl"), *map(str, args)], stdin=theirs, stdout=theirs, stderr=theirs,
+    shell = type_into_shell(ours, [program("raftctl"), *args])
+    with subprocess.Popen(["setsid", "--ctty", *shell], stdin=theirs, stdout=theirs, stderr=theirs,
                           cwd=env.dir, env=sanitizer_env(env.dir)) as proc:
         os.close(theirs)
         try:

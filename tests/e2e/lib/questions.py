@@ -5,19 +5,21 @@ import pty
 import subprocess
 
 from harness import check, equal, program, sanitizer_env, slow, text_of
+from terminals import type_into_shell
 
 
 def says(done, *parts):
     check(all(part in done.stderr.decode() for part in parts), f"{parts} is not in {text_of(done)!r}")
 
 
-def on_terminal(cluster, answer, line):
-    """Returns the exit code, and what the terminal shows."""
+def on_terminal(cluster, answer, line, typed=False):
+    """Sends `answer` in advance, as a script does unless `typed` is set. Returns the exit code, and what the terminal shows."""
     ours, theirs = pty.openpty()
     try:
+        argv = [*cluster.inside("control"), program("raftctl"), "--cluster", cluster.toml, *line.split()]
+        argv = type_into_shell(ours, argv) if typed else argv
         os.write(ours, answer + b"\n")
-        done = subprocess.run([*cluster.inside("control"), program("raftctl"), "--cluster", cluster.toml, *line.split()],
-                              stdin=theirs, stdout=theirs, stderr=theirs, timeout=slow(20),
+        done = subprocess.run(argv, stdin=theirs, stdout=theirs, stderr=theirs, timeout=slow(20),
                               env=sanitizer_env(cluster.directory), check=False)
         os.write(theirs, b"\0")
         shown = b""
@@ -30,7 +32,7 @@ def on_terminal(cluster, answer, line):
 
 
 def asks(cluster, line, *parts):
-    code, shown = on_terminal(cluster, b"n", line)
+    code, shown = on_terminal(cluster, b"n", line, typed=True)
     check(code == 1 and all(part in shown for part in (*parts, "[y/N]")), f"{line}: exit code {code}: {shown}")
 
 

@@ -4,8 +4,10 @@ import errno
 import os
 import pty
 import re
+import shlex
 import subprocess
 import time
+from contextlib import contextmanager
 
 from harness import Failure, program, sanitizer_env, slow, wait_for
 
@@ -61,6 +63,22 @@ class Terminal:
         self.pump()
         os.close(self.master)
         return self.popen.returncode
+
+
+@contextmanager
+def showing(pattern, terminal):
+    try:
+        terminal.expect(pattern)
+        yield terminal
+    finally:
+        terminal.popen.kill()
+        terminal.popen.wait()
+
+
+def type_into_shell(master, argv):
+    """Type `argv` on a terminal. Returns the arguments of an interactive shell that runs it there, and exits with its status."""
+    os.write(master, b'eval "$LINE"; exit\n')  # the terminal's echo must not contain the arguments
+    return ["env", f"LINE={shlex.join(map(str, argv))}", "PS1=", "dash", "-i", "+m"]
 
 
 def on_terminal(host, argv, answer):

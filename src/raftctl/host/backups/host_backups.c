@@ -170,7 +170,8 @@ static int confirm_plan(const struct host *h, const struct buf *old_keys,
 	if (text.len > 0 && !may_ask)
 		(void)ctl_error(h->ctl, CTL_DONE, "%s", (const char *)text.data);
 	else if (text.len > 0)
-		rc = host_check_consent(ctl_confirm(h->ctl, "%s", (const char *)text.data), err);
+		rc = host_check_consent(ctl_confirm_if_typed(h->ctl, "%s", (const char *)text.data),
+		                        err);
 	buf_free(&text);
 	return rc;
 }

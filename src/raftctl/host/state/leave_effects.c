@@ -327,7 +327,7 @@ static void print_left_changes(const struct host *h)
 		        s.is_partial ? "at least " : "", ull(s.changes));
 }
 
-bool leave_print_effects(const struct host *h)
+enum leave_impact leave_print_effects(const struct host *h)
 {
 	struct effects e = {.host = h, .client = host_connect(h, NULL)};
 	const struct survey *s =
@@ -354,10 +354,12 @@ bool leave_print_effects(const struct host *h)
 		        "host. To keep it valid for them, add --clone");
 	print_mount(&e, s);
 	ctl_free_second(h->ctl, e.client);
-	return votes || connections > 0 || e.programs.n > 0;
+	if (connections > 0 || e.programs.n > 0)
+		return LEAVE_AFFECTS_USERS;
+	return votes ? LEAVE_AFFECTS_MAJORITY : LEAVE_AFFECTS_NOBODY;
 }
 
-bool leave_print_local_effects(const struct host *h)
+enum leave_impact leave_print_local_effects(const struct host *h)
 {
 	struct effects e = {.host = h};
 	const bool has_node = host_has_node(h);
@@ -368,5 +370,5 @@ bool leave_print_local_effects(const struct host *h)
 		                "then down",
 		                ull(h->id));
 	print_mount(&e, NULL);
-	return has_node || e.programs.n > 0;
+	return has_node || e.programs.n > 0 ? LEAVE_AFFECTS_USERS : LEAVE_AFFECTS_NOBODY;
 }

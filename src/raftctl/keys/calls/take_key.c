@@ -150,7 +150,7 @@ static int check_bare_name(struct ctl *ctl, struct mount_path *p, const char *te
 	    !is_likely_meant(ctl, p, text, use))
 		return CTL_DONE;
 	if (use == CTL_KEY_NEW)
-		return ctl_confirm(
+		return ctl_confirm_if_typed(
 		        ctl, "%s is %s key, which starts at the top directory. " WRITE_INSTEAD,
 		        text, is_absent ? "a new" : "a", text, p->key);
 	if (!is_absent)
@@ -224,8 +224,9 @@ static int check_outside(struct ctl *ctl, const struct mount_path *p, const char
 		                 "the path",
 		                 text, (int)n, p->path);
 	if (use != CTL_KEY_EXISTING && use != CTL_KEY_PREFIX && is_only_on_host(ctl, text))
-		return ctl_confirm(ctl, "%s is not in a mount of raftfs, so it means the key %s",
-		                   text, text + 1);
+		return ctl_confirm_if_typed(
+		        ctl, "%s is not in a mount of raftfs, so it means the key %s", text,
+		        text + 1);
 	/* A path such as ./a is no valid key, so let ctl_check_key() refuse it. Accept "." and ".." alone, which are
 	 * valid prefixes of keys. */
 	return is_dot_path(text) && strchr(text, '/') != NULL ? ctl_check_key(ctl, text) : CTL_DONE;

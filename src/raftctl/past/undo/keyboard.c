@@ -8,7 +8,7 @@
 #include <termios.h>
 #include <unistd.h>
 #include "../../../base/clock.h"
-#include "typed.h"
+#include "../../core/typed.h"
 
 #define TURN_MS 100
 /* Discarded input may have come from a program, which will not answer again. So the question then ends by itself. */

@@ -1,0 +1,129 @@
+/* A command is typed if its parent is an interactive shell. A terminal or a process group of its own proves nothing:
+ * ssh -tt, docker -t, script, expect and `set -m` give those to scripts too. */
+#include "typed.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../base/files.h"
+
+#define WRAPPERS_MAX 16u
+
+struct process {
+	pid_t pid, parent;
+	char name[16];
+};
+
+/* Read the beginning of /proc/PID/`file` as a string. Returns its length, or 0 after an error. */
+static size_t read_proc(pid_t pid, const char *file, char *text, size_t size)
+{
+	char path[64];
+	ssize_t n;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, file);
+	n = files_read_start(path, text, size - 1);
+	text[n > 0 ? n : 0] = '\0';
+	return n > 0 ? (size_t)n : 0;
+}
+
+/* The file begins with "PID (NAME) STATE PARENT". */
+static bool read_process(pid_t pid, struct process *p)
+{
+	char text[128], *name, *end;
+
+	(void)read_proc(pid, "stat", text, sizeof(text));
+	name = strchr(text, '(');
+	end = strrchr(text, ')');
+	if (name == NULL || end == NULL || strlen(end) < strlen(") S "))
+		return false;
+	(void)snprintf(p->name, sizeof(p->name), "%.*s", (int)(end - name - 1), name + 1);
+	p->pid = pid;
+	p->parent = (pid_t)strtol(end + strlen(") S "), NULL, 10);
+	return true;
+}
+
+static bool is_among(const char *word, const char *const *list)
+{
+	while (*list != NULL && strcmp(word, *list) != 0)
+		list++;
+	return *list != NULL;
+}
+
+/* Whether `p` only runs the command in its arguments. */
+static bool is_wrapper(const struct process *p)
+{
+	static const char *const names[] = {"sudo",   "sudo-rs", "doas",  "su",      "runuser",
+	                                    "time",   "timeout", "flock", "nsenter", "unshare",
+	                                    "strace", "raftctl", NULL};
+
+	return is_among(p->name, names);
+}
+
+/* Whether the shell's arguments name neither a script nor a command for -c. */
+static bool has_only_options(const struct process *shell)
+{
+	static const char *const with_value[] = {
+	        "-o", "+o", "-O", "+O", "--rcfile", "--init-file", "--init-command", NULL};
+	char words[4096];
+	const size_t n = read_proc(shell->pid, "cmdline", words, sizeof(words));
+	bool is_value = false;
+
+	for (size_t i = strlen(words) + 1; i < n; i += strlen(words + i) + 1) {
+		if (!is_value && words[i] != '-' && words[i] != '+')
+			return false;
+		is_value = !is_value && is_among(words + i, with_value);
+	}
+	return n > 0;
+}
+
+/* Returns false if the input is not known, as for the shell of another user. */
+static bool has_redirected_input(const struct process *p)
+{
+	char path[64], input[32] = "";
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/0", (int)p->pid);
+	return readlink(path, input, sizeof(input) - 1) > 0 &&
+	       (strncmp(input, "/dev/", strlen("/dev/")) != 0 || strcmp(input, "/dev/null") == 0 ||
+	        strcmp(input, "/dev/tty") == 0);
+}
+
+/* POSIX calls a shell interactive if it has no operands, and reads from a terminal. While `child` runs, dash has
+ * the redirections of `child` itself, so the input only decides for a shell without job control. */
+static bool is_interactive_shell(const struct process *p, pid_t child)
+{
+	static const char *const names[] = {"sh",   "ash",   "bash",   "rbash", "dash", "zsh",
+	                                    "ksh",  "ksh93", "mksh",   "yash",  "csh",  "tcsh",
+	                                    "fish", "nu",    "elvish", "pwsh",  NULL};
+
+	return is_among(p->name, names) && has_only_options(p) &&
+	       (getpgid(child) != getpgid(p->pid) || !has_redirected_input(p));
+}
+
+bool ctl_is_in_background(void)
+{
+	const pid_t foreground = tcgetpgrp(STDIN_FILENO);
+
+	return foreground > 0 && foreground != getpgrp();
+}
+
+bool ctl_is_typed(const struct ctl *ctl)
+{
+	struct process p = {.parent = getppid()};
+	pid_t child = getpid();
+
+	if (ctl->shell != NULL)
+		return !ctl->reads_script;
+	if (ctl_is_in_background())
+		return false;
+	for (unsigned i = 0; i < WRAPPERS_MAX && read_process(p.parent, &p); i++) {
+		if (!is_wrapper(&p))
+			return is_interactive_shell(&p, child);
+		child = p.pid;
+	}
+	return false;
+}
+
+bool ctl_is_foreground_job(void)
+{
+	return tcgetpgrp(STDIN_FILENO) == getpgrp() && getpgrp() != getsid(0);
+}
