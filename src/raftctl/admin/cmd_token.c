@@ -182,9 +182,9 @@ static int create_token(struct ctl *ctl, struct wire_admin *what)
 	return status;
 }
 
-int ctl_create_join_command(struct ctl *ctl, bool is_witness, char command[CTL_JOIN_COMMAND_BYTES])
+int ctl_create_join_command(struct ctl *ctl, char command[CTL_JOIN_COMMAND_BYTES])
 {
-	struct wire_admin what = {.role = CERT_NODE, .is_witness = is_witness, .period_ms = TTL_S_DEFAULT * 1000};
+	struct wire_admin what = {.role = CERT_NODE, .period_ms = TTL_S_DEFAULT * 1000};
 	struct roster_token listed = {0};
 	struct token token;
 	int status = ctl_add_token(ctl, &what, &token, &listed);

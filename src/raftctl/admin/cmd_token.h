@@ -8,9 +8,9 @@
 
 #define CTL_JOIN_COMMAND_BYTES 1024
 
-/* Create a token for a node or a witness, and write "raftctl join ADDRESS TOKEN" to `command`. Prints
+/* Create a token for a node, and write "raftctl join ADDRESS TOKEN" to `command`. Prints
  * only errors, and returns an exit code. */
-int ctl_create_join_command(struct ctl *ctl, bool is_witness, char command[CTL_JOIN_COMMAND_BYTES]);
+int ctl_create_join_command(struct ctl *ctl, char command[CTL_JOIN_COMMAND_BYTES]);
 
 /* Create a join token with the role, period_ms, groups and service in `what`. The secret is generated here and stored
  * in `token`; the cluster receives only its hash. `listed` gets the cluster's record of the token. Prints only errors,

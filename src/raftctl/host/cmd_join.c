@@ -103,6 +103,27 @@ static const char *find_node_option(const struct host *h)
 	return NULL;
 }
 
+/* An option that a witness cannot follow suggests that the user took the wrong token. It is not an error, because
+ * scripts may give all hosts the same options. */
+static int confirm_witness(const struct host *h, struct rfs_err *err)
+{
+	const char *api_port = host_option(h, "api-port");
+	const bool has_mount = host_option(h, "mount") != NULL;
+	const bool has_api = api_port != NULL && strcmp(api_port, "0") != 0;
+
+	if (!has_mount && !has_api)
+		return 0;
+	return host_check_consent(
+	        ctl_confirm_if_typed(h->ctl,
+	                             "warning: the token is for a witness, which has no files and "
+	                             "ignores %s%s%s. "
+	                             "For a full node, use a token from 'raftctl token create'",
+	                             has_mount ? "--mount" : "",
+	                             has_mount && has_api ? " and " : "",
+	                             has_api ? "--api-port" : ""),
+	        err);
+}
+
 /* With an option for a node, the host asks for a node, and the cluster refuses that. */
 static int follow_token(struct host *h, const struct host *saved, void *ctx, struct rfs_err *err)
 {
@@ -130,7 +151,7 @@ static int follow_token(struct host *h, const struct host *saved, void *ctx, str
 		                   "To start over, first type: raftctl leave");
 	if (h->is_mount_only)
 		host_print_step("the token allows no node, so this host only mounts");
-	return 0;
+	return h->is_witness && saved == NULL ? confirm_witness(h, err) : 0;
 }
 
 /* After `raftctl recover`, the contact may refuse a host that starts with its first command. */
@@ -525,7 +546,7 @@ static const char details[] =
         "standby, the node gets all data, but never votes.\n"
         "\n"
         "--replace removes the dead node before it adds the new one. This removal is never\n"
-        "undone, and makes all tokens invalid, so the command asks on a terminal. It fails if\n"
+        "undone, and makes all tokens invalid, so a typed command asks first. It fails if\n"
         "the node is unknown or still runs. The new host may have the name and the address of\n"
         "the old one.\n"
         "\n"

@@ -7,12 +7,14 @@ import sys
 import time
 
 import rawpeer
+import shlex
 from commands import says
 from harness import Cluster, Proc, check, equal, limit, slow, wait_for
 from hosts import HostCluster
 from load import Load
 from managed import ManagedCluster
 from rawpeer import fields, frame, message
+from terminals import Terminal, showing
 from witnesses import MARKER, add_witness, files_with, start_with_witness, wait_settled
 
 SNAPSHOT, APPEND = 12, 5
@@ -224,12 +226,27 @@ def test_four_nodes_and_a_witness_survive_the_loss_of_a_site(env):
 
 
 @limit(90)
+def test_a_join_with_a_mount_point_asks_before_it_uses_the_token_of_a_witness(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        invitation = cluster.grow("a", "b")[0].invite("--role", "witness")
+        w = cluster.host("w")
+        with showing("[#$] ", Terminal(env.dir, command="sh")) as terminal:
+            terminal.type(shlex.join(map(str, w.argv("join", *invitation))) + "; exit\n")
+            terminal.expect(r"(?s)ignores --mount.*\[y/N\] ")
+            terminal.type("\n")
+            equal((terminal.end(), w.data.exists()), (1, False), "the exit code, and whether the host has files")
+        w.launch("join", *invitation).wait_said("(?s)ignores --mount.*ready: this host is the witness")
+
+
+@limit(90)
 def test_the_second_join_invites_a_witness_and_the_commands_know_it(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         a, b = cluster.grow("a", "b")
         check("to add a witness" not in a.said(), "a single node invites a witness")
         says(b.said(), "as a full node, which gets all data")
-        w = cluster.host("w").launch("join", *b.wait_said(r"to add a witness.*: raftctl join (\S+) (\S+)").groups())
+        says(b.said(), "raftctl token create --role witness")
+        equal(b.said().count("raftctl join "), 1, "the number of join commands")
+        w = cluster.host("w").launch("join", *b.invite("--role", "witness"))
         w.wait_said("ready: this host is the witness")
         equal(json.loads(w.ctl("whoami", "--json")),
               {"name": "w", "role": "witness", "groups": [], "rights": [{"right": "none", "directory": "/"}]}, "whoami")

@@ -227,8 +227,8 @@ static bool lacks_witness(struct ctl *client)
 	return voters == 2 && st->protocol_version >= FS_VERSION_0_4;
 }
 
-/* Print the join commands for the next host. An error here does not fail the setup. Scripts rely on the
- * command for a full node being the last line, and the only one that begins with "raftctl join". */
+/* Print the join command for the next host. An error here does not fail the setup. Scripts rely on that command
+ * being the last line. A witness's join command looks the same, so it is not printed. */
 static void print_next_commands(const struct host *h)
 {
 	const char *wanted = getenv("RAFTFS_PRINT_TOKEN"); // NOLINT(concurrency-mt-unsafe)
@@ -237,13 +237,9 @@ static void print_next_commands(const struct host *h)
 	const bool prints_tokens = client != NULL && (wanted == NULL || strcmp(wanted, "1") == 0);
 	char command[CTL_JOIN_COMMAND_BYTES];
 
-	if (client != NULL && lacks_witness(client)) {
-		if (prints_tokens && ctl_create_join_command(client, true, command) == CTL_DONE)
-			host_print_step(ADD_WITNESS ", run on that host within a day: %s", command);
-		else
-			host_print_step(ADD_WITNESS ", type: raftctl token create --role witness");
-	}
-	if (prints_tokens && ctl_create_join_command(client, false, command) == CTL_DONE) {
+	if (client != NULL && lacks_witness(client))
+		host_print_step(ADD_WITNESS ", type: raftctl token create --role witness");
+	if (prints_tokens && ctl_create_join_command(client, command) == CTL_DONE) {
 		host_print_step(ADD_NODE ", run this command on that host within a day:");
 		host_print_step("%s", command);
 	} else {
