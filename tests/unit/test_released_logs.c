@@ -90,11 +90,11 @@ static void expect_digest(struct store *s, uint64_t wanted)
 	              (unsigned long long)d.pos.index);
 }
 
-/* Counts the entries of a log that use each feature of protocol versions 4 to 6. */
+/* Counts the entries of a log that use each feature of protocol versions 4 to 7. */
 struct replayed {
 	unsigned with_job, deployments, sorting_steps;
 	unsigned with_policy, drops_of_contents, mappings, staged_restores;
-	unsigned passed_writers;
+	unsigned passed_writers, truncated_removed_files;
 };
 
 static bool is_staged_restore(const struct fs_op *op)
@@ -148,6 +148,10 @@ static struct replayed replay_and_compare_digests(const char *path)
 		n.mappings += res.err == 0 && op.kind == FS_OP_LOCK_MAP;
 		n.staged_restores += res.err == 0 && is_staged_restore(&op);
 		n.passed_writers += res.err == 0 && op.kind == FS_OP_LOCK && op.ino == awaited_ino;
+		n.truncated_removed_files += res.err == 0 && op.kind == FS_OP_SETATTR &&
+		                             store_version(s) >= FS_VERSION_1_1 &&
+		                             (op.attr.valid & FS_SET_SIZE) != 0 &&
+		                             res.attr.nlink == 0;
 		awaited_ino =
 		        res.err == RFS_EWAITING && (op.flags & FS_F_LOCK_SHARED) == 0 ? op.ino : 0;
 	}
@@ -195,6 +199,14 @@ START_TEST(test_entries_of_protocol_version_6_do_what_they_did_in_1_0_0)
 	const struct replayed n = replay_and_compare_digests("tests/samples/1.0.0/log.xz");
 
 	ck_assert_uint_gt(n.passed_writers, 0);
+}
+END_TEST
+
+START_TEST(test_entries_of_protocol_version_7_do_what_they_did_in_1_1_0)
+{
+	const struct replayed n = replay_and_compare_digests("tests/samples/1.1.0/log.xz");
+
+	ck_assert_uint_gt(n.truncated_removed_files, 0);
 }
 END_TEST
 
@@ -300,9 +312,11 @@ int main(void)
 	TCase *second = tcase_create("908e144"), *first = tcase_create("5a7681b");
 	TCase *third = tcase_create("0.2.0"), *fourth = tcase_create("0.3.0");
 	TCase *fifth = tcase_create("0.4.0"), *sixth = tcase_create("1.0.0");
+	TCase *seventh = tcase_create("1.1.0");
 	SRunner *sr = srunner_create(s);
 	int failed;
 
+	tcase_add_test(seventh, test_entries_of_protocol_version_7_do_what_they_did_in_1_1_0);
 	tcase_add_test(sixth, test_entries_of_protocol_version_6_do_what_they_did_in_1_0_0);
 	tcase_add_test(fifth, test_entries_of_protocol_version_5_do_what_they_did_in_0_4_0);
 	tcase_add_test(fourth, test_entries_of_protocol_version_4_do_what_they_did_in_0_3_0);
@@ -313,6 +327,7 @@ int main(void)
 	        first,
 	        test_replaying_commands_of_5a7681b_gives_the_same_state_as_converting_their_result);
 	tcase_add_loop_test(first, test_a_cut_or_changed_backup_of_5a7681b_is_refused, 0, 2);
+	suite_add_tcase(s, seventh);
 	suite_add_tcase(s, sixth);
 	suite_add_tcase(s, fifth);
 	suite_add_tcase(s, fourth);

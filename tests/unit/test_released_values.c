@@ -8,9 +8,11 @@
 #include "../../src/model/access.h"
 #include "../../src/raft/raft.h"
 #include "../../src/raftctl/admin/mount_list.h"
+#include "../../src/raftctl/core/signs.h"
 #include "../../src/raftctl/doctor/facts/report.h"
 #include "../../src/raftctl/keys/calls/list_dir.h"
 #include "../../src/raftctl/past/reading/groups.h"
+#include "../../src/sync/summary.h"
 
 #define NODES 3u
 
@@ -173,10 +175,54 @@ START_TEST(test_each_type_of_file_keeps_its_word)
 }
 END_TEST
 
+START_TEST(test_each_cause_of_a_poor_link_keeps_its_word)
+{
+	ck_assert_str_eq(wire_link_fault_name(WIRE_LINK_DROPS_LARGE), "drops large packets");
+	ck_assert_str_eq(wire_link_fault_name(WIRE_LINK_BREAKS), "keeps breaking");
+	ck_assert_str_eq(wire_link_fault_name(WIRE_LINK_LOSES), "loses packets");
+	ck_assert_str_eq(wire_link_fault_name(WIRE_LINK_SLOW), "too slow");
+}
+END_TEST
+
+/* Check what `recover` and `takeover` report about a node whose status request ended with `code`. */
+static void expect_seen(int code, bool has_accepted, const char *word)
+{
+	static const struct ctl ctl;
+	json_t *others = json_array();
+
+	reset_survey();
+	survey.n = 1;
+	survey.nodes[0].reachable = code == 0;
+	survey.nodes[0].err.code = code;
+	survey.nodes[0].has_accepted = has_accepted;
+	signs_report(&ctl, &survey, 2, others);
+	ck_assert_str_eq(json_string_value(json_object_get(json_array_get(others, 0), "seen")),
+	                 word);
+	json_decref(others);
+}
+
+START_TEST(test_each_finding_about_another_node_keeps_its_word)
+{
+	expect_seen(0, true, "answers");
+	expect_seen(RFS_EIDENTITY, true, "rejects");
+	expect_seen(-ETIMEDOUT, true, "stalls");
+	expect_seen(-ECONNRESET, true, "hangs up");
+	expect_seen(-ECONNREFUSED, false, "port closed");
+	expect_seen(-ETIMEDOUT, false, "nothing");
+}
+END_TEST
+
+/* tests/e2e/lib/interface_rollouts.py checks the other results with real hosts. */
+START_TEST(test_a_forged_report_keeps_its_word)
+{
+	ck_assert_str_eq(sync_result_name(SYNC_HOST_FORGED), "forged");
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("released_values");
-	TCase *tc = tcase_create("1.0.0");
+	TCase *tc = tcase_create("1.0.0"), *since_1_1 = tcase_create("1.1.0");
 	SRunner *sr = srunner_create(s);
 	int failed;
 
@@ -188,6 +234,10 @@ int main(void)
 	tcase_add_test(tc, test_each_role_right_and_mode_keeps_its_word);
 	tcase_add_test(tc, test_each_type_of_file_keeps_its_word);
 	suite_add_tcase(s, tc);
+	tcase_add_test(since_1_1, test_each_cause_of_a_poor_link_keeps_its_word);
+	tcase_add_test(since_1_1, test_each_finding_about_another_node_keeps_its_word);
+	tcase_add_test(since_1_1, test_a_forged_report_keeps_its_word);
+	suite_add_tcase(s, since_1_1);
 	srunner_run_all(sr, CK_ENV);
 	failed = srunner_ntests_failed(sr);
 	srunner_free(sr);
