@@ -21,6 +21,8 @@ sys.dont_write_bytecode = True
 
 import harness  # noqa: E402
 import sample_backups  # noqa: E402
+import sample_sites  # noqa: E402
+import sample_sync  # noqa: E402
 from disks import MIB, SmallDisk  # noqa: E402
 from harness import check, cluster_toml, equal, tls_toml, wait_for  # noqa: E402
 from releases import is_since, release  # noqa: E402
@@ -31,6 +33,7 @@ from sample_locks import PassedWriter  # noqa: E402
 from samples import (API_PORT, HOME, SAMPLES, Embedded, SampleCluster, command, compare, describe, describe_plainly,  # noqa: E402
                      describe_tree, known_fields, managed_hosts, own_home, own_network, unpack)
 from saved_copies import wait_saved  # noqa: E402
+from sites import wait_applied, writes  # noqa: E402
 from witnesses import wait_settled  # noqa: E402
 
 FIRST = "5a7681b"  # has -o commit=close; has no owners, no etcd API, no saved copies and no `raftctl init`
@@ -40,10 +43,10 @@ HELD = "protocol_version_max = 1\n"  # in 5a7681b: no locks, xattrs, quotas, tra
 DISK_BYTES = 512 * MIB  # gives segments of 4 MiB, and a flush after 4 MiB
 
 
-def pack(sample, directory, *names):
+def pack(sample, directory, *names, keeps_dates=False):
     (SAMPLES / sample).parent.mkdir(exist_ok=True)
     command("tar", "-c", "-I", "xz -9e", "-f", SAMPLES / f"{sample}.tar.xz", "--sort=name", "--numeric-owner",
-            "--mtime=@0", "-C", directory, *names)
+            "--format=posix" if keeps_dates else "--mtime=@0", "-C", directory, *names)
 
 
 def write_manifest(sample, manifest):
@@ -331,12 +334,77 @@ def make_witness(version):
     write_manifest(f"{version}/witness", {"commands": {host.name: host.args for host in hosts}, "state": shown})
 
 
+def set_up_two_sites():
+    """Returns the voters a and b, and the standby d."""
+    a, b, d = hosts = managed_hosts(("a", "b", "d"))
+    set_clock_back()
+    a.init("--cluster-name", "sample")
+    b.join(a.invitation)
+    d.launch("join", *a.invite("--role", "standby")).wait_said("this host is a standby")
+    return hosts
+
+
+def pack_hosts(sample, hosts, manifest):
+    del os.environ["LD_PRELOAD"]
+    pack(sample, HOME, *(host.data.name for host in hosts))
+    write_manifest(sample, {"commands": {host.name: host.args for host in hosts}, **manifest})
+
+
+def make_standby(version):
+    a, b, d = hosts = set_up_two_sites()
+    create_files(a / "at-both-sites", a.ctl, acls=False)
+    a.ctl("prefer", "b")
+    on_standby = describe(a.mount, a.ctl)
+    wait_applied(d, a)
+    d.kill()
+    create_files(a / "only-at-main-site", a.ctl, acls=False)
+    shown = describe(a.mount, a.ctl)
+    b.kill()
+    a.kill()
+    pack_hosts(f"{version}/standby", hosts, {"state": shown, "on the standby": on_standby})
+
+
+def make_takeover(version):
+    a, b, d = hosts = set_up_two_sites()
+    create_files(a / "files", a.ctl, acls=False)
+    sample_sites.write_files(a, sample_sites.COMMON)
+    wait_applied(d, a)
+    d.kill()
+    sample_sites.change_old_site(a)
+    wait_applied(b, a)
+    b.kill()
+    a.kill()
+    d.start()
+    d.ctl("takeover", sample_sites.CONFIRM)
+    sample_sites.write_files(d, sample_sites.AT_NEW_SITE)
+    wait_for(lambda: writes(d / "after-takeover", "written in the mount"), 30, "the mount of the new site to accept writes")
+    sample_sites.start_old_site(a, b)
+    merge = sample_sites.rejoin(a, d)
+    shown = describe(d.mount, d.ctl)
+    for host in hosts:
+        host.kill()
+    pack_hosts(f"{version}/takeover", hosts, {"state": shown, "merge": merge})
+
+
+def make_sync(version):
+    write_toml(HOME, version, [1])
+    cluster = SampleCluster(HOME, 1)
+    cluster.start()
+    cluster.wait_ready()
+    manifest = sample_sync.create(cluster)
+    cluster.kill(1)
+    pack(f"{version}/sync", HOME, "cluster.toml", "data", *sample_sync.HOSTS, keeps_dates=True)
+    write_manifest(f"{version}/sync", manifest)
+
+
 def makers(version):
     found = {"cluster": make_cluster, "embedded": make_embedded}
     if version == FIRST:
         return {**found, "cluster-protocol-1": lambda c: make_cluster(c, "-protocol-1", HELD)}
     if is_since(version, "0.4.0"):
         found["witness"] = make_witness
+    if is_since(version, "1.1.0"):
+        found.update(standby=make_standby, takeover=make_takeover, sync=make_sync)
     return {**found, "saved": make_saved, "init": make_init}
 
 

@@ -19,6 +19,8 @@ from etcd_grpc import Grpc, GrpcError
 from harness import Cluster, errno_of, free_ports, program, run, slow, wait_for
 from managed import ManagedCluster
 from sample_backups import new_key
+from sample_sites import rejoin, start_old_site
+from sites import join_standbys, standbys_of, wait_applied
 from witnesses import add_witness, wait_settled
 
 MOUNT_OPTIONS = """
@@ -325,7 +327,28 @@ LOCK_COMMANDS = """
     set conf three
     revert conf --to then --touch -y
 """
-WITHOUT_JSON = ("lock run", "backups", "leave", "extract full absent", "reconfigure")
+
+# The same since 1.1.0, on the standby d of the voter a.
+STANDBY_COMMANDS = """
+    member list
+    token create --role standby
+    prefer a
+    prefer
+    prefer --none
+    drill
+    takeover --yes-i-may-lose-data
+    switchover d
+    switchover a
+"""
+
+# The same after the voter is lost.
+TAKEOVER_COMMANDS = """
+    takeover
+    takeover --yes-i-may-lose-data
+    set conflict new
+    member list
+"""
+WITHOUT_JSON = ("lock run", "backups", "leave", "extract full absent", "reconfigure", "drill")
 
 # Requests of etcd's API, sent in this order: the route of JSON below /v3/, the method of gRPC, and the fields.
 API_REQUESTS = (
@@ -356,7 +379,7 @@ WRONG = ("config check value", "get ../wrong", "frobnicate")  # for other rows, 
 SENTENCES = re.compile("survives|^(backup|history|warning): |^to find the cause|^last good check|^$")  # their wording may change
 
 WORD_FIELDS = ("kind", "role", "type", "mode", "state")  # JSON fields whose values are words from a fixed set
-LATER_WORD_FIELDS = ("action", "right", "fallback", "past_mode", "workload")  # the same; the lists before 1.0.0 have only their type
+LATER_WORD_FIELDS = ("action", "right", "fallback", "past_mode", "workload", "seen")  # the same; older lists have only their type
 
 
 def shape_of(line):
@@ -676,6 +699,31 @@ def host_with_lock_run(env):
         return
     with ManagedCluster(env.dir / "hosts", quick_end=True) as cluster:
         yield from host_command_results(env, cluster.host("a").init("--cluster-name", "e2e"), LOCK_COMMANDS)
+
+
+def standby_and_takeover(env):
+    """What 1.1.0 has added for a second site, on hosts of `raftctl init`."""
+    with ManagedCluster(env.dir / "hosts", quick_end=True) as cluster:
+        a = cluster.host("a").init("--cluster-name", "e2e")
+        d, = join_standbys(cluster, a, "d")
+        wait_for(lambda: standbys_of(a)[d.id] is not None, 20, "the age of the standby")
+        for node in json.loads(a.ctl("status", "--json"))["nodes"]:
+            yield from (f"json status: {name} of node {node['id']} is {node[name]!r}" for name in ("role", "standby", "preferred"))
+            yield f"json status: behind_seconds of node {node['id']} is {type(node['behind_seconds']).__name__}"
+        yield from host_command_results(env, d, STANDBY_COMMANDS, place="a standby")
+        wait_applied(d, a)
+        d.kill()
+        for key in ("left", "conflict"):
+            a.ctl("set", key, "old")
+        a.kill()
+        d.start()
+        yield from host_command_results(env, d, TAKEOVER_COMMANDS, place="a standby without the main site")
+        start_old_site(a)
+        merge = rejoin(a, d)
+        for flags in (["--dry-run"], []):
+            row, done = " ".join(["merge", *flags]), run([program("raftctl"), *merge, *flags, "--json"], env.dir, 60)
+            yield f"exit {row}: {done.returncode}"
+            yield from (f"json {row}: {field}" for value in json_values(done.stdout.decode()) for field in fields_of(value))
 
 
 def roles_outside_the_cluster(env):

@@ -1,10 +1,13 @@
 """A host that runs `raftctl sync` for the directory app, with a service that is made of shell commands."""
 
 import contextlib
+import json
 import signal
 import subprocess
+import tempfile
+from pathlib import Path
 
-from harness import Proc, program, wait_for
+from harness import Proc, equal, program, wait_for
 
 
 def files_in(top):
@@ -23,6 +26,34 @@ def files_in(top):
         return None
 
 
+def deploy(cluster, files, *options, code=0):
+    """Replaces the directory app by {path: contents}."""
+    with tempfile.TemporaryDirectory(dir=cluster.directory) as directory:
+        source = Path(directory) / "source"
+        for name, text in files.items():
+            (source / name).parent.mkdir(parents=True, exist_ok=True)
+            (source / name).write_text(text)
+        return cluster.ctl("deploy", source, "app", *options, code=code, seconds=40)
+
+
+def rollout_of(cluster):
+    """What `raftctl rollout --json` says about app, without the messages, whose wording may change. Empty if no host has reported."""
+    for directory in json.loads(cluster.ctl("rollout", "--json").stdout)["directories"]:
+        if directory["key"] == "app":
+            return {**directory, "hosts": [{k: v for k, v in host.items() if k != "message"} for host in directory["hosts"]]}
+    return {}
+
+
+def results_of(cluster):
+    """{name: result}. A host with --name is listed without the name of its certificate."""
+    return {host["name"].split(":")[-1]: host["result"] for host in rollout_of(cluster).get("hosts", [])}
+
+
+def steps_of_test(conf):
+    """What SyncedHost.steps() gains if a version passes."""
+    return [f"{step} {conf}" for step in ("check", "exec", "health")]
+
+
 @contextlib.contextmanager
 def mounted(kind, path, options):
     path.mkdir(parents=True, exist_ok=True)
@@ -34,7 +65,8 @@ def mounted(kind, path, options):
 
 
 class SyncedHost:
-    """The file conf steers each STEP: it fails for "bad-STEP", and waits for "hang-STEP" until the file `go` exists."""
+    """The file conf steers each STEP: it fails for "bad-STEP", and waits for "hang-STEP" until the file `go` exists.
+    A waiting step fails if the file `fail` exists."""
 
     def __init__(self, cluster, name, *options, env=None):
         self.cluster, self.name, self.env, self.proc = cluster, name, env, None
@@ -44,7 +76,8 @@ class SyncedHost:
         self.args = ["sync", "app", self.dir, "--quiet-time", "20ms", "--health-wait", "0", "--health-for", "0", *options]
         for step in "check", "exec", "health":
             self.args += [f"--{step}", f'cd {self.home}; c=$(cat site/conf 2>&-); echo "{step} $c" >>steps; '
-                          f'while [ "$c" = hang-{step} -a ! -e go ]; do sleep 0.05; done; [ "$c" != bad-{step} ] || exit 22']
+                          f'while [ "$c" = hang-{step} -a ! -e go ]; do [ ! -e fail ] || exit 22; sleep 0.05; done; '
+                          f'[ "$c" != bad-{step} ] || exit 22']
 
     def once(self, *options, code=0):
         return self.cluster.ctl(*self.args, "--once", *options, code=code)
@@ -55,6 +88,10 @@ class SyncedHost:
         log.unlink(missing_ok=True)
         self.proc = Proc(self.name, argv, log, self.env)
         return self
+
+    def stop(self):
+        self.proc.ask_to_end()
+        equal(self.proc.wait(20), -signal.SIGTERM, f"the end of sync on {self.name}")
 
     def steps(self):
         return (self.home / "steps").read_text().splitlines() if (self.home / "steps").exists() else []

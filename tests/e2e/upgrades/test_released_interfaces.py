@@ -1,6 +1,6 @@
 """Scripts that were written for a release keep working.
 
-released/COMMIT/ lists what the programs of a release offer, as interfaces.py and interface_states.py describe it.
+released/COMMIT/ lists what the programs of a release offer, as interfaces.py, interface_states.py and interface_rollouts.py describe it.
 Today's programs must offer all of that.
 To add a release, add it to releases.py, build it in a tree of its own, and run:
 
@@ -11,6 +11,7 @@ import os
 import time
 from pathlib import Path
 
+import interface_rollouts
 import interface_states
 import interfaces
 from harness import BIN, TREE, check, equal, errno_of, limit, program, run, slow, text_of, wait_for
@@ -103,6 +104,25 @@ def test_every_released_value_for_a_state_of_nodes_and_mounts_is_unchanged(env):
 
 def test_every_released_role_of_a_node_outside_the_cluster_is_unchanged(env):
     compare("roles.txt", interfaces.roles_outside_the_cluster(env), since="1.0.0")
+
+
+@limit(240)
+def test_every_released_value_for_a_state_of_a_rollout_is_unchanged(env):
+    released = [] if RECORD else [line for _, line in released_lines("rollouts.txt", "1.1.0")]
+    with interface_rollouts.Rollouts(env) as rollouts:
+        lines = [line for state, observe in rollouts.states() for line in lines_of_state(state, observe, released)]
+    compare("rollouts.txt", lines, since="1.1.0")
+
+
+@limit(120)
+def test_every_released_output_of_sync_rollout_and_deploy_wait_is_unchanged(env):
+    with interface_rollouts.Rollouts(env) as rollouts:
+        compare("sync.txt", rollouts.command_results(), since="1.1.0")
+
+
+@limit(180)
+def test_every_released_output_of_a_standby_a_takeover_and_a_merge_is_unchanged(env):
+    compare("sites.txt", interfaces.standby_and_takeover(env), since="1.1.0")
 
 
 def test_a_mount_with_commit_close_commits_each_write_at_once(env):

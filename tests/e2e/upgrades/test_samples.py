@@ -2,15 +2,19 @@
 
 import json
 import os
+from contextlib import contextmanager
 
 import sample_backups
+import sample_sites
+import sample_sync
 from harness import check, equal, errno_of, limit, wait_for
 from releases import is_since
 from sample_features import (CLIENTS, describe_embedded, describe_sample, describe_saved, features_of_embedded, features_of_host,
                              features_of_sample)
 from sample_files import pattern
-from samples import Embedded, SampleCluster, compare, describe, managed_hosts, own_home, own_network, unpack
+from samples import HOME, Embedded, SampleCluster, compare, describe, managed_hosts, own_home, own_network, unpack
 from saved_copies import is_stale, wait_normal, wait_saved
+from sites import standbys_of, status_of, voters_of, wait_applied
 from witnesses import files_with, wait_settled
 
 
@@ -217,6 +221,92 @@ def open_witness(env, sample):
         host.ctl("check", host.data / "nodes" / str(host.id))
 
 
+@contextmanager
+def two_sites(env, sample):
+    """Yields the manifest, the hosts a and b of the first site, and the host d of the second one. All certificates have expired."""
+    own_network()
+    own_home(env.dir)
+    manifest, hosts = unpack(sample, env.dir), managed_hosts(("a", "b", "d"))
+    for host in hosts:
+        host.mount.mkdir()
+        host.args = manifest["commands"][host.name]
+        check_offline(host.ctl, host.data / "nodes" / str(host.id))
+    yield manifest, *hosts
+    for host in hosts:
+        if host.proc:
+            host.kill()
+            host.ctl("check", host.data / "nodes" / str(host.id))
+
+
+def start_hosts(*hosts):
+    for host in hosts:
+        host.launch()
+    for host in hosts:
+        host.wait_said("is mounted at")
+        host.wait_said("renewed the certificate")
+
+
+def compare_mount(host, state):
+    wait_for(lambda: errno_of(os.getxattr, host.mount, "user.raft.stale") == "ENODATA", 30, f"host {host.name} to reach the nodes")
+    compare(describe(host.mount, host.ctl), state, f"the mount of host {host.name}")
+
+
+def switch_to_standby(env, sample):
+    with two_sites(env, sample) as (manifest, a, b, d):
+        start_hosts(a, b, d)
+        compare_mount(a, manifest["state"])
+        equal((voters_of(a), list(standbys_of(a))), ([a.id, b.id], [d.id]), "the voters and the standbys")
+        equal([n["id"] for n in status_of(a)["nodes"] if n["preferred"]], [b.id], "the preferred leaders")
+        wait_applied(d, a)
+        d.ctl("switchover", "d")
+        equal((voters_of(d), sorted(standbys_of(d))), ([d.id], [a.id, b.id]), "the voters and the standbys after a switchover")
+        compare_mount(d, manifest["state"])
+        change_files(d.mount, manifest["state"])
+
+
+def take_over_on_standby(env, sample):
+    """The main site never starts."""
+    with two_sites(env, sample) as (manifest, _, _, d):
+        start_hosts(d)
+        d.ctl("takeover", sample_sites.CONFIRM)
+        equal(voters_of(d), [d.id], "the voters")
+        compare_mount(d, manifest["on the standby"])
+        # New files must not get the numbers of the lost ones either.
+        change_files(d.mount, {**manifest["on the standby"], "tree": manifest["state"]["tree"]})
+
+
+def merge_saved_changes(env, sample):
+    """Host a has rejoined with the release, which saved its changes and printed the command that merges them."""
+    with two_sites(env, sample) as (manifest, a, _, d):
+        start_hosts(d, a)
+        for host in (d, a):
+            compare_mount(host, manifest["state"])
+        equal((voters_of(d), list(standbys_of(d))), ([d.id], [a.id]), "the voters and the standbys")
+        sample_sites.merge(manifest["merge"], d)
+        d.ctl("switchover", "a")
+        equal(voters_of(a), [a.id], "the voters after the switch back")
+        change_files(a.mount, manifest["state"])
+
+
+def rejoin_and_merge(env, sample):
+    """The node of host b has learned of the takeover with the release, and still has the old site's data."""
+    with two_sites(env, sample) as (manifest, a, b, d):
+        start_hosts(d, a)
+        compare_mount(d, manifest["state"])
+        sample_sites.start_old_site(b)
+        sample_sites.merge(sample_sites.rejoin(b, d), d)
+        equal(set(standbys_of(d)), {a.id, b.id}, "the standbys")
+
+
+def open_sync(env, sample, use):
+    own_network()
+    own_home(env.dir)
+    manifest = unpack(sample, env.dir)
+    with SampleCluster(HOME, 1) as cluster:
+        check_offline(cluster.ctl, cluster.data(1))
+        use(cluster, manifest)
+
+
 @limit(90)
 def test_5a7681b_cluster_commits_its_last_entry(env):
     open_cluster(env, "5a7681b/cluster", "with node 1")
@@ -420,3 +510,73 @@ def test_1_0_0_hosts_of_raftctl_init(env):
 @limit(180)
 def test_1_0_0_two_servers_and_a_witness(env):
     open_witness(env, "1.0.0/witness")
+
+
+@limit(240)
+def test_1_1_0_cluster_commits_its_last_entry(env):
+    open_cluster(env, "1.1.0/cluster", "with node 1")
+
+
+@limit(240)
+def test_1_1_0_cluster_drops_its_last_entry(env):
+    open_cluster(env, "1.1.0/cluster", "without node 1")
+
+
+@limit(60)
+def test_1_1_0_backup(env):
+    open_backup(env, "1.1.0/backup")
+
+
+@limit(120)
+def test_1_1_0_backup_with_history(env):
+    open_backup(env, "1.1.0/backup-with-history")
+
+
+@limit(120)
+def test_1_1_0_embedded_store(env):
+    open_embedded(env, "1.1.0/embedded")
+
+
+@limit(60)
+def test_1_1_0_saved_copy(env):
+    open_saved(env, "1.1.0/saved")
+
+
+@limit(120)
+def test_1_1_0_hosts_of_raftctl_init(env):
+    open_hosts(env, "1.1.0/init")
+
+
+@limit(180)
+def test_1_1_0_two_servers_and_a_witness(env):
+    open_witness(env, "1.1.0/witness")
+
+
+@limit(120)
+def test_1_1_0_standby_catches_up_and_leads_after_a_switchover(env):
+    switch_to_standby(env, "1.1.0/standby")
+
+
+@limit(120)
+def test_1_1_0_standby_takes_over(env):
+    take_over_on_standby(env, "1.1.0/standby")
+
+
+@limit(120)
+def test_1_1_0_takeover_has_saved_changes_that_are_merged(env):
+    merge_saved_changes(env, "1.1.0/takeover")
+
+
+@limit(120)
+def test_1_1_0_takeover_has_left_out_a_host_that_rejoins(env):
+    rejoin_and_merge(env, "1.1.0/takeover")
+
+
+@limit(120)
+def test_1_1_0_sync_continues_without_a_reload_and_keeps_a_version_rejected(env):
+    open_sync(env, "1.1.0/sync", sample_sync.use)
+
+
+@limit(120)
+def test_1_1_0_sync_rolls_back_in_both_kinds_of_directories(env):
+    open_sync(env, "1.1.0/sync", sample_sync.roll_back)
