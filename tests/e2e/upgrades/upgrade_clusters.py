@@ -2,9 +2,10 @@
 
 import json
 import os
-from contextlib import closing
+from contextlib import ExitStack, closing
 
 from bystanders import install
+from clusters import with_history
 from etcd_api import ApiCluster
 from etcd_grpc import Grpc
 from handover_scenarios import move_without_a_quorum, outlast_cached_names, outlast_two_handovers
@@ -22,11 +23,13 @@ from sample_files import MIB, commit_at_close, create_files, create_vanishing, h
 from sample_locks import PassedWriter
 from samples import Embedded, compare, describe, describe_tree, known_fields, own_network
 from status_page import default_port, overview
+from synced import SyncedHost, deploy, files_in, results_of, rollout_of, steps_of_test
 from witnesses import MARKER, add_witness, files_with, wait_settled
 
 FEATURED = "0.2.0"  # has the history, rights, all keys of etcd's API, and the handover
 WITH_WITNESS = "0.4.0"  # also has the witness
 WITH_PASSING_LOCKS = "1.0.0"  # a request for a lock waits only for held locks
+WITH_SYNC = "1.1.0"  # also has `raftctl sync` and standbys
 SHORT_LOG = "\n[log]\nkeep_entries = 20\n"
 
 
@@ -559,6 +562,11 @@ def test_nodes_of_1_0_0_with_jobs_deployments_and_sorted_keys_are_upgraded_one_b
     upgrade_nodes_and_then_the_mount(env, WITH_PASSING_LOCKS)
 
 
+@limit(400)
+def test_nodes_of_1_1_0_with_jobs_deployments_and_sorted_keys_are_upgraded_one_by_one_and_then_the_mount(env):
+    upgrade_nodes_and_then_the_mount(env, WITH_SYNC)
+
+
 @limit(300)
 def test_nodes_of_0_2_0_and_of_today_send_each_other_snapshots_with_history_rights_and_keys(env):
     exchange_snapshots(env, FEATURED)
@@ -580,6 +588,11 @@ def test_nodes_of_1_0_0_and_of_today_send_each_other_snapshots_with_jobs_deploym
 
 
 @limit(300)
+def test_nodes_of_1_1_0_and_of_today_send_each_other_snapshots_with_jobs_deployments_and_sorted_keys(env):
+    exchange_snapshots(env, WITH_SYNC)
+
+
+@limit(300)
 def test_protocol_version_max_allows_the_way_back_to_0_2_0(env):
     upgrade_and_go_back(env, FEATURED)
 
@@ -597,6 +610,11 @@ def test_protocol_version_max_allows_the_way_back_to_0_4_0(env):
 @limit(300)
 def test_protocol_version_max_allows_the_way_back_to_1_0_0(env):
     upgrade_and_go_back(env, WITH_PASSING_LOCKS)
+
+
+@limit(300)
+def test_protocol_version_max_allows_the_way_back_to_1_1_0(env):
+    upgrade_and_go_back(env, WITH_SYNC)
 
 
 @limit(120)
@@ -652,6 +670,11 @@ def test_a_mount_of_1_0_0_hands_over_its_open_files_directories_and_locks(env):
 
 
 @limit(90)
+def test_a_mount_of_1_1_0_hands_over_its_open_files_directories_and_locks(env):
+    outlast_two_handovers(env, release(WITH_SYNC))
+
+
+@limit(90)
 def test_a_mount_of_0_3_0_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
     move_without_a_quorum(env, release(WITH_JOBS))
 
@@ -664,6 +687,11 @@ def test_a_mount_of_0_4_0_hands_over_its_changes_and_stale_reads_without_a_quoru
 @limit(90)
 def test_a_mount_of_1_0_0_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
     move_without_a_quorum(env, release(WITH_PASSING_LOCKS))
+
+
+@limit(90)
+def test_a_mount_of_1_1_0_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
+    move_without_a_quorum(env, release(WITH_SYNC))
 
 
 @limit(120)
@@ -679,6 +707,93 @@ def test_nodes_of_1_0_0_with_a_waiting_writer_are_upgraded_and_grant_its_lock(en
             cluster.wait_agreed()
         wait_newest_protocol(lambda: cluster.status().values())
         locks.grant_to_writer()
+
+
+# raftctl sync
+
+
+class MixedAgents(ExitStack):
+    """Two hosts with the `raftctl sync` of a release, and two with today's. They test one at a time."""
+
+    def __init__(self, cluster, version):
+        super().__init__()
+        self.cluster, self.programs = cluster, {}
+        self.old, self.new = self.add_hosts(programs_of(version), "old1", "old2"), self.add_hosts(TODAY, "new1", "new2")
+        self.hosts = self.old + self.new
+
+    def add_hosts(self, folder, *names):
+        hosts = [self.enter_context(SyncedHost(self.cluster, name, "--name", name, "--one-at-a-time")) for name in names]
+        self.programs.update(dict.fromkeys(hosts, folder))
+        return hosts
+
+    def start(self, *hosts):
+        for host in hosts:
+            with programs_in(self.programs[host]):
+                host.start()
+
+    def wait_results(self, state, results):
+        """Waits until the raftctl of both releases shows this state, and these {host: result}."""
+        wanted = state, {host.name: result for host, result in results.items()}
+        for folder in set(self.programs.values()):
+            with programs_in(folder):
+                wait_for(lambda: (rollout_of(self.cluster).get("state"), results_of(self.cluster)) == wanted, 30,
+                         f"the raftctl in {folder} to show {wanted}", every=0.1)
+
+    def reject_on(self, canary, good):
+        """The other hosts start while the canary tests a version, which then fails. `good` is the present contents of conf."""
+        others = [host for host in self.hosts if host is not canary]
+        for host in others:
+            host.stop()
+        for host in self.hosts:
+            (host.home / "steps").unlink()
+            (host.home / "go").unlink(missing_ok=True)
+        deploy(self.cluster, {"conf": "hang-health"})
+        canary.wait_step("health hang-health")
+        self.start(*others)
+        self.wait_results("running", {**dict.fromkeys(others, "waiting"), canary: "testing"})
+        (canary.home / "fail").touch()
+        self.wait_results("rejected", {**dict.fromkeys(others, "not loaded"), canary: "failed"})
+        canary.wait_step(f"exec {good}")
+        (canary.home / "fail").unlink()
+        equal([files_in(host.dir) for host in self.hosts], [{"conf": good}] * 4, "the files after the rejection")
+
+    def pass_in_turns(self, step):
+        """Deploys a good version. Each test waits in `step` until all other hosts are seen to be done or waiting."""
+        conf, results = f"hang-{step}", dict.fromkeys(self.hosts, "waiting")
+        deploy(self.cluster, {"conf": conf})
+
+        def testing():
+            return [host for host in self.hosts if results[host] == "waiting" and f"check {conf}" in host.steps()]
+        for _ in self.hosts:
+            host = wait_for(testing, 30, "the next host to take its turn")[0]
+            self.wait_results("running", {**results, host: "testing"})
+            equal([other.name for other in testing()], [host.name], "the hosts that test at once")
+            (host.home / "go").touch()
+            results[host] = "ok"
+        self.wait_results("done", results)
+        equal([files_in(host.dir) for host in self.hosts], [{"conf": conf}] * 4, "the files after the rollout")
+        return conf
+
+
+@limit(180)
+def test_old_and_new_sync_agents_take_turns_on_nodes_of_1_1_0_and_of_today_and_a_bad_version_reaches_one(env):
+    with release(WITH_SYNC):
+        cluster = Cluster(env.dir / "cluster", 1)
+        with_history(cluster)
+        deploy(cluster, {"conf": "first"})
+    with cluster, MixedAgents(cluster, WITH_SYNC) as agents:
+        agents.start(*agents.hosts)
+        good = "first"
+        for upgrades_node in (False, True):
+            if upgrades_node:
+                replace_node(cluster, 1)
+                wait_newest_protocol(lambda: cluster.status().values())
+            agents.wait_results("done", dict.fromkeys(agents.hosts, "ok"))
+            for canary, step in ((agents.old[0], "check"), (agents.new[0], "exec")):
+                agents.reject_on(canary, good)
+                good = agents.pass_in_turns(step)
+                for host in set(agents.hosts) - {canary}:
+                    equal(host.steps(), steps_of_test(good), f"the commands that {host.name} ran since the bad version was deployed")
 
 
 # Hosts of `raftctl init`
@@ -697,6 +812,11 @@ def test_nodes_of_0_4_0_with_backup_settings_are_upgraded_host_by_host_and_keep_
 @limit(300)
 def test_nodes_of_1_0_0_with_backup_settings_are_upgraded_host_by_host_and_keep_their_mounts(env):
     upgrade_hosts_with_their_mounts(env, WITH_PASSING_LOCKS)
+
+
+@limit(300)
+def test_nodes_of_1_1_0_with_backup_settings_are_upgraded_host_by_host_and_keep_their_mounts(env):
+    upgrade_hosts_with_their_mounts(env, WITH_SYNC)
 
 
 def upgrade_servers_and_witness(env, version, order):
@@ -756,6 +876,11 @@ def test_nodes_of_1_0_0_with_a_witness_fail_over_in_an_upgrade_that_begins_with_
 
 
 @limit(300)
+def test_nodes_of_1_1_0_with_a_witness_fail_over_in_an_upgrade_that_begins_with_the_witness(env):
+    upgrade_servers_and_witness(env, WITH_SYNC, "wab")
+
+
+@limit(300)
 def test_nodes_of_0_4_0_with_a_witness_fail_over_in_an_upgrade_that_ends_with_the_witness(env):
     upgrade_servers_and_witness(env, WITH_WITNESS, "abw")
 
@@ -763,6 +888,11 @@ def test_nodes_of_0_4_0_with_a_witness_fail_over_in_an_upgrade_that_ends_with_th
 @limit(300)
 def test_nodes_of_1_0_0_with_a_witness_fail_over_in_an_upgrade_that_ends_with_the_witness(env):
     upgrade_servers_and_witness(env, WITH_PASSING_LOCKS, "abw")
+
+
+@limit(300)
+def test_nodes_of_1_1_0_with_a_witness_fail_over_in_an_upgrade_that_ends_with_the_witness(env):
+    upgrade_servers_and_witness(env, WITH_SYNC, "abw")
 
 
 @limit(120)
