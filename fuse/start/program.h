@@ -65,7 +65,7 @@ struct program {
 	/* Before mounting, raftfs asks the cluster for `root` and `at` below. This is the running request, or NULL. */
 	struct client_req *request;
 	uv_timer_t wait_notice; /* reports that `request` reaches no node */
-	uint64_t root; /* the inode to mount */
+	uint64_t root;          /* the inode to mount */
 	/* The history point that -o at= names. It is 0 without that option, and until the point is found. */
 	uint64_t at;
 	bool ready; /* the start has succeeded, and the mount is in service */
