@@ -120,7 +120,7 @@ def test_join_follows_its_token_and_unlimited_roles_get_a_warning(env):
 def test_the_removal_of_a_node_names_its_host_and_the_tokens(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         a, b, c = cluster.grow("a", "b", "c")
-        check_question(a, "member remove c", "also locks out host c with its mounts, and makes 2 unused tokens invalid")
+        check_question(a, "member remove c", "also locks out host c with its mounts, and makes 1 unused token invalid")
         check_question(b, "leave", "unused tokens become invalid")
         c.kill()
         wait_for(lambda: "survives no more" in a.ctl("status", code=None), 15, "the leader to notice that c is down")
