@@ -112,5 +112,7 @@ def roll_back(cluster, manifest):
         with start_host(host):
             host.wait_step("exec good")
             wait_for(lambda name=host.name: results_of(cluster)[name] == "failed", 30, f"{host.name} to report its failure", every=0.1)
-            check(f"{step} bad-{step}" in host.steps(), f"{host.name} did not test the version: {host.steps()}")
             check_files([host], GOOD, "after a failed test")
+            host.stop()
+        tested = steps_of_test(f"bad-{step}")
+        equal(host.steps(), [*tested[:tested.index(f"{step} bad-{step}") + 1], "exec good"], f"all commands that {host.name} ran")
