@@ -61,7 +61,7 @@ $(B)/src/metrics/page.o: src/metrics/page.html
 # Before anything is compiled: are the libraries new enough?
 $(B)/libraries.ok: scripts/check-libraries.sh
 	@mkdir -p $(@D)
-	$(Q)scripts/check-libraries.sh $(CXX) -std=c++17 $(EXTRA_FLAGS)
+	$(Q)scripts/check-libraries.sh $(CXX) -std=$(CXX_STD) $(EXTRA_FLAGS)
 	@touch $@
 
 # Objects depend on the file `flags`, which is written again only if the compilers' commands have changed.

@@ -21,7 +21,10 @@ WARN += $(if $(findstring clang,$(CC)),-Wno-missing-field-initializers -Wno-form
 VERSION  := $(shell sed -n 's/^\#\# *\([0-9][0-9.]*\).*/\1/p' CHANGELOG.md | head -1)
 CPPFLAGS := -D_GNU_SOURCE -DRAFTFS_VERSION='"$(VERSION)"' -MMD -MP
 CFLAGS   := -std=c11 -pthread -fsigned-char $(WARN) $(MODE_FLAGS)
-CXXFLAGS := -std=c++17 -Wall -Wextra -Werror $(MODE_FLAGS)
+# The headers of RocksDB 10.7 and later need C++20. With an older RocksDB, the compiler need not know it.
+IF_CXX20 := \#include <rocksdb/version.h>\n\#if ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= 1007\nc++20\n\#endif\n
+CXX_STD  := $(or $(shell printf '$(IF_CXX20)' | $(CXX) $(EXTRA_FLAGS) -E -P -x c++ - 2>/dev/null | grep -x c++20),c++17)
+CXXFLAGS := -std=$(CXX_STD) -Wall -Wextra -Werror $(MODE_FLAGS)
 LDFLAGS  := -pthread $(MODE_FLAGS) -Wl,--as-needed $(EXTRA_LDFLAGS)
 LDLIBS   := -luv -lrocksdb -lisal -lxxhash -lfuse3 -ljansson -ledit -lncursesw -ltinfo \
 	    -lmicrohttpd -lnghttp2 -larchive -lzstd -lssl -lcrypto -lm -lstdc++

@@ -104,6 +104,18 @@ static bool set_serial(X509 *cert)
 	return ok;
 }
 
+static bool set_subject(X509 *cert, const char *common_name)
+{
+	X509_NAME *name = X509_NAME_new();
+	bool ok = name != NULL &&
+	          X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_UTF8,
+	                                     (const unsigned char *)common_name, -1, -1, 0) == 1 &&
+	          X509_set_subject_name(cert, name) == 1;
+
+	X509_NAME_free(name);
+	return ok;
+}
+
 static X509 *create_signed_cert(const struct draft *d, EVP_PKEY *key, X509 *issuer,
                                 EVP_PKEY *issuer_key)
 {
@@ -112,9 +124,7 @@ static X509 *create_signed_cert(const struct draft *d, EVP_PKEY *key, X509 *issu
 
 	(void)snprintf(san, sizeof(san), "URI:%s%s", d->uri, d->hosts);
 	if (cert != NULL && key != NULL && X509_set_version(cert, X509_VERSION_3) == 1 &&
-	    set_serial(cert) &&
-	    X509_NAME_add_entry_by_txt(X509_get_subject_name(cert), "CN", MBSTRING_UTF8,
-	                               (const unsigned char *)d->subject, -1, -1, 0) == 1 &&
+	    set_serial(cert) && set_subject(cert, d->subject) &&
 	    X509_set_issuer_name(cert, X509_get_subject_name(by)) == 1 &&
 	    X509_gmtime_adj(X509_getm_notBefore(cert), d->begins_s) != NULL &&
 	    X509_time_adj_ex(X509_getm_notAfter(cert), (int)(d->ends_s / TLS_DAY_S),

@@ -4,11 +4,12 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/mount.h>
 #include <mntent.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 #include "../../../base/clock.h"
 #include "../../../base/files.h"
@@ -85,7 +86,8 @@ static int probe_hidden_files(const void *mount, void *names)
 
 	if (rc != 0)
 		return rc;
-	copy = open_tree(AT_FDCWD, parent, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
+	/* glibc has open_tree() only since 2.36. */
+	copy = (int)syscall(SYS_open_tree, AT_FDCWD, parent, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
 	if (copy < 0)
 		return -errno;
 	(void)dir_summary_read(copy, basename(mount), names);
