@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include <rocksdb/c.h>
+#include "../../src/base/files.h"
 #include "../support/kvmap.h"
 
 struct fixture {
@@ -339,14 +340,32 @@ START_TEST(test_a_flush_of_two_table_files_adds_both_or_none)
 }
 END_TEST
 
-/* Each flush has new chunks and images, and rewrites small records on both sides of the images. */
+/* RocksDB's C interface does not give the version, but the database's file OPTIONS does. */
+static long read_rocksdb_major(struct fixture *f)
+{
+	static const char name[] = "rocksdb_version=";
+	const char *line;
+	char text[1024];
+	glob_t options;
+
+	ck_assert_int_eq(glob(path_in(f, "OPTIONS-*"), 0, NULL, &options), 0);
+	ck_assert_int_gt(files_read_start(options.gl_pathv[0], text, sizeof(text)), 0);
+	globfree(&options);
+	line = strstr(text, name);
+	ck_assert_ptr_nonnull(line);
+	return strtol(line + strlen(name), NULL, 10);
+}
+
+/* Each flush has new chunks and images, and rewrites records on both sides of the images. With `_i`, these
+ * records are large. Since 9.0, RocksDB merges a small level 0 only with itself, so their first tables stay too. */
 START_TEST(test_compactions_do_not_rewrite_chunks_and_their_images)
 {
 	static const uint8_t chunk[16384] = {1};
+	static const uint8_t large[128 << 10] = {1};
+	const struct engine_bytes record = {large, _i ? sizeof(large) : 1};
 	struct fixture f;
 	glob_t first;
-	unsigned kept = 0;
-	char key[16];
+	char key[16], kept[] = "CMcm"; /* the tables of the first flush */
 
 	setup(&f, 1);
 	for (unsigned flush = 0; flush < 60; flush++) {
@@ -354,8 +373,8 @@ START_TEST(test_compactions_do_not_rewrite_chunks_and_their_images)
 			(void)snprintf(key, sizeof(key), "%c%02u%03u", "Cc"[i % 2], flush, i);
 			engine_put(f.e, bytes(key), (struct engine_bytes){chunk, sizeof(chunk)});
 		}
-		put(&f, "M", "1");
-		put(&f, "m", "1");
+		engine_put(f.e, bytes("M"), record);
+		engine_put(f.e, bytes("m"), record);
 		commit(&f);
 		ck_assert_int_eq(engine_flush(f.e, NULL), 0);
 		if (flush == 0)
@@ -363,10 +382,11 @@ START_TEST(test_compactions_do_not_rewrite_chunks_and_their_images)
 	}
 	engine_close(f.e);
 	ck_assert_int_eq(engine_rocks_open(&f.e, f.dir, false, NULL), 0);
-	for (size_t i = 0; i < first.gl_pathc; i++)
-		kept += access(first.gl_pathv[i], F_OK) == 0;
 	ck_assert_uint_eq(first.gl_pathc, 4);
-	ck_assert_uint_eq(kept, 2);
+	for (size_t i = 0; i < first.gl_pathc; i++)
+		if (access(first.gl_pathv[i], F_OK) != 0)
+			kept[i] = '-';
+	ck_assert_str_eq(kept, _i || read_rocksdb_major(&f) < 9 ? "C-c-" : "CMcm");
 	globfree(&first);
 	teardown(&f);
 }
@@ -736,7 +756,7 @@ int main(void)
 	tcase_add_test(tc, test_a_group_of_keys_finds_the_same_records_as_single_keys);
 	tcase_add_test(tc, test_undone_changes_do_not_pile_up_in_the_order_of_keys);
 	tcase_add_test(tc, test_a_flush_of_two_table_files_adds_both_or_none);
-	tcase_add_test(tc, test_compactions_do_not_rewrite_chunks_and_their_images);
+	tcase_add_loop_test(tc, test_compactions_do_not_rewrite_chunks_and_their_images, 0, 2);
 	tcase_add_test(tc, test_a_file_that_a_crashed_flush_has_left_is_not_overwritten);
 	tcase_add_test(tc, test_a_key_in_the_database_that_is_too_long_is_an_error);
 	tcase_add_test(tc, test_disk_engine_is_refused_to_a_second_opener);

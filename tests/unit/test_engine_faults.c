@@ -302,6 +302,8 @@ static void abort_at(struct database *d, enum place place)
 	(void)setrlimit(RLIMIT_CORE, &(struct rlimit){0});
 	create_database(d, 0);
 	ck_assert_int_eq(flush_next(d), 0);
+	/* A newer RocksDB caches the blocks that an ingestion reads, so a get would not read the file. */
+	d->e->vt->set_cache_bytes(d->e, 0);
 	if (place == IN_OPEN)
 		engine_close(d->e);
 	fault = ABORT_IN_READ;
