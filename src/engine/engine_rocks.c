@@ -582,6 +582,7 @@ static struct engine_rocks *rocks_new(void)
 	r->cache = rocksdb_cache_create_lru(ENGINE_MEMORY_DEFAULT / 8);
 	r->table = rocksdb_block_based_options_create();
 	rocksdb_block_based_options_set_block_cache(r->table, r->cache);
+	rocksdb_block_based_options_set_format_version(r->table, TABLE_FILE_FORMAT);
 	/* RocksDB frees the filter policy together with the table options */
 	rocksdb_block_based_options_set_filter_policy(
 	        r->table, rocksdb_filterpolicy_create_bloom_full(BLOOM_BITS));
