@@ -59,5 +59,5 @@ PARALLEL = --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,-j$$(nproc))
 AS_TABLE := sed -n 's/^\#\# \([a-z0-9-]*\): /  \1\t/p' | expand -t 22
 
 # Each part may use the variables of the parts before it.
-PARTS := $(patsubst %,scripts/make/%.mk,compilers static build install source long-tests bench release)
+PARTS := $(patsubst %,scripts/make/%.mk,compilers static build install source long-tests newest bench release)
 include $(PARTS)
