@@ -30,7 +30,7 @@ class User:
 
     def install(self, *args, code=0):
         done = run(["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups", "env", "-i", f"PATH={os.defpath}",
-                    f"HOME={self.home}", "make", "-s", "-o", "all", "install", *args], self.tree, 60)
+                    f"HOME={self.home}", "make", "-s", "-o", "all", "install", *args], self.tree, 60, cwd=self.tree)
         equal(done.returncode, code, f"exit code of make install {args}: {text_of(done)}")
         return text_of(done)
 
