@@ -45,6 +45,11 @@ check nghttp2 1.52 nghttp2/nghttp2ver.h NGHTTP2_VERSION
 check libarchive 3.6 archive.h ARCHIVE_VERSION_ONLY_STRING
 check zstd 1.5 zstd.h 'ZSTD_VERSION_MAJOR ZSTD_VERSION_MINOR'
 check OpenSSL 3.0 openssl/opensslv.h OPENSSL_VERSION_STR
+case ${found:-} in 4.0.[012])
+	echo "warning: OpenSSL $found rejects the certificates that link a cluster's old authority to a new one (OpenSSL's issue 32793).
+For a cluster with TLS, use OpenSSL 3, or a version after 4.0.2." >&2
+	;;
+esac
 
 [ $status = 0 ] || echo "Debian 12 and 13 have all libraries in versions that work. For other systems, see docs/start/install.md." >&2
 exit $status

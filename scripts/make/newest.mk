@@ -22,6 +22,7 @@ newest-programs: deps-test
 ## test-newest: test the engine and a cluster with the newest compiler and libraries (micromamba installs them in NEWEST_TOOLCHAIN)
 test-newest: newest-programs
 	@$(MAKE) $(PARALLEL) $(PROGRAMS) $(HELPER)
-	@status=0; for t in $(NEWEST_UNIT); do CK_DEFAULT_TIMEOUT=120 $$t || status=1; done; exit $$status
-	@E2E_DISK=memory USUAL_BIN='$(abspath $(BIN))' RAFTFS_BIN='$(abspath $(NEWEST_B))/bin' \
-		/usr/bin/python3 tests/e2e/run.py -v -k 'test_with_tls|valid_certificate|cert_makes|each_rocksdb' test_tls.py mixed_libraries.py
+	@status=0; for t in $(NEWEST_UNIT); do CK_DEFAULT_TIMEOUT=120 $$t || status=1; done; \
+	E2E_DISK=memory USUAL_BIN='$(abspath $(BIN))' RAFTFS_BIN='$(abspath $(NEWEST_B))/bin' \
+		/usr/bin/python3 tests/e2e/run.py -v -k 'test_with_tls|valid_certificate|cert_makes|each_rocksdb' test_tls.py mixed_libraries.py && \
+	exit $$status
