@@ -6,42 +6,80 @@
 #include <strings.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
+#include "../../base/clock.h"
 #include "json_text.h"
 #include "short_options.h"
 #include "typed.h"
 
-/* Returns `otherwise` if the answer is neither yes nor no. */
-static bool read_answer(struct ctl *ctl, bool otherwise, const char *question)
-{
-	/* The buffer holds a whole line of terminal input. Otherwise the rest of a long answer would stay unread, and
-	 * the shell would run it as a command. */
-	char answer[4096];
-	ssize_t n;
+#define SCRIPT_WAIT_S 5u
+#define POLL_MS       100
 
-	(void)fflush(stdout);
-	text_print(stderr, "%s [y/N] ", question);
-	n = ctl_read(ctl, STDIN_FILENO, answer, sizeof(answer) - 1);
-	answer[n > 0 ? n : 0] = '\0';
-	if (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0)
-		return true;
-	return otherwise && strcasecmp(answer, "n\n") != 0 && strcasecmp(answer, "no\n") != 0;
+/* The buffer holds a whole line of terminal input. Otherwise the rest of a long answer would stay unread, and
+ * the shell would run it as a command. */
+struct answer {
+	char text[4096];
+};
+
+static struct answer read_answer(struct ctl *ctl)
+{
+	struct answer a;
+	const ssize_t n = ctl_read(ctl, STDIN_FILENO, a.text, sizeof(a.text) - 1);
+
+	a.text[n > 0 ? n : 0] = '\0';
+	return a;
+}
+
+static bool is_yes(const char *answer)
+{
+	return strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0;
 }
 
 bool ctl_user_agrees(struct ctl *ctl, const char *question)
 {
-	return read_answer(ctl, false, question);
+	(void)fflush(stdout);
+	text_print(stderr, "%s [y/N] ", question);
+	return is_yes(read_answer(ctl).text);
 }
 
+/* Scripts for an early release never answer, whereas those for a later one may wait for the question, as expect does.
+ * A question whose default is "no" only offers more, so it need not wait for them. */
 bool ctl_agrees_if_typed(struct ctl *ctl, bool otherwise, const char *question)
 {
-	int n_waiting = 0;
+	const uint64_t end_ms = clock_mono_ms() + SCRIPT_WAIT_S * 1000;
+	struct answer a = {""};
+	bool has_input = false;
 
 	if (ctl_is_typed(ctl))
 		return ctl_user_agrees(ctl, question);
-	if (ctl_is_in_background() || ioctl(STDIN_FILENO, FIONREAD, &n_waiting) != 0 ||
-	    n_waiting < (int)strlen("n\n"))
+	if (ctl_is_in_background() || (!otherwise && ctl_poll(ctl, STDIN_FILENO, 0) == 0))
 		return otherwise;
-	return read_answer(ctl, otherwise, question);
+	(void)fflush(stdout);
+	text_print(stderr,
+	           "This command was not typed into a shell, so no answer within %u s means "
+	           "%s.\n%s [y/N] ",
+	           SCRIPT_WAIT_S, otherwise ? "yes" : "no", question);
+	while (!has_input && !ctl_interrupted() && clock_mono_ms() < end_ms)
+		has_input = ctl_poll(ctl, STDIN_FILENO, POLL_MS) != 0;
+	if (has_input)
+		a = read_answer(ctl);
+	if (a.text[0] != '\0' || ctl_interrupted())
+		return is_yes(a.text);
+	text_print(stderr, "\n");
+	return otherwise;
+}
+
+bool ctl_script_has_refused(struct ctl *ctl)
+{
+	int n_waiting = 0;
+	struct answer a;
+
+	/* Longer input is meant for a later command of the script. */
+	if (!isatty(STDIN_FILENO) || ctl_is_in_background() ||
+	    ioctl(STDIN_FILENO, FIONREAD, &n_waiting) != 0 || n_waiting == 0 ||
+	    n_waiting > (int)strlen("no\n"))
+		return false;
+	a = read_answer(ctl);
+	return a.text[0] != '\0' && strchr("nNq", a.text[0]) != NULL;
 }
 
 static bool can_ask(const struct ctl *ctl)

@@ -15,15 +15,17 @@
 
 /* Print `question` and " [y/N] " on standard error. Returns whether the answer is y or yes. */
 bool ctl_user_agrees(struct ctl *ctl, const char *question);
-/* Like ctl_user_agrees(), but only a typed command (typed.h) waits for the answer. In a script, the result is
- * `otherwise`, unless the script has already sent yes or no. Standard input must be a terminal. */
+/* Like ctl_user_agrees(), but only a typed command (typed.h) waits as long as it takes. If a script sends
+ * no answer within a few seconds, the result is `otherwise`. Standard input must be a terminal. */
 bool ctl_agrees_if_typed(struct ctl *ctl, bool otherwise, const char *question);
+/* Whether a "no" is already waiting on the terminal. Asks nothing, and does not wait. */
+bool ctl_script_has_refused(struct ctl *ctl);
 
 /* Print on standard error what the command is about to do. If standard input and standard error
  * are terminals, also ask whether to continue, unless the command has --yes.
  * Returns CTL_DONE to continue. Otherwise it says that nothing was changed, and returns CTL_NO. */
 int ctl_confirm(struct ctl *ctl, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
-/* Like ctl_confirm(), but a script continues without waiting for an answer. */
+/* Like ctl_confirm(), but a script that does not answer continues. */
 int ctl_confirm_if_typed(struct ctl *ctl, const char *fmt, ...)
         __attribute__((format(printf, 2, 3)));
 

@@ -11,6 +11,7 @@
 
 struct process {
 	pid_t pid, parent;
+	pid_t foreground; /* the process group that has its terminal */
 	char name[16];
 };
 
@@ -26,7 +27,7 @@ static size_t read_proc(pid_t pid, const char *file, char *text, size_t size)
 	return n > 0 ? (size_t)n : 0;
 }
 
-/* The file begins with "PID (NAME) STATE PARENT". */
+/* The file begins with "PID (NAME) STATE PARENT GROUP SESSION TERMINAL FOREGROUND". */
 static bool read_process(pid_t pid, struct process *p)
 {
 	char text[128], *name, *end;
@@ -38,7 +39,9 @@ static bool read_process(pid_t pid, struct process *p)
 		return false;
 	(void)snprintf(p->name, sizeof(p->name), "%.*s", (int)(end - name - 1), name + 1);
 	p->pid = pid;
-	p->parent = (pid_t)strtol(end + strlen(") S "), NULL, 10);
+	p->parent = (pid_t)strtol(end + strlen(") S "), &end, 10);
+	for (unsigned i = 0; i < 4; i++)
+		p->foreground = (pid_t)strtol(end, &end, 10);
 	return true;
 }
 
@@ -113,11 +116,11 @@ bool ctl_is_typed(const struct ctl *ctl)
 
 	if (ctl->shell != NULL)
 		return !ctl->reads_script;
-	if (ctl_is_in_background())
-		return false;
+	/* sudo can give the command a terminal of its own, so the shell's terminal decides what is in the foreground. */
 	for (unsigned i = 0; i < WRAPPERS_MAX && read_process(p.parent, &p); i++) {
 		if (!is_wrapper(&p))
-			return is_interactive_shell(&p, child);
+			return (p.foreground <= 0 || p.foreground == getpgid(child)) &&
+			       is_interactive_shell(&p, child);
 		child = p.pid;
 	}
 	return false;

@@ -465,8 +465,13 @@ static int undo_key(struct undo_request *r, const char *key)
 
 	if (status != CTL_DONE)
 		return status;
-	if (r->u.number != 0 || ctl->args.json || plan_is_decided(&r->u.plan) || !has_person(ctl))
+	if (r->u.number != 0 || ctl->args.json || plan_is_decided(&r->u.plan))
 		return undo_at_key(r, key, NULL);
+	/* Release 1.1.0 showed its menu to a script with a terminal too. */
+	if (!has_person(ctl))
+		return tcgetpgrp(STDIN_FILENO) == getpid() && ctl_script_has_refused(ctl)
+		               ? ctl_error(ctl, CTL_NO, "nothing was changed")
+		               : undo_at_key(r, key, NULL);
 	(void)progress_end(&r->u.progress);
 	return undo_by_menu(ctl, key);
 }
