@@ -330,6 +330,7 @@ static void start_mount(struct program *p)
 	/* From now on, keep trying even if the cluster refuses this host. The mount works again
 	 * when somebody has corrected the configuration. */
 	client_set_fails_refused(p->client, false);
+	program_show_user_as_owner(p); /* the nodes may have started only now */
 	if (mount_start(&p->mount, &p->loop, p->client, &settings, &err) != 0) {
 		program_stop(p, print_error(&err, EXIT_MOUNT));
 		return;

@@ -10,7 +10,6 @@
 #include <string.h>
 #include <unistd.h>
 #include "first_mount.h"
-#include "own_cluster.h"
 #include "program.h"
 #include "restart.h"
 #include "service.h"
@@ -33,23 +32,6 @@ static void start_signals(struct program *p)
 		program_stop_on_signals(p);
 }
 
-/* The root directory of a new cluster belongs to root. In the user's own cluster, show it as the user's, so that the
- * kernel lets the user write. This grants nothing that -o uid= does not. With the embedded node, all files are shown
- * as the user's. Call this after the node of --id has created its data directory. */
-static void show_user_as_owner(struct program *p)
-{
-	struct view *v = &p->options.view;
-
-	if (geteuid() == 0 || v->has_uid)
-		return;
-	if (p->is_embedded) {
-		v->has_uid = true;
-		v->uid = geteuid();
-	} else if (own_cluster_exists(&p->config)) {
-		v->root_uid = geteuid();
-	}
-}
-
 static int run_loop(struct program *p)
 {
 	struct rfs_err err = {0};
@@ -63,7 +45,7 @@ static int run_loop(struct program *p)
 	status = program_load_certificates(p);
 	if (status == 0 && p->successor == NULL) /* otherwise the old process still runs it */
 		status = program_start_node(p);
-	show_user_as_owner(p);
+	program_show_user_as_owner(p);
 	if (status == 0)
 		status = program_start_client(p);
 	if (status == 0 && !program_stop_if_revoked(p)) {

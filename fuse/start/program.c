@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../src/base/shell_line.h"
+#include "own_cluster.h"
 #include "service.h"
 #include "../available/available.h"
 #include "../core/locks/locks.h"
@@ -467,4 +468,21 @@ void program_become_ready(struct program *p)
 		         p->mountpoint);
 	else
 		program_stop(p, EXIT_MOUNT);
+}
+
+/* The root directory of a new cluster belongs to root. In the user's own cluster, show it as the user's, so that the
+ * kernel lets the user write. This grants nothing that -o uid= does not. With the embedded node, all files are shown
+ * as the user's. */
+void program_show_user_as_owner(struct program *p)
+{
+	struct view *v = &p->options.view;
+
+	if (geteuid() == 0 || v->has_uid)
+		return;
+	if (p->is_embedded) {
+		v->has_uid = true;
+		v->uid = geteuid();
+	} else if (own_cluster_exists(&p->config)) {
+		v->root_uid = geteuid();
+	}
 }

@@ -131,5 +131,7 @@ bool program_stop_if_revoked(struct program *p);
 void program_report_closed_subdir(struct program *p);
 /* Report that the path to mount cannot be looked up, or is not a directory. `ctx` is the struct program. */
 void program_report_bad_root(void *ctx, const struct fs_result *res);
+/* Let an ordinary user write into their own cluster. Only nodes that have created their directories count. */
+void program_show_user_as_owner(struct program *p);
 
 #endif

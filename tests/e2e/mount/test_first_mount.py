@@ -10,7 +10,7 @@ from harness import check, cluster_toml, equal, free_ports, limit, need_fuse, pr
 from users import NOBODY
 
 
-def run_as_nobody(script):
+def run_as_nobody(script, before=""):
     """Run `script` beside the cluster.toml of three running nodes. All processes and mounts end with their namespaces."""
     need_fuse()
     with tempfile.TemporaryDirectory(prefix="raftfs-e2e-home-") as home:  # this user may not enter the test's directory
@@ -22,7 +22,7 @@ def run_as_nobody(script):
         os.chown(home, NOBODY, NOBODY)
         done = run(["unshare", "-mpf", "--mount-proc", "--kill-child", "sh", "-ec", 'mount --bind fuse /dev/fuse; "$@"; exit', "sh",
                     "setpriv", "--reuid", NOBODY, "--regid", NOBODY, "--clear-groups",
-                    "sh", "-ec", f"./raftctl cluster start -d >/dev/null; mkdir mnt\n{script}"],
+                    "sh", "-ec", f"mkdir mnt\n{before}\n./raftctl cluster start -d >/dev/null\n{script}"],
                    home, 50, env={"HOME": home, **reports_on_stderr()}, cwd=home)
     equal(done.returncode, 0, f"the exit code after {text_of(done)}")
     return text_of(done)
@@ -34,6 +34,12 @@ def test_an_ordinary_user_writes_into_their_own_new_cluster(env):
                             ./raftfs mnt --take-over; echo red > mnt/other
                             ./raftctl get color; ./raftctl doctor || true""")
     check("blue\n" in said and "cannot create files" not in said, said)
+
+
+@limit(60)
+def test_the_user_may_start_the_nodes_while_the_mount_waits(env):
+    mount = "./raftfs mnt --cluster cluster.toml -o timeout=40 2>said & until grep -qs 'cluster start' said; do sleep 0.1; done"
+    check("blue" in run_as_nobody("wait $!; echo blue > mnt/color; ./raftctl get color", before=mount), "the file is missing")
 
 
 @limit(60)
