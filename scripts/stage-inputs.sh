@@ -30,13 +30,14 @@ test-containers) examples=(docs/use/containers.md) ;;
 test-platforms) examples=(docs/use/containers.md docs/operate/{security,monitoring,file-systems}.md) runs+='|zfs create' ;;
 test-web) examples=(docs/reference/alarms.md) runs='^\|' ;;
 known-bugs) examples=(docs/internals/known-bugs.md) runs='^\|' ;;
-heavy) examples=(docs/reference/causes.md) runs='^\|' ;;
+heavy | test-rest) examples=(docs/reference/causes.md) runs='^\|' ;;
 test-*upgrade | test-systemd | bench-release) examples=(docs/operate/upgrades.md) runs='^\| [0-9]' ;;
 *) examples=() ;;
 esac
 
 print_inputs() { # from the index in GIT_INDEX_FILE
 	git ls-files --stage -- . "${unread[@]}"
+	[[ $target != test-archive* && $target != test-deb* ]] || git ls-files -- '*.md' docs # these stages ship the pages
 	git grep --cached -m1 '^## [0-9]' -- CHANGELOG.md || [ $? = 1 ] # the version of the programs
 	[ ${#examples[@]} = 0 ] || git grep --cached -E "$runs" -- "${examples[@]}" || [ $? = 1 ]
 }

@@ -15,9 +15,10 @@ again=''
 [ "${1:-}" != --again ] || { again=yes && shift; }
 logs=build/stages
 mkdir -p $logs && exec 9>$logs/lock || exit 1
-flock -n 9 || { echo '==== waiting for the stages of an earlier call to end' && flock 9; } || exit 1
+flock -n 9 || { echo "==== waiting for the stages of an earlier call; 'fuser -v $logs/lock' lists them" && flock 9; } || exit 1
 trap 'exit 130' INT
-passed=0 failed=0 cpu_total=0 failures=''
+trap 'is_stopped=yes' TERM # the running stage ends first, and its result is kept
+is_stopped='' passed=0 failed=0 cpu_total=0 failures=''
 table=$'result   time     cpu  stage\n'
 
 row() { # RESULT SECONDS CPU-SECONDS STAGE COUNTS
@@ -115,6 +116,7 @@ for stage; do
 		run "$stage" 0
 	fi
 	add_result "$stage"
+	[ -z "$is_stopped" ] || exit 143
 done
 
 row '' "$SECONDS" "$cpu_total" 'in all' ''

@@ -76,7 +76,7 @@ cov: deps-dev
 
 ## test-manual: the tests of make test-all that run the manual's examples, or compare its pages with the programs
 test-manual:
-	@E2E_ONLY='^test_(manual|shipping|fleet|mount_alarms|emergencies|rollback|split)\.' $(MAKE) --no-print-directory test-all TESTS=e2e
+	@E2E_ONLY='^test_(manual|shipping|fleet|mount_alarms)\.|^test_emergencies\..*table' $(MAKE) --no-print-directory test-all TESTS=e2e
 
 ## test-kernels: the tests that depend most on the kernel, on Debian's current KERNELS='6.1 6.12' in QEMU
 test-kernels: deps-test

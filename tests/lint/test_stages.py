@@ -83,6 +83,11 @@ class Resuming(Repository):
         self.assertEqual(self.ran("a", "b", "c", command=("setsid", "-w", "scripts/stages.sh")), ["a", "b"])
         self.assertEqual((self.ran("a", "b", "c"), self.status), (["b", "c"], 0))
 
+    def test_sigterm_keeps_the_result_of_the_running_stage(self):
+        (self.base / "a.sh").write_text("kill $(cat ../pid)")
+        self.assertEqual((self.ran(command=("sh", "-c", "echo $$ >../pid; exec scripts/stages.sh a b")), self.status), (["a"], 143))
+        self.assertEqual(self.ran("a", "b"), ["b"])
+
     def test_a_changed_file_repeats_the_stages_that_read_it(self):
         stages = ["lint", "sim-fresh", "test", "test-archive"]
         self.ran(*stages)
@@ -90,7 +95,8 @@ class Resuming(Repository):
             ("src/base/old.c", "int changed;\n", stages),
             ("src/base/new.c", "int uncommitted;\n", stages),
             ("tests/e2e/test_new.py", "", ["lint", "test", "test-archive"]),
-            ("docs/use/page.md", "Words.\n", ["lint"]),
+            ("docs/use/page.md", "Words.\n", ["lint", "test-archive"]),
+            ("docs/use/page.md", "Other words.\n", ["lint"]),
             ("README.md", "Other words.\n\n    make up\n", ["lint"]),
             ("README.md", "Other words.\n\n    make down\n", ["lint", "test-archive"]),
             ("CHANGELOG.md", "## 1.0.0\n\n- Words.\n", ["lint"]),
