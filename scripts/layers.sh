@@ -102,7 +102,7 @@ may_include() { # FILE
 	src/raftctl/delegated/*) echo "$RAFTCTL" raftctl/{process,run,keys,plan,data,deploy,host,sites,start,delegated} ;;
 	src/raftctl/*/*) ;; # a new folder needs a row
 	src/raftctl/*) echo "$RAFTCTL raftctl/start raftctl/keys/calls/operands.h" ;;
-	fuse/start/*) echo "base model roster wire tls config client node raftctl/delegated fuse" ;; # may also start a node, or be raftctl
+	fuse/start/*) echo "base model roster wire tls config datadir/paths.h client node raftctl/delegated fuse" ;; # may also start a node, or be raftctl
 	fuse/core/*) echo "base model roster wire tls config client fuse/core" ;;
 	fuse/*) echo "base model roster wire tls config client fuse" ;;
 	esac

@@ -34,6 +34,7 @@ from results import Result, print_failures  # noqa: E402
 B = os.environ.get("B") or "build/release"
 EMULATOR = shlex.split(os.environ.get("EMULATOR", ""))
 CORES = len(os.sched_getaffinity(0))
+SLOWEST_UNIT = "test_net_tls"  # it begins first, so that the others need not wait for its end
 PROGRESS_SECONDS = 20  # between two lines, if the output is no terminal
 
 
@@ -137,7 +138,7 @@ def run_unit_program(name):
 
 def run_unit(tier):
     names = {path.stem for path in Path("tests/unit").glob("test_*.c")} - set(os.environ.get("UNIT_EXCEPT", "").split())
-    tier.run_steps(run_unit_program, sorted(names), 2 * CORES)
+    tier.run_steps(run_unit_program, sorted(names, key=lambda name: (name != SLOWEST_UNIT, name)), 2 * CORES)
 
 
 def run_golden_script(path):
