@@ -15,11 +15,27 @@ char *sync_board_path(const char *key, const char *host, const char *suffix)
 	                  host[0] != '\0' || suffix[0] != '\0' ? "/" : "", host, suffix);
 }
 
+void sync_board_put_step(struct buf *steps, const char *key, const char *host, const char *suffix,
+                         struct fs_txn_step step)
+{
+	char *path = sync_board_path(key, host, suffix);
+
+	step.key = fs_str_of(path);
+	fs_txn_put(steps, &step);
+	free(path);
+}
+
+bool sync_board_has_shortlist(const struct sync_board *b)
+{
+	return b->turn != 0 && b->shortlist.version >= b->turn && !b->shortlist.is_amended;
+}
+
 void sync_board_free(struct sync_board *b)
 {
 	for (size_t i = 0; i < b->n; i++)
 		free(b->hosts[i]);
 	free(b->hosts);
+	sync_shortlist_free(&b->shortlist);
 	*b = (struct sync_board){0};
 }
 
@@ -47,7 +63,7 @@ struct sync_host *sync_board_find(const struct sync_board *b, const char *name)
 
 /* ---- the names ---- */
 
-static struct sync_host *enter_host(struct sync_board *b, const char name[SYNC_NAME_BYTES])
+static struct sync_host *enter_host(struct sync_board *b, const char *name)
 {
 	const size_t i = find_place(b, name);
 
@@ -71,71 +87,114 @@ static bool split_name(struct fs_str file, const char *suffix, char host[SYNC_NA
 	return true;
 }
 
-static int enter_file(struct sync_board *b, struct fs_str file, const struct fs_attr *attr)
+/* Send each read with its path, and free the paths. The result for a missing file is zero. */
+static int ask_for_files(const struct sync_cluster *c, char **paths, struct sync_call *calls,
+                         size_t n)
 {
-	char host[SYNC_NAME_BYTES];
-
-	if (S_ISREG(attr->mode) && split_name(file, SYNC_REPORT, host))
-		enter_host(b, host)->file = *attr;
-	else if (attr->owner != 0 && split_name(file, SYNC_ALIVE, host))
-		enter_host(b, host)->alive = *attr;
-	return b->n > SYNC_HOSTS_MAX ? -E2BIG : 0;
-}
-
-/* Get the attributes of two files of the board. Those of a missing file are zero. */
-static int resolve_pair(const struct sync_cluster *c, const char *key, const char *host,
-                        const char *const suffixes[2], struct fs_attr attrs[2])
-{
-	struct sync_call calls[2] = {0};
-	char *paths[2];
 	int rc = 0;
 
-	for (size_t i = 0; i < 2; i++) {
-		paths[i] = sync_board_path(key, host, suffixes[i]);
-		calls[i].op = (struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(paths[i])};
-	}
-	c->ask(c->ctx, calls, 2);
-	for (size_t i = 0; i < 2; i++) {
-		attrs[i] = calls[i].res.err == 0 ? calls[i].res.attr : (struct fs_attr){0};
-		rc = rc == 0 && calls[i].res.err != -ENOENT ? calls[i].res.err : rc;
+	for (size_t i = 0; i < n; i++)
+		calls[i].op.path = fs_str_of(paths[i]);
+	c->ask(c->ctx, calls, n);
+	for (size_t i = 0; i < n; i++) {
+		if (calls[i].res.err == -ENOENT)
+			calls[i].res = (struct fs_result){0};
+		rc = rc != 0 ? rc : calls[i].res.err;
 		free(paths[i]);
 	}
-	sync_calls_free(calls, 2);
 	return rc;
 }
 
-static int list_one_host(const struct sync_cluster *c, const char *key, const char *name,
-                         struct sync_board *b)
+/* Read .turn and the shortlist. `dir` gets the board's inode, or 0. */
+static int read_top(const struct sync_cluster *c, const char *key, struct sync_board *b,
+                    uint64_t *dir)
 {
-	static const char *const suffixes[] = {SYNC_REPORT, SYNC_ALIVE};
-	struct fs_attr attrs[2];
-	int rc = resolve_pair(c, key, name, suffixes, attrs);
+	struct sync_call calls[] = {
+	        {.op.kind = FS_OP_RESOLVE}, {.op.kind = FS_OP_RESOLVE}, {.op.kind = FS_OP_GET}};
+	char *paths[] = {sync_board_path(key, "", ""), sync_board_path(key, "", SYNC_TURN),
+	                 sync_board_path(key, "", SYNC_SHORTLIST)};
+	const int rc = ask_for_files(c, paths, calls, 3);
 
-	for (size_t i = 0; rc == 0 && i < 2; i++) {
-		char *file = mem_printf("%s%s", name, suffixes[i]);
-
-		rc = enter_file(b, fs_str_of(file), &attrs[i]);
-		free(file);
+	if (rc == 0) {
+		*dir = calls[0].res.attr.ino;
+		b->turn = *dir != 0 ? calls[1].res.attr.version : 0;
+		sync_shortlist_update(&b->shortlist, &calls[2].res.attr,
+		                      fs_str_of_buf(&calls[2].data));
 	}
+	sync_calls_free(calls, 3);
 	return rc;
 }
 
-static int list_hosts(const struct sync_cluster *c, const char *key, struct sync_board *b)
+/* Look up the files of up to SYNC_CALLS_MAX / 2 hosts. */
+static int resolve_hosts(const struct sync_cluster *c, const char *key, struct sync_host **hosts,
+                         size_t n)
+{
+	struct sync_call *calls = mem_calloc(2 * n, sizeof(*calls));
+	char *paths[SYNC_CALLS_MAX] = {0};
+	int rc;
+
+	for (size_t i = 0; i < 2 * n; i++) {
+		calls[i].op.kind = FS_OP_RESOLVE;
+		paths[i] =
+		        sync_board_path(key, hosts[i % n]->name, i < n ? SYNC_REPORT : SYNC_ALIVE);
+	}
+	rc = ask_for_files(c, paths, calls, 2 * n);
+	for (size_t i = 0; rc == 0 && i < n; i++) {
+		if (S_ISREG(calls[i].res.attr.mode))
+			hosts[i]->file = calls[i].res.attr;
+		if (calls[n + i].res.attr.owner != 0)
+			hosts[i]->alive = calls[n + i].res.attr;
+	}
+	sync_calls_free(calls, 2 * n);
+	free(calls);
+	return rc;
+}
+
+/* The running hosts come first, so that no number of old reports can crowd them out. */
+static int list_all_hosts(const struct sync_cluster *c, uint64_t dir, struct sync_board *b)
 {
 	struct buf entries = {0};
-	struct fs_attr attrs[2];
-	int rc = resolve_pair(c, key, "", (const char *const[]){"", SYNC_TURN}, attrs);
+	int rc = sync_list_whole(c, dir, 0, &entries);
+	struct reader r = reader_of(entries.data, entries.len);
+	char host[SYNC_NAME_BYTES];
 	struct fs_dirent e;
-	struct reader r;
 
-	if (rc != 0 || attrs[0].ino == 0)
-		return rc;
-	b->turn = attrs[1].version;
-	rc = sync_list_whole(c, attrs[0].ino, 0, &entries);
-	for (r = reader_of(entries.data, entries.len); rc == 0 && fs_dirent_next(&r, &e);)
-		rc = enter_file(b, e.name, &e.attr);
+	while (rc == 0 && fs_dirent_next(&r, &e)) {
+		if (e.attr.owner != 0 && split_name(e.name, SYNC_ALIVE, host))
+			enter_host(b, host)->alive = e.attr;
+		rc = b->n > SYNC_HOSTS_MAX ? -E2BIG : 0;
+	}
+	for (r = reader_of(entries.data, entries.len); rc == 0 && fs_dirent_next(&r, &e);) {
+		if (!S_ISREG(e.attr.mode) || !split_name(e.name, SYNC_REPORT, host))
+			continue;
+		if (b->n < SYNC_HOSTS_MAX || sync_board_find(b, host) != NULL)
+			enter_host(b, host)->file = e.attr;
+		else
+			b->n_unread++;
+	}
 	buf_free(&entries);
 	return rc == -ENOENT || rc == -ESTALE ? -EAGAIN : rc;
+}
+
+static int list_hosts(const struct sync_cluster *c, const char *key, enum sync_scope scope,
+                      const char *reader, struct sync_board *b)
+{
+	const struct sync_shortlist *list = &b->shortlist;
+	uint64_t dir = 0;
+	int rc = scope != SYNC_READ_OWN ? read_top(c, key, b, &dir) : 0;
+
+	b->is_excerpt =
+	        scope == SYNC_READ_OWN ||
+	        (scope == SYNC_READ_EXCERPT && sync_board_has_shortlist(b) && list->running > 0);
+	for (size_t i = 0; i < list->n; i++)
+		if (b->is_excerpt || list->at[i].is_needed)
+			enter_host(b, list->at[i].name)->is_needed |= list->at[i].is_needed;
+	if (!b->is_excerpt)
+		return rc == 0 && dir != 0 ? list_all_hosts(c, dir, b) : rc;
+	(void)enter_host(b, reader);
+	for (size_t i = 0; rc == 0 && i < b->n; i += SYNC_CALLS_MAX / 2)
+		rc = resolve_hosts(c, key, b->hosts + i, min_u64(b->n - i, SYNC_CALLS_MAX / 2));
+	return rc;
 }
 
 /* ---- the reports ---- */
@@ -256,16 +315,17 @@ static bool has_new_loss(const struct sync_board *old, const struct sync_board *
 	return false;
 }
 
-int sync_board_read(const struct sync_cluster *c, const char *key, const char *only,
-                    struct sync_board *b)
+int sync_board_read(const struct sync_cluster *c, const char *key, enum sync_scope scope,
+                    const char *reader, struct sync_board *b)
 {
 	int rc = -EAGAIN;
 
 	for (unsigned pass = 0; rc == -EAGAIN && pass < PASSES_MAX; pass++) {
 		struct sync_board old = *b;
 
-		*b = (struct sync_board){0};
-		rc = only != NULL ? list_one_host(c, key, only, b) : list_hosts(c, key, b);
+		*b = (struct sync_board){.shortlist = old.shortlist};
+		old.shortlist = (struct sync_shortlist){0};
+		rc = list_hosts(c, key, scope, reader, b);
 		if (rc == 0)
 			rc = fill_reports(c, &old, b);
 		if (rc == 0 && has_new_loss(&old, b))

@@ -1,9 +1,9 @@
 #include "local.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include "../base/check.h"
 #include "../base/minmax.h"
 
 void sync_log(const struct sync_settings *s, bool is_error, const char *fmt, ...)
@@ -25,6 +25,7 @@ int sync_local_save(struct sync_local *l, struct rfs_err *err)
 	int rc = 0;
 
 	stored.problem[0] = '\0'; /* a full disk is such a problem */
+	stored.awaited[0] = '\0';
 	sync_report_put(&text, &stored);
 	if (fs_str_cmp(fs_str_of_buf(&text), fs_str_of_buf(&l->saved)) != 0)
 		rc = l->s->shell->save(l->s->ctx, fs_str_of_buf(&text), err);
@@ -45,43 +46,6 @@ void sync_local_drop_next(struct sync_local *l)
 	l->next_id = l->next_copy = 0;
 }
 
-static void reload_good_copy(struct sync_local *l)
-{
-	struct sync_report *r = &l->report;
-	struct rfs_err err = {0};
-
-	if (l->s->shell->run(l->s->ctx, SYNC_RELOAD, r->good_copy, &r->good, false, &err) != 0) {
-		sync_log(l->s, true, "the earlier files are back, but %s", err.msg);
-		(void)rfs_err_prefix(&err, "%s; with the earlier files",
-		                     sync_report_failure(r, r->testing.id)->message);
-		sync_report_add_failure(r, r->testing.id, r->test_index, err.msg);
-	} else if (r->good.id != 0) {
-		sync_log(l->s, false, "went back to version %" PRIu64, r->good.number);
-	}
-}
-
-int sync_local_go_back(struct sync_local *l, struct rfs_err *err)
-{
-	struct sync_report *r = &l->report;
-	const struct sync_failure *known = sync_report_failure(r, r->testing.id);
-	const int rc = l->s->shell->show(l->s->ctx, r->good_copy, false, err);
-
-	if (rc != 0 || r->testing.id == 0)
-		return rc;
-	if (known == NULL || known->index != r->test_index) {
-		sync_log(l->s, true, "version %" PRIu64 " has failed: its test was interrupted",
-		         r->testing.number);
-		sync_report_add_failure(r, r->testing.id, r->test_index, SYNC_LOST_IN_TEST);
-	}
-	if (l->s->mode != SYNC_PREPARE)
-		reload_good_copy(l);
-	else if (r->good_copy != 0)
-		return 0; /* the next agent reloads, because the service may be running after all */
-	r->testing = (struct sync_version){0};
-	sync_local_drop_next(l);
-	return sync_local_save(l, err);
-}
-
 /* ---- a new version ---- */
 
 int sync_local_fetch(struct sync_local *l, const struct sync_tree *head,
@@ -93,6 +57,7 @@ int sync_local_fetch(struct sync_local *l, const struct sync_tree *head,
 	struct sync_tree old = {0};
 	int rc;
 
+	rfs_check(v->id != 0 && r->testing.id == 0);
 	if (l->next_id == v->id)
 		return 0;
 	sync_local_drop_next(l);
@@ -126,10 +91,12 @@ void sync_local_settle(struct sync_local *l)
 			sync_report_remove_failure(r, r->failures[i].id);
 }
 
-static void accept_version(struct sync_local *l, struct sync_version v, uint64_t copy)
+void sync_local_accept(struct sync_local *l, struct sync_version v, uint64_t copy)
 {
 	struct sync_report *r = &l->report;
 
+	rfs_check(v.id != 0 && copy != 0);
+	r->suspect = 0;
 	r->good = v;
 	r->good_copy = copy;
 	r->testing = (struct sync_version){0};
@@ -148,77 +115,8 @@ bool sync_local_adopt(struct sync_local *l, const struct sync_version *v)
 	     !l->s->shell->are_equal(l->s->ctx, l->next_copy, r->good_copy)))
 		return false;
 	sync_log(l->s, false, "the files are those of version %" PRIu64, v->number);
-	accept_version(l, *v, r->good_copy);
+	sync_local_accept(l, *v, r->good_copy);
 	return true;
-}
-
-static int run_step(struct sync_local *l, enum sync_step step, struct rfs_err *err)
-{
-	return l->s->shell->run(l->s->ctx, step, l->next_copy, &l->report.testing, true, err);
-}
-
-static int run_steps(struct sync_local *l, bool is_trusted, struct rfs_err *err)
-{
-	const struct sync_settings *s = l->s;
-	int rc = run_step(l, SYNC_CHECK, err);
-
-	rc = rc == 0 ? s->shell->show(s->ctx, l->next_copy, true, err) : rc;
-	rc = rc == 0 ? run_step(l, SYNC_RELOAD, err) : rc;
-	rc = rc == 0 ? run_step(l, SYNC_HEALTH, err) : rc;
-	if (rc != 0 && !(rc == -ESRCH && is_trusted))
-		return rc;
-	if (s->shell->show(s->ctx, l->next_copy, false, err) != 0)
-		return -ECANCELED;
-	sync_set_message(l->report.untested, rc != 0 ? err->msg : "");
-	return 0;
-}
-
-int sync_local_test(struct sync_local *l, bool is_trusted, struct rfs_err *err)
-{
-	struct sync_report *r = &l->report;
-	const struct sync_version v = r->testing;
-	int rc;
-
-	r->commands = l->s->commands;
-	rc = sync_local_save(l, err);
-	if (rc != 0) {
-		r->testing = (struct sync_version){0};
-		return rc;
-	}
-	sync_log(l->s, false, "loading version %" PRIu64, v.number);
-	rc = run_steps(l, is_trusted, err);
-	if (rc != 0) {
-		sync_report_add_failure(r, v.id, r->test_index, err->msg);
-		sync_log(l->s, true, "version %" PRIu64 " has failed: %s", v.number, err->msg);
-		return rc == -ESRCH ? rc : -ECANCELED;
-	}
-	r->has_erased = r->has_erased != 0 && l->next_copy == r->settled_copy;
-	accept_version(l, v, l->next_copy);
-	rc = sync_local_save(l, err);
-	sync_log(l->s, false, "version %" PRIu64 " %s%s", v.number,
-	         r->untested[0] != '\0' ? "is in place, but " : "has passed", r->untested);
-	return rc;
-}
-
-int sync_local_prepare(struct sync_local *l, const struct sync_version *v, bool is_trusted,
-                       struct rfs_err *err)
-{
-	const struct sync_settings *s = l->s;
-	struct rfs_err unused;
-
-	if (s->shell->run(s->ctx, SYNC_CHECK, l->next_copy, v, true, err) != 0 ||
-	    s->shell->show(s->ctx, l->next_copy, false, err) != 0) {
-		(void)sync_local_go_back(l, &unused);
-		err->code = -ECANCELED;
-		return rfs_err_prefix(err, "version %" PRIu64 " is not loaded", v->number);
-	}
-	l->report.commands = s->commands;
-	l->report.good_copy = l->next_copy;
-	if (is_trusted)
-		accept_version(l, *v, l->next_copy);
-	sync_local_drop_next(l);
-	sync_log(s, false, "version %" PRIu64 " is ready for the service", v->number);
-	return sync_local_save(l, err);
 }
 
 /* ---- destroyed files ---- */

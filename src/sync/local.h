@@ -1,4 +1,4 @@
-/* The copies on one host, and the test of a new one. A crash may come after any step: the stored report then names a
+/* The copies on one host. A crash may come after any step: the stored report then names a
  * whole copy that has passed, and says whether the service may have loaded another one. */
 #ifndef RFS_SYNC_LOCAL_H
 #define RFS_SYNC_LOCAL_H
@@ -19,8 +19,6 @@ void sync_log(const struct sync_settings *s, bool is_error, const char *fmt, ...
 
 /* Save the report if it has changed, and then remove the copies that are no longer needed. */
 int sync_local_save(struct sync_local *l, struct rfs_err *err);
-/* Show the good copy. If a test has begun, it counts as failed, and the service reloads. */
-int sync_local_go_back(struct sync_local *l, struct rfs_err *err);
 
 /* Make `v` the next version. It comes from `head`, from the settled copy, or from the history. */
 int sync_local_fetch(struct sync_local *l, const struct sync_tree *head,
@@ -28,13 +26,8 @@ int sync_local_fetch(struct sync_local *l, const struct sync_tree *head,
 void sync_local_drop_next(struct sync_local *l);
 /* If the next version has the same files as the good one, accept it without a test. */
 bool sync_local_adopt(struct sync_local *l, const struct sync_version *v);
-/* Test the next version, which report.testing names. Errors after which the caller must go back:
- * -ECANCELED: it has failed; -ESRCH: the service does not run, and the version is not trusted. */
-int sync_local_test(struct sync_local *l, bool is_trusted, struct rfs_err *err);
-/* Show the next version as the first copy, for a service that does not run yet. Only the check runs; -ECANCELED: it has
- * failed. Unless `is_trusted`, the version still needs its test. */
-int sync_local_prepare(struct sync_local *l, const struct sync_version *v, bool is_trusted,
-                       struct rfs_err *err);
+/* Make `v` the good version, and end its test. */
+void sync_local_accept(struct sync_local *l, struct sync_version v, uint64_t copy);
 /* Give up the way back from the good version. */
 void sync_local_settle(struct sync_local *l);
 

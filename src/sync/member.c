@@ -1,10 +1,10 @@
 #include "member.h"
 
 #include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include "../model/txn.h"
+#include "../base/check.h"
+#include "excerpt.h"
+#include "forget.h"
+#include "turns.h"
 
 #define WARNING_TIMEOUT_MS 10000u
 
@@ -14,17 +14,12 @@ void sync_member_free(struct sync_member *m)
 	buf_free(&m->published);
 }
 
-static int explain_error(struct sync_member *m, int code, struct rfs_err *err)
+int sync_member_fail(struct sync_member *m, int code, struct rfs_err *err)
 {
 	const struct sync_settings *s = m->s;
 
 	m->self = NULL;
 	m->is_muted |= m->has_joined && code == -EACCES;
-	if (code == -EBUSY)
-		return rfs_err_set(err, code,
-		                   "another process syncs %s under the name %s. If both are to "
-		                   "run, give one of them the option --name",
-		                   s->key, s->name);
 	if (code == -EACCES)
 		return rfs_err_set(
 		        err, code,
@@ -35,136 +30,100 @@ static int explain_error(struct sync_member *m, int code, struct rfs_err *err)
 	                   "cannot report in " SYNC_BOARDS "/%s: %s", s->key, rfs_strerror(code));
 }
 
-/* ---- joining ---- */
-
-static int read_board(struct sync_member *m)
-{
-	const struct sync_settings *s = m->s;
-	const int rc =
-	        sync_board_read(s->cluster, s->key, s->turns == 0 ? s->name : NULL, &m->board);
-
-	m->self = sync_board_find(&m->board, s->name);
-	return rc;
-}
-
-static bool is_shown_running(const struct sync_member *m)
-{
-	return m->self != NULL && sync_host_is_up(m->self) &&
-	       m->self->alive.owner == client_session(m->s->client);
-}
-
-/* The file names the local directory. Only one process can use that, so an earlier owner with the same one has ended. */
-static int write_alive_file(const struct sync_settings *s, uint64_t instance)
-{
-	char *path = sync_board_path(s->key, s->name, SYNC_ALIVE), text[24];
-	const int len = snprintf(text, sizeof(text), "%" PRIu64 "\n", instance);
-	struct sync_call old = {.op = {FS_OP_GET, .path = fs_str_of(path)}};
-	struct fs_op put = {FS_OP_PUT, FS_F_OWNED | FS_F_IF_VERSION,
-	                    .put = {fs_str_of(path), text, (uint32_t)len}};
-	int rc;
-
-	s->cluster->ask(s->cluster->ctx, &old, 1);
-	rc = old.res.err;
-	put.version = rc == 0 ? old.res.attr.version : 0;
-	if (rc == 0 && old.res.attr.owner != 0 &&
-	    fs_str_cmp(fs_str_of_buf(&old.data), fs_str_of(text)) != 0)
-		rc = -EBUSY;
-	if (rc == 0 || rc == -ENOENT)
-		rc = sync_ask(s->cluster, &put, NULL);
-	sync_calls_free(&old, 1);
-	free(path);
-	return rc;
-}
-
-static void inherit_failures(struct sync_report *r, const struct sync_report *old)
-{
-	if (old->testing.id != 0)
-		sync_report_add_failure(r, old->testing.id, old->test_index, SYNC_LOST_IN_TEST);
-	for (const struct sync_failure *f = old->failures; f < old->failures + old->n_failures; f++)
-		if (f->id != old->testing.id || f->index == old->test_index)
-			sync_report_add_failure(r, f->id, f->index, f->message);
-}
-
-int sync_member_join(struct sync_member *m, struct sync_report *r, struct rfs_err *err)
-{
-	int rc = read_board(m);
-
-	if (rc == 0 && !is_shown_running(m)) {
-		rc = write_alive_file(m->s, r->instance);
-		rc = rc == 0 ? read_board(m) : rc;
-	}
-	if (rc != 0 || !is_shown_running(m))
-		return explain_error(m, rc != 0 ? rc : -EAGAIN, err);
-	m->has_joined = true;
-	if (r->turns > 0 && m->self->report.instance != r->instance)
-		inherit_failures(r, &m->self->report);
-	return 0;
-}
-
-/* ---- the report ---- */
-
-static void put_step(struct buf *steps, const struct sync_member *m, const char *host,
-                     const char *suffix, struct fs_txn_step step)
-{
-	char *path = sync_board_path(m->s->key, host, suffix);
-
-	step.key = fs_str_of(path);
-	fs_txn_put(steps, &step);
-	free(path);
-}
+/* ---- transactions ---- */
 
 static void require_version(struct buf *steps, const struct sync_member *m, const char *host,
                             const char *suffix, uint64_t version)
 {
-	put_step(steps, m, host, suffix,
-	         (struct fs_txn_step){FS_TXN_IF_VERSION, .version = version});
+	sync_board_put_step(steps, m->s->key, host, suffix,
+	                    (struct fs_txn_step){FS_TXN_IF_VERSION, .version = version});
 }
 
-/* Complete `steps` to a transaction that writes the report. With `stops_claims`, claims that others have prepared fail. */
-static struct fs_op make_write(struct buf *steps, struct sync_member *m,
-                               const struct sync_report *r, bool stops_claims)
+static void put_file(struct buf *steps, const struct sync_member *m, const char *host,
+                     const char *suffix, const struct buf *text)
 {
-	const char *name = m->s->name;
+	sync_board_put_step(steps, m->s->key, host, suffix,
+	                    (struct fs_txn_step){FS_TXN_SET, .data = text->data,
+	                                         .data_len = (uint32_t)text->len});
+}
 
+/* Claims that others have prepared then fail. */
+static void stop_claims(struct buf *steps, const struct sync_member *m)
+{
+	put_file(steps, m, "", SYNC_TURN, &(struct buf){0});
+}
+
+static void put_report(struct buf *steps, struct sync_member *m, const struct sync_report *r)
+{
 	m->version = 0;
 	buf_clear(&m->published);
 	sync_report_put(&m->published, r);
-	require_version(steps, m, name, SYNC_REPORT, m->self->file.version);
-	require_version(steps, m, name, SYNC_ALIVE, m->self->alive.version);
-	put_step(steps, m, name, SYNC_REPORT,
-	         (struct fs_txn_step){FS_TXN_SET, .data = m->published.data,
-	                              .data_len = (uint32_t)m->published.len});
-	if (stops_claims && r->turns > 0)
-		put_step(steps, m, "", SYNC_TURN, (struct fs_txn_step){.kind = FS_TXN_SET});
+	require_version(steps, m, m->name, SYNC_REPORT, m->self->file.version);
+	require_version(steps, m, m->name, SYNC_ALIVE, m->self->alive.version);
+	put_file(steps, m, m->name, SYNC_REPORT, &m->published);
+}
+
+static void require_same_turns(struct buf *steps, const struct sync_member *m)
+{
+	require_version(steps, m, "", SYNC_TURN, m->board.turn);
+	require_version(steps, m, "", SYNC_SHORTLIST, m->board.shortlist.version);
+}
+
+static struct fs_op txn_of(const struct buf *steps)
+{
 	return (struct fs_op){FS_OP_TXN, .txn = {steps->data, (uint32_t)steps->len}};
 }
 
-/* Frees `steps`. */
-static int write_report(struct buf *steps, struct sync_member *m, const struct sync_report *r,
-                        bool stops_claims, struct rfs_err *err)
+/* Frees `steps`. `index` gets the version of the written files. */
+static int commit_steps(struct sync_member *m, struct buf *steps, uint64_t *index,
+                        struct rfs_err *err)
 {
-	const struct fs_op op = make_write(steps, m, r, stops_claims);
+	const struct fs_op op = txn_of(steps);
 	struct fs_result res;
 	const int rc = sync_ask(m->s->cluster, &op, &res);
 
 	buf_free(steps);
 	if (rc != 0)
-		return explain_error(m, rc, err);
-	m->self->file.version = m->version = res.index;
-	m->self->is_valid = true;
-	m->self->report = *r;
+		return sync_member_fail(m, rc, err);
+	*index = res.index;
 	return 0;
 }
 
-static bool has_new_failure(const struct sync_report *r, const struct sync_report *old)
+/* Let the transaction also write `list` and .turn. Takes `list`. */
+static int commit_with_shortlist(struct sync_member *m, struct buf *steps,
+                                 struct sync_shortlist *list, struct rfs_err *err)
+{
+	struct buf text = {0};
+	int rc;
+
+	sync_shortlist_put(&text, list);
+	put_file(steps, m, "", SYNC_SHORTLIST, &text);
+	buf_free(&text);
+	stop_claims(steps, m);
+	rc = commit_steps(m, steps, &list->version, err);
+	if (rc != 0) {
+		sync_shortlist_free(list);
+		return rc;
+	}
+	list->ino = m->board.shortlist.ino;
+	sync_shortlist_free(&m->board.shortlist);
+	m->board.shortlist = *list;
+	m->board.turn = list->version;
+	return 0;
+}
+
+/* ---- the report ---- */
+
+static bool concerns_turns(const struct sync_report *r, const struct sync_host *self)
 {
 	for (size_t i = 0; i < r->n_failures; i++) {
-		const struct sync_failure *known = sync_report_failure(old, r->failures[i].id);
+		const struct sync_failure *known =
+		        sync_report_failure(&self->report, r->failures[i].id);
 
 		if (known == NULL || known->index != r->failures[i].index)
 			return true;
 	}
-	return false;
+	return !sync_host_uses_turn(self) && (r->testing.id != 0 || r->health == SYNC_BROKEN);
 }
 
 int sync_member_publish(struct sync_member *m, const struct sync_report *r, struct rfs_err *err)
@@ -178,22 +137,48 @@ int sync_member_publish(struct sync_member *m, const struct sync_report *r, stru
 	buf_free(&text);
 	if (is_there && !m->self->is_valid)
 		return rfs_err_set(err, -EPERM, "the nodes know this host as %s, and not as %s",
-		                   m->self->forger, m->s->name);
-	return is_there ? 0 : write_report(&steps, m, r, has_new_failure(r, &m->self->report), err);
+		                   m->self->forger, m->name);
+	if (is_there)
+		return 0;
+	put_report(&steps, m, r);
+	if (r->turns > 0 && concerns_turns(r, m->self))
+		stop_claims(&steps, m);
+	if (commit_steps(m, &steps, &m->version, err) != 0)
+		return err->code;
+	m->self->file.version = m->version;
+	m->self->is_valid = true;
+	m->self->report = *r;
+	return 0;
 }
 
 int sync_member_claim(struct sync_member *m, const struct sync_report *r, struct rfs_err *err)
 {
+	struct sync_host *self = m->self;
+	struct sync_shortlist list;
 	struct buf steps = {0};
+	size_t n_testing = 0;
 
-	require_version(&steps, m, "", SYNC_TURN, m->board.turn);
-	for (size_t i = 0; i < m->board.n; i++) {
+	/* A missing .turn could be written and deleted again unnoticed. */
+	rfs_check(r->turns > 0 && r->testing.id != 0 && m->board.turn != 0);
+	require_same_turns(&steps, m);
+	for (size_t i = 0; i < m->board.n && n_testing < SYNC_TURNS_MAX; i++) {
 		const struct sync_host *h = m->board.hosts[i];
 
-		if (h->report.turns > 0 && sync_host_is_testing(h))
+		if (sync_host_takes_turns(h) && sync_host_is_testing(h)) {
 			require_version(&steps, m, h->name, SYNC_ALIVE, h->alive.version);
+			n_testing++;
+		}
 	}
-	return write_report(&steps, m, r, true, err);
+	put_report(&steps, m, r);
+	self->report = *r;
+	list = sync_choose_shortlist(&m->board, m->s->few_hosts);
+	list.begun = list.id == r->testing.id ? list.begun + 1 : 1;
+	list.id = r->testing.id;
+	self->is_valid = commit_with_shortlist(m, &steps, &list, err) == 0;
+	if (!self->is_valid)
+		return err->code;
+	self->file.version = m->version = m->board.turn;
+	return 0;
 }
 
 static void ignore_answer(void *ctx, const struct fs_result *res)
@@ -205,8 +190,43 @@ static void ignore_answer(void *ctx, const struct fs_result *res)
 void sync_member_warn(struct sync_member *m, const struct sync_report *r)
 {
 	struct buf steps = {0};
-	const struct fs_op op = make_write(&steps, m, r, true);
+	struct fs_op op;
 
+	if (m->self == NULL)
+		return;
+	put_report(&steps, m, r);
+	if (r->turns > 0)
+		stop_claims(&steps, m);
+	op = txn_of(&steps);
 	(void)client_submit(m->s->client, &op, WARNING_TIMEOUT_MS, ignore_answer, NULL);
 	buf_free(&steps);
+	m->self = NULL;
+}
+
+/* ---- the shared files ---- */
+
+static bool is_anybody_testing(const struct sync_board *b)
+{
+	for (size_t i = 0; i < b->n; i++)
+		if (sync_host_takes_turns(b->hosts[i]) && sync_host_is_testing(b->hosts[i]))
+			return true;
+	return false;
+}
+
+int sync_member_tidy(struct sync_member *m, struct rfs_err *err)
+{
+	const struct sync_board *b = &m->board;
+	struct sync_shortlist list;
+	struct buf steps = {0};
+
+	if (b->is_excerpt || (sync_board_has_shortlist(b) && is_anybody_testing(b)))
+		return 0;
+	sync_forget_oldest(m->s->cluster, m->s->key, b);
+	list = sync_choose_shortlist(b, m->s->few_hosts);
+	if (sync_board_has_shortlist(b) && sync_shortlists_are_equal(&list, &b->shortlist)) {
+		sync_shortlist_free(&list);
+		return 0;
+	}
+	require_same_turns(&steps, m);
+	return commit_with_shortlist(m, &steps, &list, err);
 }

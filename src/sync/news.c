@@ -4,31 +4,9 @@
 #include <string.h>
 #include "../base/mem.h"
 #include "../base/minmax.h"
-#include "../model/writers.h"
 #include "board.h"
 
 #define SCAN_EVERY_MS 60000u
-#define OPEN_MS_MAX   60000u /* how long a file that is open for writing delays a version */
-#define OPEN_PAUSE_MS 250u
-/* Files that keep changing are read after this many quiet times. */
-#define QUIET_TIMES_MAX 10u
-
-static uint64_t now_ms(const struct sync_news *n)
-{
-	return n->s->shell->now_ms(n->s->ctx);
-}
-
-static bool is_in_version(const struct sync_news *n, const struct wire_event *e, struct fs_str path)
-{
-	const char *top = path.p;
-	struct fs_str name = {0};
-
-	while (fs_path_next(&path, &name))
-		if ((size_t)(name.p - top) > strlen(n->s->key) &&
-		    fs_str_cmp(name, FS_STR(SYNC_GIT)) == 0)
-			return false;
-	return name.len > 0 && (S_ISDIR(e->mode) || !sync_ignores_name(name));
-}
 
 static bool has_gap(const struct wire_events *ev, bool *is_confirmed)
 {
@@ -55,16 +33,10 @@ static void on_file_events(void *news, const struct wire_events *ev)
 		if (e->kind == STORE_CHANGE_SCRUB && e->session == n->rights.session)
 			n->rights.has_destroyed = true;
 		is_unknown |= e->kind == STORE_CHANGE_RIGHTS || e->kind == STORE_CHANGE_SCRUB;
-		if (is_in_version(n, e, e->path) || is_in_version(n, e, e->old_path)) {
-			n->writes[e->ino % SYNC_WRITES] = (struct sync_write){
-			        e->kind != STORE_CHANGE_REMOVE ? e->session : 0, e->ino};
-			n->last_ms = now_ms(n);
-			n->first_ms = n->has_changes ? n->first_ms : n->last_ms;
-			n->has_changes = true;
-		} else if (e->path.len == 0) {
+		if (!sync_edits_note(&n->edits, e) && e->path.len == 0)
 			n->scan_ms =
-			        min_u64(n->scan_ms, now_ms(n) + QUIET_TIMES_MAX * n->s->quiet_ms);
-		}
+			        min_u64(n->scan_ms,
+			                sync_now_ms(n->s) + SYNC_QUIET_TIMES_MAX * n->s->quiet_ms);
 	}
 	if (is_unknown) {
 		n->must_erase = true;
@@ -96,14 +68,23 @@ static struct client_watch *watch_prefix(struct sync_news *n, char *prefix, clie
 	return w;
 }
 
-void sync_news_begin(struct sync_news *n, const struct sync_settings *s, bool with_board)
+void sync_news_begin(struct sync_news *n, const struct sync_settings *s)
 {
-	*n = (struct sync_news){s, .must_scan = true, .must_erase = true};
+	*n = (struct sync_news){s, .edits.s = s, .must_scan = true, .must_erase = true};
 	n->files = watch_prefix(n, mem_printf("%s/", s->key), on_file_events);
-	if (with_board)
-		n->board = watch_prefix(
-		        n, mem_printf(SYNC_BOARDS "/%s/%s", s->key, s->turns > 0 ? "" : s->name),
-		        on_board_events);
+}
+
+void sync_news_watch_board(struct sync_news *n, const char *host)
+{
+	if (n->board != NULL && strcmp(n->host, host) == 0)
+		return;
+	if (n->board != NULL)
+		client_watch_end(n->board);
+	memcpy(n->host, host, strlen(host) + 1);
+	n->watches_board = false;
+	n->board = watch_prefix(
+	        n, mem_printf(SYNC_BOARDS "/%s/%s%s", n->s->key, host, host[0] != '\0' ? "." : ""),
+	        on_board_events);
 }
 
 void sync_news_end(struct sync_news *n)
@@ -114,57 +95,38 @@ void sync_news_end(struct sync_news *n)
 		client_watch_end(n->board);
 }
 
-static bool has_open_file(const struct sync_news *n)
+/* Returns whether the agent has something to do. */
+static bool review_edits(struct sync_news *n)
 {
-	struct buf pairs = {0};
-	struct sync_call call = {0};
-	bool is_open = false;
+	const bool was_shown = n->edits.awaited[0] != '\0';
 
-	buf_put_u8(&pairs, WRITERS_QUESTION);
-	for (size_t i = 0; i < SYNC_WRITES; i++) {
-		if (n->writes[i].session == 0)
-			continue;
-		buf_put_u64(&pairs, n->writes[i].session);
-		buf_put_u64(&pairs, n->writes[i].ino);
-	}
-	call.op = (struct fs_op){FS_OP_IN_USE,
-	                         .linger = {.inos = pairs.data, .inos_len = (uint32_t)pairs.len}};
-	n->s->cluster->ask(n->s->cluster->ctx, &call, 1);
-	for (size_t at = 0; call.res.err == 0 && at < call.data.len; at += WRITERS_ANSWER_BYTES)
-		is_open |= call.data.data[at] == WRITER_OPEN;
-	sync_calls_free(&call, 1);
-	buf_free(&pairs);
-	return is_open;
+	sync_edits_review(&n->edits);
+	if (!n->edits.are_pending)
+		n->scan_ms = 0;
+	return !n->edits.are_pending || was_shown != (n->edits.awaited[0] != '\0');
 }
 
-void sync_news_wait(struct sync_news *n, uint64_t pause_ms, uint64_t retry_ms)
+bool sync_news_wait(struct sync_news *n, uint64_t pause_end_ms, uint64_t end_ms)
 {
 	const struct sync_settings *s = n->s;
-	const uint64_t begin_ms = now_ms(n);
-	uint64_t ask_ms = 0;
 
-	retry_ms = min_u64(retry_ms, SCAN_EVERY_MS);
-	for (uint64_t ms = begin_ms; !s->shell->must_stop(s->ctx); ms = now_ms(n)) {
-		const uint64_t due_ms =
-		        n->has_changes
-		                ? min_u64(n->last_ms + s->quiet_ms,
-		                          n->first_ms + QUIET_TIMES_MAX * s->quiet_ms)
-		                : min_u64(n->scan_ms,
-		                          begin_ms + (n->has_reports ? min_u64(pause_ms, retry_ms)
-		                                                     : retry_ms));
+	while (!s->shell->must_stop(s->ctx)) {
+		const uint64_t ms = sync_now_ms(s);
+		const uint64_t files_ms =
+		        n->edits.are_pending ? sync_edits_due_ms(&n->edits) : n->scan_ms;
+		const uint64_t board_ms = n->has_reports ? pause_end_ms : UINT64_MAX;
 
-		if (ms < max_u64(due_ms, ask_ms))
-			s->shell->wait(s->ctx, max_u64(due_ms, ask_ms) - ms);
-		else if (n->has_changes && ms < n->first_ms + OPEN_MS_MAX && has_open_file(n))
-			ask_ms = now_ms(n) + OPEN_PAUSE_MS;
-		else
+		if ((ms >= files_ms && (!n->edits.are_pending || review_edits(n))) ||
+		    ms >= board_ms)
 			break;
+		if (ms >= end_ms)
+			return false;
+		if (ms < files_ms)
+			s->shell->wait(s->ctx, min_u64(end_ms, min_u64(files_ms, board_ms)) - ms);
 	}
-	n->is_restless = n->has_changes && now_ms(n) >= n->first_ms + QUIET_TIMES_MAX * s->quiet_ms;
-	if (n->has_changes || now_ms(n) >= n->scan_ms) {
+	if (!n->edits.are_pending && sync_now_ms(s) >= n->scan_ms) {
 		n->must_scan = true;
-		n->scan_ms = now_ms(n) + SCAN_EVERY_MS;
+		n->scan_ms = sync_now_ms(s) + SCAN_EVERY_MS;
 	}
-	n->has_changes = n->has_reports = false;
-	memset(n->writes, 0, sizeof(n->writes));
+	return true;
 }

@@ -11,19 +11,26 @@
 #define FIRST_LINE "raftfs sync report\n"
 #define LAST_LINE  "\nend\n"
 
-/* The lines that consist of a word and numbers. Each fills a member that has only uint64_t. */
-#define LINE(member)                                                                               \
-	{                                                                                          \
-#member " ", offsetof(struct sync_report, member),                                 \
-		        sizeof((struct sync_report){0}.member)                                     \
-	}
+#define MEMBER(name)                                                                               \
+#name " ", offsetof(struct sync_report, name), sizeof((struct sync_report){0}.name)
+
+/* Each line begins with the name of a member. */
 static const struct line {
 	const char *word;
 	size_t offset, bytes;
+	/* The last two kinds are left out if they are zero or empty. */
+	enum { NUMBERS, OPTIONAL_NUMBER, MESSAGE } kind;
 } lines[] = {
-        LINE(instance),  LINE(turns),      LINE(commands),     LINE(good),
-        LINE(good_copy), LINE(settled),    LINE(settled_copy), LINE(has_erased),
-        LINE(testing),   LINE(test_index), LINE(test_session),
+        {MEMBER(instance), NUMBERS},          {MEMBER(turns), NUMBERS},
+        {MEMBER(commands), NUMBERS},          {MEMBER(good), NUMBERS},
+        {MEMBER(good_copy), NUMBERS},         {MEMBER(settled), NUMBERS},
+        {MEMBER(settled_copy), NUMBERS},      {MEMBER(has_erased), NUMBERS},
+        {MEMBER(testing), NUMBERS},           {MEMBER(test_index), NUMBERS},
+        {MEMBER(test_session), NUMBERS},      {MEMBER(health), OPTIONAL_NUMBER},
+        {MEMBER(canary_ms), OPTIONAL_NUMBER}, {MEMBER(machine), OPTIONAL_NUMBER},
+        {MEMBER(suspect), OPTIONAL_NUMBER},   {MEMBER(clone), OPTIONAL_NUMBER},
+        {MEMBER(untested), MESSAGE},          {MEMBER(symptom), MESSAGE},
+        {MEMBER(awaited), MESSAGE},
 };
 #define LINES_END (lines + sizeof(lines) / sizeof(lines[0]))
 
@@ -70,23 +77,34 @@ void sync_report_add_failure(struct sync_report *r, uint64_t id, uint64_t index,
 	r->failures[r->n_failures++] = f;
 }
 
+static void put_line(struct buf *b, const struct line *l, const char *member)
+{
+	if (l->kind == MESSAGE) {
+		if (member[0] != '\0')
+			buf_printf(b, "%s%s\n", l->word, member);
+		return;
+	}
+	for (size_t at = 0; at < l->bytes; at += sizeof(uint64_t)) {
+		uint64_t n;
+
+		memcpy(&n, member + at, sizeof(n));
+		if (n != 0 || l->kind == NUMBERS)
+			buf_printf(b, "%s%" PRIu64 "%c", at == 0 ? l->word : "", n,
+			           at + sizeof(n) < l->bytes ? ' ' : '\n');
+	}
+}
+
+/* Release 1.1.0 sees a failing service as a problem. It then neither waits for the host nor calls it ok. */
 void sync_report_put(struct buf *b, const struct sync_report *r)
 {
-	buf_printf(b, FIRST_LINE);
-	for (const struct line *l = lines; l < LINES_END; l++) {
-		buf_printf(b, "%s", l->word);
-		for (size_t at = 0; at < l->bytes; at += sizeof(uint64_t)) {
-			uint64_t n;
+	const bool shows_symptom = r->problem[0] == '\0' && r->health != SYNC_STOPPED;
 
-			memcpy(&n, (const char *)r + l->offset + at, sizeof(n));
-			buf_printf(b, "%" PRIu64 "%c", n, at + sizeof(n) < l->bytes ? ' ' : '\n');
-		}
-	}
+	buf_printf(b, FIRST_LINE);
+	for (const struct line *l = lines; l < LINES_END; l++)
+		put_line(b, l, (const char *)r + l->offset);
 	for (const struct sync_failure *f = r->failures; f < r->failures + r->n_failures; f++)
 		buf_printf(b, "failure %" PRIu64 " %" PRIu64 " %s\n", f->id, f->index, f->message);
-	if (r->untested[0] != '\0')
-		buf_printf(b, "untested %s\n", r->untested);
-	buf_printf(b, "problem %s" LAST_LINE, r->problem);
+	buf_printf(b, "problem %s" LAST_LINE, shows_symptom ? r->symptom : r->problem);
 }
 
 static bool take_word(char **rest, const char *word)
@@ -119,10 +137,6 @@ static bool parse_line(char *rest, struct sync_report *r)
 		sync_set_message(r->problem, rest);
 		return true;
 	}
-	if (take_word(&rest, "untested ")) {
-		sync_set_message(r->untested, rest);
-		return true;
-	}
 	if (take_word(&rest, "failure ")) {
 		if (!take_number(&rest, &id) || !take_number(&rest, &index))
 			return false;
@@ -131,6 +145,10 @@ static bool parse_line(char *rest, struct sync_report *r)
 	}
 	while (l < LINES_END && !take_word(&rest, l->word))
 		l++;
+	if (l < LINES_END && l->kind == MESSAGE) {
+		sync_set_message((char *)r + l->offset, rest);
+		return true;
+	}
 	for (size_t at = 0; l < LINES_END && at < l->bytes; at += sizeof(uint64_t))
 		if (!take_number(&rest, (char *)r + l->offset + at))
 			return false;
@@ -151,6 +169,10 @@ bool sync_report_parse(struct fs_str text, struct sync_report *r)
 	while (ok && rest != NULL)
 		ok = parse_line(strsep(&rest, "\n"), r);
 	free(copy);
+	if (strcmp(r->problem, r->symptom) == 0)
+		r->problem[0] = '\0';
+	if (r->health > SYNC_STOPPED)
+		r->health = SYNC_SICK;
 	if (!ok)
 		*r = (struct sync_report){0};
 	return ok;

@@ -20,6 +20,14 @@ struct sync_failure {
 	char message[SYNC_MESSAGE_BYTES];
 };
 
+/* The state of the service now. The numbers are part of the format. */
+enum sync_health {
+	SYNC_HEALTHY = 0,
+	SYNC_SICK = 1,    /* it fails, and no change is to blame */
+	SYNC_BROKEN = 2,  /* it has failed with a change, and the rollback has not helped */
+	SYNC_STOPPED = 3, /* somebody has stopped its unit */
+};
+
 struct sync_report {
 	uint64_t instance;        /* a random number that identifies the local directory */
 	uint64_t turns;           /* how many hosts may test at once; 0: this host takes no turns */
@@ -37,6 +45,14 @@ struct sync_report {
 	char untested[SYNC_MESSAGE_BYTES]; /* why the good version had no test here, or "" */
 	/* Why the host cannot get the version that it should load; "": no problem. */
 	char problem[SYNC_MESSAGE_BYTES];
+
+	/* Release 1.1.0 ignores the rest. */
+	uint64_t health;                  /* enum sync_health */
+	char symptom[SYNC_MESSAGE_BYTES]; /* unless the service is healthy */
+	uint64_t canary_ms, machine;      /* see struct sync_settings */
+	uint64_t suspect; /* a version with which this host has lost the cluster, or 0 */
+	uint64_t clone;   /* not 0: the suffix of this host's name (join.h) */
+	char awaited[SYNC_MESSAGE_BYTES]; /* see struct sync_edits */
 };
 
 void sync_report_put(struct buf *b, const struct sync_report *r);

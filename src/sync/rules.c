@@ -1,23 +1,5 @@
 #include "rules.h"
 
-#include "../base/minmax.h"
-
-static bool takes_turns(const struct sync_host *h)
-{
-	return h->report.turns > 0;
-}
-
-static bool can_test(const struct sync_host *h)
-{
-	return takes_turns(h) && sync_host_is_up(h) && h->report.problem[0] == '\0';
-}
-
-/* Such a host has just started, or will repair its report in a moment. It may be testing, or may have failed. */
-static bool is_unknown(const struct sync_host *h)
-{
-	return sync_host_is_up(h) && !h->is_valid;
-}
-
 bool sync_is_forgiven(const struct sync_order *order, uint64_t id, uint64_t index)
 {
 	return order->id == id && order->index > index;
@@ -49,12 +31,12 @@ bool sync_is_urgent(const struct sync_board *b, const struct sync_order *order, 
 	return true;
 }
 
-static size_t count_settled(const struct sync_board *b, uint64_t id)
+size_t sync_count_settled(const struct sync_board *b, uint64_t id)
 {
 	size_t n = 0;
 
 	for (size_t i = 0; i < b->n; i++)
-		n += takes_turns(b->hosts[i]) && b->hosts[i]->report.settled.id == id;
+		n += sync_host_takes_turns(b->hosts[i]) && b->hosts[i]->report.settled.id == id;
 	return n;
 }
 
@@ -64,9 +46,10 @@ bool sync_others_reject(const struct sync_board *b, const struct sync_order *ord
 	size_t failures = 0;
 
 	for (size_t i = 0; i < b->n; i++)
-		failures += b->hosts[i] != h && takes_turns(b->hosts[i]) &&
+		failures += b->hosts[i] != h && sync_host_takes_turns(b->hosts[i]) &&
 		            sync_host_failure(b->hosts[i], order, id) != NULL;
-	return failures > 0 && failures >= count_settled(b, id) && !sync_is_urgent(b, order, id);
+	return failures > 0 && failures >= sync_count_settled(b, id) &&
+	       !sync_is_urgent(b, order, id);
 }
 
 bool sync_is_rejected(const struct sync_board *b, const struct sync_order *order, uint64_t id)
@@ -77,9 +60,9 @@ bool sync_is_rejected(const struct sync_board *b, const struct sync_order *order
 bool sync_has_passed(const struct sync_board *b, uint64_t id)
 {
 	for (size_t i = 0; i < b->n; i++)
-		if (takes_turns(b->hosts[i]) && b->hosts[i]->report.good.id == id)
+		if (sync_host_takes_turns(b->hosts[i]) && b->hosts[i]->report.good.id == id)
 			return true;
-	return count_settled(b, id) > 0;
+	return sync_count_settled(b, id) > 0;
 }
 
 /* `h` may be NULL. */
@@ -106,7 +89,7 @@ static struct sync_version find_newest_passed(const struct sync_board *b,
 	struct sync_version best = h != NULL ? h->report.settled : (struct sync_version){0};
 
 	for (size_t i = 0; i < b->n; i++) {
-		if (!takes_turns(b->hosts[i]))
+		if (!sync_host_takes_turns(b->hosts[i]))
 			continue;
 		prefer_newer(b, order, h, &b->hosts[i]->report.settled, &best);
 		prefer_newer(b, order, h, &b->hosts[i]->report.good, &best);
@@ -119,12 +102,26 @@ struct sync_version sync_newest_passed(const struct sync_board *b, const struct 
 	return find_newest_passed(b, order, NULL);
 }
 
+bool sync_must_roll_back(const struct sync_board *b, const struct sync_order *order,
+                         const struct sync_host *h)
+{
+	const struct sync_report *r = &h->report;
+
+	return r->settled_copy != 0 && r->good.id != r->settled.id &&
+	       sync_host_failure(h, order, r->settled.id) == NULL &&
+	       sync_is_rejected(b, order, r->good.id);
+}
+
 struct sync_version sync_target(const struct sync_board *b, const struct sync_tree *head,
                                 const struct sync_host *h)
 {
 	const uint64_t id = head->version.id;
 
-	if (!takes_turns(h) || h->report.settled.id == id || may_load(b, &head->order, id, h))
+	if (!sync_host_takes_turns(h) || h->report.settled.id == id)
+		return head->version;
+	/* A host leaves a rejected version before it tries an untested one. */
+	if (may_load(b, &head->order, id, h) &&
+	    (sync_has_passed(b, id) || !sync_must_roll_back(b, &head->order, h)))
 		return head->version;
 	return find_newest_passed(b, &head->order, h);
 }
@@ -133,65 +130,36 @@ bool sync_may_settle(const struct sync_board *b, const struct sync_order *order,
 {
 	if (sync_is_rejected(b, order, id))
 		return false;
-	if (sync_is_urgent(b, order, id) || count_settled(b, id) > 0)
+	if (sync_is_urgent(b, order, id) || sync_count_settled(b, id) > 0)
 		return true;
 	for (size_t i = 0; i < b->n; i++) {
 		const struct sync_host *h = b->hosts[i];
 
-		if (is_unknown(h) || (can_test(h) && h->report.good.id != id))
+		if (sync_host_is_unknown(h) || (sync_host_can_test(h) && h->report.good.id != id))
 			return false;
 	}
-	return true;
-}
-
-bool sync_others_can_test(const struct sync_board *b, const struct sync_host *h)
-{
-	for (size_t i = 0; i < b->n; i++)
-		if (b->hosts[i] != h && can_test(b->hosts[i]))
-			return true;
-	return false;
-}
-
-static bool has_failed_lately(const struct sync_host *h)
-{
-	const struct sync_report *r = &h->report;
-
-	return r->n_failures > 0 && r->failures[r->n_failures - 1].index > r->good.seen;
-}
-
-bool sync_must_yield(const struct sync_board *b, const struct sync_order *order, uint64_t id,
-                     const struct sync_host *h)
-{
-	if (has_failed_lately(h) || sync_has_passed(b, id))
-		return false;
-	for (size_t i = 0; i < b->n; i++)
-		if (can_test(b->hosts[i]) && has_failed_lately(b->hosts[i]) &&
-		    sync_host_failure(b->hosts[i], order, id) == NULL)
-			return true;
-	return false;
-}
-
-/* If the hosts disagree about the number of turns, the lowest number among those that test applies. */
-bool sync_has_free_turn(const struct sync_board *b, const struct sync_host *h)
-{
-	uint64_t taken = 0, turns = h->report.turns;
-
-	for (size_t i = 0; i < b->n; i++) {
-		const struct sync_host *other = b->hosts[i];
-
-		if (is_unknown(other))
-			return false;
-		if (other != h && takes_turns(other) && sync_host_is_testing(other)) {
-			taken++;
-			turns = min_u64(turns, other->report.turns);
-		}
-	}
-	return taken < turns;
+	return !b->is_excerpt;
 }
 
 static bool is_later(const struct sync_version *v, const struct sync_version *than)
 {
 	return v->id != than->id && v->seen > than->seen;
+}
+
+bool sync_is_outrun(const struct sync_board *b, const struct sync_host *h)
+{
+	uint64_t first = 0;
+
+	for (size_t i = 0; i < b->n; i++) {
+		const struct sync_version *v = &b->hosts[i]->report.good;
+
+		if (!sync_host_takes_turns(b->hosts[i]) || !is_later(v, &h->report.good))
+			continue;
+		if (first != 0 && first != v->id)
+			return true;
+		first = v->id;
+	}
+	return false;
 }
 
 bool sync_has_later_version(const struct sync_board *b, const struct sync_version *v)

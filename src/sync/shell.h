@@ -11,13 +11,27 @@
 
 enum sync_step { SYNC_CHECK, SYNC_RELOAD, SYNC_HEALTH };
 
-enum sync_service { SYNC_SERVICE_RUNS, SYNC_SERVICE_IS_STOPPED, SYNC_SERVICE_HAS_FAILED };
+/* Why a command runs. That decides what may end it early. */
+enum sync_purpose {
+	SYNC_FOR_WATCH,    /* must_stop() */
+	SYNC_FOR_TRIAL,    /* must_abort() */
+	SYNC_FOR_ROLLBACK, /* nothing */
+};
+
+enum sync_service {
+	SYNC_SERVICE_IS_UNKNOWN, /* there is nobody to ask */
+	SYNC_SERVICE_RUNS,
+	SYNC_SERVICE_IS_UNHEALTHY, /* by its health check; get_service() never returns this */
+	SYNC_SERVICE_IS_STOPPED,
+	SYNC_SERVICE_HAS_FAILED,
+};
 
 struct sync_shell {
 	uint64_t (*now_ms)(void *ctx);
 	/* Run the client until it has handled an event, at most for `ms`. */
 	void (*wait)(void *ctx, uint64_t ms);
-	bool (*must_stop)(void *ctx);
+	bool (*must_stop)(void *ctx);  /* after the present test */
+	bool (*must_abort)(void *ctx); /* even that test */
 	void (*log)(void *ctx, bool is_error, const char *text);
 
 	/* Replace the stored report, atomically and durably. */
@@ -28,19 +42,27 @@ struct sync_shell {
 	bool (*are_equal)(void *ctx, uint64_t copy, uint64_t other);
 	/* Let the directory show a copy, in one step; it may show it already. Unless `is_trial`, this is durable. */
 	int (*show)(void *ctx, uint64_t copy, bool is_trial, struct rfs_err *err);
+	bool (*shows_trial)(void *ctx);
 	/* Remove all copies except these. The list can contain zeros. */
 	void (*keep_only)(void *ctx, const uint64_t *copies, size_t n);
 	/* Remove one file from a copy if `is_destroyed` returns true for its relative path. */
 	void (*erase_files)(void *ctx, uint64_t copy,
 	                    bool (*is_destroyed)(void *arg, const char *path), void *arg);
 
-	enum sync_service (*get_service)(void *ctx);
-	/* Run the user's command for a step, if there is one. SYNC_CHECK comes before show(), and must find the copy
+	/* Ask the service manager. Waits while the unit starts or stops. Sets `err` if the unit does not run. */
+	enum sync_service (*get_service)(void *ctx, enum sync_purpose purpose, struct rfs_err *err);
+	int (*start_service)(void *ctx, struct rfs_err *err);
+	/* Run the user's command for a step once, if there is one. SYNC_CHECK comes before show(), and must find the copy
 	 * at the directory's path; the shell may show it as a trial for that. `err` gets a text such as "the health test
-	 * has ended with 22". A reload that is no trial must run even if must_stop() is true.
-	 * -ESRCH: the step says nothing about the version, because the service did not run before the test. */
+	 * has ended with 22". */
 	int (*run)(void *ctx, enum sync_step step, uint64_t copy, const struct sync_version *v,
-	           bool is_trial, struct rfs_err *err);
+	           enum sync_purpose purpose, struct rfs_err *err);
+	void (*log_health_output)(void *ctx); /* of the last health check */
+
+	/* Find out which new connections between this host and the nodes work. */
+	void (*note_reach)(void *ctx);
+	/* Succeeds if new connections still reach the cluster as they did for note_reach(). */
+	int (*check_reach)(void *ctx, struct rfs_err *err);
 };
 
 #endif

@@ -4,7 +4,7 @@
 #define RFS_SYNC_SUMMARY_H
 
 #include "../model/access_view.h"
-#include "rules.h"
+#include "turns.h"
 
 #define SYNC_STALL_S  600u  /* after this time without a test, a rollout stands still */
 #define SYNC_DIRS_MAX 4096u /* sync_find_boards() lists this many directories */
@@ -20,6 +20,9 @@ enum sync_result {
 	SYNC_HOST_PROBLEM,
 	SYNC_HOST_DOWN,
 	SYNC_HOST_FORGED,
+	SYNC_HOST_SICK,
+	SYNC_HOST_BROKEN,
+	SYNC_HOST_STOPPED,
 };
 
 /* From the best to the worst. */
@@ -44,6 +47,9 @@ struct sync_summary {
 	uint64_t
 	        fallback_id; /* if the head is rejected: the version that the hosts return to, or 0 */
 	bool is_stalled;
+	/* What the waiting hosts wait for, or what the next version would wait for. */
+	struct sync_obstacle obstacle;
+	bool is_blocked; /* that obstacle lasts until a host recovers, or a person acts */
 };
 
 struct sync_summaries {
@@ -69,10 +75,12 @@ size_t sync_count_hosts(const struct sync_summary *s, enum sync_result result);
 uint64_t sync_host_number(const struct sync_summary *s, const struct sync_host *h);
 /* Whether the host lacks the version that it should have, and the rollout is not about to change that. */
 bool sync_host_is_behind(const struct sync_summary *s, const struct sync_host *h);
+/* Whether the host's service is known to fail now, or did when the host was last seen with a turn. */
+bool sync_host_is_unhealthy(const struct sync_host *h);
 
 /* The reason for a host's result, or "". A host can put any bytes into it. */
 struct sync_reason {
-	char text[SYNC_MESSAGE_BYTES];
+	char text[2 * SYNC_MESSAGE_BYTES + 32];
 };
 struct sync_reason sync_host_reason(const struct sync_summary *s, const struct sync_host *h);
 const char *sync_result_name(enum sync_result result);

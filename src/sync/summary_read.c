@@ -117,7 +117,7 @@ int sync_find_boards(const struct sync_cluster *c, const struct access_view *vie
 /* The board comes first, so that no report names a later version than the head. */
 int sync_summary_read(const struct sync_cluster *c, struct sync_summary *s, int64_t now_ns)
 {
-	int rc = sync_board_read(c, s->key, NULL, &s->board);
+	int rc = sync_board_read(c, s->key, SYNC_READ_ALL, NULL, &s->board);
 
 	if (rc == 0) {
 		rc = sync_tree_scan(c, s->key, &s->head, &(struct rfs_err){0});

@@ -1,5 +1,6 @@
-/* After the last fault, the hosts must first reach the newest version that passes without any help. Then one host is
- * switched off, and a last good version must reach all others. */
+/* After the last fault, the person repairs the wrecks, and gives up the names that no host uses. The healthy hosts must then
+ * reach the newest version that passes without further help. Then one host is switched off, one or all may fall sick, and a last
+ * good version must reach all that run. */
 #include "syncers.h"
 
 #include <stdlib.h>
@@ -7,6 +8,8 @@
 #include "../../src/base/mem.h"
 #include "../../src/model/txn.h"
 #include "../../src/store/store.h"
+#include "../../src/sync/forget.h"
+#include "../../src/sync/turns.h"
 #include "syncers_machine.h"
 
 #define TIMEOUT_MS 2000u
@@ -14,10 +17,12 @@
 
 struct sim_syncers {
 	struct syncers_model model;
-	struct syncer hosts[SYNCERS_MAX];
+	struct syncer hosts[SYNCERS_MAX + 1]; /* the last one is for a clone */
 	unsigned n;
 	struct sim_host *person;
 	uint64_t pause_us;
+	unsigned mishap_permille;
+	bool has_clone, needs_cure;
 	uint16_t serial, last_serial; /* of the last good version; 0: it is too early for that */
 };
 
@@ -89,17 +94,101 @@ static void give_order(struct sim_syncers *all, enum sync_order_kind kind)
 	(void)sync_tree_give_order(&(struct sync_cluster){send_order, all, false}, &head, kind);
 }
 
+static struct synced_value draw_value(struct sim_syncers *all)
+{
+	struct sim *s = all->model.sim;
+	struct synced_value value = {++all->serial, .flaw = (uint8_t)rng_below(&s->rng, FLAWS)};
+	/* A host's clock can run a tenth fast. */
+	const uint64_t test_ms = (SYNCER_HEALTH_FOR_MS + all->model.canary_ms) * 8 / 10;
+
+	if (!rng_permille(&s->rng, 450))
+		return (struct synced_value){value.serial, .cures = rng_permille(&s->rng, 300)};
+	value.fails_on = (uint8_t)(value.flaw >= FLAW_LATE || rng_permille(&s->rng, 600)
+	                                   ? ALL_SYNCERS
+	                                   : 1U << rng_below(&s->rng, all->n));
+	if (value.flaw >= FLAW_LATE)
+		value.late_ms =
+		        (uint16_t)(value.flaw == FLAW_LATE ? rng_below(&s->rng, test_ms)
+		                                           : test_ms + rng_below(&s->rng, 400));
+	return value;
+}
+
+static void repair_wreck(struct syncer *m)
+{
+	if (!m->service.is_wrecked)
+		return;
+	sim_trace(m->host->sim, "syncer %u: a person repairs the service", m->number);
+	m->service.is_wrecked = false;
+	syncer_start_service(m);
+}
+
+/* The template is a host whose service works. */
+static void clone_host(struct sim_syncers *all, const struct syncer *from)
+{
+	struct syncer *m = &all->hosts[all->n];
+
+	if (all->has_clone || from->stored.testing.id != 0 || from->is_stuck ||
+	    !service_works(&from->service))
+		return;
+	sim_trace(all->model.sim, "syncer %u: is cloned as syncer %u", from->number, all->n);
+	*m = (struct syncer){m->host,
+	                     &all->model,
+	                     all->n,
+	                     from->turns,
+	                     from->crash_permille,
+	                     from->machine << 8,
+	                     from->service,
+	                     .shown = from->shown,
+	                     .stored = from->stored,
+	                     .is_exempt = from->is_exempt};
+	m->service.host = m->host;
+	memcpy(m->copies, from->copies, sizeof(m->copies));
+	memcpy(m->host->name, from->host->name, sizeof(m->host->name));
+	all->has_clone = true;
+	all->model.n_hosts = ++all->n;
+	host_after(m->host, rng_below(&all->model.sim->rng, 500000), syncer_boot, m);
+}
+
+static void delete_reports(struct sim_syncers *all, const char *host)
+{
+	char *path = sync_board_path(SYNCED_DIR, host, host[0] != '\0' ? SYNC_REPORT : "");
+
+	sim_trace(all->model.sim, "sync: a person deletes %s", path);
+	all->model.sim->totals.sync_deletions++;
+	(void)client_submit(all->person->client,
+	                    &(struct fs_op){FS_OP_DELETE, FS_F_RECURSIVE, .path = fs_str_of(path)},
+	                    TIMEOUT_MS, on_done, all);
+	free(path);
+}
+
+/* Returns whether it has sent a request. */
+static bool cause_mishap(struct sim_syncers *all)
+{
+	struct sim *s = all->model.sim;
+	struct syncer *m = &all->hosts[rng_below(&s->rng, all->n)];
+	const uint64_t choice = rng_below(&s->rng, 6);
+
+	if (choice < 2) {
+		sim_trace(s, "syncer %u: the service falls sick", m->number);
+		m->service.sick_until_us = s->now_us + rng_below(&s->rng, 2000000);
+	} else if (choice < 4) {
+		clone_host(all, m);
+	} else {
+		delete_reports(all, choice == 4 ? m->host->name : "");
+	}
+	return choice >= 4;
+}
+
 static void change_something(struct sim_syncers *all)
 {
 	struct rng *r = &all->model.sim->rng;
 	const struct synced_version *head = find_head(all);
 	const uint64_t choice = head == NULL ? 0 : rng_below(r, 20);
-	struct synced_value value = {++all->serial,
-	                             .fails_at = (uint8_t)rng_below(r, SYNC_HEALTH + 1)};
+	const struct synced_value value = draw_value(all);
 
-	if (rng_permille(r, 450))
-		value.fails_on =
-		        (uint8_t)(rng_permille(r, 600) ? ALL_SYNCERS : 1U << rng_below(r, all->n));
+	repair_wreck(&all->hosts[rng_below(r, all->n)]);
+	if (head != NULL && rng_permille(r, all->mishap_permille) && cause_mishap(all))
+		return;
 	if (choice < 9)
 		deploy_value(all, value);
 	else if (choice < 11) /* an undo */
@@ -143,6 +232,16 @@ static bool has_failed_anywhere(const struct sim_syncers *all, uint64_t id)
 	return false;
 }
 
+/* Only a further version can heal such hosts, so the others may have to wait for it. */
+static bool has_lasting_damage(const struct sim_syncers *all)
+{
+	for (const struct syncer *m = all->hosts; m < all->hosts + all->n; m++)
+		if (m->turns > 0 && m->stored.health == SYNC_BROKEN &&
+		    (m->service.loaded.at[0].fails_on >> m->service.kind & 1) != 0)
+			return true;
+	return false;
+}
+
 static const char *find_lag(const struct sim_syncers *all, const struct syncer *m)
 {
 	const struct synced_version *wanted = find_newest_good(all), *head = find_head(all);
@@ -151,6 +250,11 @@ static const char *find_lag(const struct sim_syncers *all, const struct syncer *
 
 	if (!m->is_idle || r->testing.id != 0)
 		return "a host is busy";
+	if (m->service.sick_until_us > all->model.sim->now_us ||
+	    (r->health == SYNC_HEALTHY) != service_works(&m->service))
+		return "a host has not noticed the state of its service";
+	if (r->health != SYNC_HEALTHY || has_lasting_damage(all))
+		return NULL;
 	if (head == NULL || (m->turns == 0 && sync_report_failure(r, head->id) != NULL))
 		return NULL;
 	if (m->turns == 0 || wanted == head)
@@ -159,8 +263,11 @@ static const char *find_lag(const struct sim_syncers *all, const struct syncer *
 	    has_failed_anywhere(all, own->id) && r->settled.id != 0 &&
 	    sync_report_failure(r, r->settled.id) == NULL)
 		return "a host keeps a rejected version";
-	if (wanted == NULL || r->good.seen >= wanted->began ||
-	    strstr(all->model.reports[m->number].problem, "no longer has") != NULL)
+	for (size_t i = 0; i < all->model.n_names; i++)
+		if (all->model.names[i].writer == m &&
+		    strstr(all->model.names[i].report.problem, "no longer has") != NULL)
+			return NULL;
+	if (wanted == NULL || r->good.seen >= wanted->began)
 		return NULL;
 	return "a host lacks the newest version that has passed";
 }
@@ -181,12 +288,57 @@ static const char *find_work(const struct sim *s)
 	if (all->last_serial == 0)
 		return find_first_lag(all) != NULL ? find_first_lag(all) : "the person is busy";
 	for (const struct syncer *m = all->hosts + 1; m < all->hosts + all->n; m++) {
-		if (m->loaded.at[0].serial != all->last_serial || !m->is_idle)
+		if (m->service.loaded.at[0].serial != all->last_serial || !m->is_idle)
 			return "a good version does not reach all running hosts";
 		if (syncer_count_copies(m) != 1)
 			return "a host keeps an old copy";
 	}
 	return NULL;
+}
+
+/* As `raftctl rollout` advises. A clone, or a host without its disk, may have left a name behind. */
+static bool forget_unused_name(struct sim_syncers *all)
+{
+	struct syncers_model *model = &all->model;
+
+	syncers_model_read_board(model);
+	for (const struct syncer *m = all->hosts; m < all->hosts + all->n; m++)
+		if (!m->stays_down && syncers_model_find_host(model, m) == NULL)
+			return false;
+	for (struct synced_name *n = model->names; n < model->names + model->n_names; n++) {
+		struct sync_host *h = sync_board_find(&model->board, n->name);
+
+		if (h == NULL || sync_host_is_up(h) ||
+		    !(sync_host_uses_turn(h) || sync_host_is_unknown(h)))
+			continue;
+		sim_trace(model->sim, "sync: a person forgets %s", h->name);
+		syncers_model_forget(model, n);
+		(void)sync_forget_hosts(&(struct sync_cluster){.ask = send_order, .ctx = all},
+		                        SYNCED_DIR, &model->board, &h, 1);
+		return true;
+	}
+	return false;
+}
+
+static void begin_last_version(struct sim_syncers *all)
+{
+	const uint64_t choice = rng_below(&all->model.sim->rng, 3);
+	bool is_settled = true;
+
+	all->last_serial = ++all->serial;
+	all->hosts[0].stays_down = true;
+	syncer_crash(&all->hosts[0]);
+	for (const struct syncer *m = all->hosts; m < all->hosts + all->n; m++)
+		is_settled &= m->stored.good.id != 0 && m->stored.good.id == m->stored.settled.id &&
+		              m->stored.health == SYNC_HEALTHY;
+	all->needs_cure = choice == 0 || !is_settled;
+	for (unsigned i = 1; i < all->n; i++)
+		if (choice == 0 || (choice == 1 && i == 1))
+			all->hosts[i].service.sick_until_us = UINT64_MAX;
+	sim_trace(all->model.sim, "sync: the last version follows; %s sick",
+	          choice == 0   ? "all are"
+	          : choice == 1 ? "one is"
+	                        : "none is");
 }
 
 static void act(void *syncers)
@@ -198,13 +350,15 @@ static void act(void *syncers)
 		change_something(all);
 		return;
 	}
-	if (all->last_serial == 0 && find_first_lag(all) == NULL) {
-		all->last_serial = ++all->serial;
-		all->hosts[0].stays_down = true;
-		syncer_crash(&all->hosts[0]);
-	}
+	for (unsigned i = 0; i < all->n; i++)
+		repair_wreck(&all->hosts[i]);
+	if (forget_unused_name(all))
+		return;
+	if (all->last_serial == 0 && find_first_lag(all) == NULL)
+		begin_last_version(all);
 	if (all->last_serial != 0 && (head == NULL || head->files.at[0].serial != all->last_serial))
-		deploy_value(all, (struct synced_value){.serial = all->last_serial});
+		deploy_value(all,
+		             (struct synced_value){all->last_serial, .cures = all->needs_cure});
 	else
 		on_done(all, NULL);
 }
@@ -220,15 +374,27 @@ static void start_syncers(struct sim_load *load)
 	all->n = (unsigned)rng_between(&s->rng, 3, SYNCERS_MAX);
 	all->model.sim = s;
 	all->model.turns = (unsigned)s->plan.sync_turns;
+	all->model.hosts = all->hosts;
+	all->model.n_hosts = all->n;
+	all->model.canary_ms =
+	        rng_permille(&s->rng, 500) ? (uint32_t)rng_between(&s->rng, 30, 300) : 0;
+	all->model.few_hosts =
+	        rng_permille(&s->rng, 500) ? SYNC_FEW_HOSTS : (uint32_t)rng_below(&s->rng, 4);
+	all->mishap_permille = (unsigned)rng_below(&s->rng, 500);
 	all->pause_us = rng_between(&s->rng, 200000, 1500000);
 	for (unsigned i = 0; i < all->n; i++) {
 		all->hosts[i] = (struct syncer){
 		        load_add_host(load, "syncer", i, rng_between(&s->rng, 910, 1100)),
-		        &all->model, i, i == SYNCERS_MAX - 1 ? 0 : all->model.turns,
-		        .crash_permille = crash_permille};
+		        &all->model,
+		        i,
+		        i == SYNCERS_MAX - 1 ? 0 : all->model.turns,
+		        .crash_permille = crash_permille,
+		        .machine = i % 2 == 0 ? i + 1 : 0};
+		all->hosts[i].service = (struct sim_service){.host = all->hosts[i].host, .kind = i};
 		host_after(all->hosts[i].host, rng_below(&s->rng, i == 0 ? s->plan.run_us : 1000),
 		           syncer_boot, &all->hosts[i]);
 	}
+	all->hosts[all->n].host = load_add_host(load, "syncer", all->n, 1000);
 	all->person = load_add_host(load, "sync admin", 0, 1000);
 	host_boot(all->person, &(struct client_opts){.session_timeout_ms = TIMEOUT_MS});
 	host_after(all->person, 1, act, all);

@@ -6,8 +6,10 @@
 #include <string.h>
 #include "../../src/base/check.h"
 #include "../../src/base/fiber.h"
+#include "../../src/base/minmax.h"
 #include "../../src/sync/agent.h"
 #include "loads.h"
+#include "syncers_promises.h"
 
 #define TIMEOUT_MS 1500u
 
@@ -65,7 +67,8 @@ static void trace_log(void *syncer, bool is_error, const char *text)
 	const struct syncer *m = syncer;
 
 	if (!m->is_dead)
-		sim_trace(m->host->sim, "%s: %s%s", m->host->name, is_error ? "error: " : "", text);
+		sim_trace(m->host->sim, "syncer %u: %s%s", m->number, is_error ? "error: " : "",
+		          text);
 }
 
 /* ---- the cluster ---- */
@@ -105,6 +108,10 @@ static void ask_cluster(void *syncer, struct sync_call *calls, size_t n)
 	for (size_t i = 0; i < n; i++)
 		if (questions[i].request != NULL)
 			client_cancel(questions[i].request);
+	m->has_no_answer = false;
+	for (size_t i = 0; i < n; i++)
+		m->has_no_answer |= sync_is_outage(calls[i].res.err) ||
+		                    calls[i].res.err == -ENOSPC || calls[i].res.err == -EDQUOT;
 }
 
 static struct sync_cluster cluster_of(struct syncer *m)
@@ -207,8 +214,14 @@ static int show_copy(void *syncer, uint64_t number, bool is_trial, struct rfs_er
 	if (!get_whole_copy(m, number)->has_passed && !is_trial)
 		sim_fail(m->host->sim, "%s keeps a version that has not passed", m->host->name);
 	m->shown = number;
+	m->shows_trial = is_trial;
 	m->is_stuck = use_disk(m, err) != 0;
 	return m->is_stuck ? -EIO : 0;
+}
+
+static bool shows_trial(void *syncer)
+{
+	return ((struct syncer *)syncer)->shows_trial;
 }
 
 static void keep_only(void *syncer, const uint64_t *kept, size_t n)
@@ -239,19 +252,72 @@ static void erase_files(void *syncer, uint64_t number,
 
 /* ---- the service ---- */
 
-static enum sync_service get_service(void *syncer)
+static enum sync_service get_service(void *syncer, enum sync_purpose purpose, struct rfs_err *err)
 {
-	(void)syncer;
-	return SYNC_SERVICE_RUNS;
+	struct syncer *m = syncer;
+
+	if (!m->service.is_down)
+		return SYNC_SERVICE_RUNS;
+	m->was_sick |= purpose != SYNC_FOR_TRIAL;
+	(void)rfs_err_set(err, -ESRCH, "the unit has failed");
+	return SYNC_SERVICE_HAS_FAILED;
+}
+
+void syncer_start_service(struct syncer *m)
+{
+	(void)service_start(&m->service, &get_whole_copy(m, m->shown)->files);
+}
+
+static int start_service(void *syncer, struct rfs_err *err)
+{
+	struct syncer *m = syncer;
+
+	if (!survives(m, 5000))
+		return rfs_err_set(err, -EINTR, "the host has crashed");
+	syncer_start_service(m);
+	m->host->sim->totals.sync_starts += !m->service.is_down;
+	return m->service.is_down ? rfs_err_set(err, -ESRCH, "the unit does not start") : 0;
+}
+
+/* A host whose service fails anyway may keep files that have passed elsewhere, or are urgent. */
+static bool run_check(struct syncer *m, struct synced_copy *c, uint64_t id)
+{
+	const bool is_urgent = syncers_model_is_urgent(m->model, &c->files);
+
+	m->has_tested = true;
+	if (m->turns > 0 && !m->was_sick)
+		syncers_model_note_test(m->model, m->number, id);
+	if (m->was_sick && !c->has_passed)
+		c->has_passed = c->is_untested =
+		        is_urgent || m->model->passed[c->files.at[0].serial];
+	m->is_exempt |=
+	        is_urgent || c->is_untested || (m->was_sick && !service_is_damaged(&m->service));
+	return !service_has_flaw(&m->service, &c->files, FLAW_CHECK);
+}
+
+static bool run_health_check(struct syncer *m, struct synced_copy *c, enum sync_purpose purpose)
+{
+	const bool works = service_works(&m->service);
+
+	if (purpose != SYNC_FOR_TRIAL) {
+		m->was_sick = !works;
+		m->is_exempt &= !works || purpose != SYNC_FOR_WATCH ||
+		                (c->files.at[0].fails_on >> m->service.kind & 1) != 0;
+	} else if (works && synced_are_equal(&c->files, &m->service.loaded)) {
+		c->has_passed = m->model->passed[c->files.at[0].serial] = true;
+		load_note_success(m->host->load);
+	}
+	return works;
 }
 
 static int run_command(void *syncer, enum sync_step step, uint64_t number,
-                       const struct sync_version *v, bool is_trial, struct rfs_err *err)
+                       const struct sync_version *v, enum sync_purpose purpose, struct rfs_err *err)
 {
 	struct syncer *m = syncer;
 	struct synced_copy *c;
+	bool succeeds;
 
-	if (!survives(m, 5000))
+	if (m->is_dead || (purpose != SYNC_FOR_WATCH && !survives(m, 5000)))
 		return rfs_err_set(err, -EINTR, "the host has crashed");
 	c = get_whole_copy(m, number);
 	if ((step != SYNC_CHECK && m->shown != number) ||
@@ -259,26 +325,40 @@ static int run_command(void *syncer, enum sync_step step, uint64_t number,
 	     !synced_are_equal(&syncers_model_find(m->model, v->id)->files, &c->files)))
 		sim_fail(m->host->sim, "%s runs a command with the files of another version",
 		         m->host->name);
-	if (step == SYNC_CHECK && m->turns > 0)
-		syncers_model_note_test(m->model, m->number, v->id);
-	if (step == SYNC_RELOAD)
-		m->loaded = c->files;
-	m->host->sim->totals.sync_returns += !is_trial;
-	if (!survives(m, 20000) ||
-	    ((c->files.at[0].fails_on >> m->number & 1) != 0 && c->files.at[0].fails_at == step))
+	if (step == SYNC_RELOAD && purpose == SYNC_FOR_ROLLBACK) {
+		m->host->sim->totals.sync_returns++;
+		m->is_exempt |= c->is_untested || syncers_model_is_urgent(m->model, &c->files);
+	}
+	succeeds = step == SYNC_CHECK    ? run_check(m, c, v->id)
+	           : step == SYNC_RELOAD ? service_reload(&m->service, &c->files)
+	                                 : run_health_check(m, c, purpose);
+	syncers_check_damage(m->model);
+	if ((step != SYNC_HEALTH && !survives(m, 20000)) || !succeeds)
 		return rfs_err_set(err, -EINVAL, "step %u has failed", step);
-	c->has_passed |= step == SYNC_HEALTH;
-	if (c->has_passed)
-		load_note_success(m->host->load);
 	return 0;
+}
+
+static int check_reach(void *syncer, struct rfs_err *err)
+{
+	struct syncer *m = syncer;
+	const struct sync_cluster cluster = cluster_of(m);
+	const int rc = sync_ask(&cluster, &(struct fs_op){FS_OP_GETATTR, .ino = FS_ROOT_INO}, NULL);
+	const bool is_cut = service_has_flaw(&m->service, &m->service.loaded, FLAW_CUTS);
+
+	m->host->sim->totals.sync_cuts += is_cut;
+	return is_cut || sync_is_outage(rc)
+	               ? rfs_err_set(err, RFS_ENOQUORUM, "the cluster is out of reach")
+	               : 0;
 }
 
 static void check_service(struct syncer *m)
 {
 	const struct synced_copy *c = get_whole_copy(m, m->shown);
 
-	if (!m->is_stuck && !m->is_dead &&
-	    (!c->has_passed || !synced_are_equal(&c->files, &m->loaded)))
+	if (m->is_stuck || m->is_dead || m->stored.testing.id != 0 || m->service.is_wrecked ||
+	    c->is_untested)
+		return;
+	if (!c->has_passed || !synced_are_equal(&c->files, &m->service.loaded))
 		sim_fail(m->host->sim,
 		         "outside a test, the service of %s has no version that has passed",
 		         m->host->name);
@@ -297,6 +377,8 @@ static void wait_for_event(void *syncer, uint64_t ms)
 	m->is_idle = true;
 	pause_agent(m);
 	m->is_idle = false;
+	if (!m->is_dead)
+		syncers_check_shown(m, min_u64(us, m->host->sim->now_us - now_us));
 }
 
 /* ---- the agent's life ---- */
@@ -305,15 +387,21 @@ static const struct sync_shell shell = {
         .now_ms = read_now_ms,
         .wait = wait_for_event,
         .must_stop = must_stop,
+        .must_abort = must_stop,
         .log = trace_log,
         .save = save_report,
         .make_copy = make_copy,
         .are_equal = are_equal,
         .show = show_copy,
+        .shows_trial = shows_trial,
         .keep_only = keep_only,
         .erase_files = erase_files,
         .get_service = get_service,
+        .start_service = start_service,
         .run = run_command,
+        .log_health_output = do_nothing,
+        .note_reach = do_nothing,
+        .check_reach = check_reach,
 };
 
 static void run_agent(void *syncer)
@@ -326,6 +414,16 @@ static void run_agent(void *syncer)
 	                                 m->turns,
 	                                 .quiet_ms = 5,
 	                                 .random = rng_next(&m->host->sim->rng) | 1,
+	                                 .machine = m->machine,
+	                                 .has_reload = true,
+	                                 .has_health_check = true,
+	                                 .health_wait_ms = SYNCER_HEALTH_WAIT_MS,
+	                                 .health_for_ms = SYNCER_HEALTH_FOR_MS,
+	                                 .canary_ms = m->turns > 0 ? m->model->canary_ms : 0,
+	                                 .health_pause_ms = 10,
+	                                 .health_every_ms = SYNCER_HEALTH_EVERY_MS,
+	                                 .repair_ms = SYNCER_REPAIR_MS,
+	                                 .few_hosts = m->model->few_hosts,
 	                                 .client = m->host->client,
 	                                 &cluster,
 	                                 &shell,
@@ -334,7 +432,10 @@ static void run_agent(void *syncer)
 
 	if (m->has_rebooted && m->stored.good_copy != 0) {
 		(void)sync_agent_run(&settings, &m->stored, &err);
-		m->loaded = get_whole_copy(m, m->shown)->files;
+		if (!m->is_stuck && !m->is_dead && !get_whole_copy(m, m->shown)->has_passed)
+			sim_fail(m->host->sim, "%s boots with files that have not passed",
+			         m->host->name);
+		syncer_start_service(m);
 		check_service(m);
 	}
 	settings.mode = SYNC_FOREVER;
@@ -385,10 +486,12 @@ void syncer_crash(struct syncer *m)
 		m->is_running = false;
 	}
 	host_switch_off(m->host);
-	if (m->has_rebooted && sim_chance(s, 300)) {
+	if (m->has_rebooted && m->machine != 0 && sim_chance(s, 300)) {
 		sim_trace(s, "%s: loses its copies", m->host->name);
-		*m = (struct syncer){m->host,  m->model,          m->number,
-		                     m->turns, m->crash_permille, .stays_down = m->stays_down};
+		*m = (struct syncer){m->host,    m->model,          m->number,
+		                     m->turns,   m->crash_permille, m->machine,
+		                     m->service, m->stays_down,     .is_exempt = m->is_exempt};
+		syncer_start_service(m);
 	}
 	if (!m->stays_down)
 		host_after(m->host, rng_below(&s->rng, sim_chance(s, 300) ? 2500000 : 100000),

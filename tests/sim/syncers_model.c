@@ -6,6 +6,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/txn.h"
+#include "syncers_machine.h"
 #include "tree_copy.h"
 
 const char *const synced_paths[SYNCED_FILES] = {SYNCED_DIR "/main", SYNCED_DIR "/b",
@@ -68,13 +69,90 @@ static void record_version(struct syncers_model *m, const struct sync_cluster *c
 	if (!synced_are_equal(&files, &v->files))
 		sim_fail(m->sim, "two states of the synced directory have the same id");
 	v->attempts += v->id != before;
-	sim_trace(m->sim, "sync: the directory has version %llu (%04x), which fails on %x%s",
-	          ull(m->head.version.number), (uint16_t)v->id, files.at[0].fails_on,
-	          is_order ? "; an order is given" : "");
+	sim_trace(m->sim, "sync: the directory has version %llu (%04x), with flaw %u on %x%s",
+	          ull(m->head.version.number), (uint16_t)v->id, files.at[0].flaw,
+	          files.at[0].fails_on, is_order ? "; an order is given" : "");
 	if (is_order && (v = syncers_model_find(m, m->head.order.id)) != NULL) {
 		v->attempts++;
 		v->is_urgent |= m->head.order.kind == SYNC_URGENT;
 	}
+}
+
+bool syncers_model_is_urgent(const struct syncers_model *m, const struct synced_files *files)
+{
+	for (size_t i = 0; i < m->n; i++)
+		if (m->versions[i].is_urgent &&
+		    m->versions[i].files.at[0].serial == files->at[0].serial)
+			return true;
+	return false;
+}
+
+/* ---- the board ---- */
+
+const struct sync_host *syncers_model_find_host(const struct syncers_model *m,
+                                                const struct syncer *s)
+{
+	const uint64_t session = s->host->client != NULL ? client_session(s->host->client) : 0;
+
+	for (size_t i = 0; session != 0 && i < m->board.n; i++)
+		if (m->board.hosts[i]->alive.owner == session)
+			return m->board.hosts[i];
+	return NULL;
+}
+
+void syncers_model_forget(struct syncers_model *m, struct synced_name *name)
+{
+	const struct sync_report *r = &name->report;
+
+	for (size_t i = 0; i < m->n; i++)
+		m->versions[i].attempts += r->testing.id == m->versions[i].id ||
+		                           sync_report_failure(r, m->versions[i].id) != NULL;
+	if (name->writer != NULL && (r->testing.id != 0 || r->health == SYNC_BROKEN))
+		name->writer->is_exempt = true;
+	name->is_deleted = false;
+}
+
+static struct synced_name *enter_name(struct syncers_model *m, const struct sync_host *h)
+{
+	size_t i = 0;
+
+	while (i < m->n_names && strcmp(m->names[i].name, h->name) != 0)
+		i++;
+	if (i == m->n_names) {
+		m->names = mem_grow(m->names, &m->names_cap, ++m->n_names, sizeof(*m->names));
+		m->names[i] = (struct synced_name){0};
+		memcpy(m->names[i].name, h->name, sizeof(h->name));
+	}
+	return &m->names[i];
+}
+
+static void note_deleted_reports(struct syncers_model *m)
+{
+	bool is_any_deleted = false;
+
+	for (struct synced_name *n = m->names; n < m->names + m->n_names; n++) {
+		const struct sync_host *h = sync_board_find(&m->board, n->name);
+
+		n->is_deleted = h == NULL || !h->is_valid;
+		is_any_deleted |= n->is_deleted;
+	}
+	if (!is_any_deleted)
+		m->wiped_us = 0;
+	else if (m->board.turn == 0 && m->wiped_us == 0)
+		m->wiped_us = m->sim->now_us;
+}
+
+/* A host's clock can run a tenth fast, or jump. */
+static void note_lost_reports(struct syncers_model *m, const struct synced_name *claimer)
+{
+	const bool has_waited = m->wiped_us != 0 &&
+	                        (m->sim->now_us >= m->wiped_us + SYNCER_REPAIR_MS * 900ull ||
+	                         claimer->writer == NULL || claimer->writer->host->jumped_us != 0 ||
+	                         !claimer->writer->has_tested);
+
+	for (struct synced_name *n = m->names; n < m->names + m->n_names; n++)
+		if (n->is_deleted && (has_waited || (m->wiped_us == 0 && !n->was_needed)))
+			syncers_model_forget(m, n);
 }
 
 static void check_claim(const struct syncers_model *m, const struct sync_host *h)
@@ -97,34 +175,55 @@ static void check_claim(const struct syncers_model *m, const struct sync_host *h
 			sim_fail(m->sim, "%s takes a turn after the version has failed on %s",
 			         h->name, o->name);
 	}
-	if (others >= m->turns && !v->is_urgent)
+	if (others >= m->turns && !v->is_urgent && h->report.health != SYNC_BROKEN)
 		sim_fail(m->sim, "%s takes a turn beside %u other hosts", h->name, others);
 	m->sim->totals.sync_turns++;
 }
 
-static void check_board(struct syncers_model *m, const struct sync_cluster *c)
+static void check_report(struct syncers_model *m, const struct sync_host *h)
 {
-	rfs_check(sync_board_read(c, SYNCED_DIR, NULL, &m->board) == 0);
-	for (size_t i = 0; i < m->board.n; i++) {
-		const struct sync_host *h = m->board.hosts[i];
-		const struct sync_report *r = &h->report;
-		struct sync_report *old = &m->reports[h->name[strlen(h->name) - 1] - '0'];
-		struct synced_version *v = syncers_model_find(m, r->settled.id);
+	const struct sync_report *r = &h->report;
+	struct synced_name *n = enter_name(m, h);
+	const struct sync_report *old = &n->report;
+	struct synced_version *v = syncers_model_find(m, r->settled.id);
+	const struct sync_failure *failure = sync_report_failure(r, r->testing.id);
+	struct syncer *writer = n->writer;
 
-		if (r->turns == 0)
-			continue;
-		if (v != NULL)
-			v->was_settled = true;
-		for (size_t k = 0; k < r->n_failures; k++)
-			syncers_model_find(m, r->failures[k].id)->has_failed = true;
-		if (r->testing.id != 0 && r->testing.id != old->testing.id &&
-		    sync_report_failure(r, r->testing.id) == NULL)
+	for (struct syncer *s = m->hosts; s < m->hosts + m->n_hosts; s++)
+		if (syncers_model_find_host(m, s) == h)
+			writer = s;
+	if (n->is_deleted && (r->instance != old->instance || writer != n->writer))
+		syncers_model_forget(m, n);
+	else if (r->instance != old->instance && r->n_failures < old->n_failures)
+		sim_fail(m->sim, "%s has lost its failures together with its copies", h->name);
+	n->writer = writer;
+	if (v != NULL)
+		v->was_settled = true;
+	for (size_t k = 0; k < r->n_failures; k++)
+		syncers_model_find(m, r->failures[k].id)->has_failed = true;
+	if (r->testing.id != 0 && r->testing.id != old->testing.id &&
+	    (failure == NULL || failure->index != r->test_index) && old->instance != 0) {
+		note_lost_reports(m, n);
+		if (failure == NULL)
 			check_claim(m, h);
-		if (r->instance != old->instance && r->n_failures < old->n_failures)
-			sim_fail(m->sim, "%s has lost its failures together with its copies",
-			         h->name);
-		*old = *r;
 	}
+	m->sim->totals.sync_broken += r->health == SYNC_BROKEN && old->health != SYNC_BROKEN;
+	m->sim->totals.sync_late_failures += failure != NULL && r->testing.id == old->good.id;
+	m->sim->totals.sync_clones += r->clone != 0 && old->instance == 0;
+	n->report = *r;
+	n->was_needed = h->is_needed;
+}
+
+void syncers_model_read_board(struct syncers_model *m)
+{
+	const struct sync_cluster c = {.ask = ask_reference, .ctx = m->sim};
+
+	sync_shortlist_free(&m->board.shortlist);
+	rfs_check(sync_board_read(&c, SYNCED_DIR, SYNC_READ_ALL, NULL, &m->board) == 0);
+	for (size_t i = 0; i < m->board.n; i++)
+		if (m->board.hosts[i]->report.turns > 0)
+			check_report(m, m->board.hosts[i]);
+	note_deleted_reports(m);
 }
 
 void syncers_model_apply(struct syncers_model *m, const struct fs_op *op)
@@ -135,12 +234,14 @@ void syncers_model_apply(struct syncers_model *m, const struct fs_op *op)
 
 	if (op->kind == FS_OP_SETXATTR && fs_str_cmp(op->xattr.name, FS_STR(SYNC_ORDER_XATTR)) == 0)
 		record_version(m, &c, true);
+	if (op->kind == FS_OP_DELETE && fs_str_has_prefix(op->path, FS_STR(SYNC_BOARDS)))
+		syncers_model_read_board(m);
 	if (op->kind != FS_OP_TXN || !fs_txn_next(&steps, &first))
 		return;
 	if (fs_str_has_prefix(first.key, FS_STR(SYNCED_DIR)))
 		record_version(m, &c, false);
 	else if (fs_str_has_prefix(first.key, FS_STR(SYNC_BOARDS)))
-		check_board(m, &c);
+		syncers_model_read_board(m);
 }
 
 void syncers_model_note_test(struct syncers_model *m, unsigned host, uint64_t id)
@@ -148,7 +249,8 @@ void syncers_model_note_test(struct syncers_model *m, unsigned host, uint64_t id
 	struct synced_version *v = syncers_model_find(m, id);
 	const unsigned n = (unsigned)__builtin_popcount(v->loaders |= 1U << host);
 
-	if (v->files.at[0].fails_on == ALL_SYNCERS && !v->is_urgent && n > m->turns * v->attempts)
+	if (v->files.at[0].fails_on == ALL_SYNCERS && v->files.at[0].flaw < FLAW_CUTS &&
+	    !syncers_model_is_urgent(m, &v->files) && n > m->turns * v->attempts)
 		sim_fail(m->sim, "%u hosts have loaded a version that fails, with %u turns", n,
 		         m->turns);
 }
@@ -158,4 +260,5 @@ void syncers_model_free(struct syncers_model *m)
 	sync_tree_free(&m->head);
 	sync_board_free(&m->board);
 	free(m->versions);
+	free(m->names);
 }

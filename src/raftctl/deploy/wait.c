@@ -244,7 +244,9 @@ static int await_return(struct deploy *d)
 	if (!had_files)
 		return CTL_NO;
 	for (size_t i = 0; i < r->all.n; i++)
-		if (sync_count_hosts(&r->all.at[i], SYNC_HOST_FAILED) > 0)
+		if (sync_count_hosts(&r->all.at[i], SYNC_HOST_FAILED) +
+		            sync_count_hosts(&r->all.at[i], SYNC_HOST_BROKEN) >
+		    0)
 			return offer_status(d, CTL_NO, "the restored files have failed too", NULL);
 	if (rc != 0 || (r->state != SYNC_STATE_DONE && r->state != SYNC_STATE_MISSING))
 		return offer_status(d, CTL_NO, "not all hosts have reported the old files yet",

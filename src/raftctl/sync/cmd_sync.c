@@ -6,6 +6,7 @@
  *   copies.h   the copies of versions        machine.h   the agent's shell
  *   view.h     lets DIR show a copy          claim.h     takes charge of DIR */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -47,6 +48,17 @@ static uint64_t hash_test(const struct sync_options *o)
 	return hash;
 }
 
+static uint64_t hash_machine_id(void)
+{
+	const int fd = open("/etc/machine-id", O_RDONLY | O_CLOEXEC);
+	char id[64];
+	const ssize_t n = fd >= 0 ? read(fd, id, sizeof(id)) : 0;
+
+	if (fd >= 0)
+		(void)close(fd);
+	return n > 0 ? XXH3_64bits(id, (size_t)n) : 0;
+}
+
 static int run_agent(struct machine *m, struct rfs_err *err)
 {
 	const struct sync_options *o = &m->options;
@@ -61,16 +73,29 @@ static int run_agent(struct machine *m, struct rfs_err *err)
 	        .repeat_ms = o->repeat_ms,
 	        .random = clock_random_u64() | 1,
 	        .commands = hash_test(o),
+	        .machine = hash_machine_id(),
+	        .has_reload = o->commands[SYNC_RELOAD] != NULL,
+	        .has_health_check = o->commands[SYNC_HEALTH] != NULL,
+	        .health_wait_ms = o->health_wait_ms,
+	        .health_for_ms = o->health_for_ms,
+	        .canary_ms = o->canary_ms,
+	        .health_pause_ms = SYNC_HEALTH_PAUSE_MS,
+	        .health_every_ms = SYNC_HEALTH_EVERY_MS,
+	        .repair_ms = SYNC_REPAIR_MS,
+	        .few_hosts = SYNC_FEW_HOSTS,
 	        .client = m->ctl->client,
 	        .cluster = &cluster,
 	        .shell = &machine_shell,
 	        .ctx = m,
 	};
+	enum sync_end end;
 
 	name_host(m, name);
 	if (o->mode == SYNC_FOREVER)
 		machine_log(m, "keeping %s up to date, as the host %s", m->state.dir, name);
-	return sync_agent_run(&settings, &m->stored, err);
+	end = sync_agent_run(&settings, &m->stored, err);
+	m->is_muted = end == SYNC_END_MUTED;
+	return end == SYNC_END_DONE ? 0 : err->code;
 }
 
 static int connect_once(struct ctl *ctl, struct rfs_err *err)
@@ -81,7 +106,7 @@ static int connect_once(struct ctl *ctl, struct rfs_err *err)
 /* Whether a service will read DIR at its start. Otherwise the first version needs a reload, so the agent must load it. */
 static bool is_before_start(const struct machine *m)
 {
-	const enum unit_state state = service_get_state(m->ctl, m->options.service);
+	const enum unit_state state = service_get_state(m->ctl, m->options.service, NULL);
 
 	return state == UNIT_STOPPED || state == UNIT_DUE ||
 	       (state == UNIT_UNKNOWN && !m->options.has_no_service);
@@ -156,18 +181,18 @@ static int run_machine(struct machine *m)
 	struct rfs_err err = {0};
 	int rc, signum;
 
-	if (o->must_service_exist && service_get_state(m->ctl, o->service) == UNIT_MISSING)
+	if (o->must_service_exist && service_get_state(m->ctl, o->service, NULL) == UNIT_MISSING)
 		return ctl_error(m->ctl, CTL_USAGE, "sync: systemd has no service %s", o->service);
 	m->steps = (struct steps){.ctl = m->ctl, .options = o, .state = &m->state};
 	m->certificate_ms = clock_mono_ms();
 	runner_catch_signals();
 	disk_set_tick(turn_loop, m->ctl);
 	do {
-		m->is_damaged = false;
+		m->is_damaged = m->is_muted = false;
 		rc = claim_and_run(m, &err);
-		if (rc == -ECONNABORTED)
+		if (m->is_muted)
 			ctl_close(m->ctl);
-	} while ((m->is_damaged || rc == -ECONNABORTED) && runner_stop_signal() == 0);
+	} while ((m->is_damaged || m->is_muted) && runner_stop_signal() == 0);
 	disk_set_tick(NULL, NULL);
 	signum = runner_release_signals();
 	runner_die_of(m->ctl, signum);
@@ -193,13 +218,14 @@ static int sync_run(struct ctl *ctl)
 static const struct ctl_option options[] = {
         {"check", "COMMAND", "check each new version with this shell command"},
         {"exec", "COMMAND", "then reload the service with this one"},
-        {"health", "COMMAND", "then test the service with this one"},
+        {"health", "COMMAND", "succeeds if the service works; it runs again and again"},
         {"one-at-a-time", NULL, "take turns with the other hosts, and stop at the first failure"},
         {"at-a-time", "N", "the same, with up to N hosts at once"},
+        {"canary-time", "TIME", "the first host runs a version this long before the others begin"},
         {"once", NULL, "end when DIR is up to date"},
         {"prepare", NULL, "only make sure that DIR has a version, before the service starts"},
         {"settings", "FILE", "read key, dir and these options from lines NAME = VALUE"},
-        {"service", "UNIT", "do not reload and test while this unit of systemd is stopped"},
+        {"service", "UNIT", "watch this unit of systemd, and start it if a version has ended it"},
         {"name", "NAME", "tell this host from others with its certificate or host name"},
         {"owner", "USER[:GROUP]", "give all files to this owner"},
         {"in-place", NULL, "never replace DIR itself, because a container has mounted it"},
@@ -230,9 +256,9 @@ static const char details[] =
         "and the service is reloaded again. The check finds the new files in DIR. The commands\n"
         "get the variables RAFTFS_SYNC_KEY, RAFTFS_SYNC_DIR and RAFTFS_SYNC_VERSION.\n"
         "\n"
-        "With turns, no further host loads a version that has failed. 'raftctl rollout' shows\n"
-        "the hosts. A host needs the right to read KEY, and for turns also to write\n"
-        ".raftfs-sync/KEY.\n"
+        "With turns, no further host loads a version that has failed, and a host keeps its turn\n"
+        "until its service works again. 'raftctl rollout' shows the hosts. A host needs the\n"
+        "right to read KEY, and for turns also to write .raftfs-sync/KEY.\n"
         "\n"
         "To run it as a service, write /etc/raftfs/sync/NAME.conf, and enable the unit\n"
         "raftfs-sync@NAME. The file can also set cluster, ca, cert, cert-key and timeout.\n"

@@ -78,6 +78,11 @@ static bool shell_must_stop(void *machine)
 	return runner_stop_signal() != 0 || ((struct machine *)machine)->is_damaged;
 }
 
+static bool shell_must_abort(void *machine)
+{
+	return steps_must_abort(&((struct machine *)machine)->steps);
+}
+
 /* ---- the disk ---- */
 
 static int shell_save(void *machine, struct fs_str report, struct rfs_err *err)
@@ -86,10 +91,8 @@ static int shell_save(void *machine, struct fs_str report, struct rfs_err *err)
 	const int rc = state_save_report(&m->state, report);
 
 	if (rc == 0 && sync_report_parse(report, &m->stored) && m->stored.testing.id == 0 &&
-	    !m->is_trial) {
+	    !m->is_trial)
 		rescuer_dismiss(&m->rescuer);
-		m->steps.has_reloaded = false;
-	}
 	return state_explain(&m->state, rc, "save the state of", err);
 }
 
@@ -153,6 +156,11 @@ static int shell_show(void *machine, uint64_t copy, bool is_trial, struct rfs_er
 	return 0;
 }
 
+static bool shell_shows_trial(void *machine)
+{
+	return ((const struct machine *)machine)->is_trial;
+}
+
 static void shell_keep_only(void *machine, const uint64_t *copies, size_t n)
 {
 	const struct machine *m = machine;
@@ -175,14 +183,15 @@ static void shell_erase_files(void *machine, uint64_t copy,
 
 /* ---- the commands ---- */
 
-static enum sync_service shell_get_service(void *machine)
+static enum sync_service shell_get_service(void *machine, enum sync_purpose purpose,
+                                           struct rfs_err *err)
 {
-	const struct machine *m = machine;
-	const enum unit_state state = service_get_state(m->ctl, m->options.service);
+	return steps_get_service(&((struct machine *)machine)->steps, purpose, err);
+}
 
-	if (state == UNIT_RUNNING || state == UNIT_MISSING || state == UNIT_UNKNOWN)
-		return SYNC_SERVICE_RUNS;
-	return state == UNIT_FAILED ? SYNC_SERVICE_HAS_FAILED : SYNC_SERVICE_IS_STOPPED;
+static int shell_start_service(void *machine, struct rfs_err *err)
+{
+	return steps_start_service(&((struct machine *)machine)->steps, err);
 }
 
 static int check_copy(struct machine *m, uint64_t copy, uint64_t version, struct rfs_err *err)
@@ -196,29 +205,55 @@ static int check_copy(struct machine *m, uint64_t copy, uint64_t version, struct
 }
 
 static int shell_run(void *machine, enum sync_step step, uint64_t copy,
-                     const struct sync_version *v, bool is_trial, struct rfs_err *err)
+                     const struct sync_version *v, enum sync_purpose purpose, struct rfs_err *err)
 {
 	struct machine *m = machine;
 
 	if (step == SYNC_CHECK)
 		return check_copy(m, copy, v->number, err);
 	if (step == SYNC_HEALTH)
-		return steps_test_health(&m->steps, v->number, err);
-	return is_trial ? steps_reload(&m->steps, v->number, err)
-	                : steps_reload_good(&m->steps, v->number, err);
+		return steps_check_health(&m->steps, v->number, purpose, err);
+	return steps_reload(&m->steps, v->number, purpose, err);
+}
+
+static void shell_log_health_output(void *machine)
+{
+	steps_print_health_output(&((struct machine *)machine)->steps);
+}
+
+/* ---- the network ---- */
+
+static void shell_note_reach(void *machine)
+{
+	struct machine *m = machine;
+
+	reach_note(&m->reach, m->ctl);
+}
+
+static int shell_check_reach(void *machine, struct rfs_err *err)
+{
+	struct machine *m = machine;
+
+	return reach_check(&m->reach, m->ctl, err);
 }
 
 const struct sync_shell machine_shell = {
         .now_ms = shell_now_ms,
         .wait = shell_wait,
         .must_stop = shell_must_stop,
+        .must_abort = shell_must_abort,
         .log = shell_log,
         .save = shell_save,
         .make_copy = shell_make_copy,
         .are_equal = shell_are_equal,
         .show = shell_show,
+        .shows_trial = shell_shows_trial,
         .keep_only = shell_keep_only,
         .erase_files = shell_erase_files,
         .get_service = shell_get_service,
+        .start_service = shell_start_service,
         .run = shell_run,
+        .log_health_output = shell_log_health_output,
+        .note_reach = shell_note_reach,
+        .check_reach = shell_check_reach,
 };

@@ -164,6 +164,9 @@ static void take_values(struct taking *t)
 	if (value_of(t, "owner") != NULL)
 		take_owner(t, value_of(t, "owner"));
 	take_turns(t);
+	o->canary_ms = take_time(t, "canary-time", 0, 0);
+	if (o->canary_ms != 0 && o->turns == 0)
+		refuse_value(t, "canary-time", "needs at-a-time or one-at-a-time");
 	o->repeat_ms = take_time(t, "retry-every", 1, 0);
 	if (o->repeat_ms != 0 &&
 	    (o->turns != 0 || (ctl_has_option(t->ctl, "retry-every") && o->mode == SYNC_ONCE)))

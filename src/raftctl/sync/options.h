@@ -13,7 +13,7 @@ struct sync_options {
 	const char *commands[SYNC_HEALTH + 1]; /* by enum sync_step; NULL: none */
 	enum sync_mode mode;
 	uint32_t turns;
-	uint64_t quiet_ms, repeat_ms, test_timeout_ms, health_wait_ms;
+	uint64_t quiet_ms, repeat_ms, test_timeout_ms, health_wait_ms, canary_ms;
 	uint64_t health_for_ms; /* UINT64_MAX: it depends on the duration of the check */
 	struct copy_owner owner;
 	bool is_in_place, reports_output, may_replace;

@@ -8,6 +8,7 @@
 #include "../../base/mem.h"
 #include "../core/identity.h"
 #include "../core/json_text.h"
+#include "../core/offer.h"
 #include "../keys/calls/failure.h"
 #include "../keys/calls/list_dir.h"
 #include "../keys/calls/own_rights.h"
@@ -85,12 +86,59 @@ void rollout_put_state(struct buf *out, const struct sync_summary *s)
 		buf_printf(out, " is rejected");
 	else if (s->state == SYNC_STATE_NO_HOSTS)
 		buf_printf(out, " is the newest, but all hosts are down");
-	else if (s->state == SYNC_STATE_INCOMPLETE && n_ok == s->n_up)
+	else if (s->state == SYNC_STATE_INCOMPLETE &&
+	         sync_count_hosts(s, SYNC_HOST_STOPPED) == s->n_up)
 		buf_printf(out, " is copied, but the service runs on no host");
 	else
 		buf_printf(out, " runs on %zu of %zu host%s%s", n_ok, s->board.n,
 		           s->board.n == 1 ? "" : "s",
 		           s->state == SYNC_STATE_RUNNING ? " so far" : "");
+}
+
+void rollout_put_obstacle(struct buf *out, const struct sync_summary *s)
+{
+	static const char *const reasons[] = {
+	        [SYNC_WAITS_FOR_TEST] = "which has its turn",
+	        [SYNC_WAITS_FOR_CANARY] = "the canary",
+	        [SYNC_WAITS_FOR_FIRST] = "which goes first",
+	        [SYNC_WAITS_FOR_REPORT] = "whose report is missing",
+	        [SYNC_WAITS_FOR_LOST] = "which was lost during its test",
+	        [SYNC_WAITS_FOR_BROKEN] = "whose service is broken",
+	};
+	const struct sync_host *h = s->obstacle.host;
+
+	buf_printf(out, "%s for ", s->is_blocked ? "all changes wait" : "the rollout waits");
+	text_put_escaped(out, h->name, strlen(h->name));
+	buf_printf(out, ", %s", reasons[s->obstacle.kind]);
+	if (s->obstacle.kind == SYNC_WAITS_FOR_CANARY && h->report.canary_ms > 0)
+		buf_printf(out, " (canary-time is %g s)", (double)h->report.canary_ms / 1000);
+}
+
+void rollout_print_obstacle(struct ctl *ctl, const struct sync_summary *s, FILE *to)
+{
+	const struct sync_host *h = s->obstacle.host;
+	struct buf text = {0};
+
+	if (h == NULL)
+		return;
+	rollout_put_obstacle(&text, s);
+	text_print(to, "%s: %s\n", s->key, (const char *)text.data);
+	buf_free(&text);
+	if (!s->is_blocked)
+		offer_print(to, ctl_on_same_cluster(ctl, rollout_command("urgent", s->key)).text,
+		            "It goes on by itself. In an emergency, to load the version on all "
+		            "hosts at once");
+	else if (h->name[0] != '-')
+		offer_print(
+		        to,
+		        ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "rollout", "forget",
+		                                            shell_key(s->key).text, h->name))
+		                .text,
+		        "%s",
+		        sync_host_is_up(h)
+		                ? "Repair that service, or deploy corrected files: that host tries "
+		                  "them first. Or stop sync there, and to give the host up"
+		                : "Start that host and its sync. Or, to give the host up");
 }
 
 static const char *explain_missing(struct ctl *ctl, const char *key)
@@ -146,12 +194,16 @@ json_t *rollout_json(const struct sync_summaries *all)
 
 	for (size_t i = 0; i < all->n; i++) {
 		const struct sync_summary *s = &all->at[i];
+		const struct sync_host *awaited = s->obstacle.host;
 		json_t *hosts = json_array(), *o;
 
 		for (size_t k = 0; k < s->board.n; k++)
 			(void)json_array_append_new(hosts, host_json(s, s->board.hosts[k]));
-		o = json_pack("{s:o, s:s, s:o}", "version", number_json(s->head.version.number),
-		              "state", sync_state_name(s->state), "hosts", hosts);
+		o = json_pack(
+		        "{s:o, s:s, s:o, s:o}", "version", number_json(s->head.version.number),
+		        "state", sync_state_name(s->state), "hosts", hosts, "waits_for",
+		        awaited != NULL ? ctl_json_message(awaited->name, strlen(awaited->name))
+		                        : json_null());
 		(void)json_array_append_new(list, ctl_json_with_path("key", s->key, o));
 	}
 	return list;

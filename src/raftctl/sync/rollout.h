@@ -28,12 +28,16 @@ int rollout_find(struct ctl *ctl, const char *key, bool needs_all, struct sync_s
 int rollout_fail_without_hosts(const struct ctl *ctl, const char *key); /* returns CTL_NO */
 struct shell_line rollout_command(const char *verb, const char *key);
 
-/* The next two functions append text that is safe for a terminal, with a NUL after its end. */
+/* The next three functions append text that is safe for a terminal, with a NUL after its end. */
 
 /* "web1: failed: the health test has ended with 22" */
 void rollout_put_host(struct buf *out, const struct sync_summary *s, const struct sync_host *h);
 /* "nginx: version 17 is rejected"; not for SYNC_STATE_MISSING */
 void rollout_put_state(struct buf *out, const struct sync_summary *s);
+/* "waits for web1, whose service is broken"; only if s->obstacle has a host */
+void rollout_put_obstacle(struct buf *out, const struct sync_summary *s);
+/* If the rollout waits, print for whom, and how a person can go on. */
+void rollout_print_obstacle(struct ctl *ctl, const struct sync_summary *s, FILE *to);
 /* Print any state as a line. */
 void rollout_print_state(struct ctl *ctl, const struct sync_summary *s);
 json_t *rollout_json(const struct sync_summaries *all); /* an array */
@@ -70,7 +74,12 @@ bool rollout_glance(struct ctl *ctl, const struct survey *s, uint64_t timeout_ms
                     struct sync_summaries *all);
 #define ROLLOUT_UNREAD "some synced directories could not be read in time"
 
-enum rollout_warning { ROLLOUT_WARN_REJECTED, ROLLOUT_WARN_BEHIND, ROLLOUT_WARNINGS };
+enum rollout_warning {
+	ROLLOUT_WARN_REJECTED,
+	ROLLOUT_WARN_UNHEALTHY,
+	ROLLOUT_WARN_BEHIND,
+	ROLLOUT_WARNINGS
+};
 
 /* If the warning applies, append its text as rollout_put_host() does, and return the first host concerned. Otherwise NULL. */
 const struct sync_host *rollout_put_warning(struct buf *out, const struct sync_summary *s,

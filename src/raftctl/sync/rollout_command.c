@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../../sync/forget.h"
 #include "../core/confirm.h"
 #include "../core/offer.h"
 #include "../keys/calls/call.h"
@@ -40,6 +41,7 @@ static void print_hosts(struct ctl *ctl, const struct sync_summary *s)
 	if (s->state == SYNC_STATE_REJECTED)
 		offer_print(stdout, ctl_on_same_cluster(ctl, rollout_command("retry", s->key)).text,
 		            "To go on, correct the files. Or, to test this version again");
+	rollout_print_obstacle(ctl, s, stdout);
 }
 
 static int show_rollouts(struct rollout_wait *w, bool waits)
@@ -84,24 +86,31 @@ static int give_order(struct ctl *ctl, const struct sync_summary *s, enum sync_o
 	return CTL_DONE;
 }
 
-static int remove_report(struct ctl *ctl, const char *key, const struct sync_host *h)
-{
-	char *path = sync_board_path(key, h->name, SYNC_REPORT);
-	const struct fs_op op = {FS_OP_DELETE, FS_F_IF_VERSION, .version = h->file.version,
-	                         .path = fs_str_of(path)};
-	const int rc = ctl_ask(ctl, &op, NULL);
-	const int status = rc == 0 ? CTL_DONE : ctl_failed(ctl, path, rc, true);
-
-	free(path);
-	return status;
-}
-
 static bool is_named(const struct ctl *ctl, const char *host)
 {
 	for (size_t i = 2; i < ctl->args.n_operands; i++)
 		if (strcmp(ctl->args.operands[i], host) == 0)
 			return true;
 	return false;
+}
+
+static int remove_reports(struct ctl *ctl, const struct sync_summary *s)
+{
+	const struct sync_cluster cluster = ctl_sync_cluster(ctl);
+	struct sync_host *hosts[CTL_OPERANDS_MAX];
+	size_t n = 0;
+	int rc;
+
+	_Static_assert(CTL_OPERANDS_MAX <= SYNC_FORGET_MAX, "one step forgets all named hosts");
+	for (size_t i = 0; i < s->board.n; i++)
+		if (is_named(ctl, s->board.hosts[i]->name))
+			hosts[n++] = s->board.hosts[i];
+	rc = sync_forget_hosts(&cluster, s->key, &s->board, hosts, n);
+	if (rc == RFS_EPRECONDITION)
+		return ctl_error(ctl, CTL_NO,
+		                 "the reports for %s have just changed. Run the command again",
+		                 s->key);
+	return rc == 0 ? CTL_DONE : ctl_failed(ctl, SYNC_BOARDS, rc, true);
 }
 
 static int forget_hosts(struct ctl *ctl, struct sync_summary *s)
@@ -128,9 +137,8 @@ static int forget_hosts(struct ctl *ctl, struct sync_summary *s)
 	                         ctl,
 	                         "this lifts the rejection, so another host will load that version")
 	               : CTL_DONE;
-	for (size_t i = 0; status == CTL_DONE && i < s->board.n; i++)
-		if (is_named(ctl, s->board.hosts[i]->name))
-			status = remove_report(ctl, s->key, s->board.hosts[i]);
+	if (status == CTL_DONE)
+		status = remove_reports(ctl, s);
 	if (status == CTL_DONE && ctl->args.json)
 		ctl_json_print(ctl_json_with_path("key", s->key,
 		                                  json_pack("{s:b}", "lifts_rejection", lifts)));
@@ -232,16 +240,16 @@ static const char details[] =
         "  wait    print the results as they come, until the rollout has ended\n"
         "  retry   test the newest version again where it has failed\n"
         "  urgent  like retry, but all hosts test it at once, without turns\n"
-        "  forget  remove the reports of retired hosts, and their failures\n"
+        "  forget  remove the reports of retired hosts, with their failures and turns\n"
         "\n"
         "It needs the right to read KEY and .raftfs-sync/KEY. retry and urgent write KEY, and\n"
         "forget writes .raftfs-sync/KEY. With --json, status and wait print the list\n"
-        "directories, with key, version, state and hosts. A host has name, version, result,\n"
-        "message, up and at_a_time.\n"
+        "directories, with key, version, state, waits_for and hosts. A host has name, version,\n"
+        "result, message, up and at_a_time.\n"
         "\n"
         "Exit codes: 0 done; 1 failed, or wait has found the version rejected; 2 wrong usage; 3\n"
         "no answer from a majority in time; 4 permission denied; 6 wait has ended, but a running\n"
-        "host lacks the version, or no host runs the service.\n";
+        "host lacks the version or has failed since, or no host runs the service.\n";
 
 const struct ctl_command cmd_rollout = {
         .name = "rollout",

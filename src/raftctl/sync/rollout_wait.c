@@ -8,8 +8,9 @@
 #include "cluster_calls.h"
 #include "rollout.h"
 
-#define POLL_MS      100u
-#define LIMIT_MS_MAX (30ull * 24 * 3600 * 1000)
+#define POLL_MS          100u
+#define POLL_PER_HOST_MS 10u /* each poll lists all reports */
+#define LIMIT_MS_MAX     (30ull * 24 * 3600 * 1000)
 /* How long a host gets to come back, or to withdraw a problem that it had before this version. */
 #define GRACE_MS 20000u
 /* How long a host gets to withdraw a problem after the report of another host. */
@@ -98,6 +99,9 @@ static void print_results(struct following *f, const struct sync_summary *s, boo
 	print_each(f, s, SYNC_HOST_FAILED);
 	if (!is_last)
 		return;
+	print_each(f, s, SYNC_HOST_BROKEN);
+	print_each(f, s, SYNC_HOST_SICK);
+	print_each(f, s, SYNC_HOST_STOPPED);
 	print_each(f, s, SYNC_HOST_PROBLEM);
 	print_each(f, s, SYNC_HOST_FORGED);
 	print_together(f, s, SYNC_HOST_TESTING, "is still testing", "are still testing");
@@ -119,8 +123,10 @@ int rollout_print_end(const struct rollout_wait *w, int rc)
 	}
 	if (rc != 0)
 		return ctl_failed(w->ctl, SYNC_BOARDS, rc, false);
-	for (size_t i = 0; !w->ctl->args.json && i < w->all.n; i++)
+	for (size_t i = 0; !w->ctl->args.json && i < w->all.n; i++) {
 		rollout_print_state(w->ctl, &w->all.at[i]);
+		rollout_print_obstacle(w->ctl, &w->all.at[i], stdout);
+	}
 	return w->state == SYNC_STATE_DONE       ? CTL_DONE
 	       : w->state == SYNC_STATE_REJECTED ? CTL_NO
 	                                         : ROLLOUT_UNFINISHED;
@@ -187,13 +193,15 @@ static bool may_recover(const struct following *f, const struct sync_summary *s,
                         const struct sync_host *h)
 {
 	const enum sync_result result = sync_host_result(s, h);
+	const bool has_problem =
+	        result == SYNC_HOST_PROBLEM || (sync_host_is_up(h) && h->report.problem[0] != '\0');
 
-	if (result == SYNC_HOST_PROBLEM && s->state == SYNC_STATE_INCOMPLETE &&
+	if ((has_problem || s->is_blocked) && s->state == SYNC_STATE_INCOMPLETE &&
 	    clock_mono_ms() - f->changed_ms < REACTION_MS + REACTION_PER_HOST_MS * s->board.n)
 		return true;
 	if (result == SYNC_HOST_DOWN)
 		return json_object_get(f->seen_up, h->name) != NULL && sync_host_is_behind(s, h);
-	return (result == SYNC_HOST_PROBLEM || result == SYNC_HOST_FORGED) && sync_host_is_up(h) &&
+	return (has_problem || result == SYNC_HOST_FORGED) && sync_host_is_up(h) &&
 	       h->file.version < MAX(s->head.version.number, s->head.order.index);
 }
 
@@ -220,6 +228,10 @@ static void name_awaited(const struct following *f, const struct sync_summary *s
 	struct buf names = {0};
 	size_t n = 0;
 
+	if (s->obstacle.host != NULL && s->obstacle.kind != SYNC_WAITS_FOR_TEST) {
+		rollout_print_obstacle(f->w->ctl, s, stderr);
+		return;
+	}
 	for (size_t i = 0; i < s->board.n; i++) {
 		const struct sync_host *h = s->board.hosts[i];
 		const bool is_awaited = s->n_testing > 0
@@ -277,6 +289,10 @@ int rollout_wait(struct rollout_wait *w)
 	while ((rc = poll_rollouts(&f, began_ms)) == -EAGAIN) {
 		/* Large directories are read less often. */
 		poll_ms = clock_mono_ms() + POLL_MS + MIN(2 * (clock_mono_ms() - poll_ms), 2000u);
+		for (size_t i = 0; i < w->all.n; i++)
+			poll_ms += POLL_PER_HOST_MS * w->all.at[i].n_up;
+		if (w->limit_ms != 0)
+			poll_ms = MIN(poll_ms, began_ms + w->limit_ms);
 		while (clock_mono_ms() < poll_ms && !ctl_interrupted())
 			ctl_turn(w->ctl, POLL_MS / 4);
 	}

@@ -76,6 +76,8 @@ bool rollout_glance(struct ctl *ctl, const struct survey *s, uint64_t timeout_ms
 static bool is_concerned(const struct sync_summary *s, const struct sync_host *h,
                          enum rollout_warning what)
 {
+	if (what == ROLLOUT_WARN_UNHEALTHY)
+		return sync_host_is_unhealthy(h);
 	return what == ROLLOUT_WARN_BEHIND ? sync_host_is_behind(s, h)
 	                                   : s->state == SYNC_STATE_REJECTED &&
 	                                             sync_host_result(s, h) == SYNC_HOST_FAILED;
@@ -95,12 +97,20 @@ const struct sync_host *rollout_put_warning(struct buf *out, const struct sync_s
 	if (what == ROLLOUT_WARN_REJECTED) {
 		rollout_put_state(out, s);
 		buf_printf(out, ": ");
+	} else if (what == ROLLOUT_WARN_UNHEALTHY) {
+		text_put_escaped(out, s->key, strlen(s->key));
+		buf_printf(out, ": %zu %s ", n,
+		           n == 1 ? "host is unhealthy:" : "hosts are unhealthy, such as");
 	} else {
 		text_put_escaped(out, s->key, strlen(s->key));
 		buf_printf(out, ": %zu %s ", n,
 		           n == 1 ? "host stays behind:" : "hosts stay behind, such as");
 	}
 	rollout_put_host(out, s, first);
+	if (what == ROLLOUT_WARN_UNHEALTHY && s->is_blocked) {
+		buf_printf(out, "; ");
+		rollout_put_obstacle(out, s);
+	}
 	return first;
 }
 

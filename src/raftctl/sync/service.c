@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 #include "../../base/clock.h"
@@ -12,8 +13,9 @@
 
 static void read_properties(struct ctl *ctl, const char *unit, char *text, size_t size)
 {
-	char *const argv[] = {"systemctl", "show",       "-p", "LoadState,ActiveState,SubState,Job",
-	                      "--",        (char *)unit, NULL};
+	char *const argv[] = {
+	        "systemctl", "show",       "-p", "LoadState,ActiveState,SubState,Job,NRestarts",
+	        "--",        (char *)unit, NULL};
 	const uint64_t end_ms = clock_mono_ms() + ANSWER_MS;
 	ssize_t n = 1;
 	int ends[2];
@@ -34,15 +36,18 @@ static void read_properties(struct ctl *ctl, const char *unit, char *text, size_
 	(void)subprocess_wait(pid);
 }
 
-enum unit_state service_get_state(struct ctl *ctl, const char *unit)
+enum unit_state service_get_state(struct ctl *ctl, const char *unit, uint64_t *restarts)
 {
 	char text[512] = "";
+	const char *count;
 	bool has_job;
 
 	if (unit != NULL)
 		read_properties(ctl, unit, text, sizeof(text));
 	if (text[0] == '\0')
 		return UNIT_UNKNOWN;
+	if (restarts != NULL && (count = strstr(text, "NRestarts=")) != NULL)
+		*restarts = strtoull(count + strlen("NRestarts="), NULL, 10);
 	has_job = fnmatch("*Job=[1-9]*", text, 0) == 0;
 	if (strstr(text, "LoadState=not-found") != NULL)
 		return UNIT_MISSING;

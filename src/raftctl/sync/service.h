@@ -14,7 +14,7 @@ enum unit_state {
 	UNIT_FAILED,
 };
 
-/* `unit` may be NULL. The client keeps running. */
-enum unit_state service_get_state(struct ctl *ctl, const char *unit);
+/* `unit` may be NULL. The client keeps running. `restarts` may be NULL; it gets the number of automatic restarts. */
+enum unit_state service_get_state(struct ctl *ctl, const char *unit, uint64_t *restarts);
 
 #endif

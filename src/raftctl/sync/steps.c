@@ -12,33 +12,26 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/mem.h"
+#include "../../base/shell_line.h"
 #include "../../base/subprocess.h"
 #include "../run/runner.h"
 #include "disk.h"
 
-#define GRACE_MS 2000u /* from SIGTERM to SIGKILL */
-#define HEALTH_PAUSE_MS                                                                            \
-	250u /* before each run; after a reload, nginx keeps its old workers for 100 ms */
-#define HEALTH_FOR_MS  1000u
+#define GRACE_MS       2000u /* from SIGTERM to SIGKILL */
 #define UNIT_PAUSE_MS  200u
-#define OUTPUT_BYTES   4096
 #define REPORTED_BYTES 300u
-
-static const char *const step_names[] = {[SYNC_CHECK] = "the check",
-                                         [SYNC_RELOAD] = "the reload",
-                                         [SYNC_HEALTH] = "the health test"};
 
 /* One run of a command. */
 struct attempt {
 	struct steps *steps;
-	enum sync_step step;
+	const char *name, *command; /* "the check", and its text for the shell */
 	uint64_t version;
-	bool is_private, must_finish;
-	char output[OUTPUT_BYTES]; /* its end, if it was captured */
+	enum sync_purpose purpose;
+	bool is_private, is_quiet;
+	char output[STEPS_OUTPUT_BYTES]; /* its end, if it was captured */
 };
 
-/* Whether the user has pressed Ctrl-C. The cluster stays usable after a signal, so that it gets the result. */
-static bool is_aborted(const struct steps *s)
+bool steps_must_abort(const struct steps *s)
 {
 	const bool is_key = runner_stop_signal() == SIGINT || runner_stop_signal() == SIGQUIT;
 
@@ -49,12 +42,11 @@ static bool is_aborted(const struct steps *s)
 	return is_key;
 }
 
-static void pause_for(const struct steps *s, uint64_t ms)
+static bool must_end(const struct steps *s, enum sync_purpose purpose)
 {
-	const uint64_t end_ms = clock_mono_ms() + ms;
-
-	for (uint64_t now_ms; (now_ms = clock_mono_ms()) < end_ms && !is_aborted(s);)
-		ctl_turn(s->ctl, end_ms - now_ms);
+	if (purpose == SYNC_FOR_WATCH)
+		return runner_stop_signal() != 0;
+	return steps_must_abort(s) && purpose == SYNC_FOR_TRIAL;
 }
 
 /* ---- one command ---- */
@@ -93,7 +85,7 @@ static int prepare_process(void *attempt)
 static int start_command(struct attempt *a, int output)
 {
 	const struct sync_options *o = a->steps->options;
-	char *const argv[] = {"/bin/sh", "-c", (char *)o->commands[a->step], NULL};
+	char *const argv[] = {"/bin/sh", "-c", (char *)a->command, NULL};
 	char *const variables[] = {mem_printf("RAFTFS_SYNC_KEY=%s", o->key),
 	                           mem_printf("RAFTFS_SYNC_DIR=%s", a->steps->state->dir),
 	                           mem_printf("RAFTFS_SYNC_VERSION=%" PRIu64, a->version), NULL};
@@ -119,8 +111,8 @@ static int start_command(struct attempt *a, int output)
 static void take_output(struct attempt *a, int fd)
 {
 	const off_t size = lseek(fd, 0, SEEK_END);
-	ssize_t n = pread(fd, a->output, OUTPUT_BYTES - 1,
-	                  size < OUTPUT_BYTES ? 0 : size - (OUTPUT_BYTES - 1));
+	ssize_t n = pread(fd, a->output, STEPS_OUTPUT_BYTES - 1,
+	                  size < STEPS_OUTPUT_BYTES ? 0 : size - (STEPS_OUTPUT_BYTES - 1));
 
 	while (n > 0 && a->output[n - 1] == '\n')
 		n--;
@@ -130,17 +122,18 @@ static void take_output(struct attempt *a, int fd)
 	(void)close(fd);
 }
 
-static void print_output(struct attempt *a)
+static void print_output(char *output)
 {
-	for (char *rest = a->output; rest != NULL && *rest != '\0';)
+	for (char *rest = output; rest != NULL && *rest != '\0';)
 		text_print(stderr, "%s\n", strsep(&rest, "\n"));
+	output[0] = '\0';
 }
 
 static int explain_result(const struct attempt *a, const struct runner_result *r,
                           struct rfs_err *err)
 {
 	const struct sync_options *o = a->steps->options;
-	const char *name = step_names[a->step], *tail = o->reports_output ? a->output : "";
+	const char *name = a->name, *tail = o->reports_output ? a->output : "";
 
 	if (r->outcome == RUNNER_FAILED)
 		return rfs_err_set(err, -ECANCELED, "%s could not start: %s", name,
@@ -160,15 +153,15 @@ static int explain_result(const struct attempt *a, const struct runner_result *r
 
 static int run_attempt(struct attempt *a, struct rfs_err *err)
 {
-	const bool captures = a->step == SYNC_HEALTH || a->steps->options->reports_output;
+	const bool captures = a->is_quiet || a->steps->options->reports_output;
 	const int output = captures ? memfd_create("output", MFD_CLOEXEC | MFD_ALLOW_SEALING) : -1;
-	bool is_stopped = is_aborted(a->steps) && !a->must_finish;
+	bool is_stopped = must_end(a->steps, a->purpose);
 	const int rc = is_stopped ? -EINTR : start_command(a, output);
 	struct runner_result result = {.outcome = RUNNER_FAILED, .status = -rc};
 
 	while (rc == 0 && !runner_has_ended(&result)) {
 		runner_turn(a->steps->ctl, 1000);
-		if (is_aborted(a->steps) && !a->must_finish && !is_stopped) {
+		if (must_end(a->steps, a->purpose) && !is_stopped) {
 			runner_set_deadlines(clock_mono_ms(), clock_mono_ms() + GRACE_MS);
 			is_stopped = true;
 		}
@@ -176,100 +169,123 @@ static int run_attempt(struct attempt *a, struct rfs_err *err)
 	if (output >= 0)
 		take_output(a, output);
 	if (is_stopped)
-		return rfs_err_set(err, -EINTR, "%s was interrupted", step_names[a->step]);
+		return rfs_err_set(err, -EINTR, "%s was interrupted", a->name);
 	return explain_result(a, &result, err);
 }
 
 static int run_once(struct attempt *a, struct rfs_err *err)
 {
-	const int rc = a->steps->options->commands[a->step] != NULL ? run_attempt(a, err) : 0;
+	const int rc = a->command != NULL ? run_attempt(a, err) : 0;
 
-	print_output(a);
+	print_output(a->output);
+	return rc;
+}
+
+/* ---- the unit ---- */
+
+static enum unit_state wait_for_unit(struct steps *s, enum sync_purpose purpose)
+{
+	const uint64_t end_ms = clock_mono_ms() + s->options->test_timeout_ms;
+
+	for (;;) {
+		const enum unit_state state =
+		        service_get_state(s->ctl, s->options->service, &s->restarts);
+		const uint64_t next_ms = clock_mono_ms() + UNIT_PAUSE_MS;
+
+		if ((state != UNIT_BUSY && state != UNIT_DUE) || must_end(s, purpose) ||
+		    next_ms > end_ms)
+			return state;
+		while (clock_mono_ms() < next_ms)
+			ctl_turn(s->ctl, UNIT_PAUSE_MS / 4);
+	}
+}
+
+enum sync_service steps_get_service(struct steps *s, enum sync_purpose purpose, struct rfs_err *err)
+{
+	const char *unit = s->options->service;
+
+	switch (wait_for_unit(s, purpose)) {
+	case UNIT_UNKNOWN:
+	case UNIT_MISSING: return SYNC_SERVICE_IS_UNKNOWN;
+	case UNIT_RUNNING: return SYNC_SERVICE_RUNS;
+	case UNIT_DUE:
+	case UNIT_STOPPED:
+		(void)rfs_err_set(err, -ESRCH, "%s does not run", unit);
+		return SYNC_SERVICE_IS_STOPPED;
+	case UNIT_BUSY:
+		(void)rfs_err_set(err, -ESRCH, "%s is still starting or stopping", unit);
+		break;
+	case UNIT_FAILED: (void)rfs_err_set(err, -ESRCH, "%s has failed", unit); break;
+	}
+	return SYNC_SERVICE_HAS_FAILED;
+}
+
+/* Without reset-failed, the unit's start limit could refuse the start. During a shutdown, --job-mode=fail starts nothing. */
+int steps_start_service(struct steps *s, struct rfs_err *err)
+{
+	const char *unit = s->options->service;
+	char *command = mem_printf(
+	        "%s 2>/dev/null; %s", SHELL_LINE("systemctl", "reset-failed", "--", unit).text,
+	        SHELL_LINE("systemctl", "start", "--job-mode=fail", "--no-ask-password", "--", unit)
+	                .text);
+	const int rc = run_once(&(struct attempt){s, "the start of the service", command,
+	                                          .purpose = SYNC_FOR_ROLLBACK},
+	                        err);
+
+	free(command);
+	s->has_checked = false;
 	return rc;
 }
 
 /* ---- the steps ---- */
 
-static enum unit_state wait_for_unit(const struct steps *s)
-{
-	const uint64_t end_ms = clock_mono_ms() + s->options->test_timeout_ms;
-	enum unit_state state;
-
-	while (((state = service_get_state(s->ctl, s->options->service)) == UNIT_BUSY ||
-	        state == UNIT_DUE) &&
-	       runner_stop_signal() == 0 && clock_mono_ms() < end_ms)
-		pause_for(s, UNIT_PAUSE_MS);
-	return state;
-}
-
 int steps_check(struct steps *s, uint64_t version, bool is_private, struct rfs_err *err)
 {
-	uint64_t begin_ms;
-	int rc;
-
-	s->has_reloaded = false;
-	if (s->options->mode != SYNC_PREPARE)
-		s->unit = wait_for_unit(s);
-	begin_ms = clock_mono_ms();
-	rc = run_once(&(struct attempt){s, SYNC_CHECK, version, .is_private = is_private}, err);
-	s->check_ms = clock_mono_ms() - begin_ms;
-	return rc;
+	return run_once(&(struct attempt){s, "the check", s->options->commands[SYNC_CHECK], version,
+	                                  SYNC_FOR_TRIAL, .is_private = is_private},
+	                err);
 }
 
-/* A service that had failed before must not reject a version for the other hosts. */
-static int excuse_failure(const struct steps *s, struct rfs_err *err)
+int steps_reload(struct steps *s, uint64_t version, enum sync_purpose purpose, struct rfs_err *err)
 {
-	if (s->unit != UNIT_FAILED || s->options->turns == 0)
-		return err->code;
-	err->code = -ESRCH;
-	return rfs_err_prefix(err, "%s had failed before, and still fails", s->options->service);
-}
-
-int steps_reload(struct steps *s, uint64_t version, struct rfs_err *err)
-{
-	int rc;
-
-	if (s->unit == UNIT_STOPPED && (s->unit = wait_for_unit(s)) == UNIT_STOPPED)
-		return rfs_err_set(err, -ESRCH, "not tested, because %s does not run",
-		                   s->options->service);
-	s->has_reloaded = true;
-	rc = run_once(&(struct attempt){s, SYNC_RELOAD, .version = version}, err);
-	return rc == 0 ? 0 : excuse_failure(s, err);
+	s->has_checked = false;
+	return run_once(&(struct attempt){s, "the reload", s->options->commands[SYNC_RELOAD],
+	                                  version, .purpose = purpose},
+	                err);
 }
 
 int steps_reload_good(struct steps *s, uint64_t version, struct rfs_err *err)
 {
-	if (!s->has_reloaded && wait_for_unit(s) == UNIT_STOPPED)
+	int rc;
+
+	if (wait_for_unit(s, SYNC_FOR_ROLLBACK) == UNIT_STOPPED)
 		return 0;
-	return run_once(&(struct attempt){s, SYNC_RELOAD, version, .must_finish = true}, err);
+	rc = steps_reload(s, version, SYNC_FOR_ROLLBACK, err);
+	return wait_for_unit(s, SYNC_FOR_ROLLBACK) == UNIT_FAILED ? steps_start_service(s, err)
+	                                                          : rc;
 }
 
-/* A restarted service fails the test at first, and a reloaded one passes it at first with its old configuration.
- * So the test must begin to pass, and then keep passing. A reload parses the files, as the check has done. */
-int steps_test_health(struct steps *s, uint64_t version, struct rfs_err *err)
+/* A service that crashes again and again can be running at each check. So in a test, a crash counts until the next reload. */
+int steps_check_health(struct steps *s, uint64_t version, enum sync_purpose purpose,
+                       struct rfs_err *err)
 {
-	const struct sync_options *o = s->options;
-	const uint64_t for_ms =
-	        o->health_for_ms != UINT64_MAX ? o->health_for_ms : HEALTH_FOR_MS + s->check_ms;
-	const uint64_t begin_ms = clock_mono_ms();
-	struct attempt a = {s, SYNC_HEALTH, .version = version};
-	uint64_t failed_ms = begin_ms;
-	bool has_passed = false;
+	struct attempt a = {s,       "the health test", s->options->commands[SYNC_HEALTH],
+	                    version, purpose,           .is_quiet = true};
+	int rc = a.command != NULL ? run_attempt(&a, err) : 0;
 
-	if (o->commands[SYNC_HEALTH] == NULL)
-		return 0;
-	for (bool pauses = for_ms > 0;; pauses = true) {
-		pause_for(s, pauses ? HEALTH_PAUSE_MS : 0);
-		if (run_attempt(&a, err) == 0) {
-			if (clock_mono_ms() - failed_ms >= for_ms)
-				return 0;
-			has_passed = true;
-			continue;
-		}
-		failed_ms = clock_mono_ms();
-		if (has_passed || err->code == -EINTR || failed_ms - begin_ms >= o->health_wait_ms)
-			break;
+	if (rc == 0 && purpose == SYNC_FOR_TRIAL && s->has_checked &&
+	    s->restarts > s->checked_restarts)
+		return rfs_err_set(err, -ECANCELED, "%s has crashed, and systemd has restarted it",
+		                   s->options->service);
+	if (rc == 0) {
+		s->has_checked = true;
+		s->checked_restarts = s->restarts;
 	}
-	print_output(&a);
-	return excuse_failure(s, err);
+	(void)snprintf(s->health_output, sizeof(s->health_output), "%s", rc != 0 ? a.output : "");
+	return rc;
+}
+
+void steps_print_health_output(struct steps *s)
+{
+	print_output(s->health_output);
 }

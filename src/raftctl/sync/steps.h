@@ -5,24 +5,34 @@
 #include "options.h"
 #include "service.h"
 
+#define STEPS_OUTPUT_BYTES 4096
+
 struct steps {
 	struct ctl *ctl;
 	const struct sync_options *options;
 	const struct state_dir *state;
-	/* Of the present test: */
-	uint64_t check_ms;
-	enum unit_state unit; /* before its reload */
-	bool has_reloaded;
+	/* How often systemd has restarted the unit, now and at the last health check. */
+	uint64_t restarts, checked_restarts;
+	bool has_checked;                       /* since the last reload */
+	char health_output[STEPS_OUTPUT_BYTES]; /* of the last health check, if that has failed */
 };
 
 /* Whether a command can have a private mount namespace, in which DIR shows the spare. */
 bool steps_can_check_privately(struct steps *s);
 
-/* These return 0, or set `err` to a text such as "the check has ended with 1". `version` is a number for people. */
+/* Whether the user has pressed Ctrl-C. The cluster stays usable after a signal, so that it gets the result. */
+bool steps_must_abort(const struct steps *s);
+
+/* See struct sync_shell. `version` is a number for people. */
 int steps_check(struct steps *s, uint64_t version, bool is_private, struct rfs_err *err);
-int steps_reload(struct steps *s, uint64_t version, struct rfs_err *err);
-int steps_test_health(struct steps *s, uint64_t version, struct rfs_err *err);
-/* Reload after the good files are back. Ctrl-C does not stop this. */
+int steps_reload(struct steps *s, uint64_t version, enum sync_purpose purpose, struct rfs_err *err);
+int steps_check_health(struct steps *s, uint64_t version, enum sync_purpose purpose,
+                       struct rfs_err *err);
+void steps_print_health_output(struct steps *s);
+enum sync_service steps_get_service(struct steps *s, enum sync_purpose purpose,
+                                    struct rfs_err *err);
+int steps_start_service(struct steps *s, struct rfs_err *err);
+/* Without an agent: let the service load the good files, unless a person has stopped it. */
 int steps_reload_good(struct steps *s, uint64_t version, struct rfs_err *err);
 
 #endif

@@ -1,0 +1,187 @@
+/* The agent's reads and writes in the cluster. This file turns their errors into outcomes. */
+#include <errno.h>
+#include "../base/check.h"
+#include "../base/minmax.h"
+#include "agent_priv.h"
+
+/* After this many rounds in a row, a directory that changes faster than it can be read is a problem. */
+#define RESTLESS_ROUNDS 5u
+
+uint64_t agent_random(struct agent *a, uint64_t limit)
+{
+	a->random = a->random * 6364136223846793005u + 1; /* Knuth's generator for MMIX */
+	return (a->random >> 33) % limit;
+}
+
+enum round_outcome agent_outcome_of(struct agent *a, int rc)
+{
+	if (rc == -EAGAIN) {
+		a->news.must_scan = true;
+		return ++a->restless_rounds < RESTLESS_ROUNDS ? ROUND_AGAIN : ROUND_FAULT;
+	}
+	return rc == 0 ? ROUND_OK : sync_is_outage(rc) ? ROUND_OUTAGE : ROUND_FAULT;
+}
+
+/* A host without turns works on if it cannot report. */
+static enum round_outcome outcome_of_report(struct agent *a, int rc, const struct rfs_err *err)
+{
+	if (a->s->turns == 0) {
+		if (rc != 0 && rc != a->report_error && rc != -EAGAIN && !sync_is_outage(rc))
+			sync_log(a->s, rc != -EACCES, "%s", err->msg);
+		a->report_error = rc;
+		return ROUND_OK;
+	}
+	if (rc == 0 || rc == -EAGAIN)
+		return rc == 0 ? ROUND_OK : ROUND_WAITING;
+	a->error = *err;
+	return agent_outcome_of(a, rc);
+}
+
+/* ---- reading ---- */
+
+/* A cluster that was restored uses its log indexes again. What the host remembers is older than all of them. */
+static void forget_future(struct sync_report *r, uint64_t index)
+{
+	r->good.seen = r->good.seen > index ? 1 : r->good.seen;
+	r->settled.seen = r->settled.seen > index ? 1 : r->settled.seen;
+	r->test_index = min_u64(r->test_index, index);
+	for (size_t i = 0; i < r->n_failures; i++)
+		r->failures[i].index = min_u64(r->failures[i].index, index);
+}
+
+static enum round_outcome scan_head(struct agent *a)
+{
+	const int rc = sync_tree_scan(a->s->cluster, a->s->key, &a->head, &a->error);
+
+	a->news.must_scan = rc != 0;
+	if (rc != 0)
+		return agent_outcome_of(a, rc);
+	if (a->head.order.index != a->order_index) {
+		a->must_compare = true;
+		a->last_test.version.id = 0;
+	}
+	a->news.scanned_index = a->head.version.seen;
+	a->order_index = a->head.order.index;
+	forget_future(&a->local.report, a->head.version.seen);
+	return ROUND_OK;
+}
+
+/* One read in N covers all N hosts. That corrects the shortlist, at a constant cost for each read. */
+static enum sync_scope choose_scope(struct agent *a)
+{
+	const uint64_t running = a->member.board.shortlist.running;
+
+	return a->must_read_all || (running > 0 && agent_random(a, running) == 0)
+	               ? SYNC_READ_ALL
+	               : SYNC_READ_EXCERPT;
+}
+
+static enum round_outcome read_board(struct agent *a)
+{
+	const struct sync_settings *s = a->s;
+	struct sync_member *m = &a->member;
+	struct rfs_err err = {0};
+	int rc;
+
+	a->news.has_reports = false;
+	if (sync_has_report(s)) {
+		rc = sync_join(m, &a->local, choose_scope(a), &err);
+		a->must_read_all &= rc != 0;
+		sync_news_watch_board(
+		        &a->news, s->turns > 0 && m->board.shortlist.running == 0 ? "" : m->name);
+		return outcome_of_report(a, rc, &err);
+	}
+	rc = s->turns > 0
+	             ? sync_board_read(s->cluster, s->key, SYNC_READ_EXCERPT, s->name, &m->board)
+	             : 0;
+	if (rc != 0)
+		(void)rfs_err_set(&a->error, rc, "cannot read " SYNC_BOARDS "/%s: %s", s->key,
+		                  rfs_strerror(rc));
+	return agent_outcome_of(a, rc);
+}
+
+enum round_outcome agent_read(struct agent *a)
+{
+	enum round_outcome outcome;
+
+	a->member.self = NULL;
+	outcome = a->news.must_scan ? scan_head(a) : ROUND_OK;
+	if (outcome == ROUND_FAULT && a->s->mode == SYNC_FOREVER) {
+		const struct rfs_err problem = a->error;
+
+		(void)read_board(a); /* to report the problem */
+		a->error = problem;
+	}
+	if (outcome == ROUND_OK)
+		outcome = read_board(a);
+	if (outcome == ROUND_OK && sync_head_is_stale(&a->member.board, &a->head))
+		outcome = scan_head(a);
+	return outcome;
+}
+
+/* ---- writing ---- */
+
+static enum round_outcome write_report(struct agent *a)
+{
+	struct rfs_err err = {0};
+
+	if (a->member.self == NULL)
+		return ROUND_OK;
+	return outcome_of_report(a, sync_member_publish(&a->member, &a->local.report, &err), &err);
+}
+
+/* The report on the board must not promise more than a crash would leave, unless it also names the failing disk. */
+enum round_outcome agent_publish(struct agent *a)
+{
+	struct rfs_err err = {0};
+
+	if (sync_local_save(&a->local, &err) == 0)
+		return write_report(a);
+	sync_set_message(a->local.report.problem, err.msg);
+	(void)write_report(a);
+	a->error = err;
+	return ROUND_FAULT;
+}
+
+enum round_outcome agent_tidy_board(struct agent *a)
+{
+	struct rfs_err err = {0};
+
+	if (a->member.self == NULL || a->s->turns == 0)
+		return ROUND_OK;
+	return outcome_of_report(a, sync_member_tidy(&a->member, &err), &err);
+}
+
+enum round_outcome agent_claim(struct agent *a, const struct sync_version *v)
+{
+	struct sync_member *m = &a->member;
+	struct sync_report *r = &a->local.report;
+	enum round_outcome outcome = m->board.turn == 0 ? agent_tidy_board(a) : ROUND_OK;
+	struct rfs_err err = {0};
+
+	rfs_check(r->testing.id == 0);
+	r->test_index = a->head.version.seen;
+	if (outcome == ROUND_OK && r->turns > 0) /* join.c relies on the saved index */
+		outcome = agent_outcome_of(a, sync_local_save(&a->local, &a->error));
+	if (outcome != ROUND_OK)
+		return outcome;
+	r->problem[0] = r->awaited[0] = '\0';
+	r->testing = *v;
+	r->test_session = m->self != NULL ? m->self->alive.owner : 0;
+	if (r->turns > 0 && !sync_is_urgent(&m->board, &a->head.order, v->id))
+		outcome = outcome_of_report(a, sync_member_claim(m, r, &err), &err);
+	else
+		outcome = write_report(a);
+	if (outcome != ROUND_OK)
+		r->testing = (struct sync_version){0};
+	return outcome;
+}
+
+void agent_warn(void *agent)
+{
+	struct agent *a = agent;
+
+	if (a->member.self != NULL)
+		a->local.report.test_session = a->member.self->alive.owner;
+	sync_member_warn(&a->member, &a->local.report);
+}

@@ -1,0 +1,88 @@
+/* Decides when the next round begins.
+ *
+ * On a small board, each report wakes all hosts. On a large one, that would cost the square of their number. There the hosts
+ * poll while a rollout lasts, with pauses that grow with their number, so all of them together read at a fixed rate. */
+#include <errno.h>
+#include "../base/minmax.h"
+#include "agent_priv.h"
+
+#define RETRY_MS     250u
+#define RETRY_MAX_MS 8000u
+/* For each host, among those that wait for a turn, and among the others: */
+#define WAITING_PAUSE_MS 10u
+#define IDLE_PAUSE_MS    30u
+#define POLL_FACTOR      4u    /* a poll may find nothing new, so it is rarer */
+#define CALM_MS          5000u /* each such time without a new turn adds one pause */
+
+static uint64_t choose_pause_ms(struct agent *a, bool waits)
+{
+	const struct sync_board *b = &a->member.board;
+	const struct sync_shortlist *list = &b->shortlist;
+	const uint64_t hosts = list->running > 0 ? list->running : b->n, now_ms = sync_now_ms(a->s);
+	const uint64_t begun = list->id == a->local.next_id ? min_u64(list->begun, hosts) : 0;
+	uint64_t ms = waits ? max_u64(hosts - begun, 1) * WAITING_PAUSE_MS : hosts * IDLE_PAUSE_MS;
+
+	if (a->seen_turn != b->turn + a->head.version.number) {
+		a->seen_turn = b->turn + a->head.version.number;
+		a->seen_turn_ms = now_ms;
+	}
+	if (list->running > 0)
+		ms *= POLL_FACTOR * (1 + (now_ms - a->seen_turn_ms) / CALM_MS);
+	return ms / 2 + agent_random(a, ms + 1);
+}
+
+static bool must_poll(const struct agent *a, enum round_outcome outcome)
+{
+	const struct sync_report *r = &a->local.report;
+
+	return a->member.board.shortlist.running > 0 &&
+	       (outcome != ROUND_OK || r->settled.id != a->head.version.id ||
+	        r->good.id != r->settled.id);
+}
+
+static uint64_t choose_retry_ms(struct agent *a, enum round_outcome outcome)
+{
+	const bool lacks_report =
+	        a->s->turns > 0 ? a->member.self == NULL && a->member.board.shortlist.running == 0
+	                        : a->report_error != 0 && a->report_error != -EACCES;
+
+	if (outcome == ROUND_AGAIN)
+		return 0;
+	if (outcome == ROUND_OUTAGE || outcome == ROUND_FAULT || lacks_report)
+		return min_u64((uint64_t)RETRY_MS << min_u64(a->failed_rounds++, 16), RETRY_MAX_MS);
+	a->failed_rounds = 0;
+	if (outcome == ROUND_OK || outcome == ROUND_REFUSED ||
+	    a->member.board.shortlist.running > 0)
+		return UINT32_MAX;
+	return RETRY_MAX_MS;
+}
+
+void agent_wait(struct agent *a, enum round_outcome outcome)
+{
+	const struct sync_settings *s = a->s;
+	const uint64_t now_ms = sync_now_ms(s);
+	const uint64_t repeat_ms = outcome == ROUND_REFUSED && s->repeat_ms != 0
+	                                   ? a->last_test.end_ms + s->repeat_ms
+	                                   : UINT64_MAX;
+	uint64_t end_ms = min_u64(now_ms + choose_retry_ms(a, outcome), repeat_ms);
+	uint64_t pause_end_ms =
+	        now_ms + choose_pause_ms(a, outcome == ROUND_WAITING || outcome == ROUND_BLOCKED ||
+	                                            outcome == ROUND_UNFIT);
+
+	if (outcome == ROUND_OUTAGE || outcome == ROUND_FAULT)
+		pause_end_ms = end_ms;
+	else if (must_poll(a, outcome))
+		end_ms = min_u64(end_ms, pause_end_ms);
+	/* Here only the host's own files wake it, and the others may be waiting for their repair. */
+	if (a->member.board.shortlist.running > 0)
+		pause_end_ms = min_u64(pause_end_ms, now_ms + s->repair_ms / 4);
+	if (now_ms < a->member.repair_end_ms)
+		end_ms = min_u64(end_ms, a->member.repair_end_ms);
+	do
+		a->watch.is_fresh = false;
+	while (!sync_news_wait(&a->news, pause_end_ms,
+	                       a->local.report.testing.id == 0 ? min_u64(end_ms, a->watch.due_ms)
+	                                                       : end_ms) &&
+	       sync_now_ms(s) < end_ms && !agent_check_service(a));
+	a->may_repeat |= sync_now_ms(s) >= repeat_ms;
+}

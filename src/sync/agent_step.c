@@ -1,0 +1,333 @@
+/* Takes one step toward the version that the host should have. The directory and the board have just been read. */
+#include <errno.h>
+#include <inttypes.h>
+#include "../base/check.h"
+#include "agent_priv.h"
+
+/* ---- which version ---- */
+
+static const char *find_own_failure(const struct agent *a, uint64_t id)
+{
+	const struct sync_failure *f = sync_report_failure(&a->local.report, id);
+
+	return f == NULL || sync_is_forgiven(&a->head.order, id, f->index) ? NULL : f->message;
+}
+
+/* A new host first gets a version to which it can roll back. And if edits come faster than canaries can test them, a host
+ * takes what has passed meanwhile. Id 0: neither applies. */
+static struct sync_version find_stopover(const struct agent *a, const struct sync_host *self)
+{
+	const struct sync_board *b = &a->member.board;
+	const struct sync_version *good = &self->report.good;
+	struct sync_version v = {0};
+
+	if (good->id == 0 || (a->s->canary_ms > 0 && !sync_has_passed(b, a->head.version.id) &&
+	                      sync_is_outrun(b, self)))
+		v = sync_newest_passed(b, &a->head.order);
+	if (a->s->mode != SYNC_PREPARE &&
+	    (v.id == a->lost_id || v.id == good->id || v.seen < good->seen ||
+	     (!a->may_repeat && find_own_failure(a, v.id) != NULL) ||
+	     (good->id != 0 && self->report.health != SYNC_HEALTHY) || v.id == a->useless_id))
+		v.id = 0;
+	return v;
+}
+
+static struct sync_version choose_target(struct agent *a)
+{
+	const struct sync_board *b = &a->member.board;
+	const struct sync_tree *head = &a->head;
+	const struct sync_host self = {.report = a->local.report};
+	struct sync_version v;
+
+	if (a->s->turns == 0)
+		return head->version;
+	v = find_stopover(a, &self);
+	if (v.id != 0)
+		return v;
+	if (a->may_repeat && !sync_must_roll_back(b, &head->order, &self) &&
+	    !sync_others_reject(b, &head->order, head->version.id, a->member.self))
+		return head->version;
+	v = sync_target(b, head, &self);
+	/* The settled version is still better than a rejected one. */
+	if (a->member.self != NULL && sync_must_roll_back(b, &head->order, &self)) {
+		const struct sync_obstacle o =
+		        sync_find_obstacle(b, &head->order, v.id, a->member.self);
+
+		if (sync_obstacle_lasts(&o) || (v.id != head->version.id && v.id == a->lost_id))
+			v = self.report.settled;
+	}
+	if (v.id != 0 && v.id != head->version.id && a->rejected_id != head->version.id &&
+	    sync_is_rejected(b, &head->order, head->version.id)) {
+		sync_log(a->s, true,
+		         "version %" PRIu64 " is rejected, so this host uses version %" PRIu64,
+		         head->version.number, v.number);
+		a->rejected_id = head->version.id;
+	}
+	return v;
+}
+
+static bool is_good_rejected(const struct agent *a)
+{
+	const struct sync_report *r = &a->local.report;
+
+	return r->good_copy != r->settled_copy &&
+	       sync_is_rejected(&a->member.board, &a->head.order, r->good.id);
+}
+
+static void review_good_version(struct agent *a)
+{
+	const struct sync_board *b = &a->member.board;
+	struct sync_report *r = &a->local.report;
+
+	/* The directory has returned to this version, which is therefore newer than those in between. */
+	if (r->good.id == a->head.version.id && sync_has_later_version(b, &r->good))
+		r->good = a->head.version;
+	if (r->turns == 0 || r->settled.id == r->good.id ||
+	    (sync_now_ms(a->s) >= a->member.repair_end_ms &&
+	     sync_may_settle(b, &a->head.order, r->good.id)))
+		sync_local_settle(&a->local);
+}
+
+/* ---- the test ---- */
+
+/* Whether the host may load the version even if it cannot test it. */
+static bool is_trusted(const struct agent *a, uint64_t id)
+{
+	const struct sync_board *b = &a->member.board;
+
+	return a->s->turns == 0 || sync_has_passed(b, id) ||
+	       (sync_is_urgent(b, &a->head.order, id) && !b->is_excerpt &&
+	        !sync_others_can_test(b, a->member.self));
+}
+
+static bool needs_canary(const struct agent *a, uint64_t id)
+{
+	return !is_trusted(a, id) && !sync_is_urgent(&a->member.board, &a->head.order, id);
+}
+
+/* Further edits do not end the canary's time, or else a busy directory would never be delivered. An undo does, because the
+ * other hosts accept its files at once. */
+static enum sync_advice attend_board(void *agent, uint64_t ms)
+{
+	struct agent *a = agent;
+	struct sync_report *r = &a->local.report;
+	const uint64_t now_ms = sync_now_ms(a->s);
+	enum round_outcome outcome;
+
+	(void)sync_news_wait(&a->news, now_ms + a->s->health_pause_ms, now_ms + ms);
+	if (a->s->shell->must_stop(a->s->ctx))
+		return SYNC_CALL_OFF;
+	outcome = agent_read(a);
+	if (outcome != ROUND_OK)
+		return outcome == ROUND_OUTAGE ? SYNC_NO_ANSWER : SYNC_GO_ON;
+	r->test_session = a->member.self->alive.owner;
+	if (agent_publish(a) != ROUND_OK)
+		return SYNC_GO_ON;
+	if (sync_others_reject(&a->member.board, &a->head.order, r->testing.id, a->member.self) ||
+	    (a->head.version.id != r->testing.id && !needs_canary(a, a->head.version.id) &&
+	     !sync_is_rejected(&a->member.board, &a->head.order, a->head.version.id)))
+		return SYNC_CALL_OFF;
+	return needs_canary(a, r->testing.id) ? SYNC_GO_ON : SYNC_END_EARLY;
+}
+
+static bool had_verdict(const struct agent *a, uint64_t id, enum sync_verdict verdict)
+{
+	return a->last_test.version.id == id && a->last_test.verdict == verdict;
+}
+
+static enum round_outcome test_version(struct agent *a, const struct sync_version *v)
+{
+	const struct sync_board *b = &a->member.board;
+	struct sync_trial t = {
+	        &a->local,
+	        .is_trusted = is_trusted(a, v->id),
+	        .is_very_first = a->local.report.good.id == 0 &&
+	                         sync_newest_passed(b, &a->head.order).id == 0,
+	        .was_cut_off = had_verdict(a, v->id, SYNC_CUT_OFF),
+	        .canary_ms = needs_canary(a, v->id) ? a->s->canary_ms : 0,
+	        .attend = attend_board,
+	        .warn = agent_warn,
+	        .ctx = a,
+	};
+	int rc;
+
+	a->must_compare = false;
+	rc = sync_trial_run(&t, &a->error);
+	a->may_repeat &= t.verdict == SYNC_CUT_OFF || t.verdict == SYNC_UNDECIDED;
+	a->news.must_erase = true;
+	/* The last host finds out that the rollout has ended. */
+	a->must_read_all |= b->shortlist.begun == b->shortlist.running;
+	a->last_test.version = *v;
+	a->last_test.verdict = t.verdict;
+	a->last_test.why = t.why;
+	a->last_test.was_trusted = t.is_trusted;
+	a->last_test.end_ms = sync_now_ms(a->s);
+	if (t.verdict == SYNC_NO_CURE && t.is_trusted)
+		a->useless_id = v->id;
+	agent_note_reload(a);
+	if (t.verdict == SYNC_FAILED)
+		(void)rfs_err_set(&a->failed_test, -ECANCELED,
+		                  "version %" PRIu64 " is not loaded: %s", v->number, t.why.msg);
+	return rc == 0 ? ROUND_AGAIN : ROUND_FAULT;
+}
+
+/* ---- when ---- */
+
+static enum round_outcome explain_unfit(struct agent *a, const struct sync_version *v)
+{
+	const bool is_stopped = a->local.report.health == SYNC_STOPPED;
+
+	if (had_verdict(a, v->id, SYNC_NO_CURE) && a->last_test.was_trusted)
+		(void)rfs_err_set(&a->error, -ESRCH, "version %" PRIu64 " is not loaded: %s",
+		                  v->number, a->last_test.why.msg);
+	else
+		(void)rfs_err_set(&a->error, -ESRCH,
+		                  "the service does not %s, so version %" PRIu64
+		                  " must first pass on another host%s",
+		                  is_stopped ? "run" : "work", v->number,
+		                  had_verdict(a, v->id, SYNC_NO_CURE)
+		                          ? ". It has not revived the service here"
+		                  : is_stopped && needs_canary(a, v->id)
+		                          ? ", or be sent with 'raftctl rollout urgent'"
+		                          : "");
+	return ROUND_UNFIT;
+}
+
+/* A host whose service does not work leaves the first test to the others. But the version may be the cure. So the host tries
+ * it once if it is broken, which risks no further host, or if no host works. */
+static enum round_outcome check_fitness(struct agent *a, const struct sync_version *v)
+{
+	const struct sync_board *b = &a->member.board;
+	const uint64_t health = a->local.report.health;
+	const bool trusts = is_trusted(a, v->id);
+
+	if (health == SYNC_HEALTHY)
+		return ROUND_OK;
+	if (!trusts && b->is_excerpt && !sync_others_can_test(b, a->member.self)) {
+		a->must_read_all =
+		        sync_find_obstacle(b, &a->head.order, v->id, a->member.self).host == NULL;
+		return a->must_read_all ? ROUND_AGAIN : ROUND_WAITING;
+	}
+	if (had_verdict(a, v->id, SYNC_NO_CURE) && (a->last_test.was_trusted || !trusts))
+		return explain_unfit(a, v);
+	if (trusts || health == SYNC_BROKEN ||
+	    (health == SYNC_SICK && !sync_others_can_test(b, a->member.self)))
+		return ROUND_OK;
+	return explain_unfit(a, v);
+}
+
+static enum round_outcome check_turn(struct agent *a, const struct sync_version *v)
+{
+	const struct sync_obstacle o =
+	        sync_find_obstacle(&a->member.board, &a->head.order, v->id, a->member.self);
+
+	if (sync_obstacle_lasts(&o)) {
+		(void)rfs_err_set(&a->error, -EBUSY,
+		                  "version %" PRIu64 " waits for %s. 'raftctl rollout' says why",
+		                  v->number, o.host->name);
+		return ROUND_BLOCKED;
+	}
+	if (o.host != NULL || sync_now_ms(a->s) < a->member.repair_end_ms)
+		return ROUND_WAITING;
+	if (a->watch.is_fresh)
+		return ROUND_OK;
+	a->watch.due_ms = 0;
+	return ROUND_AGAIN;
+}
+
+/* Whether the directory has never had a file, as after mkdir or `raftctl access grant`, while the host has a version. */
+static bool is_placeholder(const struct agent *a)
+{
+	const struct sync_tree *t = &a->head;
+
+	return t->n == 1 && t->files->attr.mtime_ns == t->files->attr.atime_ns &&
+	       t->order.id != t->version.id && a->local.report.good.id != 0;
+}
+
+static enum round_outcome try_version(struct agent *a, const struct sync_version *v)
+{
+	enum round_outcome outcome = ROUND_OK;
+
+	if (v->id == a->head.version.id && is_placeholder(a)) {
+		(void)rfs_err_set(&a->error, -ENODATA,
+		                  "%s is new and empty, so this host keeps its files", a->s->key);
+		return ROUND_FAULT;
+	}
+	if (a->s->turns > 0 && (outcome = check_fitness(a, v)) == ROUND_OK)
+		outcome = check_turn(a, v);
+	if (outcome == ROUND_OK)
+		outcome = a->s->shell->must_stop(a->s->ctx) ? ROUND_WAITING : agent_claim(a, v);
+	return outcome == ROUND_OK ? test_version(a, v) : outcome;
+}
+
+static bool is_unfinished(struct agent *a, const struct sync_version *v)
+{
+	return v->id == a->head.version.id &&
+	       !(a->s->turns > 0 && sync_has_passed(&a->member.board, v->id)) &&
+	       !sync_edits_are_finished(&a->news.edits, &a->head);
+}
+
+/* Files that the host already has need no test, unless they are rejected, or a reload may heal the service. */
+static enum round_outcome fetch_version(struct agent *a, const struct sync_version *v)
+{
+	const int rc = sync_local_fetch(&a->local, &a->head, v, &a->error);
+
+	if (rc == RFS_ENOTKEPT && a->lost_id != v->id) {
+		a->lost_id = v->id;
+		return ROUND_AGAIN;
+	}
+	if (rc != 0)
+		return agent_outcome_of(a, rc);
+	a->restless_rounds = 0;
+	if (a->local.report.health != SYNC_BROKEN && !is_good_rejected(a) &&
+	    sync_local_adopt(&a->local, v)) {
+		a->must_compare = false;
+		return ROUND_AGAIN;
+	}
+	if (a->s->turns == 0 || a->s->mode == SYNC_PREPARE)
+		return is_unfinished(a, v) ? ROUND_WAITING : ROUND_OK;
+	a->watch.due_ms = 0; /* the others choose the first host by its health */
+	return ROUND_AGAIN;
+}
+
+static enum round_outcome load_version(struct agent *a, const struct sync_version *v)
+{
+	enum round_outcome outcome = is_unfinished(a, v) ? ROUND_WAITING : ROUND_OK;
+
+	if (outcome == ROUND_OK && a->local.next_id != v->id)
+		outcome = fetch_version(a, v);
+	if (outcome != ROUND_OK)
+		return outcome;
+	if (a->s->mode == SYNC_PREPARE)
+		return agent_outcome_of(
+		        a, sync_trial_prepare(&a->local, v, is_trusted(a, v->id), &a->error));
+	return try_version(a, v);
+}
+
+enum round_outcome agent_step(struct agent *a)
+{
+	const struct sync_report *r = &a->local.report;
+	const struct sync_version *head = &a->head.version;
+	struct sync_version v;
+	const char *failure;
+
+	rfs_check(head->id != 0 && r->testing.id == 0);
+	rfs_check(a->member.self != NULL || a->s->turns == 0 || a->s->mode == SYNC_PREPARE);
+	if (r->good.id != 0)
+		review_good_version(a);
+	v = choose_target(a);
+	failure = find_own_failure(a, v.id != 0 ? v.id : head->id);
+	if (failure != NULL && (!a->may_repeat || v.id == 0)) {
+		(void)rfs_err_set(&a->error, -ECANCELED, "version %" PRIu64 " is not loaded: %s",
+		                  v.id != 0 ? v.number : head->number, failure);
+		return ROUND_REFUSED;
+	}
+	if (v.id == 0) {
+		(void)rfs_err_set(&a->error, -ECANCELED,
+		                  "version %" PRIu64 " is rejected, and no other has passed",
+		                  head->number);
+		return ROUND_REFUSED;
+	}
+	return v.id != r->good.id || (a->must_compare && v.id == head->id) ? load_version(a, &v)
+	                                                                   : ROUND_OK;
+}

@@ -1,0 +1,85 @@
+/* Watches the service outside of tests: often after a change, and then less and less often. */
+#include "agent_priv.h"
+
+/* A broken service frees its turn after it has worked for this many pauses. */
+#define RECOVERY_PAUSES 4u
+
+void agent_note_reload(struct agent *a)
+{
+	a->watch.is_fresh = false;
+	a->watch.since_ms = sync_now_ms(a->s);
+	a->watch.due_ms = a->s->mode == SYNC_FOREVER
+	                          ? a->watch.since_ms + sync_health_pause_ms(a->s, 0, 0)
+	                          : UINT64_MAX;
+}
+
+static struct sync_finding examine_service(const struct agent *a)
+{
+	const struct sync_local *l = &a->local;
+	struct sync_exam exam = {.purpose = SYNC_FOR_WATCH};
+	struct sync_finding f;
+
+	if (l->report.health == SYNC_BROKEN)
+		exam.for_ms = RECOVERY_PAUSES * a->s->health_pause_ms;
+	if (l->report.health != SYNC_HEALTHY)
+		return sync_health_examine(l, exam);
+	f = sync_health_confirm(l, SYNC_FOR_WATCH);
+	/* After a boot, the service may still be starting. */
+	exam.wait_ms = a->s->health_wait_ms;
+	if (f.service == SYNC_SERVICE_IS_UNHEALTHY && !a->member.has_joined &&
+	    l->report.good_copy != 0)
+		f = sync_health_examine(l, exam);
+	return f;
+}
+
+bool agent_check_service(struct agent *a)
+{
+	const struct sync_report *r = &a->local.report;
+	const uint64_t begin_ms = sync_now_ms(a->s);
+	uint64_t end_ms;
+
+	if (a->watch.is_new || begin_ms < a->watch.due_ms || r->testing.id != 0)
+		return a->watch.is_new;
+	a->watch.finding = examine_service(a);
+	end_ms = sync_now_ms(a->s);
+	a->watch.is_fresh = true;
+	a->watch.is_new = !a->s->shell->must_stop(a->s->ctx) &&
+	                  (sync_health_after(r, a->watch.finding.service) != r->health ||
+	                   (r->health == SYNC_HEALTHY && r->untested[0] != '\0'));
+	if (a->watch.is_new)
+		a->watch.since_ms = end_ms;
+	a->watch.due_ms =
+	        end_ms + sync_health_pause_ms(a->s, end_ms - a->watch.since_ms, end_ms - begin_ms);
+	return a->watch.is_new;
+}
+
+/* Until its rollout has ended, a version answers for the health of each host on which it has passed. */
+static bool is_version_to_blame(const struct agent *a)
+{
+	const struct sync_report *r = &a->local.report;
+
+	return r->turns > 0 && r->health == SYNC_HEALTHY && r->untested[0] == '\0' &&
+	       r->good.id != 0 && r->good.id != r->settled.id && r->good_copy != r->settled_copy &&
+	       sync_count_settled(&a->member.board, r->good.id) == 0;
+}
+
+enum round_outcome agent_judge_service(struct agent *a)
+{
+	const struct sync_finding *f = &a->watch.finding;
+	const enum sync_health health = sync_health_after(&a->local.report, f->service);
+	struct sync_trial t = {&a->local, .warn = agent_warn, .ctx = a, .why = f->why};
+	int rc;
+
+	if (!a->watch.is_new)
+		return ROUND_OK;
+	a->watch.is_new = false;
+	if (health != SYNC_SICK || !is_version_to_blame(a)) {
+		sync_health_set(&a->local, health, f->why.msg);
+		return ROUND_OK;
+	}
+	(void)rfs_err_prefix(&t.why, "after its test");
+	a->may_repeat = false;
+	rc = sync_trial_revoke(&t, a->head.version.seen, &a->error);
+	agent_note_reload(a);
+	return rc == 0 ? ROUND_AGAIN : ROUND_FAULT;
+}

@@ -1,0 +1,104 @@
+#include "excerpt.h"
+
+#include "turns.h"
+
+/* Enough for sync_is_outrun(), and to find the version before a rejected one. */
+#define NEWEST_VERSIONS 3u
+
+static struct sync_version find_newest_settled(const struct sync_board *b)
+{
+	struct sync_version newest = {0};
+
+	for (size_t i = 0; i < b->n; i++)
+		if (sync_host_takes_turns(b->hosts[i]) &&
+		    b->hosts[i]->report.settled.seen > newest.seen)
+			newest = b->hosts[i]->report.settled;
+	return newest;
+}
+
+static bool is_needed(const struct sync_host *h, const struct sync_version *settled)
+{
+	const struct sync_report *r = &h->report;
+
+	if (!h->is_valid)
+		return h->is_needed;
+	for (size_t i = 0; sync_host_takes_turns(h) && i < r->n_failures; i++)
+		if (r->failures[i].id != settled->id && r->failures[i].index > settled->seen)
+			return true;
+	return sync_host_uses_turn(h);
+}
+
+/* A version stays accepted while more hosts have settled on it than have failed. */
+static void add_settled_hosts(struct sync_shortlist *l, const struct sync_board *b, uint64_t id)
+{
+	size_t wanted = 2;
+
+	for (size_t i = 0; i < b->n; i++)
+		wanted += sync_report_failure(&b->hosts[i]->report, id) != NULL ||
+		          b->hosts[i]->report.testing.id == id;
+	for (size_t i = 0; id != 0 && wanted > 0 && i < b->n; i++) {
+		if (sync_host_takes_turns(b->hosts[i]) && b->hosts[i]->report.settled.id == id) {
+			(void)sync_shortlist_add(l, b->hosts[i]->name, false);
+			wanted--;
+		}
+	}
+}
+
+static void add_newest_versions(struct sync_shortlist *l, const struct sync_board *b)
+{
+	uint64_t ids[NEWEST_VERSIONS] = {0};
+
+	for (size_t k = 0; k < NEWEST_VERSIONS; k++) {
+		const struct sync_host *best = NULL;
+
+		for (size_t i = 0; i < b->n; i++) {
+			const struct sync_host *h = b->hosts[i];
+			bool is_new = sync_host_takes_turns(h);
+
+			for (size_t j = 0; j <= k; j++)
+				is_new &= h->report.good.id != ids[j];
+			if (is_new &&
+			    (best == NULL || h->report.good.seen > best->report.good.seen))
+				best = h;
+		}
+		if (best == NULL)
+			return;
+		ids[k] = best->report.good.id;
+		(void)sync_shortlist_add(l, best->name, false);
+	}
+}
+
+static void add_examples(struct sync_shortlist *l, const struct sync_board *b)
+{
+	bool has_healthy_host = false;
+
+	for (size_t i = 0; i < b->n; i++) {
+		const struct sync_host *h = b->hosts[i];
+
+		if ((sync_host_takes_turns(h) &&
+		     (h->report.n_failures > 0 || h->report.suspect != 0)) ||
+		    (!has_healthy_host && sync_host_can_test(h)))
+			(void)sync_shortlist_add(l, h->name, false);
+		has_healthy_host |= sync_host_can_test(h);
+	}
+	add_newest_versions(l, b);
+}
+
+struct sync_shortlist sync_choose_shortlist(const struct sync_board *b, size_t few_hosts)
+{
+	const struct sync_version settled = find_newest_settled(b);
+	struct sync_shortlist l = {.running = b->is_excerpt ? b->shortlist.running : 0,
+	                           .id = b->shortlist.id,
+	                           .begun = b->shortlist.begun};
+
+	for (size_t i = 0; !b->is_excerpt && b->n > few_hosts && i < b->n; i++)
+		l.running += sync_host_is_up(b->hosts[i]) && sync_host_takes_turns(b->hosts[i]);
+	for (size_t i = 0; i < b->n; i++)
+		if (is_needed(b->hosts[i], &settled))
+			(void)sync_shortlist_add(&l, b->hosts[i]->name, true);
+	if (l.running > 0) {
+		add_examples(&l, b);
+		add_settled_hosts(&l, b, settled.id);
+	}
+	return l;
+}

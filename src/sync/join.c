@@ -1,0 +1,160 @@
+#include "join.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "turns.h"
+
+#define QUESTION_NS  1 /* the date that asks for an answer */
+#define SUFFIX_BYTES sizeof(":clone-12345678")
+#define CLONE_MASK   0xffffffffu
+
+static void choose_name(struct sync_member *m, const struct sync_report *r)
+{
+	const char *name = m->s->name;
+
+	if (r->clone == 0)
+		(void)snprintf(m->name, sizeof(m->name), "%s", name);
+	else
+		(void)snprintf(m->name, sizeof(m->name), "%.*s%cclone-%08" PRIx64,
+		               (int)(sizeof(m->name) - SUFFIX_BYTES), name,
+		               strchr(name, ':') != NULL ? '-' : ':', r->clone & CLONE_MASK);
+}
+
+static int read_board(struct sync_member *m, const struct sync_report *r, enum sync_scope scope)
+{
+	const struct sync_settings *s = m->s;
+	const struct sync_shortlist old = m->board.shortlist;
+	const int rc = sync_board_read(s->cluster, s->key, s->turns > 0 ? scope : SYNC_READ_OWN,
+	                               m->name, &m->board);
+	const uint64_t ino = m->board.shortlist.ino;
+
+	m->self = sync_board_find(&m->board, m->name);
+	if ((old.version != 0 && (ino == 0 || (old.ino != 0 && old.ino != ino))) ||
+	    (rc == 0 && (m->self == NULL || m->self->file.ino == 0) &&
+	     (m->version != 0 || r->test_index != 0)))
+		m->repair_end_ms = sync_now_ms(s) + s->repair_ms;
+	return rc;
+}
+
+static bool is_shown_running(const struct sync_member *m)
+{
+	return m->self != NULL && sync_host_is_up(m->self) &&
+	       m->self->alive.owner == client_session(m->s->client);
+}
+
+/* Release 1.1.0 compares the number in the file with its own. */
+static int write_alive_file(const struct sync_member *m, uint64_t instance)
+{
+	char *path = sync_board_path(m->s->key, m->name, SYNC_ALIVE), text[24];
+	const int len = snprintf(text, sizeof(text), "%" PRIu64 "\n", instance);
+	struct fs_op put = {FS_OP_PUT, FS_F_OWNED | FS_F_IF_VERSION,
+	                    .put = {fs_str_of(path), text, (uint32_t)len}};
+	struct fs_result old;
+	int rc = sync_ask(m->s->cluster, &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(path)},
+	                  &old);
+
+	put.version = rc == 0 ? old.attr.version : 0;
+	if (rc == 0 && old.attr.owner != 0 && old.attr.owner != client_session(m->s->client))
+		rc = -EAGAIN;
+	if (rc == 0 || rc == -ENOENT)
+		rc = sync_ask(m->s->cluster, &put, NULL);
+	free(path);
+	return rc;
+}
+
+/* ---- another host with this name ---- */
+
+/* A host saves the index of a test before it takes its turn. So a later one is not from this disk. Another local directory
+ * on the same machine is one that this host has lost. */
+static bool is_from_clone(const struct sync_report *shown, const struct sync_report *r)
+{
+	return shown->instance == r->instance ? shown->test_index > r->test_index
+	                                      : shown->machine != 0 && shown->machine != r->machine;
+}
+
+static bool is_name_taken(const struct sync_member *m, const struct sync_report *r)
+{
+	const struct sync_host *h = m->self;
+
+	if (h == NULL || is_shown_running(m))
+		return false;
+	if (sync_host_is_up(h))
+		return h->alive.owner == m->asked_session && h->alive.mtime_ns != QUESTION_NS;
+	return sync_host_uses_turn(h) && is_from_clone(&h->report, r);
+}
+
+static void become_clone(struct sync_member *m, struct sync_report *r)
+{
+	r->instance = (r->instance * 3 + m->s->random) | 1;
+	r->clone = (r->instance >> 16 & CLONE_MASK) | 1;
+	m->version = 0;
+	choose_name(m, r);
+	sync_log(m->s, false,
+	         "another host syncs under the same name, so this one is now %s. To choose a name, "
+	         "use --name",
+	         m->name);
+}
+
+static int ask_name_owner(struct sync_member *m)
+{
+	const struct fs_attr *alive = &m->self->alive;
+	const struct fs_op op = {FS_OP_SETATTR, .ino = alive->ino,
+	                         .attr = {.valid = FS_SET_MTIME, .mtime_ns = QUESTION_NS}};
+	const int rc = alive->mtime_ns != QUESTION_NS ? sync_ask(m->s->cluster, &op, NULL) : 0;
+
+	if (rc == 0 && m->asked_session != alive->owner) {
+		sync_log(m->s, false,
+		         "waiting until the other process with the name %s answers, or its session "
+		         "ends",
+		         m->name);
+		m->asked_session = alive->owner;
+	}
+	return rc == 0 || rc == -ENOENT || rc == -ESTALE ? -EAGAIN : rc;
+}
+
+/* The next health check decides whether the service is still broken. */
+static void inherit_failures(struct sync_report *r, const struct sync_host *h)
+{
+	const struct sync_report *old = &h->report;
+
+	if (old->testing.id != 0)
+		sync_report_add_failure(r, old->testing.id, old->test_index, SYNC_LOST_IN_TEST);
+	for (const struct sync_failure *f = old->failures; f < old->failures + old->n_failures; f++)
+		if (f->id != old->testing.id || f->index == old->test_index)
+			sync_report_add_failure(r, f->id, f->index, f->message);
+	if (sync_host_uses_turn(h) && old->health != SYNC_SICK && old->health != SYNC_STOPPED) {
+		r->health = SYNC_BROKEN;
+		sync_set_message(r->symptom,
+		                 old->symptom[0] != '\0' ? old->symptom : SYNC_LOST_IN_TEST);
+	}
+}
+
+int sync_join(struct sync_member *m, struct sync_local *l, enum sync_scope scope,
+              struct rfs_err *err)
+{
+	struct sync_report *r = &l->report;
+	int rc;
+
+	choose_name(m, r);
+	rc = read_board(m, r, scope);
+	if (rc == 0 && is_name_taken(m, r)) {
+		become_clone(m, r);
+		m->self = NULL;
+	}
+	if (rc == 0 && !is_shown_running(m) && m->self != NULL && sync_host_is_up(m->self))
+		rc = ask_name_owner(m);
+	if (rc == 0 && (!is_shown_running(m) || m->self->alive.mtime_ns == QUESTION_NS)) {
+		rc = write_alive_file(m, r->instance);
+		rc = rc == 0 ? read_board(m, r, scope) : rc;
+	}
+	if (rc != 0 || !is_shown_running(m))
+		return sync_member_fail(m, rc != 0 ? rc : -EAGAIN, err);
+	m->has_joined = true;
+	if (r->turns > 0 &&
+	    (m->self->report.instance != r->instance || is_from_clone(&m->self->report, r)))
+		inherit_failures(r, m->self);
+	return 0;
+}

@@ -1,0 +1,360 @@
+#include "trial.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include "../base/check.h"
+#include "../base/minmax.h"
+
+/* By default, the service must work for this long, plus the time of the check: a reload parses the files too. */
+#define HEALTH_FOR_MS 1000u
+
+static uint64_t choose_health_for_ms(const struct sync_settings *s, uint64_t check_ms)
+{
+	return s->health_for_ms != UINT64_MAX ? s->health_for_ms : HEALTH_FOR_MS + check_ms;
+}
+
+static enum sync_service get_unit(const struct sync_trial *t, enum sync_purpose purpose)
+{
+	return t->local->s->shell->get_service(t->local->s->ctx, purpose, &(struct rfs_err){0});
+}
+
+/* A unit that a person has stopped stays stopped. */
+static bool must_start(const struct sync_trial *t, enum sync_service unit)
+{
+	return unit == SYNC_SERVICE_HAS_FAILED ||
+	       (unit == SYNC_SERVICE_IS_STOPPED &&
+	        ((t->has_reloaded && t->unit == SYNC_SERVICE_RUNS) ||
+	         t->local->report.health == SYNC_BROKEN));
+}
+
+static int start_unit(const struct sync_settings *s, struct rfs_err *err)
+{
+	sync_log(s, false, "starting the service");
+	return s->shell->start_service(s->ctx, err);
+}
+
+/* The user's command runs even if the unit is down, because it may do more than a reload. */
+static int reload_or_start(const struct sync_trial *t, enum sync_purpose purpose,
+                           struct rfs_err *err)
+{
+	const int rc = sync_run_step(t->local, SYNC_RELOAD, purpose, err);
+
+	if (purpose == SYNC_FOR_TRIAL && !sync_unit_is_down(t->unit))
+		return rc;
+	return must_start(t, get_unit(t, purpose)) ? start_unit(t->local->s, err) : rc;
+}
+
+static void record_failure(struct sync_trial *t)
+{
+	struct sync_report *r = &t->local->report;
+
+	sync_report_add_failure(r, r->testing.id, r->test_index, t->why.msg);
+	sync_log(t->local->s, true, "version %" PRIu64 " has failed: %s", r->testing.number,
+	         t->why.msg);
+	if (t->warn != NULL)
+		t->warn(t->ctx);
+}
+
+/* ---- the rollback ---- */
+
+static struct sync_finding examine_old_files(const struct sync_trial *t)
+{
+	const struct sync_local *l = t->local;
+	const struct sync_exam exam = {SYNC_FOR_ROLLBACK,
+	                               l->report.health == SYNC_HEALTHY ? l->s->health_wait_ms : 0,
+	                               t->health_for_ms};
+	struct sync_finding f = sync_health_examine(l, exam);
+
+	/* The failed version can end the service after the reload of the rollback has returned. */
+	if (must_start(t, f.service) && start_unit(l->s, &f.why) == 0)
+		f = sync_health_examine(l, exam);
+	return f;
+}
+
+static void reload_old_files(const struct sync_trial *t)
+{
+	struct sync_local *l = t->local;
+	const struct sync_report *r = &l->report;
+	const enum sync_service unit = get_unit(t, SYNC_FOR_ROLLBACK);
+	struct sync_finding f = {0};
+	struct rfs_err reload = {0};
+
+	if (unit == SYNC_SERVICE_IS_STOPPED && !must_start(t, unit))
+		return;
+	if (reload_or_start(t, SYNC_FOR_ROLLBACK, &reload) != 0) {
+		sync_log(l->s, true, "the earlier files are back, but %s", reload.msg);
+		f = (struct sync_finding){SYNC_SERVICE_IS_UNHEALTHY, reload};
+	} else if (r->good.id != 0) {
+		sync_log(l->s, false, "went back to version %" PRIu64, r->good.number);
+	}
+	if (unit != SYNC_SERVICE_IS_UNKNOWN || (l->s->has_health_check && sync_has_report(l->s)))
+		f = examine_old_files(t);
+	else if (r->good_copy == 0)
+		return; /* nothing shows that the service has ever worked */
+	if (sync_service_works(f.service))
+		sync_health_set(l, SYNC_HEALTHY, "");
+	else if (r->health == SYNC_HEALTHY ||
+	         (t->unit == SYNC_SERVICE_RUNS && sync_unit_is_down(f.service)))
+		sync_health_set(l, SYNC_BROKEN, f.why.msg);
+}
+
+static int roll_back(const struct sync_trial *t, bool must_reload, struct rfs_err *err)
+{
+	const struct sync_local *l = t->local;
+	const int rc = l->s->shell->show(l->s->ctx, l->report.good_copy, false, err);
+
+	if (rc == 0 && must_reload)
+		reload_old_files(t);
+	return rc;
+}
+
+static int end_test(struct sync_local *l, struct rfs_err *err)
+{
+	l->report.testing = (struct sync_version){0};
+	sync_local_drop_next(l);
+	return sync_local_save(l, err);
+}
+
+int sync_trial_recover(struct sync_local *l, struct rfs_err *err)
+{
+	struct sync_report *r = &l->report;
+	const struct sync_failure *known = sync_report_failure(r, r->testing.id);
+	struct sync_trial t = {l, .health_for_ms = choose_health_for_ms(l->s, 0)};
+	int rc;
+
+	if (r->testing.id != 0 && (known == NULL || known->index != r->test_index)) {
+		(void)rfs_err_set(&t.why, -EINTR, SYNC_LOST_IN_TEST);
+		record_failure(&t);
+	}
+	rc = roll_back(&t, r->testing.id != 0 && l->s->mode != SYNC_PREPARE, err);
+	/* After SYNC_PREPARE, the next agent reloads, because the service may be running after all. */
+	if (rc != 0 || r->testing.id == 0 || (l->s->mode == SYNC_PREPARE && r->good_copy != 0))
+		return rc;
+	return end_test(l, err);
+}
+
+int sync_trial_revoke(struct sync_trial *t, uint64_t index, struct rfs_err *err)
+{
+	struct sync_local *l = t->local;
+	struct sync_report *r = &l->report;
+	int rc;
+
+	rfs_check(r->testing.id == 0 && r->good.id != 0 && r->good_copy != r->settled_copy);
+	sync_local_drop_next(l);
+	r->testing = r->good;
+	r->test_index = max_u64(r->test_index, index);
+	l->s->shell->log_health_output(l->s->ctx);
+	if (r->settled_copy == 0) { /* there is nothing to go back to */
+		sync_health_set(l, SYNC_BROKEN, t->why.msg);
+		record_failure(t);
+		return end_test(l, err);
+	}
+	l->next_copy = r->good_copy;
+	r->good = r->settled;
+	r->good_copy = r->settled_copy;
+	t->health_for_ms = choose_health_for_ms(l->s, 0);
+	(void)sync_local_save(l, err); /* a failing disk must not prevent the rollback */
+	record_failure(t);
+	rc = roll_back(t, true, err);
+	return rc != 0 ? rc : end_test(l, err);
+}
+
+/* ---- the test ---- */
+
+/* Only a service that worked before can prove a version bad. */
+static bool has_vote(const struct sync_trial *t)
+{
+	const struct sync_report *r = &t->local->report;
+
+	return r->turns == 0 ||
+	       ((r->health == SYNC_HEALTHY || t->is_very_first) && !sync_unit_is_down(t->unit));
+}
+
+static enum sync_verdict judge_failing_service(struct sync_trial *t)
+{
+	const struct sync_settings *s = t->local->s;
+	const enum sync_service unit = get_unit(t, SYNC_FOR_TRIAL);
+
+	s->shell->log_health_output(s->ctx);
+	if (has_vote(t) || (t->unit == SYNC_SERVICE_RUNS && sync_unit_is_down(unit)))
+		return SYNC_FAILED;
+	(void)rfs_err_prefix(&t->why, "the service had failed before, and still fails");
+	return t->is_trusted && !s->shell->must_abort(s->ctx) ? SYNC_DELIVERED : SYNC_NO_CURE;
+}
+
+static bool passes_finding(struct sync_trial *t, struct sync_finding f)
+{
+	t->why = f.why;
+	return sync_service_works(f.service);
+}
+
+static bool checks_reach(const struct sync_settings *s)
+{
+	return s->has_reload || s->turns > 0;
+}
+
+static bool reaches_cluster(struct sync_trial *t)
+{
+	const struct sync_settings *s = t->local->s;
+
+	return !checks_reach(s) || s->shell->check_reach(s->ctx, &t->why) == 0;
+}
+
+static enum sync_verdict run_as_canary(struct sync_trial *t)
+{
+	const struct sync_settings *s = t->local->s;
+	const uint64_t begin_ms = sync_now_ms(s);
+	enum sync_advice advice = SYNC_GO_ON;
+
+	sync_log(s, false, "this host is the canary for %g s", (double)t->canary_ms / 1000);
+	for (uint64_t age_ms = 0; age_ms < t->canary_ms && advice != SYNC_END_EARLY;) {
+		advice = t->attend(
+		        t->ctx, min_u64(t->canary_ms - age_ms, sync_health_pause_ms(s, age_ms, 0)));
+		age_ms = sync_now_ms(s) - begin_ms;
+		if (advice == SYNC_CALL_OFF) {
+			(void)rfs_err_set(&t->why, -EINTR, "its test was called off");
+			return SYNC_UNDECIDED;
+		}
+		if (!passes_finding(t, sync_health_confirm(t->local, SYNC_FOR_TRIAL))) {
+			s->shell->log_health_output(s->ctx);
+			return SYNC_FAILED;
+		}
+		if (advice == SYNC_NO_ANSWER && !reaches_cluster(t))
+			return SYNC_CUT_OFF;
+	}
+	return reaches_cluster(t) ? SYNC_PASSED : SYNC_CUT_OFF;
+}
+
+static enum sync_verdict load_and_examine(struct sync_trial *t)
+{
+	const struct sync_settings *s = t->local->s;
+	const struct sync_exam exam = {SYNC_FOR_TRIAL, s->health_wait_ms, t->health_for_ms};
+	enum sync_verdict verdict = SYNC_PASSED;
+
+	if (checks_reach(s))
+		s->shell->note_reach(s->ctx);
+	if (s->shell->show(s->ctx, t->local->next_copy, true, &t->why) != 0)
+		return SYNC_FAILED;
+	t->has_reloaded = true;
+	if (reload_or_start(t, SYNC_FOR_TRIAL, &t->why) != 0 ||
+	    !passes_finding(t, sync_health_examine(t->local, exam)))
+		verdict = judge_failing_service(t);
+	if (verdict != SYNC_PASSED && verdict != SYNC_DELIVERED)
+		return verdict;
+	if (!reaches_cluster(t))
+		return SYNC_CUT_OFF;
+	return verdict == SYNC_PASSED && t->canary_ms > 0 ? run_as_canary(t) : verdict;
+}
+
+static enum sync_verdict run_steps(struct sync_trial *t)
+{
+	const struct sync_settings *s = t->local->s;
+	const uint64_t begin_ms = sync_now_ms(s);
+	const int rc = sync_run_step(t->local, SYNC_CHECK, SYNC_FOR_TRIAL, &t->why);
+
+	t->health_for_ms = choose_health_for_ms(s, sync_now_ms(s) - begin_ms);
+	/* The check does not need the service. So it counts, unless a host that works has passed it. */
+	if (rc != 0)
+		return has_vote(t) || !t->is_trusted ? SYNC_FAILED : SYNC_NO_CURE;
+	t->unit = s->shell->get_service(s->ctx, SYNC_FOR_TRIAL, &t->why);
+	if (sync_unit_is_down(t->unit))
+		sync_health_set(t->local, sync_health_after(&t->local->report, t->unit),
+		                t->why.msg);
+	if (t->unit != SYNC_SERVICE_IS_STOPPED || must_start(t, t->unit))
+		return load_and_examine(t);
+	(void)rfs_err_prefix(&t->why, "not tested");
+	if (!t->is_trusted)
+		return SYNC_NO_CURE;
+	if (s->shell->show(s->ctx, t->local->next_copy, true, &t->why) != 0)
+		return SYNC_FAILED;
+	/* A unit that has started meanwhile may have read the old files. */
+	t->unit = get_unit(t, SYNC_FOR_TRIAL);
+	return t->unit == SYNC_SERVICE_IS_STOPPED ? SYNC_DELIVERED : load_and_examine(t);
+}
+
+static int keep_version(struct sync_trial *t, struct rfs_err *err)
+{
+	struct sync_local *l = t->local;
+	struct sync_report *r = &l->report;
+	int rc;
+
+	rfs_check(t->verdict == SYNC_PASSED || t->is_trusted);
+	if (t->verdict == SYNC_PASSED)
+		sync_health_set(l, SYNC_HEALTHY, "");
+	else
+		sync_set_message(r->untested, t->why.msg);
+	r->has_erased = r->has_erased != 0 && l->next_copy == r->settled_copy;
+	sync_local_accept(l, r->testing, l->next_copy);
+	rc = sync_local_save(l, err);
+	sync_log(l->s, false, "version %" PRIu64 " %s%s", r->good.number,
+	         t->verdict == SYNC_PASSED ? "has passed" : "is in place, but ", r->untested);
+	return rc;
+}
+
+/* An outage can end just with the rollback, so the version gets the blame only when it happens twice. */
+static void judge_lost_cluster(struct sync_trial *t)
+{
+	struct sync_local *l = t->local;
+
+	l->report.suspect = l->report.testing.id;
+	if (l->s->shell->check_reach(l->s->ctx, &(struct rfs_err){0}) != 0) {
+		sync_log(l->s, true, "the cluster is out of reach with the earlier files too");
+		t->verdict = SYNC_UNDECIDED;
+	} else if (t->was_cut_off) {
+		t->verdict = SYNC_FAILED;
+		record_failure(t);
+	}
+}
+
+int sync_trial_run(struct sync_trial *t, struct rfs_err *err)
+{
+	struct sync_local *l = t->local;
+	const struct sync_settings *s = l->s;
+	struct sync_report *r = &l->report;
+	int rc;
+
+	rfs_check(r->testing.id != 0 && r->testing.id == l->next_id && l->next_copy != 0);
+	r->commands = s->commands;
+	rc = sync_local_save(l, err);
+	if (rc != 0) {
+		t->verdict = SYNC_UNDECIDED;
+		r->testing = (struct sync_version){0};
+		return rc;
+	}
+	sync_log(s, false, "loading version %" PRIu64, r->testing.number);
+	t->verdict = run_steps(t);
+	if (t->verdict == SYNC_PASSED || t->verdict == SYNC_DELIVERED) {
+		if (s->shell->show(s->ctx, l->next_copy, false, &t->why) == 0)
+			return keep_version(t, err);
+		t->verdict = SYNC_FAILED;
+	}
+	if (t->verdict == SYNC_FAILED)
+		record_failure(t);
+	else
+		sync_log(s, true, "rolling back version %" PRIu64 ": %s", r->testing.number,
+		         t->why.msg);
+	rc = roll_back(t, t->has_reloaded || s->shell->shows_trial(s->ctx), err);
+	if (rc == 0 && t->verdict == SYNC_CUT_OFF)
+		judge_lost_cluster(t);
+	return rc != 0 ? rc : end_test(l, err);
+}
+
+int sync_trial_prepare(struct sync_local *l, const struct sync_version *v, bool is_trusted,
+                       struct rfs_err *err)
+{
+	const struct sync_settings *s = l->s;
+
+	if (s->shell->run(s->ctx, SYNC_CHECK, l->next_copy, v, SYNC_FOR_TRIAL, err) != 0 ||
+	    s->shell->show(s->ctx, l->next_copy, false, err) != 0) {
+		(void)sync_trial_recover(l, &(struct rfs_err){0});
+		err->code = -ECANCELED;
+		return rfs_err_prefix(err, "version %" PRIu64 " is not loaded", v->number);
+	}
+	l->report.commands = s->commands;
+	l->report.good_copy = l->next_copy;
+	if (is_trusted)
+		sync_local_accept(l, *v, l->next_copy);
+	sync_local_drop_next(l);
+	sync_log(s, false, "version %" PRIu64 " is ready for the service", v->number);
+	return sync_local_save(l, err);
+}

@@ -1,0 +1,108 @@
+#include "turns.h"
+
+#include "../base/minmax.h"
+
+bool sync_others_can_test(const struct sync_board *b, const struct sync_host *h)
+{
+	for (size_t i = 0; i < b->n; i++)
+		if (b->hosts[i] != h && sync_host_can_test(b->hosts[i]))
+			return true;
+	return false;
+}
+
+/* ---- the first test of a version ---- */
+
+static bool is_hurt(const struct sync_host *h)
+{
+	const struct sync_report *r = &h->report;
+
+	return r->health == SYNC_BROKEN || r->suspect != 0 ||
+	       (r->n_failures > 0 && r->failures[r->n_failures - 1].index > r->good.seen);
+}
+
+/* A host that has just failed goes first again. Otherwise one with an older version does, so that no host starves while
+ * the directory keeps changing. On a large board, the hosts' random pauses see to that. */
+static bool goes_before(const struct sync_board *b, const struct sync_host *other,
+                        const struct sync_host *h)
+{
+	const struct sync_report *r = &other->report;
+	const bool seeks_cure = sync_host_uses_turn(other) && r->health == SYNC_BROKEN &&
+	                        sync_host_is_up(other) && r->problem[0] == '\0';
+
+	if (is_hurt(h) || !(sync_host_can_test(other) || seeks_cure))
+		return false;
+	return is_hurt(other) ||
+	       (b->shortlist.running == 0 && r->testing.id == 0 &&
+	        r->good.id != h->report.good.id && r->good.seen < h->report.good.seen);
+}
+
+static struct sync_obstacle find_first_host(const struct sync_board *b,
+                                            const struct sync_order *order, uint64_t id,
+                                            const struct sync_host *h)
+{
+	struct sync_obstacle o = {0};
+
+	for (size_t i = 0; i < b->n; i++) {
+		const struct sync_host *other = b->hosts[i];
+
+		if (other == h || !sync_host_takes_turns(other))
+			continue;
+		if (sync_host_is_testing(other) &&
+		    (other->report.canary_ms > 0 || h->report.canary_ms > 0) &&
+		    !sync_has_passed(b, other->report.testing.id))
+			return (struct sync_obstacle){SYNC_WAITS_FOR_CANARY, other};
+		if (goes_before(b, other, h) && sync_host_failure(other, order, id) == NULL)
+			o = (struct sync_obstacle){SYNC_WAITS_FOR_FIRST, other};
+	}
+	return o;
+}
+
+/* ---- the number of turns ---- */
+
+/* If the hosts disagree about the number of turns, the lowest number among those that use one applies. */
+static struct sync_obstacle find_turn_user(const struct sync_board *b, const struct sync_host *h,
+                                           bool is_rollback)
+{
+	uint64_t taken = 0, turns = h->report.turns;
+	struct sync_obstacle o = {0};
+
+	for (size_t i = 0; i < b->n; i++) {
+		const struct sync_host *other = b->hosts[i];
+
+		if (sync_host_is_unknown(other))
+			return (struct sync_obstacle){SYNC_WAITS_FOR_REPORT, other};
+		/* A damaged host must not keep the others on the version that has damaged it. */
+		if (other == h || !sync_host_uses_turn(other) ||
+		    (is_rollback && !sync_host_is_testing(other)))
+			continue;
+		taken++;
+		turns = min_u64(turns, other->report.turns);
+		if (sync_host_is_testing(other))
+			o = (struct sync_obstacle){SYNC_WAITS_FOR_TEST, other};
+		else if (o.host == NULL)
+			o = (struct sync_obstacle){other->report.testing.id != 0
+			                                   ? SYNC_WAITS_FOR_LOST
+			                                   : SYNC_WAITS_FOR_BROKEN,
+			                           other};
+	}
+	return taken < turns ? (struct sync_obstacle){0} : o;
+}
+
+struct sync_obstacle sync_find_obstacle(const struct sync_board *b, const struct sync_order *order,
+                                        uint64_t id, const struct sync_host *h)
+{
+	struct sync_obstacle o = {0};
+
+	if (!sync_host_takes_turns(h) || h->report.health == SYNC_BROKEN ||
+	    sync_is_urgent(b, order, id))
+		return o;
+	if (!sync_has_passed(b, id))
+		o = find_first_host(b, order, id, h);
+	if (o.kind != SYNC_WAITS_FOR_CANARY) {
+		const struct sync_obstacle user = find_turn_user(
+		        b, h, id == h->report.settled.id && sync_must_roll_back(b, order, h));
+
+		o = user.host != NULL ? user : o;
+	}
+	return o;
+}

@@ -1,0 +1,40 @@
+/* When a host may load a version, as functions of the board. docs/internals/sync.md gives the reasons. */
+#ifndef RFS_SYNC_TURNS_H
+#define RFS_SYNC_TURNS_H
+
+#include "rules.h"
+
+/* A host keeps its turn until its service works again, even if the host is down. */
+static inline bool sync_host_uses_turn(const struct sync_host *h)
+{
+	return sync_host_takes_turns(h) &&
+	       (h->report.testing.id != 0 || h->report.health == SYNC_BROKEN);
+}
+
+/* Why a host must wait. */
+struct sync_obstacle {
+	enum sync_obstacle_kind {
+		SYNC_WAITS_FOR_NOBODY,
+		SYNC_WAITS_FOR_TEST,
+		SYNC_WAITS_FOR_CANARY,
+		SYNC_WAITS_FOR_FIRST, /* `host` should test the version first */
+		SYNC_WAITS_FOR_REPORT,
+		SYNC_WAITS_FOR_LOST, /* `host` was lost in its test */
+		SYNC_WAITS_FOR_BROKEN,
+	} kind;
+	const struct sync_host *host;
+};
+
+/* Whether the wait lasts until a damaged host recovers, or a person acts. */
+static inline bool sync_obstacle_lasts(const struct sync_obstacle *o)
+{
+	return o->kind == SYNC_WAITS_FOR_BROKEN || (o->host != NULL && !sync_host_is_up(o->host));
+}
+
+/* What keeps `h` from testing the version `id` now. */
+struct sync_obstacle sync_find_obstacle(const struct sync_board *b, const struct sync_order *order,
+                                        uint64_t id, const struct sync_host *h);
+/* Whether sync_host_can_test() for a host other than `h`. */
+bool sync_others_can_test(const struct sync_board *b, const struct sync_host *h);
+
+#endif

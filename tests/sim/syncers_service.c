@@ -1,0 +1,66 @@
+#include "syncers_service.h"
+
+#include "../../src/base/minmax.h"
+
+#define CUT_SLICE_US 100000u
+
+bool service_has_flaw(const struct sim_service *v, const struct synced_files *files,
+                      enum synced_flaw flaw)
+{
+	return (files->at[0].fails_on >> v->kind & 1) != 0 && files->at[0].flaw == flaw;
+}
+
+static bool suffers(const struct sim_service *v, enum synced_flaw flaw)
+{
+	return service_has_flaw(v, &v->loaded, flaw) &&
+	       v->host->sim->now_us >= v->loaded_us + v->loaded.at[0].late_ms * 1000ull;
+}
+
+/* A frame waits for the end of the cut in which it was sent. The slices let a rollback end the cut. */
+static void cut_network(void *service)
+{
+	struct sim_service *v = service;
+	struct sim_host *h = v->host;
+
+	if (!suffers(v, FLAW_CUTS) || h->client == NULL)
+		return;
+	for (unsigned d = 0; d < HOST_DIRECTIONS; d++)
+		for (unsigned i = 0; i < SIM_NODES_MAX; i++)
+			h->cut_until_us[d][i] =
+			        max_u64(h->cut_until_us[d][i], h->sim->now_us + 2 * CUT_SLICE_US);
+	host_after(h, CUT_SLICE_US, cut_network, v);
+}
+
+bool service_start(struct sim_service *v, const struct synced_files *files)
+{
+	v->loaded = *files;
+	v->loaded_us = v->host->sim->now_us;
+	if (files->at[0].cures != 0) {
+		v->is_wrecked = false;
+		v->sick_until_us = 0;
+	}
+	v->is_wrecked |= suffers(v, FLAW_WRECKS);
+	v->is_down = v->is_wrecked || suffers(v, FLAW_DIES) || suffers(v, FLAW_RELOAD);
+	cut_network(v);
+	return !v->is_down;
+}
+
+bool service_reload(struct sim_service *v, const struct synced_files *files)
+{
+	if (v->is_down || service_has_flaw(v, files, FLAW_RELOAD))
+		return false;
+	(void)service_start(v, files);
+	return true;
+}
+
+bool service_works(const struct sim_service *v)
+{
+	return !v->is_down && !suffers(v, FLAW_HEALTH) && !suffers(v, FLAW_LATE) &&
+	       !suffers(v, FLAW_VERY_LATE) && v->host->sim->now_us >= v->sick_until_us;
+}
+
+bool service_is_damaged(const struct sim_service *v)
+{
+	return v->is_down || suffers(v, FLAW_HEALTH) || suffers(v, FLAW_LATE) ||
+	       suffers(v, FLAW_CUTS);
+}
