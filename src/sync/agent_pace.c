@@ -11,7 +11,8 @@
 /* For each host, among those that wait for a turn, and among the others: */
 #define WAITING_PAUSE_MS 10u
 #define IDLE_PAUSE_MS    30u
-#define POLL_FACTOR      4u    /* a poll may find nothing new, so it is rarer */
+#define POLL_FACTOR      4u /* a poll may find nothing new, so it is rarer */
+#define END_PAUSE_MS     1000u
 #define CALM_MS          5000u /* each such time without a new turn adds one pause */
 
 static uint64_t choose_pause_ms(struct agent *a, bool waits)
@@ -29,6 +30,31 @@ static uint64_t choose_pause_ms(struct agent *a, bool waits)
 	if (list->running > 0)
 		ms *= POLL_FACTOR * (1 + (now_ms - a->seen_turn_ms) / CALM_MS);
 	return ms / 2 + agent_random(a, ms + 1);
+}
+
+/* Only the whole board shows that a rollout has ended. So a host reads it if nobody takes the turn after its own.
+ * Returns the time of the next look. */
+static uint64_t look_for_end(struct agent *a)
+{
+	const struct sync_board *b = &a->member.board;
+	const uint64_t now_ms = sync_now_ms(a->s);
+
+	if (b->shortlist.running == 0 || a->own_turn != b->turn) {
+		a->end_check_ms = 0;
+		return UINT64_MAX;
+	}
+	if (sync_is_anybody_testing(b)) {
+		a->end_check_ms = 0;
+		return now_ms + END_PAUSE_MS;
+	}
+	if (a->end_check_ms == 0)
+		a->end_check_ms =
+		        now_ms + END_PAUSE_MS * (1 + (now_ms - a->last_test.begin_ms) / CALM_MS);
+	if (now_ms >= a->end_check_ms) {
+		a->own_turn = 0;
+		a->must_read_all = true;
+	}
+	return a->end_check_ms;
 }
 
 static bool must_poll(const struct agent *a, enum round_outcome outcome)
@@ -72,7 +98,7 @@ void agent_wait(struct agent *a, enum round_outcome outcome)
 	if (outcome == ROUND_OUTAGE || outcome == ROUND_FAULT)
 		pause_end_ms = end_ms;
 	else if (must_poll(a, outcome))
-		end_ms = min_u64(end_ms, pause_end_ms);
+		end_ms = min_u64(end_ms, min_u64(pause_end_ms, look_for_end(a)));
 	/* Here only the host's own files wake it, and the others may be waiting for their repair. */
 	if (a->member.board.shortlist.running > 0)
 		pause_end_ms = min_u64(pause_end_ms, now_ms + s->repair_ms / 4);

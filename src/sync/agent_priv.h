@@ -61,13 +61,16 @@ struct agent {
 		enum sync_verdict verdict;
 		struct rfs_err why;
 		bool was_trusted;
-		uint64_t end_ms;
+		uint64_t begin_ms, end_ms;
 	} last_test;
 	struct rfs_err failed_test; /* the last one of this process */
 
 	/* agent_pace.c */
 	unsigned failed_rounds;
 	uint64_t seen_turn, seen_turn_ms;
+	uint64_t
+	        own_turn; /* the version of .turn at this host's last turn, until it has looked for the rollout's end */
+	uint64_t end_check_ms;
 };
 
 /* ---- agent_board.c ---- */

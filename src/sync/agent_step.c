@@ -152,10 +152,11 @@ static enum round_outcome test_version(struct agent *a, const struct sync_versio
 	int rc;
 
 	a->must_compare = false;
+	a->last_test.begin_ms = sync_now_ms(a->s);
 	rc = sync_trial_run(&t, &a->error);
 	a->may_repeat &= t.verdict == SYNC_CUT_OFF || t.verdict == SYNC_UNDECIDED;
 	a->news.must_erase = true;
-	/* The last host finds out that the rollout has ended. */
+	a->own_turn = b->turn;
 	a->must_read_all |= b->shortlist.begun == b->shortlist.running;
 	a->last_test.version = *v;
 	a->last_test.verdict = t.verdict;

@@ -205,21 +205,13 @@ void sync_member_warn(struct sync_member *m, const struct sync_report *r)
 
 /* ---- the shared files ---- */
 
-static bool is_anybody_testing(const struct sync_board *b)
-{
-	for (size_t i = 0; i < b->n; i++)
-		if (sync_host_takes_turns(b->hosts[i]) && sync_host_is_testing(b->hosts[i]))
-			return true;
-	return false;
-}
-
 int sync_member_tidy(struct sync_member *m, struct rfs_err *err)
 {
 	const struct sync_board *b = &m->board;
 	struct sync_shortlist list;
 	struct buf steps = {0};
 
-	if (b->is_excerpt || (sync_board_has_shortlist(b) && is_anybody_testing(b)))
+	if (b->is_excerpt || (sync_board_has_shortlist(b) && sync_is_anybody_testing(b)))
 		return 0;
 	sync_forget_oldest(m->s->cluster, m->s->key, b);
 	list = sync_choose_shortlist(b, m->s->few_hosts);

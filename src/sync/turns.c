@@ -10,6 +10,14 @@ bool sync_others_can_test(const struct sync_board *b, const struct sync_host *h)
 	return false;
 }
 
+bool sync_is_anybody_testing(const struct sync_board *b)
+{
+	for (size_t i = 0; i < b->n; i++)
+		if (sync_host_takes_turns(b->hosts[i]) && sync_host_is_testing(b->hosts[i]))
+			return true;
+	return false;
+}
+
 /* ---- the first test of a version ---- */
 
 static bool is_hurt(const struct sync_host *h)

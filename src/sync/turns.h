@@ -36,5 +36,6 @@ struct sync_obstacle sync_find_obstacle(const struct sync_board *b, const struct
                                         uint64_t id, const struct sync_host *h);
 /* Whether sync_host_can_test() for a host other than `h`. */
 bool sync_others_can_test(const struct sync_board *b, const struct sync_host *h);
+bool sync_is_anybody_testing(const struct sync_board *b);
 
 #endif

@@ -94,7 +94,12 @@ class SyncedHost:
         equal(self.proc.wait(20), -signal.SIGTERM, f"the end of sync on {self.name}")
 
     def steps(self):
-        return (self.home / "steps").read_text().splitlines() if (self.home / "steps").exists() else []
+        """The commands so far. Of the health checks, only the first one of each test is listed."""
+        steps = []
+        for line in (self.home / "steps").read_text().splitlines() if (self.home / "steps").exists() else []:
+            if not line.startswith("health") or [*steps[-2:], line] == steps_of_test(line.removeprefix("health ")):
+                steps.append(line)
+        return steps
 
     def wait_step(self, step):
         wait_for(lambda: self.steps()[-1:] == [step], 20, f"the step '{step}' on {self.name}")

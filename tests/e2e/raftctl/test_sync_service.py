@@ -23,7 +23,8 @@ def test_a_failed_or_killed_step_brings_the_good_version_back(env):
         for step in STEPS:
             cluster.ctl("set", "app/conf", f"bad-{step}")
             says(host.once(code=1), "has ended with 22")
-            equal(host.steps()[-2:], [f"{step} bad-{step}", "exec good"], "the last steps")
+            wanted = ["health good", "check bad-check"] if step == "check" else [f"{step} bad-{step}", "exec good"]
+            equal(host.steps()[-2:], wanted, "the last steps")
         for step in STEPS:
             cluster.ctl("set", "app/conf", f"hang-{step}")
             host.start().wait_step(f"{step} hang-{step}")
@@ -71,12 +72,14 @@ def test_sigterm_lets_a_test_finish_and_ctrl_c_ends_it(env):
         host.wait_said("stopping when")
         (host.home / "go").touch()
         equal(host.proc.wait(20), -signal.SIGTERM, "the end of sync")
+        cluster.ctl("set", "app/conf", "good")
+        host.once()
         (host.home / "go").unlink()
         cluster.ctl("set", "app/conf", "hang-exec")
         host.start().wait_step("exec hang-exec")
         host.proc.signal(signal.SIGINT)
         host.proc.wait(20)
-        equal(host.steps()[-1], "exec hang-health", "the last step")
+        equal(host.steps()[-1], "exec good", "the last step")
 
 
 def test_the_health_test_must_begin_to_pass_and_keep_passing(env):
@@ -171,17 +174,20 @@ def test_once_with_turns_fails_only_on_the_host_that_has_tested(env):
 
 
 def test_a_version_can_revive_a_failed_service(env):
-    (env.dir / "systemctl").write_text("#!/bin/sh\nprintf 'LoadState=loaded\\nActiveState=failed\\nSubState=failed\\nJob=\\n'\n")
+    (env.dir / "systemctl").write_text(f"#!/bin/sh\ncd {env.dir}; [ $1 != start ] || [ -e dead ] || touch runs\n"
+                                       "[ -e runs ] && echo ActiveState=active || echo ActiveState=failed\n")
     (env.dir / "systemctl").chmod(0o755)
     path = {"PATH": f"{env.dir}:{os.environ['PATH']}"}
     with env.cluster(1) as cluster, SyncedHost(cluster, "h", "--service", "web", "--one-at-a-time", env=path) as host:
         cluster.ctl("set", "app/conf", "good")
         host.start().wait_said("has passed")
+        cluster.ctl("rollout", "wait", "app")
+        (env.dir / "runs").rename(env.dir / "dead")
         cluster.ctl("set", "app/conf", "bad-health")
         host.wait_said("must first pass on another host")
         equal(files_in(host.dir), {"conf": "good"}, "the files")
         cluster.ctl("rollout", "urgent", "app")
-        host.wait_said("is in place, but web had failed before")
+        host.wait_said("is in place, but the service had failed before")
         wait_for(lambda: b"still fails" in cluster.ctl("rollout", "wait", "app", code=6).stdout, 20, "the host's remark")
 
 
