@@ -159,6 +159,7 @@ enum sync_end sync_agent_run(const struct sync_settings *s, const struct sync_re
 	sync_report_put(&a.local.saved, stored);
 	r->instance = r->instance != 0 ? r->instance : s->random;
 	r->turns = s->turns;
+	r->keeps_turn = s->turns > 0;
 	r->machine = s->machine;
 	r->canary_ms = s->canary_ms;
 	a.may_repeat = r->commands != s->commands || r->good.id == 0 || !sync_has_report(s);

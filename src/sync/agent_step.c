@@ -178,7 +178,11 @@ static enum round_outcome explain_unfit(struct agent *a, const struct sync_versi
 {
 	const bool is_stopped = a->local.report.health == SYNC_STOPPED;
 
-	if (had_verdict(a, v->id, SYNC_NO_CURE) && a->last_test.was_trusted)
+	if (a->local.is_cut_off)
+		(void)rfs_err_set(&a->error, -ESRCH,
+		                  "version %" PRIu64 " waits until new connections work again",
+		                  v->number);
+	else if (had_verdict(a, v->id, SYNC_NO_CURE) && a->last_test.was_trusted)
 		(void)rfs_err_set(&a->error, -ESRCH, "version %" PRIu64 " is not loaded: %s",
 		                  v->number, a->last_test.why.msg);
 	else
@@ -209,7 +213,8 @@ static enum round_outcome check_fitness(struct agent *a, const struct sync_versi
 		        sync_find_obstacle(b, &a->head.order, v->id, a->member.self).host == NULL;
 		return a->must_read_all ? ROUND_AGAIN : ROUND_WAITING;
 	}
-	if (had_verdict(a, v->id, SYNC_NO_CURE) && (a->last_test.was_trusted || !trusts))
+	if ((had_verdict(a, v->id, SYNC_NO_CURE) && (a->last_test.was_trusted || !trusts)) ||
+	    (had_verdict(a, v->id, SYNC_UNDECIDED) && a->local.is_cut_off))
 		return explain_unfit(a, v);
 	if (trusts || health == SYNC_BROKEN ||
 	    (health == SYNC_SICK && !sync_others_can_test(b, a->member.self)))

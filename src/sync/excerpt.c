@@ -76,7 +76,8 @@ static void add_examples(struct sync_shortlist *l, const struct sync_board *b)
 		const struct sync_host *h = b->hosts[i];
 
 		if ((sync_host_takes_turns(h) &&
-		     (h->report.n_failures > 0 || h->report.suspect != 0)) ||
+		     (h->report.n_failures > 0 || h->report.testing.id != 0 ||
+		      h->report.suspect != 0)) ||
 		    (!has_healthy_host && sync_host_can_test(h)))
 			(void)sync_shortlist_add(l, h->name, false);
 		has_healthy_host |= sync_host_can_test(h);

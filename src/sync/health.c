@@ -25,6 +25,10 @@ static struct sync_finding check_once(const struct sync_local *l, enum sync_purp
 		f.service = sync_run_step(l, SYNC_HEALTH, purpose, &f.why) == 0
 		                    ? SYNC_SERVICE_RUNS
 		                    : SYNC_SERVICE_IS_UNHEALTHY;
+	if (l->is_cut_off && purpose != SYNC_FOR_TRIAL && sync_service_works(f.service))
+		f.service = l->s->shell->check_reach(l->s->ctx, &f.why) == 0
+		                    ? SYNC_SERVICE_RUNS
+		                    : SYNC_SERVICE_IS_UNHEALTHY;
 	return f;
 }
 
@@ -108,8 +112,10 @@ void sync_health_set(struct sync_local *l, enum sync_health health, const char *
 	                                    [SYNC_STOPPED] = "is stopped: "};
 	struct sync_report *r = &l->report;
 
-	if (health == SYNC_HEALTHY)
+	if (health == SYNC_HEALTHY) {
 		r->untested[0] = '\0';
+		l->is_cut_off = false;
+	}
 	if (r->health == health)
 		return;
 	r->health = health;

@@ -12,6 +12,7 @@ struct sync_local {
 	struct buf saved;            /* the report on the disk */
 	uint64_t next_id, next_copy; /* the version that is ready for its test, or 0 */
 	bool has_unused_copies;
+	bool is_cut_off; /* since a test, and its rollback has not helped */
 };
 
 void sync_log(const struct sync_settings *s, bool is_error, const char *fmt, ...)

@@ -47,6 +47,7 @@ struct sync_report {
 	char problem[SYNC_MESSAGE_BYTES];
 
 	/* Release 1.1.0 ignores the rest. */
+	uint64_t keeps_turn;              /* not 0: see sync_host_uses_turn() */
 	uint64_t health;                  /* enum sync_health */
 	char symptom[SYNC_MESSAGE_BYTES]; /* unless the service is healthy */
 	uint64_t canary_ms, machine;      /* see struct sync_settings */

@@ -87,7 +87,8 @@ static void reload_old_files(const struct sync_trial *t)
 	} else if (r->good.id != 0) {
 		sync_log(l->s, false, "went back to version %" PRIu64, r->good.number);
 	}
-	if (unit != SYNC_SERVICE_IS_UNKNOWN || (l->s->has_health_check && sync_has_report(l->s)))
+	if (unit != SYNC_SERVICE_IS_UNKNOWN || l->is_cut_off ||
+	    (l->s->has_health_check && sync_has_report(l->s)))
 		f = examine_old_files(t);
 	else if (r->good_copy == 0)
 		return; /* nothing shows that the service has ever worked */
@@ -231,7 +232,7 @@ static enum sync_verdict load_and_examine(struct sync_trial *t)
 	const struct sync_exam exam = {SYNC_FOR_TRIAL, s->health_wait_ms, t->health_for_ms};
 	enum sync_verdict verdict = SYNC_PASSED;
 
-	if (checks_reach(s))
+	if (checks_reach(s) && !t->local->is_cut_off)
 		s->shell->note_reach(s->ctx);
 	if (s->shell->show(s->ctx, t->local->next_copy, true, &t->why) != 0)
 		return SYNC_FAILED;
@@ -291,7 +292,8 @@ static int keep_version(struct sync_trial *t, struct rfs_err *err)
 	return rc;
 }
 
-/* An outage can end just with the rollback, so the version gets the blame only when it happens twice. */
+/* An outage can end just with the rollback, so the version gets the blame only when it happens twice.
+ * And a rollback can fail to undo a rule of the firewall, so a host that stays cut off keeps its turn. */
 static void judge_lost_cluster(struct sync_trial *t)
 {
 	struct sync_local *l = t->local;
@@ -300,6 +302,9 @@ static void judge_lost_cluster(struct sync_trial *t)
 	if (l->s->shell->check_reach(l->s->ctx, &(struct rfs_err){0}) != 0) {
 		sync_log(l->s, true, "the cluster is out of reach with the earlier files too");
 		t->verdict = SYNC_UNDECIDED;
+		l->is_cut_off = l->report.turns > 0;
+		if (l->is_cut_off)
+			sync_health_set(l, SYNC_BROKEN, t->why.msg);
 	} else if (t->was_cut_off) {
 		t->verdict = SYNC_FAILED;
 		record_failure(t);

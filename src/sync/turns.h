@@ -4,11 +4,13 @@
 
 #include "rules.h"
 
-/* A host keeps its turn until its service works again, even if the host is down. */
+/* A host keeps its turn until its service works again, even if the host is down. An agent of release 1.1.0 loses its turn
+ * with its session, so that its old reports block nothing after an upgrade. */
 static inline bool sync_host_uses_turn(const struct sync_host *h)
 {
-	return sync_host_takes_turns(h) &&
-	       (h->report.testing.id != 0 || h->report.health == SYNC_BROKEN);
+	if (h->report.keeps_turn == 0)
+		return sync_host_takes_turns(h) && sync_host_is_testing(h);
+	return h->report.testing.id != 0 || h->report.health == SYNC_BROKEN;
 }
 
 /* Why a host must wait. */

@@ -346,6 +346,7 @@ static int check_reach(void *syncer, struct rfs_err *err)
 	const bool is_cut = service_has_flaw(&m->service, &m->service.loaded, FLAW_CUTS);
 
 	m->host->sim->totals.sync_cuts += is_cut;
+	m->was_sick |= is_cut || sync_is_outage(rc);
 	return is_cut || sync_is_outage(rc)
 	               ? rfs_err_set(err, RFS_ENOQUORUM, "the cluster is out of reach")
 	               : 0;

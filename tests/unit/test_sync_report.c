@@ -1,8 +1,9 @@
-/* Tests the text of a report, which comes from disks and from other hosts. */
+/* Tests the texts of a report and of a shortlist, which come from disks and from other hosts. */
 #include <check.h>
 #include <string.h>
 #include "../../src/base/text.h"
 #include "../../src/sync/report.h"
+#include "../../src/sync/shortlist.h"
 
 /* Hosts of later releases must still read this. */
 static const char stored[] =
@@ -61,6 +62,47 @@ START_TEST(test_long_messages_fit_and_add_no_lines)
 }
 END_TEST
 
+START_TEST(test_release_1_1_0_sees_a_symptom_as_a_problem)
+{
+	struct sync_report r = {.health = SYNC_BROKEN, .symptom = "ssh has failed"};
+	struct buf text = {0};
+
+	sync_report_put(&text, &r);
+	ck_assert_ptr_nonnull(strstr((const char *)text.data, "\nproblem ssh has failed\n"));
+	ck_assert(sync_report_parse(fs_str_of_buf(&text), &r));
+	ck_assert(r.health == SYNC_BROKEN && r.problem[0] == '\0' && r.symptom[0] == 's');
+	buf_free(&text);
+}
+END_TEST
+
+START_TEST(test_a_damaged_shortlist_means_the_whole_board)
+{
+	static const char *const texts[] = {
+	        "", "x\n", "9 1 2", "9 1 2\n+ a", "9 1 2\n+ ../a\n", "9 1 2\n+ \n", "9 1 2\n? a\n"};
+	struct sync_shortlist l = {0};
+
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+		sync_shortlist_update(&l, &(struct fs_attr){.ino = 5}, fs_str_of(texts[i]));
+		ck_assert_msg(l.running == 0, "%s", texts[i]);
+	}
+	sync_shortlist_free(&l);
+}
+END_TEST
+
+START_TEST(test_needed_hosts_outlive_a_deleted_shortlist_but_not_a_rewritten_one)
+{
+	struct sync_shortlist l = {0};
+
+	sync_shortlist_update(&l, &(struct fs_attr){.ino = 5}, FS_STR("9 1 2\n+ a\n+ b\n"));
+	sync_shortlist_update(&l, &(struct fs_attr){.ino = 5}, FS_STR("9 1 2\n+ b\n- c\n"));
+	ck_assert(l.running == 9 && l.n == 2 && !l.is_amended);
+	sync_shortlist_update(&l, &(struct fs_attr){0}, FS_STR(""));
+	sync_shortlist_update(&l, &(struct fs_attr){.ino = 6}, FS_STR("0 0 0\n"));
+	ck_assert(l.n == 1 && l.is_amended && strcmp(l.at[0].name, "b") == 0);
+	sync_shortlist_free(&l);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *suite = suite_create("sync_report");
@@ -71,6 +113,9 @@ int main(void)
 	tcase_add_test(tc, test_a_stored_report_is_read_whole);
 	tcase_add_test(tc, test_a_cut_or_damaged_report_is_refused);
 	tcase_add_test(tc, test_long_messages_fit_and_add_no_lines);
+	tcase_add_test(tc, test_release_1_1_0_sees_a_symptom_as_a_problem);
+	tcase_add_test(tc, test_a_damaged_shortlist_means_the_whole_board);
+	tcase_add_test(tc, test_needed_hosts_outlive_a_deleted_shortlist_but_not_a_rewritten_one);
 	suite_add_tcase(suite, tc);
 	srunner_run_all(runner, CK_ENV);
 	failed = srunner_ntests_failed(runner);

@@ -9,7 +9,8 @@
 static const struct sync_version old = {1, 10, 10}, newest = {2, 20, 20};
 
 /* A letter for each host: w has the old version, g has passed the newest one, s has settled on it, t tests it, f has failed,
- * n has failed without turns, p has a problem, x has a forged report. A capital: the host is down. "!" marks those behind. */
+ * n has failed without turns, p has a problem, x has a forged report, b is broken, k is sick, u is sick and has the newest files,
+ * l has passed them and is sick since. A capital: the host is down. "!" marks those behind. */
 static const struct example {
 	const char *hosts;
 	int changed_hours_ago;
@@ -27,6 +28,12 @@ static const struct example {
         {"Tw", 0, "rejected: failed, not loaded"},
         {"ssf", 0, "incomplete: ok, ok, failed!"},
         {"nn", 0, "incomplete: failed!, failed!"},
+        {"bw", 0, "running: broken, waiting"},
+        {"Bw", 0, "incomplete: down!, waiting!"},
+        {"sk", 0, "running: ok, sick"},
+        {"su", 0, "done: ok, sick"},
+        {"uu", 0, "incomplete: sick, sick"},
+        {"sl", 0, "incomplete: ok, sick"},
         {"spx", 0, "incomplete: ok, problem!, forged!"},
 };
 
@@ -41,9 +48,14 @@ static void make_host(struct sync_host *h, char letter)
 		return;
 	}
 	h->report = (struct sync_report){.turns = kind != 'n',
-	                                 .good = kind == 'g' || kind == 's' ? newest : old,
+	                                 .good = strchr("gsul", kind) != NULL ? newest : old,
 	                                 .settled = kind == 's' ? newest : old,
-	                                 .test_session = 7};
+	                                 .test_session = 7,
+	                                 .keeps_turn = kind != 'n'};
+	if (strchr("bkul", kind) != NULL)
+		h->report.health = kind == 'b' ? SYNC_BROKEN : SYNC_SICK;
+	if (kind == 'u')
+		sync_set_message(h->report.untested, "the service still fails");
 	if (kind == 't')
 		h->report.testing = newest;
 	if (kind == 'f' || kind == 'n')
