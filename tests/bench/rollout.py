@@ -1,52 +1,102 @@
 #!/usr/bin/env python3
-"""Measures how long a good version needs to reach many hosts of `raftctl sync`, as a multiple of the time of their tests.
+"""Measures what one good version for many hosts of `raftctl sync` costs the leader, and how long it takes.
 
-All hosts and three nodes run on this machine, with the default settings. The health test only sleeps."""
+All hosts and three nodes run on this machine, with the default settings. `raftctl rollout wait` follows the rollout. The measurement
+ends when the last host has dropped the old version. What the leader spends on idle hosts in the same time is shown apart."""
 
 import argparse
-import math
 import sys
 import tempfile
 import time
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "e2e/lib"))
-from harness import Cluster, Proc, program, wait_for  # noqa: E402
+from harness import Env, Proc, check, program, wait_for  # noqa: E402
+from metrics import get, observed_cluster, samples  # noqa: E402
+
+SIZES, TURNS, IDLE_SECONDS = [50, 500], 10, 10
+GROWTH_MAX = 1.5  # of the cost for each host, from the smallest fleet to the largest
 
 
 def start_host(cluster, name, turns):
     argv = [program("raftctl"), "--cluster", cluster.toml, "sync", "app", cluster.directory / name, "--name", name,
-            "--at-a-time", turns, "--check", "true", "--exec", "true", "--health", 'sleep $(cat "$RAFTFS_SYNC_DIR/seconds")']
+            "--at-a-time", turns, "--exec", "true"]
     return Proc(name, argv, cluster.directory / f"{name}.log")
 
 
-def wait_passed(hosts, versions):
+def wait_settled(cluster, hosts, text):
+    def is_settled(name):
+        if not (cluster.directory / name / "conf").exists() or (cluster.directory / name / "conf").read_text() != text:
+            return False
+        report = (cluster.directory / f".{name}.raftctl-sync/report").read_text(errors="replace")
+        lines = dict(line.partition(" ")[::2] for line in report.splitlines())
+        return lines.get("testing") == "0 0 0" and lines["good"] == lines["settled"]
     for host in hosts:
-        wait_for(lambda: host.said().count("has passed") >= versions, 600, f"the test of {host.name}", 0.05)
+        wait_for(lambda: is_settled(host.name), 900, f"the end of the rollout on {host.name}", 0.2)
+
+
+def cost_of(cluster, ports, call):
+    """The seconds that the call takes, and the leader's processor seconds and megabytes meanwhile."""
+    def read():
+        now = samples(get(ports[leader], "/metrics")[2])
+        return (time.monotonic(), time.clock_gettime(~cluster.nodes[leader].pid << 3 | 2),  # as clock_getcpuclockid(3)
+                (now["raftfs_received_bytes_total"] + now["raftfs_sent_bytes_total"]) / 1e6)
+    leader = cluster.wait_leader()
+    before = read()
+    call()
+    after = read()
+    check(cluster.wait_leader() == leader, "the leader has changed; use an idle machine")
+    return [b - a for a, b in zip(before, after)]
+
+
+def measure(directory, size, turns):
+    cluster, ports = observed_cluster(Env(directory), 3)
+    hosts, ends = [], []
+
+    def roll_out():
+        begin = time.monotonic()
+        cluster.ctl("set", "app/conf", "new")
+        cluster.ctl("rollout", "wait", "app", seconds=900)
+        ends.append(time.monotonic() - begin)
+        wait_settled(cluster, hosts, "new")
+
+    with cluster:
+        cluster.ctl("set", "app/conf", "old")
+        try:
+            for i in range(size):
+                hosts.append(start_host(cluster, f"web{i}", turns))
+            wait_settled(cluster, hosts, "old")
+            idle = cost_of(cluster, ports, lambda: time.sleep(IDLE_SECONDS))
+            seconds, cpu, megabytes = cost_of(cluster, ports, roll_out)
+        finally:
+            for host in hosts:
+                host.kill()
+    return {"seconds until all hosts run the version": ends[0],
+            "the leader's processor seconds": cpu, "the leader's megabytes": megabytes,
+            "processor seconds beyond idling": cpu - idle[1] * seconds / idle[0],
+            "megabytes beyond idling": megabytes - idle[2] * seconds / idle[0]}
+
+
+def compare(directory, sizes, turns=TURNS):
+    columns = []
+    for size in sizes:
+        (directory / str(size)).mkdir()
+        columns.append(measure(directory / str(size), size, turns))
+    print("|  | " + " | ".join(f"{size} hosts" for size in sizes) + " | ratio |")
+    ratios = {name: columns[-1][name] / columns[0][name] for name in columns[0]}
+    for name, ratio in ratios.items():
+        print(f"| {name} | " + " | ".join(f"{column[name]:.2f}" for column in columns) + f" | {ratio:.1f} |", flush=True)
+    worst = max(ratios["processor seconds beyond idling"], ratios["megabytes beyond idling"])
+    check(worst <= GROWTH_MAX * sizes[-1] / sizes[0], "the leader's cost grows faster than the number of hosts")
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--hosts", type=int, default=100)
-    parser.add_argument("--at-a-time", type=int, default=10)
-    parser.add_argument("--seconds", type=float, default=3, help="the duration of one health test")
+    parser.add_argument("--hosts", type=lambda text: [int(n) for n in text.split(",")], default=SIZES)
+    parser.add_argument("--at-a-time", type=int, default=TURNS)
     args = parser.parse_args()
-    with tempfile.TemporaryDirectory() as directory, Cluster(directory) as cluster:
-        cluster.ctl("set", "app/seconds", "0.75")
-        hosts = []
-        try:
-            for i in range(args.hosts):
-                hosts.append(start_host(cluster, f"web{i}", args.at_a_time))
-            wait_passed(hosts, 1)
-            begin = time.monotonic()
-            cluster.ctl("set", "app/seconds", str(args.seconds))
-            wait_passed(hosts, 2)
-            taken = time.monotonic() - begin
-        finally:
-            for host in hosts:
-                host.kill()
-    tests = math.ceil(args.hosts / args.at_a_time) * args.seconds
-    print(f"{args.hosts} hosts, {args.at_a_time} at a time: {taken:.1f} s, which is {taken / tests:.2f} times their tests' {tests:g} s")
+    with tempfile.TemporaryDirectory() as directory:
+        compare(Path(directory), args.hosts, args.at_a_time)
 
 
 if __name__ == "__main__":

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Measures the figures of the section "Sizing" in docs/reference/performance.md, in clusters from `raftctl init`.
 
-usage: tests/bench/scale.py [fleets] [files] [distance] [--clients 1000,3000] [--cached 5000] [--files 1000000] [--keep DIR]
+usage: tests/bench/scale.py [fleets] [files] [distance] [rollouts] [--clients 1000,3000] [--cached 5000] [--files 1000000] [--keep DIR]
 
   fleets     many caching clients with saved copies; with the default numbers, this writes its table into the manual
   files      memory, disk, restarts and a rebuild with many files; --keep DIR keeps them for the next run
   distance   three hosts, with 1 ms and with 30 ms for a round trip
+  rollouts   one version for 50 and for 500 hosts of `raftctl sync`
 
 Needs root, the programs that `make bench-scale` builds, and an idle machine."""
 
@@ -21,6 +22,7 @@ from statistics import median
 
 import fleet
 import kit  # noqa: F401  (finds the modules of tests/e2e/lib)
+import rollout
 from distance import Distance
 from harness import check, wait_for
 from managed import ManagedCluster
@@ -173,8 +175,12 @@ def fleets(directory, args):
     fleet.measure(directory, args.clients, args.cached)
 
 
+def rollouts(directory, _):
+    rollout.compare(directory, rollout.SIZES)
+
+
 def main():
-    parts = {part.__name__: part for part in (fleets, files, distance)}
+    parts = {part.__name__: part for part in (fleets, files, distance, rollouts)}
     parser = argparse.ArgumentParser(usage=__doc__.split("usage: ")[1])
     parser.add_argument("parts", nargs="*", choices=[[], *parts], help=argparse.SUPPRESS)
     parser.add_argument("--clients", type=lambda text: [int(n) for n in text.split(",")], default=fleet.SIZES)

@@ -16,6 +16,7 @@ GUARANTEES = {
     9: ["mount_rights"],
     10: ["history_log", "mount_history"],
     11: ["handover", "stays_mounted.after_a_crash"],
+    12: ["sync_turns.a_broken_host", "sync_turns.a_late_failure"],
 }
 
 # test_raftctl_every.py runs all other commands of raftctl, and fails if a command is in neither place.
