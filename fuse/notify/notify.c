@@ -16,6 +16,7 @@
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/key_table.h"
+#include "../../src/model/sync_boards.h"
 
 #define RESTART_MS          1000u /* time from the end of a notifier process to the start of the next */
 #define STOP_MS             500u  /* how long to wait for the end of a killed notifier process */
@@ -545,6 +546,9 @@ static void add_change(struct notify *n, const struct wire_event *e)
 		               e->index);
 	if (path.len == 0 && old.len == 0)
 		return;
+	/* Listings omit this directory. After an event, a recursive watcher would still begin to watch it. */
+	if (e->kind == STORE_CHANGE_CREATE && fs_str_cmp(e->path, FS_STR(SYNC_BOARDS)) == 0)
+		return;
 	message = (struct notify_message){
 	        .kind = e->kind,
 	        .ino = kernel_ino(n, e->ino),
@@ -567,8 +571,9 @@ static void add_change(struct notify *n, const struct wire_event *e)
 	if (S_ISREG(e->mode) &&
 	    (message.kind == STORE_CHANGE_CREATE || message.kind == STORE_CHANGE_MODIFY))
 		await_close(n, e,
-		            &(struct closed_file){
-		                    .ino = kernel_ino(n, e->ino), .parent = message.parent, .path = path});
+		            &(struct closed_file){.ino = kernel_ino(n, e->ino),
+		                                  .parent = message.parent,
+		                                  .path = path});
 }
 
 /* IN_CLOSE_WRITE needs the present name of a file, also after a rename by this mount. An event that is

@@ -21,6 +21,7 @@
 #include "../../../src/base/mem.h"
 #include "../../../src/base/minmax.h"
 #include "../../../src/model/key_table.h"
+#include "../../../src/model/sync_boards.h"
 
 /* The size of a directory entry without its name: in the kernel's format, which pads names to 8
  * bytes, and in the format of raftfs. */
@@ -28,12 +29,19 @@
 #define OUR_DIRENT_BYTES (8u + FS_ATTR_BYTES + 2u)
 #define ANSWER_BYTES_MAX (1u << 20)
 
+/* The reports of `raftctl sync` can be opened by name, but `rsync --delete` and `rm -r` must not find them. */
+static bool is_boards(const struct mount *m, uint64_t parent, struct fs_str name)
+{
+	return parent == FS_ROOT_INO && m->view.root == FS_ROOT_INO &&
+	       fs_str_cmp(name, FS_STR(SYNC_BOARDS)) == 0;
+}
+
 /* An entry without an inode only has a cookie: see fs_op.at. A saved copy lists the table of keys. */
 static bool is_hidden(const struct mount *m, uint64_t parent, const struct fs_dirent *d)
 {
 	return d->attr.ino == 0 || (parent == KEYS_DIR && !keys_dir_shows(m, d->name)) ||
 	       (parent == FS_ROOT_INO && fs_str_cmp(d->name, FS_STR(VIRTUAL_NAME)) == 0) ||
-	       key_table_is_name(parent, d->name);
+	       key_table_is_name(parent, d->name) || is_boards(m, parent, d->name);
 }
 
 /* Add the directory entries in `bytes` to the reply. False: not all of them fitted. *last becomes

@@ -3,6 +3,8 @@
 #include "../../base/log.h"
 #include "../../base/text.h"
 #include "../../base/clock.h"
+#include "../../model/key_table.h"
+#include "../../model/sync_boards.h"
 #include "../core/identity.h"
 #include "../core/json_text.h"
 #include "../core/offer.h"
@@ -123,6 +125,16 @@ static void handle_change(struct watching *w, const struct wire_event *e)
 	}
 }
 
+/* The reports of `raftctl sync` run the command only if the prefix names their directory. */
+static bool is_unwanted_report(const struct watching *w, const struct wire_event *e)
+{
+	const struct fs_str boards = FS_STR(SYNC_BOARDS);
+
+	return w->exec.command != NULL && !key_path_is_within(w->prefix, boards) &&
+	       key_path_is_within(e->path, boards) &&
+	       (e->old_path.len == 0 || key_path_is_within(e->old_path, boards));
+}
+
 static void on_events(void *ctx, const struct wire_events *ev)
 {
 	struct watching *w = ctx;
@@ -137,7 +149,8 @@ static void on_events(void *ctx, const struct wire_events *ev)
 	if (ev->lost_to != 0)
 		report_lost_changes(w, ev);
 	for (size_t i = 0; i < ev->n && !w->ended && ferror(stdout) == 0; i++)
-		if (w->state.path == NULL || !watch_state_is_save(ev, i))
+		if ((w->state.path == NULL || !watch_state_is_save(ev, i)) &&
+		    !is_unwanted_report(w, &ev->events[i]))
 			handle_change(w, &ev->events[i]);
 	if (ferror(stdout) != 0 ||
 	    fflush(stdout) != 0) { /* such as EPIPE in `raftctl watch | head` */

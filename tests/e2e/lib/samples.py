@@ -130,6 +130,8 @@ def describe_tree(root, describe_one=describe_file, key="/"):
                 found[os.path.join(key, entry.name)] = {"ino": entry.inode()}
             else:
                 found.update(describe_tree(root / entry.name, describe_one, os.path.join(key, entry.name)))
+    if key == "/" and (root / ".raftfs-sync").exists():  # only mounts up to 1.1.0 list it
+        found.update(describe_tree(root / ".raftfs-sync", describe_one, "/.raftfs-sync"))
     return found
 
 
