@@ -1,6 +1,7 @@
 /* Starts and ends the core of a mount, and lists its operations for libfuse. */
 #include "core.h"
 
+#include "open_files/bulk_commands.h"
 #include "open_files/in_use.h"
 #include "caches/kernel_cache.h"
 #include "caches/going_back.h"
@@ -104,6 +105,7 @@ void mount_on_timer(struct mount *m, enum mount_timer timer)
 		going_back_look_up(m);
 		break;
 	case MOUNT_TIMER_WRITING: writing_report(m); break;
+	case MOUNT_TIMER_BULK: bulk_commands_report(m); break;
 	case MOUNT_TIMER_KERNEL_CACHE: kernel_cache_check(m); break;
 	}
 }
@@ -124,6 +126,7 @@ void mount_close(struct mount *m)
 	cancel_request(&m->in_use.sent);
 	cancel_request(&m->lost.root_lookup);
 	cancel_request(&m->writing.sent);
+	cancel_request(&m->bulk.sent);
 	cancel_request(&m->pages.probe);
 	client_on_drop(m->client, NULL, NULL);
 	client_hold_confirmations(m->client, false);

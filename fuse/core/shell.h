@@ -19,8 +19,9 @@ enum mount_timer {
 	MOUNT_TIMER_IN_USE,       /* reports which removed files are still in use */
 	MOUNT_TIMER_KERNEL_CACHE, /* waits for names in the kernel's cache to expire */
 	MOUNT_TIMER_WRITING,      /* reports which files are open for writing */
+	MOUNT_TIMER_BULK,         /* reports which bulk commands run */
 };
-#define MOUNT_TIMERS 5u
+#define MOUNT_TIMERS 6u
 
 enum process_answer { PROCESS_NO, PROCESS_YES, PROCESS_UNKNOWN };
 
@@ -72,7 +73,7 @@ struct mount_processes {
 
 	/* Call the following functions only for a thread that is waiting for a reply of the mount. */
 	enum caller_signals (*signals)(const struct mount *m, pid_t tid);
-	/* Whether the thread is in exit(2). */
+	/* Whether the thread is in exit(2), or is a zombie. This also works for a thread that is not waiting. */
 	bool (*is_exiting)(const struct mount *m, pid_t tid);
 	/* Whether the thread reads the inode at an explicit offset, as with pread(2) or io_uring,
 	 * instead of at the position of its descriptor. */

@@ -25,6 +25,7 @@
 #include "clients/kept_results.h"
 #include "clients/lock_waits.h"
 #include "clients/mount_table.h"
+#include "clients/bulk_table.h"
 #include "clients/writers.h"
 #include "core/core.h"
 #include "disk/backups.h"
@@ -75,6 +76,7 @@ struct replica {
 	struct mount_table *mounts;
 	struct kept_results *kept_results;
 	struct writers *writers;
+	struct bulk_table bulk;
 	struct postponed *postponed;
 
 	struct keepers *keepers;
@@ -93,7 +95,7 @@ struct replica {
 	struct members *members;
 	struct addresses *addresses;
 	struct settings *settings;
-	struct trust *trust; /* NULL: the cluster does not manage its certificates */
+	struct trust *trust;         /* NULL: the cluster does not manage its certificates */
 	struct registrar *registrar; /* NULL without `trust` */
 	struct roster_requests *roster_requests;
 
@@ -130,12 +132,13 @@ struct replica {
 
 	/* apply.c */
 	struct applier *applier; /* NULL: no entry was applied yet */
-	bool was_mid_entry;      /* a turn has ended in the middle of an entry, and no whole turn has followed */
+	bool was_mid_entry; /* a turn has ended in the middle of an entry, and no whole turn has followed */
 
 	/* turn.c */
 	uint64_t mid_entry_ms; /* with was_mid_entry: when the first of these turns has ended */
-	uint64_t busy_sent_ms; /* when the leader has last sent wire_status.is_busy to all clients */
-	bool send_status; /* when the turn ends, send all clients the new leader or members */
+	uint64_t
+	        busy_sent_ms; /* when the leader has last sent wire_status.is_busy to all clients */
+	bool send_status;     /* when the turn ends, send all clients the new leader or members */
 	bool was_diverged;
 	uint64_t period_ms; /* when work_periodically() is due */
 	uint64_t wake_ms;

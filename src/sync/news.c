@@ -110,6 +110,9 @@ bool sync_news_wait(struct sync_news *n, uint64_t pause_end_ms, uint64_t end_ms)
 {
 	const struct sync_settings *s = n->s;
 
+	/* A listing has failed, and would fail again while a copy runs. A single run would end with that error. */
+	if (s->mode != SYNC_FOREVER && n->must_scan && sync_edits_find_command(&n->edits))
+		pause_end_ms = end_ms = UINT64_MAX;
 	while (!s->shell->must_stop(s->ctx)) {
 		const uint64_t ms = sync_now_ms(s);
 		const uint64_t files_ms =

@@ -115,9 +115,11 @@ static int add_entries(const struct sync_cluster *c, struct sync_tree *t, struct
 	struct reader r = reader_of(entries.data, entries.len);
 	struct fs_dirent e;
 
-	while (rc == 0 && fs_dirent_next(&r, &e))
+	while (rc == 0 && fs_dirent_next(&r, &e)) {
 		if (e.attr.ino != 0 && (rc = fs_name_check(e.name)) == 0 && is_copied(&e))
 			add_file(t, join_path(dir.path, e.name), &e.attr);
+		t->has_git |= fs_str_cmp(e.name, FS_STR(SYNC_GIT)) == 0 && S_ISDIR(e.attr.mode);
+	}
 	buf_free(&entries);
 	return rc == -ENOENT || rc == -ESTALE ? -EAGAIN : rc;
 }
@@ -161,6 +163,9 @@ static int list_tree(const struct sync_cluster *c, const char *key, uint64_t at,
 		if (rc != 0)
 			return explain_error(rc, key, f.path, err);
 	}
+	/* A clone has only .git while it fetches. Such a directory counts as never modified, so hosts keep their files. */
+	if (t->n == 1 && t->has_git)
+		t->files[0].attr.mtime_ns = t->files[0].attr.atime_ns;
 	t->version.id |= 1;
 	return 0;
 }
@@ -187,18 +192,24 @@ static struct sync_order parse_order(const struct fs_result *res)
 	return (struct sync_order){0};
 }
 
+int sync_tree_get_order(const struct sync_cluster *c, uint64_t ino, struct sync_order *order)
+{
+	struct sync_call call = {
+	        .op = {FS_OP_GETXATTR, .ino = ino, .xattr.name = FS_STR(SYNC_ORDER_XATTR)}};
+
+	c->ask(c->ctx, &call, 1);
+	*order = parse_order(&call.res);
+	sync_calls_free(&call, 1);
+	return call.res.err == -ENODATA ? 0 : call.res.err;
+}
+
 static int read_order(const struct sync_cluster *c, const char *key, struct sync_tree *t,
                       struct rfs_err *err)
 {
-	struct sync_call call = {.op = {FS_OP_GETXATTR, .ino = t->files[0].attr.ino,
-	                                .xattr.name = FS_STR(SYNC_ORDER_XATTR)}};
-	int rc;
+	int rc = sync_tree_get_order(c, t->files[0].attr.ino, &t->order);
 
-	c->ask(c->ctx, &call, 1);
-	t->order = parse_order(&call.res);
-	sync_calls_free(&call, 1);
-	rc = call.res.err == -ENOENT || call.res.err == -ESTALE ? -EAGAIN : call.res.err;
-	return rc == 0 || rc == -ENODATA ? 0 : explain_error(rc, key, "", err);
+	rc = rc == -ENOENT || rc == -ESTALE ? -EAGAIN : rc;
+	return rc == 0 ? 0 : explain_error(rc, key, "", err);
 }
 
 int sync_tree_give_order(const struct sync_cluster *c, const struct sync_tree *t,

@@ -21,6 +21,7 @@ struct sync_tree {
 	uint64_t at;             /* fs_op.at for reading the files */
 	struct sync_file *files; /* each directory comes before its files */
 	size_t n, cap;
+	bool has_git; /* a directory SYNC_GIT was omitted */
 };
 
 /* List the present version of the directory `key`, which has no slash at either end. `t` is zero or an earlier result,
@@ -47,6 +48,8 @@ int sync_tree_read(const struct sync_cluster *c, const struct sync_tree *t, sync
 int sync_tree_is_destroyed(const struct sync_cluster *c, const char *key,
                            const struct sync_version *v, const char *path);
 
+/* Read the order of the directory with the inode `ino`. It is zero if there is none. Errors: those of the cluster. */
+int sync_tree_get_order(const struct sync_cluster *c, uint64_t ino, struct sync_order *order);
 /* Give an order for the version that sync_tree_scan() has just listed. Errors: those of the cluster. */
 int sync_tree_give_order(const struct sync_cluster *c, const struct sync_tree *t,
                          enum sync_order_kind kind);

@@ -130,6 +130,8 @@ void going_back_begin(struct mount *m, uint64_t index)
 	memset(&m->walks, 0, sizeof(m->walks));
 	removed_files_free(&m->in_use.files);
 	m->in_use.seen = m->writing.index = m->changed_index = m->first_stale_index = 0;
+	m->bulk.n = 0;
+	m->bulk.has_news = false;
 	m->notify_counts.last_index = index;
 	m->lost.has_root = m->options->subdir != NULL || m->at != 0;
 	m->lost.has_names = true;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
+#include "../open_files/bulk_commands.h"
 #include "../open_files/commands.h"
 #include "failures.h"
 #include "../open_files/handle.h"
@@ -221,6 +222,7 @@ static void request_end(struct request *r, const struct fs_result *res)
 		request_reply_code(r, errno_of(r, code));
 	rfs_check(r->req == NULL); /* exactly one reply */
 	writing_note_end(r, res);
+	bulk_commands_note_end(r, res);
 	r->magic = 0;
 	free(r->waiting_op);
 	free(r);
@@ -611,7 +613,8 @@ static void start_truncation(struct mount *m, struct file *f)
 	        .ino = f->inode->ino,
 	};
 
-	rfs_check(f->inode->truncation == NULL); /* an inode has one truncation under way at a time */
+	rfs_check(f->inode->truncation ==
+	          NULL); /* an inode has one truncation under way at a time */
 	request_start(m, NULL, &a);
 }
 

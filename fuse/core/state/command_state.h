@@ -4,6 +4,7 @@
 #define RFS_FUSE_COMMAND_STATE_H
 
 #include "../shell.h"
+#include "../../../src/model/bulk.h"
 
 #define COMMAND_THREADS   256u
 #define COMMAND_ROWS      256u
@@ -17,9 +18,10 @@ struct command_ref {
 	uint64_t job;
 	uint32_t number;
 	char program[SOURCE_PROGRAM_BYTES];
+	pid_t bulk_pid; /* the process of its bulk command (bulk_commands.h), or 0 */
 };
 
-/* Lists the 4 fields of the struct command_ref `m` in a table of base/fields.h, with numbers from `first` on. */
+/* Lists the 4 saved fields of the struct command_ref `m` in a table of base/fields.h, with numbers from `first` on. */
 /* NOLINTBEGIN(bugprone-macro-parentheses): `m` is the name of a member */
 #define COMMAND_REF_FIELDS(first, m)                                                               \
 	[first] = FIELD(m.owner), FIELD(m.job), FIELD(m.number), FIELD(m.program)
@@ -45,6 +47,7 @@ struct command_thread {
 	/* The thread's program may write a file several times in one run, as rsync does. The second write then begins
 	 * no new command. Only idle time does. */
 	bool has_passes;
+	pid_t bulk_pid; /* as in struct command_ref */
 	uint64_t owner, last_ms;
 };
 
@@ -62,6 +65,23 @@ struct commands {
 	/* Remembers which command has written which file, as a set of hashes (enum mark in commands.c). Each row has
 	 * its newest hash first. A full row drops its oldest hash. */
 	uint64_t marks[COMMAND_MARK_ROWS][COMMAND_ROW_LEN];
+};
+
+struct bulk_process {
+	pid_t pid;          /* 0: it has ended */
+	uint64_t expiry_ms; /* reports omit it from this time on */
+	uint64_t last_index;
+	uint64_t new_file; /* the inode of the last file that it has created */
+	struct bulk_command command;
+};
+
+/* See bulk_commands.h. */
+struct bulk_commands {
+	struct bulk_process all[BULK_COMMANDS_MAX];
+	size_t n;
+	uint64_t sent_ms;
+	struct client_req *sent; /* NULL: no report is unanswered */
+	bool has_news;           /* the latest report lacks an inode */
 };
 
 #endif

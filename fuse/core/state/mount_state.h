@@ -206,7 +206,7 @@ struct in_use {
 	bool is_pruned;          /* the kernel was able to drop the unused ones among them */
 	struct client_req *sent; /* NULL: no request is unanswered */
 	bool is_report;          /* false: the request only asks for the protocol version */
-	bool has_listed; /* the last report has listed a file */
+	bool has_listed;         /* the last report has listed a file */
 };
 
 /* The reports of files that are open for writing; see writing.h. */
@@ -291,6 +291,7 @@ struct mount {
 	struct lost_inodes lost;
 	struct in_use in_use;
 	struct writing writing;
+	struct bulk_commands bulk;
 
 	struct inode_table inodes;
 	struct file *plain_files; /* open directories, and open files of .raft/ */

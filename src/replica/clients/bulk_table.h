@@ -1,0 +1,25 @@
+/* The leader's table of the bulk commands that run on the mounts (model/bulk.h). Like the table of open files
+ * (writers.h), it is only in memory, and has the same time limits. */
+#ifndef RFS_REPLICA_BULK_TABLE_H
+#define RFS_REPLICA_BULK_TABLE_H
+
+#include "../../model/bulk.h"
+#include "writers.h"
+
+/* A zeroed struct is an empty table. */
+struct bulk_table {
+	struct bulk_report *by_session; /* the oldest first; none is empty */
+	uint64_t complete_ms;           /* by this time, all mounts should have reported */
+	uint64_t elected_index;
+};
+
+/* Call this when this node becomes the leader, with the last index of its log. */
+void bulk_table_begin(struct bulk_table *t, uint64_t now_ms, uint64_t index);
+void bulk_table_clear(struct bulk_table *t);
+
+/* Handle an operation for which bulk_is_message() is true, and append the answer to `out`.
+ * Errors: as for writers_handle(). */
+int bulk_table_handle(struct bulk_table *t, const struct writers_context *c, const struct fs_op *op,
+                      struct buf *out);
+
+#endif
