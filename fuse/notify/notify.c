@@ -571,9 +571,8 @@ static void add_change(struct notify *n, const struct wire_event *e)
 	if (S_ISREG(e->mode) &&
 	    (message.kind == STORE_CHANGE_CREATE || message.kind == STORE_CHANGE_MODIFY))
 		await_close(n, e,
-		            &(struct closed_file){.ino = kernel_ino(n, e->ino),
-		                                  .parent = message.parent,
-		                                  .path = path});
+		            &(struct closed_file){
+		                    .ino = kernel_ino(n, e->ino), .parent = message.parent, .path = path});
 }
 
 /* IN_CLOSE_WRITE needs the present name of a file, also after a rename by this mount. An event that is

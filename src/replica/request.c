@@ -29,8 +29,7 @@ static bool postpone(struct replica *r, enum postponed_kind kind, struct replica
 		return false;
 	if (m == NULL) {
 		postponed_add(r->postponed, (struct postponed_event){kind, c, .job = job});
-	} else if (m->type == FRAME_REQUEST &&
-	           postponed_is_full(r->postponed, m->request->op_len)) {
+	} else if (m->type == FRAME_REQUEST && postponed_is_full(r->postponed, m->request->op_len)) {
 		client_begin_request(c);
 		client_refuse(c, m->request->id, RFS_EBUSYLIMIT);
 	} else {
@@ -162,8 +161,7 @@ void replica_set_revoked(struct replica *r, bool revoked)
 
 bool replica_has_given_up(const struct replica *r)
 {
-	return members_is_removed(r->members) && !core_is_mid_entry(r->core) &&
-	       !core_is_diverged(r->core);
+	return members_is_removed(r->members) && !core_is_mid_entry(r->core) && !core_is_diverged(r->core);
 }
 
 /* ---- addresses ---- */
@@ -336,15 +334,12 @@ static bool history_makes_room(void *trimming)
 /* While the log cannot grow, a new session would time out and name no cause. A mount that caches keeps waiting, because
  * it also needs the session for reads. The result has an index, because clients expect ENOSPC without one only for a
  * change within a session. */
-static bool refuse_session_without_room(struct replica *r, struct replica_client *c,
-                                        const struct wire_request *q)
+static bool refuse_session_without_room(struct replica *r, struct replica_client *c, const struct wire_request *q)
 {
 	if (q->op.kind != FS_OP_SESSION_OPEN || (q->op.flags & FS_F_LEASED) != 0 ||
 	    !core_is_up_to_date(r->core) || !space_blocks_the_log(r->space))
 		return false;
-	client_reply_with(c, &(struct wire_reply){
-	                             .id = q->id,
-	                             .result = {.err = -ENOSPC, .index = core_applied(r->core)}});
+	client_reply_with(c, &(struct wire_reply){.id = q->id, .result = {.err = -ENOSPC, .index = core_applied(r->core)}});
 	return true;
 }
 
@@ -394,8 +389,8 @@ static bool may_report_for(const struct replica *r, const struct replica_client 
 {
 	if (session == 0 || is_foreign_session(r, c, session))
 		return false;
-	return !client_caller(c).is_limited ||
-	       outline_session_known(core_outline(r->core), session) || core_is_up_to_date(r->core);
+	return !client_caller(c).is_limited || outline_session_known(core_outline(r->core), session) ||
+	       core_is_up_to_date(r->core);
 }
 
 /* Returns the part of the report that the reply needs; it is empty if this node has ignored the report. */

@@ -8,6 +8,8 @@
 
 #define OPEN_MS_MAX   60000u /* how long a file that is open for writing delays a version */
 #define OPEN_PAUSE_MS 250u
+/* After giving up on commands, the agent has this time to fetch a version between two changes. */
+#define GIVEN_UP_MS 3000u
 
 _Static_assert(DEPLOY_NAMES_MAX < 2 * WRITERS_PAIRS_MAX, "one question holds a whole listing");
 
@@ -128,6 +130,8 @@ static bool await_command(struct sync_edits *d, const struct bulk_answer *answer
 
 	d->ask_ms = sync_bulk_wait_step(&d->bulk, answer, sync_now_ms(d->s));
 	d->has_given_up = !d->bulk.is_on && answer->state != BULK_NONE;
+	if (d->has_given_up)
+		d->resume_ms = sync_now_ms(d->s) + GIVEN_UP_MS;
 	if (d->bulk.n_commands > 0) {
 		(void)snprintf(
 		        text, sizeof(text),
@@ -161,11 +165,15 @@ void sync_edits_review(struct sync_edits *d)
 {
 	struct bulk_answer answer;
 
-	d->has_given_up = false;
+	d->has_given_up = sync_now_ms(d->s) < d->resume_ms;
 	read_new_order(d);
-	if (ask_for_command(d, NULL, &answer) &&
-	    (await_command(d, &answer) || (!d->has_given_up && await_open_file(d))))
+	if (d->has_given_up) {
+		if (await_open_file(d))
+			return;
+	} else if (ask_for_command(d, NULL, &answer) &&
+	           (await_command(d, &answer) || await_open_file(d))) {
 		return;
+	}
 	d->is_restless = d->has_given_up ||
 	                 sync_now_ms(d->s) >= d->first_ms + SYNC_QUIET_TIMES_MAX * d->s->quiet_ms;
 	d->are_pending = false;

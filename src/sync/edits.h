@@ -34,6 +34,7 @@ struct sync_edits {
 
 	struct sync_bulk_wait bulk;
 	bool has_given_up;     /* the last review has ended a wait although a command was at work */
+	uint64_t resume_ms;    /* after that, no new wait for commands begins before this time */
 	uint64_t finished_id;  /* the last version that was found finished */
 	uint64_t urgent_index; /* of the last urgent order */
 	uint64_t order_ino;    /* the directory, if it may have a new order; otherwise 0 */

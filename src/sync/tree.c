@@ -258,6 +258,18 @@ int sync_tree_scan(const struct sync_cluster *c, const char *key, struct sync_tr
 	return rc != 0 ? rc : explain_error(-EAGAIN, key, "", err);
 }
 
+int sync_tree_scan_roughly(const struct sync_cluster *c, const char *key, struct sync_tree *t,
+                           struct rfs_err *err)
+{
+	int rc = sync_tree_scan(c, key, t, err);
+
+	if (rc == -EAGAIN && (rc = list_tree(c, key, 0, t, err)) == 0)
+		rc = read_order(c, key, t, err);
+	if (rc != 0)
+		sync_tree_free(t);
+	return rc;
+}
+
 int sync_tree_find(const struct sync_cluster *c, const char *key, const struct sync_version *v,
                    struct sync_tree *t, struct rfs_err *err)
 {

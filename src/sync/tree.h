@@ -29,6 +29,10 @@ struct sync_tree {
  * part is closed; -E2BIG; and those of the cluster. */
 int sync_tree_scan(const struct sync_cluster *c, const char *key, struct sync_tree *t,
                    struct rfs_err *err);
+/* The same, but for a directory that keeps changing, accept a listing that may mix several states. That is enough to show
+ * a rollout or to give an order. Never load its files. */
+int sync_tree_scan_roughly(const struct sync_cluster *c, const char *key, struct sync_tree *t,
+                           struct rfs_err *err);
 /* List an earlier version from the history. RFS_ENOTKEPT: the cluster no longer has it. */
 int sync_tree_find(const struct sync_cluster *c, const char *key, const struct sync_version *v,
                    struct sync_tree *t, struct rfs_err *err);

@@ -613,8 +613,7 @@ static void start_truncation(struct mount *m, struct file *f)
 	        .ino = f->inode->ino,
 	};
 
-	rfs_check(f->inode->truncation ==
-	          NULL); /* an inode has one truncation under way at a time */
+	rfs_check(f->inode->truncation == NULL); /* an inode has one truncation under way at a time */
 	request_start(m, NULL, &a);
 }
 

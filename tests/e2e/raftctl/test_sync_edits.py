@@ -8,7 +8,7 @@ import subprocess
 import tarfile
 import time
 
-from harness import check, equal, free_ports, limit, slow, wait_for
+from harness import equal, free_ports, limit, slow, wait_for
 from questions import says
 from synced import SyncedHost, files_in
 
@@ -17,7 +17,8 @@ GIT = "git -c user.name=a -c user.email=a@example.org"
 
 @contextlib.contextmanager
 def running(env, line):
-    with subprocess.Popen(line, shell=True, cwd=env.dir, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, bufsize=0, start_new_session=True) as p:
+    with subprocess.Popen(line, shell=True, cwd=env.dir, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, bufsize=0,
+                          start_new_session=True) as p:
         try:
             yield p
         finally:
@@ -47,7 +48,8 @@ def wait_shown(cluster, program, hosts=1):
 
 def check_loads(host, *wanted):
     host.wait_step(f"health {wanted[-1]}")
-    equal([step.split(" ")[1] for step in host.steps() if step.startswith("check")], list(wanted), f"the versions that {host.name} has tested")
+    tested = [step.split(" ")[1] for step in host.steps() if step.startswith("check")]
+    equal(tested, list(wanted), f"the versions that {host.name} has tested")
 
 
 @contextlib.contextmanager
@@ -155,7 +157,7 @@ def test_git_clone_and_git_pull_are_awaited(env):
             equal(git.wait(slow(20)), 0, "the exit code of git clone")
         check_loads(host, "old", "cloned")
         sh(env, f"rm go; echo 'last filter=slow' >attributes; cd source; printf pulled | tee conf >last; git add .; {GIT} commit -qm 2")
-        with running(env, f"git -C {app} -c core.attributesFile=$PWD/attributes -c filter.slow.smudge='{gate}; cat' pull -q --ff-only") as git:
+        with running(env, f"git -C {app} -c core.attributesFile=$PWD/attributes -c filter.slow.smudge='{gate}; cat' pull -q") as git:
             wait_shown(cluster, "git")
             (env.dir / "go").touch()
             equal(git.wait(slow(20)), 0, "the exit code of git pull")
