@@ -1,9 +1,11 @@
 /* Reads and writes the report of a host's daily backups. */
 #include "backup_report.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <sys/file.h>
 #include <unistd.h>
+#include "../base/clock.h"
 #include "../base/fields.h"
 #include "../base/fsdir.h"
 #include "paths.h"
@@ -26,22 +28,44 @@ static char *name_report(char path[DATADIR_PATH_MAX], const char *dir)
 	return path;
 }
 
-void backup_report_read(const char *dir, struct wire_backup_report *r)
+static int read_report(const char *dir, struct wire_backup_report *r)
 {
 	char path[DATADIR_PATH_MAX], bytes[2 * sizeof(*r)];
 	int fd = open(name_report(path, dir), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	struct rfs_err ignored;
 	ssize_t n;
+	int rc;
 
 	*r = (struct wire_backup_report){0};
 	if (fd < 0)
-		return;
+		return errno == ENOENT ? 0 : -errno;
 	n = read(fd, bytes, sizeof(bytes));
-	if (n < 0 || fields_get(bytes, (size_t)n, &report_fields, r, &ignored) != 0)
+	rc = n < 0 ? -errno : 0;
+	if (n >= 0 && fields_get(bytes, (size_t)n, &report_fields, r, &ignored) != 0)
+		rc = RFS_ECORRUPT;
+	if (rc != 0)
 		*r = (struct wire_backup_report){0};
 	if (flock(fd, LOCK_SH | LOCK_NB) != 0)
 		r->error[0] = '\0';
 	(void)close(fd);
+	return rc;
+}
+
+void backup_report_read(const char *dir, struct wire_backup_report *r)
+{
+	(void)read_report(dir, r);
+}
+
+void backup_report_read_for_status(const char *dir, struct wire_backup_report *r)
+{
+	const int rc = read_report(dir, r);
+
+	if (rc == 0)
+		return;
+	r->enabled_s = r->tried_s = clock_real_ns() / 1000000000u;
+	(void)snprintf(r->error, sizeof(r->error),
+	               "cannot read its result in %s" DATADIR_BACKUPS_SUFFIX ": %s", dir,
+	               rfs_strerror(rc));
 }
 
 int backup_report_write(const char *dir, const struct wire_backup_report *r, int *running,

@@ -9,6 +9,8 @@
 
 /* Read the report of the node in `dir`. If the file is missing or damaged, *r is all zero. */
 void backup_report_read(const char *dir, struct wire_backup_report *r);
+/* The same for the node's status. A file that exists but cannot be read counts as a failed backup. */
+void backup_report_read_for_status(const char *dir, struct wire_backup_report *r);
 /* Replace the report file atomically.
  *
  * A backup passes `running` at its start, and other callers pass NULL. *running gets a descriptor that locks the file,

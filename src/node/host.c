@@ -131,7 +131,7 @@ static int replace_store(void *ctx, struct store *old, struct rfs_err *err)
 
 static void read_backup_report(void *ctx, struct wire_backup_report *report)
 {
-	backup_report_read(((struct node *)ctx)->dir.path, report);
+	backup_report_read_for_status(((struct node *)ctx)->dir.path, report);
 	report->lacks_age = report->enabled_s != 0 && !subprocess_is_in_path("age");
 }
 

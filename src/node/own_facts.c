@@ -35,7 +35,7 @@ void report_own_facts(struct node *n, const struct fact_output *out, struct wire
 	(void)node_disk_room(n, &disk_bytes, &free_bytes);
 	st->disk_free = free_bytes;
 	if (out->target == FACTS_FOR_METRICS) /* the page gets the backups from the overview */
-		backup_report_read(n->dir.path, &st->backup);
+		backup_report_read_for_status(n->dir.path, &st->backup);
 	facts_of_node(out, st);
 	facts_of_history(out, &st->history, st->is_history_short);
 	facts_of_caches(out, &st->leases);
