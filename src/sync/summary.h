@@ -40,6 +40,12 @@ struct sync_summary {
 	char *key;
 	struct sync_board board;
 	struct sync_tree head; /* zero if the directory is missing, or too large to be synced */
+	int error;             /* of sync_summary_read() */
+
+	/* See removed.h. */
+	const struct sync_certs *certs; /* NULL: not known, so no host is hidden */
+	struct sync_host **all_hosts;   /* NULL: `board` has all hosts */
+	size_t n_all_hosts;
 
 	/* sync_summary_judge() sets the rest. */
 	enum sync_state state;
@@ -56,6 +62,7 @@ struct sync_summaries {
 	struct sync_summary *at; /* sorted by key */
 	size_t n, cap;
 	char *closed; /* a directory that the search has skipped for lack of rights, or NULL */
+	struct sync_certs *certs; /* the summaries borrow it */
 };
 
 /* Fill the empty `all` with the keys at, above and below `near` that have reports. `view` has the caller's rights, so that the
@@ -66,6 +73,8 @@ void sync_summaries_free(struct sync_summaries *all);
 /* Read the board and the directory, and judge them. Errors: those of sync_board_read(), and -EACCES; `s` is then empty. */
 int sync_summary_read(const struct sync_cluster *c, struct sync_summary *s, int64_t now_ns);
 void sync_summary_clear(struct sync_summary *s); /* frees all but the key */
+/* Whether sync_summary_read() has failed or has left out reports. A lack of rights does not count. */
+bool sync_summary_is_unread(const struct sync_summary *s);
 
 /* `now_ns` should come from a node, whose clock has dated the files. With 0, no rollout counts as stalled. */
 void sync_summary_judge(struct sync_summary *s, int64_t now_ns);

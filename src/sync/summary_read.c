@@ -4,7 +4,7 @@
 #include <string.h>
 #include "../base/mem.h"
 #include "../model/key_table.h"
-#include "summary.h"
+#include "removed.h"
 
 /* The search is breadth-first, so that junk deep in one board does not hide the other boards. */
 struct search {
@@ -17,6 +17,7 @@ struct search {
 		uint64_t ino;
 	} * dirs;
 	size_t n, cap;
+	bool has_skipped; /* a directory with too many entries */
 };
 
 static bool has_right(struct search *s, const char *path, enum access_level needed)
@@ -82,7 +83,8 @@ static int search_dir(struct search *s, struct search_dir dir)
 		all->at = mem_grow(all->at, &all->cap, all->n + 1, sizeof(*all->at));
 		all->at[all->n++] = (struct sync_summary){.key = mem_strdup(key)};
 	}
-	return is_gone(rc) ? 0 : rc;
+	s->has_skipped |= rc == -E2BIG;
+	return is_gone(rc) || rc == -E2BIG ? 0 : rc;
 }
 
 static int compare_keys(const void *a, const void *b)
@@ -111,29 +113,39 @@ int sync_find_boards(const struct sync_cluster *c, const struct access_view *vie
 	free(s.dirs);
 	if (all->n > 0)
 		qsort(all->at, all->n, sizeof(*all->at), compare_keys);
-	return rc;
+	return rc == 0 && s.has_skipped ? -E2BIG : rc;
 }
 
 /* The board comes first, so that no report names a later version than the head. */
 int sync_summary_read(const struct sync_cluster *c, struct sync_summary *s, int64_t now_ns)
 {
-	int rc = sync_board_read(c, s->key, SYNC_READ_ALL, NULL, &s->board);
+	int rc;
 
+	sync_unhide_removed(s);
+	rc = sync_board_read(c, s->key, SYNC_READ_ALL, NULL, &s->board);
 	if (rc == 0) {
 		rc = sync_tree_scan(c, s->key, &s->head, &(struct rfs_err){0});
 		rc = is_gone(rc) || rc == -E2BIG ? 0 : rc;
 	}
 	if (rc != 0)
 		sync_summary_clear(s);
+	s->error = rc;
 	sync_summary_judge(s, now_ns);
+	sync_hide_removed(s);
 	return rc;
+}
+
+bool sync_summary_is_unread(const struct sync_summary *s)
+{
+	return (s->error != 0 && s->error != -EACCES) || s->board.n_unread > 0;
 }
 
 void sync_summary_clear(struct sync_summary *s)
 {
+	sync_unhide_removed(s);
 	sync_board_free(&s->board);
 	sync_tree_free(&s->head);
-	*s = (struct sync_summary){.key = s->key};
+	*s = (struct sync_summary){.key = s->key, .certs = s->certs};
 }
 
 void sync_summaries_free(struct sync_summaries *all)
@@ -144,5 +156,6 @@ void sync_summaries_free(struct sync_summaries *all)
 	}
 	free(all->at);
 	free(all->closed);
+	free(all->certs);
 	*all = (struct sync_summaries){0};
 }
