@@ -212,9 +212,10 @@ static void judge_rollouts(struct ctl *ctl, const struct survey *s, uint64_t tim
 {
 	struct sync_summaries all = {0};
 	struct buf text = {0};
+	const int rc = rollout_glance(ctl, s, timeout_ms, &all);
 
-	if (!rollout_glance(ctl, s, timeout_ms, &all)) {
-		buf_printf(&text, ROLLOUT_UNREAD ". To see them, type: raftctl rollout");
+	if (rollout_put_gaps(&text, &all, rc)) {
+		buf_printf(&text, ". To try again, type: raftctl rollout");
 		verdict_add_warning(v, &text, false);
 	}
 	for (size_t i = 0; i < all.n; i++) {
@@ -300,7 +301,8 @@ static const char details[] =
         "host can see\" (\"partial_view\"). After a warning, 'raftctl doctor' finds the cause.\n"
         "\n"
         "A warning names each link that has been poor in the last 15 minutes (\"poor_links\").\n"
-        "Others name each synced directory with a rejected version, or a host that stays behind.\n"
+        "Others name each synced directory with a rejected version, or a host that is unhealthy\n"
+        "or stays behind. Mounts and rollouts that cannot be read cause a warning, too.\n"
         "\n"
         "Waits up to 2 s for the nodes, longer on a poor link, or as --timeout says.\n"
         "Exit codes: 0 at least one node answered; 1 the data of the nodes differs; 2 wrong\n"

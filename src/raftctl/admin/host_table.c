@@ -194,6 +194,11 @@ void host_table_judge_mounts(const struct survey *s, const struct mount_list *mo
 	size_t faulty = 0;
 	bool all_report = false;
 
+	if (mount_list_is_unread(mounts)) {
+		buf_printf(&text, MOUNT_LIST_UNREAD);
+		verdict_add_warning(v, &text, true);
+		return;
+	}
 	if (mounts->n > 0)
 		judge_mount_links(mounts, v);
 	/* Mounts of old releases do not send their status to the nodes, so their state is unknown. That is normal

@@ -1,6 +1,7 @@
 /* Asks the nodes for their lists of mounts, and merges them. */
 #include "mount_list.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/fields.h"
@@ -117,6 +118,7 @@ static void on_answer(void *ctx, int code, const char *text)
 		list->at[list->n++] = m;
 	}
 	list->is_known |= code == 0 && !r.bad;
+	list->has_error |= (code != 0 && code != -EACCES) || r.bad;
 	buf_clear(&f->answer);
 	f->pending--;
 }

@@ -12,8 +12,16 @@
 struct mount_list {
 	struct wire_mount *at; /* sorted by host */
 	size_t n, cap;
-	bool is_known; /* at least one node has sent its list of mounts */
+	bool is_known;  /* at least one node has sent its list of mounts */
+	bool has_error; /* a request has failed, and not for lack of rights */
 };
+
+#define MOUNT_LIST_UNREAD "cannot read the state of the mounts: no node has sent its list"
+
+static inline bool mount_list_is_unread(const struct mount_list *list)
+{
+	return list->has_error && !list->is_known;
+}
 
 /* Fetch the lists of mounts from the nodes that have answered in `s`, and merge them into `list`. The caller frees
  * list->at. */

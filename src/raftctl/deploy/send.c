@@ -10,6 +10,7 @@
 #include "../keys/calls/failure.h"
 #include "../keys/calls/staging.h"
 #include "../keys/calls/xattrs.h"
+#include "../sync/rollout.h"
 #include "deploy.h"
 
 struct sending {
@@ -232,6 +233,8 @@ int deploy_send(struct deploy *d)
 	struct sending s = {.d = d};
 	int rc, status;
 
+	if (d->wait != NULL)
+		rollout_catch_signals(d->ctl);
 	progress_begin(&d->x->progress, "sending", d->bytes, true);
 	rc = stage_files(&s);
 	status = rc == 0 ? send_plan(&s) : deploy_failed(d, d->top, rc);

@@ -5,6 +5,7 @@
 #include <sys/param.h>
 #include "../../base/mem.h"
 #include "../../model/key_table.h"
+#include "../../sync/removed.h"
 #include "../core/identity.h"
 #include "../core/offer.h"
 #include "../sync/cluster_calls.h"
@@ -107,14 +108,15 @@ static int check_dirs(struct deploy *d)
 		          w->obstacle);
 	for (size_t i = 0; i < all->n; i++) {
 		const struct sync_summary *s = &all->at[i];
+		const struct sync_board board = sync_whole_board(s);
 
 		if (ctl_has_option(d->ctl, "urgent") &&
 		    access_level_of_path(d->rights.view, fs_str_of(s->key)) < ACCESS_WRITE)
 			return ctl_refuse_right(d->ctl, "--urgent", ACCESS_WRITE, s->key);
 		w->dirs[i] = (struct followed){s->head.version.id, .old_order = s->head.order};
-		w->dirs[i].old_has_passed = is_on_a_host(&s->board, s->head.version.id);
+		w->dirs[i].old_has_passed = is_on_a_host(&board, s->head.version.id);
 		w->dirs[i].is_first = s->head.version.id == 0 ||
-		                      (s->head.n == 1 && !has_other_version(&s->board, 0));
+		                      (s->head.n == 1 && !has_other_version(&board, 0));
 		if (!w->dirs[i].is_first && is_bad(s))
 			w->obstacle = WAS_REJECTED;
 		n_up += s->n_up;
@@ -203,15 +205,16 @@ static const char *find_reason_to_stay(const struct deploy_wait *w)
 	for (size_t i = 0; w->obstacle == NULL && i < w->rollout.all.n; i++) {
 		const struct sync_summary *s = &w->rollout.all.at[i];
 		const struct followed *dir = &w->dirs[i];
+		const struct sync_board board = sync_whole_board(s);
 
 		if (s->head.version.id != dir->new_id)
 			return WAS_CHANGED;
 		if (dir->is_first)
 			continue;
-		if (sync_is_rejected(&s->board, &dir->old_order, dir->old_id))
+		if (sync_is_rejected(&board, &dir->old_order, dir->old_id))
 			return WAS_REJECTED;
-		if (!dir->old_has_passed && !is_on_a_host(&s->board, dir->old_id) &&
-		    has_other_version(&s->board, dir->new_id))
+		if (!dir->old_has_passed && !is_on_a_host(&board, dir->old_id) &&
+		    has_other_version(&board, dir->new_id))
 			return WAS_UNTESTED;
 	}
 	return w->obstacle;
@@ -298,7 +301,9 @@ static int follow_rollouts(struct deploy *d)
 	                               ? "superseded"
 	                               : sync_state_name(rc == 0 ? r->state : SYNC_STATE_RUNNING),
 	                       "undone", false, "directories",
-	                       rc == 0 || rc == -ETIMEDOUT ? rollout_json(&r->all) : json_array());
+	                       d->ctl->args.json && rollout_complete_results(d->ctl, &r->all, rc)
+	                               ? rollout_json(&r->all)
+	                               : json_array());
 	if (rc == RFS_EPRECONDITION)
 		return offer_status(d, ROLLOUT_UNFINISHED, "the deployment has no result",
 		                    WAS_CHANGED);
@@ -315,6 +320,7 @@ int deploy_wait(struct deploy *d)
 	const bool catches = ctl_catch_interrupts(d->ctl);
 	int status;
 
+	rollout_catch_signals(d->ctl);
 	if (!d->ctl->args.json)
 		(void)deploy_report(d, false);
 	if (fflush(stdout) != 0)

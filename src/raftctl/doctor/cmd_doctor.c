@@ -53,7 +53,8 @@ static int doctor_run(struct ctl *ctl)
 	connection->args = ctl->args;
 	gather_facts(f, connection,
 	             ctl->args.timeout_ms != 0 ? ctl->args.timeout_ms : DOCTOR_TIMEOUT_MS);
-	rc = ctl_interrupted() ? ctl_error(ctl, CTL_NO, "interrupted") : print_diagnosis(ctl, connection, f);
+	rc = ctl_interrupted() ? ctl_error(ctl, CTL_NO, "interrupted")
+	                       : print_diagnosis(ctl, connection, f);
 	ctl_free_second(ctl, connection);
 	facts_free(f);
 	return rc;
@@ -94,7 +95,8 @@ static const char details[] =
         "  rights        this host may read something in each mount. In a restricted cluster, a\n"
         "                node that accepts connections without TLS causes a warning\n"
         "  sync          a rejected version of a synced directory causes a warning, and so does\n"
-        "                a host that stays behind, or that a rule allows to change the files\n"
+        "                a host that is sick, broken or lost, that stays behind, or that a rule\n"
+        "                allows to change the files, and a rollout that cannot be read\n"
         "\n"
         "Waits 5 s for the nodes, for each disk and for each mount, or as --timeout says.\n"
         "Exit codes: 0 no problem, but perhaps warnings; 1 at least one problem; 2 wrong usage.\n";

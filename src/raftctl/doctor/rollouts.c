@@ -5,6 +5,105 @@
 #include "../keys/calls/own_rights.h"
 #include "../sync/rollout.h"
 
+#define NAMED_MAX 10u
+
+static void offer_forget(struct report *r, const struct sync_summary *s, const struct sync_host *h)
+{
+	if (h->name[0] == '-')
+		return;
+	report_only_if(r, "that host is retired%s",
+	               sync_host_is_unhealthy(h)
+	                       ? ", and the present files did not cause its failure"
+	                       : "");
+	report_step(r, SHELL_LINE("raftctl", "rollout", "forget", shell_key(s->key).text, h->name));
+}
+
+/* ---- unhealthy hosts ---- */
+
+enum ailment { AILMENT_BROKEN, AILMENT_LOST, AILMENT_SICK };
+
+static enum ailment ailment_of(const struct sync_host *h)
+{
+	if (!sync_host_is_up(h))
+		return AILMENT_LOST;
+	return h->report.health == SYNC_BROKEN ? AILMENT_BROKEN : AILMENT_SICK;
+}
+
+static void advise_on_unhealthy(struct report *r, const struct sync_summary *s,
+                                const struct sync_host *h)
+{
+	report_explained(r, rollout_command("status", s->key), "shows the result of each host");
+	switch (ailment_of(h)) {
+	case AILMENT_BROKEN:
+		report_task(r, "repair the service there, or deploy corrected files, which a "
+		               "broken host tries first");
+		break;
+	case AILMENT_LOST:
+		report_task(r,
+		            "start that host and its sync, and check that it reaches the cluster");
+		offer_forget(r, s, h);
+		break;
+	case AILMENT_SICK:
+		report_task(
+		        r,
+		        "repair the service there; the log of sync shows the failed health check");
+		break;
+	}
+}
+
+static void report_unhealthy(struct report *r, const struct sync_summary *s, enum ailment ailment)
+{
+	static const char *const causes[] = {
+	        [AILMENT_BROKEN] = "broken by a change",
+	        [AILMENT_LOST] = "lost during a rollout",
+	        [AILMENT_SICK] = "sick, but not from a change",
+	};
+	const struct sync_host *first = NULL;
+	struct buf text = {0};
+	size_t n = 0;
+
+	for (size_t i = 0; i < s->board.n; i++) {
+		const struct sync_host *h = s->board.hosts[i];
+
+		if (!sync_host_is_unhealthy(h) || ailment_of(h) != ailment || ++n > NAMED_MAX)
+			continue;
+		if (first == NULL) {
+			first = h;
+			rollout_put_host(&text, s, h);
+		} else {
+			buf_printf(&text, "%s", n == 2 ? "; also " : ", ");
+			text_put_escaped(&text, h->name, strlen(h->name));
+		}
+	}
+	if (first == NULL)
+		return;
+	if (n > NAMED_MAX)
+		buf_printf(&text, " and %zu more", n - NAMED_MAX);
+	if (s->is_blocked && ailment_of(s->obstacle.host) == ailment) {
+		buf_printf(&text, "; ");
+		rollout_put_obstacle(&text, s);
+	}
+	report_add(r, FINDING_WARNING, "%s: %zu %s unhealthy (%s): %.*s", s->key, n,
+	           n == 1 ? "host is" : "hosts are", causes[ailment], (int)text.len,
+	           (const char *)text.data);
+	buf_free(&text);
+	advise_on_unhealthy(r, s, first);
+}
+
+/* ---- other findings ---- */
+
+static void report_gaps(struct report *r, const struct sync_summaries *all, int rc)
+{
+	struct buf text = {0};
+
+	if (!rollout_put_gaps(&text, all, rc))
+		return;
+	report_add(r, FINDING_WARNING, "%s", (const char *)text.data);
+	buf_free(&text);
+	report_explained(r, SHELL_LITERAL("raftctl rollout status"),
+	                 "tries again, and waits longer");
+}
+
 static void report_warning(struct report *r, const struct sync_summary *s,
                            enum rollout_warning what)
 {
@@ -19,10 +118,8 @@ static void report_warning(struct report *r, const struct sync_summary *s,
 	if (sync_host_result(s, h) == SYNC_HOST_FAILED) {
 		report_only_if(r, "the files are right, and the cause on that host is gone");
 		report_step(r, rollout_command("retry", s->key));
-	} else if (!sync_host_is_up(h) && h->name[0] != '-') {
-		report_only_if(r, "that host is retired");
-		report_step(r, SHELL_LINE("raftctl", "rollout", "forget", shell_key(s->key).text,
-		                          h->name));
+	} else if (!sync_host_is_up(h)) {
+		offer_forget(r, s, h);
 	}
 }
 
@@ -82,23 +179,30 @@ void doctor_check_rollouts(struct ctl *connection, const struct survey *survey, 
 	const size_t warnings_before = r->n_warnings;
 	struct sync_summaries all = {0};
 	struct own_rights rights = {0};
-	const bool is_complete = rollout_glance(connection, survey, connection->timeout_ms, &all);
+	const int rc = rollout_glance(connection, survey, connection->timeout_ms, &all);
 
 	r->check = "sync";
+	report_gaps(r, &all, rc);
 	/* In a cluster without rules, the administrator has chosen to trust all hosts. */
-	if (is_complete && all.n > 0 && connection->tls != NULL && ctl_is_restricted(survey))
-		(void)own_rights_get(connection, &rights);
+	if (r->n_warnings == warnings_before && all.n > 0 && connection->tls != NULL &&
+	    ctl_is_restricted(survey) && own_rights_get(connection, &rights) != 0) {
+		report_add(r, FINDING_WARNING,
+		           "cannot read the access rules of the synced directories");
+		report_explained(r, SHELL_LITERAL("raftctl access list"), "tries again");
+	}
 	for (size_t i = 0; i < all.n; i++) {
-		for (enum rollout_warning what = 0; what < ROLLOUT_WARNINGS; what++)
-			report_warning(r, &all.at[i], what);
+		report_warning(r, &all.at[i], ROLLOUT_WARN_REJECTED);
+		report_unhealthy(r, &all.at[i], AILMENT_BROKEN);
+		report_unhealthy(r, &all.at[i], AILMENT_LOST);
+		report_unhealthy(r, &all.at[i], AILMENT_SICK);
+		report_warning(r, &all.at[i], ROLLOUT_WARN_BEHIND);
 		report_mixed_turns(r, &all.at[i]);
 		if (rights.table != NULL)
 			report_writer(r, rights.table, &all.at[i]);
 	}
-	if (!is_complete)
-		report_add(r, FINDING_SKIPPED, ROLLOUT_UNREAD);
-	else if (all.n > 0 && r->n_warnings == warnings_before)
-		report_add(r, FINDING_OK, "no version is rejected, and no host stays behind");
+	if (all.n > 0 && r->n_warnings == warnings_before)
+		report_add(r, FINDING_OK,
+		           "no version is rejected, and no host is unhealthy or stays behind");
 	own_rights_free(&rights);
 	sync_summaries_free(&all);
 }

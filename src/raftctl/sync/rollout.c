@@ -1,53 +1,12 @@
-/* Finds the synced directories, and describes them as text and as JSON. */
+/* Describes the synced directories as text and as JSON. */
 #include "rollout.h"
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
-#include "../../base/mem.h"
-#include "../core/identity.h"
 #include "../core/json_text.h"
 #include "../core/offer.h"
-#include "../keys/calls/failure.h"
 #include "../keys/calls/list_dir.h"
-#include "../keys/calls/own_rights.h"
-#include "cluster_calls.h"
-
-#define READ_TRIES 5u
-
-static int read_summary(struct ctl *ctl, struct sync_summary *s)
-{
-	const struct sync_cluster cluster = ctl_sync_cluster(ctl);
-	int rc = -EAGAIN;
-
-	for (unsigned i = 0; rc == -EAGAIN && i < READ_TRIES; i++)
-		rc = sync_summary_read(&cluster, s, 0);
-	return rc == 0 ? CTL_DONE : ctl_failed(ctl, s->key, rc, false);
-}
-
-int rollout_find(struct ctl *ctl, const char *key, bool needs_all, struct sync_summaries *all)
-{
-	const struct sync_cluster cluster = ctl_sync_cluster(ctl);
-	char *board = mem_printf(SYNC_BOARDS "%s%s", key[0] != '\0' ? "/" : "", key);
-	struct own_rights rights = {0};
-	int rc = ctl_is_limited(ctl) ? own_rights_get(ctl, &rights) : 0, status = CTL_DONE;
-	const char *closed;
-
-	if (rc == 0)
-		rc = sync_find_boards(&cluster, rights.view, key, all);
-	closed = access_level_of_path(rights.view, fs_str_of(board)) < ACCESS_READ ? board
-	                                                                           : all->closed;
-	if (rc != 0)
-		status = ctl_failed(ctl, SYNC_BOARDS, rc, false);
-	else if (closed != NULL && (needs_all || all->n == 0))
-		status = ctl_refuse_right(ctl, ctl->args.command->name, ACCESS_READ, closed);
-	for (size_t i = 0; status == CTL_DONE && i < all->n; i++)
-		status = read_summary(ctl, &all->at[i]);
-	own_rights_free(&rights);
-	free(board);
-	return status;
-}
 
 int rollout_fail_without_hosts(const struct ctl *ctl, const char *key)
 {
@@ -166,6 +125,31 @@ void rollout_print_state(struct ctl *ctl, const struct sync_summary *s)
 	}
 	buf_printf(&line, "\n");
 	ctl_print_buf(&line);
+}
+
+static const char *explain_read_error(int rc)
+{
+	if (rc == -EAGAIN)
+		return "the files or the reports keep changing";
+	if (rc == -E2BIG)
+		return SYNC_BOARDS " has too many entries";
+	return ctl_exit_of(rc) == CTL_NO_ANSWER ? "the leader did not answer in time"
+	                                        : rfs_strerror(rc);
+}
+
+void rollout_put_search_error(struct buf *out, int rc)
+{
+	buf_printf(out, "cannot list all synced directories: %s", explain_read_error(rc));
+}
+
+void rollout_put_unread(struct buf *out, const struct sync_summary *s)
+{
+	text_put_escaped(out, s->key, strlen(s->key));
+	if (s->error != 0)
+		buf_printf(out, ": cannot read the rollout: %s", explain_read_error(s->error));
+	else
+		buf_printf(out, ": cannot read %zu of the reports, because there are more than %u",
+		           s->board.n_unread, SYNC_HOSTS_MAX);
 }
 
 /* ---- as JSON ---- */

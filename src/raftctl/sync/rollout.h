@@ -1,6 +1,7 @@
 /* Shows rollouts (sync/summary.h) to people:
  *
- *   rollout.c           finds the synced directories, and describes them
+ *   rollout.c           describes the synced directories
+ *   rollout_read.c      finds and reads them
  *   rollout_wait.c      follows rollouts to their end
  *   rollout_warnings.c  for `status` and `doctor`
  *   rollout_command.c   `raftctl rollout` */
@@ -22,9 +23,6 @@
 
 /* ---- rollout.c ---- */
 
-/* Read the synced directories at, above and below `key` into the empty `all`. With `needs_all`, it is an error if the
- * rights hide one. Prints errors, and returns an exit code. The caller frees `all` in any case. */
-int rollout_find(struct ctl *ctl, const char *key, bool needs_all, struct sync_summaries *all);
 int rollout_fail_without_hosts(const struct ctl *ctl, const char *key); /* returns CTL_NO */
 struct shell_line rollout_command(const char *verb, const char *key);
 
@@ -41,6 +39,23 @@ void rollout_print_obstacle(struct ctl *ctl, const struct sync_summary *s, FILE 
 /* Print any state as a line. */
 void rollout_print_state(struct ctl *ctl, const struct sync_summary *s);
 json_t *rollout_json(const struct sync_summaries *all); /* an array */
+/* These two also append text as above: why the search failed with `rc`, and why sync_summary_is_unread(). */
+void rollout_put_search_error(struct buf *out, int rc);
+void rollout_put_unread(struct buf *out, const struct sync_summary *s);
+
+/* ---- rollout_read.c ---- */
+
+/* Read the synced directories at, above and below `key` into the empty `all`. With `needs_all`, it is an error if the
+ * rights hide one. Prints errors, and returns an exit code. The caller frees `all` in any case. */
+int rollout_find(struct ctl *ctl, const char *key, bool needs_all, struct sync_summaries *all);
+/* Read all synced directories that the certificate may read, with an idle timeout. Reads nothing if `s` shows no leader
+ * in reach, which is a warning of its own. Returns the error of the search; each summary has its own error. */
+int rollout_glance(struct ctl *ctl, const struct survey *s, uint64_t timeout_ms,
+                   struct sync_summaries *all);
+/* From now on SIGTERM and SIGHUP interrupt a wait, as Ctrl-C does. They still end the interactive shell. */
+void rollout_catch_signals(struct ctl *ctl);
+/* Whether `all` has results after a wait that ended with `rc`. A signal can cancel a read, so after -EINTR this reads again. */
+bool rollout_complete_results(struct ctl *ctl, struct sync_summaries *all, int rc);
 
 /* ---- rollout_wait.c ---- */
 
@@ -68,11 +83,8 @@ void rollout_point_to_log(const struct rollout_wait *w);
 
 /* ---- rollout_warnings.c ---- */
 
-/* Read all synced directories that the certificate may read, within about `timeout_ms`. Reads nothing unless `s` shows
- * that the leader will answer. Returns false if some were found, but could not be read. */
-bool rollout_glance(struct ctl *ctl, const struct survey *s, uint64_t timeout_ms,
-                    struct sync_summaries *all);
-#define ROLLOUT_UNREAD "some synced directories could not be read in time"
+/* If rollout_glance() has returned the error `rc` or has left something unread, append one warning, and return true. */
+bool rollout_put_gaps(struct buf *out, const struct sync_summaries *all, int rc);
 
 enum rollout_warning {
 	ROLLOUT_WARN_REJECTED,

@@ -44,16 +44,25 @@ static void print_hosts(struct ctl *ctl, const struct sync_summary *s)
 	rollout_print_obstacle(ctl, s, stdout);
 }
 
-static int show_rollouts(struct rollout_wait *w, bool waits)
+static int wait_for_rollouts(struct rollout_wait *w)
 {
-	const int rc = waits ? rollout_wait(w) : 0;
+	int rc;
 
-	if (w->ctl->args.json && (rc == 0 || rc == -ETIMEDOUT))
+	rollout_catch_signals(w->ctl);
+	rc = rollout_wait(w);
+	if (w->ctl->args.json && rollout_complete_results(w->ctl, &w->all, rc))
 		ctl_json_print(json_pack("{s:o}", "directories", rollout_json(&w->all)));
-	if (waits)
-		return rollout_print_end(w, rc);
-	if (w->ctl->args.json)
+	else if (w->ctl->args.json && rc == -EINTR)
+		ctl_json_print(json_pack("{s:[]}", "directories"));
+	return rollout_print_end(w, rc);
+}
+
+static int show_rollouts(struct rollout_wait *w)
+{
+	if (w->ctl->args.json) {
+		ctl_json_print(json_pack("{s:o}", "directories", rollout_json(&w->all)));
 		return CTL_DONE;
+	}
 	if (w->all.n == 0)
 		(void)puts("no host reports that it syncs a directory");
 	for (size_t i = 0; i < w->all.n; i++) {
@@ -216,7 +225,7 @@ static int rollout_run(struct ctl *ctl)
 	else if (status == CTL_DONE && w.all.n == 0 && (verb == WAIT || key[0] != '\0'))
 		status = rollout_fail_without_hosts(ctl, key);
 	else if (status == CTL_DONE)
-		status = show_rollouts(&w, verb == WAIT);
+		status = verb == WAIT ? wait_for_rollouts(&w) : show_rollouts(&w);
 	rollout_point_to_log(&w);
 	sync_summaries_free(&w.all);
 	return status;
@@ -249,7 +258,8 @@ static const char details[] =
         "\n"
         "Exit codes: 0 done; 1 failed, or wait has found the version rejected; 2 wrong usage; 3\n"
         "no answer from a majority in time; 4 permission denied; 6 wait has ended, but a running\n"
-        "host lacks the version or has failed since, or no host runs the service.\n";
+        "host lacks the version or has failed since, or no host runs the service. Ctrl-C,\n"
+        "SIGTERM and SIGHUP also end wait with 6.\n";
 
 const struct ctl_command cmd_rollout = {
         .name = "rollout",

@@ -80,6 +80,11 @@ static void report_old_mounts(struct diagnosis *d)
 {
 	struct old_hosts hosts = {0};
 
+	if (mount_list_is_unread(&d->facts->all_mounts)) {
+		report_add(d->report, FINDING_WARNING, MOUNT_LIST_UNREAD);
+		report_explained(d->report, SHELL_LITERAL("raftctl status"),
+		                 "asks the nodes again");
+	}
 	old_hosts_add_mounts(&hosts, d->survey, &d->facts->all_mounts, is_own_mount, d->facts);
 	if (hosts.older.n > 0) {
 		report_add(d->report, FINDING_WARNING,
