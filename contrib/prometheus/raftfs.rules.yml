@@ -318,6 +318,36 @@ groups:
           description: >-
             `raftctl rollout` shows the host and the reason. `raftctl rollout forget` removes a retired host.
 
+      - alert: RaftfsHostUnhealthy
+        expr: max by (job) (raftfs_sync_hosts_unhealthy) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The service of a host that syncs a directory fails, or the host was lost during its test.
+          description: >-
+            `raftctl doctor` names the host and the next step.
+
+      - alert: RaftfsRolloutBlocked
+        expr: max by (job) (raftfs_sync_blocked) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: All changes of a synced directory wait for a broken or lost host.
+          description: >-
+            `raftctl rollout` names the host. Repair it, or give it up with `raftctl rollout forget`.
+
+      - alert: RaftfsRolloutUnreadable
+        expr: max by (job) (raftfs_sync_unreadable) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node cannot read all rollouts, so the other alerts can miss a failure.
+          description: >-
+            `raftctl status` says what cannot be read, and why.
+
       - alert: RaftfsRequestDenied
         expr: increase(raftfs_denied_total[10m]) > 0
         labels:

@@ -1,21 +1,24 @@
 /* The metrics about rollouts (sync/summary.h). They are only numbers, because the metrics must not show keys or hosts.
  *
  * A request for the metrics starts a count in this node's store. The count runs in a fiber, in short slices. If it needs more
- * than one slice, the request gets the result of the previous count. */
+ * than one slice, the request gets the result of the previous count. If there is no recent one, the rollouts count as unreadable. */
 #include <stdlib.h>
 #include "../base/clock.h"
 #include "../base/fiber.h"
 #include "../base/mem.h"
 #include "../metrics/expo.h"
-#include "../sync/summary.h"
+#include "../sync/removed.h"
+#include "../tls/managed.h"
 #include "web.h"
 
-#define SLICE_MS 2u
-#define PAUSE_MS 20u  /* between two slices */
-#define REST_MS  200u /* after a count, for each of its slices */
+#define SLICE_MS    2u
+#define PAUSE_MS    20u     /* between two slices */
+#define REST_MS     200u    /* after a count, for each of its slices */
+#define OUTDATED_MS 300000u /* after that rest */
 
 struct rollout_counts {
-	uint64_t rejected, behind;
+	uint64_t directories, running, rejected, blocked, unreadable;
+	uint64_t behind, unhealthy; /* hosts */
 };
 
 struct rollouts {
@@ -25,6 +28,7 @@ struct rollouts {
 	bool is_counting, is_stopping;
 	uint64_t slice_end_ms, next_count_ms;
 	struct rollout_counts counts;
+	bool has_recent_counts;
 };
 
 static void pause_if_due(struct rollouts *r)
@@ -54,27 +58,45 @@ static void read_store(void *rollouts, struct sync_call *calls, size_t n)
 	}
 }
 
+static void count_summary(struct rollouts *r, const struct sync_summary *s,
+                          struct rollout_counts *counts)
+{
+	counts->running += s->state == SYNC_STATE_RUNNING;
+	counts->rejected += s->state == SYNC_STATE_REJECTED;
+	counts->blocked += s->is_blocked;
+	counts->unreadable += sync_summary_is_unread(s);
+	for (size_t i = 0; i < s->board.n && !r->is_stopping; i++) {
+		counts->behind += sync_host_is_behind(s, s->board.hosts[i]);
+		counts->unhealthy += sync_host_is_unhealthy(s->board.hosts[i]);
+		pause_if_due(r);
+	}
+}
+
+static const char *name_in_roster(const void *roster, size_t i)
+{
+	return ((const struct roster *)roster)->hosts[i].name;
+}
+
 static void count_rollouts(void *rollouts)
 {
 	struct rollouts *r = rollouts;
 	const struct sync_cluster store = {read_store, r, r->node->tls != NULL};
 	struct sync_summaries all = {0};
-	struct rollout_counts counts = {0};
 	int rc = sync_find_boards(&store, NULL, "", &all);
+	struct rollout_counts counts = {.directories = all.n, .unreadable = rc != 0};
+	const struct roster *roster =
+	        tls_managed_roster(r->node->tls); /* valid until the next pause */
 
+	if (roster != NULL && all.n > 0)
+		sync_summaries_set_certs(&all, roster->n_hosts, name_in_roster, roster);
 	for (size_t i = 0; rc != RFS_ESHUTDOWN && i < all.n; i++) {
-		struct sync_summary *s = &all.at[i];
-
-		rc = sync_summary_read(&store, s, (int64_t)clock_real_ns());
-		counts.rejected += s->state == SYNC_STATE_REJECTED;
-		for (size_t k = 0; k < s->board.n && !r->is_stopping; k++) {
-			counts.behind += sync_host_is_behind(s, s->board.hosts[k]);
-			pause_if_due(r);
-		}
-		sync_summary_clear(s);
+		rc = sync_summary_read(&store, &all.at[i], (int64_t)clock_real_ns());
+		count_summary(r, &all.at[i], &counts);
+		sync_summary_clear(&all.at[i]);
 	}
 	sync_summaries_free(&all);
-	if (rc != RFS_ESHUTDOWN)
+	r->has_recent_counts = rc != RFS_ESHUTDOWN;
+	if (r->has_recent_counts)
 		r->counts = counts;
 }
 
@@ -107,6 +129,7 @@ void rollouts_put_metrics(struct rollouts *r, struct buf *out)
 	if (!may_read_store(r))
 		return;
 	if (!r->is_counting && clock_mono_ms() >= r->next_count_ms) {
+		r->has_recent_counts &= clock_mono_ms() - r->next_count_ms < OUTDATED_MS;
 		r->next_count_ms = clock_mono_ms();
 		run_slice(&r->timer);
 	}
@@ -114,6 +137,18 @@ void rollouts_put_metrics(struct rollouts *r, struct buf *out)
 	           "Synced directories whose newest version is rejected.", r->counts.rejected);
 	expo_gauge(out, "raftfs_sync_hosts_behind",
 	           "Hosts that stay behind, summed over all synced directories.", r->counts.behind);
+	expo_gauge(out, "raftfs_sync_hosts_unhealthy",
+	           "Sick, broken and lost hosts, summed over all synced directories.",
+	           r->counts.unhealthy);
+	expo_gauge(out, "raftfs_sync_directories", "Synced directories.", r->counts.directories);
+	expo_gauge(out, "raftfs_sync_running", "Synced directories with a rollout in progress.",
+	           r->counts.running);
+	expo_gauge(out, "raftfs_sync_blocked",
+	           "Synced directories whose changes wait for a broken or lost host.",
+	           r->counts.blocked);
+	expo_gauge(out, "raftfs_sync_unreadable",
+	           "Synced directories that the other metrics do not cover, at least.",
+	           r->has_recent_counts ? r->counts.unreadable : 1);
 }
 
 static void on_timer_closed(uv_handle_t *timer)

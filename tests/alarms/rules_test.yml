@@ -256,3 +256,20 @@ tests:
         exp_samples:
           - {labels: '{alertname="RaftfsVersionRejected", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsHostBehind", job="raftfs-ill"}', value: 1}
+
+  # In raftfs-well, each state has lasted for only three minutes.
+  - interval: 1m
+    input_series:
+      - {series: 'raftfs_sync_hosts_unhealthy{job="raftfs-ill"}', values: 1x20}
+      - {series: 'raftfs_sync_blocked{job="raftfs-ill"}', values: 1x20}
+      - {series: 'raftfs_sync_unreadable{job="raftfs-ill"}', values: 1x20}
+      - {series: 'raftfs_sync_hosts_unhealthy{job="raftfs-well"}', values: 0x16 1x3}
+      - {series: 'raftfs_sync_blocked{job="raftfs-well"}', values: 0x16 1x3}
+      - {series: 'raftfs_sync_unreadable{job="raftfs-well"}', values: 0x16 1x3}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RaftfsHostUnhealthy", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsRolloutBlocked", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsRolloutUnreadable", job="raftfs-ill"}', value: 1}
