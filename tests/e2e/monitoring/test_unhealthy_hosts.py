@@ -7,6 +7,8 @@ from pathlib import Path
 from harness import Skipped, check, equal, limit, run, text_of, wait_for
 from watched_rollouts import contains, watched_cluster
 
+PAGE_RUNNER = Path(__file__).parent.parent / "lib/page_without_browser.js"
+
 
 @limit(120)
 def test_doctor_and_the_metrics_show_sick_and_broken_hosts(env):
@@ -29,7 +31,7 @@ def test_doctor_and_the_metrics_show_sick_and_broken_hosts(env):
 @limit(120)
 def test_the_page_is_not_green_beside_a_failed_or_unread_rollout(env):
     def page_shows(level, advice, *failing_path):
-        done = run(["node", Path(__file__).parent.parent / "lib/page_without_browser.js", f"http://127.0.0.1:{w.port}", *failing_path], env.dir, 30)
+        done = run(["node", PAGE_RUNNER, f"http://127.0.0.1:{w.port}", *failing_path], env.dir, 30)
         equal(done.returncode, 0, text_of(done))
         page = json.loads(done.stdout)
         return page["level"] == level and advice in page["advice"] and page["tile"][1:]
