@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include "../base/check.h"
 #include "../base/mem.h"
+#include "../wire/dial_back.h"
 
 static struct node_conn *conn_of(struct net_conn *net)
 {
@@ -71,6 +72,7 @@ static void accept_on_close(struct net_conn *net, const struct rfs_err *err)
 	                                          "sent a damaged, refused or wrong message"))
 		log_warn("%s", err->msg);
 	forward_client_closed(c);
+	dial_back_client_closed(c);
 	node_api_remember_address(c);
 	DL_DELETE(n->conns, c);
 	if (c->dirty)
@@ -98,6 +100,9 @@ static int handle_frame(struct node_conn *c, const struct frame *f, struct rfs_e
 	node_set_time(n);
 	if (c->client != NULL && m.type == FRAME_ADMIN && node_refuse_old_joiner(c, m.admin))
 		rc = 0;
+	else if (c->client != NULL && m.type == FRAME_ADMIN &&
+	         m.admin->kind == WIRE_ADMIN_DIAL_BACK)
+		dial_back_begin(c, m.admin);
 	else if (c->client != NULL)
 		rc = replica_receive_request(c->client, &m, err);
 	else if (peer->witness != 0 && !replica_may_witness_send(&m))

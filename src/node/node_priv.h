@@ -10,6 +10,7 @@
  *   web.h        metrics and the web page
  *   conn.c       accepted connections, from clients and other nodes
  *   forward.c    forwards the messages of clients that cannot reach the leader
+ *   dial_back.c  tests a new connection to another member, for a client
  *   etcd_api.c   starts etcd's API (src/api/)
  *   peer.c       connections to other nodes
  *   enrollment.c  requests of hosts that join or leave
@@ -42,6 +43,7 @@
 #define NODE_FORWARDS_MAX        256u
 #define NODE_FORWARD_QUEUE_BYTES (1u << 20)
 
+struct node_dial_back; /* dial_back.c */
 struct node_forward; /* forward.c */
 struct node_opts;    /* node.h */
 
@@ -54,6 +56,7 @@ struct node_conn {
 	struct replica_run run; /* of another node */
 	struct replica_client *client; /* the client; NULL: another node, or a forwarded client */
 	struct node_forward *forward;  /* not NULL: a forwarded client */
+	struct node_dial_back *dial_back; /* the one for which the client waits, or NULL */
 	bool paused;                   /* not reading from this client, which is over a limit */
 	bool dirty;                    /* the connection has bytes to send when the turn ends */
 	struct node_conn *prev, *next; /* node->conns */
@@ -150,6 +153,7 @@ struct node {
 	struct node_conn *conns, *dirty, *paused;
 	struct node_forward *forwards;
 	unsigned n_forwards, forwards_max;
+	unsigned n_dial_backs;
 	struct log_limit bad_frames;
 
 	struct node_counts counts;
@@ -258,6 +262,10 @@ void forward_client_closed(struct node_conn *c);
 /* End the forwarding to all nodes except the new leader, `except`. 0: to all nodes. */
 void forwards_close(struct node *n, raft_id except);
 void forwards_flush(struct node *n); /* in each turn */
+
+/* dial_back.c */
+void dial_back_begin(struct node_conn *c, const struct wire_admin *ask); /* also sends the reply */
+void dial_back_client_closed(struct node_conn *c);
 
 /* event_log.c */
 void event_log_notice(struct node *n, const struct raft_notice *note);

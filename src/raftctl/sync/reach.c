@@ -1,43 +1,169 @@
 #include "reach.h"
 
 #include <errno.h>
-#include "../../client/uv/client_uv.h"
+#include <stdlib.h>
+#include "../../base/clock.h"
+#include "../../base/minmax.h"
+#include "../../base/network/local_address.h"
+#include "../../base/network/resolver.h"
+#include "../../client/survey.h"
 
 #define ANSWER_MS 5000u
+#define LOOKUP_MS 1000u
+#define ATTEMPTS  3u /* on a slow link, a check has time for this many */
 
-static void on_answer(void *code, const struct fs_result *res)
+/* ---- the plan ---- */
+
+static bool is_local_host(struct ctl *ctl, const char *host)
+{
+	const uint64_t end_ms = clock_mono_ms() + LOOKUP_MS;
+	struct lookup *lookup = lookup_begin(host);
+	struct host_addresses found = {0};
+	bool is_local = false;
+
+	while (lookup_result(lookup, &found, &(struct rfs_err){0}) == -EINPROGRESS &&
+	       clock_mono_ms() < end_ms)
+		ctl_turn(ctl, 1);
+	for (size_t i = 0; i < found.n; i++)
+		is_local |= !local_address_is_foreign((const struct sockaddr *)&found.at[i]);
+	free(found.at);
+	lookup_end(lookup);
+	return is_local;
+}
+
+/* Returns node `id` of the cluster file if it runs on this host behind NAT, or else NULL. */
+static const struct config_node *find_behind_nat(const struct ctl *ctl, raft_id id)
+{
+	for (size_t i = 0; i < ctl->n_nodes; i++)
+		if (ctl->nodes[i].id == id && ctl->nodes[i].is_local)
+			return &ctl->nodes[i];
+	return NULL;
+}
+
+/* Returns false if this host has no node, or if no node on another host can test it. */
+static bool plan_for_node(struct probe_plan *plan, struct ctl *ctl, const struct wire_status *st)
+{
+	struct probe_target remote[WIRE_MEMBERS_MAX] = {0};
+	unsigned voters = 0, own_votes = 0;
+	bool needs_votes;
+
+	for (size_t i = 0; i < st->n_members; i++) {
+		const struct wire_member *m = &st->members[i];
+		struct probe_target t = {m->id, .was_up = m->up || m->id == st->node_id};
+
+		voters += !m->learner;
+		if (config_parse_endpoint(m->address, t.host, &t.port) != 0)
+			continue;
+		if (m->id == ctl->own_id || find_behind_nat(ctl, m->id) != NULL ||
+		    is_local_host(ctl, t.host)) {
+			plan->own_node = m->id;
+			own_votes += !m->learner;
+		} else {
+			remote[i] = t;
+		}
+	}
+	/* A standby, or a host that is a majority by itself, needs just one other node. */
+	needs_votes = own_votes <= voters / 2;
+	for (size_t i = 0; i < st->n_members; i++)
+		if (remote[i].id != 0 && (needs_votes ? !st->members[i].learner : remote[i].was_up))
+			plan->targets[plan->n_targets++] = remote[i];
+	plan->needed.outgoing = needs_votes && own_votes > 0 ? voters / 2 + 1 - own_votes : 1;
+	plan->needed.incoming = plan->needed.outgoing;
+	return plan->own_node != 0 && plan->n_targets > 0;
+}
+
+/* The client's addresses can differ from those of the members, as with a tunnel. */
+static void plan_for_client(struct probe_plan *plan, const struct ctl *ctl,
+                            const struct client_info *info)
+{
+	*plan = (struct probe_plan){.n_targets = info->n_nodes, .needed.outgoing = 1};
+	for (size_t i = 0; i < info->n_nodes; i++) {
+		const struct config_node *n = &info->nodes[i], *own = find_behind_nat(ctl, n->id);
+		struct probe_target *t = &plan->targets[i];
+
+		t->id = n->is_contact ? 0 : n->id;
+		(void)snprintf(t->host, sizeof(t->host), "%s",
+		               own != NULL ? config_local_host(own->listen_host) : n->host);
+		t->port = own != NULL ? own->listen_port : n->port;
+		t->was_up = info->node_up[i];
+	}
+}
+
+/* Returns false if no node names the members. */
+static bool make_plan(struct probe_plan *plan, struct ctl *ctl)
+{
+	const uint64_t limit_ms = ANSWER_MS + ATTEMPTS * client_slack_ms(ctl->client);
+	const struct wire_status *st;
+	struct client_info info;
+	struct survey *s;
+	bool has_members;
+
+	client_get_info(ctl->client, &info);
+	s = survey_start(ctl->client, info.nodes, info.n_nodes, limit_ms, limit_ms, NULL, NULL);
+	while ((st = survey_membership(s)) == NULL && s->pending > 0)
+		ctl_turn(ctl, limit_ms);
+	has_members = st != NULL;
+	*plan = (struct probe_plan){0};
+	if (has_members && !plan_for_node(plan, ctl, st))
+		plan_for_client(plan, ctl, &info);
+	plan->limit_ms = limit_ms;
+	survey_end(s);
+	return has_members;
+}
+
+/* ---- before and after the reload ---- */
+
+static void read_on_answer(void *code, const struct fs_result *res)
 {
 	*(int *)code = res->err;
 }
 
-static void on_closed(void *client)
+/* Uses any connection, also an old one. */
+static bool quorum_answers(struct ctl *ctl)
 {
-	*(struct client **)client = NULL;
-}
-
-static bool answers_new_client(struct ctl *ctl)
-{
-	struct client *c = client_new(ctl->loop, client_get_opts(ctl->client));
+	const struct fs_op op = {FS_OP_GETATTR, .ino = FS_ROOT_INO};
 	int code = -EINPROGRESS;
 
-	(void)client_submit(c, &(struct fs_op){FS_OP_GETATTR, .ino = FS_ROOT_INO}, ANSWER_MS,
-	                    on_answer, &code);
+	client_ask_leader(client_submit(ctl->client, &op, ANSWER_MS, read_on_answer, &code));
 	while (code == -EINPROGRESS)
-		ctl_turn(ctl, ANSWER_MS);
-	client_close(c, on_closed, &c);
-	while (c != NULL)
 		ctl_turn(ctl, ANSWER_MS);
 	return code != RFS_ENOQUORUM;
 }
 
+/* An outage must not lower the demands. So only probes that fail between two answers of a quorum show a block. */
+static bool is_blocked(struct ctl *ctl, const struct probe_plan *plan, struct probe_result *found)
+{
+	for (int round = 0; round < 2; round++)
+		if (probes_run(ctl, plan, found, &(struct rfs_err){0}) == 0 || !quorum_answers(ctl))
+			return false;
+	return true;
+}
+
 void reach_note(struct reach *r, struct ctl *ctl)
 {
-	r->has_worked = answers_new_client(ctl);
+	struct probe_counts *needed = &r->plan.needed;
+	struct probe_result found;
+
+	r->has_plan = make_plan(&r->plan, ctl);
+	if (!r->has_plan)
+		return;
+	r->plan.may_be_stopped = true;
+	if (is_blocked(ctl, &r->plan, &found)) {
+		needed->outgoing = (unsigned)min_u64(needed->outgoing, found.reached.outgoing);
+		needed->incoming = (unsigned)min_u64(needed->incoming, found.reached.incoming);
+	}
+	r->plan.may_be_stopped = found.is_stopped;
+	/* The client's slack would not do here: it is also high after a version has dropped packets. */
+	r->plan.limit_ms = max_u64(ANSWER_MS, ATTEMPTS * found.slowest_ms);
 }
 
 int reach_check(const struct reach *r, struct ctl *ctl, struct rfs_err *err)
 {
-	if (!r->has_worked || answers_new_client(ctl))
-		return 0;
-	return rfs_err_set(err, RFS_ENOQUORUM, "this host no longer reaches the cluster");
+	struct probe_plan plan = r->plan;
+
+	/* A host that has only its old connections left must at least keep those. */
+	if ((!r->has_plan && !make_plan(&plan, ctl)) ||
+	    (plan.needed.outgoing == 0 && !quorum_answers(ctl)))
+		return rfs_err_set(err, RFS_ENOQUORUM, "this host no longer reaches the cluster");
+	return probes_run(ctl, &plan, &(struct probe_result){0}, err);
 }
