@@ -191,3 +191,15 @@ def test_another_host_finishes_for_a_dead_one_which_catches_up_after_an_outage(e
         equal(web3.must(f"openssl s_client -connect localhost:443 | {SERIAL}"), old, "the certificate of a host that boots alone")
         web3.reconnect()
         wait_until_served(proxies)
+
+
+@limit(200)
+def test_a_failed_reload_is_shown_and_repeated_after_the_repair(env):
+    with proxies_with_a_certificate(env) as (_, proxies):
+        web1 = proxies[0]
+        web1.must("systemd-run --socket-property ListenStream=0.0.0.0:8081 true; echo 'server { listen 8081; }' >/etc/nginx/conf.d/a.conf\n"
+                  f"{SELF_SIGNED}DNS:site.test; cat /run/test.crt /run/test.key | raftctl set certificate/site.pem -")
+        web1.eventually("raftctl rollout status certificate | grep 'web1.*failed'", 60)
+        web1.must("rm /etc/nginx/conf.d/a.conf")
+        web1.eventually(f"cmp {SHARED}/site.pem /var/lib/raftfs-certificate/live/site.pem", 90)
+        wait_until_served(proxies)

@@ -9,6 +9,7 @@ SET_UP, DEPLOY, _ = blocks_in("Reload a service after a change", (TREE / "docs/s
 LOAD = "sh -c 'cp /etc/app/shared/word /run/loaded; cat /run/loaded >>/srv/loads; ! grep -q crash /run/loaded'"
 APP = f"[Service]\nExecStartPre={LOAD}\nExecStart=sleep infinity\nExecReload={LOAD}\n[Install]\nWantedBy=multi-user.target\n"
 CURL = "#!/bin/sh\nwhile [ -e /run/wait ]; do sleep 0.1; done; systemctl -q is-active app\n"
+RESTART = "systemctl reset-failed app; systemctl restart app"
 AGENT = "systemctl show -P MainPID raftfs-sync@app"
 NONE_FAILED = "! systemctl --failed | grep -e raftfs -e app"
 
@@ -29,7 +30,7 @@ def hosts_with_app(env, command="systemctl reload app"):
         for host in site.hosts:
             (host.root / "etc/systemd/system/app.service").write_text(APP)
             (host.root / "usr-local/bin/curl").write_text(CURL)
-            host.must(f"chmod +x /usr/local/bin/curl\n{SET_UP.replace('systemctl reload app', command)}systemctl enable --now app")
+            host.must(f"chmod +x /usr/local/bin/curl\n{SET_UP.replace(RESTART, command)}systemctl enable --now app")
             host.eventually(f"raftctl rollout status app | grep {host.name}; raftctl rollout wait app")
         yield site.hosts
 
@@ -56,7 +57,7 @@ def test_a_stopped_service_rejects_nothing(env):
 
 @limit(150)
 def test_restarts_crashes_and_a_shutdown_in_a_test(env):
-    with hosts_with_app(env, "systemctl reset-failed app; systemctl restart app") as (n1, web):
+    with hosts_with_app(env, RESTART) as (n1, web):
         n1.must(f"systemctl stop raftfs-sync@app; raftctl rollout forget app n1; {NONE_FAILED}")
         agent = web.must(AGENT)
         roll_out(n1, "two")

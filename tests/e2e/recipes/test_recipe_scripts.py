@@ -1,4 +1,4 @@
-"""The scripts of the recipes read files as people write them. raftctl and lego are stand-ins here."""
+"""The scripts of the recipes read files as people write them. raftctl, lego and HAProxy are stand-ins here."""
 
 import os
 import shutil
@@ -9,6 +9,29 @@ RECIPES = TREE / "examples/recipes"
 SETTINGS = "DOMAINS=site.test\nEMAIL=a@site.test\nSERVER=https://ca.test/dir\nDAYS=30\n"
 RAFTCTL = '[ "$1" != get ] || cat "../${2#*/}"'
 LEGO = 'if [ "$*" = "run --help" ]; then echo "$HELP"; else echo "ordered: $*"; mkdir -p accounts; fi'
+# Each question to systemctl or pgrep after the reload moves on to the next line of `events`, which is WORKERS:STATUS.
+HAPROXY = """
+case "$*" in *MainPID*) echo 7; exit ;; reload*) exec touch reloaded ;; esac
+IFS=: read -r workers status <events
+[ ! -e reloaded ] || sed -i '1{$!d}' events
+case "$*" in *StatusText*) echo "$status" ;; *) printf '%s\\n' $workers ;; esac
+"""
+
+
+def test_reload_and_wait_awaits_the_verdict_of_haproxy_3_1(env):
+    def reload(*events):
+        (env.dir / "events").write_text("".join(f"{event}\n" for event in events))
+        (env.dir / "reloaded").unlink(missing_ok=True)
+        return run([RECIPES / "reload-and-wait", "haproxy"], env.dir, env={"PATH": f"{env.dir}:{os.environ['PATH']}"}, cwd=env.dir).returncode
+
+    for program, text in {"systemctl": HAPROXY, "pgrep": HAPROXY, "sleep": "", "seq": "echo 1 2 3 4 5 6 7 8"}.items():
+        (env.dir / program).write_text(f"#!/bin/sh\n{text}\n")
+        (env.dir / program).chmod(0o755)
+    for questions in 1, 2, 3:
+        parsing = ["8 9:Reloading Configuration."] * questions
+        equal(reload("8:Ready.", *parsing, "8:Reload failed!"), 1, "the exit code if the new worker fails")
+        equal(reload("8:Reload failed!", *parsing, "9:Ready."), 0, "the exit code of the rollback")
+    equal((reload("8:", "8 9:"), reload("8:")), (0, 1), "the exit codes without a status, as with nginx")
 
 
 def test_env_is_converted_or_refused_without_quoting_it(env):

@@ -104,7 +104,9 @@ def check_uses(manual, a, b):
 
 def check_rollout(manual, a):
     a.add_program("nginx", "test -s /etc/nginx/site/port")
-    a.add_program("systemctl", "cp /etc/nginx/site/port /run/loaded")
+    a.add_program("reload-and-wait", (TREE / "examples/recipes/reload-and-wait").read_text())
+    a.add_program("systemctl", '[ "$1" != reload ] || { cp /etc/nginx/site/port /run/loaded; echo $$ >/run/worker; }')
+    a.add_program("pgrep", "cat /run/worker")
     a.add_program("curl", "grep -q 5432 /run/loaded || exit 22")
     a.type("raftctl deploy /run/conf nginx")
     agent = a.start("exec " + "\n".join(manual.block(README, "raftctl sync")) + " --health-wait 0.2 --health-for 0")
