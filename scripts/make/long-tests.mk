@@ -127,7 +127,7 @@ test-upgrade: deps-test
 	@scripts/build-release.sh 5a7681b 908e144 0.2.0 0.3.0 0.4.0 1.0.0 1.1.0
 	@$(MAKE) $(PARALLEL) $(PROGRAMS) $(HELPER)
 	@E2E_FULL=1 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
-		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py upgrade_services.py test_migration.py
+		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py upgrade_services.py upgrade_firewalls.py test_migration.py
 
 ## test-systemd: under a real systemd, restart, kill and freeze a mount ROUNDS=100 times, make backups, and change sites (needs root)
 test-systemd: deps-test
@@ -136,12 +136,12 @@ test-systemd: deps-test
 	@$(MAKE) $(PARALLEL) programs
 	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py booted_backups.py booted_sites.py
 
-## test-recipes: the files of examples/recipes/ on hosts with systemd, nginx, HAProxy, lego and Pebble (installs them; needs root)
+## test-recipes: the files of examples/recipes/ on hosts with systemd, nginx, HAProxy, sshd, lego and Pebble (installs them; needs root)
 test-recipes: deps-test
 	@scripts/deps.sh recipes
 	@$(MAKE) $(PARALLEL) programs
 	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v -j 2 \
-		recipes_rollout.py recipes_certificate.py recipes_secrets.py recipes_peers.py recipes_units.py recipes_released.py
+		recipes_rollout.py recipes_certificate.py recipes_secrets.py recipes_peers.py recipes_units.py recipes_released.py recipes_sshd.py
 
 ## test-last-upgrade: the part of test-upgrade that upgrades running nodes and mounts of the last release
 test-last-upgrade: deps-test

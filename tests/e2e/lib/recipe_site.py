@@ -77,6 +77,7 @@ class Host:
         """Returns when all enabled units have started or failed."""
         self.plug(connected)
         nspawn = ["systemd-nspawn", "-qbD", self.root, "-M", self.name, "--register=no", "--keep-unit", "--link-journal=no",
+                  "--capability=CAP_NET_ADMIN",  # for the firewall of its own network namespace
                   "--resolv-conf=off", "--timezone=off", "--console=read-only", "--bind=/dev/fuse", "--bind-ro=/usr",
                   f"--bind={self.root}/usr-local:/usr/local", f"--bind-ro={RECIPES}:/recipes", "systemd.unit=multi-user.target",
                   "systemd.show_status=no"]
