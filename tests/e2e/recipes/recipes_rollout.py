@@ -33,8 +33,9 @@ def ask(host):
 for host in sys.argv[1:]:
     threading.Thread(target=ask, args=[host]).start()
 """
-# The health test waits while the host has /run/wait, and fails while it has /run/sick.
-TEST_SETTINGS = r"s|^health = |health-wait = 1\nhealth-for = 0.3\n&while [ -e /run/wait ]; do sleep 0.1; done; [ ! -e /run/sick ] \&\& |"
+# The health test waits while /run/wait names the version that the host has, and fails while the host has /run/sick.
+TEST_SETTINGS = (r"s|^health = |health-wait = 1\nhealth-for = 0.3\n&"
+                 r"while grep -qsf /run/wait /etc/*/site/* 2>/dev/null; do sleep 0.1; done; [ ! -e /run/sick ] \&\& |")
 
 
 class Farm:
@@ -113,7 +114,7 @@ def check_rollouts(env, service, at_a_time):
         f.on_all(f"reload-and-wait {service}")  # as logrotate might, while the cluster has the rejected files
         env.note(f"{len(re.findall(r'(?m)^web. [A-Za-z]+$', f.load.said()))} failed requests before the power cut")
 
-        f.on_all("touch /run/wait")
+        f.on_all("echo fatal >/run/wait")
         job = f.edit("fatal", 500)
         dead = f.tester_of("fatal")
         dead.power_off()
@@ -126,6 +127,7 @@ def check_rollouts(env, service, at_a_time):
         equal(dead.must("curl -fsS http://localhost:8080/"), "2 2", "the first answer after a boot without the cluster")
         dead.must(f"touch /run/now; systemctl start raftfs-sync@{service}")
         f.wait_for_all(2)
+        f.n1.must(f"raftctl rollout forget {service} {dead.name}")  # a lost host keeps its turn
         ends(f.deploy(3), 0)
         ends(f.edit("last", 500), 1)
         dead.reconnect()
@@ -165,7 +167,7 @@ def test_the_check_leaves_nginx_working_and_ignored_files_are_no_success(env):
 def test_hosts_go_back_although_the_leader_and_deploying_host_dies(env):
     with farm(env, "nginx", ["n1", "n2", "n3"]) as f:
         f.n1.must("raftctl transfer 2")
-        f.on_all("touch /run/wait")
+        f.on_all("echo orphan >/run/wait")
         f.deploy("orphan", host=f.site["n2"])
         first = f.tester_of("orphan")
         f.site["n2"].power_off()
@@ -174,6 +176,7 @@ def test_hosts_go_back_although_the_leader_and_deploying_host_dies(env):
         second.must("touch /run/sick; rm /run/wait")
         f.wait_for_all(1)
         f.on_all("rm -f /run/wait /run/sick")
+        f.n1.eventually("! raftctl rollout status nginx | grep broken")
         ends(f.deploy(2), 0)
         f.wait_for_all(2)
         f.check_rejected("orphan", 2)

@@ -157,9 +157,9 @@ def test_a_wrong_listen_address_costs_one_sshd_whatever_follows(env):
 def test_an_sshd_that_stays_dead_keeps_its_turn_until_a_version_heals_it(env):
     with fleet(env, "ssh", "MaxAuthTries 3\n") as f:
         f.site.each(lambda host: host.must(f"echo '{WRONG_ADDRESS}' >>/etc/ssh/sshd_config"))  # no rollback removes this line
-        for tries in 4, 5:
+        for tries, code in (4, 1), (5, 6):  # rejected; then incomplete, because only the broken host may try
             f.write(f"MaxAuthTries {tries}\n")
-            f.expect_end(1)
+            f.expect_end(code)
         f.write("MaxAuthTries 3\n")
         f.observer.wait_shown("broken")
         f.roll_out("ListenAddress 0.0.0.0\n")

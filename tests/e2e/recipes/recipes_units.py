@@ -8,7 +8,7 @@ from recipe_site import blocks_in, booted_site
 SET_UP, DEPLOY, _ = blocks_in("Reload a service after a change", (TREE / "docs/start/configuration.md").read_text())
 LOAD = "sh -c 'cp /etc/app/shared/word /run/loaded; cat /run/loaded >>/srv/loads; ! grep -q crash /run/loaded'"
 APP = f"[Service]\nExecStartPre={LOAD}\nExecStart=sleep infinity\nExecReload={LOAD}\n[Install]\nWantedBy=multi-user.target\n"
-CURL = "#!/bin/sh\nwhile [ -e /run/wait ]; do sleep 0.1; done; systemctl -q is-active app\n"
+CURL = "#!/bin/sh\nwhile [ -e /run/wait ] && grep -q bad /run/loaded; do sleep 0.1; done; systemctl -q is-active app\n"
 RESTART = "systemctl reset-failed app; systemctl restart app"
 AGENT = "systemctl show -P MainPID raftfs-sync@app"
 NONE_FAILED = "! systemctl --failed | grep -e raftfs -e app"
@@ -41,7 +41,7 @@ def test_a_stopped_service_rejects_nothing(env):
         web.must("systemctl stop app")
         roll_out(n1, "two")
         web.must("[ $(systemctl is-active app) = inactive ]; grep two /etc/app/shared/word")
-        n1.must("systemctl kill -s KILL app")
+        n1.must("systemctl stop app")
         change(n1, "three", "raftctl deploy conf app")
         n1.eventually("[ $(raftctl rollout status app | grep -c 'not run') -ge 2 ]")
         web.must("grep two /etc/app/shared/word; systemctl start app")
@@ -53,6 +53,10 @@ def test_a_stopped_service_rejects_nothing(env):
         change(n1, "four", "raftctl deploy conf app")
         web.boot()
         web.eventually("grep four /run/loaded; raftctl rollout wait app")
+
+        web.must("systemctl kill -s KILL app")  # unlike a stopped unit, a failed one is started
+        change(n1, "five", "raftctl deploy conf app")
+        web.eventually("grep five /run/loaded; systemctl is-active app")
 
 
 @limit(150)

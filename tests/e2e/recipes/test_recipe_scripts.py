@@ -22,7 +22,8 @@ def test_reload_and_wait_awaits_the_verdict_of_haproxy_3_1(env):
     def reload(*events):
         (env.dir / "events").write_text("".join(f"{event}\n" for event in events))
         (env.dir / "reloaded").unlink(missing_ok=True)
-        return run([RECIPES / "reload-and-wait", "haproxy"], env.dir, env={"PATH": f"{env.dir}:{os.environ['PATH']}"}, cwd=env.dir).returncode
+        return run([RECIPES / "reload-and-wait", "haproxy"], env.dir, cwd=env.dir,
+                   env={"PATH": f"{env.dir}:{os.environ['PATH']}"}).returncode
 
     for program, text in {"systemctl": HAPROXY, "pgrep": HAPROXY, "sleep": "", "seq": "echo 1 2 3 4 5 6 7 8"}.items():
         (env.dir / program).write_text(f"#!/bin/sh\n{text}\n")
