@@ -115,13 +115,14 @@ def test_an_outage_before_the_reload_excuses_no_version(env):
 @limit(150)
 def test_a_blocked_host_loads_a_partial_fix_but_nothing_worse(env):
     with firewall_on(env, 2) as (cluster, wall):
-        cluster.hosts.nft(2, rules("drop", "drop"))
-        wall.deploy(rules(incoming="drop"))
+        closed = f"ip saddr != {cluster.host('control')} drop"  # the test must reach node 2 if it leads
+        cluster.hosts.nft(2, rules(closed, "drop"))
+        wall.deploy(rules(incoming=closed))
         wall.expect_pass()
         wall.deploy(rules())
         wall.expect_pass()
-        cluster.hosts.nft(2, rules("drop", "drop"))
-        wall.deploy(rules("drop", "drop", established="drop"))
+        cluster.hosts.nft(2, rules(closed, "drop"))
+        wall.deploy(rules(closed, "drop", established="drop"))
         wall.expect("rolling back", instead_of="has passed")
 
 
