@@ -20,10 +20,10 @@ static bool is_closed(const struct agent *a)
 /* `destroy -r` removes a directory together with its rights, so the host cannot ask which files were destroyed. */
 static void erase_destroyed(struct agent *a)
 {
-	if (!a->news.must_erase || a->news.edits.are_pending)
+	if (!a->news.must_erase)
 		return;
 	a->news.must_erase = false;
-	if (!sync_local_erase(&a->local, a->head.version.id,
+	if (!sync_local_erase(&a->local, a->news.edits.are_pending ? 0 : a->head.version.id,
 	                      sync_news_blames_destroy(&a->news) && is_closed(a)))
 		a->news.must_erase = true;
 }

@@ -9,7 +9,9 @@
  *   rules.h      which version a host should have    edits.h       whether a version is finished
  *   turns.h      when the host may load it           news.h        watches the cluster
  *   excerpt.h    chooses the shortlist               agent_priv.h  the agent's own parts
- *   forget.h     removes reports                     summary.h     what people are told */
+ *   forget.h     removes reports                     summary.h     what people are told
+ *
+ * bulk_wait.h is a part of edits.h, and removed.h a part of summary.h. */
 #ifndef RFS_SYNC_AGENT_H
 #define RFS_SYNC_AGENT_H
 

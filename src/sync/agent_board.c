@@ -54,6 +54,8 @@ static enum round_outcome scan_head(struct agent *a)
 	const int rc = sync_tree_scan(a->s->cluster, a->s->key, &a->head, &a->error);
 
 	a->news.must_scan = rc != 0;
+	if (rc == -EAGAIN && sync_edits_find_command(&a->news.edits))
+		return ROUND_WAITING;
 	if (rc != 0)
 		return agent_outcome_of(a, rc);
 	if (a->head.order.index != a->order_index) {
@@ -106,7 +108,7 @@ enum round_outcome agent_read(struct agent *a)
 
 	a->member.self = NULL;
 	outcome = a->news.must_scan ? scan_head(a) : ROUND_OK;
-	if (outcome == ROUND_FAULT && a->s->mode == SYNC_FOREVER) {
+	if ((outcome == ROUND_FAULT || outcome == ROUND_WAITING) && a->s->mode == SYNC_FOREVER) {
 		const struct rfs_err problem = a->error;
 
 		(void)read_board(a); /* to report the problem */

@@ -182,7 +182,8 @@ static enum round_outcome explain_unfit(struct agent *a, const struct sync_versi
 		(void)rfs_err_set(&a->error, -ESRCH,
 		                  "version %" PRIu64 " waits until new connections work again",
 		                  v->number);
-	else if (had_verdict(a, v->id, SYNC_NO_CURE) && a->last_test.was_trusted)
+	else if (had_verdict(a, v->id, SYNC_NO_CURE) &&
+	         (a->last_test.was_trusted || a->local.report.health == SYNC_BROKEN))
 		(void)rfs_err_set(&a->error, -ESRCH, "version %" PRIu64 " is not loaded: %s",
 		                  v->number, a->last_test.why.msg);
 	else

@@ -9,12 +9,12 @@
 #ifndef RFS_SYNC_BOARD_H
 #define RFS_SYNC_BOARD_H
 
+#include "../model/sync_boards.h"
 #include "../model/txn.h"
 #include "calls.h"
 #include "report.h"
 #include "shortlist.h"
 
-#define SYNC_BOARDS    ".raftfs-sync"
 #define SYNC_REPORT    ".report"
 #define SYNC_ALIVE     ".alive"
 #define SYNC_TURN      ".turn"

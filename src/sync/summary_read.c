@@ -124,7 +124,7 @@ int sync_summary_read(const struct sync_cluster *c, struct sync_summary *s, int6
 	sync_unhide_removed(s);
 	rc = sync_board_read(c, s->key, SYNC_READ_ALL, NULL, &s->board);
 	if (rc == 0) {
-		rc = sync_tree_scan(c, s->key, &s->head, &(struct rfs_err){0});
+		rc = sync_tree_scan_roughly(c, s->key, &s->head, &(struct rfs_err){0});
 		rc = is_gone(rc) || rc == -E2BIG ? 0 : rc;
 	}
 	if (rc != 0)

@@ -243,8 +243,8 @@ static const struct ctl_option options[] = {
 };
 
 static const char details[] =
-        "  raftctl sync nginx /etc/nginx/site --check 'nginx -t' --exec 'nginx -s reload' \\\n"
-        "      --health 'curl -fs localhost/health' --one-at-a-time\n"
+        "  raftctl sync nginx /etc/nginx/site --check 'nginx -t' --one-at-a-time \\\n"
+        "      --exec 'reload-and-wait nginx' --health 'curl -fs localhost/health'\n"
         "  raftctl sync secrets/app /run/app --once --owner app\n"
         "  raftctl sync --settings /etc/raftfs/sync/nginx.conf\n"
         "\n"
@@ -255,6 +255,8 @@ static const char details[] =
         "If the check, the reload or the health test fails, the last good version comes back,\n"
         "and the service is reloaded again. The check finds the new files in DIR. The commands\n"
         "get the variables RAFTFS_SYNC_KEY, RAFTFS_SYNC_DIR and RAFTFS_SYNC_VERSION.\n"
+        "--exec must fail if the service keeps its old files. For nginx and HAProxy, the script\n"
+        "reload-and-wait of the recipes does that.\n"
         "\n"
         "With turns, no further host loads a version that has failed, and a host keeps its turn\n"
         "until its service works again. 'raftctl rollout' shows the hosts. A host needs the\n"
