@@ -141,6 +141,9 @@ static enum sync_end start_agent(struct agent *a)
 	a->watch.since_ms = sync_now_ms(s);
 	if (s->mode != SYNC_FOREVER && (!sync_has_report(s) || r->health == SYNC_HEALTHY))
 		a->watch.due_ms = UINT64_MAX;
+	else if (s->turns == 0 && r->good_copy == 0)
+		a->watch.due_ms =
+		        a->watch.since_ms + s->health_every_ms; /* the first version comes first */
 	sync_news_begin(&a->news, s);
 	end = run_rounds(a);
 	sync_news_end(&a->news);

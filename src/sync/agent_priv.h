@@ -45,8 +45,10 @@ struct agent {
 		struct sync_finding finding;
 		bool is_new;       /* the report does not have the finding yet */
 		bool is_fresh;     /* it is from just before this round */
+		bool is_hanging;   /* the last check has failed, and has taken long */
 		uint64_t due_ms;   /* of the next check */
 		uint64_t since_ms; /* the last reload, or change of health */
+		uint64_t age_ms;   /* of the state that the new finding ends */
 	} watch;
 
 	/* agent_step.c */
@@ -94,6 +96,8 @@ bool agent_check_service(struct agent *a);
 /* Put the finding into the report. If a version is to blame, roll it back. */
 enum round_outcome agent_judge_service(struct agent *a);
 void agent_note_reload(struct agent *a);
+/* Let the next round begin with a check. Returns false if that is not worth its time. */
+bool agent_order_check(struct agent *a);
 
 /* ---- agent_step.c ---- */
 

@@ -236,10 +236,7 @@ static enum round_outcome check_turn(struct agent *a, const struct sync_version 
 	}
 	if (o.host != NULL || sync_now_ms(a->s) < a->member.repair_end_ms)
 		return ROUND_WAITING;
-	if (a->watch.is_fresh)
-		return ROUND_OK;
-	a->watch.due_ms = 0;
-	return ROUND_AGAIN;
+	return a->watch.is_fresh || !agent_order_check(a) ? ROUND_OK : ROUND_AGAIN;
 }
 
 /* Whether the directory has never had a file, as after mkdir or `raftctl access grant`, while the host has a version. */
@@ -293,7 +290,7 @@ static enum round_outcome fetch_version(struct agent *a, const struct sync_versi
 	}
 	if (a->s->turns == 0 || a->s->mode == SYNC_PREPARE)
 		return is_unfinished(a, v) ? ROUND_WAITING : ROUND_OK;
-	a->watch.due_ms = 0; /* the others choose the first host by its health */
+	(void)agent_order_check(a); /* the others choose the first host by its health */
 	return ROUND_AGAIN;
 }
 

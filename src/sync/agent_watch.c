@@ -6,11 +6,18 @@
 
 void agent_note_reload(struct agent *a)
 {
-	a->watch.is_fresh = false;
+	a->watch.is_fresh = a->watch.is_hanging = false;
 	a->watch.since_ms = sync_now_ms(a->s);
 	a->watch.due_ms = a->s->mode == SYNC_FOREVER
 	                          ? a->watch.since_ms + sync_health_pause_ms(a->s, 0, 0)
 	                          : UINT64_MAX;
+}
+
+bool agent_order_check(struct agent *a)
+{
+	if (!a->watch.is_hanging)
+		a->watch.due_ms = 0;
+	return !a->watch.is_hanging;
 }
 
 static struct sync_finding examine_service(const struct agent *a)
@@ -46,8 +53,12 @@ bool agent_check_service(struct agent *a)
 	a->watch.is_new = !a->s->shell->must_stop(a->s->ctx) &&
 	                  (sync_health_after(r, a->watch.finding.service) != r->health ||
 	                   (r->health == SYNC_HEALTHY && r->untested[0] != '\0'));
-	if (a->watch.is_new)
+	a->watch.is_hanging = !sync_service_works(a->watch.finding.service) &&
+	                      end_ms - begin_ms >= a->s->health_every_ms;
+	if (a->watch.is_new) {
+		a->watch.age_ms = begin_ms - a->watch.since_ms;
 		a->watch.since_ms = end_ms;
+	}
 	a->watch.due_ms =
 	        end_ms + sync_health_pause_ms(a->s, end_ms - a->watch.since_ms, end_ms - begin_ms);
 	return a->watch.is_new;
@@ -66,7 +77,7 @@ static bool is_version_to_blame(const struct agent *a)
 enum round_outcome agent_judge_service(struct agent *a)
 {
 	const struct sync_finding *f = &a->watch.finding;
-	const enum sync_health health = sync_health_after(&a->local.report, f->service);
+	enum sync_health health = sync_health_after(&a->local.report, f->service);
 	struct sync_trial t = {&a->local, .warn = agent_warn, .ctx = a, .why = f->why};
 	int rc;
 
@@ -74,10 +85,17 @@ enum round_outcome agent_judge_service(struct agent *a)
 		return ROUND_OK;
 	a->watch.is_new = false;
 	if (health != SYNC_SICK || !is_version_to_blame(a)) {
+		if (health == SYNC_SICK && a->local.report.health == SYNC_HEALTHY &&
+		    a->watch.age_ms < a->local.probation_ms)
+			health = SYNC_BROKEN;
+		else if (health == SYNC_SICK)
+			a->local.probation_ms = 0;
 		sync_health_set(&a->local, health, f->why.msg);
 		return ROUND_OK;
 	}
 	(void)rfs_err_prefix(&t.why, "after its test");
+	sync_health_note_late_failure(&a->local,
+	                              a->watch.age_ms + RECOVERY_PAUSES * a->s->health_pause_ms);
 	a->may_repeat = false;
 	rc = sync_trial_revoke(&t, a->head.version.seen, &a->error);
 	agent_note_reload(a);

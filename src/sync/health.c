@@ -10,9 +10,13 @@ int sync_run_step(const struct sync_local *l, enum sync_step step, enum sync_pur
                   struct rfs_err *err)
 {
 	const bool is_trial = purpose == SYNC_FOR_TRIAL;
+	struct sync_version v = is_trial ? l->report.testing : l->report.good;
 
-	return l->s->shell->run(l->s->ctx, step, is_trial ? l->next_copy : l->report.good_copy,
-	                        is_trial ? &l->report.testing : &l->report.good, purpose, err);
+	/* A health check may compare the number with the one that the service has loaded. */
+	if (!is_trial && l->report.loaded_number != 0)
+		v.number = l->report.loaded_number;
+	return l->s->shell->run(l->s->ctx, step, is_trial ? l->next_copy : l->report.good_copy, &v,
+	                        purpose, err);
 }
 
 static struct sync_finding check_once(const struct sync_local *l, enum sync_purpose purpose)
@@ -81,17 +85,23 @@ struct sync_finding sync_health_examine(const struct sync_local *l, struct sync_
 
 struct sync_finding sync_health_confirm(const struct sync_local *l, enum sync_purpose purpose)
 {
+	const uint64_t begin_ms = sync_now_ms(l->s);
 	const struct sync_finding f = check_once(l, purpose);
 
-	return sync_service_works(f.service) || !pause_between_checks(l->s, purpose)
-	               ? f
-	               : check_once(l, purpose);
+	if (sync_service_works(f.service) || sync_now_ms(l->s) - begin_ms >= l->s->health_every_ms)
+		return f;
+	return pause_between_checks(l->s, purpose) ? check_once(l, purpose) : f;
 }
 
 uint64_t sync_health_pause_ms(const struct sync_settings *s, uint64_t age_ms, uint64_t check_ms)
 {
 	return clamp_u64(2 * s->health_pause_ms, max_u64(age_ms / AGE_FRACTION, check_ms),
 	                 s->health_every_ms);
+}
+
+void sync_health_note_late_failure(struct sync_local *l, uint64_t age_ms)
+{
+	l->probation_ms = max_u64(l->probation_ms, 2 * age_ms);
 }
 
 enum sync_health sync_health_after(const struct sync_report *r, enum sync_service service)

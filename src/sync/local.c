@@ -96,7 +96,10 @@ void sync_local_accept(struct sync_local *l, struct sync_version v, uint64_t cop
 	struct sync_report *r = &l->report;
 
 	rfs_check(v.id != 0 && copy != 0);
-	r->suspect = 0;
+	if (r->testing.id != 0)
+		r->loaded_number = 0;
+	else if (r->loaded_number == 0 && v.number != r->good.number)
+		r->loaded_number = r->good.number;
 	r->good = v;
 	r->good_copy = copy;
 	r->testing = (struct sync_version){0};

@@ -12,6 +12,8 @@ struct sync_local {
 	struct buf saved;            /* the report on the disk */
 	uint64_t next_id, next_copy; /* the version that is ready for its test, or 0 */
 	bool has_unused_copies;
+	/* After a late failure: how long the service must work before it counts as recovered. */
+	uint64_t probation_ms;
 	bool is_cut_off; /* since a test, and its rollback has not helped */
 };
 

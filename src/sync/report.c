@@ -37,6 +37,7 @@ static const struct line {
         {MEMBER(canary_ms), OPTIONAL_NUMBER},
         {MEMBER(machine), OPTIONAL_NUMBER},
         {MEMBER(suspect), OPTIONAL_NUMBER},
+        {MEMBER(loaded_number), OPTIONAL_NUMBER},
         {MEMBER(clone), OPTIONAL_NUMBER},
         {MEMBER(untested), MESSAGE},
         {MEMBER(symptom), MESSAGE},

@@ -51,8 +51,11 @@ struct sync_report {
 	uint64_t health;                  /* enum sync_health */
 	char symptom[SYNC_MESSAGE_BYTES]; /* unless the service is healthy */
 	uint64_t canary_ms, machine;      /* see struct sync_settings */
-	uint64_t suspect; /* a version with which this host has lost the cluster, or 0 */
-	uint64_t clone;   /* not 0: the suffix of this host's name (join.h) */
+	uint64_t
+	        suspect; /* the last version that has harmed this host, until another passes; or 0 */
+	uint64_t
+	        loaded_number; /* the number that the last reload got, if the good version now has another */
+	uint64_t clone;                   /* not 0: the suffix of this host's name (join.h) */
 	char awaited[SYNC_MESSAGE_BYTES]; /* see struct sync_edits */
 };
 

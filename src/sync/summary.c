@@ -121,7 +121,7 @@ static void find_obstacle(struct sync_summary *s)
 
 		if (sync_host_uses_turn(h))
 			goes_on |= wants;
-		else if (sync_host_takes_turns(h) && sync_host_is_up(h))
+		else if (sync_host_takes_turns(h))
 			*(wants ? &waiting : &other) = h;
 	}
 	if (waiting != NULL)

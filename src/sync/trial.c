@@ -49,6 +49,8 @@ static void record_failure(struct sync_trial *t)
 	struct sync_report *r = &t->local->report;
 
 	sync_report_add_failure(r, r->testing.id, r->test_index, t->why.msg);
+	if (t->has_reloaded)
+		r->suspect = r->testing.id;
 	sync_log(t->local->s, true, "version %" PRIu64 " has failed: %s", r->testing.number,
 	         t->why.msg);
 	if (t->warn != NULL)
@@ -71,6 +73,15 @@ static struct sync_finding examine_old_files(const struct sync_trial *t)
 	return f;
 }
 
+/* The health check of a sick service shows no damage. But its unit can end, and so can its ability to reload. That is put down
+ * to the version only if no other host has passed it. */
+static bool has_got_worse(const struct sync_trial *t, enum sync_service unit, bool refuses_reload)
+{
+	return !t->is_trusted &&
+	       ((t->unit == SYNC_SERVICE_RUNS && sync_unit_is_down(unit)) ||
+	        (t->has_taken_reload && refuses_reload && t->local->report.good_copy != 0));
+}
+
 static void reload_old_files(const struct sync_trial *t)
 {
 	struct sync_local *l = t->local;
@@ -78,10 +89,13 @@ static void reload_old_files(const struct sync_trial *t)
 	const enum sync_service unit = get_unit(t, SYNC_FOR_ROLLBACK);
 	struct sync_finding f = {0};
 	struct rfs_err reload = {0};
+	int reload_rc;
 
 	if (unit == SYNC_SERVICE_IS_STOPPED && !must_start(t, unit))
 		return;
-	if (reload_or_start(t, SYNC_FOR_ROLLBACK, &reload) != 0) {
+	l->report.loaded_number = 0;
+	reload_rc = reload_or_start(t, SYNC_FOR_ROLLBACK, &reload);
+	if (reload_rc != 0) {
 		sync_log(l->s, true, "the earlier files are back, but %s", reload.msg);
 		f = (struct sync_finding){SYNC_SERVICE_IS_UNHEALTHY, reload};
 	} else if (r->good.id != 0) {
@@ -94,8 +108,7 @@ static void reload_old_files(const struct sync_trial *t)
 		return; /* nothing shows that the service has ever worked */
 	if (sync_service_works(f.service))
 		sync_health_set(l, SYNC_HEALTHY, "");
-	else if (r->health == SYNC_HEALTHY ||
-	         (t->unit == SYNC_SERVICE_RUNS && sync_unit_is_down(f.service)))
+	else if (r->health == SYNC_HEALTHY || has_got_worse(t, f.service, reload_rc != 0))
 		sync_health_set(l, SYNC_BROKEN, f.why.msg);
 }
 
@@ -143,6 +156,7 @@ int sync_trial_revoke(struct sync_trial *t, uint64_t index, struct rfs_err *err)
 	rfs_check(r->testing.id == 0 && r->good.id != 0 && r->good_copy != r->settled_copy);
 	sync_local_drop_next(l);
 	r->testing = r->good;
+	r->suspect = r->good.id;
 	r->test_index = max_u64(r->test_index, index);
 	l->s->shell->log_health_output(l->s->ctx);
 	if (r->settled_copy == 0) { /* there is nothing to go back to */
@@ -177,7 +191,7 @@ static enum sync_verdict judge_failing_service(struct sync_trial *t)
 	const enum sync_service unit = get_unit(t, SYNC_FOR_TRIAL);
 
 	s->shell->log_health_output(s->ctx);
-	if (has_vote(t) || (t->unit == SYNC_SERVICE_RUNS && sync_unit_is_down(unit)))
+	if (has_vote(t) || has_got_worse(t, unit, false))
 		return SYNC_FAILED;
 	(void)rfs_err_prefix(&t->why, "the service had failed before, and still fails");
 	return t->is_trusted && !s->shell->must_abort(s->ctx) ? SYNC_DELIVERED : SYNC_NO_CURE;
@@ -218,6 +232,7 @@ static enum sync_verdict run_as_canary(struct sync_trial *t)
 		}
 		if (!passes_finding(t, sync_health_confirm(t->local, SYNC_FOR_TRIAL))) {
 			s->shell->log_health_output(s->ctx);
+			sync_health_note_late_failure(t->local, t->health_for_ms + age_ms);
 			return SYNC_FAILED;
 		}
 		if (advice == SYNC_NO_ANSWER && !reaches_cluster(t))
@@ -237,8 +252,8 @@ static enum sync_verdict load_and_examine(struct sync_trial *t)
 	if (s->shell->show(s->ctx, t->local->next_copy, true, &t->why) != 0)
 		return SYNC_FAILED;
 	t->has_reloaded = true;
-	if (reload_or_start(t, SYNC_FOR_TRIAL, &t->why) != 0 ||
-	    !passes_finding(t, sync_health_examine(t->local, exam)))
+	t->has_taken_reload = reload_or_start(t, SYNC_FOR_TRIAL, &t->why) == 0;
+	if (!t->has_taken_reload || !passes_finding(t, sync_health_examine(t->local, exam)))
 		verdict = judge_failing_service(t);
 	if (verdict != SYNC_PASSED && verdict != SYNC_DELIVERED)
 		return verdict;
@@ -280,6 +295,9 @@ static int keep_version(struct sync_trial *t, struct rfs_err *err)
 	int rc;
 
 	rfs_check(t->verdict == SYNC_PASSED || t->is_trusted);
+	/* The short test of a trusted version proves no recovery. */
+	if (t->verdict == SYNC_PASSED && (!t->is_trusted || r->health == SYNC_HEALTHY))
+		r->suspect = l->probation_ms = 0;
 	if (t->verdict == SYNC_PASSED)
 		sync_health_set(l, SYNC_HEALTHY, "");
 	else
@@ -316,6 +334,7 @@ int sync_trial_run(struct sync_trial *t, struct rfs_err *err)
 	struct sync_local *l = t->local;
 	const struct sync_settings *s = l->s;
 	struct sync_report *r = &l->report;
+	const bool was_sick = r->health == SYNC_SICK;
 	int rc;
 
 	rfs_check(r->testing.id != 0 && r->testing.id == l->next_id && l->next_copy != 0);
@@ -341,6 +360,10 @@ int sync_trial_run(struct sync_trial *t, struct rfs_err *err)
 	rc = roll_back(t, t->has_reloaded || s->shell->shows_trial(s->ctx), err);
 	if (rc == 0 && t->verdict == SYNC_CUT_OFF)
 		judge_lost_cluster(t);
+	if (t->verdict == SYNC_NO_CURE && was_sick && r->health == SYNC_BROKEN) {
+		t->verdict = SYNC_FAILED;
+		record_failure(t);
+	}
 	return rc != 0 ? rc : end_test(l, err);
 }
 

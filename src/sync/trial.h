@@ -36,7 +36,7 @@ struct sync_trial {
 	/* Private: */
 	enum sync_service unit; /* before the reload */
 	uint64_t health_for_ms;
-	bool has_reloaded;
+	bool has_reloaded, has_taken_reload; /* the command has run, and has succeeded */
 };
 
 /* These functions return errors of the disk. If report.testing is then still set, call sync_trial_recover(). */

@@ -88,16 +88,16 @@ void rollout_print_obstacle(struct ctl *ctl, const struct sync_summary *s, FILE 
 		            "It goes on by itself. In an emergency, to load the version on all "
 		            "hosts at once");
 	else if (h->name[0] != '-')
-		offer_print(
-		        to,
-		        ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "rollout", "forget",
-		                                            shell_key(s->key).text, h->name))
-		                .text,
-		        "%s",
-		        sync_host_is_up(h)
-		                ? "Repair that service, or deploy corrected files: that host tries "
-		                  "them first. Or stop sync there, and to give the host up"
-		                : "Start that host and its sync. Or, to give the host up");
+		offer_print(to,
+		            ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "rollout", "forget",
+		                                                shell_key(s->key).text, h->name))
+		                    .text,
+		            "%s",
+		            sync_host_is_up(h)
+		                    ? "Repair that service and run 'raftctl rollout retry', or "
+		                      "deploy corrected files: that host tries "
+		                      "them first. Or stop sync there, and to give the host up"
+		                    : "Start that host and its sync. Or, to give the host up");
 }
 
 static const char *explain_missing(struct ctl *ctl, const char *key)

@@ -11,11 +11,33 @@
 
 #define ANSWER_MS 10000u
 
+static const char properties[] =
+        "LoadState,ActiveState,SubState,Job,NRestarts,RemainAfterExit,TriggeredBy,"
+        "ExecMainExitTimestampMonotonic,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic";
+
+static uint64_t find_number(const char *text, const char *name)
+{
+	const char *line = strstr(text, name);
+
+	return line != NULL ? strtoull(line + strlen(name), NULL, 10) : 0;
+}
+
+/* After `systemctl stop`, the unit leaves the state active first, and its process ends later. A service that a socket or a
+ * timer starts may exit whenever it likes. */
+static bool has_exited_by_itself(const char *text)
+{
+	const uint64_t exit_us = find_number(text, "ExecMainExitTimestampMonotonic=");
+
+	return exit_us > find_number(text, "ActiveEnterTimestampMonotonic=") &&
+	       exit_us <= find_number(text, "ActiveExitTimestampMonotonic=") &&
+	       strstr(text, "RemainAfterExit=no\n") != NULL &&
+	       strstr(text, "TriggeredBy=\n") != NULL;
+}
+
 static void read_properties(struct ctl *ctl, const char *unit, char *text, size_t size)
 {
-	char *const argv[] = {
-	        "systemctl", "show",       "-p", "LoadState,ActiveState,SubState,Job,NRestarts",
-	        "--",        (char *)unit, NULL};
+	char *const argv[] = {"systemctl", "show",       "-p", (char *)properties,
+	                      "--",        (char *)unit, NULL};
 	const uint64_t end_ms = clock_mono_ms() + ANSWER_MS;
 	ssize_t n = 1;
 	int ends[2];
@@ -38,16 +60,15 @@ static void read_properties(struct ctl *ctl, const char *unit, char *text, size_
 
 enum unit_state service_get_state(struct ctl *ctl, const char *unit, uint64_t *restarts)
 {
-	char text[512] = "";
-	const char *count;
+	char text[2048] = "";
 	bool has_job;
 
 	if (unit != NULL)
 		read_properties(ctl, unit, text, sizeof(text));
 	if (text[0] == '\0')
 		return UNIT_UNKNOWN;
-	if (restarts != NULL && (count = strstr(text, "NRestarts=")) != NULL)
-		*restarts = strtoull(count + strlen("NRestarts="), NULL, 10);
+	if (restarts != NULL)
+		*restarts = find_number(text, "NRestarts=");
 	has_job = fnmatch("*Job=[1-9]*", text, 0) == 0;
 	if (strstr(text, "LoadState=not-found") != NULL)
 		return UNIT_MISSING;
@@ -58,6 +79,6 @@ enum unit_state service_get_state(struct ctl *ctl, const char *unit, uint64_t *r
 	if (strstr(text, "ActiveState=failed") != NULL)
 		return has_job ? UNIT_DUE : UNIT_FAILED;
 	if (strstr(text, "ActiveState=inactive") != NULL)
-		return has_job ? UNIT_DUE : UNIT_STOPPED;
+		return has_job ? UNIT_DUE : has_exited_by_itself(text) ? UNIT_FAILED : UNIT_STOPPED;
 	return has_job || strstr(text, "activating\n") != NULL ? UNIT_BUSY : UNIT_RUNNING;
 }

@@ -11,7 +11,7 @@ enum unit_state {
 	UNIT_DUE,  /* it is about to start, and has not read its files yet */
 	UNIT_BUSY, /* it starts, stops or reloads */
 	UNIT_STOPPED,
-	UNIT_FAILED,
+	UNIT_FAILED, /* also if its process has exited with 0, and nobody has asked systemd to stop it */
 };
 
 /* `unit` may be NULL. The client keeps running. `restarts` may be NULL; it gets the number of automatic restarts. */

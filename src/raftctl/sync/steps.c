@@ -265,7 +265,7 @@ int steps_reload_good(struct steps *s, uint64_t version, struct rfs_err *err)
 	                                                          : rc;
 }
 
-/* A service that crashes again and again can be running at each check. So in a test, a crash counts until the next reload. */
+/* A service that crashes again and again can be running at each check. So a crash counts for a while, or until the next reload. */
 int steps_check_health(struct steps *s, uint64_t version, enum sync_purpose purpose,
                        struct rfs_err *err)
 {
@@ -273,14 +273,15 @@ int steps_check_health(struct steps *s, uint64_t version, enum sync_purpose purp
 	                    version, purpose,           .is_quiet = true};
 	int rc = a.command != NULL ? run_attempt(&a, err) : 0;
 
-	if (rc == 0 && purpose == SYNC_FOR_TRIAL && s->has_checked &&
-	    s->restarts > s->checked_restarts)
+	if (!s->has_checked)
+		s->crash_end_ms = 0;
+	else if (s->restarts > s->checked_restarts)
+		s->crash_end_ms = clock_mono_ms() + SYNC_HEALTH_EVERY_MS;
+	s->has_checked |= rc == 0;
+	s->checked_restarts = s->restarts;
+	if (rc == 0 && clock_mono_ms() < s->crash_end_ms)
 		return rfs_err_set(err, -ECANCELED, "%s has crashed, and systemd has restarted it",
 		                   s->options->service);
-	if (rc == 0) {
-		s->has_checked = true;
-		s->checked_restarts = s->restarts;
-	}
 	(void)snprintf(s->health_output, sizeof(s->health_output), "%s", rc != 0 ? a.output : "");
 	return rc;
 }

@@ -13,7 +13,8 @@ struct steps {
 	const struct state_dir *state;
 	/* How often systemd has restarted the unit, now and at the last health check. */
 	uint64_t restarts, checked_restarts;
-	bool has_checked;                       /* since the last reload */
+	uint64_t crash_end_ms; /* until then, the last such restart counts as a failure */
+	bool has_checked;      /* since the last reload */
 	char health_output[STEPS_OUTPUT_BYTES]; /* of the last health check, if that has failed */
 };
 

@@ -11,7 +11,7 @@ from clusters import with_history
 from harness import check, equal, slow, wait_for
 from limited_rights import restricted
 from questions import says
-from synced import SyncedHost, files_in
+from synced import SyncedHost, files_in, results_of
 
 STEPS = "check", "exec", "health"
 
@@ -103,6 +103,22 @@ def test_a_stopped_service_is_not_reloaded(env):
         equal(host.start("--once", "--one-at-a-time").proc.wait(20), 1, "the exit code of a host that would go first")
         equal(host.start("--once").proc.wait(20), 0, "the exit code without turns")
         equal(host.steps(), ["check good"], "the steps")
+
+
+def test_a_unit_that_exits_or_is_restarted_is_sick_but_a_stopped_one_is_not(env):
+    (env.dir / "systemctl").write_text(f"#!/bin/sh\ncat {env.dir}/unit\n")
+    (env.dir / "systemctl").chmod(0o755)
+    path = {"PATH": f"{env.dir}:{os.environ['PATH']}"}
+    ended = "ActiveState=inactive RemainAfterExit=no TriggeredBy= ActiveExitTimestampMonotonic=5 ExecMainExitTimestampMonotonic="
+    with env.cluster(1) as cluster, SyncedHost(cluster, "h", "--service", "web", "--name", "h", env=path) as host:
+        cluster.ctl("set", "app/conf", "good")
+        for unit, result in (("NRestarts=0", "ok"), (ended + "6", "stopped"), (ended + "4", "sick"), ("NRestarts=0", "ok"),
+                             ("NRestarts=1", "sick")):
+            (env.dir / "next").write_text(unit.replace(" ", "\n") + "\n")
+            (env.dir / "next").rename(env.dir / "unit")
+            if host.proc is None:
+                host.start()
+            wait_for(lambda: results_of(cluster) == {"h": result}, 20, f"the result {result} for {unit}", 0.1)
 
 
 def test_a_bad_edit_reaches_one_host_with_limited_rights(env):

@@ -8,7 +8,8 @@ from synced import deploy, files_in, results_of, rollout_of
 
 # The service works unless the file `dead` or `sick` exists. "kill" ends it, and only "cure" or a person brings it back.
 # "late" stops working when the file ../trigger exists.
-RELOAD = "c=$(cat site/conf); echo $c >>loads; case $c in kill) touch dead;; cure) rm -f dead sick;; esac; test ! -e dead"
+RELOAD = ("c=$(cat site/conf); echo $c >>loads; "
+          "case $c in cure) rm -f dead sick;; kill) test ! -e dead && touch dead;; *) test ! -e dead;; esac")
 HEALTH = "test ! -e dead -a ! -e sick && case $(cat site/conf 2>&-) in bad) false;; late) test ! -e ../trigger;; esac"
 CHECK = "while [ -e slow ]; do sleep 0.05; done"
 
@@ -142,6 +143,26 @@ def test_only_the_canary_runs_a_version_at_first_and_only_it_pays_the_time(env):
         begin("third")
         c.ctl("rollout", "urgent", "app")
         fleet.wait(0)
+
+
+@limit(120)
+def test_the_same_host_goes_first_after_an_undo(env):
+    with env.cluster(1) as c, Fleet(c, "abcd") as fleet:
+        for _ in range(4):
+            deploy(c, {"conf": "bad"}, "--wait", code=1)
+            fleet.wait_settled()
+        equal(len(fleet.loaders("bad")), 1, "the hosts that have loaded it")
+
+
+@limit(120)
+def test_a_version_that_ends_a_sick_service_reaches_no_other(env):
+    with env.cluster(1) as c, Fleet(c, "abc") as fleet:
+        for name in "abc":
+            (fleet.dir / name / "sick").touch()
+        fleet.wait_results("sick", "sick", "sick")
+        c.ctl("set", "app/conf", "kill")
+        fleet.wait_results("failed", "sick", "sick")
+        equal((len(fleet.loaders("kill")), rollout_of(c)["state"]), (1, "rejected"), "the hosts that have loaded it, and the state")
 
 
 @limit(120)
