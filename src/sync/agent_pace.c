@@ -14,6 +14,12 @@
 #define POLL_FACTOR      4u /* a poll may find nothing new, so it is rarer */
 #define END_PAUSE_MS     1000u
 #define CALM_MS          5000u /* each such time without a new turn adds one pause */
+#define PAUSES_MAX       8u
+
+static uint64_t count_pauses(uint64_t calm_ms)
+{
+	return min_u64(1 + calm_ms / CALM_MS, PAUSES_MAX);
+}
 
 static uint64_t choose_pause_ms(struct agent *a, bool waits)
 {
@@ -28,7 +34,7 @@ static uint64_t choose_pause_ms(struct agent *a, bool waits)
 		a->seen_turn_ms = now_ms;
 	}
 	if (list->running > 0)
-		ms *= POLL_FACTOR * (1 + (now_ms - a->seen_turn_ms) / CALM_MS);
+		ms *= POLL_FACTOR * count_pauses(now_ms - a->seen_turn_ms);
 	return ms / 2 + agent_random(a, ms + 1);
 }
 
@@ -49,7 +55,7 @@ static uint64_t look_for_end(struct agent *a)
 	}
 	if (a->end_check_ms == 0)
 		a->end_check_ms =
-		        now_ms + END_PAUSE_MS * (1 + (now_ms - a->last_test.begin_ms) / CALM_MS);
+		        now_ms + END_PAUSE_MS * count_pauses(now_ms - a->last_test.begin_ms);
 	if (now_ms >= a->end_check_ms) {
 		a->own_turn = 0;
 		a->must_read_all = true;

@@ -154,6 +154,13 @@ const struct kept_plan kept_plans[] = {
         {"new_host_fails", 10088, "loads=0,sync_turns", "returns to the last good version"},
         /* A version is rejected after one host has settled on it. */
         {"settled_version_is_rejected", 20143, "sync_turns", "returns to the last good version"},
+        /* After a jump of its clock, a host on a large board still polls for its turn. */
+        {"poll_after_clock_jump", 160523795569, "loads=0,sync_turns", "turns of syncing hosts"},
+        {"poll_after_clock_jump_with_clone", 160523795716, "loads=0,sync_turns",
+         "turns of syncing hosts"},
+        /* A host falls sick just after it has rolled back a late failure. */
+        {"sick_after_rollback", 160523795611, "loads=0,sync_turns",
+         "returns to the last good version"},
         /* The old site returns as standbys, and the administrator switches back. */
         {"takeover_and_way_back", 1, "plain,clients=2,standbys=2,takeover=1", "takeovers"},
         /* A standby takes over with a roster that is newer than its log. */

@@ -331,7 +331,8 @@ static void begin_last_version(struct sim_syncers *all)
 	for (const struct syncer *m = all->hosts; m < all->hosts + all->n; m++)
 		is_settled &= m->stored.good.id != 0 && m->stored.good.id == m->stored.settled.id &&
 		              m->stored.health == SYNC_HEALTHY;
-	all->needs_cure = choice == 0 || !is_settled;
+	/* A sickness that begins during a rollout, or just after a rollback, looks like damage, and blocks the others. */
+	all->needs_cure = choice == 0 || !is_settled || all->hosts[1].stored.suspect != 0;
 	for (unsigned i = 1; i < all->n; i++)
 		if (choice == 0 || (choice == 1 && i == 1))
 			all->hosts[i].service.sick_until_us = UINT64_MAX;
