@@ -85,7 +85,7 @@ may_include() { # FILE
 	src/raftctl/process/*) echo "base raftctl/process" ;;
 	src/raftctl/run/*) echo "$RAFTCTL raftctl/process raftctl/run" ;;
 	src/raftctl/keys/*) echo "$RAFTCTL raftctl/process raftctl/run raftctl/keys" ;;
-	src/raftctl/sync/*) echo "$RAFTCTL" raftctl/{process,run,keys,sync} ;;
+	src/raftctl/sync/*) echo "$RAFTCTL" net raftctl/{process,run,keys,sync} ;; # tests new connections
 	src/raftctl/plan/*) echo "$RAFTCTL raftctl/keys raftctl/plan" ;;
 	src/raftctl/past/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/past raftctl/data/backups/kept_backups.h raftctl/sync/cluster_calls.h" ;;
 	src/raftctl/admin/*) echo "$RAFTCTL raftctl/keys raftctl/sync raftctl/admin" ;;

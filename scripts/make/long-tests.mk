@@ -46,7 +46,7 @@ asan-programs: deps-test
 
 # The end-to-end tests that reach the most code in the least time.
 ASAN_E2E := acl api api_compare api_services atomic bad_config deploy etcdctl grpc_methods grpc_watch history_log keys keys_as_files mount_history \
-	owners posix raftctl raftctl_exec raftctl_shell raftctl_txn raftctl_watch reading syscalls truncation undo
+	owners posix raftctl raftctl_exec raftctl_shell raftctl_txn raftctl_watch reading sync_turns syscalls truncation undo
 # These programs take most of the unit tests' time. `make asan` runs them.
 SLOW_UNIT := test_net_tls test_slow_disk test_store_loads test_store_freeing test_store_keys test_store_keys_model test_store_past_model
 ## asan-quick: most unit tests, the golden tests, some seeds and a part of the end-to-end tests under AddressSanitizer and UBSan

@@ -31,12 +31,19 @@ def check_changes_are_kept(cluster):
 
 # ---- new clusters ----
 
+def start_two_founders(cluster):
+    """Returns the leader. `status` would wait with its reads until the leader has given up on node 3, so this uses the logs."""
+    cluster.start(1, 2)
+    wait_for(lambda: all("leader of term" in cluster.nodes[id].said() for id in (1, 2)), 10, "a leader")
+    return 1 if "-> leader" in cluster.nodes[1].said() else 2
+
+
 def test_the_first_write_is_kept_although_a_founder_is_missing_and_the_others_have_restarted(env):
     with env.cluster(start=False) as cluster:
-        cluster.start(1, 2)
-        cluster.wait_ready()
-        equal({n["protocol_version"] for n in cluster.status().values()}, {1}, "the version while node 3 may still come")
+        start_two_founders(cluster)
+        nodes = [cluster.nodes[1], cluster.nodes[2]]
         cluster.kill(1, 2)
+        check(not any("raising the version" in node.said() for node in nodes), "the version was raised while node 3 may still come")
         cluster.start(1, 2)
         check_changes_are_kept(cluster)
 
@@ -46,16 +53,13 @@ def test_a_new_cluster_does_not_look_like_an_old_one_while_a_founder_is_missing(
     (env.dir / "tree/file").write_text("x")
     for command in (["deploy", env.dir / "tree", "app"], ["group", "add", "web", "web1"], ["history"]):
         with Cluster(env.dir / command[0], start=False) as cluster:
-            cluster.start(1, 2)
-            cluster.wait_ready()
+            start_two_founders(cluster)
             equal(cluster.ctl(*command).stderr, b"", f"messages of {command[0]}, as the first command")
 
 
 def test_the_first_write_is_kept_although_the_first_leader_has_died(env):
     with env.cluster(start=False) as cluster:
-        cluster.start(1, 2)
-        cluster.wait_ready()
-        cluster.kill(cluster.wait_leader())
+        cluster.kill(start_two_founders(cluster))
         cluster.start(3)
         check_changes_are_kept(cluster)
 
