@@ -38,10 +38,17 @@ static int reload_or_start(const struct sync_trial *t, enum sync_purpose purpose
                            struct rfs_err *err)
 {
 	const int rc = sync_run_step(t->local, SYNC_RELOAD, purpose, err);
+	enum sync_service unit;
 
 	if (purpose == SYNC_FOR_TRIAL && !sync_unit_is_down(t->unit))
 		return rc;
-	return must_start(t, get_unit(t, purpose)) ? start_unit(t->local->s, err) : rc;
+	unit = get_unit(t, purpose);
+	if (must_start(t, unit))
+		return start_unit(t->local->s, err);
+	/* The command has met a dead unit, which systemd or a person has started since. */
+	if (rc != 0 && purpose == SYNC_FOR_TRIAL && unit == SYNC_SERVICE_RUNS)
+		return sync_run_step(t->local, SYNC_RELOAD, purpose, err);
+	return rc;
 }
 
 static void record_failure(struct sync_trial *t)

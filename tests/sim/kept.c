@@ -158,6 +158,9 @@ const struct kept_plan kept_plans[] = {
         {"poll_after_clock_jump", 160523795569, "loads=0,sync_turns", "turns of syncing hosts"},
         {"poll_after_clock_jump_with_clone", 160523795716, "loads=0,sync_turns",
          "turns of syncing hosts"},
+        /* A person starts a dead unit just after the reload of its cure has failed. */
+        {"unit_starts_beside_reload", 115918720091, "plain,sync_turns,history,founders=1",
+         "services that stay broken after a rollback"},
         /* A host falls sick just after it has rolled back a late failure. */
         {"sick_after_rollback", 160523795611, "loads=0,sync_turns",
          "returns to the last good version"},
