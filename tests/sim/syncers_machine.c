@@ -213,6 +213,8 @@ static int show_copy(void *syncer, uint64_t number, bool is_trial, struct rfs_er
 		return -EIO;
 	if (!get_whole_copy(m, number)->has_passed && !is_trial)
 		sim_fail(m->host->sim, "%s keeps a version that has not passed", m->host->name);
+	if (!is_trial && number != m->stored.good_copy)
+		syncers_check_kept(m, &get_whole_copy(m, number)->files);
 	m->shown = number;
 	m->shows_trial = is_trial;
 	m->is_stuck = use_disk(m, err) != 0;
@@ -315,7 +317,7 @@ static int run_command(void *syncer, enum sync_step step, uint64_t number,
 {
 	struct syncer *m = syncer;
 	struct synced_copy *c;
-	bool succeeds;
+	bool succeeds, is_risk;
 
 	if (m->is_dead || (purpose != SYNC_FOR_WATCH && !survives(m, 5000)))
 		return rfs_err_set(err, -EINTR, "the host has crashed");
@@ -332,7 +334,9 @@ static int run_command(void *syncer, enum sync_step step, uint64_t number,
 	succeeds = step == SYNC_CHECK    ? run_check(m, c, v->id)
 	           : step == SYNC_RELOAD ? service_reload(&m->service, &c->files)
 	                                 : run_health_check(m, c, purpose);
-	syncers_check_damage(m->model);
+	is_risk = step == SYNC_RELOAD && purpose == SYNC_FOR_TRIAL &&
+	          v->id != m->stored.settled.id && m->stored.health != SYNC_BROKEN;
+	syncers_check_damage(m->model, is_risk ? m : NULL);
 	if ((step != SYNC_HEALTH && !survives(m, 20000)) || !succeeds)
 		return rfs_err_set(err, -EINVAL, "step %u has failed", step);
 	return 0;

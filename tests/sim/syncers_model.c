@@ -175,6 +175,12 @@ static void check_claim(const struct syncers_model *m, const struct sync_host *h
 			sim_fail(m->sim, "%s takes a turn after the version has failed on %s",
 			         h->name, o->name);
 	}
+	for (const struct synced_name *n = m->names; n < m->names + m->n_names; n++)
+		if (n->is_deleted && n->was_needed && v->attempts == 1 && !v->was_settled &&
+		    h->report.health != SYNC_BROKEN &&
+		    sync_report_failure(&n->report, v->id) != NULL)
+			sim_fail(m->sim, "%s takes a turn because the report of %s was deleted",
+			         h->name, n->name);
 	if (others >= m->turns && !v->is_urgent && h->report.health != SYNC_BROKEN)
 		sim_fail(m->sim, "%s takes a turn beside %u other hosts", h->name, others);
 	m->sim->totals.sync_turns++;

@@ -5,19 +5,28 @@
 /* A regular check, the wait for a starting service, and one repeated write of the report. */
 #define SHOWN_OK_US ((SYNCER_HEALTH_EVERY_MS + SYNCER_HEALTH_WAIT_MS + 500u) * 1000u)
 
-void syncers_check_damage(const struct syncers_model *model)
+void syncers_check_damage(const struct syncers_model *model, const struct syncer *at_risk)
 {
 	unsigned damaged = 0;
 
 	for (unsigned i = 0; i < model->n_hosts; i++) {
 		const struct syncer *m = &model->hosts[i];
 
-		if (m->turns > 0 && !m->is_exempt && service_is_damaged(&m->service))
+		if (m->turns > 0 && !m->is_exempt &&
+		    (m == at_risk || service_is_damaged(&m->service)))
 			damaged |= 1U << i;
 	}
 	if ((unsigned)__builtin_popcount(damaged) > model->turns)
-		sim_fail(model->sim, "changes have damaged the hosts %#x at once, with %u turns",
+		sim_fail(model->sim, "changes damage or risk the hosts %#x at once, with %u turns",
 		         damaged, model->turns);
+}
+
+void syncers_check_kept(const struct syncer *m, const struct synced_files *files)
+{
+	if (m->turns > 0 && service_has_flaw(&m->service, files, FLAW_LATE) &&
+	    !syncers_model_is_urgent(m->model, files))
+		sim_fail(m->host->sim,
+		         "host %u keeps a version that fails within the canary's time", m->number);
 }
 
 static bool is_shown_ok(const struct syncer *m)

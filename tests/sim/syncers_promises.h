@@ -10,7 +10,10 @@
 
 #include "syncers_machine.h"
 
-void syncers_check_damage(const struct syncers_model *model);
+/* `at_risk` may be NULL. It is about to load new files, so it counts as damaged whatever they do. */
+void syncers_check_damage(const struct syncers_model *model, const struct syncer *at_risk);
+/* The host is about to keep these files after their test. */
+void syncers_check_kept(const struct syncer *m, const struct synced_files *files);
 /* The agent of `m` has just been idle for `us`. */
 void syncers_check_shown(struct syncer *m, uint64_t us);
 
