@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 #include "../../src/base/shell_line.h"
 #include "own_cluster.h"
@@ -42,6 +43,11 @@ static void stop_next(void *ctx)
 	/* If the node is being stopped for a handover, wait: on_node_released() calls this function again. */
 	if (p->on_node_stopped != NULL)
 		return;
+	/* The kernel can give the device number to another mount now, whose successor must not find this process. */
+	if (mount == NULL && uv_is_active((uv_handle_t *)&p->listener)) {
+		(void)uv_poll_stop(&p->listener);
+		(void)shutdown(p->listener_fd, SHUT_RDWR);
+	}
 	if (mount != NULL) {
 		p->mount = NULL;
 		mount_stop(mount, stop_next, p);

@@ -172,3 +172,24 @@ def test_a_certificate_with_another_name_is_refused_and_the_locks_stay(env):
         check("has the certificate of web" in text_of(done), text_of(done))
         hand_over(m, "--cluster", cluster.toml, "-o", options)
         file.write(b"still locked")
+
+
+def test_a_process_that_has_unmounted_takes_no_successor(env):
+    """Its socket is named after a device number, which the next mount can get."""
+    with env.cluster(1) as cluster:
+        m = cluster.mount()
+        (m / "file").write_text("opens the session")
+        own = run(["ls", "-l", f"/proc/{m.proc.pid}/fd"], env.dir).stdout.decode()
+        rows = [line.split() for line in Path("/proc/net/unix").read_text(errors="replace").splitlines()]
+        (row,) = (row for row in rows if len(row) > 7 and re.search(r"^@.*/\d+:\d+/", row[7]) and f"socket:[{row[6]}]" in own)
+
+        def is_refused():
+            with socket.socket(socket.AF_UNIX, int(row[4], 16)) as s:
+                return errno_of(s.connect, "\0" + row[7][1:]) == "ECONNREFUSED"
+        cluster.nodes[1].signal(signal.SIGSTOP)  # the process now needs a second to end
+        m.proc.ask_to_end()
+        wait_for(is_refused, 10, "the socket to refuse")
+        still_exists = any(row[7] in Path("/proc/net/unix").read_text(errors="replace") for _ in range(3))
+        cluster.nodes[1].signal(signal.SIGCONT)
+        m.proc.wait(10)
+        check(still_exists, "the socket has accepted successors until its process ended")
