@@ -38,7 +38,7 @@ static uint64_t choose_pause_ms(struct agent *a, bool waits)
 	return ms / 2 + agent_random(a, ms + 1);
 }
 
-/* Only the whole board shows that a rollout has ended. So a host reads it if nobody takes the turn after its own.
+/* Only the whole board shows that a rollout has ended. So a host reads it if no other host takes the turn after its own.
  * Returns the time of the next look. */
 static uint64_t look_for_end(struct agent *a)
 {

@@ -19,7 +19,7 @@ enum sync_purpose {
 };
 
 enum sync_service {
-	SYNC_SERVICE_IS_UNKNOWN, /* there is nobody to ask */
+	SYNC_SERVICE_IS_UNKNOWN, /* no unit or health check gives an answer */
 	SYNC_SERVICE_RUNS,
 	SYNC_SERVICE_IS_UNHEALTHY, /* by its health check; get_service() never returns this */
 	SYNC_SERVICE_IS_STOPPED,

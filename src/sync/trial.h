@@ -22,7 +22,7 @@ enum sync_advice { SYNC_GO_ON, SYNC_NO_ANSWER, SYNC_END_EARLY, SYNC_CALL_OFF };
 struct sync_trial {
 	struct sync_local *local;
 	bool is_trusted;    /* the host may keep the version without a test */
-	bool is_very_first; /* no host has a version, so nobody expects the service to work yet */
+	bool is_very_first; /* no host has a version, so the service may not be able to work yet */
 	bool was_cut_off;   /* the last verdict for this version */
 	uint64_t canary_ms;
 	/* Wait for about `ms` during the canary's time, and keep the board up to date. */

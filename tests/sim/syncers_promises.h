@@ -4,7 +4,7 @@
  *   - A host that reaches the cluster is not shown as ok for long while its service fails.
  *
  * The first promise has three conditions, and a host that misses one is *exempt* until its service works with other files:
- * its service worked before the change; nobody has called the files urgent; its report was not lost (syncers_model.h). */
+ * its service worked before the change; the files were not sent as urgent; its report was not lost (syncers_model.h). */
 #ifndef RFS_SIM_SYNCERS_PROMISES_H
 #define RFS_SIM_SYNCERS_PROMISES_H
 

@@ -1,4 +1,4 @@
-/* The service on a syncing host. It has a life of its own: what it does depends on its files, on its past, and on the time. */
+/* The service on a syncing host. Its health depends on its files, on earlier damage, and on the time. */
 #ifndef RFS_SIM_SYNCERS_SERVICE_H
 #define RFS_SIM_SYNCERS_SERVICE_H
 
