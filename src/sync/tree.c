@@ -60,9 +60,8 @@ static int explain_error(int code, const char *key, const char *path, struct rfs
 	else if (code == -EAGAIN)
 		(void)rfs_err_set(err, code, "%s changes faster than it can be read", whole);
 	else if (code == -E2BIG)
-		(void)rfs_err_set(err, code, "%s has more than %u files, %u levels or %llu MiB",
-		                  key, DEPLOY_NAMES_MAX, DEPLOY_DEPTH_MAX,
-		                  SYNC_TREE_BYTES_MAX >> 20);
+		(void)rfs_err_set(err, code, "%s has more than %u files and directories", key,
+		                  DEPLOY_NAMES_MAX);
 	else
 		(void)rfs_err_set(err, code, "cannot read %s: %s", whole, rfs_strerror(code));
 	free(whole);
@@ -157,8 +156,13 @@ static int list_tree(const struct sync_cluster *c, const char *key, uint64_t at,
 			rc = add_entries(c, t, f);
 		else
 			bytes += f.attr.size;
-		if (t->n > DEPLOY_NAMES_MAX + 1 || bytes > SYNC_TREE_BYTES_MAX ||
-		    is_too_deep(f.path))
+		if (bytes > SYNC_TREE_BYTES_MAX)
+			return rfs_err_set(err, -E2BIG, "%s is larger than %llu GiB", key,
+			                   SYNC_TREE_BYTES_MAX >> 30);
+		if (is_too_deep(f.path))
+			return rfs_err_set(err, -E2BIG, "%s is more than %u levels deep", key,
+			                   DEPLOY_DEPTH_MAX);
+		if (t->n > DEPLOY_NAMES_MAX + 1)
 			rc = -E2BIG;
 		if (rc != 0)
 			return explain_error(rc, key, f.path, err);

@@ -43,7 +43,7 @@ COMMANDS = {
     "recover": "recover.one_of_three_nodes",
     "revert": "undo.random_trees",
     **dict.fromkeys(["switchover", "takeover", "rejoin"], "sites.a_single_host"),
-    "sync": "sync_directory.settings_as_people",
+    "sync": "sync_settings.settings_as_people",
     "undo": "undo.undo_takes_back_one_command",
 }
 

@@ -10,6 +10,7 @@
 #include "../../base/fsdir.h"
 #include "../../base/mem.h"
 #include "../core/suggest.h"
+#include "settings_path.h"
 
 #define FILE_BYTES_MAX 65536
 #define BOM            "\xef\xbb\xbf"
@@ -51,8 +52,8 @@ static bool is_escape(const char *p, char quote)
 	return quote == '"' && p[0] == '\\' && (p[1] == '"' || p[1] == '\\');
 }
 
-/* Remove the quotes if `value` is one quoted text, perhaps with a comment after it. */
-static bool remove_quotes(char *value)
+/* Remove the quotes if `value` is one quoted text, perhaps with a comment after it. In a command, `;` begins none. */
+static bool remove_quotes(char *value, bool is_command)
 {
 	const char quote = value[0], *end = value + 1;
 
@@ -60,7 +61,8 @@ static bool remove_quotes(char *value)
 		return false;
 	while (*end != '\0' && *end != quote)
 		end += is_escape(end, quote) ? 2 : 1;
-	if (*end == '\0' || !matches("?(+([ \t])#*)", end + 1))
+	if (*end == '\0' ||
+	    !matches(is_command ? "?(+([ \t])#*)" : "?(*([ \t])@(#|;|//)*)", end + 1))
 		return false;
 	for (const char *p = value + 1; p < end; p++) {
 		p += is_escape(p, quote);
@@ -70,14 +72,29 @@ static bool remove_quotes(char *value)
 	return true;
 }
 
+static bool is_word_end(const char *p)
+{
+	return *p == '\0' || blank_bytes(p) > 0;
+}
+
+/* Inside a word, as in a#b or a;b, these characters belong to the value. */
+static bool begins_comment(const char *p, bool begins_word)
+{
+	if (*p == ';')
+		return begins_word || is_word_end(p + 1);
+	return begins_word && (*p == '#' || (text_has_prefix(p, "//") && is_word_end(p + 2)));
+}
+
 static char *remove_comment(char *value)
 {
-	for (char *p = value; (p = strchr(p, '#')) != NULL; p++) {
-		if (p == value || isblank((unsigned char)p[-1])) {
-			*p = '\0';
-			break;
-		}
+	bool begins_word = true;
+	char *p = value;
+
+	while (*p != '\0' && !begins_comment(p, begins_word)) {
+		begins_word = blank_bytes(p) > 0;
+		p += begins_word ? blank_bytes(p) : 1;
 	}
+	*p = '\0';
 	return trim_blanks(value);
 }
 
@@ -106,10 +123,11 @@ static int refuse_name(const struct ctl_option *names, const char *name, struct 
 static int parse_value(const struct settings_file *f, const struct ctl_option *o, char *value,
                        char **out, struct rfs_err *err)
 {
-	const char *slash = strrchr(f->path, '/');
+	const bool is_command = o->value != NULL && strcmp(o->value, "COMMAND") == 0;
+	const bool is_literal = value[0] == '\'';
 
 	/* The shell finds the comment in a command. */
-	if (!remove_quotes(value) && (o->value == NULL || strcmp(o->value, "COMMAND") != 0)) {
+	if (!remove_quotes(value, is_command) && !is_command) {
 		value = remove_comment(value);
 		if (matches("@([\"']|\xe2\x80)*", value))
 			return rfs_err_set(err, RFS_ECONFIG, "%s has wrong quotes. Leave them out",
@@ -119,13 +137,9 @@ static int parse_value(const struct settings_file *f, const struct ctl_option *o
 		return 0;
 	if (o->value == NULL && !matches("@(yes|true|on|1)", value))
 		return rfs_err_set(err, RFS_ECONFIG, "%s must be yes or no", o->name);
-	if (o->value == NULL)
-		*out = mem_strdup("");
-	else if (strcmp(o->value, "PATH") == 0 && value[0] != '/' && value[0] != '\0' &&
-	         slash != NULL)
-		*out = mem_printf("%.*s/%s", (int)(slash - f->path), f->path, value);
-	else
-		*out = mem_strdup(value);
+	if (o->value != NULL && strcmp(o->value, "PATH") == 0)
+		return settings_path_resolve(f->path, value, is_literal, out, err);
+	*out = mem_strdup(o->value != NULL ? value : "");
 	return 0;
 }
 
@@ -137,7 +151,7 @@ static int parse_line(struct settings_file *f, const struct ctl_option *names, c
 	const struct ctl_option *o;
 	const struct setting *earlier;
 
-	if (name[0] == '#' || name[0] == ';' || (name[0] == '\0' && value == NULL))
+	if (begins_comment(name, true) || (name[0] == '\0' && value == NULL))
 		return 0;
 	name = remove_comment(name + strspn(name, "-"));
 	for (char *p = name; *p != '\0'; p++)

@@ -182,22 +182,3 @@ def test_an_ordinary_user(env):
                 equal((done.returncode, files_in(top / target)), (code, {"sub/key": result}), text_of(done))
             equal(attributes(top / target / "sub/key"), (0o600, 1234, 1234), "a file whose group cannot be kept")
             equal(sum(path.endswith("/sub") for path, _, _ in os.walk(top / own)), 2, "the number of trees")
-
-
-def test_settings_as_people_write_them(env):
-    with env.cluster(1) as cluster:
-        cluster.ctl("set", "app/conf", "good")
-        file = env.dir / "app.conf"
-        file.write_text(f"\ufeff# web\r\nKey = 'app/' # why\r\n\r\n\tdir=my site\u00a0\r\ncluster = \"{cluster.toml}\"\r\n--once\r\n"
-                        "one_at_a_time = no # yet\r\ncheck = \"test \\\"a\\\" = a\"\r\nexec = 'echo' 'a # b' \"$RAFTFS_SYNC_KEY\"")
-        equal(cluster.ctl("sync", "--settings", file, alone="bare").stdout, b"a # b app\n", "the output")
-        equal(files_in(env.dir / "my site"), {"conf": "good"}, "the files")
-        for line, message in (("helth = x", "health"), ("key = b", "already set in line 1"), ("exec: x", "NAME = VALUE"),
-                              ("at-a-time = 0", "from 1 to 500"), ("force = maybe", "yes or no"), ("name = 'a", "quotes"),
-                              ("owner = no-such", "no such user"), ("health-for = soon", "duration")):
-            file.write_text(f"key = app\r\ndir = x\r\n{line}\n")
-            says(cluster.ctl("sync", "--settings", file, code=2), "line 3", message)
-        file.write_text("key = app\n", encoding="utf-16")
-        says(cluster.ctl("sync", "--settings", file, code=2), "UTF-16")
-        file.chmod(0o666)
-        says(cluster.ctl("sync", "--settings", file, code=2), "another user")

@@ -1,0 +1,114 @@
+#include "settings_path.h"
+
+#include <ctype.h>
+#include <fnmatch.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../base/buf.h"
+#include "../../base/mem.h"
+
+#define ADVICE "Write the whole path. If that is its real name, put it in single quotes"
+
+/* Commands, wildcards, escapes, systemd's %h, Windows's %NAME%, the rest of == or =>, and a comma at the end. */
+static const char *const foreign_notations[] = {"*$(*",          "*`*",        "*[*]*",
+                                                "*\\\\*",        "%[a-zA-Z]*", "*/%[a-zA-Z]",
+                                                "*/%[a-zA-Z]/*", "[=>]*",      "*,"};
+
+/* A system service has neither $HOME nor $USER. */
+static const char *get_variable(const char *name)
+{
+	const char *value = getenv(name); // NOLINT(concurrency-mt-unsafe)
+	const struct passwd *pw;
+
+	if (value != NULL && value[0] != '\0')
+		return value;
+	pw = getpwuid(geteuid()); // NOLINT(concurrency-mt-unsafe)
+	if (pw != NULL && strcmp(name, "HOME") == 0)
+		return pw->pw_dir;
+	return pw != NULL && strcmp(name, "USER") == 0 ? pw->pw_name : NULL;
+}
+
+static const char *get_home(const char *user)
+{
+	const struct passwd *pw;
+
+	if (user[0] == '\0')
+		return get_variable("HOME");
+	pw = getpwnam(user); // NOLINT(concurrency-mt-unsafe)
+	return pw != NULL ? pw->pw_dir : NULL;
+}
+
+/* The length of the $NAME or ${NAME} at `p`, or 0. */
+static size_t measure_variable(const char *p)
+{
+	size_t n = 1;
+
+	if (p[0] != '$' || isdigit((unsigned char)p[1]))
+		return 0;
+	if (p[1] == '{')
+		return strcspn(p, "}") + (strchr(p, '}') != NULL);
+	while (isalnum((unsigned char)p[n]) || p[n] == '_')
+		n++;
+	return n > 1 ? n : 0;
+}
+
+static int put_expansion(struct buf *path, const char *p, int n, struct rfs_err *err)
+{
+	const int braces = p[1] == '{' && p[n - 1] == '}';
+	char *name = mem_printf("%.*s", n - 1 - 2 * braces, p + 1 + braces);
+	const char *value = p[0] == '~' ? get_home(name) : get_variable(name);
+
+	free(name);
+	if (value == NULL)
+		return rfs_err_set(err, RFS_ECONFIG, "%.*s %s. " ADVICE, n, p,
+		                   p[0] == '~' ? "is not a user of this host" : "is not set");
+	buf_put(path, value, strlen(value));
+	return 0;
+}
+
+static int expand_path(const char *value, struct buf *path, struct rfs_err *err)
+{
+	for (size_t i = 0; i < sizeof(foreign_notations) / sizeof(foreign_notations[0]); i++)
+		if (fnmatch(foreign_notations[i], value, 0) == 0)
+			return rfs_err_set(err, RFS_ECONFIG, "%s is not a plain path. " ADVICE,
+			                   value);
+	for (const char *p = value; *p != '\0';) {
+		const size_t n = p == value && *p == '~' ? strcspn(p, "/") : measure_variable(p);
+
+		if (n == 0)
+			buf_put(path, p++, 1);
+		else if (put_expansion(path, p, (int)n, err) != 0)
+			return err->code;
+		p += n;
+	}
+	buf_put_u8(path, 0);
+	return 0;
+}
+
+static char *place_beside(const char *file, const char *path)
+{
+	const char *slash = strrchr(file, '/');
+
+	if (path[0] == '/' || path[0] == '\0' || slash == NULL)
+		return mem_strdup(path);
+	return mem_printf("%.*s/%s", (int)(slash - file), file, path);
+}
+
+int settings_path_resolve(const char *file, const char *value, bool is_literal, char **out,
+                          struct rfs_err *err)
+{
+	struct buf path = {0};
+	int rc;
+
+	/* A path that exists as it is written may be in use, so it keeps its meaning. */
+	*out = place_beside(file, value);
+	if (value[0] != '~' && value[0] != '$' && (is_literal || access(*out, F_OK) == 0))
+		return 0;
+	free(*out);
+	rc = expand_path(value, &path, err);
+	*out = rc == 0 ? place_beside(file, (const char *)path.data) : NULL;
+	buf_free(&path);
+	return rc;
+}
