@@ -7,7 +7,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/mount.h>
 #include <unistd.h>
 #include "../../base/clock.h"
@@ -15,6 +14,7 @@
 #include "../../base/shell_line.h"
 #include "../../base/subprocess.h"
 #include "../run/runner.h"
+#include "capture.h"
 #include "disk.h"
 
 #define GRACE_MS       2000u /* from SIGTERM to SIGKILL */
@@ -108,20 +108,6 @@ static int start_command(struct attempt *a, int output)
 	return rc;
 }
 
-static void take_output(struct attempt *a, int fd)
-{
-	const off_t size = lseek(fd, 0, SEEK_END);
-	ssize_t n = pread(fd, a->output, STEPS_OUTPUT_BYTES - 1,
-	                  size < STEPS_OUTPUT_BYTES ? 0 : size - (STEPS_OUTPUT_BYTES - 1));
-
-	while (n > 0 && a->output[n - 1] == '\n')
-		n--;
-	a->output[n > 0 ? n : 0] = '\0';
-	/* A daemon that the command has started must not fill the memory. */
-	(void)fcntl(fd, F_ADD_SEALS, F_SEAL_GROW);
-	(void)close(fd);
-}
-
 static void print_output(char *output)
 {
 	for (char *rest = output; rest != NULL && *rest != '\0';)
@@ -154,20 +140,23 @@ static int explain_result(const struct attempt *a, const struct runner_result *r
 static int run_attempt(struct attempt *a, struct rfs_err *err)
 {
 	const bool captures = a->is_quiet || a->steps->options->reports_output;
-	const int output = captures ? memfd_create("output", MFD_CLOEXEC | MFD_ALLOW_SEALING) : -1;
+	struct capture capture = {.fd = -1};
+	const int output = captures ? capture_begin(&capture, a->output, sizeof(a->output)) : -1;
 	bool is_stopped = must_end(a->steps, a->purpose);
 	const int rc = is_stopped ? -EINTR : start_command(a, output);
 	struct runner_result result = {.outcome = RUNNER_FAILED, .status = -rc};
 
+	if (output >= 0)
+		(void)close(output);
 	while (rc == 0 && !runner_has_ended(&result)) {
-		runner_turn(a->steps->ctl, 1000);
+		capture_turn(&capture, a->steps->ctl, 1000);
 		if (must_end(a->steps, a->purpose) && !is_stopped) {
 			runner_set_deadlines(clock_mono_ms(), clock_mono_ms() + GRACE_MS);
 			is_stopped = true;
 		}
 	}
 	if (output >= 0)
-		take_output(a, output);
+		capture_end(&capture, !a->is_quiet);
 	if (is_stopped)
 		return rfs_err_set(err, -EINTR, "%s was interrupted", a->name);
 	return explain_result(a, &result, err);
