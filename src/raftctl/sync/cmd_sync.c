@@ -98,11 +98,6 @@ static int run_agent(struct machine *m, struct rfs_err *err)
 	return end == SYNC_END_DONE ? 0 : err->code;
 }
 
-static int connect_once(struct ctl *ctl, struct rfs_err *err)
-{
-	return ctl->client == NULL ? ctl_open(ctl, err) : 0;
-}
-
 /* Whether a service will read DIR at its start. Otherwise the first version needs a reload, so the agent must load it. */
 static bool is_before_start(const struct machine *m)
 {
@@ -118,13 +113,13 @@ static int prepare_dir(struct machine *m, struct rfs_err *err)
 
 	if (rc != 0 || view_is_own(&m->state) || !is_before_start(m))
 		return rc;
-	rc = connect_once(m->ctl, err);
+	rc = connection_open(&m->connection, m->ctl, err);
 	return rc != 0 ? rc : run_agent(m, err);
 }
 
 static int keep_dir(struct machine *m, struct rfs_err *err)
 {
-	int rc = connect_once(m->ctl, err);
+	int rc = connection_open(&m->connection, m->ctl, err);
 
 	if (rc != 0) {
 		(void)claim_restore_dir(m, &(struct rfs_err){0});
@@ -184,7 +179,6 @@ static int run_machine(struct machine *m)
 	if (o->must_service_exist && service_get_state(m->ctl, o->service, NULL) == UNIT_MISSING)
 		return ctl_error(m->ctl, CTL_USAGE, "sync: systemd has no service %s", o->service);
 	m->steps = (struct steps){.ctl = m->ctl, .options = o, .state = &m->state};
-	m->certificate_ms = clock_mono_ms();
 	runner_catch_signals();
 	disk_set_tick(turn_loop, m->ctl);
 	do {
@@ -205,8 +199,9 @@ static int run_machine(struct machine *m)
 static int sync_run(struct ctl *ctl)
 {
 	struct machine *m = mem_zalloc(sizeof(*m));
-	int status = sync_options_take(ctl, &m->options);
+	int status;
 
+	status = sync_options_take(ctl, &m->options);
 	m->ctl = ctl;
 	if (status == CTL_DONE)
 		status = run_machine(m);

@@ -4,14 +4,12 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include "../../base/clock.h"
-#include "../../tls/managed.h"
 #include "../run/runner.h"
 #include "cluster_calls.h"
 #include "disk.h"
 #include "view.h"
 
-#define INSPECT_MS     1000u
-#define CERTIFICATE_MS 30000u
+#define INSPECT_MS 1000u
 
 void machine_log(const struct machine *m, const char *fmt, ...)
 {
@@ -48,15 +46,6 @@ static bool is_anything_removed(const struct machine *m)
 	       (!disk_has(s->fd, copy_name(m->shown).text) || (!m->was_empty && view_is_empty(s)));
 }
 
-/* Another process renews the certificate. */
-static void reload_certificate(struct tls_context *tls)
-{
-	if (tls_managed_roster(tls) != NULL)
-		tls_managed_sync(tls);
-	else
-		(void)tls_context_reload(tls, &(struct rfs_err){0});
-}
-
 static void shell_wait(void *machine, uint64_t ms)
 {
 	struct machine *m = machine;
@@ -66,10 +55,8 @@ static void shell_wait(void *machine, uint64_t ms)
 		m->inspected_ms = now_ms;
 		m->is_damaged |= is_anything_removed(m);
 	}
-	if (m->ctl->tls != NULL && now_ms >= m->certificate_ms + CERTIFICATE_MS) {
-		m->certificate_ms = now_ms;
-		reload_certificate(m->ctl->tls);
-	}
+	if (connection_refresh(&m->connection, m->ctl) && !m->is_trial)
+		m->is_damaged = true;
 	(void)ctl_poll(m->ctl, -1, (int)(ms < INSPECT_MS ? ms : INSPECT_MS));
 }
 

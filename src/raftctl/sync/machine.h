@@ -2,6 +2,7 @@
 #ifndef RFS_RAFTCTL_SYNC_MACHINE_H
 #define RFS_RAFTCTL_SYNC_MACHINE_H
 
+#include "connection.h"
 #include "reach.h"
 #include "rescue.h"
 #include "steps.h"
@@ -14,13 +15,14 @@ struct machine {
 	struct steps steps;
 	struct rescuer rescuer;
 	struct reach reach;
+	struct connection connection;
 	struct sync_report stored;
 	uint64_t shown;    /* the copy in DIR */
 	uint64_t identity; /* the disk_identity() of DIR, if it shows a copy */
 	bool is_trial, was_empty;
 	bool is_damaged; /* DIR or a copy was removed, so the agent must start again */
 	bool is_muted;   /* see SYNC_END_MUTED */
-	uint64_t inspected_ms, certificate_ms;
+	uint64_t inspected_ms;
 };
 
 extern const struct sync_shell machine_shell;
