@@ -134,7 +134,7 @@ test-systemd: deps-test
 	@scripts/deps.sh deb
 	@scripts/build-release.sh 0.2.0 0.3.0 0.4.0 1.0.0 1.1.0
 	@$(MAKE) $(PARALLEL) programs
-	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py booted_backups.py booted_sites.py
+	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py booted_backups.py booted_sites.py booted_sync.py
 
 ## test-recipes: the files of examples/recipes/ on hosts with systemd, nginx, HAProxy, sshd, lego and Pebble (installs them; needs root)
 test-recipes: deps-test

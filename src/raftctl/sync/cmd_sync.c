@@ -18,10 +18,12 @@
 #include "../core/identity.h"
 #include "../core/output.h"
 #include "../run/runner.h"
+#include "boot.h"
 #include "claim.h"
 #include "cluster_calls.h"
 #include "disk.h"
 #include "view.h"
+#include "volume.h"
 
 static void name_host(const struct machine *m, char name[SYNC_NAME_BYTES])
 {
@@ -174,6 +176,7 @@ static int run_machine(struct machine *m)
 {
 	const struct sync_options *o = &m->options;
 	struct rfs_err err = {0};
+	struct volume volume = {""};
 	int rc, signum;
 
 	if (o->must_service_exist && service_get_state(m->ctl, o->service, NULL) == UNIT_MISSING)
@@ -183,7 +186,9 @@ static int run_machine(struct machine *m)
 	disk_set_tick(turn_loop, m->ctl);
 	do {
 		m->is_damaged = m->is_muted = false;
-		rc = claim_and_run(m, &err);
+		rc = volume_wait(&volume, m->ctl, o, &err);
+		if (rc == 0)
+			rc = claim_and_run(m, &err);
 		if (m->is_muted)
 			ctl_close(m->ctl);
 	} while ((m->is_damaged || m->is_muted) && runner_stop_signal() == 0);
@@ -201,6 +206,7 @@ static int sync_run(struct ctl *ctl)
 	struct machine *m = mem_zalloc(sizeof(*m));
 	int status;
 
+	boot_wait_for_file_systems(ctl);
 	status = sync_options_take(ctl, &m->options);
 	m->ctl = ctl;
 	if (status == CTL_DONE)

@@ -1,0 +1,49 @@
+#include "boot.h"
+
+#include <stdlib.h>
+#include "../../base/clock.h"
+#include "../../base/service_manager.h"
+#include "systemctl.h"
+
+#define POLL_MS 200
+
+static const char *get_own_unit(void)
+{
+	return getenv("RAFTFS_SYNC_PREPARE_UNIT"); // NOLINT(concurrency-mt-unsafe)
+}
+
+bool boot_is_blocking(struct ctl *ctl, const char *unit)
+{
+	return get_own_unit() != NULL && systemctl_is_after(ctl, unit, get_own_unit());
+}
+
+/* If NAME.service is not about to start, sysinit.target stands for the ordinary services that may read DIR. */
+static bool is_awaited_anyway(struct ctl *ctl, const char *unit)
+{
+	const char *service = getenv("RAFTFS_SYNC_SERVICE"); // NOLINT(concurrency-mt-unsafe)
+	const bool is_due = service != NULL && systemctl_has_job(ctl, service);
+
+	return systemctl_is_after(ctl, is_due ? service : "sysinit.target", unit);
+}
+
+void boot_wait_for_unit(struct ctl *ctl, const char *unit, uint64_t end_ms)
+{
+	if (get_own_unit() == NULL || !systemctl_has_job(ctl, unit) || boot_is_blocking(ctl, unit))
+		return;
+	if (is_awaited_anyway(ctl, unit))
+		end_ms = UINT64_MAX;
+	while (!ctl_interrupted() && clock_mono_ms() < end_ms && systemctl_has_job(ctl, unit)) {
+		/* The wait does not count for the unit's TimeoutStartSec=2min. */
+		service_manager_notify("EXTEND_TIMEOUT_USEC=120000000");
+		service_manager_flush();
+		(void)ctl_poll(ctl, -1, POLL_MS);
+	}
+}
+
+void boot_wait_for_file_systems(struct ctl *ctl)
+{
+	const uint64_t end_ms = clock_mono_ms() + ctl->timeout_ms;
+
+	boot_wait_for_unit(ctl, "local-fs.target", end_ms);
+	boot_wait_for_unit(ctl, "systemd-remount-fs.service", end_ms);
+}

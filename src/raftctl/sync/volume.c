@@ -1,0 +1,128 @@
+#include "volume.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/clock.h"
+#include "../../base/mountinfo.h"
+#include "../../base/service_manager.h"
+#include "boot.h"
+#include "mount_plan.h"
+#include "path_walk.h"
+#include "systemctl.h"
+
+#define POLL_MS 200
+#define PLAN_MS 5000u /* how often a wait reads the configuration again */
+
+static bool is_blocking_mount(struct ctl *ctl, const char *path)
+{
+	char *unit = systemctl_mount_unit(path);
+	const bool is_blocking = boot_is_blocking(ctl, unit);
+
+	free(unit);
+	return is_blocking;
+}
+
+/* An automount counts, because the kernel delays each access until the volume is there. Without /proc, nothing is known. */
+static bool is_mounted(struct ctl *ctl, const char *path)
+{
+	struct mountinfo mounts = mountinfo_read_own();
+	const struct mountinfo_row *row = mountinfo_find_path(&mounts, path);
+	bool is_there = mounts.n == 0;
+
+	if (row != NULL && strcmp(row->path, path) == 0)
+		is_there = strcmp(row->type, "autofs") != 0 || !is_blocking_mount(ctl, path);
+	mountinfo_free(&mounts);
+	return is_there;
+}
+
+static bool has_files(const char *path)
+{
+	DIR *dir = opendir(path);
+	unsigned n = 0;
+
+	if (dir == NULL)
+		return false;
+	while (n <= 2 && readdir(dir) != NULL) // NOLINT(concurrency-mt-unsafe)
+		n++;
+	(void)closedir(dir);
+	return n > 2; /* "." and ".." */
+}
+
+/* If DIR has files without a volume that is only mounted by hand, then the host uses DIR in that way. */
+static bool is_needed(struct ctl *ctl, const char *mount_point, const char *dir)
+{
+	const enum mount_plan plan = mount_plan_find(ctl, mount_point);
+
+	return plan == MOUNT_PLAN_AUTOMATIC || (plan == MOUNT_PLAN_MANUAL && !has_files(dir));
+}
+
+/* Stops `walk` at the first mount point that lacks its volume. If there is none, updates `v` and returns false. */
+static bool find_missing(struct volume *v, struct ctl *ctl, const char *dir, struct path_walk *walk)
+{
+	struct volume found = {""};
+
+	for (path_walk_begin(walk, dir); path_walk_next(walk);) {
+		if (is_mounted(ctl, walk->path))
+			memcpy(found.mount_point, walk->path, sizeof(found.mount_point));
+		else if (strcmp(walk->path, v->mount_point) == 0 || is_needed(ctl, walk->path, dir))
+			return true;
+	}
+	*v = found;
+	return false;
+}
+
+static void announce_wait(struct ctl *ctl, const struct sync_options *o, const char *mount_point)
+{
+	(void)ctl_error(
+	        ctl, CTL_DONE,
+	        "%s: waiting until %s is mounted. If %s no longer needs that volume, remove "
+	        "its line in /etc/fstab or its mount unit, and restart sync",
+	        o->key, mount_point, o->dir);
+	if (ctl->client != NULL)
+		ctl_close(ctl);
+	if (o->mode == SYNC_FOREVER) { /* the boot must go on */
+		service_manager_notify("READY=1");
+		service_manager_flush();
+	}
+}
+
+static void wait_for_mount(struct ctl *ctl, const char *path, uint64_t end_ms)
+{
+	const uint64_t plan_ms = clock_mono_ms() + PLAN_MS;
+	char *unit = systemctl_mount_unit(path);
+
+	boot_wait_for_unit(ctl, unit, end_ms);
+	free(unit);
+	while (!ctl_interrupted() && clock_mono_ms() < plan_ms && clock_mono_ms() < end_ms &&
+	       !is_mounted(ctl, path))
+		(void)ctl_poll(ctl, -1, POLL_MS);
+}
+
+int volume_wait(struct volume *v, struct ctl *ctl, const struct sync_options *o,
+                struct rfs_err *err)
+{
+	const uint64_t end_ms =
+	        o->mode == SYNC_FOREVER ? UINT64_MAX : clock_mono_ms() + ctl->timeout_ms;
+	char awaited[PATH_MAX] = "";
+	struct path_walk walk;
+
+	while (find_missing(v, ctl, o->dir, &walk)) {
+		const bool is_new = strcmp(walk.path, awaited) != 0;
+
+		if (is_new && is_blocking_mount(ctl, walk.path))
+			return rfs_err_set(
+			        err, -ENODEV,
+			        "cannot prepare %s: the service starts before %s is mounted",
+			        o->dir, walk.path);
+		if (ctl_interrupted() || (!is_new && clock_mono_ms() >= end_ms))
+			return rfs_err_set(err, -ENODEV, "cannot use %s: %s is not mounted", o->dir,
+			                   walk.path);
+		if (is_new)
+			announce_wait(ctl, o, walk.path);
+		memcpy(awaited, walk.path, sizeof(awaited));
+		wait_for_mount(ctl, awaited, end_ms);
+	}
+	return 0;
+}
