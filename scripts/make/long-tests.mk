@@ -127,7 +127,7 @@ test-upgrade: deps-test
 	@scripts/build-release.sh 5a7681b 908e144 0.2.0 0.3.0 0.4.0 1.0.0 1.1.0
 	@$(MAKE) $(PARALLEL) $(PROGRAMS) $(HELPER)
 	@E2E_FULL=1 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
-		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py upgrade_services.py upgrade_firewalls.py test_migration.py
+		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py upgrade_services.py upgrade_firewalls.py upgrade_sync.py test_migration.py
 
 ## test-systemd: under a real systemd, restart, kill and freeze a mount ROUNDS=100 times, make backups, and change sites (needs root)
 test-systemd: deps-test

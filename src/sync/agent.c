@@ -41,6 +41,10 @@ static enum round_outcome read_and_step(struct agent *a)
 		return ROUND_FAULT;
 	}
 	(void)agent_check_service(a);
+	if (a->watch.is_new && a->s->mode == SYNC_FOREVER) /* an edit may be the cause */
+		a->drift.due_ms = 0;
+	(void)agent_check_dir(a);
+	agent_repair_dir(a);
 	read = agent_read(a);
 	outcome = agent_judge_service(a);
 	if (outcome == ROUND_OK)
@@ -59,6 +63,14 @@ static void check_invariants(const struct agent *a, enum round_outcome outcome)
 	rfs_check(l->next_id == 0 || l->next_copy != 0);
 	rfs_check(outcome < ROUND_REFUSED || a->error.code != 0);
 	rfs_check(!a->watch.is_new);
+}
+
+/* A new version also reverts an edit, so the edit is no problem while the host waits for its turn. */
+static const char *describe_problem(const struct agent *a, enum round_outcome outcome)
+{
+	if (outcome >= ROUND_UNFIT)
+		return a->error.msg;
+	return a->local.report.is_edited != 0 && a->local.next_id == 0 ? a->drift.finding.msg : "";
 }
 
 static enum round_outcome run_round(struct agent *a)
@@ -81,7 +93,7 @@ static enum round_outcome run_round(struct agent *a)
 	}
 	/* A round that only asks for the whole board changes nothing. */
 	if (outcome != ROUND_AGAIN || !a->must_read_all)
-		sync_set_message(l->report.problem, outcome >= ROUND_UNFIT ? a->error.msg : "");
+		sync_set_message(l->report.problem, describe_problem(a, outcome));
 	sync_set_message(l->report.awaited, a->news.edits.awaited);
 	last = agent_publish(a);
 	if (last == ROUND_OK && outcome != ROUND_AGAIN)
@@ -144,6 +156,7 @@ static enum sync_end start_agent(struct agent *a)
 	else if (s->turns == 0 && r->good_copy == 0)
 		a->watch.due_ms =
 		        a->watch.since_ms + s->health_every_ms; /* the first version comes first */
+	agent_note_new_files(a);
 	sync_news_begin(&a->news, s);
 	end = run_rounds(a);
 	sync_news_end(&a->news);

@@ -113,8 +113,9 @@ void agent_wait(struct agent *a, enum round_outcome outcome)
 	do
 		a->watch.is_fresh = false;
 	while (!sync_news_wait(&a->news, pause_end_ms,
-	                       a->local.report.testing.id == 0 ? min_u64(end_ms, a->watch.due_ms)
-	                                                       : end_ms) &&
-	       sync_now_ms(s) < end_ms && !agent_check_service(a));
+	                       a->local.report.testing.id == 0
+	                               ? min_u64(end_ms, min_u64(a->watch.due_ms, a->drift.due_ms))
+	                               : end_ms) &&
+	       sync_now_ms(s) < end_ms && !agent_check_service(a) && !agent_check_dir(a));
 	a->may_repeat |= sync_now_ms(s) >= repeat_ms;
 }

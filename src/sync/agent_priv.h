@@ -1,9 +1,9 @@
 /* The agent works in *rounds*. Each reads the directory and the board, takes at most one step toward the version that the
  * host should have, and publishes the result. A round that fails is simply repeated.
  *
- *   agent_board.c   reads and publishes       agent_pace.c  waits between two rounds
- *   agent_watch.c   watches the service       agent.c       runs the rounds
- *   agent_step.c    takes one step */
+ *   agent_board.c   reads and publishes           agent_step.c   takes one step
+ *   agent_watch.c   watches the service           agent_pace.c   waits between two rounds
+ *   agent_drift.c   watches the local directory   agent.c        runs the rounds */
 #ifndef RFS_SYNC_AGENT_PRIV_H
 #define RFS_SYNC_AGENT_PRIV_H
 
@@ -50,6 +50,13 @@ struct agent {
 		uint64_t since_ms; /* the last reload, or change of health */
 		uint64_t age_ms;   /* of the state that the new finding ends */
 	} watch;
+
+	/* agent_drift.c */
+	struct {
+		struct rfs_err finding;
+		unsigned repairs; /* since the directory was last left alone for long */
+		uint64_t due_ms, repaired_ms;
+	} drift;
 
 	/* agent_step.c */
 	bool must_compare; /* somebody may have changed the local files */
@@ -98,6 +105,14 @@ enum round_outcome agent_judge_service(struct agent *a);
 void agent_note_reload(struct agent *a);
 /* Let the next round begin with a check. Returns false if that is not worth its time. */
 bool agent_order_check(struct agent *a);
+
+/* ---- agent_drift.c ---- */
+
+/* Check the local directory if that is due. Returns whether a round must follow. */
+bool agent_check_dir(struct agent *a);
+/* If that does not help or is not tried, report.is_edited stays set. */
+void agent_repair_dir(struct agent *a);
+void agent_note_new_files(struct agent *a);
 
 /* ---- agent_step.c ---- */
 

@@ -165,6 +165,8 @@ static enum round_outcome test_version(struct agent *a, const struct sync_versio
 	a->last_test.end_ms = sync_now_ms(a->s);
 	if (t.verdict == SYNC_NO_CURE && t.is_trusted)
 		a->useless_id = v->id;
+	if (t.verdict == SYNC_PASSED || t.verdict == SYNC_DELIVERED)
+		agent_note_new_files(a);
 	agent_note_reload(a);
 	if (t.verdict == SYNC_FAILED)
 		(void)rfs_err_set(&a->failed_test, -ECANCELED,
@@ -284,7 +286,7 @@ static enum round_outcome fetch_version(struct agent *a, const struct sync_versi
 		return agent_outcome_of(a, rc);
 	a->restless_rounds = 0;
 	if (a->local.report.health != SYNC_BROKEN && !is_good_rejected(a) &&
-	    sync_local_adopt(&a->local, v)) {
+	    a->local.report.is_edited == 0 && sync_local_adopt(&a->local, v)) {
 		a->must_compare = false;
 		return ROUND_AGAIN;
 	}

@@ -39,6 +39,7 @@ static const struct line {
         {MEMBER(suspect), OPTIONAL_NUMBER},
         {MEMBER(loaded_number), OPTIONAL_NUMBER},
         {MEMBER(clone), OPTIONAL_NUMBER},
+        {MEMBER(is_edited), OPTIONAL_NUMBER},
         {MEMBER(untested), MESSAGE},
         {MEMBER(symptom), MESSAGE},
         {MEMBER(awaited), MESSAGE},

@@ -55,7 +55,8 @@ struct sync_report {
 	        suspect; /* the last version that has harmed this host, until another passes; or 0 */
 	uint64_t
 	        loaded_number; /* the number that the last reload got, if the good version now has another */
-	uint64_t clone;                   /* not 0: the suffix of this host's name (join.h) */
+	uint64_t is_edited; /* not 0: the directory or the service may have a local edit */
+	uint64_t clone;     /* not 0: the suffix of this host's name (join.h) */
 	char awaited[SYNC_MESSAGE_BYTES]; /* see struct sync_edits */
 };
 

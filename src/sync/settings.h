@@ -14,6 +14,7 @@ enum sync_mode {
 
 #define SYNC_HEALTH_PAUSE_MS 250u /* after a reload, nginx keeps its old workers for 100 ms */
 #define SYNC_HEALTH_EVERY_MS 10000u
+#define SYNC_INSPECT_MS      2000u
 #define SYNC_REPAIR_MS       3000u
 #define SYNC_FEW_HOSTS       16u
 
@@ -36,6 +37,7 @@ struct sync_settings {
 	/* Only the simulator uses other values than those above. */
 	uint64_t health_pause_ms; /* between two health checks in a test */
 	uint64_t health_every_ms; /* the longest time between two health checks */
+	uint64_t inspect_ms;      /* between two checks of a small local directory */
 	uint64_t repair_ms;       /* how long the hosts get to write deleted reports again */
 	uint32_t few_hosts;       /* each host reads and watches a board up to this size whole */
 

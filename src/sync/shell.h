@@ -36,13 +36,16 @@ struct sync_shell {
 
 	/* Replace the stored report, atomically and durably. */
 	int (*save)(void *ctx, struct fs_str report, struct rfs_err *err);
-	/* Write a new copy durably, with sync_tree_read(). After an error, a part of it may remain. */
+	/* Write a new copy with sync_tree_read(). It is durable after the next save(). After an error, a part may remain. */
 	int (*make_copy)(void *ctx, uint64_t copy, const struct sync_tree *t, struct rfs_err *err);
 	/* Compare names, types, modes, owners and contents. False after an error. */
 	bool (*are_equal)(void *ctx, uint64_t copy, uint64_t other);
-	/* Let the directory show a copy, in one step; it may show it already. Unless `is_trial`, this is durable. */
+	/* Let the directory show a copy; it may show it already. After a crash or an error, it can have a mix of two. */
 	int (*show)(void *ctx, uint64_t copy, bool is_trial, struct rfs_err *err);
 	bool (*shows_trial)(void *ctx);
+	/* Succeeds if nobody has changed the files of the copy that the directory shows. */
+	int (*check_dir)(void *ctx, struct rfs_err *err);
+	int (*repair_dir)(void *ctx, struct rfs_err *err);
 	/* Remove all copies except these. The list can contain zeros. */
 	void (*keep_only)(void *ctx, const uint64_t *copies, size_t n);
 	/* Remove one file from a copy if `is_destroyed` returns true for its relative path. */

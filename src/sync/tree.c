@@ -16,7 +16,6 @@
 #include "../model/exact.h"
 
 #define LISTINGS_MAX 8u
-#define PIECE_BYTES  (128u << 10)
 #define ORDER_BYTES  64u
 
 static const char *const order_names[] = {[SYNC_RETRY] = "retry ", [SYNC_URGENT] = "urgent "};
@@ -311,12 +310,13 @@ struct piece {
 
 static uint64_t size_of_piece(struct piece p)
 {
-	return S_ISDIR(p.file->attr.mode) ? 0 : min_u64(p.file->attr.size - p.offset, PIECE_BYTES);
+	return S_ISDIR(p.file->attr.mode) ? 0
+	                                  : min_u64(p.file->attr.size - p.offset, SYNC_PIECE_BYTES);
 }
 
 static struct piece next_piece(struct piece p)
 {
-	p.offset += PIECE_BYTES;
+	p.offset += SYNC_PIECE_BYTES;
 	return S_ISREG(p.file->attr.mode) && p.offset < p.file->attr.size
 	               ? p
 	               : (struct piece){p.file + 1, 0};

@@ -8,6 +8,7 @@
 
 #define SYNC_GIT            ".git"
 #define SYNC_TREE_BYTES_MAX (1ull << 30)
+#define SYNC_PIECE_BYTES    (128u << 10)
 
 struct sync_file {
 	char *path; /* relative to the directory; "" for the directory itself */

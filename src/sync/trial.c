@@ -154,6 +154,23 @@ int sync_trial_recover(struct sync_local *l, struct rfs_err *err)
 	return end_test(l, err);
 }
 
+/* The service may have loaded the edit. If it then fails, no version is to blame, and the regular check reports that. */
+int sync_trial_repair(struct sync_local *l, struct rfs_err *err)
+{
+	const struct sync_trial t = {.local = l};
+	const int rc = l->s->shell->repair_dir(l->s->ctx, err);
+
+	if (rc != 0 || get_unit(&t, SYNC_FOR_ROLLBACK) == SYNC_SERVICE_IS_STOPPED)
+		return rc;
+	l->report.loaded_number = 0;
+	if (reload_or_start(&t, SYNC_FOR_ROLLBACK, err) != 0)
+		return rfs_err_prefix(err, "a local edit was reverted");
+	if (l->s->has_health_check)
+		(void)sync_health_examine(
+		        l, (struct sync_exam){SYNC_FOR_WATCH, .wait_ms = l->s->health_wait_ms});
+	return 0;
+}
+
 int sync_trial_revoke(struct sync_trial *t, uint64_t index, struct rfs_err *err)
 {
 	struct sync_local *l = t->local;
@@ -309,6 +326,8 @@ static int keep_version(struct sync_trial *t, struct rfs_err *err)
 		sync_health_set(l, SYNC_HEALTHY, "");
 	else
 		sync_set_message(r->untested, t->why.msg);
+	if (t->has_taken_reload)
+		r->is_edited = 0;
 	r->has_erased = r->has_erased != 0 && l->next_copy == r->settled_copy;
 	sync_local_accept(l, r->testing, l->next_copy);
 	rc = sync_local_save(l, err);

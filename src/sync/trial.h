@@ -47,6 +47,8 @@ int sync_trial_run(struct sync_trial *t, struct rfs_err *err);
 int sync_trial_revoke(struct sync_trial *t, uint64_t index, struct rfs_err *err);
 /* Show the good copy. If a test has begun, it counts as failed, and is rolled back. */
 int sync_trial_recover(struct sync_local *l, struct rfs_err *err);
+/* Revert the local edits of the good copy, and reload. */
+int sync_trial_repair(struct sync_local *l, struct rfs_err *err);
 /* Show the next version as the first copy, for a service that does not run yet. Only the check runs; -ECANCELED: it has
  * failed. Unless `is_trusted`, the version still needs its test. */
 int sync_trial_prepare(struct sync_local *l, const struct sync_version *v, bool is_trusted,

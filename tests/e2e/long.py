@@ -14,6 +14,6 @@ TESTS = """
     raftctl_rights.the_example_of rollback samples.0_2_0_cluster_drops samples.0_3_0_cluster_drops samples.0_4_0_cluster_drops
     samples.1_0_0_cluster_drops setup.leave_never_deletes sites.a_takeover_the_return sites.doctor_leads sites.of_two_takeovers
     sites.rejoin sites.the_leadership_returns slow_disk.an_idle_leader snapshot.a_follower_gets snapshot.a_node_can
-    snapshot.a_snapshot_continues sorted_keys.the_table_of split status.the_life_of tools.thousands witness.a_third_node
-    witness.a_witness_gets witness.each_server_fails witness.the_cluster_waits witness.the_server_that
+    snapshot.a_snapshot_continues sorted_keys.the_table_of split status.the_life_of sync_crashes.each_step tools.thousands
+    witness.a_third_node witness.a_witness_gets witness.each_server_fails witness.the_cluster_waits witness.the_server_that
 """.split()

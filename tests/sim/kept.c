@@ -148,21 +148,21 @@ const struct kept_plan kept_plans[] = {
         /* A transfer ends in time although other connections fill the line of the leader. */
         {"leader_on_filled_line", 446858, "plain,transfers=1,founders=3", NULL},
         /* An urgent version that fails everywhere interrupts the rollout of a good one. */
-        {"urgent_version_fails", 228, "plain,sync_turns,history,founders=1",
+        {"urgent_version_fails", 228, "plain,sync_turns,sync_edits=0,history,founders=1",
          "returns to the last good version"},
         /* A new host fails the version on which the others have settled. */
-        {"new_host_fails", 10088, "loads=0,sync_turns", "returns to the last good version"},
+        {"new_host_fails", 10088, "loads=0,sync_turns,sync_edits=0", "returns to the last good version"},
         /* A version is rejected after one host has settled on it. */
-        {"settled_version_is_rejected", 20143, "sync_turns", "returns to the last good version"},
+        {"settled_version_is_rejected", 20143, "sync_turns,sync_edits=0", "returns to the last good version"},
         /* After a jump of its clock, a host on a large board still polls for its turn. */
-        {"poll_after_clock_jump", 160523795569, "loads=0,sync_turns", "turns of syncing hosts"},
-        {"poll_after_clock_jump_with_clone", 160523795716, "loads=0,sync_turns",
+        {"poll_after_clock_jump", 160523795569, "loads=0,sync_turns,sync_edits=0", "turns of syncing hosts"},
+        {"poll_after_clock_jump_with_clone", 160523795716, "loads=0,sync_turns,sync_edits=0",
          "turns of syncing hosts"},
         /* A person starts a dead unit just after the reload of its cure has failed. */
-        {"unit_starts_beside_reload", 115918720091, "plain,sync_turns,history,founders=1",
+        {"unit_starts_beside_reload", 115918720091, "plain,sync_turns,sync_edits=0,history,founders=1",
          "services that stay broken after a rollback"},
         /* A host falls sick just after it has rolled back a late failure. */
-        {"sick_after_rollback", 160523795611, "loads=0,sync_turns",
+        {"sick_after_rollback", 160523795611, "loads=0,sync_turns,sync_edits=0",
          "returns to the last good version"},
         /* The old site returns as standbys, and the administrator switches back. */
         {"takeover_and_way_back", 1, "plain,clients=2,standbys=2,takeover=1", "takeovers"},

@@ -50,6 +50,7 @@ const struct setting sim_settings[PLAN_FIELDS] = {
 
         OPTION(transfers, 15, 1, 1),
         OPTION(slow_entries, 10, 1, 1),
+        OPTION(sync_edits, 400, 100, 700),
         OPTION(locals, 200, 1, 2),
         OPTION(nameless, 100, 1, 1),
         OPTION(prefetch, 700, 1, 1),

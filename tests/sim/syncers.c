@@ -179,14 +179,26 @@ static bool cause_mishap(struct sim_syncers *all)
 	return choice >= 4;
 }
 
+static void edit_locally(struct syncer *m)
+{
+	struct sim *s = m->host->sim;
+
+	sim_trace(s, "syncer %u: a person edits the directory", m->number);
+	m->is_edited = m->shown != 0;
+	m->runs_edit |= m->is_edited && rng_permille(&s->rng, 500);
+}
+
 static void change_something(struct sim_syncers *all)
 {
 	struct rng *r = &all->model.sim->rng;
 	const struct synced_version *head = find_head(all);
 	const uint64_t choice = head == NULL ? 0 : rng_below(r, 20);
 	const struct synced_value value = draw_value(all);
+	const unsigned edit_permille = (unsigned)all->model.sim->plan.sync_edits;
 
 	repair_wreck(&all->hosts[rng_below(r, all->n)]);
+	if (edit_permille != 0 && rng_permille(r, edit_permille))
+		edit_locally(&all->hosts[rng_below(r, all->n)]);
 	if (head != NULL && rng_permille(r, all->mishap_permille) && cause_mishap(all))
 		return;
 	if (choice < 9)

@@ -209,12 +209,15 @@ static int show_copy(void *syncer, uint64_t number, bool is_trial, struct rfs_er
 	struct syncer *m = syncer;
 
 	m->is_stuck = true;
+	m->is_mixed |= !m->is_dead && m->shown != number;
 	if (use_disk(m, err) != 0)
 		return -EIO;
 	if (!get_whole_copy(m, number)->has_passed && !is_trial)
 		sim_fail(m->host->sim, "%s keeps a version that has not passed", m->host->name);
 	if (!is_trial && number != m->stored.good_copy)
 		syncers_check_kept(m, &get_whole_copy(m, number)->files);
+	m->is_edited &= m->shown == number;
+	m->is_mixed = false;
 	m->shown = number;
 	m->shows_trial = is_trial;
 	m->is_stuck = use_disk(m, err) != 0;
@@ -224,6 +227,24 @@ static int show_copy(void *syncer, uint64_t number, bool is_trial, struct rfs_er
 static bool shows_trial(void *syncer)
 {
 	return ((struct syncer *)syncer)->shows_trial;
+}
+
+static int check_dir(void *syncer, struct rfs_err *err)
+{
+	return ((struct syncer *)syncer)->is_edited
+	               ? rfs_err_set(err, -ESTALE, "a file was changed")
+	               : 0;
+}
+
+static int repair_dir(void *syncer, struct rfs_err *err)
+{
+	struct syncer *m = syncer;
+
+	if (use_disk(m, err) != 0)
+		return -EIO;
+	m->is_edited = false;
+	m->host->sim->totals.sync_repairs++;
+	return use_disk(m, err);
 }
 
 static void keep_only(void *syncer, const uint64_t *kept, size_t n)
@@ -267,6 +288,7 @@ static enum sync_service get_service(void *syncer, enum sync_purpose purpose, st
 
 void syncer_start_service(struct syncer *m)
 {
+	m->runs_edit = m->is_edited;
 	(void)service_start(&m->service, &get_whole_copy(m, m->shown)->files);
 }
 
@@ -322,7 +344,7 @@ static int run_command(void *syncer, enum sync_step step, uint64_t number,
 	if (m->is_dead || (purpose != SYNC_FOR_WATCH && !survives(m, 5000)))
 		return rfs_err_set(err, -EINTR, "the host has crashed");
 	c = get_whole_copy(m, number);
-	if ((step != SYNC_CHECK && m->shown != number) ||
+	if ((step != SYNC_CHECK && (m->shown != number || m->is_mixed)) ||
 	    (v->id != 0 &&
 	     !synced_are_equal(&syncers_model_find(m->model, v->id)->files, &c->files)))
 		sim_fail(m->host->sim, "%s runs a command with the files of another version",
@@ -334,6 +356,8 @@ static int run_command(void *syncer, enum sync_step step, uint64_t number,
 	succeeds = step == SYNC_CHECK    ? run_check(m, c, v->id)
 	           : step == SYNC_RELOAD ? service_reload(&m->service, &c->files)
 	                                 : run_health_check(m, c, purpose);
+	if (step == SYNC_RELOAD && succeeds)
+		m->runs_edit = m->is_edited;
 	is_risk = step == SYNC_RELOAD && purpose == SYNC_FOR_TRIAL &&
 	          v->id != m->stored.settled.id && m->stored.health != SYNC_BROKEN;
 	syncers_check_damage(m->model, is_risk ? m : NULL);
@@ -399,6 +423,8 @@ static const struct sync_shell shell = {
         .are_equal = are_equal,
         .show = show_copy,
         .shows_trial = shows_trial,
+        .check_dir = check_dir,
+        .repair_dir = repair_dir,
         .keep_only = keep_only,
         .erase_files = erase_files,
         .get_service = get_service,
@@ -427,6 +453,9 @@ static void run_agent(void *syncer)
 	                                 .canary_ms = m->turns > 0 ? m->model->canary_ms : 0,
 	                                 .health_pause_ms = 10,
 	                                 .health_every_ms = SYNCER_HEALTH_EVERY_MS,
+	                                 .inspect_ms = m->host->sim->plan.sync_edits != 0
+	                                                       ? SYNCER_HEALTH_EVERY_MS / 2
+	                                                       : UINT32_MAX,
 	                                 .repair_ms = SYNCER_REPAIR_MS,
 	                                 .few_hosts = m->model->few_hosts,
 	                                 .client = m->host->client,

@@ -30,6 +30,9 @@ struct syncer {
 	uint64_t shown;
 	struct sync_report stored;
 	bool shows_trial, has_tested;
+	bool is_edited,
+	        runs_edit; /* a person has changed the directory, and the service has loaded that */
+	bool is_mixed;     /* a change of the directory was interrupted */
 
 	/* For syncers_promises.h: */
 	bool was_sick; /* at its last health check before the present test */

@@ -40,9 +40,10 @@ static bool is_shown_ok(const struct syncer *m)
 
 void syncers_check_shown(struct syncer *m, uint64_t us)
 {
-	if (service_works(&m->service) || m->has_no_answer || !is_shown_ok(m))
+	if ((service_works(&m->service) && !m->is_edited && !m->runs_edit) || m->has_no_answer ||
+	    !is_shown_ok(m))
 		m->falsely_ok_us = 0;
 	else if ((m->falsely_ok_us += us) > SHOWN_OK_US)
-		sim_fail(m->host->sim, "the service of host %u fails, but is still shown as ok",
-		         m->number);
+		sim_fail(m->host->sim,
+		         "host %u fails or has a local edit, but is still shown as ok", m->number);
 }

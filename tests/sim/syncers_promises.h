@@ -1,7 +1,7 @@
 /* Judges the promises of docs/reference/guarantees.md from outside, by the true state of the services:
  *
  *   - Changes that fail within the canary's time never have more than N hosts out of use at once.
- *   - A host that reaches the cluster is not shown as ok for long while its service fails.
+ *   - A host that reaches the cluster is not shown as ok for long while its service fails, or has a local edit.
  *
  * The first promise has three conditions, and a host that misses one is *exempt* until its service works with other files:
  * its service worked before the change; the files were not sent as urgent; its report was not lost (syncers_model.h). */

@@ -6,12 +6,33 @@
 #include <unistd.h>
 #include <xxhash.h>
 #include "../../base/clock.h"
-#include "../core/confirm.h"
-#include "disk.h"
-#include "view.h"
+#include "aside.h"
+#include "consent.h"
+#include "migrate.h"
+#include "upkeep.h"
 
-#define KEY_NOTE     "key"
 #define LOCK_POLL_MS 20u
+
+/* Load the state again, because another process may have changed it. */
+static int load_state(struct machine *m, struct rfs_err *err)
+{
+	const uint64_t instance = m->stored.instance;
+	int rc;
+
+	view_close(&m->view);
+	rc = state_reopen_dir(&m->state);
+	if (rc == 0 && (rc = view_open(&m->view)) == 0 && migrate_is_due(&m->state))
+		rc = migrate_read_report(&m->view);
+	if (!sync_report_parse(fs_str_of_buf(&m->view.copies.report), &m->stored))
+		m->stored.instance = instance;
+	return state_explain(&m->state, rc, "read the state of", err);
+}
+
+static bool has_files_for_service(struct machine *m)
+{
+	return load_state(m, &(struct rfs_err){0}) == 0 &&
+	       (view_has_version(&m->view) || m->stored.good_copy != 0 || !view_is_empty(&m->view));
+}
 
 /* A reload can restart the service, which can run --prepare. So --prepare never waits for the end of a test. */
 static int take_locks(struct machine *m, struct rfs_err *err)
@@ -26,7 +47,7 @@ static int take_locks(struct machine *m, struct rfs_err *err)
 	while ((rc = state_lock(s, STATE_WRITER)) == -EAGAIN || state_is_locked(s, STATE_RESCUE)) {
 		if (prepares && state_is_locked(s, STATE_READY) &&
 		    (state_is_locked(s, STATE_AGENT) || state_is_locked(s, STATE_RESCUE)) &&
-		    (view_is_own(s) || !view_is_empty(s)))
+		    has_files_for_service(m))
 			return -EALREADY;
 		if (ctl_interrupted() || (prepares && clock_mono_ms() >= end_ms))
 			return rfs_err_set(err, -EBUSY,
@@ -36,18 +57,65 @@ static int take_locks(struct machine *m, struct rfs_err *err)
 	return state_explain(s, rc, "lock", err);
 }
 
-static int get_consent(struct machine *m, const char *fact, const char *fate, struct rfs_err *err)
+static int open_and_lock(struct machine *m, struct rfs_err *err)
 {
-	if (m->options.may_replace)
-		return 0;
-	if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
-		return rfs_err_set(
-		        err, RFS_ECONFIG, "%s %s. Choose another directory, or add %s. %s",
-		        m->state.dir, fact,
-		        m->options.file.path != NULL ? "the line 'force = yes'" : "--force", fate);
-	machine_log(m, "%s %s. %s", m->state.dir, fact, fate);
-	m->options.may_replace = ctl_user_agrees(m->ctl, "Replace them?");
-	return m->options.may_replace ? 0 : rfs_err_set(err, -ECANCELED, "nothing was changed");
+	struct state_dir *s = &m->state;
+	int rc;
+
+	/* While this process waits, another one can replace or move the state. */
+	while ((rc = state_open(s, m->options.dir, m->options.is_in_place, err)) == 0 &&
+	       (rc = take_locks(m, err)) == 0 && state_find_fate(s) != STATE_IS_THERE &&
+	       !ctl_interrupted())
+		state_close(s);
+	return rc != 0 ? rc : load_state(m, err);
+}
+
+static int replace_state(struct machine *m, int from, struct rfs_err *err)
+{
+	const int rc = state_explain(&m->state, state_replace_file(&m->state, from),
+	                             "save the state of", err);
+
+	state_close(&m->state);
+	return rc != 0 ? rc : open_and_lock(m, err);
+}
+
+/* Release 1.1.0 has not recorded its user. But if it has watched a unit, systemd may have changed the owner. */
+static bool has_written_state(const struct machine *m)
+{
+	if (m->view.copies.pack.sequence == 0)
+		return !migrate_is_due(&m->state) || m->options.service != NULL;
+	return m->view.copies.uid == geteuid();
+}
+
+static int share_dir(struct machine *m, struct rfs_err *err)
+{
+	struct copies *c = &m->view.copies;
+	int rc = view_has_version(&m->view) && m->stored.good_copy != 0
+	                 ? aside_keep_for_good(&m->state)
+	                 : 0;
+
+	for (size_t i = view_is_foreign(&m->view) ? 0 : c->n; i < c->n; i++)
+		c->at[i].is_in_dir = false;
+	if (rc == 0 && (rc = copies_commit(c)) == 0)
+		rc = state_share(&m->state);
+	return state_explain(&m->state, rc, "move the state of", err);
+}
+
+static int open_state(struct machine *m, struct rfs_err *err)
+{
+	struct state_dir *s = &m->state;
+	int rc = open_and_lock(m, err);
+
+	if (rc == 0 && state_has_other_owner(s))
+		rc = has_written_state(m) ? replace_state(m, s->file_fd, err)
+		                          : state_refuse_other_owner(s, err);
+	if (rc == 0 && m->removed_state_fd > 0 && m->view.copies.pack.sequence == 0)
+		rc = replace_state(m, m->removed_state_fd, err);
+	if (rc == 0 && migrate_is_due(s))
+		rc = state_explain(s, migrate_dir(&m->view), "upgrade the layout of", err);
+	if (rc == 0 && m->options.is_in_place && !s->is_shared)
+		rc = share_dir(m, err);
+	return rc;
 }
 
 static int save_stored(struct machine *m, struct rfs_err *err)
@@ -61,99 +129,131 @@ static int save_stored(struct machine *m, struct rfs_err *err)
 	return rc;
 }
 
-static int bind_to_key(struct machine *m, struct rfs_err *err)
+static int bind_to_key(struct machine *m, const struct consent *consent, struct rfs_err *err)
 {
-	const struct state_dir *s = &m->state;
-	const struct state_note key = {.first =
-	                                       XXH3_64bits(m->options.key, strlen(m->options.key))};
-	const uint64_t old = state_get_note(s, KEY_NOTE).first;
+	const uint64_t key = XXH3_64bits(m->options.key, strlen(m->options.key));
+	struct copies *c = &m->view.copies;
+	const bool has_changed = c->key != 0 && c->key != key;
 
-	if (old != 0 && old != key.first) {
-		char fact[FS_PATH_BYTES_MAX + 128];
-
-		(void)snprintf(fact, sizeof(fact),
-		               "has the files of another KEY than '%s'. First check that this key "
-		               "is right",
-		               m->options.key);
-		if (view_is_own(s) && get_consent(m, fact, "The files will be removed", err) != 0)
-			return err->code;
-		m->stored = (struct sync_report){.instance = clock_random_u64() | 1};
-		if (save_stored(m, err) != 0)
-			return err->code;
-	}
-	return state_explain(s, state_set_note(s, KEY_NOTE, key), "save the state of", err);
+	if (has_changed &&
+	    ((view_has_version(&m->view) && consent_to_other_key(consent, err) != 0) ||
+	     state_explain(&m->state, upkeep_adopt_dir(&m->view), "write a copy of", err) != 0))
+		return err->code;
+	c->key = key;
+	c->uid = geteuid();
+	if (!has_changed)
+		return 0;
+	m->stored = (struct sync_report){.instance = clock_random_u64() | 1};
+	return save_stored(m, err);
 }
 
-/* Whether sync has made DIR, although the state directory does not say so. A restore from a backup has that effect. */
-static bool is_recognized(const struct machine *m)
+/* A restore from a backup gives DIR a new identity. */
+static void recognize_dir(struct machine *m)
 {
-	return m->identity == disk_identity(AT_FDCWD, m->state.dir) ||
-	       (m->stored.good_copy != 0 && copies_have_sum(&m->state, view_digest(&m->state)));
+	struct view *v = &m->view;
+
+	if (m->stored.good_copy == 0 || !view_is_foreign(v) || view_survey(v) != 0)
+		return;
+	for (size_t i = 0; i < v->copies.n; i++)
+		if (manifest_is_equal(&v->copies.at[i].files, &v->found))
+			v->copies.dir_id = disk_identity(m->state.dir_fd, ".");
 }
 
 int claim_dir(struct machine *m, struct rfs_err *err)
 {
-	struct state_dir *s = &m->state;
-	const uint64_t instance = m->stored.instance;
-	int rc = state_open(s, m->options.dir, m->options.is_in_place, err);
+	const struct consent consent = {m->ctl, &m->options, &m->view};
+	struct view *v = &m->view;
+	struct stat st;
+	int rc = open_state(m, err);
 
+	if (m->removed_state_fd > 0)
+		(void)close(m->removed_state_fd);
+	m->removed_state_fd = 0;
 	if (rc != 0)
 		return rc;
-	s->is_forced = m->options.may_replace;
-	rc = take_locks(m, err);
-	if (!state_load_report(s, &m->stored))
-		m->stored.instance = instance;
-	if (rc != 0)
+	/* Without its list of names, sync can only set the files aside. */
+	if (v->copies.was_damaged) {
+		machine_log(m, "%s/" STATE_FILE " was damaged", m->state.path);
+		v->is_forced = true;
+		v->copies.dir_id = copies_count_in_dir(&v->copies) > 0 ? v->copies.dir_id : 0;
+	}
+	recognize_dir(m);
+	if (view_is_foreign(v) && (rc = consent_to_foreign_dir(&consent, err)) != 0) {
+		state_remove_new(&m->state);
 		return rc;
-	if (view_is_foreign(s) && is_recognized(m))
-		(void)view_claim(s);
-	if (view_is_foreign(s))
-		rc = get_consent(m, "has files that sync has not made",
-		                 "They will be kept under another name", err);
-	if (rc == 0 && !view_is_own(s))
-		rc = state_explain(s, copies_keep_closed(s), "save the state of", err);
-	if (rc != 0)
-		state_remove_unused(s);
-	return rc != 0 ? rc : bind_to_key(m, err);
+	}
+	if (!m->state.is_shared && !view_has_version(v) && fstat(m->state.dir_fd, &st) == 0 &&
+	    (st.st_mode & S_IXOTH) == 0)
+		v->copies.closed = disk_attr_of(&st);
+	return bind_to_key(m, &consent, err);
 }
+
+void claim_release_dir(struct machine *m)
+{
+	struct state_dir *s = &m->state;
+	const enum state_fate fate = m->is_damaged ? state_find_fate(s) : STATE_IS_THERE;
+	struct stat st;
+	int rc;
+
+	if (fate == STATE_IS_COVERED) {
+		rc = upkeep_erase_hidden(&m->view);
+		machine_log(m, "a new mount hides %s. Erasing sync's files below it: %s", s->dir,
+		            rc == 0 ? "done" : rfs_strerror(rc));
+	}
+	if (fate == STATE_WAS_REMOVED && fstat(s->file_fd, &st) == 0 && st.st_nlink == 0) {
+		m->removed_state_fd = s->file_fd;
+		s->file_fd = -1;
+	}
+	view_close(&m->view);
+	state_close(s);
+}
+
+/* ---- restoring ---- */
 
 static int repair_copies(struct machine *m, struct rfs_err *err)
 {
 	struct sync_report *r = &m->stored;
-	const bool lacks_good = r->good_copy != 0 && !view_repair_copy(&m->state, r->good_copy);
-	const bool lacks_settled =
-	        r->settled_copy != 0 && !view_repair_copy(&m->state, r->settled_copy);
+	struct view *v = &m->view;
+	const bool has_report =
+	        sync_report_parse(fs_str_of_buf(&v->copies.report), &(struct sync_report){0});
+	const bool needs_good = r->good_copy != 0 || copies_find(&v->copies, 0) != NULL ||
+	                        (!has_report && view_has_version(v));
+	const bool lacks_settled = r->settled_copy != 0 && r->settled_copy != r->good_copy &&
+	                           !upkeep_heal(v, r->settled_copy);
+	const bool lacks_good = needs_good && !upkeep_heal(v, r->good_copy);
 
+	if (!lacks_good && !lacks_settled)
+		return 0;
+	machine_log(m, "a copy in %s is damaged, and will be fetched again", m->state.path);
+	r->settled_copy = 0;
 	if (lacks_good) {
-		machine_log(m, "the copy in %s is damaged, and will be fetched again",
-		            m->state.path);
 		r->good = (struct sync_version){0};
 		r->good_copy = 0;
+		if (state_explain(&m->state, upkeep_adopt_dir(v), "write a copy of", err) != 0)
+			return err->code;
 	}
-	if (lacks_settled)
-		r->settled_copy = 0;
-	if (r->good_copy == 0 &&
-	    state_explain(&m->state, view_adopt(&m->state), "write a copy of", err) != 0)
-		return err->code;
-	return lacks_good || lacks_settled ? save_stored(m, err) : 0;
+	return save_stored(m, err);
 }
 
 int claim_restore_dir(struct machine *m, struct rfs_err *err)
 {
 	const struct sync_report *r = &m->stored;
 	int rc = repair_copies(m, err);
-	const bool differs = r->good_copy != 0 && !view_shows(&m->state, r->good_copy);
 
+	m->is_shown = false;
 	if (rc == 0)
 		rc = machine_shell.show(m, r->good_copy, false, err);
-	if (rc != 0 || !differs)
+	if (rc != 0 || r->good_copy == 0 || !m->view.has_changed)
 		return rc;
 	machine_log(m, "restored %s, which %s", m->state.dir,
 	            r->testing.id != 0 ? "had the files of an interrupted test"
 	                               : "was changed on this host");
 	/* After an interrupted test, the agent reloads. */
-	if (r->testing.id == 0 && m->options.mode != SYNC_PREPARE &&
-	    steps_reload_good(&m->steps, r->good.number, err) != 0)
+	if (r->testing.id != 0 || m->options.mode == SYNC_PREPARE)
+		return 0;
+	if (steps_reload_good(&m->steps, r->good.number, err) != 0)
+		machine_log(m, "%s", err->msg);
+	if (machine_note_reload(m, err) != 0)
 		machine_log(m, "%s", err->msg);
 	return 0;
 }

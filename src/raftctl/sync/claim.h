@@ -4,10 +4,12 @@
 
 #include "machine.h"
 
-/* Open and lock m->state, ask before files of the user are replaced, and load m->stored. Errors: RFS_ECONFIG; -EBUSY;
+/* Open and lock m->state and m->view, ask before files of the user are replaced, and load m->stored. Errors: RFS_ECONFIG; -EBUSY;
  * -EALREADY: only for --prepare, another sync has made DIR ready; -errno. */
 int claim_dir(struct machine *m, struct rfs_err *err);
 /* Repair or forget damaged copies, and let DIR show the good one. */
 int claim_restore_dir(struct machine *m, struct rfs_err *err);
+/* Also after an error. */
+void claim_release_dir(struct machine *m);
 
 #endif

@@ -1,10 +1,17 @@
 /* The command 'raftctl sync': runs the agent (src/sync/agent.h) on this host. Each file uses only those before it:
  *
- *   disk.h     trees of local files          options.h   the command line, and settings_file.h
- *   state.h    the state directory           steps.h     the user's commands, and service.h
- *   links.h    changes DIR in place          rescue.h    ends a test after kill -9
- *   copies.h   the copies of versions        machine.h   the agent's shell
- *   view.h     lets DIR show a copy          claim.h     takes charge of DIR */
+ *   disk.h        trees of local files             drift.h     notices local edits
+ *   pack.h        the state file                   upkeep.h    heals and erases copies
+ *   manifest.h    a list of files                  preview.h   shows a copy only to the check
+ *   copies.h      the copies of versions           migrate.h   converts a directory of 1.1.0
+ *   state.h       the state directory              options.h   the command line, and settings_file.h
+ *   fetch.h       gets a copy, with attributes.h   consent.h   asks before files are displaced
+ *   survey.h      what DIR has                     steps.h     the user's commands, and service.h
+ *   writer.h      changes files                    rescue.h    ends a test after kill -9
+ *   aside.h       keeps the user's files           machine.h   the agent's shell
+ *   view.h        lets DIR show a copy             claim.h     takes charge of DIR
+ *
+ * Before all that, boot.h and volume.h wait for the file systems. connection.h keeps the client up to date. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -83,6 +90,7 @@ static int run_agent(struct machine *m, struct rfs_err *err)
 	        .canary_ms = o->canary_ms,
 	        .health_pause_ms = SYNC_HEALTH_PAUSE_MS,
 	        .health_every_ms = SYNC_HEALTH_EVERY_MS,
+	        .inspect_ms = SYNC_INSPECT_MS,
 	        .repair_ms = SYNC_REPAIR_MS,
 	        .few_hosts = SYNC_FEW_HOSTS,
 	        .client = m->ctl->client,
@@ -97,6 +105,8 @@ static int run_agent(struct machine *m, struct rfs_err *err)
 		machine_log(m, "keeping %s up to date, as the host %s", m->state.dir, name);
 	end = sync_agent_run(&settings, &m->stored, err);
 	m->is_muted = end == SYNC_END_MUTED;
+	if (m->refusal.code != 0)
+		*err = m->refusal;
 	return end == SYNC_END_DONE ? 0 : err->code;
 }
 
@@ -113,7 +123,7 @@ static int prepare_dir(struct machine *m, struct rfs_err *err)
 {
 	int rc = claim_restore_dir(m, err);
 
-	if (rc != 0 || view_is_own(&m->state) || !is_before_start(m))
+	if (rc != 0 || view_has_version(&m->view) || !is_before_start(m))
 		return rc;
 	rc = connection_open(&m->connection, m->ctl, err);
 	return rc != 0 ? rc : run_agent(m, err);
@@ -147,23 +157,23 @@ static void print_json(const struct machine *m, bool has_changed)
 static bool has_tested_nothing(const struct machine *m)
 {
 	return m->stored.good_copy == 0 && m->stored.testing.id == 0 && m->stored.n_failures == 0 &&
-	       !view_is_own(&m->state);
+	       !view_has_version(&m->view);
 }
 
 static int claim_and_run(struct machine *m, struct rfs_err *err)
 {
 	int rc = claim_dir(m, err);
 	const bool is_claimed = rc == 0;
-	const uint64_t before = rc == 0 && m->ctl->args.json ? view_digest(&m->state) : 0;
 
 	if (rc == 0)
 		rc = m->options.mode == SYNC_PREPARE ? prepare_dir(m, err) : keep_dir(m, err);
 	if (m->ctl->args.json && (rc == 0 || rc == -EALREADY))
-		print_json(m, rc == 0 && view_digest(&m->state) != before);
+		print_json(m, rc == 0 && m->view.has_changed);
 	rescuer_dismiss(&m->rescuer);
-	if (is_claimed && rc != 0 && m->options.mode == SYNC_ONCE && has_tested_nothing(m))
+	if (is_claimed && rc != 0 && (m->options.mode == SYNC_ONCE || m->refusal.code != 0) &&
+	    has_tested_nothing(m))
 		state_remove_new(&m->state);
-	state_close(&m->state);
+	claim_release_dir(m);
 	return rc == -EALREADY ? 0 : rc;
 }
 
@@ -182,6 +192,9 @@ static int run_machine(struct machine *m)
 	if (o->must_service_exist && service_get_state(m->ctl, o->service, NULL) == UNIT_MISSING)
 		return ctl_error(m->ctl, CTL_USAGE, "sync: systemd has no service %s", o->service);
 	m->steps = (struct steps){.ctl = m->ctl, .options = o, .state = &m->state};
+	m->state.key = o->key;
+	m->view = (struct view){&m->state, o->may_replace,
+	                        .has_reload = o->commands[SYNC_RELOAD] != NULL};
 	runner_catch_signals();
 	disk_set_tick(turn_loop, m->ctl);
 	do {
@@ -229,7 +242,7 @@ static const struct ctl_option options[] = {
         {"service", "UNIT", "watch this unit of systemd, and start it if a version has ended it"},
         {"name", "NAME", "tell this host from others with its certificate or host name"},
         {"owner", "USER[:GROUP]", "give all files to this owner"},
-        {"in-place", NULL, "never replace DIR itself, because a container has mounted it"},
+        {"in-place", NULL, "replace file by file, and leave the other files in DIR alone"},
         {"quiet-time", "TIME", "wait until KEY is unchanged for this long (default: 500ms)"},
         {"retry-every", "TIME", "without turns: try a version that has failed again"},
         {"test-timeout", "TIME", "stop a command after this time (default: 60s)"},
@@ -238,7 +251,7 @@ static const struct ctl_option options[] = {
          "then it must pass for this long (default: 1s plus the check's time)"},
         {"report-output", NULL,
          "publish the end of a failed command's output, even a secret in it"},
-        {"force", NULL, "use a DIR that has other files, and keep those under another name"},
+        {"force", NULL, "set your own files aside: with --in-place, only those in the way"},
         {"yes", NULL, "the same as --force"},
         {0},
 };
@@ -250,8 +263,9 @@ static const char details[] =
         "  raftctl sync --settings /etc/raftfs/sync/nginx.conf\n"
         "\n"
         "Keeps the local directory DIR equal to the directory KEY of the cluster, until it is\n"
-        "stopped. Each version appears in one step, with its modes and owners. DIR keeps its\n"
-        "files during an outage. To copy files into the cluster, use 'raftctl deploy'.\n"
+        "stopped. Each version appears in one step, or file by file while a program watches DIR.\n"
+        "DIR keeps its files during an outage, and local edits are reverted. To copy files into\n"
+        "the cluster, use 'raftctl deploy'.\n"
         "\n"
         "If the check, the reload or the health test fails, the last good version comes back,\n"
         "and the service is reloaded again. The check finds the new files in DIR. The commands\n"

@@ -1,288 +1,302 @@
 #include "copies.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
-#include "../../base/mem.h"
-#include "../../base/text.h"
-#include "../../model/acl.h"
-#include "disk.h"
-#include "links.h"
+#include "../../base/err.h"
+#include "../../base/no_room.h"
+#include "../../sync/report.h"
 
-#define COPY_PREFIX "copy-"
-#define SUM_PREFIX  "sum-"
-#define TOP_NOTE    "top" /* the mode of the user's DIR; its uid and gid */
+#define RESERVE_BYTES_MIN (16u << 10) /* for the manifest of a copy that loses a destroyed file */
 
-static struct copy_name name_with(const char *prefix, uint64_t copy)
+_Static_assert(SYNC_REPORT_BYTES_MAX + (COPIES_MAX + 1) * 64 <= PACK_ROOT_BYTES_MAX,
+               "the root fits");
+
+static const struct manifest no_files;
+
+/* ---- the root ---- */
+
+static bool is_needed(const struct copy *copy)
 {
-	struct copy_name name;
-
-	(void)snprintf(name.text, sizeof(name.text), "%s%" PRIu64, prefix, copy);
-	return name;
+	return copy->number != COPY_RETIRED || copy->is_in_dir;
 }
 
-struct copy_name copy_name(uint64_t copy)
+static void put_root(struct buf *out, const struct copies *c)
 {
-	return name_with(COPY_PREFIX, copy);
+	buf_put_u32(out, (uint32_t)c->report.len);
+	buf_put(out, c->report.data, c->report.len);
+	buf_put_u32(out, c->uid);
+	buf_put_u64(out, c->key);
+	buf_put_u64(out, c->dir_id);
+	buf_put_u64(out, c->spare_id);
+	buf_put_u32(out, c->closed.mode);
+	buf_put_u32(out, c->closed.uid);
+	buf_put_u32(out, c->closed.gid);
+	buf_put_u64(out, c->rollback_bytes);
+	buf_put_u8(out, c->was_damaged);
+	for (const struct copy *copy = c->at; copy < c->at + c->n; copy++) {
+		if (!is_needed(copy))
+			continue;
+		buf_put_u64(out, copy->number);
+		buf_put_u8(out, copy->is_in_dir);
+		blob_put(out, copy->files.pages.at[copy->files.pages.n - 1]);
+	}
 }
 
-uint64_t copy_sum(const struct state_dir *s, uint64_t copy)
+static int get_root(struct reader *r, struct copies *c)
 {
-	return state_get_note(s, name_with(SUM_PREFIX, copy).text).first;
+	const uint32_t len = reader_u32(r);
+	const uint8_t *report = reader_bytes(r, len);
+
+	if (report != NULL && len <= SYNC_REPORT_BYTES_MAX)
+		buf_put(&c->report, report, len);
+	c->uid = reader_u32(r);
+	c->key = reader_u64(r);
+	c->dir_id = reader_u64(r);
+	c->spare_id = reader_u64(r);
+	c->closed.mode = reader_u32(r);
+	c->closed.uid = reader_u32(r);
+	c->closed.gid = reader_u32(r);
+	c->rollback_bytes = reader_u64(r);
+	c->was_damaged = reader_u8(r) != 0;
+	while (!r->bad && reader_left(r) > 0 && c->n < COPIES_MAX) {
+		struct copy *copy = &c->at[c->n];
+		int rc;
+
+		copy->number = reader_u64(r);
+		copy->is_in_dir = reader_u8(r) != 0;
+		rc = manifest_load(&copy->files, blob_get(r), &c->pack);
+		if (rc != 0 && rc != RFS_ECORRUPT)
+			return rc;
+		c->was_damaged |= rc != 0;
+		c->n += rc == 0;
+	}
+	return 0;
 }
 
-bool copy_is_intact(const struct state_dir *s, uint64_t copy)
+int copies_load(struct copies *c, int fd)
 {
-	const uint64_t sum = copy_sum(s, copy);
-
-	return sum != 0 && sum == disk_digest(s->fd, copy_name(copy).text);
-}
-
-static int find_sum(int at, const char *name, const struct stat *st, void *sum)
-{
-	(void)st;
-	return text_has_prefix(name, COPY_PREFIX) && disk_digest(at, name) == *(uint64_t *)sum;
-}
-
-bool copies_have_sum(const struct state_dir *s, uint64_t sum)
-{
-	return sum != 0 && disk_each(s->fd, ".", find_sum, &sum) == 1;
-}
-
-int copy_seal(const struct state_dir *s, uint64_t copy)
-{
-	const struct state_note sum = {.first = disk_digest(s->fd, copy_name(copy).text)};
-
-	return sum.first != 0 ? state_set_note(s, name_with(SUM_PREFIX, copy).text, sum) : -EIO;
-}
-
-/* Turn STATE_NEW into a copy, or remove it if `rc` is an error. */
-static int finish_copy(const struct state_dir *s, uint64_t copy, int rc)
-{
-	if (rc == 0)
-		rc = disk_flush(s->fd, STATE_NEW);
-	if (rc == 0)
-		rc = disk_remove(s->fd, copy_name(copy).text);
-	if (rc == 0)
-		rc = disk_result(renameat(s->fd, STATE_NEW, s->fd, copy_name(copy).text));
-	(void)disk_remove(s->fd, STATE_NEW);
-	return rc != 0 ? rc : copy_seal(s, copy);
-}
-
-int copy_adopt(const struct state_dir *s, uint64_t copy, int at, const char *name)
-{
-	(void)disk_remove(s->fd, STATE_NEW);
-	return finish_copy(s, copy, disk_clone(at, name, s->fd, STATE_NEW));
-}
-
-/* ---- fetching ---- */
-
-struct fetch {
-	const struct state_dir *state;
-	const struct sync_cluster *cluster;
-	uint64_t at;
-	struct copy_owner owner;
-	int top;
-};
-
-/* In place, the files are one level below DIR. So a link that leaves DIR gets an absolute target. */
-static int write_link(const struct fetch *f, const char *path, struct fs_str data)
-{
-	char *target = mem_strndup(data.p, data.len), *outside = NULL;
-	const char *rest = target, *slash = strchr(path, '/');
+	struct reader r;
 	int rc;
 
-	for (; slash != NULL && text_has_prefix(rest, "../"); slash = strchr(slash + 1, '/'))
-		rest += 3;
-	if (f->state->is_in_place && text_has_prefix(rest, "../"))
-		outside = mem_printf("%s/%s", f->state->dir, rest);
-	rc = disk_result(symlinkat(outside != NULL ? outside : target, f->top, path));
-	free(outside);
-	free(target);
+	*c = (struct copies){0};
+	rc = pack_open(&c->pack, fd, &c->committed);
+	c->was_damaged = rc == RFS_ECORRUPT;
+	r = reader_of(c->committed.data, c->committed.len);
+	return c->was_damaged ? 0 : rc != 0 ? rc : get_root(&r, c);
+}
+
+void copies_free(struct copies *c)
+{
+	while (c->n > 0)
+		manifest_free(&c->at[--c->n].files);
+	buf_free(&c->report);
+	buf_free(&c->committed);
+	pack_close(&c->pack);
+}
+
+int copies_commit(struct copies *c)
+{
+	struct buf root = {0};
+	int rc = 0;
+
+	put_root(&root, c);
+	if (fs_str_cmp(fs_str_of_buf(&root), fs_str_of_buf(&c->committed)) != 0)
+		rc = pack_commit(&c->pack, &root);
+	if (is_no_room(rc) &&
+	    pack_set_reserve(&c->pack, 0) == 0) /* the file system copies on write */
+		rc = pack_commit(&c->pack, &root);
+	buf_clear(&c->committed);
+	if (rc == 0)
+		buf_move(&c->committed, &root);
+	buf_free(&root);
 	return rc;
 }
 
-/* Each name is created exclusively, and after its directory. So no path leads through a link. */
-static int write_piece(void *ctx, const struct sync_file *file, uint64_t offset, struct fs_str data,
-                       struct rfs_err *err)
+static void forget_unneeded(struct copies *c)
 {
-	const struct fetch *f = ctx;
-	const int flags = O_WRONLY | O_NOFOLLOW | O_CLOEXEC | (offset == 0 ? O_CREAT | O_EXCL : 0);
-	int rc, fd;
+	size_t kept = 0;
 
-	if (file->path[0] == '\0')
-		return 0;
-	if (text_has_prefix(file->path, STATE_NAME) || file->path[0] == '/' ||
-	    fs_path_check(fs_str_of(file->path)) != 0)
-		return rfs_err_set(err, -EINVAL, "the name %s is reserved", file->path);
-	if (S_ISDIR(file->attr.mode)) {
-		rc = disk_result(mkdirat(f->top, file->path, 0700));
-	} else if (S_ISLNK(file->attr.mode)) {
-		rc = write_link(f, file->path, data);
-	} else {
-		fd = openat(f->top, file->path, flags, 0600);
-		rc = fd < 0 || lseek(fd, (off_t)offset, SEEK_SET) < 0
-		             ? -errno
-		             : disk_write(fd, data.p, data.len);
-		disk_close(fd);
+	for (size_t i = 0; i < c->n; i++) {
+		if (is_needed(&c->at[i]))
+			c->at[kept++] = c->at[i];
+		else
+			manifest_free(&c->at[i].files);
 	}
-	if (rc != 0)
-		(void)rfs_err_set(err, rc, "cannot write %s/%s: %s", f->state->dir, file->path,
-		                  rfs_strerror(rc));
-	return rc;
+	c->n = kept;
 }
 
-int copies_keep_closed(const struct state_dir *s)
+int copies_sweep(struct copies *c)
 {
-	struct stat st;
-
-	if (s->is_in_place || stat(s->dir, &st) != 0 || (st.st_mode & S_IXOTH) != 0)
-		return 0;
-	return state_set_note(
-	        s, TOP_NOTE,
-	        (struct state_note){st.st_mode, (uint64_t)st.st_uid << 32 | st.st_gid});
-}
-
-static uint32_t without_rights_of_group(uint32_t mode)
-{
-	return mode & (~070u | (mode & 07) << 3);
-}
-
-static struct fs_attr attr_of_top(const struct state_dir *s, struct fs_attr a)
-{
-	const struct state_note top = state_get_note(s, TOP_NOTE);
-
-	if (top.first != 0) {
-		if (a.gid != (uint32_t)top.second)
-			a.mode = without_rights_of_group(a.mode);
-		a.mode &= (uint32_t)top.first;
-		a.uid = (uint32_t)(top.second >> 32);
-		a.gid = (uint32_t)top.second;
-	}
-	if (geteuid() != 0)
-		a.mode |= S_IWUSR; /* needed to move a directory */
-	return a;
-}
-
-/* With an ACL, the mode shows its mask, which can allow more than the file's group may do. */
-static int limit_to_acl(const struct fetch *f, uint64_t ino, uint32_t *mode)
-{
-	struct sync_call call = {.op = {FS_OP_GETXATTR, .ino = ino, .at = f->at,
-	                                .xattr.name = FS_STR(ACL_XATTR_ACCESS)}};
-	struct acl acl;
+	struct blobs used = {0};
 	int rc;
 
-	if (*mode == without_rights_of_group(*mode))
-		return 0;
-	f->cluster->ask(f->cluster->ctx, &call, 1);
-	rc = call.res.err != 0 ? call.res.err : acl_get(&acl, call.data.data, call.data.len);
-	for (uint32_t i = 0; rc == 0 && i < acl.n; i++)
-		if (acl.entries[i].tag == ACL_GROUP_OBJ)
-			*mode &= ~070u | (uint32_t)acl.entries[i].perm << 3;
-	sync_calls_free(&call, 1);
-	if (rc == -ENOENT || rc == -ESTALE)
-		return -EAGAIN;
-	return rc == -ENODATA ? 0 : rc;
-}
-
-static int set_attributes(const struct fetch *f, const struct sync_file *file)
-{
-	const bool is_top = file->path[0] == '\0';
-	const bool has_uid = f->owner.uid != COPY_SAME_ID, has_gid = f->owner.gid != COPY_SAME_ID;
-	const struct fs_attr a = is_top ? attr_of_top(f->state, file->attr) : file->attr;
-	const char *path = is_top ? "." : file->path;
-	uint32_t mode = a.mode & 01777;
-	const int rc = limit_to_acl(f, a.ino, &mode);
-
-	if (rc != 0)
+	forget_unneeded(c);
+	if (c->n <= 1)
+		c->rollback_bytes = 0;
+	if ((rc = copies_commit(c)) != 0)
 		return rc;
-	if (fchownat(f->top, path, COPY_SAME_ID, has_gid ? f->owner.gid : a.gid,
-	             AT_SYMLINK_NOFOLLOW) != 0) {
-		if (has_gid || (errno != EPERM && errno != EINVAL))
-			return -errno;
-		mode = without_rights_of_group(mode);
+	for (const struct copy *copy = c->at; copy < c->at + c->n; copy++) {
+		for (size_t i = 0; i < copy->files.n; i++)
+			blobs_add(&used, copy->files.at[i].data);
+		for (size_t i = 0; i < copy->files.pages.n; i++)
+			blobs_add(&used, copy->files.pages.at[i]);
 	}
-	if (geteuid() != 0) /* sync must be able to read its copy */
-		mode |= S_ISDIR(a.mode) ? S_IRUSR | S_IXUSR : S_IRUSR;
-	if (!S_ISLNK(a.mode) && fchmodat(f->top, path, mode, 0) != 0)
-		return -errno;
-	if (fchownat(f->top, path, has_uid ? f->owner.uid : a.uid, COPY_SAME_ID,
-	             AT_SYMLINK_NOFOLLOW) != 0 &&
-	    (has_uid || (errno != EPERM && errno != EINVAL)))
-		return -errno;
-	return 0;
+	rc = pack_sweep(&c->pack, &used);
+	free(used.at);
+	(void)pack_set_reserve(&c->pack, RESERVE_BYTES_MIN + c->rollback_bytes);
+	return rc;
 }
 
-static int write_copy(const struct state_dir *s, uint64_t copy, const struct sync_cluster *c,
-                      const struct sync_tree *t, struct copy_owner owner, struct rfs_err *err)
+/* ---- finding ---- */
+
+struct copy *copies_find(struct copies *c, uint64_t number)
 {
-	struct fetch f = {s, c, t->at, .owner = owner};
+	for (size_t i = c->n; i-- > 0;)
+		if (c->at[i].number == number)
+			return &c->at[i];
+	return NULL;
+}
+
+const struct manifest *copies_get_files(struct copies *c, uint64_t number)
+{
+	const struct copy *copy = copies_find(c, number);
+
+	return copy != NULL ? &copy->files : &no_files;
+}
+
+size_t copies_count_in_dir(const struct copies *c)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < c->n; i++)
+		n += c->at[i].is_in_dir;
+	return n;
+}
+
+const struct entry *copies_find_own(const struct copies *c, const char *path)
+{
+	for (size_t i = 0; i < c->n; i++) {
+		const struct entry *e =
+		        c->at[i].is_in_dir ? manifest_find(&c->at[i].files, path) : NULL;
+
+		if (e != NULL && !e->is_borrowed)
+			return e;
+	}
+	return NULL;
+}
+
+/* A retired copy may be damaged, so nothing is taken from it. */
+static const struct entry *find_reusable(const struct copy *copy, const char *path)
+{
+	return copy->number != COPY_RETIRED ? manifest_find(&copy->files, path) : NULL;
+}
+
+const struct entry *copies_find_stamp(const struct copies *c, const struct entry *e)
+{
+	for (size_t i = 0; i < c->n; i++) {
+		const struct entry *old = find_reusable(&c->at[i], e->path);
+
+		if (old != NULL && old->stamp == e->stamp)
+			return old;
+	}
+	return NULL;
+}
+
+const struct entry *copies_find_contents(const struct copies *c, const struct entry *e)
+{
+	for (size_t i = 0; i < c->n; i++) {
+		const struct entry *old = find_reusable(&c->at[i], e->path);
+
+		if (old != NULL && blob_is_equal(old->data, e->data))
+			return old;
+	}
+	return NULL;
+}
+
+/* ---- changing ---- */
+
+void copies_retire(struct copies *c, uint64_t number)
+{
+	struct copy *copy = copies_find(c, number);
+
+	if (copy != NULL)
+		copy->number = COPY_RETIRED;
+}
+
+bool copies_merge_if_equal(struct copies *c, uint64_t newer, uint64_t older)
+{
+	struct copy *a = copies_find(c, newer), *b = copies_find(c, older);
+	struct manifest files;
+
+	if (a == NULL || b == NULL || !manifest_is_equal(&a->files, &b->files))
+		return false;
+	files = a->files;
+	a->files = b->files;
+	b->files = files;
+	return true;
+}
+
+void copies_note_shown(struct copies *c, uint64_t number)
+{
+	for (size_t i = 0; i < c->n; i++)
+		c->at[i].is_in_dir &= c->at[i].number == number;
+}
+
+int copies_add(struct copies *c, uint64_t number, struct manifest *files)
+{
+	const struct manifest *base;
 	int rc;
 
-	(void)disk_remove(s->fd, STATE_NEW);
-	f.top = mkdirat(s->fd, STATE_NEW, 0700) != 0 ? -errno : disk_open_dir(s->fd, STATE_NEW);
-	if (f.top < 0)
-		return state_explain(s, f.top, "write a copy of", err);
-	rc = sync_tree_read(c, t, write_piece, &f, err);
-	for (size_t i = t->n; rc == 0 && i-- > 0;)
-		rc = state_explain(s, set_attributes(&f, &t->files[i]),
-		                   "set the owners and modes in", err);
-	disk_close(f.top);
-	if (rc != 0)
-		return finish_copy(s, copy, rc);
-	return state_explain(s, finish_copy(s, copy, 0), "write a copy of", err);
-}
-
-int copy_fetch(const struct state_dir *s, uint64_t copy, const struct sync_cluster *c,
-               const struct sync_tree *t, struct copy_owner owner, struct rfs_err *err)
-{
-	for (size_t i = 0; s->is_in_place && !s->is_forced && i < t->n; i++) {
-		const char *name = t->files[i].path;
-
-		if (strchr(name, '/') == NULL && links_is_taken(s, name))
-			return rfs_err_set(err, -EEXIST,
-			                   "sync has not made %s/%s, but the new version has that "
-			                   "name too. Move it away",
-			                   s->dir, name);
+	forget_unneeded(c);
+	base = copies_get_files(c, number);
+	if (base->n == 0 && c->n > 0)
+		base = &c->at[c->n - 1].files;
+	rc = c->n < COPIES_MAX ? manifest_save(files, base, &c->pack) : -EOVERFLOW;
+	if (rc == 0) {
+		copies_retire(c, number);
+		c->at[c->n++] = (struct copy){number, .files = *files};
+		*files = (struct manifest){0};
 	}
-	return write_copy(s, copy, c, t, owner, err);
+	manifest_free(files);
+	return rc;
 }
 
-/* ---- removing ---- */
-
-void copy_remove(const struct state_dir *s, uint64_t copy)
+static int write_local_file(struct pack_writer w, const struct entry *e, int top)
 {
-	(void)disk_remove(s->fd, name_with(SUM_PREFIX, copy).text);
-	(void)disk_remove(s->fd, copy_name(copy).text);
+	const int parent = disk_open_parent(top, e->path);
+	const int rc = parent < 0 ? parent
+	                          : disk_read(parent, disk_last_name(e->path), e->attr.mode,
+	                                      pack_write, &w);
+
+	disk_close(parent);
+	return rc == 0 && !blob_is_equal(w.blob, e->data) ? -EAGAIN : rc;
 }
 
-struct kept {
-	const uint64_t *copies;
-	size_t n;
-};
-
-static bool is_kept(const struct kept *k, uint64_t copy)
+int copies_import(struct copies *c, uint64_t number, struct manifest *files, int top)
 {
-	for (size_t i = 0; i < k->n; i++)
-		if (k->copies[i] == copy)
-			return true;
-	return copy == 0;
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < files->n; i++) {
+		struct entry *e = &files->at[i];
+		const struct entry *same = copies_find_contents(c, e);
+		const struct pack_writer w = pack_begin(&c->pack, same != NULL ? 0 : e->data.size);
+
+		e->stamp = 0;
+		e->attr.mode &= S_IFMT | 01777;
+		e->data.offset = same != NULL ? same->data.offset : w.blob.offset;
+		if (w.size_max > 0)
+			rc = write_local_file(w, e, top);
+	}
+	if (rc != 0)
+		manifest_free(files);
+	return rc != 0 ? rc : copies_add(c, number, files);
 }
 
-static int remove_unless_kept(int at, const char *name, const struct stat *st, void *kept)
+int copies_heal(struct copies *c, const struct entry *e, int top)
 {
-	(void)st;
-	if ((text_has_prefix(name, COPY_PREFIX) || text_has_prefix(name, SUM_PREFIX)) &&
-	    !is_kept(kept, strtoull(strchr(name, '-') + 1, NULL, 10)))
-		(void)disk_remove(at, name);
-	return 0;
-}
+	const struct pack_writer w = {&c->pack, {.offset = e->data.offset}, e->data.size};
+	const int rc = pack_read(&c->pack, e->data, NULL, NULL);
 
-void copies_keep_only(const struct state_dir *s, const uint64_t *copies, size_t n)
-{
-	(void)disk_each(s->fd, ".", remove_unless_kept, &(struct kept){copies, n});
-	(void)disk_remove(s->fd, STATE_NEW);
+	return rc != RFS_ECORRUPT ? rc : write_local_file(w, e, top) == 0 ? 0 : rc;
 }

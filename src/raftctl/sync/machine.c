@@ -5,9 +5,12 @@
 #include <stdlib.h>
 #include "../../base/clock.h"
 #include "../run/runner.h"
+#include "aside.h"
 #include "cluster_calls.h"
-#include "disk.h"
-#include "view.h"
+#include "consent.h"
+#include "drift.h"
+#include "fetch.h"
+#include "upkeep.h"
 
 #define INSPECT_MS 1000u
 
@@ -36,14 +39,10 @@ static uint64_t shell_now_ms(void *machine)
 	return clock_mono_ms();
 }
 
-static bool is_anything_removed(const struct machine *m)
+static bool has_lost_state(const struct machine *m)
 {
-	const struct state_dir *s = &m->state;
-
-	if (state_is_removed(s))
-		return true;
-	return m->shown != 0 &&
-	       (!disk_has(s->fd, copy_name(m->shown).text) || (!m->was_empty && view_is_empty(s)));
+	return state_find_fate(&m->state) != STATE_IS_THERE ||
+	       (!m->is_trial && state_has_other_owner(&m->state));
 }
 
 static void shell_wait(void *machine, uint64_t ms)
@@ -53,7 +52,7 @@ static void shell_wait(void *machine, uint64_t ms)
 
 	if (now_ms >= m->inspected_ms + INSPECT_MS) {
 		m->inspected_ms = now_ms;
-		m->is_damaged |= is_anything_removed(m);
+		m->is_damaged |= has_lost_state(m);
 	}
 	if (connection_refresh(&m->connection, m->ctl) && !m->is_trial)
 		m->is_damaged = true;
@@ -62,7 +61,9 @@ static void shell_wait(void *machine, uint64_t ms)
 
 static bool shell_must_stop(void *machine)
 {
-	return runner_stop_signal() != 0 || ((struct machine *)machine)->is_damaged;
+	const struct machine *m = machine;
+
+	return runner_stop_signal() != 0 || m->is_damaged || m->refusal.code != 0;
 }
 
 static bool shell_must_abort(void *machine)
@@ -75,72 +76,105 @@ static bool shell_must_abort(void *machine)
 static int shell_save(void *machine, struct fs_str report, struct rfs_err *err)
 {
 	struct machine *m = machine;
-	const int rc = state_save_report(&m->state, report);
+	struct copies *c = &m->view.copies;
+	int rc;
 
+	buf_clear(&c->report);
+	buf_put(&c->report, report.p, report.len);
+	rc = copies_commit(c);
 	if (rc == 0 && sync_report_parse(report, &m->stored) && m->stored.testing.id == 0 &&
 	    !m->is_trial)
 		rescuer_dismiss(&m->rescuer);
 	return state_explain(&m->state, rc, "save the state of", err);
 }
 
-/* This also builds the spare, so that a full disk is a problem of this host, and no failure of the version. */
+static int get_consent(struct machine *m, const struct manifest *wanted, struct rfs_err *err)
+{
+	int rc = state_explain(&m->state, state_reopen_dir(&m->state), "open", err);
+
+	if (rc == 0 && !m->view.is_forced && view_is_foreign(&m->view))
+		return rfs_err_set(
+		        err, -ENOTEMPTY,
+		        "%s has files that sync has not made. Move them away, or add --in-place",
+		        m->state.dir);
+	if (rc == 0)
+		rc = consent_to_names(&(struct consent){m->ctl, &m->options, &m->view}, wanted,
+		                      err);
+	if (rc == RFS_ECONFIG || rc == -ECANCELED)
+		m->refusal = *err;
+	return rc;
+}
+
+/* This also asks for the space in DIR, so that a full disk is a problem of this host, and no failure of the version. */
 static int shell_make_copy(void *machine, uint64_t copy, const struct sync_tree *t,
                            struct rfs_err *err)
 {
 	struct machine *m = machine;
-	const struct state_dir *s = &m->state;
 	const struct sync_cluster cluster = ctl_sync_cluster(m->ctl);
-	int rc;
+	struct fetch f = {&cluster, t, &m->state, .copies = &m->view.copies};
+	int rc = fetch_names(&f, err);
 
-	if (!m->options.may_replace && view_is_foreign(s))
-		return rfs_err_set(err, -ENOTEMPTY,
-		                   "%s has files that sync has not made. Move them away", s->dir);
-	if (m->shown != 0)
-		(void)view_repair_copy(s, m->shown);
-	rc = copy_fetch(s, copy, &cluster, t, m->options.owner, err);
-	if (rc != 0 || view_shows(s, copy))
+	if (rc == 0 && (rc = get_consent(m, &f.files, err)) == 0)
+		rc = fetch_contents(&f, m->options.owner, err);
+	if (rc != 0) {
+		manifest_free(&f.files);
 		return rc;
-	return state_explain(s, view_build(s, copy), "write a copy of", err);
+	}
+	if ((rc = copies_add(f.copies, copy, &f.files)) == 0)
+		rc = upkeep_prepare_change(&m->view, m->shown, copy);
+	m->is_damaged |= rc == RFS_ECORRUPT;
+	return state_explain(&m->state, rc, "write a copy of", err);
 }
 
 static bool shell_are_equal(void *machine, uint64_t copy, uint64_t other)
 {
-	const struct machine *m = machine;
-	const struct state_dir *s = &m->state;
+	struct machine *m = machine;
 
-	return copy_sum(s, copy) == copy_sum(s, other) && copy_is_intact(s, other) &&
-	       (other != m->shown || view_shows(s, other));
+	return copies_merge_if_equal(&m->view.copies, copy, other) &&
+	       (other != m->shown || drift_is_absent(&m->view, other));
 }
 
-static void drop_copy_zero(const struct machine *m)
+static int show_copy(struct machine *m, uint64_t copy, enum view_purpose purpose,
+                     struct rfs_err *err)
 {
-	char *aside = view_set_original_aside(&m->state);
+	const int rc = view_show(&m->view, copy, purpose, err);
 
-	if (aside != NULL)
-		machine_log(m, "the earlier files of %s are kept in %s", m->state.dir, aside);
-	free(aside);
-	copy_remove(&m->state, 0);
+	m->is_damaged |= rc == RFS_ECORRUPT && m->is_shown;
+	m->is_shown = rc == 0;
+	m->shown = copy;
+	return rc;
 }
 
 static int shell_show(void *machine, uint64_t copy, bool is_trial, struct rfs_err *err)
 {
 	struct machine *m = machine;
-	const struct state_dir *s = &m->state;
-	int rc = is_trial ? rescuer_start(&m->rescuer, s, &m->options) : 0;
+	int rc = is_trial ? state_explain(&m->state,
+	                                  rescuer_start(&m->rescuer, &m->view, &m->options),
+	                                  "change", err)
+	                  : 0;
 
-	/* What the service has written into DIR during a test stays, if the version has passed. */
-	if (rc == 0 && !(m->is_trial && !is_trial && m->shown == copy))
-		rc = view_show(s, copy);
+	if (rc == 0 && (!m->is_shown || m->shown != copy))
+		rc = show_copy(m, copy, is_trial ? VIEW_TRIAL : VIEW_LASTING, err);
 	if (rc != 0)
-		return state_explain(s, rc, "change", err);
-	m->shown = copy;
+		return rc;
 	m->is_trial = is_trial;
-	m->was_empty = view_is_empty(s);
-	m->identity = view_is_own(s) ? disk_identity(AT_FDCWD, s->dir) : 0;
-	(void)state_lock(s, STATE_READY);
-	if (copy != 0 && !is_trial)
-		drop_copy_zero(m);
+	(void)state_lock(&m->state, STATE_READY);
 	return 0;
+}
+
+static int shell_check_dir(void *machine, struct rfs_err *err)
+{
+	struct machine *m = machine;
+
+	m->is_damaged |= has_lost_state(m);
+	return m->is_damaged ? 0 : drift_check(&m->view, m->shown, err);
+}
+
+static int shell_repair_dir(void *machine, struct rfs_err *err)
+{
+	struct machine *m = machine;
+
+	return show_copy(m, m->shown, VIEW_REPAIR, err);
 }
 
 static bool shell_shows_trial(void *machine)
@@ -148,20 +182,39 @@ static bool shell_shows_trial(void *machine)
 	return ((const struct machine *)machine)->is_trial;
 }
 
+static bool is_listed(uint64_t number, const uint64_t *copies, size_t n)
+{
+	while (n > 0 && copies[n - 1] != number)
+		n--;
+	return n > 0;
+}
+
 static void shell_keep_only(void *machine, const uint64_t *copies, size_t n)
 {
-	const struct machine *m = machine;
+	struct machine *m = machine;
+	struct copies *c = &m->view.copies;
+	const bool has_good = m->stored.good_copy != 0;
+	int rc;
 
-	copies_keep_only(&m->state, copies, n);
-	if (!m->is_trial)
-		(void)disk_remove(m->state.fd, STATE_SPARE);
+	for (size_t i = 0; i < c->n; i++)
+		if (c->at[i].number == 0 ? has_good : !is_listed(c->at[i].number, copies, n))
+			c->at[i].number = COPY_RETIRED;
+	if (has_good) {
+		c->was_damaged = false;
+		m->view.is_forced = m->options.may_replace;
+	}
+	rc = copies_sweep(c);
+	if (rc == 0 && has_good && c->n == 1) /* no rollback can bring the user's files back */
+		rc = aside_keep_for_good(&m->state);
+	if (rc != 0)
+		machine_log(m, "cannot clean up %s: %s", m->state.path, rfs_strerror(rc));
 }
 
 static void shell_erase_files(void *machine, uint64_t copy,
                               bool (*is_destroyed)(void *arg, const char *path), void *arg)
 {
 	struct machine *m = machine;
-	const int rc = view_erase_files(&m->state, copy, copy == m->shown, is_destroyed, arg);
+	const int rc = upkeep_erase_files(&m->view, copy, is_destroyed, arg);
 
 	if (rc != 0)
 		machine_log(m, "cannot erase the destroyed files of %s: %s", m->state.dir,
@@ -181,14 +234,48 @@ static int shell_start_service(void *machine, struct rfs_err *err)
 	return steps_start_service(&((struct machine *)machine)->steps, err);
 }
 
+/* An ordinary user's preview can break the check, so a failure there counts only if the present files pass. The check
+ * then runs again in the real DIR, where a service that watches it will load the files. */
+static int rehearse_check(struct machine *m, uint64_t copy, uint64_t version, struct rfs_err *err)
+{
+	const struct preview next = {&m->view, copy}, present = {&m->view, m->shown};
+
+	if (view_find_holders(&m->view).first[0] == '\0' || !preview_is_possible(&next) ||
+	    steps_check(&m->steps, version, &next, err) == 0)
+		return 0;
+	return steps_check(&m->steps, m->stored.good.number, &present, &(struct rfs_err){0}) == 0
+	               ? err->code
+	               : 0;
+}
+
 static int check_copy(struct machine *m, uint64_t copy, uint64_t version, struct rfs_err *err)
 {
-	const bool has_check = m->options.commands[SYNC_CHECK] != NULL;
-	const bool is_private = has_check && view_build(&m->state, copy) == 0 &&
-	                        steps_can_check_privately(&m->steps);
-	const int rc = has_check && !is_private ? shell_show(m, copy, true, err) : 0;
+	const struct preview preview = {&m->view, copy};
+	int rc;
 
-	return rc != 0 ? rc : steps_check(&m->steps, version, is_private, err);
+	if (m->options.commands[SYNC_CHECK] == NULL)
+		return 0;
+	rc = state_explain(&m->state, view_survey(&m->view), "read", err);
+	if (rc == 0 && geteuid() == 0 && preview_is_possible(&preview))
+		return steps_check(&m->steps, version, &preview, err);
+	if (rc == 0 && geteuid() != 0)
+		rc = rehearse_check(m, copy, version, err);
+	if (rc == 0)
+		rc = shell_show(m, copy, true, err);
+	return rc != 0 ? rc : steps_check(&m->steps, version, NULL, err);
+}
+
+int machine_note_reload(struct machine *m, struct rfs_err *err)
+{
+	return m->view.has_reload ? drift_note_reload(&m->view, m->shown, err) : 0;
+}
+
+static int reload_service(struct machine *m, uint64_t version, enum sync_purpose purpose,
+                          struct rfs_err *err)
+{
+	const int rc = steps_reload(&m->steps, version, purpose, err);
+
+	return machine_note_reload(m, err) != 0 ? err->code : rc;
 }
 
 static int shell_run(void *machine, enum sync_step step, uint64_t copy,
@@ -200,7 +287,7 @@ static int shell_run(void *machine, enum sync_step step, uint64_t copy,
 		return check_copy(m, copy, v->number, err);
 	if (step == SYNC_HEALTH)
 		return steps_check_health(&m->steps, v->number, purpose, err);
-	return steps_reload(&m->steps, v->number, purpose, err);
+	return reload_service(m, v->number, purpose, err);
 }
 
 static void shell_log_health_output(void *machine)
@@ -235,6 +322,8 @@ const struct sync_shell machine_shell = {
         .are_equal = shell_are_equal,
         .show = shell_show,
         .shows_trial = shell_shows_trial,
+        .check_dir = shell_check_dir,
+        .repair_dir = shell_repair_dir,
         .keep_only = shell_keep_only,
         .erase_files = shell_erase_files,
         .get_service = shell_get_service,

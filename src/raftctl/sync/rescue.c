@@ -7,9 +7,7 @@
 #include "../../base/inherited.h"
 #include "../../base/subprocess.h"
 #include "../run/runner.h"
-#include "disk.h"
 #include "steps.h"
-#include "view.h"
 
 #define SOCKETS_MAX 256
 
@@ -29,17 +27,20 @@ static bool receive_byte(int channel)
 	return n == 1;
 }
 
-static void bring_back_good(const struct state_dir *state, const struct sync_options *options)
+static void bring_back_good(struct view *view, const struct sync_options *options)
 {
 	static struct ctl offline;
+	const struct state_dir *state = view->state;
 	struct steps steps = {.ctl = &offline, .options = options, .state = state};
 	struct sync_report stored;
 	struct rfs_err err = {0};
 	int rc;
 
-	if (!state_load_report(state, &stored))
+	view_close(view);
+	if (view_open(view) != 0 ||
+	    !sync_report_parse(fs_str_of_buf(&view->copies.report), &stored))
 		return;
-	rc = state_explain(state, view_show(state, stored.good_copy), "restore", &err);
+	rc = view_show(view, stored.good_copy, VIEW_LASTING, &err);
 	(void)state_lock(state, STATE_READY);
 	if (rc == 0 && stored.testing.id != 0)
 		rc = steps_reload_good(&steps, stored.good.number, &err);
@@ -57,7 +58,7 @@ static void close_sockets(int except)
 			(void)close(fd);
 }
 
-static _Noreturn void run_rescuer(int channel, const struct state_dir *state,
+static _Noreturn void run_rescuer(int channel, struct view *view,
                                   const struct sync_options *options)
 {
 	(void)setsid();
@@ -66,16 +67,17 @@ static _Noreturn void run_rescuer(int channel, const struct state_dir *state,
 	disk_set_tick(NULL, NULL);
 	inherited_close();
 	close_sockets(channel);
-	if (state_lock(state, STATE_RESCUE) != 0)
+	disk_close(view->state->dir_fd); /* see holders.h */
+	view->state->dir_fd = -1;
+	if (state_lock(view->state, STATE_RESCUE) != 0)
 		_exit(1);
 	send_byte(channel);
 	if (!receive_byte(channel))
-		bring_back_good(state, options);
+		bring_back_good(view, options);
 	_exit(0);
 }
 
-int rescuer_start(struct rescuer *r, const struct state_dir *state,
-                  const struct sync_options *options)
+int rescuer_start(struct rescuer *r, struct view *view, const struct sync_options *options)
 {
 	int ends[2];
 	pid_t pid;
@@ -86,7 +88,7 @@ int rescuer_start(struct rescuer *r, const struct state_dir *state,
 		return -errno;
 	(void)fflush(stdout);
 	if ((pid = subprocess_fork(0)) == 0)
-		run_rescuer(ends[1], state, options);
+		run_rescuer(ends[1], view, options);
 	(void)close(ends[1]);
 	*r = (struct rescuer){pid, ends[0]};
 	if (receive_byte(r->channel))

@@ -4,6 +4,7 @@
 #define RFS_RAFTCTL_SYNC_RESCUE_H
 
 #include "options.h"
+#include "view.h"
 
 struct rescuer {
 	pid_t pid; /* 0: there is none */
@@ -11,8 +12,7 @@ struct rescuer {
 };
 
 /* Start a rescuer, unless there is one. Returns 0 or -errno. */
-int rescuer_start(struct rescuer *r, const struct state_dir *state,
-                  const struct sync_options *options);
+int rescuer_start(struct rescuer *r, struct view *view, const struct sync_options *options);
 void rescuer_dismiss(struct rescuer *r);
 
 #endif

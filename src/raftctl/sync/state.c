@@ -2,10 +2,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sendfile.h>
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "../../base/mem.h"
@@ -13,11 +14,8 @@
 #include "../../base/text.h"
 #include "disk.h"
 
-#define LOCK       "lock"
-#define REPORT     "report"
-#define NEW_REPORT "report.new"
-#define NEW_NOTE   "note.new"
-#define NOTE_BYTES 40
+#define SHARED_SUFFIX "-in-place"
+#define FILE_FLAGS    (O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
 
 int state_explain(const struct state_dir *s, int rc, const char *verb, struct rfs_err *err)
 {
@@ -26,7 +24,18 @@ int state_explain(const struct state_dir *s, int rc, const char *verb, struct rf
 	return rc;
 }
 
-/* ---- opening ---- */
+void state_log(const struct state_dir *s, const char *fmt, ...)
+{
+	char text[3 * PATH_MAX];
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	text_print(stderr, "raftctl: %s: %s\n", s->key, text);
+}
+
+/* ---- the place ---- */
 
 static bool is_on(const struct mountinfo *mounts, const char *path, const char *type)
 {
@@ -60,11 +69,12 @@ static int make_dirs(const struct mountinfo *mounts, const char *path, char made
 	return rc == -EEXIST ? 0 : rc;
 }
 
-static char *path_beside(const char *dir)
+static char *path_beside(const char *dir, bool is_shared)
 {
 	const char *name = strrchr(dir, '/') + 1;
 
-	return mem_printf("%.*s.%s" STATE_NAME, (int)(name - dir), dir, name);
+	return mem_printf("%.*s.%s" STATE_NAME "%s", (int)(name - dir), dir, name,
+	                  is_shared ? SHARED_SUFFIX : "");
 }
 
 /* Replacing a directory would take everything below it along. */
@@ -75,18 +85,18 @@ static int refuse_nesting(const struct state_dir *s, const struct mountinfo *mou
 	bool is_synced = false;
 
 	for (const struct mountinfo_row *row = mounts->rows;
-	     row != NULL && row < mounts->rows + mounts->n; row++)
+	     !s->is_shared && row != NULL && row < mounts->rows + mounts->n; row++)
 		if (text_has_prefix(row->path, s->dir) && row->path[strlen(s->dir)] == '/')
-			return rfs_err_set(
-			        err, RFS_ECONFIG,
-			        "something is mounted at %s. Choose a DIR with no mount in it",
-			        row->path);
+			return rfs_err_set(err, RFS_ECONFIG,
+			                   "something is mounted at %s. Choose a DIR with no mount "
+			                   "in it, or add --in-place",
+			                   row->path);
 	memcpy(above, s->dir, sizeof(above));
 	while (!is_synced && strrchr(above, '/') != above) {
 		char *state;
 
 		*strrchr(above, '/') = '\0';
-		state = path_beside(above);
+		state = path_beside(above, false);
 		is_synced = disk_has(AT_FDCWD, state);
 		if (is_synced)
 			(void)rfs_err_set(err, RFS_ECONFIG,
@@ -98,22 +108,41 @@ static int refuse_nesting(const struct state_dir *s, const struct mountinfo *mou
 	return is_synced ? RFS_ECONFIG : 0;
 }
 
-static void set_place(struct state_dir *s, bool is_in_place)
+enum place { BESIDE, BESIDE_SHARED, INSIDE };
+
+/* Returns whether a state directory is there. */
+static bool set_place(struct state_dir *s, enum place place)
 {
-	char *path = is_in_place ? mem_printf("%s/" STATE_NAME, s->dir) : path_beside(s->dir);
+	char *path = place == INSIDE ? disk_join(s->dir, STATE_NAME)
+	                             : path_beside(s->dir, place == BESIDE_SHARED);
 
 	(void)snprintf(s->path, sizeof(s->path), "%s", path);
-	s->is_in_place = is_in_place;
+	s->is_shared = place != BESIDE;
+	s->is_inside = place == INSIDE;
 	free(path);
+	return disk_has(AT_FDCWD, s->path);
 }
 
-static bool is_mount_point(const struct mountinfo *mounts, const char *dir, const char *parent)
+static struct statx find_volume(int at, const char *path)
 {
-	const struct mountinfo_row *row = mountinfo_find_path(mounts, dir);
-	struct stat inner, outer;
+	struct statx st = {0};
 
-	return (row != NULL && strcmp(row->path, dir) == 0) || stat(dir, &inner) != 0 ||
-	       stat(parent, &outer) != 0 || inner.st_dev != outer.st_dev;
+	(void)statx(at, path, AT_EMPTY_PATH, STATX_MNT_ID, &st);
+	return st;
+}
+
+static bool is_same_volume(struct statx a, struct statx b)
+{
+	return a.stx_mnt_id == b.stx_mnt_id && a.stx_dev_major == b.stx_dev_major &&
+	       a.stx_dev_minor == b.stx_dev_minor &&
+	       ((a.stx_attributes ^ b.stx_attributes) & STATX_ATTR_ENCRYPTED) == 0;
+}
+
+/* The state has the secrets of DIR, so it must not leave a tmpfs or an encrypted volume. */
+static bool may_be_beside(const struct state_dir *s)
+{
+	return is_same_volume(find_volume(s->dir_fd, ""), find_volume(s->dir_fd, "..")) &&
+	       strlen(strrchr(s->dir, '/')) <= NAME_MAX - 64;
 }
 
 /* NFS and OpenZFS before 2.2 cannot exchange directories. */
@@ -136,8 +165,7 @@ static bool can_replace(const struct state_dir *s, const struct mountinfo *mount
 {
 	struct stat st;
 
-	if (stat(s->dir, &st) != 0 || (geteuid() != 0 && st.st_uid != geteuid()) ||
-	    strlen(strrchr(s->dir, '/')) > NAME_MAX - 64)
+	if (stat(s->dir, &st) != 0 || (geteuid() != 0 && st.st_uid != geteuid()))
 		return false;
 	/* The user's shell would be left in a removed directory. */
 	if (disk_identity(AT_FDCWD, ".") == disk_identity(AT_FDCWD, s->dir))
@@ -149,47 +177,95 @@ static bool can_replace(const struct state_dir *s, const struct mountinfo *mount
 	return can_exchange_in(parent);
 }
 
-static int choose_place(struct state_dir *s, const struct mountinfo *mounts, bool wants_in_place,
-                        struct rfs_err *err)
+static void choose_place(struct state_dir *s, const struct mountinfo *mounts, bool wants_in_place)
 {
 	char parent[PATH_MAX];
 
 	(void)fsdir_parent(s->dir, parent);
-	set_place(s, true);
-	if (disk_has(AT_FDCWD, s->path) || is_mount_point(mounts, s->dir, parent))
-		return 0;
-	set_place(s, false);
-	if (!disk_has(AT_FDCWD, s->path))
-		set_place(s, wants_in_place || !can_replace(s, mounts, parent));
-	else if (wants_in_place)
-		return rfs_err_set(
-		        err, RFS_ECONFIG,
-		        "%s was made without --in-place. To start again, remove it and %s", s->dir,
-		        s->path);
-	return 0;
+	if (set_place(s, INSIDE) || !may_be_beside(s) || set_place(s, BESIDE_SHARED) ||
+	    set_place(s, BESIDE))
+		return;
+	if (access(parent, W_OK) != 0)
+		(void)set_place(s, INSIDE);
+	else if (wants_in_place || !can_replace(s, mounts, parent))
+		(void)set_place(s, BESIDE_SHARED);
+}
+
+int state_share(struct state_dir *s)
+{
+	const enum place old = s->is_inside ? INSIDE : s->is_shared ? BESIDE_SHARED : BESIDE;
+	char *path = mem_strdup(s->path);
+	int rc = -EXDEV;
+
+	(void)set_place(s, BESIDE_SHARED);
+	if (may_be_beside(s))
+		rc = disk_result(rename(path, s->path));
+	free(path);
+	if (rc == 0)
+		(void)disk_flush_dir(s->fd, "..");
+	else
+		(void)set_place(s, old);
+	return s->is_shared ? 0 : rc;
+}
+
+/* ---- opening ---- */
+
+bool state_has_other_owner(const struct state_dir *s)
+{
+	struct stat dir, file;
+
+	return (fstat(s->fd, &dir) == 0 && dir.st_uid != geteuid()) ||
+	       (fstat(s->file_fd, &file) == 0 && file.st_uid != geteuid());
+}
+
+int state_refuse_other_owner(const struct state_dir *s, struct rfs_err *err)
+{
+	return rfs_err_set(err, RFS_ECONFIG,
+	                   "%s belongs to another user. Run sync as that user, or remove it",
+	                   s->path);
+}
+
+/* systemd's StateDirectory= gives a whole tree to the user of its service. */
+static bool may_use(const struct state_dir *s)
+{
+	struct stat st, parent;
+
+	return !state_has_other_owner(s) ||
+	       (geteuid() == 0 && fstat(s->fd, &st) == 0 && fstatat(s->fd, "..", &parent, 0) == 0 &&
+	        st.st_uid == parent.st_uid);
+}
+
+static int open_file(struct state_dir *s)
+{
+	struct stat st;
+
+	s->file_fd = openat(s->fd, STATE_OLD_FILE, FILE_FLAGS);
+	if (s->file_fd < 0 && errno == ENOENT)
+		s->file_fd = openat(s->fd, STATE_FILE, FILE_FLAGS | O_CREAT, 0600);
+	if (s->file_fd < 0 || fstat(s->file_fd, &st) != 0)
+		return -errno;
+	if (st.st_size == 0) {
+		(void)disk_flush_dir(s->fd, "..");
+		(void)fsync(s->fd);
+	}
+	return S_ISREG(st.st_mode) ? 0 : -EINVAL;
 }
 
 static int open_descriptors(struct state_dir *s, struct rfs_err *err)
 {
-	struct stat st;
-	int rc;
+	const mode_t mask = umask(0);
+	int rc = disk_result(mkdir(
+	        s->path, s->is_inside || (disk_mode(s->dir_fd, "") & S_IXOTH) != 0 ? 0755 : 0700));
 
-	rc = s->fd = disk_open_dir(AT_FDCWD, s->path);
-	if (rc == -EACCES || (rc >= 0 && (fstat(s->fd, &st) != 0 || st.st_uid != geteuid()))) {
-		state_close(s);
-		return rfs_err_set(
-		        err, RFS_ECONFIG,
-		        "%s belongs to another user. Run sync as that user, or remove it", s->path);
-	}
-	if (rc >= 0)
-		rc = disk_result(fchmod(s->fd, 0700));
-	if (rc >= 0)
-		rc = s->lock_fd = disk_result(
-		        openat(s->fd, LOCK, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600));
-	if (rc >= 0)
-		return 0;
-	state_close(s);
-	return rfs_err_set(err, rc, "cannot open %s: %s", s->path, rfs_strerror(rc));
+	(void)umask(mask);
+	s->is_new = rc == 0;
+	if (rc != 0 && rc != -EEXIST)
+		return state_explain(s, rc, "write to", err);
+	s->fd = disk_open_dir(AT_FDCWD, s->path);
+	if (s->fd == -EACCES || !may_use(s))
+		return state_refuse_other_owner(s, err);
+	rc = s->fd < 0 ? s->fd : open_file(s);
+	return rc == 0 ? 0 : rfs_err_set(err, rc, "cannot open %s: %s", s->path, rfs_strerror(rc));
 }
 
 int state_open(struct state_dir *s, const char *dir, bool wants_in_place, struct rfs_err *err)
@@ -199,9 +275,11 @@ int state_open(struct state_dir *s, const char *dir, bool wants_in_place, struct
 
 	s->made[0] = '\0';
 	rc = make_dirs(&mounts, dir, s->made);
-	s->fd = s->lock_fd = -1;
+	s->fd = s->file_fd = s->dir_fd = -1;
 	if (rc == 0 && realpath(dir, s->dir) == NULL)
 		rc = -errno;
+	if (rc == 0 && (s->dir_fd = disk_open_dir(AT_FDCWD, s->dir)) < 0)
+		rc = s->dir_fd;
 	if (rc == -EREMOTE)
 		rc = rfs_err_set(err, RFS_ECONFIG,
 		                 "%s is in a mount of raftfs. DIR must be a local directory", dir);
@@ -209,52 +287,119 @@ int state_open(struct state_dir *s, const char *dir, bool wants_in_place, struct
 		(void)rfs_err_set(err, rc, "cannot use %s: %s", dir, rfs_strerror(rc));
 	else if (strcmp(s->dir, "/") == 0)
 		rc = rfs_err_set(err, RFS_ECONFIG, "DIR cannot be the root directory");
-	else if ((rc = refuse_nesting(s, &mounts, err)) == 0)
-		rc = choose_place(s, &mounts, wants_in_place, err);
+	else
+		choose_place(s, &mounts, wants_in_place);
+	if (rc == 0 && (rc = refuse_nesting(s, &mounts, err)) == 0)
+		rc = open_descriptors(s, err);
 	mountinfo_free(&mounts);
 	if (rc != 0)
-		return rc;
-	s->is_new = mkdir(s->path, 0700) == 0;
-	if (!s->is_new && errno != EEXIST)
-		return state_explain(s, -errno, "write to", err);
-	(void)fsdir_sync_parent(s->path, &(struct rfs_err){0});
-	return open_descriptors(s, err);
+		state_close(s);
+	return rc;
 }
 
 void state_close(struct state_dir *s)
 {
 	disk_close(s->fd);
-	disk_close(s->lock_fd);
-	s->fd = s->lock_fd = -1;
+	disk_close(s->file_fd);
+	disk_close(s->dir_fd);
+	s->fd = s->file_fd = s->dir_fd = -1;
 }
 
-static int find_other_than_lock(int at, const char *name, const struct stat *st, void *ctx)
+/* ---- changes by other programs ---- */
+
+int state_reopen_dir(struct state_dir *s)
 {
-	(void)at, (void)st, (void)ctx;
-	return strcmp(name, LOCK) != 0;
+	char *path = mem_printf("..%s", s->is_inside ? "" : strrchr(s->dir, '/'));
+	int fd = disk_open_dir(s->fd, path);
+	struct stat old;
+
+	if (fd == -ENOENT && mkdirat(s->fd, path, 0700) == 0 &&
+	    (fd = disk_open_dir(s->fd, path)) >= 0 && fstat(s->dir_fd, &old) == 0)
+		(void)disk_set_attr(fd, disk_attr_of(&old));
+	free(path);
+	if (fd < 0 || !is_same_volume(find_volume(fd, ""), find_volume(s->fd, ""))) {
+		disk_close(fd);
+		return fd < 0 ? fd : -EXDEV;
+	}
+	disk_close(s->dir_fd);
+	s->dir_fd = fd;
+	return 0;
 }
 
-void state_remove_unused(const struct state_dir *s)
+static bool is_file_at_path(const struct state_dir *s)
 {
-	if (disk_each(s->fd, ".", find_other_than_lock, NULL) == 0 && unlinkat(s->fd, LOCK, 0) == 0)
-		(void)rmdir(s->path);
+	char *path =
+	        disk_join(s->path, disk_has(s->fd, STATE_OLD_FILE) ? STATE_OLD_FILE : STATE_FILE);
+	struct stat named, opened;
+	const bool is_there = lstat(path, &named) == 0 && fstat(s->file_fd, &opened) == 0 &&
+	                      named.st_ino == opened.st_ino && named.st_dev == opened.st_dev;
+
+	free(path);
+	return is_there;
+}
+
+enum state_fate state_find_fate(const struct state_dir *s)
+{
+	const struct statx own = find_volume(s->fd, ""), dir = find_volume(s->dir_fd, "");
+	char path[PATH_MAX];
+	struct mountinfo mounts;
+	struct statx now;
+	bool is_mounted;
+
+	memcpy(path, s->dir, sizeof(path));
+	while (!disk_has(AT_FDCWD, path) && strchr(path, '/') != NULL)
+		*strrchr(path, '/') = '\0';
+	now = find_volume(AT_FDCWD, path[0] != '\0' ? path : "/");
+	if (now.stx_mnt_id == own.stx_mnt_id)
+		return is_file_at_path(s) ? STATE_IS_THERE : STATE_WAS_REMOVED;
+	/* A bind mount can show the same directory again. */
+	if (now.stx_ino == dir.stx_ino && now.stx_dev_major == dir.stx_dev_major &&
+	    now.stx_dev_minor == dir.stx_dev_minor)
+		return STATE_WAS_REMOVED;
+	mounts = mountinfo_read_own();
+	is_mounted = mountinfo_find(&mounts, (int)own.stx_mnt_id) != NULL;
+	mountinfo_free(&mounts);
+	return is_mounted ? STATE_IS_COVERED : STATE_WAS_UNMOUNTED;
+}
+
+int state_replace_file(const struct state_dir *s, int from)
+{
+	const char *name = disk_has(s->fd, STATE_OLD_FILE) ? STATE_OLD_FILE : STATE_FILE;
+	const struct disk_attr own = {disk_mode(s->fd, "") & ~022u, geteuid(), getegid()};
+	int rc = disk_set_attr(s->fd, own), fd;
+	off_t offset = 0;
+
+	if (rc != 0 || (rc = disk_remove(s->fd, STATE_NEW)) != 0)
+		return rc;
+	rc = fd = disk_result(openat(s->fd, STATE_NEW, FILE_FLAGS | O_CREAT | O_EXCL, 0600));
+	while (rc > 0)
+		rc = disk_result(sendfile(fd, from, &offset, 1 << 20));
+	if (rc == 0 &&
+	    (fsync(fd) != 0 || renameat(s->fd, STATE_NEW, s->fd, name) != 0 || fsync(s->fd) != 0))
+		rc = -errno;
+	(void)unlinkat(s->fd, STATE_NEW, 0);
+	disk_close(fd);
+	return rc;
+}
+
+/* ---- its contents ---- */
+
+int state_make_dir(const struct state_dir *s, const char *name)
+{
+	const int rc = disk_remove(s->fd, name);
+
+	return rc != 0 ? rc : mkdirat(s->fd, name, 0700) != 0 ? -errno : disk_open_dir(s->fd, name);
 }
 
 void state_remove_new(const struct state_dir *s)
 {
 	char path[PATH_MAX];
 
-	if (!s->is_new || disk_has(s->fd, STATE_ORIGINAL) || disk_remove(AT_FDCWD, s->path) != 0)
+	if (!s->is_new || unlinkat(s->fd, STATE_FILE, 0) != 0 || rmdir(s->path) != 0)
 		return;
 	memcpy(path, s->dir, sizeof(path));
 	while (s->made[0] != '\0' && text_has_prefix(path, s->made) && rmdir(path) == 0)
 		*strrchr(path, '/') = '\0';
-}
-
-bool state_is_removed(const struct state_dir *s)
-{
-	return !disk_has(s->fd, LOCK) ||
-	       disk_identity(s->fd, ".") != disk_identity(AT_FDCWD, s->path);
 }
 
 bool state_is_reserved(const char *name)
@@ -268,7 +413,7 @@ int state_lock(const struct state_dir *s, enum state_lock lock)
 {
 	struct flock byte = {
 	        .l_type = lock == STATE_READY ? F_RDLCK : F_WRLCK, .l_start = lock, .l_len = 1};
-	const int rc = disk_result(fcntl(s->lock_fd, F_SETLK, &byte));
+	const int rc = disk_result(fcntl(s->file_fd, F_SETLK, &byte));
 
 	return rc == -EACCES ? -EAGAIN : rc;
 }
@@ -277,57 +422,5 @@ bool state_is_locked(const struct state_dir *s, enum state_lock lock)
 {
 	struct flock byte = {.l_type = F_WRLCK, .l_start = lock, .l_len = 1};
 
-	return fcntl(s->lock_fd, F_GETLK, &byte) == 0 && byte.l_type != F_UNLCK;
-}
-
-/* ---- notes and the report ---- */
-
-struct state_note state_get_note(const struct state_dir *s, const char *name)
-{
-	char text[NOTE_BYTES] = "", *rest;
-	struct state_note note = {0};
-
-	if (readlinkat(s->fd, name, text, sizeof(text) - 1) > 0) {
-		note.first = strtoull(text, &rest, 16);
-		note.second = strtoull(rest, NULL, 16);
-	}
-	return note;
-}
-
-int state_set_note(const struct state_dir *s, const char *name, struct state_note note)
-{
-	const struct state_note old = state_get_note(s, name);
-	char text[NOTE_BYTES];
-
-	if (old.first == note.first && old.second == note.second)
-		return 0;
-	(void)snprintf(text, sizeof(text), "%" PRIx64 " %" PRIx64, note.first, note.second);
-	(void)unlinkat(s->fd, NEW_NOTE, 0);
-	if (symlinkat(text, s->fd, NEW_NOTE) != 0 || renameat(s->fd, NEW_NOTE, s->fd, name) != 0)
-		return -errno;
-	return disk_result(fsync(s->fd));
-}
-
-bool state_load_report(const struct state_dir *s, struct sync_report *r)
-{
-	char text[SYNC_REPORT_BYTES_MAX];
-	const int fd = openat(s->fd, REPORT, O_RDONLY | O_CLOEXEC);
-	const ssize_t n = fd < 0 ? 0 : read(fd, text, sizeof(text));
-
-	disk_close(fd);
-	return sync_report_parse((struct fs_str){text, n > 0 ? (uint32_t)n : 0}, r);
-}
-
-/* Two files take turns as the report, so a full disk still has a block for the result of a test. */
-int state_save_report(const struct state_dir *s, struct fs_str text)
-{
-	const int fd = openat(s->fd, NEW_REPORT, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-	int rc = fd < 0 ? -errno : disk_write(fd, text.p, text.len);
-
-	if (rc == 0 && (ftruncate(fd, text.len) != 0 || fsync(fd) != 0))
-		rc = -errno;
-	disk_close(fd);
-	if (rc == 0 && renameat2(s->fd, NEW_REPORT, s->fd, REPORT, RENAME_EXCHANGE) != 0)
-		rc = disk_result(renameat(s->fd, NEW_REPORT, s->fd, REPORT));
-	return rc != 0 ? rc : disk_result(fsync(s->fd));
+	return fcntl(s->file_fd, F_GETLK, &byte) == 0 && byte.l_type != F_UNLCK;
 }

@@ -3,11 +3,9 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <sched.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mount.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/mem.h"
@@ -27,7 +25,8 @@ struct attempt {
 	const char *name, *command; /* "the check", and its text for the shell */
 	uint64_t version;
 	enum sync_purpose purpose;
-	bool is_private, is_quiet;
+	const struct preview *preview;
+	bool is_quiet;
 	char output[STEPS_OUTPUT_BYTES]; /* its end, if it was captured */
 };
 
@@ -51,35 +50,12 @@ static bool must_end(const struct steps *s, enum sync_purpose purpose)
 
 /* ---- one command ---- */
 
-static int mount_spare_privately(const struct state_dir *state)
-{
-	char spare[sizeof(state->path) + sizeof(STATE_SPARE)], cwd[PATH_MAX];
-
-	(void)snprintf(spare, sizeof(spare), "%s/" STATE_SPARE, state->path);
-	if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0 ||
-	    mount(spare, state->dir, NULL, MS_BIND, NULL) != 0)
-		return -errno;
-	/* If the working directory is DIR, it is still the one below the mount. */
-	return getcwd(cwd, sizeof(cwd)) != NULL && strcmp(cwd, state->dir) == 0
-	               ? disk_result(chdir(cwd))
-	               : 0;
-}
-
-bool steps_can_check_privately(struct steps *s)
-{
-	const pid_t pid = geteuid() == 0 ? subprocess_fork(SIGKILL) : -EPERM;
-
-	if (pid == 0)
-		_exit(mount_spare_privately(s->state) != 0);
-	return subprocess_wait(pid) == 0;
-}
-
 static int prepare_process(void *attempt)
 {
 	const struct attempt *a = attempt;
 
 	(void)unsetenv("NOTIFY_SOCKET"); // NOLINT(concurrency-mt-unsafe)
-	return a->is_private ? mount_spare_privately(a->steps->state) : 0;
+	return a->preview != NULL ? preview_enter(a->preview) : 0;
 }
 
 static int start_command(struct attempt *a, int output)
@@ -228,10 +204,11 @@ int steps_start_service(struct steps *s, struct rfs_err *err)
 
 /* ---- the steps ---- */
 
-int steps_check(struct steps *s, uint64_t version, bool is_private, struct rfs_err *err)
+int steps_check(struct steps *s, uint64_t version, const struct preview *preview,
+                struct rfs_err *err)
 {
 	return run_once(&(struct attempt){s, "the check", s->options->commands[SYNC_CHECK], version,
-	                                  SYNC_FOR_TRIAL, .is_private = is_private},
+	                                  SYNC_FOR_TRIAL, .preview = preview},
 	                err);
 }
 

@@ -3,6 +3,7 @@
 #define RFS_RAFTCTL_SYNC_STEPS_H
 
 #include "options.h"
+#include "preview.h"
 #include "service.h"
 
 #define STEPS_OUTPUT_BYTES 4096
@@ -18,14 +19,12 @@ struct steps {
 	char health_output[STEPS_OUTPUT_BYTES]; /* of the last health check, if that has failed */
 };
 
-/* Whether a command can have a private mount namespace, in which DIR shows the spare. */
-bool steps_can_check_privately(struct steps *s);
-
 /* Whether the user has pressed Ctrl-C. The cluster stays usable after a signal, so that it gets the result. */
 bool steps_must_abort(const struct steps *s);
 
-/* See struct sync_shell. `version` is a number for people. */
-int steps_check(struct steps *s, uint64_t version, bool is_private, struct rfs_err *err);
+/* See struct sync_shell. `version` is a number for people. `preview` may be NULL. */
+int steps_check(struct steps *s, uint64_t version, const struct preview *preview,
+                struct rfs_err *err);
 int steps_reload(struct steps *s, uint64_t version, enum sync_purpose purpose, struct rfs_err *err);
 int steps_check_health(struct steps *s, uint64_t version, enum sync_purpose purpose,
                        struct rfs_err *err);

@@ -5,47 +5,39 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 #include "../../base/mem.h"
-#include "copies.h"
-#include "disk.h"
-#include "links.h"
+#include "../../base/no_room.h"
+#include "aside.h"
+#include "writer.h"
 
-#define MADE_NOTE "made" /* the disk_identity() of the two trees that take turns as DIR */
+#define FLUSHES_MAX 64u /* above this, one flush of the whole file system is faster */
 
-struct shown_path {
-	char text[NAME_MAX + 8];
-};
-
-/* The shown tree, relative to the state directory. */
-static struct shown_path shown_path(const struct state_dir *s)
+int view_open(struct view *v)
 {
-	struct shown_path path;
-
-	(void)snprintf(path.text, sizeof(path.text), "..%s",
-	               s->is_in_place ? "/" LINKS_NOW "/." : strrchr(s->dir, '/'));
-	return path;
+	v->has_changed = false;
+	return copies_load(&v->copies, v->state->file_fd);
 }
 
-static bool is_made(const struct state_dir *s, const char *name)
+void view_close(struct view *v)
 {
-	const struct state_note made = state_get_note(s, MADE_NOTE);
-	const uint64_t id = disk_identity(s->fd, name);
-
-	return id != 0 && (id == made.first || id == made.second);
+	copies_free(&v->copies);
+	manifest_free(&v->found);
+	manifest_free(&v->reloaded);
 }
 
-static bool equals_copy(const struct state_dir *s, const char *name, uint64_t copy)
-{
-	const uint64_t sum = copy_sum(s, copy);
+/* ---- what DIR has ---- */
 
-	return sum != 0 && disk_digest(s->fd, name) == sum;
+static bool is_made(const struct view *v, int at, const char *name)
+{
+	const uint64_t id = disk_identity(at, name);
+
+	return id != 0 && (id == v->copies.dir_id || id == v->copies.spare_id);
 }
 
-bool view_is_own(const struct state_dir *s)
+static bool is_own(const struct view *v)
 {
-	return s->is_in_place ? disk_has(s->fd, "../" LINKS_NOW) : is_made(s, shown_path(s).text);
+	return v->state->is_shared || is_made(v, v->state->dir_fd, ".");
 }
 
 static int find_file(int at, const char *name, const struct stat *st, void *ctx)
@@ -54,206 +46,288 @@ static int find_file(int at, const char *name, const struct stat *st, void *ctx)
 	return !state_is_reserved(name);
 }
 
-bool view_is_empty(const struct state_dir *s)
+bool view_is_empty(const struct view *v)
 {
-	const int rc = disk_each(AT_FDCWD, s->dir, find_file, NULL);
+	const int rc = disk_each(AT_FDCWD, v->state->dir, find_file, NULL);
 
 	return rc == 0 || rc == -ENOENT;
 }
 
-bool view_is_foreign(const struct state_dir *s)
+bool view_has_version(const struct view *v)
 {
-	return !view_is_own(s) && (s->is_in_place ? links_has_strangers(s) : !view_is_empty(s));
+	return is_own(v) && copies_count_in_dir(&v->copies) > 0;
 }
 
-uint64_t view_digest(const struct state_dir *s)
+bool view_is_foreign(const struct view *v)
 {
-	return disk_digest(s->fd, shown_path(s).text);
+	return !is_own(v) && !view_is_empty(v);
 }
 
-bool view_shows(const struct state_dir *s, uint64_t copy)
+int view_survey(struct view *v)
 {
-	return equals_copy(s, shown_path(s).text, copy) &&
-	       (!s->is_in_place || links_are_complete(s));
+	const int rc = state_reopen_dir(v->state);
+
+	return rc != 0 ? rc : survey_take(&v->found, v->state->dir_fd, &v->copies, NULL);
 }
 
-int view_claim(const struct state_dir *s)
+struct change view_plan(struct view *v, const struct manifest *wanted)
 {
-	if (s->is_in_place || view_is_own(s))
-		return 0;
-	return state_set_note(
-	        s, MADE_NOTE,
-	        (struct state_note){.first = disk_identity(s->fd, shown_path(s).text)});
+	return (struct change){&v->found, wanted, &v->copies, v->state->is_shared};
+}
+
+struct holders view_find_holders(const struct view *v)
+{
+	struct holders h = holders_find(v->state->dir, &v->found);
+
+	if (h.first[0] == '\0' && !v->has_reload && (h.may_be_hidden || v->state->is_shared))
+		(void)snprintf(h.first, sizeof(h.first),
+		               "there is no --exec, and another user's program may watch it");
+	return h;
+}
+
+/* ---- the files of others ---- */
+
+struct removal {
+	const struct state_dir *state;
+	const char *dir;
+};
+
+static int log_removal(int at, const char *name, const struct stat *st, void *removal)
+{
+	struct removal r = *(struct removal *)removal;
+	char *path = disk_join(r.dir, name);
+
+	state_log(r.state, "removing %s, which sync has not made", path);
+	r.dir = path;
+	if (S_ISDIR(st->st_mode))
+		(void)disk_each(at, name, log_removal, &r);
+	free(path);
+	return 0;
+}
+
+static bool is_edited(const struct view *v, const struct entry *e)
+{
+	for (size_t i = 0; i < v->copies.n; i++)
+		if (entry_is_equal(e, manifest_find(&v->copies.at[i].files, e->path)))
+			return false;
+	return !entry_is_equal(e, manifest_find(&v->reloaded, e->path));
+}
+
+static void log_losses(const struct view *v, const struct change *c)
+{
+	const struct state_dir *s = v->state;
+
+	for (const struct entry *e = v->found.at + 1; e < v->found.at + v->found.n; e++) {
+		const struct entry *wanted = manifest_find(c->wanted, e->path);
+
+		if (entry_is_equal(e, wanted) || (entry_is_dir(e) && entry_is_dir(wanted)))
+			continue;
+		if (!c->keeps_strangers && change_is_stranger(c, e))
+			(void)log_removal(s->dir_fd, e->path,
+			                  &(struct stat){.st_mode = e->attr.mode},
+			                  &(struct removal){s, s->dir});
+		else if (!entry_is_dir(e) && copies_find_own(&v->copies, e->path) != NULL &&
+		         is_edited(v, e))
+			state_log(s, "discarding a local change of %s/%s", s->dir, e->path);
+	}
+}
+
+static int add_displaced(const struct view *v, const struct change *c)
+{
+	const bool takes_all = !is_own(v);
+	const struct entry *kept = NULL;
+	int original = -1, rc = 0, closed;
+
+	for (const struct entry *e = v->found.at + 1; rc == 0 && e < v->found.at + v->found.n;
+	     e++) {
+		if (entry_contains(kept, e->path))
+			continue;
+		if (takes_all ? entry_is_dir(e) && entry_is_dir(manifest_find(c->wanted, e->path))
+		              : !change_collides(c, e))
+			continue;
+		if (original < 0 && (original = aside_open(v->state)) < 0)
+			return original;
+		kept = e;
+		rc = aside_add(v->state, original, e);
+	}
+	closed = original >= 0 ? aside_close(v->state, original) : 0;
+	return rc != 0 ? rc : closed;
+}
+
+static int set_displaced_aside(const struct view *v, const struct change *c)
+{
+	int rc = c->keeps_strangers || !is_own(v) ? add_displaced(v, c) : 0;
+
+	if (rc == -EEXIST && (rc = aside_keep_for_good(v->state)) == 0)
+		rc = add_displaced(v, c);
+	return rc;
+}
+
+/* ---- by an exchange ---- */
+
+/* Remove the tree that DIR has shown, or was to show. Its identity could later be that of a directory of the user. */
+static int remove_spare(struct view *v)
+{
+	const struct state_dir *s = v->state;
+	int rc = disk_remove(s->fd, STATE_SPARE);
+
+	if (rc == 0 && is_made(v, s->fd, STATE_ORIGINAL))
+		rc = disk_remove(s->fd, STATE_ORIGINAL);
+	if (rc != 0)
+		return rc;
+	v->copies.dir_id = is_made(v, s->dir_fd, ".") ? disk_identity(s->dir_fd, ".") : 0;
+	v->copies.spare_id = 0;
+	return copies_commit(&v->copies);
+}
+
+static int exchange_with_dir(struct view *v, const char *name)
+{
+	struct state_dir *s = v->state;
+	char *dir = mem_printf("..%s", strrchr(s->dir, '/'));
+	int rc = disk_result(renameat2(s->fd, name, s->fd, dir, RENAME_EXCHANGE));
+
+	free(dir);
+	if (rc != 0 || (rc = state_reopen_dir(s)) != 0)
+		return rc;
+	(void)disk_flush_dir(s->fd, ".."); /* it may be unreadable */
+	return disk_result(fsync(s->fd));
+}
+
+static bool may_exchange(struct view *v)
+{
+	const struct holders h = view_find_holders(v);
+
+	if (h.first[0] != '\0' && strcmp(h.first, v->logged.first) != 0)
+		state_log(v->state, "changing %s in place, because %s", v->state->dir, h.first);
+	v->logged = h;
+	return h.first[0] == '\0';
+}
+
+static enum writer_flush choose_flush(size_t flushes)
+{
+	return flushes > FLUSHES_MAX ? WRITER_FLUSH_ALL : WRITER_FLUSH_EACH;
+}
+
+/* The user's directory never gets the name of the spare, which is removed without a question. */
+static int exchange_dir(struct view *v, struct writer *w, struct copy *copy, size_t steps)
+{
+	const struct state_dir *s = v->state;
+	const char *name = is_own(v) ? STATE_SPARE : STATE_ORIGINAL;
+	const int spare = state_make_dir(s, STATE_SPARE);
+	int rc;
+
+	for (size_t i = 0; i < copy->files.n; i++)
+		steps += entry_is_dir(&copy->files.at[i]);
+	w->flush = choose_flush(steps);
+	rc = spare < 0 ? spare : writer_build(w, spare);
+	disk_close(spare);
+	if (rc != 0)
+		return rc;
+	copy->is_in_dir = true;
+	v->copies.spare_id = disk_identity(s->fd, STATE_SPARE);
+	if ((rc = copies_commit(&v->copies)) == 0)
+		rc = disk_result(renameat(s->fd, STATE_SPARE, s->fd, name));
+	return rc != 0 ? rc : exchange_with_dir(v, name);
+}
+
+/* ---- in place ---- */
+
+static int update_dir(struct view *v, struct writer *w, struct copy *copy, size_t steps)
+{
+	const struct state_dir *s = v->state;
+	const bool may_return = (s->is_shared || copy == NULL) && aside_exists(s);
+	int rc = copy != NULL ? set_displaced_aside(v, w->change) : 0, closed;
+
+	if (rc == 0 && copy != NULL) {
+		copy->is_in_dir = true;
+		v->copies.dir_id = disk_identity(s->dir_fd, ".");
+		rc = copies_commit(&v->copies);
+	}
+	if (rc == 0 && may_return && (w->successors = aside_open(s)) < 0)
+		rc = w->successors;
+	w->flush = choose_flush(steps);
+	if (rc == 0 && is_own(v))
+		rc = writer_update(w);
+	/* The names must stop being sync's before the user's files return to them. */
+	if (rc == 0) {
+		copies_note_shown(&v->copies, copy != NULL ? copy->number : 0);
+		v->copies.dir_id = copy != NULL ? v->copies.dir_id : 0;
+		rc = copies_commit(&v->copies);
+	}
+	if (w->successors < 0)
+		return rc;
+	if (rc == 0)
+		rc = aside_restore(s, w->successors, w->change->wanted);
+	closed = aside_close(s, w->successors);
+	return rc != 0 ? rc : closed;
 }
 
 /* ---- showing ---- */
 
-int view_build(const struct state_dir *s, uint64_t copy)
+/* A single rename is one step too. */
+static int change_dir(struct view *v, struct writer *w, struct copy *copy)
 {
-	struct state_note made = {0};
+	const struct state_dir *s = v->state;
+	const size_t steps = change_count_steps(w->change);
+	const bool has_original = disk_has(s->fd, STATE_ORIGINAL);
+	const bool suits_exchange = copy == NULL ? is_own(v) && has_original
+	                            : is_own(v)  ? steps > 1
+	                                         : !has_original;
 	int rc;
 
-	if (is_made(s, STATE_SPARE) && equals_copy(s, STATE_SPARE, copy))
-		return 0;
-	rc = disk_remove(s->fd, STATE_SPARE);
+	v->has_changed |= steps > 0 && (copy != NULL || is_own(v));
+	if (steps > 0 && is_own(v) && !w->lacks_space)
+		log_losses(v, w->change);
+	if (w->change->keeps_strangers || w->lacks_space || !suits_exchange || !may_exchange(v))
+		rc = update_dir(v, w, copy, steps);
+	else if ((rc = copy != NULL ? exchange_dir(v, w, copy, steps)
+	                            : exchange_with_dir(v, STATE_ORIGINAL)) == 0)
+		copies_note_shown(&v->copies, copy != NULL ? copy->number : 0);
 	if (rc == 0)
-		rc = disk_clone(s->fd, copy_name(copy).text, s->fd, STATE_SPARE);
-	if (rc == 0)
-		rc = equals_copy(s, STATE_SPARE, copy) ? disk_flush(s->fd, STATE_SPARE) : -EIO;
-	made.first = disk_identity(s->fd, STATE_SPARE);
-	made.second = view_is_own(s) ? disk_identity(s->fd, shown_path(s).text) : 0;
-	if (rc == 0)
-		rc = state_set_note(s, MADE_NOTE, made);
-	if (rc != 0)
-		(void)disk_remove(s->fd, STATE_SPARE);
+		rc = remove_spare(v);
+	if (rc == 0 && steps > 0 &&
+	    copy != NULL) /* for a program that watches only DIR or its parent */
+		(void)futimens(s->dir_fd, NULL);
 	return rc;
 }
 
-static int exchange_with_dir(const struct state_dir *s, const char *name)
+static int try_showing(struct view *v, uint64_t number, enum view_purpose purpose, bool lacks_space,
+                       struct rfs_err *err)
 {
-	const struct shown_path dir = shown_path(s);
-	int parent, rc;
+	const struct state_dir *s = v->state;
+	struct copy *copy = copies_find(&v->copies, number);
+	struct change change = view_plan(v, copies_get_files(&v->copies, number));
+	struct writer w = {&change, .successors = -1, .lacks_space = lacks_space};
+	int rc = copy != NULL || number == 0 ? view_survey(v) : RFS_ECORRUPT;
 
-	if (renameat2(s->fd, name, s->fd, dir.text,
-	              disk_has(s->fd, dir.text) ? RENAME_EXCHANGE : 0) != 0)
-		return -errno;
-	parent = disk_open_dir(s->fd, "..");
-	rc = fsync(s->fd) != 0 || (parent >= 0 && fsync(parent) != 0) ? -errno : 0;
-	disk_close(parent);
-	return rc;
-}
-
-/* The user's directory never has the name of the spare, which is removed without a question. */
-static int replace_dir(const struct state_dir *s)
-{
-	if (view_is_own(s) || !disk_has(s->fd, shown_path(s).text))
-		return exchange_with_dir(s, STATE_SPARE);
-	if (renameat(s->fd, STATE_SPARE, s->fd, STATE_ORIGINAL) != 0)
-		return -errno;
-	return exchange_with_dir(s, STATE_ORIGINAL);
-}
-
-/* Clear away what an interrupted change has left. */
-static int tidy_view(const struct state_dir *s)
-{
-	if (s->is_in_place)
-		return links_repair(s);
-	return is_made(s, STATE_ORIGINAL) ? disk_remove(s->fd, STATE_ORIGINAL) : 0;
-}
-
-static int restore_original(const struct state_dir *s)
-{
-	int rc;
-
-	if (!disk_has(s->fd, STATE_ORIGINAL))
-		return 0;
-	if (s->is_in_place)
-		return links_restore_original(s);
-	if (view_is_foreign(s))
-		return 0;
-	rc = view_claim(s);
+	if (rc == 0 && copy != NULL && !v->is_forced && view_is_foreign(v))
+		return rfs_err_set(err, -ENOTEMPTY,
+		                   "%s was replaced, and has files that sync has not made. Move "
+		                   "them away, or add --in-place",
+		                   s->dir);
+	if (rc == 0 &&
+	    copies_count_in_dir(&v->copies) > 1) /* a killed sync may not have flushed its steps */
+		rc = disk_flush_all(s->dir_fd);
 	if (rc == 0)
-		rc = exchange_with_dir(s, STATE_ORIGINAL);
-	return rc != 0 ? rc : tidy_view(s);
-}
-
-int view_show(const struct state_dir *s, uint64_t copy)
-{
-	int rc = tidy_view(s);
-
-	if (rc != 0 || (view_is_own(s) && view_shows(s, copy)))
-		return rc;
-	if (copy == 0 && copy_sum(s, 0) == 0)
-		return restore_original(s);
-	if ((rc = view_build(s, copy)) != 0)
-		return rc;
-	disk_set_dates(s->fd, STATE_SPARE, s->fd, shown_path(s).text);
-	return s->is_in_place ? links_switch(s) : replace_dir(s);
-}
-
-char *view_set_original_aside(const struct state_dir *s)
-{
-	const time_t now = time(NULL);
-	char date[32], *path;
-	struct tm tm;
-
-	if (!disk_has(s->fd, STATE_ORIGINAL) || unlinkat(s->fd, STATE_ORIGINAL, AT_REMOVEDIR) == 0)
-		return NULL;
-	(void)strftime(date, sizeof(date), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
-	path = mem_printf("%s-before-%s", s->path, date);
-	if (renameat(s->fd, STATE_ORIGINAL, AT_FDCWD, path) == 0)
-		return path;
-	free(path);
-	return mem_printf("%s/" STATE_ORIGINAL, s->path);
-}
-
-/* ---- copies ---- */
-
-bool view_repair_copy(const struct state_dir *s, uint64_t copy)
-{
-	if (copy_is_intact(s, copy))
-		return true;
-	if (equals_copy(s, STATE_SPARE, copy))
-		return copy_adopt(s, copy, s->fd, STATE_SPARE) == 0;
-	return view_shows(s, copy) && copy_adopt(s, copy, s->fd, shown_path(s).text) == 0;
-}
-
-int view_adopt(const struct state_dir *s)
-{
-	if (view_repair_copy(s, 0))
-		return 0;
-	copy_remove(s, 0);
-	if (!view_is_own(s) || disk_has(s->fd, STATE_ORIGINAL) ||
-	    !disk_has(s->fd, shown_path(s).text))
-		return 0;
-	return copy_adopt(s, 0, s->fd, shown_path(s).text);
-}
-
-struct erasure {
-	const struct state_dir *state;
-	uint64_t copy;
-	bool is_shown;
-	bool (*is_destroyed)(void *arg, const char *path);
-	void *arg;
-	const char *prefix;
-};
-
-/* The copy loses the file last, so that the next attempt finds it again. */
-static int erase_file(const struct erasure *e, const char *path)
-{
-	const struct state_dir *s = e->state;
-	int rc = disk_remove(s->fd, STATE_SPARE);
-
-	if (rc == 0 && e->is_shown && view_is_own(s))
-		rc = disk_remove_file(s->fd, shown_path(s).text, path);
-	if (rc == 0 || rc == -ENOENT)
-		rc = disk_remove_file(s->fd, copy_name(e->copy).text, path);
+		rc = remove_spare(v);
+	change.keeps_strangers |= purpose == VIEW_REPAIR && is_own(v);
+	w.dir = s->dir_fd;
 	if (rc == 0)
-		rc = copy_seal(s, e->copy);
-	return rc != 0 ? rc : tidy_view(s);
+		rc = change_dir(v, &w, copy);
+	if (rc != 0 && w.failed_path != NULL)
+		return rfs_err_set(err, rc, "cannot change %s/%s: %s", s->dir, w.failed_path,
+		                   rfs_strerror(rc));
+	return state_explain(s, rc, "change", err);
 }
 
-static int erase_if_destroyed(int at, const char *name, const struct stat *st, void *ctx)
+int view_show(struct view *v, uint64_t copy, enum view_purpose purpose, struct rfs_err *err)
 {
-	struct erasure e = *(struct erasure *)ctx;
-	char *path = mem_printf("%s%s%s", e.prefix, name, S_ISDIR(st->st_mode) ? "/" : "");
-	int rc = 0;
+	int rc = try_showing(v, copy, purpose, false, err);
 
-	e.prefix = path;
-	if (S_ISDIR(st->st_mode))
-		rc = disk_each(at, name, erase_if_destroyed, &e);
-	else if (e.is_destroyed(e.arg, path))
-		rc = erase_file(&e, path);
-	free(path);
+	if (is_no_room(rc) && purpose != VIEW_TRIAL) {
+		(void)pack_set_reserve(&v->copies.pack, 0);
+		rc = try_showing(v, copy, purpose, true, err);
+	}
+	manifest_free(&v->reloaded);
 	return rc;
-}
-
-int view_erase_files(const struct state_dir *s, uint64_t copy, bool is_shown,
-                     bool (*is_destroyed)(void *arg, const char *path), void *arg)
-{
-	struct erasure e = {s, copy, is_shown, is_destroyed, arg, ""};
-
-	return copy_sum(s, copy) == 0
-	               ? 0
-	               : disk_each(s->fd, copy_name(copy).text, erase_if_destroyed, &e);
 }

@@ -1,39 +1,52 @@
-/* Lets DIR show a copy. The copy is cloned to the spare (state.h), which is then exchanged with DIR in one step.
- * The old tree becomes the spare, so going back needs no free space.
+/* Lets DIR show a copy, as plain files. Each change begins with a survey, so one rule loads a version, rolls back, and
+ * repairs DIR after a crash or an edit.
  *
- * Nothing records which copy DIR shows: its digest says so. Thus one rule repairs DIR after a crash and after an edit.
+ * A change of several files is built beside DIR, and exchanged with it in one step. It is made in place instead if DIR is
+ * shared (state.h), or if a program would lose DIR (holders.h).
  *
- * Rejected: DIR as a symbolic link, because that changes the meaning of "..". Also rejected: a bind mount for a trial,
- * because a service with private mounts would not see it, and would pass its test with the old files.
+ * Rejected: symbolic links, because a change then sends no event for the file, and ".." changes its meaning. Also
+ * rejected: a bind mount for a trial, which a service with private mounts would not see.
  *
- * Errors: -errno. */
+ * Errors: -errno; RFS_ECORRUPT: the copy is damaged. */
 #ifndef RFS_RAFTCTL_SYNC_VIEW_H
 #define RFS_RAFTCTL_SYNC_VIEW_H
 
+#include "holders.h"
 #include "state.h"
+#include "survey.h"
 
-/* Whether DIR shows a tree that sync has made. */
-bool view_is_own(const struct state_dir *s);
-bool view_is_empty(const struct state_dir *s);
-/* Whether DIR has files of the user. */
-bool view_is_foreign(const struct state_dir *s);
-uint64_t view_digest(const struct state_dir *s);
-bool view_shows(const struct state_dir *s, uint64_t copy);
-/* Treat the tree in DIR as one that sync has made. */
-int view_claim(const struct state_dir *s);
+struct view {
+	/* The caller sets these: */
+	struct state_dir *state;
+	bool is_forced;  /* a foreign DIR may be replaced */
+	bool has_reload; /* otherwise the service must notice a change by itself */
 
-/* Make the spare equal to a copy. */
-int view_build(const struct state_dir *s, uint64_t copy);
-int view_show(const struct state_dir *s, uint64_t copy);
-/* Give the user's files a lasting name, after a version has passed. Returns that path, which the caller frees, or NULL. */
-char *view_set_original_aside(const struct state_dir *s);
+	struct copies copies;
+	struct manifest found;    /* the last survey */
+	struct manifest reloaded; /* DIR after the last reload, if that has changed it (drift.h) */
+	struct holders logged;
+	bool has_changed; /* DIR, since view_open() */
+};
 
-/* Restore a damaged copy from DIR or from the spare. Returns whether the copy is intact. */
-bool view_repair_copy(const struct state_dir *s, uint64_t copy);
-/* Make DIR copy 0, if sync has made it but no longer knows its version. */
-int view_adopt(const struct state_dir *s);
-/* See sync_shell.erase_files. If `is_shown`, the files also leave DIR. */
-int view_erase_files(const struct state_dir *s, uint64_t copy, bool is_shown,
-                     bool (*is_destroyed)(void *arg, const char *path), void *arg);
+int view_open(struct view *v);
+void view_close(struct view *v); /* also after an error */
+
+bool view_is_empty(const struct view *v);
+bool view_has_version(const struct view *v);
+/* Whether DIR is not shared, but has only files of the user. */
+bool view_is_foreign(const struct view *v);
+int view_survey(struct view *v);
+/* The change from the last survey to `wanted`. */
+struct change view_plan(struct view *v, const struct manifest *wanted);
+/* Why a program may notice each change of DIR at once; "": none does. Needs a survey. */
+struct holders view_find_holders(const struct view *v);
+
+enum view_purpose {
+	VIEW_TRIAL,
+	VIEW_LASTING, /* may use up the reserve */
+	VIEW_REPAIR,  /* the same, and the files of other programs stay */
+};
+/* If there is no copy 0, that stands for the user's files. */
+int view_show(struct view *v, uint64_t copy, enum view_purpose purpose, struct rfs_err *err);
 
 #endif

@@ -26,6 +26,15 @@ def files_in(top):
         return None
 
 
+def has_text(top, text):
+    """Whether a file below `top` contains `text`, also with inverted bits as in sync's state file."""
+    forms = text.encode(), bytes(b ^ 0xff for b in text.encode())
+    try:
+        return any(form in path.read_bytes() for path in top.rglob("*") if path.is_file() for form in forms)
+    except FileNotFoundError:
+        return has_text(top, text)
+
+
 def deploy(cluster, files, *options, code=0):
     """Replaces the directory app by {path: contents}."""
     with tempfile.TemporaryDirectory(dir=cluster.directory) as directory:
@@ -72,7 +81,8 @@ class SyncedHost:
         self.cluster, self.name, self.env, self.proc = cluster, name, env, None
         self.home = cluster.directory / name
         self.home.mkdir(exist_ok=True)
-        self.dir, self.state = self.home / "site", self.home / ".site.raftctl-sync"
+        self.dir = self.home / "site"
+        self.state = self.home / (".site.raftctl-sync" + "-in-place" * ("--in-place" in options))
         self.args = ["sync", "app", self.dir, "--quiet-time", "20ms", "--health-wait", "0", "--health-for", "0", *options]
         for step in "check", "exec", "health":
             self.args += [f"--{step}", f'cd {self.home}; c=$(cat site/conf 2>&-); echo "{step} $c" >>steps; '

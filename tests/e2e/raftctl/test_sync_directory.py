@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from harness import Skipped, check, equal, program, run, text_of
+from harness import Skipped, check, equal, program, run, text_of, wait_for
 from make_trees import make
 from questions import asks, on_terminal, says
 from synced import SyncedHost, files_in, mounted
@@ -60,20 +60,25 @@ def test_the_files_of_the_user_are_never_lost(env):
             make(host.dir, mine)
             cluster.ctl("set", "app/conf", "bad-health")
             says(host.once(code=2), "has not made", "--force")
-            asks(cluster, f"sync app {host.dir} --once", "has not made")
+            command = " ".join([f"sync app {host.dir} --once", *options])
+            asks(cluster, command, "has not made")
             equal(list(host.home.rglob(".*")), [], "what a refusal leaves behind")
             host.once("--force", code=1)
             equal((files_in(host.dir), host.steps()[-1]), (mine, "exec mine"), "the state after a failure")
             cluster.ctl("set", "app/conf", "good")
-            kept = on_terminal(cluster, b"y", f"sync app {host.dir} --once")[1].split("are kept in ")[1].split()[0]
-            equal((files_in(Path(kept)), files_in(host.dir)), (mine, {"conf": "good"}), "the old and the new files")
+            kept = on_terminal(cluster, b"y", command)[1].split("are kept in ")[1].split()[0]
+            moved, left = ({"conf": "mine"}, {"sub/file": "mine"}) if options else (mine, {})
+            equal((files_in(Path(kept)), files_in(host.dir)), (moved, {"conf": "good", **left}), "the old and the new files")
             says(cluster.ctl("sync", "other", host.dir, "--once", code=2), "another KEY than 'other'")
             cluster.ctl("sync", "other", host.dir, "--once", "--force")
-            equal(files_in(host.dir), {"conf": "other"}, "the files of another key")
+            equal(files_in(host.dir), {"conf": "other", **left}, "the files of another key")
             subprocess.run(["cp", "-a", host.home, env.dir / f"restored-{name}"], check=True)
             cluster.ctl("sync", "other", env.dir / f"restored-{name}/site", "--once")
-            make(host.dir, mine)
-            says(cluster.ctl("sync", "other", host.dir, "--once", code=2), "has not made")
+        host = SyncedHost(cluster, "replaced")
+        make(host.dir, {"key": "mine"})
+        says(cluster.ctl("sync", "other", host.dir, "--once", code=2), "has not made", "To keep them there, add --in-place")
+        cluster.ctl("sync", "other", host.dir, "--once", "--in-place")
+        equal(files_in(host.dir), {"conf": "other", "key": "mine"}, "the files after following the advice")
 
 
 def test_a_later_version_spares_what_the_user_has_added_in_place(env):
@@ -89,8 +94,8 @@ def test_a_later_version_spares_what_the_user_has_added_in_place(env):
             cluster.ctl("set", f"app/{name}", "theirs")
         says(host.once(code=1), "has not made", "Move it away")
         equal((files_in(host.dir), len(host.steps())), ({"conf": "good", **mine}, 3), "the files and the number of commands")
-        says(host.once("--force"), "is kept in")
-        equal({k: v for kept in host.dir.glob(".*-before-*") for k, v in files_in(kept).items()}, mine, "the kept files")
+        says(host.once("--force"), "are kept in")
+        equal({k: v for kept in host.home.glob(".*-before-*") for k, v in files_in(kept).items()}, mine, "the kept files")
         equal(files_in(host.dir), {"conf": "good", "file": "theirs", "sub": "theirs"}, "the files")
 
 
@@ -108,14 +113,15 @@ def test_damage_heals(env):
         for name, options in LAYOUTS.items():
             cluster.ctl("set", "app/conf", "good")
             with SyncedHost(cluster, name, "--name", name, *options) as host:
-                state = host.dir / ".raftctl-sync" if options else host.state
+                state = host.state / "state"
+                spoil = "echo x | dd of=$s conv=notrunc status=none bs=1 seek=$(LC_ALL=C grep -obaP '\\x98\\x90\\x90\\x9b' $s | cut -d: -f1)"
                 host.once()
-                for damage in ("echo x >$d/conf", "rm $d/conf", "rm -r $d", "rm $s/copy-*/conf", "rm -r $s/copy-* $d/conf",
-                               "echo x >$s/report"):
+                for damage in ("echo x >$d/conf", "rm $d/conf", "rm -r $d", spoil, f"{spoil}; rm $d/conf",
+                               "truncate -s 24k $s", "echo x >$s"):
                     subprocess.run(["sh", "-ec", f"d={host.dir} s={state}; {damage}"], check=True)
                     host.once()
                     equal(files_in(host.dir), {"conf": "good"}, f"the files after {damage}")
-                (state / "report").write_text("")
+                state.write_text("x")
                 cluster.ctl("set", "app/conf", "bad-exec")
                 host.once(code=1)
                 equal(files_in(host.dir), {"conf": "good"}, "the files after a failure without a report")
@@ -124,6 +130,10 @@ def test_damage_heals(env):
                 says(host.once(code=1), "another sync")
                 host.dir.rename(host.home / "away")
                 host.wait_files(conf="new")
+                shutil.rmtree(host.state)
+                cluster.ctl("set", "app/conf", "newer")
+                host.wait_files(conf="newer")
+                wait_for(state.exists, 20, "a new state")
 
 
 def test_a_full_tmpfs_loses_nothing(env):
@@ -155,9 +165,10 @@ def test_a_directory_of_a_container_image(env):
             cluster.ctl("set", "app/conf", "good")
             cluster.ctl("sync", "app", root / "site", "--once", "--force", "--exec", "false", code=1)
             equal(files_in(root / "site"), {"sub/file": "old"}, "the files after a failure")
+            cluster.ctl("set", "app/sub", "file")
             for name in "site", "new":
                 cluster.ctl("sync", "app", root / name, "--once", "--force")
-                equal(files_in(root / name), {"conf": "good"}, "the files")
+                equal(files_in(root / name), {"conf": "good", "sub": "file"}, "the files")
 
 
 def test_an_ordinary_user(env):
@@ -181,4 +192,4 @@ def test_an_ordinary_user(env):
                             "--check", '! grep -q bad "$RAFTFS_SYNC_DIR/sub/key"'], env.dir, cwd=top)
                 equal((done.returncode, files_in(top / target)), (code, {"sub/key": result}), text_of(done))
             equal(attributes(top / target / "sub/key"), (0o600, 1234, 1234), "a file whose group cannot be kept")
-            equal(sum(path.endswith("/sub") for path, _, _ in os.walk(top / own)), 2, "the number of trees")
+            equal(sum(path.endswith("/sub") for path, _, _ in os.walk(top / own)), 1, "the number of trees")

@@ -11,7 +11,7 @@ from clusters import with_history
 from harness import check, equal, slow, wait_for
 from limited_rights import restricted
 from questions import says
-from synced import SyncedHost, files_in, results_of
+from synced import SyncedHost, files_in, has_text, results_of
 
 STEPS = "check", "exec", "health"
 
@@ -162,10 +162,11 @@ def test_a_destroyed_secret_leaves_no_copy(env):
         cluster.ctl("txn", data=b"set app/conf good\nset app/one secret-one\nset app/two secret-two\n")
         host.start().wait_said("has passed")
         for name, conf in ("one", "good"), ("two", "bad-check"):
+            check(has_text(host.state, f"secret-{name}"), "the test cannot find a secret in the state")
             cluster.ctl("set", "app/conf", conf)
             cluster.ctl("delete", f"app/{name}")
             cluster.ctl("destroy", f"app/{name}", "--yes")
-            wait_for(lambda: subprocess.run(["grep", "-rqs", f"secret-{name}", host.home]).returncode == 1, 20, "the erasure", 0.05)
+            wait_for(lambda: not has_text(host.home, f"secret-{name}"), 20, "the erasure", 0.05)
         check(host.proc.running(), "sync has ended")
         host.wait_files(conf="good")
 
@@ -226,7 +227,7 @@ def test_a_destroyed_directory_with_rights_leaves_no_copy(env):
         host.wait_step("health better")
         check("erasing" not in host.proc.said(), "the destruction of another key has erased the copy")
         cluster.ctl("destroy", "-r", "app", "--yes")
-        wait_for(lambda: subprocess.run(["grep", "-rqs", "secret-one", host.home]).returncode == 1, 20, "the erasure", 0.05)
+        wait_for(lambda: not has_text(host.home, "secret-one"), 20, "the erasure", 0.05)
 
 
 def test_a_file_is_not_loaded_while_its_writer_has_it_open(env):

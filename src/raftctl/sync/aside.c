@@ -1,0 +1,257 @@
+#include "aside.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+#include "../../base/mem.h"
+#include "../../base/subprocess.h"
+
+#define PACKED  ".tar.gz"
+#define ARCHIVE STATE_ORIGINAL PACKED
+
+/* ---- packing ---- */
+
+/* `archive` is the standard input and output. The directory is passed as a descriptor, because another user can
+ * replace its path. */
+static int run_tar(const char *options, int archive, int tree)
+{
+	char *const argv[] = {"tar", (char *)options,   "-", "--numeric-owner",
+	                      "-C",  "/proc/self/fd/3", ".", NULL};
+	const int fds[] = {archive, archive, -1, tree};
+
+	if (archive < 0 || tree < 0)
+		return archive < 0 ? archive : tree;
+	return subprocess_wait(subprocess_start(&(struct subprocess){argv, .fds = fds, .n_fds = 4,
+	                                                             .is_detached = true})) == 0
+	               ? 0
+	               : -EIO;
+}
+
+/* A tree that still has its name is whole, so it counts more than its archive. */
+static int pack_tree(const struct state_dir *s, int at, const char *name, const char *archive)
+{
+	const int tree = disk_open_dir(at, name);
+	int rc = disk_remove(s->fd, STATE_NEW);
+	const int fd =
+	        disk_result(openat(s->fd, STATE_NEW, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+
+	if (rc == 0 && (rc = run_tar("-czf", fd, tree)) == 0 &&
+	    (fsync(fd) != 0 || renameat(s->fd, STATE_NEW, s->fd, archive) != 0 ||
+	     fsync(s->fd) != 0 || renameat(at, name, s->fd, STATE_NEW) != 0 || fsync(s->fd) != 0))
+		rc = -errno;
+	(void)disk_remove(s->fd, STATE_NEW);
+	disk_close(fd);
+	disk_close(tree);
+	return rc;
+}
+
+/* An archive that another user could have written might contain a set-ID file. */
+static int unpack_original(const struct state_dir *s)
+{
+	const int fd = disk_result(openat(s->fd, ARCHIVE, O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
+	const int tree = state_make_dir(s, STATE_NEW);
+	struct stat st;
+	int rc = fstat(fd, &st) == 0 && st.st_uid != geteuid() ? aside_keep_for_good(s)
+	                                                       : run_tar("-xpzf", fd, tree);
+
+	if (rc == 0 && (rc = disk_flush_all(s->fd)) == 0 &&
+	    (renameat(s->fd, STATE_NEW, s->fd, STATE_ORIGINAL) != 0 || fsync(s->fd) != 0))
+		rc = -errno;
+	(void)disk_remove(s->fd, STATE_NEW);
+	disk_close(fd);
+	disk_close(tree);
+	return rc;
+}
+
+bool aside_exists(const struct state_dir *s)
+{
+	return disk_has(s->fd, STATE_ORIGINAL) || disk_has(s->fd, ARCHIVE);
+}
+
+/* Create a directory that is as closed as `model`, or open it. */
+static int mirror_dir(int at, const char *name, int model)
+{
+	const bool is_new = mkdirat(at, name, 0700) == 0;
+	const int fd = is_new || errno == EEXIST ? disk_open_dir(at, name) : -errno;
+	struct stat st;
+
+	if (is_new && fd >= 0 && fstat(model, &st) == 0) {
+		st.st_mode |= geteuid() != 0 ? S_IWUSR : 0;
+		(void)disk_set_attr(fd, disk_attr_of(&st));
+	}
+	return fd;
+}
+
+int aside_open(const struct state_dir *s)
+{
+	int rc = aside_exists(s) && !disk_has(s->fd, STATE_ORIGINAL) ? unpack_original(s) : 0;
+
+	if (rc == 0)
+		rc = disk_remove(s->fd, ARCHIVE);
+	return rc != 0 ? rc : mirror_dir(s->fd, STATE_ORIGINAL, s->dir_fd);
+}
+
+int aside_close(const struct state_dir *s, int original)
+{
+	const int rc = disk_flush_all(original);
+
+	disk_close(original);
+	if (unlinkat(s->fd, STATE_ORIGINAL, AT_REMOVEDIR) != 0 && s->is_inside &&
+	    pack_tree(s, s->fd, STATE_ORIGINAL, ARCHIVE) != 0)
+		state_log(s,
+		          "cannot pack %s/" STATE_ORIGINAL
+		          " with tar and gzip. Make sure that the service does not load its files",
+		          s->path);
+	return rc;
+}
+
+/* ---- adding ---- */
+
+static int keep_entry(const struct state_dir *s, int from, int to, const char *name)
+{
+	int rc;
+
+	if (disk_has(to, name))
+		return disk_identity(to, name) == disk_identity(from, name) ? 0 : -EEXIST;
+	if (linkat(from, name, to, name, 0) == 0)
+		return 0;
+	if ((rc = disk_rename(from, name, to, name, 0)) != -EXDEV)
+		return rc;
+	/* overlayfs cannot rename a directory of a lower layer. */
+	if ((rc = disk_remove(s->fd, STATE_NEW)) != 0 ||
+	    (rc = disk_clone(from, name, s->fd, STATE_NEW)) != 0 ||
+	    (rc = disk_flush_all(s->fd)) != 0)
+		return rc;
+	return disk_rename(s->fd, STATE_NEW, to, name, 0);
+}
+
+// NOLINTNEXTLINE(misc-no-recursion)
+static int keep_path(const struct state_dir *s, int from, int to, const char *path)
+{
+	const char *slash = strchr(path, '/');
+	char *name;
+	int rc;
+
+	if (slash == NULL)
+		return keep_entry(s, from, to, path);
+	name = mem_strndup(path, (size_t)(slash - path));
+	from = disk_open_dir(from, name);
+	to = from < 0 ? from : mirror_dir(to, name, from);
+	rc = to == -ENOTDIR ? -EEXIST : to < 0 ? to : keep_path(s, from, to, slash + 1);
+	disk_close(from);
+	disk_close(to);
+	free(name);
+	return rc;
+}
+
+int aside_add(const struct state_dir *s, int original, const struct entry *e)
+{
+	const int rc = keep_path(s, s->dir_fd, original, e->path);
+
+	return rc == -ENOENT ? 0 : rc;
+}
+
+/* ---- restoring ---- */
+
+struct restoration {
+	const struct state_dir *state;
+	const struct manifest *shown;
+	const char *path;
+	int to;
+};
+
+static disk_visit_fn restore_entry;
+
+/* In a shared DIR, sync has not changed the user's directories. */
+static int restore_dir(int at, const char *name, struct restoration *r)
+{
+	struct stat st;
+
+	if (!r->state->is_shared && fstatat(at, name, &st, AT_SYMLINK_NOFOLLOW) == 0)
+		(void)disk_set_attr(r->to, disk_attr_of(&st));
+	return disk_each(at, name, restore_entry, r);
+}
+
+static int restore_entry(int at, const char *name, const struct stat *st, void *restoration)
+{
+	struct restoration r = *(struct restoration *)restoration;
+	char *path = disk_join(r.path, name);
+	const uint32_t present = disk_mode(r.to, name);
+	int rc = 0;
+
+	r.path = path;
+	if (S_ISDIR(st->st_mode) && S_ISDIR(present)) {
+		r.to = disk_open_dir(r.to, name);
+		rc = r.to < 0 ? r.to : restore_dir(at, name, &r);
+		disk_close(r.to);
+		(void)unlinkat(at, name, AT_REMOVEDIR);
+	} else if (manifest_find(r.shown, path) == NULL &&
+	           (present == 0 || S_ISDIR(present) == S_ISDIR(st->st_mode))) {
+		/* rename(2) does nothing if both names are the same file. */
+		if ((rc = disk_rename(at, name, r.to, name, 0)) == 0)
+			(void)unlinkat(at, name, 0);
+	}
+	free(path);
+	return rc;
+}
+
+int aside_restore(const struct state_dir *s, int original, const struct manifest *shown)
+{
+	return restore_dir(original, ".", &(struct restoration){s, shown, "", s->dir_fd});
+}
+
+/* ---- keeping ---- */
+
+static char *choose_lasting_path(const struct state_dir *s, const char *suffix)
+{
+	for (time_t t = time(NULL);; t++) {
+		char date[32], *path;
+		struct tm tm;
+
+		(void)strftime(date, sizeof(date), "%Y%m%dT%H%M%SZ", gmtime_r(&t, &tm));
+		path = mem_printf("%s%sbefore-%s%s", s->path, s->is_inside ? "/" : "-", date,
+		                  suffix);
+		if (!disk_has(AT_FDCWD, path))
+			return path;
+		free(path);
+	}
+}
+
+static int keep_for_good(const struct state_dir *s, int at, const char *name)
+{
+	const bool is_tree = S_ISDIR(disk_mode(at, name));
+	char *path = choose_lasting_path(s, PACKED);
+	int rc = 0;
+
+	if (!is_tree || !s->is_inside || pack_tree(s, at, name, disk_last_name(path)) != 0) {
+		const int to = disk_open_dir(s->fd, s->is_inside ? "." : "..");
+
+		free(path);
+		path = choose_lasting_path(s, is_tree ? "" : PACKED);
+		rc = disk_rename(at, name, to, disk_last_name(path), 0);
+		disk_close(to);
+	}
+	if (rc == 0)
+		state_log(s, "the earlier files of %s are kept in %s", s->dir, path);
+	free(path);
+	return rc != 0 ? rc : disk_result(fsync(s->fd));
+}
+
+int aside_keep_for_good(const struct state_dir *s)
+{
+	if (!disk_has(s->fd, STATE_ORIGINAL))
+		return aside_exists(s) ? keep_for_good(s, s->fd, ARCHIVE) : 0;
+	(void)disk_remove(s->fd, ARCHIVE);
+	return unlinkat(s->fd, STATE_ORIGINAL, AT_REMOVEDIR) == 0
+	               ? 0
+	               : keep_for_good(s, s->fd, STATE_ORIGINAL);
+}
+
+int aside_keep_dir(const struct state_dir *s, const char *name)
+{
+	return keep_for_good(s, s->dir_fd, name);
+}

@@ -1,0 +1,81 @@
+#include "consent.h"
+
+#include <errno.h>
+#include <unistd.h>
+#include "../core/confirm.h"
+
+static const char *name_force(const struct consent *c)
+{
+	return c->options->file.path != NULL ? "the line 'force = yes'" : "--force";
+}
+
+/* `err` has the explanation. */
+static int ask_user(const struct consent *c, struct rfs_err *err)
+{
+	if (c->view->is_forced)
+		return 0;
+	if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+		return RFS_ECONFIG;
+	state_log(c->view->state, "%s", err->msg);
+	c->view->is_forced = ctl_user_agrees(c->ctl, "Replace them?");
+	return c->view->is_forced ? 0 : rfs_err_set(err, -ECANCELED, "nothing was changed");
+}
+
+int consent_to_foreign_dir(const struct consent *c, struct rfs_err *err)
+{
+	(void)rfs_err_set(err, RFS_ECONFIG,
+	                  "%s has files that sync has not made. To keep them there, add %s. "
+	                  "Without that, %s moves all of them to another directory",
+	                  c->view->state->dir,
+	                  c->options->file.path != NULL ? "the line 'in-place = yes'"
+	                                                : "--in-place",
+	                  name_force(c));
+	return ask_user(c, err);
+}
+
+int consent_to_other_key(const struct consent *c, struct rfs_err *err)
+{
+	(void)rfs_err_set(err, RFS_ECONFIG,
+	                  "%s has the files of another KEY than '%s'. First check that this key is "
+	                  "right. Choose another directory, or add %s. The files will be removed",
+	                  c->view->state->dir, c->options->key, name_force(c));
+	return ask_user(c, err);
+}
+
+static bool has_new_names(const struct copies *copies, const struct manifest *wanted)
+{
+	for (size_t i = 1; i < wanted->n; i++) {
+		const struct entry *own = copies_find_own(copies, wanted->at[i].path);
+
+		if (own == NULL || entry_is_dir(own) != entry_is_dir(&wanted->at[i]))
+			return true;
+	}
+	return false;
+}
+
+int consent_to_names(const struct consent *c, const struct manifest *wanted, struct rfs_err *err)
+{
+	struct view *v = c->view;
+	const struct change change = view_plan(v, wanted);
+	const char *first = NULL;
+	char more[48] = "";
+	size_t n = 0;
+
+	if (!v->state->is_shared || v->is_forced || !has_new_names(&v->copies, wanted))
+		return 0;
+	if (state_explain(v->state, survey_take(&v->found, v->state->dir_fd, &v->copies, wanted),
+	                  "read", err) != 0)
+		return err->code;
+	for (size_t i = 0; i < v->found.n; i++)
+		if (change_collides(&change, &v->found.at[i]) && n++ == 0)
+			first = v->found.at[i].path;
+	if (first == NULL)
+		return 0;
+	if (n > 1)
+		(void)snprintf(more, sizeof(more), " (the first of %zu such files)", n);
+	(void)rfs_err_set(err, view_has_version(v) ? -EEXIST : RFS_ECONFIG,
+	                  "sync has not made %s/%s%s, but the new version would replace it. Move "
+	                  "it away, or add %s, which sets only such files aside",
+	                  v->state->dir, first, more, name_force(c));
+	return err->code == -EEXIST ? -EEXIST : ask_user(c, err);
+}

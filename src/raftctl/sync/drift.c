@@ -1,0 +1,90 @@
+#include "drift.h"
+
+#include <errno.h>
+#include <fcntl.h>
+
+/* systemd gives a whole tree to the user of its service, who may need that to read the files. */
+static bool has_only_owner_of_dir(const struct view *v, const struct entry *found,
+                                  struct entry expected)
+{
+	expected.attr.uid = v->found.at[0].attr.uid;
+	expected.attr.gid = v->found.at[0].attr.gid;
+	return expected.attr.uid != 0 && entry_is_equal(found, &expected);
+}
+
+static int compare_files(const struct view *v, const struct manifest *files, struct rfs_err *err)
+{
+	const char *first = NULL;
+	size_t n = 0;
+
+	for (size_t i = 1; i < files->n; i++) {
+		const struct entry *e = &files->at[i], *found = manifest_find(&v->found, e->path);
+		const struct entry *expected = v->reloaded.n > 0 && !e->is_borrowed
+		                                       ? manifest_find(&v->reloaded, e->path)
+		                                       : e;
+
+		if (expected != NULL && !entry_is_equal(found, expected) &&
+		    !has_only_owner_of_dir(v, found, *expected) && n++ == 0)
+			first = e->path;
+	}
+	if (first == NULL)
+		return 0;
+	return rfs_err_set(err, -ESTALE, "%s/%s was %s on this host%s", v->state->dir, first,
+	                   manifest_find(&v->found, first) != NULL ? "changed" : "removed",
+	                   n > 1 ? ", and other files differ too" : "");
+}
+
+int drift_check(struct view *v, uint64_t copy, struct rfs_err *err)
+{
+	const int rc = state_explain(v->state, view_survey(v), "read", err);
+
+	return rc != 0 ? rc : compare_files(v, copies_get_files(&v->copies, copy), err);
+}
+
+bool drift_is_absent(struct view *v, uint64_t copy)
+{
+	const struct change c = view_plan(v, copies_get_files(&v->copies, copy));
+
+	if (drift_check(v, copy, &(struct rfs_err){0}) != 0)
+		return false;
+	for (size_t i = 0; i < v->found.n; i++)
+		if (change_removes(&c, &v->found.at[i]) &&
+		    manifest_find(&v->reloaded, v->found.at[i].path) == NULL)
+			return false;
+	return true;
+}
+
+static bool has_lost_all(const struct view *v, const struct manifest *files)
+{
+	for (size_t i = 1; i < files->n; i++)
+		if (manifest_find(&v->found, files->at[i].path) != NULL)
+			return false;
+	return files->n > 1;
+}
+
+int drift_note_reload(struct view *v, uint64_t copy, struct rfs_err *err)
+{
+	const struct state_dir *s = v->state;
+	const struct change c = view_plan(v, copies_get_files(&v->copies, copy));
+	const bool was_removed = disk_identity(s->dir_fd, ".") != disk_identity(AT_FDCWD, s->dir);
+	const int rc = view_survey(v);
+
+	manifest_free(&v->reloaded);
+	if (c.wanted->n == 0 || (rc == 0 ? change_count_steps(&c) == 0 : !was_removed))
+		return 0;
+	if (rc == 0 && !has_lost_all(v, c.wanted)) {
+		for (size_t i = 0; i < v->found.n; i++)
+			manifest_add_copy(&v->reloaded, &v->found.at[i]);
+		return 0;
+	}
+	/* All that DIR has now was written by the service. */
+	v->copies.dir_id = disk_identity(s->dir_fd, ".");
+	if (view_show(v, copy, VIEW_REPAIR, err) != 0 && !was_removed)
+		return err->code;
+	if (!was_removed)
+		return 0;
+	return rfs_err_set(err, -ECANCELED,
+	                   "the reload removed %s. If that is the RuntimeDirectory of a unit, set "
+	                   "RuntimeDirectoryPreserve=yes there",
+	                   s->dir);
+}

@@ -1,0 +1,227 @@
+#include "migrate.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include <xxhash.h>
+#include "../../base/mem.h"
+#include "../../base/text.h"
+#include "../../sync/report.h"
+#include "aside.h"
+#include "attributes.h"
+
+#define SHOWN_LINK STATE_NAME "-now"
+#define SHOWN_TREE SHOWN_LINK "/."
+#define LOOKUP_US  200000 /* for a program that has read a link, but not yet followed it */
+
+bool migrate_is_due(const struct state_dir *s)
+{
+	return disk_has(s->fd, STATE_OLD_FILE);
+}
+
+/* ---- the state ---- */
+
+struct note {
+	uint64_t first, second;
+};
+
+static struct note read_note(const struct state_dir *s, const char *name)
+{
+	char text[40] = "", *rest;
+	struct note note = {0};
+
+	if (readlinkat(s->fd, name, text, sizeof(text) - 1) > 0) {
+		note.first = strtoull(text, &rest, 16);
+		note.second = strtoull(rest, NULL, 16);
+	}
+	return note;
+}
+
+/* The hash in a note sum-N, of the entry at *i with all that it contains. Advances *i past those. */
+// NOLINTNEXTLINE(misc-no-recursion)
+static uint64_t digest_entry(const struct manifest *m, size_t *i)
+{
+	const struct entry *e = &m->at[(*i)++];
+	uint64_t parts[] = {e->data.hash, e->attr.mode, e->attr.uid, e->attr.gid};
+
+	while (*i < m->n && (e == m->at || entry_contains(e, m->at[*i].path))) {
+		const char *name = disk_last_name(m->at[*i].path);
+		const uint64_t both[] = {digest_entry(m, i), XXH3_64bits(name, strlen(name))};
+
+		parts[0] += XXH3_64bits(both, sizeof(both));
+	}
+	return XXH3_64bits(parts, sizeof(parts)) | 1;
+}
+
+/* Returns -ENOENT unless the tree has the digest `sum`. With the sum 0, only its names and attributes are imported. */
+static int import_tree(struct view *v, uint64_t number, uint64_t sum, int at, const char *name)
+{
+	const int top = disk_open_dir(at, name);
+	struct manifest files = {0};
+	struct stat st;
+	int rc = top < 0 ? top : survey_take(&files, top, NULL, NULL);
+
+	if (rc == 0 && sum != 0 && digest_entry(&files, &(size_t){0}) != sum)
+		rc = -ENOENT;
+	if (rc == 0 && v->state->is_shared && fstat(v->state->dir_fd, &st) == 0)
+		attributes_borrow_dir(&files, files.at, disk_attr_of(&st));
+	for (size_t i = 0; sum == 0 && i < files.n; i++)
+		files.at[i].data = (struct blob){0};
+	if (rc == 0)
+		rc = copies_import(&v->copies, number, &files, top);
+	manifest_free(&files);
+	disk_close(top);
+	return rc;
+}
+
+static const char *name_shown_tree(const struct state_dir *s)
+{
+	return s->is_shared ? SHOWN_TREE : ".";
+}
+
+static int import_copy(int at, const char *name, const struct stat *st, void *view)
+{
+	struct view *v = view;
+	const uint64_t sum = text_has_prefix(name, "sum-") ? read_note(v->state, name).first : 0;
+	uint64_t number;
+	char *tree;
+	int rc;
+
+	(void)st;
+	if (sum == 0)
+		return 0;
+	number = strtoull(name + strlen("sum-"), NULL, 10);
+	tree = mem_printf("copy-%s", name + strlen("sum-"));
+	if ((rc = import_tree(v, number, sum, at, tree)) == -ENOENT)
+		rc = import_tree(v, number, sum, v->state->dir_fd, name_shown_tree(v->state));
+	free(tree);
+	return rc == -ENOENT ? 0 : rc;
+}
+
+static int take_report(const void *data, size_t n, void *report)
+{
+	buf_clear(report);
+	buf_put(report, data, n <= SYNC_REPORT_BYTES_MAX ? n : 0);
+	return 0;
+}
+
+int migrate_read_report(struct view *v)
+{
+	const int rc = disk_read(v->state->fd, "report", S_IFREG, take_report, &v->copies.report);
+
+	return rc == -ENOENT ? 0 : rc;
+}
+
+static int import_state(struct view *v)
+{
+	const struct state_dir *s = v->state;
+	const struct note made = read_note(s, "made"), top = read_note(s, "top");
+	struct copies *c = &v->copies;
+	int rc = disk_remove(s->fd, STATE_SPARE);
+
+	c->uid = geteuid();
+	c->key = read_note(s, "key").first;
+	c->dir_id = made.first;
+	c->spare_id = made.second;
+	c->closed = (struct disk_attr){(uint32_t)top.first, (uint32_t)(top.second >> 32),
+	                               (uint32_t)top.second};
+	if (rc == 0 && (rc = pack_sweep(&c->pack, &(struct blobs){0})) == 0 &&
+	    (rc = migrate_read_report(v)) == 0)
+		rc = disk_each(s->fd, ".", import_copy, v);
+	if (rc == 0 && !view_is_foreign(v) && disk_has(s->dir_fd, name_shown_tree(s)) &&
+	    (rc = import_tree(v, COPY_RETIRED, 0, s->dir_fd, name_shown_tree(s))) == 0)
+		copies_find(c, COPY_RETIRED)->is_in_dir = true;
+	return rc != 0 ? rc : copies_commit(c);
+}
+
+static int remove_old_state(int at, const char *name, const struct stat *st, void *ctx)
+{
+	(void)st, (void)ctx;
+	if (strcmp(name, STATE_OLD_FILE) == 0 || text_has_prefix(name, STATE_ORIGINAL) ||
+	    text_has_prefix(name, "before-"))
+		return 0;
+	return disk_remove(at, name);
+}
+
+/* ---- the links ---- */
+
+static bool is_old_link(int at, const char *name)
+{
+	char target[sizeof(SHOWN_LINK) + NAME_MAX + 2] = "";
+
+	return readlinkat(at, name, target, sizeof(target) - 1) > 0 &&
+	       text_has_prefix(target, SHOWN_LINK "/") &&
+	       strcmp(target + sizeof(SHOWN_LINK), name) == 0;
+}
+
+/* The file keeps its inode, and both its old and its new path lead to it at all times. */
+static int replace_link(int tree, const char *name, const struct stat *st, void *view)
+{
+	struct view *v = view;
+	const struct state_dir *s = v->state;
+	const struct entry *e = copies_find_own(&v->copies, name);
+	int rc, fd;
+
+	if (e == NULL || is_old_link(tree, name) ||
+	    (disk_has(s->dir_fd, name) && !is_old_link(s->dir_fd, name)))
+		return 0;
+	fd = openat(tree, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	rc = fd >= 0 ? disk_set_attr(fd, e->attr) : 0;
+	disk_close(fd);
+	if (rc != 0 || (rc = disk_remove(s->fd, STATE_NEW)) != 0)
+		return rc;
+	if (linkat(tree, name, s->fd, STATE_NEW, 0) == 0)
+		return disk_result(renameat(s->fd, STATE_NEW, s->dir_fd, name));
+	if (disk_rename(tree, name, s->dir_fd, name, RENAME_EXCHANGE) == 0)
+		return 0;
+	if (S_ISDIR(st->st_mode))
+		(void)unlinkat(s->dir_fd, name, 0);
+	rc = disk_rename(tree, name, s->dir_fd, name, 0);
+	return rc == -EXDEV ? 0 : rc; /* of overlayfs; the copy has the files too */
+}
+
+static int remove_old_layout(int at, const char *name, const struct stat *st, void *state)
+{
+	(void)st;
+	if (text_has_prefix(name, STATE_NAME "-before-"))
+		return aside_keep_dir(state, name);
+	return is_old_link(at, name) || text_has_prefix(name, STATE_NAME "-")
+	               ? disk_remove(at, name)
+	               : 0;
+}
+
+static int replace_links(struct view *v)
+{
+	struct state_dir *s = v->state;
+	int rc = 0;
+
+	if (disk_has(s->dir_fd, SHOWN_TREE)) {
+		/* A link that was exchanged into the tree then leads back to DIR. */
+		if (symlinkat("..", s->dir_fd, SHOWN_LINK "/" SHOWN_LINK) != 0 && errno != EEXIST)
+			return -errno;
+		rc = disk_each(s->dir_fd, SHOWN_TREE, replace_link, v);
+		(void)usleep(LOOKUP_US);
+	}
+	if (rc == 0 && (rc = disk_flush_all(s->dir_fd)) == 0 && (rc = state_share(s)) == 0)
+		rc = disk_each(s->dir_fd, ".", remove_old_layout, s);
+	return rc;
+}
+
+int migrate_dir(struct view *v)
+{
+	const struct state_dir *s = v->state;
+	int rc = v->copies.pack.sequence == 0 ? import_state(v) : 0;
+
+	if (rc == 0)
+		rc = disk_each(s->fd, ".", remove_old_state, NULL);
+	if (rc == 0 && s->is_shared)
+		rc = replace_links(v);
+	if (rc == 0 && (rc = disk_flush_all(s->fd)) == 0 &&
+	    (fchmod(s->fd, 0755) != 0 || renameat(s->fd, STATE_OLD_FILE, s->fd, STATE_FILE) != 0 ||
+	     fsync(s->fd) != 0))
+		rc = -errno;
+	return rc;
+}

@@ -1,0 +1,63 @@
+/* Watches the local directory outside of tests, and reverts what others change in it. */
+#include <errno.h>
+#include "../base/minmax.h"
+#include "agent_priv.h"
+
+/* A service can rewrite its own files after each reload. So the wait before a repair doubles, and the host reports the
+ * edit meanwhile. The first repairs have no wait, and the count begins again after CALM_PAUSES without an edit. */
+#define FREE_REPAIRS 3u
+#define CALM_PAUSES  30u
+/* The pause is at least this many times as long as the check of a large directory, up to PAUSES_MAX. */
+#define IDLE_FACTOR 100u
+#define PAUSES_MAX  5u
+
+void agent_note_new_files(struct agent *a)
+{
+	(void)rfs_err_set(&a->drift.finding, -ESTALE, "the service may have loaded a local edit");
+	a->drift.repairs = 0;
+	a->drift.due_ms =
+	        a->s->mode == SYNC_FOREVER ? sync_now_ms(a->s) + a->s->inspect_ms : UINT64_MAX;
+}
+
+static bool may_repair(const struct agent *a)
+{
+	return a->drift.repairs < FREE_REPAIRS ||
+	       sync_now_ms(a->s) - a->drift.repaired_ms >= a->s->inspect_ms
+	                                                           << min_u64(a->drift.repairs, 16);
+}
+
+bool agent_check_dir(struct agent *a)
+{
+	const struct sync_settings *s = a->s;
+	const uint64_t begin_ms = sync_now_ms(s);
+	const bool was_known = a->local.report.is_edited != 0;
+	struct rfs_err finding = {0};
+
+	if (begin_ms < a->drift.due_ms || a->local.report.testing.id != 0)
+		return false;
+	if (a->local.report.good_copy != 0 && s->shell->check_dir(s->ctx, &finding) != 0) {
+		a->drift.finding = finding;
+		a->local.report.is_edited = 1;
+	}
+	if (!was_known && begin_ms - a->drift.repaired_ms >= CALM_PAUSES * s->inspect_ms)
+		a->drift.repairs = 0;
+	a->drift.due_ms =
+	        sync_now_ms(s) + clamp_u64(s->inspect_ms, IDLE_FACTOR * (sync_now_ms(s) - begin_ms),
+	                                   PAUSES_MAX * s->inspect_ms);
+	return a->local.report.is_edited != 0 && (!was_known || may_repair(a));
+}
+
+void agent_repair_dir(struct agent *a)
+{
+	if (a->local.report.is_edited == 0 || !may_repair(a))
+		return;
+	/* Otherwise a crash before the reload would leave no trace of the edit. */
+	if (sync_local_save(&a->local, &(struct rfs_err){0}) != 0)
+		return;
+	sync_log(a->s, true, "restoring the files: %s", a->drift.finding.msg);
+	a->local.report.is_edited = sync_trial_repair(&a->local, &a->drift.finding) != 0;
+	a->drift.repairs++;
+	a->drift.repaired_ms = sync_now_ms(a->s);
+	a->watch.is_new = false;
+	agent_note_reload(a);
+}

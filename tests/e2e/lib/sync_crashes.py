@@ -1,0 +1,74 @@
+"""Stops `raftctl sync` after each of its changes to the disk, and lets a fault happen there."""
+
+import collections
+import contextlib
+import fcntl
+import os
+import re
+import signal
+import struct
+import subprocess
+from pathlib import Path
+
+from harness import check, program, wait_for
+
+CALLS = "pwrite64,fallocate,fchmod,fsync,fdatasync,?rename,renameat2,?renameat,linkat,symlinkat,mkdirat,unlinkat"
+EXT4_IOC_SHUTDOWN = 0x8004587D
+
+
+def start_traced(cluster, args, *options):
+    trace = cluster.directory / "trace"
+    trace.write_text("")
+    argv = ["strace", "-o", trace, "-e", f"trace={CALLS}", *options, program("raftctl"), "--cluster", cluster.toml, *args]
+    env = {**os.environ, "ASAN_OPTIONS": "detect_leaks=0"}  # that check cannot run under strace
+    return subprocess.Popen(argv, env=env, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL), trace
+
+
+def list_steps(cluster, args):
+    """Runs the command. Returns (system call, its count so far) for each successful one."""
+    process, trace = start_traced(cluster, args)
+    process.wait(30)
+    counts, steps = collections.Counter(), []
+    for name, result in re.findall(r"^(\w+)\(.* = (-?)\d", trace.read_text(), re.M):
+        counts[name] += 1
+        steps += [] if result else [(name, counts[name])]
+    check(len(steps) > 20, f"the command has only the steps {steps}")
+    return steps
+
+
+def family_of(pid):
+    """The descendants of a process, the youngest first."""
+    with contextlib.suppress(OSError):
+        return [p for child in Path(f"/proc/{pid}/task/{pid}/children").read_text().split() for p in (*family_of(child), int(child))]
+    return []
+
+
+def cut_power(disk, has_journal):
+    """The disk takes no further writes. With `has_journal`, the names are newer than the contents."""
+    fd = os.open(disk.path, os.O_RDONLY)
+    fcntl.ioctl(fd, EXT4_IOC_SHUTDOWN, struct.pack("I", 1 if has_journal else 2))
+    os.close(fd)
+
+
+def run_with_fault(cluster, args, step, disk, fault):
+    """`fault` is "kill", which also ends the rescuer, "power", "power after the journal" or "full"."""
+    process, trace = start_traced(cluster, args, "-e", "inject={}:signal=STOP:when={}".format(*step))
+    wait_for(lambda: "stopped by SIGSTOP" in trace.read_text() or process.poll() is not None, 30, f"the step {step}", 0.005)
+    if fault == "full":
+        disk.fill()
+    elif fault != "kill":
+        cut_power(disk, fault != "power")
+    for pid in family_of(process.pid):
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGCONT if fault == "full" else signal.SIGKILL)
+    process.wait(30)
+    if fault.startswith("power"):
+        wait_for(lambda: subprocess.run(["umount", disk.path], capture_output=True).returncode == 0, 20, "the unmount")
+        disk.command("mount", "-o", "loop", disk.image, disk.path)
+
+
+def all_files(top):
+    """{path: contents} of all that is in DIR, except the state directory and what fills the disk."""
+    found = {str(p.relative_to(top)): p for p in top.rglob("*") if p.is_symlink() or not p.is_dir()}
+    return {name: f"->{p.readlink()}" if p.is_symlink() else p.read_text() for name, p in found.items()
+            if not name.startswith((".raftctl-sync/", "filler"))}
