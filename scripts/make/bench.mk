@@ -2,7 +2,7 @@
 
 .PHONY: bench bench-release bench-scale bench-small bench-standby bench-witness
 
-## bench: measure the table of docs/reference/performance.md (installs etcd and Go); BENCH=mount, etcd or trees: only these rows
+## bench: measure the table of docs/reference/performance.md (installs etcd and Go); BENCH=mount, etcd, trees or sync: only these rows
 bench: all
 	-@scripts/deps.sh bench
 	@$(MAKE) --no-print-directory $(B)/holders

@@ -4,7 +4,7 @@
 The systems run at once, and take turns after each short slice (slices.py). The machine should be idle.
 The program `etcd` is the first one in PATH.
 Without arguments, this program writes the table into docs/reference/performance.md and README.md, and draws docs/latency.svg.
-With the single argument "mount", "trees" or "etcd", it measures and replaces only that group of rows.
+With the single argument "mount", "trees", "sync" or "etcd", it measures and replaces only that group of rows.
 With other arguments, it only prints. If a measurement fails, it prints the others, and exits with 1.
 
 To profile a mount, keep it running:
@@ -22,15 +22,16 @@ import key_rows
 import mount_rows
 import plot
 import report
+import sync_rows
 import tree_rows
 from kit import FAILURES, harness
 from slices import Effort, side_by_side
 from systems import Systems
 
 # A part is a function that takes Systems and yields rows of the table.
-PARTS = {part.__name__: part for part in (*mount_rows.PARTS, *tree_rows.PARTS, *key_rows.PARTS)}
+PARTS = {part.__name__: part for part in (*mount_rows.PARTS, *tree_rows.PARTS, *sync_rows.PARTS, *key_rows.PARTS)}
 GROUPS = {"mount": [part.__name__ for part in mount_rows.PARTS], "etcd": [part.__name__ for part in key_rows.WITH_ETCD],
-          "trees": [part.__name__ for part in tree_rows.PARTS]}
+          "trees": [part.__name__ for part in tree_rows.PARTS], "sync": [part.__name__ for part in sync_rows.PARTS]}
 TOLERANCE = 0.25
 
 
@@ -114,7 +115,7 @@ def main():
     print(report.verdicts(rows), end="")
     if systems.problems:
         print("".join(f"Not measured: {problem}\n" for problem in sorted(set(systems.problems))) + "The documentation was not changed.")
-    elif args.parts in ([], ["mount"], ["trees"], ["etcd"]) and not (args.quick or args.rounds or args.alone or args.use or args.longer != 1):
+    elif args.parts in ([], *([g] for g in GROUPS)) and not (args.quick or args.rounds or args.alone or args.use or args.longer != 1):
         report.write_pages(harness.TREE, rows, *args.parts)
         if key_rows.curves:
             (harness.TREE / "docs/latency.svg").write_text(plot.svg(key_rows.curves))

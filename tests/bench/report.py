@@ -13,8 +13,8 @@ from slices import Figure, ratio
 
 BEGIN, END = "<!-- `make bench` writes from here -->", "<!-- to here -->"
 FLEET_BEGIN = "<!-- `make bench-scale` writes from here -->"
-GROUPS = {"mount": re.compile(r"^\| (mount|one `raftctl)"), "trees": re.compile(r"^\| `raftctl "),
-          "fleet": re.compile(r"^\| idle leader"),
+GROUPS = {"mount": re.compile(r"^\| (mount|one `raftctl)"), "trees": re.compile(r"^\| `raftctl (?!sync)"),
+          "sync": re.compile(r"^\| `raftctl sync"), "fleet": re.compile(r"^\| idle leader"),
           "etcd": re.compile(r"^\| (put(?!.*percentile)|linearizable|list)")}  # finds their lines in a table
 
 
