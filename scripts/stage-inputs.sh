@@ -22,7 +22,7 @@ esac
 runs='^(#|    )'
 case $target in
 test-readme | test-archive) examples=(README.md docs/start/failover.md) ;;
-test-recipes) examples=(docs/use/{recipes,sync}.md docs/start/configuration.md) ;;
+test-recipes) examples=(docs/use/recipes.md docs/start/configuration.md) ;;
 test-programs) examples=(docs/use/etcd.md) ;;
 test-s3) examples=(docs/operate/backups.md) ;;
 test-deb) examples=(docs/use/services.md) ;;

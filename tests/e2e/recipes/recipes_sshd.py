@@ -1,4 +1,4 @@
-"""A bad configuration costs one host at most: real sshd and nftables on five hosts, with the settings of docs/use/sync.md.
+"""A bad configuration costs one host at most: real sshd and nftables on five hosts, with the settings of examples/recipes/rollout.
 
 An observer outside the hosts connects to their ports, and compares that with `raftctl rollout`. Part of `make test-recipes`.
 """
@@ -12,22 +12,21 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
-from harness import TREE, Skipped, check, equal, limit, slow, wait_for
-from recipe_site import blocks_in, booted_site
+from harness import Skipped, check, equal, limit, slow, wait_for
+from recipe_site import booted_site
 
-SETTINGS = dict(zip(("ssh", "nftables"), blocks_in("sshd and the firewall", (TREE / "docs/use/sync.md").read_text())))
-DIRS = {"ssh": "/etc/ssh/site", "nftables": "/etc/nftables.d"}
+DIRS = {"ssh": "/etc/ssh/sshd_config.d", "nftables": "/etc/nftables.d"}
 SET_UP = """
 mkdir -p /etc/ssh /etc/raftfs/sync
 ssh-keygen -q -t ed25519 -N '' -f /etc/ssh/ssh_host_ed25519_key
-echo 'Include /etc/ssh/site/*.conf' >/etc/ssh/sshd_config
+echo 'Include /etc/ssh/sshd_config.d/*.conf' >/etc/ssh/sshd_config
 printf 'flush ruleset\\ninclude "/etc/nftables.d/*.conf"\\n' >/etc/nftables.conf
 systemctl start ssh nftables
 """
 WRONG_ADDRESS = "ListenAddress 10.77.0.99\n"
 # sshd begins to crash five seconds after it has loaded a version with the word "late".
 CRASH_LATE = """
-late() { grep -qs late /etc/ssh/site/site.conf; }
+late() { grep -qs late /etc/ssh/sshd_config.d/site.conf; }
 until late; do sleep 0.3; done; sleep 5
 while late; do systemctl kill -s KILL ssh || true; sleep 0.1; done
 """
@@ -126,7 +125,7 @@ def fleet(env, key, first):
     with booted_site(env, ["n1", "n2", "n3"], dict.fromkeys(["web1", "web2"])) as site, ThreadPoolExecutor(2) as pool:
         f = Fleet(site, key)
         f.write(first)
-        site.each(lambda host: host.must(f"{SET_UP}cat >/etc/raftfs/sync/{key}.conf <<'END'\n{SETTINGS[key]}END\n"
+        site.each(lambda host: host.must(f"{SET_UP}install -m 644 /recipes/rollout/{key}.conf /etc/raftfs/sync\n"
                                          f"systemctl enable --now raftfs-sync@{key}", 60))
         watches = [pool.submit(f.observer.watch_ports), pool.submit(f.observer.watch_results)]
         try:
