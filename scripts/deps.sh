@@ -6,7 +6,7 @@
 #   test   also for `make test`: the check library, tools that the tests use, and ccache and mold, which build them faster
 #   heavy  also for `make heavy`: large programs that it runs on a mount
 #   web    also for `make test-web`: a browser
-#   recipes also for `make test-recipes`: the programs that the recipes use, sshd, and an ACME server
+#   recipes also for `make test-recipes`: the programs that the recipes use, and an ACME server
 #   alarms for `make test-alarms`: promtool
 #   deb    also for `make deb` and `make test-deb`
 #   archive also for `make archive`: tools that build ISA-L from Debian's source
@@ -29,7 +29,7 @@ TEST="acl age ccache check mold python3 sqlite3 strace rsync patch git tar attr 
 	btrfs-progs curl jq rclone etcd-client etcd-server patroni python3-etcd python3-etcd3gw python3-grpcio python3-yaml zsh"
 HEAVY="acl fio nfs-ganesha-vfs libnfs-utils postgresql stress-ng vim"
 WEB="chromium"
-RECIPES="haproxy idn2 lego nginx openssh-server pebble procps systemd-container"
+RECIPES="bind9-dnsutils dnsmasq-base haproxy idn2 keepalived lego nginx openssh-server pebble procps prometheus systemd-container"
 # In Debian 12, promtool is part of the server's package.
 if grep -qs '^12' /etc/debian_version; then ALARMS=prometheus; else ALARMS=promtool; fi
 DEB="apt-utils debhelper dpkg-dev fakeroot lintian debootstrap systemd-container iproute2 e2fsprogs"
@@ -128,7 +128,7 @@ install() {
 stop_new_servers() {
 	for package in $packages; do
 		case $package in
-		etcd-server | haproxy | nginx | patroni | postgresql | prometheus)
+		etcd-server | haproxy | keepalived | nginx | patroni | postgresql | prometheus)
 			$as_root invoke-rc.d "${package%-server}" stop
 			$as_root update-rc.d "${package%-server}" disable
 			$as_root systemctl disable "${package%-server}"

@@ -136,11 +136,14 @@ test-systemd: deps-test
 	@$(MAKE) $(PARALLEL) programs
 	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py booted_backups.py booted_sites.py booted_sync.py
 
-## test-recipes: the files of examples/recipes/ on hosts with systemd, nginx, HAProxy, sshd, lego and Pebble (installs them; needs root)
+RECIPE_PROGRAMS ?= build/recipe-programs
+## test-recipes: the files of examples/recipes/ with real services on hosts with systemd (installs them; needs root and micromamba)
 test-recipes: deps-test
 	@scripts/deps.sh recipes
+	@scripts/recipe-programs.sh '$(abspath $(RECIPE_PROGRAMS))'
 	@$(MAKE) $(PARALLEL) programs
-	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v -j 2 \
+	@RECIPE_PROGRAMS='$(abspath $(RECIPE_PROGRAMS))' MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
+		/usr/bin/python3 tests/e2e/run.py -v -j 2 recipes_services.py \
 		recipes_rollout.py recipes_certificate.py recipes_secrets.py recipes_peers.py recipes_units.py recipes_released.py recipes_sshd.py
 
 ## test-last-upgrade: the part of test-upgrade that upgrades running nodes and mounts of the last release
