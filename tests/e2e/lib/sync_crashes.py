@@ -2,18 +2,15 @@
 
 import collections
 import contextlib
-import fcntl
 import os
 import re
 import signal
-import struct
 import subprocess
 from pathlib import Path
 
 from harness import check, program, wait_for
 
 CALLS = "pwrite64,fallocate,fchmod,fsync,fdatasync,?rename,renameat2,?renameat,linkat,symlinkat,mkdirat,unlinkat"
-EXT4_IOC_SHUTDOWN = 0x8004587D
 
 
 def start_traced(cluster, args, *options):
@@ -43,11 +40,11 @@ def family_of(pid):
     return []
 
 
-def cut_power(disk, has_journal):
-    """The disk takes no further writes. With `has_journal`, the names are newer than the contents."""
-    fd = os.open(disk.path, os.O_RDONLY)
-    fcntl.ioctl(fd, EXT4_IOC_SHUTDOWN, struct.pack("I", 1 if has_journal else 2))
-    os.close(fd)
+def image_after_power_cut(disk, has_journal):
+    """What has reached the disk so far. With `has_journal`, the names are newer than the contents."""
+    if has_journal:
+        disk.command("sync", disk.path)  # fsync of a directory commits ext4's journal, but writes no file's contents
+    return disk.image.read_bytes()
 
 
 def run_with_fault(cluster, args, step, disk, fault):
@@ -57,13 +54,15 @@ def run_with_fault(cluster, args, step, disk, fault):
     if fault == "full":
         disk.fill()
     elif fault != "kill":
-        cut_power(disk, fault != "power")
+        image = image_after_power_cut(disk, fault != "power")
     for pid in family_of(process.pid):
         with contextlib.suppress(ProcessLookupError):
             os.kill(pid, signal.SIGCONT if fault == "full" else signal.SIGKILL)
     process.wait(30)
     if fault.startswith("power"):
         wait_for(lambda: subprocess.run(["umount", disk.path], capture_output=True).returncode == 0, 20, "the unmount")
+        disk.image.unlink()
+        disk.image.write_bytes(image)
         disk.command("mount", "-o", "loop", disk.image, disk.path)
 
 
