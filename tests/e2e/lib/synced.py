@@ -26,6 +26,12 @@ def files_in(top):
         return None
 
 
+def grep_for(text):
+    """A command that lists the files which has_text() would find. The caller appends the directories."""
+    forms = ("".join(f"\\x{b ^ mask:02x}" for b in text.encode()) for mask in (0, 0xff))
+    return f"LC_ALL=C grep -rlsaP -D skip '{'|'.join(forms)}'"
+
+
 def has_text(top, text):
     """Whether a file below `top` contains `text`, also with inverted bits as in sync's state file."""
     forms = text.encode(), bytes(b ^ 0xff for b in text.encode())

@@ -10,6 +10,7 @@ from contextlib import contextmanager
 
 from harness import check, equal, limit, wait_for
 from recipe_site import blocks_in, booted_site
+from synced import grep_for
 
 SHARED = "/mnt/raft/certificate"
 RENEW = "systemctl start certificate-renew"
@@ -86,7 +87,7 @@ def issued(site):
 
 
 def files_with(host, text, folders="/etc /run /tmp /var"):
-    return host.run(f"grep -rlF -D skip -e '{text}' {folders}").stdout.split()
+    return host.run(f"{grep_for(text)} {folders}").stdout.split()
 
 
 def line_of_the_key(host):
@@ -114,7 +115,7 @@ def test_one_of_three_timers_renews_and_only_root_on_a_proxy_has_the_key(env):
 
         key = line_of_the_key(web1)
         for host in proxies:
-            host.eventually(f"! grep -rF '{old_key}' /var/lib/raftfs-certificate && [ ! -e /run/certificate-renew ]")
+            host.eventually(f"! {grep_for(old_key)} /var/lib/raftfs-certificate && [ ! -e /run/certificate-renew ]")
             copies = files_with(host, key, f"/etc /run /tmp /var {SHARED}")
             check(len(copies) >= 2, f"the search finds too few copies of the key: {copies}")
             for command in [*(f"cat {path}" for path in [*copies, f"{SHARED}/account.tar"]), "raftctl get certificate/site.pem"]:

@@ -4,6 +4,7 @@ from contextlib import contextmanager
 
 from harness import check, equal, limit
 from recipe_site import blocks_in, booted_site
+from synced import grep_for
 
 ON_A_NODE, ON_EACH_HOST = blocks_in("Secrets for a service")
 PID = "$(systemctl show -P MainPID demo)"
@@ -136,7 +137,7 @@ def test_the_service_starts_in_an_outage_and_catches_up(env):
 @limit(120)
 def test_a_leaked_secret_is_replaced_and_erased_on_every_host(env):
     leaked = "Zq8vK1xW5nT0bJ7m"  # nothing in it repeats, so compression does not hide it
-    search = f"grep -rlsa -D skip {leaked} /var /etc /run/secrets-env /run/credentials /proc/{PID}/root/run/credentials | grep ."
+    search = f"{grep_for(leaked)} /var /etc /run/secrets-env /run/credentials /proc/{PID}/root/run/credentials | grep ."
     with site_with_demo(env, ["n1", "n2", "n3"]) as site:
         n1, app = site["n1"], site["app1"]
         set_password(n1, leaked)
