@@ -8,6 +8,7 @@ import tempfile
 from pathlib import Path
 
 from harness import Skipped, check, equal, program, run, text_of, wait_for
+from inotify_events import Watch
 from make_trees import make
 from questions import asks, on_terminal, says
 from synced import SyncedHost, files_in, mounted
@@ -193,3 +194,7 @@ def test_an_ordinary_user(env):
                 equal((done.returncode, files_in(top / target)), (code, {"sub/key": result}), text_of(done))
             equal(attributes(top / target / "sub/key"), (0o600, 1234, 1234), "a file whose group cannot be kept")
             equal(sum(path.endswith("/sub") for path, _, _ in os.walk(top / own)), 1, "the number of trees")
+        if subprocess.run([*done.args[:4], "unshare", "-rm", "true"], capture_output=True).returncode == 0:
+            (app / "sub/key").write_text("bad again")
+            with Watch(top / "volume/sub") as watch:
+                equal((run(done.args, env.dir, cwd=top).returncode, watch.read()), (1, []), "the exit code, and what a watcher sees of a bad file")
