@@ -221,7 +221,7 @@ static char *choose_lasting_path(const struct state_dir *s, const char *suffix)
 	}
 }
 
-static int keep_for_good(const struct state_dir *s, int at, const char *name)
+int aside_keep_dir(const struct state_dir *s, int at, const char *name)
 {
 	const bool is_tree = S_ISDIR(disk_mode(at, name));
 	char *path = choose_lasting_path(s, PACKED);
@@ -244,14 +244,9 @@ static int keep_for_good(const struct state_dir *s, int at, const char *name)
 int aside_keep_for_good(const struct state_dir *s)
 {
 	if (!disk_has(s->fd, STATE_ORIGINAL))
-		return aside_exists(s) ? keep_for_good(s, s->fd, ARCHIVE) : 0;
+		return aside_exists(s) ? aside_keep_dir(s, s->fd, ARCHIVE) : 0;
 	(void)disk_remove(s->fd, ARCHIVE);
 	return unlinkat(s->fd, STATE_ORIGINAL, AT_REMOVEDIR) == 0
 	               ? 0
-	               : keep_for_good(s, s->fd, STATE_ORIGINAL);
-}
-
-int aside_keep_dir(const struct state_dir *s, const char *name)
-{
-	return keep_for_good(s, s->dir_fd, name);
+	               : aside_keep_dir(s, s->fd, STATE_ORIGINAL);
 }

@@ -19,7 +19,7 @@ int aside_restore(const struct state_dir *s, int original, const struct manifest
 
 /* Give the files a lasting name, and log it. */
 int aside_keep_for_good(const struct state_dir *s);
-/* The same for the directory `name` in DIR. */
-int aside_keep_dir(const struct state_dir *s, const char *name);
+/* The same for the directory `name` in the directory `at`. */
+int aside_keep_dir(const struct state_dir *s, int at, const char *name);
 
 #endif

@@ -8,6 +8,7 @@
 #include "../../base/clock.h"
 #include "aside.h"
 #include "consent.h"
+#include "drift.h"
 #include "migrate.h"
 #include "upkeep.h"
 
@@ -178,7 +179,7 @@ int claim_dir(struct machine *m, struct rfs_err *err)
 		v->copies.dir_id = copies_count_in_dir(&v->copies) > 0 ? v->copies.dir_id : 0;
 	}
 	recognize_dir(m);
-	if (view_is_foreign(v) && (rc = consent_to_foreign_dir(&consent, err)) != 0) {
+	if (view_needs_consent(v) && (rc = consent_to_foreign_dir(&consent, err)) != 0) {
 		state_remove_new(&m->state);
 		return rc;
 	}
@@ -240,7 +241,8 @@ int claim_restore_dir(struct machine *m, struct rfs_err *err)
 	const struct sync_report *r = &m->stored;
 	int rc = repair_copies(m, err);
 
-	m->is_shown = false;
+	m->shown = r->good_copy;
+	m->is_shown = rc == 0 && r->testing.id == 0 && drift_recall_reload(&m->view, m->shown);
 	if (rc == 0)
 		rc = machine_shell.show(m, r->good_copy, false, err);
 	if (rc != 0 || r->good_copy == 0 || !m->view.has_changed)
@@ -249,8 +251,13 @@ int claim_restore_dir(struct machine *m, struct rfs_err *err)
 	            r->testing.id != 0 ? "had the files of an interrupted test"
 	                               : "was changed on this host");
 	/* After an interrupted test, the agent reloads. */
-	if (r->testing.id != 0 || m->options.mode == SYNC_PREPARE)
+	if (r->testing.id != 0)
 		return 0;
+	if (m->options.mode == SYNC_PREPARE) {
+		m->stored.is_edited |=
+		        m->view.copies.reloaded_hash != 0; /* the agent must repeat that reload */
+		return save_stored(m, err);
+	}
 	if (steps_reload_good(&m->steps, r->good.number, err) != 0)
 		machine_log(m, "%s", err->msg);
 	if (machine_note_reload(m, err) != 0)

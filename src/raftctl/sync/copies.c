@@ -33,6 +33,7 @@ static void put_root(struct buf *out, const struct copies *c)
 	buf_put_u32(out, c->closed.uid);
 	buf_put_u32(out, c->closed.gid);
 	buf_put_u64(out, c->rollback_bytes);
+	buf_put_u64(out, c->reloaded_hash);
 	buf_put_u8(out, c->was_damaged);
 	for (const struct copy *copy = c->at; copy < c->at + c->n; copy++) {
 		if (!is_needed(copy))
@@ -58,6 +59,7 @@ static int get_root(struct reader *r, struct copies *c)
 	c->closed.uid = reader_u32(r);
 	c->closed.gid = reader_u32(r);
 	c->rollback_bytes = reader_u64(r);
+	c->reloaded_hash = reader_u64(r);
 	c->was_damaged = reader_u8(r) != 0;
 	while (!r->bad && reader_left(r) > 0 && c->n < COPIES_MAX) {
 		struct copy *copy = &c->at[c->n];
@@ -74,7 +76,7 @@ static int get_root(struct reader *r, struct copies *c)
 	return 0;
 }
 
-int copies_load(struct copies *c, int fd)
+int copies_open(struct copies *c, int fd)
 {
 	struct reader r;
 	int rc;

@@ -26,14 +26,16 @@ struct copies {
 	uint64_t dir_id, spare_id; /* the disk_identity() of the directories that sync has filled */
 	struct disk_attr closed;   /* of DIR, if the user had closed it to others; otherwise zero */
 	uint64_t rollback_bytes;   /* the reserve */
-	bool was_damaged;          /* the list of names was lost, and no version has passed since */
+	uint64_t
+	        reloaded_hash; /* of DIR, if the last reload has changed it (drift.h); otherwise 0 */
+	bool was_damaged;      /* the list of names was lost, and no version has passed since */
 
 	struct pack pack;
 	struct buf committed;
 };
 
 /* Call copies_free() also after an error. */
-int copies_load(struct copies *c, int fd);
+int copies_open(struct copies *c, int fd);
 void copies_free(struct copies *c);
 int copies_commit(struct copies *c);
 /* Commit, erase all that no copy uses, and allocate the reserve as far as possible. */

@@ -2,6 +2,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
+#include <xxhash.h>
 
 /* systemd gives a whole tree to the user of its service, who may need that to read the files. */
 static bool has_only_owner_of_dir(const struct view *v, const struct entry *found,
@@ -54,6 +56,40 @@ bool drift_is_absent(struct view *v, uint64_t copy)
 	return true;
 }
 
+/* ---- what the reload changes ---- */
+
+static uint64_t hash_dir(const struct view *v, uint64_t copy)
+{
+	uint64_t hash = copy;
+
+	for (const struct entry *e = v->found.at + 1; e < v->found.at + v->found.n; e++) {
+		const uint64_t parts[] = {e->attr.mode, e->data.size, e->data.hash};
+		const bool is_own = copies_find_own(&v->copies, e->path) != NULL;
+
+		if (is_own)
+			hash = XXH3_64bits_withSeed(parts, sizeof(parts), hash);
+		if (is_own || !v->state->is_shared)
+			hash = XXH3_64bits_withSeed(e->path, strlen(e->path), hash);
+	}
+	return hash | 1;
+}
+
+static void accept_dir(struct view *v, uint64_t copy)
+{
+	for (size_t i = 0; i < v->found.n; i++)
+		manifest_add_copy(&v->reloaded, &v->found.at[i]);
+	v->copies.reloaded_hash = hash_dir(v, copy);
+}
+
+bool drift_recall_reload(struct view *v, uint64_t copy)
+{
+	if (v->copies.reloaded_hash == 0 || !v->has_reload || !view_has_version(v) ||
+	    view_survey(v) != 0 || hash_dir(v, copy) != v->copies.reloaded_hash)
+		return false;
+	accept_dir(v, copy);
+	return true;
+}
+
 static bool has_lost_all(const struct view *v, const struct manifest *files)
 {
 	for (size_t i = 1; i < files->n; i++)
@@ -68,13 +104,17 @@ int drift_note_reload(struct view *v, uint64_t copy, struct rfs_err *err)
 	const struct change c = view_plan(v, copies_get_files(&v->copies, copy));
 	const bool was_removed = disk_identity(s->dir_fd, ".") != disk_identity(AT_FDCWD, s->dir);
 	const int rc = view_survey(v);
+	struct rfs_err change;
 
 	manifest_free(&v->reloaded);
+	v->copies.reloaded_hash = 0;
 	if (c.wanted->n == 0 || (rc == 0 ? change_count_steps(&c) == 0 : !was_removed))
 		return 0;
 	if (rc == 0 && !has_lost_all(v, c.wanted)) {
-		for (size_t i = 0; i < v->found.n; i++)
-			manifest_add_copy(&v->reloaded, &v->found.at[i]);
+		if (compare_files(v, c.wanted, &change) != 0)
+			state_log(s, "keeping what happened during the reload: %s", change.msg);
+		accept_dir(v, copy);
+		(void)copies_commit(&v->copies); /* otherwise the next start reloads */
 		return 0;
 	}
 	/* All that DIR has now was written by the service. */

@@ -11,5 +11,7 @@ bool drift_is_absent(struct view *v, uint64_t copy);
 /* Call this after each reload. If that has emptied DIR, the files are restored. -ECANCELED: it has removed DIR, so the
  * service has started without them. */
 int drift_note_reload(struct view *v, uint64_t copy, struct rfs_err *err);
+/* After a start: returns whether DIR is exactly as a reload that changed it has left it. It then stays so. */
+bool drift_recall_reload(struct view *v, uint64_t copy);
 
 #endif

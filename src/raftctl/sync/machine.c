@@ -92,11 +92,11 @@ static int get_consent(struct machine *m, const struct manifest *wanted, struct 
 {
 	int rc = state_explain(&m->state, state_reopen_dir(&m->state), "open", err);
 
-	if (rc == 0 && !m->view.is_forced && view_is_foreign(&m->view))
-		return rfs_err_set(
-		        err, -ENOTEMPTY,
-		        "%s has files that sync has not made. Move them away, or add --in-place",
-		        m->state.dir);
+	if (rc == 0 && view_needs_consent(&m->view))
+		return rfs_err_set(err, -ENOTEMPTY,
+		                   "%s has files that sync has not made. Move them away, or add "
+		                   "--force, which sets them aside",
+		                   m->state.dir);
 	if (rc == 0)
 		rc = consent_to_names(&(struct consent){m->ctl, &m->options, &m->view}, wanted,
 		                      err);

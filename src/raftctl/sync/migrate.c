@@ -187,7 +187,7 @@ static int remove_old_layout(int at, const char *name, const struct stat *st, vo
 {
 	(void)st;
 	if (text_has_prefix(name, STATE_NAME "-before-"))
-		return aside_keep_dir(state, name);
+		return aside_keep_dir(state, ((const struct state_dir *)state)->dir_fd, name);
 	return is_old_link(at, name) || text_has_prefix(name, STATE_NAME "-")
 	               ? disk_remove(at, name)
 	               : 0;

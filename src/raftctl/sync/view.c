@@ -16,7 +16,7 @@
 int view_open(struct view *v)
 {
 	v->has_changed = false;
-	return copies_load(&v->copies, v->state->file_fd);
+	return copies_open(&v->copies, v->state->file_fd);
 }
 
 void view_close(struct view *v)
@@ -68,6 +68,18 @@ int view_survey(struct view *v)
 	const int rc = state_reopen_dir(v->state);
 
 	return rc != 0 ? rc : survey_take(&v->found, v->state->dir_fd, &v->copies, NULL);
+}
+
+bool view_needs_consent(struct view *v)
+{
+	if (v->is_forced || !view_is_foreign(v))
+		return false;
+	if (view_survey(v) != 0)
+		return true;
+	for (size_t i = 1; i < v->found.n; i++)
+		if (copies_find_own(&v->copies, v->found.at[i].path) == NULL)
+			return true;
+	return false;
 }
 
 struct change view_plan(struct view *v, const struct manifest *wanted)
@@ -165,14 +177,25 @@ static int set_displaced_aside(const struct view *v, const struct change *c)
 
 /* ---- by an exchange ---- */
 
+/* An immutable file, or a directory of another user, must not block a rollback. */
+static int discard_tree(const struct state_dir *s, const char *name)
+{
+	const int rc = disk_remove(s->fd, name);
+
+	if (rc == 0 || !disk_has(s->fd, name))
+		return rc;
+	state_log(s, "cannot remove all earlier files of %s: %s", s->dir, rfs_strerror(rc));
+	return aside_keep_dir(s, s->fd, name);
+}
+
 /* Remove the tree that DIR has shown, or was to show. Its identity could later be that of a directory of the user. */
 static int remove_spare(struct view *v)
 {
 	const struct state_dir *s = v->state;
-	int rc = disk_remove(s->fd, STATE_SPARE);
+	int rc = discard_tree(s, STATE_SPARE);
 
 	if (rc == 0 && is_made(v, s->fd, STATE_ORIGINAL))
-		rc = disk_remove(s->fd, STATE_ORIGINAL);
+		rc = discard_tree(s, STATE_ORIGINAL);
 	if (rc != 0)
 		return rc;
 	v->copies.dir_id = is_made(v, s->dir_fd, ".") ? disk_identity(s->dir_fd, ".") : 0;
@@ -300,10 +323,10 @@ static int try_showing(struct view *v, uint64_t number, enum view_purpose purpos
 	struct writer w = {&change, .successors = -1, .lacks_space = lacks_space};
 	int rc = copy != NULL || number == 0 ? view_survey(v) : RFS_ECORRUPT;
 
-	if (rc == 0 && copy != NULL && !v->is_forced && view_is_foreign(v))
+	if (rc == 0 && copy != NULL && view_needs_consent(v))
 		return rfs_err_set(err, -ENOTEMPTY,
 		                   "%s was replaced, and has files that sync has not made. Move "
-		                   "them away, or add --in-place",
+		                   "them away, or add --force, which sets them aside",
 		                   s->dir);
 	if (rc == 0 &&
 	    copies_count_in_dir(&v->copies) > 1) /* a killed sync may not have flushed its steps */

@@ -35,6 +35,8 @@ bool view_is_empty(const struct view *v);
 bool view_has_version(const struct view *v);
 /* Whether DIR is not shared, but has only files of the user. */
 bool view_is_foreign(const struct view *v);
+/* Whether such a DIR may not be set aside. One that has only the names of the present version may. */
+bool view_needs_consent(struct view *v);
 int view_survey(struct view *v);
 /* The change from the last survey to `wanted`. */
 struct change view_plan(struct view *v, const struct manifest *wanted);

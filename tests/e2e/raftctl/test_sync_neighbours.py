@@ -6,6 +6,7 @@ import re
 import subprocess
 import tarfile
 
+from disks import SmallDisk
 from harness import check, equal, limit, program, wait_for
 from inotify_events import Watch
 from make_trees import make, make_tree
@@ -93,6 +94,44 @@ def test_local_edits_are_reverted_or_reported(env):
         wait_for(lambda: results_of(cluster) == {"h": "problem"}, 20, "the report of a repeated edit", 0.1)
         deploy(cluster, {"conf": "next", "name": ""}, "--wait")
         equal(results_of(cluster), {"h": "ok"}, "the result after the next version")
+
+
+def test_what_the_reload_has_made_survives_a_reboot(env):
+    with env.cluster(1) as cluster:
+        top, made = env.dir / "site", {"map": "h", "map.db": "h"}
+        args = ["sync", "app", top, "--exec", f"cd {top}; sed -i s/HOST/h/ map; cp map map.db"]
+        deploy(cluster, {"map": "HOST"})
+        for mode in "--once", "--prepare", "--once":
+            cluster.ctl(*args, mode)
+            equal(files_in(top), made, f"the files after {mode}")
+        (top / "map").write_text("edit")
+        for mode in "--prepare", "--once":
+            cluster.ctl(*args, mode)
+        equal(files_in(top), made, "the files after an edit and a reboot")
+
+
+def test_an_immutable_file_blocks_no_rollback(env):
+    with env.cluster(1) as cluster, SmallDisk(env.dir / "disk", 8 << 20) as disk:
+        top = disk.path / "site"
+        args = ["sync", "app", top, "--once", "--exec", f"! grep bad {top}/conf"]
+        deploy(cluster, version("good"))
+        cluster.ctl(*args)
+        disk.command("chattr", "+i", top / "conf")
+        deploy(cluster, version("bad"))
+        says(cluster.ctl(*args, code=1), "cannot remove all earlier files")
+        equal(files_in(top), version("good"), "the files")
+        equal([p.name for p in disk.path.glob("*before-*/*")], ["conf"], "what is left of the earlier files")
+
+
+def test_a_dir_from_a_backup_is_set_aside(env):
+    with env.cluster(1) as cluster:
+        host = SyncedHost(cluster, "h")
+        deploy(cluster, version("present"))
+        host.once()
+        host.dir.rename(host.home / "broken")
+        make(host.dir, version("restored"))
+        host.once()
+        equal([files_in(top) for top in (host.dir, *host.home.glob("*before-*"))], [version("present"), version("restored")], "the files")
 
 
 def test_systemd_removes_dir_or_gives_it_away(env):
