@@ -5,13 +5,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 #include "../../base/mem.h"
 #include "../../base/subprocess.h"
 
-#define PACKED  ".tar.gz"
-#define ARCHIVE STATE_ORIGINAL PACKED
+#define PACKED      ".tar.gz"
+#define ARCHIVE     STATE_ORIGINAL PACKED
+#define FULL_BLOCKS 16u /* tar does not say why it has failed */
 
 /* ---- packing ---- */
 
@@ -22,13 +24,14 @@ static int run_tar(const char *options, int archive, int tree)
 	char *const argv[] = {"tar", (char *)options,   "-", "--numeric-owner",
 	                      "-C",  "/proc/self/fd/3", ".", NULL};
 	const int fds[] = {archive, archive, -1, tree};
+	struct statvfs disk;
 
 	if (archive < 0 || tree < 0)
 		return archive < 0 ? archive : tree;
-	return subprocess_wait(subprocess_start(&(struct subprocess){argv, .fds = fds, .n_fds = 4,
-	                                                             .is_detached = true})) == 0
-	               ? 0
-	               : -EIO;
+	if (subprocess_wait(subprocess_start(
+	            &(struct subprocess){argv, .fds = fds, .n_fds = 4, .is_detached = true})) == 0)
+		return 0;
+	return fstatvfs(tree, &disk) == 0 && disk.f_bavail < FULL_BLOCKS ? -ENOSPC : -EIO;
 }
 
 /* A tree that still has its name is whole, so it counts more than its archive. */

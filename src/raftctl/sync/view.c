@@ -266,8 +266,15 @@ static int update_dir(struct view *v, struct writer *w, struct copy *copy, size_
 		v->copies.dir_id = disk_identity(s->dir_fd, ".");
 		rc = copies_commit(&v->copies);
 	}
-	if (rc == 0 && may_return && (w->successors = aside_open(s)) < 0)
-		rc = w->successors;
+	if (rc == 0 && may_return && (w->successors = aside_open(s)) < 0) {
+		if (w->lacks_space)
+			state_log(s,
+			          "no space to bring back the files that were set aside; they stay "
+			          "in %s",
+			          s->path);
+		else
+			rc = w->successors;
+	}
 	w->flush = choose_flush(steps);
 	if (rc == 0 && is_own(v))
 		rc = writer_update(w);
@@ -323,6 +330,8 @@ static int try_showing(struct view *v, uint64_t number, enum view_purpose purpos
 	struct writer w = {&change, .successors = -1, .lacks_space = lacks_space};
 	int rc = copy != NULL || number == 0 ? view_survey(v) : RFS_ECORRUPT;
 
+	if (rc == 0 && copy == NULL && v->copies.pack.sequence == 0 && !aside_exists(s))
+		return 0; /* sync has never changed DIR, and its first commit would need space */
 	if (rc == 0 && copy != NULL && view_needs_consent(v))
 		return rfs_err_set(err, -ENOTEMPTY,
 		                   "%s was replaced, and has files that sync has not made. Move "
