@@ -20,6 +20,7 @@ TOPICS="fuse/core shell.h state open_files locks requests caches dot_raft ops ha
 src/client client.h shell.h survey.h links nodes sessions caches services
 src/store/ops common files etcd past cluster
 src/raftctl/keys calls locks watching
+src/raftctl/sync directory
 src/raftctl/past reading undo destroy
 src/raftctl/data archives backups
 src/raftctl/host state addresses programs backups setup

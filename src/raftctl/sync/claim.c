@@ -6,11 +6,11 @@
 #include <unistd.h>
 #include <xxhash.h>
 #include "../../base/clock.h"
-#include "aside.h"
+#include "directory/aside.h"
 #include "consent.h"
-#include "drift.h"
-#include "migrate.h"
-#include "upkeep.h"
+#include "directory/drift.h"
+#include "directory/migrate.h"
+#include "directory/upkeep.h"
 
 #define LOCK_POLL_MS 20u
 

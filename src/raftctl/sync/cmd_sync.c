@@ -11,6 +11,7 @@
  *   aside.h       keeps the user's files           machine.h   the agent's shell
  *   view.h        lets DIR show a copy             claim.h     takes charge of DIR
  *
+ * The files up to migrate.h are in directory/.
  * Before all that, boot.h and volume.h wait for the file systems. connection.h keeps the client up to date. */
 #include <errno.h>
 #include <fcntl.h>
@@ -28,8 +29,8 @@
 #include "boot.h"
 #include "claim.h"
 #include "cluster_calls.h"
-#include "disk.h"
-#include "view.h"
+#include "directory/disk.h"
+#include "directory/view.h"
 #include "volume.h"
 
 static void name_host(const struct machine *m, char name[SYNC_NAME_BYTES])

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include "../../base/clock.h"
 #include "../run/runner.h"
-#include "aside.h"
+#include "directory/aside.h"
 #include "cluster_calls.h"
 #include "consent.h"
-#include "drift.h"
-#include "fetch.h"
-#include "upkeep.h"
+#include "directory/drift.h"
+#include "directory/fetch.h"
+#include "directory/upkeep.h"
 
 #define INSPECT_MS 1000u
 

@@ -3,7 +3,7 @@
 #define RFS_RAFTCTL_SYNC_OPTIONS_H
 
 #include "../../sync/agent.h"
-#include "attributes.h"
+#include "directory/attributes.h"
 #include "settings_file.h"
 
 struct sync_options {

@@ -4,7 +4,7 @@
 #define RFS_RAFTCTL_SYNC_RESCUE_H
 
 #include "options.h"
-#include "view.h"
+#include "directory/view.h"
 
 struct rescuer {
 	pid_t pid; /* 0: there is none */

@@ -13,7 +13,7 @@
 #include "../../base/subprocess.h"
 #include "../run/runner.h"
 #include "capture.h"
-#include "disk.h"
+#include "directory/disk.h"
 
 #define GRACE_MS       2000u /* from SIGTERM to SIGKILL */
 #define UNIT_PAUSE_MS  200u

@@ -3,7 +3,7 @@
 #define RFS_RAFTCTL_SYNC_STEPS_H
 
 #include "options.h"
-#include "preview.h"
+#include "directory/preview.h"
 #include "service.h"
 
 #define STEPS_OUTPUT_BYTES 4096

@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <xxhash.h>
-#include "../../base/mem.h"
-#include "../../base/text.h"
-#include "../../model/acl.h"
+#include "../../../base/mem.h"
+#include "../../../base/text.h"
+#include "../../../model/acl.h"
 
 _Static_assert(SYNC_PIECE_BYTES % DISK_BLOCK_BYTES == 0, "see blob_hash()");
 

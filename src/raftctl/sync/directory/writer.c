@@ -6,7 +6,7 @@
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
-#include "../../base/no_room.h"
+#include "../../../base/no_room.h"
 #include "state.h"
 
 /* ---- the current directory ---- */

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
-#include "../../base/err.h"
+#include "../../../base/err.h"
 
 #define STATE_NAME      ".raftctl-sync"
 #define STATE_TEMPORARY STATE_NAME "-new~" /* a file in DIR, until its rename */

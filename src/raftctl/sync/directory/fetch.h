@@ -2,7 +2,7 @@
 #ifndef RFS_RAFTCTL_SYNC_FETCH_H
 #define RFS_RAFTCTL_SYNC_FETCH_H
 
-#include "../../sync/tree.h"
+#include "../../../sync/tree.h"
 #include "attributes.h"
 
 struct fetch {

@@ -12,7 +12,7 @@
 #ifndef RFS_RAFTCTL_SYNC_PACK_H
 #define RFS_RAFTCTL_SYNC_PACK_H
 
-#include "../../base/buf.h"
+#include "../../../base/buf.h"
 #include "disk.h"
 
 #define PACK_ROOT_BYTES_MAX 12000u

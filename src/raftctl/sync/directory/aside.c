@@ -8,8 +8,8 @@
 #include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
-#include "../../base/mem.h"
-#include "../../base/subprocess.h"
+#include "../../../base/mem.h"
+#include "../../../base/subprocess.h"
 
 #define PACKED      ".tar.gz"
 #define ARCHIVE     STATE_ORIGINAL PACKED

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
-#include "../../base/clock.h"
-#include "../../base/mem.h"
-#include "../../sync/tree.h"
+#include "../../../base/clock.h"
+#include "../../../base/mem.h"
+#include "../../../sync/tree.h"
 #include "state.h"
 
 /* How long a file can change again without getting a new date, if the file system has fine or coarse dates. */

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "../../base/mem.h"
-#include "../../base/no_room.h"
+#include "../../../base/mem.h"
+#include "../../../base/no_room.h"
 #include "aside.h"
 #include "writer.h"
 

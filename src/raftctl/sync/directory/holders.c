@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "../../base/files.h"
-#include "../../base/mem.h"
-#include "../../base/mountinfo.h"
-#include "../../base/text.h"
+#include "../../../base/files.h"
+#include "../../../base/mem.h"
+#include "../../../base/mountinfo.h"
+#include "../../../base/text.h"
 
 /* A program that only lists a directory closes it within this many looks, which are 1 ms apart. */
 #define LOOKS 100u

@@ -11,8 +11,8 @@
 #include <time.h>
 #include <unistd.h>
 #include <xxhash.h>
-#include "../../base/clock.h"
-#include "../../base/mem.h"
+#include "../../../base/clock.h"
+#include "../../../base/mem.h"
 
 #define READ_FLAGS (O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
 #define TICK_MS    50u

@@ -6,11 +6,11 @@
 #include <string.h>
 #include <unistd.h>
 #include <xxhash.h>
-#include "../../base/check.h"
-#include "../../base/err.h"
-#include "../../base/mem.h"
-#include "../../base/minmax.h"
-#include "../../base/no_room.h"
+#include "../../../base/check.h"
+#include "../../../base/err.h"
+#include "../../../base/mem.h"
+#include "../../../base/minmax.h"
+#include "../../../base/no_room.h"
 
 #define MAGIC        "\0RFSYNC1" /* the last byte is the version of the format */
 #define SLOT_BYTES   12288u

@@ -3,9 +3,9 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../../base/err.h"
-#include "../../base/no_room.h"
-#include "../../sync/report.h"
+#include "../../../base/err.h"
+#include "../../../base/no_room.h"
+#include "../../../sync/report.h"
 
 #define RESERVE_BYTES_MIN (16u << 10) /* for the manifest of a copy that loses a destroyed file */
 

@@ -7,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 #include <xxhash.h>
-#include "../../base/mem.h"
-#include "../../base/text.h"
-#include "../../sync/report.h"
+#include "../../../base/mem.h"
+#include "../../../base/text.h"
+#include "../../../sync/report.h"
 #include "aside.h"
 #include "attributes.h"
 

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
-#include "../../base/err.h"
-#include "../../base/mem.h"
-#include "../../base/text.h"
-#include "../../model/name.h"
+#include "../../../base/err.h"
+#include "../../../base/mem.h"
+#include "../../../base/text.h"
+#include "../../../model/name.h"
 
 #define PAGE_ENTRIES 64u /* on average */
 

@@ -9,10 +9,10 @@
 #include <sys/mount.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include "../../base/mem.h"
-#include "../../base/mountinfo.h"
-#include "../../base/subprocess.h"
-#include "../../base/text.h"
+#include "../../../base/mem.h"
+#include "../../../base/mountinfo.h"
+#include "../../../base/subprocess.h"
+#include "../../../base/text.h"
 #include "writer.h"
 
 #define TMPFS_OPTIONS "mode=0700,size=1536m" /* more than the largest version */

@@ -8,10 +8,10 @@
 #include <string.h>
 #include <sys/sendfile.h>
 #include <unistd.h>
-#include "../../base/fsdir.h"
-#include "../../base/mem.h"
-#include "../../base/mountinfo.h"
-#include "../../base/text.h"
+#include "../../../base/fsdir.h"
+#include "../../../base/mem.h"
+#include "../../../base/mountinfo.h"
+#include "../../../base/text.h"
 #include "disk.h"
 
 #define SHARED_SUFFIX "-in-place"
