@@ -145,13 +145,14 @@ static bool may_be_beside(const struct state_dir *s)
 	       strlen(strrchr(s->dir, '/')) <= NAME_MAX - 64;
 }
 
-/* NFS and OpenZFS before 2.2 cannot exchange directories. */
+/* NFS and OpenZFS before 2.2 cannot exchange directories. A full disk proves nothing, and the choice is for good. */
 static bool can_exchange_in(const char *parent)
 {
 	char *probe = mem_printf("%s/" STATE_NAME "-XXXXXX", parent);
 	const int fd = mkdtemp(probe) != NULL ? disk_open_dir(AT_FDCWD, probe) : -1;
-	const bool can = mkdirat(fd, "a", 0700) == 0 && mkdirat(fd, "b", 0700) == 0 &&
-	                 renameat2(fd, "a", fd, "b", RENAME_EXCHANGE) == 0;
+	const bool can = (fd >= 0 && mkdirat(fd, "a", 0700) == 0 && mkdirat(fd, "b", 0700) == 0 &&
+	                  renameat2(fd, "a", fd, "b", RENAME_EXCHANGE) == 0) ||
+	                 errno == ENOSPC || errno == EDQUOT;
 
 	if (fd >= 0)
 		(void)disk_remove(AT_FDCWD, probe);
