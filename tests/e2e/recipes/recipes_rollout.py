@@ -127,8 +127,9 @@ def check_rollouts(env, service, at_a_time):
         equal(dead.must("curl -fsS http://localhost:8080/"), "2 2", "the first answer after a boot without the cluster")
         dead.must(f"touch /run/now; systemctl start raftfs-sync@{service}")
         f.wait_for_all(2)
-        f.n1.must(f"raftctl rollout forget {service} {dead.name}")  # a lost host keeps its turn
-        ends(f.deploy(3), 0)
+        # A lost host keeps its turn. Forgetting it also forgets its failure, so the correction comes first.
+        f.n1.must(f"raftctl deploy {f.write(f.n1, 3)}/conf {service} --yes; raftctl rollout forget {service} {dead.name}")
+        ends(f.n1.start(f"raftctl rollout wait {service}"), 0)
         ends(f.edit("last", 500), 1)
         dead.reconnect()
         f.wait_for_all(3)
