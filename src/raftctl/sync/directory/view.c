@@ -194,8 +194,10 @@ static int remove_spare(struct view *v)
 	const struct state_dir *s = v->state;
 	int rc = discard_tree(s, STATE_SPARE);
 
-	if (rc == 0 && is_made(v, s->fd, STATE_ORIGINAL))
-		rc = discard_tree(s, STATE_ORIGINAL);
+	/* If a power cut brought it back after the commit, it would count as the user's. */
+	if (rc == 0 && is_made(v, s->fd, STATE_ORIGINAL) &&
+	    (rc = discard_tree(s, STATE_ORIGINAL)) == 0)
+		rc = disk_result(fsync(s->fd));
 	if (rc != 0)
 		return rc;
 	v->copies.dir_id = is_made(v, s->dir_fd, ".") ? disk_identity(s->dir_fd, ".") : 0;
