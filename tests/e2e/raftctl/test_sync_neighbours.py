@@ -169,8 +169,9 @@ def test_work_follows_the_change(env):
             for changed, flushes_max, bytes_max in (0, 0, 0), (1, 12, 100_000), (2, 16, 100_000):
                 for i in range(changed):
                     cluster.ctl("set", f"app/f{i}", f"{options} {changed}")
-                trace = subprocess.run(["strace", "-fy", "-E", "ASAN_OPTIONS=detect_leaks=0", "-e", "trace=fsync,fdatasync,syncfs,write,pwrite64",
-                                        program("raftctl"), "--cluster", cluster.toml, *args], capture_output=True, text=True, check=True).stderr
+                strace = ["strace", "-fy", "-E", "ASAN_OPTIONS=detect_leaks=0", "-e", "fsync,fdatasync,syncfs,write,pwrite64"]
+                trace = subprocess.run([*strace, program("raftctl"), "--cluster", cluster.toml, *args],
+                                       capture_output=True, text=True, check=True).stderr
                 work = trace.count("sync("), sum(map(int, re.findall(r"write\d*\(\d+</.* = (\d+)$", trace, re.M)))
                 check("syncfs" not in trace and changed <= work[0] <= flushes_max and changed <= work[1] <= bytes_max,
                       f"{changed} changed files with {options} cost the flushes and bytes {work}")
