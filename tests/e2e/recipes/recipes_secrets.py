@@ -54,7 +54,8 @@ def test_only_the_service_and_its_hosts_can_read_the_secrets(env):
                            "raftctl get secrets/demo/password", "grep -ra first- /var/lib /run/secrets-env", "systemctl show demo"):
                 said = host.run(f"setpriv --reuid nobody --regid nogroup --clear-groups {reader}")
                 check("first-" not in said.stdout and "setpriv" not in said.stderr, f"nobody on {host.name}, with {reader}: {said}")
-            equal([line for line in host.journal().splitlines() if "first-" in line], [], "the lines of the journal with a secret")
+            lines = host.journal().replace("first-boot-complete", "").splitlines()  # a target of systemd
+            equal([line for line in lines if "first-" in line], [], "the lines of the journal with a secret")
         equal(site["web1"].run("raftctl get secrets/demo/password").returncode, 4, "exit code of a read by another group")
         equal(site["app1"].run("raftctl set secrets/demo/password x").returncode, 4, "exit code of a write by the service's host")
 
