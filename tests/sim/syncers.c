@@ -262,6 +262,8 @@ static const char *find_lag(const struct sim_syncers *all, const struct syncer *
 
 	if (!m->is_idle || r->testing.id != 0)
 		return "a host is busy";
+	if (m->is_edited && r->good_copy != 0)
+		return "a host keeps a local edit";
 	if (m->service.sick_until_us > all->model.sim->now_us ||
 	    (r->health == SYNC_HEALTHY) != service_works(&m->service))
 		return "a host has not noticed the state of its service";
