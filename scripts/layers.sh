@@ -35,7 +35,7 @@ may_include() { # FILE
 	src/entry/*) echo entry ;;
 	src/metrics/*) echo "base metrics" ;;
 	src/raft/*) echo "base entry raft" ;;
-	src/wal/*) echo "base entry metrics wal" ;;
+	src/wal/*) echo "base entry metrics roster wal" ;;
 	src/model/*) echo "base model" ;;
 	src/engine/*) echo "base engine rocksdb" ;;
 	src/store/records/*) echo "$STORE" ;;
@@ -64,14 +64,15 @@ may_include() { # FILE
 	src/replica/disk/*) echo "$REPLICA" replica/{agreement,clients,leases,requests,members,disk} ;;
 	src/replica/expiry/*) echo "$REPLICA" replica/{agreement,clients,leases,requests,disk,expiry} ;;
 	src/replica/sites/*) echo "$REPLICA" replica/{agreement,clients,leases,requests,members,disk,sites} ;;
+	src/replica/splits/*) echo "$REPLICA" replica/{agreement,clients,leases,requests,members,splits} ;;
 	src/replica/*/*) ;; # a new folder needs a row
 	src/replica/*) echo "$REPLICA replica" ;;
-	src/tls/*) echo "base roster tls" ;;
+	src/tls/*) echo "base entry roster tls" ;;
 	src/net/*) echo "base model roster wire legacy tls net" ;;
 	src/config/*) echo "base model roster tls config toml" ;;
 	src/datadir/*) echo "base model metrics raft wal engine store/interface store/records store/snapshot roster wire legacy tls config datadir" ;;
 	src/client/uv/*) echo "base model roster wire tls net config client" ;;
-	src/client/*) echo "base model wire config client" ;;
+	src/client/*) echo "base model roster wire config client" ;;
 	src/status/*) echo "base model metrics wire config client status" ;;
 	src/sync/*) echo "base model wire config client sync" ;;
 	src/api/codec/*) echo "base model api/codec" ;;

@@ -31,6 +31,7 @@ static void connect_parts(struct client *c)
 	c->lease = (struct client_lease){core, requests, leader, .session = &c->session};
 	c->local_cache = (struct local_cache){core, .nearest = &c->nearest};
 	c->renewal = (struct renewal){core, .links = links};
+	c->courier = (struct courier){core, .links = links};
 	c->presence = (struct presence){core, links, leader, .session = &c->session};
 	c->admins = (struct admins){core, links, .leader = leader};
 	c->watches = (struct client_watches){core, links, leader, &c->crowd, .chosen = &c->chosen};
@@ -56,6 +57,7 @@ struct client *client_open(const struct client_shell *shell, const struct client
 		c->core.opts.session_timeout_ms = CLIENT_SESSION_MS_DEFAULT;
 	connect_parts(c);
 	lease_start(&c->lease);
+	courier_start(&c->courier);
 	local_cache_start(&c->local_cache);
 	client_schedule(&c->core);
 	return c;

@@ -10,6 +10,7 @@
  * services/: what a program can ask for, besides operations
  *   admin.h, watch.h, backup.h, surveys.h  the functions of client.h and survey.h with these names
  *   renewal.h      renew the certificate of a host without a node
+ *   courier.h      carry reports between the sides of a split
  *   presence.h     report the state of a mount to the nodes
  *
  * caches/: answers without a request
@@ -41,6 +42,7 @@
 
 #include "services/admin.h"
 #include "services/backup.h"
+#include "services/courier.h"
 #include "services/presence.h"
 #include "services/renewal.h"
 #include "route.h"
@@ -63,6 +65,7 @@ struct client {
 	struct client_lease lease;
 	struct local_cache local_cache;
 	struct renewal renewal;
+	struct courier courier;
 	struct presence presence;
 	struct admins admins;
 	struct client_watches watches;

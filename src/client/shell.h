@@ -17,6 +17,7 @@
 struct client;
 struct client_conn; /* a connection to a node; each implementation of this interface defines it */
 struct client_opts;
+struct roster;
 
 /* While a connection has more unsent bytes than this, further requests wait in the client. */
 #define CLIENT_QUEUED_BYTES_MAX (32u << 20)
@@ -63,13 +64,18 @@ struct client_shell {
 	/* End the connection. No further frames arrive. May be called several times. */
 	void (*close)(struct client_conn *conn);
 
-	/* These two keep the host's certificate and its roster of certificates up to date. They are set only if the
+	/* As in struct replica_shell. If the node answers, call client_take_split(). */
+	void (*carry_split)(void *ctx, const char *address, const struct wire_split *m);
+
+	/* These four keep the host's certificate and its roster of certificates up to date. They are set only if the
 	 * cluster manages the certificate and no node on this host renews it; otherwise they are NULL.
 	 *
 	 * describe_roster() describes the host's present roster and certificate. take_roster() stores what a node has
 	 * sent, and returns whether the roster has changed. It sets `err` if the message is damaged. */
 	struct wire_renewal (*describe_roster)(void *ctx);
 	bool (*take_roster)(void *ctx, const struct wire_roster *m, struct rfs_err *err);
+	const struct roster *(*roster)(void *ctx); /* borrowed until take_roster() */
+	bool (*has_signed_report)(const char *key, const void *p, size_t n, const char *signature);
 
 	/* Called when client_close() has finished and has closed all connections. The shell must call client_free()
 	 * later, and not from within this function. */
@@ -92,6 +98,7 @@ void client_receive(struct client *c, struct client_conn *conn, const struct fra
 /* The connection has ended or failed, and the client must not use `conn` again. err->code is 0 if the client has called
  * close(). Otherwise it is an error code as for net_handler.on_close. */
 void client_disconnected(struct client *c, struct client_conn *conn, const struct rfs_err *err);
+void client_take_split(struct client *c, const char *address, const struct wire_split *m);
 /* The client's certificate is revoked. `why` is a text for the user, and is borrowed until the next
  * call. NULL: it is not revoked. */
 void client_set_revoked(struct client *c, const char *why);

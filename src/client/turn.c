@@ -111,6 +111,13 @@ static void take_status(struct client *c, struct link *l, const struct wire_stat
 	if (!had_reports)
 		presence_report_to(&c->presence, l);
 	surveys_take_status(&c->surveys, l, st);
+	courier_take_status(&c->courier, l, st);
+}
+
+void client_take_split(struct client *c, const char *address, const struct wire_split *m)
+{
+	if (c->core.closing == CLOSE_NOT)
+		courier_take_answer(&c->courier, address, m);
 }
 
 static int dispatch(struct client *c, struct link *l, const struct frame *f, struct rfs_err *err)
@@ -187,6 +194,7 @@ static uint64_t next_turn_ms(const struct client *c, bool reports_wait)
 	due = min_u64(due, admin_due(&c->admins));
 	due = min_u64(due, watch_due(&c->watches));
 	due = min_u64(due, backup_due(&c->backups));
+	due = min_u64(due, courier_due(&c->courier));
 	if (reports_wait)
 		return due;
 	due = min_u64(due, presence_due(&c->presence));
@@ -283,6 +291,7 @@ void client_turn(struct client *c)
 	admin_work(&c->admins);
 	watch_work(&c->watches);
 	backup_work(&c->backups);
+	courier_work(&c->courier);
 	if (!reports_wait) {
 		renewal_work(&c->renewal);
 		presence_work(&c->presence);

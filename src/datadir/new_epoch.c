@@ -25,7 +25,8 @@ static int flush_store(struct store *s, struct rfs_err *err)
 int new_epoch_write(struct store *s, struct wal *wal, const struct new_epoch *e,
                     struct rfs_err *err)
 {
-	const struct raft_pos start = {store_choose_epoch(s, e->date_ns, e->random), e->term};
+	const struct raft_pos start = {
+	        e->index != 0 ? e->index : store_choose_epoch(s, e->date_ns, e->random), e->term};
 	uint8_t bytes[RAFT_CONF_BYTES_MAX];
 	struct raft_entry members = {.kind = RAFT_ENTRY_CONFIG,
 	                             .data = bytes,

@@ -12,6 +12,7 @@ struct new_epoch {
 	const struct raft_conf *conf;
 	/* The present date and a random number, from which store_choose_epoch() derives the epoch's first log index. */
 	uint64_t date_ns, random;
+	raft_index index; /* not 0: the caller has chosen that index */
 };
 
 /* Give the store the new epoch's first log index and members, and write the store to disk. Then replace the log with

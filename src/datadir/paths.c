@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../base/fsdir.h"
+#include "../roster/split.h"
 #include "../wal/lineage_format.h"
 
 char *datadir_path(char path[DATADIR_PATH_MAX], const char *dir, const char *name)
@@ -75,5 +76,7 @@ static bool has_sibling(const char *dir, const char *suffix, bool (*holds)(const
 bool datadir_has_other_side(const char *dir)
 {
 	return has_sibling(dir, ".sides-*", NULL) || has_sibling(dir, "/store.replaced-*", NULL) ||
-	       has_sibling(dir, ".damaged-*", datadir_is_diverged);
+	       has_sibling(dir, ".damaged-*", datadir_is_diverged) ||
+	       has_sibling(dir, "/" SPLIT_BACKUP_PATTERN, NULL) ||
+	       has_sibling(dir, ".*/" SPLIT_BACKUP_PATTERN, NULL);
 }

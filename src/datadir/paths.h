@@ -18,7 +18,7 @@
 #define DATADIR_FOUNDERS   "founders"  /* the cluster's first members (founder_ids.h) */
 #define DATADIR_LEFT_OUT   "left-out"  /* the voters that a recovery removed (left_out.h) */
 #define DATADIR_RECOVERED  "recovered" /* where the log ended before a recovery (split_files.h) */
-#define DATADIR_SPLIT      "split" /* what a recovered cluster lacks of this node (split_files.h) */
+#define DATADIR_YIELD_TO   "yield-to"  /* the side of a split that is to continue (split_files.h) */
 #define DATADIR_CURRENT_AT "current-at" /* when a standby last had all changes (current_date.h) */
 /* An empty file that says that the node was started to join a cluster. */
 #define DATADIR_JOINS "joins"
@@ -58,8 +58,8 @@ int datadir_check_has_data(const char *dir, struct rfs_err *err);
  * (replica/agreement/comparison.h). The node may be running. */
 bool datadir_is_diverged(const char *dir);
 /* Whether the node has set aside an old copy of its data that still exists. The node keeps such a copy when its data
- * conflicts with the cluster's, or is replaced. Three paths count: DIR.sides-…, DIR/store.replaced-…, and a
- * DIR.damaged-… for which datadir_is_diverged() is true. */
+ * conflicts with the cluster's, or is replaced. These paths count: DIR.sides-…, DIR/store.replaced-…, a
+ * DIR.damaged-… for which datadir_is_diverged() is true, and the backups of a split. */
 bool datadir_has_other_side(const char *dir);
 
 #endif

@@ -11,12 +11,12 @@
 #include "../base/fsdir.h"
 #include "../base/mem.h"
 #include "../raft/conf.h"
+#include "../wal/file.h"
 #include "founder_ids.h"
 #include "left_out.h"
 #include "lock.h"
 #include "migration.h"
-#include "new_epoch.h"
-#include "replay.h"
+#include "recovery.h"
 #include "split_files.h"
 
 #define SEGMENT_BYTES     (1u << 20) /* size of the log file to add if the last one is full */
@@ -35,6 +35,7 @@ struct survivor {
 	raft_index conf_index;
 	struct raft_conf next;   /* the membership after the recovery */
 	raft_term term_step;     /* by how much the recovery raises the term */
+	bool is_takeover;
 	raft_index applied;      /* the last applied log index before the recovery */
 	uint64_t last_change_ns; /* time of the newest change in the log; 0: unknown */
 };
@@ -333,13 +334,14 @@ static int note_end_of_log(const struct survivor *s, struct rfs_err *err)
 
 static int begin_epoch(struct survivor *s, struct rfs_err *err)
 {
-	const struct new_epoch epoch = {s->log.term + s->term_step, &s->next, clock_real_ns(),
-	                                clock_random_u64()};
+	const struct recovery r = {&file_ops_posix, s->dir,
+	                           &s->log,         &s->conf,
+	                           &s->next,        s->term_step,
+	                           s->is_takeover,  datadir_is_diverged(s->dir),
+	                           clock_real_ns(), clock_random_u64()};
 
-	if (replay_log(s->store, s->wal, s->log.last.index, err) != 0)
-		return rfs_err_prefix(err, "%s", s->dir);
-	return note_left_out(s, err) != 0 ? err->code
-	                                  : new_epoch_write(s->store, s->wal, &epoch, err);
+	split_files_cancel_yield(s->dir);
+	return note_left_out(s, err) != 0 ? err->code : recovery_write(s->store, s->wal, &r, err);
 }
 
 static int change_data(void *survivor, struct rfs_err *err)
@@ -377,6 +379,7 @@ int survivor_take_over(const char *dir, const struct config *file, const struct 
 		return err->code;
 	s->next = *members;
 	s->term_step = term_step;
+	s->is_takeover = true;
 	rc = survivor_recover(s, err);
 	survivor_close(s);
 	return rc;

@@ -1,70 +1,93 @@
-/* Reads and writes the files "recovered" and "split". */
 #include "split_files.h"
 
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 #include "../base/files.h"
 #include "../base/fsdir.h"
 #include "../base/log.h"
-#include "paths.h"
 
-static int write_numbers(const char *dir, const char *name, const uint64_t *numbers, size_t n,
-                         struct rfs_err *err)
+static int write_line(const char *dir, const char *name, const char *line, struct rfs_err *err)
 {
 	char path[DATADIR_PATH_MAX], temporary[PATH_MAX];
 	FILE *f = fsdir_new_file(datadir_path(path, dir, name), temporary, err);
 
 	if (f == NULL)
 		return err->code;
-	for (size_t i = 0; i < n; i++)
-		(void)fprintf(f, "%llu%c", ull(numbers[i]), i + 1 < n ? ' ' : '\n');
+	(void)fprintf(f, "%s\n", line);
 	return fsdir_finish_file(f, temporary, path, 0, err);
-}
-
-static bool read_numbers(const char *dir, const char *name, uint64_t *numbers, size_t n)
-{
-	char path[DATADIR_PATH_MAX], line[256], *at = line, *end;
-
-	(void)files_read_start(datadir_path(path, dir, name), line, sizeof(line));
-	for (size_t i = 0; i < n; i++, at = end) {
-		numbers[i] = strtoull(at, &end, 10);
-		if (end == at || (*end != ' ' && *end != '\n'))
-			return false;
-	}
-	return true;
 }
 
 int split_files_write_recovery(const char *dir, const struct wire_recovery *r, struct rfs_err *err)
 {
-	const uint64_t v[] = {r->last.index, r->last.term, r->applied};
-	char path[DATADIR_PATH_MAX];
+	char line[64];
 
-	(void)unlink(datadir_path(path, dir, DATADIR_SPLIT));
-	return write_numbers(dir, DATADIR_RECOVERED, v, 3, err);
+	(void)snprintf(line, sizeof(line), "%llu %llu %llu", ull(r->last.index), ull(r->last.term),
+	               ull(r->applied));
+	return write_line(dir, DATADIR_RECOVERED, line, err);
 }
 
 struct wire_recovery split_files_read_recovery(const char *dir)
 {
+	char path[DATADIR_PATH_MAX], line[256], *at = line, *end;
 	uint64_t v[3];
 
-	if (!read_numbers(dir, DATADIR_RECOVERED, v, 3))
-		return (struct wire_recovery){0};
+	(void)files_read_start(datadir_path(path, dir, DATADIR_RECOVERED), line, sizeof(line));
+	for (size_t i = 0; i < 3; i++, at = end) {
+		v[i] = strtoull(at, &end, 10);
+		if (end == at || (*end != ' ' && *end != '\n'))
+			return (struct wire_recovery){0};
+	}
 	return (struct wire_recovery){{v[0], v[1]}, v[2]};
 }
 
-int split_files_write(const char *dir, const struct split *s, struct rfs_err *err)
+int split_files_ask_to_yield(const char *dir, const char *address, struct rfs_err *err)
 {
-	const uint64_t v[] = {s->recovered, s->common, s->changes, s->is_partial, s->is_takeover};
-
-	return write_numbers(dir, DATADIR_SPLIT, v, 5, err);
+	return write_line(dir, DATADIR_YIELD_TO, address, err);
 }
 
-struct split split_files_read(const char *dir)
+void split_files_cancel_yield(const char *dir)
 {
-	uint64_t v[5];
+	char path[DATADIR_PATH_MAX];
 
-	if (!read_numbers(dir, DATADIR_SPLIT, v, 5))
-		return (struct split){0};
-	return (struct split){v[0], v[1], v[2], v[3] != 0, v[4] != 0};
+	(void)unlink(datadir_path(path, dir, DATADIR_YIELD_TO));
+}
+
+void split_files_read_yield(const char *dir, char address[WIRE_TEXT_MAX])
+{
+	char path[DATADIR_PATH_MAX];
+
+	(void)files_read_start(datadir_path(path, dir, DATADIR_YIELD_TO), address, WIRE_TEXT_MAX);
+	address[strcspn(address, "\n")] = '\0';
+}
+
+/* Search for the first `len` bytes of `dir`, followed by the pattern `middle`, and then the file `name`. */
+static bool find_below(const char *dir, size_t len, const char *middle, const char *name,
+                       char path[DATADIR_PATH_MAX])
+{
+	struct buf pattern = {0};
+	glob_t found = {0};
+
+	for (size_t i = 0; i < len; i++)
+		buf_printf(&pattern, "%s%c", strchr("*?[\\", dir[i]) != NULL ? "\\" : "", dir[i]);
+	buf_printf(&pattern, "%s/%s", middle, name);
+	(void)snprintf(path, DATADIR_PATH_MAX, "%s",
+	               glob((const char *)pattern.data, 0, NULL, &found) == 0 ? found.gl_pathv[0]
+	                                                                      : "");
+	globfree(&found);
+	buf_free(&pattern);
+	return path[0] != '\0';
+}
+
+bool split_files_find_backup(const char *dir, struct raft_pos newest, char path[DATADIR_PATH_MAX])
+{
+	const struct split_backup_name name = split_backup_name(newest);
+	const char *slash = strrchr(dir, '/');
+
+	return find_below(dir, strlen(dir), "", name.text, path) ||
+	       find_below(dir, strlen(dir), ".*", name.text, path) ||
+	       (slash != NULL &&
+	        find_below(dir, (size_t)(slash - dir), ".left-*/*", name.text, path));
 }

@@ -1,20 +1,24 @@
-/* Two files that describe where `raftctl recover` has split a cluster. Each is one line of decimal numbers.
+/* The files of a data directory that concern a split, besides the node's report (fence_facts.h):
  *
- *   recovered   on the recovered node: index and term of its last log entry before, and its applied index
- *   split       on a left-out node: the fields of struct split, for `raftctl doctor`
- *
- * A missing or damaged file reads as all 0. */
+ *   recovered   for peers before release 1.2.0: index and term of the last log entry before a recovery, and the applied index
+ *   yield-to    the address for replica_opts.yield_to, from `raftctl rejoin`
+ *   left-out-*  backups of changes that the continuing side lacks */
 #ifndef RFS_DATADIR_SPLIT_FILES_H
 #define RFS_DATADIR_SPLIT_FILES_H
 
-#include "../entry/split.h"
 #include "../wire/codec.h"
+#include "fence_facts.h"
+#include "paths.h"
 
-/* Also deletes the file "split", because the node's data is now that of the cluster. */
 int split_files_write_recovery(const char *dir, const struct wire_recovery *r, struct rfs_err *err);
-struct wire_recovery split_files_read_recovery(const char *dir);
+struct wire_recovery
+split_files_read_recovery(const char *dir); /* zeros if it is missing or damaged */
 
-int split_files_write(const char *dir, const struct split *s, struct rfs_err *err);
-struct split split_files_read(const char *dir);
+int split_files_ask_to_yield(const char *dir, const char *address, struct rfs_err *err);
+void split_files_cancel_yield(const char *dir);
+void split_files_read_yield(const char *dir, char address[WIRE_TEXT_MAX]);
+
+/* Find the backup of the changes that end at `newest`: in `dir`, or where `rebuild`, `rejoin` or `leave` has moved it. */
+bool split_files_find_backup(const char *dir, struct raft_pos newest, char path[DATADIR_PATH_MAX]);
 
 #endif

@@ -79,7 +79,7 @@ int stopped_backup_run(struct stopped_backup *b, struct rfs_err *err)
 	struct migration_view data = {0};
 	int fd = -1, rc = datadir_check_has_data(b->dir, err);
 
-	if (rc == 0)
+	if (rc == 0 && !b->is_locked)
 		rc = datadir_lock_for_reading(b->dir, &fd, err);
 	if (rc == 0)
 		rc = migration_view_open(&data, b->dir, err);

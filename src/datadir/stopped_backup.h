@@ -12,6 +12,7 @@
 struct stopped_backup {
 	const char *dir;
 	bool with_history;
+	bool is_locked; /* by this process, whose node runs, but takes no further entries */
 	/* Called with each chunk of the backup. If it returns an error, the backup ends. */
 	int (*on_chunk)(void *ctx, const void *p, size_t n, struct rfs_err *err);
 	void *ctx;

@@ -17,6 +17,12 @@ struct raft_pos {
 	raft_term term;
 };
 
+/* Whether a log that ends at `a` is older than one that ends at `b` (Raft paper, section 5.4.1). */
+static inline bool raft_pos_is_older(struct raft_pos a, struct raft_pos b)
+{
+	return a.term < b.term || (a.term == b.term && a.index < b.index);
+}
+
 /* A recovery raises the term by this number, because the other nodes may have reached terms that the
  * recovered one does not know. Elections never come close to it. */
 #define RAFT_RECOVERY_TERM_STEP 1000000u

@@ -5,7 +5,6 @@
 #include <string.h>
 #include <sys/utsname.h>
 #include "../base/check.h"
-#include "../entry/split.h"
 #include "../legacy/hello.h"
 #include "../roster/callers.h"
 #include "../tls/managed.h"
@@ -75,6 +74,8 @@ static void hello_send(struct net_conn *c)
 		               host.nodename);
 	if (c->self->enrollment != NULL)
 		wire_put(&c->out, FRAME_ENROLLMENT, c->self->enrollment);
+	else if (c->self->split != NULL)
+		wire_put(&c->out, FRAME_SPLIT, c->self->split);
 	else
 		wire_put(&c->out, FRAME_HELLO, &h);
 	conn_write_out(c);
@@ -357,6 +358,23 @@ static void handle_enrollment(struct net_conn *c, const struct wire_enrollment *
 	conn_write_out(c);
 }
 
+static void handle_split(struct net_conn *c, struct wire_split *m)
+{
+	struct rfs_err err = {0};
+
+	if (check_owner(c, &err) != 0 ||
+	    (tls_managed_roster(c->self->tls) == NULL && check_client_cert(c, &(struct wire_hello){0}, &err) != 0)) {
+		reject(c, err.code, err.msg, err.msg);
+		return;
+	}
+	m->is_unvouched |= c->tls != NULL && tls_managed_roster(c->self->tls) == NULL &&
+	                   (tls_stream_peer(c->tls, &err)->role < CERT_ADMIN || c->peer.witness != 0);
+	conn_read_off(c);
+	c->state = CONN_REFUSING; /* end the connection after sending the answer */
+	c->self->answer_split(c->self->judge_ctx, &c->peer, m, &c->out);
+	conn_write_out(c);
+}
+
 /* ---- dialled connections ---- */
 
 static bool cert_is_for_node(const struct net_conn *c, uint64_t node_id)
@@ -392,7 +410,7 @@ static void handle_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 	    c->peer.witness == 0) /* handshake.c has checked the node's certificate */
 		revocation_note_reply(c->self->revocation, r, c->self->last_term);
 	if ((r->recovery.last.index != 0 ||
-	     (r->is_unlisted && split_leaves_out(c->self->last_term, r->last_term))) &&
+	     revocation_shows_recovery(r, c->self->last_term)) &&
 	    c->self->on_recovery != NULL && c->peer.witness == 0)
 		c->self->on_recovery(c->self->judge_ctx, c->to_node, &r->recovery);
 	if (revocation_reason(c->self->revocation) != NULL)
@@ -438,18 +456,23 @@ void hello_take(struct net_conn *c, const struct frame *f)
 	bool accepted = c->listener != NULL;
 	bool enrolls =
 	        accepted && f->type == FRAME_ENROLLMENT && c->self->answer_enrollment != NULL;
+	bool reports = accepted && f->type == FRAME_SPLIT && c->self->answer_split != NULL;
 	struct rfs_err err = {0};
 	void *m = NULL;
 
-	if (c->self->enrollment != NULL)
+	if (c->self->split != NULL && check_owner(c, &err) != 0)
+		conn_fail(c, err.code, "%s", err.msg);
+	else if (c->self->enrollment != NULL || c->self->split != NULL)
 		c->handler->on_frame(c, f);
-	else if (!enrolls && f->type != (accepted ? FRAME_HELLO : FRAME_HELLO_REPLY))
+	else if (!enrolls && !reports && f->type != (accepted ? FRAME_HELLO : FRAME_HELLO_REPLY))
 		conn_fail(c, RFS_EPROTO, "received a frame of type %u instead of %s", f->type,
 		          accepted ? "a hello" : "the answer to a hello");
 	else if ((m = wire_get(f, &err)) == NULL)
 		conn_fail(c, err.code, "%s", err.msg);
 	else if (enrolls)
 		handle_enrollment(c, m);
+	else if (reports)
+		handle_split(c, m);
 	else if (accepted)
 		handle_hello(c, m);
 	else

@@ -75,7 +75,7 @@ struct net_identity {
 	 * recovery has left this node out. `ctx` is judge_ctx. May be NULL. */
 	struct wire_recovery recovery;
 	void (*on_recovery)(void *ctx, uint64_t id, const struct wire_recovery *recovery);
-	raft_term last_term; /* of a node's log, for split_leaves_out(); 0: a client, or an empty log */
+	raft_term last_term; /* see replica_side_term(); 0: a client */
 	/* A host that joins or leaves sends `enrollment` instead of a hello. Its connection never
 	 * becomes ready; on_frame gets the answer and must close the connection. */
 	const struct wire_enrollment *enrollment;
@@ -84,6 +84,10 @@ struct net_identity {
 	 * hosts. */
 	void (*answer_enrollment)(void *ctx, const struct net_peer *peer,
 	                          const struct wire_enrollment *ask, struct buf *out);
+	/* The same for a report about a split (carrier.h). If the certificates are managed, both ends accept any, because
+	 * the reports are signed. */
+	const struct wire_split *split;
+	void (*answer_split)(void *ctx, const struct net_peer *peer, const struct wire_split *m, struct buf *out);
 };
 
 /* The program at the other end of a connection. Before on_ready, only `name` is valid. */

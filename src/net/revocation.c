@@ -10,7 +10,6 @@
 #include "../base/fsdir.h"
 #include "../base/log.h"
 #include "../base/mem.h"
-#include "../entry/split.h"
 #include "../tls/host_files.h"
 #include "../tls/managed.h"
 
@@ -141,19 +140,27 @@ static void note_left_out(struct revocation *r)
 		note_lacking(r, (struct roster_mark){r->listed.generation, r->listed.version + 1});
 }
 
+bool revocation_shows_recovery(const struct wire_hello_reply *reply, raft_term last_term)
+{
+	return reply->is_unlisted && last_term != 0 &&
+	       raft_has_recovery_between(last_term, reply->last_term);
+}
+
 void revocation_note_reply(struct revocation *r, const struct wire_hello_reply *reply,
                            raft_term last_term)
 {
 	const struct roster_mark roster = {reply->roster_generation, reply->roster_version};
 
-	if (r == NULL)
+	/* A side that this node has outranked revokes nothing. */
+	if (r == NULL ||
+	    (reply->last_term != 0 && raft_has_recovery_between(reply->last_term, last_term)))
 		return;
 	note_own_roster(r);
 	if (reply->code == 0)
 		keep_newer(&r->listed, roster);
 	else if (reply->is_unlisted)
 		note_lacking(r, roster);
-	if (reply->is_unlisted && split_leaves_out(last_term, reply->last_term))
+	if (revocation_shows_recovery(reply, last_term))
 		note_left_out(r);
 	if (r->was_revoked != (revocation_reason(r) != NULL))
 		(void)uv_timer_start(&r->timer, on_check_timer, 0, CHECK_MS);

@@ -37,5 +37,8 @@ const char *revocation_reason(const struct revocation *r);
  * the sender is a node of this cluster. `last_term`: see struct net_identity. */
 void revocation_note_reply(struct revocation *r, const struct wire_hello_reply *reply,
                            raft_term last_term);
+/* Whether the reply shows that a recovery has left this node out. The rosters alone cannot show it, because both sides may
+ * have changed theirs. */
+bool revocation_shows_recovery(const struct wire_hello_reply *reply, raft_term last_term);
 
 #endif

@@ -175,6 +175,8 @@ struct replica_shell node_shell(struct node *n)
 	        .unsent_bytes = unsent_bytes,
 	        .start_job = start_job,
 	        .take_over = n->on_takeover != NULL ? take_over : NULL,
+	        .carry_split = node_carry_split,
+	        .save_changes = node_save_changes,
 	        .store_open = open_store,
 	        .store_import = import_store,
 	        .store_replace = replace_store,

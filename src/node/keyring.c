@@ -6,6 +6,7 @@
 #include "../tls/authority.h"
 #include "../tls/host_files.h"
 #include "../tls/managed.h"
+#include "../tls/signature.h"
 #include "../tls/voter_proof.h"
 
 _Static_assert(WIRE_PROOF_MAX == ROSTER_PROOF_BYTES, "a proof must fit into a hello");
@@ -75,6 +76,11 @@ static void use_cert(void *ctx, const char *cert)
 	tls_managed_take_cert(((struct node *)ctx)->tls, cert);
 }
 
+static void sign_report(void *ctx, const void *p, size_t n, char signature[ROSTER_PROOF_BYTES])
+{
+	signature_of_report(((const struct node *)ctx)->tls, p, n, signature);
+}
+
 /* ---- the certificate authority ---- */
 
 static int create_authority(void *ctx, struct authority *a, struct rfs_err *err)
@@ -117,6 +123,8 @@ const struct replica_keyring node_keyring = {
         .own_key = get_own_key,
         .needs_cert = needs_cert,
         .use_cert = use_cert,
+        .sign_report = sign_report,
+        .has_signed_report = signature_fits_report,
         .create_authority = create_authority,
         .authority_can_sign = authority_can_sign,
         .authority_expiry_s = authority_expiry_s,

@@ -13,6 +13,7 @@
 #include "../base/file_system.h"
 #include "../base/mem.h"
 #include "../datadir/current_date.h"
+#include "../datadir/split_files.h"
 #include "../datadir/lock.h"
 #include "../net/revocation.h"
 #include "../tls/managed.h"
@@ -170,7 +171,7 @@ static void on_end_of_turn(uv_prepare_t *p)
 		warn_if_rules_are_evadable(n);
 		check_own_address(n);
 		clone_work(n);
-		recovery_work(n);
+		n->identity.last_term = replica_side_term(n->replica);
 		save_current_date(n);
 		api_work(n->api);
 	}
@@ -251,6 +252,7 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	(void)snprintf(opts.log.identity.cluster, sizeof(opts.log.identity.cluster), "%s", c->name);
 	(void)gethostname(opts.hostname, sizeof(opts.hostname) - 1);
 	file_system_get_type(n->dir.path, opts.file_system, sizeof(opts.file_system));
+	split_files_read_yield(n->dir.path, opts.yield_to);
 	opts.disk_id = node_disk_id(n);
 	opts.copies_on_write = file_system_may_copy_on_write(opts.file_system);
 	return replica_open(&n->replica, &opts, &shell, clock_mono_ns(), clock_real_ns(), err);
@@ -305,7 +307,7 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 	self->judge_hello = clone_check_hello;
 	self->on_later_node = on_later_node;
 	self->judge_ctx = n;
-	recovery_start(n);
+	node_splits_start(n);
 	self->answer_enrollment =
 	        n->has_roster && !self->hello.is_witness ? node_answer_enrollment : NULL;
 	self->tls = n->tls;

@@ -15,7 +15,7 @@
  *   peer.c       connections to other nodes
  *   enrollment.c  requests of hosts that join or leave
  *   clone.c      whether this node is a clone
- *   recovery.c   reports the changes that a recovered cluster lacks
+ *   splits.c     carries the reports about a split, and saves changes
  *   own_address.c  the address on which this node listens
  *   files.c      limits for file descriptors
  *   state.c      the time, the disk's room, and freeing the node */
@@ -28,7 +28,7 @@
 #include "../api/api.h"
 #include "../base/log.h"
 #include "../metrics/histogram.h"
-#include "../net/net.h"
+#include "../net/carrier.h"
 #include "../replica/replica.h"
 
 #define NODE_MAGIC      0x6e6f6465u
@@ -100,14 +100,6 @@ struct node_probe {
 	char logged_clone[NET_NAME_BYTES]; /* the last host that has found this node as its original */
 };
 
-/* The latest recovery that another node has reported: see recovery.c. */
-struct node_recovery {
-	raft_id of; /* 0: none */
-	struct wire_recovery at;
-	raft_index counted; /* the end of this node's log at the last count; 0: none yet */
-	bool is_takeover;   /* a standby has a log from after a recovery that this node has missed */
-};
-
 /* Counters since the start of the process, besides those in struct replica_counts. */
 struct node_counts {
 	uint64_t elections, terms_led, accepted, snapshots_needed, snapshots_installed;
@@ -147,7 +139,7 @@ struct node {
 	uint64_t address_check_ms;                     /* when the next check is due */
 	int unlogged_missing; /* why the address is missing; 0: it is not, or that was logged */
 	struct node_probe probe;
-	struct node_recovery recovery;
+	struct carrier carrier;
 	bool was_clone; /* in the last turn */
 	struct node_peer *peers;
 	struct node_conn *conns, *dirty, *paused;
@@ -214,9 +206,10 @@ void clone_take_client(struct node *n, const struct net_peer *peer); /* it may b
 void clone_look_for_original(struct node *n);                        /* if there is a reason */
 void clone_work(struct node *n);                                     /* in each turn */
 
-/* recovery.c */
-void recovery_start(struct node *n); /* sets its fields of n->identity */
-void recovery_work(struct node *n);  /* in each turn */
+/* splits.c */
+void node_splits_start(struct node *n); /* sets its fields of n->identity */
+void node_carry_split(void *node, const char *address, const struct wire_split *m);
+int node_save_changes(void *node, const char *name, raft_index newest, struct rfs_err *err);
 
 /* keyring.c */
 extern const struct replica_keyring node_keyring;

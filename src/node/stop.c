@@ -30,6 +30,7 @@ void node_stop_now(struct node *n)
 	}
 	conns_flush(n);
 	peers_stop(n);
+	carrier_stop(&n->carrier);
 	forwards_close(n, 0);
 	close_listener(n, n->listener);
 	close_listener(n, n->spare);

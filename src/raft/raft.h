@@ -229,12 +229,6 @@ struct raft_abstention {
 
 #define RAFT_TERM_NEVER UINT64_MAX /* as raft_abstention.term: the node takes part in no election */
 
-/* Whether a log that ends at `a` is older than one that ends at `b` (section 5.4.1). */
-static inline bool raft_pos_is_older(struct raft_pos a, struct raft_pos b)
-{
-	return a.term < b.term || (a.term == b.term && a.index < b.index);
-}
-
 struct raft_event {
 	enum raft_event_kind kind;
 	/* Monotonic time, without time in which this node could not receive messages (clock.h). */

@@ -50,7 +50,8 @@ extern const struct ctl_command cmd_init, cmd_join, cmd_backups, cmd_leave, cmd_
         cmd_upgrade;
 extern const struct ctl_command cmd_reconfigure;
 /* sites/ */
-extern const struct ctl_command cmd_drill, cmd_switchover, cmd_takeover, cmd_rejoin, cmd_prefer;
+extern const struct ctl_command cmd_drill, cmd_switchover, cmd_takeover, cmd_rejoin, cmd_split,
+        cmd_prefer;
 /* local/, doctor/, shell/ and monitor/ */
 extern const struct ctl_command cmd_cluster, cmd_demo, cmd_doctor, cmd_shell, cmd_connect,
         cmd_monitor;
@@ -82,7 +83,7 @@ const struct ctl_group ctl_groups[] = {
                                              &cmd_reconfigure, &cmd_recover, &cmd_merge, &cmd_config)},
 
         {"Use a second site",
-         COMMANDS(&cmd_drill, &cmd_switchover, &cmd_takeover, &cmd_rejoin, &cmd_prefer)},
+         COMMANDS(&cmd_drill, &cmd_switchover, &cmd_takeover, &cmd_rejoin, &cmd_split, &cmd_prefer)},
 
         {"Control access", COMMANDS(&cmd_cert, &cmd_access, &cmd_group, &cmd_whoami)},
 

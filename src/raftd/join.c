@@ -188,7 +188,8 @@ static int rename_damaged_data(const char *dir, struct rfs_err *err)
 	int rc = datadir_set_aside(dir, to, err);
 
 	if (rc == 0) {
-		log_info("the old data is in %s. Delete it when the node has caught up", to);
+		log_info("the old data is in %s. Delete it when the node has caught up, and "
+		         "'raftctl split' lists nothing", to);
 		keep_cluster_file(to, dir);
 	}
 	return rc == -ENOENT ? 0 : rc;

@@ -29,6 +29,10 @@ struct replica_keyring {
 	 * authority has signed `cert` for this host's key. */
 	void (*use_cert)(void *ctx, const char *cert);
 
+	/* Sign a report about a split with this host's key, and check the signature of the host with `key`. */
+	void (*sign_report)(void *ctx, const void *p, size_t n, char signature[ROSTER_PROOF_BYTES]);
+	bool (*has_signed_report)(const char *key, const void *p, size_t n, const char *signature);
+
 	int (*create_authority)(void *ctx, struct authority *a, struct rfs_err *err);
 	/* Whether a->key is the private key of a->cert. */
 	bool (*authority_can_sign)(const struct authority *a);

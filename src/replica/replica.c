@@ -127,6 +127,7 @@ static void on_installed(void *ctx, const struct raft_conf *conf)
 		incarnations_update(r->incarnations, conf);
 	replica_report_version(r);
 	events_begin(r->events);
+	ledger_work(r->ledger);
 }
 
 /* ---- start ---- */
@@ -344,6 +345,10 @@ static void make_parts(struct replica *r)
 	r->site_requests =
 	        site_requests_new(core, r->peer_health, r->members, r->settings, r->standby_lag);
 
+	r->ledger = ledger_new(core, r->changes, r->members, r->incarnations, r->trust, r->registrar);
+	r->fencing = fencing_new(core, r->members, r->ledger);
+	r->envoy = envoy_new(core, r->addresses, r->ledger, r->fencing);
+
 	r->checking = checking_new(core);
 	r->lineage_file = lineage_file_new(core);
 	r->lineage = lineage_new(core, lineage_file_records(r->lineage_file));
@@ -410,6 +415,8 @@ int replica_open(struct replica **out, const struct replica_opts *opts,
 	lineage_note_store(r->lineage);
 	incarnations_begin(r->incarnations);
 	comparison_begin(r->comparison);
+	ledger_work(r->ledger);
+	fencing_begin(r->fencing);
 	replica_report_version(r);
 	members_conf_changed(r->members);
 	return 0;
@@ -451,6 +458,10 @@ static void free_parts(struct replica *r)
 	lineage_free(r->lineage);
 	lineage_file_free(r->lineage_file);
 	checking_free(r->checking);
+
+	envoy_free(r->envoy);
+	fencing_free(r->fencing);
+	ledger_free(r->ledger);
 
 	site_requests_free(r->site_requests);
 	preference_free(r->preference);

@@ -135,6 +135,12 @@ struct replica_shell {
 	 * that is `term_step` higher, and start it again. NULL: the shell cannot do that. */
 	void (*take_over)(void *ctx, const struct raft_conf *conf, raft_term term_step);
 
+	/* Send `m` on a connection of its own to whichever node is at `address`. If it answers, call replica_take_split(). */
+	void (*carry_split)(void *ctx, const char *address, const struct wire_split *m);
+	/* Write a backup of the store and the log on the disk to the file `name` in the data directory. Fail if it lacks the
+	 * entry `newest`. Thread: a job's. */
+	int (*save_changes)(void *ctx, const char *name, raft_index newest, struct rfs_err *err);
+
 	/* The replica has failed, for example because the disk does not work or the log is damaged.
 	 * After this, the program may only finish jobs, and stop and free the replica. */
 	void (*failed)(void *ctx, const struct rfs_err *err);
@@ -169,6 +175,9 @@ struct replica_opts {
 	bool copies_on_write; /* the file system may need space for an overwrite */
 
 	uint64_t current_date_ms; /* a result of replica_current_date_ms() from before this start, or 0 */
+
+	/* Not "": an administrator gives up this node's side of a split for that of the node at this address. */
+	char yield_to[WIRE_TEXT_MAX];
 
 	uint32_t session_timeout_ms; /* for sessions whose own timeout is not known yet */
 	uint32_t protocol_version_max;
@@ -239,8 +248,6 @@ void replica_lost_node(struct replica *r, raft_id id);
  * rejects local reads, and takes no part in Raft. Its log cannot show this if it was down or cut off
  * during its removal. */
 void replica_set_revoked(struct replica *r, bool revoked);
-/* Whether this node knows that it is no member any more, and its log can be compared now (agreement/split.h). */
-bool replica_has_given_up(const struct replica *r);
 
 /* Add a client that has connected. `right` is the highest right that its certificate grants; `id`: see
  * struct fs_caller; `name` appears in log lines. */
@@ -312,6 +319,18 @@ bool replica_has_untried_address(struct replica *r, raft_id id);
  * cluster file names. Returns their number, or 0 if nothing is lost. The caller must connect to them
  * as to members, because they may not know this node's address. members_changed() may call this. */
 size_t replica_presume_members(const struct replica *r, raft_id ids[REPLICA_PRESUMED_MAX]);
+
+/* ---- splits: see docs/internals/splits.md ---- */
+
+/* Append the answer to `m` (borrowed) to `out`, as a frame. `caller_key`: the public key that the caller has shown, whether
+ * or not the roster lists it. Without a roster, the shell admits the caller as for a hello, and sets m->is_unvouched
+ * unless it is a node or an administrator. */
+void replica_answer_split(struct replica *r, const struct wire_split *m, const char *caller_key, struct buf *out);
+void replica_take_split(struct replica *r, const char *address, const struct wire_split *m);
+/* The answer of node `id` to a hello shows a recovery. `at` is all 0 unless that node was recovered itself. */
+void replica_hear_of_recovery(struct replica *r, raft_id id, const char *address, const struct wire_recovery *at);
+/* A term of the epoch to which this node belongs, or which it is about to follow; 0: its log is empty. */
+raft_term replica_side_term(const struct replica *r);
 
 /* ---- clones: see runs.h ---- */
 

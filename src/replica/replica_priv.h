@@ -60,6 +60,7 @@
 #include "sites/preference.h"
 #include "sites/site_requests.h"
 #include "sites/standby_lag.h"
+#include "splits/envoy.h"
 
 #define REPLICA_MAGIC 0x7265706cu
 
@@ -116,6 +117,10 @@ struct replica {
 	struct standby_lag *standby_lag;
 	struct preference *preference;
 	struct site_requests *site_requests;
+
+	struct ledger *ledger;
+	struct fencing *fencing;
+	struct envoy *envoy;
 
 	struct checking *checking;
 	struct lineage_file *lineage_file;

@@ -159,9 +159,32 @@ void replica_set_revoked(struct replica *r, bool revoked)
 	members_set_revoked(r->members, revoked);
 }
 
-bool replica_has_given_up(const struct replica *r)
+/* ---- splits ---- */
+
+void replica_answer_split(struct replica *r, const struct wire_split *m, const char *caller_key, struct buf *out)
 {
-	return members_is_removed(r->members) && !core_is_mid_entry(r->core) && !core_is_diverged(r->core);
+	envoy_answer(r->envoy, m, caller_key, out);
+}
+
+void replica_take_split(struct replica *r, const char *address, const struct wire_split *m)
+{
+	envoy_take_answer(r->envoy, address, m);
+}
+
+void replica_hear_of_recovery(struct replica *r, raft_id id, const char *address, const struct wire_recovery *at)
+{
+	if (core_is_inactive(r->core) ||
+	    (at->last.index != 0 && raft_has_recovery_between(at->last.term, core_status(r->core).last.term)))
+		return;
+	fencing_take_recovery(r->fencing, id, at);
+	envoy_add_contact(r->envoy, address);
+}
+
+raft_term replica_side_term(const struct replica *r)
+{
+	const raft_term followed = core_is_inactive(r->core) ? 0 : fencing_term_to_follow(r->fencing);
+
+	return followed != 0 ? followed : core_status(r->core).last.term;
 }
 
 /* ---- addresses ---- */
@@ -600,7 +623,7 @@ static void handle_admin(struct replica *r, struct replica_client *c, const stru
 		              ull(ask->member));
 	else if (ask->kind == WIRE_ADMIN_SUSPEND)
 		suspend_node(r, c, ask);
-	else if (!site_requests_handle(r->site_requests, c, ask))
+	else if (!site_requests_handle(r->site_requests, c, ask) && !ledger_handle(r->ledger, c, ask))
 		change_members(r, c, ask);
 }
 
@@ -712,6 +735,7 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 	case FRAME_REVOKE:
 	case FRAME_EVENTS:
 	case FRAME_ENROLLMENT:
+	case FRAME_SPLIT:
 	case FRAME_RENEWAL:
 	case FRAME_ROSTER:
 	case FRAME_PIECE:

@@ -292,6 +292,8 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	fill_members(r, st);
 	fill_reports(r, st);
 	comparison_get_status(r->comparison, st);
+	ledger_get_status(r->ledger, &st->split);
+	st->split.has_stopped = fencing_has_winner(r->fencing);
 	fill_load(r, st);
 	fill_history(r, st);
 }

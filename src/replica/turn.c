@@ -97,7 +97,9 @@ void replica_propose(struct replica *r)
 		clients_report_progress(r->clients);
 	/* A node that was left out may be recovered in turn. It must then lead, to make its own roster. */
 	comparison_work(r->comparison,
-	                members_is_revoked(r->members) && !trust_lists_former_voter(r->trust));
+	                fencing_is_fenced(r->fencing) ||
+	                        (members_is_revoked(r->members) && !trust_lists_former_voter(r->trust)),
+	                fencing_term_to_follow(r->fencing));
 	if (core_is_mid_entry(r->core)) {
 		keep_talking(r);
 		return;
@@ -114,6 +116,8 @@ void replica_propose(struct replica *r)
 	trimming_work(r->trimming);
 	leases_expire(r->leases);
 	add_reservations(r);
+	ledger_work(r->ledger);
+	envoy_work(r->envoy, fencing_work(r->fencing));
 	changes_propose(r->changes);
 	slow_disk_work(r->slow_disk, !replica_refuses_reads(r));
 	reads_start_round(r->reads);
@@ -137,7 +141,7 @@ static void receive_snapshot(struct replica *r)
 		backups_end_all(r->backups, RFS_EBUSYLIMIT,
 		                "this node is replacing its data by a snapshot");
 	}
-	receiver_work(r->receiver);
+	receiver_work(r->receiver, fencing_may_drop_data(r->fencing));
 }
 
 static void send_status_to_all(struct replica *r)

@@ -46,7 +46,7 @@ static const struct field roster[] = {
 	[1] = FIELD(generation), FIELD(version), FIELD(authority), FIELD(last_node_id),
 	[5] = FIELD_POINTER(hosts, n_hosts, host_fields),
 	[6] = FIELD_ARRAY(tokens, n_tokens, token_fields),
-	[7] = FIELD(chain), FIELD(cluster_id),
+	[7] = FIELD(chain), FIELD(cluster_id), /* from 30 on: split_codec.c */
 };
 #undef STRUCT
 static const struct fields roster_fields = FIELDS(roster, struct roster);
@@ -98,7 +98,7 @@ int roster_decode(struct roster *r, const void *p, size_t n, struct rfs_err *err
 {
 	struct roster *got = fields_get_new(p, n, &roster_fields, err);
 	bool valid = got != NULL && got->n_hosts <= ROSTER_HOSTS_MAX &&
-	             count_nodes(got) <= ROSTER_NODES_MAX;
+	             count_nodes(got) <= ROSTER_NODES_MAX && split_record_decode(&got->split, p, n);
 
 	*r = (struct roster){0};
 	for (size_t i = 0; valid && i < got->n_hosts; i++)
@@ -114,6 +114,7 @@ int roster_decode(struct roster *r, const void *p, size_t n, struct rfs_err *err
 void roster_encode(const struct roster *r, struct buf *out)
 {
 	fields_put(out, &roster_fields, r);
+	split_record_encode(&r->split, out);
 }
 
 void roster_encode_for(const struct roster *r, const struct roster_host *to, struct buf *out)
@@ -126,6 +127,7 @@ void roster_encode_for(const struct roster *r, const struct roster_host *to, str
 		return;
 	}
 	memcpy(nodes.authority, r->authority, sizeof(nodes.authority));
+	nodes.split = r->split;
 	if (to->is_witness)
 		memcpy(nodes.chain, r->chain, sizeof(nodes.chain));
 	for (size_t i = 0; i < r->n_hosts; i++)

@@ -14,6 +14,7 @@
 
 #include "../base/buf.h"
 #include "name.h"
+#include "split.h"
 
 /* With these limits, an encoded roster fits into one log entry. */
 #define ROSTER_HOSTS_MAX  4096u
@@ -117,6 +118,7 @@ struct roster {
 	size_t n_hosts;
 	struct roster_token tokens[ROSTER_TOKENS_MAX];
 	size_t n_tokens;
+	struct split_record split;
 };
 
 /* ---- encoding ---- */
@@ -125,7 +127,7 @@ struct roster {
  * Error: RFS_ECORRUPT; then `r` is empty. */
 int roster_decode(struct roster *r, const void *p, size_t n, struct rfs_err *err);
 void roster_encode(const struct roster *r, struct buf *out);
-/* Encode what the host `to` needs. Without data, that is only the authority and the nodes. */
+/* Encode what the host `to` needs. Without data, that is only the authority, the nodes and a split. */
 void roster_encode_for(const struct roster *r, const struct roster_host *to, struct buf *out);
 void roster_copy(struct roster *to, const struct roster *from);
 void roster_free(struct roster *r);

@@ -42,6 +42,25 @@ static json_t *list_differing_nodes(const struct wire_status *st)
 	return ids;
 }
 
+static void put_split(const struct fact_output *out, const struct wire_split_status *split)
+{
+	uint64_t serving = 0;
+
+	for (size_t i = 0; i < split->n_items; i++)
+		serving += split->items[i].serves;
+	const struct fact facts[] = {
+	        {fact_flag(split->n_items > 0 || split->has_stopped), .ctl = "split.open",
+	         .metric = "raftfs_split_open",
+	         .help = "1 while nodes or changes are unaccounted for after a takeover or "
+	                 "recovery."},
+	        {fact_number(serving), .ctl = "split.serving_nodes",
+	         .metric = "raftfs_split_serving_nodes",
+	         .help = "Nodes that still run with the data of the other side of a split."},
+	};
+
+	FACTS_PUT(out, facts);
+}
+
 static void put_agreement(const struct fact_output *out, const struct wire_status *st)
 {
 	const struct wire_change *c = &st->last_change;
@@ -178,6 +197,7 @@ void facts_of_node(const struct fact_output *out, const struct wire_status *st)
 	put_summary(out, st);
 	facts_of_backups(out, st);
 	put_agreement(out, st);
+	put_split(out, &st->split);
 	put_store_check(out, st);
 	put_log(out, st);
 	put_use(out, st);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 #include "../base/text.h"
+#include "../client/health/splits.h"
 #include "../client/health/poor_links.h"
 #include "catch_up.h"
 #include "facts.h"
@@ -135,6 +136,8 @@ void verdict_begin(struct verdict *v, const struct survey *s)
 	for (warning_fn *const *put = warnings_of_cluster; *put != NULL; put++)
 		if ((*put)(s, &text))
 			verdict_add_warning(v, &text, true);
+	if (splits_put_warning(s, &text))
+		verdict_add_warning(v, &text, true);
 	if (verdict_has_two_voters(s))
 		(void)json_array_append_new(v->warnings, json_string(warnings_of_two_voters(s, 0)));
 }

@@ -158,6 +158,20 @@ static const struct field status_request[] = {
 };
 #undef STRUCT
 
+#define STRUCT wire_split
+static const struct field split[] = {
+	[1] = FIELD_DATA(report, report_len), FIELD(signature), FIELD(is_unvouched), FIELD(is_relayed),
+};
+#undef STRUCT
+
+#define STRUCT wire_split_item
+static const struct field split_item[] = {
+	[1] = FIELD(id), FIELD(name), FIELD(address), FIELD(serves), FIELD(newest.index),
+	[6] = FIELD(newest.term), FIELD(epoch), FIELD(common), FIELD(count), FIELD(is_partial),
+};
+#undef STRUCT
+static const struct fields split_item_fields = FIELDS(split_item, struct wire_split_item);
+
 #define STRUCT wire_status
 static const struct field status[] = {
 	[1] = FIELD(id), FIELD(node_id), FIELD(address), FIELD(role), FIELD(term), FIELD(leader_id),
@@ -194,6 +208,8 @@ static const struct field status[] = {
 	[87] = FIELD(checked_s), FIELD(is_damaged), FIELD(repairs), FIELD(damage),
 	[91] = FIELD(history.lost_ns), FIELD(history.lost_bytes),
 	[93] = FIELD(is_diverged), FIELD(is_rolled_back), FIELD(rollbacks),
+	[103] = FIELD_ARRAY(split.items, split.n_items, split_item_fields), FIELD(split.has_record),
+	[105] = FIELD(split.has_stopped), FIELD(split.needs_couriers),
 };
 #undef STRUCT
 
@@ -212,6 +228,7 @@ static const struct field admin[] = {
 	[6] = FIELD(period_ms), FIELD(name), FIELD(role), FIELD(groups), FIELD(service),
 	[11] = FIELD(uses), FIELD(ephemeral_s), FIELD(is_witness),
 	[14] = FIELD_ARRAY(members, n_members, number_fields), FIELD(is_forced), FIELD(term),
+	[17] = FIELD(epoch), FIELD(common), FIELD(newest.index), FIELD(newest.term),
 };
 #undef STRUCT
 
@@ -349,6 +366,7 @@ static const struct fields messages[] = {
 	[FRAME_REVOKE] = FIELDS(revocation, struct wire_revoke),
 	[FRAME_ADDRESSES] = FIELDS(addresses, struct wire_addresses),
 	[FRAME_COMPARISON] = FIELDS(comparison, struct wire_comparison),
+	[FRAME_SPLIT] = FIELDS(split, struct wire_split),
 	[FRAME_MOUNT] = FIELDS(mount, struct wire_mount),
 };
 /* clang-format on */

@@ -82,7 +82,7 @@ struct wire_hello_reply {
 	bool is_witness; /* as in struct wire_hello */
 	bool paces;      /* as in struct wire_hello */
 	struct wire_recovery recovery; /* lets a left-out node count what the sender lacks */
-	raft_term last_term; /* with is_unlisted: of the node's log, for split_leaves_out() */
+	raft_term last_term; /* with is_unlisted: of the node's log */
 };
 
 /* Identifies the state after an entry, and the way to it (src/replica/agreement/lineage.h). Index 0: no state. */
@@ -369,6 +369,26 @@ struct wire_change {
 	char path[WIRE_TEXT_MAX], author[WIRE_TEXT_MAX]; /* "": not known, or not for this client */
 };
 
+/* One reason why a split is open (src/roster/split.h): a node that has not stopped, or changes that are not settled. */
+struct wire_split_item {
+	uint64_t id;
+	char name[WIRE_AUTHOR_BYTES], address[WIRE_TEXT_MAX];
+	bool serves; /* the node has answered, and continues the other side */
+	/* As in struct split_changes. Zeros: the item is a node. */
+	struct raft_pos newest;
+	uint64_t epoch, common, count;
+	bool is_partial;
+};
+
+#define WIRE_SPLIT_ITEMS_MAX 16u /* further items appear when these are settled */
+struct wire_split_status {
+	struct wire_split_item items[WIRE_SPLIT_ITEMS_MAX]; /* the nodes, and then the newest changes first */
+	size_t n_items;
+	bool has_record;  /* now or earlier, the cluster has recorded a split */
+	bool needs_couriers; /* see src/client/services/courier.h */
+	bool has_stopped; /* this node, because another side continues */
+};
+
 /* A node's status. Only the leader fills in `match` of the members. */
 struct wire_status {
 	uint64_t id; /* number of the status request */
@@ -438,6 +458,7 @@ struct wire_status {
 	/* The node's own report, and then the latest ones of the nodes that it hears. */
 	struct wire_health reports[1 + WIRE_CONTACTS_MAX];
 	size_t n_reports;
+	struct wire_split_status split;
 };
 
 /* The numbers are part of the protocol. */
@@ -502,6 +523,11 @@ enum wire_admin_kind {
 	WIRE_ADMIN_PREFER = 22, /* members: the preferred leaders */
 	/* members term is_forced. The receiving standby continues without the voters. `members`: the standbys that answer. */
 	WIRE_ADMIN_TAKE_OVER = 23,
+
+	/* Since release 1.2.0, with any protocol version (src/roster/split.h): */
+	WIRE_ADMIN_SPLIT_LOST = 30,    /* members */
+	WIRE_ADMIN_SPLIT_MERGED = 31,  /* epoch newest common */
+	WIRE_ADMIN_SPLIT_DISCARD = 32, /* member epoch newest */
 };
 
 /* An administrative request. Only the leader changes members and transfers the leadership. Other
@@ -523,6 +549,8 @@ struct wire_admin {
 	size_t n_members;
 	raft_term term; /* TAKE_OVER: of the receiver's last log entry, so that a repetition does nothing */
 	bool is_forced; /* TAKE_OVER: even if the receiver follows a leader */
+	raft_index epoch, common; /* as in struct split_changes */
+	struct raft_pos newest;
 };
 
 static inline bool wire_admin_names(const struct wire_admin *ask, uint64_t id)
@@ -554,6 +582,16 @@ struct wire_enrollment {
 	char address[WIRE_TEXT_MAX];  /* address of the host's node; "": the host runs no node */
 	uint64_t node_id;             /* 0: the cluster chooses */
 	char replaces[WIRE_TEXT_MAX]; /* not "": refuse the join unless this names a node */
+};
+
+/* Carries a struct split_report, instead of a hello. The node answers with its own report, and closes the connection. */
+struct wire_split {
+	const void *report; /* encoded; empty: only a question, or no answer */
+	uint32_t report_len;
+	char signature[WIRE_PROOF_MAX]; /* by the report's sender; "" without a roster */
+	/* Without a roster, the connection vouches for the report. This says that an earlier one on its way has not. */
+	bool is_unvouched;
+	bool is_relayed; /* by a follower to its leader */
 };
 
 /* A client says which roster it has. If the node has news, it answers with FRAME_ROSTER. */
@@ -758,6 +796,7 @@ struct wire_message {
 		const struct wire_lease *lease;
 		const struct wire_revoke *revoke;
 		const struct wire_mount *mount;
+		const struct wire_split *split;
 	};
 };
 

@@ -51,6 +51,7 @@ enum frame_type {
 	FRAME_MARK = 28,
 	FRAME_RECEIPT = 29,
 	FRAME_PROGRESS = 30,
+	FRAME_SPLIT = 31,
 };
 
 /* Append a frame without copying its payload. frame_begin() reserves the header and returns its

@@ -121,6 +121,7 @@ static void touch_message(enum frame_type type, const void *message)
 	case FRAME_KEEP_ALIVE:
 	case FRAME_KEEP_ALIVE_REPLY:
 	case FRAME_STATUS_REQUEST:
+	case FRAME_SPLIT:
 	case FRAME_ENROLLMENT:
 	case FRAME_RENEWAL:
 	case FRAME_LEASE:

@@ -9,9 +9,10 @@
 #include "../../base/check.h"
 #include "../../base/clock.h"
 #include "../../base/mem.h"
-#include "../../net/net.h"
+#include "../../net/carrier.h"
 #include "../../net/revocation.h"
 #include "../../tls/managed.h"
+#include "../../tls/signature.h"
 #include "../client.h"
 #include "../shell.h"
 #include "node_list.h"
@@ -33,6 +34,7 @@ struct shell {
 	size_t n_local;
 	uint32_t owner;
 	struct net_limits limits;
+	struct carrier carrier;
 	/* Runs client_turn(). An active idle handle keeps the event loop from blocking, so the call follows at once. */
 	uv_idle_t work;
 	uv_timer_t timer;
@@ -88,6 +90,7 @@ static void close_handles(void *ctx)
 	client_set_revoked(sh->client, NULL);
 	revocation_stop(sh->revocation);
 	sh->revocation = NULL;
+	carrier_stop(&sh->carrier);
 	node_list_stop(sh->node_list);
 	sh->node_list = NULL;
 	uv_close((uv_handle_t *)&sh->work, shell_on_handle_closed);
@@ -309,7 +312,31 @@ static void close_conn(struct client_conn *conn)
 	net_conn_close(conn->net);
 }
 
+/* ---- splits ---- */
+
+static void carry_split(void *ctx, const char *address, const struct wire_split *m)
+{
+	struct shell *sh = shell_of(ctx);
+	char host[CONFIG_HOST_MAX + 1];
+	struct client_dial to = {.host = host};
+
+	if (config_parse_endpoint(address, host, &to.port) != 0)
+		return;
+	to = bypass_nat(sh, to);
+	carrier_send(&sh->carrier, address, to.host, to.port, m);
+}
+
+static void shell_on_split(void *ctx, const char *address, const struct wire_split *m)
+{
+	client_take_split(shell_of(ctx)->client, address, m);
+}
+
 /* ---- managed certificates ---- */
+
+static const struct roster *get_roster(void *ctx)
+{
+	return tls_managed_roster(shell_of(ctx)->tls);
+}
 
 static struct wire_renewal describe_roster(void *ctx)
 {
@@ -346,6 +373,7 @@ static struct shell *shell_new(uv_loop_t *loop, const struct client_opts *opts)
 	                     .tls = opts->tls,
 	                     .owner = opts->owner,
 	                     .limits = NET_LIMITS_DEFAULT,
+	                     .carrier = {loop, opts->tls, opts->owner, shell_on_split, .ctx = sh},
 	                     .timer_at_ms = UINT64_MAX,
 	                     .n_handles = 2};
 	RFS_MAGIC_SET(sh, SHELL_MAGIC);
@@ -377,6 +405,10 @@ struct client *client_new(uv_loop_t *loop, const struct client_opts *opts)
 	                                       .was_accepted = was_conn_accepted,
 	                                       .describe_roster = renews ? describe_roster : NULL,
 	                                       .take_roster = renews ? take_roster : NULL,
+	                                       .roster = renews ? get_roster : NULL,
+	                                       .has_signed_report =
+	                                               renews ? signature_fits_report : NULL,
+	                                       .carry_split = carry_split,
 	                                       .stopped = close_handles};
 	struct client_opts with_role = *opts;
 

@@ -57,19 +57,20 @@ static void print_plan(const char *dir, const struct survivor_plan *p)
 	if (p->removed_standbys.n > 0)
 		print_ids("standbys that are removed, unless --keep names them: ",
 		          &p->removed_standbys);
-	(void)printf("\nYou may lose data: changes that this node lacks are lost. It is not known "
-	             "how many\nthere are, and their clients get no error.\n");
+	(void)printf(
+	        "\nYou may lose data: changes that this node lacks are missing. It is not known "
+	        "how many\nthere are, and their clients get no error.\n");
 	if (p->after.n > 1 || p->kept_standbys.n > 0)
 		(void)printf("The data of the kept nodes is replaced by that of this node, even if "
-		             "theirs is newer.\nEach keeps its old store as store.replaced-TIME, "
-		             "unless it runs release 0.2 or older.\nTo get at their files easily, "
-		             "first save one: raftctl backup FILE --from-data DIR\n");
+		             "theirs is newer.\nEach first saves the changes that only it has, and "
+		             "'raftctl doctor' shows how to merge them.\nA node of release 0.3 to "
+		             "1.1 only keeps its old store, as store.replaced-TIME.\n");
 	(void)printf("Unconfirmed changes may appear: this node will apply its whole log, although "
 	             "the last entries may\nnever have been acknowledged.\n");
 	if (p->removed.n > 0)
-		(void)printf("Never start a removed node with its old data again: removed nodes "
-		             "could form a second cluster of the\nsame name. Delete their data "
-		             "directories first.\n");
+		(void)printf("Removed nodes can form a second cluster until they hear from this "
+		             "one. Keep their data:\nthey then save their changes. If they are "
+		             "gone for good, run 'raftctl split close'.\n");
 }
 
 static void print_next_steps(const struct survivor_plan *p)

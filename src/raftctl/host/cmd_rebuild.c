@@ -66,7 +66,7 @@ static int move_data_aside(const struct host *h, struct rfs_err *err)
 	host_end_node_user();
 	if (rc == 0)
 		host_print_step("kept the old data as %s; %s", kept,
-		                datadir_is_diverged(kept)
+		                datadir_is_diverged(kept) || datadir_has_other_side(kept)
 		                        ? "it may have changes that no other node has"
 		                        : "delete it when the node is a voter again");
 	return rc == -ENOENT ? 0 : rc;

@@ -60,7 +60,7 @@ static int ask_contact(const struct host *h, const char *contact, struct needs *
 		rc = rfs_err_set(
 		        err, -EEXIST,
 		        "nothing was changed, because this host is a voter for the node at %s. "
-		        "Give the address of a node that has taken over",
+		        "Give the address of a node that has taken over, or see 'raftctl doctor'",
 		        contact);
 	ctl_free_second(h->ctl, client);
 	return rc;
@@ -146,7 +146,7 @@ static int move_nodes_dir(const struct host *h, struct rfs_err *err)
 	if (host_keep_aside(h, HOST_NODES_DIR, err) != 0)
 		return err->code;
 	host_print_step("kept the old data in %s/*.left-*. It contains all secrets, so delete it "
-	                "when you no longer need it",
+	                "once its changes are merged, and 'raftctl split' lists nothing",
 	                h->data_dir);
 	rc = host_begin_node_user(h, err);
 	if (rc == 0)
@@ -155,25 +155,22 @@ static int move_nodes_dir(const struct host *h, struct rfs_err *err)
 	return rc != 0 ? rc : host_backups_write_report(h, &report, NULL, err);
 }
 
-static int count_left_changes(const struct host *h, struct rfs_err *err)
+static int secure_left_changes(const struct host *h, const char *contact, struct rfs_err *err)
 {
-	if (left_changes_count(h) || ctl_interrupted() || host_option(h, "force") != NULL)
-		return host_check_interrupt(err);
-	return rfs_err_set(err, RFS_ENOQUORUM,
-	                   "node %llu has not learned which of its changes the cluster lacks. "
-	                   "First make sure that it runs, and reaches all hosts of the new site. "
-	                   "If that is impossible, add --force",
-	                   ull(h->id));
+	if (left_changes_secure(h, contact, err) != 0 && !ctl_interrupted() &&
+	    host_option(h, "force") == NULL)
+		return err->code;
+	*err = (struct rfs_err){0};
+	return host_check_interrupt(err);
 }
 
-static int set_data_aside(const struct host *h, struct rfs_err *err)
+static int set_data_aside(const struct host *h, const char *contact, struct rfs_err *err)
 {
 	char dir[PATH_MAX];
 
 	if (access(host_node_path(h, dir), F_OK) != 0)
 		return stop_programs(h, err);
-	if (count_left_changes(h, err) != 0 || stop_programs(h, err) != 0 ||
-	    left_changes_save(h, err) != 0)
+	if (secure_left_changes(h, contact, err) != 0 || stop_programs(h, err) != 0)
 		return err->code;
 	return move_nodes_dir(h, err);
 }
@@ -234,7 +231,8 @@ static int rejoin_host(struct host *h, struct rfs_err *err)
 	    (needs.keys && get_new_keys(h, contact, token, err) != 0))
 		return err->code;
 	/* The data goes first, so that the old data never runs with the new keys. */
-	if (mark_unfinished(h, true, err) != 0 || (needs.data && set_data_aside(h, err) != 0) ||
+	if (mark_unfinished(h, true, err) != 0 ||
+	    (needs.data && set_data_aside(h, contact, err) != 0) ||
 	    (needs.keys && replace_keys(h, err) != 0) ||
 	    (needs.start && start_standby(h, err) != 0))
 		return rfs_err_prefix(err, "the host is no standby yet, so repeat the command");
@@ -265,6 +263,8 @@ static const char details[] =
         "restarts. If its node has changes that the cluster lacks, the command saves them in a\n"
         "backup, lists the files, and prints the command that carries them over. The old data\n"
         "stays in the data directory as nodes.left-TIME.\n"
+        "\n"
+        "If this host's side still takes writes, the command stops all its nodes.\n"
         "\n"
         "To find these changes, the node must run, and reach the nodes of the new site.\n"
         "Otherwise the command fails. With --force, it continues, and prints the command that\n"

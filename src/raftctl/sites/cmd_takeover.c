@@ -156,7 +156,7 @@ static void warn_of_silent_standbys(const struct ctl *ctl, const struct takeover
 			        ctl, CTL_DONE,
 			        "warning: the standby node %llu does not answer. It becomes a "
 			        "voter when it returns. Make sure that nobody takes over there "
-			        "too: only one side would keep its changes",
+			        "too: the changes of one side would need a merge",
 			        ull(m->id));
 }
 

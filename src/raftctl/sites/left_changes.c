@@ -1,75 +1,106 @@
-/* Runs `raftctl backup` and `raftctl merge --dry-run`, which only raftfs contains. */
 #include "left_changes.h"
 
 #include <errno.h>
 #include <glob.h>
+#include <string.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/log.h"
 #include "../../base/subprocess.h"
+#include "../../datadir/lock.h"
 #include "../../datadir/split_files.h"
+#include "../host/programs/host_data.h"
 #include "../host/state/host_offer.h"
 #include "../process/process.h"
 
 #define POLL_MS     100u
-#define BACKUP_FILE "/changes.backup"
+#define BACKUP_FILE "/changes.backup" /* scripts know the backup by this name */
 
-static struct split read_split(const struct host *h)
+/* ---- waiting for the node ---- */
+
+static struct fence_facts read_fence(const struct host *h)
 {
 	char dir[PATH_MAX];
 
-	return split_files_read(host_node_path(h, dir));
+	return fence_facts_read(host_node_path(h, dir));
 }
 
-/* argv[0] is filled in. Returns the exit code, or -errno. */
-static int run_raftctl(char **argv, bool shows_output)
+static bool is_filed_at(const struct host *h, const char *contact)
 {
-	const int fds[] = {-1, shows_output ? STDOUT_FILENO : -1, STDERR_FILENO};
+	const struct fence_facts fence = read_fence(h);
+	bool is_winner = fence.has_yielded || !fence.has_record;
+
+	for (size_t i = 0; i < fence.n_winners; i++)
+		is_winner |= strcmp(fence.winners[i].address, contact) == 0;
+	return fence.is_filed && is_winner;
+}
+
+static int restart_to_yield(const struct host *h, const char *contact, struct rfs_err *err)
+{
+	char dir[PATH_MAX];
+	int rc = host_begin_node_user(h, err);
+
+	if (rc == 0)
+		rc = split_files_ask_to_yield(host_node_path(h, dir), contact, err);
+	host_end_node_user();
+	if (rc != 0)
+		return rc;
+	host_print_step("restarting node %llu, to find the changes that only it has", ull(h->id));
+	(void)host_control(h, RUNNER_STOP, HOST_NODE,
+	                   &(struct rfs_err){0}); /* it may be paused, or hang */
+	return host_control(h, RUNNER_START, HOST_NODE, err);
+}
+
+static int explain_failure(const struct host *h, struct rfs_err *err)
+{
+	const struct fence_facts fence = read_fence(h);
+	struct datadir_lock_state lock = {0};
+	char dir[PATH_MAX];
+
+	if (fence.save_error[0] != '\0')
+		return rfs_err_set(err, -EIO, "cannot save the changes of node %llu: %s",
+		                   ull(h->id), fence.save_error);
+	if (datadir_probe_lock(host_node_path(h, dir), &lock) == 0 && lock.failure.code != 0)
+		return rfs_err_set(err, RFS_ENOQUORUM,
+		                   "node %llu cannot start. To do without its changes, add "
+		                   "--force. The cause: %s",
+		                   ull(h->id), lock.failure.msg);
+	return rfs_err_set(err, RFS_ENOQUORUM,
+	                   "node %llu has not learned which of its changes the cluster lacks. "
+	                   "First make sure that it runs, and reaches all hosts of the new site. "
+	                   "If that is impossible, add --force",
+	                   ull(h->id));
+}
+
+int left_changes_secure(const struct host *h, const char *contact, struct rfs_err *err)
+{
+	uint64_t deadline_ms;
+
+	if (!is_filed_at(h, contact) && restart_to_yield(h, contact, err) != 0)
+		return rfs_err_prefix(err, "cannot restart node %llu", ull(h->id));
+	deadline_ms = clock_mono_ms() + 3 * h->ctl->timeout_ms;
+	while (!is_filed_at(h, contact) && !ctl_interrupted() && clock_mono_ms() < deadline_ms)
+		uv_sleep(POLL_MS);
+	if (!is_filed_at(h, contact))
+		return explain_failure(h, err);
+	if (read_fence(h).changes.node == 0)
+		host_print_step("node %llu has no change that the cluster lacks", ull(h->id));
+	return 0;
+}
+
+/* ---- the advice ---- */
+
+/* Only raftfs contains `raftctl merge`. argv[0] is filled in. */
+static void run_raftctl(char **argv)
+{
+	const int fds[] = {-1, STDOUT_FILENO, STDERR_FILENO};
 	char raftctl[PROCESS_PATH_MAX];
 
 	process_find_program("raftctl", raftctl);
 	argv[0] = raftctl;
 	(void)fflush(stdout);
-	return subprocess_wait(
+	(void)subprocess_wait(
 	        subprocess_start(&(struct subprocess){.argv = argv, .fds = fds, .n_fds = 3}));
-}
-
-bool left_changes_count(const struct host *h)
-{
-	struct rfs_err ignored = {0};
-	uint64_t deadline_ms;
-
-	if (read_split(h).recovered != 0)
-		return true;
-	host_print_step("restarting node %llu, to find the changes that only it has", ull(h->id));
-	(void)host_control(h, RUNNER_STOP, HOST_NODE, &ignored); /* it may be paused, or hang */
-	(void)host_control(h, RUNNER_START, HOST_NODE, &ignored);
-	deadline_ms = clock_mono_ms() + 3 * h->ctl->timeout_ms;
-	while (read_split(h).recovered == 0 && !ctl_interrupted() && clock_mono_ms() < deadline_ms)
-		uv_sleep(POLL_MS);
-	return read_split(h).recovered != 0;
-}
-
-int left_changes_save(const struct host *h, struct rfs_err *err)
-{
-	const struct split s = read_split(h);
-	char file[PATH_MAX], dir[PATH_MAX];
-	char *argv[] = {NULL, "backup", file, "--with-history", "--from-data", dir, "--yes", NULL};
-
-	if (s.recovered == 0)
-		return 0;
-	if (!split_has_changes(&s)) {
-		host_print_step("node %llu has no change that the cluster lacks", ull(h->id));
-		return 0;
-	}
-	(void)host_data_path(h, HOST_NODES_DIR BACKUP_FILE, file);
-	(void)host_node_path(h, dir);
-	if (run_raftctl(argv, false) != 0)
-		return rfs_err_set(err, -EIO, "cannot save the changes of node %llu in %s",
-		                   ull(h->id), file);
-	host_print_step("saved %s%llu changes that the cluster lacks",
-	                s.is_partial ? "at least " : "", ull(s.changes));
-	return 0;
 }
 
 static void print_uncounted_data(const char *node_dir)
@@ -87,24 +118,30 @@ static void print_uncounted_data(const char *node_dir)
 
 static void print_backup(const struct host *h, const char *old_nodes)
 {
-	char file[PATH_MAX], dir[PATH_MAX], after[24], cluster[PATH_MAX];
+	char file[DATADIR_PATH_MAX], saved[DATADIR_PATH_MAX], dir[PATH_MAX], after[24],
+	        cluster[PATH_MAX];
 	char *argv[] = {NULL,        "merge", file,        "--after", after,
 	                "--cluster", cluster, "--dry-run", NULL};
 	struct shell_line merge;
-	struct split s;
+	struct fence_facts fence;
 
 	(void)snprintf(file, sizeof(file), "%s" BACKUP_FILE, old_nodes);
 	(void)snprintf(dir, sizeof(dir), "%s/%llu", old_nodes, ull(h->id));
-	s = split_files_read(dir);
-	(void)snprintf(after, sizeof(after), "%llu", ull(s.common));
-	if (s.recovered == 0 && access(dir, F_OK) == 0)
-		print_uncounted_data(dir);
-	if (access(file, F_OK) != 0)
+	fence = fence_facts_read(dir);
+	(void)snprintf(after, sizeof(after), "%llu", ull(fence.changes.common));
+	if (access(datadir_path(saved, dir, split_backup_name(fence.changes.newest).text), F_OK) !=
+	    0) {
+		if (!fence.is_filed && access(dir, F_OK) == 0)
+			print_uncounted_data(dir);
 		return;
+	}
+	if (link(saved, file) != 0 && errno != EEXIST)
+		memcpy(file, saved, sizeof(file));
 	(void)host_config_path(h, HOST_CLUSTER_FILE, cluster);
 	host_print_step("%s%llu changes were made only at the old site, and are kept in %s:",
-	                s.is_partial ? "at least " : "", ull(s.changes), file);
-	(void)run_raftctl(argv, true);
+	                fence.changes.is_partial ? "at least " : "", ull(fence.changes.count),
+	                file);
+	run_raftctl(argv);
 	merge = SHELL_LINE("raftctl", "merge", file, "--after", after);
 	host_add_data_dir(&merge, h);
 	offer_print(stdout, merge.text,

@@ -650,13 +650,14 @@ void comparison_note_repair(struct comparison *cm)
 	cm->records->repaired = core_applied(cm->core);
 }
 
-void comparison_work(struct comparison *cm, bool is_left_out)
+void comparison_work(struct comparison *cm, bool is_left_out, raft_term kept_by_term)
 {
 	raft_id ids[3 * RAFT_MEMBERS_MAX];
 	const bool was_behind = rollback_is_behind(cm->rollback);
 	size_t n;
 
 	cm->is_left_out = is_left_out;
+	cm->recovered_term = max_u64(cm->recovered_term, kept_by_term);
 	/* Forget all conflicts with peers while the store is damaged. The damage may have caused them, and the repair
 	 * replaces the store. */
 	for (size_t i = 0; core_damage(cm->core) != NULL && i < cm->records->n_peers; i++)

@@ -54,8 +54,8 @@ bool comparison_is_linked(struct comparison *cm, raft_id id);
  *
  * Set `is_left_out` if another node has proved that this one no longer belongs to the cluster (replica_set_revoked()).
  * This node then stops voting. Otherwise the nodes that `raftctl recover` has excluded could form a majority of the old
- * configuration, and continue on their own. */
-void comparison_work(struct comparison *cm, bool is_left_out);
+ * configuration, and continue on their own. `kept_by_term`: a term of a later epoch that has kept this node, or 0. */
+void comparison_work(struct comparison *cm, bool is_left_out, raft_term kept_by_term);
 uint64_t comparison_wake_ms(const struct comparison *cm);
 
 bool comparison_is_rolled_back(const struct comparison *cm);

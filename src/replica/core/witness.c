@@ -33,7 +33,7 @@ void witness_redact_status(const struct wire_status *all, struct wire_status *st
 	KEEP(last), KEEP(last_term), KEEP(durable), KEEP(commit), KEEP(earlier_commit),
 	        KEEP(applied);
 	KEEP(members), KEEP(n_members), KEEP(conf_index), KEEP(conf_joint);
-	KEEP(is_witness), KEEP(needs_witness), KEEP(reports), KEEP(n_reports);
+	KEEP(is_witness), KEEP(needs_witness), KEEP(reports), KEEP(n_reports), KEEP(split);
 	KEEP(room), KEEP(disk_hangs), KEEP(is_damaged), KEEP(is_diverged), KEEP(is_rolled_back);
 #undef KEEP
 }

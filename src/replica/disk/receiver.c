@@ -364,13 +364,17 @@ static int report_installed(struct receiver *rv, struct raft_pos pos, bool was_d
 	return 0;
 }
 
-/* After `raftctl recover`, the store may have changes that the recovered node lacks. */
+/* After `raftctl recover`, the log and the store may have changes that the recovered node lacks. */
+static bool leaves_epoch(struct raft_pos own, struct raft_pos pos)
+{
+	return own.index != 0 && raft_has_recovery_between(own.term, pos.term);
+}
+
 static int keep_store_of_old_epoch(struct receiver *rv, struct raft_pos pos, struct rfs_err *err)
 {
 	struct store *store = core_store(rv->core);
-	const struct raft_pos applied = store_applied(store);
 
-	if (applied.index == 0 || !raft_has_recovery_between(applied.term, pos.term))
+	if (!leaves_epoch(store_applied(store), pos))
 		return 0;
 	log_warn("the cluster was recovered from another node; this node keeps its old store as store.replaced-TIME");
 	return store_keep_when_replaced(store, err);
@@ -397,7 +401,7 @@ static int install_snapshot(struct receiver *rv, struct raft_pos pos, enum raft_
 	return rc == 0 ? report_installed(rv, pos, was_damaged, err) : rc;
 }
 
-void receiver_work(struct receiver *rv)
+void receiver_work(struct receiver *rv, bool may_leave_epoch)
 {
 	struct incoming *in = rv->in;
 	enum raft_snapshot_fate fate;
@@ -420,6 +424,8 @@ void receiver_work(struct receiver *rv)
 	if (peer_links_is_receiving(rv->links, in->from))
 		in->heard_ms = core_now_ms(rv->core);
 	report_transfer(in);
+	if (!may_leave_epoch && leaves_epoch(core_status(rv->core).last, in->pos))
+		return;
 	if (!in->complete || core_store_is_held(rv->core) ||
 	    core_status(rv->core).role != RAFT_FOLLOWER)
 		return;

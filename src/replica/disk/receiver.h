@@ -32,6 +32,6 @@ bool receiver_is_busy(const struct receiver *rv);
 /* Whether a complete snapshot is waiting until nothing uses the present state machine. */
 bool receiver_waits_for_state(const struct receiver *rv);
 /* At the end of each turn: install the snapshot if it is complete. */
-void receiver_work(struct receiver *rv);
+void receiver_work(struct receiver *rv, bool may_leave_epoch);
 
 #endif

@@ -1,29 +1,19 @@
 /* Detects nodes that have lost their data, so that they cannot vote twice in the same term. */
 #include "incarnations.h"
 
-#include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include "../../base/check.h"
-#include "../../base/crc.h"
 #include "../../base/mem.h"
+#include "../../wal/peers_file.h"
 
-#define LINE_BYTES_MAX 64u
-#define CHECKSUM_BYTES 13u
-#define FILE_BYTES_MAX (RAFT_MEMBERS_MAX * LINE_BYTES_MAX + CHECKSUM_BYTES + 1)
 /* When a message shows that its sender has lost its data, refuse all its messages for this time. */
 #define REFUSE_MS 5000u
 
-struct record {
-	raft_id id;
-	uint64_t incarnation;
-};
+_Static_assert(PEERS_FILE_MAX == RAFT_MEMBERS_MAX, "the file lists all members");
 
 struct incarnations {
 	struct core *core;
-	struct record records[RAFT_MEMBERS_MAX];
+	struct known_peer records[RAFT_MEMBERS_MAX];
 	size_t n;
 	raft_id refused; /* node that lost its data: reject its messages until refused_until_ms */
 	uint64_t refused_until_ms;
@@ -44,86 +34,20 @@ void incarnations_free(struct incarnations *in)
 
 /* ---- the file ---- */
 
-static bool parse_line(const char *line, struct record *m)
-{
-	char *end;
-
-	errno = 0;
-	m->id = strtoull(line, &end, 10);
-	if (errno != 0 || end == line || *end != ' ')
-		return false;
-	line = end + 1;
-	m->incarnation = strtoull(line, &end, 16);
-	return errno == 0 && end != line && *end == '\n';
-}
-
-/* Write the checksum of `text` to `at`. Without a checksum, one wrong bit in the file would make
- * this node refuse a member for ever. */
-static void put_checksum(const char *text, size_t len, char at[CHECKSUM_BYTES + 1])
-{
-	(void)snprintf(at, CHECKSUM_BYTES + 1, "sum %08" PRIx32 "\n", crc32c(0, text, len));
-}
-
-static bool parse_records(struct incarnations *in, const char *text, size_t len)
-{
-	size_t end = len - CHECKSUM_BYTES;
-	char sum[CHECKSUM_BYTES + 1];
-
-	if (len < CHECKSUM_BYTES)
-		return false;
-	put_checksum(text, end, sum);
-	if (memcmp(text + end, sum, CHECKSUM_BYTES) != 0)
-		return false;
-	for (const char *line = text; line < text + end; line = strchr(line, '\n') + 1)
-		if (in->n == RAFT_MEMBERS_MAX || !parse_line(line, &in->records[in->n++]))
-			return false;
-	return true;
-}
-
 int incarnations_load(struct incarnations *in, struct rfs_err *err)
 {
-	char path[CORE_DIR_MAX + 64], text[FILE_BYTES_MAX];
-	const struct file_ops *f = core_opts(in->core)->log.ops;
-	ssize_t got;
-	int fd, rc;
+	const struct replica_opts *o = core_opts(in->core);
 
-	rfs_check(in->n == 0);
-	(void)snprintf(path, sizeof(path), "%s/%s", core_dir(in->core),
-	               core_opts(in->core)->incarnations_name);
-	rc = f->open(f->ctx, path, false, &fd);
-	if (rc == -ENOENT)
-		return 0;
-	if (rc != 0)
-		return rfs_err_set(err, rc, "%s: %s", path, rfs_strerror(rc));
-	got = f->pread(f->ctx, fd, text, sizeof(text) - 1, 0);
-	(void)f->close(f->ctx, fd);
-	if (got < 0)
-		return rfs_err_set(err, (int)got, "%s: %s", path, rfs_strerror((int)got));
-	text[got] = '\0';
-	if (parse_records(in, text, (size_t)got))
-		return 0;
-	return rfs_err_set(err, RFS_ECORRUPT,
-	                   "%s is damaged: it does not match its checksum. 'raftctl doctor' "
-	                   "says how to get a copy from the other nodes",
-	                   path);
+	return peers_file_read(o->log.ops, core_dir(in->core), o->incarnations_name, in->records,
+	                       &in->n, err);
 }
 
 static int write_records(const struct incarnations *in, struct rfs_err *err)
 {
-	char text[FILE_BYTES_MAX];
-	size_t len = 0;
-	int rc;
+	const struct replica_opts *o = core_opts(in->core);
 
-	rfs_check(in->n <= RAFT_MEMBERS_MAX);
-	for (size_t i = 0; i < in->n; i++)
-		len += (size_t)snprintf(text + len, sizeof(text) - len, "%llu %016llx\n",
-		                        ull(in->records[i].id), ull(in->records[i].incarnation));
-	put_checksum(text, len, text + len);
-	rc = file_replace(core_opts(in->core)->log.ops, core_dir(in->core),
-	                  core_opts(in->core)->incarnations_name, text, len + CHECKSUM_BYTES, err);
-	if (rc != 0)
-		log_error("%s", err->msg);
-	return rc;
+	return peers_file_write(o->log.ops, core_dir(in->core), o->incarnations_name, in->records,
+	                        in->n, err);
 }
 
 /* ---- the records ---- */
@@ -185,7 +109,7 @@ void incarnations_update(struct incarnations *in, const struct raft_conf *conf)
 	size_t n = 0;
 
 	for (size_t i = 0; i < in->n; i++) {
-		struct record known = in->records[i];
+		struct known_peer known = in->records[i];
 		const struct raft_member *m = raft_conf_member(conf, known.id);
 
 		if (!raft_conf_is_member(conf, known.id))
@@ -214,7 +138,7 @@ void incarnations_begin(struct incarnations *in)
 
 /* ---- checks ---- */
 
-static int add_record(struct incarnations *in, struct record record, struct rfs_err *err)
+static int add_record(struct incarnations *in, struct known_peer record, struct rfs_err *err)
 {
 	int rc;
 
@@ -228,7 +152,7 @@ static int add_record(struct incarnations *in, struct record record, struct rfs_
 }
 
 /* A new learner is the process that acknowledges entries, whichever process has sent the first message. */
-static int replace_learner(struct incarnations *in, struct record record, struct rfs_err *err)
+static int replace_learner(struct incarnations *in, struct known_peer record, struct rfs_err *err)
 {
 	for (size_t i = in->n; i-- > 0;)
 		if (in->records[i].id == record.id)
@@ -267,7 +191,7 @@ static bool may_be_added_again(const struct incarnations *in, const struct raft_
 int incarnations_check(struct incarnations *in, uint64_t incarnation, const struct raft_msg *m,
                        bool is_rolled_back, struct rfs_err *err)
 {
-	const struct record sender = {m->from, incarnation};
+	const struct known_peer sender = {m->from, incarnation};
 	const uint64_t known = incarnations_find(in, sender.id);
 	raft_id leader;
 

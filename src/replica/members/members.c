@@ -26,6 +26,7 @@ struct members {
 	struct incarnations *incarnations;
 	bool removed;    /* according to the log, or to another node */
 	bool revoked;    /* see replica_set_revoked() */
+	bool fenced;     /* see splits/fencing.h */
 	bool was_member; /* this node has been a member at some time since it started */
 	struct waiting *waiting;
 };
@@ -217,6 +218,11 @@ void members_set_revoked(struct members *ms, bool revoked)
 	ms->revoked = revoked;
 }
 
+void members_set_fenced(struct members *ms, bool fenced)
+{
+	ms->fenced = fenced;
+}
+
 bool members_is_revoked(const struct members *ms)
 {
 	return ms->revoked;
@@ -224,7 +230,7 @@ bool members_is_revoked(const struct members *ms)
 
 bool members_is_removed(const struct members *ms)
 {
-	return ms->removed || ms->revoked;
+	return ms->removed || ms->revoked || ms->fenced;
 }
 
 bool members_conf_committed(struct members *ms, raft_index index)

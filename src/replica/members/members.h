@@ -44,6 +44,7 @@ bool members_conf_committed(struct members *ms, raft_index index);
 /* Another node has reported that this node was removed (RAFT_NOTE_REMOVED). */
 void members_note_removed(struct members *ms);
 void members_set_revoked(struct members *ms, bool revoked); /* see replica_set_revoked() */
+void members_set_fenced(struct members *ms, bool fenced);   /* see splits/fencing.h */
 bool members_is_revoked(const struct members *ms);
 /* Whether this node is no member any more. It then rejects local reads. */
 bool members_is_removed(const struct members *ms);

@@ -169,6 +169,7 @@ static void start_from_saved_roster(const struct registrar *rg, struct roster *n
 	const bool has_taken_over = own != NULL && own->is_standby;
 
 	roster_copy(next, trust_in_use(rg->trust));
+	next->split = trust_applied(rg->trust)->split;
 	if (next->version != 0)
 		next->authority[0] = '\0';
 	for (size_t i = 0; i < next->n_hosts; i++) {

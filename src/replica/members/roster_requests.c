@@ -221,6 +221,9 @@ static int change_roster(const struct roster_requests *rr, struct roster *next,
 	case WIRE_ADMIN_MOUNTS:
 	case WIRE_ADMIN_SWITCH:
 	case WIRE_ADMIN_PREFER:
+	case WIRE_ADMIN_SPLIT_LOST:
+	case WIRE_ADMIN_SPLIT_MERGED:
+	case WIRE_ADMIN_SPLIT_DISCARD:
 	case WIRE_ADMIN_TAKE_OVER:
 	case WIRE_ADMIN_SUSPEND: break;
 	}

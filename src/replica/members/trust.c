@@ -396,7 +396,9 @@ int trust_receive_roster(struct trust *t, const struct wire_roster *m, struct rf
 	}
 	if (roster_decode(&r, m->roster, m->roster_len, err) != 0)
 		return err->code;
-	adopt_roster(t, &r, m->authority_key);
+	/* A member that was on the other side of a split may have a roster with higher numbers. */
+	if (!split_outranks(split_rank_of(&t->applied.split), split_rank_of(&r.split)))
+		adopt_roster(t, &r, m->authority_key);
 	roster_free(&r);
 	t->keyring->use_cert(shell_of(t), m->cert);
 	return 0;

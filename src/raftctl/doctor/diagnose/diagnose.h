@@ -78,9 +78,11 @@ bool diagnose_announced_address(struct diagnosis *d);
 /* diagnose_node.c. Report that a signal has stopped the node, with advice. */
 void diagnose_paused_node(struct diagnosis *d, const struct node_facts *node);
 
-/* diagnose_split.c. `node` is known to be no member. If it has noted that a recovery is the cause, report that with
- * advice, and return true. */
-bool diagnose_split(struct diagnosis *d, const struct node_facts *node);
+/* diagnose_fence.c. If another side of a split has stopped a node of this host, or all nodes that it reaches, report that
+ * with advice, and return true. */
+bool diagnose_fence(struct diagnosis *d);
+/* diagnose_split.c. Report what keeps a split open. Returns whether the other side is known to run. */
+bool diagnose_split(struct diagnosis *d);
 
 /* ---- diagnose_data.c: helpers for the other checks ---- */
 

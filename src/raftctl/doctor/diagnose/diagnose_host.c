@@ -281,7 +281,7 @@ static void report_revocation(struct diagnosis *d)
 		advise_new_service(d);
 		return;
 	}
-	if ((d->facts->n_nodes > 0 && diagnose_split(d, d->facts->nodes)) || report_unaware_node(d))
+	if (report_unaware_node(d))
 		return;
 	report_add(
 	        d->report, FINDING_PROBLEM,
@@ -390,13 +390,15 @@ void diagnose_membership(struct diagnosis *d)
 	bool is_stopped = f->has_record && f->host.foreground && !f->is_supervised;
 	bool has_moved = f->n_nodes > 0 && f->nodes[0].lacks_address;
 
+	d->explains_all = diagnose_fence(d);
+	if (d->explains_all)
+		return;
 	for (const struct node_facts *node = f->nodes; node < f->nodes + f->n_nodes; node++) {
 		const struct survey_node *leader = find_leader_without(f, node->at.id);
 
 		if (leader == NULL)
 			continue;
-		if (!split_has_changes(&node->split) || !diagnose_split(d, node))
-			report_left_out_node(d, node, leader);
+		report_left_out_node(d, node, leader);
 		d->explains_all = true;
 		return;
 	}

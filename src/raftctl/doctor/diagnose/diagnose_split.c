@@ -1,139 +1,125 @@
-/* Reports a node that `raftctl recover` has left out. If it has changes that the recovered cluster lacks, only the user
- * can choose the side that continues. Either way, the other side is saved in a backup, and then merged. */
+/* Reports the nodes and the changes that keep a split open, to a host whose side serves. */
 #include <stdio.h>
 #include "../../../base/log.h"
+#include "../../../client/health/splits.h"
 #include "advice.h"
 
-static const char *find_host_of(const struct diagnosis *d, raft_id id)
+static void advise_doctor_at(struct diagnosis *d, const struct wire_split_item *item)
 {
-	for (size_t i = 0; d->survey != NULL && i < d->survey->n; i++)
-		if (d->survey->nodes[i].at.id == id)
-			return d->survey->nodes[i].at.host;
-	return "the recovered host";
+	char host[CONFIG_HOST_MAX + 1];
+	uint16_t port;
+
+	if (config_parse_endpoint(item->address, host, &port) != 0)
+		(void)snprintf(host, sizeof(host), "the host of node %llu", ull(item->id));
+	report_explained(d->report, SHELL_LITERAL("raftctl doctor"), "on %s", host);
 }
 
-/* Returns the path for a backup of this side. `leave` and a rebuild do not move it. */
-static struct shell_arg name_backup(const struct facts *f, const struct node_facts *node)
+static void advise_as_admin(struct diagnosis *d, struct shell_line command, const char *effect)
 {
-	char path[FACTS_PATH_MAX + 64];
-
-	(void)snprintf(path, sizeof(path), "%s/left-out-%llu-after-%llu.backup",
-	               f->has_record ? f->host.data_dir : f->cfg.data_directory, ull(node->at.id),
-	               ull(node->split.common));
-	return shell_path(path);
-}
-
-static void advise_carrying_over(struct diagnosis *d, const struct node_facts *node,
-                                 const char *backup)
-{
-	report_only_if(d->report, "you continue with the recovered cluster");
-	if (d->facts->has_record) {
-		advise_joining_again(d, false, false);
-	} else {
-		report_task(d->report, "stop the other nodes that were left out");
-		advise_rebuild(d, node);
-	}
-	report_only_if(d->report, "you continue with the recovered cluster, and no other host has "
-	                          "carried these changes over");
-	report_explained(d->report,
-	                 SHELL_LINE("raftctl", "merge", backup, "--after",
-	                            shell_number(node->split.common).text, "--cluster",
-	                            d->facts->cfg.path),
-	                 "names the files that both sides have changed");
-}
-
-static void advise_keeping_this_side(struct diagnosis *d, const struct node_facts *node)
-{
-	const char *other = find_host_of(d, node->split.recovered);
-	const struct shell_digits common = shell_number(node->split.common);
-	const struct shell_arg file = shell_format("recovered-after-%s.backup", common.text);
-	struct shell_line backup = SHELL_LITERAL("raftctl backup ~/"),
-	                  merge = SHELL_LITERAL("raftctl merge ~/");
-	struct report *r = d->report;
-
-	report_only_if(r, "you continue with this side instead");
-	report_task(r, "stop the programs that write to the recovered cluster");
-	shell_line_extend(&backup, file.text);
-	SHELL_ADD(&backup, "--with-history");
-	report_explained(r, backup, "on %s", other);
-	if (d->facts->has_record)
-		report_explained(r, SHELL_LITERAL("raftctl leave --force"),
-		                 "on %s, and on each other host with a node, except this one; %s",
-		                 other, leave_describe((struct leave_facts){.state = HOST_READY}));
+	if (facts_is_managed(d->facts) &&
+	    ((d->facts->n_nodes == 0 && d->facts->role < CERT_ADMIN) || d->facts->host.is_witness))
+		report_explained(d->report, command, ADVICE_ON_WORKING_HOST "; %s", effect);
 	else
-		report_task(r, "stop all other nodes, of both sides");
-	advise_recover_stopped(d, node, "");
-	if (d->facts->has_record) {
-		advise_host_command(d, SHELL_LITERAL("raftctl token"),
-		                    "once for each of those hosts; prints ADDRESS and TOKEN. A "
-		                    "witness needs --role witness, and joins last");
-		report_explained(r, SHELL_LITERAL("raftctl join ADDRESS TOKEN"),
-		                 "on each of those hosts, with its former options");
-	} else {
-		report_task(r, "start each other node with 'raftd --rebuild', one after the other");
-	}
-	shell_line_extend(&merge, file.text);
-	SHELL_ADD(&merge, "--after", common.text);
-	report_explained(r, merge, "on %s; carries its changes over", other);
+		report_explained(d->report, command, "%s", effect);
 }
 
-static bool report_takeover(struct diagnosis *d, const struct node_facts *node)
+static void advise_giving_way(struct diagnosis *d)
 {
-	const struct split *s = &node->split;
-
-	if (!s->is_takeover || !d->facts->has_record || d->facts->host.is_witness)
-		return false;
-	if (s->recovered == 0) {
-		report_add(d->report, FINDING_PROBLEM,
-		           "node %llu has given up, because a standby has taken over. It must "
-		           "reach that node, to find the changes that the cluster lacks",
-		           ull(node->at.id));
-		report_task(d->report, "make sure that all hosts of the new site run");
-		advise_rejoining(d);
-		return true;
+	if (!d->facts->has_record || !host_has_data(&d->facts->host)) {
+		report_task(
+		        d->report,
+		        facts_is_managed(d->facts)
+		                ? "choose the side that continues, and follow doctor on a node's "
+		                  "host of the other one"
+		                : "let a node of each side reach the other; one side then stops");
+		return;
 	}
-	report_add(
-	        d->report, FINDING_PROBLEM,
-	        "node %llu has given up, because the standby node %llu on %s has taken over. That "
-	        "node lacks %s%llu of its changes",
-	        ull(node->at.id), ull(s->recovered), find_host_of(d, s->recovered),
-	        s->is_partial ? "at least " : "", ull(s->changes));
-	advise_rejoining(d);
+	report_only_if(d->report, "it says the same there, and you continue with that side");
+	report_explained(d->report, SHELL_LITERAL("raftctl token create --role standby"),
+	                 "on a host of that side; prints ADDRESS and TOKEN");
+	advise_host_command(d, SHELL_LITERAL("raftctl rejoin ADDRESS TOKEN"),
+	                    "stops this whole side, and saves its changes for a merge");
+}
+
+static bool report_nodes(struct diagnosis *d, const struct wire_split_status *split, bool serves)
+{
+	struct shell_line close = SHELL_LINE("raftctl", "split", "close");
+	const struct wire_split_item *found[WIRE_SPLIT_ITEMS_MAX];
+	struct buf text = {0};
+	size_t n = 0;
+
+	for (const struct wire_split_item *item = split->items;
+	     item < split->items + split->n_items; item++) {
+		if (splits_is_changes(item) || item->serves != serves)
+			continue;
+		buf_printf(&text, "%s", n > 0 ? "; " : "");
+		splits_put_item(item, &text);
+		SHELL_ADD(&close, shell_number(item->id).text);
+		found[n++] = item;
+	}
+	if (n == 0)
+		return false;
+	report_add(d->report, serves ? FINDING_PROBLEM : FINDING_WARNING,
+	           serves ? "split brain: a second cluster may be taking writes since a takeover "
+	                    "or recovery: %s"
+	                  : "a takeover or recovery has split the cluster, and changes may be "
+	                    "missing: %s",
+	           (const char *)text.data);
+	buf_free(&text);
+	for (size_t i = 0; i < n; i++)
+		advise_doctor_at(d, found[i]);
+	if (serves)
+		advise_giving_way(d);
+	report_only_if(d->report, "the data of %s is gone for good",
+	               n > 1 ? "these nodes" : "that node");
+	advise_as_admin(d, close, "stops waiting for it");
 	return true;
 }
 
-bool diagnose_split(struct diagnosis *d, const struct node_facts *node)
+/* A merge of the newest changes settles the older ones of their side, so only those are reported. */
+static void report_changes(struct diagnosis *d, const struct wire_split_status *split)
 {
-	const struct split *s = &node->split;
-	const struct shell_arg backup = name_backup(d->facts, node);
-	const bool has_changes =
-	        split_has_changes(s) && !node->at.is_witness && !d->facts->host.is_witness;
+	const struct wire_split_item *item = split->items;
+	struct buf text = {0};
+	const char *backup;
 
-	if (report_takeover(d, node))
-		return true;
-	if (s->recovered == 0 || (!has_changes && !d->facts->has_record))
-		return false;
-	if (!has_changes) {
-		report_add(d->report, FINDING_PROBLEM,
-		           "node %llu has given up, because 'raftctl recover' has left it out. It "
-		           "has no change of a file that the recovered node %llu lacks",
-		           ull(node->at.id), ull(s->recovered));
-		advise_returning(d);
-		return true;
-	}
-	report_add(d->report, FINDING_PROBLEM,
-	           "node %llu has given up, because 'raftctl recover' has left it out. The "
-	           "recovered node %llu lacks %s%llu of its changes, those after log entry %llu. "
-	           "If several hosts say so, begin on the one with the most changes",
-	           ull(node->at.id), ull(s->recovered), s->is_partial ? "at least " : "",
-	           ull(s->changes), ull(s->common));
-	advise_node_stop(d, node);
-	report_step(d->report, SHELL_LINE("raftctl", "backup", backup.text, "--with-history",
-	                                  "--from-data", node->data_dir));
-	advise_carrying_over(d, node, backup.text);
-	advise_keeping_this_side(d, node);
-	report_only_if(d->report, "the cluster works again, and has all files that you need");
-	report_explained(d->report, SHELL_LINE("rm", backup.text),
-	                 "each of these backups contains all secrets");
-	return true;
+	while (item < split->items + split->n_items && !splits_is_changes(item))
+		item++;
+	if (item == split->items + split->n_items)
+		return;
+	backup = d->facts->split_backups[item - split->items];
+	splits_put_item(item, &text);
+	report_add(d->report, FINDING_WARNING, "since a takeover or recovery, %s",
+	           (const char *)text.data);
+	buf_free(&text);
+	if (backup[0] != '\0')
+		report_explained(
+		        d->report,
+		        SHELL_LINE("raftctl", "merge", shell_path(backup).text, "--after",
+		                   shell_number(item->common).text, "--cluster",
+		                   d->facts->cfg.path),
+		        "carries them over, and names the files that both sides have changed");
+	else if (facts_own_node(d->facts, item->id) == NULL)
+		advise_doctor_at(d, item);
+	else
+		report_task(d->report,
+		            "find the file %s in the old data of this host, and give it to "
+		            "'raftctl merge --after %llu'",
+		            split_backup_name(item->newest).text, ull(item->common));
+	report_only_if(d->report, "that node's data is gone for good, or you give up its changes");
+	advise_as_admin(
+	        d,
+	        SHELL_LINE("raftctl", "split", "close", shell_number(item->id).text, "--discard"),
+	        "deletes no file");
+}
+
+bool diagnose_split(struct diagnosis *d)
+{
+	const struct wire_split_status *split = splits_of_survey(d->survey);
+	const bool has_rival = report_nodes(d, split, true);
+
+	(void)report_nodes(d, split, false);
+	if (!has_rival)
+		report_changes(d, split);
+	return has_rival;
 }

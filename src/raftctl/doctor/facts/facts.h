@@ -72,7 +72,7 @@ struct node_facts {
 	bool has_temporary_address;
 	uint16_t busy_port;      /* a port of the node that another program uses, or 0 */
 	bool is_paused;          /* a signal such as SIGSTOP has suspended the node's process */
-	struct split split;      /* what the node has noted when a recovery has left it out */
+	struct fence_facts fence;
 	bool may_have_only_copy; /* see struct leave_facts */
 	struct disk_facts disk;
 	struct file_system_facts file_system;
@@ -228,6 +228,8 @@ struct facts {
 	/* The id of a remote node that this host cannot reach, although this host's node still receives data from it. 0
 	 * if there is none. */
 	raft_id heard_node;
+	/* For each item of splits_of_survey(): the backup on this host that has its changes, or "". */
+	char split_backups[WIRE_SPLIT_ITEMS_MAX][DATADIR_PATH_MAX];
 	/* A node that still runs although `raftctl recover` has excluded it from the cluster. Its id is 0 if there is
 	 * none. */
 	struct config_node outsider;

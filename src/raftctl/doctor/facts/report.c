@@ -84,7 +84,7 @@ static bool changes_cluster(const char *command)
 {
 	static const char *const names[] = {" member remove ", " quota set ",    " history set ",
 	                                    " cert revoke ",   " access grant ", " group add ",
-	                                    " rollout "};
+	                                    " rollout ",       " split"};
 
 	for (size_t i = 0;
 	     text_has_prefix(command, "raftctl") && i < sizeof(names) / sizeof(names[0]); i++)

@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include "../../../base/clock.h"
 #include "../../../client/health/warnings.h"
+#include "../../../client/health/splits.h"
 #include "../../../datadir/left_out.h"
 #include "../../../tls/host_files.h"
 #include "../../core/identity.h"
@@ -153,6 +154,19 @@ static void gather_left_out(struct facts *f, struct ctl *connection, uint64_t ti
 	ctl_free_second(connection, ask);
 }
 
+static int probe_split_backups(const void *facts, void *result)
+{
+	const struct facts *f = facts;
+	const struct wire_split_status *split = splits_of_survey(f->survey);
+	char(*paths)[DATADIR_PATH_MAX] = result;
+
+	for (size_t i = 0; i < split->n_items; i++)
+		for (size_t k = 0; k < f->n_nodes && paths[i][0] == '\0'; k++)
+			(void)split_files_find_backup(f->nodes[k].data_dir, split->items[i].newest,
+			                              paths[i]);
+	return 0;
+}
+
 /* ---- backups, rights and the quota ---- */
 
 static int probe_file(const void *path, void *result)
@@ -254,6 +268,9 @@ void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 	if (f->has_record && host_has_node(&f->host) && f->survey != NULL)
 		f->has_original = host_has_original(&f->host, f->survey);
 	gather_left_out(f, connection, timeout_ms);
+	if (f->survey != NULL && splits_of_survey(f->survey)->n_items > 0)
+		(void)probe_run(f, f->split_backups, sizeof(f->split_backups), timeout_ms,
+		                probe_split_backups);
 	gather_certificates(f, timeout_ms);
 	gather_rights(f, connection, timeout_ms);
 	gather_quota(f, connection);

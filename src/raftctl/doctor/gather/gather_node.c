@@ -211,9 +211,9 @@ static int probe_disk(const void *dir, void *result)
 	return 0;
 }
 
-static int probe_split(const void *dir, void *split)
+static int probe_fence(const void *dir, void *fence)
 {
-	*(struct split *)split = split_files_read(dir);
+	*(struct fence_facts *)fence = fence_facts_read(dir);
 	return 0;
 }
 
@@ -235,8 +235,8 @@ void gather_node(const struct facts *f, struct node_facts *node, uint64_t timeou
 	gather_user(f, node);
 	gather_owners(f, node, timeout_ms);
 	if (node->lock_code == 0)
-		(void)probe_run(node->data_dir, &node->split, sizeof(node->split), timeout_ms,
-		                probe_split);
+		(void)probe_run(node->data_dir, &node->fence, sizeof(node->fence), timeout_ms,
+		                probe_fence);
 	if (node->lock_code == 0 && f->has_record)
 		(void)probe_run(node->data_dir, &node->may_have_only_copy, sizeof(bool), timeout_ms,
 		                probe_only_copy);

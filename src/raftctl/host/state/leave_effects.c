@@ -314,17 +314,16 @@ static void print_mount(struct effects *e, const struct survey *s)
 static void print_left_changes(const struct host *h)
 {
 	char dir[PATH_MAX];
-	const struct split s = split_files_read(host_node_path(h, dir));
+	const struct fence_facts fence = fence_facts_read(host_node_path(h, dir));
 
-	if (s.is_takeover && s.recovered == 0)
-		host_print_step(
-		        "- changes that only this node has are not carried over to the cluster. "
-		        "'raftctl rejoin' does that");
-	if (split_has_changes(&s))
-		host_print_step(
-		        "- %s%llu changes of this node are not carried over to the cluster. "
-		        "Until the host leaves, 'raftctl doctor' shows how to do that",
-		        s.is_partial ? "at least " : "", ull(s.changes));
+	if (fence.changes.node != 0)
+		host_print_step("- %s%llu changes of this node are not carried over to the "
+		                "cluster. 'raftctl doctor' shows how to merge them",
+		                fence.changes.is_partial ? "at least " : "",
+		                ull(fence.changes.count));
+	else if (fence.has_stopped && !fence.is_filed)
+		host_print_step("- changes that only this node has are not carried over to the "
+		                "cluster. 'raftctl rejoin' does that");
 }
 
 enum leave_impact leave_print_effects(const struct host *h)

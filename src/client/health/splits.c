@@ -1,0 +1,72 @@
+#include "splits.h"
+
+#include <string.h>
+#include "../../base/log.h"
+#include "../../base/text.h"
+
+static bool is_ahead(const struct wire_status *a, const struct wire_status *b)
+{
+	if (raft_has_recovery_between(a->last_term, b->last_term))
+		return false;
+	return raft_has_recovery_between(b->last_term, a->last_term) || a->applied > b->applied;
+}
+
+const struct wire_split_status *splits_of_survey(const struct survey *s)
+{
+	static const struct wire_split_status none;
+	const struct wire_status *newest = NULL;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (n->reachable && n->status.split.has_record && !n->status.split.has_stopped &&
+		    (newest == NULL || is_ahead(&n->status, newest)))
+			newest = &n->status;
+	return newest != NULL ? &newest->split : &none;
+}
+
+const struct survey_node *splits_find_stopped(const struct survey *s)
+{
+	const struct survey_node *stopped = NULL;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (n->reachable && n->status.split.has_stopped &&
+		    (stopped == NULL || stopped->status.is_witness))
+			stopped = n;
+	return splits_of_survey(s)->has_record ? NULL : stopped;
+}
+
+void splits_put_item(const struct wire_split_item *item, struct buf *out)
+{
+	const char *name = item->name[0] != '\0' ? item->name : item->address;
+
+	buf_printf(out, "node %llu%s", ull(item->id), name[0] != '\0' ? " (" : "");
+	text_put_printable(out, name, strlen(name));
+	buf_printf(out, "%s ", name[0] != '\0' ? ")" : "");
+	if (!splits_is_changes(item))
+		buf_printf(out, "%s",
+		           item->serves ? "still runs with the other side's data"
+		                        : "has not been heard from");
+	else if (item->count == 0)
+		buf_printf(out, "may have changes that are not merged");
+	else
+		buf_printf(out, "has %s%llu %s not merged", item->is_partial ? "at least " : "",
+		           ull(item->count),
+		           item->count == 1 ? "change that is" : "changes that are");
+}
+
+bool splits_put_warning(const struct survey *s, struct buf *out)
+{
+	const struct wire_split_status *split = splits_of_survey(s);
+	const struct survey_node *stopped = splits_find_stopped(s);
+
+	if (stopped != NULL)
+		buf_printf(out,
+		           "the cluster is split: node %llu has stopped, because another side "
+		           "continues after a takeover or recovery",
+		           ull(stopped->at.id));
+	for (size_t i = 0; i < split->n_items; i++) {
+		buf_printf(out, "%s",
+		           i == 0 ? "a takeover or recovery has split the cluster: " : "; ");
+		splits_put_item(&split->items[i], out);
+	}
+	return stopped != NULL || split->n_items > 0;
+}

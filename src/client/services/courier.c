@@ -1,0 +1,159 @@
+#include "courier.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../roster/split_report.h"
+
+#define FIRST_MS 300u /* most commands have ended by then */
+#define ROUND_MS 2000u
+#define CROWD_MS                                                                                   \
+	50u /* more for each client of the cluster, because each round costs TLS handshakes */
+
+static int64_t date_s(const struct courier *co)
+{
+	return (int64_t)(co->core->shell.date_ms(co->core->shell.ctx) / 1000);
+}
+
+static const struct roster *own_roster(const struct courier *co)
+{
+	return co->core->shell.roster != NULL ? co->core->shell.roster(co->core->shell.ctx) : NULL;
+}
+
+static void carry_to(const struct courier *co, const char *address, const struct wire_split *m)
+{
+	co->core->shell.carry_split(co->core->shell.ctx, address, m);
+}
+
+/* Returns whether the record has any node to ask. */
+static bool carry_to_left_out(const struct courier *co, const struct split_record *r,
+                              const struct wire_split *m)
+{
+	bool has_any = false;
+
+	for (const struct split_node *n = r->nodes; n < r->nodes + r->n_nodes; n++) {
+		if (!split_node_may_serve(n, date_s(co)))
+			continue;
+		has_any = true;
+		if (strcmp(n->address, co->home) != 0)
+			carry_to(co, n->address, m);
+	}
+	return has_any;
+}
+
+static bool lists_address(const struct split_node *nodes, size_t n, const char *address)
+{
+	while (n > 0 && strcmp(nodes[n - 1].address, address) != 0)
+		n--;
+	return n > 0;
+}
+
+/* The client may know nodes that have joined the other side, or have moved. */
+static void spread_report(struct courier *co, const struct split_side *s,
+                          const struct wire_split *m)
+{
+	if (!carry_to_left_out(co, &s->record, m)) {
+		co->home[0] = '\0';
+		return;
+	}
+	for (size_t i = 0; i < co->links->n; i++) {
+		const char *address = co->links->nodes[i]->address;
+
+		if (strcmp(address, co->home) != 0 &&
+		    !lists_address(s->members, s->n_members, address) &&
+		    !lists_address(s->record.nodes, s->record.n_nodes, address))
+			carry_to(co, address, m);
+	}
+}
+
+/* If no node of its side answers, the client says what its roster says. Unsigned, that makes the other side warn. */
+static bool spread_roster(const struct courier *co)
+{
+	struct split_report *r;
+	struct buf b = {0};
+	bool has_any;
+
+	if (own_roster(co) == NULL)
+		return false;
+	r = split_report_of_roster(own_roster(co));
+	split_report_encode(r, &b);
+	has_any = carry_to_left_out(co, &r->side.record,
+	                            &(struct wire_split){b.data, .report_len = (uint32_t)b.len});
+	buf_free(&b);
+	free(r);
+	return has_any;
+}
+
+static void follow_if_called(const struct courier *co, const struct split_report *r,
+                             const struct wire_split *m)
+{
+	const struct client_shell *sh = &co->core->shell;
+
+	if (own_roster(co) == NULL || !split_calls_back(r, own_roster(co), date_s(co)) ||
+	    !sh->has_signed_report(r->sender.key, m->report, m->report_len, m->signature) ||
+	    !sh->take_roster(sh->ctx, &(struct wire_roster){r->roster, .roster_len = r->roster_len},
+	                     &(struct rfs_err){0}))
+		return;
+	(void)link_learn(co->links, r->sender.id, r->sender.address);
+	for (size_t i = 0; i < co->links->n; i++)
+		link_dial_soon(co->links->nodes[i]);
+	client_schedule(co->core);
+}
+
+void courier_take_answer(struct courier *co, const char *address, const struct wire_split *m)
+{
+	struct split_report *r = split_report_decode(m->report, m->report_len);
+
+	if (r != NULL && strcmp(address, co->home) != 0) {
+		if (co->home[0] != '\0')
+			carry_to(co, co->home, m);
+		follow_if_called(co, r, m);
+	} else if (r != NULL && co->awaits_home) {
+		co->awaits_home = false;
+		spread_report(co, &r->side, m);
+	}
+	free(r);
+}
+
+void courier_start(struct courier *co)
+{
+	const struct roster *r = own_roster(co);
+
+	co->due_ms =
+	        r != NULL && r->split.n_nodes > 0 ? client_now(co->core) + FIRST_MS : CLIENT_NEVER;
+}
+
+void courier_take_status(struct courier *co, const struct link *l, const struct wire_status *st)
+{
+	if (!st->split.needs_couriers || st->split.has_stopped ||
+	    (link_is_forwarded(l) && co->home[0] != '\0'))
+		return;
+	(void)snprintf(co->home, sizeof(co->home), "%s", l->address);
+	if (co->due_ms != CLIENT_NEVER)
+		return;
+	co->due_ms = client_now(co->core) + FIRST_MS +
+	             co->core->shell.random(co->core->shell.ctx) %
+	                     (1 + CROWD_MS * co->links->most_clients);
+	client_schedule(co->core);
+}
+
+uint64_t courier_due(const struct courier *co)
+{
+	return co->core->closing == CLOSE_NOT && !co->core->opts.only_given_nodes ? co->due_ms
+	                                                                          : CLIENT_NEVER;
+}
+
+void courier_work(struct courier *co)
+{
+	bool goes_on = co->home[0] != '\0';
+
+	if (client_now(co->core) < courier_due(co))
+		return;
+	if (!goes_on || co->awaits_home)
+		goes_on |= spread_roster(co);
+	co->awaits_home = co->home[0] != '\0';
+	if (co->awaits_home)
+		carry_to(co, co->home, &(struct wire_split){0});
+	co->due_ms = goes_on ? client_now(co->core) + ROUND_MS + CROWD_MS * co->links->most_clients
+	                     : CLIENT_NEVER;
+}

@@ -1,0 +1,175 @@
+#include "recovery.h"
+
+#include <stdlib.h>
+#include "../base/mem.h"
+#include "../base/minmax.h"
+#include "../raft/conf.h"
+#include "../wal/peers_file.h"
+#include "../wal/split_report_file.h"
+#include "paths.h"
+#include "replay.h"
+
+/* If this host's clock is behind the other side's, skip this many of that side's indexes: 16 days' worth. */
+#define INDEX_GAP (1ull << 37)
+
+struct rewrite {
+	const struct recovery *recovery;
+	struct roster roster;
+	struct split_report report; /* of this node, if another side has stopped it */
+	struct split_rank rival;
+};
+
+/* A node that stays a member must report too, because it may have newer changes. */
+static void await_node(struct rewrite *w, const struct split_node *node, bool may_continue)
+{
+	const int64_t now_s = (int64_t)(w->recovery->date_ns / 1000000000u);
+	struct split_node *entry;
+
+	if (node->incarnation == w->recovery->log->identity.incarnation ||
+	    (entry = split_add_node(&w->roster.split, node, now_s)) == NULL)
+		return;
+	*entry = *node;
+	entry->until_s = now_s + SPLIT_WATCH_S;
+	entry->may_continue = may_continue && !raft_conf_is_member(w->recovery->after, node->id);
+}
+
+/* The first configuration of a cluster has none. */
+static void add_incarnations(struct raft_conf *conf, const struct recovery *r)
+{
+	struct known_peer peers[PEERS_FILE_MAX];
+	size_t n;
+
+	if (peers_file_read(r->files, r->dir, DATADIR_INCARNATIONS, peers, &n,
+	                    &(struct rfs_err){0}) != 0)
+		return;
+	for (struct raft_member *m = conf->members; m < conf->members + conf->n_members; m++)
+		for (size_t i = 0; i < n && m->incarnation == 0; i++)
+			m->incarnation = peers[i].id == m->id ? peers[i].incarnation : 0;
+}
+
+static void await_nodes(struct rewrite *w)
+{
+	const struct recovery *r = w->recovery;
+	const struct split_side *winner = &w->report.winner;
+	struct raft_conf conf = *r->before;
+
+	for (size_t i = 0; i < winner->n_members; i++)
+		if (winner->members[i].id != r->log->identity.node_id ||
+		    winner->members[i].incarnation != 0)
+			await_node(w, &winner->members[i], false);
+	add_incarnations(&conf, r);
+	for (const struct raft_member *m = conf.members; m < conf.members + conf.n_members; m++) {
+		struct split_node node =
+		        split_describe_node(m->id, m->incarnation, m->address, &w->roster);
+		const struct split_node *moved =
+		        split_find_node(winner->members, winner->n_members, &node);
+
+		if (moved != NULL)
+			node = split_describe_node(m->id, moved->incarnation, moved->address,
+			                           &w->roster);
+		if (m->id != r->log->identity.node_id && raft_conf_is_member(&conf, m->id))
+			await_node(w, &node, !m->is_witness);
+	}
+}
+
+/* The log of a diverged node may differ from others at the same position, so its end would mislead. */
+static struct split_epoch choose_epoch(const struct rewrite *w, struct store *s, raft_index applied)
+{
+	const struct recovery *r = w->recovery;
+	const raft_index index = store_choose_epoch(s, r->date_ns, r->random);
+
+	return (struct split_epoch){.index = index > w->rival.epoch ? index
+	                                                            : w->rival.epoch + INDEX_GAP,
+	                            .parent = store_epoch(s),
+	                            .term = max_u64(r->log->term, w->rival.term) + r->term_step,
+	                            .end = r->is_diverged ? (struct raft_pos){0} : r->log->last,
+	                            .commit = r->is_diverged ? 0 : max_u64(applied, r->log->commit),
+	                            .founder = r->log->identity.node_id,
+	                            .is_takeover = r->is_takeover};
+}
+
+/* The other side has revoked the certificates of this one. Only a newer roster ends that, and the nodes need it before
+ * they can elect a leader. */
+static void outdate_other_roster(struct rewrite *w)
+{
+	struct roster *roster = &w->roster;
+
+	if (roster->generation == 0 ||
+	    (!split_report_has_winner(&w->report) && w->rival.generation <= roster->generation))
+		return;
+	roster->generation =
+	        max_u64(w->recovery->date_ns, max_u64(roster->generation, w->rival.generation) + 1);
+	roster->version++;
+}
+
+static int store_roster(const struct rewrite *w, struct store *s, struct rfs_err *err)
+{
+	struct fs_op op = {FS_OP_ROSTER_SET, .roster.old_hash = store_get_roster(s).hash};
+	const struct raft_pos pos = {store_applied(s).index + 1, store_applied(s).term};
+	struct fs_result result;
+	struct buf b = {0};
+	int rc;
+
+	roster_encode(&w->roster, &b);
+	op.roster.data = b.data;
+	op.roster.data_len = (uint32_t)b.len;
+	rc = store_apply(s, pos, &(struct store_cmd){.time_ns = w->recovery->date_ns, .op = &op},
+	                 &result, err);
+	buf_free(&b);
+	return rc == 0 && result.err != 0
+	               ? rfs_err_set(err, result.err, "cannot record the split: %s",
+	                             rfs_strerror(result.err))
+	               : rc;
+}
+
+static int begin_epoch(struct rewrite *w, struct store *s, struct wal *wal, raft_index applied,
+                       struct rfs_err *err)
+{
+	const struct recovery *r = w->recovery;
+	const struct store_roster stored = store_get_roster(s);
+	struct split_epoch epoch;
+
+	/* If the roster is damaged, the leader takes it from its host's disk. */
+	(void)roster_decode(&w->roster, stored.data, stored.len, &(struct rfs_err){0});
+	split_report_read(r->files, r->dir, &w->report);
+	w->rival = w->roster.split.rival;
+	split_raise_rank(&w->rival, w->report.winner.rank);
+	epoch = choose_epoch(w, s, applied);
+	split_add_epoch(&w->roster.split, &epoch);
+	await_nodes(w);
+	outdate_other_roster(w);
+	if (store_roster(w, s, err) != 0)
+		return err->code;
+	return new_epoch_write(
+	        s, wal, &(struct new_epoch){epoch.term, r->after, r->date_ns, .index = epoch.index},
+	        err);
+}
+
+/* For `raftctl doctor`. If this fails, the node does it at its start. */
+static void lift_fence(struct rewrite *w)
+{
+	struct buf written = {0};
+
+	split_report_clear_winner(&w->report);
+	(void)split_report_write(w->recovery->files, w->recovery->dir, &w->report, &written,
+	                         &(struct rfs_err){0});
+	buf_free(&written);
+}
+
+int recovery_write(struct store *s, struct wal *wal, const struct recovery *r, struct rfs_err *err)
+{
+	const raft_index applied = store_applied(s).index;
+	struct rewrite *w;
+	int rc;
+
+	if (replay_log(s, wal, r->log->last.index, err) != 0)
+		return rfs_err_prefix(err, "%s", r->dir);
+	w = mem_zalloc(sizeof(*w));
+	w->recovery = r;
+	rc = begin_epoch(w, s, wal, applied, err);
+	if (rc == 0 && split_report_has_winner(&w->report))
+		lift_fence(w);
+	roster_free(&w->roster);
+	free(w);
+	return rc;
+}

@@ -1,0 +1,147 @@
+/* Reports a node that has stopped, because another side of a split continues. Only the user can decide otherwise. */
+#include <string.h>
+#include "../../../base/log.h"
+#include "../../../client/health/splits.h"
+#include "advice.h"
+
+static bool is_witness(const struct diagnosis *d, const struct node_facts *node)
+{
+	return node->at.is_witness || d->facts->host.is_witness;
+}
+
+static void report_cause(struct diagnosis *d, const struct node_facts *node)
+{
+	const struct fence_facts *f = &node->fence;
+	struct buf text = {0};
+
+	buf_printf(&text, "node %llu has given up, because ", ull(node->at.id));
+	if (f->has_yielded)
+		buf_printf(&text, "'raftctl rejoin' has chosen the other side of a split");
+	else if (f->founder == 0)
+		buf_printf(&text, "a takeover or recovery has left it out");
+	else if (f->is_takeover)
+		buf_printf(&text, "the standby node %llu has taken over", ull(f->founder));
+	else
+		buf_printf(&text, "'raftctl recover' has left it out, and node %llu continues",
+		           ull(f->founder));
+	if (f->changes.node != 0 && f->changes.count == 0)
+		buf_printf(&text, ". That side may lack some of its changes");
+	else if (f->changes.node != 0)
+		buf_printf(&text,
+		           ". That side lacks %s%llu of its changes, those after log entry %llu",
+		           f->changes.is_partial ? "at least " : "", ull(f->changes.count),
+		           ull(f->changes.common));
+	else if (f->is_filed)
+		buf_printf(&text, ". It has no change of a file that the other side lacks");
+	report_add(d->report, FINDING_PROBLEM, "%s", (const char *)text.data);
+	buf_free(&text);
+}
+
+/* A cluster of an older release does not remind the user of the changes. */
+static void advise_merging_by_hand(struct diagnosis *d, const struct split_changes *c)
+{
+	report_explained(d->report,
+	                 SHELL_LINE("raftctl", "merge", "BACKUP", "--after",
+	                            shell_number(c->common).text, "--cluster", d->facts->cfg.path),
+	                 "BACKUP is the file %s in the old data",
+	                 split_backup_name(c->newest).text);
+}
+
+static void advise_following(struct diagnosis *d, const struct node_facts *node)
+{
+	const struct fence_facts *f = &node->fence;
+	const bool has_host = d->facts->has_record;
+
+	if (has_host && !f->is_member && !is_witness(d, node) &&
+	    (f->is_takeover || f->has_yielded || !f->is_filed)) {
+		advise_rejoining(d);
+		return;
+	}
+	if (!f->is_filed && !is_witness(d, node)) {
+		if (!node->lock.is_held)
+			advise_node_resume(d, node);
+		report_task(d->report, "make sure that this node reaches the other side, and that "
+		                       "the other side has a leader");
+		advise_doctor(d, "again, when the other side has recorded this node's changes");
+		return;
+	}
+	if (has_host && !f->is_member)
+		advise_joining_again(d, !d->facts->is_revoked, false);
+	else
+		advise_rebuild(d, node);
+	if (f->changes.node != 0 && f->has_record)
+		advise_doctor(d, "prints the command that merges the changes");
+	else if (f->changes.node != 0)
+		advise_merging_by_hand(d, &f->changes);
+}
+
+static bool is_running(const struct survey *s, raft_id id)
+{
+	for (size_t i = 0; s != NULL && i < s->n; i++)
+		if (s->nodes[i].at.id == id && survey_sign_of(&s->nodes[i]) <= SIGN_REJECTS)
+			return true;
+	return false;
+}
+
+static void advise_continuing(struct diagnosis *d, const struct node_facts *node)
+{
+	struct buf kept = {0};
+
+	for (size_t i = 0; i < node->fence.n_companions; i++)
+		if (is_running(d->survey, node->fence.companions[i]))
+			buf_printf(&kept, "%s%llu", kept.len > 0 ? "," : "",
+			           ull(node->fence.companions[i]));
+	report_only_if(d->report, "you continue with this side instead, because the other one is "
+	                          "lost or was a mistake");
+	advise_recover_command(d, node, kept.len > 0 ? (const char *)kept.data : "");
+	advise_doctor(d, "shows what is left to merge");
+	buf_free(&kept);
+}
+
+static bool report_own_node(struct diagnosis *d, const struct node_facts *node)
+{
+	const struct fence_facts *f = &node->fence;
+	const struct survey_node *answer = facts_answer_of(d->facts, node->at.id);
+
+	if (!f->has_stopped || (answer != NULL && !answer->status.split.has_stopped))
+		return false;
+	if (f->save_error[0] != '\0' && node->lock.is_held) {
+		report_add(d->report, FINDING_PROBLEM,
+		           "node %llu cannot save the changes that only it has, and waits: %s",
+		           ull(node->at.id), f->save_error);
+		report_explained(d->report, SHELL_LINE("df", "-h", shell_path(node->data_dir).text),
+		                 "the node needs space for a backup, and retries by itself");
+		return true;
+	}
+	if (f->will_follow)
+		return false;
+	report_cause(d, node);
+	advise_following(d, node);
+	if (!is_witness(d, node))
+		advise_continuing(d, node);
+	return true;
+}
+
+bool diagnose_fence(struct diagnosis *d)
+{
+	const struct survey_node *stopped =
+	        d->survey != NULL ? splits_find_stopped(d->survey) : NULL;
+
+	for (size_t i = 0; i < d->facts->n_nodes; i++)
+		if (report_own_node(d, &d->facts->nodes[i]))
+			return true;
+	if (stopped == NULL || d->has_quorum || d->facts->n_nodes > 0 ||
+	    strcmp(stopped->status.role, "removed") != 0)
+		return false;
+	report_add(d->report, FINDING_PROBLEM,
+	           "node %llu has stopped after a takeover or recovery, and no node of the other "
+	           "side answers this host",
+	           ull(stopped->at.id));
+	advise_doctor_on(d, stopped);
+	if (d->facts->has_record) {
+		report_only_if(d->report,
+		               "the other side works, and this host still cannot use it");
+		advise_joining_again(d, true, false);
+	}
+	return true;
+}

@@ -1,0 +1,199 @@
+#include "envoy.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+#include "../../base/minmax.h"
+
+/* The pause between two rounds grows by a quarter. */
+#define PAUSE_MS_MIN 250u
+#define PAUSE_MS_MAX 3000u
+
+struct envoy {
+	struct core *core;
+	struct addresses *addresses;
+	struct ledger *ledger;
+	struct fencing *fencing;
+
+	char contact[WIRE_TEXT_MAX]; /* for the next round */
+	uint64_t due_ms, pause_ms;
+};
+
+/* A message with this node's report, which is signed when it is first needed. */
+struct letter {
+	const struct split_report *report;
+	struct wire_split message;
+	struct buf bytes;
+};
+
+struct envoy *envoy_new(struct core *core, struct addresses *addresses, struct ledger *ledger,
+                        struct fencing *fencing)
+{
+	struct envoy *e = mem_alloc(sizeof(*e));
+
+	*e = (struct envoy){core, addresses, ledger, .fencing = fencing};
+	return e;
+}
+
+void envoy_free(struct envoy *e)
+{
+	free(e);
+}
+
+/* A node without a log belongs to no side. */
+static bool has_side(const struct envoy *e)
+{
+	return !core_is_inactive(e->core) && core_status(e->core).last.index != 0;
+}
+
+static const char *find_leader(const struct envoy *e)
+{
+	const raft_id leader = core_status(e->core).leader;
+
+	return leader != 0 ? addresses_of(e->addresses, leader) : "";
+}
+
+/* ---- sending ---- */
+
+static const struct wire_split *seal_letter(const struct envoy *e, struct letter *l)
+{
+	const struct replica_shell *sh = core_shell(e->core);
+
+	if (l->bytes.len > 0)
+		return &l->message;
+	split_report_encode(l->report, &l->bytes);
+	l->message = (struct wire_split){l->bytes.data, .report_len = (uint32_t)l->bytes.len};
+	if (sh->keyring != NULL)
+		sh->keyring->sign_report(sh->ctx, l->bytes.data, l->bytes.len,
+		                         l->message.signature);
+	return &l->message;
+}
+
+static void send_letter(const struct envoy *e, struct letter *l, const char *address)
+{
+	const struct replica_shell *sh = core_shell(e->core);
+
+	if (address[0] != '\0' && strcmp(address, l->report->sender.address) != 0)
+		sh->carry_split(sh->ctx, address, seal_letter(e, l));
+}
+
+static void send_round(const struct envoy *e, struct letter *l)
+{
+	const struct split_report *own = l->report;
+	const struct split_record *record = &own->side.record;
+
+	for (const struct split_node *n = record->nodes; n < record->nodes + record->n_nodes; n++)
+		if (split_node_is_open(n) || core_date_s(e->core) < n->until_s)
+			send_letter(e, l,
+			            split_has_member(&own->side, n)
+			                    ? addresses_of(e->addresses, n->id)
+			                    : n->address);
+	for (size_t i = 0; i < own->winner.n_members; i++)
+		send_letter(e, l, own->winner.members[i].address);
+	for (size_t i = 0; split_report_has_winner(own) && i < own->side.n_members; i++)
+		send_letter(e, l, addresses_of(e->addresses, own->side.members[i].id));
+	if (own->n_pending > 0 && ledger_take_report(e->ledger, &own->side, own, true))
+		send_letter(e, l, find_leader(e));
+	send_letter(e, l, core_opts(e->core)->yield_to);
+	send_letter(e, l, e->contact);
+}
+
+void envoy_work(struct envoy *e, bool has_news)
+{
+	struct letter l = {0};
+
+	if ((!has_news && core_now_ms(e->core) < e->due_ms) || !has_side(e))
+		return;
+	l.report = fencing_report(e->fencing);
+	send_round(e, &l);
+	e->contact[0] = '\0';
+	e->pause_ms = has_news || l.bytes.len == 0
+	                      ? PAUSE_MS_MIN
+	                      : clamp_u64(PAUSE_MS_MIN, e->pause_ms * 5 / 4, PAUSE_MS_MAX);
+	e->due_ms = core_now_ms(e->core) + e->pause_ms;
+	buf_free(&l.bytes);
+}
+
+void envoy_add_contact(struct envoy *e, const char *address)
+{
+	(void)snprintf(e->contact, sizeof(e->contact), "%s", address);
+}
+
+/* ---- receiving ---- */
+
+static bool is_authentic(const struct envoy *e, const struct wire_split *m,
+                         const struct split_report *r)
+{
+	const struct replica_keyring *keyring = core_shell(e->core)->keyring;
+
+	if (keyring == NULL)
+		return !m->is_unvouched;
+	return keyring->has_signed_report(r->sender.key, m->report, m->report_len, m->signature);
+}
+
+static void relay_to_leader(const struct envoy *e, struct wire_split m)
+{
+	const struct replica_shell *sh = core_shell(e->core);
+
+	if (m.is_relayed || find_leader(e)[0] == '\0')
+		return;
+	m.is_relayed = true;
+	sh->carry_split(sh->ctx, find_leader(e), &m);
+}
+
+/* Returns whether the message has a report about this cluster. `is_chosen`: an administrator has named its sender. */
+static bool take_message(struct envoy *e, const struct wire_split *m, bool is_chosen)
+{
+	struct split_report *r = split_report_decode(m->report, m->report_len);
+	const struct split_report *own = fencing_report(e->fencing);
+	const bool is_related = r != NULL && split_are_related(&own->side, &r->side);
+	const bool is_signed = is_related && is_authentic(e, m, r);
+
+	if (is_signed && is_chosen)
+		fencing_yield(e->fencing, r);
+	else if (is_signed)
+		fencing_take_report(e->fencing, r);
+	if (is_related && !fencing_has_winner(e->fencing) &&
+	    ledger_take_report(e->ledger, &own->side, r, is_signed))
+		relay_to_leader(e, *m);
+	free(r);
+	return is_related;
+}
+
+void envoy_take_answer(struct envoy *e, const char *address, const struct wire_split *m)
+{
+	if (has_side(e))
+		(void)take_message(e, m, strcmp(address, core_opts(e->core)->yield_to) == 0);
+}
+
+/* A client that has followed the other side needs this side's roster to come back. */
+static void put_answer(const struct envoy *e, const struct roster_host *caller, struct buf *out)
+{
+	struct split_report *own = mem_dup(fencing_report(e->fencing), sizeof(*own));
+	struct letter l = {.report = own};
+	struct buf roster = {0};
+
+	if (caller != NULL && caller->role != CERT_NODE && !core_is_witness(e->core) &&
+	    !split_report_has_winner(own))
+		roster_encode_for(ledger_roster(e->ledger), caller, &roster);
+	own->roster = roster.data;
+	own->roster_len = (uint32_t)roster.len;
+	wire_put(out, FRAME_SPLIT, seal_letter(e, &l));
+	buf_free(&l.bytes);
+	buf_free(&roster);
+	free(own);
+}
+
+void envoy_answer(struct envoy *e, const struct wire_split *m, const char *caller_key,
+                  struct buf *out)
+{
+	const struct roster *roster = ledger_roster(e->ledger);
+	const struct roster_host *caller =
+	        roster != NULL ? roster_find_key(roster, caller_key) : NULL;
+
+	if (has_side(e) && (take_message(e, m, false) || roster == NULL || caller != NULL))
+		put_answer(e, caller, out);
+	else
+		wire_put(out, FRAME_SPLIT, &(struct wire_split){0});
+}

@@ -1,0 +1,280 @@
+#include "ledger.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+#include "../../raft/conf.h"
+
+#define PROPOSE_MS 100u
+
+_Static_assert(SPLIT_MEMBERS_MAX >= RAFT_MEMBERS_MAX && SPLIT_ADDRESS_BYTES > RAFT_ADDRESS_MAX,
+               "a report lists all members");
+
+struct ledger {
+	struct core *core;
+	struct changes *changes;
+	struct members *members;
+	const struct incarnations *incarnations;
+	const struct trust *trust;
+	struct registrar *registrar;
+
+	struct split_record applied, draft;
+	uint64_t applied_hash;
+	raft_term draft_term; /* the draft is valid while this node leads in this term */
+	uint64_t propose_ms;
+};
+
+struct ledger *ledger_new(struct core *core, struct changes *changes, struct members *members,
+                          const struct incarnations *incarnations, const struct trust *trust,
+                          struct registrar *registrar)
+{
+	struct ledger *l = mem_alloc(sizeof(*l));
+
+	*l = (struct ledger){core, changes, members, incarnations, trust, .registrar = registrar};
+	return l;
+}
+
+void ledger_free(struct ledger *l)
+{
+	free(l);
+}
+
+/* ---- this side ---- */
+
+const struct split_record *ledger_record(const struct ledger *l)
+{
+	return &l->applied;
+}
+
+const struct roster *ledger_roster(const struct ledger *l)
+{
+	return l->trust != NULL ? trust_in_use(l->trust) : NULL;
+}
+
+struct split_rank ledger_rank(const struct ledger *l)
+{
+	const bool has_data = !core_is_witness(l->core) && core_damage(l->core) == NULL;
+
+	return (struct split_rank){core_status(l->core).last.term,
+	                           has_data ? outline_epoch(core_outline(l->core)) : 0,
+	                           l->trust != NULL ? ledger_roster(l)->generation : 0};
+}
+
+static struct split_node describe_member(const struct ledger *l, raft_id id)
+{
+	const uint64_t incarnation = id == core_id(l->core)
+	                                     ? core_opts(l->core)->raft.incarnation
+	                                     : incarnations_find(l->incarnations, id);
+
+	return split_describe_node(id, incarnation, core_address_of(l->core, id), ledger_roster(l));
+}
+
+void ledger_describe(const struct ledger *l, struct split_report *own)
+{
+	struct split_node sender = describe_member(l, core_id(l->core));
+	struct split_side *s = &own->side;
+	raft_id ids[3 * RAFT_MEMBERS_MAX];
+
+	sender.state = own->sender.state;
+	sender.serial = own->sender.serial;
+	own->sender = sender;
+	s->rank = ledger_rank(l);
+	s->record = l->applied;
+	s->n_members = raft_conf_members(core_conf(l->core), ids);
+	for (size_t i = 0; i < s->n_members; i++)
+		s->members[i] = describe_member(l, ids[i]);
+}
+
+/* ---- the draft ---- */
+
+static bool has_draft(const struct ledger *l)
+{
+	return core_leads(l->core) && l->draft_term == core_status(l->core).term;
+}
+
+/* A member of an older release sends no report, but keeps its old store. */
+static void note_member(struct ledger *l, raft_id id)
+{
+	const struct split_node member = describe_member(l, id);
+	const struct split_rank own = ledger_rank(l);
+	struct raft_peer_status peer;
+
+	if (id != core_id(l->core) && (!raft_get_peer(core_raft(l->core), id, &peer) ||
+	                               peer.match < core_status(l->core).commit))
+		return;
+	for (struct split_node *n = l->draft.nodes; n < l->draft.nodes + l->draft.n_nodes; n++) {
+		if (split_find_node(n, 1, &member) != NULL && !split_outranks(l->draft.rival, own))
+			n->state = SPLIT_STOPPED;
+		if (!split_node_is_open(n) && strcmp(n->address, member.address) == 0)
+			n->until_s = 0;
+	}
+}
+
+static void propose_in_roster(struct ledger *l)
+{
+	struct roster next;
+
+	if (!registrar_is_idle(l->registrar))
+		return;
+	roster_copy(&next, trust_applied(l->trust));
+	next.split = l->draft;
+	if (next.generation <= l->draft.defeated_generation)
+		next.generation = l->draft.defeated_generation + 1;
+	(void)registrar_propose_if_changed(l->registrar, &next, &(struct rfs_err){0});
+	roster_free(&next);
+}
+
+static void propose_alone(struct ledger *l)
+{
+	struct buf b = {0};
+
+	split_record_encode(&l->draft, &b);
+	changes_add_own(l->changes,
+	                &(struct fs_op){FS_OP_ROSTER_SET, .roster = {.old_hash = l->applied_hash,
+	                                                             .data = b.data,
+	                                                             .data_len = (uint32_t)b.len}});
+	buf_free(&b);
+}
+
+void ledger_work(struct ledger *l)
+{
+	const struct store_roster stored = store_get_roster(core_store(l->core));
+	raft_id ids[3 * RAFT_MEMBERS_MAX];
+
+	if (stored.hash != l->applied_hash &&
+	    !split_record_decode(&l->applied, stored.data, stored.len))
+		log_error("the record of the last takeover or recovery is damaged");
+	l->applied_hash = stored.hash;
+	if (core_now_ms(l->core) < l->propose_ms || !core_leads(l->core) ||
+	    !core_is_up_to_date(l->core))
+		return;
+	l->propose_ms = core_now_ms(l->core) + PROPOSE_MS;
+	if (!has_draft(l))
+		l->draft = l->applied;
+	l->draft_term = core_status(l->core).term;
+	for (size_t i = l->draft.n_nodes > 0 ? raft_conf_members(core_conf(l->core), ids) : 0;
+	     i-- > 0;)
+		note_member(l, ids[i]);
+	if (changes_have_roster(l->changes) || split_record_equal(&l->draft, &l->applied))
+		return;
+	if (l->trust != NULL)
+		propose_in_roster(l);
+	else
+		propose_alone(l);
+}
+
+bool ledger_take_report(struct ledger *l, const struct split_side *own,
+                        const struct split_report *r, bool is_authentic)
+{
+	struct split_record trial = l->applied;
+
+	split_take_report(has_draft(l) ? &l->draft : &trial, own, r, is_authentic,
+	                  core_date_s(l->core));
+	return !core_leads(l->core) && !split_record_equal(&trial, &l->applied);
+}
+
+/* ---- requests ---- */
+
+static void carry_out(struct split_record *r, const struct wire_admin *ask)
+{
+	const struct split_changes changes = {ask->member, .epoch = ask->epoch,
+	                                      .newest = ask->newest, .common = ask->common};
+
+	if (ask->kind == WIRE_ADMIN_SPLIT_MERGED)
+		split_note_merged(r, &changes);
+	else if (ask->kind == WIRE_ADMIN_SPLIT_DISCARD)
+		split_discard(r, &changes);
+	else
+		for (size_t i = 0; i < ask->n_members; i++)
+			split_declare_lost(r, ask->members[i]);
+}
+
+static bool names_node(const struct split_record *r, raft_id id)
+{
+	for (size_t i = 0; i < r->n_changes; i++)
+		if (r->changes[i].node == id)
+			return true;
+	return split_find_node(r->nodes, r->n_nodes, &(struct split_node){.id = id}) != NULL;
+}
+
+/* The client repeats the request until it would change nothing. */
+bool ledger_handle(struct ledger *l, struct replica_client *c, const struct wire_admin *ask)
+{
+	struct split_record trial;
+
+	if (ask->kind < WIRE_ADMIN_SPLIT_LOST || ask->kind > WIRE_ADMIN_SPLIT_DISCARD)
+		return false;
+	for (size_t i = 0; has_draft(l) && i < ask->n_members; i++) {
+		if (names_node(&l->draft, ask->members[i]))
+			continue;
+		members_reply(l->members, c, ask->id, -ENOENT,
+		              "no takeover or recovery has left out node %llu",
+		              ull(ask->members[i]));
+		return true;
+	}
+	trial = l->applied;
+	carry_out(&trial, ask);
+	if (has_draft(l))
+		carry_out(&l->draft, ask);
+	if (!core_leads(l->core))
+		members_reply(l->members, c, ask->id, RFS_ENOTLEADER, "node %llu is not the leader",
+		              ull(core_id(l->core)));
+	else if (!has_draft(l) || !split_record_equal(&trial, &l->applied))
+		members_reply(l->members, c, ask->id, RFS_EBUSYLIMIT,
+		              "the record of the split is still being changed");
+	else
+		members_reply(l->members, c, ask->id, 0, "the record of the split is up to date");
+	return true;
+}
+
+/* ---- the status ---- */
+
+static struct wire_split_item describe_changes(const struct split_record *r,
+                                               const struct split_changes *c)
+{
+	const struct split_node *node =
+	        split_find_node(r->nodes, r->n_nodes, &(struct split_node){.id = c->node});
+	struct wire_split_item item = {c->node,           .newest = c->newest,
+	                               .epoch = c->epoch, .common = c->common,
+	                               .count = c->count, .is_partial = c->is_partial};
+
+	memcpy(item.name, c->name, sizeof(item.name));
+	if (node != NULL && strcmp(node->name, c->name) == 0)
+		memcpy(item.address, node->address, sizeof(node->address));
+	return item;
+}
+
+static int compare_items(const void *a, const void *b)
+{
+	const struct wire_split_item *x = a, *y = b;
+	const int order =
+	        raft_pos_is_older(x->newest, y->newest) - raft_pos_is_older(y->newest, x->newest);
+
+	return order != 0 ? order : (x->id > y->id) - (x->id < y->id);
+}
+
+void ledger_get_status(const struct ledger *l, struct wire_split_status *st)
+{
+	const struct split_record *r = &l->applied;
+	size_t n = 0, n_nodes;
+
+	for (const struct split_node *node = r->nodes;
+	     node < r->nodes + r->n_nodes && n < WIRE_SPLIT_ITEMS_MAX; node++) {
+		st->needs_couriers |= split_node_may_serve(node, core_date_s(l->core));
+		if (!split_node_is_open(node))
+			continue;
+		st->items[n] =
+		        (struct wire_split_item){node->id, .serves = node->state == SPLIT_SERVES};
+		memcpy(st->items[n].name, node->name, sizeof(node->name));
+		memcpy(st->items[n++].address, node->address, sizeof(node->address));
+	}
+	n_nodes = n;
+	for (size_t i = 0; i < r->n_changes && n < WIRE_SPLIT_ITEMS_MAX; i++)
+		if (split_changes_are_open(&r->changes[i]))
+			st->items[n++] = describe_changes(r, &r->changes[i]);
+	qsort(st->items + n_nodes, n - n_nodes, sizeof(*st->items), compare_items);
+	st->n_items = n;
+	st->has_record = r->n_nodes > 0;
+}

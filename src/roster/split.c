@@ -1,0 +1,223 @@
+#include "split.h"
+
+#include <stdio.h>
+#include <string.h>
+#include "../base/log.h"
+#include "../base/minmax.h"
+
+static void remove_item(void *items, size_t *n, size_t size, size_t i)
+{
+	memmove((char *)items + i * size, (char *)items + (i + 1) * size, (--*n - i) * size);
+}
+
+/* ---- ranks and epochs ---- */
+
+bool split_outranks(struct split_rank a, struct split_rank b)
+{
+	if (raft_has_recovery_between(a.term, b.term))
+		return false;
+	/* A witness, and a node with a damaged store, do not know their epoch. */
+	return raft_has_recovery_between(b.term, a.term) || (b.epoch != 0 && a.epoch > b.epoch);
+}
+
+bool split_is_same_side(struct split_rank a, struct split_rank b)
+{
+	return !split_outranks(a, b) && !split_outranks(b, a);
+}
+
+void split_raise_rank(struct split_rank *rank, struct split_rank to)
+{
+	if (raft_has_recovery_between(rank->term, to.term))
+		rank->term = to.term;
+	rank->epoch = max_u64(rank->epoch, to.epoch);
+	rank->generation = max_u64(rank->generation, to.generation);
+}
+
+struct split_epoch split_last_epoch(const struct split_record *r)
+{
+	return r->n_epochs > 0 ? r->epochs[r->n_epochs - 1] : (struct split_epoch){0};
+}
+
+struct split_rank split_rank_of(const struct split_record *r)
+{
+	return (struct split_rank){.term = split_last_epoch(r).term,
+	                           .epoch = split_last_epoch(r).index};
+}
+
+const struct split_epoch *split_find_epoch(const struct split_record *r, raft_index index)
+{
+	for (size_t i = 0; i < r->n_epochs; i++)
+		if (r->epochs[i].index == index)
+			return &r->epochs[i];
+	return NULL;
+}
+
+const struct split_epoch *split_find_child(const struct split_record *r, raft_index parent)
+{
+	for (size_t i = 0; i < r->n_epochs; i++)
+		if (r->epochs[i].parent == parent)
+			return &r->epochs[i];
+	return NULL;
+}
+
+void split_add_epoch(struct split_record *r, const struct split_epoch *e)
+{
+	if (r->n_epochs == SPLIT_EPOCHS_MAX)
+		remove_item(r->epochs, &r->n_epochs, sizeof(*e), 0);
+	r->epochs[r->n_epochs++] = *e;
+}
+
+/* ---- nodes ---- */
+
+static bool has_same_data(const struct split_node *a, const struct split_node *b)
+{
+	if (a->incarnation != 0 && b->incarnation != 0)
+		return a->incarnation == b->incarnation;
+	return a->key[0] == '\0' || b->key[0] == '\0' || strcmp(a->key, b->key) == 0;
+}
+
+struct split_node *split_find_node(const struct split_node *nodes, size_t n,
+                                   const struct split_node *like)
+{
+	while (n-- > 0)
+		if (nodes[n].id == like->id && has_same_data(&nodes[n], like))
+			return (struct split_node *)&nodes[n];
+	return NULL;
+}
+
+bool split_node_is_open(const struct split_node *node)
+{
+	return node->state != SPLIT_STOPPED && node->state != SPLIT_LOST;
+}
+
+bool split_node_may_serve(const struct split_node *node, int64_t now_s)
+{
+	return split_node_is_open(node) || (node->may_continue && now_s < node->until_s);
+}
+
+struct split_node *split_add_node(struct split_record *r, const struct split_node *node,
+                                  int64_t now_s)
+{
+	struct split_node *entry = split_find_node(r->nodes, r->n_nodes, node);
+
+	if (entry != NULL)
+		return entry;
+	for (size_t i = 0; r->n_nodes == SPLIT_NODES_MAX; i++)
+		if (i == r->n_nodes)
+			return NULL;
+		else if (!split_node_is_open(&r->nodes[i]))
+			remove_item(r->nodes, &r->n_nodes, sizeof(*node), i);
+	entry = &r->nodes[r->n_nodes++];
+	*entry = *node;
+	entry->state = SPLIT_UNHEARD;
+	entry->serial = 0;
+	entry->until_s = now_s + SPLIT_WATCH_S;
+	entry->may_continue = false;
+	return entry;
+}
+
+bool split_may_continue(const struct split_record *r, const char *key, int64_t now_s)
+{
+	for (const struct split_node *n = r->nodes; n < r->nodes + r->n_nodes; n++)
+		if (n->may_continue && now_s < n->until_s && key[0] != '\0' &&
+		    strcmp(n->key, key) == 0)
+			return true;
+	return false;
+}
+
+void split_declare_lost(struct split_record *r, raft_id id)
+{
+	for (struct split_node *n = r->nodes; n < r->nodes + r->n_nodes; n++) {
+		if (n->id != id)
+			continue;
+		n->state = SPLIT_LOST;
+		n->may_continue = false;
+		r->defeated_generation = r->rival.generation;
+	}
+}
+
+/* ---- changes ---- */
+
+bool split_changes_are_open(const struct split_changes *c)
+{
+	return !c->is_merged && !c->is_discarded;
+}
+
+/* Within an epoch, a log has all acknowledged changes of each older one (Raft paper, 5.4). The log of a diverged node,
+ * whose `common` is not known, is the exception. */
+static bool includes_changes(const struct split_changes *all, const struct split_changes *part)
+{
+	if (all->epoch != part->epoch || raft_pos_is_older(all->newest, part->newest))
+		return false;
+	return all->common <= part->common;
+}
+
+static bool has_changes(const struct split_record *r, const struct split_changes *c)
+{
+	const struct split_epoch *child = split_find_child(r, c->epoch);
+
+	for (size_t i = 0; i < r->n_changes; i++)
+		if (r->changes[i].is_merged && includes_changes(&r->changes[i], c))
+			return true;
+	return child != NULL && c->common != 0 && !raft_pos_is_older(child->end, c->newest);
+}
+
+static struct split_changes *find_changes(const struct split_record *r,
+                                          const struct split_changes *like)
+{
+	for (const struct split_changes *c = r->changes; c < r->changes + r->n_changes; c++)
+		if (c->node == like->node && c->epoch == like->epoch &&
+		    c->newest.index == like->newest.index && c->newest.term == like->newest.term)
+			return (struct split_changes *)c;
+	return NULL;
+}
+
+bool split_knows_changes(const struct split_record *r, const struct split_changes *c)
+{
+	return find_changes(r, c) != NULL || has_changes(r, c);
+}
+
+static void append_changes(struct split_record *r, const struct split_changes *c)
+{
+	for (size_t i = 0; r->n_changes == SPLIT_CHANGES_MAX; i++)
+		if (i == r->n_changes)
+			return; /* the node reports them until there is room */
+		else if (!split_changes_are_open(&r->changes[i]))
+			remove_item(r->changes, &r->n_changes, sizeof(*c), i);
+	r->changes[r->n_changes++] = *c;
+}
+
+void split_add_changes(struct split_record *r, const struct split_changes *c)
+{
+	if (split_changes_are_open(c) && !split_knows_changes(r, c))
+		append_changes(r, c);
+}
+
+void split_note_merged(struct split_record *r, const struct split_changes *backup)
+{
+	struct split_changes merged = *backup;
+	const bool is_new = !has_changes(r, backup);
+
+	for (size_t i = 0; i < r->n_changes; i++)
+		r->changes[i].is_merged |= includes_changes(backup, &r->changes[i]);
+	merged.is_merged = true;
+	if (is_new)
+		append_changes(r, &merged);
+}
+
+void split_discard(struct split_record *r, const struct split_changes *c)
+{
+	struct split_changes *listed = find_changes(r, c);
+
+	if (listed != NULL)
+		listed->is_discarded = true;
+}
+
+struct split_backup_name split_backup_name(struct raft_pos newest)
+{
+	struct split_backup_name name;
+
+	(void)snprintf(name.text, sizeof(name.text), "left-out-%llu-%llu.backup", ull(newest.term),
+	               ull(newest.index));
+	return name;
+}
