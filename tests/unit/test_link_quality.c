@@ -69,6 +69,20 @@ START_TEST(test_hung_connections_count_only_if_packets_are_missing)
 }
 END_TEST
 
+START_TEST(test_packets_lost_in_an_outage_are_no_sign_of_a_small_mtu)
+{
+	connect_to(7);
+	facts.is_retransmitting = true;
+	(void)pass_time(1500, 0);
+	facts = (struct link_facts){.connection = ++n_connections};
+	(void)pass_time(1000, 0);
+	for (unsigned i = 0; i < 3; i++) { /* the link is back, but the process is paused */
+		connect_to(0);
+		ck_assert_uint_eq(pass_time(2000, 0).fault, WIRE_LINK_GOOD);
+	}
+}
+END_TEST
+
 START_TEST(test_a_fault_is_remembered_for_a_quarter_of_an_hour)
 {
 	connect_to(7);
@@ -102,6 +116,7 @@ int main(void)
 	tcase_add_loop_test(t, test_outages_count_but_restarts_do_not, 0, 2);
 	tcase_add_loop_test(t, test_a_link_with_rare_breaks_counts_between_them, 0, 2);
 	tcase_add_loop_test(t, test_hung_connections_count_only_if_packets_are_missing, 0, 2);
+	tcase_add_test(t, test_packets_lost_in_an_outage_are_no_sign_of_a_small_mtu);
 	tcase_add_test(t, test_a_fault_is_remembered_for_a_quarter_of_an_hour);
 	tcase_add_test(t, test_a_dead_host_gets_no_slack);
 	suite_add_tcase(s, t);

@@ -57,6 +57,16 @@ static void note_fault(struct quality *q, enum wire_link_fault fault, uint64_t a
 
 /* ---- large packets ---- */
 
+/* Whether not even the small packets pass that open a connection. */
+static bool is_link_down(const struct quality *q)
+{
+	const struct link_facts *f = &q->facts;
+
+	if (f->connection == 0)
+		return f->end_code == -EHOSTUNREACH || f->end_code == -ENETUNREACH;
+	return !f->is_accepted && has_lasted(q, q->dialed_ms, OUTAGE_MS);
+}
+
 /* A connection is accepted with small packets, and proven with large ones. Those to a frozen process hang too, but lose
  * no packet. */
 static void look_for_hung_connections(struct quality *q)
@@ -68,6 +78,8 @@ static void look_for_hung_connections(struct quality *q)
 		q->n_hung = 0;
 		q->faults[WIRE_LINK_DROPS_LARGE].until_ms = 0;
 	}
+	if (is_link_down(q)) /* the outage explains the missing packets */
+		q->has_missed_packets = false;
 	if (f->is_proven || !f->is_accepted || q->has_hung)
 		return;
 	q->has_missed_packets |= f->is_retransmitting || f->has_had_gap;
@@ -191,6 +203,7 @@ static void change_connection(struct quality *q)
 {
 	const int code = q->facts.end_code;
 
+	q->dialed_ms = q->sampled_ms;
 	q->unproven_ms = 0;
 	q->has_hung = false;
 	q->counted_packets = q->counted_lost = 0;

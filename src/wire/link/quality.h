@@ -36,7 +36,8 @@ struct quality {
 	uint64_t unproven_ms;    /* since when the connection is accepted, but not proven */
 	unsigned n_hung;         /* such connections in a row */
 	bool has_hung;           /* the present one is among them */
-	bool has_missed_packets; /* since the link last worked */
+	bool has_missed_packets; /* since the link last worked, or was last down */
+	uint64_t dialed_ms;      /* when the present connection was first sampled */
 
 	/* The counters of `facts`, as far as they are judged. */
 	uint32_t counted_packets, counted_lost;
