@@ -119,12 +119,13 @@ static void warn_if_rules_are_evadable(struct node *n)
 
 static void save_current_date(struct node *n)
 {
-	const uint64_t date_ms = replica_current_date_ms(n->replica);
+	const struct clock_moment at = replica_last_current(n->replica);
 
-	if (date_ms == 0 || date_ms == n->saved_date_ms || clock_mono_ms() < n->save_date_at_ms)
+	if (at.date_ms == 0 || at.date_ms == n->saved_date_ms ||
+	    clock_mono_ms() < n->save_date_at_ms)
 		return;
-	current_date_write(n->dir.path, date_ms);
-	n->saved_date_ms = date_ms;
+	current_date_write(n->dir.path, at);
+	n->saved_date_ms = at.date_ms;
 	n->save_date_at_ms = clock_mono_ms() + SAVE_DATE_MS;
 }
 
@@ -215,7 +216,8 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	        .incarnations_name = DATADIR_INCARNATIONS,
 	        .lineage_name = DATADIR_LINEAGE,
 	        .run = n->identity.hello.run,
-	        .current_date_ms = current_date_read(n->dir.path),
+	        .boot_id = moment_boot_id(),
+	        .last_current = current_date_read(n->dir.path),
 	        .raft = {.id = n->id,
 	                 .seed = clock_random_u64(),
 	                 .election_min_ms = c->election_min_ms,

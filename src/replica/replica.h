@@ -33,6 +33,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include "../base/moment.h"
 #include "../metrics/histogram.h"
 #include "../raft/raft.h"
 #include "../store/snapshot.h"
@@ -174,7 +175,8 @@ struct replica_opts {
 	uint64_t disk_id;
 	bool copies_on_write; /* the file system may need space for an overwrite */
 
-	uint64_t current_date_ms; /* a result of replica_current_date_ms() from before this start, or 0 */
+	uint64_t boot_id;           /* see moment_boot_id() */
+	struct clock_moment last_current; /* from replica_last_current() before this start, or zeros */
 
 	/* Not "": an administrator gives up this node's side of a split for that of the node at this address. */
 	char yield_to[WIRE_TEXT_MAX];
@@ -392,9 +394,9 @@ const struct outline *replica_outline(const struct replica *r); /* may be used a
 /* Whether this node has once caught up with the cluster. Before that, its rights may be those from
  * before a restriction, however old that is. */
 bool replica_was_current(const struct replica *r);
-/* A standby has all changes that were acknowledged before this date, in ms since 1970. The shell should save it from
- * time to time. 0: this node is no standby, or does not know. */
-uint64_t replica_current_date_ms(const struct replica *r);
+/* A standby has all changes that were acknowledged before this moment. The shell should save it from time to time.
+ * Zeros: this node is not a standby, or does not know. */
+struct clock_moment replica_last_current(const struct replica *r);
 bool replica_is_damaged(const struct replica *r);  /* see repair.h */
 bool replica_is_diverged(const struct replica *r); /* see comparison.h */
 /* Whether one of these two holds, or the node is a witness. Then no client may get an answer from the store. */

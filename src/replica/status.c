@@ -102,6 +102,7 @@ void replica_get_health(void *replica, struct wire_health *h)
 	                          .is_rolled_back = comparison_is_rolled_back(r->comparison),
 	                          .needs_witness = raft_needs_witness(core_raft(r->core)),
 	                          .behind_ms = standby_lag_ms(r->standby_lag, rs.id),
+	                          .is_lag_estimate = standby_lag_is_estimate(r->standby_lag, rs.id),
 	                          .n_contacts = peer_health_list_heard(r->peer_health, heard)};
 	for (size_t i = 0; i < h->n_contacts; i++)
 		h->contacts[i] = describe_contact(r, heard[i]);
@@ -180,9 +181,9 @@ bool replica_was_current(const struct replica *r)
 	return reads_was_current(r->reads);
 }
 
-uint64_t replica_current_date_ms(const struct replica *r)
+struct clock_moment replica_last_current(const struct replica *r)
 {
-	return standby_lag_current_date_ms(r->standby_lag);
+	return standby_lag_last_current(r->standby_lag);
 }
 
 bool replica_is_damaged(const struct replica *r)

@@ -114,7 +114,7 @@ static const struct field member[] = {
 	[7] = FIELD(snapshot), FIELD(only_old), FIELD(only_new), FIELD(name), FIELD(is_full),
 	[12] = FIELD(snapshot_sent), FIELD(snapshot_bytes), FIELD(agrees), FIELD(differs),
 	[16] = FIELD(is_refused), FIELD(is_witness), FIELD(lags),
-	[19] = FIELD(is_preferred), FIELD(behind_ms), FIELD(is_lag_unknown),
+	[19] = FIELD(is_preferred), FIELD(behind_ms), FIELD(is_lag_unknown), FIELD(is_lag_estimate),
 };
 #undef STRUCT
 static const struct fields member_fields = FIELDS(member, struct wire_member);
@@ -136,13 +136,13 @@ static const struct field link_report[] = {[1] = LINK_FIELDS()};
 #undef STRUCT
 static const struct fields link_fields = FIELDS(link_report, struct wire_link);
 
-/* 15 fields. `in` is empty, or the name of a struct wire_health with a dot. */
+/* 16 fields. `in` is empty, or the name of a struct wire_health with a dot. */
 #define HEALTH_FIELDS(in) \
 	FIELD(in id), FIELD(in last.index), FIELD(in last.term), FIELD(in term), FIELD(in leader_id), \
 	FIELD(in conf_index), FIELD(in room), FIELD(in disk_hangs), FIELD(in is_damaged), \
 	FIELD(in is_diverged), FIELD(in is_rolled_back), FIELD(in needs_witness), \
 	FIELD_ARRAY(in contacts, in n_contacts, contact_fields), \
-	FIELD_ARRAY(in links, in n_links, link_fields), FIELD(in behind_ms)
+	FIELD_ARRAY(in links, in n_links, link_fields), FIELD(in behind_ms), FIELD(in is_lag_estimate)
 
 #define STRUCT wire_health
 static const struct field health[] = {[1] = HEALTH_FIELDS()};

@@ -252,6 +252,7 @@ struct wire_member {
 	 * answering node only knows that this is the least possible value. 0: that node's release does not say. */
 	uint64_t behind_ms;
 	bool is_lag_unknown;
+	bool is_lag_estimate; /* the standby's host was rebooted, so `behind_ms` relies on its date */
 };
 
 #define WIRE_SWITCH_LAG_MS 5000u /* a standby that is further behind cannot become a voter in a switchover */
@@ -311,6 +312,7 @@ struct wire_health {
 	struct wire_link links[WIRE_CONTACTS_MAX]; /* since release 1.1.0; good links are left out */
 	size_t n_links;
 	uint64_t behind_ms; /* of a standby, as in struct wire_member; 0: not known */
+	bool is_lag_estimate;
 };
 
 static inline struct wire_link wire_find_link(const struct wire_health *h, uint64_t id)

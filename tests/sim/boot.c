@@ -118,7 +118,8 @@ static struct replica_opts make_options(const struct sim_node *v)
 	        .session_timeout_ms = (uint32_t)p->session_ms,
 	        .protocol_version_max = node_version(v),
 	        .patience_ms = SITES_PATIENCE_MS,
-	        .current_date_ms = v->current_date_ms,
+	        .boot_id = v->boot_id,
+	        .last_current = v->last_current,
 	        .knows_peers = p->nodes > 1,
 	        .trusts_idle_disk = p->idle_disks == 0,
 	        .starts_history = p->history == SIM_HISTORY_NEW,
@@ -159,6 +160,7 @@ static void power_on(struct sim_node *v)
 		memfs_kill(v->disk);
 	else
 		memfs_power_on(v->disk, v->end == END_POWER ? MEMFS_LOSE_SOME : MEMFS_LOSE_ALL);
+	v->boot_id += v->end != END_KILL || v->boot_id == 0;
 	if (v->rot != 0)
 		v->rotten = memfs_rot(v->disk, v->rot);
 	v->rot = 0;
@@ -315,7 +317,8 @@ void node_wipe(struct sim_node *v)
 	v->incarnation = rng_next(&s->rng) | 0x100;
 	memset(v->met, 0, sizeof(v->met));
 	v->broken = v->rotten = v->spoiled = v->full = v->has_started = false;
-	v->rot = v->current_date_ms = 0;
+	v->rot = 0;
+	v->last_current = (struct clock_moment){0};
 	v->lost = v->lost_before = true;
 	v->joins = s->certs != NULL || !operator_trusts_file(s, v) || rng_permille(&s->rng, 500);
 	v->end = END_KILL;

@@ -90,7 +90,8 @@ struct sim_node {
 	bool has_started; /* with this disk */
 	bool is_clone; /* see clones.h; watch.h does not check it */
 	bool is_old; /* its program supports only sim_plan.old_version */
-	uint64_t current_date_ms; /* see struct replica_opts */
+	uint64_t boot_id; /* this and last_current: see struct replica_opts */
+	struct clock_moment last_current;
 
 	/* valid while the node runs */
 	struct replica *replica;

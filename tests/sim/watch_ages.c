@@ -22,7 +22,7 @@ uint64_t watch_ages_promise_us(const struct sim *s, uint64_t asked_us, uint64_t 
 	const uint64_t rate = s->plan.weights[FAULT_CLOCK_DRIFT] != 0 ? SLOWEST_CLOCK : 1000;
 	const uint64_t age_us = (age_ms + 1) * 1000000 / rate;
 
-	return s->plan.wrong_date == 0 && age_us < asked_us ? asked_us - age_us : 0;
+	return age_us < asked_us ? asked_us - age_us : 0;
 }
 
 void watch_ages_check(const struct sim_node *v, uint64_t safe_us, const char *when)
@@ -41,6 +41,12 @@ void watch_ages_check(const struct sim_node *v, uint64_t safe_us, const char *wh
 		         when, v->at + 1, ull(index));
 }
 
+/* Then even an estimate must hold. */
+static bool are_dates_right(const struct sim *s)
+{
+	return s->plan.wrong_date == 0 && s->plan.weights[FAULT_CLOCK_JUMP] == 0;
+}
+
 /* A node that went back with its memory cannot know how long ago that was. */
 void watch_ages_turn(struct sim_node *v)
 {
@@ -49,15 +55,18 @@ void watch_ages_turn(struct sim_node *v)
 	const struct wire_member *own;
 
 	if (s->sites == NULL || !node_is_watched(v) || s->totals.thawed > 0 ||
-	    replica_current_date_ms(v->replica) == 0 || !rng_permille(&s->sites->rng, 100))
+	    replica_last_current(v->replica).date_ms == 0 || !rng_permille(&s->sites->rng, 100))
 		return;
-	if (s->plan.weights[FAULT_CLOCK_JUMP] ==
-	    0) /* across a restart, only the date shows the age */
-		v->current_date_ms = replica_current_date_ms(v->replica);
+	v->last_current = replica_last_current(v->replica);
 	st = (struct wire_status){0};
 	replica_get_status(v->replica, &st);
 	own = survey_member_of(&st, v->id);
-	if (wire_member_is_standby(own) && !own->is_lag_unknown)
+	if (!wire_member_is_standby(own) || own->is_lag_unknown)
+		return;
+	if (own->is_lag_estimate && v->last_current.boot_id == v->boot_id)
+		sim_fail(s, "the standby %u only estimates its age, although it was not rebooted",
+		         v->at + 1);
+	if (!own->is_lag_estimate || are_dates_right(s))
 		watch_ages_check(v, watch_ages_promise_us(s, s->now_us, own->behind_ms),
 		                 "in its status");
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
+#include "../../raft/conf.h"
 
 #define NS_PER_MS     1000000u
 #define REPORT_MS_MAX (1ull << 48) /* far enough from an overflow */
@@ -13,6 +14,7 @@ struct standby_lag {
 	const struct reads *reads;
 	/* `value` is wire_health.behind_ms. While that is 0, `heard_ms` is when this node learned of the standby. */
 	struct node_report reports[RAFT_MEMBERS_MAX];
+	bool is_estimate[RAFT_MEMBERS_MAX]; /* for each report */
 };
 
 struct standby_lag *standby_lag_new(struct core *core, const struct reads *reads)
@@ -31,29 +33,44 @@ void standby_lag_free(struct standby_lag *sl)
 
 /* ---- this node ---- */
 
-uint64_t standby_lag_current_date_ms(const struct standby_lag *sl)
+struct clock_moment standby_lag_last_current(const struct standby_lag *sl)
 {
 	const struct reads_moment at = reads_last_current(sl->reads);
+	const struct replica_opts *opts = core_opts(sl->core);
 
-	if (!raft_conf_is_standby(core_conf(sl->core), core_id(sl->core)))
-		return 0;
-	return at.date_ns != 0 ? at.date_ns / NS_PER_MS : core_opts(sl->core)->current_date_ms;
+	if (!raft_conf_may_take_over(core_conf(sl->core), core_id(sl->core)))
+		return (struct clock_moment){0};
+	if (at.date_ns == 0)
+		return opts->last_current;
+	return (struct clock_moment){at.date_ns / NS_PER_MS, opts->boot_id, at.mono_ns / NS_PER_MS};
 }
 
-/* The monotonic clock stands still while a machine is suspended, and the date can be set back. So the larger age
- * counts. Only the date reaches back to before a restart. */
+/* Whether the monotonic clock has run without a break since this node was last current. */
+static bool is_on_same_clock(const struct standby_lag *sl)
+{
+	const struct replica_opts *opts = core_opts(sl->core);
+
+	return reads_last_current(sl->reads).date_ns != 0 ||
+	       (opts->boot_id != 0 && opts->last_current.boot_id == opts->boot_id &&
+	        opts->last_current.mono_ms <= core_now_ns(sl->core) / NS_PER_MS);
+}
+
+/* Rounded up. 0: `then_ms` is in the future. */
+static uint64_t elapsed_ms(uint64_t then_ms, uint64_t now_ns)
+{
+	return then_ms <= now_ns / NS_PER_MS ? now_ns / NS_PER_MS - then_ms + 1 : 0;
+}
+
+/* The monotonic clock may stop while a virtual machine is paused, and the date can be set back. So the larger age
+ * counts. After a reboot, only the date is left. */
 static uint64_t own_lag_ms(const struct standby_lag *sl)
 {
-	const struct reads_moment at = reads_last_current(sl->reads);
-	const uint64_t then_ms = standby_lag_current_date_ms(sl);
-	const uint64_t date_ms = core_date_ns(sl->core) / NS_PER_MS;
-	const uint64_t by_date_ms = then_ms != 0 && then_ms <= date_ms ? date_ms - then_ms + 1 : 0;
+	const struct clock_moment then = standby_lag_last_current(sl);
 
-	if (core_damage(sl->core) != NULL || core_is_diverged(sl->core))
+	if (then.date_ms == 0 || core_damage(sl->core) != NULL || core_is_diverged(sl->core))
 		return 0;
-	if (at.date_ns == 0)
-		return by_date_ms;
-	return max_u64(by_date_ms, (core_now_ns(sl->core) - at.mono_ns) / NS_PER_MS + 1);
+	return max_u64(elapsed_ms(then.date_ms, core_date_ns(sl->core)),
+	               is_on_same_clock(sl) ? elapsed_ms(then.mono_ms, core_now_ns(sl->core)) : 0);
 }
 
 /* ---- other nodes ---- */
@@ -85,22 +102,30 @@ void standby_lag_receive(struct standby_lag *sl, raft_id from, const struct wire
 {
 	const size_t slot = find_slot(sl, from);
 
-	if (slot < RAFT_MEMBERS_MAX && report->behind_ms != 0)
-		sl->reports[slot] = (struct node_report){
-		        from, min_u64(report->behind_ms, REPORT_MS_MAX), core_now_ms(sl->core)};
+	if (slot == RAFT_MEMBERS_MAX || report->behind_ms == 0)
+		return;
+	sl->reports[slot] = (struct node_report){from, min_u64(report->behind_ms, REPORT_MS_MAX),
+	                                         core_now_ms(sl->core)};
+	sl->is_estimate[slot] = report->is_lag_estimate;
 }
 
 uint64_t standby_lag_ms(const struct standby_lag *sl, raft_id id)
 {
 	const size_t slot = find_slot(sl, id);
 
-	if (!raft_conf_is_standby(core_conf(sl->core), id))
-		return 0;
 	if (id == core_id(sl->core))
 		return own_lag_ms(sl);
-	if (slot == RAFT_MEMBERS_MAX || sl->reports[slot].value == 0)
+	if (!raft_conf_is_standby(core_conf(sl->core), id) || slot == RAFT_MEMBERS_MAX ||
+	    sl->reports[slot].value == 0)
 		return 0;
 	return sl->reports[slot].value + core_now_ms(sl->core) - sl->reports[slot].heard_ms;
+}
+
+bool standby_lag_is_estimate(const struct standby_lag *sl, raft_id id)
+{
+	if (standby_lag_ms(sl, id) == 0)
+		return false;
+	return id == core_id(sl->core) ? !is_on_same_clock(sl) : sl->is_estimate[find_slot(sl, id)];
 }
 
 void standby_lag_get_status(const struct standby_lag *sl, struct wire_member *m)
@@ -108,6 +133,7 @@ void standby_lag_get_status(const struct standby_lag *sl, struct wire_member *m)
 	const size_t slot = find_slot(sl, m->id);
 
 	m->behind_ms = standby_lag_ms(sl, m->id);
+	m->is_lag_estimate = standby_lag_is_estimate(sl, m->id);
 	m->is_lag_unknown = m->behind_ms == 0 && wire_member_is_standby(m);
 	if (m->is_lag_unknown && slot < RAFT_MEMBERS_MAX)
 		m->behind_ms = core_now_ms(sl->core) - sl->reports[slot].heard_ms;

@@ -19,8 +19,10 @@ void standby_lag_receive(struct standby_lag *sl, raft_id from, const struct wire
 
 /* How far the standby `id` is behind, which may be this node. 0: it is no standby, or that is not known. */
 uint64_t standby_lag_ms(const struct standby_lag *sl, raft_id id);
-/* See replica_current_date_ms(). */
-uint64_t standby_lag_current_date_ms(const struct standby_lag *sl);
+/* Whether that number relies on the date of the standby's host. */
+bool standby_lag_is_estimate(const struct standby_lag *sl, raft_id id);
+/* See replica_last_current(). */
+struct clock_moment standby_lag_last_current(const struct standby_lag *sl);
 void standby_lag_get_status(const struct standby_lag *sl, struct wire_member *m);
 
 #endif

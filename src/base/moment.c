@@ -1,0 +1,18 @@
+/* Identifies the boot to which the monotonic clock belongs. */
+#include "moment.h"
+
+#include <string.h>
+#include <xxhash.h>
+#include "files.h"
+
+/* A time namespace shifts the clock, so its offsets are part of the id. */
+uint64_t moment_boot_id(void)
+{
+	char id[40], offsets[128] = "";
+	const ssize_t n = files_read_start("/proc/sys/kernel/random/boot_id", id, sizeof(id));
+
+	if (n <= 0)
+		return 0;
+	(void)files_read_start("/proc/self/timens_offsets", offsets, sizeof(offsets));
+	return XXH3_64bits_withSeed(id, (size_t)n, XXH3_64bits(offsets, strlen(offsets)));
+}
