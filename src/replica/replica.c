@@ -57,6 +57,7 @@ static void stop_leading(struct replica *r)
 	bulk_table_clear(&r->bulk);
 	lock_waits_fail_all(r->lock_waits, RFS_ENOTLEADER);
 	members_fail_all(r->members, RFS_ENOTLEADER);
+	site_requests_fail_all(r->site_requests, RFS_ENOTLEADER);
 }
 
 static void on_step(void *ctx, const struct raft_out *out, enum raft_role was)
@@ -432,6 +433,7 @@ static void end_requests(struct replica *r)
 	reads_fail_all(r->reads, RFS_ESHUTDOWN);
 	long_reads_fail_all(r->long_reads, RFS_ESHUTDOWN);
 	members_fail_all(r->members, RFS_ESHUTDOWN);
+	site_requests_fail_all(r->site_requests, RFS_ESHUTDOWN);
 	backups_end_all(r->backups, RFS_ESHUTDOWN, "the node is shutting down");
 	snapshots_end_all(r->snapshots);
 }

@@ -125,6 +125,7 @@ void replica_propose(struct replica *r)
 		members_promote(r->members);
 		addresses_record(r->addresses);
 	}
+	site_requests_work(r->site_requests);
 	addresses_share(r->addresses);
 	snapshots_work(r->snapshots);
 	flush_raft(r);

@@ -6,6 +6,7 @@
 #include "../../base/mem.h"
 #include "../../model/features.h"
 #include "../../raft/conf.h"
+#include "../../wire/fitness.h"
 #include "../agreement/peer_health.h"
 
 struct site_requests {
@@ -14,6 +15,12 @@ struct site_requests {
 	struct members *members;
 	const struct settings *settings;
 	const struct standby_lag *lag;
+	/* A switchover that waits for answers of the new voters. */
+	struct {
+		struct replica_client *client; /* NULL: there is none */
+		struct wire_admin ask;
+		uint64_t since_ms; /* on the clock of core_raft_ms() */
+	} pending;
 };
 
 struct site_requests *site_requests_new(struct core *core, const struct peer_health *health,
@@ -22,7 +29,7 @@ struct site_requests *site_requests_new(struct core *core, const struct peer_hea
 {
 	struct site_requests *sr = mem_alloc(sizeof(*sr));
 
-	*sr = (struct site_requests){core, health, members, settings, lag};
+	*sr = (struct site_requests){core, health, members, settings, .lag = lag};
 	return sr;
 }
 
@@ -76,17 +83,39 @@ static int set_preferred(struct site_requests *sr, struct replica_client *c,
 /* ---- a switchover ---- */
 
 /* During the switchover, each commit needs a majority of the new voters too. */
-static int check_new_voter(const struct site_requests *sr, raft_id id, struct rfs_err *err)
+static int check_new_voter(const struct site_requests *sr, const struct fitness_group *group,
+                           raft_id id, struct rfs_err *err)
 {
 	const uint64_t lag_ms = standby_lag_ms(sr->lag, id);
+	struct rfs_err why = {0};
 
 	if (raft_conf_is_voter(core_conf(sr->core), id))
 		return 0;
-	if (!peer_health_is_sound(sr->health, id))
-		return rfs_err_set(err, -EAGAIN, "node %llu is silent, or reports a fault",
-		                   ull(id));
+	if (fitness_check(group, id, &why) != 0)
+		return rfs_err_set(err, why.code, "node %llu %s", ull(id), why.msg);
 	if (lag_ms == 0 || lag_ms > WIRE_SWITCH_LAG_MS)
 		return rfs_err_set(err, -EAGAIN, "node %llu has not caught up", ull(id));
+	return 0;
+}
+
+static int check_switchover(const struct site_requests *sr, const struct wire_admin *ask,
+                            struct rfs_err *err)
+{
+	struct fitness_group group = {0};
+
+	if (check_at_leader(sr, ask, err) != 0)
+		return err->code;
+	if (ask->n_members == 0)
+		return rfs_err_set(err, -EINVAL, "a cluster needs at least one voter");
+	for (size_t i = 0; i < ask->n_members; i++) {
+		const struct wire_health *report = peer_health_of(sr->health, ask->members[i]);
+
+		if (report != NULL)
+			group.reports[group.n++] = report;
+	}
+	for (size_t i = 0; i < ask->n_members; i++)
+		if (check_new_voter(sr, &group, ask->members[i], err) != 0)
+			return err->code;
 	return 0;
 }
 
@@ -113,21 +142,70 @@ static struct raft_conf plan_switchover(const struct raft_conf *now, const struc
 	return next;
 }
 
+/* A report may be older than a failure of the link, and the leader cannot withdraw a joint configuration. So the request
+ * first waits for a new answer from each new voter. */
 static int switch_over(struct site_requests *sr, struct replica_client *c,
                        const struct wire_admin *ask, struct rfs_err *err)
 {
+	if (check_switchover(sr, ask, err) != 0)
+		return err->code;
+	if (sr->pending.client != NULL)
+		return rfs_err_set(err, RFS_EBUSYLIMIT, "another switchover is in progress");
+	sr->pending.client = c;
+	sr->pending.ask = *ask;
+	sr->pending.since_ms = core_raft_ms(sr->core);
+	return 0;
+}
+
+/* Errors: -EINPROGRESS: a new voter has not answered since the request arrived; -EAGAIN: that wait has timed out. */
+static int check_new_answers(const struct site_requests *sr, struct rfs_err *err)
+{
+	const struct wire_admin *ask = &sr->pending.ask;
+	struct raft_peer_status ps;
+
+	for (const raft_id *id = ask->members; id < ask->members + ask->n_members; id++) {
+		if (raft_conf_is_voter(core_conf(sr->core), *id) ||
+		    (raft_get_peer(core_raft(sr->core), *id, &ps) &&
+		     ps.heard_ms > sr->pending.since_ms))
+			continue;
+		if (peer_health_is_recent(sr->health, *id, sr->pending.since_ms))
+			return -EINPROGRESS;
+		return rfs_err_set(err, -EAGAIN, "node %llu does not answer the leader", ull(*id));
+	}
+	return 0;
+}
+
+static void continue_switchover(struct site_requests *sr)
+{
+	struct replica_client *c = sr->pending.client;
+	const struct wire_admin *ask = &sr->pending.ask;
+	struct rfs_err err = {0};
 	struct raft_conf next;
 
-	if (check_at_leader(sr, ask, err) != 0)
-		return err->code;
-	if (ask->n_members == 0)
-		return rfs_err_set(err, -EINVAL, "a cluster needs at least one voter");
-	for (size_t i = 0; i < ask->n_members; i++)
-		if (check_new_voter(sr, ask->members[i], err) != 0)
-			return err->code;
+	if (check_switchover(sr, ask, &err) == 0 && check_new_answers(sr, &err) == -EINPROGRESS)
+		return;
+	sr->pending.client = NULL;
+	if (err.code != 0) {
+		members_reply(sr->members, c, ask->id, err.code, "%s", err.msg);
+		return;
+	}
 	next = plan_switchover(core_conf(sr->core), ask);
 	members_propose(sr->members, c, ask, &next, "the voters are switched");
-	return 0;
+}
+
+void site_requests_work(struct site_requests *sr)
+{
+	if (sr->pending.client != NULL)
+		continue_switchover(sr);
+}
+
+void site_requests_fail_all(struct site_requests *sr, int code)
+{
+	struct replica_client *c = sr->pending.client;
+
+	sr->pending.client = NULL;
+	if (c != NULL)
+		members_reply(sr->members, c, sr->pending.ask.id, code, "%s", rfs_strerror(code));
 }
 
 /* ---- a takeover ---- */
