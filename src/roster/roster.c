@@ -17,6 +17,7 @@
 #define REBUILD_S      300 /* how long a removed node stays in the roster for its rebuild */
 #define HOUR_S         3600
 #define CERT_S         ((int64_t)AUTHORITY_CERT_DAYS * 24 * HOUR_S)
+#define FRESH_CERT_S   300 /* a service reports a renewal within this time */
 #define PEM_BEGIN      "-----BEGIN "
 
 /* ---- encoding ---- */
@@ -70,8 +71,7 @@ static bool has_valid_uses(const struct roster_token *t)
 	if (t->uses == 0)
 		return t->ephemeral_s == 0;
 	return (t->role <= CERT_CLIENT || (t->is_standby && t->ephemeral_s == 0)) &&
-	       t->service[0] == '\0' && t->uses <= ROSTER_USES_MAX &&
-	       t->used <= t->uses &&
+	       t->service[0] == '\0' && t->uses <= ROSTER_USES_MAX && t->used <= t->uses &&
 	       (t->ephemeral_s == 0 || t->ephemeral_s >= ROSTER_EPHEMERAL_S_MIN);
 }
 
@@ -348,7 +348,7 @@ bool roster_name_old_certs(const struct roster *r, struct buf *names)
 void roster_for_each_revoked(const struct roster *old, const struct roster *r,
                              void (*fn)(void *ctx, const struct roster_host *h), void *ctx)
 {
-	size_t next = 0; /* both rosters have the same order, so try this index before searching */
+	size_t next = 0; /* the order seldom changes, so try this index before searching */
 
 	for (size_t i = 0; i < old->n_hosts; i++) {
 		const struct roster_host *h = &old->hosts[i];
@@ -613,7 +613,9 @@ int roster_join(struct roster *r, const char *hash, const struct roster_host *wi
 		return rfs_err_set(err, -EEXIST,
 		                   "this host has already joined with the role %s. First run '%s' "
 		                   "on a host with a node",
-		                   known->is_standby ? "standby" : cert_role_label(known->role, known->is_witness),
+		                   known->is_standby
+		                           ? "standby"
+		                           : cert_role_label(known->role, known->is_witness),
 		                   SHELL_LINE("raftctl", "cert", "revoke", known->name).text);
 	if (known == NULL && add_new_host(r, role, t, wish, now_s, err) != 0)
 		return err->code;
@@ -642,12 +644,30 @@ int roster_leave(struct roster *r, const char *hash, const char *key, struct rfs
 	return 0;
 }
 
+/* Move `h` behind the last node, if it is not there yet. Returns its new place. */
+static struct roster_host *move_behind_nodes(struct roster *r, struct roster_host *h)
+{
+	const struct roster_host moved = *h;
+	struct roster_host *last = &r->hosts[r->n_hosts - 1];
+
+	while (last > h && last->role != CERT_NODE)
+		last--;
+	memmove(h, h + 1, (size_t)(last - h) * sizeof(*h));
+	*last = moved;
+	return last;
+}
+
+/* A service saves the roster with each new certificate. So the order of the hosts records what a service knows: the
+ * nodes that are listed before it. */
 void roster_note_cert(struct roster *r, const char *key, int64_t expires_s, int64_t now_s)
 {
-	struct roster_host *h = roster_find_key(r, key);
+	struct roster_host *const before = roster_find_key(r, key), *h = before;
 
-	if (h == NULL || !h->is_service || expires_s <= 0 || expires_s > now_s + CERT_S + HOUR_S ||
-	    (!roster_has_old_cert(r, h) && expires_s - HOUR_S < h->cert_expires_s))
+	if (h == NULL || !h->is_service || expires_s <= 0 || expires_s > now_s + CERT_S + HOUR_S)
+		return;
+	if (expires_s > h->cert_expires_s && expires_s > now_s + CERT_S - FRESH_CERT_S)
+		h = move_behind_nodes(r, h);
+	if (h == before && !roster_has_old_cert(r, h) && expires_s - HOUR_S < h->cert_expires_s)
 		return;
 	h->cert_expires_s = expires_s;
 	h->cert_generation = r->generation;

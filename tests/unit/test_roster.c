@@ -192,6 +192,19 @@ START_TEST(test_the_recorded_certificate_of_a_service_only_becomes_newer)
 }
 END_TEST
 
+START_TEST(test_only_a_renewal_moves_a_service_behind_newer_nodes)
+{
+	const int64_t valid_s = (int64_t)AUTHORITY_CERT_DAYS * 86400, later = NOW + 600;
+
+	ck_assert(add_token_like(for_service) == 0 && join(&service) == 0);
+	roster_add_host(&r, &(struct roster_host){"d", CERT_NODE, "8", .node_id = 4});
+	roster_note_cert(&r, "7", NOW + valid_s + 1, later);
+	ck_assert(r.hosts[0].is_service);
+	roster_note_cert(&r, "7", later + valid_s, later);
+	ck_assert(r.hosts[0].node_id == 4 && r.hosts[1].cert_expires_s == later + valid_s);
+}
+END_TEST
+
 START_TEST(test_the_chain_keeps_the_newest_certificates_whole)
 {
 	char cert[ROSTER_PEM_BYTES];
@@ -359,6 +372,7 @@ int main(void)
 	tcase_add_test(t, test_a_token_has_only_valid_groups);
 	tcase_add_test(t, test_a_service_gets_the_name_in_its_token_or_none);
 	tcase_add_test(t, test_the_recorded_certificate_of_a_service_only_becomes_newer);
+	tcase_add_test(t, test_only_a_renewal_moves_a_service_behind_newer_nodes);
 	tcase_add_test(t, test_the_chain_keeps_the_newest_certificates_whole);
 	tcase_add_test(t, test_a_token_gives_its_groups_once_and_a_revoked_host_is_forgotten);
 	tcase_add_test(t, test_the_largest_roster_of_services_fits_into_an_operation);
