@@ -46,6 +46,7 @@ void facts_of_site(const struct fact_output *out, const struct survey *s, raft_i
 	         .metric = "raftfs_standby_behind_seconds",
 	         .help = "The standby has all changes that are older than this. Without a report "
 	                 "from it: the time for which this node has waited for one."},
+	        {fact_flag(age.is_estimate), .ctl = "behind_is_estimate"},
 	        {fact_flag(m != NULL && m->is_preferred), .ctl = "preferred"},
 	};
 

@@ -147,8 +147,9 @@ bool takeovers_decide(struct sim_sites *all)
 		return false;
 	}
 	age = standbys_age_of(all->survey, chosen->at.id);
-	t->safe_us[chosen->at.id - 1] =
-	        age.is_known ? watch_ages_promise_us(s, t->asked_us, age.ms) : 0;
+	t->safe_us[chosen->at.id - 1] = age.is_known && !age.is_estimate
+	                                        ? watch_ages_promise_us(s, t->asked_us, age.ms)
+	                                        : 0;
 	sites_send(all, &s->nodes[chosen->at.id - 1], &ask);
 	return true;
 }

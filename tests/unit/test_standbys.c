@@ -56,6 +56,20 @@ START_TEST(test_the_newest_intact_standby_takes_over)
 }
 END_TEST
 
+START_TEST(test_a_new_voter_takes_over_only_in_a_switchover)
+{
+	struct wire_status *st = status_of(4);
+
+	survey.nodes[4].reachable = survey.nodes[5].reachable = false;
+	st->conf_joint = true;
+	st->members[3] = (struct wire_member){.id = 4, .only_new = true};
+	st->members[0].only_old = st->members[1].only_old = true;
+	ck_assert_ptr_null(standbys_find_newest(&survey));
+	st->members[2].is_witness = true;
+	ck_assert_ptr_eq(standbys_find_newest(&survey), &survey.nodes[3]);
+}
+END_TEST
+
 START_TEST(test_standbys_do_not_outnumber_voters_that_may_run)
 {
 	struct rfs_err err = {0};
@@ -104,6 +118,7 @@ int main(void)
 
 	tcase_add_checked_fixture(t, set_up, NULL);
 	tcase_add_test(t, test_the_newest_intact_standby_takes_over);
+	tcase_add_test(t, test_a_new_voter_takes_over_only_in_a_switchover);
 	tcase_add_test(t, test_standbys_do_not_outnumber_voters_that_may_run);
 	tcase_add_test(t, test_an_age_promises_no_more_than_is_known);
 	suite_add_tcase(s, t);

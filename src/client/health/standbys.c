@@ -5,11 +5,28 @@
 #include <string.h>
 #include "../../base/log.h"
 #include "../../model/features.h"
+#include "../../wire/fitness.h"
 #include "../backup_status.h"
 
 bool standbys_include(const struct survey *s, raft_id id)
 {
 	return wire_member_is_standby(survey_member_of(view_members(s), id));
+}
+
+bool standbys_are_switching(const struct wire_status *st)
+{
+	if (st == NULL || !st->conf_joint)
+		return false;
+	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++)
+		if (!m->learner && !m->is_witness && !m->only_old && !m->only_new)
+			return false;
+	return true;
+}
+
+bool standbys_may_take_over(const struct wire_status *st, const struct wire_member *m)
+{
+	return wire_member_is_standby(m) ||
+	       (m != NULL && m->only_new && !m->is_witness && standbys_are_switching(st));
 }
 
 /* ---- the age of the data ---- */
@@ -30,9 +47,10 @@ struct standby_age standbys_age_of(const struct survey *s, raft_id id)
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		const struct wire_member *m = survey_member_of(&n->status, id);
 
-		if (n->reachable && (own == NULL || n == own) && wire_member_is_standby(m) &&
-		    is_better_bound(m, age))
-			age = (struct standby_age){m->behind_ms, !m->is_lag_unknown};
+		if (n->reachable && (own == NULL || n == own) &&
+		    standbys_may_take_over(&n->status, m) && is_better_bound(m, age))
+			age = (struct standby_age){m->behind_ms, !m->is_lag_unknown,
+			                           m->is_lag_estimate};
 	}
 	return age;
 }
@@ -46,7 +64,7 @@ void standbys_put_age(struct standby_age age, struct buf *out)
 		buf_printf(out, "behind by an unknown time");
 		return;
 	}
-	buf_printf(out, "%s", age.is_known ? "" : "at least ");
+	buf_printf(out, "%s", !age.is_known ? "at least " : age.is_estimate ? "an estimated " : "");
 	if (tenths < 100) {
 		buf_printf(out, "%llu.%llu s", ull(tenths / 10), ull(tenths % 10));
 	} else {
@@ -82,13 +100,43 @@ bool standbys_put_late(const struct survey *s, struct buf *out)
 
 /* ---- new voters ---- */
 
+int standbys_check_fitness(const struct view *v, raft_id id, struct rfs_err *err)
+{
+	struct fitness_group group = {0};
+
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
+		if (wire_member_is_standby(n->member) && n->report.id != 0)
+			group.reports[group.n++] = &n->report;
+	return fitness_check(&group, id, err);
+}
+
+/* A standby with another health than NODE_WORKS has its own warning. */
+bool standbys_put_unfit(const struct survey *s, struct buf *out)
+{
+	unsigned found = 0;
+	struct view v;
+
+	view_init(&v, s);
+	for (const struct view_node *n = v.nodes; n < v.nodes + v.n; n++) {
+		struct rfs_err why = {0};
+
+		if (wire_member_is_standby(n->member) && n->health == NODE_WORKS &&
+		    n->report.id != 0 && standbys_check_fitness(&v, n->id, &why) != 0)
+			buf_printf(out, "%s node %llu %s",
+			           found++ == 0 ? "the standbys are not ready for a switchover:"
+			                        : ", and",
+			           ull(n->id), why.msg);
+	}
+	return found > 0;
+}
+
 /* The node's own list of members counts, because that node would act on it. */
 static bool can_take_over(const struct survey_node *n)
 {
 	const struct wire_status *st = &n->status;
 
 	return n->reachable && !n->hidden && st->last != 0 && !st->is_damaged && !st->is_diverged &&
-	       wire_member_is_standby(survey_member_of(st, st->node_id));
+	       standbys_may_take_over(st, survey_member_of(st, st->node_id));
 }
 
 /* All hosts choose the same node, even if several nodes have the same log. */
@@ -120,7 +168,7 @@ static int explain_missing_standby(const struct survey *s, struct rfs_err *err)
 		        err, -EBUSY,
 		        "the nodes that answer were removed, for example by an earlier takeover");
 	for (size_t i = 0; i < st->n_members; i++)
-		if (wire_member_is_standby(&st->members[i]))
+		if (standbys_may_take_over(st, &st->members[i]))
 			return rfs_err_set(err, RFS_ENOQUORUM,
 			                   "no standby with intact data answers");
 	return rfs_err_set(err, -ENOENT, "the cluster has no standby");
@@ -145,7 +193,8 @@ const struct survey_node *standbys_plan_takeover(const struct survey *s, struct 
 	*ask = (struct wire_admin){.kind = WIRE_ADMIN_TAKE_OVER, .term = newest->status.last_term};
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
 		if (n->reachable && !n->hidden && ask->n_members < WIRE_MEMBERS_MAX &&
-		    wire_member_is_standby(survey_member_of(&newest->status, n->at.id)))
+		    standbys_may_take_over(&newest->status,
+		                           survey_member_of(&newest->status, n->at.id)))
 			ask->members[ask->n_members++] = n->at.id;
 	return newest;
 }

@@ -12,6 +12,7 @@
 struct standby_age {
 	uint64_t ms;
 	bool is_known;
+	bool is_estimate; /* too low if the standby's date was set back: see wire_member */
 };
 
 /* Whether node `id` is a standby. */
@@ -21,7 +22,17 @@ struct standby_age standbys_age_of(const struct survey *s, raft_id id);
 void standbys_put_age(struct standby_age age, struct buf *out);
 /* A warning_fn for the standbys that are further behind than STANDBYS_LATE_MS. */
 bool standbys_put_late(const struct survey *s, struct buf *out);
+/* Check whether the standby `id` could vote together with the other standbys, by the rule of wire/fitness.h. Error:
+ * -EAGAIN; the message continues a sentence that begins with the node's name. */
+int standbys_check_fitness(const struct view *v, raft_id id, struct rfs_err *err);
+/* A warning_fn for standbys that seem to work, but fail that check. */
+bool standbys_put_unfit(const struct survey *s, struct buf *out);
 
+/* Whether `m`, a member in `st` or NULL, is a standby, or an unfinished switchover makes it a voter. This is
+ * raft_conf_may_take_over() for a status. */
+bool standbys_may_take_over(const struct wire_status *st, const struct wire_member *m);
+/* Whether the node with the status `st`, which may be NULL, is in the joint configuration of a switchover. */
+bool standbys_are_switching(const struct wire_status *st);
 /* Returns the answer of the standby with the newest intact data, or NULL. */
 const struct survey_node *standbys_find_newest(const struct survey *s);
 /* Build the request for the node of standbys_find_newest(), which it returns. The caller must also check

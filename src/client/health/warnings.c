@@ -189,5 +189,6 @@ bool warnings_put_witness(const struct survey *s, struct buf *out)
 	return true;
 }
 
-warning_fn *const warnings_of_cluster[] = {warnings_put_links, put_missing_route,
-                                           warnings_put_witness, standbys_put_late, NULL};
+warning_fn *const warnings_of_cluster[] = {warnings_put_links,   put_missing_route,
+                                           warnings_put_witness, standbys_put_late,
+                                           standbys_put_unfit,   NULL};

@@ -55,7 +55,8 @@ static int request_switchover(struct ctl *ctl, const struct wire_admin *ask)
 		return CTL_DONE;
 	return ctl_error(ctl, rc == -EAGAIN ? CTL_NO : ctl_exit_of(rc), "nothing was changed: %s%s",
 	                 text[0] != '\0' ? text : rfs_strerror(rc),
-	                 rc == -EAGAIN ? ". Wait for that node, or leave it out with --without"
+	                 rc == -EAGAIN
+	                         ? ". See 'raftctl doctor', or leave that node out with --without"
 	                 : rc == RFS_ENOQUORUM ? ". A switchover needs a majority of the present "
 	                                         "voters. If they are lost, use 'raftctl takeover'"
 	                                       : "");
@@ -102,7 +103,8 @@ static int finish_switchover(struct ctl *ctl, const struct wire_admin *ask)
 		return ctl_error(
 		        ctl, CTL_NO_ANSWER,
 		        "the switchover is not confirmed, but may still happen. It needs a "
-		        "majority at both sites. Repeat the command, which is safe");
+		        "majority at both sites. Repeat the command, which is safe. If the link "
+		        "stays down, run 'raftctl doctor'");
 	votes_print(ctl, s, json_object());
 	return CTL_DONE;
 }
@@ -129,7 +131,8 @@ static int switchover_run(struct ctl *ctl)
 	if (m->only_old)
 		return ctl_error(ctl, CTL_NO,
 		                 "node %llu is about to lose its vote. Repeat the command when "
-		                 "'raftctl status' shows that change as finished",
+		                 "'raftctl status' shows that change as finished. If it does not "
+		                 "finish, run 'raftctl doctor'",
 		                 ull(m->id));
 	if (m->learner)
 		status = begin_switchover(ctl, s, m->id, &ask);
@@ -155,8 +158,9 @@ static const char details[] =
         "the name of a host, or an address. Type the command on any host with a node.\n"
         "\n"
         "No write is lost, and sessions, locks and mounts continue. Both sites must work. The\n"
-        "command refuses if a new voter is silent, or more than 5 seconds behind. A witness\n"
-        "votes afterwards only if the number of the other voters is even.\n"
+        "command refuses if a new voter is silent, is more than 5 seconds behind, or cannot\n"
+        "reach another new voter. A witness votes afterwards only if the number of the other\n"
+        "voters is even.\n"
         "\n"
         "Repeating the command is safe: if NODE already votes, it only waits for the end of the\n"
         "change.\n"

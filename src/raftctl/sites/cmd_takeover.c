@@ -25,15 +25,28 @@ struct takeover {
 
 /* ---- the plan ---- */
 
-/* Whether this host's node votes, or soon will, under a leader that a takeover or a recovery has led to. Then only
+/* Whether there are standbys, and none of them is heard. The new site sees that if the link fails in the last step of a
+ * switchover. */
+static bool is_other_site_silent(const struct survey *s)
+{
+	struct wire_admin standbys;
+
+	standbys_plan_switchover(s, NULL, 0, &standbys);
+	for (size_t i = 0; i < standbys.n_members; i++)
+		if (view_node_runs(s, standbys.members[i]))
+			return false;
+	return standbys.n_members > 0;
+}
+
+/* Whether this host's node votes, or soon will, under a leader that already continues without the other site. Then only
  * the running nodes that still wait for their vote are left of the plan. */
 static bool has_begun(const struct ctl *ctl, struct takeover *t)
 {
 	const struct wire_status *st = view_members(t->survey);
 	const struct wire_member *own = survey_member_of(st, ctl->own_id);
 
-	if (own == NULL || wire_member_is_standby(own) || st->leader_id != st->node_id ||
-	    !raft_has_recovery_between(1, st->term))
+	if (own == NULL || standbys_may_take_over(st, own) || st->leader_id != st->node_id ||
+	    !(raft_has_recovery_between(1, st->term) || is_other_site_silent(t->survey)))
 		return false;
 	t->ask = (struct wire_admin){0};
 	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++)
@@ -64,7 +77,8 @@ static int plan_once(struct ctl *ctl, struct takeover *t, struct rfs_err *why)
 static bool does_voter_answer(const struct survey *s)
 {
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
-		if (n->reachable && !standbys_include(s, n->at.id))
+		if (n->reachable &&
+		    !standbys_may_take_over(&n->status, survey_member_of(&n->status, n->at.id)))
 			return true;
 	return false;
 }
@@ -106,8 +120,12 @@ static void put_age_of_data(const struct takeover *t, struct buf *text)
 	buf_printf(text, ". It is ");
 	standbys_put_age(age, text);
 	if (age.is_known && age.ms < date_ms)
-		buf_printf(text, ":\nit has all changes that were acknowledged before %s",
+		buf_printf(text, ":\nit %s all changes that were acknowledged before %s",
+		           age.is_estimate ? "probably has" : "has",
 		           ctl_local_date((int64_t)(date_ms - age.ms) * 1000000).text);
+	if (age.is_estimate)
+		buf_printf(text, ".\nAfter a reboot, the age relies on the date of its host. If "
+		                 "that date was set back,\nthe data is older");
 	buf_printf(text, ".\nIts log ends with entry %llu of term %llu.\n",
 	           ull(t->chosen->status.last), ull(t->chosen->status.last_term));
 }
@@ -119,7 +137,7 @@ static void put_effects(const struct takeover *t, struct buf *text)
 	size_t n = 0;
 
 	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++)
-		if (!wire_member_is_standby(m))
+		if (!standbys_may_take_over(st, m))
 			removed[n++] = m->id;
 	buf_printf(text, "\nvoters after: ");
 	ctl_put_nodes(text, t->survey, t->ask.members, t->ask.n_members);
@@ -151,7 +169,7 @@ static void warn_of_silent_standbys(const struct ctl *ctl, const struct takeover
 	const struct wire_status *st = &t->chosen->status;
 
 	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++)
-		if (wire_member_is_standby(m) && !wire_admin_names(&t->ask, m->id))
+		if (standbys_may_take_over(st, m) && !wire_admin_names(&t->ask, m->id))
 			(void)ctl_error(
 			        ctl, CTL_DONE,
 			        "warning: the standby node %llu does not answer. It becomes a "
@@ -173,6 +191,8 @@ static void show_plan(const struct ctl *ctl, const struct takeover *t, json_t *r
 	                          ctl_json_age(standbys_age_of(t->survey, id)), "last",
 	                          (json_int_t)t->chosen->status.last, "term",
 	                          (json_int_t)t->chosen->status.last_term));
+	(void)json_object_set_new(result, "behind_is_estimate",
+	                          json_boolean(standbys_age_of(t->survey, id).is_estimate));
 	if (ctl->args.json)
 		return;
 	put_age_of_data(t, &text);

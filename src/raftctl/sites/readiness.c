@@ -6,6 +6,7 @@
 #include "../../base/log.h"
 #include "../../model/features.h"
 #include "../../tls/host_files.h"
+#include "../../tls/managed.h"
 #include "../admin/mount_list.h"
 
 #define NAMES_MAX 10u
@@ -18,22 +19,19 @@ static unsigned print_finding(bool is_good, struct buf *text)
 	return !is_good;
 }
 
-static unsigned check_standby(const struct view *v, const struct view_node *n,
-                              const struct view_node *drilled)
+static unsigned check_standby(const struct view *v, const struct view_node *n)
 {
 	const struct standby_age age = standbys_age_of(v->survey, n->id);
 	const char *fault = NULL;
+	struct rfs_err why = {0};
 	struct buf text = {0};
 
 	if (n->answer == NULL)
 		fault = "does not answer this host, so it would not become a voter";
 	else if (n->answer->protocol_version_max < FEATURE_STANDBYS)
 		fault = "does not support a takeover. Upgrade it";
-	else if (n->health != NODE_WORKS && n->health != NODE_CUT_OFF &&
-	         n->health != NODE_CATCHING_UP)
-		fault = warnings_of_node(v->survey, n->id);
-	else if ((drilled->links & n->bit) == 0)
-		fault = "cannot exchange messages with the standby of this drill";
+	else if (standbys_check_fitness(v, n->id, &why) != 0)
+		fault = why.msg;
 	buf_printf(&text, "the standby ");
 	status_put_node(&text, v->survey, n->id);
 	buf_printf(&text, " %s", fault != NULL ? fault : "is ");
@@ -61,6 +59,41 @@ static unsigned check_authority_key(const struct ctl *ctl, raft_id standby)
 		           err.msg);
 	explicit_bzero(pem, sizeof(pem));
 	return print_finding(err.code == 0, &text);
+}
+
+/* Append the names of the services that are listed before the first standby: see roster_note_cert(). Returns their
+ * number. */
+static unsigned put_early_services(const struct roster *r, const struct survey *s,
+                                   struct buf *names)
+{
+	unsigned n = 0;
+
+	for (size_t i = 0; i < r->n_hosts && !standbys_include(s, r->hosts[i].node_id); i++)
+		if (r->hosts[i].is_service && n++ < NAMES_MAX)
+			buf_printf(names, "%s%s", n > 1 ? ", " : "", r->hosts[i].name);
+	if (n > NAMES_MAX)
+		buf_printf(names, ", and %u more", n - NAMES_MAX);
+	return n;
+}
+
+/* A service finds the nodes in the copy of the roster that came with its certificate. */
+static unsigned check_services(const struct ctl *ctl, const struct survey *s)
+{
+	const struct roster *r = tls_managed_roster(ctl->tls);
+	struct buf text = {0}, names = {0};
+
+	if (r != NULL && ctl->own_id == 0)
+		(void)printf("%-9sthe certificates of services, which only a host with a node can "
+		             "check\n",
+		             "skipped");
+	if (r == NULL || ctl->own_id == 0 || put_early_services(r, s, &names) == 0)
+		return 0;
+	buf_printf(&text,
+	           "these services may not find the standbys, because their certificates are "
+	           "older: %s. Run 'raftctl cert renew DIR' for each",
+	           (const char *)names.data);
+	buf_free(&names);
+	return print_finding(false, &text);
 }
 
 static bool has_running_mount(const struct mount_list *list, const char *host)
@@ -131,15 +164,14 @@ static unsigned check_mounts(struct ctl *ctl, const struct survey *s, raft_id st
 unsigned readiness_report(struct ctl *ctl, const struct survey *s,
                           const struct survey_node *standby)
 {
-	const struct view_node *drilled;
 	unsigned problems = 0;
 	struct view v;
 
 	view_init(&v, s);
-	drilled = view_find(&v, standby->at.id);
 	for (const struct view_node *n = v.nodes; n < v.nodes + v.n; n++)
 		if (wire_member_is_standby(n->member))
-			problems += check_standby(&v, n, drilled);
-	problems += check_authority_key(ctl, drilled->id);
-	return problems + check_mounts(ctl, s, drilled->id);
+			problems += check_standby(&v, n);
+	problems += check_authority_key(ctl, standby->at.id);
+	problems += check_services(ctl, s);
+	return problems + check_mounts(ctl, s, standby->at.id);
 }
