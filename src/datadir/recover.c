@@ -267,10 +267,14 @@ int survivor_find_addresses(struct survivor *s, struct rfs_err *err)
 static void list_voters(const struct raft_conf *of, const struct raft_conf *without,
                         struct survivor_voters *list)
 {
+	raft_id ids[3 * RAFT_MEMBERS_MAX];
+	const size_t n = raft_conf_members(of, ids);
+
 	_Static_assert(RAFT_MEMBERS_MAX <= CONFIG_NODES_MAX, "the list must hold all voters");
-	for (unsigned i = 0; i < of->n_voters; i++)
-		if (without == NULL || !raft_conf_is_voter(without, of->voters[i]))
-			list->ids[list->n++] = of->voters[i];
+	for (size_t i = 0; i < n && list->n < CONFIG_NODES_MAX; i++)
+		if (raft_conf_is_voter(of, ids[i]) &&
+		    (without == NULL || !raft_conf_is_voter(without, ids[i])))
+			list->ids[list->n++] = ids[i];
 }
 
 void survivor_get_plan(const struct survivor *s, struct survivor_plan *plan)

@@ -226,3 +226,18 @@ def test_the_example_files_work(env):
         done = run([program("raftctl"), "config", "check", path, "--json"], env.dir)
         equal(done.returncode, 0, f"{path.name}: {text_of(done)}")
         check(len(json.loads(done.stdout)["nodes"]) in (3, 5), f"nodes of {path.name}")
+
+
+@limit(60)
+def test_doctor_shows_how_to_start_a_stopped_cluster(env):
+    own = Own(env)
+    try:
+        own.ctl("cluster", "start", "-d")
+        own.ctl("cluster", "stop")
+        said = own.ctl("doctor", "--timeout", "1", code=1)
+        advice = re.search(r"next: raftctl (cluster start .*) --cluster", said)
+        check(advice, said)
+        own.ctl(*advice[1].split())
+        own.ctl("set", "color", "blue")
+    finally:
+        own.ctl("cluster", "stop")

@@ -12,7 +12,8 @@
 #define ADVICE_ON_WORKING_HOST "on a host whose node works"
 #define ADVICE_TWO_SERVERS                                                                         \
 	"a witness needs two servers. If the cluster has only one, first add the second: "         \
-	"'raftctl token' there prints the command"
+	"'raftctl token' there prints the command. Standbys do not count, so after a takeover, "   \
+	"let the old servers rejoin, and run 'raftctl switchover' to them"
 #define ADVICE_OLD_DATA                                                                            \
 	"the old data. For its files: raftctl backup FILE --from-data DIR, and raftctl extract"
 

@@ -411,6 +411,12 @@ static void report_missing_majority(struct diagnosis *d, struct buf *text)
 			                    "its new public address");
 		}
 	}
+	if (f->has_record && !host_has_node(&f->host)) {
+		report_only_if(d->report, "the cluster now runs on nodes that joined while this "
+		                          "host was off, as after a takeover");
+		advise_host_command(d, SHELL_LITERAL("raftctl move ADDRESS"),
+		                    "the address of one of them");
+	}
 	for (size_t i = 0; i < n_missing; i++)
 		advise_if_left_out(d, missing[i]);
 	diagnose_lost_majority(d);

@@ -328,6 +328,15 @@ static unsigned count_voters_ahead(const struct survey *s, const struct wire_sta
 	return count;
 }
 
+/* A joint configuration needs a majority of the old voters, and one of the new voters. */
+static bool lacks_joint_majority(const struct survey *s)
+{
+	struct view v;
+
+	view_init(&v, s);
+	return v.old_voters != v.new_voters && !view_is_majority(&v, v.reported);
+}
+
 /* Whether the voters that answer would be unable to elect a leader even if all connections between them worked. */
 static bool is_election_impossible(const struct survey *s, const struct other_voters *all)
 {
@@ -347,6 +356,8 @@ static const struct survey_node *find_standby_ahead(const struct survey *s,
 
 	if (n == NULL || refusal_of_recovery(s, n->at.id, &why) != 0)
 		return NULL;
+	if (n == voter) /* an unfinished switchover has given it a vote */
+		return n;
 	return voter == NULL || signs_show_newer_log(n, (struct raft_pos){voter->status.last,
 	                                                                  voter->status.last_term})
 	               ? n
@@ -361,11 +372,14 @@ void diagnose_lost_majority(struct diagnosis *d)
 	struct other_voters others;
 
 	if ((all.newest == NULL && standby == NULL) || all.is_any_hidden ||
-	    (all.newest != NULL && !is_election_impossible(d->survey, &all)) ||
+	    (all.newest != NULL && !is_election_impossible(d->survey, &all) &&
+	     !lacks_joint_majority(d->survey)) ||
 	    refusals_find_leader_contact(d->survey, &(struct wire_health){0}))
 		return;
-	report_only_if(d->report,
-	               "the data of those nodes is lost for good, and no other host has a leader");
+	report_only_if(d->report, "%s, and no other host has a leader",
+	               standbys_are_switching(view_members(d->survey))
+	                       ? "you give up the other site of the unfinished switchover"
+	                       : "the data of those nodes is lost for good");
 	if (standby != NULL) {
 		if (d->facts->n_nodes > 0 && !d->facts->host.is_witness)
 			advise_takeover(d);

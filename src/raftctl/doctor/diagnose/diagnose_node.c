@@ -209,6 +209,19 @@ static bool is_restarting(const struct facts *f, const struct node_facts *node)
 	       strstr(node->unit.state, "auto-restart") != NULL;
 }
 
+static void advise_cluster_start(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+	struct buf ids = {0};
+
+	for (const struct node_facts *node = f->nodes; node < f->nodes + f->n_nodes; node++)
+		if (node->is_of_stopped_cluster)
+			buf_printf(&ids, "%s%llu", ids.len > 0 ? "," : "", ull(node->at.id));
+	report_step(d->report, SHELL_LINE("raftctl", "cluster", "start", "-d", "--nodes",
+	                                  (const char *)ids.data, "--cluster", f->cfg.path));
+	buf_free(&ids);
+}
+
 /* Report a node that does not run, and has not recorded an error. Either it was killed, or it has failed before it
  * opened its data directory. */
 static void report_stopped_node(struct diagnosis *d, const struct node_facts *node)
@@ -219,7 +232,10 @@ static void report_stopped_node(struct diagnosis *d, const struct node_facts *no
 	           has_failed ? "ends after each start" : "does not run");
 	if (has_failed)
 		advise_log(d, &node->unit, "raftd");
-	advise_node_start(d, node);
+	if (node->is_of_stopped_cluster && node->user_name[0] == '\0')
+		advise_cluster_start(d);
+	else
+		advise_node_start(d, node);
 }
 
 /* Whether raftctl was able to ask node `id` for its status. It was not if the node has rejected raftctl's own

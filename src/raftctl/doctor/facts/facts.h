@@ -74,6 +74,8 @@ struct node_facts {
 	bool is_paused;          /* a signal such as SIGSTOP has suspended the node's process */
 	struct fence_facts fence;
 	bool may_have_only_copy; /* see struct leave_facts */
+	/* `raftctl cluster start` has run this node, and no longer supervises it. */
+	bool is_of_stopped_cluster;
 	struct disk_facts disk;
 	struct file_system_facts file_system;
 	struct unit_facts unit; /* valid only if systemd runs the node */

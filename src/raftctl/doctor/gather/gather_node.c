@@ -223,6 +223,17 @@ static int probe_only_copy(const void *dir, void *answer)
 	return 0;
 }
 
+/* local/cluster.h describes these files. */
+static bool is_of_stopped_cluster(const struct facts *f, raft_id id)
+{
+	char log[FACTS_PATH_MAX], pid[FACTS_PATH_MAX];
+
+	(void)snprintf(log, sizeof(log), "%s/raftd-%llu.log", f->cfg.data_directory, ull(id));
+	(void)snprintf(pid, sizeof(pid), "%s/supervisor.pid", f->cfg.data_directory);
+	return !f->has_record && !f->has_services && access(log, F_OK) == 0 &&
+	       access(pid, F_OK) != 0;
+}
+
 void gather_node(const struct facts *f, struct node_facts *node, uint64_t timeout_ms)
 {
 	(void)snprintf(node->unit.name, sizeof(node->unit.name), HOST_NODE_UNIT "%llu.service",
@@ -230,6 +241,7 @@ void gather_node(const struct facts *f, struct node_facts *node, uint64_t timeou
 	if (f->has_services)
 		gather_unit(&node->unit);
 	node->is_paused = node->lock.is_held && is_paused(node->lock.pid);
+	node->is_of_stopped_cluster = node->lock_code == 0 && is_of_stopped_cluster(f, node->at.id);
 	node->has_temporary_address = listen_is_temporary(node->at.host) ||
 	                              listen_is_temporary(config_listen_host(&node->at));
 	gather_user(f, node);
