@@ -122,6 +122,29 @@ static bool has_voter_with_data(const struct view *v)
 	return false;
 }
 
+static int refuse_last_voter(const struct view *v, raft_id id, struct rfs_err *err)
+{
+	bool has_standby = false, is_standby_heard = false;
+
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++) {
+		has_standby |= wire_member_is_standby(n->member);
+		is_standby_heard |= wire_member_is_standby(n->member) && n->runs;
+	}
+	if (is_standby_heard)
+		return rfs_err_set(err, -EBUSY,
+		                   "node %llu is the last voter. To continue on the standbys, "
+		                   "first run 'raftctl switchover'",
+		                   ull(id));
+	if (has_standby)
+		return rfs_err_set(
+		        err, -EBUSY,
+		        "node %llu is the last voter, and no standby can be reached from here. If "
+		        "a standby has taken over, restore the link, and run 'raftctl doctor'",
+		        ull(id));
+	return rfs_err_set(err, -EBUSY, "node %llu is the last node, so the cluster would end",
+	                   ull(id));
+}
+
 int refusal_of_removal(const struct survey *s, raft_id id, struct rfs_err *err)
 {
 	struct view v;
@@ -138,10 +161,13 @@ int refusal_of_removal(const struct survey *s, raft_id id, struct rfs_err *err)
 	v.old_voters &= ~node;
 	v.new_voters &= ~node;
 	if (node != 0 && !has_voter_with_data(&v))
-		return rfs_err_set(err, -EBUSY,
-		                   "node %llu is the last node, so the cluster would end", ull(id));
+		return refuse_last_voter(&v, id, err);
 	if (tolerance_survives(&v, node, need))
 		return 0;
+	if (v.leader == NULL && tolerance_of_survey(s).is_partial)
+		return refuse(&v, id,
+		              "only the leader can remove a node, and this host reaches no leader",
+		              err);
 	return refuse(&v, id, "the other voters would have no majority that works", err);
 }
 

@@ -6,6 +6,7 @@
 #include <unistd.h>
 #include "../../base/log.h"
 #include "../../client/uv/enroll.h"
+#include "../../tls/host_files.h"
 #include "../core/confirm.h"
 #include "state/host.h"
 #include "backups/host_backups.h"
@@ -80,6 +81,36 @@ static int remove_from_cluster(const struct host *h, bool *is_unmounted, struct 
 	return enroll_leave(&cfg, h->ctl->timeout_ms, err);
 }
 
+static int leave_with_new_keys(const struct host *h, struct rfs_err *err)
+{
+	static struct config cfg;
+	char path[PATH_MAX];
+
+	if (config_load(&cfg, host_config_path(h, HOST_CLUSTER_FILE, path), err) != 0 ||
+	    config_absolute(host_data_path(h, HOST_NEW_TLS_DIR, path), cfg.tls.managed, err) != 0)
+		return err->code;
+	cfg.n_nodes = cfg.n_contacts = 0; /* they are those of the old site */
+	if (config_tls_load_managed(&cfg, err) != 0)
+		return err->code;
+	return enroll_leave(&cfg, h->ctl->timeout_ms, err);
+}
+
+/* An interrupted `raftctl rejoin` may have received a second certificate. */
+static void revoke_new_certificate(const struct host *h)
+{
+	struct rfs_err why = {0};
+	char cert[PATH_MAX];
+
+	if (access(host_data_path(h, HOST_NEW_TLS_DIR "/" HOST_CERT_FILE, cert), F_OK) != 0)
+		return;
+	if (leave_with_new_keys(h, &why) == 0)
+		host_print_step("revoked the certificate of the unfinished rejoin");
+	else
+		host_print_step(
+		        "the certificate of the unfinished rejoin may stay listed for a day: %s",
+		        why.msg);
+}
+
 static int refuse_to_leave(const struct host *h, const struct rfs_err *why, struct rfs_err *err)
 {
 	(void)rfs_err_set(err, why->code, "%s.%s To leave anyway:", why->msg,
@@ -111,6 +142,7 @@ static int begin_leaving(struct host *h, struct rfs_err *err)
 			(void)host_control(h, RUNNER_START, HOST_MOUNT, &ignored);
 		return host_check_interrupt(err) != 0 ? err->code : refuse_to_leave(h, &why, err);
 	}
+	revoke_new_certificate(h);
 	facts.may_have_only_copy |= host_get_leave_facts(h, false).may_have_only_copy;
 	h->state = leave_deletes_data(facts, rc == 0) ? HOST_REMOVED : HOST_ABANDONED;
 	if (rc == 0 && facts.may_have_only_copy)

@@ -22,6 +22,7 @@
 #include "../backups/host_backup_timer.h"
 #include "../programs/host_command.h"
 #include "../programs/host_data.h"
+#include "../state/host_cluster.h"
 #include "../state/host_mount_point.h"
 #include "../state/host_permanent.h"
 #include "../programs/host_runner.h"
@@ -29,6 +30,7 @@
 #define TICK_MS     100
 #define WATCHDOG_MS 15000u
 #define HANDOVER_MS 30000u
+#define REVOKED_MS  60000u /* between two starts of a raftfs whose certificate is revoked */
 
 /* The children have the numbers of enum host_program, and this one: */
 #define SUCCESSOR HOST_PROGRAMS /* the raftfs that is taking the mount over */
@@ -219,6 +221,17 @@ static void guard_bare_directory(const struct host *h)
 	is_guarded = true;
 }
 
+/* A raftfs with a revoked certificate fails until the host has a new one. But calls that wait on a stored connection
+ * need the next raftfs at once. */
+static bool must_delay_mount(const struct host *h)
+{
+	const struct child *mount = &supervisor.children[HOST_MOUNT];
+
+	return manager.n_stored == 0 && WIFEXITED(mount->status) &&
+	       WEXITSTATUS(mount->status) != 0 &&
+	       clock_mono_ms() - mount->started_ms < REVOKED_MS && host_is_revoked(h);
+}
+
 static void restart_if_ended(const struct host *h, enum host_program program)
 {
 	struct rfs_err why = {0}, err = {0};
@@ -226,7 +239,8 @@ static void restart_if_ended(const struct host *h, enum host_program program)
 	if (check_child(program, &why) == 0 || ctl_interrupted())
 		return;
 	guard_bare_directory(h);
-	if (!supervisor_is_due(&supervisor, program))
+	if (!supervisor_is_due(&supervisor, program) ||
+	    (program == HOST_MOUNT && must_delay_mount(h)))
 		return;
 	host_print_step("%s; starting it again", why.msg);
 	if (start_child(h, program, &err) != 0)

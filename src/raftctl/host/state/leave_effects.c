@@ -83,7 +83,8 @@ static void print_loss_of_standby(const struct host *h, const struct survey *s)
 static bool print_tolerance(const struct host *h, const struct survey *s)
 {
 	const struct wire_member *m = survey_member_of(view_members(s), h->id);
-	const struct tolerance after = tolerance_without(s, h->id);
+	const struct tolerance now = tolerance_of_survey(s), after = tolerance_without(s, h->id);
+	struct wire_admin standbys;
 	struct buf text = {0};
 
 	if (wire_member_is_standby(m))
@@ -91,8 +92,15 @@ static bool print_tolerance(const struct host *h, const struct survey *s)
 	if (m == NULL || m->learner)
 		return wire_member_is_standby(m);
 	if (refusal_of_removal(s, h->id, &(struct rfs_err){0}) == -EBUSY) {
-		host_print_step("- the cluster ends, because node %llu is its last voter%s",
+		standbys_plan_switchover(s, NULL, 0, &standbys);
+		host_print_step("- the cluster ends%s, because node %llu is its last voter%s",
+		                standbys.n_members > 0 ? " unless a standby takes over" : "",
 		                ull(h->id), after.voters > 0 ? " with data" : "");
+		return true;
+	}
+	if (now.leader == 0 && now.is_partial) {
+		host_print_step("- the effect on the cluster is unknown, because this host reaches "
+		                "too few nodes");
 		return true;
 	}
 	tolerance_describe(&after, &text);
