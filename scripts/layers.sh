@@ -94,6 +94,7 @@ may_include() { # FILE
 	src/raftctl/rights/*) echo "$RAFTCTL raftctl/keys raftctl/admin raftctl/rights" ;;
 	src/raftctl/data/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/data raftctl/host/state/host_layout.h" ;;
 	src/raftctl/deploy/*) echo "$RAFTCTL" raftctl/{keys,sync,plan,past,data,deploy} ;;
+	src/raftctl/merge/*) echo "$RAFTCTL" raftctl/{keys,plan,data,merge} ;;
 	src/raftctl/local/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/local" ;;
 	src/raftctl/host/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/admin raftctl/data raftctl/host" ;;
 	src/raftctl/sites/*) echo "$RAFTCTL" raftctl/{process,run,admin,data,host,sites} ;;
@@ -101,7 +102,7 @@ may_include() { # FILE
 	src/raftctl/shell/*) echo "$RAFTCTL raftctl/keys raftctl/admin raftctl/shell" ;;
 	src/raftctl/monitor/*) echo "$RAFTCTL raftctl/monitor" ;;
 	src/raftctl/start/*) echo "$RAFTCTL raftctl/process raftctl/start" ;;
-	src/raftctl/delegated/*) echo "$RAFTCTL" raftctl/{process,run,keys,plan,data,deploy,host,sites,start,delegated} ;;
+	src/raftctl/delegated/*) echo "$RAFTCTL" store/interface raftctl/{process,run,keys,plan,admin,data,deploy,merge,host,sites,start,delegated} ;;
 	src/raftctl/*/*) ;; # a new folder needs a row
 	src/raftctl/*) echo "$RAFTCTL raftctl/start raftctl/keys/calls/operands.h" ;;
 	fuse/start/*) echo "base model roster wire tls config datadir/paths.h client node raftctl/delegated fuse" ;; # may also start a node, or be raftctl

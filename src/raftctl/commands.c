@@ -11,6 +11,7 @@
  *   rights/    who may read and write where: rules and groups
  *   data/      copies of the data: backups, tar files, the directory of a stopped node
  *   deploy/    makes a directory equal to a source
+ *   merge/     carries the changes of one side of a split over to the other
  *   local/     runs a whole cluster on this machine, for tests
  *   host/      sets up this host
  *   sites/     standbys at another site: takeover, switchover, the way back and drills
@@ -39,8 +40,10 @@ extern const struct ctl_command cmd_leader, cmd_getleader, cmd_status, cmd_membe
 /* rights/ */
 extern const struct ctl_command cmd_access, cmd_group, cmd_whoami;
 /* data/ */
-extern const struct ctl_command cmd_backup, cmd_extract, cmd_restore, cmd_check, cmd_recover, cmd_merge,
+extern const struct ctl_command cmd_backup, cmd_extract, cmd_restore, cmd_check, cmd_recover,
         cmd_export, cmd_import;
+/* merge/ */
+extern const struct ctl_command cmd_merge;
 /* deploy/ */
 extern const struct ctl_command cmd_deploy;
 /* sync/ */

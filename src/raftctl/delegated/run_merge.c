@@ -1,162 +1,292 @@
-/* Runs 'raftctl merge'. */
+/* Runs 'raftctl merge': connects merge.h to the backup, the cluster and the user. */
 #include <errno.h>
-#include <string.h>
+#include "../../base/clock.h"
 #include "../../base/log.h"
-#include "../../datadir/paths.h"
-#include "../../datadir/scratch.h"
+#include "../../store/scrub.h"
+#include "../admin/admin.h"
 #include "../core/confirm.h"
 #include "../core/offer.h"
-#include "../data/archives/archive.h"
-#include "../data/merge_plan.h"
 #include "../keys/calls/call.h"
 #include "../keys/calls/failure.h"
-#include "backup_reader.h"
-#include "copy_files.h"
+#include "../merge/print.h"
+#include "backup_store.h"
 #include "run.h"
 
-/* ---- output ---- */
+#define LOCK_WAIT_MS 3000u
+#define LOCK_POLL_MS 50u
+#define RUN_AGAIN    "the merge is not complete. To continue, run the command again"
 
-static void print_paths(const char *label, const struct ctl_dir *list)
+struct merging {
+	struct ctl *ctl;
+	struct backup_store backup;
+	struct merge input; /* only the members that merge_decide() needs */
+	struct merge merge;
+	struct plan plan;
+	uint64_t session;     /* that has the locks of plan_lock() */
+	uint64_t last_change; /* the log index of the last change of a file; 0: none */
+	bool lacks_roster;    /* the cluster's certificates could not be compared */
+};
+
+/* ---- the two sides ---- */
+
+static int ask_backup(void *merging, const struct fs_op *op, struct fs_result *res)
 {
-	for (size_t i = 0; i < list->n; i++) {
-		struct buf path = {0};
+	const struct merging *r = merging;
+	struct rfs_err err = {0};
 
-		text_put_escaped(&path, list->at[i].name, strlen(list->at[i].name));
-		(void)printf("%-8s  %.*s\n", label, (int)path.len, (const char *)path.data);
-		buf_free(&path);
-	}
+	if (store_read(r->backup.store, op, res, &err) == 0)
+		return res->err;
+	(void)ctl_error(r->ctl, CTL_NO, "%s", err.msg);
+	return -EIO;
 }
 
-static json_t *json_paths(const struct ctl_dir *list)
+static bool changes_file(enum fs_op_kind kind)
 {
-	json_t *all = json_array();
-
-	for (size_t i = 0; i < list->n; i++) {
-		json_t *o = json_object();
-
-		ctl_json_set_bytes(o, "key", list->at[i].name, strlen(list->at[i].name));
-		(void)json_array_append_new(all, o);
-	}
-	return all;
+	return kind == FS_OP_PUT || kind == FS_OP_RESTORE || kind == FS_OP_RENAME ||
+	       kind == FS_OP_LINK || kind == FS_OP_SETATTR;
 }
 
-static void print_merge_plan(const struct ctl *ctl, const struct merge_plan *plan)
+static int ask_cluster(void *merging, const struct fs_op *op, struct fs_result *res)
 {
-	if (ctl->args.json) {
-		ctl_json_print(json_pack("{s:o, s:o, s:o}", "copy", json_paths(&plan->copied),
-		                         "remove", json_paths(&plan->removed), "conflicts",
-		                         json_paths(&plan->conflicts)));
-		return;
+	struct merging *r = merging;
+	struct fs_op fenced = *op;
+	int rc;
+
+	if (!changes_file(op->kind))
+		return ctl_ask(r->ctl, op, res);
+	plan_fence(&r->plan, r->session, &fenced);
+	if ((rc = ctl_ask(r->ctl, &fenced, res)) == 0)
+		r->last_change = res->index;
+	return rc;
+}
+
+static int open_sides(struct merging *r)
+{
+	struct ctl *ctl = r->ctl;
+	struct merge *in = &r->input;
+	struct store_roster roster;
+	struct rfs_err err = {0};
+	/* Ask the cluster first, because opening a large backup takes long. */
+	const int rc = ctl_ask(ctl, &(struct fs_op){FS_OP_GETATTR, .ino = FS_ROOT_INO}, NULL);
+
+	if (rc != 0)
+		return ctl_failed(ctl, "/", rc, false);
+	if (backup_store_open(&r->backup, ctl, &err) != 0)
+		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
+	in->backup = (struct merge_side){ask_backup, .ctx = r};
+	in->cluster = (struct merge_side){ask_cluster, .ctx = r};
+	in->epoch = store_epoch(r->backup.store);
+	in->scrub_index = store_scrub_wanted(r->backup.store);
+	in->is_forced = ctl_has_option(ctl, "force");
+	in->keeps_access = ctl_has_option(ctl, "keep-access");
+	roster = store_get_roster(r->backup.store);
+	if (roster_decode(&in->backup.roster, roster.data, roster.len, &err) != 0)
+		return ctl_error(ctl, CTL_NO, "%s", err.msg);
+	if (ctl->tls != NULL)
+		ctl_try_roster(ctl, ctl->timeout_ms, &in->cluster.roster);
+	r->lacks_roster = !in->keeps_access && ctl->tls != NULL && in->backup.roster.n_hosts > 0 &&
+	                  in->cluster.roster.n_hosts == 0;
+	return CTL_DONE;
+}
+
+static int check_fit(struct merging *r)
+{
+	const struct merge *m = &r->merge;
+	const char *why = NULL;
+
+	switch (m->fit) {
+	case MERGE_FITS: return CTL_DONE;
+	case MERGE_ENDS_EARLY:
+		return ctl_error(r->ctl, CTL_USAGE,
+		                 "--after %llu: the backup ends earlier, at log entry %llu",
+		                 ull(m->common), ull(m->backup.index));
+	case MERGE_CONTRADICTS:
+		why = "--after is too high: the backup and the cluster already differ at that log "
+		      "entry";
+		break;
+	case MERGE_UNRELATED:
+		why = "the backup seems to be from another cluster: it shares no file, certificate "
+		      "or history with this one";
+		break;
 	}
-	print_paths("copy", &plan->copied);
-	print_paths("remove", &plan->removed);
-	print_paths("conflict", &plan->conflicts);
-	if (plan->copied.n + plan->removed.n + plan->conflicts.n == 0)
-		(void)puts("nothing to change");
-	(void)fflush(stdout);
+	if (!m->is_forced)
+		return ctl_error(r->ctl, CTL_NO,
+		                 "%s. Nothing was changed. To see what --force would do, add "
+		                 "--force --dry-run",
+		                 why);
+	plan_warn(&r->plan, "%s. Files are compared by path, and access rules are ignored", why);
+	return CTL_DONE;
 }
 
 /* ---- changing the cluster ---- */
 
-/* Copy the files through a temporary tar file, which keeps all attributes. */
-static int copy_from_backup(struct ctl *ctl, struct ctl *backup, const struct ctl_dir *files)
+static int revoke_certs(const struct merging *r)
 {
-	char path[DATADIR_PATH_MAX];
-	struct copying out = {.ctl = backup, .path = path}, in = {.ctl = ctl, .path = path};
-	struct scratch dir = {0};
-	struct rfs_err err = {0};
-	json_t *chosen;
-	int status;
+	for (size_t i = 0; i < r->merge.n_access; i++) {
+		const struct merge_access *a = &r->merge.access[i];
+		struct wire_admin what = {.kind = WIRE_ADMIN_CERT_REVOKE};
+		char text[WIRE_TEXT_MAX];
+		int rc;
 
-	if (scratch_create(&dir, ctl_has_option(ctl, "identity"), &err) != 0)
-		return ctl_error(ctl, CTL_NO, "%s", err.msg);
-	(void)datadir_path(path, dir.path, "changes.tar");
-	out.chosen = in.chosen = chosen = json_object();
-	for (size_t i = 0; i < files->n; i++)
-		(void)json_object_set_new_nocheck(chosen, files->at[i].name, json_true());
-	status = copy_files(&out, "", archive_export);
-	if (status == CTL_DONE)
-		status = copy_files(&in, "", archive_import);
-	plan_free(&in.plan);
-	json_decref(chosen);
-	scratch_remove(&dir);
-	return status;
+		if (a->kind != MERGE_REVOKE_CERT)
+			continue;
+		(void)snprintf(what.name, sizeof(what.name), "%.*s", (int)a->name.len, a->name.p);
+		rc = ctl_admin_request(r->ctl, &what, text);
+		if (rc != 0 && rc != -ENOENT)
+			return ctl_error(r->ctl, ctl_exit_of(rc),
+			                 "cannot revoke the certificate %s: %s", what.name,
+			                 text[0] != '\0' ? text : rfs_strerror(rc));
+	}
+	return CTL_DONE;
 }
 
-/* Copy before removing, so that a renamed file always has one of its names. */
-static int apply_merge_plan(struct ctl *ctl, struct ctl *backup, const struct merge_plan *plan)
+static int lock_files(struct merging *r)
 {
-	int status = ctl_confirm(ctl, "files to copy: %zu; to remove: %zu", plan->copied.n,
-	                         plan->removed.n);
+	const uint64_t give_up_ms = clock_mono_ms() + LOCK_WAIT_MS;
+	int rc;
 
-	if (status == CTL_DONE)
-		status = copy_from_backup(ctl, backup, &plan->copied);
-	for (size_t i = 0; status == CTL_DONE && i < plan->removed.n; i++) {
-		const char *key = plan->removed.at[i].name;
-		const int rc =
-		        ctl_ask(ctl, &(struct fs_op){FS_OP_DELETE, .path = fs_str_of(key)}, NULL);
+	while ((rc = plan_lock(&r->plan)) == -EAGAIN && clock_mono_ms() < give_up_ms)
+		ctl_turn(r->ctl, LOCK_POLL_MS);
+	r->session = client_session(r->ctl->client);
+	if (rc != -EAGAIN)
+		return rc == 0 ? CTL_DONE : ctl_failed(r->ctl, "/", rc, false);
+	for (const struct plan_file *f = r->plan.files; f < r->plan.files + r->plan.n; f++)
+		if (f->is_blocked)
+			(void)ctl_error(r->ctl, CTL_NO, "%s %s", f->key,
+			                f->is_unmerged_log ? PLAN_UNMERGED_LOG
+			                                   : "is locked by another program");
+	return ctl_error(r->ctl, CTL_NO,
+	                 "no file was changed. 'raftctl lock list' shows who has a lock");
+}
 
-		if (rc != 0 && rc != -ENOENT)
-			status = ctl_failed(ctl, key, rc, true);
-	}
-	return status;
+/* A step also depends on files that it does not change, such as the log of a database. So decide again under the locks. */
+static int check_steps(const struct merging *r)
+{
+	struct merge again = r->input;
+	const int rc = merge_decide(&again);
+	const bool is_same = rc == 0 && merge_has_same_steps(&r->merge, &again);
+
+	merge_free(&again);
+	if (rc != 0)
+		return ctl_failed(r->ctl, "/", rc, false);
+	return is_same ? CTL_DONE
+	               : ctl_error(r->ctl, CTL_NO,
+	                           "another program has just modified some of the listed files, so "
+	                           "no file was changed");
+}
+
+static void offer_undo(const struct merging *r)
+{
+	const struct fs_op find = {FS_OP_PAST_FIND,
+	                           .past = {.from = r->last_change, .by = PAST_BY_INDEX}};
+	const struct shell_line undo =
+	        SHELL_LINE("raftctl", "undo", shell_number(r->last_change).text);
+
+	if (r->last_change != 0 && ctl_ask(r->ctl, &find, NULL) == 0)
+		(void)ctl_offer(r->ctl, CTL_DONE, ctl_on_same_cluster(r->ctl, undo).text,
+		                "the files are merged. To undo that, run");
+}
+
+static int change_cluster(struct merging *r)
+{
+	struct merge *m = &r->merge;
+	int rc, status = revoke_certs(r);
+	const char *key;
+
+	if (status == CTL_DONE && m->trees.n_steps > 0 && (status = lock_files(r)) == CTL_DONE)
+		status = check_steps(r);
+	rc = status == CTL_DONE ? merge_apply(m) : merge_apply_access_only(m);
+	plan_unlock(&r->plan);
+	if (rc == 0 && status == CTL_DONE && !r->lacks_roster)
+		rc = merge_write_receipt(m);
+	key = m->failed_key != NULL && m->failed_key[0] != '\0' ? m->failed_key : "/";
+	if (rc == RFS_EPRECONDITION)
+		status = ctl_error(r->ctl, CTL_NO, "another program has just modified %s", key);
+	else if (rc != 0)
+		status = ctl_failed(r->ctl, key, rc, true);
+	return status == CTL_DONE ? status : ctl_error(r->ctl, (enum ctl_exit)status, RUN_AGAIN);
 }
 
 /* ---- the command ---- */
 
-static int merge_backup(struct ctl *ctl, struct ctl *backup, raft_index common,
-                        struct merge_plan *plan)
+static int show_and_confirm(struct merging *r)
 {
-	struct fs_result top;
-	int status = CTL_DONE;
-	int rc = ctl_ask(backup, &(struct fs_op){FS_OP_GETATTR, .ino = FS_ROOT_INO}, &top);
+	struct merge_counts n;
+	int status;
 
-	/* Such a backup lacks files that nobody has removed. */
-	if (rc == 0 && top.index < common)
-		return ctl_error(ctl, CTL_USAGE,
-		                 "--after %llu: the backup ends earlier, at log entry %llu",
-		                 ull(common), ull(top.index));
-	if (rc == 0)
-		rc = merge_plan_make(plan, backup, ctl, common);
-	if (rc != 0)
-		return ctl_failed(ctl, "/", rc, false);
-	print_merge_plan(ctl, plan);
-	if (ctl_has_option(ctl, "dry-run"))
-		return CTL_DONE;
-	if (plan->copied.n + plan->removed.n > 0)
-		status = apply_merge_plan(ctl, backup, plan);
-	if (status != CTL_DONE || plan->conflicts.n == 0)
+	if (r->lacks_roster)
+		plan_warn(&r->plan, "cannot list the certificates of the cluster, so revocations "
+		                    "are not carried over. Repeat the merge as an admin");
+	r->plan.database_steps = &r->merge.trees;
+	plan_take_steps(&r->plan, &r->merge.trees);
+	plan_warn_of_removals(&r->plan, "");
+	if ((status = plan_show(&r->plan)) != CTL_DONE)
 		return status;
-	return ctl_offer(ctl, CTL_NO,
-	                 SHELL_LINE("raftctl", "extract", shell_path(ctl->args.operands[0]).text,
+	n = merge_print(&r->merge, &r->plan);
+	merge_print_offers(&r->merge, r->ctl);
+	if (ctl_has_option(r->ctl, "dry-run"))
+		return CTL_DONE;
+	if (r->merge.trees.n_steps > 0)
+		return ctl_confirm(r->ctl, "files to copy: %zu; to remove: %zu", n.copied,
+		                   n.removed);
+	return n.restricted > 0
+	               ? ctl_confirm_if_typed(r->ctl, "access restrictions to carry over: %zu",
+	                                      n.restricted)
+	               : CTL_DONE;
+}
+
+static int report_conflicts(const struct merging *r)
+{
+	const size_t n = r->merge.conflicts.n;
+
+	if (n == 0)
+		return CTL_DONE;
+	return ctl_offer(r->ctl, CTL_NO,
+	                 SHELL_LINE("raftctl", "extract", shell_path(r->ctl->args.operands[0]).text,
 	                            "KEY", "--to", "DIR")
 	                         .text,
 	                 "all is merged except for %zu conflict%s, where the files of the cluster "
 	                 "stay. To get the version of one from the backup",
-	                 plan->conflicts.n, plan->conflicts.n == 1 ? "" : "s");
+	                 n, n == 1 ? "" : "s");
+}
+
+/* Each change in r->backup.store is now in the cluster, or was named as a conflict. */
+static int finish_merge(const struct merging *r)
+{
+	return report_conflicts(r);
+}
+
+static int merge_backup(struct merging *r)
+{
+	int rc, status;
+
+	r->merge = r->input;
+	if ((rc = merge_decide(&r->merge)) != 0)
+		return ctl_failed(r->ctl, "/", rc, false);
+	if ((status = check_fit(r)) != CTL_DONE || (status = show_and_confirm(r)) != CTL_DONE ||
+	    ctl_has_option(r->ctl, "dry-run") || (status = change_cluster(r)) != CTL_DONE)
+		return status;
+	offer_undo(r);
+	return r->merge.fit == MERGE_FITS && !r->lacks_roster ? finish_merge(r)
+	                                                      : report_conflicts(r);
 }
 
 int run_merge(struct ctl *ctl)
 {
 	const char *after = ctl_args_option(&ctl->args, "after");
-	struct merge_plan plan = {0};
-	struct rfs_err err = {0};
-	struct ctl *backup;
-	raft_index common;
-	int rc, status;
+	struct merging r = {
+	        ctl, .plan = {ctl, .waits_for_locks = true, .is_own_lock = plan_is_lock_of_caller}};
+	int status;
 
-	if (after == NULL || !text_to_number(after, &common))
+	if (after == NULL || !text_to_number(after, &r.input.common))
 		return ctl_usage_error(
 		        ctl, "add --after with the INDEX that 'raftctl doctor' prints", NULL);
-	/* Ask the cluster first, because opening a large backup takes long. */
-	rc = ctl_ask(ctl, &(struct fs_op){FS_OP_GETATTR, .ino = FS_ROOT_INO}, NULL);
-	if (rc != 0)
-		return ctl_failed(ctl, "/", rc, false);
-	backup = backup_reader_open(ctl, &err);
-	if (backup == NULL)
-		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
-	status = merge_backup(ctl, backup, common, &plan);
-	merge_plan_free(&plan);
-	backup_reader_close(ctl, backup);
+	if ((status = open_sides(&r)) == CTL_DONE)
+		status = merge_backup(&r);
+	plan_free(&r.plan);
+	merge_free(&r.merge);
+	roster_free(&r.input.backup.roster);
+	roster_free(&r.input.cluster.roster);
+	backup_store_close(&r.backup);
 	return status;
 }

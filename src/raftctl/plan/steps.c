@@ -54,7 +54,8 @@ static char *present_path(const struct tree_name *now)
 		return mem_strdup(now->match->key);
 	dir = present_path(now->parent);
 	if (now->aside != 0)
-		path = mem_printf("%s%s.raftctl-undo-%llu-%u", dir, dir[0] != '\0' ? "/" : "",
+		path = mem_printf("%s%s" TREES_ASIDE_PREFIX "%llu-%u", dir,
+		                  dir[0] != '\0' ? "/" : "",
 		                  (unsigned long long)now->file->attr.ino, now->aside);
 	else
 		path = mem_printf("%s%s%s", dir, dir[0] != '\0' ? "/" : "", now->text);

@@ -14,6 +14,8 @@
 #include "../../base/hash.h"
 #include "../../model/restore.h"
 
+#define TREES_ASIDE_PREFIX ".raftctl-undo-" /* of temporary names */
+
 /* How a present file differs from the wanted one. */
 enum tree_likeness {
 	TREE_SAME,

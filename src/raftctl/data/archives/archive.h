@@ -36,9 +36,6 @@ struct copying {
 	/* export: copy only the file with this name, into a directory that need not be empty;
 	 * NULL: all files */
 	const char *only;
-	/* Not NULL: a copy for `raftctl merge`. Export copies only the keys of this object, with all privileges, and
-	 * import does not ask the user. */
-	const json_t *chosen;
 	struct archive *archive;          /* the open tar file */
 	int write_error;                  /* export: the errno of a failed write to it */
 	struct archive_file *file;        /* export: where it is written; `archive` owns this */

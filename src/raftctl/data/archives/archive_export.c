@@ -17,7 +17,7 @@
 #include "../../keys/calls/value.h"
 #include "../../keys/calls/xattrs.h"
 
-#define REPLACED_TRIES 10u
+#define REPLACED_TRIES  10u
 #define AHEAD_FILES_MAX 256u
 #define AHEAD_BYTES_MAX (8u << 20)
 
@@ -135,7 +135,7 @@ static int read_ahead_take(struct read_ahead *r, struct ctl *ctl, const struct t
 
 static bool keeps_privileges(const struct copying *x)
 {
-	return x->chosen != NULL || ctl_has_option(x->ctl, "privileges");
+	return ctl_has_option(x->ctl, "privileges");
 }
 
 static int add_xattr(void *exported, const char *name, const void *value, size_t len)
@@ -233,8 +233,6 @@ static int read_file(struct copying *x, const struct tree_walk *w, const struct 
 
 static int write_file(struct copying *x, const struct archive_sink *sink, struct exported *f)
 {
-	if (x->chosen != NULL && json_object_get(x->chosen, archive_key(x)) == NULL)
-		return CTL_DONE;
 	archive_link(x, f->entry);
 	if (archive_entry_hardlink(f->entry) == NULL) {
 		x->unprivileged += f->stripped;

@@ -625,7 +625,6 @@ int archive_import(struct copying *x)
 		(void)close(fd);
 		return report_outcome(&im, rc);
 	}
-	im.is_preview &= x->chosen == NULL;
 	importer.preview = im.is_preview ? preview_entry : NULL;
 	im.preview = archive_preview_new(x);
 	status = archive_read_source(x, &importer, fd);

@@ -1,0 +1,34 @@
+/* Finds the values from before the split that the backup's side has erased from its history. */
+#include "merge_priv.h"
+
+static int check_old_file(struct merge *m, const struct tree_name *name)
+{
+	const struct fs_op op = {FS_OP_READ, .ino = name->file->attr.ino, .at = m->backup.point,
+	                         .range.size = 1};
+	const int rc = merge_ask(&m->backup, &op, NULL);
+
+	if (rc == RFS_EDESTROYED)
+		merge_keys_add(merge_find_path(m->sides.wanted.root, fs_str_of(name->key)) != NULL
+		                       ? &m->forgotten
+		                       : &m->destroyed,
+		               name->key);
+	return merge_is_unavailable(rc) ? 0 : rc;
+}
+
+int merge_find_destroyed(struct merge *m)
+{
+	struct trees old = {0};
+	int rc;
+
+	if (m->scrub_index <= m->common || m->backup.point == 0)
+		return 0;
+	trees_begin(&old);
+	rc = merge_read_tree(&m->backup, m->backup.point, &old, old.wanted.root);
+	MERGE_EACH_IN_TREE (name, old.wanted.root)
+		if (rc == 0 && S_ISREG(name->file->attr.mode))
+			rc = check_old_file(m, name);
+	trees_free(&old);
+	merge_keys_sort(&m->destroyed);
+	merge_keys_sort(&m->forgotten);
+	return rc;
+}

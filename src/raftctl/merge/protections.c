@@ -1,0 +1,227 @@
+/* Compares the certificates, groups and access rules of both sides.
+ *
+ * They have no versions, so a right that the backup's side revoked looks like one that the cluster granted. For rules
+ * and groups, the stricter side wins. Revoking a certificate cannot be undone, so that needs proof of its age. */
+#include <stdlib.h>
+#include <sys/param.h>
+#include "../../base/mem.h"
+#include "merge_priv.h"
+
+static void add_access(struct merge *m, struct merge_access a)
+{
+	if (merge_is_carried_over(&a) && merge_is_settled(m, m->backup.index))
+		return;
+	m->access = mem_grow(m->access, &m->cap_access, m->n_access + 1, sizeof(a));
+	m->access[m->n_access++] = a;
+}
+
+/* ---- certificates ---- */
+
+/* Whether `h` is a service with a certificate from the authority that the cluster replaced when it took over. */
+static bool has_cert_from_before(const struct merge *m, const struct roster_host *h)
+{
+	return h->is_service && m->epoch <= m->common &&
+	       h->cert_generation == m->backup.roster.generation &&
+	       h->cert_generation != m->cluster.roster.generation;
+}
+
+/* A roster is in the order of joining, so each host before a shared one is older than the split. Nodes are skipped,
+ * because each side removes those of the other, and they may join again. */
+static void compare_certs(struct merge *m)
+{
+	const struct roster *b = &m->backup.roster, *c = &m->cluster.roster;
+	bool is_old = false;
+
+	if (b->n_hosts == 0 || c->n_hosts == 0)
+		return;
+	for (size_t i = c->n_hosts; i-- > 0;) {
+		const struct roster_host *h = &c->hosts[i];
+
+		if (h->role == CERT_NODE)
+			continue;
+		if (roster_find_key(b, h->key) != NULL)
+			is_old = true;
+		else /* An ephemeral host is also removed if it only reaches the other side. */
+			add_access(m,
+			           (struct merge_access){
+			                   h->ephemeral_s == 0 &&
+			                                   (is_old || has_cert_from_before(m, h))
+			                           ? MERGE_REVOKE_CERT
+			                           : MERGE_DOUBTFUL_CERT,
+			                   access_id_of_key(h->key), .name = fs_str_of(h->name)});
+	}
+	for (const struct roster_host *h = b->hosts; h < b->hosts + b->n_hosts; h++)
+		if (h->role != CERT_NODE && roster_find_key(c, h->key) == NULL)
+			add_access(m, (struct merge_access){MERGE_EXTRA_CERT,
+			                                    .name = fs_str_of(h->name)});
+}
+
+static bool is_unknown_cert(const struct roster *r, uint64_t id)
+{
+	if (!access_id_is_key(id))
+		return false;
+	for (size_t i = 0; i < r->n_hosts; i++)
+		if (access_id_of_key(r->hosts[i].key) == id)
+			return false;
+	return true;
+}
+
+/* ---- groups ---- */
+
+static bool knows_group(const struct access_table *t, struct fs_str group)
+{
+	for (size_t i = 0; i < t->n_members; i++)
+		if (fs_str_cmp(t->members[i].group, group) == 0)
+			return true;
+	return access_mentions(t, access_id_of_name(group));
+}
+
+/* List the memberships that `t` has and `other` lacks. If the backup lacks a whole group, its rules are compared. */
+static void compare_members(struct merge *m, const struct access_table *t,
+                            const struct merge_side *other, enum merge_access_kind kind)
+{
+	for (size_t i = 0; i < t->n_members; i++) {
+		const struct access_member *a = &t->members[i];
+
+		if (!access_includes(other->access, access_id_of_name(a->group), a->id) &&
+		    !is_unknown_cert(&other->roster, a->id) &&
+		    (kind != MERGE_LEAVE_GROUP || knows_group(other->access, a->group)))
+			add_access(m,
+			           (struct merge_access){kind, a->id, a->name, .group = a->group});
+	}
+}
+
+/* ---- rules ---- */
+
+/* A directory of the merged tree where the rules of either side change. */
+struct place {
+	const struct tree_name *dir;
+	size_t above;
+	/* The backup's rules for this directory, and the cluster's own rules in it. Either may be NULL. */
+	const struct access_dir *backup, *cluster;
+	enum access_level before, after; /* of the subject that is being compared */
+	bool is_regranted; /* a grant of write access here or above ends some rules further down */
+};
+
+struct places {
+	struct place *at;
+	size_t n, cap;
+};
+
+static void list_places(const struct merge *m, struct places *all, const struct tree_name *dir,
+                        size_t above)
+{
+	const struct merge_file *f = merge_file(dir->file);
+	struct place p = {dir, .above = above};
+	bool is_exact;
+
+	if (f->in_backup != NULL)
+		p.backup = access_find_path(m->backup.access, fs_str_of(f->in_backup->names->key),
+		                            &is_exact);
+	if (f->in_cluster != NULL)
+		p.cluster = access_find_ino(m->cluster.access, f->in_cluster->attr.ino);
+	if (all->n == 0 || p.cluster != NULL ||
+	    (p.backup != NULL && p.backup != all->at[above].backup)) {
+		all->at = mem_grow(all->at, &all->cap, all->n + 1, sizeof(p));
+		above = all->n++;
+		all->at[above] = p;
+	}
+	TREES_EACH_CHILD (child, dir)
+		if (trees_is_dir(child))
+			list_places(m, all, child, above);
+}
+
+static const struct access_rule *find_own_rule(const struct access_dir *dir, uint64_t subject)
+{
+	const struct access_rule *rule = access_find_rule(dir, subject);
+
+	return rule != NULL && rule->path.len == dir->path.len ? rule : NULL;
+}
+
+static enum access_level level_of(const struct access_dir *dir, uint64_t subject)
+{
+	const struct access_rule *rule = access_find_rule(dir, subject);
+
+	return rule != NULL ? rule->level : ACCESS_NONE;
+}
+
+static enum access_level effective_level(const struct access_table *t, const struct access_dir *dir,
+                                         uint64_t subject)
+{
+	size_t n;
+	const struct access_member *groups = access_find_groups(t, subject, &n);
+	enum access_level level = MAX(level_of(dir, subject),
+	                              level_of(dir, access_id_of_name(FS_STR(ACCESS_EVERYONE))));
+
+	for (size_t i = 0; i < n; i++)
+		level = MAX(level, level_of(dir, access_id_of_name(groups[i].group)));
+	return level;
+}
+
+static void compare_subject(struct merge *m, const struct places *all, const struct access_rule *of)
+{
+	for (struct place *p = all->at; p < all->at + all->n; p++) {
+		const struct place up = p > all->at ? all->at[p->above] : (struct place){0};
+		const struct access_rule *own = find_own_rule(p->cluster, of->subject),
+		                         *other = find_own_rule(p->backup, of->subject);
+		const enum access_level unchanged = own != NULL ? own->level : up.after;
+
+		p->before = own != NULL ? own->level : up.before;
+		p->after = p->backup == NULL
+		                   ? unchanged
+		                   : MIN(p->before,
+		                         effective_level(m->backup.access, p->backup, of->subject));
+		p->is_regranted = up.is_regranted || p->after > unchanged;
+		if (p->after != unchanged || (up.is_regranted && own != NULL))
+			add_access(m, (struct merge_access){MERGE_LIMIT_RULE, of->subject, of->name,
+			                                    .dir = p->dir, p->after});
+		if (other != NULL && p->backup != up.backup && other->level > p->after)
+			add_access(m, (struct merge_access){MERGE_EXTRA_RULE, of->subject, of->name,
+			                                    .dir = p->dir, other->level});
+	}
+}
+
+static bool has_subject(const struct access_rule *rules, size_t n, uint64_t subject)
+{
+	while (n > 0 && rules[n - 1].subject != subject)
+		n--;
+	return n > 0;
+}
+
+static void compare_rules(struct merge *m, const struct places *all)
+{
+	const struct access_table *b = m->backup.access, *c = m->cluster.access;
+
+	for (size_t i = 0; i < c->n_rules; i++)
+		if (!has_subject(c->rules, i, c->rules[i].subject) &&
+		    !is_unknown_cert(&m->backup.roster, c->rules[i].subject))
+			compare_subject(m, all, &c->rules[i]);
+	for (size_t i = 0; i < b->n_rules; i++)
+		if (!has_subject(b->rules, i, b->rules[i].subject) &&
+		    !has_subject(c->rules, c->n_rules, b->rules[i].subject))
+			compare_subject(m, all, &b->rules[i]);
+}
+
+/* A secret must not enter the history if the backup's side has kept it out. */
+static void compare_history_modes(struct merge *m, const struct places *all)
+{
+	for (const struct place *p = all->at + 1; p < all->at + all->n; p++)
+		if (p->backup != NULL && p->backup != all->at[p->above].backup &&
+		    p->backup->history > PAST_ON &&
+		    (p->cluster == NULL || p->cluster->history < p->backup->history))
+			add_access(m, (struct merge_access){MERGE_LIMIT_HISTORY, .dir = p->dir,
+			                                    p->backup->history});
+}
+
+void merge_compare_access(struct merge *m)
+{
+	struct places all = {0};
+
+	compare_certs(m);
+	compare_members(m, m->cluster.access, &m->backup, MERGE_LEAVE_GROUP);
+	compare_members(m, m->backup.access, &m->cluster, MERGE_EXTRA_MEMBER);
+	list_places(m, &all, m->trees.wanted.root, 0);
+	compare_rules(m, &all);
+	compare_history_modes(m, &all);
+	free(all.at);
+}
