@@ -63,6 +63,7 @@ WORKS = [
     ("cluster status", r"(.*\n)+1 +127\.0\.0\.1:\d+ +.* leader\n", "cluster data_directory nodes supervisor"),
     ("config check", r"cluster e2e\ndata_directory .*\nnode 1 127\.0\.0\.1:\d+\n", "file cluster data_directory nodes"),
     ("config import {dir}/foreign", r"# From foreign(.*\n)+id = 1\n(.*\n)+", "file nodes toml"),
+    ("set color blue", "", "key index"),  # proves to merge that both sides have the destroy
     ("backup {dir}/backup", r".*: state of index \d+, digest [0-9a-f]{16}, \d+ inodes, .*\n", "file index term digest inodes bytes chunks ms"),
     ("check {dir}/backup", r"(.+\n)+", "path kind index term digest inodes"),
     ("extract {dir}/backup --to {dir}/extracted", r".*/extracted" + COUNTS, "path files directories links others bytes skipped"),
