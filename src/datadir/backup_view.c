@@ -53,8 +53,15 @@ int backup_view_read(struct backup_view *v, const struct fs_op *op, struct fs_re
 	return store_read(v->store, op, res, err);
 }
 
+struct store *backup_view_store(const struct backup_view *v)
+{
+	return v->store;
+}
+
 void backup_view_close(struct backup_view *v)
 {
+	if (v == NULL)
+		return;
 	store_close(v->store);
 	scratch_remove(&v->dir);
 	free(v);

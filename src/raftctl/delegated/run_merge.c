@@ -2,14 +2,16 @@
 #include <errno.h>
 #include "../../base/clock.h"
 #include "../../base/log.h"
+#include "../../datadir/backup_view.h"
 #include "../../store/scrub.h"
+#include "../../store/store.h"
 #include "../admin/admin.h"
 #include "../core/confirm.h"
 #include "../core/offer.h"
+#include "../data/backups/backup_input.h"
 #include "../keys/calls/call.h"
 #include "../keys/calls/failure.h"
 #include "../merge/print.h"
-#include "backup_store.h"
 #include "run.h"
 
 #define LOCK_WAIT_MS 3000u
@@ -18,7 +20,7 @@
 
 struct merging {
 	struct ctl *ctl;
-	struct backup_store backup;
+	struct backup_view *backup;
 	struct merge input; /* only the members that merge_decide() needs */
 	struct merge merge;
 	struct plan plan;
@@ -34,7 +36,7 @@ static int ask_backup(void *merging, const struct fs_op *op, struct fs_result *r
 	const struct merging *r = merging;
 	struct rfs_err err = {0};
 
-	if (store_read(r->backup.store, op, res, &err) == 0)
+	if (backup_view_read(r->backup, op, res, &err) == 0)
 		return res->err;
 	(void)ctl_error(r->ctl, CTL_NO, "%s", err.msg);
 	return -EIO;
@@ -60,6 +62,16 @@ static int ask_cluster(void *merging, const struct fs_op *op, struct fs_result *
 	return rc;
 }
 
+static int open_backup(struct merging *r, struct rfs_err *err)
+{
+	struct backup_input in;
+
+	if (backup_input_open(&in, r->ctl, r->ctl->args.operands[0], err) != 0)
+		return err->code;
+	return backup_input_close(
+	        &in, backup_view_open(&r->backup, in.file, in.path, in.is_encrypted, err), err);
+}
+
 static int open_sides(struct merging *r)
 {
 	struct ctl *ctl = r->ctl;
@@ -71,15 +83,15 @@ static int open_sides(struct merging *r)
 
 	if (rc != 0)
 		return ctl_failed(ctl, "/", rc, false);
-	if (backup_store_open(&r->backup, ctl, &err) != 0)
+	if (open_backup(r, &err) != 0)
 		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
 	in->backup = (struct merge_side){ask_backup, .ctx = r};
 	in->cluster = (struct merge_side){ask_cluster, .ctx = r};
-	in->epoch = store_epoch(r->backup.store);
-	in->scrub_index = store_scrub_wanted(r->backup.store);
+	in->epoch = store_epoch(backup_view_store(r->backup));
+	in->scrub_index = store_scrub_wanted(backup_view_store(r->backup));
 	in->is_forced = ctl_has_option(ctl, "force");
 	in->keeps_access = ctl_has_option(ctl, "keep-access");
-	roster = store_get_roster(r->backup.store);
+	roster = store_get_roster(backup_view_store(r->backup));
 	if (roster_decode(&in->backup.roster, roster.data, roster.len, &err) != 0)
 		return ctl_error(ctl, CTL_NO, "%s", err.msg);
 	if (ctl->tls != NULL)
@@ -250,9 +262,21 @@ static int report_conflicts(const struct merging *r)
 	                 n, n == 1 ? "" : "s");
 }
 
-/* Each change in r->backup.store is now in the cluster, or was named as a conflict. */
+/* Each change in the backup is now in the cluster, or was named as a conflict. */
 static int finish_merge(const struct merging *r)
 {
+	const struct wire_admin merged = {.kind = WIRE_ADMIN_SPLIT_MERGED,
+	                                  .epoch = r->input.epoch,
+	                                  .common = r->input.common,
+	                                  .newest = store_applied(backup_view_store(r->backup))};
+	char text[WIRE_TEXT_MAX] = "";
+	const int rc = ctl_admin_request(r->ctl, &merged, text);
+
+	if (rc != 0 && rc != -ENOENT) /* the answer of a leader before release 1.2.0 */
+		(void)ctl_error(
+		        r->ctl, CTL_DONE,
+		        "warning: the split stays open until an admin repeats this command: %s",
+		        text[0] != '\0' ? text : rfs_strerror(rc));
 	return report_conflicts(r);
 }
 
@@ -287,6 +311,6 @@ int run_merge(struct ctl *ctl)
 	merge_free(&r.merge);
 	roster_free(&r.input.backup.roster);
 	roster_free(&r.input.cluster.roster);
-	backup_store_close(&r.backup);
+	backup_view_close(r.backup);
 	return status;
 }
