@@ -201,6 +201,26 @@ groups:
             `raftctl doctor` shows the last change in each version of the data. It prints the commands to back up both
             versions, and to continue with one.
 
+      - alert: RaftfsSplitBrain
+        expr: raftfs_split_serving_nodes > 0
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: After a takeover or recovery, nodes of the other side still run. Two clusters may be taking writes.
+          description: >-
+            `raftctl doctor` on either side shows how to continue with one.
+
+      - alert: RaftfsSplitOpen
+        expr: raftfs_split_open == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A takeover or recovery has left out nodes that are silent, or whose changes are not merged.
+          description: >-
+            `raftctl doctor` shows the next step. If the nodes are gone for good, run `raftctl split close`.
+
       - alert: RaftfsNodeRolledBack
         expr: raftfs_rolled_back == 1
         for: 1m

@@ -1,6 +1,7 @@
 #include "recovery.h"
 
 #include <stdlib.h>
+#include <xxhash.h>
 #include "../base/mem.h"
 #include "../base/minmax.h"
 #include "../raft/conf.h"
@@ -72,6 +73,15 @@ static void await_nodes(struct rewrite *w)
 	}
 }
 
+static uint64_t hash_access(struct store *s)
+{
+	struct fs_result res;
+	const int rc = store_read(s, &(struct fs_op){.kind = FS_OP_ACCESS_GET}, &res,
+	                          &(struct rfs_err){0});
+
+	return rc == 0 && res.err == 0 ? XXH3_64bits(res.data, res.data_len) : 0;
+}
+
 /* The log of a diverged node may differ from others at the same position, so its end would mislead. */
 static struct split_epoch choose_epoch(const struct rewrite *w, struct store *s, raft_index applied)
 {
@@ -85,7 +95,8 @@ static struct split_epoch choose_epoch(const struct rewrite *w, struct store *s,
 	                            .end = r->is_diverged ? (struct raft_pos){0} : r->log->last,
 	                            .commit = r->is_diverged ? 0 : max_u64(applied, r->log->commit),
 	                            .founder = r->log->identity.node_id,
-	                            .is_takeover = r->is_takeover};
+	                            .is_takeover = r->is_takeover,
+	                            .access_hash = hash_access(s)};
 }
 
 /* The other side has revoked the certificates of this one. Only a newer roster ends that, and the nodes need it before

@@ -29,7 +29,7 @@ static const struct field host[] = {
 	[6] = FIELD(has_voted), FIELD(expected_until_s), FIELD(expected_after), FIELD(is_service),
 	[10] = FIELD(cert_expires_s), FIELD(cert_generation), FIELD(wanted_name),
 	[13] = FIELD(token_id), FIELD(ephemeral_s), FIELD(is_witness),
-	[16] = FIELD(is_standby), FIELD(has_stood_by),
+	[16] = FIELD(is_standby), FIELD(has_stood_by), FIELD(joined_after),
 };
 #undef STRUCT
 static const struct fields host_fields = FIELDS(host, struct roster_host);
@@ -549,6 +549,7 @@ static int add_new_host(struct roster *r, enum cert_role role, const struct rost
 	if (check_service_name(r, service, err) != 0)
 		return -EEXIST;
 	memcpy(h.key, wish->key, sizeof(h.key));
+	h.joined_after = wish->joined_after;
 	choose_name(r, h.is_service ? service : wish->name, h.name);
 	if (h.is_service) {
 		h.cert_expires_s = now_s + CERT_S;

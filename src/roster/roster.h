@@ -56,6 +56,7 @@ struct roster_host {
 	char name[CERT_WORD_MAX + 1];
 	enum cert_role role;
 	char key[ROSTER_KEY_BYTES];
+	uint64_t joined_after; /* a log index; 0: not known, as before release 1.2.0 */
 
 	/* Only for the role CERT_NODE: */
 	uint64_t node_id;

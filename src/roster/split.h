@@ -26,6 +26,7 @@ struct split_epoch {
 	raft_index commit;   /* up to here, that log was certainly committed */
 	raft_id founder;
 	bool is_takeover;
+	uint64_t access_hash; /* of the access rules and groups at `end`, for `raftctl merge` */
 };
 
 /* Orders the sides of a split. */

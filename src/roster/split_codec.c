@@ -24,7 +24,7 @@
 #define STRUCT split_epoch
 static const struct field epoch[] = {
 	[1] = FIELD(index), FIELD(parent), FIELD(term), FIELD(end.index), FIELD(end.term), FIELD(commit),
-	[7] = FIELD(founder), FIELD(is_takeover),
+	[7] = FIELD(founder), FIELD(is_takeover), FIELD(access_hash),
 };
 #undef STRUCT
 static const struct fields epoch_fields = FIELDS(epoch, struct split_epoch);

@@ -92,6 +92,19 @@ tests:
           - {labels: '{alertname="RaftfsNodesDiffer", job="raftfs-down"}', value: 1}
           - {labels: '{alertname="RaftfsNodeRolledBack", job="raftfs-stuck"}', value: 1}
 
+  - interval: 1m
+    input_series:
+      - {series: 'raftfs_split_open{job="raftfs-open"}', values: 1x9}
+      - {series: 'raftfs_split_serving_nodes{job="raftfs-open"}', values: 0x9}
+      - {series: 'raftfs_split_serving_nodes{job="raftfs-two"}', values: 0x7 3 3}
+      - {series: 'raftfs_split_open{job="raftfs-two"}', values: 0x7 1 1}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="RaftfsSplitOpen", job="raftfs-open"}', value: 1}
+          - {labels: '{alertname="RaftfsSplitBrain", job="raftfs-two"}', value: 1}
+
   # Node b has restarted, and has forgotten the lost mount.
   - interval: 1m
     input_series:

@@ -42,7 +42,7 @@ COMMANDS = {
     "reconfigure": "emergencies.lost_settings",
     "recover": "recover.one_of_three_nodes",
     "revert": "undo.random_trees",
-    **dict.fromkeys(["switchover", "takeover", "rejoin"], "sites.a_single_host"),
+    **dict.fromkeys(["switchover", "takeover", "rejoin", "split"], "sites.a_single_host"),
     "sync": "sync_settings.settings_as_people",
     "undo": "undo.undo_takes_back_one_command",
 }

@@ -6,7 +6,7 @@
 #include <string.h>
 #include "../../src/base/check.h"
 #include "../../src/model/restore.h"
-#include "../../src/roster/roster.h"
+#include "../../src/roster/split_report.h"
 #include "../../src/raft/raft.h"
 #include "../../src/store/records/state.h"
 #include "../../src/store/store.h"
@@ -114,6 +114,7 @@ static void touch_message(enum frame_type type, const void *message)
 	case FRAME_WATCH: touch(m.watch->prefix.p, m.watch->prefix.len); return;
 	case FRAME_EVENTS: touch_events(m.events); return;
 	case FRAME_ROSTER: touch_roster(m.roster); return;
+	case FRAME_SPLIT: free(split_report_decode(m.split->report, m.split->report_len)); return;
 	case FRAME_BACKUP_PART:
 		touch(m.backup_part->data, m.backup_part->len);
 		touch_text(m.backup_part->text, sizeof(m.backup_part->text));
@@ -121,7 +122,6 @@ static void touch_message(enum frame_type type, const void *message)
 	case FRAME_KEEP_ALIVE:
 	case FRAME_KEEP_ALIVE_REPLY:
 	case FRAME_STATUS_REQUEST:
-	case FRAME_SPLIT:
 	case FRAME_ENROLLMENT:
 	case FRAME_RENEWAL:
 	case FRAME_LEASE:

@@ -9,6 +9,7 @@
 #include "../sites/readiness.h"
 #include "run.h"
 
+#define START_MS 5000u /* a new standby has measured its age by then */
 #define GRACE_MS 3000u
 #define TURN_MS  200u
 
@@ -29,6 +30,27 @@ static const struct survey_node *choose_standby(const struct ctl *ctl, const str
 		return n;
 	(void)rfs_err_set(err, -EBUSY, "the members are changing");
 	return NULL;
+}
+
+static bool is_any_standby_starting(const struct survey *s)
+{
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (n->reachable && standbys_include(s, n->at.id) &&
+		    n->status.uptime_ms < START_MS && !standbys_age_of(s, n->at.id).is_known)
+			return true;
+	return false;
+}
+
+static const struct survey *survey_standbys(struct ctl *ctl)
+{
+	const struct survey *s = ctl_survey(ctl, ctl->timeout_ms, GRACE_MS);
+
+	for (unsigned ms = 0; ms < START_MS && is_any_standby_starting(s); ms += GRACE_MS) {
+		ctl_surveys_end(ctl);
+		uv_sleep(GRACE_MS);
+		s = ctl_survey(ctl, ctl->timeout_ms, GRACE_MS);
+	}
+	return s;
 }
 
 static int make_copy(struct ctl *ctl, const struct wire_status *standby, struct private_copy *copy,
@@ -114,7 +136,7 @@ int run_drill(struct ctl *ctl)
 	if (ctl->args.n_unescaped < ctl->args.n_operands ||
 	    (ctl->args.program != NULL && ctl->args.program[0] == NULL))
 		return ctl_usage_error(ctl, "give DIR before --, and a command after it", NULL);
-	s = ctl_survey(ctl, ctl->timeout_ms, GRACE_MS);
+	s = survey_standbys(ctl);
 	standby = choose_standby(ctl, s, &err);
 	if (standby == NULL)
 		return ctl_error(ctl, ctl_exit_of(err.code),

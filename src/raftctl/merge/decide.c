@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 #include "../../model/key_table.h"
 #include "merge_priv.h"
 
@@ -21,6 +22,7 @@ static int read_side(struct merge_side *s, uint64_t common)
 	rc = merge_ask(s, &(struct fs_op){.kind = FS_OP_ACCESS_GET}, &res);
 	if (rc != 0 && rc != -EOPNOTSUPP && rc != -EINVAL) /* protocol version 1 has no rules */
 		return rc;
+	s->access_hash = XXH3_64bits(res.data, rc == 0 ? res.data_len : 0);
 	s->access = access_decode(res.data, rc == 0 ? res.data_len : 0);
 	return s->access != NULL ? merge_find_point(s, common) : RFS_EPROTO;
 }

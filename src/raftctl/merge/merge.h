@@ -27,6 +27,7 @@ struct merge_side {
 	int64_t point_ns;
 	bool has_base; /* `point` is exactly the tree at `common` */
 	struct access_table *access;
+	uint64_t access_hash; /* as in struct split_epoch */
 };
 
 /* Whether the backup and `common` fit the cluster. */

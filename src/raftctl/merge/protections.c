@@ -1,7 +1,8 @@
 /* Compares the certificates, groups and access rules of both sides.
  *
- * They have no versions, so a right that the backup's side revoked looks like one that the cluster granted. For rules
- * and groups, the stricter side wins. Revoking a certificate cannot be undone, so that needs proof of its age. */
+ * Rules and groups have no versions. If both sides have changed them, a right that the backup's side revoked looks like
+ * one that the cluster granted, and the stricter side wins. Revoking a certificate cannot be undone, so that needs proof
+ * of its age. */
 #include <stdlib.h>
 #include <sys/param.h>
 #include "../../base/mem.h"
@@ -25,30 +26,35 @@ static bool has_cert_from_before(const struct merge *m, const struct roster_host
 	       h->cert_generation != m->cluster.roster.generation;
 }
 
-/* A roster is in the order of joining, so each host before a shared one is older than the split. Nodes are skipped,
- * because each side removes those of the other, and they may join again. */
+/* A leader before release 1.2.0 notes no index, but would also have dropped the record of the split. */
+static bool has_joined_before(const struct merge *m, const struct roster_host *h)
+{
+	if (h->joined_after != 0)
+		return h->joined_after < m->common;
+	return (m->epoch <= m->common &&
+	        split_find_child(&m->cluster.roster.split, m->epoch) != NULL) ||
+	       has_cert_from_before(m, h);
+}
+
+/* Nodes are skipped, because each side removes those of the other, and they may join again. */
 static void compare_certs(struct merge *m)
 {
 	const struct roster *b = &m->backup.roster, *c = &m->cluster.roster;
-	bool is_old = false;
 
 	if (b->n_hosts == 0 || c->n_hosts == 0)
 		return;
 	for (size_t i = c->n_hosts; i-- > 0;) {
 		const struct roster_host *h = &c->hosts[i];
 
-		if (h->role == CERT_NODE)
+		if (h->role == CERT_NODE || roster_find_key(b, h->key) != NULL ||
+		    h->joined_after > m->backup.index)
 			continue;
-		if (roster_find_key(b, h->key) != NULL)
-			is_old = true;
-		else /* An ephemeral host is also removed if it only reaches the other side. */
-			add_access(m,
-			           (struct merge_access){
-			                   h->ephemeral_s == 0 &&
-			                                   (is_old || has_cert_from_before(m, h))
-			                           ? MERGE_REVOKE_CERT
-			                           : MERGE_DOUBTFUL_CERT,
-			                   access_id_of_key(h->key), .name = fs_str_of(h->name)});
+		/* An ephemeral host is also removed if it only reaches the other side. */
+		add_access(m, (struct merge_access){h->ephemeral_s == 0 && has_joined_before(m, h)
+		                                            ? MERGE_REVOKE_CERT
+		                                            : MERGE_DOUBTFUL_CERT,
+		                                    access_id_of_key(h->key),
+		                                    .name = fs_str_of(h->name)});
 	}
 	for (const struct roster_host *h = b->hosts; h < b->hosts + b->n_hosts; h++)
 		if (h->role != CERT_NODE && roster_find_key(c, h->key) == NULL)
@@ -213,11 +219,24 @@ static void compare_history_modes(struct merge *m, const struct places *all)
 			                                    p->backup->history});
 }
 
+/* Whether the rules and groups in the backup are still those with which the sides parted. */
+static bool has_kept_access(const struct merge *m, const struct split_record *record)
+{
+	for (const struct split_epoch *e = record->epochs; e < record->epochs + record->n_epochs;
+	     e++)
+		if (e->end.index == m->common && e->access_hash == m->backup.access_hash)
+			return true;
+	return false;
+}
+
 void merge_compare_access(struct merge *m)
 {
 	struct places all = {0};
 
 	compare_certs(m);
+	if (has_kept_access(m, &m->cluster.roster.split) ||
+	    has_kept_access(m, &m->backup.roster.split))
+		return;
 	compare_members(m, m->cluster.access, &m->backup, MERGE_LEAVE_GROUP);
 	compare_members(m, m->backup.access, &m->cluster, MERGE_EXTRA_MEMBER);
 	list_places(m, &all, m->trees.wanted.root, 0);

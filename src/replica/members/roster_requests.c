@@ -59,7 +59,8 @@ static int join_host(const struct roster_requests *rr, struct roster *next,
                      const struct replica_enrollment *e, struct rfs_err *err)
 {
 	const struct roster *applied = trust_applied(rr->trust);
-	struct roster_host applicant = {.node_id = e->ask->node_id};
+	struct roster_host applicant = {.node_id = e->ask->node_id,
+	                                .joined_after = core_applied(rr->core)};
 
 	if (e->ask->address[0] != '\0' && !e->is_address_valid)
 		return rfs_err_set(err, -EINVAL, "the address of the new node is not HOST:PORT");

@@ -255,10 +255,10 @@ def test_merge_carries_restrictions_over_and_only_lists_grants(env):
         a.stop()
         d.launch()
         wait_for(lambda: "already leads" in d.ctl("takeover", "--yes-i-may-lose-data", code=None), 40, "the takeover")
-        run_all(d, f"cert create new --out {env.dir}/new; group add web new")
+        run_all(d, f"cert create new --out {env.dir}/new; group add web new; cert renew {env.dir}/app")
 
         said = d.ctl("merge", env.dir / "old", "--after", common)
-        for line in "raftctl destroy secret", "raftctl cert revoke new", "skip +access grant app read /vault", "restrict +history off":
+        for line in "raftctl destroy secret", "skip +access grant app read /vault", "restrict +history off":
             check(re.search(line, said), f"{line!r} is not in {said}")
         equal(sorted(re.findall(r"(?m)^(app|laptop|new) ", d.ctl("cert", "list"))), ["app", "new"], "the certificates")
         equal(re.findall("app|new", d.ctl("group", "list", "web")), ["new"], "the members of the group")

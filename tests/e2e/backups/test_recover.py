@@ -77,7 +77,7 @@ def test_an_abandoned_node_does_not_disturb_the_cluster_when_it_starts_again(env
         write(m, "after", 10)
         term = cluster.status()[1]["term"]
         cluster.start(2)
-        wait_for(lambda: "no member any more" in cluster.nodes[2].said(), 10, "node 2 to learn that it is no member")
+        wait_for(lambda: "stops serving its data" in cluster.nodes[2].said(), 10, "node 2 to learn that it is no member")
         write(m, "later", 10)
         all_there(m, "after", 10)
         status = cluster.status()
@@ -139,7 +139,7 @@ def test_a_majority_that_was_left_out_stops_without_tls_too(env):
         cluster.ctl("recover", cluster.data(1), YES, "--even-if-a-majority-runs")
         cluster.start(1)
         for id in (2, 3):
-            wait_for(lambda id=id: "no member any more" in cluster.nodes[id].said(), 20, f"node {id} to learn that it is no member")
+            wait_for(lambda id=id: "stops serving its data" in cluster.nodes[id].said(), 20, f"node {id} to learn that it is no member")
         cluster.stop(1, 2, 3)
         cluster.start(2, 3)
         cluster.ctl("set", "color", "green", "--timeout", 2, code=3)

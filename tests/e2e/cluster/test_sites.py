@@ -14,7 +14,7 @@ from harness import Proc, check, equal, is_mounted, limit, program, run, slow, t
 from load import Load
 from managed import ManagedCluster
 from metrics import get, samples
-from sites import join_standbys, raftctl_argv, reads, standbys_of, status_of, voters_of, wait_applied, writes
+from sites import block_reports, join_standbys, merge_as_advised, raftctl_argv, reads, standbys_of, status_of, voters_of, wait_applied, writes
 from terminals import on_terminal
 
 CONFIRM = "--yes-i-may-lose-data"
@@ -221,12 +221,8 @@ def test_rejoin_saves_the_changes_of_a_paused_node(env):
 def test_rejoin_needs_force_if_the_node_cannot_find_its_changes(env):
     with ManagedCluster(env.dir, namespaces="ad", quick_end=True) as cluster:
         a, d = take_over_from_a_paused_node(cluster)
-        d.stop()
-        (d.data / "nodes" / str(d.id) / "recovered").unlink()  # as after a rebuild of that node
-        d.start()
+        block_reports(a)
         os.kill(a.processes()["raftd"], signal.SIGCONT)
-        Doctor(env, a.toml, a.inside).finds(r"problem .*a standby has taken over.*raftctl rejoin")
-        says(a.ctl("leave", "--dry-run"), "are not carried over")
         says(a.ctl("rejoin", *d.invite("--role", "standby"), "--timeout", slow(4), code=3), "has not learned", "--force")
         says(a.ctl("doctor", code=1), "'raftctl rejoin' has not finished")
         said = a.ctl("rejoin", *d.invite("--role", "standby"), "--timeout", slow(4), "--force")
@@ -250,10 +246,12 @@ def test_of_two_takeovers_the_side_with_more_standbys_wins(env):
             host.ctl("set", "side", host.name)
         cluster.network.heal()
         wait_for(lambda: reads(d / "side", "e"), 60, "d to follow the other side")
-        Doctor(env, d.toml, d.inside).finds(r"problem agreement: .*raftctl rebuild", others=".")
+        Doctor(env, d.toml, d.inside).finds(r"problem membership: .*raftctl rebuild", others=".")
         d.ctl("rebuild")
         wait_for(lambda: voters_of(f) == [d.id, e.id, f.id] and status_of(f)["survives_failures"] == 1, 60, "three voters", every=0.5)
         check(list((d.data / "nodes").glob(f"{d.id}.*")), "d has not kept its data")
+        says(merge_as_advised(d, code=1), r"conflict +side")
+        says(d.ctl("split", code=1), r"^node 1 \(a\) has not been heard from\na split")
         (d / "side").write_text("both")
 
 
@@ -267,8 +265,10 @@ def test_a_single_host_is_replaced_by_its_standby_and_returns(env):
         a.kill()
         result = json.loads(d.ctl("takeover", CONFIRM, "--json").split("raftctl:")[0])
         equal((result["done"], result["voters"], result["others"][0]["seen"]), (True, [d.id], "port closed"), "the result")
+        says(d.ctl("split", code=1), r"node 1 \(a\) has not been heard from")
         a.launch().wait_said("already belongs to cluster")
         says(a.ctl("rejoin", *d.invite("--role", "standby")), "no change that the cluster lacks")
+        says(d.ctl("split"), "no split is open")
         check(status_of(a)["nodes"][0]["backup"]["enabled"], "the node no longer reports the daily backups of its host")
         a.ctl("switchover", "a")
         equal((voters_of(a), (a / "color").read_text()), ([a.id], "blue"), "the voters and the file")

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from harness import Proc, check, equal, limit, program, run, slow, text_of, wait_for
 from managed import ManagedCluster
-from sites import join_standbys, raftctl_argv, reads, standbys_of, status_of, voters_of, wait_applied
+from sites import block_reports, join_standbys, raftctl_argv, reads, standbys_of, status_of, voters_of, wait_applied
 
 CONFIRM = "--yes-i-may-lose-data"
 
@@ -168,14 +168,12 @@ def test_an_old_host_waits_quietly_and_leaves_no_certificate_behind(env):
         d, = join_standbys(cluster, a, "d")
         a.kill()
         d.ctl("takeover", CONFIRM)
-        d.stop()
-        (d.data / "nodes" / str(d.id) / "recovered").unlink()  # makes rejoin fail after it has the new certificate
-        d.start()
         a.launch()
         doctor_says(a, "raftctl rejoin")
         a.kill()
         a.launch().wait_said("already belongs to cluster")
         doctor_says(a, "raftctl rejoin")
+        block_reports(a)  # makes rejoin fail after it has the new certificate
         a.ctl("rejoin", *d.invite("--role", "standby"), "--timeout", slow(4), code=3)
         check(len(re.findall("raftfs .*starting it again", a.said())) < 2, f"raftfs keeps restarting: {a.said()}")
         says(d.ctl("cert", "list"), r"(?m)^a\b")

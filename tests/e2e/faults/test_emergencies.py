@@ -20,6 +20,7 @@ from harness import FULL, TREE, Proc, check, detach, equal, errno_of, limit, pro
 from managed import ManagedCluster
 from night import EMERGENCIES, Night, change_routes_to, emergency, ip_of, node_dir, nothing, restart, switch_off
 from on_call import Machine, read_table
+from sites import advice_of
 
 NOBODY = 65534
 
@@ -251,6 +252,8 @@ def majority_lost(night):
     for host in others:
         switch_off(night, host)
     night.solve(first, true="lost for good", hands={"^raftctl doctor": nothing, "^# stop": lambda _: first.stop()})
+    night.typed.append(" ".join(["raftctl", *advice_of(first, "split close")]))
+    night.type(first, night.typed[-1])
     add_two_hosts(night, "de")
 
 

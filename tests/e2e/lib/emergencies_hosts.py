@@ -5,8 +5,10 @@ import os
 import re
 import signal
 
+from emergencies_split import merge
 from harness import check, equal, errno_of, wait_for
 from night import emergency, ip_of, nothing, restart
+from sites import advice_of
 
 SETTINGS = ("cluster.toml", "host.json", "backups.json")
 LOST_SETTINGS = ["settings lost", "settings and their copies lost"]
@@ -165,8 +167,9 @@ def two_hosts_recovered(night):
         host.stop()
     for host in night.places:
         host.start()
-    night.find(first)
-    night.solve(second, working=first, true="you give up the data of this side", hands={"^raftctl doctor": nothing})
+    advice_of(first, "leave")
+    night.solve(first, working=second)
+    merge(night, first)
 
 
 # ---- by hand: three nodes on this machine, so doctor examines them all ----

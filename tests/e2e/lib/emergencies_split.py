@@ -4,7 +4,8 @@ import json
 import re
 
 from harness import check, equal, errno_of, wait_for
-from night import emergency, node_dir, nothing
+from night import emergency, node_dir
+from sites import advice_of, merge_as_advised
 
 YES, SPLIT = "--yes-i-may-lose-data", "--even-if-a-majority-runs"
 STALL, CARRY_OVER, THIS_SIDE = CAUSES = ["large packets dropped", "left-out changes, keep the recovered cluster",
@@ -53,10 +54,16 @@ def split(night):
     for host in others:
         host.wait_said("lacks 3 of its changes")
     recovered.ctl("set", "of-recovered", "new")  # an earlier request could still reach the old leader
+    for host in others:
+        advice_of(host, "leave")
     finding = night.find(others[0])
     check("lacks 3 of" in finding.text and "removed" not in finding.text, finding.text)
-    check(all(condition for condition, line in finding.steps if "leave" in line), f"doctor insists on leave: {finding}")
     return finding
+
+
+def merge(night, host):
+    merge_as_advised(host)
+    night.typed.append("raftctl merge")
 
 
 def stopping(host):
@@ -66,25 +73,19 @@ def stopping(host):
 @emergency(CARRY_OVER)
 def carry_changes_over(night):
     recovered, first, second = night.places
-    night.follow(first, split(night), true="with the recovered cluster|works again", working=recovered, hands=stopping(first))
-    night.solve(second, true="with the recovered cluster:", working=recovered, hands=stopping(second))
+    night.follow(first, split(night), working=recovered)
+    night.solve(second, working=recovered)
+    merge(night, first)
     equal(errno_of((recovered / "removed").stat), "ENOENT", "the file that the majority has removed")
 
 
 @emergency(THIS_SIDE)
 def keep_this_side(night):
-    recovered, first, second = night.places
-
-    def leave(line):
-        for host in (recovered, second):
-            night.type(host, line.replace("  #", f" --data-dir {host.data}  #"))
-            host.proc.wait(30)
-
-    def join(_):
-        recovered.join(night.invitation)
-        second.join(first.invite())
-
-    night.follow(first, split(night), true="with this side|works again",
-                 hands={**stopping(first), "^# stop the programs": nothing, "^raftctl leave": leave, "^raftctl join ADDRESS": join,
-                        "~/recovered": lambda line: night.type(recovered, f"HOME={night.directory}; {line}")})
+    recovered, first, _ = night.places
+    finding = split(night)
+    finding.steps[:] = [step for step in finding.steps if step[0]]
+    night.follow(first, finding, true="with this side", hands=stopping(first))
+    advice_of(recovered, "leave")
+    night.solve(recovered, working=first)
+    merge(night, recovered)
     equal(errno_of((recovered / "removed").stat), "ENOENT", "the file that the majority has removed")

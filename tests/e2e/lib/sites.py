@@ -1,6 +1,8 @@
 """A main site and standbys, on the hosts of managed.py."""
 
 import json
+import re
+import shlex
 
 from harness import program, wait_for
 
@@ -32,6 +34,24 @@ def wait_applied(standby, leader):
     goal = max(n["commit"] or 0 for n in status_of(leader)["nodes"])
     wait_for(lambda: any(n["id"] == standby.id and (n["applied"] or 0) >= goal for n in status_of(standby)["nodes"]), 20,
              f"the standby {standby.name} to catch up")
+
+
+def block_reports(host):
+    """The host's node can no longer store what it learns of a split."""
+    report, = (path / "split-report" for path in (host.data / "nodes").iterdir() if path.name.isdigit())
+    report.unlink(missing_ok=True)
+    report.mkdir()
+
+
+def advice_of(host, command):
+    """Wait until doctor advises this command of raftctl. Returns its words, without the option --cluster."""
+    found = wait_for(lambda: re.search(rf"(?m)(?:next|then): raftctl ({command}.*)$", host.ctl("doctor", code=None)), 60,
+                     f"doctor on {host.name} to advise {command}", every=0.3)
+    return shlex.split(re.sub(r" --(cluster|data-dir) \S+", "", found[1]))
+
+
+def merge_as_advised(host, code=0):
+    return host.ctl(*advice_of(host, "merge"), code=code)
 
 
 def raftctl_argv(host, *args):

@@ -94,6 +94,7 @@ switchover | too few
 switchover nobody | The members are
 takeover x | too many
 rejoin a | too few
+split open | unknown action
 prefer 1 --none | not both
 set | too few
 set a | VALUE

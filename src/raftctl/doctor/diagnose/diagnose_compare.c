@@ -82,8 +82,7 @@ static void report_old_mounts(struct diagnosis *d)
 
 	if (mount_list_is_unread(&d->facts->all_mounts)) {
 		report_add(d->report, FINDING_WARNING, MOUNT_LIST_UNREAD);
-		report_explained(d->report, SHELL_LITERAL("raftctl status"),
-		                 "asks the nodes again");
+		advise_doctor(d, "asks the nodes again");
 	}
 	old_hosts_add_mounts(&hosts, d->survey, &d->facts->all_mounts, is_own_mount, d->facts);
 	if (hosts.older.n > 0) {
