@@ -47,7 +47,7 @@ static const struct field roster[] = {
 	[1] = FIELD(generation), FIELD(version), FIELD(authority), FIELD(last_node_id),
 	[5] = FIELD_POINTER(hosts, n_hosts, host_fields),
 	[6] = FIELD_ARRAY(tokens, n_tokens, token_fields),
-	[7] = FIELD(chain), FIELD(cluster_id), /* from 30 on: split_codec.c */
+	[7] = FIELD(chain), FIELD(cluster_id), FIELD(clients_version), /* from 30 on: split_codec.c */
 };
 #undef STRUCT
 static const struct fields roster_fields = FIELDS(roster, struct roster);

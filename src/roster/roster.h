@@ -119,6 +119,8 @@ struct roster {
 	size_t n_hosts;
 	struct roster_token tokens[ROSTER_TOKENS_MAX];
 	size_t n_tokens;
+	uint64_t
+	        clients_version; /* the last `version` that has added or revoked a client or service */
 	struct split_record split;
 };
 

@@ -130,6 +130,15 @@ static int create_authority(struct registrar *rg, struct roster *next, struct rf
 	return 0;
 }
 
+static size_t count_lasting_clients(const struct roster *r)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < r->n_hosts; i++)
+		n += r->hosts[i].role != CERT_NODE && r->hosts[i].ephemeral_s == 0;
+	return n;
+}
+
 int registrar_propose_if_changed(struct registrar *rg, struct roster *next, struct rfs_err *err)
 {
 	struct fs_op op = {.kind = FS_OP_ROSTER_SET,
@@ -142,6 +151,8 @@ int registrar_propose_if_changed(struct registrar *rg, struct roster *next, stru
 	if (next->authority[0] == '\0' && create_authority(rg, next, err) != 0)
 		return err->code;
 	next->version++;
+	if (count_lasting_clients(next) != count_lasting_clients(trust_applied(rg->trust)))
+		next->clients_version = next->version;
 	roster_encode(next, &b);
 	op.roster.data = b.data;
 	op.roster.data_len = (uint32_t)b.len;

@@ -16,10 +16,19 @@ struct request_hashes {
 	size_t n, cap;
 };
 
+/* The nodes also change the roster by themselves, which is nothing to merge. */
 static bool may_protect(const struct fs_op *op)
 {
-	return op->kind == FS_OP_ACCESS_SET || op->kind == FS_OP_GROUPS_SET ||
-	       op->kind == FS_OP_ROSTER_SET || op->kind == FS_OP_PAST_DESTROY;
+	struct roster roster;
+	bool has_other_clients;
+
+	if (op->kind != FS_OP_ROSTER_SET)
+		return op->kind == FS_OP_ACCESS_SET || op->kind == FS_OP_GROUPS_SET ||
+		       op->kind == FS_OP_PAST_DESTROY;
+	(void)roster_decode(&roster, op->roster.data, op->roster.data_len, &(struct rfs_err){0});
+	has_other_clients = roster.version != 0 && roster.clients_version == roster.version;
+	roster_free(&roster);
+	return has_other_clients;
 }
 
 static void note_change(struct request_hashes *h, const struct raft_entry *e)

@@ -3,7 +3,7 @@
 from emergencies_split import CARRY_OVER, SPLIT, STALL, THIS_SIDE, YES
 from harness import equal, limit, wait_for
 from managed import ManagedCluster
-from night import Night, nothing
+from night import Night
 from on_call import Machine, OnCall, read_table
 
 
@@ -31,7 +31,7 @@ def test_left_out_hosts_continue_with_their_side(env):
 def test_both_ways_in_a_cluster_that_was_set_up_by_hand(env):
     with env.cluster() as cluster:
         admin, machine = OnCall(env.dir), Machine(cluster)
-        admin.begin(read_table()[CARRY_OVER])
+        admin.begin(read_table()["left-out node returns"])
 
         def split(name):
             cluster.wait_agreed(30)
@@ -39,26 +39,33 @@ def test_both_ways_in_a_cluster_that_was_set_up_by_hand(env):
             cluster.ctl("set", f"{name}/majority", "1")
             cluster.ctl("recover", cluster.data(1), YES, SPLIT)
             cluster.start(1)
-            wait_for(lambda: all((cluster.data(id) / "split").exists() for id in (2, 3)), 20, "the majority to give up")
+            wait_for(lambda: cluster.ctl("split", code=None).stdout.count(b"not merged") == 2, 20, "the majority to give up")
             cluster.ctl("set", f"{name}/recovered", "2")
-            return admin.find(machine, "node 2 has given up.* of its changes")
 
-        def rebuild(*ids):
-            cluster.wait_leader(among=[2], seconds=30)
+        def find_with(command):
+            def judge(findings):
+                return next((f for f in findings if any(command in line for _, line in f.steps)), None)
+            return admin.wait_for_report(machine, judge, f"to run {command}")
+
+        def rebuild_and_merge(*ids):
             for id in ids:
-                admin.type(machine, f"raftd --cluster {cluster.toml} --id {id} --rebuild")
+                admin.follow(machine, find_with(f"--id {id} --rebuild"), hands={"^# stop the raftd": lambda _, id=id: cluster.kill(id)})
                 wait_for(lambda id=id: cluster.members().get(id) == ("voter", "follower"), 30, f"node {id} to vote")
+            admin.follow(machine, find_with("raftctl merge"))
+            cluster.ctl("split")
 
         def end_daemons():
             while machine.daemons:
                 machine.daemons.pop().kill()
 
-        hands = {"^# stop the raftd": lambda _: cluster.kill(2), "^# stop the other nodes": lambda _: cluster.kill(3),
-                 "^# stop all": lambda _: cluster.kill(1, 3), "^# stop the programs": nothing, "^# start each": lambda _: rebuild(1, 3),
-                 "~/recovered": lambda line: admin.type(machine, f"HOME={env.dir}; {line}")}
-        admin.follow(machine, split("a"), true="with this side", hands=hands)
+        split("a")
+        finding = find_with("--keep 3")
+        finding.steps[:] = [step for step in finding.steps if step[0]]
+        admin.follow(machine, finding, true="with this side", hands={"^# stop the raftd": lambda _: cluster.kill(2)})
+        rebuild_and_merge(1)
         end_daemons()
-        cluster.start(1, 2, 3)
-        admin.follow(machine, split("b"), true="with the recovered cluster", hands=hands)
+        cluster.start(1, 2)
+        split("b")
+        rebuild_and_merge(2, 3)
         equal(cluster.ctl("show").stdout, b"a/majority: 1\na/recovered: 2\nb/majority: 1\nb/recovered: 2\n", "the files")
         end_daemons()

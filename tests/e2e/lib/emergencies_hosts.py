@@ -164,6 +164,8 @@ def two_hosts_recovered(night):
     for host in night.places:  # each makes its own roster before it can meet the other one
         host.start()
         host.wait_said("renewed the certificate")
+        host.ctl("set", f"of-{host.name}", "x")
+        night.files[f"of-{host.name}"] = "x"
         host.stop()
     for host in night.places:
         host.start()

@@ -52,7 +52,7 @@ def split(night):
     recovered.start()
     night.files.update(dict.fromkeys(["of-majority", "of-recovered", "added"], "new"))
     for host in others:
-        host.wait_said("lacks 3 of its changes")
+        host.wait_said("lacks 3 of this node's changes")
     recovered.ctl("set", "of-recovered", "new")  # an earlier request could still reach the old leader
     for host in others:
         advice_of(host, "leave")
