@@ -6,6 +6,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../client/health/refusals.h"
+#include "../../datadir/fence_facts.h"
 #include "../../datadir/recover.h"
 #include "../core/output.h"
 #include "../core/signs.h"
@@ -141,9 +142,8 @@ static struct survey *ask_own_cluster(struct ctl *ask, const char *cluster)
 }
 
 static int judge_other_nodes(const struct ctl *ctl, struct ctl *ask,
-                             const struct survivor_plan *plan, json_t *others)
+                             const struct survivor_plan *plan, bool is_forced, json_t *others)
 {
-	const bool is_forced = ctl_has_option(ctl, RECOVER_SPLIT);
 	struct survey *s = ask_own_cluster(ask, plan->cluster);
 	const uint64_t deadline_ms = clock_mono_ms() + ASK_MS;
 	struct rfs_err why = {0};
@@ -170,12 +170,27 @@ static int judge_other_nodes(const struct ctl *ctl, struct ctl *ask,
 	        why.msg);
 }
 
+/* The voters of a fenced node still run, but have stopped serving. */
+static bool warn_if_fenced(const struct ctl *ctl, const char *dir)
+{
+	const struct fence_facts fence = fence_facts_read(dir);
+
+	if (!fence.has_stopped || fence.will_follow)
+		return false;
+	(void)ctl_error(
+	        ctl, CTL_DONE,
+	        "warning: another side has continued without this node. If it still runs, it stops "
+	        "when it hears of this recovery, and its changes then need a merge");
+	return true;
+}
+
 /* Refuse the recovery if a majority of the members still runs. To find that out, connect to the other members with the
  * certificate that the cluster file `file` names. `file` may be NULL. */
-static int check_majority_is_lost(struct ctl *ctl, const struct survivor *s,
+static int check_majority_is_lost(struct ctl *ctl, const char *dir, const struct survivor *s,
                                   const struct survivor_plan *plan, const char *file,
                                   json_t *others)
 {
+	const bool is_forced = warn_if_fenced(ctl, dir) || ctl_has_option(ctl, RECOVER_SPLIT);
 	struct ctl *ask = ctl_new_second(ctl);
 	struct rfs_err err = {0};
 	int status = CTL_DONE;
@@ -184,7 +199,7 @@ static int check_majority_is_lost(struct ctl *ctl, const struct survivor *s,
 	ask->args.n_endpoints = survivor_get_other_members(s, ask->args.endpoints);
 	ask->timeout_ms = ASK_MS;
 	if (ask->args.n_endpoints > 0 && ctl_open(ask, &err) == 0)
-		status = judge_other_nodes(ctl, ask, plan, others);
+		status = judge_other_nodes(ctl, ask, plan, is_forced, others);
 	if (err.code != 0)
 		(void)ctl_error(ctl, CTL_DONE,
 		                "the other nodes were not asked whether they run: %s", err.msg);
@@ -232,7 +247,7 @@ static int recover_data(struct ctl *ctl, const char *dir, struct survivor *s, co
 	if (choose_voters(ctl, s, &err) != 0)
 		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
 	survivor_get_plan(s, &plan);
-	if (check_majority_is_lost(ctl, s, &plan, file, others) != CTL_DONE)
+	if (check_majority_is_lost(ctl, dir, s, &plan, file, others) != CTL_DONE)
 		return CTL_NO;
 	if (!ctl->args.json)
 		print_plan(dir, &plan);
