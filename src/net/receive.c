@@ -43,10 +43,11 @@ static void on_frame_timer(uv_timer_t *timer)
 		(void)uv_timer_stop(timer);
 }
 
-/* Until its hello message has arrived, the peer is unknown, so only short frames are accepted. */
+/* Until its hello message has arrived, the peer is unknown, so only short frames are accepted.
+ * The answer to a split report is exempt, because it may contain the whole roster. */
 static bool hello_is_too_long(const struct net_conn *c, size_t frame_bytes)
 {
-	return c->state == CONN_HELLO && frame_bytes > HELLO_BYTES_MAX;
+	return c->state == CONN_HELLO && c->self->split == NULL && frame_bytes > HELLO_BYTES_MAX;
 }
 
 static void reject_first_bytes(struct net_conn *c, const struct rfs_err *err)
