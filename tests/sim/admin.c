@@ -1,29 +1,51 @@
 /* Makes the injected faults permanent, and lets the simulated administrator examine and repair the cluster. */
 #include "admin.h"
 
+#include <stdlib.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "../../src/replica/disk/disk_health.h"
 #include "host.h"
 #include "rollbacks.h"
+#include "splits.h"
 
 #define ROUNDS 2
 
 const struct load_kind admin_load = {.setting = PLAN_FIELD(admin)};
 
+void admin_begin(struct sim *s)
+{
+	s->admin = mem_zalloc(sizeof(*s->admin));
+	s->admin->rng.s = rng_next(&s->rng);
+	s->admin->raftctl = host_new(s, "raftctl", 0, 1000);
+	s->admin->raftctl->right = FS_RIGHT_ADMIN;
+}
+
+void admin_free(struct sim *s)
+{
+	if (s->admin != NULL)
+		buf_free(&s->admin->answer_data);
+	free(s->admin);
+}
+
 bool admin_drops_event(const struct sim *s, const struct sim_event *e)
 {
-	return s->admin != NULL && e->kind > SIM_RESTART && e->kind != SIM_CALL;
+	return s->admin != NULL && e->kind > SIM_RESTART && e->kind != SIM_CALL &&
+	       e->kind != SIM_ON_HOST;
 }
 
 /* ---- faults ---- */
 
-static void switch_off(struct sim_node *v, enum machine_state state)
+void admin_switch_off(struct sim_node *v, enum machine_state state)
 {
 	if (v->up)
 		node_crash(v, END_POWER);
 	v->absent = true;
 	admin_host_of(v)->state = state;
+	admin_host_of(v)->was_lost |= state == MACHINE_LOST;
+	for (struct sim_backup *b = v->sim->backups; b != NULL; b = b->next)
+		if (b->host == v && state == MACHINE_LOST)
+			b->host = NULL;
 }
 
 static void freeze_node(struct sim_node *v)
@@ -32,7 +54,7 @@ static void freeze_node(struct sim_node *v)
 
 	node_resume(v);
 	if (!v->up || v->dying || v->disk_faulty || v->is_old)
-		switch_off(v, MACHINE_OFF);
+		admin_switch_off(v, MACHINE_OFF);
 	memfs_heal(v->disk);
 	if (v->hung_until > s->now_us)
 		v->hung_until = ADMIN_FOREVER_US;
@@ -49,7 +71,7 @@ static void freeze_faults(struct sim *s)
 	load_note_success(&s->loads[LOAD_ADMIN]);
 	if (s->lines != NULL)
 		sim_note_fault(s, &s->plan.links);
-	s->calm = s->is_forked = true;
+	s->calm = s->is_forked = s->is_unwatched = s->lacks_reference = true;
 	loads_stop(s, NULL);
 	FOR_EACH_NODE (s, v)
 		freeze_node(v);
@@ -75,7 +97,7 @@ static void destroy_data(struct sim_node *v, struct rng *r)
 
 	if (kind < 3) {
 		sim_trace(v->sim, "node %u: its host is lost for good", v->at + 1);
-		switch_off(v, MACHINE_LOST);
+		admin_switch_off(v, MACHINE_LOST);
 	} else if (kind == 3) {
 		sim_trace(v->sim, "node %u: its log is damaged", v->at + 1);
 		node_crash(v, END_KILL);
@@ -107,7 +129,7 @@ static void add_fault(struct sim *s, const struct sim_node *keeper)
 	} else if (kind == 7) {
 		admin_stop_node(v);
 	} else if (kind == 8) {
-		switch_off(v, MACHINE_OFF);
+		admin_switch_off(v, MACHINE_OFF);
 	} else if (kind == 9) {
 		sim_trace(s, "node %u: its disk hangs", v->at + 1);
 		v->hung_until = ADMIN_FOREVER_US;
@@ -155,8 +177,7 @@ void admin_run(struct sim *s)
 {
 	const unsigned rounds = s->lines != NULL ? 1 : ROUNDS;
 
-	s->admin = mem_zalloc(sizeof(*s->admin));
-	s->admin->rng.s = rng_next(&s->rng);
+	admin_begin(s);
 	s->admin->cuts_stall = s->admin->rng.s % 4 == 0;
 	freeze_faults(s);
 	if (s->plan.old_message != 0) /* a late message would show a link that is cut by now */

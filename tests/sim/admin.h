@@ -19,7 +19,9 @@
  *   admin_disks.c     disks that die while nobody writes
  *   admin_links.c     poor links (lines.h), which raftctl must name
  *   admin_advice.c    check 4: reads doctor's report
- *   admin_commands.c  what the advised commands do */
+ *   admin_commands.c  what the advised commands do
+ *   admin_splits.c    those that open and close a split
+ *   admin_requests.c  their requests */
 #ifndef RFS_SIM_ADMIN_H
 #define RFS_SIM_ADMIN_H
 
@@ -39,6 +41,7 @@
 	for (struct sim_node *v = (s)->nodes; (v) < (s)->nodes + (s)->plan.nodes; (v)++)
 /* NOLINTEND(bugprone-macro-parentheses) */
 
+struct cert_host;
 struct report;
 
 enum machine_state {
@@ -57,6 +60,8 @@ struct admin_host {
 	bool is_revoked;
 	/* Bit i: `raftctl recover` on this host has dropped sim.nodes[i] from the members. */
 	unsigned left_out;
+	bool was_lost;    /* this machine or an earlier one with its id */
+	bool was_removed; /* by any side */
 };
 
 struct sim_admin {
@@ -66,8 +71,14 @@ struct sim_admin {
 	struct survey survey; /* the nodes' answers to the latest admin_ask() */
 	bool must_survive[ADMIN_WRITES_MAX];
 	bool is_in_reused_term[ADMIN_WRITES_MAX];
+	unsigned shared_file
+	        [ADMIN_WRITES_MAX]; /* to which the write appends; 0: it creates a file */
 	unsigned n_writes;
 	struct raft_conf recovered; /* the members after the latest recovery */
+	raft_term takeover_step;
+	struct sim_node *favorite; /* in a split brain, its side continues; NULL: none is chosen */
+	struct sim_host *raftctl;
+	struct buf answer_data;
 };
 
 static inline struct admin_host *admin_host_of(const struct sim_node *v)
@@ -77,9 +88,12 @@ static inline struct admin_host *admin_host_of(const struct sim_node *v)
 
 /* admin.c */
 extern const struct load_kind admin_load;
+void admin_begin(struct sim *s);
 void admin_run(struct sim *s);
+void admin_free(struct sim *s);
+void admin_switch_off(struct sim_node *v, enum machine_state state);
 /* Whether the simulator must discard the event `e`. Once the simulated administrator has begun, it discards all events
- * that would end a fault or run a client. */
+ * that would end a fault or run an errand. */
 bool admin_drops_event(const struct sim *s, const struct sim_event *e);
 
 /* admin_hosts.c */
@@ -90,8 +104,10 @@ void admin_wait(struct sim *s, uint64_t us);
  * valid until the next call. */
 const struct survey *admin_ask(struct sim_node *from, unsigned asked);
 void admin_run_doctor(struct sim_node *on, struct report *report);
-/* Returns the leader with the highest term, or NULL if no node leads. */
+/* Returns the leader of the favorite side or with the highest term, or NULL if no node leads. */
 struct sim_node *admin_find_leader(struct sim *s);
+struct sim_node *
+admin_ask_for_leader(struct sim_node *on); /* as raftctl on that host does; or NULL */
 /* Choose a random host that is switched on. If all are off, start one. */
 struct sim_node *admin_choose_host(struct sim *s);
 
@@ -99,8 +115,15 @@ struct sim_node *admin_choose_host(struct sim *s);
 /* Try one write, and return whether it was acknowledged within `us`. With `needs_room`, a leader refuses
  * the write while the disks are full. */
 bool admin_write(struct sim *s, uint64_t us, bool needs_room);
-/* Tell admin_check_writes() that an acknowledged write may be lost if no running node in the mask `nodes` has it. */
+/* Tell admin_check_writes() that an acknowledged write may be lost if no running node in the mask `nodes` has it.
+ * A disaster (disaster.h) allows no such loss. */
 void admin_accept_loss(struct sim *s, unsigned nodes);
+/* The same if no surviving disk has it. */
+void admin_forget_lost_writes(struct sim *s);
+/* The same if `backup` has it in the file `key`, which a merge has named. */
+void admin_accept_conflict(struct sim *s, struct store *backup, const char *key);
+unsigned admin_add_write(struct sim *s, unsigned shared_file);     /* returns its number */
+struct fs_str admin_path_of(const struct sim *s, unsigned number); /* valid until the next call */
 void admin_check_writes(struct sim *s);
 
 /* admin_claims.c */
@@ -128,11 +151,30 @@ void admin_follow_advice(struct sim *s);
  * command, or would get no answer. */
 void admin_stop_node(struct sim_node *v);
 void admin_start_node(struct sim_node *v);
+bool admin_is_expelled(const struct sim_node *v); /* from the side of admin_find_leader() */
 bool admin_remove(struct sim_node *on, struct sim_node *v);
 bool admin_rebuild(struct sim_node *v);
 bool admin_leave(struct sim_node *v, bool is_forced);
 /* Simulate `raftctl join`. If the node's machine is lost, a new machine first takes its place. */
 bool admin_join(struct sim_node *v);
+bool admin_join_at(struct sim_node *leader, struct sim_node *v, bool is_standby);
 bool admin_recover(struct sim_node *v, unsigned kept);
+
+/* admin_splits.c */
+bool admin_take_over(struct sim_node *on);
+void admin_begin_takeover(struct sim_node *v, const struct raft_conf *members,
+                          raft_term term_step); /* replica_shell.take_over */
+bool admin_rejoin(struct sim_node *v);
+bool admin_merge(struct sim_node *on, struct store *backup, raft_index common);
+bool admin_close_split(struct sim_node *on, unsigned nodes, bool discards);
+
+/* admin_requests.c */
+struct sim_node *admin_leader_of(struct sim_node *v); /* of its side; `v` if there is none */
+/* Ask the leader of the side of `to`, or that node itself for a takeover. Fails if `to` is NULL. */
+int admin_request(struct sim_node *to, const struct wire_admin *ask);
+int admin_submit(void *sim, const struct fs_op *op,
+                 struct fs_result *res); /* merge_side.ask; sim_admin.raftctl must run */
+bool admin_enroll(struct sim_node *leader, struct cert_host *h,
+                  bool is_standby); /* with a new key and a new token */
 
 #endif

@@ -8,6 +8,8 @@
 #include "../../src/raft/conf.h"
 #include "../../src/raftctl/doctor/facts/report.h"
 #include "admin.h"
+#include "splits.h"
+#include "watch.h"
 
 #define VISITS_MAX 80
 #define PAUSE_US   2000000u /* how long to wait after a repair before doctor runs again */
@@ -43,6 +45,16 @@ static unsigned find_listed(const char *text, const char *words)
 	for (at = at != NULL ? at + strlen(words) : ""; *at == ',' || (*at > '0' && *at <= '9');
 	     at++)
 		nodes |= *at != ',' ? 1u << (*at - '1') : 0;
+	return nodes;
+}
+
+/* Returns the nodes that the finding names, as a mask. */
+static unsigned find_all_named(const struct visit *w)
+{
+	unsigned nodes = 0;
+
+	for (const char *at = w->finding; (at = strstr(at, "node ")) != NULL; at++)
+		nodes |= find_listed(at, "node ");
 	return nodes;
 }
 
@@ -117,7 +129,7 @@ static bool chooses_own_side_at_last(struct visit *w)
 
 static bool is_expelled(struct visit *w)
 {
-	return admin_host_of(w->on)->is_expelled;
+	return admin_is_expelled(w->on);
 }
 
 static bool has_found_nothing(struct visit *w)
@@ -132,12 +144,57 @@ static bool is_link_cut(struct visit *w)
 	return (admin_host_of(w->on)->cuts >> to->at & 1) != 0;
 }
 
+/* Also if `leave` or `rebuild` has set it aside. admin_check_writes() notices if that loses a write. */
+static bool is_named_data_gone(struct visit *w)
+{
+	FOR_EACH_NODE (w->on->sim, v)
+		if ((find_all_named(w) >> v->at & 1) != 0 && !has_lost_data(v) &&
+		    !(v->lost_before && watch_epoch_of(v) == watch_epoch_of(w->on)))
+			return false;
+	return true;
+}
+
+static bool is_backup_gone(struct visit *w)
+{
+	const struct sim_node *v = find_named(w->on->sim, w->finding, "node ");
+
+	return !w->has_acted && admin_host_of(v)->was_lost &&
+	       (v == w->on || admin_host_of(v)->state == MACHINE_LOST);
+}
+
+static bool is_winner_lost(struct visit *w)
+{
+	const struct fence_facts fence = splits_read_fence(w->on);
+
+	for (size_t i = 0; i < fence.n_winners; i++) {
+		struct sim_node *v = &w->on->sim->nodes[fence.winners[i].id - 1];
+
+		if (v != w->on && !has_lost_data(v) && !node_is_witness(v) &&
+		    !splits_read_fence(v).has_stopped)
+			return false;
+	}
+	return has_no_leader(w);
+}
+
+/* Either side may be the one that the users work with. */
+static bool prefers_other_side(struct visit *w)
+{
+	struct sim *s = w->on->sim;
+
+	FOR_EACH_NODE (s, v)
+		if (s->admin->favorite == NULL && node_leads(v) &&
+		    watch_epoch_of(v) != watch_epoch_of(w->on))
+			s->admin->favorite = v;
+	return !has_no_leader(w) && watch_epoch_of(admin_find_leader(s)) != watch_epoch_of(w->on);
+}
+
 static const struct condition {
 	const char *beginning;
 	/* Evaluates the condition; NULL if it is never true in a simulation. */
 	bool (*holds)(struct visit *w);
 } conditions[] = {
         {"the data of those nodes is lost for good", is_majority_lost},
+        {"you give up the other site of the unfinished", is_majority_lost},
         {"the node on host", does_named_node_run},
         {"that host is lost for good", is_named_host_lost},
         {"you continue with the data of the majority", chooses_other_side},
@@ -151,6 +208,11 @@ static const struct condition {
         {"the port is open there", has_found_nothing},
         {"that firewall allows them", has_found_nothing},
         {"that ping gets no answer", is_link_cut},
+        {"the data of that node is gone", is_named_data_gone},
+        {"the data of these nodes is gone", is_named_data_gone},
+        {"that node's data is gone", is_backup_gone},
+        {"you continue with this side instead", is_winner_lost},
+        {"it says the same there, and you continue with that side", prefers_other_side},
         {"that node cannot be repaired", NULL},
         /* With the next three conditions, doctor advises a restart as a mere guess. No simulated fault needs such a
          * restart, so they count as false. */
@@ -191,6 +253,27 @@ static bool type_doctor(struct visit *w, struct sim_node *v, const char *line)
 		w->has_acted = true;
 	}
 	w->referrals |= v != w->on ? 1u << v->at : 0;
+	return true;
+}
+
+/* All simulated addresses have the same host name, so the finding says which hosts are meant. */
+static bool visit_named_hosts(struct visit *w, struct sim_node *v, const char *line)
+{
+	(void)line;
+	FOR_EACH_NODE (v->sim, named)
+		if ((find_all_named(w) >> named->at & 1) != 0)
+			(void)type_doctor(w, named, "start it");
+	return true;
+}
+
+/* A token, or a leader of the other side, needs a cluster that works. If there is none, doctor runs on the other hosts. */
+static bool find_working_host(struct visit *w, struct sim_node *v, const char *line)
+{
+	if (begins_with(line, "# make sure"))
+		admin_host_of(v)->cuts = 0;
+	FOR_EACH_NODE (v->sim, other)
+		if (has_no_leader(w))
+			(void)type_doctor(w, other, "start it");
 	return true;
 }
 
@@ -257,7 +340,7 @@ static bool stop_for_now(struct visit *w, struct sim_node *v, const char *line)
 static struct sim_node *find_spare_machine(struct sim *s, bool is_witness)
 {
 	FOR_EACH_NODE (s, v)
-		if (admin_host_of(v)->state >= MACHINE_LOST && admin_host_of(v)->is_expelled &&
+		if (admin_host_of(v)->state >= MACHINE_LOST && admin_is_expelled(v) &&
 		    node_is_witness(v) == is_witness)
 			return v;
 	return NULL;
@@ -295,7 +378,17 @@ static bool type_join(struct visit *w, struct sim_node *v, const char *line)
 static bool type_raftctl(struct visit *w, struct sim_node *v, const char *line)
 {
 	w->has_acted = true;
-	if (begins_with(line, "raftctl rebuild"))
+	if (begins_with(line, "raftctl takeover"))
+		return admin_take_over(v);
+	if (begins_with(line, "raftctl rejoin"))
+		return admin_rejoin(v);
+	if (begins_with(line, "raftctl merge /"))
+		return admin_merge(
+		        v, splits_find_backup(v, line)->store,
+		        strtoull(strstr(line, "--after ") + strlen("--after "), NULL, 10));
+	if (begins_with(line, "raftctl split close"))
+		return admin_close_split(v, find_all_named(w), strstr(line, "--discard") != NULL);
+	if (begins_with(line, "raftctl rebuild") || strstr(line, " --rebuild") != NULL)
 		return admin_rebuild(v);
 	if (begins_with(line, "raftctl recover"))
 		return admin_recover(v, find_listed(line, "--keep "));
@@ -315,6 +408,8 @@ static const struct command {
 	 * are skipped. */
 	bool (*type)(struct visit *w, struct sim_node *v, const char *line);
 } commands[] = {
+        {"raftctl doctor  # on node", visit_named_hosts},
+        {"raftctl doctor  # on the host of node", visit_named_hosts},
         {"raftctl doctor", type_doctor},
         {"nft list ruleset", open_firewall},
         {"# allow outgoing connections", open_firewall},
@@ -324,7 +419,13 @@ static const struct command {
         {"systemctl ", type_systemctl},
         {"# stop ", stop_for_now},
         {"# a witness needs two servers", add_second_server},
-        {"raftctl token", NULL},
+        {"# make sure that this node reaches the other side", find_working_host},
+        {"raftctl token", find_working_host},
+        {"# let a node of each side reach", NULL},
+        {"# choose the side that continues", NULL},
+        {"# find the file left-out", NULL},
+        {"# /node.* then has", NULL},
+        {"raftctl member --help", NULL},
         {"raftctl backup ", NULL},
         {"raftctl extract ", NULL},
         {"raftctl cert list", NULL},
@@ -356,14 +457,15 @@ static const char *get_text(const json_t *object, const char *key)
 	return json_string_value(json_object_get(object, key));
 }
 
-/* Returns the first finding of doctor's report that has this `result`. Some of doctor's checks are ignored, because
+/* Returns the first finding of doctor's report that has this `result` and these `words`. Some of doctor's checks are ignored, because
  * simulated hosts have no certificate files, mounts or backups, and their dates are random. */
-static const json_t *find_first(const struct report *r, const char *result)
+static const json_t *find_first(const struct report *r, const char *result, const char *words)
 {
 	for (size_t i = 0; i < json_array_size(r->findings); i++) {
 		const json_t *finding = json_array_get(r->findings, i);
 
 		if (strcmp(get_text(finding, "result"), result) == 0 &&
+		    strstr(get_text(finding, "text"), words) != NULL &&
 		    strstr("mount backups clock versions rights", get_text(finding, "check")) ==
 		            NULL)
 			return finding;
@@ -388,6 +490,13 @@ static void type_steps(struct visit *w, const json_t *steps)
 {
 	const char *condition = NULL;
 	bool applies = true, goes_on = true;
+
+	/* A stopped node offers two ways, and the condition of the second one also rules out the first. */
+	for (size_t i = 0; i < json_array_size(steps); i++) {
+		const char *text = get_text(json_array_get(steps, i), "only_if");
+
+		applies &= text == NULL || strstr(text, " instead") == NULL || !holds(w, text);
+	}
 
 	for (size_t i = 0; goes_on && i < json_array_size(steps); i++) {
 		const json_t *step = json_array_get(steps, i);
@@ -416,7 +525,9 @@ static bool solve_first_problem(struct visit *w)
 	admin_run_doctor(w->on, &report);
 	for (const struct survey_node *n = answers->nodes; n < answers->nodes + answers->n; n++)
 		w->missing |= !n->hidden && n->status.last == 0 ? 1u << (n->at.id - 1) : 0;
-	finding = find_first(&report, "problem");
+	finding = find_first(&report, "problem", "");
+	if (finding == NULL)
+		finding = find_first(&report, "warning", "a takeover or recovery");
 	w->finding = finding != NULL ? get_text(finding, "text") : "no problem";
 	sim_trace(w->on->sim, "doctor on host %u: %s", w->on->at + 1, w->finding);
 	w->on->sim->totals.advised += finding != NULL;
@@ -453,7 +564,7 @@ static bool add_one_host(struct sim_node *on)
 	if (!tolerance_of_survey(admin_ask(on, ~0u)).is_healthy)
 		return false;
 	FOR_EACH_NODE (s, v) {
-		if (admin_host_of(v)->state != MACHINE_OFF || !admin_host_of(v)->is_expelled)
+		if (admin_host_of(v)->state != MACHINE_OFF || !admin_is_expelled(v))
 			continue;
 		admin_start_node(v);
 		return true;
@@ -472,7 +583,10 @@ static void check_no_fault_is_left(struct sim *s)
 	FOR_EACH_NODE (s, v)
 		if (leader == NULL || !v->up || v->full || v->disk_dead ||
 		    admin_host_of(v)->cuts != 0 ||
-		    !raft_conf_is_voter(raft_get_conf(leader->raft), v->id))
+		    store_epoch(v->store) != (node_is_witness(v) ? store_epoch(v->store)
+		                                                 : store_epoch(leader->store)) ||
+		    !(s->disaster != NULL ? raft_conf_is_member
+		                          : raft_conf_is_voter)(raft_get_conf(leader->raft), v->id))
 			sim_fail(s, "no host has a warning, although node %u has a fault",
 			         v->at + 1);
 }

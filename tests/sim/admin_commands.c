@@ -1,10 +1,15 @@
 /* Does to simulated nodes what raftctl's commands do to real ones. Each command first runs raftctl's real
  * checks, which may refuse it. */
+#include <errno.h>
+#include <stdio.h>
 #include "../../src/client/health/refusals.h"
 #include "../../src/raft/conf.h"
 #include "../../src/replica/replica_priv.h"
 #include "admin.h"
+#include "certs.h"
+#include "moves.h"
 #include "rollbacks.h"
+#include "splits.h"
 
 #define POLL_US    100000u
 #define TIMEOUT_US 5000000u
@@ -78,11 +83,68 @@ static bool change_members(struct sim_node *v, bool adds)
 	return false;
 }
 
+/* In a disaster, each side has its own leader, and the rosters need the real requests. */
+static bool request_removal(struct sim_node *leader, const struct sim_node *v)
+{
+	const int rc = admin_request(
+	        leader, &(struct wire_admin){.kind = WIRE_ADMIN_REMOVE, .member = v->id});
+
+	admin_host_of(v)->was_removed |= leader != NULL;
+	return rc == 0 || rc == -ENOENT;
+}
+
+static bool request_addition(struct sim_node *leader, struct sim_node *v, bool is_standby)
+{
+	struct wire_admin ask = {.kind = WIRE_ADMIN_ADD,
+	                         .member = v->id,
+	                         .learner = is_standby,
+	                         .is_witness = node_is_witness(v)};
+
+	(void)snprintf(ask.address, sizeof(ask.address), "%s", node_address(v));
+	node_wipe(v);
+	moves_update_file(v);
+	v->joins = true;
+	v->lost = admin_request(leader, &ask) != 0;
+	admin_host_of(v)->state = MACHINE_ON;
+	admin_start_node(v);
+	return !v->lost;
+}
+
+static bool request_rebuild(struct sim_node *v)
+{
+	struct sim_node *leader = admin_ask_for_leader(v);
+	const bool is_standby = leader != NULL && raft_conf_is_standby(&leader->conf_now, v->id);
+	const struct wire_admin expect = {.kind = WIRE_ADMIN_EXPECT, .member = v->id};
+
+	return (v->sim->certs == NULL || admin_request(leader, &expect) == 0) &&
+	       request_removal(leader, v) && request_addition(leader, v, is_standby);
+}
+
+bool admin_join_at(struct sim_node *leader, struct sim_node *v, bool is_standby)
+{
+	sim_trace(v->sim, "host %u: joins at node %u", v->at + 1, leader->at + 1);
+	return (v->sim->certs == NULL || admin_enroll(leader, cert_host_of(v), is_standby)) &&
+	       request_addition(leader, v, is_standby);
+}
+
+bool admin_is_expelled(const struct sim_node *v)
+{
+	const struct sim_node *leader = admin_find_leader(v->sim);
+
+	if (v->sim->disaster == NULL)
+		return admin_host_of(v)->is_expelled;
+	return leader != NULL &&
+	       (!raft_conf_is_member(&leader->conf_now, v->id) ||
+	        (v->sim->certs != NULL && !links_trusts(cert_host_of(leader), cert_host_of(v))));
+}
+
 bool admin_remove(struct sim_node *on, struct sim_node *v)
 {
 	sim_trace(v->sim, "host %u: removes node %u", on->at + 1, v->at + 1);
 	if (is_refused(on, refusal_of_removal, v->id))
 		return false;
+	if (v->sim->disaster != NULL)
+		return request_removal(admin_ask_for_leader(on), v);
 	/* The removal below may time out and still be committed later. So if the node's machine is lost for good, mark
 	 * it as removed from the cluster in advance. */
 	admin_host_of(v)->is_expelled |= admin_host_of(v)->state == MACHINE_LOST;
@@ -110,7 +172,9 @@ bool admin_rebuild(struct sim_node *v)
 		return false;
 	admin_stop_node(v);
 	v->sim->totals.rebuilds++;
-	if (change_members(v, false))
+	if (v->sim->disaster != NULL && request_rebuild(v))
+		return true;
+	if (v->sim->disaster == NULL && change_members(v, false))
 		return add_with_empty_disk(v);
 	admin_start_node(v);
 	return false;
@@ -118,7 +182,7 @@ bool admin_rebuild(struct sim_node *v)
 
 bool admin_leave(struct sim_node *v, bool is_forced)
 {
-	if (!admin_host_of(v)->is_expelled && !admin_remove(v, v) && !is_forced)
+	if (!admin_is_expelled(v) && !splits_is_revoked(v) && !admin_remove(v, v) && !is_forced)
 		return false;
 	admin_stop_node(v);
 	admin_host_of(v)->state = MACHINE_BLANK;
@@ -127,13 +191,15 @@ bool admin_leave(struct sim_node *v, bool is_forced)
 
 bool admin_join(struct sim_node *v)
 {
-	const struct sim_node *leader = admin_find_leader(v->sim);
+	struct sim_node *leader = admin_find_leader(v->sim);
 
 	if (leader == NULL || raft_conf_is_member(raft_get_conf(leader->raft), v->id))
 		return false;
+	if (v->sim->disaster != NULL)
+		return admin_join_at(leader, v, false);
 	if (node_is_witness(v) && raft_get_conf(leader->raft)->n_voters < 2)
 		sim_fail(v->sim, "the advice lets the witness join a cluster of one node");
-	*admin_host_of(v) = (struct admin_host){0};
+	*admin_host_of(v) = (struct admin_host){.was_lost = admin_host_of(v)->was_lost};
 	FOR_EACH_NODE (v->sim, other)
 		admin_host_of(other)->cuts &= ~(1u << v->at);
 	return add_with_empty_disk(v);
@@ -141,44 +207,63 @@ bool admin_join(struct sim_node *v)
 
 /* ---- raftctl recover ---- */
 
-static bool begin_epoch(struct sim_node *v, struct store *store, struct wal *wal,
-                        const struct wal_recovered *log)
+/* As survivor_keep() does. */
+static struct raft_conf plan_recovery(const struct sim_node *v, unsigned kept)
 {
-	return recoveries_write_epoch(v, store, wal, log, &v->sim->admin->recovered,
-	                              RAFT_RECOVERY_TERM_STEP);
+	const struct raft_conf *old = &v->conf_now;
+	struct raft_conf next = {0};
+
+	for (const struct raft_member *m = old->members; m < old->members + old->n_members; m++) {
+		const bool is_kept = (kept >> (m->id - 1) & 1) != 0;
+
+		if (m->id == v->id || (is_kept && raft_conf_is_voter(old, m->id)))
+			next.voters[next.n_voters++] = m->id;
+		else if (is_kept && raft_conf_is_standby(old, m->id))
+			next.learners[next.n_learners++] = m->id;
+		else
+			continue;
+		(void)raft_conf_set_member(&next, m->id, m->address, false);
+		(void)raft_conf_set_incarnation(&next, m->id,
+		                                m->id == v->id ? v->incarnation : m->incarnation);
+		if (m->is_witness)
+			(void)raft_conf_set_witness(&next, m->id);
+	}
+	return next;
 }
 
-static void keep_voter(struct raft_conf *conf, const struct sim_node *v)
+static void expel_left_out(const struct sim_node *v, const struct raft_conf *members)
 {
-	conf->voters[conf->n_voters++] = v->id;
-	(void)raft_conf_set_member(conf, v->id, node_address(v), false);
-	(void)raft_conf_set_incarnation(conf, v->id, v->incarnation);
-	if (node_is_witness(v))
-		(void)raft_conf_set_witness(conf, v->id);
+	admin_host_of(v)->left_out = 0;
+	FOR_EACH_NODE (v->sim, other) {
+		struct admin_host *h = admin_host_of(other);
+
+		h->is_expelled = !raft_conf_is_member(members, other->id);
+		h->is_revoked &= h->is_expelled;
+		admin_host_of(v)->left_out |= h->is_expelled ? 1u << other->at : 0;
+	}
 }
 
 bool admin_recover(struct sim_node *v, unsigned kept)
 {
+	const struct raft_conf members = plan_recovery(v, kept);
+	const bool has_stopped = splits_read_fence(v).has_stopped;
 	struct sim *s = v->sim;
 
 	/* Wait until the others have noticed the nodes that were just stopped. */
 	admin_wait(s, ADMIN_SETTLE_US);
-	if (v->full || is_refused(v, refusal_of_recovery, v->id))
+	if (v->full || !raft_conf_is_member(&members, v->id) ||
+	    is_refused(v, refusal_of_recovery, v->id))
 		return false;
-	if (node_is_witness(v) || v->spoiled || v->broken || v->lost ||
-	    admin_find_leader(s) != NULL)
+	if (node_is_witness(v) || v->spoiled || v->broken ||
+	    (s->disaster == NULL && (v->lost || admin_find_leader(s) != NULL)))
 		sim_fail(s, "the advice recovers node %u without its data, or beside a leader",
 		         v->at + 1);
-	kept |= 1u << v->at;
-	s->admin->recovered = (struct raft_conf){0};
-	FOR_EACH_NODE (s, other)
-		if ((kept >> other->at & 1) != 0)
-			keep_voter(&s->admin->recovered, other);
-	if (!node_change_data(v, begin_epoch))
+	sim_trace(s, "host %u: recovers, and keeps the nodes %#x", v->at + 1, kept);
+	if (!recoveries_rewrite(v, &members, 0))
 		return false;
-	FOR_EACH_NODE (s, other)
-		admin_host_of(other)->is_expelled = (kept >> other->at & 1) == 0;
-	admin_host_of(v)->left_out = ~kept;
+	if (s->disaster == NULL)
+		expel_left_out(v, &members);
 	s->totals.recoveries++;
+	s->totals.comebacks += has_stopped;
 	return true;
 }

@@ -4,10 +4,14 @@
 #include <stdio.h>
 #include <string.h>
 #include "../../src/base/mem.h"
+#include "../../src/client/health/splits.h"
 #include "../../src/raftctl/doctor/diagnose/diagnose.h"
 #include "../../src/replica/core/witness.h"
 #include "admin.h"
+#include "certs.h"
 #include "connections.h"
+#include "splits.h"
+#include "watch.h"
 
 #define SET_TEXT(field, ...) (void)snprintf(field, sizeof(field), __VA_ARGS__)
 
@@ -23,7 +27,20 @@ static int try_to_connect(const struct sim_node *from, const struct sim_node *to
 		return -ETIMEDOUT;
 	if (!to->up)
 		return -ECONNREFUSED;
-	return a->is_expelled != b->is_expelled ? RFS_EIDENTITY : 0;
+	return from->sim->disaster == NULL && a->is_expelled != b->is_expelled ? RFS_EIDENTITY : 0;
+}
+
+/* The same for raftctl, with the real rosters if the run has them. */
+static int try_to_ask(const struct sim_node *from, const struct sim_node *to)
+{
+	const int rc = admin_lines_fail(from, to) ? -ETIMEDOUT : try_to_connect(from, to);
+
+	if (rc != 0 || from->sim->certs == NULL)
+		return rc;
+	if (links_client_trusts(cert_host_of(from), to))
+		splits_note_roster(from, to, 0);
+	return links_can_visit(cert_host_of(from), to) && !splits_is_revoked(from) ? 0
+	                                                                           : RFS_EIDENTITY;
 }
 
 static void update_connections(struct sim_node *from)
@@ -36,7 +53,7 @@ static void update_connections(struct sim_node *from)
 		from->sim->blocked[from->at][to->at] = rc != 0 && rc != -ECONNREFUSED;
 		h->is_revoked |= h->is_expelled && h->state == MACHINE_ON && rc == RFS_EIDENTITY;
 	}
-	if (from->up)
+	if (from->up && from->sim->disaster == NULL)
 		replica_set_revoked(from->replica, h->is_revoked);
 }
 
@@ -81,18 +98,39 @@ static struct config_node address_of(const struct sim_node *v)
 	return at;
 }
 
+/* With managed certificates, raftctl asks the nodes of its roster, and the members that these name. */
+static unsigned find_known_nodes(const struct sim_node *from)
+{
+	unsigned known = 0;
+
+	if (from->sim->certs == NULL)
+		return ~0u;
+	FOR_EACH_NODE (from->sim, v) {
+		if (roster_find_node(&cert_host_of(from)->roster, v->id) == NULL)
+			continue;
+		known |= 1u << v->at;
+		FOR_EACH_NODE (from->sim, member)
+			if (raft_conf_is_member(&v->conf_now, member->id) &&
+			    try_to_ask(from, v) == 0)
+				known |= 1u << member->at;
+	}
+	return known;
+}
+
 const struct survey *admin_ask(struct sim_node *from, unsigned asked)
 {
 	struct survey *s = &from->sim->admin->survey;
 
+	asked &= find_known_nodes(from);
 	s->n = 0;
 	s->answered = false;
 	FOR_EACH_NODE (from->sim, v) {
 		struct survey_node *n = &s->nodes[s->n];
-		const int rc = admin_lines_fail(from, v) ? -ETIMEDOUT : try_to_connect(from, v);
+		int rc;
 
 		if ((asked >> v->at & 1) == 0)
 			continue;
+		rc = try_to_ask(from, v);
 		s->n++;
 		*n = (struct survey_node){
 		        .survey = s, .at = address_of(v), .done = true, .reachable = rc == 0};
@@ -111,12 +149,13 @@ const struct survey *admin_ask(struct sim_node *from, unsigned asked)
 
 /* ---- gathering the facts for raftctl doctor ---- */
 
-static void gather_node(const struct sim_node *v, struct node_facts *node)
+static void gather_node(struct sim_node *v, struct node_facts *node)
 {
 	*node = (struct node_facts){
 	        .at = address_of(v),
 	        .data_dir = "/node",
 	        .lock.is_held = v->up,
+	        .fence = splits_read_fence(v),
 	        .disk = {.total_bytes = 64u << 20, .free_bytes = v->full ? 0 : 32u << 20},
 	        .unit = {.state = "running", .at_boot = "enabled"}};
 	SET_TEXT(node->unit.name, "raftd@%u", v->at + 1);
@@ -139,11 +178,24 @@ static void gather_other_hosts(const struct sim_node *on, struct facts *f)
 	}
 }
 
+static void gather_backups(const struct sim_node *on, struct facts *f)
+{
+	const struct wire_split_status *split = splits_of_survey(f->survey);
+
+	for (size_t i = 0; i < split->n_items; i++) {
+		const struct split_backup_name name = split_backup_name(split->items[i].newest);
+
+		if (splits_find_backup(on, name.text) != NULL)
+			SET_TEXT(f->split_backups[i], NODE_DIR "/%s", name.text);
+	}
+}
+
 void admin_run_doctor(struct sim_node *on, struct report *report)
 {
 	struct facts *f = mem_zalloc(sizeof(*f));
 
-	f->has_record = f->has_services = true;
+	f->has_services = true;
+	f->has_record = on->sim->disaster == NULL || on->sim->certs != NULL;
 	f->host = (struct host){.state = HOST_READY,
 	                        .id = on->id,
 	                        .is_witness = node_is_witness(on),
@@ -152,12 +204,13 @@ void admin_run_doctor(struct sim_node *on, struct report *report)
 	SET_TEXT(f->host.address, "%s", node_address(on));
 	SET_TEXT(f->config_path, "cluster.toml");
 	SET_TEXT(f->cfg.path, "cluster.toml");
-	SET_TEXT(f->cfg.tls.managed, "tls");
-	f->is_revoked = admin_host_of(on)->is_revoked;
+	SET_TEXT(f->cfg.tls.managed, "%s", f->has_record ? "tls" : "");
 	gather_node(on, &f->nodes[f->n_nodes++]);
 	gather_other_hosts(on, f);
 	(void)admin_ask(on, ~0u);
 	f->survey = &on->sim->admin->survey;
+	f->is_revoked = admin_host_of(on)->is_revoked || splits_is_revoked(on);
+	gather_backups(on, f);
 	diagnose(f, report);
 	facts_free(f);
 }
@@ -168,11 +221,23 @@ struct sim_node *admin_find_leader(struct sim *s)
 {
 	struct sim_node *found = NULL;
 
+	if (s->admin->favorite != NULL && node_leads(admin_leader_of(s->admin->favorite)))
+		return admin_leader_of(s->admin->favorite);
 	FOR_EACH_NODE (s, v)
 		if (node_leads(v) && (found == NULL || raft_get_status(v->raft).term >
 		                                               raft_get_status(found->raft).term))
 			found = v;
 	return found;
+}
+
+struct sim_node *admin_ask_for_leader(struct sim_node *on)
+{
+	struct survey_leader leader;
+
+	survey_get_leader(admin_ask(on, ~0u), &leader);
+	return leader.known && node_leads(&on->sim->nodes[leader.id - 1])
+	               ? &on->sim->nodes[leader.id - 1]
+	               : NULL;
 }
 
 struct sim_node *admin_choose_host(struct sim *s)

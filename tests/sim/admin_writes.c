@@ -1,28 +1,54 @@
-/* The test writes of the simulated administrator. Write number N creates the file "write-N", so that a later check can
- * see whether it was lost. */
+/* The test writes of the simulated administrator. Write number N creates the file "write-N", or appends N to a shared
+ * file, so that a later check can see whether it was lost. */
 #include <stdio.h>
+#include <string.h>
 #include "../../src/base/check.h"
 #include "../../src/replica/replica_priv.h"
 #include "admin.h"
+#include "splits.h"
 
 #define POLL_US  20000u
 #define AGAIN_US 200000u
 #define LAST_US  5000000u
 
-static struct fs_str path_of(unsigned number, char path[32])
+unsigned admin_add_write(struct sim *s, unsigned shared_file)
 {
-	(void)snprintf(path, 32, "write-%u", number);
+	rfs_check(s->admin->n_writes < ADMIN_WRITES_MAX);
+	s->admin->shared_file[s->admin->n_writes] = shared_file;
+	return s->admin->n_writes++;
+}
+
+struct fs_str admin_path_of(const struct sim *s, unsigned number)
+{
+	const unsigned file = s->admin->shared_file[number];
+	static char path[32];
+
+	(void)snprintf(path, sizeof(path), "%s-%u", file != 0 ? "shared" : "write",
+	               file != 0 ? file : number);
 	return fs_str_of(path);
+}
+
+static bool is_in_store(const struct sim *s, struct store *store, unsigned number)
+{
+	struct fs_op op = {FS_OP_RESOLVE, .path = admin_path_of(s, number)};
+	struct fs_result res;
+
+	if (store_read(store, &op, &res, NULL) != 0 || res.err != 0)
+		return false;
+	if (s->admin->shared_file[number] == 0)
+		return true;
+	op = (struct fs_op){FS_OP_READ, .ino = res.attr.ino,
+	                    .range.size = ADMIN_WRITES_MAX * sizeof(number)};
+	rfs_check(store_read(store, &op, &res, NULL) == 0);
+	for (size_t at = 0; at < res.data_len; at += sizeof(number))
+		if (memcmp((const char *)res.data + at, &number, sizeof(number)) == 0)
+			return true;
+	return false;
 }
 
 static bool has_write(const struct sim_node *v, unsigned number)
 {
-	char path[32];
-	const struct fs_op op = {FS_OP_RESOLVE, .path = path_of(number, path)};
-	struct fs_result res;
-
-	return v->up && !replica_is_damaged(v->replica) &&
-	       store_read(v->store, &op, &res, NULL) == 0 && res.err == 0;
+	return v->up && !replica_is_damaged(v->replica) && is_in_store(v->sim, v->store, number);
 }
 
 static bool accepts_writes(const struct sim_node *v, bool needs_room)
@@ -39,7 +65,7 @@ static bool reuses_term(const struct sim_node *leader)
 	const struct raft_pos last = raft_get_status(leader->raft).last;
 
 	FOR_EACH_NODE (leader->sim, v)
-		if (leader->sim->is_forked && v->up && v->life > 1 &&
+		if (leader->sim->is_unwatched && v->up && v->life > 1 &&
 		    store_applied(v->store).term == last.term &&
 		    store_applied(v->store).index > last.index)
 			return true;
@@ -48,21 +74,20 @@ static bool reuses_term(const struct sim_node *leader)
 
 bool admin_write(struct sim *s, uint64_t us, bool needs_room)
 {
-	const unsigned number = s->admin->n_writes++;
-	char path[32];
-	const struct fs_op put = {FS_OP_PUT, .put = {.path = path_of(number, path)}};
+	const unsigned number = admin_add_write(s, 0);
 
-	rfs_check(number < ADMIN_WRITES_MAX);
 	admin_wait(s, 0);
 	for (uint64_t waited_us = 0; waited_us < us; waited_us += POLL_US) {
 		FOR_EACH_NODE (s, v)
 			if (waited_us % AGAIN_US == 0 && accepts_writes(v, needs_room))
-				node_propose(v, &put);
+				node_propose(v,
+				             &(struct fs_op){FS_OP_PUT,
+				                             .put.path = admin_path_of(s, number)});
 		admin_wait(s, POLL_US);
 		FOR_EACH_NODE (s, v) {
 			if (!node_leads(v) || !has_write(v, number))
 				continue;
-			sim_trace(s, "node %u: acknowledges %s", v->at + 1, path);
+			sim_trace(s, "node %u: acknowledges write-%u", v->at + 1, number);
 			s->admin->must_survive[number] = true;
 			s->admin->is_in_reused_term[number] = reuses_term(v);
 			return true;
@@ -73,13 +98,56 @@ bool admin_write(struct sim *s, uint64_t us, bool needs_room)
 
 void admin_accept_loss(struct sim *s, unsigned nodes)
 {
-	for (unsigned i = 0; i < s->admin->n_writes; i++) {
+	for (unsigned i = 0; s->disaster == NULL && i < s->admin->n_writes; i++) {
 		bool is_held = false;
 
 		FOR_EACH_NODE (s, v)
 			is_held |= (nodes >> v->at & 1) != 0 && has_write(v, i);
 		s->admin->must_survive[i] &= is_held;
 	}
+}
+
+static bool mark_writes_on_disk(struct sim_node *v, struct store *store, struct wal *wal,
+                                const struct wal_recovered *log, void *is_held)
+{
+	store = splits_copy_data(v, wal, log->last.index, &(struct rfs_err){0});
+	for (unsigned i = 0; store != NULL && i < v->sim->admin->n_writes; i++)
+		((bool *)is_held)[i] |= is_in_store(v->sim, store, i);
+	store_close(store);
+	return false;
+}
+
+void admin_forget_lost_writes(struct sim *s)
+{
+	bool is_held[ADMIN_WRITES_MAX] = {false};
+
+	admin_wait(s, POLL_US); /* for acknowledgements that are on their way */
+	FOR_EACH_NODE (s, v) {
+		if (node_is_witness(v) || admin_host_of(v)->state >= MACHINE_LOST)
+			continue;
+		if (v->up)
+			(void)mark_writes_on_disk(
+			        v, NULL, v->wal,
+			        &(struct wal_recovered){.last.index =
+			                                        raft_get_status(v->raft).durable},
+			        is_held);
+		else
+			(void)node_change_data(v, mark_writes_on_disk, is_held);
+	}
+	for (unsigned i = 0; i < s->admin->n_writes; i++) {
+		for (const struct sim_backup *b = s->backups; b != NULL; b = b->next)
+			is_held[i] |= b->host != NULL && is_in_store(s, b->store, i);
+		s->admin->must_survive[i] &= is_held[i];
+	}
+}
+
+void admin_accept_conflict(struct sim *s, struct store *backup, const char *key)
+{
+	sim_trace(s, "raftctl: conflict: %s", key);
+	s->totals.conflicts++;
+	for (unsigned i = 0; i < s->admin->n_writes; i++)
+		if (strcmp(admin_path_of(s, i).p, key) == 0 && is_in_store(s, backup, i))
+			s->admin->must_survive[i] = false;
 }
 
 void admin_check_writes(struct sim *s)

@@ -10,6 +10,7 @@
 #include "api_clients.h"
 #include "certs.h"
 #include "clones.h"
+#include "disaster.h"
 #include "node.h"
 #include "host.h"
 #include "lines.h"
@@ -20,8 +21,6 @@
 #include "slices.h"
 #include "watch.h"
 #include "witness.h"
-
-#define DIR "/node"
 
 /* Some loads make a snapshot many times larger. With tiny chunks and slow jobs, it could not be sent in the time that the
  * cluster has to recover. */
@@ -44,7 +43,7 @@ static void make_disk(struct sim_node *v)
 		memfs_copy_on_write(v->disk);
 	v->place = place_new();
 	f = memfs_ops(v->disk);
-	rfs_check(f->mkdir(f->ctx, DIR) == 0 && f->sync_dir(f->ctx, "/") == 0);
+	rfs_check(f->mkdir(f->ctx, NODE_DIR) == 0 && f->sync_dir(f->ctx, "/") == 0);
 }
 
 const char *node_address(const struct sim_node *v)
@@ -79,6 +78,8 @@ void node_init(struct sim_node *v, struct sim *s, unsigned at)
 	v->id = v->incarnation = at + 1;
 	node_set_port(v, (uint16_t)(at + 1));
 	v->clock = (struct sim_clock){.at_us = rng_below(&s->rng, 1000000), .rate = 1000};
+	if (s->plan.disaster != 0)
+		v->clock.date_us = DISASTER_DATE_S * 1000000ll + (int64_t)rng_below(&s->rng, s->seed % 4 == 0 ? 60000000 : 1);
 	make_disk(v);
 }
 
@@ -90,7 +91,7 @@ static struct replica_opts make_options(const struct sim_node *v)
 	struct rng *r = &v->sim->rng;
 
 	return (struct replica_opts){
-	        .dir = DIR,
+	        .dir = NODE_DIR,
 	        .log_name = DATADIR_LOG,
 	        .incarnations_name = DATADIR_INCARNATIONS,
 	        .lineage_name = DATADIR_LINEAGE,
@@ -154,7 +155,7 @@ static void adapt_to_lines(struct sim_node *v, struct replica_opts *o, struct re
 	o->memory_bytes = o->raft.inflight_bytes_max = v->inflight_max = 8u << 20;
 }
 
-static void power_on(struct sim_node *v)
+void node_power_on(struct sim_node *v)
 {
 	if (v->end == END_KILL)
 		memfs_kill(v->disk);
@@ -215,10 +216,11 @@ void node_start(struct sim_node *v)
 
 	if (v->broken || v->absent)
 		return;
-	power_on(v);
+	node_power_on(v);
 	v->is_old = calendar_has_old_release(v->sim) && !node_is_witness(v);
 	v->inflight_max = (uint32_t)rng_between(&v->sim->rng, 100, 32768);
 	opts = make_options(v);
+	memcpy(opts.yield_to, v->yield_to, sizeof(v->yield_to));
 	shell.ctx = v;
 	if (v->sim->lines != NULL)
 		adapt_to_lines(v, &opts, &shell);
@@ -239,7 +241,7 @@ void node_start(struct sim_node *v)
 	node_end_turn(v);
 }
 
-bool node_change_data(struct sim_node *v, node_change_fn *change)
+bool node_change_data(struct sim_node *v, node_change_fn *change, void *ctx)
 {
 	const struct replica_opts opts = make_options(v);
 	const struct file_ops *f = opts.log.ops;
@@ -248,14 +250,14 @@ bool node_change_data(struct sim_node *v, node_change_fn *change)
 	struct wal *wal;
 	bool has_changed;
 
-	power_on(v);
-	rfs_check(wal_open(&wal, DIR "/" DATADIR_LOG, &opts.log, &log, NULL) == 0);
+	node_power_on(v);
+	rfs_check(wal_open(&wal, NODE_DIR "/" DATADIR_LOG, &opts.log, &log, NULL) == 0);
 	rfs_check(place_open(v->place, &(struct store_opts){.version_max = node_version(v)}, &store,
 	                     NULL) == 0);
 	place_set_key_limits(store, &v->sim->plan);
-	has_changed = change(v, store, wal, &log);
-	if (has_changed && f->unlink(f->ctx, DIR "/" DATADIR_LINEAGE) == 0)
-		rfs_check(f->sync_dir(f->ctx, DIR) == 0);
+	has_changed = change(v, store, wal, &log, ctx);
+	if (has_changed && f->unlink(f->ctx, NODE_DIR "/" DATADIR_LINEAGE) == 0)
+		rfs_check(f->sync_dir(f->ctx, NODE_DIR) == 0);
 	wal_close(wal);
 	place_crash(v->place, store);
 	memfs_power_off(v->disk);
@@ -319,6 +321,8 @@ void node_wipe(struct sim_node *v)
 	v->broken = v->rotten = v->spoiled = v->full = v->has_started = false;
 	v->rot = 0;
 	v->last_current = (struct clock_moment){0};
+	v->recovery = (struct wire_recovery){0};
+	v->yield_to[0] = '\0';
 	v->lost = v->lost_before = true;
 	v->joins = s->certs != NULL || !operator_trusts_file(s, v) || rng_permille(&s->rng, 500);
 	v->end = END_KILL;

@@ -90,6 +90,10 @@ enum errand_step {
 	STEP_REVOKE_HOST,
 };
 
+struct roster_edition {
+	uint64_t generation, version;
+};
+
 struct cert_host {
 	struct sim *sim;
 	unsigned at;
@@ -101,6 +105,8 @@ struct cert_host {
 	struct roster roster;
 	struct sim_cert cert;
 	char authority_key[ROSTER_PEM_BYTES];
+	struct roster_edition listing,
+	        lacking; /* the newest rosters of other nodes with and without this host */
 
 	struct cert_renewal renewal;
 	/* bit i: this host must still send the authority's new key to the connected voter sim.nodes[i]. */
@@ -240,6 +246,9 @@ bool links_trusts(const struct cert_host *h, const struct cert_host *other);
 /* Whether the node of `h` accepts a connection from the node of `other`. It does if its roster lists
  * `other`, or if `other` proves with the authority's key that it is a voter. */
 bool links_accepts(const struct cert_host *h, const struct cert_host *other);
+/* Whether a client on `h` accepts the certificate of `v`, and whether both accept each other. */
+bool links_client_trusts(const struct cert_host *h, const struct sim_node *v);
+bool links_can_visit(const struct cert_host *h, const struct sim_node *v);
 void links_close_unlisted(struct sim_node *v);
 void links_disconnect(struct sim_node *v, const struct roster_host *h);
 void links_send(void *node, raft_id to, const struct wire_message *m);   /* replica_shell.send */
@@ -261,6 +270,9 @@ void keyring_found_cluster(struct cert_host *h);
 /* Save the roster of certificates and the host's own new certificate from `m`, which a node has sent to a client on the
  * host. */
 void keyring_take_roster(struct cert_host *h, const struct wire_roster *m);
+/* Let the client of a simulated host use and renew its sim_host.files. */
+struct client_shell;
+void keyring_adapt_client(struct client_shell *shell);
 bool keyring_needs_cert(const struct cert_host *h);
 /* Returns when the certificate of `h` expires, or 0 if it was not signed by the certificate authority that the host now
  * trusts. */
@@ -286,6 +298,8 @@ const char *watch_member_work(const struct cert_host *h);
 void watch_absences(struct sim *s);
 void watch_roster_applied(struct sim_node *v, const struct raft_entry *e,
                           const struct store_cmd *cmd, const struct fs_result *res);
+/* After a split, continue with the members and the roster of this node. */
+void watch_roster_follow(const struct sim_node *leader);
 /* watch_roster_used() checks that the roster `r`, to which host `h` switches, is committed and newer than the host's
  * own. watch_signing() checks that `signer` may sign a certificate for `h`. */
 void watch_roster_used(const struct cert_host *h, const struct roster *r);

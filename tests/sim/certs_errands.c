@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 #include "certs.h"
-#include "sites.h"
 
 #define BUSY_US   50000u  /* how long a host waits after the answer "busy, try again" */
 #define UNDO_US   300000u /* the longest pause before a host undoes its join */
@@ -137,7 +136,7 @@ static bool wipe_node(struct cert_host *h)
 {
 	struct sim_node *v = h->node;
 
-	if (v->life == 0)
+	if (v->life == 0 || (h->sim->n_splits > 0 && !v->has_started))
 		return true;
 	if (watch_is_member(h) || !operator_may_lose(h->sim, v))
 		return false;
@@ -334,8 +333,7 @@ void errand_begin(struct cert_host *h)
 {
 	const enum errand_step *errand;
 
-	if (h->step != NULL || h->must_vote || h == h->sim->certs->absence.host ||
-	    takeovers_have_cut(h->sim) || !can_join(h) ||
+	if (h->step != NULL || h->must_vote || h == h->sim->certs->absence.host || !can_join(h) ||
 	    (watch_is_member(h) && has_member_without_data(h->sim)))
 		return;
 	errand = choose_errand(h);

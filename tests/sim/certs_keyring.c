@@ -9,8 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/check.h"
+#include "../../src/base/crc.h"
 #include "../../src/tls/issue.h"
 #include "certs.h"
+#include "host.h"
 
 static uint64_t now_ms(const struct cert_host *h)
 {
@@ -199,6 +201,25 @@ static void disconnect(void *node, const struct roster_host *h)
 	links_disconnect(node, h);
 }
 
+static void sign_with_key(const char *key, const void *p, size_t n,
+                          char signature[ROSTER_PROOF_BYTES])
+{
+	(void)snprintf(signature, ROSTER_PROOF_BYTES, "%.32s %x", key, crc32c(0, p, n));
+}
+
+static void sign_report(void *node, const void *p, size_t n, char signature[ROSTER_PROOF_BYTES])
+{
+	sign_with_key(get_own_key(node), p, n, signature);
+}
+
+static bool has_signed_report(const char *key, const void *p, size_t n, const char *signature)
+{
+	char expected[ROSTER_PROOF_BYTES];
+
+	sign_with_key(key, p, n, expected);
+	return strcmp(signature, expected) == 0;
+}
+
 const struct replica_keyring sim_keyring = {
         .roster = get_roster,
         .use_roster = use_roster,
@@ -207,6 +228,8 @@ const struct replica_keyring sim_keyring = {
         .own_key = get_own_key,
         .needs_cert = needs_cert,
         .use_cert = use_cert,
+        .sign_report = sign_report,
+        .has_signed_report = has_signed_report,
         .create_authority = create_authority,
         .authority_can_sign = can_sign,
         .authority_expiry_s = get_expiry_s,
@@ -233,6 +256,37 @@ void keyring_take_roster(struct cert_host *h, const struct wire_roster *m)
 	take_cert(h, m->cert);
 }
 
+static const struct roster *get_client_roster(void *host)
+{
+	return &((struct sim_host *)host)->files->roster;
+}
+
+static struct wire_renewal describe_client_roster(void *host)
+{
+	const struct cert_host *h = ((struct sim_host *)host)->files;
+
+	return (struct wire_renewal){.generation = h->roster.generation,
+	                             .version = h->roster.version,
+	                             .needs_cert = keyring_needs_cert(h)};
+}
+
+static bool take_client_roster(void *host, const struct wire_roster *m, struct rfs_err *err)
+{
+	const struct wire_renewal old = describe_client_roster(host);
+
+	(void)err;
+	keyring_take_roster(((struct sim_host *)host)->files, m);
+	return roster_is_newer(get_client_roster(host), old.generation, old.version);
+}
+
+void keyring_adapt_client(struct client_shell *shell)
+{
+	shell->roster = get_client_roster;
+	shell->describe_roster = describe_client_roster;
+	shell->take_roster = take_client_roster;
+	shell->has_signed_report = has_signed_report;
+}
+
 void keyring_reset(struct cert_host *h)
 {
 	struct sim_certs *all = h->sim->certs;
@@ -244,6 +298,7 @@ void keyring_reset(struct cert_host *h)
 	               all->n_identities);
 	roster_free(&h->roster);
 	h->cert = (struct sim_cert){0};
+	h->listing = h->lacking = (struct roster_edition){0};
 	h->renewal = (struct cert_renewal){0};
 	h->authority_key[0] = '\0';
 }

@@ -163,14 +163,18 @@ void links_disconnect(struct sim_node *v, const struct roster_host *h)
 
 /* ---- connections between clients and nodes ---- */
 
-/* Whether the host `h`, which has no node, and the node `v` accept each other. */
-static bool can_visit(const struct cert_host *h, const struct sim_node *v)
+bool links_client_trusts(const struct cert_host *h, const struct sim_node *v)
 {
 	const struct cert_host *server = &h->sim->certs->all[v->at];
 	bool is_signed = server->cert.authority == keyring_authority(h->roster.authority) &&
 	                 server->cert.expiry_s > keyring_date_s(h);
 
-	return links_trusts(server, h) && (links_trusts(h, server) || is_signed);
+	return links_trusts(h, server) || is_signed;
+}
+
+bool links_can_visit(const struct cert_host *h, const struct sim_node *v)
+{
+	return links_trusts(&h->sim->certs->all[v->at], h) && links_client_trusts(h, v);
 }
 
 void links_ask(struct cert_host *h, unsigned node, uint64_t request, const struct wire_message *m)
@@ -279,7 +283,7 @@ static void deliver_renewal(struct sim_node *v, const struct sim_parcel *p,
 	if (p->identity != h->identity)
 		return;
 	if (!keep_visit(v, c, h->identity)) {
-		if (!can_visit(h, v))
+		if (!links_can_visit(h, v))
 			return;
 		open_visit(v, c, h, h->identity);
 	}

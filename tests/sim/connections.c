@@ -8,6 +8,7 @@
 #include "lines.h"
 #include "moves.h"
 #include "rollbacks.h"
+#include "splits.h"
 
 #define TICK_US      10000u
 #define RETRY_US_MAX 100000u
@@ -45,7 +46,7 @@ bool connection_was_refused(const struct sim_node *from, const struct sim_node *
 	return connection_of(from, to)->refused_life == from->life;
 }
 
-static bool is_blocked(const struct sim_node *from, const struct sim_node *to)
+bool connection_is_blocked(const struct sim_node *from, const struct sim_node *to)
 {
 	return from->sim->blocked[from->at][to->at] ||
 	       rollbacks_cuts_off(from->sim, from->at, to->at);
@@ -75,7 +76,7 @@ void connection_reset(struct sim_node *from, const struct sim_node *to)
 static bool notices_end(const struct sim_node *from, const struct sim_node *to)
 {
 	struct sim *s = from->sim;
-	const bool gets_reset = !is_blocked(from, to) && (to->up || to->end == END_KILL);
+	const bool gets_reset = !connection_is_blocked(from, to) && (to->up || to->end == END_KILL);
 
 	if (connection_of(from, to)->to_life == 0)
 		return true;
@@ -107,9 +108,9 @@ bool connection_greet(struct sim_node *from, struct sim_node *to)
 	bool is_accepted;
 
 	connection_of(from, to)->refused_life = 0;
-	if (!node_takes_part(from) || !node_takes_part(to) || is_blocked(from, to))
+	if (!node_takes_part(from) || !node_takes_part(to) || connection_is_blocked(from, to))
 		return false;
-	if (!links_may_connect(from, to)) {
+	if (!splits_take_hello_reply(from, to) || !links_may_connect(from, to)) {
 		connection_of(from, to)->refused_life = from->life;
 		return false;
 	}

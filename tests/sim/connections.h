@@ -11,6 +11,8 @@ void connections_start(struct sim *s);
 bool connection_is_open(const struct sim_node *from, const struct sim_node *to);
 /* Whether the last exchange of certificates and hellos has ended with a refusal. */
 bool connection_was_refused(const struct sim_node *from, const struct sim_node *to);
+bool connection_is_blocked(const struct sim_node *from,
+                           const struct sim_node *to); /* by the network */
 /* End the connection. `from` notices that soon, and connects again. */
 void connection_cut(const struct sim_node *from, const struct sim_node *to);
 /* The same, but `from` notices it now if it runs. Do not call this during a turn of `from`. */

@@ -21,6 +21,8 @@ struct sim_totals {
 	uint64_t clones, clones_accepted;
 	uint64_t ages, switchovers, takeovers, preferred;
 	uint64_t verdicts, tried_failures, advised, rebuilds, recoveries;
+	uint64_t carried, saved, merges, conflicts, rejoins, closed, split_brains, comebacks,
+	        side_answers, followed;
 	uint64_t deployments;
 	uint64_t sync_turns, sync_returns, sync_crashes, sync_from_history;
 	uint64_t sync_broken, sync_late_failures, sync_starts, sync_cuts, sync_clones,

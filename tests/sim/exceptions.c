@@ -15,6 +15,8 @@ static const struct exception {
          "protocol version 1 lacks that feature"},
         {"transfers", "loads faults history first_version slow_entries",
          "a transfer has only the time that its bytes need on an idle line"},
+        {"disaster", "loads faults first_version transfers slow_entries",
+         "it has clients and faults of its own, because the other loads know only one history"},
         {"slow_entries", "faults admin errand_every_us raise",
          "each election and each lost session is blamed on a slow entry"},
         {"admin", "certs change rot wipe spoil move_every_us forge recover clone",

@@ -133,7 +133,7 @@ static bool can_change(struct sim *s, const struct sim_node *v)
 		for (unsigned i = 0; v->is_old && i < s->plan.nodes; i++)
 			if (node_leads(&s->nodes[i]) && !raft_conf_is_member(&s->nodes[i].conf_now, v->id))
 				return false;
-	return !s->is_forked && !takeovers_have_cut(s);
+	return !s->is_forked;
 }
 
 static void change(struct sim *s, struct sim_node *v, struct rng *r)

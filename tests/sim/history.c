@@ -100,7 +100,7 @@ void history_check_events(void *program, const struct wire_events *ev)
 	raft_index index = p->watched != 0 && ev->lost_to == 0 ? p->watched : ev->next_index;
 	size_t i = 0;
 
-	if (s->is_forked)
+	if (s->lacks_reference)
 		return;
 	if (ev->n > 0 && ev->events[0].index < p->watched)
 		sim_fail(s, "%s: its watch reports entry %llu again", p->host->name,

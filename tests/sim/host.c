@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "certs.h"
 #include "lines.h"
 #include "node.h"
+#include "splits.h"
 #include "witness.h"
 
 struct sim_host *host_new(struct sim *s, const char *kind, unsigned number, uint64_t rate)
@@ -169,22 +171,25 @@ struct config_node host_node(const struct sim *s, unsigned at)
 
 static void open_client(struct sim_host *h, const struct client_opts *opts)
 {
-	const struct client_shell shell = {.ctx = h,
-	                                   .now_ms = read_now_ms,
-	                                   .exact_us = read_exact_us,
-	                                   .date_ms = read_now_ms,
-	                                   .random = draw_random,
-	                                   .wake = wake_at,
-	                                   .dial = tcp_dial,
-	                                   .send = tcp_send,
-	                                   .unsent_bytes = count_unsent_bytes,
-	                                   .lookup_ms = measure_lookup_ms,
-	                                   .facts = tcp_facts,
-	                                   .probe = tcp_probe,
-	                                   .close = tcp_close,
-	                                   .was_accepted = tcp_was_accepted,
-	                                   .stopped = exit_soon};
+	struct client_shell shell = {.ctx = h,
+	                             .now_ms = read_now_ms,
+	                             .exact_us = read_exact_us,
+	                             .date_ms = read_now_ms,
+	                             .random = draw_random,
+	                             .wake = wake_at,
+	                             .dial = tcp_dial,
+	                             .send = tcp_send,
+	                             .unsent_bytes = count_unsent_bytes,
+	                             .lookup_ms = measure_lookup_ms,
+	                             .facts = tcp_facts,
+	                             .probe = tcp_probe,
+	                             .close = tcp_close,
+	                             .was_accepted = tcp_was_accepted,
+	                             .carry_split = splits_carry_for_host,
+	                             .stopped = exit_soon};
 
+	if (h->files != NULL)
+		keyring_adapt_client(&shell);
 	h->client = client_open(&shell, opts);
 }
 
@@ -205,6 +210,12 @@ void host_boot(struct sim_host *h, struct client_opts *opts)
 	opts->crowd_min = (uint32_t)s->plan.crowd;
 	read_cluster_file(s, opts);
 	open_client(h, opts);
+}
+
+void host_boot_at(struct sim_host *h, const struct sim_node *v)
+{
+	open_client(h,
+	            &(struct client_opts){{host_node(h->sim, v->at)}, 1, .only_given_nodes = true});
 }
 
 void host_replace_client(struct sim_host *h)
@@ -249,6 +260,13 @@ void hosts_kill_all(struct sim *s)
 }
 
 /* ---- faults ---- */
+
+bool host_reaches(const struct sim_host *h, const struct sim_node *v)
+{
+	return (h->firewall >> v->at & 1) == 0 &&
+	       h->cut_until_us[TO_NODE][v->at] <= h->sim->now_us &&
+	       h->cut_until_us[TO_HOST][v->at] <= h->sim->now_us;
+}
 
 void host_jump(struct sim_host *h, uint64_t us)
 {

@@ -24,6 +24,9 @@ struct sim_host {
 	char name[16];         /* the host's name in traces and errors, such as "mount 2" */
 	uint64_t id;           /* the id of the host's certificate, as in struct fs_caller */
 	enum fs_right right;   /* what the role of the host's certificate allows */
+	struct cert_host
+	        *files;        /* its roster (certs.h); NULL: it and all nodes accept each other */
+	unsigned firewall;     /* bit i: it cannot connect to sim.nodes[i] */
 	bool is_author;        /* the nodes record the name with each change */
 	struct client *client; /* NULL while the host's program is not running */
 	/* The restart counter of the host's client program. A timer that was set before the latest restart is
@@ -61,6 +64,8 @@ void hosts_free(struct sim *s);
 /* Start the simulated program on `h`, by opening its client. This function fills in the nodes in `opts`, and usually
  * the cluster's name. To end the program, call client_close(), and wait for its callback. */
 void host_boot(struct sim_host *h, struct client_opts *opts);
+void host_boot_at(struct sim_host *h,
+                  const struct sim_node *v); /* a program that talks only to `v` */
 /* End the simulated program on `h` at once, like kill -9 or a power failure. Its pending callbacks are never called. Do
  * not call this from a callback of the client. */
 void host_kill(struct sim_host *h);
@@ -79,6 +84,7 @@ void host_after(struct sim_host *h, uint64_t us, void (*run)(void *ctx), void *c
 /* Handle an event that host_after() has scheduled, and free it. */
 void host_take(struct sim_event *e);
 uint64_t host_now_us(const struct sim_host *h); /* the time on the host's own clock */
+bool host_reaches(const struct sim_host *h, const struct sim_node *v);
 void host_jump(struct sim_host *h, uint64_t us);
 
 /* Freeze the host, let its clock jump, cut it off from some nodes, or break its connections. The fault
@@ -99,6 +105,7 @@ void tcp_close(struct client_conn *c);
 bool tcp_was_accepted(const struct client_conn *c);
 struct link_facts tcp_facts(const struct client_conn *c);
 void tcp_probe(struct client_conn *c);
+bool tcp_is_connected(const struct sim_host *h, const struct sim_node *v);
 void tcp_break_all(struct sim_host *h);
 /* Close all connections, because the host's program has ended. With `silently`, the nodes are not notified,
  * as after a power failure. */

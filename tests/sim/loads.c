@@ -174,7 +174,7 @@ static void try_to_start(struct sim_load *load)
 		load->kind->start(load);
 }
 
-static void stop_load(struct sim_load *load)
+void load_stop(struct sim_load *load)
 {
 	struct sim *s = load->sim;
 	const bool has_run = load->state == LOAD_RUNS;
@@ -208,7 +208,7 @@ static void tend_loads(void *sim)
 		if (load->state == LOAD_WAITS)
 			try_to_start(load);
 		else if (load->state == LOAD_RUNS && s->calm && load_find_work(load) == NULL)
-			stop_load(load);
+			load_stop(load);
 	if (loads_find_unfinished(s) != NULL)
 		sim_after(s, TICK_US, tend_loads, s);
 }
@@ -237,7 +237,7 @@ void loads_stop(struct sim *s, const struct sim_load *except)
 {
 	for (struct sim_load *load = s->loads; load < s->loads + SIM_LOADS; load++)
 		if (load != except)
-			stop_load(load);
+			load_stop(load);
 }
 
 void loads_free(struct sim *s)

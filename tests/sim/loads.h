@@ -91,6 +91,7 @@ void loads_prepare(struct sim *s);
 void loads_start(struct sim *s);
 load_check_fn loads_check;
 const struct sim_load *loads_find_unfinished(const struct sim *s);
+void load_stop(struct sim_load *load);
 void loads_stop(struct sim *s, const struct sim_load *except);
 void loads_free(struct sim *s);
 

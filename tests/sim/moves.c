@@ -6,7 +6,6 @@
 #include <string.h>
 #include "../../src/base/mem.h"
 #include "host.h"
-#include "sites.h"
 
 struct cluster_file {
 	uint16_t ports[SIM_NODES_MAX];
@@ -38,14 +37,15 @@ void moves_update_file(const struct sim_node *v)
 
 void moves_start(struct sim *s)
 {
-	if (s->plan.move_every_us == 0)
+	if (s->plan.move_every_us + s->plan.disaster == 0)
 		return;
 	s->moves = mem_zalloc(sizeof(*s->moves));
 	s->moves->rng.s = ~s->seed;
 	s->moves->last_port = SIM_NODES_MAX;
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		moves_update_file(&s->nodes[i]);
-	sim_post(s, s->plan.move_every_us, SIM_MOVES, 0);
+	if (s->plan.move_every_us != 0)
+		sim_post(s, s->plan.move_every_us, SIM_MOVES, 0);
 }
 
 void moves_free(struct sim *s)
@@ -80,6 +80,11 @@ struct sim_node *moves_find_node(struct sim *s, uint16_t port)
 		if (s->nodes[i].port == port)
 			return &s->nodes[i];
 	return NULL;
+}
+
+struct sim_node *moves_find_address(struct sim *s, const char *address)
+{
+	return moves_find_node(s, (uint16_t)strtoul(address + strlen("node:"), NULL, 10));
 }
 
 static bool has_old_address(const struct sim *s, const struct raft_conf *conf)
@@ -129,6 +134,12 @@ static void move_node(struct sim_node *v, uint16_t port)
 	s->totals.moves++;
 	sim_note_fault(s, &s->plan.move_every_us);
 	sim_post(s, rng_below(&s->moves->rng, 500000), SIM_RESTART, v->at);
+}
+
+void moves_move_node(struct sim_node *v)
+{
+	move_node(v, ++v->sim->moves->last_port);
+	moves_update_file(v);
 }
 
 /* Move all nodes at once. About half of them take over the old address of another node. */
@@ -194,8 +205,7 @@ static void move_some(struct sim *s)
 
 void moves_work(struct sim *s)
 {
-	if (sim_has_faults(s) && !s->is_forked && !calendar_is_upgrading(s) &&
-	    !takeovers_have_cut(s))
+	if (sim_has_faults(s) && !s->is_forked && !calendar_is_upgrading(s))
 		move_some(s);
 	if (!s->calm)
 		sim_post(s, rng_below(&s->moves->rng, 2 * s->plan.move_every_us), SIM_MOVES, 0);

@@ -22,6 +22,7 @@
 #include "secrets.h"
 #include "sites.h"
 #include "slices.h"
+#include "splits.h"
 #include "watch.h"
 #include "watch_past.h"
 #include "witness.h"
@@ -89,6 +90,8 @@ void node_end_turn(struct sim_node *v)
 	uint64_t busy_us = v->disk_since_us != 0 ? s->now_us - v->disk_since_us : 0;
 	bool more = true;
 
+	if (s->certs != NULL && s->n_splits > 0)
+		replica_set_revoked(v->replica, splits_is_revoked(v));
 	replica_check_log_stall(v->replica, busy_us / 1000);
 	replica_propose(v->replica);
 	/* Sometimes end the turn before all committed entries are applied, as a busy node does. */
@@ -114,7 +117,7 @@ void node_end_turn(struct sim_node *v)
 		more = false; /* the checks below read the store; wake_in_time() posts the next turn */
 	} else if (node_is_witness(v) && !replica_is_damaged(v->replica)) {
 		witness_check_store(v);
-	} else if (!replica_is_damaged(v->replica) && node_is_watched(v)) {
+	} else if (!replica_is_damaged(v->replica) && node_has_reference(v)) {
 		watch_past_turn(v);
 		secret_check_node(v);
 	} else if (replica_is_damaged(v->replica) && !v->spoiled) {
@@ -130,7 +133,12 @@ void node_end_turn(struct sim_node *v)
 
 bool node_is_watched(const struct sim_node *v)
 {
-	return !v->sim->is_forked && !v->is_clone;
+	return !v->sim->is_unwatched && !v->is_clone;
+}
+
+bool node_has_reference(const struct sim_node *v)
+{
+	return node_is_watched(v) && !v->sim->lacks_reference && watch_epoch_of(v) == 0;
 }
 
 bool node_has_sound_data(const struct sim_node *v)
@@ -340,7 +348,7 @@ static void take_notice(struct sim_node *v, const struct raft_notice *n)
 	struct sim_totals *t = &v->sim->totals;
 	const struct raft_conf *conf;
 
-	if (n->kind == RAFT_NOTE_PROTOCOL && !v->sim->is_forked)
+	if (n->kind == RAFT_NOTE_PROTOCOL && !v->sim->is_unwatched)
 		sim_fail(v->sim, "node %u reports that node %llu has violated the protocol: %s",
 		         v->at + 1, ull(n->peer), n->text != NULL ? n->text : "");
 	t->elections += n->kind == RAFT_NOTE_ROLE && n->role == RAFT_LEADER;
@@ -427,16 +435,16 @@ static void applied(void *ctx, const struct raft_entry *e, const struct store_cm
 	struct sim_node *v = ctx;
 
 	watch_forks_applied(v);
-	if (v->sim->is_forked)
+	if (v->sim->lacks_reference)
 		history_note_created(v->sim, cmd, res);
 	if (!node_is_watched(v))
 		return;
-	if (cmd != NULL)
+	if (cmd != NULL && node_has_reference(v))
 		watch_command(v->sim, e->pos.index, cmd, res);
 	v->sim->totals.decisions += e->kind == RAFT_ENTRY_DECISION;
 	v->sim->totals.voided += e->kind == RAFT_ENTRY_TENTATIVE;
 	watch_applied(v);
-	if (!node_is_witness(v))
+	if (!node_is_witness(v) && node_has_reference(v))
 		reference_apply(v->sim, e, cmd);
 }
 
@@ -449,6 +457,8 @@ const struct replica_shell node_shell = {
         .unsent_bytes = tcp_unsent_bytes,
         .start_job = start_job,
         .take_over = takeovers_begin,
+        .carry_split = splits_carry_for_node,
+        .save_changes = splits_save_changes,
         .store_open = open_store,
         .store_import = import_store,
         .store_replace = replace_store,

@@ -12,6 +12,7 @@
 #include "../support/memfs.h"
 #include "sim.h"
 
+#define NODE_DIR           "/node"
 #define NODE_ADDRESS_BYTES 16
 #define NODE_JOBS_MAX      16 /* pieces of slow work at a time */
 
@@ -92,6 +93,8 @@ struct sim_node {
 	bool is_old; /* its program supports only sim_plan.old_version */
 	uint64_t boot_id; /* this and last_current: see struct replica_opts */
 	struct clock_moment last_current;
+	struct wire_recovery recovery; /* where its log ended when it was recovered */
+	char yield_to[NODE_ADDRESS_BYTES]; /* see struct replica_opts */
 
 	/* valid while the node runs */
 	struct replica *replica;
@@ -144,6 +147,7 @@ void node_set_clock(struct sim_node *v, uint64_t jump_us, unsigned rate);
 void node_work(struct sim_node *v, struct sim_job *job);
 void node_end_job(struct sim_node *v, struct sim_job *job);
 bool node_is_watched(const struct sim_node *v); /* by the checks of watch.h */
+bool node_has_reference(const struct sim_node *v); /* sim.newest follows its side */
 bool node_has_sound_data(const struct sim_node *v); /* its disk is neither lost nor damaged */
 /* Whether a fault keeps the node from working, or from reporting to the other nodes. */
 bool node_is_held_up(const struct sim_node *v);
@@ -165,8 +169,9 @@ void node_start(struct sim_node *v);
 void node_crash(struct sim_node *v, enum node_end end);
 /* Let a tool work on the data of a stopped node. If `change` returns true, the node forgets its lineage. */
 typedef bool node_change_fn(struct sim_node *v, struct store *store, struct wal *wal,
-                            const struct wal_recovered *log);
-bool node_change_data(struct sim_node *v, node_change_fn *change);
+                            const struct wal_recovered *log, void *ctx);
+bool node_change_data(struct sim_node *v, node_change_fn *change, void *ctx);
+void node_power_on(struct sim_node *v); /* only its disk */
 void node_wipe(struct sim_node *v);
 void node_free(struct sim_node *v);
 
@@ -192,6 +197,8 @@ void place_free(struct sim_place *p);
 void place_fill(struct sim_place *p, bool full);
 int place_open(struct sim_place *p, const struct store_opts *opts, struct store **store,
                struct rfs_err *err);
+/* Open a store with a copy of what is on the disk. */
+int place_open_copy(struct sim_place *p, uint32_t version, struct store **store, struct rfs_err *err);
 /* Files and trees in the simulator are small. Let the store delete them in steps, like large
  * ones. */
 void place_set_limits(struct store *store);

@@ -92,6 +92,37 @@ int place_open(struct sim_place *p, const struct store_opts *given, struct store
 	return rc;
 }
 
+/* store_opts.open_engine takes no argument, and only with it does the store own its engine. */
+static struct sim_place *original;
+
+static struct store_engine *copy_original(void)
+{
+	struct engine_cursor *c = original->real->cursor_open_all(original->engine);
+	struct store_engine *copy = engine_mem_open();
+	struct engine_bytes key, value;
+	struct engine_layers layers;
+
+	while (original->real->cursor_next(c, &key, &value, NULL) == 1)
+		engine_put(copy, key, value);
+	original->real->cursor_close(c);
+	engine_commit(copy);
+	layers = engine_freeze(copy);
+	rfs_check(copy->vt->write(copy, &layers, NULL) == 0);
+	engine_release(copy, &layers, true);
+	return copy;
+}
+
+int place_open_copy(struct sim_place *p, uint32_t version, struct store **store, struct rfs_err *err)
+{
+	const struct store_opts opts = {.open_engine = copy_original, .version_max = version};
+
+	original = p;
+	if (store_open(store, "", &opts, err) != 0)
+		return err->code;
+	place_set_limits(*store);
+	return 0;
+}
+
 void place_set_limits(struct store *store)
 {
 	store->limits.freed_max = store->limits.tree_at_once = store->limits.tree_beside = 1;

@@ -30,6 +30,8 @@ static void fit_nodes(struct sim_plan *p)
 		p->founders = MAX(p->founders, 2);
 	if (p->witness + p->absence != 0)
 		p->founders = MAX(p->founders, SIM_WITNESS);
+	if (p->disaster != 0) /* for the other sites */
+		p->founders = MIN(p->founders + 1, SIM_NODES_MAX);
 	p->nodes = changes_members ? MAX(p->nodes, p->founders) : p->founders;
 	if (p->errand_every_us != 0 && p->fork + p->forge + p->recover != 0) /* these wait until all nodes vote */
 		p->nodes = p->founders;
@@ -89,7 +91,7 @@ static void fit_times(struct sim_plan *p)
 		p->delay_max_us = p->delay_min_us;
 	if (p->links + p->slow_entries + p->errand_every_us + p->takeover != 0)
 		p->run_us = MAX(p->run_us, 6000000);
-	if (p->admin != 0) {
+	if (p->admin + p->disaster != 0) {
 		p->job_us = MIN(p->job_us, 10000);
 		p->chunk_bytes = 65536;
 	}

@@ -125,6 +125,7 @@ struct sim_plan {
 	uint64_t rollback, fork, forge, recover; /* see rollbacks.h */
 	uint64_t clone;                          /* see clones.h */
 	uint64_t standbys, takeover;             /* see sites.h */
+	uint64_t disaster;                       /* see disaster.h */
 	uint64_t absence;                        /* see certs_absence.c */
 	uint64_t full_witness;                   /* see witness.h */
 	uint64_t pool, shrinks;                  /* see pool.h */

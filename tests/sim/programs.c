@@ -33,7 +33,7 @@ static void on_session_lost(void *ctx, uint64_t session)
 	/* The clock of a node may run 10 % too fast. And after a jump, it may already have decided to end the session. */
 	if (s->plan.weights[FAULT_CLOCK_DRIFT] != 0)
 		silent_ms += silent_ms / 10 + 1;
-	if (session != p->host->expired_session && !s->is_forked &&
+	if (session != p->host->expired_session && !s->lacks_reference &&
 	    s->clock_jumped_us <= p->session_us && p->heard_session == session &&
 	    silent_ms + 1 < s->plan.session_ms)
 		sim_fail(s, "%s: its session has ended only %llu ms after one of its changes",
@@ -228,7 +228,7 @@ static struct fs_op choose_operation(struct sim *s, struct sim_worker *c)
 	c->key = (unsigned)rng_below(&s->rng, SIM_KEYS);
 	put_le64(c->bytes, ++s->next_value);
 	/* A fork of the logs may have lost the usual test files, so the final write goes to a new file. */
-	if (s->calm && s->is_forked)
+	if (s->calm && s->lacks_reference)
 		return (struct fs_op){
 		        FS_OP_PUT,
 		        .put = {.path = FS_STR("last"), .data = c->bytes, .data_len = 8}};
@@ -256,7 +256,7 @@ static void go_on(void *ctx)
 
 	if (p->is_closing)
 		return;
-	if (c->is_done && (!c->may_hold || s->is_forked)) {
+	if (c->is_done && (!c->may_hold || s->lacks_reference)) {
 		if (--p->n_working == 0)
 			client_close(p->host->client, NULL, NULL);
 		return;
@@ -284,7 +284,7 @@ void programs_check_sent(const struct sim_host *h, const struct wire_request *q)
 	struct sim *s = h->sim;
 	struct sent_lock *l;
 
-	if (h->load != &s->loads[LOAD_PROGRAMS] || s->is_forked ||
+	if (h->load != &s->loads[LOAD_PROGRAMS] || s->lacks_reference ||
 	    (q->op.kind != FS_OP_LOCK && q->op.kind != FS_OP_UNLOCK))
 		return;
 	l = &s->programs[q->op.lock_owner / SIM_WORKERS_MAX].workers[0].sent_lock;
@@ -396,7 +396,7 @@ static void on_result(void *ctx, const struct fs_result *r)
 	sim_trace(s, "%s: worker %u: result %d", h->name, c->at, r->err);
 	c->req = NULL;
 	take_lock_answer(c, r);
-	if (s->is_forked)
+	if (s->lacks_reference)
 		c->is_done |= s->calm && c->op.kind == FS_OP_PUT && r->err == 0;
 	else if (is_refusal(c, r->err))
 		history_refused(s, c, r->err);

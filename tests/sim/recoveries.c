@@ -6,11 +6,13 @@
  *   - A node that has heard from the recovered one supports no candidate with the old data.
  *   - In the end, all nodes have the state of the recovered one. */
 #include "../../src/base/check.h"
-#include "../../src/datadir/new_epoch.h"
-#include "../../src/datadir/replay.h"
+#include "../../src/datadir/paths.h"
+#include "../../src/datadir/recovery.h"
 #include "../../src/raft/conf.h"
+#include "../../src/wal/lineage_format.h"
 #include "programs.h"
 #include "rollbacks.h"
+#include "watch.h"
 #include "witness.h"
 
 /* Whether the Raft log matches the store's last applied entry, so that it can be replayed. It may not match if the node
@@ -24,32 +26,54 @@ static bool continues_state(struct wal *wal, const struct wal_recovered *log,
 	       e.pos.term == applied.term;
 }
 
-bool recoveries_write_epoch(struct sim_node *v, struct store *store, struct wal *wal,
-                            const struct wal_recovered *log, const struct raft_conf *conf,
-                            raft_term term_step)
+static bool was_diverged(const struct sim_node *v)
 {
-	const struct new_epoch epoch = {.term = log->term + term_step,
-	                                .conf = conf,
-	                                .date_ns = node_date_us(v) * 1000,
-	                                .random =
-	                                        v->sim->seed + 1000000 * v->sim->totals.recoveries};
+	struct lineage_records records = {0};
+	struct buf bytes = {0};
+	const int rc = lineage_format_read(memfs_ops(v->disk), NODE_DIR "/" DATADIR_LINEAGE, &bytes,
+	                                   &records);
+
+	buf_free(&bytes);
+	return rc == 0 && records.is_diverged;
+}
+
+static bool begin_epoch(struct sim_node *v, struct store *store, struct wal *wal,
+                        const struct wal_recovered *log, void *recovery)
+{
+	struct recovery *r = recovery;
 	struct rfs_err err = {0};
 
 	if (!continues_state(wal, log, store_applied(store)))
 		return false;
-	if (replay_log(store, wal, log->last.index, &err) != 0 ||
-	    new_epoch_write(store, wal, &epoch, &err) != 0)
+	r->log = log;
+	r->is_diverged = was_diverged(v);
+	v->recovery = r->is_diverged
+	                      ? (struct wire_recovery){0}
+	                      : (struct wire_recovery){log->last, store_applied(store).index};
+	v->yield_to[0] = '\0';
+	if (recovery_write(store, wal, r, &err) != 0)
 		sim_fail(v->sim, "node %u cannot be recovered: %s", v->at + 1, err.msg);
+	sim_trace(v->sim, "node %u: begins epoch %llu in term %llu", v->at + 1,
+	          ull(store_epoch(store)), ull(store_applied(store).term));
+	v->sim->n_splits++;
+	watch_recovered(v, store, wal);
 	return true;
 }
 
-static bool begin_epoch(struct sim_node *v, struct store *store, struct wal *wal,
-                        const struct wal_recovered *log)
+bool recoveries_rewrite(struct sim_node *v, const struct raft_conf *members,
+                        raft_term takeover_step)
 {
-	if (!recoveries_write_epoch(v, store, wal, log, &v->conf_now, RAFT_RECOVERY_TERM_STEP))
-		return false;
-	v->sim->rollbacks->epoch_term = log->term + RAFT_RECOVERY_TERM_STEP;
-	return true;
+	struct recovery r = {.files = memfs_ops(v->disk),
+	                     .dir = NODE_DIR,
+	                     .before = &v->conf_now,
+	                     .after = members,
+	                     .term_step =
+	                             takeover_step != 0 ? takeover_step : RAFT_RECOVERY_TERM_STEP,
+	                     .is_takeover = takeover_step != 0,
+	                     .date_ns = node_date_us(v) * 1000,
+	                     .random = rng_next(&v->sim->rng)};
+
+	return node_change_data(v, begin_epoch, &r);
 }
 
 bool recoveries_recover(struct sim_node *chosen, bool is_late)
@@ -59,8 +83,9 @@ bool recoveries_recover(struct sim_node *chosen, bool is_late)
 
 	node_crash(chosen, END_KILL);
 	sim_post(s, rng_between(&all->rng, 1, is_late ? 3000000 : 10000), SIM_RESTART, chosen->at);
-	if (!node_change_data(chosen, begin_epoch))
+	if (!recoveries_rewrite(chosen, &chosen->conf_now, 0))
 		return false;
+	all->epoch_term = chosen->seen.term;
 	sim_trace(s, "node %u: is recovered", chosen->at + 1);
 	rollbacks_begin_fork(s);
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {

@@ -64,7 +64,8 @@ void rollbacks_begin_fork(struct sim *s)
 	                  : s->plan.takeover != 0 ? &s->plan.takeover
 	                                          : &s->plan.fork);
 	loads_stop(s, &s->loads[LOAD_PROGRAMS]);
-	s->is_forked = true;
+	s->is_forked = s->lacks_reference = true;
+	s->is_unwatched = s->n_splits == 0;
 }
 
 /* Whether a rollback blocks the traffic between two nodes. Rolled-back followers are cut off from other followers until

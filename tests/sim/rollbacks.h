@@ -116,11 +116,10 @@ void recoveries_watch_received(const struct sim_node *v, const struct wire_compa
 void recoveries_watch_turn(struct sim_node *v);
 /* Check that all nodes have adopted the recovered node's state. After a recovery, this replaces watch_forks_judge(). */
 void recoveries_judge(struct sim *s);
-/* Rewrite the store and the log of `v` as `raftctl recover` does. `conf` lists the members of the recovered cluster.
- * Call this from a node_change_fn. Returns false if raftctl would refuse. */
-bool recoveries_write_epoch(struct sim_node *v, struct store *store, struct wal *wal,
-                            const struct wal_recovered *log, const struct raft_conf *conf,
-                            raft_term term_step);
+/* Rewrite the data of the stopped node `v` as `raftctl recover` does, or as a takeover does if `takeover_step` is not 0.
+ * Returns false if raftctl would refuse. */
+bool recoveries_rewrite(struct sim_node *v, const struct raft_conf *members,
+                        raft_term takeover_step);
 
 /* replay.c */
 /* Put the nodes in the mask `nodes` back into their state at `at_us`. A node continues to run if it was

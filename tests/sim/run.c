@@ -9,12 +9,14 @@
 #include "clones.h"
 #include "connections.h"
 #include "deployer.h"
+#include "disaster.h"
 #include "lines.h"
 #include "moves.h"
 #include "programs.h"
 #include "rollbacks.h"
 #include "secrets.h"
 #include "sites.h"
+#include "splits.h"
 #include "watch.h"
 #include "watch_past.h"
 #include "witness.h"
@@ -56,10 +58,12 @@ void sim_free(struct sim *s)
 	moves_free(s);
 	rollbacks_free(s);
 	sites_free(s);
+	splits_free_backups(s);
 	lines_free(s);
 	watch_free(s->watch);
 	free(s->connections);
-	free(s->admin);
+	admin_free(s);
+	free(s->disaster);
 	free(s->nodes);
 	free(s->heap);
 	free(s->keys);
@@ -91,7 +95,7 @@ static void begin(struct sim *s)
 {
 	sim_start_nodes(s);
 	loads_prepare(s);
-	if (s->plan.admin != 0)
+	if (s->plan.admin + s->plan.disaster != 0)
 		sim_run_until(s, ADMIN_FIRST_FAULT_US);
 	while (!certs_have_founders_joined(s)) {
 		if (s->now_us > PHASE_US)
@@ -225,6 +229,10 @@ static void run(struct sim *s)
 	begin(s);
 	if (s->plan.transfers != 0) {
 		transfers_run(s);
+		return;
+	}
+	if (s->plan.disaster != 0) {
+		disaster_run(s);
 		return;
 	}
 	sim_run_until(s, s->ends_us);

@@ -20,6 +20,8 @@
  *   rollbacks.h    puts nodes back into earlier states
  *   clones.h       starts a copy of a node
  *   sites.h        standbys, switchovers and takeovers
+ *   splits.h       the reports and backups of a split
+ *   disaster.h     both sides of a split go on, until doctor's advice reunites them
  *   slices.h       entries that take long to apply
  *
  *   watch.h        checks the invariants of Raft after every step
@@ -182,6 +184,7 @@ struct sim {
 	struct sim_moves *moves;     /* NULL: no node moves in this run */
 	struct sim_rollbacks *rollbacks; /* NULL: no node goes back in this run */
 	struct sim_clones *clones; /* NULL: the run has no clone */
+	struct disaster *disaster; /* NULL: none has begun */
 	struct sim_sites *sites;   /* NULL: the run has no standbys */
 	struct {
 		struct rng rng;
@@ -201,7 +204,11 @@ struct sim {
 	struct store *newest; /* a reference store with every entry that any node has applied */
 	bool blocked[SIM_NODES_MAX][SIM_NODES_MAX];
 	bool calm;     /* the faults are over */
-	bool is_forked; /* the history may have forked, so watch.h checks nothing any more */
+	bool is_forked; /* the nodes may have different histories */
+	bool is_unwatched; /* even within an epoch, so watch.h checks nothing any more */
+	bool lacks_reference; /* clients may see other entries than those of `newest` */
+	unsigned n_splits; /* by takeovers and recoveries */
+	struct sim_backup *backups; /* a list */
 	uint64_t last_hang_ends_us; /* a write that hangs when the faults are over may take until then */
 	uint64_t seems_full_until_us; /* see disk_may_seem_full() */
 	uint64_t differs_until_us;    /* a damaged store may count as a difference until then */

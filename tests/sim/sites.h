@@ -70,8 +70,7 @@ void takeovers_begin(void *node, const struct raft_conf *members,
                      raft_term term_step); /* replica_shell.take_over */
 /* Call this regularly. */
 void takeovers_work(struct sim *s);
-/* Whether the main site is cut off, and the administrator wants to take over. No node is removed or moved then,
- * because a site that no longer dials the standbys never hears of a takeover. */
+/* Whether the main site is cut off, and the administrator wants to take over. */
 bool takeovers_have_cut(const struct sim *s);
 bool takeovers_have_split(const struct sim *s); /* the old site has not returned yet */
 

@@ -1,10 +1,9 @@
 /* Cuts the main site off, takes over as `raftctl takeover` does, and brings the old site back as `raftctl rejoin`
  * does. */
 #include "../../src/client/health/refusals.h"
-#include "../../src/entry/split.h"
 #include "../../src/raft/conf.h"
+#include "admin.h"
 #include "certs.h"
-#include "connections.h"
 #include "rollbacks.h"
 #include "sites.h"
 
@@ -41,13 +40,6 @@ static void cut_off(struct sim_node *v, uint64_t until_us, bool loses_power)
 		node_crash(v, END_POWER);
 }
 
-/* The old site learns of a takeover only if it knows the address of a standby. */
-static bool may_forget_a_move(const struct sim_node *v)
-{
-	return v->sim->moves != NULL &&
-	       (!v->up || raft_get_status(v->raft).durable < raft_get_status(v->raft).conf_index);
-}
-
 bool takeovers_cause(struct sim *s)
 {
 	struct sim_sites *all = s->sites;
@@ -62,7 +54,7 @@ bool takeovers_cause(struct sim *s)
 		return false;
 	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
 		if (!raft_conf_same(&v->conf_now, conf) || !raft_conf_is_member(conf, v->id) ||
-		    !node_has_sound_data(v) || v->absent || may_forget_a_move(v))
+		    !node_has_sound_data(v) || v->absent)
 			return false;
 		old_site |= raft_conf_is_standby(conf, v->id) ? 0 : 1u << v->at;
 	}
@@ -79,15 +71,29 @@ bool takeovers_cause(struct sim *s)
 
 /* ---- the takeover ---- */
 
-static bool begin_epoch(struct sim_node *v, struct store *store, struct wal *wal,
-                        const struct wal_recovered *log)
+/* The hosts of the loads stay at the old site, so their checks still hold. The clients of etcd's API and the errands have
+ * no connections that could be cut. */
+static void leave_loads_at_old_site(struct sim *s)
 {
-	struct sim_takeover *t = &v->sim->sites->takeover;
+	sim_note_fault(s, &s->plan.takeover);
+	s->is_forked = true;
+	load_stop(&s->loads[LOAD_API]);
+	load_stop(&s->loads[LOAD_ERRANDS]);
+	for (struct sim_host *h = s->hosts; h != NULL; h = h->next)
+		if (h->load != NULL) {
+			h->firewall = ~s->sites->takeover.old_site;
+			tcp_break_all(h);
+		}
+	for (struct sim_load *load = s->loads; load < s->loads + SIM_LOADS; load++)
+		if (load->state == LOAD_WAITS && load != &s->loads[LOAD_PROGRAMS])
+			load_stop(load);
+}
 
-	if (!recoveries_write_epoch(v, store, wal, log, &t->members, t->term_step))
-		return false;
-	t->epoch_term = log->term + t->term_step;
-	return true;
+static void let_programs_follow(struct sim *s)
+{
+	rollbacks_begin_fork(s);
+	for (struct sim_host *h = s->hosts; h != NULL; h = h->next)
+		h->firewall = 0;
 }
 
 static void rewrite_data(void *node)
@@ -101,18 +107,23 @@ static void rewrite_data(void *node)
 	watch_ages_check(v, t->safe_us[v->at], "in a takeover");
 	node_crash(v, END_KILL);
 	sim_post(s, rng_between(&s->sites->rng, 1, 100000), SIM_RESTART, v->at);
-	if (!node_change_data(v, begin_epoch))
+	if (!recoveries_rewrite(v, &t->members, t->term_step))
 		return;
+	t->epoch_term = v->seen.term;
 	sim_trace(s, "node %u: takes over", v->at + 1);
 	s->totals.takeovers++;
 	t->state = TAKEOVER_DONE;
-	rollbacks_begin_fork(s);
+	leave_loads_at_old_site(s);
 }
 
 void takeovers_begin(void *node, const struct raft_conf *members, raft_term term_step)
 {
 	struct sim_node *v = node;
 
+	if (v->sim->admin != NULL) {
+		admin_begin_takeover(v, members, term_step);
+		return;
+	}
 	v->sim->sites->takeover.members = *members;
 	v->sim->sites->takeover.term_step = term_step;
 	sim_after(v->sim, 1, rewrite_data, v);
@@ -161,22 +172,6 @@ static raft_term last_term_of(const struct sim_node *v)
 	return raft_get_status(v->raft).last.term;
 }
 
-/* With managed certificates, the new site refuses the hello, and its reply has its term (src/net/revocation.c). */
-static void hear_refusals(struct sim_node *old)
-{
-	const struct sim *s = old->sim;
-
-	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
-		if (!v->up || is_of_old_site(v) || !connection_was_refused(old, v) ||
-		    !split_leaves_out(last_term_of(old), last_term_of(v)))
-			continue;
-		node_begin_turn(old);
-		replica_set_revoked(old->replica, true);
-		node_end_turn(old);
-		return;
-	}
-}
-
 static struct sim_node *find_new_leader(const struct sim *s)
 {
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
@@ -192,36 +187,66 @@ static bool have_standbys_followed(const struct sim *s, const struct sim_node *l
 	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
 		const struct raft_member *m = raft_conf_member(conf, v->id);
 
-		if (!is_of_old_site(v) &&
-		    (m == NULL || m->promote || !v->up ||
-		     store_applied(v->store).term < s->sites->takeover.epoch_term))
+		if (m != NULL && (m->promote || !v->up ||
+		                  store_applied(v->store).term < s->sites->takeover.epoch_term))
 			return false;
 	}
 	return conf->n_old == 0;
 }
 
-/* The model of the rosters ends at a fork, so with managed certificates the old hosts stay away. */
+static void rejoin_host(struct sim_node *v)
+{
+	struct sim *s = v->sim;
+
+	if (v->up)
+		node_crash(v, END_KILL);
+	node_wipe(v);
+	v->joins = true;
+	v->lost = false;
+	v->absent = s->certs != NULL;
+	node_start(v);
+	s->sites->unadded |= 1u << v->at;
+	if (s->certs == NULL)
+		return;
+	cert_host_of(v)->step = NULL;
+	cert_host_of(v)->request = 0;
+	cert_host_of(v)->must_vote = cert_host_of(v)->stands_by = false;
+}
+
 static void rejoin_old_site(struct sim *s, const struct sim_node *leader)
 {
-	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
-		if (!is_of_old_site(v))
-			continue;
-		if (v->up)
-			node_crash(v, END_KILL);
-		v->absent = s->certs != NULL;
-		if (s->certs != NULL)
-			continue;
-		node_wipe(v);
-		v->joins = true;
-		v->lost = false;
-		node_start(v);
-		s->sites->unadded |= 1u << v->at;
-	}
 	if (s->certs != NULL)
-		s->certs->conf = *raft_get_conf(leader->raft);
+		watch_roster_follow(leader);
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (!raft_conf_is_member(&leader->conf_now, v->id))
+			rejoin_host(v);
 	sim_trace(s, "sites: the old site has given up its data");
 	s->sites->takeover.state = TAKEOVER_OVER;
 	s->rollbacks->is_judged = true;
+}
+
+/* A standby that the old site has revoked must not stop it. */
+static bool may_only_warn(const struct sim_node *old)
+{
+	const struct sim *s = old->sim;
+
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (!is_of_old_site(v) &&
+		    (s->certs == NULL || links_trusts(cert_host_of(old), cert_host_of(v))))
+			return false;
+	return true;
+}
+
+static void check_old_leader(struct sim_node *v)
+{
+	static struct wire_status st;
+
+	st = (struct wire_status){0};
+	replica_get_status(v->replica, &st);
+	if (!may_only_warn(v) || st.split.n_items == 0)
+		sim_fail(v->sim,
+		         "node %u of the old site still leads, although it reaches the new one",
+		         v->at + 1);
 }
 
 void takeovers_work(struct sim *s)
@@ -231,17 +256,13 @@ void takeovers_work(struct sim *s)
 
 	if (t->state != TAKEOVER_DONE)
 		return;
-	for (struct sim_node *v = s->nodes; s->certs != NULL && v < s->nodes + s->plan.nodes; v++)
-		if (is_of_old_site(v) && node_takes_part(v) && !replica_has_given_up(v->replica))
-			hear_refusals(v);
+	if (!s->lacks_reference && (s->calm || !is_site_away(s)))
+		let_programs_follow(s);
 	if (s->now_us < s->rollbacks->quiet_since_us + TOLD_US)
 		return;
-	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
 		if (node_leads(v) && last_term_of(v) < t->epoch_term)
-			sim_fail(s,
-			         "node %u of the old site still leads, although it reaches the new "
-			         "one",
-			         v->at + 1);
+			check_old_leader(v);
 	if (s->now_us > s->rollbacks->quiet_since_us + TOLD_US + 1000000 && leader != NULL &&
 	    have_standbys_followed(s, leader))
 		rejoin_old_site(s, leader);

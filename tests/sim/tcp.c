@@ -313,6 +313,15 @@ bool tcp_was_accepted(const struct client_conn *c)
 	return c->was_accepted;
 }
 
+bool tcp_is_connected(const struct sim_host *h, const struct sim_node *v)
+{
+	for (const struct client_conn *c = h->conns; c != NULL; c = c->next)
+		if (c->dialed == v && c->dialed_life == v->life && c->streams[TO_HOST].greeted &&
+		    !c->streams[TO_HOST].ended)
+			return true;
+	return false;
+}
+
 void tcp_break_all(struct sim_host *h)
 {
 	for (struct client_conn *c = h->conns; c != NULL; c = c->next)
@@ -376,7 +385,7 @@ bool tcp_reaches_node(const struct sim_event *e)
 	const struct stream *st = &c->streams[TO_NODE];
 	const struct sim_node *v = c->node;
 
-	if (st->ended)
+	if (st->ended || (c->host->firewall >> c->dialed->at & 1) != 0)
 		return false;
 	c->was_accepted |= v->up && c->host->cut_until_us[TO_HOST][v->at] <= v->sim->now_us;
 	if (v->up && (!st->greeted || v->life == c->node_life))
@@ -410,7 +419,8 @@ static void accept_conn(struct client_conn *c)
 {
 	struct sim_node *v = c->forward ? forwards_to(c->dialed) : c->dialed;
 
-	if (v == NULL || c->streams[TO_NODE].shut) {
+	if (v == NULL || c->streams[TO_NODE].shut ||
+	    (c->host->files != NULL && !links_can_visit(c->host->files, c->dialed))) {
 		reset_by_node(c);
 		return;
 	}
@@ -432,6 +442,8 @@ static void receive_frame(struct sim_node *v, struct client_conn *c, const struc
 		                               c->host->name);
 		if (c->host->is_author)
 			replica_identify_client(c->client, "", c->host->name, 0);
+		if (c->host->files != NULL)
+			replica_identify_client(c->client, c->host->files->cert.key, "", 0);
 	}
 	if (m != NULL && f->type == FRAME_REQUEST)
 		watch_rights_received(v, c->host, c->host_life, m);

@@ -1,6 +1,8 @@
 /* Checks the invariants of a simulated cluster after every step of every node: those of the Raft
  * paper (figure 3), and the guarantees for clients.
  *
+ * A takeover or recovery begins an epoch. The checks of logs, leaders and states hold within each epoch.
+ *
  *   watch_log.c    logs, and committed entries
  *   watch_lead.c   terms, votes, leaders, and messages between nodes
  *   watch_state.c  state machines, snapshots, and answers to clients
@@ -18,6 +20,9 @@ struct watch_entry {
 	struct raft_pos pos;
 	/* the entry before this one; NULL at index 0, where every log begins */
 	const struct watch_entry *before;
+	/* The root of its tree: index 0, or the state with which a takeover or recovery begins. */
+	struct watch_entry *root;
+	const struct watch_entry *last_committed; /* only in a root */
 	uint32_t crc;
 	uint64_t appended_us; /* by its leader: see sim_true_us() */
 	raft_index conf;      /* index of the last configuration that is at or before this entry */
@@ -33,7 +38,9 @@ struct watch_entry {
 };
 
 struct watch_term {
-	raft_id leader;
+	raft_term term;
+	UT_hash_handle hh;
+	const struct watch_entry *led[SIM_NODES_MAX]; /* the root of the epoch that each node has led */
 	struct watch_vote {
 		uint64_t incarnation; /* of the voter */
 		raft_id candidate;
@@ -59,12 +66,11 @@ struct watch_reply;
 
 struct sim_watch {
 	struct watch_entry *entries;    /* by position */
-	struct watch_entry **committed; /* by index */
+	struct watch_entry **committed; /* of the first epoch, by index */
 	raft_index n_committed;         /* the last one */
 	size_t cap_committed;
 	size_t entry_bytes_max; /* of all entries so far */
 	struct watch_term *terms; /* by term */
-	size_t n_terms, cap_terms;
 	struct watch_reply *replies;
 	struct watch_lock locks[SIM_KEYS];
 	/* index of the last log entry whose effect on the locks is included in `locks` */
@@ -81,6 +87,10 @@ void watch_free(struct sim_watch *w);
 void watch_started(struct sim_node *v);
 /* The node has gone back in time, and its `seen` is from another simulation. `now` is the replaced one. */
 void watch_restored(struct sim_node *v, const struct sim_seen *now);
+/* A takeover or recovery has rewritten the data of the stopped node. */
+void watch_recovered(struct sim_node *v, struct store *store, struct wal *wal);
+/* Names the side of the node: an index at the start of its epoch, or 0 for the first one. */
+raft_index watch_epoch_of(const struct sim_node *v);
 void watch_append(struct sim_node *v, const struct raft_entry *e);
 /* Remember that the node's disk has written the log up to `pos`. */
 void watch_written(struct sim_node *v, struct raft_pos pos);
@@ -97,6 +107,7 @@ void watch_end(struct sim *s);
 /* The entry at `index` of a node's log. `index` can also be that of the entry just before the
  * log. */
 struct watch_entry *watch_entry_at(const struct sim_node *v, raft_index index);
+struct watch_entry *watch_find_committed(const struct sim_watch *w, struct raft_pos pos); /* or NULL */
 /* The entry that a message of `v` names. */
 struct watch_entry *watch_entry_of(const struct sim_node *v, struct raft_pos pos);
 /* Whether a log contains the entry `e`. `end` is the last entry of the log. */

@@ -54,7 +54,7 @@ void watch_ages_turn(struct sim_node *v)
 	struct sim *s = v->sim;
 	const struct wire_member *own;
 
-	if (s->sites == NULL || !node_is_watched(v) || s->totals.thawed > 0 ||
+	if (s->sites == NULL || !node_has_reference(v) || s->totals.thawed > 0 ||
 	    replica_last_current(v->replica).date_ms == 0 || !rng_permille(&s->sites->rng, 100))
 		return;
 	v->last_current = replica_last_current(v->replica);

@@ -5,10 +5,15 @@
 
 static struct watch_term *find_term(struct sim_watch *w, raft_term term)
 {
-	w->terms = mem_grow(w->terms, &w->cap_terms, term + 1, sizeof(*w->terms));
-	for (; w->n_terms <= term; w->n_terms++)
-		memset(&w->terms[w->n_terms], 0, sizeof(*w->terms));
-	return &w->terms[term];
+	struct watch_term *t;
+
+	HASH_FIND(hh, w->terms, &term, sizeof(term), t);
+	if (t != NULL)
+		return t;
+	t = mem_zalloc(sizeof(*t));
+	t->term = term;
+	HASH_ADD(hh, w->terms, term, sizeof(term), t);
+	return t;
 }
 
 /* ---- votes ---- */
@@ -47,22 +52,22 @@ static void check_election(struct sim_node *v, const struct raft_status *st)
 	struct sim_watch *w = v->sim->watch;
 	struct watch_term *t = find_term(w, st->term);
 	const struct election election = {v->id, t};
-	raft_index i = w->n_committed;
+	const struct watch_entry *e = watch_entry_at(v, st->last.index)->root->last_committed;
 
-	if (t->leader != 0 && t->leader != v->id)
-		sim_fail(v->sim, "election safety: nodes %llu and %u both lead term %llu",
-		         ull(t->leader), v->at + 1, ull(st->term));
-	t->leader = v->id;
+	for (unsigned i = 0; i < SIM_NODES_MAX; i++)
+		if (i != v->at && t->led[i] == e->root)
+			sim_fail(v->sim, "election safety: nodes %u and %u both lead term %llu", i + 1, v->at + 1, ull(st->term));
+	t->led[v->at] = e->root;
 	if (!watch_quorum(&v->conf_before, has_voted, &election))
 		sim_fail(v->sim, "leader %u of term %llu was not elected", v->at + 1,
 		         ull(st->term));
 	/* Check only entries that were committed in earlier terms. Newer ones can exist, because
 	 * this node may have learned late that it was elected. */
-	while (i > 0 && w->committed[i]->committed_in >= st->term)
-		i--;
-	if (i > st->base.index && raft_term_at(v->raft, i) != w->committed[i]->pos.term)
+	while (e != e->root && e->committed_in >= st->term)
+		e = e->before;
+	if (e->pos.index > st->base.index && raft_term_at(v->raft, e->pos.index) != e->pos.term)
 		sim_fail(v->sim, "leader completeness: leader %u of term %llu lacks entry %llu",
-		         v->at + 1, ull(st->term), ull(i));
+		         v->at + 1, ull(st->term), ull(e->pos.index));
 }
 
 /* The unacknowledged bytes sent to a follower may exceed their limit (inflight_max) only if they are a single entry. */
@@ -193,6 +198,7 @@ void watch_lead_started(struct sim_node *v, const struct raft_status *st)
 
 void watch_lead_restored(struct sim_node *v)
 {
-	for (raft_term term = v->seen.term; term < v->sim->watch->n_terms; term++)
-		v->sim->watch->terms[term].votes[v->at].incarnation = 0;
+	for (struct watch_term *t = v->sim->watch->terms; t != NULL; t = t->hh.next)
+		if (t->term >= v->seen.term)
+			t->votes[v->at].incarnation = 0;
 }

@@ -30,6 +30,13 @@ static struct watch_entry *find_appended(const struct sim_node *v, struct raft_p
 	return e;
 }
 
+struct watch_entry *watch_find_committed(const struct sim_watch *w, struct raft_pos pos)
+{
+	struct watch_entry *e = find(w, pos.index, pos.term);
+
+	return e != NULL && e->committed_in != 0 ? e : NULL;
+}
+
 struct watch_entry *watch_entry_at(const struct sim_node *v, raft_index index)
 {
 	return find_appended(v, (struct raft_pos){index, raft_term_at(v->raft, index)});
@@ -78,7 +85,7 @@ void watch_append(struct sim_node *v, const struct raft_entry *e)
 
 	if (k == NULL) {
 		k = mem_zalloc(sizeof(*k));
-		*k = (struct watch_entry){.pos = e->pos, .before = before, .crc = crc};
+		*k = (struct watch_entry){.pos = e->pos, .before = before, .root = before->root, .crc = crc};
 		k->appended_us = sim_true_us(v->sim);
 		k->may_lack_room = disk_may_seem_full(v->sim);
 		k->conf = e->kind == RAFT_ENTRY_CONFIG ? e->pos.index : before->conf;
@@ -94,11 +101,36 @@ void watch_append(struct sim_node *v, const struct raft_entry *e)
 		         v->at + 1, ull(e->pos.index), ull(e->pos.term));
 	if (e->kind == RAFT_ENTRY_CONFIG)
 		check_change(v, k);
-	if (!node_is_witness(v))
+	if (!node_is_witness(v) && node_has_reference(v))
 		secret_appended(v, e, k);
 	if (e->pos.index <= v->seen.commit)
 		sim_fail(v->sim, "node %u replaces the committed entry %llu", v->at + 1,
 		         ull(e->pos.index));
+}
+
+/* ---- epochs ---- */
+
+void watch_recovered(struct sim_node *v, struct store *store, struct wal *wal)
+{
+	struct watch_entry *root = mem_zalloc(sizeof(*root)), *first = mem_zalloc(sizeof(*first));
+	const struct raft_pos start = store_applied(store);
+	struct raft_pos members;
+	struct raft_entry e;
+
+	if (find(v->sim->watch, start.index, start.term) != NULL)
+		sim_fail(v->sim, "node %u begins an epoch that another node has begun", v->at + 1);
+	store_get_membership(store, &members, &(const void *){NULL}, &(size_t){0});
+	*root = (struct watch_entry){start, .root = root, .last_committed = root, .conf = members.index, .committed_in = start.term};
+	rfs_check(wal_read(wal, start.index + 1, 1, UINT64_MAX, &e, NULL) == 1);
+	*first = (struct watch_entry){e.pos, root, root, .crc = crc32c(0, e.data, e.len), .conf = e.pos.index};
+	HASH_ADD(hh, v->sim->watch->entries, pos, sizeof(root->pos), root);
+	HASH_ADD(hh, v->sim->watch->entries, pos, sizeof(first->pos), first);
+	v->seen = (struct sim_seen){.term = start.term, .durable = first, .lost = v->seen.durable, .flushed = start.index};
+}
+
+raft_index watch_epoch_of(const struct sim_node *v)
+{
+	return v->seen.durable != NULL ? v->seen.durable->root->pos.index : 0;
 }
 
 /* ---- what is durable ---- */
@@ -218,17 +250,19 @@ static void commit(struct sim_node *v, struct watch_entry *e, raft_term term)
 	if (!watch_quorum(&v->conf_before, has_copy, &copies))
 		sim_fail(v->sim, "node %u commits entry %llu, which no quorum has on disk",
 		         v->at + 1, ull(e->pos.index));
+	e->root->last_committed = e;
+	e->committed_in = term;
+	v->sim->totals.committed++;
+	if (e->root->pos.index != 0)
+		return;
 	w->committed = mem_grow(w->committed, &w->cap_committed, e->pos.index + 1,
 	                        sizeof(struct watch_entry *));
 	w->committed[e->pos.index] = e;
 	w->n_committed = e->pos.index;
-	e->committed_in = term;
-	v->sim->totals.committed++;
 }
 
 static void check_commit(struct sim_node *v, const struct raft_status *st)
 {
-	struct sim_watch *w = v->sim->watch;
 	raft_index was = v->seen.commit;
 
 	if (st->commit == was)
@@ -245,9 +279,9 @@ static void check_commit(struct sim_node *v, const struct raft_status *st)
 	for (raft_index i = was + 1; i <= st->commit; i++) {
 		struct watch_entry *e = watch_entry_at(v, i);
 
-		if (i > w->n_committed)
+		if (e->before == e->root->last_committed)
 			commit(v, e, st->term);
-		if (w->committed[i] != e)
+		if (e->committed_in == 0)
 			sim_fail(v->sim,
 			         "state machine safety: node %u commits an entry %llu that differs "
 			         "from that of another node",

@@ -3,6 +3,7 @@
 #include <string.h>
 #include "../../src/base/check.h"
 #include "certs.h"
+#include "watch.h"
 
 #define DATES_DIFFER_S 3600 /* a generous bound for the difference between the dates of two hosts */
 
@@ -163,15 +164,43 @@ static void check_voters(struct sim *s)
 	}
 }
 
+void watch_roster_follow(const struct sim_node *leader)
+{
+	const struct store_roster stored = store_get_roster(leader->store);
+	struct sim_certs *all = leader->sim->certs;
+
+	all->conf = *raft_get_conf_at(leader->raft, raft_get_status(leader->raft).commit, NULL);
+	roster_free(&all->roster);
+	rfs_check(roster_decode(&all->roster, stored.data, stored.len, NULL) == 0);
+}
+
+/* After a fork, the operator only needs the members and the roster, to bring the other nodes back. */
+static void follow_fork(const struct sim_node *leader, const struct raft_entry *e,
+                        const struct store_cmd *cmd)
+{
+	struct sim_certs *all = leader->sim->certs;
+
+	if (e->kind == RAFT_ENTRY_CONFIG)
+		all->conf =
+		        *raft_get_conf_at(leader->raft, raft_get_status(leader->raft).commit, NULL);
+	if (leader->sim->n_splits > 0 && cmd != NULL && cmd->op->kind == FS_OP_ROSTER_SET)
+		watch_roster_follow(leader);
+	for (struct cert_host *h = all->all; h < all->all + leader->sim->plan.nodes; h++) {
+		if (h->identity == NULL)
+			continue;
+		h->identity->was_voter |= raft_conf_is_voter(&leader->conf_now, h->node->id);
+		h->identity->was_standby |= raft_conf_is_standby(&leader->conf_now, h->node->id);
+	}
+}
+
 void watch_roster_applied(struct sim_node *v, const struct raft_entry *e,
                           const struct store_cmd *cmd, const struct fs_result *res)
 {
 	struct sim *s = v->sim;
 
-	/* After a fork, the operator only needs the members, to rebuild the diverged nodes. */
-	if (s->is_forked && e->kind == RAFT_ENTRY_CONFIG && v->role == RAFT_LEADER)
-		s->certs->conf = *raft_get_conf_at(v->raft, raft_get_status(v->raft).commit, NULL);
-	if (e->pos.index <= s->certs->applied || node_is_witness(v) || !node_is_watched(v))
+	if (s->is_forked && v->role == RAFT_LEADER && !node_is_witness(v))
+		follow_fork(v, e, cmd);
+	if (e->pos.index <= s->certs->applied || node_is_witness(v) || s->is_forked || v->is_clone)
 		return;
 	s->certs->applied = e->pos.index;
 	if (e->kind == RAFT_ENTRY_CONFIG) {
@@ -203,7 +232,9 @@ void watch_roster_received(const struct cert_host *h, const struct wire_roster *
 	struct roster r;
 
 	rfs_check(roster_decode(&r, m->roster, m->roster_len, NULL) == 0);
-	if (roster_is_newer(&r, h->roster.generation, h->roster.version))
+	if (roster_is_newer(&r, h->roster.generation, h->roster.version) &&
+	    split_last_epoch(&r.split).index ==
+	            (h->sim->n_splits > 0 ? store_epoch(h->node->store) : 0))
 		sim_fail(h->sim, "node %u ignores the newer roster of another node", h->at + 1);
 	roster_free(&r);
 }
@@ -214,8 +245,9 @@ void watch_signing(const struct cert_host *signer, const struct roster_host *h)
 {
 	const struct sim_identity *id = find_identity(signer->sim, h->key);
 
-	if (id->removed_at != 0 && id->removed_at <= signer->node->seen.applied &&
-	    !signer->identity->undoes && watch_is_listed(signer))
+	if (watch_epoch_of(signer->node) == 0 && id->removed_at != 0 &&
+	    id->removed_at <= signer->node->seen.applied && !signer->identity->undoes &&
+	    watch_is_listed(signer))
 		sim_fail(signer->sim, "node %u signs a certificate for %s after its removal",
 		         signer->at + 1, id->key);
 }
@@ -228,7 +260,8 @@ void watch_authority_key_sent(struct cert_host *to, const char *key)
 	if (!id->was_voter && !id->was_standby)
 		sim_fail(to->sim, "%s gets the authority's key, but was never a voter or a standby",
 		         id->key);
-	if (authority != keyring_authority(to->sim->certs->roster.authority))
+	if (authority != keyring_authority(to->sim->certs->roster.authority) ||
+	    to->sim->n_splits > 0)
 		return;
 	if (!watch_is_listed(to))
 		sim_fail(to->sim, "%s gets the authority's key after its removal", id->key);

@@ -20,6 +20,7 @@ struct sim_watch *watch_new(void)
 	struct sim_watch *w = mem_zalloc(sizeof(*w));
 	struct watch_entry *root = mem_zalloc(sizeof(*root));
 
+	root->last_committed = root->root = root;
 	HASH_ADD(hh, w->entries, pos, sizeof(root->pos), root);
 	return w;
 }
@@ -28,6 +29,7 @@ void watch_free(struct sim_watch *w)
 {
 	struct watch_entry *e, *next_entry;
 	struct watch_reply *r, *next_reply;
+	struct watch_term *t, *next_term;
 
 	HASH_ITER (hh, w->entries, e, next_entry) {
 		HASH_DEL(w->entries, e);
@@ -37,8 +39,11 @@ void watch_free(struct sim_watch *w)
 		HASH_DEL(w->replies, r);
 		free(r);
 	}
+	HASH_ITER (hh, w->terms, t, next_term) {
+		HASH_DEL(w->terms, t);
+		free(t);
+	}
 	free(w->committed);
-	free(w->terms);
 	free(w);
 }
 
@@ -55,8 +60,8 @@ static void check_state(struct sim_node *v)
 	store_get_digest(v->store, &d);
 	if (d.pos.index == 0)
 		return;
-	e = d.pos.index <= w->n_committed ? w->committed[d.pos.index] : NULL;
-	if (e == NULL || e->pos.term != d.pos.term)
+	e = watch_find_committed(w, d.pos);
+	if (e == NULL)
 		sim_fail(v->sim,
 		         "node %u has applied entry %llu of term %llu, which is not committed",
 		         v->at + 1, ull(d.pos.index), ull(d.pos.term));
@@ -96,8 +101,8 @@ void watch_installed(struct sim_node *v)
 		seen->commit = pos.index;
 	/* If the node's log does not contain the last entry of the snapshot, the node begins a new
 	 * log after this entry, and considers the entry durable. */
-	if (!watch_contains(seen->durable, v->sim->watch->committed[pos.index]))
-		seen->durable = v->sim->watch->committed[pos.index];
+	if (!watch_contains(seen->durable, watch_find_committed(v->sim->watch, pos)))
+		seen->durable = watch_find_committed(v->sim->watch, pos);
 }
 
 /* Check the state machine of a node after a restart. It must be as it was at the last flush, or

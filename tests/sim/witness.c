@@ -64,7 +64,7 @@ void witness_check_message(const struct sim_node *from, const struct sim_node *t
 		if (e->len > 0 && e->kind != RAFT_ENTRY_CONFIG && e->kind != RAFT_ENTRY_VERSION)
 			sim_fail(from->sim, "the witness gets the payload of entry %llu",
 			         ull(e->pos.index));
-		if (node_is_watched(from))
+		if (node_has_reference(from))
 			check_entry_stays(from, e->pos);
 	}
 	if (m->type == FRAME_COMPARISON && m->comparison->state.digest != 0)

@@ -1,0 +1,255 @@
+/* Splits a cluster, and lets each site act on its own. */
+#include "disaster.h"
+
+#include "../../src/base/mem.h"
+#include "../../src/client/health/standbys.h"
+#include "../../src/raft/conf.h"
+#include "certs.h"
+#include "moves.h"
+#include "splits.h"
+
+#define ALL_SITES  ((1u << DISASTER_SITES) - 1)
+#define EVENTS_MAX 12u
+#define NOTICE_US  1200000u /* after this, the nodes have noticed a failed link */
+
+static uint64_t draw(const struct sim *s, uint64_t n)
+{
+	return rng_below(&s->admin->rng, n);
+}
+
+static unsigned site_of(const struct sim_node *v)
+{
+	return v->sim->disaster->site_of[v->at];
+}
+
+static unsigned nodes_at(const struct sim *s, unsigned sites)
+{
+	unsigned nodes = 0;
+
+	FOR_EACH_NODE (s, v)
+		nodes |= (sites >> site_of(v) & 1) << v->at;
+	return nodes;
+}
+
+/* ---- links ---- */
+
+static void set_reach(struct sim *s, unsigned site, unsigned sites)
+{
+	s->disaster->reach[site] = sites |= 1u << site;
+	sim_trace(s, "disaster: the nodes %#x reach the nodes %#x", nodes_at(s, 1u << site),
+	          nodes_at(s, sites));
+	FOR_EACH_NODE (s, v)
+		if (site_of(v) == site)
+			admin_host_of(v)->cuts = nodes_at(s, ~sites);
+	admin_wait(s, 0);
+}
+
+static void set_writers_reach(struct sim *s, unsigned site, unsigned sites)
+{
+	struct sim_host *h = s->disaster->writers[site].host;
+
+	sim_trace(s, "disaster: %s reaches the nodes %#x", h->name, nodes_at(s, sites));
+	h->firewall = nodes_at(s, ~sites);
+	tcp_break_all(h);
+}
+
+static void cut_site_off(struct sim_node *v)
+{
+	for (unsigned site = 0; site < DISASTER_SITES; site++)
+		set_reach(v->sim, site,
+		          site == site_of(v) ? 0
+		                             : v->sim->disaster->reach[site] & ~(1u << site_of(v)));
+}
+
+static void heal_one_way(struct sim_node *v)
+{
+	set_reach(v->sim, site_of(v), ALL_SITES);
+	disaster_check_news(v->sim);
+}
+
+static void heal_for_client(struct sim_node *v)
+{
+	set_writers_reach(v->sim, site_of(v), ALL_SITES);
+	disaster_check_news(v->sim);
+}
+
+static void heal_all_links(struct sim_node *v)
+{
+	for (unsigned site = 0; site < DISASTER_SITES; site++)
+		set_reach(v->sim, site, ALL_SITES);
+}
+
+/* ---- machines ---- */
+
+static void switch_host_off(struct sim_node *v)
+{
+	if (v->up)
+		admin_switch_off(v, MACHINE_OFF);
+}
+
+static void reboot_site(struct sim_node *v)
+{
+	FOR_EACH_NODE (v->sim, other) {
+		if (site_of(other) != site_of(v))
+			continue;
+		switch_host_off(other);
+		admin_start_node(other);
+	}
+}
+
+/* Only a backup would help if all data were lost. */
+static void lose_host(struct sim_node *v)
+{
+	FOR_EACH_NODE (v->sim, other) {
+		if (other == v || !other->up || node_is_witness(other) || other->lost_before ||
+		    admin_host_of(other)->was_removed)
+			continue;
+		sim_trace(v->sim, "disaster: host %u is lost for good", v->at + 1);
+		admin_switch_off(v, MACHINE_LOST);
+		admin_forget_lost_writes(v->sim);
+		return;
+	}
+}
+
+static void move_host(struct sim_node *v)
+{
+	if (v->up)
+		moves_move_node(v);
+}
+
+/* ---- what the administrators of the sites do ---- */
+
+static void continue_here(struct sim_node *v)
+{
+	unsigned kept = 0;
+
+	admin_wait(v->sim, NOTICE_US);
+	if (!v->up || node_is_witness(v) || !raft_conf_is_member(&v->conf_now, v->id))
+		return;
+	if (raft_conf_may_take_over(&v->conf_now, v->id) && draw(v->sim, 8) > 0) {
+		(void)admin_take_over(v);
+		return;
+	}
+	FOR_EACH_NODE (v->sim, other)
+		if (other->up && site_of(other) == site_of(v) && draw(v->sim, 4) > 0)
+			kept |= 1u << other->at;
+	admin_stop_node(v);
+	(void)admin_recover(v, kept);
+	admin_start_node(v);
+}
+
+static void remove_silent_members(struct sim_node *on)
+{
+	FOR_EACH_NODE (on->sim, v)
+		if (on->up && !node_is_witness(on) && raft_conf_is_member(&on->conf_now, v->id) &&
+		    on->sim->blocked[on->at][v->at])
+			(void)admin_remove(on, v);
+}
+
+static void add_spare_host(struct sim_node *on)
+{
+	struct sim_node *leader = on->up ? admin_ask_for_leader(on) : NULL;
+
+	FOR_EACH_NODE (on->sim, v) {
+		if (leader == NULL || admin_host_of(v)->state < MACHINE_LOST ||
+		    node_is_witness(v) || site_of(v) != site_of(leader) ||
+		    raft_conf_is_member(&leader->conf_now, v->id))
+			continue;
+		(void)admin_join_at(leader, v, draw(on->sim, 2) == 0);
+		return;
+	}
+}
+
+static void switch_over(struct sim_node *to)
+{
+	struct wire_admin ask = {.kind = WIRE_ADMIN_SWITCH};
+
+	FOR_EACH_NODE (to->sim, v)
+		if (site_of(v) == site_of(to) && !node_is_witness(v) &&
+		    raft_conf_is_member(&to->conf_now, v->id))
+			ask.members[ask.n_members++] = v->id;
+	if (to->up)
+		(void)admin_request(admin_ask_for_leader(to), &ask);
+}
+
+static void (*const events[])(struct sim_node *v) = {
+        continue_here,
+        continue_here,
+        continue_here,
+        remove_silent_members,
+        remove_silent_members,
+        add_spare_host,
+        add_spare_host,
+        switch_over,
+        move_host,
+        lose_host,
+        switch_host_off,
+        reboot_site,
+        cut_site_off,
+        heal_one_way,
+        heal_for_client,
+        heal_all_links,
+};
+
+/* ---- the phases ---- */
+
+/* The last node is always at site 1. A quarter of the clusters have voters at all sites. */
+static void build_sites(struct sim *s)
+{
+	const uint64_t n_main = rng_between(&s->admin->rng, s->plan.witness != 0 ? SIM_WITNESS : 1,
+	                                    s->plan.nodes - 1);
+
+	for (uint64_t i = n_main; i < s->plan.nodes; i++)
+		s->disaster->site_of[i] = i + 1 == s->plan.nodes || draw(s, 2) == 0 ? 1 : 2;
+	heal_all_links(s->nodes);
+	disaster_start_writers(s);
+	if (s->plan.nodes > SIM_WITNESS + 1 && draw(s, 2) == 0)
+		(void)admin_leave(&s->nodes[SIM_WITNESS], false);
+	if (draw(s, 4) > 0)
+		switch_over(s->nodes);
+	admin_wait(s, NOTICE_US);
+}
+
+/* Site 2 is cut off later than site 1, so it has the newer data. */
+static void split_cluster(struct sim *s)
+{
+	struct sim_node *survivor = &s->nodes[s->plan.nodes - 1];
+	const bool joins_standbys = draw(s, 2) == 0;
+
+	cut_site_off(survivor);
+	admin_wait(s, draw(s, NOTICE_US));
+	for (unsigned site = 0; site < DISASTER_SITES; site++) {
+		set_reach(s, site, site != 0 && joins_standbys ? ALL_SITES & ~1u : 0);
+		set_writers_reach(s, site, draw(s, 6) == 0 ? ALL_SITES : s->disaster->reach[site]);
+	}
+	FOR_EACH_NODE (s, v)
+		if (v != survivor && draw(s, site_of(v) == 0 ? 6 : 3) == 0)
+			switch_host_off(v);
+	continue_here(survivor);
+}
+
+void disaster_run(struct sim *s)
+{
+	s->disaster = mem_zalloc(sizeof(*s->disaster));
+	s->calm = s->is_forked = s->lacks_reference = true;
+	certs_note_skipped(s, DISASTER_DATE_S);
+	admin_begin(s);
+	loads_stop(s, NULL);
+	build_sites(s);
+	split_cluster(s);
+	for (uint64_t n = draw(s, EVENTS_MAX); n > 0; n--) {
+		struct sim_node *v = &s->nodes[draw(s, s->plan.nodes)];
+
+		admin_wait(s, draw(s, draw(s, 3) == 0 ? 50000 : NOTICE_US));
+		events[draw(s, sizeof(events) / sizeof(events[0]))](v);
+	}
+	heal_all_links(s->nodes);
+	for (unsigned site = 0; site < DISASTER_SITES; site++)
+		set_writers_reach(s, site, ALL_SITES);
+	s->disaster->think_us *= 4;
+	admin_wait(s, NOTICE_US);
+	disaster_check_news(s);
+	admin_follow_advice(s);
+	disaster_await_writers(s);
+	admin_check_writes(s);
+}

@@ -1,0 +1,88 @@
+/* Checks that two sides which take writes do not stay green once a host connects them. */
+#include <string.h>
+#include "../../src/client/health/splits.h"
+#include "../../src/replica/replica_priv.h"
+#include "disaster.h"
+#include "watch.h"
+
+#define POLL_US 200000u
+
+static bool follows(const struct sim_node *v, const struct sim_node *leader)
+{
+	return v->up && !node_is_witness(v) && watch_epoch_of(v) == watch_epoch_of(leader) &&
+	       raft_get_status(v->raft).leader == leader->id && !v->sim->blocked[v->at][leader->at];
+}
+
+static bool has_left_out(const struct sim_node *v, const struct sim_node *other)
+{
+	const struct split_record *r = ledger_record(v->replica->ledger);
+
+	for (const struct split_node *n = r->nodes; n < r->nodes + r->n_nodes; n++)
+		if (strcmp(n->address, node_address(other)) == 0)
+			return true;
+	return false;
+}
+
+static bool has_member(const struct sim_node *v, const struct sim_node *other)
+{
+	const struct raft_member *m = raft_conf_member(&v->conf_now, other->id);
+
+	return m != NULL && m->incarnation == other->incarnation &&
+	       strcmp(m->address, node_address(other)) == 0;
+}
+
+/* Whether `from`, or one of its clients, knows the address of `to` and can connect to it. */
+static bool has_way(const struct sim_node *from, const struct sim_node *to)
+{
+	const struct sim *s = from->sim;
+
+	for (unsigned site = 0; site < DISASTER_SITES; site++) {
+		const struct sim_host *h = s->disaster->writers[site].host;
+
+		if (has_left_out(from, to) && host_reaches(h, to) && tcp_is_connected(h, from))
+			return true;
+	}
+	return !s->blocked[from->at][to->at] && (has_left_out(from, to) || has_member(from, to));
+}
+
+static bool has_rival_in_reach(const struct sim_node *leader)
+{
+	FOR_EACH_NODE (leader->sim, rival) {
+		if (!node_leads(rival) || watch_epoch_of(rival) == watch_epoch_of(leader))
+			continue;
+		FOR_EACH_NODE (leader->sim, a)
+			FOR_EACH_NODE (leader->sim, b)
+				if (follows(a, leader) && follows(b, rival) &&
+				    (has_way(a, b) || has_way(b, a)))
+					return true;
+	}
+	return false;
+}
+
+/* Only the leader is asked, because a missing node would cause a warning of its own. */
+static bool warns_of_split(struct sim_node *leader)
+{
+	struct buf text = {0};
+	const bool warns = splits_put_warning(admin_ask(leader, 1u << leader->at), &text);
+
+	buf_free(&text);
+	return warns;
+}
+
+void disaster_check_news(struct sim *s)
+{
+	FOR_EACH_NODE (s, v) {
+		const uint64_t deadline_us = s->now_us + DISASTER_NEWS_US;
+
+		while (node_leads(v) && has_rival_in_reach(v) && !warns_of_split(v)) {
+			if (s->now_us > deadline_us)
+				sim_fail(s,
+				         "node %u leads without a warning, although a host reaches "
+				         "another side too",
+				         v->at + 1);
+			admin_wait(s, POLL_US);
+		}
+		s->totals.split_brains +=
+		        node_leads(v) && has_rival_in_reach(v) && watch_epoch_of(v) == 0;
+	}
+}

@@ -1,0 +1,147 @@
+/* The clients of a disaster, one at each site. Each write creates a file, or appends its number to a shared one. */
+#include <errno.h>
+#include "certs.h"
+#include "disaster.h"
+#include "watch.h"
+
+#define SHARED_FILES 8u
+#define THINK_US     800000u
+#define TIMEOUT_MS   1500u
+#define FOLLOW_US    20000000u
+
+static void begin_write(void *writer);
+
+static raft_index find_epoch(struct sim *s, raft_index index)
+{
+	for (const struct watch_entry *e = s->watch->entries; e != NULL; e = e->hh.next)
+		if (e->pos.index == index && e->committed_in != 0)
+			return e->root->pos.index;
+	sim_fail(s, "an answer is from entry %llu, which no side has committed", ull(index));
+}
+
+/* Within an epoch, the order of the log must be that of real time. */
+static void check_answer(struct disaster_writer *w, const struct fs_result *res)
+{
+	struct sim *s = w->host->sim;
+	struct disaster *d = s->disaster;
+	const raft_index epoch = find_epoch(s, res->index);
+
+	for (const struct disaster_answer *a = d->answers; a < d->answers + d->n_answers; a++)
+		if (a->epoch == epoch && a->at_us < w->asked_us && a->index > res->index)
+			sim_fail(s, "%s gets an answer from entry %llu, after one from entry %llu",
+			         w->host->name, ull(res->index), ull(a->index));
+	d->answers[d->n_answers++] = (struct disaster_answer){s->now_us, epoch, res->index};
+	s->totals.side_answers++;
+	s->totals.followed += epoch != w->epoch;
+	w->epoch = epoch;
+}
+
+static void submit(struct disaster_writer *w, const struct fs_op *op, client_cb cb)
+{
+	w->asked_us = w->host->sim->now_us;
+	(void)client_submit(w->host->client, op, TIMEOUT_MS, cb, w);
+}
+
+static void on_written(void *writer, const struct fs_result *res)
+{
+	struct disaster_writer *w = writer;
+	struct sim *s = w->host->sim;
+
+	host_after(w->host, rng_below(&s->rng, s->disaster->think_us), begin_write, w);
+	if (res->err != 0)
+		return;
+	sim_trace(s, "%s: write-%u to %s is entry %llu", w->host->name, w->number,
+	          admin_path_of(s, w->number).p, ull(res->index));
+	check_answer(w, res);
+	s->admin->must_survive[w->number] = true;
+	w->acknowledged_us = s->now_us;
+}
+
+static void on_resolved(void *writer, const struct fs_result *res)
+{
+	struct disaster_writer *w = writer;
+
+	if (res->err != 0) {
+		on_written(w, res);
+		return;
+	}
+	check_answer(w, res);
+	submit(w,
+	       &(struct fs_op){FS_OP_WRITE, .ino = res->attr.ino, .flags = FS_F_APPEND,
+	                       .write = {.data = &w->number, .data_len = sizeof(w->number)}},
+	       on_written);
+}
+
+static void begin_write(void *writer)
+{
+	struct disaster_writer *w = writer;
+	struct sim *s = w->host->sim;
+	const bool is_shared = rng_permille(&s->rng, 500);
+
+	w->number =
+	        admin_add_write(s, is_shared ? (unsigned)rng_between(&s->rng, 1, SHARED_FILES) : 0);
+	if (is_shared)
+		submit(w, &(struct fs_op){FS_OP_RESOLVE, .path = admin_path_of(s, w->number)},
+		       on_resolved);
+	else
+		submit(w, &(struct fs_op){FS_OP_PUT, .put.path = admin_path_of(s, w->number)},
+		       on_written);
+}
+
+static void set_up_host(struct disaster_writer *w)
+{
+	struct sim_host *h = w->host;
+
+	if (h->files != NULL && !admin_enroll(admin_find_leader(h->sim), h->files, false))
+		sim_fail(h->sim, "%s cannot join a healthy cluster", h->name);
+	host_boot(h, &(struct client_opts){0});
+	host_after(h, 1, begin_write, w);
+}
+
+void disaster_start_writers(struct sim *s)
+{
+	s->disaster->think_us = THINK_US;
+	(void)admin_write(s, FOLLOW_US, true);
+	for (unsigned file = 1; file <= SHARED_FILES; file++)
+		propose_at_leaders(
+		        s, &(struct fs_op){FS_OP_PUT,
+		                           .put.path = admin_path_of(s, admin_add_write(s, file))});
+	for (unsigned site = 0; site < DISASTER_SITES; site++) {
+		struct disaster_writer *w = &s->disaster->writers[site];
+
+		w->host = host_new(s, "writer", site, 1000);
+		w->host->files = s->certs != NULL ? &s->certs->all[s->plan.nodes + site] : NULL;
+		set_up_host(w);
+	}
+}
+
+/* A client must join again if all nodes of its roster have given up their keys (docs/operate/certificates.md). */
+static bool trusts_a_server(const struct sim_host *h)
+{
+	FOR_EACH_NODE (h->sim, v)
+		if (h->files == NULL || (!node_is_witness(v) && links_client_trusts(h->files, v)))
+			return true;
+	return false;
+}
+
+void disaster_await_writers(struct sim *s)
+{
+	const uint64_t since_us = s->now_us;
+	struct config_node nodes[SIM_NODES_MAX];
+
+	s->disaster->think_us = THINK_US;
+	FOR_EACH_NODE (s, v)
+		nodes[v->at] = host_node(s, v->at);
+	for (struct disaster_writer *w = s->disaster->writers;
+	     w < s->disaster->writers + DISASTER_SITES; w++) {
+		if (s->totals.moves > 0)
+			client_list_nodes(w->host->client, nodes, s->plan.nodes);
+		while (w->acknowledged_us < since_us && trusts_a_server(w->host)) {
+			if (s->now_us > since_us + FOLLOW_US)
+				sim_fail(s, "%s does not follow the side that continues",
+				         w->host->name);
+			admin_wait(s, 100000);
+		}
+		host_switch_off(w->host);
+	}
+}

@@ -1,0 +1,71 @@
+/* A model of how src/net/hello.c and src/net/revocation.c read the answer to a hello. It applies from a run's first split on. */
+#include "certs.h"
+#include "splits.h"
+
+static bool is_newer(struct roster_edition a, struct roster_edition b)
+{
+	return a.generation != b.generation ? a.generation > b.generation : a.version > b.version;
+}
+
+static struct roster_edition edition_of(const struct cert_host *h)
+{
+	return (struct roster_edition){h->roster.generation, h->roster.version};
+}
+
+static struct roster_edition find_listing(const struct cert_host *h)
+{
+	return is_newer(h->listing, edition_of(h)) ? h->listing : edition_of(h);
+}
+
+bool splits_is_revoked(const struct sim_node *v)
+{
+	return v->sim->certs != NULL &&
+	       is_newer(cert_host_of(v)->lacking, find_listing(cert_host_of(v)));
+}
+
+static bool is_unlisted(const struct sim_node *v, const struct sim_node *at)
+{
+	return v->sim->certs != NULL && !links_trusts(cert_host_of(at), cert_host_of(v));
+}
+
+static bool shows_recovery(const struct sim_node *from, const struct sim_node *to,
+                           raft_term side_term)
+{
+	return is_unlisted(from, to) && side_term != 0 &&
+	       raft_has_recovery_between(side_term, replica_side_term(to->replica));
+}
+
+void splits_note_roster(const struct sim_node *from, const struct sim_node *to, raft_term side_term)
+{
+	struct cert_host *h = cert_host_of(from);
+	const struct roster_edition listing = find_listing(h),
+	                            theirs = edition_of(cert_host_of(to));
+	const raft_term their_term = is_unlisted(from, to) ? replica_side_term(to->replica) : 0;
+
+	if (node_is_witness(to) ||
+	    (their_term != 0 && raft_has_recovery_between(their_term, side_term)))
+		return;
+	if (is_newer(theirs, listing) && !is_unlisted(from, to))
+		h->listing = theirs;
+	else if (is_newer(theirs, listing) && theirs.version > listing.version &&
+	         is_newer(theirs, h->lacking))
+		h->lacking = theirs;
+	if (shows_recovery(from, to, side_term) && !splits_is_revoked(from))
+		h->lacking = (struct roster_edition){listing.generation, listing.version + 1};
+}
+
+bool splits_take_hello_reply(struct sim_node *from, const struct sim_node *to)
+{
+	const struct sim *s = from->sim;
+	const raft_term side_term = replica_side_term(from->replica);
+
+	if (s->n_splits == 0 ||
+	    (s->certs != NULL && !links_trusts(cert_host_of(from), cert_host_of(to))))
+		return true;
+	if (s->certs != NULL)
+		splits_note_roster(from, to, side_term);
+	if (!node_is_witness(to) &&
+	    (to->recovery.last.index != 0 || shows_recovery(from, to, side_term)))
+		replica_hear_of_recovery(from->replica, to->id, node_address(to), &to->recovery);
+	return !splits_is_revoked(from);
+}

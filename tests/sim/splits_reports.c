@@ -1,0 +1,137 @@
+/* Carries a report to a node, and its answer back, as src/net/carrier.c does. Only the caller needs an open way. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../src/base/check.h"
+#include "../../src/base/mem.h"
+#include "../../src/wal/split_report_file.h"
+#include "certs.h"
+#include "connections.h"
+#include "host.h"
+#include "moves.h"
+#include "splits.h"
+
+struct delivery {
+	struct sim *sim;
+	struct sim_node *node; /* the caller is either this, or `host` */
+	struct sim_host *host;
+	uint64_t life;
+	char address[NODE_ADDRESS_BYTES];
+	size_t len;
+	uint8_t frame[];
+};
+
+/* Frees `frame`. */
+static void post_frame(const struct delivery *head, struct buf *frame, void (*run)(void *delivery))
+{
+	struct sim *s = head->sim;
+
+	if (net_copies(s) > 0) {
+		const uint64_t late_us = sim_chance(s, s->plan.slow_message) ? 500000 : 0;
+		struct sim_event *e = sim_post(s, net_delay(s) + late_us, SIM_CALL, 0);
+		struct delivery *d = e->bytes = mem_alloc(sizeof(*d) + frame->len);
+
+		*d = *head;
+		d->len = frame->len;
+		memcpy(d->frame, frame->data, frame->len);
+		e->call = (struct sim_call){NULL, run, d};
+	}
+	buf_free(frame);
+}
+
+static struct wire_split *open_frame(const struct delivery *d)
+{
+	struct wire_split *m;
+	struct frame f;
+	size_t used;
+
+	rfs_check(frame_parse(d->frame, d->len, &f, &used, NULL) == 1);
+	m = wire_get(&f, NULL);
+	rfs_check(m != NULL);
+	return m;
+}
+
+static void deliver_answer(void *delivery)
+{
+	const struct delivery *d = delivery;
+	struct wire_split *m = open_frame(d);
+	const struct sim_host *h = d->host;
+
+	if (h != NULL && h->life == d->life && h->client != NULL &&
+	    h->frozen_until_us <= d->sim->now_us) {
+		client_take_split(h->client, d->address, m);
+	} else if (h == NULL && d->node->life == d->life && node_takes_part(d->node)) {
+		node_begin_turn(d->node);
+		replica_take_split(d->node->replica, d->address, m);
+		node_end_turn(d->node);
+	}
+	free(m);
+}
+
+static const char *get_caller_key(const struct delivery *d)
+{
+	if (d->host != NULL)
+		return d->host->files != NULL ? d->host->files->cert.key : "";
+	return d->sim->certs != NULL ? cert_host_of(d->node)->cert.key : "";
+}
+
+static bool is_unvouched(const struct delivery *d)
+{
+	return d->sim->certs == NULL && d->sim->plan.anonymous == 0 &&
+	       (d->host != NULL ? d->host->right < FS_RIGHT_ADMIN : node_is_witness(d->node));
+}
+
+static void deliver_report(void *delivery)
+{
+	const struct delivery *d = delivery;
+	struct sim_node *to = moves_find_address(d->sim, d->address);
+	struct buf answer = {0};
+	struct wire_split *m;
+
+	if (to == NULL || !node_takes_part(to) ||
+	    (d->host != NULL ? !host_reaches(d->host, to) : connection_is_blocked(d->node, to)))
+		return;
+	m = open_frame(d);
+	m->is_unvouched |= is_unvouched(d);
+	d->sim->totals.carried += d->host != NULL && m->report_len > 0;
+	node_begin_turn(to);
+	replica_answer_split(to->replica, m, get_caller_key(d), &answer);
+	node_end_turn(to);
+	free(m);
+	post_frame(d, &answer, deliver_answer);
+}
+
+static void send_report(struct delivery *head, const char *address, const struct wire_split *m)
+{
+	struct buf frame = {0};
+
+	(void)snprintf(head->address, sizeof(head->address), "%s", address);
+	wire_put(&frame, FRAME_SPLIT, m);
+	post_frame(head, &frame, deliver_report);
+}
+
+void splits_carry_for_node(void *node, const char *address, const struct wire_split *m)
+{
+	struct sim_node *v = node;
+
+	send_report(&(struct delivery){v->sim, v, .life = v->life}, address, m);
+}
+
+void splits_carry_for_host(void *host, const char *address, const struct wire_split *m)
+{
+	struct sim_host *h = host;
+
+	send_report(&(struct delivery){h->sim, .host = h, .life = h->life}, address, m);
+}
+
+struct fence_facts splits_read_fence(struct sim_node *v)
+{
+	static struct split_report report;
+
+	if (!v->up)
+		node_power_on(v);
+	split_report_read(memfs_ops(v->disk), NODE_DIR, &report);
+	if (!v->up)
+		memfs_power_off(v->disk);
+	return fence_facts_of(&report);
+}
