@@ -14,11 +14,13 @@ const struct wire_member *survey_member_of(const struct wire_status *st, raft_id
 
 /* Whether status `a` contains a newer list of members than status `b`. A committed list is
  * preferred, because an uncommitted one may still be removed from the log. The list of a diverged
- * node comes last. */
+ * node, or of one that has stopped in a split, comes last. */
 static bool is_newer(const struct wire_status *a, const struct wire_status *b)
 {
 	bool a_committed = a->conf_index <= a->commit, b_committed = b->conf_index <= b->commit;
 
+	if (a->split.has_stopped != b->split.has_stopped)
+		return b->split.has_stopped;
 	if (a->is_diverged != b->is_diverged)
 		return b->is_diverged;
 	return a_committed != b_committed ? a_committed : a->conf_index > b->conf_index;

@@ -208,6 +208,9 @@ static bool does_majority_refuse(const struct survey *s, raft_id id)
 {
 	size_t all = may_vote(s, id), refusing = 0;
 
+	/* A node that has stopped in a split lists the voters of the losing side. */
+	if (view_members(s) != NULL && view_members(s)->split.has_stopped)
+		return false;
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		if (n->hidden || n->at.id == id || !may_vote(s, n->at.id))
 			continue;
@@ -235,6 +238,13 @@ static const struct survey_node *find_stalled_voter(const struct survey *s, raft
 	return 2 * may_run > all ? stalled : NULL;
 }
 
+static bool has_stopped(const struct view *v, raft_id id)
+{
+	const struct survey_node *n = survey_answer_of(v->survey, id);
+
+	return n != NULL && n->status.split.has_stopped;
+}
+
 /* Whether a majority of the voters runs without node `id`. It can elect a leader, even if it has none right now. */
 static bool does_majority_run(const struct view *v, raft_id id)
 {
@@ -242,7 +252,7 @@ static bool does_majority_run(const struct view *v, raft_id id)
 
 	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
 		if (n->id != id && n->runs && n->health != NODE_DIVERGED &&
-		    !view_awaits_recovered_node(&n->report) &&
+		    !has_stopped(v, n->id) && !view_awaits_recovered_node(&n->report) &&
 		    (n->report.id == 0 || n->report.last.index != 0))
 			running |= n->bit;
 	return view_is_majority(v, running);

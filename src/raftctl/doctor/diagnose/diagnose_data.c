@@ -76,7 +76,7 @@ static struct other_voters find_other_voters(const struct survey *s, raft_id own
 		                   (!n->reachable && view_node_runs(s, n->at.id));
 		if (!n->reachable || n->status.last == 0 || n->status.is_diverged)
 			continue;
-		v.voting += !n->status.is_rolled_back;
+		v.voting += !n->status.is_rolled_back && strcmp(n->status.role, "removed") != 0;
 		if (!n->status.is_witness)
 			add_id(v.running, n->at.id);
 		if (!n->status.is_witness && !n->status.is_rolled_back)

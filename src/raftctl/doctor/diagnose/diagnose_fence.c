@@ -65,6 +65,8 @@ static void advise_following(struct diagnosis *d, const struct node_facts *node)
 		advise_doctor(d, "again, when the other side has recorded this node's changes");
 		return;
 	}
+	if (!has_host && is_witness(d, node))
+		report_task(d->report, ADVICE_TWO_SERVERS);
 	if (has_host && !f->is_member)
 		advise_joining_again(d, !d->facts->is_revoked, false);
 	else

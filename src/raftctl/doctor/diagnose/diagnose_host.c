@@ -5,6 +5,7 @@
 #include <string.h>
 #include "../../../base/log.h"
 #include "../../../base/mem.h"
+#include "../../../client/health/splits.h"
 #include "advice.h"
 
 /* `raftctl recover` raises the term by this much (RAFT_RECOVERY_TERM_STEP), so such a high term shows that a cluster
@@ -256,7 +257,9 @@ static struct reception find_reception(const struct facts *f)
 	for (size_t i = 0; f->survey != NULL && i < f->survey->n; i++) {
 		const struct survey_node *n = &f->survey->nodes[i];
 
-		if (facts_own_node(f, n->at.id) != NULL)
+		/* The nodes that a recovery has left out may refuse this host. */
+		if (facts_own_node(f, n->at.id) != NULL ||
+		    (n->hidden && splits_of_survey(f->survey)->has_record))
 			continue;
 		found.is_accepted |= n->reachable;
 		if (!n->reachable && n->err.code == RFS_EIDENTITY && f->answers_instead[i] == 0)

@@ -41,6 +41,17 @@ static void advise_giving_way(struct diagnosis *d)
 	                    "stops this whole side, and saves its changes for a merge");
 }
 
+/* The other side records nothing without a quorum, and gets no report at an address that this side lacks. */
+static void advise_fetching(struct diagnosis *d)
+{
+	if (!facts_is_managed(d->facts) || !d->has_quorum)
+		return;
+	report_only_if(d->report, "doctor there shows no way to this side");
+	advise_token(d, "standby");
+	report_explained(d->report, SHELL_LITERAL("raftctl rejoin ADDRESS TOKEN"),
+	                 "there; stops that whole side, and saves its changes for a merge");
+}
+
 static bool report_nodes(struct diagnosis *d, const struct wire_split_status *split, bool serves)
 {
 	struct shell_line close = SHELL_LINE("raftctl", "split", "close");
@@ -59,7 +70,8 @@ static bool report_nodes(struct diagnosis *d, const struct wire_split_status *sp
 	}
 	if (n == 0)
 		return false;
-	report_add(d->report, serves ? FINDING_PROBLEM : FINDING_WARNING,
+	/* Without a quorum, this side takes no writes, and cannot update its record. */
+	report_add(d->report, serves && d->has_quorum ? FINDING_PROBLEM : FINDING_WARNING,
 	           serves ? "split brain: a second cluster may be taking writes since a takeover "
 	                    "or recovery: %s"
 	                  : "a takeover or recovery has split the cluster, and changes may be "
@@ -70,6 +82,7 @@ static bool report_nodes(struct diagnosis *d, const struct wire_split_status *sp
 		advise_doctor_at(d, found[i]);
 	if (serves)
 		advise_giving_way(d);
+	advise_fetching(d);
 	report_only_if(d->report, "the data of %s is gone for good",
 	               n > 1 ? "these nodes" : "that node");
 	advise_as_admin(d, close, "stops waiting for it");
