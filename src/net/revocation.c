@@ -136,8 +136,10 @@ static void note_lacking(struct revocation *r, struct roster_mark roster)
  * next edition of its own roster as one that lacks the certificate. */
 static void note_left_out(struct revocation *r)
 {
+	const struct roster *own = tls_managed_roster(r->tls);
+
 	if (revocation_reason(r) == NULL)
-		note_lacking(r, (struct roster_mark){r->listed.generation, r->listed.version + 1});
+		note_lacking(r, (struct roster_mark){own->generation, own->version + 1});
 }
 
 bool revocation_shows_recovery(const struct wire_hello_reply *reply, raft_term last_term)
@@ -146,21 +148,30 @@ bool revocation_shows_recovery(const struct wire_hello_reply *reply, raft_term l
 	       raft_has_recovery_between(last_term, reply->last_term);
 }
 
+/* A client, and a member that still lacks the data of a recovery, know their side only from the roster. */
+static raft_term find_side_term(const struct revocation *r, raft_term last_term)
+{
+	const raft_term listed = split_last_epoch(&tls_managed_roster(r->tls)->split).term;
+
+	return last_term > listed ? last_term : listed;
+}
+
 void revocation_note_reply(struct revocation *r, const struct wire_hello_reply *reply,
                            raft_term last_term)
 {
 	const struct roster_mark roster = {reply->roster_generation, reply->roster_version};
 
-	/* A side that this node has outranked revokes nothing. */
+	/* A side that this host's side has outranked revokes nothing. */
 	if (r == NULL ||
-	    (reply->last_term != 0 && raft_has_recovery_between(reply->last_term, last_term)))
+	    (reply->last_term != 0 &&
+	     raft_has_recovery_between(reply->last_term, find_side_term(r, last_term))))
 		return;
 	note_own_roster(r);
 	if (reply->code == 0)
 		keep_newer(&r->listed, roster);
 	else if (reply->is_unlisted)
 		note_lacking(r, roster);
-	if (revocation_shows_recovery(reply, last_term))
+	if (last_term != 0 && revocation_shows_recovery(reply, find_side_term(r, last_term)))
 		note_left_out(r);
 	if (r->was_revoked != (revocation_reason(r) != NULL))
 		(void)uv_timer_start(&r->timer, on_check_timer, 0, CHECK_MS);
