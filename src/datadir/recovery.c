@@ -10,7 +10,8 @@
 #include "paths.h"
 #include "replay.h"
 
-/* If this host's clock is behind the other side's, skip this many of that side's indexes: 16 days' worth. */
+/* If this host's clock is behind the other side's, skip this many of that side's indexes: 16 days' worth.
+ * A random number more keeps two such recoveries apart. */
 #define INDEX_GAP (1ull << 37)
 
 struct rewrite {
@@ -89,7 +90,8 @@ static struct split_epoch choose_epoch(const struct rewrite *w, struct store *s,
 	const raft_index index = store_choose_epoch(s, r->date_ns, r->random);
 
 	return (struct split_epoch){.index = index > w->rival.epoch ? index
-	                                                            : w->rival.epoch + INDEX_GAP,
+	                                                            : w->rival.epoch + INDEX_GAP +
+	                                                                      r->random % INDEX_GAP,
 	                            .parent = store_epoch(s),
 	                            .term = max_u64(r->log->term, w->rival.term) + r->term_step,
 	                            .end = r->is_diverged ? (struct raft_pos){0} : r->log->last,
@@ -99,14 +101,22 @@ static struct split_epoch choose_epoch(const struct rewrite *w, struct store *s,
 	                            .access_hash = hash_access(s)};
 }
 
-/* The other side has revoked the certificates of this one. Only a newer roster ends that, and the nodes need it before
+static bool leaves_out_a_member(const struct recovery *r)
+{
+	raft_id ids[3 * RAFT_MEMBERS_MAX];
+
+	return raft_conf_members(r->after, ids) < raft_conf_members(r->before, ids);
+}
+
+/* The other side may have revoked the certificates of this one. Only a newer roster ends that, and the nodes need it before
  * they can elect a leader. */
 static void outdate_other_roster(struct rewrite *w)
 {
 	struct roster *roster = &w->roster;
 
 	if (roster->generation == 0 ||
-	    (!split_report_has_winner(&w->report) && w->rival.generation <= roster->generation))
+	    (!leaves_out_a_member(w->recovery) && !split_report_has_winner(&w->report) &&
+	     w->rival.generation <= roster->generation))
 		return;
 	roster->generation =
 	        max_u64(w->recovery->date_ns, max_u64(roster->generation, w->rival.generation) + 1);

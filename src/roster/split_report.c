@@ -107,6 +107,20 @@ static void add_reported_changes(struct split_record *record, const struct split
 			split_add_changes(record, &r->pending[i]);
 }
 
+/* A node that has stopped for the other side may have given up its data since, and then reports no more. */
+static void inherit_stopped_nodes(struct split_record *record, const struct split_side *side)
+{
+	const struct split_record *other = &side->record;
+
+	for (const struct split_node *n = other->nodes; n < other->nodes + other->n_nodes; n++) {
+		struct split_node *entry = split_find_node(record->nodes, record->n_nodes, n);
+
+		if (entry != NULL && split_node_is_open(entry) && n->state == SPLIT_STOPPED &&
+		    n->until_s == 0 && !split_has_member(side, n))
+			entry->state = SPLIT_STOPPED;
+	}
+}
+
 static void update_entry(struct split_node *entry, const struct split_node *sender,
                          enum split_state state)
 {
@@ -121,18 +135,21 @@ void split_take_report(struct split_record *record, const struct split_side *own
                        const struct split_report *r, bool is_authentic, int64_t now_s)
 {
 	const bool is_other = !split_is_same_side(own->rank, r->side.rank);
-	const bool has_given_way = is_other ? r->sender.state == SPLIT_STOPPED &&
-	                                              r->winner.n_members > 0 &&
-	                                              split_is_same_side(own->rank, r->winner.rank)
-	                                    : !split_report_has_winner(r);
+	const bool has_given_way = split_report_has_winner(r)
+	                                   ? r->sender.state == SPLIT_STOPPED &&
+	                                             r->winner.n_members > 0 &&
+	                                             split_is_same_side(own->rank, r->winner.rank)
+	                                   : !is_other;
 	struct split_node *entry;
 
-	if (is_other && r->sender.id != 0)
+	if ((is_other || r->has_yielded) && r->sender.id != 0)
 		(void)split_add_node(record, &r->sender, now_s);
 	if (r->sender.id != 0 ? is_other : split_outranks(r->side.rank, own->rank))
 		add_named_nodes(record, own, &r->side, now_s);
 	if (is_authentic && has_given_way)
 		add_reported_changes(record, own, r);
+	if (is_authentic && has_given_way && is_other)
+		inherit_stopped_nodes(record, &r->side);
 	entry = split_find_node(record->nodes, record->n_nodes, &r->sender);
 	if (entry == NULL)
 		return;

@@ -389,6 +389,8 @@ static void send_comparison(struct comparison *cm, const struct peer_record *pee
 	    (version < FEATURE_COMPARISON && (version != 0 || !is_answer)) || !st.is_term_durable ||
 	    is_replaying(cm))
 		return;
+	if (cm->is_left_out) /* its data must not cast doubt on that of the side that continues */
+		return;
 	lineage_get_fingerprint(cm->lineage, &m.state);
 	cm->get_health(cm->ctx, &m.health);
 	core_send(cm->core, peer->id,
@@ -593,7 +595,7 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 	const enum lineage_result result = lineage_compare(cm->lineage, &m->state);
 	const raft_index differs_at = find_difference(cm, peer, m, result);
 
-	if (is_replaying(cm))
+	if (is_replaying(cm) || cm->is_left_out)
 		return;
 	if (peer->incarnation != incarnation)
 		begin_incarnation(cm, peer, incarnation);

@@ -167,15 +167,14 @@ void envoy_take_answer(struct envoy *e, const char *address, const struct wire_s
 		(void)take_message(e, m, strcmp(address, core_opts(e->core)->yield_to) == 0);
 }
 
-/* A client that has followed the other side needs this side's roster to come back. */
+/* A client or a kept member that has followed the other side needs this side's roster to come back. */
 static void put_answer(const struct envoy *e, const struct roster_host *caller, struct buf *out)
 {
 	struct split_report *own = mem_dup(fencing_report(e->fencing), sizeof(*own));
 	struct letter l = {.report = own};
 	struct buf roster = {0};
 
-	if (caller != NULL && caller->role != CERT_NODE && !core_is_witness(e->core) &&
-	    !split_report_has_winner(own))
+	if (caller != NULL && !core_is_witness(e->core) && !split_report_has_winner(own))
 		roster_encode_for(ledger_roster(e->ledger), caller, &roster);
 	own->roster = roster.data;
 	own->roster_len = (uint32_t)roster.len;

@@ -63,7 +63,8 @@ static bool may_vouch(const struct fencing *f, const char *key, int64_t now_s)
 	if (roster == NULL)
 		return key[0] != '\0';
 	return h != NULL ? h->role == CERT_NODE && !h->is_witness
-	                 : split_may_continue(ledger_record(f->ledger), key, now_s);
+	                 : split_may_continue(ledger_record(f->ledger), key, now_s) ||
+	                           split_may_continue(&roster->split, key, now_s);
 }
 
 static bool has_missed_recovery(const struct fencing *f)
@@ -206,7 +207,7 @@ static bool is_from_winner(const struct fencing *f, const struct split_report *r
 	       split_is_same_side(winner->rank, r->side.rank);
 }
 
-void fencing_take_report(struct fencing *f, const struct split_report *r)
+static void choose_winner(struct fencing *f, const struct split_report *r)
 {
 	const struct split_report *own = &f->report;
 	const bool is_direct = !split_report_has_winner(r);
@@ -214,7 +215,9 @@ void fencing_take_report(struct fencing *f, const struct split_report *r)
 	const char *voucher = is_direct ? key_of(f, &r->sender) : r->voucher;
 	const bool is_vouched = may_vouch(f, key_of(f, &r->sender), core_date_s(f->core)) &&
 	                        may_vouch(f, voucher, core_date_s(f->core));
-	const bool has_yielded = r->has_yielded && split_is_same_side(r->side.rank, own->side.rank);
+	const bool has_yielded = r->has_yielded &&
+	                         split_is_same_side(r->side.rank, own->side.rank) &&
+	                         !split_is_same_side(side->rank, own->side.rank);
 
 	/* The report of a witness, or of a node with a damaged store, lacks the record. */
 	if (side->n_members == 0 ||
@@ -235,9 +238,21 @@ void fencing_take_report(struct fencing *f, const struct split_report *r)
 	}
 }
 
+/* A member that the winner has kept may have revoked the winner's nodes, and so cannot get their roster in the usual way. */
+void fencing_take_report(struct fencing *f, const struct split_report *r)
+{
+	choose_winner(f, r);
+	if (r->roster_len > 0 && f->report.voucher[0] != '\0' && is_from_winner(f, r) &&
+	    split_has_member(&r->side, &f->report.sender))
+		ledger_take_roster(f->ledger, r);
+}
+
+/* The chosen side may be this node's own one, if that has removed it meanwhile. */
 void fencing_yield(struct fencing *f, const struct split_report *to)
 {
-	if (!split_report_has_winner(to) && !split_is_same_side(to->side.rank, f->report.side.rank))
+	if (!split_report_has_winner(to) &&
+	    (!split_is_same_side(to->side.rank, f->report.side.rank) ||
+	     !split_has_member(&to->side, &f->report.sender)))
 		set_winner(f, &to->side, key_of(f, &f->report.sender), true);
 }
 
@@ -280,7 +295,8 @@ static void measure_changes(struct fencing *f)
 
 	ledger_describe(f->ledger, r);
 	f->measured = core_status(f->core).last;
-	if (!core_is_witness(f->core) && core_damage(f->core) == NULL)
+	if (!core_is_witness(f->core) && core_damage(f->core) == NULL &&
+	    !split_is_same_side(r->side.rank, r->winner.rank))
 		c = split_measure(core_wal(f->core), f->measured, core_is_diverged(f->core),
 		                  &r->side, &r->winner);
 	for (size_t i = 0; i < r->side.record.n_changes; i++)

@@ -17,7 +17,7 @@ struct ledger {
 	struct changes *changes;
 	struct members *members;
 	const struct incarnations *incarnations;
-	const struct trust *trust;
+	struct trust *trust;
 	struct registrar *registrar;
 
 	struct split_record applied, draft;
@@ -27,7 +27,7 @@ struct ledger {
 };
 
 struct ledger *ledger_new(struct core *core, struct changes *changes, struct members *members,
-                          const struct incarnations *incarnations, const struct trust *trust,
+                          const struct incarnations *incarnations, struct trust *trust,
                           struct registrar *registrar)
 {
 	struct ledger *l = mem_alloc(sizeof(*l));
@@ -51,6 +51,14 @@ const struct split_record *ledger_record(const struct ledger *l)
 const struct roster *ledger_roster(const struct ledger *l)
 {
 	return l->trust != NULL ? trust_in_use(l->trust) : NULL;
+}
+
+void ledger_take_roster(const struct ledger *l, const struct split_report *r)
+{
+	if (l->trust != NULL)
+		(void)trust_receive_roster(
+		        l->trust, &(struct wire_roster){r->roster, .roster_len = r->roster_len},
+		        &(struct rfs_err){0});
 }
 
 struct split_rank ledger_rank(const struct ledger *l)

@@ -9,7 +9,7 @@ struct ledger;
 
 /* `trust` and `registrar` are NULL without managed certificates. */
 struct ledger *ledger_new(struct core *core, struct changes *changes, struct members *members,
-                          const struct incarnations *incarnations, const struct trust *trust,
+                          const struct incarnations *incarnations, struct trust *trust,
                           struct registrar *registrar);
 void ledger_free(struct ledger *l);
 
@@ -18,6 +18,7 @@ void ledger_work(struct ledger *l);
 
 const struct split_record *ledger_record(const struct ledger *l); /* the applied one */
 const struct roster *ledger_roster(const struct ledger *l);       /* the one in use, or NULL */
+void ledger_take_roster(const struct ledger *l, const struct split_report *r); /* if it is newer */
 struct split_rank ledger_rank(const struct ledger *l);
 /* Set the sender's identity and its side. */
 void ledger_describe(const struct ledger *l, struct split_report *own);
