@@ -70,6 +70,8 @@ struct sim_admin {
 	bool cuts_stall; /* a cut link drops only large packets: TCP connects, but TLS stalls */
 	struct survey survey; /* the nodes' answers to the latest admin_ask() */
 	bool must_survive[ADMIN_WRITES_MAX];
+	bool is_excused
+	        [ADMIN_WRITES_MAX]; /* by lost disks or a conflict, perhaps before its acknowledgement arrives */
 	bool is_in_reused_term[ADMIN_WRITES_MAX];
 	unsigned shared_file
 	        [ADMIN_WRITES_MAX]; /* to which the write appends; 0: it creates a file */
@@ -118,7 +120,7 @@ bool admin_write(struct sim *s, uint64_t us, bool needs_room);
 /* Tell admin_check_writes() that an acknowledged write may be lost if no running node in the mask `nodes` has it.
  * A disaster (disaster.h) allows no such loss. */
 void admin_accept_loss(struct sim *s, unsigned nodes);
-/* The same if no surviving disk has it. */
+/* The same if only lost machines have it. */
 void admin_forget_lost_writes(struct sim *s);
 /* The same if `backup` has it in the file `key`, which a merge has named. */
 void admin_accept_conflict(struct sim *s, struct store *backup, const char *key);

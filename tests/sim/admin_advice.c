@@ -4,6 +4,7 @@
  * that the tables in this file lack. */
 #include <stdlib.h>
 #include <string.h>
+#include "../../src/client/health/splits.h"
 #include "../../src/client/health/tolerance.h"
 #include "../../src/raft/conf.h"
 #include "../../src/raftctl/doctor/facts/report.h"
@@ -24,6 +25,7 @@ struct visit {
 	unsigned stopped;
 	/* The node that an earlier `raftctl member remove` has removed. The next `raftctl join` replaces this node. */
 	struct sim_node *removed;
+	struct sim_node *unaware; /* of the split, so `raftctl rejoin` is meant for its host */
 	bool has_acted, has_chosen_side;
 };
 
@@ -188,6 +190,22 @@ static bool prefers_other_side(struct visit *w)
 	return !has_no_leader(w) && watch_epoch_of(admin_find_leader(s)) != watch_epoch_of(w->on);
 }
 
+static bool is_named_host_unaware(struct visit *w)
+{
+	FOR_EACH_NODE (w->on->sim, v) {
+		if ((find_all_named(w) >> v->at & 1) == 0 || !v->up || w->has_acted ||
+		    node_is_witness(v) || watch_epoch_of(v) == watch_epoch_of(w->on) ||
+		    splits_read_fence(v).has_stopped ||
+		    (node_leads(admin_leader_of(v)) &&
+		     splits_of_survey(admin_ask(v, 1u << v->at))->n_items > 0 &&
+		     strstr(w->finding, "split brain") != NULL))
+			continue;
+		w->on->sim->admin->favorite = w->on;
+		w->unaware = v;
+	}
+	return w->unaware != NULL;
+}
+
 static const struct condition {
 	const char *beginning;
 	/* Evaluates the condition; NULL if it is never true in a simulation. */
@@ -213,6 +231,7 @@ static const struct condition {
         {"that node's data is gone", is_backup_gone},
         {"you continue with this side instead", is_winner_lost},
         {"it says the same there, and you continue with that side", prefers_other_side},
+        {"doctor there shows no way to this side", is_named_host_unaware},
         {"that node cannot be repaired", NULL},
         /* With the next three conditions, doctor advises a restart as a mere guess. No simulated fault needs such a
          * restart, so they count as false. */
@@ -256,13 +275,21 @@ static bool type_doctor(struct visit *w, struct sim_node *v, const char *line)
 	return true;
 }
 
+/* On a host whose `join` has failed, the administrator repeats it. */
+static void visit_host(struct visit *w, struct sim_node *v)
+{
+	if (admin_host_of(v)->state == MACHINE_BLANK && !node_is_witness(v))
+		w->has_acted |= admin_join(v);
+	(void)type_doctor(w, v, "start it");
+}
+
 /* All simulated addresses have the same host name, so the finding says which hosts are meant. */
 static bool visit_named_hosts(struct visit *w, struct sim_node *v, const char *line)
 {
 	(void)line;
 	FOR_EACH_NODE (v->sim, named)
 		if ((find_all_named(w) >> named->at & 1) != 0)
-			(void)type_doctor(w, named, "start it");
+			visit_host(w, named);
 	return true;
 }
 
@@ -273,7 +300,7 @@ static bool find_working_host(struct visit *w, struct sim_node *v, const char *l
 		admin_host_of(v)->cuts = 0;
 	FOR_EACH_NODE (v->sim, other)
 		if (has_no_leader(w))
-			(void)type_doctor(w, other, "start it");
+			visit_host(w, other);
 	return true;
 }
 
@@ -352,11 +379,24 @@ static bool has_two_voters(struct sim *s)
 	       raft_get_conf(admin_find_leader(s)->raft)->n_voters >= 2;
 }
 
+/* After a takeover, all other servers may have rejoined as standbys. */
+static void promote_second_server(struct sim *s)
+{
+	struct sim_node *leader = admin_find_leader(s);
+
+	FOR_EACH_NODE (s, v)
+		if (leader != NULL && !has_two_voters(s) && v->up &&
+		    raft_conf_is_standby(&leader->conf_now, v->id))
+			(void)admin_request(leader, &(struct wire_admin){.kind = WIRE_ADMIN_PROMOTE,
+			                                                 .member = v->id});
+}
+
 static bool add_second_server(struct visit *w, struct sim_node *v, const char *line)
 {
 	struct sim_node *spare = find_spare_machine(v->sim, false);
 
 	(void)line;
+	promote_second_server(v->sim);
 	/* No machine can join as a server. One that `raftctl recover` has dropped from the members could, but must
 	 * leave the cluster first. Doctor advises that only on the machine itself, so run doctor on all hosts. */
 	if (spare == NULL)
@@ -381,14 +421,15 @@ static bool type_raftctl(struct visit *w, struct sim_node *v, const char *line)
 	if (begins_with(line, "raftctl takeover"))
 		return admin_take_over(v);
 	if (begins_with(line, "raftctl rejoin"))
-		return admin_rejoin(v);
+		return admin_rejoin(w->unaware != NULL ? w->unaware : v);
 	if (begins_with(line, "raftctl merge /"))
 		return admin_merge(
 		        v, splits_find_backup(v, line)->store,
 		        strtoull(strstr(line, "--after ") + strlen("--after "), NULL, 10));
 	if (begins_with(line, "raftctl split close"))
 		return admin_close_split(v, find_all_named(w), strstr(line, "--discard") != NULL);
-	if (begins_with(line, "raftctl rebuild") || strstr(line, " --rebuild") != NULL)
+	if (begins_with(line, "raftctl rebuild") || strstr(line, " --rebuild") != NULL ||
+	    strstr(line, "then add the node") != NULL)
 		return admin_rebuild(v);
 	if (begins_with(line, "raftctl recover"))
 		return admin_recover(v, find_listed(line, "--keep "));
@@ -514,6 +555,17 @@ static void type_steps(struct visit *w, const json_t *steps)
 			admin_start_node(v);
 }
 
+/* On a revoked host, doctor first asks to let the node run until it has heard from the other side. */
+static bool learns_of_split(struct visit *w)
+{
+	if (strstr(w->finding, "In that case, first let") == NULL || w->on->sim->n_splits == 0 ||
+	    splits_read_fence(w->on).has_stopped)
+		return false;
+	admin_start_node(w->on);
+	admin_wait(w->on->sim, 2 * PAUSE_US);
+	return splits_read_fence(w->on).has_stopped;
+}
+
 /* Run doctor, and follow its advice for the first problem only, as the manual tells users to. Returns whether doctor
  * has reported a problem. */
 static bool solve_first_problem(struct visit *w)
@@ -527,11 +579,13 @@ static bool solve_first_problem(struct visit *w)
 		w->missing |= !n->hidden && n->status.last == 0 ? 1u << (n->at.id - 1) : 0;
 	finding = find_first(&report, "problem", "");
 	if (finding == NULL)
+		finding = find_first(&report, "warning", "since a takeover or recovery");
+	if (finding == NULL)
 		finding = find_first(&report, "warning", "a takeover or recovery");
 	w->finding = finding != NULL ? get_text(finding, "text") : "no problem";
 	sim_trace(w->on->sim, "doctor on host %u: %s", w->on->at + 1, w->finding);
 	w->on->sim->totals.advised += finding != NULL;
-	if (finding != NULL)
+	if (finding != NULL && !learns_of_split(w))
 		type_steps(w, json_object_get(finding, "steps"));
 	report_clear(&report);
 	return finding != NULL;
@@ -569,11 +623,26 @@ static bool add_one_host(struct sim_node *on)
 		admin_start_node(v);
 		return true;
 	}
+	if (spare == NULL && find_spare_machine(s, true) != NULL)
+		promote_second_server(s);
 	if (spare == NULL && has_two_voters(s))
 		spare = find_spare_machine(s, true);
 	if (spare != NULL)
 		(void)admin_join(spare);
 	return spare != NULL;
+}
+
+/* Without managed certificates, `status` on a host whose node is no longer a member shows the healthy side. */
+static struct sim_node *find_host_to_visit(struct sim *s)
+{
+	struct sim_node *found = admin_find_warning(s);
+
+	FOR_EACH_NODE (s, v)
+		if (admin_host_of(v)->state == MACHINE_ON && s->disaster != NULL &&
+		    (splits_read_fence(v).has_stopped || admin_is_expelled(v)) &&
+		    (found == NULL || rng_permille(&s->admin->rng, 300)))
+			found = v;
+	return found;
 }
 
 static void check_no_fault_is_left(struct sim *s)
@@ -601,10 +670,14 @@ void admin_follow_advice(struct sim *s)
 		        .on = admin_host_of(on)->state == MACHINE_ON ? on : admin_choose_host(s)};
 		const bool has_problem = solve_first_problem(&w);
 
+		/* A host may know nothing of the other side, so the administrator makes a round from time to time. */
+		FOR_EACH_NODE (s, v)
+			if (s->disaster != NULL && visits % 16 == 15)
+				visit_host(&w, v);
 		referrals |= w.referrals;
 		next = take_referral(s, &referrals);
 		if (next == NULL && !has_problem && !add_one_host(w.on) &&
-		    (next = admin_find_warning(s)) == NULL) {
+		    (next = find_host_to_visit(s)) == NULL) {
 			check_no_fault_is_left(s);
 			return;
 		}

@@ -38,9 +38,8 @@ static int try_to_ask(const struct sim_node *from, const struct sim_node *to)
 	if (rc != 0 || from->sim->certs == NULL)
 		return rc;
 	if (links_client_trusts(cert_host_of(from), to))
-		splits_note_roster(from, to, 0);
-	return links_can_visit(cert_host_of(from), to) && !splits_is_revoked(from) ? 0
-	                                                                           : RFS_EIDENTITY;
+		splits_note_roster(from, to, 0); /* as the mount on that host does */
+	return links_can_visit(cert_host_of(from), to) ? 0 : RFS_EIDENTITY;
 }
 
 static void update_connections(struct sim_node *from)

@@ -140,7 +140,8 @@ bool admin_enroll(struct sim_node *leader, struct cert_host *h, bool is_standby)
 	     (rc == RFS_EBUSYLIMIT || rc == RFS_ENOTLEADER) && us < TIMEOUT_MS * 1000ull;
 	     us += POLL_US) {
 		admin_wait(h->sim, POLL_US);
-		rc = try_to_enroll(admin_leader_of(leader), h, token.name);
+		if (admin_leader_of(leader)->up)
+			rc = try_to_enroll(admin_leader_of(leader), h, token.name);
 	}
 	return rc == 0;
 }

@@ -119,11 +119,11 @@ static bool mark_writes_on_disk(struct sim_node *v, struct store *store, struct 
 
 void admin_forget_lost_writes(struct sim *s)
 {
-	bool is_held[ADMIN_WRITES_MAX] = {false};
+	bool is_held[ADMIN_WRITES_MAX] = {false}, was_held[ADMIN_WRITES_MAX] = {false};
 
-	admin_wait(s, POLL_US); /* for acknowledgements that are on their way */
 	FOR_EACH_NODE (s, v) {
-		if (node_is_witness(v) || admin_host_of(v)->state >= MACHINE_LOST)
+		if (node_is_witness(v) || admin_host_of(v)->state == MACHINE_BLANK ||
+		    !v->has_started)
 			continue;
 		if (v->up)
 			(void)mark_writes_on_disk(
@@ -132,12 +132,14 @@ void admin_forget_lost_writes(struct sim *s)
 			                                        raft_get_status(v->raft).durable},
 			        is_held);
 		else
-			(void)node_change_data(v, mark_writes_on_disk, is_held);
+			(void)node_change_data(v, mark_writes_on_disk,
+			                       admin_host_of(v)->state == MACHINE_LOST ? was_held
+			                                                               : is_held);
 	}
 	for (unsigned i = 0; i < s->admin->n_writes; i++) {
 		for (const struct sim_backup *b = s->backups; b != NULL; b = b->next)
-			is_held[i] |= b->host != NULL && is_in_store(s, b->store, i);
-		s->admin->must_survive[i] &= is_held[i];
+			(b->host != NULL ? is_held : was_held)[i] |= is_in_store(s, b->store, i);
+		s->admin->is_excused[i] |= !is_held[i] && was_held[i];
 	}
 }
 
@@ -147,7 +149,7 @@ void admin_accept_conflict(struct sim *s, struct store *backup, const char *key)
 	s->totals.conflicts++;
 	for (unsigned i = 0; i < s->admin->n_writes; i++)
 		if (strcmp(admin_path_of(s, i).p, key) == 0 && is_in_store(s, backup, i))
-			s->admin->must_survive[i] = false;
+			s->admin->is_excused[i] = true;
 }
 
 void admin_check_writes(struct sim *s)
@@ -155,7 +157,7 @@ void admin_check_writes(struct sim *s)
 	if (!admin_write(s, LAST_US, true))
 		sim_fail(s, "the repaired cluster takes no write");
 	for (unsigned i = 0; i < s->admin->n_writes; i++)
-		if (s->admin->must_survive[i] &&
+		if (s->admin->must_survive[i] && !s->admin->is_excused[i] &&
 		    (!s->admin->is_in_reused_term[i] || s->totals.diverged > 0) &&
 		    !has_write(admin_find_leader(s), i))
 			sim_fail(s, "write-%u was acknowledged, and is lost without a warning", i);

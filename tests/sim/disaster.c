@@ -111,6 +111,17 @@ static void lose_host(struct sim_node *v)
 	}
 }
 
+static void fill_disk(struct sim_node *v)
+{
+	if (!v->up)
+		return;
+	sim_trace(v->sim, "disaster: host %u has a full disk for a while", v->at + 1);
+	disk_fill(v, 0);
+	heal_all_links(v);
+	admin_wait(v->sim, draw(v->sim, 3 * NOTICE_US));
+	disk_empty(v);
+}
+
 static void move_host(struct sim_node *v)
 {
 	if (v->up)
@@ -183,6 +194,7 @@ static void (*const events[])(struct sim_node *v) = {
         switch_over,
         move_host,
         lose_host,
+        fill_disk,
         switch_host_off,
         reboot_site,
         cut_site_off,
@@ -228,6 +240,26 @@ static void split_cluster(struct sim *s)
 	continue_here(survivor);
 }
 
+static void begin_faults(struct sim *s)
+{
+	s->calm = false;
+	s->plan.drop = draw(s, 3) == 0 ? draw(s, 50) : 0;
+	s->plan.duplicate = draw(s, 3) == 0 ? draw(s, 100) : 0;
+	s->plan.slow_message = draw(s, 3) == 0 ? draw(s, 50) : 0;
+	s->plan.install_crash = draw(s, 3) == 0 ? 500 : 0;
+}
+
+static void end_faults(struct sim *s)
+{
+	s->calm = true;
+	FOR_EACH_NODE (s, v)
+		if (v->dying)
+			switch_host_off(v);
+	heal_all_links(s->nodes);
+	for (unsigned site = 0; site < DISASTER_SITES; site++)
+		set_writers_reach(s, site, ALL_SITES);
+}
+
 void disaster_run(struct sim *s)
 {
 	s->disaster = mem_zalloc(sizeof(*s->disaster));
@@ -236,6 +268,7 @@ void disaster_run(struct sim *s)
 	admin_begin(s);
 	loads_stop(s, NULL);
 	build_sites(s);
+	begin_faults(s);
 	split_cluster(s);
 	for (uint64_t n = draw(s, EVENTS_MAX); n > 0; n--) {
 		struct sim_node *v = &s->nodes[draw(s, s->plan.nodes)];
@@ -243,9 +276,7 @@ void disaster_run(struct sim *s)
 		admin_wait(s, draw(s, draw(s, 3) == 0 ? 50000 : NOTICE_US));
 		events[draw(s, sizeof(events) / sizeof(events[0]))](v);
 	}
-	heal_all_links(s->nodes);
-	for (unsigned site = 0; site < DISASTER_SITES; site++)
-		set_writers_reach(s, site, ALL_SITES);
+	end_faults(s);
 	s->disaster->think_us *= 4;
 	admin_wait(s, NOTICE_US);
 	disaster_check_news(s);

@@ -24,7 +24,7 @@ void splits_carry_for_host(void *host, const char *address, const struct wire_sp
 struct fence_facts splits_read_fence(struct sim_node *v);
 
 /* splits_hellos.c */
-/* `to` answers a hello from the host of `from`. `side_term` is 0 if raftctl has sent it. */
+/* `to` answers a hello from the host of `from`. `side_term` is 0 if the mount has sent it. */
 void splits_note_roster(const struct sim_node *from, const struct sim_node *to,
                         raft_term side_term);
 /* The same for a hello of the node. Returns whether the node keeps the connection. */

@@ -1,4 +1,5 @@
 /* A model of how src/net/hello.c and src/net/revocation.c read the answer to a hello. It applies from a run's first split on. */
+#include "../../src/base/minmax.h"
 #include "certs.h"
 #include "splits.h"
 
@@ -40,18 +41,19 @@ void splits_note_roster(const struct sim_node *from, const struct sim_node *to, 
 	struct cert_host *h = cert_host_of(from);
 	const struct roster_edition listing = find_listing(h),
 	                            theirs = edition_of(cert_host_of(to));
+	const raft_term own_term = max_u64(side_term, split_last_epoch(&h->roster.split).term);
 	const raft_term their_term = is_unlisted(from, to) ? replica_side_term(to->replica) : 0;
 
 	if (node_is_witness(to) ||
-	    (their_term != 0 && raft_has_recovery_between(their_term, side_term)))
+	    (their_term != 0 && raft_has_recovery_between(their_term, own_term)))
 		return;
 	if (is_newer(theirs, listing) && !is_unlisted(from, to))
 		h->listing = theirs;
 	else if (is_newer(theirs, listing) && theirs.version > listing.version &&
 	         is_newer(theirs, h->lacking))
 		h->lacking = theirs;
-	if (shows_recovery(from, to, side_term) && !splits_is_revoked(from))
-		h->lacking = (struct roster_edition){listing.generation, listing.version + 1};
+	if (side_term != 0 && shows_recovery(from, to, own_term) && !splits_is_revoked(from))
+		h->lacking = (struct roster_edition){h->roster.generation, h->roster.version + 1};
 }
 
 bool splits_take_hello_reply(struct sim_node *from, const struct sim_node *to)

@@ -497,7 +497,7 @@ static bool is_without_store(const struct wire_message *m)
 	const int err = m->type == FRAME_REPLY ? m->reply->result.err : 0;
 
 	return err == RFS_ENOTLEADER || err == RFS_EUNKNOWN || err == RFS_ESHUTDOWN ||
-	       m->type == FRAME_STATUS || m->type == FRAME_ADMIN_REPLY;
+	       m->type == FRAME_STATUS || m->type == FRAME_ADMIN_REPLY || m->type == FRAME_ROSTER;
 }
 
 void tcp_answer(void *node, void *conn, const struct wire_message *m)
