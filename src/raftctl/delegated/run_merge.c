@@ -209,7 +209,7 @@ static int change_cluster(struct merging *r)
 		status = check_steps(r);
 	rc = status == CTL_DONE ? merge_apply(m) : merge_apply_access_only(m);
 	plan_unlock(&r->plan);
-	if (rc == 0 && status == CTL_DONE && !r->lacks_roster)
+	if (rc == 0 && status == CTL_DONE && !r->lacks_roster && m->open_dir == NULL)
 		rc = merge_write_receipt(m);
 	key = m->failed_key != NULL && m->failed_key[0] != '\0' ? m->failed_key : "/";
 	if (rc == RFS_EPRECONDITION)
@@ -291,6 +291,12 @@ static int merge_backup(struct merging *r)
 	    ctl_has_option(r->ctl, "dry-run") || (status = change_cluster(r)) != CTL_DONE)
 		return status;
 	offer_undo(r);
+	if (r->merge.open_dir != NULL)
+		return ctl_error(r->ctl, CTL_NO,
+		                 "the files in %s were not copied, because more users can enter "
+		                 "that directory here than in the backup. Restrict its mode and "
+		                 "owner, or add --keep-access, and run the command again",
+		                 r->merge.open_dir);
 	return r->merge.fit == MERGE_FITS && !r->lacks_roster ? finish_merge(r)
 	                                                      : report_conflicts(r);
 }

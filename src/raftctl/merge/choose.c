@@ -96,6 +96,7 @@ static int choose_for_pair(struct merge *m, struct tree_file *b)
 		b->likeness = TREE_SAME;
 		merge_keep_names(b);
 		merge_add_conflict(m, b->names);
+		merge_name(b->names)->is_conflict = true;
 	}
 	return 0;
 }

@@ -14,6 +14,7 @@ struct merge_name {
 	bool is_dropped; /* the cluster loses this name */
 	bool is_zone;    /* this directory of the cluster has its own rules */
 	bool has_quota;
+	bool is_conflict; /* this file of the backup and its counterpart have both changed */
 	bool is_equal; /* this file of the cluster has changed, but the backup lacks none of its data */
 };
 

@@ -76,6 +76,39 @@ static void reconcile_databases(struct merge *m, struct tree_name *root)
 	}
 }
 
+/* ---- directories whose permissions cannot be carried over ---- */
+
+static bool admits_more(const struct fs_attr *now, const struct fs_attr *old)
+{
+	if ((old->mode & S_IXOTH) != 0)
+		return false;
+	return (now->mode & ~old->mode & (S_IXGRP | S_IXOTH)) != 0 ||
+	       (now->uid != old->uid && now->uid != 0) ||
+	       (now->gid != old->gid && (now->mode & S_IXGRP) != 0);
+}
+
+static const struct tree_name *find_open_dir(const struct tree_name *name)
+{
+	while ((name = name->parent) != NULL)
+		if (merge_name(name)->is_conflict &&
+		    admits_more(&name->file->counterpart->attr, &name->file->attr))
+			break;
+	return name;
+}
+
+static void hold_back_exposed_files(struct merge *m)
+{
+	MERGE_EACH_IN_TREE (name, m->sides.wanted.root) {
+		const struct tree_name *dir = find_open_dir(name);
+
+		if (dir == NULL ||
+		    (!merge_name(name)->is_added && name->file->likeness == TREE_SAME))
+			continue;
+		m->open_dir = dir->parent != NULL ? dir->key : "/";
+		keep_member(m, (struct member){.backup = name});
+	}
+}
+
 /* ---- the shape of the tree ---- */
 
 /* Mark the cluster's directories with rules or a quota. No file can be renamed into or out of them. */
@@ -147,6 +180,7 @@ static bool check_added_names(struct merge *m)
 		if (merge_is_changed(m, name->file))
 			MERGE_EACH_NAME (link, name->file)
 				merge_add_conflict(m, link);
+		merge_name(name)->is_conflict = name->file->counterpart != NULL;
 		name->file->likeness = TREE_SAME;
 		merge_keep_names(name->file);
 		has_withdrawn = true;
@@ -187,6 +221,8 @@ int merge_reconcile(struct merge *m)
 	do {
 		reconcile_databases(m, m->sides.present.root);
 		reconcile_databases(m, m->sides.wanted.root);
+		if (!m->keeps_access)
+			hold_back_exposed_files(m);
 		keep_needed_dirs(m);
 	} while (check_added_names(m));
 	return 0;

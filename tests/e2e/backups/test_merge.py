@@ -267,3 +267,12 @@ def test_merge_carries_restrictions_over_and_only_lists_grants(env):
             d.ctl("access", "check", "app", key, "read", code=code)
         d.ctl("group", "add", "web", "app")
         check("nothing to change" in d.ctl("merge", env.dir / "old", "--after", common), "a second merge revoked a later grant")
+
+
+@limit(90)
+def test_merge_copies_no_secret_into_a_directory_that_stays_open(env):
+    with split(env, "mkdir d; echo 0 >d/old", "chmod 700 d; echo 1 | tee d/old d/new other", "chgrp 5 d") as sides:
+        equal(sides.merge(code=1), {"copy": ["other"], "conflicts": ["d", "d/new", "d/old"]}, "the first merge")
+        sides.shell("chmod 700 d")
+        sides.merge(code=1)
+        equal(sides.files(), ["d/new:1", "d/old:1", "other:1"], "the files once the directory is closed")
