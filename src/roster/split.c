@@ -90,6 +90,11 @@ bool split_node_is_open(const struct split_node *node)
 	return node->state != SPLIT_STOPPED && node->state != SPLIT_LOST;
 }
 
+bool split_node_is_watched(const struct split_node *node, int64_t now_s)
+{
+	return split_node_is_open(node) || now_s < node->until_s;
+}
+
 bool split_node_may_serve(const struct split_node *node, int64_t now_s)
 {
 	return split_node_is_open(node) || (node->may_continue && now_s < node->until_s);
@@ -114,6 +119,16 @@ struct split_node *split_add_node(struct split_record *r, const struct split_nod
 	entry->until_s = now_s + SPLIT_WATCH_S;
 	entry->may_continue = false;
 	return entry;
+}
+
+void split_watch_node(struct split_record *r, const struct split_node *node, int64_t now_s)
+{
+	struct split_node *entry = split_find_node(r->nodes, r->n_nodes, node);
+
+	if (entry != NULL)
+		entry->until_s = now_s + SPLIT_WATCH_S;
+	else if (node->incarnation != 0 && (entry = split_add_node(r, node, now_s)) != NULL)
+		entry->state = SPLIT_LOST;
 }
 
 bool split_may_continue(const struct split_record *r, const char *key, int64_t now_s)
@@ -175,6 +190,17 @@ static struct split_changes *find_changes(const struct split_record *r,
 bool split_knows_changes(const struct split_record *r, const struct split_changes *c)
 {
 	return find_changes(r, c) != NULL || has_changes(r, c);
+}
+
+bool split_awaits_node(const struct split_record *r, raft_id id)
+{
+	for (size_t i = 0; i < r->n_nodes; i++)
+		if (r->nodes[i].id == id && split_node_is_open(&r->nodes[i]))
+			return true;
+	for (size_t i = 0; i < r->n_changes; i++)
+		if (r->changes[i].node == id && split_changes_are_open(&r->changes[i]))
+			return true;
+	return false;
 }
 
 static void append_changes(struct split_record *r, const struct split_changes *c)

@@ -107,7 +107,10 @@ struct split_node *split_find_node(const struct split_node *nodes, size_t n,
 struct split_node *split_add_node(struct split_record *r, const struct split_node *node,
                                   int64_t now_s);
 bool split_node_is_open(const struct split_node *node);
-/* Whether the node is open, or may continue. Clients carry reports to such a node. */
+/* Keep asking a removed node for its state, without opening a split. */
+void split_watch_node(struct split_record *r, const struct split_node *node, int64_t now_s);
+bool split_node_is_watched(const struct split_node *node, int64_t now_s);
+/* Whether the node is open, or may continue. */
 bool split_node_may_serve(const struct split_node *node, int64_t now_s);
 /* Whether a left-out node with this key may still continue the cluster instead. */
 bool split_may_continue(const struct split_record *r, const char *key, int64_t now_s);
@@ -118,6 +121,8 @@ void split_declare_lost(struct split_record *r, raft_id id);
 bool split_changes_are_open(const struct split_changes *c);
 /* Whether the record lists these changes, or its side has them. */
 bool split_knows_changes(const struct split_record *r, const struct split_changes *c);
+/* Whether a node with this id is open, or has open changes. */
+bool split_awaits_node(const struct split_record *r, raft_id id);
 void split_add_changes(struct split_record *r, const struct split_changes *c);
 /* A backup of `epoch` that ends at `newest` was merged from `common` on. That settles the changes of each node with the
  * same or an older log. */

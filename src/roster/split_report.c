@@ -159,6 +159,9 @@ void split_take_report(struct split_record *record, const struct split_side *own
 		             is_authentic ? &r->sender
 		                          : &(struct split_node){.incarnation = entry->incarnation},
 		             SPLIT_SERVES);
+	} else if (is_authentic && entry->state == SPLIT_LOST && r->sender.state == SPLIT_UNHEARD &&
+	           r->sender.serial > entry->serial) {
+		update_entry(entry, &r->sender, SPLIT_UNHEARD); /* it is back, and still counts */
 	} else if (is_authentic && has_given_way) {
 		update_entry(entry, &r->sender, SPLIT_STOPPED);
 		if (is_other)

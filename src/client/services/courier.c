@@ -7,8 +7,9 @@
 
 #define FIRST_MS 300u /* most commands have ended by then */
 #define ROUND_MS 2000u
-#define CROWD_MS                                                                                   \
-	50u /* more for each client of the cluster, because each round costs TLS handshakes */
+/* Added for each client of the cluster, because each round costs TLS handshakes. */
+#define CROWD_MS    50u
+#define CALM_FACTOR 8u /* for a record whose nodes are not expected to serve again */
 
 static int64_t date_s(const struct courier *co)
 {
@@ -26,14 +27,16 @@ static void carry_to(const struct courier *co, const char *address, const struct
 }
 
 /* Returns whether the record has any node to ask. */
-static bool carry_to_left_out(const struct courier *co, const struct split_record *r,
+static bool carry_to_left_out(struct courier *co, const struct split_record *r,
                               const struct wire_split *m)
 {
 	bool has_any = false;
 
+	co->is_calm = true;
 	for (const struct split_node *n = r->nodes; n < r->nodes + r->n_nodes; n++) {
-		if (!split_node_may_serve(n, date_s(co)))
+		if (!split_node_is_watched(n, date_s(co)))
 			continue;
+		co->is_calm &= !split_node_may_serve(n, date_s(co));
 		has_any = true;
 		if (strcmp(n->address, co->home) != 0)
 			carry_to(co, n->address, m);
@@ -67,7 +70,7 @@ static void spread_report(struct courier *co, const struct split_side *s,
 }
 
 /* If no node of its side answers, the client says what its roster says. Unsigned, that makes the other side warn. */
-static bool spread_roster(const struct courier *co)
+static bool spread_roster(struct courier *co)
 {
 	struct split_report *r;
 	struct buf b = {0};
@@ -129,6 +132,11 @@ void courier_take_status(struct courier *co, const struct link *l, const struct 
 	    (link_is_forwarded(l) && co->home[0] != '\0'))
 		return;
 	(void)snprintf(co->home, sizeof(co->home), "%s", l->address);
+	if (co->is_calm && st->split.n_items > 0 &&
+	    st->split.items[0].newest.index == 0) { /* a node is open */
+		co->is_calm = false;
+		co->due_ms = CLIENT_NEVER;
+	}
 	if (co->due_ms != CLIENT_NEVER)
 		return;
 	co->due_ms = client_now(co->core) + FIRST_MS +
@@ -143,6 +151,12 @@ uint64_t courier_due(const struct courier *co)
 	                                                                          : CLIENT_NEVER;
 }
 
+static uint64_t pause_ms(const struct courier *co)
+{
+	return (ROUND_MS + (uint64_t)CROWD_MS * co->links->most_clients) *
+	       (co->is_calm ? CALM_FACTOR : 1);
+}
+
 void courier_work(struct courier *co)
 {
 	bool goes_on = co->home[0] != '\0';
@@ -154,6 +168,5 @@ void courier_work(struct courier *co)
 	co->awaits_home = co->home[0] != '\0';
 	if (co->awaits_home)
 		carry_to(co, co->home, &(struct wire_split){0});
-	co->due_ms = goes_on ? client_now(co->core) + ROUND_MS + CROWD_MS * co->links->most_clients
-	                     : CLIENT_NEVER;
+	co->due_ms = goes_on ? client_now(co->core) + pause_ms(co) : CLIENT_NEVER;
 }

@@ -10,6 +10,7 @@ struct courier {
 	struct links *links;
 
 	char home[CLIENT_NAME_BYTES]; /* a node whose side has recorded a split; "": none */
+	bool is_calm;                 /* no node of the record is open, or may continue */
 	bool awaits_home;             /* that node has not answered this round's question */
 	uint64_t due_ms;
 };

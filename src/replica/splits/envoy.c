@@ -84,7 +84,7 @@ static void send_round(const struct envoy *e, struct letter *l)
 	const struct split_record *record = &own->side.record;
 
 	for (const struct split_node *n = record->nodes; n < record->nodes + record->n_nodes; n++)
-		if (split_node_is_open(n) || core_date_s(e->core) < n->until_s)
+		if (split_node_is_watched(n, core_date_s(e->core)))
 			send_letter(e, l,
 			            split_has_member(&own->side, n)
 			                    ? addresses_of(e->addresses, n->id)

@@ -8,6 +8,7 @@
 #include "../../raft/conf.h"
 
 #define PROPOSE_MS 100u
+#define SILENT_MS  1000u
 
 _Static_assert(SPLIT_MEMBERS_MAX >= RAFT_MEMBERS_MAX && SPLIT_ADDRESS_BYTES > RAFT_ADDRESS_MAX,
                "a report lists all members");
@@ -24,6 +25,8 @@ struct ledger {
 	uint64_t applied_hash;
 	raft_term draft_term; /* the draft is valid while this node leads in this term */
 	uint64_t propose_ms;
+	struct split_node silent[RAFT_MEMBERS_MAX]; /* standbys */
+	size_t n_silent;
 };
 
 struct ledger *ledger_new(struct core *core, struct changes *changes, struct members *members,
@@ -120,6 +123,23 @@ static void note_member(struct ledger *l, raft_id id)
 	}
 }
 
+/* A standby that was removed while it was silent may have taken over. */
+static void watch_removed_standbys(struct ledger *l)
+{
+	const struct raft_conf *conf = core_conf(l->core);
+	struct raft_peer_status peer;
+
+	for (const struct split_node *n = l->silent; n < l->silent + l->n_silent; n++)
+		if (!raft_conf_is_member(conf, n->id))
+			split_watch_node(&l->draft, n, core_date_s(l->core));
+	l->n_silent = 0;
+	for (const struct raft_member *m = conf->members; m < conf->members + conf->n_members; m++)
+		if (raft_conf_is_standby(conf, m->id) &&
+		    raft_get_peer(core_raft(l->core), m->id, &peer) &&
+		    (peer.match == 0 || core_raft_ms(l->core) - peer.heard_ms > SILENT_MS))
+			l->silent[l->n_silent++] = describe_member(l, m->id);
+}
+
 static void propose_in_roster(struct ledger *l)
 {
 	struct roster next;
@@ -162,6 +182,7 @@ void ledger_work(struct ledger *l)
 	if (!has_draft(l))
 		l->draft = l->applied;
 	l->draft_term = core_status(l->core).term;
+	watch_removed_standbys(l);
 	for (size_t i = l->draft.n_nodes > 0 ? raft_conf_members(core_conf(l->core), ids) : 0;
 	     i-- > 0;)
 		note_member(l, ids[i]);
@@ -270,7 +291,7 @@ void ledger_get_status(const struct ledger *l, struct wire_split_status *st)
 
 	for (const struct split_node *node = r->nodes;
 	     node < r->nodes + r->n_nodes && n < WIRE_SPLIT_ITEMS_MAX; node++) {
-		st->needs_couriers |= split_node_may_serve(node, core_date_s(l->core));
+		st->needs_couriers |= split_node_is_watched(node, core_date_s(l->core));
 		if (!split_node_is_open(node))
 			continue;
 		st->items[n] =
@@ -284,5 +305,5 @@ void ledger_get_status(const struct ledger *l, struct wire_split_status *st)
 			st->items[n++] = describe_changes(r, &r->changes[i]);
 	qsort(st->items + n_nodes, n - n_nodes, sizeof(*st->items), compare_items);
 	st->n_items = n;
-	st->has_record = r->n_nodes > 0;
+	st->has_record = r->n_nodes > 0 && (r->n_epochs > 0 || r->rival.term != 0 || n > 0);
 }
