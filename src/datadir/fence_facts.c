@@ -22,6 +22,8 @@ struct fence_facts fence_facts_of(const struct split_report *r)
 
 	if (!split_report_has_winner(r))
 		return (struct fence_facts){0};
+	facts.is_distrusted = facts.has_record && !facts.is_member && r->sender.key[0] != '\0' &&
+	                      !split_may_continue(&winner->record, r->sender.key, 0);
 	memcpy(facts.save_error, r->save_error, sizeof(facts.save_error));
 	for (size_t i = 0; i < winner->n_members; i++) {
 		facts.winners[i].id = winner->members[i].id;

@@ -18,6 +18,7 @@ struct fence_facts {
 	size_t n_winners, n_companions;
 
 	bool is_member;                          /* of the winner */
+	bool is_distrusted; /* a recovery of this node would not stop the winner */
 	bool will_follow, has_yielded, is_filed; /* see split_report.h */
 	struct split_changes changes;
 	char save_error[256];

@@ -1,6 +1,5 @@
 #include "split_files.h"
 
-#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -61,33 +60,4 @@ void split_files_read_yield(const char *dir, char address[WIRE_TEXT_MAX])
 
 	(void)files_read_start(datadir_path(path, dir, DATADIR_YIELD_TO), address, WIRE_TEXT_MAX);
 	address[strcspn(address, "\n")] = '\0';
-}
-
-/* Search for the first `len` bytes of `dir`, followed by the pattern `middle`, and then the file `name`. */
-static bool find_below(const char *dir, size_t len, const char *middle, const char *name,
-                       char path[DATADIR_PATH_MAX])
-{
-	struct buf pattern = {0};
-	glob_t found = {0};
-
-	for (size_t i = 0; i < len; i++)
-		buf_printf(&pattern, "%s%c", strchr("*?[\\", dir[i]) != NULL ? "\\" : "", dir[i]);
-	buf_printf(&pattern, "%s/%s", middle, name);
-	(void)snprintf(path, DATADIR_PATH_MAX, "%s",
-	               glob((const char *)pattern.data, 0, NULL, &found) == 0 ? found.gl_pathv[0]
-	                                                                      : "");
-	globfree(&found);
-	buf_free(&pattern);
-	return path[0] != '\0';
-}
-
-bool split_files_find_backup(const char *dir, struct raft_pos newest, char path[DATADIR_PATH_MAX])
-{
-	const struct split_backup_name name = split_backup_name(newest);
-	const char *slash = strrchr(dir, '/');
-
-	return find_below(dir, strlen(dir), "", name.text, path) ||
-	       find_below(dir, strlen(dir), ".*", name.text, path) ||
-	       (slash != NULL &&
-	        find_below(dir, (size_t)(slash - dir), ".left-*/*", name.text, path));
 }

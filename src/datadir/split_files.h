@@ -18,7 +18,4 @@ int split_files_ask_to_yield(const char *dir, const char *address, struct rfs_er
 void split_files_cancel_yield(const char *dir);
 void split_files_read_yield(const char *dir, char address[WIRE_TEXT_MAX]);
 
-/* Find the backup of the changes that end at `newest`: in `dir`, or where `rebuild`, `rejoin` or `leave` has moved it. */
-bool split_files_find_backup(const char *dir, struct raft_pos newest, char path[DATADIR_PATH_MAX]);
-
 #endif

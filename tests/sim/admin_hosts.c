@@ -185,7 +185,7 @@ static void gather_backups(const struct sim_node *on, struct facts *f)
 		const struct split_backup_name name = split_backup_name(split->items[i].newest);
 
 		if (splits_find_backup(on, name.text) != NULL)
-			SET_TEXT(f->split_backups[i], NODE_DIR "/%s", name.text);
+			SET_TEXT(f->split_sources[i].path, NODE_DIR "/%s", name.text);
 	}
 }
 

@@ -177,10 +177,12 @@ static bool warn_if_fenced(const struct ctl *ctl, const char *dir)
 
 	if (!fence.has_stopped || fence.will_follow)
 		return false;
-	(void)ctl_error(
-	        ctl, CTL_DONE,
-	        "warning: another side has continued without this node. If it still runs, it stops "
-	        "when it hears of this recovery, and its changes then need a merge");
+	(void)ctl_error(ctl, CTL_DONE, "warning: another side has continued without this node. %s",
+	                fence.is_distrusted
+	                        ? "It no longer trusts this node, so only 'raftctl rejoin' on its "
+	                          "hosts stops it, and its clients must join again"
+	                        : "If it still runs, it stops when it hears of this recovery, and "
+	                          "its changes then need a merge");
 	return true;
 }
 

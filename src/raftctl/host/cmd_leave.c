@@ -234,10 +234,9 @@ static int leave_cluster(struct host *h, struct rfs_err *err)
 	if (h->state == HOST_REMOVED)
 		host_print_step("deleted the data and the keys in %s", h->data_dir);
 	else
-		host_print_step(
-		        "kept the data and the keys as %s/*.left-*; delete them when you "
-		        "no longer need them, and 'raftctl split' lists no changes to merge",
-		        h->data_dir);
+		host_print_step("kept the data and the keys as %s/*.left-*; delete them when you "
+		                "no longer need them, and 'raftctl split' lists nothing",
+		                h->data_dir);
 	if (!is_clone) /* backups with its name may be those of the original */
 		old_data_print(h);
 	return 0;

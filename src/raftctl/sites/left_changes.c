@@ -7,6 +7,7 @@
 #include "../../base/clock.h"
 #include "../../base/log.h"
 #include "../../base/subprocess.h"
+#include "../../datadir/former_data.h"
 #include "../../datadir/lock.h"
 #include "../../datadir/split_files.h"
 #include "../host/programs/host_data.h"
@@ -74,8 +75,12 @@ static int explain_failure(const struct host *h, struct rfs_err *err)
 
 int left_changes_secure(const struct host *h, const char *contact, struct rfs_err *err)
 {
+	char dir[PATH_MAX];
 	uint64_t deadline_ms;
 
+	/* The host has restarted after an earlier run had moved the data. */
+	if (former_data_is_empty(host_node_path(h, dir)))
+		return 0;
 	if (!is_filed_at(h, contact) && restart_to_yield(h, contact, err) != 0)
 		return rfs_err_prefix(err, "cannot restart node %llu", ull(h->id));
 	deadline_ms = clock_mono_ms() + 3 * h->ctl->timeout_ms;
@@ -138,9 +143,10 @@ static void print_backup(const struct host *h, const char *old_nodes)
 	if (link(saved, file) != 0 && errno != EEXIST)
 		memcpy(file, saved, sizeof(file));
 	(void)host_config_path(h, HOST_CLUSTER_FILE, cluster);
-	host_print_step("%s%llu changes were made only at the old site, and are kept in %s:",
+	host_print_step("%s%llu %s made only at the old site, and %s kept in %s:",
 	                fence.changes.is_partial ? "at least " : "", ull(fence.changes.count),
-	                file);
+	                fence.changes.count == 1 ? "change was" : "changes were",
+	                fence.changes.count == 1 ? "is" : "are", file);
 	run_raftctl(argv);
 	merge = SHELL_LINE("raftctl", "merge", file, "--after", after);
 	host_add_data_dir(&merge, h);
@@ -154,7 +160,13 @@ void left_changes_print(const struct host *h)
 	glob_t found = {0};
 
 	/* The names end with the date, so the last one is the newest. */
-	if (glob(host_data_path(h, HOST_NODES_DIR ".left-*", pattern), 0, NULL, &found) == 0)
-		print_backup(h, found.gl_pathv[found.gl_pathc - 1]);
+	(void)glob(host_data_path(h, HOST_NODES_DIR ".left-*", pattern), 0, NULL, &found);
+	for (size_t i = found.gl_pathc; i-- > 0;) {
+		if (former_data_is_empty(
+		            shell_format("%s/%llu", found.gl_pathv[i], ull(h->id)).text))
+			continue;
+		print_backup(h, found.gl_pathv[i]);
+		break;
+	}
 	globfree(&found);
 }

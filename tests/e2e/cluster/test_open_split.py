@@ -85,6 +85,56 @@ def test_the_old_site_gives_way_to_its_removed_standby(env):
     end_a_split_brain(env, keeps_old_site=False)
 
 
+@limit(180)
+def test_a_client_of_the_old_site_finds_its_removed_standby(env):
+    with ManagedCluster(env.dir, namespaces=["a", "d", "web"], quick_end=True) as cluster:
+        a = cluster.host("a").init()
+        d, = join_standbys(cluster, a, "d")
+        web = cluster.host("web").join(a.invite(), "--mount-only")
+        wait_applied(d, a)
+        cluster.network.isolate("d")
+        d.ctl("takeover", CONFIRM)
+        d.ctl("split", "close")
+        roster = (web.data / "tls/roster").read_bytes()
+        a.ctl("member", "remove", "d", "--yes")
+        equal(a.ctl("split"), "no split is open\n", "the record after a mere removal")
+        wait_for(lambda: (web.data / "tls/roster").read_bytes() != roster, 30, "the client to learn of the removal")
+        cluster.network.nft("web", "flush set ip e2e silent")
+        cluster.network.nft("d", "flush set ip e2e silent")  # a still drops its packets
+        for host in a, d:
+            wait_says(host, "doctor", "split brain")
+
+
+@limit(180)
+def test_doctor_finds_the_data_of_a_host_that_left_unaware(env):
+    with two_sides(env) as (network, a, d, web):
+        a.ctl("leave", "--force")
+        a.stop()
+        network.heal()
+        a.join(d.invite(), "--mount-only")
+        check(not re.search(r"rm -r \S*/nodes", a.ctl("doctor", code=None)), "doctor advises deleting the changes")
+        a.ctl(*advice_of(a, "backup"))
+        for command in "merge", "split close":
+            d.ctl(*advice_of(a, command))
+        check_one_cluster(d, web)
+
+
+@limit(180)
+def test_rejoin_continues_after_a_power_cut_behind_the_move(env):
+    with two_sides(env) as (network, a, d, web):
+        network.heal()
+        wait_says(d, "split", "not merged")
+        check("second cluster" not in d.ctl("doctor", code=None), "a node that has stopped counts as a second cluster")
+        a.stop()
+        (a.data / ".rejoin").mkdir()
+        (a.data / "nodes").rename(a.data / "nodes.left-20270101T000000Z")
+        a.launch()
+        wait_for(lambda: (a.data / "nodes/1/store").exists(), 30, "an empty node")
+        check(re.search(r"copy +of-a", a.ctl("rejoin", *d.invite("--role", "standby"))), "rejoin does not list the changes")
+        merge_as_advised(a)
+        check_one_cluster(d, web)
+
+
 @limit(120)
 def test_a_returning_standby_keeps_its_newer_writes(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:

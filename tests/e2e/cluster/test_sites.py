@@ -155,7 +155,7 @@ def test_a_takeover_the_return_of_the_old_site_and_the_way_back(env):
         cluster.network.heal()
         wait_for(lambda: not writes(a / "left", "only the old site has this"), 30, "the old site to give up")
         Doctor(env, a.toml, a.inside).finds(r"problem .*has taken over.*raftctl rejoin", others=".")
-        says(a.ctl("leave", "--dry-run"), r"\d changes of this node are not carried over")
+        says(a.ctl("leave", "--dry-run"), r"\d of this node's changes will not be carried over")
         invitation = d.invite("--role", "standby", "--uses", 2)
         says(a.ctl("rejoin", invitation[0], invitation[1][:-4] + "aaaa", code=4), "token")
         said = a.ctl("rejoin", *invitation)
@@ -210,7 +210,7 @@ def test_rejoin_saves_the_changes_of_a_paused_node(env):
         Doctor(env, a.toml, a.inside).finds(r"problem membership: a signal has stopped .* -> kill -CONT")
         invitation = d.invite("--role", "standby")
         for _ in range(2):
-            says(a.ctl("rejoin", *invitation), r"\d changes were made only at the old site", r"copy +left\n")
+            says(a.ctl("rejoin", *invitation), r"\d change(s were| was) made only at the old site", r"copy +left\n")
         (a.data / ".rejoin").mkdir()  # as if the command had been killed at its very end
         d.ctl("switchover", "a")
         says(a.ctl("rejoin", *invitation), "is a voter of cluster", r"copy +left\n")

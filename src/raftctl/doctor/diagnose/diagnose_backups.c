@@ -63,8 +63,10 @@ static void report_old_data(const struct old_data *old, struct report *r)
 		old_data_describe(&old->items[i], &text);
 		report_add(r, FINDING_WARNING, "%s", (const char *)text.data);
 		report_step(r, SHELL_LINE("ls", "-l", old->items[i].dir));
-		report_only_if(r, "the cluster works, and you need nothing of that");
-		report_step(r, old_data_delete_command(&old->items[i]));
+		if (!old->items[i].may_need_merge) {
+			report_only_if(r, "the cluster works, and you need nothing of that");
+			report_step(r, old_data_delete_command(&old->items[i]));
+		}
 		buf_free(&text);
 	}
 	if (old->code != 0)

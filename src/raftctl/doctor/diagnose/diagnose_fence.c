@@ -62,7 +62,7 @@ static void advise_following(struct diagnosis *d, const struct node_facts *node)
 			advise_node_resume(d, node);
 		report_task(d->report, "make sure that this node reaches the other side, and that "
 		                       "the other side has a leader");
-		advise_doctor(d, "again, when the other side has recorded this node's changes");
+		advise_doctor(d, "again, when the other side has recorded the changes");
 		return;
 	}
 	if (!has_host && is_witness(d, node))

@@ -268,12 +268,20 @@ static struct reception find_reception(const struct facts *f)
 	return found;
 }
 
-/* Only a node that runs learns why it is refused, and which of its changes the others lack. */
+/* Only a node that runs and can write notes why it is refused, and which of its changes the others lack. */
 static bool report_unaware_node(struct diagnosis *d)
 {
-	if (d->facts->n_nodes == 0 || !d->facts->nodes[0].is_paused)
+	const struct node_facts *node = d->facts->nodes;
+
+	if (d->facts->n_nodes == 0)
 		return false;
-	diagnose_paused_node(d, d->facts->nodes);
+	if (node->is_paused)
+		diagnose_paused_node(d, node);
+	else if (node->disk.code == -ENOSPC || node->disk.code == -EDQUOT ||
+	         (node->disk.total_bytes > 0 && node->disk.free_bytes == 0))
+		diagnose_disks(d);
+	else
+		return false;
 	return true;
 }
 
@@ -401,7 +409,8 @@ void diagnose_membership(struct diagnosis *d)
 
 		if (leader == NULL)
 			continue;
-		report_left_out_node(d, node, leader);
+		if (!report_unaware_node(d))
+			report_left_out_node(d, node, leader);
 		d->explains_all = true;
 		return;
 	}

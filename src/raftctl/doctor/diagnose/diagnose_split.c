@@ -29,8 +29,8 @@ static void advise_giving_way(struct diagnosis *d)
 		report_task(
 		        d->report,
 		        facts_is_managed(d->facts)
-		                ? "choose the side that continues, and follow doctor on a node's "
-		                  "host of the other one"
+		                ? "choose the side that continues, and follow doctor on a server "
+		                  "of the other one"
 		                : "let a node of each side reach the other; one side then stops");
 		return;
 	}
@@ -52,6 +52,30 @@ static void advise_fetching(struct diagnosis *d)
 	                 "there; stops that whole side, and saves its changes for a merge");
 }
 
+static void advise_merging(struct diagnosis *d, const char *backup, raft_index common)
+{
+	report_explained(
+	        d->report,
+	        SHELL_LINE("raftctl", "merge", shell_path(backup).text, "--after",
+	                   shell_number(common).text, "--cluster", d->facts->cfg.path),
+	        "carries the changes over, and names the files that both sides have changed");
+}
+
+static void report_moved_data(struct diagnosis *d, raft_id id, const struct split_source *source)
+{
+	const struct shell_arg backup = shell_format("%s.backup", shell_path(source->path).text);
+
+	report_add(d->report, FINDING_WARNING,
+	           "a takeover or recovery has left out node %llu, and its old data on this host "
+	           "may have changes that the cluster lacks",
+	           ull(id));
+	report_step(d->report, SHELL_LINE("raftctl", "backup", backup.text, "--with-history",
+	                                  "--from-data", shell_path(source->path).text));
+	advise_merging(d, backup.text, source->common);
+	advise_as_admin(d, SHELL_LINE("raftctl", "split", "close", shell_number(id).text),
+	                "stops waiting for that node");
+}
+
 static bool report_nodes(struct diagnosis *d, const struct wire_split_status *split, bool serves)
 {
 	struct shell_line close = SHELL_LINE("raftctl", "split", "close");
@@ -61,8 +85,14 @@ static bool report_nodes(struct diagnosis *d, const struct wire_split_status *sp
 
 	for (const struct wire_split_item *item = split->items;
 	     item < split->items + split->n_items; item++) {
+		const struct split_source *source = &d->facts->split_sources[item - split->items];
+
 		if (splits_is_changes(item) || item->serves != serves)
 			continue;
+		if (source->path[0] != '\0') {
+			report_moved_data(d, item->id, source);
+			continue;
+		}
 		buf_printf(&text, "%s", n > 0 ? "; " : "");
 		splits_put_item(item, &text);
 		SHELL_ADD(&close, shell_number(item->id).text);
@@ -100,18 +130,16 @@ static void report_changes(struct diagnosis *d, const struct wire_split_status *
 		item++;
 	if (item == split->items + split->n_items)
 		return;
-	backup = d->facts->split_backups[item - split->items];
+	backup = d->facts->split_sources[item - split->items].path;
 	splits_put_item(item, &text);
+	if (item > split->items)
+		buf_printf(&text,
+		           ". The other nodes may have newer ones, so wait for them if you can");
 	report_add(d->report, FINDING_WARNING, "since a takeover or recovery, %s",
 	           (const char *)text.data);
 	buf_free(&text);
 	if (backup[0] != '\0')
-		report_explained(
-		        d->report,
-		        SHELL_LINE("raftctl", "merge", shell_path(backup).text, "--after",
-		                   shell_number(item->common).text, "--cluster",
-		                   d->facts->cfg.path),
-		        "carries them over, and names the files that both sides have changed");
+		advise_merging(d, backup, item->common);
 	else if (facts_own_node(d->facts, item->id) == NULL)
 		advise_doctor_at(d, item);
 	else
@@ -119,7 +147,8 @@ static void report_changes(struct diagnosis *d, const struct wire_split_status *
 		            "find the file %s in the old data of this host, and give it to "
 		            "'raftctl merge --after %llu'",
 		            split_backup_name(item->newest).text, ull(item->common));
-	report_only_if(d->report, "that node's data is gone for good, or you give up its changes");
+	report_only_if(d->report,
+	               "the data of that node is gone for good, or you give up its changes");
 	advise_as_admin(
 	        d,
 	        SHELL_LINE("raftctl", "split", "close", shell_number(item->id).text, "--discard"),

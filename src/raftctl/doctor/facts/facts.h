@@ -230,8 +230,12 @@ struct facts {
 	/* The id of a remote node that this host cannot reach, although this host's node still receives data from it. 0
 	 * if there is none. */
 	raft_id heard_node;
-	/* For each item of splits_of_survey(): the backup on this host that has its changes, or "". */
-	char split_backups[WIRE_SPLIT_ITEMS_MAX][DATADIR_PATH_MAX];
+	struct split_record split_record; /* from this host's roster */
+	/* For each item of splits_of_survey(): the backup of the changes, or the moved data of the node. */
+	struct split_source {
+		char path[DATADIR_PATH_MAX]; /* "": it is not on this host */
+		raft_index common;           /* only for a node */
+	} split_sources[WIRE_SPLIT_ITEMS_MAX];
 	/* A node that still runs although `raftctl recover` has excluded it from the cluster. Its id is 0 if there is
 	 * none. */
 	struct config_node outsider;

@@ -10,8 +10,6 @@
 #include <unistd.h>
 #include "../../../base/clock.h"
 #include "../../../client/health/warnings.h"
-#include "../../../client/health/splits.h"
-#include "../../../datadir/left_out.h"
 #include "../../../tls/host_files.h"
 #include "../../core/identity.h"
 #include "../../core/probe.h"
@@ -95,76 +93,6 @@ static void forget_outdated_nodes(struct facts *f)
 		    own->lock.failure.code != -ENOTUNIQ && config_same_address(&own->at, &n->at))
 			f->nodes[own - f->nodes] = f->nodes[--f->n_nodes];
 	}
-}
-
-/* ---- nodes that still run although `raftctl recover` on this host has excluded them ---- */
-
-static int probe_list(const void *dir, void *list)
-{
-	left_out_read(dir, list);
-	return 0;
-}
-
-/* Whether a current member has the address `at`. A host that `raftctl recover` has excluded may have joined again
- * since. */
-static bool belongs_to_member(const struct facts *f, const struct config_node *at)
-{
-	const struct wire_status *members = survey_membership(f->survey);
-
-	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
-	     n++)
-		if (config_same_address(&n->at, at) && survey_member_of(members, n->at.id) != NULL)
-			return true;
-	return false;
-}
-
-/* `at` is the address of a node that `raftctl recover` has excluded. If the answers in `s` show that this node still
- * runs, record it in `f`. With TLS, the node rejects this host's certificate, so a rejection counts as an answer. */
-static void take_answer(struct facts *f, const struct config_node *at, const struct survey *s)
-{
-	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
-		if (config_same_address(&n->at, at) &&
-		    (n->reachable || n->err.code == RFS_EIDENTITY ||
-		     survey_sign_of(n) == SIGN_STALLS))
-			*(at->is_witness ? &f->former_witness : &f->outsider) = *at;
-}
-
-/* Check whether the nodes that `raftctl recover` has excluded are still running. Sets f->outsider and
- * f->former_witness. */
-static void gather_left_out(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
-{
-	struct left_out list = {0};
-	struct rfs_err ignored = {0};
-	const struct survey *s;
-	struct ctl *ask;
-
-	if (f->survey == NULL || !f->survey->answered || f->n_nodes == 0 ||
-	    probe_run(f->nodes[0].data_dir, &list, sizeof(list), timeout_ms, probe_list) != 0)
-		return;
-	ask = ctl_new_second(connection);
-	ask->args.cluster = f->config_path;
-	for (size_t i = 0; i < list.n; i++)
-		if (!belongs_to_member(f, &list.nodes[i]))
-			ask->args.endpoints[ask->args.n_endpoints++] = list.nodes[i];
-	if (ask->args.n_endpoints > 0 && ctl_open(ask, &ignored) == 0) {
-		s = ctl_survey(ask, timeout_ms, timeout_ms);
-		for (size_t i = ask->args.n_endpoints; i-- > 0;)
-			take_answer(f, &ask->args.endpoints[i], s);
-	}
-	ctl_free_second(connection, ask);
-}
-
-static int probe_split_backups(const void *facts, void *result)
-{
-	const struct facts *f = facts;
-	const struct wire_split_status *split = splits_of_survey(f->survey);
-	char(*paths)[DATADIR_PATH_MAX] = result;
-
-	for (size_t i = 0; i < split->n_items; i++)
-		for (size_t k = 0; k < f->n_nodes && paths[i][0] == '\0'; k++)
-			(void)split_files_find_backup(f->nodes[k].data_dir, split->items[i].newest,
-			                              paths[i]);
-	return 0;
 }
 
 /* ---- backups, rights and the quota ---- */
@@ -267,10 +195,7 @@ void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 	gather_senders(f, timeout_ms);
 	if (f->has_record && host_has_node(&f->host) && f->survey != NULL)
 		f->has_original = host_has_original(&f->host, f->survey);
-	gather_left_out(f, connection, timeout_ms);
-	if (f->survey != NULL && splits_of_survey(f->survey)->n_items > 0)
-		(void)probe_run(f, f->split_backups, sizeof(f->split_backups), timeout_ms,
-		                probe_split_backups);
+	gather_split(f, connection, timeout_ms);
 	gather_certificates(f, timeout_ms);
 	gather_rights(f, connection, timeout_ms);
 	gather_quota(f, connection);

@@ -37,6 +37,10 @@ void gather_node(const struct facts *f, struct node_facts *node, uint64_t timeou
 /* Set f->answers_instead. */
 void gather_wrong_addresses(struct facts *f, struct ctl *connection, uint64_t timeout_ms);
 
+/* ---- gather_split.c ---- */
+
+void gather_split(struct facts *f, struct ctl *connection, uint64_t timeout_ms);
+
 /* ---- gather_progress.c ---- */
 
 /* Update f->progress. Call this each time the nodes have been asked for their status. Returns whether some member still

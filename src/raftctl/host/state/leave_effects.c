@@ -325,8 +325,8 @@ static void print_left_changes(const struct host *h)
 	const struct fence_facts fence = fence_facts_read(host_node_path(h, dir));
 
 	if (fence.changes.node != 0)
-		host_print_step("- %s%llu changes of this node are not carried over to the "
-		                "cluster. 'raftctl doctor' shows how to merge them",
+		host_print_step("- %s%llu of this node's changes will not be carried over to the "
+		                "cluster. 'raftctl rejoin' does that",
 		                fence.changes.is_partial ? "at least " : "",
 		                ull(fence.changes.count));
 	else if (fence.has_stopped && !fence.is_filed)

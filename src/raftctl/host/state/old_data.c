@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../../../base/mem.h"
+#include "../../../datadir/fence_facts.h"
 #include "../../../datadir/paths.h"
 #include "../../../tls/host_files.h"
 #include "../../core/offer.h"
@@ -56,14 +57,26 @@ static struct old_item *note_item(struct old_data *old, enum old_kind kind, cons
 
 /* ---- directories that `raftctl leave` has renamed ---- */
 
+/* After a join, the cluster's record decides. */
+static bool may_need_merge(const struct search *s, const char *dir, raft_id id)
+{
+	const struct fence_facts fence = fence_facts_read(dir);
+
+	if (s->roster.split.n_nodes > 0)
+		return split_awaits_node(&s->roster.split, id);
+	return fence.has_stopped && (fence.changes.node != 0 || !fence.is_filed);
+}
+
 static void note_node(struct search *s, const char *nodes_dir, const char *name)
 {
 	char dir[DATADIR_PATH_MAX];
+	struct old_item *item;
 
 	(void)datadir_path(dir, nodes_dir, name);
 	if ((datadir_has(dir, DATADIR_LOG) || datadir_has(dir, DATADIR_STORE)) &&
-	    !datadir_has(dir, DATADIR_WITNESS))
-		(void)note_item(s->found, OLD_NODE, nodes_dir, "");
+	    !datadir_has(dir, DATADIR_WITNESS) &&
+	    (item = note_item(s->found, OLD_NODE, nodes_dir, "")) != NULL)
+		item->may_need_merge |= may_need_merge(s, dir, strtoull(name, NULL, 10));
 }
 
 static void note_renamed(struct search *s, const char *data_dir, const char *name)
@@ -218,9 +231,14 @@ static void print_found(const struct search *s)
 		struct buf text = {0};
 
 		old_data_describe(&old->items[i], &text);
-		offer_print(stdout, old_data_delete_command(&old->items[i]).text,
-		            "warning: %s. If you need nothing of that, type",
-		            (const char *)text.data);
+		if (old->items[i].may_need_merge)
+			host_print_step("warning: %s. Keep it: once this host has joined again, "
+			                "'raftctl doctor' shows how to merge its changes",
+			                (const char *)text.data);
+		else
+			offer_print(stdout, old_data_delete_command(&old->items[i]).text,
+			            "warning: %s. If you need nothing of that, type",
+			            (const char *)text.data);
 		buf_free(&text);
 	}
 	if (old->code != 0)
