@@ -13,8 +13,8 @@ struct fence_facts {
 		raft_id id;
 		char address[SPLIT_ADDRESS_BYTES];
 	} winners[SPLIT_MEMBERS_MAX];
-	raft_id companions
-	        [SPLIT_MEMBERS_MAX]; /* the other members of the node's own side that the winner has left out */
+	/* The other members of the node's own side that the winner has left out. */
+	raft_id companions[SPLIT_MEMBERS_MAX];
 	size_t n_winners, n_companions;
 
 	bool is_member;                          /* of the winner */

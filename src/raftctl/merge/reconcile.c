@@ -142,10 +142,13 @@ static const struct tree_name *future_parent(const struct tree_name *name)
 /* Each side may have moved one directory into the other. */
 static bool leads_into_cycle(const struct tree_name *name)
 {
-	for (const struct tree_name *fast = name;
-	     (fast = future_parent(fast)) != NULL && (fast = future_parent(fast)) != NULL;)
+	for (const struct tree_name *fast = future_parent(name); fast != NULL;
+	     fast = future_parent(fast)) {
+		if ((fast = future_parent(fast)) == NULL)
+			break;
 		if ((name = future_parent(name)) == fast)
 			return true;
+	}
 	return false;
 }
 

@@ -143,10 +143,12 @@ static void report_changes(struct diagnosis *d, const struct wire_split_status *
 	else if (facts_own_node(d->facts, item->id) == NULL)
 		advise_doctor_at(d, item);
 	else
-		report_task(d->report,
-		            "find the file %s in the old data of this host, and give it to "
-		            "'raftctl merge --after %llu'",
-		            split_backup_name(item->newest).text, ull(item->common));
+		report_explained(d->report,
+		                 SHELL_LINE("raftctl", "merge", "BACKUP", "--after",
+		                            shell_number(item->common).text, "--cluster",
+		                            d->facts->cfg.path),
+		                 "BACKUP is the file %s in the old data",
+		                 split_backup_name(item->newest).text);
 	report_only_if(d->report,
 	               "the data of that node is gone for good, or you give up its changes");
 	advise_as_admin(
