@@ -8,7 +8,7 @@
 
 /* The pause between two rounds grows by a quarter. */
 #define PAUSE_MS_MIN 250u
-#define PAUSE_MS_MAX 3000u
+#define PAUSE_MS_MAX 2000u
 
 struct envoy {
 	struct core *core;
