@@ -63,8 +63,8 @@ static void freeze_node(struct sim_node *v)
 			admin_host_of(v)->cuts |= (1u << to) & ~(1u << v->at);
 }
 
-/* Make the faults that are now in effect permanent. Also switch off the invariant checks of watch.h, because `raftctl
- * recover` forks the Raft log on purpose. */
+/* Make the faults that are now in effect permanent. Also switch off the invariant checks of watch.h, because these
+ * faults lose more disks than Raft allows. */
 static void freeze_faults(struct sim *s)
 {
 	sim_trace(s, "the faults are frozen");

@@ -9,6 +9,7 @@
 #include "../../src/raft/conf.h"
 #include "../../src/raftctl/doctor/facts/report.h"
 #include "admin.h"
+#include "host.h"
 #include "splits.h"
 #include "watch.h"
 
@@ -206,6 +207,11 @@ static bool is_named_host_unaware(struct visit *w)
 	return w->unaware != NULL;
 }
 
+static bool still_serves(struct visit *w)
+{
+	return !splits_read_fence(w->on).has_stopped;
+}
+
 static const struct condition {
 	const char *beginning;
 	/* Evaluates the condition; NULL if it is never true in a simulation. */
@@ -232,6 +238,7 @@ static const struct condition {
         {"you continue with this side instead", is_winner_lost},
         {"it says the same there, and you continue with that side", prefers_other_side},
         {"doctor there shows no way to this side", is_named_host_unaware},
+        {"doctor says the same afterwards", still_serves},
         {"that node cannot be repaired", NULL},
         /* With the next three conditions, doctor advises a restart as a mere guess. No simulated fault needs such a
          * restart, so they count as false. */
@@ -301,6 +308,17 @@ static bool find_working_host(struct visit *w, struct sim_node *v, const char *l
 	FOR_EACH_NODE (v->sim, other)
 		if (has_no_leader(w))
 			visit_host(w, other);
+	return true;
+}
+
+static bool run_client(struct visit *w, struct sim_node *v, const char *line)
+{
+	struct sim_host *h = v->sim->admin->raftctl;
+
+	host_boot(h, &(struct client_opts){0});
+	admin_wait(v->sim, strtoull(line + strlen("timeout "), NULL, 10) * 1000000);
+	host_switch_off(h);
+	w->has_acted = true;
 	return true;
 }
 
@@ -452,6 +470,7 @@ static const struct command {
         {"raftctl doctor  # on node", visit_named_hosts},
         {"raftctl doctor  # on the host of node", visit_named_hosts},
         {"raftctl doctor", type_doctor},
+        {"timeout 10 raftctl watch", run_client},
         {"nft list ruleset", open_firewall},
         {"# allow outgoing connections", open_firewall},
         {"ip link ", lower_mtu},

@@ -113,7 +113,9 @@ static void send_roster(struct sim_node *v, unsigned to, const struct wire_roste
 		watch_authority_key_sent(&s->certs->all[to], m->authority_key);
 		s->certs->all[v->at].owes_key &= ~(1u << to);
 	}
-	if (s->blocked[v->at][to] || net_copies(s) == 0) {
+	if (s->blocked[v->at][to] ||
+	    (s->plan.takeover != 0 && connection_is_blocked(v, &s->nodes[to])) ||
+	    net_copies(s) == 0) {
 		connection_cut(v, &s->nodes[to]);
 		return;
 	}

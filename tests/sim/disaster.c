@@ -194,7 +194,6 @@ static void (*const events[])(struct sim_node *v) = {
         switch_over,
         move_host,
         lose_host,
-        fill_disk,
         switch_host_off,
         reboot_site,
         cut_site_off,
@@ -202,6 +201,14 @@ static void (*const events[])(struct sim_node *v) = {
         heal_for_client,
         heal_all_links,
 };
+
+static void cause_event(struct sim_node *v)
+{
+	const size_t n = sizeof(events) / sizeof(events[0]);
+	const uint64_t i = draw(v->sim, n + (v->sim->plan.disaster == DISASTER_WITH_FAULTS));
+
+	(i < n ? events[i] : fill_disk)(v);
+}
 
 /* ---- the phases ---- */
 
@@ -268,13 +275,14 @@ void disaster_run(struct sim *s)
 	admin_begin(s);
 	loads_stop(s, NULL);
 	build_sites(s);
-	begin_faults(s);
+	if (s->plan.disaster == DISASTER_WITH_FAULTS)
+		begin_faults(s);
 	split_cluster(s);
 	for (uint64_t n = draw(s, EVENTS_MAX); n > 0; n--) {
 		struct sim_node *v = &s->nodes[draw(s, s->plan.nodes)];
 
 		admin_wait(s, draw(s, draw(s, 3) == 0 ? 50000 : NOTICE_US));
-		events[draw(s, sizeof(events) / sizeof(events[0]))](v);
+		cause_event(v);
 	}
 	end_faults(s);
 	s->disaster->think_us *= 4;

@@ -1,8 +1,7 @@
 /* Checks that two sides which take writes do not stay green once a host connects them. */
-#include <string.h>
 #include "../../src/client/health/splits.h"
-#include "../../src/replica/replica_priv.h"
 #include "disaster.h"
+#include "splits.h"
 #include "watch.h"
 
 #define POLL_US 200000u
@@ -13,24 +12,6 @@ static bool follows(const struct sim_node *v, const struct sim_node *leader)
 	       raft_get_status(v->raft).leader == leader->id && !v->sim->blocked[v->at][leader->at];
 }
 
-static bool has_left_out(const struct sim_node *v, const struct sim_node *other)
-{
-	const struct split_record *r = ledger_record(v->replica->ledger);
-
-	for (const struct split_node *n = r->nodes; n < r->nodes + r->n_nodes; n++)
-		if (strcmp(n->address, node_address(other)) == 0)
-			return true;
-	return false;
-}
-
-static bool has_member(const struct sim_node *v, const struct sim_node *other)
-{
-	const struct raft_member *m = raft_conf_member(&v->conf_now, other->id);
-
-	return m != NULL && m->incarnation == other->incarnation &&
-	       strcmp(m->address, node_address(other)) == 0;
-}
-
 /* Whether `from`, or one of its clients, knows the address of `to` and can connect to it. */
 static bool has_way(const struct sim_node *from, const struct sim_node *to)
 {
@@ -39,10 +20,11 @@ static bool has_way(const struct sim_node *from, const struct sim_node *to)
 	for (unsigned site = 0; site < DISASTER_SITES; site++) {
 		const struct sim_host *h = s->disaster->writers[site].host;
 
-		if (has_left_out(from, to) && host_reaches(h, to) && tcp_is_connected(h, from))
+		if (splits_has_left_out(from, to) && host_reaches(h, to) &&
+		    tcp_is_connected(h, from))
 			return true;
 	}
-	return !s->blocked[from->at][to->at] && (has_left_out(from, to) || has_member(from, to));
+	return !s->blocked[from->at][to->at] && splits_knows_address(from, to);
 }
 
 static bool has_rival_in_reach(const struct sim_node *leader)

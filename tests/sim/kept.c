@@ -151,15 +151,19 @@ const struct kept_plan kept_plans[] = {
         {"urgent_version_fails", 228, "plain,sync_turns,sync_edits=0,history,founders=1",
          "returns to the last good version"},
         /* A new host fails the version on which the others have settled. */
-        {"new_host_fails", 10088, "loads=0,sync_turns,sync_edits=0", "returns to the last good version"},
+        {"new_host_fails", 10088, "loads=0,sync_turns,sync_edits=0",
+         "returns to the last good version"},
         /* A version is rejected after one host has settled on it. */
-        {"settled_version_is_rejected", 20143, "sync_turns,sync_edits=0", "returns to the last good version"},
+        {"settled_version_is_rejected", 20143, "sync_turns,sync_edits=0",
+         "returns to the last good version"},
         /* After a jump of its clock, a host on a large board still polls for its turn. */
-        {"poll_after_clock_jump", 160523795569, "loads=0,sync_turns,sync_edits=0", "turns of syncing hosts"},
+        {"poll_after_clock_jump", 160523795569, "loads=0,sync_turns,sync_edits=0",
+         "turns of syncing hosts"},
         {"poll_after_clock_jump_with_clone", 160523795716, "loads=0,sync_turns,sync_edits=0",
          "turns of syncing hosts"},
         /* A person starts a dead unit just after the reload of its cure has failed. */
-        {"unit_starts_beside_reload", 115918720091, "plain,sync_turns,sync_edits=0,history,founders=1",
+        {"unit_starts_beside_reload", 115918720091,
+         "plain,sync_turns,sync_edits=0,history,founders=1",
          "services that stay broken after a rollback"},
         /* A host falls sick just after it has rolled back a late failure. */
         {"sick_after_rollback", 160523795611, "loads=0,sync_turns,sync_edits=0",
@@ -201,5 +205,42 @@ const struct kept_plan kept_plans[] = {
          "9539,disk_max_us=13380,job_us=31405,chunk_bytes=3463,flush_entries=4,keep_entries=0,"
          "lease_ms=430,lease_quiet_ms=430,keep_s=5,history_bytes=65536,past_steps=27,old_version=4",
          "takeovers"},
+        /* The old site removes its standby while that takes over. */
+        {"standby_removed_before_takeover", 72,
+         "plain,clients=1,standbys=1,takeover,change=1,fault_every_us=1000000,client_think_us="
+         "200000",
+         "takeovers"},
+        /* The only old node moves and removes its standby, so neither side knows the other's address. */
+        {"sides_lose_each_other", 434, "disaster=2", "merges"},
+        /* The winner is lost, and the stopped nodes are a majority. */
+        {"stopped_majority_recovers", 39, "disaster=1", NULL},
+        /* Two recoveries have the same term, and the loser's roster lacks a kept member. */
+        {"loser_revokes_kept_member", 21, "disaster=1", NULL},
+        /* A side without a quorum has an outdated record. */
+        {"split_brain_without_quorum", 48, "disaster=1", NULL},
+        /* A stopped witness returns to a single server. */
+        {"witness_after_takeover", 88, "disaster=1", NULL},
+        /* Only the witness has heard of a recovery whose node is lost. */
+        {"only_witness_stops", 100, "disaster=1", NULL},
+        /* The old side moves after it has revoked the new one. */
+        {"old_side_moves_away", 227, "disaster=1", NULL},
+        /* The old side revokes the new one, and then loses its quorum. */
+        {"old_side_cannot_record", 379, "disaster=1", NULL},
+        /* A kept standby has the roster of a side that loses in turn. */
+        {"kept_standby_of_loser", 458, "disaster=1", NULL},
+        /* The losing side has the higher log indexes, and the winner has no leader. */
+        {"loser_has_newer_members", 702, "disaster=1", NULL},
+        /* A stopped node meets a rebuilt member of the winner. */
+        {"stopped_node_compares", 831, "disaster=1", NULL},
+        /* The founder is lost while a kept standby still lists the old voters. */
+        {"founder_lost_early", 1035, "disaster=1", NULL},
+        /* A removed node has stopped for a side that then yields to the first epoch. */
+        {"rejoin_to_own_epoch", 1342, "disaster=1", NULL},
+        /* A recovered node has no quorum, and the left-out nodes refuse it. */
+        {"left_out_nodes_refuse", 1503, "disaster=1", NULL},
+        /* Two nodes with slow clocks recover against the same winner. */
+        {"same_epoch_twice", 2872, "disaster=1", NULL},
+        /* A node stops for one side and rejoins it, and that side then yields. */
+        {"stopped_node_is_inherited", 2873, "disaster=1", NULL},
 };
 const size_t n_kept_plans = sizeof(kept_plans) / sizeof(kept_plans[0]);

@@ -100,7 +100,8 @@ void rollbacks_work(struct sim *s); /* handles the event SIM_ROLLBACKS */
 bool rollbacks_pauses_faults(const struct sim *s);
 /* Whether a rollback may have taken entries from a node, so that the loss of another disk would be too much. */
 bool rollbacks_have_lost_entries(const struct sim *s);
-/* From now on, no single history exists with which answers could be compared. So all loads but the programs end. */
+/* From now on, no single history exists with which answers could be compared. So all loads but the programs end.
+ * The checks of watch.h go on after a takeover or recovery. */
 void rollbacks_begin_fork(struct sim *s);
 bool rollbacks_cuts_off(const struct sim *s, unsigned from, unsigned to);
 /* Whether the message `m` to `v` is lost because a rollback has closed its connection. */

@@ -3,10 +3,12 @@
  * over and to name preferred leaders. With the setting `takeover`, the main site is cut off once, and the administrator
  * takes over. The old site then returns as standbys, and the administrator switches back.
  *
- * All other checks go on during a switchover, so it loses no write and no lock. These are added:
+ * All other checks go on during a switchover, so it loses no write and no lock. After a takeover, the loads
+ * go on at the old site until it returns, or the faults end. These checks are added:
  *
  *   1. A standby has all changes that are older than the age that it reports, and a takeover loses no older one.
- *   2. Once the two sites reach each other after a takeover, the old one soon has no leader.
+ *   2. Once the two sites reach each other after a takeover, the old one soon has no leader. If it has revoked
+ *      the standbys, it warns instead.
  *   3. After the last fault, a switchover ends, and a preferred node becomes the leader and stays it.
  *
  *   sites.c        the administrator

@@ -20,6 +20,9 @@ struct sim_backup {
 /* splits_reports.c */
 void splits_carry_for_node(void *node, const char *address, const struct wire_split *m);
 void splits_carry_for_host(void *host, const char *address, const struct wire_split *m);
+/* Whether the running node `v` has the present address of `other`: in its record, or there or among its members. */
+bool splits_has_left_out(const struct sim_node *v, const struct sim_node *other);
+bool splits_knows_address(const struct sim_node *v, const struct sim_node *other);
 /* What raftctl reads from the data directory. */
 struct fence_facts splits_read_fence(struct sim_node *v);
 

@@ -4,6 +4,7 @@
 #include <string.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "../../src/replica/replica_priv.h"
 #include "../../src/wal/split_report_file.h"
 #include "certs.h"
 #include "connections.h"
@@ -134,4 +135,27 @@ struct fence_facts splits_read_fence(struct sim_node *v)
 	if (!v->up)
 		memfs_power_off(v->disk);
 	return fence_facts_of(&report);
+}
+
+bool splits_has_left_out(const struct sim_node *v, const struct sim_node *other)
+{
+	const struct split_record *r = ledger_record(v->replica->ledger);
+
+	for (const struct split_node *n = r->nodes; n < r->nodes + r->n_nodes; n++)
+		if (strcmp(n->address, node_address(other)) == 0)
+			return true;
+	return false;
+}
+
+static bool has_member(const struct sim_node *v, const struct sim_node *other)
+{
+	const struct raft_member *m = raft_conf_member(&v->conf_now, other->id);
+
+	return m != NULL && (m->incarnation == 0 || m->incarnation == other->incarnation) &&
+	       strcmp(m->address, node_address(other)) == 0;
+}
+
+bool splits_knows_address(const struct sim_node *v, const struct sim_node *other)
+{
+	return splits_has_left_out(v, other) || has_member(v, other);
 }

@@ -6,6 +6,7 @@
 #include "certs.h"
 #include "rollbacks.h"
 #include "sites.h"
+#include "splits.h"
 
 #define ABSENCE_US_MAX 12000000u
 #define TOLD_US        3000000u /* how long the old site may lead once it reaches the new one */
@@ -237,6 +238,17 @@ static bool may_only_warn(const struct sim_node *old)
 	return true;
 }
 
+/* Hosts of both sites may have moved during the split. */
+static bool can_sites_meet(struct sim *s)
+{
+	FOR_EACH_NODE (s, a)
+		FOR_EACH_NODE (s, b)
+			if (a->up && b->up && is_of_old_site(a) != is_of_old_site(b) &&
+			    splits_knows_address(a, b))
+				return true;
+	return false;
+}
+
 static void check_old_leader(struct sim_node *v)
 {
 	static struct wire_status st;
@@ -261,7 +273,7 @@ void takeovers_work(struct sim *s)
 	if (s->now_us < s->rollbacks->quiet_since_us + TOLD_US)
 		return;
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
-		if (node_leads(v) && last_term_of(v) < t->epoch_term)
+		if (node_leads(v) && last_term_of(v) < t->epoch_term && can_sites_meet(s))
 			check_old_leader(v);
 	if (s->now_us > s->rollbacks->quiet_since_us + TOLD_US + 1000000 && leader != NULL &&
 	    have_standbys_followed(s, leader))
