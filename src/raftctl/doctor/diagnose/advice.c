@@ -443,6 +443,14 @@ void advise_takeover(struct diagnosis *d)
 	report_explained(d->report, command, "shows what may be lost, and asks");
 }
 
+void advise_freeing_id(struct diagnosis *d)
+{
+	report_explained(
+	        d->report,
+	        SHELL_LINE("raftctl", "member", "remove", shell_number(d->facts->host.id).text),
+	        "on a host of that side, if it still lists this id for a node that does not work");
+}
+
 void advise_rejoining(struct diagnosis *d)
 {
 	if (d->facts->host.foreground && !d->facts->is_supervised) {

@@ -77,6 +77,8 @@ void advise_recover_stopped(struct diagnosis *d, const struct node_facts *node, 
 void advise_takeover(struct diagnosis *d);
 /* Advise `raftctl rejoin` on this host, which a takeover has left out. */
 void advise_rejoining(struct diagnosis *d);
+/* A host cannot rejoin while the other side of a split has a member with its id. */
+void advise_freeing_id(struct diagnosis *d);
 void advise_restore(struct diagnosis *d);
 
 #endif

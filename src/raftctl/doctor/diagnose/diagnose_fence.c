@@ -52,6 +52,9 @@ static void advise_following(struct diagnosis *d, const struct node_facts *node)
 	const struct fence_facts *f = &node->fence;
 	const bool has_host = d->facts->has_record;
 
+	for (size_t i = 0; has_host && !f->is_member && i < f->n_winners; i++)
+		if (f->winners[i].id == node->at.id)
+			advise_freeing_id(d);
 	if (has_host && !f->is_member && !is_witness(d, node) &&
 	    (f->is_takeover || f->has_yielded || !f->is_filed)) {
 		advise_rejoining(d);

@@ -35,6 +35,7 @@ static void advise_giving_way(struct diagnosis *d)
 		return;
 	}
 	report_only_if(d->report, "it says the same there, and you continue with that side");
+	advise_freeing_id(d);
 	report_explained(d->report, SHELL_LITERAL("raftctl token create --role standby"),
 	                 "on a host of that side; prints ADDRESS and TOKEN");
 	advise_host_command(d, SHELL_LITERAL("raftctl rejoin ADDRESS TOKEN"),
