@@ -14,6 +14,9 @@
  * A random number more keeps two such recoveries apart. */
 #define INDEX_GAP (1ull << 37)
 
+/* If the generation of the winner's roster is not known, allow for a clock that is this far ahead. */
+#define CLOCK_GAP_NS (3600ull * 1000000000)
+
 struct rewrite {
 	const struct recovery *recovery;
 	struct roster roster;
@@ -113,13 +116,15 @@ static bool leaves_out_a_member(const struct recovery *r)
 static void outdate_other_roster(struct rewrite *w)
 {
 	struct roster *roster = &w->roster;
+	const bool is_guess =
+	        split_report_has_winner(&w->report) && w->report.winner.rank.generation == 0;
 
 	if (roster->generation == 0 ||
 	    (!leaves_out_a_member(w->recovery) && !split_report_has_winner(&w->report) &&
 	     w->rival.generation <= roster->generation))
 		return;
-	roster->generation =
-	        max_u64(w->recovery->date_ns, max_u64(roster->generation, w->rival.generation) + 1);
+	roster->generation = max_u64(w->recovery->date_ns + (is_guess ? CLOCK_GAP_NS : 0),
+	                             max_u64(roster->generation, w->rival.generation) + 1);
 	roster->version++;
 }
 
@@ -155,6 +160,7 @@ static int begin_epoch(struct rewrite *w, struct store *s, struct wal *wal, raft
 	split_report_read(r->files, r->dir, &w->report);
 	w->rival = w->roster.split.rival;
 	split_raise_rank(&w->rival, w->report.winner.rank);
+	w->rival.generation = max_u64(w->rival.generation, w->report.side.rank.generation);
 	epoch = choose_epoch(w, s, applied);
 	split_add_epoch(&w->roster.split, &epoch);
 	await_nodes(w);
