@@ -367,6 +367,8 @@ static bool type_systemctl(struct visit *w, struct sim_node *v, const char *line
 		admin_stop_node(v);
 	if (!begins_with(line, "systemctl stop"))
 		admin_start_node(v);
+	else if (v->sim->disaster != NULL) /* start it again if the next command fails */
+		w->stopped |= 1u << v->at;
 	w->has_acted = true;
 	return true;
 }
@@ -436,6 +438,8 @@ static bool type_join(struct visit *w, struct sim_node *v, const char *line)
 static bool type_raftctl(struct visit *w, struct sim_node *v, const char *line)
 {
 	w->has_acted = true;
+	if (strstr(line, "if it still lists this id") != NULL)
+		return has_no_leader(w) || admin_remove(admin_find_leader(v->sim), v);
 	if (begins_with(line, "raftctl takeover"))
 		return admin_take_over(v);
 	if (begins_with(line, "raftctl rejoin"))

@@ -231,6 +231,21 @@ static struct raft_conf plan_recovery(const struct sim_node *v, unsigned kept)
 	return next;
 }
 
+/* `recover` asks the members in the node's data, and needs no answer from those without a vote. */
+static bool is_recovery_refused(struct sim_node *v)
+{
+	struct survey *answers = &v->sim->admin->survey;
+	struct rfs_err why = {0};
+
+	(void)admin_ask(v, ~0u);
+	for (struct survey_node *n = answers->nodes; n < answers->nodes + answers->n; n++)
+		n->at.is_contact = !raft_conf_is_voter(&v->conf_now, n->at.id);
+	survey_choose_shown(answers);
+	if (refusal_of_recovery(answers, v->id, &why) != 0)
+		sim_trace(v->sim, "host %u: refuses: %s", v->at + 1, why.msg);
+	return why.code != 0;
+}
+
 static void expel_left_out(const struct sim_node *v, const struct raft_conf *members)
 {
 	admin_host_of(v)->left_out = 0;
@@ -251,8 +266,7 @@ bool admin_recover(struct sim_node *v, unsigned kept)
 
 	/* Wait until the others have noticed the nodes that were just stopped. */
 	admin_wait(s, ADMIN_SETTLE_US);
-	if (v->full || !raft_conf_is_member(&members, v->id) ||
-	    is_refused(v, refusal_of_recovery, v->id))
+	if (v->full || !raft_conf_is_member(&members, v->id) || is_recovery_refused(v))
 		return false;
 	if (node_is_witness(v) || v->spoiled || v->broken ||
 	    (s->disaster == NULL && (v->lost || admin_find_leader(s) != NULL)))

@@ -242,5 +242,13 @@ const struct kept_plan kept_plans[] = {
         {"same_epoch_twice", 2872, "disaster=1", NULL},
         /* A node stops for one side and rejoins it, and that side then yields. */
         {"stopped_node_is_inherited", 2873, "disaster=1", NULL},
+        /* Only a hello has revealed the winner, whose clock is ahead. */
+        {"winner_has_fast_clock", 183506043356, "disaster", NULL},
+        /* A stopped node has got the winner's roster, and is recovered. */
+        {"recovery_with_winners_roster", 183506043760, "disaster", NULL},
+        /* The old side replaces a lost standby that the new side has kept. */
+        {"id_is_in_both_sides", 183506044251, "disaster", NULL},
+        /* Two standbys take over, and the loser removes the winner. */
+        {"loser_removes_winner", 183506045778, "disaster", NULL},
 };
 const size_t n_kept_plans = sizeof(kept_plans) / sizeof(kept_plans[0]);
