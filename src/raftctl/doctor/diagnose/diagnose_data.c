@@ -364,9 +364,20 @@ static const struct survey_node *find_standby_ahead(const struct survey *s,
 	               : NULL;
 }
 
+static const struct survey_node *find_newest_member(const struct survey *s,
+                                                    const struct survey_node *newest)
+{
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (n->reachable && can_be_recovered(n) &&
+		    survey_member_of(view_members(s), n->at.id) != NULL &&
+		    is_newer(&n->status, &newest->status))
+			newest = n;
+	return newest;
+}
+
 void diagnose_lost_majority(struct diagnosis *d)
 {
-	const struct other_voters all = find_other_voters(d->survey, 0);
+	struct other_voters all = find_other_voters(d->survey, 0);
 	const struct survey_node *standby = find_standby_ahead(d->survey, all.newest);
 	const struct node_facts *own;
 	struct other_voters others;
@@ -380,7 +391,9 @@ void diagnose_lost_majority(struct diagnosis *d)
 	               standbys_are_switching(view_members(d->survey))
 	                       ? "you give up the other site of the unfinished switchover"
 	                       : "the data of those nodes is lost for good");
-	if (standby != NULL) {
+	if (standby != NULL && standby->status.split.has_stopped) { /* it refuses a takeover */
+		all.newest = find_newest_member(d->survey, standby);
+	} else if (standby != NULL) {
 		if (d->facts->n_nodes > 0 && !d->facts->host.is_witness)
 			advise_takeover(d);
 		else

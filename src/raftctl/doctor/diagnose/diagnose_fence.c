@@ -68,6 +68,11 @@ static void advise_following(struct diagnosis *d, const struct node_facts *node)
 		advise_doctor(d, "again, when the other side has recorded the changes");
 		return;
 	}
+	if (has_host && !f->is_member && f->has_record && !is_witness(d, node))
+		report_task(d->report,
+		            "if the side of node %llu no longer continues, use 'raftctl rejoin' "
+		            "instead of the next steps",
+		            ull(f->founder));
 	if (!has_host && is_witness(d, node))
 		report_task(d->report, ADVICE_TWO_SERVERS);
 	if (has_host && !f->is_member)
