@@ -304,6 +304,11 @@ bool addresses_take_hello(struct addresses *as, raft_id id, uint64_t incarnation
 	return has_left;
 }
 
+void addresses_take_hint(struct addresses *as, raft_id id, const char *address)
+{
+	take_rumor(as, id, address);
+}
+
 void addresses_receive(struct addresses *as, raft_id from, uint64_t incarnation,
                        const struct wire_addresses *m)
 {

@@ -32,6 +32,8 @@ void addresses_reached(struct addresses *as, raft_id id);
 void addresses_lost(struct addresses *as, raft_id id);
 /* Implements replica_presume_members(). */
 size_t addresses_presume_members(const struct addresses *as, raft_id ids[REPLICA_PRESUMED_MAX]);
+/* Node `id` may be at `address`, so try that too. */
+void addresses_take_hint(struct addresses *as, raft_id id, const char *address);
 /* Forget the address that node `id` has announced, because the announcement came from a clone of that node. */
 void addresses_forget_announced(struct addresses *as, raft_id id);
 

@@ -150,6 +150,10 @@ static bool take_message(struct envoy *e, const struct wire_split *m, bool is_ch
 	const bool is_related = r != NULL && split_are_related(&own->side, &r->side);
 	const bool is_signed = is_related && is_authentic(e, m, r);
 
+	/* A kept member may have moved on the other side, and does not dial this one. */
+	if (is_signed && split_report_has_winner(r) && r->sender.id != own->sender.id &&
+	    split_has_member(&own->side, &r->sender))
+		addresses_take_hint(e->addresses, r->sender.id, r->sender.address);
 	if (is_signed && is_chosen)
 		fencing_yield(e->fencing, r);
 	else if (is_signed)
