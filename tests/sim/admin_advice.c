@@ -8,6 +8,7 @@
 #include "../../src/client/health/tolerance.h"
 #include "../../src/raft/conf.h"
 #include "../../src/raftctl/doctor/facts/report.h"
+#include "../../src/replica/replica_priv.h"
 #include "admin.h"
 #include "host.h"
 #include "splits.h"
@@ -232,9 +233,9 @@ static const struct condition {
         {"the port is open there", has_found_nothing},
         {"that firewall allows them", has_found_nothing},
         {"that ping gets no answer", is_link_cut},
+        {"the data of that node is gone for good, or you give up", is_backup_gone},
         {"the data of that node is gone", is_named_data_gone},
         {"the data of these nodes is gone", is_named_data_gone},
-        {"that node's data is gone", is_backup_gone},
         {"you continue with this side instead", is_winner_lost},
         {"it says the same there, and you continue with that side", prefers_other_side},
         {"doctor there shows no way to this side", is_named_host_unaware},
@@ -320,6 +321,20 @@ static bool run_client(struct visit *w, struct sim_node *v, const char *line)
 	host_switch_off(h);
 	w->has_acted = true;
 	return true;
+}
+
+/* Returns false to skip the next steps. */
+static bool rejoin_if_winner_is_gone(struct visit *w, struct sim_node *v, const char *line)
+{
+	const struct sim_node *leader = admin_find_leader(v->sim);
+
+	if (leader != NULL && split_last_epoch(ledger_record(leader->replica->ledger)).founder ==
+	                              splits_read_fence(v).founder)
+		return true;
+	(void)find_working_host(w, v, line);
+	(void)admin_rejoin(v);
+	w->has_acted = true;
+	return false;
 }
 
 static bool open_firewall(struct visit *w, struct sim_node *v, const char *line)
@@ -475,6 +490,7 @@ static const struct command {
         {"raftctl doctor  # on the host of node", visit_named_hosts},
         {"raftctl doctor", type_doctor},
         {"timeout 10 raftctl watch", run_client},
+        {"# if the side of node", rejoin_if_winner_is_gone},
         {"nft list ruleset", open_firewall},
         {"# allow outgoing connections", open_firewall},
         {"ip link ", lower_mtu},
@@ -581,12 +597,11 @@ static void type_steps(struct visit *w, const json_t *steps)
 /* On a revoked host, doctor first asks to let the node run until it has heard from the other side. */
 static bool learns_of_split(struct visit *w)
 {
-	if (strstr(w->finding, "In that case, first let") == NULL || w->on->sim->n_splits == 0 ||
-	    splits_read_fence(w->on).has_stopped)
+	if (strstr(w->finding, "In that case, first let") == NULL || w->on->sim->n_splits == 0)
 		return false;
 	admin_start_node(w->on);
 	admin_wait(w->on->sim, 2 * PAUSE_US);
-	return splits_read_fence(w->on).has_stopped;
+	return splits_read_fence(w->on).has_stopped && !splits_read_fence(w->on).will_follow;
 }
 
 /* Run doctor, and follow its advice for the first problem only, as the manual tells users to. Returns whether doctor

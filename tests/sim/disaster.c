@@ -220,6 +220,9 @@ static void build_sites(struct sim *s)
 
 	for (uint64_t i = n_main; i < s->plan.nodes; i++)
 		s->disaster->site_of[i] = i + 1 == s->plan.nodes || draw(s, 2) == 0 ? 1 : 2;
+	FOR_EACH_NODE (s, v)
+		if (certs_is_outside(v))
+			admin_switch_off(v, MACHINE_BLANK);
 	heal_all_links(s->nodes);
 	disaster_start_writers(s);
 	if (s->plan.nodes > SIM_WITNESS + 1 && draw(s, 2) == 0)

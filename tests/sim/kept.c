@@ -210,8 +210,6 @@ const struct kept_plan kept_plans[] = {
          "plain,clients=1,standbys=1,takeover,change=1,fault_every_us=1000000,client_think_us="
          "200000",
          "takeovers"},
-        /* The only old node moves and removes its standby, so neither side knows the other's address. */
-        {"sides_lose_each_other", 434, "disaster=2", "merges"},
         /* The winner is lost, and the stopped nodes are a majority. */
         {"stopped_majority_recovers", 39, "disaster=1", NULL},
         /* Two recoveries have the same term, and the loser's roster lacks a kept member. */
@@ -250,5 +248,11 @@ const struct kept_plan kept_plans[] = {
         {"id_is_in_both_sides", 183506044251, "disaster", NULL},
         /* Two standbys take over, and the loser removes the winner. */
         {"loser_removes_winner", 183506045778, "disaster", NULL},
+        /* A node has stopped for a side that is then lost, and returns to a third one. */
+        {"winner_is_not_the_cluster", 218474813653, "disaster", NULL},
+        /* The founder of a takeover is lost before another standby votes. */
+        {"standby_waits_for_lost_founder", 218474813047, "disaster", NULL},
+        /* A recovery keeps a member that has moved on another side. */
+        {"kept_member_has_moved", 218474814514, "disaster", NULL},
 };
 const size_t n_kept_plans = sizeof(kept_plans) / sizeof(kept_plans[0]);

@@ -123,6 +123,8 @@ void watch_recovered(struct sim_node *v, struct store *store, struct wal *wal)
 	*root = (struct watch_entry){start, .root = root, .last_committed = root, .conf = members.index, .committed_in = start.term};
 	rfs_check(wal_read(wal, start.index + 1, 1, UINT64_MAX, &e, NULL) == 1);
 	*first = (struct watch_entry){e.pos, root, root, .crc = crc32c(0, e.data, e.len), .conf = e.pos.index};
+	if (e.len > v->sim->watch->entry_bytes_max)
+		v->sim->watch->entry_bytes_max = e.len;
 	HASH_ADD(hh, v->sim->watch->entries, pos, sizeof(root->pos), root);
 	HASH_ADD(hh, v->sim->watch->entries, pos, sizeof(first->pos), first);
 	v->seen = (struct sim_seen){.term = start.term, .durable = first, .lost = v->seen.durable, .flushed = start.index};
