@@ -450,6 +450,26 @@ static bool type_join(struct visit *w, struct sim_node *v, const char *line)
 	return admin_join(w->removed != NULL ? w->removed : v);
 }
 
+/* A merge would bring the newer changes back, but perhaps only as conflicts. */
+static void check_newest_is_recovered(const struct sim_node *v)
+{
+	const struct survey *answers = &v->sim->admin->survey;
+	const struct wire_status *own = &survey_answer_of(answers, v->id)->status;
+
+	for (const struct survey_node *n = answers->nodes; n < answers->nodes + answers->n; n++) {
+		const struct wire_member *m = survey_member_of(view_members(answers), n->at.id);
+		const struct wire_status *st = &n->status;
+
+		if (m != NULL && !m->learner && !st->is_witness && !st->is_damaged &&
+		    !st->is_diverged &&
+		    raft_pos_is_older((struct raft_pos){own->last, own->last_term},
+		                      (struct raft_pos){st->last, st->last_term}))
+			sim_fail(v->sim,
+			         "the advice recovers node %u, although node %llu has a newer log",
+			         v->at + 1, ull(n->at.id));
+	}
+}
+
 static bool type_raftctl(struct visit *w, struct sim_node *v, const char *line)
 {
 	w->has_acted = true;
@@ -468,6 +488,9 @@ static bool type_raftctl(struct visit *w, struct sim_node *v, const char *line)
 	if (begins_with(line, "raftctl rebuild") || strstr(line, " --rebuild") != NULL ||
 	    strstr(line, "then add the node") != NULL)
 		return admin_rebuild(v);
+	if (begins_with(line, "raftctl recover") && w->condition != NULL &&
+	    begins_with(w->condition, "the data of those nodes"))
+		check_newest_is_recovered(v);
 	if (begins_with(line, "raftctl recover"))
 		return admin_recover(v, find_listed(line, "--keep "));
 	if (begins_with(line, "raftctl leave"))

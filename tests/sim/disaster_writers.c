@@ -115,11 +115,12 @@ void disaster_start_writers(struct sim *s)
 	}
 }
 
-/* A client must join again if all nodes of its roster have given up their keys (docs/operate/certificates.md). */
-static bool trusts_a_server(const struct sim_host *h)
+/* A client must join again if all nodes of its roster have given up their keys, or if it joined after the sides had
+ * parted. `merge` only lists such a certificate. */
+static bool has_a_server(const struct sim_host *h)
 {
 	FOR_EACH_NODE (h->sim, v)
-		if (h->files == NULL || (!node_is_witness(v) && links_client_trusts(h->files, v)))
+		if (h->files == NULL || (!node_is_witness(v) && links_can_visit(h->files, v)))
 			return true;
 	return false;
 }
@@ -136,7 +137,11 @@ void disaster_await_writers(struct sim *s)
 	     w < s->disaster->writers + DISASTER_SITES; w++) {
 		if (s->totals.moves > 0)
 			client_list_nodes(w->host->client, nodes, s->plan.nodes);
-		while (w->acknowledged_us < since_us && trusts_a_server(w->host)) {
+		if (!has_a_server(w->host)) {
+			host_switch_off(w->host);
+			set_up_host(w);
+		}
+		while (w->acknowledged_us < since_us) {
 			if (s->now_us > since_us + FOLLOW_US)
 				sim_fail(s, "%s does not follow the side that continues",
 				         w->host->name);
