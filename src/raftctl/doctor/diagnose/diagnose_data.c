@@ -375,6 +375,18 @@ static const struct survey_node *find_newest_member(const struct survey *s,
 	return newest;
 }
 
+/* The founder of a takeover may be lost when the other standbys have its data, but no vote yet. */
+static const struct survey_node *find_heir(const struct survey *s)
+{
+	const struct wire_status *st = view_members(s);
+	const struct wire_member *m = st != NULL ? survey_member_of(st, st->node_id) : NULL;
+
+	if (m == NULL || !m->promote || !st->split.has_record ||
+	    !can_be_recovered(survey_answer_of(s, m->id)))
+		return NULL;
+	return find_newest_member(s, survey_answer_of(s, m->id));
+}
+
 void diagnose_lost_majority(struct diagnosis *d)
 {
 	struct other_voters all = find_other_voters(d->survey, 0);
@@ -382,6 +394,8 @@ void diagnose_lost_majority(struct diagnosis *d)
 	const struct node_facts *own;
 	struct other_voters others;
 
+	if (all.newest == NULL && standby == NULL)
+		all.newest = find_heir(d->survey);
 	if ((all.newest == NULL && standby == NULL) || all.is_any_hidden ||
 	    (all.newest != NULL && !is_election_impossible(d->survey, &all) &&
 	     !lacks_joint_majority(d->survey)) ||
