@@ -170,6 +170,16 @@ int registrar_propose_if_changed(struct registrar *rg, struct roster *next, stru
 
 /* ---- following the members ---- */
 
+/* Whether the roster on this host's disk is from a side that this node's recovery has outranked. */
+static bool has_losers_roster(const struct registrar *rg)
+{
+	const struct split_record *saved = &trust_in_use(rg->trust)->split;
+
+	return saved->n_epochs > 0 &&
+	       split_outranks(split_rank_of(&trust_applied(rg->trust)->split),
+	                      split_rank_of(saved));
+}
+
 /* Begin with the roster on this host's disk. That is needed in a new cluster, and after `raftctl
  * restore` or `recover`. The other nodes stay listed for a while, so that they can be rebuilt. After a takeover they
  * do not: the old site must be locked out, and must not get the new key. */
@@ -177,7 +187,7 @@ static void start_from_saved_roster(const struct registrar *rg, struct roster *n
 {
 	const struct raft_conf *conf = core_conf(rg->core);
 	const struct roster_host *own = roster_find_node(trust_in_use(rg->trust), core_id(rg->core));
-	const bool has_taken_over = own != NULL && own->is_standby;
+	const bool has_taken_over = (own != NULL && own->is_standby) || has_losers_roster(rg);
 
 	roster_copy(next, trust_in_use(rg->trust));
 	next->split = trust_applied(rg->trust)->split;
