@@ -420,8 +420,12 @@ static void promote_second_server(struct sim *s)
 	struct sim_node *leader = admin_find_leader(s);
 
 	FOR_EACH_NODE (s, v)
-		if (leader != NULL && !has_two_voters(s) && v->up &&
-		    raft_conf_is_standby(&leader->conf_now, v->id))
+		if (leader != NULL &&
+		    leader->conf_now.n_voters -
+		                    raft_conf_is_voter(&leader->conf_now,
+		                                       raft_conf_witness(&leader->conf_now)) <
+		            2 &&
+		    v->up && raft_conf_is_standby(&leader->conf_now, v->id))
 			(void)admin_request(leader, &(struct wire_admin){.kind = WIRE_ADMIN_PROMOTE,
 			                                                 .member = v->id});
 }
@@ -676,6 +680,8 @@ static bool add_one_host(struct sim_node *on)
 	struct sim *s = on->sim;
 	struct sim_node *spare = find_spare_machine(s, false);
 
+	if (has_two_voters(s)) /* `status` warns if one of them is the witness */
+		promote_second_server(s);
 	if (!tolerance_of_survey(admin_ask(on, ~0u)).is_healthy)
 		return false;
 	FOR_EACH_NODE (s, v) {

@@ -254,5 +254,9 @@ const struct kept_plan kept_plans[] = {
         {"standby_waits_for_lost_founder", 218474813047, "disaster", NULL},
         /* A recovery keeps a member that has moved on another side. */
         {"kept_member_has_moved", 218474814514, "disaster", NULL},
+        /* Only a standby without a vote has the data of a takeover. */
+        {"heir_has_no_vote", 138877047992, "disaster", NULL},
+        /* A recovered node has the loser's newer roster on its disk. */
+        {"losers_roster_keeps_ids", 138877049280, "disaster", NULL},
 };
 const size_t n_kept_plans = sizeof(kept_plans) / sizeof(kept_plans[0]);
