@@ -132,7 +132,7 @@ void watch_recovered(struct sim_node *v, struct store *store, struct wal *wal)
 
 raft_index watch_epoch_of(const struct sim_node *v)
 {
-	return v->seen.durable != NULL ? v->seen.durable->root->pos.index : 0;
+	return v->sim->n_splits > 0 && v->seen.durable != NULL ? v->seen.durable->root->pos.index : 0;
 }
 
 /* ---- what is durable ---- */
