@@ -17,7 +17,7 @@ struct fence_facts {
 	raft_id companions[SPLIT_MEMBERS_MAX];
 	size_t n_winners, n_companions;
 
-	bool is_member;                          /* of the winner */
+	bool is_member;     /* of the winner */
 	bool is_distrusted; /* a recovery of this node would not stop the winner */
 	bool will_follow, has_yielded, is_filed; /* see split_report.h */
 	struct split_changes changes;

@@ -104,11 +104,15 @@ static struct split_epoch choose_epoch(const struct rewrite *w, struct store *s,
 	                            .access_hash = hash_access(s)};
 }
 
-static bool leaves_out_a_member(const struct recovery *r)
+/* This includes the open nodes of earlier recoveries. */
+static bool leaves_out_a_node(const struct rewrite *w)
 {
-	raft_id ids[3 * RAFT_MEMBERS_MAX];
+	const struct split_record *r = &w->roster.split;
 
-	return raft_conf_members(r->after, ids) < raft_conf_members(r->before, ids);
+	for (const struct split_node *n = r->nodes; n < r->nodes + r->n_nodes; n++)
+		if (split_node_is_open(n) && !raft_conf_is_member(w->recovery->after, n->id))
+			return true;
+	return false;
 }
 
 /* The other side may have revoked the certificates of this one. Only a newer roster ends that, and the nodes need it before
@@ -120,7 +124,7 @@ static void outdate_other_roster(struct rewrite *w)
 	        split_report_has_winner(&w->report) && w->report.winner.rank.generation == 0;
 
 	if (roster->generation == 0 ||
-	    (!leaves_out_a_member(w->recovery) && !split_report_has_winner(&w->report) &&
+	    (!leaves_out_a_node(w) && !split_report_has_winner(&w->report) &&
 	     w->rival.generation <= roster->generation))
 		return;
 	roster->generation = max_u64(w->recovery->date_ns + (is_guess ? CLOCK_GAP_NS : 0),

@@ -29,6 +29,8 @@ struct revocation {
 	/* The newest roster that is known to lack this host's certificate. If it is newer than `listed`, the
 	 * certificate is revoked. */
 	struct roster_mark lacking;
+	/* Of this host's roster. Only the rosters of one epoch are in order, so `listed` and `lacking` end with it. */
+	uint64_t epoch;
 	bool was_revoked; /* whether the certificate was revoked at the last call of on_change() */
 	uv_timer_t timer;
 	void (*on_change)(void *ctx);
@@ -50,6 +52,9 @@ static void note_own_roster(struct revocation *r)
 {
 	const struct roster *own = tls_managed_roster(r->tls);
 
+	if (r->epoch != split_last_epoch(&own->split).index)
+		r->listed = r->lacking = (struct roster_mark){0};
+	r->epoch = split_last_epoch(&own->split).index;
 	keep_newer(&r->listed, (struct roster_mark){own->generation, own->version});
 }
 
@@ -62,12 +67,13 @@ const char *revocation_reason(const struct revocation *r)
 
 /* Read the file "revoked", and return the generation and the version of the roster that lacks the certificate. Returns
  * zeros if the file is missing, is damaged, or is about another public key. */
-static struct roster_mark read_proof(const struct revocation *r)
+static struct roster_mark read_proof(const struct revocation *r, uint64_t *epoch)
 {
-	char line[ROSTER_KEY_BYTES + 64], *rest;
+	char line[ROSTER_KEY_BYTES + 96], *rest;
 	struct roster_mark proof;
 
 	(void)files_read_start(r->path, line, sizeof(line));
+	*epoch = strtoull(line + strcspn(line, "\n"), NULL, 10);
 	line[strcspn(line, "\n")] = '\0';
 	proof.generation = strtoull(line, &rest, 10);
 	proof.version = strtoull(rest, &rest, 10);
@@ -87,6 +93,8 @@ static int write_proof(const struct revocation *r, struct rfs_err *err)
 	(void)fchmod(fileno(f), 0644);
 	(void)fprintf(f, "%llu %llu %s\n", ull(r->lacking.generation), ull(r->lacking.version),
 	              tls_managed_key(r->tls));
+	if (r->epoch != 0)
+		(void)fprintf(f, "%llu\n", ull(r->epoch));
 	return fsdir_finish_file(f, temporary, r->path, 0, err);
 }
 
@@ -94,11 +102,13 @@ static int write_proof(const struct revocation *r, struct rfs_err *err)
  * certificate again, delete the file that records the revocation. */
 static void check_files(struct revocation *r)
 {
-	const struct roster_mark stored = read_proof(r);
+	uint64_t epoch;
+	const struct roster_mark stored = read_proof(r, &epoch);
 
 	note_own_roster(r);
-	keep_newer(&r->lacking, stored);
-	if (stored.version != 0 && !is_newer(stored, r->listed))
+	if (epoch == r->epoch)
+		keep_newer(&r->lacking, stored);
+	if (stored.version != 0 && (epoch != r->epoch || !is_newer(stored, r->listed)))
 		(void)unlink(r->path);
 }
 

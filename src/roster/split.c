@@ -145,7 +145,8 @@ void split_declare_lost(struct split_record *r, raft_id id)
 	for (struct split_node *n = r->nodes; n < r->nodes + r->n_nodes; n++) {
 		if (n->id != id)
 			continue;
-		n->state = SPLIT_LOST;
+		if (split_node_is_open(n))
+			n->state = SPLIT_LOST;
 		n->may_continue = false;
 		r->defeated_generation = r->rival.generation;
 	}

@@ -530,7 +530,7 @@ static const struct command {
         {"raftctl token", find_working_host},
         {"# let a node of each side reach", NULL},
         {"# choose the side that continues", NULL},
-        {"# find the file left-out", NULL},
+        {"raftctl merge BACKUP", NULL},
         {"# /node.* then has", NULL},
         {"raftctl member --help", NULL},
         {"raftctl backup ", NULL},

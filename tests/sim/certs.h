@@ -107,6 +107,7 @@ struct cert_host {
 	char authority_key[ROSTER_PEM_BYTES];
 	struct roster_edition listing,
 	        lacking; /* the newest rosters of other nodes with and without this host */
+	uint64_t marked_epoch; /* of `roster`, when these two were set */
 
 	struct cert_renewal renewal;
 	/* bit i: this host must still send the authority's new key to the connected voter sim.nodes[i]. */

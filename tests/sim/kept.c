@@ -214,6 +214,16 @@ const struct kept_plan kept_plans[] = {
         {"stopped_majority_recovers", 39, "disaster=1", NULL},
         /* Two recoveries have the same term, and the loser's roster lacks a kept member. */
         {"loser_revokes_kept_member", 21, "disaster=1", NULL},
+        /* A side that is lost has revoked the recovered node, with a clock that was ahead. */
+        {"recovered_node_stays_revoked", 884886546728, "disaster=1", NULL},
+        /* The loser revokes a kept member, and the next recovery leaves nobody out. */
+        {"kept_member_stays_revoked", 884886544756, "disaster=1", NULL},
+        {"kept_member_is_revoked_again", 884886546600, "disaster=1", NULL},
+        /* Only a client of the old side reaches the standby that this side has removed. */
+        {"client_finds_removed_standby", 884886545220, "disaster=1", NULL},
+        {"client_finds_removed_founder", 884886547223, "disaster=1", NULL},
+        /* A node was last seen serving, and its host has joined with new data. */
+        {"serving_node_has_left", 884886547114, "disaster=1", NULL},
         /* A side without a quorum has an outdated record. */
         {"split_brain_without_quorum", 48, "disaster=1", NULL},
         /* A stopped witness returns to a single server. */

@@ -13,6 +13,19 @@ static struct roster_edition edition_of(const struct cert_host *h)
 	return (struct roster_edition){h->roster.generation, h->roster.version};
 }
 
+static uint64_t epoch_of(const struct cert_host *h)
+{
+	return split_last_epoch(&h->roster.split).index;
+}
+
+static struct cert_host *follow_epoch(struct cert_host *h)
+{
+	if (h->marked_epoch != epoch_of(h))
+		h->listing = h->lacking = (struct roster_edition){0};
+	h->marked_epoch = epoch_of(h);
+	return h;
+}
+
 static struct roster_edition find_listing(const struct cert_host *h)
 {
 	return is_newer(h->listing, edition_of(h)) ? h->listing : edition_of(h);
@@ -21,6 +34,7 @@ static struct roster_edition find_listing(const struct cert_host *h)
 bool splits_is_revoked(const struct sim_node *v)
 {
 	return v->sim->certs != NULL &&
+	       cert_host_of(v)->marked_epoch == epoch_of(cert_host_of(v)) &&
 	       is_newer(cert_host_of(v)->lacking, find_listing(cert_host_of(v)));
 }
 
@@ -38,7 +52,7 @@ static bool shows_recovery(const struct sim_node *from, const struct sim_node *t
 
 void splits_note_roster(const struct sim_node *from, const struct sim_node *to, raft_term side_term)
 {
-	struct cert_host *h = cert_host_of(from);
+	struct cert_host *h = follow_epoch(cert_host_of(from));
 	const struct roster_edition listing = find_listing(h),
 	                            theirs = edition_of(cert_host_of(to));
 	const raft_term own_term = max_u64(side_term, split_last_epoch(&h->roster.split).term);

@@ -9,7 +9,6 @@
 #define ROUND_MS 2000u
 /* Added for each client of the cluster, because each round costs TLS handshakes. */
 #define CROWD_MS    50u
-#define CALM_FACTOR 8u /* for a record whose nodes are not expected to serve again */
 
 static int64_t date_s(const struct courier *co)
 {
@@ -110,6 +109,7 @@ void courier_take_answer(struct courier *co, const char *address, const struct w
 	if (r != NULL && strcmp(address, co->home) != 0) {
 		if (co->home[0] != '\0')
 			carry_to(co, co->home, m);
+		co->is_calm = false;
 		follow_if_called(co, r, m);
 	} else if (r != NULL && co->awaits_home) {
 		co->awaits_home = false;
@@ -132,11 +132,7 @@ void courier_take_status(struct courier *co, const struct link *l, const struct 
 	    (link_is_forwarded(l) && co->home[0] != '\0'))
 		return;
 	(void)snprintf(co->home, sizeof(co->home), "%s", l->address);
-	if (co->is_calm && st->split.n_items > 0 &&
-	    st->split.items[0].newest.index == 0) { /* a node is open */
-		co->is_calm = false;
-		co->due_ms = CLIENT_NEVER;
-	}
+	co->is_calm &= st->split.n_items == 0;
 	if (co->due_ms != CLIENT_NEVER)
 		return;
 	co->due_ms = client_now(co->core) + FIRST_MS +
@@ -151,22 +147,19 @@ uint64_t courier_due(const struct courier *co)
 	                                                                          : CLIENT_NEVER;
 }
 
-static uint64_t pause_ms(const struct courier *co)
-{
-	return (ROUND_MS + (uint64_t)CROWD_MS * co->links->most_clients) *
-	       (co->is_calm ? CALM_FACTOR : 1);
-}
-
 void courier_work(struct courier *co)
 {
-	bool goes_on = co->home[0] != '\0';
+	bool has_spread = false;
 
 	if (client_now(co->core) < courier_due(co))
 		return;
-	if (!goes_on || co->awaits_home)
-		goes_on |= spread_roster(co);
-	co->awaits_home = co->home[0] != '\0';
+	if (co->home[0] == '\0' || co->awaits_home || co->is_calm)
+		has_spread = spread_roster(co);
+	/* Lost nodes are dialled for weeks, so save the handshake with the own side until one answers. */
+	co->awaits_home = co->home[0] != '\0' && !(has_spread && co->is_calm);
 	if (co->awaits_home)
 		carry_to(co, co->home, &(struct wire_split){0});
-	co->due_ms = goes_on ? client_now(co->core) + pause_ms(co) : CLIENT_NEVER;
+	co->due_ms = has_spread || co->awaits_home
+	                     ? client_now(co->core) + ROUND_MS + CROWD_MS * co->links->most_clients
+	                     : CLIENT_NEVER;
 }

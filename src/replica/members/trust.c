@@ -404,6 +404,26 @@ int trust_receive_roster(struct trust *t, const struct wire_roster *m, struct rf
 	return 0;
 }
 
+/* A recovery raises the generation of the roster in the store. But a node can receive a roster before its log entry, and
+ * must not forget those joins and revocations. The leader then proposes the roster that is in use. */
+static void keep_roster_through_recovery(struct trust *t)
+{
+	const struct roster *saved = trust_in_use(t);
+	const struct split_epoch epoch = split_last_epoch(&t->applied.split);
+	struct roster next;
+
+	if (epoch.founder != core_id(t->core) || saved->generation >= t->applied.generation ||
+	    saved->version < t->applied.version ||
+	    (saved->split.n_epochs > 0 && split_last_epoch(&saved->split).index != epoch.parent))
+		return;
+	roster_copy(&next, saved);
+	next.split = t->applied.split;
+	next.generation = t->applied.generation;
+	next.version++;
+	adopt_roster(t, &next, t->proposed.key);
+	roster_free(&next);
+}
+
 void trust_work(struct trust *t)
 {
 	const struct store_roster stored = store_get_roster(core_store(t->core));
@@ -416,6 +436,7 @@ void trust_work(struct trust *t)
 		if (roster_decode(&t->applied, stored.data, stored.len, &err) != 0)
 			log_error("%s; the leader will restore the roster from its own disk",
 			          err.msg);
+		keep_roster_through_recovery(t);
 		adopt_roster(t, &t->applied, t->proposed.key);
 		explicit_bzero(&t->proposed, sizeof(t->proposed));
 	}

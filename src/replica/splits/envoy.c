@@ -142,8 +142,8 @@ static void relay_to_leader(const struct envoy *e, struct wire_split m)
 	sh->carry_split(sh->ctx, find_leader(e), &m);
 }
 
-/* Returns whether the message has a report about this cluster. `is_chosen`: an administrator has named its sender. */
-static bool take_message(struct envoy *e, const struct wire_split *m, bool is_chosen)
+/* Returns whether the message has a report about this cluster. `dialled`: the address that has answered this node, or NULL. */
+static bool take_message(struct envoy *e, const struct wire_split *m, const char *dialled)
 {
 	struct split_report *r = split_report_decode(m->report, m->report_len);
 	const struct split_report *own = fencing_report(e->fencing);
@@ -154,7 +154,9 @@ static bool take_message(struct envoy *e, const struct wire_split *m, bool is_ch
 	if (is_signed && split_report_has_winner(r) && r->sender.id != own->sender.id &&
 	    split_has_member(&own->side, &r->sender))
 		addresses_take_hint(e->addresses, r->sender.id, r->sender.address);
-	if (is_signed && is_chosen)
+	if (is_signed && dialled == NULL)
+		r->roster_len = 0; /* it is only the part for the client that has carried it */
+	if (is_signed && dialled != NULL && strcmp(dialled, core_opts(e->core)->yield_to) == 0)
 		fencing_yield(e->fencing, r);
 	else if (is_signed)
 		fencing_take_report(e->fencing, r);
@@ -168,7 +170,7 @@ static bool take_message(struct envoy *e, const struct wire_split *m, bool is_ch
 void envoy_take_answer(struct envoy *e, const char *address, const struct wire_split *m)
 {
 	if (has_side(e))
-		(void)take_message(e, m, strcmp(address, core_opts(e->core)->yield_to) == 0);
+		(void)take_message(e, m, address);
 }
 
 /* A client or a kept member that has followed the other side needs this side's roster to come back. */
@@ -195,7 +197,7 @@ void envoy_answer(struct envoy *e, const struct wire_split *m, const char *calle
 	const struct roster_host *caller =
 	        roster != NULL ? roster_find_key(roster, caller_key) : NULL;
 
-	if (has_side(e) && (take_message(e, m, false) || roster == NULL || caller != NULL))
+	if (has_side(e) && (take_message(e, m, NULL) || roster == NULL || caller != NULL))
 		put_answer(e, caller, out);
 	else
 		wire_put(out, FRAME_SPLIT, &(struct wire_split){0});

@@ -118,8 +118,12 @@ static void note_member(struct ledger *l, raft_id id)
 	for (struct split_node *n = l->draft.nodes; n < l->draft.nodes + l->draft.n_nodes; n++) {
 		if (split_find_node(n, 1, &member) != NULL && !split_outranks(l->draft.rival, own))
 			n->state = SPLIT_STOPPED;
-		if (!split_node_is_open(n) && strcmp(n->address, member.address) == 0)
+		if (strcmp(n->address, member.address) != 0)
+			continue;
+		if (!split_node_is_open(n))
 			n->until_s = 0;
+		else if (split_find_node(n, 1, &member) == NULL)
+			n->state = SPLIT_UNHEARD; /* its host has joined with other data */
 	}
 }
 
