@@ -224,6 +224,14 @@ const struct kept_plan kept_plans[] = {
         {"client_finds_removed_founder", 884886547223, "disaster=1", NULL},
         /* A node was last seen serving, and its host has joined with new data. */
         {"serving_node_has_left", 884886547114, "disaster=1", NULL},
+        /* The recovered node has a roster that is ahead of its log. */
+        {"left_out_id_is_free", 530542193321, "disaster=1", NULL},
+        /* Without certificates, both sides move after the second recovery. */
+        {"both_sides_move", 530542193747, "disaster=1", NULL},
+        /* The side that has kept a diverged node gives way to a third one. */
+        {"winner_of_member_yields", 530542194334, "disaster=1", NULL},
+        /* A new member moves before it has any data. */
+        {"empty_member_moves", 530542194463, "disaster=1", NULL},
         /* A side without a quorum has an outdated record. */
         {"split_brain_without_quorum", 48, "disaster=1", NULL},
         /* A stopped witness returns to a single server. */

@@ -181,7 +181,7 @@ static bool has_losers_roster(const struct registrar *rg)
 }
 
 /* Begin with the roster on this host's disk. That is needed in a new cluster, and after `raftctl
- * restore` or `recover`. The other nodes stay listed for a while, so that they can be rebuilt. After a takeover they
+ * restore` or `recover`. The other nodes stay listed for a while, so that they can be rebuilt. After a split they
  * do not: the old site must be locked out, and must not get the new key. */
 static void start_from_saved_roster(const struct registrar *rg, struct roster *next)
 {
@@ -197,6 +197,8 @@ static void start_from_saved_roster(const struct registrar *rg, struct roster *n
 		struct roster_host *h = &next->hosts[i];
 		bool missing = h->role == CERT_NODE && !raft_conf_is_member(conf, h->node_id);
 
+		missing &= split_find_node(next->split.nodes, next->split.n_nodes,
+		                           &(struct split_node){.id = h->node_id}) == NULL;
 		h->expected_until_s = missing && !has_taken_over ? core_date_s(rg->core) + ROSTER_JOIN_S : 0;
 		h->expected_after = 0;
 	}

@@ -202,6 +202,15 @@ static bool cannot_connect(const struct survey_node *from, const struct survey_n
 	       !(is_leader && !reaches(to, from, true));
 }
 
+/* A node without a log knows no member to which it could announce its new address. */
+static bool has_moved_while_empty(const struct diagnosis *d, const struct survey_node *n)
+{
+	const struct wire_member *m = survey_member_of(view_members(d->survey), n->at.id);
+
+	return n->status.last == 0 && facts_own_node(d->facts, n->at.id) != NULL && m != NULL &&
+	       m->learner && strcmp(m->address, n->status.address) != 0;
+}
+
 static void check_connections_to(struct diagnosis *d, const struct survey_node *to)
 {
 	size_t found = 0;
@@ -219,7 +228,9 @@ static void check_connections_to(struct diagnosis *d, const struct survey_node *
 		           to->status.last == 0 ? ". It has no data" : "");
 		/* Node `to` has an empty log. If it has lost its data, the other nodes refuse it, and doctor on its
 		 * host will say so. */
-		if (to->status.last == 0)
+		if (has_moved_while_empty(d, to))
+			advise_rebuild(d, facts_own_node(d->facts, to->at.id));
+		else if (to->status.last == 0)
 			advise_doctor_on(d, to);
 		advise_opening_port(d, to);
 		if (found == 1 && !is_reached_by_a_node(d->survey, to)) {

@@ -60,6 +60,11 @@ static void advise_following(struct diagnosis *d, const struct node_facts *node)
 		advise_rejoining(d);
 		return;
 	}
+	if (has_host && f->has_record && !is_witness(d, node))
+		report_task(d->report,
+		            "if the side of node %llu no longer continues, use 'raftctl rejoin' "
+		            "instead of the next steps",
+		            ull(f->founder));
 	if (!f->is_filed && !is_witness(d, node)) {
 		if (!node->lock.is_held)
 			advise_node_resume(d, node);
@@ -68,11 +73,6 @@ static void advise_following(struct diagnosis *d, const struct node_facts *node)
 		advise_doctor(d, "again, when the other side has recorded the changes");
 		return;
 	}
-	if (has_host && !f->is_member && f->has_record && !is_witness(d, node))
-		report_task(d->report,
-		            "if the side of node %llu no longer continues, use 'raftctl rejoin' "
-		            "instead of the next steps",
-		            ull(f->founder));
 	if (!has_host && is_witness(d, node))
 		report_task(d->report, ADVICE_TWO_SERVERS);
 	if (has_host && !f->is_member)

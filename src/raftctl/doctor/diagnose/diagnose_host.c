@@ -362,21 +362,14 @@ static const struct survey_node *find_leader_without(const struct facts *f, raft
 }
 
 /* A node that has moved gets no report from the other side, so it has not saved its changes. A client can carry one. */
-static void advise_carrying_news(struct diagnosis *d, const struct node_facts *node,
-                                 const struct wire_split_status *split)
+static void advise_carrying_news(struct diagnosis *d)
 {
-	for (const struct wire_split_item *item = split->items;
-	     item < split->items + split->n_items; item++) {
-		if (item->id != node->at.id || splits_is_changes(item))
-			continue;
-		report_explained(d->report,
-		                 SHELL_LINE("timeout", "10", "raftctl", "watch", "/", "--cluster",
-		                            d->facts->cfg.path),
-		                 "as an admin; notifies this node of the split, so that it saves "
-		                 "its changes");
-		report_only_if(d->report, "doctor says the same afterwards");
-		return;
-	}
+	report_explained(
+	        d->report,
+	        SHELL_LINE("timeout", "10", "raftctl", "watch", "/", "--cluster",
+	                   d->facts->cfg.path),
+	        "as an admin; notifies this node of the split, so that it saves its changes");
+	report_only_if(d->report, "doctor says the same afterwards");
 }
 
 /* Report a node that `raftctl recover` has excluded, and advise rebuilding it. The other excluded nodes must be stopped
@@ -392,7 +385,8 @@ static void report_left_out_node(struct diagnosis *d, const struct node_facts *n
 	           "node %llu is no longer a member: 'raftctl recover' has left it out, or it was "
 	           "removed later. Its data may have changes that the cluster lacks",
 	           ull(node->at.id));
-	advise_carrying_news(d, node, &leader->status.split);
+	if (leader->status.split.needs_couriers)
+		advise_carrying_news(d);
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
 		if (n->reachable && !n->hidden && n->at.id != node->at.id &&
 		    survey_member_of(&leader->status, n->at.id) == NULL)
