@@ -209,7 +209,7 @@ static int change_cluster(struct merging *r)
 		status = check_steps(r);
 	rc = status == CTL_DONE ? merge_apply(m) : merge_apply_access_only(m);
 	plan_unlock(&r->plan);
-	if (rc == 0 && status == CTL_DONE && !r->lacks_roster && m->open_dir == NULL)
+	if (rc == 0 && status == CTL_DONE && !r->lacks_roster && m->open_dirs.n == 0)
 		rc = merge_write_receipt(m);
 	key = m->failed_key != NULL && m->failed_key[0] != '\0' ? m->failed_key : "/";
 	if (rc == RFS_EPRECONDITION)
@@ -262,6 +262,16 @@ static int report_conflicts(const struct merging *r)
 	                 n, n == 1 ? "" : "s");
 }
 
+static int report_open_dirs(const struct merging *r)
+{
+	for (size_t i = 0; i < r->merge.open_dirs.n; i++)
+		(void)ctl_error(r->ctl, CTL_NO, "in the backup, fewer users can enter %s",
+		                r->merge.open_dirs.at[i]);
+	return ctl_error(r->ctl, CTL_NO,
+	                 "nothing was copied into these directories. Restrict them, or add "
+	                 "--keep-access, and run the command again");
+}
+
 /* Each change in the backup is now in the cluster, or was named as a conflict. */
 static int finish_merge(const struct merging *r)
 {
@@ -291,12 +301,8 @@ static int merge_backup(struct merging *r)
 	    ctl_has_option(r->ctl, "dry-run") || (status = change_cluster(r)) != CTL_DONE)
 		return status;
 	offer_undo(r);
-	if (r->merge.open_dir != NULL)
-		return ctl_error(r->ctl, CTL_NO,
-		                 "the files in %s were not copied, because more users can enter "
-		                 "that directory here than in the backup. Restrict its mode and "
-		                 "owner, or add --keep-access, and run the command again",
-		                 r->merge.open_dir);
+	if (r->merge.open_dirs.n > 0)
+		return report_open_dirs(r);
 	return r->merge.fit == MERGE_FITS && !r->lacks_roster ? finish_merge(r)
 	                                                      : report_conflicts(r);
 }

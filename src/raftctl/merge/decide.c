@@ -111,6 +111,7 @@ static int list_steps(struct merge *m)
 	if ((rc = merge_choose(m)) != 0 || (rc = merge_reconcile(m)) != 0)
 		return rc;
 	merge_keys_sort(&m->conflicts);
+	merge_keys_sort(&m->open_dirs);
 	m->trees = (struct trees){.follows_inodes = true, .file_bytes = sizeof(struct merge_file)};
 	trees_begin(&m->trees);
 	add_present(m, m->trees.present.root, m->sides.present.root);
@@ -179,6 +180,7 @@ void merge_free(struct merge *m)
 	trees_free(&m->trees);
 	merge_keys_free(&m->conflicts);
 	merge_keys_free(&m->kept);
+	merge_keys_free(&m->open_dirs);
 	merge_keys_free(&m->destroyed);
 	merge_keys_free(&m->forgotten);
 	access_free(m->backup.access);

@@ -84,7 +84,8 @@ struct merge {
 	struct merge_keys destroyed,
 	        forgotten;      /* by `destroy` and `history forget` on the backup's side */
 	struct merge_keys kept; /* removed on the backup's side, but changed in the cluster */
-	const char *open_dir;   /* a conflict that holds back the files below it, or NULL */
+	struct merge_keys
+	        open_dirs; /* conflicts that hold back the files below them, with their attributes */
 	struct merge_access *access;
 	size_t n_access, cap_access;
 	struct merge_receipt receipt; /* of an earlier merge, or zeros */

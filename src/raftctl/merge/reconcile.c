@@ -1,6 +1,8 @@
 /* Turns choices that are right for each file, but wrong together, into conflicts. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include "../../base/mem.h"
 #include "merge_priv.h"
 
 /* ---- databases: all files of one must come from the same side ---- */
@@ -73,39 +75,6 @@ static void reconcile_databases(struct merge *m, struct tree_name *root)
 		for (size_t k = JOURNAL; dash != NULL && k < N_MEMBERS; k++)
 			if (strcmp(dash, suffixes[k]) == 0)
 				reconcile_database(m, name, (size_t)(dash - name->text));
-	}
-}
-
-/* ---- directories whose permissions cannot be carried over ---- */
-
-static bool admits_more(const struct fs_attr *now, const struct fs_attr *old)
-{
-	if ((old->mode & S_IXOTH) != 0)
-		return false;
-	return (now->mode & ~old->mode & (S_IXGRP | S_IXOTH)) != 0 ||
-	       (now->uid != old->uid && now->uid != 0) ||
-	       (now->gid != old->gid && (now->mode & S_IXGRP) != 0);
-}
-
-static const struct tree_name *find_open_dir(const struct tree_name *name)
-{
-	while ((name = name->parent) != NULL)
-		if (merge_name(name)->is_conflict &&
-		    admits_more(&name->file->counterpart->attr, &name->file->attr))
-			break;
-	return name;
-}
-
-static void hold_back_exposed_files(struct merge *m)
-{
-	MERGE_EACH_IN_TREE (name, m->sides.wanted.root) {
-		const struct tree_name *dir = find_open_dir(name);
-
-		if (dir == NULL ||
-		    (!merge_name(name)->is_added && name->file->likeness == TREE_SAME))
-			continue;
-		m->open_dir = dir->parent != NULL ? dir->key : "/";
-		keep_member(m, (struct member){.backup = name});
 	}
 }
 
@@ -212,6 +181,62 @@ static void keep_needed_dirs(struct merge *m)
 		     !choice->is_dropped && dir != NULL && dir->match == NULL; dir = dir->parent)
 			merge_name(dir)->is_dropped = false;
 	}
+}
+
+/* ---- directories whose permissions cannot be carried over ---- */
+
+static bool admits_more(const struct fs_attr *now, const struct fs_attr *old)
+{
+	return (now->mode & ~old->mode & (S_IXGRP | S_IXOTH)) != 0 ||
+	       (now->uid != old->uid && now->uid != 0) ||
+	       (now->gid != old->gid && (now->mode & S_IXGRP) != 0);
+}
+
+static void note_open_dir(struct merge *m, const struct tree_name *dir)
+{
+	const struct fs_attr *a = &dir->file->attr;
+	char *text = mem_printf("/%s (mode %04o, owner %u:%u)", dir->key, a->mode & 07777, a->uid,
+	                        a->gid);
+
+	merge_keys_add(&m->open_dirs, text);
+	free(text);
+}
+
+/* The cluster may have moved the file, or a directory on its path. */
+static bool ends_up_below(const struct tree_name *name, const struct tree_name *dir)
+{
+	if (!merge_name(name)->is_added && name->match == NULL && name->file->counterpart != NULL)
+		name = name->file->counterpart->names;
+	if (leads_into_cycle(name))
+		return true; /* check_added_names() comes first */
+	while ((name = future_parent(name)) != NULL)
+		if (name == dir || name == dir->match)
+			return true;
+	return false;
+}
+
+static bool check_exposure(struct merge *m, const struct tree_name *name)
+{
+	for (const struct tree_name *dir = name->parent; dir != NULL; dir = dir->parent) {
+		if ((dir->file->attr.mode & S_IXOTH) != 0 || !merge_is_changed(m, dir->file))
+			continue;
+		if (!ends_up_below(name, dir))
+			return true;
+		if (merge_name(dir)->is_conflict &&
+		    admits_more(&dir->file->counterpart->attr, &dir->file->attr)) {
+			note_open_dir(m, dir);
+			return true;
+		}
+	}
+	return false;
+}
+
+static void hold_back_exposed_files(struct merge *m)
+{
+	MERGE_EACH_IN_TREE (name, m->sides.wanted.root)
+		if ((merge_name(name)->is_added || name->file->likeness != TREE_SAME) &&
+		    check_exposure(m, name))
+			keep_member(m, (struct member){.backup = name});
 }
 
 int merge_reconcile(struct merge *m)

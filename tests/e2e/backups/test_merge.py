@@ -276,3 +276,10 @@ def test_merge_copies_no_secret_into_a_directory_that_stays_open(env):
         sides.shell("chmod 700 d")
         sides.merge(code=1)
         equal(sides.files(), ["d/new:1", "d/old:1", "other:1"], "the files once the directory is closed")
+
+
+@limit(90)
+def test_merge_copies_no_secret_out_of_its_directory(env):
+    with split(env, "mkdir -p d/sub; touch d/a d/b", "chmod 700 d; echo 1 | tee d/a d/b d/sub/new", "mv d/a d/sub .; mv d/b d/c") as sides:
+        equal(sides.merge(code=1)["conflicts"], ["d/a", "d/sub/new"], "the conflicts")
+        equal(sides.files(), ["d/c:1"], "the copied contents")
