@@ -57,35 +57,28 @@ static bool read_log(const char *dir, struct wal_recovered *log)
 	return true;
 }
 
-static raft_index find_common_entry(const struct split_record *r, struct raft_pos last)
+/* A merge can begin too early, at the price of more conflicts. */
+static raft_index find_common_entry(const struct wire_split_status *split, struct raft_pos last)
 {
-	for (const struct split_epoch *e = r->epochs; e < r->epochs + r->n_epochs; e++)
-		if (e->term > last.term || e == r->epochs + r->n_epochs - 1)
-			return min_u64(last.index,
-			               e->end.term == last.term ? e->end.index : e->commit);
-	return 0;
+	if (last.index < split->parent || raft_has_recovery_between(split->end.term, last.term))
+		return 0;
+	return min_u64(last.index, split->end.term == last.term ? split->end.index : split->commit);
 }
 
-raft_index former_data_find_node(const char *dir, const struct split_record *r, raft_id id,
-                                 char path[DATADIR_PATH_MAX])
+raft_index former_data_find_node(const char *dir, const struct wire_split_status *split,
+                                 const struct wire_split_item *node, char path[DATADIR_PATH_MAX])
 {
 	glob_t dirs = list_moved(dir);
 	struct wal_recovered log = {0};
-	const struct split_node *node;
 
 	path[0] = '\0';
-	for (size_t i = dirs.gl_pathc; i-- > 0 && path[0] == '\0';) {
-		if (datadir_has(dirs.gl_pathv[i], DATADIR_WITNESS) ||
-		    !read_log(dirs.gl_pathv[i], &log) || log.identity.node_id != id)
-			continue;
-		node = split_find_node(
-		        r->nodes, r->n_nodes,
-		        &(struct split_node){id, .incarnation = log.identity.incarnation});
-		if (node != NULL && split_node_is_open(node))
+	for (size_t i = dirs.gl_pathc; i-- > 0 && path[0] == '\0';)
+		if (!datadir_has(dirs.gl_pathv[i], DATADIR_WITNESS) &&
+		    read_log(dirs.gl_pathv[i], &log) && log.identity.node_id == node->id &&
+		    (node->incarnation == 0 || node->incarnation == log.identity.incarnation))
 			(void)snprintf(path, DATADIR_PATH_MAX, "%s", dirs.gl_pathv[i]);
-	}
 	globfree(&dirs);
-	return find_common_entry(r, log.last);
+	return find_common_entry(split, log.last);
 }
 
 bool former_data_is_empty(const char *dir)

@@ -4,13 +4,14 @@
 #define RFS_DATADIR_FORMER_DATA_H
 
 #include "../roster/split.h"
+#include "../wire/codec.h"
 #include "paths.h"
 
 /* Find the backup of the changes that end at `newest`. */
 void former_data_find_backup(const char *dir, struct raft_pos newest, char path[DATADIR_PATH_MAX]);
-/* Find the moved directory of the open node `id`, which can no longer report. Returns a log index that both sides have. */
-raft_index former_data_find_node(const char *dir, const struct split_record *r, raft_id id,
-                                 char path[DATADIR_PATH_MAX]);
+/* Find the moved directory of an open node, which can no longer report. Returns a log index that both sides have. */
+raft_index former_data_find_node(const char *dir, const struct wire_split_status *split,
+                                 const struct wire_split_item *node, char path[DATADIR_PATH_MAX]);
 
 /* Whether `dir` has an intact log that has never had an entry. */
 bool former_data_is_empty(const char *dir);

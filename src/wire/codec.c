@@ -168,6 +168,7 @@ static const struct field split[] = {
 static const struct field split_item[] = {
 	[1] = FIELD(id), FIELD(name), FIELD(address), FIELD(serves), FIELD(newest.index),
 	[6] = FIELD(newest.term), FIELD(epoch), FIELD(common), FIELD(count), FIELD(is_partial),
+	[11] = FIELD(incarnation),
 };
 #undef STRUCT
 static const struct fields split_item_fields = FIELDS(split_item, struct wire_split_item);
@@ -204,6 +205,7 @@ static const struct field status[] = {
 	[126] = FIELD(backup.lacks_age), FIELD(is_witness), FIELD(needs_witness),
 	[129] = FIELD(is_withheld), FIELD_ARRAY(reports, n_reports, health_fields), FIELD(is_busy),
 	[132] = FIELD(disk_reserve), FIELD(file_system),
+	[134] = FIELD(split.end.index), FIELD(split.end.term), FIELD(split.parent), FIELD(split.commit),
 	[100] = FIELD(last_change.date_ns), FIELD(last_change.path), FIELD(last_change.author),
 	[87] = FIELD(checked_s), FIELD(is_damaged), FIELD(repairs), FIELD(damage),
 	[91] = FIELD(history.lost_ns), FIELD(history.lost_bytes),

@@ -380,12 +380,16 @@ struct wire_split_item {
 	struct raft_pos newest;
 	uint64_t epoch, common, count;
 	bool is_partial;
+	uint64_t incarnation; /* of a node; 0: not known */
 };
 
 #define WIRE_SPLIT_ITEMS_MAX 16u /* further items appear when these are settled */
 struct wire_split_status {
 	struct wire_split_item items[WIRE_SPLIT_ITEMS_MAX]; /* the nodes, and then the newest changes first */
 	size_t n_items;
+	/* As in the last struct split_epoch. */
+	struct raft_pos end;
+	uint64_t parent, commit;
 	bool has_record;  /* now or earlier, the cluster has recorded a split */
 	bool needs_couriers; /* see src/client/services/courier.h */
 	bool has_stopped; /* this node, because another side continues */

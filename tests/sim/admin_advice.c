@@ -324,6 +324,23 @@ static bool run_client(struct visit *w, struct sim_node *v, const char *line)
 }
 
 /* Returns false to skip the next steps. */
+static bool rejoin_instead(struct visit *w, struct sim_node *v, const char *line)
+{
+	(void)find_working_host(w, v, line);
+	(void)admin_rejoin(v);
+	w->has_acted = true;
+	return false;
+}
+
+static bool rejoin_if_awaited(struct visit *w, struct sim_node *v, const char *line)
+{
+	const struct sim_node *leader = admin_find_leader(v->sim);
+
+	return leader == NULL ||
+	       !split_awaits_node(ledger_record(leader->replica->ledger), v->id) ||
+	       rejoin_instead(w, v, line);
+}
+
 static bool rejoin_if_winner_is_gone(struct visit *w, struct sim_node *v, const char *line)
 {
 	const struct sim_node *leader = admin_find_leader(v->sim);
@@ -331,10 +348,7 @@ static bool rejoin_if_winner_is_gone(struct visit *w, struct sim_node *v, const 
 	if (leader != NULL && split_last_epoch(ledger_record(leader->replica->ledger)).founder ==
 	                              splits_read_fence(v).founder)
 		return true;
-	(void)find_working_host(w, v, line);
-	(void)admin_rejoin(v);
-	w->has_acted = true;
-	return false;
+	return rejoin_instead(w, v, line);
 }
 
 static bool open_firewall(struct visit *w, struct sim_node *v, const char *line)
@@ -518,6 +532,7 @@ static const struct command {
         {"raftctl doctor", type_doctor},
         {"timeout 10 raftctl watch", run_client},
         {"# if the side of node", rejoin_if_winner_is_gone},
+        {"# if 'raftctl split' on a working host", rejoin_if_awaited},
         {"nft list ruleset", open_firewall},
         {"# allow outgoing connections", open_firewall},
         {"ip link ", lower_mtu},

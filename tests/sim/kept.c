@@ -232,6 +232,10 @@ const struct kept_plan kept_plans[] = {
         {"winner_of_member_yields", 530542194334, "disaster=1", NULL},
         /* A new member moves before it has any data. */
         {"empty_member_moves", 530542194463, "disaster=1", NULL},
+        /* A node learns that it is revoked, but gets no report, because both sides have moved. */
+        {"revoked_without_report", 721362844289, "disaster=1", NULL},
+        /* Only a witness and an empty member are left of the winner. */
+        {"winner_without_data", 721362845058, "disaster=1", NULL},
         /* A side without a quorum has an outdated record. */
         {"split_brain_without_quorum", 48, "disaster=1", NULL},
         /* A stopped witness returns to a single server. */

@@ -299,7 +299,8 @@ void ledger_get_status(const struct ledger *l, struct wire_split_status *st)
 		if (!split_node_is_open(node))
 			continue;
 		st->items[n] =
-		        (struct wire_split_item){node->id, .serves = node->state == SPLIT_SERVES};
+		        (struct wire_split_item){node->id, .serves = node->state == SPLIT_SERVES,
+		                                 .incarnation = node->incarnation};
 		memcpy(st->items[n].name, node->name, sizeof(node->name));
 		memcpy(st->items[n++].address, node->address, sizeof(node->address));
 	}
@@ -309,5 +310,10 @@ void ledger_get_status(const struct ledger *l, struct wire_split_status *st)
 			st->items[n++] = describe_changes(r, &r->changes[i]);
 	qsort(st->items + n_nodes, n - n_nodes, sizeof(*st->items), compare_items);
 	st->n_items = n;
+	if (n_nodes > 0) {
+		st->end = split_last_epoch(r).end;
+		st->parent = split_last_epoch(r).parent;
+		st->commit = split_last_epoch(r).commit;
+	}
 	st->has_record = r->n_nodes > 0 && (r->n_epochs > 0 || r->rival.term != 0 || n > 0);
 }

@@ -136,6 +136,8 @@ class OnCall:
         for condition, line in finding.steps:
             if condition and not (true and re.search(true, condition)):
                 continue
+            if re.match("# if .* instead of the next steps", line):
+                continue
             self.typed.append(line)
             command, _, comment = (" " + line).partition(" # ")
             values = {**dict(zip(("ADDRESS", "TOKEN"), self.invitation or ())), **(words or {})}

@@ -108,6 +108,13 @@ static void advise_continuing(struct diagnosis *d, const struct node_facts *node
 	buf_free(&kept);
 }
 
+/* A node that knows of the winner only by its term cannot tell whether it is still a member. */
+static bool is_unlisted(const struct survey *s, raft_id id)
+{
+	return s != NULL && view_members(s) != NULL &&
+	       survey_member_of(view_members(s), id) == NULL;
+}
+
 static bool report_own_node(struct diagnosis *d, const struct node_facts *node)
 {
 	const struct fence_facts *f = &node->fence;
@@ -123,7 +130,7 @@ static bool report_own_node(struct diagnosis *d, const struct node_facts *node)
 		                 "the node needs space for a backup, and retries by itself");
 		return true;
 	}
-	if (f->will_follow)
+	if (f->will_follow && (d->has_quorum || !is_unlisted(d->survey, node->at.id)))
 		return false;
 	report_cause(d, node);
 	advise_following(d, node);

@@ -302,6 +302,9 @@ static void report_revocation(struct diagnosis *d)
 	                  "may have changes that the cluster lacks. In that case, first let its "
 	                  "node run and reach the recovered one, and repeat this command"
 	                : "");
+	if (host_has_data(&d->facts->host))
+		report_task(d->report, "if 'raftctl split' on a working host lists this node, use "
+		                       "'raftctl rejoin' instead of the next steps");
 	advise_returning(d);
 }
 

@@ -14,10 +14,15 @@ static void advise_doctor_at(struct diagnosis *d, const struct wire_split_item *
 	report_explained(d->report, SHELL_LITERAL("raftctl doctor"), "on %s", host);
 }
 
+static bool lacks_admin_role(const struct facts *f)
+{
+	return facts_is_managed(f) &&
+	       ((f->n_nodes == 0 && f->role < CERT_ADMIN) || f->host.is_witness);
+}
+
 static void advise_as_admin(struct diagnosis *d, struct shell_line command, const char *effect)
 {
-	if (facts_is_managed(d->facts) &&
-	    ((d->facts->n_nodes == 0 && d->facts->role < CERT_ADMIN) || d->facts->host.is_witness))
+	if (lacks_admin_role(d->facts))
 		report_explained(d->report, command, ADVICE_ON_WORKING_HOST "; %s", effect);
 	else
 		report_explained(d->report, command, "%s", effect);
@@ -55,10 +60,16 @@ static void advise_fetching(struct diagnosis *d)
 
 static void advise_merging(struct diagnosis *d, const char *backup, raft_index common)
 {
-	report_explained(
-	        d->report,
-	        SHELL_LINE("raftctl", "merge", shell_path(backup).text, "--after",
-	                   shell_number(common).text, "--cluster", d->facts->cfg.path),
+	struct shell_line merge = SHELL_LINE("raftctl", "merge", shell_path(backup).text, "--after",
+	                                     shell_number(common).text);
+
+	if (lacks_admin_role(d->facts))
+		report_task(d->report, "only an admin can merge, so copy the following backup to a "
+		                       "host whose node works");
+	else
+		SHELL_ADD(&merge, "--cluster", d->facts->cfg.path);
+	advise_as_admin(
+	        d, merge,
 	        "carries the changes over, and names the files that both sides have changed");
 }
 
@@ -73,6 +84,7 @@ static void report_moved_data(struct diagnosis *d, raft_id id, const struct spli
 	report_step(d->report, SHELL_LINE("raftctl", "backup", backup.text, "--with-history",
 	                                  "--from-data", shell_path(source->path).text));
 	advise_merging(d, backup.text, source->common);
+	report_only_if(d->report, "the merge does not ask you to run it again");
 	advise_as_admin(d, SHELL_LINE("raftctl", "split", "close", shell_number(id).text),
 	                "stops waiting for that node");
 }

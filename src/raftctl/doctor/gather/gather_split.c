@@ -101,8 +101,8 @@ static void search_near(const struct facts *f, const char *dir, struct split_sou
 		if (splits_is_changes(item))
 			former_data_find_backup(dir, item->newest, sources[i].path);
 		else
-			sources[i].common = former_data_find_node(dir, &f->split_record, item->id,
-			                                          sources[i].path);
+			sources[i].common =
+			        former_data_find_node(dir, split, item, sources[i].path);
 	}
 }
 
