@@ -236,6 +236,9 @@ const struct kept_plan kept_plans[] = {
         {"revoked_without_report", 721362844289, "disaster=1", NULL},
         /* Only a witness and an empty member are left of the winner. */
         {"winner_without_data", 721362845058, "disaster=1", NULL},
+        /* A node that was last seen serving is lost, with changes of an earlier split. */
+        {"lost_rival_has_changes", 83763051025, "disaster=1", NULL},
+        {"lost_member_has_changes", 83763051152, "disaster=1", NULL},
         /* A side without a quorum has an outdated record. */
         {"split_brain_without_quorum", 48, "disaster=1", NULL},
         /* A stopped witness returns to a single server. */

@@ -89,11 +89,20 @@ static void report_moved_data(struct diagnosis *d, raft_id id, const struct spli
 	                "stops waiting for that node");
 }
 
+static bool has_changes(const struct wire_split_status *split, raft_id id)
+{
+	for (size_t i = 0; i < split->n_items; i++)
+		if (split->items[i].id == id && splits_is_changes(&split->items[i]))
+			return true;
+	return false;
+}
+
 static bool report_nodes(struct diagnosis *d, const struct wire_split_status *split, bool serves)
 {
 	struct shell_line close = SHELL_LINE("raftctl", "split", "close");
 	const struct wire_split_item *found[WIRE_SPLIT_ITEMS_MAX];
 	struct buf text = {0};
+	bool must_discard = false;
 	size_t n = 0;
 
 	for (const struct wire_split_item *item = split->items;
@@ -109,6 +118,7 @@ static bool report_nodes(struct diagnosis *d, const struct wire_split_status *sp
 		buf_printf(&text, "%s", n > 0 ? "; " : "");
 		splits_put_item(item, &text);
 		SHELL_ADD(&close, shell_number(item->id).text);
+		must_discard |= has_changes(split, item->id);
 		found[n++] = item;
 	}
 	if (n == 0)
@@ -128,6 +138,8 @@ static bool report_nodes(struct diagnosis *d, const struct wire_split_status *sp
 	advise_fetching(d);
 	report_only_if(d->report, "the data of %s is gone for good",
 	               n > 1 ? "these nodes" : "that node");
+	if (must_discard)
+		SHELL_ADD(&close, "--discard");
 	advise_as_admin(d, close, "stops waiting for it");
 	return true;
 }
