@@ -18,9 +18,9 @@
 
 /* With this value of the setting, messages are also lost or late, and disks fail or fill up. */
 #define DISASTER_WITH_FAULTS 2
-#define DISASTER_SITES   3
-#define DISASTER_NEWS_US 8000000u
-#define DISASTER_DATE_S  1800000000 /* the index of an epoch follows from a plausible date */
+#define DISASTER_SITES       3
+#define DISASTER_NEWS_US     8000000u
+#define DISASTER_DATE_S      1800000000 /* the index of an epoch follows from a plausible date */
 
 struct disaster_writer {
 	struct sim_host *host;

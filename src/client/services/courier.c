@@ -8,7 +8,7 @@
 #define FIRST_MS 300u /* most commands have ended by then */
 #define ROUND_MS 2000u
 /* Added for each client of the cluster, because each round costs TLS handshakes. */
-#define CROWD_MS    50u
+#define CROWD_MS 50u
 
 static int64_t date_s(const struct courier *co)
 {
