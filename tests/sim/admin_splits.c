@@ -72,6 +72,8 @@ static bool secure_changes(struct sim_node *v, const struct sim_node *contact)
 		admin_stop_node(v);
 		admin_start_node(v);
 	}
+	if (v->up && raft_get_status(v->raft).last.index == 0)
+		return true;
 	for (uint64_t us = 0; us < FILING_US && !is_filed_at(v, contact); us += POLL_US)
 		admin_wait(v->sim, POLL_US);
 	return is_filed_at(v, contact) || v->broken;
