@@ -173,6 +173,8 @@ static bool is_winner_lost(struct visit *w)
 	for (size_t i = 0; i < fence.n_winners; i++) {
 		struct sim_node *v = &w->on->sim->nodes[fence.winners[i].id - 1];
 
+		if (v->up && raft_get_status(v->raft).last.index == 0)
+			continue; /* doctor says that it has no data */
 		if (v != w->on && !has_lost_data(v) && !node_is_witness(v) &&
 		    !splits_read_fence(v).has_stopped)
 			return false;

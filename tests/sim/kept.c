@@ -234,7 +234,8 @@ const struct kept_plan kept_plans[] = {
         {"empty_member_moves", 530542194463, "disaster=1", NULL},
         /* A node learns that it is revoked, but gets no report, because both sides have moved. */
         {"revoked_without_report", 721362844289, "disaster=1", NULL},
-        /* Only a witness and an empty member are left of the winner. */
+        /* Only an empty member, and perhaps a witness, are left of the winner. */
+        {"winner_with_only_an_empty_node", 835624166632, "disaster=1", NULL},
         {"winner_without_data", 721362845058, "disaster=1", NULL},
         /* A node that was last seen serving is lost, with changes of an earlier split. */
         {"lost_rival_has_changes", 83763051025, "disaster=1", NULL},
