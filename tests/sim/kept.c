@@ -240,6 +240,8 @@ const struct kept_plan kept_plans[] = {
         /* A node that was last seen serving is lost, with changes of an earlier split. */
         {"lost_rival_has_changes", 83763051025, "disaster=1", NULL},
         {"lost_member_has_changes", 83763051152, "disaster=1", NULL},
+        /* A member of the winner serves a side without a quorum, which has removed the winner. */
+        {"rival_is_a_member", 835624167693, "disaster=1", NULL},
         /* A side without a quorum has an outdated record. */
         {"split_brain_without_quorum", 48, "disaster=1", NULL},
         /* A stopped witness returns to a single server. */

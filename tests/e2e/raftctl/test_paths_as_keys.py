@@ -58,7 +58,7 @@ TAKE_KEYS = [
 TAKE_NO_KEY = """reconfigure
 init join token upgrade move leave status doctor monitor leader snapshot backups backup restore check member transfer
     rebuild recover merge config cert group whoami demo cluster bench suspend shell connect getleader
-    drill switchover takeover rejoin prefer""".split()
+    drill switchover takeover rejoin split prefer""".split()
 
 
 def ctl(cluster, cwd, *args, code=0, env=None):

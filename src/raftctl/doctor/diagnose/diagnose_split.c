@@ -48,11 +48,15 @@ static void advise_giving_way(struct diagnosis *d)
 }
 
 /* The other side records nothing without a quorum, and gets no report at an address that this side lacks. */
-static void advise_fetching(struct diagnosis *d)
+static void advise_fetching(struct diagnosis *d, const struct wire_split_item *first)
 {
 	if (!facts_is_managed(d->facts) || !d->has_quorum)
 		return;
 	report_only_if(d->report, "doctor there shows no way to this side");
+	if (first->serves && survey_member_of(view_members(d->survey), first->id) != NULL)
+		advise_as_admin(
+		        d, SHELL_LINE("raftctl", "member", "remove", shell_number(first->id).text),
+		        "frees its id");
 	advise_token(d, "standby");
 	report_explained(d->report, SHELL_LITERAL("raftctl rejoin ADDRESS TOKEN"),
 	                 "there; stops that whole side, and saves its changes for a merge");
@@ -135,7 +139,7 @@ static bool report_nodes(struct diagnosis *d, const struct wire_split_status *sp
 		advise_doctor_at(d, found[i]);
 	if (serves)
 		advise_giving_way(d);
-	advise_fetching(d);
+	advise_fetching(d, found[0]);
 	report_only_if(d->report, "the data of %s is gone for good",
 	               n > 1 ? "these nodes" : "that node");
 	if (must_discard)
