@@ -33,8 +33,8 @@ struct survivor {
 	struct store *store;
 	struct raft_conf conf; /* the newest membership in the log or in the state */
 	raft_index conf_index;
-	struct raft_conf next;   /* the membership after the recovery */
-	raft_term term_step;     /* by how much the recovery raises the term */
+	struct raft_conf next; /* the membership after the recovery */
+	raft_term term_step;   /* by how much the recovery raises the term */
 	bool is_takeover;
 	raft_index applied;      /* the last applied log index before the recovery */
 	uint64_t last_change_ns; /* time of the newest change in the log; 0: unknown */

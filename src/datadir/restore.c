@@ -67,7 +67,8 @@ static int write_log(const struct restoring *r, const char *dir, struct store *s
 	if (rc == 0)
 		rc = new_epoch_write(s, wal,
 		                     &(struct new_epoch){r->info->pos.term + 1, &conf,
-		                                         clock_real_ns(), .random = clock_random_u64()},
+		                                         clock_real_ns(),
+		                                         .random = clock_random_u64()},
 		                     err);
 	wal_close(wal);
 	return rc;

@@ -105,8 +105,8 @@ struct cert_host {
 	struct roster roster;
 	struct sim_cert cert;
 	char authority_key[ROSTER_PEM_BYTES];
-	struct roster_edition listing,
-	        lacking; /* the newest rosters of other nodes with and without this host */
+	/* The newest rosters of other nodes with and without this host. */
+	struct roster_edition listing, lacking;
 	uint64_t marked_epoch; /* of `roster`, when these two were set */
 
 	struct cert_renewal renewal;

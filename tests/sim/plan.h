@@ -76,8 +76,9 @@ struct sim_plan {
 	/* ---- the loads (loads.h) ---- */
 	uint64_t clients, mounts, workstations, walkers, editors; /* how many of each */
 	uint64_t deploys, maps, locks, shares, holds, api, copies, admin;
-	uint64_t sync_turns;      /* how many hosts of `raftctl sync` may test at once */
-	uint64_t sync_edits;      /* how often a person also edits the files on such a host, in 1,000 changes */
+	uint64_t sync_turns; /* how many hosts of `raftctl sync` may test at once */
+	uint64_t
+	        sync_edits; /* how often a person also edits the files on such a host, in 1,000 changes */
 	uint64_t rights_every_us; /* average time between two changes of rights (users.h) */
 	uint64_t errand_every_us; /* average time between two errands (certs.h) */
 	uint64_t secret_bytes;    /* size of a file that is destroyed */

@@ -160,6 +160,7 @@ def test_merge_is_undone_in_one_step_and_not_repeated(env):
         equal(s.merge(), {}, "a merge after further changes")
 
 
+@limit(180)
 def test_merge_copies_large_special_and_many_files(env):
     common = "seq 300000 >big; ln big twin; ln -s a link; echo 0 >kind"
     left_out = """seq 400000 >big; ln big third; ln -sfn b link; mkfifo fifo; rm kind; mkdir kind; truncate -s 3M sparse; echo 1 >>sparse

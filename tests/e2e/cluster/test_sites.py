@@ -14,7 +14,8 @@ from harness import Proc, check, equal, is_mounted, limit, program, run, slow, t
 from load import Load
 from managed import ManagedCluster
 from metrics import get, samples
-from sites import block_reports, join_standbys, merge_as_advised, raftctl_argv, reads, standbys_of, status_of, voters_of, wait_applied, writes
+from sites import (block_reports, join_standbys, merge_as_advised, raftctl_argv, reads, standbys_of, status_of, voters_of,
+                   wait_applied, writes)
 from terminals import on_terminal
 
 CONFIRM = "--yes-i-may-lose-data"

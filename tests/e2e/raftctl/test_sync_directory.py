@@ -115,7 +115,8 @@ def test_damage_heals(env):
             cluster.ctl("set", "app/conf", "good")
             with SyncedHost(cluster, name, "--name", name, *options) as host:
                 state = host.state / "state"
-                spoil = "echo x | dd of=$s conv=notrunc status=none bs=1 seek=$(LC_ALL=C grep -obaP '\\x98\\x90\\x90\\x9b' $s | cut -d: -f1)"
+                spoil = ("echo x | dd of=$s conv=notrunc status=none bs=1 "
+                         "seek=$(LC_ALL=C grep -obaP '\\x98\\x90\\x90\\x9b' $s | cut -d: -f1)")
                 host.once()
                 for damage in ("echo x >$d/conf", "rm $d/conf", "rm -r $d", spoil, f"{spoil}; rm $d/conf",
                                "truncate -s 24k $s", "echo x >$s"):
@@ -197,4 +198,4 @@ def test_an_ordinary_user(env):
         if subprocess.run([*done.args[:4], "unshare", "-rm", "true"], capture_output=True).returncode == 0:
             (app / "sub/key").write_text("bad again")
             with Watch(top / "volume/sub") as watch:
-                equal((run(done.args, env.dir, cwd=top).returncode, watch.read()), (1, []), "the exit code, and what a watcher sees of a bad file")
+                equal((run(done.args, env.dir, cwd=top).returncode, watch.read()), (1, []), "the exit code and events for a bad file")

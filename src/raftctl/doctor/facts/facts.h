@@ -70,8 +70,8 @@ struct node_facts {
 	bool lacks_address; /* this host lacks the IP address that the node listens on */
 	/* The node uses a temporary IPv6 address, which the kernel will drop. */
 	bool has_temporary_address;
-	uint16_t busy_port;      /* a port of the node that another program uses, or 0 */
-	bool is_paused;          /* a signal such as SIGSTOP has suspended the node's process */
+	uint16_t busy_port; /* a port of the node that another program uses, or 0 */
+	bool is_paused;     /* a signal such as SIGSTOP has suspended the node's process */
 	struct fence_facts fence;
 	bool may_have_only_copy; /* see struct leave_facts */
 	/* `raftctl cluster start` has run this node, and no longer supervises it. */
