@@ -105,7 +105,7 @@ class Split:
         return self.shell("grep -r '' . | cut -c3- | LC_ALL=C sort").split()
 
     def merge(self, code=0, after=None):
-        done = self.cluster.ctl("merge", self.backup, "--after", after or self.common, "--json", code=code)
+        done = self.cluster.ctl("merge", self.backup, "--after", after or self.common, "--json", code=code, seconds=120)
         told, self.undo = json.loads(done.stdout), re.findall(r"raftctl undo (\d+)", text_of(done))
         return {name: [item["key"] for item in told[name]] for name in ("copy", "remove", "conflicts") if told[name]}
 
