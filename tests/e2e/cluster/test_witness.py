@@ -52,6 +52,14 @@ def test_each_server_fails_in_turn_under_load(env):
         env.note(f"{load.acknowledged()} writes; the slowest took {load.slowest:.1f} s")
 
 
+def test_status_does_not_wait_for_the_mounts_of_a_witness(env):
+    with Cluster(env.dir, start=False) as cluster:
+        start_with_witness(cluster)
+        cluster.kill(1, 2)
+        said = cluster.ctl("status", code=None).stdout
+        check(b"witness" in said and b"no node has sent its list" not in said, said)
+
+
 @limit(120)
 def test_a_witness_gets_no_name_content_or_attribute(env):
     with HostCluster(env.dir, start=False) as cluster:
