@@ -2,11 +2,15 @@
 #include "files.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/resource.h>
 #include <time.h>
+#include <unistd.h>
 #include "log.h"
+#include "mem.h"
 #include "minmax.h"
 
 #define WAIT_NS         10000000L
@@ -76,4 +80,18 @@ bool files_wait(int error)
 		                         : "too many open files on this machine (fs.file-max)");
 	(void)nanosleep(&wait, NULL);
 	return true;
+}
+
+/* NFS lacks O_TMPFILE, and so does overlayfs in Linux 6.1. */
+int files_open_temporary(const char *default_dir)
+{
+	const char *given = getenv("TMPDIR");
+	const char *dir = given != NULL && given[0] != '\0' ? given : default_dir;
+	char *path = mem_printf("%s/raftctl-XXXXXX", dir);
+	int fd = open(dir, O_TMPFILE | O_EXCL | O_RDWR | O_CLOEXEC, 0600);
+
+	if (fd < 0 && (fd = mkostemp(path, O_CLOEXEC)) >= 0)
+		(void)unlink(path);
+	free(path);
+	return fd;
 }

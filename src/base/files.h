@@ -1,4 +1,4 @@
-/* Reads small files, and manages the limit of open files of this process (RLIMIT_NOFILE). */
+/* Reads small files, opens temporary ones, and manages the limit of open files of this process (RLIMIT_NOFILE). */
 #ifndef RFS_BASE_FILES_H
 #define RFS_BASE_FILES_H
 
@@ -8,6 +8,9 @@
 /* Read the first `size` - 1 bytes of a file into `text`, and append a NUL. Returns the number of
  * bytes, or -errno; then `text` is "". */
 ssize_t files_read_start(const char *path, char *text, size_t size);
+
+/* Open a temporary file without a name in $TMPDIR, or else in `default_dir`. Returns -1 and sets errno on failure. */
+int files_open_temporary(const char *default_dir);
 
 /* Raise the soft limit of open files to the hard limit, and return it. On most systems the soft
  * limit is only 1,024, for programs that use select(2). This program does not use it. */

@@ -111,7 +111,7 @@ static int deploy_stages(struct deploy *d, int fd)
 
 static int deploy_files(struct copying *x)
 {
-	struct spool spool = {0};
+	struct spool spool = {.ctl = x->ctl};
 	struct deploy d = {x->ctl, x, .spool = &spool,
 	                   .source = x->is_tar ? NULL : realpath(x->path, NULL),
 	                   .trees.file_bytes = sizeof(struct deploy_file)};

@@ -3,13 +3,14 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdlib.h>
 #include <sys/resource.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 #include "../../base/check.h"
+#include "../../base/files.h"
 #include "../../base/minmax.h"
 #include "../../tls/keystream.h"
+#include "../core/output.h"
 
 #define MEMORY_BYTES_MAX (8u << 20)
 /* The file takes at most this part of the space that was free, because a node may use the same disk. */
@@ -37,11 +38,8 @@ static uint64_t find_room(int fd)
 /* /tmp is often in memory, so the default is /var/tmp. */
 static void open_file(struct spool *sp)
 {
-	const char *dir = getenv("TMPDIR");
-
 	sp->is_tried = true;
-	sp->fd = open(dir != NULL && dir[0] != '\0' ? dir : "/var/tmp",
-	              O_TMPFILE | O_EXCL | O_RDWR | O_CLOEXEC, 0600);
+	sp->fd = files_open_temporary("/var/tmp");
 	if (sp->fd < 0)
 		return;
 	sp->key = keystream_new();
@@ -56,6 +54,12 @@ static bool store_bytes(struct spool *sp, struct spooled *c, const void *p, size
 {
 	if (!sp->is_tried)
 		open_file(sp);
+	if (sp->file_bytes + n > sp->room && !sp->has_warned) {
+		sp->has_warned = true;
+		(void)ctl_error(sp->ctl, CTL_DONE,
+		                "warning: the contents stay in memory, because the temporary "
+		                "directory is unusable or too small. Set TMPDIR to another one");
+	}
 	if (sp->file_bytes + n > sp->room ||
 	    (c->n_stored > 0 && c->offset + c->n_stored != sp->file_bytes))
 		return false;

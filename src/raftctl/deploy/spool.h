@@ -10,11 +10,13 @@
 
 #include "../../base/buf.h"
 
-/* Both structs begin as zeros. */
+/* Both structs begin as zeros, except for `ctl`. */
 struct spool {
+	const struct ctl *ctl;
 	struct keystream *key; /* NULL: there is no file */
 	int fd;
 	bool is_tried; /* to open the file */
+	bool has_warned;
 	uint64_t room; /* the size to which the file may grow */
 	uint64_t file_bytes, memory_bytes;
 	struct buf encrypted;

@@ -229,12 +229,13 @@ def test_a_pattern_with_a_slip_excludes_what_was_meant(env):
             check(f"{pattern} matches nothing" in text_of(preview(pattern)), f"{pattern} has got another meaning")
 
 
-def deploy_measured(cluster, tmp, *args):
+def deploy_measured(cluster, tmp, *args, wrapper=()):
     """Returns the peak memory of raftctl in MiB."""
     script = ("import resource, subprocess, sys; subprocess.run(sys.argv[1:], check=True); "
               "print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)")
     done = run(["env", f"TMPDIR={tmp}", "ASAN_OPTIONS=quarantine_size_mb=1", sys.executable, "-c", script,
-                program("raftctl"), "--cluster", cluster.toml, "deploy", *args], cluster.directory, 90)
+                *wrapper, program("raftctl"), "--cluster", cluster.toml, "deploy", *args], cluster.directory, 90)
+    equal("stay in memory" in text_of(done), not tmp.exists(), "whether deploy warns")
     equal(done.returncode, 0, f"exit code of deploy: {text_of(done)}")
     return int(done.stdout.split()[-1]) >> 10
 
@@ -257,7 +258,9 @@ def test_large_contents_need_no_memory_and_no_temporary_directory(env):
         (source / "small-0").write_bytes((mount / "app/small-0").read_bytes())
         os.symlink("large", source / "z-link")
         kept = (mount / "app/small-0").stat().st_ino
-        many = deploy_measured(cluster, tmp, source, "app")
+        without_tmpfile = ["strace", "-o", os.devnull, "-E", "LSAN_OPTIONS=detect_leaks=0",
+                           "-P", tmp, "-e", "fault=openat:error=EOPNOTSUPP"]
+        many = deploy_measured(cluster, tmp, source, "app", wrapper=without_tmpfile)
         check(many < few + 25, f"raftctl needs {few} MiB for 17 MiB, and {many} MiB for 70 MiB")
         equal(shape(mount / "app"), shape(source), "the deployed tree")
         equal((mount / "app/small-0").stat().st_ino, kept, "the inode of the unchanged file")

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../../base/clock.h"
+#include "../../../base/files.h"
 #include "../../../base/mem.h"
 #include "../../../base/minmax.h"
 #include "../../../model/modes.h"
@@ -23,14 +24,8 @@
 /* tmpfile(3) ignores TMPDIR. */
 FILE *ctl_temporary_file(void)
 {
-	const char *given = getenv("TMPDIR");
-	const char *dir = given != NULL && given[0] != '\0' ? given : "/tmp";
-	char *path = mem_printf("%s/raftctl-XXXXXX", dir);
-	int fd = open(dir, O_TMPFILE | O_EXCL | O_RDWR | O_CLOEXEC, 0600);
+	const int fd = files_open_temporary("/tmp");
 
-	if (fd < 0 && (fd = mkostemp(path, O_CLOEXEC)) >= 0)
-		(void)unlink(path);
-	free(path);
 	return fd >= 0 ? fdopen(fd, "w+") : NULL;
 }
 
