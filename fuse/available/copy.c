@@ -7,6 +7,7 @@
 #include "../../src/base/err.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/access.h"
+#include "../../src/model/delta.h"
 #include "../../src/model/key_table.h"
 
 /* See struct copy_inode for these members. */
@@ -24,6 +25,7 @@ void copy_inode_free(struct copy_inode *n)
 	buf_free(&n->xattrs);
 	buf_free(&n->content);
 	buf_free(&n->patch);
+	buf_free(&n->delta);
 	copy_listing_free(&n->listing);
 	free(n);
 }
@@ -110,7 +112,8 @@ bool copy_inode_is_valid(const struct copy_inode *n)
 	while (next_xattr(&xattrs, &name, &value))
 		if (fs_xattr_name_check(name) != 0)
 			return false;
-	if (xattrs.bad || n->attr.ino == 0)
+	if (xattrs.bad || n->attr.ino == 0 ||
+	    (n->delta.len > 0 && (S_ISDIR(n->attr.mode) || !has_content(n))))
 		return false;
 	if (n->has_patch)
 		return is_valid_patch(n);
@@ -118,7 +121,7 @@ bool copy_inode_is_valid(const struct copy_inode *n)
 		return n->content.len == 0;
 	if (S_ISDIR(n->attr.mode))
 		return are_valid_entries(reader_of(n->content.data, n->content.len), 1, INT64_MAX);
-	return n->content.len == n->attr.size;
+	return n->content.len == n->attr.size || n->delta.len > 0;
 }
 
 /* ---- counting names ---- */
@@ -257,6 +260,18 @@ static void apply_patch(struct copy *c, struct copy_inode *n, struct copy_inode 
 	buf_free(&removed);
 }
 
+/* The content changes in place, because a copy on disk can have thousands of deltas for one file. */
+static void apply_delta(struct copy_inode *n, struct copy_inode *old)
+{
+	if (old != NULL)
+		buf_move(&n->content, &old->content);
+	if (!delta_apply(&n->content, 0, delta_bytes_of(&n->delta), n->attr.size)) {
+		buf_free(&n->content);
+		n->flags |= COPY_NO_CONTENT;
+	}
+	buf_free(&n->delta);
+}
+
 void copy_put(struct copy *c, struct copy_inode *n)
 {
 	struct copy_inode *old = copy_find(c, n->attr.ino);
@@ -265,7 +280,13 @@ void copy_put(struct copy *c, struct copy_inode *n)
 		n->has_patch = false;
 		n->flags |= COPY_NO_CONTENT;
 	}
-	inherit_names(c, n, old != NULL ? take_inode(c, old) : NULL);
+	if (old != NULL)
+		(void)take_inode(c, old);
+	if (n->delta.len > 0)
+		apply_delta(n, old);
+	else if (old != NULL && S_ISREG(n->attr.mode))
+		(void)delta_between(delta_bytes_of(&old->content), delta_bytes_of(&n->content), &n->delta);
+	inherit_names(c, n, old);
 	HASH_ADD(hh, c->inodes, attr.ino, sizeof(n->attr.ino), n);
 	if (n->has_patch) {
 		apply_patch(c, n, old);
@@ -274,6 +295,7 @@ void copy_put(struct copy *c, struct copy_inode *n)
 		copy_listing_fill(&n->listing, reader_of(n->content.data, n->content.len));
 		buf_clear(&n->content);
 	}
+	shrink_buffer(&n->delta);
 	shrink_buffer(&n->xattrs);
 	shrink_buffer(&n->content);
 	c->bytes += copy_inode_bytes(n);

@@ -37,6 +37,9 @@ struct copy_inode {
 	 * copy. See copy_put_group(). copy_put() applies the patch, and keeps it for copy_file.h. */
 	bool has_patch;
 	struct buf patch;
+	/* How a file differs from the one that it replaces (model/delta.h); or empty. copy_put() derives the
+	 * content from the delta, or else the delta from the content, for copy_file.h. */
+	struct buf delta;
 
 	/* Only for copy.c: */
 	uint64_t names;          /* number of entries in the copy that refer to this inode */

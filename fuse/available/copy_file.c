@@ -7,12 +7,13 @@
 #include "../../src/base/crc.h"
 #include "../../src/base/mem.h"
 
-#define FORMAT        3u
+#define FORMAT        4u
 #define FORMAT_MIN    2u
 #define HEAD_BYTES    8u         /* of a record */
 #define SLACK_BYTES   (1u << 20) /* extra growth allowed before the file is rewritten */
 
-enum { RECORD_HEADER = 'H', RECORD_INODE = 'I', RECORD_PATCH = 'P', RECORD_COMMIT = 'C' };
+enum { RECORD_HEADER = 'H', RECORD_INODE = 'I', RECORD_PATCH = 'P', RECORD_DELTA = 'D',
+       RECORD_COMMIT = 'C' };
 
 struct copy_file {
 	char *path; /* of the directory, for messages */
@@ -150,7 +151,7 @@ static int check_header(const struct copy_file *f, struct reader *r)
 	return 0;
 }
 
-static int load_inode(struct reader *r, bool has_patch, struct copy_update *update)
+static int load_inode(struct reader *r, uint8_t kind, struct copy_update *update)
 {
 	struct copy_inode *n = mem_zalloc(sizeof(*n));
 	struct fs_str xattrs;
@@ -159,8 +160,11 @@ static int load_inode(struct reader *r, bool has_patch, struct copy_update *upda
 	n->flags = reader_u32(r);
 	xattrs = read_string(r);
 	buf_put(&n->xattrs, xattrs.p, xattrs.len);
-	n->has_patch = has_patch;
-	buf_put(has_patch ? &n->patch : &n->content, r->p, reader_left(r));
+	n->has_patch = kind == RECORD_PATCH;
+	if (kind == RECORD_DELTA)
+		buf_put(&n->delta, r->p, reader_left(r));
+	else
+		buf_put(n->has_patch ? &n->patch : &n->content, r->p, reader_left(r));
 	if (r->bad || !copy_inode_is_valid(n)) {
 		copy_inode_free(n);
 		return RFS_ECORRUPT;
@@ -173,8 +177,8 @@ static int load_record(struct reader *r, struct copy_update *update, struct copy
 {
 	uint8_t kind = reader_u8(r);
 
-	if (kind == RECORD_INODE || kind == RECORD_PATCH)
-		return load_inode(r, kind == RECORD_PATCH, update);
+	if (kind == RECORD_INODE || kind == RECORD_PATCH || kind == RECORD_DELTA)
+		return load_inode(r, kind, update);
 	update->root = reader_u64(r);
 	update->index = reader_u64(r);
 	if (kind != RECORD_COMMIT || r->bad)
@@ -268,18 +272,18 @@ static void write_header(struct copy_file *f)
 	write_record(f);
 }
 
-static void write_inode(struct copy_file *f, const struct copy_inode *n, bool only_patch)
+static void write_inode(struct copy_file *f, const struct copy_inode *n, uint8_t kind,
+                        const struct buf *content)
 {
-	const struct buf *content = only_patch ? &n->patch : &n->content;
 	struct copy_listing_cursor at = copy_listing_seek(&n->listing, 0);
 	struct fs_dirent d;
 
-	buf_put_u8(&f->body, only_patch ? RECORD_PATCH : RECORD_INODE);
+	buf_put_u8(&f->body, kind);
 	fs_attr_put(&f->body, &n->attr);
 	buf_put_u32(&f->body, n->flags);
 	put_string(&f->body, n->xattrs.data, n->xattrs.len);
 	buf_put(&f->body, content->data, content->len);
-	while (!only_patch && copy_listing_next(&at, &d))
+	while (kind == RECORD_INODE && copy_listing_next(&at, &d))
 		fs_dirent_put(&f->body, &d);
 	write_record(f);
 }
@@ -313,7 +317,7 @@ static int write_new_file(struct copy_file *f, const struct copy *c)
 	f->out_error = 0;
 	write_header(f);
 	for (const struct copy_inode *n = c->inodes; n != NULL; n = n->hh.next)
-		write_inode(f, n, false);
+		write_inode(f, n, RECORD_INODE, &n->content);
 	rc = write_commit(f, c);
 	if (rc == 0)
 		rc = f->disk->rename(f->dir, COPY_NEW_NAME, COPY_FILE_NAME);
@@ -330,8 +334,14 @@ static int append_update(struct copy_file *f, const struct copy *c, const uint64
 	for (size_t i = 0; i < n; i++) {
 		const struct copy_inode *inode = copy_find(c, changed[i]);
 
-		if (inode != NULL)
-			write_inode(f, inode, inode->has_patch);
+		if (inode == NULL)
+			continue;
+		if (inode->has_patch)
+			write_inode(f, inode, RECORD_PATCH, &inode->patch);
+		else if (inode->delta.len > 0)
+			write_inode(f, inode, RECORD_DELTA, &inode->delta);
+		else
+			write_inode(f, inode, RECORD_INODE, &inode->content);
 	}
 	return write_commit(f, c);
 }

@@ -3,17 +3,18 @@
  * The file is a sequence of records. Integers are little-endian.
  *
  *   record   u32 length of the body, u32 CRC32C of the body, body
- *   body     'H', u32 format (3), three strings with a u32 length each: see struct copy_origin
+ *   body     'H', u32 format (4), three strings with a u32 length each: see struct copy_origin
  *            'I', attributes (fs_attr_put()), u32 flags, u32 length of the extended attributes, the
  *                 extended attributes, the content
  *            'P', like 'I', but with the patch of a directory instead of its content (copy.h)
+ *            'D', like 'I', but with a delta against the file's content after the last commit (model/delta.h)
  *            'C', u64 root, u64 index, and four u64 that older releases omit and ignore: index, term,
  *                 digest and term id of copy.seen
  *
- * The first record is the header 'H'. Each update appends its inodes 'I' or 'P' and one commit 'C',
+ * The first record is the header 'H'. Each update appends its inodes and one commit 'C',
  * and syncs the file. Inodes count only if their commit follows. So after a crash the file contains
- * each update completely or not at all. Loading stops at the first damaged record. Format 2 is the
- * same, but has no 'P'.
+ * each update completely or not at all. Loading stops at the first damaged record. Format 3 is the
+ * same, but has no 'D', and format 2 also no 'P'.
  *
  * A new file replaces the old one with rename(2): for the first update of each process, after an
  * error, when more than half of the file is obsolete, when the host has lost a right, after

@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <string.h>
 #include "../../src/base/mem.h"
+#include "../../src/base/minmax.h"
+#include "../../src/model/delta.h"
 
 /* Larger files may fill only three quarters of the copy, so that they leave room for small ones. */
 #define SMALL_FILE_BYTES 65536u
@@ -53,6 +55,7 @@ static void end_fetch(struct fetch *f, int code)
 	if (code == 0 && (n->attr.ino != f->ino || !copy_inode_is_valid(n)))
 		code = RFS_EPROTO;
 	set_reserved(f, code == 0 ? copy_inode_bytes(n) + f->listing_bytes : f->old_bytes);
+	buf_free(&f->summary);
 	buf_free(&f->xattr_names);
 	if (code != 0)
 		copy_inode_free(n);
@@ -133,6 +136,29 @@ static void receive_entries(struct fetch *f, const struct fs_result *res)
 		request_entries(f, last);
 }
 
+/* What the copy has in place of the next piece of the file. */
+static struct delta_bytes find_old_piece(const struct fetch *f)
+{
+	const size_t at = f->inode->content.len;
+
+	if (f->old == NULL || f->old->content.len <= at)
+		return (struct delta_bytes){0};
+	return (struct delta_bytes){f->old->content.data + at,
+	                            min_u64(f->old->content.len - at, FS_READ_BYTES_MAX)};
+}
+
+static void request_piece(struct fetch *f)
+{
+	const struct delta_bytes old = find_old_piece(f);
+
+	send_read(f, (struct fs_op){FS_OP_READ, .range = {f->inode->content.len, FS_READ_BYTES_MAX}});
+	if (old.len <= DELTA_PAGE_BYTES_MIN)
+		return;
+	buf_clear(&f->summary);
+	delta_summarize(old, (uint64_t)f->inode->attr.ctime_ns, &f->summary);
+	client_allow_delta(f->req, &f->summary);
+}
+
 static void request_data(struct fetch *f)
 {
 	const struct copy_inode *n = f->inode;
@@ -144,20 +170,31 @@ static void request_data(struct fetch *f)
 	else if (S_ISLNK(n->attr.mode))
 		send_read(f, (struct fs_op){.kind = FS_OP_READLINK});
 	else
-		send_read(f, (struct fs_op){.kind = FS_OP_READ,
-		                            .range = {.offset = n->content.len,
-		                                      .size = FS_READ_BYTES_MAX}});
+		request_piece(f);
 }
 
 /* An event can arrive after a fetch that has already seen its change. */
 static void request_data_unless_known(struct fetch *f)
 {
-	const struct copy_inode *old = f->known != NULL ? copy_find(f->known, f->ino) : NULL;
+	const struct copy_inode *old = f->trusts_version ? f->old : NULL;
 	struct copy_inode *n = f->inode;
 
 	if (old != NULL && old->attr.version == n->attr.version && old->content.len == n->attr.size)
 		buf_put(&n->content, old->content.data, old->content.len);
 	request_data(f);
+}
+
+static bool append_piece(struct fetch *f, const struct fs_result *res)
+{
+	const struct delta_bytes old = find_old_piece(f), got = {res->data, res->data_len};
+	struct buf *content = &f->inode->content;
+
+	if (f->kind != FS_OP_READ || res->value == 0) {
+		buf_put(content, got.p, got.len);
+		return true;
+	}
+	buf_put(content, old.p, old.len);
+	return delta_apply(content, content->len - old.len, got, res->value);
 }
 
 /* All data must be of one version of the file: the version that the first read returns. */
@@ -171,8 +208,10 @@ static void receive_data(struct fetch *f, const struct fs_result *res)
 		end_fetch(f, -EAGAIN);
 		return;
 	}
-	buf_put(&n->content, res->data, res->data_len);
-	request_data(f);
+	if (append_piece(f, res))
+		request_data(f);
+	else
+		end_fetch(f, RFS_EPROTO);
 }
 
 /* ---- extended attributes ---- */
@@ -264,6 +303,7 @@ void fetch_cancel(struct fetch *f)
 		return;
 	client_cancel(f->req);
 	f->req = NULL;
+	buf_free(&f->summary);
 	buf_free(&f->xattr_names);
 	copy_inode_free(f->inode);
 }

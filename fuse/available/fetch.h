@@ -31,7 +31,8 @@ struct fetch {
 	uint64_t ino;
 	uint32_t flags;     /* for the inode: see copy_rights_flags() */
 	uint64_t old_bytes; /* size of the version that is in the copy; 0: there is none */
-	const struct copy *known; /* take the content from here if its version is current; or NULL */
+	const struct copy_inode *old; /* that version, or NULL; only the changed pages are fetched */
+	bool trusts_version; /* an equal version proves equal content */
 	/* Not 0: the copy has a listing of this size, so fetch only a patch with these groups. */
 	uint64_t listing_bytes;
 	const uint64_t *groups; /* borrowed; the fetch advances these two members */
@@ -44,6 +45,7 @@ struct fetch {
 	uint64_t index;         /* log index of the latest answer */
 	struct copy_inode *inode;
 	uint64_t reserved_bytes;
+	struct buf summary;     /* for `req` */
 	struct buf xattr_names; /* names of the attributes not read yet; each ends with a NUL */
 };
 

@@ -235,6 +235,17 @@ static void store_update_work(void *saver)
 	else
 		(void)copy_file_store(s->file, &s->copy, (const uint64_t *)s->updated.data,
 		                      s->updated.len / sizeof(uint64_t), &s->work_err);
+}
+
+/* The size of the copy does not count the deltas. */
+static void forget_update(struct saver *s)
+{
+	for (size_t i = 0; i < s->updated.len / sizeof(uint64_t); i++) {
+		struct copy_inode *n = copy_find(&s->copy, ((const uint64_t *)s->updated.data)[i]);
+
+		if (n != NULL)
+			buf_free(&n->delta);
+	}
 	buf_free(&s->updated);
 }
 
@@ -248,6 +259,7 @@ static void on_update_stored(void *saver)
 		log_warn("%s; the saved copy on disk stays out of date until a write succeeds",
 		         s->work_err.msg);
 	s->disk_err = s->work_err;
+	forget_update(s);
 	end_update(s);
 	drop_forbidden_data(s);
 	if (s->closing && s->state != SAVER_STORING)
@@ -470,7 +482,8 @@ static void start_next_fetch(struct saver *s, struct fetch *f)
 	                    .ino = item->ino,
 	                    .flags = copy_rights_flags(&s->rights, item->ino),
 	                    .old_bytes = old != NULL ? copy_inode_bytes(old) : 0,
-	                    .known = s->is_full ? NULL : &s->copy,
+	                    .old = old,
+	                    .trusts_version = !s->is_full,
 	                    .done = on_fetched,
 	                    .ctx = s};
 	inode_item_sort(item);

@@ -3,7 +3,8 @@
  * A watch reports which inodes have changed. Shortly afterwards an *update* fetches them, together
  * with the new inodes in changed directories. When all fetches have ended, the update becomes part
  * of the copy in one step, and a thread stores it on disk. So a directory does not name a new file
- * before that file is saved. Of a large directory, an update fetches only the changed names.
+ * before that file is saved. Of a large directory, an update fetches only the changed names, and of a
+ * file only the changed pages.
  *
  * A *full* update lists all directories, and fetches the files whose attributes differ from the
  * copy. It is needed at the start, and whenever the watch may have missed changes.

@@ -203,6 +203,11 @@ void client_allow_passing(struct client_req *r)
 	r->is_bulk = true;
 }
 
+void client_allow_delta(struct client_req *r, const struct buf *summary)
+{
+	r->summary = summary;
+}
+
 uint64_t client_lease_until_ms(const struct client *c)
 {
 	return c->lease.until_ms;

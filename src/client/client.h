@@ -161,6 +161,9 @@ bool client_is_moving(const struct client *c);
 /* Let later messages pass a request that was just submitted, and its reply, if they are large and the link is slow. The
  * reply can then be older than replies, events and revocations that have arrived before it. */
 void client_allow_passing(struct client_req *r);
+/* Let the node answer an FS_OP_READ that was just submitted with a delta: see wire_request.summary. Borrows `summary` until the
+ * request ends. */
+void client_allow_delta(struct client_req *r, const struct buf *summary);
 /* When the lease ends, on the clock of client_shell.exact_us; 0: there is none. */
 uint64_t client_lease_until_ms(const struct client *c);
 /* Let a request that was just submitted use the lease and fill the cache. Its reply then does not

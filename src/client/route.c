@@ -249,6 +249,10 @@ static void send_copy(struct route *rt, struct client_req *r, struct link *l)
 	w.min_index = w.local ? rt->nearest->index_seen : 0;
 	if (r->is_bulk && !w.local) /* no local read may be older than an earlier reply */
 		w.id |= WIRE_ID_BULK;
+	if (r->summary != NULL && l->sends_deltas) {
+		w.summary = r->summary->data;
+		w.summary_len = (uint32_t)r->summary->len;
+	}
 	if (r->sent)
 		rt->retries++;
 	r->sent = true;

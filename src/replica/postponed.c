@@ -49,9 +49,11 @@ static void copy_request(struct postponed_item *item, const struct wire_request 
 	(void)buf_reserve(&item->bytes, 1); /* makes bytes.data non-NULL even if nothing is added */
 	buf_put(&item->bytes, from->op_bytes, from->op_len);
 	buf_put(&item->bytes, from->lease.dropped, from->lease.dropped_len);
+	buf_put(&item->bytes, from->summary, from->summary_len);
 	q->op = *item->op;
 	q->op_bytes = item->bytes.data;
 	q->lease.dropped = item->bytes.data + from->op_len;
+	q->summary = item->bytes.data + from->op_len + from->lease.dropped_len;
 	item->message = q;
 }
 

@@ -63,7 +63,7 @@ static const struct field request[] = {
 	[25] = FIELD(lease.prefetch.is_listed), FIELD(lease.prefetch.file_bytes_max),
 	[27] = FIELD(lease.prefetch.bytes_max), FIELD(caches_local),
 	[29] = FIELD(origin.source.job), FIELD(origin.source.command), FIELD(origin.source.program),
-	FIELD(origin.source.user),
+	FIELD(origin.source.user), FIELD_DATA(summary, summary_len),
 };
 #undef STRUCT
 
@@ -211,7 +211,7 @@ static const struct field status[] = {
 	[91] = FIELD(history.lost_ns), FIELD(history.lost_bytes),
 	[93] = FIELD(is_diverged), FIELD(is_rolled_back), FIELD(rollbacks),
 	[103] = FIELD_ARRAY(split.items, split.n_items, split_item_fields), FIELD(split.has_record),
-	[105] = FIELD(split.has_stopped), FIELD(split.needs_couriers),
+	[105] = FIELD(split.has_stopped), FIELD(split.needs_couriers), FIELD(sends_deltas),
 };
 #undef STRUCT
 

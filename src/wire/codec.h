@@ -191,6 +191,10 @@ struct wire_request {
 	 * at min_index. From now on, its replies may have `changed`, and a grant without a serial.
 	 * A node of release 0.4.0 sends neither. */
 	bool caches_local;
+	/* For FS_OP_READ at a node with wire_status.sends_deltas: a summary of what the client has of that range
+	 * (model/delta.h). If the result's `value` is not 0, its data is a delta for so many bytes. */
+	const void *summary;
+	uint32_t summary_len;
 	/* The client is part of the node's process, so the reply need not fit into a message. This
 	 * member is never sent. */
 	bool in_process;
@@ -439,6 +443,7 @@ struct wire_status {
 	 * all clients at this interval. */
 	bool is_busy;
 	uint64_t earlier_commit;          /* `commit` a few seconds ago; 0: not known */
+	bool sends_deltas;                /* the node accepts wire_request.summary */
 	bool lists_mounts;                /* the node accepts FRAME_MOUNT and WIRE_ADMIN_MOUNTS */
 	/* The typical time of a sync of the log, here and on the other voters; 0: not known. */
 	uint64_t sync_us, others_sync_us;

@@ -28,7 +28,7 @@ struct link {
 	bool usable;              /* the node is connected and belongs to the client's cluster */
 	bool refuses_reads;       /* the node serves no data, according to its last status */
 	/* The node accepts the reports in which mounts describe their state (presence.h). */
-	bool lists_mounts;
+	bool lists_mounts, sends_deltas;
 	bool was_up; /* the connection has been ready at least once */
 	/* The client has already logged that this node refuses it, and does not log that again. */
 	bool complained;

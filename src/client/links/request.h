@@ -57,6 +57,7 @@ struct client_req {
 	uint64_t first_sent_us;
 	/* The nodes that have this request and have not answered it, as bits (1 << link.slot). */
 	uint32_t open_mask;
+	const struct buf *summary; /* see client_allow_delta(); or NULL */
 	bool may_cache;     /* the reply may be cached: client_allow_caching() */
 	bool is_bulk;       /* see client_allow_passing() */
 	bool needs_leader;  /* only the leader may answer: client_ask_leader() */

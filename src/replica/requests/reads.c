@@ -7,6 +7,7 @@
 #include <utlist.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../../model/delta.h"
 
 /* Storing the commit index syncs the disk, which delays new entries. So the index is stored when
  * the log has been idle for SAVE_IDLE_MS, and otherwise only after SAVE_BUSY_MS. It is stored at
@@ -26,6 +27,7 @@ struct read {
 	struct fs_caller caller;
 	struct fs_op *op;
 	struct wire_lease report;
+	struct buf summary;
 	struct read *next;
 };
 
@@ -84,6 +86,7 @@ void reads_free(struct reads *rd)
 
 static void free_read(struct read *r)
 {
+	buf_free(&r->summary);
 	free(r->op);
 	free(r);
 }
@@ -158,7 +161,7 @@ void reads_add(struct reads *rd, struct replica_client *c, const struct wire_req
 
 	rfs_check(!r->local && c->unanswered > 0);
 	core_counts(rd->core)->reads += r->op.kind != FS_OP_RENEW;
-	if (answer_under_lease(rd, c, r))
+	if (r->summary_len == 0 && answer_under_lease(rd, c, r))
 		return;
 	b = next_batch(rd, r->op.kind == FS_OP_RENEW && r->lease.is_valid);
 	read = mem_alloc(sizeof(*read));
@@ -168,6 +171,8 @@ void reads_add(struct reads *rd, struct replica_client *c, const struct wire_req
 	                      .caller = r->origin.caller,
 	                      .arrived_ns = core_now_ns(rd->core),
 	                      .op = fs_op_dup(&r->op)};
+	if (r->op.kind == FS_OP_READ && r->summary_len <= DELTA_SUMMARY_BYTES_MAX)
+		buf_put(&read->summary, r->summary, r->summary_len);
 	LL_PREPEND(b->reads, read);
 }
 
@@ -226,6 +231,21 @@ void reads_on_ready(struct reads *rd, const struct raft_read_ready *ready)
 
 /* ---- answering ---- */
 
+static void reply_with_delta(const struct read *r, struct wire_reply *reply)
+{
+	struct fs_result *res = &reply->result;
+	struct buf delta = {0};
+
+	if (delta_from_summary(delta_bytes_of(&r->summary),
+	                       (struct delta_bytes){res->data, res->data_len}, &delta)) {
+		res->value = res->data_len;
+		res->data = delta.data;
+		res->data_len = (uint32_t)delta.len;
+	}
+	client_reply_with(r->client, reply);
+	buf_free(&delta);
+}
+
 static bool answer_read(struct reads *rd, struct read *r)
 {
 	struct wire_reply reply = {.id = r->request};
@@ -247,7 +267,10 @@ static bool answer_read(struct reads *rd, struct read *r)
 	if (r->op->kind != FS_OP_RENEW)
 		histogram_add(&core_counts(rd->core)->read,
 		              (core_now_ns(rd->core) - r->arrived_ns) / 1000);
-	client_reply_with(r->client, &reply);
+	if (r->summary.len > 0)
+		reply_with_delta(r, &reply);
+	else
+		client_reply_with(r->client, &reply);
 	return true;
 }
 

@@ -1,12 +1,15 @@
-"""After a change in a large directory, a saved copy fetches and stores only the changed names."""
+"""A saved copy fetches and stores only the changed names of a large directory, and the changed pages of a file."""
 
 import os
+import time
 from pathlib import Path
 
-from harness import check, equal, limit
-from saved_copies import IMPATIENT, describe, wait_saved
+from harness import check, equal, limit, wait_for
+from saved_copies import AVAILABLE, IMPATIENT, describe, wait_saved
 
 NAMES = 1000
+PAGE = 4096
+IDLE_BYTES_PER_S = 4000
 
 
 def long_name(i):
@@ -47,3 +50,33 @@ def test_a_saved_copy_fetches_only_changed_names(env):
         got = sorted(os.listdir(d)), [describe(path) for path in (b / "other", d / "tree", d / "new", d / "link", d / long_name(2))]
         equal(got, wanted, "the saved copy")
         equal(d.stat().st_mode & 0o777, 0o700, "the mode of the directory")
+
+
+@limit(90)
+def test_a_saved_copy_fetches_only_changed_pages(env):
+    with env.cluster(1) as cluster:
+        a, stored = cluster.mount("a"), env.dir / "saved/copy"
+        sizes = 1_000_000, 10_000_000
+        for size in sizes:
+            (a / str(size)).write_bytes(os.urandom(size))
+        b = cluster.mount("b", f"{AVAILABLE},patience=30,saved={env.dir}/saved")
+        wait_saved(cluster, b)
+        for size in sizes:
+            with open(a / str(size), "r+b", buffering=0) as f:
+                for at in size, 8192, size // 2:
+                    before = received_bytes(b), stored.stat().st_size, time.monotonic()
+                    os.pwrite(f.fileno(), b"one line\n", at)
+                    wait_for(lambda: stored.stat().st_size != before[1], 15, "the update")
+                    received = received_bytes(b) - before[0] - IDLE_BYTES_PER_S * (time.monotonic() - before[2])
+                    wait_saved(cluster, b)
+                    written = stored.stat().st_size - before[1]
+                    check(received < 4 * PAGE and 0 < written < 2 * PAGE, f"at {at} of {size}: {received} received, {written} stored")
+                for new_size in size - 5000, size + 70000:
+                    f.truncate(new_size)
+                    wait_saved(cluster, b)
+
+        wanted = [describe(a / str(size)) for size in sizes]
+        cluster.kill(1)
+        b.proc.kill()
+        c = cluster.mount("c", f"{IMPATIENT},saved={env.dir}/saved")
+        check([describe(c / str(size)) for size in sizes] == wanted, "the saved copy differs")
