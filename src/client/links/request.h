@@ -58,10 +58,10 @@ struct client_req {
 	/* The nodes that have this request and have not answered it, as bits (1 << link.slot). */
 	uint32_t open_mask;
 	const struct buf *summary; /* see client_allow_delta(); or NULL */
-	bool may_cache;     /* the reply may be cached: client_allow_caching() */
-	bool is_bulk;       /* see client_allow_passing() */
-	bool needs_leader;  /* only the leader may answer: client_ask_leader() */
-	bool is_background; /* see client_set_background() */
+	bool may_cache;            /* the reply may be cached: client_allow_caching() */
+	bool is_bulk;              /* see client_allow_passing() */
+	bool needs_leader;         /* only the leader may answer: client_ask_leader() */
+	bool is_background;        /* see client_set_background() */
 	/* The request goes to the leader, because the node from client_choose() has refused it or does not answer. */
 	bool passed_on;
 	/* The change may have taken effect: it was sent to a node, and no result came back. */
