@@ -43,7 +43,7 @@ struct sync_shell {
 	/* Let the directory show a copy; it may show it already. After a crash or an error, it can have a mix of two. */
 	int (*show)(void *ctx, uint64_t copy, bool is_trial, struct rfs_err *err);
 	bool (*shows_trial)(void *ctx);
-	/* Succeeds if nobody has changed the files of the copy that the directory shows. */
+	/* Succeeds if the files in the directory still match the current copy. */
 	int (*check_dir)(void *ctx, struct rfs_err *err);
 	int (*repair_dir)(void *ctx, struct rfs_err *err);
 	/* Remove all copies except these. The list can contain zeros. */

@@ -216,7 +216,7 @@ const struct kept_plan kept_plans[] = {
         {"loser_revokes_kept_member", 21, "disaster=1", NULL},
         /* A side that is lost has revoked the recovered node, with a clock that was ahead. */
         {"recovered_node_stays_revoked", 884886546728, "disaster=1", NULL},
-        /* The loser revokes a kept member, and the next recovery leaves nobody out. */
+        /* The loser revokes a kept member, and the next recovery keeps all members. */
         {"kept_member_stays_revoked", 884886544756, "disaster=1", NULL},
         {"kept_member_is_revoked_again", 884886546600, "disaster=1", NULL},
         /* Only a client of the old side reaches the standby that this side has removed. */

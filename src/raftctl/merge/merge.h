@@ -50,7 +50,7 @@ enum merge_access_kind {
 	MERGE_EXTRA_RULE,
 };
 
-/* A difference in who may access what. */
+/* A difference in access rights. */
 struct merge_access {
 	enum merge_access_kind kind;
 	uint64_t subject;

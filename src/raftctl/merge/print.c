@@ -1,4 +1,4 @@
-/* Prints what a merge changes, and what it leaves to the user. */
+/* Prints the steps of a merge, its conflicts, and the suggested commands. */
 #include "print.h"
 
 #include <string.h>

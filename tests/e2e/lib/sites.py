@@ -37,7 +37,7 @@ def wait_applied(standby, leader):
 
 
 def block_reports(host):
-    """The host's node can no longer store what it learns of a split."""
+    """The host's node can no longer write its split report."""
     report, = (path / "split-report" for path in (host.data / "nodes").iterdir() if path.name.isdigit())
     report.unlink(missing_ok=True)
     report.mkdir()
