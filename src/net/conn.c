@@ -1,5 +1,6 @@
 /* Creates a connection, writes to it, and closes it. */
 #include <errno.h>
+#include <netinet/tcp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +18,8 @@
 #define BUF_KEEP_BYTES_CLIENT 4096u
 /* A peer that sends its hello byte by byte gets this many times the limit for silence. */
 #define HELLO_TIMEOUTS_MAX 4u
+/* The kernel keeps about this much unsent data. The rest waits in the pacer, where urgent frames can pass it. */
+#define UNSENT_BYTES_MAX (128u << 10)
 
 struct net_conn *conn_of(void *data)
 {
@@ -41,10 +44,12 @@ struct net_conn *conn_new(uv_loop_t *loop, const struct net_identity *self,
                           void *ctx)
 {
 	static _Thread_local uint64_t last_number;
+	static _Thread_local struct uplink uplink;
 	struct net_conn *c = mem_zalloc(sizeof(*c));
 
 	RFS_MAGIC_SET(c, CONN_MAGIC);
 	c->number = ++last_number;
+	c->pacer.window.uplink = &uplink;
 	c->loop = loop;
 	c->self = self;
 	c->limits = limits;
@@ -75,6 +80,7 @@ static uint64_t hello_deadline_ms(const struct net_conn *c)
 
 	tcp_get_facts(conn_fd(c), &facts);
 	limit_ms += QUALITY_SLACKS * quality_slack_of_distance_ms(facts.round_trip_ms);
+	limit_ms += c->probes_mtu ? QUALITY_MTU_PROBING_MS : 0;
 	return min_u64(c->heard_ms + limit_ms, c->began_ms + HELLO_TIMEOUTS_MAX * limit_ms);
 }
 
@@ -186,8 +192,12 @@ void net_conn_close(struct net_conn *c)
 void conn_ready(struct net_conn *c)
 {
 	struct net_peer *p = &c->peer;
+	const unsigned unsent_bytes = UNSENT_BYTES_MAX;
 	struct rfs_err none;
 
+	if (c->paces)
+		(void)setsockopt(conn_fd(c), IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_bytes,
+		                 sizeof(unsent_bytes));
 	c->state = CONN_READY;
 	c->was_ready = true;
 	p->plain = c->tls == NULL;
@@ -278,15 +288,43 @@ static int conn_write(struct net_conn *c, struct buf *out)
 	return conn_start_write(c, out, rc > 0 ? (size_t)rc : 0);
 }
 
-static void pace_output(struct net_conn *c)
+/* Returns true if the pacer has a further piece to send. */
+static bool pace_output(struct net_conn *c)
 {
-	if (c->paces)
-		pacer_send(&c->pacer, &c->out, &c->paced, uv_now(c->loop));
-	else
+	bool has_more = false;
+
+	if (!c->paces)
 		buf_move(&c->paced, &c->out);
+	else if (c->writing)
+		pacer_hold(&c->pacer, &c->out, uv_now(c->loop));
+	else
+		has_more = pacer_send(&c->pacer, &c->out, &c->paced, uv_now(c->loop));
 	if (c->paused) /* no receipts are read, and the pause may last until the output is gone */
 		pacer_drain(&c->pacer, &c->paced, uv_now(c->loop));
 	conn_clear_buf(c, &c->out);
+	return has_more;
+}
+
+/* Write until the socket or the window is full. Each piece ends a TLS record, because the receiver cannot see a mark
+ * before the end of its record. Returns false if the connection has failed. */
+static bool write_pieces(struct net_conn *c)
+{
+	for (bool has_more = true; has_more;) {
+		struct buf *out;
+		int rc = 0;
+
+		has_more = pace_output(c);
+		if (c->writing)
+			break;
+		out = encrypt_output(c);
+		if (out != NULL && out->len > (has_more ? UNSENT_BYTES_MAX : 0))
+			rc = conn_write(c, out);
+		if (rc < 0)
+			conn_fail(c, rc, "%s", rfs_strerror(rc));
+		if (out == NULL || rc < 0)
+			return false;
+	}
+	return true;
 }
 
 void conn_write_out(struct net_conn *c)
@@ -295,16 +333,8 @@ void conn_write_out(struct net_conn *c)
 		buf_clear(&c->out);
 		return;
 	}
-	pace_output(c);
-	if (!c->writing) {
-		struct buf *out = encrypt_output(c);
-		int rc = out != NULL && out->len > 0 ? conn_write(c, out) : 0;
-
-		if (rc < 0)
-			conn_fail(c, rc, "%s", rfs_strerror(rc));
-		if (out == NULL || rc < 0)
-			return;
-	}
+	if (!write_pieces(c))
+		return;
 	if (net_conn_queued(c) > c->limits->queue_bytes_max)
 		conn_fail(c, -ENOBUFS,
 		          "the peer reads too slowly: %zu unsent bytes, the limit is %zu",

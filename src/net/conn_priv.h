@@ -107,6 +107,7 @@ struct net_conn {
 
 	bool paces; /* both hellos have wire_hello.paces */
 	struct pacer pacer;
+	bool probes_mtu; /* see struct link_facts; false until the socket is connected */
 
 	/* `out` collects outgoing frames, and `paced` has what the pacer has released. `sending` contains
 	 * the data that uv_write() sends now. */

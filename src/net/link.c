@@ -10,7 +10,8 @@ static bool paces_now(const struct net_conn *c)
 
 struct link_facts net_conn_facts(const struct net_conn *c)
 {
-	struct link_facts facts = {.connection = c->number, .run = c->peer.run};
+	struct link_facts facts = {
+	        .connection = c->number, .run = c->peer.run, .probes_mtu = c->probes_mtu};
 
 	if (c->state == CONN_CLOSING)
 		return (struct link_facts){0};
@@ -22,10 +23,10 @@ struct link_facts net_conn_facts(const struct net_conn *c)
 	return facts;
 }
 
-void net_conn_probe(struct net_conn *c, bool both_ways)
+void net_conn_probe(struct net_conn *c, enum link_probe kind)
 {
 	if (paces_now(c))
-		pacer_probe(&c->pacer, tcp_packet_bytes(conn_fd(c)), both_ways, &c->paced,
+		pacer_probe(&c->pacer, kind, tcp_packet_bytes(conn_fd(c)), &c->paced,
 		            uv_now(c->loop));
 }
 

@@ -212,7 +212,7 @@ struct link_facts net_conn_facts(const struct net_conn *c); /* all but `end_code
 uint64_t net_conn_progress(const struct net_conn *c);
 /* See pacer_probe() and pacer_report_progress(); net_conn_flush() must follow. Both do nothing if the peer's release is
  * older than 1.1.0. */
-void net_conn_probe(struct net_conn *c, bool both_ways);
+void net_conn_probe(struct net_conn *c, enum link_probe kind);
 void net_conn_report_progress(struct net_conn *c);
 struct backlog *net_conn_backlog(struct net_conn *c);
 /* End a connection whose packets do not arrive, with -ETIMEDOUT. The kernel drops its unsent data too. */

@@ -8,6 +8,7 @@
 #include "../base/check.h"
 #include "../base/clock.h"
 #include "conn_priv.h"
+#include "tcp_facts.h"
 
 #define IN_FIRST_BYTES 65536u
 #define IN_ROOM_MIN    16384u
@@ -349,6 +350,7 @@ static void conn_set_options(struct net_conn *c)
 void conn_start(struct net_conn *c)
 {
 	conn_set_options(c);
+	c->probes_mtu = tcp_probes_mtu();
 	if (c->self->tls != NULL && !c->plain)
 		handshake_begin(c);
 	else

@@ -2,12 +2,16 @@
  * Linux. So this file must not include libuv. */
 #include "tcp_facts.h"
 
+#include <fcntl.h>
 #include <linux/tcp.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 /* A receiver may delay its acknowledgements by 200 ms, so a shorter mean round trip says nothing about the link. */
 #define DELAYED_ACK_US 250000u
+#define MTU_RETRIES    3u /* net.ipv4.tcp_retries1: after these, the kernel tries smaller packets */
+#define MSS_BYTES_MIN  536u /* every link carries a packet of this size */
 
 static struct tcp_info read_info(int fd)
 {
@@ -25,13 +29,30 @@ void tcp_get_facts(int fd, struct link_facts *facts)
 	const bool cannot_send =
 	        i.tcpi_probes > 0 && i.tcpi_notsent_bytes > 0 && i.tcpi_snd_wnd >= i.tcpi_snd_mss;
 	const bool has_least = i.tcpi_rtt < DELAYED_ACK_US && i.tcpi_min_rtt < i.tcpi_rtt;
+	const bool misses_much =
+	        i.tcpi_bytes_sent - i.tcpi_bytes_retrans > i.tcpi_bytes_acked + MSS_BYTES_MIN;
 
 	facts->is_retransmitting = i.tcpi_retransmits > 0 || i.tcpi_lost > 0 || cannot_send;
+	facts->will_shrink_packets = facts->probes_mtu && facts->is_retransmitting && misses_much &&
+	                             i.tcpi_retransmits <= MTU_RETRIES;
 	facts->has_had_gap = i.tcpi_rcv_ooopack > 0;
 	facts->acked_bytes = i.tcpi_bytes_acked;
 	facts->packets = i.tcpi_data_segs_out;
 	facts->lost_packets = i.tcpi_total_retrans - i.tcpi_dsack_dups;
 	facts->round_trip_ms = (has_least ? i.tcpi_min_rtt : i.tcpi_rtt) / 1000;
+}
+
+bool tcp_probes_mtu(void)
+{
+	const int fd = open("/proc/sys/net/ipv4/tcp_mtu_probing", O_RDONLY | O_CLOEXEC);
+	char digit;
+	bool probes;
+
+	if (fd < 0)
+		return false;
+	probes = read(fd, &digit, 1) == 1 && digit != '0';
+	(void)close(fd);
+	return probes;
 }
 
 size_t tcp_packet_bytes(int fd)

@@ -29,9 +29,9 @@ static struct backlog *get_backlog(void *node, raft_id id)
 	return c != NULL ? net_conn_backlog(c) : NULL;
 }
 
-static void send_probe(void *node, raft_id id)
+static void send_probe(void *node, raft_id id, enum link_probe kind)
 {
-	net_conn_probe(conn_to(node, id), false);
+	net_conn_probe(conn_to(node, id), kind);
 }
 
 static void close_stuck_conn(void *node, raft_id id)

@@ -81,7 +81,7 @@ struct replica_job {
 struct replica_links {
 	struct link_facts (*facts)(void *ctx, raft_id id);
 	struct backlog *(*backlog)(void *ctx, raft_id id); /* NULL: there is no connection */
-	void (*probe)(void *ctx, raft_id id);              /* pacer_probe() */
+	void (*probe)(void *ctx, raft_id id, enum link_probe kind); /* pacer_probe() */
 	void (*reconnect)(void *ctx, raft_id id);          /* replica_lost_node() follows later */
 	void (*report_progress)(void *ctx, void *link);    /* pacer_report_progress() to a client */
 };

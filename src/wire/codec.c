@@ -132,7 +132,7 @@ static const struct fields contact_fields = FIELDS(contact, struct wire_contact)
 	FIELD(in is_present), FIELD(in is_unreliable), FIELD(in is_moving)
 
 #define STRUCT wire_link
-static const struct field link_report[] = {[1] = LINK_FIELDS()};
+static const struct field link_report[] = {[1] = LINK_FIELDS(), FIELD(idle_kbit_s)};
 #undef STRUCT
 static const struct fields link_fields = FIELDS(link_report, struct wire_link);
 

@@ -300,6 +300,7 @@ struct wire_link {
 	bool is_present;        /* otherwise the fault seems to be over */
 	bool is_unreliable;     /* no failover may depend on this link */
 	bool is_moving;         /* see quality_is_moving() */
+	uint32_t idle_kbit_s;   /* between followers, while the leader's links are slow; otherwise 0 */
 };
 
 /* A node's report about its health. Since release 1.0.0, it is part of each comparison and status. */

@@ -28,7 +28,8 @@ static void pace_frame(struct pacer *pacer, struct frame f, uint64_t now_ms)
 	rfs_check(rc < 0 ? err.code == rc : err.code == 0);
 	if (rc > 0)
 		buf_put(&echo, f.payload - FRAME_HEADER_BYTES, FRAME_HEADER_BYTES + (size_t)f.len);
-	pacer_send(pacer, &echo, &out, now_ms);
+	while (pacer_send(pacer, &echo, &out, now_ms))
+		continue;
 	buf_free(&whole);
 	buf_free(&echo);
 	buf_free(&out);
@@ -38,7 +39,7 @@ static void pace_frame(struct pacer *pacer, struct frame f, uint64_t now_ms)
  * were used. */
 static size_t take_stream(uint8_t *p, size_t n)
 {
-	struct pacer pacer = {0};
+	struct pacer pacer = {.window.uplink = &(struct uplink){0}};
 	size_t at = 0;
 
 	while (at < n) {

@@ -9,6 +9,7 @@
 #ifndef RFS_SIM_LINES_H
 #define RFS_SIM_LINES_H
 
+#include "../../src/wire/link/window.h"
 #include "node.h"
 
 #define LINE_PACKET_BYTES 1448u
@@ -37,6 +38,7 @@ struct sim_lines {
 	struct rng rng;
 	struct sim_line at[LINES]; /* first those of the nodes */
 	struct sim_peer peers[SIM_NODES_MAX][SIM_NODES_MAX];
+	struct uplink uplinks[SIM_NODES_MAX];
 	struct pipe *pipes; /* all, also those that have ended */
 	uint64_t n_pipes;
 	uint64_t lost_twice_us; /* when a retransmitted packet was last lost again; 0: never */

@@ -110,9 +110,9 @@ static struct backlog *get_backlog(void *node, raft_id id)
 	return peers_are_connected(node, id) ? pipe_backlog(peer_of(node, id)->pipe, 0) : NULL;
 }
 
-static void send_probe(void *node, raft_id id)
+static void send_probe(void *node, raft_id id, enum link_probe kind)
 {
-	pipe_probe(peer_of(node, id)->pipe, false);
+	pipe_probe(peer_of(node, id)->pipe, kind);
 }
 
 static void close_stuck_pipe(void *node, raft_id id)

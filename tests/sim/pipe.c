@@ -53,6 +53,7 @@ struct pipe {
 	bool has_ended;
 	int code;
 	struct flow flows[2];
+	struct uplink client_uplink; /* the programs of a host share none */
 	struct pipe *next;
 };
 
@@ -98,7 +99,8 @@ static void flush_flow(void *flow)
 	struct flow *f = flow;
 
 	f->will_flush = false;
-	pacer_send(&f->pacer, &f->frames, &f->stream, now_ms(f->pipe));
+	while (pacer_send(&f->pacer, &f->frames, &f->stream, now_ms(f->pipe)))
+		continue;
 	while (f->cut < f->stream.len) {
 		struct packet *k = mem_alloc(sizeof(*k));
 
@@ -255,6 +257,9 @@ struct pipe *pipe_dial(struct sim *s, unsigned from_line, unsigned to_line,
 	                   .greetings = s->seed % 2 == 0 ? tls_greetings : plain_greetings,
 	                   .flows = {{.pipe = p, .line = &s->lines->at[from_line]},
 	                             {.pipe = p, .line = &s->lines->at[to_line]}}};
+	p->flows[0].pacer.window.uplink =
+	        from_line < SIM_NODES_MAX ? &s->lines->uplinks[from_line] : &p->client_uplink;
+	p->flows[1].pacer.window.uplink = &s->lines->uplinks[to_line];
 	LL_PREPEND(s->lines->pipes, p);
 	send_greeting(p);
 	check_greetings(p);
@@ -313,10 +318,9 @@ void pipe_send(struct pipe *p, unsigned from_end, enum frame_type type, const vo
 	flush_soon(&p->flows[from_end]);
 }
 
-void pipe_probe(struct pipe *p, bool both_ways)
+void pipe_probe(struct pipe *p, enum link_probe kind)
 {
-	pacer_probe(&p->flows[0].pacer, LINE_PACKET_BYTES, both_ways, &p->flows[0].stream,
-	            now_ms(p));
+	pacer_probe(&p->flows[0].pacer, kind, LINE_PACKET_BYTES, &p->flows[0].stream, now_ms(p));
 	flush_soon(&p->flows[0]);
 }
 

@@ -234,7 +234,7 @@ struct link_facts tcp_facts(const struct client_conn *c)
 void tcp_probe(struct client_conn *c)
 {
 	if (c->pipe != NULL)
-		pipe_probe(c->pipe, true);
+		pipe_probe(c->pipe, LINK_PROBE_BOTH_WAYS);
 }
 
 struct client_conn *tcp_dial(void *host, const struct client_dial *to)

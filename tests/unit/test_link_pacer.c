@@ -17,7 +17,10 @@ static char data[LARGE];
 
 static void setup(void)
 {
-	sender = receiver = (struct pacer){0};
+	static struct uplink uplink;
+
+	uplink = (struct uplink){0};
+	sender = receiver = (struct pacer){.window.uplink = &uplink};
 	now_ms = 1000;
 	most_on_the_way = 0;
 	for (size_t i = 0; i < LARGE; i++)
@@ -61,33 +64,46 @@ static void note_arrival(const struct frame *f)
 	free(decoded);
 }
 
-static void take_all(struct pacer *p, struct buf *in, struct buf *out)
+/* Returns the size of the frame. */
+static size_t take_one(struct pacer *p, struct buf *in, struct buf *out)
 {
+	struct buf whole = {0};
 	struct frame f;
 	size_t used;
+	int rc;
 
-	for (; frame_parse(in->data, in->len, &f, &used, NULL) == 1; buf_consume(in, used)) {
-		struct buf whole = {0};
-		const int rc = pacer_receive(p, &f, &whole, out, now_ms, NULL);
+	ck_assert_int_eq(frame_parse(in->data, in->len, &f, &used, NULL), 1);
+	rc = pacer_receive(p, &f, &whole, out, now_ms, NULL);
+	ck_assert_int_ge(rc, 0);
+	if (rc > 0)
+		note_arrival(&f);
+	buf_free(&whole);
+	buf_consume(in, used);
+	return used;
+}
 
-		ck_assert_int_ge(rc, 0);
-		if (rc > 0)
-			note_arrival(&f);
-		buf_free(&whole);
-	}
+static void take_all(struct pacer *p, struct buf *in, struct buf *out)
+{
+	while (in->len > 0)
+		(void)take_one(p, in, out);
+}
+
+static void send_all(void)
+{
+	while (pacer_send(&sender, &frames, &there, now_ms))
+		continue;
 }
 
 static const char *carry_all(uint64_t bytes_per_ms)
 {
 	do {
-		pacer_send(&sender, &frames, &there, now_ms);
+		send_all();
 		ck_assert_uint_gt(there.len, 0);
 		if (there.len > most_on_the_way)
 			most_on_the_way = there.len;
-		now_ms += there.len / bytes_per_ms;
-		take_all(&receiver, &there, &back);
+		now_ms += take_one(&receiver, &there, &back) / bytes_per_ms;
 		take_all(&sender, &back, &there);
-	} while (sender.backlog.bytes > 0);
+	} while (sender.backlog.bytes + there.len > 0);
 	ck_assert_uint_eq(pacer_incomplete_bytes(&receiver), 0);
 	return (const char *)arrived.data;
 }
@@ -125,7 +141,7 @@ END_TEST
 START_TEST(test_a_frame_can_be_dropped_after_its_first_pieces)
 {
 	put_append('a', 1, LARGE);
-	pacer_send(&sender, &frames, &there, now_ms);
+	send_all();
 	backlog_drop_appends(&sender.backlog);
 	put_append('b', 1, LARGE);
 	ck_assert_str_eq(carry_all(32), "b");
@@ -135,9 +151,10 @@ END_TEST
 START_TEST(test_a_small_reply_does_not_wait_for_the_receipts_of_bulk_data)
 {
 	put_reply('a' | WIRE_ID_BULK, LARGE);
-	pacer_send(&sender, &frames, &there, now_ms);
+	send_all();
 	put_reply('b', 100);
-	pacer_send(&sender, &frames, &there, now_ms + BACKLOG_CONGESTED_MS);
+	now_ms += BACKLOG_CONGESTED_MS;
+	send_all();
 	take_all(&receiver, &there, &back);
 	ck_assert_pstr_eq((const char *)arrived.data, "b");
 }
@@ -150,7 +167,7 @@ START_TEST(test_the_window_grows_after_the_route_has_become_longer)
 	for (unsigned i = 0; i < 10; i++)
 		put_reply('a', LARGE);
 	do {
-		pacer_send(&sender, &frames, &there, now_ms);
+		send_all();
 		now_ms += rounds++ < 2 ? 50 : 500;
 		take_all(&receiver, &there, &back);
 		take_all(&sender, &back, &there);

@@ -32,7 +32,8 @@ uint64_t link_limit_at(const struct link *l, uint64_t since_ms, uint64_t limit_m
 uint64_t link_give_up_at(const struct link *l, uint64_t since_ms, uint64_t limit_ms)
 {
 	return link_limit_at(l, since_ms, limit_ms) +
-	       (QUALITY_SLACKS - 1) * quality_slack_ms(&l->quality);
+	       (QUALITY_SLACKS - 1) * quality_slack_ms(&l->quality) +
+	       (l->quality.facts.probes_mtu ? QUALITY_MTU_PROBING_MS : 0);
 }
 
 bool link_is_moving(const struct link *l)
@@ -65,11 +66,14 @@ uint64_t links_progress_ms(const struct links *ls)
 /* A handshake causes no turn of the client, and so no sample. */
 static uint32_t present_slack_ms(const struct link *l)
 {
-	if (l->quality.facts.is_accepted)
-		return quality_slack_ms(&l->quality);
-	if (l->conn == NULL)
-		return 0;
-	return quality_slack_of_distance_ms(l->links->core->shell.facts(l->conn).round_trip_ms);
+	const uint32_t sampled_ms =
+	        l->quality.facts.is_accepted ? quality_slack_ms(&l->quality) : 0;
+	struct link_facts facts;
+
+	if (l->quality.facts.is_proven || l->conn == NULL)
+		return sampled_ms;
+	facts = l->links->core->shell.facts(l->conn);
+	return (uint32_t)max_u64(sampled_ms, quality_slack_of_handshake_ms(&facts));
 }
 
 uint32_t links_slack_ms(const struct links *ls)

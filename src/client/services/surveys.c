@@ -265,11 +265,11 @@ static void extend_for_poor_links(struct survey *s)
 	uint64_t slack_ms = links_slack_ms(s->all->links), ms;
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
-		if (n->conn != NULL)
-			slack_ms =
-			        max_u64(slack_ms,
-			                quality_slack_of_distance_ms(
-			                        s->all->core->shell.facts(n->conn).round_trip_ms));
+		if (n->conn != NULL) {
+			const struct link_facts facts = s->all->core->shell.facts(n->conn);
+
+			slack_ms = max_u64(slack_ms, quality_slack_of_handshake_ms(&facts));
+		}
 		for (size_t i = 0; n->reachable && i < n->status.reports[0].n_links; i++)
 			slack_ms = max_u64(slack_ms, n->status.reports[0].links[i].slack_ms);
 	}

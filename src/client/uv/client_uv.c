@@ -300,7 +300,7 @@ static struct link_facts get_facts(const struct client_conn *conn)
 
 static void send_probe(struct client_conn *conn)
 {
-	net_conn_probe(conn->net, true);
+	net_conn_probe(conn->net, LINK_PROBE_BOTH_WAYS);
 }
 
 /* Flush before closing, because a client may send its last message and close the connection within one

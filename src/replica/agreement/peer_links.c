@@ -5,21 +5,29 @@
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../../raft/conf.h"
+#include "../../wire/link/backlog.h"
 #include "../../wire/link/quality.h"
 #include "peer_health.h"
 
-#define PROBE_MS     5000u
-#define LAST_WORD_MS 20000u
+#define PROBE_MS          5000u
+#define SPEED_PROBE_MS    2000u
+#define SPEED_WAIT_MS     6000u
+#define MEASURABLE_KBIT_S 2000u /* a probe of a long link shows no more, however fast it is */
+#define LAST_WORD_MS      20000u
 /* The pause between two transfers of the leadership doubles, because a slow disk may send the leadership back. */
 #define HANDOVER_PAUSE_MS  2000u
 #define HANDOVER_BYTES_MAX 16384u
 #define HANDOVER_WAIT_MS   60000u /* for data that is on its way to the followers */
+#define FASTER_TIMES                                                                               \
+	3u /* a successor with links this much faster is worth sending that data again */
 
 struct peer_link {
 	raft_id id; /* 0: this slot is unused */
 	struct quality quality;
 	uint64_t probe_ms;          /* when the next probe is due */
+	uint64_t speed_probe_ms;    /* the same for LINK_PROBE_SPEED; 0: the speed is not needed */
 	uint32_t logged;            /* the present fault, according to the last log line */
+	uint64_t logged_ms;         /* since when */
 	struct wire_link last_word; /* the latest report of the other end */
 	uint64_t last_word_ms;
 };
@@ -91,8 +99,9 @@ uint32_t peer_links_slack_ms(const struct peer_links *pl, raft_id id)
 /* Perhaps only the other end has noticed the fault. While that end is silent, repeat its report. */
 static struct wire_link choose_report(const struct peer_links *pl, const struct peer_link *l)
 {
-	const struct wire_link own = quality_report(&l->quality, l->id);
+	struct wire_link own = quality_report(&l->quality, l->id);
 
+	own.idle_kbit_s = l->speed_probe_ms != 0 ? l->quality.facts.idle_kbit_s : 0;
 	if (own.is_unreliable || !l->last_word.is_unreliable ||
 	    peer_health_of(pl->health, l->id) != NULL ||
 	    core_now_ms(pl->core) - l->last_word_ms > LAST_WORD_MS)
@@ -107,7 +116,8 @@ void peer_links_get_health(const struct peer_links *pl, struct wire_health *h)
 		const struct wire_link report =
 		        l->id != 0 ? choose_report(pl, l) : (struct wire_link){0};
 
-		if (report.fault != WIRE_LINK_GOOD || report.slack_ms != 0 || report.is_moving)
+		if (report.fault != WIRE_LINK_GOOD || report.slack_ms != 0 || report.is_moving ||
+		    report.idle_kbit_s != 0)
 			h->links[h->n_links++] = report;
 	}
 }
@@ -120,7 +130,7 @@ void peer_links_reached(struct peer_links *pl, raft_id id)
 	const struct replica_shell *sh = core_shell(pl->core);
 
 	if (sh->links != NULL)
-		sh->links->probe(sh->ctx, id);
+		sh->links->probe(sh->ctx, id, LINK_PROBE_ONE_WAY);
 }
 
 static void log_change(struct peer_link *l)
@@ -131,6 +141,8 @@ static void log_change(struct peer_link *l)
 	if (fault != l->logged && fault != WIRE_LINK_GOOD)
 		log_warn("poor link to node %llu: %s. Type 'raftctl doctor'", ull(l->id),
 		         wire_link_fault_name(fault));
+	if (fault != l->logged)
+		l->logged_ms = l->quality.sampled_ms;
 	l->logged = fault;
 }
 
@@ -142,6 +154,20 @@ static void keep_last_word(const struct peer_links *pl, struct peer_link *l)
 	l->last_word.id = l->id;
 	l->last_word.is_moving = false;
 	l->last_word_ms = core_now_ms(pl->core);
+}
+
+static bool is_slow(struct wire_link l)
+{
+	return l.is_present && l.fault == WIRE_LINK_SLOW;
+}
+
+/* A leader with slow links cannot tell at which end they are slow. So its followers measure their links to each other. */
+static bool needs_speed(const struct peer_links *pl, raft_id id)
+{
+	const raft_id leader = core_status(pl->core).leader, self = core_id(pl->core);
+
+	return leader != 0 && leader != self && is_slow(report_of(pl, leader, self)) &&
+	       is_slow(report_of(pl, leader, id));
 }
 
 static void watch_link(struct peer_links *pl, struct peer_link *l)
@@ -160,7 +186,12 @@ static void watch_link(struct peer_links *pl, struct peer_link *l)
 		sh->links->reconnect(sh->ctx, l->id);
 	} else if (now_ms >= l->probe_ms) {
 		l->probe_ms = now_ms + PROBE_MS;
-		sh->links->probe(sh->ctx, l->id);
+		sh->links->probe(sh->ctx, l->id, LINK_PROBE_ONE_WAY);
+	} else if (!needs_speed(pl, l->id)) {
+		l->speed_probe_ms = 0;
+	} else if (now_ms >= l->speed_probe_ms) {
+		l->speed_probe_ms = now_ms + SPEED_PROBE_MS;
+		sh->links->probe(sh->ctx, l->id, LINK_PROBE_SPEED);
 	}
 }
 
@@ -259,6 +290,52 @@ static uint64_t grade_majority_of(const struct peer_links *pl, raft_id id)
 	return raft_conf_quorum(core_conf(pl->core), grade_link, &(struct viewpoint){pl, id});
 }
 
+/* A raft_value_fn: the measured speed from the follower of a struct viewpoint to node `id`, or 0. */
+static uint64_t speed_of_link(const void *ctx, raft_id id)
+{
+	const struct viewpoint *from = ctx;
+
+	return id == from->id ? UINT64_MAX : report_of(from->pl, from->id, id).idle_kbit_s;
+}
+
+static uint64_t majority_kbit_s(const struct peer_links *pl, raft_id id)
+{
+	return raft_conf_quorum(core_conf(pl->core), speed_of_link, &(struct viewpoint){pl, id});
+}
+
+/* What this leader's uplink carries, if each other voter gets as much as the fastest of the slow ones. */
+static uint64_t own_kbit_s(const struct peer_links *pl)
+{
+	const struct raft_conf *conf = core_conf(pl->core);
+	uint64_t most = 0;
+
+	for (unsigned i = 0; i < conf->n_voters; i++) {
+		const struct wire_link l = report_of(pl, core_id(pl->core), conf->voters[i]);
+
+		most = max_u64(most, is_slow(l) ? l.amount : 0);
+	}
+	return most * (conf->n_voters - 1);
+}
+
+static bool is_much_faster(const struct peer_links *pl, raft_id id)
+{
+	return is_slow(report_of(pl, core_id(pl->core), id)) &&
+	       majority_kbit_s(pl, id) > FASTER_TIMES * own_kbit_s(pl);
+}
+
+/* A follower of release 1.1.0 never reports a speed, so the leader waits only briefly for one. */
+static bool may_be_as_slow(const struct peer_links *pl, raft_id id)
+{
+	const uint64_t kbit_s = majority_kbit_s(pl, id);
+
+	if (!is_slow(report_of(pl, core_id(pl->core), id)))
+		return false;
+	if (kbit_s == 0)
+		return core_now_ms(pl->core) - pl->links[find_slot(pl, id)].logged_ms <
+		       SPEED_WAIT_MS;
+	return kbit_s < min_u64(2 * own_kbit_s(pl), MEASURABLE_KBIT_S);
+}
+
 static bool can_lead(const struct peer_links *pl, raft_id id)
 {
 	return peer_health_is_sound(pl->health, id) && id != raft_conf_witness(core_conf(pl->core));
@@ -273,24 +350,16 @@ static bool is_better_leader(const struct peer_links *pl, raft_id id)
 {
 	const raft_id self = core_id(pl->core);
 
-	return can_lead(pl, id) &&
+	return can_lead(pl, id) && !may_be_as_slow(pl, id) &&
 	       (is_poor_now(report_of(pl, self, id)) || is_poor_now(report_of(pl, id, self))) &&
 	       grade_majority_of(pl, id) == GRADE_GOOD;
 }
 
-static raft_id choose_successor(const struct peer_links *pl)
+static struct backlog *backlog_to(const struct peer_links *pl, raft_id id)
 {
-	const struct raft_conf *conf = core_conf(pl->core);
-	struct raft_peer_status ps, best = {0};
+	const struct replica_shell *sh = core_shell(pl->core);
 
-	if (!core_leads(pl->core) || grade_majority_of(pl, core_id(pl->core)) != GRADE_POOR)
-		return 0;
-	for (unsigned i = 0; i < conf->n_voters; i++)
-		if (is_better_leader(pl, conf->voters[i]) &&
-		    raft_get_peer(core_raft(pl->core), conf->voters[i], &ps) &&
-		    ps.match > best.match)
-			best = ps;
-	return best.id;
+	return sh->links->backlog(sh->ctx, id);
 }
 
 static bool is_unreliable(const struct peer_links *pl, raft_id id)
@@ -300,15 +369,56 @@ static bool is_unreliable(const struct peer_links *pl, raft_id id)
 	return report_of(pl, self, id).is_unreliable || report_of(pl, id, self).is_unreliable;
 }
 
+/* The end that the log of voter `id` will have, if this leader sends it nothing more. */
+static raft_index final_index(const struct peer_links *pl, raft_id id)
+{
+	struct raft_peer_status ps;
+
+	if (id == core_id(pl->core))
+		return core_status(pl->core).last.index;
+	if (!raft_get_peer(core_raft(pl->core), id, &ps))
+		return 0;
+	if (!ps.replicating || backlog_to(pl, id) == NULL || is_unreliable(pl, id))
+		return ps.match;
+	return backlog_sent_index(backlog_to(pl, id), ps.next - 1);
+}
+
+/* A raft_value_fn: whether voter `id` would then elect the successor. */
+static uint64_t would_vote(const void *ctx, raft_id id)
+{
+	const struct peer_links *pl = ctx;
+
+	return (id == core_id(pl->core) || peer_health_of(pl->health, id) != NULL) &&
+	       final_index(pl, id) <= final_index(pl, pl->successor);
+}
+
+static raft_id choose_successor(const struct peer_links *pl)
+{
+	const struct raft_conf *conf = core_conf(pl->core);
+	raft_id best = 0;
+
+	if (!core_leads(pl->core) || grade_majority_of(pl, core_id(pl->core)) != GRADE_POOR)
+		return 0;
+	for (unsigned i = 0; i < conf->n_voters; i++)
+		if (is_better_leader(pl, conf->voters[i]) &&
+		    final_index(pl, conf->voters[i]) > final_index(pl, best))
+			best = conf->voters[i];
+	return best;
+}
+
+static bool is_urgent(const struct peer_links *pl)
+{
+	return is_unreliable(pl, pl->successor) || is_much_faster(pl, pl->successor);
+}
+
 static bool must_hurry(const struct peer_links *pl)
 {
-	return core_status(pl->core).uncommitted_bytes > HANDOVER_BYTES_MAX &&
-	       is_unreliable(pl, pl->successor);
+	return core_status(pl->core).uncommitted_bytes > HANDOVER_BYTES_MAX && is_urgent(pl);
 }
 
 /* A transfer stops all writes until its target has the whole log, and clients send their unanswered changes again. So
- * it waits for a moment between two large changes. On an unreliable link that moment may never come, so the
- * uncommitted changes are given up. */
+ * it waits for a moment between two large changes. That moment may never come, so an urgent transfer gives up the
+ * uncommitted changes. */
 static bool is_good_moment(const struct peer_links *pl)
 {
 	struct raft_peer_status ps;
@@ -316,7 +426,8 @@ static bool is_good_moment(const struct peer_links *pl)
 	if (!raft_get_peer(core_raft(pl->core), pl->successor, &ps) || core_is_mid_entry(pl->core))
 		return false;
 	if (must_hurry(pl) && ps.match >= core_status(pl->core).commit)
-		return true;
+		return is_unreliable(pl, pl->successor) ||
+		       raft_conf_quorum(core_conf(pl->core), would_vote, pl) != 0;
 	return ps.replicating && ps.inflight_bytes <= HANDOVER_BYTES_MAX &&
 	       core_status(pl->core).uncommitted_bytes <= HANDOVER_BYTES_MAX;
 }
@@ -330,15 +441,24 @@ static bool is_sending_reliably(const struct peer_links *pl)
 	return false;
 }
 
-/* The successor would send a half-received entry or Raft snapshot again from its start. And it may be no faster, because
- * its idle links were not measured. Returns whether the handover must wait for such data. */
+/* The successor would send a half-received entry or Raft snapshot again from its start. Returns
+ * whether the handover must wait for such data. */
 static bool wait_for_followers(struct peer_links *pl)
 {
-	if (is_unreliable(pl, pl->successor) || !is_sending_reliably(pl))
+	if (is_urgent(pl) || !is_sending_reliably(pl))
 		return false;
 	if (pl->wait_until_ms == 0)
 		pl->wait_until_ms = core_now_ms(pl->core) + HANDOVER_WAIT_MS;
 	return core_now_ms(pl->core) < pl->wait_until_ms;
+}
+
+/* A voter that received a further entry would not elect the successor. */
+static void hurry_transfer(struct peer_links *pl)
+{
+	raft_hurry_transfer(core_raft(pl->core));
+	for (const struct peer_link *l = pl->links; l < pl->links + RAFT_MEMBERS_MAX; l++)
+		if (l->id != 0 && backlog_to(pl, l->id) != NULL)
+			backlog_drop_appends(backlog_to(pl, l->id));
 }
 
 static void hand_over(struct peer_links *pl)
@@ -350,7 +470,7 @@ static void hand_over(struct peer_links *pl)
 	    core_step(pl->core, (struct raft_event){.kind = RAFT_EV_TRANSFER, .peer = to}) != 0)
 		return;
 	if (must_hurry(pl))
-		raft_hurry_transfer(core_raft(pl->core));
+		hurry_transfer(pl);
 	log_warn("the links of this node are poor: transferring the leadership to node %llu",
 	         ull(to));
 	pl->handover_ms += since_ms;

@@ -55,6 +55,7 @@ static void choose_lane(struct waiting_frame *w)
 	w->lane = decoded != NULL ? lane_of_message(&m, f.len) : LANE_ORDERED;
 	w->is_append = decoded != NULL && f.type == FRAME_RAFT && m.raft->kind == RAFT_MSG_APPEND;
 	w->is_heartbeat = w->is_append && m.raft->n == 0;
+	w->after_index = w->is_append ? m.raft->pos.index : 0;
 	free(decoded);
 }
 
@@ -105,6 +106,16 @@ void backlog_add(struct backlog *b, const struct buf *frames, uint64_t now_ms)
 		b->bytes += len;
 		at += len;
 	}
+}
+
+uint64_t backlog_sent_index(const struct backlog *b, uint64_t last_index)
+{
+	const struct waiting_frame *f;
+
+	DL_FOREACH (b->lanes[LANE_ORDERED], f)
+		if (f->is_append)
+			return f->after_index;
+	return last_index;
 }
 
 void backlog_drop_appends(struct backlog *b)

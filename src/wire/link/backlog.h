@@ -21,6 +21,7 @@ struct waiting_frame {
 	struct waiting_frame *prev, *next;
 	enum lane lane;
 	bool is_append, is_heartbeat;
+	uint64_t after_index; /* of an append: the log entry before its first one */
 	uint64_t number, added_ms;
 	size_t len, sent;
 	uint8_t bytes[]; /* with the header */
@@ -43,6 +44,8 @@ struct waiting_frame *backlog_oldest(const struct backlog *b); /* NULL: none wai
 struct waiting_frame *backlog_next(const struct backlog *b, size_t turn_bytes);
 /* Record that `n` more bytes of `f` are sent. This frees `f` after its last byte. */
 void backlog_advance(struct backlog *b, struct waiting_frame *f, size_t n);
+/* The index of the last log entry that has left whole, if later ones wait; otherwise `last_index`. */
+uint64_t backlog_sent_index(const struct backlog *b, uint64_t last_index);
 void backlog_drop_appends(struct backlog *b); /* the AppendEntries in LANE_ORDERED */
 void backlog_free(struct backlog *b);
 

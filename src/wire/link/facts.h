@@ -11,6 +11,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* A *probe* is a mark (window.h) that fills a packet. If the link drops such packets, nothing after it arrives. */
+enum link_probe {
+	LINK_PROBE_ONE_WAY,
+	LINK_PROBE_BOTH_WAYS, /* the receipt is as large */
+	LINK_PROBE_SPEED, /* an empty mark goes first; the difference of the two times shows the speed */
+};
+
 /* All counters begin at 0 with each connection. */
 struct link_facts {
 	uint64_t connection; /* a number that tells connections apart; 0: there is none now */
@@ -25,10 +32,15 @@ struct link_facts {
 	uint64_t acked_bytes;
 	uint32_t packets, lost_packets; /* sent from here */
 	uint32_t round_trip_ms;
+	/* With net.ipv4.tcp_mtu_probing, the kernel tries smaller packets when a large one stays missing. */
+	bool probes_mtu;
+	bool will_shrink_packets; /* it is about to do so */
 
 	/* From the pacer. */
 	uint64_t moved_bytes; /* have crossed in either direction while more were waiting */
-	uint64_t reports;     /* calls of pacer_report_progress() at the other end */
+	uint64_t queued_bytes, queued_ms; /* those of them that have met a queue, and their time */
+	uint32_t idle_kbit_s;             /* the latest result of LINK_PROBE_SPEED; 0: none */
+	uint64_t reports;                 /* calls of pacer_report_progress() at the other end */
 };
 
 #endif

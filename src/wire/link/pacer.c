@@ -6,9 +6,11 @@
 
 #define MARK_CONGESTED   1u
 #define MARK_PADS_ANSWER 2u
+#define MARK_NO_QUEUE    4u
 
 #define PIECE_BYTES_MAX   (1u << 20)
 #define PADDING_BYTES_MAX 9000u /* a jumbo frame of Ethernet */
+#define SPEED_PROBE_BYTES 2800u
 /* So many urgent bytes may exceed a full window. Receipts renew that allowance with half of what they confirm, so
  * urgent frames cannot take the whole link. */
 #define URGENT_BYTES_MAX 4096u
@@ -36,6 +38,8 @@ static void put_mark(struct pacer *p, unsigned flags, size_t padding, struct buf
 
 	if (p->window.is_congested)
 		flags |= MARK_CONGESTED;
+	if (!window_is_limited(&p->window))
+		flags |= MARK_NO_QUEUE;
 	buf_put_u8(out, (uint8_t)flags);
 	put_padding(out, padding);
 	frame_end(out, start, FRAME_MARK);
@@ -49,14 +53,37 @@ static void count_sent(struct pacer *p, size_t bytes, struct buf *out, uint64_t 
 		put_mark(p, 0, 0, out, now_ms);
 }
 
-void pacer_probe(struct pacer *p, size_t packet_bytes, bool both_ways, struct buf *out,
+void pacer_probe(struct pacer *p, enum link_probe kind, size_t packet_bytes, struct buf *out,
                  uint64_t now_ms)
 {
 	if (!window_may_mark(&p->window))
 		return;
-	put_mark(p, both_ways ? MARK_PADS_ANSWER : 0, packet_bytes, out, now_ms);
-	if (p->first_probe == 0)
-		p->first_probe = p->window.n_marks;
+	if (kind != LINK_PROBE_SPEED) {
+		put_mark(p, kind == LINK_PROBE_BOTH_WAYS ? MARK_PADS_ANSWER : 0, packet_bytes, out,
+		         now_ms);
+		if (p->first_probe == 0)
+			p->first_probe = p->window.n_marks;
+	} else if (p->window.n_receipts >= max_u64(p->speed.empty_mark, p->speed.full_mark)) {
+		put_mark(p, 0, 0, out, now_ms);
+		p->speed.empty_mark = p->window.n_marks;
+	}
+}
+
+/* Jitter can delay either mark. So any difference counts, and so does a part of the round trip: the result may be too
+ * low, but is seldom too high. */
+static void continue_speed_probe(struct pacer *p, uint64_t took_ms, struct buf *out,
+                                 uint64_t now_ms)
+{
+	const uint64_t most_ms = max_u64(took_ms, p->speed.empty_ms);
+	const uint64_t extra_ms = most_ms - min_u64(took_ms, p->speed.empty_ms) + most_ms / 16 + 1;
+
+	if (p->window.n_receipts == p->speed.empty_mark) {
+		put_mark(p, 0, SPEED_PROBE_BYTES, out, now_ms);
+		p->speed.full_mark = p->window.n_marks;
+		p->speed.empty_ms = took_ms;
+	} else if (p->window.n_receipts == p->speed.full_mark) {
+		p->speed.kbit_s = (uint32_t)(SPEED_PROBE_BYTES * 8ull / extra_ms + 1);
+	}
 }
 
 void pacer_report_progress(struct buf *out)
@@ -101,36 +128,47 @@ static struct waiting_frame *find_hasty_frame(const struct pacer *p)
 	return lanes[LANE_ORDERED];
 }
 
-static void send_backlog(struct pacer *p, struct buf *out, uint64_t now_ms)
+static bool send_backlog(struct pacer *p, struct buf *out, uint64_t now_ms)
 {
 	struct backlog *b = &p->backlog;
 	const bool is_congested = p->window.is_congested;
 	const size_t piece_bytes = window_piece_bytes(&p->window);
+	const uint64_t n_marks = p->window.n_marks;
 	struct waiting_frame *hasty;
 
 	while (is_congested && (hasty = find_hasty_frame(p)) != NULL) {
 		p->urgent_bytes += hasty->len;
 		send_part(p, hasty, SIZE_MAX, out, now_ms);
 	}
-	while (b->bytes > 0 && window_room_bytes(&p->window) > 0)
+	while (b->bytes > 0 && window_room_bytes(&p->window) > 0) {
+		if (p->window.n_marks != n_marks)
+			return true;
 		send_part(p, is_congested ? backlog_next(b, piece_bytes) : backlog_oldest(b),
 		          piece_bytes, out, now_ms);
+	}
+	return false;
 }
 
-void pacer_send(struct pacer *p, struct buf *frames, struct buf *out, uint64_t now_ms)
+void pacer_hold(struct pacer *p, struct buf *frames, uint64_t now_ms)
 {
-	const size_t len = frames->len;
-
-	window_update(&p->window, backlog_is_congested(&p->backlog, now_ms), now_ms);
-	if (p->backlog.bytes == 0 && len <= window_room_bytes(&p->window)) {
-		buf_move(out, frames);
-		count_sent(p, len, out, now_ms);
-		return;
-	}
-	count_sent(p, 0, out, now_ms); /* a window that has shrunk may be full without a mark */
 	backlog_add(&p->backlog, frames, now_ms);
 	buf_clear(frames);
-	send_backlog(p, out, now_ms);
+}
+
+bool pacer_send(struct pacer *p, struct buf *frames, struct buf *out, uint64_t now_ms)
+{
+	struct window *w = &p->window;
+	const size_t len = frames->len;
+
+	window_update(w, backlog_is_congested(&p->backlog, now_ms), now_ms);
+	if (p->backlog.bytes == 0 && len <= window_room_bytes(w) && len <= window_piece_bytes(w)) {
+		buf_move(out, frames);
+		count_sent(p, len, out, now_ms);
+		return false;
+	}
+	count_sent(p, 0, out, now_ms); /* a window that has shrunk may be full without a mark */
+	pacer_hold(p, frames, now_ms);
+	return send_backlog(p, out, now_ms);
 }
 
 void pacer_drain(struct pacer *p, struct buf *out, uint64_t now_ms)
@@ -141,35 +179,54 @@ void pacer_drain(struct pacer *p, struct buf *out, uint64_t now_ms)
 
 /* ---- receiving ---- */
 
-static void answer_mark(struct pacer *p, const struct frame *f, struct buf *out)
+/* Only the time between two marks of a full link shows its speed. Pauses and slow start do not count. */
+static void count_queued(struct pacer *p, bool is_queued, uint64_t bytes, uint64_t *last_ms,
+                         uint64_t now_ms)
+{
+	if (is_queued && *last_ms != 0) {
+		p->queued_bytes += bytes;
+		p->queued_ms += now_ms - *last_ms;
+	}
+	*last_ms = is_queued ? now_ms : 0;
+}
+
+static void answer_mark(struct pacer *p, const struct frame *f, struct buf *out, uint64_t now_ms)
 {
 	const unsigned flags = f->len > 0 ? f->payload[0] : 0;
 	const size_t start = frame_begin(out);
 
-	if ((flags & MARK_CONGESTED) != 0)
+	/* If the link has become slow during a pause, a whole frame may have left before the sender knew. */
+	if ((flags & MARK_CONGESTED) != 0 || p->has_slow_piece)
 		p->moved_bytes += p->unmarked_bytes;
+	p->has_slow_piece = false;
+	count_queued(p, (flags & (MARK_CONGESTED | MARK_NO_QUEUE)) == MARK_CONGESTED,
+	             p->unmarked_bytes, &p->queued_mark_ms, now_ms);
 	p->unmarked_bytes = 0;
 	put_padding(out, (flags & MARK_PADS_ANSWER) != 0 ? f->len : 0);
 	frame_end(out, start, FRAME_RECEIPT);
 }
 
-static int take_receipt(struct pacer *p, uint64_t now_ms, struct rfs_err *err)
+static int take_receipt(struct pacer *p, struct buf *out, uint64_t now_ms, struct rfs_err *err)
 {
-	const uint64_t before = p->window.confirmed;
-	uint64_t bytes;
+	struct window *w = &p->window;
+	struct receipt r;
+	bool has_waited;
 
-	window_update(&p->window, backlog_is_congested(&p->backlog, now_ms), now_ms);
-	if (!window_take_receipt(&p->window, now_ms))
+	window_update(w, backlog_is_congested(&p->backlog, now_ms), now_ms);
+	if (!window_take_receipt(w, now_ms, &r))
 		return rfs_err_set(err, RFS_EPROTO,
 		                   "received a receipt for bytes that were not sent");
-	bytes = p->window.confirmed - before;
-	p->urgent_bytes -= min_u64(p->urgent_bytes, bytes / 2);
-	if (p->window.is_congested)
-		p->moved_bytes += bytes;
+	p->urgent_bytes -= min_u64(p->urgent_bytes, r.bytes / 2);
+	has_waited = w->is_congested || (r.shows_queue && w->n_receipts < w->n_marks);
+	if (has_waited)
+		p->moved_bytes += r.bytes;
+	count_queued(p, has_waited && window_is_limited(w), r.bytes, &p->queued_receipt_ms, now_ms);
+	continue_speed_probe(p, r.took_ms, out, now_ms);
 	return 0;
 }
 
-static int take_piece(struct pacer *p, struct frame *f, struct buf *whole, struct rfs_err *err)
+static int take_piece(struct pacer *p, struct frame *f, struct buf *whole, uint64_t now_ms,
+                      struct rfs_err *err)
 {
 	struct reader r = reader_of(f->payload, f->len);
 	const unsigned lane = reader_u8(&r);
@@ -182,8 +239,11 @@ static int take_piece(struct pacer *p, struct frame *f, struct buf *whole, struc
 	    (!is_first && p->incomplete[lane].len == 0))
 		return rfs_err_set(err, RFS_EPROTO, "received a piece that belongs to no frame");
 	so_far = &p->incomplete[lane];
-	if (is_first)
+	if (is_first) {
 		buf_clear(so_far);
+		p->first_piece_ms = now_ms;
+	}
+	p->has_slow_piece = now_ms - p->first_piece_ms >= BACKLOG_CONGESTED_MS;
 	buf_put(so_far, r.p, reader_left(&r));
 	rc = frame_parse(so_far->data, so_far->len, f, &used, err);
 	if (rc <= 0)
@@ -191,6 +251,7 @@ static int take_piece(struct pacer *p, struct frame *f, struct buf *whole, struc
 	if (used != so_far->len)
 		return rfs_err_set(err, RFS_EPROTO,
 		                   "received a piece that is longer than its frame");
+	p->has_slow_piece = false;
 	*whole = *so_far;
 	*so_far = (struct buf){0};
 	return 1;
@@ -201,9 +262,9 @@ int pacer_receive(struct pacer *p, struct frame *f, struct buf *whole, struct bu
 {
 	p->unmarked_bytes += FRAME_HEADER_BYTES + f->len;
 	switch (f->type) {
-	case FRAME_PIECE: return take_piece(p, f, whole, err);
-	case FRAME_MARK: answer_mark(p, f, out); return 0;
-	case FRAME_RECEIPT: return take_receipt(p, now_ms, err);
+	case FRAME_PIECE: return take_piece(p, f, whole, now_ms, err);
+	case FRAME_MARK: answer_mark(p, f, out, now_ms); return 0;
+	case FRAME_RECEIPT: return take_receipt(p, out, now_ms, err);
 	case FRAME_PROGRESS: p->reports++; return 0;
 	default: return 1;
 	}
@@ -218,5 +279,8 @@ void pacer_get_facts(const struct pacer *p, struct link_facts *facts)
 {
 	facts->is_proven = p->window.n_receipts >= p->first_probe;
 	facts->moved_bytes = p->moved_bytes;
+	facts->queued_bytes = p->queued_bytes;
+	facts->queued_ms = p->queued_ms;
+	facts->idle_kbit_s = p->speed.kbit_s;
 	facts->reports = p->reports;
 }

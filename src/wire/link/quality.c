@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include "../../base/minmax.h"
+#include "window.h"
 
 #define PRESENT_MS 20000u /* a fault counts as present for at least this time after its last sign */
 
@@ -28,7 +29,6 @@
 #define HEAVY_LOSS_PERCENT 10u
 
 #define MOVING_MS     1000u
-#define SLOW_KBIT_S   4000u
 #define SLOW_SIGN_MS  400u  /* a transfer that is slow for this time gives the link slack */
 #define SLOW_FAULT_MS 3000u /* and after this time it is a fault */
 
@@ -119,7 +119,7 @@ static void look_for_breaks(struct quality *q, const struct link_facts *before)
 	const struct link_facts *f = &q->facts;
 	const bool is_blocked = !f->is_accepted || f->is_retransmitting;
 
-	if (!is_blocked || f->acked_bytes != before->acked_bytes)
+	if (!is_blocked || f->acked_bytes != before->acked_bytes || f->will_shrink_packets)
 		q->blocked_ms = 0;
 	if (is_blocked && q->blocked_ms == 0)
 		q->blocked_ms = q->sampled_ms;
@@ -175,24 +175,26 @@ static void look_for_loss(struct quality *q, const struct link_facts *before, ui
 
 /* ---- speed ---- */
 
-static void measure_transfer(struct quality *q, uint64_t bytes)
+static void measure_transfer(struct quality *q, const struct link_facts *before)
 {
+	const uint64_t queued_ms = q->facts.queued_ms - before->queued_ms;
 	uint64_t took_ms, kbit_s;
 
-	if (quality_is_moving(q)) {
-		q->transfer.bytes += bytes;
-	} else {
-		q->transfer.began_ms = q->sampled_ms;
-		q->transfer.bytes = 0;
+	if (!quality_is_moving(q))
+		q->transfer.queued_bytes = q->transfer.queued_ms = 0;
+	/* A longer silence was an outage, or the other process was frozen. */
+	if (queued_ms < MOVING_MS + quality_slack_ms(q)) {
+		q->transfer.queued_bytes += q->facts.queued_bytes - before->queued_bytes;
+		q->transfer.queued_ms += queued_ms;
 	}
 	q->progress_ms = q->transfer.last_ms = q->sampled_ms;
-	took_ms = q->sampled_ms - q->transfer.began_ms;
-	if (took_ms < SLOW_SIGN_MS)
+	took_ms = q->transfer.queued_ms;
+	if (queued_ms == 0 || took_ms < SLOW_SIGN_MS)
 		return;
-	kbit_s = q->transfer.bytes * 8 / took_ms;
-	if (kbit_s < SLOW_KBIT_S)
+	kbit_s = q->transfer.queued_bytes * 8 / took_ms;
+	if (kbit_s < WINDOW_SLOW_KBIT_S)
 		q->slow_ms = q->sampled_ms;
-	if (kbit_s < SLOW_KBIT_S &&
+	if (kbit_s < WINDOW_SLOW_KBIT_S &&
 	    took_ms >= SLOW_FAULT_MS + quality_slack_ms(q) - QUALITY_SLACK_POOR_MS)
 		note_fault(q, WIRE_LINK_SLOW, kbit_s, PRESENT_MS);
 }
@@ -224,7 +226,7 @@ void quality_sample(struct quality *q, const struct link_facts *facts, uint64_t 
 	if (!is_same)
 		change_connection(q);
 	if (facts->moved_bytes > before.moved_bytes)
-		measure_transfer(q, facts->moved_bytes - before.moved_bytes);
+		measure_transfer(q, &before);
 	if (facts->reports > before.reports)
 		q->progress_ms = q->slow_ms = now_ms;
 	look_for_hung_connections(q);
@@ -237,6 +239,13 @@ uint32_t quality_slack_of_distance_ms(uint32_t round_trip_ms)
 	const uint64_t ms = (uint64_t)SLACK_ROUND_TRIPS * round_trip_ms;
 
 	return (uint32_t)min_u64(ms - min_u64(ms, SLACK_BUILT_IN_MS), QUALITY_SLACK_MS_MAX);
+}
+
+uint32_t quality_slack_of_handshake_ms(const struct link_facts *f)
+{
+	if (f->probes_mtu && (f->is_retransmitting || f->has_had_gap))
+		return QUALITY_SLACK_MS_MAX;
+	return quality_slack_of_distance_ms(f->round_trip_ms);
 }
 
 uint32_t quality_slack_ms(const struct quality *q)
@@ -256,6 +265,9 @@ bool quality_is_stuck(const struct quality *q)
 {
 	const unsigned slacks = has_fault(q, WIRE_LINK_LOSES) ? 2 : 1;
 
+	/* A new connection would begin with large packets again, so the kernel gets time to try each size. */
+	if (q->facts.probes_mtu && !q->facts.is_proven)
+		return false;
 	return q->facts.is_accepted &&
 	       has_lasted(q, q->blocked_ms, STUCK_MS + slacks * quality_slack_ms(q));
 }

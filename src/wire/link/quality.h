@@ -15,6 +15,8 @@
 /* A connection is given up only after this many times its slack, because TCP doubles its pauses between retries. */
 #define QUALITY_SLACKS     3u
 #define QUALITY_BREAKS_MAX 16u
+/* With link_facts.probes_mtu, each direction of a connection can be silent for about 3 s, and then work. */
+#define QUALITY_MTU_PROBING_MS 7000u
 
 /* Begins as zeros. A time of 0 means "never", or "not now". */
 struct quality {
@@ -46,7 +48,7 @@ struct quality {
 	uint64_t lost_ms, heavy_loss_ms;
 
 	struct {
-		uint64_t began_ms, last_ms, bytes;
+		uint64_t last_ms, queued_bytes, queued_ms;
 	} transfer;
 	uint64_t slow_ms; /* when a transfer was last slow */
 
@@ -63,6 +65,7 @@ void quality_sample(struct quality *q, const struct link_facts *facts, uint64_t 
  * grow by it. It is 0 on a local network. */
 uint32_t quality_slack_ms(const struct quality *q);
 uint32_t quality_slack_of_distance_ms(uint32_t round_trip_ms); /* the part that needs no memory */
+uint32_t quality_slack_of_handshake_ms(const struct link_facts *f); /* of a new connection */
 /* Whether bytes have just moved, while more were waiting. */
 bool quality_is_moving(const struct quality *q);
 /* Whether the connection has delivered nothing for so long that a new one should be tried. */

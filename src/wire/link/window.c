@@ -4,21 +4,43 @@
 #include "../../base/check.h"
 #include "../../base/minmax.h"
 
-/* The smallest window holds a write of one page. On a congested link it is smaller, because many connections may share
- * that link. */
+#define TCP_FIRST_BYTES 14480u /* the initial congestion window (RFC 6928) */
+/* The smallest limited window holds a write of one page. Congested connections share a smaller one. */
 #define LEAST_BYTES           6144u
 #define CONGESTED_LEAST_BYTES 2048u
 #define PIECE_BYTES_MIN       1024u
-#define QUEUE_MS              150u /* so long may bytes wait in the buffers of a full link */
-#define ROUND_TRIP_MS_MAX     600u /* a later receipt shows a full buffer or a busy process */
-#define LATE_MS_MAX           2000u
-#define IDLE_SPANS            4u
-#define PIECES                4u /* in a window */
+#define OPEN_PIECE_BYTES_MAX  65536u
+#define PIECES                4u    /* in a window */
+#define SMALL_FLIGHT_BYTES    4096u /* too few to build a queue, or to show the speed of a link */
 
-/* The window holds the bytes of this time. The extra quarter of a round trip lets it grow quickly on a long link. */
+#define SLOW_BYTES_PER_MS  (WINDOW_SLOW_KBIT_S / 8)
+#define BURST_BYTES_PER_MS 125000u /* 1 Gbit/s */
+#define QUEUE_MS           150u    /* so long may bytes wait in the buffers of a full link */
+#define ROUND_TRIP_MS_MAX  600u    /* a later receipt shows a full buffer or a busy process */
+#define JITTER_MS          45u /* a delayed acknowledgement, which a proxy without TCP_NODELAY waits for */
+#define IDLE_SPANS         4u
+#define DRAIN_EVERY_MS     20000u
+/* How long a late receipt limits the window, unless QUICK_RECEIPTS in a row open it again. */
+#define QUICK_RECEIPTS 8u
+#define LIMIT_MS       1000u
+#define SLOW_LIMIT_MS  (15u * 60 * 1000)
+
+/* ---- the size ---- */
+
+/* A limited window holds the bytes of this time. The extra quarter of a round trip lets it grow on a long link. */
 static uint64_t span_ms(const struct window *w)
 {
 	return w->round_trip_ms * 5 / 4 + QUEUE_MS;
+}
+
+bool window_is_limited(const struct window *w)
+{
+	return w->faded_ms < w->limited_until_ms;
+}
+
+static bool is_draining(const struct window *w)
+{
+	return window_is_limited(w) && w->faded_ms < w->uplink->drain_until_ms;
 }
 
 void window_update(struct window *w, bool is_congested, uint64_t now_ms)
@@ -34,20 +56,57 @@ void window_update(struct window *w, bool is_congested, uint64_t now_ms)
 	                          : 0;
 }
 
-uint64_t window_bytes(const struct window *w)
+static uint64_t least_bytes(const struct window *w)
 {
-	return (w->is_congested ? CONGESTED_LEAST_BYTES : LEAST_BYTES) + w->recent_bytes;
+	const uint64_t n = max_u64(max_u64(w->uplink->n_queued, w->uplink->n_queued_before), 1);
+
+	return w->is_congested ? CONGESTED_LEAST_BYTES / n : LEAST_BYTES;
 }
 
-uint64_t window_room_bytes(const struct window *w)
+/* TCP at most doubles what the last round trip has delivered. The link may have become slow during a pause, so the
+ * first burst is no larger than it takes to fill a fast link of this length. */
+static uint64_t open_bytes(const struct window *w)
 {
-	return window_bytes(w) - min_u64(window_bytes(w), w->sent - w->confirmed);
+	const uint64_t burst = min_u64(2 * w->peak_bytes, w->round_trip_ms * BURST_BYTES_PER_MS);
+
+	if (w->peak_bytes == 0)
+		return (w->is_cautious ? SMALL_FLIGHT_BYTES : TCP_FIRST_BYTES) + w->recent_bytes;
+	return TCP_FIRST_BYTES + max_u64(2 * w->recent_bytes, burst);
 }
 
 uint64_t window_piece_bytes(const struct window *w)
 {
-	return window_bytes(w) * QUEUE_MS / span_ms(w) / PIECES + PIECE_BYTES_MIN;
+	const uint64_t bytes = (least_bytes(w) + w->recent_bytes) * QUEUE_MS / span_ms(w) / PIECES;
+	const uint64_t flight = w->marked - w->confirmed;
+	uint64_t room;
+
+	if (window_is_limited(w))
+		return PIECE_BYTES_MIN + (is_draining(w) ? 0 : bytes);
+	/* The pieces of a burst grow, and the last one ends with the window. */
+	room = open_bytes(w) - min_u64(open_bytes(w), flight);
+	return max_u64(
+	        PIECE_BYTES_MIN,
+	        min_u64(room, PIECE_BYTES_MIN + max_u64(bytes, min_u64(flight / PIECES,
+	                                                               OPEN_PIECE_BYTES_MAX))));
 }
+
+/* A full window always holds a mark, whose receipt makes room. */
+static uint64_t window_bytes(const struct window *w)
+{
+	if (!window_is_limited(w))
+		return open_bytes(w);
+	return max_u64(is_draining(w) ? 0 : least_bytes(w) + w->recent_bytes,
+	               window_piece_bytes(w));
+}
+
+uint64_t window_room_bytes(const struct window *w)
+{
+	const uint64_t bytes = window_bytes(w);
+
+	return bytes - min_u64(bytes, w->sent - w->confirmed);
+}
+
+/* ---- marks ---- */
 
 bool window_may_mark(const struct window *w)
 {
@@ -56,57 +115,142 @@ bool window_may_mark(const struct window *w)
 
 bool window_needs_mark(const struct window *w)
 {
-	return w->sent - w->marked >= window_piece_bytes(w) && window_may_mark(w);
+	const uint64_t unmarked = w->sent - w->marked;
+
+	if (unmarked < PIECE_BYTES_MIN || !window_may_mark(w))
+		return false;
+	return unmarked >= window_piece_bytes(w);
+}
+
+/* After a pause, TCP may begin with its first window again. It may also spread a window over half a round trip. */
+static uint32_t estimate_slow_start(const struct window *w)
+{
+	uint64_t cwnd = TCP_FIRST_BYTES + min_u64(w->recent_bytes, w->confirmed - w->resumed) / 2;
+	uint64_t bytes = w->sent - w->confirmed;
+	uint32_t rounds = 0;
+
+	for (; bytes + PIECE_BYTES_MIN > cwnd; cwnd *= 2, rounds++)
+		bytes -= min_u64(bytes, cwnd);
+	return 16 * rounds + (uint32_t)(8 * bytes / cwnd);
 }
 
 void window_add_mark(struct window *w, uint64_t now_ms)
 {
-	const uint64_t slot = w->n_marks % WINDOW_MARKS_MAX;
+	const bool is_first = w->n_marks == w->n_receipts;
 
 	rfs_check(window_may_mark(w));
-	w->is_first_alone |= w->n_marks == w->n_receipts && !w->is_congested;
-	w->marks[slot].at = w->marked = w->sent;
-	w->marks[slot].sent_ms = now_ms;
-	w->n_marks++;
-}
-
-/* Receipts that stay late for seconds have shrunk the window to its least size, so the delay is not this connection's
- * doing. The route may have become longer. But other connections may fill the link, so only half of the delay counts. */
-static void measure_round_trip(struct window *w, uint64_t took_ms, uint64_t now_ms)
-{
-	/* A very late receipt shows the queues of other connections, unless no receipt was ever quicker. */
-	const bool shows_distance =
-	        w->is_first_alone && (took_ms <= ROUND_TRIP_MS_MAX || w->n_receipts == 0);
-
-	if (shows_distance || took_ms < w->round_trip_ms)
-		w->round_trip_ms = min_u64(took_ms, ROUND_TRIP_MS_MAX);
-	w->is_first_alone = false;
-	if (took_ms <= span_ms(w) * 2) {
-		w->late_since_ms = 0;
-	} else if (w->late_since_ms == 0) {
-		w->late_since_ms = now_ms;
-		w->late_least_ms = took_ms;
-	} else {
-		w->late_least_ms = min_u64(w->late_least_ms, took_ms);
-		if (now_ms - w->late_since_ms >= LATE_MS_MAX)
-			w->round_trip_ms = max_u64(
-			        w->round_trip_ms, min_u64(w->late_least_ms, ROUND_TRIP_MS_MAX) / 2);
+	w->marked = w->sent;
+	if (is_first) {
+		w->resumed = w->confirmed;
+		w->is_cautious = now_ms == w->uplink->burst_ms;
+	} else if (w->peak_bytes == 0 && w->sent - w->confirmed > SMALL_FLIGHT_BYTES) {
+		w->uplink->burst_ms = now_ms;
 	}
+	w->marks[w->n_marks++ % WINDOW_MARKS_MAX] =
+	        (struct mark){.at = w->sent,
+	                      .sent_ms = now_ms,
+	                      .is_first = is_first,
+	                      .flight_bytes = (uint32_t)min_u64(w->sent - w->confirmed, UINT32_MAX),
+	                      .slow_start = estimate_slow_start(w)};
 }
 
-bool window_take_receipt(struct window *w, uint64_t now_ms)
+/* ---- receipts ---- */
+
+/* A longer time counts as distance only if no data of this process can have caused it. */
+static void measure_round_trip(struct window *w, const struct mark *m, uint64_t took_ms)
 {
-	const uint64_t slot = w->n_receipts % WINDOW_MARKS_MAX;
-	const uint64_t took_ms = now_ms - w->marks[slot].sent_ms;
+	const bool was_alone = m->is_first && w->uplink->loaded_ms < m->sent_ms;
+
+	if (took_ms < w->round_trip_ms || w->n_receipts == 0 ||
+	    (was_alone && took_ms <= ROUND_TRIP_MS_MAX))
+		w->round_trip_ms = min_u64(took_ms, ROUND_TRIP_MS_MAX);
+	else if (was_alone && w->is_congested)
+		w->round_trip_ms = max_u64(w->round_trip_ms, ROUND_TRIP_MS_MAX / 2);
+}
+
+static void count_in_uplink(struct window *w, uint64_t now_ms)
+{
+	struct uplink *u = w->uplink;
+	const uint64_t second = now_ms / 1000;
+
+	if (u->second != second) {
+		u->n_queued_before = u->second + 1 == second ? u->n_queued : 0;
+		u->n_queued = 0;
+		u->second = second;
+	}
+	u->n_queued += w->counted_second != second;
+	w->counted_second = second;
+}
+
+/* After a lost packet or a busy moment of the receiver, the late receipts arrive together. A queue lasts longer. */
+static void limit_window(struct window *w, uint64_t took_ms, uint64_t now_ms)
+{
+	if (!window_is_limited(w))
+		w->limited_since_ms = now_ms;
+	w->limited_until_ms = max_u64(w->limited_until_ms, now_ms + took_ms + LIMIT_MS);
+	if (now_ms - w->limited_since_ms < QUEUE_MS)
+		return;
+	/* A route that has become longer looks the same. BBR's ProbeRTT tells the two apart in this way. */
+	if (took_ms > span_ms(w) &&
+	    (w->uplink->drain_until_ms == 0 || now_ms > w->uplink->drain_until_ms + DRAIN_EVERY_MS))
+		w->uplink->drain_until_ms = now_ms + took_ms + min_u64(took_ms, ROUND_TRIP_MS_MAX);
+	w->peak_bytes = w->recent_bytes;
+	w->limited_until_ms =
+	        now_ms +
+	        (w->recent_bytes < SLOW_BYTES_PER_MS * span_ms(w) ? SLOW_LIMIT_MS : LIMIT_MS);
+}
+
+/* The part of a receipt's time that neither distance nor slow start explains. */
+static uint64_t delay_ms(const struct window *w, const struct mark *m, uint64_t now_ms)
+{
+	const uint64_t due_ms = m->sent_ms + (16 + m->slow_start) * w->round_trip_ms / 16;
+
+	return now_ms - min_u64(now_ms, due_ms);
+}
+
+/* Limit or open the window. Returns whether the receipt was late. */
+static bool look_for_queue(struct window *w, const struct mark *m, uint64_t now_ms)
+{
+	const uint64_t waited_ms = now_ms - m->sent_ms - w->round_trip_ms;
+	const bool is_late = delay_ms(w, m, now_ms) > QUEUE_MS / (window_is_limited(w) ? 2 : 1);
+
+	if (is_late || m->flight_bytes > SMALL_FLIGHT_BYTES)
+		w->n_quick = !is_late && waited_ms * SLOW_BYTES_PER_MS < m->flight_bytes
+		                     ? w->n_quick + 1
+		                     : 0;
+	if (is_late)
+		limit_window(w, now_ms - m->sent_ms, now_ms);
+	else if (w->n_quick >= QUICK_RECEIPTS)
+		w->limited_until_ms = 0;
+	return is_late;
+}
+
+bool window_take_receipt(struct window *w, uint64_t now_ms, struct receipt *r)
+{
+	const struct mark *m = &w->marks[w->n_receipts % WINDOW_MARKS_MAX];
 	/* After a pause, a receipt can also cover bytes that have arrived long ago. */
-	const uint64_t bytes = min_u64(w->marks[slot].at - w->confirmed, window_bytes(w));
+	const uint64_t bytes = min_u64(m->at - w->confirmed, window_bytes(w));
 
 	if (w->n_receipts == w->n_marks)
 		return false;
-	measure_round_trip(w, took_ms, now_ms);
-	/* Late receipts count less. After a lost packet they come all at once, and would cause a burst. */
-	w->recent_bytes += bytes * span_ms(w) / max_u64(span_ms(w), took_ms);
-	w->confirmed = w->marks[slot].at;
+	*r = (struct receipt){.bytes = m->at - w->confirmed, .took_ms = now_ms - m->sent_ms};
+	measure_round_trip(w, m, r->took_ms);
+	r->shows_queue = look_for_queue(w, m, now_ms) && m->flight_bytes > SMALL_FLIGHT_BYTES;
+	if (window_is_limited(w) &&
+	    (m->flight_bytes > SMALL_FLIGHT_BYTES || (w->is_congested && !is_draining(w))))
+		w->uplink->loaded_ms = now_ms;
+	if (window_is_limited(w)) {
+		/* Late receipts count less. After a lost packet they come all at once, and would cause a burst. */
+		w->recent_bytes += bytes * span_ms(w) / max_u64(span_ms(w), r->took_ms);
+		if (w->is_congested)
+			count_in_uplink(w, now_ms);
+	} else if (delay_ms(w, m, now_ms) <= JITTER_MS + m->flight_bytes / SLOW_BYTES_PER_MS) {
+		w->recent_bytes += bytes;
+		if (m->flight_bytes > SMALL_FLIGHT_BYTES &&
+		    delay_ms(w, m, now_ms) <= m->flight_bytes / SLOW_BYTES_PER_MS)
+			w->peak_bytes = max_u64(w->peak_bytes, w->recent_bytes);
+	}
+	w->confirmed = m->at;
 	w->n_receipts++;
 	return true;
 }

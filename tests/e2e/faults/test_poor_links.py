@@ -32,9 +32,11 @@ def far_client(env):
 
 
 @contextmanager
-def three_nodes(env):
+def three_nodes(env, probes_mtu=False):
     """Yields the link of the leader's host, and the two other hosts."""
     with ManagedCluster(env.dir, "abc", quick_end=True) as cluster:
+        for name in "abc":
+            finish(env, [*cluster.network.inside(name), "tee", "/proc/sys/net/ipv4/tcp_mtu_probing"], 10, b"%d" % probes_mtu)
         a, b, c = cluster.grow("a", "b", "c")
         with PoorLink(cluster.network, "a") as link:
             a.ctl("transfer", a.id)
@@ -126,6 +128,16 @@ def test_a_majority_works_while_the_link_of_the_leader_drops_large_packets(env):
 
 
 @limit(150)
+def test_the_kernel_gets_time_to_find_a_smaller_mtu(env):
+    with three_nodes(env, probes_mtu=True) as (link, b, c), PoorLink(link.hosts, "b") as second_link:
+        link.set(packet_bytes_max=1420)
+        second_link.set(packet_bytes_max=1420)
+        data = os.urandom(5000)
+        wait_for(lambda: errno_of((b / "certificate").write_bytes, data) == "ok", 60, "a large write", every=0.3)
+        wait_for(lambda: c.ctl("status", code=None).count("  yes") == 3, 60, "answers over new connections", every=0.5)
+
+
+@limit(150)
 def test_a_link_that_keeps_breaking_is_named(env):
     with three_nodes(env) as (link, b, _):
         link.set(down_s=3, up_s=3)
@@ -166,6 +178,17 @@ def test_writes_resume_soon_after_firewalls_drop_all_open_connections(env):
 
 
 # ---- slow links ----
+
+@limit(120)
+def test_a_leader_with_a_slow_uplink_hands_over_in_the_middle_of_an_entry(env):
+    with three_nodes(env) as (link, b, c):
+        link.set(kbit_s=512)
+        data = os.urandom(MB)
+        finish(env, ctl_argv(b, "set", "large", "-"), 90, data)
+        check(link.carried_bytes() < 2.5 * MB, f"the leader has sent both copies: {link.carried_bytes()} bytes")
+        check(b.ctl("leader").startswith(("2 ", "3 ")), "node 1 still leads")
+        check((c / "large").read_bytes() == data, "the value differs")
+
 
 @limit(120)
 def test_small_writes_work_while_a_mount_saves_a_large_file_at_2_mbit(env):
