@@ -2,18 +2,18 @@
 
 .PHONY: bench bench-release bench-scale bench-small bench-standby bench-witness
 
-## bench: measure the table of docs/reference/performance.md (installs etcd and Go); BENCH=mount, etcd, trees or sync: only these rows
+## bench: measure the table of docs/reference/performance.md (installs etcd, GlusterFS and Go); BENCH=mount, etcd, trees, sync, distance or gluster: only these rows
 bench: all
 	-@scripts/deps.sh bench
 	@$(MAKE) --no-print-directory $(B)/holders
 	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/compare.py $(BENCH)
 
-## bench-release: compare the speed of writes with the last release; fails if a row is a quarter worse
+## bench-release: compare the speed of writes and of distant hosts with the last release; fails if a row is a quarter worse
 bench-release: all
 	-@scripts/deps.sh bench
 	@scripts/build-release.sh $(LAST_RELEASE)
 	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/compare.py \
-		--against "$${RAFTFS_RELEASES:-build/releases}/$(LAST_RELEASE)/bin" overwrite one_writer puts_with_history
+		--against "$${RAFTFS_RELEASES:-build/releases}/$(LAST_RELEASE)/bin" overwrite one_writer puts_with_history distance
 
 ## bench-scale: thousands of mounts, a million files, and distant hosts (needs root); SCALE=files: only this part
 bench-scale: all

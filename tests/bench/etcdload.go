@@ -96,7 +96,7 @@ func main() {
 	nclients := flag.Int("clients", 1, "number of client connections")
 	conc := flag.Int("concurrency", 1, "outstanding requests")
 	vsize := flag.Int("vsize", 16, "value size, bytes")
-	slice := flag.Float64("slice", 0.2, "seconds of each slice")
+	slice := flag.Float64("slice", 0.2, "seconds of each slice; with 0, each goroutine makes one request")
 	mode := flag.String("mode", "put", "put | put-fresh (each put creates a key) | get-linearizable | get-serializable | mixed (1 put to 3 linearizable gets)")
 	keys := flag.Int("keys", 1000, "key space")
 	preload := flag.Bool("preload", false, "put all keys first; gets need that")
@@ -186,7 +186,7 @@ func main() {
 			r := rand.New(rand.NewSource(int64(g) + 1))
 			for deadline := range deadlines[g] {
 				var latencies []int64
-				for a := time.Now(); a.Before(deadline); a = time.Now() {
+				for a := time.Now(); a.Before(deadline) || (*slice == 0 && latencies == nil); a = time.Now() {
 					request(cl[g%len(cl)], r)
 					latencies = append(latencies, time.Since(a).Nanoseconds())
 				}

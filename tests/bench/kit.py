@@ -42,12 +42,12 @@ def compiled(source):
     return program
 
 
-def fsbench(directory, workload, threads=1, depth=3):
+def fsbench(directory, workload, threads=1, depth=3, seconds=None, prefix=()):
     """A load for loads_in_turn(). Each path is relative to `directory` and has `depth` parts.
 
-    A slice is much longer than one operation, which takes 10 ms with 64 writers."""
-    return load(compiled(HERE / "fsbench.c"), "-T", "-d", ".", "-D", depth, "-w", workload, "-t", threads,
-                "-s", 0.05 if threads <= 16 else 0.2, "-n", 5000000, cwd=directory)
+    A slice is much longer than one operation, which takes 10 ms with 64 writers. `prefix`: the command that starts the program."""
+    return load(*prefix, "env", "-C", directory, compiled(HERE / "fsbench.c"), "-T", "-d", ".", "-D", depth, "-w", workload, "-t", threads,
+                "-s", seconds or (0.05 if threads <= 16 else 0.2), "-n", 5000000)
 
 
 def write_large_file(directory, mib):
@@ -82,18 +82,22 @@ def caching_clients(cluster, count, file):
 
 
 @contextmanager
-def new_cluster(api=False, prefix=(), tls=False):
-    """Three nodes with the default settings. `api`: with `api_ports` for etcd's API. `prefix`: the command that starts each node."""
+def new_cluster(api=False, prefix=(), tls=False, hosts=None):
+    """Three nodes with the default settings. `api`: with `api_ports` for etcd's API. `prefix`: the command that starts each node.
+
+    With `hosts` (hosts.py), each program runs on its own host, as in a HostCluster."""
     with tempfile.TemporaryDirectory(prefix="raftfs-bench-") as directory:
         cluster = harness.Cluster(directory, name="bench", start=False)
-        text = harness.cluster_toml("bench", cluster.ports, raft=[""])
+        if hosts:
+            cluster.host = hosts.address
+        text = harness.cluster_toml("bench", cluster.ports, raft=[""], host=cluster.host)
         cluster.api_ports = dict(zip(cluster.ids, harness.free_ports(3))) if api else {}
         for id, port in cluster.api_ports.items():
             text = text.replace(f"\nid = {id}\n", f"\nid = {id}\napi_port = {port}\n")
         cluster.toml.write_text(text)
         if tls:
             cluster.certify()
-        cluster.inside = lambda _: prefix
+        cluster.inside = lambda name: [*(hosts.inside(name) if hosts else ()), *prefix]
         try:
             cluster.start()
             cluster.wait_ready()

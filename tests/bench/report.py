@@ -15,6 +15,7 @@ BEGIN, END = "<!-- `make bench` writes from here -->", "<!-- to here -->"
 FLEET_BEGIN = "<!-- `make bench-scale` writes from here -->"
 GROUPS = {"mount": re.compile(r"^\| (mount|one `raftctl)"), "trees": re.compile(r"^\| `raftctl (?!sync)"),
           "sync": re.compile(r"^\| `raftctl sync"), "fleet": re.compile(r"^\| idle leader"),
+          "distance": re.compile(r"^\| [\d.]+ ms apart"), "gluster": re.compile(r"^\| beside GlusterFS"),
           "etcd": re.compile(r"^\| (put(?!.*percentile)|linearizable|list)")}  # finds their lines in a table
 
 
@@ -116,12 +117,14 @@ def write_fleet(tree, text, headline):
     replace_marked(readme, table(with_other_rows(readme, [headline], "fleet")) + f"\n\nThe machine: {this_machine()}.")
 
 
-def write_pages(tree, rows, group=None):
-    """Write all rows into docs/reference/performance.md, and the headlines into README.md. With a `group`, the other rows stay."""
+def write_pages(tree, rows, group=None, skipped=()):
+    """Write all rows into docs/reference/performance.md, and the headlines into README.md. With a `group`, the other rows stay.
+
+    The rows of the `skipped` groups stay, too, and so does the row of `make bench-scale`."""
     def table_for(page, shown):
         lines = [row.markdown(shown[:i]) for i, row in enumerate(shown)]
-        fleet = [text for text in page.read_text().splitlines() if GROUPS["fleet"].search(text)]  # from `make bench-scale`
-        return table(with_other_rows(page, lines, group) if group else lines + fleet)
+        kept = [text for text in page.read_text().splitlines() if any(GROUPS[name].search(text) for name in (*skipped, "fleet"))]
+        return table(with_other_rows(page, lines, group) if group else lines + kept)
     machine, page, readme = this_machine(), tree / "docs/reference/performance.md", tree / "README.md"
     replace_marked(page, f"Measured on {time.strftime('%F')} with {machine}.\n\n{table_for(page, rows)}")
     replace_marked(readme, table_for(readme, [row for row in rows if row.headline]) + f"\n\nThe machine: {machine}.")

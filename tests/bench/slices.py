@@ -8,7 +8,6 @@ import subprocess
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from multiprocessing.connection import Connection
-from pathlib import Path
 from statistics import median
 from typing import TypeVar
 
@@ -131,9 +130,9 @@ class Load:
 
 
 @contextmanager
-def load(*argv: object, cwd: Path | None = None) -> Iterator[Load]:
+def load(*argv: object) -> Iterator[Load]:
     """Gives the program after its first slice, which only fills the caches."""
-    with subprocess.Popen(list(map(str, argv)), stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0, cwd=cwd) as process:
+    with subprocess.Popen(list(map(str, argv)), stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as process:
         try:
             started = Load(process)
             started()

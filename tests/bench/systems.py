@@ -6,14 +6,16 @@ import subprocess
 import tempfile
 import urllib.request
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from functools import cache
 from pathlib import Path
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 from kit import FAILURES, harness
+from hosts import Hosts
 from managed import ManagedCluster, ManagedHost
 
+T = TypeVar("T")
 HOSTS, MEASURED = "abc", "b"  # two of three hosts have a follower, so the measured host is not the first one
 
 
@@ -86,10 +88,12 @@ def three_hosts(directory: Path) -> Iterator[dict[str, int]]:
 
 
 @contextmanager
-def three_etcds(prefix: Sequence[str], tls: Path | None) -> Iterator[Etcd]:
-    """`tls` is a folder of `raftctl cert init`. With it, members and clients need certificates."""
+def three_etcds(prefix: Sequence[str], tls: Path | None, hosts: Hosts | None) -> Iterator[Etcd]:
+    """`tls` is a folder of `raftctl cert init`. With it, members and clients need certificates. With `hosts`, the members run on hosts 1 to 3."""
     scheme = "https" if tls else "http"
-    clients, peers, metrics = ([f"{kind}://127.0.0.1:{port}" for port in harness.free_ports(3)] for kind in (scheme, scheme, "http"))
+    addresses = [hosts.address(i + 1) if hosts else "127.0.0.1" for i in range(3)]
+    clients, peers, metrics = ([f"{kind}://{address}:{port}" for address, port in zip(addresses, harness.free_ports(3))]
+                               for kind in (scheme, scheme, "http"))
     with scratch() as top, ExitStack() as stack:
         etcd = Etcd([], dict(zip(clients, metrics)))
         for i in range(3):
@@ -97,6 +101,7 @@ def three_etcds(prefix: Sequence[str], tls: Path | None) -> Iterator[Etcd]:
             options = "client-cert-auth", f"trusted-ca-file={tls}/ca.pem", f"cert-file={node}.pem", f"key-file={node}.key"
             secure = [f"--{side}{option}" for side in ("", "peer-") for option in options] if tls else []
             etcd.processes.append(harness.Proc("etcd", [
+                *(hosts.inside(i + 1) if hosts else ()),
                 *prefix, "etcd", "--name", f"n{i}", "--data-dir", f"{top}/{i}", *secure, "--listen-metrics-urls", metrics[i],
                 "--listen-client-urls", clients[i], "--advertise-client-urls", clients[i],
                 "--listen-peer-urls", peers[i], "--initial-advertise-peer-urls", peers[i], "--quota-backend-bytes", 8 << 30, "--logger=zap",
@@ -109,7 +114,7 @@ def three_etcds(prefix: Sequence[str], tls: Path | None) -> Iterator[Etcd]:
 class Systems:
     """Gives new systems to each part of the benchmark. A system that raftfs is compared with is None if it is not available.
 
-    `served`: use the hosts that serve() keeps running in this directory. Without `rivals`, etcd and the local disk are absent."""
+    `served`: use the hosts that serve() keeps running in this directory. Without `rivals`, etcd, GlusterFS and the local disk are absent."""
 
     def __init__(self, served: Path | None = None, rivals: bool = True):
         self.served, self.rivals = served, rivals
@@ -131,13 +136,18 @@ class Systems:
             yield directory if self.rivals else None
 
     @contextmanager
-    def etcd(self, prefix: Sequence[str] = (), tls: Path | None = None) -> Iterator[Etcd | None]:
+    def etcd(self, prefix: Sequence[str] = (), tls: Path | None = None, hosts: Hosts | None = None) -> Iterator[Etcd | None]:
+        with self.rival("etcd", three_etcds(prefix, tls, hosts)) as started:
+            yield started
+
+    @contextmanager
+    def rival(self, name: str, system: AbstractContextManager[T]) -> Iterator[T | None]:
         with ExitStack() as stack:
             started = None
             try:
-                started = stack.enter_context(three_etcds(prefix, tls)) if self.rivals else None
+                started = stack.enter_context(system) if self.rivals else None
             except FAILURES as error:
-                self.problems.append(f"etcd: {error}")
+                self.problems.append(f"{name}: {error}")
             yield started
 
     def serve(self, directory: Path) -> None:

@@ -1,0 +1,33 @@
+#!/bin/sh
+# Mount a GlusterFS volume with three replicas and default options at DIR/mnt, print its version, and run until the input ends.
+# gluster_rows.py starts this script as process 1 of new network, mount and PID namespaces, so its end also ends all daemons.
+#
+# usage: gluster.sh DIR
+set -eu
+
+if [ $$ -ne 1 ]; then
+	echo "gluster.sh needs its own namespaces; run: make bench BENCH=gluster" >&2
+	exit 2
+fi
+dir=$1
+address=10.77.0.1 # GlusterFS rejects bricks at 127.0.0.1
+
+ip link set lo up
+ip address add $address/32 dev lo
+for state in /run /var/log /var/lib/glusterd; do
+	mount -t tmpfs tmpfs $state
+done
+mkdir /run/gluster /var/log/glusterfs "$dir/mnt"
+
+glusterd >&2
+gluster --mode=script volume create bench replica 3 "$address:$dir/1" "$address:$dir/2" "$address:$dir/3" force >/dev/null
+gluster --mode=script volume start bench >/dev/null
+glusterfs --volfile-server=$address --volfile-id=bench "$dir/mnt" >&2
+
+# The mount already works with two replicas, which would be less work.
+until touch "$dir/mnt/probe" && [ -e "$dir/1/probe" ] && [ -e "$dir/2/probe" ] && [ -e "$dir/3/probe" ]; do
+	rm -f "$dir/mnt/probe" || true
+	sleep 0.2
+done
+glusterfs --version | sed -n '1s/^glusterfs/GlusterFS/p'
+cat >/dev/null
