@@ -36,7 +36,8 @@ def three_nodes(env, probes_mtu=False):
     """Yields the link of the leader's host, and the two other hosts."""
     with ManagedCluster(env.dir, "abc", quick_end=True) as cluster:
         for name in "abc":
-            finish(env, [*cluster.network.inside(name), "tee", "/proc/sys/net/ipv4/tcp_mtu_probing"], 10, b"%d" % probes_mtu)
+            run([*cluster.network.inside(name), "tee", "/proc/sys/net/ipv4/tcp_mtu_probing"], env.dir,
+                data=b"%d" % probes_mtu).check_returncode()
         a, b, c = cluster.grow("a", "b", "c")
         with PoorLink(cluster.network, "a") as link:
             a.ctl("transfer", a.id)
@@ -182,10 +183,10 @@ def test_writes_resume_soon_after_firewalls_drop_all_open_connections(env):
 @limit(120)
 def test_a_leader_with_a_slow_uplink_hands_over_in_the_middle_of_an_entry(env):
     with three_nodes(env) as (link, b, c):
-        link.set(kbit_s=512)
+        link.set(kbit_s=512, queue_ms=5000, only_uplink=True)
         data = os.urandom(MB)
         finish(env, ctl_argv(b, "set", "large", "-"), 90, data)
-        check(link.carried_bytes() < 2.5 * MB, f"the leader has sent both copies: {link.carried_bytes()} bytes")
+        check(link.uplink_bytes() < MB, f"the leader has sent {link.uplink_bytes()} bytes")
         check(b.ctl("leader").startswith(("2 ", "3 ")), "node 1 still leads")
         check((c / "large").read_bytes() == data, "the value differs")
 

@@ -42,6 +42,7 @@ class Quality(NamedTuple):
     packet_bytes_max: float = math.inf   # larger IP packets are dropped
     down_s: float = 0                    # the link flaps: it drops all packets for down_s, works for up_s, and so on
     up_s: float = math.inf
+    only_uplink: bool = False            # packets to the host pass at once
 
 
 class PoorLink:
@@ -71,6 +72,9 @@ class PoorLink:
     def carried_bytes(self):
         """How many bytes have crossed the link so far, in both directions together."""
         return self.ask_relay()
+
+    def uplink_bytes(self):
+        return self.ask_relay(only_uplink=True)
 
     def __enter__(self):
         return self
@@ -115,6 +119,7 @@ class Direction:
 class Relay:
     def __init__(self, one, other):
         self.directions = {one: Direction(other), other: Direction(one)}
+        self.host_side = one
         self.quality, self.set_at = Quality(), 0.0
         self.new_connections = None  # those that have begun since drop_connections(); None: all connections pass
 
@@ -123,7 +128,8 @@ class Relay:
             self.quality, self.set_at = Quality(*request["quality"]), time.monotonic()
         if "drop_connections" in request:
             self.new_connections = set()
-        print(sum(direction.carried_bytes for direction in self.directions.values()), flush=True)
+        sides = [self.host_side] if "only_uplink" in request else self.directions
+        print(sum(self.directions[side].carried_bytes for side in sides), flush=True)
 
     def passes_firewall(self, frame):
         ip = frame[ETHERNET_BYTES:]
@@ -150,7 +156,7 @@ class Relay:
                     return
                 if fd == 0:
                     self.answer(json.loads(data))
-                elif data[ETHERNET_TYPE] == ARP:
+                elif data[ETHERNET_TYPE] == ARP or (self.quality.only_uplink and fd != self.host_side):
                     self.directions[fd].write(data)
                 elif self.passes_firewall(data) and not self.is_lost(data):
                     self.directions[fd].add(data, self.quality)
