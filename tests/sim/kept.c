@@ -147,6 +147,16 @@ const struct kept_plan kept_plans[] = {
          NULL},
         /* A transfer ends in time although other connections fill the line of the leader. */
         {"leader_on_filled_line", 446858, "plain,transfers=1,founders=3", NULL},
+        /* A firewall drops a connection whose round trips take a second. */
+        {"stuck_behind_queue", 403438973342, "transfers", NULL},
+        /* Jitter must not open the window of a slow link. */
+        {"quick_receipt_on_slow_line", 277, "transfers", NULL},
+        /* The first bursts to four followers fill the line of the leader. */
+        {"four_first_bursts", 366, "transfers,founders=5", NULL},
+        /* Other voters receive an entry while the leader hands over without it. */
+        {"hurried_handover", 319, "transfers,founders=5", NULL},
+        /* All lines are equally slow, so a handover would only do harm. */
+        {"successor_is_as_slow", 385, "transfers,founders=5", NULL},
         /* An urgent version that fails everywhere interrupts the rollout of a good one. */
         {"urgent_version_fails", 228, "plain,sync_turns,sync_edits=0,history,founders=1",
          "returns to the last good version"},

@@ -481,6 +481,8 @@ uint64_t links_due(const struct links *ls)
 			due = min_u64(due, next_dial_at(l));
 		else if (l->up)
 			due = min_u64(due, status_due_at(l));
+		if (l->up && (l->quality.blocked_ms != 0 || quality_is_moving(&l->quality)))
+			due = min_u64(due, ls->sampled_ms + QUALITY_SAMPLE_MS);
 	}
 	return due;
 }

@@ -15,7 +15,7 @@ void links_sample(struct links *ls)
 {
 	const uint64_t now_ms = client_now(ls->core);
 
-	/* A client has no timer for this, so it uses more of its turns than a node does. */
+	/* An idle client has no timer for this, so it uses more of its turns than a node does. */
 	if (now_ms - ls->sampled_ms < QUALITY_SAMPLE_MS / 2)
 		return;
 	ls->sampled_ms = now_ms;

@@ -261,6 +261,9 @@ void session_work(struct session *s)
 	if (s->state == SESSION_NONE &&
 	    (s->requests->lists[REQ_PARKED] != NULL || open_for_lease_ms(s) <= client_now(s->core)))
 		session_open(s);
+	if (s->leader->links->sampled_ms == client_now(s->core)) /* the link may just have turned poor */
+		s->keep_alive_at_ms =
+		        min_u64(s->keep_alive_at_ms, client_now(s->core) + keep_alive_period(s));
 	if (s->state == SESSION_OPEN && s->leader->target != NULL &&
 	    s->keep_alive_at_ms <= client_now(s->core))
 		send_keep_alive(s);

@@ -8,9 +8,10 @@
 
 #define PRESENT_MS 20000u /* a fault counts as present for at least this time after its last sign */
 
-#define SLACK_ROUND_TRIPS 4u   /* enough to repair a lost packet twice */
-#define SLACK_BUILT_IN_MS 250u /* every time limit has so much slack anyway */
-#define STUCK_MS          1500u
+#define SLACK_ROUND_TRIPS  4u   /* enough to repair a lost packet twice */
+#define SLACK_BUILT_IN_MS  250u /* every time limit has so much slack anyway */
+#define STUCK_MS           1500u
+#define STUCK_SLACK_MS_MAX 3000u /* a new connection must be ready before a session of 10 s ends */
 
 #define OUTAGE_MS 700u
 /* A link keeps breaking after 3 outages, or after 12 resets that a new connection has mended at once. */
@@ -269,7 +270,8 @@ bool quality_is_stuck(const struct quality *q)
 	if (q->facts.probes_mtu && !q->facts.is_proven)
 		return false;
 	return q->facts.is_accepted &&
-	       has_lasted(q, q->blocked_ms, STUCK_MS + slacks * quality_slack_ms(q));
+	       has_lasted(q, q->blocked_ms,
+	                  STUCK_MS + slacks * min_u64(quality_slack_ms(q), STUCK_SLACK_MS_MAX));
 }
 
 bool quality_is_unreliable(const struct quality *q)
