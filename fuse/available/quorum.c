@@ -3,16 +3,22 @@
 
 #include <stdlib.h>
 #include "../../src/base/mem.h"
+#include "../../src/base/minmax.h"
+#include "../../src/client/quorum_signs.h"
 #include "../../src/client/survey.h"
 #include "../../src/wire/link/quality.h"
 
 #define READ_EVERY_MS   200u
 #define READ_TIMEOUT_MS 10000u
-#define SPACE_EVERY_MS  30000u /* the read also fetches the free space, at least this often */
 #define TICK_MS         50u /* interval of the timer while the cluster has not answered */
 /* One tick adds at most this time to silent_ms. If this process was stopped for a while, the answer
  * may already be waiting in the socket. */
 #define TICK_MS_MAX 100u
+/* The read also fetches the free space, at least this often. */
+#define SPACE_EVERY_MS       5000u
+#define SPACE_EVERY_CROWD_MS 30000u
+/* The monitor notices a late renewal of the cache lease at most this long after it was sent. */
+#define NOTICE_MS_MAX 300u
 
 struct quorum_monitor {
 	struct buf space; /* the last result of FS_OP_STATFS */
@@ -137,6 +143,23 @@ static void on_quorum_read(void *ctx, const struct fs_result *res)
 	report_answer(q);
 }
 
+/* Whether a late renewal is noticed before the survey of the voters is due. */
+static bool has_time_for_renewals(const struct quorum_monitor *q)
+{
+	return q->patience_ms / 2 >= NOTICE_MS_MAX;
+}
+
+static bool may_skip_read(const struct quorum_monitor *q, uint64_t now_ms)
+{
+	const uint64_t age_ms = now_ms - q->answered_ms;
+
+	if (q->waiting || !q->has_answered || !client_quorum_signs(q->client).is_undisturbed)
+		return false;
+	if (client_is_in_crowd(q->client))
+		return age_ms < SPACE_EVERY_CROWD_MS;
+	return has_time_for_renewals(q) && age_ms < SPACE_EVERY_MS;
+}
+
 static void on_quorum_tick(void *monitor)
 {
 	const struct fs_op op = {.kind = FS_OP_STATFS};
@@ -144,14 +167,15 @@ static void on_quorum_tick(void *monitor)
 	const uint64_t now_ms = q->shell.now_ms(q->shell.ctx), passed_ms = now_ms - q->ticked_ms;
 
 	q->ticked_ms = now_ms;
-	if (!q->waiting && q->has_answered && now_ms - q->answered_ms < SPACE_EVERY_MS &&
-	    client_lease_shows_quorum(q->client)) {
+	if (may_skip_read(q, now_ms)) {
 		q->shell.set_timer(q->timer, READ_EVERY_MS);
 		return;
 	}
 	q->shell.set_timer(q->timer, TICK_MS);
 	if (q->waiting)
 		q->silent_ms += passed_ms < TICK_MS_MAX ? passed_ms : TICK_MS_MAX;
+	else if (has_time_for_renewals(q))
+		q->silent_ms = min_u64(client_quorum_signs(q->client).silent_ms, NOTICE_MS_MAX);
 	if (client_leader_is_busy(q->client) && q->has_answered)
 		report_answer(q);
 	else if (client_is_moving(q->client))

@@ -3,8 +3,11 @@
  * Five times a second, the monitor sends a small linearizable read. The quorum counts as lost when
  * the cluster has not answered for `patience_ms`. The read waits while the leader applies a long
  * entry, so the leader's report of that counts as an answer too. So do bytes that cross a slow link,
- * and a poor link gets more time. A leader with many clients gets the read only if the renewals of the
- * cache lease do not show a quorum.
+ * and a poor link gets more time.
+ *
+ * While the renewals of the cache lease show a quorum, the monitor omits most reads, and the silence
+ * begins with the first unanswered renewal. A very short `patience_ms` needs all reads, but a leader
+ * with many clients does not get them.
  *
  * An election can take longer than that, and must not make writes fail. So the monitor also asks
  * the nodes for their status. While a majority of the voters answers, the monitor waits longer, for

@@ -1,6 +1,7 @@
 /* A client consists of these parts. Each part knows only the parts that follow it in this list.
  *
  *   holder.h       hold a lock, and know until when it is safe
+ *   quorum_signs.h what the cache lease shows about the quorum
  *   calls.c        create and close a client; the functions of client.h
  *   handover.h     move the session to a client in another process
  *   turn.c         passes the shell's events to the parts, and does the work of each turn
