@@ -10,6 +10,9 @@
 
 /* A shorter sync is never called slow, so the writer does not ask for its cause. */
 #define EXPLAINED_SYNC_US 2000u
+/* Quick syncs share one reading of the processor wait for this time. So the first slow sync after them may be charged
+ * with that much of an earlier wait. */
+#define CPU_WAIT_VALID_NS 10000000u
 
 static void wal_path(const struct wal *w, const char *name, char out[WAL_PATH_BYTES_MAX])
 {
@@ -143,18 +146,33 @@ void wal_note_sync(struct wal *w, uint64_t us, uint64_t waited_us)
 	(void)pthread_mutex_unlock(&w->mu);
 }
 
+static void read_cpu_wait_if_due(struct wal *w, uint64_t now_ns)
+{
+	if (now_ns < w->cpu_wait_due_ns)
+		return;
+	w->cpu_waited_us = cpu_wait_us(w->cpu_wait_fd);
+	w->cpu_wait_due_ns = now_ns + CPU_WAIT_VALID_NS;
+}
+
+/* Returns the processor wait since the last reading, and makes the next sync take its own. */
+static uint64_t explain_slow_sync(struct wal *w)
+{
+	w->cpu_wait_due_ns = 0;
+	return cpu_wait_us(w->cpu_wait_fd) - w->cpu_waited_us;
+}
+
 int io_sync(struct wal *w, int fd, const char *name, struct rfs_err *err)
 {
-	const uint64_t waited_us = cpu_wait_us(w->cpu_wait_fd);
 	/* Do not measure time in a simulation (no writer thread): it must be repeatable. */
 	uint64_t began = w->threaded ? clock_mono_ns() : 0, us;
 	int rc;
 
+	read_cpu_wait_if_due(w, began);
 	begin_call(w);
 	rc = w->ops->fdatasync(w->ops->ctx, fd);
 	end_call(w);
 	us = w->threaded ? (clock_mono_ns() - began + 999) / 1000 : 0;
-	wal_note_sync(w, us, us >= EXPLAINED_SYNC_US ? cpu_wait_us(w->cpu_wait_fd) - waited_us : 0);
+	wal_note_sync(w, us, us >= EXPLAINED_SYNC_US ? explain_slow_sync(w) : 0);
 	return rc == 0 ? 0 : report_io_error(w, name, "fdatasync", rc, err);
 }
 

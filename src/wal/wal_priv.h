@@ -159,6 +159,7 @@ struct wal {
 	uint64_t batch_bytes; /* average size of the latest batches */
 	uint64_t retry_at_ms;
 	int probe_fd, cpu_wait_fd; /* -1: not open */
+	uint64_t cpu_waited_us, cpu_wait_due_ns; /* the last reading of that wait, and the time of the next */
 	uint64_t n_probes;
 	uint8_t *zeros; /* WAL_FILL_BYTES */
 };
