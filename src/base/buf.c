@@ -7,10 +7,11 @@
 #include <string.h>
 #include "check.h"
 #include "mem.h"
+#include "spares.h"
 
 void buf_free(struct buf *b)
 {
-	free(b->data);
+	spares_free(b->data);
 	*b = (struct buf){0};
 }
 

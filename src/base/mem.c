@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "check.h"
+#include "spares.h"
 
 #define CACHED_BLOCK_BYTES 1024u
 
@@ -19,14 +20,18 @@ static void *check_allocated(void *p, size_t size)
 
 void *mem_alloc(size_t size)
 {
-	return check_allocated(malloc(size > 0 ? size : 1), size);
+	void *spare = spares_take(size);
+
+	return spare != NULL ? spare : check_allocated(malloc(size > 0 ? size : 1), size);
 }
 
 /* glibc's calloc() does not use its cache of small blocks, and takes a lock. */
 void *mem_zalloc(size_t size)
 {
-	void *p;
+	void *p = spares_take(size);
 
+	if (p != NULL)
+		return memset(p, 0, size);
 	if (size > CACHED_BLOCK_BYTES)
 		return check_allocated(calloc(1, size), size);
 	p = mem_alloc(size);
@@ -41,6 +46,8 @@ void *mem_calloc(size_t n, size_t size)
 
 void *mem_realloc(void *p, size_t size)
 {
+	if (p == NULL)
+		return mem_alloc(size);
 	return check_allocated(realloc(p, size > 0 ? size : 1), size);
 }
 

@@ -6,6 +6,7 @@
 #include "../base/check.h"
 #include "../base/mem.h"
 #include "../base/minmax.h"
+#include "../base/spares.h"
 
 /* Each view can freeze one more layer, and each layer makes iterators a little slower. */
 #define LAYERS_TO_FLUSH 4u
@@ -31,7 +32,7 @@
 static void free_cached(struct store_engine *e, struct engine_record *r)
 {
 	e->cached_bytes -= engine_record_bytes(r);
-	free(r);
+	spares_free(r);
 }
 
 /* The cache always gets an eighth of the memory, even if views hold many layers. */
@@ -92,7 +93,7 @@ static bool move_to_cache(struct store_engine *e, struct layer *l, size_t most)
 			__builtin_prefetch(l->records[l->n - RELEASE_AHEAD]);
 		r->in_layer = false;
 		if (r->replaced || (is_cold(e, r) && record_table_remove(&e->table, r)))
-			free(r);
+			spares_free(r);
 		else
 			e->cached_bytes += engine_record_bytes(r);
 	}
@@ -201,7 +202,7 @@ void engine_commit(struct store_engine *e)
 		const struct engine_undo *undo = &e->batch[--e->n_batch];
 
 		if (undo->old_was_current || undo->old_was_cached)
-			free(undo->old);
+			spares_free(undo->old);
 		else if (undo->old != NULL && undo->old->in_layer)
 			undo->old->replaced = true; /* a flush or a view still reads it */
 		else if (undo->old != NULL)

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include "../base/check.h"
 #include "../base/mem.h"
+#include "../base/spares.h"
 #include "../wire/dial_back.h"
 
 static struct node_conn *conn_of(struct net_conn *net)
@@ -115,7 +116,7 @@ static int handle_frame(struct node_conn *c, const struct frame *f, struct rfs_e
 		rc = replica_receive(n->replica, c->peer_id, c->run.incarnation, &m, err);
 	else
 		net_conn_close(c->net);
-	free(message);
+	spares_free(message);
 	return rc;
 }
 

@@ -12,6 +12,7 @@
 #include "../base/clock.h"
 #include "../base/file_system.h"
 #include "../base/mem.h"
+#include "../base/spares.h"
 #include "../datadir/current_date.h"
 #include "../datadir/split_files.h"
 #include "../datadir/lock.h"
@@ -403,6 +404,7 @@ static void configure_malloc(void)
 	(void)mallopt(M_ARENA_MAX, 1);
 	(void)mallopt(M_MMAP_THRESHOLD, 2200 << 10); /* a little more than the largest entry */
 	(void)mallopt(M_TRIM_THRESHOLD, 8 << 20);
+	spares_enable();
 }
 
 int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,

@@ -12,6 +12,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/clock.h"
 #include "../../src/base/log.h"
+#include "../../src/base/spares.h"
 #include "kept.h"
 #include "sim.h"
 
@@ -269,6 +270,7 @@ int main(int argc, char **argv)
 	/* Each run frees its memory. Returning that to the kernel would only cost page faults. */
 	(void)mallopt(M_TRIM_THRESHOLD, 1 << 30);
 	(void)mallopt(M_MMAP_THRESHOLD, 1 << 25);
+	spares_enable();
 	make_plan(&plan, o.first_seed, o.settings);
 	log_set_level(o.verbose ? LOG_LEVEL_INFO : LOG_LEVEL_OFF);
 	(void)setvbuf(stdout, NULL, _IOLBF, 0);

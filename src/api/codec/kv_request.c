@@ -7,6 +7,7 @@
 #include <sys/param.h>
 #include <xxhash.h>
 #include "../../base/mem.h"
+#include "../../base/spares.h"
 
 #define TXN_OPS_MAX 128u /* etcd's default for --max-txn-ops */
 #define STEP_BYTES  64u  /* enough for the small fields of most steps */
@@ -297,6 +298,6 @@ enum kv_access kv_request_parse(struct body *body, enum etcd_step_kind kind,
 	struct parser p = {.body = body, .dialect = dialect, .steps = steps};
 
 	parse_op(&p, kind, body_next(body), TXN_OPS_MAX);
-	free(p.changes);
+	spares_free(p.changes);
 	return p.access;
 }

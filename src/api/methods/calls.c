@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <utlist.h>
 #include "../../base/mem.h"
+#include "../../base/spares.h"
 #include "../../client/client.h"
 
 #define RETRY_MS           20u
@@ -186,7 +187,7 @@ static void free_call(void *call)
 	if (c->on_free != NULL)
 		c->on_free(c);
 	free(c->held_op);
-	free(c);
+	spares_free(c);
 }
 
 static void on_client_ready(void *call)

@@ -17,6 +17,7 @@
 #include <utlist.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../../base/spares.h"
 #include "../exchange/exchange.h"
 #include "conn.h"
 #include "http2_filter.h"
@@ -137,7 +138,7 @@ static void free_stream(struct http2 *h, struct stream *s)
 	h->n_streams--;
 	h->api->n_http2_streams--;
 	free(s->head);
-	free(s);
+	spares_free(s);
 }
 
 static void reset_stream(struct stream *s, uint32_t code)
@@ -520,7 +521,7 @@ static void *allocate(size_t size, void *unused)
 static void deallocate(void *p, void *unused)
 {
 	(void)unused;
-	free(p);
+	spares_free(p);
 }
 
 static void *allocate_zeroed(size_t n, size_t size, void *unused)

@@ -7,6 +7,7 @@
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
+#include "../../base/spares.h"
 #include "../../store/past.h"
 #include "../../wire/codec.h"
 #include "batching.h"
@@ -89,11 +90,11 @@ struct changes *changes_new(struct core *core, struct gate *gate, struct grants 
 static void free_change(struct changes *ch, struct change *c)
 {
 	ch->n_rosters -= c->sets_roster;
-	free(c->ticket.footprint.items);
+	spares_free(c->ticket.footprint.items);
 	buf_free(&c->payload);
 	buf_free(&c->refusal);
-	free(c->op);
-	free(c);
+	spares_free(c->op);
+	spares_free(c);
 }
 
 /* Reject the requests of a list of changes, and free the list. Even a void entry makes its change if

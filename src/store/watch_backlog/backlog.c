@@ -9,6 +9,7 @@
 #include <sys/param.h>
 #include "../../base/fifo.h"
 #include "../../base/mem.h"
+#include "../../base/spares.h"
 #include "../../base/sparse.h"
 #include "../access.h"
 #include "../inodes/zones.h"
@@ -265,7 +266,7 @@ static void summarize_events(struct store_history *h, size_t end)
 static void release_value(struct shared_value **v)
 {
 	if (*v != NULL && --(*v)->refs == 0)
-		free(*v);
+		spares_free(*v);
 	*v = NULL;
 }
 

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "../../../base/mem.h"
+#include "../../../base/spares.h"
 #include "../../watch_backlog.h"
 #include "../../keys/search.h"
 #include "../../lifetime/load.h"
@@ -169,7 +170,7 @@ static int execute_request(struct store *s, struct store_request rq, struct fs_r
 	}
 	res->value = rc == 0 ? p.rq.deferred_bytes : p.number;
 	store_search_free(&p.rq.search);
-	free(p.chosen);
+	spares_free(p.chosen);
 	return rc;
 }
 
