@@ -39,9 +39,11 @@ static void cancel_requests(struct holder *h)
 		client_abandon_lock(h->request);
 	else if (h->request != NULL)
 		client_cancel(h->request);
-	if (h->check != NULL)
-		client_cancel(h->check);
-	h->request = h->check = NULL;
+	if (h->lock_check != NULL)
+		client_cancel(h->lock_check);
+	if (h->path_check != NULL)
+		client_cancel(h->path_check);
+	h->request = h->lock_check = h->path_check = NULL;
 	for (struct holder_renewal *r = h->renewals; r < h->renewals + HOLDER_RENEWALS_MAX; r++) {
 		if (r->request != NULL)
 			client_cancel(r->request);
@@ -80,13 +82,21 @@ static void ignore_result(void *ctx, const struct fs_result *res)
 
 /* ---- checking ---- */
 
+static bool is_checking(const struct holder *h)
+{
+	return h->lock_check != NULL || h->path_check != NULL ||
+	       (h->state == HOLDER_CONFIRMING && h->renewals[0].request != NULL);
+}
+
 /* Handle the result of checking that the lock is still held. Only the three errors in `is_lost` prove that it is lost.
  * -EACCES, for example, proves nothing: a client that loses an access right keeps its locks. */
-static void finish_check(struct holder *h, int err)
+static void finish_check(struct holder *h)
 {
+	int err = h->lock_err != 0 ? h->lock_err : h->path_err;
 	const bool is_lost = err == -ECANCELED || err == -ESTALE || err == RFS_ESESSION;
 
-	h->check = NULL;
+	if (is_checking(h))
+		return;
 	if (h->state == HOLDER_CONFIRMING && err == 0 && now_ms(h) >= h->deadlines.stop_ms)
 		err = RFS_ENOQUORUM;
 	if (is_lost || (h->state == HOLDER_CONFIRMING && err != 0))
@@ -102,18 +112,21 @@ static void on_path_checked(void *holder, const struct fs_result *res)
 	struct holder *h = holder;
 	const bool is_gone = res->err == -ENOENT || res->err == -ENOTDIR || res->err == -ELOOP;
 
-	finish_check(h, is_gone || (res->err == 0 && res->attr.ino != h->ino) ? -ESTALE : res->err);
+	h->path_check = NULL;
+	h->path_err = is_gone || (res->err == 0 && res->attr.ino != h->ino) ? -ESTALE : res->err;
+	finish_check(h);
 }
 
 static void on_lock_checked(void *holder, const struct fs_result *res)
 {
 	struct holder *h = holder;
 
-	if (res->err != 0)
-		finish_check(h, res->err == -ENOENT ? -ECANCELED : res->err);
+	h->lock_check = NULL;
+	h->lock_err = res->err == -ENOENT ? -ECANCELED : res->err;
+	if (h->lock_err == -ECANCELED && h->state != HOLDER_CONFIRMING)
+		end_with(h, -ECANCELED); /* the other answer needs a majority */
 	else
-		h->check = submit_op(h, (struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(h->path)},
-		                     on_path_checked);
+		finish_check(h);
 }
 
 static void begin_check(struct holder *h)
@@ -122,7 +135,9 @@ static void begin_check(struct holder *h)
 	                         .lock_token = h->token, .lock_session = h->session};
 
 	h->check_sent_ms = now_ms(h);
-	h->check = submit_op(h, op, on_lock_checked);
+	h->lock_check = submit_op(h, op, on_lock_checked);
+	h->path_check = submit_op(h, (struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(h->path)},
+	                          on_path_checked);
 }
 
 /* ---- renewing ---- */
@@ -146,7 +161,7 @@ static void on_renewed(void *renewal, const struct fs_result *res)
 	} else if (res->err == 0) {
 		extend_deadlines(h, r->sent_ms, res->value);
 		if (h->state == HOLDER_CONFIRMING)
-			begin_check(h);
+			finish_check(h);
 	} else if (h->state == HOLDER_CONFIRMING) {
 		end_with(h, res->err);
 	}
@@ -181,6 +196,7 @@ static void on_granted(void *holder, const struct fs_result *res)
 	h->token = res->value;
 	h->session = client_session(h->client);
 	begin_renewal(h);
+	begin_check(h);
 }
 
 /* ---- the interface ---- */
@@ -212,7 +228,7 @@ void holder_work(struct holder *h)
 	}
 	if (now_ms(h) >= next_renewal_ms(h))
 		begin_renewal(h);
-	if (h->check == NULL &&
+	if (!is_checking(h) &&
 	    now_ms(h) >= h->check_sent_ms + CHECK_MS + client_slack_ms(h->client))
 		begin_check(h);
 }

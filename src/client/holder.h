@@ -69,8 +69,9 @@ struct holder {
 	uint64_t session, owner;
 	struct client_req *request; /* the unanswered LOCK or UNLOCK, or NULL */
 	struct holder_renewal renewals[HOLDER_RENEWALS_MAX];
-	/* The unanswered request that checks whether the lock and its file are still there, or NULL. */
-	struct client_req *check;
+	/* The unanswered requests that check whether the lock and its file are still there, or NULL. */
+	struct client_req *lock_check, *path_check;
+	int lock_err, path_err; /* their results */
 	uint64_t renewal_sent_ms, check_sent_ms;
 };
 
