@@ -87,6 +87,11 @@ void client_close(struct client *c, void (*closed)(void *ctx), void *ctx)
 	client_schedule(&c->core);
 }
 
+void client_declare_session_empty(struct client *c)
+{
+	c->session.is_empty = true;
+}
+
 void client_free(struct client *c)
 {
 	void (*closed)(void *ctx) = c->closed;
@@ -146,6 +151,15 @@ void client_cancel(struct client_req *r)
 {
 	RFS_MAGIC_CHECK(r, CLIENT_REQ_MAGIC);
 	req_drop(r);
+}
+
+void client_take_over(struct client_req *r, uint64_t timeout_ms, void *ctx)
+{
+	RFS_MAGIC_CHECK(r, CLIENT_REQ_MAGIC);
+	r->ctx = ctx;
+	if (r->where != REQ_DONE)
+		req_set_deadline(r, timeout_ms);
+	client_schedule(&r->client->core);
 }
 
 void client_expire(struct client_req *r)
@@ -319,6 +333,7 @@ struct survey *survey_start(struct client *c, const struct config_node *nodes, s
                             uint64_t timeout_ms, uint64_t grace_ms, void (*done)(void *ctx),
                             void *ctx)
 {
+	links_dial_others(&c->links); /* further questions to each node often follow */
 	return surveys_start(&c->surveys, nodes, n, timeout_ms, grace_ms, done, ctx);
 }
 

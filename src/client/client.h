@@ -48,6 +48,8 @@ struct client_opts {
 	/* The node that probably leads; 0: unknown. If it does, the client connects to the other nodes
 	 * only after 100 ms. So a short program needs only one TLS handshake. */
 	raft_id likely_leader;
+	/* Save a round trip at the start. The client then does not learn how far away each node is. */
+	bool asks_with_hello;
 	/* Name of the cluster; "": use the cluster of the first node that answers. */
 	char cluster[CONFIG_NAME_MAX + 1];
 	/* The nodes end a session if its client is silent for this time; 0: 10 seconds. */
@@ -113,6 +115,9 @@ void client_list_nodes(struct client *c, const struct config_node *nodes, size_t
  * session, for at most one second. Then it calls `closed`, which may be NULL. After client_close(),
  * only callbacks may use `c`, until `closed` is called. */
 void client_close(struct client *c, void (*closed)(void *ctx), void *ctx);
+/* Call this just before client_close() if the session has no locks and owns no files. The client then does not wait for a
+ * distant leader to confirm the session's end. If that request is lost, the session expires. */
+void client_declare_session_empty(struct client *c);
 
 /* Called once when a request has ended. r->err is 0, a negative errno from the state machine, or
  *
@@ -188,6 +193,8 @@ void client_hold_confirmations(struct client *c, bool hold);
 
 /* Free a request without calling its callback. A change may still take effect. */
 void client_cancel(struct client_req *r);
+/* Give a read whose callback was not called yet another context, and a timeout that begins now. */
+void client_take_over(struct client_req *r, uint64_t timeout_ms, void *ctx);
 /* End a request as if its deadline had passed. The next turn of the loop calls its callback. */
 void client_expire(struct client_req *r);
 

@@ -8,6 +8,9 @@
 
 #define CLIENT_BUSY_MS    10u /* time until a request is repeated after RFS_EBUSYLIMIT */
 #define CLIENT_STALLED_MS 10u /* time until the client checks a full send buffer again */
+/* The hello and the first requests fit into one TLS record. So a node that refuses the hello has read all bytes, and no
+ * TCP reset destroys its answer. */
+#define FIRST_OP_BYTES_MAX 1024u
 
 void route_link_lost(struct route *rt, struct link *l)
 {
@@ -285,6 +288,45 @@ static void send_outbox(struct route *rt)
 	}
 }
 
+/* These requests do no harm on a node that does not lead: it refuses them, or first checks with the leader. */
+static bool may_go_with_hello(const struct client_req *r)
+{
+	return !req_is_change(r) && r->origin.caller.id == 0 && fs_op_size(r->op) <= FIRST_OP_BYTES_MAX;
+}
+
+/* In the client's first turn, send its requests to the likely leader with the hello. They also stay in the outbox. */
+static void send_first_requests(struct route *rt)
+{
+	const struct links *ls = rt->requests->links;
+	const struct link *l =
+	        ls->n == 1 ? ls->nodes[0] : link_find(ls, rt->core->opts.likely_leader, "", 0);
+	const struct client_req *r;
+
+	if (l == NULL || !l->asked_with_hello || !l->named_cluster || rt->chosen->link != NULL)
+		return;
+	rt->first_link = l;
+	DL_FOREACH (rt->requests->lists[REQ_OUTBOX], r) {
+		if (rt->n_first == ROUTE_FIRST_MAX || !may_go_with_hello(r))
+			break;
+		rt->first_ids[rt->n_first++] = r->id;
+		rt->core->shell.send_with_hello(l->conn, &(struct wire_request){.id = r->id, .op = *r->op});
+	}
+}
+
+void route_end_dial(struct route *rt, struct link *l)
+{
+	if (l != rt->first_link)
+		return;
+	rt->first_link = NULL;
+	for (size_t i = 0; l->up && i < rt->n_first; i++) {
+		struct client_req *r;
+
+		HASH_FIND(hh, rt->requests->by_id, &rt->first_ids[i], sizeof(r->id), r);
+		if (r != NULL && !r->sent)
+			req_set_open(r, l);
+	}
+}
+
 static void retry_busy(struct route *rt)
 {
 	struct client_req *r;
@@ -297,6 +339,9 @@ static void retry_busy(struct route *rt)
 
 void route_work(struct route *rt)
 {
+	if (!rt->has_started)
+		send_first_requests(rt);
+	rt->has_started = true;
 	retry_busy(rt);
 	if (!gathering_holds(&rt->gathering, rt->requests->lists[REQ_OUTBOX], client_now(rt->core)))
 		send_outbox(rt);

@@ -10,6 +10,8 @@
 #include "caches/local_cache.h"
 #include "nodes/nearest.h"
 
+#define ROUTE_FIRST_MAX 8u
+
 struct route {
 	struct client_core *core;
 	struct requests *requests;
@@ -26,6 +28,11 @@ struct route {
 	/* The cluster's protocol version, according to the latest reply. */
 	uint32_t protocol_version;
 	uint64_t retries;
+	/* The ids of the requests that went with the hello of the client's first connection, until that is ready. */
+	const struct link *first_link;
+	uint64_t first_ids[ROUTE_FIRST_MAX];
+	size_t n_first;
+	bool has_started;
 };
 
 void route_take_reply(struct route *rt, struct link *l, const struct wire_reply *reply);
@@ -36,5 +43,7 @@ void route_expire(struct route *rt); /* end requests whose deadline has passed *
 /* Send the waiting requests, until the send buffer of a connection is full. */
 void route_work(struct route *rt);
 uint64_t route_due(const struct route *rt);
+/* An attempt to connect has ended, with or without success. */
+void route_end_dial(struct route *rt, struct link *l);
 
 #endif

@@ -37,11 +37,11 @@ void client_connected(struct client *c, struct client_conn *conn, raft_id node, 
 	if (c->core.closing == CLOSE_SHUT)
 		return;
 	if (l == NULL) {
-		surveys_connected(&c->surveys, conn);
 		scouts_connected(&c->scouts, conn, node);
 		return;
 	}
 	link_connected(l, node, version);
+	route_end_dial(&c->route, l);
 	renewal_ask(&c->renewal, l);
 	link_ask(l);
 }
@@ -57,6 +57,8 @@ void client_disconnected(struct client *c, struct client_conn *conn, const struc
 		scouts_disconnected(&c->scouts, conn);
 	} else if (link_disconnected(l, err)) {
 		handle_lost_link(c, l, err);
+	} else {
+		route_end_dial(&c->route, l);
 	}
 	client_schedule(&c->core);
 }
@@ -288,6 +290,7 @@ void client_turn(struct client *c)
 	leader_work(&c->leader, need_of_leader(c));
 	crowd_work(&c->crowd, watch_has_background(&c->watches));
 	route_work(&c->route);
+	session_leave_early(&c->session);
 	admin_work(&c->admins);
 	watch_work(&c->watches);
 	backup_work(&c->backups);

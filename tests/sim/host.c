@@ -179,6 +179,7 @@ static void open_client(struct sim_host *h, const struct client_opts *opts)
 	                             .wake = wake_at,
 	                             .dial = tcp_dial,
 	                             .send = tcp_send,
+	                             .send_with_hello = tcp_send_with_hello,
 	                             .unsent_bytes = count_unsent_bytes,
 	                             .lookup_ms = measure_lookup_ms,
 	                             .facts = tcp_facts,
@@ -202,6 +203,9 @@ static void read_cluster_file(const struct sim *s, struct client_opts *opts)
 
 void host_boot(struct sim_host *h, struct client_opts *opts)
 {
+	opts->asks_with_hello = !opts->read_local && opts->cache_bytes == 0; /* as raftctl does */
+	if (opts->asks_with_hello) /* often a wrong guess, or none */
+		opts->likely_leader = h->life % (h->sim->plan.nodes + 1);
 	struct sim *s = h->sim;
 
 	rfs_check(h->client == NULL);

@@ -34,7 +34,8 @@ struct client_conn {
 	struct sim_node *dialed, *node;
 	uint64_t host_life, dialed_life, node_life;
 	bool forward;
-	bool was_accepted; /* by the kernel of `dialed`, even if the node is paused */
+	struct buf with_hello; /* the frames that follow the hello */
+	bool was_accepted;     /* by the kernel of `dialed`, even if the node is paused */
 	struct pipe *pipe; /* in a run with lines, frames cross it before they enter `streams` */
 	/* The state that the replica of `node` keeps for this client; NULL until the first frame arrives. */
 	struct replica_client *client;
@@ -247,6 +248,9 @@ struct client_conn *tcp_dial(void *host, const struct client_dial *to)
 	c->host_life = h->life;
 	c->dialed = c->node = v != NULL ? v : h->sim->nodes;
 	c->forward = to->forward;
+	if (to->status_id != 0)
+		wire_put(&c->with_hello, FRAME_STATUS_REQUEST,
+		         &(struct wire_status_request){.id = to->status_id});
 	c->next = h->conns;
 	h->conns = c;
 	if (v == NULL || (to->node != 0 && to->node != v->id) ||
@@ -280,6 +284,13 @@ void tcp_send(struct client_conn *c, enum frame_type type, const void *message)
 	if (type == FRAME_REQUEST)
 		watch_rights_sent(c->host, q);
 	put_frame(c, TO_NODE, type, message);
+}
+
+void tcp_send_with_hello(struct client_conn *c, const struct wire_request *q)
+{
+	programs_check_sent(c->host, q);
+	watch_rights_sent(c->host, q);
+	wire_put(&c->with_hello, FRAME_REQUEST, q);
 }
 
 void tcp_forge(struct sim_host *h, bool to_leader, enum frame_type type, const void *message)
@@ -346,6 +357,7 @@ void tcp_free_all(struct sim_host *h)
 		h->conns = c->next;
 		for (unsigned d = 0; d < HOST_DIRECTIONS; d++)
 			buf_free(&c->streams[d].bytes);
+		buf_free(&c->with_hello);
 		buf_free(&c->grant);
 		free(c);
 	}
@@ -418,6 +430,7 @@ static bool has_lost_forwarder(const struct client_conn *c)
 static void accept_conn(struct client_conn *c)
 {
 	struct sim_node *v = c->forward ? forwards_to(c->dialed) : c->dialed;
+	struct frame f;
 
 	if (v == NULL || c->streams[TO_NODE].shut ||
 	    (c->host->files != NULL && !links_can_visit(c->host->files, c->dialed))) {
@@ -430,6 +443,8 @@ static void accept_conn(struct client_conn *c)
 	c->node_life = v->life;
 	c->dialed_life = c->dialed->life;
 	post_delivery(c, TO_HOST);
+	for (struct stream first = {.bytes = c->with_hello}; take_frame(&first, &f);)
+		on_pipe_frame(c, TO_NODE, &f);
 }
 
 static void receive_frame(struct sim_node *v, struct client_conn *c, const struct frame *f)

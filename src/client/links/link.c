@@ -169,15 +169,29 @@ void links_free(struct links *ls)
 
 /* ---- connecting ---- */
 
+/* The request that goes with a hello names no state for the node to check, and cannot follow a probe. */
+static bool may_ask_with_hello(const struct link *l)
+{
+	const struct links *ls = l->links;
+
+	for (size_t i = 0; i < WIRE_SEEN_KINDS; i++)
+		if (ls->question.seen[i].pos.index != 0)
+			return false;
+	return ls->core->opts.asks_with_hello && ls->question.session == 0 && !l->was_up &&
+	       !link_is_forwarded(l);
+}
+
 void link_dial(struct link *l)
 {
-	const struct client_core *core = l->links->core;
+	struct client_core *core = l->links->core;
 	const struct client_dial to = {.host = l->host,
 	                               .port = l->port,
 	                               .node = link_is_forwarded(l) ? l->through : l->id,
 	                               .cluster = l->links->cluster,
-	                               .forward = link_is_forwarded(l)};
+	                               .forward = link_is_forwarded(l),
+	                               .status_id = may_ask_with_hello(l) ? ++core->last_id : 0};
 
+	l->asked_with_hello = to.status_id != 0;
 	l->dialed_ms = client_now(core);
 	l->named_cluster = to.cluster[0] != '\0';
 	l->conn = core->shell.dial(core->shell.ctx, &to);
@@ -266,6 +280,9 @@ bool link_close(struct link *l, const struct rfs_err *why)
 void link_connected(struct link *l, raft_id node, uint32_t version)
 {
 	l->version = version;
+	l->setup_ms = client_now(l->links->core) - l->dialed_ms;
+	if (l->asked_with_hello)
+		l->asked_ms = l->last_asked_ms = client_now(l->links->core);
 	if (l->was_up) {
 		l->links->reconnects++;
 		/* If the link drops large packets, the node's status must not arrive either. */
@@ -413,8 +430,9 @@ int link_take_status(struct link *l, const struct wire_status *st, struct rfs_er
 	l->asked_ms = CLIENT_NEVER;
 	if (check_cluster(l, st, err) != 0)
 		return err->code;
-	if (was_asked)
+	if (was_asked && !l->asked_with_hello)
 		l->round_trip_us = client_exact_us(l->links->core) - l->asked_us + 1;
+	l->asked_with_hello = false;
 	l->disk_lag_us = st->is_disk_slow && st->sync_us > st->others_sync_us
 	                         ? st->sync_us - st->others_sync_us
 	                         : 0;

@@ -35,6 +35,8 @@ struct link {
 	/* The client's hello on this connection included the cluster's name. So a node that accepts the connection
 	 * belongs to that cluster. */
 	bool named_cluster;
+	bool asked_with_hello; /* the status request that went with the hello is unanswered */
+	uint64_t setup_ms;     /* how long this connection took to become ready */
 	bool tried;       /* the last connection has ended or failed, and no new one is ready */
 	int refused;      /* RFS_EIDENTITY or RFS_EVERSION: the node refuses this client */
 	bool is_stranger; /* see rfs_err.is_stranger */

@@ -29,7 +29,7 @@ static void clear_deadline(struct client_req *r)
 void req_set_deadline(struct client_req *r, uint64_t timeout_ms)
 {
 	r->timeout_ms = min_u64(max_u64(timeout_ms, 1), CLIENT_TIMEOUT_MS_MAX);
-	start_timeout(r, client_now(r->requests->core));
+	req_restart_timeout(r, client_now(r->requests->core));
 }
 
 void req_restart_timeout(struct client_req *r, uint64_t from_ms)

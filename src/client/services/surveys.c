@@ -36,6 +36,7 @@ static void ask_node(struct survey *s, const struct config_node *at)
 	                                                  .port = at->port,
 	                                                  .node = at->id,
 	                                                  .is_for_status = true,
+	                                                  .status_id = s->id,
 	                                                  .cluster = s->all->links->cluster});
 }
 
@@ -149,17 +150,6 @@ static struct survey_node *node_of_conn(const struct surveys *all, const struct 
 	return NULL;
 }
 
-void surveys_connected(struct surveys *all, struct client_conn *conn)
-{
-	const struct survey_node *n = node_of_conn(all, conn);
-
-	if (n == NULL)
-		return;
-	all->core->shell.send(conn, FRAME_STATUS_REQUEST,
-	                      &(struct wire_status_request){.id = n->survey->id});
-	client_schedule(all->core);
-}
-
 void surveys_receive(struct surveys *all, const struct client_conn *conn, const struct frame *f)
 {
 	struct survey_node *n = node_of_conn(all, conn);
@@ -258,7 +248,7 @@ static void extend_for_lookups(struct survey *s)
 	}
 }
 
-/* A new connection needs four round trips until the answer. So a survey waits longer while it waits for a poor link. A
+/* A new connection needs three round trips until the answer. So a survey waits longer while it waits for a poor link. A
  * node that has not accepted its connection may be as far away as the others. */
 static void extend_for_poor_links(struct survey *s)
 {

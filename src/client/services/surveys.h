@@ -24,7 +24,6 @@ void surveys_link_lost(struct surveys *all, const struct link *l, const struct r
 
 /* Handle the events of a connection that a survey has opened for itself. These functions ignore all other
  * connections. */
-void surveys_connected(struct surveys *all, struct client_conn *conn);
 void surveys_receive(struct surveys *all, const struct client_conn *conn, const struct frame *f);
 void surveys_disconnected(struct surveys *all, const struct client_conn *conn,
                           const struct rfs_err *why);

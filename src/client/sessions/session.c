@@ -11,6 +11,8 @@
 #define CLIENT_READER_RETRY_MS     5000u /* time until a reader asks for a refused session again */
 #define CLIENT_BYE_MS              1000u /* time limit for closing the session in client_close() */
 #define CLIENT_CROWD_ASK_MS 30000u /* time between status requests to a leader with a crowd */
+/* A leader counts as distant if connecting to it took this long. */
+#define CLIENT_DISTANT_MS 30u
 
 static uint64_t keep_alive_period(const struct session *s)
 {
@@ -302,4 +304,15 @@ void session_close(struct session *s)
 	bye = req_new(s->requests, &op, REQ_CLOSES_SESSION);
 	req_set_deadline(bye, CLIENT_BYE_MS);
 	req_move(bye, REQ_OUTBOX);
+}
+
+/* With a near leader, the wait costs little, and the next command finds the cluster at rest. */
+void session_leave_early(struct session *s)
+{
+	struct client_req *bye = s->requests->by_id;
+	const struct link *l = s->leader->target;
+
+	if (s->is_empty && bye != NULL && bye->owner == REQ_CLOSES_SESSION && l != NULL &&
+	    req_is_open(bye, l) && !link_is_forwarded(l) && l->setup_ms >= CLIENT_DISTANT_MS)
+		req_drop(bye);
 }

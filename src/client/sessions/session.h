@@ -19,6 +19,7 @@ struct session {
 	/* The client is about to take over the session of another process (handover.h). So it opens no session of its
 	 * own to get a cache lease. */
 	bool is_awaited;
+	bool is_empty; /* see client_declare_session_empty() */
 	/* Time of the next keep-alive, and time of the first keep-alive without an answer. */
 	uint64_t keep_alive_at_ms, keep_alive_sent_ms;
 	bool keep_alive_open; /* a keep-alive has no answer yet */
@@ -48,5 +49,7 @@ void session_keep_alive_early(struct session *s);
 uint64_t session_due(const struct session *s);
 /* Ask the leader to end the session. This is the client's last request. */
 void session_close(struct session *s);
+/* Stop waiting for the end of an empty session, once the request was sent to a distant leader. */
+void session_leave_early(struct session *s);
 
 #endif

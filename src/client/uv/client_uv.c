@@ -240,6 +240,7 @@ static void conn_on_close(struct net_conn *net, const struct rfs_err *err)
 	if (err->code != 0)
 		node_list_refresh(sh->node_list);
 	DL_DELETE(sh->conns, conn);
+	buf_free(&conn->identity.first_frames);
 	conn->magic = 0;
 	free(conn);
 	free_if_gone(sh);
@@ -257,6 +258,7 @@ static struct client_conn *dial_node(void *ctx, const struct client_dial *to)
 	conn->shell = sh;
 	conn->identity = (struct net_identity){.hello.forward = to->forward,
 	                                       .accepts_witness = to->is_for_status,
+	                                       .status_request.id = to->status_id,
 	                                       .tls = sh->tls,
 	                                       .revocation = sh->revocation,
 	                                       .owner = sh->owner};
@@ -276,6 +278,11 @@ static void send_message(struct client_conn *conn, enum frame_type type, const v
 	conn->dirty = true;
 	if (out->len >= FLUSH_BYTES)
 		net_conn_flush(conn->net);
+}
+
+static void send_with_hello(struct client_conn *conn, const struct wire_request *request)
+{
+	wire_put(&conn->identity.first_frames, FRAME_REQUEST, request);
 }
 
 static size_t count_unsent_bytes(const struct client_conn *conn)
@@ -397,6 +404,7 @@ struct client *client_new(uv_loop_t *loop, const struct client_opts *opts)
 	                                       .wake = wake_at,
 	                                       .dial = dial_node,
 	                                       .send = send_message,
+	                                       .send_with_hello = send_with_hello,
 	                                       .unsent_bytes = count_unsent_bytes,
 	                                       .lookup_ms = measure_lookup_ms,
 	                                       .facts = get_facts,
