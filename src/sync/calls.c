@@ -36,19 +36,20 @@ int sync_ask(const struct sync_cluster *c, const struct fs_op *op, struct fs_res
 	return call.res.err;
 }
 
-static int list_pages(const struct sync_cluster *c, uint64_t ino, uint64_t at,
-                      enum access_level needed, struct buf *entries)
+struct fs_op sync_list_op(uint64_t ino, uint64_t at)
 {
-	struct sync_call call = {
-	        .op = {FS_OP_READDIR, .ino = ino, .at = at, .list.bytes_max = PAGE_BYTES}};
+	return (struct fs_op){FS_OP_READDIR, .ino = ino, .at = at, .list.bytes_max = PAGE_BYTES};
+}
+
+static int take_pages(const struct sync_cluster *c, struct sync_call call, enum access_level needed,
+                      struct buf *entries)
+{
 	int rc;
 
-	do {
+	for (;; c->ask(c->ctx, &call, 1)) {
+		struct reader r = reader_of(call.data.data, call.data.len);
 		struct fs_dirent e;
-		struct reader r;
 
-		c->ask(c->ctx, &call, 1);
-		r = reader_of(call.data.data, call.data.len);
 		for (call.op.list.after = 0; fs_dirent_next(&r, &e);)
 			call.op.list.after = e.cookie;
 		rc = call.res.err == 0 && r.bad ? RFS_EPROTO : call.res.err;
@@ -58,9 +59,28 @@ static int list_pages(const struct sync_cluster *c, uint64_t ino, uint64_t at,
 			rc = -E2BIG;
 		if (rc == 0)
 			buf_move(entries, &call.data);
-	} while (rc == 0 && call.op.list.after != 0 && call.res.value != 1);
+		if (rc != 0 || call.op.list.after == 0 || call.res.value == 1)
+			break;
+	}
 	sync_calls_free(&call, 1);
 	return rc;
+}
+
+int sync_list_rest(const struct sync_cluster *c, struct sync_call *call, struct buf *entries)
+{
+	const struct sync_call first = *call;
+
+	call->data = (struct buf){0};
+	return take_pages(c, first, ACCESS_READ, entries);
+}
+
+static int list_pages(const struct sync_cluster *c, uint64_t ino, uint64_t at,
+                      enum access_level needed, struct buf *entries)
+{
+	struct sync_call call = {.op = sync_list_op(ino, at)};
+
+	c->ask(c->ctx, &call, 1);
+	return take_pages(c, call, needed, entries);
 }
 
 int sync_list(const struct sync_cluster *c, uint64_t ino, uint64_t at, struct buf *entries)

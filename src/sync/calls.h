@@ -32,6 +32,10 @@ int sync_ask(const struct sync_cluster *c, const struct fs_op *op, struct fs_res
 int sync_list(const struct sync_cluster *c, uint64_t ino, uint64_t at, struct buf *entries);
 /* The same, but -EACCES if the rights hide some entries. */
 int sync_list_whole(const struct sync_cluster *c, uint64_t ino, uint64_t at, struct buf *entries);
+/* sync_list_whole() in two parts, so that several directories can be requested together. `call` has the answer to
+ * sync_list_op(), and sync_list_rest() frees its data. */
+struct fs_op sync_list_op(uint64_t ino, uint64_t at);
+int sync_list_rest(const struct sync_cluster *c, struct sync_call *call, struct buf *entries);
 /* Whether an operation has failed only because the cluster has not answered. */
 bool sync_is_outage(int code);
 

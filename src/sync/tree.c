@@ -106,10 +106,54 @@ static bool is_copied(const struct fs_dirent *e)
 	return (S_ISREG(e->attr.mode) || S_ISLNK(e->attr.mode)) && !sync_ignores_name(e->name);
 }
 
-static int add_entries(const struct sync_cluster *c, struct sync_tree *t, struct sync_file dir)
+/* The first pages of the next directories of a tree, which were requested together. */
+struct first_pages {
+	struct sync_call calls[SYNC_CALLS_MAX];
+	size_t n, used;
+};
+
+static void add_list_ops(const struct sync_tree *t, size_t i, uint64_t at, struct first_pages *p)
+{
+	for (; i < t->n && p->n < SYNC_CALLS_MAX; i++)
+		if (S_ISDIR(t->files[i].attr.mode))
+			p->calls[p->n++].op = sync_list_op(t->files[i].attr.ino, at);
+}
+
+/* Resolve `key`, and request the directories of the previous listing `t` with it, because they rarely change. The result
+ * has the lowest index of all these answers. */
+static struct fs_result resolve_top(const struct sync_cluster *c, const char *key, uint64_t at,
+                                    const struct sync_tree *t, struct first_pages *p)
+{
+	struct fs_result top;
+
+	p->calls[0].op = (struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(key), .at = at};
+	p->n = p->used = 1;
+	add_list_ops(t, 0, at, p);
+	c->ask(c->ctx, p->calls, p->n);
+	top = p->calls[0].res;
+	for (size_t i = 1; i < p->n; i++)
+		if (p->calls[i].res.err == 0)
+			top.index = min_u64(top.index, p->calls[i].res.index);
+	return top;
+}
+
+/* Returns the first page of t->files[i]. Call this for each directory, in their order. */
+static struct sync_call *take_first_page(const struct sync_cluster *c, const struct sync_tree *t,
+                                         size_t i, struct first_pages *p)
+{
+	if (p->used == p->n || p->calls[p->used].op.ino != t->files[i].attr.ino) {
+		p->n = p->used = 0;
+		add_list_ops(t, i, t->at, p);
+		c->ask(c->ctx, p->calls, p->n);
+	}
+	return &p->calls[p->used++];
+}
+
+static int add_entries(const struct sync_cluster *c, struct sync_tree *t, struct sync_file dir,
+                       struct sync_call *first_page)
 {
 	struct buf entries = {0};
-	int rc = sync_list_whole(c, dir.attr.ino, t->at, &entries);
+	int rc = sync_list_rest(c, first_page, &entries);
 	struct reader r = reader_of(entries.data, entries.len);
 	struct fs_dirent e;
 
@@ -131,13 +175,12 @@ static bool is_too_deep(const char *path)
 	return levels > DEPLOY_DEPTH_MAX;
 }
 
-static int list_tree(const struct sync_cluster *c, const char *key, uint64_t at,
-                     struct sync_tree *t, struct rfs_err *err)
+static int walk_tree(const struct sync_cluster *c, const char *key, uint64_t at,
+                     struct sync_tree *t, struct first_pages *pages, struct rfs_err *err)
 {
-	const struct fs_op resolve = {FS_OP_RESOLVE, .path = fs_str_of(key), .at = at};
-	struct fs_result top;
+	const struct fs_result top = resolve_top(c, key, at, t, pages);
 	uint64_t bytes = 0;
-	int rc = sync_ask(c, &resolve, &top);
+	int rc = top.err;
 
 	sync_tree_free(t);
 	if (rc == 0 && S_ISLNK(top.attr.mode))
@@ -152,7 +195,7 @@ static int list_tree(const struct sync_cluster *c, const char *key, uint64_t at,
 		const struct sync_file f = t->files[i];
 
 		if (S_ISDIR(f.attr.mode))
-			rc = add_entries(c, t, f);
+			rc = add_entries(c, t, f, take_first_page(c, t, i, pages));
 		else
 			bytes += f.attr.size;
 		if (bytes > SYNC_TREE_BYTES_MAX)
@@ -171,6 +214,17 @@ static int list_tree(const struct sync_cluster *c, const char *key, uint64_t at,
 		t->files[0].attr.mtime_ns = t->files[0].attr.atime_ns;
 	t->version.id |= 1;
 	return 0;
+}
+
+static int list_tree(const struct sync_cluster *c, const char *key, uint64_t at,
+                     struct sync_tree *t, struct rfs_err *err)
+{
+	struct first_pages *pages = mem_zalloc(sizeof(*pages));
+	const int rc = walk_tree(c, key, at, t, pages, err);
+
+	sync_calls_free(pages->calls, SYNC_CALLS_MAX);
+	free(pages);
+	return rc;
 }
 
 /* ---- orders ---- */
