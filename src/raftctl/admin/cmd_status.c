@@ -238,6 +238,7 @@ static int status_run(struct ctl *ctl)
 	struct mount_list mounts;
 	struct verdict v;
 
+	rollout_glance_ahead(ctl, s);
 	mount_list_fetch(ctl, s, &mounts);
 	verdict_begin(&v, s);
 	host_table_judge_mounts(s, &mounts, &v);

@@ -61,6 +61,8 @@ struct ctl_command {
 	/* Set this if the command must know whether its certificate was revoked. After a node has refused the
 	 * connection, client_info.is_revoked then has the answer. Other commands do not care why they were refused. */
 	bool notices_revocation;
+	/* After a success, the session has no locks and owns no files. */
+	bool leaves_session_empty;
 	/* Runs the command, and returns an exit code. NULL if the command needs RocksDB or libarchive, which raftctl
 	 * does not link. raftctl then executes raftfs to run the command (start/start.h). */
 	int (*run)(struct ctl *ctl);

@@ -19,6 +19,7 @@
 #include "../../client/uv/local_source.h"
 #include "../../client/uv/client_uv.h"
 #include "../../tls/host_files.h"
+#include "ahead.h"
 #include "suggest.h"
 
 /* How often to check for Ctrl-C: poll(2) does not notice a signal that arrives just before it. */
@@ -261,6 +262,7 @@ int ctl_open(struct ctl *ctl, struct rfs_err *err)
 	memcpy(opts.cluster, ctl->cluster, sizeof(opts.cluster));
 	opts.n_nodes = ctl->n_nodes;
 	opts.fails_refused = true;
+	opts.asks_with_hello = true;
 	ctl->client = client_new(ctl->loop, &opts);
 	return 0;
 }
@@ -283,6 +285,7 @@ static void remember_leader(const struct ctl *ctl)
 
 void ctl_close(struct ctl *ctl)
 {
+	ahead_drop(&ctl->ahead);
 	remember_leader(ctl);
 	client_close(ctl->client, on_client_closed, ctl);
 	while (ctl->client != NULL)
@@ -371,8 +374,12 @@ int ctl_run(struct ctl *ctl)
 		(void)fprintf(stderr, "%s\n", hint);
 	ctl->at = 0;
 	local_source_end_command();
-	if (ctl->client != NULL && ctl->shell == NULL)
-		ctl_close(ctl);
+	ahead_drop(&ctl->ahead);
+	if (ctl->client == NULL || ctl->shell != NULL)
+		return status;
+	if (status == CTL_DONE && command->leaves_session_empty)
+		client_declare_session_empty(ctl->client);
+	ctl_close(ctl);
 	return status;
 }
 

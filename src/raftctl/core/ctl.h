@@ -29,6 +29,7 @@ enum ctl_exit {
 #define CTL_ADDRESS_BYTES      (CONFIG_HOST_MAX + 16)
 #define HOST_RECORD_FILE       "host.json" /* see host_load() */
 
+struct early_read;
 struct shell;
 
 /* Why the nodes have answered an operation with -EACCES. */
@@ -67,6 +68,7 @@ struct ctl {
 	/* If this is set, it answers all operations, and there is no client and no event loop. */
 	void (*read_local)(struct ctl *ctl, const struct fs_op *op, struct fs_result *res);
 	void *local_data;
+	struct early_read *ahead;   /* see ahead.h */
 	struct ctl_refusal refusal; /* the latest one */
 	bool catches_interrupts;
 	bool has_lookup; /* main() must use _exit(2): exit(3) would wait for a host name lookup */

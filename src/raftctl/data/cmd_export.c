@@ -78,4 +78,5 @@ const struct ctl_command cmd_import = {
         .options = import_options,
         .operands_min = 1,
         .operands_max = 2,
+        .leaves_session_empty = true,
 };

@@ -7,6 +7,7 @@
 #include "../../model/features.h"
 #include "../core/old_protocol.h"
 #include "../deploy/deploy.h"
+#include "../keys/calls/list_dir.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
 #include "copy_files.h"
@@ -14,8 +15,16 @@
 
 static int ask_cluster(struct deploy *d)
 {
-	int rc = own_rights_get(d->ctl, &d->rights);
+	const char *key = archive_key(d->x);
+	int rc;
 
+	ctl_send_ahead(d->ctl, &(struct fs_op){.kind = FS_OP_PAST_LIST});
+	for (size_t n = 0; n <= d->x->root_len; n++) /* for deploy_find_top() */
+		if (n == 0 || key[n] == '/' || key[n] == '\0')
+			ctl_resolve_ahead(d->ctl, key, n);
+	rc = own_rights_get(d->ctl, &d->rights);
+	d->x->plan.rules = d->rights.table;
+	d->x->plan.history = &d->history;
 	if (rc == 0 && client_protocol_version(d->ctl->client) < FEATURE_DEPLOY)
 		return old_protocol_error(
 		        d->ctl,

@@ -58,4 +58,5 @@ const struct ctl_command cmd_deploy = {
         .options = options,
         .operands_min = 2,
         .operands_max = 2,
+        .leaves_session_empty = true,
 };

@@ -90,9 +90,13 @@ static int check_undo(const struct deploy *d)
 	                                   .choice = {own.job, &own.command, 1}};
 	struct own_rights rights;
 	struct past_gap gap;
-	int rc = own_rights_get(d->ctl, &rights);
-	bool is_kept = rc == 0;
+	bool is_kept;
+	int rc;
 
+	ctl_ask_point_ahead(d->ctl, &(struct when){PAST_BY_INDEX, .value = d->index - 1});
+	ctl_ask_point_ahead(d->ctl, &(struct when){PAST_BY_INDEX, .value = d->index});
+	rc = own_rights_get(d->ctl, &rights);
+	is_kept = rc == 0;
 	for (size_t i = 0; is_kept && i < d->x->plan.n; i++)
 		is_kept = d->x->plan.files[i].loss == NULL;
 	for (size_t i = 0; is_kept && i < d->n_changes; i++)

@@ -38,8 +38,10 @@ static int list_target_dir(struct deploy *d, struct tree_name *dir)
 	}
 	rc = ctl_list_dir(d->ctl, dir->file->attr.ino, &list);
 	status = rc == 0 ? CTL_DONE : deploy_failed(d, dir, rc);
-	for (size_t i = 0; status == CTL_DONE && i < list.n; i++)
+	for (size_t i = 0; status == CTL_DONE && i < list.n; i++) {
+		ctl_list_next_ahead(d->ctl, &list, i);
 		status = add_old_name(d, dir, &list.at[i]);
+	}
 	ctl_dir_free(&list);
 	return status;
 }
@@ -81,6 +83,7 @@ int deploy_read_target(struct deploy *d)
 	progress_begin(&d->x->progress, "listing", 0, false);
 	d->fingerprint = top->file->attr.ino;
 	status = list_target_dir(d, top);
+	ctl_drop_ahead(d->ctl);
 	(void)progress_end(&d->x->progress);
 	return status;
 }

@@ -141,6 +141,7 @@ static int read_unchanged(struct deploy *d, struct deploy *back, struct tree_nam
 		const bool has_stayed = before != NULL && trees_is_dir(name) &&
 		                        before->file->attr.ino == e->attr.ino;
 
+		ctl_list_next_ahead(d->ctl, &list, i);
 		name->file->is_spared |=
 		        deploy_is_excluded(d, fs_str_of(name->key), trees_is_dir(name));
 		if (name->file->is_spared)
@@ -185,6 +186,7 @@ static int begin_way_back(struct deploy *d, struct deploy *back)
 		rc = is_as_deployed(d, d->top, &attr) ? read_unchanged(d, back, back->top, d->top,
 		                                                       deploy_file(d->top)->present)
 		                                      : RFS_EPRECONDITION;
+	ctl_drop_ahead(d->ctl);
 	return rc == -ENOENT || rc == -ENOTDIR || rc == -ESTALE ? RFS_EPRECONDITION : rc;
 }
 

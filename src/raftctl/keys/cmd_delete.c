@@ -106,4 +106,5 @@ const struct ctl_command cmd_delete = {
         .operands_max = 1,
         .options = options,
         .run = delete_run,
+        .leaves_session_empty = true,
 };

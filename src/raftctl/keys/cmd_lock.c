@@ -209,4 +209,5 @@ const struct ctl_command cmd_lock = {
         .options = options,
         .takes_program = true,
         .run = lock_run,
+        .leaves_session_empty = true,
 };

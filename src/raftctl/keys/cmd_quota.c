@@ -253,4 +253,5 @@ const struct ctl_command cmd_quota = {
         .operands_max = 2,
         .options = options,
         .run = quota_run,
+        .leaves_session_empty = true,
 };

@@ -69,7 +69,8 @@ static int set_run(struct ctl *ctl)
 		rc = ctl_condition_take(ctl, key, &only_if);
 	if (rc == 0)
 		rc = ctl_modes_take(ctl, &put.modes);
-	if (rc == 0 && value != NULL) /* saves a round trip while the version is requested */
+	/* This saves a round trip while the version is requested. */
+	if (rc == 0 && (value != NULL || access(file, R_OK) == 0))
 		client_prepare_session(ctl->client);
 	if (rc == 0)
 		rc = ctl_modes_fit_version(ctl, key, &put.modes);
@@ -133,6 +134,7 @@ const struct ctl_command cmd_set = {
         .operands_max = 2,
         .options = options,
         .run = set_run,
+        .leaves_session_empty = true,
 };
 
 /* Another name for `raftctl set`, which users of other systems know. */
@@ -145,4 +147,5 @@ const struct ctl_command cmd_setval = {
         .operands_max = 2,
         .options = options,
         .run = set_run,
+        .leaves_session_empty = true,
 };

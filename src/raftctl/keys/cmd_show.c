@@ -16,7 +16,9 @@
 #include "calls/tree_walk.h"
 #include "calls/value.h"
 
-#define VALUES_WINDOW 32u /* values requested at a time */
+/* Limits for the values that are requested at a time. */
+#define VALUES_WINDOW       256u
+#define VALUES_WINDOW_BYTES (16u << 20)
 
 struct listing {
 	struct ctl *ctl;
@@ -35,6 +37,19 @@ static void add_key(struct listing *l, const char *key, uint64_t parent, const s
 	l->keys.at[l->keys.n - 1].parent = parent;
 }
 
+static void keep_names_with_prefix(struct ctl_dir *dir, const char *prefix)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < dir->n; i++) {
+		if (text_has_prefix(dir->at[i].name, prefix))
+			dir->at[kept++] = dir->at[i];
+		else
+			free(dir->at[i].name);
+	}
+	dir->n = kept;
+}
+
 /* Add the keys below the directory `ino` that start with l->prefix to `l`. `path` is the path of
  * the directory. It contains all of the prefix up to its last slash, so a file or directory either
  * matches the prefix with all below it, or not at all. */
@@ -43,6 +58,7 @@ static int list_tree(struct listing *l, struct buf *path, uint64_t ino)
 	struct tree_walk w = {.path = path};
 	int rc = tree_walk_list(&w, l->ctl, ino, NULL);
 
+	keep_names_with_prefix(&w.levels[0].dir, basename(l->prefix));
 	while (w.depth > 0) {
 		const struct ctl_entry *e = rc == 0 ? tree_walk_next(&w) : NULL;
 		const char *key = (const char *)path->data;
@@ -81,11 +97,18 @@ static int list_table(struct listing *l)
 	return rc;
 }
 
+/* The length of the prefix up to its last slash. */
+static size_t top_dir_len(const struct listing *l)
+{
+	const char *slash = strrchr(l->prefix, '/');
+
+	return slash != NULL ? (size_t)(slash - l->prefix) : 0;
+}
+
 /* List the keys that start with the prefix. Skips directories that cannot have any. */
 static int list_keys(struct listing *l)
 {
-	const char *slash = strrchr(l->prefix, '/');
-	size_t n = slash != NULL ? (size_t)(slash - l->prefix) : 0;
+	const size_t n = top_dir_len(l);
 	struct buf path = {0};
 	struct fs_attr attr;
 	int rc = ctl_resolve(l->ctl, l->prefix, n, &attr);
@@ -189,13 +212,18 @@ static int print_values(struct listing *l, struct rfs_err *err)
 {
 	static struct ctl_call calls[VALUES_WINDOW];
 	size_t started = 0;
+	uint64_t bytes = 0;
 	int rc = 0;
 
 	for (size_t i = 0; i < l->keys.n && rc == 0 && l->ctl->stdout_error == 0; i++) {
 		struct ctl_call *call = &calls[i % VALUES_WINDOW];
 
-		for (; started < l->keys.n && started - i < VALUES_WINDOW; started++)
+		while (started < l->keys.n && started - i < VALUES_WINDOW &&
+		       bytes < VALUES_WINDOW_BYTES) {
 			start_value(l->ctl, &calls[started % VALUES_WINDOW], &l->keys.at[started]);
+			bytes += l->keys.at[started++].attr.size;
+		}
+		bytes -= l->keys.at[i].attr.size;
 		rc = finish_value(l, call, &l->keys.at[i], err);
 		ctl_call_end(call);
 	}
@@ -268,8 +296,11 @@ static int show_run(struct ctl *ctl)
 	rc = check_prefix(ctl, l.prefix);
 	if (rc == 0)
 		rc = ctl_take_at(ctl);
-	if (rc == 0)
-		rc = own_rights_get_for_prefix(ctl, &l.rights, l.prefix);
+	if (rc != 0)
+		return rc;
+	ctl_resolve_ahead(ctl, l.prefix, top_dir_len(&l));
+	ctl_find_table_ahead(ctl);
+	rc = own_rights_get_for_prefix(ctl, &l.rights, l.prefix);
 	if (rc == 0)
 		rc = list_and_print(&l);
 	own_rights_free(&l.rights);

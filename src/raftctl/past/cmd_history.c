@@ -532,4 +532,5 @@ const struct ctl_command cmd_history = {
         .operands_max = 2,
         .options = options,
         .run = history_run,
+        .leaves_session_empty = true,
 };

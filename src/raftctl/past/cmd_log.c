@@ -374,6 +374,15 @@ static int take_group(struct log *l, const struct past_group *g)
 	return rc;
 }
 
+static void expect_groups(struct reader page, void *log)
+{
+	const struct log *l = log;
+
+	if (l->by == NULL)
+		past_spans_expect(l->spans, page,
+		                  l->groups_max != 0 ? l->groups_max - l->groups : SIZE_MAX);
+}
+
 static int print_group(const struct past_group *g, void *ctx)
 {
 	struct log *l = ctx;
@@ -462,11 +471,17 @@ static int log_run(struct ctl *ctl)
 	struct past_status st;
 	int status = take_options(&l), rc;
 
-	if (status != CTL_DONE || (status = ctl_need_history(ctl, &st)) != CTL_DONE ||
+	if (status != CTL_DONE)
+		return status;
+	ctl_send_ahead(ctl, &(struct fs_op){.kind = FS_OP_ACCESS_GET});
+	past_read_groups_ahead(ctl, &l.query);
+	if ((status = ctl_need_history(ctl, &st)) != CTL_DONE ||
 	    (status = past_report_off_dirs(ctl, l.key)) != CTL_DONE)
 		return status;
 	l.spans = past_spans_new(ctl);
 	l.query.hides_reports = true;
+	l.query.preview = expect_groups;
+	l.query.preview_ctx = &l;
 	rc = past_read_groups(ctl, &l.query, print_group, &l);
 	if (rc == 0)
 		rc = print_omitted(&l);

@@ -226,4 +226,5 @@ const struct ctl_command cmd_revert = {
         .operands_max = 1,
         .options = options,
         .run = revert_run,
+        .leaves_session_empty = true,
 };

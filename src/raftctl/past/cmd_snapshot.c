@@ -128,4 +128,5 @@ const struct ctl_command cmd_snapshot = {
         .operands_min = 1,
         .operands_max = 2,
         .run = snapshot_run,
+        .leaves_session_empty = true,
 };

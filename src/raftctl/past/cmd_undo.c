@@ -286,6 +286,8 @@ static int choose_extent(struct undo_request *r)
 	else if (isatty(STDERR_FILENO))
 		(void)ctl_error(r->u.ctl, CTL_DONE, "%s", text);
 	free(text);
+	if (!r->is_job && !plan_can_ask(&r->u.plan))
+		past_find_gap_ahead(r->u.ctl, g, r->key != NULL ? r->key : "");
 	r->is_of_job = is_part_of_job(r);
 	if (r->is_of_job && r->u.ask == NULL && plan_can_ask(&r->u.plan) &&
 	    ctl_agrees_if_typed(r->u.ctl, false,
@@ -555,4 +557,5 @@ const struct ctl_command cmd_undo = {
         .operands_max = 1,
         .options = options,
         .run = undo_command,
+        .leaves_session_empty = true,
 };

@@ -47,29 +47,40 @@ static const char *find_shortage(const struct plan *plan, const struct past_stat
 
 /* If the history is off for the whole cluster, no loss is reported, because users then do not expect to get old
  * contents back. */
-int plan_find_losses(struct plan *plan)
+static void mark_losses(struct plan *plan, const struct access_table *rules,
+                        const struct past_status *history)
 {
 	struct plan_file *const end = plan->files + plan->n;
-	struct past_status history = {.mode = PAST_OFF};
-	struct own_rights rights;
-	const char *shortage;
+	const uint64_t bytes =
+	        history->mode != PAST_OFF ? plan_judge_losses(plan, rules, history->mode) : 0;
 	bool keeps_some = false;
-	uint64_t bytes = 0;
-	int rc = own_rights_get(plan->ctl, &rights);
+	const char *shortage = bytes > 0 && !plan->has_snapshot
+	                               ? find_shortage(plan, history, bytes, &keeps_some)
+	                               : NULL;
 
-	if (rc == 0 && client_protocol_version(plan->ctl->client) >= FEATURE_HISTORY)
-		rc = ctl_past_status(plan->ctl, &history);
-	if (rc == 0 && history.mode != PAST_OFF)
-		bytes = plan_judge_losses(plan, rights.table, history.mode);
-	shortage = bytes > 0 && !plan->has_snapshot
-	                   ? find_shortage(plan, &history, bytes, &keeps_some)
-	                   : NULL;
 	for (struct plan_file *f = plan->files; f < end; f++) {
 		if (f->loss != NULL || (f->effects & PLAN_ENDS_CONTENTS) == 0 || f->size == 0)
 			continue;
 		f->loss = shortage;
 		f->may_stay = keeps_some;
 	}
+}
+
+int plan_find_losses(struct plan *plan)
+{
+	struct past_status history = {.mode = PAST_OFF};
+	struct own_rights rights;
+	int rc;
+
+	if (plan->rules != NULL) {
+		mark_losses(plan, plan->rules, plan->history);
+		return 0;
+	}
+	rc = own_rights_get(plan->ctl, &rights);
+	if (rc == 0 && client_protocol_version(plan->ctl->client) >= FEATURE_HISTORY)
+		rc = ctl_past_status(plan->ctl, &history);
+	if (rc == 0)
+		mark_losses(plan, rights.table, &history);
 	own_rights_free(&rights);
 	return rc;
 }

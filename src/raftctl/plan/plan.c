@@ -106,8 +106,14 @@ static int show_locks(struct plan *plan)
 
 int plan_show(struct plan *plan)
 {
-	int rc = plan->n > 0 ? plan_find_losses(plan) : 0;
+	int rc = 0;
 
+	if (plan->n > 0) {
+		if (!ctl_has_option(plan->ctl, "dry-run") && !plan_can_ask(plan))
+			client_prepare_session(plan->ctl->client);
+		lock_list_send_ahead(plan->ctl);
+		rc = plan_find_losses(plan);
+	}
 	show_losses(plan);
 	if (rc == 0)
 		rc = show_locks(plan);

@@ -127,4 +127,5 @@ const struct ctl_command cmd_access = {
         .operands_max = 4,
         .options = options,
         .run = access_run,
+        .leaves_session_empty = true,
 };

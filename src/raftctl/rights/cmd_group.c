@@ -291,4 +291,5 @@ const struct ctl_command cmd_group = {
         .operands_max = CTL_OPERANDS_MAX,
         .options = options,
         .run = group_run,
+        .leaves_session_empty = true,
 };

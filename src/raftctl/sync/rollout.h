@@ -52,6 +52,8 @@ int rollout_find(struct ctl *ctl, const char *key, bool needs_all, struct sync_s
  * in reach, which is a warning of its own. Returns the error of the search; each summary has its own error. */
 int rollout_glance(struct ctl *ctl, const struct survey *s, uint64_t timeout_ms,
                    struct sync_summaries *all);
+/* Send its first requests ahead (core/ahead.h). */
+void rollout_glance_ahead(struct ctl *ctl, const struct survey *s);
 /* From now on SIGTERM and SIGHUP interrupt a wait, as Ctrl-C does. They still end the interactive shell. */
 void rollout_catch_signals(struct ctl *ctl);
 /* Whether `all` has results after a wait that ended with `rc`. A signal can cancel a read, so after -EINTR this reads again. */

@@ -8,6 +8,7 @@
 #include "../../roster/roster.h"
 #include "../../sync/removed.h"
 #include "../core/identity.h"
+#include "../core/survey.h"
 #include "../keys/calls/call.h"
 #include "../keys/calls/failure.h"
 #include "../keys/calls/own_rights.h"
@@ -185,6 +186,21 @@ static int find_readable(struct glance *g, const struct sync_cluster *c, struct 
 	return rc;
 }
 
+static bool can_glance(const struct ctl *ctl, struct tolerance t)
+{
+	return t.has_quorum && t.reaches_leader && !ctl_is_witness(ctl);
+}
+
+void rollout_glance_ahead(struct ctl *ctl, const struct survey *s)
+{
+	if (!can_glance(ctl, tolerance_of_survey(s)))
+		return;
+	if (ctl_is_limited(ctl))
+		ctl_send_ahead(ctl, &(struct fs_op){.kind = FS_OP_ACCESS_GET});
+	if (!ctl_is_limited(ctl) || !ctl_is_restricted(s)) /* otherwise it may be refused */
+		ctl_send_ahead(ctl, &(struct fs_op){FS_OP_RESOLVE, .path = FS_STR(SYNC_BOARDS)});
+}
+
 int rollout_glance(struct ctl *ctl, const struct survey *s, uint64_t timeout_ms,
                    struct sync_summaries *all)
 {
@@ -196,7 +212,7 @@ int rollout_glance(struct ctl *ctl, const struct survey *s, uint64_t timeout_ms,
 	const int64_t now_ns = leader != NULL ? (int64_t)(leader->status.date_ms * 1000000u) : 0;
 	int rc;
 
-	if (!t.has_quorum || !t.reaches_leader || ctl_is_witness(ctl))
+	if (!can_glance(ctl, t))
 		return 0;
 	rc = find_readable(&g, &cluster, all);
 	for (size_t i = 0; i < all->n; i++)

@@ -20,6 +20,9 @@
 #define REPLACED_TRIES  10u
 #define AHEAD_FILES_MAX 256u
 #define AHEAD_BYTES_MAX (8u << 20)
+/* So many files of up to this size are requested before the walk enters their directories. */
+#define NEIGHBOURS_MAX      100u
+#define NEIGHBOUR_BYTES_MAX 65536u
 
 /* A file that was read from the cluster. */
 struct exported {
@@ -81,6 +84,36 @@ static bool is_small_file(const struct fs_attr *a)
 	return S_ISREG(a->mode) && a->size <= FS_READ_BYTES_MAX;
 }
 
+struct file_ops {
+	struct fs_op read, list, spelling;
+};
+
+static struct file_ops ops_of_file(const struct fs_attr *a)
+{
+	return (struct file_ops){
+	        {FS_OP_READ, .ino = a->ino, .range.size = a->size},
+	        {FS_OP_LISTXATTR, .ino = a->ino},
+	        {FS_OP_GETXATTR, .ino = a->ino, .xattr.name = FS_STR(FS_XATTR_SPELLING)}};
+}
+
+/* Request the files of the next subdirectories of `level` whose listings have arrived. */
+static void request_neighbours(struct ctl *ctl, const struct tree_level *level)
+{
+	for (size_t i = level->next, n = 0; i < level->dir.n_ahead && n < NEIGHBOURS_MAX; i++) {
+		struct reader r = ctl_peek_listing(ctl, level->dir.at[i].attr.ino);
+
+		for (struct fs_dirent e; n < NEIGHBOURS_MAX && fs_dirent_next(&r, &e); n++) {
+			const struct file_ops ops = ops_of_file(&e.attr);
+
+			if (!S_ISREG(e.attr.mode) || e.attr.size > NEIGHBOUR_BYTES_MAX)
+				continue;
+			ctl_send_ahead(ctl, &ops.read);
+			ctl_send_ahead(ctl, &ops.list);
+			ctl_send_ahead(ctl, &ops.spelling);
+		}
+	}
+}
+
 /* A file counts only if it is still as its directory has listed it. */
 static int read_files(struct read_ahead *r, struct ctl *ctl, const struct tree_level *level)
 {
@@ -93,17 +126,13 @@ static int read_files(struct read_ahead *r, struct ctl *ctl, const struct tree_l
 	                         bytes < AHEAD_BYTES_MAX;
 	     e++) {
 		struct early_file *f = &r->files[r->n++];
-		const uint64_t ino = e->attr.ino;
-		const struct fs_op read = {FS_OP_READ, .ino = ino, .range.size = e->attr.size},
-		                   list = {FS_OP_LISTXATTR, .ino = ino},
-		                   spelling = {FS_OP_GETXATTR, .ino = ino,
-		                               .xattr.name = FS_STR(FS_XATTR_SPELLING)};
+		const struct file_ops ops = ops_of_file(&e->attr);
 
 		*f = (struct early_file){.value.attr = e->attr, .is_usable = true};
 		bytes += e->attr.size;
-		(void)pipeline_send(&p, &read, take_contents, f);
-		(void)pipeline_send(&p, &list, take_xattr_names, f);
-		(void)pipeline_send(&p, &spelling, take_spelling, f);
+		(void)pipeline_send(&p, &ops.read, take_contents, f);
+		(void)pipeline_send(&p, &ops.list, take_xattr_names, f);
+		(void)pipeline_send(&p, &ops.spelling, take_spelling, f);
 	}
 	return pipeline_drain(&p);
 }
@@ -247,9 +276,25 @@ static int enter_directory(struct copying *x, struct tree_walk *w, struct export
 {
 	int rc = tree_walk_list(w, x->ctl, f->value.attr.ino, f->entry);
 
+	if (w->depth > 1)
+		request_neighbours(x->ctl, &w->levels[w->depth - 2]);
 	f->entry = NULL;
 	rc = ctl_skip_unkept(x->ctl, archive_key(x), rc, &x->unkept);
 	return rc == 0 ? CTL_DONE : ctl_failed(x->ctl, archive_key(x), rc, false);
+}
+
+/* Request the listings and attributes of the current directory of the walk, and of the next ones beside it. */
+static void request_next_dirs(struct ctl *ctl, struct tree_walk *w)
+{
+	struct tree_level *level = &w->levels[w->depth - 1];
+	size_t i = level->next - 1;
+
+	if (i < level->dir.n_ahead)
+		return;
+	for (ctl_list_next_ahead(ctl, &level->dir, i); i < level->dir.n_ahead; i++)
+		if (S_ISDIR(level->dir.at[i].attr.mode))
+			ctl_send_ahead(ctl, &(struct fs_op){FS_OP_LISTXATTR,
+			                                    .ino = level->dir.at[i].attr.ino});
 }
 
 /* Export the current file of the walk. Skips a file that was removed meanwhile. */
@@ -271,6 +316,8 @@ static int export_file(struct copying *x, const struct archive_sink *sink, struc
 		x->devices++;
 		return CTL_DONE;
 	}
+	if (S_ISDIR(mode))
+		request_next_dirs(x->ctl, w);
 	rc = read_file(x, w, listed, &f, &err);
 	if (rc != 0 && err.code != 0)
 		status = ctl_error(x->ctl, CTL_NO, "%s: %s", archive_key(x), err.msg);
@@ -372,8 +419,10 @@ static int export_readable(struct copying *x, const struct access_view *view)
 	struct exported top = {0};
 	int rc = ctl_resolve(x->ctl, archive_key(x), x->key.len, &top.value.attr), status;
 
-	if (rc == 0)
+	if (rc == 0) {
+		(void)ctl_list_ahead(x->ctl, &top.value.attr);
 		rc = S_ISDIR(top.value.attr.mode) ? describe_file(x, &top) : -ENOTDIR;
+	}
 	status = rc == 0 ? sink->open(x, top.entry) : ctl_failed(x->ctl, archive_key(x), rc, false);
 	if (status == CTL_DONE)
 		status = export_tree(x, sink, &top, view);
@@ -388,8 +437,11 @@ int archive_export(struct copying *x)
 {
 	char *prefix = mem_printf("%s%s", archive_key(x), x->key.len > 0 ? "/" : "");
 	struct own_rights rights;
-	int status = own_rights_get_for_prefix(x->ctl, &rights, prefix);
+	int status;
 
+	ctl_resolve_ahead(x->ctl, archive_key(x), x->key.len);
+	ctl_find_table_ahead(x->ctl);
+	status = own_rights_get_for_prefix(x->ctl, &rights, prefix);
 	x->ahead = mem_zalloc(sizeof(*x->ahead));
 	if (status == CTL_DONE)
 		status = export_readable(x, rights.view);

@@ -12,35 +12,54 @@
 
 #define TURN_MS 1000u
 
-static void on_result(void *ctx, const struct fs_result *r)
-{
-	struct ctl_call *call = ctx;
-
-	call->done = true;
-	call->req = NULL;
-	call->result = *r;
-	buf_clear(&call->data);
-	buf_put(&call->data, r->data, r->data_len);
-	call->result.data = call->data.data;
-}
-
-void ctl_start(struct ctl *ctl, struct ctl_call *call, const struct fs_op *op)
+static struct fs_op with_point(const struct ctl *ctl, const struct fs_op *op)
 {
 	struct fs_op sent = *op;
 
 	if (sent.at == 0 && fs_op_has(op->kind, FS_READS_PAST))
 		sent.at = ctl->at;
+	return sent;
+}
+
+void ctl_send_ahead(struct ctl *ctl, const struct fs_op *op)
+{
+	const struct fs_op sent = with_point(ctl, op);
+
+	if (ctl->read_local == NULL)
+		ahead_send(&ctl->ahead, ctl->client, &sent);
+}
+
+const struct ctl_call *ctl_peek_ahead(const struct ctl *ctl, const struct fs_op *op)
+{
+	const struct fs_op sent = with_point(ctl, op);
+
+	return ahead_peek(ctl->ahead, &sent);
+}
+
+void ctl_drop_ahead(struct ctl *ctl)
+{
+	ahead_drop(&ctl->ahead);
+}
+
+void ctl_start(struct ctl *ctl, struct ctl_call *call, const struct fs_op *op)
+{
+	const struct fs_op sent = with_point(ctl, op);
+
 	call->data = (struct buf){0};
 	call->done = false;
 	if (ctl->read_local != NULL) {
 		struct fs_result result;
 
 		ctl->read_local(ctl, &sent, &result);
-		on_result(call, &result);
+		ctl_call_finish(call, &result);
 		return;
 	}
 	uv_update_time(ctl->loop); /* the timeout starts now */
-	call->req = client_submit(ctl->client, &sent, ctl->timeout_ms, on_result, call);
+	if (fs_op_is_write(op->kind))
+		ctl_drop_ahead(ctl);
+	if (ahead_take(&ctl->ahead, &sent, ctl->timeout_ms, call))
+		return;
+	call->req = client_submit(ctl->client, &sent, ctl->timeout_ms, ctl_call_finish, call);
 	if (fs_op_is_write(op->kind)) {
 		client_set_uid(call->req, getuid());
 		client_set_source(call->req, local_source_of_raftctl());
@@ -97,14 +116,6 @@ int ctl_ask_data(struct ctl *ctl, const struct fs_op *op, struct reader *data)
 
 	*data = reader_of(result.data, rc == 0 ? result.data_len : 0);
 	return rc;
-}
-
-void ctl_call_end(struct ctl_call *call)
-{
-	if (call->req != NULL)
-		client_cancel(call->req);
-	buf_free(&call->data);
-	*call = (struct ctl_call){0};
 }
 
 bool ctl_next_page(struct ctl *ctl, struct ctl_pages *p)

@@ -4,15 +4,14 @@
 #ifndef RFS_RAFTCTL_KEYS_CALL_H
 #define RFS_RAFTCTL_KEYS_CALL_H
 
+#include "../../core/ahead.h"
 #include "../../core/ctl.h"
 
-/* One operation in the cluster. When it is `done`, `result` is the answer. */
-struct ctl_call {
-	bool done;
-	struct client_req *req;  /* set while the operation is in progress */
-	struct fs_result result; /* result.data points into `data` */
-	struct buf data;
-};
+void ctl_send_ahead(struct ctl *ctl, const struct fs_op *op); /* see core/ahead.h */
+/* Returns the call of a read that was sent ahead, without taking it, or NULL. */
+const struct ctl_call *ctl_peek_ahead(const struct ctl *ctl, const struct fs_op *op);
+/* Discard the reads that were not taken. ctl_start() of a change does that, and so does the end of a command. */
+void ctl_drop_ahead(struct ctl *ctl);
 
 void ctl_start(struct ctl *ctl, struct ctl_call *call, const struct fs_op *op);
 /* Wait for the answer to an operation, and return its result.err. If all nodes refuse the connection, this returns
@@ -25,8 +24,6 @@ int ctl_do(struct ctl *ctl, struct ctl_call *call, const struct fs_op *op);
 int ctl_ask(struct ctl *ctl, const struct fs_op *op, struct fs_result *result);
 /* Call ctl_ask(), and set up the reader `data` for the data of the answer. After an error, the reader is empty. */
 int ctl_ask_data(struct ctl *ctl, const struct fs_op *op, struct reader *data);
-/* Cancel the operation if it is in progress, and free the result. `call` may be all zero. */
-void ctl_call_end(struct ctl_call *call);
 
 /* Reads the answer to a query of the history (FS_OP_PAST_*) page by page. Set `op`, and leave the rest zero. */
 struct ctl_pages {

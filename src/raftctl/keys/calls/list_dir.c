@@ -19,17 +19,45 @@ static int find_table(struct ctl *ctl, struct fs_attr *table)
 	return rc == -EINVAL || rc == -EACCES ? -ENOENT : rc;
 }
 
+void ctl_find_table_ahead(struct ctl *ctl)
+{
+	const struct fs_op op = {FS_OP_LOOKUP,
+	                         .entry = {.parent = FS_ROOT_INO, .name = FS_STR(KEY_TABLE_NAME)}};
+
+	ctl_send_ahead(ctl, &op);
+}
+
+static struct fs_op resolve_op(const char *path, size_t n)
+{
+	if (n == 0 || (n == 1 && path[0] == '/'))
+		return (struct fs_op){FS_OP_GETATTR, .ino = FS_ROOT_INO};
+	return (struct fs_op){FS_OP_RESOLVE, .path = {path, (uint32_t)n}};
+}
+
+static bool names_table(const char *path, size_t n)
+{
+	return key_table_is_name(FS_ROOT_INO, etcd_path_of((struct fs_str){path, (uint32_t)n}));
+}
+
+void ctl_resolve_ahead(struct ctl *ctl, const char *path, size_t n)
+{
+	const struct fs_op op = resolve_op(path, n);
+
+	if (names_table(path, n))
+		ctl_find_table_ahead(ctl);
+	else
+		ctl_send_ahead(ctl, &op);
+}
+
 int ctl_resolve(struct ctl *ctl, const char *path, size_t n, struct fs_attr *attr)
 {
-	struct fs_op by_path = {.kind = FS_OP_RESOLVE, .path = {path, (uint32_t)n}};
-	struct fs_op root = {.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO};
+	const struct fs_op op = resolve_op(path, n);
 	struct fs_result result;
-	bool is_root = n == 0 || (n == 1 && path[0] == '/');
 	int rc;
 
-	if (key_table_is_name(FS_ROOT_INO, etcd_path_of(by_path.path)))
+	if (names_table(path, n))
 		return find_table(ctl, attr);
-	rc = ctl_ask(ctl, is_root ? &root : &by_path, &result);
+	rc = ctl_ask(ctl, &op, &result);
 	if (rc == 0 && !result.has_attr)
 		rc = -EIO;
 	*attr = result.attr;
@@ -97,9 +125,42 @@ void ctl_dir_sort(struct ctl_dir *dir)
 		qsort(dir->at, dir->n, sizeof(*dir->at), by_name);
 }
 
+static struct fs_op first_page_op(uint64_t ino)
+{
+	return (struct fs_op){FS_OP_READDIR, .ino = ino, .list.bytes_max = PAGE_BYTES};
+}
+
+bool ctl_list_ahead(struct ctl *ctl, const struct fs_attr *attr)
+{
+	const struct fs_op op = first_page_op(attr->ino);
+
+	if (!S_ISDIR(attr->mode) || (attr->limit != 0 && attr->limit < ACCESS_READ))
+		return false;
+	ctl_send_ahead(ctl, &op);
+	return true;
+}
+
+struct reader ctl_peek_listing(const struct ctl *ctl, uint64_t ino)
+{
+	const struct fs_op op = first_page_op(ino);
+	const struct ctl_call *call = ctl_peek_ahead(ctl, &op);
+
+	return call != NULL && call->result.err == 0 ? reader_of(call->data.data, call->data.len)
+	                                             : reader_of(NULL, 0);
+}
+
+void ctl_list_next_ahead(struct ctl *ctl, struct ctl_dir *dir, size_t i)
+{
+	if (i < dir->n_ahead)
+		return;
+	for (size_t sent = 0; i < dir->n && sent < CTL_DIRS_AHEAD; i++)
+		sent += ctl_list_ahead(ctl, &dir->at[i].attr);
+	dir->n_ahead = i;
+}
+
 int ctl_list_dir(struct ctl *ctl, uint64_t ino, struct ctl_dir *dir)
 {
-	struct fs_op op = {.kind = FS_OP_READDIR, .ino = ino, .list = {.bytes_max = PAGE_BYTES}};
+	struct fs_op op = first_page_op(ino);
 	struct fs_result page;
 	int rc;
 

@@ -69,6 +69,13 @@ int ctl_parse_when(const struct ctl *ctl, const char *option, const char *text, 
 	return CTL_DONE;
 }
 
+void ctl_ask_point_ahead(struct ctl *ctl, const struct when *w)
+{
+	const struct fs_op op = when_find_op(w);
+
+	ctl_send_ahead(ctl, &op);
+}
+
 int ctl_ask_point(struct ctl *ctl, const struct when *w, struct past_point *found)
 {
 	const struct fs_op op = when_find_op(w);

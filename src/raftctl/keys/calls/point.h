@@ -29,6 +29,7 @@ int ctl_find_point(struct ctl *ctl, const char *option, const char *text, uint64
 /* Ask the cluster for the history point that `w` names. The strings of `found` are valid until the next ctl_ask().
  * Errors: those of ctl_wait(). */
 int ctl_ask_point(struct ctl *ctl, const struct when *w, struct past_point *found);
+void ctl_ask_point_ahead(struct ctl *ctl, const struct when *w); /* see core/ahead.h */
 /* Print why ctl_ask_point() has failed for `text`. Returns the exit code. */
 int ctl_point_failed(struct ctl *ctl, const char *text, int code);
 /* Set ctl->at from the option --at, if it is given. Returns an exit code. */

@@ -15,8 +15,12 @@ struct tree_level *tree_walk_enter(struct tree_walk *w, uint64_t ino, void *data
 
 int tree_walk_list(struct tree_walk *w, struct ctl *ctl, uint64_t ino, void *data)
 {
-	int rc = ctl_list_dir(ctl, ino, &tree_walk_enter(w, ino, data)->dir);
+	struct tree_level *above = w->depth > 0 ? &w->levels[w->depth - 1] : NULL;
+	int rc;
 
+	if (above != NULL)
+		ctl_list_next_ahead(ctl, &above->dir, above->next - 1);
+	rc = ctl_list_dir(ctl, ino, &tree_walk_enter(w, ino, data)->dir);
 	return ctl->at == 0 && (rc == -ENOENT || rc == -ESTALE) ? 0 : rc;
 }
 

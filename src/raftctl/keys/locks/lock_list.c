@@ -12,22 +12,39 @@
 
 #define PAGE_BYTES 262144u
 
+static bool has_sources(const struct ctl *ctl)
+{
+	return ctl->client != NULL && client_protocol_version(ctl->client) >= FEATURE_SOURCES;
+}
+
 /* Read a page of locks. The cluster's protocol version is known only after the first reply. If that version records who
  * has requested each lock, ask again with FS_F_EACH to get the requesters too. */
 static int read_page(struct ctl *ctl, struct fs_op *op, struct reader *page)
 {
 	const int rc = ctl_ask_data(ctl, op, page);
 
-	if (rc != 0 || op->flags != 0 || ctl->client == NULL ||
-	    client_protocol_version(ctl->client) < FEATURE_SOURCES)
+	if (rc != 0 || op->flags != 0 || !has_sources(ctl))
 		return rc;
 	op->flags = FS_F_EACH;
 	return ctl_ask_data(ctl, op, page);
 }
 
+static struct fs_op first_page_op(const struct ctl *ctl)
+{
+	return (struct fs_op){FS_OP_LOCK_LIST, has_sources(ctl) ? FS_F_EACH : 0,
+	                      .list.bytes_max = PAGE_BYTES};
+}
+
+void lock_list_send_ahead(struct ctl *ctl)
+{
+	const struct fs_op op = first_page_op(ctl);
+
+	ctl_send_ahead(ctl, &op);
+}
+
 int lock_list_get(struct lock_list *all, uint64_t session)
 {
-	struct fs_op op = {.kind = FS_OP_LOCK_LIST, .list = {.bytes_max = PAGE_BYTES}};
+	struct fs_op op = first_page_op(all->ctl);
 	bool has_more;
 	int rc;
 
@@ -91,6 +108,7 @@ static int search_tree(struct lock_list *all, uint64_t ino, const char *path)
 		const struct ctl_entry *e = &d.at[i];
 		char *key = mem_printf("%s%s%s", path, path[0] != '\0' ? "/" : "", e->name);
 
+		ctl_list_next_ahead(all->ctl, &d, i);
 		record_key(all, e->attr.ino, key);
 		if (S_ISDIR(e->attr.mode))
 			rc = search_tree(all, e->attr.ino, key);
@@ -112,7 +130,9 @@ int lock_list_find_keys(struct lock_list *all, const char *prefix)
 		return rc;
 	if (prefix[0] != '\0')
 		record_key(all, attr.ino, prefix);
-	return S_ISDIR(attr.mode) ? search_tree(all, attr.ino, prefix) : 0;
+	rc = S_ISDIR(attr.mode) ? search_tree(all, attr.ino, prefix) : 0;
+	ctl_drop_ahead(all->ctl);
+	return rc;
 }
 
 struct past_stamp lock_list_who(const struct named_lock *l)

@@ -19,6 +19,7 @@ struct lock_list {
 
 /* Get the locks of `session`, or all locks if it is 0. Errors: those of ctl_wait(). */
 int lock_list_get(struct lock_list *all, uint64_t session);
+void lock_list_send_ahead(struct ctl *ctl); /* the first request of lock_list_get() */
 /* Returns one of the locks on the inode `ino`, or NULL if it has none. */
 struct named_lock *lock_list_find(const struct lock_list *all, uint64_t ino);
 /* Walk the tree at and below `prefix`, and set `key` in the locks of the files there. Errors: those of

@@ -250,6 +250,8 @@ static int take_arguments(struct locked_run *r)
 	if ((status = ctl_take_key(ctl, &r->key, CTL_KEY_NEW)) != CTL_DONE ||
 	    (status = ctl_check_new_key(ctl, r->key)) != CTL_DONE)
 		return status;
+	client_prepare_session(ctl->client);
+	ctl_resolve_ahead(ctl, r->key, strlen(r->key));
 	return ctl_modes_fit_version(ctl, r->key, &r->modes);
 }
 

@@ -15,17 +15,38 @@ static bool is_hidden(struct ctl *ctl, const struct past_query *q, uint32_t flag
 	       past_is_order(ctl, c->after.ino, c->from, c->to);
 }
 
-static int read_pages(struct ctl *ctl, const struct past_query *q, uint32_t flags,
+/* The result points into `room`, which the caller frees. */
+static struct fs_op changes_op(const struct past_query *q, uint32_t flags, struct buf *room)
+{
+	struct fs_op op = {FS_OP_PAST_CHANGES, flags,
+	                   .past = {.path = fs_str_of(q->key), .from = q->from, .to = q->to}};
+
+	past_source_put(&op, q->source, room);
+	return op;
+}
+
+static void send_changes_ahead(struct ctl *ctl, const struct past_query *q, uint32_t flags)
+{
+	struct buf room = {0};
+	const struct fs_op op = changes_op(q, flags, &room);
+
+	ctl_send_ahead(ctl, &op);
+	buf_free(&room);
+}
+
+/* Unless `is_last` is NULL, it shows to `cb` whether the present page is the last one. */
+static int read_pages(struct ctl *ctl, const struct past_query *q, uint32_t flags, bool *is_last,
                       past_change_cb *cb, void *ctx)
 {
-	struct ctl_pages p = {
-	        .op = {FS_OP_PAST_CHANGES, flags,
-	               .past = {.path = fs_str_of(q->key), .from = q->from, .to = q->to}}};
 	struct buf source = {0};
+	struct ctl_pages p = {.op = changes_op(q, flags, &source)};
 	struct past_change c;
 
-	past_source_put(&p.op, q->source, &source);
 	while (ctl_next_page(ctl, &p)) {
+		if (q->preview != NULL)
+			q->preview(p.page, q->preview_ctx);
+		if (is_last != NULL)
+			*is_last = p.call.result.value == 1;
 		while (p.rc == 0 && past_change_next(&p.page, &c))
 			p.rc = is_hidden(ctl, q, flags, &c) ? 0 : cb(&c, ctx);
 		if (q->n_pages != NULL)
@@ -37,17 +58,22 @@ static int read_pages(struct ctl *ctl, const struct past_query *q, uint32_t flag
 
 int past_read_changes(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx)
 {
-	return read_pages(ctl, q, 0, cb, ctx);
+	return read_pages(ctl, q, 0, NULL, cb, ctx);
 }
 
 int past_read_steps(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx)
 {
-	return q->from < q->to ? read_pages(ctl, q, FS_F_EACH, cb, ctx) : 0;
+	return q->from < q->to ? read_pages(ctl, q, FS_F_EACH, NULL, cb, ctx) : 0;
 }
 
 int past_read_covered(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx)
 {
-	return read_pages(ctl, q, FS_F_EACH | FS_F_NAMES, cb, ctx);
+	return read_pages(ctl, q, FS_F_EACH | FS_F_NAMES, NULL, cb, ctx);
+}
+
+void past_read_covered_ahead(struct ctl *ctl, const struct past_query *q)
+{
+	send_changes_ahead(ctl, q, FS_F_EACH | FS_F_NAMES);
 }
 
 /* ---- points in the history ---- */
@@ -67,16 +93,31 @@ static int list_points(struct ctl *ctl, const struct fs_op *op, struct past_poin
 	return rc;
 }
 
-int past_read_points_of(struct ctl *ctl, struct past_source source, uint64_t newest,
-                        struct past_points *out)
+static struct fs_op points_op(struct past_source source, uint64_t newest, struct buf *room)
 {
 	struct fs_op op = {FS_OP_PAST_LIST, .past = {.to = newest == PAST_NOW ? 0 : newest + 1,
 	                                             .count = PAST_POINTS_PAGE}};
-	struct buf room = {0};
-	int rc;
 
-	past_source_put(&op, source, &room);
-	rc = list_points(ctl, &op, out);
+	past_source_put(&op, source, room);
+	return op;
+}
+
+void past_read_points_ahead(struct ctl *ctl, struct past_source source, uint64_t newest)
+{
+	struct buf room = {0};
+	const struct fs_op op = points_op(source, newest, &room);
+
+	ctl_send_ahead(ctl, &op);
+	buf_free(&room);
+}
+
+int past_read_points_of(struct ctl *ctl, struct past_source source, uint64_t newest,
+                        struct past_points *out)
+{
+	struct buf room = {0};
+	const struct fs_op op = points_op(source, newest, &room);
+	const int rc = list_points(ctl, &op, out);
+
 	buf_free(&room);
 	return rc;
 }
@@ -110,6 +151,7 @@ struct group_reader {
 	unsigned n_probes;
 	size_t n_points;
 	uint64_t last_point;
+	bool has_last_page;
 	bool is_cut; /* by query->points_max */
 	struct past_points points;
 };
@@ -158,7 +200,7 @@ static bool has_no_earlier_change(const struct past_stamp *stamp, uint64_t index
 	struct fs_result result;
 	int rc;
 
-	if (g->n_probes == PROBES_MAX)
+	if (g->n_probes == PROBES_MAX || g->has_last_page) /* reading on is cheaper then */
 		return false;
 	g->n_probes++;
 	past_source_put(&op, (struct past_source){stamp->job, stamp->command}, &source);
@@ -169,14 +211,24 @@ static bool has_no_earlier_change(const struct past_stamp *stamp, uint64_t index
 	return rc == 0 && result.value == 1 && result.data_len == PAST_CURSOR_BYTES;
 }
 
+void past_read_groups_ahead(struct ctl *ctl, const struct past_query *q)
+{
+	if (q->from >= q->to)
+		return;
+	send_changes_ahead(ctl, q, FS_F_EACH);
+	past_read_points_ahead(ctl, (struct past_source){0}, q->to);
+}
+
 int past_read_groups(struct ctl *ctl, const struct past_query *q, past_group_cb *cb, void *ctx)
 {
 	struct group_reader g = {
 	        ctl, q, .grouper = past_grouper_new(q->key, q->has_scratch, q->choice, cb, ctx)};
-	int rc;
+	int rc = 0;
 
 	past_grouper_set_probe(g.grouper, has_no_earlier_change, &g);
-	rc = past_read_steps(ctl, q, add_change, &g);
+	past_read_groups_ahead(ctl, q);
+	if (q->from < q->to && (rc = past_read_points(ctl, q->to, &g.points)) == 0)
+		rc = read_pages(ctl, q, FS_F_EACH, &g.has_last_page, add_change, &g);
 	if (rc == 0 || g.is_cut)
 		rc = past_grouper_flush(g.grouper);
 	past_grouper_free(g.grouper);

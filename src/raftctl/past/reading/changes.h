@@ -20,6 +20,9 @@ struct past_query {
 	/* If not 0, past_read_groups() reads only this many points with changes. The groups may then be incomplete. */
 	size_t points_max;
 	bool hides_reports; /* if `key` is "", leave out .raftfs-sync */
+	/* If not NULL, it gets each page (struct past_change) before its changes are handled. */
+	void (*preview)(struct reader page, void *ctx);
+	void *preview_ctx;
 };
 
 #define PAST_POINTS_PAGE 128u
@@ -37,6 +40,7 @@ int past_read_points(struct ctl *ctl, uint64_t newest, struct past_points *out);
 /* The same, but the nodes may omit the points that do not concern `source`. out->listed describes the result. */
 int past_read_points_of(struct ctl *ctl, struct past_source source, uint64_t newest,
                         struct past_points *out);
+void past_read_points_ahead(struct ctl *ctl, struct past_source source, uint64_t newest);
 /* Read the points that are named snapshots. Errors: those of ctl_wait(). */
 int past_read_snapshots(struct ctl *ctl, struct past_points *out);
 struct past_step past_step_of(const struct past_point *from, const struct past_point *to);
@@ -57,6 +61,10 @@ int past_read_steps(struct ctl *ctl, const struct past_query *q, past_change_cb 
  * kept it (src/store/past/covered.h). Each such command arrives as a past_change without files, just before the change
  * that overwrote it. Nodes up to release 0.4.0 report no such commands. */
 int past_read_covered(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx);
+
+/* Send the first requests of past_read_groups() or past_read_covered() ahead (core/ahead.h). */
+void past_read_groups_ahead(struct ctl *ctl, const struct past_query *q);
+void past_read_covered_ahead(struct ctl *ctl, const struct past_query *q);
 
 /* Call `cb` for each group of changes (what one user command has done), the newest first. Covers the changes after the
  * log index q->from and up to q->to. Errors: those of ctl_wait(). */

@@ -94,10 +94,23 @@ static bool is_moved_by_other(const struct past_line *line, const char *key)
 	       key_path_is_within(fs_str_of(line->path), fs_str_of(key));
 }
 
+static struct past_query steps_of(const struct past_found *found, const char *key)
+{
+	return (struct past_query){key, found->span.first - 1, .to = found->span.last};
+}
+
+void past_find_gap_ahead(struct ctl *ctl, const struct past_found *found, const char *key)
+{
+	const struct past_query steps = steps_of(found, key);
+
+	if (found->choice.job != 0)
+		past_read_covered_ahead(ctl, &steps);
+}
+
 int past_find_gap(struct ctl *ctl, const struct past_found *found, bool is_job, const char *key,
                   struct past_gap *gap)
 {
-	const struct past_query steps = {key, found->span.first - 1, .to = found->span.last};
+	const struct past_query steps = steps_of(found, key);
 	struct gap_search s = {found, is_job, key, .gap = gap};
 
 	gap->from = 0;

@@ -22,5 +22,7 @@ bool past_is_vanishing(const struct fs_attr *before, const struct fs_attr *after
  * whole job instead of one command. Errors: those of ctl_wait(). */
 int past_find_gap(struct ctl *ctl, const struct past_found *found, bool is_job, const char *key,
                   struct past_gap *gap);
+/* Send the first request of past_find_gap() ahead (core/ahead.h). */
+void past_find_gap_ahead(struct ctl *ctl, const struct past_found *found, const char *key);
 
 #endif

@@ -65,17 +65,45 @@ void past_listing_free(struct past_listing *l)
 
 /* ---- directories ---- */
 
-/* Read only the first page of a directory, and return -E2BIG if that already has more than `most` names. */
-static int check_small(struct ctl *ctl, uint64_t ino, size_t most)
+static struct fs_op probe_op(uint64_t ino)
 {
-	const struct fs_op op = {FS_OP_READDIR, .ino = ino, .list.bytes_max = PROBE_BYTES};
-	struct fs_dirent e;
-	struct reader r;
-	int rc = ctl_ask_data(ctl, &op, &r);
+	return (struct fs_op){FS_OP_READDIR, .ino = ino, .list.bytes_max = PROBE_BYTES};
+}
 
-	for (size_t n = 1; rc == 0 && fs_dirent_next(&r, &e); n++)
+/* Like ctl_list_dir(), but begins with a small page, and returns -E2BIG if that already has more than `most` names. */
+static int list_small_dir(struct ctl *ctl, uint64_t ino, size_t most, struct ctl_dir *dir)
+{
+	const struct fs_op op = probe_op(ino);
+	struct fs_result page;
+	int rc = ctl_ask(ctl, &op, &page);
+	struct reader r = reader_of(page.data, page.data_len);
+	const bool is_whole = page.value == 1;
+	struct fs_dirent e;
+
+	for (size_t n = 1; rc == 0 && fs_dirent_next(&r, &e); n++) {
+		if (is_whole && e.attr.ino != 0)
+			ctl_dir_add(dir, e.name, &e.attr);
 		rc = n > most ? -E2BIG : 0;
-	return rc;
+	}
+	ctl_dir_sort(dir);
+	rc = r.bad ? RFS_EPROTO : rc;
+	return rc != 0 || is_whole ? rc : ctl_list_dir(ctl, ino, dir);
+}
+
+/* Send the first request of list_side() ahead. Returns whether it has one. */
+static bool request_side(struct ctl *ctl, const struct fs_attr *attr, uint64_t point, size_t most)
+{
+	const struct fs_op probe = probe_op(attr->ino);
+
+	if (!S_ISDIR(attr->mode))
+		return false;
+	ctl->at = ctl_at(point);
+	if (most != SIZE_MAX)
+		ctl_send_ahead(ctl, &probe);
+	else
+		(void)ctl_list_ahead(ctl, attr);
+	ctl->at = 0;
+	return true;
 }
 
 static int list_side(struct ctl *ctl, const struct fs_attr *attr, uint64_t point, size_t most,
@@ -86,9 +114,8 @@ static int list_side(struct ctl *ctl, const struct fs_attr *attr, uint64_t point
 	if (!S_ISDIR(attr->mode))
 		return 0;
 	ctl->at = ctl_at(point);
-	rc = most != SIZE_MAX ? check_small(ctl, attr->ino, most) : 0;
-	if (rc == 0)
-		rc = ctl_list_dir(ctl, attr->ino, dir);
+	rc = most != SIZE_MAX ? list_small_dir(ctl, attr->ino, most, dir)
+	                      : ctl_list_dir(ctl, attr->ino, dir);
 	ctl->at = 0;
 	/* In the present tree, the directory may have been removed meanwhile. Then treat it as empty. */
 	return point == PAST_NOW && (rc == -ENOENT || rc == -ESTALE) ? 0 : rc;
@@ -142,15 +169,38 @@ static int by_path(const void *a, const void *b)
 	                     ((const struct past_line *)b)->path);
 }
 
+static bool needs_expanding(const struct past_listing *l, size_t i, size_t n_given)
+{
+	return i >= n_given || l->at[i].before.ino != l->at[i].after.ino;
+}
+
+/* Request the next directories from line `i` on together. Returns the line after the last of them. */
+static size_t request_lines(struct ctl *ctl, const struct past_listing *l, size_t i, size_t n_given,
+                            size_t most)
+{
+	for (size_t sent = 0; i < l->n && sent < CTL_DIRS_AHEAD; i++) {
+		if (!needs_expanding(l, i, n_given))
+			continue;
+		sent += request_side(ctl, &l->at[i].before, l->at[i].from, most);
+		sent += request_side(ctl, &l->at[i].after, l->at[i].to, most);
+	}
+	return i;
+}
+
 int past_listing_expand(struct ctl *ctl, struct past_listing *l, size_t most)
 {
 	const size_t n_given = l->n;
 	size_t kept = 0;
 	int rc = 0;
 
-	for (size_t i = 0; i < l->n && rc == 0; i++)
-		if (i >= n_given || l->at[i].before.ino != l->at[i].after.ino)
+	for (size_t i = 0, requested = 0; i < l->n && rc == 0; i++) {
+		if (i == requested)
+			requested = request_lines(ctl, l, i, n_given, most);
+		if (needs_expanding(l, i, n_given))
 			rc = expand_line(ctl, l, l->at[i], most);
+	}
+	if (rc != 0)
+		ctl_drop_ahead(ctl);
 	if (l->n > 0)
 		qsort(l->at, l->n, sizeof(*l->at), by_path);
 	for (size_t i = 0; i < l->n; i++) {

@@ -26,6 +26,7 @@
 /* The swap file of an editor needs fewer commands and changes than this. */
 #define MANY_COMMANDS 3u
 #define MANY_CHANGES  32u
+#define EXPECTED_MAX  128u
 
 struct marks {
 	struct past_span *at;
@@ -61,6 +62,9 @@ struct past_spans {
 	struct past_step step;
 	/* The last change in that interval. Its index is 0 if it is not known. */
 	struct past_stamp last_change;
+	/* The last changes of the commands of past_spans_expect(), whose points have not been requested yet. */
+	struct past_stamp expected[EXPECTED_MAX];
+	size_t n_expected;
 };
 
 /* ---- the periods in which a command has made changes ---- */
@@ -281,6 +285,56 @@ static int note_change_and_step(const struct past_change *c, void *ctx)
 	return note_change(c, s);
 }
 
+/* ---- sending the requests of the next searches ahead ---- */
+
+/* The first question of a search for the command of `change`. */
+static struct when end_of_search(const struct past_stamp *change)
+{
+	return (struct when){PAST_BY_DATE,
+	                     .value = (uint64_t)(change->date_ns + PAST_COMMAND_GAP_NS + EXTRA_NS)};
+}
+
+void past_spans_expect(struct past_spans *s, struct reader page, size_t most)
+{
+	struct past_change c;
+
+	for (s->n_expected = 0; !s->reads_all && past_change_next(&page, &c);) {
+		struct past_stamp *e = s->expected, *end = e + s->n_expected;
+
+		while (e < end && (e->job != c.stamp.job || e->command != c.stamp.command))
+			e++;
+		if (e == end && c.stamp.job != 0 && s->n_expected < MIN(most, EXPECTED_MAX))
+			s->expected[s->n_expected++] = c.stamp;
+		else if (e < end && c.stamp.index > e->index)
+			*e = c.stamp;
+	}
+	/* The first search is requested last, so that the other answers have arrived when it continues. */
+	for (size_t i = s->n_expected; i-- > 0;) {
+		const struct when end = end_of_search(&s->expected[i]);
+
+		ctl_ask_point_ahead(s->ctl, &end);
+	}
+}
+
+static void request_expected_points(struct past_spans *s)
+{
+	for (; s->n_expected > 0; s->n_expected--) {
+		const struct past_stamp *e = &s->expected[s->n_expected - 1];
+		const struct when end = end_of_search(e);
+		const struct fs_op find = when_find_op(&end);
+		const struct ctl_call *call = ctl_peek_ahead(s->ctl, &find);
+		struct past_point top;
+		struct reader r;
+
+		if (call == NULL || !call->done || call->result.err != 0)
+			continue;
+		r = reader_of(call->data.data, call->data.len);
+		if (past_point_next(&r, &top))
+			past_read_points_ahead(s->ctl, (struct past_source){e->job, e->command},
+			                       MAX(top.stamp.index, e->index));
+	}
+}
+
 /* ---- reading a period of the history into the cache ---- */
 
 /* Continue read_period() from the point `newest` for a user who may not learn the authors of points. */
@@ -308,6 +362,7 @@ static int read_period(struct past_spans *s, int64_t from_ns, int64_t to_ns, uin
 	int rc = ctl_ask_point(s->ctl, &end, &top);
 	uint64_t newest = MAX(top.stamp.index, index);
 
+	request_expected_points(s);
 	s->from_ns = MIN(s->from_ns, from_ns);
 	s->to_ns = MAX(s->to_ns, to_ns);
 	if (rc == 0 && top.until_index != 0 && top.until_ns <= to_ns) {

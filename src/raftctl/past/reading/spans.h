@@ -33,6 +33,9 @@ int past_spans_find_change(struct past_spans *s, uint64_t index, struct past_sta
  * change, and `ahead_ns` after it. change->job must not be 0. */
 int past_spans_find_command(struct past_spans *s, const struct past_stamp *change, int64_t back_ns,
                             int64_t ahead_ns, struct past_span *out);
+/* Announce past_spans_find_command() for the first `most` commands in a page of changes, so that their requests are sent
+ * together. */
+void past_spans_expect(struct past_spans *s, struct reader page, size_t most);
 /* Find the whole job that has made `change`: the series of commands that one script or terminal has run without a long
  * pause. Stores the commands in `choice`, and their period in `out`. The caller frees choice->commands.
  *

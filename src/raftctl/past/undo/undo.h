@@ -113,6 +113,8 @@ size_t undo_add_table_keys(struct undo *u, const char *key, uint64_t point);
 void undo_list_dir(struct undo *u, struct tree_name *dir);
 /* List the directory `ino` as it was at the history point `point`. Returns 0 or -errno. */
 int undo_list_at(struct undo *u, uint64_t point, uint64_t ino, struct ctl_dir *list);
+/* Send the first request of undo_list_at() ahead (core/ahead.h). */
+void undo_list_ahead(struct undo *u, uint64_t point, const struct fs_attr *dir);
 /* Call undo_list_dir() for all directories at and below `name`. An old directory is skipped if it is paired with a
  * present directory that was not read. */
 void undo_list_tree(struct undo *u, struct tree_name *name);

@@ -120,16 +120,33 @@ static int take_present(void *present_key, struct ctl_call *call)
 	return ctl_exit_of(rc) == CTL_NO_ANSWER || rc == -EINTR ? rc : 0;
 }
 
+/* Request the directories above `path` at `point`, except those that are also above `previous`. */
+static void request_parents(struct ctl *ctl, const char *path, const char *previous, uint64_t point)
+{
+	ctl->at = ctl_at(point);
+	for (size_t n = 0; path[n] != '\0'; n++)
+		if (path[n] == '/' && strncmp(path, previous, n + 1) != 0)
+			ctl_resolve_ahead(ctl, path, n);
+	ctl->at = 0;
+}
+
 /* Add all changed names of `g` to the old and the present tree. The present attributes are fetched in a pipeline, to
  * save a round trip for each name. If such a request fails, add_line() repeats it. */
 static void add_lines(struct undo *u, const struct past_found *g, bool is_of_undo)
 {
 	struct present_key *keys = mem_calloc(g->n + 1, sizeof(*keys));
 	struct pipeline p = {.ctl = u->ctl};
+	const char *last_old_path = "";
 
 	for (size_t i = 0; u->status == CTL_DONE && i < g->n; i++) {
 		const char *path = g->lines[i].path;
 
+		request_parents(u->ctl, path, i > 0 ? g->lines[i - 1].path : "", PAST_NOW);
+		if (g->lines[i].before.ino != 0) {
+			request_parents(u->ctl, g->lines[i].old_path, last_old_path,
+			                g->lines[i].from);
+			last_old_path = g->lines[i].old_path;
+		}
 		if (path[0] != '\0' && strcmp(path, KEY_TABLE_NAME) != 0)
 			(void)pipeline_send(&p,
 			                    &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(path)},
@@ -139,6 +156,7 @@ static void add_lines(struct undo *u, const struct past_found *g, bool is_of_und
 		undo_fail(u, u->trees.present.root, p.rc);
 	for (size_t i = 0; i < g->n; i++)
 		add_line(u, &g->lines[i], keys[i].is_known ? &keys[i].attr : NULL, is_of_undo);
+	ctl_drop_ahead(u->ctl);
 	free(keys);
 }
 
@@ -224,23 +242,47 @@ static bool is_moved(const struct tree_name *name)
 	return strcmp(name->key, name->file->counterpart->names->key) != 0;
 }
 
+static bool must_list(const struct tree_name *name, bool lists_moved)
+{
+	return trees_is_dir(name) && !name->is_frame &&
+	       (name->file->counterpart == NULL ||
+	        (lists_moved && name->parent != NULL &&
+	         (undo_name(name)->is_moved_back || is_moved(name) || name->parent->is_listed)));
+}
+
+/* Request the next directories from `name` on together. Returns the name after the last of them. */
+static const struct tree_name *request_present(struct undo *u, const struct tree_name *name,
+                                               bool lists_moved)
+{
+	for (size_t sent = 0; name != NULL && sent < CTL_DIRS_AHEAD; name = name->hh.next) {
+		if (!must_list(name, lists_moved))
+			continue;
+		undo_list_ahead(u, PAST_NOW, &name->file->attr);
+		if (!undo_name(name)->is_changed)
+			undo_list_ahead(u, undo_name(name)->then_point, &name->file->attr);
+		sent++;
+	}
+	return name;
+}
+
 /* Add to the present tree the files of each directory that the undo will remove, because they must be removed too.
  *
  * A directory that is only renamed back is normally not read, because its files move with it. Set `lists_moved` to read
  * it anyway. That is needed if the command being undone has also changed files inside such a directory. */
 static void list_present(struct undo *u, struct tree_name *name, bool lists_moved)
 {
-	const bool lists =
-	        name->file->counterpart == NULL ||
-	        (lists_moved && name->parent != NULL &&
-	         (undo_name(name)->is_moved_back || is_moved(name) || name->parent->is_listed));
+	const struct tree_name *unrequested;
 
-	if (trees_is_dir(name) && !name->is_frame && lists) {
+	if (must_list(name, lists_moved)) {
 		undo_list_dir(u, name);
 		compare_with_then(u, name);
 	}
-	TREES_EACH_CHILD (child, name)
+	unrequested = name->children;
+	TREES_EACH_CHILD (child, name) {
+		if (child == unrequested)
+			unrequested = request_present(u, child, lists_moved);
 		list_present(u, child, lists_moved);
+	}
 }
 
 static bool is_at_or_below(const char *path, const char *dir)
@@ -317,6 +359,7 @@ int undo_read_request(struct undo_request *r)
 
 void undo_request_free(struct undo_request *r)
 {
+	ctl_drop_ahead(r->u.ctl);
 	undo_end(&r->u);
 	past_found_free(&r->part);
 	past_found_free(&r->all);

@@ -191,16 +191,47 @@ void undo_list_dir(struct undo *u, struct tree_name *dir)
 	}
 }
 
-void undo_list_tree(struct undo *u, struct tree_name *name)
+void undo_list_ahead(struct undo *u, uint64_t point, const struct fs_attr *dir)
+{
+	u->ctl->at = ctl_at(point);
+	if (u->status == CTL_DONE)
+		(void)ctl_list_ahead(u->ctl, dir);
+	u->ctl->at = 0;
+}
+
+static bool needs_listing(const struct tree_name *name)
 {
 	const struct tree_file *f = name->file;
 
-	if (trees_is_dir(name) && !name->is_frame &&
-	    (undo_file(f)->point == PAST_NOW || f->counterpart == NULL ||
-	     f->counterpart->names->is_listed))
+	return trees_is_dir(name) && !name->is_frame &&
+	       (undo_file(f)->point == PAST_NOW || f->counterpart == NULL ||
+	        f->counterpart->names->is_listed);
+}
+
+/* Request the next directories from `name` on together. Returns the name after the last of them. */
+static const struct tree_name *request_dirs(struct undo *u, const struct tree_name *name)
+{
+	for (size_t sent = 0; name != NULL && sent < CTL_DIRS_AHEAD; name = name->hh.next) {
+		if (!needs_listing(name))
+			continue;
+		undo_list_ahead(u, undo_file(name->file)->point, &name->file->attr);
+		sent++;
+	}
+	return name;
+}
+
+void undo_list_tree(struct undo *u, struct tree_name *name)
+{
+	const struct tree_name *unrequested;
+
+	if (needs_listing(name))
 		undo_list_dir(u, name);
-	TREES_EACH_CHILD (child, name)
+	unrequested = name->children;
+	TREES_EACH_CHILD (child, name) {
+		if (child == unrequested)
+			unrequested = request_dirs(u, child);
 		undo_list_tree(u, child);
+	}
 }
 
 /* ---- beginning and end ---- */
@@ -219,6 +250,8 @@ static int read_borders(struct undo *u)
 	ctl_dir_add(&u->borders, FS_STR(KEY_TABLE_NAME), &none);
 	if (rc == 0)
 		rc = ctl_do(u->ctl, &call, &(struct fs_op){.kind = FS_OP_QUOTA_LIST});
+	for (r = reader_of(call.data.data, call.data.len); rc == 0 && fs_quota_next(&r, &quota);)
+		ctl_resolve_ahead(u->ctl, quota.path.p, quota.path.len);
 	for (r = reader_of(call.data.data, call.data.len); rc == 0 && fs_quota_next(&r, &quota);) {
 		struct fs_attr top = none;
 
@@ -242,10 +275,14 @@ int undo_begin(struct undo *u, struct ctl *ctl)
 	                             .name_bytes = sizeof(struct undo_name),
 	                             .file_bytes = sizeof(struct undo_file)},
 	                   .touches = ctl_has_option(ctl, "touch")};
+	ctl_send_ahead(ctl, &(struct fs_op){.kind = FS_OP_ACCESS_GET});
+	ctl_send_ahead(ctl, &(struct fs_op){.kind = FS_OP_QUOTA_LIST});
 	if ((rc = ctl_need_history(ctl, &u->history)) != CTL_DONE)
 		return rc;
 	if ((rc = read_borders(u)) != 0)
 		return ctl_past_failed(ctl, "", rc, false);
+	u->plan.rules = u->rights.table;
+	u->plan.history = &u->history;
 	u->version = ctl->client != NULL ? client_protocol_version(ctl->client) : FS_VERSION_MAX;
 	trees_begin(&u->trees);
 	undo_file(u->trees.present.root->file)->point = PAST_NOW;
