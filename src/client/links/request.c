@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../../base/spares.h"
 
 /* ---- deadlines ---- */
 
@@ -215,8 +216,8 @@ void req_drop(struct client_req *r)
 		req_detach(r);
 	req_move(r, REQ_NOWHERE);
 	r->magic = 0;
-	free(r->op);
-	free(r);
+	spares_free(r->op);
+	spares_free(r);
 }
 
 void req_drop_all(struct requests *rs)
