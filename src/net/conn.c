@@ -176,6 +176,13 @@ bool conn_refuse_witness(struct net_conn *c)
 	return true;
 }
 
+void conn_drop_unsent(const struct net_conn *c)
+{
+	const struct linger at_once = {.l_onoff = 1};
+
+	(void)setsockopt(conn_fd(c), SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once));
+}
+
 void net_conn_close(struct net_conn *c)
 {
 	const struct backlog *b = &conn_of(c)->pacer.backlog;
@@ -186,6 +193,8 @@ void net_conn_close(struct net_conn *c)
 		conn_write_out(c);
 		c->why = (struct rfs_err){0};
 	}
+	if (window_is_clogged(&c->pacer.window)) /* it would also block the next connection */
+		conn_drop_unsent(c);
 	conn_end(c, NULL);
 }
 

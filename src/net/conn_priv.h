@@ -156,6 +156,10 @@ struct net_listener {
 /* Begin to use a connected socket: set its options, and start the TLS handshake or the hello. */
 void conn_start(struct net_conn *c);
 
+/* ---- link.c ---- */
+
+void conn_end_if_clogged(struct net_conn *c); /* call this after receipts have arrived */
+
 /* ---- conn.c ---- */
 
 struct net_conn *conn_new(uv_loop_t *loop, const struct net_identity *self,
@@ -172,6 +176,7 @@ void conn_end_lookup(struct net_conn *c);
 /* Call on_ready after a successful hello. Only the read callback may call this function. */
 void conn_ready(struct net_conn *c);
 void conn_clear_buf(const struct net_conn *c, struct buf *b); /* frees a large one */
+void conn_drop_unsent(const struct net_conn *c); /* closing the socket will reset the connection */
 void conn_read_off(struct net_conn *c);
 /* Send the data in `out`, or drop it if the connection is closing. */
 void conn_write_out(struct net_conn *c);

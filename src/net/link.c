@@ -46,10 +46,17 @@ struct backlog *net_conn_backlog(struct net_conn *c)
 	return &c->pacer.backlog;
 }
 
+/* TCP cannot take bytes back. A new connection sends them again with a small window, so that others can pass. */
+void conn_end_if_clogged(struct net_conn *c)
+{
+	if (!window_is_clogged(&c->pacer.window) || !tcp_waits_for_link(conn_fd(c)))
+		return;
+	conn_drop_unsent(c);
+	conn_fail(c, -ETIMEDOUT, "the link has become slow, and large data blocks this connection");
+}
+
 void net_conn_give_up(struct net_conn *c)
 {
-	const struct linger at_once = {.l_onoff = 1};
-
-	(void)setsockopt(conn_fd(c), SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once));
+	conn_drop_unsent(c);
 	conn_fail(c, -ETIMEDOUT, "its host has not acknowledged a packet for seconds");
 }

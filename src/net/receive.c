@@ -109,8 +109,10 @@ static void deliver_frames(struct net_conn *c)
 	buf_consume(&c->in, at);
 	if (c->in.len == 0)
 		conn_clear_buf(c, &c->in);
-	if (must_write)
+	if (must_write) {
+		conn_end_if_clogged(c);
 		conn_write_out(c);
+	}
 	intake_note(c, incomplete_before > 0 ? pacer_incomplete_bytes(&c->pacer) < incomplete_before
 	                                     : at > 0);
 	if (c->unfinished && !uv_is_active((uv_handle_t *)&c->listener->frame_timer))

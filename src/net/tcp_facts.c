@@ -55,6 +55,11 @@ bool tcp_probes_mtu(void)
 	return probes;
 }
 
+bool tcp_waits_for_link(int fd)
+{
+	return read_info(fd).tcpi_unacked > 1;
+}
+
 size_t tcp_packet_bytes(int fd)
 {
 	return read_info(fd).tcpi_snd_mss;

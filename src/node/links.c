@@ -50,10 +50,19 @@ static void report_progress(void *node, void *link)
 	node_mark_conn_dirty(c);
 }
 
+static uint64_t get_moved_bytes(void *node, void *link)
+{
+	const struct node *n = node;
+	const struct node_conn *c = link;
+
+	return link != n->api ? net_conn_progress(c->net) : 0;
+}
+
 const struct replica_links node_links = {
         .facts = get_facts,
         .backlog = get_backlog,
         .probe = send_probe,
         .reconnect = close_stuck_conn,
         .report_progress = report_progress,
+        .moved_bytes = get_moved_bytes,
 };

@@ -49,6 +49,12 @@ static void end_suspension(struct replica *r)
 	replica_poll_log(r);
 }
 
+/* A keep-alive can wait behind a large write in the buffers of a link. */
+static void renew_session(void *sessions, uint64_t id)
+{
+	sessions_heard(sessions, id);
+}
+
 static void work_periodically(struct replica *r)
 {
 	uint64_t now = core_now_ms(r->core);
@@ -56,6 +62,8 @@ static void work_periodically(struct replica *r)
 	if (now < r->period_ms)
 		return;
 	r->period_ms = now + PERIOD_MS;
+	if (core_leads(r->core))
+		clients_find_moving(r->clients, renew_session, r->sessions);
 	sessions_expire(r->sessions);
 	keepers_check(r->keepers);
 	readers_work(r->readers);

@@ -119,6 +119,7 @@ bool tcp_reaches_node(const struct sim_event *e);
 void tcp_take(struct sim_node *v, const struct sim_event *e);
 void tcp_answer(void *node, void *conn, const struct wire_message *m); /* replica_shell.answer */
 size_t tcp_unsent_bytes(void *node, void *conn);
+uint64_t tcp_moved_bytes(void *node, void *conn);
 void tcp_report_progress(void *node, void *conn);
 /* Close all client connections of the running node `v`. */
 void tcp_drop_clients(struct sim_node *v);

@@ -126,4 +126,5 @@ const struct replica_links peers_links = {
         .probe = send_probe,
         .reconnect = close_stuck_pipe,
         .report_progress = tcp_report_progress,
+        .moved_bytes = tcp_moved_bytes,
 };

@@ -180,6 +180,8 @@ static void take_frame(struct flow *f, struct frame frame)
 	rfs_check(rc >= 0);
 	if (rc > 0)
 		p->handler->on_frame(p->ctx, f != p->flows, &frame);
+	else if (window_is_clogged(&back->pacer.window))
+		pipe_end(p, -ETIMEDOUT);
 	else
 		flush_soon(back);
 	buf_free(&whole);
@@ -328,6 +330,11 @@ void pipe_report_progress(struct pipe *p)
 {
 	pacer_report_progress(&p->flows[1].stream);
 	flush_soon(&p->flows[1]);
+}
+
+uint64_t pipe_moved_bytes(const struct pipe *p)
+{
+	return p->flows[1].pacer.moved_bytes;
 }
 
 struct backlog *pipe_backlog(struct pipe *p, unsigned end)

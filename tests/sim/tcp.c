@@ -552,6 +552,13 @@ size_t tcp_unsent_bytes(void *node, void *conn)
 	return pipe != NULL ? pipe_backlog(pipe, TO_HOST)->bytes : 0;
 }
 
+uint64_t tcp_moved_bytes(void *node, void *conn)
+{
+	const struct pipe *pipe = find_pipe(node, conn);
+
+	return pipe != NULL ? pipe_moved_bytes(pipe) : 0;
+}
+
 void tcp_report_progress(void *node, void *conn)
 {
 	struct pipe *pipe = find_pipe(node, conn);

@@ -324,6 +324,21 @@ void clients_report_progress(struct clients *cs)
 			sh->links->report_progress(sh->ctx, c->link);
 }
 
+void clients_find_moving(struct clients *cs, void (*found)(void *ctx, uint64_t session), void *ctx)
+{
+	const struct replica_shell *sh = core_shell(cs->core);
+	struct replica_client *c;
+
+	DL_FOREACH (cs->first, c) {
+		const uint64_t before = c->moved_bytes;
+
+		if (sh->links != NULL && c->link != NULL && c->session != 0)
+			c->moved_bytes = sh->links->moved_bytes(sh->ctx, c->link);
+		if (c->moved_bytes > before)
+			found(ctx, c->session);
+	}
+}
+
 unsigned clients_connected(const struct clients *cs)
 {
 	return cs->connected;

@@ -29,11 +29,14 @@ struct replica_client {
 	uint64_t roster_request; /* id of its last request to change the roster */
 	uint64_t renewal_at_ms;  /* earliest time to renew its certificate */
 	raft_index listed_index; /* it knows the changed objects up to here; 0: it needs no lists */
+	uint64_t session, moved_bytes; /* see clients_find_moving() */
 	struct seen_check seen;
 };
 
 struct clients *clients_new(struct core *core);
 void clients_free(struct clients *cs); /* also frees the clients that are still referenced */
+/* Call `found` with the last used session of each client whose large frames have moved since the last call. */
+void clients_find_moving(struct clients *cs, void (*found)(void *ctx, uint64_t session), void *ctx);
 void clients_disconnect(struct clients *cs); /* send no answers any more */
 
 struct replica_client *client_add(struct clients *cs, struct replica *r, void *link,

@@ -9,17 +9,19 @@
 #define LEAST_BYTES           6144u
 #define CONGESTED_LEAST_BYTES 2048u
 #define PIECE_BYTES_MIN       1024u
-#define OPEN_PIECE_BYTES_MAX  65536u
+#define OPEN_PIECE_BYTES_MAX  16384u
 #define PIECES                4u    /* in a window */
 #define SMALL_FLIGHT_BYTES    4096u /* too few to build a queue, or to show the speed of a link */
 
 #define SLOW_BYTES_PER_MS  (WINDOW_SLOW_KBIT_S / 8)
 #define BURST_BYTES_PER_MS 125000u /* 1 Gbit/s */
 #define QUEUE_MS           150u    /* so long may bytes wait in the buffers of a full link */
-#define ROUND_TRIP_MS_MAX  600u    /* a later receipt shows a full buffer or a busy process */
+#define ROUND_TRIP_MS_MAX  700u    /* a later receipt shows a full buffer or a busy process */
 #define JITTER_MS          45u /* a delayed acknowledgement, which a proxy without TCP_NODELAY waits for */
 #define IDLE_SPANS         4u
 #define DRAIN_EVERY_MS     20000u
+#define CLOG_BYTES_MIN     65536u
+#define CLOG_MS            3000u
 /* How long a late receipt limits the window, unless QUICK_RECEIPTS in a row open it again. */
 #define QUICK_RECEIPTS 8u
 #define LIMIT_MS       1000u
@@ -106,6 +108,15 @@ uint64_t window_room_bytes(const struct window *w)
 	return bytes - min_u64(bytes, w->sent - w->confirmed);
 }
 
+bool window_is_clogged(const struct window *w)
+{
+	const uint64_t left = w->burst_end - min_u64(w->burst_end, w->confirmed);
+	const uint64_t bytes = w->confirmed - w->limited_at, ms = w->faded_ms - w->limited_since_ms;
+
+	return window_is_limited(w) && left > CLOG_BYTES_MIN && ms >= span_ms(w) &&
+	       bytes < SLOW_BYTES_PER_MS * ms && left * ms > CLOG_MS * bytes;
+}
+
 /* ---- marks ---- */
 
 bool window_may_mark(const struct window *w)
@@ -140,6 +151,9 @@ void window_add_mark(struct window *w, uint64_t now_ms)
 
 	rfs_check(window_may_mark(w));
 	w->marked = w->sent;
+	if (!window_is_limited(w) &&
+	    w->sent - w->confirmed > 2 * (TCP_FIRST_BYTES + w->recent_bytes))
+		w->burst_end = w->sent;
 	if (is_first) {
 		w->resumed = w->confirmed;
 		w->is_cautious = now_ms == w->uplink->burst_ms;
@@ -185,8 +199,10 @@ static void count_in_uplink(struct window *w, uint64_t now_ms)
 /* After a lost packet or a busy moment of the receiver, the late receipts arrive together. A queue lasts longer. */
 static void limit_window(struct window *w, uint64_t took_ms, uint64_t now_ms)
 {
-	if (!window_is_limited(w))
+	if (!window_is_limited(w)) {
 		w->limited_since_ms = now_ms;
+		w->limited_at = w->confirmed;
+	}
 	w->limited_until_ms = max_u64(w->limited_until_ms, now_ms + took_ms + LIMIT_MS);
 	if (now_ms - w->limited_since_ms < QUEUE_MS)
 		return;

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define WINDOW_MARKS_MAX   64u
+#define WINDOW_MARKS_MAX   96u
 #define WINDOW_SLOW_KBIT_S 4000u /* a link below this rate counts as slow */
 
 /* What the connections of one process share, because they probably fill the same queue. Begins as zeros. */
@@ -46,7 +46,9 @@ struct window {
 	uint64_t peak_bytes;    /* the most `recent_bytes` since the last queue; 0: *untried* */
 	uint64_t round_trip_ms; /* without the queues of this process */
 	uint64_t limited_since_ms, limited_until_ms;
-	unsigned n_quick; /* receipts in a row that were too quick for a slow link */
+	uint64_t limited_at; /* `confirmed` at the first of these times */
+	uint64_t burst_end;  /* the bytes up to here were sent because of `peak_bytes` */
+	unsigned n_quick;    /* receipts in a row that were too quick for a slow link */
 	struct mark marks[WINDOW_MARKS_MAX]; /* a ring of those without a receipt */
 	uint64_t n_marks, n_receipts;
 	/* A leader sends an entry to all followers at once. Of its untried links, only the first gets TCP's whole
@@ -63,6 +65,8 @@ struct receipt {
 /* Call this before the other functions, whenever time has passed. */
 void window_update(struct window *w, bool is_congested, uint64_t now_ms);
 bool window_is_limited(const struct window *w);
+/* Whether the link has become slow during a pause, and the burst after it would block it for seconds. */
+bool window_is_clogged(const struct window *w);
 uint64_t window_room_bytes(const struct window *w);  /* how many more may be sent now */
 uint64_t window_piece_bytes(const struct window *w); /* the distance between two marks */
 

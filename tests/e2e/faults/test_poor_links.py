@@ -4,6 +4,7 @@ import json
 import os
 import re
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
 from harness import FULL, Mount, Proc, check, equal, errno_of, limit, program, run, slow, text_of, wait_for
@@ -205,6 +206,21 @@ def test_small_writes_work_while_a_mount_saves_a_large_file_at_2_mbit(env):
         check("no quorum answers" not in far.said(), "the mount has reported an outage")
         check("too slow" in far.ctl("doctor", code=None), "doctor does not name the slow link")
         check("the mount of far and node 1" in a.ctl("status"), "status does not name the slow link")
+
+
+@limit(150)
+def test_a_lock_and_small_writes_survive_when_a_fast_link_turns_slow(env):
+    with far_client(env) as (_, a, far, link), surviving_lock(far, a):
+        link.set(delay_ms=30)
+        for _ in range(4):
+            (far / "large").write_bytes(bytes(MB))
+        wait_for(lambda: has_saved(far, MB), 30, "the saved copy", every=0.2)
+        check_writes_resume(env, far, time.monotonic(), pause_s=10, seconds=2)  # the pause
+        link.set(delay_ms=30, kbit_s=400)
+        with ThreadPoolExecutor() as pool:
+            large = pool.submit((far / "other").write_bytes, bytes(MB))
+            check_writes_resume(env, far, time.monotonic(), pause_s=10, seconds=15)
+            equal(large.result(), MB, "the written bytes")
 
 
 @limit(120)
