@@ -89,7 +89,8 @@ def three_hosts(directory: Path) -> Iterator[dict[str, int]]:
 
 @contextmanager
 def three_etcds(prefix: Sequence[str], tls: Path | None, hosts: Hosts | None) -> Iterator[Etcd]:
-    """`tls` is a folder of `raftctl cert init`. With it, members and clients need certificates. With `hosts`, the members run on hosts 1 to 3."""
+    """`tls` is a folder of `raftctl cert init`. With it, members and clients need certificates.
+    With `hosts`, the members run on hosts 1 to 3."""
     scheme = "https" if tls else "http"
     addresses = [hosts.address(i + 1) if hosts else "127.0.0.1" for i in range(3)]
     clients, peers, metrics = ([f"{kind}://{address}:{port}" for address, port in zip(addresses, harness.free_ports(3))]
@@ -114,7 +115,8 @@ def three_etcds(prefix: Sequence[str], tls: Path | None, hosts: Hosts | None) ->
 class Systems:
     """Gives new systems to each part of the benchmark. A system that raftfs is compared with is None if it is not available.
 
-    `served`: use the hosts that serve() keeps running in this directory. Without `rivals`, etcd, GlusterFS and the local disk are absent."""
+    `served`: use the hosts that serve() keeps running in this directory.
+    Without `rivals`, etcd, GlusterFS and the local disk are absent."""
 
     def __init__(self, served: Path | None = None, rivals: bool = True):
         self.served, self.rivals = served, rivals
