@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "../src/base/inherited.h"
+#include "../src/base/process/inherited.h"
 #include "../src/base/log.h"
-#include "../src/base/service_manager.h"
-#include "../src/base/subprocess.h"
+#include "../src/base/process/service_manager.h"
+#include "../src/base/process/subprocess.h"
 
 static int to_parent = -1; /* pipe to the waiting parent process; -1: none */
 

@@ -18,7 +18,7 @@
 #include "../src/base/log.h"
 #include "../src/base/mountinfo.h"
 #include "../src/base/shell_line.h"
-#include "../src/base/subprocess.h"
+#include "../src/base/process/subprocess.h"
 
 #define DEAD_STACK_MAX 16 /* unmount at most so many dead mounts at one path */
 

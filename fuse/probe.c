@@ -10,7 +10,7 @@
 #include <unistd.h>
 #include "../src/base/check.h"
 #include "../src/base/mem.h"
-#include "../src/base/subprocess.h"
+#include "../src/base/process/subprocess.h"
 
 struct probe {
 	uv_poll_t poll;

@@ -200,10 +200,10 @@ out=$(list_includes "${files[@]}" | find_circles src/{base,raft,replica,tls,wal}
 out=$(grep -rn --include='*.[ch]' '#include <rocksdb/' src fuse | grep -v '^src/engine/')
 [ -z "$out" ] || fail "only src/engine/ may use RocksDB:"$'\n'"$out"
 
-# Only src/base/subprocess.c starts processes. libuv starts the notifier, because the mount's loop must see its end.
+# Only src/base/process/subprocess.c starts processes. libuv starts the notifier, because the mount's loop must see its end.
 starts='(v?fork|forkpty|clone|daemon|f?exec[lv]p?e?|execveat|posix_spawnp?|popen|system|uv_spawn)'
-out=$(grep -HnP "(?<![\w.>])$starts\((?![23]\))" "${files[@]}" | grep -vE '^src/base/subprocess\.c:|^fuse/notify/notify\.c:.*uv_spawn')
-[ -z "$out" ] || fail "only src/base/subprocess.c may start processes:"$'\n'"$out"
+out=$(grep -HnP "(?<![\w.>])$starts\((?![23]\))" "${files[@]}" | grep -vE '^src/base/process/subprocess\.c:|^fuse/notify/notify\.c:.*uv_spawn')
+[ -z "$out" ] || fail "only src/base/process/subprocess.c may start processes:"$'\n'"$out"
 
 # The consensus core is a pure function.
 out=$(grep -rnE --include='*.[ch]' '#include <(uv|time|pthread|unistd|stdio|sys/|rocksdb|fuse)' src/raft 2>&1)

@@ -18,7 +18,7 @@
 #include "../daemon.h"
 #include "../kernel_mount.h"
 #include "../notify/notifier.h"
-#include "../../src/base/inherited.h"
+#include "../../src/base/process/inherited.h"
 #include "../../src/base/log.h"
 #include "../../src/base/time_zone.h"
 #include "../../src/raftctl/delegated/delegated.h"

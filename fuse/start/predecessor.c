@@ -18,7 +18,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
-#include "../../src/base/service_manager.h"
+#include "../../src/base/process/service_manager.h"
 
 /* How long the new process may take from TAKEOVER_PREPARED to TAKEOVER_PAUSE. The old process keeps serving the mount
  * during that time. The second limit applies if the new process must start a node. */

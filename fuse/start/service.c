@@ -13,7 +13,7 @@
 #include "../mountpoint.h"
 #include "../proc/processes.h"
 #include "../../src/base/log.h"
-#include "../../src/base/service_manager.h"
+#include "../../src/base/process/service_manager.h"
 
 /* The names of the descriptors in systemd's descriptor store. They must not change, because later releases look for
  * them, and raftfs@.service uses "device". */

@@ -1,5 +1,5 @@
 /* Lets a mount outlast its raftfs process. Until the next raftfs starts, another process keeps the mount open. That
- * *keeper* is a standby (standby.h), or else the service manager (base/service_manager.h).
+ * *keeper* is a standby (standby.h), or else the service manager (base/process/service_manager.h).
  *
  * The keeper holds a descriptor of /dev/fuse, and a memory file with the mount's state (saved_mount.h). While /dev/fuse
  * is open, system calls in the mount wait instead of failing.

@@ -24,8 +24,8 @@
 #include "../../src/base/clock.h"
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
-#include "../../src/base/service_manager.h"
-#include "../../src/base/subprocess.h"
+#include "../../src/base/process/service_manager.h"
+#include "../../src/base/process/subprocess.h"
 
 #define TICK_MS           500
 #define STOPPED_TICKS_MAX 4u

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 #include "../base/fsdir.h"
-#include "../base/subprocess.h"
+#include "../base/process/subprocess.h"
 
 static _Noreturn void remove_after_parent(const char *path)
 {

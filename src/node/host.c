@@ -6,7 +6,7 @@
 #include "../base/clock.h"
 #include "../base/mem.h"
 #include "../base/no_room.h"
-#include "../base/subprocess.h"
+#include "../base/process/subprocess.h"
 #include "../datadir/backup_report.h"
 #include "../datadir/lock.h"
 

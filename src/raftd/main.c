@@ -7,10 +7,10 @@
 #include <string.h>
 #include <sys/resource.h>
 #include <uv.h>
-#include "../base/inherited.h"
+#include "../base/process/inherited.h"
 #include "../base/network/listen.h"
 #include "../base/log.h"
-#include "../base/service_manager.h"
+#include "../base/process/service_manager.h"
 #include "../base/text.h"
 #include "../base/time_zone.h"
 #include "../config/address_options.h"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <sys/time.h>
 #include <unistd.h>
-#include "../../src/base/subprocess.h"
+#include "../../src/base/process/subprocess.h"
 
 static int run_script(char *script, struct subprocess p)
 {

@@ -11,7 +11,7 @@
 #include <unistd.h>
 #include "../../base/check.h"
 #include "../../base/files.h"
-#include "../../base/inherited.h"
+#include "../../base/process/inherited.h"
 #include "../../base/mem.h"
 #include "../../base/remedy.h"
 #include "../../base/sentence.h"

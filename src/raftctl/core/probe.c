@@ -8,7 +8,7 @@
 #include <unistd.h>
 #include <uv.h>
 #include "../../base/clock.h"
-#include "../../base/subprocess.h"
+#include "../../base/process/subprocess.h"
 
 #define POLL_MS   2u
 #define KILLED_MS 100u /* how long to wait for the end of the child after SIGKILL */

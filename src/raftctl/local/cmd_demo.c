@@ -11,7 +11,7 @@
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
 #include "../../base/network/listen.h"
-#include "../../base/subprocess.h"
+#include "../../base/process/subprocess.h"
 #include "../core/output.h"
 #include "../core/survey.h"
 #include "../keys/calls/value.h"

@@ -12,7 +12,7 @@
 #include "../../base/clock.h"
 #include "../../base/log.h"
 #include "../../base/shell_line.h"
-#include "../../base/subprocess.h"
+#include "../../base/process/subprocess.h"
 #include "../process/process.h"
 #include "../process/supervisor.h"
 #include "cluster.h"

@@ -12,7 +12,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 #include "../../base/no_room.h"
-#include "../../base/service_manager.h"
+#include "../../base/process/service_manager.h"
 
 #define SOCKET_NAME   "notify"
 #define MESSAGE_BYTES 512

@@ -1,4 +1,4 @@
-/* Does for one child process what systemd does for a service (base/service_manager.h). It notes when the child is
+/* Does for one child process what systemd does for a service (base/process/service_manager.h). It notes when the child is
  * ready, stores descriptors for the child's successor, and receives the watchdog messages that show that the child does
  * not hang. */
 #ifndef RFS_RAFTCTL_PROCESS_MANAGER_H

@@ -12,7 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "../../base/files.h"
-#include "../../base/subprocess.h"
+#include "../../base/process/subprocess.h"
 
 void process_find_program(const char *name, char path[PROCESS_PATH_MAX])
 {

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
-#include "../../base/subprocess.h"
+#include "../../base/process/subprocess.h"
 #include "relay.h"
 
 #define START_MS_MAX 1000

@@ -14,9 +14,9 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/files.h"
-#include "../../base/inherited.h"
+#include "../../base/process/inherited.h"
 #include "../../base/minmax.h"
-#include "../../base/subprocess.h"
+#include "../../base/process/subprocess.h"
 #include "../core/ctl.h"
 #include "../process/descendants.h"
 #include "bystander.h"

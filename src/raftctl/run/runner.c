@@ -15,7 +15,7 @@
 #include "../../base/files.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
-#include "../../base/subprocess.h"
+#include "../../base/process/subprocess.h"
 #include "../core/ctl.h"
 #include "../process/descendants.h"
 #include "bystander.h"

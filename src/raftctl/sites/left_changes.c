@@ -6,7 +6,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/log.h"
-#include "../../base/subprocess.h"
+#include "../../base/process/subprocess.h"
 #include "../../datadir/former_data.h"
 #include "../../datadir/lock.h"
 #include "../../datadir/split_files.h"

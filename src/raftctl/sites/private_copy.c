@@ -12,7 +12,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/network/listen.h"
-#include "../../base/subprocess.h"
+#include "../../base/process/subprocess.h"
 #include "../core/output.h"
 #include "../host/state/host.h"
 #include "../host/programs/host_options.h"

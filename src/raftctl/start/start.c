@@ -7,11 +7,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
-#include "../../base/inherited.h"
+#include "../../base/process/inherited.h"
 #include "../../base/log.h"
 #include "../../base/mem.h"
 #include "../../base/shell_line.h"
-#include "../../base/subprocess.h"
+#include "../../base/process/subprocess.h"
 #include "../../base/time_zone.h"
 #include "../core/command.h"
 #include "../core/confirm.h"

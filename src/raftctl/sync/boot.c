@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 #include "../../base/clock.h"
-#include "../../base/service_manager.h"
+#include "../../base/process/service_manager.h"
 #include "systemctl.h"
 
 #define POLL_MS 200

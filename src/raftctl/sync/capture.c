@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/minmax.h"
-#include "../../base/subprocess.h"
+#include "../../base/process/subprocess.h"
 #include "../run/runner.h"
 
 #define TURN_MS     20

@@ -21,7 +21,7 @@
 #include <xxhash.h>
 #include "../../base/clock.h"
 #include "../../base/mem.h"
-#include "../../base/service_manager.h"
+#include "../../base/process/service_manager.h"
 #include "../../sync/board.h"
 #include "../core/identity.h"
 #include "../core/output.h"

@@ -4,8 +4,8 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
-#include "../../base/inherited.h"
-#include "../../base/subprocess.h"
+#include "../../base/process/inherited.h"
+#include "../../base/process/subprocess.h"
 #include "../run/runner.h"
 #include "steps.h"
 

@@ -10,7 +10,7 @@
 #include "../../base/clock.h"
 #include "../../base/mem.h"
 #include "../../base/shell_line.h"
-#include "../../base/subprocess.h"
+#include "../../base/process/subprocess.h"
 #include "../run/runner.h"
 #include "capture.h"
 #include "directory/disk.h"

@@ -9,7 +9,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/mem.h"
-#include "../../base/subprocess.h"
+#include "../../base/process/subprocess.h"
 
 #define ANSWER_MS 10000u
 

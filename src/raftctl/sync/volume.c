@@ -6,7 +6,7 @@
 #include <string.h>
 #include "../../base/clock.h"
 #include "../../base/mountinfo.h"
-#include "../../base/service_manager.h"
+#include "../../base/process/service_manager.h"
 #include "boot.h"
 #include "mount_plan.h"
 #include "path_walk.h"

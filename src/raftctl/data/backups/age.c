@@ -10,7 +10,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 #include "../../../base/mem.h"
-#include "../../../base/subprocess.h"
+#include "../../../base/process/subprocess.h"
 #include "../../../base/text.h"
 #include "../../keys/calls/value.h"
 

@@ -14,7 +14,7 @@
 #include "../../../base/clock.h"
 #include "../../../base/mem.h"
 #include "../../../base/minmax.h"
-#include "../../../base/subprocess.h"
+#include "../../../base/process/subprocess.h"
 #include "../../core/ctl.h"
 
 /* rclone is considered to hang if it prints nothing for this many times its own timeout. One timeout is not enough,

@@ -5,7 +5,7 @@
 #include <time.h>
 #include <unistd.h>
 #include "../../../base/clock.h"
-#include "../../../base/subprocess.h"
+#include "../../../base/process/subprocess.h"
 #include "../../process/process.h"
 #include "host_backup_files.h"
 

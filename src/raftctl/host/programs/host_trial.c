@@ -9,7 +9,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 #include "../../../base/shell_line.h"
-#include "../../../base/subprocess.h"
+#include "../../../base/process/subprocess.h"
 #include "../../process/process.h"
 #include "host_runner.h"
 

@@ -13,8 +13,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "../../../base/clock.h"
-#include "../../../base/service_manager.h"
-#include "../../../base/subprocess.h"
+#include "../../../base/process/service_manager.h"
+#include "../../../base/process/subprocess.h"
 #include "../../process/manager.h"
 #include "../../process/process.h"
 #include "../../process/supervisor.h"

@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
-#include "../../../base/subprocess.h"
+#include "../../../base/process/subprocess.h"
 #include "../../../sync/version.h"
 #include "../../keys/calls/call.h"
 #include "../../keys/calls/list_dir.h"

@@ -9,7 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 #include "../../../base/mem.h"
-#include "../../../base/subprocess.h"
+#include "../../../base/process/subprocess.h"
 
 #define PACKED      ".tar.gz"
 #define ARCHIVE     STATE_ORIGINAL PACKED

@@ -11,7 +11,7 @@
 #include <unistd.h>
 #include "../../../base/mem.h"
 #include "../../../base/mountinfo.h"
-#include "../../../base/subprocess.h"
+#include "../../../base/process/subprocess.h"
 #include "../../../base/text.h"
 #include "writer.h"
 

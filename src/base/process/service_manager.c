@@ -9,9 +9,9 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
-#include "buf.h"
-#include "err.h"
-#include "log.h"
+#include "../buf.h"
+#include "../err.h"
+#include "../log.h"
 
 #define MESSAGE_BYTES 128
 #define WATCHDOG_MS   500u

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
-#include "mem.h"
+#include "../mem.h"
 
 static int *inherited;
 static size_t n_inherited;
