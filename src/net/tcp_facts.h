@@ -7,9 +7,9 @@
 
 /* Set the kernel's part of `facts`. If the kernel does not answer, that part is 0. */
 void tcp_get_facts(int fd, struct link_facts *facts);
-/* The payload of the largest packet that the socket sends; 0: not known. */
 bool tcp_probes_mtu(void);       /* for link_facts.probes_mtu, which tcp_get_facts() only reads */
 bool tcp_waits_for_link(int fd); /* and not only for a process that reads slowly */
+/* The payload of the largest packet that the socket sends; 0: not known. */
 size_t tcp_packet_bytes(int fd);
 
 #endif

@@ -272,6 +272,12 @@ bool replica_is_clone(const struct replica *r)
 
 /* ---- clients ---- */
 
+static void renew_session(struct replica *r, struct replica_client *c, uint64_t session)
+{
+	c->session = session;
+	sessions_heard(r->sessions, session);
+}
+
 struct replica_client *replica_add_client(struct replica *r, void *link, enum fs_right right,
                                           uint64_t id, const char *name)
 {
@@ -393,7 +399,7 @@ static int propose_change(struct replica *r, struct replica_client *c, const str
 	if (refuse_session_without_room(r, c, q))
 		return 0;
 	/* A change that is rejected because of full disks also keeps the session open. */
-	sessions_heard(r->sessions, c->session = q->session);
+	renew_session(r, c, q->session);
 	rc = space_check_change(r->space, q, history_makes_room, r->trimming);
 	if (rc == -ENOSPC)
 		trimming_explain_refusal(r->trimming);
@@ -522,7 +528,7 @@ static void handle_keep_alive(struct replica *r, struct replica_client *c, uint6
 	reply.expired = is_foreign_session(r, c, session) ||
 	                !outline_session_has_client(core_outline(r->core), session);
 	if (!reply.expired)
-		sessions_heard(r->sessions, c->session = session);
+		renew_session(r, c, session);
 	if (!reply.expired && client_caller(c).id != 0 && !core_is_mid_entry(r->core) &&
 	    outline_version(core_outline(r->core)) >= FS_VERSION_0_2 &&
 	    outline_session_caller(core_outline(r->core), session) == 0)
