@@ -157,6 +157,8 @@ const struct kept_plan kept_plans[] = {
         {"hurried_handover", 319, "transfers,founders=5", NULL},
         /* All lines are equally slow, so a handover would only do harm. */
         {"successor_is_as_slow", 385, "transfers,founders=5", NULL},
+        /* Jitter lets one probe show a slow successor as fast. */
+        {"probe_meets_jitter", 158748700583, "transfers,founders=5", NULL},
         /* An urgent version that fails everywhere interrupts the rollout of a good one. */
         {"urgent_version_fails", 228, "plain,sync_turns,sync_edits=0,history,founders=1",
          "returns to the last good version"},

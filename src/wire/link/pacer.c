@@ -69,8 +69,8 @@ void pacer_probe(struct pacer *p, enum link_probe kind, size_t packet_bytes, str
 	}
 }
 
-/* Jitter can delay either mark. So any difference counts, and so does a part of the round trip: the result may be too
- * low, but is seldom too high. */
+/* Jitter can delay either mark. So any difference counts, and so does a part of the round trip. Of the last two probes,
+ * the slower one counts. The result may be too low, but is seldom too high. */
 static void continue_speed_probe(struct pacer *p, uint64_t took_ms, struct buf *out,
                                  uint64_t now_ms)
 {
@@ -82,7 +82,10 @@ static void continue_speed_probe(struct pacer *p, uint64_t took_ms, struct buf *
 		p->speed.full_mark = p->window.n_marks;
 		p->speed.empty_ms = took_ms;
 	} else if (p->window.n_receipts == p->speed.full_mark) {
-		p->speed.kbit_s = (uint32_t)(SPEED_PROBE_BYTES * 8ull / extra_ms + 1);
+		const uint64_t slower_ms = max_u64(extra_ms, p->speed.extra_ms);
+
+		p->speed.kbit_s = (uint32_t)(SPEED_PROBE_BYTES * 8ull / slower_ms + 1);
+		p->speed.extra_ms = extra_ms;
 	}
 }
 

@@ -29,7 +29,7 @@ struct pacer {
 	uint64_t first_probe;  /* the number of its mark; 0: none was sent */
 	struct {
 		uint64_t empty_mark, full_mark; /* their numbers */
-		uint64_t empty_ms;
+		uint64_t empty_ms, extra_ms;
 		uint32_t kbit_s;
 	} speed; /* see LINK_PROBE_SPEED */
 
