@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../../base/minmax.h"
 #include "../../base/mem.h"
 #include "../../base/text.h"
 #include "../core/output.h"
@@ -19,6 +20,9 @@
 /* Limits for the values that are requested at a time. */
 #define VALUES_WINDOW       256u
 #define VALUES_WINDOW_BYTES (16u << 20)
+/* The window starts at this size, and grows by each printed value. Older nodes answer the reads of a round in reverse
+ * order, so the first line waits for the whole first window. */
+#define FIRST_WINDOW_BYTES (128u << 10)
 
 struct listing {
 	struct ctl *ctl;
@@ -212,18 +216,19 @@ static int print_values(struct listing *l, struct rfs_err *err)
 {
 	static struct ctl_call calls[VALUES_WINDOW];
 	size_t started = 0;
-	uint64_t bytes = 0;
+	uint64_t bytes = 0, window_bytes = FIRST_WINDOW_BYTES;
 	int rc = 0;
 
 	for (size_t i = 0; i < l->keys.n && rc == 0 && l->ctl->stdout_error == 0; i++) {
 		struct ctl_call *call = &calls[i % VALUES_WINDOW];
 
 		while (started < l->keys.n && started - i < VALUES_WINDOW &&
-		       bytes < VALUES_WINDOW_BYTES) {
+		       bytes < min_u64(window_bytes, VALUES_WINDOW_BYTES)) {
 			start_value(l->ctl, &calls[started % VALUES_WINDOW], &l->keys.at[started]);
 			bytes += l->keys.at[started++].attr.size;
 		}
 		bytes -= l->keys.at[i].attr.size;
+		window_bytes += l->keys.at[i].attr.size;
 		rc = finish_value(l, call, &l->keys.at[i], err);
 		ctl_call_end(call);
 	}

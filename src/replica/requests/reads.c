@@ -38,7 +38,8 @@ struct batch {
 	bool may_wait; /* it has only renewals of valid cache leases */
 	raft_index index;
 	struct reads_moment started;
-	struct read *reads;
+	struct read *reads; /* in the order of arrival, in which clients need the answers */
+	struct read *last;  /* valid until the round starts */
 	struct batch *prev, *next;
 };
 
@@ -173,7 +174,8 @@ void reads_add(struct reads *rd, struct replica_client *c, const struct wire_req
 	                      .op = fs_op_dup(&r->op)};
 	if (r->op.kind == FS_OP_READ && r->summary_len <= DELTA_SUMMARY_BYTES_MAX)
 		buf_put(&read->summary, r->summary, r->summary_len);
-	LL_PREPEND(b->reads, read);
+	LL_APPEND_ELEM(b->reads, b->last, read);
+	b->last = read;
 }
 
 void reads_start_round(struct reads *rd)

@@ -308,7 +308,8 @@ void past_spans_expect(struct past_spans *s, struct reader page, size_t most)
 		else if (e < end && c.stamp.index > e->index)
 			*e = c.stamp;
 	}
-	/* The first search is requested last, so that the other answers have arrived when it continues. */
+	/* The first search is requested last, so that the other answers have arrived when it continues. Older
+	 * nodes answer in reverse order, which can cost further round trips. */
 	for (size_t i = s->n_expected; i-- > 0;) {
 		const struct when end = end_of_search(&s->expected[i]);
 
