@@ -6,6 +6,7 @@
 #include <string.h>
 #include "../base/check.h"
 #include "../base/mem.h"
+#include "batch.h"
 #include "client_priv.h"
 #include "sessions/lock.h"
 
@@ -160,6 +161,16 @@ void client_take_over(struct client_req *r, uint64_t timeout_ms, void *ctx)
 	if (r->where != REQ_DONE)
 		req_set_deadline(r, timeout_ms);
 	client_schedule(&r->client->core);
+}
+
+void client_add_to_batch(struct client_req *r)
+{
+	r->is_in_batch = true;
+}
+
+void client_restart_batch(struct client *c)
+{
+	c->route.batch_restart_ms = client_now(&c->core);
 }
 
 void client_expire(struct client_req *r)

@@ -2,7 +2,7 @@
  *
  *   holder.h       hold a lock, and know until when it is safe
  *   quorum_signs.h what the cache lease shows about the quorum
- *   calls.c        create and close a client; the functions of client.h
+ *   calls.c        create and close a client; the functions of client.h and batch.h
  *   handover.h     move the session to a client in another process
  *   turn.c         passes the shell's events to the parts, and does the work of each turn
  *   seen.h         notice that the cluster has gone back, and reset the other parts

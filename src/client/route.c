@@ -64,7 +64,8 @@ void route_expire(struct route *rt)
 {
 	while (req_due(rt->requests) <= client_now(rt->core)) {
 		struct client_req *r = rt->requests->deadlines;
-		const uint64_t restart_ms = leader_restart_ms(rt->leader);
+		const uint64_t restart_ms = max_u64(leader_restart_ms(rt->leader),
+		                                    r->is_in_batch ? rt->batch_restart_ms : 0);
 
 		if (r->owner == REQ_OF_CALLER && restart_ms + r->timeout_ms > r->deadline_ms) {
 			req_restart_timeout(r, restart_ms);
@@ -97,6 +98,8 @@ static void finish_request(struct route *rt, struct client_req *r, const struct 
 	struct client_req *lock = r->cancels;
 	uint64_t ino = r->op->ino;
 
+	if (r->is_in_batch)
+		rt->batch_restart_ms = client_now(rt->core);
 	if (owner != REQ_OF_CALLER) {
 		req_drop(r);
 		client_schedule(rt->core);
@@ -152,6 +155,8 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 	rt->protocol_version = reply->protocol_version;
 	HASH_FIND(hh, rt->requests->by_id, &id, sizeof(id), r);
 	lease_take_reply(rt->lease, r != NULL ? r->op : NULL, reply);
+	if (r == NULL && err == 0) /* the batch also waits behind answers to cancelled requests */
+		rt->batch_restart_ms = client_now(rt->core);
 	/* Ignore the reply if the request has ended, or if this node has already answered it. */
 	if (r == NULL || (!req_clear_open(r, l) && r->waits_at != l))
 		return;

@@ -24,6 +24,7 @@ struct route {
 	struct local_cache *local_cache;
 	struct gathering gathering;
 	uint64_t busy_at_ms;
+	uint64_t batch_restart_ms; /* when the timeouts of the batch last restarted (batch.h) */
 	bool stalled; /* requests wait, because the send buffer of a connection is full */
 	/* The cluster's protocol version, according to the latest reply. */
 	uint32_t protocol_version;

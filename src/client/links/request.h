@@ -61,6 +61,7 @@ struct client_req {
 	bool may_cache;            /* the reply may be cached: client_allow_caching() */
 	bool is_bulk;              /* see client_allow_passing() */
 	bool needs_leader;         /* only the leader may answer: client_ask_leader() */
+	bool is_in_batch;          /* see batch.h */
 	bool is_background;        /* see client_set_background() */
 	/* The request goes to the leader, because the node from client_choose() has refused it or does not answer. */
 	bool passed_on;

@@ -5,6 +5,7 @@
 #include "../../base/check.h"
 #include "../../base/hash.h"
 #include "../../base/mem.h"
+#include "../../client/batch.h"
 #include "../../model/op_codec.h"
 
 #define READS_MAX 512u
@@ -65,6 +66,7 @@ void ahead_send(struct early_read **all, struct client *client, const struct fs_
 	fs_op_put(&r->op, op);
 	HASH_ADD_KEYPTR(hh, *all, r->op.data, r->op.len, r);
 	r->call.req = client_submit(client, op, UINT64_MAX, ctl_call_finish, &r->call);
+	client_add_to_batch(r->call.req);
 }
 
 bool ahead_take(struct early_read **all, const struct fs_op *op, uint64_t timeout_ms,

@@ -16,6 +16,7 @@
 #include "../../base/remedy.h"
 #include "../../base/sentence.h"
 #include "../../base/time_zone.h"
+#include "../../client/batch.h"
 #include "../../client/uv/local_source.h"
 #include "../../client/uv/client_uv.h"
 #include "../../tls/host_files.h"
@@ -24,6 +25,8 @@
 
 /* How often to check for Ctrl-C: poll(2) does not notice a signal that arrives just before it. */
 #define INTERRUPT_TURN_MS 100
+/* If poll(2) returns this much too late, the process was stopped, as by Ctrl-Z. */
+#define STOPPED_MS 500u
 /* With a shorter --timeout, there is no time to wait for a former leader that is silent now. */
 #define LIKELY_LEADER_TIMEOUT_MS_MIN 1000u
 
@@ -437,6 +440,17 @@ void ctl_forget_interrupt(void)
 
 /* ---- turns ---- */
 
+static void run_loop_after_poll(struct ctl *ctl, int poll_ms)
+{
+	const uint64_t began_ms = uv_now(ctl->loop);
+
+	uv_update_time(ctl->loop);
+	if (ctl->client != NULL && poll_ms >= 0 &&
+	    uv_now(ctl->loop) - began_ms > (uint64_t)poll_ms + STOPPED_MS)
+		client_restart_batch(ctl->client);
+	(void)uv_run(ctl->loop, UV_RUN_NOWAIT);
+}
+
 int ctl_poll(struct ctl *ctl, int fd, int ms)
 {
 	/* Do not use uv_poll: it would make `fd` non-blocking, also for other processes that use
@@ -456,7 +470,7 @@ int ctl_poll(struct ctl *ctl, int fd, int ms)
 	}
 	n = poll(fds, 2, ms);
 	if (ctl->loop != NULL)
-		(void)uv_run(ctl->loop, UV_RUN_NOWAIT);
+		run_loop_after_poll(ctl, ms);
 	return n > 0 ? fds[0].revents : 0;
 }
 

@@ -23,8 +23,6 @@ static int ask_cluster(struct deploy *d)
 		if (n == 0 || key[n] == '/' || key[n] == '\0')
 			ctl_resolve_ahead(d->ctl, key, n);
 	rc = own_rights_get(d->ctl, &d->rights);
-	d->x->plan.rules = d->rights.table;
-	d->x->plan.history = &d->history;
 	if (rc == 0 && client_protocol_version(d->ctl->client) < FEATURE_DEPLOY)
 		return old_protocol_error(
 		        d->ctl,

@@ -18,6 +18,7 @@
 
 #include "../../model/deploy.h"
 #include "../data/archives/archive.h"
+#include "../keys/calls/list_dir.h"
 #include "../keys/calls/own_rights.h"
 #include "../keys/calls/pipeline.h"
 #include "spool.h"
@@ -147,6 +148,8 @@ void deploy_free_readings(struct deploy *d);
 /* Add the deployed directory and those above it to both trees, and set d->top. */
 int deploy_find_top(struct deploy *d);
 int deploy_read_target(struct deploy *d);
+/* Like ctl_list_next_ahead() for the listing of the key `dir`, but skips excluded directories. */
+void deploy_list_next_ahead(struct deploy *d, const char *dir, struct ctl_dir *list, size_t i);
 int deploy_read_source(struct deploy *d, int fd);
 /* Whether `test` is true for `e` or a directory above it. A tar file also lists the files in an excluded directory. */
 bool deploy_any_level(struct deploy *d, struct archive_entry *e,

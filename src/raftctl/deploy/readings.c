@@ -207,7 +207,7 @@ static int try_target(struct deploy *d, const char *dir, uint64_t ino, unsigned 
 		const struct ctl_entry *e = &list.at[i];
 		char *key = mem_printf("%s%s%s", dir, depth > 0 ? "/" : "", e->name);
 
-		ctl_list_next_ahead(d->ctl, &list, i);
+		deploy_list_next_ahead(d, dir, &list, i);
 		if (!try_name(d, fs_str_of(key), S_ISDIR(e->attr.mode)) && S_ISDIR(e->attr.mode))
 			rc = try_target(d, key, e->attr.ino, depth + 1);
 		free(key);

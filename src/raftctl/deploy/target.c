@@ -1,11 +1,31 @@
 /* Reads the directory that a deployment will change. */
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
+#include "../../base/mem.h"
 #include "../core/identity.h"
 #include "../keys/calls/list_dir.h"
 #include "deploy.h"
 
 static int list_target_dir(struct deploy *d, struct tree_name *dir);
+
+void deploy_list_next_ahead(struct deploy *d, const char *dir, struct ctl_dir *list, size_t i)
+{
+	if (i < list->n_ahead)
+		return;
+	for (size_t sent = 0; i < list->n && sent < CTL_DIRS_AHEAD; i++) {
+		const struct ctl_entry *e = &list->at[i];
+		char *key;
+
+		if (!S_ISDIR(e->attr.mode))
+			continue;
+		key = mem_printf("%s%s%s", dir, dir[0] != '\0' ? "/" : "", e->name);
+		if (!deploy_is_excluded(d, fs_str_of(key), true))
+			sent += ctl_list_ahead(d->ctl, &e->attr);
+		free(key);
+	}
+	list->n_ahead = i;
+}
 
 static int add_old_name(struct deploy *d, struct tree_name *dir, const struct ctl_entry *e)
 {
@@ -39,7 +59,7 @@ static int list_target_dir(struct deploy *d, struct tree_name *dir)
 	rc = ctl_list_dir(d->ctl, dir->file->attr.ino, &list);
 	status = rc == 0 ? CTL_DONE : deploy_failed(d, dir, rc);
 	for (size_t i = 0; status == CTL_DONE && i < list.n; i++) {
-		ctl_list_next_ahead(d->ctl, &list, i);
+		deploy_list_next_ahead(d, dir->key, &list, i);
 		status = add_old_name(d, dir, &list.at[i]);
 	}
 	ctl_dir_free(&list);

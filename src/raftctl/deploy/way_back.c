@@ -141,7 +141,7 @@ static int read_unchanged(struct deploy *d, struct deploy *back, struct tree_nam
 		const bool has_stayed = before != NULL && trees_is_dir(name) &&
 		                        before->file->attr.ino == e->attr.ino;
 
-		ctl_list_next_ahead(d->ctl, &list, i);
+		deploy_list_next_ahead(d, dir->key, &list, i);
 		name->file->is_spared |=
 		        deploy_is_excluded(d, fs_str_of(name->key), trees_is_dir(name));
 		if (name->file->is_spared)

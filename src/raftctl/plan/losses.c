@@ -1,6 +1,7 @@
 /* Asks the cluster what its history keeps, and whether it has room for the contents that a command will end. */
 #include "../core/survey.h"
 #include "../../model/features.h"
+#include "../keys/calls/call.h"
 #include "../keys/calls/own_rights.h"
 #include "../keys/calls/point.h"
 #include "plan.h"
@@ -15,16 +16,16 @@
 #define SURVEY_BYTES (1u << 20)
 
 /* If the history has no room for `bytes` more of old file contents, returns the reason. Otherwise returns NULL. Sets
- * *keeps_some if a part of the contents will fit. */
+ * *keeps_some if a part of the contents will fit. `s` is a survey that was started, or NULL. */
 static const char *find_shortage(const struct plan *plan, const struct past_status *history,
-                                 uint64_t bytes, bool *keeps_some)
+                                 const struct survey *s, uint64_t bytes, bool *keeps_some)
 {
-	const bool surveys = plan->needs_no_room || bytes > SURVEY_BYTES;
-	const struct survey *s = surveys ? ctl_survey(plan->ctl, SURVEY_MS, GRACE_MS) : NULL;
 	const char *why = history->is_full ? "the history is full" : NULL;
 	uint64_t bytes_max = history->bytes_max;
 
-	for (size_t i = 0; surveys && i < s->n; i++) {
+	while (s != NULL && s->pending > 0 && !ctl_interrupted())
+		ctl_turn(plan->ctl, SURVEY_MS);
+	for (size_t i = 0; s != NULL && i < s->n; i++) {
 		const struct wire_status *st = &s->nodes[i].status;
 
 		if (!s->nodes[i].reachable || st->leader_id != st->node_id)
@@ -34,7 +35,6 @@ static const char *find_shortage(const struct plan *plan, const struct past_stat
 		if (st->history.bytes_max != 0)
 			bytes_max = st->history.bytes_max;
 	}
-	ctl_surveys_end(plan->ctl);
 	if (why != NULL || history->bytes + bytes <= bytes_max || bytes < bytes_max / SMALL_PART)
 		return why;
 	*keeps_some = true;
@@ -45,42 +45,47 @@ static const char *find_shortage(const struct plan *plan, const struct past_stat
 	               : NULL;
 }
 
+static bool needs_survey(const struct plan *plan)
+{
+	uint64_t bytes = 0;
+
+	for (const struct plan_file *f = plan->files; f < plan->files + plan->n; f++)
+		bytes += (f->effects & PLAN_ENDS_CONTENTS) != 0 ? f->size : 0;
+	return !plan->has_snapshot && bytes > (plan->needs_no_room ? 0 : SURVEY_BYTES);
+}
+
 /* If the history is off for the whole cluster, no loss is reported, because users then do not expect to get old
  * contents back. */
-static void mark_losses(struct plan *plan, const struct access_table *rules,
-                        const struct past_status *history)
+int plan_find_losses(struct plan *plan)
 {
 	struct plan_file *const end = plan->files + plan->n;
-	const uint64_t bytes =
-	        history->mode != PAST_OFF ? plan_judge_losses(plan, rules, history->mode) : 0;
+	struct past_status history = {.mode = PAST_OFF};
+	const struct survey *survey =
+	        needs_survey(plan) ? ctl_survey_start(plan->ctl, SURVEY_MS, GRACE_MS) : NULL;
+	struct own_rights rights;
+	const char *shortage;
 	bool keeps_some = false;
-	const char *shortage = bytes > 0 && !plan->has_snapshot
-	                               ? find_shortage(plan, history, bytes, &keeps_some)
-	                               : NULL;
+	uint64_t bytes = 0;
+	int rc;
 
+	/* The rules and the history may have changed while the command read its source, or waited for the user. */
+	if (client_protocol_version(plan->ctl->client) >= FEATURE_HISTORY)
+		ctl_send_ahead(plan->ctl, &(struct fs_op){.kind = FS_OP_PAST_LIST});
+	rc = own_rights_get(plan->ctl, &rights);
+	if (rc == 0 && client_protocol_version(plan->ctl->client) >= FEATURE_HISTORY)
+		rc = ctl_past_status(plan->ctl, &history);
+	if (rc == 0 && history.mode != PAST_OFF)
+		bytes = plan_judge_losses(plan, rights.table, history.mode);
+	shortage = bytes > 0 && !plan->has_snapshot
+	                   ? find_shortage(plan, &history, survey, bytes, &keeps_some)
+	                   : NULL;
 	for (struct plan_file *f = plan->files; f < end; f++) {
 		if (f->loss != NULL || (f->effects & PLAN_ENDS_CONTENTS) == 0 || f->size == 0)
 			continue;
 		f->loss = shortage;
 		f->may_stay = keeps_some;
 	}
-}
-
-int plan_find_losses(struct plan *plan)
-{
-	struct past_status history = {.mode = PAST_OFF};
-	struct own_rights rights;
-	int rc;
-
-	if (plan->rules != NULL) {
-		mark_losses(plan, plan->rules, plan->history);
-		return 0;
-	}
-	rc = own_rights_get(plan->ctl, &rights);
-	if (rc == 0 && client_protocol_version(plan->ctl->client) >= FEATURE_HISTORY)
-		rc = ctl_past_status(plan->ctl, &history);
-	if (rc == 0)
-		mark_losses(plan, rights.table, &history);
+	ctl_surveys_end(plan->ctl);
 	own_rights_free(&rights);
 	return rc;
 }

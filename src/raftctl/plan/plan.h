@@ -58,9 +58,6 @@ static inline bool plan_is_guarded(const struct plan_file *f)
  * elsewhere. */
 struct plan {
 	struct ctl *ctl;
-	/* The rules and the state of the history, if the command has read them already. Both or none are NULL. */
-	const struct access_table *rules;
-	const struct past_status *history;
 	/* Even a script with a terminal must answer, because every release of the command has asked (confirm.h). */
 	bool asks_scripts;
 	/* The command has read its data from standard input, so the user's answer must be read from /dev/tty. */

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
+#include "../../../client/batch.h"
 #include "../../../client/uv/local_source.h"
 #include "../../../model/key_table.h"
 #include "../../../model/op_codec.h"
@@ -60,6 +61,7 @@ void ctl_start(struct ctl *ctl, struct ctl_call *call, const struct fs_op *op)
 	if (ahead_take(&ctl->ahead, &sent, ctl->timeout_ms, call))
 		return;
 	call->req = client_submit(ctl->client, &sent, ctl->timeout_ms, ctl_call_finish, call);
+	client_add_to_batch(call->req);
 	if (fs_op_is_write(op->kind)) {
 		client_set_uid(call->req, getuid());
 		client_set_source(call->req, local_source_of_raftctl());
@@ -68,6 +70,10 @@ void ctl_start(struct ctl *ctl, struct ctl_call *call, const struct fs_op *op)
 
 int ctl_wait(struct ctl *ctl, struct ctl_call *call)
 {
+	if (!call->done) { /* the command may have been blocked since ctl_start(), as by a pager */
+		uv_update_time(ctl->loop);
+		client_restart_batch(ctl->client);
+	}
 	while (!call->done) {
 		ctl_turn(ctl, TURN_MS);
 		if (call->done || !ctl_interrupted())

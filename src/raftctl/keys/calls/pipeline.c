@@ -2,6 +2,7 @@
 #include "pipeline.h"
 
 #include <errno.h>
+#include "../../../client/batch.h"
 
 /* The most bytes that all unanswered reads may request together. A node may answer all these reads at once, and its
  * other clients wait meanwhile. */
@@ -33,8 +34,10 @@ int pipeline_send(struct pipeline *p, const struct fs_op *op, pipeline_take_fn *
 	p->bytes += slot->bytes;
 	p->n_sent++;
 	ctl_start(p->ctl, &slot->call, op);
-	if (p->n_sent % SENT_TOGETHER == 0 && p->ctl->loop != NULL)
+	if (p->n_sent % SENT_TOGETHER == 0 && p->ctl->loop != NULL) {
+		client_restart_batch(p->ctl->client);
 		(void)uv_run(p->ctl->loop, UV_RUN_NOWAIT);
+	}
 	return 0;
 }
 

@@ -281,8 +281,6 @@ int undo_begin(struct undo *u, struct ctl *ctl)
 		return rc;
 	if ((rc = read_borders(u)) != 0)
 		return ctl_past_failed(ctl, "", rc, false);
-	u->plan.rules = u->rights.table;
-	u->plan.history = &u->history;
 	u->version = ctl->client != NULL ? client_protocol_version(ctl->client) : FS_VERSION_MAX;
 	trees_begin(&u->trees);
 	undo_file(u->trees.present.root->file)->point = PAST_NOW;
