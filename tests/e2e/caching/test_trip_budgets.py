@@ -1,6 +1,9 @@
 """Common operations have a budget of round trips, of bytes on the network, and of the leader's calls of fsync.
 
-A busy machine and periodic traffic can only raise these counts, so the lowest of a few attempts counts."""
+A busy machine and periodic traffic can only raise these counts, so the lowest of a few attempts counts.
+
+A new connection starts with a window as small as that of TCP. So the 100 KB of a tree add one round trip to a download,
+and two to an upload. On a real link, the slow start of TCP takes these round trips anyway."""
 
 import os
 import re
@@ -138,9 +141,9 @@ def test_commands_for_keys_on_three_nodes_with_tls(env):
 def test_commands_that_read_a_tree(env):
     with env.cluster(n=1) as cluster, metered(env, cluster) as meter:
         cluster.ctl("deploy", make_tree(env.dir / "conf"), "app")
-        meter.command("show app", Cost(6, 125_000, 0))
-        meter.command(f"export {env.dir}/exported{{}} app", Cost(5, 135_000, 0))
-        meter.command(f"sync app {env.dir}/copy{{}} --once", Cost(10, 140_000, 0))
+        meter.command("show app", Cost(7, 125_000, 0))
+        meter.command(f"export {env.dir}/exported{{}} app", Cost(6, 135_000, 0))
+        meter.command(f"sync app {env.dir}/copy{{}} --once", Cost(11, 140_000, 0))
 
 
 @limit(90)
@@ -156,7 +159,7 @@ def test_commands_that_change_a_tree_or_read_its_history(env):
             edit(n)
             cluster.ctl("deploy", conf, f"undone{n}")
 
-        meter.command(f"deploy {conf} app{{}}", Cost(6, 115_000, 4))
+        meter.command(f"deploy {conf} app{{}}", Cost(8, 115_000, 4))
         meter.command(f"deploy {conf} app0", Cost(9, 17_000, 4), edit)
         for n in range(10):
             cluster.ctl("set", f"app0/d{n % 5}/f{n}", "new")

@@ -1,12 +1,9 @@
-"""What keeps one run of raftctl short: few libraries, one TLS handshake and few round trips. No test measures time."""
+"""What keeps one run of raftctl short: few libraries and one TLS handshake. test_trip_budgets.py counts the round trips. No test measures time."""
 
 import os
 import re
-import select
 import shutil
-import socket
 import subprocess
-import threading
 import urllib.request
 from pathlib import Path
 
@@ -61,28 +58,6 @@ def test_a_delegated_command_keeps_the_name_and_the_open_files_of_raftctl(env, s
     equal((shell.returncode, copy.read_text()), (0, shared.cluster.toml.read_text()), "the exit code and the value")
 
 
-def count_round_trips(host, *args):
-    """Run raftctl through a relay to the node of `host`. Returns how often raftctl has waited for the node."""
-    senders = []
-
-    def relay(listener):
-        name, port = host.address.split(":")
-        with listener.accept()[0] as client, socket.create_connection((name, int(port))) as node:
-            while True:
-                for end in select.select([client, node], [], [])[0]:
-                    if not (data := end.recv(65536)):
-                        return
-                    senders.append("c" if end is client else "n")
-                    (node if end is client else client).sendall(data)
-
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        thread = threading.Thread(target=relay, args=[listener], daemon=True)
-        thread.start()
-        host.ctl("--endpoint", f"127.0.0.1:{listener.getsockname()[1]}", *args)
-        thread.join(slow(10))
-    return "".join(senders).count("cn")
-
-
 def count_connections(host):
     port = re.search(r"metrics_port = (\d+)", host.toml.read_text())[1]
     with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=slow(5)) as answer:
@@ -90,14 +65,10 @@ def count_connections(host):
 
 
 @limit(90)
-def test_one_command_needs_one_handshake_and_few_round_trips(env):
+def test_one_command_needs_one_handshake(env):
     """A run that the machine delays asks for the leader again, and connects to all nodes. So each count may be repeated."""
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         a = cluster.host("a").init()
-        # the handshake, the hello and the status; then the session with the version, the change, and the end of the session
-        wait_for(lambda: count_round_trips(a, "set", "color", "blue") == 6, 15, "set to need 6 round trips")
-        wait_for(lambda: count_round_trips(a, "get", "color") == 4, 15, "get to need 4 round trips")
-
         b = cluster.host("b").join(a.invitation)
 
         def count_handshakes():
