@@ -30,6 +30,11 @@ void net_conn_probe(struct net_conn *c, enum link_probe kind)
 		            uv_now(c->loop));
 }
 
+size_t net_conn_incomplete_bytes(const struct net_conn *c)
+{
+	return pacer_incomplete_bytes(&c->pacer);
+}
+
 uint64_t net_conn_progress(const struct net_conn *c)
 {
 	return c->pacer.moved_bytes + c->pacer.reports;

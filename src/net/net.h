@@ -214,6 +214,7 @@ void net_conn_close(struct net_conn *c);
 struct link_facts net_conn_facts(const struct net_conn *c); /* all but `end_code` */
 /* A number that rises with link_facts.moved_bytes and reports. It needs no system call. */
 uint64_t net_conn_progress(const struct net_conn *c);
+size_t net_conn_incomplete_bytes(const struct net_conn *c); /* pacer_incomplete_bytes() */
 /* See pacer_probe() and pacer_report_progress(); net_conn_flush() must follow. Both do nothing if the peer's release is
  * older than 1.1.0. */
 void net_conn_probe(struct net_conn *c, enum link_probe kind);

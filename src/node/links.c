@@ -58,6 +58,17 @@ static uint64_t get_moved_bytes(void *node, void *link)
 	return link != n->api ? net_conn_progress(c->net) : 0;
 }
 
+static uint64_t get_arrived_bytes(void *node, raft_id id)
+{
+	const struct node *n = node;
+	uint64_t bytes = 0;
+
+	for (const struct node_conn *c = n->conns; c != NULL; c = c->next)
+		if (c->peer_id == id)
+			bytes += net_conn_incomplete_bytes(c->net);
+	return bytes;
+}
+
 const struct replica_links node_links = {
         .facts = get_facts,
         .backlog = get_backlog,
@@ -65,4 +76,5 @@ const struct replica_links node_links = {
         .reconnect = close_stuck_conn,
         .report_progress = report_progress,
         .moved_bytes = get_moved_bytes,
+        .arrived_bytes = get_arrived_bytes,
 };

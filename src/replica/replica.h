@@ -85,6 +85,7 @@ struct replica_links {
 	void (*reconnect)(void *ctx, raft_id id);          /* replica_lost_node() follows later */
 	void (*report_progress)(void *ctx, void *link);    /* pacer_report_progress() to a client */
 	uint64_t (*moved_bytes)(void *ctx, void *link);    /* of a client: see struct link_facts */
+	uint64_t (*arrived_bytes)(void *ctx, raft_id id);  /* pacer_incomplete_bytes(), from a node */
 };
 
 /* The functions that a replica calls. Messages and configurations are borrowed during the call. */

@@ -159,6 +159,9 @@ const struct kept_plan kept_plans[] = {
         {"successor_is_as_slow", 385, "transfers,founders=5", NULL},
         /* Jitter lets one probe show a slow successor as fast. */
         {"probe_meets_jitter", 158748700583, "transfers,founders=5", NULL},
+        /* The heartbeats wait behind the first large entry on a slow line. */
+        {"heartbeats_behind_first_entry", 353202396982, "transfers,founders=5", NULL},
+        {"election_during_first_entry", 353202399010, "transfers,founders=5", NULL},
         /* An urgent version that fails everywhere interrupts the rollout of a good one. */
         {"urgent_version_fails", 228, "plain,sync_turns,sync_edits=0,history,founders=1",
          "returns to the last good version"},

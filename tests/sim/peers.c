@@ -120,6 +120,14 @@ static void close_stuck_pipe(void *node, raft_id id)
 	pipe_end(peer_of(node, id)->pipe, -ETIMEDOUT);
 }
 
+static uint64_t get_arrived_bytes(void *node, raft_id id)
+{
+	const struct sim_node *v = node;
+	const struct sim_peer *p = peer_of(&v->sim->nodes[id - 1], v->id);
+
+	return p->pipe != NULL ? pipe_incomplete_bytes(p->pipe) : 0;
+}
+
 const struct replica_links peers_links = {
         .facts = get_facts,
         .backlog = get_backlog,
@@ -127,4 +135,5 @@ const struct replica_links peers_links = {
         .reconnect = close_stuck_pipe,
         .report_progress = tcp_report_progress,
         .moved_bytes = tcp_moved_bytes,
+        .arrived_bytes = get_arrived_bytes,
 };

@@ -337,6 +337,11 @@ uint64_t pipe_moved_bytes(const struct pipe *p)
 	return p->flows[1].pacer.moved_bytes;
 }
 
+size_t pipe_incomplete_bytes(const struct pipe *p)
+{
+	return pacer_incomplete_bytes(&p->flows[1].pacer);
+}
+
 struct backlog *pipe_backlog(struct pipe *p, unsigned end)
 {
 	return &p->flows[end].pacer.backlog;

@@ -29,6 +29,7 @@ void pipe_send(struct pipe *p, unsigned from_end, enum frame_type type, const vo
 void pipe_probe(struct pipe *p, enum link_probe kind); /* from end 0 */
 void pipe_report_progress(struct pipe *p);             /* from end 1 */
 uint64_t pipe_moved_bytes(const struct pipe *p);       /* at end 1 */
+size_t pipe_incomplete_bytes(const struct pipe *p);    /* at end 1 */
 struct backlog *pipe_backlog(struct pipe *p, unsigned end);
 struct link_facts pipe_facts(const struct pipe *p); /* at end 0 */
 

@@ -77,6 +77,14 @@ void peer_health_set_slack(struct peer_health *ph, raft_id id, uint32_t slack_ms
 			p->slack_ms = slack_ms;
 }
 
+uint64_t peer_health_silence_ms(const struct peer_health *ph, raft_id id)
+{
+	for (const struct peer *p = ph->peers; p < ph->peers + WIRE_CONTACTS_MAX; p++)
+		if (p->id == id)
+			return core_raft_ms(ph->core) - p->heard_ms;
+	return 0;
+}
+
 bool peer_health_is_recent(const struct peer_health *ph, raft_id id, uint64_t heard_ms)
 {
 	uint64_t limit_ms = SILENT_MS + core_opts(ph->core)->raft.election_max_ms;

@@ -20,6 +20,8 @@ void peer_health_forget(struct peer_health *ph, raft_id id);
 /* Node `id` may be silent for this much longer, because its link is poor. */
 void peer_health_set_slack(struct peer_health *ph, raft_id id, uint32_t slack_ms);
 
+/* The time since the last message of node `id`, or 0 if none has arrived. */
+uint64_t peer_health_silence_ms(const struct peer_health *ph, raft_id id);
 /* Whether node `id` still counts as running if its last message arrived at `heard_ms`, on the clock of core_raft_ms(). */
 bool peer_health_is_recent(const struct peer_health *ph, raft_id id, uint64_t heard_ms);
 /* Get the nodes from which messages arrive. Returns their number. */

@@ -13,6 +13,7 @@
 #define SPEED_PROBE_MS    2000u
 #define SPEED_WAIT_MS     6000u
 #define MEASURABLE_KBIT_S 2000u /* a probe of a long link shows no more, however fast it is */
+#define OVERDUE_MS        (QUALITY_SAMPLE_MS + BACKLOG_CONGESTED_MS) /* a heartbeat behind arriving data */
 #define LAST_WORD_MS      20000u
 /* The pause between two transfers of the leadership doubles, because a slow disk may send the leadership back. */
 #define HANDOVER_PAUSE_MS  2000u
@@ -37,6 +38,7 @@ struct peer_links {
 	struct peer_health *health;
 	struct peer_link links[RAFT_MEMBERS_MAX];
 	uint64_t due_ms;
+	uint64_t arrived_bytes, trickles_until_ms; /* see watch_leaders_data() */
 	raft_id successor; /* of this leader, whose links are poor; 0: none */
 	uint64_t handover_ms, pause_ms;
 	uint64_t wait_until_ms; /* see wait_for_followers(); 0: no wait has begun */
@@ -208,6 +210,21 @@ static void follow_members(struct peer_links *pl)
 			pl->links[find_slot(pl, 0)] = (struct peer_link){.id = ids[i]};
 }
 
+/* When the leader first fills a slow link, its heartbeats wait behind the data, and so does its report about that link.
+ * So a follower waits longer if pieces of a frame arrive while a heartbeat is overdue. */
+static void watch_leaders_data(struct peer_links *pl)
+{
+	const struct replica_shell *sh = core_shell(pl->core);
+	const raft_id leader = core_status(pl->core).leader;
+	const uint64_t before = pl->arrived_bytes;
+
+	if (leader == 0 || leader == core_id(pl->core))
+		return;
+	pl->arrived_bytes = sh->links->arrived_bytes(sh->ctx, leader);
+	if (pl->arrived_bytes > before && peer_health_silence_ms(pl->health, leader) > OVERDUE_MS)
+		pl->trickles_until_ms = core_now_ms(pl->core) + QUALITY_SLACK_POOR_MS;
+}
+
 /* A follower waits only for its leader, so a poor link to a third node delays no failover. No voter waits for a
  * standby. */
 static uint32_t choose_raft_slack_ms(const struct peer_links *pl)
@@ -216,7 +233,9 @@ static uint32_t choose_raft_slack_ms(const struct peer_links *pl)
 	uint64_t most_ms = 0;
 
 	if (leader != 0 && leader != core_id(pl->core))
-		return peer_links_slack_ms(pl, leader);
+		return (uint32_t)max_u64(
+		        peer_links_slack_ms(pl, leader),
+		        core_now_ms(pl->core) < pl->trickles_until_ms ? QUALITY_SLACK_POOR_MS : 0);
 	for (const struct peer_link *l = pl->links; l < pl->links + RAFT_MEMBERS_MAX; l++)
 		if (l->id != 0 && core_version_of(pl->core, l->id) != 0 &&
 		    !raft_conf_is_standby(core_conf(pl->core), l->id))
@@ -491,6 +510,7 @@ bool peer_links_work(struct peer_links *pl)
 	for (struct peer_link *l = pl->links; l < pl->links + RAFT_MEMBERS_MAX; l++)
 		if (l->id != 0)
 			watch_link(pl, l);
+	watch_leaders_data(pl);
 	raft_set_slack(core_raft(pl->core), choose_raft_slack_ms(pl));
 	if (!is_sending_reliably(pl))
 		pl->wait_until_ms = 0;
