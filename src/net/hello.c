@@ -58,6 +58,14 @@ static void make_printable(char *s)
 			*s = '?';
 }
 
+/* Call this only when the server is identified. */
+static void put_first_requests(struct net_conn *c)
+{
+	if (c->self->status_request.id != 0)
+		wire_put(&c->out, FRAME_STATUS_REQUEST, &c->self->status_request);
+	buf_put(&c->out, c->self->first_frames.data, c->self->first_frames.len);
+}
+
 static void hello_send(struct net_conn *c)
 {
 	const struct versions own = own_versions(c->self, &c->self->hello);
@@ -78,10 +86,8 @@ static void hello_send(struct net_conn *c)
 		wire_put(&c->out, FRAME_SPLIT, c->self->split);
 	else
 		wire_put(&c->out, FRAME_HELLO, &h);
-	if (c->self->status_request.id != 0)
-		wire_put(&c->out, FRAME_STATUS_REQUEST, &c->self->status_request);
 	if (c->tls != NULL)
-		buf_put(&c->out, c->self->first_frames.data, c->self->first_frames.len);
+		put_first_requests(c);
 	conn_write_out(c);
 }
 
@@ -445,8 +451,8 @@ static void handle_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 		        (unsigned long long)r->node_id);
 	else if (check_peer_allowed(c->self, r->node_id, r->incarnation, &err) != 0)
 		conn_fail(c, err.code, "%s", err.msg);
-	if (c->state == CONN_HELLO && c->tls == NULL && c->self->first_frames.len > 0) {
-		buf_put(&c->out, c->self->first_frames.data, c->self->first_frames.len);
+	if (c->state == CONN_HELLO && c->tls == NULL) {
+		put_first_requests(c);
 		conn_write_out(c);
 	}
 	if (c->state != CONN_HELLO)

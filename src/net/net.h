@@ -76,7 +76,7 @@ struct net_identity {
 	struct wire_recovery recovery;
 	void (*on_recovery)(void *ctx, uint64_t id, const struct wire_recovery *recovery);
 	raft_term last_term; /* see replica_side_term(); 0: a client */
-	/* If its id is not 0, this follows the hello at once, so that both answers arrive together. */
+	/* If its id is not 0, this is sent before `first_frames`. */
 	struct wire_status_request status_request;
 	/* Frames that follow the hello at once if TLS has identified the server, and otherwise its answer. */
 	struct buf first_frames;

@@ -58,7 +58,7 @@ class Meter:
         """{} in `words` is the number of the attempt."""
         if self.cluster.tls:  # the handshake adds no round trip if the client knows where to send its first requests
             nodes = len(self.cluster.ids)
-            budget = budget._replace(trips=budget.trips + (nodes > 1 or words == "status"), bytes=budget.bytes + 7000 * nodes)
+            budget = budget._replace(trips=budget.trips + (nodes > 1 and words != "status"), bytes=budget.bytes + 7000 * nodes)
         self.check(f"raftctl {words}", budget, lambda n: self.cluster.ctl(
             "--cluster", self.toml, *self.certificate, *words.format(n).split(), alone="bare"), prepare)
 
@@ -114,7 +114,7 @@ def check_commands_for_keys(meter):
     nodes = len(meter.cluster.ids)
     meter.command("set color blue", Cost(3, 1000 + 1500 * nodes, 3))
     meter.command("get color", Cost(2, 500 + 1500 * nodes, 0))
-    meter.command("status", Cost(2, 500 + 3000 * nodes, 0))
+    meter.command("status", Cost(3, 500 + 3000 * nodes, 0))
     meter.command("lock run job{} -- true", Cost(7, 3000 + 1500 * nodes, 5))
 
 
