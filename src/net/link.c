@@ -57,7 +57,8 @@ void conn_end_if_clogged(struct net_conn *c)
 	if (!window_is_clogged(&c->pacer.window) || !tcp_waits_for_link(conn_fd(c)))
 		return;
 	conn_drop_unsent(c);
-	conn_fail(c, -ETIMEDOUT, "the link has become slow, and large data blocks this connection");
+	conn_fail(c, -ECONNABORTED,
+	          "the link has become slow, and large data blocks this connection");
 }
 
 void net_conn_give_up(struct net_conn *c)

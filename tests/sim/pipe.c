@@ -181,7 +181,7 @@ static void take_frame(struct flow *f, struct frame frame)
 	if (rc > 0)
 		p->handler->on_frame(p->ctx, f != p->flows, &frame);
 	else if (window_is_clogged(&back->pacer.window))
-		pipe_end(p, -ETIMEDOUT);
+		pipe_end(p, -ECONNABORTED);
 	else
 		flush_soon(back);
 	buf_free(&whole);

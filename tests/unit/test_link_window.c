@@ -212,6 +212,23 @@ START_TEST(test_both_ends_see_progress_on_a_link_that_has_become_slow_during_a_p
 }
 END_TEST
 
+START_TEST(test_a_burst_into_a_link_that_has_become_slow_extends_the_timeouts_at_once)
+{
+	struct window w = {.uplink = &(struct uplink){0},
+	                   .peak_bytes = 1000000,
+	                   .round_trip_ms = 2,
+	                   .n_marks = 1,
+	                   .n_receipts = 1};
+	struct receipt r;
+
+	for (w.sent = 5000; w.sent < 250000; w.sent += 5000)
+		window_add_mark(&w, 1000);
+	w.uplink->loaded_ms = 1000;
+	ck_assert(window_take_receipt(&w, _i == 0 ? 1003 : 1080, &r));
+	ck_assert_uint_eq(w.burst_queue_ms / 1000, _i == 0 ? 0 : 3);
+}
+END_TEST
+
 START_TEST(test_the_window_grows_after_the_route_has_become_longer)
 {
 	begin(1, FAST, CONNECTIONS);
@@ -248,6 +265,9 @@ int main(void)
 	               test_both_ends_see_progress_on_a_link_that_has_become_slow_during_a_pause);
 	tcase_add_test(t, test_the_window_grows_after_the_route_has_become_longer);
 	tcase_add_loop_test(t, test_a_probe_tells_a_slow_link_from_a_fast_one, 0, 2);
+	tcase_add_loop_test(
+	        t, test_a_burst_into_a_link_that_has_become_slow_extends_the_timeouts_at_once, 0,
+	        2);
 	suite_add_tcase(s, t);
 	srunner_run_all(sr, CK_ENV);
 	failed = srunner_ntests_failed(sr);

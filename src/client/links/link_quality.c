@@ -66,8 +66,8 @@ uint64_t links_progress_ms(const struct links *ls)
 /* A handshake causes no turn of the client, and so no sample. */
 static uint32_t present_slack_ms(const struct link *l)
 {
-	const uint32_t sampled_ms =
-	        l->quality.facts.is_accepted ? quality_slack_ms(&l->quality) : 0;
+	const bool may_answer = l->quality.facts.is_accepted || quality_was_clogged(&l->quality);
+	const uint32_t sampled_ms = may_answer ? quality_slack_ms(&l->quality) : 0;
 	struct link_facts facts;
 
 	if (l->quality.facts.is_proven || l->conn == NULL)

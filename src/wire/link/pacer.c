@@ -286,4 +286,7 @@ void pacer_get_facts(const struct pacer *p, struct link_facts *facts)
 	facts->queued_ms = p->queued_ms;
 	facts->idle_kbit_s = p->speed.kbit_s;
 	facts->reports = p->reports;
+	/* TCP's acknowledgements wait in that queue too, so the other end can fall silent until it is empty. */
+	facts->round_trip_ms = (uint32_t)max_u64(facts->round_trip_ms,
+	                                         min_u64(p->window.burst_queue_ms, UINT32_MAX));
 }

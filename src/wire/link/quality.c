@@ -212,6 +212,8 @@ static void change_connection(struct quality *q)
 	q->counted_packets = q->counted_lost = 0;
 	if (code == -ECONNRESET && q->break_weight == 0)
 		q->break_weight = RESET_WEIGHT;
+	if (code == -ECONNABORTED)
+		q->slow_ms = q->clogged_ms = q->sampled_ms;
 	if (code == RFS_EIDENTITY || code == RFS_EVERSION || code == RFS_EBUSYLIMIT)
 		q->run = 0;
 }
@@ -260,6 +262,11 @@ uint32_t quality_slack_ms(const struct quality *q)
 bool quality_is_moving(const struct quality *q)
 {
 	return is_within(q, q->transfer.last_ms, MOVING_MS + quality_slack_ms(q));
+}
+
+bool quality_was_clogged(const struct quality *q)
+{
+	return is_within(q, q->clogged_ms, PRESENT_MS);
 }
 
 bool quality_is_stuck(const struct quality *q)

@@ -51,6 +51,7 @@ struct quality {
 		uint64_t last_ms, queued_bytes, queued_ms;
 	} transfer;
 	uint64_t slow_ms; /* when a transfer was last slow */
+	uint64_t clogged_ms;
 
 	struct {
 		uint64_t seen_ms, until_ms; /* it counts as present until `until_ms` */
@@ -68,6 +69,8 @@ uint32_t quality_slack_of_distance_ms(uint32_t round_trip_ms); /* the part that 
 uint32_t quality_slack_of_handshake_ms(const struct link_facts *f); /* of a new connection */
 /* Whether bytes have just moved, while more were waiting. */
 bool quality_is_moving(const struct quality *q);
+/* Whether a connection was just reset because of window_is_clogged(). Its data then delays the next handshake. */
+bool quality_was_clogged(const struct quality *q);
 /* Whether the connection has delivered nothing for so long that a new one should be tried. */
 bool quality_is_stuck(const struct quality *q);
 bool quality_is_unreliable(const struct quality *q); /* see struct wire_link */

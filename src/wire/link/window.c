@@ -241,6 +241,17 @@ static bool look_for_queue(struct window *w, const struct mark *m, uint64_t now_
 	return is_late;
 }
 
+static uint64_t estimate_burst_queue_ms(const struct window *w, const struct mark *m,
+                                        uint64_t now_ms)
+{
+	const uint64_t left = w->burst_end - min_u64(w->burst_end, m->at),
+	               late_ms = delay_ms(w, m, now_ms);
+
+	if (left <= CLOG_BYTES_MIN || late_ms <= JITTER_MS + m->flight_bytes / SLOW_BYTES_PER_MS)
+		return 0;
+	return left * late_ms / max_u64(m->flight_bytes, PIECE_BYTES_MIN);
+}
+
 bool window_take_receipt(struct window *w, uint64_t now_ms, struct receipt *r)
 {
 	const struct mark *m = &w->marks[w->n_receipts % WINDOW_MARKS_MAX];
@@ -266,6 +277,7 @@ bool window_take_receipt(struct window *w, uint64_t now_ms, struct receipt *r)
 		    delay_ms(w, m, now_ms) <= m->flight_bytes / SLOW_BYTES_PER_MS)
 			w->peak_bytes = max_u64(w->peak_bytes, w->recent_bytes);
 	}
+	w->burst_queue_ms = estimate_burst_queue_ms(w, m, now_ms);
 	w->confirmed = m->at;
 	w->n_receipts++;
 	return true;

@@ -48,7 +48,9 @@ struct window {
 	uint64_t limited_since_ms, limited_until_ms;
 	uint64_t limited_at; /* `confirmed` at the first of these times */
 	uint64_t burst_end;  /* the bytes up to here were sent because of `peak_bytes` */
-	unsigned n_quick;    /* receipts in a row that were too quick for a slow link */
+	uint64_t
+	        burst_queue_ms; /* how long their rest needs, if the link has become slow; otherwise 0 */
+	unsigned n_quick;       /* receipts in a row that were too quick for a slow link */
 	struct mark marks[WINDOW_MARKS_MAX]; /* a ring of those without a receipt */
 	uint64_t n_marks, n_receipts;
 	/* A leader sends an entry to all followers at once. Of its untried links, only the first gets TCP's whole

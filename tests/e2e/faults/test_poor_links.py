@@ -216,10 +216,10 @@ def test_a_lock_and_small_writes_survive_when_a_fast_link_turns_slow(env):
             (far / "large").write_bytes(bytes(MB))
         wait_for(lambda: has_saved(far, MB), 30, "the saved copy", every=0.2)
         check_writes_resume(env, far, time.monotonic(), pause_s=10, seconds=2)  # the pause
-        link.set(delay_ms=30, kbit_s=400)
+        link.set(delay_ms=30, kbit_s=256, queue_ms=2000)
         with ThreadPoolExecutor() as pool:
             large = pool.submit((far / "other").write_bytes, bytes(MB))
-            check_writes_resume(env, far, time.monotonic(), pause_s=10, seconds=15)
+            check_writes_resume(env, far, time.monotonic(), pause_s=7, seconds=15)
             equal(large.result(), MB, "the written bytes")
 
 
