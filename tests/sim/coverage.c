@@ -135,15 +135,15 @@ static const struct counter {
 
 void coverage_add(struct coverage *c, const struct sim *s)
 {
-	unsigned working = 0;
-
 	c->runs++;
 	for (size_t i = 0; i < SIM_TOTALS; i++)
 		c->totals[i] += ((const uint64_t *)&s->totals)[i];
-	for (unsigned i = 0; i < SIM_LOADS; i++)
-		working |= s->loads[i].has_worked ? 1U << i : 0;
+	for (size_t i = 0; i < n_excuses; i++) {
+		c->excuse_uses[i] += excuses[i]->n_uses;
+		c->excuse_runs[i] += excuses[i]->n_uses > 0;
+	}
 	for (size_t i = 0; i < PLAN_FIELDS; i++)
-		c->met[i] |= s->met[i] & working;
+		c->met[i] |= s->met[i];
 }
 
 uint64_t coverage_count(const struct sim *s, const char *name)
@@ -159,6 +159,12 @@ void coverage_print(const struct coverage *c)
 	for (size_t i = 0; i < SIM_TOTALS; i++)
 		(void)printf("%llu %s%s", ull(c->totals[i]), counters[i].name,
 		             i + 1 < SIM_TOTALS ? ", " : "\n");
+	for (size_t i = 0; i < n_excuses; i++)
+		if (c->excuse_runs[i] > 0 || c->runs >= RUNS_FOR_MINIMUMS)
+			(void)printf("%s %-36s %-11s %10llu uses in %llu runs\n",
+			             excuses[i]->is_lifted ? "lifted" : "excuse", excuses[i]->name,
+			             excuse_kind_name(excuses[i]->kind), ull(c->excuse_uses[i]),
+			             ull(c->excuse_runs[i]));
 }
 
 static unsigned judge_counters(const struct coverage *c)

@@ -2,6 +2,7 @@
 #ifndef RFS_SIM_COVERAGE_H
 #define RFS_SIM_COVERAGE_H
 
+#include "excuses.h"
 #include "plan.h"
 
 struct sim;
@@ -44,8 +45,9 @@ struct sim_totals {
 /* The sums of many runs. Several processes can add to it at once. */
 struct coverage {
 	_Atomic uint64_t runs, totals[SIM_TOTALS];
-	/* For each fault, a mask of the loads that it has met: it happened while they ran, and they did some work. */
+	/* For each fault, a mask of the loads that it has met: see sim.met. */
 	_Atomic unsigned met[PLAN_FIELDS];
+	_Atomic uint64_t excuse_uses[EXCUSES_MAX], excuse_runs[EXCUSES_MAX];
 };
 
 void coverage_add(struct coverage *c, const struct sim *s);

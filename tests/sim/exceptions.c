@@ -1,30 +1,41 @@
-/* The only limits on what one run can combine. */
+/* The settings that need each other, and those that no run combines. */
 #include <errno.h>
 #include <string.h>
 #include "../../src/base/check.h"
+#include "excuses.h"
 #include "plan.h"
 
-/* No run has a setting of `some` together with one of `others`. That the product fails is no reason for a row. */
+extern struct excuse excuse_RIGHTS_NEED_CERTIFICATES;
+extern struct excuse excuse_FIRST_VERSION_LACKS_FEATURES;
+extern struct excuse excuse_TRANSFERS_RUN_ALONE;
+extern struct excuse excuse_DISASTERS_RUN_ALONE;
+extern struct excuse excuse_SLOW_ENTRIES_RUN_ALONE;
+extern struct excuse excuse_ADMIN_COUNTS_LOSSES;
+extern struct excuse excuse_ONE_KIND_OF_FORK;
+extern struct excuse excuse_CHECKS_COUNT_ALL_AS_VOTERS;
+extern struct excuse excuse_MOVED_CLONE_IS_A_MOVE;
+
+/* No run has a setting of `some` together with one of `others`. */
 static const struct exception {
-	const char *some, *others, *reason;
+	const char *some, *others;
+	struct excuse *excuse;
 } exceptions[] = {
-        {"anonymous", "certs rights_every_us", "rights belong to certificates"},
+        {"anonymous", "certs rights_every_us", &excuse_RIGHTS_NEED_CERTIFICATES},
         {"first_version",
          "certs history witness rights_every_us deploys maps locks shares holds api copies admin "
          "sync_turns upgrade_us move_every_us rollback fork forge recover clone standbys",
-         "protocol version 1 lacks that feature"},
+         &excuse_FIRST_VERSION_LACKS_FEATURES},
         {"transfers", "loads faults history first_version slow_entries",
-         "a transfer has only the time that its bytes need on an idle line"},
+         &excuse_TRANSFERS_RUN_ALONE},
         {"disaster", "loads faults first_version transfers slow_entries",
-         "it has clients and faults of its own, because the other loads know only one history"},
-        {"slow_entries", "faults admin errand_every_us raise",
-         "each election and each lost session is blamed on a slow entry"},
+         &excuse_DISASTERS_RUN_ALONE},
+        {"slow_entries", "faults admin errand_every_us raise", &excuse_SLOW_ENTRIES_RUN_ALONE},
         {"admin", "certs change rot wipe spoil move_every_us forge recover clone",
-         "the administrator damages and replaces hosts itself, and counts the losses"},
+         &excuse_ADMIN_COUNTS_LOSSES},
         {"rollback fork forge recover clone takeover", "rollback fork forge recover clone takeover",
-         "each of them allows what the checks of the others forbid"},
-        {"standbys", "admin fork forge recover", "their checks count each node as a voter"},
-        {"clone", "move_every_us", "a copy at a new address is a move while its original is down"},
+         &excuse_ONE_KIND_OF_FORK},
+        {"standbys", "admin fork forge recover", &excuse_CHECKS_COUNT_ALL_AS_VOTERS},
+        {"clone", "move_every_us", &excuse_MOVED_CLONE_IS_A_MOVE},
 };
 
 /* The settings of `some` have no effect without the setting `needed`. */
@@ -44,7 +55,7 @@ static const struct need {
 
 /* ---- the tables by the numbers of the fields ---- */
 
-static const char *reasons[PLAN_FIELDS][PLAN_FIELDS];
+static unsigned excluding[PLAN_FIELDS][PLAN_FIELDS]; /* masks of rows in exceptions[] */
 /* [a][b]: a needs b, directly or through another setting. Each setting needs itself. */
 static bool implies[PLAN_FIELDS][PLAN_FIELDS];
 
@@ -76,12 +87,12 @@ static void add_need(const struct need *row)
 }
 
 /* The settings that need `a` or `b` inherit their exception. */
-static void exclude_pair(size_t a, size_t b, const char *reason)
+static void exclude_pair(size_t a, size_t b, unsigned row_bit)
 {
 	for (size_t i = 0; a != b && i < PLAN_FIELDS; i++)
 		for (size_t k = 0; implies[i][a] && k < PLAN_FIELDS; k++)
 			if (implies[k][b])
-				reasons[i][k] = reasons[k][i] = reason;
+				excluding[i][k] |= row_bit;
 }
 
 static void add_exception(const struct exception *row)
@@ -91,7 +102,7 @@ static void add_exception(const struct exception *row)
 
 	for (size_t i = parse_list(row->some, some); i-- > 0;)
 		for (size_t k = 0; k < n_others; k++)
-			exclude_pair(some[i], others[k], row->reason);
+			exclude_pair(some[i], others[k], 1U << (row - exceptions));
 }
 
 static void parse_tables(void)
@@ -109,7 +120,10 @@ static void parse_tables(void)
 const char *exceptions_find(size_t a, size_t b)
 {
 	parse_tables();
-	return reasons[a][b];
+	for (unsigned rows = excluding[a][b] | excluding[b][a], i = 0; rows != 0; rows >>= 1, i++)
+		if ((rows & 1) != 0 && excuse_use(exceptions[i].excuse))
+			return exceptions[i].excuse->reason;
+	return NULL;
 }
 
 /* ---- a plan ---- */
@@ -120,7 +134,7 @@ static size_t find_obstacle(const struct sim_plan *p, const bool is_final[PLAN_F
 {
 	for (size_t i = 0; i < PLAN_FIELDS; i++)
 		if (is_final[i] &&
-		    (plan_get(p, i) != 0 ? reasons[field][i] != NULL : implies[field][i]))
+		    (plan_get(p, i) != 0 ? exceptions_find(field, i) != NULL : implies[field][i]))
 			return i;
 	return PLAN_FIELDS;
 }
@@ -161,7 +175,7 @@ int exceptions_apply(struct sim_plan *p, const bool is_given[PLAN_FIELDS], struc
 			                   sim_settings[other].name);
 		if (other != PLAN_FIELDS)
 			return rfs_err_set(err, -EINVAL, "%s excludes %s: %s", sim_settings[i].name,
-			                   sim_settings[other].name, reasons[i][other]);
+			                   sim_settings[other].name, exceptions_find(i, other));
 		keep_setting(p, is_final, i);
 	}
 	while ((i = find_rarest(p, is_final)) != PLAN_FIELDS)

@@ -301,5 +301,12 @@ const struct kept_plan kept_plans[] = {
         {"heir_has_no_vote", 138877047992, "disaster", NULL},
         /* A recovered node has the loser's newer roster on its disk. */
         {"losers_roster_keeps_ids", 138877049280, "disaster", NULL},
+#include "kept/links.def"
+#include "kept/certs.def"
+#include "kept/history.def"
+#include "kept/disks.def"
+#include "kept/rollbacks.def"
+#include "kept/admin.def"
+#include "kept/mounts.def"
 };
 const size_t n_kept_plans = sizeof(kept_plans) / sizeof(kept_plans[0]);

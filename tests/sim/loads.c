@@ -65,10 +65,15 @@ struct sim_host *load_add_host(struct sim_load *load, const char *kind, unsigned
 
 void load_note_success(struct sim_load *load)
 {
-	if (load->sim->calm)
-		load->has_recovered = true;
-	else
-		load->has_worked = true;
+	struct sim *s = load->sim;
+	const unsigned bit = 1U << (load - s->loads);
+
+	load->has_recovered |= s->calm;
+	if ((s->struck_loads & s->running_loads & bit) == 0 || s->lacks_reference)
+		return;
+	s->struck_loads &= ~bit;
+	for (size_t i = 0; i < PLAN_FIELDS; i++)
+		s->met[i] |= s->struck[i] & bit;
 }
 
 struct fs_str load_path(struct sim_load *load, const char *path)

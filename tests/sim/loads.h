@@ -81,9 +81,9 @@ struct sim_load {
 	const struct load_kind *kind;
 	enum { LOAD_IS_OFF, LOAD_WAITS, LOAD_RUNS } state;
 	bool has_memory;
-	const char *dir;                /* "": the root */
-	uint64_t ino;                   /* of `dir`, with `needs_inode` */
-	bool has_worked, has_recovered; /* it has had a success before, and after the last fault */
+	const char *dir;    /* "": the root */
+	uint64_t ino;       /* of `dir`, with `needs_inode` */
+	bool has_recovered; /* it has had a success after the last fault */
 	struct load_path *paths;
 };
 

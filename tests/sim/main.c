@@ -20,6 +20,7 @@
 #define QUICK_SEEDS 500u
 #define ALL_SEEDS   3000u
 #define SEED_MAX    1000000000000u
+#define PROOF_SEEDS 300u
 #define JOBS_MAX    256u
 
 static const char usage[] =
@@ -27,10 +28,14 @@ static const char usage[] =
         "RUNS:\n"
         "  --seeds A..B     these seeds; --seeds A: only one\n"
         "  --fresh N        N seeds, from a random seed on\n"
-        "  --suite quick    the kept plans and the first seeds; rest: the next seeds; all: both (default)\n"
+        "  --suite quick    the kept plans, the proofs of known faults, and the first seeds\n"
+        "  --suite rest     the other proofs, and the next seeds; --suite all: both (default)\n"
         "  --plan NAME      one of the kept plans in tests/sim/kept.c\n"
         "  --shrink SEED    looks for a smaller plan with which this seed fails in the same way\n"
+        "  --prove NAMES    shows that these rows of tests/sim/excuses.def are needed; also: all, known\n"
         "options:\n"
+        "  --lift NAMES     runs without these excuses\n"
+        "  --search N       tries N more seeds for a proof or a kept plan whose seed no longer serves\n"
         "  --set SETTINGS   changes the plans, as in loads=0,locks,drop=100 (tests/sim/plan.h)\n"
         "  --jobs N         shares the runs among N processes\n"
         "  --verbose        prints everything that happens, and the nodes' logs\n"
@@ -39,13 +44,16 @@ static const char usage[] =
 struct options {
 	size_t first_kept, n_kept;
 	uint64_t first_seed, n_seeds, jobs;
+	uint64_t search_seeds; /* 0: the default */
+	bool must_prove[EXCUSES_MAX], has_runs;
 	char settings[PLAN_TEXT_BYTES];
+	const char *lifted;
 	bool verbose, stops, shrinks;
 };
 
 /* All processes share this memory. */
 struct progress {
-	_Atomic uint64_t next, passed, failed, simulated_us;
+	_Atomic uint64_t next, next_proof, passed, failed, simulated_us;
 	struct coverage coverage;
 };
 
@@ -61,36 +69,39 @@ static void make_plan(struct sim_plan *plan, uint64_t seed, const char *settings
 	exit(2);
 }
 
-/* `kept` is NULL if the seed draws the plan. */
-static void run_seed(const struct options *o, struct progress *p, uint64_t seed, const char *settings,
+/* `kept` is NULL if the seed draws the plan. Returns false if the run has passed, but missed the situation of `kept`. */
+static bool run_seed(const struct options *o, struct progress *p, uint64_t seed, const char *settings,
                      const struct kept_plan *kept)
 {
 	char text[PLAN_TEXT_BYTES];
 	struct sim_plan plan;
 	struct sim *s;
+	bool has_reached;
 
+	excuses_begin_run(o->verbose);
 	make_plan(&plan, seed, settings);
 	s = sim_new(seed, &plan);
 	s->verbose = o->verbose;
 	plan_describe(&plan, text);
 	sim_trace(s, "plan: %s", text);
+	if (kept != NULL)
+		kept_await(s, kept);
 	if (!sim_run(s)) {
 		p->failed++;
 		(void)dprintf(STDOUT_FILENO,
-		              "seed %llu FAILED at %.3f s: %s\n  replay: simulator --verbose --seeds %llu%s%s\n",
+		              "seed %llu FAILED at %.3f s: %s\n  replay: simulator --verbose --seeds %llu%s%s%s%s\n",
 		              ull(seed), (double)s->now_us / 1e6, s->message, ull(seed),
-		              settings[0] != '\0' ? " --set " : "", settings);
-		return;
+		              settings[0] != '\0' ? " --set " : "", settings,
+		              o->lifted != NULL ? " --lift " : "", o->lifted != NULL ? o->lifted : "");
+		return true;
 	}
 	p->passed++;
 	p->simulated_us += s->now_us;
-	if (kept == NULL) {
+	if (kept == NULL)
 		coverage_add(&p->coverage, s);
-	} else if (kept->counter != NULL && coverage_count(s, kept->counter) == 0) {
-		(void)printf("coverage FAILED: the plan '%s' has no %s\n", kept->name, kept->counter);
-		p->failed++;
-	}
+	has_reached = kept == NULL || kept_has_reached();
 	sim_free(s);
+	return has_reached;
 }
 
 static void run_kept(const struct options *o, struct progress *p, const struct kept_plan *kept)
@@ -98,13 +109,29 @@ static void run_kept(const struct options *o, struct progress *p, const struct k
 	char settings[2 * PLAN_TEXT_BYTES];
 
 	(void)snprintf(settings, sizeof(settings), "%s%s%s", kept->settings, o->settings[0] != '\0' ? "," : "", o->settings);
-	run_seed(o, p, kept->seed, settings, kept);
+	for (uint64_t i = 0; i <= (o->search_seeds != 0 ? o->search_seeds : KEPT_SEEDS); i++) {
+		if (!run_seed(o, p, kept->seed + i, settings, kept))
+			continue;
+		if (i > 0)
+			(void)printf("plan %s: new seed %llu\n", kept->name, ull(kept->seed + i));
+		return;
+	}
+	(void)printf("coverage FAILED: the plan '%s' does not reach '%s'\n", kept->name, kept->situation);
+	p->failed++;
 }
 
 static void take_runs(const struct options *o, struct progress *p)
 {
 	uint64_t i;
 
+	while ((i = p->next_proof++) < n_excuses) {
+		if (!o->must_prove[i])
+			continue;
+		if (excuse_prove(excuses[i], o->search_seeds != 0 ? o->search_seeds : PROOF_SEEDS))
+			p->passed++;
+		else
+			p->failed++;
+	}
 	while ((i = p->next++) < o->n_kept + o->n_seeds && !(o->stops && p->failed > 0))
 		if (i < o->n_kept)
 			run_kept(o, p, &kept_plans[o->first_kept + i]);
@@ -192,6 +219,8 @@ static bool choose_suite(struct options *o, const char *name)
 	const bool has_quick = strcmp(name, "quick") == 0 || strcmp(name, "all") == 0;
 	const bool has_rest = strcmp(name, "rest") == 0 || strcmp(name, "all") == 0;
 
+	for (size_t i = 0; i < n_excuses; i++)
+		o->must_prove[i] = excuses[i]->kind == EXCUSE_KNOWN_FAULT ? has_quick : has_rest;
 	o->n_kept = has_quick ? n_kept_plans : 0;
 	o->first_seed = FIRST_SEED + (has_quick ? 0 : QUICK_SEEDS);
 	o->n_seeds = (has_rest ? ALL_SEEDS : QUICK_SEEDS) + FIRST_SEED - o->first_seed;
@@ -213,11 +242,29 @@ static bool add_settings(struct options *o, const char *text)
 	return (size_t)snprintf(o->settings + len, room, "%s%s", len > 0 ? "," : "", text) < room;
 }
 
+static bool lift_excuses(struct options *o, const char *names)
+{
+	bool is_chosen[EXCUSES_MAX] = {false};
+
+	if (o->lifted != NULL || !excuses_choose(names, is_chosen))
+		return false;
+	for (size_t i = 0; i < n_excuses; i++)
+		excuses[i]->is_lifted = is_chosen[i];
+	o->lifted = names;
+	return true;
+}
+
 static bool take_option(struct options *o, int letter, char *value)
 {
-	if (strchr("skfun", letter) != NULL && o->n_kept + o->n_seeds > 0)
+	const bool chooses_runs = strchr("skfunr", letter) != NULL;
+
+	if (chooses_runs && o->has_runs)
 		return false;
+	o->has_runs |= chooses_runs;
 	switch (letter) {
+	case 'r': return excuses_choose(value, o->must_prove);
+	case 'l': return lift_excuses(o, value);
+	case 'e': o->search_seeds = read_number(&value, SEED_MAX); return o->search_seeds > 0 && *value == '\0';
 	case 's': return choose_seeds(o, value);
 	case 'u': return choose_suite(o, value);
 	case 'n': return choose_plan(o, value);
@@ -241,7 +288,9 @@ static bool parse_options(struct options *o, int argc, char **argv)
 	        {"set", required_argument, NULL, 'p'},   {"plan", required_argument, NULL, 'n'},
 	        {"verbose", no_argument, NULL, 'v'},     {"stop", no_argument, NULL, 'x'},
 	        {"suite", required_argument, NULL, 'u'}, {"jobs", required_argument, NULL, 'j'},
-	        {"fresh", required_argument, NULL, 'f'}, {NULL, 0, NULL, 0}};
+	        {"fresh", required_argument, NULL, 'f'}, {"prove", required_argument, NULL, 'r'},
+	        {"lift", required_argument, NULL, 'l'},  {"search", required_argument, NULL, 'e'},
+	        {NULL, 0, NULL, 0}};
 	int letter, at;
 
 	while ((letter = getopt_long(argc, argv, "", options, &at)) != -1) {
@@ -251,7 +300,7 @@ static bool parse_options(struct options *o, int argc, char **argv)
 			(void)fprintf(stderr, "simulator: cannot use --%s '%s'\n", options[at].name, optarg);
 		return false;
 	}
-	return optind == argc && (o->n_kept + o->n_seeds > 0 || choose_suite(o, "all"));
+	return optind == argc && (o->has_runs || choose_suite(o, "all"));
 }
 
 int main(int argc, char **argv)

@@ -30,6 +30,7 @@
  *
  *   main.c         the command line
  *   coverage.h     fails if the runs have tested too little
+ *   excuses.h      all that the runs avoid or excuse
  *   kept.h         runs that have once failed
  *   shrink.c       finds a smaller run that still fails */
 #ifndef RFS_SIM_SIM_H
@@ -46,6 +47,7 @@
 #include "../support/linear.h"
 #include "../support/rng.h"
 #include "coverage.h"
+#include "excuses.h"
 #include "plan.h"
 
 #define SIM_DISK_BYTES       (64u << 20)
@@ -163,8 +165,10 @@ struct sim {
 	struct sim_node *nodes;
 	struct sim_connections *connections;
 	struct sim_load *loads;
-	unsigned running_loads;    /* a mask */
-	unsigned met[PLAN_FIELDS]; /* for each fault, the loads that ran when it happened */
+	unsigned running_loads; /* a mask */
+	/* For each fault, the loads that ran when it happened, and those of them that had a checked success afterwards. */
+	unsigned struck[PLAN_FIELDS], met[PLAN_FIELDS];
+	unsigned struck_loads; /* since their last success */
 	bool has_had_fault;
 	struct sim_slices *slices;
 	struct sim_lines *lines; /* NULL: messages take the same time whatever their size */
@@ -217,6 +221,7 @@ struct sim {
 	uint64_t n_faults, n_connections, next_value;
 	struct sim_watch *watch;
 	bool verbose;
+	const char *situation; /* the part that a kept plan has not reached yet (kept.h), or NULL */
 	sigjmp_buf failed;
 	/* How the run has failed: the format string of the error message. Two runs fail in the same
 	 * way if this pointer is the same. */

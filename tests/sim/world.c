@@ -7,21 +7,25 @@
 #include "certs.h"
 #include "clones.h"
 #include "host.h"
+#include "kept.h"
 #include "moves.h"
 #include "node.h"
 #include "rollbacks.h"
 
 void sim_trace(const struct sim *s, const char *fmt, ...)
 {
+	char line[PLAN_TEXT_BYTES];
 	va_list ap;
 
-	if (!s->verbose)
+	if (!s->verbose && s->situation == NULL)
 		return;
-	(void)printf("%10.3f ", (double)s->now_us / 1000);
 	va_start(ap, fmt);
-	(void)vprintf(fmt, ap);
+	(void)vsnprintf(line, sizeof(line), fmt, ap);
 	va_end(ap);
-	(void)printf("\n");
+	if (s->situation != NULL)
+		kept_take_line(line);
+	if (s->verbose)
+		(void)printf("%10.3f %s\n", (double)s->now_us / 1000, line);
 }
 
 void sim_fail(struct sim *s, const char *fmt, ...)
@@ -55,7 +59,8 @@ bool sim_chance(struct sim *s, uint64_t permille)
 
 void sim_note_fault(struct sim *s, const uint64_t *setting)
 {
-	s->met[setting - (const uint64_t *)&s->plan] |= s->running_loads;
+	s->struck[setting - (const uint64_t *)&s->plan] |= s->running_loads;
+	s->struck_loads |= s->running_loads;
 	s->has_had_fault = true;
 }
 
