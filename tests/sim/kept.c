@@ -308,5 +308,6 @@ const struct kept_plan kept_plans[] = {
 #include "kept/rollbacks.def"
 #include "kept/admin.def"
 #include "kept/mounts.def"
+#include "kept/clients.def"
 };
 const size_t n_kept_plans = sizeof(kept_plans) / sizeof(kept_plans[0]);
