@@ -105,6 +105,7 @@ void mount_on_timer(struct mount *m, enum mount_timer timer)
 		going_back_look_up(m);
 		break;
 	case MOUNT_TIMER_WRITING: writing_report(m); break;
+	case MOUNT_TIMER_LOCKS: break;
 	case MOUNT_TIMER_BULK: bulk_commands_report(m); break;
 	case MOUNT_TIMER_KERNEL_CACHE: kernel_cache_check(m); break;
 	}

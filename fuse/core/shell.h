@@ -20,8 +20,9 @@ enum mount_timer {
 	MOUNT_TIMER_KERNEL_CACHE, /* waits for names in the kernel's cache to expire */
 	MOUNT_TIMER_WRITING,      /* reports which files are open for writing */
 	MOUNT_TIMER_BULK,         /* reports which bulk commands run */
+	MOUNT_TIMER_LOCKS,        /* finds and reports lost locks */
 };
-#define MOUNT_TIMERS 6u
+#define MOUNT_TIMERS 7u
 
 enum process_answer { PROCESS_NO, PROCESS_YES, PROCESS_UNKNOWN };
 

@@ -328,6 +328,11 @@ void client_set_mount(struct client *c, const struct wire_mount *mount)
 	presence_set(&c->presence, mount);
 }
 
+void client_set_lost_locks(struct client *c, const struct wire_lost_locks *locks)
+{
+	c->presence.lost_locks = *locks;
+}
+
 struct client_watch *client_watch(struct client *c, const struct client_watch_opts *opts,
                                   client_watch_cb cb, void *ctx)
 {

@@ -251,6 +251,8 @@ void client_list_mounts(struct client *c, const struct config_node *node, uint64
                         struct buf *list, client_admin_cb cb, void *ctx);
 /* Report this mount to all nodes until client_close(). Call it again when its state has changed. */
 void client_set_mount(struct client *c, const struct wire_mount *mount);
+/* Add `locks` to these reports. */
+void client_set_lost_locks(struct client *c, const struct wire_lost_locks *locks);
 
 /* Report each change of the cluster's files once and in order. One node sends the changes. If it
  * fails, is silent, or has no leader, another node continues at the same place.

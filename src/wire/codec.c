@@ -220,6 +220,7 @@ static const struct field mount[] = {
 	[1] = FIELD(hostname), FIELD(mount_point), FIELD(version), FIELD(state), FIELD(fallback),
 	[6] = FIELD(host), FIELD(silent_ms), FIELD(session), FIELD(run),
 	[10] = LINK_FIELDS(link.),
+	[18] = FIELD(lost_locks.n), FIELD(lost_locks.first),
 };
 #undef STRUCT
 const struct fields wire_mount_fields = FIELDS(mount, struct wire_mount);

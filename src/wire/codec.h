@@ -493,6 +493,12 @@ enum wire_mount_fallback { WIRE_FALLBACK_NONE = 0, WIRE_FALLBACK_NODE = 1, WIRE_
 #define WIRE_CROWD_MAX 8192u /* the most clients of a node */
 #define WIRE_CROWD_PAUSE_MS 16u
 
+/* The lost locks whose files are still open in a mount. */
+struct wire_lost_locks {
+	uint32_t n;
+	char first[WIRE_TEXT_MAX]; /* names the program and the file of one lock; "": not disclosed */
+};
+
 /* What a mount reports about itself to every node, each WIRE_MOUNT_REPORT_MS. */
 #define WIRE_MOUNT_REPORT_MS 2000u
 struct wire_mount {
@@ -503,6 +509,7 @@ struct wire_mount {
 	uint64_t session;                /* 0: none */
 	uint64_t run; /* a random number that tells the mounts of clones apart; 0: not known */
 	struct wire_link link; /* its worst link to a node */
+	struct wire_lost_locks lost_locks;
 	/* Only in a node's list of mounts: */
 	char host[WIRE_AUTHOR_BYTES]; /* the mount's name as an author */
 	uint64_t silent_ms;           /* time since the last report */

@@ -334,6 +334,7 @@ struct mount {
 
 	uint64_t n_lost_locks; /* see lost_locks.h */
 	struct buf lost_lock_lines;
+	struct lock_probe *lock_probes; /* unanswered; see lock_probes.h */
 
 	/* -o read=available; see available/available.h. */
 	bool stale;

@@ -11,6 +11,7 @@ struct presence {
 	const struct session *session;
 	/* The state to report. Its mount_point is "" if the client does not belong to a mount. */
 	struct wire_mount mount;
+	struct wire_lost_locks lost_locks;
 	uint64_t at_ms;  /* time of the next report */
 	bool had_leader; /* a leader was known at the last report */
 };
