@@ -51,14 +51,13 @@ struct load_path {
 
 /* ---- for the loads ---- */
 
-/* The model of rights knows only the users. So beside them, the other hosts have a role to which no rules apply. */
 struct sim_host *load_add_host(struct sim_load *load, const char *kind, unsigned number,
                                uint64_t rate)
 {
 	struct sim_host *h = host_new(load->sim, kind, number, rate);
 
 	h->load = load;
-	if (load->sim->plan.rights_every_us != 0)
+	if (load->sim->plan.rights_every_us != 0 && EXCUSED(RIGHTS_MODEL_KNOWS_ONLY_USERS))
 		h->right = FS_RIGHT_ADMIN;
 	return h;
 }
@@ -156,13 +155,13 @@ static bool find_or_make_dir(struct sim_load *load)
 	return res.err == 0;
 }
 
-/* A leader with a slow disk can apply the new version after its followers. */
 static bool has_version(const struct sim *s, uint32_t version)
 {
 	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
-		if (v->up && v->role == RAFT_LEADER && store_version(v->store) < version)
+		if (v->up && v->role == RAFT_LEADER && store_version(v->store) < version &&
+		    store_version(s->newest) >= version && EXCUSED(LOADS_AWAIT_THEIR_VERSION))
 			return false;
-	return store_version(s->newest) >= version;
+	return store_version(s->newest) >= version || !EXCUSED(LOADS_AWAIT_THEIR_VERSION);
 }
 
 static void try_to_start(struct sim_load *load)

@@ -20,20 +20,22 @@ static uint64_t draw_value(size_t field, uint64_t seed, bool is_chosen)
 	return rng_between(&r, range.least, range.most);
 }
 
-/* ---- sizes and times that suit the loads and faults; nothing here turns one of those on or off ---- */
+/* ---- the nodes and versions without which a setting would mean nothing ---- */
 
 static void fit_nodes(struct sim_plan *p)
 {
 	const bool changes_members = p->weights[FAULT_CHANGE] + p->errand_every_us != 0;
 
-	if (p->rollback + p->fork + p->forge + p->recover + p->clone + p->admin != 0)
-		p->founders = MAX(p->founders, 2);
+	if (p->rollback + p->fork + p->forge + p->recover + p->clone + p->admin != 0 && p->founders < 2 &&
+	    EXCUSED(FAULT_NEEDS_SECOND_NODE))
+		p->founders = 2;
 	if (p->witness + p->absence != 0)
 		p->founders = MAX(p->founders, SIM_WITNESS);
 	if (p->disaster != 0) /* for the other sites */
 		p->founders = MIN(p->founders + 1, SIM_NODES_MAX);
 	p->nodes = changes_members ? MAX(p->nodes, p->founders) : p->founders;
-	if (p->errand_every_us != 0 && p->fork + p->forge + p->recover != 0) /* these wait until all nodes vote */
+	if (p->errand_every_us != 0 && p->fork + p->forge + p->recover != 0 &&
+	    p->untuned == 0) /* these wait until all nodes vote */
 		p->nodes = p->founders;
 	if (p->standbys != 0) {
 		p->founders = MIN(p->founders, SIM_NODES_MAX - 1 - p->standbys);
@@ -41,13 +43,19 @@ static void fit_nodes(struct sim_plan *p)
 	}
 	if (p->clone != 0) /* it needs a place */
 		p->nodes = MIN(p->nodes, SIM_NODES_MAX - 1);
-	if (p->admin != 0 && p->witness != 0) /* the administrator expects each node to vote */
-		p->old_version = MAX(p->old_version, FS_VERSION_0_4);
-	if (p->certs != 0)
-		p->old_version = MAX(p->old_version, FS_VERSION_0_2);
 }
 
-static void fit_mounts(struct sim_plan *p)
+static void fit_versions(struct sim_plan *p)
+{
+	if (p->certs != 0)
+		p->old_version = MAX(p->old_version, FS_VERSION_0_2);
+	if (p->history != SIM_HISTORY_NONE && p->upgrade_us != 0)
+		p->history = SIM_HISTORY_BY_ADMIN;
+}
+
+/* ---- sizes with which a short run reaches more; plans with `untuned` keep the others ---- */
+
+static void tune_mounts(struct sim_plan *p)
 {
 	if (p->lose_decision != 0) {
 		p->mounts = 4;
@@ -57,16 +65,12 @@ static void fit_mounts(struct sim_plan *p)
 	/* The kernel caches only under a lease of the real length. */
 	if (p->walkers + p->slow_entries != 0)
 		p->lease_ms = 1000;
-	p->lease_ms -= p->lease_ms % 10;
-	p->lease_quiet_ms = MIN(p->lease_quiet_ms, p->lease_ms);
 }
 
-static void fit_history(struct sim_plan *p)
+static void tune_history(struct sim_plan *p)
 {
 	static const uint64_t long_keep_s[] = {600, 7200, 3 * 86400};
 
-	if (p->history != SIM_HISTORY_NONE && p->upgrade_us != 0)
-		p->history = SIM_HISTORY_BY_ADMIN;
 	if (p->long_pause != 0 && p->keep_s < long_keep_s[0])
 		p->keep_s = long_keep_s[p->keep_s % 3];
 	if (p->hog + p->pool + p->shrinks + p->full_witness != 0)
@@ -78,14 +82,9 @@ static void fit_history(struct sim_plan *p)
 		p->huge = 0;
 		p->client_think_us = MAX(p->client_think_us, 70000);
 	}
-	if (p->hog == 0)
-		return;
-	/* Only the flood may remove versions. A name with the cookie of a removed one would inherit its share. */
-	p->keep_s = PAST_KEEP_S_DEFAULT;
-	p->modes = p->name_hashes = 0;
 }
 
-static void fit_times(struct sim_plan *p)
+static void tune_times(struct sim_plan *p)
 {
 	if (p->links + p->transfers != 0) /* the lines add the delay */
 		p->delay_max_us = p->delay_min_us;
@@ -95,12 +94,41 @@ static void fit_times(struct sim_plan *p)
 		p->job_us = MIN(p->job_us, 10000);
 		p->chunk_bytes = 65536;
 	}
-	if (p->transfers == 0)
-		return;
-	p->chunk_bytes = 0;
-	p->segment_bytes = 65536;
-	p->uncommitted_bytes = 8u << 20;
-	p->session_ms = 10000;
+}
+
+/* ---- sizes that a check cannot judge ---- */
+
+static void avoid_sizes(struct sim_plan *p)
+{
+	if (p->admin != 0 && p->witness != 0 && p->upgrade_us != 0 && p->old_version < FS_VERSION_0_4 &&
+	    EXCUSED(ADMIN_EXPECTS_VOTING_WITNESS))
+		p->old_version = FS_VERSION_0_4;
+	if (p->hog != 0 && (p->keep_s != PAST_KEEP_S_DEFAULT || p->modes != 0) && EXCUSED(ONLY_HOG_REMOVES_VERSIONS)) {
+		p->keep_s = PAST_KEEP_S_DEFAULT;
+		p->modes = 0;
+	}
+	if (p->hog != 0 && p->name_hashes != 0 && EXCUSED(HOG_NEEDS_REAL_HASHES))
+		p->name_hashes = 0;
+	if (p->transfers != 0 && EXCUSED(TRANSFERS_NEED_REAL_SIZES)) {
+		p->chunk_bytes = 0;
+		p->segment_bytes = 65536;
+		p->uncommitted_bytes = 8u << 20;
+		p->session_ms = 10000;
+	}
+}
+
+static void fit_plan(struct sim_plan *p)
+{
+	fit_nodes(p);
+	fit_versions(p);
+	if (p->untuned == 0) {
+		tune_mounts(p);
+		tune_history(p);
+		tune_times(p);
+	}
+	avoid_sizes(p);
+	p->lease_ms -= p->lease_ms % 10;
+	p->lease_quiet_ms = MIN(p->lease_quiet_ms, p->lease_ms);
 }
 
 /* ---- by name ---- */
@@ -184,10 +212,7 @@ int plan_make(struct sim_plan *p, uint64_t seed, const char *text, struct rfs_er
 	}
 	if (exceptions_apply(p, is_given, err) != 0)
 		return -EINVAL;
-	fit_nodes(p);
-	fit_mounts(p);
-	fit_history(p);
-	fit_times(p);
+	fit_plan(p);
 	return check_limits(p, err);
 }
 

@@ -152,6 +152,7 @@ struct sim_plan {
 	uint64_t keep_s, history_bytes; /* the limits that the admin sets for the history */
 	uint64_t past_steps;            /* as in struct store_limits */
 	uint64_t old_version;
+	uint64_t untuned; /* the sizes do not adapt to the loads and faults (plan.c) */
 	uint64_t variant; /* another run with the same settings and faults */
 };
 

@@ -95,7 +95,7 @@ static void begin(struct sim *s)
 {
 	sim_start_nodes(s);
 	loads_prepare(s);
-	if (s->plan.admin + s->plan.disaster != 0)
+	if (s->plan.admin + s->plan.disaster != 0 && EXCUSED(ADMIN_NEEDS_WORKING_CLUSTER))
 		sim_run_until(s, ADMIN_FIRST_FAULT_US);
 	while (!certs_have_founders_joined(s)) {
 		if (s->now_us > PHASE_US)
@@ -147,7 +147,7 @@ static const char *find_work(const struct sim_node *v, const struct sim_node *fi
 
 static bool is_split(const struct sim *s)
 {
-	return s->is_forked && s->rollbacks->is_split;
+	return s->is_forked && s->rollbacks->is_split && EXCUSED(FORK_WITHOUT_MAJORITY);
 }
 
 /* Why the cluster is not ready for the end of the run, or NULL if it is. `who` becomes the node that is not ready. */
@@ -169,7 +169,7 @@ static const char *find_any_work(struct sim *s, unsigned *who)
 		work = find_work(&s->nodes[i], first);
 		*who = i;
 	}
-	if (work != NULL || s->is_forked)
+	if (work != NULL || (s->is_forked && EXCUSED(LAST_CHECKS_NEED_ONE_HISTORY)))
 		return work;
 	if (s->certs != NULL)
 		work = watch_roster_find_work(s, who);
@@ -250,11 +250,10 @@ static void run(struct sim *s)
 	await_nodes(s);
 	watch_rollbacks_end(s);
 	history_judge(s);
-	if (s->is_forked) {
-		if (s->plan.takeover == 0)
-			watch_forks_end(s);
+	if (s->is_forked && s->plan.takeover == 0)
+		watch_forks_end(s);
+	if (s->is_forked && EXCUSED(LAST_CHECKS_NEED_ONE_HISTORY))
 		return;
-	}
 	watch_end(s);
 	watch_past_end(s);
 	if (s->plan.witness != 0)

@@ -38,6 +38,7 @@ struct transfers {
 	uint64_t learned_us;
 	enum trouble trouble;
 	bool has_failover; /* a fault has begun that may take the leader or the connections away */
+	bool has_lost_leader_early;
 	struct call large, small;
 };
 
@@ -51,13 +52,19 @@ static void on_result(void *call, const struct fs_result *res)
 static void begin_call(struct transfers *t, struct call *c, struct fs_op op)
 {
 	const bool has_fault = t->trouble == TROUBLE_LINE || t->trouble == TROUBLE_FIREWALL;
-	const uint64_t timeout_ms = TIMEOUT_MS + (has_fault ? FAULT_US / 1000 : 0);
+	const uint64_t timeout_ms =
+	        TIMEOUT_MS + (has_fault && EXCUSED(FAILOVER_DELAYS_TRANSFER) ? FAULT_US / 1000 : 0);
 
 	*c = (struct call){.is_open = true, .began_us = t->sim->now_us};
 	client_allow_passing(client_submit(t->mover->client, &op, timeout_ms, on_result, c));
 }
 
 /* ---- the checks ---- */
+
+static bool has_early_election(const struct transfers *t)
+{
+	return t->has_lost_leader_early && EXCUSED(NEW_POOR_LINK_COSTS_ELECTION);
+}
 
 static void check_call(const struct transfers *t, const struct call *c, uint64_t bytes,
                        const char *what)
@@ -67,13 +74,13 @@ static void check_call(const struct transfers *t, const struct call *c, uint64_t
 
 	if (c->err != 0)
 		sim_fail(t->sim, "%s fails: %s", what, rfs_strerror(c->err));
-	if (c->is_open && took_us > (t->has_failover ? 2 * limit_us + FAULT_US : limit_us))
+	if (c->is_open && took_us > limit_us &&
+	    !(took_us <= 2 * limit_us + FAULT_US &&
+	      (t->has_failover ? EXCUSED(FAILOVER_DELAYS_TRANSFER) : has_early_election(t))))
 		sim_fail(t->sim, "%s has taken %llu ms, although its bytes need %llu", what,
 		         ull(took_us / 1000), ull(need_us / 1000));
 }
 
-/* A failover may take `raftctl lock run` past the time at which it stops its command, but must not end the lock.
- * So may a packet that is lost twice, because TCP then pauses for seconds. */
 static void check_lock(const struct transfers *t)
 {
 	const uint64_t lost_us = t->sim->lines->lost_twice_us;
@@ -81,19 +88,21 @@ static void check_lock(const struct transfers *t)
 
 	if (t->holder.state == HOLDER_ENDED)
 		sim_fail(t->sim, "the lock is lost: %s", rfs_strerror(t->holder.err));
-	if (t->holder.state == HOLDER_HOLDING && !t->has_failover && !is_paused &&
-	    host_now_us(t->locker) / 1000 >= t->holder.deadlines.stop_ms)
+	if (t->holder.state != HOLDER_HOLDING ||
+	    host_now_us(t->locker) / 1000 < t->holder.deadlines.stop_ms)
+		return;
+	if (!((t->has_failover || is_paused) && EXCUSED(SILENT_LINK_STOPS_LOCK_RUN)) &&
+	    !has_early_election(t))
 		sim_fail(t->sim, "the lock is not renewed in time");
 }
 
-/* The nodes learn that a link is poor from its first seconds. A lost packet in those may cost an election. */
 static void note_early_election(struct transfers *t)
 {
 	bool has_leader = false;
 
 	for (unsigned i = 0; i < t->sim->plan.nodes; i++)
 		has_leader |= node_leads(&t->sim->nodes[i]);
-	t->has_failover |= !has_leader && t->sim->now_us < t->learned_us;
+	t->has_lost_leader_early |= !has_leader && t->sim->now_us < t->learned_us;
 }
 
 static void run_step(struct transfers *t)
@@ -136,13 +145,13 @@ static void weaken_lines(struct transfers *t)
 	}
 }
 
-/* With a witness, the other server may lack entries that only the leader has. So there, the leader is needed. */
 static struct sim_node *choose_spare_node(struct sim *s, bool may_lead)
 {
 	for (;;) {
 		struct sim_node *v = &s->nodes[rng_below(&s->lines->rng, s->plan.nodes)];
 
-		if (node_leads(v) ? may_lead && s->plan.witness == 0
+		if (node_leads(v) ? may_lead && !(s->plan.witness != 0 &&
+		                                  EXCUSED(WITNESS_NEEDS_CURRENT_SERVER))
 		                  : rng_permille(&s->lines->rng, 400))
 			return v;
 	}
@@ -161,10 +170,10 @@ static void cause_trouble(void *transfers)
 	else
 		line_spoil(s, choose_spare_node(s, true)->at,
 		           (enum wire_link_fault)rng_between(r, 1, WIRE_LINK_FAULTS - 1));
-	/* A transfer that moves is not begun again, so it continues over a leader's slow line. */
 	for (unsigned i = 0; i < s->plan.nodes; i++)
-		if (node_leads(&s->nodes[i]) && s->lines->at[i].kbit_s != 0)
-			t->kbit_s = min_u64(t->kbit_s, s->lines->at[i].kbit_s);
+		if (node_leads(&s->nodes[i]) && s->lines->at[i].kbit_s != 0 &&
+		    s->lines->at[i].kbit_s < t->kbit_s && EXCUSED(TRANSFER_STAYS_ON_SLOW_LEADER))
+			t->kbit_s = s->lines->at[i].kbit_s;
 }
 
 /* ---- the load ---- */
@@ -212,7 +221,7 @@ static void on_chunk(void *transfers, const void *p, size_t n, const struct rfs_
 	struct transfers *t = transfers;
 
 	(void)n;
-	if (p != NULL || (err->code == -EAGAIN && t->has_failover))
+	if (p != NULL || (err->code == -EAGAIN && (t->has_failover || has_early_election(t))))
 		return;
 	t->large.is_open = false;
 	t->large.err = err->code;
@@ -249,7 +258,8 @@ void transfers_run(struct sim *s)
 	t.locker = boot_host(s, "locker");
 	t.file_bytes = rng_between(r, 20000, rng_permille(r, 300) ? FILE_BYTES_MAX : 100000);
 	t.trouble = (enum trouble)rng_below(r, TROUBLES);
-	if (s->plan.nodes < 3 && t.trouble != TROUBLE_FIREWALL)
+	if (s->plan.nodes < 3 && (t.trouble == TROUBLE_LINE || t.trouble == TROUBLE_LATE_NODE) &&
+	    (s->plan.nodes == 1 || EXCUSED(TRANSFER_NEEDS_MAJORITY)))
 		t.trouble = TROUBLE_NONE;
 	take_lock(&t);
 	if (t.trouble == TROUBLE_LATE_NODE)

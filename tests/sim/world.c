@@ -44,7 +44,9 @@ void sim_fail(struct sim *s, const char *fmt, ...)
 
 uint64_t sim_news_us(const struct sim *s)
 {
-	return s->plan.old_message + s->plan.slow_disk + s->plan.links != 0 ? 8000000 : 3000000;
+	const bool has_delays = s->plan.old_message + s->plan.slow_disk + s->plan.links != 0;
+
+	return has_delays && EXCUSED(DELAYS_OUTLAST_FAULTS) ? 8000000 : 3000000;
 }
 
 bool sim_has_faults(const struct sim *s)
