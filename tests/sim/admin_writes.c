@@ -103,7 +103,8 @@ void admin_accept_loss(struct sim *s, unsigned nodes)
 
 		FOR_EACH_NODE (s, v)
 			is_held |= (nodes >> v->at & 1) != 0 && has_write(v, i);
-		s->admin->must_survive[i] &= is_held;
+		if (s->admin->must_survive[i] && !is_held && EXCUSED(RECOVERY_LOSES_CHANGES))
+			s->admin->must_survive[i] = false;
 	}
 }
 
@@ -139,7 +140,8 @@ void admin_forget_lost_writes(struct sim *s)
 	for (unsigned i = 0; i < s->admin->n_writes; i++) {
 		for (const struct sim_backup *b = s->backups; b != NULL; b = b->next)
 			(b->host != NULL ? is_held : was_held)[i] |= is_in_store(s, b->store, i);
-		s->admin->is_excused[i] |= !is_held[i] && was_held[i];
+		s->admin->is_excused[i] |=
+		        !is_held[i] && was_held[i] && EXCUSED(ALL_COPIES_ARE_LOST);
 	}
 }
 
@@ -148,7 +150,8 @@ void admin_accept_conflict(struct sim *s, struct store *backup, const char *key)
 	sim_trace(s, "raftctl: conflict: %s", key);
 	s->totals.conflicts++;
 	for (unsigned i = 0; i < s->admin->n_writes; i++)
-		if (strcmp(admin_path_of(s, i).p, key) == 0 && is_in_store(s, backup, i))
+		if (strcmp(admin_path_of(s, i).p, key) == 0 && is_in_store(s, backup, i) &&
+		    EXCUSED(MERGE_REPORTS_CONFLICT))
 			s->admin->is_excused[i] = true;
 }
 
@@ -158,7 +161,8 @@ void admin_check_writes(struct sim *s)
 		sim_fail(s, "the repaired cluster takes no write");
 	for (unsigned i = 0; i < s->admin->n_writes; i++)
 		if (s->admin->must_survive[i] && !s->admin->is_excused[i] &&
-		    (!s->admin->is_in_reused_term[i] || s->totals.diverged > 0) &&
-		    !has_write(admin_find_leader(s), i))
+		    !has_write(admin_find_leader(s), i) &&
+		    !(s->admin->is_in_reused_term[i] && s->totals.diverged == 0 &&
+		      EXCUSED(FORK_BEYOND_MEMORY)))
 			sim_fail(s, "write-%u was acknowledged, and is lost without a warning", i);
 }
