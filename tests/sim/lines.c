@@ -136,7 +136,7 @@ void lines_start(struct sim *s)
 		return;
 	s->lines = mem_zalloc(sizeof(*s->lines));
 	s->lines->rng.s = rng_next(&s->rng);
-	if (s->plan.links != 0 && !(s->plan.admin != 0 && EXCUSED(ADMIN_SPOILS_LINES_ITSELF)))
+	if (s->plan.links != 0 && (s->plan.admin == 0 || s->plan.untuned != 0))
 		sim_after(s, CHANGE_EVERY_US, change_a_line, s);
 }
 

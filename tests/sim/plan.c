@@ -26,9 +26,8 @@ static void fit_nodes(struct sim_plan *p)
 {
 	const bool changes_members = p->weights[FAULT_CHANGE] + p->errand_every_us != 0;
 
-	if (p->rollback + p->fork + p->forge + p->recover + p->clone + p->admin != 0 && p->founders < 2 &&
-	    EXCUSED(FAULT_NEEDS_SECOND_NODE))
-		p->founders = 2;
+	if (p->rollback + p->fork + p->forge + p->recover + p->clone + p->admin != 0 && p->untuned == 0) /* one node alone notices nothing */
+		p->founders = MAX(p->founders, 2);
 	if (p->witness + p->absence != 0)
 		p->founders = MAX(p->founders, SIM_WITNESS);
 	if (p->disaster != 0) /* for the other sites */
@@ -94,6 +93,12 @@ static void tune_times(struct sim_plan *p)
 		p->job_us = MIN(p->job_us, 10000);
 		p->chunk_bytes = 65536;
 	}
+	if (p->transfers != 0) {
+		p->chunk_bytes = 0;
+		p->segment_bytes = 65536;
+		p->uncommitted_bytes = 8u << 20;
+		p->session_ms = 10000;
+	}
 }
 
 /* ---- sizes that a check cannot judge ---- */
@@ -109,12 +114,6 @@ static void avoid_sizes(struct sim_plan *p)
 	}
 	if (p->hog != 0 && p->name_hashes != 0 && EXCUSED(HOG_NEEDS_REAL_HASHES))
 		p->name_hashes = 0;
-	if (p->transfers != 0 && EXCUSED(TRANSFERS_NEED_REAL_SIZES)) {
-		p->chunk_bytes = 0;
-		p->segment_bytes = 65536;
-		p->uncommitted_bytes = 8u << 20;
-		p->session_ms = 10000;
-	}
 }
 
 static void fit_plan(struct sim_plan *p)

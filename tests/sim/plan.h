@@ -1,6 +1,6 @@
 /* The plan of a run: how the cluster is set up, which loads work on it, and which faults it meets.
  *
- * A seed draws each setting independently of all others. So a run has few loads and faults, but any two can meet (swarm
+ * A seed draws each setting independently of all others. So a run has few loads and faults, but most pairs can meet (swarm
  * testing: Groce et al., ISSTA 2012).
  *
  *   settings.c    the name and the odds of each setting

@@ -95,7 +95,7 @@ static void begin(struct sim *s)
 {
 	sim_start_nodes(s);
 	loads_prepare(s);
-	if (s->plan.admin + s->plan.disaster != 0 && EXCUSED(ADMIN_NEEDS_WORKING_CLUSTER))
+	if (s->plan.admin + s->plan.disaster != 0 && s->plan.untuned == 0)
 		sim_run_until(s, ADMIN_FIRST_FAULT_US);
 	while (!certs_have_founders_joined(s)) {
 		if (s->now_us > PHASE_US)

@@ -1,0 +1,43 @@
+#!/usr/bin/python3
+"""Check that the simulator's table of excuses agrees with its code and with the manual. `make lint` calls this at the top of the tree."""
+
+import re
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+TABLE = Path("tests/sim/excuses.def")
+PAGES = {"NO_PROMISE": Path("docs/reference/guarantees.md"), "KNOWN_FAULT": Path("docs/reference/known-problems.md")}
+ROW = re.compile(r'^(\w+)\((\w+),\s+".*",\s+(?:"(.*)",\s+)?\d+,', re.M)
+
+
+def plain_text(markdown: str) -> str:
+    return " ".join(re.sub(r"\]\([^)]*\)|[\[*`\\]", "", markdown).split())
+
+
+def find_faults(table: str, code: str) -> Iterator[str]:
+    rows = ROW.findall(table)
+    for name in set(re.findall(r"^\w+\((\w+)", table, re.M)) - {name for _, name, _ in rows}:
+        yield f"{name}: the reason and the quote must each be one string on its own line"
+    for kind, name, quote in rows:
+        if not re.search(rf"(EXCUSED\(\s*|&excuse_){name}\b", code):
+            yield f"{name}: the simulator does not use this row"
+        if kind in PAGES and (not quote or plain_text(quote) not in plain_text(PAGES[kind].read_text())):
+            yield f"{name}: {PAGES[kind]} does not say '{quote}'"
+    known = [plain_text(quote) for kind, _, quote in rows if kind == "KNOWN_FAULT"]
+    for problem in PAGES["KNOWN_FAULT"].read_text().split("\n* ")[1:]:
+        if not any(quote in plain_text(problem) for quote in known):
+            yield f"no row shows the known problem '{plain_text(problem)[:60]}'"
+
+
+def main() -> int:
+    table = TABLE.read_text()
+    faults = list(find_faults(table, "".join(path.read_text() for path in TABLE.parent.glob("*.[ch]"))))
+    for fault in faults:
+        print(f"{TABLE}: {fault}")
+    print(f"excuses: {len(ROW.findall(table))} rows, {len(faults)} faults")
+    return 1 if faults else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
