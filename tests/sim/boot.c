@@ -177,7 +177,7 @@ static void take_refusal(struct sim_node *v, const struct rfs_err *err)
 	sim_trace(s, "node %u: does not start: %s", v->at + 1, err->msg);
 	memfs_power_off(v->disk);
 	v->end = END_KILL;
-	if (err->code == RFS_ECORRUPT && v->rotten) {
+	if (err->code == RFS_ECORRUPT && (v->rotten || (v->spoiled && v->conf_now.n_voters == 1 && s->admin != NULL))) {
 		s->totals.refused++;
 		v->broken = true;
 		operator_start(s);

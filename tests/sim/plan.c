@@ -202,6 +202,8 @@ int plan_make(struct sim_plan *p, uint64_t seed, const char *text, struct rfs_er
 
 	for (size_t i = 0; i < PLAN_FIELDS; i++)
 		plan_put(p, i, draw_value(i, seed, false));
+	if (p->admin != 0 && seed % 5 < 2) /* both are rare, and much of doctor's advice concerns standbys */
+		p->standbys = draw_value(PLAN_FIELD(standbys), seed, true);
 	while (*text != '\0') {
 		const size_t len = strcspn(text, ",");
 
