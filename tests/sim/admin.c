@@ -17,6 +17,9 @@ void admin_begin(struct sim *s)
 {
 	s->admin = mem_zalloc(sizeof(*s->admin));
 	s->admin->rng.s = rng_next(&s->rng);
+	if (s->plan.admin_seed != 0)
+		s->admin->rng.s = s->plan.admin_seed;
+	sim_trace(s, "the administrator begins with admin_seed=%llu", ull(s->admin->rng.s));
 	s->admin->raftctl = host_new(s, "raftctl", 0, 1000);
 	s->admin->raftctl->right = FS_RIGHT_ADMIN;
 }

@@ -233,6 +233,7 @@ void fork_memory_refused(const struct sim_node *v, raft_id from)
 
 	if (m == NULL)
 		return;
+	sim_trace(v->sim, "node %u: drops a comparison of node %llu", v->at + 1, ull(from));
 	m->process.peers[from - 1].recall = RECALL_NOTHING;
 	m->process.peers[from - 1].outrun_term = 0;
 }

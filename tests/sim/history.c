@@ -216,6 +216,8 @@ static void number_unanswered(struct sim *s, struct sim_key *key)
 
 			op->turn += other != 0 && other <= own;
 		}
+		if (own != 0)
+			sim_trace(s, "entry %llu is unanswered change %llu of its key", ull(own), ull(op->turn));
 	}
 }
 

@@ -153,6 +153,8 @@ struct sim_plan {
 	uint64_t past_steps;            /* as in struct store_limits */
 	uint64_t old_version;
 	uint64_t untuned; /* the sizes do not adapt to the loads and faults (plan.c) */
+	uint64_t
+	        admin_seed; /* not 0: decides the events of a disaster and the administrator's choices, whatever the seed */
 	uint64_t variant; /* another run with the same settings and faults */
 };
 

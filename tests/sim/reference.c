@@ -2,6 +2,7 @@
 #include "../../src/base/check.h"
 #include "../../src/model/command.h"
 #include "../support/engine_mem.h"
+#include "facts.h"
 #include "loads.h"
 #include "node.h"
 #include "sites.h"
@@ -30,12 +31,14 @@ void reference_apply(struct sim *s, const struct raft_entry *e, const struct sto
 	} else {
 		rfs_check(store_apply(s->newest, e->pos, cmd, &res, NULL) == 0);
 	}
-	if (cmd != NULL && s->verbose)
+	if (cmd != NULL && (s->verbose || s->situation != NULL)) {
 		sim_trace(s, "entry %llu: %s of inode %llu or path '%.*s' by session %llu: %d",
 		          ull(e->pos.index), fs_op_name(cmd->op->kind), ull(cmd->op->ino),
 		          (int)fs_op_path(cmd->op).len,
 		          fs_op_path(cmd->op).len > 0 ? fs_op_path(cmd->op).p : "",
 		          ull(cmd->session), res.err);
+		facts_trace_change(s, cmd->op, &res);
+	}
 	watch_ages_applied(s, e->pos.index);
 	watch_past_applied(s, cmd, &res);
 	loads_check(s, cmd, &res);

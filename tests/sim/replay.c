@@ -5,6 +5,7 @@
 #include "../../src/replica/replica_priv.h"
 #include "certs.h"
 #include "connections.h"
+#include "facts.h"
 #include "host.h"
 #include "rollbacks.h"
 #include "watch.h"
@@ -105,6 +106,8 @@ void replay_restore_nodes(struct sim *s, uint64_t at_us, unsigned nodes, unsigne
 	for (unsigned i = 0; i < s->plan.nodes; i++) {
 		struct sim_node *v = &s->nodes[i];
 
+		if ((nodes >> i & 1) != 0)
+			facts_trace_snapshot(s, &past->nodes[i]);
 		if ((nodes >> i & 1) == 0 || !can_restore(v, &past->nodes[i]))
 			continue;
 		if (v->up)

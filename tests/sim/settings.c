@@ -156,6 +156,7 @@ const struct setting sim_settings[PLAN_FIELDS] = {
         MIXED(past_steps, 16, 256, 500, 16, 32),
         MIXED(old_version, FS_VERSION_MIN, FS_VERSION_MIN, 700, FS_VERSION_0_2, FS_VERSION_MAX - 1),
         OPTION(untuned, 100, 1, 1),
+        OPTION(admin_seed, 0, 1, 999999),
         NUMBER(variant, 0, 0),
 };
 

@@ -353,6 +353,10 @@ static int run_command(void *syncer, enum sync_step step, uint64_t number,
 		m->host->sim->totals.sync_returns++;
 		m->is_exempt |= c->is_untested || syncers_model_is_urgent(m->model, &c->files);
 	}
+	if (step == SYNC_RELOAD)
+		sim_trace(m->host->sim, "syncer %u: reloads its %s unit with version %llu for a %s",
+		          m->number, m->service.is_down ? "dead" : "running", ull(number),
+		          purpose == SYNC_FOR_TRIAL ? "trial" : "rollback");
 	succeeds = step == SYNC_CHECK    ? run_check(m, c, v->id)
 	           : step == SYNC_RELOAD ? service_reload(&m->service, &c->files)
 	                                 : run_health_check(m, c, purpose);

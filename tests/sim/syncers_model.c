@@ -226,6 +226,8 @@ void syncers_model_read_board(struct syncers_model *m)
 
 	sync_shortlist_free(&m->board.shortlist);
 	rfs_check(sync_board_read(&c, SYNCED_DIR, SYNC_READ_ALL, NULL, &m->board) == 0);
+	if (m->board.shortlist.running > 0)
+		sim_trace(m->sim, "sync: the board has a shortlist");
 	for (size_t i = 0; i < m->board.n; i++)
 		if (m->board.hosts[i]->report.turns > 0)
 			check_report(m, m->board.hosts[i]);

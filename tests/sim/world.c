@@ -164,6 +164,8 @@ static void take(struct sim *s, struct sim_event *e)
 void sim_step(struct sim *s)
 {
 	s->now_us = s->heap[0].at_us;
+	if (s->situation != NULL)
+		kept_take_state();
 	take(s, take_first(s));
 }
 
