@@ -346,8 +346,25 @@ void advise_node_resume(struct diagnosis *d, const struct node_facts *node)
 		advise_node_start(d, node);
 }
 
+static bool has_two_servers(const struct diagnosis *d)
+{
+	const struct wire_status *st = d->survey != NULL ? view_members(d->survey) : NULL;
+	unsigned servers = 0;
+
+	for (size_t i = 0; st != NULL && !st->split.has_stopped && i < st->n_members; i++)
+		servers += !st->members[i].learner && !st->members[i].is_witness;
+	return servers >= 2;
+}
+
+void advise_second_server(struct diagnosis *d, const struct node_facts *node)
+{
+	if (!has_two_servers(d) && (node->at.is_witness || d->facts->host.is_witness))
+		report_task(d->report, ADVICE_TWO_SERVERS);
+}
+
 void advise_rebuild(struct diagnosis *d, const struct node_facts *node)
 {
+	advise_second_server(d, node);
 	if (d->facts->has_record) {
 		advise_host_command(d, SHELL_LITERAL("raftctl rebuild"),
 		                    "gets a copy from the other nodes");
@@ -374,6 +391,8 @@ void advise_replacing_host(struct diagnosis *d, raft_id lost)
 	if (facts_is_managed(d->facts) && m != NULL && m->is_witness) {
 		report_step(d->report,
 		            SHELL_LINE("raftctl", "member", "remove", shell_number(lost).text));
+		if (!has_two_servers(d))
+			report_task(d->report, ADVICE_TWO_SERVERS);
 		advise_token(d, "witness");
 		report_explained(d->report, SHELL_LITERAL("raftctl join ADDRESS TOKEN"),
 		                 "on the new host");
@@ -449,6 +468,15 @@ void advise_freeing_id(struct diagnosis *d)
 	        d->report,
 	        SHELL_LINE("raftctl", "member", "remove", shell_number(d->facts->host.id).text),
 	        "on a host of that side, if it still lists this id for a node that does not work");
+}
+
+void advise_rejoining_instead(struct diagnosis *d, const char *condition)
+{
+	report_task(d->report,
+	            "if %s, use 'raftctl rejoin' instead of the next steps. If the working side "
+	            "still has "
+	            "this node as a member, first run 'raftctl member remove %llu' there",
+	            condition, ull(d->facts->host.id));
 }
 
 void advise_rejoining(struct diagnosis *d)

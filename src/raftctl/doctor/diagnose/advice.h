@@ -79,6 +79,10 @@ void advise_takeover(struct diagnosis *d);
 void advise_rejoining(struct diagnosis *d);
 /* A host cannot rejoin while the other side of a split has a member with its id. */
 void advise_freeing_id(struct diagnosis *d);
+/* Advise `raftctl rejoin` in place of the following steps, if `condition` holds. */
+void advise_rejoining_instead(struct diagnosis *d, const char *condition);
+/* If `node` is a witness that the cluster would refuse to add, advise adding a server first. */
+void advise_second_server(struct diagnosis *d, const struct node_facts *node);
 void advise_restore(struct diagnosis *d);
 
 #endif

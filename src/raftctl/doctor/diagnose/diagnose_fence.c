@@ -61,10 +61,10 @@ static void advise_following(struct diagnosis *d, const struct node_facts *node)
 		return;
 	}
 	if (has_host && f->has_record && !is_witness(d, node))
-		report_task(d->report,
-		            "if the side of node %llu no longer continues, use 'raftctl rejoin' "
-		            "instead of the next steps",
-		            ull(f->founder));
+		advise_rejoining_instead(
+		        d,
+		        shell_format("the side of node %llu no longer continues", ull(f->founder))
+		                .text);
 	if (!f->is_filed && !is_witness(d, node)) {
 		if (!node->lock.is_held)
 			advise_node_resume(d, node);
@@ -73,8 +73,6 @@ static void advise_following(struct diagnosis *d, const struct node_facts *node)
 		advise_doctor(d, "again, when the other side has recorded the changes");
 		return;
 	}
-	if (!has_host && is_witness(d, node))
-		report_task(d->report, ADVICE_TWO_SERVERS);
 	if (has_host && !f->is_member)
 		advise_joining_again(d, !d->facts->is_revoked, false);
 	else

@@ -303,8 +303,7 @@ static void report_revocation(struct diagnosis *d)
 	                  "node run and reach the recovered one, and repeat this command"
 	                : "");
 	if (host_has_data(&d->facts->host))
-		report_task(d->report, "if 'raftctl split' on a working host lists this node, use "
-		                       "'raftctl rejoin' instead of the next steps");
+		advise_rejoining_instead(d, "'raftctl split' on a working host lists this node");
 	advise_returning(d);
 }
 
@@ -341,15 +340,18 @@ static void report_former_member(struct diagnosis *d, const struct node_facts *n
 {
 	report_add(d->report, FINDING_PROBLEM, "node %llu is not a member of the cluster%s",
 	           ull(node->at.id), d->facts->has_record ? ": a rebuild was interrupted" : "");
-	if (d->facts->has_record)
+	if (d->facts->has_record) {
 		advise_rebuild(d, node);
-	else
-		report_explained(d->report, SHELL_LITERAL("raftctl member list"),
-		                 "then add the node, or stop it");
+		return;
+	}
+	advise_second_server(d, node);
+	report_explained(d->report, SHELL_LITERAL("raftctl member list"),
+	                 "then add the node, or stop it");
 }
 
 /* Detect that `raftctl recover` has excluded node `id`, which has data and still considers itself a member. Returns the
- * leader of the recovered cluster that does not list the node, or NULL. */
+ * leader of the recovered cluster that does not list the node, or NULL. The leader of an earlier recovery than the
+ * node's own does not count, because its side will stop. */
 static const struct survey_node *find_leader_without(const struct facts *f, raft_id id)
 {
 	const struct survey_node *own = facts_answer_of(f, id);
@@ -359,7 +361,9 @@ static const struct survey_node *find_leader_without(const struct facts *f, raft
 	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
 	     n++)
 		if (n->reachable && n->status.leader_id == n->at.id &&
-		    n->status.term >= RECOVER_TERM_STEP && survey_member_of(&n->status, id) == NULL)
+		    n->status.term >= RECOVER_TERM_STEP &&
+		    !raft_has_recovery_between(n->status.term, own->status.term) &&
+		    survey_member_of(&n->status, id) == NULL)
 			return n;
 	return NULL;
 }

@@ -13,6 +13,11 @@ static uint64_t stood_ms_of(const struct facts *f, raft_id id)
 	return 0;
 }
 
+static bool is_empty_and_cut_off(const struct survey *s, const struct survey_node *n)
+{
+	return n->status.last == 0 && view_health_of(s, n->at.id) == NODE_CUT_OFF;
+}
+
 static void advise_for_stuck_node(struct diagnosis *d, const struct survey_node *n)
 {
 	const struct facts *f = d->facts;
@@ -21,6 +26,11 @@ static void advise_for_stuck_node(struct diagnosis *d, const struct survey_node 
 
 	if (own == NULL) {
 		advise_doctor_on(d, n);
+		return;
+	}
+	/* The connections work, so the leader ignores the node because it has lost its data. */
+	if (is_empty_and_cut_off(d->survey, n) && diagnose_can_rebuild(d, own)) {
+		advise_rebuild(d, own);
 		return;
 	}
 	advise_log(d, &own->unit, "raftd");
@@ -44,7 +54,10 @@ static void check_member(struct diagnosis *d, const struct survey_node *n)
 	const struct catch_up c = catch_up_of(s, n->at.id);
 	char how_far[CATCH_UP_TEXT_BYTES];
 
-	if (health != NODE_WORKS && health != NODE_CATCHING_UP && health != NODE_ROLLED_BACK)
+	if (is_empty_and_cut_off(s, n))
+		report_add(d->report, FINDING_PROBLEM, "node %llu has no data, and receives none",
+		           ull(n->at.id));
+	else if (health != NODE_WORKS && health != NODE_CATCHING_UP && health != NODE_ROLLED_BACK)
 		report_add(d->report, FINDING_PROBLEM, "node %llu makes no progress: %s",
 		           ull(n->at.id), node_health_name(health));
 	else if (stood_ms >= FACTS_STUCK_MS)
