@@ -73,14 +73,23 @@ static void judge_clone(struct verdict *v, const struct survey *s, raft_id id)
 	verdict_add_warning(v, &text, true);
 }
 
-/* Warn of nodes that are not members, and whose data conflicts with the cluster's. For example, a node joins, and then
- * most other machines are restored from disk images that were made before the join. */
+/* Warn of nodes that run, but are not members. Their data may even conflict with the cluster's. For example, a node
+ * joins, and then most other machines are restored from disk images that were made before the join. */
 static void judge_former_members(struct verdict *v, const struct survey *s)
 {
-	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
-		if (!n->hidden && view_health_of(s, n->at.id) == NODE_DIVERGED &&
-		    survey_member_of(view_members(s), n->at.id) == NULL)
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		struct buf text = {0};
+
+		if (n->hidden || survey_member_of(view_members(s), n->at.id) != NULL)
+			continue;
+		if (view_health_of(s, n->at.id) == NODE_DIVERGED) {
 			judge_member(v, s, &(struct wire_member){.id = n->at.id});
+		} else if (n->reachable && v->tolerance.has_quorum) {
+			status_put_node(&text, s, n->at.id);
+			buf_printf(&text, " runs, but is not a member of the cluster");
+			verdict_add_warning(v, &text, true);
+		}
+	}
 }
 
 static void judge_links(struct verdict *v, const struct survey *s)

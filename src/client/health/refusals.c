@@ -225,7 +225,8 @@ static bool does_majority_refuse(const struct survey *s, raft_id id)
 static const struct survey_node *find_stalled_voter(const struct survey *s, raft_id id)
 {
 	const struct survey_node *stalled = NULL;
-	size_t all = may_vote(s, id), may_run = 0;
+	/* While the members are unknown, node `id` may be a standby, which no majority needs. */
+	size_t all = view_members(s) != NULL && may_vote(s, id), may_run = 0;
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		if (n->hidden || n->at.id == id || !may_vote(s, n->at.id))

@@ -193,7 +193,7 @@ static bool has_gaps(const struct view *v)
 		if (n->health == NODE_UNREACHABLE && n->error == RFS_EIDENTITY)
 			return true; /* after a recovery, that node alone may be the cluster */
 	if (v->leader == NULL)
-		return view_is_majority(v, unreachable);
+		return view_may_be_majority(v, unreachable);
 	return unreachable != 0 || node_set_count(find_voters_with(v, NODE_WORKS) & ~v->reported) > 1;
 }
 

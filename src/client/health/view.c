@@ -229,7 +229,7 @@ static enum node_health judge_silent_node(const struct view *v, const struct vie
 	if (n->unreliable != 0) /* the link explains the silence */
 		return NODE_UNREACHABLE;
 	return n->error == RFS_EIDENTITY || n->error == RFS_EVERSION ||
-	                       view_is_majority(v, ~v->reported)
+	                       view_may_be_majority(v, ~v->reported)
 	               ? NODE_UNREACHABLE
 	               : NODE_DOWN;
 }
@@ -309,6 +309,15 @@ const struct view_node *view_find(const struct view *v, raft_id id)
 bool view_is_majority(const struct view *v, node_set nodes)
 {
 	return 2 * node_set_count(nodes & v->old_voters) > node_set_count(v->old_voters) &&
+	       2 * node_set_count(nodes & v->new_voters) > node_set_count(v->new_voters);
+}
+
+bool view_may_be_majority(const struct view *v, node_set nodes)
+{
+	if (v->leader != NULL)
+		return view_is_majority(v, nodes);
+	return strcmp(v->members->role, "removed") == 0 ||
+	       2 * node_set_count(nodes & v->old_voters) > node_set_count(v->old_voters) ||
 	       2 * node_set_count(nodes & v->new_voters) > node_set_count(v->new_voters);
 }
 

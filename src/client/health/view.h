@@ -76,6 +76,10 @@ const struct view_node *view_find(const struct view *v, raft_id id);
 struct wire_link view_link_between(const struct view_node *a, const struct view_node *b);
 /* Whether `nodes` contains a majority of the old voters and also a majority of the new voters. */
 bool view_is_majority(const struct view *v, node_set nodes);
+/* Whether `nodes` could have a leader without the others. The nodes that answered may have missed the end of a change
+ * of the voters, so a majority of either group is enough. If they were removed, the voters are unknown, and the
+ * result is true. */
+bool view_may_be_majority(const struct view *v, node_set nodes);
 /* Whether no leader can be elected because the witness has a newer log than every running voter with an intact
  * store. The witness refuses its vote to all of them. */
 bool view_awaits_data(const struct view *v);
