@@ -5,8 +5,10 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "../../src/replica/disk/disk_health.h"
+#include "certs.h"
 #include "host.h"
 #include "rollbacks.h"
+#include "sites.h"
 #include "splits.h"
 
 #define ROUNDS 2
@@ -22,6 +24,12 @@ void admin_begin(struct sim *s)
 	sim_trace(s, "the administrator begins with admin_seed=%llu", ull(s->admin->rng.s));
 	s->admin->raftctl = host_new(s, "raftctl", 0, 1000);
 	s->admin->raftctl->right = FS_RIGHT_ADMIN;
+	s->calm = true;
+	if (EXCUSED(ADMIN_STOPS_LOADS)) {
+		s->is_forked = s->lacks_reference = true;
+		loads_stop(s, NULL);
+		sites_stop(s);
+	}
 }
 
 void admin_free(struct sim *s)
@@ -56,8 +64,16 @@ static void freeze_node(struct sim_node *v)
 	struct sim *s = v->sim;
 
 	node_resume(v);
-	if (!v->up || v->dying || v->disk_faulty || v->is_old)
+	if (s->certs != NULL) { /* interrupt the command that runs on its host */
+		cert_host_of(v)->step = NULL;
+		cert_host_of(v)->request = 0;
+	}
+	if (v->absent && !v->has_started)
+		admin_switch_off(v, MACHINE_BLANK);
+	else if (!v->up || v->dying || v->disk_faulty ||
+	         (v->is_old && EXCUSED(ADMIN_ENDS_UPGRADES)))
 		admin_switch_off(v, MACHINE_OFF);
+	v->lost = false;
 	memfs_heal(v->disk);
 	if (v->hung_until > s->now_us)
 		v->hung_until = ADMIN_FOREVER_US;
@@ -66,16 +82,16 @@ static void freeze_node(struct sim_node *v)
 			admin_host_of(v)->cuts |= (1u << to) & ~(1u << v->at);
 }
 
-/* Make the faults that are now in effect permanent. Also switch off the invariant checks of watch.h, because these
- * faults lose more disks than Raft allows. */
+/* Make the faults that are now in effect permanent. */
 static void freeze_faults(struct sim *s)
 {
 	sim_trace(s, "the faults are frozen");
 	load_note_success(&s->loads[LOAD_ADMIN]);
 	if (s->lines != NULL)
 		sim_note_fault(s, &s->plan.links);
-	s->calm = s->is_forked = s->is_unwatched = s->lacks_reference = true;
-	loads_stop(s, NULL);
+	admin_begin(s);
+	s->admin->cuts_stall = s->admin->rng.s % 4 == 0;
+	s->is_unwatched |= EXCUSED(ADMIN_DESTROYS_MAJORITIES);
 	FOR_EACH_NODE (s, v)
 		freeze_node(v);
 	rollbacks_free(s);
@@ -110,7 +126,7 @@ static void destroy_data(struct sim_node *v, struct rng *r)
 		node_wipe(v);
 		v->joins = true;
 		node_start(v);
-	} else if (!v->spoiled && !v->full) {
+	} else if (!v->spoiled) {
 		sim_trace(v->sim, "node %u: its store is spoiled", v->at + 1);
 		v->spoiled = place_spoil(v->place, true, r);
 	}
@@ -139,7 +155,7 @@ static void add_fault(struct sim *s, const struct sim_node *keeper)
 	} else if (kind < 12) {
 		sim_trace(s, "node %u: its disk is full", v->at + 1);
 		disk_fill(v, kind == 10 ? 0 : 1u << 20);
-	} else if (keeper != NULL && v != keeper) {
+	} else if (!((keeper == NULL || v == keeper) && EXCUSED(ADMIN_HAS_NO_BACKUP))) {
 		destroy_data(v, r);
 	}
 }
@@ -156,7 +172,8 @@ static void add_faults(struct sim *s, const struct sim_node *keeper)
 	(void)admin_write(s, 500000, true);
 	/* A node notices that its idle disk hangs only if it probes the disk, and only after the next probe. */
 	FOR_EACH_NODE (s, v)
-		if (!v->disk_busy && s->plan.idle_disks == 0)
+		if (v->hung_until > s->now_us && !v->disk_busy && s->plan.idle_disks == 0 &&
+		    EXCUSED(UNPROBED_DISK_DOES_NOT_HANG))
 			v->hung_until = 0;
 	admin_wait(s, ADMIN_SETTLE_US + s->plan.idle_disks * DISK_CHECK_MS * 1000);
 }
@@ -178,22 +195,18 @@ static struct sim_node *choose_server(struct sim *s)
  * the cluster. */
 void admin_run(struct sim *s)
 {
-	const unsigned rounds = s->lines != NULL ? 1 : ROUNDS;
-
-	admin_begin(s);
-	s->admin->cuts_stall = s->admin->rng.s % 4 == 0;
 	freeze_faults(s);
-	if (s->plan.old_message != 0) /* a late message would show a link that is cut by now */
+	if (s->plan.old_message != 0 && EXCUSED(LATE_MESSAGES_HIDE_CUTS))
 		admin_wait(s, sim_news_us(s));
-	for (unsigned round = 0; round < rounds + s->plan.idle_disks; round++) {
-		if (round >= rounds)
+	for (unsigned round = 0; round < ROUNDS + s->plan.idle_disks; round++) {
+		if (round >= ROUNDS)
 			admin_break_idle_disk(s);
 		else
 			add_faults(s, round > 0 ? choose_server(s) : NULL);
 		if (s->lines != NULL)
 			admin_spoil_links(s);
 		admin_check_claims(s);
-		if (s->lines != NULL)
+		if (s->lines != NULL && EXCUSED(ADMIN_CANNOT_REPAIR_LINES))
 			admin_mend_links(s);
 		admin_follow_advice(s);
 		admin_check_writes(s);

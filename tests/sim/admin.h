@@ -54,14 +54,12 @@ enum machine_state {
 /* The simulated machine on which a node runs, as if `raftctl join` had set it up. */
 struct admin_host {
 	enum machine_state state;
-	unsigned cuts;    /* bit i: this host cannot connect to sim.nodes[i] */
-	bool is_expelled; /* the cluster no longer accepts this host's certificate */
-	/* A node has refused this host's certificate, so the host knows that it is expelled. */
-	bool is_revoked;
+	unsigned cuts; /* bit i: this host cannot connect to sim.nodes[i] */
 	/* Bit i: `raftctl recover` on this host has dropped sim.nodes[i] from the members. */
 	unsigned left_out;
-	bool was_lost;    /* this machine or an earlier one with its id */
-	bool was_removed; /* by any side */
+	bool was_lost;         /* this machine or an earlier one with its id */
+	bool was_removed;      /* by any side */
+	bool rebuilds_standby; /* the mark of an unfinished `raftctl rebuild` */
 };
 
 struct sim_admin {
@@ -105,6 +103,8 @@ void admin_wait(struct sim *s, uint64_t us);
 /* Get the status of the nodes in the mask `asked`, as raftctl on the host of `from` would. The result is
  * valid until the next call. */
 const struct survey *admin_ask(struct sim_node *from, unsigned asked);
+/* The same for `recover`, which needs no answer from the nodes that have no vote in the data of `v`. */
+const struct survey *admin_ask_for_recovery(struct sim_node *v);
 void admin_run_doctor(struct sim_node *on, struct report *report);
 /* Returns the leader of the favorite side or with the highest term, or NULL if no node leads. */
 struct sim_node *admin_find_leader(struct sim *s);
@@ -158,7 +158,9 @@ bool admin_remove(struct sim_node *on, struct sim_node *v);
 bool admin_rebuild(struct sim_node *v);
 bool admin_leave(struct sim_node *v, bool is_forced);
 /* Simulate `raftctl join`. If the node's machine is lost, a new machine first takes its place. */
-bool admin_join(struct sim_node *v);
+bool admin_join(struct sim_node *v, bool is_standby);
+/* Whether a command on the host of `v` can connect to `contact`, once the administrator has followed its errors. */
+bool admin_open_way(struct sim_node *v, const struct sim_node *contact);
 bool admin_join_at(struct sim_node *leader, struct sim_node *v, bool is_standby);
 bool admin_recover(struct sim_node *v, unsigned kept);
 

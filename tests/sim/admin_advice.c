@@ -28,6 +28,7 @@ struct visit {
 	/* The node that an earlier `raftctl member remove` has removed. The next `raftctl join` replaces this node. */
 	struct sim_node *removed;
 	struct sim_node *unaware; /* of the split, so `raftctl rejoin` is meant for its host */
+	bool has_standby_token;
 	bool has_acted, has_chosen_side;
 };
 
@@ -199,7 +200,7 @@ static bool is_named_host_unaware(struct visit *w)
 	FOR_EACH_NODE (w->on->sim, v) {
 		if ((find_all_named(w) >> v->at & 1) == 0 || !v->up || w->has_acted ||
 		    node_is_witness(v) || watch_epoch_of(v) == watch_epoch_of(w->on) ||
-		    splits_read_fence(v).has_stopped ||
+		    (splits_read_fence(v).has_stopped && !splits_read_fence(v).will_follow) ||
 		    (node_leads(admin_leader_of(v)) &&
 		     splits_of_survey(admin_ask(v, 1u << v->at))->n_items > 0 &&
 		     strstr(w->finding, "split brain") != NULL))
@@ -213,6 +214,11 @@ static bool is_named_host_unaware(struct visit *w)
 static bool still_serves(struct visit *w)
 {
 	return !splits_read_fence(w->on).has_stopped;
+}
+
+static bool has_new_incarnation(struct visit *w)
+{
+	return w->on->lost;
 }
 
 static const struct condition {
@@ -242,6 +248,8 @@ static const struct condition {
         {"it says the same there, and you continue with that side", prefers_other_side},
         {"doctor there shows no way to this side", is_named_host_unaware},
         {"doctor says the same afterwards", still_serves},
+        {"it says that node", has_new_incarnation},
+        {"there is still no leader", has_no_leader},
         {"that node cannot be repaired", NULL},
         /* With the next three conditions, doctor advises a restart as a mere guess. No simulated fault needs such a
          * restart, so they count as false. */
@@ -289,7 +297,7 @@ static bool type_doctor(struct visit *w, struct sim_node *v, const char *line)
 static void visit_host(struct visit *w, struct sim_node *v)
 {
 	if (admin_host_of(v)->state == MACHINE_BLANK && !node_is_witness(v))
-		w->has_acted |= admin_join(v);
+		w->has_acted |= admin_join(v, false);
 	(void)type_doctor(w, v, "start it");
 }
 
@@ -306,6 +314,7 @@ static bool visit_named_hosts(struct visit *w, struct sim_node *v, const char *l
 /* A token, or a leader of the other side, needs a cluster that works. If there is none, doctor runs on the other hosts. */
 static bool find_working_host(struct visit *w, struct sim_node *v, const char *line)
 {
+	w->has_standby_token = strstr(line, "--role standby") != NULL;
 	if (begins_with(line, "# make sure"))
 		admin_host_of(v)->cuts = 0;
 	FOR_EACH_NODE (v->sim, other)
@@ -329,6 +338,9 @@ static bool run_client(struct visit *w, struct sim_node *v, const char *line)
 static bool rejoin_instead(struct visit *w, struct sim_node *v, const char *line)
 {
 	(void)find_working_host(w, v, line);
+	if (strstr(line, "member remove") != NULL && !has_no_leader(w) &&
+	    raft_conf_is_member(&admin_find_leader(v->sim)->conf_now, v->id))
+		(void)admin_remove(admin_find_leader(v->sim), v);
 	(void)admin_rejoin(v);
 	w->has_acted = true;
 	return false;
@@ -398,7 +410,7 @@ static bool type_systemctl(struct visit *w, struct sim_node *v, const char *line
 		admin_stop_node(v);
 	if (!begins_with(line, "systemctl stop"))
 		admin_start_node(v);
-	else if (v->sim->disaster != NULL) /* start it again if the next command fails */
+	else if (v == w->on) /* start it again if the next command fails */
 		w->stopped |= 1u << v->at;
 	w->has_acted = true;
 	return true;
@@ -430,18 +442,24 @@ static bool has_two_voters(struct sim *s)
 	       raft_get_conf(admin_find_leader(s)->raft)->n_voters >= 2;
 }
 
+static bool has_two_servers(struct sim *s)
+{
+	const struct sim_node *leader = admin_find_leader(s);
+
+	return leader != NULL &&
+	       leader->conf_now.n_voters >=
+	               2u + raft_conf_is_voter(&leader->conf_now,
+	                                       raft_conf_witness(&leader->conf_now));
+}
+
 /* After a takeover, all other servers may have rejoined as standbys. */
 static void promote_second_server(struct sim *s)
 {
 	struct sim_node *leader = admin_find_leader(s);
 
 	FOR_EACH_NODE (s, v)
-		if (leader != NULL &&
-		    leader->conf_now.n_voters -
-		                    raft_conf_is_voter(&leader->conf_now,
-		                                       raft_conf_witness(&leader->conf_now)) <
-		            2 &&
-		    v->up && raft_conf_is_standby(&leader->conf_now, v->id))
+		if (leader != NULL && !has_two_servers(s) && v->up &&
+		    raft_conf_is_standby(&leader->conf_now, v->id))
 			(void)admin_request(leader, &(struct wire_admin){.kind = WIRE_ADMIN_PROMOTE,
 			                                                 .member = v->id});
 }
@@ -456,9 +474,9 @@ static bool add_second_server(struct visit *w, struct sim_node *v, const char *l
 	 * leave the cluster first. Doctor advises that only on the machine itself, so run doctor on all hosts. */
 	if (spare == NULL)
 		w->referrals = (1u << v->sim->plan.nodes) - 1;
-	if (!has_two_voters(v->sim) && spare != NULL && admin_join(spare))
+	if (!has_two_servers(v->sim) && spare != NULL && admin_join(spare, false))
 		admin_wait(v->sim, PAUSE_US);
-	return has_two_voters(v->sim);
+	return has_two_servers(v->sim);
 }
 
 static bool type_join(struct visit *w, struct sim_node *v, const char *line)
@@ -466,8 +484,8 @@ static bool type_join(struct visit *w, struct sim_node *v, const char *line)
 	struct sim_node *replaced = find_named(v->sim, line, "--replace ");
 
 	if (replaced != NULL)
-		return admin_remove(w->on, replaced) && admin_join(replaced);
-	return admin_join(w->removed != NULL ? w->removed : v);
+		return admin_remove(w->on, replaced) && admin_join(replaced, w->has_standby_token);
+	return admin_join(w->removed != NULL ? w->removed : v, w->has_standby_token);
 }
 
 /* A merge would bring the newer changes back, but perhaps only as conflicts. */
@@ -545,6 +563,7 @@ static const struct command {
         {"# a witness needs two servers", add_second_server},
         {"# make sure that this node reaches the other side", find_working_host},
         {"raftctl token", find_working_host},
+        {"# read the log of the leader", NULL},
         {"# let a node of each side reach", NULL},
         {"# choose the side that continues", NULL},
         {"raftctl merge BACKUP", NULL},
@@ -581,8 +600,7 @@ static const char *get_text(const json_t *object, const char *key)
 	return json_string_value(json_object_get(object, key));
 }
 
-/* Returns the first finding of doctor's report that has this `result` and these `words`. Some of doctor's checks are ignored, because
- * simulated hosts have no certificate files, mounts or backups, and their dates are random. */
+/* Returns the first finding of doctor's report that has this `result` and these `words`. */
 static const json_t *find_first(const struct report *r, const char *result, const char *words)
 {
 	for (size_t i = 0; i < json_array_size(r->findings); i++) {
@@ -590,8 +608,8 @@ static const json_t *find_first(const struct report *r, const char *result, cons
 
 		if (strcmp(get_text(finding, "result"), result) == 0 &&
 		    strstr(get_text(finding, "text"), words) != NULL &&
-		    strstr("mount backups clock versions rights", get_text(finding, "check")) ==
-		            NULL)
+		    !(strstr("mount backups clock", get_text(finding, "check")) != NULL &&
+		      EXCUSED(DOCTOR_LACKS_HOST_FACTS)))
 			return finding;
 	}
 	return NULL;
@@ -702,9 +720,11 @@ static bool add_one_host(struct sim_node *on)
 	if (!tolerance_of_survey(admin_ask(on, ~0u)).is_healthy)
 		return false;
 	FOR_EACH_NODE (s, v) {
-		if (admin_host_of(v)->state != MACHINE_OFF || !admin_is_expelled(v))
+		if (admin_host_of(v)->state >= MACHINE_LOST || v->up || !admin_is_expelled(v))
 			continue;
 		admin_start_node(v);
+		if (!v->up) /* its disk is damaged or full */
+			(void)admin_leave(v, true);
 		return true;
 	}
 	if (spare == NULL && find_spare_machine(s, true) != NULL)
@@ -712,21 +732,15 @@ static bool add_one_host(struct sim_node *on)
 	if (spare == NULL && has_two_voters(s))
 		spare = find_spare_machine(s, true);
 	if (spare != NULL)
-		(void)admin_join(spare);
+		(void)admin_join(spare, false);
 	return spare != NULL;
 }
 
-/* Without managed certificates, `status` on a host whose node is no longer a member shows the healthy side. */
-static struct sim_node *find_host_to_visit(struct sim *s)
+/* A switchover leaves the witness without a vote too. */
+static bool has_final_role(const struct raft_conf *conf, raft_id id)
 {
-	struct sim_node *found = admin_find_warning(s);
-
-	FOR_EACH_NODE (s, v)
-		if (admin_host_of(v)->state == MACHINE_ON && s->disaster != NULL &&
-		    (splits_read_fence(v).has_stopped || admin_is_expelled(v)) &&
-		    (found == NULL || rng_permille(&s->admin->rng, 300)))
-			found = v;
-	return found;
+	return raft_conf_is_voter(conf, id) ||
+	       (raft_conf_is_member(conf, id) && !raft_conf_member(conf, id)->promote);
 }
 
 static void check_no_fault_is_left(struct sim *s)
@@ -738,8 +752,7 @@ static void check_no_fault_is_left(struct sim *s)
 		    admin_host_of(v)->cuts != 0 ||
 		    store_epoch(v->store) != (node_is_witness(v) ? store_epoch(v->store)
 		                                                 : store_epoch(leader->store)) ||
-		    !(s->disaster != NULL ? raft_conf_is_member
-		                          : raft_conf_is_voter)(raft_get_conf(leader->raft), v->id))
+		    !has_final_role(&leader->conf_now, v->id))
 			sim_fail(s, "no host has a warning, although node %u has a fault",
 			         v->at + 1);
 }
@@ -756,12 +769,13 @@ void admin_follow_advice(struct sim *s)
 
 		/* A host may know nothing of the other side, so the administrator makes a round from time to time. */
 		FOR_EACH_NODE (s, v)
-			if (s->disaster != NULL && visits % 16 == 15)
+			if (s->n_splits > 0 && visits % 16 == 15 &&
+			    EXCUSED(DOCTOR_MISSES_THE_OTHER_SIDE))
 				visit_host(&w, v);
 		referrals |= w.referrals;
 		next = take_referral(s, &referrals);
 		if (next == NULL && !has_problem && !add_one_host(w.on) &&
-		    (next = find_host_to_visit(s)) == NULL) {
+		    (next = admin_find_warning(s)) == NULL) {
 			check_no_fault_is_left(s);
 			return;
 		}

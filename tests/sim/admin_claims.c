@@ -3,8 +3,11 @@
 #include <errno.h>
 #include "../../src/base/minmax.h"
 #include "../../src/client/health/refusals.h"
+#include "../../src/raft/conf.h"
 #include "../../src/status/verdict.h"
 #include "admin.h"
+#include "connections.h"
+#include "splits.h"
 
 /* The time allowed for a write: enough for several elections and a Raft snapshot. */
 #define WRITE_US 8000000u
@@ -20,15 +23,16 @@ struct claims {
 
 static bool hears(const struct sim_node *v, const struct sim_node *sender)
 {
-	return v->up && sender->up && !v->sim->blocked[sender->at][v->at] &&
-	       !admin_lines_fail(sender, v);
+	return v->up && sender->up && !splits_is_revoked(v) && !splits_is_revoked(sender) &&
+	       !v->sim->blocked[sender->at][v->at] && !admin_lines_fail(sender, v) &&
+	       !connection_was_refused(sender, v) &&
+	       (raft_conf_is_member(&sender->conf_now, v->id) || connection_is_open(sender, v));
 }
 
-/* Whether messages of `v` can reach other nodes. The other nodes refuse a node that has lost its data. And a node sends
- * nothing until its current term is on disk. */
-static bool is_audible(const struct sim_node *v)
+/* The other nodes refuse a node that has lost its data. And a node sends nothing until its current term is on disk. */
+static bool is_mute(const struct sim_node *v)
 {
-	return v->up && !v->lost && raft_get_status(v->raft).is_term_durable;
+	return v->lost || !raft_get_status(v->raft).is_term_durable;
 }
 
 static void check_node_health(const struct sim_node *on, const struct survey *answers,
@@ -46,7 +50,8 @@ static void check_node_health(const struct sim_node *on, const struct survey *an
 		is_true = v->hung_until > s->now_us || v->disk_dead;
 	FOR_EACH_NODE (s, other)
 		if (health == NODE_DOWN && survey_answer_of(answers, other->id) != NULL)
-			is_true &= !is_audible(v) || !hears(other, v);
+			is_true &=
+			        !hears(other, v) || (is_mute(v) && EXCUSED(MUTE_NODE_SEEMS_DOWN));
 	if (!is_true)
 		sim_fail(s, "host %u wrongly calls node %u \"%s\"", on->at + 1, v->at + 1,
 		         node_health_name(health));
@@ -55,14 +60,15 @@ static void check_node_health(const struct sim_node *on, const struct survey *an
 static void check_recovery_refuses(struct sim_node *on)
 {
 	struct sim *s = on->sim;
-	const struct survey *answers = admin_ask(on, ~(1u << on->at));
+	const struct survey *answers = admin_ask_for_recovery(on);
 	unsigned stalled = 0;
 
-	if (refusal_of_recovery(answers, on->id, &(struct rfs_err){0}) != 0)
+	if (!raft_conf_is_member(&on->conf_now, on->id) ||
+	    refusal_of_recovery(answers, on->id, &(struct rfs_err){0}) != 0)
 		return;
 	for (size_t i = 0; i < answers->n; i++)
-		stalled += answers->nodes[i].has_accepted;
-	if (2 * stalled > s->plan.nodes)
+		stalled += answers->nodes[i].has_accepted && !answers->nodes[i].hidden;
+	if (2 * stalled > on->conf_now.n_voters + on->conf_now.n_old)
 		sim_fail(s, "recover on host %u takes a silent majority for lost", on->at + 1);
 	FOR_EACH_NODE (s, v)
 		FOR_EACH_NODE (s, leader)
@@ -76,6 +82,14 @@ static void check_recovery_refuses(struct sim_node *on)
 
 /* ---- what raftctl says about the whole cluster ---- */
 
+static bool is_on_other_side(const struct sim_node *on)
+{
+	FOR_EACH_NODE (on->sim, v)
+		if (node_leads(v) && store_epoch(v->store) != (on->up ? store_epoch(on->store) : 0))
+			return true;
+	return false;
+}
+
 static void take_verdict(struct sim_node *on, const struct survey *answers, struct claims *c)
 {
 	const struct tolerance t = tolerance_of_survey(answers);
@@ -86,10 +100,19 @@ static void take_verdict(struct sim_node *on, const struct survey *answers, stru
 	buf_free(&text);
 	on->sim->totals.verdicts++;
 	c->takes_writes |= t.takes_writes;
-	c->has_no_quorum |= 2 * t.connected <= t.voters && !t.is_partial;
+	c->has_no_quorum |= 2 * t.connected <= t.voters && !t.is_partial &&
+	                    !(is_on_other_side(on) && EXCUSED(VERDICT_KNOWS_ONE_SIDE));
 	c->failures = (unsigned)max_u64(c->failures, t.failures);
 	FOR_EACH_NODE (on->sim, v)
 		check_node_health(on, answers, v);
+}
+
+static bool is_needed_for_majority(const struct survey *answers, raft_id id)
+{
+	struct view v;
+
+	view_init(&v, answers);
+	return view_find(&v, id) != NULL && !view_is_majority(&v, ~view_find(&v, id)->bit);
 }
 
 static void ask_on_host(struct sim_node *on, struct claims *c)
@@ -97,8 +120,8 @@ static void ask_on_host(struct sim_node *on, struct claims *c)
 	const struct survey *answers = admin_ask(on, ~0u);
 
 	take_verdict(on, answers, c);
-	if (on->up && on->sim->plan.nodes > 2 &&
-	    refusal_of_restart(answers, on->id, &(struct rfs_err){0}) == 0)
+	if (on->up && refusal_of_restart(answers, on->id, &(struct rfs_err){0}) == 0 &&
+	    !(is_needed_for_majority(answers, on->id) && EXCUSED(RESTART_STOPS_TWO_VOTERS)))
 		c->may_restart |= 1u << on->at;
 	/* A node's metrics also say whether the cluster is healthy, but they use only that node's own status. So test
 	 * the verdict from that single status too. */
@@ -158,8 +181,10 @@ void admin_check_claims(struct sim *s)
 	FOR_EACH_NODE (s, v)
 		if (admin_host_of(v)->state == MACHINE_ON)
 			ask_on_host(v, &c);
-	FOR_EACH_NODE (s, v) /* such a line may bring the quorum back at any moment */
-		c.has_no_quorum &= !admin_line_is_unsteady(v);
+	FOR_EACH_NODE (s, v)
+		if (c.has_no_quorum && admin_line_is_unsteady(v) &&
+		    EXCUSED(UNSTEADY_LINE_RESTORES_QUORUM))
+			c.has_no_quorum = false;
 	if (c.has_no_quorum && admin_write(s, 500000, false))
 		sim_fail(s, "a write succeeds, although a verdict says that there is no quorum");
 	if (!c.takes_writes)

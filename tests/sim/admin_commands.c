@@ -4,15 +4,11 @@
 #include <stdio.h>
 #include "../../src/client/health/refusals.h"
 #include "../../src/raft/conf.h"
-#include "../../src/replica/replica_priv.h"
 #include "admin.h"
 #include "certs.h"
 #include "moves.h"
 #include "rollbacks.h"
 #include "splits.h"
-
-#define POLL_US    100000u
-#define TIMEOUT_US 5000000u
 
 void admin_stop_node(struct sim_node *v)
 {
@@ -45,45 +41,6 @@ static bool is_refused(struct sim_node *on, refusal_fn *refusal, raft_id id)
 
 /* ---- adding and removing members ---- */
 
-static void request_change(struct sim_node *leader, const struct sim_node *v, bool adds)
-{
-	const struct raft_conf *now = raft_get_conf(leader->raft);
-	struct raft_conf next = *now;
-
-	next.n_voters = next.n_learners = 0;
-	for (raft_id id = 1; id <= v->sim->plan.nodes; id++)
-		if (id != v->id && raft_conf_is_voter(now, id))
-			next.voters[next.n_voters++] = id;
-		else if (id != v->id ? raft_conf_is_member(now, id) : adds)
-			next.learners[next.n_learners++] = id;
-	if (adds)
-		(void)raft_conf_set_member(&next, v->id, node_address(v), true);
-	if (adds && node_is_witness(v))
-		(void)raft_conf_set_witness(&next, v->id);
-	node_begin_turn(leader);
-	if (leader == v)
-		(void)replica_transfer(leader->replica, 0);
-	else
-		(void)members_change(leader->replica->members, &next);
-	node_end_turn(leader);
-}
-
-static bool change_members(struct sim_node *v, bool adds)
-{
-	for (uint64_t us = 0; us < TIMEOUT_US; us += POLL_US, admin_wait(v->sim, POLL_US)) {
-		struct sim_node *leader = admin_find_leader(v->sim);
-
-		if (leader == NULL || raft_get_conf(leader->raft)->n_old > 0 ||
-		    raft_get_status(leader->raft).conf_index > raft_get_status(leader->raft).commit)
-			continue;
-		if (raft_conf_is_member(raft_get_conf(leader->raft), v->id) == adds)
-			return true;
-		request_change(leader, v, adds);
-	}
-	return false;
-}
-
-/* In a disaster, each side has its own leader, and the rosters need the real requests. */
 static bool request_removal(struct sim_node *leader, const struct sim_node *v)
 {
 	const int rc = admin_request(
@@ -103,6 +60,7 @@ static bool request_addition(struct sim_node *leader, struct sim_node *v, bool i
 	(void)snprintf(ask.address, sizeof(ask.address), "%s", node_address(v));
 	node_wipe(v);
 	moves_update_file(v);
+	admin_host_of(v)->left_out = 0;
 	v->joins = true;
 	v->lost = admin_request(leader, &ask) != 0;
 	admin_host_of(v)->state = MACHINE_ON;
@@ -113,11 +71,13 @@ static bool request_addition(struct sim_node *leader, struct sim_node *v, bool i
 static bool request_rebuild(struct sim_node *v)
 {
 	struct sim_node *leader = admin_ask_for_leader(v);
-	const bool is_standby = leader != NULL && raft_conf_is_standby(&leader->conf_now, v->id);
+	struct admin_host *h = admin_host_of(v);
 	const struct wire_admin expect = {.kind = WIRE_ADMIN_EXPECT, .member = v->id};
 
+	if (leader != NULL && raft_conf_is_member(&leader->conf_now, v->id))
+		h->rebuilds_standby = raft_conf_is_standby(&leader->conf_now, v->id);
 	return (v->sim->certs == NULL || admin_request(leader, &expect) == 0) &&
-	       request_removal(leader, v) && request_addition(leader, v, is_standby);
+	       request_removal(leader, v) && request_addition(leader, v, h->rebuilds_standby);
 }
 
 bool admin_join_at(struct sim_node *leader, struct sim_node *v, bool is_standby)
@@ -131,8 +91,6 @@ bool admin_is_expelled(const struct sim_node *v)
 {
 	const struct sim_node *leader = admin_find_leader(v->sim);
 
-	if (v->sim->disaster == NULL)
-		return admin_host_of(v)->is_expelled;
 	return leader != NULL &&
 	       (!raft_conf_is_member(&leader->conf_now, v->id) ||
 	        (v->sim->certs != NULL && !links_trusts(cert_host_of(leader), cert_host_of(v))));
@@ -141,29 +99,8 @@ bool admin_is_expelled(const struct sim_node *v)
 bool admin_remove(struct sim_node *on, struct sim_node *v)
 {
 	sim_trace(v->sim, "host %u: removes node %u", on->at + 1, v->at + 1);
-	if (is_refused(on, refusal_of_removal, v->id))
-		return false;
-	if (v->sim->disaster != NULL)
-		return request_removal(admin_ask_for_leader(on), v);
-	/* The removal below may time out and still be committed later. So if the node's machine is lost for good, mark
-	 * it as removed from the cluster in advance. */
-	admin_host_of(v)->is_expelled |= admin_host_of(v)->state == MACHINE_LOST;
-	if (!change_members(v, false))
-		return false;
-	admin_host_of(v)->is_expelled = true;
-	return true;
-}
-
-static bool add_with_empty_disk(struct sim_node *v)
-{
-	bool is_added;
-
-	node_wipe(v);
-	v->joins = true;
-	is_added = change_members(v, true);
-	v->lost = !is_added;
-	admin_start_node(v);
-	return is_added;
+	return !is_refused(on, refusal_of_removal, v->id) &&
+	       request_removal(admin_ask_for_leader(on), v);
 }
 
 bool admin_rebuild(struct sim_node *v)
@@ -172,10 +109,8 @@ bool admin_rebuild(struct sim_node *v)
 		return false;
 	admin_stop_node(v);
 	v->sim->totals.rebuilds++;
-	if (v->sim->disaster != NULL && request_rebuild(v))
+	if (request_rebuild(v))
 		return true;
-	if (v->sim->disaster == NULL && change_members(v, false))
-		return add_with_empty_disk(v);
 	admin_start_node(v);
 	return false;
 }
@@ -189,20 +124,24 @@ bool admin_leave(struct sim_node *v, bool is_forced)
 	return true;
 }
 
-bool admin_join(struct sim_node *v)
+bool admin_open_way(struct sim_node *v, const struct sim_node *contact)
+{
+	struct admin_host *h = admin_host_of(v);
+
+	if (h->cuts != 0 && EXCUSED(ADMIN_OPENS_FIREWALL_TO_JOIN))
+		h->cuts = 0;
+	return (h->cuts >> contact->at & 1) == 0;
+}
+
+bool admin_join(struct sim_node *v, bool is_standby)
 {
 	struct sim_node *leader = admin_find_leader(v->sim);
 
 	if (leader == NULL || raft_conf_is_member(raft_get_conf(leader->raft), v->id))
 		return false;
-	if (v->sim->disaster != NULL)
-		return admin_join_at(leader, v, false);
 	if (node_is_witness(v) && raft_get_conf(leader->raft)->n_voters < 2)
 		sim_fail(v->sim, "the advice lets the witness join a cluster of one node");
-	*admin_host_of(v) = (struct admin_host){.was_lost = admin_host_of(v)->was_lost};
-	FOR_EACH_NODE (v->sim, other)
-		admin_host_of(other)->cuts &= ~(1u << v->at);
-	return add_with_empty_disk(v);
+	return admin_open_way(v, leader) && admin_join_at(leader, v, is_standby);
 }
 
 /* ---- raftctl recover ---- */
@@ -231,31 +170,26 @@ static struct raft_conf plan_recovery(const struct sim_node *v, unsigned kept)
 	return next;
 }
 
-/* `recover` asks the members in the node's data, and needs no answer from those without a vote. */
 static bool is_recovery_refused(struct sim_node *v)
 {
-	struct survey *answers = &v->sim->admin->survey;
 	struct rfs_err why = {0};
 
-	(void)admin_ask(v, ~0u);
-	for (struct survey_node *n = answers->nodes; n < answers->nodes + answers->n; n++)
-		n->at.is_contact = !raft_conf_is_voter(&v->conf_now, n->at.id);
-	survey_choose_shown(answers);
-	if (refusal_of_recovery(answers, v->id, &why) != 0)
+	if (refusal_of_recovery(admin_ask_for_recovery(v), v->id, &why) != 0)
 		sim_trace(v->sim, "host %u: refuses: %s", v->at + 1, why.msg);
 	return why.code != 0;
 }
 
-static void expel_left_out(const struct sim_node *v, const struct raft_conf *members)
+/* As note_left_out() in src/datadir/recover.c does. */
+static void note_left_out(const struct sim_node *v, const struct raft_conf *members)
 {
-	admin_host_of(v)->left_out = 0;
-	FOR_EACH_NODE (v->sim, other) {
-		struct admin_host *h = admin_host_of(other);
+	unsigned voters = 0;
 
-		h->is_expelled = !raft_conf_is_member(members, other->id);
-		h->is_revoked &= h->is_expelled;
-		admin_host_of(v)->left_out |= h->is_expelled ? 1u << other->at : 0;
-	}
+	FOR_EACH_NODE (v->sim, other)
+		if (raft_conf_is_voter(&v->conf_now, other->id) &&
+		    !raft_conf_is_member(members, other->id))
+			voters |= 1u << other->at;
+	if (voters != 0)
+		admin_host_of(v)->left_out = voters;
 }
 
 bool admin_recover(struct sim_node *v, unsigned kept)
@@ -275,8 +209,7 @@ bool admin_recover(struct sim_node *v, unsigned kept)
 	sim_trace(s, "host %u: recovers, and keeps the nodes %#x", v->at + 1, kept);
 	if (!recoveries_rewrite(v, &members, 0))
 		return false;
-	if (s->disaster == NULL)
-		expel_left_out(v, &members);
+	note_left_out(v, &members);
 	s->totals.recoveries++;
 	s->totals.comebacks += has_stopped;
 	return true;

@@ -30,7 +30,8 @@ void admin_break_idle_disk(struct sim *s)
 	if (!v->up)
 		return;
 	life = v->life;
-	node_set_clock(v, 0, 1000); /* the promised times need a clock of normal speed */
+	if (v->clock.rate != 1000 && EXCUSED(DISK_PROBES_NEED_A_TRUE_CLOCK))
+		node_set_clock(v, 0, 1000);
 	sim_trace(s, "node %u: its idle disk %s", v->at + 1, hangs ? "hangs" : "fails");
 	if (hangs)
 		v->hung_until = ADMIN_FOREVER_US;

@@ -5,6 +5,7 @@
 #include <string.h>
 #include "../../src/base/mem.h"
 #include "../../src/client/health/splits.h"
+#include "../../src/client/health/tolerance.h"
 #include "../../src/raftctl/doctor/diagnose/diagnose.h"
 #include "../../src/replica/core/witness.h"
 #include "admin.h"
@@ -17,17 +18,14 @@
 
 /* ---- connections ---- */
 
-/* Returns 0 if `from` can connect to `to`, or else the error. A host that the cluster has expelled cannot talk to the
- * members, but it can still talk to other expelled hosts. */
+/* Returns 0 if `from` can connect to `to`, or else the error. */
 static int try_to_connect(const struct sim_node *from, const struct sim_node *to)
 {
 	const struct admin_host *a = admin_host_of(from), *b = admin_host_of(to);
 
 	if ((a->cuts >> to->at & 1) != 0 || b->state == MACHINE_OFF || b->state == MACHINE_LOST)
 		return -ETIMEDOUT;
-	if (!to->up)
-		return -ECONNREFUSED;
-	return from->sim->disaster == NULL && a->is_expelled != b->is_expelled ? RFS_EIDENTITY : 0;
+	return to->up ? 0 : -ECONNREFUSED;
 }
 
 /* The same for raftctl, with the real rosters if the run has them. */
@@ -44,23 +42,17 @@ static int try_to_ask(const struct sim_node *from, const struct sim_node *to)
 
 static void update_connections(struct sim_node *from)
 {
-	struct admin_host *h = admin_host_of(from);
-
-	FOR_EACH_NODE (from->sim, to) {
-		const int rc = try_to_connect(from, to);
-
-		from->sim->blocked[from->at][to->at] = rc != 0 && rc != -ECONNREFUSED;
-		h->is_revoked |= h->is_expelled && h->state == MACHINE_ON && rc == RFS_EIDENTITY;
-	}
-	if (from->up && from->sim->disaster == NULL)
-		replica_set_revoked(from->replica, h->is_revoked);
+	FOR_EACH_NODE (from->sim, to)
+		from->sim->blocked[from->at][to->at] = try_to_connect(from, to) == -ETIMEDOUT;
+	if (from->up)
+		replica_set_revoked(from->replica, splits_is_revoked(from));
 }
 
 void admin_wait(struct sim *s, uint64_t us)
 {
 	FOR_EACH_NODE (s, v)
 		update_connections(v);
-	if (s->lines != NULL)
+	if (s->lines != NULL && EXCUSED(ADMIN_WAITS_LONGER_ON_LINES))
 		us *= 3;
 	sim_run_until(s, s->now_us + us);
 }
@@ -69,9 +61,7 @@ void admin_wait(struct sim *s, uint64_t us)
 
 static bool is_refused(const struct sim_node *from, const struct sim_node *to)
 {
-	const int rc = try_to_connect(from, to);
-
-	return rc == RFS_EIDENTITY || (rc == 0 && connection_was_refused(from, to));
+	return try_to_connect(from, to) == 0 && connection_was_refused(from, to);
 }
 
 static void fetch_status(struct sim_node *v, bool is_for_witness, struct wire_status *st)
@@ -146,6 +136,17 @@ const struct survey *admin_ask(struct sim_node *from, unsigned asked)
 	return s;
 }
 
+const struct survey *admin_ask_for_recovery(struct sim_node *v)
+{
+	struct survey *answers = &v->sim->admin->survey;
+
+	(void)admin_ask(v, ~(1u << v->at));
+	for (struct survey_node *n = answers->nodes; n < answers->nodes + answers->n; n++)
+		n->at.is_contact = !raft_conf_is_voter(&v->conf_now, n->at.id);
+	survey_choose_shown(answers);
+	return answers;
+}
+
 /* ---- gathering the facts for raftctl doctor ---- */
 
 static void gather_node(struct sim_node *v, struct node_facts *node)
@@ -166,13 +167,34 @@ static void gather_node(struct sim_node *v, struct node_facts *node)
 		(void)rfs_err_set(&node->lock.failure, -ENOSPC, "the disk is full");
 }
 
+/* As gather_left_out() does. */
+static bool seems_to_run_outside(const struct sim_node *on, struct sim_node *v,
+                                 const struct survey *answers)
+{
+	const int rc = try_to_ask(on, v);
+	const struct split_node *recorded = NULL;
+
+	if (!answers->answered || survey_member_of(survey_membership(answers), v->id) != NULL ||
+	    (rc != 0 && rc != RFS_EIDENTITY))
+		return false;
+	if (on->sim->certs != NULL) {
+		const struct split_record *r = &cert_host_of(on)->roster.split;
+
+		recorded = split_find_node(r->nodes, r->n_nodes, &(struct split_node){.id = v->id});
+	}
+	return node_is_witness(v) ||
+	       !(rc == 0 ? splits_read_fence(v).has_stopped
+	                 : recorded != NULL && recorded->state == SPLIT_STOPPED);
+}
+
 static void gather_other_hosts(const struct sim_node *on, struct facts *f)
 {
 	FOR_EACH_NODE (on->sim, v) {
-		if (v->up && try_to_connect(v, on) == 0 && try_to_connect(on, v) == -ETIMEDOUT)
+		if (connection_is_open(v, on) && try_to_connect(v, on) == 0 &&
+		    try_to_connect(on, v) == -ETIMEDOUT)
 			f->heard_node = v->id;
 		if ((admin_host_of(on)->left_out >> v->at & 1) != 0 &&
-		    try_to_connect(on, v) == RFS_EIDENTITY)
+		    seems_to_run_outside(on, v, f->survey))
 			*(node_is_witness(v) ? &f->former_witness : &f->outsider) = address_of(v);
 	}
 }
@@ -194,7 +216,7 @@ void admin_run_doctor(struct sim_node *on, struct report *report)
 	struct facts *f = mem_zalloc(sizeof(*f));
 
 	f->has_services = true;
-	f->has_record = on->sim->disaster == NULL || on->sim->certs != NULL;
+	f->has_record = on->sim->certs != NULL;
 	f->host = (struct host){.state = HOST_READY,
 	                        .id = on->id,
 	                        .is_witness = node_is_witness(on),
@@ -204,11 +226,13 @@ void admin_run_doctor(struct sim_node *on, struct report *report)
 	SET_TEXT(f->config_path, "cluster.toml");
 	SET_TEXT(f->cfg.path, "cluster.toml");
 	SET_TEXT(f->cfg.tls.managed, "%s", f->has_record ? "tls" : "");
-	gather_node(on, &f->nodes[f->n_nodes++]);
-	gather_other_hosts(on, f);
 	(void)admin_ask(on, ~0u);
 	f->survey = &on->sim->admin->survey;
-	f->is_revoked = admin_host_of(on)->is_revoked || splits_is_revoked(on);
+	if (f->has_record || !f->survey->nodes[on->at].hidden) { /* as forget_outdated_nodes() */
+		gather_node(on, &f->nodes[f->n_nodes++]);
+		gather_other_hosts(on, f);
+	}
+	f->is_revoked = splits_is_revoked(on);
 	gather_backups(on, f);
 	diagnose(f, report);
 	facts_free(f);
@@ -231,10 +255,14 @@ struct sim_node *admin_find_leader(struct sim *s)
 
 struct sim_node *admin_ask_for_leader(struct sim_node *on)
 {
+	const struct survey *answers = admin_ask(on, ~0u);
+	const struct tolerance t = tolerance_of_survey(answers);
 	struct survey_leader leader;
 
-	survey_get_leader(admin_ask(on, ~0u), &leader);
-	return leader.known && node_leads(&on->sim->nodes[leader.id - 1])
+	survey_get_leader(answers, &leader);
+	if (!leader.claims) /* a follower must forward the requests */
+		leader.id = t.reaches_leader ? t.leader : 0;
+	return leader.id != 0 && node_leads(&on->sim->nodes[leader.id - 1])
 	               ? &on->sim->nodes[leader.id - 1]
 	               : NULL;
 }

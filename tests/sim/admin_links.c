@@ -1,7 +1,9 @@
 /* Gives lines lasting faults, and checks that raftctl names them, and accuses no other link. */
 #include "../../src/client/health/poor_links.h"
+#include "../../src/raft/conf.h"
 #include "../../src/wire/link/quality.h"
 #include "admin.h"
+#include "certs.h"
 #include "lines.h"
 
 #define NOTICE_US 45000000u /* the nodes need at most this time to judge a link */
@@ -13,6 +15,8 @@ static bool is_perfect(const struct sim_line *l)
 
 static void let_nodes_forget(struct sim *s)
 {
+	if (!EXCUSED(NODES_REMEMBER_POOR_LINKS))
+		return;
 	FOR_EACH_NODE (s, v)
 		node_set_clock(v, 2000ull * QUALITY_MEMORY_MS, 1000);
 	admin_wait(s, ADMIN_SETTLE_US / 3);
@@ -21,7 +25,9 @@ static void let_nodes_forget(struct sim *s)
 /* Whether only their lines can keep the two nodes from talking. */
 static bool could_talk(const struct sim_node *a, const struct sim_node *b)
 {
-	return a != b && a->up && b->up && !a->sim->blocked[a->at][b->at] &&
+	return a != b && a->up && b->up && !a->lost && !b->lost && links_may_connect(a, b) &&
+	       links_may_connect(b, a) && raft_conf_is_member(&a->conf_now, b->id) &&
+	       raft_conf_is_member(&b->conf_now, a->id) && !a->sim->blocked[a->at][b->at] &&
 	       !a->sim->blocked[b->at][a->at];
 }
 
@@ -38,13 +44,15 @@ static void check_links_of(struct sim_node *on, const struct sim_node *spoiled,
 		if (is_perfect(&lines[l.a->id - 1]) && is_perfect(&lines[l.b->id - 1]))
 			sim_fail(s, "host %u accuses the good link between the nodes %llu and %llu",
 			         on->at + 1, ull(l.a->id), ull(l.b->id));
-	/* Nothing shows that an idle link is slow. */
-	if (fault == WIRE_LINK_SLOW || !could_talk(on, spoiled) ||
-	    !raft_get_status(on->raft).is_term_durable)
+	if (!could_talk(on, spoiled) || view_find(&v, on->id) == NULL ||
+	    view_find(&v, spoiled->id) == NULL ||
+	    (fault == WIRE_LINK_SLOW && EXCUSED(IDLE_LINK_SHOWS_NO_SPEED)) ||
+	    (!raft_get_status(on->raft).is_term_durable && EXCUSED(MUTE_NODE_SEEMS_DOWN)))
 		return;
 	seen = view_link_between(view_find(&v, on->id), view_find(&v, spoiled->id));
 	s->totals.named_links++;
-	if (!seen.is_unreliable || (seen.fault != fault && is_perfect(&lines[on->at])))
+	if (!seen.is_unreliable ||
+	    (seen.fault != fault && (is_perfect(&lines[on->at]) || !EXCUSED(LINK_HAS_TWO_FAULTS))))
 		sim_fail(s, "the line of node %u %s, but host %u says \"%s\", and %s it",
 		         spoiled->at + 1, wire_link_fault_name(fault), on->at + 1,
 		         wire_link_fault_name(seen.fault),

@@ -122,6 +122,21 @@ static int try_to_enroll(struct sim_node *leader, struct cert_host *h, const cha
 	return rc;
 }
 
+/* The error of a second `raftctl join` names this command. */
+static void revoke_interrupted_join(struct sim_node *leader, const struct cert_host *h)
+{
+	struct wire_admin revoke = {.kind = WIRE_ADMIN_CERT_REVOKE};
+	const struct roster_host *listed;
+
+	if (h->identity == NULL || h->node == NULL || h->node->has_started)
+		return;
+	listed = roster_find_node(&cert_host_of(leader)->roster, h->node->id);
+	if (listed == NULL)
+		return;
+	(void)snprintf(revoke.name, sizeof(revoke.name), "%.63s", listed->name);
+	(void)admin_request(leader, &revoke);
+}
+
 bool admin_enroll(struct sim_node *leader, struct cert_host *h, bool is_standby)
 {
 	struct wire_admin token = {.kind = WIRE_ADMIN_TOKEN_ADD,
@@ -133,6 +148,7 @@ bool admin_enroll(struct sim_node *leader, struct cert_host *h, bool is_standby)
 
 	(void)snprintf(token.name, sizeof(token.name), "f%07x%056d",
 	               (unsigned)++h->sim->certs->n_requests & 0xffff, 0);
+	revoke_interrupted_join(leader, h);
 	if (admin_request(leader, &token) != 0)
 		return false;
 	keyring_reset(h);
@@ -143,5 +159,7 @@ bool admin_enroll(struct sim_node *leader, struct cert_host *h, bool is_standby)
 		if (admin_leader_of(leader)->up)
 			rc = try_to_enroll(admin_leader_of(leader), h, token.name);
 	}
+	if (rc == 0 && admin_leader_of(leader)->up)
+		watch_roster_follow(admin_leader_of(leader));
 	return rc == 0;
 }

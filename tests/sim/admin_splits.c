@@ -86,13 +86,12 @@ bool admin_rejoin(struct sim_node *v)
 	if (contact == NULL || raft_conf_is_member(&contact->conf_now, v->id))
 		return false;
 	sim_trace(v->sim, "host %u: rejoins at node %u", v->at + 1, contact->at + 1);
-	admin_host_of(v)->cuts = 0; /* the command's errors ask for that */
-	if (!secure_changes(v, contact))
+	if (!admin_open_way(v, contact) || !secure_changes(v, contact))
 		return false;
 	admin_stop_node(v);
 	admin_host_of(v)->state = MACHINE_BLANK;
 	v->sim->totals.rejoins++;
-	return v->sim->disaster != NULL ? admin_join_at(contact, v, true) : admin_join(v);
+	return admin_join_at(contact, v, true);
 }
 
 /* ---- merge ---- */

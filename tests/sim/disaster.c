@@ -97,18 +97,22 @@ static void reboot_site(struct sim_node *v)
 	}
 }
 
-/* Only a backup would help if all data were lost. */
+static bool has_other_copy(const struct sim_node *v)
+{
+	FOR_EACH_NODE (v->sim, other)
+		if (other != v && other->up && !node_is_witness(other) && !other->lost_before &&
+		    !admin_host_of(other)->was_removed)
+			return true;
+	return false;
+}
+
 static void lose_host(struct sim_node *v)
 {
-	FOR_EACH_NODE (v->sim, other) {
-		if (other == v || !other->up || node_is_witness(other) || other->lost_before ||
-		    admin_host_of(other)->was_removed)
-			continue;
-		sim_trace(v->sim, "disaster: host %u is lost for good", v->at + 1);
-		admin_switch_off(v, MACHINE_LOST);
-		admin_forget_lost_writes(v->sim);
+	if (!has_other_copy(v) && EXCUSED(ADMIN_HAS_NO_BACKUP))
 		return;
-	}
+	sim_trace(v->sim, "disaster: host %u is lost for good", v->at + 1);
+	admin_switch_off(v, MACHINE_LOST);
+	admin_forget_lost_writes(v->sim);
 }
 
 static void fill_disk(struct sim_node *v)
@@ -273,10 +277,8 @@ static void end_faults(struct sim *s)
 void disaster_run(struct sim *s)
 {
 	s->disaster = mem_zalloc(sizeof(*s->disaster));
-	s->calm = s->is_forked = s->lacks_reference = true;
 	certs_note_skipped(s, DISASTER_DATE_S);
 	admin_begin(s);
-	loads_stop(s, NULL);
 	build_sites(s);
 	if (s->plan.disaster == DISASTER_WITH_FAULTS)
 		begin_faults(s);

@@ -53,9 +53,6 @@ static bool warns_of_split(struct sim_node *leader)
 
 void disaster_check_news(struct sim *s)
 {
-	const bool was_calm = s->calm;
-
-	s->calm = true;
 	FOR_EACH_NODE (s, v) {
 		const uint64_t deadline_us = s->now_us + DISASTER_NEWS_US;
 
@@ -70,5 +67,4 @@ void disaster_check_news(struct sim *s)
 		s->totals.split_brains +=
 		        node_leads(v) && has_rival_in_reach(v) && watch_epoch_of(v) == 0;
 	}
-	s->calm = was_calm;
 }

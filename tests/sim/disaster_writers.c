@@ -135,9 +135,9 @@ void disaster_await_writers(struct sim *s)
 		nodes[v->at] = host_node(s, v->at);
 	for (struct disaster_writer *w = s->disaster->writers;
 	     w < s->disaster->writers + DISASTER_SITES; w++) {
-		if (s->totals.moves > 0)
+		if (s->totals.moves > 0 && EXCUSED(WRITERS_GET_NEW_ADDRESSES))
 			client_list_nodes(w->host->client, nodes, s->plan.nodes);
-		if (!has_a_server(w->host)) {
+		if (!has_a_server(w->host) && EXCUSED(CLIENT_JOINS_AGAIN_AFTER_SPLIT)) {
 			host_switch_off(w->host);
 			set_up_host(w);
 		}

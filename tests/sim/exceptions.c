@@ -30,11 +30,11 @@ static const struct exception {
         {"disaster", "loads faults first_version transfers slow_entries",
          &excuse_DISASTERS_RUN_ALONE},
         {"slow_entries", "faults admin errand_every_us raise", &excuse_SLOW_ENTRIES_RUN_ALONE},
-        {"admin", "certs change rot wipe spoil move_every_us forge recover clone",
+        {"admin", "change rot wipe spoil move_every_us forge recover clone",
          &excuse_ADMIN_COUNTS_LOSSES},
         {"rollback fork forge recover clone takeover", "rollback fork forge recover clone takeover",
          &excuse_ONE_KIND_OF_FORK},
-        {"standbys", "admin fork forge recover", &excuse_CHECKS_COUNT_ALL_AS_VOTERS},
+        {"standbys", "fork forge recover", &excuse_CHECKS_COUNT_ALL_AS_VOTERS},
         {"clone", "move_every_us", &excuse_MOVED_CLONE_IS_A_MOVE},
 };
 

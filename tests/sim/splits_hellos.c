@@ -1,4 +1,4 @@
-/* A model of how src/net/hello.c and src/net/revocation.c read the answer to a hello. It applies from a run's first split on. */
+/* A model of how src/net/hello.c and src/net/revocation.c read the answer to a hello. */
 #include "../../src/base/minmax.h"
 #include "certs.h"
 #include "splits.h"
@@ -75,13 +75,13 @@ bool splits_take_hello_reply(struct sim_node *from, const struct sim_node *to)
 	const struct sim *s = from->sim;
 	const raft_term side_term = replica_side_term(from->replica);
 
-	if (s->n_splits == 0 ||
-	    (s->certs != NULL && !links_trusts(cert_host_of(from), cert_host_of(to))))
+	if (s->certs != NULL && !links_trusts(cert_host_of(from), cert_host_of(to)))
 		return true;
 	if (s->certs != NULL)
 		splits_note_roster(from, to, side_term);
 	if (!node_is_witness(to) &&
 	    (to->recovery.last.index != 0 || shows_recovery(from, to, side_term)))
 		replica_hear_of_recovery(from->replica, to->id, node_address(to), &to->recovery);
-	return !splits_is_revoked(from);
+	return !splits_is_revoked(from) ||
+	       (s->n_splits == 0 && s->admin == NULL && EXCUSED(REVOKED_NODE_KEEPS_CONNECTING));
 }
