@@ -7,7 +7,7 @@
 
 #define SLOW_KBIT_S  512u
 #define FULL_LINE_US 400000u /* the wait in its queue */
-#define LONG_LINE_US 30000u
+#define LONG_LINE_US 30000u  /* the jitter of a line grows with its delay */
 #define LARGE_BYTES  16384u
 #define SILENCE_MS   400u
 
@@ -60,7 +60,6 @@ static bool has_full_line(const struct sim_node *v)
 	return line_of(v).out_until_us > v->sim->now_us + FULL_LINE_US;
 }
 
-/* The jitter of a line grows with its delay. */
 static bool has_jitter(const struct sim_node *v)
 {
 	return line_of(v).delay_us >= LONG_LINE_US;

@@ -10,7 +10,14 @@
 #include "splits.h"
 #include "watch.h"
 
-#define REPORT_PATH NODE_DIR "/" SPLIT_REPORT_FILE
+#define REPORT_PATH          NODE_DIR "/" SPLIT_REPORT_FILE
+#define FOUNDING_ENTRIES_MAX 16u /* that a recovery writes; watch_epoch_of() returns the last one */
+
+static bool is_in_epoch(const struct sim_node *v, raft_index epoch)
+{
+	return v->seen.durable != NULL && v->seen.durable->pos.term != 0 &&
+	       watch_epoch_of(v) - epoch <= FOUNDING_ENTRIES_MAX;
+}
 
 /* ---- certificates ---- */
 
@@ -32,14 +39,14 @@ static bool has_newer_authority(const struct sim_node *v, const struct sim_node 
 
 static bool has_roster_ahead(const struct sim_node *v)
 {
-	return facts_node_runs(v) && v->sim->certs != NULL &&
-	       cert_host_of(v)->roster.version > raft_get_status(v->raft).last.index;
+	return v->seen.durable != NULL && v->sim->certs != NULL &&
+	       cert_host_of(v)->roster.version > v->seen.durable->pos.index;
 }
 
 static bool has_roster_of_side(const struct sim_node *v, const struct sim_node *other)
 {
 	return v->sim->certs != NULL &&
-	       split_last_epoch(&cert_host_of(v)->roster.split).index == watch_epoch_of(other);
+	       is_in_epoch(other, split_last_epoch(&cert_host_of(v)->roster.split).index);
 }
 
 /* ---- sides ---- */
@@ -133,7 +140,8 @@ static bool has_stopped_for(const struct sim_node *v, const struct sim_node *oth
 	const struct split_rank winner = has_stopped(v) ? peek_winner(v) : (struct split_rank){0};
 
 	return winner.term != 0 && rank_of(other).term != 0 &&
-	       split_is_same_side(winner, rank_of(other));
+	       split_is_same_side(winner, (struct split_rank){.term = rank_of(other).term}) &&
+	       (winner.epoch == 0 || is_in_epoch(other, winner.epoch));
 }
 
 static bool has_stopped_without_report(const struct sim_node *v)
