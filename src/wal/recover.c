@@ -179,18 +179,13 @@ static int add_valid_records(struct replay *p)
 
 /* ---- the tail ---- */
 
-static bool is_all_zero(const uint8_t *p, size_t n)
-{
-	return n == 0 || (p[0] == 0 && memcmp(p, p + 1, n - 1) == 0);
-}
-
 static uint64_t find_dirt_end(const struct replay *p)
 {
 	uint64_t end = p->segment->size;
 
 	/* Skip whole blocks of zeros first: most of the segment's unused end is zero. */
 	while (end - p->offset >= WAL_BLOCK_BYTES &&
-	       is_all_zero(p->data + end - WAL_BLOCK_BYTES, WAL_BLOCK_BYTES))
+	       wal_is_all_zero(p->data + end - WAL_BLOCK_BYTES, WAL_BLOCK_BYTES))
 		end -= WAL_BLOCK_BYTES;
 	while (end > p->offset && p->data[end - 1] == 0)
 		end--;
@@ -218,7 +213,7 @@ static bool has_unwritten_sector(const struct replay *p, uint64_t from, uint64_t
 	for (uint64_t at = from; at < to && at < p->segment->size;) {
 		uint64_t end = (at / WAL_SECTOR_BYTES + 1) * WAL_SECTOR_BYTES;
 
-		if (is_all_zero(p->data + at, end - at))
+		if (wal_is_all_zero(p->data + at, end - at))
 			return true;
 		at = end;
 	}
@@ -235,8 +230,8 @@ static bool is_incomplete_write(const struct replay *p)
 	end = x + wal_record_bytes(r.len);
 	if (p->dirt_end < end)
 		return true;
-	head_end = (head_end + WAL_SECTOR_BYTES - 1) / WAL_SECTOR_BYTES * WAL_SECTOR_BYTES;
-	return has_unwritten_sector(p, head_end, end);
+	return has_unwritten_sector(p, (end - 1) / WAL_SECTOR_BYTES * WAL_SECTOR_BYTES, end) ||
+	       wal_record_lacks_sectors(p->data + x, x, &r);
 }
 
 static int check_segment_tail(struct replay *p, bool newest)

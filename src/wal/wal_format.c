@@ -9,6 +9,13 @@
 #define HEAD_CRC_AT   (WAL_HEAD_BYTES - 4)
 #define RECORD_CRC_AT (WAL_RECORD_HEAD_BYTES - 4)
 
+/* The last byte of a record is END_MARK_MIN plus its number of zero sectors, modulo END_MARKS. Each mark has at least two
+ * bits set, so one flipped bit cannot erase it. */
+#define END_MARK_MIN       0x81u
+#define END_MARKS          107u  /* a prime, because disks lose sectors in multiples of 8 */
+#define END_MARK_UNCOUNTED 0xEDu /* written by older releases */
+#define CRC32C_POLYNOMIAL  0x82F63B78u
+
 static const char identity_magic[] = "RFSIDENT";
 static const char state_magic[] = "RFSSTATE";
 static const char segment_magic[] = "RFSSEGMT";
@@ -138,7 +145,27 @@ void wal_record_put(uint8_t *p, const struct raft_entry *e)
 	if (e->len > 0)
 		memcpy(p + WAL_RECORD_HEAD_BYTES, e->data, e->len);
 	memset(p + WAL_RECORD_HEAD_BYTES + e->len, 0, end - WAL_RECORD_HEAD_BYTES - e->len);
-	p[end - 1] = WAL_END_MARK;
+}
+
+bool wal_is_all_zero(const uint8_t *p, size_t n)
+{
+	return n == 0 || (p[0] == 0 && memcmp(p, p + 1, n - 1) == 0);
+}
+
+/* Count the sectors of zeros between the header and the end mark of a record with `bytes` bytes. */
+static uint32_t count_zero_sectors(const uint8_t *p, uint64_t offset, uint64_t bytes)
+{
+	uint64_t at = WAL_RECORD_HEAD_BYTES + -(offset + WAL_RECORD_HEAD_BYTES) % WAL_SECTOR_BYTES;
+	uint32_t n = 0;
+
+	for (; at + WAL_SECTOR_BYTES < bytes; at += WAL_SECTOR_BYTES)
+		n += wal_is_all_zero(p + at, WAL_SECTOR_BYTES);
+	return n;
+}
+
+static uint8_t make_end_mark(uint32_t n_zero_sectors)
+{
+	return (uint8_t)(END_MARK_MIN + n_zero_sectors % END_MARKS);
 }
 
 static uint32_t header_crc(const uint8_t *p, const struct wal_place *at)
@@ -158,8 +185,10 @@ static uint32_t payload_crc(const uint8_t *p, uint32_t len)
 
 uint32_t wal_record_seal(uint8_t *p, const struct wal_place *at, uint64_t batch, uint32_t link)
 {
+	const uint64_t bytes = wal_record_bytes(get_le32(p + 4));
 	uint32_t crc;
 
+	p[bytes - 1] = make_end_mark(count_zero_sectors(p, at->offset, bytes));
 	put_le64(p + 24, batch);
 	put_le32(p + 36, payload_crc(p, get_le32(p + 4)));
 	put_le32(p + 40, link);
@@ -187,4 +216,45 @@ bool wal_record_head_get(const uint8_t *p, uint64_t n, const struct wal_place *a
 bool wal_record_payload_ok(const uint8_t *p, const struct wal_record *r)
 {
 	return r->payload_crc == payload_crc(p, r->len);
+}
+
+/* Returns the number of the one bit of the record whose flip explains its payload checksum, or 0. A CRC is linear, so
+ * the difference between the checksums depends only on the distance of that bit from the end. */
+static uint64_t find_flipped_bit(const uint8_t *p, const struct wal_record *r)
+{
+	const uint32_t difference = r->payload_crc ^ payload_crc(p, r->len);
+	uint32_t effect = CRC32C_POLYNOMIAL;
+
+	for (uint64_t bit = 8 * wal_record_bytes(r->len) - 1; bit / 8 >= WAL_RECORD_HEAD_BYTES; bit--) {
+		if (effect == difference)
+			return bit;
+		effect = effect >> 1 ^ (effect & 1) * CRC32C_POLYNOMIAL;
+	}
+	return 0;
+}
+
+/* Whether the record, which has `n_zero` sectors of zeros, is complete except for one bit outside these sectors. */
+static bool has_flipped_bit(uint8_t *p, uint64_t offset, const struct wal_record *r, uint32_t n_zero)
+{
+	const uint64_t bytes = wal_record_bytes(r->len), bit = find_flipped_bit(p, r);
+	const uint8_t mask = (uint8_t)(1u << bit % 8);
+	uint32_t n_written;
+	uint8_t mark;
+
+	if (bit == 0)
+		return false;
+	p[bit / 8] ^= mask;
+	n_written = count_zero_sectors(p, offset, bytes);
+	mark = p[bytes - 1];
+	p[bit / 8] ^= mask;
+	return n_written >= n_zero && (mark == make_end_mark(n_written) || mark == END_MARK_UNCOUNTED);
+}
+
+bool wal_record_lacks_sectors(uint8_t *p, uint64_t offset, const struct wal_record *r)
+{
+	const uint64_t bytes = wal_record_bytes(r->len);
+	const uint32_t n_zero = count_zero_sectors(p, offset, bytes);
+	const uint32_t counted = p[bytes - 1] - END_MARK_MIN;
+
+	return n_zero > (counted < END_MARKS ? counted : 0) && !has_flipped_bit(p, offset, r, n_zero);
 }

@@ -16,7 +16,6 @@
 #define WAL_RECORD_HEAD_BYTES 48u
 #define WAL_SEGMENT_BYTES_MIN (2 * WAL_BLOCK_BYTES)
 #define WAL_SEGMENT_BYTES_MAX (1u << 30)
-#define WAL_END_MARK          0xEDu
 
 struct wal_state_head {
 	uint64_t incarnation, seq;
@@ -63,7 +62,7 @@ uint64_t wal_record_bytes(uint32_t len);
 /* Write entry `e` as a record at `p`: wal_record_bytes(e->len) bytes, without checksums yet. */
 void wal_record_put(uint8_t *p, const struct raft_entry *e);
 
-/* Seal the record at `p`: set its batch, its link and its checksums. Returns the checksum of its
+/* Seal the record at `p`: set its batch, link, end mark and checksums. Returns the checksum of its
  * header, which is the link of the next record. */
 uint32_t wal_record_seal(uint8_t *p, const struct wal_place *at, uint64_t batch, uint32_t link);
 
@@ -75,5 +74,11 @@ bool wal_record_head_get(const uint8_t *p, uint64_t n, const struct wal_place *a
 
 /* Whether the payload of the record `r`, which begins at `p`, has the right checksum. */
 bool wal_record_payload_ok(const uint8_t *p, const struct wal_record *r);
+
+/* Whether sectors that were never written explain the wrong payload checksum of the record `r`. It begins at `p`,
+ * which is at `offset` in its segment. The bytes are changed during the call, and restored. */
+bool wal_record_lacks_sectors(uint8_t *p, uint64_t offset, const struct wal_record *r);
+
+bool wal_is_all_zero(const uint8_t *p, size_t n);
 
 #endif

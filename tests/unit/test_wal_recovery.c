@@ -612,13 +612,12 @@ START_TEST(test_lost_sectors_in_a_finished_segment_are_damage)
 }
 END_TEST
 
-/* Recovery cannot always distinguish damage from an incomplete write. If a record in the last batch
- * contains a sector of zeros, and another part of it is damaged, the record looks incomplete. */
-START_TEST(test_damage_in_the_last_record_can_look_like_a_torn_tail)
+/* Zeros in a record's own data must not pass for sectors that were never written. */
+START_TEST(test_damage_beside_sectors_of_zeros_is_no_torn_tail)
 {
 	static const uint8_t zeros[1500];
 	struct raft_entry e = {.kind = RAFT_ENTRY_COMMAND, .len = sizeof(zeros), .data = zeros};
-	uint64_t last = 0, seq;
+	uint64_t last = 0, seq, end;
 
 	ck_assert_int_eq(walkit_open(&k), 0);
 	e.pos = (struct raft_pos){walkit_last(k.w).index + 1, 4};
@@ -626,10 +625,39 @@ START_TEST(test_damage_in_the_last_record_can_look_like_a_torn_tail)
 	walkit_run(&k);
 	die();
 	seq = newest();
-	(void)end_of(seq, &last);
-	memfs_flip(k.fs, walkit_segment(seq), last + 60, 1);
-	ck_assert_int_eq(walkit_open(&k), 0);
-	ck_assert(k.rec.torn && k.rec.last.index == good_last.index);
+	end = end_of(seq, &last);
+	for (uint64_t bit = 8 * last; bit < 8 * end; bit++) {
+		memfs_flip(k.fs, walkit_segment(seq), bit / 8, (uint8_t)(1u << bit % 8));
+		ck_assert_int_eq(walkit_open(&k), RFS_ECORRUPT);
+		memfs_flip(k.fs, walkit_segment(seq), bit / 8, (uint8_t)(1u << bit % 8));
+	}
+	memfs_flip(k.fs, walkit_segment(seq), last + 60, 0xff);
+	ck_assert_int_eq(walkit_open(&k), RFS_ECORRUPT);
+}
+END_TEST
+
+/* The record has more zero sectors than an end mark can count. With _i, it has the end mark of an older release. */
+START_TEST(test_a_flipped_bit_differs_from_a_hole_in_a_large_record)
+{
+	static const uint8_t data[100000] = {[2000] = 1, [4000] = 0xff};
+	static uint8_t record[sizeof(data) + WAL_RECORD_HEAD_BYTES + 8];
+	uint8_t *payload = record + WAL_RECORD_HEAD_BYTES;
+	const struct wal_place at = {.offset = WAL_BLOCK_BYTES};
+	struct wal_record r;
+
+	wal_record_put(record, &(struct raft_entry){.len = sizeof(data), .data = data});
+	(void)wal_record_seal(record, &at, at.offset, 0);
+	ck_assert(wal_record_head_get(record, sizeof(record), &at, &r));
+	if (_i != 0) {
+		record[sizeof(record) - 1] = 0xED;
+		r.payload_crc = crc32c(0, payload, sizeof(data) + 8);
+	}
+	payload[9000] = 4;
+	ck_assert(!wal_record_lacks_sectors(record, at.offset, &r));
+	payload[9000] = payload[2000] = 0;
+	ck_assert(wal_record_lacks_sectors(record, at.offset, &r));
+	payload[4000] = 0;
+	ck_assert(wal_record_lacks_sectors(record, at.offset, &r));
 }
 END_TEST
 
@@ -757,7 +785,8 @@ int main(void)
 	tcase_add_test(c, test_a_lost_sector_in_the_last_batch_is_a_torn_tail);
 	tcase_add_test(c, test_a_lost_sector_before_a_later_batch_is_damage);
 	tcase_add_test(c, test_lost_sectors_in_a_finished_segment_are_damage);
-	tcase_add_test(c, test_damage_in_the_last_record_can_look_like_a_torn_tail);
+	tcase_add_test(c, test_damage_beside_sectors_of_zeros_is_no_torn_tail);
+	tcase_add_loop_test(c, test_a_flipped_bit_differs_from_a_hole_in_a_large_record, 0, 2);
 	tcase_add_test(c, test_a_log_that_was_closed_has_no_torn_tail);
 	tcase_add_test(c, test_a_change_of_term_marks_what_was_synced_before_it);
 	tcase_add_test(c, test_a_log_without_its_identity_is_not_created_again);
