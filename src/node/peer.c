@@ -100,7 +100,7 @@ static void dial_presumed_members(struct node *n)
 
 		if (p == NULL)
 			p = peer_add(n, ids[i]);
-		p->member = true;
+		p->leave_ms = clock_mono_ms() + PEER_LEAVE_MS;
 	}
 }
 
@@ -346,6 +346,8 @@ void peers_flush(struct node *n)
 {
 	struct node_peer *p;
 
+	if (!n->stopping)
+		dial_presumed_members(n);
 	DL_FOREACH (n->peers, p)
 		if (p->up)
 			net_conn_flush(p->net);
@@ -386,5 +388,4 @@ void peers_update(void *node, const struct raft_conf *conf)
 	for (unsigned i = 0; i < conf->n_members; i++)
 		if (raft_conf_is_member(conf, conf->members[i].id))
 			keep_or_dial(n, conf, conf->members[i].id);
-	dial_presumed_members(n);
 }

@@ -9,6 +9,7 @@
 #include "../../model/features.h"
 
 #define SHARE_MS           1000u
+#define SEARCH_MS          2000u /* without a leader for this time, a node doubts its list of members */
 #define ROUTES_MAX         (2u * RAFT_MEMBERS_MAX) /* a node also connects to nodes that are not members */
 #define CONTACTS_MAX       RAFT_MEMBERS_MAX
 #define ADDRESS_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:[]%"
@@ -53,6 +54,7 @@ struct addresses {
 	address_text contacts[CONTACTS_MAX]; /* addresses of nodes whose ids are unknown */
 	size_t n_contacts;
 	uint64_t share_at_ms;
+	uint64_t search_at_ms; /* 0 while this node knows a leader */
 };
 
 struct addresses *addresses_new(struct core *core, struct incarnations *incarnations,
@@ -145,16 +147,23 @@ void addresses_add_listed(struct addresses *as, raft_id id, const char *address)
 
 /* ---- connecting ---- */
 
+/* Whether this node's list of members may be missing or outdated, while no leader can find this node to correct it. */
+static bool is_searching(const struct addresses *as)
+{
+	return (as->search_at_ms != 0 && core_now_ms(as->core) >= as->search_at_ms) ||
+	       (core_conf(as->core)->n_voters == 0 && core_damage(as->core) != NULL);
+}
+
 size_t addresses_presume_members(const struct addresses *as, raft_id ids[REPLICA_PRESUMED_MAX])
 {
 	size_t n = 0;
 
-	if (core_conf(as->core)->n_voters > 0 || core_damage(as->core) == NULL)
+	if (!is_searching(as))
 		return 0;
 	for (; n < incarnations_count(as->incarnations); n++)
 		ids[n] = incarnations_id_at(as->incarnations, n);
 	for (const struct route *rt = as->routes; rt < as->routes + ROUTES_MAX; rt++)
-		if (rt->listed[0] != '\0' && incarnations_of(as->incarnations, rt->id) == 0)
+		if (rt->id != 0 && incarnations_of(as->incarnations, rt->id) == 0)
 			ids[n++] = rt->id;
 	return n;
 }
@@ -189,23 +198,30 @@ static bool belongs_to_other_node(const struct addresses *as, const char *addres
 	return is_same(address, core_address_of(as->core, core_id(as->core)));
 }
 
-/* Whether member `id` was added but has never connected. Only the address that the admin has named is tried for such a
- * member, because a removed node with the same id may still run at the other addresses. */
+/* Whether member `id` was added but has never connected. Only the addresses that the admin has named are tried for such
+ * a member, in the log or as a contact, because a removed node with the same id may still run at the other addresses. */
 static bool is_newcomer(const struct addresses *as, raft_id id)
 {
 	return core_status(as->core).conf_index != 0 && is_member(as, id) &&
 	       incarnations_find(as->incarnations, id) == 0;
 }
 
+static bool may_use_source(const struct addresses *as, const struct route *rt, unsigned source)
+{
+	return source == FROM_LOG || source >= FROM_CONTACT || !is_newcomer(as, rt->id);
+}
+
 static bool is_worth_trying(const struct addresses *as, const struct route *rt, unsigned source)
 {
 	const char *address = address_from(as, rt, source);
 
+	if (address[0] == '\0' || !may_use_source(as, rt, source))
+		return false;
 	for (unsigned earlier = 0; earlier < source; earlier++)
-		if (is_same(address, address_from(as, rt, earlier)))
+		if (is_same(address, address_from(as, rt, earlier)) &&
+		    may_use_source(as, rt, earlier))
 			return false;
-	return address[0] != '\0' && (source == FROM_LOG || (!is_newcomer(as, rt->id) &&
-	                                                     !belongs_to_other_node(as, address)));
+	return source == FROM_LOG || !belongs_to_other_node(as, address);
 }
 
 /* Returns the first source of an address, from `source` on, that is worth trying. Returns SOURCES if there is none. */
@@ -324,7 +340,7 @@ void addresses_receive(struct addresses *as, raft_id from, uint64_t incarnation,
 	for (const struct wire_address *a = m->reached; a < m->reached + m->n_reached; a++) {
 		if (a->id == core_id(as->core))
 			(void)copy_address(as->reached_at, a->address);
-		else if (may_be_member(as, a->id))
+		else if (is_member(as, a->id) || (a->id != 0 && is_searching(as)))
 			take_rumor(as, a->id, a->address);
 	}
 }
@@ -333,6 +349,10 @@ void addresses_share(struct addresses *as)
 {
 	struct wire_addresses *m;
 
+	if (core_status(as->core).leader != 0)
+		as->search_at_ms = 0;
+	else if (as->search_at_ms == 0)
+		as->search_at_ms = core_now_ms(as->core) + SEARCH_MS;
 	if (core_now_ms(as->core) < as->share_at_ms || members_is_removed(as->members))
 		return;
 	as->share_at_ms = core_now_ms(as->core) + SHARE_MS;

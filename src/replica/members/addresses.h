@@ -4,7 +4,8 @@
  * answered, so a wrong or old address costs time, but cannot harm Raft. While this node is not connected to another
  * one, it tries all addresses that it knows for it, in turn (enum source in addresses.c). That needs no leader. Nodes
  * also report to each other where they have reached the others, so all nodes find each other if each one can find any
- * other.
+ * other. A node that has had no leader for a while may have an outdated list of members, or none. It then also connects
+ * to all other nodes that it has heard of.
  *
  * The leader records only an address that a node has announced for itself. So an old cluster file on another host
  * cannot move a node back. */
