@@ -429,6 +429,9 @@ void receiver_work(struct receiver *rv, bool may_leave_epoch)
 	if (!in->complete || core_store_is_held(rv->core) ||
 	    core_status(rv->core).role != RAFT_FOLLOWER)
 		return;
+	/* Log compaction and recovery expect the store not to be ahead of the log on disk. */
+	if (fate == RAFT_SNAPSHOT_KEEP_LOG && core_status(rv->core).durable < in->pos.index)
+		return;
 	rfs_check(!in->writing && in->pos.index > core_applied(rv->core));
 	if (install_snapshot(rv, in->pos, fate, &err) == 0) {
 		rv->pause_ms = 0;
