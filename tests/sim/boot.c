@@ -26,7 +26,7 @@
  * cluster has to recover. */
 static uint64_t choose_chunk_bytes(const struct sim_plan *p)
 {
-	if (p->history == SIM_HISTORY_NONE)
+	if (p->history == SIM_HISTORY_NONE || !EXCUSED(CHUNKS_GROW_WITH_HISTORY))
 		return p->chunk_bytes;
 	return p->chunk_bytes + (p->hog != 0 ? 16384 : p->editors != 0 ? 4096 : 1024);
 }
@@ -129,7 +129,7 @@ static struct replica_opts make_options(const struct sim_node *v)
 	        .keep_entries = p->keep_entries,
 	        .check_interval_ms = p->weights[FAULT_SPOIL] != 0 ? rng_between(r, 20, 1000)
 	                             : p->admin != 0              ? 1500
-	                                                          : 1ull << 50,
+	                                                          : 5000,
 	        .check_step_bytes = p->check_step_bytes,
 	        .flush_bytes = 1u << 20,
 	        .flush_entries = p->flush_entries,
@@ -142,10 +142,12 @@ static struct replica_opts make_options(const struct sim_node *v)
 	};
 }
 
-/* The slack of poor links is made for the default timeouts, and transfers also need the default sizes. */
+/* Three of four runs with lines have the default timeouts, and their transfers also the default sizes. */
 static void adapt_to_lines(struct sim_node *v, struct replica_opts *o, struct replica_shell *shell)
 {
 	shell->links = &peers_links;
+	if (v->sim->seed % 4 == 0)
+		return;
 	o->raft.election_min_ms = 500;
 	o->raft.election_max_ms = 1000;
 	o->raft.heartbeat_ms = 100;

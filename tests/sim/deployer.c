@@ -82,7 +82,7 @@ static void on_deployed(void *deployer, const struct fs_result *res)
 
 	if (res->err == -EINVAL)
 		sim_fail(d->sim, "a valid deployment is refused");
-	if (res->err == 0 || res->err == -EDQUOT)
+	if (res->err == 0 || (res->err == -EDQUOT && EXCUSED(QUOTA_OUTLASTS_FAULTS)))
 		load_note_success(d->writer->load);
 	d->sim->totals.deployments += res->err == 0;
 	host_after(d->writer, rng_between(&d->sim->rng, 1000, 200000), stage_files, d);
@@ -136,9 +136,8 @@ static void stage_files(void *deployer)
 
 	d->number = number_in(s, "+app/a") + 1;
 	(void)survey_tree(d, s->newest, &d->fingerprint);
-	/* Do not fill the files with zeros. If the last record of the log has a sector of zeros, damage to
-	 * it looks like a torn write (docs/internals/wal-format.md). */
-	memset(data, 'x', sizeof(data));
+	/* In the log, a sector of zeros resembles one that was never written. */
+	memset(data, d->number % 4 == 0 ? 'x' : 0, sizeof(data));
 	put_le64(data, d->number);
 	buf_clear(&d->steps);
 	for (unsigned i = 0; i < N_FILES; i++)

@@ -1,5 +1,6 @@
 /* Simulates how long the disk of a node takes to write the log, and disks that are full or dead. */
 #include <errno.h>
+#include "../../src/replica/replica_priv.h"
 #include "node.h"
 #include "pool.h"
 #include "witness.h"
@@ -44,7 +45,7 @@ void disk_work(struct sim_node *v)
 
 	v->disk_busy = false;
 	if (v->hung_until > s->now_us) {
-		if (v->disk_since_us == 0 && s->admin != NULL) /* a retry after a full disk */
+		if (v->disk_since_us == 0) /* a retry after a full disk */
 			v->disk_since_us = s->now_us;
 		work_in(v, v->hung_until - s->now_us);
 		return;
@@ -56,6 +57,8 @@ void disk_work(struct sim_node *v)
 	v->disk_since_us = 0;
 	if (v->disk_dead)
 		memfs_fail(v->disk, MEMFS_FDATASYNC, 1, -EIO);
+	if (v->spoiled && receiver_waits_for_state(v->replica->receiver))
+		sim_trace(s, "node %u: writes the log for which its snapshot waits", v->at + 1);
 	did = wal_work(v->wal);
 	if (v->full)
 		work_in(v, FULL_RETRY_US);
@@ -83,7 +86,10 @@ void disk_note_shortage(struct sim_node *v)
 
 bool disk_may_seem_full(const struct sim *s)
 {
-	return s->now_us < s->seems_full_until_us;
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		if (s->nodes[i].full && !node_is_witness(&s->nodes[i]))
+			return true;
+	return s->now_us < s->seems_full_until_us && EXCUSED(NEWS_OF_SPACE_IS_LATE);
 }
 
 /* A node that had no room for a snapshot counts as full until its next attempt. */
@@ -101,8 +107,8 @@ static bool needs_snapshot(const struct sim_node *v)
 void disk_prolong_shortage(struct sim *s)
 {
 	for (unsigned i = 0; disk_may_seem_full(s) && i < s->plan.nodes; i++)
-		if (s->nodes[i].full || node_is_held_up(&s->nodes[i]) ||
-		    needs_snapshot(&s->nodes[i]))
+		if (s->nodes[i].full || ((node_is_held_up(&s->nodes[i]) ||
+		    needs_snapshot(&s->nodes[i])) && EXCUSED(NEWS_OF_SPACE_IS_LATE)))
 			disk_note_shortage(&s->nodes[i]);
 }
 

@@ -128,12 +128,8 @@ static void transfer(struct sim *s, struct sim_node *v, struct rng *r)
 
 static bool can_change(struct sim *s, const struct sim_node *v)
 {
-	/* During an upgrade, the admin adds no node of the old release: it may be too old by then. */
-	for (v = s->nodes; !calendar_has_old_release(s) && v < s->nodes + s->plan.nodes; v++)
-		for (unsigned i = 0; v->is_old && i < s->plan.nodes; i++)
-			if (node_leads(&s->nodes[i]) && !raft_conf_is_member(&s->nodes[i].conf_now, v->id))
-				return false;
-	return !s->is_forked;
+	(void)v;
+	return !(s->is_forked && EXCUSED(FORK_KEEPS_MEMBERS));
 }
 
 static void change(struct sim *s, struct sim_node *v, struct rng *r)
@@ -217,6 +213,8 @@ static void set_quotas(struct sim *s, struct sim_node *v, struct rng *r)
 	uint64_t bytes = rng_permille(r, 700) ? 8 * rng_between(r, SIM_KEYS, 2 * SIM_NUMBERS) : 0;
 
 	(void)v;
+	if (bytes != 0 && !EXCUSED(QUOTA_OUTLASTS_FAULTS))
+		bytes = 1;
 	for (const struct sim_load *l = s->loads; l < s->loads + SIM_LOADS; l++)
 		if (l->state == LOAD_RUNS && l->dir != NULL && l->dir[0] != '\0')
 			propose_at_leaders(s, &(struct fs_op){FS_OP_QUOTA_SET, .quota = {fs_str_of(l->dir), bytes}});
@@ -237,12 +235,12 @@ static void clock_jump(struct sim *s, struct sim_node *v, struct rng *r)
 	/* A monotonic clock jumps only if this time has really passed, for example in a suspend.
 	 * Leases rely on that, so the time passes for the hosts, too. */
 	for (struct sim_host *h = s->hosts; h != NULL; h = h->next)
-		host_jump(h, us);
+		host_jump(h, us != 0 && EXCUSED(MONOTONIC_CLOCKS_AGREE) ? us : 0);
 }
 
 static void clock_drift(struct sim *s, struct sim_node *v, struct rng *r)
 {
-	unsigned rate = (unsigned)rng_between(r, 700, 1100);
+	unsigned rate = (unsigned)rng_between(r, 700, EXCUSED(MONOTONIC_CLOCKS_AGREE) ? 1100 : 5000);
 
 	sim_trace(s, "node %u: its clock runs at %u permille of the normal speed", v->at + 1, rate);
 	node_set_clock(v, 0, rate);
@@ -314,9 +312,15 @@ static bool can_lose_data(struct sim *s, const struct sim_node *v)
 	const struct raft_member *m = s->certs != NULL ? raft_conf_member(&s->certs->conf, v->id) : NULL;
 
 	/* The leader may be about to make it one of two voters. */
-	if (m != NULL && m->promote && s->certs->conf.n_voters == 1)
+	if (m != NULL && m->promote && s->certs->conf.n_voters == 1 && EXCUSED(MAJORITY_KEEPS_DATA))
 		return false;
-	return node_has_sound_data(v) && !v->absent && certs_are_settled(s) && operator_may_lose(s, v);
+	if (!v->has_started) /* it has no data yet */
+		return false;
+	if (!node_has_sound_data(v) && EXCUSED(ONE_DAMAGE_PER_DISK))
+		return false;
+	if ((v->absent || !certs_are_settled(s)) && EXCUSED(LOSS_AWAITS_COMMANDS))
+		return false;
+	return operator_may_lose(s, v);
 }
 
 static void rot(struct sim *s, struct sim_node *v, struct rng *r)
@@ -333,17 +337,11 @@ static void wipe(struct sim *s, struct sim_node *v, struct rng *r)
 	node_wipe(v);
 }
 
-/* Only a node that stays a voter is sure to get a copy. */
-static bool can_spoil(struct sim *s, const struct sim_node *v)
-{
-	return can_lose_data(s, v) && !v->seen.switching && operator_is_settled(s, v) && !calendar_is_upgrading(s);
-}
-
 static void spoil_store(struct sim *s, struct sim_node *v, struct rng *r)
 {
 	if (rng_permille(r, 500))
 		crash_later_restart(v, r);
-	v->spoiled = place_spoil(v->place, v->up, r);
+	v->spoiled |= place_spoil(v->place, v->up, r);
 	s->totals.spoiled += v->spoiled;
 	sim_trace(s, "node %u: its store is %s", v->at + 1, v->spoiled ? "spoiled" : "empty");
 }
@@ -376,7 +374,7 @@ static const struct {
         [FAULT_EXPIRE] = {expire, has_client},
         [FAULT_BREAK] = {break_locks, has_locks},
         [FAULT_QUOTA] = {set_quotas, NULL},
-        [FAULT_SPOIL] = {spoil_store, can_spoil},
+        [FAULT_SPOIL] = {spoil_store, can_lose_data},
         [FAULT_HOST] = {disturb_client, has_client},
 };
 

@@ -5,12 +5,17 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/mem.h"
+#include "../../src/replica/replica_priv.h"
+#include "certs.h"
 #include "host.h"
+
+#define CONTACT_CHECK_US 100000u
 
 struct cluster_file {
 	uint16_t ports[SIM_NODES_MAX];
 	/* The port of the one node whose new address the others were told; 0: none. */
 	uint16_t contact;
+	const struct sim_node *contact_node; /* NULL also after the file has got all addresses */
 };
 
 struct sim_moves {
@@ -35,6 +40,8 @@ void moves_update_file(const struct sim_node *v)
 		s->moves->files[v->at].ports[i] = s->nodes[i].port;
 }
 
+static void replace_useless_contacts(void *sim);
+
 void moves_start(struct sim *s)
 {
 	if (s->plan.move_every_us + s->plan.disaster == 0)
@@ -44,8 +51,10 @@ void moves_start(struct sim *s)
 	s->moves->last_port = SIM_NODES_MAX;
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		moves_update_file(&s->nodes[i]);
-	if (s->plan.move_every_us != 0)
-		sim_post(s, s->plan.move_every_us, SIM_MOVES, 0);
+	if (s->plan.move_every_us == 0)
+		return;
+	sim_post(s, s->plan.move_every_us, SIM_MOVES, 0);
+	sim_after(s, CONTACT_CHECK_US, replace_useless_contacts, s);
 }
 
 void moves_free(struct sim *s)
@@ -68,6 +77,8 @@ void moves_node_started(struct sim_node *v)
 
 	if (ms == NULL)
 		return;
+	if (!v->has_started && v->sim->certs != NULL) /* `raftctl join` has fetched the addresses */
+		moves_update_file(v);
 	for (unsigned i = 0; i < v->sim->plan.nodes; i++)
 		replica_add_listed_address(v->replica, i + 1, moves_listed_address(v, i));
 	if (ms->files[v->at].contact != 0)
@@ -127,6 +138,8 @@ static void move_node(struct sim_node *v, uint16_t port)
 {
 	struct sim *s = v->sim;
 
+	if (v->has_started && v->conf_now.n_voters == 0)
+		sim_trace(s, "node %u: moves before it knows any member", v->at + 1);
 	if (v->up)
 		node_crash(v, END_KILL);
 	sim_trace(s, "node %u: moves from port %u to port %u", v->at + 1, v->port, port);
@@ -148,6 +161,7 @@ static void move_all(struct sim *s, const struct sim_node *contact)
 	struct sim_moves *ms = s->moves;
 	uint16_t free_port = ++ms->last_port;
 
+	sim_trace(s, "all nodes move, and node %u is their contact", contact->at + 1);
 	for (unsigned i = 0; i < s->plan.nodes; i++) {
 		uint16_t old = s->nodes[i].port;
 
@@ -157,23 +171,8 @@ static void move_all(struct sim *s, const struct sim_node *contact)
 	for (unsigned i = 0; i < s->plan.nodes; i++) {
 		ms->files[i].ports[i] = s->nodes[i].port;
 		ms->files[i].contact = contact->port;
+		ms->files[i].contact_node = contact;
 	}
-}
-
-static bool has_fixed_members(const struct sim_plan *p)
-{
-	return p->errand_every_us + p->upgrade_us + p->standbys == 0 &&
-	       p->weights[FAULT_CHANGE] + p->weights[FAULT_WIPE] + p->weights[FAULT_ROT] == 0;
-}
-
-/* Whether `v` runs, and its committed configuration has all nodes. After a move, a node connects only to
- * the nodes that it knows as members. */
-static bool knows_all_nodes(const struct sim_node *v)
-{
-	for (unsigned i = 0; i < v->sim->plan.nodes; i++)
-		if (!v->up || !raft_conf_is_member(raft_get_conf(v->raft), i + 1))
-			return false;
-	return raft_get_status(v->raft).conf_index <= raft_get_status(v->raft).commit;
 }
 
 static void list_nodes(void *host)
@@ -193,9 +192,9 @@ static void move_some(struct sim *s)
 	struct sim_node *v = &s->nodes[rng_below(&ms->rng, s->plan.nodes)];
 	uint16_t port = (uint16_t)rng_between(&ms->rng, 1, ms->last_port);
 
-	if (has_fixed_members(&s->plan) && rng_permille(&ms->rng, 400)) {
+	if (rng_permille(&ms->rng, 400)) {
 		move_all(s, v);
-	} else if (knows_all_nodes(v)) {
+	} else {
 		move_node(v, moves_find_node(s, port) == NULL ? port : ++ms->last_port);
 		moves_update_file(v);
 	}
@@ -203,9 +202,41 @@ static void move_some(struct sim *s)
 		host_after(h, 1, list_nodes, h);
 }
 
+static bool has_useless_contact(const struct sim_node *v)
+{
+	struct sim *s = v->sim;
+	const struct sim_node *contact = s->moves->files[v->at].contact_node;
+
+	if (contact == NULL || contact == v)
+		return false;
+	if (contact->port != s->moves->files[v->at].contact && v->conf_now.n_voters == 0)
+		return EXCUSED(CONTACT_IS_A_MEMBER);
+	if (contact->lost || contact->absent ||
+	    (s->certs != NULL && !watch_is_member(cert_host_of(contact))) ||
+	    (contact->up && members_is_removed(contact->replica->members)))
+		return EXCUSED(CONTACT_IS_A_MEMBER);
+	return false;
+}
+
+/* As `raftctl move` with the addresses of all nodes, on each host whose contact cannot help. */
+static void replace_useless_contacts(void *sim)
+{
+	struct sim *s = sim;
+
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
+		if (!has_useless_contact(v))
+			continue;
+		s->moves->files[v->at].contact_node = NULL;
+		moves_update_file(v);
+		if (v->up)
+			moves_node_started(v);
+	}
+	sim_after(s, CONTACT_CHECK_US, replace_useless_contacts, s);
+}
+
 void moves_work(struct sim *s)
 {
-	if (sim_has_faults(s) && !s->is_forked && !calendar_is_upgrading(s))
+	if (sim_has_faults(s) && !(s->is_forked && EXCUSED(FORK_KEEPS_MEMBERS)))
 		move_some(s);
 	if (!s->calm)
 		sim_post(s, rng_below(&s->moves->rng, 2 * s->plan.move_every_us), SIM_MOVES, 0);

@@ -7,6 +7,7 @@
 #include "certs.h"
 #include "rollbacks.h"
 #include "sites.h"
+#include "watch.h"
 #include "witness.h"
 
 #define EVERY_US 200000u
@@ -45,7 +46,9 @@ static void change_all(struct sim *s, struct rng *r)
 {
 	static const enum place any[] = {OUTSIDE, LEARNER, VOTER, VOTER, VOTER};
 
-	for (unsigned i = 0; i < s->plan.nodes && !takeovers_have_split(s); i++) {
+	if (takeovers_have_split(s) && EXCUSED(FORK_KEEPS_MEMBERS))
+		return;
+	for (unsigned i = 0; i < s->plan.nodes; i++) {
 		struct sim_node *leader = &s->nodes[i];
 		struct raft_conf conf = {0};
 
@@ -54,10 +57,10 @@ static void change_all(struct sim *s, struct rng *r)
 			const struct sim_node *v = &s->nodes[k];
 			enum place to = r != NULL ? any[rng_below(r, 5)] : find_place(v, now);
 
-			if (to == OUTSIDE || is_damaged(v) || is_stale(now, v) ||
-			    (node_is_witness(v) && !raft_conf_is_member(now, v->id) &&
-			     store_version(leader->store) < FS_VERSION_0_4))
+			if (to == OUTSIDE || (is_damaged(v) && EXCUSED(MAJORITY_KEEPS_DATA)) || is_stale(now, v))
 				continue;
+			if (r != NULL && v->spoiled && to == VOTER && EXCUSED(MAJORITY_KEEPS_DATA))
+				to = LEARNER;
 			if (to == VOTER)
 				conf.voters[conf.n_voters++] = v->id;
 			else
@@ -85,9 +88,6 @@ static void change_all(struct sim *s, struct rng *r)
 
 void operator_shuffle(struct sim *s, struct rng *r)
 {
-	for (unsigned i = 0; i < s->plan.nodes; i++)
-		if (s->nodes[i].spoiled)
-			return;
 	if (s->certs != NULL)
 		errand_begin(&s->certs->all[rng_below(r, s->plan.nodes)]);
 	else
@@ -140,6 +140,12 @@ void operator_committed(struct sim *s, raft_index index, const struct raft_conf 
 
 /* ---- what may be lost ---- */
 
+/* A node that was added again may not have received any entry yet. */
+static bool is_still_empty(const struct sim_node *v)
+{
+	return v->lost_before && (v->seen.durable == NULL || v->seen.durable->pos.index == 0);
+}
+
 /* If a majority of the first members lost their disks and then started from the cluster file again,
  * they would form a second cluster. */
 bool operator_trusts_file(const struct sim *s, const struct sim_node *v)
@@ -147,8 +153,8 @@ bool operator_trusts_file(const struct sim *s, const struct sim_node *v)
 	unsigned lost = 0;
 
 	for (unsigned i = 0; i < node_count_founders(s); i++)
-		lost += s->nodes[i].lost || i == v->at;
-	return lost <= (node_count_founders(s) - 1) / 2;
+		lost += s->nodes[i].lost || is_still_empty(&s->nodes[i]) || i == v->at;
+	return lost <= (node_count_founders(s) - 1) / 2 || !EXCUSED(MAJORITY_KEEPS_DATA);
 }
 
 /* Whether a majority of the nodes in `ids` still has its data if node `v` loses its disk. */
@@ -161,9 +167,9 @@ static bool keeps_majority(const struct sim *s, const raft_id *ids, unsigned n,
 		const struct sim_node *other = &s->nodes[ids[i] - 1];
 
 		lost += other == v || other->lost || other->spoiled || is_damaged(other) ||
-		        (node_is_witness(other) && !witness_is_covered_without(v));
+		        (node_is_witness(other) && !witness_is_covered_without(v) && EXCUSED(WITNESS_HAS_NO_COPY));
 	}
-	return n == 0 || lost <= (n - 1) / 2;
+	return n == 0 || lost <= (n - 1) / 2 || !EXCUSED(MAJORITY_KEEPS_DATA);
 }
 
 bool operator_is_settled(const struct sim *s, const struct sim_node *v)
@@ -178,7 +184,7 @@ bool operator_is_settled(const struct sim *s, const struct sim_node *v)
 
 bool operator_may_lose(struct sim *s, const struct sim_node *v)
 {
-	if (rollbacks_have_lost_entries(s) || sites_may_promote(s))
+	if ((rollbacks_have_lost_entries(s) || sites_may_promote(s)) && EXCUSED(MAJORITY_KEEPS_DATA))
 		return false;
 	for (unsigned i = 0; i < s->plan.nodes; i++) {
 		const struct sim_node *a = &s->nodes[i];
@@ -192,7 +198,8 @@ bool operator_may_lose(struct sim *s, const struct sim_node *v)
 			uint64_t met = b->up ? incarnations_of(b->replica->incarnations, v->id)
 			                     : b->met[v->at];
 
-			if (b != v && raft_conf_is_member(c, b->id) && met != v->incarnation)
+			if (b != v && raft_conf_is_member(c, b->id) && met != v->incarnation &&
+ raft_conf_member(c, v->id)->incarnation == 0 && EXCUSED(LOSS_BEFORE_FIRST_CONTACT))
 				return false;
 		}
 	}

@@ -177,7 +177,7 @@ static struct record_key choose_record(struct sim_place *p, struct rng *r)
 	struct engine_bytes key, value;
 
 	for (uint64_t n = 0; !takes_main && p->real->cursor_next(c, &key, &value, NULL) == 1;) {
-		if (!record_is_replicated(key.p[0]) || key.p[0] == RECORD_PAST ||
+		if (!record_is_replicated(key.p[0]) || 
 		    rng_below(r, ++n) != 0)
 			continue;
 		chosen = (struct record_key){.len = (uint8_t)key.len};
@@ -189,15 +189,16 @@ static struct record_key choose_record(struct sim_place *p, struct rng *r)
 
 bool place_spoil(struct sim_place *p, bool is_running, struct rng *r)
 {
+	const bool adds_record = is_running && EXCUSED(OPEN_STORE_LOSES_NO_RECORD);
 	const struct record_key k =
-	        is_running ? record_key(RECORD_CHUNK, 1ull << 62, 0) : choose_record(p, r);
+	        adds_record ? record_key(RECORD_CHUNK, 1ull << 62, 0) : choose_record(p, r);
 	struct store_engine *scratch;
 	struct engine_layers layers;
 
 	if (place_written(p) == 0)
 		return false;
 	scratch = engine_mem_open();
-	if (is_running)
+	if (adds_record)
 		engine_put(scratch, record_key_bytes(&k), record_key_bytes(&k));
 	else
 		engine_del(scratch, record_key_bytes(&k));

@@ -20,7 +20,7 @@
 static bool is_shrunk(const struct sim_node *v)
 {
 	return v->sim->plan.shrinks != 0 && v->sim->now_us / SHRUNK_US % 3 != 0 &&
-	       memfs_exists(v->disk, "/node/disk-size");
+	       (memfs_exists(v->disk, "/node/disk-size") || !EXCUSED(POOL_IS_SEEN_FIRST));
 }
 
 /* As on ZFS, the size is the node's own data plus the free space. */
@@ -49,7 +49,8 @@ void pool_check_turn(struct sim_node *v)
 	const uint64_t us = min_u64(s->now_us - v->freeing.turn_us, TURN_US_MAX);
 
 	v->freeing.turn_us = s->now_us;
-	if (s->plan.pool == 0 || s->plan.shrinks + s->plan.full_witness != 0)
+	if (s->plan.pool == 0 ||
+	    s->plan.shrinks + s->plan.full_witness != 0) /* these keep space short */
 		return;
 	if (v->full) {
 		v->freeing.full_us = v->freeing.room_us == 0 ? v->freeing.full_us + us : 0;
@@ -58,8 +59,11 @@ void pool_check_turn(struct sim_node *v)
 	}
 	v->freeing.room_us += us;
 	space_get_status(v->replica->space, &st);
-	if (st.room == WIRE_ROOM_ENOUGH || v->disk_faulty || v->dying || node_is_held_up(v))
+	if (st.room == WIRE_ROOM_ENOUGH ||
+	    ((v->disk_faulty || v->dying || node_is_held_up(v)) && EXCUSED(NEWS_OF_SPACE_IS_LATE)))
 		v->freeing.full_us = 0;
-	if (v->freeing.full_us >= NOTICE_US && v->freeing.room_us > RETURN_US && has_little_data(s))
+	if (v->freeing.full_us > 0 && v->freeing.room_us > RETURN_US &&
+	    !((v->freeing.full_us < NOTICE_US || !has_little_data(s)) &&
+	      EXCUSED(NEWS_OF_SPACE_IS_LATE)))
 		sim_fail(s, "node %u still reports a full disk, which has room again", v->at + 1);
 }

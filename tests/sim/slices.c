@@ -107,12 +107,10 @@ static void on_written(void *ctx, const struct fs_result *res)
 static void write_again(void *ctx)
 {
 	struct sim_slices *sl = ctx;
-	/* A write may also wait until the cache lease of a silent client has ended. */
-	const uint32_t timeout_ms = TIMEOUT_MS + (uint32_t)sl->host->sim->plan.lease_ms;
 
 	(void)client_submit(sl->host->client,
 	                    &(struct fs_op){FS_OP_PUT, .put.path = FS_STR("+slices/written")},
-	                    timeout_ms, on_written, sl);
+	                    TIMEOUT_MS, on_written, sl);
 }
 
 static void on_created(void *ctx, const struct fs_result *res)
@@ -176,7 +174,8 @@ static void check_cache_leases(struct sim *s, bool is_mid_entry)
 		const uint64_t now_ms = host_now_us(h) / 1000;
 		bool *is_due = &s->slices->must_keep_lease[i];
 
-		if (h->client == NULL || h->client->lease.locks != NULL)
+		if (h->client == NULL ||
+		    (h->client->lease.locks != NULL && EXCUSED(SLOW_ENTRY_ENDS_LEASE)))
 			*is_due = false;
 		else if (client_lease_until_ms(h->client) > now_ms + s->plan.lease_ms / 2)
 			*is_due = true;
@@ -192,7 +191,8 @@ static bool is_time_to_transfer(const struct sim_node *v)
 	const struct sim *s = v->sim;
 
 	for (unsigned i = 0; i < s->plan.nodes; i++)
-		if (store_applied(s->nodes[i].store).index < store_applied(v->store).index)
+		if (store_applied(s->nodes[i].store).index < store_applied(v->store).index &&
+		    EXCUSED(NO_TRANSFER_TO_SLOW_NODE))
 			return false;
 	return node_leads(v) && replica_is_mid_entry(v->replica) &&
 	       v->slow_entry.until_us > s->now_us + SLOW_US_MAX / 2;
@@ -223,7 +223,7 @@ void slices_check_turn(struct sim_node *v)
 		s->slices->has_transferred = true;
 		host_after(s->slices->host, 1, transfer_leadership, s);
 	}
-	if (node_leads(v) && !s->slices->has_transferred)
+	if (node_leads(v) && !(s->slices->has_transferred && EXCUSED(SLOW_ENTRY_ENDS_LEASE)))
 		check_cache_leases(s, replica_is_mid_entry(v->replica));
 }
 

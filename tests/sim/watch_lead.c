@@ -42,7 +42,7 @@ static bool has_voted(const void *ctx, raft_id id)
 	const struct watch_vote *vote = &e->term->votes[id - 1];
 
 	return id == e->candidate || vote->candidate == e->candidate ||
-	       vote->candidate_before == e->candidate;
+	       (vote->candidate_before == e->candidate && EXCUSED(LOST_DISK_HAS_ACKNOWLEDGED));
 }
 
 /* ---- leaders ---- */
@@ -87,6 +87,7 @@ static bool is_outdated(const struct sim *s, raft_term term)
 static void check_peer(struct sim_node *v, const struct raft_status *st, const struct sim_node *p)
 {
 	struct raft_peer_status ps;
+	bool is_harmless;
 
 	if (!raft_get_peer(v->raft, p->id, &ps))
 		return;
@@ -103,13 +104,12 @@ static void check_peer(struct sim_node *v, const struct raft_status *st, const s
 	 * newer term may have replaced it. A follower that is being removed may have lost its disk.
 	 * And if the leader is outdated, it may learn late what a follower had acknowledged before
 	 * it lost its disk. */
-	if (ps.leaving || ps.match <= st->base.index || p->seen.term > st->term ||
-	    (p->lost_before && is_outdated(v->sim, st->term)))
+	if (ps.match <= st->base.index || p->seen.term > st->term || watch_is_durable(p, watch_entry_at(v, ps.match)))
 		return;
 	/* A late acknowledgement can also arrive after the node was added again. A learner's does not count. */
-	if (p->lost_before && !raft_conf_is_voter(raft_get_conf(v->raft), p->id) && !ps.caught_up)
-		return;
-	if (!watch_is_durable(p, watch_entry_at(v, ps.match)))
+	is_harmless = ps.leaving || is_outdated(v->sim, st->term) ||
+	              (!raft_conf_is_voter(raft_get_conf(v->raft), p->id) && !ps.caught_up);
+	if (!(p->lost_before && is_harmless && EXCUSED(LOST_DISK_HAS_ACKNOWLEDGED)))
 		sim_fail(v->sim,
 		         "leader %u believes that node %u has entry %llu, but this node does not "
 		         "have it",

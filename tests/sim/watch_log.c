@@ -141,7 +141,7 @@ bool watch_is_durable(const struct sim_node *v, const struct watch_entry *e)
 {
 	/* When the copies of an entry are counted, those on disks that were lost later count, too.
 	 * If a majority had the entry, it survives the loss of a minority of the disks. */
-	return watch_contains(v->seen.durable, e) || watch_contains(v->seen.lost, e);
+	return watch_contains(v->seen.durable, e) || (watch_contains(v->seen.lost, e) && EXCUSED(LOST_DISK_HAS_ACKNOWLEDGED));
 }
 
 void watch_written(struct sim_node *v, struct raft_pos pos)
@@ -301,7 +301,7 @@ void watch_log_step(struct sim_node *v, const struct raft_status *st)
 		         "node %u: its log begins after entry %llu, but its state machine on disk "
 		         "ends at entry %llu",
 		         v->at + 1, ull(wal_base(v->wal).index), ull(v->seen.flushed));
-	if (st->conf_index != last->conf && !(v->spoiled && raft_get_conf(v->raft)->n_voters == 0))
+	if (st->conf_index != last->conf && !(v->spoiled && raft_get_conf(v->raft)->n_voters == 0 && EXCUSED(DAMAGED_STORE_FORGETS)))
 		sim_fail(v->sim,
 		         "node %u uses configuration %llu, but the latest one in its log is %llu",
 		         v->at + 1, ull(st->conf_index), ull(last->conf));

@@ -67,6 +67,8 @@ static void check_state(struct sim_node *v)
 		         v->at + 1, ull(d.pos.index), ull(d.pos.term));
 	if (node_is_witness(v))
 		return;
+	if (v->spoiled && replica_is_damaged(v->replica) && e->digest != d.value && EXCUSED(DAMAGED_STORE_FORGETS))
+		return;
 	if (e->digest != 0 && e->digest != d.value)
 		sim_fail(v->sim,
 		         "node %u: its state machine after entry %llu differs from that of other "
@@ -96,6 +98,8 @@ void watch_installed(struct sim_node *v)
 	struct sim_seen *seen = &v->seen;
 
 	check_state(v);
+	if (v->up && raft_term_at(v->raft, pos.index) == pos.term && raft_get_status(v->raft).durable < pos.index)
+		sim_fail(v->sim, "node %u installs the snapshot of entry %llu, but keeps a log that lacks this entry on disk", v->at + 1, ull(pos.index));
 	seen->flushed = seen->applied = pos.index;
 	if (seen->commit < pos.index)
 		seen->commit = pos.index;
@@ -119,7 +123,7 @@ void watch_started(struct sim_node *v)
 	seen->switching = false;
 	if (v->spoiled && !replica_is_damaged(v->replica))
 		sim_fail(v->sim, "node %u starts without noticing its damaged store", v->at + 1);
-	if (applied != seen->flushed && !(v->spoiled && applied == 0))
+	if (applied != seen->flushed && !(v->spoiled && applied == 0 && EXCUSED(DAMAGED_STORE_FORGETS)))
 		sim_fail(v->sim,
 		         "node %u restarts with the state machine at entry %llu, but flushed it "
 		         "last at entry %llu",

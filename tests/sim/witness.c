@@ -128,7 +128,8 @@ bool witness_misses(const struct sim_node *v, const struct sim_message *m)
 	if (s->plan.admin != 0 && s->calm) /* the administrator must cope with two failures */
 		return false;
 	return node_is_witness(v) && s->nodes[m->from_at].spoiled && m->wire.type == FRAME_RAFT &&
-	       m->wire.raft->kind == RAFT_MSG_APPEND && m->wire.raft->n > 0;
+	       m->wire.raft->kind == RAFT_MSG_APPEND && m->wire.raft->n > 0 &&
+	       EXCUSED(WITNESS_HAS_NO_COPY);
 }
 
 static void write_and_wait(struct sim *s, uint64_t us)
@@ -157,7 +158,9 @@ static raft_index cut_power_during_writes(struct sim_node *v)
 static void await_commit(struct sim *s, raft_index after, const char *what)
 {
 	/* A line that was poor just now lengthens the election timeouts. */
-	const uint64_t slack_us = s->lines != NULL ? 2000ull * QUALITY_SLACK_POOR_MS : 0;
+	const uint64_t slack_us = s->lines != NULL && EXCUSED(POOR_LINE_DELAYS_FAILOVER)
+	                                  ? 2000ull * QUALITY_SLACK_POOR_MS
+	                                  : 0;
 	const uint64_t deadline_us = s->now_us + FAILOVER_US + slack_us;
 
 	for (; s->watch->n_committed <= after; write_and_wait(s, 50000))
@@ -173,8 +176,17 @@ static void await_replay(const struct sim_node *v)
 	const uint64_t until_us = s->now_us + REPLAY_US;
 	const raft_index commit = raft_get_status(v->raft).commit;
 
-	while (v->up && store_applied(v->store).index < commit && s->now_us < until_us)
+	while (v->up && store_applied(v->store).index < commit && s->now_us < until_us &&
+	       EXCUSED(REPLAY_DELAYS_FAILOVER))
 		write_and_wait(s, 50000);
+}
+
+static struct sim_node *find_leader(struct sim *s)
+{
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (node_leads(v))
+			return v;
+	return NULL;
 }
 
 void witness_try_failure(struct sim *s)
@@ -182,15 +194,16 @@ void witness_try_failure(struct sim *s)
 	struct sim_node *v = &s->nodes[rng_below(&s->rng, s->plan.nodes)];
 	raft_index last;
 
-	sim_run_until(s, s->now_us + (s->plan.old_message != 0 ? sim_news_us(s) : SETTLE_US));
-	if (s->certs != NULL && s->certs->conf.n_voters < 3)
+	if (EXCUSED(WITNESS_HAS_NO_COPY))
+		sim_run_until(s,
+		              s->now_us + (s->plan.old_message != 0 ? sim_news_us(s) : SETTLE_US));
+	if (s->certs != NULL && s->certs->conf.n_voters < 3) /* no majority would remain */
 		return;
 	last = cut_power_during_writes(v);
 	v->absent = true;
 	await_commit(s, last, "a single failure");
-	for (v = s->nodes; !node_leads(v); v++)
-		if (v + 1 == s->nodes + s->plan.nodes)
-			return;
+	while ((v = find_leader(s)) == NULL)
+		await_commit(s, s->watch->n_committed, "a single failure");
 	last = cut_power_during_writes(v);
 	node_start(v);
 	if (v->up)
