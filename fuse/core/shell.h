@@ -62,6 +62,8 @@ struct mount_processes {
 	 * most *budget descriptors, and subtracts the number checked from *budget. */
 	enum process_answer (*has_descriptor)(const struct mount *m, pid_t tid, uint64_t ino,
 	                                      int flags, unsigned *budget);
+	/* To how many open files these descriptors belong; 0 if that is unknown. May be NULL. */
+	unsigned (*count_open_files)(const struct mount *m, pid_t tid, uint64_t ino, int flags);
 	/* Whether `tid` is a thread of the same process as `other`, or of one of its descendants. */
 	enum process_answer (*descends_from)(const struct mount *m, pid_t tid, pid_t other);
 	/* Get the process of `tid`, and the parent of that process. Returns false if /proc hides the thread. */

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <limits.h>
+#include <linux/kcmp.h>
 #include <linux/magic.h>
 #include <signal.h>
 #include <stdio.h>
@@ -126,6 +127,40 @@ static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint
 	}
 	(void)closedir(dir);
 	return answer;
+}
+
+/* Whether descriptor `fd` is a copy of one of `known`. Without kcmp(2), the answer is no. */
+static bool is_duplicate(pid_t tid, long fd, const long *known, unsigned n)
+{
+	for (unsigned k = 0; k < n; k++)
+		if (syscall(SYS_kcmp, tid, tid, KCMP_FILE, fd, known[k]) == 0)
+			return true;
+	return false;
+}
+
+static unsigned count_open_files(const struct mount *m, pid_t tid, uint64_t ino, int flags)
+{
+	enum { FILES_MAX = 16, DESCRIPTORS_MAX = 4096 };
+	const int fd = linux_mount_of(m)->mount_id >= 0 ? proc_open(tid, "fdinfo") : -1;
+	DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
+	unsigned n = 0, budget = DESCRIPTORS_MAX;
+	const struct dirent *entry;
+	long found[FILES_MAX];
+
+	if (dir == NULL && fd >= 0)
+		(void)close(fd);
+	if (dir == NULL)
+		return 0;
+	while ((entry = readdir(dir)) != NULL && n < FILES_MAX && budget-- > 0) {
+		found[n] = strtol(entry->d_name, NULL, 10);
+		if (isdigit((unsigned char)entry->d_name[0]) &&
+		    matches(m, tid, entry->d_name, ino, flags) == PROCESS_YES &&
+		    !is_duplicate(tid, found[n], found, n))
+			n++;
+	}
+	n = entry == NULL ? n : 0;
+	(void)closedir(dir);
+	return n;
 }
 
 /* ---- parents and descendants ---- */
@@ -493,6 +528,7 @@ static bool opens_by_handle(const struct mount *m, pid_t tid)
 
 const struct mount_processes linux_processes = {
         .has_descriptor = has_descriptor,
+        .count_open_files = count_open_files,
         .descends_from = descends_from,
         .newest = find_newest,
         .has_handled_reply = has_handled_reply,

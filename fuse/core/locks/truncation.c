@@ -29,6 +29,7 @@ void truncation_begin(const struct mount *m, struct file *f, const struct fs_att
 	                                    .size = attr->size,
 	                                    .mtime_ns = attr->mtime_ns,
 	                                    .newest_pid = m->shell->processes->newest(m)};
+	f->truncation.n_similar = file_count_similar(m, f);
 	locks_note_truncation(m, f);
 }
 

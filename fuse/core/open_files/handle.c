@@ -161,12 +161,60 @@ enum process_answer file_is_held_by(const struct mount *m, const struct file *f,
 	return ask_process(m, f, tid, &budget);
 }
 
+static bool looks_alike(const struct file *f, const struct file *other)
+{
+	return other != f && ((other->flags ^ f->flags) & (O_ACCMODE | O_APPEND)) == 0;
+}
+
+/* Returns how many open files of thread `tid` look like `f`. Returns 0 if that is unknown, or if the mount has no other
+ * file that could be mistaken for `f`. */
+static unsigned count_candidates(const struct mount *m, const struct file *f, pid_t tid)
+{
+	const struct file *other = f->inode->files;
+
+	while (other != NULL && !looks_alike(f, other))
+		other = other->next;
+	if (other == NULL || m->shell->processes->count_open_files == NULL)
+		return 0;
+	return m->shell->processes->count_open_files(m, tid, f->inode->ino, f->flags);
+}
+
+unsigned file_count_similar(const struct mount *m, const struct file *f)
+{
+	return count_candidates(m, f, f->pid);
+}
+
+static bool may_inherit(const struct mount *m, pid_t tid, pid_t from)
+{
+	return m->shell->processes->descends_from(m, tid, from) != PROCESS_NO;
+}
+
+/* Whether thread `tid` still has `f` after thread `closer` has closed a descriptor of it. /proc does not show to which
+ * open file a descriptor belongs. So `tid` must have more similar files than other calls of open(2) explain. */
+static enum process_answer ask_after_close(const struct mount *m, const struct file *f, pid_t tid,
+                                           pid_t closer, unsigned *budget)
+{
+	const enum process_answer answer = ask_process(m, f, tid, budget);
+	const unsigned n = answer != PROCESS_NO ? count_candidates(m, f, tid) : 0;
+	unsigned n_others = f->truncation.n_similar;
+
+	if (n == 0)
+		return answer;
+	if (!may_inherit(m, tid, f->pid) && !may_inherit(m, tid, closer) &&
+	    !may_inherit(m, closer, tid))
+		return PROCESS_NO;
+	for (const struct file *later = f->next; later != NULL; later = later->next)
+		n_others += looks_alike(f, later) && may_inherit(m, tid, later->pid) &&
+		            (later->pid == tid || may_inherit(m, later->pid, f->pid));
+	return n > n_others ? PROCESS_YES : PROCESS_NO;
+}
+
 /* Ask `n` ids, beginning with `pid`. `step` is 1 or -1. */
 static bool is_held_in_range(const struct mount *m, const struct file *f, pid_t pid, int step,
                              int n, pid_t except)
 {
 	for (unsigned budget = DESCRIPTORS_MAX; n > 0 && pid > 0 && budget > 0; pid += step, n--) {
-		if (pid != except && ask_process(m, f, pid, &budget) == PROCESS_YES)
+		if (pid != except && ask_after_close(m, f, pid, except, &budget) == PROCESS_YES)
 			return true;
 	}
 	return false;
@@ -176,13 +224,13 @@ enum process_answer file_is_held_after_close(const struct mount *m, const struct
                                              pid_t newest_pid)
 {
 	unsigned budget = DESCRIPTORS_MAX;
-	enum process_answer closer = ask_process(m, f, tid, &budget);
+	enum process_answer closer = ask_after_close(m, f, tid, tid, &budget);
 	pid_t last, n, process, parent;
 
 	if (closer == PROCESS_YES ||
-	    (tid != f->pid && (ask_process(m, f, f->pid, &budget) == PROCESS_YES ||
+	    (tid != f->pid && (ask_after_close(m, f, f->pid, tid, &budget) == PROCESS_YES ||
 	                       (m->shell->processes->get_ids(m, tid, &process, &parent) &&
-	                        ask_process(m, f, parent, &budget) == PROCESS_YES))))
+	                        ask_after_close(m, f, parent, tid, &budget) == PROCESS_YES))))
 		return PROCESS_YES;
 	/* A process that has inherited the file is younger than the file. */
 	last = newest_pid > 0 ? m->shell->processes->newest(m) : 0;

@@ -130,3 +130,32 @@ done"""
     done = run(["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec", script, "sh",
                 program("raftfs"), shared.cluster.toml, a.name, a], env.dir, cwd=env.dir)
     equal(done.stdout, b"400 old\n9000 old\n", f"the contents on another mount ({text_of(done)})")
+
+
+def test_close_truncates_although_the_file_is_open_a_second_time(shared):
+    a, b = shared.fresh()
+    for is_earlier in (True, False) * 10:
+        (a / "f").write_text("old\n")
+        first = os.open(a / "f", os.O_WRONLY if is_earlier else TRUNCATE)
+        second = os.open(a / "f", TRUNCATE if is_earlier else os.O_WRONLY)
+        other, truncating = (first, second) if is_earlier else (second, first)
+        other_copy = os.dup(other)
+        os.close(truncating)
+        size = os.stat(b / "f").st_size
+        os.close(other)
+        os.close(other_copy)
+        equal(size, 0, "the size on another mount after close(2)")
+
+
+def test_a_redirection_stays_atomic_while_the_file_is_open_a_second_time(shared):
+    a, b = shared.fresh()
+    (a / "f").write_text("old\n")
+    other = os.open(a / "f", os.O_WRONLY)
+    fd = os.open(a / "f", TRUNCATE)
+    copy = os.dup(fd)
+    os.close(fd)
+    equal((b / "f").read_text(), "old\n", "the file before the write")
+    os.write(copy, b"x")
+    os.close(copy)
+    os.close(other)
+    equal((b / "f").read_text(), "x", "the file")
