@@ -71,7 +71,8 @@ static void repeat_open(struct request *r)
 
 static void open_checked_done(struct request *r, const struct fs_result *res)
 {
-	if (!in_use_may_open(r->mount, r->caller, &res->attr)) {
+	if (!in_use_may_open(r->mount, r->caller, &res->attr) ||
+	    (!r->is_stale && owned_is_removing(r->mount, r->args.ino))) {
 		repeat_open(r);
 	} else if (lacks_right(&res->attr, r->args.open_flags)) {
 		failures_note_refusal(r, "open", ACCESS_WRITE);

@@ -11,6 +11,7 @@
 #include "../open_files/handle.h"
 #include "../caches/kernel_cache.h"
 #include "../dot_raft/keys_dir.h"
+#include "../open_files/owned.h"
 #include "../open_files/past_inodes.h"
 #include "../state/reply.h"
 #include "../requests/request.h"
@@ -113,6 +114,11 @@ static void file_created_done(struct request *r, const struct fs_result *res)
 	struct fuse_entry_param e;
 	struct file *f;
 
+	/* Another process has closed the file while this request was under way; see owned.h. */
+	if ((fi.flags & O_EXCL) == 0 && owned_is_removing(m, res->attr.ino)) {
+		request_reply_code(r, ESTALE);
+		return;
+	}
 	if (needs_permission_check(r, res)) {
 		remember_found_file(r, res->attr.ino);
 		request_reply_code(r, ESTALE);
