@@ -64,6 +64,7 @@
  *   optimistic_locks.c decides what the holder of an optimistic lock reads
  *   locks.c            remembers the locks of local processes, and decides when a request must wait
  *                      for others; lost_locks.c reports the lost ones
+ *   lock_probes.c      finds the locks that an administrator has broken
  *
  * open_files/: open files, and the processes that use them
  *   requester.c        the user behind a request

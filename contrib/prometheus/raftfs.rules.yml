@@ -87,6 +87,16 @@ groups:
           description: >-
             `raftctl status` names the host. Type `raftctl doctor` there.
 
+      - alert: RaftfsLockLost
+        expr: max by (job) (raftfs_open_lost_locks) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A program has lost a lock, and still has the file open. Its changes of that file fail.
+          description: >-
+            `raftctl status` names the host, the program and the file. Restart the program.
+
       - alert: RaftfsFrequentElections
         expr: increase(raftfs_elections_total[10m]) > 3
         labels:

@@ -6,6 +6,7 @@
 #include "caches/kernel_cache.h"
 #include "caches/going_back.h"
 #include "handover/messages.h"
+#include "locks/lock_probes.h"
 #include "ops/ops.h"
 #include "caches/pages.h"
 #include "requests/request.h"
@@ -89,6 +90,7 @@ void mount_begin(struct mount *m)
 	client_on_drop(m->client, on_object_dropped, m);
 	kernel_cache_start(m);
 	mount_set_timer(m, MOUNT_TIMER_IN_USE, 0);
+	mount_set_timer(m, MOUNT_TIMER_LOCKS, 0);
 	writing_start(m);
 	pages_start(m);
 }
@@ -105,7 +107,7 @@ void mount_on_timer(struct mount *m, enum mount_timer timer)
 		going_back_look_up(m);
 		break;
 	case MOUNT_TIMER_WRITING: writing_report(m); break;
-	case MOUNT_TIMER_LOCKS: break;
+	case MOUNT_TIMER_LOCKS: lock_probes_on_timer(m); break;
 	case MOUNT_TIMER_BULK: bulk_commands_report(m); break;
 	case MOUNT_TIMER_KERNEL_CACHE: kernel_cache_check(m); break;
 	}
@@ -129,6 +131,7 @@ void mount_close(struct mount *m)
 	cancel_request(&m->writing.sent);
 	cancel_request(&m->bulk.sent);
 	cancel_request(&m->pages.probe);
+	lock_probes_cancel(m);
 	client_on_drop(m->client, NULL, NULL);
 	client_hold_confirmations(m->client, false);
 }

@@ -37,6 +37,12 @@ bool mount_has_poor_link(const struct wire_mount *m)
 	return mount_is_running(m) && m->link.fault != WIRE_LINK_GOOD;
 }
 
+/* The last report of a mount that has ended says nothing about its programs. */
+static uint32_t count_lost_locks(const struct wire_mount *m)
+{
+	return mount_is_running(m) ? m->lost_locks.n : 0;
+}
+
 void facts_of_mount(const struct fact_output *out, const struct wire_mount *m)
 {
 	const bool has_copy = m->fallback == WIRE_FALLBACK_COPY;
@@ -50,6 +56,9 @@ void facts_of_mount(const struct fact_output *out, const struct wire_mount *m)
 	         .is_null = !has_copy && m->fallback != WIRE_FALLBACK_NODE},
 	        {fact_text(m->version), .ctl = "version", .is_null = m->version[0] == '\0'},
 	        {.ctl = "poor_link", .is_null = true},
+	        {fact_number(count_lost_locks(m)), .ctl = "open_lost_locks"},
+	        {fact_message(m->lost_locks.first), .ctl = "open_lost_lock",
+	         .is_null = count_lost_locks(m) == 0},
 	        {fact_number(m->silent_ms), .ctl = "last_seen_ms",
 	         .is_null = m->state == WIRE_MOUNT_UNKNOWN},
 	};
@@ -66,14 +75,20 @@ void facts_of_mount(const struct fact_output *out, const struct wire_mount *m)
 void facts_put_mount_metrics(struct buf *text, const struct buf *list)
 {
 	struct reader r = reader_of(list->data, list->len);
-	uint64_t counts[STATES] = {0};
+	uint64_t counts[STATES] = {0}, n_lost_locks = 0;
 	struct wire_mount m;
 
-	while (fields_next_item(&r, &wire_mount_fields, &m))
+	while (fields_next_item(&r, &wire_mount_fields, &m)) {
 		counts[known_state(&m)]++;
+		n_lost_locks += count_lost_locks(&m);
+	}
 	expo_family(text, "raftfs_mounts", "gauge",
 	            "Mounts that this node knows. A lost one has stopped reporting without "
 	            "unmounting.");
 	for (size_t i = 0; i < STATES; i++)
 		expo_sample(text, "raftfs_mounts", states[i].label, counts[i]);
+	expo_family(text, "raftfs_open_lost_locks", "gauge",
+	            "Lost locks whose files are still open. Restart the programs that 'raftctl "
+	            "status' names.");
+	expo_sample(text, "raftfs_open_lost_locks", "", n_lost_locks);
 }

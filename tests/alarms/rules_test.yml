@@ -118,6 +118,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="RaftfsMountLost", job="raftfs"}', value: 1}
 
+  # Only a program that keeps its file open causes an alert, even if the mount reaches only node a.
+  - interval: 1m
+    input_series:
+      - {series: 'raftfs_open_lost_locks{job="raftfs-open", instance="a"}', values: 2x9}
+      - {series: 'raftfs_open_lost_locks{job="raftfs-open", instance="b"}', values: 0x9}
+      - {series: 'raftfs_open_lost_locks{job="raftfs-restarted"}', values: 1x7 0x1}
+      - {series: 'raftfs_open_lost_locks{job="raftfs-recent"}', values: 0x7 1x1}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="RaftfsLockLost", job="raftfs-open"}', value: 1}
+
   # After 40 hours. Time begins at 0.
   - interval: 5m
     input_series:

@@ -183,6 +183,18 @@ const struct client_opts *client_get_opts(const struct client *c)
 	return &opts;
 }
 
+void client_set_lost_locks(struct client *c, const struct wire_lost_locks *locks)
+{
+	(void)c;
+	(void)locks;
+}
+
+struct wire_fingerprint client_seen(const struct client *c)
+{
+	(void)c;
+	return (struct wire_fingerprint){0};
+}
+
 uint64_t client_session(const struct client *c)
 {
 	(void)c;

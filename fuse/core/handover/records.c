@@ -151,14 +151,17 @@ static const struct field file_list[] = {
         [37] = FIELD(command.has_changed),
         [38] = FIELD(command.is_temporary),
         COMMAND_REF_FIELDS(39, command.ref),
+        [43] = FIELD(truncation.n_similar),
 };
 #undef STRUCT
 
 #define STRUCT saved_lock
 static const struct field lock_list[] = {
-        [1] = FIELD(handle),     [2] = FIELD(lock.owner),       [3] = FIELD(lock.bytes),
-        [4] = FIELD(lock.lost),  [5] = FIELD(lock.is_given_up), [6] = FIELD_INT(lock.pid),
-        [7] = FIELD(lock.token), [8] = FIELD(lock.is_shared),
+        [1] = FIELD(handle),           [2] = FIELD(lock.owner),
+        [3] = FIELD(lock.bytes),       [4] = FIELD(lock.lost),
+        [5] = FIELD(lock.is_given_up), [6] = FIELD_INT(lock.pid),
+        [7] = FIELD(lock.token),       [8] = FIELD(lock.is_shared),
+        [9] = FIELD(lock.is_broken),   [10] = FIELD(lock.loss_is_reported),
 };
 #undef STRUCT
 

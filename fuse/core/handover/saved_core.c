@@ -230,6 +230,8 @@ static bool load_lock(struct loader *l, const struct saved_lock *s)
 	lock = held_lock_find_or_add(f, s->lock.owner, s->lock.bytes);
 	lock->lost = s->lock.lost;
 	lock->is_given_up = s->lock.is_given_up;
+	lock->is_broken = s->lock.is_broken;
+	lock->loss_is_reported = s->lock.loss_is_reported;
 	lock->pid = s->lock.pid;
 	lock->token = s->lock.token;
 	lock->is_shared = s->lock.is_shared;

@@ -20,6 +20,14 @@ struct held_lock {
 	bool loss_is_reported;
 	uint64_t granted_ms;
 	char program[SOURCE_PROGRAM_BYTES];
+	/* The session lives, but the nodes no longer have the lock, as after `raftctl lock break`. */
+	bool is_broken;
+	struct lock_check { /* see lock_probes.h; each grant resets it */
+		bool is_running;
+		uint64_t began_ms;
+		uint64_t
+		        min_index; /* a log index at which the lock had been granted; 0: not known yet */
+	} check;
 	struct held_lock *prev, *next; /* in inode->locks */
 };
 

@@ -118,7 +118,7 @@ void locks_note_refused_token(const struct request *r)
 	        r->has_token ? held_lock_find(r->inode, r->token_owner, r->token_of_bytes) : NULL;
 
 	if (l != NULL)
-		lost_locks_report(r->mount, l);
+		lost_locks_note_break(r->mount, l);
 }
 
 void locks_lose_all(struct mount *m)
@@ -294,6 +294,11 @@ static bool is_token_ending(const struct inode *i, const struct held_lock *l)
 static bool has_usable_token(const struct inode *i, const struct held_lock *l)
 {
 	return l->token != 0 && !is_token_ending(i, l);
+}
+
+bool held_lock_is_settled(const struct held_lock *l)
+{
+	return !l->lost && has_usable_token(l->file->inode, l);
 }
 
 /* Returns the lock to use for the truncation `r`, which itself depends on `own` (NULL: none). If `r`

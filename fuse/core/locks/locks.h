@@ -40,6 +40,8 @@ static inline uint64_t lock_range_end(uint64_t offset, uint64_t size)
 struct held_lock *held_lock_find(const struct inode *i, uint64_t owner, bool bytes); /* or NULL */
 struct held_lock *held_lock_find_or_add(struct file *f, uint64_t owner, bool bytes);
 void held_lock_remove(struct inode *i, struct held_lock *l);
+/* Whether the nodes must have `l` unless it was broken: its session lives, and no request is about to end it. */
+bool held_lock_is_settled(const struct held_lock *l);
 
 /* Record that UNLOCK `op` was applied at log index `index`, and that its owner has no lock left. */
 void held_lock_note_unlocked(struct inode *i, const struct fs_op *op, uint64_t index);

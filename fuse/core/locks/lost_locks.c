@@ -1,6 +1,7 @@
 /* Logs which program has lost its lock on which file, and keeps the latest such lines for .raft/status. */
 #include "lost_locks.h"
 
+#include <stdio.h>
 #include <string.h>
 #include "../open_files/commands.h"
 #include "../open_files/handle.h"
@@ -8,15 +9,20 @@
 #include "../../../src/base/log.h"
 #include "../../../src/base/text.h"
 
+#define FIRST_TICK_MS  200u
 #define KEPT_BYTES_MAX 4096u
+#define OPEN_LINES_MAX 8u
 
 void lost_locks_note_grant(const struct request *r, struct held_lock *l)
 {
 	struct change_source source;
 
 	rfs_check(r->args.op.kind == FS_OP_LOCK && !l->lost);
-	l->loss_is_reported = false;
+	l->loss_is_reported = l->is_broken = false;
 	l->granted_ms = mount_now_ms(r->mount);
+	l->check = (struct lock_check){.began_ms = l->granted_ms};
+	if (!r->mount->timer_is_set[MOUNT_TIMER_LOCKS])
+		mount_set_timer(r->mount, MOUNT_TIMER_LOCKS, FIRST_TICK_MS);
 	if (commands_get_source(r, &source))
 		memcpy(l->program, source.program, sizeof(l->program));
 }
@@ -41,6 +47,19 @@ static void put_program(const struct mount *m, const struct held_lock *l, struct
 	buf_printf(b, "%s (process %d)", name[0] == '\0' ? "a program" : "", (int)pid);
 }
 
+static void put_loss(const struct mount *m, const struct held_lock *l, const char *verb,
+                     struct buf *b)
+{
+	struct buf path = {0};
+
+	inode_put_path(&m->inodes, m->options->subdir, l->file->inode->ino, &path);
+	put_program(m, l, b);
+	buf_printf(b, " %s lost its lock of \"", verb);
+	text_put_escaped(b, (const char *)path.data, path.len);
+	buf_printf(b, "\"");
+	buf_free(&path);
+}
+
 static void keep_line(struct mount *m, const struct buf *description)
 {
 	const time_t now_s = (time_t)(m->shell->date_ns(m) / 1000000000u);
@@ -59,27 +78,28 @@ static void keep_line(struct mount *m, const struct buf *description)
 
 static void report_once(struct mount *m, struct held_lock *l, const char *verb)
 {
-	struct buf text = {0}, path = {0};
+	struct buf text = {0};
 
 	if (l->loss_is_reported || l->lost)
 		return;
 	l->loss_is_reported = true;
 	m->n_lost_locks++;
-	inode_put_path(&m->inodes, m->options->subdir, l->file->inode->ino, &path);
-	put_program(m, l, &text);
-	buf_printf(&text, " %s lost its lock of \"", verb);
-	text_put_escaped(&text, (const char *)path.data, path.len);
-	buf_printf(&text, "\"");
+	put_loss(m, l, verb, &text);
 	log_warn("%.*s; another program may have the lock now", (int)text.len,
 	         (const char *)text.data);
 	keep_line(m, &text);
 	buf_free(&text);
-	buf_free(&path);
 }
 
 void lost_locks_report(struct mount *m, struct held_lock *l)
 {
 	report_once(m, l, "has");
+}
+
+void lost_locks_note_break(struct mount *m, struct held_lock *l)
+{
+	l->is_broken = true;
+	lost_locks_report(m, l);
 }
 
 void lost_locks_note_release(struct mount *m, struct held_lock *l)
@@ -95,8 +115,59 @@ void lost_locks_note_release(struct mount *m, struct held_lock *l)
 		report_once(m, l, "may have");
 }
 
+/* ---- lost locks whose files are still open ---- */
+
+/* Returns their number, and stores the first ones. A lock that was lost with its session counts even after the program
+ * has unlocked it, because its open file stays unusable. */
+static uint32_t list_open(const struct mount *m, const struct held_lock *first[OPEN_LINES_MAX])
+{
+	uint32_t n = 0;
+
+	for (const struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next)
+		for (const struct held_lock *l = i->locks; l != NULL; l = l->next)
+			if ((l->lost || l->is_broken) && !l->file->is_released &&
+			    n++ < OPEN_LINES_MAX)
+				first[n - 1] = l;
+	return n;
+}
+
+struct wire_lost_locks lost_locks_find_open(const struct mount *m)
+{
+	const struct held_lock *first[OPEN_LINES_MAX];
+	struct wire_lost_locks found = {.n = list_open(m, first)};
+	const size_t size = sizeof(found.first);
+	struct buf text = {0};
+
+	if (found.n == 0)
+		return found;
+	put_loss(m, first[0], "has", &text);
+	if ((size_t)snprintf(found.first, size, "%s", (const char *)text.data) >= size)
+		memcpy(found.first + size - sizeof("..."), "...", sizeof("..."));
+	buf_free(&text);
+	return found;
+}
+
+static void put_open_locks(const struct mount *m, bool shows_names, struct buf *b)
+{
+	const struct held_lock *first[OPEN_LINES_MAX];
+	const uint32_t n = list_open(m, first);
+	const uint32_t lines_max = shows_names ? OPEN_LINES_MAX : 1;
+
+	if (n > 0)
+		buf_printf(b, "open_lost_locks: %u\n", n);
+	for (uint32_t k = 0; k < n && k < lines_max; k++) {
+		buf_printf(b, "open_lost_lock: ");
+		if (shows_names)
+			put_loss(m, first[k], "has", b);
+		else
+			buf_printf(b, "a program, whose name root can see, has lost a lock");
+		buf_printf(b, ", and still has the file open; restart the program\n");
+	}
+}
+
 void lost_locks_put_status(const struct mount *m, uid_t reader, struct buf *b)
 {
+	put_open_locks(m, mount_is_run_by(m, reader), b);
 	if (m->n_lost_locks > 0)
 		buf_printf(b, "lost_locks: %llu\n", ull(m->n_lost_locks));
 	if (mount_is_run_by(m, reader))

@@ -11,6 +11,11 @@ void lost_locks_note_grant(const struct request *r, struct held_lock *l);
 void lost_locks_note_release(struct mount *m, struct held_lock *l);
 /* Report the loss of `l`, unless that was done before. */
 void lost_locks_report(struct mount *m, struct held_lock *l);
+/* The nodes no longer have `l`, although the mount's session lives. */
+void lost_locks_note_break(struct mount *m, struct held_lock *l);
+
+/* Count the lost locks whose files are still open. Their programs get ESTALE until they are restarted. */
+struct wire_lost_locks lost_locks_find_open(const struct mount *m);
 
 /* Append the lines about lost locks to .raft/status. Only root and the user of raftfs get the names of the files and
  * programs; other readers get only the count. */

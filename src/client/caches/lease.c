@@ -323,6 +323,8 @@ static struct wire_lease make_report(struct client_lease *l)
  * the file, this shows readers without a lock that the writer has not finished. */
 static bool needs_claim(const struct fs_op *op)
 {
+	if (op->kind == FS_OP_LOCK_AWAIT) /* the mount asks whether the lock still exists */
+		return true;
 	return object_op_is_flock(op) ? !object_op_is_claim(op) : (op->flags & FS_F_FENCED) != 0;
 }
 

@@ -14,6 +14,7 @@ void presence_report_to(const struct presence *p, struct link *l)
 		return;
 	if (report.state == WIRE_MOUNT_OK && p->leader->target == NULL)
 		report.state = WIRE_MOUNT_NO_LEADER;
+	report.lost_locks = p->lost_locks;
 	link_send(l, FRAME_MOUNT, &report);
 }
 

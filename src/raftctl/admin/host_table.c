@@ -187,6 +187,37 @@ static void judge_mount_links(const struct mount_list *mounts, struct verdict *v
 	verdict_add_warning(v, &text, worst->link.is_present);
 }
 
+static void warn_of_lost_locks(const struct wire_mount *m, struct verdict *v)
+{
+	const char *host = m->host[0] != '\0' ? m->host : m->hostname;
+	struct buf text = {0};
+
+	buf_printf(&text, "on ");
+	text_put_escaped(&text, host, strlen(host));
+	buf_printf(&text, ", ");
+	text_put_printable(&text, m->lost_locks.first, strlen(m->lost_locks.first));
+	buf_printf(&text, ", and still has the file open; restart the program");
+	if (m->lost_locks.n > 1)
+		buf_printf(&text, ". That mount has %u such locks: run 'raftctl doctor' there",
+		           m->lost_locks.n);
+	verdict_add_warning(v, &text, false);
+}
+
+static void judge_lost_locks(const struct mount_list *mounts, struct verdict *v)
+{
+	struct buf text = {0};
+	size_t count = 0;
+
+	for (const struct wire_mount *m = mounts->at; m < mounts->at + mounts->n; m++)
+		if (mount_is_running(m) && m->lost_locks.n > 0 && count++ < OTHER_ROWS_MAX)
+			warn_of_lost_locks(m, v);
+	if (count <= OTHER_ROWS_MAX)
+		return;
+	buf_printf(&text, "%zu mounts in all have lost locks; 'raftctl status --json' lists them",
+	           count);
+	verdict_add_warning(v, &text, false);
+}
+
 void host_table_judge_mounts(const struct survey *s, const struct mount_list *mounts,
                              struct verdict *v)
 {
@@ -199,8 +230,10 @@ void host_table_judge_mounts(const struct survey *s, const struct mount_list *mo
 		verdict_add_warning(v, &text, true);
 		return;
 	}
-	if (mounts->n > 0)
+	if (mounts->n > 0) {
 		judge_mount_links(mounts, v);
+		judge_lost_locks(mounts, v);
+	}
 	/* Mounts of old releases do not send their status to the nodes, so their state is unknown. That is normal
 	 * during an upgrade. It counts as a fault only from protocol version FEATURE_MOUNT_REPORTS on. */
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)

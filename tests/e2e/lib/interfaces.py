@@ -504,6 +504,15 @@ def mount_files(mount, node_runs=True):
         yield from (f"file .raft/{name}: {shape_of(line)}" for line in read(name))
 
 
+def status_with_lost_lock(cluster, mount):
+    with open(mount / "locked", "r+") as locked:
+        fcntl.lockf(locked, fcntl.LOCK_EX)
+        cluster.ctl("lock", "break", "locked")
+        errno_of(os.write, locked.fileno(), b"x")
+        yield from mount_files(mount)
+        errno_of(locked.close)
+
+
 def events_and_attributes(mount):
     yield from (f"file .raft/events: {shape_of(line)}" for line in (mount / ".raft/events").read_text().splitlines()[:5])
     yield f"attribute user.raft.version: {shape_of(os.getxattr(mount / 'color', 'user.raft.version').decode())}"
@@ -550,6 +559,7 @@ def running_cluster(env):
         yield from events_and_attributes(mount)
         yield from mount_files(mount)
         yield from http_routes(port)
+        yield from status_with_lost_lock(cluster, mount)
         row = "bench put --seconds 1 --keys 1 --concurrency 1"  # not earlier: its changes push the others out of .raft/events
         done = cluster.ctl(*row.split(), "--json", code=None)
         if done.returncode == 0:

@@ -1,12 +1,17 @@
 """A program whose lock is lost cannot change the locked file in any way."""
 
 import fcntl
+import json
 import os
 import signal
 import subprocess
 
-from harness import equal, errno_of, limit, slow, wait_for
+from doctor import Doctor
+from handovers import hand_over
+from harness import check, equal, errno_of, free_ports, limit, slow, wait_for
+from metrics import get
 from saved_copies import status
+from users import as_user
 
 CHANGES = ("echo x > f", "echo x >> f", ": > f", "truncate -s 1 f", "chmod 600 f", "touch f", "rm f", "mv f g",
            "echo x > new; mv new f", "sed -i s/old/x/ f")
@@ -115,3 +120,38 @@ def test_a_mount_names_the_program_that_has_lost_its_lock(env):
         wait_for(lambda: int(status(mount)["leader_seen_ms"]) > 3000, 30, "a session timeout without a leader", every=0.3)
         cut_off.communicate(b"go\n", timeout=slow(20))
         wait_for(lambda: f"flock (process {cut_off.pid}) may have lost" in mount.proc.said(), 10, "the report after the job's end")
+
+
+@limit(90)
+def test_an_idle_program_with_a_lost_lock_is_named_until_it_closes_the_file(env):
+    (port,) = free_ports(1)
+    is_root = os.geteuid() == 0
+    settings = f"metrics_port = {port}\n[client]\nsession_timeout_ms = 3000\n"
+    with env.cluster(1, name=f"lost{os.getpid()}", more=settings) as cluster:
+        mount, doctor = cluster.mount("a", "allow_other" if is_root else ""), Doctor(env, cluster.toml)
+
+        def wait_for_metric(n):
+            wait_for(lambda: f"\nraftfs_open_lost_locks {n}\n" in get(port, "/metrics")[2], 20, f"{n} in the metric", every=0.2)
+
+        def end_session():
+            mount.proc.signal(signal.SIGSTOP)
+            wait_for(lambda: b"flock" not in cluster.ctl("lock", "list").stdout, 30, "the session to end", every=0.3)
+            mount.proc.signal(signal.SIGCONT)
+
+        for lose_lock in (end_session, lambda: cluster.ctl("lock", "break", "f")):
+            job = start_under_lock(mount.path, "true")
+            advice = f'flock (process {job.pid}) has lost its lock of "/f", and still has the file open; restart the program'
+            lose_lock()
+            wait_for_metric(1)
+            hand_over(mount)
+            equal(status(mount)["open_lost_lock"], advice, "the line in .raft/status")
+            wait_for(lambda: advice in cluster.ctl("status").stdout.decode(), 20, "the warning of raftctl status", every=0.3)
+            equal(sum(m["open_lost_locks"] for m in json.loads(cluster.ctl("status", "--json").stdout)["mounts"]), 1, "the JSON")
+            doctor.finds(f'problem .*process {job.pid}.*"/f".*restart')
+            if is_root:
+                seen = as_user(mount.path, (1234, 1234, []), lambda: [line for line in open(".raft/status") if "lost_lock" in line])
+                check("restart" in seen and "/f" not in seen and "flock" not in seen, f"another user sees {seen}")
+            job.communicate(b"go\n", timeout=slow(20))
+            wait_for_metric(0)
+            equal(status(mount).get("open_lost_locks"), None, "the count after the program's end")
+            check("lost its lock" not in doctor.healthy() + cluster.ctl("status").stdout.decode(), "the report has stayed")

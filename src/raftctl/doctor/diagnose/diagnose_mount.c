@@ -169,12 +169,29 @@ static void check_root_permissions(struct diagnosis *d, const struct mount_facts
 	            "is yours, mount it with -o uid= and your user ID");
 }
 
+static void check_lost_locks(struct diagnosis *d, const struct mount_facts *m)
+{
+	const struct lost_lock_status *locks = &m->status.lost_locks;
+
+	for (size_t i = 0; i < locks->n_texts; i++) {
+		report_add(d->report, FINDING_PROBLEM, "%s: %s", m->path, locks->texts[i]);
+		report_task(d->report,
+		            "restart that program. Until then, it cannot change the file");
+	}
+	if (locks->n <= locks->n_texts)
+		return;
+	report_add(d->report, FINDING_WARNING, "%s has %llu lost locks of open files in all",
+	           m->path, ull(locks->n));
+	advise_doctor(d, "again after the restarts");
+}
+
 static void check_answering_mount(struct diagnosis *d, const struct mount_facts *m)
 {
 	if (m->status.is_cut_off)
 		report_cut_off_mount(d, m);
 	else
 		report_add(d->report, FINDING_OK, "%s answers", m->path);
+	check_lost_locks(d, m);
 	check_saved_copy(d, m);
 	check_hidden_files(d, m);
 	check_root_permissions(d, m);

@@ -66,6 +66,20 @@ static void parse_link(struct link_status *link, const char *text)
 		link->fault--;
 }
 
+static void parse_lost_locks(struct lost_lock_status *locks, const char *text)
+{
+	char count[32];
+
+	locks->n_texts = 0;
+	if (!get_value(text, "open_lost_locks", count, sizeof(count)) ||
+	    !text_to_number(count, &locks->n))
+		locks->n = 0;
+	while (locks->n_texts < MOUNT_STATUS_LOCKS_MAX &&
+	       (text = strstr(text, "\nopen_lost_lock: ")) != NULL)
+		(void)get_value(++text, "open_lost_lock", locks->texts[locks->n_texts++],
+		                sizeof(locks->texts[0]));
+}
+
 void mount_status_parse(struct mount_status *st, const char *text)
 {
 	(void)get_value(text, "version", st->version, sizeof(st->version));
@@ -75,4 +89,5 @@ void mount_status_parse(struct mount_status *st, const char *text)
 	st->is_cut_off = st->is_stale || has_value(text, "leader", "none");
 	parse_saved(&st->saved, text);
 	parse_link(&st->poor_link, text);
+	parse_lost_locks(&st->lost_locks, text);
 }

@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define MOUNT_STATUS_LOCKS_MAX 8u
+
 /* The parsed status file. Its strings are only used in messages and advised commands. A string is empty if the file has
  * no line for it. */
 struct mount_status {
@@ -27,6 +29,10 @@ struct mount_status {
 		uint32_t fault; /* enum wire_link_fault */
 		char text[160], host[256];
 	} poor_link;
+	struct lost_lock_status { /* lost locks whose files are still open */
+		uint64_t n, n_texts;
+		char texts[MOUNT_STATUS_LOCKS_MAX][512];
+	} lost_locks;
 };
 
 /* Read the lines "KEY: VALUE" of `text`. Unknown lines are ignored. */
