@@ -7,6 +7,7 @@
 #include "../../src/base/mem.h"
 #include "../../src/client/holder.h"
 #include "../../src/store/store.h"
+#include "mount_limits.h"
 
 #define N_HOLDERS  3u
 #define TIMEOUT_MS 2000u
@@ -37,14 +38,14 @@ static void check_holder(void *ctx)
 	if (!may_run(h))
 		return;
 	load_note_success(h->host->load);
-	/* An operator waits for no deadline. And a node grants a lock before it has finished that entry. */
-	if (h->holder.token < h->broken_at || h->holder.session == h->host->expired_session ||
-	    h->holder.token > store_applied(s->newest).index)
-		return;
 	rfs_check(store_read(s->newest, &op, &res, NULL) == 0);
-	if (res.err != 0 || res.value != h->holder.token)
-		sim_fail(s, "%s has lost its lock %llu ms before its deadline", h->host->name,
-		         ull(h->holder.deadlines.kill_ms - host_now_us(h->host) / 1000));
+	if (res.err == 0 && res.value == h->holder.token)
+		return;
+	if ((h->holder.token < h->broken_at || h->holder.session == h->host->expired_session) &&
+	    EXCUSED(OPERATOR_ENDS_LOCK_AT_ONCE))
+		return;
+	sim_fail(s, "%s has lost its lock %llu ms before its deadline", h->host->name,
+	         ull(h->holder.deadlines.kill_ms - host_now_us(h->host) / 1000));
 }
 
 /* Delay the answers that are on their way to the host. Let no further request reach the nodes until the
@@ -85,6 +86,7 @@ static void on_created(void *ctx, const struct fs_result *res)
 {
 	struct sim_holder *h = ctx;
 
+	mount_check_result(h->host, res->err);
 	if (res->err != 0) {
 		host_after(h->host, HOLDER_WORK_MS * 1000ull, begin_round, h);
 		return;
@@ -116,7 +118,7 @@ static void start_holders(struct sim_load *load)
 		                                   (uint32_t)rng_between(&s->rng, 500, 1500)};
 		struct sim_holder *h = &s->holders[i];
 
-		h->host = load_add_host(load, "holder", i, rng_between(&s->rng, 910, 1100));
+		h->host = load_add_host(load, "holder", i, mount_draw_clock_rate(s));
 		h->host->after_event = check_holder;
 		h->host->ctx = h;
 		host_boot(h->host, &opts);

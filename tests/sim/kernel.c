@@ -114,12 +114,14 @@ static void deliver_signal(void *ctx)
 	const struct kernel_request r = {FUSE_INTERRUPT, .head = &in, .head_len = sizeof(in)};
 	struct sim *s;
 
-	if (p->unique == 0 || p->call.kind == SYSCALL_CLOSE || p->signal != CALLER_CONTINUES)
+	if (p->unique == 0 || p->signal != CALLER_CONTINUES)
 		return;
 	s = p->kernel->host->sim;
+	p->was_interrupted = true;
 	p->signal = (enum caller_signals)rng_between(&s->rng, CALLER_CONTINUES, CALLER_KILLED);
 	sim_trace(s, "%s: process %d gets %s", p->kernel->host->name, p->pid, names[p->signal]);
-	pass_to_libfuse(p->kernel, 0, ++p->kernel->last_id, &r);
+	if (p->call.kind != SYSCALL_CLOSE) /* there, the mount must find the signal in /proc */
+		pass_to_libfuse(p->kernel, 0, ++p->kernel->last_id, &r);
 }
 
 void kernel_signal(struct process *p, uint64_t after_us)
@@ -158,19 +160,30 @@ static void set_timer(struct mount *m, enum mount_timer timer, uint64_t after_ms
 }
 
 /* As in Linux, an exiting process shows no descriptors, although it has not closed them yet. */
+static unsigned count_open_files(const struct mount *m, pid_t tid, uint64_t ino, int flags)
+{
+	const struct process *p = kernel_find(kernel_of(m), tid);
+	unsigned n = 0;
+
+	for (unsigned fd = 0; p != NULL && !p->is_exiting && fd < PROCESS_FDS; fd++) {
+		const struct open_file *f = p->fds[fd];
+		unsigned first = 0;
+
+		while (p->fds[first] != f)
+			first++;
+		n += f != NULL && first == fd && f->ino == ino &&
+		     ((f->flags ^ flags) & (O_ACCMODE | O_APPEND)) == 0;
+	}
+	return n;
+}
+
 static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint64_t ino, int flags,
                                           unsigned *budget)
 {
-	const struct process *p = kernel_find(kernel_of(m), tid);
-
 	(void)budget;
-	if (tid == 0)
+	if (tid == 0 || !EXCUSED(PROC_SHOWS_ALL_PROCESSES))
 		return PROCESS_UNKNOWN;
-	for (unsigned fd = 0; p != NULL && !p->is_exiting && fd < PROCESS_FDS; fd++)
-		if (p->fds[fd] != NULL && p->fds[fd]->ino == ino &&
-		    ((p->fds[fd]->flags ^ flags) & (O_ACCMODE | O_APPEND)) == 0)
-			return PROCESS_YES;
-	return PROCESS_NO;
+	return count_open_files(m, tid, ino, flags) > 0 ? PROCESS_YES : PROCESS_NO;
 }
 
 static pid_t find_parent(const struct mount *m, pid_t tid)
@@ -254,18 +267,18 @@ static bool is_never_called(const struct mount *m, pid_t tid)
 	return false;
 }
 
-/* The simulated kernel has no page cache, so it need not know that a file has grown. */
 static void grow_file(struct mount *m, uint64_t ino, uint64_t size)
 {
-	(void)m;
-	(void)ino;
-	(void)size;
+	if (!EXCUSED(KERNEL_LACKS_PAGE_CACHE))
+		sim_fail(kernel_of(m)->host->sim, "no model takes the size %llu of inode %llu",
+		         ull(size), ull(ino));
 }
 
 static bool cannot_prune(struct mount *m, const struct buf *inos)
 {
-	(void)m;
-	(void)inos;
+	if (!EXCUSED(KERNEL_FORGETS_NO_INODE))
+		sim_fail(kernel_of(m)->host->sim, "no model drops %zu inodes",
+		         inos->len / sizeof(uint64_t));
 	return false;
 }
 
@@ -318,6 +331,7 @@ static void note_stale_answer(struct mount *m)
 
 static const struct mount_processes process_questions = {
         .has_descriptor = has_descriptor,
+        .count_open_files = count_open_files,
         .descends_from = descends_from,
         .newest = find_newest,
         .has_handled_reply = has_handled_reply,

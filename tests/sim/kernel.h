@@ -66,6 +66,7 @@ struct process {
 	struct open_file *fds[PROCESS_FDS];
 	/* Whether the signals received so far let the process continue, stop it, or kill it. */
 	enum caller_signals signal;
+	bool was_interrupted; /* any signal has arrived during the latest system call */
 	bool is_exiting;
 
 	struct syscall call;    /* the latest system call */
@@ -120,7 +121,7 @@ void kernel_halt(struct kernel *k);
 struct process *kernel_find(const struct kernel *k, pid_t pid); /* NULL if the process has ended */
 /* Let the process continue with the function `next` after `after_us` microseconds. */
 void kernel_schedule(struct process *p, uint64_t after_us, process_step next);
-/* Send a random signal in `after_us`, if the process then waits for a reply, and is not in close(2). */
+/* Send a random signal in `after_us`, if the process then waits for a reply. */
 void kernel_signal(struct process *p, uint64_t after_us);
 
 struct kernel_request {

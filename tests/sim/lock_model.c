@@ -124,7 +124,7 @@ static int run_lock(struct lock_model *m, const struct store_cmd *cmd, bool is_d
 		unlock_bytes(m, ask);
 	if ((cmd->op->flags & FS_F_LOCK_WAIT) == 0)
 		return -EAGAIN;
-	if (is_deadlock && ask.bytes != FLOCK_BIT)
+	if (is_deadlock && ask.bytes != FLOCK_BIT && EXCUSED(DEADLOCKS_ARE_NOT_PREDICTED))
 		return -EDEADLK;
 	append_lock(&m->waiting, &ask);
 	return RFS_EWAITING;
@@ -184,7 +184,8 @@ void lock_model_follow(struct sim *s, struct lock_model *m, const struct store_c
 	const enum fs_op_kind kind =
 	        cmd->op->ino == 0 || cmd->op->ino == m->ino ? cmd->op->kind : FS_OP_NONE;
 
-	if (res->err == RFS_ESESSION || res->err == RFS_EUNKNOWN || res->err == RFS_EBUSYLIMIT)
+	if ((res->err == RFS_ESESSION || res->err == RFS_EUNKNOWN || res->err == RFS_EBUSYLIMIT) &&
+	    EXCUSED(LOCK_MODELS_LACK_SESSIONS))
 		return;
 	if (kind == FS_OP_LOCK) {
 		const int expected = run_lock(m, cmd, res->err == -EDEADLK);

@@ -2,9 +2,11 @@
  * unlocks everything. */
 #include "lockers.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include "../../src/base/mem.h"
 #include "lock_model.h"
+#include "mount_limits.h"
 
 #define N_HOSTS      3u
 #define N_PROCESSES  9u
@@ -36,6 +38,7 @@ static void pause_before(struct locker *l, void (*step)(void *locker))
 
 static void on_unlocked(void *locker, const struct fs_result *res)
 {
+	mount_check_result(((struct locker *)locker)->host, res->err);
 	pause_before(locker, res->err == 0 ? ask_for_lock : unlock_all);
 }
 
@@ -54,6 +57,8 @@ static void on_locked(void *locker, const struct fs_result *res)
 
 	if (res->err == 0)
 		load_note_success(l->host->load);
+	else if (res->err != -EAGAIN && res->err != -EDEADLK) /* lock_model.c judges these */
+		mount_check_result(l->host, res->err);
 	pause_before(l, wants_more ? ask_for_lock : unlock_all);
 }
 
@@ -80,6 +85,7 @@ static void on_created(void *locker, const struct fs_result *res)
 
 	if (res->err == 0)
 		l->ino = l->host->sim->lockers->model.ino = res->attr.ino;
+	mount_check_result(l->host, res->err);
 	pause_before(l, l->ino != 0 ? ask_for_lock : create_file);
 }
 
@@ -99,7 +105,7 @@ static void start_lockers(struct sim_load *load)
 	for (unsigned i = 0; i < N_HOSTS; i++) {
 		struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms};
 
-		s->lockers->hosts[i] = load_add_host(load, "locker", i, 1000);
+		s->lockers->hosts[i] = load_add_host(load, "locker", i, mount_draw_clock_rate(s));
 		host_boot(s->lockers->hosts[i], &opts);
 	}
 	for (unsigned i = 0; i < N_PROCESSES; i++) {

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include "../../src/base/mem.h"
 #include "tree_copy.h"
+#include "mount_limits.h"
 
 #define N_MAPPERS  3u
 #define TIMEOUT_MS 2000u
@@ -26,10 +27,17 @@ static void submit(struct sim_mapper *m, enum fs_op_kind kind, uint32_t flags, c
 	                    TIMEOUT_MS, next, m);
 }
 
+static void check_lock_result(const struct sim_mapper *m, int result)
+{
+	if (!((result == -EAGAIN || result == -ENOLCK) && EXCUSED(CONFLICTS_ARE_NOT_PREDICTED)))
+		mount_check_result(m->host, result);
+}
+
 static void on_unlocked(void *mapper, const struct fs_result *res)
 {
 	struct sim_mapper *m = mapper;
 
+	mount_check_result(m->host, res->err);
 	if (res->err != 0)
 		submit(m, FS_OP_UNLOCK, FS_F_LOCK_BYTES, on_unlocked);
 	else
@@ -47,7 +55,8 @@ static void end_round(void *mapper)
 static bool holds_lock(struct sim *s, uint64_t session)
 {
 	const struct fs_result res =
-	        tree_read(s, s->newest, &(struct fs_op){FS_OP_LOCK_LIST, .list.bytes_max = 4096});
+	        tree_read(s, s->newest,
+	                  &(struct fs_op){FS_OP_LOCK_LIST, .list.bytes_max = FS_READ_BYTES_MAX});
 	struct reader r = reader_of(res.data, res.data_len);
 	struct fs_lock l;
 
@@ -62,6 +71,7 @@ static void on_mapped(void *mapper, const struct fs_result *res)
 	struct sim_mapper *m = mapper;
 	struct sim *s = m->host->sim;
 
+	check_lock_result(m, res->err);
 	m->session = res->err == 0 ? client_session(m->host->client) : 0;
 	if (res->err == 0)
 		load_note_success(m->host->load);
@@ -74,6 +84,7 @@ static void on_mapped(void *mapper, const struct fs_result *res)
 
 static void on_shared(void *mapper, const struct fs_result *res)
 {
+	check_lock_result(mapper, res->err);
 	if (res->err == 0)
 		submit(mapper, FS_OP_LOCK_MAP, 0, on_mapped);
 	else
@@ -87,6 +98,7 @@ static void on_tried(void *mapper, const struct fs_result *res)
 	struct sim_mapper *m = mapper;
 	const uint32_t shared = FS_F_LOCK_BYTES | FS_F_LOCK_SHARED;
 
+	check_lock_result(m, res->err);
 	m->host->sim->totals.waits += res->err == -EAGAIN;
 	if (res->err == 0)
 		submit(m, FS_OP_LOCK, shared | FS_F_MAPPED, on_mapped);
@@ -102,6 +114,7 @@ static void on_created(void *mapper, const struct fs_result *res)
 {
 	struct sim_mapper *m = mapper;
 
+	mount_check_result(m->host, res->err);
 	m->ino = res->err == 0 ? res->attr.ino : 0;
 	host_after(m->host, 1000, begin_round, m);
 }
@@ -126,7 +139,7 @@ static void start_mappers(struct sim_load *load)
 	for (unsigned i = 0; i < N_MAPPERS; i++) {
 		struct sim_mapper *m = &s->mappers[i];
 
-		m->host = load_add_host(load, "mapper", i, 1000);
+		m->host = load_add_host(load, "mapper", i, mount_draw_clock_rate(s));
 		host_boot(m->host, &(struct client_opts){.session_timeout_ms =
 		                                                 (uint32_t)s->plan.session_ms});
 		host_after(m->host, 1000, begin_round, m);

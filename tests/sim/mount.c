@@ -1,6 +1,7 @@
 /* What simulated mounts do, and what goes wrong with them. */
 #include "mount.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/check.h"
@@ -12,6 +13,7 @@
 #include "node.h"
 #include "programs.h"
 #include "sites.h"
+#include "mount_limits.h"
 
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
 #define FOREVER_MS     (1ull << 40)
@@ -66,7 +68,7 @@ static void start_mounts(struct sim_load *load)
 	for (unsigned i = 0; i < s->plan.mounts; i++) {
 		struct sim_mount *m = &s->mounts[i];
 
-		m->host = load_add_host(load, "mount", i, rng_between(&s->rng, 910, 1200));
+		m->host = load_add_host(load, "mount", i, mount_draw_clock_rate(s));
 		if (i == 0)
 			sites_place_host(m->host);
 		m->host->after_event = watch_cache;
@@ -97,11 +99,13 @@ static void on_result(void *ctx, const struct fs_result *res)
 		        FS_OP_LOOKUP, .entry = {r->op.create.parent, r->op.create.name}};
 	if (res->err == 0)
 		load_note_success(m->host->load);
+	else if (r != &m->read && !EXCUSED(RANDOM_CHANGES_MAY_FAIL))
+		mount_check_result(m->host, res->err);
 	if (r->op.kind == FS_OP_LOCK)
 		m->locked = res->err == 0;
 	if (r->op.kind == FS_OP_SETATTR && res->err == RFS_ENOQUORUM)
 		m->refused_mtime_ns = r->op.attr.mtime_ns;
-	if (m->is_local) {
+	if (m->is_local && EXCUSED(LOCAL_MOUNTS_READ_OLD_DATA)) {
 		watch_local_answered(r, res);
 	} else if (r == &m->read) {
 		watch_read_answered(s, r, res);
@@ -243,7 +247,7 @@ static void read_something(struct sim *s, struct sim_mount *m)
 		*op = choose_operation(s, m, PICK(s, kinds));
 	if (client_answer_cached(m->host->client, op, &res)) {
 		s->totals.cached++;
-		if (!m->is_local)
+		if (!(m->is_local && EXCUSED(LOCAL_MOUNTS_READ_OLD_DATA)))
 			history_add_read(s, op, s->now_us, &res);
 	} else if (m->read.op.kind == FS_OP_NONE) {
 		begin_request(m, &m->read, *op);

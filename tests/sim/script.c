@@ -112,13 +112,10 @@ uint64_t script_draw_mask(struct rng *r)
 	return mask;
 }
 
-const struct script *script_choose(struct rng *r, uint64_t mask, bool may_own)
+const struct script *script_choose(struct rng *r, uint64_t mask)
 {
 	size_t i;
 
-	mask &= ((1ull << N_SCRIPTS) - 1) & ~(may_own ? 0 : mask_of_file(FILE_OWNED));
-	if (mask == 0)
-		return NULL;
 	do
 		i = rng_below(r, N_SCRIPTS);
 	while ((mask >> i & 1) == 0);

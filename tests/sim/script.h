@@ -54,8 +54,7 @@ struct script {
 /* Choose which scripts a simulation uses; bit i stands for script i. Only a few are chosen, mostly for the same files,
  * so that the same scripts often run concurrently. */
 uint64_t script_draw_mask(struct rng *r);
-/* Choose one of the scripts in `mask`. Scripts for FILE_OWNED are chosen only if `may_own`. Returns NULL if
- * there is none. */
-const struct script *script_choose(struct rng *r, uint64_t mask, bool may_own);
+/* Choose one of the scripts in `mask`. */
+const struct script *script_choose(struct rng *r, uint64_t mask);
 
 #endif

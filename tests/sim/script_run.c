@@ -6,7 +6,12 @@
 
 #define STEP_US_MAX 300u /* the longest pause between two steps of a process */
 /* Limits the random delay between the start of a system call and a signal. */
-#define SIGNAL_US_MAX 300000u
+#define SIGNAL_US_MAX  300000u
+#define REPORT_POLL_US 20000u
+
+/* Some scripts begin with this step. In /proc, its descriptor looks like one that was opened with O_TRUNC. */
+static const struct step open_similar_file = {STEP_SYSCALL, SYSCALL_OPEN, .fd = 2,
+                                              .flags = O_WRONLY};
 
 static void run_step(struct process *p);
 
@@ -22,7 +27,7 @@ static void schedule_step(struct script_process *sp)
 
 static void finish_step(struct script_process *sp)
 {
-	sp->step++;
+	sp->step = sp->step == &open_similar_file ? sp->run->script->steps : sp->step + 1;
 	schedule_step(sp);
 }
 
@@ -139,6 +144,29 @@ static bool must_exit(struct script_process *sp)
 	return sp->run->has_failed;
 }
 
+/* Stay idle with a lost lock until the mount reports it. If the mount never does, the run cannot end. */
+static void await_report(struct process *p)
+{
+	const struct script_process *sp = p->ctx;
+
+	if (!watch_script_awaits_report(&sp->run->watch, p->kernel)) {
+		run_step(p);
+		return;
+	}
+	sim_trace(sim_of(p), "%s: process %d is idle with a lost lock", p->kernel->host->name,
+	          p->pid);
+	kernel_schedule(p, REPORT_POLL_US, await_report);
+}
+
+static void start_sleep(struct script_process *sp)
+{
+	const bool awaits_report = rng_permille(&sim_of(sp->process)->rng, 200);
+
+	sp->step++;
+	kernel_schedule(sp->process, sp->run->on_sleep(sp->run),
+	                awaits_report ? await_report : run_step);
+}
+
 static void run_step(struct process *p)
 {
 	struct script_process *sp = p->ctx;
@@ -162,19 +190,20 @@ static void run_step(struct process *p)
 		if (!sp->waits_for_child)
 			finish_step(sp);
 		break;
-	case STEP_SLEEP:
-		sp->step++;
-		kernel_schedule(p, r->on_sleep(r), run_step);
-		break;
+	case STEP_SLEEP: start_sleep(sp); break;
 	}
 }
 
 void script_start(struct script_run *r, struct kernel *k)
 {
+	const bool opens_twice =
+	        r->script->file == FILE_CONF && rng_permille(&k->host->sim->rng, 150);
+
 	r->is_running = true;
 	r->has_failed = false;
 	watch_script_begin(&r->watch, k->host, r->script->file);
-	start_process(r, &r->parent, process_fork(k, NULL), r->script->steps);
+	start_process(r, &r->parent, process_fork(k, NULL),
+	              opens_twice ? &open_similar_file : r->script->steps);
 	sim_trace(k->host->sim, "%s: process %d runs: %s", k->host->name, r->parent.process->pid,
 	          r->script->name);
 }

@@ -10,6 +10,7 @@
 #include "../../src/base/mem.h"
 #include "../../src/store/store.h"
 #include "kernel.h"
+#include "mount_limits.h"
 
 #define N_SHARERS  3u /* the number of simulated hosts; the first one reads, and the others write */
 #define ROUNDS_MAX 65536u
@@ -70,7 +71,7 @@ static void check_read(struct sharer *x, const struct syscall *call)
 {
 	struct sim *s = x->host->sim;
 
-	if (has_lost_real_lock(x))
+	if (has_lost_real_lock(x) && EXCUSED(LOST_SHARED_LOCK_SEES_CHANGES))
 		return;
 	if (call->result == -ESTALE && s->sharers->lock_call == SYSCALL_FLOCK)
 		sim_fail(s, "a shared flock(2) lock has not kept its version of a small file");
@@ -96,6 +97,15 @@ static enum step choose_next_step(struct sharer *x, bool has_failed)
 	return (enum step)(x->step + 1);
 }
 
+/* Whether another host or the operator can have caused the error: the file does not exist yet, or its lock is taken or
+ * lost. */
+static bool is_conflict(const struct sharer *x, int result)
+{
+	if (x->step == STEP_OPEN)
+		return result == -ENOENT || result == -ESTALE;
+	return result == -ESTALE || (x->step == STEP_LOCK && result == -EAGAIN);
+}
+
 static void on_return(struct process *p)
 {
 	struct sharer *x = p->ctx;
@@ -104,8 +114,8 @@ static void on_return(struct process *p)
 
 	sim_trace(s, "%s: step %d of round %llu: %d", x->host->name, x->step, ull(x->round),
 	          result);
-	if (x->step == STEP_LOCK && result == -EACCES)
-		sim_fail(s, "%s may not lock the file", x->host->name);
+	if (!(is_conflict(x, result) && EXCUSED(CONFLICTS_ARE_NOT_PREDICTED)))
+		mount_check_result(x->host, result);
 	if (x->step == STEP_LOCK)
 		x->session = client_session(x->host->client);
 	if (p->call.kind == SYSCALL_READ)
@@ -113,9 +123,6 @@ static void on_return(struct process *p)
 	else if (x->step == STEP_SECOND && result > 0)
 		add_fact(s, x->round, ROUND_FINISHED);
 	x->step = choose_next_step(x, result < 0);
-	/* The lock of a reader keeps no writer out, so the reader needs a gap between the writers. */
-	if (s->calm && !only_reads(x))
-		x->pause_us_max = 2000000;
 	kernel_schedule(
 	        p,
 	        rng_below(&s->rng, x->step <= STEP_LOCK || only_reads(x) ? x->pause_us_max : 3000),
@@ -204,7 +211,7 @@ static void start_sharers(struct sim_load *load)
 	for (unsigned i = 0; i < N_SHARERS; i++) {
 		struct sharer *x = &s->sharers->all[i];
 
-		x->host = load_add_host(load, "sharer", i, 1000);
+		x->host = load_add_host(load, "sharer", i, mount_draw_clock_rate(s));
 		if (i == 0 && x->host->right == FS_RIGHT_CHANGE)
 			x->host->right = FS_RIGHT_READ;
 		x->pause_us_max = i == 2 && rng_permille(&s->rng, 500) ? 2000000 : 20000;

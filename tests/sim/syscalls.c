@@ -326,7 +326,7 @@ void syscall_start(struct process *p, process_step on_return)
 	struct open_file *f = p->fds[p->call.fd];
 
 	p->on_return = on_return;
-	p->is_repeated = false;
+	p->is_repeated = p->was_interrupted = false;
 	p->call.result = 0;
 	switch (p->call.kind) {
 	case SYSCALL_OPEN:

@@ -2,11 +2,13 @@
  * attributes. */
 #include "walkers.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include "../../src/base/mem.h"
 #include "kernel.h"
+#include "mount_limits.h"
 
 #define THREADS      3u
 #define THINK_US_MAX 700u
@@ -60,6 +62,16 @@ static void end_call(struct thread *t)
 
 /* ---- replies ---- */
 
+static bool has_slept_since_reply(const struct thread *t)
+{
+	return t->jumped_us != t->walker->host->jumped_us && EXCUSED(REPLY_PRECEDES_SUSPEND);
+}
+
+static uint64_t choose_late_us_max(void)
+{
+	return EXCUSED(THREADS_HANDLE_REPLIES_SOON) ? LATE_US_MAX : 10 * LATE_US_MAX;
+}
+
 static void move_name(struct dcache *d, const struct thread *t)
 {
 	struct dentry *from = &d->names[t->name], *to = &d->names[1 - t->name];
@@ -69,7 +81,7 @@ static void move_name(struct dcache *d, const struct thread *t)
 	dcache_evict(d, to);
 	*to = *from;
 	/* The host was suspended since the reply, so the cached name has expired. */
-	if (t->jumped_us != t->walker->host->jumped_us)
+	if (has_slept_since_reply(t))
 		to->name_until = 0;
 	*from = (struct dentry){0};
 }
@@ -92,7 +104,7 @@ static void handle_reply(void *ctx)
 	struct thread *t = ctx;
 	struct dcache *d = &t->walker->dcache;
 
-	if (t->jumped_us != t->walker->host->jumped_us)
+	if (has_slept_since_reply(t))
 		clear_timeouts(t);
 	t->process->has_reply = false;
 	if (t->err == 0 && t->opcode == FUSE_LOOKUP)
@@ -104,6 +116,9 @@ static void handle_reply(void *ctx)
 	dcache_check(d);
 	if (t->err == 0)
 		load_note_success(t->walker->host->load);
+	else if (!((t->err == -ENOENT || t->err == -EEXIST || t->err == -ESTALE) &&
+	           EXCUSED(RANDOM_CHANGES_MAY_FAIL)))
+		mount_check_result(t->walker->host, t->err);
 	end_call(t);
 }
 
@@ -116,7 +131,7 @@ static void write_reply(void *ctx)
 	if (t->deadline_ms != 0 && host_now_us(t->walker->host) / 1000 >= t->deadline_ms)
 		clear_timeouts(t);
 	t->jumped_us = t->walker->host->jumped_us;
-	host_after(t->walker->threads_host, rng_below(rng, is_late ? LATE_US_MAX : 50),
+	host_after(t->walker->threads_host, rng_below(rng, is_late ? choose_late_us_max() : 50),
 	           handle_reply, t);
 }
 
@@ -236,7 +251,7 @@ static void boot(struct sim_load *load, struct sim_walker *w, unsigned number)
 	struct sim *s = load->sim;
 	struct client_opts opts = {.session_timeout_ms = 10000, .cache_bytes = 1u << 20};
 
-	w->host = load_add_host(load, "walker", number, rng_between(&s->rng, 910, 1100));
+	w->host = load_add_host(load, "walker", number, mount_draw_clock_rate(s));
 	w->threads_host = load_add_host(load, "threads", number, 1000);
 	host_boot(w->host, &opts);
 	dcache_init(&w->dcache, w->host, ticks_ms[rng_below(&s->rng, 3)]);

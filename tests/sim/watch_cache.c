@@ -71,7 +71,7 @@ static void watch_local_cache(struct sim_mount *m)
 		if (res.index < m->index_seen)
 			sim_fail(s, "the cache of %s shows entry %llu, after a result with entry %llu",
 			         m->host->name, ull(res.index), ull(m->index_seen));
-		if (wanted != NULL && wanted->hash != hash_result(&res))
+		if (wanted != NULL ? wanted->hash != hash_result(&res) : !EXCUSED(OLD_RESULTS_ARE_FORGOTTEN))
 			sim_fail(s, "the cache of %s has another result of %s than entry %llu",
 			         m->host->name, fs_op_name(op->kind), ull(res.index));
 	}
@@ -100,7 +100,7 @@ void watch_cache(void *mount)
 	struct client_info info;
 	struct fs_result res;
 
-	if (m->is_local) {
+	if (m->is_local && EXCUSED(LOCAL_MOUNTS_READ_OLD_DATA)) {
 		watch_local_cache(m);
 		return;
 	}

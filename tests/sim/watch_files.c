@@ -3,15 +3,19 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
+#include "../../fuse/core/locks/lost_locks.h"
 #include "../../src/base/mem.h"
 #include "../../src/store/footprint.h"
 #include "watch.h"
+#include "mount_limits.h"
 
 #define RECORD_BYTES_MIN 16u
 #define ANY_VERSION      SIZE_MAX
+#define OTHER_USER       1000u
 
 /* The data of one write(2), identified by a unique number. Record 0 stands for an empty file, and record 1 is the
  * initial contents of every file. */
@@ -235,7 +239,8 @@ static void check_counter(struct sim *s, enum script_file file, uint64_t session
 		sim_fail(s, "session %llu changes the file \"%s\" without its lock", ull(session),
 		         script_file_name(file));
 	if (number != 0 && new->counter != old->counter + 1 &&
-	    (new->counter != old->counter || new->script != old->script))
+	    (new->counter != old->counter || new->script != old->script ||
+	     !EXCUSED(TIMED_OUT_CALL_IS_UNDECIDED)))
 		sim_fail(s, "the counter in the file \"%s\" goes from %llu to %llu",
 		         script_file_name(file), ull(old->counter), ull(new->counter));
 }
@@ -282,8 +287,11 @@ static void check_shared_file(struct sim *s, enum script_file file, const struct
 		f->ino = res->attr.ino;
 		add_version(f, 1);
 	}
-	if (op->kind == FS_OP_LOCK_BREAK && res->attr.ino == f->ino)
+	if (op->kind == FS_OP_LOCK_BREAK && res->attr.ino == f->ino) {
 		f->n_breaks++;
+		for (struct script_watch *sw = s->files->scripts; sw != NULL; sw = sw->next)
+			sw->may_have_lost |= sw->file == file;
+	}
 	if (f->ino == 0 || op->ino != f->ino)
 		return;
 	if (op->kind == FS_OP_WRITE)
@@ -368,6 +376,7 @@ static void end_lock(struct script_watch *sw, const struct process *p)
 	if (p->call.result != 0 || p->call.flags == F_UNLCK)
 		return;
 	sw->lock.is_held = true;
+	sw->lock.n_breaks_at_grant = file_of_script(sw)->n_breaks;
 	sw->lock.is_exclusive = p->call.flags == F_WRLCK;
 	sw->lock.session = client_session(sw->host->client);
 	DL_FOREACH (has_lost_lock(sw) ? NULL : sw->sim->files->scripts, other)
@@ -376,6 +385,58 @@ static void end_lock(struct script_watch *sw, const struct process *p)
 			sim_fail(sw->sim,
 			         "processes on %s and on %s hold conflicting locks of \"%s\"",
 			         sw->host->name, other->host->name, script_file_name(sw->file));
+}
+
+/* ---- reports of lost locks ---- */
+
+static bool is_reported(const struct kernel *k, uid_t reader, enum script_file file)
+{
+	struct buf status = {0};
+	char wanted[64];
+	bool is_found;
+
+	(void)snprintf(wanted, sizeof(wanted), "/%s\", and still has", script_file_name(file));
+	lost_locks_put_status(&k->mount, reader, &status);
+	is_found =
+	        status.len > 0 && memmem(status.data, status.len, wanted, strlen(wanted)) != NULL;
+	buf_free(&status);
+	return is_found;
+}
+
+bool watch_script_awaits_report(const struct script_watch *sw, const struct kernel *k)
+{
+	return sw->lock.is_held &&
+	       (sw->lock.n_breaks_at_grant != file_of_script(sw)->n_breaks ||
+	        !store_session_known(sw->sim->newest, sw->lock.session)) &&
+	       !is_reported(k, 0, sw->file);
+}
+
+static bool may_have_lost_lock(const struct script_watch *sw)
+{
+	return sw->may_have_lost || has_lost_lock(sw);
+}
+
+void watch_files_check_reports(const struct kernel *k)
+{
+	struct sim *s = k->host->sim;
+
+	for (enum script_file file = 0; file < SHARED_FILES; file++) {
+		const struct script_watch *sw = s->files->scripts;
+
+		if (!is_reported(k, 0, file))
+			continue;
+		while (sw != NULL &&
+		       (sw->host != k->host || sw->file != file || !may_have_lost_lock(sw)))
+			sw = sw->next;
+		if (sw == NULL)
+			sim_fail(s,
+			         "%s reports a lost lock of \"%s\", but no running script has lost "
+			         "one",
+			         k->host->name, script_file_name(file));
+		if (is_reported(k, OTHER_USER, file))
+			sim_fail(s, "%s shows the name of a locked file to another user",
+			         k->host->name);
+	}
 }
 
 /* ---- system calls: open and close ---- */
@@ -401,9 +462,8 @@ static void end_open(struct script_watch *sw, const struct process *p)
 }
 
 /* `p` is about to close a descriptor. Returns whether /proc shows another descriptor of the same open file description,
- * as dup(2) and fork(2) make them. With `or_similar`, an inherited descriptor from another open(2) of the same inode
- * counts too, because it looks the same to the mount. */
-static bool shows_other_descriptor(const struct process *p, bool or_similar)
+ * as dup(2) and fork(2) make them. */
+static bool shows_other_descriptor(const struct process *p)
 {
 	const struct open_file *closed = p->fds[p->call.fd];
 	const struct process *all = p->kernel->processes;
@@ -412,8 +472,7 @@ static bool shows_other_descriptor(const struct process *p, bool or_similar)
 		for (unsigned fd = 0; !q->is_exiting && fd < PROCESS_FDS; fd++) {
 			const struct open_file *f = q == p && fd == p->call.fd ? NULL : q->fds[fd];
 
-			if (f == closed || (or_similar && f != NULL && f->ino == closed->ino &&
-			                    f->opener != q->pid))
+			if (f == closed)
 				return true;
 		}
 	}
@@ -423,24 +482,24 @@ static bool shows_other_descriptor(const struct process *p, bool or_similar)
 /* A script has opened a file with O_TRUNC, and now closes its last descriptor without a write. Allow a log entry to
  * empty the file. Before protocol version 3, allow that even if others have changed the file since open(2).
  *
- * The file must be empty when close(2) returns. The exception is when /proc shows another descriptor that the mount
- * could mistake for a copy of this one. */
+ * The file must be empty when close(2) returns. */
 static void allow_emptying(struct script_watch *sw, const struct process *p)
 {
 	struct shared_file *f = file_of_script(sw);
-	size_t at = sw->sim->plan.first_version != 0 ? ANY_VERSION : sw->truncation.version_after;
+	size_t at = sw->sim->plan.first_version != 0 && EXCUSED(FIRST_PROTOCOL_TRUNCATES_LATE)
+	                    ? ANY_VERSION
+	                    : sw->truncation.version_after;
 
 	if (at > f->may_empty_at)
 		f->may_empty_at = at;
-	sw->truncation.is_due = !sw->truncation.has_failed &&
-	                        p->fds[p->call.fd]->n_descriptors == 1 &&
-	                        !shows_other_descriptor(p, true);
+	if (!sw->truncation.has_failed && p->fds[p->call.fd]->n_descriptors == 1)
+		sw->truncation.due_pid = p->pid;
 }
 
 static void begin_close(struct script_watch *sw, const struct process *p)
 {
 	const struct open_file *closed = p->fds[p->call.fd];
-	bool is_last = !shows_other_descriptor(p, false);
+	bool is_last = !shows_other_descriptor(p);
 
 	if (sw->lock.pid == p->pid || (sw->lock.file_id == closed->id && is_last))
 		sw->lock.is_held = false;
@@ -452,13 +511,14 @@ static void begin_close(struct script_watch *sw, const struct process *p)
 
 static void end_close(struct script_watch *sw, const struct process *p)
 {
-	if (sw->truncation.is_due && p->call.result == 0 &&
+	if (sw->truncation.due_pid == p->pid && p->call.result == 0 &&
 	    file_of_script(sw)->n_versions == sw->truncation.version_before &&
 	    newest_record(file_of_script(sw)) != 0)
 		sim_fail(sw->sim,
 		         "%s: a file that was opened with O_TRUNC is unchanged after close(2)",
 		         sw->host->name);
-	sw->truncation.is_due = false;
+	if (sw->truncation.due_pid == p->pid)
+		sw->truncation.due_pid = 0;
 	sw->truncation.has_failed |= p->call.result != 0;
 }
 
@@ -496,8 +556,7 @@ static void begin_write(struct script_watch *sw, struct syscall *call)
 
 	if (sw->file == FILE_CONF)
 		r.size = (uint32_t)rng_between(&sw->sim->rng, RECORD_BYTES_MIN, SYSCALL_BYTES_MAX);
-	if (sw->lock.is_held && sw->file != FILE_RACED &&
-	    !store_session_known(sw->sim->newest, sw->lock.session))
+	if (sw->lock.is_held && !store_session_known(sw->sim->newest, sw->lock.session))
 		r.has_lost_lock = true;
 	call->size = r.size;
 	fill_record(call->bytes, add_record(sw->sim->files, r), r.size);
@@ -510,12 +569,13 @@ static void end_write(struct script_watch *sw, const struct process *p)
 	struct record *r = &sw->sim->files->records[number];
 	int result = p->call.result;
 
-	if (result == -ETIMEDOUT || p->signal == CALLER_KILLED)
+	if ((result == -ETIMEDOUT || (result == -EINTR && p->signal == CALLER_KILLED)) &&
+	    EXCUSED(TIMED_OUT_CALL_IS_UNDECIDED))
 		return;
 	if (r->is_applied ? result != (int)r->size : result >= 0)
 		sim_fail(sw->sim, "%s: write %llu returns %d, but has %s", sw->host->name,
 		         ull(number), result, r->is_applied ? "taken effect" : "not taken effect");
-	if (result == -ESTALE && sw->file != FILE_OWNED && !has_lost_lock(sw))
+	if (result == -ESTALE && !has_lost_lock(sw))
 		sim_fail(sw->sim,
 		         "%s: write %llu fails with ESTALE, but its script has lost no lock",
 		         sw->host->name, ull(number));
@@ -523,6 +583,32 @@ static void end_write(struct script_watch *sw, const struct process *p)
 }
 
 /* ---- entry points for all system calls ---- */
+
+static void check_result(const struct script_watch *sw, const struct process *p)
+{
+	const bool is_lock = p->call.kind == SYSCALL_FLOCK || p->call.kind == SYSCALL_SETLK;
+	const bool waits = is_lock && p->call.waits;
+	const int result = p->call.result;
+
+	if (result == -EINTR && (p->signal != CALLER_CONTINUES || (waits && p->was_interrupted)))
+		return;
+	if (result == -ESTALE && sw->lock.session != 0 && may_have_lost_lock(sw))
+		return;
+	if (result == -ESTALE && p->call.kind == SYSCALL_OPEN && sw->file == FILE_OWNED &&
+	    EXCUSED(OWNED_FILE_VANISHES_TWICE))
+		return;
+	/* The file has vanished with the session of its previous owner. */
+	if (result == -ESTALE && p->call.kind == SYSCALL_SET_OWNER && sw->may_have_lost)
+		return;
+	/* The lock was granted and broken while the mount had no connection. */
+	if (result == -ENOLCK && waits && p->call.kind == SYSCALL_SETLK && sw->may_have_lost)
+		return;
+	if (result == -EAGAIN && is_lock && !waits && EXCUSED(CONFLICTS_ARE_NOT_PREDICTED))
+		return;
+	if (result == -EDEADLK && waits && EXCUSED(DEADLOCKS_ARE_NOT_PREDICTED))
+		return;
+	mount_check_result(sw->host, result);
+}
 
 void watch_syscall_begin(struct script_watch *sw, struct process *p)
 {
@@ -549,6 +635,7 @@ void watch_syscall_begin(struct script_watch *sw, struct process *p)
 
 void watch_syscall_end(struct script_watch *sw, const struct process *p)
 {
+	check_result(sw, p);
 	switch (p->call.kind) {
 	case SYSCALL_OPEN: end_open(sw, p); break;
 	case SYSCALL_READ: end_read(sw, &p->call); break;
@@ -556,7 +643,9 @@ void watch_syscall_end(struct script_watch *sw, const struct process *p)
 	case SYSCALL_FLOCK:
 	case SYSCALL_SETLK: end_lock(sw, p); break;
 	case SYSCALL_SET_OWNER:
-		find_owned(sw->sim->files, sw->owned_ino)->must_vanish = p->call.result == 0;
+		find_owned(sw->sim->files, sw->owned_ino)->must_vanish =
+		        p->call.result == 0 ||
+		        (p->call.result == -ETIMEDOUT && !EXCUSED(TIMED_OUT_CALL_IS_UNDECIDED));
 		break;
 	case SYSCALL_CLOSE: end_close(sw, p); break;
 	case SYSCALL_TRUNCATE:

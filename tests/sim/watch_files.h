@@ -24,7 +24,10 @@ struct script_watch {
 		uint64_t session; /* the session in which the lock was granted */
 		/* How often an administrator had broken the file's locks when the script asked for this lock. */
 		uint64_t n_breaks;
+		uint64_t n_breaks_at_grant;
 	} lock;
+	/* Since the script began, its file's locks were broken, or its mount has lost a session. */
+	bool may_have_lost;
 	struct {
 		size_t first_version; /* the file's newest version when the script began to read */
 		uint8_t bytes[2 * SYSCALL_BYTES_MAX];
@@ -38,7 +41,7 @@ struct script_watch {
 		/* How many versions the file had just before and just after it was opened with O_TRUNC. */
 		size_t version_before, version_after;
 		bool has_failed; /* a close(2) has failed, so the file need not be truncated */
-		bool is_due;     /* the running close(2) must truncate the file */
+		pid_t due_pid; /* the process whose running close(2) must truncate the file, or 0 */
 	} truncation;
 	/* While the script has the file FILE_OWNED open, the inode of that file; otherwise 0. The file must disappear
 	 * when the script ends. */
@@ -61,6 +64,11 @@ void watch_files_applied(struct sim *s, const struct store_cmd *cmd, const struc
 /* Call this when all scripts have ended. Returns a message if the cluster still has a lock, or a file that should have
  * been removed with its script. Otherwise returns NULL. */
 const char *watch_files_find_leftover(struct sim *s);
+
+/* Whether the script holds a lock that is certainly lost, but .raft/status does not name its file. */
+bool watch_script_awaits_report(const struct script_watch *sw, const struct kernel *k);
+/* Check that .raft/status names only open files with lost locks, and names none to other users. */
+void watch_files_check_reports(const struct kernel *k);
 
 void watch_script_begin(struct script_watch *sw, const struct sim_host *h, enum script_file file);
 /* Call this when a script ends, also if that is because its host dies. */

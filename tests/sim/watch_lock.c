@@ -91,7 +91,7 @@ static void check_fence(struct sim *s, const struct watch_lock *l, const struct 
 {
 	bool holds = l->session == cmd->session && l->token == cmd->op->lock_token;
 
-	if (holds != (err == 0) && err != -EDQUOT)
+	if (holds != (err == 0) && !(err == -EDQUOT && EXCUSED(CALLS_MAY_LACK_SPACE)))
 		sim_fail(s,
 		         "a change by session %llu with lock token %llu returns error %d, but the "
 		         "lock belongs to session %llu with token %llu",
@@ -115,14 +115,13 @@ void watch_locks(struct sim *s, raft_index index, const struct store_cmd *cmd,
 	}
 	if (kind == FS_OP_SESSION_CLOSE)
 		end_session(w, cmd->session, index);
-	if (r->err == RFS_ESESSION || r->err == RFS_EUNKNOWN || r->err == -EINVAL ||
-	    ((kind == FS_OP_LOCK_BREAK || kind == FS_OP_LOCK_CANCEL) && r->err != 0))
+	if ((kind == FS_OP_LOCK_BREAK || kind == FS_OP_LOCK_CANCEL) && r->err != 0)
 		return;
 	if (kind != FS_OP_LOCK && kind != FS_OP_UNLOCK && kind != FS_OP_LOCK_BREAK &&
 	    kind != FS_OP_LOCK_CANCEL && (cmd->op->flags & FS_F_FENCED) == 0)
 		return;
 	l = find_lock(s, kind == FS_OP_LOCK_BREAK ? r->attr.ino : cmd->op->ino);
-	if (l == NULL)
+	if (l == NULL || ((r->err == RFS_ESESSION || r->err == RFS_EUNKNOWN || r->err == -EINVAL) && EXCUSED(LOCK_MODELS_LACK_SESSIONS)))
 		return;
 	if (kind == FS_OP_LOCK)
 		take_lock(s, l, cmd, r);

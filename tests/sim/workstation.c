@@ -5,9 +5,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include "../../fuse/core/locks/locks.h"
+#include "../../fuse/core/locks/lost_locks.h"
 #include "../../src/base/mem.h"
 #include "../../src/store/store.h"
 #include "script_run.h"
+#include "mount_limits.h"
 
 #define TERMINALS         3u /* how many scripts run at the same time on one simulated host */
 #define TICK_US           50000u
@@ -19,7 +21,6 @@ struct workstation {
 	struct sim_host *host;
 	struct kernel kernel;
 	uint32_t session_ms;
-	bool caches;
 	char owned_name[32];
 	struct script_run terminals[TERMINALS];
 };
@@ -42,10 +43,7 @@ static void set_quota(struct sim *s)
 	                   &(struct fs_op){FS_OP_QUOTA_SET, .quota = {FS_STR(SCRIPT_DIR), bytes}});
 }
 
-/* Inject a fault while a script sleeps. Returns the longest time for which the script should sleep.
- *
- * One possible fault ends the mount's session. It is used only for mounts without a cache. With a cache, only the
- * leader may end the session, because the mount's cache lease must have expired first. */
+/* Inject a fault while a script sleeps. Returns the longest time for which the script should sleep. */
 static uint64_t disturb_script(struct workstation *w, enum script_file file)
 {
 	uint64_t session = client_session(w->host->client);
@@ -57,7 +55,7 @@ static uint64_t disturb_script(struct workstation *w, enum script_file file)
 		host_cause_fault(w->host, two_timeouts_us);
 		return two_timeouts_us;
 	}
-	if (!w->caches && session != 0 && rng_permille(&s->rng, 500))
+	if (session != 0 && rng_permille(&s->rng, 500))
 		propose_at_leaders(s, &(struct fs_op){FS_OP_SESSION_EXPIRE, .session = session});
 	else if (uses_locks && rng_permille(&s->rng, 750))
 		propose_at_leaders(s, &(struct fs_op){FS_OP_LOCK_BREAK,
@@ -79,16 +77,14 @@ static uint64_t on_script_sleeps(struct script_run *r)
 
 /* ---- scripts ---- */
 
-/* Start a random script. Only a host's first terminal runs scripts for FILE_OWNED, one after another, like a service
- * that restarts. */
 static void start_script(void *ctx)
 {
 	struct script_run *r = ctx;
 	struct workstation *w = r->ctx;
 	struct sim *s = w->host->sim;
 
-	r->script = script_choose(&s->rng, s->workstations->scripts, r == &w->terminals[0]);
-	if (s->calm || r->script == NULL)
+	r->script = script_choose(&s->rng, s->workstations->scripts);
+	if (s->calm)
 		return;
 	r->file_name =
 	        r->script->file == FILE_OWNED ? w->owned_name : script_file_name(r->script->file);
@@ -111,19 +107,23 @@ static void on_session_lost(void *ctx, uint64_t session)
 	struct workstation *w = ctx;
 
 	(void)session;
+	for (unsigned i = 0; i < TERMINALS; i++)
+		w->terminals[i].watch.may_have_lost = true;
 	locks_lose_all(&w->kernel.mount);
 }
 
 static void hand_over(void *ctx)
 {
 	struct workstation *w = ctx;
+	const uint32_t n_lost = lost_locks_find_open(&w->kernel.mount).n;
 
 	kernel_hand_over(&w->kernel);
+	if (lost_locks_find_open(&w->kernel.mount).n < n_lost)
+		sim_fail(w->host->sim, "%s forgets a lost lock in a handover", w->host->name);
 	host_plan_handover(w->host, hand_over, w);
 }
 
-/* Start the simulated host's mount and scripts. Before protocol version 3, the mount gets no cache, because a lock that
- * a mount keeps cached could then have two holders. */
+/* Start the simulated host's mount and scripts. */
 static void boot(struct workstation *w, uint64_t root)
 {
 	struct sim *s = w->host->sim;
@@ -131,10 +131,9 @@ static void boot(struct workstation *w, uint64_t root)
 
 	*w = (struct workstation){.host = w->host};
 	w->session_ms = (uint32_t)rng_between(&s->rng, 700, 2000);
-	w->caches = s->plan.first_version == 0 && rng_permille(&s->rng, 500);
 	(void)snprintf(w->owned_name, sizeof(w->owned_name), "owned%llu", ull(s->now_us));
 	opts.session_timeout_ms = w->session_ms;
-	opts.cache_bytes = w->caches ? MOUNT_CACHE_BYTES : 0;
+	opts.cache_bytes = rng_permille(&s->rng, 500) ? MOUNT_CACHE_BYTES : 0;
 	opts.prefetches = s->plan.prefetch != 0;
 	host_boot(w->host, &opts);
 	kernel_mount_dir(&w->kernel, w->host, root,
@@ -162,7 +161,8 @@ static void try_to_boot(struct workstation *w)
 
 			propose_at_leaders(s, &put);
 		}
-	} else if (s->plan.first_version != 0 || store_version(s->newest) >= FS_VERSION_0_2) {
+	} else if (s->plan.first_version != 0 || store_version(s->newest) >= FS_VERSION_0_2 ||
+	           !EXCUSED(FIRST_PROTOCOL_TRUNCATES_LATE)) {
 		rfs_check(store_read(s->newest, &resolve, &dir, NULL) == 0 && dir.err == 0);
 		boot(w, dir.attr.ino);
 	}
@@ -214,6 +214,8 @@ static void tick(void *ctx)
 	struct workstation *w = ctx;
 	struct sim *s = w->host->sim;
 
+	if (w->host->client != NULL)
+		watch_files_check_reports(&w->kernel);
 	if (s->calm)
 		shut_down_if_idle(s);
 	else if (w->host->client == NULL)
@@ -236,7 +238,7 @@ static void start_workstations(struct sim_load *load)
 	for (unsigned i = 0; i < s->plan.workstations; i++) {
 		struct workstation *w = &s->workstations->all[i];
 
-		w->host = load_add_host(load, "workstation", i, rng_between(&s->rng, 910, 1200));
+		w->host = load_add_host(load, "workstation", i, mount_draw_clock_rate(s));
 		s->workstations->work = "the workstations have not shut down";
 		host_after(w->host, TICK_US, tick, w);
 	}
