@@ -378,10 +378,11 @@ static int recover(struct replica *r, struct rfs_err *err)
 		events_begin(r->events);
 		log_recovered(r, &rec);
 		r->opts.raft.incarnation = rec.identity.incarnation;
+		lineage_file_load(r->lineage_file);
 		state->applied = core_applied(r->core);
-		state->commit = rec.commit;
+		state->commit = lineage_file_raise_commit(r->lineage_file, rec.commit);
 		reads_set_saved_commit(r->reads, rec.commit);
-		tentative_set_recovered(r->tentative, rec.commit);
+		tentative_set_recovered(r->tentative, state->commit);
 		rc = core_start(r->core, &rec, state, err);
 	}
 	free(state);
@@ -412,7 +413,6 @@ int replica_open(struct replica **out, const struct replica_opts *opts,
 	*out = r;
 	store_find_set_aside(core_store(r->core), set_aside, sizeof(set_aside));
 	r->had_set_aside = set_aside[0] != '\0';
-	lineage_file_load(r->lineage_file);
 	lineage_note_store(r->lineage);
 	incarnations_begin(r->incarnations);
 	comparison_begin(r->comparison);

@@ -43,6 +43,9 @@ struct peer_record {
 	/* Set only for the latest leader that has reached this node since such a rollback: the end of its log at that
 	 * time. */
 	struct raft_pos led_to;
+	/* Set only if the peer has led although this node's log gives it no vote: a committed entry that this node
+	 * lacks. */
+	struct raft_pos missed;
 	/* The index of a log entry after which the peer's state differed from this node's; 0 if no difference is
 	 * known. */
 	raft_index differs_at;

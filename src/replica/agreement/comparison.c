@@ -190,10 +190,17 @@ static const struct roster *find_roster(const struct comparison *cm)
 	return shell->keyring != NULL ? shell->keyring->roster(shell->ctx) : NULL;
 }
 
-/* Whether node `id` has been removed, and can never connect again. */
+/* Whether the node that this node knows as `id` has been removed, and can never connect again. Another host may have
+ * got the id since, with `raftctl join --id`. That host matters only once it has been a voter. */
 static bool is_locked_out(const struct comparison *cm, raft_id id)
 {
-	return find_roster(cm) != NULL && roster_find_node(find_roster(cm), id) == NULL;
+	const struct roster_host *h;
+
+	if (find_roster(cm) == NULL)
+		return false;
+	h = roster_find_node(find_roster(cm), id);
+	return h == NULL || (is_member(cm, id) && !h->has_voted &&
+	                     h->joined_after > core_status(cm->core).conf_index);
 }
 
 /* Whether the roster proves that the members in this node's log are outdated. It lists every voter, and each peer sends
@@ -219,7 +226,7 @@ static bool may_be_voter(const struct comparison *cm, raft_id id)
 	if (!has_outdated_voters(cm))
 		return is_voter;
 	h = roster_find_node(find_roster(cm), id);
-	return h != NULL && (is_voter || h->has_voted);
+	return !is_locked_out(cm, id) && (is_voter || h->has_voted);
 }
 
 static bool is_unmet_voter(const struct comparison *cm, raft_id id)
@@ -297,6 +304,20 @@ static void yield_to_recovery(const struct comparison *cm, struct raft_abstentio
 		a->floor = (struct raft_pos){.term = term - RAFT_RECOVERY_TERM_STEP / 2 + 1};
 }
 
+/* After a switchover, the new voters commit without the former ones, and so may not know how long their logs were. If
+ * the former voters are rolled back then, they notice nothing, and are a majority in their old configuration. So a
+ * node that has met an unknown leader votes only for a log with that leader's committed entries. Without a rollback,
+ * no other log can win anyway (Raft paper, 5.4). */
+static void demand_missed_entries(const struct comparison *cm, struct raft_abstention *a)
+{
+	for (size_t i = 0; i < cm->records->n_peers; i++) {
+		const struct peer_record *peer = &cm->records->peers[i];
+
+		if (peer->differs_at == 0 && raft_pos_is_older(a->floor, peer->missed))
+			a->floor = peer->missed;
+	}
+}
+
 static void decide(struct comparison *cm)
 {
 	const bool is_diverged = has_diverged(cm);
@@ -318,6 +339,7 @@ static void decide(struct comparison *cm)
 	else if (rollback_is_behind(cm->rollback))
 		a = abstention_after_rollback(cm);
 	yield_to_recovery(cm, &a);
+	demand_missed_entries(cm, &a);
 	if (memcmp(&a, &cm->abstention, sizeof(a)) != 0 &&
 	    core_step(cm->core, (struct raft_event){.kind = RAFT_EV_ABSTAIN, .abstention = a}) == 0)
 		cm->abstention = a;
@@ -520,6 +542,28 @@ static void expire_other_links(struct comparison *cm, const struct link *kept)
 			link->heard_ms = core_now_ms(cm->core) - HEARD_MS;
 }
 
+/* Update peer->missed. The demand ends when this node has the entry, or when the peer has lost it too. */
+static void note_unknown_leader(struct comparison *cm, struct peer_record *peer,
+                                const struct wire_comparison *m)
+{
+	const struct raft_conf *conf = core_conf(cm->core);
+
+	if (core_applied(cm->core) >= peer->missed.index ||
+	    raft_pos_is_older(m->last, peer->missed))
+		peer->missed = (struct raft_pos){0};
+	if (!raft_pos_is_older(peer->missed, m->state.pos) || m->health.leader_id != peer->id ||
+	    raft_conf_is_voter(conf, peer->id) || !raft_conf_is_voter(conf, core_id(cm->core)) ||
+	    !raft_pos_is_older(core_status(cm->core).last, m->state.pos))
+		return;
+	if (peer->missed.index == 0)
+		log_info("node %llu leads, but is not a voter in this node's log. This node votes "
+		         "only for "
+		         "a node that has entry %llu",
+		         ull(peer->id), ull(m->state.pos.index));
+	peer->missed = m->state.pos;
+	lineage_file_work(cm->file, true);
+}
+
 /* Handle a peer's recent message `m`, which shows no conflict with this node's data. That alone does not prove that the
  * two agree: one of them must also have verified that it once had the other's state. Otherwise a new member, which has
  * too little data to see a conflict, could give a diverged node a quorum. */
@@ -536,6 +580,7 @@ static void take_agreement(struct comparison *cm, struct peer_record *peer,
 	if (m->differs_at != 0)
 		return;
 	peer->agrees = peer->agrees || m->confirms || link_of(cm, peer)->confirms;
+	note_unknown_leader(cm, peer, m);
 	rollback_take_message(cm->rollback, peer, m);
 	if (raft_pos_is_older(ours.held, peer->ours.held))
 		expire_other_links(cm, link_of(cm, peer));

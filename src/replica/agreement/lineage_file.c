@@ -61,6 +61,19 @@ void lineage_file_load(struct lineage_file *lf)
 		lf->records = (struct lineage_records){.incarnation = o->raft.incarnation};
 }
 
+raft_index lineage_file_raise_commit(const struct lineage_file *lf, raft_index commit)
+{
+	const struct term_span *newest;
+	struct raft_entry e;
+
+	if (lf->records.n_terms == 0)
+		return commit;
+	newest = &lf->records.terms[lf->records.n_terms - 1];
+	if (newest->last <= commit || !wal_entry_at(core_wal(lf->core), newest->last, &e))
+		return commit;
+	return e.pos.term == newest->term ? newest->last : commit;
+}
+
 /* ---- writing ---- */
 
 /* Encode the records. Returns whether they differ from those in the file. */

@@ -24,6 +24,12 @@ struct lineage_records *lineage_file_records(struct lineage_file *lf);
 /* Read the file. The records stay empty if the file is not valid, or belongs to another data directory (its incarnation
  * differs). */
 void lineage_file_load(struct lineage_file *lf);
+/* Returns the last applied index that the file records, if the log has that entry and it is beyond `commit`. Otherwise
+ * returns `commit`, the commit index from the log.
+ *
+ * The log saves a commit index only with later entries. A diverged node hears no leader, so after a crash it would never
+ * again reach the state at which it can prove that a difference has ended. */
+raft_index lineage_file_raise_commit(const struct lineage_file *lf, raft_index commit);
 /* Call this regularly. If the records have changed, it starts writing the file in the background, but at most once a
  * second unless `is_urgent` is set. */
 void lineage_file_work(struct lineage_file *lf, bool is_urgent);
