@@ -164,8 +164,11 @@ static void start_clone(struct sim *s)
 	struct sim_node *clone = &s->nodes[s->plan.nodes];
 	const struct sim_node *original = &s->nodes[rng_below(&all->rng, s->plan.nodes)];
 
-	if (calendar_is_upgrading(s) || !node_has_sound_data(original) ||
-	    !operator_is_settled(s, original) || original->conf_now.n_voters < 2)
+	if (calendar_is_upgrading(s) && EXCUSED(OLD_RELEASE_COMPARES_NOTHING))
+		return;
+	if ((!node_has_sound_data(original) || !operator_is_settled(s, original) ||
+	     original->conf_now.n_voters < 2) &&
+	    EXCUSED(CLONE_NEEDS_PEERS))
 		return;
 	sim_note_fault(s, &s->plan.clone);
 	all->start_us = s->now_us;
@@ -241,7 +244,7 @@ const char *clones_find_work(const struct sim *s)
 	const struct sim_node *clone = s->clones != NULL ? s->clones->clone : NULL;
 
 	if (clone == NULL || !clone->up || replica_is_clone(clone->replica) ||
-	    !can_be_refused(clone))
+	    (!can_be_refused(clone) && EXCUSED(CLONE_NEEDS_PEERS)))
 		return NULL;
 	return "is in a cluster with a clone that has not recognized itself";
 }

@@ -151,7 +151,8 @@ void fork_memory_turn(struct sim_node *v)
 
 	if (m == NULL)
 		return;
-	if (v->full || v->disk_faulty || v->dying || !m->process.compares) {
+	if (!m->process.compares ||
+	    ((v->full || v->disk_faulty || v->dying) && EXCUSED(FORK_BEYOND_MEMORY))) {
 		m->process.save_by_us = 0;
 		return;
 	}
@@ -263,8 +264,9 @@ void fork_memory_sent(const struct sim_node *v, raft_id to, const struct wire_co
 	m->process.compares = true;
 	m->process.peers[to - 1].recall = RECALL_NOTHING;
 	m->process.peers[to - 1].sent_difference = c->differs_at;
-	if (recall == RECALL_NOTHING || c->differs_at != 0 || v->spoiled ||
-	    m->process.peers[to - 1].incarnation != v->sim->nodes[to - 1].incarnation)
+	if (recall == RECALL_NOTHING || c->differs_at != 0 ||
+	    m->process.peers[to - 1].incarnation != v->sim->nodes[to - 1].incarnation ||
+	    (v->spoiled && EXCUSED(DAMAGE_LOOKS_LIKE_FORK)))
 		return;
 	if (recall == RECALL_OTHER || !c->confirms)
 		sim_fail(v->sim, "node %u does not notice that node %llu %s after entry %llu",

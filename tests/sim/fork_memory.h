@@ -2,7 +2,8 @@
  *   - the digests after its last 16,384 entries, since it has started or installed a Raft snapshot;
  *   - which entries it has applied in its last 256 terms. A crash may take those that the node had no time to save;
  *   - the terms of the entries that are still in its log.
- * A node may remember more. The model never reads the node's own records, so it notices a node that forgets too much. */
+ * A node may remember more. The model never reads the node's own records, so it notices a node that forgets too much.
+ * A fork that a node overlooks within these bounds needs the excuse FORK_BEYOND_MEMORY. */
 #ifndef RFS_SIM_FORK_MEMORY_H
 #define RFS_SIM_FORK_MEMORY_H
 

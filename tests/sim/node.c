@@ -133,12 +133,12 @@ void node_end_turn(struct sim_node *v)
 
 bool node_is_watched(const struct sim_node *v)
 {
-	return !v->sim->is_unwatched && !v->is_clone;
+	return !v->sim->is_unwatched && !(v->is_clone && EXCUSED(CLONE_IS_UNWATCHED));
 }
 
 bool node_has_reference(const struct sim_node *v)
 {
-	return node_is_watched(v) && !v->sim->lacks_reference && watch_epoch_of(v) == 0;
+	return node_is_watched(v) && !v->sim->lacks_reference && (watch_epoch_of(v) == 0 || !EXCUSED(FORK_ENDS_LOADS));
 }
 
 bool node_has_sound_data(const struct sim_node *v)
@@ -215,7 +215,7 @@ static bool is_witness(void *ctx, raft_id id)
 /* Slow jobs are a fault too: two snapshots in tiny chunks would take half a minute. */
 static uint64_t shorten_late(const struct sim *s, uint64_t us)
 {
-	return s->calm && s->now_us - s->ends_us > SLOW_JOBS_US ? us / 10 : us;
+	return s->calm && s->now_us - s->ends_us > SLOW_JOBS_US && EXCUSED(SLOW_JOBS_END) ? us / 10 : us;
 }
 
 static void start_job(void *ctx, struct replica_job *job)
@@ -333,7 +333,7 @@ static void failed(void *ctx, const struct rfs_err *err)
 	struct sim_node *v = ctx;
 
 	/* A damaged node stops if it has had no healthy leader for long, and clocks can jump that far. */
-	if (!v->disk_faulty && !v->dying && !(v->spoiled && err->code == RFS_ECORRUPT))
+	if (!((v->disk_faulty || v->dying || (v->spoiled && err->code == RFS_ECORRUPT)) && EXCUSED(FAULTY_DISK_STOPS_NODE)))
 		sim_fail(v->sim,
 		         "node %u reports a fatal error, although its disk has no fault: %s",
 		         v->at + 1, err->msg);
@@ -525,7 +525,7 @@ static void take_message(struct sim_node *v, const struct sim_message *m)
 	rc = replica_receive(v->replica, m->from, m->incarnation, &m->wire, &err);
 	if (rc == RFS_EIDENTITY)
 		v->connected[m->from - 1] = 0;
-	else if (rc != 0 && !v->disk_faulty && !v->dying && !v->full)
+	else if (rc != 0 && !((v->disk_faulty || v->dying || v->full) && EXCUSED(FAULTY_DISK_STOPS_NODE)))
 		sim_fail(v->sim, "node %u refuses a message of node %llu: %s", v->at + 1,
 		         ull(m->from), err.msg);
 	else if (rc != 0 && m->wire.type == FRAME_COMPARISON && v->sim->rollbacks != NULL)
@@ -538,7 +538,7 @@ static void take_job(struct sim_node *v, struct sim_job *job)
 {
 	struct sim *s = v->sim;
 
-	if (replica_is_mid_entry(v->replica)) { /* a flush would invalidate the cursors of engine_mem */
+	if (replica_is_mid_entry(v->replica) && EXCUSED(NO_JOB_WITHIN_ENTRY)) {
 		node_post(v, SLICE_US, SIM_JOB)->job = job;
 		return;
 	}

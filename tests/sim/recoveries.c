@@ -103,8 +103,9 @@ bool recoveries_cause(struct sim *s)
 	struct sim_node *chosen = &s->nodes[rng_below(&all->rng, s->plan.nodes)];
 	const bool is_late = rng_permille(&all->rng, 300);
 
-	if (s->is_forked || !chosen->up || chosen->dying || chosen->disk_faulty || chosen->full ||
-	    node_is_witness(chosen))
+	if (!chosen->up || node_is_witness(chosen) || (s->is_forked && EXCUSED(ONE_RECOVERY)) ||
+	    ((chosen->dying || chosen->disk_faulty || chosen->full) &&
+	     EXCUSED(RECOVERY_NEEDS_SOUND_DISK)))
 		return false;
 	return recoveries_recover(chosen, is_late);
 }

@@ -16,7 +16,7 @@ static void take_snapshot(struct sim_node *old, bool with_memory, struct rng *r)
 {
 	static const enum node_end ends[] = {END_KILL, END_POWER, END_POWER_ALL};
 
-	if (old->up && (old->dying || old->disk_faulty))
+	if (old->up && (old->dying || old->disk_faulty) && EXCUSED(SNAPSHOT_OF_SAME_MACHINE))
 		node_crash(old, END_POWER);
 	if (old->up && !with_memory)
 		node_crash(old, ends[rng_below(r, 3)]);
@@ -93,10 +93,13 @@ static bool would_refuse_leader(const struct sim *s, const struct sim_node *old)
  * can fork. */
 static bool can_restore(const struct sim_node *v, const struct sim_node *old)
 {
-	if (v->sim->plan.rollback != 0 && (is_only_voter(old) || would_refuse_leader(v->sim, old)))
+	if (v->sim->plan.rollback != 0 &&
+	    ((is_only_voter(old) && EXCUSED(ROLLED_BACK_LEADER_FORKS)) ||
+	     would_refuse_leader(v->sim, old)))
 		return false;
-	return old->incarnation == v->incarnation && old->port == v->port &&
-	       node_has_sound_data(old);
+	return (old->incarnation == v->incarnation && old->port == v->port &&
+	        node_has_sound_data(old)) ||
+	       !EXCUSED(SNAPSHOT_OF_SAME_MACHINE);
 }
 
 void replay_restore_nodes(struct sim *s, uint64_t at_us, unsigned nodes, unsigned with_memory)
@@ -112,9 +115,8 @@ void replay_restore_nodes(struct sim *s, uint64_t at_us, unsigned nodes, unsigne
 			continue;
 		if (v->up)
 			node_crash(v, END_POWER);
-		/* Do not restore the memory of a leader, because it would append entries at once, and so fork the
-		 * log. */
-		if (s->plan.rollback != 0 && past->nodes[i].role == RAFT_LEADER)
+		if (s->plan.rollback != 0 && past->nodes[i].role == RAFT_LEADER &&
+		    EXCUSED(ROLLED_BACK_LEADER_FORKS))
 			with_memory &= ~(1u << i);
 		take_snapshot(&past->nodes[i], (with_memory >> i & 1) != 0, &s->rollbacks->rng);
 		s->rollbacks->nodes[i].date_lag_us += calendar_right_date_us(v);

@@ -19,8 +19,6 @@
 #include "witness.h"
 
 #define TICK_US 2000u
-/* Keep this small: each rollback replays the whole simulation, including all earlier rollbacks. */
-#define FAULTS_MAX 3u
 
 void rollbacks_start(struct sim *s)
 {
@@ -46,15 +44,16 @@ void rollbacks_free(struct sim *s)
 
 bool rollbacks_pauses_faults(const struct sim *s)
 {
-	return s->rollbacks != NULL && (s->rollbacks->leader != NULL || s->rollbacks->is_saving);
+	return s->rollbacks != NULL && (s->rollbacks->leader != NULL || s->rollbacks->is_saving) &&
+	       EXCUSED(ROLLBACK_NEEDS_LEADER);
 }
 
 bool rollbacks_have_lost_entries(const struct sim *s)
 {
 	for (unsigned i = 0; s->rollbacks != NULL && i < s->plan.nodes; i++)
-		if (s->rollbacks->nodes[i].forgotten != NULL)
+		if (s->rollbacks->nodes[i].forgotten != NULL && EXCUSED(ROLLBACK_NEEDS_LEADER))
 			return true;
-	return s->is_forked || rollbacks_pauses_faults(s);
+	return (s->is_forked && EXCUSED(FORK_NEEDS_FIXED_MEMBERS)) || rollbacks_pauses_faults(s);
 }
 
 void rollbacks_begin_fork(struct sim *s)
@@ -63,9 +62,12 @@ void rollbacks_begin_fork(struct sim *s)
 	                  : s->plan.recover != 0  ? &s->plan.recover
 	                  : s->plan.takeover != 0 ? &s->plan.takeover
 	                                          : &s->plan.fork);
-	loads_stop(s, &s->loads[LOAD_PROGRAMS]);
-	s->is_forked = s->lacks_reference = true;
-	s->is_unwatched = s->n_splits == 0;
+	if (EXCUSED(FORK_ENDS_LOADS)) {
+		loads_stop(s, &s->loads[LOAD_PROGRAMS]);
+		s->lacks_reference = true;
+	}
+	s->is_forked = true;
+	s->is_unwatched = s->n_splits == 0 && EXCUSED(FORK_ENDS_INVARIANTS);
 }
 
 /* Whether a rollback blocks the traffic between two nodes. Rolled-back followers are cut off from other followers until
@@ -78,7 +80,8 @@ bool rollbacks_cuts_off(const struct sim *s, unsigned from, unsigned to)
 	if (all == NULL)
 		return false;
 	if (all->leader != NULL && all->leader->at != from && all->leader->at != to)
-		return all->nodes[from].is_unreached || all->nodes[to].is_unreached;
+		return (all->nodes[from].is_unreached || all->nodes[to].is_unreached) &&
+		       EXCUSED(ROLLBACK_NEEDS_LEADER);
 	return (all->nodes[from].away_until_us != 0) != (all->nodes[to].away_until_us != 0);
 }
 
@@ -126,10 +129,8 @@ static void roll_back(struct sim *s, unsigned nodes, uint64_t down_us)
 	const unsigned with_memory = rng_permille(r, 300) ? ~0u : (unsigned)rng_next(r);
 
 	replay_restore_nodes(s, choose_moment(s, r), first, with_memory);
-	if (first != nodes) {
+	if (first != nodes)
 		replay_restore_nodes(s, choose_moment(s, r), nodes & ~first, with_memory);
-		all->n_faults++;
-	}
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		if ((nodes >> i & 1) != 0)
 			sim_post(s, rng_between(r, 1, down_us), SIM_RESTART, i);
@@ -158,8 +159,9 @@ static bool is_sound_leader(const struct sim_node *v)
 /* No other node can pass on a new address of `v` while rollbacks_cuts_off() isolates it. */
 static bool can_reach_alone(const struct sim_node *leader, const struct sim_node *v)
 {
-	return !v->absent && raft_conf_is_member(raft_get_conf(leader->raft), v->id) &&
-	       (v->sim->moves == NULL || connection_is_open(leader, v));
+	return raft_conf_is_member(raft_get_conf(leader->raft), v->id) &&
+	       ((!v->absent && (v->sim->moves == NULL || connection_is_open(leader, v))) ||
+	        !EXCUSED(ROLLBACK_NEEDS_LEADER));
 }
 
 /* Roll back some followers. Returns false if no node passes is_sound_leader() now, or if that leader has no
@@ -171,7 +173,7 @@ static bool roll_back_followers(struct sim *s)
 	struct raft_peer_status peer;
 	unsigned nodes = 0;
 
-	while (!is_sound_leader(leader))
+	while (!node_leads(leader) || (!is_sound_leader(leader) && EXCUSED(ROLLBACK_NEEDS_LEADER)))
 		if (++leader == s->nodes + s->plan.nodes)
 			return false;
 	for (unsigned i = 0; i < s->plan.nodes; i++)
@@ -195,7 +197,8 @@ static bool roll_back_followers(struct sim *s)
 		        .forgotten = held != 0 ? s->watch->committed[held] : NULL};
 	}
 	sim_note_fault(s, &s->plan.rollback);
-	lines_mend_all(s);
+	if (EXCUSED(ROLLBACK_NEEDS_LEADER))
+		lines_mend_all(s);
 	all->leader = leader;
 	all->leaders_last = raft_get_status(leader->raft).last.index;
 	all->is_saving = true;
@@ -210,14 +213,16 @@ static void await_leader(struct sim *s)
 	struct sim_node *leader = all->leader;
 
 	for (unsigned i = 0; i < s->plan.nodes; i++)
-		if (all->nodes[i].is_unreached)
+		if (all->nodes[i].is_unreached && EXCUSED(ROLLBACK_NEEDS_LEADER))
 			return;
-	if (raft_get_status(leader->raft).durable <
-	    min_u64(all->leaders_last, raft_get_status(leader->raft).last.index))
+	if (leader->up &&
+	    raft_get_status(leader->raft).durable <
+	            min_u64(all->leaders_last, raft_get_status(leader->raft).last.index) &&
+	    EXCUSED(ROLLBACK_NEEDS_LEADER))
 		return;
 	sim_trace(s, "node %u: has reached the rolled-back nodes", leader->at + 1);
 	all->leader = NULL;
-	if (!all->kills_leader || s->calm)
+	if (!all->kills_leader || !leader->up || s->calm)
 		return;
 	node_crash(leader, END_POWER);
 	sim_post(s, rng_between(&all->rng, 10000, 3000000), SIM_RESTART, leader->at);
@@ -315,8 +320,8 @@ static bool forge_state(struct sim *s)
 	    replica_is_mid_entry(v->replica))
 		return false;
 	pos = store_applied(v->store);
-	/* The history cannot take two changes from one entry. */
-	if (v->store->past.pending.index == pos.index || has_point_at(v->store, pos.index))
+	if ((v->store->past.pending.index == pos.index || has_point_at(v->store, pos.index)) &&
+	    EXCUSED(FORGERY_NEEDS_FREE_INDEX))
 		return false;
 	sim_trace(s, "node %u: its state after entry %llu is forged", v->at + 1, ull(pos.index));
 	rollbacks_begin_fork(s);
@@ -336,17 +341,31 @@ static bool forge_state(struct sim *s)
  * need a time in which the members do not change. */
 static bool can_judge(const struct sim *s)
 {
-	if (calendar_is_upgrading(s))
+	if (calendar_is_upgrading(s) && EXCUSED(OLD_RELEASE_COMPARES_NOTHING))
 		return false;
 	if (s->plan.rollback != 0)
 		return true;
 	if (s->plan.takeover != 0)
-		return certs_are_settled(s) && moves_are_settled(s);
+		return (certs_are_settled(s) && moves_are_settled(s)) ||
+		       !EXCUSED(TAKEOVER_NEEDS_KNOWN_SITES);
 	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
 		if (!node_has_sound_data(v) || v->absent || v->conf_now.n_voters != s->plan.nodes ||
 		    !operator_is_settled(s, v))
-			return false;
-	return certs_are_settled(s) && moves_are_settled(s);
+			return !EXCUSED(FORK_NEEDS_FIXED_MEMBERS);
+	return (certs_are_settled(s) && moves_are_settled(s)) || !EXCUSED(FORK_NEEDS_FIXED_MEMBERS);
+}
+
+/* Just after a switchover, the new leader knows least about the former voters. Half of the runs have their first
+ * rollback then. */
+static bool aims_at_switchover(const struct sim *s)
+{
+	if (s->plan.rollback == 0 || s->sites == NULL || s->totals.rollbacks > 0 || s->seed % 4 < 2)
+		return false;
+	for (const struct sim_node *v = s->nodes + s->plan.founders; v < s->nodes + s->plan.nodes;
+	     v++)
+		if (node_leads(v))
+			return true;
+	return false;
 }
 
 static bool cause_fault(struct sim *s)
@@ -388,9 +407,8 @@ void rollbacks_work(struct sim *s)
 	} else if (s->calm && s->is_forked) {
 		watch_forks_judge(s);
 	} else if (!s->calm && s->now_us > all->earliest_us &&
-	           s->now_us - s->began_us >= all->next_us && all->n_faults < FAULTS_MAX &&
+	           (s->now_us - s->began_us >= all->next_us || aims_at_switchover(s)) &&
 	           cause_fault(s)) {
-		all->n_faults++;
 		all->next_us = s->now_us - s->began_us + rng_below(&all->rng, s->plan.run_us);
 	}
 }

@@ -71,8 +71,7 @@ struct rollback_node {
 struct sim_rollbacks {
 	struct rng rng;
 	uint64_t next_us; /* when the next rollback or similar fault is due, after sim.began_us */
-	uint64_t earliest_us; /* no node goes back to an earlier time */
-	unsigned n_faults;
+	uint64_t earliest_us;    /* no node goes back to an earlier time */
 	struct sim_node *leader; /* the node that must reach the rolled-back followers */
 	/* The leader's last log index when the followers were rolled back. The leader must not crash before that entry
 	 * is on its own disk, because no other disk may have it any more. */

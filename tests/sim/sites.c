@@ -30,7 +30,9 @@ static void on_answer(void *sites, int code, const char *text)
 
 	sim_trace(all->sim, "sites: the answer is %d: %s", code, text);
 	/* After the last fault, a standby that is refused must become fit. */
-	if (code == -ENOENT || code == -EINVAL || (code == -EAGAIN && !all->sim->calm))
+	if (all->switching.kind != 0 &&
+	    (code == -ENOENT || code == -EINVAL || (code == -EAGAIN && !all->sim->calm)) &&
+	    EXCUSED(SWITCHOVER_IS_REFUSED))
 		all->switching.kind = 0;
 	look_later(all);
 }
@@ -60,9 +62,11 @@ static bool add_standby(struct sim_sites *all)
 		struct wire_admin ask = {.kind = WIRE_ADMIN_ADD, .member = v->id, .learner = true};
 
 		if (survey_member_of(view_members(all->survey), v->id) != NULL ||
-		    has_given_up_joining(v))
+		    ((all->unadded >> v->at & 1) != 0 && has_given_up_joining(v) &&
+		     EXCUSED(STANDBY_FAILS_TO_JOIN)))
 			all->unadded &= ~(1u << v->at);
-		if ((all->unadded >> v->at & 1) == 0 || v->is_old)
+		if ((all->unadded >> v->at & 1) == 0 ||
+		    (v->is_old && EXCUSED(OLD_RELEASE_COMPARES_NOTHING)))
 			continue;
 		if (s->certs != NULL) {
 			errand_join_as_standby(cert_host_of(v));
@@ -88,7 +92,8 @@ static void plan_switchover(struct sim_sites *all)
 	const raft_id without = rng_between(&all->rng, 1, 2 * all->sim->plan.nodes);
 
 	standbys_plan_switchover(all->survey, &without, !all->sim->calm, &all->switching);
-	if (all->switching.n_members == 0 || !is_all_data_sound(all->sim))
+	if (all->switching.n_members == 0 ||
+	    (!is_all_data_sound(all->sim) && EXCUSED(PROMOTED_STANDBYS_NEED_DISKS)))
 		all->switching.kind = 0;
 }
 
@@ -136,10 +141,10 @@ static bool has_preferred_voter(const struct wire_status *st)
 	return false;
 }
 
-/* The nodes remember a poor link or a slow disk for minutes, and old messages can still cause an election. */
 static bool can_judge_preference(const struct sim *s, const struct wire_status *st)
 {
-	return has_preferred_voter(st) && s->plan.links + s->plan.old_message == 0;
+	return has_preferred_voter(st) &&
+	       !(s->plan.links != 0 && EXCUSED(PREFERENCE_AFTER_POOR_LINK));
 }
 
 static void await_preferred_leader(struct sim_sites *all, const struct wire_status *st)
@@ -152,7 +157,9 @@ static void await_preferred_leader(struct sim_sites *all, const struct wire_stat
 		all->preferred_term =
 		        survey_member_of(st, st->node_id)->is_preferred ? st->term : 0;
 		all->preferred_us = s->now_us;
-	} else if (st->term > all->preferred_term && certs_are_settled(s)) {
+	} else if (st->term > all->preferred_term &&
+	           !((s->plan.old_message != 0 || !certs_are_settled(s)) &&
+	             EXCUSED(PREFERENCE_MEETS_LATE_FAULT))) {
 		sim_fail(s, "the preferred leader is replaced without a fault");
 	} else if (s->now_us > all->preferred_us + STEADY_US) {
 		s->totals.preferred++;
@@ -254,7 +261,8 @@ static void look(void *sites)
 
 bool sites_may_promote(const struct sim *s)
 {
-	return takeovers_have_cut(s) || (s->sites != NULL && s->sites->switching.kind != 0);
+	return (takeovers_have_cut(s) || (s->sites != NULL && s->sites->switching.kind != 0)) &&
+	       EXCUSED(PROMOTED_STANDBYS_NEED_DISKS);
 }
 
 void sites_place_host(struct sim_host *h)

@@ -50,12 +50,15 @@ bool takeovers_cause(struct sim *s)
 	const unsigned loss_permille = rng_permille(&all->rng, 500) ? 0 : 700;
 	unsigned old_site = 0;
 
-	if (all->takeover.state != TAKEOVER_NONE || all->unadded != 0 || all->switching.kind != 0 ||
-	    conf->n_old > 0)
+	if (all->takeover.state != TAKEOVER_NONE && EXCUSED(ONE_RECOVERY))
+		return false;
+	if ((all->unadded != 0 || all->switching.kind != 0 || conf->n_old > 0) &&
+	    EXCUSED(TAKEOVER_NEEDS_KNOWN_SITES))
 		return false;
 	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
-		if (!raft_conf_same(&v->conf_now, conf) || !raft_conf_is_member(conf, v->id) ||
-		    !node_has_sound_data(v) || v->absent)
+		if ((!raft_conf_same(&v->conf_now, conf) || !raft_conf_is_member(conf, v->id) ||
+		     !node_has_sound_data(v) || v->absent) &&
+		    EXCUSED(TAKEOVER_NEEDS_KNOWN_SITES))
 			return false;
 		old_site |= raft_conf_is_standby(conf, v->id) ? 0 : 1u << v->at;
 	}
@@ -78,6 +81,8 @@ static void leave_loads_at_old_site(struct sim *s)
 {
 	sim_note_fault(s, &s->plan.takeover);
 	s->is_forked = true;
+	if (!EXCUSED(FORK_ENDS_LOADS))
+		return;
 	load_stop(&s->loads[LOAD_API]);
 	load_stop(&s->loads[LOAD_ERRANDS]);
 	for (struct sim_host *h = s->hosts; h != NULL; h = h->next)
@@ -103,7 +108,8 @@ static void rewrite_data(void *node)
 	struct sim *s = v->sim;
 	struct sim_takeover *t = &s->sites->takeover;
 
-	if (!v->up || v->dying || v->disk_faulty || v->full || t->state != TAKEOVER_WANTED)
+	if (!v->up || t->state != TAKEOVER_WANTED ||
+	    ((v->dying || v->disk_faulty || v->full) && EXCUSED(RECOVERY_NEEDS_SOUND_DISK)))
 		return;
 	watch_ages_check(v, t->safe_us[v->at], "in a takeover");
 	node_crash(v, END_KILL);
@@ -159,9 +165,10 @@ bool takeovers_decide(struct sim_sites *all)
 		return false;
 	}
 	age = standbys_age_of(all->survey, chosen->at.id);
-	t->safe_us[chosen->at.id - 1] = age.is_known && !age.is_estimate
-	                                        ? watch_ages_promise_us(s, t->asked_us, age.ms)
-	                                        : 0;
+	t->safe_us[chosen->at.id - 1] =
+	        age.is_known && !(age.is_estimate && EXCUSED(AGE_NEEDS_RIGHT_CLOCK))
+	                ? watch_ages_promise_us(s, t->asked_us, age.ms)
+	                : 0;
 	sites_send(all, &s->nodes[chosen->at.id - 1], &ask);
 	return true;
 }
@@ -216,6 +223,8 @@ static void rejoin_host(struct sim_node *v)
 
 static void rejoin_old_site(struct sim *s, const struct sim_node *leader)
 {
+	if (!EXCUSED(RECOVERY_LOSES_CHANGES)) /* only the setting `disaster` merges them */
+		sim_fail(s, "the old site gives up its changes");
 	if (s->certs != NULL)
 		watch_roster_follow(leader);
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
@@ -255,7 +264,7 @@ static void check_old_leader(struct sim_node *v)
 
 	st = (struct wire_status){0};
 	replica_get_status(v->replica, &st);
-	if (!may_only_warn(v) || st.split.n_items == 0)
+	if (!may_only_warn(v) || st.split.n_items == 0 || !EXCUSED(OLD_SITE_CANNOT_KNOW))
 		sim_fail(v->sim,
 		         "node %u of the old site still leads, although it reaches the new one",
 		         v->at + 1);
@@ -273,7 +282,8 @@ void takeovers_work(struct sim *s)
 	if (s->now_us < s->rollbacks->quiet_since_us + TOLD_US)
 		return;
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
-		if (node_leads(v) && last_term_of(v) < t->epoch_term && can_sites_meet(s))
+		if (node_leads(v) && last_term_of(v) < t->epoch_term &&
+		    (can_sites_meet(s) || !EXCUSED(OLD_SITE_CANNOT_KNOW)))
 			check_old_leader(v);
 	if (s->now_us > s->rollbacks->quiet_since_us + TOLD_US + 1000000 && leader != NULL &&
 	    have_standbys_followed(s, leader))

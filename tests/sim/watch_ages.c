@@ -19,7 +19,10 @@ void watch_ages_applied(struct sim *s, raft_index index)
 /* No node can know the age better than its clock allows. */
 uint64_t watch_ages_promise_us(const struct sim *s, uint64_t asked_us, uint64_t age_ms)
 {
-	const uint64_t rate = s->plan.weights[FAULT_CLOCK_DRIFT] != 0 ? SLOWEST_CLOCK : 1000;
+	const uint64_t rate =
+	        s->plan.weights[FAULT_CLOCK_DRIFT] != 0 && EXCUSED(AGE_NEEDS_RIGHT_CLOCK)
+	                ? SLOWEST_CLOCK
+	                : 1000;
 	const uint64_t age_us = (age_ms + 1) * 1000000 / rate;
 
 	return age_us < asked_us ? asked_us - age_us : 0;
@@ -54,7 +57,8 @@ void watch_ages_turn(struct sim_node *v)
 	struct sim *s = v->sim;
 	const struct wire_member *own;
 
-	if (s->sites == NULL || !node_has_reference(v) || s->totals.thawed > 0 ||
+	if (s->sites == NULL || !node_has_reference(v) ||
+	    (s->totals.thawed > 0 && EXCUSED(AGE_NEEDS_RIGHT_CLOCK)) ||
 	    replica_last_current(v->replica).date_ms == 0 || !rng_permille(&s->sites->rng, 100))
 		return;
 	v->last_current = replica_last_current(v->replica);
@@ -66,7 +70,7 @@ void watch_ages_turn(struct sim_node *v)
 	if (own->is_lag_estimate && v->last_current.boot_id == v->boot_id)
 		sim_fail(s, "the standby %u only estimates its age, although it was not rebooted",
 		         v->at + 1);
-	if (!own->is_lag_estimate || are_dates_right(s))
+	if (!own->is_lag_estimate || are_dates_right(s) || !EXCUSED(AGE_NEEDS_RIGHT_CLOCK))
 		watch_ages_check(v, watch_ages_promise_us(s, s->now_us, own->behind_ms),
 		                 "in its status");
 }

@@ -68,6 +68,14 @@ static bool is_same_side(const struct fork_state *a, const struct fork_state *b)
 	return a->key.pos.index < b->key.pos.index ? has_data_of(b, a) : has_data_of(a, b);
 }
 
+/* `was_set_back`: a restart had undone the entries that `v` has now lost. */
+static bool is_overwriting_excused(const struct sim_node *v, bool was_set_back)
+{
+	if (v->sim->n_splits > 0)
+		return EXCUSED(RECOVERY_LOSES_CHANGES);
+	return was_set_back ? EXCUSED(RESTART_FORGETS_COMMIT) : EXCUSED(FORK_BEYOND_MEMORY);
+}
+
 /* Record the present state of `v`. If no node has had this state before, add it to the tree as a child of
  * `before`. */
 static void record_state(struct sim_node *v, const struct fork_state *before)
@@ -75,6 +83,7 @@ static void record_state(struct sim_node *v, const struct fork_state *before)
 	struct sim_rollbacks *all = v->sim->rollbacks;
 	struct rollback_node *n = find_record(v);
 	const struct store_digest key = fork_memory_state(v);
+	const bool was_set_back = n->state != n->best;
 	struct fork_state *st;
 
 	if (node_is_witness(v))
@@ -91,6 +100,9 @@ static void record_state(struct sim_node *v, const struct fork_state *before)
 	if (n->best != NULL && !has_data_of(st, n->best)) {
 		sim_trace(v->sim, "node %u: has silently lost its state after entry %llu",
 		          v->at + 1, ull(n->best->key.pos.index));
+		if (!is_overwriting_excused(v, was_set_back))
+			sim_fail(v->sim, "node %u has lost applied entries without a report",
+			         v->at + 1);
 		v->sim->totals.overwritten++;
 		n->has_changed_side = true;
 	}
@@ -181,7 +193,7 @@ static bool is_hidden(const struct sim_node *ahead, const struct sim_node *behin
 	return find_record(ahead)->state->key.pos.index >
 	               find_record(behind)->state->key.pos.index &&
 	       (recall == RECALL_NOTHING || recall == RECALL_TERM) &&
-	       !reports_difference(ahead, behind);
+	       !reports_difference(ahead, behind) && EXCUSED(FORK_BEYOND_MEMORY);
 }
 
 /* Whether `v` has reported every node whose state differs from its own, as far as the nodes can detect that. If it
@@ -273,6 +285,60 @@ static bool has_side_of(const struct sim *s, bool (*counts)(const struct sim_nod
 			return true;
 	}
 	return false;
+}
+
+/* Whether the log of `v` has gone on in a later term without the last entry that `other` has applied. */
+static bool has_skipped_entry_of(const struct sim_node *v, const struct sim_node *other)
+{
+	const struct raft_pos pos = find_record(other)->best->key.pos,
+	                      last = raft_get_status(v->raft).last;
+	const struct fork_state *own = find_ancestor(find_record(v)->best, pos.index);
+
+	if (own != NULL && own->key.pos.index == pos.index)
+		return own->key.pos.term != pos.term;
+	return last.term > pos.term && raft_term_at(v->raft, pos.index) != pos.term;
+}
+
+/* Whether `a` and `b` conflict in their data or in their logs. */
+static bool have_conflict(const struct sim_node *a, const struct sim_node *b)
+{
+	return !is_same_side(find_record(a)->best, find_record(b)->best) ||
+	       has_skipped_entry_of(a, b) || has_skipped_entry_of(b, a);
+}
+
+/* Whether `v` has never reached the fork, so that its data fits two branches. */
+static bool is_before_fork(const struct sim_node *v)
+{
+	for (const struct sim_node *a = v->sim->nodes; a != NULL; a = next_server(a))
+		for (const struct sim_node *b = a; b != NULL; b = next_server(b))
+			if (have_conflict(a, b) && !have_conflict(v, a) && !have_conflict(v, b))
+				return true;
+	return false;
+}
+
+/* Whether a majority has applied entries of one branch, whatever these nodes remember of that. */
+static bool has_branch_with_majority(const struct sim *s)
+{
+	for (const struct sim_node *v = s->nodes; v != NULL; v = next_server(v)) {
+		unsigned n = 0;
+
+		for (const struct sim_node *o = s->nodes; o != NULL; o = next_server(o))
+			n += !have_conflict(v, o) && !is_before_fork(o);
+		if (n > s->plan.nodes / 2 && !is_before_fork(v))
+			return true;
+	}
+	return false;
+}
+
+/* Check that the cluster has a reason to serve nothing. */
+static void check_split(struct sim *s)
+{
+	if (has_side_of(s, has_majority))
+		sim_fail(s, "too many nodes are diverged, although a majority agrees");
+	if (has_branch_with_majority(s))
+		sim_fail(s, "a majority is on one branch, but its nodes cannot prove that");
+	if (!EXCUSED(FORK_LEAVES_NO_MAJORITY))
+		sim_fail(s, "no majority has the same data");
 }
 
 /* Returns whether all nodes are running and have reported with which nodes they disagree. Fails the simulation if that
@@ -389,14 +455,15 @@ void watch_forks_judge(struct sim *s)
 
 	if (s->verbose && s->now_us % REPORT_US == 0)
 		trace_nodes(s);
-	if (is_any_link_recovering(s))
+	if (is_any_link_recovering(s) && EXCUSED(FORK_REPORT_AWAITS_TCP))
 		all->quiet_since_us = s->now_us;
 	if (all->is_split || !await_reports(s) || s->now_us < all->quiet_since_us + REPORT_US)
 		return;
 	all->is_split = !has_side_of(s, is_serving);
-	if (all->is_split && has_side_of(s, has_majority))
-		sim_fail(s, "too many nodes are diverged, although a majority agrees");
-	if (!all->is_split && find_server_to_recover(s) != NULL) {
+	if (all->is_split)
+		check_split(s);
+	if (!all->is_split && find_server_to_recover(s) != NULL &&
+	    EXCUSED(ONLY_WITNESS_IS_CURRENT)) {
 		struct sim_node *chosen = find_server_to_recover(s);
 
 		/* A diverged node might not follow the recovered one, so doctor lets it join again without its data. */
@@ -413,6 +480,19 @@ void watch_forks_judge(struct sim *s)
 	rebuild_diverged_nodes(s);
 }
 
+/* The last state should continue every state that a node has had. */
+static void check_losses(struct sim *s)
+{
+	for (const struct fork_state *st = s->rollbacks->states; st != NULL; st = st->hh.next) {
+		if (has_data_of(find_record(s->nodes)->state, st))
+			continue;
+		if (s->n_splits > 0 ? EXCUSED(RECOVERY_LOSES_CHANGES)
+		                    : EXCUSED(ROLLBACK_LOSES_CHANGES))
+			return;
+		sim_fail(s, "the committed entry %llu is lost", ull(st->key.pos.index));
+	}
+}
+
 void watch_forks_end(struct sim *s)
 {
 	if (s->rollbacks->is_split) {
@@ -422,4 +502,6 @@ void watch_forks_end(struct sim *s)
 	for (const struct sim_node *v = s->nodes; v != NULL; v = next_server(v))
 		if (find_record(v)->state != find_record(s->nodes)->state)
 			sim_fail(s, "nodes 1 and %u end with different states", v->at + 1);
+	if (s->plan.forge == 0) /* a forged state was never committed */
+		check_losses(s);
 }

@@ -22,7 +22,8 @@ static void check_alarms(const struct sim_node *v, bool differs, bool is_rolled_
 	if (v->sim->is_forked)
 		return;
 	follow_damage(v->sim);
-	if (differs && v->sim->now_us >= v->sim->differs_until_us)
+	if (differs &&
+	    !(v->sim->now_us < v->sim->differs_until_us && EXCUSED(DAMAGE_LOOKS_LIKE_FORK)))
 		sim_fail(v->sim, "node %u reports a difference, but the history has not forked",
 		         v->at + 1);
 	if (is_rolled_back && !has_gone_back(v))
@@ -44,8 +45,8 @@ static void check_vote(const struct sim_node *v, const struct sim_node *candidat
 	if (!has_gone_back(v))
 		return;
 	n = &v->sim->rollbacks->nodes[v->at];
-	if (n->forgotten == NULL || n->is_unreached ||
-	    watch_contains(v->seen.durable, n->forgotten))
+	if (n->forgotten == NULL || watch_contains(v->seen.durable, n->forgotten) ||
+	    (n->is_unreached && EXCUSED(ROLLBACK_NEEDS_LEADER)))
 		return;
 	for (unsigned i = 0; i < conf->n_voters; i++)
 		if (conf->voters[i] != v->id &&
