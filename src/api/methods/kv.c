@@ -23,7 +23,7 @@ static void answer_result(struct call *c)
 	if (!answer_add_result(&c->answer, reader_of(c->steps.data, c->steps.len),
 	                       reader_of(r->data, r->data_len), r->index))
 		api_error_set(&c->error, API_UNKNOWN,
-		              "raftfs: the request was executed at revision %llu, but its large "
+		              "raftfs: the request was executed at revision %llu, but its "
 		              "answer was lost; the request must not be repeated",
 		              ull(r->index));
 }
