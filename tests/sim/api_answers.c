@@ -3,6 +3,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include "api_load.h"
+#include "client_errors.h"
 #include "node.h"
 
 #define REQUIRE(c, condition, complaint)                                                           \
@@ -87,6 +88,7 @@ static void check_events(struct rpc *c, const struct rpc_answer *a)
 
 static void check_watch(struct rpc *c, const struct rpc_answer *a)
 {
+	REQUIRE(c, !a->is_compacted || EXCUSED(BACKLOG_IS_NOT_MODELLED), "has lost events");
 	if (a->is_compacted)
 		c->next = 0;
 	else if (!a->is_created)
@@ -125,7 +127,8 @@ static void check_winner(const struct rpc *c, const struct rpc_answer *a)
 	        "wins without its key");
 	while ((holder = api_model_find_holder(s->api, at)) == NULL ||
 	       holder->kv.create != own->kv.create)
-		REQUIRE(c, ++at <= last, "wins while another client holds the lock");
+		REQUIRE(c, ++at <= last && EXCUSED(CAMPAIGN_HIDES_ITS_MOMENT),
+		        "wins while another client holds the lock");
 	REQUIRE(c, !own->is_withdrawn, "wins with a key that a canceled call has removed");
 	s->api->keys[c->key].won_with = own->kv.create;
 	s->totals.api_locks++;
@@ -150,7 +153,10 @@ void rpc_check_answer(struct rpc *c, const struct rpc_answer *a)
 {
 	struct sim_api *all = c->sim->api;
 
-	REQUIRE(c, a->revision >= c->floor || !must_be_current(c, a), "returns a stale revision");
+	REQUIRE(c,
+	        a->revision >= c->floor ||
+	                (!must_be_current(c, a) && EXCUSED(ETCD_ALLOWS_OLD_REVISION)),
+	        "returns a stale revision");
 	switch (c->kind) {
 	case RPC_PUT:
 	case RPC_SWAP:
@@ -203,17 +209,25 @@ static bool is_refusal_justified(const struct rpc *c)
 	if (says(c, "election: no") || says(c, "session is expired"))
 		return has_lacked_key(c);
 	if (says(c, "has been compacted"))
-		return c->kind == RPC_RANGE && c->revision != 0;
+		return c->kind == RPC_RANGE && c->revision != 0 && EXCUSED(BACKLOG_IS_NOT_MODELLED);
 	if (says(c, "newer protocol version"))
-		return c->is_too_new;
-	return c->error.code == API_UNAVAILABLE || says(c, "space exceeded");
+		return c->is_too_new && EXCUSED(OLD_RELEASE_LACKS_METHODS);
+	if (says(c, "space exceeded"))
+		return client_errors_allow_no_space(c->sim);
+	return says(c, "no leader") && client_errors_allow_outage(c->sim, c->has_lacked_leader);
+}
+
+static bool may_lack_result(const struct rpc *c)
+{
+	if (says(c, "connection reset") || says(c, "timed out"))
+		return client_errors_allow_outage(c->sim, c->has_lacked_leader);
+	return says(c, "answer was lost") && c->sim->api->scrubbed > c->floor &&
+	       (c->kind != RPC_PUT || c->made_at != 0) && EXCUSED(DESTROY_ERASES_OTHER_ANSWERS);
 }
 
 void rpc_check_error(struct rpc *c)
 {
-	if (says(c, "connection reset") || says(c, "timed out"))
-		return;
-	if (says(c, "answer was lost") && c->sim->api->scrubbed > c->floor)
+	if (may_lack_result(c))
 		return;
 	if (!is_refusal_justified(c))
 		sim_fail(c->sim, "call %llu (%s) fails without a reason: %s", ull(c->number),

@@ -2,6 +2,7 @@
 #include "api_clients.h"
 
 #include <stdlib.h>
+#include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "api_load.h"
 #include "node.h"
@@ -79,8 +80,8 @@ static struct rpc choose_for_candidate(struct sim *s, struct api_caller *who)
 	                .lease = who->lease};
 
 	/* Sometimes abandon the lease, so that it expires. */
-	if (all->n_keys < API_KEYS_MAX &&
-	    (who->lease == 0 || sim_chance(s, who->holds_lock ? 10 : 80))) {
+	if (who->lease == 0 || sim_chance(s, who->holds_lock ? 10 : 80)) {
+		rfs_check(all->n_keys < API_KEYS_MAX);
 		c = (struct rpc){.kind = RPC_GRANT, .lease = all->n_keys++};
 		all->keys[c.lease].renewed_us = sim_true_us(s);
 	} else if (sim_chance(s, 40)) {
@@ -218,13 +219,13 @@ static void start_clients(struct sim_load *load)
 
 static const char *find_work(const struct sim *s)
 {
-	static const char *const lacks[ROLES] = {"no put succeeds", "no watch gets an event",
-	                                         "no client gets the lock"};
+	static const char *const lacks[ROLES] = {"a writer cannot put", "a watcher gets no event",
+	                                         "a candidate does not get the lock"};
 	const struct api_caller *callers = s->api->callers;
 
-	for (unsigned role = 0; role < ROLES; role++)
-		if (!callers[role].has_recovered && !callers[role + ROLES].has_recovered)
-			return lacks[role];
+	for (unsigned i = 0; i < N_CALLERS; i++)
+		if (!callers[i].has_recovered)
+			return lacks[callers[i].role];
 	return NULL;
 }
 

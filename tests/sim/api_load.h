@@ -8,7 +8,7 @@
 /* Keys have numbers. Those below API_PLAIN_KEYS are for puts. Each higher number is a lease, and also the key with
  * which that lease waits in API_QUEUE. Lock and Campaign share this queue. */
 #define API_PLAIN_KEYS 3u
-#define API_KEYS_MAX   512u
+#define API_KEYS_MAX   4096u
 #define API_DIR        "+api"
 #define API_QUEUE      API_DIR "/q"
 #define API_NAME_BYTES 24
@@ -63,9 +63,10 @@ struct rpc {
 	uint64_t sent_us;
 	raft_index floor; /* the answer must not be older */
 	raft_index made_at;
-	raft_index next; /* of a watch: it has had all earlier events; 0: not known yet */
-	bool is_settled; /* its answer says that it has no further effect */
-	bool is_too_new; /* for the protocol version that the cluster had when it was sent */
+	raft_index next;        /* of a watch: it has had all earlier events; 0: not known yet */
+	bool is_settled;        /* its answer says that it has no further effect */
+	bool has_lacked_leader; /* its node was down, refused clients, or knew no leader */
+	bool is_too_new;        /* for the protocol version that the cluster had when it was sent */
 };
 
 /* One message of an answer. */
@@ -122,6 +123,7 @@ size_t rpc_decode(const struct rpc *c, struct rpc_answer *a);
 /* api_nodes.c */
 void api_nodes_start(struct sim_load *load);
 void api_nodes_stop(struct sim *s);
+void api_nodes_lose_replies(struct sim *s); /* of the leader, so that they repeat their requests */
 void rpc_send(struct rpc *c);
 void rpc_close(struct rpc *c);
 

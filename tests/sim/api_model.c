@@ -124,6 +124,19 @@ static struct api_kv read_key(struct sim *s, uint64_t key)
 	                       k.lease, api_parse_writer(k.value), k.value.len};
 }
 
+/* As in etcd, a call that ends without the lock removes its key from the queue. */
+static bool has_given_up(const struct sim_api *all, uint64_t key)
+{
+	for (size_t i = all->n_calls; i-- > 0;) {
+		const struct rpc *c = all->calls[i];
+
+		if ((c->kind == RPC_LOCK || c->kind == RPC_CAMPAIGN) && c->key == key &&
+		    (c->error.code != API_OK || (c->is_closed && !c->is_settled)))
+			return true;
+	}
+	return false;
+}
+
 static void explain_deletion(struct sim *s, struct api_version *old)
 {
 	const struct sim_api *all = s->api;
@@ -132,7 +145,7 @@ static void explain_deletion(struct sim *s, struct api_version *old)
 	if (has_lost_lease(all, &old->kv) || is_requested(all, RPC_DELETE, key) ||
 	    is_requested(all, RPC_UNLOCK, key) || is_requested(all, RPC_RESIGN, key))
 		return;
-	if (key < API_PLAIN_KEYS || all->keys[key].won_with == old->kv.create)
+	if (!has_given_up(all, key) || all->keys[key].won_with == old->kv.create)
 		sim_fail(s, "etcd's key %llu is deleted without a call", ull(key));
 	for (; old != NULL && old->kv.version != 0; old = old->older)
 		old->is_withdrawn = true;
@@ -202,6 +215,8 @@ void api_model_follow(struct sim *s, const struct store_cmd *cmd, const struct f
 
 	if (cmd == NULL)
 		return;
+	if (cmd->op->kind == FS_OP_PAST_DESTROY && sim_strikes(s, &s->plan.host_fault))
+		api_nodes_lose_replies(s);
 	if (cmd->op->kind == FS_OP_SCRUB)
 		all->scrubbed = store_applied(s->newest).index;
 	if (cmd->op->kind == FS_OP_ETCD_GRANT && res->err == 0 && load_is_new_command(s, cmd, res))

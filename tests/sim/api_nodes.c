@@ -119,6 +119,7 @@ static void end_call(struct rpc *c, const struct api_error *error)
 }
 
 static const struct api_error reset = {API_CANCELED, .text = "connection reset"};
+static const struct api_error aborted = {API_CANCELED, .text = "the node has aborted its answer"};
 
 static void accept_call(void *rpc)
 {
@@ -127,6 +128,7 @@ static void accept_call(void *rpc)
 	struct connection *conn;
 
 	if (!c->node->up || c->is_closed) {
+		c->has_lacked_leader = true;
 		end_call(c, &reset);
 		return;
 	}
@@ -184,7 +186,7 @@ static void receive_request(struct api *a, struct connection *conn)
 	struct rpc *c = conn->call;
 	struct buf request = {0};
 
-	if (c->is_serializable)
+	if (c->is_serializable && EXCUSED(ETCD_ALLOWS_OLD_REVISION))
 		c->floor = c->sim->api->acknowledged[c->node->at];
 	conn->has_begun = true;
 	conn->requests.budget = &a->requests;
@@ -204,6 +206,7 @@ static void receive_request(struct api *a, struct connection *conn)
 static void close_connection(struct api_server *sv, struct connection *conn,
                              const struct api_error *error)
 {
+	conn->call->has_lacked_leader |= error == &reset;
 	end_call(conn->call, error);
 	conn->call->sim->totals.api_mid_entry += conn->has_met_pause;
 	if (conn->has_begun)
@@ -220,13 +223,14 @@ static void send_answer(struct api_server *sv, struct connection *conn)
 	const bool has_output = exchange_has_unsent(x);
 	char piece[1024];
 
+	c->has_lacked_leader |= !api_knows_leader(sv->api);
 	conn->has_met_pause |= replica_is_mid_entry(sv->node->replica);
 	while (exchange_has_unsent(x))
 		buf_put(&c->received, piece, exchange_read(x, piece, sizeof(piece)));
 	if (has_output)
 		*acknowledged = MAX(*acknowledged, c->made_at);
 	if (x->is_ended)
-		close_connection(sv, conn, x->is_aborted ? &reset : x->error);
+		close_connection(sv, conn, x->is_aborted ? &aborted : x->error);
 	else if (has_output)
 		cross_network(c, api_client_receive);
 }
@@ -239,8 +243,9 @@ void api_node_work(struct sim_node *v)
 	struct sim_api *all = v->sim->api;
 	struct connection *conn, *next;
 
-	if (all != NULL && node_leads(v))
-		all->fastest_rate = MAX(all->fastest_rate, v->clock.rate);
+	if (all != NULL && node_leads(v) && v->clock.rate > all->fastest_rate &&
+	    EXCUSED(FAST_CLOCK_SHORTENS_TIMES))
+		all->fastest_rate = v->clock.rate;
 	if (sv == NULL || v->failed)
 		return;
 	DL_FOREACH_SAFE (sv->connections, conn, next) {
@@ -282,6 +287,13 @@ void api_node_stop(struct sim_node *v)
 	api_unref(sv->api);
 	rfs_check(sv->api == NULL);
 	v->sim->api->acknowledged[v->at] = 0;
+}
+
+void api_nodes_lose_replies(struct sim *s)
+{
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		if (s->api->servers[i].api != NULL)
+			host_lose_replies(s->api->servers[i].host, rng_below(&s->rng, 500000));
 }
 
 void api_nodes_start(struct sim_load *load)

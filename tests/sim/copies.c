@@ -14,12 +14,16 @@
 #include "copies_model.h"
 #include "kernel.h"
 #include "secrets.h"
+#include "tree_copy.h"
 
 #define DIR_NAME      "+copies"
 #define SAVED_MAX_MIB 1u
 #define TICK_US       40000u
 #define OUTAGE_US_MAX 1500000u
 #define PAUSE_US_MAX  400000u /* of the reader */
+#define READ_PATHS    3u
+
+static const char *const read_paths[READ_PATHS] = {DIR_NAME "/a", DIR_NAME "/b", DIR_NAME "/d/a"};
 
 struct sim_copies {
 	struct sim *sim;
@@ -37,9 +41,16 @@ struct sim_copies {
 	raft_index
 	        goal; /* the copy must reach this entry after the last fault; 0: not chosen yet */
 	const char *work;
+	struct followed_path {
+		uint64_t ino;
+		raft_index missing_at; /* the last entry after which it did not exist */
+		raft_index changed_at; /* the same, or the entry that has given it another inode */
+	} paths[READ_PATHS];
+	size_t path; /* that the reader uses */
 
 	/* Since the reader has begun to open its file: */
-	raft_index oldest; /* the oldest state that the mount was allowed to show */
+	raft_index oldest;             /* the oldest state that the mount was allowed to show */
+	uint64_t opened_us, jumped_us; /* that moment, and sim_host.jumped_us then */
 	bool was_always_stale, was_always_whole;
 };
 
@@ -70,13 +81,14 @@ static void after_write(struct sim *s, bool has_failed)
 
 	if (!has_failed)
 		buf_consume(on_disk, on_disk->len - 8);
-	else if (s->copies->machine.has_deleted)
+	else if (s->copies->machine.has_deleted && EXCUSED(SAVED_COPY_IS_INCOMPLETE))
 		buf_put_u64(on_disk, 0);
 }
 
 static void check_loaded_copy(struct sim_copies *c)
 {
-	copies_model_forget_answers(&c->model);
+	if (c->verdict.digest != 0 && EXCUSED(RESTART_LOSES_UNSAVED_UPDATE))
+		copies_model_forget_answers(&c->model);
 	check_copy(c);
 	c->sim->totals.copies_loaded += c->verdict.digest != 0;
 	for (size_t at = 0; at < c->on_disk.len; at += 8)
@@ -92,31 +104,50 @@ static void observe_mount(void *copies)
 
 	if (copy_of(c)->index != c->checked_index)
 		check_copy(c);
-	if (is_stale)
-		c->oldest = min_u64(c->oldest, copy_of(c)->index);
+	if (is_stale && copy_of(c)->index < c->oldest && EXCUSED(STALE_READ_IS_OLD))
+		c->oldest = copy_of(c)->index;
 	c->was_always_stale &= is_stale;
 	c->was_always_whole &= !c->verdict.lacks_files;
-	if (is_stale && c->sim->plan.slow_entries != 0 && c->verdict.digest != 0)
+	if (is_stale && c->sim->plan.slow_entries != 0)
 		sim_fail(c->sim, "a slow entry has made the reads of %s stale", c->host->name);
 }
 
 /* ---- the reader ---- */
 
+static bool may_fail(const struct sim_copies *c, int err)
+{
+	const bool was_paused =
+	        c->host->jumped_us != c->jumped_us || c->host->frozen_until_us > c->opened_us;
+	/* Just before the outage, a lookup can return an inode that is not saved yet. */
+	const bool is_unsaved = !c->was_always_stale && c->kernel.mount.stale &&
+	                        c->paths[c->path].changed_at > copy_of(c)->index;
+
+	if (err != -ETIMEDOUT)
+		return false;
+	if (c->was_always_whole && !c->was_always_stale && was_paused)
+		return EXCUSED(PAUSE_FAILS_AVAILABLE_READ);
+	return (!c->was_always_whole || is_unsaved) && EXCUSED(SAVED_COPY_IS_INCOMPLETE);
+}
+
 static void check_call(struct sim_copies *c, const struct process *p)
 {
 	const struct syscall *call = &p->call;
 	const bool is_answer = call->result >= 0 || call->result == -ENOENT;
-	const bool must_answer = c->was_always_stale && c->was_always_whole;
 	struct sim *s = c->sim;
 
+	if (call->result == -ENOENT && c->paths[c->path].missing_at < c->oldest)
+		sim_fail(s, "%s does not find %s, which exists since entry %llu", c->host->name,
+		         read_paths[c->path], ull(c->paths[c->path].missing_at + 1));
 	if (call->flags == O_WRONLY) {
-		if (must_answer && call->result != -EROFS && call->result != -ENOENT)
+		if (call->result >= 0
+		            ? c->was_always_stale
+		            : !is_answer && call->result != -EROFS && !may_fail(c, call->result))
 			sim_fail(s, "in an outage, opening a file for writing returns %d",
 			         call->result);
 		return;
 	}
-	if (must_answer && !is_answer)
-		sim_fail(s, "a read fails with %d, although the saved copy is complete",
+	if (!is_answer && !may_fail(c, call->result))
+		sim_fail(s, "a read fails with %d, although the mount has a saved copy",
 		         call->result);
 	if (is_answer && !c->kernel.mount.stale)
 		load_note_success(c->host->load);
@@ -139,8 +170,7 @@ static void on_return(struct process *p)
 
 static struct syscall choose_open(struct sim_copies *c)
 {
-	static const char *const paths[] = {DIR_NAME "/a", DIR_NAME "/b", DIR_NAME "/d/a"};
-	const char *path = paths[rng_below(&c->sim->rng, sizeof(paths) / sizeof(paths[0]))];
+	const char *path = read_paths[c->path];
 
 	return (struct syscall){
 	        SYSCALL_OPEN, .name = c->model.root == FS_ROOT_INO ? path : path + sizeof(DIR_NAME),
@@ -152,6 +182,9 @@ static void open_file(struct process *p)
 {
 	struct sim_copies *c = p->ctx;
 
+	c->path = rng_below(&c->sim->rng, READ_PATHS);
+	c->opened_us = c->sim->now_us;
+	c->jumped_us = c->host->jumped_us;
 	c->oldest = c->writer.confirmed;
 	c->was_always_stale = c->was_always_whole = true;
 	p->call = choose_open(c);
@@ -204,7 +237,7 @@ static void on_went_back(void *sim, uint64_t index)
 static void boot(struct sim_copies *c)
 {
 	struct sim *s = c->sim;
-	const bool is_patient = s->plan.slow_entries != 0 || rng_permille(&s->rng, 200);
+	const bool is_patient = rng_permille(&s->rng, 200);
 	const struct mount_options options = {
 	        .timeout_ms = 2000,
 	        .read = READ_AVAILABLE,
@@ -272,7 +305,8 @@ static const char *compare_with_cluster(struct sim_copies *c)
 	if (c->kernel.mount.stale || !c->host->load->has_recovered)
 		return "the mount does not read from the cluster";
 	check_copy(c);
-	if (c->verdict.digest == 0 || (c->verdict.lacks_files && must_fit))
+	if (c->verdict.digest == 0 ||
+	    (c->verdict.lacks_files && (must_fit || !EXCUSED(SAVED_COPY_IS_INCOMPLETE))))
 		return "the saved copy lacks files";
 	if (c->verdict.until <= c->goal)
 		return "the saved copy is out of date";
@@ -305,6 +339,21 @@ static void tend_mount(void *copies)
 	stop_mount(s);
 }
 
+static void follow_paths(struct sim *s)
+{
+	for (size_t i = 0; i < READ_PATHS; i++) {
+		const struct fs_op op = {FS_OP_RESOLVE, .path = fs_str_of(read_paths[i])};
+		const struct fs_result res = tree_read(s, s->newest, &op);
+		struct followed_path *p = &s->copies->paths[i];
+
+		if (res.err != 0 || res.attr.ino != p->ino)
+			p->changed_at = store_applied(s->newest).index;
+		if (res.err != 0)
+			p->missing_at = p->changed_at;
+		p->ino = res.err == 0 ? res.attr.ino : 0;
+	}
+}
+
 static void start_copies(struct sim_load *load)
 {
 	struct sim *s = load->sim;
@@ -329,6 +378,7 @@ static void follow_entry(struct sim *s, const struct store_cmd *cmd, const struc
 	(void)cmd;
 	(void)res;
 	copies_model_follow(&s->copies->model);
+	follow_paths(s);
 }
 
 static const char *find_work(const struct sim *s)

@@ -99,7 +99,7 @@ static void start_job(void *machine, available_fn *work, available_fn *done, voi
 	m->job_arg = arg;
 	memfs_heal(m->disk);
 	if (sim_strikes(s, &s->plan.mount_fault))
-		memfs_fail(m->disk, MEMFS_ANY, rng_between(&s->rng, 1, JOB_CALLS / 2), -EIO);
+		memfs_fail(m->disk, MEMFS_ANY, rng_between(&s->rng, 1, JOB_CALLS), -EIO);
 	m->before_write(s);
 	host_after(m->host, rng_below(&s->rng, s->plan.job_us), finish_job, m);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "../../src/store/store.h"
 #include "programs.h"
 #include "watch.h"
 
@@ -97,11 +98,15 @@ void history_check_events(void *program, const struct wire_events *ev)
 {
 	struct sim_program *p = program;
 	struct sim *s = p->host->sim;
-	raft_index index = p->watched != 0 && ev->lost_to == 0 ? p->watched : ev->next_index;
+	raft_index index = p->watched != 0 ? p->watched : ev->next_index;
 	size_t i = 0;
 
-	if (s->lacks_reference)
+	if (s->lacks_reference && EXCUSED(PROGRAMS_KNOW_ONE_HISTORY))
 		return;
+	if (ev->lost_to != 0 && EXCUSED(BACKLOG_IS_NOT_MODELLED))
+		index = ev->next_index;
+	if (ev->next_index > store_applied(s->newest).index + 1)
+		sim_fail(s, "%s: its watch is ahead of the log", p->host->name);
 	if (ev->n > 0 && ev->events[0].index < p->watched)
 		sim_fail(s, "%s: its watch reports entry %llu again", p->host->name,
 		         ull(ev->events[0].index));

@@ -15,7 +15,8 @@ struct sim_host *host_new(struct sim *s, const char *kind, unsigned number, uint
 {
 	struct sim_host *h = mem_alloc(sizeof(*h));
 
-	*h = (struct sim_host){.sim = s, .jumped_us = 1000000, .rate = rate, .next = s->hosts};
+	*h = (struct sim_host){
+	        .sim = s, .jumped_us = HOST_FIRST_US, .rate = rate, .next = s->hosts};
 	(void)snprintf(h->name, sizeof(h->name), "%s %u", kind, number);
 	h->id = s->plan.anonymous != 0 ? 0 : access_id_of_name(fs_str_of(h->name));
 	h->right = s->plan.anonymous != 0 ? FS_RIGHT_ADMIN : FS_RIGHT_CHANGE;

@@ -11,6 +11,8 @@
 #include "../../src/model/op_table.h"
 #include "sim.h"
 
+#define HOST_FIRST_US 1000000u /* sim_host.jumped_us before the first jump */
+
 enum host_direction { TO_NODE, TO_HOST, HOST_DIRECTIONS };
 
 struct sim_command {

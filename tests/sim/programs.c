@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../../src/base/mem.h"
+#include "client_errors.h"
 #include "jobs.h"
 #include "watch.h"
 
@@ -21,6 +22,23 @@ static void on_result(void *ctx, const struct fs_result *r);
 
 /* ---- starting and ending a program ---- */
 
+static bool is_unjudged(const struct sim *s)
+{
+	return s->lacks_reference && EXCUSED(PROGRAMS_KNOW_ONE_HISTORY);
+}
+
+/* The clock of a node may run 10 % too fast. And after a jump, it may already have decided to end the session. */
+static bool may_end_early(const struct sim_program *p, uint64_t silent_ms)
+{
+	const struct sim *s = p->host->sim;
+
+	if (s->plan.weights[FAULT_CLOCK_DRIFT] != 0 &&
+	    silent_ms + silent_ms / 10 + 2 >= s->plan.session_ms &&
+	    EXCUSED(FAST_CLOCK_SHORTENS_TIMES))
+		return true;
+	return s->clock_jumped_us > p->session_us && EXCUSED(ANY_JUMP_EXPLAINS_LOST_SESSION);
+}
+
 static void on_session_lost(void *ctx, uint64_t session)
 {
 	struct sim_program *p = ctx;
@@ -30,12 +48,8 @@ static void on_session_lost(void *ctx, uint64_t session)
 	if (!s->has_had_fault)
 		sim_fail(s, "%s: its session %llu has ended, although there was no fault",
 		         p->host->name, ull(session));
-	/* The clock of a node may run 10 % too fast. And after a jump, it may already have decided to end the session. */
-	if (s->plan.weights[FAULT_CLOCK_DRIFT] != 0)
-		silent_ms += silent_ms / 10 + 1;
-	if (session != p->host->expired_session && !s->lacks_reference &&
-	    s->clock_jumped_us <= p->session_us && p->heard_session == session &&
-	    silent_ms + 1 < s->plan.session_ms)
+	if (session != p->host->expired_session && p->heard_session == session &&
+	    silent_ms + 1 < s->plan.session_ms && !is_unjudged(s) && !may_end_early(p, silent_ms))
 		sim_fail(s, "%s: its session has ended only %llu ms after one of its changes",
 		         p->host->name, ull(silent_ms));
 	p->workers[0].token = 0;
@@ -159,7 +173,7 @@ static struct fs_op read_key(struct sim *s, struct sim_worker *c)
 {
 	const struct config_node node = host_node(s, (unsigned)rng_below(&s->rng, s->plan.nodes));
 
-	if (!c->program->reads_local)
+	if (!(c->program->reads_local && EXCUSED(STALE_READ_IS_OLD)))
 		history_asked(s, c, LINEAR_READ, 0, 0);
 	if (rng_permille(&s->rng, 300))
 		client_choose(c->program->host->client, rng_permille(&s->rng, 700) ? &node : NULL);
@@ -201,7 +215,7 @@ static struct fs_op lock_or_unlock(struct sim *s, struct sim_worker *c)
 		host_after(c->program->host, rng_below(&s->rng, 5 * s->plan.client_think_us),
 		           stop_waiting, c);
 	/* A fork of the Raft logs can lose an unlock. The lock would then stay held for ever, so limit the wait. */
-	else if (waits && s->plan.fork + s->plan.recover > 0)
+	else if (waits && s->plan.fork + s->plan.recover > 0 && EXCUSED(PROGRAMS_KNOW_ONE_HISTORY))
 		host_after(c->program->host, FORKED_LOCK_WAIT_US, stop_waiting, c);
 	return (struct fs_op){.kind = unlock ? FS_OP_UNLOCK : FS_OP_LOCK,
 	                      .ino = s->keys[c->key].ino,
@@ -228,7 +242,7 @@ static struct fs_op choose_operation(struct sim *s, struct sim_worker *c)
 	c->key = (unsigned)rng_below(&s->rng, SIM_KEYS);
 	put_le64(c->bytes, ++s->next_value);
 	/* A fork of the logs may have lost the usual test files, so the final write goes to a new file. */
-	if (s->calm && s->lacks_reference)
+	if (s->calm && is_unjudged(s))
 		return (struct fs_op){
 		        FS_OP_PUT,
 		        .put = {.path = FS_STR("last"), .data = c->bytes, .data_len = 8}};
@@ -256,7 +270,7 @@ static void go_on(void *ctx)
 
 	if (p->is_closing)
 		return;
-	if (c->is_done && (!c->may_hold || s->lacks_reference)) {
+	if (c->is_done && (!c->may_hold || is_unjudged(s))) {
 		if (--p->n_working == 0)
 			client_close(p->host->client, NULL, NULL);
 		return;
@@ -264,9 +278,11 @@ static void go_on(void *ctx)
 	if (sim_chance(s, 200))
 		timeout_ms = rng_below(&s->rng, s->plan.client_timeout_ms);
 	c->op = choose_operation(s, c);
+	c->is_hasty = timeout_ms * 1000 / p->host->rate < PATIENT_MS;
 	c->asked_us = s->now_us;
 	c->asked_session = client_session(p->host->client);
-	c->least_index = p->reads_local ? p->index_seen : s->watch->n_committed;
+	c->least_index = p->reads_local && EXCUSED(STALE_READ_IS_OLD) ? p->index_seen
+	                                                              : s->watch->n_committed;
 	sim_trace(s, "%s: worker %u: %s of key %u, value %llu", p->host->name, c->at,
 	          fs_op_name(c->op.kind), c->key, ull(s->next_value));
 	c->req = client_submit(p->host->client, &c->op, timeout_ms, on_result, c);
@@ -284,7 +300,7 @@ void programs_check_sent(const struct sim_host *h, const struct wire_request *q)
 	struct sim *s = h->sim;
 	struct sent_lock *l;
 
-	if (h->load != &s->loads[LOAD_PROGRAMS] || s->lacks_reference ||
+	if (h->load != &s->loads[LOAD_PROGRAMS] ||
 	    (q->op.kind != FS_OP_LOCK && q->op.kind != FS_OP_UNLOCK))
 		return;
 	l = &s->programs[q->op.lock_owner / SIM_WORKERS_MAX].workers[0].sent_lock;
@@ -293,7 +309,7 @@ void programs_check_sent(const struct sim_host *h, const struct wire_request *q)
 	if (q->op.kind == FS_OP_LOCK)
 		*l = (struct sent_lock){.session = q->session, .seq = q->seq};
 	else if (q->session == l->session && l->is_unanswered && !l->is_executed &&
-	         q->lowest <= l->seq)
+	         q->lowest <= l->seq && !is_unjudged(s))
 		sim_fail(s, "%s: its UNLOCK can overtake a LOCK that has ended without an answer",
 		         h->name);
 }
@@ -325,6 +341,14 @@ static bool is_unknown(int err)
 	return err == RFS_EUNKNOWN || err == RFS_ESESSION || err == RFS_ESHUTDOWN;
 }
 
+static bool lacks_cause(const struct sim *s, const struct sim_worker *c, int err)
+{
+	if (err == -ENOSPC || err == -EDQUOT)
+		return !client_errors_allow_no_space(s);
+	return (err == RFS_ENOQUORUM || is_unknown(err)) &&
+	       !client_errors_allow_outage(s, c->is_hasty);
+}
+
 static void take_lock_answer(struct sim_worker *c, const struct fs_result *r)
 {
 	if (r->err == -ESTALE)
@@ -339,11 +363,8 @@ static void take_lock_answer(struct sim_worker *c, const struct fs_result *r)
 }
 
 /* Record that the answered change of worker `c` has renewed the client's session, as every change does that reaches a
- * leader. on_session_lost() checks that the session does not end too soon after its last renewal.
- *
- * An answer that comes after the session timeout does not count. The leader may already have proposed an entry that
- * ends the session, and that entry may only be delayed. */
-static void note_heard(struct sim *s, const struct sim_worker *c)
+ * leader. on_session_lost() checks that the session does not end too soon after its last renewal. */
+static void note_heard(const struct sim_worker *c)
 {
 	struct sim_program *p = c->program;
 	uint64_t session = client_session(p->host->client);
@@ -352,8 +373,7 @@ static void note_heard(struct sim *s, const struct sim_worker *c)
 		if (p->heard_session != session)
 			p->heard_us = c->asked_us;
 		p->heard_session = session;
-	} else if (s->now_us - p->heard_us < 1000 * s->plan.session_ms &&
-	           c->asked_us > p->heard_us) {
+	} else if (c->asked_us > p->heard_us) {
 		p->heard_us = c->asked_us;
 	}
 }
@@ -362,7 +382,8 @@ static void take_answer(struct sim *s, struct sim_worker *c, const struct fs_res
 {
 	struct sim_program *p = c->program;
 
-	if (r->err == -ESTALE && c->op.kind == FS_OP_READ && p->reads_local)
+	if (r->err == -ESTALE && c->op.kind == FS_OP_READ && p->reads_local &&
+	    EXCUSED(STALE_READ_IS_OLD))
 		return; /* the node has not applied the file's creation yet */
 	if (r->err == 0 && c->op.kind == FS_OP_READ && r->index < c->least_index)
 		sim_fail(s, "%s: a read shows the state after entry %llu, but must show entry %llu",
@@ -376,7 +397,7 @@ static void take_answer(struct sim *s, struct sim_worker *c, const struct fs_res
 	if (r->index > p->index_seen && c->op.kind != FS_OP_LOCK)
 		p->index_seen = r->index;
 	if (fs_op_is_write(c->op.kind))
-		note_heard(s, c);
+		note_heard(c);
 	c->is_done |= s->calm && c->op.kind == FS_OP_PUT;
 }
 
@@ -396,8 +417,11 @@ static void on_result(void *ctx, const struct fs_result *r)
 	sim_trace(s, "%s: worker %u: result %d", h->name, c->at, r->err);
 	c->req = NULL;
 	take_lock_answer(c, r);
-	if (s->lacks_reference)
+	if (is_unjudged(s))
 		c->is_done |= s->calm && c->op.kind == FS_OP_PUT && r->err == 0;
+	else if (lacks_cause(s, c, r->err))
+		sim_fail(s, "%s: its %s fails without a reason: %s", h->name,
+		         fs_op_name(c->op.kind), rfs_strerror(r->err));
 	else if (is_refusal(c, r->err))
 		history_refused(s, c, r->err);
 	else if (!is_unknown(r->err))

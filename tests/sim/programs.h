@@ -20,6 +20,7 @@ struct sim_worker {
 	struct client_req *req; /* the request to which the worker has no answer yet, or NULL */
 	struct fs_op op;
 	uint64_t asked_us, asked_session;
+	bool is_hasty; /* the timeout may be too short even for a healthy cluster */
 	/* A read must be answered from a state at or after this log index. */
 	raft_index least_index;
 	unsigned key;

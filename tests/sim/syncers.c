@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/mem.h"
+#include "../../src/base/minmax.h"
 #include "../../src/model/txn.h"
 #include "../../src/store/store.h"
 #include "../../src/sync/forget.h"
@@ -98,12 +99,12 @@ static struct synced_value draw_value(struct sim_syncers *all)
 {
 	struct sim *s = all->model.sim;
 	struct synced_value value = {++all->serial, .flaw = (uint8_t)rng_below(&s->rng, FLAWS)};
-	/* A host's clock can run a tenth fast. */
-	const uint64_t test_ms = (SYNCER_HEALTH_FOR_MS + all->model.canary_ms) * 8 / 10;
+	const uint64_t test_ms = SYNCER_HEALTH_FOR_MS + all->model.canary_ms;
 
 	if (!rng_permille(&s->rng, 450))
 		return (struct synced_value){value.serial, .cures = rng_permille(&s->rng, 300)};
-	value.fails_on = (uint8_t)(value.flaw >= FLAW_LATE || rng_permille(&s->rng, 600)
+	value.fails_on = (uint8_t)(rng_permille(&s->rng, 600) || (value.flaw == FLAW_LATE &&
+	                                                          EXCUSED(CANARY_MISSES_FLAW))
 	                                   ? ALL_SYNCERS
 	                                   : 1U << rng_below(&s->rng, all->n));
 	if (value.flaw >= FLAW_LATE)
@@ -127,8 +128,9 @@ static void clone_host(struct sim_syncers *all, const struct syncer *from)
 {
 	struct syncer *m = &all->hosts[all->n];
 
-	if (all->has_clone || from->stored.testing.id != 0 || from->is_stuck ||
-	    !service_works(&from->service))
+	if (all->has_clone ||
+	    ((from->stored.testing.id != 0 || from->is_stuck || !service_works(&from->service)) &&
+	     EXCUSED(SYNCER_TEMPLATE_IS_HEALTHY)))
 		return;
 	sim_trace(all->model.sim, "syncer %u: is cloned as syncer %u", from->number, all->n);
 	*m = (struct syncer){m->host,
@@ -254,11 +256,38 @@ static bool has_lasting_damage(const struct sim_syncers *all)
 	return false;
 }
 
-static const char *find_lag(const struct sim_syncers *all, const struct syncer *m)
+static bool reports_lost_version(const struct syncers_model *model, const struct syncer *m)
+{
+	for (size_t i = 0; i < model->n_names; i++)
+		if (model->names[i].writer == m &&
+		    strstr(model->names[i].report.problem, "no longer has") != NULL)
+			return true;
+	return false;
+}
+
+static const char *find_wrong_version(const struct sim_syncers *all, const struct syncer *m)
 {
 	const struct synced_version *wanted = find_newest_good(all), *head = find_head(all);
 	const struct sync_report *r = &m->stored;
 	const struct synced_version *own = syncers_model_find(&all->model, r->good.id);
+
+	if (head == NULL || (m->turns == 0 && sync_report_failure(r, head->id) != NULL))
+		return NULL;
+	if (m->turns == 0 || wanted == head)
+		return own == head ? NULL : "a host lacks the present version";
+	if (own != NULL && has_failed_anywhere(all, own->id) && r->settled.id != 0 &&
+	    sync_report_failure(r, r->settled.id) == NULL && !synced_may_outlive_failure(own))
+		return "a host keeps a rejected version";
+	if (wanted == NULL || r->good.seen >= wanted->began ||
+	    (reports_lost_version(&all->model, m) && EXCUSED(HISTORY_LACKS_PASSED_VERSION)))
+		return NULL;
+	return "a host lacks the newest version that has passed";
+}
+
+static const char *find_lag(const struct sim_syncers *all, const struct syncer *m)
+{
+	const struct sync_report *r = &m->stored;
+	const char *lag;
 
 	if (!m->is_idle || r->testing.id != 0)
 		return "a host is busy";
@@ -267,23 +296,11 @@ static const char *find_lag(const struct sim_syncers *all, const struct syncer *
 	if (m->service.sick_until_us > all->model.sim->now_us ||
 	    (r->health == SYNC_HEALTHY) != service_works(&m->service))
 		return "a host has not noticed the state of its service";
-	if (r->health != SYNC_HEALTHY || has_lasting_damage(all))
+	lag = find_wrong_version(all, m);
+	if (lag == NULL || (r->health != SYNC_HEALTHY && EXCUSED(SICK_HOST_CANNOT_TEST)) ||
+	    (has_lasting_damage(all) && EXCUSED(DAMAGED_HOST_KEEPS_TURN)))
 		return NULL;
-	if (head == NULL || (m->turns == 0 && sync_report_failure(r, head->id) != NULL))
-		return NULL;
-	if (m->turns == 0 || wanted == head)
-		return own == head ? NULL : "a host lacks the present version";
-	if (own != NULL && own->attempts == 1 && !own->was_settled &&
-	    has_failed_anywhere(all, own->id) && r->settled.id != 0 &&
-	    sync_report_failure(r, r->settled.id) == NULL)
-		return "a host keeps a rejected version";
-	for (size_t i = 0; i < all->model.n_names; i++)
-		if (all->model.names[i].writer == m &&
-		    strstr(all->model.names[i].report.problem, "no longer has") != NULL)
-			return NULL;
-	if (wanted == NULL || r->good.seen >= wanted->began)
-		return NULL;
-	return "a host lacks the newest version that has passed";
+	return lag;
 }
 
 static const char *find_first_lag(const struct sim_syncers *all)
@@ -323,7 +340,8 @@ static bool forget_unused_name(struct sim_syncers *all)
 		struct sync_host *h = sync_board_find(&model->board, n->name);
 
 		if (h == NULL || sync_host_is_up(h) ||
-		    !(sync_host_uses_turn(h) || sync_host_is_unknown(h)))
+		    !(sync_host_uses_turn(h) || sync_host_is_unknown(h)) ||
+		    !EXCUSED(DAMAGED_HOST_KEEPS_TURN))
 			continue;
 		sim_trace(model->sim, "sync: a person forgets %s", h->name);
 		syncers_model_forget(model, n);
@@ -346,7 +364,9 @@ static void begin_last_version(struct sim_syncers *all)
 		is_settled &= m->stored.good.id != 0 && m->stored.good.id == m->stored.settled.id &&
 		              m->stored.health == SYNC_HEALTHY;
 	/* A sickness that begins during a rollout, or just after a rollback, looks like damage, and blocks the others. */
-	all->needs_cure = choice == 0 || !is_settled || all->hosts[1].stored.suspect != 0;
+	all->needs_cure = (choice == 0 && EXCUSED(SICK_HOST_CANNOT_TEST)) ||
+	                  ((!is_settled || all->hosts[1].stored.suspect != 0) &&
+	                   EXCUSED(DAMAGED_HOST_KEEPS_TURN));
 	for (unsigned i = 1; i < all->n; i++)
 		if (choice == 0 || (choice == 1 && i == 1))
 			all->hosts[i].service.sick_until_us = UINT64_MAX;
@@ -384,7 +404,10 @@ static void start_syncers(struct sim_load *load)
 {
 	struct sim *s = load->sim;
 	struct sim_syncers *all = s->syncers = mem_zalloc(sizeof(*all));
-	const uint64_t crash_permille = s->plan.slow_entries != 0 ? 0 : rng_below(&s->rng, 12);
+	const uint64_t crash_permille =
+	        s->plan.slow_entries != 0 && EXCUSED(SLOW_ENTRIES_RUN_ALONE)
+	                ? 0
+	                : max_u64(rng_below(&s->rng, 12), s->plan.host_fault / 3);
 
 	all->n = (unsigned)rng_between(&s->rng, 3, SYNCERS_MAX);
 	all->model.sim = s;

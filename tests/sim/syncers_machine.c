@@ -47,7 +47,11 @@ static bool survives(struct syncer *m, uint64_t us)
 
 static int use_disk(struct syncer *m, struct rfs_err *err)
 {
-	if (survives(m, 2000) && !sim_chance(m->host->sim, m->crash_permille / 2))
+	/* More errors hit the switch away from a version that is being tested. */
+	const uint64_t permille =
+	        m->is_stuck && m->shows_trial ? m->crash_permille * 8 : m->crash_permille / 2;
+
+	if (survives(m, 2000) && !sim_chance(m->host->sim, permille))
 		return 0;
 	return rfs_err_set(err, -EIO, "the disk has failed");
 }
@@ -119,6 +123,30 @@ static struct sync_cluster cluster_of(struct syncer *m)
 	return (struct sync_cluster){ask_cluster, m, m->host->is_author};
 }
 
+static void ask_slowly(void *syncer, struct sync_call *calls, size_t n)
+{
+	if (calls->op.kind == FS_OP_READDIR)
+		(void)survives(syncer, 60000);
+	ask_cluster(syncer, calls, n);
+}
+
+static void check_listing(const struct syncer *m, const struct sync_tree *t)
+{
+	if (syncers_model_find(m->model, t->version.id) == NULL)
+		sim_fail(m->host->sim, "%s has listed a mix of versions", m->host->name);
+}
+
+/* The agent discards a listing when its watch reports a change. The listing must also be right if the watch is late. */
+static void list_without_watch(struct syncer *m)
+{
+	const struct sync_cluster cluster = {ask_slowly, m, m->host->is_author};
+	struct sync_tree t = {0};
+
+	if (sync_tree_scan(&cluster, SYNCED_DIR, &t, NULL) == 0)
+		check_listing(m, &t);
+	sync_tree_free(&t);
+}
+
 /* ---- the disk ---- */
 
 static struct synced_copy *find_copy(struct syncer *m, uint64_t number)
@@ -180,19 +208,21 @@ static int make_copy(void *syncer, uint64_t number, const struct sync_tree *t, s
 	struct syncer *m = syncer;
 	const struct sync_cluster cluster = cluster_of(m);
 	struct synced_copy *c = find_copy(m, 0);
-	const struct synced_version *v;
 	int rc = use_disk(m, err);
 
 	if (rc != 0)
 		return rc;
 	if (c == NULL || find_copy(m, number) != NULL)
 		sim_fail(m->host->sim, "%s has not removed an old copy", m->host->name);
+	check_listing(m, t);
 	*c = (struct synced_copy){.number = number};
 	rc = sync_tree_read(&cluster, t, write_piece, c, err);
+	if (sim_chance(m->host->sim, 150))
+		list_without_watch(m);
 	rc = rc == 0 ? use_disk(m, err) : rc;
 	c->is_whole = rc == 0;
-	v = syncers_model_find(m->model, t->version.id);
-	if (rc == 0 && (v == NULL || !synced_are_equal(&v->files, &c->files)))
+	if (rc == 0 &&
+	    !synced_are_equal(&syncers_model_find(m->model, t->version.id)->files, &c->files))
 		sim_fail(m->host->sim, "%s has copied a mix of versions", m->host->name);
 	m->host->sim->totals.sync_from_history += rc == 0 && t->at != 0;
 	return rc;
@@ -309,9 +339,9 @@ static bool run_check(struct syncer *m, struct synced_copy *c, uint64_t id)
 	const bool is_urgent = syncers_model_is_urgent(m->model, &c->files);
 
 	m->has_tested = true;
-	if (m->turns > 0 && !m->was_sick)
+	if (m->turns > 0 && !(m->was_sick && EXCUSED(SICK_HOST_CANNOT_TEST)))
 		syncers_model_note_test(m->model, m->number, id);
-	if (m->was_sick && !c->has_passed)
+	if (m->was_sick && !c->has_passed && EXCUSED(SICK_HOST_CANNOT_TEST))
 		c->has_passed = c->is_untested =
 		        is_urgent || m->model->passed[c->files.at[0].serial];
 	m->is_exempt |=
@@ -388,10 +418,10 @@ static void check_service(struct syncer *m)
 {
 	const struct synced_copy *c = get_whole_copy(m, m->shown);
 
-	if (m->is_stuck || m->is_dead || m->stored.testing.id != 0 || m->service.is_wrecked ||
-	    c->is_untested)
+	if (m->is_dead || m->stored.testing.id != 0 ||
+	    (c->has_passed && synced_are_equal(&c->files, &m->service.loaded)))
 		return;
-	if (!c->has_passed || !synced_are_equal(&c->files, &m->service.loaded))
+	if (!(m->is_stuck && EXCUSED(DISK_ERROR_STOPS_ROLLBACK)))
 		sim_fail(m->host->sim,
 		         "outside a test, the service of %s has no version that has passed",
 		         m->host->name);
@@ -470,7 +500,8 @@ static void run_agent(void *syncer)
 
 	if (m->has_rebooted && m->stored.good_copy != 0) {
 		(void)sync_agent_run(&settings, &m->stored, &err);
-		if (!m->is_stuck && !m->is_dead && !get_whole_copy(m, m->shown)->has_passed)
+		if (!m->is_dead && !get_whole_copy(m, m->shown)->has_passed &&
+		    !(m->is_stuck && EXCUSED(DISK_ERROR_STOPS_ROLLBACK)))
 			sim_fail(m->host->sim, "%s boots with files that have not passed",
 			         m->host->name);
 		syncer_start_service(m);
@@ -524,7 +555,7 @@ void syncer_crash(struct syncer *m)
 		m->is_running = false;
 	}
 	host_switch_off(m->host);
-	if (m->has_rebooted && m->machine != 0 && sim_chance(s, 300)) {
+	if (m->has_rebooted && sim_chance(s, 300)) {
 		sim_trace(s, "%s: loses its copies", m->host->name);
 		*m = (struct syncer){m->host,    m->model,          m->number,
 		                     m->turns,   m->crash_permille, m->machine,

@@ -18,7 +18,7 @@ struct syncer {
 	struct syncers_model *model;
 	unsigned number, turns;
 	uint64_t crash_permille;
-	uint64_t machine; /* 0: it has no id, and never loses its disk */
+	uint64_t machine; /* 0: it has no id */
 	struct sim_service service;
 	bool stays_down;
 

@@ -17,6 +17,11 @@ bool synced_are_equal(const struct synced_files *a, const struct synced_files *b
 	return memcmp(a, b, sizeof(*a)) == 0;
 }
 
+bool synced_may_outlive_failure(const struct synced_version *v)
+{
+	return (v->attempts != 1 || v->was_settled) && EXCUSED(ONLY_FIRST_ROLLOUT_MUST_STOP);
+}
+
 struct synced_version *syncers_model_find(const struct syncers_model *m, uint64_t id)
 {
 	for (size_t i = m->n; i-- > 0;)
@@ -145,13 +150,15 @@ static void note_deleted_reports(struct syncers_model *m)
 /* A host's clock can run a tenth fast, or jump. */
 static void note_lost_reports(struct syncers_model *m, const struct synced_name *claimer)
 {
-	const bool has_waited = m->wiped_us != 0 &&
-	                        (m->sim->now_us >= m->wiped_us + SYNCER_REPAIR_MS * 900ull ||
-	                         claimer->writer == NULL || claimer->writer->host->jumped_us != 0 ||
-	                         !claimer->writer->has_tested);
+	const bool has_waited =
+	        m->wiped_us != 0 &&
+	        (m->sim->now_us >= m->wiped_us + SYNCER_REPAIR_MS * 900ull ||
+	         claimer->writer == NULL || claimer->writer->host->jumped_us > HOST_FIRST_US ||
+	         !claimer->writer->has_tested);
 
 	for (struct synced_name *n = m->names; n < m->names + m->n_names; n++)
-		if (n->is_deleted && (has_waited || (m->wiped_us == 0 && !n->was_needed)))
+		if (n->is_deleted && (has_waited || (m->wiped_us == 0 && !n->was_needed)) &&
+		    EXCUSED(ROLLOUT_LIMIT_HAS_CONDITIONS))
 			syncers_model_forget(m, n);
 }
 
@@ -170,18 +177,19 @@ static void check_claim(const struct syncers_model *m, const struct sync_host *h
 		if (o == h || o->report.turns == 0)
 			continue;
 		others += tested != NULL && runs && !tested->is_urgent;
-		if (v->attempts == 1 && !v->was_settled &&
-		    (sync_report_failure(&o->report, v->id) != NULL || (tested == v && !runs)))
+		if ((sync_report_failure(&o->report, v->id) != NULL || (tested == v && !runs)) &&
+		    !synced_may_outlive_failure(v))
 			sim_fail(m->sim, "%s takes a turn after the version has failed on %s",
 			         h->name, o->name);
 	}
 	for (const struct synced_name *n = m->names; n < m->names + m->n_names; n++)
-		if (n->is_deleted && n->was_needed && v->attempts == 1 && !v->was_settled &&
-		    h->report.health != SYNC_BROKEN &&
-		    sync_report_failure(&n->report, v->id) != NULL)
+		if (n->is_deleted && n->was_needed && h->report.health != SYNC_BROKEN &&
+		    sync_report_failure(&n->report, v->id) != NULL &&
+		    !synced_may_outlive_failure(v))
 			sim_fail(m->sim, "%s takes a turn because the report of %s was deleted",
 			         h->name, n->name);
-	if (others >= m->turns && !v->is_urgent && h->report.health != SYNC_BROKEN)
+	if (others >= m->turns && !((v->is_urgent || h->report.health == SYNC_BROKEN) &&
+	                            EXCUSED(ROLLOUT_LIMIT_HAS_CONDITIONS)))
 		sim_fail(m->sim, "%s takes a turn beside %u other hosts", h->name, others);
 	m->sim->totals.sync_turns++;
 }
@@ -208,10 +216,9 @@ static void check_report(struct syncers_model *m, const struct sync_host *h)
 	for (size_t k = 0; k < r->n_failures; k++)
 		syncers_model_find(m, r->failures[k].id)->has_failed = true;
 	if (r->testing.id != 0 && r->testing.id != old->testing.id &&
-	    (failure == NULL || failure->index != r->test_index) && old->instance != 0) {
+	    (failure == NULL || failure->index != r->test_index)) {
 		note_lost_reports(m, n);
-		if (failure == NULL)
-			check_claim(m, h);
+		check_claim(m, h);
 	}
 	m->sim->totals.sync_broken += r->health == SYNC_BROKEN && old->health != SYNC_BROKEN;
 	m->sim->totals.sync_late_failures += failure != NULL && r->testing.id == old->good.id;
@@ -256,9 +263,11 @@ void syncers_model_note_test(struct syncers_model *m, unsigned host, uint64_t id
 {
 	struct synced_version *v = syncers_model_find(m, id);
 	const unsigned n = (unsigned)__builtin_popcount(v->loaders |= 1U << host);
+	const enum synced_flaw flaw = v->files.at[0].flaw;
 
-	if (v->files.at[0].fails_on == ALL_SYNCERS && v->files.at[0].flaw < FLAW_CUTS &&
-	    !syncers_model_is_urgent(m, &v->files) && n > m->turns * v->attempts)
+	if (v->files.at[0].fails_on == ALL_SYNCERS && n > m->turns * v->attempts &&
+	    !((flaw == FLAW_VERY_LATE || flaw == FLAW_CUTS) && EXCUSED(CANARY_MISSES_FLAW)) &&
+	    !(syncers_model_is_urgent(m, &v->files) && EXCUSED(ROLLOUT_LIMIT_HAS_CONDITIONS)))
 		sim_fail(m->sim, "%u hosts have loaded a version that fails, with %u turns", n,
 		         m->turns);
 }

@@ -63,6 +63,8 @@ struct synced_version *syncers_model_find(const struct syncers_model *m, uint64_
 bool syncers_model_is_urgent(const struct syncers_model *m, const struct synced_files *files);
 /* Call this when a person gives a host up, or its report is lost. */
 void syncers_model_forget(struct syncers_model *m, struct synced_name *name);
+/* Whether hosts may use `v` although it has failed on some host. */
+bool synced_may_outlive_failure(const struct synced_version *v);
 bool synced_are_equal(const struct synced_files *a, const struct synced_files *b);
 void syncers_model_free(struct syncers_model *m);
 

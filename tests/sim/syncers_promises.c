@@ -7,15 +7,18 @@
 
 void syncers_check_damage(const struct syncers_model *model, const struct syncer *at_risk)
 {
-	unsigned damaged = 0;
+	unsigned damaged = 0, exempt = 0;
 
 	for (unsigned i = 0; i < model->n_hosts; i++) {
 		const struct syncer *m = &model->hosts[i];
 
-		if (m->turns > 0 && !m->is_exempt &&
-		    (m == at_risk || service_is_damaged(&m->service)))
+		if (m->turns > 0 && (m == at_risk || service_is_damaged(&m->service)))
 			damaged |= 1U << i;
+		exempt |= (unsigned)m->is_exempt << i;
 	}
+	if ((unsigned)__builtin_popcount(damaged) > model->turns &&
+	    EXCUSED(ROLLOUT_LIMIT_HAS_CONDITIONS))
+		damaged &= ~exempt;
 	if ((unsigned)__builtin_popcount(damaged) > model->turns)
 		sim_fail(model->sim, "changes damage or risk the hosts %#x at once, with %u turns",
 		         damaged, model->turns);
@@ -24,7 +27,7 @@ void syncers_check_damage(const struct syncers_model *model, const struct syncer
 void syncers_check_kept(const struct syncer *m, const struct synced_files *files)
 {
 	if (m->turns > 0 && service_has_flaw(&m->service, files, FLAW_LATE) &&
-	    !syncers_model_is_urgent(m->model, files))
+	    !(syncers_model_is_urgent(m->model, files) && EXCUSED(ROLLOUT_LIMIT_HAS_CONDITIONS)))
 		sim_fail(m->host->sim,
 		         "host %u keeps a version that fails within the canary's time", m->number);
 }
@@ -40,8 +43,8 @@ static bool is_shown_ok(const struct syncer *m)
 
 void syncers_check_shown(struct syncer *m, uint64_t us)
 {
-	if ((service_works(&m->service) && !m->is_edited && !m->runs_edit) || m->has_no_answer ||
-	    !is_shown_ok(m))
+	if ((service_works(&m->service) && !m->is_edited && !m->runs_edit) || !is_shown_ok(m) ||
+	    (m->has_no_answer && EXCUSED(SYNCER_CANNOT_REPORT)))
 		m->falsely_ok_us = 0;
 	else if ((m->falsely_ok_us += us) > SHOWN_OK_US)
 		sim_fail(m->host->sim,

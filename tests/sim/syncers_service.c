@@ -62,5 +62,6 @@ bool service_works(const struct sim_service *v)
 bool service_is_damaged(const struct sim_service *v)
 {
 	return v->is_down || suffers(v, FLAW_HEALTH) || suffers(v, FLAW_LATE) ||
-	       suffers(v, FLAW_CUTS);
+	       suffers(v, FLAW_CUTS) ||
+	       (suffers(v, FLAW_VERY_LATE) && !EXCUSED(CANARY_MISSES_FLAW));
 }

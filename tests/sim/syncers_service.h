@@ -14,8 +14,7 @@ enum synced_flaw {
 	FLAW_DIES,   /* the reload succeeds, and then the unit fails */
 	FLAW_WRECKS, /* the same, and it cannot start until a person or a cure repairs it */
 	FLAW_CUTS,   /* the service works, but the host has no network */
-	/* These two affect all hosts: */
-	FLAW_LATE,      /* the service stops working within the time of the first test */
+	FLAW_LATE,   /* the service stops working within the time of the first test, on all hosts */
 	FLAW_VERY_LATE, /* or after it; no limit is promised for such a version */
 	FLAWS
 };

@@ -1,0 +1,18 @@
+/* See client_errors.h. */
+#include "client_errors.h"
+
+bool client_errors_allow_outage(const struct sim *s, bool has_cause)
+{
+	return (has_cause || s->has_had_fault ||
+	        s->plan.errand_every_us + s->plan.slow_entries != 0) &&
+	       EXCUSED(ANY_FAULT_EXPLAINS_TIMEOUT);
+}
+
+bool client_errors_allow_no_space(const struct sim *s)
+{
+	const struct sim_plan *p = &s->plan;
+	const uint64_t shortages = p->weights[FAULT_FULL] + p->weights[FAULT_QUOTA] + p->short_us +
+	                           p->pool + p->shrinks + p->full_witness;
+
+	return shortages != 0 && EXCUSED(ANY_SHORTAGE_EXPLAINS_NO_SPACE);
+}
