@@ -70,8 +70,7 @@ static void freeze_node(struct sim_node *v)
 	}
 	if (v->absent && !v->has_started)
 		admin_switch_off(v, MACHINE_BLANK);
-	else if (!v->up || v->dying || v->disk_faulty ||
-	         (v->is_old && EXCUSED(ADMIN_ENDS_UPGRADES)))
+	else if (!v->up || v->dying || v->disk_faulty)
 		admin_switch_off(v, MACHINE_OFF);
 	v->lost = false;
 	memfs_heal(v->disk);
@@ -91,7 +90,6 @@ static void freeze_faults(struct sim *s)
 		sim_note_fault(s, &s->plan.links);
 	admin_begin(s);
 	s->admin->cuts_stall = s->admin->rng.s % 4 == 0;
-	s->is_unwatched |= EXCUSED(ADMIN_DESTROYS_MAJORITIES);
 	FOR_EACH_NODE (s, v)
 		freeze_node(v);
 	rollbacks_free(s);
@@ -170,11 +168,7 @@ static void add_faults(struct sim *s, const struct sim_node *keeper)
 		(void)admin_write(s, rng_below(r, 700000), true);
 	}
 	(void)admin_write(s, 500000, true);
-	/* A node notices that its idle disk hangs only if it probes the disk, and only after the next probe. */
-	FOR_EACH_NODE (s, v)
-		if (v->hung_until > s->now_us && !v->disk_busy && s->plan.idle_disks == 0 &&
-		    EXCUSED(UNPROBED_DISK_DOES_NOT_HANG))
-			v->hung_until = 0;
+	/* A node notices that its idle disk hangs only after the next probe. */
 	admin_wait(s, ADMIN_SETTLE_US + s->plan.idle_disks * DISK_CHECK_MS * 1000);
 }
 

@@ -249,6 +249,7 @@ static const struct condition {
         {"doctor there shows no way to this side", is_named_host_unaware},
         {"doctor says the same afterwards", still_serves},
         {"it says that node", has_new_incarnation},
+        {"that log does not say so", has_found_nothing},
         {"there is still no leader", has_no_leader},
         {"that node cannot be repaired", NULL},
         /* With the next three conditions, doctor advises a restart as a mere guess. No simulated fault needs such a
@@ -743,6 +744,15 @@ static bool has_final_role(const struct raft_conf *conf, raft_id id)
 	       (raft_conf_is_member(conf, id) && !raft_conf_member(conf, id)->promote);
 }
 
+/* A new node that has just caught up causes no warning, although it has no vote yet. */
+static void await_promotions(struct sim *s)
+{
+	FOR_EACH_NODE (s, v)
+		if (admin_find_leader(s) != NULL &&
+		    !has_final_role(&admin_find_leader(s)->conf_now, v->id))
+			admin_wait(s, PAUSE_US);
+}
+
 static void check_no_fault_is_left(struct sim *s)
 {
 	const struct sim_node *leader = admin_find_leader(s);
@@ -767,15 +777,11 @@ void admin_follow_advice(struct sim *s)
 		        .on = admin_host_of(on)->state == MACHINE_ON ? on : admin_choose_host(s)};
 		const bool has_problem = solve_first_problem(&w);
 
-		/* A host may know nothing of the other side, so the administrator makes a round from time to time. */
-		FOR_EACH_NODE (s, v)
-			if (s->n_splits > 0 && visits % 16 == 15 &&
-			    EXCUSED(DOCTOR_MISSES_THE_OTHER_SIDE))
-				visit_host(&w, v);
 		referrals |= w.referrals;
 		next = take_referral(s, &referrals);
 		if (next == NULL && !has_problem && !add_one_host(w.on) &&
 		    (next = admin_find_warning(s)) == NULL) {
+			await_promotions(s);
 			check_no_fault_is_left(s);
 			return;
 		}

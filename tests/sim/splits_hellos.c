@@ -82,6 +82,5 @@ bool splits_take_hello_reply(struct sim_node *from, const struct sim_node *to)
 	if (!node_is_witness(to) &&
 	    (to->recovery.last.index != 0 || shows_recovery(from, to, side_term)))
 		replica_hear_of_recovery(from->replica, to->id, node_address(to), &to->recovery);
-	return !splits_is_revoked(from) ||
-	       (s->n_splits == 0 && s->admin == NULL && EXCUSED(REVOKED_NODE_KEEPS_CONNECTING));
+	return !splits_is_revoked(from);
 }

@@ -250,6 +250,13 @@ void advise_doctor_on(struct diagnosis *d, const struct survey_node *n)
 	                 n->reachable ? "" : "; if that host is off, start it");
 }
 
+void advise_doctor_elsewhere(struct diagnosis *d)
+{
+	for (size_t i = 0; i < d->n_sorted; i++)
+		if (facts_own_node(d->facts, d->sorted[i]->at.id) == NULL)
+			advise_doctor_on(d, d->sorted[i]);
+}
+
 void advise_opening_port(struct diagnosis *d, const struct survey_node *n)
 {
 	report_explained(d->report, SHELL_LITERAL("nft list ruleset"),
@@ -356,15 +363,18 @@ static bool has_two_servers(const struct diagnosis *d)
 	return servers >= 2;
 }
 
-void advise_second_server(struct diagnosis *d, const struct node_facts *node)
+void advise_before_adding(struct diagnosis *d, const struct node_facts *node)
 {
+	if (d->survey != NULL &&
+	    refusal_of_rebuild(d->survey, node->at.id, &(struct rfs_err){0}) != 0)
+		advise_doctor_elsewhere(d);
 	if (!has_two_servers(d) && (node->at.is_witness || d->facts->host.is_witness))
 		report_task(d->report, ADVICE_TWO_SERVERS);
 }
 
 void advise_rebuild(struct diagnosis *d, const struct node_facts *node)
 {
-	advise_second_server(d, node);
+	advise_before_adding(d, node);
 	if (d->facts->has_record) {
 		advise_host_command(d, SHELL_LITERAL("raftctl rebuild"),
 		                    "gets a copy from the other nodes");

@@ -81,8 +81,9 @@ void advise_rejoining(struct diagnosis *d);
 void advise_freeing_id(struct diagnosis *d);
 /* Advise `raftctl rejoin` in place of the following steps, if `condition` holds. */
 void advise_rejoining_instead(struct diagnosis *d, const char *condition);
-/* If `node` is a witness that the cluster would refuse to add, advise adding a server first. */
-void advise_second_server(struct diagnosis *d, const struct node_facts *node);
+void advise_doctor_elsewhere(struct diagnosis *d);
+/* Advise what the cluster needs before it can add `node`: a working majority, and two servers for a witness. */
+void advise_before_adding(struct diagnosis *d, const struct node_facts *node);
 void advise_restore(struct diagnosis *d);
 
 #endif

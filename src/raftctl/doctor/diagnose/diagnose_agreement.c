@@ -375,7 +375,8 @@ static void report_outsider(struct diagnosis *d)
 	const struct facts *f = d->facts;
 	const struct wire_status *members = survey_membership(f->survey);
 
-	report_add(d->report, FINDING_PROBLEM,
+	/* Without a quorum, this side cannot take that node back, so the quorum comes first. */
+	report_add(d->report, d->has_quorum ? FINDING_PROBLEM : FINDING_WARNING,
 	           "a takeover or 'raftctl recover' has left out node %llu, but a node still runs "
 	           "at its address, "
 	           "and may belong to a second cluster",

@@ -377,9 +377,7 @@ static void advise_examining_nodes(struct diagnosis *d)
 
 	for (size_t i = 0; i < f->n_nodes; i++)
 		advise_log(d, &f->nodes[i].unit, "raftd");
-	for (size_t i = 0; i < d->n_sorted; i++)
-		if (facts_own_node(f, d->sorted[i]->at.id) == NULL)
-			advise_doctor_on(d, d->sorted[i]);
+	advise_doctor_elsewhere(d);
 	if (d->n_sorted == 0 && f->n_nodes == 0)
 		advise_doctor(d, "on a host with a node");
 	report_only_if(d->report, "no log and no other host names a cause");

@@ -128,6 +128,8 @@ static void advise_new_data(struct diagnosis *d, const struct node_facts *node, 
 		report_only_if(d->report, "it says that node %llu has lost its data",
 		               ull(node->at.id));
 		advise_rebuild(d, node);
+		report_only_if(d->report, "that log does not say so");
+		advise_doctor_elsewhere(d);
 	}
 	d->explains_no_quorum = true;
 }

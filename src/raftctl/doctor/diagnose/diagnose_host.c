@@ -325,9 +325,7 @@ static void report_refusal(struct diagnosis *d, const struct survey_node *by)
 		        d->report,
 		        "if the cluster was restored, only type its 'raftctl join' command here");
 	report_explained(d->report, SHELL_LITERAL("raftctl cert list"), "on %s", by->at.host);
-	for (size_t i = 0; i < d->n_sorted; i++)
-		if (facts_own_node(d->facts, d->sorted[i]->at.id) == NULL)
-			advise_doctor_on(d, d->sorted[i]);
+	advise_doctor_elsewhere(d);
 	advise_if_any_running(d);
 	report_only_if(d->report, "the cluster works there, and the list lacks this host, %s",
 	               d->facts->host.name);
@@ -344,7 +342,7 @@ static void report_former_member(struct diagnosis *d, const struct node_facts *n
 		advise_rebuild(d, node);
 		return;
 	}
-	advise_second_server(d, node);
+	advise_before_adding(d, node);
 	report_explained(d->report, SHELL_LITERAL("raftctl member list"),
 	                 "then add the node, or stop it");
 }
