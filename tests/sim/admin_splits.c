@@ -1,4 +1,5 @@
 /* The commands that open and close a split: takeover, rejoin, merge and `split close`. */
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/client/health/refusals.h"
@@ -111,6 +112,14 @@ static void decode_roster(struct roster *r, struct store *store)
 	(void)roster_decode(r, stored.data, stored.len, &(struct rfs_err){0});
 }
 
+static void remove_quotas(struct sim *s)
+{
+	for (const struct sim_load *l = s->loads; l < s->loads + SIM_LOADS; l++)
+		if (l->dir != NULL)
+			propose_at_leaders(
+			        s, &(struct fs_op){FS_OP_QUOTA_SET, .quota = {fs_str_of(l->dir)}});
+}
+
 static int run_merge(struct sim *s, struct merge *m)
 {
 	int rc = merge_decide(m);
@@ -123,6 +132,8 @@ static int run_merge(struct sim *s, struct merge *m)
 		rc = merge_write_receipt(m);
 	sim_trace(s, "raftctl: the merge after %llu has %zu steps and %zu conflicts: %d",
 	          ull(m->common), m->trees.n_steps, m->conflicts.n, rc);
+	if (rc == -EDQUOT && EXCUSED(ADMIN_REMOVES_QUOTAS))
+		remove_quotas(s);
 	for (size_t i = 0; rc == 0 && i < m->conflicts.n; i++)
 		admin_accept_conflict(s, m->backup.ctx, m->conflicts.at[i]);
 	return rc;

@@ -7,9 +7,16 @@
 #include "../../../client/health/warnings.h"
 #include "advice.h"
 
+/* A new member also calls itself removed while it applies the configurations from before its addition. */
 static bool is_removed(const struct survey_node *n)
 {
-	return strcmp(n->status.role, "removed") == 0;
+	const struct wire_status *st;
+
+	if (strcmp(n->status.role, "removed") != 0)
+		return false;
+	st = view_members(n->survey);
+	return n->status.split.has_stopped || survey_member_of(st, n->at.id) == NULL ||
+	       st->conf_index <= n->status.conf_index;
 }
 
 static bool has_data(const struct survey_node *n)
