@@ -39,8 +39,15 @@ static bool has_newer_authority(const struct sim_node *v, const struct sim_node 
 
 static bool has_roster_ahead(const struct sim_node *v)
 {
-	return v->seen.durable != NULL && v->sim->certs != NULL &&
-	       cert_host_of(v)->roster.version > v->seen.durable->pos.index;
+	const struct roster *applied, *used;
+
+	if (!facts_node_runs(v) || v->sim->certs == NULL ||
+	    store_applied(v->store).index != raft_get_status(v->raft).last.index)
+		return false;
+	applied = trust_applied(v->replica->trust);
+	used = trust_in_use(v->replica->trust);
+	return used->generation != applied->generation ? used->generation > applied->generation
+	                                               : used->version > applied->version;
 }
 
 static bool has_roster_of_side(const struct sim_node *v, const struct sim_node *other)
