@@ -187,13 +187,15 @@ void backup_list_select_expired(struct backup_list *list, const struct backup_na
                                 uint64_t keep)
 {
 	bool has_confirmed = !made->without_majority;
-	uint64_t kept = 1;
+	uint64_t kept = 1, kept_future = 0;
 	size_t n = 0;
 
 	for (size_t i = 0; i < list->n; i++) {
 		const struct backup_name old = list->at[i];
 
 		if (strcmp(old.text, made->text) == 0)
+			continue;
+		if (old.is_future && !old.has_index && kept_future++ < keep)
 			continue;
 		if (kept++ >= keep && (has_confirmed || old.without_majority))
 			list->at[n++] = old;

@@ -56,7 +56,9 @@ size_t backup_list_count_foreign(const struct backup_list *list, const struct ba
 /* Remove the backups of other hosts and clusters from `list`, keeping those whose names contain `maker`. */
 void backup_list_select_maker(struct backup_list *list, const char *maker);
 /* Reduce `list`, which must be sorted newest first, to the backups that must be deleted so that `keep` remain. Two are
- * never selected: the new backup `made`, and the newest one that a majority of the nodes has confirmed. */
+ * never selected: the new backup `made`, and the newest one that a majority of the nodes has confirmed.
+ *
+ * Up to `keep` more remain if they have a date in the future and no index: they are the newest if the clock is behind. */
 void backup_list_select_expired(struct backup_list *list, const struct backup_name *made,
                                 uint64_t keep);
 
