@@ -2,6 +2,7 @@
 #include "node_priv.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include "../tls/authority.h"
 #include "../tls/host_files.h"
@@ -61,6 +62,16 @@ static void disconnect(void *ctx, const struct roster_host *h)
 
 /* ---- the certificate of this host ---- */
 
+static void use_date(void *ctx, int64_t date_s)
+{
+	tls_managed_use_date(((struct node *)ctx)->tls, date_s);
+}
+
+static int64_t load_date(void *ctx)
+{
+	return tls_managed_load_date(((const struct node *)ctx)->tls);
+}
+
 static const char *get_own_key(void *ctx)
 {
 	return tls_managed_key(((const struct node *)ctx)->tls);
@@ -85,13 +96,41 @@ static void sign_report(void *ctx, const void *p, size_t n, char signature[ROSTE
 
 static int create_authority(void *ctx, struct authority *a, struct rfs_err *err)
 {
-	return authority_create(a, ((const struct node *)ctx)->config.name, err);
+	const struct node *n = ctx;
+
+	return authority_create(a, n->config.name, tls_managed_date_s(n->tls), err);
 }
 
 static int sign_cert(void *ctx, const struct authority *a, const struct roster_host *h,
                      char cert[ROSTER_PEM_BYTES], struct rfs_err *err)
 {
-	return authority_sign(a, ((const struct node *)ctx)->config.name, h, cert, err);
+	const struct node *n = ctx;
+
+	return authority_sign(a, n->config.name, tls_managed_date_s(n->tls), h, cert, err);
+}
+
+static bool is_present_key(const struct node *n, const char *key)
+{
+	struct authority a;
+
+	memcpy(a.cert, tls_managed_roster(n->tls)->authority, sizeof(a.cert));
+	(void)snprintf(a.key, sizeof(a.key), "%s", key);
+	return authority_can_sign(&a);
+}
+
+/* Use the saved proof. If there is none, make it from `key`, which may be "". */
+static void load_proof(struct node *n, const char *key)
+{
+	char *proof = n->identity.hello.voter_proof;
+	struct rfs_err err = {0};
+
+	host_files_read_proof(n->config.tls.managed, proof);
+	if (proof[0] != '\0')
+		return;
+	voter_proof_make(key, get_own_key(n), proof);
+	if (is_present_key(n, key) &&
+	    host_files_write(n->config.tls.managed, HOST_PROOF_FILE, proof, &err) != 0)
+		log_warn("cannot save the proof that this node is a voter: %s", err.msg);
 }
 
 static void load_authority_key(void *ctx, char key[ROSTER_PEM_BYTES])
@@ -100,7 +139,7 @@ static void load_authority_key(void *ctx, char key[ROSTER_PEM_BYTES])
 	struct rfs_err err = {0};
 	int rc = host_files_read_ca_key(n->config.tls.managed, key, &err);
 
-	voter_proof_make(key, get_own_key(n), n->identity.hello.voter_proof);
+	load_proof(n, key);
 	if (rc != 0 && rc != -ENOENT)
 		log_warn("this node cannot sign certificates yet: %s", err.msg);
 }
@@ -110,7 +149,7 @@ static void save_authority_key(void *ctx, const char *key)
 	struct node *n = ctx;
 	struct rfs_err err = {0};
 
-	voter_proof_make(key, get_own_key(n), n->identity.hello.voter_proof);
+	load_proof(n, key);
 	if (host_files_write(n->config.tls.managed, HOST_CA_KEY_FILE, key, &err) != 0)
 		log_error("cannot save the key of the authority: %s", err.msg);
 }
@@ -120,6 +159,8 @@ const struct replica_keyring node_keyring = {
         .use_roster = use_roster,
         .is_connected = is_connected,
         .disconnect = disconnect,
+        .use_date = use_date,
+        .load_date = load_date,
         .own_key = get_own_key,
         .needs_cert = needs_cert,
         .use_cert = use_cert,

@@ -157,6 +157,8 @@ static int apply_entry(struct replica *r, const struct raft_entry *e, const stru
 		replica_report_version(r);
 	if (e->kind == RAFT_ENTRY_COMMAND) {
 		core_follow_steady_clock(r->core);
+		if (r->trust != NULL)
+			trust_note_applied(r->trust, cmd->op);
 		space_note_applied(r->space, cmd->op);
 		lingering_note_applied(r->lingering, cmd->op);
 		trimming_note_applied(r->trimming, cmd->op);
@@ -168,12 +170,13 @@ static int apply_entry(struct replica *r, const struct raft_entry *e, const stru
 	return 0;
 }
 
+/* A new roster ends the group, so that a revocation takes effect before the next entry. */
 static bool may_go_on(const struct replica *r, uint64_t work_end)
 {
 	const struct store *store = core_store(r->core);
 
 	return !r->was_mid_entry && !core_is_inactive(r->core) && !store_is_full(store) &&
-	       store_work(store) < work_end;
+	       store_work(store) < work_end && !trust_is_behind_store(r->trust);
 }
 
 static void apply_group(void *replica)
@@ -232,6 +235,8 @@ static bool end_group(struct replica *r)
 {
 	if (r->applier->rc != 0)
 		fail_to_apply(r, &r->applier->err);
+	if (trust_is_behind_store(r->trust) && !core_is_inactive(r->core))
+		trust_follow_store(r->trust);
 	replica_run_postponed(r);
 	return has_to_apply(r);
 }

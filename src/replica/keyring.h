@@ -21,6 +21,10 @@ struct replica_keyring {
 	/* Close all connections from and to the host `h`. */
 	void (*disconnect)(void *ctx, const struct roster_host *h);
 
+	/* Sign and renew certificates by this date from now on (src/roster/known_date.h), and sometimes save it. */
+	void (*use_date)(void *ctx, int64_t date_s);
+	int64_t (*load_date)(void *ctx); /* the saved date; 0: none */
+
 	/* The public key of this host. */
 	const char *(*own_key)(void *ctx);
 	/* Whether this host should ask for a new certificate now (cert_renewal_is_due()). */

@@ -6,6 +6,8 @@
 #include "roster.h"
 
 #define AUTHORITY_RENEW_DAYS 60 /* renew a certificate that expires within this many days */
+/* An authority is valid for ten years before its creation, and for ten years after it. */
+#define AUTHORITY_VALID_S ((int64_t)2 * 3653 * 86400)
 
 /* The certificate and the private key of a certificate authority, as PEM texts. */
 struct authority {

@@ -18,6 +18,7 @@
 #define HOUR_S         3600
 #define CERT_S         ((int64_t)AUTHORITY_CERT_DAYS * 24 * HOUR_S)
 #define FRESH_CERT_S   300 /* a service reports a renewal within this time */
+#define DATES_DIFFER_S 86400 /* covers a clock that is set to a wrong time zone */
 #define PEM_BEGIN      "-----BEGIN "
 
 /* ---- encoding ---- */
@@ -38,6 +39,7 @@ static const struct fields host_fields = FIELDS(host, struct roster_host);
 static const struct field token[] = {
 	[1] = FIELD(hash), FIELD(role), FIELD(expires_s), FIELD(key), FIELD(groups), FIELD(service),
 	[7] = FIELD(uses), FIELD(used), FIELD(ephemeral_s), FIELD(is_witness), FIELD(is_standby),
+	[12] = FIELD(created_s),
 };
 #undef STRUCT
 static const struct fields token_fields = FIELDS(token, struct roster_token);
@@ -493,6 +495,8 @@ static const char *find_token_problem(const struct roster_token *t, const struct
 		return "the token is unknown: it is mistyped, was revoked, or has expired";
 	if (t->expires_s <= now_s)
 		return "the token has expired";
+	if (t->created_s > now_s + DATES_DIFFER_S)
+		return "the token has a date in the future, so a node's clock is or was wrong";
 	if (t->key[0] != '\0' && strcmp(t->key, wish->key) != 0)
 		return "the token was already used by another host";
 	if (wish->address[0] != '\0' && t->role != CERT_NODE)
@@ -635,7 +639,10 @@ int roster_leave(struct roster *r, const char *hash, const char *key, struct rfs
 		return rfs_err_set(err, -EBUSY,
 		                   "cannot undo the join, because node %llu is already a %s. "
 		                   "Run 'raftctl leave'",
-		                   ull(h->node_id), h->has_voted ? "voter" : "standby");
+		                   ull(h->node_id),
+		                   h->has_voted    ? "voter"
+		                   : h->is_standby ? "standby"
+		                                   : "member");
 	if (t != NULL && roster_has_used(h, t)) {
 		t->key[0] = '\0';
 		if (t->used > 0)

@@ -64,7 +64,7 @@ struct roster_host {
 	bool is_witness;
 	bool has_voted; /* the node is or was a voter: see roster_may_know_key() */
 	bool is_standby; /* the node is a standby, or becomes one when it is added */
-	bool has_stood_by; /* the node has had the data as a standby: see roster_may_know_key() */
+	bool has_stood_by; /* the node has had the data as a learner: see roster_may_know_key() */
 	/* Not 0: the node is joining or being rebuilt. Until this time it stays in the roster,
 	 * although it is no member. */
 	int64_t expected_until_s;
@@ -91,6 +91,7 @@ struct roster_token {
 	enum cert_role role;
 	bool is_witness, is_standby; /* with the role CERT_NODE */
 	int64_t expires_s;
+	int64_t created_s; /* 0: not known, as before release 1.2.0 */
 	char key[ROSTER_KEY_BYTES]; /* public key of the host that used the token; "": unused */
 	char groups[ROSTER_GROUPS_BYTES]; /* the host joins these groups when it uses the token */
 	char service[CERT_WORD_MAX + 1];  /* not "": the token is for the service with this name */
@@ -196,7 +197,7 @@ int roster_revoke_token(struct roster *r, const char *id, struct rfs_err *err);
 int roster_join(struct roster *r, const char *hash, const struct roster_host *wish, int64_t now_s,
                 struct rfs_err *err);
 /* Undo the join of the host with this key, if it is listed. If the host has used the token with this
- * hash, the token gets this use back. Error: -EBUSY: the host's node has been a voter, or has caught up as a standby. */
+ * hash, the token gets this use back. Error: -EBUSY: the host's node has been a voter, or has caught up as a learner. */
 int roster_leave(struct roster *r, const char *hash, const char *key, struct rfs_err *err);
 /* Keep a node listed for a few minutes, while it is removed from the members and added again.
  * `index` is the last applied log entry. Errors: those of roster_check_node(). */

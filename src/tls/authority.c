@@ -5,10 +5,10 @@
 #include <openssl/err.h>
 #include "tls_priv.h"
 
-int authority_create(struct authority *a, const char *cluster, struct rfs_err *err)
+int authority_create(struct authority *a, const char *cluster, int64_t now_s, struct rfs_err *err)
 {
 	EVP_PKEY *key = tls_new_key();
-	X509 *cert = tls_sign_ca(cluster, key);
+	X509 *cert = tls_sign_ca(cluster, now_s, key);
 	bool ok = tls_cert_to_pem(cert, a->cert) && tls_key_to_pem(key, a->key);
 
 	X509_free(cert);
@@ -30,8 +30,8 @@ bool authority_can_sign(const struct authority *a)
 	return ok;
 }
 
-int authority_sign(const struct authority *a, const char *cluster, const struct roster_host *h,
-                   char cert[ROSTER_PEM_BYTES], struct rfs_err *err)
+int authority_sign(const struct authority *a, const char *cluster, int64_t now_s,
+                   const struct roster_host *h, char cert[ROSTER_PEM_BYTES], struct rfs_err *err)
 {
 	const struct cert_name name = roster_cert_name(h, cluster);
 	EVP_PKEY *ca_key = tls_key_of_pem(a->key), *key = tls_public_key_of_text(h->key);
@@ -39,7 +39,7 @@ int authority_sign(const struct authority *a, const char *cluster, const struct 
 	bool ok;
 
 	if (ca != NULL && ca_key != NULL)
-		made = tls_sign_cert(&name, AUTHORITY_CERT_DAYS, key, ca, ca_key);
+		made = tls_sign_cert(&name, now_s, AUTHORITY_CERT_DAYS, key, ca, ca_key);
 	ok = tls_cert_to_pem(made, cert);
 	X509_free(made);
 	X509_free(ca);

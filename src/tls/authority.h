@@ -7,11 +7,11 @@
 #include "../roster/cert.h"
 
 /* Error: -EIO. */
-int authority_create(struct authority *a, const char *cluster, struct rfs_err *err);
+int authority_create(struct authority *a, const char *cluster, int64_t now_s, struct rfs_err *err);
 /* Whether a->key is a valid key, and belongs to a->cert. */
 bool authority_can_sign(const struct authority *a);
 /* Issue a certificate for a host. Error: -EIO. */
-int authority_sign(const struct authority *a, const char *cluster, const struct roster_host *h,
+int authority_sign(const struct authority *a, const char *cluster, int64_t now_s, const struct roster_host *h,
                    char cert[ROSTER_PEM_BYTES], struct rfs_err *err);
 /* Sign the key of the authority whose certificate is `next`. Whoever trusts `a` and receives `cert`
  * then also accepts the certificates of `next`. Error: -EIO. */

@@ -110,6 +110,14 @@ static void find_first_expiry(struct tls_context *t, X509_STORE_CTX *v)
 	}
 }
 
+/* The dates of a managed certificate are not checked here, because the clock may be wrong just now. */
+static bool is_own_chain_valid(const struct tls_context *t, X509_STORE_CTX *v)
+{
+	if (t->managed != NULL)
+		X509_STORE_CTX_set_flags(v, X509_V_FLAG_NO_CHECK_TIME);
+	return X509_verify_cert(v) == 1;
+}
+
 static int verify_own_cert(struct tls_context *t, struct rfs_err *err)
 {
 	X509_STORE_CTX *v = X509_STORE_CTX_new();
@@ -121,7 +129,7 @@ static int verify_own_cert(struct tls_context *t, struct rfs_err *err)
 	if (v == NULL || X509_STORE_CTX_init(v, SSL_CTX_get_cert_store(t->ssl),
 	                                     SSL_CTX_get0_certificate(t->ssl), chain) != 1)
 		rc = report_bad_file(err, t->opts.files.cert, tls_reason());
-	else if (X509_verify_cert(v) == 1)
+	else if (is_own_chain_valid(t, v))
 		find_first_expiry(t, v);
 	else if (t->managed == NULL)
 		rc = report_unverified(t, v, err);
@@ -317,7 +325,7 @@ int tls_context_new_joining(struct tls_context **out, const char *dir, const cha
 		return err->code;
 	}
 	(void)snprintf(who.name, sizeof(who.name), "%s", name);
-	cert = tls_sign_cert(&who, 1, key, NULL, key);
+	cert = tls_sign_cert(&who, time(NULL), 1, key, NULL, key);
 	t = mem_zalloc(sizeof(*t));
 	(void)snprintf(t->fingerprint, sizeof(t->fingerprint), "%s", fingerprint);
 	t->ssl = new_ssl_for_streams();

@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include "../base/clock.h"
 #include "../base/crc.h"
+#include "../base/files.h"
 #include "../base/fsdir.h"
 #include "../base/text.h"
 #include "authority.h"
@@ -17,6 +18,7 @@
 #include "tls_priv.h"
 
 #define CRC_BYTES    4u /* the file `roster` ends with the CRC32C of the bytes before */
+#define DATE_DIGITS  11
 #define LEADER_XATTR "user.raftfs.leader"
 
 int host_files_path(const char *dir, const char *file, char path[TLS_PATH_MAX], struct rfs_err *err)
@@ -72,6 +74,46 @@ static int replace_file(const char *dir, const char *file, const void *p, size_t
 int host_files_write(const char *dir, const char *file, const char *pem, struct rfs_err *err)
 {
 	return replace_file(dir, file, pem, strlen(pem), err);
+}
+
+/* ---- the proof and the date ---- */
+
+static void read_text(const char *dir, const char *file, char *text, size_t size)
+{
+	char path[TLS_PATH_MAX];
+
+	text[0] = '\0';
+	if (host_files_path(dir, file, path, NULL) == 0)
+		(void)files_read_start(path, text, size);
+}
+
+void host_files_read_proof(const char *dir, char proof[ROSTER_PROOF_BYTES])
+{
+	read_text(dir, HOST_PROOF_FILE, proof, ROSTER_PROOF_BYTES);
+	proof[strspn(proof, "0123456789abcdefABCDEF")] = '\0';
+}
+
+int64_t host_files_read_date(const char *dir)
+{
+	char text[DATE_DIGITS + 2];
+
+	read_text(dir, HOST_DATE_FILE, text, sizeof(text));
+	return strspn(text, "0123456789") == DATE_DIGITS ? strtoll(text, NULL, 10) : 0;
+}
+
+/* The text has a fixed length, so one write replaces it. */
+void host_files_write_date(const char *dir, int64_t date_s)
+{
+	char path[TLS_PATH_MAX];
+	int fd;
+
+	if (host_files_path(dir, HOST_DATE_FILE, path, NULL) != 0)
+		return;
+	fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (fd < 0)
+		return;
+	(void)dprintf(fd, "%0*lld\n", DATE_DIGITS, (long long)date_s);
+	(void)close(fd);
 }
 
 /* ---- the rights ---- */
@@ -187,6 +229,8 @@ int host_files_create_key(const char *dir, struct rfs_err *err)
 {
 	char path[TLS_PATH_MAX], pem[ROSTER_PEM_BYTES], key[ROSTER_KEY_BYTES];
 
+	if (host_files_path(dir, HOST_PROOF_FILE, path, NULL) == 0)
+		(void)unlink(path); /* it is from an earlier membership */
 	if (host_files_path(dir, HOST_KEY_FILE, path, err) != 0 || fsdir_make(dir, err) != 0)
 		return err->code;
 	if (access(path, F_OK) == 0)
@@ -209,8 +253,8 @@ static int write_first_files(const char *dir, const char *cluster, struct roster
 	char cert[ROSTER_PEM_BYTES];
 	struct authority a;
 
-	if (authority_create(&a, cluster, err) != 0 ||
-	    authority_sign(&a, cluster, host, cert, err) != 0 ||
+	if (authority_create(&a, cluster, time(NULL), err) != 0 ||
+	    authority_sign(&a, cluster, time(NULL), host, cert, err) != 0 ||
 	    host_files_write(dir, HOST_CA_KEY_FILE, a.key, err) != 0 ||
 	    host_files_write(dir, HOST_CERT_FILE, cert, err) != 0)
 		return err->code;

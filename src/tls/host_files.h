@@ -5,6 +5,8 @@
  *   host.pem   its certificate, which the node, the mount and raftctl on this host all use
  *   ca.pem     the certificate of the authority
  *   ca.key     the authority's private key; only on hosts with a voter or a standby
+ *   proof      shows that the node has had that key (voter_proof.h)
+ *   date       a recent date of the node (roster/known_date.h), in seconds since 1970
  *   roster     a copy of the cluster's roster (roster.h)
  *   contacts   addresses of nodes, one in each line, which the roster may still lack; `raftctl move`
  *              writes the file, and a roster with new addresses deletes it
@@ -12,7 +14,7 @@
  *              them. The cluster forgets them when it revokes the certificate.
  *
  * On a host with a node, only the node writes these files. On other hosts the mount does. Each file
- * is replaced atomically and synced. All functions block. Errors: -errno, RFS_ECORRUPT. */
+ * but `date` is replaced atomically and synced. All functions block. Errors: -errno, RFS_ECORRUPT. */
 #ifndef RFS_TLS_HOST_FILES_H
 #define RFS_TLS_HOST_FILES_H
 
@@ -28,6 +30,8 @@
 
 #define HOST_CONTACTS_FILE "contacts"
 #define HOST_RIGHTS_FILE   "rights"
+#define HOST_PROOF_FILE    "proof"
+#define HOST_DATE_FILE     "date"
 
 /* Create `dir` and all its files for the first host of a new cluster. Of `first`, the function
  * reads only name, node_id and address. Further errors: -EEXIST, -EINVAL (a name is not valid). */
@@ -50,6 +54,11 @@ uint64_t host_files_read_leader(const char *dir);
 void host_files_write_leader(const char *dir, uint64_t id);
 
 int host_files_read_ca_key(const char *dir, char pem[ROSTER_PEM_BYTES], struct rfs_err *err);
+void host_files_read_proof(const char *dir, char proof[ROSTER_PROOF_BYTES]); /* "": there is none */
+
+/* A running node must not wait for this file, so it is not synced, and errors are ignored. 0: missing or damaged. */
+int64_t host_files_read_date(const char *dir);
+void host_files_write_date(const char *dir, int64_t date_s);
 
 /* The file only serves for advice, so errors are ignored. `out` must be empty, and may stay so. */
 void host_files_read_rights(const char *dir, struct buf *out);

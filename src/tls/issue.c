@@ -23,6 +23,7 @@
 #define SKEW_S 3600
 /* An authority is also valid in the past, because its clock may have been years ahead. */
 #define CA_SKEW_S (ISSUE_CA_DAYS * TLS_DAY_S)
+_Static_assert(AUTHORITY_VALID_S == 2 * CA_SKEW_S, "the leader must know when an authority begins");
 
 #define HOSTS_BYTES    320u
 #define LOCAL_HOSTS    ",DNS:localhost,IP:127.0.0.1,IP:::1"
@@ -76,7 +77,8 @@ struct draft {
 	char uri[CERT_URI_MAX];
 	char hosts[HOSTS_BYTES];              /* more subjectAltName entries, each after a comma */
 	const char *basic, *usage, *extended; /* NULL: none */
-	long begins_s, ends_s;                /* seconds from now */
+	time_t now_s;
+	long begins_s, ends_s; /* seconds from now_s */
 };
 
 static bool add_extension(X509 *cert, X509 *issuer, int nid, const char *value)
@@ -120,15 +122,16 @@ static X509 *create_signed_cert(const struct draft *d, EVP_PKEY *key, X509 *issu
                                 EVP_PKEY *issuer_key)
 {
 	X509 *cert = X509_new(), *by = issuer != NULL ? issuer : cert;
+	time_t now_s = d->now_s;
 	char san[CERT_URI_MAX + HOSTS_BYTES + 8];
 
 	(void)snprintf(san, sizeof(san), "URI:%s%s", d->uri, d->hosts);
 	if (cert != NULL && key != NULL && X509_set_version(cert, X509_VERSION_3) == 1 &&
 	    set_serial(cert) && set_subject(cert, d->subject) &&
 	    X509_set_issuer_name(cert, X509_get_subject_name(by)) == 1 &&
-	    X509_gmtime_adj(X509_getm_notBefore(cert), d->begins_s) != NULL &&
+	    X509_time_adj(X509_getm_notBefore(cert), d->begins_s, &now_s) != NULL &&
 	    X509_time_adj_ex(X509_getm_notAfter(cert), (int)(d->ends_s / TLS_DAY_S),
-	                     d->ends_s % TLS_DAY_S, NULL) != NULL &&
+	                     d->ends_s % TLS_DAY_S, &now_s) != NULL &&
 	    X509_set_pubkey(cert, key) == 1 &&
 	    add_extension(cert, by, NID_basic_constraints, d->basic) &&
 	    add_extension(cert, by, NID_key_usage, d->usage) &&
@@ -176,10 +179,12 @@ static void ca_uri(const char *cluster, char uri[CERT_URI_MAX])
 }
 
 /* An authority has no limit for the length of the path, because it may sign its successor. */
-static X509 *sign_ca(const char *cluster, EVP_PKEY *key, X509 *issuer, EVP_PKEY *issuer_key)
+static X509 *sign_ca(const char *cluster, int64_t now_s, EVP_PKEY *key, X509 *issuer,
+                     EVP_PKEY *issuer_key)
 {
 	struct draft d = {.basic = "critical,CA:TRUE",
 	                  .usage = "critical,keyCertSign,cRLSign",
+	                  .now_s = now_s,
 	                  .begins_s = -CA_SKEW_S,
 	                  .ends_s = ISSUE_CA_DAYS * TLS_DAY_S};
 
@@ -189,9 +194,9 @@ static X509 *sign_ca(const char *cluster, EVP_PKEY *key, X509 *issuer, EVP_PKEY 
 	return create_signed_cert(&d, key, issuer, issuer_key);
 }
 
-X509 *tls_sign_ca(const char *cluster, EVP_PKEY *key)
+X509 *tls_sign_ca(const char *cluster, int64_t now_s, EVP_PKEY *key)
 {
-	return sign_ca(cluster, key, NULL, key);
+	return sign_ca(cluster, now_s, key, NULL, key);
 }
 
 int issue_ca(const char *dir, const char *cluster, struct rfs_err *err)
@@ -208,7 +213,7 @@ int issue_ca(const char *dir, const char *cluster, struct rfs_err *err)
 	if (fsdir_sync_parent(dir, err) != 0)
 		return err->code;
 	key = tls_new_key();
-	return save_pair(cert_path, tls_sign_ca(cluster, key), key_path, key, err);
+	return save_pair(cert_path, tls_sign_ca(cluster, time(NULL), key), key_path, key, err);
 }
 
 static int get_ca_cluster(X509 *ca, const char *path, char cluster[CERT_WORD_MAX + 1],
@@ -235,7 +240,8 @@ X509 *tls_sign_next_ca(X509 *next, X509 *ca, EVP_PKEY *ca_key)
 	if (next == NULL || ca == NULL || ca_key == NULL ||
 	    get_ca_cluster(next, "", cluster, NULL) != 0)
 		return NULL;
-	return sign_ca(cluster, X509_get0_pubkey(next), ca, ca_key);
+	return sign_ca(cluster, tls_time_s(X509_get0_notBefore(next)) + CA_SKEW_S,
+	               X509_get0_pubkey(next), ca, ca_key);
 }
 
 static X509 *read_ca(const char *dir, char cluster[CERT_WORD_MAX + 1], struct rfs_err *err)
@@ -283,7 +289,7 @@ static void name_hosts(struct draft *d, const char *host)
 		(void)snprintf(d->hosts, sizeof(d->hosts), LOCAL_HOSTS);
 }
 
-X509 *tls_sign_cert(const struct cert_name *who, int days, EVP_PKEY *key, X509 *ca,
+X509 *tls_sign_cert(const struct cert_name *who, int64_t now_s, int days, EVP_PKEY *key, X509 *ca,
                     EVP_PKEY *ca_key)
 {
 	char text[CERT_URI_MAX];
@@ -291,6 +297,7 @@ X509 *tls_sign_cert(const struct cert_name *who, int days, EVP_PKEY *key, X509 *
 	                  .usage = "critical,digitalSignature",
 	                  .extended =
 	                          who->role == CERT_NODE ? "serverAuth,clientAuth" : "clientAuth",
+	                  .now_s = now_s,
 	                  .begins_s = days > 0 ? -SKEW_S : (days - 1) * TLS_DAY_S,
 	                  .ends_s = days * TLS_DAY_S};
 
@@ -350,7 +357,8 @@ int issue_cert(const char *dir, struct cert_name *who, int days, struct tls_file
 	if (rc == 0) {
 		EVP_PKEY *key = tls_new_key();
 
-		rc = save_pair(made->cert, tls_sign_cert(who, days, key, ca.cert, ca.key),
+		rc = save_pair(made->cert,
+		               tls_sign_cert(who, time(NULL), days, key, ca.cert, ca.key),
 		               made->key, key, err);
 	}
 	close_issuer(&ca);
@@ -388,7 +396,7 @@ int issue_for_key(const char *dir, struct cert_name *who, int days, const char *
 	    (check_name_is_free(dir, *who, err) != 0 || set_paths(dir, who, &files, err) != 0))
 		rc = err->code;
 	if (rc == 0) {
-		cert = tls_sign_cert(who, days, key, ca.cert, ca.key);
+		cert = tls_sign_cert(who, time(NULL), days, key, ca.cert, ca.key);
 		rc = tls_cert_to_pem(cert, pem)
 		             ? write_new_file(files.cert, cert, NULL, err)
 		             : rfs_err_set(err, -EIO, "OpenSSL: %s", tls_reason());
@@ -440,7 +448,8 @@ int issue_again(const char *dir, const char *file, int days, char pem[ROSTER_PEM
 		        "%s: the authority in %s has not issued this certificate to a client", file,
 		        dir);
 	if (rc == 0) {
-		cert = tls_sign_cert(&who, days, X509_get0_pubkey(old), ca.cert, ca.key);
+		cert = tls_sign_cert(&who, time(NULL), days, X509_get0_pubkey(old), ca.cert,
+		                     ca.key);
 		if (!tls_cert_to_pem(cert, pem))
 			rc = rfs_err_set(err, -EIO, "OpenSSL: %s", tls_reason());
 	}

@@ -4,12 +4,16 @@
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 #include "../base/clock.h"
+#include "../roster/known_date.h"
 #include "host_files.h"
 #include "tls_priv.h"
+
+#define SAVE_DATE_S 600
 
 const struct roster *tls_managed_roster(const struct tls_context *t)
 {
@@ -83,13 +87,39 @@ bool tls_managed_take_roster(struct tls_context *t, const struct roster *r)
 	return true;
 }
 
+/* ---- the date ---- */
+
+void tls_managed_use_date(struct tls_context *t, int64_t date_s)
+{
+	struct tls_managed *m = t->managed;
+
+	m->date_s = date_s;
+	if (llabs(date_s - m->saved_date_s) < SAVE_DATE_S)
+		return;
+	m->saved_date_s = date_s;
+	host_files_write_date(t->opts.managed_dir, date_s);
+}
+
+int64_t tls_managed_date_s(const struct tls_context *t)
+{
+	return t->managed->date_s != 0 ? t->managed->date_s : time(NULL);
+}
+
+/* The certificate may have the wrong date of another host, so it counts only against an impossible clock. */
+int64_t tls_managed_load_date(const struct tls_context *t)
+{
+	const int64_t saved_s = host_files_read_date(t->opts.managed_dir);
+
+	return time(NULL) < KNOWN_DATE_MIN_S && saved_s < t->begins_s ? t->begins_s : saved_s;
+}
+
 /* ---- renewal ---- */
 
 /* For clients of etcd's API, a certificate with an old address is as useless as an expired one. So is
  * one from the future, which was issued while a clock was ahead. */
 static int64_t useful_until_s(const struct tls_context *t)
 {
-	return t->names_old_host || t->begins_s > time(NULL) ? 0 : t->expiry_s;
+	return t->names_old_host || t->begins_s > tls_managed_date_s(t) ? 0 : t->expiry_s;
 }
 
 bool tls_managed_needs_cert(const struct tls_context *t)
@@ -97,8 +127,8 @@ bool tls_managed_needs_cert(const struct tls_context *t)
 	const struct tls_managed *m = t->managed;
 
 	return m->wants_cert ||
-	       (!m->is_read_only &&
-	        cert_renewal_is_due(&m->renewal, useful_until_s(t), time(NULL), clock_mono_ms()));
+	       (!m->is_read_only && cert_renewal_is_due(&m->renewal, useful_until_s(t),
+	                                                tls_managed_date_s(t), clock_mono_ms()));
 }
 
 int tls_managed_demand_cert(struct tls_context *t, struct rfs_err *err)
@@ -151,6 +181,6 @@ void tls_managed_take_cert(struct tls_context *t, const char *pem)
 		log_info("renewed the certificate %s", t->opts.files.cert);
 	else
 		log_error("cannot renew the certificate of this host: %s", err.msg);
-	cert_renewal_note_received(&t->managed->renewal, useful_until_s(t), time(NULL),
+	cert_renewal_note_received(&t->managed->renewal, useful_until_s(t), tls_managed_date_s(t),
 	                           clock_mono_ms());
 }

@@ -33,6 +33,11 @@ bool tls_managed_writes_files(const struct tls_context *t);
  * files keeps the roster only in memory. */
 bool tls_managed_take_roster(struct tls_context *t, const struct roster *r);
 
+/* A node judges its certificate by the date of roster/known_date.h. This function saves that date every ten minutes. */
+void tls_managed_use_date(struct tls_context *t, int64_t date_s);
+int64_t tls_managed_date_s(const struct tls_context *t); /* that date, or else the clock's */
+int64_t tls_managed_load_date(const struct tls_context *t); /* 0: none is known */
+
 /* Whether this host's certificate expires soon, is not valid yet, is not signed by the present authority, or names an
  * old address of its node. False for a client that may not replace the files: the nodes accept its old certificate. */
 bool tls_managed_needs_cert(const struct tls_context *t);

@@ -99,7 +99,7 @@ static int try_with_new_cert(SSL_CTX *ssl, struct rfs_err *err)
 {
 	const struct cert_name who = {.cluster = "none", .role = CERT_READER, .name = "trial"};
 	EVP_PKEY *key = tls_new_key();
-	X509 *cert = tls_sign_cert(&who, 1, key, NULL, key);
+	X509 *cert = tls_sign_cert(&who, time(NULL), 1, key, NULL, key);
 	int rc = 0;
 
 	if (cert == NULL || SSL_CTX_use_cert_and_key(ssl, cert, key, NULL, 1) != 1 ||

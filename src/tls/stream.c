@@ -216,24 +216,36 @@ bool tls_stream_is_later_node(const struct tls_stream *s, const struct tls_conte
 	       s->peer.node_id > t->managed->roster.last_node_id;
 }
 
-/* The verified chain leads from the peer's certificate over the successors to an authority. The roster
- * may have got another one since the handshake. */
+/* The proof is from the roster's authority, which may have changed since the handshake, or from a successor in the
+ * peer's chain. As for a listed node, dates do not count: a wrong clock must not keep a majority apart. */
 bool tls_stream_is_voter(const struct tls_stream *s, const struct tls_context *t, const char *proof)
 {
-	STACK_OF(X509) *chain = SSL_get0_verified_chain(s->ssl);
-	bool is_present;
+	STACK_OF(X509) *chain = NULL;
+	bool is_voter;
+	X509_STORE *trusted;
+	X509_STORE_CTX *v;
 	X509 *present;
 
-	if (!s->managed || !s->peer_signed || s->peer.role != CERT_NODE || sk_X509_num(chain) < 2)
+	if (!s->managed || s->peer.role != CERT_NODE)
 		return false;
 	present = tls_cert_of_pem(t->managed->roster.authority);
-	is_present = present != NULL &&
-	             X509_cmp(present, sk_X509_value(chain, sk_X509_num(chain) - 1)) == 0;
+	is_voter = present != NULL && voter_proof_is_valid(proof, s->peer_key, present);
+	trusted = X509_STORE_new();
+	v = X509_STORE_CTX_new();
+	if (present != NULL && trusted != NULL && v != NULL &&
+	    X509_STORE_add_cert(trusted, present) == 1 &&
+	    X509_STORE_set_flags(trusted, X509_V_FLAG_NO_CHECK_TIME) == 1 &&
+	    X509_STORE_CTX_init(v, trusted, SSL_get0_peer_certificate(s->ssl),
+	                        SSL_get_peer_cert_chain(s->ssl)) == 1 &&
+	    X509_verify_cert(v) == 1)
+		chain = X509_STORE_CTX_get0_chain(v);
+	for (int i = 1; !is_voter && i < sk_X509_num(chain); i++)
+		is_voter = voter_proof_is_valid(proof, s->peer_key, sk_X509_value(chain, i));
+	X509_STORE_CTX_free(v);
+	X509_STORE_free(trusted);
 	X509_free(present);
-	for (int i = 1; is_present && i < sk_X509_num(chain); i++)
-		if (voter_proof_is_valid(proof, s->peer_key, sk_X509_value(chain, i)))
-			return true;
-	return false;
+	ERR_clear_error();
+	return is_voter;
 }
 
 const char *tls_stream_peer_key(const struct tls_stream *s)

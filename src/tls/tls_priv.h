@@ -17,6 +17,7 @@ struct tls_managed {
 	bool unsaved;   /* writing the roster to its file has failed */
 	uint64_t stamp; /* identifies the files that were loaded last */
 	struct cert_renewal renewal;
+	int64_t date_s, saved_date_s; /* see tls_managed_use_date(); 0: none */
 	bool is_read_only;      /* this process cannot replace the files */
 	bool wants_cert;        /* see tls_managed_demand_cert() */
 	struct rfs_err failure; /* why the demanded certificate was not saved */
@@ -27,7 +28,7 @@ struct tls_context {
 	SSL_CTX *ssl;
 	struct cert_name name;
 	char key[ROSTER_KEY_BYTES];
-	int64_t expiry_s; /* when the certificate expires; 0: it is managed, and not valid now */
+	int64_t expiry_s; /* when the certificate expires; 0: it is managed, and from another authority */
 	int64_t begins_s; /* when the certificate becomes valid */
 	bool expiry_of_ca;
 	bool names_old_host; /* the managed certificate of a node lacks its address in the roster */
@@ -56,11 +57,11 @@ EVP_PKEY *tls_read_host_key(const char *dir, const char *file, struct rfs_err *e
 /* ---- issue.c. These functions return NULL on an error, and if `key` is NULL. ---- */
 
 EVP_PKEY *tls_new_key(void);
-X509 *tls_sign_ca(const char *cluster, EVP_PKEY *key);
+X509 *tls_sign_ca(const char *cluster, int64_t now_s, EVP_PKEY *key);
 /* A certificate for the authority `next`, signed by the authority `ca`. */
 X509 *tls_sign_next_ca(X509 *next, X509 *ca, EVP_PKEY *ca_key);
 /* `ca` NULL: the certificate is self-signed. */
-X509 *tls_sign_cert(const struct cert_name *who, int days, EVP_PKEY *key, X509 *ca,
+X509 *tls_sign_cert(const struct cert_name *who, int64_t now_s, int days, EVP_PKEY *key, X509 *ca,
                     EVP_PKEY *ca_key);
 
 /* ---- pem.c. If the input is NULL, invalid or too long, the result is false, NULL or "". ---- */

@@ -6,7 +6,10 @@
  * was not removed before the roster was written.
  *
  * The peer proves in each hello message that it has the key: it signs the text "raftfs voter " followed by its own
- * public key. A certificate would not be enough, because a learner keeps a valid one after its removal. */
+ * public key. A certificate would not be enough, because a learner keeps a valid one after its removal.
+ *
+ * A node gets the key just before it becomes a voter, and keeps its first proof for ever. A roster that lacks the node
+ * names that proof's authority or an earlier one, and the proof stays valid if the key is lost. */
 #ifndef RFS_TLS_VOTER_PROOF_H
 #define RFS_TLS_VOTER_PROOF_H
 

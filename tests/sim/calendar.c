@@ -5,7 +5,7 @@
 
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
 #define US_PER_S       1000000
-#define WRONG_US       (1000 * DAY_S * US_PER_S)
+#define FIRST_DATE_S   1800000000 /* in a run with wrong dates; other runs begin in 1970 */
 /* Beside a flood of changes, a pause has this length. After a longer one, the leader would no longer treat the flooded
  * files as constantly changing. */
 #define HOG_PAUSE_S 25
@@ -32,20 +32,40 @@ static void pause_all(struct sim *s)
 	editors_note_pause(s);
 }
 
+/* By how much the date of `v` is ahead while it is wrong. */
+static int64_t date_error_s(const struct sim_node *v)
+{
+	static const int64_t errors_s[] = {1000 * DAY_S,  -FIRST_DATE_S, 1000 * DAY_S,
+	                                   10000 * DAY_S, -3 * DAY_S,    -100 * DAY_S};
+
+	return errors_s[(v->sim->seed + v->id) % (sizeof(errors_s) / sizeof(*errors_s))];
+}
+
+int64_t calendar_set_first_date(struct sim *s)
+{
+	const int64_t date_s = s->plan.wrong_date != 0 ? FIRST_DATE_S : 0;
+
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		s->nodes[i].clock.date_us += date_s * US_PER_S;
+	return date_s;
+}
+
 int64_t calendar_right_date_us(const struct sim_node *v)
 {
-	return (int64_t)node_date_us(v) - (v->clock.has_wrong_date ? WRONG_US : 0);
+	return (int64_t)node_date_us(v) -
+	       (v->clock.has_wrong_date ? date_error_s(v) * US_PER_S : 0);
 }
 
 static void set_date(struct sim_node *v, bool is_wrong)
 {
 	if (v->clock.has_wrong_date == is_wrong)
 		return;
-	certs_note_skipped(v->sim, 0);
 	v->clock.has_wrong_date = is_wrong;
-	v->clock.date_us += is_wrong ? WRONG_US : -WRONG_US;
+	v->clock.date_us += date_error_s(v) * (is_wrong ? US_PER_S : -US_PER_S);
 	sim_trace(v->sim, "node %u: its date is %s", v->at + 1,
-	          is_wrong ? "years ahead" : "right again");
+	          !is_wrong             ? "right again"
+	          : date_error_s(v) > 0 ? "years ahead"
+	                                : "behind");
 }
 
 /* ---- the upgrade ---- */

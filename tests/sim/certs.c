@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/mem.h"
-#include "connections.h"
 
 #define TICK_US         30000u
 #define PAUSE_COUNTS_US 2000000u /* of a pause of any length, for an ephemeral host */
@@ -21,11 +20,13 @@
 
 void certs_start(struct sim *s)
 {
+	const int64_t first_date_s = calendar_set_first_date(s);
 	struct sim_certs *all;
 
 	if (s->plan.certs == 0)
 		return;
 	all = s->certs = mem_zalloc(sizeof(*all));
+	all->skipped_s = first_date_s;
 	all->n = (unsigned)s->plan.nodes + CERT_HOSTS_MAX - SIM_NODES_MAX;
 	for (unsigned i = 0; i < all->n; i++) {
 		all->all[i].sim = s;
@@ -99,6 +100,10 @@ void certs_restore_files(const struct sim_node *v, const struct sim *past)
 	roster_free(&h->roster);
 	roster_copy(&h->roster, &old->roster);
 	h->cert = old->cert;
+	h->proof = old->proof;
+	h->date_s = old->date_s;
+	h->seen_date_s = old->seen_date_s;
+	h->seen_date_us = old->seen_date_us;
 	h->renewal = old->renewal;
 	memcpy(h->authority_key, old->authority_key, sizeof(h->authority_key));
 }
@@ -120,9 +125,11 @@ static void send_to_node(void *node, raft_id to, const struct wire_message *m)
 	const struct sim_node *v = node;
 	struct sim_certs *all = v->sim->certs;
 
-	if (m->type == FRAME_RAFT && m->raft->kind == RAFT_MSG_APPEND_RESP && !m->raft->reject &&
-	    m->raft->pos.index >= all->applied)
-		errand_note_caught_up(cert_host_of(v));
+	if (m->type == FRAME_RAFT && m->raft->kind == RAFT_MSG_APPEND_RESP && !m->raft->reject) {
+		cert_host_of(v)->identity->has_log |= m->raft->pos.index > 0;
+		if (m->raft->pos.index >= all->applied)
+			errand_note_caught_up(cert_host_of(v));
+	}
 	links_send(node, to, m);
 }
 
@@ -157,11 +164,9 @@ void certs_note_skipped(struct sim *s, int64_t seconds)
 		all->identities[i].paused_us += PAUSE_COUNTS_US;
 	watch_absences(s);
 	for (struct sim_token *t = all->tokens; t < all->tokens + all->n_tokens; t++)
-		t->is_dead = t->is_dead || (t->is_created && seconds > 2 * t->ttl_s);
+		t->is_dead = t->is_dead || (t->is_created && seconds > t->ttl_s);
 	for (struct sim_identity *i = all->identities; i < all->identities + all->n_identities; i++)
-		if (i->node_id != 0 && (all->all[i->node_id - 1].identity != i ||
-		                        all->all[i->node_id - 1].step != NULL ||
-		                        !raft_conf_is_member(&all->conf, i->node_id)))
+		if (watch_is_joining(s, i))
 			i->may_go = true;
 }
 
@@ -198,17 +203,6 @@ static void switch_off(struct sim_node *v)
 	sim_post(v->sim, rng_between(&v->sim->rng, 1000000, 6000000), SIM_RESTART, v->at);
 }
 
-/* Whether the node of `h` is a running member, and a majority of the voters would still run without it. */
-static bool can_spare(const struct cert_host *h)
-{
-	const struct sim *s = h->sim;
-	unsigned up = 0;
-
-	for (unsigned i = 0; i < s->plan.nodes; i++)
-		up += i != h->at && s->nodes[i].up && raft_conf_is_voter(&s->certs->conf, i + 1);
-	return watch_is_member(h) && h->node->up && 2 * up > s->certs->conf.n_voters;
-}
-
 static void cause_fault(struct sim *s)
 {
 	static const int64_t periods_s[] = {7200, 35 * DAY_S, 35 * DAY_S, 100 * DAY_S,
@@ -216,13 +210,14 @@ static void cause_fault(struct sim *s)
 	struct cert_host *h = &s->certs->all[rng_below(&s->rng, s->certs->n)];
 
 	if (h == s->certs->absence.host ||
-	    (can_spare(h) && raft_conf_is_voter(&s->certs->conf, h->node->id) && absence_begin(h)))
+	    (watch_is_member(h) && h->node->up &&
+	     raft_conf_is_voter(&s->certs->conf, h->node->id) && absence_begin(h)))
 		return;
 	if (sim_strikes(s, &s->plan.skip_time))
 		skip_time(s, periods_s[rng_below(&s->rng, sizeof(periods_s) / sizeof(*periods_s))]);
 	else if (sim_strikes(s, &s->plan.lose_key))
 		lose_key(s);
-	else if (can_spare(h) && sim_strikes(s, &s->plan.switch_off))
+	else if (watch_is_member(h) && h->node->up && sim_strikes(s, &s->plan.switch_off))
 		switch_off(h->node);
 }
 
@@ -243,29 +238,16 @@ static bool is_stranded(const struct cert_host *h)
 	return all->conf.n_voters > 1 || !raft_conf_is_voter(&all->conf, h->node->id);
 }
 
-/* A jump of the clocks would be a fault for it, because its sender times out. */
-static bool is_snapshot_on_its_way(const struct sim *s)
-{
-	struct raft_peer_status peer;
-
-	for (const struct sim_node *l = s->nodes; l < s->nodes + s->plan.nodes; l++)
-		for (const struct sim_node *v = s->nodes;
-		     node_leads(l) && v < s->nodes + s->plan.nodes; v++)
-			if (connection_is_open(v, l) && raft_get_peer(l->raft, v->id, &peer) &&
-			    peer.snapshot)
-				return true;
-	return false;
-}
-
 static void tidy_up(struct sim *s)
 {
 	struct sim_certs *all = s->certs;
 
 	all->skip_at_us = s->now_us + CALM_SKIP_EVERY_US;
-	if (!is_snapshot_on_its_way(s))
+	if (EXCUSED(ROSTER_TIMERS_OUTLAST_RUN))
 		calendar_pass_time(s, CALM_SKIP_S * 1000000ULL);
 	for (struct cert_host *h = all->all; h < all->all + all->n; h++)
-		if (h->step == NULL && watch_is_member(h) && is_stranded(h))
+		if (h->step == NULL && watch_is_member(h) && is_stranded(h) &&
+		    EXCUSED(NODE_KNOWS_NO_MEMBER))
 			errand_remove(h);
 }
 
@@ -292,13 +274,9 @@ static void tick(struct sim *s)
 	struct sim_certs *all = s->certs;
 
 	sim_post(s, TICK_US, SIM_CERTS_TIMER, 0);
-	for (unsigned i = 0; i < s->plan.nodes; i++)
-		if (s->nodes[i]
-		            .clock.has_wrong_date) /* as a leader, it takes each join for overdue */
-			certs_note_skipped(s, 0);
 	watch_absences(s);
 	absence_work(s);
-	if (sim_has_faults(s) && !s->is_forked && s->now_us >= all->fault_at_us) {
+	if (sim_has_faults(s) && s->now_us >= all->fault_at_us) {
 		all->fault_at_us = s->now_us + rng_below(&s->rng, 2 * FAULT_EVERY_US);
 		cause_fault(s);
 	}

@@ -53,13 +53,15 @@ struct sim_identity {
 	bool must_go;
 	/* The host was only temporary (ephemeral), and is now switched off for ever. */
 	bool has_vanished;
-	uint64_t heard_us; /* when the host joined, or last reached a leader */
+	bool has_met_wrong_date; /* a node used a wrong date while the host was joining */
+	uint64_t heard_us;       /* when the host joined, or last reached a leader */
 	uint64_t
 	        paused_us; /* how much the jumps of the clocks since then may count as its absence */
 
 	/* Whether a committed log entry has ever put the host on the roster of certificates, or made its node a
 	 * voter or a standby. */
 	bool was_listed, was_voter, was_standby;
+	bool has_log; /* its node has acknowledged entries of the log */
 	/* The log entry that has removed the host from the roster of certificates; 0: none. */
 	raft_index removed_at;
 
@@ -105,9 +107,15 @@ struct cert_host {
 	struct roster roster;
 	struct sim_cert cert;
 	char authority_key[ROSTER_PEM_BYTES];
+	uint64_t proof; /* the authority that has signed its voter proof; 0: none */
+	int64_t date_s; /* the date that its node has last used */
 	/* The newest rosters of other nodes with and without this host. */
 	struct roster_edition listing, lacking;
 	uint64_t marked_epoch; /* of `roster`, when these two were set */
+
+	/* The last right date that its node has seen, and node_now_us() at that time. */
+	int64_t seen_date_s;
+	uint64_t seen_date_us;
 
 	struct cert_renewal renewal;
 	/* bit i: this host must still send the authority's new key to the connected voter sim.nodes[i]. */
@@ -194,6 +202,9 @@ struct sim_parcel {
 	uint8_t frame[];
 };
 
+/* calendar.c: Move all dates to the beginning of the run, and return by how many seconds. */
+int64_t calendar_set_first_date(struct sim *s);
+
 /* certs.c */
 /* Set s->certs if the cluster of this run manages its certificates. Call this after node_init(), and before
  * node_start(). */
@@ -278,7 +289,8 @@ bool keyring_needs_cert(const struct cert_host *h);
 /* Returns when the certificate of `h` expires, or 0 if it was not signed by the certificate authority that the host now
  * trusts. */
 int64_t keyring_expiry_s(const struct cert_host *h);
-int64_t keyring_date_s(const struct cert_host *h);
+int64_t keyring_date_s(const struct cert_host *h); /* on its clock */
+bool keyring_is_from_future(const struct sim_cert *cert, int64_t now_s);
 /* Returns the number of the simulated certificate authority whose certificate or key is `text`, or 0 if `text` is
  * empty. */
 uint64_t keyring_authority(const char *text);
@@ -305,6 +317,9 @@ void watch_roster_follow(const struct sim_node *leader);
  * own. watch_signing() checks that `signer` may sign a certificate for `h`. */
 void watch_roster_used(const struct cert_host *h, const struct roster *r);
 void watch_signing(const struct cert_host *signer, const struct roster_host *h);
+void watch_date_used(struct cert_host *h);
+/* Whether the host of `id` has a node that is joining or being rebuilt. */
+bool watch_is_joining(const struct sim *s, const struct sim_identity *id);
 void watch_roster_received(const struct cert_host *h, const struct wire_roster *m);
 void watch_authority_key_sent(struct cert_host *to, const char *key);
 /* Call this when the cluster has acknowledged the current request of the raftctl command that runs on `h`. */

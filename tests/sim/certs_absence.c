@@ -9,12 +9,23 @@
 #define SETTLE_US   5000000u /* time for the last raftctl commands to end */
 #define ELECTION_US 5000000u
 
+static bool is_needed_for_majority(const struct cert_host *h)
+{
+	const struct sim *s = h->sim;
+	unsigned up = 0;
+
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		up += i != h->at && s->nodes[i].up && raft_conf_is_voter(&s->certs->conf, i + 1);
+	return 2 * up <= s->certs->conf.n_voters;
+}
+
 bool absence_begin(struct cert_host *h)
 {
 	struct sim_absence *a = &h->sim->certs->absence;
 
-	if (h->sim->plan.absence == 0 || a->host != NULL || h->step != NULL ||
-	    !node_has_sound_data(h->node))
+	if (h->sim->plan.absence == 0 || a->host != NULL ||
+	    ((h->step != NULL || !node_has_sound_data(h->node) || is_needed_for_majority(h)) &&
+	     EXCUSED(ABSENCE_NEEDS_IDLE_CLUSTER)))
 		return false;
 	sim_trace(h->sim, "node %u: stays off", h->at + 1);
 	sim_note_fault(h->sim, &h->sim->plan.absence);
@@ -73,7 +84,8 @@ static void stop_minority(struct sim *s)
 		struct cert_host *h = &all->all[i < s->plan.nodes ? i : i - s->plan.nodes];
 
 		if (!h->node->up || !raft_conf_is_voter(&all->conf, h->node->id) ||
-		    !has_other_server(h) || (i < s->plan.nodes && !links_trusts(a->host, h)))
+		    (i < s->plan.nodes && !links_trusts(a->host, h)) ||
+		    (!has_other_server(h) && EXCUSED(ABSENCE_KEEPS_A_SERVER)))
 			continue;
 		node_crash(h->node, END_POWER);
 		h->node->absent = true;
@@ -95,18 +107,29 @@ static void end_absence(struct sim *s)
 	}
 }
 
-/* Restart the node that was switched off, and begin to test that a leader is elected. Skip that test if the node cannot
- * verify the present certificate authority, because the certificate chain no longer reaches back to the authority that
- * it knows. Such a node must leave and join again. */
+/* Whether the absent node can verify no running server, because the certificate chain no longer reaches back to the
+ * authority that it knows. Such a node must leave and join again. */
+static bool is_beyond_chain(const struct cert_host *absent)
+{
+	const struct sim_certs *all = absent->sim->certs;
+
+	for (const struct cert_host *h = all->all; h < all->all + all->n; h++)
+		if (h != absent && watch_is_member(h) && h->node->up && !cert_host_is_witness(h) &&
+		    links_accepts(absent, h))
+			return false;
+	return !keyring_descends(&all->roster, keyring_authority(all->roster.authority),
+	                         keyring_authority(absent->roster.authority));
+}
+
+/* Restart the node that was switched off, and begin to test that a leader is elected. */
 static void let_return(struct sim *s)
 {
 	struct sim_certs *all = s->certs;
 	struct sim_absence *a = &all->absence;
 	struct sim_node *v = a->host->node;
 
-	if (is_settled(s) && raft_conf_is_voter(&all->conf, v->id) &&
-	    keyring_descends(&all->roster, keyring_authority(all->roster.authority),
-	                     keyring_authority(a->host->roster.authority))) {
+	if (raft_conf_is_voter(&all->conf, v->id) &&
+	    (is_settled(s) || !EXCUSED(ABSENCE_NEEDS_IDLE_CLUSTER))) {
 		stop_minority(s);
 		a->deadline_us = s->now_us + ELECTION_US;
 		s->totals.returns++;
@@ -114,7 +137,8 @@ static void let_return(struct sim *s)
 	moves_update_file(v);
 	v->absent = false;
 	node_start(v);
-	a->is_over = a->deadline_us == 0;
+	if (a->deadline_us == 0 || (is_beyond_chain(a->host) && EXCUSED(NODE_KNOWS_NO_MEMBER)))
+		end_absence(s);
 }
 
 void absence_work(struct sim *s)

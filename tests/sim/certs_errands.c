@@ -97,15 +97,14 @@ static void send_request(struct cert_host *h)
 	}
 }
 
-/* Choose the node to which a host sends its next request. Any running node but the witness will do, even a removed
- * one. */
+/* Choose the node to which a host sends its next request. Any running node will do, even a removed one. */
 static unsigned draw_contact(struct sim *s)
 {
 	unsigned at = 0;
 
 	for (unsigned tries = 0; tries == 0 || (tries < 8 && !s->nodes[at].up); tries++)
 		at = (unsigned)rng_below(&s->rng, s->plan.nodes);
-	return node_is_witness(&s->nodes[at]) ? 0 : at;
+	return at;
 }
 
 /* The node has caught up, so the leader is about to make it a voter. If the host is waiting to undo its join, send that
@@ -193,12 +192,15 @@ static void finish_step(struct cert_host *h, int code)
 	sim_trace(h->sim, "%s: the answer to its request to %s: %s", me->key, step_names[*h->step],
 	          code == 0 ? "done" : rfs_strerror(code));
 	if (code == 0) {
-		if (!h->sim->is_forked)
+		if (!(h->sim->is_forked && EXCUSED(ROSTER_FOLLOWS_ONE_HISTORY)))
 			watch_acknowledged(h);
 		if (h->sim->loads[LOAD_ERRANDS].state == LOAD_RUNS)
 			load_note_success(&h->sim->loads[LOAD_ERRANDS]);
 		me->must_go = me->must_go || h->step == remove_node || h->step == revoke_host;
 	}
+	if (code != 0 && !EXCUSED(ERRANDS_MAY_BE_REFUSED))
+		sim_fail(h->sim, "%s cannot %s: %s", me->key, step_names[*h->step],
+		         rfs_strerror(code));
 	if (cert_host_is_witness(h) && code == -EINVAL && h->sim->now_us > h->sim->began_us)
 		h->must_vote = false; /* it needs two servers */
 	h->sim->totals.turned_away += *h->step == STEP_JOIN && code != 0;
@@ -269,7 +271,8 @@ static const enum errand_step *prepare_join(struct cert_host *h)
 	}
 	/* A token is either for a witness or for a server. A simulated node cannot change between the two, so it cannot
 	 * reuse a token of the other kind. */
-	if (!is_token_new && h->node != NULL && token->is_witness != cert_host_is_witness(h))
+	if (!is_token_new && h->node != NULL && token->is_witness != cert_host_is_witness(h) &&
+	    EXCUSED(WITNESS_IS_A_FIXED_NODE))
 		return NULL;
 	if (all->n_identities == IDENTITIES_MAX ||
 	    (is_token_new ? all->n_tokens == TOKENS_MAX : !token->is_created) ||
@@ -317,7 +320,8 @@ static const enum errand_step *choose_errand(struct cert_host *h)
 /* An old release has no witness. */
 static bool can_join(const struct cert_host *h)
 {
-	return !cert_host_is_witness(h) || store_version(h->sim->newest) >= FS_VERSION_0_4;
+	return !cert_host_is_witness(h) || store_version(h->sim->newest) >= FS_VERSION_0_4 ||
+	       !EXCUSED(LOADS_AWAIT_THEIR_VERSION);
 }
 
 /* raftctl then refuses a removal that would leave no majority; admin_claims.c checks that. */
@@ -334,7 +338,8 @@ void errand_begin(struct cert_host *h)
 	const enum errand_step *errand;
 
 	if (h->step != NULL || h->must_vote || h == h->sim->certs->absence.host || !can_join(h) ||
-	    (watch_is_member(h) && has_member_without_data(h->sim)))
+	    (watch_is_member(h) && has_member_without_data(h->sim) &&
+	     EXCUSED(ERRANDS_DO_NOT_COUNT_LOSSES)))
 		return;
 	errand = choose_errand(h);
 	h->contact = draw_contact(h->sim);

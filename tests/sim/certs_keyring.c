@@ -14,9 +14,12 @@
 #include "certs.h"
 #include "host.h"
 
+#define BACKDATED_S 3600 /* as in src/tls/issue.c */
+
 static uint64_t now_ms(const struct cert_host *h)
 {
-	return (h->node != NULL ? node_now_us(h->node) : h->sim->now_us) / 1000;
+	return (h->node != NULL ? node_now_us(h->node) : h->sim->now_us + h->sim->skipped_us) /
+	       1000;
 }
 
 int64_t keyring_date_s(const struct cert_host *h)
@@ -24,6 +27,22 @@ int64_t keyring_date_s(const struct cert_host *h)
 	if (h->node != NULL)
 		return (int64_t)(node_date_us(h->node) / 1000000);
 	return (int64_t)(h->sim->now_us / 1000000) + h->sim->certs->skipped_s;
+}
+
+static int64_t used_date_s(const struct cert_host *h)
+{
+	return h->date_s != 0 ? h->date_s : keyring_date_s(h);
+}
+
+static void use_date(void *node, int64_t date_s)
+{
+	cert_host_of(node)->date_s = date_s;
+	watch_date_used(cert_host_of(node));
+}
+
+static int64_t load_date(void *node)
+{
+	return cert_host_of(node)->date_s;
 }
 
 /* ---- certificate authorities ---- */
@@ -51,7 +70,7 @@ static int create_authority(void *node, struct authority *a, struct rfs_err *err
 	(void)err;
 	(void)snprintf(a->key, sizeof(a->key), "%llu", ull(number));
 	(void)snprintf(a->cert, sizeof(a->cert), "%llu %lld", ull(number),
-	               (long long)keyring_date_s(h) + ISSUE_CA_DAYS * DAY_S);
+	               (long long)used_date_s(h) + ISSUE_CA_DAYS * DAY_S);
 	return 0;
 }
 
@@ -66,7 +85,7 @@ static int sign_cert(void *node, const struct authority *a, const struct roster_
 	watch_signing(cert_host_of(node), h);
 	cert_name_uri(&name, uri);
 	(void)snprintf(cert, ROSTER_PEM_BYTES, "%llu %lld %s %s", ull(keyring_authority(a->key)),
-	               (long long)keyring_date_s(cert_host_of(node)) + AUTHORITY_CERT_DAYS * DAY_S,
+	               (long long)used_date_s(cert_host_of(node)) + AUTHORITY_CERT_DAYS * DAY_S,
 	               h->key, uri);
 	return 0;
 }
@@ -113,6 +132,10 @@ static void save_authority_key(void *node, const char *key)
 		return;
 	}
 	(void)snprintf(own->authority_key, ROSTER_PEM_BYTES, "%s", key);
+	if (own->proof == 0)
+		own->proof = keyring_authority(key);
+	sim_trace(v->sim, "node %u: saves the key of authority %s as a %s", v->at + 1, key,
+	          raft_conf_is_voter(&v->conf_now, v->id) ? "voter" : "learner");
 	for (const struct roster_host *h = r->hosts; h < r->hosts + r->n_hosts; h++)
 		if (roster_may_know_key(h) && sim_keyring.is_connected(v, h))
 			own->owes_key |= 1u << (h->node_id - 1);
@@ -120,18 +143,24 @@ static void save_authority_key(void *node, const char *key)
 
 /* ---- the certificate of a host ---- */
 
+bool keyring_is_from_future(const struct sim_cert *cert, int64_t now_s)
+{
+	return cert->expiry_s - AUTHORITY_CERT_DAYS * DAY_S - BACKDATED_S > now_s;
+}
+
 int64_t keyring_expiry_s(const struct cert_host *h)
 {
 	int64_t authority_s = get_expiry_s(h->roster.authority);
 
-	if (h->cert.authority != keyring_authority(h->roster.authority))
+	if (h->cert.authority != keyring_authority(h->roster.authority) ||
+	    keyring_is_from_future(&h->cert, used_date_s(h)))
 		return 0;
 	return h->cert.expiry_s < authority_s ? h->cert.expiry_s : authority_s;
 }
 
 bool keyring_needs_cert(const struct cert_host *h)
 {
-	return cert_renewal_is_due(&h->renewal, keyring_expiry_s(h), keyring_date_s(h), now_ms(h));
+	return cert_renewal_is_due(&h->renewal, keyring_expiry_s(h), used_date_s(h), now_ms(h));
 }
 
 static void take_cert(struct cert_host *h, const char *text)
@@ -148,7 +177,7 @@ static void take_cert(struct cert_host *h, const char *text)
 		return;
 	h->sim->totals.renewed += h->cert.authority != 0;
 	h->cert = cert;
-	cert_renewal_note_received(&h->renewal, keyring_expiry_s(h), keyring_date_s(h), now_ms(h));
+	cert_renewal_note_received(&h->renewal, keyring_expiry_s(h), used_date_s(h), now_ms(h));
 }
 
 static const char *get_own_key(void *node)
@@ -225,6 +254,8 @@ const struct replica_keyring sim_keyring = {
         .use_roster = use_roster,
         .is_connected = is_connected,
         .disconnect = disconnect,
+        .use_date = use_date,
+        .load_date = load_date,
         .own_key = get_own_key,
         .needs_cert = needs_cert,
         .use_cert = use_cert,
@@ -301,6 +332,8 @@ void keyring_reset(struct cert_host *h)
 	h->listing = h->lacking = (struct roster_edition){0};
 	h->renewal = (struct cert_renewal){0};
 	h->authority_key[0] = '\0';
+	h->proof = 0;
+	h->date_s = h->seen_date_s = 0;
 }
 
 void keyring_found_cluster(struct cert_host *h)
@@ -317,6 +350,7 @@ void keyring_found_cluster(struct cert_host *h)
 	(void)create_authority(h->node, &a, NULL);
 	roster_set_authority(&h->roster, a.cert, node_date_us(h->node) * 1000);
 	memcpy(h->authority_key, a.key, sizeof(a.key));
+	h->proof = keyring_authority(a.key);
 	(void)sign_cert(h->node, &a, &first, cert, NULL);
 	take_cert(h, cert);
 }

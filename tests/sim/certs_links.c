@@ -68,11 +68,11 @@ bool links_trusts(const struct cert_host *h, const struct cert_host *other)
  * of the certificate authority (src/tls/voter_proof.h). */
 bool links_accepts(const struct cert_host *h, const struct cert_host *other)
 {
-	const uint64_t key = keyring_authority(other->authority_key);
+	const uint64_t key = other->proof;
 
 	return links_trusts(h, other) ||
-	       (key != 0 && other->cert.expiry_s > keyring_date_s(h) &&
-	        keyring_descends(&other->roster, other->cert.authority, key) &&
+	       (key != 0 && key == keyring_authority(h->roster.authority)) ||
+	       (key != 0 && keyring_descends(&other->roster, other->cert.authority, key) &&
 	        keyring_descends(&other->roster, key, keyring_authority(h->roster.authority)));
 }
 
@@ -169,7 +169,8 @@ bool links_client_trusts(const struct cert_host *h, const struct sim_node *v)
 {
 	const struct cert_host *server = &h->sim->certs->all[v->at];
 	bool is_signed = server->cert.authority == keyring_authority(h->roster.authority) &&
-	                 server->cert.expiry_s > keyring_date_s(h);
+	                 server->cert.expiry_s > keyring_date_s(h) &&
+	                 !keyring_is_from_future(&server->cert, keyring_date_s(h));
 
 	return links_trusts(h, server) || is_signed;
 }

@@ -332,8 +332,9 @@ static void need_file(struct trial *t, uint64_t ino, enum access_level level)
 	if (f.kind == MODEL_NAMED)
 		require(t, has_level);
 	else if (!has_level)
-		t->verdict = MAX(t->verdict, MODEL_FAILS);
-	else if (t->m->rules.changed_at >= f.nameless_at)
+		t->verdict = MAX(t->verdict,
+		                 EXCUSED(RIGHTS_OF_NAMELESS_FILES) ? MODEL_FAILS : MODEL_FORBIDDEN);
+	else if (t->m->rules.changed_at >= f.nameless_at && EXCUSED(RIGHTS_OF_NAMELESS_FILES))
 		t->verdict = MAX(t->verdict, MODEL_EITHER);
 }
 
@@ -403,7 +404,8 @@ static void need_etcd(struct trial *t, struct reader steps)
  * any result after a change of the rules. */
 static void need_comparison(struct trial *t, const struct fs_op *op)
 {
-	if ((op->flags & FS_F_EACH) == 0 && t->m->rules.changed_at > op->past.from)
+	if ((op->flags & FS_F_EACH) == 0 && t->m->rules.changed_at > op->past.from &&
+	    EXCUSED(RIGHTS_IN_THE_PAST))
 		t->verdict = MODEL_EITHER;
 	need_path(t, op->past.path, ACCESS_PASS);
 }
@@ -415,7 +417,7 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 
 	/* Accept any result for a read of the history, because the file may have been in another directory then.
 	 * watch_leaks.c still checks that the reply reveals nothing forbidden. */
-	if (op->at != 0)
+	if (op->at != 0 && EXCUSED(RIGHTS_IN_THE_PAST))
 		return MODEL_EITHER;
 	switch (op->kind) {
 	case FS_OP_LOOKUP: need_name(t, op->entry.parent, op->entry.name); break;
@@ -460,7 +462,8 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 	case FS_OP_DELETE: need_path(t, op->path, ACCESS_WRITE); break;
 	case FS_OP_PUT: need_path(t, op->put.path, ACCESS_WRITE); break;
 	/* No simulated user sends this operation; test_store_deploy.c tests its rights. */
-	case FS_OP_DEPLOY: return MODEL_EITHER;
+	case FS_OP_DEPLOY:
+		return EXCUSED(USERS_LACK_SOME_OPERATIONS) ? MODEL_EITHER : MODEL_ALLOWED;
 	case FS_OP_IMPORT:
 	case FS_OP_STAGE:
 	case FS_OP_TXN: need_txn(t, reader_of(op->txn.steps, op->txn.steps_len)); break;

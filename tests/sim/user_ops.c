@@ -54,7 +54,8 @@ static const struct past_name *guess_name(struct sim *s, unsigned user, bool is_
 	for (unsigned tries = 0; tries < 16; tries++) {
 		const struct past_name *name = &h->names[rng_below(&s->rng, h->n_names)];
 
-		if (load_is_foreign_path(fs_str_of(name->path)) ||
+		if ((load_is_foreign_path(fs_str_of(name->path)) &&
+		     EXCUSED(USERS_SPARE_OTHER_LOADS)) ||
 		    (is_dir && (!name->is_dir || strlen(name->path) > DEPTH_BYTES)))
 			continue;
 		found = name;
@@ -72,8 +73,8 @@ static bool is_own_inode(const struct sim *s, uint64_t ino)
 
 	for (unsigned i = 0; f.kind == MODEL_UNKNOWN && i < SIM_LOADS; i++)
 		if (i != LOAD_USERS && i != LOAD_ARCHIVIST && s->loads[i].kind != NULL)
-			return false;
-	return !f.place.is_foreign;
+			return !EXCUSED(USERS_SPARE_OTHER_LOADS);
+	return !(f.place.is_foreign && EXCUSED(USERS_SPARE_OTHER_LOADS));
 }
 
 static uint64_t guess_inode(struct sim *s, unsigned user, bool is_dir)
@@ -377,7 +378,7 @@ struct fs_op user_make_op(struct sim *s, unsigned user, enum fs_op_kind kind)
 	for (const struct fs_arg *a = fs_op_row(kind)->args; a->role != FS_ARG_END; a++)
 		fill_arg(s, user, &op, a);
 	fill_numbers(s, &op);
-	if (kind == FS_OP_RENAME && user == USER_ADMIN)
+	if (kind == FS_OP_RENAME && user == USER_ADMIN && EXCUSED(RULES_HAVE_FIXED_PATHS))
 		keep_rules_in_place(&op);
 	if (kind == FS_OP_REMOVE_OWNED)
 		op.ino = guess_owned(s, user, op.ino);
@@ -396,9 +397,9 @@ static bool needs_special_args(enum fs_op_kind kind)
 static bool is_choosable(enum fs_op_kind kind, bool changes)
 {
 	return fs_op_is_known(kind) && fs_op_is_write(kind) == changes &&
-	       !needs_special_args(kind) && fs_op_by(kind) != FS_BY_SERVER &&
-	       kind != FS_OP_SESSION_OPEN && kind != FS_OP_SESSION_CLOSE && kind != FS_OP_RENEW &&
-	       kind != FS_OP_LOCK_AWAIT;
+	       fs_op_by(kind) != FS_BY_SERVER && kind != FS_OP_SESSION_OPEN &&
+	       kind != FS_OP_SESSION_CLOSE && kind != FS_OP_RENEW && kind != FS_OP_LOCK_AWAIT &&
+	       !(needs_special_args(kind) && EXCUSED(USERS_LACK_SOME_OPERATIONS));
 }
 
 static struct fs_op make_past_read(struct sim *s, unsigned user, uint64_t point)

@@ -106,7 +106,7 @@ static void submit_op(struct sim_user *u, struct user_request *r, const struct f
 	jobs_label(u->host, req);
 	r->is_busy = true;
 	client_set_uid(req, 1000 + u->at);
-	if (u->caches && !is_in_future_dir(s->users, op))
+	if (u->caches && !(is_in_future_dir(s->users, op) && EXCUSED(USERS_GUESS_INODES)))
 		client_allow_caching(req);
 	/* The user USER_API sends its requests on behalf of a restricted user, as a node does for clients of etcd's
 	 * API. That API never sends an administrator's operations or FS_OP_IN_USE. */

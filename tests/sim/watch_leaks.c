@@ -152,7 +152,8 @@ static void check_limit(const struct viewer *w, const struct fs_attr *attr)
 
 	if (level == ACCESS_WRITE)
 		level = w->user == USER_READER ? ACCESS_READ : ACCESS_NONE;
-	if (model_file(w->after, attr->ino).kind == MODEL_NAMED && attr->limit != level)
+	if (attr->limit != level && !(model_file(w->after, attr->ino).kind != MODEL_NAMED &&
+	                              EXCUSED(RIGHTS_OF_NAMELESS_FILES)))
 		sim_fail(w->sim, "%s shows %s a wrong level for inode %llu", w->what,
 		         model_subjects[w->user], ull(attr->ino));
 }
@@ -222,7 +223,8 @@ void watch_reply_leaks(const struct sim_node *v, unsigned user, const struct fs_
 		check_markers(&w, bytes);
 	if (res->has_attr)
 		check_file(&w, res->attr.ino, ACCESS_STAT);
-	if (res->has_attr && !fs_op_is_write(op->kind) && op->at == 0)
+	if (res->has_attr && !fs_op_is_write(op->kind) &&
+	    !(op->at != 0 && EXCUSED(RIGHTS_IN_THE_PAST)))
 		check_limit(&w, &res->attr);
 	if (res->err == 0)
 		check_lists(&w, op->kind, res);

@@ -170,8 +170,6 @@ void watch_rights_received(const struct sim_node *v, const struct sim_host *h, u
 	if (q == NULL || !node_leads(v))
 		return;
 	applied = store_applied(v->store);
-	if (applied.term != raft_get_status(v->raft).term)
-		return;
 	r = find_request(h, life, q->id);
 	if (r->exceeds_role || judge_at(s, r, applied.index) == MODEL_FORBIDDEN ||
 	    is_foreign(s, applied.index, q->session, r->sender) ||
@@ -232,7 +230,8 @@ static void check_read(const struct sim_node *v, const struct sent_request *r,
 	/* The time that a lease has left is for its owner, whatever the rights are. */
 	if (fs_op_has(r->op->kind, FS_RETURNS_TIME_LEFT) && r->op->flags == 0)
 		return;
-	if (!r->is_local && r->op->kind != FS_OP_IN_USE && res->index < changed_at)
+	if (res->index < changed_at &&
+	    !((r->is_local || r->op->kind == FS_OP_IN_USE) && EXCUSED(LOCAL_READS_USE_OLD_RIGHTS)))
 		sim_fail(s, "the %s of %s ignores the earlier change of rights in entry %llu",
 		         fs_op_name(r->op->kind), model_subjects[r->user], ull(changed_at));
 }
@@ -362,13 +361,16 @@ static void check_effects(struct sim *s, const struct sent_request *r, raft_inde
 	const struct model_state *after = past_state(&s->users->history, index);
 	const enum fs_op_kind kind = r->op->kind;
 
-	if (!is_limited(r->user) || kind == FS_OP_REMOVE_OWNED || kind == FS_OP_SESSION_CLOSE ||
-	    kind == FS_OP_ETCD_REVOKE)
+	if (!is_limited(r->user) || ((kind == FS_OP_REMOVE_OWNED || kind == FS_OP_SESSION_CLOSE ||
+	                              kind == FS_OP_ETCD_REVOKE) &&
+	                             EXCUSED(REMOVALS_WITHOUT_RIGHT)))
 		return;
 	for (uint64_t ino = 0; ino < after->n_files; ino++) {
 		const struct model_file old = model_file(before, ino), f = after->files[ino];
 
-		if (((f.version == index && f.nlink >= old.nlink) || f.nameless_at == index) &&
+		if (((f.version == index &&
+		      (f.nlink >= old.nlink || !EXCUSED(REMOVALS_WITHOUT_RIGHT))) ||
+		     f.nameless_at == index) &&
 		    model_file_level(after, r->user, ino) != ACCESS_WRITE)
 			sim_fail(s, "the %s of %s in entry %llu changes the closed inode %llu",
 			         fs_op_name(kind), model_subjects[r->user], ull(index), ull(ino));

@@ -1,7 +1,9 @@
 /* Checks the rules of docs/operate/certificates.md: which hosts get onto the roster of certificates, which are removed
  * from it, and which get certificates and the authority's key. After the last fault, all hosts must agree. */
+#include <stdlib.h>
 #include <string.h>
 #include "../../src/base/check.h"
+#include "../../src/roster/known_date.h"
 #include "certs.h"
 #include "watch.h"
 
@@ -30,6 +32,13 @@ bool watch_is_member(const struct cert_host *h)
 	return h->node != NULL && raft_conf_is_member(&h->sim->certs->conf, h->node->id);
 }
 
+bool watch_is_joining(const struct sim *s, const struct sim_identity *id)
+{
+	const struct cert_host *h = id->node_id != 0 ? &s->certs->all[id->node_id - 1] : NULL;
+
+	return h != NULL && (h->identity != id || h->step != NULL || !watch_is_member(h));
+}
+
 static bool is_ephemeral(const struct sim_identity *id)
 {
 	return id->token != NULL && id->token->ephemeral_s != 0;
@@ -46,9 +55,13 @@ void watch_absences(struct sim *s)
 {
 	for (unsigned i = 0; i < s->certs->n_identities; i++) {
 		struct sim_identity *id = &s->certs->identities[i];
+		const uint64_t silent_us = s->now_us - id->heard_us;
 
-		if (is_ephemeral(id) && id->was_listed &&
-		    s->now_us + id->paused_us - id->heard_us > id->token->ephemeral_s * 500000ull)
+		if (!is_ephemeral(id) || !id->was_listed || id->may_go)
+			continue;
+		if (silent_us > id->token->ephemeral_s * 1000000ull ||
+		    (silent_us + id->paused_us > id->token->ephemeral_s * 500000ull &&
+		     EXCUSED(ABSENCE_BY_LEADERS_CLOCK)))
 			id->may_go = true;
 	}
 }
@@ -80,7 +93,9 @@ static void check_admitted(struct sim *s, struct sim_identity *id, const struct 
 		check_uses(s, id);
 	else if (id->was_listed && !id->undoes)
 		sim_fail(s, "%s was removed from the roster, and is listed again", id->key);
-	if (id->is_token_dead)
+	if (id->is_token_dead && !(id->has_met_wrong_date &&
+	                           roster_find_token(&s->certs->roster, id->token->hash) != NULL &&
+	                           EXCUSED(DEADLINES_BY_WRONG_DATE)))
 		sim_fail(s, "%s has joined with a token that had expired or was revoked", id->key);
 	if (id->token->uses == 0 && before != NULL && before != id &&
 	    (!before->undoes || is_listed(s, before)))
@@ -98,10 +113,8 @@ static void check_admitted(struct sim *s, struct sim_identity *id, const struct 
 
 static void check_removed(struct sim *s, struct sim_identity *id, raft_index index)
 {
-	for (unsigned i = 0; i < s->plan.nodes; i++)
-		if (s->nodes[i].clock.has_wrong_date) /* the time for a join seems to be over */
-			certs_note_skipped(s, 0);
-	if (!id->may_go)
+	if (!id->may_go &&
+	    !(id->node_id != 0 && id->has_met_wrong_date && EXCUSED(DEADLINES_BY_WRONG_DATE)))
 		sim_fail(s, "%s is removed from the roster without a reason", id->key);
 	id->removed_at = index;
 	s->totals.revoked++;
@@ -144,6 +157,12 @@ static void take_roster(struct sim *s, const struct fs_op *op, raft_index index)
 	*old = next;
 }
 
+/* Whether the cluster has had the protocol version since its start in which a learner gets the authority's key. */
+static bool has_early_keys(const struct sim *s)
+{
+	return s->plan.upgrade_us + s->plan.raise == 0;
+}
+
 /* Check that every voter is on the roster of certificates. Otherwise the other nodes would refuse it, and might lack a
  * majority. */
 static void check_voters(struct sim *s)
@@ -159,6 +178,13 @@ static void check_voters(struct sim *s)
 			sim_fail(s, "node %u is a voter, but the roster locks it out", h->at + 1);
 		if (cert_host_is_witness(h) != (raft_conf_witness(&all->conf) == h->node->id))
 			sim_fail(s, "the members are wrong about whether node %u is a witness",
+			         h->at + 1);
+		if (!h->identity->was_voter && !h->identity->was_standby &&
+		    !cert_host_is_witness(h) &&
+		    !roster_may_know_key(roster_find_key(&all->roster, h->identity->key)) &&
+		    (has_early_keys(s) || !EXCUSED(OLD_VERSION_SENDS_KEY_LATE)))
+			sim_fail(s,
+			         "node %u becomes a voter before it may have the authority's key",
 			         h->at + 1);
 		h->identity->was_voter = true;
 	}
@@ -193,14 +219,31 @@ static void follow_fork(const struct sim_node *leader, const struct raft_entry *
 	}
 }
 
+/* A node must lock a removed host out before it applies the next entry, which can take long. */
+static void check_locked_out(const struct cert_host *h, raft_index removal)
+{
+	const struct sim_certs *all = h->sim->certs;
+
+	for (const struct sim_identity *id = all->identities;
+	     id < all->identities + all->n_identities; id++)
+		if (id->removed_at == removal && roster_find_key(&h->roster, id->key) != NULL &&
+		    watch_is_listed(h) &&
+		    !(h->sim->is_forked && EXCUSED(ROSTER_FOLLOWS_ONE_HISTORY)))
+			sim_fail(h->sim, "node %u still accepts %s after its removal", h->at + 1,
+			         id->key);
+}
+
 void watch_roster_applied(struct sim_node *v, const struct raft_entry *e,
                           const struct store_cmd *cmd, const struct fs_result *res)
 {
 	struct sim *s = v->sim;
 
+	if (e->pos.index > 1 && !node_is_witness(v))
+		check_locked_out(cert_host_of(v), e->pos.index - 1);
 	if (s->is_forked && v->role == RAFT_LEADER && !node_is_witness(v))
 		follow_fork(v, e, cmd);
-	if (e->pos.index <= s->certs->applied || node_is_witness(v) || s->is_forked || v->is_clone)
+	if (e->pos.index <= s->certs->applied || node_is_witness(v) ||
+	    ((s->is_forked || v->is_clone) && EXCUSED(ROSTER_FOLLOWS_ONE_HISTORY)))
 		return;
 	s->certs->applied = e->pos.index;
 	if (e->kind == RAFT_ENTRY_CONFIG) {
@@ -220,8 +263,9 @@ void watch_roster_used(const struct cert_host *h, const struct roster *r)
 
 	if (!roster_is_newer(r, h->roster.generation, h->roster.version))
 		sim_fail(h->sim, "host %u goes back to an older roster", h->at + 1);
-	if (!h->sim->is_forked && h != &h->sim->certs->clone &&
-	    roster_is_newer(r, newest->generation, newest->version))
+	if (roster_is_newer(r, newest->generation, newest->version) &&
+	    !((h->sim->is_forked || h == &h->sim->certs->clone) &&
+	      EXCUSED(ROSTER_FOLLOWS_ONE_HISTORY)))
 		sim_fail(h->sim, "host %u uses a roster that is not committed", h->at + 1);
 }
 
@@ -233,21 +277,48 @@ void watch_roster_received(const struct cert_host *h, const struct wire_roster *
 
 	rfs_check(roster_decode(&r, m->roster, m->roster_len, NULL) == 0);
 	if (roster_is_newer(&r, h->roster.generation, h->roster.version) &&
-	    split_last_epoch(&r.split).index ==
-	            (h->sim->n_splits > 0 ? store_epoch(h->node->store) : 0))
+	    (split_last_epoch(&r.split).index ==
+	             (h->sim->n_splits > 0 ? store_epoch(h->node->store) : 0) ||
+	     !EXCUSED(ROSTER_FOLLOWS_ONE_HISTORY)))
 		sim_fail(h->sim, "node %u ignores the newer roster of another node", h->at + 1);
 	roster_free(&r);
 }
 
-/* A node must not sign a certificate for a removed host. A node that has not applied the removal, or that
- * is removed itself, cannot know of it and is exempt. */
+static void note_wrong_date(struct sim *s)
+{
+	for (struct sim_identity *id = s->certs->identities;
+	     id < s->certs->identities + s->certs->n_identities; id++)
+		id->has_met_wrong_date |= !id->was_listed || watch_is_joining(s, id);
+}
+
+/* A node must not sign or discard anything by a date before one that it has rightly seen. */
+void watch_date_used(struct cert_host *h)
+{
+	const int64_t right_s = calendar_right_date_us(h->node) / 1000000;
+	const uint64_t now_us = node_now_us(h->node);
+
+	if (llabs(h->date_s - right_s) > DATES_DIFFER_S)
+		note_wrong_date(h->sim);
+	if (!h->node->clock.has_wrong_date && h->date_s == right_s) {
+		h->seen_date_s = right_s;
+		h->seen_date_us = now_us;
+	}
+	if (h->date_s < h->seen_date_s - DATES_DIFFER_S &&
+	    !(h->date_s >= KNOWN_DATE_MIN_S &&
+	      now_us / 1000 - h->seen_date_us / 1000 >= KNOWN_DATE_STEP_MS &&
+	      EXCUSED(CLOCK_STAYS_BEHIND)))
+		sim_fail(h->sim, "node %u uses a date %lld s before one that it has seen",
+		         h->at + 1, (long long)(h->seen_date_s - h->date_s));
+}
+
+/* A node must not sign a certificate for a removed host. */
 void watch_signing(const struct cert_host *signer, const struct roster_host *h)
 {
 	const struct sim_identity *id = find_identity(signer->sim, h->key);
 
-	if (watch_epoch_of(signer->node) == 0 && id->removed_at != 0 &&
-	    id->removed_at <= signer->node->seen.applied && !signer->identity->undoes &&
-	    watch_is_listed(signer))
+	if (id->removed_at != 0 &&
+	    !(id->removed_at > signer->node->seen.applied && EXCUSED(REVOCATION_NOT_YET_APPLIED)) &&
+	    !(watch_epoch_of(signer->node) != 0 && EXCUSED(ROSTER_FOLLOWS_ONE_HISTORY)))
 		sim_fail(signer->sim, "node %u signs a certificate for %s after its removal",
 		         signer->at + 1, id->key);
 }
@@ -257,11 +328,10 @@ void watch_authority_key_sent(struct cert_host *to, const char *key)
 	struct sim_identity *id = to->identity;
 	uint64_t authority = keyring_authority(key);
 
-	if (!id->was_voter && !id->was_standby)
-		sim_fail(to->sim, "%s gets the authority's key, but was never a voter or a standby",
-		         id->key);
+	if (!id->was_voter && !id->was_standby && !id->has_log)
+		sim_fail(to->sim, "%s gets the authority's key before the log", id->key);
 	if (authority != keyring_authority(to->sim->certs->roster.authority) ||
-	    to->sim->n_splits > 0)
+	    (to->sim->n_splits > 0 && EXCUSED(ROSTER_FOLLOWS_ONE_HISTORY)))
 		return;
 	if (!watch_is_listed(to))
 		sim_fail(to->sim, "%s gets the authority's key after its removal", id->key);
@@ -284,7 +354,7 @@ void watch_acknowledged(struct cert_host *h)
 			         "certificate",
 			         id->key);
 		id->is_welcomed = true;
-	} else if (*h->step == STEP_REVOKE_HOST && watch_is_listed(h) && !id->undoes) {
+	} else if (*h->step == STEP_REVOKE_HOST && watch_is_listed(h)) {
 		sim_fail(s, "the revocation of %s is acknowledged, but not committed", id->key);
 	}
 }
@@ -301,6 +371,11 @@ static const char *find_file_work(const struct cert_host *h)
 		return "has no fresh certificate of the present authority";
 	if (sim_keyring.authority_expiry_s(newest->authority) - keyring_date_s(h) < 364 * DAY_S)
 		return "has an authority that expires within a year";
+	if (sim_keyring.authority_expiry_s(newest->authority) - keyring_date_s(h) >
+	    AUTHORITY_VALID_S)
+		return "has an authority from the future";
+	if (keyring_is_from_future(&h->cert, keyring_date_s(h)))
+		return "has a certificate from the future";
 	return NULL;
 }
 
@@ -359,9 +434,12 @@ static const char *find_host_work(const struct cert_host *h)
 		return watch_member_work(h);
 	if (!watch_is_listed(h))
 		return NULL;
-	if (h->identity->must_go && !h->identity->undoes)
+	if (h->identity->must_go)
 		return "is removed, but still listed";
-	return h->node == NULL && knows_a_member(h) ? find_file_work(h) : NULL;
+	if (h->node != NULL || find_file_work(h) == NULL ||
+	    (!knows_a_member(h) && EXCUSED(HOST_KNOWS_NO_MEMBER)))
+		return NULL;
+	return find_file_work(h);
 }
 
 const char *watch_roster_find_work(const struct sim *s, unsigned *who)

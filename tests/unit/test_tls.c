@@ -156,14 +156,14 @@ START_TEST(test_trust_passes_from_an_old_authority_to_the_next_but_not_back)
 	char key[ROSTER_PEM_BYTES], link[ROSTER_PEM_BYTES], cert[ROSTER_PEM_BYTES];
 	struct authority old, next;
 
-	ck_assert(authority_create(&old, "demo", &err) == 0 &&
-	          authority_create(&next, "demo", &err) == 0);
+	ck_assert(authority_create(&old, "demo", time(NULL), &err) == 0 &&
+	          authority_create(&next, "demo", time(NULL), &err) == 0);
 	ck_assert_int_eq(authority_create_key(key, node.key, &err), 0);
 	ck_assert_int_eq(authority_endorse(&old, next.cert, link, &err), 0);
-	ck_assert_int_eq(authority_sign(&next, "demo", &node, cert, &err), 0);
+	ck_assert_int_eq(authority_sign(&next, "demo", time(NULL), &node, cert, &err), 0);
 	ck_assert(is_accepted(cert, link, old.cert) && is_accepted(cert, link, next.cert));
 	ck_assert(!is_accepted(cert, next.cert, old.cert));
-	ck_assert_int_eq(authority_sign(&old, "demo", &node, cert, &err), 0);
+	ck_assert_int_eq(authority_sign(&old, "demo", time(NULL), &node, cert, &err), 0);
 	ck_assert(!is_accepted(cert, link, next.cert));
 }
 END_TEST

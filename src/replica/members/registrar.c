@@ -6,6 +6,7 @@
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../roster/callers.h"
+#include "../../roster/known_date.h"
 #include "../../store/access.h"
 
 #define GRACE_S          300   /* for a join or a rebuild whose deadline cannot be right */
@@ -88,13 +89,40 @@ static bool can_propose(const struct registrar *rg)
 	       core_conf(rg->core)->n_old == 0 && !core_is_mid_entry(rg->core) && !is_proposal_pending(rg);
 }
 
+/* Whether `h` is a learner that becomes a voter next. It gets the authority's key before its vote, because nodes that
+ * have missed its join accept it only with a proof from that key. */
+static bool is_next_voter(const struct registrar *rg, const struct roster_host *h)
+{
+	const struct raft_conf *conf = core_conf(rg->core);
+	struct raft_peer_status ps;
+
+	return store_version(core_store(rg->core)) >= FS_VERSION_1_1 && !h->is_witness &&
+	       raft_conf_is_learner(conf, h->node_id) && !raft_conf_is_standby(conf, h->node_id) &&
+	       raft_get_peer(core_raft(rg->core), h->node_id, &ps) && ps.caught_up;
+}
+
+static bool next_voter_lacks_key(const struct registrar *rg)
+{
+	const struct raft_conf *conf = core_conf(rg->core);
+
+	for (unsigned i = 0; i < conf->n_learners; i++) {
+		const struct roster_host *h =
+		        roster_find_node(trust_applied(rg->trust), conf->learners[i]);
+
+		if (h != NULL && is_next_voter(rg, h) &&
+		    !(roster_may_know_key(h) && trust_can_sign(rg->trust)))
+			return true;
+	}
+	return false;
+}
+
 /* Whether this leader has found that the applied roster agrees with the present members. */
 static bool is_checked(const struct registrar *rg)
 {
 	const struct registrar_moment now = get_moment(rg);
 
 	return rg->checked.term == now.term && rg->checked.roster_hash == now.roster_hash &&
-	       rg->checked.conf_index == now.conf_index;
+	       rg->checked.conf_index == now.conf_index && !next_voter_lacks_key(rg);
 }
 
 bool registrar_is_idle(const struct registrar *rg)
@@ -199,7 +227,8 @@ static void start_from_saved_roster(const struct registrar *rg, struct roster *n
 
 		missing &= split_find_node(next->split.nodes, next->split.n_nodes,
 		                           &(struct split_node){.id = h->node_id}) == NULL;
-		h->expected_until_s = missing && !has_taken_over ? core_date_s(rg->core) + ROSTER_JOIN_S : 0;
+		h->expected_until_s =
+		        missing && !has_taken_over ? trust_date_s(rg->trust) + ROSTER_JOIN_S : 0;
 		h->expected_after = 0;
 	}
 }
@@ -222,11 +251,11 @@ static void follow_member(const struct registrar *rg, struct roster *next, struc
 {
 	const struct raft_conf *conf = core_conf(rg->core);
 	const struct raft_member *m = raft_conf_member(conf, h->node_id);
-	bool expected = h->expected_until_s > core_date_s(rg->core);
+	bool expected = h->expected_until_s > trust_date_s(rg->trust);
 
 	/* After a leader with a wrong date, a removed node could otherwise keep its certificate for years. */
-	if (h->expected_until_s > core_date_s(rg->core) + 2 * (int64_t)ROSTER_JOIN_S)
-		h->expected_until_s = core_date_s(rg->core) + GRACE_S;
+	if (h->expected_until_s > trust_date_s(rg->trust) + 2 * (int64_t)ROSTER_JOIN_S)
+		h->expected_until_s = trust_date_s(rg->trust) + GRACE_S;
 	if (!raft_conf_is_member(conf, h->node_id)) {
 		if (expected)
 			h->expected_after = 0;
@@ -240,6 +269,7 @@ static void follow_member(const struct registrar *rg, struct roster *next, struc
 	}
 	h->has_voted = h->has_voted || raft_conf_is_voter(conf, h->node_id);
 	follow_standby(rg, h);
+	h->has_stood_by |= is_next_voter(rg, h);
 	if (m != NULL)
 		(void)snprintf(h->address, sizeof(h->address), "%s", m->address);
 }
@@ -260,15 +290,18 @@ static bool check_learners(struct registrar *rg)
 	return false;
 }
 
-/* A new certificate authority is needed if the present one expires soon or its key is lost. The key
+/* A new certificate authority is needed if the present one expires soon, is not valid yet, or its key is lost. The key
  * is lost if the leader that created it died before sending it to another node. */
 static bool needs_new_authority(const struct registrar *rg, const struct roster *r)
 {
 	const struct replica_keyring *keyring = core_shell(rg->core)->keyring;
+	const int64_t now_s = trust_date_s(rg->trust);
+	const int64_t left_s = keyring->authority_expiry_s(r->authority) - now_s;
 	uint64_t since_ms = rg->no_key_since_ms;
 
 	return (since_ms != 0 && core_now_ms(rg->core) - since_ms >= NO_KEY_MS) ||
-	       keyring->authority_expiry_s(r->authority) - core_date_s(rg->core) < AUTHORITY_LEFT_S;
+	       left_s < AUTHORITY_LEFT_S ||
+	       (left_s > AUTHORITY_VALID_S && now_s >= KNOWN_DATE_MIN_S);
 }
 
 /* Returns whether it has proposed a change of the roster or of the members. */

@@ -67,7 +67,7 @@ static int join_host(const struct roster_requests *rr, struct roster *next,
 	(void)snprintf(applicant.key, sizeof(applicant.key), "%s", e->key);
 	memcpy(applicant.name, e->ask->name, sizeof(applicant.name));
 	memcpy(applicant.address, e->ask->address, sizeof(applicant.address));
-	if (roster_join(next, e->token_hash, &applicant, core_date_s(rr->core), err) != 0)
+	if (roster_join(next, e->token_hash, &applicant, trust_date_s(rr->trust), err) != 0)
 		return err->code;
 	/* If the host replaces a node, check that this node exists. Do that only after the token was accepted, because
 	 * the error message reveals the names of the nodes. */
@@ -95,7 +95,8 @@ static int enroll_host(struct roster_requests *rr, const struct replica_enrollme
 	struct roster next;
 	int rc;
 
-	if (core_status(rr->core).leader == 0 || trust_is_applied_old(rr->trust))
+	if (core_status(rr->core).leader == 0 || trust_is_applied_old(rr->trust) ||
+	    trust_is_behind_store(rr->trust))
 		return registrar_report_busy(err);
 	roster_copy(&next, applied);
 	rc = e->ask->leaves ? roster_leave(&next, e->token_hash, e->key, err)
@@ -151,12 +152,13 @@ static int require_version(const struct roster_requests *rr, uint32_t needed, co
 static int add_token(const struct roster_requests *rr, struct roster *next,
                      const struct wire_admin *ask, struct rfs_err *err)
 {
-	const int64_t now_s = core_date_s(rr->core);
+	const int64_t now_s = trust_date_s(rr->trust);
 	struct roster_token t = {.role = (enum cert_role)ask->role,
 	                         .is_witness = ask->is_witness,
 	                         .is_standby = ask->learner,
 	                         .uses = ask->uses,
 	                         .ephemeral_s = ask->ephemeral_s,
+	                         .created_s = now_s,
 	                         .expires_s = now_s + (int64_t)(ask->period_ms / 1000)};
 
 	/* Older releases do not know a token's groups and service, and would lose them if one of their nodes became the
@@ -206,7 +208,7 @@ static int revoke_host(const struct roster_requests *rr, struct roster *next, co
 static int change_roster(const struct roster_requests *rr, struct roster *next,
                          const struct wire_admin *ask, struct rfs_err *err)
 {
-	int64_t now_s = core_date_s(rr->core);
+	int64_t now_s = trust_date_s(rr->trust);
 
 	switch (ask->kind) {
 	case WIRE_ADMIN_TOKEN_ADD: return add_token(rr, next, ask, err);

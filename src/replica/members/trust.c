@@ -7,6 +7,7 @@
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../roster/absences.h"
+#include "../../roster/known_date.h"
 
 /* The roster is also sent regularly, because the message renews the certificate of a learner. */
 #define SHARE_MS 60000u
@@ -30,6 +31,10 @@ struct trust {
 
 	struct roster applied;
 	uint64_t applied_hash;
+	bool is_behind_store; /* the state machine may have a newer roster than `applied` */
+	bool must_share;      /* another node may have missed its certificate for that reason */
+	struct known_date date;
+	bool is_clock_behind;
 	struct authority authority; /* the latest authority whose key this node has had */
 	struct authority proposed;  /* see trust_prepare_authority() */
 	uint64_t shared_ms;         /* when this node last sent the roster to the others */
@@ -41,6 +46,24 @@ struct trust {
 static void *shell_of(const struct trust *t)
 {
 	return core_shell(t->core)->ctx;
+}
+
+int64_t trust_date_s(struct trust *t)
+{
+	const int64_t clock_s = core_date_s(t->core);
+	const int64_t date_s = known_date_update(&t->date, clock_s, core_now_ms(t->core));
+
+	if (date_s != clock_s && !t->is_clock_behind)
+		log_warn(
+		        "the clock of this host is %lld s behind a date that this node has already "
+		        "seen; certificates and tokens use the later date for now. Check the clock "
+		        "with 'date -u'",
+		        (long long)(date_s - clock_s));
+	else if (date_s == clock_s && t->is_clock_behind)
+		log_info("certificates and tokens use the clock of this host again");
+	t->is_clock_behind = date_s != clock_s;
+	t->keyring->use_date(shell_of(t), date_s);
+	return date_s;
 }
 
 /* ---- rosters ---- */
@@ -98,6 +121,7 @@ static bool use_authority_key(struct trust *t, const char key[ROSTER_PEM_BYTES])
 
 int trust_prepare_authority(struct trust *t, char cert[ROSTER_PEM_BYTES], struct rfs_err *err)
 {
+	(void)trust_date_s(t);
 	/* A retry reuses the new certificate authority: the first proposal may still be applied. */
 	if (t->proposed.cert[0] == '\0' &&
 	    t->keyring->create_authority(shell_of(t), &t->proposed, err) != 0)
@@ -121,13 +145,22 @@ void trust_extend_chain(const struct trust *t, struct roster *next)
 	next->chain[0] = '\0'; /* it does not lead to the new authority */
 }
 
+/* A removed node keeps its old roster in use (adopt_roster()), so the applied roster can be the newer one. */
+static bool may_be_revoked(const struct trust *t, const struct roster_host *h)
+{
+	return t->is_behind_store ||
+	       (!trust_is_applied_old(t) && roster_find_key(&t->applied, h->key) == NULL);
+}
+
 /* Issue a certificate for `h`. `cert` stays empty if this node cannot sign. */
 static void sign_if_possible(struct trust *t, const struct roster_host *h,
                              char cert[ROSTER_PEM_BYTES])
 {
 	struct rfs_err err = {0};
 
-	if (h != NULL && trust_can_sign(t) &&
+	(void)trust_date_s(t);
+	t->must_share |= t->is_behind_store;
+	if (h != NULL && trust_can_sign(t) && !may_be_revoked(t, h) &&
 	    t->keyring->sign(shell_of(t), &t->authority, h, cert, &err) != 0)
 		log_error("%s", err.msg);
 }
@@ -136,6 +169,7 @@ static void renew_own_cert(struct trust *t)
 {
 	char cert[ROSTER_PEM_BYTES];
 
+	(void)trust_date_s(t);
 	if (!t->keyring->needs_cert(shell_of(t)) || !trust_can_sign(t))
 		return;
 	cert[0] = '\0';
@@ -164,7 +198,7 @@ void trust_note_service_certs(struct trust *t, struct roster *next)
 {
 	for (const struct cert_report *r = t->reports; r < t->reports + t->n_reports; r++)
 		if (r->generation == next->generation)
-			roster_note_cert(next, r->key, r->expiry_s, core_date_s(t->core));
+			roster_note_cert(next, r->key, r->expiry_s, trust_date_s(t));
 	t->n_reports = 0;
 }
 
@@ -218,6 +252,8 @@ struct trust *trust_new(struct core *core)
 	rfs_check(core_shell(core)->keyring != NULL);
 	t->core = core;
 	t->keyring = core_shell(core)->keyring;
+	t->is_behind_store = true;
+	t->date.date_s = t->keyring->load_date(shell_of(t));
 	t->keyring->load_authority_key(shell_of(t), key);
 	(void)use_authority_key(t, key);
 	return t;
@@ -292,6 +328,7 @@ static void share_roster(struct trust *t)
 	const struct roster *r = trust_in_use(t);
 
 	t->shared_ms = core_now_ms(t->core);
+	t->must_share = false;
 	for (size_t i = 0; i < r->n_hosts; i++)
 		if (r->hosts[i].role == CERT_NODE)
 			send_to_node(t, &r->hosts[i]);
@@ -424,10 +461,21 @@ static void keep_roster_through_recovery(struct trust *t)
 	roster_free(&next);
 }
 
-void trust_work(struct trust *t)
+void trust_note_applied(struct trust *t, const struct fs_op *op)
+{
+	t->is_behind_store |= op->kind == FS_OP_ROSTER_SET;
+}
+
+bool trust_is_behind_store(const struct trust *t)
+{
+	return t != NULL && t->is_behind_store;
+}
+
+void trust_follow_store(struct trust *t)
 {
 	const struct store_roster stored = store_get_roster(core_store(t->core));
 
+	t->is_behind_store = false;
 	if (stored.hash != t->applied_hash) {
 		struct rfs_err err = {0};
 
@@ -440,8 +488,13 @@ void trust_work(struct trust *t)
 		adopt_roster(t, &t->applied, t->proposed.key);
 		explicit_bzero(&t->proposed, sizeof(t->proposed));
 	}
+}
+
+void trust_work(struct trust *t)
+{
+	trust_follow_store(t);
 	renew_own_cert(t);
 	count_absences(t);
-	if (core_now_ms(t->core) - t->shared_ms >= SHARE_MS)
+	if (t->must_share || core_now_ms(t->core) - t->shared_ms >= SHARE_MS)
 		share_roster(t);
 }

@@ -18,10 +18,18 @@ void trust_free(struct trust *t); /* `t` may be NULL */
 
 /* At the end of each turn: use a newly applied roster, and renew this node's certificate. */
 void trust_work(struct trust *t);
+/* Call this for each applied command. After a new roster, the node signs nothing until trust_follow_store(). */
+void trust_note_applied(struct trust *t, const struct fs_op *op);
+bool trust_is_behind_store(const struct trust *t); /* `t` may be NULL */
+/* Use the roster in the state machine. Do not call this in the middle of an entry. */
+void trust_follow_store(struct trust *t);
+
+/* The date for certificates, tokens and deadlines (src/roster/known_date.h). */
+int64_t trust_date_s(struct trust *t);
 
 /* ---- rosters; each is borrowed until the next event ---- */
 
-/* The roster in the state machine at the last trust_work(), and its hash. */
+/* The roster in the state machine at the last trust_follow_store(), and its hash. */
 const struct roster *trust_applied(const struct trust *t);
 uint64_t trust_applied_hash(const struct trust *t);
 /* The roster by which this node accepts connections. It may be newer than the applied one. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 #include "../../raft/conf.h"
 
 #define PROPOSE_MS 100u
@@ -100,6 +101,14 @@ void ledger_describe(const struct ledger *l, struct split_report *own)
 
 /* ---- the draft ---- */
 
+/* The date from which a node is watched. A clock that is behind would end the watch early. */
+static int64_t watch_begin_s(const struct ledger *l)
+{
+	if (l->trust != NULL)
+		return trust_date_s(l->trust);
+	return (int64_t)(max_u64(core_date_ns(l->core), core_steady_ns(l->core)) / 1000000000u);
+}
+
 static bool has_draft(const struct ledger *l)
 {
 	return core_leads(l->core) && l->draft_term == core_status(l->core).term;
@@ -135,7 +144,7 @@ static void watch_removed_standbys(struct ledger *l)
 
 	for (const struct split_node *n = l->silent; n < l->silent + l->n_silent; n++)
 		if (!raft_conf_is_member(conf, n->id))
-			split_watch_node(&l->draft, n, core_date_s(l->core));
+			split_watch_node(&l->draft, n, watch_begin_s(l));
 	l->n_silent = 0;
 	for (const struct raft_member *m = conf->members; m < conf->members + conf->n_members; m++)
 		if (raft_conf_is_standby(conf, m->id) &&
@@ -204,7 +213,7 @@ bool ledger_take_report(struct ledger *l, const struct split_side *own,
 	struct split_record trial = l->applied;
 
 	split_take_report(has_draft(l) ? &l->draft : &trial, own, r, is_authentic,
-	                  core_date_s(l->core));
+	                  watch_begin_s(l));
 	return !core_leads(l->core) && !split_record_equal(&trial, &l->applied);
 }
 

@@ -1,12 +1,16 @@
 """A node with a wrong date leads for a while. Times to live keep their length, and later changes get the right time."""
 
+import glob
 import os
 import time
 
+from certificates import openssl
 from clusters import make_leader
-from harness import check, equal, limit, wait_for
+from harness import check, equal, limit, run, wait_for
+from managed import ManagedCluster
 from wrong_dates import set_offset, start_with_date
 
+DAY_S = 86400
 TTL = "user.raft.ttl"
 
 
@@ -71,3 +75,40 @@ def test_restarts_of_all_nodes_do_not_renew_a_time_to_live(env):
             return b"key" not in cluster.ctl("ls").stdout
         wait_for(has_expired_after_a_short_run, 30, "the key to expire")
         check(time.monotonic() >= end, "the key has expired early")
+
+
+def use_offset(host, offset_file):
+    host.env = {"LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0], "FAKETIME_TIMESTAMP_FILE": str(offset_file),
+                "FAKETIME_NO_CACHE": "1", "FAKETIME_DONT_FAKE_MONOTONIC": "1", "NO_FAKE_STAT": "1",
+                "ASAN_OPTIONS": "verify_asan_link_order=0"}
+
+
+def has_valid_certificate(host):
+    return run(["openssl", "verify", "-CAfile", host.tls / "ca.pem", host.tls / "host.pem"], host.directory).returncode == 0
+
+
+@limit(120)
+def test_a_node_that_boots_with_an_old_clock_keeps_its_certificate_and_signs_valid_ones(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a = cluster.host("a").init("--no-backups")
+        certificate = (a.tls / "host.pem").read_text()
+        for name, seconds in (("days", -3 * DAY_S), ("decades", 1000 - int(time.time()))):
+            a.stop()
+            set_offset(env.dir / "offset", seconds)
+            use_offset(a, env.dir / "offset")
+            a.start()
+            a.ctl("cert", "create", name, "--out", env.dir / name)
+            openssl(a, "x509", "-in", env.dir / name / "host.pem", "-checkend", str(89 * DAY_S))
+            equal((a.tls / "host.pem").read_text(), certificate, f"the certificate of a node that is {name} behind")
+
+
+@limit(120)
+def test_an_authority_from_the_future_is_replaced(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a = cluster.host("a")
+        set_offset(env.dir / "offset", 10000 * DAY_S)
+        use_offset(a, env.dir / "offset")
+        a.init("--no-backups")
+        check(not has_valid_certificate(a), "the certificate is not from the future")
+        set_offset(env.dir / "offset", 0)
+        wait_for(lambda: has_valid_certificate(a), 30, "a valid authority and certificate", every=0.5)

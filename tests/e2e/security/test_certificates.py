@@ -159,6 +159,21 @@ def test_a_voter_that_was_off_forms_a_majority_with_voters_that_it_does_not_know
 
 
 @limit(120)
+def test_new_voters_that_lost_the_key_form_a_majority_with_a_voter_that_was_off(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a, b, c = cluster.grow("a", "b", "c")
+        c.stop()
+        d, e = (cluster.host(name).join(a.invite()) for name in "de")
+        for host in (a, b, d, e):
+            host.stop()
+            (host.tls / "ca.key").unlink()
+        for host in (d, e):
+            host.launch()
+        c.start()
+        c.ctl("--timeout", slow(15), "set", "color", "green")
+
+
+@limit(120)
 def test_a_voter_whose_peers_were_all_replaced_follows_the_new_ones_and_refuses_the_removed_ones(env):
     with ManagedCluster(env.dir) as cluster:
         a, b, c = cluster.grow("a", "b", "c")

@@ -75,9 +75,8 @@ static int become_user(uid_t uid)
 	return setuid(uid) == 0 ? 0 : -errno;
 }
 
-/* Find out why a certificate fails verification: it is not valid yet, it or its CA has expired, or the cluster has
- * replaced the CA. This is needed for certificates that the cluster has issued, because they load without an error even
- * in these cases. */
+/* A certificate that the cluster has issued loads even if the cluster has replaced its CA. Find out whether its dates are
+ * wrong too. */
 static void examine_unconfirmed(struct identity_facts *who, int64_t ends_s)
 {
 	struct rfs_err ignored = {0};
