@@ -126,7 +126,9 @@ static bool may_fail(const struct sim_copies *c, int err)
 		return false;
 	if (c->was_always_whole && !c->was_always_stale && was_paused)
 		return EXCUSED(PAUSE_FAILS_AVAILABLE_READ);
-	return (!c->was_always_whole || is_unsaved) && EXCUSED(SAVED_COPY_IS_INCOMPLETE);
+	if (!c->was_always_whole || is_unsaved)
+		return EXCUSED(SAVED_COPY_IS_INCOMPLETE);
+	return !c->kernel.mount.stale && EXCUSED(READ_ENDS_BEFORE_OUTAGE_IS_KNOWN);
 }
 
 static void check_call(struct sim_copies *c, const struct process *p)

@@ -175,8 +175,10 @@ static struct fs_op read_key(struct sim *s, struct sim_worker *c)
 
 	if (!(c->program->reads_local && EXCUSED(STALE_READ_IS_OLD)))
 		history_asked(s, c, LINEAR_READ, 0, 0);
-	if (rng_permille(&s->rng, 300))
+	if (rng_permille(&s->rng, 300)) {
 		client_choose(c->program->host->client, rng_permille(&s->rng, 700) ? &node : NULL);
+		c->program->has_chosen = true;
+	}
 	return (struct fs_op){.kind = FS_OP_READ,
 	                      .ino = s->keys[c->key].ino,
 	                      .range = {.size = FS_READ_BYTES_MAX}};
@@ -343,10 +345,13 @@ static bool is_unknown(int err)
 
 static bool lacks_cause(const struct sim *s, const struct sim_worker *c, int err)
 {
+	const bool needs_one_node =
+	        c->op.kind == FS_OP_READ && (c->program->has_chosen || c->program->reads_local);
+
 	if (err == -ENOSPC || err == -EDQUOT)
 		return !client_errors_allow_no_space(s);
 	return (err == RFS_ENOQUORUM || is_unknown(err)) &&
-	       !client_errors_allow_outage(s, c->is_hasty);
+	       !client_errors_allow_outage(s, c->is_hasty || needs_one_node);
 }
 
 static void take_lock_answer(struct sim_worker *c, const struct fs_result *r)

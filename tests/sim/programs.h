@@ -48,6 +48,7 @@ struct sim_program {
 	struct sim_host *host;
 	unsigned at;
 	bool reads_local; /* client_opts.read_local */
+	bool has_chosen;  /* it has directed its reads to one node, which may be catching up */
 	bool is_closing;
 	raft_index index_seen; /* the highest log index that an answer has shown */
 	/* The last known renewal of the client's session. heard_us is when the client sent its latest change that a
