@@ -141,17 +141,11 @@ static bool has_preferred_voter(const struct wire_status *st)
 	return false;
 }
 
-static bool can_judge_preference(const struct sim *s, const struct wire_status *st)
-{
-	return has_preferred_voter(st) &&
-	       !(s->plan.links != 0 && EXCUSED(PREFERENCE_AFTER_POOR_LINK));
-}
-
 static void await_preferred_leader(struct sim_sites *all, const struct wire_status *st)
 {
 	struct sim *s = all->sim;
 
-	if (!can_judge_preference(s, st)) {
+	if (!has_preferred_voter(st)) {
 		all->finale = FINALE_DONE;
 	} else if (all->preferred_term == 0) {
 		all->preferred_term =

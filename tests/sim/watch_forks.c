@@ -8,7 +8,6 @@
 #include "../../src/base/hash.h"
 #include "../../src/base/mem.h"
 #include "../../src/base/minmax.h"
-#include "pipe.h"
 #include "programs.h"
 #include "rollbacks.h"
 #include "witness.h"
@@ -437,26 +436,12 @@ static void trace_nodes(const struct sim *s)
 	}
 }
 
-/* After a line is mended, TCP may need seconds to connect again or to repeat a lost packet. */
-static bool is_any_link_recovering(const struct sim *s)
-{
-	for (unsigned from = 0; s->lines != NULL && from < s->plan.nodes; from++)
-		for (unsigned to = 0; to < s->plan.nodes; to++)
-			if (from != to &&
-			    (!peers_are_connected(&s->nodes[from], to + 1) ||
-			     pipe_facts(s->lines->peers[from][to].pipe).is_retransmitting))
-				return true;
-	return false;
-}
-
 void watch_forks_judge(struct sim *s)
 {
 	struct sim_rollbacks *all = s->rollbacks;
 
 	if (s->verbose && s->now_us % REPORT_US == 0)
 		trace_nodes(s);
-	if (is_any_link_recovering(s) && EXCUSED(FORK_REPORT_AWAITS_TCP))
-		all->quiet_since_us = s->now_us;
 	if (all->is_split || !await_reports(s) || s->now_us < all->quiet_since_us + REPORT_US)
 		return;
 	all->is_split = !has_side_of(s, is_serving);
