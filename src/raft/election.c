@@ -233,6 +233,10 @@ void raft_election_disk(struct raft *r, bool stalled)
 
 bool raft_abstains(const struct raft *r, raft_term term, struct raft_pos last)
 {
+	/* A node without a configuration is joining an existing cluster. A candidate with an empty log is then a founder
+	 * that has lost its disk, and would found a second cluster. */
+	if (r->conf.n_voters == 0 && last.index == 0)
+		return true;
 	return term <= r->abstention.term || raft_pos_is_older(last, r->abstention.floor);
 }
 

@@ -163,6 +163,8 @@ void watch_message(struct sim_node *v, const struct raft_msg *m)
 {
 	bool pre = m->kind == RAFT_MSG_PRE_VOTE || m->kind == RAFT_MSG_PRE_VOTE_RESP;
 
+	if (m->kind == RAFT_MSG_PRE_VOTE_RESP && v->conf_now.n_voters == 0 && v->sim->nodes[m->to - 1].lost)
+		sim_trace(v->sim, "node %u: is joining, and a node without data asks for its vote", v->at + 1);
 	if (!pre && m->term > v->seen.spoken_term)
 		v->seen.spoken_term = m->term;
 	if (m->kind == RAFT_MSG_VOTE_RESP && !m->reject)
