@@ -319,9 +319,9 @@ const char *replica_next_address(struct replica *r, raft_id id);
 bool replica_has_untried_address(struct replica *r, raft_id id);
 
 #define REPLICA_PRESUMED_MAX (3u * RAFT_MEMBERS_MAX)
-/* If a damaged store has lost the configuration, list the nodes that this node has met or that its
- * cluster file names. Returns their number, or 0 if nothing is lost. The caller must connect to them
- * as to members, because they may not know this node's address. members_changed() may call this. */
+/* If this node has had no leader for a while, or a damaged store has lost the configuration, list all
+ * nodes that it has heard of. Returns their number, or else 0. The caller must ask in each turn, and
+ * connect to them, because they may not know this node's address. */
 size_t replica_presume_members(const struct replica *r, raft_id ids[REPLICA_PRESUMED_MAX]);
 
 /* ---- splits: see docs/internals/splits.md ---- */
