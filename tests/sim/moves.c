@@ -202,6 +202,12 @@ static void move_some(struct sim *s)
 		host_after(h, 1, list_nodes, h);
 }
 
+static bool has_left(const struct cert_host *h)
+{
+	return !watch_is_member(h) ||
+	       !roster_lists(&h->sim->certs->roster, &h->cert.name, h->cert.key);
+}
+
 static bool has_useless_contact(const struct sim_node *v)
 {
 	struct sim *s = v->sim;
@@ -212,7 +218,7 @@ static bool has_useless_contact(const struct sim_node *v)
 	if (contact->port != s->moves->files[v->at].contact && v->conf_now.n_voters == 0)
 		return EXCUSED(CONTACT_IS_A_MEMBER);
 	if (contact->lost || contact->absent ||
-	    (s->certs != NULL && !watch_is_member(cert_host_of(contact))) ||
+	    (s->certs != NULL && has_left(cert_host_of(contact))) ||
 	    (contact->up && members_is_removed(contact->replica->members)))
 		return EXCUSED(CONTACT_IS_A_MEMBER);
 	return false;

@@ -154,7 +154,7 @@ bool operator_trusts_file(const struct sim *s, const struct sim_node *v)
 
 	for (unsigned i = 0; i < node_count_founders(s); i++)
 		lost += s->nodes[i].lost || is_still_empty(&s->nodes[i]) || i == v->at;
-	return lost <= (node_count_founders(s) - 1) / 2 || !EXCUSED(MAJORITY_KEEPS_DATA);
+	return lost <= (node_count_founders(s) - 1) / 2 || !EXCUSED(EMPTY_FOUNDERS_JOIN);
 }
 
 /* Whether a majority of the nodes in `ids` still has its data if node `v` loses its disk. */
@@ -166,7 +166,7 @@ static bool keeps_majority(const struct sim *s, const raft_id *ids, unsigned n,
 	for (unsigned i = 0; i < n; i++) {
 		const struct sim_node *other = &s->nodes[ids[i] - 1];
 
-		lost += other == v || other->lost || other->spoiled || is_damaged(other) ||
+		lost += other == v || other->lost || is_still_empty(other) || other->spoiled || is_damaged(other) ||
 		        (node_is_witness(other) && !witness_is_covered_without(v) && EXCUSED(WITNESS_HAS_NO_COPY));
 	}
 	return n == 0 || lost <= (n - 1) / 2 || !EXCUSED(MAJORITY_KEEPS_DATA);
