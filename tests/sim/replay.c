@@ -77,25 +77,11 @@ static bool is_only_voter(const struct sim_node *v)
 	return (c->n_voters == 1 && c->voters[0] == v->id) || (c->n_old == 1 && c->old[0] == v->id);
 }
 
-/* A leader that has joined since the snapshot `old` needs the authority's key to prove that it is a voter. */
-static bool would_refuse_leader(const struct sim *s, const struct sim_node *old)
-{
-	const struct cert_host *leader;
-
-	if (s->certs == NULL)
-		return false;
-	leader = &s->certs->all[s->rollbacks->leader->at];
-	return leader->authority_key[0] == '\0' &&
-	       !links_trusts(&old->sim->certs->all[old->at], leader);
-}
-
 /* A snapshot belongs to one machine with one disk. With `rollback`, the leader must also reach the node before the log
  * can fork. */
 static bool can_restore(const struct sim_node *v, const struct sim_node *old)
 {
-	if (v->sim->plan.rollback != 0 &&
-	    ((is_only_voter(old) && EXCUSED(ROLLED_BACK_LEADER_FORKS)) ||
-	     would_refuse_leader(v->sim, old)))
+	if (v->sim->plan.rollback != 0 && is_only_voter(old) && EXCUSED(ROLLED_BACK_LEADER_FORKS))
 		return false;
 	return (old->incarnation == v->incarnation && old->port == v->port &&
 	        node_has_sound_data(old)) ||
