@@ -37,17 +37,22 @@ static bool has_newer_authority(const struct sim_node *v, const struct sim_node 
 	       cert_host_of(v)->roster.generation > cert_host_of(other)->roster.generation;
 }
 
-static bool has_roster_ahead(const struct sim_node *v)
+static bool has_roster_ahead_of_store(const struct sim_node *v)
 {
 	const struct roster *applied, *used;
 
-	if (!facts_node_runs(v) || v->sim->certs == NULL ||
-	    store_applied(v->store).index != raft_get_status(v->raft).last.index)
+	if (!facts_node_runs(v) || v->sim->certs == NULL)
 		return false;
 	applied = trust_applied(v->replica->trust);
 	used = trust_in_use(v->replica->trust);
 	return used->generation != applied->generation ? used->generation > applied->generation
 	                                               : used->version > applied->version;
+}
+
+static bool has_roster_ahead_of_log(const struct sim_node *v)
+{
+	return has_roster_ahead_of_store(v) &&
+	       store_applied(v->store).index == raft_get_status(v->raft).last.index;
 }
 
 static bool has_roster_of_side(const struct sim_node *v, const struct sim_node *other)
@@ -173,7 +178,8 @@ const struct fact side_facts[] = {
         {"$ distrusts $", .of_pair = distrusts},
         {"$ lacks the authority's key", .of_node = lacks_authority_key},
         {"$ has a newer authority than $", .of_pair = has_newer_authority},
-        {"$ has a roster ahead of its log", .of_node = has_roster_ahead},
+        {"$ has a roster ahead of its store", .of_node = has_roster_ahead_of_store},
+        {"$ has a roster ahead of its log", .of_node = has_roster_ahead_of_log},
         {"$ has the roster of the side of $", .of_pair = has_roster_of_side},
         {"$ is in the first epoch", .of_node = is_in_first_epoch},
         {"$ is on the side of $", .of_pair = is_on_side},

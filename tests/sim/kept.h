@@ -13,7 +13,10 @@
  * at most 300 ms, and "a session later" is more than the timeout of a session.
  *
  * A variable has the same value in all steps. $a to $e are different nodes, and $M and $N are any numbers. In a fact,
- * $_ is any node, so "not $_ leads" says that there is no leader. */
+ * $_ is any node, so "not $_ leads" says that there is no leader.
+ *
+ * A plan with a disaster sets admin_seed, so that each seed has the same events. If disaster.c draws them differently,
+ * search for a new value with `--plan NAME --set admin_seed --search 5000`; `--verbose` prints it. */
 #ifndef RFS_SIM_KEPT_H
 #define RFS_SIM_KEPT_H
 
@@ -22,7 +25,7 @@
 #include <stdint.h>
 
 /* If a change of the code has moved a plan away from its situation, so many of the next seeds may reach it instead. */
-#define KEPT_SEEDS 100u
+#define KEPT_SEEDS 500u
 
 struct sim;
 

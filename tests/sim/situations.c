@@ -281,7 +281,7 @@ void kept_await(struct sim *s, const struct kept_plan *kept)
 		free(awaited.steps[i].matches);
 	awaited = (struct situation){.sim = s, .kept = kept};
 	if (kept->situation == NULL || kept->situation[0] == '\0')
-		return;
+		reject_plan("no situation", "");
 	for (const char *text = kept->situation; *text != '\0';) {
 		const size_t len = strcspn(text, ";");
 
