@@ -126,10 +126,9 @@ bool moves_are_settled(const struct sim *s)
 
 bool moves_dials_right_address(struct sim_node *from, const struct sim_node *to)
 {
-	if (from->sim->moves == NULL)
-		return true;
 	node_begin_turn(from);
-	return strcmp(replica_next_address(from->replica, to->id), node_address(to)) == 0;
+	return strcmp(replica_next_address(from->replica, to->id), node_address(to)) == 0 ||
+	       from->sim->moves == NULL;
 }
 
 /* ---- moving nodes to new addresses ---- */
