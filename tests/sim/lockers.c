@@ -19,6 +19,7 @@ struct locker {
 	uint64_t ino, owner;
 	/* FS_F_LOCK_BYTES if the process uses fcntl(2) locks; 0 if it uses flock(2). */
 	uint32_t space;
+	bool is_broken; /* an operator has broken locks since the process last asked for one */
 };
 
 struct sim_lockers {
@@ -50,6 +51,14 @@ static void unlock_all(void *locker)
 	(void)client_submit(l->host->client, &op, TIMEOUT_MS, on_unlocked, l);
 }
 
+/* lock_model.c judges the first two errors. ENOLCK means that the lock was granted and broken while the host had no
+ * connection. */
+static bool is_answer(const struct locker *l, int code)
+{
+	return code == -EAGAIN || code == -EDEADLK ||
+	       (code == -ENOLCK && l->space != 0 && l->is_broken);
+}
+
 static void on_locked(void *locker, const struct fs_result *res)
 {
 	struct locker *l = locker;
@@ -57,7 +66,7 @@ static void on_locked(void *locker, const struct fs_result *res)
 
 	if (res->err == 0)
 		load_note_success(l->host->load);
-	else if (res->err != -EAGAIN && res->err != -EDEADLK) /* lock_model.c judges these */
+	else if (!is_answer(l, res->err))
 		mount_check_result(l->host, res->err);
 	pause_before(l, wants_more ? ask_for_lock : unlock_all);
 }
@@ -68,6 +77,7 @@ static void ask_for_lock(void *locker)
 	struct rng *rng = &l->host->sim->rng;
 	struct fs_op op = {FS_OP_LOCK, l->space, .ino = l->ino, .lock_owner = l->owner};
 
+	l->is_broken = false;
 	if (rng_permille(rng, 500))
 		op.flags |= FS_F_LOCK_SHARED;
 	if (rng_permille(rng, 850))
@@ -120,6 +130,8 @@ static void start_lockers(struct sim_load *load)
 
 static void check_lockers(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
 {
+	for (unsigned i = 0; i < N_PROCESSES && cmd != NULL; i++)
+		s->lockers->processes[i].is_broken |= cmd->op->kind == FS_OP_LOCK_BREAK;
 	if (s->lockers->model.ino != 0 && load_is_new_command(s, cmd, res))
 		lock_model_follow(s, &s->lockers->model, cmd, res);
 }

@@ -15,6 +15,7 @@ enum script_file {
 };
 #define SHARED_FILES FILE_OWNED /* the number of files that all mounts share */
 #define SCRIPT_DIR   "+work"    /* the directory that the simulated hosts mount */
+#define SIMILAR_FD   2u         /* a second open file of FILE_CONF, which no step uses */
 
 extern const char *const script_file_paths[SHARED_FILES];
 

@@ -10,7 +10,7 @@
 #define REPORT_POLL_US 20000u
 
 /* Some scripts begin with this step. In /proc, its descriptor looks like one that was opened with O_TRUNC. */
-static const struct step open_similar_file = {STEP_SYSCALL, SYSCALL_OPEN, .fd = 2,
+static const struct step open_similar_file = {STEP_SYSCALL, SYSCALL_OPEN, .fd = SIMILAR_FD,
                                               .flags = O_WRONLY};
 
 static void run_step(struct process *p);

@@ -63,8 +63,9 @@ static bool has_lost_real_lock(const struct sharer *x)
 
 static void note_break(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
 {
-	s->sharers->all[0].is_broken |=
-	        cmd != NULL && cmd->op->kind == FS_OP_LOCK_BREAK && res->err == 0;
+	for (unsigned i = 0; i < N_SHARERS; i++)
+		s->sharers->all[i].is_broken |=
+		        cmd != NULL && cmd->op->kind == FS_OP_LOCK_BREAK && res->err == 0;
 }
 
 static void check_read(struct sharer *x, const struct syscall *call)
@@ -103,7 +104,8 @@ static bool is_conflict(const struct sharer *x, int result)
 {
 	if (x->step == STEP_OPEN)
 		return result == -ENOENT || result == -ESTALE;
-	return result == -ESTALE || (x->step == STEP_LOCK && result == -EAGAIN);
+	return result == -ESTALE ||
+	       (x->step == STEP_LOCK && (result == -EAGAIN || (result == -ENOLCK && x->is_broken)));
 }
 
 static void on_return(struct process *p)
@@ -123,6 +125,8 @@ static void on_return(struct process *p)
 	else if (x->step == STEP_SECOND && result > 0)
 		add_fact(s, x->round, ROUND_FINISHED);
 	x->step = choose_next_step(x, result < 0);
+	if (s->calm && !only_reads(x) && EXCUSED(WRITERS_STARVE_OPTIMISTIC_LOCK))
+		x->pause_us_max = 2000000;
 	kernel_schedule(
 	        p,
 	        rng_below(&s->rng, x->step <= STEP_LOCK || only_reads(x) ? x->pause_us_max : 3000),

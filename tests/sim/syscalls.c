@@ -131,6 +131,9 @@ static void on_created(struct process *p, int err, const void *body, size_t len)
 	if (err == 0) {
 		p->ino = entry->nodeid;
 		install_file(p, (const struct fuse_open_out *)(entry + 1));
+	} else if (err == -ESTALE && !p->is_repeated) {
+		sim_trace(p->kernel->host->sim, "%s: process %d repeats creat(2)",
+		          p->kernel->host->name, p->pid);
 	}
 	end_named_call(p, err);
 }

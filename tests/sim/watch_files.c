@@ -494,6 +494,9 @@ static void allow_emptying(struct script_watch *sw, const struct process *p)
 		f->may_empty_at = at;
 	if (!sw->truncation.has_failed && p->fds[p->call.fd]->n_descriptors == 1)
 		sw->truncation.due_pid = p->pid;
+	if (sw->truncation.due_pid == p->pid && p->fds[SIMILAR_FD] != NULL && !p->is_exiting)
+		sim_trace(sw->sim, "%s: close(2) must truncate beside another descriptor",
+		          sw->host->name);
 }
 
 static void begin_close(struct script_watch *sw, const struct process *p)
