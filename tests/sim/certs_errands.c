@@ -215,6 +215,8 @@ void errand_take_answer(struct cert_host *h, const struct wire_message *m)
 
 	if (m->type == FRAME_ROSTER)
 		keyring_take_roster(h, m->roster);
+	if (code == -EACCES)
+		sim_trace(h->sim, "%s: %s", h->identity->key, m->admin_reply->text);
 	if (code == RFS_ENOTLEADER)
 		h->contact = m->admin_reply->leader_id != 0
 		                     ? (unsigned)m->admin_reply->leader_id - 1
