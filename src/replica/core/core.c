@@ -266,9 +266,21 @@ bool core_store_is_held(const struct core *c)
 
 /* ---- time ---- */
 
+/* The steady clock begins at the leader's date. The leader starts it without waiting for a command to be applied, because
+ * the date may jump between its first commands. */
+static void start_steady_clock(struct core *c)
+{
+	if (c->steady.ns != 0 || c->store == NULL || c->is_mid_entry || !core_leads(c) ||
+	    store_version(c->store) < FS_VERSION_0_2)
+		return;
+	c->steady.ns = c->date_ns;
+	c->steady.mono_ns = c->mono_ns;
+}
+
 void core_set_time(struct core *c, uint64_t mono_ns, uint64_t date_ns)
 {
 	rfs_check(mono_ns >= c->mono_ns);
+	start_steady_clock(c);
 	c->mono_ns = mono_ns;
 	c->date_ns = date_ns;
 }
@@ -305,8 +317,7 @@ uint64_t core_steady_ns(const struct core *c)
 
 /* A node applies a command later than the leader has proposed it. So this node's steady clock is
  * never ahead of the leader's, and no file expires early if this node becomes the leader. The
- * leader ignores its own commands, because it would lose the duration of each commit. But the first one
- * starts its clock, so later ones can be ahead. */
+ * leader ignores its own commands, because it would lose the duration of each commit. */
 void core_follow_steady_clock(struct core *c)
 {
 	if (c->steady.ns == 0 || !core_leads(c) || !core_is_up_to_date(c) ||
