@@ -112,7 +112,10 @@ static struct record_stamp find_stamp(const struct comparison *c, const struct r
 
 	if (n->attr.ino == 0)
 		return is_between(c, image->removal.index) ? image->removal : c->last_change;
-	if (!is_between(c, n->attr.version) || n->attr.version == c->last_change.index)
+	/* Any entry can free a hard link in a removed tree. That sets the inode's version, but keeps its source. */
+	if (!is_between(c, n->attr.version) ||
+	    (n->attr.version == c->last_change.index &&
+	     record_is_same_command(&n->source, &c->last_change.source)))
 		return c->last_change;
 	return store_stamp_of_inode(n);
 }
