@@ -101,9 +101,11 @@ int past_find_command(struct ctl *ctl, struct past_spans *spans, const struct pa
 	const struct past_choice choice = {change->job, &command, 1};
 	struct past_span span;
 	const int rc = past_spans_find_command(spans, change, reach_ns, reach_ns, &span);
+	const int status = rc == 0 ? past_find_choice(ctl, &choice, &span, key, found)
+	                           : ctl_past_failed(ctl, key, rc, false);
 
-	return rc == 0 ? past_find_choice(ctl, &choice, &span, key, found)
-	               : ctl_past_failed(ctl, key, rc, false);
+	found->merged = past_spans_merged(spans);
+	return status;
 }
 
 /* ---- finding a command by its number in `raftctl log` ---- */

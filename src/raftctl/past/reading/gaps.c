@@ -4,9 +4,11 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include "../../../model/deploy.h"
 #include "../../../model/key_table.h"
+#include "../../keys/calls/point.h"
 #include "links.h"
 
 struct gap_search {
@@ -62,6 +64,15 @@ static bool is_gap(const struct gap_search *s, const struct past_change *c)
 	       (!s->is_job || s->covers_other_job || c->first_index < s->found->span.first);
 }
 
+/* Outside the span, the trace may stem from a failed operation of the command, whose entry has only freed old files. */
+static void note_covered(struct gap_search *s, const char *path, const struct past_change *c)
+{
+	if (c->to < s->found->span.first || c->from >= s->found->span.last)
+		s->gap->may_hide_change = true;
+	else
+		note_gap(s->gap, path, c->from, c->to);
+}
+
 static int take_change(const struct past_change *c, void *search)
 {
 	struct gap_search *s = search;
@@ -78,7 +89,7 @@ static int take_change(const struct past_change *c, void *search)
 	               c->path.len > 0 ? c->path.p : "");
 	named.path = fs_str_of(path);
 	if (is_gap(s, c) && (!past_change_is_scratch(&named) || strcmp(path, s->key) == 0))
-		note_gap(s->gap, path, c->from, c->to);
+		note_covered(s, path, c);
 	s->gap->removes_scratch |=
 	        c->after.ino == 0 && is_own(own, &c->stamp) && past_change_is_scratch(&named);
 	s->covers_own = s->covers_other_job = false;
@@ -94,9 +105,14 @@ static bool is_moved_by_other(const struct past_line *line, const char *key)
 	       key_path_is_within(fs_str_of(line->path), fs_str_of(key));
 }
 
+/* The span has only the visible changes. A covered change can lie before or after it. */
 static struct past_query steps_of(const struct past_found *found, const char *key)
 {
-	return (struct past_query){key, found->span.first - 1, .to = found->span.last};
+	const struct past_merged *merged = &found->merged;
+	const uint64_t from = found->span.first - 1;
+
+	return (struct past_query){key, merged->to != 0 ? MIN(from, merged->from) : from,
+	                           .to = MAX(found->span.last, merged->to)};
 }
 
 void past_find_gap_ahead(struct ctl *ctl, const struct past_found *found, const char *key)
@@ -114,7 +130,7 @@ int past_find_gap(struct ctl *ctl, const struct past_found *found, bool is_job, 
 	struct gap_search s = {found, is_job, key, .gap = gap};
 
 	gap->from = 0;
-	gap->removes_scratch = false;
+	gap->removes_scratch = gap->may_hide_change = false;
 	for (size_t i = 0; i < found->n; i++) {
 		const struct past_line *line = &found->lines[i];
 
@@ -124,4 +140,28 @@ int past_find_gap(struct ctl *ctl, const struct past_found *found, bool is_job, 
 			note_gap(gap, line->path, line->from, line->to);
 	}
 	return found->choice.job != 0 ? past_read_covered(ctl, &steps, take_change, &s) : 0;
+}
+
+/* The oldest point names the last change that has expired. If that change is of another command, the two commands may
+ * still have overlapped. */
+int past_find_loss(struct ctl *ctl, const struct past_status *history,
+                   const struct past_found *found, bool is_job, enum past_loss *loss)
+{
+	const int64_t pause_ns = found->span.first_ns - history->oldest_ns;
+	struct past_point oldest;
+	int rc;
+
+	*loss = found->merged.lacks_points ? PAST_LOSS_POSSIBLE : PAST_LOSS_NONE;
+	if (found->choice.job == 0 || pause_ns >= PAST_COMMAND_GAP_NS)
+		return 0;
+	rc = ctl_ask_point(ctl, &(struct when){PAST_BY_INDEX, .value = history->oldest_index},
+	                   &oldest);
+	if (rc == 0 && oldest.kind == PAST_START)
+		return 0;
+	*loss = PAST_LOSS_POSSIBLE;
+	if (rc == 0 && oldest.stamp.job == found->choice.job &&
+	    (is_own(&found->choice, &oldest.stamp) ||
+	     (is_job && pause_ns < (int64_t)SOURCE_PAUSE_NS)))
+		*loss = PAST_LOSS_CERTAIN;
+	return rc == RFS_ENOTKEPT ? 0 : rc; /* the point has expired meanwhile */
 }

@@ -12,6 +12,8 @@ struct past_gap {
 	/* The history points before and after the gap. `from` is 0 if there is no gap, and `to` may be PAST_NOW. */
 	uint64_t from, to;
 	bool removes_scratch; /* the command has also removed a scratch file of an editor */
+	/* Another command seems to have overwritten a change from before or after the visible ones. */
+	bool may_hide_change;
 };
 
 /* Whether a change concerns only a file that belongs to a session or has a time to live. An undo leaves such a file
@@ -24,5 +26,12 @@ int past_find_gap(struct ctl *ctl, const struct past_found *found, bool is_job, 
                   struct past_gap *gap);
 /* Send the first request of past_find_gap() ahead (core/ahead.h). */
 void past_find_gap_ahead(struct ctl *ctl, const struct past_found *found, const char *key);
+
+/* Whether a command has made changes that the history no longer shows at all. */
+enum past_loss { PAST_LOSS_NONE, PAST_LOSS_POSSIBLE, PAST_LOSS_CERTAIN };
+
+/* Find out whether `found` lacks some of its changes. Errors: those of ctl_wait(). */
+int past_find_loss(struct ctl *ctl, const struct past_status *history,
+                   const struct past_found *found, bool is_job, enum past_loss *loss);
 
 #endif

@@ -33,8 +33,11 @@ struct undo_file {
 	uint64_t version;
 };
 
-/* tree_name.own, for names in the present tree. */
+/* tree_name.own, for names in the present tree. Only `keeps_names` is set in the old tree too. */
 struct undo_name {
+	/* The command has changed only the attributes of this directory. So the undo does not compare the names in it,
+	 * even if another directory has taken its place. */
+	bool keeps_names;
 	/* The file has changed again after the change that is being undone, so the undo must not touch it. */
 	bool is_changed;
 	/* Only for `undo --job`: the job has renamed this file, and an earlier undo has already renamed it back. */

@@ -50,6 +50,33 @@ static int check_unshared(const struct undo_request *r)
 	return CTL_DONE;
 }
 
+/* Refuse the undo if the history has certainly lost the first changes, and warn if it may have lost any. */
+static int check_complete(struct undo_request *r)
+{
+	struct undo *u = &r->u;
+	const char *what = r->is_job ? "job" : "command";
+	const int rc = past_find_loss(u->ctl, &u->history, &r->part, r->is_job, &r->loss);
+
+	if (rc != 0)
+		return ctl_past_failed(u->ctl, "history", rc, false);
+	if (r->loss == PAST_LOSS_NONE && r->gap.may_hide_change)
+		r->loss = PAST_LOSS_POSSIBLE;
+	if (r->loss == PAST_LOSS_NONE)
+		return CTL_DONE;
+	(void)progress_end(&u->progress);
+	if (r->loss == PAST_LOSS_CERTAIN && !ctl_has_option(u->ctl, "skip-missing"))
+		return ctl_error(
+		        u->ctl, CTL_NO,
+		        "the history no longer has the first changes of this %s. " UNDO_NOTHING_DONE
+		        ". To undo the rest, add --skip-missing",
+		        what);
+	plan_warn(&u->plan,
+	          "the history lacks versions from the time of this %s, so the undo may be "
+	          "incomplete",
+	          what);
+	return CTL_DONE;
+}
+
 /* The history hides the scratch files of editors, so r->part may begin after the command has removed some. Those in a
  * removed directory come back with it. The others are only named: an editor removes its swap file when it ends. */
 static void add_scratch_files(struct undo_request *r)
@@ -94,15 +121,17 @@ static void note_then(struct tree_name *now, uint64_t point, const struct fs_att
 static void add_line(struct undo *u, const struct past_line *line, const struct fs_attr *now,
                      bool is_of_undo)
 {
-	struct tree_name *name = undo_add_key(u, line->path, PAST_NOW, now);
+	struct tree_name *name = undo_add_key(u, line->path, PAST_NOW, now), *old = NULL;
 
 	if (name != NULL) {
 		note_then(name, line->to, &line->after);
 		undo_name(name)->is_moved_back |= is_of_undo && line->verb == PAST_RENAMED;
 	}
 	if (line->before.ino != 0 || is_of_undo)
-		(void)undo_add_key(u, line->old_path, line->from,
+		old = undo_add_key(u, line->old_path, line->from,
 		                   is_of_undo || S_ISDIR(line->before.mode) ? NULL : &line->before);
+	if (name != NULL && old != NULL && !is_of_undo && !line->is_replaced)
+		undo_name(name)->keeps_names = undo_name(old)->keeps_names = true;
 }
 
 struct present_key {
@@ -244,7 +273,7 @@ static bool is_moved(const struct tree_name *name)
 
 static bool must_list(const struct tree_name *name, bool lists_moved)
 {
-	return trees_is_dir(name) && !name->is_frame &&
+	return trees_is_dir(name) && !name->is_frame && !undo_name(name)->keeps_names &&
 	       (name->file->counterpart == NULL ||
 	        (lists_moved && name->parent != NULL &&
 	         (undo_name(name)->is_moved_back || is_moved(name) || name->parent->is_listed)));
@@ -345,6 +374,8 @@ int undo_read_request(struct undo_request *r)
 		u->needs_revert = u->status == CTL_NO;
 		return u->status;
 	}
+	if (r->cut_index == 0 && (u->status = check_complete(r)) != CTL_DONE)
+		return u->status;
 	if (r->gap.removes_scratch)
 		add_scratch_files(r);
 	add_lines(u, &r->part, false);

@@ -23,6 +23,7 @@ struct undo_request {
 	/* An example of a key that the command has changed and that is not undone, or NULL. */
 	const char *left_key;
 	struct past_gap gap;
+	enum past_loss loss;
 };
 
 /* Check that the history has the versions before the changes in r->part, and read the old and the present tree into

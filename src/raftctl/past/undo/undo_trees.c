@@ -203,7 +203,7 @@ static bool needs_listing(const struct tree_name *name)
 {
 	const struct tree_file *f = name->file;
 
-	return trees_is_dir(name) && !name->is_frame &&
+	return trees_is_dir(name) && !name->is_frame && !undo_name(name)->keeps_names &&
 	       (undo_file(f)->point == PAST_NOW || f->counterpart == NULL ||
 	        f->counterpart->names->is_listed);
 }
