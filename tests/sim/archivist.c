@@ -54,10 +54,10 @@ static void on_result(void *host, const struct fs_result *res)
 	pause_archivist(h);
 }
 
-/* In a new cluster, the leader must get the time to turn the history on by itself. */
+/* In most new clusters, the leader gets the time to turn the history on by itself. In the others, the two race. */
 static bool awaits_leader(const struct sim *s)
 {
-	return s->plan.history == SIM_HISTORY_NEW && s->past->modes_at == 0 &&
+	return s->plan.history == SIM_HISTORY_NEW && s->past->modes_at == 0 && s->seed % 8 != 0 &&
 	       s->now_us - s->began_us < s->plan.run_us / 4;
 }
 

@@ -29,7 +29,7 @@ struct fs_op hog_choose_change(struct sim *s)
 	const unsigned number = (unsigned)rng_below(&s->rng, 1000000);
 	const uint32_t len = (uint32_t)rng_below(&s->rng, number % 4 == 0 ? 50 : DATA_BYTES_MAX);
 
-	if (s->editors->n_changes > CHANGES_MAX && !s->calm)
+	if (s->editors->n_changes > CHANGES_MAX && !s->calm && EXCUSED(FLOOD_ENDS_EARLY))
 		return (struct fs_op){.kind = FS_OP_NONE};
 	if (editor_count_files(s) > FILES_MAX)
 		return remove_one(s, present);

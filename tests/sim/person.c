@@ -42,8 +42,7 @@ static bool has_room_for_edit(const struct sim *s)
 
 	for (const struct sim_load *load = s->loads; load < s->loads + SIM_LOADS; load++)
 		places += load->kind != NULL;
-	return s->editors->n_tries < PERSON_EDITS_MAX &&
-	       s->editors->n_tries * VERSION_BYTES <= s->plan.history_bytes / places / 4;
+	return s->editors->n_tries * VERSION_BYTES <= s->plan.history_bytes / places / 4;
 }
 
 void person_edit(void *editor)
@@ -54,8 +53,9 @@ void person_edit(void *editor)
 	char text[TEXT_BYTES];
 
 	host_after(e->host, rng_below(&s->rng, s->plan.run_us / PERSON_EDITS_MAX), person_edit, e);
-	if (e->n_unanswered > 0 || !has_room_for_edit(s) || s->past->mode != PAST_ON ||
-	    !watch_past_has_point_policy(s->past))
+	if (e->n_unanswered > 0 || all->n_tries == PERSON_EDITS_MAX || s->past->mode != PAST_ON ||
+	    (!has_room_for_edit(s) && EXCUSED(HISTORY_OVER_ITS_LIMIT)) ||
+	    (!watch_past_has_point_policy(s->past) && EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
 		return;
 	memset(text, (int)++all->n_tries, sizeof(text));
 	e->n_unanswered++;
@@ -65,6 +65,13 @@ void person_edit(void *editor)
 	                                                                        text, TEXT_BYTES}},
 	                                     TIMEOUT_MS, on_result, s),
 	                       s->plan.hog == HOG_ANYTHING || rng_permille(&s->rng, 500));
+}
+
+static bool may_be_lost(const struct sim *s, const struct person_edit *edit)
+{
+	return watch_points_may_be_older(s->past, edit->index, s->plan.keep_s) ||
+	       (edit->index <= s->editors->excused_at && EXCUSED(HISTORY_WITHOUT_SPACE)) ||
+	       watch_past_may_have_omitted(s->past, edit->index);
 }
 
 /* Check that the history has kept an edit: the first point of the history at or after it must show the contents that it
@@ -78,11 +85,12 @@ static void check_edit(struct sim *s, const struct person_edit *edit)
 	for (size_t i = w->n_points; i-- > 0 && w->points[i].p.index >= edit->index;)
 		get.at = w->points[i].p.index;
 	res = tree_read(s, s->newest, &get);
-	if (res.err != 0 || res.data_len != TEXT_BYTES ||
-	    *(const uint8_t *)res.data != edit->letter)
+	if (res.err == 0 && res.data_len == TEXT_BYTES &&
+	    *(const uint8_t *)res.data == edit->letter)
+		s->totals.versions_defended++;
+	else if (!may_be_lost(s, edit))
 		sim_fail(s, "changes in other places have cost '%s' its version of entry %llu: %d",
 		         get.path.p, ull(edit->index), res.err);
-	s->totals.versions_defended++;
 }
 
 /* Check that the history has kept each edit of the simulated person. It may drop old versions of any file while a disk is
@@ -99,7 +107,5 @@ void person_check(struct sim *s)
 	    (status.n_names > 0 && status.bytes > disk_bytes / PAST_DISK_PART))
 		all->excused_at = s->past->n_entries;
 	for (unsigned i = 0; i < all->n_edits; i++)
-		if (all->edits[i].index > all->excused_at &&
-		    all->edits[i].index > s->past->omitted_at)
-			check_edit(s, &all->edits[i]);
+		check_edit(s, &all->edits[i]);
 }

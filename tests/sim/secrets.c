@@ -227,7 +227,7 @@ static void note_late_write(struct sim *s, const struct store_cmd *cmd, const st
 		return;
 	if ((op->kind == FS_OP_SETXATTR && op->ino == k->ino) ||
 	    (op->kind == FS_OP_PUT && fs_str_cmp(op->put.path, FS_STR(SECRET_NAME)) == 0))
-		k->is_abandoned = true;
+		k->is_abandoned = EXCUSED(SECRET_WRITTEN_LATE);
 }
 
 void secret_appended(struct sim_node *v, const struct raft_entry *e,
@@ -259,7 +259,8 @@ void secret_check_node(struct sim_node *v)
 	s->totals.scrubs++;
 	if (place_contains(v->place, MARKER))
 		sim_fail(s, "node %u: its store has the secret after the scrub", v->at + 1);
-	if (memfs_contains(v->disk, MARKER) && !has_secret_after_scrub_entry(v, k))
+	if (memfs_contains(v->disk, MARKER) &&
+	    !(has_secret_after_scrub_entry(v, k) && EXCUSED(SECRET_WRITTEN_LATE)))
 		sim_fail(s, "node %u: its log has the secret after the scrub", v->at + 1);
 }
 

@@ -89,6 +89,21 @@ static uint64_t open_session(struct undo_copy *c)
 	return apply_op(c, 0, &(struct fs_op){FS_OP_SESSION_OPEN, .timeout_ms = 1000}).value;
 }
 
+struct fs_result undo_copy_change(struct undo_copy *c, uint32_t command, enum past_keep keep,
+                                  const struct fs_op *op)
+{
+	const struct store_origin plain = c->origin;
+	struct fs_result res;
+
+	if (c->caller == 0)
+		c->caller = open_session(c);
+	c->origin = (struct store_origin){.source = {command, .command = command},
+	                                  .point_policy.keep = keep};
+	res = apply_op(c, c->caller, op);
+	c->origin = plain;
+	return res;
+}
+
 void undo_copy_expire(struct undo_copy *c, uint64_t session)
 {
 	(void)apply_op(c, 0, &(struct fs_op){FS_OP_SESSION_EXPIRE, .session = session});
@@ -173,7 +188,10 @@ void undo_copy_connect(struct undo_copy *c, struct ctl *ctl)
 /* The locks of the simulation's loads count as the caller's too, so that only the rival is an obstacle. */
 static bool is_own_lock(struct ctl *ctl, const struct fs_lock *lock)
 {
-	return lock->session != ((const struct undo_copy *)ctl->local_data)->rival;
+	const struct undo_copy *c = ctl->local_data;
+
+	return lock->session == c->caller || lock->session == c->raftctl ||
+	       (lock->session != c->rival && EXCUSED(UNDO_IGNORES_LOCKS_OF_LOADS));
 }
 
 /* ---- the undo ---- */

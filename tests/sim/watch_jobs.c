@@ -11,6 +11,14 @@
 #define JOB_POINTS  500u
 #define HOST_POINTS 2000u
 #define POINT_BYTES 16384u
+/* From protocol version 5 on, fewer changes than this make no file or directory busy, however large they are. */
+#define BUSY_CHANGES_MIN 46u
+
+/* What the newest log entry and the history before it say about keeping versions. */
+struct keeping {
+	raft_index point; /* the last point before the entry */
+	bool was_full, keeps_nothing;
+};
 
 /* Whether two versions of a name are equal. NULL means that the name does not exist. */
 static bool is_same_version(const struct copied_file *a, const struct copied_file *b)
@@ -41,9 +49,26 @@ static bool may_have_reached_limit(const struct past_watch *w, uint64_t replacin
 	return of_job >= JOB_POINTS * POINT_BYTES || of_all >= HOST_POINTS * POINT_BYTES;
 }
 
+/* Whether the history may omit the version `old` of another job. NULL stands for a removal. */
+static bool may_omit(const struct past_watch *w, const struct keeping *k,
+                     const struct copied_file *old)
+{
+	const uint64_t job = w->entries[w->n_entries - 1].job;
+	const bool vanishes = old != NULL && (old->attr.owner != 0 || old->attr.ttl_s != 0);
+
+	if (k->point < w->modes_at && EXCUSED(HISTORY_MODE_UNKNOWN))
+		return true;
+	if (!watch_past_has_point_policy(w))
+		return (k->was_full || may_have_reached_limit(w, job)) &&
+		       EXCUSED(HISTORY_OF_OLD_PROTOCOL);
+	return k->keeps_nothing && (vanishes || job == 0 || w->n_entries > BUSY_CHANGES_MIN) &&
+	       EXCUSED(HISTORY_SAMPLES_BUSY_FILES);
+}
+
 /* If the newest log entry replaces or removes the file `name`, check that the history keeps the old version, or has a
- * reason to omit it. `point` is the history's last point before that entry. */
-static void check_name(struct past_watch *w, raft_index point, const struct copied_file *name)
+ * reason to omit it. */
+static void check_name(struct past_watch *w, const struct keeping *k,
+                       const struct copied_file *name)
 {
 	const raft_index index = w->n_entries - 1;
 	const struct copied_file *old = find_version(w, index - 1, name);
@@ -52,7 +77,7 @@ static void check_name(struct past_watch *w, raft_index point, const struct copi
 
 	if (name->mode == PAST_OFF || is_same_version(old, find_version(w, index, name)))
 		return;
-	if (is_same_version(old, find_version(w, point, name))) {
+	if (is_same_version(old, find_version(w, k->point, name))) {
 		w->sim->totals.versions_kept++;
 		return;
 	}
@@ -64,10 +89,10 @@ static void check_name(struct past_watch *w, raft_index point, const struct copi
 	 * The store identifies removed names by their cookies, and a name can get a new cookie when the hashes of names
 	 * collide. */
 	if (old == NULL && w->sim->plan.name_hashes != 0 &&
-	    find_version(w, made - 1, name)->cookie != name->cookie)
+	    find_version(w, made - 1, name)->cookie != name->cookie &&
+	    EXCUSED(HISTORY_OF_COLLIDING_NAMES))
 		return;
-	if (job != 0 && job != w->entries[index].job &&
-	    (watch_past_has_point_policy(w) || !may_have_reached_limit(w, w->entries[index].job)))
+	if (job != 0 && job != w->entries[index].job && !may_omit(w, k, old))
 		sim_fail(w->sim,
 		         "entry %llu replaces the version of '/%s' that another job has made in "
 		         "entry "
@@ -75,24 +100,23 @@ static void check_name(struct past_watch *w, raft_index point, const struct copi
 		         ull(index), name->path, ull(made));
 }
 
-static void check_versions(struct past_watch *w)
+static void check_versions(struct past_watch *w, struct keeping k)
 {
 	const raft_index index = w->n_entries - 1;
 	const struct tree_copy *before = &w->entries[index - 1].tree,
 	                       *now = &w->entries[index].tree;
 	size_t n = w->n_points;
-	raft_index point;
 
 	while (n > 0 && w->points[n - 1].p.index >= index)
 		n--;
-	if (n == 0 || before->files == now->files || w->points[n - 1].p.index < w->modes_at)
+	if (n == 0 || before->files == now->files)
 		return;
-	point = w->points[n - 1].p.index;
+	k.point = w->points[n - 1].p.index;
 	for (const struct copied_file *f = before->files + 1; f < before->files + before->n; f++)
-		check_name(w, point, f);
+		check_name(w, &k, f);
 	for (const struct copied_file *f = now->files + 1; f < now->files + now->n; f++)
 		if (tree_find_name(before, f) == NULL)
-			check_name(w, point, f);
+			check_name(w, &k, f);
 }
 
 /* Check that a log entry still names the job and command with which jobs_label() has labelled its request. They may be
@@ -103,7 +127,7 @@ static void check_source(const struct past_watch *w, const struct store_origin *
 		sim_fail(w->sim, "entry %zu has a job, which its protocol version does not know",
 		         w->n_entries - 1);
 	if (origin->uid >= SIM_JOB_UID && origin->uid != SIM_JOB_UID + origin->source.command &&
-	    w->sim->plan.upgrade_us == 0)
+	    !(w->sim->plan.upgrade_us != 0 && EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
 		sim_fail(w->sim, "entry %zu has lost its job", w->n_entries - 1);
 }
 
@@ -111,14 +135,15 @@ void watch_jobs_applied(struct past_watch *w, const struct store_cmd *cmd,
                         const struct past_status *before)
 {
 	struct watched_entry *e = &w->entries[w->n_entries - 1];
+	const struct keeping k = {.was_full = watch_loads_was_full(w, before),
+	                          .keeps_nothing = cmd != NULL && cmd->origin.point_policy.keep ==
+	                                                                  PAST_KEEP_NOTHING};
 
 	if (cmd != NULL) {
 		check_source(w, &cmd->origin);
 		e->job = cmd->origin.source.job;
 	}
-	if (!watch_loads_was_full(w, before) &&
-	    (cmd == NULL || cmd->origin.point_policy.keep != PAST_KEEP_NOTHING))
-		check_versions(w);
+	check_versions(w, k);
 	e->cost = (w->status.n_points > before->n_points ? POINT_BYTES : 0) +
 	          (w->status.bytes > before->bytes ? w->status.bytes - before->bytes : 0);
 }

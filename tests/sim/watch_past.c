@@ -5,6 +5,7 @@
 #include <string.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "../../src/base/units.h"
 #include "../../src/model/etcd.h"
 #include "../../src/model/op_table.h"
 #include "../../src/model/restore.h"
@@ -63,7 +64,7 @@ static void follow_settings(struct past_watch *w, const struct tree_copy *t, con
 	if (op->access.how == FS_ACCESS_HISTORY && dir != NULL)
 		set_dir_mode(w, dir->attr.ino, (enum past_mode)op->access.level);
 	if (op->access.how != FS_ACCESS_HISTORY || op->access.level == PAST_INHERIT)
-		w->omitted_at = index;
+		w->rules_at = index;
 }
 
 static void note_modes(struct past_watch *w, struct tree_copy *t, raft_index index)
@@ -96,7 +97,8 @@ static void check_restored(struct past_watch *w, const struct fs_op *op)
 	old = tree_find_inode(&w->entries[step.point].tree, step.old_ino);
 	now = tree_find_path(watch_past_present(w->sim), step.key);
 	/* If the history was off for this file, there is no old version to compare with. */
-	if (old->mode == PAST_OFF || w->entries[step.point].is_inexact)
+	if (old->mode == PAST_OFF ||
+	    (w->entries[step.point].is_inexact && EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
 		return;
 	if (now == NULL || now->attr.mode != old->attr.mode || now->attr.uid != old->attr.uid ||
 	    now->parts[COPIED_CONTENT].hash != old->parts[COPIED_CONTENT].hash ||
@@ -151,6 +153,21 @@ static void note_inexact_point(struct past_watch *w, const struct watched_entry 
 		w->entries[pending].is_inexact = true;
 }
 
+/* The ages of points are measured on the steady clock, so it must not follow a jump of the date. */
+static void check_steady_clock(struct past_watch *w, raft_index index)
+{
+	const uint64_t now_ns = w->entries[index].accepted_ns,
+	               first_ns = w->entries[w->first_timed].accepted_ns;
+
+	if (first_ns == 0 && now_ns != 0)
+		sim_trace(w->sim, "the steady clock starts with entry %llu", ull(index));
+	if (first_ns == 0)
+		w->first_timed = index;
+	else if (now_ns > first_ns &&
+	         !watch_points_may_be_older(w, w->first_timed, (now_ns - first_ns) / NS_PER_S))
+		sim_fail(w->sim, "the steady clock jumps ahead at entry %llu", ull(index));
+}
+
 void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
 {
 	const raft_index index = store_applied(s->newest).index;
@@ -161,13 +178,14 @@ void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct
 		return;
 	rfs_check(index == s->past->n_entries);
 	if (cmd != NULL && cmd->origin.lacks_room)
-		s->past->omitted_at = index;
+		s->past->full_at = index;
 	if (cmd != NULL)
 		watch_points_note_cost(s->past, cmd);
 	if (cmd != NULL && (res->err != 0 || res->index != index))
 		cmd = NULL;
 	add_entry(s->past, cmd != NULL ? cmd->op : NULL);
 	s->past->entries[index].accepted_ns = accepted_ns;
+	check_steady_clock(s->past, index);
 	if (cmd != NULL && cmd->op->kind == FS_OP_RESTORE)
 		check_restored(s->past, cmd->op);
 	before = s->past->status;
@@ -184,6 +202,12 @@ void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct
 bool watch_past_may_lack_room(const struct past_watch *w)
 {
 	return w->sim->watch->committed[w->n_entries - 1]->may_lack_room;
+}
+
+bool watch_past_may_have_omitted(const struct past_watch *w, raft_index index)
+{
+	return (w->full_at >= index && EXCUSED(HISTORY_WITHOUT_SPACE)) ||
+	       (w->rules_at >= index && EXCUSED(HISTORY_MODE_UNKNOWN));
 }
 
 void watch_past_allow_destroying(struct sim *s, uint64_t ino)

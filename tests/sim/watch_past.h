@@ -17,6 +17,7 @@
 
 #include "../../src/store/past.h"
 #include "../../src/store/records/past_record.h"
+#include "excuses.h"
 #include "node.h"
 #include "tree_copy.h"
 
@@ -72,6 +73,7 @@ struct past_watch {
 	size_t n_entries, cap_entries;
 	struct watched_inode *inodes; /* indexed by inode number */
 	size_t n_inodes, cap_inodes;
+	raft_index first_timed; /* the first entry with a time on the steady clock */
 
 	/* The history's settings, as the log entries have set them: */
 	enum past_mode mode; /* the history mode of the root directory */
@@ -85,12 +87,11 @@ struct past_watch {
 	/* The highest watched_inode.metadata_at of all inodes: up to this log index, some file had a history mode that
 	 * keeps no contents. */
 	raft_index metadata_at;
-	/* The last log entry at which the store was allowed to save no old file contents, in any history mode. There
-	 * are two such cases:
-	 *   - The disks are full.
-	 *   - A directory loses its own history mode or its access rules. The mode of its removed files is then
-	 *     unknown. The checks assume that every change of rules or groups may do that. */
-	raft_index omitted_at;
+	raft_index
+	        full_at; /* the last entry that has saved no old contents because the disks were full */
+	/* The last entry at which a directory may have lost its own history mode or its access rules. The mode of its
+	 * removed files is then unknown, so the store does not save their contents. */
+	raft_index rules_at;
 
 	/* watch_points.c */
 	struct watched_point *points; /* the points that the history still has */
@@ -111,6 +112,7 @@ struct past_watch {
 		uint64_t index, date_ns, steady_ns;
 	} last_change;
 	uint64_t saved_bytes; /* the total of all bytes that were ever added to the history */
+	uint64_t peak_bytes;  /* the largest size that the history has had */
 	unsigned n_pauses;
 	/* An upper bound for how full the leader's rate limits for history points are. The leader has a leaky bucket
 	 * for each file and directory. Imagine one bucket that is charged for all changes: this is the time at which it
@@ -123,6 +125,8 @@ struct past_watch {
 	 * must assume that any file has lost its contents at that point. */
 	raft_index emptied_at;
 	bool was_too_large;
+
+	bool has_tried_case; /* of undo_cases.c */
 };
 
 /* Whether the leader decides which changes get their own point in the history. Before protocol version 5, the state
@@ -136,6 +140,8 @@ static inline bool watch_past_has_point_policy(const struct past_watch *w)
 
 /* Whether the leader may have known of a full disk when it made the newest entry. */
 bool watch_past_may_lack_room(const struct past_watch *w);
+/* Whether the store may have saved no old contents at some entry from `index` on, in any history mode. */
+bool watch_past_may_have_omitted(const struct past_watch *w, raft_index index);
 void watch_past_start(struct sim *s);
 void watch_past_free(struct sim *s);
 /* Call this when the reference store (sim.newest) has applied an entry. `cmd` is NULL if the entry has no command. */
@@ -156,6 +162,8 @@ void watch_points_applied(struct past_watch *w, const struct store_cmd *cmd,
 /* Add the highest possible cost of `cmd` to w->paid_ns, which estimates the leader's rate limit for history points.
  * Call this even if the command has failed. */
 void watch_points_note_cost(struct past_watch *w, const struct store_cmd *cmd);
+/* Whether a node may believe that entry `index` is `age_s` seconds old. */
+bool watch_points_may_be_older(const struct past_watch *w, raft_index index, uint64_t age_s);
 uint64_t watch_points_hash(const struct store *store);
 /* The simulation cannot end while the history has points that are too old, or too many bytes. Returns a text that says
  * what the leader must still drop, or NULL. */

@@ -27,6 +27,11 @@ static struct fs_result read_store(const struct check *c, struct fs_op op)
 	return tree_read(c->w->sim, c->store, &op);
 }
 
+static bool may_change_cookies(const struct past_watch *w)
+{
+	return w->sim->plan.name_hashes != 0 && EXCUSED(HISTORY_OF_COLLIDING_NAMES);
+}
+
 /* ---- checking the tree at one point of the history ---- */
 
 /* Whether the history is allowed to answer with `err` for the contents or extended attributes (`part`) of `f` at
@@ -44,9 +49,12 @@ static bool may_lack(const struct check *c, uint64_t point, const struct copied_
 		return n->destroyed_at != 0;
 	if (err != RFS_ENOTKEPT)
 		return false;
-	return n->metadata_at >= point || (now == NULL && w->metadata_at >= point) ||
-	       w->omitted_at >= point || watch_loads_may_lack(w, c->store, point, f->attr.ino) ||
-	       (has_changed && part == COPIED_CONTENT && f->attr.size > PAST_CONTENT_BYTES_MAX);
+	return n->metadata_at >= point ||
+	       (has_changed && part == COPIED_CONTENT && f->attr.size > PAST_CONTENT_BYTES_MAX) ||
+	       (watch_loads_may_lack(w, c->store, point, f->attr.ino) &&
+	        EXCUSED(HISTORY_OVER_ITS_LIMIT)) ||
+	       watch_past_may_have_omitted(w, point) ||
+	       (now == NULL && w->metadata_at >= point && EXCUSED(HISTORY_MODE_UNKNOWN));
 }
 
 /* Whether the history has returned the right attributes in `found` for `point`. Background cleanup can change
@@ -65,10 +73,12 @@ static bool has_attr_of_point(const struct check *c, uint64_t point,
 
 		if (f == NULL)
 			return false;
-		attr.blocks = f->attr.blocks;
+		if (attr.blocks != f->attr.blocks && EXCUSED(POINT_SPANS_ENTRIES))
+			attr.blocks = f->attr.blocks;
 		if (memcmp(&attr, &f->attr, sizeof(attr)) == 0)
 			return true;
-	} while (++index < w->n_entries && !w->entries[index].is_in_history);
+	} while (++index < w->n_entries && !w->entries[index].is_in_history &&
+	         EXCUSED(POINT_SPANS_ENTRIES));
 	return false;
 }
 
@@ -117,7 +127,8 @@ static void check_absent(const struct check *c, uint64_t point)
 	/* Creating an inode without a name does not count as a change for the history. A read at `point` may therefore
 	 * find such an inode, if it was created before the next change that counts. */
 	for (raft_index i = point + 1; i < w->n_entries && !w->entries[i].is_in_history; i++)
-		last_ino = w->entries[i].last_ino;
+		if (w->entries[i].last_ino > last_ino && EXCUSED(POINT_SPANS_ENTRIES))
+			last_ino = w->entries[i].last_ino;
 	for (const struct copied_file *f = later->files; f < later->files + later->n; f++) {
 		const struct fs_op resolve = {FS_OP_RESOLVE, .at = point,
 		                              .path = fs_str_of(f->path)},
@@ -174,7 +185,7 @@ static const struct copied_file *mark_listed(struct difference *d, int side, str
 
 	/* If the hashes of names collide, a name that is removed and created again can get another readdir cookie. The
 	 * list of changes then has two items for the name: a removal and a creation. Accept both. */
-	if (ino == 0 && d->c->w->sim->plan.name_hashes != 0)
+	if (ino == 0 && f != NULL && may_change_cookies(d->c->w))
 		return NULL;
 	if ((f != NULL ? f->attr.ino : 0) != ino || (f != NULL && f->is_below_off && !is_present))
 		sim_fail(d->c->w->sim,
@@ -196,7 +207,8 @@ static raft_index find_only_removal(const struct difference *d, const struct cop
 		const struct copied_file *dir = tree_find_inode(t, f->dir),
 		                         *g = tree_find_name(t, f);
 
-		if (dir == NULL || dir->mode == PAST_OFF || (g != NULL && removal != 0))
+		if ((dir == NULL || dir->mode == PAST_OFF || (g != NULL && removal != 0)) &&
+		    EXCUSED(REMOVAL_IS_AMBIGUOUS))
 			return 0;
 		if (g == NULL && removal == 0)
 			removal = i;
@@ -226,7 +238,7 @@ static void check_listed(struct difference *d, const struct past_change *change)
 	raft_index removal = 0;
 
 	if (mark_listed(d, 1, change->path, change->after.ino) == NULL && old != NULL &&
-	    d->are_neighbours && d->filter.len == 0 && d->c->w->sim->plan.name_hashes == 0)
+	    ((d->are_neighbours && d->filter.len == 0) || !EXCUSED(REMOVAL_IS_AMBIGUOUS)))
 		removal = find_only_removal(d, old);
 	if (change->before.ino == change->after.ino &&
 	    change->before.version == change->after.version && old->mode != PAST_OFF &&
@@ -237,7 +249,8 @@ static void check_listed(struct difference *d, const struct past_change *change)
 		         ull(d->to));
 	if (is_only_unkept(d, old, change))
 		return;
-	if (index <= d->from || index > d->to || (removal != 0 && index != removal))
+	if (index <= d->from || index > d->to ||
+	    (removal != 0 && index != removal && !may_change_cookies(d->c->w)))
 		sim_fail(d->c->w->sim,
 		         "node %u: the change of '/%.*s' from %llu to %llu names entry %llu",
 		         d->c->node, (int)change->path.len, change->path.p, ull(d->from),
@@ -269,13 +282,14 @@ static void list_changes(struct difference *d, uint64_t to)
 }
 
 /* Whether the file `f` must appear in the list of changes between the two trees of `d`. The list may be limited to the
- * directory d->filter. The check then demands only the files directly in that directory, and none if the directory has
- * moved. */
+ * directory d->filter. If that path names different files in the two trees, one item stands for all below it. */
 static bool must_be_listed(const struct difference *d, int side, const struct copied_file *f)
 {
 	const struct copied_file *dir = tree_find_inode(d->trees[side], f->dir),
 	                         *other_dir = tree_find_inode(d->trees[!side], f->dir),
-	                         *other = tree_find_name(d->trees[!side], f);
+	                         *other = tree_find_name(d->trees[!side], f),
+	                         *top = tree_find_path(d->trees[side], d->filter),
+	                         *other_top = tree_find_path(d->trees[!side], d->filter);
 
 	/* The hidden directory for etcd's keys is never listed itself; only its files are. */
 	if (strcmp(f->path, KEY_TABLE_NAME) == 0)
@@ -283,8 +297,8 @@ static bool must_be_listed(const struct difference *d, int side, const struct co
 	if (other_dir == NULL || other_dir->mode == PAST_OFF || f->mode == PAST_OFF ||
 	    (other != NULL && copied_is_same(f, other)))
 		return false;
-	return d->filter.len == 0 ||
-	       (dir->path == other_dir->path && fs_str_cmp(fs_str_of(dir->path), d->filter) == 0);
+	return top != NULL && other_top != NULL && top->attr.ino == other_top->attr.ino &&
+	       (dir == top || access_path_is_below(fs_str_of(dir->path), d->filter));
 }
 
 /* Check the list of changes between two points of the history. `to` may be PAST_NOW, for the present. */
@@ -357,7 +371,8 @@ static void check_node(struct sim_node *v, unsigned times)
 			check_gone(&c, p.index);
 			continue;
 		}
-		if (p.index <= last_inexact) /* the checks below also read later points */
+		/* The checks below also read later points. */
+		if (p.index <= last_inexact && EXCUSED(HISTORY_OF_OLD_PROTOCOL))
 			continue;
 		check_point(&c, p.index);
 		watch_times_check(w, v->store, p.index);
@@ -390,8 +405,9 @@ static void check_no_content(const struct check *c, uint64_t point, const struct
 	const struct copied_file *then = tree_find_inode(&c->w->entries[point].tree, f->attr.ino);
 	const struct fs_op op = {FS_OP_READ, .ino = f->attr.ino, .at = point, .range.size = 1};
 
-	if (then != NULL && then->mode == PAST_METADATA && c->w->modes_at <= point &&
-	    read_store(c, op).data_len > 0 && then->attr.size <= STORE_INLINE_BYTES)
+	if (then != NULL && then->mode == PAST_METADATA && read_store(c, op).data_len > 0 &&
+	    !((c->w->modes_at > point || then->attr.size > STORE_INLINE_BYTES) &&
+	      EXCUSED(HISTORY_MAY_KEEP_MORE)))
 		sim_fail(c->w->sim, "point %llu has the contents of '/%s' in the mode metadata",
 		         ull(point), f->path);
 }
@@ -407,13 +423,14 @@ static void check_no_image(const struct check *c, uint64_t point, const struct c
 	const struct copied_file *then = tree_find_inode(&c->w->entries[point].tree, f->attr.ino);
 	struct record_image image;
 
-	if (now == NULL && f->mode != PAST_OFF && c->w->sim->plan.name_hashes == 0 &&
+	if (now == NULL && f->mode != PAST_OFF &&
 	    tree_find_inode(watch_past_present(c->w->sim), f->dir) != NULL &&
-	    store_image_get(c->store, name, point, &image) == 1 && image.state == IMAGE_ABSENT)
+	    store_image_get(c->store, name, point, &image) == 1 && image.state == IMAGE_ABSENT &&
+	    !may_change_cookies(c->w))
 		sim_fail(c->w->sim, "the name '/%s' has come and gone, but has an image", f->path);
 	if (f->is_below_off && then != NULL && then->is_below_off &&
 	    store_image_get(c->store, inode, point, &image) == 1 && S_ISREG(f->attr.mode) &&
-	    c->w->modes_at <= point)
+	    !(c->w->modes_at > point && EXCUSED(HISTORY_MAY_KEEP_MORE)))
 		sim_fail(c->w->sim, "the history of '/%s' is off, but it has an image", f->path);
 }
 

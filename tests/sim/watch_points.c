@@ -92,16 +92,20 @@ static enum difference find_difference(const struct tree_copy *a, const struct t
 	return found;
 }
 
-/* Whether `cmd` must get its own point in the history, because changes are as rare as a person's edits. Two things must
- * hold: no file has changed for two seconds, and the changes so far are too few to reach a rate limit for points. */
+/* Whether `cmd` must get its own point in the history, because changes are as rare as a person's edits. That is so if
+ * no file has changed for two seconds. */
 static bool is_at_human_pace(const struct past_watch *w, const struct store_cmd *cmd)
 {
 	return cmd != NULL && cmd->session != 0 && w->last_change.index != 0 &&
 	       cmd->time_ns > w->last_change.date_ns + 2 * NS_PER_S &&
-	       cmd->steady_ns > w->last_change.steady_ns + 2 * NS_PER_S &&
-	       (watch_past_has_point_policy(w)
-	                ? w->paid_ns < cmd->steady_ns + PLACE_CAPACITY_S / 2 * NS_PER_S
-	                : w->n_pauses < PAUSES_MAX && w->saved_bytes < SAVED_BYTES_MAX);
+	       cmd->steady_ns > w->last_change.steady_ns + 2 * NS_PER_S;
+}
+
+static bool may_be_rate_limited(const struct past_watch *w, const struct store_cmd *cmd)
+{
+	return watch_past_has_point_policy(w)
+	               ? w->paid_ns >= cmd->steady_ns + PLACE_CAPACITY_S / 2 * NS_PER_S
+	               : w->n_pauses >= PAUSES_MAX || w->saved_bytes >= SAVED_BYTES_MAX;
 }
 
 void watch_points_note_cost(struct past_watch *w, const struct store_cmd *cmd)
@@ -127,11 +131,15 @@ static void check_change(struct past_watch *w, const struct store_cmd *cmd, enum
 	if (is_full && after.kind == PAST_CHANGE)
 		sim_fail(w->sim, "entry %llu makes a point, although the history is far too large",
 		         ull(index));
-	if (!is_full && has_lasted && before.until_index != index)
+	if (has_lasted && before.until_index != index &&
+	    !(is_full && EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
 		sim_fail(w->sim,
 		         "entry %llu ends a tree that has lasted a minute, but has no point",
 		         ull(index));
-	if (!is_full && how == BY_ANYONE && is_at_human_pace(w, cmd) && after.kind != PAST_CHANGE)
+	if (is_at_human_pace(w, cmd) && after.kind != PAST_CHANGE &&
+	    !(is_full && EXCUSED(HISTORY_OF_OLD_PROTOCOL)) &&
+	    !((how == BY_PROGRAMS || may_be_rate_limited(w, cmd)) &&
+	      EXCUSED(HISTORY_SAMPLES_BUSY_FILES)))
 		sim_fail(w->sim, "entry %llu is a change at human pace, but has no point",
 		         ull(index));
 	if (cmd != NULL &&
@@ -230,12 +238,14 @@ static uint64_t find_accepted_us(const struct past_watch *w, raft_index index)
 	                   (accepted_ns - w->entries[first].accepted_ns) / 1000);
 }
 
-/* Whether a node may believe that entry `index` is `age_s` seconds old. Its clock may run 10% too fast. */
-static bool may_be_older(const struct past_watch *w, raft_index index, uint64_t age_s)
+/* A node's clock may run 10% too fast. */
+bool watch_points_may_be_older(const struct past_watch *w, raft_index index, uint64_t age_s)
 {
 	const uint64_t us = sim_true_us(w->sim) - find_accepted_us(w, index);
 
-	return (us + us / 10) / 1000000 + WAIT_S >= age_s;
+	return (sim_true_us(w->sim) - w->sim->watch->committed[index]->appended_us) / 1000000 >=
+	               age_s ||
+	       ((us + us / 10) / 1000000 + WAIT_S >= age_s && EXCUSED(AGE_OF_POINT_IS_ESTIMATED));
 }
 
 static void check_dropped(const struct past_watch *w, size_t i)
@@ -243,8 +253,10 @@ static void check_dropped(const struct past_watch *w, size_t i)
 	const struct watched_point *old = &w->points[i];
 
 	w->sim->totals.dropped++;
-	if (w->mode == PAST_OFF || old->is_excess || watch_past_may_lack_room(w) ||
-	    may_be_older(w, find_end(w, old->p.index), old->keep_s))
+	if (w->mode == PAST_OFF ||
+	    watch_points_may_be_older(w, find_end(w, old->p.index), old->keep_s) ||
+	    (old->is_excess && EXCUSED(HISTORY_OVER_ITS_LIMIT)) ||
+	    (watch_past_may_lack_room(w) && EXCUSED(HISTORY_WITHOUT_SPACE)))
 		return;
 	sim_fail(w->sim, "point %llu is dropped, although the limits allow it to stay",
 	         ull(old->p.index));
@@ -294,7 +306,8 @@ static bool mark_any_point(struct past_watch *w)
 			                       &(struct past_cursor){.point = p->p.index},
 			                       add_contents, w);
 	}
-	return w->removable_bytes > w->bytes_max + w->status.bytes / 4;
+	return w->removable_bytes > w->bytes_max + w->status.bytes / 4 ||
+	       (w->sim->calm && !EXCUSED(HISTORY_STAYS_TOO_LARGE));
 }
 
 static void follow_points(struct past_watch *w)
@@ -346,6 +359,7 @@ void watch_points_applied(struct past_watch *w, const struct store_cmd *cmd,
 	follow_points(w);
 	w->saved_bytes += MAX(status.bytes, w->status.bytes) - w->status.bytes +
 	                  (status.n_points > w->status.n_points ? 512 : 0);
+	w->peak_bytes = MAX(w->peak_bytes, status.bytes);
 	w->status = status;
 	if (status.is_dropping)
 		w->has_excess = false;

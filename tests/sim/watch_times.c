@@ -67,11 +67,13 @@ static void try_date(struct moment *m)
 
 		if (i <= m->index)
 			w.value = MAX(w.value, date_ns);
-		else if (date_ns != 0 && date_ns <= w.value + AHEAD_NS)
+		else if (date_ns != 0 && date_ns <= w.value + AHEAD_NS &&
+		         EXCUSED(DATE_IS_AMBIGUOUS))
 			return;
 	}
 	op = when_find_op(&w);
-	if (w.value != 0 && tree_read(m->w->sim, m->store, &op).value == m->before)
+	if (w.value != 0 &&
+	    (tree_read(m->w->sim, m->store, &op).value == m->before || !EXCUSED(DATE_IS_AMBIGUOUS)))
 		m->when = w;
 }
 
@@ -166,6 +168,17 @@ static bool is_mode_of_both_points(const struct moment *m, const struct fs_attr 
 	       before->attr.mode == attr->mode && after->attr.mode == attr->mode;
 }
 
+static bool has_attr_of_moment(const struct moment *m, const struct fs_attr *got,
+                               const struct fs_attr *then)
+{
+	if (got->ino != then->ino)
+		return false;
+	if (got->mode == then->mode && got->size == then->size && got->mtime_ns == then->mtime_ns)
+		return true;
+	return S_ISDIR(then->mode) && (got->mode == then->mode || is_mode_of_both_points(m, got)) &&
+	       EXCUSED(DIRECTORY_BETWEEN_POINTS);
+}
+
 static void check_file(const struct moment *m, uint64_t at, const char *path)
 {
 	const struct fs_op op = {FS_OP_RESOLVE, .at = at, .path = fs_str_of(path)};
@@ -174,12 +187,7 @@ static void check_file(const struct moment *m, uint64_t at, const char *path)
 
 	if (res.err == RFS_ENOTKEPT || (f != NULL && f->mode == PAST_OFF))
 		return;
-	if (f == NULL ? res.err == 0
-	              : res.err != 0 || res.attr.ino != f->attr.ino ||
-	                        (res.attr.mode != f->attr.mode &&
-	                         !is_mode_of_both_points(m, &res.attr)) ||
-	                        (!S_ISDIR(f->attr.mode) && (res.attr.size != f->attr.size ||
-	                                                    res.attr.mtime_ns != f->attr.mtime_ns)))
+	if (f == NULL ? res.err == 0 : res.err != 0 || !has_attr_of_moment(m, &res.attr, &f->attr))
 		sim_fail(m->w->sim,
 		         "'/%s' gives %d and version %llu at entry %llu, between %llu and %llu; "
 		         "its version was %llu",

@@ -1,4 +1,4 @@
-/* Tests `raftctl undo` in simulations with the setting `hog`. The real code of undo plans how to take back a user's
+/* Tests `raftctl undo` in all simulations with a history. The real code of undo plans how to take back a user's
  * command, and undo_copy.c applies the plan to a copy of the store. An undo must restore exactly the files from before
  * that command, or fail and change nothing. The expected files come from the simulator's copies of the tree, and not
  * from the history. */
@@ -20,8 +20,9 @@ struct trial {
 	/* They have changed the same files, or directories above them. No copy of the tree then shows what an undo must
 	 * give. */
 	bool is_entangled;
-	/* The history points before and after the command; `to` may be the present. */
+	/* The history points before and after the command. `from` is 0 if it has expired; `to` may be the present. */
 	raft_index from, to;
+	bool has_warned; /* undo has said that it may be incomplete */
 	char said[400];
 };
 
@@ -84,15 +85,17 @@ static bool find_command(struct trial *t, raft_index index)
 	const struct watched_entry *all = t->w->entries, *own = &all[index];
 	bool has_ended = false;
 
-	if (own->job == 0 || !own->is_in_history)
+	if (!own->is_in_history || (own->job == 0 && EXCUSED(UNDO_OF_UNNAMED_COMMAND)))
 		return false;
 	for (raft_index i = 1; i < t->w->n_entries; i++) {
 		if (!all[i].is_in_history && !all[i].owns_tree)
 			continue;
 		if (all[i].job != own->job || all[i].command != own->command) {
 			has_ended = t->first != 0;
-		} else if (!all[i].is_in_history ||
-		           llabs(all[i].date_ns - own->date_ns) >= PAST_COMMAND_GAP_NS) {
+		} else if (!all[i].is_in_history) {
+			continue;
+		} else if (llabs(all[i].date_ns - own->date_ns) >= PAST_COMMAND_GAP_NS &&
+		           EXCUSED(UNDO_OF_SPLIT_COMMAND)) {
 			return false;
 		} else {
 			t->first = t->first != 0 ? t->first : i;
@@ -107,7 +110,7 @@ static bool find_command(struct trial *t, raft_index index)
 		if (p->p.index >= t->last && p->p.index < t->to)
 			t->to = p->p.index;
 	}
-	return t->from != 0;
+	return true;
 }
 
 static bool is_own_entry(const struct trial *t, raft_index i)
@@ -192,6 +195,12 @@ static bool plan_undo(struct trial *t, struct ctl *ctl, struct undo_request *r)
 	             undo_prepare(&r->u) == CTL_DONE;
 	(void)fclose(stderr);
 	stderr = terminal;
+	t->has_warned = r->loss != PAST_LOSS_NONE;
+	if (r->loss == PAST_LOSS_CERTAIN && t->from != 0)
+		sim_fail(t->w->sim, "the undo of entry %llu misses changes that have not expired",
+		         ull(t->last));
+	if (!is_planned || t->has_warned)
+		sim_trace(t->w->sim, "undo %llu: %s", ull(t->last), t->said);
 	for (size_t i = 0; i < r->part.n; i++) {
 		const struct past_line *line = &r->part.lines[i];
 
@@ -203,6 +212,12 @@ static bool plan_undo(struct trial *t, struct ctl *ctl, struct undo_request *r)
 		sim_trace(t->w->sim, "undo %llu: step %d of '/%s'", ull(t->last), step->kind,
 		          step->key);
 	return is_planned;
+}
+
+bool watch_undo_plan(struct past_watch *w, struct ctl *ctl, raft_index index,
+                     struct undo_request *r)
+{
+	return plan_undo(&(struct trial){w, .last = index}, ctl, r);
 }
 
 /* ---- checks ---- */
@@ -250,33 +265,76 @@ static bool vanishes_at_first_change(const struct trial *t, const char *path)
 	return false;
 }
 
-/* Whether undo is allowed to leave `path` different from its state before the undone command. docs/use/undo.md lists
- * these exceptions. `got` is the file that undo has left at `path`, or NULL. */
-static bool is_excused(const struct trial *t, const char *path, const struct copied_file *got)
+/* Whether a file that vanishes is involved at `path`. `got` is the file that undo has left there, or NULL. Undo never
+ * changes such a file, but may rename its directory. */
+static bool concerns_vanishing_file(const struct trial *t, const char *path,
+                                    const struct copied_file *got)
+{
+	const struct tree_copy *present = watch_past_present(t->w->sim);
+	const struct copied_file *now = tree_find_path(present, fs_str_of(path));
+
+	return vanishes(find_at(t->w, t->first - 1, path)) || vanishes(now) ||
+	       (vanishes(got) && tree_find_inode(present, got->attr.ino) != NULL) ||
+	       (is_alike(got, now) &&
+	        (vanishes_at_first_change(t, path) || holds_vanishing_file(present, path)));
+}
+
+/* A path that was changed after the command can still be affected by the undo. It moves back with its directory, a hard
+ * link shows the restored contents of its file, and a removed directory comes back if a restored file needs it. */
+static bool follows_other_path(const struct trial *t, const char *path,
+                               const struct copied_file *got)
+{
+	const raft_index newest = t->w->n_entries - 1;
+	const struct copied_file *now = find_at(t->w, newest, path);
+
+	return is_changed_after_move(t, path) ||
+	       (got != NULL && is_changed_in(t->w, t->last + 1, newest, path) &&
+	        (now != NULL ? !S_ISDIR(now->attr.mode) && now->attr.nlink > 1
+	                     : S_ISDIR(got->attr.mode)));
+}
+
+/* Whether the history was off for `path` at some time between the points around the command. Turning the whole
+ * history off also deletes the earlier changes. */
+static bool was_history_off(const struct trial *t, const char *path)
+{
+	for (raft_index i = t->from != 0 ? t->from : t->first - 1; i <= t->to; i++) {
+		const struct tree_copy *tree = &t->w->entries[i].tree;
+
+		for (const struct copied_file *f = tree->files; f < tree->files + tree->n; f++)
+			if (f->mode == PAST_OFF &&
+			    (f->dir != 0 ? tree->files[0].mode != PAST_OFF : i >= t->first) &&
+			    key_path_is_within(fs_str_of(path), fs_str_of(f->path)))
+				return true;
+	}
+	return false;
+}
+
+/* Whether no point of the history shows the command's change of `path`. Either another command has overwritten the
+ * change before the next point, or the change has only restored the file as it was at the previous point, or both
+ * points show a file that vanishes. */
+static bool has_left_no_trace(const struct trial *t, const char *path)
 {
 	const struct past_watch *w = t->w;
-	const raft_index newest = w->n_entries - 1;
-	const struct copied_file *now = find_at(w, newest, path);
-	const bool is_changed_later = is_changed_in(w, t->last + 1, newest, path);
 
-	if (is_alike(got, now) && vanishes_at_first_change(t, path))
+	return is_changed_in(w, t->last + 1, t->to, path) ||
+	       (vanishes(find_at(w, t->from, path)) && vanishes(find_at(w, t->to, path))) ||
+	       (t->from != 0 && is_changed_in(w, t->from + 1, t->first - 1, path) &&
+	        is_alike(find_at(w, t->from, path), find_at(w, t->to, path)));
+}
+
+/* Whether a completed undo may leave `got` at `path`, although the model expects another file. */
+static bool is_excused(const struct trial *t, const char *path, const struct copied_file *got)
+{
+	const bool is_untouched = is_alike(got, find_at(t->w, t->w->n_entries - 1, path));
+
+	if ((concerns_vanishing_file(t, path, got) && EXCUSED(UNDO_BESIDE_VANISHING_FILES)) ||
+	    (follows_other_path(t, path, got) && EXCUSED(UNDO_BESIDE_LATER_CHANGES)) ||
+	    (was_history_off(t, path) && EXCUSED(UNDO_WHERE_HISTORY_WAS_OFF)))
 		return true;
-	if (is_changed_after_move(t, path) ||
-	    (is_alike(got, now) && holds_vanishing_file(watch_past_present(w->sim), path)))
-		return true;
-	/* A path that was changed after the command can still be affected by the undo in two ways. A hard link shows
-	 * the restored contents of its file, and a removed directory comes back if a restored file needs it. */
-	if (is_changed_later && got != NULL &&
-	    (now != NULL ? !S_ISDIR(now->attr.mode) && now->attr.nlink > 1
-	                 : S_ISDIR(got->attr.mode)))
-		return true;
-	/* Undo may also skip a path if no point of the history shows the command's change. Either another command has
-	 * overwritten the change before the next point, or the change has only restored the file as it was at the
-	 * previous point. */
-	return is_alike(got, now) &&
-	       (is_changed_in(w, t->last + 1, t->to, path) ||
-	        (is_changed_in(w, t->from + 1, t->first - 1, path) &&
-	         is_alike(find_at(w, t->from, path), find_at(w, t->to, path))));
+	if (t->has_warned)
+		return (t->from == 0 || (is_untouched && has_left_no_trace(t, path))) &&
+		       EXCUSED(UNDO_WARNS_OF_LOST_VERSIONS);
+	return is_untouched && has_left_no_trace(t, path) && EXCUSED(UNDO_MISSES_HIDDEN_CHANGE);
 }
 
 /* Whether the history shows exactly the changes of the command that is undone. This is false if another command has
@@ -334,11 +392,7 @@ static void check_path(const struct trial *t, const struct tree_copy *result, co
 
 	if (strcmp(path, KEY_TABLE_NAME) == 0) /* this hidden directory is no part of any command */
 		return;
-	if (vanishes(before) || vanishes(now) || is_alike(got, is_own ? before : now))
-		return;
-	/* Undo never changes a file that is removed when its client's session ends. But such a file gets another path
-	 * if undo renames its directory. */
-	if (vanishes(got) && tree_find_inode(watch_past_present(w->sim), got->attr.ino) != NULL)
+	if (is_alike(got, is_own ? before : now))
 		return;
 	if (is_done && is_excused(t, path, got))
 		return;
@@ -394,7 +448,8 @@ static bool run_and_check(struct trial *t, struct undo *u)
 	                       *trees[] = {&result, &w->entries[t->first - 1].tree, now};
 	const bool is_done = undo_copy_run(copy, u, &result);
 
-	t->is_entangled = is_done && t->overlaps && is_entangled(t);
+	t->is_entangled =
+	        is_done && t->overlaps && is_entangled(t) && EXCUSED(UNDO_OF_ENTANGLED_COMMANDS);
 	for (size_t k = 0; t->is_entangled && k < now->n; k++)
 		check_shared_file(t, &result, &now->files[k]);
 	for (size_t i = 0; !t->is_entangled && i < sizeof(trees) / sizeof(trees[0]); i++)
@@ -437,7 +492,7 @@ static void check_after_vanishing(struct trial *t)
 	size_t n_owned = 0;
 
 	for (const struct copied_file *f = now->files; f < now->files + now->n; f++) {
-		if (f->attr.owner != 0 && needs_point(t, f))
+		if (f->attr.owner != 0 && needs_point(t, f) && EXCUSED(UNDO_COPY_HAS_NO_LEADER))
 			return;
 		n_owned += f->attr.owner != 0;
 	}
@@ -469,7 +524,11 @@ static void try_undo(struct past_watch *w, raft_index index)
 	if (!find_command(&t, index))
 		return;
 	is_done = plan_undo(&t, &ctl, &r) && run_and_check(&t, &r.u);
-	if (r.gap.from != 0 && !t.overlaps && is_alone(&t))
+	if (is_done && is_own_entry(&t, w->points[0].p.index) && w->points[0].p.kind != PAST_START)
+		sim_fail(w->sim, "entry %llu is undone, although its command has partly expired",
+		         ull(t.last));
+	if (!is_done && t.from != 0 &&
+	    ((r.gap.from != 0 && !t.overlaps && is_alone(&t)) || !EXCUSED(UNDO_MAY_REFUSE)))
 		sim_fail(w->sim, "the undo of entry %llu is refused without need: %s", ull(t.last),
 		         t.said);
 	totals->undone += is_done;
@@ -507,13 +566,21 @@ void watch_undo_applied(struct past_watch *w, const struct store_cmd *cmd)
 {
 	const raft_index newest = w->n_entries - 1;
 	struct rng rng = {w->sim->seed << 24 ^ newest};
+	const bool drops = cmd != NULL && cmd->op->kind == FS_OP_PAST_DROP &&
+	                   cmd->op->past.points_len > 0 && w->n_points > 1 &&
+	                   get_le64(cmd->op->past.points) < w->points[0].p.index;
 
 	w->entries[newest].command = cmd != NULL ? cmd->origin.source.command : 0;
 	w->entries[newest].date_ns = (int64_t)w->last_change.date_ns;
-	if (w->sim->plan.hog == 0 || !watch_past_has_point_policy(w) ||
-	    rng_below(&rng, EVERY_ENTRIES) != 0)
+	if (w->mode == PAST_OFF || (rng_below(&rng, EVERY_ENTRIES) != 0 && !drops) ||
+	    (!watch_past_has_point_policy(w) && EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
 		return;
-	try_undo(w, newest);
+	if (!w->has_tried_case && w->mode == PAST_ON && w->sim->plan.editors != 0) {
+		w->has_tried_case = true;
+		undo_cases_try_one(w);
+	}
+	/* When the oldest point is dropped, the oldest command is the likeliest to have lost changes. */
+	try_undo(w, drops ? w->points[1].p.index : newest);
 	try_undo(w, draw_merged_change(w, &rng));
 	try_undo(w, newest - rng_below(&rng, newest < BACK_MAX ? newest : BACK_MAX));
 	try_undo(w, newest - rng_below(&rng, newest));
