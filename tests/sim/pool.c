@@ -5,6 +5,7 @@
 #include "../../src/model/past.h"
 #include "../../src/replica/replica_priv.h"
 #include "../../src/store/past.h"
+#include "watch_past.h"
 
 #define OWN_BYTES (16u << 10)
 #define SHRUNK_BYTES                                                                               \
@@ -31,6 +32,15 @@ void pool_measure_disk(const struct sim_node *v, uint64_t *total_bytes, uint64_t
 	if (is_shrunk(v))
 		sim_note_fault(v->sim, &v->sim->plan.shrinks);
 	v->sim->totals.shrunk_disks += *total_bytes < SIM_SMALL_DISK_BYTES;
+}
+
+bool pool_may_be_filled_by_history(const struct sim *s)
+{
+	const uint64_t free_bytes =
+	        s->plan.shrinks != 0 ? SHRUNK_BYTES : SIM_SMALL_DISK_BYTES - OWN_BYTES;
+
+	return pool_is_used(&s->plan) && s->past != NULL &&
+	       s->past->peak_bytes + wire_room_reserve_bytes(SIM_SMALL_DISK_BYTES) > free_bytes;
 }
 
 /* A large Raft snapshot may itself have filled the disk. The node then waits longer before it asks for the next one. */

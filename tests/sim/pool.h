@@ -18,6 +18,8 @@ static inline bool pool_is_used(const struct sim_plan *p)
 }
 
 void pool_measure_disk(const struct sim_node *v, uint64_t *total_bytes, uint64_t *free_bytes);
+/* Whether the unflushed part of the history may take all the space that a pool has above the reserve. */
+bool pool_may_be_filled_by_history(const struct sim *s);
 void pool_check_turn(struct sim_node *v);
 
 #endif

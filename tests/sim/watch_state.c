@@ -3,6 +3,8 @@
 #include "../../src/base/mem.h"
 #include "certs.h"
 #include "programs.h"
+#include "excuses.h"
+#include "pool.h"
 #include "watch.h"
 #include "witness.h"
 
@@ -180,7 +182,8 @@ static bool check_reply(struct sim *s, uint64_t session, uint64_t seq, const str
 void watch_command(struct sim *s, raft_index index, const struct store_cmd *cmd,
                    const struct fs_result *r)
 {
-	if (cmd->origin.lacks_room && !s->watch->committed[index]->may_lack_room)
+	if (cmd->origin.lacks_room && !s->watch->committed[index]->may_lack_room &&
+	    !(pool_may_be_filled_by_history(s) && EXCUSED(HISTORY_WITHOUT_SPACE)))
 		sim_fail(s, "entry %llu keeps no contents for the history, although all servers have room",
 		         ull(index));
 	if (cmd->session != 0 && !check_reply(s, cmd->session, cmd->seq, r))
