@@ -6,9 +6,6 @@
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
 #define US_PER_S       1000000
 #define FIRST_DATE_S   1800000000 /* in a run with wrong dates; other runs begin in 1970 */
-/* Beside a flood of changes, a pause has this length. After a longer one, the leader would no longer treat the flooded
- * files as constantly changing. */
-#define HOG_PAUSE_S 25
 
 void calendar_pass_time(struct sim *s, uint64_t us)
 {
@@ -28,7 +25,7 @@ static void pause_all(struct sim *s)
 	                      long_s[] = {DAY_S / 2, DAY_S + 4000, 2 * DAY_S, 31 * DAY_S};
 	const uint64_t seconds = rng_permille(&s->rng, 200) ? PICK(s, long_s) : PICK(s, short_s);
 
-	calendar_pass_time(s, US_PER_S * (s->plan.hog != 0 ? HOG_PAUSE_S : seconds));
+	calendar_pass_time(s, US_PER_S * seconds);
 	editors_note_pause(s);
 }
 
