@@ -41,7 +41,10 @@ static uint64_t spared_bytes(const struct past_watch *w, const struct record_loa
 
 bool watch_loads_is_too_large(const struct past_watch *w)
 {
-	return w->status.bytes > w->bytes_max + spared_bytes(w, w->sim->newest->past.loads);
+	const uint64_t spared = spared_bytes(w, w->sim->newest->past.loads);
+
+	return w->status.bytes > w->bytes_max &&
+	       !(w->status.bytes <= w->bytes_max + spared && EXCUSED(HISTORY_OF_OLD_PROTOCOL));
 }
 
 bool watch_loads_was_full(const struct past_watch *w, const struct past_status *before)
@@ -60,7 +63,8 @@ static void note_emptied(struct past_watch *w, const struct fs_op *op)
 {
 	struct reader r = reader_of(op->past.images, op->past.images_len);
 
-	if (reader_left(&r) > 0 && !w->was_too_large && !watch_past_may_lack_room(w))
+	if (reader_left(&r) > 0 && !(w->was_too_large && EXCUSED(HISTORY_OVER_ITS_LIMIT)) &&
+	    !(watch_past_may_lack_room(w) && EXCUSED(HISTORY_WITHOUT_SPACE)))
 		sim_fail(w->sim, "contents are removed, although the limits allow them to stay");
 	while (reader_left(&r) > 0) {
 		const struct past_cursor at = past_cursor_get(&r);
