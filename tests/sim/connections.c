@@ -12,6 +12,7 @@
 
 #define TICK_US      10000u
 #define RETRY_US_MAX 100000u
+#define LATE_US_MAX  2000000u
 
 struct connection {
 	/* The restart counters (sim_node.life) of both nodes when they connected. from_life is 0 if the sender knows
@@ -185,5 +186,10 @@ void connections_start(struct sim *s)
 {
 	s->connections = mem_zalloc(sizeof(*s->connections));
 	s->connections->rng.s = rng_next(&s->rng);
+	/* Sometimes the first node meets the others late, so that a disk can be lost before that. */
+	for (unsigned i = 1;
+	     s->plan.weights[FAULT_WIPE] != 0 && s->seed % 4 == 0 && i < s->plan.nodes; i++)
+		s->connections->all[0][i].dial_at_us = s->connections->all[i][0].dial_at_us =
+		        rng_below(&s->connections->rng, LATE_US_MAX);
 	sim_after(s, 1, tend_connections, s);
 }
