@@ -123,7 +123,6 @@ static bool reports_breaks(const struct sim_node *v, const struct sim_node *othe
 const struct fact link_facts[] = {
         {"$ is connected to $", .of_pair = connection_is_open},
         {"$ is cut off from $", .of_pair = connection_is_blocked},
-        {"$ was refused by $", .of_pair = connection_was_refused},
         {"$ gets a comparison from $", .of_pair = gets_comparison},
         {"$ gets an old address from $", .of_pair = gets_old_address},
         {"$ has a slow line", .of_node = has_slow_line},

@@ -31,12 +31,6 @@ static bool lacks_authority_key(const struct sim_node *v)
 	return v->sim->certs != NULL && cert_host_of(v)->authority_key[0] == '\0';
 }
 
-static bool has_newer_authority(const struct sim_node *v, const struct sim_node *other)
-{
-	return v->sim->certs != NULL &&
-	       cert_host_of(v)->roster.generation > cert_host_of(other)->roster.generation;
-}
-
 static bool has_roster_ahead_of_store(const struct sim_node *v)
 {
 	const struct roster *applied, *used;
@@ -177,7 +171,6 @@ const struct fact side_facts[] = {
         {"$ knows that it is revoked", .of_node = splits_is_revoked},
         {"$ distrusts $", .of_pair = distrusts},
         {"$ lacks the authority's key", .of_node = lacks_authority_key},
-        {"$ has a newer authority than $", .of_pair = has_newer_authority},
         {"$ has a roster ahead of its store", .of_node = has_roster_ahead_of_store},
         {"$ has a roster ahead of its log", .of_node = has_roster_ahead_of_log},
         {"$ has the roster of the side of $", .of_pair = has_roster_of_side},

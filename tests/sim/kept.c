@@ -20,11 +20,11 @@ const struct kept_plan kept_plans[] = {
          "mount $N: hands over {soon};"
          "mount $N: sends request * to node $a"},
         /* Rolled-back voters elect a leader beside a learner. */
-        {"rollback_beside_learners", 1,
+        {"rollback_beside_learners", 12,
          "plain,clients=2,rollback=1,change=1,fault_every_us=300000,nodes=4,disk_max_us=30000",
          "node $a: leader in {$b is rolled back, $b has voted for $a, $a has the learner $_}"},
         /* Rolled-back voters elect a leader, although a voter has lost its certificate since. */
-        {"rollback_beside_removals", 9,
+        {"rollback_beside_removals", 23,
          "plain,clients=1,client_think_us=200000,rollback=1,errand_every_us=50000,founders=4,"
          "nodes=5",
          "node $b: goes back {$b has the voter $c, $_ distrusts $c};"
@@ -32,7 +32,8 @@ const struct kept_plan kept_plans[] = {
         /* A session lasts while full disks refuse its changes. */
         {"session_beside_full_disks", 1,
          "plain,clients=2,founders=1,short_us=1500000,session_ms=1000",
-         "client $M: sends request *, session $N,of client $M with -28 {soon};"
+         "client $M: sends request *, session $N,;"
+         "of client $M with -28 {soon};"
          "of client $M with -28 {a session later};"
          "entry *: write * by session $N: 0"},
         /* A client survives if full disks refuse its session. */
@@ -58,7 +59,7 @@ const struct kept_plan kept_plans[] = {
          "fault_every_us=150000,upgrade_us=1000000,old_version=3",
          "{$a leads, $b is old, $a still sends to the removed $b, not $a has an old member}"},
         /* A leader does not take the entries of a lost disk for those of the new one. */
-        {"lost_disk_in_upgrade", 1,
+        {"lost_disk_in_upgrade", 2,
          "plain,clients=1,client_think_us=200000,founders=5,wipe=4,fault_every_us=100000,"
          "upgrade_us=2000000",
          "node $a: loses its disk {$_ is old};"
@@ -72,7 +73,7 @@ const struct kept_plan kept_plans[] = {
          "{not $a runs};"
          "{$a runs}"},
         /* A late hello does not move a node back to an old address for good. */
-        {"late_hello", 1638852,
+        {"late_hello", 1638853,
          "plain,clients=6,founders=5,run_us=5200000,flush_entries=9,keep_entries=0,drop=191,"
          "old_message=29,slow_disk=1,fault_every_us=380000,crash=1,disk_crash=8,link=5,"
          "pause=2,transfer=8,move_every_us=340659",
@@ -114,7 +115,7 @@ const struct kept_plan kept_plans[] = {
          "point * of kind;"
          "points read"},
         /* A peer that cannot see a difference does not overwrite a diverged node. */
-        {"unseen_difference", 6,
+        {"unseen_difference", 7,
          "plain,forge=1,clients=1,founders=5,flush_entries=2,keep_entries=2,crash=4,"
          "partition=6,transfer=19,fault_every_us=300000",
          "{$a has diverged, $b leads, $a gets a comparison from $b, "
@@ -127,9 +128,9 @@ const struct kept_plan kept_plans[] = {
          "{not $a runs};"
          "{$a knows a difference from $b, not $b is connected to $a}"},
         /* A node that restarts below its difference notices that it is alone. */
-        {"restart_below_difference", 4000926,
-         "plain,forge=1,clients=5,founders=3,run_us=3100000,flush_entries=18,keep_entries=2,"
-         "drop=146,fault_every_us=890000,crash=4,disk_crash=7,one_way=4",
+        {"restart_below_difference", 29,
+         "plain,forge=1,clients=2,flush_entries=100,crash=4,fault_every_us=900000,"
+         "run_us=8000000",
          "{$a knows a difference from $b};"
          "{not $a runs};"
          "{$a is below its difference from $b, $a has diverged}"},
@@ -142,7 +143,7 @@ const struct kept_plan kept_plans[] = {
          "{$a has applied nothing, $a knows a difference from $b};"
          "{$a runs, not $a has applied nothing, not $a has diverged}"},
         /* Two peers with entries of the same later term cause no false difference. */
-        {"same_later_term", 4000680,
+        {"same_later_term", 4000683,
          "plain,fork=1,clients=1,founders=3,run_us=2500000,flush_entries=7,keep_entries=2,"
          "drop=36,fault_every_us=960000,one_way=3,link=4,pause=1",
          "node $a: goes back;"
@@ -162,7 +163,7 @@ const struct kept_plan kept_plans[] = {
          "{$a is rolled back, $b has diverged, $b has a newer log than $a, not $_ leads};"
          "leader in term"},
         /* A follower catches up although its leader uses a term again. */
-        {"term_used_again", 26,
+        {"term_used_again", 28,
          "plain,fork=1,clients=1,client_think_us=200000,run_us=3000000,flush_entries=2,"
          "keep_entries=2,crash=2,transfer=9,fault_every_us=400000",
          "node $a: leader in term $N;"
@@ -195,7 +196,7 @@ const struct kept_plan kept_plans[] = {
          "$a sends a large entry to $d, $a sends a large entry to $e};"
          "the write has taken"},
         /* Other voters receive an entry while the leader hands over without it. */
-        {"hurried_handover", 40, "plain,transfers=1,founders=3",
+        {"hurried_handover", 82, "plain,transfers=1,founders=3",
          "{$a hurries a handover to $b, $a has a newer log than $b, "
          "$c has part of a frame from $a};"
          "node $b: leader in"},
@@ -219,7 +220,7 @@ const struct kept_plan kept_plans[] = {
          "$b has part of a frame from $a};"
          "the write has taken"},
         /* An urgent version that fails everywhere interrupts the rollout of a good one. */
-        {"urgent_version_fails", 8,
+        {"urgent_version_fails", 18,
          "plain,sync_turns=2,founders=1,history=1,run_us=12000000,delay_max_us=1000,"
          "disk_max_us=1000",
          "version $M has passed;"
@@ -228,7 +229,7 @@ const struct kept_plan kept_plans[] = {
          "syncer $b: error: version $N has failed;"
          "loading version $M"},
         /* A new host fails the version on which the others have settled. */
-        {"new_host_fails", 10,
+        {"new_host_fails", 14,
          "plain,sync_turns=2,founders=1,history=1,run_us=12000000,delay_max_us=1000,"
          "disk_max_us=1000",
          "syncer $a: version $N has passed;"
@@ -236,17 +237,17 @@ const struct kept_plan kept_plans[] = {
          "syncer $M: error: version $N has failed;"
          "syncer $M: error: version $N is not loaded"},
         /* A version is rejected after one host has settled on it. */
-        {"settled_version_is_rejected", 4, "plain,sync_turns,sync_edits=0,history,founders=1",
+        {"settled_version_is_rejected", 22, "plain,sync_turns,sync_edits=0,history,founders=1",
          "syncer $M: version $N has passed;"
          "version $N has failed;"
          "syncer $M: *version $N is rejected, so this host uses"},
         /* After a jump of its clock, a host on a large board still polls for its turn. */
-        {"poll_after_clock_jump", 8, "plain,sync_turns,sync_edits=0,history,founders=1",
+        {"poll_after_clock_jump", 14, "plain,sync_turns,sync_edits=0,history,founders=1",
          "the board has a shortlist;"
          "syncer $M: its clock jumps {soon};"
          "the board has a shortlist;"
          "syncer $M: loading version {soon}"},
-        {"poll_after_clock_jump_with_clone", 160523795716,
+        {"poll_after_clock_jump_with_clone", 160523795719,
          "loads=0,sync_turns,sync_edits=0,untuned=0",
          "is cloned as;"
          "the board has a shortlist;"
@@ -254,14 +255,14 @@ const struct kept_plan kept_plans[] = {
          "the board has a shortlist;"
          "syncer $M: loading version {soon}"},
         /* A person starts a dead unit just after the reload of its cure has failed. */
-        {"unit_starts_beside_reload", 5,
+        {"unit_starts_beside_reload", 14,
          "plain,sync_turns=2,founders=1,history=1,run_us=12000000,delay_max_us=1000,"
          "disk_max_us=1000",
          "syncer $M: reloads its dead unit with version $N for a trial;"
          "syncer $M: a person repairs {soon};"
          "syncer $M: reloads its running unit with version $N for a trial {soon}"},
         /* A host falls sick just after it has rolled back a late failure. */
-        {"sick_after_rollback", 35,
+        {"sick_after_rollback", 47,
          "plain,sync_turns=2,founders=1,history=1,run_us=12000000,delay_max_us=1000,"
          "disk_max_us=1000",
          "syncer $M: error: version $N has failed: step 2;"
@@ -275,7 +276,7 @@ const struct kept_plan kept_plans[] = {
          "{$b is on the side of $a, $a has the learner $b};"
          "{$b leads, $b has the learner $a}"},
         /* A standby takes over with a roster that is newer than its log. */
-        {"takeover_with_newer_roster", 4,
+        {"takeover_with_newer_roster", 14,
          "plain,certs=1,founders=2,standbys=1,takeover=1,errand_every_us=130000,drop=100,"
          "flush_entries=1,keep_entries=0",
          "node $a: begins epoch;"
@@ -286,7 +287,7 @@ const struct kept_plan kept_plans[] = {
          "plain,founders=1,rights_every_us=20000,editors=3,history=1",
          "the entry leaves a removed file empty, under a quota"},
         /* One end of a lossy link measures the loss, and the other one sees only its breaks. */
-        {"loss_looks_like_breaks", 12, "plain,admin=1,links=1,certs=0,standbys=0",
+        {"loss_looks_like_breaks", 15, "plain,admin=1,links=1,certs=0,standbys=0",
          "{$a reports heavy loss to $b, $b reports breaks to $a};"
          "poor links named"},
         /* A node drops a comparison, because its disk fails just after a Raft snapshot. */
@@ -303,10 +304,9 @@ const struct kept_plan kept_plans[] = {
          "fault_every_us=300000,nodes=4,founders=3,disk_max_us=30000,faults=0,untuned=0",
          "in its snapshot, it is the only voter on its disk"},
         /* A follower's snapshot is older than the leader, which lacks the authority's key. */
-        {"snapshot_older_than_leader", 9,
-         "plain,certs=1,clients=1,client_think_us=200000,rollback=1,founders=2,nodes=4,"
-         "change=2,transfer=9,lose_key=40,errand_every_us=200000,fault_every_us=100000,"
-         "run_us=20000000",
+        {"snapshot_older_than_leader", 19,
+         "plain,certs=1,clients=1,client_think_us=200000,rollback=1,founders=2,standbys=2,"
+         "lose_key=250,errand_every_us=300000,transfer=9,fault_every_us=200000",
          "its snapshot does not know node $a {$a leads, $a lacks the authority's key}"},
         /* A server with a spoiled store is elected by the witness while the other server is cut off. */
         {"spoiled_server_beside_witness", 2,
@@ -319,7 +319,7 @@ const struct kept_plan kept_plans[] = {
          "run_us=12000000,pause=3,fault_every_us=1000000",
          "is unanswered change 24 of its key"},
         /* The only voter's disk hangs while it stores the new address of its standby. */
-        {"standby_moves_before_takeover", 916848728909,
+        {"standby_moves_before_takeover", 916848728974,
          "plain,nodes=2,founders=1,certs=1,history=1,idle_disks=1,sorting=1,clients=2,"
          "copies=1,crowd=1,any_key=1,jobs=2,scripts=17,slow_disk=42,mount_fault=14,"
          "host_fault=24,move_every_us=865639,standbys=1,takeover=1,disk_crash=4,partition=3,"
@@ -332,7 +332,7 @@ const struct kept_plan kept_plans[] = {
          "not $a lists an old address of $b};"
          "node $b: takes over"},
         /* The old site removes its standby while that takes over. */
-        {"standby_removed_before_takeover", 72,
+        {"standby_removed_before_takeover", 75,
          "plain,clients=1,standbys=1,takeover,change=1,fault_every_us=1000000,"
          "client_think_us=200000",
          "the main site is cut off;"
@@ -390,7 +390,7 @@ const struct kept_plan kept_plans[] = {
          "host $b: joins at {not $b is lost};"
          "{$a has the member $b, $b is on the side of $a, not $a has recorded that $b serves}"},
         /* The recovered node has a roster that is ahead of its log. */
-        {"left_out_id_is_free", 1428, "plain,disaster=1,certs=1,founders=2,admin_seed=357",
+        {"left_out_id_is_free", 1433, "plain,disaster=1,certs=1,founders=2,admin_seed=357",
          "node $a: is killed {$a has a roster ahead of its log};"
          "host $a: recovers;"
          "host $b: joins at node $a"},
@@ -413,7 +413,7 @@ const struct kept_plan kept_plans[] = {
          "admin_seed=11919050419852604585",
          "host $a: joins at;"
          "node $a: moves {$_ has the learner $a, not $a is on the side of $_};"
-         "doctor on {$a is empty, $_ lists an old address of $a}"},
+         "{$a is empty, $_ lists an old address of $a}"},
         /* A node learns that it is revoked, but gets no report, because both sides have moved. */
         {"revoked_without_report", 721362844289,
          "loads=0,faults=0,untuned=0,disaster=1,founders=3,certs=1,witness=0,"
@@ -509,7 +509,7 @@ const struct kept_plan kept_plans[] = {
          "$a is in the first epoch};"
          "host $a: *joins at"},
         /* A recovered node has no quorum, and the left-out nodes refuse it. */
-        {"left_out_nodes_refuse", 1503,
+        {"left_out_nodes_refuse", 1506,
          "loads=0,faults=0,untuned=0,disaster=1,founders=3,certs=1,witness=0,"
          "admin_seed=9591781363485139155",
          "host $a: recovers;"
@@ -572,7 +572,7 @@ const struct kept_plan kept_plans[] = {
          "node $a: begins epoch {$a lists an old address of $b, not $a is on the side of $b};"
          "{soon, $a runs, $a has the member $b}"},
         /* Only a standby without a vote has the data of a takeover. */
-        {"heir_has_no_vote", 138877047996,
+        {"heir_has_no_vote", 138877048000,
          "loads=0,faults=0,untuned=0,disaster=2,founders=2,certs=1,witness=0,"
          "admin_seed=3707723702694029155",
          "node $a takes over;"
