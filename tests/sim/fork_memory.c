@@ -265,8 +265,7 @@ void fork_memory_sent(const struct sim_node *v, raft_id to, const struct wire_co
 	m->process.peers[to - 1].recall = RECALL_NOTHING;
 	m->process.peers[to - 1].sent_difference = c->differs_at;
 	if (recall == RECALL_NOTHING || c->differs_at != 0 ||
-	    m->process.peers[to - 1].incarnation != v->sim->nodes[to - 1].incarnation ||
-	    (v->spoiled && EXCUSED(DAMAGE_LOOKS_LIKE_FORK)))
+	    m->process.peers[to - 1].incarnation != v->sim->nodes[to - 1].incarnation)
 		return;
 	if (recall == RECALL_OTHER || !c->confirms)
 		sim_fail(v->sim, "node %u does not notice that node %llu %s after entry %llu",

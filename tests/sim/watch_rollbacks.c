@@ -9,21 +9,11 @@ static bool has_gone_back(const struct sim_node *v)
 	return v->sim->rollbacks != NULL && v->sim->rollbacks->nodes[v->at].has_gone_back;
 }
 
-/* A damaged store looks like a diverged one, until the other nodes have seen its replacement. */
-static void follow_damage(struct sim *s)
-{
-	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
-		if (v->spoiled || (s->now_us < s->differs_until_us && node_is_held_up(v)))
-			s->differs_until_us = s->now_us + sim_news_us(s);
-}
-
 static void check_alarms(const struct sim_node *v, bool differs, bool is_rolled_back)
 {
 	if (v->sim->is_forked)
 		return;
-	follow_damage(v->sim);
-	if (differs &&
-	    !(v->sim->now_us < v->sim->differs_until_us && EXCUSED(DAMAGE_LOOKS_LIKE_FORK)))
+	if (differs)
 		sim_fail(v->sim, "node %u reports a difference, but the history has not forked",
 		         v->at + 1);
 	if (is_rolled_back && !has_gone_back(v))
