@@ -329,15 +329,28 @@ static bool has_branch_with_majority(const struct sim *s)
 	return false;
 }
 
+/* Whether a node has once had the state of another, but need not remember enough of it to prove that. */
+static bool has_forgotten_agreement(const struct sim *s)
+{
+	for (const struct sim_node *v = s->nodes; v != NULL; v = next_server(v))
+		for (const struct sim_node *o = s->nodes; o != NULL; o = next_server(o))
+			if (v != o && has_data_of(find_record(v)->state, find_record(o)->state) &&
+			    recall_state_of(v, o) != RECALL_DIGEST && !remembers_state_of(v, o))
+				return true;
+	return false;
+}
+
 /* Check that the cluster has a reason to serve nothing. */
 static void check_split(struct sim *s)
 {
 	if (has_side_of(s, has_majority))
 		sim_fail(s, "too many nodes are diverged, although a majority agrees");
-	if (has_branch_with_majority(s))
+	if (!has_branch_with_majority(s)) {
+		if (!EXCUSED(FORK_LEAVES_NO_MAJORITY))
+			sim_fail(s, "no majority has the same data");
+	} else if (!(has_forgotten_agreement(s) && EXCUSED(AGREEMENT_IS_FORGOTTEN))) {
 		sim_fail(s, "a majority is on one branch, but its nodes cannot prove that");
-	if (!EXCUSED(FORK_LEAVES_NO_MAJORITY))
-		sim_fail(s, "no majority has the same data");
+	}
 }
 
 /* Returns whether all nodes are running and have reported with which nodes they disagree. Fails the simulation if that
