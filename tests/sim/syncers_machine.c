@@ -422,7 +422,7 @@ static void check_service(struct syncer *m)
 	    (c->has_passed && synced_are_equal(&c->files, &m->service.loaded)))
 		return;
 	if (!(m->is_stuck && EXCUSED(DISK_ERROR_STOPS_ROLLBACK)) &&
-	    !(c->is_untested && EXCUSED(SICK_HOST_CANNOT_TEST)))
+	    !(c->is_untested && EXCUSED(SICK_HOST_FORGETS_FAILED_RELOAD)))
 		sim_fail(m->host->sim,
 		         "outside a test, the service of %s has no version that has passed",
 		         m->host->name);
