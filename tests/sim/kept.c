@@ -54,7 +54,7 @@ const struct kept_plan kept_plans[] = {
          "sends request $N (remove-owned, * to node $a {$a has a full disk};"
          "entry *: remove-owned *: 0"},
         /* An older node that was just removed does not get the new protocol version. */
-        {"old_node_leaves", 1,
+        {"old_node_leaves", 2,
          "plain,clients=1,client_think_us=200000,founders=4,nodes=5,change=19,"
          "fault_every_us=150000,upgrade_us=1000000,old_version=3",
          "{$a leads, $b is old, $a still sends to the removed $b, not $a has an old member}"},
@@ -81,13 +81,13 @@ const struct kept_plan kept_plans[] = {
          "node $b: reaches node $a;"
          "{$a gets an old address from $b}"},
         /* A witness does not wait for the snapshot of a dead leader. */
-        {"witness_snapshot_of_dead_leader", 7,
+        {"witness_snapshot_of_dead_leader", 12,
          "plain,clients=2,witness=1,flush_entries=2,keep_entries=0,crash=5,"
          "fault_every_us=400000",
          "{$a is the witness, $a is receiving a snapshot from $b, not $b runs};"
          "node $c: leader in {not $b runs}"},
         /* A name that comes and goes in one entry does not hide who has removed it before. */
-        {"passing_name", 12181,
+        {"passing_name", 12183,
          "plain,editors=1,burst=23,jobs=3,founders=4,run_us=5500000,flush_entries=682,"
          "keep_entries=36",
          "the entry creates a name and removes it again;"
@@ -115,7 +115,7 @@ const struct kept_plan kept_plans[] = {
          "point * of kind;"
          "points read"},
         /* A peer that cannot see a difference does not overwrite a diverged node. */
-        {"unseen_difference", 7,
+        {"unseen_difference", 11,
          "plain,forge=1,clients=1,founders=5,flush_entries=2,keep_entries=2,crash=4,"
          "partition=6,transfer=19,fault_every_us=300000",
          "{$a has diverged, $b leads, $a gets a comparison from $b, "
@@ -128,14 +128,14 @@ const struct kept_plan kept_plans[] = {
          "{not $a runs};"
          "{$a knows a difference from $b, not $b is connected to $a}"},
         /* A node that restarts below its difference notices that it is alone. */
-        {"restart_below_difference", 29,
+        {"restart_below_difference", 43,
          "plain,forge=1,clients=2,flush_entries=100,crash=4,fault_every_us=900000,"
          "run_us=8000000",
          "{$a knows a difference from $b};"
          "{not $a runs};"
          "{$a is below its difference from $b, $a has diverged}"},
         /* A node of the majority that restarts with an empty state does not stay diverged. */
-        {"restart_with_empty_state", 2,
+        {"restart_with_empty_state", 14,
          "plain,forge=1,clients=1,client_think_us=200000,flush_entries=1000,crash=8,"
          "fault_every_us=1000000,run_us=12000000",
          "{$a knows a difference from $b, $b has diverged};"
@@ -151,19 +151,19 @@ const struct kept_plan kept_plans[] = {
          "$c has a later last term than $a, not $b has a later last term than $c, "
          "not $c has a later last term than $b}"},
         /* The rolled-back node with the newest log begins an election. */
-        {"newest_log_rolled_back", 10,
+        {"newest_log_rolled_back", 18,
          "plain,fork=1,clients=1,client_think_us=200000,founders=3,crash=4,partition=4,"
          "transfer=9,fault_every_us=500000,run_us=12000000",
          "node $a: candidate in {$a is rolled back, $a has a newer log than $_, "
          "not $_ has a newer log than $a}"},
         /* A rolled-back node does not demand the log of a diverged one. */
-        {"newest_log_diverged", 42,
+        {"newest_log_diverged", 146,
          "plain,fork=1,clients=1,client_think_us=200000,founders=3,crash=4,partition=4,"
          "transfer=9,fault_every_us=500000,run_us=12000000",
          "{$a is rolled back, $b has diverged, $b has a newer log than $a, not $_ leads};"
          "leader in term"},
         /* A follower catches up although its leader uses a term again. */
-        {"term_used_again", 28,
+        {"term_used_again", 29,
          "plain,fork=1,clients=1,client_think_us=200000,run_us=3000000,flush_entries=2,"
          "keep_entries=2,crash=2,transfer=9,fault_every_us=400000",
          "node $a: leader in term $N;"
@@ -178,16 +178,16 @@ const struct kept_plan kept_plans[] = {
          "node $b: leader in term $N;"
          "{$a follows $b, not $b has a newer log than $a}"},
         /* A transfer ends in time although other connections fill the line of the leader. */
-        {"leader_on_filled_line", 3, "plain,transfers=1,founders=3",
+        {"leader_on_filled_line", 6, "plain,transfers=1,founders=3",
          "mover 0: sends request * (read, * to node $a {$a leads, $a has a slow line, "
          "$a sends a large entry to $_};"
          "the read has taken"},
         /* A firewall drops a connection whose round trips take a second. */
-        {"stuck_behind_queue", 42, "plain,transfers=1,founders=4",
+        {"stuck_behind_queue", 135, "plain,transfers=1,founders=4",
          "line $a: drops its open connections {$a leads, $a has a full line};"
          "connection to node $a:"},
         /* Jitter must not open the window of a slow link. */
-        {"quick_receipt_on_slow_line", 5, "plain,transfers=1,founders=3",
+        {"quick_receipt_on_slow_line", 25, "plain,transfers=1,founders=3",
          "{$a leads, $a has a slow line, $a has jitter, $a sends a large entry to $_};"
          "the write has taken"},
         /* The first bursts to four followers fill the line of the leader. */
@@ -196,12 +196,12 @@ const struct kept_plan kept_plans[] = {
          "$a sends a large entry to $d, $a sends a large entry to $e};"
          "the write has taken"},
         /* Other voters receive an entry while the leader hands over without it. */
-        {"hurried_handover", 82, "plain,transfers=1,founders=3",
+        {"hurried_handover", 139, "plain,transfers=1,founders=3",
          "{$a hurries a handover to $b, $a has a newer log than $b, "
          "$c has part of a frame from $a};"
          "node $b: leader in"},
         /* All lines are equally slow, so a handover would only do harm. */
-        {"successor_is_as_slow", 73, "plain,transfers=1,founders=3",
+        {"successor_is_as_slow", 82, "plain,transfers=1,founders=3",
          "{$a leads, $a has a slow line, not $_ has a faster line than $a, "
          "$a sends a large entry to $b, $b has probed its speed to $_};"
          "the write has taken {$a leads}"},
@@ -214,7 +214,7 @@ const struct kept_plan kept_plans[] = {
          "{$a has a full line, $b misses the heartbeats of $a, "
          "$b has part of a frame from $a};"
          "the write has taken"},
-        {"election_during_first_entry", 353202399010, "transfers,founders=5",
+        {"election_during_first_entry", 353202399013, "transfers,founders=5",
          "{$a has a full line, $b misses the heartbeats of $a, "
          "$c misses the heartbeats of $a, $d misses the heartbeats of $a, "
          "$b has part of a frame from $a};"
@@ -247,8 +247,9 @@ const struct kept_plan kept_plans[] = {
          "syncer $M: its clock jumps {soon};"
          "the board has a shortlist;"
          "syncer $M: loading version {soon}"},
-        {"poll_after_clock_jump_with_clone", 160523795719,
-         "loads=0,sync_turns,sync_edits=0,untuned=0",
+        {"poll_after_clock_jump_with_clone", 11,
+         "plain,sync_turns=2,founders=1,history=1,run_us=12000000,delay_max_us=1000,"
+         "disk_max_us=1000",
          "is cloned as;"
          "the board has a shortlist;"
          "syncer $M: its clock jumps {soon};"
@@ -276,7 +277,7 @@ const struct kept_plan kept_plans[] = {
          "{$b is on the side of $a, $a has the learner $b};"
          "{$b leads, $b has the learner $a}"},
         /* A standby takes over with a roster that is newer than its log. */
-        {"takeover_with_newer_roster", 14,
+        {"takeover_with_newer_roster", 22,
          "plain,certs=1,founders=2,standbys=1,takeover=1,errand_every_us=130000,drop=100,"
          "flush_entries=1,keep_entries=0",
          "node $a: begins epoch;"
@@ -287,11 +288,11 @@ const struct kept_plan kept_plans[] = {
          "plain,founders=1,rights_every_us=20000,editors=3,history=1",
          "the entry leaves a removed file empty, under a quota"},
         /* One end of a lossy link measures the loss, and the other one sees only its breaks. */
-        {"loss_looks_like_breaks", 15, "plain,admin=1,links=1,certs=0,standbys=0",
+        {"loss_looks_like_breaks", 31, "plain,admin=1,links=1,certs=0,standbys=0",
          "{$a reports heavy loss to $b, $b reports breaks to $a};"
          "poor links named"},
         /* A node drops a comparison, because its disk fails just after a Raft snapshot. */
-        {"comparison_meets_failing_disk", 8,
+        {"comparison_meets_failing_disk", 424,
          "plain,clients=2,client_think_us=200000,fork=1,nodes=7,change=2,eio=5,full=3,"
          "flush_entries=2,keep_entries=0,fault_every_us=100000,job_us=2000,chunk_bytes=4096,"
          "run_us=2500000",
@@ -304,7 +305,7 @@ const struct kept_plan kept_plans[] = {
          "fault_every_us=300000,nodes=4,founders=3,disk_max_us=30000,faults=0,untuned=0",
          "in its snapshot, it is the only voter on its disk"},
         /* A follower's snapshot is older than the leader, which lacks the authority's key. */
-        {"snapshot_older_than_leader", 19,
+        {"snapshot_older_than_leader", 276,
          "plain,certs=1,clients=1,client_think_us=200000,rollback=1,founders=2,standbys=2,"
          "lose_key=250,errand_every_us=300000,transfer=9,fault_every_us=200000",
          "its snapshot does not know node $a {$a leads, $a lacks the authority's key}"},
