@@ -288,6 +288,7 @@ static int choose_extent(struct undo_request *r)
 	free(text);
 	if (!r->is_job && !plan_can_ask(&r->u.plan))
 		past_find_gap_ahead(r->u.ctl, g, r->key != NULL ? r->key : "");
+	past_find_loss_ahead(r->u.ctl, &r->u.history, g);
 	r->is_of_job = is_part_of_job(r);
 	if (r->is_of_job && r->u.ask == NULL && plan_can_ask(&r->u.plan) &&
 	    ctl_agrees_if_typed(r->u.ctl, false,

@@ -142,6 +142,20 @@ int past_find_gap(struct ctl *ctl, const struct past_found *found, bool is_job, 
 	return found->choice.job != 0 ? past_read_covered(ctl, &steps, take_change, &s) : 0;
 }
 
+static bool is_near_oldest(const struct past_status *history, const struct past_found *found)
+{
+	return found->choice.job != 0 &&
+	       found->span.first_ns - history->oldest_ns < PAST_COMMAND_GAP_NS;
+}
+
+void past_find_loss_ahead(struct ctl *ctl, const struct past_status *history,
+                          const struct past_found *found)
+{
+	if (is_near_oldest(history, found))
+		ctl_ask_point_ahead(ctl,
+		                    &(struct when){PAST_BY_INDEX, .value = history->oldest_index});
+}
+
 /* The oldest point names the last change that has expired. If that change is of another command, the two commands may
  * still have overlapped. */
 int past_find_loss(struct ctl *ctl, const struct past_status *history,
@@ -152,7 +166,7 @@ int past_find_loss(struct ctl *ctl, const struct past_status *history,
 	int rc;
 
 	*loss = found->merged.lacks_points ? PAST_LOSS_POSSIBLE : PAST_LOSS_NONE;
-	if (found->choice.job == 0 || pause_ns >= PAST_COMMAND_GAP_NS)
+	if (!is_near_oldest(history, found))
 		return 0;
 	rc = ctl_ask_point(ctl, &(struct when){PAST_BY_INDEX, .value = history->oldest_index},
 	                   &oldest);

@@ -33,5 +33,7 @@ enum past_loss { PAST_LOSS_NONE, PAST_LOSS_POSSIBLE, PAST_LOSS_CERTAIN };
 /* Find out whether `found` lacks some of its changes. Errors: those of ctl_wait(). */
 int past_find_loss(struct ctl *ctl, const struct past_status *history,
                    const struct past_found *found, bool is_job, enum past_loss *loss);
+void past_find_loss_ahead(struct ctl *ctl, const struct past_status *history,
+                          const struct past_found *found);
 
 #endif
