@@ -382,6 +382,13 @@ static int read_period(struct past_spans *s, int64_t from_ns, int64_t to_ns, uin
 		s->from_ns = MIN(s->from_ns, top.until_ns);
 		rc = note_step(s, &top, NULL);
 	}
+	/* The change is dated before the whole history, so the leader's clock was behind. Its date cannot limit the
+	 * search for its job or command. */
+	if (rc == RFS_ENOTKEPT && index != 0 && s->scope.job != 0) {
+		rc = 0;
+		from_ns = 0;
+		newest = PAST_NOW;
+	}
 	while (rc == 0 && page.n == PAST_POINTS_PAGE) {
 		rc = past_read_points_of(s->ctl, s->scope, newest, &page);
 		if (rc == 0 && page.listed == PAST_LISTED_NONE)
