@@ -1,8 +1,10 @@
 """An undo gives back the state before its command, or fails and prints a command that works."""
 
 import json
+import os
 import re
 import shlex
+import time
 
 from commands import in_own_job
 from harness import check, equal, text_of
@@ -68,3 +70,18 @@ def test_revert_asks_before_it_removes_most_files(env):
         for line, code in ("revert --to start --yes", 1), ("undo / --yes", 0):
             equal(on_terminal(cluster, b"n", line)[0], 0, f"the exit code of {line}")
             cluster.ctl("get", "app/a", code=code)
+
+
+def test_undo_of_a_partly_expired_command_needs_skip_missing(env):
+    with env.cluster(n=1) as cluster:
+        path = cluster.mount() / "log"
+        cluster.ctl("history", "set", "--keep", "1s")
+        with open(path, "wb", buffering=0) as file:
+            file.write(b"expired\n")
+            os.fsync(file.fileno())
+            time.sleep(4)
+            cluster.ctl("history", "set", "--keep", "1d")
+            file.write(b"kept\n")
+        check("--skip-missing" in text_of(cluster.ctl("undo", "log", code=1)), "undo does not name the option")
+        check("may be incomplete" in text_of(cluster.ctl("undo", "log", "--skip-missing")), "undo does not warn")
+        equal(path.read_text(), "expired\n", "the file")
