@@ -28,7 +28,7 @@ struct visit {
 	/* The node that an earlier `raftctl member remove` has removed. The next `raftctl join` replaces this node. */
 	struct sim_node *removed;
 	struct sim_node *unaware; /* of the split, so `raftctl rejoin` is meant for its host */
-	bool has_standby_token;
+	bool has_standby_token, lacks_quorum;
 	bool has_acted, has_chosen_side;
 };
 
@@ -667,6 +667,19 @@ static bool learns_of_split(struct visit *w)
 	return splits_read_fence(w->on).has_stopped && !splits_read_fence(w->on).will_follow;
 }
 
+/* The side of an earlier recovery is about to stop, so its list of members says nothing. */
+static void check_is_left_out(const struct sim_node *v)
+{
+	FOR_EACH_NODE (v->sim, leader)
+		if (node_leads(leader) && !raft_conf_is_member(&leader->conf_now, v->id) &&
+		    !raft_has_recovery_between(raft_get_status(leader->raft).term,
+		                               raft_get_status(v->raft).term))
+			return;
+	sim_fail(v->sim,
+	         "doctor says that node %u is left out, but only an earlier recovery did that",
+	         v->at + 1);
+}
+
 /* Run doctor, and follow its advice for the first problem only, as the manual tells users to. Returns whether doctor
  * has reported a problem. */
 static bool solve_first_problem(struct visit *w)
@@ -685,6 +698,9 @@ static bool solve_first_problem(struct visit *w)
 		finding = find_first(&report, "warning", "a takeover or recovery");
 	w->finding = finding != NULL ? get_text(finding, "text") : "no problem";
 	sim_trace(w->on->sim, "doctor on host %u: %s", w->on->at + 1, w->finding);
+	if (strstr(w->finding, "is no longer a member") != NULL)
+		check_is_left_out(w->on);
+	w->lacks_quorum = begins_with(w->finding, "no quorum");
 	w->on->sim->totals.advised += finding != NULL;
 	if (finding != NULL && !learns_of_split(w))
 		type_steps(w, json_object_get(finding, "steps"));
@@ -777,6 +793,10 @@ void admin_follow_advice(struct sim *s)
 		        .on = admin_host_of(on)->state == MACHINE_ON ? on : admin_choose_host(s)};
 		const bool has_problem = solve_first_problem(&w);
 
+		if (w.lacks_quorum && s->n_splits > 0 && visits % 16 >= 14 &&
+		    EXCUSED(DOCTOR_MISSES_THE_OTHER_SIDE))
+			FOR_EACH_NODE (s, v)
+				visit_host(&w, v);
 		referrals |= w.referrals;
 		next = take_referral(s, &referrals);
 		if (next == NULL && !has_problem && !add_one_host(w.on) &&

@@ -206,12 +206,19 @@ static void (*const events[])(struct sim_node *v) = {
         heal_all_links,
 };
 
+static void (*const losses[])(struct sim_node *v) = {
+        continue_here, continue_here, lose_host, lose_host, remove_silent_members,
+};
+
 static void cause_event(struct sim_node *v)
 {
 	const size_t n = sizeof(events) / sizeof(events[0]);
 	const uint64_t i = draw(v->sim, n + (v->sim->plan.disaster == DISASTER_WITH_FAULTS));
 
-	(i < n ? events[i] : fill_disk)(v);
+	if (v->sim->plan.disaster == DISASTER_OF_LOSSES)
+		losses[draw(v->sim, sizeof(losses) / sizeof(losses[0]))](v);
+	else
+		(i < n ? events[i] : fill_disk)(v);
 }
 
 /* ---- the phases ---- */

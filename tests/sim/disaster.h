@@ -18,9 +18,11 @@
 
 /* With this value of the setting, messages are also lost or late, and disks fail or fill up. */
 #define DISASTER_WITH_FAULTS 2
-#define DISASTER_SITES       3
-#define DISASTER_NEWS_US     8000000u
-#define DISASTER_DATE_S      1800000000 /* the index of an epoch follows from a plausible date */
+/* With this one, which only --set chooses, the sites just recover, remove members and lose hosts. */
+#define DISASTER_OF_LOSSES 3
+#define DISASTER_SITES     3
+#define DISASTER_NEWS_US   8000000u
+#define DISASTER_DATE_S    1800000000 /* the index of an epoch follows from a plausible date */
 
 struct disaster_writer {
 	struct sim_host *host;

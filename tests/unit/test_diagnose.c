@@ -38,6 +38,7 @@ static void set_nodes(const char *states)
 	for (size_t i = 0; i < NODES; i++) {
 		struct survey_node *n = &survey.nodes[i];
 
+		n->survey = &survey;
 		n->at.id = st.node_id = i + 1;
 		(void)snprintf(n->at.host, sizeof(n->at.host), "host%zu", i + 1);
 		n->reachable = strchr("L+0", states[i]) != NULL;
@@ -410,6 +411,14 @@ START_TEST(test_a_learner_ahead_of_rolled_back_voters_is_recovered)
 	survey.nodes[0].status.is_damaged = true;
 	run();
 	ASSERT(!says("raftctl recover /data"));
+}
+END_TEST
+
+START_TEST(test_the_removal_is_named_with_a_rejoin)
+{
+	set_nodes("+rr");
+	f->is_revoked = true;
+	expect_one_problem("use 'raftctl rejoin'", "first run 'raftctl member remove 1'");
 }
 END_TEST
 
@@ -821,6 +830,7 @@ int main(void)
 
 	tcase_add_checked_fixture(tc, set_up, tear_down);
 	tcase_add_test(tc, test_a_healthy_host_has_no_findings);
+	tcase_add_test(tc, test_the_removal_is_named_with_a_rejoin);
 	tcase_add_test(tc, test_a_node_in_a_restart_loop_is_a_problem_although_its_process_exists);
 	tcase_add_test(tc, test_a_slow_restart_loop_is_a_warning);
 	tcase_add_test(tc, test_a_new_address_hides_its_effects_and_needs_no_rebuild);
