@@ -265,6 +265,17 @@ static bool vanishes_at_first_change(const struct trial *t, const char *path)
 	return false;
 }
 
+/* Whether a directory above `path` has replaced a file that vanishes. Undo then skips that directory, and says so. */
+static bool is_below_skipped_name(const struct trial *t, const char *path)
+{
+	const struct tree_copy *before = &t->w->entries[t->first - 1].tree;
+
+	for (const struct copied_file *f = before->files; f < before->files + before->n; f++)
+		if (vanishes(f) && access_path_is_below(fs_str_of(path), fs_str_of(f->path)))
+			return true;
+	return false;
+}
+
 /* Whether a file that vanishes is involved at `path`. `got` is the file that undo has left there, or NULL. Undo never
  * changes such a file, but may rename its directory. */
 static bool concerns_vanishing_file(const struct trial *t, const char *path,
@@ -276,7 +287,8 @@ static bool concerns_vanishing_file(const struct trial *t, const char *path,
 	return vanishes(find_at(t->w, t->first - 1, path)) || vanishes(now) ||
 	       (vanishes(got) && tree_find_inode(present, got->attr.ino) != NULL) ||
 	       (is_alike(got, now) &&
-	        (vanishes_at_first_change(t, path) || holds_vanishing_file(present, path)));
+	        (vanishes_at_first_change(t, path) || holds_vanishing_file(present, path) ||
+	         is_below_skipped_name(t, path)));
 }
 
 /* A path that was changed after the command can still be affected by the undo. It moves back with its directory, a hard
