@@ -107,11 +107,20 @@ static void free_hard_link_later(struct undo_case *c)
 	}
 }
 
+static void remove_unkept_version(struct undo_case *c)
+{
+	const uint64_t ino = apply_change(c, EARLIER, PAST_KEEP_CHANGE, put_op("+busy")).attr.ino;
+
+	(void)apply_change(c, OTHER, PAST_KEEP_NOTHING, chmod_op(ino, 0400));
+	if (plan_case(c, apply_change(c, UNDONE, PAST_KEEP_NOTHING, delete_op("+busy")).index))
+		sim_fail(c->w->sim, "the undo of a removal brings back too old a version");
+}
+
 void undo_cases_try_one(struct past_watch *w)
 {
-	static void (*const cases[])(struct undo_case *
-	                             c) = {replace_directory, overwrite_last_change,
-	                                   cancel_other_change, free_hard_link_later};
+	static void (*const cases[])(struct undo_case * c) = {
+	        replace_directory, overwrite_last_change, cancel_other_change, free_hard_link_later,
+	        remove_unkept_version};
 	const size_t chosen = w->sim->seed % (sizeof(cases) / sizeof(cases[0]));
 	struct undo_case c = {w, .copy = undo_copy_new(w, 0)};
 
