@@ -58,6 +58,11 @@ def parse_report(text):
     return findings
 
 
+def is_alternative(line):
+    """Whether the step is a comment that states its own condition."""
+    return re.match("# if .* instead of the next steps", line)
+
+
 class Machine:
     """The host of a cluster that was set up by hand. `daemons` are the programs that the administrator has started."""
 
@@ -87,7 +92,7 @@ class OnCall:
         for condition, line in (step for f in findings for step in f.steps):
             check("raftctl status" not in line, f"doctor advises {line}, which advises doctor")
             is_in_table = any(re.search(command, line) for command in self.row.commands)
-            check(condition or is_in_table or not DESTRUCTIVE.search(line), f"doctor advises {line}")
+            check(condition or is_alternative(line) or is_in_table or not DESTRUCTIVE.search(line), f"doctor advises {line}")
         return findings
 
     def wait_for_report(self, place, judge, what):
@@ -136,7 +141,7 @@ class OnCall:
         for condition, line in finding.steps:
             if condition and not (true and re.search(true, condition)):
                 continue
-            if re.match("# if .* instead of the next steps", line):
+            if is_alternative(line):
                 continue
             self.typed.append(line)
             command, _, comment = (" " + line).partition(" # ")
