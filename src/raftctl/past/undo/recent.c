@@ -37,36 +37,37 @@ static uint64_t find_session(struct ctl *ctl, const struct past_group *g)
 	return 0;
 }
 
-static bool has_open_file(struct ctl *ctl, const struct past_group *g)
+static void put_question(struct buf *question, struct ctl *ctl, const struct past_group *g)
 {
 	const uint64_t session = find_session(ctl, g);
 	struct past_listing files = {0};
-	struct buf question = {0};
-	struct reader answer;
-	bool is_open = false;
 
 	for (const struct past_line *line = g->lines;
 	     line < g->lines + g->n_lines && files.n < FILES_MAX; line++)
 		if (line->verb == PAST_CREATED || line->verb == PAST_CHANGED)
 			past_listing_add(&files, line);
 	(void)past_listing_expand(ctl, &files, FILES_MAX);
-	buf_put_u8(&question, WRITERS_QUESTION);
+	buf_put_u8(question, WRITERS_QUESTION);
 	for (size_t i = 0; i < MIN(files.n, FILES_MAX); i++) {
-		buf_put_u64(&question, session);
-		buf_put_u64(&question, files.at[i].after.ino);
+		buf_put_u64(question, session);
+		buf_put_u64(question, files.at[i].after.ino);
 	}
-	(void)ctl_ask_data(
-	        ctl,
-	        &(struct fs_op){FS_OP_IN_USE, .linger = {.inos = question.data,
-	                                                 .inos_len = (uint32_t)question.len}},
-	        &answer);
+	past_listing_free(&files);
+}
+
+static bool has_open_file(struct ctl *ctl, const struct recent_command *c)
+{
+	const struct fs_op op = {FS_OP_IN_USE, .linger = {.inos = c->question.data,
+	                                                  .inos_len = (uint32_t)c->question.len}};
+	struct reader answer;
+	bool is_open = false;
+
+	(void)ctl_ask_data(ctl, &op, &answer);
 	while (reader_left(&answer) >= WRITERS_ANSWER_BYTES) {
 		const uint8_t state = reader_u8(&answer);
 
-		is_open |= reader_u64(&answer) < g->stamp.index && state == WRITER_OPEN;
+		is_open |= reader_u64(&answer) < c->found.stamp.index && state == WRITER_OPEN;
 	}
-	past_listing_free(&files);
-	buf_free(&question);
 	return is_open;
 }
 
@@ -95,6 +96,7 @@ static int watch_commands(struct ctl *ctl, struct recent *list)
 			continue;
 		while (clock_mono_ms() < end_ms)
 			(void)ctl_poll(ctl, -1, WATCH_MS / 10);
+		c->is_running = has_open_file(ctl, c); /* its mount reports that with a delay */
 		rc = update_number(ctl, c);
 	}
 	return rc;
@@ -138,7 +140,8 @@ static int take_group(const struct past_group *g, void *reading)
 	} else {
 		r->list->n++;
 		put_summary(&c->summary, g);
-		c->is_running = has_open_file(r->ctl, g);
+		put_question(&c->question, r->ctl, g);
+		c->is_running = has_open_file(r->ctl, c);
 		rc = g->stamp.job != 0 ? update_number(r->ctl, c) : 0;
 	}
 	r->n_changes += g->n_indexes;
@@ -213,5 +216,6 @@ void recent_free(struct recent *list)
 	for (size_t i = 0; i < RECENT_MAX; i++) {
 		past_found_free(&list->at[i].found);
 		buf_free(&list->at[i].summary);
+		buf_free(&list->at[i].question);
 	}
 }

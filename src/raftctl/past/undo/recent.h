@@ -9,6 +9,7 @@
 struct recent_command {
 	struct past_found found; /* its changes at the key, with its number in `raftctl log` */
 	struct buf summary;
+	struct buf question; /* about its open files (src/model/writers.h) */
 	/* It still makes changes, or a file that it has written is still open. */
 	bool is_running;
 	size_t n_omitted; /* the commands of repeating programs between this one and the next older one */
