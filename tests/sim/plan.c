@@ -220,11 +220,13 @@ int plan_make(struct sim_plan *p, uint64_t seed, const char *text, struct rfs_er
 void plan_describe(const struct sim_plan *p, char text[PLAN_TEXT_BYTES])
 {
 	size_t len = (size_t)snprintf(text, PLAN_TEXT_BYTES, "plain");
+	struct sim_plan given = *p;
 
+	given.founders -= p->disaster != 0; /* fit_nodes() adds it again */
 	for (size_t i = 0; i < PLAN_FIELDS; i++)
-		if (plan_get(p, i) != sim_settings[i].usual.most)
+		if (plan_get(&given, i) != sim_settings[i].usual.most)
 			len += (size_t)snprintf(text + len, PLAN_TEXT_BYTES - len, ",%s=%llu", sim_settings[i].name,
-			                        ull(plan_get(p, i)));
+			                        ull(plan_get(&given, i)));
 }
 
 uint32_t plan_version(const struct sim_plan *p)
