@@ -204,6 +204,7 @@ bool truncation_note_close(const struct mount *m, struct file *f, pid_t tid)
 	bool was_closed = f->truncation.was_closed;
 	enum process_answer held;
 
+	file_recount_similar(m, f, tid);
 	if (!is_pending(f))
 		return false;
 	f->truncation.was_closed = true;

@@ -189,6 +189,29 @@ static bool may_inherit(const struct mount *m, pid_t tid, pid_t from)
 	return m->shell->processes->descends_from(m, tid, from) != PROCESS_NO;
 }
 
+/* Returns how many files that look like `f`, and were opened after it, thread `tid` may have. */
+static unsigned count_later(const struct mount *m, const struct file *f, pid_t tid)
+{
+	unsigned n = 0;
+
+	for (const struct file *later = f->next; later != NULL; later = later->next)
+		n += looks_alike(f, later) && may_inherit(m, tid, later->pid) &&
+		     (later->pid == tid || may_inherit(m, later->pid, f->pid));
+	return n;
+}
+
+void file_recount_similar(const struct mount *m, const struct file *closed, pid_t tid)
+{
+	for (struct file *f = closed->next; f != NULL; f = f->next) {
+		struct truncation *t = &f->truncation;
+
+		if (t->state == TRUNCATION_PENDING && t->n_similar > 0 && f->pid == tid &&
+		    looks_alike(f, closed) &&
+		    count_candidates(m, f, tid) <= t->n_similar + count_later(m, f, tid))
+			t->n_similar--;
+	}
+}
+
 /* Whether thread `tid` still has `f` after thread `closer` has closed a descriptor of it. /proc does not show to which
  * open file a descriptor belongs. So `tid` must have more similar files than other calls of open(2) explain. */
 static enum process_answer ask_after_close(const struct mount *m, const struct file *f, pid_t tid,
@@ -196,17 +219,13 @@ static enum process_answer ask_after_close(const struct mount *m, const struct f
 {
 	const enum process_answer answer = ask_process(m, f, tid, budget);
 	const unsigned n = answer != PROCESS_NO ? count_candidates(m, f, tid) : 0;
-	unsigned n_others = f->truncation.n_similar;
 
 	if (n == 0)
 		return answer;
 	if (!may_inherit(m, tid, f->pid) && !may_inherit(m, tid, closer) &&
 	    !may_inherit(m, closer, tid))
 		return PROCESS_NO;
-	for (const struct file *later = f->next; later != NULL; later = later->next)
-		n_others += looks_alike(f, later) && may_inherit(m, tid, later->pid) &&
-		            (later->pid == tid || may_inherit(m, later->pid, f->pid));
-	return n > n_others ? PROCESS_YES : PROCESS_NO;
+	return n > f->truncation.n_similar + count_later(m, f, tid) ? PROCESS_YES : PROCESS_NO;
 }
 
 /* Ask `n` ids, beginning with `pid`. `step` is 1 or -1. */

@@ -25,7 +25,7 @@ struct truncation {
 	bool was_closed;       /* at least one descriptor */
 	bool capability_asked; /* see truncation_answers_capability() */
 	pid_t newest_pid;      /* at open(2); only later processes can have inherited the file */
-	uint32_t n_similar;    /* file_count_similar() at open(2) */
+	uint32_t n_similar;    /* file_count_similar(), less the files closed since */
 	struct {               /* the lock under which the file was opened; see struct held_lock */
 		bool exists, bytes;
 		uint64_t owner, token;
@@ -91,6 +91,9 @@ uint32_t file_kill_suid(uid_t uid);
 enum process_answer file_is_held_by(const struct mount *m, const struct file *f, pid_t tid);
 /* During open(2): how many open files the caller already has that look like `f` in /proc. */
 unsigned file_count_similar(const struct mount *m, const struct file *f);
+/* Thread `tid` has closed a descriptor of `closed`, perhaps by dup2(2). If that was its last one, lower `n_similar` in
+ * the files that it has opened later. */
+void file_recount_similar(const struct mount *m, const struct file *closed, pid_t tid);
 /* Whether any process has a descriptor of `f` after `tid` has closed its own. `newest_pid`: the newest thread at
  * the time of open(2). */
 enum process_answer file_is_held_after_close(const struct mount *m, const struct file *f, pid_t tid,

@@ -159,3 +159,21 @@ def test_a_redirection_stays_atomic_while_the_file_is_open_a_second_time(shared)
     os.close(copy)
     os.close(other)
     equal((b / "f").read_text(), "x", "the file")
+
+
+def test_a_redirection_stays_atomic_if_it_replaces_a_descriptor_of_the_same_file(shared):
+    a, b = shared.fresh()
+    equal(sh(f"exec > f; echo old; (cp {b}/f seen; echo x) > f; true", a), 0, "the exit code")
+    equal((a / "seen").read_text(), "old\n", "the file before the write")
+    equal((b / "f").read_text(), "x\n", "the file")
+
+
+def test_close_truncates_after_a_copy_of_another_descriptor_was_closed(shared):
+    a, b = shared.fresh()
+    for _ in range(10):
+        with open(a / "f", "wb", buffering=0) as other:
+            other.write(b"old\n")
+            fd = os.open(a / "f", TRUNCATE)
+            os.close(os.dup(other.fileno()))
+            os.close(fd)
+            equal(os.stat(b / "f").st_size, 0, "the size on another mount after close(2)")
