@@ -145,6 +145,13 @@ void addresses_add_listed(struct addresses *as, raft_id id, const char *address)
 		(void)copy_address(get_route(as, id)->listed, address);
 }
 
+const char *addresses_get_listed(const struct addresses *as, raft_id id)
+{
+	const size_t i = find_route(as, id);
+
+	return i < ROUTES_MAX ? as->routes[i].listed : "";
+}
+
 /* ---- connecting ---- */
 
 /* Whether this node's list of members may be missing or outdated, while no leader can find this node to correct it. */

@@ -49,5 +49,7 @@ void addresses_record(struct addresses *as);
 /* Returns the present address of node `id`, even if the log does not have it yet. The string is valid until the replica
  * handles its next event. */
 const char *addresses_of(const struct addresses *as, raft_id id);
+/* Returns the address of node `id` in this node's cluster file, or "". */
+const char *addresses_get_listed(const struct addresses *as, raft_id id);
 
 #endif
