@@ -11,16 +11,31 @@
 #define IDLE_FACTOR 100u
 #define PAUSES_MAX  5u
 
+static bool is_reload_pending(const struct agent *a)
+{
+	return a->local.report.is_edited == SYNC_RELOAD_IS_PENDING;
+}
+
 void agent_note_new_files(struct agent *a)
 {
 	(void)rfs_err_set(&a->drift.finding, -ESTALE, "the service may have loaded a local edit");
+	if (is_reload_pending(a)) /* report.untested already has the reason */
+		a->drift.finding = (struct rfs_err){0};
 	a->drift.repairs = 0;
 	a->drift.due_ms =
 	        a->s->mode == SYNC_FOREVER ? sync_now_ms(a->s) + a->s->inspect_ms : UINT64_MAX;
 }
 
+static bool has_working_service(const struct agent *a)
+{
+	return a->watch.is_new ? sync_service_works(a->watch.finding.service)
+	                       : a->local.report.health == SYNC_HEALTHY;
+}
+
 static bool may_repair(const struct agent *a)
 {
+	if (is_reload_pending(a) && !has_working_service(a))
+		return false;
 	return a->drift.repairs < FREE_REPAIRS ||
 	       sync_now_ms(a->s) - a->drift.repaired_ms >= a->s->inspect_ms
 	                                                           << min_u64(a->drift.repairs, 16);
@@ -51,11 +66,15 @@ void agent_repair_dir(struct agent *a)
 {
 	if (a->local.report.is_edited == 0 || !may_repair(a))
 		return;
+	if (is_reload_pending(a))
+		(void)rfs_err_set(&a->drift.finding, -ESTALE, "the last reload failed");
 	/* Otherwise a crash before the reload would leave no trace of the edit. */
 	if (sync_local_save(&a->local, &(struct rfs_err){0}) != 0)
 		return;
-	sync_log(a->s, true, "restoring the files: %s", a->drift.finding.msg);
-	a->local.report.is_edited = sync_trial_repair(&a->local, &a->drift.finding) != 0;
+	sync_log(a->s, true, "%s: %s", is_reload_pending(a) ? "reloading" : "restoring the files",
+	         a->drift.finding.msg);
+	if (sync_trial_repair(&a->local, &a->drift.finding) == 0)
+		a->local.report.is_edited = 0;
 	a->drift.repairs++;
 	a->drift.repaired_ms = sync_now_ms(a->s);
 	a->watch.is_new = false;

@@ -14,6 +14,9 @@
 
 #define SYNC_LOST_IN_TEST "the host has stopped or lost its connection during the test"
 
+/* A value of sync_report.is_edited: the directory is right, but the reload failed while the service did not work. */
+#define SYNC_RELOAD_IS_PENDING 2u
+
 struct sync_failure {
 	uint64_t id;    /* of the version */
 	uint64_t index; /* a log index from before the test */

@@ -164,7 +164,9 @@ int sync_trial_repair(struct sync_local *l, struct rfs_err *err)
 		return rc;
 	l->report.loaded_number = 0;
 	if (reload_or_start(&t, SYNC_FOR_ROLLBACK, err) != 0)
-		return rfs_err_prefix(err, "a local edit was reverted");
+		return rfs_err_prefix(err, l->report.is_edited == SYNC_RELOAD_IS_PENDING
+		                                   ? "the service has not loaded its files"
+		                                   : "a local edit was reverted");
 	if (l->s->has_health_check)
 		(void)sync_health_examine(
 		        l, (struct sync_exam){SYNC_FOR_WATCH, .wait_ms = l->s->health_wait_ms});
@@ -218,6 +220,9 @@ static enum sync_verdict judge_failing_service(struct sync_trial *t)
 	if (has_vote(t) || has_got_worse(t, unit, false))
 		return SYNC_FAILED;
 	(void)rfs_err_prefix(&t->why, "the service had failed before, and still fails");
+	/* The unit runs on with its old configuration, and no later rollback could return to files that it rejects. */
+	if (unit == SYNC_SERVICE_RUNS && !t->has_taken_reload)
+		return SYNC_NO_CURE;
 	return t->is_trusted && !s->shell->must_abort(s->ctx) ? SYNC_DELIVERED : SYNC_NO_CURE;
 }
 
@@ -328,6 +333,8 @@ static int keep_version(struct sync_trial *t, struct rfs_err *err)
 		sync_set_message(r->untested, t->why.msg);
 	if (t->has_taken_reload)
 		r->is_edited = 0;
+	else if (t->unit == SYNC_SERVICE_IS_UNKNOWN) /* it may recover without a restart */
+		r->is_edited = SYNC_RELOAD_IS_PENDING;
 	r->has_erased = r->has_erased != 0 && l->next_copy == r->settled_copy;
 	sync_local_accept(l, r->testing, l->next_copy);
 	rc = sync_local_save(l, err);

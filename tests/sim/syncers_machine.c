@@ -421,8 +421,7 @@ static void check_service(struct syncer *m)
 	if (m->is_dead || m->stored.testing.id != 0 ||
 	    (c->has_passed && synced_are_equal(&c->files, &m->service.loaded)))
 		return;
-	if (!(m->is_stuck && EXCUSED(DISK_ERROR_STOPS_ROLLBACK)) &&
-	    !(c->is_untested && EXCUSED(SICK_HOST_FORGETS_FAILED_RELOAD)))
+	if (!(m->is_stuck && EXCUSED(DISK_ERROR_STOPS_ROLLBACK)))
 		sim_fail(m->host->sim,
 		         "outside a test, the service of %s has no version that has passed",
 		         m->host->name);

@@ -208,6 +208,29 @@ def test_a_version_can_revive_a_failed_service(env):
         wait_for(lambda: b"still fails" in cluster.ctl("rollout", "wait", "app", code=6).stdout, 20, "the host's remark")
 
 
+def test_a_failed_reload_is_repeated_when_the_sick_service_recovers(env):
+    sick, refuses, loaded = (env.dir / name for name in ("sick", "refuses", "loaded"))
+    with env.cluster(1) as cluster, SyncedHost(cluster, "h", "--name", "h", "--one-at-a-time") as host:
+        host.args[host.args.index("--health") + 1] = f"[ ! -e {sick} ]"
+        host.args[host.args.index("--exec") + 1] = f"[ ! -e {refuses} ] && cat {host.dir}/conf >{loaded}"
+        cluster.ctl("set", "app/conf", "old")
+        host.start().wait_said("has passed")
+        cluster.ctl("rollout", "wait", "app")
+        sick.touch()
+        refuses.touch()
+        host.wait_said("is sick")
+        cluster.ctl("set", "app/conf", "new")
+        cluster.ctl("rollout", "urgent", "app")
+        host.wait_said("is in place, but")
+        sick.unlink()
+        wait_for(lambda: results_of(cluster) == {"h": "problem"}, 20, "the report of the failed reload")
+        host.stop()
+        refuses.unlink()
+        host.start()
+        wait_for(lambda: results_of(cluster) == {"h": "ok"}, 20, "the repeated reload")
+        equal(loaded.read_text(), "new", "the configuration of the service")
+
+
 def test_a_destroyed_directory_with_rights_leaves_no_copy(env):
     with restricted(env) as cluster, SyncedHost(cluster, "h", *cluster.certificate("client", "web")) as host:
         with_history(cluster)
