@@ -49,8 +49,8 @@ struct sim_copies {
 	size_t path; /* that the reader uses */
 
 	/* Since the reader has begun to open its file: */
-	raft_index oldest;             /* the oldest state that the mount was allowed to show */
-	uint64_t opened_us, jumped_us; /* that moment, and sim_host.jumped_us then */
+	raft_index oldest;  /* the oldest state that the mount was allowed to show */
+	uint64_t opened_us; /* that moment */
 	bool was_always_stale, was_always_whole;
 };
 
@@ -116,19 +116,19 @@ static void observe_mount(void *copies)
 
 static bool may_fail(const struct sim_copies *c, int err)
 {
-	const bool was_paused =
-	        c->host->jumped_us != c->jumped_us || c->host->frozen_until_us > c->opened_us;
+	const uint64_t waited_us = c->sim->now_us - c->opened_us;
 	/* Just before the outage, a lookup can return an inode that is not saved yet. */
 	const bool is_unsaved = !c->was_always_stale && c->kernel.mount.stale &&
 	                        c->paths[c->path].changed_at > copy_of(c)->index;
 
 	if (err != -ETIMEDOUT)
 		return false;
-	if (c->was_always_whole && !c->was_always_stale && was_paused)
-		return EXCUSED(PAUSE_FAILS_AVAILABLE_READ);
 	if (!c->was_always_whole || is_unsaved)
 		return EXCUSED(SAVED_COPY_IS_INCOMPLETE);
-	return !c->kernel.mount.stale && EXCUSED(READ_ENDS_BEFORE_OUTAGE_IS_KNOWN);
+	/* A jump of the clock does not count toward the timeout. */
+	return !c->kernel.mount.stale &&
+	       waited_us >= c->kernel.mount.options->timeout_ms * 1000ull / 4 &&
+	       EXCUSED(READ_ENDS_BEFORE_OUTAGE_IS_KNOWN);
 }
 
 static void check_call(struct sim_copies *c, const struct process *p)
@@ -186,7 +186,6 @@ static void open_file(struct process *p)
 
 	c->path = rng_below(&c->sim->rng, READ_PATHS);
 	c->opened_us = c->sim->now_us;
-	c->jumped_us = c->host->jumped_us;
 	c->oldest = c->writer.confirmed;
 	c->was_always_stale = c->was_always_whole = true;
 	p->call = choose_open(c);

@@ -9,6 +9,7 @@
 #include "messages.h"
 #include "../ops/ops.h"
 #include "../requests/request.h"
+#include "../requests/timeouts.h"
 #include "../../../src/base/fields.h"
 #include "../../../src/base/mem.h"
 #include "../../../src/client/handover.h"
@@ -68,7 +69,7 @@ static struct saved_request describe_request(const struct request *r)
 	        .r = *r,
 	        .op_kind = op->kind,
 	        .handle = r->own && r->args.file != NULL ? r->args.file->handle : 0,
-	        .left_ms = r->deadline_ms > now ? r->deadline_ms - now : 1,
+	        .left_ms = timeouts_left_ms(r, now),
 	        .close_errno = (uint32_t)r->args.close_errno,
 	        .write_offset = op->kind == FS_OP_WRITE ? op->write.offset : 0,
 	        .change = has_sent_change(r) ? client_change_number(r->sent) : 0,

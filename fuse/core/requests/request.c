@@ -353,6 +353,7 @@ static bool check_request(struct request *r, uint64_t now)
 		request_end(r, &(struct fs_result){0});
 		return true;
 	}
+	timeouts_skip_standstill(r);
 	if (r->waits_in != NULL && timeouts_is_overdue(r)) {
 		request_fail(r, RFS_ENOQUORUM);
 		return true;
@@ -582,6 +583,8 @@ static void send_request(struct request *r, const struct fs_op *op)
 		client_set_source(r->sent, &source);
 	if (r->args.kind == REQUEST_ROOT)
 		schedule_check(r, ROOT_FROM_MEMORY_MS);
+	else if (mount_reads_available(r->mount) && !r->is_change && r->check_at_ms == 0)
+		schedule_check(r, TIMEOUTS_STANDSTILL_MS);
 }
 
 static void on_result(void *ctx, const struct fs_result *res)

@@ -95,11 +95,34 @@ bool timeouts_has_answered(const struct mount *m, pid_t tid, uint64_t ino)
 	       mount_now_ms(m) - t->at_ms < PERIOD_MS;
 }
 
+static uint64_t standstill_ms(const struct request *r, uint64_t now)
+{
+	if (r->check_at_ms == 0 || r->is_change || !mount_reads_available(r->mount))
+		return 0;
+	return now >= r->check_at_ms + TIMEOUTS_STANDSTILL_MS ? now - r->check_at_ms : 0;
+}
+
+void timeouts_skip_standstill(struct request *r)
+{
+	const uint64_t ms = standstill_ms(r, mount_now_ms(r->mount));
+
+	r->deadline_ms += ms;
+	r->check_at_ms += ms;
+}
+
+uint64_t timeouts_left_ms(const struct request *r, uint64_t now)
+{
+	const uint64_t deadline_ms = r->deadline_ms + standstill_ms(r, now);
+
+	return deadline_ms > now ? deadline_ms - now : 1;
+}
+
 bool timeouts_is_overdue(struct request *r)
 {
 	const uint64_t now = mount_now_ms(r->mount), timeout_ms = r->mount->options->timeout_ms;
 	uint64_t silent_ms;
 
+	timeouts_skip_standstill(r);
 	if (now < r->deadline_ms)
 		return false;
 	silent_ms = client_restart_age_ms(r->mount->client);

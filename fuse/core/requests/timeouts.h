@@ -28,6 +28,15 @@ void timeouts_note_answer(const struct request *r, uint64_t ino);
  * `ino`. That directory may not exist any more. */
 bool timeouts_has_answered(const struct mount *m, pid_t tid, uint64_t ino);
 
+/* The patience of read=available does not count the time in which the process stood still. So the timeout of a read
+ * must not count it either, or the read would fail before the mount turns stale. Such a read is checked regularly
+ * (request.check_at_ms), and a check that is this late reveals a standstill. */
+#define TIMEOUTS_STANDSTILL_MS 100u
+/* Move the deadline of such a read by the length of a standstill that has just ended. */
+void timeouts_skip_standstill(struct request *r);
+/* The time until the deadline, without that standstill; at least 1. */
+uint64_t timeouts_left_ms(const struct request *r, uint64_t now);
+
 /* Whether the deadline of a request has passed that is not sent yet. Like that of a sent one, the deadline moves while
  * the cluster is only slow. */
 bool timeouts_is_overdue(struct request *r);
