@@ -55,8 +55,8 @@ enum machine_state {
 struct admin_host {
 	enum machine_state state;
 	unsigned cuts; /* bit i: this host cannot connect to sim.nodes[i] */
-	/* Bit i: `raftctl recover` on this host has dropped sim.nodes[i] from the members. */
-	unsigned left_out;
+	/* The voters that `raftctl recover` on this host has dropped, with their addresses at that time. */
+	struct raft_conf left_out;
 	bool was_lost;         /* this machine or an earlier one with its id */
 	bool was_removed;      /* by any side */
 	bool rebuilds_standby; /* the mark of an unfinished `raftctl rebuild` */

@@ -60,7 +60,7 @@ static bool request_addition(struct sim_node *leader, struct sim_node *v, bool i
 	(void)snprintf(ask.address, sizeof(ask.address), "%s", node_address(v));
 	node_wipe(v);
 	moves_update_file(v);
-	admin_host_of(v)->left_out = 0;
+	admin_host_of(v)->left_out = (struct raft_conf){0};
 	v->joins = true;
 	v->lost = admin_request(leader, &ask) != 0;
 	admin_host_of(v)->state = MACHINE_ON;
@@ -182,14 +182,15 @@ static bool is_recovery_refused(struct sim_node *v)
 /* As note_left_out() in src/datadir/recover.c does. */
 static void note_left_out(const struct sim_node *v, const struct raft_conf *members)
 {
-	unsigned voters = 0;
+	struct raft_conf dropped = {0};
 
 	FOR_EACH_NODE (v->sim, other)
 		if (raft_conf_is_voter(&v->conf_now, other->id) &&
 		    !raft_conf_is_member(members, other->id))
-			voters |= 1u << other->at;
-	if (voters != 0)
-		admin_host_of(v)->left_out = voters;
+			dropped.members[dropped.n_members++] =
+			        *raft_conf_member(&v->conf_now, other->id);
+	if (dropped.n_members > 0)
+		admin_host_of(v)->left_out = dropped;
 }
 
 bool admin_recover(struct sim_node *v, unsigned kept)

@@ -190,10 +190,13 @@ static bool seems_to_run_outside(const struct sim_node *on, struct sim_node *v,
 static void gather_other_hosts(const struct sim_node *on, struct facts *f)
 {
 	FOR_EACH_NODE (on->sim, v) {
+		const struct raft_member *dropped =
+		        raft_conf_member(&admin_host_of(on)->left_out, v->id);
+
 		if (connection_is_open(v, on) && try_to_connect(v, on) == 0 &&
 		    try_to_connect(on, v) == -ETIMEDOUT)
 			f->heard_node = v->id;
-		if ((admin_host_of(on)->left_out >> v->at & 1) != 0 &&
+		if (dropped != NULL && strcmp(dropped->address, node_address(v)) == 0 &&
 		    seems_to_run_outside(on, v, f->survey))
 			*(node_is_witness(v) ? &f->former_witness : &f->outsider) = address_of(v);
 	}
