@@ -11,6 +11,7 @@
 #include "../../src/replica/replica_priv.h"
 #include "admin.h"
 #include "host.h"
+#include "moves.h"
 #include "splits.h"
 #include "watch.h"
 
@@ -195,6 +196,11 @@ static bool prefers_other_side(struct visit *w)
 	return !has_no_leader(w) && watch_epoch_of(admin_find_leader(s)) != watch_epoch_of(w->on);
 }
 
+static bool is_only_other_side_left(struct visit *w)
+{
+	return are_missing_nodes_lost(w) && prefers_other_side(w);
+}
+
 static bool is_named_host_unaware(struct visit *w)
 {
 	FOR_EACH_NODE (w->on->sim, v) {
@@ -246,6 +252,7 @@ static const struct condition {
         {"the data of these nodes is gone", is_named_data_gone},
         {"you continue with this side instead", is_winner_lost},
         {"it says the same there, and you continue with that side", prefers_other_side},
+        {"those nodes are lost for good, and another side", is_only_other_side_left},
         {"doctor there shows no way to this side", is_named_host_unaware},
         {"doctor says the same afterwards", still_serves},
         {"it says that node", has_new_incarnation},
@@ -321,6 +328,20 @@ static bool find_working_host(struct visit *w, struct sim_node *v, const char *l
 	FOR_EACH_NODE (v->sim, other)
 		if (has_no_leader(w))
 			visit_host(w, other);
+	return true;
+}
+
+static bool update_cluster_file(struct visit *w, struct sim_node *v, const char *line)
+{
+	(void)line;
+	FOR_EACH_NODE (v->sim, other) {
+		if (strcmp(moves_listed_address(v, other->at), node_address(other)) == 0)
+			continue;
+		moves_update_file(v);
+		admin_stop_node(v);
+		admin_start_node(v);
+		w->has_acted = true;
+	}
 	return true;
 }
 
@@ -563,6 +584,7 @@ static const struct command {
         {"# stop ", stop_for_now},
         {"# a witness needs two servers", add_second_server},
         {"# make sure that this node reaches the other side", find_working_host},
+        {"# if that side has new addresses", update_cluster_file},
         {"raftctl token", find_working_host},
         {"# read the log of the leader", NULL},
         {"# let a node of each side reach", NULL},

@@ -78,6 +78,16 @@ static void send_letter(const struct envoy *e, struct letter *l, const char *add
 		sh->carry_split(sh->ctx, address, seal_letter(e, l));
 }
 
+/* If both sides have moved since their last reports, only the cluster file can name the new address. */
+static void send_to_winner(const struct envoy *e, struct letter *l, const struct split_node *member)
+{
+	const char *listed = addresses_get_listed(e->addresses, member->id);
+
+	send_letter(e, l, member->address);
+	if (strcmp(listed, member->address) != 0)
+		send_letter(e, l, listed);
+}
+
 static void send_round(const struct envoy *e, struct letter *l)
 {
 	const struct split_report *own = l->report;
@@ -90,7 +100,7 @@ static void send_round(const struct envoy *e, struct letter *l)
 			                    ? addresses_of(e->addresses, n->id)
 			                    : n->address);
 	for (size_t i = 0; i < own->winner.n_members; i++)
-		send_letter(e, l, own->winner.members[i].address);
+		send_to_winner(e, l, &own->winner.members[i]);
 	for (size_t i = 0; split_report_has_winner(own) && i < own->side.n_members; i++)
 		send_letter(e, l, addresses_of(e->addresses, own->side.members[i].id));
 	if (own->n_pending > 0 && ledger_take_report(e->ledger, &own->side, own, true))

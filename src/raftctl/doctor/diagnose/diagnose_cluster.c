@@ -392,6 +392,20 @@ static void advise_examining_nodes(struct diagnosis *d)
 		advise_node_restart(d, &f->nodes[i]);
 }
 
+/* This host's node waits for a recovered node. If that one is lost, a third side may still work. */
+static void advise_if_third_side_works(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+
+	if (!f->has_record || f->host.is_witness || f->n_nodes == 0 ||
+	    !f->nodes[0].fence.has_stopped)
+		return;
+	report_only_if(d->report,
+	               "those nodes are lost for good, and another side of the split has a leader");
+	advise_freeing_id(d);
+	advise_rejoining(d);
+}
+
 static void report_missing_majority(struct diagnosis *d, struct buf *text)
 {
 	const struct facts *f = d->facts;
@@ -435,6 +449,8 @@ static void report_missing_majority(struct diagnosis *d, struct buf *text)
 	}
 	for (size_t i = 0; i < n_missing; i++)
 		advise_if_left_out(d, missing[i]);
+	if (n_missing > 0)
+		advise_if_third_side_works(d);
 	diagnose_lost_majority(d);
 	d->explains_no_quorum = true;
 }

@@ -70,6 +70,11 @@ static void advise_following(struct diagnosis *d, const struct node_facts *node)
 			advise_node_resume(d, node);
 		report_task(d->report, "make sure that this node reaches the other side, and that "
 		                       "the other side has a leader");
+		if (!facts_is_managed(d->facts))
+			report_task(d->report,
+			            "if that side has new addresses, write them into %s, and "
+			            "restart this node",
+			            d->facts->cfg.path);
 		advise_doctor(d, "again, when the other side has recorded the changes");
 		return;
 	}
