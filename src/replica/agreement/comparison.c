@@ -304,6 +304,21 @@ static void yield_to_recovery(const struct comparison *cm, struct raft_abstentio
 		a->floor = (struct raft_pos){.term = term - RAFT_RECOVERY_TERM_STEP / 2 + 1};
 }
 
+/* Whether the committed entry `pos` is from one recovery, while a voter continues another one. In one history, no later
+ * entry has a lower term. The ranks of the sides then decide which one continues (fencing.h). */
+static bool is_from_rival_recovery(const struct comparison *cm, struct raft_pos pos)
+{
+	for (size_t i = 0; i < cm->records->n_peers; i++) {
+		const struct raft_pos applied = cm->links[i].latest.state.pos;
+
+		if (raft_conf_is_voter(core_conf(cm->core), cm->records->peers[i].id) &&
+		    raft_has_recovery_between(core_status(cm->core).last.term, applied.term) &&
+		    applied.index > pos.index && applied.term < pos.term)
+			return true;
+	}
+	return false;
+}
+
 /* After a switchover, the new voters commit without the former ones, and so may not know how long their logs were. If
  * the former voters are rolled back then, they notice nothing, and are a majority in their old configuration. So a
  * node that has met an unknown leader votes only for a log with that leader's committed entries. Without a rollback,
@@ -313,7 +328,8 @@ static void demand_missed_entries(const struct comparison *cm, struct raft_abste
 	for (size_t i = 0; i < cm->records->n_peers; i++) {
 		const struct peer_record *peer = &cm->records->peers[i];
 
-		if (peer->differs_at == 0 && raft_pos_is_older(a->floor, peer->missed))
+		if (peer->differs_at == 0 && raft_pos_is_older(a->floor, peer->missed) &&
+		    !is_from_rival_recovery(cm, peer->missed))
 			a->floor = peer->missed;
 	}
 }
