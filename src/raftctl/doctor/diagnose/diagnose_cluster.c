@@ -218,13 +218,24 @@ static bool has_moved_while_empty(const struct diagnosis *d, const struct survey
 	       m->learner && strcmp(m->address, n->status.address) != 0;
 }
 
+/* A removed node gets no new addresses, so its failure to connect says nothing about a firewall. */
+static bool was_removed_before_move(const struct diagnosis *d, const struct survey_node *from,
+                                    const struct survey_node *to)
+{
+	const struct wire_member *m = survey_member_of(&from->status, to->at.id);
+
+	return d->has_quorum && survey_member_of(view_members(d->survey), from->at.id) == NULL &&
+	       m != NULL && strcmp(m->address, to->status.address) != 0;
+}
+
 static void check_connections_to(struct diagnosis *d, const struct survey_node *to)
 {
 	size_t found = 0;
 	struct buf ids = {0};
 
 	for (size_t i = 0; i < d->n_sorted; i++)
-		if (d->sorted[i] != to && cannot_connect(d->sorted[i], to))
+		if (d->sorted[i] != to && cannot_connect(d->sorted[i], to) &&
+		    !was_removed_before_move(d, d->sorted[i], to))
 			buf_printf(&ids, "%s%llu", found++ > 0 ? ", " : "",
 			           ull(d->sorted[i]->at.id));
 	if (found > 0) {
