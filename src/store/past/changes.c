@@ -103,6 +103,31 @@ static bool is_between(const struct comparison *c, uint64_t index)
 	return index > c->from.point && index <= c->to.point;
 }
 
+/* Dropping points takes several log entries. Until it ends, the last removal of a name may still be recorded at a
+ * dropped point, and not in `image`, the name's first old value after the older tree (see drop.c). */
+static void find_last_removal(struct comparison *c, struct past_subject of,
+                              struct record_image *image)
+{
+	struct record_image later;
+	struct buf value = {0};
+	uint64_t point = c->from.point;
+
+	if (of.kind != RECORD_DENTRY || !c->may_cover || c->s->points->n_dropped == 0)
+		return;
+	while (store_image_seek(c->s, of, point + 1, &later, &point, &value) == 1 &&
+	       point < c->to.point)
+		if (later.removal.index != 0)
+			image->removal = later.removal;
+	buf_free(&value);
+}
+
+static void load_name_image(struct comparison *c, struct past_subject of,
+                            struct record_image *image)
+{
+	(void)store_past_record(&c->from, of, image);
+	find_last_removal(c, of, image);
+}
+
 /* Find the log entry to report as the cause of a change. `image` is the saved old value of the changed record. The
  * exact entry is not known if a path has changed only through a directory above it, for example by a rename. The result
  * is then the last change that the newer tree contains. */
@@ -375,6 +400,7 @@ static void compare_listed(void *comparison, struct past_subject of)
 	             : store_image_seek(c->s, of, c->from.point, &image, &first, &c->from.image);
 	if (rc != 1 || first != point)
 		return;
+	find_last_removal(c, of, &image);
 	if (of.kind == RECORD_INODE)
 		compare_inode(c, of.first, &image);
 	else
@@ -446,7 +472,7 @@ static void load_differing_name(struct comparison *c, struct record_image *image
 		if (was && is && old.n.attr.ino == now.n.attr.ino)
 			continue;
 		of.second = was ? of.second : cookie;
-		(void)store_past_record(&c->from, of, image);
+		load_name_image(c, of, image);
 		return;
 	}
 }
@@ -464,9 +490,8 @@ static void load_filter_image(struct comparison *c, struct record_image *image)
 		return;
 	}
 	if (a->attr.ino != 0)
-		(void)store_past_record(&c->from,
-		                        (struct past_subject){RECORD_DENTRY, a->parent, a->cookie},
-		                        image);
+		load_name_image(c, (struct past_subject){RECORD_DENTRY, a->parent, a->cookie},
+		                image);
 	if (!is_between(c, image->removal.index))
 		load_differing_name(c, image);
 }
