@@ -9,7 +9,6 @@
 #include "../../src/store/past.h"
 #include "editors.h"
 #include "jobs.h"
-#include "pool.h"
 #include "watch_past.h"
 
 #define TIMEOUT_MS 3000u
@@ -98,13 +97,10 @@ static void check_edit(struct sim *s, const struct person_edit *edit)
 void person_check(struct sim *s)
 {
 	const struct past_status status = store_past_status(s->newest);
-	const uint64_t disk_bytes = pool_is_used(&s->plan) || s->plan.full_witness != 0
-	                                    ? SIM_SMALL_DISK_BYTES
-	                                    : SIM_DISK_BYTES;
 	struct sim_editors *all = s->editors;
 
 	if (watch_past_may_lack_room(s->past) ||
-	    (status.n_names > 0 && status.bytes > disk_bytes / PAST_DISK_PART))
+	    (status.n_names > 0 && status.bytes > watch_past_disk_limit_bytes(s->past)))
 		all->excused_at = s->past->n_entries;
 	for (unsigned i = 0; i < all->n_edits; i++)
 		check_edit(s, &all->edits[i]);

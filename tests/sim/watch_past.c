@@ -11,6 +11,7 @@
 #include "../../src/model/restore.h"
 #include "../../src/store/records/state.h"
 #include "editors.h"
+#include "pool.h"
 #include "watch.h"
 
 static struct watched_inode *add_inode(struct past_watch *w, uint64_t ino)
@@ -202,6 +203,13 @@ void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct
 bool watch_past_may_lack_room(const struct past_watch *w)
 {
 	return w->sim->watch->committed[w->n_entries - 1]->may_lack_room;
+}
+
+uint64_t watch_past_disk_limit_bytes(const struct past_watch *w)
+{
+	const bool is_small = pool_is_used(&w->sim->plan) || w->sim->plan.full_witness != 0;
+
+	return (is_small ? SIM_SMALL_DISK_BYTES : SIM_DISK_BYTES) / PAST_DISK_PART;
 }
 
 bool watch_past_may_have_omitted(const struct past_watch *w, raft_index index)

@@ -140,6 +140,8 @@ static inline bool watch_past_has_point_policy(const struct past_watch *w)
 
 /* Whether the leader may have known of a full disk when it made the newest entry. */
 bool watch_past_may_lack_room(const struct past_watch *w);
+/* The limit that the size of the nodes' disks sets for the history. */
+uint64_t watch_past_disk_limit_bytes(const struct past_watch *w);
 /* Whether the store may have saved no old contents at some entry from `index` on, in any history mode. */
 bool watch_past_may_have_omitted(const struct past_watch *w, raft_index index);
 void watch_past_start(struct sim *s);

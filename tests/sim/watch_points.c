@@ -266,9 +266,10 @@ static void check_dropped(const struct past_watch *w, size_t i)
  * limit. Returns whether any point may be dropped. */
 static bool mark_excess(struct past_watch *w, bool only_samples)
 {
+	const uint64_t bytes_max = MIN(w->bytes_max, watch_past_disk_limit_bytes(w));
 	uint64_t bytes = 0;
 
-	for (size_t i = 0; i < w->n_points && w->status.bytes > w->bytes_max + bytes; i++) {
+	for (size_t i = 0; i < w->n_points && w->status.bytes > bytes_max + bytes; i++) {
 		struct watched_point *p = &w->points[i];
 		const bool is_newest = i == w->n_points - 1;
 
@@ -297,7 +298,7 @@ static bool add_contents(void *watch, const struct store_listed *image)
 static bool mark_any_point(struct past_watch *w)
 {
 	w->removable_bytes = 0;
-	if (w->status.bytes <= MIN(w->bytes_max, SIM_DISK_BYTES / PAST_DISK_PART))
+	if (w->status.bytes <= MIN(w->bytes_max, watch_past_disk_limit_bytes(w)))
 		return false;
 	for (struct watched_point *p = w->points; p < w->points + w->n_points; p++) {
 		p->is_excess = true;
@@ -359,6 +360,9 @@ void watch_points_applied(struct past_watch *w, const struct store_cmd *cmd,
 	follow_points(w);
 	w->saved_bytes += MAX(status.bytes, w->status.bytes) - w->status.bytes +
 	                  (status.n_points > w->status.n_points ? 512 : 0);
+	if (w->peak_bytes <= watch_past_disk_limit_bytes(w) &&
+	    status.bytes > watch_past_disk_limit_bytes(w))
+		sim_trace(w->sim, "the history exceeds its part of the disk");
 	w->peak_bytes = MAX(w->peak_bytes, status.bytes);
 	w->status = status;
 	if (status.is_dropping)
