@@ -116,11 +116,47 @@ static void remove_unkept_version(struct undo_case *c)
 		sim_fail(c->w->sim, "the undo of a removal brings back too old a version");
 }
 
+static void drop_points_of_removal(struct undo_case *c)
+{
+	const struct fs_op replace = {
+	        FS_OP_RENAME, .entry = {FS_ROOT_INO, FS_STR("+new"), FS_ROOT_INO, FS_STR("+gone")}};
+	raft_index first, index;
+
+	(void)apply_change(c, EARLIER, PAST_KEEP_CHANGE, put_op("+calm"));
+	(void)apply_change(c, EARLIER, PAST_KEEP_CHANGE, put_op("+gone"));
+	(void)apply_change(c, EARLIER, PAST_KEEP_CHANGE, put_op("+new"));
+	first = apply_change(c, OTHER, PAST_KEEP_CHANGE, replace).index;
+	(void)apply_change(c, OTHER, PAST_KEEP_CHANGE, put_op("+busy"));
+	(void)apply_change(c, OTHER, PAST_KEEP_CHANGE, delete_op("+gone"));
+	index = apply_change(c, UNDONE, PAST_KEEP_CHANGE, delete_op("+calm")).index;
+	undo_copy_begin_drop(c->copy, first, index - 1);
+	sim_trace(c->w->sim, "an undo follows an unfinished drop");
+	if (!plan_case(c, index))
+		sim_fail(c->w->sim, "another command's removal blocks an undo during a drop");
+}
+
+static void drop_points_of_new_directory(struct undo_case *c)
+{
+	const raft_index
+	        first = apply_change(c, OTHER, PAST_KEEP_CHANGE, put_op("+dir/file")).index,
+	        last = apply_change(c, UNDONE, PAST_KEEP_CHANGE, put_op("+dir/file")).index;
+	raft_index index;
+
+	(void)apply_change(c, OTHER, PAST_KEEP_CHANGE, put_op("+busy"));
+	index = apply_change(c, UNDONE, PAST_KEEP_CHANGE, put_op("+calm")).index;
+	undo_copy_begin_drop(c->copy, first, last);
+	sim_trace(c->w->sim, "a new directory hides a change");
+	if (plan_case(c, index) && c->request.loss == PAST_LOSS_NONE)
+		sim_fail(c->w->sim,
+		         "an undo overlooks a change in another command's new directory");
+}
+
 void undo_cases_try_one(struct past_watch *w)
 {
 	static void (*const cases[])(struct undo_case * c) = {
-	        replace_directory, overwrite_last_change, cancel_other_change, free_hard_link_later,
-	        remove_unkept_version};
+	        replace_directory,           overwrite_last_change, cancel_other_change,
+	        free_hard_link_later,        remove_unkept_version, drop_points_of_removal,
+	        drop_points_of_new_directory};
 	const size_t chosen = w->sim->seed % (sizeof(cases) / sizeof(cases[0]));
 	struct undo_case c = {w, .copy = undo_copy_new(w, 0)};
 

@@ -104,6 +104,20 @@ struct fs_result undo_copy_change(struct undo_copy *c, uint32_t command, enum pa
 	return res;
 }
 
+void undo_copy_begin_drop(struct undo_copy *c, raft_index first, raft_index last)
+{
+	struct fs_op drop = {.kind = FS_OP_PAST_DROP};
+	struct buf points = {0};
+
+	while (first <= last)
+		buf_put_u64(&points, first++);
+	drop.past.points = points.data;
+	drop.past.points_len = (uint32_t)points.len;
+	c->store->limits.past_steps = 1;
+	rfs_check(apply_op(c, 0, &drop).err == 0);
+	buf_free(&points);
+}
+
 void undo_copy_expire(struct undo_copy *c, uint64_t session)
 {
 	(void)apply_op(c, 0, &(struct fs_op){FS_OP_SESSION_EXPIRE, .session = session});

@@ -12,6 +12,8 @@ void undo_copy_connect(struct undo_copy *c, struct ctl *ctl);
 /* Apply `op` as a change of the command `command`, which is also the number of its job. */
 struct fs_result undo_copy_change(struct undo_copy *c, uint32_t command, enum past_keep keep,
                                   const struct fs_op *op);
+/* Begin to drop the history's points from `first` to `last`, and leave that work unfinished. */
+void undo_copy_begin_drop(struct undo_copy *c, raft_index first, raft_index last);
 /* End a session, so that its files vanish. The history gets no point for that. */
 void undo_copy_expire(struct undo_copy *c, uint64_t session);
 /* Let the command of an entry create one more file, beside a file that then vanishes. A directory of etcd's API

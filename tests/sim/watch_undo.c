@@ -334,6 +334,19 @@ static bool has_left_no_trace(const struct trial *t, const char *path)
 	        is_alike(find_at(w, t->from, path), find_at(w, t->to, path)));
 }
 
+/* Whether another command has created a directory above `path` since the last point before the undone command. The
+ * history then lacks the version to restore, and shows only the creation of that directory. */
+static bool is_in_new_directory(const struct trial *t, const char *path)
+{
+	const struct tree_copy *before = &t->w->entries[t->first - 1].tree;
+
+	for (const struct copied_file *dir = before->files; dir < before->files + before->n; dir++)
+		if (access_path_is_below(fs_str_of(path), fs_str_of(dir->path)) &&
+		    tree_find_inode(&t->w->entries[t->from].tree, dir->attr.ino) == NULL)
+			return true;
+	return false;
+}
+
 /* Whether a completed undo may leave `got` at `path`, although the model expects another file. */
 static bool is_excused(const struct trial *t, const char *path, const struct copied_file *got)
 {
@@ -344,7 +357,8 @@ static bool is_excused(const struct trial *t, const char *path, const struct cop
 	    (was_history_off(t, path) && EXCUSED(UNDO_WHERE_HISTORY_WAS_OFF)))
 		return true;
 	if (t->has_warned)
-		return (t->from == 0 || (is_untouched && has_left_no_trace(t, path))) &&
+		return (t->from == 0 || (is_untouched && (has_left_no_trace(t, path) ||
+		                                          is_in_new_directory(t, path)))) &&
 		       EXCUSED(UNDO_WARNS_OF_LOST_VERSIONS);
 	return is_untouched && has_left_no_trace(t, path) && EXCUSED(UNDO_MISSES_HIDDEN_CHANGE);
 }
@@ -539,8 +553,8 @@ static void try_undo(struct past_watch *w, raft_index index)
 	if (is_done && is_own_entry(&t, w->points[0].p.index) && w->points[0].p.kind != PAST_START)
 		sim_fail(w->sim, "entry %llu is undone, although its command has partly expired",
 		         ull(t.last));
-	if (!is_done && t.from != 0 &&
-	    ((r.gap.from != 0 && !t.overlaps && is_alone(&t)) || !EXCUSED(UNDO_MAY_REFUSE)))
+	if (!is_done && ((t.from != 0 && r.gap.from != 0 && !t.overlaps && is_alone(&t)) ||
+	                 !EXCUSED(UNDO_MAY_REFUSE)))
 		sim_fail(w->sim, "the undo of entry %llu is refused without need: %s", ull(t.last),
 		         t.said);
 	totals->undone += is_done;
