@@ -85,7 +85,7 @@ void watch_loads_applied(struct past_watch *w, const struct store_cmd *cmd)
 
 	if (cmd != NULL && cmd->op->kind == FS_OP_PAST_DROP)
 		note_emptied(w, cmd->op);
-	w->was_too_large |= w->status.bytes > MIN(w->bytes_max, SIM_DISK_BYTES / PAST_DISK_PART);
+	w->was_too_large |= w->status.bytes > MIN(w->bytes_max, watch_past_disk_limit_bytes(w));
 	if (watch_past_has_point_policy(w))
 		return;
 	if (cmd != NULL)
