@@ -47,6 +47,20 @@ static void advise_merging_by_hand(struct diagnosis *d, const struct split_chang
 	                 split_backup_name(c->newest).text);
 }
 
+/* A rebuild needs the side that continues, whose nodes may be missing from the members that this host knows. */
+static void advise_starting_winners(struct diagnosis *d, const struct fence_facts *f)
+{
+	const struct survey *s = d->survey;
+
+	if (s == NULL || d->has_quorum)
+		return;
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		for (size_t i = 0; i < f->n_winners; i++)
+			if (n->hidden && n->at.id == f->winners[i].id &&
+			    survey_answer_of(s, n->at.id) == NULL)
+				advise_doctor_on(d, n);
+}
+
 static void advise_following(struct diagnosis *d, const struct node_facts *node)
 {
 	const struct fence_facts *f = &node->fence;
@@ -78,6 +92,8 @@ static void advise_following(struct diagnosis *d, const struct node_facts *node)
 		advise_doctor(d, "again, when the other side has recorded the changes");
 		return;
 	}
+	if (!has_host)
+		advise_starting_winners(d, f);
 	if (has_host && !f->is_member)
 		advise_joining_again(d, !d->facts->is_revoked, false);
 	else
