@@ -148,6 +148,9 @@ static void await_preferred_leader(struct sim_sites *all, const struct wire_stat
 	if (!has_preferred_voter(st)) {
 		all->finale = FINALE_DONE;
 	} else if (all->preferred_term == 0) {
+		/* The preferred node may be about to leave the cluster. */
+		if (!certs_are_settled(s) && EXCUSED(PREFERENCE_MEETS_LATE_FAULT))
+			return;
 		all->preferred_term =
 		        survey_member_of(st, st->node_id)->is_preferred ? st->term : 0;
 		all->preferred_us = s->now_us;
