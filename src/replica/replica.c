@@ -119,7 +119,7 @@ static void on_installed(void *ctx, const struct raft_conf *conf)
 	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
 	compaction_reset(r->compaction);
 	scrubbing_reset(r->scrubbing);
-	lineage_note_store(r->lineage);
+	(void)lineage_note_store(r->lineage);
 	if (repair_end(r->repair)) {
 		checking_repeat_soon(r->checking);
 		comparison_note_repair(r->comparison);
@@ -413,7 +413,9 @@ int replica_open(struct replica **out, const struct replica_opts *opts,
 	*out = r;
 	store_find_set_aside(core_store(r->core), set_aside, sizeof(set_aside));
 	r->had_set_aside = set_aside[0] != '\0';
-	lineage_note_store(r->lineage);
+	/* Once the store has passed an invalid pin, the next start could not tell it from a valid one. */
+	if (lineage_note_store(r->lineage))
+		lineage_file_save_now(r->lineage_file);
 	incarnations_begin(r->incarnations);
 	comparison_begin(r->comparison);
 	ledger_work(r->ledger);

@@ -21,6 +21,12 @@ struct terms {
 	size_t n;
 };
 
+/* The position at which a peer has reported another digest than the node's own. */
+struct pin {
+	raft_index index;
+	bool is_saved;
+};
+
 /* The part of the model that ends with the node's process. */
 struct process {
 	bool compares; /* it has sent a comparison, so it has finished replaying its log */
@@ -43,6 +49,7 @@ struct fork_memory {
 	struct store_digest state;
 	raft_index opened; /* the applied index when the node opened its store */
 	uint64_t digests[DIGESTS];
+	struct pin pins[SIM_NODES_MAX];
 	struct terms applied;       /* the most that the node can remember */
 	struct terms known;         /* the node must remember these now */
 	struct terms saving, saved; /* these must survive a crash: soon, and already */
@@ -104,7 +111,13 @@ void fork_memory_applied(struct sim_node *v)
 
 void fork_memory_installed(struct sim_node *v)
 {
-	find_model(v)->opened = store_applied(v->store).index;
+	struct fork_memory *m = find_model(v);
+
+	m->opened = store_applied(v->store).index;
+	for (struct pin *pin = m->pins; pin < m->pins + SIM_NODES_MAX; pin++)
+		if (!pin->is_saved || m->applied.n == 0 ||
+		    pin->index <= store_installed(v->store).index || pin->index > m->opened)
+			*pin = (struct pin){0};
 	fork_memory_applied(v);
 }
 
@@ -156,6 +169,8 @@ void fork_memory_turn(struct sim_node *v)
 		m->process.save_by_us = 0;
 		return;
 	}
+	for (unsigned i = 0; i < SIM_NODES_MAX && !is_writing_file(v); i++)
+		m->pins[i].is_saved = true;
 	if (node_now_us(v) < m->process.save_by_us || is_writing_file(v))
 		return;
 	if (m->process.save_by_us != 0)
@@ -187,6 +202,13 @@ enum recall fork_memory_recall(const struct sim_node *v, struct raft_pos pos, ui
 	return m->digests[pos.index % DIGESTS] == digest ? RECALL_DIGEST : RECALL_OTHER;
 }
 
+bool fork_memory_has_pinned(const struct sim_node *v, const struct sim_node *other)
+{
+	const raft_index index = find_model(v)->pins[other->at].index;
+
+	return index != 0 && index == find_model(other)->state.pos.index;
+}
+
 raft_index fork_memory_sent_difference(const struct sim_node *v, raft_id to)
 {
 	return find_model(v)->process.peers[to - 1].sent_difference;
@@ -212,10 +234,24 @@ static bool is_outrun_leader(const struct sim_node *v, const struct wire_compari
 	       c->last.index > st.last.index;
 }
 
+static void move_pin(struct fork_memory *m, struct pin *pin, const struct wire_fingerprint *f)
+{
+	const raft_index index = f->pos.index;
+
+	if (index == pin->index)
+		return;
+	*pin = (struct pin){0};
+	if (m->process.compares && index >= m->opened && index <= m->state.pos.index &&
+	    m->state.pos.index - index < DIGESTS && m->digests[index % DIGESTS] != f->digest)
+		pin->index = index;
+}
+
 void fork_memory_received(const struct sim_node *v, raft_id from, const struct wire_comparison *c)
 {
 	struct fork_memory *m = find_model(v);
 
+	if (m != NULL)
+		move_pin(m, &m->pins[from - 1], &c->state);
 	/* A node that has lost its disk is ignored until it is added again. */
 	if (m == NULL || !m->process.compares || v->sim->nodes[from - 1].lost)
 		return;
@@ -237,6 +273,7 @@ void fork_memory_refused(const struct sim_node *v, raft_id from)
 	sim_trace(v->sim, "node %u: drops a comparison of node %llu", v->at + 1, ull(from));
 	m->process.peers[from - 1].recall = RECALL_NOTHING;
 	m->process.peers[from - 1].outrun_term = 0;
+	m->pins[from - 1] = (struct pin){0};
 }
 
 /* Only the leader writes the entries of its term. So a peer with more of them proves that the leader has gone back, if

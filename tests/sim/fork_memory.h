@@ -1,6 +1,7 @@
 /* A model of what a node must remember of its own past, in simulations with the setting `fork` or `forge`:
  *   - the digests after its last 16,384 entries, since it has started or installed a Raft snapshot;
  *   - which entries it has applied in its last 256 terms. A crash may take those that the node had no time to save;
+ *   - its digest at the position of each peer that it has found to differ, until it installs a Raft snapshot;
  *   - the terms of the entries that are still in its log.
  * A node may remember more. The model never reads the node's own records, so it notices a node that forgets too much.
  * A fork that a node overlooks within these bounds needs the excuse FORK_BEYOND_MEMORY. */
@@ -38,6 +39,8 @@ void fork_memory_sent(const struct sim_node *v, raft_id to, const struct wire_co
 struct store_digest fork_memory_state(const struct sim_node *v);
 /* With a `digest` of 0, only the terms are compared. */
 enum recall fork_memory_recall(const struct sim_node *v, struct raft_pos pos, uint64_t digest);
+/* Whether `v` must have kept its own digest for the present position of `other`, because the two differed there. */
+bool fork_memory_has_pinned(const struct sim_node *v, const struct sim_node *other);
 /* The entry after which the two nodes differ, according to the last message of `v` to node `to`; 0: none. */
 raft_index fork_memory_sent_difference(const struct sim_node *v, raft_id to);
 

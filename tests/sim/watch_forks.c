@@ -125,6 +125,9 @@ void watch_forks_started(struct sim_node *v)
 {
 	if (!can_fork(v))
 		return;
+	/* The faults last until the last stopped node is back. */
+	if (!v->sim->rollbacks->is_judged)
+		v->sim->rollbacks->quiet_since_us = v->sim->now_us;
 	fork_memory_started(v);
 	record_state(v, NULL);
 }
@@ -334,8 +337,11 @@ static bool has_forgotten_agreement(const struct sim *s)
 {
 	for (const struct sim_node *v = s->nodes; v != NULL; v = next_server(v))
 		for (const struct sim_node *o = s->nodes; o != NULL; o = next_server(o))
-			if (v != o && has_data_of(find_record(v)->state, find_record(o)->state) &&
-			    recall_state_of(v, o) != RECALL_DIGEST && !remembers_state_of(v, o))
+			if (v != o &&
+			    fork_memory_state(v).pos.index >= fork_memory_state(o).pos.index &&
+			    has_data_of(find_record(v)->state, find_record(o)->state) &&
+			    recall_state_of(v, o) != RECALL_DIGEST && !remembers_state_of(v, o) &&
+			    !fork_memory_has_pinned(v, o))
 				return true;
 	return false;
 }

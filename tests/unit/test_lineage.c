@@ -57,7 +57,7 @@ static void restart(struct core *c)
 {
 	lineage_free(c->lineage);
 	c->lineage = lineage_new(c, &c->records);
-	lineage_note_store(c->lineage);
+	(void)lineage_note_store(c->lineage);
 }
 
 /* Apply `n` entries of `term`, each with the payload `command`. They do not change any file. */
@@ -187,6 +187,38 @@ START_TEST(test_a_node_that_has_missed_the_start_of_a_term_has_no_id_for_it)
 }
 END_TEST
 
+START_TEST(test_a_pinned_digest_outlasts_a_restart)
+{
+	struct peer_record *peer = &one.records.peers[one.records.n_peers++];
+	struct wire_fingerprint f;
+
+	lineage_get_fingerprint(other.lineage, &f);
+	ck_assert(lineage_pin_digest(one.lineage, peer, f.pos.index));
+	apply(&one, 1, 5, "common");
+	restart(&one);
+	ck_assert(!lineage_pin_digest(one.lineage, peer, f.pos.index + 1));
+	ck_assert_int_eq(lineage_compare_peer(one.lineage, peer, &f), LINEAGE_SAME);
+	f.digest++;
+	ck_assert_int_eq(lineage_compare_peer(one.lineage, peer, &f), LINEAGE_OTHER);
+	f.pos.index++;
+	ck_assert_int_eq(lineage_compare_peer(one.lineage, peer, &f), LINEAGE_COVERED);
+}
+END_TEST
+
+START_TEST(test_the_pin_of_a_state_that_a_crash_has_undone_proves_nothing)
+{
+	struct peer_record *peer = &one.records.peers[one.records.n_peers++];
+	const struct wire_fingerprint undone = {.pos = {12, 1}, .digest = 77};
+
+	peer->pin = (struct pinned_digest){undone.pos.index, undone.digest};
+	ck_assert(lineage_note_store(one.lineage));
+	ck_assert_int_eq(lineage_compare_peer(one.lineage, peer, &undone), LINEAGE_UNKNOWN);
+	apply(&one, 1, 5, "common");
+	restart(&one);
+	ck_assert_int_eq(lineage_compare_peer(one.lineage, peer, &undone), LINEAGE_OTHER);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("lineage");
@@ -201,6 +233,8 @@ int main(void)
 	tcase_add_test(t, test_a_shorter_term_is_found_after_a_restart);
 	tcase_add_test(t, test_two_terms_with_one_number_are_told_apart);
 	tcase_add_test(t, test_a_node_that_has_missed_the_start_of_a_term_has_no_id_for_it);
+	tcase_add_test(t, test_a_pinned_digest_outlasts_a_restart);
+	tcase_add_test(t, test_the_pin_of_a_state_that_a_crash_has_undone_proves_nothing);
 	suite_add_tcase(s, t);
 	return kit_run(s);
 }

@@ -520,7 +520,7 @@ static bool log_contradicts(const struct comparison *cm, const struct wire_compa
 }
 
 /* Returns the index of an entry after which this node and the sender of `m` have different states, or 0 if none is
- * known. `result` is what lineage_compare() has returned for m->state. */
+ * known. `result` is what lineage_compare_peer() has returned for m->state. */
 static raft_index find_difference(const struct comparison *cm, const struct peer_record *peer,
                                   const struct wire_comparison *m, enum lineage_result result)
 {
@@ -588,6 +588,7 @@ static void take_agreement(struct comparison *cm, struct peer_record *peer,
 {
 	const struct node_progress ours = peer->ours;
 	const raft_term led_term = peer->led_to.term;
+	const bool was_in_doubt = is_in_doubt(cm);
 
 	rfs_check(link_of(cm, peer)->has_checked);
 	if (peer->differs_at != 0)
@@ -596,6 +597,9 @@ static void take_agreement(struct comparison *cm, struct peer_record *peer,
 	if (m->differs_at != 0)
 		return;
 	peer->agrees = peer->agrees || m->confirms || link_of(cm, peer)->confirms;
+	/* After a crash, the two nodes may no longer be able to prove their agreement. */
+	if (was_in_doubt && !is_in_doubt(cm))
+		lineage_file_work(cm->file, true);
 	note_unknown_leader(cm, peer, m);
 	rollback_take_message(cm->rollback, peer, m);
 	if (raft_pos_is_older(ours.held, peer->ours.held))
@@ -653,7 +657,7 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 	struct peer_record *peer = find_or_add_peer(cm, from);
 	struct link *link = link_of(cm, peer);
 	const struct link before = *link;
-	const enum lineage_result result = lineage_compare(cm->lineage, &m->state);
+	const enum lineage_result result = lineage_compare_peer(cm->lineage, peer, &m->state);
 	const raft_index differs_at = find_difference(cm, peer, m, result);
 
 	if (is_replaying(cm) || cm->is_left_out)
@@ -664,6 +668,10 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 	link->is_admitted = link->is_admitted && link->echo == m->challenge;
 	link->echo = m->challenge;
 	link->confirms = result == LINEAGE_COVERED || result == LINEAGE_SAME || log_confirms(cm, m);
+	/* begin_difference() saves the first pin together with the conflict. */
+	if (differs_at != 0 && lineage_pin_digest(cm->lineage, peer, m->state.pos.index) &&
+	    peer->differs_at != 0)
+		lineage_file_work(cm->file, true);
 	if (differs_at != 0 && peer->differs_at == 0)
 		begin_difference(cm, peer, differs_at);
 	/* A conflict with this peer is already known. Remember the earliest conflicting entry, because a node can lose

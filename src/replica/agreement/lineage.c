@@ -53,17 +53,46 @@ static struct term_span *add_position(struct lineage_records *rs, struct raft_po
 	return span;
 }
 
+static void refresh_pins(struct lineage *l, raft_index index)
+{
+	for (size_t i = 0; i < l->records->n_peers; i++)
+		if (l->records->peers[i].pin.index == index)
+			(void)digests_find(&l->digests, index, &l->records->peers[i].pin.digest);
+}
+
+/* Keep only the pinned digests of states from which the newly opened store descends. A Raft snapshot may come from
+ * another branch, and entries that are applied again may give another state. Returns whether a digest has changed. */
+static bool invalidate_pins(struct lineage *l)
+{
+	const struct store *store = core_store(l->core);
+	bool has_changed = false;
+
+	for (size_t i = 0; i < l->records->n_peers; i++) {
+		struct pinned_digest *pin = &l->records->peers[i].pin;
+		const uint64_t before = pin->digest;
+
+		if (pin->index <= store_installed(store).index)
+			*pin = (struct pinned_digest){0};
+		else if (pin->index >= store_applied(store).index &&
+		         !digests_find(&l->digests, pin->index, &pin->digest))
+			pin->digest = 0;
+		has_changed = has_changed || pin->digest != before;
+	}
+	return has_changed;
+}
+
 void lineage_note_applied(struct lineage *l, struct raft_pos before, const struct raft_entry *e)
 {
 	struct term_span *span = add_position(l->records, e->pos, before.term < e->pos.term);
 
 	rfs_check(before.index <= e->pos.index);
 	digests_record(&l->digests, core_store(l->core));
+	refresh_pins(l, e->pos.index);
 	if (span != NULL && span->is_whole && span->id == 0 && e->kind == RAFT_ENTRY_COMMAND)
 		span->id = e->pos.index << 32 | crc32c(0, e->data, e->len);
 }
 
-void lineage_note_store(struct lineage *l)
+bool lineage_note_store(struct lineage *l)
 {
 	const struct raft_pos pos = store_applied(core_store(l->core));
 	struct term_span *span = pos.index > 0 ? add_position(l->records, pos, false) : NULL;
@@ -73,6 +102,16 @@ void lineage_note_store(struct lineage *l)
 	/* Forget the digests of the previous store, because it may have been damaged. */
 	digests_clear(&l->digests);
 	digests_record(&l->digests, core_store(l->core));
+	return invalidate_pins(l);
+}
+
+bool lineage_pin_digest(const struct lineage *l, struct peer_record *peer, raft_index index)
+{
+	if (index == 0 || index == peer->pin.index || core_is_witness(l->core) ||
+	    !digests_find(&l->digests, index, &peer->pin.digest))
+		return false;
+	peer->pin.index = index;
+	return true;
 }
 
 /* ---- comparing ---- */
@@ -130,6 +169,18 @@ enum lineage_result lineage_compare(const struct lineage *l, const struct wire_f
 	    !digests_find(&l->digests, f->pos.index, &digest))
 		return term != 0 ? LINEAGE_COVERED : LINEAGE_UNKNOWN;
 	return digest == f->digest ? LINEAGE_SAME : LINEAGE_OTHER;
+}
+
+enum lineage_result lineage_compare_peer(const struct lineage *l, const struct peer_record *peer,
+                                         const struct wire_fingerprint *f)
+{
+	const enum lineage_result result = lineage_compare(l, f);
+
+	if (result == LINEAGE_SAME || result == LINEAGE_OTHER || core_damage(l->core) != NULL)
+		return result;
+	if (f->pos.index != peer->pin.index || f->digest == 0 || peer->pin.digest == 0)
+		return result;
+	return f->digest == peer->pin.digest ? LINEAGE_SAME : LINEAGE_OTHER;
 }
 
 bool lineage_find_digest(const struct lineage *l, raft_index index, uint64_t *digest)

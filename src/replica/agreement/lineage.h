@@ -26,13 +26,19 @@ void lineage_free(struct lineage *l);
 
 /* Call this after the entry `e` was applied. `before` is the entry before it. */
 void lineage_note_applied(struct lineage *l, struct raft_pos before, const struct raft_entry *e);
-/* Call this when a store has been opened: at the start, or from a Raft snapshot. */
-void lineage_note_store(struct lineage *l);
+/* Call this when a store has been opened: at the start, or from a Raft snapshot. Returns whether that has invalidated
+ * a pinned digest. */
+bool lineage_note_store(struct lineage *l);
+/* Keep this node's digest after entry `index` in peer->pin, if it is still known. Returns whether the pin has moved. */
+bool lineage_pin_digest(const struct lineage *l, struct peer_record *peer, raft_index index);
 
 /* Get the fingerprint (position, digest and id of the term) of the applied state. It is all zeros if the store is
  * damaged. */
 void lineage_get_fingerprint(const struct lineage *l, struct wire_fingerprint *f);
 enum lineage_result lineage_compare(const struct lineage *l, const struct wire_fingerprint *f);
+/* Like lineage_compare(), for a state that `peer` reports. It also uses peer->pin. */
+enum lineage_result lineage_compare_peer(const struct lineage *l, const struct peer_record *peer,
+                                         const struct wire_fingerprint *f);
 /* Get the digest of the state after entry `index`. Returns false unless that is one of the latest applied entries. */
 bool lineage_find_digest(const struct lineage *l, raft_index index, uint64_t *digest);
 

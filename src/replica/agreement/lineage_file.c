@@ -130,6 +130,8 @@ void lineage_file_work(struct lineage_file *lf, bool is_urgent)
 
 void lineage_file_save_now(struct lineage_file *lf)
 {
-	if (!lf->is_writing && encode_changed_records(lf))
-		write_file(&lf->job);
+	if (lf->is_writing || !encode_changed_records(lf))
+		return;
+	write_file(&lf->job);
+	buf_clear(&lf->saved); /* so lineage_file_work() writes again, and reports any error */
 }
