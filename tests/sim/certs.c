@@ -166,8 +166,7 @@ void certs_note_skipped(struct sim *s, int64_t seconds)
 	for (struct sim_token *t = all->tokens; t < all->tokens + all->n_tokens; t++)
 		t->is_dead = t->is_dead || (t->is_created && seconds > t->ttl_s);
 	for (struct sim_identity *i = all->identities; i < all->identities + all->n_identities; i++)
-		if (watch_is_joining(s, i))
-			i->may_go = true;
+		i->has_met_skip |= watch_is_joining(s, i);
 }
 
 static void skip_time(struct sim *s, int64_t seconds)

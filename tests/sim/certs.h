@@ -53,6 +53,7 @@ struct sim_identity {
 	bool must_go;
 	/* The host was only temporary (ephemeral), and is now switched off for ever. */
 	bool has_vanished;
+	bool has_met_skip;       /* the dates have jumped during its present join or rebuild */
 	bool has_met_wrong_date; /* a node used a wrong date while the host was joining */
 	uint64_t heard_us;       /* when the host joined, or last reached a leader */
 	uint64_t

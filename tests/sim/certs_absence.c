@@ -134,7 +134,8 @@ static void let_return(struct sim *s)
 		a->deadline_us = s->now_us + ELECTION_US;
 		s->totals.returns++;
 	}
-	moves_update_file(v);
+	if (s->totals.moves > 0 && EXCUSED(ABSENT_NODE_GETS_ADDRESSES))
+		moves_update_file(v);
 	v->absent = false;
 	node_start(v);
 	if (a->deadline_us == 0 || (is_beyond_chain(a->host) && EXCUSED(NODE_KNOWS_NO_MEMBER)))

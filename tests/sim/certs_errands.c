@@ -142,9 +142,6 @@ static bool wipe_node(struct cert_host *h)
 	if (v->up)
 		node_crash(v, END_KILL);
 	node_wipe(v);
-	/* Discard the node's messages that are still in transit. */
-	for (unsigned i = 0; i < h->sim->plan.nodes; i++)
-		h->sim->nodes[i].connected[v->at] = 0;
 	return true;
 }
 
@@ -339,7 +336,7 @@ void errand_begin(struct cert_host *h)
 {
 	const enum errand_step *errand;
 
-	if (h->step != NULL || h->must_vote || h == h->sim->certs->absence.host || !can_join(h) ||
+	if (h->step != NULL || h->must_vote || !can_join(h) ||
 	    (watch_is_member(h) && has_member_without_data(h->sim) &&
 	     EXCUSED(ERRANDS_DO_NOT_COUNT_LOSSES)))
 		return;

@@ -111,7 +111,7 @@ static void send_roster(struct sim_node *v, unsigned to, const struct wire_roste
 	                      &(struct wire_message){.type = FRAME_ROSTER, .roster = m});
 	if (m->authority_key[0] != '\0') {
 		watch_authority_key_sent(&s->certs->all[to], m->authority_key);
-		s->certs->all[v->at].owes_key &= ~(1u << to);
+		cert_host_of(v)->owes_key &= ~(1u << to);
 	}
 	if (s->blocked[v->at][to] ||
 	    (s->plan.takeover != 0 && connection_is_blocked(v, &s->nodes[to])) ||
@@ -134,7 +134,7 @@ void links_send(void *node, raft_id to, const struct wire_message *m)
 	rfs_check(at < v->sim->plan.nodes);
 	if (m->type != FRAME_ROSTER)
 		net_send(v->sim, v, to, m);
-	else if (links_is_open(v->sim, v->at, at) && !v->is_clone)
+	else if (links_is_open(v->sim, v->at, at))
 		send_roster(v, at, m->roster);
 }
 
@@ -262,15 +262,14 @@ static void open_visit(struct sim_node *v, struct sim_visit *c, struct cert_host
 		replica_identify_client(c->client, identity->key, "", 0);
 }
 
-/* Deliver a request of raftctl to a node. Drop it if the command has already got its answer, because raftctl has then
- * closed its connections. */
+/* Deliver a request of raftctl to a node. */
 static void deliver_admin(struct sim_node *v, const struct sim_parcel *p,
                           const struct wire_message *m)
 {
 	struct cert_host *h = &v->sim->certs->all[p->host];
 	struct sim_visit *c = &v->sim->certs->admins[v->at][p->host];
 
-	if (p->number != h->request)
+	if (p->number != h->request && EXCUSED(LATE_ADMIN_REQUESTS_VANISH))
 		return;
 	if (!keep_visit(v, c, NULL))
 		open_visit(v, c, h, NULL);

@@ -230,8 +230,7 @@ static void check_read(const struct sim_node *v, const struct sent_request *r,
 	/* The time that a lease has left is for its owner, whatever the rights are. */
 	if (fs_op_has(r->op->kind, FS_RETURNS_TIME_LEFT) && r->op->flags == 0)
 		return;
-	if (res->index < changed_at &&
-	    !((r->is_local || r->op->kind == FS_OP_IN_USE) && EXCUSED(LOCAL_READS_USE_OLD_RIGHTS)))
+	if (res->index < changed_at && !(r->is_local && EXCUSED(LOCAL_READS_USE_OLD_RIGHTS)))
 		sim_fail(s, "the %s of %s ignores the earlier change of rights in entry %llu",
 		         fs_op_name(r->op->kind), model_subjects[r->user], ull(changed_at));
 }

@@ -113,7 +113,7 @@ static void check_admitted(struct sim *s, struct sim_identity *id, const struct 
 
 static void check_removed(struct sim *s, struct sim_identity *id, raft_index index)
 {
-	if (!id->may_go &&
+	if (!id->may_go && !(id->has_met_skip && EXCUSED(ANY_SKIP_ENDS_JOIN)) &&
 	    !(id->node_id != 0 && id->has_met_wrong_date && EXCUSED(DEADLINES_BY_WRONG_DATE)))
 		sim_fail(s, "%s is removed from the roster without a reason", id->key);
 	id->removed_at = index;
@@ -187,6 +187,7 @@ static void check_voters(struct sim *s)
 			         "node %u becomes a voter before it may have the authority's key",
 			         h->at + 1);
 		h->identity->was_voter = true;
+		h->identity->has_met_skip &= watch_is_joining(s, h->identity);
 	}
 }
 
