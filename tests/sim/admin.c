@@ -41,6 +41,8 @@ void admin_free(struct sim *s)
 
 bool admin_drops_event(const struct sim *s, const struct sim_event *e)
 {
+	if (e->kind == SIM_CERTS_TIMER || e->kind == SIM_CERTS_TO_HOST)
+		return s->admin != NULL && EXCUSED(ADMIN_STOPS_LOADS);
 	return s->admin != NULL && e->kind > SIM_RESTART && e->kind != SIM_CALL &&
 	       e->kind != SIM_ON_HOST;
 }
@@ -63,17 +65,19 @@ static void freeze_node(struct sim_node *v)
 {
 	struct sim *s = v->sim;
 
-	node_resume(v);
+	if (v->paused && EXCUSED(ADMIN_SEES_NO_HALF_DEAD_NODE))
+		node_resume(v);
 	if (s->certs != NULL) { /* interrupt the command that runs on its host */
 		cert_host_of(v)->step = NULL;
 		cert_host_of(v)->request = 0;
 	}
 	if (v->absent && !v->has_started)
 		admin_switch_off(v, MACHINE_BLANK);
-	else if (!v->up || v->dying || v->disk_faulty)
+	else if (!v->up || ((v->dying || v->disk_faulty) && EXCUSED(ADMIN_SEES_NO_HALF_DEAD_NODE)))
 		admin_switch_off(v, MACHINE_OFF);
 	v->lost = false;
-	memfs_heal(v->disk);
+	if (!v->up || !(v->dying || v->disk_faulty))
+		memfs_heal(v->disk);
 	if (v->hung_until > s->now_us)
 		v->hung_until = ADMIN_FOREVER_US;
 	for (unsigned to = 0; to < s->plan.nodes; to++)

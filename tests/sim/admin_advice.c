@@ -304,7 +304,8 @@ static bool type_doctor(struct visit *w, struct sim_node *v, const char *line)
 /* On a host whose `join` has failed, the administrator repeats it. */
 static void visit_host(struct visit *w, struct sim_node *v)
 {
-	if (admin_host_of(v)->state == MACHINE_BLANK && !node_is_witness(v))
+	if (admin_host_of(v)->state == MACHINE_BLANK && !node_is_witness(v) &&
+	    EXCUSED(ADMIN_HELPS_UNASKED))
 		w->has_acted |= admin_join(v, false);
 	(void)type_doctor(w, v, "start it");
 }
@@ -481,7 +482,7 @@ static void promote_second_server(struct sim *s)
 
 	FOR_EACH_NODE (s, v)
 		if (leader != NULL && !has_two_servers(s) && v->up &&
-		    raft_conf_is_standby(&leader->conf_now, v->id))
+		    raft_conf_is_standby(&leader->conf_now, v->id) && EXCUSED(ADMIN_HELPS_UNASKED))
 			(void)admin_request(leader, &(struct wire_admin){.kind = WIRE_ADMIN_PROMOTE,
 			                                                 .member = v->id});
 }
@@ -494,7 +495,7 @@ static bool add_second_server(struct visit *w, struct sim_node *v, const char *l
 	promote_second_server(v->sim);
 	/* No machine can join as a server. One that `raftctl recover` has dropped from the members could, but must
 	 * leave the cluster first. Doctor advises that only on the machine itself, so run doctor on all hosts. */
-	if (spare == NULL)
+	if (spare == NULL && EXCUSED(ADMIN_HELPS_UNASKED))
 		w->referrals = (1u << v->sim->plan.nodes) - 1;
 	if (!has_two_servers(v->sim) && spare != NULL && admin_join(spare, false))
 		admin_wait(v->sim, PAUSE_US);
@@ -613,7 +614,11 @@ static bool type_line(struct visit *w, const char *line)
 	while (!begins_with(line, c->beginning))
 		c++;
 	sim_trace(w->on->sim, "  $ %s", line);
-	return c->type == NULL || c->type(w, elsewhere != NULL ? elsewhere : w->on, line);
+	if (c->type == NULL || c->type(w, elsewhere != NULL ? elsewhere : w->on, line))
+		return true;
+	if (c->type == type_raftctl && !EXCUSED(ADVICE_MAY_FAIL))
+		sim_fail(w->on->sim, "the advised command fails: %s", line);
+	return false;
 }
 
 /* ---- reading doctor's report ---- */
@@ -821,7 +826,8 @@ void admin_follow_advice(struct sim *s)
 				visit_host(&w, v);
 		referrals |= w.referrals;
 		next = take_referral(s, &referrals);
-		if (next == NULL && !has_problem && !add_one_host(w.on) &&
+		if (next == NULL && !has_problem &&
+		    !(EXCUSED(ADMIN_HELPS_UNASKED) && add_one_host(w.on)) &&
 		    (next = admin_find_warning(s)) == NULL) {
 			await_promotions(s);
 			check_no_fault_is_left(s);

@@ -43,11 +43,16 @@ static void check_node_health(const struct sim_node *on, const struct survey *an
 	bool is_true = true;
 
 	if (health == NODE_WORKS)
-		is_true = v->up && !v->full && !v->disk_dead && !replica_is_diverged(v->replica);
+		is_true = v->up && !v->full && !v->disk_dead && !replica_is_diverged(v->replica) &&
+		          (v->hung_until <= s->now_us || EXCUSED(IDLE_HANG_IS_UNSEEN));
 	else if (health == NODE_DISK_FULL)
 		is_true = v->full;
 	else if (health == NODE_DISK_HANGS)
 		is_true = v->hung_until > s->now_us || v->disk_dead;
+	else if (health == NODE_DAMAGED)
+		is_true = v->spoiled;
+	else if (health != NODE_DOWN)
+		is_true = EXCUSED(HEALTH_IS_NOT_PREDICTED);
 	FOR_EACH_NODE (s, other)
 		if (health == NODE_DOWN && survey_answer_of(answers, other->id) != NULL)
 			is_true &=

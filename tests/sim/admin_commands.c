@@ -201,7 +201,8 @@ bool admin_recover(struct sim_node *v, unsigned kept)
 
 	/* Wait until the others have noticed the nodes that were just stopped. */
 	admin_wait(s, ADMIN_SETTLE_US);
-	if (v->full || !raft_conf_is_member(&members, v->id) || is_recovery_refused(v))
+	if ((v->full && EXCUSED(RECOVERY_NEEDS_SOUND_DISK)) ||
+	    !raft_conf_is_member(&members, v->id) || is_recovery_refused(v))
 		return false;
 	if (node_is_witness(v) || v->spoiled || v->broken ||
 	    (s->disaster == NULL && (v->lost || admin_find_leader(s) != NULL)))

@@ -39,7 +39,7 @@ static void rewrite_standby(void *node)
 	struct sim_node *v = node;
 	struct sim *s = v->sim;
 
-	if (!v->up || v->dying || v->full)
+	if (!v->up || ((v->dying || v->full) && EXCUSED(RECOVERY_NEEDS_SOUND_DISK)))
 		return;
 	node_crash(v, END_KILL);
 	s->totals.takeovers += recoveries_rewrite(v, &s->admin->recovered, s->admin->takeover_step);

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include "certs.h"
 #include "disaster.h"
+#include "mount_limits.h"
 #include "watch.h"
 
 #define SHARED_FILES 8u
@@ -48,6 +49,8 @@ static void on_written(void *writer, const struct fs_result *res)
 	struct sim *s = w->host->sim;
 
 	host_after(w->host, rng_below(&s->rng, s->disaster->think_us), begin_write, w);
+	if (!(res->err == -ENOENT && EXCUSED(SHARED_FILE_MAY_BE_MISSING)))
+		mount_check_result(w->host, res->err);
 	if (res->err != 0)
 		return;
 	sim_trace(s, "%s: write-%u to %s is entry %llu", w->host->name, w->number,
@@ -125,6 +128,19 @@ static bool has_a_server(const struct sim_host *h)
 	return false;
 }
 
+static bool knows_a_server_address(const struct sim_host *h)
+{
+	struct client_info info;
+
+	client_get_info(h->client, &info);
+	FOR_EACH_NODE (h->sim, v)
+		for (size_t i = 0; i < info.n_nodes; i++)
+			if (info.nodes[i].port == v->port && !node_is_witness(v) &&
+			    (h->files == NULL || links_can_visit(h->files, v)))
+				return true;
+	return false;
+}
+
 void disaster_await_writers(struct sim *s)
 {
 	const uint64_t since_us = s->now_us;
@@ -135,7 +151,8 @@ void disaster_await_writers(struct sim *s)
 		nodes[v->at] = host_node(s, v->at);
 	for (struct disaster_writer *w = s->disaster->writers;
 	     w < s->disaster->writers + DISASTER_SITES; w++) {
-		if (s->totals.moves > 0 && EXCUSED(WRITERS_GET_NEW_ADDRESSES))
+		if (s->totals.moves > 0 && !knows_a_server_address(w->host) &&
+		    EXCUSED(WRITERS_GET_NEW_ADDRESSES))
 			client_list_nodes(w->host->client, nodes, s->plan.nodes);
 		if (!has_a_server(w->host) && EXCUSED(CLIENT_JOINS_AGAIN_AFTER_SPLIT)) {
 			host_switch_off(w->host);
