@@ -130,7 +130,7 @@ void fork_memory_started(struct sim_node *v)
 	if (v->sim->present != NULL)
 		v->sim->present->rollbacks->nodes[v->at].replayed_memory = m;
 	/* A new or damaged disk has no saved terms, and `raftctl recover` deletes them. */
-	if (m->incarnation != v->incarnation || v->rotten ||
+	if (m->incarnation != v->incarnation || (v->rotten && EXCUSED(DAMAGED_STORE_FORGETS)) ||
 	    raft_has_recovery_between(m->state.pos.term, store_applied(v->store).term))
 		m->applied.n = m->saved.n = 0;
 	m->incarnation = v->incarnation;
@@ -192,7 +192,8 @@ enum recall fork_memory_recall(const struct sim_node *v, struct raft_pos pos, ui
 	const raft_term logged = raft_term_at(v->raft, pos.index);
 	const enum recall by_term = recall_term(&m->known, m->applied.at[0].term, pos);
 
-	if (pos.index == 0 || pos.index > m->state.pos.index || v->spoiled)
+	if (pos.index == 0 || pos.index > m->state.pos.index ||
+	    (v->spoiled && EXCUSED(DAMAGED_STORE_FORGETS)))
 		return RECALL_NOTHING;
 	if (by_term == RECALL_OTHER || (logged != 0 && logged != pos.term))
 		return RECALL_OTHER;

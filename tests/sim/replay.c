@@ -24,7 +24,6 @@ static void take_snapshot(struct sim_node *old, bool with_memory, struct rng *r)
 		tcp_drop_clients(old);
 		links_drop_visits(old);
 	}
-	disk_empty(old);
 	memfs_heal(old->disk);
 	while (old->n_held > 0)
 		sim_event_free(old->held[--old->n_held]);

@@ -44,8 +44,10 @@ void rollbacks_free(struct sim *s)
 
 bool rollbacks_pauses_faults(const struct sim *s)
 {
-	return s->rollbacks != NULL && (s->rollbacks->leader != NULL || s->rollbacks->is_saving) &&
-	       EXCUSED(ROLLBACK_NEEDS_LEADER);
+	return s->rollbacks != NULL &&
+	       (s->rollbacks->leader != NULL
+	                ? EXCUSED(ROLLBACK_NEEDS_LEADER)
+	                : s->rollbacks->is_saving && EXCUSED(CRASH_FORGETS_ROLLBACK));
 }
 
 bool rollbacks_have_lost_entries(const struct sim *s)

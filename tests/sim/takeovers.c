@@ -162,9 +162,13 @@ bool takeovers_decide(struct sim_sites *all)
 	chosen = standbys_plan_takeover(all->survey, &ask, &why);
 	if (chosen == NULL || refusal_of_recovery(all->survey, chosen->at.id, &why) != 0) {
 		sim_trace(s, "sites: no takeover, because %s", why.msg);
+		if (!EXCUSED(TAKEOVER_MAY_BE_REFUSED))
+			sim_fail(s, "the takeover is refused: %s", why.msg);
 		return false;
 	}
 	age = standbys_age_of(all->survey, chosen->at.id);
+	if (!age.is_known && !EXCUSED(AGE_MAY_BE_UNKNOWN))
+		sim_fail(s, "the standby %llu takes over with an unknown age", ull(chosen->at.id));
 	t->safe_us[chosen->at.id - 1] =
 	        age.is_known && !(age.is_estimate && EXCUSED(AGE_NEEDS_RIGHT_CLOCK))
 	                ? watch_ages_promise_us(s, t->asked_us, age.ms)

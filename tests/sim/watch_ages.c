@@ -65,8 +65,14 @@ void watch_ages_turn(struct sim_node *v)
 	st = (struct wire_status){0};
 	replica_get_status(v->replica, &st);
 	own = survey_member_of(&st, v->id);
-	if (!wire_member_is_standby(own) || own->is_lag_unknown)
+	if (!wire_member_is_standby(own))
 		return;
+	if (own->is_lag_unknown) {
+		if (!((st.is_damaged || st.is_diverged || v->last_current.boot_id != v->boot_id) &&
+		      EXCUSED(AGE_MAY_BE_UNKNOWN)))
+			sim_fail(s, "the standby %u does not know its age", v->at + 1);
+		return;
+	}
 	if (own->is_lag_estimate && v->last_current.boot_id == v->boot_id)
 		sim_fail(s, "the standby %u only estimates its age, although it was not rebooted",
 		         v->at + 1);

@@ -363,7 +363,10 @@ static void check_split(struct sim *s)
  * takes too long. */
 static bool await_reports(struct sim *s)
 {
-	const uint64_t quiet_us = max_u64(s->rollbacks->quiet_since_us, s->last_hang_ends_us);
+	const uint64_t quiet_us = s->last_hang_ends_us > s->rollbacks->quiet_since_us &&
+	                                          EXCUSED(DELAYS_OUTLAST_FAULTS)
+	                                  ? s->last_hang_ends_us
+	                                  : s->rollbacks->quiet_since_us;
 	bool have_all_reported = true;
 
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
@@ -506,6 +509,5 @@ void watch_forks_end(struct sim *s)
 	for (const struct sim_node *v = s->nodes; v != NULL; v = next_server(v))
 		if (find_record(v)->state != find_record(s->nodes)->state)
 			sim_fail(s, "nodes 1 and %u end with different states", v->at + 1);
-	if (s->plan.forge == 0) /* a forged state was never committed */
-		check_losses(s);
+	check_losses(s);
 }

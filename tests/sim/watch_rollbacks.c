@@ -11,7 +11,7 @@ static bool has_gone_back(const struct sim_node *v)
 
 static void check_alarms(const struct sim_node *v, bool differs, bool is_rolled_back)
 {
-	if (v->sim->is_forked)
+	if ((differs || is_rolled_back) && v->sim->is_forked && EXCUSED(ANY_ALERT_AFTER_FORK))
 		return;
 	if (differs)
 		sim_fail(v->sim, "node %u reports a difference, but the history has not forked",
