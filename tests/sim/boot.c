@@ -127,7 +127,7 @@ static struct replica_opts make_options(const struct sim_node *v)
 	        .keep_bytes = 32u << 20,
 	        .memory_bytes = rng_permille(r, 300) ? rng_between(r, 8192, 65536) : 8u << 20,
 	        .keep_entries = p->keep_entries,
-	        .check_interval_ms = p->weights[FAULT_SPOIL] != 0 ? rng_between(r, 20, 1000)
+	        .check_interval_ms = p->weights[FAULT_SPOIL] != 0 && p->untuned == 0 ? rng_between(r, 20, 1000)
 	                             : p->admin != 0              ? 1500
 	                                                          : 5000,
 	        .check_step_bytes = p->check_step_bytes,
@@ -303,7 +303,7 @@ void node_crash(struct sim_node *v, enum node_end end)
 	 * just before the crash. */
 	for (unsigned i = 0; i < NODE_JOBS_MAX; i++)
 		if (!v->failed && v->jobs[i].job != NULL && !v->jobs[i].worked &&
-		    !replica_is_mid_entry(v->replica) && rng_permille(&v->sim->rng, 500))
+		    !(replica_is_mid_entry(v->replica) && EXCUSED(NO_JOB_WITHIN_ENTRY)) && rng_permille(&v->sim->rng, 500))
 			node_work(v, &v->jobs[i]);
 	for (unsigned i = 0; i < SIM_NODES_MAX; i++)
 		v->met[i] = incarnations_of(v->replica->incarnations, i + 1);

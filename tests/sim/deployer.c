@@ -8,6 +8,7 @@
 #include "../../src/base/mem.h"
 #include "../../src/model/deploy.h"
 #include "jobs.h"
+#include "mount_limits.h"
 #include "node.h"
 #include "tree_copy.h"
 #include "watch_past.h"
@@ -24,6 +25,7 @@ struct sim_deployer {
 	/* The number of the running deployment, and the hash of the tree that it expects to replace. */
 	uint64_t number, fingerprint;
 	struct buf steps;
+	const char *path;     /* of the file that the reader wants */
 	struct fs_str unread; /* the part of its path that the reader has not looked up yet */
 	bool has_file;        /* the reader has looked up its whole path, and now reads the file */
 	/* The number of the newest deployment from which the reader has read a file. */
@@ -82,6 +84,9 @@ static void on_deployed(void *deployer, const struct fs_result *res)
 
 	if (res->err == -EINVAL)
 		sim_fail(d->sim, "a valid deployment is refused");
+	if (!((res->err == -ESTALE || res->err == -ENOENT || res->err == RFS_EPRECONDITION) &&
+	      EXCUSED(CONFLICTS_ARE_NOT_PREDICTED)))
+		mount_check_result(d->writer, res->err);
 	if (res->err == 0 || (res->err == -EDQUOT && EXCUSED(QUOTA_OUTLASTS_FAULTS)))
 		load_note_success(d->writer->load);
 	d->sim->totals.deployments += res->err == 0;
@@ -162,12 +167,23 @@ static void stage_files(void *deployer)
 
 static void read_any_file(void *deployer);
 
+/* The directories d0 and d1 alternate, and a deployment can replace a file between its lookup and its read. The other
+ * names exist from the first deployment on. */
+static bool is_absence_expected(const struct sim_deployer *d, int code)
+{
+	return (code == -ENOENT || code == -ESTALE) &&
+	       (d->seen == 0 || d->has_file || strncmp(d->path, "+app/d", strlen("+app/d")) == 0) &&
+	       EXCUSED(CONFLICTS_ARE_NOT_PREDICTED);
+}
+
 static void on_read(void *deployer, const struct fs_result *res)
 {
 	struct sim_deployer *d = deployer;
 	struct fs_op op = {FS_OP_LOOKUP, .entry.parent = res->attr.ino};
 	struct fs_result cached;
 
+	if (!is_absence_expected(d, res->err))
+		mount_check_result(d->reader, res->err);
 	if (res->err == 0 && d->has_file) {
 		if (get_le64(res->data) < d->seen)
 			sim_fail(d->sim,
@@ -196,7 +212,8 @@ static void read_any_file(void *deployer)
 	struct sim_deployer *d = deployer;
 	const uint64_t choice = rng_next(&d->sim->rng);
 
-	d->unread = fs_str_of(path_of(choice % N_FILES, choice / N_FILES));
+	d->path = path_of(choice % N_FILES, choice / N_FILES);
+	d->unread = fs_str_of(d->path);
 	d->has_file = false;
 	on_read(d, &(struct fs_result){.attr.ino = FS_ROOT_INO});
 	if (sim_chance(d->sim, d->sim->plan.mount_fault / 8))

@@ -37,7 +37,7 @@ static void check_holder(void *ctx)
 
 	if (!may_run(h))
 		return;
-	load_note_success(h->host->load);
+	load_note_host_success(h->host);
 	rfs_check(store_read(s->newest, &op, &res, NULL) == 0);
 	if (res.err == 0 && res.value == h->holder.token)
 		return;
@@ -67,7 +67,7 @@ static void continue_round(void *ctx)
 	struct sim *s = h->host->sim;
 
 	holder_work(&h->holder);
-	if (!may_run(h) || sim_chance(s, 30))
+	if (!may_run(h) || (s->calm && !load_awaits_host(h->host)) || sim_chance(s, 30))
 		holder_release(&h->holder);
 	if (h->holder.state == HOLDER_ENDED || sim_chance(s, 5)) {
 		holder_end(&h->holder);
@@ -119,6 +119,7 @@ static void start_holders(struct sim_load *load)
 		struct sim_holder *h = &s->holders[i];
 
 		h->host = load_add_host(load, "holder", i, mount_draw_clock_rate(s));
+		load_await_host(h->host);
 		h->host->after_event = check_holder;
 		h->host->ctx = h;
 		host_boot(h->host, &opts);

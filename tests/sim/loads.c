@@ -75,6 +75,30 @@ void load_note_success(struct sim_load *load)
 		s->met[i] |= s->struck[i] & bit;
 }
 
+void load_await_host(const struct sim_host *h)
+{
+	rfs_check(h->load->n_awaited < LOAD_AWAITED_MAX);
+	h->load->awaited[h->load->n_awaited++] = h;
+}
+
+void load_note_host_success(const struct sim_host *h)
+{
+	struct sim_load *load = h->load;
+
+	load_note_success(load);
+	for (unsigned i = 0; h->sim->calm && i < load->n_awaited; i++)
+		if (load->awaited[i] == h)
+			load->awaited[i] = load->awaited[--load->n_awaited];
+}
+
+bool load_awaits_host(const struct sim_host *h)
+{
+	for (unsigned i = 0; i < h->load->n_awaited; i++)
+		if (h->load->awaited[i] == h)
+			return true;
+	return false;
+}
+
 struct fs_str load_path(struct sim_load *load, const char *path)
 {
 	const int slashes = path[0] == '/';
@@ -199,6 +223,8 @@ const char *load_find_work(const struct sim_load *load)
 {
 	if (load->state == LOAD_WAITS)
 		return "it cannot start";
+	if (load->n_awaited > 0)
+		return "one of its hosts has had no success";
 	if (load->kind->find_work != NULL)
 		return load->kind->find_work(load->sim);
 	return load->has_recovered ? NULL : "it has had no success";

@@ -28,6 +28,8 @@
  * before all of its own. */
 #define LOAD_MARK '+'
 
+#define LOAD_AWAITED_MAX 16
+
 enum sim_load_id {
 	LOAD_USERS,
 	LOAD_EDITORS,
@@ -84,6 +86,9 @@ struct sim_load {
 	const char *dir;    /* "": the root */
 	uint64_t ino;       /* of `dir`, with `needs_inode` */
 	bool has_recovered; /* it has had a success after the last fault */
+	/* The hosts that still need a success of their own after the last fault. */
+	const struct sim_host *awaited[LOAD_AWAITED_MAX];
+	unsigned n_awaited;
 	struct load_path *paths;
 };
 
@@ -100,6 +105,10 @@ struct sim_host *load_add_host(struct sim_load *load, const char *kind, unsigned
                                uint64_t rate);
 /* Call this when the load has reached its goal once, for example a lock. */
 void load_note_success(struct sim_load *load);
+/* The load of `h` does not end until load_note_host_success(h) is called after the last fault. */
+void load_await_host(const struct sim_host *h);
+void load_note_host_success(const struct sim_host *h); /* includes load_note_success() */
+bool load_awaits_host(const struct sim_host *h);
 const char *load_find_work(const struct sim_load *load);
 /* Returns `path` below the load's directory, with a leading slash if `path` has one. It is valid for the whole run. */
 struct fs_str load_path(struct sim_load *load, const char *path);

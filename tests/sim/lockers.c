@@ -56,7 +56,8 @@ static void unlock_all(void *locker)
 static bool is_answer(const struct locker *l, int code)
 {
 	return code == -EAGAIN || code == -EDEADLK ||
-	       (code == -ENOLCK && l->space != 0 && l->is_broken);
+	       (code == -ENOLCK && l->space != 0 && l->is_broken &&
+	        EXCUSED(ANY_LOSS_EXPLAINS_LOCK_ERROR));
 }
 
 static void on_locked(void *locker, const struct fs_result *res)
@@ -65,7 +66,7 @@ static void on_locked(void *locker, const struct fs_result *res)
 	const bool wants_more = res->err == 0 && rng_permille(&l->host->sim->rng, 300);
 
 	if (res->err == 0)
-		load_note_success(l->host->load);
+		load_note_host_success(l->host);
 	else if (!is_answer(l, res->err))
 		mount_check_result(l->host, res->err);
 	pause_before(l, wants_more ? ask_for_lock : unlock_all);
@@ -116,6 +117,7 @@ static void start_lockers(struct sim_load *load)
 		struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms};
 
 		s->lockers->hosts[i] = load_add_host(load, "locker", i, mount_draw_clock_rate(s));
+		load_await_host(s->lockers->hosts[i]);
 		host_boot(s->lockers->hosts[i], &opts);
 	}
 	for (unsigned i = 0; i < N_PROCESSES; i++) {

@@ -74,7 +74,7 @@ static void on_mapped(void *mapper, const struct fs_result *res)
 	check_lock_result(m, res->err);
 	m->session = res->err == 0 ? client_session(m->host->client) : 0;
 	if (res->err == 0)
-		load_note_success(m->host->load);
+		load_note_host_success(m->host);
 	for (const struct sim_mapper *other = s->mappers; other < s->mappers + N_MAPPERS; other++)
 		if (other != m && holds_lock(s, other->session) && holds_lock(s, m->session))
 			sim_fail(s, "%s and %s have both mapped and locked a file", m->host->name,
@@ -140,6 +140,7 @@ static void start_mappers(struct sim_load *load)
 		struct sim_mapper *m = &s->mappers[i];
 
 		m->host = load_add_host(load, "mapper", i, mount_draw_clock_rate(s));
+		load_await_host(m->host);
 		host_boot(m->host, &(struct client_opts){.session_timeout_ms =
 		                                                 (uint32_t)s->plan.session_ms});
 		host_after(m->host, 1000, begin_round, m);

@@ -69,6 +69,7 @@ static void start_mounts(struct sim_load *load)
 		struct sim_mount *m = &s->mounts[i];
 
 		m->host = load_add_host(load, "mount", i, mount_draw_clock_rate(s));
+		load_await_host(m->host);
 		if (i == 0)
 			sites_place_host(m->host);
 		m->host->after_event = watch_cache;
@@ -97,8 +98,10 @@ static void on_result(void *ctx, const struct fs_result *res)
 	else if (r->op.kind == FS_OP_MKNOD) /* its result is cached, too */
 		PICK(s, m->reads) = (struct fs_op){
 		        FS_OP_LOOKUP, .entry = {r->op.create.parent, r->op.create.name}};
-	if (res->err == 0)
+	if (res->err == 0 && r == &m->read)
 		load_note_success(m->host->load);
+	else if (res->err == 0)
+		load_note_host_success(m->host);
 	else if (r != &m->read && !EXCUSED(RANDOM_CHANGES_MAY_FAIL))
 		mount_check_result(m->host, res->err);
 	if (r->op.kind == FS_OP_LOCK)

@@ -198,7 +198,8 @@ static void move_some(struct sim *s)
 		moves_update_file(v);
 	}
 	for (struct sim_host *h = s->hosts; h != NULL; h = h->next)
-		host_after(h, 1, list_nodes, h);
+		if (EXCUSED(CLIENTS_ARE_TOLD_OF_MOVES))
+			host_after(h, 1, list_nodes, h);
 }
 
 static bool has_left(const struct cert_host *h)

@@ -26,7 +26,7 @@ static int write_unless_full(struct store_engine *e, const struct engine_layers 
 	        (const void *)((const char *)e->vt - offsetof(struct sim_place, vt));
 
 	if (p->full)
-		return rfs_err_set(err, -ENOSPC, "the disk is full");
+		return rfs_err_set(err, EXCUSED(STORE_GETS_NO_EIO) ? -ENOSPC : -EIO, "the disk is full");
 	return p->real->write(e, layers, err);
 }
 
@@ -225,6 +225,8 @@ int place_import(struct sim_place *p, const struct store_opts *given, struct sto
 {
 	struct store_opts opts = *given;
 
+	if (p->full)
+		return rfs_err_set(err, -ENOSPC, "the disk is full");
 	drop_import(p);
 	opts.engine = p->import = engine_mem_open();
 	return store_import_begin(im, "", &opts, err);

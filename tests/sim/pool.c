@@ -60,7 +60,7 @@ void pool_check_turn(struct sim_node *v)
 
 	v->freeing.turn_us = s->now_us;
 	if (s->plan.pool == 0 ||
-	    s->plan.shrinks + s->plan.full_witness != 0) /* these keep space short */
+	    (s->plan.shrinks + s->plan.full_witness != 0 && EXCUSED(SPACE_STAYS_SHORT)))
 		return;
 	if (v->full) {
 		v->freeing.full_us = v->freeing.room_us == 0 ? v->freeing.full_us + us : 0;

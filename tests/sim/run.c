@@ -147,7 +147,8 @@ static const char *find_work(const struct sim_node *v, const struct sim_node *fi
 
 static bool is_split(const struct sim *s)
 {
-	return s->is_forked && s->rollbacks->is_split && EXCUSED(FORK_WITHOUT_MAJORITY);
+	return s->is_forked && s->rollbacks != NULL && s->rollbacks->is_split &&
+	       EXCUSED(FORK_WITHOUT_MAJORITY);
 }
 
 /* Why the cluster is not ready for the end of the run, or NULL if it is. `who` becomes the node that is not ready. */
@@ -160,7 +161,7 @@ static const char *find_any_work(struct sim *s, unsigned *who)
 		if (s->nodes[*who].up && replica_is_mid_entry(s->nodes[*who].replica))
 			return "is in the middle of an entry";
 	*who = 0;
-	if (s->is_forked && !s->rollbacks->is_judged)
+	if (s->is_forked && s->rollbacks != NULL && !s->rollbacks->is_judged)
 		return "is in a cluster that neither agrees nor reports its difference";
 	for (unsigned i = 0; work == NULL && i < s->plan.nodes; i++) {
 		if (certs_is_outside(&s->nodes[i]))
@@ -224,15 +225,34 @@ static void await_nodes(struct sim *s)
 	}
 }
 
+static void verify_running_stores(struct sim *s)
+{
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (v->up && !((v->spoiled || replica_is_mid_entry(v->replica)) &&
+		               EXCUSED(SCENARIO_ENDS_UNSETTLED)))
+			watch_verify_store(v);
+}
+
+static void check_after_advice(struct sim *s)
+{
+	verify_running_stores(s);
+	if (EXCUSED(SCENARIO_ENDS_UNSETTLED))
+		return;
+	await_nodes(s);
+	watch_end(s);
+}
+
 static void run(struct sim *s)
 {
 	begin(s);
 	if (s->plan.transfers != 0) {
 		transfers_run(s);
+		verify_running_stores(s);
 		return;
 	}
 	if (s->plan.disaster != 0) {
 		disaster_run(s);
+		check_after_advice(s);
 		return;
 	}
 	sim_run_until(s, s->ends_us);
@@ -241,6 +261,7 @@ static void run(struct sim *s)
 	if (s->plan.admin != 0) {
 		history_judge(s);
 		admin_run(s);
+		check_after_advice(s);
 		return;
 	}
 	s->calm = true;

@@ -234,7 +234,7 @@ static void check_sessions(struct sim *s, const struct store_cmd *cmd, const str
 		return;
 	for (const struct sim_host *h = s->hosts; h != NULL; h = h->next)
 		if (h->client != NULL && client_session(h->client) == cmd->op->session &&
-		    h->load != &s->loads[LOAD_HOLDERS])
+		    !(h->load == &s->loads[LOAD_HOLDERS] && EXCUSED(SLOW_ENTRIES_RUN_ALONE)))
 			sim_fail(s, "a slow entry has ended the session of %s", h->name);
 }
 

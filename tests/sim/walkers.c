@@ -115,7 +115,7 @@ static void handle_reply(void *ctx)
 		move_name(d, t);
 	dcache_check(d);
 	if (t->err == 0)
-		load_note_success(t->walker->host->load);
+		load_note_host_success(t->walker->host);
 	else if (!((t->err == -ENOENT || t->err == -EEXIST || t->err == -ESTALE) &&
 	           EXCUSED(RANDOM_CHANGES_MAY_FAIL)))
 		mount_check_result(t->walker->host, t->err);
@@ -252,6 +252,7 @@ static void boot(struct sim_load *load, struct sim_walker *w, unsigned number)
 	struct client_opts opts = {.session_timeout_ms = 10000, .cache_bytes = 1u << 20};
 
 	w->host = load_add_host(load, "walker", number, mount_draw_clock_rate(s));
+	load_await_host(w->host);
 	w->threads_host = load_add_host(load, "threads", number, 1000);
 	host_boot(w->host, &opts);
 	dcache_init(&w->dcache, w->host, ticks_ms[rng_below(&s->rng, 3)]);

@@ -101,6 +101,7 @@ void watch_applied(struct sim_node *v);
 void watch_command(struct sim *s, raft_index index, const struct store_cmd *cmd,
                    const struct fs_result *r);
 void watch_end(struct sim *s);
+void watch_verify_store(const struct sim_node *v);
 
 /* ---- between them ---- */
 

@@ -11,6 +11,7 @@
 #include "../../src/base/mem.h"
 #include "../../src/store/footprint.h"
 #include "watch.h"
+#include "loads.h"
 #include "mount_limits.h"
 
 #define RECORD_BYTES_MIN 16u
@@ -587,7 +588,7 @@ static void end_write(struct script_watch *sw, const struct process *p)
 
 /* ---- entry points for all system calls ---- */
 
-static void check_result(const struct script_watch *sw, const struct process *p)
+static void check_result(struct script_watch *sw, const struct process *p)
 {
 	const bool is_lock = p->call.kind == SYSCALL_FLOCK || p->call.kind == SYSCALL_SETLK;
 	const bool waits = is_lock && p->call.waits;
@@ -601,16 +602,21 @@ static void check_result(const struct script_watch *sw, const struct process *p)
 	    EXCUSED(OWNED_FILE_VANISHES_TWICE))
 		return;
 	/* The file has vanished with the session of its previous owner. */
-	if (result == -ESTALE && p->call.kind == SYSCALL_SET_OWNER && sw->may_have_lost)
+	if (result == -ESTALE && p->call.kind == SYSCALL_SET_OWNER && sw->may_have_lost &&
+	    EXCUSED(ANY_LOSS_EXPLAINS_LOCK_ERROR))
 		return;
 	/* The lock was granted and broken while the mount had no connection. */
-	if (result == -ENOLCK && waits && p->call.kind == SYSCALL_SETLK && sw->may_have_lost)
+	if (result == -ENOLCK && waits && p->call.kind == SYSCALL_SETLK && sw->may_have_lost &&
+	    EXCUSED(ANY_LOSS_EXPLAINS_LOCK_ERROR))
 		return;
 	if (result == -EAGAIN && is_lock && !waits && EXCUSED(CONFLICTS_ARE_NOT_PREDICTED))
 		return;
 	if (result == -EDEADLK && waits && EXCUSED(DEADLOCKS_ARE_NOT_PREDICTED))
 		return;
 	mount_check_result(sw->host, result);
+	sw->has_failed |= result < 0;
+	if (p->call.kind == SYSCALL_CLOSE && !sw->has_failed)
+		load_note_host_success(sw->host);
 }
 
 void watch_syscall_begin(struct script_watch *sw, struct process *p)

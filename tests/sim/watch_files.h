@@ -28,6 +28,7 @@ struct script_watch {
 	} lock;
 	/* Since the script began, its file's locks were broken, or its mount has lost a session. */
 	bool may_have_lost;
+	bool has_failed; /* a call has met an outage, or lacked space */
 	struct {
 		size_t first_version; /* the file's newest version when the script began to read */
 		uint8_t bytes[2 * SYSCALL_BYTES_MAX];

@@ -139,16 +139,21 @@ void watch_started(struct sim_node *v)
 	watch_log_started(v, &st);
 }
 
-void watch_end(struct sim *s)
+void watch_verify_store(const struct sim_node *v)
 {
 	struct rfs_err err = {0};
 
+	if (store_verify(v->store, NULL, NULL, &err) != 0)
+		sim_fail(v->sim, "node %u: its store is damaged: %s", v->at + 1, err.msg);
+}
+
+void watch_end(struct sim *s)
+{
 	for (unsigned i = 0; i < s->plan.nodes; i++) {
 		if (certs_is_outside(&s->nodes[i]))
 			continue;
 		check_state(&s->nodes[i]);
-		if (store_verify(s->nodes[i].store, NULL, NULL, &err) != 0)
-			sim_fail(s, "node %u: its store is damaged: %s", i + 1, err.msg);
+		watch_verify_store(&s->nodes[i]);
 	}
 }
 

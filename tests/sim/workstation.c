@@ -14,6 +14,7 @@
 #define TERMINALS         3u /* how many scripts run at the same time on one simulated host */
 #define TICK_US           50000u
 #define MOUNT_CACHE_BYTES (1u << 20)
+#define TIMEOUT_MS_MAX    3000u
 #define SLEEP_US_MAX      20000u
 #define PAUSE_US_MAX      150000u /* the longest pause between two scripts */
 
@@ -71,7 +72,6 @@ static uint64_t on_script_sleeps(struct script_run *r)
 	struct sim *s = w->host->sim;
 	bool has_fault = sim_chance(s, 8 * s->plan.script_fault);
 
-	load_note_success(w->host->load);
 	return rng_below(&s->rng, has_fault ? disturb_script(w, r->script->file) : SLEEP_US_MAX);
 }
 
@@ -84,7 +84,7 @@ static void start_script(void *ctx)
 	struct sim *s = w->host->sim;
 
 	r->script = script_choose(&s->rng, s->workstations->scripts);
-	if (s->calm)
+	if (s->calm && !load_awaits_host(w->host))
 		return;
 	r->file_name =
 	        r->script->file == FILE_OWNED ? w->owned_name : script_file_name(r->script->file);
@@ -136,8 +136,9 @@ static void boot(struct workstation *w, uint64_t root)
 	opts.cache_bytes = rng_permille(&s->rng, 500) ? MOUNT_CACHE_BYTES : 0;
 	opts.prefetches = s->plan.prefetch != 0;
 	host_boot(w->host, &opts);
-	kernel_mount_dir(&w->kernel, w->host, root,
-	                 rng_between(&s->rng, 20, rng_permille(&s->rng, 500) ? 300 : 3000), NULL);
+	kernel_mount_dir(
+	        &w->kernel, w->host, root,
+	        rng_between(&s->rng, 20, rng_permille(&s->rng, 500) ? 300 : TIMEOUT_MS_MAX), NULL);
 	host_plan_handover(w->host, hand_over, w);
 	for (struct script_run *r = w->terminals; r < w->terminals + TERMINALS; r++) {
 		*r = (struct script_run){
@@ -209,6 +210,15 @@ static void shut_down_if_idle(struct sim *s)
 		power_off(&all->all[i]);
 }
 
+/* After the last fault, each host must run a script up to a close(2) without an error. */
+static void allow_last_script(struct workstation *w)
+{
+	propose_at_leaders(w->host->sim,
+	                   &(struct fs_op){FS_OP_QUOTA_SET, .quota = {FS_STR(SCRIPT_DIR), 0}});
+	if (EXCUSED(LAST_SCRIPT_GETS_TIME))
+		w->kernel.options.timeout_ms = TIMEOUT_MS_MAX;
+}
+
 static void tick(void *ctx)
 {
 	struct workstation *w = ctx;
@@ -216,7 +226,9 @@ static void tick(void *ctx)
 
 	if (w->host->client != NULL)
 		watch_files_check_reports(&w->kernel);
-	if (s->calm)
+	if (s->calm && load_awaits_host(w->host))
+		allow_last_script(w);
+	if (s->calm && w->host->load->n_awaited == 0)
 		shut_down_if_idle(s);
 	else if (w->host->client == NULL)
 		try_to_boot(w);
@@ -239,6 +251,7 @@ static void start_workstations(struct sim_load *load)
 		struct workstation *w = &s->workstations->all[i];
 
 		w->host = load_add_host(load, "workstation", i, mount_draw_clock_rate(s));
+		load_await_host(w->host);
 		s->workstations->work = "the workstations have not shut down";
 		host_after(w->host, TICK_US, tick, w);
 	}
