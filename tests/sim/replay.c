@@ -24,6 +24,8 @@ static void take_snapshot(struct sim_node *old, bool with_memory, struct rng *r)
 		tcp_drop_clients(old);
 		links_drop_visits(old);
 	}
+	if (old->full && EXCUSED(SNAPSHOT_OF_SAME_MACHINE))
+		disk_empty(old);
 	memfs_heal(old->disk);
 	while (old->n_held > 0)
 		sim_event_free(old->held[--old->n_held]);
