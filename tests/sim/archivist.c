@@ -3,6 +3,7 @@
 
 #include "editors.h"
 #include "jobs.h"
+#include "mount_limits.h"
 #include "watch_past.h"
 
 #define TIMEOUT_MS 3000u
@@ -49,6 +50,7 @@ static void on_result(void *host, const struct fs_result *res)
 {
 	struct sim_host *h = host;
 
+	mount_check_random_change(h, res->err);
 	if (res->err == 0)
 		load_note_success(h->load);
 	pause_archivist(h);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include "../../src/base/mem.h"
 #include "jobs.h"
+#include "mount_limits.h"
 #include "node.h"
 
 #define TIMEOUT_MS 3000u
@@ -17,8 +18,9 @@ static void on_result(void *ctx, const struct fs_result *res)
 
 	e->n_unanswered--;
 	e->host->sim->editors->n_changes += res->err == 0;
-	if (res->err == 0 || res->err == -EDQUOT)
-		load_note_success(e->host->load);
+	mount_check_random_change(e->host, res->err);
+	if (res->err == 0 || (res->err == -EDQUOT && EXCUSED(QUOTA_OUTLASTS_FAULTS)))
+		load_note_host_success(e->host);
 }
 
 static void submit_op(struct sim_editor *e, struct fs_op op)
@@ -74,6 +76,7 @@ static void start_editors(struct sim_load *load)
 	es->load = load;
 	for (unsigned i = 0; i < s->plan.editors; i++) {
 		es->all[i].host = boot_host(load, "editor", i);
+		load_await_host(es->all[i].host);
 		host_after(es->all[i].host, 1, edit, &es->all[i]);
 	}
 	if (s->plan.hog == 0)

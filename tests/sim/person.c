@@ -9,6 +9,7 @@
 #include "../../src/store/past.h"
 #include "editors.h"
 #include "jobs.h"
+#include "mount_limits.h"
 #include "watch_past.h"
 
 #define TIMEOUT_MS 3000u
@@ -28,6 +29,7 @@ static void on_result(void *sim, const struct fs_result *res)
 {
 	struct sim_editors *all = ((struct sim *)sim)->editors;
 
+	mount_check_result(all->person.host, res->err);
 	if (res->err == 0 && all->n_edits < PERSON_EDITS_MAX)
 		all->edits[all->n_edits++] = (struct person_edit){res->index, all->n_tries};
 	all->person.n_unanswered--;

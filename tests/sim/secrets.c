@@ -10,6 +10,7 @@
 #include "../../src/store/records/state.h"
 #include "../../src/store/scrub.h"
 #include "jobs.h"
+#include "mount_limits.h"
 #include "watch.h"
 #include "watch_past.h"
 
@@ -37,8 +38,6 @@ struct sim_secret {
 	uint64_t ino;
 	struct buf numbers;
 	struct past_cursor cursor;
-	/* A delayed write has created the secret again, so the disks are not checked. */
-	bool is_abandoned;
 	/* The index of the entry that erases the secret from the disks; 0: none yet. */
 	raft_index scrub_at;
 	bool is_checked[SIM_NODES_MAX];
@@ -185,8 +184,10 @@ static void on_result(void *sim, const struct fs_result *res)
 	struct reader r = reader_of(res->data, res->data_len);
 
 	host_after(k->host, s->calm ? 1 : rng_between(&s->rng, 1000, 100000), send_next_op, s);
-	if (res->err != 0 && !(k->step == SECRET_DELETE && res->err == -ENOENT))
+	if (res->err != 0 && !(k->step == SECRET_DELETE && res->err == -ENOENT)) {
+		mount_check_result(k->host, res->err);
 		return;
+	}
 	if (k->step == SECRET_WRITE) {
 		k->ino = res->attr.ino;
 		watch_past_allow_destroying(s, k->ino);
@@ -215,21 +216,6 @@ static void send_next_op(void *sim)
 
 /* ---- checking that no disk has the secret ---- */
 
-/* A delayed or duplicated write of the secret can reach the log after the deletion. The secret is then legitimately
- * back on the disks, so give up the check. */
-static void note_late_write(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
-{
-	struct sim_secret *k = s->secret;
-	const struct fs_op *op = cmd != NULL ? cmd->op : NULL;
-
-	(void)res;
-	if (op == NULL || k->step <= SECRET_DELETE)
-		return;
-	if ((op->kind == FS_OP_SETXATTR && op->ino == k->ino) ||
-	    (op->kind == FS_OP_PUT && fs_str_cmp(op->put.path, FS_STR(SECRET_NAME)) == 0))
-		k->is_abandoned = EXCUSED(SECRET_WRITTEN_LATE);
-}
-
 void secret_appended(struct sim_node *v, const struct raft_entry *e,
                      const struct watch_entry *known)
 {
@@ -252,7 +238,7 @@ void secret_check_node(struct sim_node *v)
 	struct sim *s = v->sim;
 	struct sim_secret *k = s->secret;
 
-	if (k == NULL || k->scrub_at == 0 || k->is_abandoned || k->is_checked[v->at] ||
+	if (k == NULL || k->scrub_at == 0 || k->is_checked[v->at] ||
 	    store_scrubbed(v->store) < k->scrub_at)
 		return;
 	k->is_checked[v->at] = true;
@@ -260,7 +246,7 @@ void secret_check_node(struct sim_node *v)
 	if (place_contains(v->place, MARKER))
 		sim_fail(s, "node %u: its store has the secret after the scrub", v->at + 1);
 	if (memfs_contains(v->disk, MARKER) &&
-	    !(has_secret_after_scrub_entry(v, k) && EXCUSED(SECRET_WRITTEN_LATE)))
+	    !(has_secret_after_scrub_entry(v, k) && EXCUSED(LATE_REQUEST_LOGS_SECRET)))
 		sim_fail(s, "node %u: its log has the secret after the scrub", v->at + 1);
 }
 
@@ -299,7 +285,6 @@ const struct load_kind secret_load = {
         .setting = PLAN_FIELD(secret_bytes),
         .version = FS_VERSION_0_2,
         .start = start_secret,
-        .check = note_late_write,
         .find_work = find_work,
         .free = free_secret,
 };

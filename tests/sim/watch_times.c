@@ -179,13 +179,35 @@ static bool has_attr_of_moment(const struct moment *m, const struct fs_attr *got
 	       EXCUSED(DIRECTORY_BETWEEN_POINTS);
 }
 
+static bool has_changed_directory(const struct moment *m, struct fs_str path)
+{
+	for (struct fs_str dir = {path.p, 0}; dir.len < path.len; dir.len++) {
+		const struct copied_file *first = tree_find_path(copy_at(m, m->before), dir),
+		                         *last = tree_find_path(copy_at(m, m->after), dir);
+
+		if ((dir.len == 0 || path.p[dir.len] == '/') && first != NULL && last != NULL &&
+		    first->attr.version != last->attr.version)
+			return true;
+	}
+	return false;
+}
+
+static bool may_be_unkept(const struct moment *m, struct fs_str path)
+{
+	if (!is_untouched_file(m, path))
+		return EXCUSED(MOMENT_IS_NOT_KEPT);
+	return has_changed_directory(m, path) && EXCUSED(BUSY_DIRECTORY_HIDES_FILE);
+}
+
 static void check_file(const struct moment *m, uint64_t at, const char *path)
 {
 	const struct fs_op op = {FS_OP_RESOLVE, .at = at, .path = fs_str_of(path)};
 	const struct copied_file *f = tree_find_path(copy_at(m, m->index), op.path);
 	const struct fs_result res = tree_read(m->w->sim, m->store, &op);
 
-	if (res.err == RFS_ENOTKEPT || (f != NULL && f->mode == PAST_OFF))
+	if (f != NULL && f->mode == PAST_OFF)
+		return;
+	if (res.err == RFS_ENOTKEPT && may_be_unkept(m, op.path))
 		return;
 	if (f == NULL ? res.err == 0 : res.err != 0 || !has_attr_of_moment(m, &res.attr, &f->attr))
 		sim_fail(m->w->sim,
