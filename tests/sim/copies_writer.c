@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include "copies.h"
 #include "jobs.h"
+#include "mount_limits.h"
 #include "tree_copy.h"
 
 #define TIMEOUT_MS   2000u
@@ -85,6 +86,7 @@ static void on_result(void *writer, const struct fs_result *res)
 	struct rng *r = &w->host->sim->rng;
 	const uint64_t us_max = rng_permille(r, 500) ? PAUSE_US_MAX : PAUSE_US_MAX / 4;
 
+	mount_check_random_change(w->host, res->err);
 	if (res->err == 0)
 		w->confirmed = res->index;
 	host_after(w->host, rng_below(r, us_max), send_change, w);
@@ -98,8 +100,6 @@ static void send_change(void *writer)
 	uint8_t data[8 * NUMBERS_MAX];
 	struct fs_op op;
 
-	if (s->calm)
-		return;
 	w->n_changes++;
 	for (uint32_t at = 0; at < len; at += 8)
 		put_le64(data + at, w->n_changes);

@@ -11,6 +11,7 @@
 #include "../../src/store/store.h"
 #include "../../src/sync/forget.h"
 #include "../../src/sync/turns.h"
+#include "mount_limits.h"
 #include "syncers_machine.h"
 
 #define TIMEOUT_MS 2000u
@@ -41,7 +42,8 @@ static void on_done(void *syncers, const struct fs_result *res)
 	struct sim_syncers *all = syncers;
 	struct sim *s = all->model.sim;
 
-	(void)res;
+	if (res != NULL)
+		mount_check_random_change(all->person, res->err);
 	host_after(all->person,
 	           rng_below(&s->rng, s->calm || sim_chance(s, 300) ? 40000 : all->pause_us), act,
 	           all);
@@ -400,6 +402,12 @@ static void act(void *syncers)
 
 /* ---- the load ---- */
 
+static uint64_t draw_clock_rate(struct sim *s)
+{
+	return rng_between(&s->rng, EXCUSED(HOST_CLOCKS_KEEP_PACE) ? 910 : 300,
+	                   EXCUSED(FAST_CLOCK_SHORTENS_TIMES) ? 1100 : 3000);
+}
+
 static void start_syncers(struct sim_load *load)
 {
 	struct sim *s = load->sim;
@@ -421,13 +429,13 @@ static void start_syncers(struct sim_load *load)
 	all->mishap_permille = (unsigned)rng_below(&s->rng, 500);
 	all->pause_us = rng_between(&s->rng, 200000, 1500000);
 	for (unsigned i = 0; i < all->n; i++) {
-		all->hosts[i] = (struct syncer){
-		        load_add_host(load, "syncer", i, rng_between(&s->rng, 910, 1100)),
-		        &all->model,
-		        i,
-		        i == SYNCERS_MAX - 1 ? 0 : all->model.turns,
-		        .crash_permille = crash_permille,
-		        .machine = i % 2 == 0 ? i + 1 : 0};
+		all->hosts[i] =
+		        (struct syncer){load_add_host(load, "syncer", i, draw_clock_rate(s)),
+		                        &all->model,
+		                        i,
+		                        i == SYNCERS_MAX - 1 ? 0 : all->model.turns,
+		                        .crash_permille = crash_permille,
+		                        .machine = i % 2 == 0 ? i + 1 : 0};
 		all->hosts[i].service = (struct sim_service){.host = all->hosts[i].host, .kind = i};
 		host_after(all->hosts[i].host, rng_below(&s->rng, i == 0 ? s->plan.run_us : 1000),
 		           syncer_boot, &all->hosts[i]);
