@@ -38,6 +38,7 @@ struct transfers {
 	uint64_t learned_us;
 	enum trouble trouble;
 	bool has_failover; /* a fault has begun that may take the leader or the connections away */
+	uint64_t failover_ends_us; /* 0 if that fault has hit only the line of a follower */
 	bool has_lost_leader_early;
 	struct call large, small;
 };
@@ -91,7 +92,9 @@ static void check_lock(const struct transfers *t)
 	if (t->holder.state != HOLDER_HOLDING ||
 	    host_now_us(t->locker) / 1000 < t->holder.deadlines.stop_ms)
 		return;
-	if (!((t->has_failover || is_paused) && EXCUSED(SILENT_LINK_STOPS_LOCK_RUN)) &&
+	if (!(t->sim->now_us < t->failover_ends_us || is_paused
+	              ? EXCUSED(SILENT_LINK_STOPS_LOCK_RUN)
+	              : t->has_failover && EXCUSED(POOR_LINK_STOPS_LOCK_RUN)) &&
 	    !has_early_election(t))
 		sim_fail(t->sim, "the lock is not renewed in time");
 }
@@ -165,11 +168,17 @@ static void cause_trouble(void *transfers)
 	const unsigned at = (unsigned)rng_below(r, s->plan.nodes + 1);
 
 	t->has_failover = true;
-	if (t->trouble == TROUBLE_FIREWALL)
+	t->failover_ends_us = s->now_us + FAULT_US;
+	if (t->trouble == TROUBLE_FIREWALL) {
 		line_drop_connections(s, at < s->plan.nodes ? at : t->mover->line);
-	else
-		line_spoil(s, choose_spare_node(s, true)->at,
-		           (enum wire_link_fault)rng_between(r, 1, WIRE_LINK_FAULTS - 1));
+	} else {
+		const uint64_t fault = rng_between(r, 1, WIRE_LINK_FAULTS - 1);
+		const struct sim_node *v = choose_spare_node(s, true);
+
+		if (!node_leads(v))
+			t->failover_ends_us = 0;
+		line_spoil(s, v->at, (enum wire_link_fault)fault);
+	}
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		if (node_leads(&s->nodes[i]) && s->lines->at[i].kbit_s != 0 &&
 		    s->lines->at[i].kbit_s < t->kbit_s && EXCUSED(TRANSFER_STAYS_ON_SLOW_LEADER))
@@ -221,7 +230,9 @@ static void on_chunk(void *transfers, const void *p, size_t n, const struct rfs_
 	struct transfers *t = transfers;
 
 	(void)n;
-	if (p != NULL || (err->code == -EAGAIN && (t->has_failover || has_early_election(t))))
+	if (p != NULL ||
+	    (err->code == -EAGAIN &&
+	     (t->has_failover ? EXCUSED(FAILOVER_DELAYS_TRANSFER) : has_early_election(t))))
 		return;
 	t->large.is_open = false;
 	t->large.err = err->code;
