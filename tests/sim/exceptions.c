@@ -5,16 +5,6 @@
 #include "excuses.h"
 #include "plan.h"
 
-extern struct excuse excuse_RIGHTS_NEED_CERTIFICATES;
-extern struct excuse excuse_FIRST_VERSION_LACKS_FEATURES;
-extern struct excuse excuse_TRANSFERS_RUN_ALONE;
-extern struct excuse excuse_DISASTERS_RUN_ALONE;
-extern struct excuse excuse_SLOW_ENTRIES_RUN_ALONE;
-extern struct excuse excuse_ADMIN_COUNTS_LOSSES;
-extern struct excuse excuse_ONE_KIND_OF_FORK;
-extern struct excuse excuse_CHECKS_COUNT_ALL_AS_VOTERS;
-extern struct excuse excuse_MOVED_CLONE_IS_A_MOVE;
-
 /* No run has a setting of `some` together with one of `others`. */
 static const struct exception {
 	const char *some, *others;

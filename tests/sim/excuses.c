@@ -4,19 +4,16 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NO_PROMISE(name, reason, quote, ...)  ROW(name, EXCUSE_NO_PROMISE, reason, __VA_ARGS__)
-#define MODEL_LIMIT(name, reason, ...)        ROW(name, EXCUSE_MODEL_LIMIT, reason, __VA_ARGS__)
-#define KNOWN_FAULT(name, reason, quote, ...) ROW(name, EXCUSE_KNOWN_FAULT, reason, __VA_ARGS__)
-
-#define ROW(name, ...) struct excuse excuse_##name = {#name, __VA_ARGS__, .is_lifted = false};
+#define EXCUSE_ROW(name, ...)                                                                      \
+	struct excuse excuse_##name = {#name, __VA_ARGS__, .is_lifted = false};
 #include "excuses.def"
-#undef ROW
 
 struct excuse *const excuses[] = {
-#define ROW(name, ...) &excuse_##name,
+#define EXCUSE_ROW(name, ...) &excuse_##name,
 #include "excuses.def"
 };
 const size_t n_excuses = sizeof(excuses) / sizeof(excuses[0]);
+_Static_assert(sizeof(excuses) / sizeof(excuses[0]) <= EXCUSES_MAX, "too many excuses");
 
 static bool prints_uses;
 

@@ -27,14 +27,13 @@ struct excuse {
 	uint64_t n_uses; /* in the present run */
 };
 
+#define EXCUSE_ROW(name, ...) extern struct excuse excuse_##name;
+#include "excuses.def"
+
 extern struct excuse *const excuses[];
 extern const size_t n_excuses;
 
-#define EXCUSED(name)                                                                              \
-	({                                                                                         \
-		extern struct excuse excuse_##name;                                                \
-		excuse_use(&excuse_##name);                                                        \
-	})
+#define EXCUSED(name) excuse_use(&excuse_##name)
 bool excuse_use(struct excuse *e); /* false if it is lifted */
 
 /* Mark the rows that `names` lists between commas; "all" and "known" name several. Returns false for a wrong name. */

@@ -588,7 +588,6 @@ const struct kept_plan kept_plans[] = {
          "node $a: begins epoch;"
          "{$a leads, $a outranks $b};"
          "host $b: joins at"},
-#include "kept/links.def"
 #include "kept/certs.def"
 #include "kept/history.def"
 #include "kept/disks.def"

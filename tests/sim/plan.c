@@ -74,6 +74,8 @@ static void tune_history(struct sim_plan *p)
 		p->keep_s = long_keep_s[p->keep_s % 3];
 	if (p->hog + p->pool + p->shrinks + p->full_witness != 0)
 		p->history_bytes = PAST_BYTES_MIN;
+	if (p->hog != 0)
+		p->name_hashes = 0;
 	if (p->hog > HOG_ANYTHING) /* or no place would get busy in so short a run */
 		p->burst = MAX(p->burst, 11);
 	if (p->burst > 10 && p->editors != 0) {
@@ -112,8 +114,6 @@ static void avoid_sizes(struct sim_plan *p)
 		p->keep_s = PAST_KEEP_S_DEFAULT;
 		p->modes = 0;
 	}
-	if (p->hog != 0 && p->name_hashes != 0 && EXCUSED(HOG_NEEDS_REAL_HASHES))
-		p->name_hashes = 0;
 }
 
 static void fit_plan(struct sim_plan *p)

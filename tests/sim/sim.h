@@ -215,7 +215,6 @@ struct sim {
 	struct sim_backup *backups; /* a list */
 	uint64_t last_hang_ends_us; /* a write that hangs when the faults are over may take until then */
 	uint64_t seems_full_until_us; /* see disk_may_seem_full() */
-	uint64_t differs_until_us;    /* a damaged store may count as a difference until then */
 	uint64_t clock_jumped_us; /* when a clock has last jumped, or a pause of a node has ended */
 	bool operated; /* the queue has a SIM_OPERATE event, which changes the members */
 	uint64_t n_faults, n_connections, next_value;
