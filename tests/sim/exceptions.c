@@ -24,7 +24,7 @@ static const struct exception {
          &excuse_ADMIN_COUNTS_LOSSES},
         {"rollback fork forge recover clone takeover", "rollback fork forge recover clone takeover",
          &excuse_ONE_KIND_OF_FORK},
-        {"standbys", "fork forge recover", &excuse_CHECKS_COUNT_ALL_AS_VOTERS},
+        {"standbys", "fork forge recover", &excuse_FORK_NEEDS_FIXED_MEMBERS},
         {"clone", "move_every_us", &excuse_MOVED_CLONE_IS_A_MOVE},
 };
 

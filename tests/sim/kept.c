@@ -115,7 +115,7 @@ const struct kept_plan kept_plans[] = {
          "point * of kind;"
          "points read"},
         /* A peer that cannot see a difference does not overwrite a diverged node. */
-        {"unseen_difference", 11,
+        {"unseen_difference", 23,
          "plain,forge=1,clients=1,founders=5,flush_entries=2,keep_entries=2,crash=4,"
          "partition=6,transfer=19,fault_every_us=300000",
          "{$a has diverged, $b leads, $a gets a comparison from $b, "
@@ -128,14 +128,14 @@ const struct kept_plan kept_plans[] = {
          "{not $a runs};"
          "{$a knows a difference from $b, not $b is connected to $a}"},
         /* A node that restarts below its difference notices that it is alone. */
-        {"restart_below_difference", 43,
+        {"restart_below_difference", 62,
          "plain,forge=1,clients=2,flush_entries=100,crash=4,fault_every_us=900000,"
          "run_us=8000000",
          "{$a knows a difference from $b};"
          "{not $a runs};"
          "{$a is below its difference from $b, $a has diverged}"},
         /* A node of the majority that restarts with an empty state does not stay diverged. */
-        {"restart_with_empty_state", 14,
+        {"restart_with_empty_state", 17,
          "plain,forge=1,clients=1,client_think_us=200000,flush_entries=1000,crash=8,"
          "fault_every_us=1000000,run_us=12000000",
          "{$a knows a difference from $b, $b has diverged};"
@@ -292,7 +292,7 @@ const struct kept_plan kept_plans[] = {
          "{$a reports heavy loss to $b, $b reports breaks to $a};"
          "poor links named"},
         /* A node drops a comparison, because its disk fails just after a Raft snapshot. */
-        {"comparison_meets_failing_disk", 424,
+        {"comparison_meets_failing_disk", 863,
          "plain,clients=2,client_think_us=200000,fork=1,nodes=7,change=2,eio=5,full=3,"
          "flush_entries=2,keep_entries=0,fault_every_us=100000,job_us=2000,chunk_bytes=4096,"
          "run_us=2500000",
@@ -428,7 +428,7 @@ const struct kept_plan kept_plans[] = {
          "admin_seed=851034628668782381",
          "{$a has stopped for $b};"
          "doctor on {$b is on a lost side, $b has the member $c, $c is empty}"},
-        {"winner_without_data", 721362845058,
+        {"winner_without_data", 721362845059,
          "loads=0,faults=0,untuned=0,disaster=1,founders=3,certs=0,witness=1,"
          "admin_seed=13267450310666876603",
          "{$a has stopped for $b};"
@@ -473,7 +473,7 @@ const struct kept_plan kept_plans[] = {
          "node $a: moves {$b outranks $a, $a distrusts $b, not $b is lost};"
          "{soon, $a runs, not $a has stopped}"},
         /* The old side revokes the new one, and then loses its quorum. */
-        {"old_side_cannot_record", 379,
+        {"old_side_cannot_record", 380,
          "loads=0,faults=0,untuned=0,disaster=1,founders=2,certs=1,witness=0,"
          "admin_seed=9449423139154022753",
          "{$a leads, $b outranks $a, $a distrusts $b};"
