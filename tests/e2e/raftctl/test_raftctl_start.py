@@ -1,4 +1,5 @@
-"""What keeps one run of raftctl short: few libraries and one TLS handshake. test_trip_budgets.py counts the round trips. No test measures time."""
+"""What keeps one run of raftctl short: few libraries and one TLS handshake. test_trip_budgets.py counts the round trips.
+No test measures time."""
 
 import os
 import re

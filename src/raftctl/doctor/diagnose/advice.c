@@ -484,9 +484,10 @@ void advise_rejoining_instead(struct diagnosis *d, const char *condition)
 {
 	report_task(d->report,
 	            "if %s, use 'raftctl rejoin' instead of the next steps. If the working side "
-	            "still has "
-	            "this node as a member, first run 'raftctl member remove %llu' there",
-	            condition, ull(d->facts->host.id));
+	            "still has this node as a member, first run '%s' there",
+	            condition,
+	            SHELL_LINE("raftctl", "member", "remove", shell_number(d->facts->host.id).text)
+	                    .text);
 }
 
 void advise_rejoining(struct diagnosis *d)
