@@ -1,7 +1,6 @@
 /* See archivist.h. */
 #include "archivist.h"
 
-#include <errno.h>
 #include "editors.h"
 #include "jobs.h"
 #include "mount_limits.h"
@@ -50,11 +49,8 @@ static void pause_archivist(struct sim_host *h)
 static void on_result(void *host, const struct fs_result *res)
 {
 	struct sim_host *h = host;
-	const bool may_be_old =
-	        h->sim->plan.upgrade_us != 0 && h->sim->plan.old_version < FS_VERSION_0_2;
 
-	if (!(res->err == -EOPNOTSUPP && may_be_old && EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
-		mount_check_random_change(h, res->err);
+	mount_check_random_change(h, res->err);
 	if (res->err == 0)
 		load_note_success(h->load);
 	pause_archivist(h);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include "client_errors.h"
 #include "loads.h"
+#include "node.h"
 
 uint64_t mount_draw_clock_rate(struct sim *s)
 {
@@ -56,6 +57,11 @@ static bool depends_on_tree(int code)
 
 void mount_check_random_change(const struct sim_host *h, int result)
 {
+	const bool may_be_old =
+	        h->sim->plan.upgrade_us != 0 || store_version(h->sim->newest) < FS_VERSION_MAX;
+
+	if (result == -EOPNOTSUPP && may_be_old && EXCUSED(LOADS_AWAIT_THEIR_VERSION))
+		return;
 	if (!(depends_on_tree(result) && EXCUSED(RANDOM_CHANGES_MAY_FAIL)))
 		mount_check_result(h, result);
 }

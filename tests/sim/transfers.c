@@ -179,10 +179,6 @@ static void cause_trouble(void *transfers)
 			t->failover_ends_us = 0;
 		line_spoil(s, v->at, (enum wire_link_fault)fault);
 	}
-	for (unsigned i = 0; i < s->plan.nodes; i++)
-		if (node_leads(&s->nodes[i]) && s->lines->at[i].kbit_s != 0 &&
-		    s->lines->at[i].kbit_s < t->kbit_s && EXCUSED(TRANSFER_STAYS_ON_SLOW_LEADER))
-			t->kbit_s = s->lines->at[i].kbit_s;
 }
 
 /* ---- the load ---- */
