@@ -69,7 +69,7 @@ void rollbacks_begin_fork(struct sim *s)
 		s->lacks_reference = true;
 	}
 	s->is_forked = true;
-	s->is_unwatched = s->n_splits == 0 && EXCUSED(FORK_ENDS_INVARIANTS);
+	s->is_unwatched |= s->n_splits == 0 && EXCUSED(FORK_ENDS_INVARIANTS);
 }
 
 /* Whether the rolled-back node `at` needs the roster of node `other` before it can accept the leader. If all copies of
