@@ -9,6 +9,7 @@
 #include "../../src/base/mem.h"
 #include "../../src/store/store.h"
 #include "script_run.h"
+#include "tree_copy.h"
 #include "mount_limits.h"
 
 #define TERMINALS         3u /* how many scripts run at the same time on one simulated host */
@@ -160,7 +161,12 @@ static void try_to_boot(struct workstation *w)
 		for (unsigned i = 0; w == s->workstations->all && i < SHARED_FILES; i++) {
 			const struct fs_op put = watch_files_creation((enum script_file)i, bytes);
 
-			propose_at_leaders(s, &put);
+			/* A small uncommitted_bytes admits only the first few proposals. */
+			if (!s->calm ||
+			    tree_read(s, s->newest,
+			              &(struct fs_op){FS_OP_RESOLVE, .path = put.put.path})
+			                    .err != 0)
+				propose_at_leaders(s, &put);
 		}
 	} else if (s->plan.first_version != 0 || store_version(s->newest) >= FS_VERSION_0_2 ||
 	           !EXCUSED(FIRST_PROTOCOL_TRUNCATES_LATE)) {
