@@ -310,11 +310,18 @@ static void send_first_requests(struct route *rt)
 	if (l == NULL || !l->asked_with_hello || !l->named_cluster || rt->chosen->link != NULL)
 		return;
 	rt->first_link = l;
+	/* A short program ends with its first answer, so a new roster must arrive before that. */
+	if (rt->core->shell.describe_roster != NULL) {
+		const struct wire_renewal ask = rt->core->shell.describe_roster(rt->core->shell.ctx);
+
+		rt->core->shell.send_with_hello(l->conn, FRAME_RENEWAL, &ask);
+	}
 	DL_FOREACH (rt->requests->lists[REQ_OUTBOX], r) {
 		if (rt->n_first == ROUTE_FIRST_MAX || !may_go_with_hello(r))
 			break;
 		rt->first_ids[rt->n_first++] = r->id;
-		rt->core->shell.send_with_hello(l->conn, &(struct wire_request){.id = r->id, .op = *r->op});
+		rt->core->shell.send_with_hello(l->conn, FRAME_REQUEST,
+		                                &(struct wire_request){.id = r->id, .op = *r->op});
 	}
 }
 

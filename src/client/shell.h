@@ -55,9 +55,10 @@ struct client_shell {
 	/* Send a message, at the latest when the next client_turn() ends. Messages arrive until the connection
 	 * ends, in the order that src/wire/link/backlog.h describes. */
 	void (*send)(struct client_conn *conn, enum frame_type type, const void *message);
-	/* Send a request as early as the connection allows, before client_connected(). Only called with
+	/* Send a message as early as the connection allows, before client_connected(). Only called with
 	 * client_opts.asks_with_hello, in the same client_turn() as dial(). */
-	void (*send_with_hello)(struct client_conn *conn, const struct wire_request *request);
+	void (*send_with_hello)(struct client_conn *conn, enum frame_type type,
+	                        const void *message);
 	size_t (*unsent_bytes)(const struct client_conn *conn);
 	/* How long the connection has waited for the lookup of its host name. */
 	uint64_t (*lookup_ms)(const struct client_conn *conn);

@@ -99,7 +99,7 @@ void host_lose_replies(struct sim_host *h, uint64_t us);
 
 struct client_conn *tcp_dial(void *host, const struct client_dial *to);
 void tcp_send(struct client_conn *c, enum frame_type type, const void *message);
-void tcp_send_with_hello(struct client_conn *c, const struct wire_request *q);
+void tcp_send_with_hello(struct client_conn *c, enum frame_type type, const void *message);
 /* Send a message on a random connection of the host, and bypass its client. With `to_leader`, the
  * connection must lead to a node that believes that it is the leader. Does nothing if there is no such
  * connection. */

@@ -286,11 +286,13 @@ void tcp_send(struct client_conn *c, enum frame_type type, const void *message)
 	put_frame(c, TO_NODE, type, message);
 }
 
-void tcp_send_with_hello(struct client_conn *c, const struct wire_request *q)
+void tcp_send_with_hello(struct client_conn *c, enum frame_type type, const void *message)
 {
-	programs_check_sent(c->host, q);
-	watch_rights_sent(c->host, q);
-	wire_put(&c->with_hello, FRAME_REQUEST, q);
+	if (type == FRAME_REQUEST) {
+		programs_check_sent(c->host, message);
+		watch_rights_sent(c->host, message);
+	}
+	wire_put(&c->with_hello, type, message);
 }
 
 void tcp_forge(struct sim_host *h, bool to_leader, enum frame_type type, const void *message)

@@ -280,9 +280,9 @@ static void send_message(struct client_conn *conn, enum frame_type type, const v
 		net_conn_flush(conn->net);
 }
 
-static void send_with_hello(struct client_conn *conn, const struct wire_request *request)
+static void send_with_hello(struct client_conn *conn, enum frame_type type, const void *message)
 {
-	wire_put(&conn->identity.first_frames, FRAME_REQUEST, request);
+	wire_put(&conn->identity.first_frames, type, message);
 }
 
 static size_t count_unsent_bytes(const struct client_conn *conn)

@@ -8,6 +8,7 @@ import stat
 from certificates import etcd_health, listed
 from harness import Cluster, check, equal, free_ports, limit, program, run, text_of, wait_for
 from managed import ManagedCluster
+from poor_links import PoorLink
 
 NOBODY = 65534
 AS_NOBODY = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"]
@@ -191,6 +192,21 @@ def test_services_keep_working_while_the_authority_and_all_nodes_change(env):
             check(etcd_health(directory, port), "the API refuses renewed files")
         wait_for(lambda: not listed(b)["pg"]["old_authority"], 10, "the cluster to record the renewal", 0.1)
         cluster.host("web").join(b.invite(), "--mount-only")  # finds the authority's key in the chain
+
+
+@limit(60)
+def test_one_read_over_a_distant_link_updates_the_roster(env):
+    with ManagedCluster(env.dir, ["a", "b", "far"], quick_end=True) as cluster:
+        a, pg = cluster.host("a").init(), env.dir / "pg"
+        a.ctl("set", "color", "blue")
+        a.ctl("cert", "create", "pg", "--role", "admin", "--out", pg)
+        cluster.host("b").join(a.invite())
+        before = (pg / "roster").read_bytes()
+        with PoorLink(cluster.network, "far") as link:
+            link.set(delay_ms=100)
+            done = run([*cluster.host("far").inside, program("raftctl"), "--cluster", pg, "get", "color"], env.dir, 40)
+        equal(done.returncode, 0, text_of(done))
+        check((pg / "roster").read_bytes() != before, "the service has not learned of the new node")
 
 
 @limit(60)
