@@ -4,7 +4,7 @@
  *	if (is_wrong && !(has_cause && EXCUSED(NAME)))
  *		sim_fail(...);
  *
- * So the summary can count its uses, and `simulator --lift NAME` shows what it hides. */
+ * The summary counts the uses of each excuse, and `simulator --lift NAME` runs without that excuse. */
 #ifndef RFS_SIM_EXCUSES_H
 #define RFS_SIM_EXCUSES_H
 
