@@ -27,13 +27,15 @@ struct excuse {
 	uint64_t n_uses; /* in the present run */
 };
 
-#define EXCUSE_ROW(name, ...) extern struct excuse excuse_##name;
-#include "excuses.def"
-
 extern struct excuse *const excuses[];
 extern const size_t n_excuses;
 
-#define EXCUSED(name) excuse_use(&excuse_##name)
+/* Declares the row here, so that a change of the table recompiles one file. The linker finds a wrong name. */
+#define EXCUSED(name)                                                                              \
+	__extension__({                                                                            \
+		extern struct excuse excuse_##name;                                                \
+		excuse_use(&excuse_##name);                                                        \
+	})
 bool excuse_use(struct excuse *e); /* false if it is lifted */
 
 /* Mark the rows that `names` lists between commas; "all" and "known" name several. Returns false for a wrong name. */
