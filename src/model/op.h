@@ -421,7 +421,8 @@ struct fs_modes {
 #define FS_VERSION_0_4     5u /* of raftfs 0.4.0 */
 #define FS_VERSION_1_0     6u /* of raftfs 1.0.0 */
 #define FS_VERSION_1_1     7u /* of raftfs 1.1.0 */
-#define FS_VERSION_MAX     FS_VERSION_1_1
+#define FS_VERSION_1_2     8u /* of raftfs 1.2.0 */
+#define FS_VERSION_MAX     FS_VERSION_1_2
 /* A protocol version that adds only the flag FS_F_TEST, which does nothing. Tests use them to move a
  * running cluster to a newer version (src/config/config.c). */
 #define FS_VERSION_TEST (FS_VERSION_MAX + 1u)
