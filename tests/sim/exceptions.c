@@ -5,6 +5,9 @@
 #include "excuses.h"
 #include "plan.h"
 
+#define EXCUSE_ROW(name, ...) extern struct excuse excuse_##name;
+#include "excuses.def"
+
 /* No run has a setting of `some` together with one of `others`. */
 static const struct exception {
 	const char *some, *others;
