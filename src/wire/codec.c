@@ -232,13 +232,14 @@ static const struct field admin[] = {
 	[11] = FIELD(uses), FIELD(ephemeral_s), FIELD(is_witness),
 	[14] = FIELD_ARRAY(members, n_members, number_fields), FIELD(is_forced), FIELD(term),
 	[17] = FIELD(epoch), FIELD(common), FIELD(newest.index), FIELD(newest.term),
+	[21] = FIELD(uses_nonce), FIELD(nonce.term), FIELD(nonce.count),
 };
 #undef STRUCT
 
 #define STRUCT wire_admin_reply
 static const struct field admin_reply[] = {
 	[1] = FIELD(id), FIELD(code), FIELD(text), FIELD(leader_id), FIELD(leader_address),
-	[6] = FIELD_DATA(roster, roster_len),
+	[6] = FIELD_DATA(roster, roster_len), FIELD(nonce.term), FIELD(nonce.count),
 };
 #undef STRUCT
 

@@ -549,6 +549,12 @@ enum wire_admin_kind {
 	WIRE_ADMIN_SPLIT_DISCARD = 32, /* member epoch newest */
 };
 
+/* Protects an administrative request against late copies: see members_check_nonce(). */
+struct wire_nonce {
+	raft_term term; /* 0: there is no nonce */
+	uint64_t count;
+};
+
 /* An administrative request. Only the leader changes members and transfers the leadership. Other
  * nodes answer RFS_ENOTLEADER and name the leader. */
 struct wire_admin {
@@ -570,6 +576,8 @@ struct wire_admin {
 	bool is_forced; /* TAKE_OVER: even if the receiver follows a leader */
 	raft_index epoch, common; /* as in struct split_changes */
 	struct raft_pos newest;
+	bool uses_nonce;         /* false before release 1.2.0 */
+	struct wire_nonce nonce; /* the last one that a reply to this request has carried */
 };
 
 static inline bool wire_admin_names(const struct wire_admin *ask, uint64_t id)
@@ -588,6 +596,7 @@ struct wire_admin_reply {
 	char leader_address[WIRE_TEXT_MAX];
 	const void *roster; /* the encoded roster, if a request about the roster has succeeded */
 	uint32_t roster_len;
+	struct wire_nonce nonce; /* with RFS_EBUSYLIMIT: repeat the request at once, with this nonce */
 };
 
 /* The request of a host to join or to leave the cluster, sent instead of a hello. The host's key is
