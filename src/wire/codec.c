@@ -17,7 +17,7 @@ static const struct field hello[] = {
 	[5] = FIELD(incarnation), FIELD(to_node), FIELD(address), FIELD(forward),
 	[9] = FIELD(client_role), FIELD(client_name), FIELD(api_address), FIELD(version_known),
 	[13] = FIELD(client_id), FIELD(author), FIELD(run), FIELD(voter_proof), FIELD(is_witness),
-	[18] = FIELD(paces),
+	[18] = FIELD(paces), FIELD_DATA(introductions, introductions_len),
 };
 #undef STRUCT
 
@@ -318,6 +318,7 @@ static const struct fields address_fields = FIELDS(address, struct wire_address)
 #define STRUCT wire_addresses
 static const struct field addresses[] = {
 	[1] = FIELD(own), FIELD(is_configured), FIELD_ARRAY(reached, n_reached, address_fields),
+	[4] = FIELD(date_s),
 };
 #undef STRUCT
 

@@ -58,6 +58,8 @@ struct wire_hello {
 	char voter_proof[WIRE_PROOF_MAX];
 	bool is_witness; /* the sender says so; with TLS, only its certificate counts */
 	bool paces;      /* the sender knows link/pacer.h, as all releases since 1.1.0 do */
+	const void *introductions; /* from a node's roster (src/roster/introductions.h) */
+	uint32_t introductions_len;
 };
 
 /* What a node had when `raftctl recover` was run on it. All 0: it was not recovered. */
@@ -752,6 +754,7 @@ struct wire_addresses {
 	bool is_configured; /* `own` is from the sender's cluster file */
 	struct wire_address reached[WIRE_MEMBERS_MAX];
 	size_t n_reached;
+	int64_t date_s; /* the sender's date (src/roster/known_date.h); 0: not known */
 };
 
 /* Since FS_VERSION_0_3, a node regularly sends this to the other members (src/replica/agreement/comparison.h). */
