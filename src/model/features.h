@@ -33,6 +33,9 @@ enum cluster_feature {
 	FEATURE_LOCK_MAP = FS_VERSION_0_4,
 
 	FEATURE_STANDBYS = FS_VERSION_1_1,
+
+	/* Stores and Raft snapshots keep earlier digests, and log records have a commit index. */
+	FEATURE_ANCESTRY = FS_VERSION_1_2,
 };
 
 /* What later versions have changed in the effect of a log entry. Old logs, and clusters whose upgrade is not finished,
