@@ -322,6 +322,13 @@ static const struct field addresses[] = {
 };
 #undef STRUCT
 
+#define STRUCT wire_incarnation
+static const struct field incarnation[] = {
+	[1] = FIELD(id), FIELD(incarnation),
+};
+#undef STRUCT
+static const struct fields incarnation_fields = FIELDS(incarnation, struct wire_incarnation);
+
 #define STRUCT wire_comparison
 static const struct field comparison[] = {
 	[1] = FIELD(challenge), FIELD(echo), FIELD(is_answer), FIELD(term), FIELD(last.index),
@@ -330,6 +337,7 @@ static const struct field comparison[] = {
 	[14] = FIELD(your_held.index), FIELD(your_held.term), FIELD(differs_at), FIELD(has_checked),
 	[18] = FIELD(confirms), FIELD(is_diverged),
 	[20] = HEALTH_FIELDS(health.),
+	[56] = FIELD_ARRAY(voters, n_voters, incarnation_fields),
 };
 #undef STRUCT
 

@@ -757,6 +757,10 @@ struct wire_addresses {
 	int64_t date_s; /* the sender's date (src/roster/known_date.h); 0: not known */
 };
 
+struct wire_incarnation {
+	uint64_t id, incarnation;
+};
+
 /* Since FS_VERSION_0_3, a node regularly sends this to the other members (src/replica/agreement/comparison.h). */
 struct wire_comparison {
 	/* The sender's number for the receiver's present connection, and the latest such number that
@@ -777,6 +781,10 @@ struct wire_comparison {
 	bool confirms;         /* the sender has found the receiver's latest state in its own past */
 
 	struct wire_health health; /* the sender's; id 0: its release sends none */
+
+	/* Since release 1.2.0: those that the sender knows (src/replica/members/incarnations.h). */
+	struct wire_incarnation voters[WIRE_MEMBERS_MAX];
+	size_t n_voters;
 };
 
 /* A client's request for the whole state, as a backup. The client begins with `next` 0, and later
