@@ -240,6 +240,7 @@ static void dispatch_event(struct raft *r, const struct raft_event *ev)
 	case RAFT_EV_STATE_LOST: r->lacks_state = true; break;
 	case RAFT_EV_ABSTAIN: raft_election_abstain(r, &ev->abstention); break;
 	case RAFT_EV_PEER_FORGOT: raft_leader_peer_forgot(r, ev->peer); break;
+	case RAFT_EV_FORKED: raft_commit_to(r, ev->snapshot.pos.index); break;
 	}
 }
 

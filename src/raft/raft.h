@@ -217,6 +217,9 @@ enum raft_event_kind {
 	RAFT_EV_ABSTAIN,
 	/* `peer` has lost entries that it has acknowledged. A leader sends them again. */
 	RAFT_EV_PEER_FORGOT,
+	/* A snapshot has another entry than this follower's log at `snapshot.pos.index`, which only a
+	 * rollback can explain. The log counts as committed up to there, so no leader replaces it. */
+	RAFT_EV_FORKED,
 };
 
 /* A node abstains if its log or its votes cannot be trusted. It then takes part only in elections for a

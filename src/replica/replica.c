@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include "../base/check.h"
 #include "../base/mem.h"
+#include "../base/minmax.h"
 #include "../store/scrub.h"
 
 #define APPEND_BYTES    (1u << 20)
@@ -112,6 +113,14 @@ void replica_stop_serving(struct replica *r)
 	snapshots_end_all(r->snapshots);
 }
 
+static bool admits_snapshot(void *ctx, raft_id from, const struct ancestry *ancestry)
+{
+	struct replica *r = ctx;
+
+	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
+	return comparison_admits_snapshot(r->comparison, from, ancestry);
+}
+
 static void on_installed(void *ctx, const struct raft_conf *conf)
 {
 	struct replica *r = ctx;
@@ -119,7 +128,7 @@ static void on_installed(void *ctx, const struct raft_conf *conf)
 	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
 	compaction_reset(r->compaction);
 	scrubbing_reset(r->scrubbing);
-	(void)lineage_note_store(r->lineage);
+	lineage_note_store(r->lineage);
 	if (repair_end(r->repair)) {
 		checking_repeat_soon(r->checking);
 		comparison_note_repair(r->comparison);
@@ -332,7 +341,7 @@ static void make_parts(struct replica *r)
 	r->disk_health = disk_health_new(core, r->space);
 	r->slow_disk = slow_disk_new(core, r->space);
 	r->snapshots = snapshots_new(core, r->changes, r->peer_links);
-	r->receiver = receiver_new(core, r->space, r->peer_links, &r->store_opts, on_installed, r);
+	r->receiver = receiver_new(core, r->space, r->peer_links, &r->store_opts, admits_snapshot, on_installed, r);
 	r->backups = backups_new(core, r->changes);
 	r->compaction = compaction_new(core, r->space, r->snapshots);
 	r->scrubbing = scrubbing_new(core, r->compaction, r->snapshots, r->receiver);
@@ -380,7 +389,8 @@ static int recover(struct replica *r, struct rfs_err *err)
 		r->opts.raft.incarnation = rec.identity.incarnation;
 		lineage_file_load(r->lineage_file);
 		state->applied = core_applied(r->core);
-		state->commit = lineage_file_raise_commit(r->lineage_file, rec.commit);
+		state->commit = max_u64(lineage_file_raise_commit(r->lineage_file, rec.commit),
+		                        min_u64(rec.noted_commit, rec.last.index - rec.n_unsynced));
 		reads_set_saved_commit(r->reads, rec.commit);
 		tentative_set_recovered(r->tentative, state->commit);
 		rc = core_start(r->core, &rec, state, err);
@@ -413,9 +423,7 @@ int replica_open(struct replica **out, const struct replica_opts *opts,
 	*out = r;
 	store_find_set_aside(core_store(r->core), set_aside, sizeof(set_aside));
 	r->had_set_aside = set_aside[0] != '\0';
-	/* Once the store has passed an invalid pin, the next start could not tell it from a valid one. */
-	if (lineage_note_store(r->lineage))
-		lineage_file_save_now(r->lineage_file);
+	lineage_note_store(r->lineage);
 	incarnations_begin(r->incarnations);
 	comparison_begin(r->comparison);
 	ledger_work(r->ledger);

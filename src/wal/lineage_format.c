@@ -23,7 +23,6 @@ static const struct field peer[] = {
 	[6] = FIELD(ours.term), FIELD(ours.held.index), FIELD(ours.held.term),
 	[9] = FIELD(differs_at), FIELD(agrees), FIELD(was_member),
 	[12] = FIELD(led_to.index), FIELD(led_to.term), FIELD(missed.index), FIELD(missed.term),
-	[16] = FIELD(pin.index), FIELD(pin.digest),
 };
 #undef STRUCT
 static const struct fields peer_fields = FIELDS(peer, struct peer_record);

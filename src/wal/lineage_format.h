@@ -31,12 +31,6 @@ struct node_progress {
 	struct raft_pos held;
 };
 
-/* This node's digest after the entry `index`. `digest` is 0 while the node has to apply that entry again. */
-struct pinned_digest {
-	raft_index index;
-	uint64_t digest;
-};
-
 struct peer_record {
 	raft_id id;
 	uint64_t incarnation;
@@ -55,9 +49,6 @@ struct peer_record {
 	/* The index of a log entry after which the peer's state differed from this node's; 0 if no difference is
 	 * known. */
 	raft_index differs_at;
-	/* For the last position that the peer reported while it differed. Only equal digests show that a difference has
-	 * ended, and a diverged peer stays at its position for any length of time. */
-	struct pinned_digest pin;
 	/* The peer has confirmed that its data matches this node's. If this node finds a mismatch with any peer, it
 	 * clears this flag for all peers. */
 	bool agrees;

@@ -147,6 +147,8 @@ static void add_record(struct replay *p, const struct wal_record *r)
 	        .pos = r->pos, .kind = (enum raft_entry_kind)r->kind, .len = r->len};
 
 	table_put(w, &e, p->offset, NULL);
+	if (r->commit > p->rec->noted_commit)
+		p->rec->noted_commit = r->commit;
 	w->link = r->header_crc;
 	if (r->batch != p->batch || r->pos.index < p->batch_index_min)
 		p->batch_index_min = r->pos.index;

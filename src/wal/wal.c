@@ -315,6 +315,7 @@ static void append_entry(struct wal *w, const struct raft_entry *e, uint64_t res
 	c->data = mem_grow(c->data, &c->cap, c->len + n, 1);
 	w->cached_bytes += c->cap;
 	wal_record_put(c->data + c->len, e);
+	wal_record_put_commit(c->data + c->len, w->noted_commit);
 	c->len += n;
 	c->epoch = epoch;
 	c->last = e->pos;
@@ -356,6 +357,11 @@ void wal_append(struct wal *w, const struct raft_entry *entries, size_t n, uint6
 		(void)pthread_cond_signal(&w->work);
 	w->is_wake_up_due = w->delays_wake_up;
 	evict_chunks(w);
+}
+
+void wal_note_commit(struct wal *w, raft_index commit)
+{
+	w->noted_commit = commit;
 }
 
 void wal_delay_wake_up(struct wal *w, bool delays)

@@ -63,6 +63,7 @@ struct wal_recovered {
 	raft_id vote;
 	struct raft_pos base, last; /* the log contains the entries after `base`, up to `last` */
 	raft_index commit;          /* the last stored commit index, at most last.index; 0: none */
+	raft_index noted_commit;    /* the highest one in a record: see wal_note_commit() */
 	uint64_t segments, bytes;   /* number of segments, and the size of their records */
 	/* One of the two copies of the hard state was damaged, and repaired. */
 	bool state_mended;
@@ -103,6 +104,9 @@ void wal_set_state(struct wal *w, raft_term term, raft_id vote, uint64_t epoch);
  * next wal_open() returns this index. The hard state is written again together with it, so
  * wal_poll() may report the last wal_set_state() as durable a second time. */
 void wal_set_commit(struct wal *w, raft_index commit);
+/* Let the records of later wal_append() calls say that the entries up to `commit` are committed. This costs no write.
+ * Releases before FEATURE_ANCESTRY cannot read such records. */
+void wal_note_commit(struct wal *w, raft_index commit);
 
 enum wal_probe {
 	WAL_PROBE_NONE,

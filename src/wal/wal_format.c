@@ -147,6 +147,24 @@ void wal_record_put(uint8_t *p, const struct raft_entry *e)
 	memset(p + WAL_RECORD_HEAD_BYTES + e->len, 0, end - WAL_RECORD_HEAD_BYTES - e->len);
 }
 
+/* The three bytes after the kind hold 1 + the distance from the commit index to the record's index. */
+void wal_record_put_commit(uint8_t *p, raft_index commit)
+{
+	const raft_index index = get_le64(p + 8);
+	const uint64_t lag = commit < index ? index - commit + 1 : 1;
+
+	if (commit != 0 && lag < 1u << 24)
+		put_le32(p + 32, p[32] | (uint32_t)lag << 8);
+}
+
+static raft_index get_record_commit(const uint8_t *p)
+{
+	const raft_index index = get_le64(p + 8);
+	const uint32_t lag = get_le32(p + 32) >> 8;
+
+	return lag != 0 && lag <= index ? index - lag + 1 : 0;
+}
+
 bool wal_is_all_zero(const uint8_t *p, size_t n)
 {
 	return n == 0 || (p[0] == 0 && memcmp(p, p + 1, n - 1) == 0);
@@ -206,7 +224,8 @@ bool wal_record_head_get(const uint8_t *p, uint64_t n, const struct wal_place *a
 	r->pos.index = get_le64(p + 8);
 	r->pos.term = get_le64(p + 16);
 	r->batch = get_le64(p + 24);
-	r->kind = get_le32(p + 32);
+	r->kind = p[32];
+	r->commit = get_record_commit(p);
 	r->payload_crc = get_le32(p + 36);
 	r->link = get_le32(p + 40);
 	r->header_crc = get_le32(p + RECORD_CRC_AT);

@@ -51,6 +51,7 @@ struct wal_place {
 struct wal_record {
 	struct raft_pos pos;
 	uint64_t batch;
+	raft_index commit; /* at most pos.index; 0: the record does not say */
 	uint32_t kind; /* kind of the entry as found on disk, perhaps not a valid one */
 	uint32_t len;
 	uint32_t payload_crc, link, header_crc;
@@ -61,6 +62,8 @@ uint64_t wal_record_bytes(uint32_t len);
 
 /* Write entry `e` as a record at `p`: wal_record_bytes(e->len) bytes, without checksums yet. */
 void wal_record_put(uint8_t *p, const struct raft_entry *e);
+/* Add a commit index to that record, unless it is 0 or too far behind. */
+void wal_record_put_commit(uint8_t *p, raft_index commit);
 
 /* Seal the record at `p`: set its batch, link, end mark and checksums. Returns the checksum of its
  * header, which is the link of the next record. */

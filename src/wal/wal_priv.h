@@ -112,6 +112,7 @@ struct wal {
 	struct segment **segments; /* sorted, oldest first */
 	size_t n_segments, segments_cap;
 	uint64_t place_offset; /* offset of the next record in the newest segment */
+	raft_index noted_commit; /* see wal_note_commit() */
 	uint64_t cached_bytes;
 	uint8_t *read_buf;
 	size_t read_cap;

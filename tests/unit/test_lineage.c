@@ -1,8 +1,9 @@
 /* Tests whether a node recognizes the state of another node as one of its own earlier states, and so can tell a lagging
  * node from a diverged one. */
 #include "store_kit.h"
-#include "../../src/replica/agreement/digests.h"
 #include "../../src/replica/agreement/lineage.h"
+#include "../../src/store/records/ancestry_record.h"
+#include "../../src/store/snapshot.h"
 
 /* A stub for the replica's core.c: a node whose log is empty, as after a compaction. */
 struct core {
@@ -49,15 +50,34 @@ struct raft *core_raft(const struct core *c)
 	return c->raft;
 }
 
+struct raft_status core_status(const struct core *c)
+{
+	return raft_get_status(c->raft);
+}
+
+struct wal *core_wal(const struct core *c)
+{
+	(void)c;
+	return NULL;
+}
+
+const struct raft_conf *core_conf(const struct core *c)
+{
+	static const struct raft_conf conf = {.voters = {1, 2}, .n_voters = 2};
+
+	(void)c;
+	return &conf;
+}
+
 static struct core one, other;
 
-/* Simulate a restart: the node keeps what it has saved about its earlier states, and loses the checksums of the latest
- * ones. */
+/* Simulate a restart with an old protocol version: the node keeps its terms, and loses its ancestry. */
 static void restart(struct core *c)
 {
+	ancestry_free(store_ancestry(c->kit.s));
 	lineage_free(c->lineage);
 	c->lineage = lineage_new(c, &c->records);
-	(void)lineage_note_store(c->lineage);
+	lineage_note_store(c->lineage);
 }
 
 /* Apply `n` entries of `term`, each with the payload `command`. They do not change any file. */
@@ -121,7 +141,7 @@ START_TEST(test_a_node_that_is_behind_is_no_contradiction)
 {
 	apply(&one, 1, 5, "common");
 	ck_assert_int_eq(look_for_other(), LINEAGE_SAME);
-	apply(&one, 3, DIGESTS_MAX, "later");
+	apply(&one, 3, 2 * ANCESTRY_WINDOW, "later");
 	ck_assert_int_eq(look_for_other(), LINEAGE_COVERED);
 	for (raft_term term = 4; term < 4 + LINEAGE_TERMS_MAX; term++)
 		apply(&one, term, 1, "later");
@@ -187,35 +207,61 @@ START_TEST(test_a_node_that_has_missed_the_start_of_a_term_has_no_id_for_it)
 }
 END_TEST
 
-START_TEST(test_a_pinned_digest_outlasts_a_restart)
+static void note_peer_at(raft_index index)
 {
-	struct peer_record *peer = &one.records.peers[one.records.n_peers++];
-	struct wire_fingerprint f;
+	one.records.peers[0] = (struct peer_record){.id = 2, .theirs.held = {index, 1}};
+	one.records.n_peers = 1;
+}
 
-	lineage_get_fingerprint(other.lineage, &f);
-	ck_assert(lineage_pin_digest(one.lineage, peer, f.pos.index));
-	apply(&one, 1, 5, "common");
-	restart(&one);
-	ck_assert(!lineage_pin_digest(one.lineage, peer, f.pos.index + 1));
-	ck_assert_int_eq(lineage_compare_peer(one.lineage, peer, &f), LINEAGE_SAME);
-	f.digest++;
-	ck_assert_int_eq(lineage_compare_peer(one.lineage, peer, &f), LINEAGE_OTHER);
-	f.pos.index++;
-	ck_assert_int_eq(lineage_compare_peer(one.lineage, peer, &f), LINEAGE_COVERED);
+START_TEST(test_the_digests_near_an_absent_member_stay)
+{
+	note_peer_at(3);
+	apply(&one, 1, 10 * ANCESTRY_WINDOW, "common");
+	ck_assert_int_eq(look_for_other(), LINEAGE_SAME);
+	ck_assert_uint_lt(store_ancestry(one.kit.s)->n, (size_t)3 * ANCESTRY_WINDOW);
 }
 END_TEST
 
-START_TEST(test_the_pin_of_a_state_that_a_crash_has_undone_proves_nothing)
+START_TEST(test_a_snapshot_shows_a_fork_far_from_all_anchors)
 {
-	struct peer_record *peer = &one.records.peers[one.records.n_peers++];
-	const struct wire_fingerprint undone = {.pos = {12, 1}, .digest = 77};
+	apply(&one, 1, 10 * ANCESTRY_WINDOW, "common");
+	apply(&other, 1, 2 * ANCESTRY_WINDOW, "common");
+	ck_assert_uint_eq(lineage_find_conflict(other.lineage, store_ancestry(one.kit.s)), 0);
+	(void)kit_mkdir(&other.kit, FS_ROOT_INO, "lost");
+	apply(&other, 1, 1000, "lost");
+	ck_assert_int_eq(look_for_other(), LINEAGE_COVERED);
+	ck_assert_uint_eq(lineage_find_conflict(other.lineage, store_ancestry(one.kit.s)),
+	                  core_applied(&other));
+}
+END_TEST
 
-	peer->pin = (struct pinned_digest){undone.pos.index, undone.digest};
-	ck_assert(lineage_note_store(one.lineage));
-	ck_assert_int_eq(lineage_compare_peer(one.lineage, peer, &undone), LINEAGE_UNKNOWN);
-	apply(&one, 1, 5, "common");
-	restart(&one);
-	ck_assert_int_eq(lineage_compare_peer(one.lineage, peer, &undone), LINEAGE_OTHER);
+static size_t count_saved_ancestors(struct store *s)
+{
+	struct ancestry loaded = {0};
+	size_t n;
+
+	store_save_events(s);
+	ck_assert_int_eq(store_ancestry_load(s, &loaded), 0);
+	for (n = 0; n < loaded.n; n++) {
+		const struct ancestor *a = &loaded.at[n], *b = &store_ancestry(s)->at[n];
+
+		if (a->pos.index != b->pos.index || a->pos.term != b->pos.term ||
+		    a->digest != b->digest || a->entry_id != b->entry_id)
+			ck_abort_msg("ancestor %zu differs", n);
+	}
+	ancestry_free(&loaded);
+	return n;
+}
+
+START_TEST(test_the_records_follow_the_ancestry_through_its_thinning)
+{
+	one.kit.s->version = FEATURE_ANCESTRY - 1;
+	ck_assert_uint_eq(count_saved_ancestors(one.kit.s), 0);
+	one.kit.s->version = FEATURE_ANCESTRY;
+	for (raft_term term = 2; term < 12; term++) {
+		apply(&one, term, 5000, "later");
+		ck_assert_uint_eq(count_saved_ancestors(one.kit.s), store_ancestry(one.kit.s)->n);
+	}
 }
 END_TEST
 
@@ -233,8 +279,9 @@ int main(void)
 	tcase_add_test(t, test_a_shorter_term_is_found_after_a_restart);
 	tcase_add_test(t, test_two_terms_with_one_number_are_told_apart);
 	tcase_add_test(t, test_a_node_that_has_missed_the_start_of_a_term_has_no_id_for_it);
-	tcase_add_test(t, test_a_pinned_digest_outlasts_a_restart);
-	tcase_add_test(t, test_the_pin_of_a_state_that_a_crash_has_undone_proves_nothing);
+	tcase_add_test(t, test_the_digests_near_an_absent_member_stay);
+	tcase_add_test(t, test_a_snapshot_shows_a_fork_far_from_all_anchors);
+	tcase_add_test(t, test_the_records_follow_the_ancestry_through_its_thinning);
 	suite_add_tcase(s, t);
 	return kit_run(s);
 }

@@ -363,7 +363,7 @@ static void decide(struct comparison *cm)
 
 /* Suppose that this node's data conflicts with a member's, and no quorum has agreed with this node yet. This node then
  * accepts Raft messages only from peers that are proved to have the same data. A peer that merely reports no conflict
- * may have missed it: after installing a Raft snapshot, it has no old digests to compare.
+ * may have missed it, because it has no digest to compare.
  *
  * Peers with a version below FEATURE_COMPARISON cannot compare their data, so their messages are accepted without that
  * check. A peer of unknown version is treated likewise while the cluster's protocol version is below FEATURE_COMPARISON. */
@@ -520,7 +520,7 @@ static bool log_contradicts(const struct comparison *cm, const struct wire_compa
 }
 
 /* Returns the index of an entry after which this node and the sender of `m` have different states, or 0 if none is
- * known. `result` is what lineage_compare_peer() has returned for m->state. */
+ * known. `result` is what lineage_compare() has returned for m->state. */
 static raft_index find_difference(const struct comparison *cm, const struct peer_record *peer,
                                   const struct wire_comparison *m, enum lineage_result result)
 {
@@ -657,7 +657,7 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 	struct peer_record *peer = find_or_add_peer(cm, from);
 	struct link *link = link_of(cm, peer);
 	const struct link before = *link;
-	const enum lineage_result result = lineage_compare_peer(cm->lineage, peer, &m->state);
+	const enum lineage_result result = lineage_compare(cm->lineage, &m->state);
 	const raft_index differs_at = find_difference(cm, peer, m, result);
 
 	if (is_replaying(cm) || cm->is_left_out)
@@ -668,10 +668,6 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 	link->is_admitted = link->is_admitted && link->echo == m->challenge;
 	link->echo = m->challenge;
 	link->confirms = result == LINEAGE_COVERED || result == LINEAGE_SAME || log_confirms(cm, m);
-	/* begin_difference() saves the first pin together with the conflict. */
-	if (differs_at != 0 && lineage_pin_digest(cm->lineage, peer, m->state.pos.index) &&
-	    peer->differs_at != 0)
-		lineage_file_work(cm->file, true);
 	if (differs_at != 0 && peer->differs_at == 0)
 		begin_difference(cm, peer, differs_at);
 	/* A conflict with this peer is already known. Remember the earliest conflicting entry, because a node can lose
@@ -700,6 +696,22 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 	    link->has_checked != before.has_checked || link->is_admitted != before.is_admitted ||
 	    (!m->is_answer && (!m->has_checked || !is_member(cm, from))))
 		send_comparison(cm, peer, true);
+}
+
+bool comparison_admits_snapshot(struct comparison *cm, raft_id id, const struct ancestry *ancestry)
+{
+	const raft_index index = lineage_find_conflict(cm->lineage, ancestry);
+	struct peer_record *peer;
+
+	if (index == 0)
+		return true;
+	/* Apply this node's own branch, so that all peers see the difference, and the operator can save the changes. */
+	(void)core_step(cm->core,
+	                (struct raft_event){.kind = RAFT_EV_FORKED, .snapshot.pos.index = index});
+	peer = find_or_add_peer(cm, id);
+	if (peer->differs_at == 0)
+		begin_difference(cm, peer, index);
+	return false;
 }
 
 /* ---- the start, and the event loop ---- */

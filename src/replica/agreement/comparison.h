@@ -45,6 +45,8 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 void comparison_note_stranger(struct comparison *cm, raft_id id);
 /* Whether to handle the Raft messages and Raft snapshots of node `id`. */
 bool comparison_admits(struct comparison *cm, raft_id id);
+/* Whether a complete Raft snapshot from node `id` continues this node's data. If not, the two nodes differ from now on. */
+bool comparison_admits_snapshot(struct comparison *cm, raft_id id, const struct ancestry *ancestry);
 /* Whether health reports should show the link to node `id` as working. Normally this equals comparison_admits(). But
  * when this node finds a conflict with one peer, it briefly ignores all peers, until they agree with it again. The
  * links to those other peers still count as working. */

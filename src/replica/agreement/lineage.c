@@ -7,12 +7,15 @@
 #include "../../base/check.h"
 #include "../../base/crc.h"
 #include "../../base/mem.h"
-#include "digests.h"
+#include "../../base/minmax.h"
+#include "../../raft/conf.h"
+
+/* A command begins with its session and the leader's time, which tell two commands apart. */
+#define ENTRY_ID_BYTES 32u
 
 struct lineage {
 	struct core *core;
 	struct lineage_records *records;
-	struct digests digests;
 };
 
 struct lineage *lineage_new(struct core *core, struct lineage_records *records)
@@ -53,32 +56,36 @@ static struct term_span *add_position(struct lineage_records *rs, struct raft_po
 	return span;
 }
 
-static void refresh_pins(struct lineage *l, raft_index index)
+static uint32_t make_entry_id(const struct raft_entry *e)
 {
-	for (size_t i = 0; i < l->records->n_peers; i++)
-		if (l->records->peers[i].pin.index == index)
-			(void)digests_find(&l->digests, index, &l->records->peers[i].pin.digest);
+	return (e->len > 0 ? crc32c(e->len, e->data, min_u64(e->len, ENTRY_ID_BYTES)) : 0) | 1u;
 }
 
-/* Keep only the pinned digests of states from which the newly opened store descends. A Raft snapshot may come from
- * another branch, and entries that are applied again may give another state. Returns whether a digest has changed. */
-static bool invalidate_pins(struct lineage *l)
+/* A member that is down or has diverged stays near the index at which it was last seen, for any length of time. */
+static void thin_ancestry(const struct lineage *l, struct ancestry *ancestry)
 {
-	const struct store *store = core_store(l->core);
-	bool has_changed = false;
+	raft_index anchors[LINEAGE_PEERS_MAX];
+	size_t n = 0;
 
 	for (size_t i = 0; i < l->records->n_peers; i++) {
-		struct pinned_digest *pin = &l->records->peers[i].pin;
-		const uint64_t before = pin->digest;
+		const struct peer_record *peer = &l->records->peers[i];
+		const raft_index seen = max_u64(peer->differs_at, peer->theirs.held.index);
 
-		if (pin->index <= store_installed(store).index)
-			*pin = (struct pinned_digest){0};
-		else if (pin->index >= store_applied(store).index &&
-		         !digests_find(&l->digests, pin->index, &pin->digest))
-			pin->digest = 0;
-		has_changed = has_changed || pin->digest != before;
+		if (seen != 0 && raft_conf_is_member(core_conf(l->core), peer->id))
+			anchors[n++] = seen;
 	}
-	return has_changed;
+	ancestry_thin(ancestry, anchors, n);
+}
+
+static void record_ancestor(const struct lineage *l, uint32_t entry_id)
+{
+	struct ancestry *ancestry = store_ancestry(core_store(l->core));
+	struct store_digest now;
+
+	store_get_digest(core_store(l->core), &now);
+	ancestry_add(ancestry, (struct ancestor){now.pos, now.value, entry_id});
+	if (ancestry_needs_thinning(ancestry))
+		thin_ancestry(l, ancestry);
 }
 
 void lineage_note_applied(struct lineage *l, struct raft_pos before, const struct raft_entry *e)
@@ -86,32 +93,20 @@ void lineage_note_applied(struct lineage *l, struct raft_pos before, const struc
 	struct term_span *span = add_position(l->records, e->pos, before.term < e->pos.term);
 
 	rfs_check(before.index <= e->pos.index);
-	digests_record(&l->digests, core_store(l->core));
-	refresh_pins(l, e->pos.index);
+	record_ancestor(l, make_entry_id(e));
 	if (span != NULL && span->is_whole && span->id == 0 && e->kind == RAFT_ENTRY_COMMAND)
 		span->id = e->pos.index << 32 | crc32c(0, e->data, e->len);
 }
 
-bool lineage_note_store(struct lineage *l)
+void lineage_note_store(struct lineage *l)
 {
 	const struct raft_pos pos = store_applied(core_store(l->core));
 	struct term_span *span = pos.index > 0 ? add_position(l->records, pos, false) : NULL;
 
 	if (span != NULL)
 		span->is_whole = false;
-	/* Forget the digests of the previous store, because it may have been damaged. */
-	digests_clear(&l->digests);
-	digests_record(&l->digests, core_store(l->core));
-	return invalidate_pins(l);
-}
-
-bool lineage_pin_digest(const struct lineage *l, struct peer_record *peer, raft_index index)
-{
-	if (index == 0 || index == peer->pin.index || core_is_witness(l->core) ||
-	    !digests_find(&l->digests, index, &peer->pin.digest))
-		return false;
-	peer->pin.index = index;
-	return true;
+	if (pos.index > 0)
+		record_ancestor(l, 0);
 }
 
 /* ---- comparing ---- */
@@ -146,10 +141,23 @@ static bool span_contradicts(const struct term_span *span, const struct wire_fin
 	return span->id != 0 && f->term_id != 0 && span->id != f->term_id;
 }
 
+/* Compare the state after `pos` with the ancestors around it. With a `digest` of 0, only the terms are compared. */
+static enum lineage_result compare_ancestors(struct ancestor_pair near, struct raft_pos pos,
+                                             uint64_t digest)
+{
+	if (near.after.pos.index == 0)
+		return LINEAGE_UNKNOWN;
+	if (pos.term < near.before.pos.term || pos.term > near.after.pos.term)
+		return LINEAGE_OTHER;
+	if (near.after.pos.index == pos.index && digest != 0)
+		return near.after.digest == digest ? LINEAGE_SAME : LINEAGE_OTHER;
+	return near.before.pos.term == near.after.pos.term ? LINEAGE_COVERED : LINEAGE_UNKNOWN;
+}
+
 enum lineage_result lineage_compare(const struct lineage *l, const struct wire_fingerprint *f)
 {
+	enum lineage_result result;
 	raft_term term;
-	uint64_t digest;
 
 	if (f->pos.index == 0 || f->pos.index > core_applied(l->core) ||
 	    core_damage(l->core) != NULL)
@@ -165,25 +173,66 @@ enum lineage_result lineage_compare(const struct lineage *l, const struct wire_f
 		if (span->first <= f->pos.index && f->pos.index <= span->last)
 			term = span->term;
 	}
-	if (f->digest == 0 || core_is_witness(l->core) ||
-	    !digests_find(&l->digests, f->pos.index, &digest))
-		return term != 0 ? LINEAGE_COVERED : LINEAGE_UNKNOWN;
-	return digest == f->digest ? LINEAGE_SAME : LINEAGE_OTHER;
-}
-
-enum lineage_result lineage_compare_peer(const struct lineage *l, const struct peer_record *peer,
-                                         const struct wire_fingerprint *f)
-{
-	const enum lineage_result result = lineage_compare(l, f);
-
-	if (result == LINEAGE_SAME || result == LINEAGE_OTHER || core_damage(l->core) != NULL)
-		return result;
-	if (f->pos.index != peer->pin.index || f->digest == 0 || peer->pin.digest == 0)
-		return result;
-	return f->digest == peer->pin.digest ? LINEAGE_SAME : LINEAGE_OTHER;
+	result = compare_ancestors(outline_find_ancestors(core_outline(l->core), f->pos.index),
+	                           f->pos, core_is_witness(l->core) ? 0 : f->digest);
+	return result == LINEAGE_UNKNOWN && term != 0 ? LINEAGE_COVERED : result;
 }
 
 bool lineage_find_digest(const struct lineage *l, raft_index index, uint64_t *digest)
 {
-	return digests_find(&l->digests, index, digest);
+	const struct ancestor found = outline_find_ancestors(core_outline(l->core), index).after;
+
+	if (index == 0 || found.pos.index != index)
+		return false;
+	*digest = found.digest;
+	return true;
+}
+
+/* ---- comparing a Raft snapshot ---- */
+
+/* The newest state about which both ancestries know enough decides. */
+static bool ancestries_conflict(const struct ancestry *own, const struct ancestry *theirs)
+{
+	for (size_t i = own->n; i-- > 0;) {
+		const struct ancestor *a = &own->at[i];
+		const enum lineage_result result =
+		        compare_ancestors(ancestry_find(theirs, a->pos.index), a->pos, a->digest);
+
+		if (result == LINEAGE_SAME || result == LINEAGE_OTHER)
+			return result == LINEAGE_OTHER;
+	}
+	return false;
+}
+
+/* Search the entries that this node has not applied. Raft may replace one of them by an entry of another term, unless
+ * it is committed. But two different entries with the same index and term prove a fork (Raft paper, 5.3). */
+static raft_index find_conflict_in_log(const struct lineage *l, const struct ancestry *theirs)
+{
+	const struct raft_status st = core_status(l->core);
+
+	for (size_t i = theirs->n; i-- > 0 && theirs->at[i].pos.index > core_applied(l->core);) {
+		const struct ancestor *a = &theirs->at[i];
+		const raft_term term = raft_term_at(core_raft(l->core), a->pos.index);
+		struct raft_entry e;
+
+		if (term != a->pos.term && a->pos.index <= st.commit)
+			return a->pos.index;
+		if (term != a->pos.term || a->entry_id == 0 ||
+		    wal_read(core_wal(l->core), a->pos.index, 1, 1, &e, &(struct rfs_err){0}) != 1)
+			continue;
+		if (make_entry_id(&e) != a->entry_id)
+			return a->pos.index;
+		if (e.kind == RAFT_ENTRY_COMMAND) /* the logs are equal up to here */
+			break;
+	}
+	return 0;
+}
+
+raft_index lineage_find_conflict(const struct lineage *l, const struct ancestry *snapshot)
+{
+	if (core_damage(l->core) != NULL || core_is_witness(l->core))
+		return 0;
+	if (ancestries_conflict(store_ancestry(core_store(l->core)), snapshot))
+		return core_applied(l->core);
+	return find_conflict_in_log(l, snapshot);
 }

@@ -3,7 +3,7 @@
  *
  * Raft assumes that an index and a term identify an entry. After a majority was rolled back to old disk images they do
  * not, because the cluster uses the same numbers again. Two things tell such entries apart:
- *   - for the latest entries, the digest of the state (digests.h);
+ *   - the digests of the store's earlier states (store/ancestry.h);
  *   - for the latest terms, however long they were, their span in the log and an id. The id comes from the term's first
  *     command, which contains the leader's time. PostgreSQL's timelines work alike. */
 #ifndef RFS_REPLICA_LINEAGE_H
@@ -26,20 +26,17 @@ void lineage_free(struct lineage *l);
 
 /* Call this after the entry `e` was applied. `before` is the entry before it. */
 void lineage_note_applied(struct lineage *l, struct raft_pos before, const struct raft_entry *e);
-/* Call this when a store has been opened: at the start, or from a Raft snapshot. Returns whether that has invalidated
- * a pinned digest. */
-bool lineage_note_store(struct lineage *l);
-/* Keep this node's digest after entry `index` in peer->pin, if it is still known. Returns whether the pin has moved. */
-bool lineage_pin_digest(const struct lineage *l, struct peer_record *peer, raft_index index);
+/* Call this when a store has been opened: at the start, or from a Raft snapshot. */
+void lineage_note_store(struct lineage *l);
 
 /* Get the fingerprint (position, digest and id of the term) of the applied state. It is all zeros if the store is
  * damaged. */
 void lineage_get_fingerprint(const struct lineage *l, struct wire_fingerprint *f);
 enum lineage_result lineage_compare(const struct lineage *l, const struct wire_fingerprint *f);
-/* Like lineage_compare(), for a state that `peer` reports. It also uses peer->pin. */
-enum lineage_result lineage_compare_peer(const struct lineage *l, const struct peer_record *peer,
-                                         const struct wire_fingerprint *f);
-/* Get the digest of the state after entry `index`. Returns false unless that is one of the latest applied entries. */
+/* Returns the index of an entry of this node that a Raft snapshot with the given ancestry does not continue, although
+ * the entry may have been acknowledged. Returns 0 if there is no sign of a fork. No entry may be paused. */
+raft_index lineage_find_conflict(const struct lineage *l, const struct ancestry *snapshot);
+/* Get the digest of the state after entry `index`. Returns false if the ancestry lacks that entry. */
 bool lineage_find_digest(const struct lineage *l, raft_index index, uint64_t *digest);
 
 #endif

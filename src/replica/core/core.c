@@ -8,6 +8,7 @@
 #include "../../base/fiber.h"
 #include "../../base/mem.h"
 #include "../../base/no_room.h"
+#include "../../model/features.h"
 #include "../../raft/clock.h"
 #include "../../store/check.h"
 #include "../../wire/link/backlog.h"
@@ -32,6 +33,7 @@ struct core {
 	struct raft_out out;
 	struct wal *wal;
 	uint64_t appended_bytes;
+	raft_index noted_commit; /* see note_commit() */
 	struct replica_counts counts;
 	enum raft_role role;
 	raft_index term_start; /* the first entry of this leader */
@@ -429,6 +431,30 @@ static void update_role(struct core *c)
 	c->role = st.role;
 }
 
+/* Let the commit index ride on the new log records, so that a crash does not undo it. A restarted node applies its log up
+ * to there without a leader. So the index stops before a tentative entry, until that is applied. */
+static void note_commit(struct core *c, const struct raft_entry *appended)
+{
+	const raft_index commit = core_status(c).commit;
+
+	if (!outline_has_store(c->outline) || outline_version(c->outline) < FEATURE_ANCESTRY)
+		return;
+	if (c->noted_commit < core_applied(c))
+		c->noted_commit = core_applied(c);
+	for (; c->noted_commit < commit; c->noted_commit++) {
+		const raft_index next = c->noted_commit + 1;
+		struct raft_entry e;
+
+		if (next >= appended->pos.index)
+			e = appended[next - appended->pos.index];
+		else if (!wal_entry_at(c->wal, next, &e))
+			break;
+		if (e.kind == RAFT_ENTRY_TENTATIVE)
+			break;
+	}
+	wal_note_commit(c->wal, c->noted_commit);
+}
+
 static void carry_out(struct core *c)
 {
 	const struct raft_out *out = &c->out;
@@ -436,8 +462,10 @@ static void carry_out(struct core *c)
 
 	if (out->state_changed)
 		wal_set_state(c->wal, out->term, out->vote, out->state_epoch);
-	if (out->n_append > 0)
+	if (out->n_append > 0) {
+		note_commit(c, out->append);
 		wal_append(c->wal, out->append, out->n_append, out->log_epoch);
+	}
 	for (size_t i = 0; i < out->n_append; i++)
 		c->appended_bytes += out->append[i].len;
 	for (size_t i = 0; i < out->n_msgs; i++)

@@ -46,6 +46,11 @@ void outline_get_digest(const struct outline *o, struct store_digest *d)
 	store_get_digest(*o->store, d);
 }
 
+struct ancestor_pair outline_find_ancestors(const struct outline *o, raft_index index)
+{
+	return ancestry_find(store_ancestry(*o->store), index);
+}
+
 uint64_t outline_epoch(const struct outline *o)
 {
 	return *o->is_paused ? o->frozen_epoch : store_epoch(*o->store);

@@ -5,6 +5,7 @@
 #ifndef RFS_REPLICA_OUTLINE_H
 #define RFS_REPLICA_OUTLINE_H
 
+#include "../../store/ancestry.h"
 #include "../../store/past.h"
 #include "../../store/store.h"
 #include "../../store/watch_backlog.h"
@@ -16,6 +17,7 @@ struct outline;
 struct raft_pos outline_applied(const struct outline *o);
 void outline_get_digest(const struct outline *o, struct store_digest *d);
 uint64_t outline_epoch(const struct outline *o);
+struct ancestor_pair outline_find_ancestors(const struct outline *o, raft_index index);
 
 /* For the status and the metrics. During a pause, these are the values at outline_freeze(). */
 struct outline_totals {

@@ -40,6 +40,7 @@ struct incoming {
 
 	/* used by the job */
 	struct store_import *import;
+	struct ancestry ancestry; /* of the complete snapshot */
 	struct chunk *chunk;
 	int rc;
 	struct rfs_err err;
@@ -50,6 +51,7 @@ struct receiver {
 	struct space *space;
 	const struct peer_links *links;
 	const struct store_opts *store_opts;
+	receiver_admits_fn *admits;
 	receiver_installed_fn *installed;
 	void *ctx;
 	struct incoming *in; /* NULL: none */
@@ -59,7 +61,7 @@ struct receiver {
 };
 
 struct receiver *receiver_new(struct core *core, struct space *space, const struct peer_links *links,
-                              const struct store_opts *store_opts,
+                              const struct store_opts *store_opts, receiver_admits_fn *admits,
                               receiver_installed_fn *installed, void *ctx)
 {
 	struct receiver *rv = mem_zalloc(sizeof(*rv));
@@ -68,6 +70,7 @@ struct receiver *receiver_new(struct core *core, struct space *space, const stru
 	rv->space = space;
 	rv->links = links;
 	rv->store_opts = store_opts;
+	rv->admits = admits;
 	rv->installed = installed;
 	rv->ctx = ctx;
 	return rv;
@@ -134,6 +137,7 @@ static void abandon(struct incoming *in)
 	rfs_check(in->rv->in == in);
 	in->rv->in = NULL;
 	store_import_abandon(in->import);
+	ancestry_free(&in->ancestry);
 	LL_FOREACH_SAFE(in->queue, c, next)
 	free(c);
 	free(in);
@@ -203,6 +207,7 @@ static void write_chunk(struct replica_job *job)
 		in->rc = store_import_chunk(in->import, in->chunk->bytes, in->chunk->len, &in->err);
 	if (in->rc != 1)
 		return;
+	in->ancestry = store_import_take_ancestry(in->import);
 	in->rc = store_import_finish(in->import, &in->err);
 	in->import = NULL;
 	if (in->rc == 0)
@@ -433,7 +438,11 @@ void receiver_work(struct receiver *rv, bool may_leave_epoch)
 	if (fate == RAFT_SNAPSHOT_KEEP_LOG && core_status(rv->core).durable < in->pos.index)
 		return;
 	rfs_check(!in->writing && in->pos.index > core_applied(rv->core));
-	if (install_snapshot(rv, in->pos, fate, &err) == 0) {
+	if (!leaves_epoch(store_applied(core_store(rv->core)), in->pos) &&
+	    !rv->admits(rv->ctx, in->from, &in->ancestry)) {
+		(void)rfs_err_set(&err, RFS_EPROTO, "it would overwrite changes that it lacks");
+		abandon_after_error(in, &err);
+	} else if (install_snapshot(rv, in->pos, fate, &err) == 0) {
 		rv->pause_ms = 0;
 		ack_sender(in, WIRE_SNAPSHOT_INSTALLED);
 		abandon(in);

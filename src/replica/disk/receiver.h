@@ -17,11 +17,13 @@
 
 struct receiver;
 
+/* Whether a complete snapshot may replace this node's data. */
+typedef bool receiver_admits_fn(void *ctx, raft_id from, const struct ancestry *ancestry);
 /* Called after a snapshot was installed. `conf`: its configuration, or NULL. */
 typedef void receiver_installed_fn(void *ctx, const struct raft_conf *conf);
 
 struct receiver *receiver_new(struct core *core, struct space *space, const struct peer_links *links,
-                              const struct store_opts *store_opts,
+                              const struct store_opts *store_opts, receiver_admits_fn *admits,
                               receiver_installed_fn *installed, void *ctx);
 void receiver_free(struct receiver *rv); /* after the end of its job */
 

@@ -7,6 +7,7 @@
 #include "../store.h"
 
 #include <sys/param.h>
+#include "../ancestry.h"
 #include "../inodes/inode.h"
 #include "../watch_backlog/backlog.h"
 #include "../lifetime/load.h"
@@ -99,6 +100,8 @@ int store_begin_epoch(struct store *s, struct raft_pos start, const void *conf, 
 	if (rc != 0)
 		return rc;
 	s->m.installed = s->m.applied;
+	/* The operator has chosen this state, so no state of the old epoch conflicts with it. */
+	store_ancestry(s)->n = store_ancestry(s)->n_saved = 0;
 	/* A watch must learn that it has missed changes, so discard all buffered events. */
 	store_backlog_free(s);
 	return store_backlog_load(s) == 0 ? 0 : store_give_failure(s, err);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
+#include "../records/ancestry_record.h"
 #include "../watch_backlog/backlog.h"
 #include "../snapshot.h"
 
@@ -47,6 +48,17 @@ bool store_tidy(struct store *s)
 	return s->fail.code == 0 && engine_tidy(s->e);
 }
 
+struct ancestry *store_ancestry(struct store *s)
+{
+	return &s->flusher->ancestry;
+}
+
+static void save_local_records(struct store *s)
+{
+	store_backlog_save(s, false);
+	store_ancestry_save(s, store_ancestry(s));
+}
+
 struct store_flush *store_flush_begin(struct store *s)
 {
 	struct store_flush *f = s->flusher->flush;
@@ -55,7 +67,7 @@ struct store_flush *store_flush_begin(struct store *s)
 	    s->committed.index == s->flusher->durable.index)
 		return NULL;
 	if (f == NULL) {
-		store_backlog_save(s, false);
+		save_local_records(s);
 		f = s->flusher->flush = mem_zalloc(sizeof(*f));
 		f->s = s;
 		f->layers = engine_freeze(s->e);
@@ -69,7 +81,7 @@ struct store_flush *store_flush_begin(struct store *s)
 void store_save_events(struct store *s)
 {
 	if (store_commit(s, NULL) == 0)
-		store_backlog_save(s, false);
+		save_local_records(s);
 }
 
 void store_flush_work(struct store_flush *f)

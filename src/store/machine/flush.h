@@ -2,6 +2,7 @@
 #ifndef RFS_STORE_MACHINE_FLUSH_H
 #define RFS_STORE_MACHINE_FLUSH_H
 
+#include "../ancestry.h"
 #include "../records/state.h"
 
 struct store_flusher {
@@ -9,6 +10,7 @@ struct store_flusher {
 	struct store_flush *flush; /* the flush that runs or must be retried; NULL: none */
 	bool flushing;             /* a flush to disk is running */
 	bool is_unwritable;        /* see store_is_unwritable() */
+	struct ancestry ancestry;  /* each flush saves it */
 };
 
 /* Free the current flush, if there is one. Changes that it has not written stay in the engine. */

@@ -21,6 +21,7 @@
 #include "../older/linger_age.h"
 #include "../ops/cluster/roster.h"
 #include "../past/points.h"
+#include "../records/ancestry_record.h"
 #include "../records/authors.h"
 #include "../records/notes.h"
 #include "../records/queue.h"
@@ -182,7 +183,7 @@ static int load_state(struct store *s)
 	int rc = load_meta(s);
 
 	if (rc < 0 || load_tables(s) != 0 || store_sorted_load(s) != 0 ||
-	    store_backlog_load(s) != 0)
+	    store_backlog_load(s) != 0 || store_ancestry_load(s, store_ancestry(s)) != 0)
 		return STORE_FAILED;
 	return rc == 0 ? create_state(s) : 0;
 }
@@ -219,6 +220,7 @@ static void free_store(struct store *s)
 	free(s->notes->at);
 	store_points_free(s);
 	store_backlog_free(s);
+	ancestry_free(store_ancestry(s));
 	store_listings_free(s);
 	store_paths_free(s);
 	buf_free(&s->old->value);
@@ -272,6 +274,7 @@ void store_close(struct store *s)
 	store_flush_drop(s);
 	engine_rollback(s->e, 0);
 	store_backlog_save(s, true);
+	store_ancestry_save(s, store_ancestry(s));
 	if (!is_engine_borrowed(s))
 		engine_close(s->e);
 	else

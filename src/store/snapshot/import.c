@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../records/ancestry_record.h"
 #include "../records/state.h"
 #include "chunk.h"
 #include "store_dirs.h"
@@ -27,6 +28,7 @@ struct store_import {
 	struct record_past past; /* all 0: there is none */
 	struct store_counts counts;
 	uint64_t ino_max;
+	struct ancestry ancestry;
 
 	/* The cluster's protocol version, and the highest one that this node supports. */
 	uint64_t version, version_max;
@@ -51,6 +53,7 @@ static int open_import_dir(struct store_import *im, struct rfs_err *err)
 
 static void free_import(struct store_import *im)
 {
+	ancestry_free(&im->ancestry);
 	free(im->dir);
 	free(im);
 }
@@ -177,6 +180,8 @@ static const char *check_record(struct store_import *im, struct engine_bytes key
 		return "this kind of record is local to one node and cannot be imported";
 	if (engine_bytes_cmp(record_key_bytes(&im->last), key) >= 0)
 		return "the records of the snapshot are not in the order of their keys";
+	if (parts.kind == RECORD_HISTORY && parts.first == RECORD_ANCESTRY_GROUP)
+		return record_get_ancestors(value, parts.second, &im->ancestry);
 	return count_record(im, &parts, value);
 }
 
@@ -274,6 +279,14 @@ int store_import_chunk(struct store_import *im, const void *p, size_t n, struct 
 }
 
 /* ---- finish ---- */
+
+struct ancestry store_import_take_ancestry(struct store_import *im)
+{
+	const struct ancestry taken = im->ancestry;
+
+	im->ancestry = (struct ancestry){0};
+	return taken;
+}
 
 /* Write the main record (M) after all others. A store without this record cannot be opened, so an
  * incomplete import is never used as a store. */

@@ -689,7 +689,7 @@ static int load_events(struct store *s, const struct buf *bytes)
 
 int store_backlog_load(struct store *s)
 {
-	const struct record_key prefix = record_prefix(RECORD_HISTORY);
+	const struct record_key prefix = record_prefix_of(RECORD_HISTORY, 0);
 	struct store_history *h = s->backlog = mem_zalloc(sizeof(*h));
 	struct buf bytes = {0};
 	int rc = store_each_record(s, &prefix, load_part, &bytes);
