@@ -170,7 +170,7 @@ void node_power_on(struct sim_node *v)
 }
 
 /* Handle a node that did not start. If the simulator has damaged its disk, this is correct, and the
- * operator replaces the disk. If a new disk is full, the node starts again later. With any other
+ * operator replaces the disk. After an I/O error, or if a new disk is full, the node starts again later. With any other
  * reason, the run fails. */
 static void take_refusal(struct sim_node *v, const struct rfs_err *err)
 {
@@ -179,11 +179,13 @@ static void take_refusal(struct sim_node *v, const struct rfs_err *err)
 	sim_trace(s, "node %u: does not start: %s", v->at + 1, err->msg);
 	memfs_power_off(v->disk);
 	v->end = END_KILL;
-	if (err->code == RFS_ECORRUPT && (v->rotten || (v->spoiled && v->conf_now.n_voters == 1 && s->admin != NULL))) {
+	if (err->code == RFS_ECORRUPT && (v->rotten || (v->spoiled && v->conf_now.n_voters == 1 && s->admin != NULL)) &&
+	    EXCUSED(FAULTY_DISK_STOPS_NODE)) {
 		s->totals.refused++;
 		v->broken = true;
 		operator_start(s);
-	} else if (err->code == -ENOSPC && v->full && !v->has_started) {
+	} else if (((err->code == -ENOSPC && v->full && !v->has_started) || (err->code == -EIO && v->disk_faulty)) &&
+	           EXCUSED(FAULTY_DISK_STOPS_NODE)) {
 		sim_post(s, 100000, SIM_RESTART, v->at);
 	} else {
 		sim_fail(s, "node %u does not start: %s", v->at + 1, err->msg);
@@ -198,7 +200,7 @@ static void begin_life(struct sim_node *v)
 	v->raft = replica_raft(v->replica);
 	v->wal = replica_wal(v->replica);
 	v->role = RAFT_FOLLOWER;
-	v->dying = v->disk_busy = v->disk_faulty = v->disk_dead = v->failed = false;
+	v->dying = v->disk_busy = v->disk_dead = v->failed = false;
 	v->hung_until = v->wake_at_us = v->disk_since_us = 0;
 	memset(v->connected, 0, sizeof(v->connected));
 	memset(v->greeted, 0, sizeof(v->greeted));
@@ -210,6 +212,19 @@ static void begin_life(struct sim_node *v)
 	v->conf_now = *raft_get_conf(v->raft);
 }
 
+/* Let any system call of the start fail, or one soon after it. */
+static void plan_start_error(struct sim_node *v)
+{
+	struct sim *s = v->sim;
+
+	v->disk_faulty = sim_chance(s, 50 * s->plan.weights[FAULT_EIO]);
+	if (!v->disk_faulty)
+		return;
+	sim_trace(s, "node %u: a system call of its start will fail", v->at + 1);
+	sim_note_fault(s, &s->plan.weights[FAULT_EIO]);
+	memfs_fail(v->disk, MEMFS_ANY, rng_between(&s->rng, 1, 60), -EIO);
+}
+
 void node_start(struct sim_node *v)
 {
 	struct replica_shell shell = node_shell;
@@ -219,6 +234,7 @@ void node_start(struct sim_node *v)
 	if (v->broken || v->absent)
 		return;
 	node_power_on(v);
+	plan_start_error(v);
 	v->is_old = calendar_has_old_release(v->sim) && !node_is_witness(v);
 	v->inflight_max = (uint32_t)rng_between(&v->sim->rng, 100, 32768);
 	opts = make_options(v);
@@ -299,11 +315,9 @@ void node_crash(struct sim_node *v, enum node_end end)
 		clones_node_killed(v);
 	}
 	memfs_power_off(v->disk);
-	/* If the node does not end because of an error, some of its threads still finish their work
-	 * just before the crash. */
+	/* Some of its threads still finish their work just before the crash. */
 	for (unsigned i = 0; i < NODE_JOBS_MAX; i++)
-		if (!v->failed && v->jobs[i].job != NULL && !v->jobs[i].worked &&
-		    !(replica_is_mid_entry(v->replica) && EXCUSED(NO_JOB_WITHIN_ENTRY)) && rng_permille(&v->sim->rng, 500))
+		if (v->jobs[i].job != NULL && !v->jobs[i].worked && rng_permille(&v->sim->rng, 500))
 			node_work(v, &v->jobs[i]);
 	for (unsigned i = 0; i < SIM_NODES_MAX; i++)
 		v->met[i] = incarnations_of(v->replica->incarnations, i + 1);

@@ -84,6 +84,16 @@ void node_begin_turn(struct sim_node *v)
 	replica_set_time(v->replica, node_now_us(v) * 1000, node_date_us(v) * 1000);
 }
 
+static void check_store(struct sim_node *v)
+{
+	if (node_is_witness(v)) {
+		witness_check_store(v);
+	} else if (node_has_reference(v) && !(replica_is_damaged(v->replica) && EXCUSED(DAMAGED_STORE_FORGETS))) {
+		watch_past_turn(v);
+		secret_check_node(v);
+	}
+}
+
 void node_end_turn(struct sim_node *v)
 {
 	struct sim *s = v->sim;
@@ -96,8 +106,6 @@ void node_end_turn(struct sim_node *v)
 	replica_propose(v->replica);
 	/* Sometimes end the turn before all committed entries are applied, as a busy node does. */
 	while (more && !slices_must_wait(v) && !rng_permille(&s->rng, 20))
-		more = replica_apply(v->replica);
-	while (s->calm && replica_is_mid_entry(v->replica)) /* the last checks read the stores */
 		more = replica_apply(v->replica);
 	replica_end_turn(v->replica);
 	api_node_work(v);
@@ -113,16 +121,12 @@ void node_end_turn(struct sim_node *v)
 		disk_start(v);
 	disk_prolong_shortage(s);
 	slices_check_turn(v);
-	if (replica_is_mid_entry(v->replica)) {
-		more = false; /* the checks below read the store; wake_in_time() posts the next turn */
-	} else if (node_is_witness(v) && !replica_is_damaged(v->replica)) {
-		witness_check_store(v);
-	} else if (!replica_is_damaged(v->replica) && node_has_reference(v)) {
-		watch_past_turn(v);
-		secret_check_node(v);
-	} else if (replica_is_damaged(v->replica) && !v->spoiled) {
+	if (replica_is_damaged(v->replica) && !v->spoiled)
 		sim_fail(s, "node %u takes its intact store for damaged", v->at + 1);
-	}
+	if (replica_is_mid_entry(v->replica))
+		more = false; /* nothing can read the store now; wake_in_time() posts the next turn */
+	else
+		check_store(v);
 	watch_rollbacks_turn(v);
 	watch_ages_turn(v);
 	pool_check_turn(v);
@@ -538,10 +542,6 @@ static void take_job(struct sim_node *v, struct sim_job *job)
 {
 	struct sim *s = v->sim;
 
-	if (replica_is_mid_entry(v->replica) && EXCUSED(NO_JOB_WITHIN_ENTRY)) {
-		node_post(v, SLICE_US, SIM_JOB)->job = job;
-		return;
-	}
 	node_work(v, job);
 	node_post(v, shorten_late(s, rng_below(&s->rng, s->plan.disk_max_us)), SIM_JOB_DONE)->job =
 	        job;

@@ -149,10 +149,13 @@ raft_index place_written(struct sim_place *p)
 {
 	const struct record_key k = record_key(RECORD_META, 0, 0);
 	struct record_meta m = {0};
+	/* A plain read would invalidate the value that a paused entry has borrowed. */
+	struct engine_snapshot *now = p->real->snapshot_open(p->engine);
 	struct engine_bytes v;
 
-	if (p->real->get(p->engine, record_key_bytes(&k), &v, NULL) == 1)
+	if (p->real->snapshot_get(now, record_key_bytes(&k), &v, NULL) == 1)
 		rfs_check(record_get_meta(v, &m) == NULL);
+	p->real->snapshot_close(now);
 	return m.applied.index;
 }
 

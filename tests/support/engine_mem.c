@@ -10,6 +10,7 @@
 struct engine_mem {
 	struct store_engine base;
 	struct kvmap state;
+	struct kvmap pinned; /* keeps the value of the last mem_get() valid across a write */
 	size_t snapshots;
 };
 
@@ -22,7 +23,7 @@ struct engine_cursor {
 	const struct kvmap *state;
 	const struct kvmap_entry *last; /* the entry that cursor_next() returned last, or NULL */
 	struct engine_bytes from, end;
-	struct kvmap copy; /* for cursor_open_all() */
+	struct kvmap copy; /* without a snapshot: as in RocksDB, later writes do not affect a cursor */
 };
 
 static struct engine_mem *mem_of(struct store_engine *e)
@@ -43,8 +44,15 @@ static int find_value(const struct kvmap *state, struct engine_bytes key,
 static int mem_get(struct store_engine *e, struct engine_bytes key, struct engine_bytes *value,
                    struct rfs_err *err)
 {
+	struct engine_mem *m = mem_of(e);
+	const struct kvmap found = {(struct kvmap_entry *)kvmap_find(&m->state, key)};
+
 	(void)err;
-	return find_value(&mem_of(e)->state, key, value);
+	kvmap_clear(&m->pinned);
+	m->pinned = kvmap_copy(&found);
+	if (found.root != NULL)
+		*value = found.root->value;
+	return found.root != NULL ? 1 : 0;
 }
 
 static int mem_write(struct store_engine *e, const struct engine_layers *layers,
@@ -101,8 +109,9 @@ static struct engine_cursor *mem_cursor_open(struct store_engine *e,
 {
 	struct engine_cursor *c = mem_alloc(sizeof(*c));
 
-	*c = (struct engine_cursor){
-	        v != NULL ? &v->state : &mem_of(e)->state, NULL, from, end, {0}};
+	*c = (struct engine_cursor){v != NULL ? &v->state : &c->copy, NULL, from, end, {0}};
+	if (v == NULL)
+		c->copy = kvmap_copy(&mem_of(e)->state);
 	return c;
 }
 
@@ -142,6 +151,7 @@ static void mem_close(struct store_engine *e)
 	struct engine_mem *m = mem_of(e);
 
 	rfs_check(m->snapshots == 0);
+	kvmap_clear(&m->pinned);
 	kvmap_clear(&m->state);
 	free(m);
 }
