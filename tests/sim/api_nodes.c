@@ -104,9 +104,10 @@ static void start_api(struct api_server *sv)
 static void cross_network(struct rpc *c, void (*arrive)(void *rpc))
 {
 	struct sim *s = c->sim;
-	const uint64_t late_us =
-	        sim_strikes(s, &s->plan.slow_message) ? rng_below(&s->rng, 500000) : 0;
+	uint64_t late_us = sim_strikes(s, &s->plan.slow_message) ? rng_below(&s->rng, 500000) : 0;
 
+	if (sim_strikes(s, &s->plan.old_message))
+		late_us += rng_below(&s->rng, 5000000);
 	host_after(c->host, net_delay(s) + late_us, arrive, c);
 }
 

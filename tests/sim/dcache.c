@@ -112,7 +112,8 @@ static void check_attributes(const struct dcache *d, const struct dentry *e)
 	if (!dcache_is_valid(d, e->attr_until))
 		return;
 	res = read_newest(d, &(struct fs_op){FS_OP_GETATTR, .ino = e->ino});
-	if (res.err != 0 || res.attr.mode != e->attr.mode || res.attr.nlink != e->attr.nlink)
+	if (res.err != 0 || res.attr.mode != e->attr.mode || res.attr.nlink != e->attr.nlink ||
+	    res.attr.ctime_ns != (int64_t)(e->attr.ctime * 1000000000 + e->attr.ctimensec))
 		sim_fail(d->host->sim, "the kernel of %s has old attributes of inode %llu",
 		         d->host->name, ull(e->ino));
 }

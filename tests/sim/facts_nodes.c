@@ -135,6 +135,11 @@ static bool is_learner(const struct sim_node *v)
 	return has_learner(v, v);
 }
 
+static bool calls_itself_removed(const struct sim_node *v)
+{
+	return facts_node_runs(v) && members_is_removed(v->replica->members);
+}
+
 static bool has_old_member(const struct sim_node *v)
 {
 	FOR_EACH_NODE (v->sim, other)
@@ -226,6 +231,7 @@ const struct fact node_facts[] = {
         {"$ has the voter $", .of_pair = has_voter},
         {"$ has the learner $", .of_pair = has_learner},
         {"$ is a learner", .of_node = is_learner},
+        {"$ calls itself removed", .of_node = calls_itself_removed},
         {"$ has an old member", .of_node = has_old_member},
         {"$ still sends to the removed $", .of_pair = sends_to_removed},
         {"$ is storing its members", .of_node = is_storing_members},

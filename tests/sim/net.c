@@ -107,7 +107,7 @@ static bool delays_later_term(struct sim *s, const struct sim_node *to,
 
 void net_send(struct sim *s, const struct sim_node *from, raft_id to, const struct wire_message *m)
 {
-	unsigned copies = net_copies(s);
+	unsigned copies = s->lines == NULL ? net_copies(s) : 1; /* a line loses packets instead */
 
 	if (to == 0 || to > s->plan.nodes || to == from->id)
 		sim_fail(s,

@@ -179,8 +179,7 @@ static void add_name(struct rights_history *h, struct model_state *m, size_t par
 	                   parent > 0 ? "/" : "", (int)d->name.len,
 	                   d->name.p) < (int)sizeof(name.path));
 	check_same_rules(h, m, f, &name);
-	if (m->rules.changed_at != h->n_entries - 1)
-		check_same_rules(h, m, &old, &name);
+	check_same_rules(h, m, &old, &name);
 	*f = (struct model_file){MODEL_NAMED,   model_place_of(fs_str_of(name.path)),
 	                         d->attr.nlink, d->attr.version,
 	                         d->attr.owner, 0};

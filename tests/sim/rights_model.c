@@ -457,7 +457,7 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 	case FS_OP_RESTORE:
 	/* RESTORE and PAST_COMPARE read old versions of files. The model cannot judge those, so it accepts any
 	 * result. */
-	case FS_OP_PAST_COMPARE: return MODEL_EITHER;
+	case FS_OP_PAST_COMPARE: return EXCUSED(RIGHTS_IN_THE_PAST) ? MODEL_EITHER : MODEL_ALLOWED;
 	case FS_OP_GET: need_path(t, op->path, ACCESS_READ); break;
 	case FS_OP_DELETE: need_path(t, op->path, ACCESS_WRITE); break;
 	case FS_OP_PUT: need_path(t, op->put.path, ACCESS_WRITE); break;

@@ -22,13 +22,20 @@ struct delivery {
 	uint8_t frame[];
 };
 
+static uint64_t draw_late_us(struct sim *s)
+{
+	if (sim_chance(s, s->plan.old_message))
+		return rng_below(&s->rng, 5000000);
+	return sim_chance(s, s->plan.slow_message) ? 500000 : 0;
+}
+
 /* Frees `frame`. */
 static void post_frame(const struct delivery *head, struct buf *frame, void (*run)(void *delivery))
 {
 	struct sim *s = head->sim;
 
 	if (net_copies(s) > 0) {
-		const uint64_t late_us = sim_chance(s, s->plan.slow_message) ? 500000 : 0;
+		const uint64_t late_us = draw_late_us(s);
 		struct sim_event *e = sim_post(s, net_delay(s) + late_us, SIM_CALL, 0);
 		struct delivery *d = e->bytes = mem_alloc(sizeof(*d) + frame->len);
 

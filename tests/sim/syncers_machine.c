@@ -393,7 +393,8 @@ static int run_command(void *syncer, enum sync_step step, uint64_t number,
 	if (step == SYNC_RELOAD && succeeds)
 		m->runs_edit = m->is_edited;
 	is_risk = step == SYNC_RELOAD && purpose == SYNC_FOR_TRIAL &&
-	          v->id != m->stored.settled.id && m->stored.health != SYNC_BROKEN;
+	          !((v->id == m->stored.settled.id || m->stored.health == SYNC_BROKEN) &&
+	            EXCUSED(ROLLOUT_LIMIT_HAS_CONDITIONS));
 	syncers_check_damage(m->model, is_risk ? m : NULL);
 	if ((step != SYNC_HEALTH && !survives(m, 20000)) || !succeeds)
 		return rfs_err_set(err, -EINVAL, "step %u has failed", step);

@@ -124,12 +124,12 @@ static void put_frame(struct client_conn *c, enum host_direction d, enum frame_t
 		st->delivered = st->bytes.len = 0;
 	if (c->pipe != NULL) {
 		pipe_send(c->pipe, d, type, message);
-		return;
+	} else {
+		if (breaks && d == TO_NODE && st->latest_us < s->now_us)
+			st->latest_us = s->now_us + rng_below(&s->rng, 1500000);
+		wire_put(&st->bytes, type, message);
+		post_delivery(c, d);
 	}
-	if (breaks && d == TO_NODE && st->latest_us < s->now_us)
-		st->latest_us = s->now_us + rng_below(&s->rng, 1500000);
-	wire_put(&st->bytes, type, message);
-	post_delivery(c, d);
 	if (breaks)
 		break_conn(c);
 }

@@ -146,6 +146,12 @@ static uint64_t guess_lease(struct sim *s)
 
 /* ---- the steps of transactions and etcd requests ---- */
 
+/* The directories of the other loads sort before all names of the users. */
+static struct fs_str choose_first_key(void)
+{
+	return EXCUSED(USERS_SPARE_OTHER_LOADS) ? FS_STR("@") : FS_STR("!");
+}
+
 static struct etcd_range guess_range(struct sim *s, unsigned user, bool deletes)
 {
 	const char *dir = model_dirs[rng_between(&s->rng, 1, MODEL_DIRS - 1)];
@@ -153,7 +159,7 @@ static struct etcd_range guess_range(struct sim *s, unsigned user, bool deletes)
 	if (happens(s, deletes ? 750 : 300))
 		return (struct etcd_range){.key = guess_path(s, user, false)};
 	if (happens(s, deletes ? 50 : 400))
-		return (struct etcd_range){happens(s, 500) ? FS_STR("@")
+		return (struct etcd_range){happens(s, 500) ? choose_first_key()
 		                                           : join_texts(s, dir, "/", ""),
 		                           .end = {"", 1}};
 	return (struct etcd_range){join_texts(s, dir, "/", ""), .end = join_texts(s, dir, "0", "")};
@@ -168,7 +174,8 @@ static void add_etcd_step(struct sim *s, unsigned user, enum etcd_step_kind kind
 		step.value = make_marked(s, "", "");
 		step.lease = happens(s, 600) ? guess_lease(s) : 0;
 	} else if (kind == ETCD_TXN) {
-		step.n_compare = step.n_success = step.n_failure = 1;
+		step.n_compare = step.n_success = 1;
+		step.n_failure = 2;
 	} else {
 		step.range = guess_range(s, user, kind == ETCD_DELETE);
 		step.target = kind == ETCD_COMPARE ? ETCD_VERSION : ETCD_KEY;
@@ -176,8 +183,7 @@ static void add_etcd_step(struct sim *s, unsigned user, enum etcd_step_kind kind
 	etcd_step_put(&s->users->steps, &step);
 }
 
-/* Build a random request of etcd's API. It has at most one change, so that the reference model, which looks at the tree
- * after each log entry, sees every file that is created. */
+/* Build a random request of etcd's API. */
 static void add_etcd_request(struct sim *s, unsigned user, bool changes, unsigned depth)
 {
 	static const enum etcd_step_kind kinds[] = {ETCD_PUT, ETCD_PUT, ETCD_PUT, ETCD_DELETE};
@@ -186,6 +192,7 @@ static void add_etcd_request(struct sim *s, unsigned user, bool changes, unsigne
 		add_etcd_step(s, user, ETCD_TXN);
 		add_etcd_step(s, user, ETCD_COMPARE);
 		add_etcd_step(s, user, ETCD_RANGE);
+		add_etcd_request(s, user, changes, depth + 1);
 		add_etcd_request(s, user, changes, depth + 1);
 	} else {
 		add_etcd_step(s, user, changes ? PICK(s, kinds) : ETCD_RANGE);
@@ -205,6 +212,8 @@ static void add_txn_steps(struct sim *s, unsigned user)
 	}
 	fs_txn_put(&s->users->steps, &condition);
 	fs_txn_put(&s->users->steps, &change);
+	if (happens(s, 300))
+		add_txn_steps(s, user);
 }
 
 static struct fs_str make_steps(struct sim *s, unsigned user, enum fs_op_kind kind)
@@ -227,7 +236,7 @@ static unsigned guess_subject(struct sim *s, enum fs_access_how how)
 
 	if (happens(s, how == FS_ACCESS_REVOKE ? 400 : 100))
 		return MODEL_EVERYONE;
-	return subject == USER_ADMIN || subject == USER_API ? MODEL_USERS : subject;
+	return subject;
 }
 
 /* Make an operation that changes the access rules at random. Two biases make it more useful. If everyone may still
@@ -345,7 +354,9 @@ static void fill_numbers(struct sim *s, struct fs_op *op)
 		op->attr.valid = FS_SET_MTIME_NOW;
 	if (kind == FS_OP_QUOTA_SET && happens(s, 700)) {
 		op->quota.path = join_texts(s, "/", guess_name(s, USER_ADMIN, true)->path, "");
-		op->quota.bytes_max = 1ULL << 40; /* that of the root must not stop other loads */
+		op->quota.bytes_max = op->quota.path.len == 1 && EXCUSED(USERS_SPARE_OTHER_LOADS)
+		                              ? 1ULL << 40
+		                              : 1ULL << rng_between(&s->rng, 4, 40);
 	}
 	if (kind == FS_OP_ETCD_GRANT) {
 		op->lease.id = rng_between(&s->rng, 1, LEASES);

@@ -213,12 +213,34 @@ static void check_not_both(struct sim *s, const struct sent_request *r)
 
 /* ---- replies ---- */
 
+/* A client may send no operation of the leader, and only the leader knows the time that a lease has left. */
+static bool is_malformed(const struct sent_request *r)
+{
+	return fs_op_by(r->op->kind) == FS_BY_SERVER ||
+	       (r->is_local && fs_op_has(r->op->kind, FS_RETURNS_TIME_LEFT));
+}
+
+/* A reply without an index does not come from the store. Only two operations that need no right succeed that way. */
+static void check_unread(struct sim *s, const struct sent_request *r, int err)
+{
+	if ((err == 0 && (r->op->kind == FS_OP_IN_USE || r->op->kind == FS_OP_RENEW)) ||
+	    (err == -EINVAL && is_malformed(r)))
+		return;
+	if (err != RFS_ENOTLEADER && err != RFS_EBUSYLIMIT && err != RFS_ESHUTDOWN)
+		sim_fail(s, "the %s of %s gets %d without an index", fs_op_name(r->op->kind),
+		         model_subjects[r->user], err);
+}
+
 static void check_read(const struct sim_node *v, const struct sent_request *r,
                        const struct fs_result *res)
 {
 	struct sim *s = v->sim;
 	const raft_index changed_at = past_state(&s->users->history, r->newest)->rules.changed_at;
 
+	if (res->index == 0) {
+		check_unread(s, r, res->err);
+		return;
+	}
 	if (r->op->kind == FS_OP_LOCK_AWAIT) {
 		if (res->err != RFS_ESESSION &&
 		    is_foreign(s, res->index, r->op->lock_session, r->user))
@@ -227,8 +249,9 @@ static void check_read(const struct sim_node *v, const struct sent_request *r,
 		return;
 	}
 	check_verdict(s, r, res->err, res->index, res->index);
-	/* The time that a lease has left is for its owner, whatever the rights are. */
-	if (fs_op_has(r->op->kind, FS_RETURNS_TIME_LEFT) && r->op->flags == 0)
+	/* The time that a lease has left depends on no other state, so only the right to ask must be current. */
+	if (fs_op_has(r->op->kind, FS_RETURNS_TIME_LEFT) && r->op->flags == 0 &&
+	    judge_at(s, r, r->newest) == judge_at(s, r, res->index))
 		return;
 	if (res->index < changed_at && !(r->is_local && EXCUSED(LOCAL_READS_USE_OLD_RIGHTS)))
 		sim_fail(s, "the %s of %s ignores the earlier change of rights in entry %llu",
@@ -244,15 +267,16 @@ static void check_reply(const struct sim_node *v, struct sent_request *r,
 	if (is_limited(r->user))
 		watch_reply_leaks(v, r->user, r->op, reply);
 	if (r->exceeds_role) {
-		if (res->err != -EACCES && res->err != RFS_ENOTLEADER && res->err != -EINVAL)
+		if (res->err != -EACCES && res->err != RFS_ENOTLEADER &&
+		    !(res->err == -EINVAL && is_malformed(r)))
 			sim_fail(s, "the %s of %s gets %d, but its role forbids it",
 			         fs_op_name(r->op->kind), model_subjects[r->sender], res->err);
 		return;
 	}
-	if (!fs_op_is_write(r->op->kind) && res->index != 0)
+	if (!fs_op_is_write(r->op->kind)) {
 		check_read(v, r, res);
-	if (!fs_op_is_write(r->op->kind))
 		return;
+	}
 	s->users->acknowledged = MAX(s->users->acknowledged, res->index);
 	r->was_refused |= res->err == -EACCES;
 	check_not_both(s, r);

@@ -9,9 +9,10 @@
 #include "watch.h"
 
 /* Wait this long before the failure, so that every node has kept up with the leader for an election timeout. */
-#define SETTLE_US   1000000u
-#define FAILOVER_US 3000000u
-#define REPLAY_US   5000000u
+#define SETTLE_US    1000000u
+#define FAILOVER_US  3000000u
+#define RECONNECT_US 15000000u /* after a firewall has dropped the open connections */
+#define REPLAY_US    5000000u
 
 void witness_check_roster(struct sim *s, const struct wire_roster *m)
 {
@@ -189,14 +190,21 @@ static struct sim_node *find_leader(struct sim *s)
 	return NULL;
 }
 
+/* The time after which both servers receive new entries again. */
+static uint64_t choose_settle_us(const struct sim *s)
+{
+	if (s->plan.transfers != 0)
+		return RECONNECT_US;
+	return s->plan.old_message != 0 ? sim_news_us(s) : SETTLE_US;
+}
+
 void witness_try_failure(struct sim *s)
 {
 	struct sim_node *v = &s->nodes[rng_below(&s->rng, s->plan.nodes)];
 	raft_index last;
 
 	if (EXCUSED(WITNESS_HAS_NO_COPY))
-		sim_run_until(s,
-		              s->now_us + (s->plan.old_message != 0 ? sim_news_us(s) : SETTLE_US));
+		sim_run_until(s, s->now_us + choose_settle_us(s));
 	if (s->certs != NULL && s->certs->conf.n_voters < 3) /* no majority would remain */
 		return;
 	last = cut_power_during_writes(v);
