@@ -188,6 +188,16 @@ START_TEST(test_connections_share_a_slow_link_with_a_short_queue)
 }
 END_TEST
 
+START_TEST(test_only_one_untried_link_bursts_although_marks_are_in_flight)
+{
+	begin(200, SLOW, CONNECTIONS);
+	for (struct connection *c = all; c < all + n_used; c++)
+		pacer_probe(&c->sender, LINK_PROBE_ONE_WAY, 0, &c->socket, now_ms);
+	(void)write_all(TCP_FIRST_BYTES);
+	ck_assert_uint_le(most_queued, (CONNECTIONS - 1) * TCP_FIRST_BYTES);
+}
+END_TEST
+
 START_TEST(test_a_link_that_has_become_fast_is_no_longer_limited)
 {
 	begin(30, SLOW, 1);
@@ -260,6 +270,7 @@ int main(void)
 	tcase_add_loop_test(
 	        t, test_a_fast_link_is_as_fast_as_without_a_pacer_and_is_not_called_slow, 0, 24);
 	tcase_add_loop_test(t, test_connections_share_a_slow_link_with_a_short_queue, 0, 4);
+	tcase_add_test(t, test_only_one_untried_link_bursts_although_marks_are_in_flight);
 	tcase_add_test(t, test_a_link_that_has_become_fast_is_no_longer_limited);
 	tcase_add_test(t,
 	               test_both_ends_see_progress_on_a_link_that_has_become_slow_during_a_pause);

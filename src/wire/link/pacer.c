@@ -196,14 +196,17 @@ static void count_queued(struct pacer *p, bool is_queued, uint64_t bytes, uint64
 static void answer_mark(struct pacer *p, const struct frame *f, struct buf *out, uint64_t now_ms)
 {
 	const unsigned flags = f->len > 0 ? f->payload[0] : 0;
+	const bool is_queued = (flags & (MARK_CONGESTED | MARK_NO_QUEUE)) == MARK_CONGESTED;
 	const size_t start = frame_begin(out);
 
+	/* Incoming data delays the receipts of all connections. That delay must not count as distance. */
+	if (is_queued)
+		p->window.uplink->loaded_ms = now_ms;
 	/* If the link has become slow during a pause, a whole frame may have left before the sender knew. */
 	if ((flags & MARK_CONGESTED) != 0 || p->has_slow_piece)
 		p->moved_bytes += p->unmarked_bytes;
 	p->has_slow_piece = false;
-	count_queued(p, (flags & (MARK_CONGESTED | MARK_NO_QUEUE)) == MARK_CONGESTED,
-	             p->unmarked_bytes, &p->queued_mark_ms, now_ms);
+	count_queued(p, is_queued, p->unmarked_bytes, &p->queued_mark_ms, now_ms);
 	p->unmarked_bytes = 0;
 	put_padding(out, (flags & MARK_PADS_ANSWER) != 0 ? f->len : 0);
 	frame_end(out, start, FRAME_RECEIPT);

@@ -150,6 +150,9 @@ void window_add_mark(struct window *w, uint64_t now_ms)
 	const bool is_first = w->n_marks == w->n_receipts;
 
 	rfs_check(window_may_mark(w));
+	/* Marks between heartbeats may still be in flight when the burst begins. */
+	if (w->marked - w->confirmed <= SMALL_FLIGHT_BYTES && now_ms == w->uplink->burst_ms)
+		w->is_cautious = true;
 	w->marked = w->sent;
 	if (!window_is_limited(w) &&
 	    w->sent - w->confirmed > 2 * (TCP_FIRST_BYTES + w->recent_bytes))
