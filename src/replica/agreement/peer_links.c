@@ -40,6 +40,7 @@ struct peer_links {
 	uint64_t due_ms;
 	uint64_t arrived_bytes, trickles_until_ms; /* see watch_leaders_data() */
 	raft_id successor; /* of this leader, whose links are poor; 0: none */
+	uint64_t fit_ms;   /* when this node last had no reason to hand over */
 	uint64_t handover_ms, pause_ms;
 	uint64_t wait_until_ms; /* see wait_for_followers(); 0: no wait has begun */
 };
@@ -163,13 +164,17 @@ static bool is_slow(struct wire_link l)
 	return l.is_present && l.fault == WIRE_LINK_SLOW;
 }
 
-/* A leader with slow links cannot tell at which end they are slow. So its followers measure their links to each other. */
+static bool has_poor_majority(const struct peer_links *pl, raft_id id);
+
+/* A leader with slow links cannot tell at which end they are slow. So each possible successor measures its links to all
+ * other voters. */
 static bool needs_speed(const struct peer_links *pl, raft_id id)
 {
 	const raft_id leader = core_status(pl->core).leader, self = core_id(pl->core);
 
 	return leader != 0 && leader != self && is_slow(report_of(pl, leader, self)) &&
-	       is_slow(report_of(pl, leader, id));
+	       id != leader && raft_conf_is_voter(core_conf(pl->core), id) &&
+	       has_poor_majority(pl, leader);
 }
 
 static void watch_link(struct peer_links *pl, struct peer_link *l)
@@ -309,6 +314,11 @@ static uint64_t grade_majority_of(const struct peer_links *pl, raft_id id)
 	return raft_conf_quorum(core_conf(pl->core), grade_link, &(struct viewpoint){pl, id});
 }
 
+static bool has_poor_majority(const struct peer_links *pl, raft_id id)
+{
+	return grade_majority_of(pl, id) == GRADE_POOR;
+}
+
 /* A raft_value_fn: the measured speed from the follower of a struct viewpoint to node `id`, or 0. */
 static uint64_t speed_of_link(const void *ctx, raft_id id)
 {
@@ -350,7 +360,8 @@ static bool may_be_as_slow(const struct peer_links *pl, raft_id id)
 	if (!is_slow(report_of(pl, core_id(pl->core), id)))
 		return false;
 	if (kbit_s == 0)
-		return core_now_ms(pl->core) - pl->links[find_slot(pl, id)].logged_ms <
+		return core_now_ms(pl->core) -
+		               max_u64(pl->links[find_slot(pl, id)].logged_ms, pl->fit_ms) <
 		       SPEED_WAIT_MS;
 	return kbit_s < min_u64(2 * own_kbit_s(pl), MEASURABLE_KBIT_S);
 }
@@ -362,7 +373,7 @@ static bool can_lead(const struct peer_links *pl, raft_id id)
 
 bool peer_links_would_keep_lead(const struct peer_links *pl, raft_id id)
 {
-	return can_lead(pl, id) && grade_majority_of(pl, id) != GRADE_POOR;
+	return can_lead(pl, id) && !has_poor_majority(pl, id);
 }
 
 static bool is_better_leader(const struct peer_links *pl, raft_id id)
@@ -416,7 +427,7 @@ static raft_id choose_successor(const struct peer_links *pl)
 	const struct raft_conf *conf = core_conf(pl->core);
 	raft_id best = 0;
 
-	if (!core_leads(pl->core) || grade_majority_of(pl, core_id(pl->core)) != GRADE_POOR)
+	if (!core_leads(pl->core) || !has_poor_majority(pl, core_id(pl->core)))
 		return 0;
 	for (unsigned i = 0; i < conf->n_voters; i++)
 		if (is_better_leader(pl, conf->voters[i]) &&
@@ -514,6 +525,8 @@ bool peer_links_work(struct peer_links *pl)
 	raft_set_slack(core_raft(pl->core), choose_raft_slack_ms(pl));
 	if (!is_sending_reliably(pl))
 		pl->wait_until_ms = 0;
+	if (!core_leads(pl->core) || !has_poor_majority(pl, core_id(pl->core)))
+		pl->fit_ms = core_now_ms(pl->core);
 	pl->successor = choose_successor(pl);
 	return core_leads(pl->core) &&
 	       raft_conf_quorum(core_conf(pl->core), pace_to, pl) == PACE_SLOW;
