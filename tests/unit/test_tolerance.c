@@ -111,6 +111,15 @@ static void cut_links(struct survey *s, const char *cuts)
 	}
 }
 
+START_TEST(test_an_old_node_that_a_leaderless_node_hears_is_not_down)
+{
+	static struct survey s;
+
+	fill_survey(&s, &(struct example){"vv", "cl", ""});
+	ck_assert_int_eq(view_health_of(&s, 2), NODE_UNREACHABLE);
+}
+END_TEST
+
 START_TEST(test_links_between_followers_count)
 {
 	static const struct {
@@ -175,6 +184,7 @@ int main(void)
 
 	tcase_add_loop_test(c, test_only_working_voters_of_the_weaker_group_count, 0,
 	                    sizeof(examples) / sizeof(examples[0]));
+	tcase_add_test(c, test_an_old_node_that_a_leaderless_node_hears_is_not_down);
 	tcase_add_test(c, test_links_between_followers_count);
 	tcase_add_test(c, test_one_follower_of_an_older_release_is_enough_to_refuse_a_recovery);
 	tcase_add_test(c, test_the_progress_of_a_snapshot_never_exceeds_its_estimate);

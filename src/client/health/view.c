@@ -222,11 +222,31 @@ static bool is_diverged(const struct view *v, const struct view_node *n)
 	return n->member->differs && v->members->leader_id != 0;
 }
 
+/* Whether a node has a sign of life from node `id` that is too weak for hears(), such as a refused connection. */
+static bool may_run(const struct survey *s, raft_id id)
+{
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		const struct wire_member *m;
+		struct wire_health report;
+
+		if (!n->reachable)
+			continue;
+		m = survey_member_of(&n->status, id);
+		view_get_report(&n->status, &report);
+		if ((m != NULL && m->is_refused) ||
+		    (report.leader_id == 0 && wire_find_contact(&report, id) != NULL))
+			return true;
+	}
+	return false;
+}
+
 static enum node_health judge_silent_node(const struct view *v, const struct view_node *n)
 {
 	if (n->error == -ECONNREFUSED)
 		return NODE_DOWN;
 	if (n->unreliable != 0) /* the link explains the silence */
+		return NODE_UNREACHABLE;
+	if (may_run(v->survey, n->id))
 		return NODE_UNREACHABLE;
 	return n->error == RFS_EIDENTITY || n->error == RFS_EVERSION ||
 	                       view_may_be_majority(v, ~v->reported)
