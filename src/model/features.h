@@ -112,6 +112,12 @@ enum store_feature {
 	/* In earlier protocol versions, truncating a lingering file subtracts its bytes from those in use a second time,
 	 * until the file is freed. */
 	FEATURE_SHRUNK_LINGERING = FS_VERSION_1_1,
+
+	/* In earlier protocol versions, a history point does not record which jobs have lost versions after it, an image
+	 * does not mark cleanup, and a directory does not record the last change of its own attributes. */
+	FEATURE_HIDDEN_CHANGES = FS_VERSION_1_2,
+	/* In earlier protocol versions, the history takes all names that have had the same cookie for one name. */
+	FEATURE_COLLIDING_NAMES = FS_VERSION_1_2,
 };
 
 #endif
