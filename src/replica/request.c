@@ -42,8 +42,12 @@ static bool postpone(struct replica *r, enum postponed_kind kind, struct replica
 
 int replica_accept_node(struct replica *r, raft_id id, uint64_t incarnation, struct rfs_err *err)
 {
-	return incarnations_check(r->incarnations, incarnation,
+	const int rc = incarnations_check(r->incarnations, incarnation,
 	                          &(struct raft_msg){RAFT_MSG_APPEND, .from = id}, false, err);
+
+	if (rc == RFS_EIDENTITY)
+		peer_health_note_refusal(r->peer_health, id);
+	return rc;
 }
 
 /* Check that a message of node `sender` is from that node and to this one. */
@@ -141,6 +145,7 @@ void replica_note_stranger(struct replica *r, raft_id id)
 void replica_reached_node(struct replica *r, raft_id id)
 {
 	peer_links_reached(r->peer_links, id);
+	peer_health_reached(r->peer_health, id);
 	addresses_reached(r->addresses, id);
 	comparison_reached_node(r->comparison, id);
 	if (r->trust != NULL)

@@ -44,7 +44,7 @@ static void fill_member(struct replica *r, struct wire_status *st, raft_id id)
 	m->only_old = !m->learner && !raft_conf_stays_voter(conf, id);
 	m->only_new = !m->learner && conf->n_old > 0 && !is_old_voter(conf, id);
 	m->up = id == core_id(r->core) || core_version_of(r->core, id) != 0;
-	m->is_refused = !m->up && sh->is_refused != NULL && sh->is_refused(sh->ctx, id);
+	m->is_refused = (!m->up && sh->is_refused != NULL && sh->is_refused(sh->ctx, id)) || peer_health_was_refused(r->peer_health, id);
 	m->is_witness = id == raft_conf_witness(conf);
 	m->is_preferred = rm != NULL && rm->is_preferred;
 	standby_lag_get_status(r->standby_lag, m);

@@ -96,6 +96,17 @@ static void keep_talking(struct replica *r)
 	flush_raft(r);
 }
 
+/* The report about disk space serves as the keep-alive: every release accepts it, and it names no term. */
+static void send_keep_alives(struct replica *r)
+{
+	raft_id ids[PEER_KEEP_ALIVES_MAX];
+	const size_t n = peer_health_due_keep_alives(r->peer_health, comparison_is_paused(r->comparison), ids);
+
+	for (size_t i = 0; i < n; i++)
+		if (ids[i] != core_id(r->core))
+			space_send_report_to(r->space, ids[i], (struct wire_room){0});
+}
+
 void replica_propose(struct replica *r)
 {
 	end_suspension(r);
@@ -108,6 +119,8 @@ void replica_propose(struct replica *r)
 	                fencing_is_fenced(r->fencing) ||
 	                        (members_is_revoked(r->members) && !trust_lists_former_voter(r->trust)),
 	                fencing_term_to_follow(r->fencing));
+	if (!fencing_is_fenced(r->fencing) && !members_is_revoked(r->members))
+		send_keep_alives(r);
 	if (core_is_mid_entry(r->core)) {
 		keep_talking(r);
 		return;

@@ -3,9 +3,11 @@
 #include <errno.h>
 #include "../../src/base/minmax.h"
 #include "../../src/client/health/refusals.h"
+#include "../../src/model/features.h"
 #include "../../src/raft/conf.h"
 #include "../../src/status/verdict.h"
 #include "admin.h"
+#include "certs.h"
 #include "connections.h"
 #include "splits.h"
 
@@ -21,18 +23,34 @@ struct claims {
 
 /* ---- what raftctl says about single nodes ---- */
 
-static bool hears(const struct sim_node *v, const struct sim_node *sender)
+static bool gets_packets(const struct sim_node *v, const struct sim_node *sender)
 {
 	return v->up && sender->up && !splits_is_revoked(v) && !splits_is_revoked(sender) &&
-	       !v->sim->blocked[sender->at][v->at] && !admin_lines_fail(sender, v) &&
-	       !connection_was_refused(sender, v) &&
+	       !v->sim->blocked[sender->at][v->at] && !admin_lines_fail(sender, v);
+}
+
+static bool hears(const struct sim_node *v, const struct sim_node *sender)
+{
+	return gets_packets(v, sender) && !connection_was_refused(sender, v) &&
 	       (raft_conf_is_member(&sender->conf_now, v->id) || connection_is_open(sender, v));
 }
 
-/* The other nodes refuse a node that has lost its data. And a node sends nothing until its current term is on disk. */
-static bool is_mute(const struct sim_node *v)
+/* A refused hello is a sign of life too, if a valid certificate proves who sent it. */
+static bool can_tell_that_runs(const struct sim_node *v, const struct sim_node *sender)
 {
-	return v->lost || !raft_get_status(v->raft).is_term_durable;
+	return hears(v, sender) || (sender->lost && connection_is_open(v, sender) &&
+	                            gets_packets(v, sender) && links_may_connect(sender, v));
+}
+
+static bool lacks_health_reports(const struct sim_node *v)
+{
+	return node_version(v) < FEATURE_COMPARISON;
+}
+
+static bool are_old_followers(const struct sim_node *a, const struct sim_node *b)
+{
+	return (lacks_health_reports(a) || lacks_health_reports(b)) && !node_leads(a) &&
+	       !node_leads(b);
 }
 
 static void check_node_health(const struct sim_node *on, const struct survey *answers,
@@ -55,8 +73,9 @@ static void check_node_health(const struct sim_node *on, const struct survey *an
 		is_true = EXCUSED(HEALTH_IS_NOT_PREDICTED);
 	FOR_EACH_NODE (s, other)
 		if (health == NODE_DOWN && survey_answer_of(answers, other->id) != NULL)
-			is_true &=
-			        !hears(other, v) || (is_mute(v) && EXCUSED(MUTE_NODE_SEEMS_DOWN));
+			is_true &= !can_tell_that_runs(other, v) ||
+			           (are_old_followers(other, v) &&
+			            EXCUSED(OLD_RELEASE_REPORTS_NO_HEALTH));
 	if (!is_true)
 		sim_fail(s, "host %u wrongly calls node %u \"%s\"", on->at + 1, v->at + 1,
 		         node_health_name(health));
@@ -95,6 +114,22 @@ static bool is_on_other_side(const struct sim_node *on)
 	return false;
 }
 
+/* Whether a node with a hanging disk seems to work, because it was not asked and its release sends no report. */
+static bool misses_old_hang(struct sim *s, const struct survey *answers)
+{
+	struct view view;
+	bool has_old_node = false;
+
+	view_init(&view, answers);
+	FOR_EACH_NODE (s, v)
+		has_old_node |= lacks_health_reports(v);
+	for (const struct view_node *n = view.nodes; n < view.nodes + view.n; n++)
+		if (has_old_node && n->health == NODE_WORKS && n->report.id == 0 &&
+		    s->nodes[n->id - 1].hung_until > s->now_us)
+			return EXCUSED(OLD_RELEASE_REPORTS_NO_HEALTH);
+	return false;
+}
+
 static void take_verdict(struct sim_node *on, const struct survey *answers, struct claims *c)
 {
 	const struct tolerance t = tolerance_of_survey(answers);
@@ -104,10 +139,12 @@ static void take_verdict(struct sim_node *on, const struct survey *answers, stru
 	sim_trace(on->sim, "host %u: %s", on->at + 1, (const char *)text.data);
 	buf_free(&text);
 	on->sim->totals.verdicts++;
-	c->takes_writes |= t.takes_writes;
 	c->has_no_quorum |= 2 * t.connected <= t.voters && !t.is_partial &&
 	                    !(is_on_other_side(on) && EXCUSED(VERDICT_KNOWS_ONE_SIDE));
-	c->failures = (unsigned)max_u64(c->failures, t.failures);
+	if (t.takes_writes && !misses_old_hang(on->sim, answers)) {
+		c->takes_writes = true;
+		c->failures = (unsigned)max_u64(c->failures, t.failures);
+	}
 	FOR_EACH_NODE (on->sim, v)
 		check_node_health(on, answers, v);
 }

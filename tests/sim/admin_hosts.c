@@ -72,7 +72,7 @@ static void fetch_status(struct sim_node *v, bool is_for_witness, struct wire_st
 	node_begin_turn(v);
 	replica_get_status(v->replica, &all);
 	for (struct wire_member *m = all.members; m < all.members + all.n_members; m++)
-		m->is_refused = !m->up && is_refused(v, &v->sim->nodes[m->id - 1]);
+		m->is_refused |= !m->up && is_refused(v, &v->sim->nodes[m->id - 1]);
 	if (is_for_witness && !node_is_witness(v))
 		witness_redact_status(&all, st);
 	else

@@ -46,8 +46,7 @@ static void check_links_of(struct sim_node *on, const struct sim_node *spoiled,
 			         on->at + 1, ull(l.a->id), ull(l.b->id));
 	if (!could_talk(on, spoiled) || view_find(&v, on->id) == NULL ||
 	    view_find(&v, spoiled->id) == NULL ||
-	    (fault == WIRE_LINK_SLOW && EXCUSED(IDLE_LINK_SHOWS_NO_SPEED)) ||
-	    (!raft_get_status(on->raft).is_term_durable && EXCUSED(MUTE_NODE_SEEMS_DOWN)))
+	    (fault == WIRE_LINK_SLOW && EXCUSED(IDLE_LINK_SHOWS_NO_SPEED)))
 		return;
 	seen = view_link_between(view_find(&v, on->id), view_find(&v, spoiled->id));
 	s->totals.named_links++;

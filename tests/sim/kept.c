@@ -590,6 +590,7 @@ const struct kept_plan kept_plans[] = {
          "host $b: joins at"},
 #include "kept/certs.def"
 #include "kept/history.def"
+#include "kept/status.def"
 #include "kept/disks.def"
 #include "kept/rollbacks.def"
 #include "kept/admin.def"

@@ -16,10 +16,12 @@
 #define SMALL_EVERY_US 500000u
 /* An operation may take MULTIPLE times what its bytes need on the slowest usable line, and SPARE_US for round trips.
  * After a fault, it gets that time once more, and FAULT_US for the failover. */
-#define MULTIPLE 4u
-#define SPARE_US 8000000u
-#define FAULT_US 15000000u
-#define LEARN_US 3000000u
+#define MULTIPLE        4u
+#define SPARE_US        8000000u
+#define FAULT_US        15000000u
+#define LEARN_US        3000000u
+#define ANSWER_US       3000000u /* for a holder to reach a leader that serves again */
+#define PERIODIC_KBIT_S 24u /* a leader's heartbeats, comparisons and probes for one follower */
 
 enum trouble { TROUBLE_NONE, TROUBLE_LINE, TROUBLE_FIREWALL, TROUBLE_LATE_NODE, TROUBLES };
 
@@ -40,6 +42,8 @@ struct transfers {
 	bool has_failover; /* a fault has begun that may take the leader or the connections away */
 	uint64_t failover_ends_us; /* 0 if that fault has hit only the line of a follower */
 	bool has_lost_leader_early;
+	uint64_t crowded_us;     /* when periodic messages last took half of a leader's line */
+	uint64_t uncommitted_us; /* when a leader last waited for the first commit of its term */
 	struct call large, small;
 };
 
@@ -67,6 +71,18 @@ static bool has_early_election(const struct transfers *t)
 	return t->has_lost_leader_early && EXCUSED(NEW_POOR_LINK_COSTS_ELECTION);
 }
 
+static bool had_crowded_line(const struct transfers *t, uint64_t span_us)
+{
+	return t->crowded_us != 0 && t->sim->now_us - t->crowded_us < span_us &&
+	       EXCUSED(HEARTBEATS_FILL_SLOW_LINK);
+}
+
+static bool awaits_first_commit(const struct transfers *t)
+{
+	return t->uncommitted_us != 0 && t->sim->now_us - t->uncommitted_us < ANSWER_US &&
+	       EXCUSED(NEW_LEADER_AWAITS_LARGE_ENTRY);
+}
+
 static void check_call(const struct transfers *t, const struct call *c, uint64_t bytes,
                        const char *what)
 {
@@ -77,7 +93,9 @@ static void check_call(const struct transfers *t, const struct call *c, uint64_t
 		sim_fail(t->sim, "%s fails: %s", what, rfs_strerror(c->err));
 	if (c->is_open && took_us > limit_us &&
 	    !(took_us <= 2 * limit_us + FAULT_US &&
-	      (t->has_failover ? EXCUSED(FAILOVER_DELAYS_TRANSFER) : has_early_election(t))))
+	      (t->has_failover ? EXCUSED(FAILOVER_DELAYS_TRANSFER) : has_early_election(t))) &&
+	    !(took_us <= MULTIPLE * limit_us && had_crowded_line(t, took_us)) &&
+	    !(c == &t->small && t->large.is_open && awaits_first_commit(t)))
 		sim_fail(t->sim, "%s has taken %llu ms, although its bytes need %llu", what,
 		         ull(took_us / 1000), ull(need_us / 1000));
 }
@@ -92,10 +110,9 @@ static void check_lock(const struct transfers *t)
 	if (t->holder.state != HOLDER_HOLDING ||
 	    host_now_us(t->locker) / 1000 < t->holder.deadlines.stop_ms)
 		return;
-	if (!(t->sim->now_us < t->failover_ends_us || is_paused
-	              ? EXCUSED(SILENT_LINK_STOPS_LOCK_RUN)
-	              : t->has_failover && EXCUSED(POOR_LINK_STOPS_LOCK_RUN)) &&
-	    !has_early_election(t))
+	if (!((t->sim->now_us < t->failover_ends_us || is_paused) &&
+	      EXCUSED(SILENT_LINK_STOPS_LOCK_RUN)) &&
+	    !has_early_election(t) && !awaits_first_commit(t) && !had_crowded_line(t, SPARE_US))
 		sim_fail(t->sim, "the lock is not renewed in time");
 }
 
@@ -108,10 +125,25 @@ static void note_early_election(struct transfers *t)
 	t->has_lost_leader_early |= !has_leader && t->sim->now_us < t->learned_us;
 }
 
+static void note_slow_leader(struct transfers *t, const struct sim_node *v)
+{
+	const struct sim *s = t->sim;
+	const uint64_t kbit_s = s->lines->at[v->at].kbit_s;
+	const struct raft_status st = raft_get_status(v->raft);
+
+	if (kbit_s != 0 && kbit_s / 2 <= PERIODIC_KBIT_S * (s->plan.nodes - 1))
+		t->crowded_us = s->now_us;
+	if (raft_term_at(v->raft, st.commit) != st.term)
+		t->uncommitted_us = s->now_us;
+}
+
 static void run_step(struct transfers *t)
 {
 	sim_run_until(t->sim, t->sim->now_us + STEP_US);
 	note_early_election(t);
+	for (unsigned i = 0; i < t->sim->plan.nodes; i++)
+		if (node_leads(&t->sim->nodes[i]))
+			note_slow_leader(t, &t->sim->nodes[i]);
 	holder_work(&t->holder);
 	check_lock(t);
 	check_call(t, &t->small, 0, "a small read");

@@ -401,6 +401,11 @@ static bool is_replaying(const struct comparison *cm)
 	       core_now_ms(cm->core) < cm->replay_until_ms;
 }
 
+bool comparison_is_paused(const struct comparison *cm)
+{
+	return !core_status(cm->core).is_term_durable || is_replaying(cm);
+}
+
 /* Send this node's fingerprint to `peer`. If `is_answer` is set, send it even without a connection to the peer. The
  * message is then lost, but the attempt makes src/node/ open a connection, even to a node that is not a member. */
 static void send_comparison(struct comparison *cm, const struct peer_record *peer, bool is_answer)
@@ -424,8 +429,8 @@ static void send_comparison(struct comparison *cm, const struct peer_record *pee
 
 	if (core_opts(cm->core)->protocol_version_max < FEATURE_COMPARISON ||
 	    core_is_inactive(cm->core) ||
-	    (version < FEATURE_COMPARISON && (version != 0 || !is_answer)) || !st.is_term_durable ||
-	    is_replaying(cm))
+	    (version < FEATURE_COMPARISON && (version != 0 || !is_answer)) ||
+	    comparison_is_paused(cm))
 		return;
 	if (cm->is_left_out) /* its data must not cast doubt on that of the side that continues */
 		return;

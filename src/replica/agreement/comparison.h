@@ -59,6 +59,8 @@ bool comparison_is_linked(struct comparison *cm, raft_id id);
  * configuration, and continue on their own. `kept_by_term`: a term of a later epoch that has kept this node, or 0. */
 void comparison_work(struct comparison *cm, bool is_left_out, raft_term kept_by_term);
 uint64_t comparison_wake_ms(const struct comparison *cm);
+/* Whether this node sends no comparisons now, because its term is not on disk or it is replaying its log. */
+bool comparison_is_paused(const struct comparison *cm);
 
 bool comparison_is_rolled_back(const struct comparison *cm);
 /* Set st->is_diverged, is_rolled_back and rollbacks, and `agrees` and `differs` of st->members. */

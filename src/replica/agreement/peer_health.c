@@ -10,6 +10,9 @@
  * messages (comparison.h) in that time. */
 #define SILENT_MS 1000u
 
+#define KEEP_ALIVE_MS 200u
+#define REFUSED_MS    5000u /* a refused node connects again within this time */
+
 struct peer {
 	raft_id id; /* 0: this slot is unused */
 	uint64_t heard_ms, reported_ms;
@@ -20,6 +23,10 @@ struct peer {
 struct peer_health {
 	struct core *core;
 	struct peer peers[WIRE_CONTACTS_MAX];
+	struct node_report strangers[RAFT_MEMBERS_MAX]; /* connected, but not members */
+	struct node_report refused[RAFT_MEMBERS_MAX];
+	uint64_t keep_alive_ms; /* when the next ones are due */
+	bool was_paused;
 };
 
 _Static_assert(RAFT_MEMBERS_MAX <= WIRE_CONTACTS_MAX, "a report must hold all members");
@@ -68,6 +75,45 @@ void peer_health_forget(struct peer_health *ph, raft_id id)
 	for (struct peer *p = ph->peers; p < ph->peers + WIRE_CONTACTS_MAX; p++)
 		if (p->id == id)
 			*p = (struct peer){0};
+}
+
+void peer_health_reached(struct peer_health *ph, raft_id id)
+{
+	*core_find_report(ph->strangers, id) =
+	        (struct node_report){id, .heard_ms = core_now_ms(ph->core)};
+}
+
+size_t peer_health_due_keep_alives(struct peer_health *ph, bool is_paused,
+                                   raft_id ids[PEER_KEEP_ALIVES_MAX])
+{
+	size_t n = 0;
+
+	if (core_now_ms(ph->core) < ph->keep_alive_ms)
+		return 0;
+	ph->keep_alive_ms = core_now_ms(ph->core) + KEEP_ALIVE_MS;
+	if (is_paused && ph->was_paused) /* each election causes a short pause */
+		n = raft_conf_members(core_conf(ph->core), ids);
+	ph->was_paused = is_paused;
+	for (struct node_report *s = ph->strangers; s < ph->strangers + RAFT_MEMBERS_MAX; s++)
+		if (raft_conf_is_member(core_conf(ph->core), s->id))
+			*s = (struct node_report){0};
+		else if (s->id != 0 && core_version_of(ph->core, s->id) != 0)
+			ids[n++] = s->id;
+	return n;
+}
+
+void peer_health_note_refusal(struct peer_health *ph, raft_id id)
+{
+	*core_find_report(ph->refused, id) =
+	        (struct node_report){id, .heard_ms = core_now_ms(ph->core)};
+}
+
+bool peer_health_was_refused(struct peer_health *ph, raft_id id)
+{
+	const struct node_report *last = core_find_report(ph->refused, id);
+
+	return last->id == id && core_now_ms(ph->core) - last->heard_ms < REFUSED_MS &&
+	       peer_health_of(ph, id) == NULL;
 }
 
 void peer_health_set_slack(struct peer_health *ph, raft_id id, uint32_t slack_ms)

@@ -7,6 +7,8 @@
 
 #include "../core/core.h"
 
+#define PEER_KEEP_ALIVES_MAX (4 * RAFT_MEMBERS_MAX)
+
 struct peer_health;
 
 struct peer_health *peer_health_new(struct core *core);
@@ -16,6 +18,16 @@ void peer_health_free(struct peer_health *ph);
 void peer_health_receive(struct peer_health *ph, raft_id from, const struct wire_message *m);
 /* Call this when the connection on which node `id` has sent its messages has ended. */
 void peer_health_forget(struct peer_health *ph, raft_id id);
+/* Call this when this node has opened a connection to node `id`. */
+void peer_health_reached(struct peer_health *ph, raft_id id);
+/* Get the nodes that need a keep-alive now, because they get no periodic comparison: connected nodes that this node's
+ * log does not list yet, and all members while comparison_is_paused(). Returns their number. Call this in each turn. */
+size_t peer_health_due_keep_alives(struct peer_health *ph, bool is_paused,
+                                   raft_id ids[PEER_KEEP_ALIVES_MAX]);
+
+/* Call this when this node has refused the hello of node `id`, which has lost its data. */
+void peer_health_note_refusal(struct peer_health *ph, raft_id id);
+bool peer_health_was_refused(struct peer_health *ph, raft_id id); /* in the last few seconds */
 
 /* Node `id` may be silent for this much longer, because its link is poor. */
 void peer_health_set_slack(struct peer_health *ph, raft_id id, uint32_t slack_ms);

@@ -206,20 +206,24 @@ static void log_room(struct space *s, enum room was)
 	         s->room == ROOM_NONE ? ". The log is waiting for free space" : "");
 }
 
+void space_send_report_to(const struct space *s, raft_id id, struct wire_room r)
+{
+	r.node_id = core_id(s->core);
+	r.room = s->room;
+	r.lacking_bytes = bytes_to_free(s);
+	core_send(s->core, id, &(struct wire_message){.type = FRAME_ROOM, .room = &r});
+}
+
 void space_send_report(const struct space *s, struct wire_room r)
 {
 	const bool is_for_all = r.sync_us == 0 && r.disk_error == 0;
 	raft_id ids[3 * RAFT_MEMBERS_MAX];
 	size_t n = raft_conf_members(core_conf(s->core), ids);
 
-	r.node_id = core_id(s->core);
-	r.room = s->room;
-	r.lacking_bytes = bytes_to_free(s);
 	for (size_t i = 0; i < n; i++)
-		if (ids[i] != r.node_id &&
+		if (ids[i] != core_id(s->core) &&
 		    (is_for_all || core_version_of(s->core, ids[i]) >= FS_VERSION_0_3))
-			core_send(s->core, ids[i],
-			          &(struct wire_message){.type = FRAME_ROOM, .room = &r});
+			space_send_report_to(s, ids[i], r);
 }
 
 static void update_room(struct space *s)

@@ -40,6 +40,7 @@ int space_check_change(struct space *s, const struct wire_request *r,
 /* Add this node's id and room to `r`, and send it to the other members. A report with further fields goes only to
  * members from FS_VERSION_0_3 on. */
 void space_send_report(const struct space *s, struct wire_room r);
+void space_send_report_to(const struct space *s, raft_id id, struct wire_room r);
 /* Handle another node's report of how much disk space it has. */
 void space_receive_room(struct space *s, raft_id from, const struct wire_room *r);
 /* Call this for each applied change. After a deletion, disk space can be freed. */
