@@ -42,7 +42,6 @@ static const struct need {
         {"takeover", "standbys"},
         {"lose_decision", "mounts"},
         {"lose_decision", "tentative"},
-        {"transfers", "anonymous"},
         {"full_witness", "witness"},
 };
 

@@ -216,7 +216,7 @@ static void set_quotas(struct sim *s, struct sim_node *v, struct rng *r)
 	if (bytes != 0 && !EXCUSED(QUOTA_OUTLASTS_FAULTS))
 		bytes = 1;
 	for (const struct sim_load *l = s->loads; l < s->loads + SIM_LOADS; l++)
-		if (l->state == LOAD_RUNS && l->dir != NULL && l->dir[0] != '\0')
+		if (l->state == LOAD_RUNS && l->dir != NULL && !(l->dir[0] == '\0' && EXCUSED(QUOTA_OUTLASTS_FAULTS)))
 			propose_at_leaders(s, &(struct fs_op){FS_OP_QUOTA_SET, .quota = {fs_str_of(l->dir), bytes}});
 }
 

@@ -48,7 +48,7 @@ static void fit_versions(struct sim_plan *p)
 {
 	if (p->certs != 0)
 		p->old_version = MAX(p->old_version, FS_VERSION_0_2);
-	if (p->history != SIM_HISTORY_NONE && p->upgrade_us != 0)
+	if (p->history != SIM_HISTORY_NONE && p->upgrade_us != 0 && (p->untuned == 0 || p->old_version < FS_VERSION_0_2))
 		p->history = SIM_HISTORY_BY_ADMIN;
 }
 
@@ -64,6 +64,8 @@ static void tune_mounts(struct sim_plan *p)
 	/* The kernel caches only under a lease of the real length. */
 	if (p->walkers + p->slow_entries != 0)
 		p->lease_ms = 1000;
+	p->lease_ms -= p->lease_ms % 10;
+	p->lease_quiet_ms = MIN(p->lease_quiet_ms, p->lease_ms);
 }
 
 static void tune_history(struct sim_plan *p)
@@ -96,6 +98,8 @@ static void tune_times(struct sim_plan *p)
 		p->chunk_bytes = 65536;
 	}
 	if (p->transfers != 0) {
+		p->anonymous = 1;
+		p->certs = 0;
 		p->chunk_bytes = 0;
 		p->segment_bytes = 65536;
 		p->uncommitted_bytes = 8u << 20;
@@ -126,8 +130,6 @@ static void fit_plan(struct sim_plan *p)
 		tune_times(p);
 	}
 	avoid_sizes(p);
-	p->lease_ms -= p->lease_ms % 10;
-	p->lease_quiet_ms = MIN(p->lease_quiet_ms, p->lease_ms);
 }
 
 /* ---- by name ---- */

@@ -90,14 +90,21 @@ void sim_start_nodes(struct sim *s)
 		node_start(&s->nodes[i]);
 }
 
-/* A cluster from a file meets faults from its first moment on. One from `raftctl init` first gets its hosts. */
+/* Most clusters from `raftctl init` first get their hosts, so that a short run reaches more. */
+static bool awaits_founders(const struct sim_plan *p)
+{
+	return p->untuned == 0 || (p->transfers != 0 && EXCUSED(TRANSFERS_RUN_ALONE)) ||
+	       (p->disaster != 0 && EXCUSED(DISASTERS_RUN_ALONE)) ||
+	       (p->slow_entries != 0 && EXCUSED(SLOW_ENTRIES_RUN_ALONE));
+}
+
 static void begin(struct sim *s)
 {
 	sim_start_nodes(s);
 	loads_prepare(s);
 	if (s->plan.admin + s->plan.disaster != 0 && s->plan.untuned == 0)
 		sim_run_until(s, ADMIN_FIRST_FAULT_US);
-	while (!certs_have_founders_joined(s)) {
+	while (!certs_have_founders_joined(s) && awaits_founders(&s->plan)) {
 		if (s->now_us > PHASE_US)
 			sim_fail(s, "the first hosts cannot join, although there is no fault");
 		sim_run_until(s, s->now_us + CHECK_US);
@@ -233,27 +240,37 @@ static void verify_running_stores(struct sim *s)
 			watch_verify_store(v);
 }
 
+static void check_end(struct sim *s)
+{
+	watch_rollbacks_end(s);
+	if (s->is_forked && EXCUSED(LAST_CHECKS_NEED_ONE_HISTORY)) {
+		verify_running_stores(s);
+		return;
+	}
+	watch_end(s);
+	watch_past_end(s);
+	if (s->plan.witness != 0)
+		witness_try_failure(s);
+}
+
 static void check_after_advice(struct sim *s)
 {
-	verify_running_stores(s);
-	if (EXCUSED(SCENARIO_ENDS_UNSETTLED))
-		return;
-	await_nodes(s);
-	watch_end(s);
+	if (!EXCUSED(SCENARIO_ENDS_UNSETTLED))
+		await_nodes(s);
+	check_end(s);
 }
 
 static void run(struct sim *s)
 {
 	begin(s);
-	if (s->plan.transfers != 0) {
-		transfers_run(s);
-		verify_running_stores(s);
-		return;
-	}
 	if (s->plan.disaster != 0) {
 		disaster_run(s);
 		check_after_advice(s);
 		return;
+	}
+	if (s->plan.transfers != 0) {
+		transfers_run(s);
+		s->ends_us = s->now_us;
 	}
 	sim_run_until(s, s->ends_us);
 	sim_trace(s, "the faults are over");
@@ -269,16 +286,10 @@ static void run(struct sim *s)
 	await_sites(s);
 	await_loads(s);
 	await_nodes(s);
-	watch_rollbacks_end(s);
 	history_judge(s);
 	if (s->is_forked && s->plan.takeover == 0)
 		watch_forks_end(s);
-	if (s->is_forked && EXCUSED(LAST_CHECKS_NEED_ONE_HISTORY))
-		return;
-	watch_end(s);
-	watch_past_end(s);
-	if (s->plan.witness != 0)
-		witness_try_failure(s);
+	check_end(s);
 }
 
 /* ---- repeating and guarding a run ---- */

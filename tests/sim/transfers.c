@@ -219,6 +219,7 @@ static struct sim_host *boot_host(struct sim *s, const char *kind)
 {
 	struct sim_host *h = host_new(s, kind, 0, 1000);
 
+	h->right = FS_RIGHT_ADMIN; /* for the backup */
 	host_boot(h, &(struct client_opts){.session_timeout_ms = TIMEOUT_MS});
 	return h;
 }
@@ -312,5 +313,7 @@ void transfers_run(struct sim *s)
 		catch_up(&t, late);
 	else
 		make_backup(&t);
+	while (late == NULL && t.trouble != TROUBLE_NONE && !t.has_failover)
+		run_step(&t); /* cause_trouble() still needs `t` */
 	hosts_kill_all(s);
 }
