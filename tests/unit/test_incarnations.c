@@ -139,6 +139,29 @@ START_TEST(test_a_new_incarnation_is_accepted_once_its_removal_is_in_the_log)
 }
 END_TEST
 
+START_TEST(test_a_founder_is_judged_by_what_another_founder_knows)
+{
+	const bool has_met_successor = _i == 1, is_left_over = _i == 2;
+	const struct wire_comparison report = {.voters = {{3, 100}, {1, 77}}, .n_voters = is_left_over ? 2 : 1};
+	struct core core = {.conf = {.voters = {1, 2, 3}, .n_voters = 3, .members = {{2, .incarnation = 50}, {3}}, .n_members = 2},
+	                    .dir = "/tmp/raftfs-incarnations-XXXXXX"};
+	struct incarnations *in = incarnations_new(&core);
+	struct rfs_err err = {0};
+
+	ck_assert_ptr_nonnull(mkdtemp(core.dir));
+	if (has_met_successor)
+		ck_assert_int_eq(request_vote(in, 200), 0);
+	ck_assert_int_eq(incarnations_learn(in, 2, 50, &report, &err), 0);
+	incarnations_free(in);
+	in = incarnations_new(&core);
+	ck_assert_int_eq(incarnations_load(in, &err), 0);
+	ck_assert_int_eq(request_vote(in, 200), is_left_over ? 0 : RFS_EIDENTITY);
+	ck_assert_int_eq(request_vote(in, 100), has_met_successor || is_left_over ? RFS_EIDENTITY : 0);
+	incarnations_free(in);
+	ck_assert_int_eq(fsdir_remove_tree(core.dir), 0);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("incarnations");
@@ -149,6 +172,7 @@ int main(void)
 	tcase_add_test(c, test_a_new_incarnation_is_accepted_once_its_removal_is_in_the_log);
 	tcase_add_loop_test(c, test_a_rebuilt_candidate_with_a_newer_log_is_heard_but_its_vote_is_refused, 0, 3);
 	tcase_add_test(c, test_a_late_message_of_its_predecessor_does_not_lock_out_a_new_learner);
+	tcase_add_loop_test(c, test_a_founder_is_judged_by_what_another_founder_knows, 0, 3);
 	suite_add_tcase(s, c);
 	r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);

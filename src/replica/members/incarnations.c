@@ -8,6 +8,8 @@
 
 /* When a message shows that its sender has lost its data, refuse all its messages for this time. */
 #define REFUSE_MS 5000u
+/* Recorded for a voter that two nodes know by different incarnations. It matches neither. */
+#define DISPUTED UINT64_MAX
 
 _Static_assert(PEERS_FILE_MAX == RAFT_MEMBERS_MAX, "the file lists all members");
 
@@ -217,4 +219,64 @@ int incarnations_check(struct incarnations *in, uint64_t incarnation, const stru
 	                   "%016llx) and could vote twice: it must be removed from the "
 	                   "cluster and added again ('raftctl doctor' on its host says how)",
 	                   ull(sender.id), ull(known), ull(incarnation));
+}
+
+/* ---- what other nodes know ---- */
+
+void incarnations_share(const struct incarnations *in, struct wire_comparison *m)
+{
+	const struct raft_conf *conf = core_conf(in->core);
+
+	for (unsigned i = 0; i < conf->n_members; i++) {
+		const raft_id id = conf->members[i].id;
+		const struct wire_incarnation voter = {id, incarnations_find(in, id)};
+
+		if (id != core_id(in->core) && voter.incarnation != 0 && raft_conf_is_voter(conf, id))
+			m->voters[m->n_voters++] = voter;
+	}
+}
+
+static bool names_own_predecessor(const struct incarnations *in, const struct wire_comparison *m)
+{
+	for (size_t i = 0; i < m->n_voters; i++)
+		if (m->voters[i].id == core_id(in->core))
+			return m->voters[i].incarnation != core_opts(in->core)->raft.incarnation;
+	return false;
+}
+
+static int learn_voter(struct incarnations *in, struct wire_incarnation voter, struct rfs_err *err)
+{
+	const struct raft_conf *conf = core_conf(in->core);
+	const struct raft_member *m = raft_conf_member(conf, voter.id);
+	const uint64_t known = incarnations_of(in, voter.id);
+	struct known_peer *record = in->records;
+	int rc;
+
+	if (m == NULL || m->incarnation != 0 || !raft_conf_is_voter(conf, voter.id) ||
+	    voter.id == core_id(in->core))
+		return 0;
+	if (voter.incarnation == 0 || known == voter.incarnation || known == DISPUTED)
+		return 0;
+	if (known == 0)
+		return add_record(in, (struct known_peer){voter.id, voter.incarnation}, err);
+	while (record->id != voter.id)
+		record++;
+	record->incarnation = DISPUTED;
+	rc = write_records(in, err);
+	if (rc != 0)
+		record->incarnation = known;
+	return rc;
+}
+
+int incarnations_learn(struct incarnations *in, raft_id from, uint64_t incarnation,
+                       const struct wire_comparison *m, struct rfs_err *err)
+{
+	int rc = 0;
+
+	/* A node that is left over from an earlier cluster on the same hosts must not lock out the new voters. */
+	if (incarnations_find(in, from) != incarnation || names_own_predecessor(in, m))
+		return 0;
+	for (size_t i = 0; rc == 0 && i < m->n_voters; i++)
+		rc = learn_voter(in, m->voters[i], err);
+	return rc;
 }

@@ -8,7 +8,10 @@
  *
  * The records are in a file of the data directory: a line for each node with its id and,
  * in hexadecimal, its incarnation; the last line is a checksum. The configuration in the log
- * contains the incarnations too, for nodes that have not been connected yet. */
+ * contains the incarnations too, for nodes that have not been connected yet.
+ *
+ * The first configuration of a cluster that was set up by hand has none. So the nodes also pass on the voters'
+ * incarnations in their comparisons, which precede the Raft messages on each connection. */
 #ifndef RFS_REPLICA_INCARNATIONS_H
 #define RFS_REPLICA_INCARNATIONS_H
 
@@ -25,6 +28,13 @@ int incarnations_load(struct incarnations *in, struct rfs_err *err);
  * Returns 0 or RFS_EIDENTITY, or an error of the disk. On an error, the caller must close the connection. */
 int incarnations_check(struct incarnations *in, uint64_t incarnation, const struct raft_msg *m,
                        bool is_rolled_back, struct rfs_err *err);
+
+/* Set m->voters. */
+void incarnations_share(const struct incarnations *in, struct wire_comparison *m);
+/* Record those of m->voters whose incarnations the configuration lacks. If this node has recorded a different one, the
+ * voter has had two disks, and both are refused. Errors: those of the disk; the caller must then drop `m`. */
+int incarnations_learn(struct incarnations *in, raft_id from, uint64_t incarnation,
+                       const struct wire_comparison *m, struct rfs_err *err);
 
 /* Update the recorded incarnations from the committed `conf`. Delete those of former members. */
 void incarnations_update(struct incarnations *in, const struct raft_conf *conf);
