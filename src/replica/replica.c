@@ -140,6 +140,15 @@ static void on_installed(void *ctx, const struct raft_conf *conf)
 	ledger_work(r->ledger);
 }
 
+static void fill_comparison(void *ctx, struct wire_comparison *m)
+{
+	struct replica *r = ctx;
+
+	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
+	replica_get_health(r, &m->health);
+	incarnations_share(r->incarnations, m);
+}
+
 /* ---- start ---- */
 
 /* Open the state machine, and begin to check it. A node starts even if it is damaged, to repair it. */
@@ -363,7 +372,7 @@ static void make_parts(struct replica *r)
 	r->lineage_file = lineage_file_new(core);
 	r->lineage = lineage_new(core, lineage_file_records(r->lineage_file));
 	r->comparison = comparison_new(core, r->lineage_file, r->lineage, r->checking,
-	                               replica_get_health, r);
+	                               fill_comparison, r);
 	r->runs = runs_new(core);
 	r->last_change = last_change_new(core);
 }

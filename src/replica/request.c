@@ -114,6 +114,8 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 	if (rc == 0)
 		rc = incarnations_check(r->incarnations, incarnation, &like,
 		                        comparison_is_rolled_back(r->comparison), err);
+	if (rc == 0 && m->type == FRAME_COMPARISON)
+		rc = incarnations_learn(r->incarnations, from, incarnation, m->comparison, err);
 	if (rc != 0)
 		return rc;
 	peer_health_receive(r->peer_health, from, m);

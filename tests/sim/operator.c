@@ -2,6 +2,7 @@
  * replace a node that has lost its disk: it starts with the same id and a new incarnation, and the
  * other nodes ignore it until it is removed and added again. At the end of a run, all nodes become
  * voters. */
+#include "../../src/model/features.h"
 #include "../../src/raft/conf.h"
 #include "../../src/replica/replica_priv.h"
 #include "certs.h"
@@ -182,6 +183,30 @@ bool operator_is_settled(const struct sim *s, const struct sim_node *v)
 	return raft_conf_is_voter(&v->conf_now, v->id);
 }
 
+/* For raft_conf_quorum(): 1 if node `id` would know nothing of the present disk of `node` after its loss. */
+static uint64_t is_unaware(const void *node, raft_id id)
+{
+	const struct sim_node *v = node, *other = &v->sim->nodes[id - 1];
+	const struct raft_member *m = raft_conf_member(&other->conf_now, v->id);
+	const uint64_t met = other->up ? incarnations_of(other->replica->incarnations, v->id) : other->met[v->at];
+
+	return other == v || (met == 0 && (m == NULL || m->incarnation == 0));
+}
+
+/* Whether the voters of `c` could take a start of `v` with an empty disk for its first one. */
+static bool can_pass_for_new(const struct raft_conf *c, const struct sim_node *v)
+{
+	if (!raft_conf_is_voter(c, v->id) || raft_conf_member(c, v->id)->incarnation != 0)
+		return false;
+	if (raft_conf_quorum(c, is_unaware, v) != 0)
+		return EXCUSED(MAJORITY_NEVER_HEARD_OF_DISK);
+	for (unsigned i = 0; i < c->n_voters; i++)
+		if (c->voters[i] != v->id && is_unaware(v, c->voters[i]))
+			return calendar_is_upgrading(v->sim) && v->sim->plan.old_version < FEATURE_COMPARISON &&
+			       EXCUSED(OLD_RELEASE_COMPARES_NOTHING);
+	return false;
+}
+
 bool operator_may_lose(struct sim *s, const struct sim_node *v)
 {
 	if ((rollbacks_have_lost_entries(s) || sites_may_promote(s)) && EXCUSED(MAJORITY_KEEPS_DATA))
@@ -193,15 +218,8 @@ bool operator_may_lose(struct sim *s, const struct sim_node *v)
 		if (!keeps_majority(s, c->voters, c->n_voters, v) ||
 		    !keeps_majority(s, c->old, c->n_old, v))
 			return false;
-		for (unsigned k = 0; raft_conf_is_member(c, v->id) && k < s->plan.nodes; k++) {
-			const struct sim_node *b = &s->nodes[k];
-			uint64_t met = b->up ? incarnations_of(b->replica->incarnations, v->id)
-			                     : b->met[v->at];
-
-			if (b != v && raft_conf_is_member(c, b->id) && met != v->incarnation &&
- raft_conf_member(c, v->id)->incarnation == 0 && EXCUSED(LOSS_BEFORE_FIRST_CONTACT))
-				return false;
-		}
+		if (can_pass_for_new(c, v))
+			return false;
 	}
 	return true;
 }

@@ -47,7 +47,7 @@ bool rollbacks_pauses_faults(const struct sim *s)
 	return s->rollbacks != NULL &&
 	       (s->rollbacks->leader != NULL
 	                ? EXCUSED(ROLLBACK_NEEDS_LEADER)
-	                : s->rollbacks->is_saving && EXCUSED(CRASH_FORGETS_ROLLBACK));
+	                : s->rollbacks->is_saving && EXCUSED(REPORT_OF_ROLLBACK_IS_UNSAVED));
 }
 
 bool rollbacks_have_lost_entries(const struct sim *s)
@@ -221,8 +221,22 @@ static bool roll_back_followers(struct sim *s)
 	all->leaders_last = raft_get_status(leader->raft).last.index;
 	all->is_saving = true;
 	all->kills_leader = rng_permille(&all->rng, 600);
+	all->kills_follower = s->seed % 5 == 4;
 	roll_back(s, nodes, 30000);
 	return true;
+}
+
+/* The leader must then reach the follower again. */
+static void kill_saving_follower(struct sim_node *v)
+{
+	struct sim_rollbacks *all = v->sim->rollbacks;
+
+	sim_trace(v->sim, "node %u: has not saved its rollback yet", v->at + 1);
+	all->kills_follower = false;
+	all->nodes[v->at].is_unreached = true;
+	all->nodes[v->at].challenge = 0;
+	node_crash(v, END_POWER);
+	sim_post(v->sim, rng_between(&all->rng, 1, 30000), SIM_RESTART, v->at);
 }
 
 static void await_leader(struct sim *s)
@@ -230,6 +244,9 @@ static void await_leader(struct sim *s)
 	struct sim_rollbacks *all = s->rollbacks;
 	struct sim_node *leader = all->leader;
 
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (all->kills_follower && !s->calm && v != leader && watch_rollbacks_is_unsaved(v))
+			kill_saving_follower(v);
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		if (all->nodes[i].is_unreached && EXCUSED(ROLLBACK_NEEDS_LEADER))
 			return;
@@ -251,13 +268,13 @@ static bool is_writing(const struct sim_node *v)
 	for (const struct sim_job *job = v->jobs; job < v->jobs + NODE_JOBS_MAX; job++)
 		if (job->job != NULL && job->job->kind == REPLICA_JOB_WRITE)
 			return true;
-	return false;
+	return lineage_file_is_pending(v->replica->lineage_file); /* the write has failed */
 }
 
 static void await_saving(struct sim *s)
 {
 	for (unsigned i = 0; i < s->plan.nodes; i++)
-		if (s->rollbacks->nodes[i].has_gone_back && is_writing(&s->nodes[i]))
+		if (watch_rollbacks_is_unsaved(&s->nodes[i]) && is_writing(&s->nodes[i]))
 			return;
 	s->rollbacks->is_saving = false;
 }

@@ -18,6 +18,7 @@
 #ifndef RFS_SIM_ROLLBACKS_H
 #define RFS_SIM_ROLLBACKS_H
 
+#include "../../src/wal/lineage_format.h"
 #include "fork_memory.h"
 #include "node.h"
 
@@ -46,6 +47,9 @@ struct rollback_node {
 	/* After the rollback, the leader of reported_term has learned that this node's log ends at reported_last. */
 	raft_term reported_term;
 	raft_index reported_last;
+	/* Its term and the end of its log before it noticed the rollback; valid if `has_evidence`. */
+	struct node_progress evidence;
+	bool has_evidence;
 
 	/* Only in simulations with the setting `fork` or `forge`: */
 	/* The node stays stopped or cut off until this time; 0: it is not absent. */
@@ -79,6 +83,7 @@ struct sim_rollbacks {
 	bool is_saving;
 	/* Crash the leader as soon as it has reached the rolled-back followers. */
 	bool kills_leader;
+	bool kills_follower; /* before that, while the follower saves the report of its rollback */
 	struct rollback_node nodes[SIM_NODES_MAX];
 
 	raft_term epoch_term; /* the first term of the recovered node; 0: no node was recovered */
@@ -137,6 +142,8 @@ void watch_rollbacks_received(const struct sim_node *v, const struct sim_message
 void watch_rollbacks_greeted(const struct sim_node *v, const struct sim_node *from);
 /* Whether the leader of `term` has learned that a rollback has taken the entry `index` from `v`. */
 bool watch_rollbacks_is_loss_known(const struct sim_node *v, raft_term term, raft_index index);
+/* Whether `v` has a report of its rollback, or of missed entries, in its memory only. */
+bool watch_rollbacks_is_unsaved(const struct sim_node *v);
 void watch_rollbacks_turn(struct sim_node *v);
 /* Returns what the simulation must still wait for on node `v` before it can end, or NULL. */
 const char *watch_rollbacks_find_work(const struct sim_node *v);

@@ -1,5 +1,10 @@
 /* Checks that nodes do not vote after they were rolled back to an old disk image, or have diverged. Also checks that no
  * node reports either without a cause. */
+#include <stdio.h>
+#include <stdlib.h>
+#include "../../src/base/check.h"
+#include "../../src/base/mem.h"
+#include "../../src/replica/replica_priv.h"
 #include "certs.h"
 #include "rollbacks.h"
 #include "watch.h"
@@ -50,6 +55,34 @@ static void check_vote(const struct sim_node *v, const struct sim_node *candidat
 		         v->at + 1, candidate->at + 1, ull(n->forgotten->pos.index));
 }
 
+/* The excuse MAJORITY_NEVER_HEARD_OF_DISK holds only if each node passes on the disks that it knows. */
+static void check_shared_disks(const struct sim_node *v, const struct wire_comparison *m)
+{
+	size_t n_known = 0;
+
+	for (raft_id id = 1; id <= v->sim->plan.nodes; id++)
+		n_known += id != v->id && raft_conf_is_voter(raft_get_conf(v->raft), id) &&
+		           incarnations_find(v->replica->incarnations, id) != 0;
+	if (m->n_voters < n_known)
+		sim_fail(v->sim, "node %u does not pass on the incarnation of a voter", v->at + 1);
+}
+
+/* For the situations of kept plans. */
+static void trace_news(const struct sim_node *v, raft_id from, const struct wire_comparison *m)
+{
+	const struct raft_conf *conf = raft_get_conf(v->raft);
+
+	for (const struct wire_incarnation *voter = m->voters; voter < m->voters + m->n_voters;
+	     voter++)
+		if (voter->id != v->id && raft_conf_is_voter(conf, voter->id) &&
+		    incarnations_find(v->replica->incarnations, voter->id) == 0)
+			sim_trace(v->sim, "node %u: hears of node %llu before meeting it",
+			          v->at + 1, ull(voter->id));
+	if (m->last.index == 0 && !raft_conf_is_member(conf, from) &&
+	    raft_pos_is_older(raft_get_status(v->raft).last, m->your_held))
+		sim_trace(v->sim, "node %u: an empty non-member reports its rollback", v->at + 1);
+}
+
 void watch_rollbacks_sent(const struct sim_node *v, raft_id to, const struct wire_message *m)
 {
 	struct sim *s = v->sim;
@@ -60,6 +93,7 @@ void watch_rollbacks_sent(const struct sim_node *v, raft_id to, const struct wir
 		check_vote(v, &s->nodes[to - 1]);
 	if (m->type != FRAME_COMPARISON)
 		return;
+	check_shared_disks(v, m->comparison);
 	fork_memory_sent(v, to, m->comparison);
 	check_alarms(v, m->comparison->differs_at != 0, m->comparison->is_rolled_back);
 	if (s->rollbacks != NULL && s->rollbacks->leader != NULL && s->rollbacks->leader->id == to)
@@ -83,11 +117,85 @@ bool watch_rollbacks_is_loss_known(const struct sim_node *v, raft_term term, raf
 	return n != NULL && !v->lost && n->reported_term == term && n->reported_last < index;
 }
 
+/* Returns the furthest progress that a peer has reported for this node, or, with `with_missed`, has demanded of it. */
+static struct node_progress find_report(const struct lineage_records *rs, bool with_missed)
+{
+	struct node_progress report = {0};
+
+	for (const struct peer_record *p = rs->peers; p < rs->peers + rs->n_peers; p++) {
+		if (p->ours.term > report.term)
+			report.term = p->ours.term;
+		if (raft_pos_is_older(report.held, p->ours.held))
+			report.held = p->ours.held;
+		if (with_missed && raft_pos_is_older(report.held, p->missed))
+			report.held = p->missed;
+	}
+	return report;
+}
+
+/* Like find_report(), for the file `lineage`. Reading a copy of the file uses up no injected fault. */
+static struct node_progress read_report(const struct sim_node *v, bool with_missed)
+{
+	const struct core *core = v->replica->core;
+	struct lineage_records rs = {0};
+	char path[CORE_DIR_MAX + 64];
+	struct buf read = {0};
+	struct memfs *copy;
+	size_t size;
+	void *bytes;
+
+	(void)snprintf(path, sizeof(path), "%s/%s", core_dir(core), core_opts(core)->lineage_name);
+	size = memfs_file_size(v->disk, path);
+	if (size == 0)
+		return (struct node_progress){0};
+	bytes = mem_zalloc(size);
+	memfs_peek(v->disk, path, 0, bytes, size);
+	copy = memfs_new(0);
+	rfs_check(memfs_ops(copy)->mkdir(memfs_ops(copy)->ctx, core_dir(core)) == 0);
+	rfs_check(file_replace(memfs_ops(copy), core_dir(core), core_opts(core)->lineage_name,
+	                       bytes, size, &(struct rfs_err){0}) == 0);
+	if (lineage_format_read(memfs_ops(copy), path, &read, &rs) != 0)
+		rs.n_peers = 0;
+	buf_free(&read);
+	memfs_free(copy);
+	free(bytes);
+	return find_report(&rs, with_missed);
+}
+
+bool watch_rollbacks_is_unsaved(const struct sim_node *v)
+{
+	struct node_progress known, saved;
+
+	if (!v->up || !has_gone_back(v))
+		return false;
+	known = find_report(lineage_file_records(v->replica->lineage_file), true);
+	saved = known.term + known.held.index != 0 ? read_report(v, true) : known;
+	return saved.term < known.term || raft_pos_is_older(saved.held, known.held);
+}
+
+/* A node must not raise its term or append entries until its disk says that it was rolled back. */
+static void check_evidence(const struct sim_node *v, struct rollback_node *n)
+{
+	const struct raft_status st = raft_get_status(v->raft);
+	const bool has_appended =
+	        st.last.index > n->evidence.held.index && st.last.index > st.base.index;
+
+	if (!n->has_evidence || !comparison_is_rolled_back(v->replica->comparison) ||
+	    (st.term <= n->evidence.term && !has_appended))
+		return;
+	n->has_evidence = false;
+	if (read_report(v, false).term == 0)
+		sim_fail(v->sim, "node %u catches up before it has saved that it was rolled back",
+		         v->at + 1);
+}
+
 void watch_rollbacks_received(const struct sim_node *v, const struct sim_message *m)
 {
 	struct sim_rollbacks *all = v->sim->rollbacks;
 	struct rollback_node *n;
 
+	if (m->wire.type == FRAME_COMPARISON)
+		trace_news(v, m->from, m->wire.comparison);
 	if (all == NULL)
 		return;
 	n = &all->nodes[v->at];
@@ -97,6 +205,12 @@ void watch_rollbacks_received(const struct sim_node *v, const struct sim_message
 	recoveries_watch_received(v, m->wire.comparison);
 	if (all->leader == v && v->role == RAFT_LEADER)
 		note_reported_log(v, m);
+	if (!comparison_is_rolled_back(v->replica->comparison)) {
+		const struct raft_status st = raft_get_status(v->raft);
+
+		n->evidence = (struct node_progress){st.term, st.last};
+		n->has_evidence = true;
+	}
 	n->heard |= 1u << (m->from - 1);
 	if (all->leader != NULL && all->leader->id == m->from && n->challenge != 0 &&
 	    n->challenge == m->wire.comparison->echo)
@@ -122,6 +236,8 @@ void watch_rollbacks_turn(struct sim_node *v)
 		recoveries_watch_turn(v);
 	if (replica_is_diverged(v->replica) && raft_get_status(v->raft).role == RAFT_LEADER)
 		sim_fail(v->sim, "node %u leads, although it is diverged", v->at + 1);
+	if (n != NULL)
+		check_evidence(v, n);
 	if (n != NULL && n->forgotten != NULL && !n->is_unreached &&
 	    watch_contains(v->seen.durable, n->forgotten))
 		n->forgotten = NULL;

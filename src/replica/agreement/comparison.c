@@ -46,7 +46,7 @@ struct comparison {
 	struct lineage_records *records;
 	const struct lineage *lineage;
 	struct checking *checking;
-	comparison_health_fn *get_health;
+	comparison_fill_fn *fill;
 	void *ctx;
 
 	struct link links[LINEAGE_PEERS_MAX];
@@ -62,11 +62,12 @@ struct comparison {
 	 * its recovered state. */
 	raft_term recovered_term;
 	bool is_left_out;
+	bool is_saving_rollback; /* see rollback.h */
 };
 
 struct comparison *comparison_new(struct core *core, struct lineage_file *file,
                                   const struct lineage *lineage, struct checking *checking,
-                                  comparison_health_fn *get_health, void *ctx)
+                                  comparison_fill_fn *fill, void *ctx)
 {
 	struct comparison *cm = mem_zalloc(sizeof(*cm));
 
@@ -75,7 +76,7 @@ struct comparison *comparison_new(struct core *core, struct lineage_file *file,
 	cm->records = lineage_file_records(file);
 	cm->lineage = lineage;
 	cm->checking = checking;
-	cm->get_health = get_health;
+	cm->fill = fill;
 	cm->ctx = ctx;
 	cm->rollback = rollback_new(core, cm->records);
 	return cm;
@@ -248,6 +249,13 @@ static bool has_unmet_voter(const struct comparison *cm)
 	return false;
 }
 
+/* Whether this rolled-back node needs a recent message of `peer` before it votes. */
+static bool must_hear(const struct comparison *cm, const struct peer_record *peer)
+{
+	return peer->differs_at == 0 &&
+	       (may_be_voter(cm, peer->id) || peer->ours.term != 0 || peer->led_to.index != 0);
+}
+
 /* Decide in which elections this node may vote after it was rolled back to an old disk image (rollback.h). This node
  * does not vote until it has a recent message from every voter. Then it votes only for a candidate whose log is at
  * least as new as the logs of all voters. Voters whose data conflicts with this node's are ignored.
@@ -269,8 +277,7 @@ static struct raft_abstention abstention_after_rollback(struct comparison *cm)
 		const struct link *link = &cm->links[i];
 		struct raft_pos needed;
 
-		if (peer->differs_at != 0 || (!may_be_voter(cm, peer->id) && peer->ours.term == 0 &&
-		                              peer->led_to.index == 0))
+		if (!must_hear(cm, peer))
 			continue;
 		if (link->has_checked && core_now_ms(cm->core) - link->heard_ms < HEARD_MS) {
 			a.term = max_u64(a.term, link->first_term);
@@ -350,7 +357,8 @@ static void decide(struct comparison *cm)
 		cm->records->is_diverged = is_diverged;
 		lineage_file_work(cm->file, true);
 	}
-	if (is_diverged || cm->is_left_out)
+	cm->is_saving_rollback = lineage_file_is_pending(cm->file);
+	if (is_diverged || cm->is_left_out || cm->is_saving_rollback)
 		a.term = RAFT_TERM_NEVER;
 	else if (rollback_is_behind(cm->rollback))
 		a = abstention_after_rollback(cm);
@@ -371,7 +379,7 @@ bool comparison_admits(struct comparison *cm, raft_id id)
 {
 	const struct peer_record *peer = find_peer(cm, id);
 
-	if (cm->is_left_out)
+	if (cm->is_left_out || cm->is_saving_rollback)
 		return false;
 	if (core_is_diverged(cm->core) || (is_in_doubt(cm) && (peer == NULL || !peer->agrees)))
 		return false;
@@ -388,7 +396,8 @@ bool comparison_is_linked(struct comparison *cm, raft_id id)
 {
 	const struct peer_record *peer = find_peer(cm, id);
 
-	if (peer != NULL && is_in_doubt(cm) && !core_is_diverged(cm->core) && !cm->is_left_out)
+	if (peer != NULL && (is_in_doubt(cm) || cm->is_saving_rollback) &&
+	    !core_is_diverged(cm->core) && !cm->is_left_out)
 		return peer->differs_at == 0 && link_of(cm, peer)->is_admitted;
 	return comparison_admits(cm, id);
 }
@@ -435,9 +444,20 @@ static void send_comparison(struct comparison *cm, const struct peer_record *pee
 	if (cm->is_left_out) /* its data must not cast doubt on that of the side that continues */
 		return;
 	lineage_get_fingerprint(cm->lineage, &m.state);
-	cm->get_health(cm->ctx, &m.health);
+	cm->fill(cm->ctx, &m);
 	core_send(cm->core, peer->id,
 	          &(struct wire_message){.type = FRAME_COMPARISON, .comparison = &m});
+}
+
+/* A peer that is not a member here may not know this node either, and then sends only answers. */
+static void poll_awaited_nonmembers(struct comparison *cm)
+{
+	for (size_t i = 0; rollback_is_behind(cm->rollback) && i < cm->records->n_peers; i++) {
+		const struct peer_record *peer = &cm->records->peers[i];
+
+		if (must_hear(cm, peer) && !is_member(cm, peer->id) && !is_locked_out(cm, peer->id))
+			send_comparison(cm, peer, core_version_of(cm->core, peer->id) == 0);
+	}
 }
 
 void comparison_take_hello(struct comparison *cm, raft_id id)
@@ -611,7 +631,10 @@ static void take_agreement(struct comparison *cm, struct peer_record *peer,
 		expire_other_links(cm, link_of(cm, peer));
 	/* If the message shows that this node was rolled back, save that at once. This node may crash, and the peer
 	 * that has reported the rollback may be down afterwards. */
-	if (memcmp(&ours, &peer->ours, sizeof(ours)) != 0 || led_term != peer->led_to.term)
+	if (raft_pos_is_older(ours.held, peer->ours.held) ||
+	    peer->ours.term > max_u64(ours.term, core_status(cm->core).term))
+		lineage_file_require(cm->file);
+	else if (ours.term != peer->ours.term || led_term != peer->led_to.term)
 		lineage_file_work(cm->file, true);
 }
 
@@ -768,6 +791,7 @@ void comparison_work(struct comparison *cm, bool is_left_out, raft_term kept_by_
 		peer->was_member = true;
 		send_comparison(cm, peer, false);
 	}
+	poll_awaited_nonmembers(cm);
 	lineage_file_work(cm->file, false);
 }
 

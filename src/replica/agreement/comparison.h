@@ -20,13 +20,13 @@
 
 struct comparison;
 
-/* Fill in the report about this node's health (peer_health.h), which is sent with each struct wire_comparison. */
-typedef void comparison_health_fn(void *ctx, struct wire_health *health);
+/* Fill in what other modules send with each comparison: m->health (peer_health.h) and m->voters (incarnations.h). */
+typedef void comparison_fill_fn(void *ctx, struct wire_comparison *m);
 
 /* All arguments are borrowed until comparison_free(). */
 struct comparison *comparison_new(struct core *core, struct lineage_file *file,
                                   const struct lineage *lineage, struct checking *checking,
-                                  comparison_health_fn *get_health, void *ctx);
+                                  comparison_fill_fn *fill, void *ctx);
 void comparison_free(struct comparison *cm);
 /* Call this after core_start() and lineage_file_load(). */
 void comparison_begin(struct comparison *cm);

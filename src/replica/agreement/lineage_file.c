@@ -19,6 +19,8 @@ struct lineage_file {
 	struct buf saved; /* the present contents of the file */
 	bool is_writing, is_urgent, has_warned;
 	uint64_t due_ms;
+	/* Calls of lineage_file_require(): all, those that `bytes` covers, and those that the file covers. */
+	uint64_t n_required, n_encoded, n_durable;
 	int rc; /* the result of the last write */
 	struct rfs_err err;
 };
@@ -103,6 +105,7 @@ static void on_file_written(struct replica_job *job)
 	lf->is_writing = false;
 	lf->due_ms = core_now_ms(lf->core) + SAVE_EVERY_MS;
 	if (lf->rc == 0) {
+		lf->n_durable = lf->n_encoded;
 		buf_clear(&lf->saved);
 		buf_put(&lf->saved, lf->bytes.data, lf->bytes.len);
 	} else if (lf->rc < 0 && lf->rc != -ENOSPC && lf->rc != -EDQUOT && !lf->has_warned) {
@@ -120,12 +123,26 @@ void lineage_file_work(struct lineage_file *lf, bool is_urgent)
 	if (lf->is_writing || (!lf->is_urgent && core_now_ms(lf->core) < lf->due_ms))
 		return;
 	lf->is_urgent = false;
-	if (!encode_changed_records(lf))
+	lf->n_encoded = lf->n_required;
+	if (!encode_changed_records(lf)) {
+		lf->n_durable = lf->n_encoded;
 		return;
+	}
 	lf->is_writing = true;
 	/* If the background job is cancelled before it runs, `rc` stays 1, which means "not written". */
 	lf->rc = 1;
 	core_start_job(lf->core, &lf->job, REPLICA_JOB_WRITE, write_file, on_file_written);
+}
+
+void lineage_file_require(struct lineage_file *lf)
+{
+	lf->n_required++;
+	lineage_file_work(lf, true);
+}
+
+bool lineage_file_is_pending(const struct lineage_file *lf)
+{
+	return lf->n_durable != lf->n_required;
 }
 
 void lineage_file_save_now(struct lineage_file *lf)

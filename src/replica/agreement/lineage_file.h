@@ -33,6 +33,9 @@ raft_index lineage_file_raise_commit(const struct lineage_file *lf, raft_index c
 /* Call this regularly. If the records have changed, it starts writing the file in the background, but at most once a
  * second unless `is_urgent` is set. */
 void lineage_file_work(struct lineage_file *lf, bool is_urgent);
+/* Start an urgent write. lineage_file_is_pending() is true until the present records, or later ones, are durable. */
+void lineage_file_require(struct lineage_file *lf);
+bool lineage_file_is_pending(const struct lineage_file *lf);
 /* Write the file when the node stops. Blocks. */
 void lineage_file_save_now(struct lineage_file *lf);
 

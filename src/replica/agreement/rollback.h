@@ -5,6 +5,9 @@
  * know. Each remembers the node's term and last committed entry, and sends them to it regularly (comparison.h). A node
  * that is behind what a peer remembers abstains from elections until it has caught up with a leader.
  *
+ * The node's old term and short log are the only evidence of the rollback. So it handles no Raft message, and keeps its
+ * term, until the file `lineage` has the peer's report. After an earlier crash, the next report reveals the rollback again.
+ *
  * If a majority abstains, there is no leader to catch up with. So a node that hears from all voters may vote again, but
  * only for a log that is as new as all of theirs, and only in a later term than theirs.
  *

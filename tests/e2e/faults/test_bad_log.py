@@ -267,6 +267,24 @@ def test_rethinkdb_5289_a_node_that_lost_its_data_cannot_vote_under_its_old_id(e
 
 
 @limit(60)
+def test_a_founder_that_lost_its_data_is_refused_by_a_founder_that_never_met_it(env):
+    with env.cluster(start=False) as cluster:
+        cluster.start(1, 2)
+        cluster.wait_leader(among=[1, 2], seconds=10)
+        cluster.kill(2)
+        cluster.start(3)
+        cluster.ctl("--timeout", "20", "set", "durable", "yes")
+        cluster.kill(1, 3)
+        shutil.rmtree(cluster.data(2))
+        cluster.start(2, 3)
+        wait_for(lambda: "node 2 has lost its data" in cluster.log(3).read_text(), 10, "node 3 to refuse node 2")
+        cluster.ctl("--timeout", "1", "get", "durable", code=3)
+        cluster.start(1)
+        cluster.wait_leader(among=[1, 3], seconds=10)
+        equal(cluster.ctl("get", "durable").stdout.decode(), "yes", "the acknowledged value")
+
+
+@limit(60)
 def test_damage_found_while_running_ends_the_node_and_the_others_go_on(env):
     with env.cluster() as cluster:
         m = cluster.mount()
