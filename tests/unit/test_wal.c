@@ -96,6 +96,19 @@ START_TEST(test_entries_and_hard_state_come_back)
 }
 END_TEST
 
+START_TEST(test_a_commit_index_rides_on_the_next_records)
+{
+	wal_set_state(k.w, 7, 2, 1);
+	wal_note_commit(k.w, 30);
+	walkit_append(&k, 1, 40, 6, 9);
+	wal_note_commit(k.w, 40);
+	walkit_run(&k);
+	reopen();
+	ck_assert_uint_eq(k.rec.noted_commit, 30);
+	ck_assert(walkit_all_right(&k));
+}
+END_TEST
+
 START_TEST(test_the_log_remembers_what_is_committed)
 {
 	wal_set_state(k.w, 7, 2, 1);
@@ -731,6 +744,7 @@ int main(void)
 	tcase_add_test(c, test_a_split_frees_the_newest_entries_and_those_that_they_replaced);
 	tcase_add_test(c, test_a_large_entry_may_follow_a_split);
 	tcase_add_test(c, test_the_log_remembers_what_is_committed);
+	tcase_add_test(c, test_a_commit_index_rides_on_the_next_records);
 	tcase_add_test(c, test_all_queued_entries_need_one_write_and_one_sync);
 	tcase_add_test(c,
 	               test_entries_can_be_read_before_they_are_written_and_after_they_left_memory);
