@@ -70,7 +70,6 @@ struct sim_admin {
 	bool must_survive[ADMIN_WRITES_MAX];
 	bool is_excused
 	        [ADMIN_WRITES_MAX]; /* by lost disks or a conflict, perhaps before its acknowledgement arrives */
-	bool is_in_reused_term[ADMIN_WRITES_MAX];
 	unsigned shared_file
 	        [ADMIN_WRITES_MAX]; /* to which the write appends; 0: it creates a file */
 	unsigned n_writes;

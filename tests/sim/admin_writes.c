@@ -58,20 +58,6 @@ static bool accepts_writes(const struct sim_node *v, bool needs_room)
 	                        space_waits_for_witness(v->replica->space)));
 }
 
-/* Whether the leader uses positions again that another node has applied before a rollback. After a restart, that node may
- * be unable to see the difference (docs/reference/hosts.md, "Rollbacks that lose changes"). */
-static bool reuses_term(const struct sim_node *leader)
-{
-	const struct raft_pos last = raft_get_status(leader->raft).last;
-
-	FOR_EACH_NODE (leader->sim, v)
-		if (leader->sim->is_unwatched && v->up && v->life > 1 &&
-		    store_applied(v->store).term == last.term &&
-		    store_applied(v->store).index > last.index)
-			return true;
-	return false;
-}
-
 bool admin_write(struct sim *s, uint64_t us, bool needs_room)
 {
 	const unsigned number = admin_add_write(s, 0);
@@ -89,7 +75,6 @@ bool admin_write(struct sim *s, uint64_t us, bool needs_room)
 				continue;
 			sim_trace(s, "node %u: acknowledges write-%u", v->at + 1, number);
 			s->admin->must_survive[number] = true;
-			s->admin->is_in_reused_term[number] = reuses_term(v);
 			return true;
 		}
 	}
@@ -161,8 +146,6 @@ void admin_check_writes(struct sim *s)
 		sim_fail(s, "the repaired cluster takes no write");
 	for (unsigned i = 0; i < s->admin->n_writes; i++)
 		if (s->admin->must_survive[i] && !s->admin->is_excused[i] &&
-		    !has_write(admin_find_leader(s), i) &&
-		    !(s->admin->is_in_reused_term[i] && s->totals.diverged == 0 &&
-		      EXCUSED(FORK_BEYOND_MEMORY)))
+		    !has_write(admin_find_leader(s), i))
 			sim_fail(s, "write-%u was acknowledged, and is lost without a warning", i);
 }

@@ -3,6 +3,7 @@
 
 #include <string.h>
 #include "../../src/base/mem.h"
+#include "../../src/model/features.h"
 #include "rollbacks.h"
 #include "witness.h"
 
@@ -21,22 +22,23 @@ struct terms {
 	size_t n;
 };
 
-/* The position at which a peer has reported another digest than the node's own. */
-struct pin {
-	raft_index index;
-	bool is_saved;
-};
-
 /* The part of the model that ends with the node's process. */
 struct process {
 	bool compares; /* it has sent a comparison, so it has finished replaying its log */
 	/* On the node's clock: by this time, it must have begun to write fork_memory.saving. 0: no time is set. */
 	uint64_t save_by_us;
+	raft_index first_applied; /* when the node last opened a store */
+	raft_index first_commit;  /* the commit index at the start */
+	/* The node had applied the entry `applied` when its log ended at `last`. */
+	struct {
+		raft_index applied, last;
+	} unlogged;
 	struct {
 		struct raft_pos pos; /* of the state in the peer's last comparison */
 		enum recall recall;
 		uint64_t incarnation; /* of the peer, when it sent `pos` */
 		raft_index sent_difference;
+		bool has_reported; /* a difference, in its last comparison */
 		/* If that comparison had more entries of this leader's term than the leader: the term, and the echo. */
 		raft_term outrun_term;
 		uint64_t echo;
@@ -47,9 +49,10 @@ struct fork_memory {
 	uint64_t incarnation;
 	struct process process;
 	struct store_digest state;
-	raft_index opened; /* the applied index when the node opened its store */
+	raft_index opened; /* the node must know its digests from this index on */
 	uint64_t digests[DIGESTS];
-	struct pin pins[SIM_NODES_MAX];
+	raft_index
+	        logged; /* the node had applied this entry before it queued a log write that has ended */
 	struct terms applied;       /* the most that the node can remember */
 	struct terms known;         /* the node must remember these now */
 	struct terms saving, saved; /* these must survive a crash: soon, and already */
@@ -113,12 +116,20 @@ void fork_memory_installed(struct sim_node *v)
 {
 	struct fork_memory *m = find_model(v);
 
-	m->opened = store_applied(v->store).index;
-	for (struct pin *pin = m->pins; pin < m->pins + SIM_NODES_MAX; pin++)
-		if (!pin->is_saved || m->applied.n == 0 ||
-		    pin->index <= store_installed(v->store).index || pin->index > m->opened)
-			*pin = (struct pin){0};
+	m->opened = m->process.first_applied = store_applied(v->store).index;
 	fork_memory_applied(v);
+}
+
+bool fork_memory_inherit(struct sim_node *v, struct store_digest ancestor)
+{
+	struct fork_memory *m = find_model(v);
+
+	if (ancestor.pos.index + 1 != m->opened ||
+	    m->state.pos.index - ancestor.pos.index >= DIGESTS)
+		return false;
+	m->opened = ancestor.pos.index;
+	m->digests[m->opened % DIGESTS] = ancestor.value;
+	return true;
 }
 
 void fork_memory_started(struct sim_node *v)
@@ -133,8 +144,16 @@ void fork_memory_started(struct sim_node *v)
 	if (m->incarnation != v->incarnation || (v->rotten && EXCUSED(DAMAGED_STORE_FORGETS)) ||
 	    raft_has_recovery_between(m->state.pos.term, store_applied(v->store).term))
 		m->applied.n = m->saved.n = 0;
+	m->process = (struct process){.first_commit = raft_get_status(v->raft).commit};
+	if (m->incarnation == v->incarnation && m->process.first_commit < m->logged &&
+	    m->process.first_commit < raft_get_status(v->raft).durable)
+		sim_fail(v->sim, "node %u has forgotten that entry %llu is committed", v->at + 1,
+		         ull(m->logged));
+	if (m->logged > store_applied(v->store).index)
+		sim_trace(v->sim, "node %u: must know that entry %llu is committed", v->at + 1,
+		          ull(m->logged));
 	m->incarnation = v->incarnation;
-	m->process = (struct process){0};
+	m->logged = 0;
 	m->known = m->saved;
 	fork_memory_installed(v);
 }
@@ -146,7 +165,7 @@ void fork_memory_restored(struct sim_node *v)
 	if (v->has_started)
 		*n->memory = *n->replayed_memory;
 	else if (n->memory != NULL)
-		n->memory->applied.n = n->memory->saved.n = 0;
+		n->memory->logged = n->memory->applied.n = n->memory->saved.n = 0;
 }
 
 static bool is_writing_file(const struct sim_node *v)
@@ -157,6 +176,20 @@ static bool is_writing_file(const struct sim_node *v)
 	return false;
 }
 
+static void follow_log_writes(const struct sim_node *v, struct fork_memory *m)
+{
+	const struct raft_status st = raft_get_status(v->raft);
+	struct process *p = &m->process;
+
+	if (st.durable > p->unlogged.last)
+		m->logged = p->unlogged.applied;
+	else if (st.last.index > p->unlogged.last)
+		return;
+	p->unlogged.last = st.last.index;
+	if (v->store != NULL && store_version(v->store) >= FEATURE_ANCESTRY)
+		p->unlogged.applied = m->state.pos.index;
+}
+
 /* Terms count as saved once the node has had SAVE_US with a sound disk, and the disk has finished its writes. */
 void fork_memory_turn(struct sim_node *v)
 {
@@ -164,13 +197,11 @@ void fork_memory_turn(struct sim_node *v)
 
 	if (m == NULL)
 		return;
-	if (!m->process.compares ||
-	    ((v->full || v->disk_faulty || v->dying) && EXCUSED(FORK_BEYOND_MEMORY))) {
+	follow_log_writes(v, m);
+	if (!m->process.compares || v->full || v->disk_faulty || v->dying) {
 		m->process.save_by_us = 0;
 		return;
 	}
-	for (unsigned i = 0; i < SIM_NODES_MAX && !is_writing_file(v); i++)
-		m->pins[i].is_saved = true;
 	if (node_now_us(v) < m->process.save_by_us || is_writing_file(v))
 		return;
 	if (m->process.save_by_us != 0)
@@ -203,11 +234,9 @@ enum recall fork_memory_recall(const struct sim_node *v, struct raft_pos pos, ui
 	return m->digests[pos.index % DIGESTS] == digest ? RECALL_DIGEST : RECALL_OTHER;
 }
 
-bool fork_memory_has_pinned(const struct sim_node *v, const struct sim_node *other)
+raft_index fork_memory_commit_at_start(const struct sim_node *v)
 {
-	const raft_index index = find_model(v)->pins[other->at].index;
-
-	return index != 0 && index == find_model(other)->state.pos.index;
+	return find_model(v)->process.first_commit;
 }
 
 raft_index fork_memory_sent_difference(const struct sim_node *v, raft_id to)
@@ -235,33 +264,24 @@ static bool is_outrun_leader(const struct sim_node *v, const struct wire_compari
 	       c->last.index > st.last.index;
 }
 
-static void move_pin(struct fork_memory *m, struct pin *pin, const struct wire_fingerprint *f)
-{
-	const raft_index index = f->pos.index;
-
-	if (index == pin->index)
-		return;
-	*pin = (struct pin){0};
-	if (m->process.compares && index >= m->opened && index <= m->state.pos.index &&
-	    m->state.pos.index - index < DIGESTS && m->digests[index % DIGESTS] != f->digest)
-		pin->index = index;
-}
-
 void fork_memory_received(const struct sim_node *v, raft_id from, const struct wire_comparison *c)
 {
 	struct fork_memory *m = find_model(v);
 
-	if (m != NULL)
-		move_pin(m, &m->pins[from - 1], &c->state);
 	/* A node that has lost its disk is ignored until it is added again. */
 	if (m == NULL || !m->process.compares || v->sim->nodes[from - 1].lost)
 		return;
 	m->process.peers[from - 1].incarnation = v->sim->nodes[from - 1].incarnation;
 	m->process.peers[from - 1].pos = c->state.pos;
 	m->process.peers[from - 1].recall = fork_memory_recall(v, c->state.pos, c->state.digest);
+	if (c->state.pos.index >= m->opened && c->state.pos.index < m->process.first_applied)
+		sim_trace(v->sim, "node %u: needs a saved digest to see that node %llu %s",
+		          v->at + 1, ull(from),
+		          m->process.peers[from - 1].recall == RECALL_OTHER ? "differs" : "agrees");
 	if (lacks_committed_entry(v, c))
 		m->process.peers[from - 1].recall = RECALL_OTHER;
 	m->process.peers[from - 1].outrun_term = is_outrun_leader(v, c) ? c->last.term : 0;
+	m->process.peers[from - 1].has_reported = c->differs_at != 0;
 	m->process.peers[from - 1].echo = c->echo;
 }
 
@@ -274,7 +294,6 @@ void fork_memory_refused(const struct sim_node *v, raft_id from)
 	sim_trace(v->sim, "node %u: drops a comparison of node %llu", v->at + 1, ull(from));
 	m->process.peers[from - 1].recall = RECALL_NOTHING;
 	m->process.peers[from - 1].outrun_term = 0;
-	m->pins[from - 1] = (struct pin){0};
 }
 
 /* Only the leader writes the entries of its term. So a peer with more of them proves that the leader has gone back, if
@@ -299,6 +318,12 @@ void fork_memory_sent(const struct sim_node *v, raft_id to, const struct wire_co
 		return;
 	check_outrun_leader(v, to, c);
 	recall = m->process.peers[to - 1].recall;
+	if (c->differs_at != 0 && m->process.peers[to - 1].sent_difference == 0 &&
+	    recall == RECALL_NOTHING && !m->process.peers[to - 1].has_reported &&
+	    v->snapshot_from == to && m->process.compares)
+		sim_trace(v->sim,
+		          "node %u: is the first to see that the sender of its snapshot differs",
+		          v->at + 1);
 	m->process.compares = true;
 	m->process.peers[to - 1].recall = RECALL_NOTHING;
 	m->process.peers[to - 1].sent_difference = c->differs_at;

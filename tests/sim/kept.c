@@ -593,6 +593,7 @@ const struct kept_plan kept_plans[] = {
 #include "kept/status.def"
 #include "kept/disks.def"
 #include "kept/rollbacks.def"
+#include "kept/forks.def"
 #include "kept/admin.def"
 #include "kept/mounts.def"
 #include "kept/clients.def"

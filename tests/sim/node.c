@@ -438,7 +438,7 @@ static void applied(void *ctx, const struct raft_entry *e, const struct store_cm
 {
 	struct sim_node *v = ctx;
 
-	watch_forks_applied(v);
+	watch_forks_applied(v, e);
 	if (v->sim->lacks_reference)
 		history_note_created(v->sim, cmd, res);
 	if (!node_is_watched(v))
@@ -532,7 +532,7 @@ static void take_message(struct sim_node *v, const struct sim_message *m)
 	else if (rc != 0 && !((v->disk_faulty || v->dying || v->full) && EXCUSED(FAULTY_DISK_STOPS_NODE)))
 		sim_fail(v->sim, "node %u refuses a message of node %llu: %s", v->at + 1,
 		         ull(m->from), err.msg);
-	else if (rc != 0 && m->wire.type == FRAME_COMPARISON && v->sim->rollbacks != NULL)
+	if (rc != 0 && m->wire.type == FRAME_COMPARISON && v->sim->rollbacks != NULL)
 		fork_memory_refused(v, m->from);
 }
 

@@ -376,7 +376,9 @@ static bool forge_state(struct sim *s)
  * need a time in which the members do not change. */
 static bool can_judge(const struct sim *s)
 {
-	if (calendar_is_upgrading(s) && EXCUSED(OLD_RELEASE_COMPARES_NOTHING))
+	if (calendar_is_upgrading(s) &&
+	    (s->plan.fork + s->plan.forge == 0 || s->plan.old_version < FEATURE_COMPARISON) &&
+	    EXCUSED(OLD_RELEASE_COMPARES_NOTHING))
 		return false;
 	if (s->plan.rollback != 0)
 		return true;

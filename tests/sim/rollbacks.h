@@ -151,7 +151,7 @@ void watch_rollbacks_end(struct sim *s);
 
 /* watch_forks.c: the first three functions do nothing unless the setting `fork` or `forge` is on. */
 void watch_forks_started(struct sim_node *v);
-void watch_forks_applied(struct sim_node *v);
+void watch_forks_applied(struct sim_node *v, const struct raft_entry *e);
 void watch_forks_installed(struct sim_node *v);
 void watch_forks_restored(struct sim_node *v); /* call this when `v` has been rolled back */
 void watch_forks_forged(struct sim_node *v);

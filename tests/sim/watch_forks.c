@@ -5,9 +5,12 @@
  * A witness stores no files, so it is on no branch. If a majority of the nodes keeps working, the witness must follow
  * that majority or report itself as diverged. */
 #include <stdlib.h>
+#include "../../src/base/crc.h"
 #include "../../src/base/hash.h"
 #include "../../src/base/mem.h"
 #include "../../src/base/minmax.h"
+#include "../../src/model/features.h"
+#include "../../src/replica/replica_priv.h"
 #include "programs.h"
 #include "rollbacks.h"
 #include "witness.h"
@@ -19,6 +22,10 @@ struct fork_state {
 	struct store_digest key;
 	/* The state before the last entry; NULL for the initial state. */
 	const struct fork_state *before;
+	uint32_t entry_crc; /* of the last entry */
+	unsigned n_entries; /* more than 1: different entries have led to this state */
+	bool is_forged;
+	bool is_in_ancestry; /* its protocol version makes all later stores remember it */
 	UT_hash_handle hh;
 };
 
@@ -46,6 +53,16 @@ static const struct sim_node *next_server(const struct sim_node *v)
 
 /* ---- the tree of all states that the nodes have had ---- */
 
+/* Returns NULL if no node has had the present state of `v` before. */
+static struct fork_state *find_state(const struct sim_node *v)
+{
+	const struct store_digest key = fork_memory_state(v);
+	struct fork_state *st;
+
+	HASH_FIND(hh, v->sim->rollbacks->states, &key, sizeof(key), st);
+	return st;
+}
+
 static const struct fork_state *find_ancestor(const struct fork_state *st, raft_index index)
 {
 	while (st != NULL && st->key.pos.index > index)
@@ -67,12 +84,25 @@ static bool is_same_side(const struct fork_state *a, const struct fork_state *b)
 	return a->key.pos.index < b->key.pos.index ? has_data_of(b, a) : has_data_of(a, b);
 }
 
-/* `was_set_back`: a restart had undone the entries that `v` has now lost. */
-static bool is_overwriting_excused(const struct sim_node *v, bool was_set_back)
+/* `v` has reached the state `now`, which does not continue its former state `lost`. `was_set_back`: a restart
+ * had undone that state. */
+static bool is_overwriting_excused(const struct sim_node *v, const struct fork_state *lost,
+                                   const struct fork_state *now, bool was_set_back)
 {
 	if (v->sim->n_splits > 0)
 		return EXCUSED(RECOVERY_LOSES_CHANGES);
-	return was_set_back ? EXCUSED(RESTART_FORGETS_COMMIT) : EXCUSED(FORK_BEYOND_MEMORY);
+	while (lost->before != NULL && !has_data_of(now, lost->before))
+		lost = lost->before;
+	now = find_ancestor(now, lost->key.pos.index);
+	if (now == NULL)
+		return false;
+	/* Both branches have the same entries. The restart has only undone a forgery, or preceded one. */
+	if (was_set_back && (lost->is_forged || now->is_forged))
+		return true;
+	if (!now->is_in_ancestry || (was_set_back && !lost->is_in_ancestry))
+		return EXCUSED(OLD_PROTOCOL_FORGETS_DIGESTS);
+	return was_set_back && lost->key.pos.index > fork_memory_commit_at_start(v) &&
+	       lost->key.pos.term != now->key.pos.term && EXCUSED(LAST_WRITE_LOOKS_UNCOMMITTED);
 }
 
 /* Record the present state of `v`. If no node has had this state before, add it to the tree as a child of
@@ -87,19 +117,23 @@ static void record_state(struct sim_node *v, const struct fork_state *before)
 
 	if (node_is_witness(v))
 		return;
-	HASH_FIND(hh, all->states, &key, sizeof(key), st);
+	st = find_state(v);
 	if (st == NULL) {
 		st = mem_zalloc(sizeof(*st));
-		*st = (struct fork_state){.key = key, .before = before};
+		*st = (struct fork_state){.key = key,
+		                          .before = before,
+		                          .is_in_ancestry =
+		                                  store_version(v->store) >= FEATURE_ANCESTRY};
 		HASH_ADD(hh, all->states, key, sizeof(key), st);
 	}
 	n->state = st;
 	if (n->best != NULL && key.pos.index < n->best->key.pos.index)
 		return;
-	if (n->best != NULL && !has_data_of(st, n->best)) {
+	/* An entry that overwrites the only difference joins two branches, so `st` can have a second parent. */
+	if (n->best != NULL && before != n->best && !has_data_of(st, n->best)) {
 		sim_trace(v->sim, "node %u: has silently lost its state after entry %llu",
 		          v->at + 1, ull(n->best->key.pos.index));
-		if (!is_overwriting_excused(v, was_set_back))
+		if (!is_overwriting_excused(v, n->best, st, was_set_back))
 			sim_fail(v->sim, "node %u has lost applied entries without a report",
 			         v->at + 1);
 		v->sim->totals.overwritten++;
@@ -121,6 +155,18 @@ void watch_forks_free(struct sim_rollbacks *all)
 	}
 }
 
+static void record_opened_store(struct sim_node *v)
+{
+	const struct fork_state *st;
+
+	record_state(v, NULL);
+	if (node_is_witness(v))
+		return;
+	st = find_record(v)->state->before;
+	while (st != NULL && st->is_in_ancestry && fork_memory_inherit(v, st->key))
+		st = st->before;
+}
+
 void watch_forks_started(struct sim_node *v)
 {
 	if (!can_fork(v))
@@ -129,23 +175,58 @@ void watch_forks_started(struct sim_node *v)
 	if (!v->sim->rollbacks->is_judged)
 		v->sim->rollbacks->quiet_since_us = v->sim->now_us;
 	fork_memory_started(v);
-	record_state(v, NULL);
+	find_record(v)->state = NULL; /* a crash can undo a forgery at the same index */
+	record_opened_store(v);
 }
 
-void watch_forks_applied(struct sim_node *v)
+static uint32_t sum_entry(const struct raft_entry *e)
 {
+	return e->len > 0 ? crc32c(0, e->data, e->len) : 0;
+}
+
+void watch_forks_applied(struct sim_node *v, const struct raft_entry *e)
+{
+	struct fork_state *st;
+
 	if (!can_fork(v))
 		return;
 	fork_memory_applied(v);
 	record_state(v, find_record(v)->state);
+	if (node_is_witness(v))
+		return;
+	st = find_state(v);
+	st->n_entries += st->n_entries == 0 || st->entry_crc != sum_entry(e);
+	st->entry_crc = sum_entry(e);
+}
+
+/* Two different entries with the same index and term prove a fork, even to a node that has not applied its own. */
+static void check_replaced_log(const struct sim_node *v, raft_index applied)
+{
+	const struct raft_pos last = raft_get_status(v->raft).last;
+	const struct fork_state *st = find_ancestor(find_record(v)->state, last.index);
+	struct raft_entry e;
+
+	if (last.index > applied && st != NULL && st->key.pos.index == last.index &&
+	    st->key.pos.term == last.term && st->n_entries == 1 &&
+	    wal_read(core_wal(v->replica->core), last.index, 1, 1, &e, &(struct rfs_err){0}) == 1 &&
+	    sum_entry(&e) != st->entry_crc &&
+	    !(replica_is_damaged(v->replica) && EXCUSED(DAMAGED_STORE_FORGETS)) &&
+	    !(!st->is_in_ancestry && EXCUSED(OLD_PROTOCOL_FORGETS_DIGESTS)))
+		sim_fail(v->sim,
+		         "node %u installs a snapshot with another entry %llu of the same term",
+		         v->at + 1, ull(last.index));
 }
 
 void watch_forks_installed(struct sim_node *v)
 {
+	raft_index applied;
+
 	if (!can_fork(v))
 		return;
+	applied = fork_memory_state(v).pos.index;
 	fork_memory_installed(v);
-	record_state(v, NULL);
+	record_opened_store(v);
+	check_replaced_log(v, applied);
 }
 
 void watch_forks_restored(struct sim_node *v)
@@ -163,6 +244,7 @@ void watch_forks_forged(struct sim_node *v)
 	fork_memory_applied(v);
 	find_record(v)->best = NULL;
 	record_state(v, find_record(v)->state->before);
+	find_state(v)->is_forged = true;
 }
 
 /* ---- checking that the nodes detect and report a fork ---- */
@@ -185,21 +267,26 @@ static enum recall recall_state_of(const struct sim_node *v, const struct sim_no
 	return fork_memory_recall(v, state->pos, state->value);
 }
 
-/* Whether two nodes with different data may overlook the difference. They can compare two things at the last applied
- * index of `behind`: the terms of their logs, and the checksums of their data. Both fail if `ahead` need not remember
- * that checksum, and the terms are equal or `ahead` need not remember its term either. */
-static bool is_hidden(const struct sim_node *ahead, const struct sim_node *behind)
+/* Whether `ahead` has passed the index of `behind` with an old protocol version, and need not remember its digest. */
+static bool has_forgotten_digest(const struct sim_node *ahead, const struct sim_node *behind)
 {
+	const raft_index index = find_record(behind)->state->key.pos.index;
+	const struct fork_state *own = find_ancestor(find_record(ahead)->state, index);
 	const enum recall recall = recall_state_of(ahead, behind);
 
-	return find_record(ahead)->state->key.pos.index >
-	               find_record(behind)->state->key.pos.index &&
-	       (recall == RECALL_NOTHING || recall == RECALL_TERM) &&
-	       !reports_difference(ahead, behind) && EXCUSED(FORK_BEYOND_MEMORY);
+	return index != 0 && own != NULL && own != find_record(ahead)->state &&
+	       !own->is_in_ancestry && (recall == RECALL_NOTHING || recall == RECALL_TERM);
 }
 
-/* Whether `v` has reported every node whose state differs from its own, as far as the nodes can detect that. If it
- * agrees with no majority, it must report itself as diverged. */
+/* Whether two nodes with different data may overlook the difference. */
+static bool is_hidden(const struct sim_node *ahead, const struct sim_node *behind)
+{
+	return has_forgotten_digest(ahead, behind) && !reports_difference(ahead, behind) &&
+	       EXCUSED(OLD_PROTOCOL_FORGETS_DIGESTS);
+}
+
+/* Whether `v` has reported every node whose state differs from its own. If it agrees with no majority, it must
+ * report itself as diverged. */
 static bool has_reported(const struct sim_node *v)
 {
 	const struct sim *s = v->sim;
@@ -226,8 +313,7 @@ static bool shows_side(const struct sim_node *v)
 	return n->state == n->best && n->state->key.pos.index != 0 && !n->has_changed_side;
 }
 
-/* Whether `v` must recognize the state of `other` as one of its own earlier states. After a Raft snapshot or a power
- * cut, `v` may have forgotten too much for that.
+/* Whether `v` must recognize the state of `other` as one of its own earlier states.
  *
  * If `v` once found that `other` differed at some log index, `v` needs a stronger proof: equal checksums of their data
  * at that index or a later one. */
@@ -337,11 +423,8 @@ static bool has_forgotten_agreement(const struct sim *s)
 {
 	for (const struct sim_node *v = s->nodes; v != NULL; v = next_server(v))
 		for (const struct sim_node *o = s->nodes; o != NULL; o = next_server(o))
-			if (v != o &&
-			    fork_memory_state(v).pos.index >= fork_memory_state(o).pos.index &&
-			    has_data_of(find_record(v)->state, find_record(o)->state) &&
-			    recall_state_of(v, o) != RECALL_DIGEST && !remembers_state_of(v, o) &&
-			    !fork_memory_has_pinned(v, o))
+			if (has_data_of(find_record(v)->state, find_record(o)->state) &&
+			    has_forgotten_digest(v, o) && !remembers_state_of(v, o))
 				return true;
 	return false;
 }
@@ -354,7 +437,7 @@ static void check_split(struct sim *s)
 	if (!has_branch_with_majority(s)) {
 		if (!EXCUSED(FORK_LEAVES_NO_MAJORITY))
 			sim_fail(s, "no majority has the same data");
-	} else if (!(has_forgotten_agreement(s) && EXCUSED(AGREEMENT_IS_FORGOTTEN))) {
+	} else if (!(has_forgotten_agreement(s) && EXCUSED(OLD_PROTOCOL_FORGETS_DIGESTS))) {
 		sim_fail(s, "a majority is on one branch, but its nodes cannot prove that");
 	}
 }
