@@ -107,6 +107,8 @@ void node_end_turn(struct sim_node *v)
 	/* Sometimes end the turn before all committed entries are applied, as a busy node does. */
 	while (more && !slices_must_wait(v) && !rng_permille(&s->rng, 20))
 		more = replica_apply(v->replica);
+	while (s->admin != NULL && replica_is_mid_entry(v->replica) && EXCUSED(ADMIN_SEES_NO_HALF_DEAD_NODE))
+		more = replica_apply(v->replica);
 	replica_end_turn(v->replica);
 	api_node_work(v);
 	if (v->failed) {
