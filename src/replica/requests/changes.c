@@ -8,6 +8,7 @@
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../../base/spares.h"
+#include "../../model/features.h"
 #include "../../store/past.h"
 #include "../../wire/codec.h"
 #include "batching.h"
@@ -27,12 +28,13 @@ struct change {
 	struct wire_lease report; /* in the request */
 	struct store_origin origin;
 	struct gate_ticket ticket;
-	/* With origin.is_refused: the number of the refused step, and the encoded refusal. */
+	bool lacks_right;
+	/* With `lacks_right`: the number of the refused step, and the encoded refusal. */
 	uint64_t refused_step;
 	struct buf refusal;
-	/* While the change waits: the payload of its entry, and the command and operation in it. */
-	struct buf payload;
 	struct store_cmd cmd;
+	/* While the change waits: the payload of its entry, and the operation in it. */
+	struct buf payload;
 	struct fs_op *op;
 	/* While the change waits, and `pos` is a tentative entry: when that becomes void. */
 	uint64_t void_at_ms;
@@ -172,9 +174,30 @@ static void put_stamp(struct changes *ch, struct change *c, const struct fs_op *
 		               &c->origin);
 }
 
+/* A late copy of a request must not bring a destroyed value back into the log. If the state machine will not execute
+ * the command that begins at `start` of ch->bytes, remove its names and data. The entry still yields the stored reply. */
+static void strip_if_repeated(struct changes *ch, size_t start, struct change *c, const struct fs_op *op)
+{
+	const struct store *s = core_store(ch->core);
+	struct store_cmd cmd;
+	struct fs_op bare;
+
+	if (c->cmd.session == 0 || store_session_is_new(s, c->cmd.session, c->cmd.seq) ||
+	    !core_is_up_to_date(ch->core) || store_version(s) < FEATURE_RIGHTS)
+		return;
+	bare = *op;
+	fs_op_drop_strings(&bare);
+	cmd = c->cmd;
+	cmd.op = &bare;
+	c->origin.is_refused = true;
+	ch->bytes.len = start;
+	wire_put_command(&ch->bytes, &cmd);
+}
+
 /* Like add_entry() for a command. */
 static void add_command(struct changes *ch, size_t start, struct change *c, const struct fs_op *op)
 {
+	strip_if_repeated(ch, start, c, op);
 	put_stamp(ch, c, op);
 	add_entry(ch, RAFT_ENTRY_COMMAND, start, c);
 }
@@ -300,7 +323,7 @@ static bool add_if_refused(struct changes *ch, struct change *c, const struct wi
 	struct fs_result res;
 
 	if (store_check_rights(s, r->origin.caller, &r->op, &res) != 0) {
-		c->origin.is_refused = true;
+		c->origin.is_refused = c->lacks_right = true;
 		c->refused_step = res.value;
 		buf_put(&c->refusal, res.data, res.data_len);
 		add_without_gate(ch, c, r, r->op);
@@ -337,6 +360,7 @@ int changes_add(struct changes *ch, struct replica_client *c, const struct wire_
 		return RFS_EBUSYLIMIT;
 	change = new_change(ch);
 	change->client = c;
+	change->cmd = cmd;
 	change->request = r->id;
 	change->report = r->lease;
 	change->origin = r->origin;
@@ -452,6 +476,7 @@ static void propose_tentative(struct changes *ch, struct change *c, uint64_t voi
 	rfs_check(ch->n == 0 && ch->bytes.len == 0);
 	rfs_check(!c->ticket.admitted && c->void_at_ms == 0);
 	put_waiting_command(ch, c);
+	strip_if_repeated(ch, 0, c, c->op);
 	put_stamp(ch, c, c->op);
 	e.data = ch->bytes.data;
 	e.len = (uint32_t)ch->bytes.len;
@@ -520,7 +545,7 @@ uint64_t changes_wake_ms(const struct changes *ch)
 static void explain_refusal(struct changes *ch, const struct change *c, const struct fs_op *op,
                             struct fs_result *res)
 {
-	if (c->origin.is_refused) {
+	if (c->lacks_right) {
 		buf_clear(&ch->refusal);
 		buf_put(&ch->refusal, c->refusal.data, c->refusal.len);
 		res->value = c->refused_step;
