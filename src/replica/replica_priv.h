@@ -168,6 +168,9 @@ void replica_end_slice(void *replica); /* for store_opts.on_slice_end */
 /* If an entry is half applied, apply the rest of it. */
 void replica_finish_entry(struct replica *r);
 void replica_free_applier(struct replica *r);
+/* administration.c */
+void replica_handle_admin(struct replica *r, struct replica_client *c, const struct wire_admin *ask);
+void replica_take_mount_report(struct replica *r, struct replica_client *c, const struct wire_mount *report);
 /* Handle the events that have arrived in the middle of an entry. */
 void replica_run_postponed(struct replica *r);
 /* If the store has just been found damaged or diverged, end all that uses it. */

@@ -6,8 +6,6 @@
 #include "../model/etcd.h"
 #include "core/witness.h"
 
-#define SUSPEND_MS_MAX 3600000u
-
 /* ---- events in the middle of an entry ---- */
 
 /* Whether a client's message may need records of the state machine, or must not overtake one that does. */
@@ -544,102 +542,6 @@ static void handle_keep_alive(struct replica *r, struct replica_client *c, uint6
 	                                      .keep_alive_reply = &reply});
 }
 
-static void suspend_node(struct replica *r, struct replica_client *c, const struct wire_admin *ask)
-{
-	uint64_t ms = ask->period_ms;
-
-	if (!r->opts.allow_suspend) {
-		members_reply(r->members, c, ask->id, -EPERM,
-		              "node %llu may not be suspended: its configuration does not have "
-		              "[debug] allow_suspend = true",
-		              ull(core_id(r->core)));
-	} else if (ms == 0 || ms > SUSPEND_MS_MAX) {
-		members_reply(r->members, c, ask->id, -EINVAL,
-		              "a node can be suspended for 1 ms to %u s, not for %llu ms",
-		              SUSPEND_MS_MAX / 1000, ull(ms));
-	} else {
-		log_warn("an operator has suspended this node for %llu ms", ull(ms));
-		members_reply(r->members, c, ask->id, 0, "node %llu is suspended for %llu ms",
-		              ull(core_id(r->core)), ull(ms));
-		r->resume_ms = core_now_ms(r->core) + ms;
-		core_suspend(r->core, true);
-	}
-}
-
-/* See mount_table.h. */
-static const char *host_of(const struct replica *r, struct replica_client *c)
-{
-	return r->trust != NULL ? c->key : c->author;
-}
-
-static void take_mount_report(struct replica *r, struct replica_client *c,
-                              const struct wire_mount *report)
-{
-	if (!mount_table_take_report(r->mounts, c, host_of(r, c), report, core_now_ms(r->core)) &&
-	    log_limit_allows(&r->unlisted_mounts, "messages about too many mounts"))
-		log_warn("%s: 'raftctl status' will not show this mount: a node lists %u mounts, "
-		         "and "
-		         "%u of one host",
-		         c->name, MOUNT_TABLE_MAX, MOUNT_TABLE_HOST_MAX);
-}
-
-/* Only administrators may learn which other hosts use the cluster, and where. */
-static void send_mounts(struct replica *r, struct replica_client *c, uint64_t request)
-{
-	struct wire_admin_reply reply = {.id = request};
-	struct buf list = {0};
-
-	mount_table_put_list(r->mounts, r->trust != NULL ? trust_in_use(r->trust) : NULL,
-	                     client_has_right(c, FS_RIGHT_ADMIN) ? NULL : host_of(r, c),
-	                     core_now_ms(r->core), &list);
-	reply.roster = list.data;
-	reply.roster_len = (uint32_t)list.len;
-	client_send(c, &(struct wire_message){.type = FRAME_ADMIN_REPLY, .admin_reply = &reply});
-	buf_free(&list);
-}
-
-/* Only a witness's own host or an administrator knows that it is one, unless there is a roster. The roster also says
- * which hosts have joined as standbys. */
-static void change_members(struct replica *r, struct replica_client *c,
-                           const struct wire_admin *given)
-{
-	const struct roster_host *h =
-	        r->trust != NULL ? roster_find_node(trust_in_use(r->trust), given->member) : NULL;
-	struct wire_admin ask = *given;
-	int rc = 0;
-
-	ask.is_witness = h != NULL ? h->is_witness : ask.is_witness || c->witness != 0;
-	ask.learner |= h != NULL && h->is_standby;
-	if (ask.kind == WIRE_ADMIN_ADD && ask.is_witness && core_leads(r->core))
-		rc = settings_check_version(r->settings, FS_VERSION_0_4);
-	if (rc != 0)
-		members_reply(r->members, c, ask.id, rc, ROSTER_WITNESS_NEEDS_UPGRADE);
-	else
-		members_handle(r->members, c, &ask);
-}
-
-static void handle_admin(struct replica *r, struct replica_client *c, const struct wire_admin *ask)
-{
-	if (ask->kind == WIRE_ADMIN_MOUNTS) {
-		send_mounts(r, c, ask->id);
-		return;
-	}
-	client_begin_request(c);
-	if (client_check_right(c, FS_RIGHT_ADMIN, "administration") != 0)
-		members_reply(
-		        r->members, c, ask->id, -EACCES,
-		        "permission denied: this needs an admin certificate (--cert FILE --key "
-		        "FILE)");
-	else if (ask->kind == WIRE_ADMIN_TRANSFER && repair_is_needed_by(r->repair, ask->member))
-		members_reply(r->members, c, ask->id, -EINVAL,
-		              "node %llu cannot lead, because its store is damaged",
-		              ull(ask->member));
-	else if (ask->kind == WIRE_ADMIN_SUSPEND)
-		suspend_node(r, c, ask);
-	else if (!site_requests_handle(r->site_requests, c, ask) && !ledger_handle(r->ledger, c, ask))
-		change_members(r, c, ask);
-}
-
 static struct wire_seen_answer check_seen(struct replica *r, struct seen_check *s,
                                           const struct wire_status_request *q)
 {
@@ -673,7 +575,7 @@ static bool answer_about_certs(struct replica *r, struct replica_client *c,
                                const struct wire_message *m)
 {
 	if (m->type == FRAME_ADMIN)
-		return roster_requests_answer_admin(r->roster_requests, c, m->admin);
+		return roster_requests_answer_admin(r->roster_requests, r->members, c, m->admin);
 	if (m->type != FRAME_RENEWAL || r->trust == NULL)
 		return false;
 	trust_answer_renewal(r->trust, c, m->renewal);
@@ -712,16 +614,19 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
 	if (postpone(r, POSTPONED_REQUEST, c, m, NULL))
 		return 0;
-	if ((c->witness != 0 && answer_witness(r, c, m)) || answer_about_certs(r, c, m) ||
-	    core_is_inactive(r->core))
+	if (c->witness != 0 && answer_witness(r, c, m))
+		return 0;
+	if (m->type == FRAME_ADMIN && !members_check_nonce(r->members, c, m->admin))
+		return 0;
+	if (answer_about_certs(r, c, m) || core_is_inactive(r->core))
 		return 0;
 	switch (m->type) {
 	case FRAME_REQUEST: handle_request(r, c, m->request); return 0;
 	case FRAME_LEASE: (void)take_lease_report(r, c, m->lease); return 0;
 	case FRAME_KEEP_ALIVE: handle_keep_alive(r, c, *m->keep_alive); return 0;
 	case FRAME_STATUS_REQUEST: send_status(r, c, m->status_request); return 0;
-	case FRAME_ADMIN: handle_admin(r, c, m->admin); return 0;
-	case FRAME_MOUNT: take_mount_report(r, c, m->mount); return 0;
+	case FRAME_ADMIN: replica_handle_admin(r, c, m->admin); return 0;
+	case FRAME_MOUNT: replica_take_mount_report(r, c, m->mount); return 0;
 	case FRAME_WATCH: /* a client that gets no events asks another node */
 		if (replica_refuses_reads(r) && !m->watch->stop)
 			return 0;

@@ -143,6 +143,7 @@ void replica_propose(struct replica *r)
 	slow_disk_work(r->slow_disk, !replica_refuses_reads(r));
 	reads_start_round(r->reads);
 	if (r->trust == NULL || registrar_is_idle(r->registrar)) {
+		members_check_probes(r->members);
 		members_promote(r->members);
 		addresses_record(r->addresses);
 	}

@@ -64,6 +64,10 @@ void admin_take_reply(struct admins *as, struct link *l, const struct wire_admin
 		leader_refused(as->leader, l, reply->leader_id, reply->leader_address);
 	} else if (reply->code == RFS_EBUSYLIMIT) {
 		retry_later(w, reply->text);
+		if (reply->nonce.term != 0) {
+			w->what.nonce = reply->nonce;
+			w->again_ms = 0;
+		}
 	} else {
 		if (w->roster != NULL)
 			buf_put(w->roster, reply->roster, reply->roster_len);
@@ -93,6 +97,7 @@ void admin_start(struct admins *as, const struct config_node *node, const struct
 	w->roster = roster;
 	w->what = *what;
 	w->what.id = ++as->core->last_id;
+	w->what.uses_nonce = true;
 	w->cb = cb;
 	w->ctx = ctx;
 	w->timeout_ms = min_u64(timeout_ms, CLIENT_TIMEOUT_MS_MAX);

@@ -9,7 +9,11 @@
 #include <utlist.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../../raft/conf.h"
 #include "../core/witness.h"
+
+/* The new voters may store a probe this much later than the present ones, plus an election timeout. */
+#define PROBE_LAG_MS 1000u
 
 /* A request that is answered when the new members are committed or a new leader is elected. */
 struct waiting {
@@ -21,6 +25,16 @@ struct waiting {
 	struct waiting *next;
 };
 
+/* A change of the voters that waits until a majority of the voters in `conf` has stored the entry `index`. */
+struct probe {
+	struct replica_client *client; /* NULL: the leader promotes a learner by itself */
+	struct wire_admin ask;
+	struct raft_conf conf;
+	raft_index index;
+	uint64_t deadline_ms; /* 0 until the entry is committed */
+	struct probe *next;
+};
+
 struct members {
 	struct core *core;
 	struct incarnations *incarnations;
@@ -29,6 +43,8 @@ struct members {
 	bool fenced;     /* see splits/fencing.h */
 	bool was_member; /* this node has been a member at some time since it started */
 	struct waiting *waiting;
+	struct probe *probes;
+	uint64_t nonce_count;
 };
 
 struct members *members_new(struct core *core, struct incarnations *incarnations)
@@ -42,8 +58,35 @@ struct members *members_new(struct core *core, struct incarnations *incarnations
 
 void members_free(struct members *ms)
 {
-	rfs_check(ms->waiting == NULL);
+	rfs_check(ms->waiting == NULL && ms->probes == NULL);
 	free(ms);
+}
+
+/* ---- late copies of requests ---- */
+
+/* The other requests change nothing, or are not for the leader. */
+static bool needs_nonce(enum wire_admin_kind kind)
+{
+	return kind != WIRE_ADMIN_ROSTER && kind != WIRE_ADMIN_MOUNTS && kind != WIRE_ADMIN_SUSPEND &&
+	       kind != WIRE_ADMIN_TAKE_OVER;
+}
+
+bool members_check_nonce(struct members *ms, struct replica_client *c, const struct wire_admin *ask)
+{
+	const struct wire_nonce now = {core_status(ms->core).term, ms->nonce_count};
+	const struct wire_admin_reply r = {.id = ask->id, .code = RFS_EBUSYLIMIT, .nonce = now};
+
+	if (!ask->uses_nonce || !needs_nonce(ask->kind) || !core_leads(ms->core) || core_is_inactive(ms->core))
+		return true;
+	if (ask->nonce.term == now.term && ask->nonce.count == now.count)
+		return true;
+	client_send(c, &(struct wire_message){.type = FRAME_ADMIN_REPLY, .admin_reply = &r});
+	return false;
+}
+
+void members_renew_nonce(struct members *ms)
+{
+	ms->nonce_count++;
 }
 
 /* ---- answers ---- */
@@ -62,6 +105,9 @@ void members_reply(struct members *ms, struct replica_client *c, uint64_t reques
 	               core_address_of(ms->core, r.leader_id));
 	client_send(c, &(struct wire_message){.type = FRAME_ADMIN_REPLY, .admin_reply = &r});
 	client_end_request(c);
+	/* A client without the right must not be able to hold up the administrators. */
+	if (code != RFS_EBUSYLIMIT && code != -EACCES)
+		members_renew_nonce(ms);
 }
 
 /* Answer a request for which raft_step() has returned the error `rc`. */
@@ -123,11 +169,21 @@ void members_leader_elected(struct members *ms, raft_id leader)
 		answer_waiting(ms, w, RFS_ENOTLEADER, "another node has won the election");
 }
 
+static void fail_probe(struct members *ms, struct probe *p, int code, const char *text)
+{
+	LL_DELETE(ms->probes, p);
+	if (p->client != NULL)
+		members_reply(ms, p->client, p->ask.id, code, "%s", text);
+	free(p);
+}
+
 void members_fail_all(struct members *ms, int code)
 {
 	struct waiting *w, *next;
 
 	rfs_check(code != 0);
+	while (ms->probes != NULL)
+		fail_probe(ms, ms->probes, code, rfs_strerror(code));
 	LL_FOREACH_SAFE(ms->waiting, w, next)
 	if (w->conf_at != 0 || code != RFS_ENOTLEADER)
 		answer_waiting(ms, w, code, rfs_strerror(code));
@@ -161,6 +217,84 @@ int members_change(struct members *ms, const struct raft_conf *conf)
 	return core_step(ms->core, (struct raft_event){.kind = RAFT_EV_CHANGE, .conf = &full});
 }
 
+static void begin_probe(struct members *ms, struct replica_client *c, const struct wire_admin *ask,
+                        const struct raft_conf *next)
+{
+	const struct raft_entry empty = {.kind = RAFT_ENTRY_NOOP};
+	const struct raft_status st = core_status(ms->core);
+	struct probe *p;
+
+	if (next->n_old > 0 || st.conf_index > st.commit ||
+	    core_step(ms->core, (struct raft_event){RAFT_EV_PROPOSE, .propose = {&empty, 1}}) != 0) {
+		if (c != NULL)
+			reply_error(ms, c, ask, -EBUSY);
+		return;
+	}
+	p = mem_alloc(sizeof(*p));
+	*p = (struct probe){c, *ask, *next, .index = st.last.index + 1};
+	LL_APPEND(ms->probes, p);
+}
+
+static uint64_t get_stored_index(const void *core, raft_id id)
+{
+	struct raft_peer_status ps;
+
+	if (id == core_id(core))
+		return core_status(core).durable;
+	return raft_get_peer(core_raft(core), id, &ps) ? ps.match : 0;
+}
+
+static void pass_probe(struct members *ms, struct probe *p)
+{
+	LL_DELETE(ms->probes, p);
+	if (p->client != NULL) {
+		members_propose(ms, p->client, &p->ask, &p->conf, "node %llu %s", ull(p->ask.member),
+		                p->ask.kind == WIRE_ADMIN_REMOVE ? "removed" : "is a voter now");
+	} else if (core_status(ms->core).transfer == 0) {
+		log_info("node %llu has caught up: making it a voter", ull(p->ask.member));
+		(void)members_change(ms, &p->conf);
+	}
+	free(p);
+}
+
+static void check_probe(struct members *ms, struct probe *p)
+{
+	const struct raft_status st = core_status(ms->core);
+	const uint64_t now_ms = core_raft_ms(ms->core);
+
+	if (st.commit < p->index)
+		return;
+	if (p->deadline_ms == 0)
+		p->deadline_ms = now_ms + PROBE_LAG_MS + core_opts(ms->core)->raft.election_max_ms;
+	if (st.conf_index > p->index) {
+		fail_probe(ms, p, RFS_EBUSYLIMIT, "another membership change came first");
+	} else if (now_ms >= p->deadline_ms) {
+		fail_probe(ms, p, RFS_EBUSYLIMIT,
+		           "the change would leave no majority of voters that are up and have the data");
+	} else if (raft_conf_quorum(&p->conf, get_stored_index, ms->core) >= p->index) {
+		pass_probe(ms, p);
+	}
+}
+
+void members_check_probes(struct members *ms)
+{
+	/* If this node stops leading, members_fail_all() frees the probes. */
+	for (struct probe *p = ms->probes, *next; p != NULL && core_leads(ms->core); p = next) {
+		next = p->next;
+		check_probe(ms, p);
+	}
+}
+
+const struct raft_conf *members_get_probe(const struct members *ms, size_t i, raft_index *index)
+{
+	for (const struct probe *p = ms->probes; p != NULL; p = p->next) {
+		*index = p->index;
+		if (i-- == 0)
+			return &p->conf;
+	}
+	return NULL;
+}
+
 static raft_id learner_to_promote(const struct members *ms, const struct raft_conf *conf)
 {
 	for (unsigned i = 0; i < conf->n_learners; i++) {
@@ -179,19 +313,20 @@ void members_promote(struct members *ms)
 	const struct raft_conf *conf = core_conf(ms->core);
 	struct raft_status st;
 	struct raft_conf next;
+	const struct probe *own;
 	raft_id id;
 
 	if (!core_leads(ms->core) || conf->n_learners == 0 || conf->n_old > 0)
 		return;
 	st = core_status(ms->core);
 	id = st.conf_index <= st.commit && st.transfer == 0 ? learner_to_promote(ms, conf) : 0;
-	if (id == 0)
+	LL_SEARCH_SCALAR(ms->probes, own, client, NULL);
+	if (id == 0 || own != NULL)
 		return;
 	next = *conf;
 	delete_member(&next, id);
 	next.voters[next.n_voters++] = id;
-	log_info("node %llu has caught up: making it a voter", ull(id));
-	(void)members_change(ms, &next);
+	begin_probe(ms, NULL, &(struct wire_admin){.kind = WIRE_ADMIN_PROMOTE, .member = id}, &next);
 }
 
 /* ---- the present configuration ---- */
@@ -201,6 +336,7 @@ void members_conf_changed(struct members *ms)
 	const struct replica_shell *sh = core_shell(ms->core);
 	const struct raft_conf *conf = core_conf(ms->core);
 
+	members_renew_nonce(ms);
 	sh->members_changed(sh->ctx, conf);
 	if (raft_conf_is_member(conf, core_id(ms->core))) {
 		ms->removed = false;
@@ -338,7 +474,7 @@ static void promote_member(struct members *ms, struct replica_client *c,
 	} else if (raft_get_peer(core_raft(ms->core), ask->member, &ps) && ps.caught_up) {
 		delete_member(&next, ask->member);
 		next.voters[next.n_voters++] = ask->member;
-		members_propose(ms, c, ask, &next, "node %llu is a voter now", ull(ask->member));
+		begin_probe(ms, c, ask, &next);
 	} else if (raft_conf_set_member(&next, ask->member, core_address_of(ms->core, ask->member),
 	                                true)) {
 		members_propose(ms, c, ask, &next, "node %llu becomes a voter once it has caught up",
@@ -362,8 +498,12 @@ static void remove_member(struct members *ms, struct replica_client *c,
 		              ull(ask->member), next.n_voters > 0 ? " with data" : "");
 		return;
 	}
-	if (ask->member != core_id(ms->core)) {
+	if (!raft_conf_is_voter(core_conf(ms->core), ask->member)) {
 		members_propose(ms, c, ask, &next, "node %llu removed", ull(ask->member));
+		return;
+	}
+	if (ask->member != core_id(ms->core)) {
+		begin_probe(ms, c, ask, &next);
 		return;
 	}
 	/* A leader does not remove itself. It transfers the leadership, and the client sends the

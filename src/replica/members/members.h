@@ -16,10 +16,24 @@ struct members;
 struct members *members_new(struct core *core, struct incarnations *incarnations);
 void members_free(struct members *ms); /* after members_fail_all() with RFS_ESHUTDOWN */
 
+/* A copy of an administrative request can arrive long after the client has got its answer on another connection. So the
+ * leader executes a request only if it carries the current *nonce*, which changes with the term and whenever a request
+ * takes effect or gets its final answer. Only a client that is still waiting fetches the new one.
+ *
+ * Returns whether to handle `ask`. Otherwise the client has been sent the nonce. */
+bool members_check_nonce(struct members *ms, struct replica_client *c, const struct wire_admin *ask);
+void members_renew_nonce(struct members *ms); /* not needed after members_reply(), or a change of the members */
+
 /* Change the configuration to `conf`. Errors: those of RAFT_EV_CHANGE. */
 int members_change(struct members *ms, const struct raft_conf *conf);
 /* In each turn of a leader: make one learner a voter, if it is to become one and has caught up. */
 void members_promote(struct members *ms);
+/* The leader cannot withdraw a joint configuration, and commits nothing more without a majority of its new voters. So
+ * before it removes a voter or promotes a learner, it appends an empty entry, the *probe*, which such a majority must
+ * store. Call this in each turn in which the members may change. */
+void members_check_probes(struct members *ms);
+/* Returns the configuration that the `i`th probe is for, and the probe's index; NULL: there are fewer probes. */
+const struct raft_conf *members_get_probe(const struct members *ms, size_t i, raft_index *index);
 /* Handle a request of `raftctl member` or `transfer`. Call client_begin_request() before. */
 void members_handle(struct members *ms, struct replica_client *c, const struct wire_admin *ask);
 /* Let this leader propose the configuration `next`. When that is committed, end the request with the text `fmt`. */

@@ -250,8 +250,8 @@ static void administer(struct roster_requests *rr, struct replica_client *from,
 	roster_free(&next);
 }
 
-bool roster_requests_answer_admin(struct roster_requests *rr, struct replica_client *c,
-                                  const struct wire_admin *ask)
+bool roster_requests_answer_admin(struct roster_requests *rr, struct members *members,
+                                  struct replica_client *c, const struct wire_admin *ask)
 {
 	/* A request to change the Raft members is rejected with RFS_EBUSYLIMIT until the list of permitted hosts
 	 * matches the present members. The client then retries. */
@@ -261,8 +261,10 @@ bool roster_requests_answer_admin(struct roster_requests *rr, struct replica_cli
 	bool of_roster = ask->kind >= WIRE_ADMIN_ROSTER && ask->kind <= WIRE_ADMIN_EXPECT;
 	struct wire_admin_reply reply = {.id = ask->id};
 	struct rfs_err err = {0};
+	bool is_executed = false;
 
-	if (!client_has_right(c, FS_RIGHT_ADMIN)) /* request.c refuses and logs the request */
+	if (!client_has_right(c,
+	                      FS_RIGHT_ADMIN)) /* administration.c refuses and logs the request */
 		return false;
 	if (!of_roster && !(of_members && rr->trust != NULL))
 		return false;
@@ -270,10 +272,14 @@ bool roster_requests_answer_admin(struct roster_requests *rr, struct replica_cli
 		(void)rfs_err_set(&err, -EOPNOTSUPP,
 		                  "this cluster has no tokens and no list of certificates, because "
 		                  "'raftctl init' did not create it");
-	else if (registrar_check_ready(rr->registrar, &err) == 0)
+	else
+		is_executed = registrar_check_ready(rr->registrar, &err) == 0;
+	if (is_executed)
 		administer(rr, c, ask, &err);
 	if (err.code == 0 && of_members)
 		return false;
+	if (is_executed && ask->kind != WIRE_ADMIN_ROSTER)
+		members_renew_nonce(members);
 	if (err.code == 0) {
 		const struct store_roster stored = store_get_roster(core_store(rr->core));
 

@@ -25,7 +25,7 @@ void roster_requests_enroll(struct roster_requests *rr, const struct replica_enr
 /* Answer an administrator's request about tokens, certificates or the list of hosts, and return true. A request to
  * change the Raft members is answered here only if it must be rejected. In all other cases, this sends nothing and
  * returns false, and the caller must handle the request. */
-bool roster_requests_answer_admin(struct roster_requests *rr, struct replica_client *c,
-                                  const struct wire_admin *ask);
+bool roster_requests_answer_admin(struct roster_requests *rr, struct members *members,
+                                  struct replica_client *c, const struct wire_admin *ask);
 
 #endif
