@@ -182,8 +182,9 @@ static void strip_if_repeated(struct changes *ch, size_t start, struct change *c
 	struct store_cmd cmd;
 	struct fs_op bare;
 
-	if (c->cmd.session == 0 || store_session_is_new(s, c->cmd.session, c->cmd.seq) ||
-	    !core_is_up_to_date(ch->core) || store_version(s) < FEATURE_RIGHTS)
+	/* A session's id is the index of the entry that opens it. */
+	if (c->cmd.session == 0 || c->cmd.session > core_applied(ch->core) ||
+	    store_session_is_new(s, c->cmd.session, c->cmd.seq) || store_version(s) < FEATURE_RIGHTS)
 		return;
 	bare = *op;
 	fs_op_drop_strings(&bare);
