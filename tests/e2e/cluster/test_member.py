@@ -143,7 +143,7 @@ def start_with_slow_elections(cluster):
 
 
 @limit(90)
-def test_a_change_waits_for_the_one_in_progress(env):
+def test_a_removal_waits_for_the_new_voters_and_for_a_change_in_progress(env):
     with env.cluster(start=False) as cluster, ThreadPoolExecutor() as pool:
         leader = start_with_slow_elections(cluster)
         stopped, removed = (id for id in cluster.ids if id != leader)
@@ -154,13 +154,16 @@ def test_a_change_waits_for_the_one_in_progress(env):
         def changes_begun():
             return cluster.log(leader).read_text().count("is in force")
 
-        cluster.pause(stopped)  # it still counts as up, so the removal begins but cannot end
+        cluster.pause(stopped)  # it still counts as up, but does not store the leader's probe
         before = changes_begun()
         removal = change("remove", str(removed))
-        wait_for(lambda: changes_begun() > before, 20, "the removal to begin")
+        wait([removal], 1.5)
+        equal(changes_begun(), before, "changes without a majority of the new voters")
+        cluster.pause(removed)
         addition = change("add", "4", "127.0.0.1:1")
-        wait([addition], 0.5)
+        wait_for(lambda: changes_begun() > before, 20, "the addition to begin")
         cluster.resume(stopped)
+        cluster.resume(removed)
         addition.result()
         removal.result()
         equal(set(cluster.members()), {leader, stopped, 4}, "members")
