@@ -10,6 +10,10 @@
 
 #define PAST_SOURCE_BYTES 16u
 
+/* The longest pause between two changes of one user command. Writes to an open file count for the command that opened
+ * it, unless they pause for 60 s. This value is those 60 s plus a margin. */
+#define PAST_COMMAND_GAP_NS 62000000000ll
+
 struct past_source {
 	uint64_t job;     /* 0: all jobs */
 	uint64_t command; /* 0: all commands of the job */
@@ -22,6 +26,9 @@ enum past_listed {
 	PAST_LISTED_PAIRS = 1,
 	/* No points, because the caller may not learn their authors. It must use FS_OP_PAST_CHANGES. */
 	PAST_LISTED_NONE = 2,
+	/* The answers to a struct past_activity: the history shows all its changes, or may lack some. */
+	PAST_LISTED_COMPLETE = 3,
+	PAST_LISTED_INCOMPLETE = 4,
 };
 
 static inline bool past_source_has(struct past_source source, uint64_t job, uint64_t command)
@@ -51,6 +58,35 @@ static inline struct past_source past_source_get(const struct fs_op *op)
 		source.command = reader_u64(&r);
 	}
 	return source;
+}
+
+/* Asks FS_OP_PAST_LIST whether a command or job may have made changes that no point shows. It takes the place of a
+ * struct past_source. Nodes up to release 1.1.0 ignore it, and answer PAST_LISTED_ALL. */
+struct past_activity {
+	struct past_source source;
+	uint64_t first,
+	        last; /* the log indexes of the first and the last change that the history shows */
+};
+
+/* `op` borrows the bytes of `room`, which must be empty. */
+static inline void past_activity_put(struct fs_op *op, struct past_activity a, struct buf *room)
+{
+	past_source_put(op, a.source, room);
+	buf_put_u64(room, a.first);
+	buf_put_u64(room, a.last);
+	op->past.points = room->data;
+	op->past.points_len = (uint32_t)room->len;
+}
+
+static inline bool past_activity_get(const struct fs_op *op, struct past_activity *a)
+{
+	struct reader r = reader_of(op->past.points, op->past.points_len);
+
+	a->source.job = reader_u64(&r);
+	a->source.command = reader_u64(&r);
+	a->first = reader_u64(&r);
+	a->last = reader_u64(&r);
+	return !r.bad;
 }
 
 #endif

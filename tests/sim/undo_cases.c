@@ -1,5 +1,8 @@
-/* Sequences of changes that are hard to undo, and that the random loads reach only rarely. Each run with editors plays
- * one of them on a copy of its store. PAST_KEEP_NOTHING is what the leader decides for a busy file. */
+/* Sequences of changes that are hard to undo or to read back, and that the random loads reach only rarely. Each run with
+ * editors plays one of them on a copy of its store. PAST_KEEP_NOTHING is what the leader decides for a busy file. */
+#include "../../src/model/exact.h"
+#include "../../src/model/features.h"
+#include "../../src/raftctl/keys/calls/call.h"
 #include "undo_copy.h"
 
 #define CLEANUP_ENTRIES 8u /* each entry frees a part of a removed tree */
@@ -83,8 +86,9 @@ static void cancel_other_change(struct undo_case *c)
 {
 	(void)apply_change(c, OTHER, PAST_KEEP_NOTHING, put_op("+busy"));
 	(void)apply_change(c, UNDONE, PAST_KEEP_NOTHING, delete_op("+busy"));
+	sim_trace(c->w->sim, "a command cancels another one's change");
 	if (plan_case(c, apply_change(c, UNDONE, PAST_KEEP_CHANGE, put_op("+calm")).index) &&
-	    c->request.loss == PAST_LOSS_NONE && !EXCUSED(UNDO_MISSES_HIDDEN_CHANGE))
+	    c->request.loss == PAST_LOSS_NONE)
 		sim_fail(c->w->sim, "an undo neither brings a removed file back, nor warns");
 }
 
@@ -101,8 +105,7 @@ static void free_hard_link_later(struct undo_case *c)
 	(void)apply_change(c, UNDONE, PAST_KEEP_VERSIONS, chmod_op(ino, 0600));
 	for (unsigned i = 0; i < CLEANUP_ENTRIES; i++) {
 		(void)apply_change(c, OTHER, PAST_KEEP_NOTHING, put_op("+busy"));
-		if (!plan_case(c, index) &&
-		    !(c->w->sim->plan.name_hashes != 0 && EXCUSED(HISTORY_OF_COLLIDING_NAMES)))
+		if (!plan_case(c, index))
 			sim_fail(c->w->sim, "freeing a removed tree blocks an undo");
 	}
 }
@@ -151,17 +154,124 @@ static void drop_points_of_new_directory(struct undo_case *c)
 		         "an undo overlooks a change in another command's new directory");
 }
 
+static void free_tree_in_passing(struct undo_case *c)
+{
+	raft_index index = 0;
+
+	(void)apply_change(c, EARLIER, PAST_KEEP_CHANGE, put_op("+tree/a/b/c/d/file"));
+	(void)apply_change(c, OTHER, PAST_KEEP_NOTHING, delete_op("+tree"));
+	for (unsigned i = 0; i < CLEANUP_ENTRIES; i++)
+		index = apply_change(c, UNDONE, PAST_KEEP_NOTHING, put_op("+calm")).index;
+	(void)apply_change(c, OTHER, PAST_KEEP_NOTHING, put_op("+tree"));
+	sim_trace(c->w->sim, "a command's entries free another one's tree");
+	if (!plan_case(c, index) && !watch_past_may_blame_cleanup(c->w, c->w->n_entries - 1))
+		sim_fail(c->w->sim, "an undo takes the cleanup in its entries for its own change");
+}
+
+/* Change so many files that one has the hash of "+dir/file" if the plan sets name_hashes. */
+static void change_siblings(struct undo_case *c, enum command by, enum past_keep keep,
+                            struct fs_op (*op_of)(const char *path))
+{
+	for (char path[] = "+dir/0"; path[5] <= '9'; path[5]++)
+		(void)apply_change(c, by, keep, op_of(path));
+}
+
+static void check_beside_siblings(struct undo_case *c, raft_index index)
+{
+	if (!plan_case(c, index) && !watch_past_may_confuse_names(c->w, c->w->n_entries - 1))
+		sim_fail(c->w->sim, "another name with the same hash blocks an undo");
+}
+
+static void return_with_other_cookie(struct undo_case *c)
+{
+	change_siblings(c, EARLIER, PAST_KEEP_CHANGE, put_op);
+	(void)apply_change(c, EARLIER, PAST_KEEP_CHANGE, put_op("+dir/file"));
+	(void)apply_change(c, OTHER, PAST_KEEP_VERSIONS, delete_op("+dir/file"));
+	change_siblings(c, UNDONE, PAST_KEEP_NOTHING, delete_op);
+	sim_trace(c->w->sim, "a name returns after its siblings have gone");
+	check_beside_siblings(
+	        c, apply_change(c, UNDONE, PAST_KEEP_VERSIONS, put_op("+dir/file")).index);
+}
+
+static void pass_cookie_on(struct undo_case *c)
+{
+	raft_index index;
+
+	(void)apply_change(c, EARLIER, PAST_KEEP_CHANGE, put_op("+dir/file"));
+	index = apply_change(c, UNDONE, PAST_KEEP_NOTHING, delete_op("+dir/file")).index;
+	change_siblings(c, OTHER, PAST_KEEP_NOTHING, put_op);
+	sim_trace(c->w->sim, "siblings follow a removed name");
+	check_beside_siblings(c, index);
+	change_siblings(c, OTHER, PAST_KEEP_NOTHING, delete_op);
+	check_beside_siblings(c, index);
+}
+
+static void read_between_chmods(struct undo_case *c)
+{
+	const uint64_t dir =
+	        apply_change(c, EARLIER, PAST_KEEP_CHANGE, mkdir_op("+dir", 0755)).attr.ino;
+	struct fs_op read = {FS_OP_RESOLVE, .path = FS_STR("+dir/file")};
+	struct fs_result res;
+
+	(void)apply_change(c, EARLIER, PAST_KEEP_CHANGE, put_op("+dir/file"));
+	read.at = EXACT_BETWEEN |
+	          apply_change(c, OTHER, PAST_KEEP_NOTHING, chmod_op(dir, 0700)).index;
+	(void)apply_change(c, OTHER, PAST_KEEP_NOTHING, chmod_op(dir, 0750));
+	if (ctl_ask(&c->ctl, &read, &res) != 0)
+		sim_fail(c->w->sim, "two chmods of a directory hide its unchanged file");
+	read.path = FS_STR("+dir");
+	if (ctl_ask(&c->ctl, &read, &res) != 0 || res.attr.mode != (S_IFDIR | 0110))
+		sim_fail(c->w->sim, "a directory shows the mode %o between two chmods",
+		         res.attr.mode);
+	sim_trace(c->w->sim, "a path leads through a directory of unknown mode");
+}
+
+void undo_cases_try_late_point(struct past_watch *w)
+{
+	const struct fs_op beat = {FS_OP_PUT, FS_F_OWNED, .put = {FS_STR("+busy"), "x", 1}},
+	                   failing = delete_op("+missing");
+	struct undo_case c = {w, .copy = undo_copy_new(w, 0)};
+	const struct fs_attr file =
+	        apply_change(&c, EARLIER, PAST_KEEP_CHANGE, put_op("+tree/a/b/c/d/file")).attr;
+	struct fs_op read = {FS_OP_GETATTR, .ino = file.ino};
+	struct fs_result res;
+
+	undo_copy_connect(c.copy, &c.ctl);
+	(void)apply_change(&c, EARLIER, PAST_KEEP_CHANGE, beat);
+	(void)apply_change(&c, EARLIER, PAST_KEEP_CHANGE,
+	                   (struct fs_op){FS_OP_LINK, .ino = file.ino,
+	                                  .entry = {FS_ROOT_INO, FS_STR("+link")}});
+	(void)apply_change(&c, EARLIER, PAST_KEEP_CHANGE, delete_op("+tree"));
+	read.at = apply_change(&c, EARLIER, PAST_KEEP_NOTHING, beat).index;
+	for (unsigned i = 0; i < CLEANUP_ENTRIES; i++)
+		(void)undo_copy_change(c.copy, OTHER, PAST_KEEP_NOTHING, &failing);
+	(void)apply_change(&c, UNDONE, PAST_KEEP_CHANGE, chmod_op(file.ino, 0400));
+	if (ctl_ask(&c.ctl, &read, &res) == 0 && res.attr.mode != file.mode &&
+	    !(store_version(w->sim->newest) < FEATURE_EXACT_IMAGES &&
+	      EXCUSED(OLD_PROTOCOL_SHOWS_LATER_INODE)))
+		sim_fail(w->sim, "the point before a chmod shows the later mode");
+	undo_copy_free(c.copy);
+}
+
 void undo_cases_try_one(struct past_watch *w)
 {
-	static void (*const cases[])(struct undo_case * c) = {
-	        replace_directory,           overwrite_last_change, cancel_other_change,
-	        free_hard_link_later,        remove_unkept_version, drop_points_of_removal,
-	        drop_points_of_new_directory};
+	static void (*const cases[])(struct undo_case * c) = {replace_directory,
+	                                                      overwrite_last_change,
+	                                                      cancel_other_change,
+	                                                      free_hard_link_later,
+	                                                      remove_unkept_version,
+	                                                      drop_points_of_removal,
+	                                                      drop_points_of_new_directory,
+	                                                      free_tree_in_passing,
+	                                                      return_with_other_cookie,
+	                                                      pass_cookie_on,
+	                                                      read_between_chmods};
 	const size_t chosen = w->sim->seed % (sizeof(cases) / sizeof(cases[0]));
 	struct undo_case c = {w, .copy = undo_copy_new(w, 0)};
 
 	undo_copy_connect(c.copy, &c.ctl);
 	cases[chosen](&c);
-	undo_request_free(&c.request);
+	if (c.request.spans != NULL)
+		undo_request_free(&c.request);
 	undo_copy_free(c.copy);
 }

@@ -29,5 +29,7 @@ bool watch_undo_plan(struct past_watch *w, struct ctl *ctl, raft_index index,
                      struct undo_request *r);
 /* undo_cases.c */
 void undo_cases_try_one(struct past_watch *w);
+/* Let cleanup change a file between a change and the creation of its point. Works with each protocol version. */
+void undo_cases_try_late_point(struct past_watch *w);
 
 #endif

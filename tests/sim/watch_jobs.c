@@ -85,12 +85,9 @@ static void check_name(struct past_watch *w, const struct keeping *k,
 		made--;
 	job = w->entries[made].job;
 	w->sim->totals.versions_left_out++;
-	/* The history may omit that a name was removed and created again, if the new name has another readdir cookie.
-	 * The store identifies removed names by their cookies, and a name can get a new cookie when the hashes of names
-	 * collide. */
-	if (old == NULL && w->sim->plan.name_hashes != 0 &&
-	    find_version(w, made - 1, name)->cookie != name->cookie &&
-	    EXCUSED(HISTORY_OF_COLLIDING_NAMES))
+	/* A name can come back with another readdir cookie if hashes collide. */
+	if (old == NULL && find_version(w, made - 1, name)->cookie != name->cookie &&
+	    watch_past_may_confuse_names(w, made))
 		return;
 	if (job != 0 && job != w->entries[index].job && !may_omit(w, k, old))
 		sim_fail(w->sim,

@@ -99,7 +99,7 @@ static void check_restored(struct past_watch *w, const struct fs_op *op)
 	now = tree_find_path(watch_past_present(w->sim), step.key);
 	/* If the history was off for this file, there is no old version to compare with. */
 	if (old->mode == PAST_OFF ||
-	    (w->entries[step.point].is_inexact && EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
+	    (w->entries[step.point].is_inexact && EXCUSED(OLD_PROTOCOL_SHOWS_LATER_INODE)))
 		return;
 	if (now == NULL || now->attr.mode != old->attr.mode || now->attr.uid != old->attr.uid ||
 	    now->parts[COPIED_CONTENT].hash != old->parts[COPIED_CONTENT].hash ||
@@ -129,6 +129,7 @@ static void add_entry(struct past_watch *w, const struct fs_op *op)
 	struct watched_entry e = {tree_copy(&w->copier, w->sim->newest, 0, before), true,
 	                          .points_hash = watch_points_hash(w->sim->newest)};
 
+	e.version = store_version(w->sim->newest);
 	e.last_ino = w->sim->newest->m.next_ino - 1;
 	if (op != NULL)
 		follow_settings(w, &e.tree, op, index);
@@ -216,6 +217,19 @@ bool watch_past_may_have_omitted(const struct past_watch *w, raft_index index)
 {
 	return (w->full_at >= index && EXCUSED(HISTORY_WITHOUT_SPACE)) ||
 	       (w->rules_at >= index && EXCUSED(HISTORY_MODE_UNKNOWN));
+}
+
+bool watch_past_may_blame_cleanup(const struct past_watch *w, raft_index index)
+{
+	return w->entries[index].version < FEATURE_HIDDEN_CHANGES &&
+	       EXCUSED(OLD_PROTOCOL_BLAMES_CLEANUP);
+}
+
+bool watch_past_may_confuse_names(const struct past_watch *w, raft_index index)
+{
+	return w->sim->plan.name_hashes != 0 &&
+	       w->entries[index].version < FEATURE_COLLIDING_NAMES &&
+	       EXCUSED(OLD_PROTOCOL_CONFUSES_NAMES);
 }
 
 void watch_past_allow_destroying(struct sim *s, uint64_t ino)

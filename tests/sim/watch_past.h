@@ -37,6 +37,7 @@ struct watched_entry {
 	bool is_in_history;
 	/* Protocol version 3 may show a later inode at the point of this entry: see note_inexact_point(). */
 	bool is_inexact;
+	uint32_t version; /* the protocol version after the entry */
 	/* For watch_loads.c: this entry has overwritten file contents, which the history was later allowed to discard
 	 * to save space. */
 	bool may_be_shed;
@@ -144,6 +145,10 @@ bool watch_past_may_lack_room(const struct past_watch *w);
 uint64_t watch_past_disk_limit_bytes(const struct past_watch *w);
 /* Whether the store may have saved no old contents at some entry from `index` on, in any history mode. */
 bool watch_past_may_have_omitted(const struct past_watch *w, raft_index index);
+/* Whether the protocol version at `index` records cleanup as a change of the command in whose entry it runs. */
+bool watch_past_may_blame_cleanup(const struct past_watch *w, raft_index index);
+/* Whether hashes of names collide, and the protocol version at `index` cannot tell such names apart. */
+bool watch_past_may_confuse_names(const struct past_watch *w, raft_index index);
 void watch_past_start(struct sim *s);
 void watch_past_free(struct sim *s);
 /* Call this when the reference store (sim.newest) has applied an entry. `cmd` is NULL if the entry has no command. */

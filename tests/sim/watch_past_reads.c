@@ -6,6 +6,7 @@
 #include "../../src/base/mem.h"
 #include "../../src/model/etcd.h"
 #include "../../src/model/key_table.h"
+#include "../../src/store/names/dentry.h"
 #include "../../src/store/past/images.h"
 #include "certs.h"
 #include "watch_past.h"
@@ -25,11 +26,6 @@ struct check {
 static struct fs_result read_store(const struct check *c, struct fs_op op)
 {
 	return tree_read(c->w->sim, c->store, &op);
-}
-
-static bool may_change_cookies(const struct past_watch *w)
-{
-	return w->sim->plan.name_hashes != 0 && EXCUSED(HISTORY_OF_COLLIDING_NAMES);
 }
 
 /* ---- checking the tree at one point of the history ---- */
@@ -183,10 +179,6 @@ static const struct copied_file *mark_listed(struct difference *d, int side, str
 	const struct copied_file *f = tree_find_path(d->trees[side], path);
 	const bool is_present = side == 1 && d->to == store_applied(d->c->store).index;
 
-	/* If the hashes of names collide, a name that is removed and created again can get another readdir cookie. The
-	 * list of changes then has two items for the name: a removal and a creation. Accept both. */
-	if (ino == 0 && f != NULL && may_change_cookies(d->c->w))
-		return NULL;
 	if ((f != NULL ? f->attr.ino : 0) != ino || (f != NULL && f->is_below_off && !is_present))
 		sim_fail(d->c->w->sim,
 		         "node %u: a change from %llu to %llu has a wrong inode for '/%.*s'",
@@ -250,7 +242,7 @@ static void check_listed(struct difference *d, const struct past_change *change)
 	if (is_only_unkept(d, old, change))
 		return;
 	if (index <= d->from || index > d->to ||
-	    (removal != 0 && index != removal && !may_change_cookies(d->c->w)))
+	    (removal != 0 && index != removal && !watch_past_may_confuse_names(d->c->w, d->from)))
 		sim_fail(d->c->w->sim,
 		         "node %u: the change of '/%.*s' from %llu to %llu names entry %llu",
 		         d->c->node, (int)change->path.len, change->path.p, ull(d->from),
@@ -372,7 +364,7 @@ static void check_node(struct sim_node *v, unsigned times)
 			continue;
 		}
 		/* The checks below also read later points. */
-		if (p.index <= last_inexact && EXCUSED(HISTORY_OF_OLD_PROTOCOL))
+		if (p.index <= last_inexact && EXCUSED(OLD_PROTOCOL_SHOWS_LATER_INODE))
 			continue;
 		check_point(&c, p.index);
 		watch_times_check(w, v->store, p.index);
@@ -414,7 +406,8 @@ static void check_no_content(const struct check *c, uint64_t point, const struct
 
 /* Check that the history wastes no space on `f`. It must save no old record (an *image*) for a name that has come and
  * gone since `point`, or for a file whose history is off. Ordinary reads would not reveal such waste. `point` must be
- * the newest point, so that all its images stem from changes after it. */
+ * the newest point, so that all its images stem from changes after it. A record that still exists, as a placeholder or
+ * with another name of the same hash, needs its image. */
 static void check_no_image(const struct check *c, uint64_t point, const struct copied_file *f,
                            const struct copied_file *now)
 {
@@ -426,7 +419,7 @@ static void check_no_image(const struct check *c, uint64_t point, const struct c
 	if (now == NULL && f->mode != PAST_OFF &&
 	    tree_find_inode(watch_past_present(c->w->sim), f->dir) != NULL &&
 	    store_image_get(c->store, name, point, &image) == 1 && image.state == IMAGE_ABSENT &&
-	    !may_change_cookies(c->w))
+	    store_dir_get(c->store, f->dir, f->cookie, &(struct record_dentry){0}) == 0)
 		sim_fail(c->w->sim, "the name '/%s' has come and gone, but has an image", f->path);
 	if (f->is_below_off && then != NULL && then->is_below_off &&
 	    store_image_get(c->store, inode, point, &image) == 1 && S_ISREG(f->attr.mode) &&

@@ -152,51 +152,32 @@ static void check_key(const struct moment *m, const char *path)
 
 /* ---- reading single files at the moment ---- */
 
-/* Whether `attr` belongs to a directory that had these permissions at both history points around the moment `m`. The
- * check accepts such permissions even if they were different in between: the history cannot see a chmod that was undone
- * before the next point. */
-static bool is_mode_of_both_points(const struct moment *m, const struct fs_attr *attr)
+/* Whether the inode `then` of the moment differs from that at the log index `index`. */
+static bool differs_at(const struct moment *m, uint64_t index, const struct fs_attr *then)
 {
-	const struct copied_file *before = tree_find_inode(copy_at(m, m->before), attr->ino),
-	                         *after = NULL;
+	const struct copied_file *f = tree_find_inode(copy_at(m, index), then->ino);
 
-	/* If the directory was removed before the later point, use its last permissions, which it keeps until it is
-	 * freed. */
-	for (uint64_t i = m->after; after == NULL && i > m->index; i--)
-		after = tree_find_inode(copy_at(m, i), attr->ino);
-	return S_ISDIR(attr->mode) && before != NULL && after != NULL &&
-	       before->attr.mode == attr->mode && after->attr.mode == attr->mode;
+	return f == NULL || f->attr.version != then->version;
 }
 
 static bool has_attr_of_moment(const struct moment *m, const struct fs_attr *got,
                                const struct fs_attr *then)
 {
-	if (got->ino != then->ino)
+	const bool has_mode =
+	        got->mode == then->mode && got->uid == then->uid && got->gid == then->gid;
+
+	if (got->ino != then->ino || got->size != then->size)
 		return false;
-	if (got->mode == then->mode && got->size == then->size && got->mtime_ns == then->mtime_ns)
+	if (has_mode && got->mtime_ns == then->mtime_ns)
 		return true;
-	return S_ISDIR(then->mode) && (got->mode == then->mode || is_mode_of_both_points(m, got)) &&
-	       EXCUSED(DIRECTORY_BETWEEN_POINTS);
-}
-
-static bool has_changed_directory(const struct moment *m, struct fs_str path)
-{
-	for (struct fs_str dir = {path.p, 0}; dir.len < path.len; dir.len++) {
-		const struct copied_file *first = tree_find_path(copy_at(m, m->before), dir),
-		                         *last = tree_find_path(copy_at(m, m->after), dir);
-
-		if ((dir.len == 0 || path.p[dir.len] == '/') && first != NULL && last != NULL &&
-		    first->attr.version != last->attr.version)
-			return true;
-	}
-	return false;
+	return S_ISDIR(then->mode) && (got->atime_ns | got->mtime_ns | got->ctime_ns) == 0 &&
+	       (has_mode || (got->mode & ~0111u) == S_IFDIR) && differs_at(m, m->after, then) &&
+	       EXCUSED(DIRECTORY_SHOWS_PLACEHOLDERS);
 }
 
 static bool may_be_unkept(const struct moment *m, struct fs_str path)
 {
-	if (!is_untouched_file(m, path))
-		return EXCUSED(MOMENT_IS_NOT_KEPT);
-	return has_changed_directory(m, path) && EXCUSED(BUSY_DIRECTORY_HIDES_FILE);
+	return !is_untouched_file(m, path) && EXCUSED(MOMENT_IS_NOT_KEPT);
 }
 
 static void check_file(const struct moment *m, uint64_t at, const char *path)

@@ -321,6 +321,15 @@ static bool was_history_off(const struct trial *t, const char *path)
 	return false;
 }
 
+/* Whether another command has written the file `path` before the next point, even if with the same contents. */
+static bool is_rewritten(const struct trial *t, const char *path)
+{
+	const struct copied_file *f = find_at(t->w, t->to, path);
+
+	return f != NULL && !S_ISDIR(f->attr.mode) && f->attr.version > t->last &&
+	       t->w->entries[f->attr.version].is_in_history;
+}
+
 /* Whether no point of the history shows the command's change of `path`. Either another command has overwritten the
  * change before the next point, or the change has only restored the file as it was at the previous point, or both
  * points show a file that vanishes. */
@@ -328,7 +337,7 @@ static bool has_left_no_trace(const struct trial *t, const char *path)
 {
 	const struct past_watch *w = t->w;
 
-	return is_changed_in(w, t->last + 1, t->to, path) ||
+	return is_changed_in(w, t->last + 1, t->to, path) || is_rewritten(t, path) ||
 	       (vanishes(find_at(w, t->from, path)) && vanishes(find_at(w, t->to, path))) ||
 	       (t->from != 0 && is_changed_in(w, t->from + 1, t->first - 1, path) &&
 	        is_alike(find_at(w, t->from, path), find_at(w, t->to, path)));
@@ -356,11 +365,10 @@ static bool is_excused(const struct trial *t, const char *path, const struct cop
 	    (follows_other_path(t, path, got) && EXCUSED(UNDO_BESIDE_LATER_CHANGES)) ||
 	    (was_history_off(t, path) && EXCUSED(UNDO_WHERE_HISTORY_WAS_OFF)))
 		return true;
-	if (t->has_warned)
-		return (t->from == 0 || (is_untouched && (has_left_no_trace(t, path) ||
-		                                          is_in_new_directory(t, path)))) &&
-		       EXCUSED(UNDO_WARNS_OF_LOST_VERSIONS);
-	return is_untouched && has_left_no_trace(t, path) && EXCUSED(UNDO_MISSES_HIDDEN_CHANGE);
+	return t->has_warned &&
+	       (t->from == 0 ||
+	        (is_untouched && (has_left_no_trace(t, path) || is_in_new_directory(t, path)))) &&
+	       EXCUSED(UNDO_WARNS_OF_LOST_VERSIONS);
 }
 
 /* Whether the history shows exactly the changes of the command that is undone. This is false if another command has
@@ -539,6 +547,16 @@ static void check_after_vanishing(struct trial *t)
 	undo_copy_free(copy);
 }
 
+/* Whether `gap` is a tree that was removed before the command, and whose cleanup may count as the command's change. */
+static bool is_blamed_for_cleanup(const struct trial *t, const struct past_gap *gap)
+{
+	const struct copied_file *dir = find_at(t->w, gap->from, gap->key);
+
+	return dir != NULL && S_ISDIR(dir->attr.mode) &&
+	       tree_find_inode(&t->w->entries[t->first].tree, dir->attr.ino) == NULL &&
+	       watch_past_may_blame_cleanup(t->w, t->first);
+}
+
 static void try_undo(struct past_watch *w, raft_index index)
 {
 	struct ctl ctl = {.read_local = read_newest, .local_data = w->sim};
@@ -553,7 +571,8 @@ static void try_undo(struct past_watch *w, raft_index index)
 	if (is_done && is_own_entry(&t, w->points[0].p.index) && w->points[0].p.kind != PAST_START)
 		sim_fail(w->sim, "entry %llu is undone, although its command has partly expired",
 		         ull(t.last));
-	if (!is_done && ((t.from != 0 && r.gap.from != 0 && !t.overlaps && is_alone(&t)) ||
+	if (!is_done && ((t.from != 0 && r.gap.from != 0 && !t.overlaps && is_alone(&t) &&
+	                  !is_blamed_for_cleanup(&t, &r.gap)) ||
 	                 !EXCUSED(UNDO_MAY_REFUSE)))
 		sim_fail(w->sim, "the undo of entry %llu is refused without need: %s", ull(t.last),
 		         t.said);
@@ -598,6 +617,9 @@ void watch_undo_applied(struct past_watch *w, const struct store_cmd *cmd)
 
 	w->entries[newest].command = cmd != NULL ? cmd->origin.source.command : 0;
 	w->entries[newest].date_ns = (int64_t)w->last_change.date_ns;
+	if (w->sim->plan.editors != 0 && w->n_points == 1 && w->points[0].p.index == newest &&
+	    w->entries[newest].tree.n == 1)
+		undo_cases_try_late_point(w);
 	if (w->mode == PAST_OFF || (rng_below(&rng, EVERY_ENTRIES) != 0 && !drops) ||
 	    (!watch_past_has_point_policy(w) && EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
 		return;

@@ -1,7 +1,9 @@
 /* Tests reads of the history at times between two of its points, how later access rules restrict such reads, and what
  * `raftctl log` costs for one file. */
 #include "../../src/model/exact.h"
+#include "../../src/store/past/hidden.h"
 #include "../../src/store/past/past_tree.h"
+#include "../../src/store/places.h"
 #include "past_kit.h"
 
 static struct exact_search run_search(struct exact_search s)
@@ -159,6 +161,71 @@ START_TEST(test_the_times_in_the_error_are_exact)
 }
 END_TEST
 
+static void set_mode(const char *path, uint32_t mode)
+{
+	OK(RUN(FS_OP_SETATTR, .ino = ino_of(path), .attr = {mode, .valid = FS_SET_MODE}));
+}
+
+START_TEST(test_a_busy_directory_shows_its_files_and_no_attributes_of_another_moment)
+{
+	static const struct {
+		uint32_t later, shown;
+	} modes[] = {{0, 0700}, {0755, 0111}, {0750, 0110}};
+	const uint64_t before = edit("app/stays", "1");
+	uint64_t then;
+
+	set_mode("app", 0700);
+	then = k.pos.index;
+	if (modes[_i].later != 0)
+		set_mode("app", modes[_i].later);
+	drop_between(before, edit("app/new", "1"));
+	ck_assert(was(EXACT_BETWEEN | then, "app/stays", "1"));
+	OK(RUN(FS_OP_GETATTR, .ino = ino_of("app"), .at = EXACT_BETWEEN | then));
+	ck_assert_uint_eq(k.res.attr.mode, S_IFDIR | modes[_i].shown);
+	ck_assert_int_eq(k.res.attr.mtime_ns, 0);
+}
+END_TEST
+
+/* ---- changes that no point shows ---- */
+
+static uint64_t put_without_point(uint64_t job, uint32_t command, const char *path)
+{
+	const struct fs_op op = {FS_OP_PUT, .put = {kit_str(path), "x", 1}};
+	const uint64_t seq = ++k.seq;
+
+	OK(kit_apply(&k, &(struct store_cmd){k.session, seq, seq, k.time_ns, &op,
+	                                     .steady_ns = k.time_ns,
+	                                     .origin = {.source = {job, .command = command},
+	                                                .point_policy.keep = PAST_KEEP_NOTHING}}));
+	return k.pos.index;
+}
+
+static bool may_be_hidden(uint64_t job, uint32_t command, uint64_t first, uint64_t last)
+{
+	return store_hidden_find(k.s, &(struct past_activity){{job, command}, first, last});
+}
+
+START_TEST(test_only_jobs_that_lose_versions_have_hidden_changes_even_after_the_tags_are_lost)
+{
+	const uint64_t point = edit("busy", "1"), first = put_without_point(1, 1, "busy");
+	uint64_t last;
+
+	(void)put_without_point(2, 2, "calm");
+	last = put_without_point(1, 3, "busy");
+	ck_assert(may_be_hidden(1, 1, first, last) && !may_be_hidden(1, 0, first, last));
+	(void)put_without_point(3, 4, "busy");
+	last = put_without_point(1, 5, "busy");
+	store_point_free_tags(k.s, store_point_at(k.s, point));
+	k.s->points->lacks_tags = true;
+	ck_assert(!store_past_tag_some(k.s, 100000));
+	ck_assert(may_be_hidden(3, 4, first, last) && may_be_hidden(1, 0, first, last));
+	ck_assert(!may_be_hidden(2, 2, first, last));
+	wait_s(100);
+	last = edit("later", "1");
+	ck_assert(!may_be_hidden(3, 4, last, last));
+}
+END_TEST
+
 /* ---- access rules that were set after a point of the history ---- */
 
 static bool lists(uint64_t point, uint64_t dir, const char *name)
@@ -279,6 +346,12 @@ int main(void)
 	tcase_add_test(tc, test_later_rules_close_only_what_they_cover);
 	tcase_add_test(tc, test_a_grant_on_a_new_directory_does_not_open_the_one_that_had_its_name);
 	tcase_add_test(tc, test_the_log_of_a_file_costs_what_the_file_has_changed);
+	tcase_add_loop_test(
+	        tc, test_a_busy_directory_shows_its_files_and_no_attributes_of_another_moment, 0,
+	        3);
+	tcase_add_test(
+	        tc,
+	        test_only_jobs_that_lose_versions_have_hidden_changes_even_after_the_tags_are_lost);
 	suite_add_tcase(suite, tc);
 	return kit_run(suite);
 }

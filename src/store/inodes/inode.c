@@ -163,6 +163,8 @@ static void touch_inode(struct store *s, struct store_inode *n, bool content, bo
 
 void store_inode_touch(struct store *s, struct store_inode *n, bool content)
 {
+	if (S_ISDIR(n->attr.mode) && store_has(s, FEATURE_HIDDEN_CHANGES))
+		n->rewritten_at = s->pos.index;
 	touch_inode(s, n, content, false);
 }
 
@@ -174,14 +176,11 @@ void store_inode_touch_names(struct store *s, struct store_inode *dir)
 /* The inodes of a tree are not read here, so any change that is in no point may have been in it. */
 void store_inode_note_removal(struct store *s, const struct store_inode *n)
 {
-	const struct record_stamp *last = &s->past.pending;
-	const struct record_source unknown = {.job = UINT64_MAX};
-
 	if (!s->notes->is_visible)
 		return;
 	store_note_replaced_inode(s, n);
 	if (n->entries != 0)
-		store_note_replaced(s, last->index, &unknown, last->author);
+		store_note_replaced_any(s);
 }
 
 int store_check_regular(const struct store_inode *n)

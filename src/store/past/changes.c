@@ -109,14 +109,17 @@ static void find_last_removal(struct comparison *c, struct past_subject of,
                               struct record_image *image)
 {
 	struct record_image later;
+	struct image_name own;
 	struct buf value = {0};
 	uint64_t point = c->from.point;
 
 	if (of.kind != RECORD_DENTRY || !c->may_cover || c->s->points->n_dropped == 0)
 		return;
+	own = store_image_name(image->value);
 	while (store_image_seek(c->s, of, point + 1, &later, &point, &value) == 1 &&
 	       point < c->to.point)
-		if (later.removal.index != 0)
+		if (later.removal.index != 0 &&
+		    store_image_takes_removal(own, store_image_name(later.value)))
 			image->removal = later.removal;
 	buf_free(&value);
 }
@@ -309,24 +312,45 @@ static bool copy_dentry(struct past_tree *t, struct past_subject of, struct reco
 	return true;
 }
 
+/* The inode that `name` has in the directory `dir` of the tree `t`, or 0. */
+static uint64_t find_ino(struct past_tree *t, uint64_t dir, struct fs_str name)
+{
+	struct record_dentry d;
+
+	return store_past_find_dentry(t, dir, name, &d, &(uint64_t){0}) == 0 ? d.ino : 0;
+}
+
+/* If the position of a new name was in use at the older point, its image describes another name. */
+static struct record_image image_of_new_name(const struct record_image *image)
+{
+	return image->state == IMAGE_ABSENT ? *image : (struct record_image){0};
+}
+
 /* Compare the directory entry at one position (cookie) in the older and the newer tree. The position may hold two
- * different names, if these have the same hash. Call compares_dir() for the directory first. */
+ * different names, if these have the same hash. A name can then also change its position, and is reported at the older
+ * one. Call compares_dir() for the directory first. */
 static void compare_name(struct comparison *c, struct past_subject of,
                          const struct record_image *image)
 {
+	const struct record_image of_new = image_of_new_name(image);
+	const bool was_hash_unused =
+	        image->state == IMAGE_ABSENT && of.second % STORE_DENTRY_ORDINALS == 0;
 	char old_name[FS_NAME_BYTES_MAX], name[FS_NAME_BYTES_MAX];
 	struct record_dentry old, now;
+	uint64_t successor = 0;
+	bool is_same;
 
 	if (!copy_dentry(&c->from, of, &old, old_name) || !copy_dentry(&c->to, of, &now, name))
 		return;
-	if (old.ino == now.ino)
+	is_same = fs_str_cmp(old.name, now.name) == 0;
+	if (old.ino != 0)
+		successor = is_same ? now.ino : find_ino(&c->to, of.first, old.name);
+	if (old.ino != 0 ? old.ino == successor : is_same && image->state == IMAGE_ABSENT)
 		put_cancelled(c, of.first, image, image->removal);
-	if (fs_str_cmp(old.name, now.name) == 0) {
-		put_name_change(c, of.first, now.name, old.ino, now.ino, image);
-		return;
-	}
-	put_name_change(c, of.first, old.name, old.ino, 0, image);
-	put_name_change(c, of.first, now.name, 0, now.ino, image);
+	put_name_change(c, of.first, old.name, old.ino, successor, image);
+	if (!is_same && now.ino != 0 &&
+	    (was_hash_unused || find_ino(&c->from, of.first, now.name) == 0))
+		put_name_change(c, of.first, now.name, 0, now.ino, &of_new);
 }
 
 /* Report the changed file under its hard link `at`, if it has that name in both the older and the newer tree. */
@@ -335,12 +359,11 @@ static void put_under_name(struct comparison *c, struct record_name at,
 {
 	const struct past_subject of = {RECORD_DENTRY, at.dir, at.cookie};
 	const uint64_t ino = c->after.n.attr.ino;
-	char old_name[FS_NAME_BYTES_MAX];
-	struct record_dentry old, now;
+	char name[FS_NAME_BYTES_MAX];
+	struct record_dentry now;
 
-	if (compares_dir(c, at.dir) && copy_dentry(&c->from, of, &old, old_name) &&
-	    old.ino == ino && store_past_dentry(&c->to, at.dir, at.cookie, &now) == 0 &&
-	    now.ino == ino && fs_str_cmp(old.name, now.name) == 0 && set_paths(c, at.dir, now.name))
+	if (compares_dir(c, at.dir) && copy_dentry(&c->to, of, &now, name) && now.ino == ino &&
+	    find_ino(&c->from, at.dir, now.name) == ino && set_paths(c, at.dir, now.name))
 		put_change(c, image);
 }
 
@@ -473,6 +496,8 @@ static void load_differing_name(struct comparison *c, struct record_image *image
 			continue;
 		of.second = was ? of.second : cookie;
 		load_name_image(c, of, image);
+		if (!was)
+			*image = image_of_new_name(image);
 		return;
 	}
 }

@@ -38,12 +38,15 @@ static void add_stamp(struct covered_commands *c, struct record_stamp stamp)
 }
 
 /* Log entries after c->last, the change that is being reported, are not added. Such an entry is no user command: it
- * only frees the files that c->last has removed. */
+ * only frees the files that c->last has removed. Earlier cleanup counts as an unknown command, because the image does
+ * not say who changed the record next. */
 void store_covered_add_image(struct covered_commands *c, const struct record_image *image)
 {
-	if (image->first_change < c->last.index)
+	const uint64_t command = image->is_of_cleanup ? 0 : image->first_command;
+
+	if (image->first_change < c->last.index && image->first_command != c->last.source.command)
 		add_stamp(c, (struct record_stamp){image->first_change, image->first_date_ns,
-		                                   .source.command = image->first_command});
+		                                   .source.command = command});
 	if (image->removal.index < c->last.index)
 		add_stamp(c, image->removal);
 }
@@ -55,10 +58,12 @@ static void queue_names(struct file_search *f, uint64_t dir)
 
 	store_past_walk_open(f->own, &w, (struct past_subject){RECORD_DENTRY, dir, 0});
 	for (; f->n_names < NAMES_MAX && store_past_walk_next(&w) == 1; f->n_names++) {
-		store_covered_add_image(f->found, &w.image);
-		if (w.image.state == IMAGE_KEPT && record_get_dentry(w.image.value, &d) == NULL &&
-		    d.ino != 0)
+		if (w.image.state == IMAGE_KEPT && record_get_dentry(w.image.value, &d) == NULL) {
+			if (d.ino == 0)
+				continue; /* a placeholder */
 			f->inos[f->n_inos++] = d.ino;
+		}
+		store_covered_add_image(f->found, &w.image);
 	}
 	store_past_walk_close(&w);
 }

@@ -8,6 +8,7 @@
 #include "drop.h"
 
 #include <sys/param.h>
+#include "hidden.h"
 #include "tags.h"
 
 /* Moving the old value of a file chunk to another history point counts as this many steps of work. */
@@ -30,11 +31,16 @@ static void pass_on_removal(struct store *s, struct past_subject of,
 {
 	struct record_image image;
 	struct record_stamp removal;
+	struct image_name removed;
 
 	if (store_image_get(s, of, dropped->stamp.index, &image) != 1 || image.removal.index == 0)
 		return;
 	removal = image.removal;
+	removed = store_image_name(image.value);
 	if (store_image_get(s, of, previous->stamp.index, &image) != 1)
+		return;
+	if (store_has(s, FEATURE_COLLIDING_NAMES) &&
+	    !store_image_takes_removal(store_image_name(image.value), removed))
 		return;
 	image.removal = removal;
 	store_image_replace(s, of, previous, &image);
@@ -105,6 +111,8 @@ void store_past_drop_some(struct store *s)
 			drop_images(s, p, previous, &steps);
 		if (p->bytes > 0)
 			break;
+		if (previous != NULL)
+			store_hidden_pass_on(s, p, previous);
 		emptied++;
 		steps += 4;
 	}

@@ -105,6 +105,21 @@ int store_image_seek(struct store *s, struct past_subject of, uint64_t point,
 	return rc;
 }
 
+struct image_name store_image_name(struct engine_bytes value)
+{
+	struct image_name name = {""};
+	struct record_dentry d;
+
+	if (value.len > 0 && record_get_dentry(value, &d) == NULL && d.ino != 0)
+		memcpy(name.text, d.name.p, MIN(d.name.len, FS_NAME_BYTES_MAX));
+	return name;
+}
+
+bool store_image_takes_removal(struct image_name own, struct image_name removed)
+{
+	return own.text[0] == '\0' || strcmp(own.text, removed.text) == 0;
+}
+
 /* Describe a saved old value for store_list_point(). `j` is the journal record that lists the value. A value from
  * before FS_VERSION_0_4 does not say which job has overwritten it. Such a value is charged to the job of the next
  * history point. */

@@ -42,6 +42,15 @@ void store_image_remove(struct store *s, struct past_subject of, struct record_p
 void store_image_replace(struct store *s, struct past_subject of, struct record_point *point,
                          const struct record_image *image);
 
+/* The name in the value of a directory entry; "" if the entry is absent or a placeholder. */
+struct image_name {
+	char text[FS_NAME_BYTES_MAX + 1];
+};
+struct image_name store_image_name(struct engine_bytes value);
+/* Whether the image of the name `own` records a later removal of the name `removed` at the same cookie. Names with the
+ * same hash can have a cookie in turn. */
+bool store_image_takes_removal(struct image_name own, struct image_name removed);
+
 /* ---- the journal: one j record for each before-image, sorted by history point and then by past_subject.first ---- */
 
 struct record_key store_journal_key(struct past_subject of, uint64_t point);

@@ -5,10 +5,12 @@
 #include <sys/param.h>
 #include "../../base/units.h"
 #include "../inodes/zones.h"
+#include "../names/dentry.h"
 #include "../older/history.h"
 #include "../records/authors.h"
 #include "../records/notes.h"
 #include "drop.h"
+#include "hidden.h"
 #include "tags.h"
 
 /* ---- saving the old values of records ---- */
@@ -75,20 +77,30 @@ static bool removes_name(const struct store_note *note, const struct engine_reco
 	        (record_get_dentry(engine_record_value(now), &d) == NULL && d.ino == 0));
 }
 
-/* The current log entry has removed a name. Returns whether that name existed before the entry. It did not if one
+/* Whether a note concerns one of several names with the same hash. Such a name leaves a placeholder, or has a later
+ * cookie than the first. */
+static bool is_colliding(const struct store *s, const struct store_note *note)
+{
+	const struct engine_record *now = s->e->batch[note->change].record;
+
+	return store_has(s, FEATURE_COLLIDING_NAMES) &&
+	       (note->second % STORE_DENTRY_ORDINALS != 0 ||
+	        (now->exists && removes_name(note, now)));
+}
+
+/* The current log entry has removed a name. Returns the name that its record had before the entry. That is "" if one
  * transaction has both created and removed the name. The history must not record such a removal, because that would
  * overwrite the time and the author of an earlier removal. */
-static bool had_name_before_entry(struct store *s, const struct store_note *note)
+static struct image_name name_before_entry(struct store *s, const struct store_note *note)
 {
 	const struct store_note *first = s->notes->at;
 	struct engine_bytes old;
-	struct record_dentry d;
 
 	while (first->kind != note->kind || first->first != note->first ||
 	       first->second != note->second)
 		first++;
-	return engine_get_before(s->e, first->change, &old, &s->fail) > 0 &&
-	       record_get_dentry(old, &d) == NULL && d.ino != 0;
+	return engine_get_before(s->e, first->change, &old, &s->fail) > 0 ? store_image_name(old)
+	                                                                  : (struct image_name){""};
 }
 
 /* Whether the changed record is a new name for which the newest history point certainly has no old value yet. */
@@ -111,7 +123,9 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 	const struct engine_record *now = s->e->batch[note->change].record;
 	const struct past_subject of = {note->kind, note->first, note->second};
 	const bool omits = mode != PAST_ON || must_omit_contents(s, note);
-	const bool is_stamped = removes_name(note, now) && s->notes->pace != PACE_NONE;
+	const bool is_cleanup = note->is_cleanup && store_has(s, FEATURE_HIDDEN_CHANGES);
+	const bool is_stamped =
+	        removes_name(note, now) && s->notes->pace != PACE_NONE && !is_cleanup;
 	struct record_image image;
 	struct record_load *load;
 	const bool may_exist = !was_empty || store_image_is_in_memory(s, of, point->stamp.index);
@@ -120,7 +134,9 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 	if (may_exist && of.kind == RECORD_CHUNK && store_image_is_large(s, of, point->stamp.index))
 		return false;
 	rc = may_exist ? store_image_get(s, of, point->stamp.index, &image) : 0;
-	s->past.has_removal |= is_stamped && s->source.job != 0;
+	if (is_stamped && s->source.job != 0)
+		s->past.has_removal |=
+		        is_colliding(s, note) ? REMOVED_COLLIDING_NAME : REMOVED_NAME;
 	if (rc > 0 && !now->exists && image.state == IMAGE_ABSENT && mode != PAST_OFF) {
 		/* The record did not exist at the history point, and is gone again now. So the history needs no entry
 		 * for it. */
@@ -128,9 +144,14 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 		return true;
 	}
 	if (rc > 0 && is_stamped && mode != PAST_OFF) {
-		if (store_has(s, FEATURE_EXACT_IMAGES) && !had_name_before_entry(s, note))
+		const struct image_name own = store_image_name(image.value);
+		const struct image_name removed = name_before_entry(s, note);
+
+		if ((store_has(s, FEATURE_EXACT_IMAGES) && removed.text[0] == '\0') ||
+		    (store_has(s, FEATURE_COLLIDING_NAMES) &&
+		     !store_image_takes_removal(own, removed)))
 			return false;
-		/* Read the before-image again, because had_name_before_entry() has invalidated image.value. */
+		/* Read the before-image again, because name_before_entry() has invalidated image.value. */
 		if (store_image_get(s, of, point->stamp.index, &image) <= 0)
 			return false;
 		image.removal = store_stamp_now(s);
@@ -151,6 +172,7 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 	if (s->source.job != 0) {
 		image.first_date_ns = (uint64_t)s->now_ns;
 		image.first_command = s->source.command;
+		image.is_of_cleanup = is_cleanup;
 	}
 	if (load != NULL)
 		store_loads_assign(s, load, of, &image);
@@ -213,7 +235,8 @@ static void save_images(struct store *s, struct record_point *newest, bool must_
 
 /* Suppose that one user command removes a name, and another creates the name again. The history may want to keep the
  * tree in between, in which the name is missing. So treat the removal like a file version that is being overwritten,
- * and pass it to store_note_replaced(). The removal is recorded only in the name's saved old value, and in no inode. */
+ * and pass it to store_note_replaced(). The removal is recorded only in the name's saved old value, and in no inode.
+ * After a hash collision, the name may have had another cookie, so any removal counts. */
 static void note_reused_names(struct store *s, const struct record_point *newest)
 {
 	struct record_image image;
@@ -222,9 +245,12 @@ static void note_reused_names(struct store *s, const struct record_point *newest
 		const struct store_note *note = &s->notes->at[i];
 		const struct past_subject of = {note->kind, note->first, note->second};
 
-		if (note->kind == RECORD_DENTRY &&
-		    !removes_name(note, s->e->batch[note->change].record) &&
-		    store_image_get(s, of, newest->stamp.index, &image) > 0)
+		if (note->kind != RECORD_DENTRY ||
+		    removes_name(note, s->e->batch[note->change].record))
+			continue;
+		if ((s->past.has_removal & REMOVED_COLLIDING_NAME) != 0 || is_colliding(s, note))
+			store_note_replaced_any(s);
+		else if (store_image_get(s, of, newest->stamp.index, &image) > 0)
 			store_note_replaced(s, image.removal.index, &image.removal.source,
 			                    image.removal.author);
 	}
@@ -237,7 +263,7 @@ static struct job_points follow_policy(struct store *s, const struct record_poin
 	        policy->keep != PAST_KEEP_UNKNOWN ? policy->keep : PAST_KEEP_CHANGE;
 	const struct store_notes *notes = s->notes;
 
-	if (keep == PAST_KEEP_VERSIONS)
+	if (keep <= PAST_KEEP_VERSIONS)
 		note_reused_names(s, newest);
 	return (struct job_points){.before = keep >= PAST_KEEP_TREE ||
 	                                     (keep == PAST_KEEP_VERSIONS &&
@@ -289,7 +315,7 @@ static void keep_visible_change(struct store *s, const struct fs_op *op)
 		s->past.owner = s->notes->owner;
 	else
 		store_loads_note_change(s, op);
-	save_images(s, newest, is_first);
+	save_images(s, newest, store_hidden_note_entry(s, newest) || is_first);
 	s->past.pending = now;
 	s->past.has_precious |= points.is_precious;
 	if (points.after)

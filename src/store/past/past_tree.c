@@ -157,7 +157,7 @@ int store_past_inode(struct past_tree *t, uint64_t ino, struct past_inode *out)
 	if (image.state == IMAGE_ABSENT)
 		return -ENOENT;
 	out->state = image.state;
-	out->is_busy = false;
+	out->is_busy = out->lacks_mode = false;
 	bad = image.state == IMAGE_KEPT ? record_get_inode(image.value, ino, &out->n)
 	                                : record_get_inode_head(image.value, ino, &out->n, &head);
 	return bad != NULL ? fail_record(t, of, bad) : 0;
@@ -180,6 +180,28 @@ static bool is_removed(struct past_tree *t, const struct fs_attr *attr)
 {
 	return attr->nlink == 0 ||
 	       (S_ISDIR(attr->mode) && store_past_dir_path(t, attr->ino) == -ENOENT);
+}
+
+/* Replace the attributes of a busy directory that are not known by placeholders. `dir` is from the newer point, and
+ * `old` from the older one. The kernel needs a mode to pass through the directory, so an unknown mode grants only the
+ * search permission, and only to those who had it at both points. */
+static void mask_busy_dir(const struct past_tree *t, const struct fs_attr *old,
+                          struct past_inode *dir)
+{
+	const uint32_t search = S_IXUSR | S_IXGRP | S_IXOTH;
+	/* Before FEATURE_HIDDEN_CHANGES, directories did not set rewritten_at. */
+	const bool is_recorded = store_point_at(t->s, t->between)->jobs != 0;
+	struct fs_attr *a = &dir->n.attr;
+	uint32_t common = a->mode & old->mode & search;
+
+	dir->is_busy = true;
+	dir->lacks_mode = !is_recorded || dir->n.rewritten_at > t->between;
+	a->atime_ns = a->mtime_ns = a->ctime_ns = 0;
+	a->nlink = MIN(a->nlink, 1);
+	if (common != search && (a->uid != old->uid || a->gid != old->gid))
+		common &= a->uid == old->uid ? S_IXUSR : 0;
+	if (dir->lacks_mode)
+		a->mode = S_IFDIR | common;
 }
 
 /* A directory may have changed both before and after the requested log index. Then neither of the two history points
@@ -212,9 +234,10 @@ int store_past_choose_inode(struct past_tree *t, uint64_t ino, struct past_inode
 		return STORE_FAILED;
 	if (rc == 0 && now->version <= t->between && !is_removed(t, now))
 		return 0;
-	out->is_busy = rc == 0 && S_ISDIR(old.mode) && now->mode == old.mode &&
-	               now->uid == old.uid && now->gid == old.gid;
-	return out->is_busy ? 0 : RFS_ENOTKEPT;
+	if (rc != 0 || !S_ISDIR(old.mode))
+		return RFS_ENOTKEPT;
+	mask_busy_dir(t, &old, out);
+	return 0;
 }
 
 /* ---- names ---- */
@@ -257,8 +280,8 @@ static int load_named(struct past_tree *t, uint64_t ino, struct past_inode *out)
 	return rc == 0 && store_past_lacks_key(t, out) ? RFS_ENOTKEPT : rc;
 }
 
-static int find_dentry(struct past_tree *t, uint64_t dir, struct fs_str name,
-                       struct record_dentry *d, uint64_t *cookie)
+int store_past_find_dentry(struct past_tree *t, uint64_t dir, struct fs_str name,
+                           struct record_dentry *d, uint64_t *cookie)
 {
 	const uint64_t first = store_dir_cookie(t->s, name);
 	int rc = 1;
@@ -283,12 +306,12 @@ static int look_up_in_busy_dir(struct past_tree *t, uint64_t dir, struct fs_str 
 	struct record_dentry d;
 
 	move_to_point(t, store_point_at(t->s, t->between));
-	if (find_dentry(t, dir, name, &d, cookie) == 0 &&
+	if (store_past_find_dentry(t, dir, name, &d, cookie) == 0 &&
 	    is_changed_later(t, (struct past_subject){RECORD_DENTRY, dir, *cookie}))
 		return load_named(t, d.ino, out);
 	move_to_point(t, store_point_after(t->s, t->between));
-	if (find_dentry(t, dir, name, &d, cookie) == 0 && store_past_inode(t, d.ino, out) == 0 &&
-	    MAX(d.since, out->n.attr.version) <= t->between)
+	if (store_past_find_dentry(t, dir, name, &d, cookie) == 0 &&
+	    store_past_inode(t, d.ino, out) == 0 && MAX(d.since, out->n.attr.version) <= t->between)
 		return load_named(t, d.ino, out);
 	return store_status(t->s) != 0 ? STORE_FAILED : RFS_ENOTKEPT;
 }
@@ -305,7 +328,7 @@ int store_past_lookup(struct past_tree *t, const struct past_inode *dir, struct 
 		return RFS_ENOTKEPT;
 	if (dir->is_busy)
 		return look_up_in_busy_dir(t, dir->n.attr.ino, name, out, cookie);
-	rc = find_dentry(t, dir->n.attr.ino, name, &d, cookie);
+	rc = store_past_find_dentry(t, dir->n.attr.ino, name, &d, cookie);
 	return rc != 0 ? rc : load_named(t, d.ino, out);
 }
 

@@ -29,8 +29,9 @@ struct past_inode {
 	 * content. */
 	enum image_state state;
 	/* Set only by a read at a log index between two history points. The directory has changed both before and after
-	 * that index, so its times and its list of names are not exact. */
+	 * that index, so its times and its list of names are not known. */
 	bool is_busy;
+	bool lacks_mode; /* its mode, owner and extended attributes are not known either */
 };
 
 /* Open the tree of files as it was at the history point `point`, or the present tree if `point` is PAST_NOW. Returns
@@ -62,6 +63,9 @@ int store_past_choose_inode(struct past_tree *t, uint64_t ino, struct past_inode
 /* Read the old directory entry at the position `cookie` in `dir`. d->ino is 0 if there was none. d->name is borrowed
  * until the next record is read. */
 int store_past_dentry(struct past_tree *t, uint64_t dir, uint64_t cookie, struct record_dentry *d);
+/* Find the old directory entry of `name` in `dir`, and its position. Returns -ENOENT if there was none. */
+int store_past_find_dentry(struct past_tree *t, uint64_t dir, struct fs_str name,
+                           struct record_dentry *d, uint64_t *cookie);
 /* Whether `file` is an etcd key in the hidden directory .raft/keys, and the history was turned off for the key's path
  * at the time of `t`. For ordinary files, the flag is_unkept of their directory gives this answer. One flag cannot do
  * that for .raft/keys, because its keys belong to many paths. */

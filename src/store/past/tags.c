@@ -19,6 +19,7 @@
 #define ANY_JOB   (UINT64_MAX - 2) /* some jobs have no tags */
 #define MOVED_DIR (UINT64_MAX - 3) /* a directory has got another parent */
 #define HAD_LINKS (UINT64_MAX - 4) /* a file with several names has changed */
+#define DERIVED   (UINT64_MAX - 5) /* some tags come from the images, which lack hidden changes */
 /* In place of a command: some commands of the job have no tags. */
 #define ANY_COMMAND UINT64_MAX
 
@@ -88,6 +89,14 @@ const struct record_point *store_tags_find(const struct store *s, const struct t
 		if (is_match(&s->points->tags[i], q))
 			return &s->points->at[i];
 	return NULL;
+}
+
+bool store_tags_rule_out(const struct store *s, const struct record_point *p,
+                         struct past_source source)
+{
+	const struct tag_search q = store_tags_of_source(source);
+
+	return !is_match(tags_of(s, p), &q) && !tag_set_has(&tags_of(s, p)->set, tag_of(DERIVED));
 }
 
 /* ---- tagging one point ---- */
@@ -271,6 +280,7 @@ static bool tag_from_images(struct store *s, const struct record_point *p, uint6
 	(void)store_past_open(s, p->stamp.index, &from);
 	(void)store_past_open(s, next != NULL ? next->stamp.index : PAST_NOW, &to);
 	tag_source(&t, next != NULL ? &next->stamp.source : &s->past.pending.source);
+	(void)add_tag(&t, tag_of(DERIVED));
 	if (creates_table(&t))
 		(void)add_tag(&t, tag_of(ANY_JOB));
 	has_ended = store_past_visit_list(s, &s->points->tagged, work_end, tag_listed, &t);

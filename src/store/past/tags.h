@@ -24,6 +24,9 @@ void store_tags_widen(const struct store *s, struct tag_search *q, uint64_t from
 /* The newest matching point from the log index `from` on and before `to`, or NULL. It may be a dropped one. */
 const struct record_point *store_tags_find(const struct store *s, const struct tag_search *q,
                                            uint64_t from, uint64_t to);
+/* Whether `source` has certainly made no change between `p` and the next point, not even a hidden one (hidden.h). */
+bool store_tags_rule_out(const struct store *s, const struct record_point *p,
+                         struct past_source source);
 
 /* Tag the newest point with the job and command of the current log entry. */
 void store_tags_note_entry(struct store *s);

@@ -2,6 +2,8 @@
  * entry. */
 #include "notes.h"
 
+#include <sys/param.h>
+#include <sys/stat.h>
 #include "../../base/mem.h"
 
 static bool is_last_change(const struct store_engine *e, enum record_kind kind, uint64_t first,
@@ -39,15 +41,24 @@ void store_note(struct store *s, enum record_kind kind, uint64_t first, uint64_t
 	                                            notes->owner};
 }
 
+static bool is_of_other_command(const struct store *s, uint64_t version,
+                                const struct record_source *source)
+{
+	return !s->trial && version != s->pos.index && !record_is_same_command(source, &s->source);
+}
+
 void store_note_replaced(struct store *s, uint64_t version, const struct record_source *source,
                          uint64_t author)
 {
 	struct store_notes *notes = s->notes;
 
-	if (s->trial || version == s->pos.index || record_is_same_command(source, &s->source))
+	if (!is_of_other_command(s, version, source))
 		return;
 	if (source->job == s->source.job && version > notes->own_version)
 		notes->own_version = version;
+	if (source->job != s->source.job && source->job != notes->of_other_job.source.job)
+		notes->shared_version =
+		        MAX(notes->shared_version, MIN(version, notes->of_other_job.version));
 	if (source->job != s->source.job && version > notes->of_other_job.version)
 		notes->of_other_job = (struct store_replaced){version, *source, author};
 }
@@ -69,5 +80,19 @@ static uint64_t version_before_cleanup(const struct store *s, const struct store
 
 void store_note_replaced_inode(struct store *s, const struct store_inode *n)
 {
-	store_note_replaced(s, version_before_cleanup(s, n), &n->source, n->author);
+	const uint64_t version = version_before_cleanup(s, n);
+
+	store_note_replaced(s, version, &n->source, n->author);
+	if (S_ISDIR(n->attr.mode) && is_of_other_command(s, version, &n->source))
+		s->notes->shared_version = MAX(s->notes->shared_version, version);
+}
+
+void store_note_replaced_any(struct store *s)
+{
+	const struct record_stamp *last = &s->past.pending;
+	const struct record_source unknown = {.job = UINT64_MAX};
+
+	store_note_replaced(s, last->index, &unknown, last->author);
+	if (!s->trial)
+		s->notes->shared_version = MAX(s->notes->shared_version, last->index);
 }

@@ -64,6 +64,9 @@ struct store_notes {
 	/* The newest file version that the current log entry has overwritten, among those that earlier commands of the
 	 * same terminal or script have written. It is a log index, or 0 if there is none. */
 	uint64_t own_version;
+	/* The newest overwritten version that can involve jobs other than the current one and `of_other_job`: that of a
+	 * directory, of a third job, or of an unknown one. */
+	uint64_t shared_version;
 };
 
 static inline bool store_keeps_past(const struct store *s)
@@ -92,5 +95,7 @@ void store_note_replaced(struct store *s, uint64_t version, const struct record_
                          uint64_t author);
 /* Like store_note_replaced(), for the version that the inode `n` had before the current entry. */
 void store_note_replaced_inode(struct store *s, const struct store_inode *n);
+/* Note that the current entry may overwrite any change that is in no history point yet. */
+void store_note_replaced_any(struct store *s);
 
 #endif

@@ -43,7 +43,7 @@ const char *record_get_past(struct engine_bytes v, struct record_past *m)
 /* ---- records p and s: history points and their names ---- */
 
 /* A history point is stored as a list of numbers, in the order of struct record_point with one exception: stamp.source
- * is moved to the end, just before `owner`. */
+ * is moved to just before `owner`. */
 #define POINT_NUMBERS     NUMBERS_OF(struct record_point)
 #define POINT_STAMP_BYTES offsetof(struct record_stamp, source)
 #define POINT_REST_BYTES  (offsetof(struct record_point, owner) - sizeof(struct record_stamp))
@@ -53,11 +53,10 @@ void record_put_point(struct buf *b, const struct record_point *p)
 	uint64_t v[POINT_NUMBERS];
 	uint8_t *const bytes = (uint8_t *)v;
 
-	memcpy(bytes, p, POINT_STAMP_BYTES);
+	memcpy(bytes, p, sizeof(*p));
 	memcpy(bytes + POINT_STAMP_BYTES, (const uint8_t *)p + sizeof(p->stamp), POINT_REST_BYTES);
 	memcpy(bytes + POINT_STAMP_BYTES + POINT_REST_BYTES, &p->stamp.source,
 	       sizeof(p->stamp.source));
-	v[POINT_NUMBERS - 1] = p->owner;
 	v[0] = 0; /* the log index is not stored here, because it is in the record's key */
 	sparse_put(b, v, POINT_NUMBERS);
 }
@@ -69,11 +68,10 @@ const char *record_get_point(struct engine_bytes v, uint64_t index, struct recor
 	const uint8_t *const bytes = (const uint8_t *)numbers;
 
 	sparse_get(&r, numbers, POINT_NUMBERS);
-	memcpy(p, bytes, POINT_STAMP_BYTES);
+	memcpy(p, bytes, sizeof(*p));
 	memcpy((uint8_t *)p + sizeof(p->stamp), bytes + POINT_STAMP_BYTES, POINT_REST_BYTES);
 	memcpy(&p->stamp.source, bytes + POINT_STAMP_BYTES + POINT_REST_BYTES,
 	       sizeof(p->stamp.source));
-	p->owner = numbers[POINT_NUMBERS - 1];
 	p->stamp.index = index;
 	if (r.bad || reader_left(&r) > 0)
 		return "wrong length";
@@ -110,14 +108,18 @@ enum {
 	IMAGE_FIRST_DATE = IMAGE_REMOVAL + NUMBERS_OF(struct record_stamp),
 	IMAGE_FIRST_COMMAND,
 	IMAGE_LOAD,
+	IMAGE_CLEANUP,
 	IMAGE_NUMBERS,
 };
 
 void record_put_image(struct buf *b, const struct record_image *image)
 {
 	uint64_t v[IMAGE_NUMBERS] = {image->state,
-	                             image->first_change, [IMAGE_FIRST_DATE] = image->first_date_ns,
-	                             image->first_command, image->load};
+	                             image->first_change,
+	                             [IMAGE_FIRST_DATE] = image->first_date_ns,
+	                             image->first_command,
+	                             image->load,
+	                             image->is_of_cleanup};
 
 	memcpy(v + IMAGE_REMOVAL, &image->removal, sizeof(image->removal));
 	sparse_put(b, v, IMAGE_NUMBERS);
@@ -137,6 +139,7 @@ const char *record_get_image(struct engine_bytes v, struct record_image *image)
 	image->first_date_ns = numbers[IMAGE_FIRST_DATE];
 	image->first_command = numbers[IMAGE_FIRST_COMMAND];
 	image->load = numbers[IMAGE_LOAD];
+	image->is_of_cleanup = numbers[IMAGE_CLEANUP] != 0;
 	memcpy(&image->removal, numbers + IMAGE_REMOVAL, sizeof(image->removal));
 	image->value = (struct engine_bytes){r.p, reader_left(&r)};
 	return NULL;

@@ -82,6 +82,8 @@ struct record_loss {
 	uint64_t steady_ns, bytes_max;
 };
 
+enum record_removal { REMOVED_NAME = 1, REMOVED_COLLIDING_NAME = 2 };
+
 /* The main record of the history (m). Like the store's main record (M), it is written at each commit, and is not part
  * of any digest. */
 struct record_past {
@@ -99,9 +101,9 @@ struct record_past {
 	uint64_t point_ns;
 	/* The last change, if it was made after the newest history point. Otherwise all 0. */
 	struct record_stamp pending;
-	/* Two flags (0 or 1) about the changes since the newest history point. has_precious: the result of some change
+	/* Two flags about the changes since the newest history point. has_precious: the result of some change
 	 * is worth keeping, so the next point is not marked as a mere periodic sample. has_removal: a user's job has
-	 * removed a name. */
+	 * removed a name; it has the bits of enum record_removal. */
 	uint64_t has_precious, has_removal;
 	union {
 		struct record_loss loss;
@@ -137,6 +139,9 @@ struct record_point {
 	uint64_t is_dropped;
 	/* The id of the job (model/past.h) that has made the change in `stamp`; 0 if it is not known. */
 	uint64_t owner;
+	/* Two Bloom filters (past/hidden.c) for the changes up to the next point: the jobs that made them, and the jobs
+	 * that lost a version. Both are 0 if the first of these changes predates FEATURE_HIDDEN_CHANGES. */
+	uint64_t jobs, hidden_jobs;
 };
 void record_put_point(struct buf *b, const struct record_point *p);
 const char *record_get_point(struct engine_bytes v, uint64_t index, struct record_point *p);
@@ -177,6 +182,8 @@ struct record_image {
 	 * file contents that can be discarded. */
 	uint64_t load;
 	struct engine_bytes value;
+	/* The first change was no work of `first_command`: its entry has only continued an earlier removal, or the like. */
+	bool is_of_cleanup;
 };
 void record_put_image(struct buf *b, const struct record_image *image);
 const char *record_get_image(struct engine_bytes v, struct record_image *image);

@@ -145,7 +145,8 @@ struct store_inode {
 	uint64_t lock_keeper; /* the session of that mount; 0 before FS_VERSION_0_2 */
 	/* Log index of the last change of the content or owner, and the number of such changes. */
 	uint64_t value_revision, value_version;
-	/* Log index of the last change of the content other than an append; 0: none is known. */
+	/* Log index of the last change of the content other than an append; 0: none is known. For a
+	 * directory: of its last change other than adding or removing a name. */
 	uint64_t rewritten_at;
 	uint64_t mapped_by;     /* the session whose last lock of bytes had FS_F_MAPPED; 0: none */
 	uint64_t expires_ns;    /* when the file expires, on the steady clock; 0: never */

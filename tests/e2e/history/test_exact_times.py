@@ -54,6 +54,23 @@ def test_a_time_is_exact_beside_a_busy_file_and_fails_for_that_file(env):
         equal({(app / f"f{i}").read_text() for i in range(100)}, {"good"}, "the files after a revert")
 
 
+def test_a_path_leads_through_a_directory_whose_mode_was_not_kept(env):
+    with env.cluster(n=1) as cluster:
+        mount = cluster.mount()
+        app = mount / "app"
+        app.mkdir()
+        (app / "f").write_text("good")
+        for _ in range(40):
+            app.chmod(0o755)
+            app.chmod(0o711)
+        then = now()
+        app.chmod(0o750)
+
+        past = mount / ".raft/history" / then / "app"
+        equal((past / "f").read_text(), "good", "the unchanged file")
+        equal((past.stat().st_mode & 0o777, past.stat().st_mtime), (0o110, 0), "the placeholders")
+
+
 def test_a_team_sees_its_past_and_hidden_files_do_not_look_absent(env):
     with restricted(env) as cluster:
         mount = cluster.mount()

@@ -104,7 +104,7 @@ int past_find_command(struct ctl *ctl, struct past_spans *spans, const struct pa
 	const int status = rc == 0 ? past_find_choice(ctl, &choice, &span, key, found)
 	                           : ctl_past_failed(ctl, key, rc, false);
 
-	found->merged = past_spans_merged(spans);
+	found->has_merged_step = past_spans_has_merged_step(spans);
 	return status;
 }
 

@@ -21,7 +21,7 @@ struct past_found {
 	 * their job, which it does since release 0.3.0. */
 	struct past_span span;
 	struct past_choice choice;
-	struct past_merged merged; /* set only for a single command */
+	bool has_merged_step; /* see past_spans_has_merged_step(); set only for a single command */
 };
 
 void past_found_set(struct past_found *found, const struct past_group *g);

@@ -4,10 +4,10 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 #include <sys/stat.h>
 #include "../../../model/deploy.h"
 #include "../../../model/key_table.h"
+#include "../../keys/calls/call.h"
 #include "../../keys/calls/point.h"
 #include "links.h"
 
@@ -64,15 +64,6 @@ static bool is_gap(const struct gap_search *s, const struct past_change *c)
 	       (!s->is_job || s->covers_other_job || c->first_index < s->found->span.first);
 }
 
-/* Outside the span, the trace may stem from a failed operation of the command, whose entry has only freed old files. */
-static void note_covered(struct gap_search *s, const char *path, const struct past_change *c)
-{
-	if (c->to < s->found->span.first || c->from >= s->found->span.last)
-		s->gap->may_hide_change = true;
-	else
-		note_gap(s->gap, path, c->from, c->to);
-}
-
 static int take_change(const struct past_change *c, void *search)
 {
 	struct gap_search *s = search;
@@ -89,7 +80,7 @@ static int take_change(const struct past_change *c, void *search)
 	               c->path.len > 0 ? c->path.p : "");
 	named.path = fs_str_of(path);
 	if (is_gap(s, c) && (!past_change_is_scratch(&named) || strcmp(path, s->key) == 0))
-		note_covered(s, path, c);
+		note_gap(s->gap, path, c->from, c->to);
 	s->gap->removes_scratch |=
 	        c->after.ino == 0 && is_own(own, &c->stamp) && past_change_is_scratch(&named);
 	s->covers_own = s->covers_other_job = false;
@@ -105,14 +96,9 @@ static bool is_moved_by_other(const struct past_line *line, const char *key)
 	       key_path_is_within(fs_str_of(line->path), fs_str_of(key));
 }
 
-/* The span has only the visible changes. A covered change can lie before or after it. */
 static struct past_query steps_of(const struct past_found *found, const char *key)
 {
-	const struct past_merged *merged = &found->merged;
-	const uint64_t from = found->span.first - 1;
-
-	return (struct past_query){key, merged->to != 0 ? MIN(from, merged->from) : from,
-	                           .to = MAX(found->span.last, merged->to)};
+	return (struct past_query){key, found->span.first - 1, .to = found->span.last};
 }
 
 void past_find_gap_ahead(struct ctl *ctl, const struct past_found *found, const char *key)
@@ -130,7 +116,7 @@ int past_find_gap(struct ctl *ctl, const struct past_found *found, bool is_job, 
 	struct gap_search s = {found, is_job, key, .gap = gap};
 
 	gap->from = 0;
-	gap->removes_scratch = gap->may_hide_change = false;
+	gap->removes_scratch = false;
 	for (size_t i = 0; i < found->n; i++) {
 		const struct past_line *line = &found->lines[i];
 
@@ -148,9 +134,44 @@ static bool is_near_oldest(const struct past_status *history, const struct past_
 	       found->span.first_ns - history->oldest_ns < PAST_COMMAND_GAP_NS;
 }
 
+/* The result points into `room`, which the caller frees. */
+static struct fs_op activity_op(const struct past_found *found, bool is_job, struct buf *room)
+{
+	const struct past_source source = {found->choice.job,
+	                                   is_job ? 0 : found->choice.commands[0]};
+	struct fs_op op = {.kind = FS_OP_PAST_LIST};
+
+	past_activity_put(&op, (struct past_activity){source, found->span.first, found->span.last},
+	                  room);
+	return op;
+}
+
+/* Nodes up to release 1.1.0 do not answer the question. Any step with several changes may hide one then. */
+static int find_hidden_changes(struct ctl *ctl, const struct past_found *found, bool is_job,
+                               enum past_loss *loss)
+{
+	struct buf room = {0};
+	const struct fs_op op = activity_op(found, is_job, &room);
+	struct fs_result result = {0};
+	const int rc = ctl_ask(ctl, &op, &result);
+
+	buf_free(&room);
+	if (result.value == PAST_LISTED_ALL ? found->has_merged_step
+	                                    : result.value != PAST_LISTED_COMPLETE)
+		*loss = PAST_LOSS_POSSIBLE;
+	return rc;
+}
+
 void past_find_loss_ahead(struct ctl *ctl, const struct past_status *history,
                           const struct past_found *found)
 {
+	if (found->choice.job != 0) {
+		struct buf room = {0};
+		const struct fs_op op = activity_op(found, false, &room);
+
+		ctl_send_ahead(ctl, &op);
+		buf_free(&room);
+	}
 	if (is_near_oldest(history, found))
 		ctl_ask_point_ahead(ctl,
 		                    &(struct when){PAST_BY_INDEX, .value = history->oldest_index});
@@ -165,9 +186,10 @@ int past_find_loss(struct ctl *ctl, const struct past_status *history,
 	struct past_point oldest;
 	int rc;
 
-	*loss = found->merged.lacks_points ? PAST_LOSS_POSSIBLE : PAST_LOSS_NONE;
-	if (!is_near_oldest(history, found))
-		return 0;
+	*loss = PAST_LOSS_NONE;
+	rc = found->choice.job != 0 ? find_hidden_changes(ctl, found, is_job, loss) : 0;
+	if (rc != 0 || !is_near_oldest(history, found))
+		return rc;
 	rc = ctl_ask_point(ctl, &(struct when){PAST_BY_INDEX, .value = history->oldest_index},
 	                   &oldest);
 	if (rc == 0 && oldest.kind == PAST_START)

@@ -12,8 +12,6 @@ struct past_gap {
 	/* The history points before and after the gap. `from` is 0 if there is no gap, and `to` may be PAST_NOW. */
 	uint64_t from, to;
 	bool removes_scratch; /* the command has also removed a scratch file of an editor */
-	/* Another command seems to have overwritten a change from before or after the visible ones. */
-	bool may_hide_change;
 };
 
 /* Whether a change concerns only a file that belongs to a session or has a time to live. An undo leaves such a file

@@ -47,7 +47,7 @@ struct past_spans {
 	struct ctl *ctl;
 	struct known_command *commands;
 	struct past_source scope; /* `commands` has only these */
-	struct past_merged merged;
+	bool has_merged_step;
 	uint64_t n_requests;
 	int64_t searched_ns; /* the date of the change of the last search */
 	uint64_t last_read;  /* the older point of the step that was read last */
@@ -270,17 +270,6 @@ static int note_step(struct past_spans *s, const struct past_point *from,
 	return read_steps(s, from->stamp.index, from->stamp.index + 1, note_change);
 }
 
-/* A point of the kind PAST_CHANGE is made together with a point right before its change. */
-static void note_merged_step(struct past_merged *m, const struct past_point *from,
-                             const struct past_point *to)
-{
-	if (past_step_of(from, to).is_exact)
-		return;
-	m->from = m->to != 0 ? MIN(m->from, from->stamp.index) : from->stamp.index;
-	m->to = MAX(m->to, to->stamp.index);
-	m->lacks_points |= to->kind == PAST_CHANGE || to->kind == PAST_SAMPLE;
-}
-
 /* Like note_change(), but the step of `c` is not the current one yet. Only a directory needs it. */
 static int note_change_and_step(const struct past_change *c, void *ctx)
 {
@@ -403,7 +392,7 @@ static int read_period(struct past_spans *s, int64_t from_ns, int64_t to_ns, uin
 			s->from_ns = MIN(s->from_ns, from->until_ns);
 			newest = from->stamp.index;
 			if (page.listed == PAST_LISTED_PAIRS)
-				note_merged_step(&s->merged, from, to);
+				s->has_merged_step |= !past_step_of(from, to).is_exact;
 			rc = note_step(s, from, to);
 		}
 	}
@@ -417,7 +406,7 @@ static int know_period(struct past_spans *s, int64_t from_ns, int64_t to_ns, uin
 
 	if (!s->has_period || to_ns < s->from_ns || from_ns > s->to_ns) {
 		forget_commands(s);
-		s->merged = (struct past_merged){0};
+		s->has_merged_step = false;
 		s->has_period = true;
 		s->from_ns = from_ns;
 		s->to_ns = to_ns;
@@ -509,9 +498,9 @@ int past_spans_find_command(struct past_spans *s, const struct past_stamp *chang
 	return rc;
 }
 
-struct past_merged past_spans_merged(const struct past_spans *s)
+bool past_spans_has_merged_step(const struct past_spans *s)
 {
-	return s->merged;
+	return s->has_merged_step;
 }
 
 static void grow_job(const struct past_spans *s, uint64_t job, struct past_span *span)

@@ -21,13 +21,6 @@ struct past_span {
 	int64_t first_ns, last_ns;
 };
 
-/* The steps (step.h) in which a command was active, and which have several changes. There, a change of another command
- * can hide one of this command. */
-struct past_merged {
-	uint64_t from, to; /* the points around all these steps; 0: none is known */
-	bool lacks_points; /* the history has dropped points there, or has kept only a sample */
-};
-
 /* Create a cache that remembers which commands ran in a period of the history. Searches for nearby changes then read
  * that period only once. */
 struct past_spans *past_spans_new(struct ctl *ctl);
@@ -40,8 +33,8 @@ int past_spans_find_change(struct past_spans *s, uint64_t index, struct past_sta
  * change, and `ahead_ns` after it. change->job must not be 0. */
 int past_spans_find_command(struct past_spans *s, const struct past_stamp *change, int64_t back_ns,
                             int64_t ahead_ns, struct past_span *out);
-/* Returns the merged steps that the last search has read for its command. */
-struct past_merged past_spans_merged(const struct past_spans *s);
+/* Whether the last search has found its command active in a step (step.h) that has several changes. */
+bool past_spans_has_merged_step(const struct past_spans *s);
 /* Announce past_spans_find_command() for the first `most` commands in a page of changes, so that their requests are sent
  * together. */
 void past_spans_expect(struct past_spans *s, struct reader page, size_t most);

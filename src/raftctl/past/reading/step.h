@@ -4,10 +4,7 @@
 #define RFS_RAFTCTL_PAST_STEP_H
 
 #include "../../../model/past.h"
-
-/* The longest pause between two changes of one user command. Writes to an open file count for the command that opened
- * it, unless they pause for 60 s. This value is those 60 s plus a margin. */
-#define PAST_COMMAND_GAP_NS 62000000000ll
+#include "../../../model/past_source.h"
 
 struct past_step {
 	/* The dates of the first and the last change between the two points. */

@@ -59,12 +59,11 @@ static int check_complete(struct undo_request *r)
 
 	if (rc != 0)
 		return ctl_past_failed(u->ctl, "history", rc, false);
-	if (r->loss == PAST_LOSS_NONE && r->gap.may_hide_change)
-		r->loss = PAST_LOSS_POSSIBLE;
 	if (r->loss == PAST_LOSS_NONE)
 		return CTL_DONE;
 	(void)progress_end(&u->progress);
-	if (r->loss == PAST_LOSS_CERTAIN && !ctl_has_option(u->ctl, "skip-missing"))
+	if (r->loss == PAST_LOSS_CERTAIN && r->cut_index == 0 &&
+	    !ctl_has_option(u->ctl, "skip-missing"))
 		return ctl_error(
 		        u->ctl, CTL_NO,
 		        "the history no longer has the first changes of this %s. " UNDO_NOTHING_DONE
@@ -374,7 +373,7 @@ int undo_read_request(struct undo_request *r)
 		u->needs_revert = u->status == CTL_NO;
 		return u->status;
 	}
-	if (r->cut_index == 0 && (u->status = check_complete(r)) != CTL_DONE)
+	if ((u->status = check_complete(r)) != CTL_DONE)
 		return u->status;
 	if (r->gap.removes_scratch)
 		add_scratch_files(r);

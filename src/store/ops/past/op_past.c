@@ -8,6 +8,7 @@
 #include <sys/param.h>
 #include "../../older/history.h"
 #include "../../past/drop.h"
+#include "../../past/hidden.h"
 #include "../../past/pages.h"
 #include "../../records/authors.h"
 #include "../../records/notes.h"
@@ -222,10 +223,14 @@ int store_op_past_list(struct store *s, const struct fs_op *op, struct fs_result
 	const struct past_source source = past_source_get(op);
 	const uint64_t before = op->past.to != 0 ? op->past.to : PAST_NOW;
 	const uint32_t count = MIN(op->past.count, LISTED_MAX);
+	struct past_activity activity;
 
 	past_status_put(&s->out, &status);
 	if ((op->flags & FS_F_NAMES) != 0) {
 		list_named(s);
+	} else if (past_activity_get(op, &activity)) {
+		res->value = store_hidden_find(s, &activity) ? PAST_LISTED_INCOMPLETE
+		                                             : PAST_LISTED_COMPLETE;
 	} else if (source.job == 0) {
 		list_points(s, before, count);
 	} else if (s->view == NULL) {

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <sys/param.h>
 #include <sys/stat.h>
+#include "../../../model/acl.h"
 #include "../../../model/key_table.h"
 #include "../../inodes/inode.h"
 #include "../../past/past_rights.h"
@@ -210,6 +211,10 @@ static int read_xattrs(struct past_tree *t, const struct fs_op *op, const struct
 	struct record_dentry name;
 	int rc;
 
+	/* The ACL belongs to the placeholder mode. Without it, the kernel would apply its mask to the owning group. */
+	if (file->lacks_mode &&
+	    (lists || fs_str_cmp(op->xattr.name, FS_STR(ACL_XATTR_ACCESS)) != 0))
+		return RFS_ENOTKEPT;
 	if (!lists && is_readable && key_table_has_xattr(op->xattr.name))
 		return store_past_dentry(t, file->n.parent, file->n.cookie, &name) != 0
 		               ? STORE_FAILED
