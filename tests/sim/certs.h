@@ -132,6 +132,7 @@ struct cert_host {
 	/* The simulated raftctl command (errand) that is running on the host: */
 	const enum errand_step *step; /* the command's current step; NULL if no command runs */
 	uint64_t request;             /* the id of the request that the current step has sent */
+	struct wire_nonce nonce;
 	uint64_t repeat_at_us;
 	unsigned contact; /* the index of the node that gets the request */
 };

@@ -58,7 +58,11 @@ static void send_enrollment(struct cert_host *h)
 static void send_admin(struct cert_host *h, enum wire_admin_kind kind)
 {
 	const struct sim_identity *me = h->identity;
-	struct wire_admin ask = {.id = h->request, .kind = kind, .member = me->node_id};
+	struct wire_admin ask = {.id = h->request,
+	                         .kind = kind,
+	                         .member = me->node_id,
+	                         .uses_nonce = true,
+	                         .nonce = h->nonce};
 
 	if (kind == WIRE_ADMIN_TOKEN_ADD || kind == WIRE_ADMIN_TOKEN_REVOKE) {
 		memcpy(ask.name, me->token->hash, sizeof(ask.name));
@@ -163,6 +167,7 @@ static void begin_step(struct cert_host *h, const enum errand_step *step)
 	if (*step == STEP_ADD && h->node == NULL)
 		step++;
 	h->request = ++h->sim->certs->n_requests;
+	h->nonce = (struct wire_nonce){0};
 	h->step = *step != STEP_END ? step : NULL;
 	if (h->step == NULL)
 		return;
@@ -206,13 +211,25 @@ static void finish_step(struct cert_host *h, int code)
 	begin_step(h, code == 0 || code == -ENOENT ? h->step + 1 : &end);
 }
 
+static void take_nonce(struct cert_host *h, struct wire_nonce nonce)
+{
+	if (nonce.term == h->nonce.term && nonce.count == h->nonce.count)
+		return;
+	h->nonce = nonce;
+	send_request(h);
+}
+
 void errand_take_answer(struct cert_host *h, const struct wire_message *m)
 {
 	int code = m->type == FRAME_ADMIN_REPLY ? m->admin_reply->code : 0;
 
+	if (code == RFS_EBUSYLIMIT && m->admin_reply->nonce.term != 0) {
+		take_nonce(h, m->admin_reply->nonce);
+		return;
+	}
 	if (m->type == FRAME_ROSTER)
 		keyring_take_roster(h, m->roster);
-	if (code == -EACCES)
+	if (code == -EACCES || (code == RFS_EBUSYLIMIT && *h->step == STEP_REMOVE))
 		sim_trace(h->sim, "%s: %s", h->identity->key, m->admin_reply->text);
 	if (code == RFS_ENOTLEADER)
 		h->contact = m->admin_reply->leader_id != 0
@@ -323,22 +340,11 @@ static bool can_join(const struct cert_host *h)
 	       !EXCUSED(LOADS_AWAIT_THEIR_VERSION);
 }
 
-/* raftctl then refuses a removal that would leave no majority; admin_claims.c checks that. */
-static bool has_member_without_data(const struct sim *s)
-{
-	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
-		if (!certs_is_outside(v) && !node_has_sound_data(v))
-			return true;
-	return false;
-}
-
 void errand_begin(struct cert_host *h)
 {
 	const enum errand_step *errand;
 
-	if (h->step != NULL || h->must_vote || !can_join(h) ||
-	    (watch_is_member(h) && has_member_without_data(h->sim) &&
-	     EXCUSED(ERRANDS_DO_NOT_COUNT_LOSSES)))
+	if (h->step != NULL || h->must_vote || !can_join(h))
 		return;
 	errand = choose_errand(h);
 	h->contact = draw_contact(h->sim);
@@ -346,9 +352,12 @@ void errand_begin(struct cert_host *h)
 		begin_step(h, errand);
 }
 
+/* A node that loses its disk while it is being added can become a member with its new incarnation. */
 static bool has_lost_disk(const struct cert_host *h)
 {
-	return watch_is_member(h) && h->added_incarnation != h->node->incarnation;
+	return watch_is_member(h) && h->added_incarnation != h->node->incarnation &&
+	       raft_conf_member(&h->sim->certs->conf, h->node->id)->incarnation !=
+	               h->node->incarnation;
 }
 
 /* Returns NULL if the node of `h` is a voter, or if nothing can make it one. */

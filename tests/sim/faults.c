@@ -309,16 +309,9 @@ static void hanging_disk(struct sim *s, struct sim_node *v, struct rng *r)
 
 static bool can_lose_data(struct sim *s, const struct sim_node *v)
 {
-	const struct raft_member *m = s->certs != NULL ? raft_conf_member(&s->certs->conf, v->id) : NULL;
-
-	/* The leader may be about to make it one of two voters. */
-	if (m != NULL && m->promote && s->certs->conf.n_voters == 1 && EXCUSED(MAJORITY_KEEPS_DATA))
-		return false;
 	if (!v->has_started) /* it has no data yet */
 		return false;
 	if (!node_has_sound_data(v) && EXCUSED(ONE_DAMAGE_PER_DISK))
-		return false;
-	if ((v->absent || !certs_are_settled(s)) && EXCUSED(LOSS_AWAITS_COMMANDS))
 		return false;
 	return operator_may_lose(s, v);
 }

@@ -173,6 +173,19 @@ static bool keeps_majority(const struct sim *s, const raft_id *ids, unsigned n,
 	return n == 0 || lost <= (n - 1) / 2 || !EXCUSED(MAJORITY_KEEPS_DATA);
 }
 
+/* Once `v` has sent or acknowledged a probe, the leader cannot tell a loss before the change of voters from one after it. */
+static bool keeps_probed_majority(const struct sim_node *leader, const struct sim_node *v)
+{
+	const struct raft_conf *next;
+	raft_index index;
+
+	for (size_t i = 0; leader->up && (next = members_get_probe(leader->replica->members, i, &index)) != NULL; i++)
+		if ((v == leader || (v->seen.durable != NULL && v->seen.durable->pos.index >= index)) &&
+		    !keeps_majority(v->sim, next->voters, next->n_voters, v))
+			return false;
+	return true;
+}
+
 bool operator_is_settled(const struct sim *s, const struct sim_node *v)
 {
 	for (unsigned i = 0; i < s->plan.nodes; i++)
@@ -216,7 +229,7 @@ bool operator_may_lose(struct sim *s, const struct sim_node *v)
 		const struct raft_conf *c = &a->conf_now;
 
 		if (!keeps_majority(s, c->voters, c->n_voters, v) ||
-		    !keeps_majority(s, c->old, c->n_old, v))
+		    !keeps_majority(s, c->old, c->n_old, v) || !keeps_probed_majority(a, v))
 			return false;
 		if (can_pass_for_new(c, v))
 			return false;

@@ -41,8 +41,6 @@ struct sim_secret {
 	/* The index of the entry that erases the secret from the disks; 0: none yet. */
 	raft_index scrub_at;
 	bool is_checked[SIM_NODES_MAX];
-	/* For each node, the last entry in its Raft log that contains the secret, or NULL. */
-	const struct watch_entry *last_appended[SIM_NODES_MAX];
 };
 
 /* ---- the requests that write and destroy the secret ---- */
@@ -220,17 +218,18 @@ void secret_appended(struct sim_node *v, const struct raft_entry *e,
                      const struct watch_entry *known)
 {
 	struct sim_secret *k = v->sim->secret;
+	struct store_cmd cmd;
+	struct fs_op op;
 
-	if (k != NULL && e->len > 0 && memmem(e->data, e->len, MARKER, sizeof(MARKER) - 1) != NULL)
-		k->last_appended[v->at] = known;
-}
-
-/* Whether a delayed write of the secret has reached the Raft log of `v` after the SCRUB entry. SCRUB erases deleted
- * data from the disk, but only that of earlier entries. So the secret is allowed to be on this disk, even if the write
- * is not committed yet. */
-static bool has_secret_after_scrub_entry(const struct sim_node *v, const struct sim_secret *k)
-{
-	return watch_contains(k->last_appended[v->at], v->sim->watch->committed[k->scrub_at]);
+	if (k == NULL || k->scrub_at == 0 || e->len == 0 ||
+	    !watch_contains(known, v->sim->watch->committed[k->scrub_at]))
+		return;
+	if (memmem(e->data, e->len, MARKER, sizeof(MARKER) - 1) != NULL)
+		sim_fail(v->sim, "node %u: appends the secret after the scrub", v->at + 1);
+	if (e->kind == RAFT_ENTRY_COMMAND &&
+	    wire_get_command(e->data, e->len, &cmd, &op, NULL) == 0 && cmd.origin.is_refused)
+		sim_trace(v->sim, "node %u: appends %s without its data after the scrub", v->at + 1,
+		          fs_op_name(op.kind));
 }
 
 void secret_check_node(struct sim_node *v)
@@ -245,8 +244,7 @@ void secret_check_node(struct sim_node *v)
 	s->totals.scrubs++;
 	if (place_contains(v->place, MARKER))
 		sim_fail(s, "node %u: its store has the secret after the scrub", v->at + 1);
-	if (memfs_contains(v->disk, MARKER) &&
-	    !(has_secret_after_scrub_entry(v, k) && EXCUSED(LATE_REQUEST_LOGS_SECRET)))
+	if (memfs_contains(v->disk, MARKER))
 		sim_fail(s, "node %u: its log has the secret after the scrub", v->at + 1);
 }
 
