@@ -20,7 +20,7 @@
 #define SPARE_US        8000000u
 #define FAULT_US        15000000u
 #define LEARN_US        3000000u
-#define ANSWER_US       3000000u /* for a holder to reach a leader that serves again */
+#define ANSWER_US       6000000u /* what a holder allows for one renewal */
 #define PERIODIC_KBIT_S 24u /* a leader's heartbeats, comparisons and probes for one follower */
 
 enum trouble { TROUBLE_NONE, TROUBLE_LINE, TROUBLE_FIREWALL, TROUBLE_LATE_NODE, TROUBLES };
