@@ -57,7 +57,8 @@ static void note_created(struct sim *s, const struct fs_op *op, uint64_t ino)
 
 void history_note_created(struct sim *s, const struct store_cmd *cmd, const struct fs_result *r)
 {
-	if (cmd != NULL && cmd->op->kind == FS_OP_MKNOD && r->err == 0)
+	/* The entry of a repeated request has no name. */
+	if (cmd != NULL && cmd->op->kind == FS_OP_MKNOD && r->err == 0 && cmd->op->create.name.len > 0)
 		note_created(s, cmd->op, r->attr.ino);
 }
 
