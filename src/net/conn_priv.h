@@ -105,6 +105,8 @@ struct net_conn {
 	struct buf in;
 	bool reading, paused, heard;
 
+	/* The server is not verified. It gets a hello, and its answer ends the connection with the error `why`. */
+	bool only_announces;
 	bool paces; /* both hellos have wire_hello.paces */
 	struct pacer pacer;
 	bool probes_mtu; /* see struct link_facts; false until the socket is connected */

@@ -6,6 +6,7 @@
 #include "../base/check.h"
 #include "../base/minmax.h"
 #include "../roster/callers.h"
+#include "../tls/managed.h"
 #include "conn_priv.h"
 
 /* A TLS handshake costs the server 0.1 to 1.5 ms of processor time, depending on the version of
@@ -77,6 +78,31 @@ static int check_server_cert(const struct net_conn *c, const struct cert_name *w
 	return c->self->split != NULL ? 0 : tls_stream_admit(c->tls, c->self->tls, err);
 }
 
+/* A node that was off while hosts joined and moved may reach only nodes that it cannot verify, and that do not know its
+ * new address. Its hello has no secret, and makes them connect back with their proofs (src/roster/introductions.h). */
+static bool should_announce(const struct net_conn *c, const struct cert_name *who)
+{
+	const struct roster *roster = tls_managed_roster(c->self->tls);
+	const struct wire_hello *own = &c->self->hello;
+
+	return roster != NULL && own->node_id != 0 && own->client_role == 0 &&
+	       c->self->split == NULL && who != NULL && who->role == CERT_NODE &&
+	       strcmp(who->cluster, tls_context_name(c->self->tls)->cluster) == 0 &&
+	       roster_find_key(roster, c->peer.key) == NULL;
+}
+
+static void refuse_server(struct net_conn *c, const struct cert_name *who,
+                          const struct rfs_err *err)
+{
+	if (!should_announce(c, who)) {
+		conn_fail(c, err->code, "%s", err->msg);
+		return;
+	}
+	c->only_announces = true;
+	c->why = *err;
+	hello_expect(c);
+}
+
 static void set_peer_description(struct net_conn *c, const struct cert_name *who)
 {
 	char text[CERT_URI_MAX];
@@ -97,7 +123,7 @@ void handshake_done(struct net_conn *c)
 		c->peer.caller_id = cert_caller(who, c->peer.key).id;
 	}
 	if (c->listener == NULL && (who == NULL || check_server_cert(c, who, &err) != 0))
-		conn_fail(c, err.code, "%s", err.msg);
+		refuse_server(c, who, &err);
 	else if (c->listener != NULL || !conn_refuse_witness(c))
 		hello_expect(c);
 }

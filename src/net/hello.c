@@ -7,7 +7,9 @@
 #include "../base/check.h"
 #include "../legacy/hello.h"
 #include "../roster/callers.h"
+#include "../roster/introductions.h"
 #include "../tls/managed.h"
+#include "../tls/signature.h"
 #include "conn_priv.h"
 #include "owner.h"
 #include "revocation.h"
@@ -70,12 +72,18 @@ static void hello_send(struct net_conn *c)
 {
 	const struct versions own = own_versions(c->self, &c->self->hello);
 	struct wire_hello h = c->self->hello;
+	const struct roster *roster = tls_managed_roster(c->self->tls);
+	struct buf introductions = {0};
 	struct utsname host;
 
+	if (roster != NULL && dials_as_node(&h))
+		introductions_put_chain(roster, tls_managed_key(c->self->tls), &introductions);
+	h.introductions = introductions.data;
+	h.introductions_len = (uint32_t)introductions.len;
 	h.version_min = own.min;
 	h.version_max = own.max;
 	h.version_known = WIRE_VERSION_MAX;
-	h.to_node = c->to_node;
+	h.to_node = c->only_announces ? 0 : c->to_node;
 	h.paces = true;
 	if (h.client_role == 0 && c->tls == NULL && uname(&host) == 0)
 		(void)snprintf(h.author, sizeof(h.author), "%.*s", (int)sizeof(h.author) - 1,
@@ -86,7 +94,8 @@ static void hello_send(struct net_conn *c)
 		wire_put(&c->out, FRAME_SPLIT, c->self->split);
 	else
 		wire_put(&c->out, FRAME_HELLO, &h);
-	if (c->tls != NULL)
+	buf_free(&introductions);
+	if (c->tls != NULL && !c->only_announces)
 		put_first_requests(c);
 	conn_write_out(c);
 }
@@ -132,6 +141,18 @@ static int check_cert_cluster(const struct net_conn *c, const struct cert_name *
 	        own->cluster, who->cluster);
 }
 
+/* Whether the peer became a voter or a standby after this host's roster was written. */
+static bool is_new_voter(const struct net_conn *c, const struct cert_name *who,
+                         const struct wire_hello *h)
+{
+	const struct roster *roster = tls_managed_roster(c->self->tls);
+
+	return tls_stream_is_voter(c->tls, c->self->tls, h->voter_proof) ||
+	       (roster != NULL && introductions_vouch_for(roster, who, tls_stream_peer_key(c->tls),
+	                                                  h->introductions, h->introductions_len,
+	                                                  signature_fits_report));
+}
+
 static int check_client_cert(const struct net_conn *c, const struct wire_hello *h,
                              struct rfs_err *err)
 {
@@ -150,8 +171,7 @@ static int check_client_cert(const struct net_conn *c, const struct wire_hello *
 	    tls_stream_is_later_node(c->tls, c->self->tls) &&
 	    c->self->on_later_node(c->self->judge_ctx, who->node_id))
 		return rc;
-	if (rc != 0 && dials_as_node(h) &&
-	    tls_stream_is_voter(c->tls, c->self->tls, h->voter_proof)) {
+	if (rc != 0 && dials_as_node(h) && is_new_voter(c, who, h)) {
 		*err = (struct rfs_err){0};
 		rc = 0;
 	}
@@ -474,7 +494,9 @@ void hello_take(struct net_conn *c, const struct frame *f)
 	struct rfs_err err = {0};
 	void *m = NULL;
 
-	if (c->self->split != NULL && check_owner(c, &err) != 0)
+	if (c->only_announces)
+		err = c->why;
+	if (c->only_announces || (c->self->split != NULL && check_owner(c, &err) != 0))
 		conn_fail(c, err.code, "%s", err.msg);
 	else if (c->self->enrollment != NULL || c->self->split != NULL)
 		c->handler->on_frame(c, f);

@@ -33,7 +33,8 @@ struct replica_keyring {
 	 * authority has signed `cert` for this host's key. */
 	void (*use_cert)(void *ctx, const char *cert);
 
-	/* Sign a report about a split with this host's key, and check the signature of the host with `key`. */
+	/* Sign a report about a split, or an introduction, with this host's key. Check the signature of the host with
+	 * `key`. */
 	void (*sign_report)(void *ctx, const void *p, size_t n, char signature[ROSTER_PROOF_BYTES]);
 	bool (*has_signed_report)(const char *key, const void *p, size_t n, const char *signature);
 

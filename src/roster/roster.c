@@ -44,12 +44,22 @@ static const struct field token[] = {
 #undef STRUCT
 static const struct fields token_fields = FIELDS(token, struct roster_token);
 
+#define STRUCT roster_introduction
+static const struct field introduction[] = {
+	[1] = FIELD(key), FIELD(node_id), FIELD(epoch), FIELD(generation), FIELD(version),
+	[6] = FIELD(introducer), FIELD(signature),
+};
+#undef STRUCT
+const struct fields roster_introduction_fields = FIELDS(introduction, struct roster_introduction);
+
 #define STRUCT roster
 static const struct field roster[] = {
 	[1] = FIELD(generation), FIELD(version), FIELD(authority), FIELD(last_node_id),
 	[5] = FIELD_POINTER(hosts, n_hosts, host_fields),
 	[6] = FIELD_ARRAY(tokens, n_tokens, token_fields),
-	[7] = FIELD(chain), FIELD(cluster_id), FIELD(clients_version), /* from 30 on: split_codec.c */
+	[7] = FIELD(chain), FIELD(cluster_id), FIELD(clients_version),
+	[10] = FIELD_ARRAY(introductions, n_introductions, roster_introduction_fields),
+	/* from 30 on: split_codec.c */
 };
 #undef STRUCT
 static const struct fields roster_fields = FIELDS(roster, struct roster);

@@ -21,6 +21,8 @@
 #define ROSTER_NODES_MAX  32u /* hosts with a node, including those that are still joining */
 #define ROSTER_TOKENS_MAX 256u
 
+#define ROSTER_INTRODUCTIONS_MAX 32u
+
 /* Sizes of texts, with their final NUL. */
 #define ROSTER_KEY_BYTES     128u  /* a public key: DER in base64 */
 #define ROSTER_HASH_BYTES    65u   /* a SHA-256 in hexadecimal */
@@ -102,6 +104,17 @@ struct roster_token {
 	uint32_t ephemeral_s; /* for roster_host.ephemeral_s */
 };
 
+/* A leader's signature for a new voter or standby (introductions.h). */
+struct roster_introduction {
+	char key[ROSTER_KEY_BYTES];
+	uint64_t node_id;
+	uint64_t epoch, generation, version; /* of the leader's roster */
+	char introducer[ROSTER_KEY_BYTES];   /* the leader's key */
+	char signature[ROSTER_PROOF_BYTES];
+};
+
+extern const struct fields roster_introduction_fields;
+
 struct roster {
 	/* `generation` grows with each new authority, even if a backup was restored. `version`
 	 * grows with each change. Version 0: `raftctl init` wrote this roster, and no node has run
@@ -122,6 +135,8 @@ struct roster {
 	size_t n_tokens;
 	uint64_t
 	        clients_version; /* the last `version` that has added or revoked a client or service */
+	struct roster_introduction introductions[ROSTER_INTRODUCTIONS_MAX]; /* the oldest is first */
+	size_t n_introductions;
 	struct split_record split;
 };
 

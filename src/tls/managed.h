@@ -2,8 +2,8 @@
  *
  * Here the roster decides who may connect, not the signature on a certificate:
  *   - A node accepts the certificates whose key, name and role the roster lists, and the voters
- *     that have joined since (voter_proof.h). A removed node cannot let anybody in, because the
- *     roster without it has a new authority.
+ *     that have joined since (voter_proof.h, src/roster/introductions.h). A removed node cannot let
+ *     anybody in, because the roster without it has a new authority and a higher version.
  *   - A client accepts the nodes in its copy of the roster. It also accepts a node with a valid
  *     certificate of the present authority, because the copy may be old.
  * So a host that has missed a renewal or a new authority can still connect, and then gets a new

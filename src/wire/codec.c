@@ -318,7 +318,6 @@ static const struct fields address_fields = FIELDS(address, struct wire_address)
 #define STRUCT wire_addresses
 static const struct field addresses[] = {
 	[1] = FIELD(own), FIELD(is_configured), FIELD_ARRAY(reached, n_reached, address_fields),
-	[4] = FIELD(date_s),
 };
 #undef STRUCT
 

@@ -754,7 +754,6 @@ struct wire_addresses {
 	bool is_configured; /* `own` is from the sender's cluster file */
 	struct wire_address reached[WIRE_MEMBERS_MAX];
 	size_t n_reached;
-	int64_t date_s; /* the sender's date (src/roster/known_date.h); 0: not known */
 };
 
 struct wire_incarnation {

@@ -222,21 +222,6 @@ static void cause_fault(struct sim *s)
 
 /* ---- cleaning up after the last fault ---- */
 
-/* Whether the member `h` no longer trusts any other member. That happens if all members that it knew were removed while
- * it was down, and no certificate chain links its certificate authority to the present one. An administrator must then
- * remove it (docs/operate/certificates.md). */
-static bool is_stranded(const struct cert_host *h)
-{
-	const struct sim_certs *all = h->sim->certs;
-
-	if (!roster_is_newer(&all->roster, h->roster.generation, h->roster.version))
-		return false;
-	for (const struct cert_host *other = all->all; other < all->all + all->n; other++)
-		if (other != h && watch_is_member(other) && links_accepts(h, other))
-			return false;
-	return all->conf.n_voters > 1 || !raft_conf_is_voter(&all->conf, h->node->id);
-}
-
 static void tidy_up(struct sim *s)
 {
 	struct sim_certs *all = s->certs;
@@ -244,10 +229,6 @@ static void tidy_up(struct sim *s)
 	all->skip_at_us = s->now_us + CALM_SKIP_EVERY_US;
 	if (EXCUSED(ROSTER_TIMERS_OUTLAST_RUN))
 		calendar_pass_time(s, CALM_SKIP_S * 1000000ULL);
-	for (struct cert_host *h = all->all; h < all->all + all->n; h++)
-		if (h->step == NULL && watch_is_member(h) && is_stranded(h) &&
-		    EXCUSED(NODE_KNOWS_NO_MEMBER))
-			errand_remove(h);
 }
 
 /* ---- handling simulator events ---- */

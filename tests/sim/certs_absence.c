@@ -4,7 +4,6 @@
  * leader in bounded time. */
 #include "../../src/raft/conf.h"
 #include "certs.h"
-#include "moves.h"
 
 #define SETTLE_US   5000000u /* time for the last raftctl commands to end */
 #define ELECTION_US 5000000u
@@ -107,20 +106,6 @@ static void end_absence(struct sim *s)
 	}
 }
 
-/* Whether the absent node can verify no running server, because the certificate chain no longer reaches back to the
- * authority that it knows. Such a node must leave and join again. */
-static bool is_beyond_chain(const struct cert_host *absent)
-{
-	const struct sim_certs *all = absent->sim->certs;
-
-	for (const struct cert_host *h = all->all; h < all->all + all->n; h++)
-		if (h != absent && watch_is_member(h) && h->node->up && !cert_host_is_witness(h) &&
-		    links_accepts(absent, h))
-			return false;
-	return !keyring_descends(&all->roster, keyring_authority(all->roster.authority),
-	                         keyring_authority(absent->roster.authority));
-}
-
 /* Restart the node that was switched off, and begin to test that a leader is elected. */
 static void let_return(struct sim *s)
 {
@@ -134,11 +119,9 @@ static void let_return(struct sim *s)
 		a->deadline_us = s->now_us + ELECTION_US;
 		s->totals.returns++;
 	}
-	if (s->totals.moves > 0 && EXCUSED(ABSENT_NODE_GETS_ADDRESSES))
-		moves_update_file(v);
 	v->absent = false;
 	node_start(v);
-	if (a->deadline_us == 0 || (is_beyond_chain(a->host) && EXCUSED(NODE_KNOWS_NO_MEMBER)))
+	if (a->deadline_us == 0)
 		end_absence(s);
 }
 

@@ -104,6 +104,21 @@ static bool accepts_hello(struct sim_node *to, struct sim_node *from)
 	return true;
 }
 
+/* See should_announce() in src/net/handshake.c. */
+static void announce_address(const struct sim_node *from, struct sim_node *to)
+{
+	if (from->sim->certs == NULL || links_trusts(cert_host_of(from), cert_host_of(to)) ||
+	    !links_accepts(cert_host_of(to), cert_host_of(from)))
+		return;
+	node_begin_turn(to);
+	if (replica_accept_node(to->replica, from->id, from->incarnation, &(struct rfs_err){0}) == 0 &&
+	    !from->is_clone) {
+		sim_trace(from->sim, "node %u: announces itself to node %u", from->at + 1, to->at + 1);
+		(void)replica_take_hello(to->replica, from->id, from->incarnation, node_address(from));
+	}
+	node_end_turn(to);
+}
+
 bool connection_greet(struct sim_node *from, struct sim_node *to)
 {
 	bool is_accepted;
@@ -113,6 +128,7 @@ bool connection_greet(struct sim_node *from, struct sim_node *to)
 		return false;
 	if (!splits_take_hello_reply(from, to) || !links_may_connect(from, to)) {
 		connection_of(from, to)->refused_life = from->life;
+		announce_address(from, to);
 		return false;
 	}
 	from->dialed[to->at] = ++from->sim->n_connections;

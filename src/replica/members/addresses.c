@@ -207,12 +207,14 @@ static bool belongs_to_other_node(const struct addresses *as, const char *addres
 
 /* Whether member `id` was added but has never connected. Only the addresses that the admin has named are tried for such
  * a member, in the log or as a contact, because a removed node with the same id may still run at the other addresses.
+ * With managed certificates that cannot do harm, because the roster has the new member's key.
  *
  * A node without a vote and without a leader makes no such distinction. Its log may be so old that the present leader
  * is new in it, while that leader takes this node for new too. */
 static bool is_newcomer(const struct addresses *as, raft_id id)
 {
-	if (is_searching(as) && !raft_conf_is_voter(core_conf(as->core), core_id(as->core)))
+	if (core_shell(as->core)->keyring != NULL ||
+	    (is_searching(as) && !raft_conf_is_voter(core_conf(as->core), core_id(as->core))))
 		return false;
 	return core_status(as->core).conf_index != 0 && is_member(as, id) &&
 	       incarnations_find(as->incarnations, id) == 0;

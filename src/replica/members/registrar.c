@@ -6,6 +6,7 @@
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../roster/callers.h"
+#include "../../roster/introductions.h"
 #include "../../roster/known_date.h"
 #include "../../store/access.h"
 
@@ -246,11 +247,22 @@ static void follow_standby(const struct registrar *rg, struct roster_host *h)
 		h->has_stood_by |= ps.match >= core_status(rg->core).conf_index;
 }
 
+static void introduce_host(const struct registrar *rg, struct roster *next,
+                           const struct roster_host *h)
+{
+	const struct replica_shell *sh = core_shell(rg->core);
+
+	if (h->node_id != core_id(rg->core))
+		introductions_add(next, h, sh->keyring->own_key(sh->ctx), sh->keyring->sign_report,
+		                  sh->ctx);
+}
+
 /* Update the host `h`, which has a node, from the committed members. May remove the host. */
 static void follow_member(const struct registrar *rg, struct roster *next, struct roster_host *h)
 {
 	const struct raft_conf *conf = core_conf(rg->core);
 	const struct raft_member *m = raft_conf_member(conf, h->node_id);
+	const bool was_introduced = roster_may_know_key(h);
 	bool expected = h->expected_until_s > trust_date_s(rg->trust);
 
 	/* After a leader with a wrong date, a removed node could otherwise keep its certificate for years. */
@@ -270,6 +282,8 @@ static void follow_member(const struct registrar *rg, struct roster *next, struc
 	h->has_voted = h->has_voted || raft_conf_is_voter(conf, h->node_id);
 	follow_standby(rg, h);
 	h->has_stood_by |= is_next_voter(rg, h);
+	if (!was_introduced && roster_may_know_key(h))
+		introduce_host(rg, next, h);
 	if (m != NULL)
 		(void)snprintf(h->address, sizeof(h->address), "%s", m->address);
 }

@@ -4,7 +4,7 @@
  * A node learns a new roster from its state machine, or directly from another node. The second way
  * is needed because a node that was down may not know the leader's key yet. It then rejects the
  * leader, and cannot receive the log. A voter can send it even to a node that does not know the voter
- * (src/tls/voter_proof.h). */
+ * (src/tls/voter_proof.h, src/roster/introductions.h). */
 #ifndef RFS_REPLICA_TRUST_H
 #define RFS_REPLICA_TRUST_H
 
