@@ -37,6 +37,7 @@ struct gate {
 	bool is_open;        /* the leases of earlier leaders have ended */
 	uint64_t pass;
 	uint64_t waited_in; /* the last pass in which a change had to wait */
+	uint64_t awaited_keeper_in; /* the last pass in which a change had to wait for a lock's keeper */
 	bool has_news;
 	uint64_t progress; /* count_progress() at the beginning of the pass */
 	size_t n_recent;
@@ -192,9 +193,13 @@ static bool is_being_changed(const struct gate *g, const struct pin *p)
 }
 
 /* Revoke what the change touches. Returns true if it has to wait for no mount and no other
- * change. */
+ * change.
+ *
+ * A request for a lock may wait until the session of its keeper ends, and other changes queue
+ * behind that request. So the expiry of a session overtakes them, or all would wait for ever. */
 static bool clear_way(struct gate *g, const struct gate_ticket *t, const struct fs_op *op)
 {
+	const bool overtakes = op->kind == FS_OP_SESSION_EXPIRE && g->awaited_keeper_in == g->pass;
 	bool clear = !leases_session_has_one(g->leases, ended_session(t, op));
 
 	for (size_t i = 0; i < t->footprint.n; i++) {
@@ -205,8 +210,8 @@ static bool clear_way(struct gate *g, const struct gate_ticket *t, const struct 
 			clear &= !is_being_changed(g, p);
 		else
 			clear &= leases_revoke(g->leases, item->object) &&
-			         p->waited_in[FOOTPRINT_DEPENDS] != g->pass;
-		clear &= p->waited_in[FOOTPRINT_TOUCHES] != g->pass;
+			         (overtakes || p->waited_in[FOOTPRINT_DEPENDS] != g->pass);
+		clear &= overtakes || p->waited_in[FOOTPRINT_TOUCHES] != g->pass;
 	}
 	return clear;
 }
@@ -234,8 +239,10 @@ static bool keepers_agree(struct gate *g, const struct gate_ticket *t, const str
 	for (size_t i = 0; keepers_have_doubts(g->keepers) && i < t->footprint.n; i++) {
 		uint64_t ino = object_locked_ino(t->footprint.items[i].object);
 
-		if (ino != 0 && !keepers_allow(g->keepers, t->session, op->kind, ino))
+		if (ino != 0 && !keepers_allow(g->keepers, t->session, op->kind, ino)) {
+			g->awaited_keeper_in = g->pass;
 			return false;
+		}
 	}
 	return true;
 }
