@@ -507,8 +507,10 @@ static void remove_member(struct members *ms, struct replica_client *c,
 		return;
 	}
 	/* A leader does not remove itself. It transfers the leadership, and the client sends the
-	 * request again to the new leader. */
-	rc = core_step(ms->core, (struct raft_event){.kind = RAFT_EV_TRANSFER});
+	 * request again to the new leader. The transfer waits for other removals: two nodes that leave
+	 * at once would otherwise keep passing the leadership to each other. */
+	rc = ms->probes != NULL ? -EBUSY
+	                        : core_step(ms->core, (struct raft_event){.kind = RAFT_EV_TRANSFER});
 	if (rc == 0 || rc == -EBUSY)
 		members_reply(ms, c, ask->id, RFS_EBUSYLIMIT,
 		              "the leader transfers the leadership before it is removed");
