@@ -4,6 +4,8 @@
 
 /* The shortest pause between two status requests to a node that seems slow. */
 #define ASK_AGAIN_MS 1000u
+/* A node that lacks the client's changes for this long may be cut off from the leader, or removed. */
+#define LAG_MS_MAX 1000u
 /* For AHEAD_MS after a commit, local reads go to the node that has reported the commit, because the nearest node may
  * still lack it. The exception is a node whose round trip exceeds AHEAD_ROUND_TRIP_US_MAX: waiting for the nearest node
  * to catch up is faster. */
@@ -27,6 +29,7 @@ struct link *nearest_choose(struct nearest *n)
 		return n->ahead;
 	if (n->link != NULL)
 		return n->link;
+	n->lags_since_ms = 0;
 	for (size_t i = 0; i < n->links->n; i++) {
 		struct link *l = n->links->nodes[i];
 
@@ -57,6 +60,8 @@ static void ask_again(struct nearest *n, struct link *l)
 void nearest_note_index(struct nearest *n, struct link *l, const struct client_req *r,
                         uint64_t index)
 {
+	if (l == n->link && index >= n->index_seen)
+		n->lags_since_ms = 0;
 	if (index <= n->index_seen)
 		return;
 	n->index_seen = index;
@@ -107,6 +112,12 @@ void nearest_note_lag(struct nearest *n)
 {
 	struct link *l = n->link;
 
+	if (n->lags_since_ms == 0)
+		n->lags_since_ms = client_now(n->core);
+	if (client_now(n->core) - n->lags_since_ms >= LAG_MS_MAX) {
+		nearest_leave(n);
+		return;
+	}
 	if (l->disk_lag_us != 0)
 		n->link = NULL;
 	ask_again(n, l);

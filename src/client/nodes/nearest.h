@@ -10,6 +10,7 @@ struct nearest {
 	struct requests *requests;
 	struct link *link;   /* the node that answers local reads; NULL: not chosen yet */
 	uint64_t index_seen; /* highest applied index in any reply; local reads must not be older */
+	uint64_t lags_since_ms; /* since when `link` has refused reads as too new; 0: it does not */
 	/* The node that has told the client of the latest commit, or NULL. The nearest node learns of that commit a
 	 * little later, so local reads go to `ahead` until `ahead_until_ms`. */
 	struct link *ahead;
@@ -27,8 +28,8 @@ void nearest_note_index(struct nearest *n, struct link *l, const struct client_r
 void nearest_link_lost(struct nearest *n, const struct link *l);
 /* Stop sending local reads to the nearest node. It can be chosen again once it has answered a status request. */
 void nearest_leave(struct nearest *n);
-/* Call this when the nearest node lacks a change that the client has seen. If that node reports a slow disk, the client
- * selects the node for local reads anew. */
+/* Call this when the nearest node lacks a change that the client has seen. If that node reports a slow disk, or
+ * does not catch up, the client selects the node for local reads anew. */
 void nearest_note_lag(struct nearest *n);
 void nearest_work(struct nearest *n);
 uint64_t nearest_due(const struct nearest *n);
