@@ -176,12 +176,13 @@ static node_set find_voters_with(const struct view *v, enum node_health health)
 /* The nodes that have answered may have missed a change of the members. */
 static bool knows_present_members(const struct view *v)
 {
+	if (v->leader != NULL && v->leader->report.id != 0)
+		return v->leader->report.conf_index == v->members->conf_index;
 	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++)
-		if (n->report.leader_id != 0 && v->leader == NULL &&
-		    view_find(v, n->report.leader_id) == NULL)
+		if (n->report.leader_id != 0 && (view_find(v, n->report.leader_id) == NULL ||
+		                                 n->report.conf_index > v->members->conf_index))
 			return false;
-	return v->leader == NULL || v->leader->report.id == 0 ||
-	       v->leader->report.conf_index == v->members->conf_index;
+	return true;
 }
 
 /* The link between two nodes without reports is unknown. */
