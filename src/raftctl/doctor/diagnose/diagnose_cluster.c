@@ -204,6 +204,9 @@ static bool cannot_connect(const struct survey_node *from, const struct survey_n
 {
 	bool is_leader = from->status.leader_id == from->at.id;
 
+	/* A node that has stopped after a split ignores the nodes of the other side. */
+	if (to->status.split.has_stopped && survey_member_of(&from->status, to->at.id) == NULL)
+		return false;
 	return shows_network(from, to) && !to->status.is_diverged &&
 	       !(has_data(to) && is_refused(from, to)) && !reaches(from, to, true) &&
 	       !(is_leader && !reaches(to, from, true));
