@@ -123,7 +123,7 @@ static int list_steps(struct merge *m)
 
 /* ---- the decision ---- */
 
-static int decide_by_identity(struct merge *m)
+static int decide_for_fitting_backup(struct merge *m)
 {
 	int rc;
 
@@ -152,8 +152,10 @@ int merge_decide(struct merge *m)
 	if ((rc = read_trees(m, true)) != 0)
 		return rc;
 	merge_judge_fit(m);
+	if (m->has_reused_inodes && (rc = read_trees(m, false)) != 0)
+		return rc;
 	if (m->fit == MERGE_FITS)
-		return decide_by_identity(m);
+		return decide_for_fitting_backup(m);
 	if (m->is_forced && (rc = read_trees(m, false)) == 0)
 		rc = list_steps(m);
 	return rc;

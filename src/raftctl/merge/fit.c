@@ -54,8 +54,10 @@ void merge_judge_fit(struct merge *m)
 	}
 	if (needs_proof && !is_related)
 		m->fit = MERGE_UNRELATED;
-	else if (is_impossible)
+	else if (is_impossible && m->common != 0)
 		m->fit = MERGE_CONTRADICTS;
+	else if (is_impossible) /* a rollback has forked the log within one epoch */
+		m->has_reused_inodes = true;
 	else
 		m->common = common;
 }

@@ -78,6 +78,7 @@ struct merge {
 	bool keeps_access;           /* ignore certificates, groups and rules */
 
 	enum merge_fit fit;
+	bool has_reused_inodes; /* both sides have given the same inode number to different files */
 	struct trees sides;          /* present: the cluster; wanted: the backup */
 	struct trees trees;          /* present: the cluster; wanted: the result. Has the steps. */
 	struct merge_keys conflicts; /* sorted paths in the backup */
