@@ -170,7 +170,7 @@ START_TEST(test_a_busy_directory_shows_its_files_and_no_attributes_of_another_mo
 {
 	static const struct {
 		uint32_t later, shown;
-	} modes[] = {{0, 0700}, {0755, 0111}, {0750, 0110}};
+	} modes[] = {{0, 0100}, {0755, 0111}, {0750, 0110}};
 	const uint64_t before = edit("app/stays", "1");
 	uint64_t then;
 

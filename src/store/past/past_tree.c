@@ -189,13 +189,15 @@ static void mask_busy_dir(const struct past_tree *t, const struct fs_attr *old,
                           struct past_inode *dir)
 {
 	const uint32_t search = S_IXUSR | S_IXGRP | S_IXOTH;
+	const struct record_point *before = store_point_at(t->s, t->between);
 	/* Before FEATURE_HIDDEN_CHANGES, directories did not set rewritten_at. */
-	const bool is_recorded = store_point_at(t->s, t->between)->jobs != 0;
+	const bool is_recorded = before->jobs != 0;
 	struct fs_attr *a = &dir->n.attr;
 	uint32_t common = a->mode & old->mode & search;
 
 	dir->is_busy = true;
-	dir->lacks_mode = !is_recorded || dir->n.rewritten_at > t->between;
+	/* A search by date does not find this change, so t->between does not tell whether it came earlier. */
+	dir->lacks_mode = !is_recorded || dir->n.rewritten_at > before->stamp.index;
 	a->atime_ns = a->mtime_ns = a->ctime_ns = 0;
 	a->nlink = MIN(a->nlink, 1);
 	if (common != search && (a->uid != old->uid || a->gid != old->gid))
