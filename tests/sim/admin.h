@@ -129,6 +129,8 @@ void admin_check_writes(struct sim *s);
 
 /* admin_claims.c */
 void admin_check_claims(struct sim *s);
+/* Whether the running node `v` has no damage or hanging disk that it must have noticed by now. */
+bool admin_may_overlook_fault(const struct sim_node *v);
 /* Returns a host on which `raftctl status` finds a fault, or NULL. */
 struct sim_node *admin_find_warning(struct sim *s);
 

@@ -364,7 +364,8 @@ static bool rejoin_instead(struct visit *w, struct sim_node *v, const char *line
 	if (strstr(line, "member remove") != NULL && !has_no_leader(w) &&
 	    raft_conf_is_member(&admin_find_leader(v->sim)->conf_now, v->id))
 		(void)admin_remove(admin_find_leader(v->sim), v);
-	(void)admin_rejoin(v);
+	if (!admin_rejoin(v) && !EXCUSED(ADVICE_MAY_FAIL))
+		sim_fail(v->sim, "the advised rejoin fails");
 	w->has_acted = true;
 	return false;
 }
@@ -419,7 +420,8 @@ static bool mend_disk(struct visit *w, struct sim_node *v, const char *line)
 {
 	if (begins_with(line, "df ")) {
 		disk_empty(v);
-	} else if (v->hung_until > v->sim->now_us || v->disk_dead) {
+	} else if ((v->hung_until > v->sim->now_us || v->disk_dead) &&
+	           EXCUSED(RESTART_MENDS_DISK)) {
 		admin_stop_node(v);
 		admin_start_node(v);
 	}
@@ -802,6 +804,7 @@ static void check_no_fault_is_left(struct sim *s)
 
 	FOR_EACH_NODE (s, v)
 		if (leader == NULL || !v->up || v->full || v->disk_dead ||
+		    ((v->spoiled || v->hung_until > s->now_us) && !admin_may_overlook_fault(v)) ||
 		    admin_host_of(v)->cuts != 0 ||
 		    store_epoch(v->store) != (node_is_witness(v) ? store_epoch(v->store)
 		                                                 : store_epoch(leader->store)) ||

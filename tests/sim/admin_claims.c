@@ -53,6 +53,14 @@ static bool are_old_followers(const struct sim_node *a, const struct sim_node *b
 	       !node_leads(b);
 }
 
+bool admin_may_overlook_fault(const struct sim_node *v)
+{
+	if (v->spoiled && (replica_is_damaged(v->replica) || !EXCUSED(DAMAGE_IS_NOT_YET_FOUND)))
+		return false;
+	return v->hung_until <= v->sim->now_us ||
+	       (v->sim->plan.idle_disks == 0 && EXCUSED(IDLE_HANG_IS_UNSEEN));
+}
+
 static void check_node_health(const struct sim_node *on, const struct survey *answers,
                               const struct sim_node *v)
 {
@@ -62,7 +70,7 @@ static void check_node_health(const struct sim_node *on, const struct survey *an
 
 	if (health == NODE_WORKS)
 		is_true = v->up && !v->full && !v->disk_dead && !replica_is_diverged(v->replica) &&
-		          (v->hung_until <= s->now_us || EXCUSED(IDLE_HANG_IS_UNSEEN));
+		          admin_may_overlook_fault(v);
 	else if (health == NODE_DISK_FULL)
 		is_true = v->full;
 	else if (health == NODE_DISK_HANGS)

@@ -11,6 +11,7 @@
 #include "admin.h"
 #include "certs.h"
 #include "connections.h"
+#include "moves.h"
 #include "splits.h"
 #include "watch.h"
 
@@ -28,11 +29,22 @@ static int try_to_connect(const struct sim_node *from, const struct sim_node *to
 	return to->up ? 0 : -ECONNREFUSED;
 }
 
+static bool knows_address(const struct sim_node *from, const struct sim_node *to)
+{
+	const struct raft_member *m = raft_conf_member(&from->conf_now, to->id);
+
+	return from == to || strcmp(moves_listed_address(from, to->at), node_address(to)) == 0 ||
+	       (m != NULL && strcmp(m->address, node_address(to)) == 0);
+}
+
 /* The same for raftctl, with the real rosters if the run has them. */
 static int try_to_ask(const struct sim_node *from, const struct sim_node *to)
 {
 	const int rc = admin_lines_fail(from, to) ? -ETIMEDOUT : try_to_connect(from, to);
 
+	if (from->sim->totals.moves > 0 && !knows_address(from, to) &&
+	    !EXCUSED(ADMIN_KNOWS_ALL_ADDRESSES))
+		return -ETIMEDOUT;
 	if (rc != 0 || from->sim->certs == NULL)
 		return rc;
 	if (links_client_trusts(cert_host_of(from), to))

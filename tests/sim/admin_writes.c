@@ -81,18 +81,6 @@ bool admin_write(struct sim *s, uint64_t us, bool needs_room)
 	return false;
 }
 
-void admin_accept_loss(struct sim *s, unsigned nodes)
-{
-	for (unsigned i = 0; s->disaster == NULL && i < s->admin->n_writes; i++) {
-		bool is_held = false;
-
-		FOR_EACH_NODE (s, v)
-			is_held |= (nodes >> v->at & 1) != 0 && has_write(v, i);
-		if (s->admin->must_survive[i] && !is_held && EXCUSED(RECOVERY_LOSES_CHANGES))
-			s->admin->must_survive[i] = false;
-	}
-}
-
 static bool mark_writes_on_disk(struct sim_node *v, struct store *store, struct wal *wal,
                                 const struct wal_recovered *log, void *is_held)
 {
@@ -101,6 +89,28 @@ static bool mark_writes_on_disk(struct sim_node *v, struct store *store, struct 
 		((bool *)is_held)[i] |= is_in_store(v->sim, store, i);
 	store_close(store);
 	return false;
+}
+
+static void mark_writes_of_running_node(struct sim_node *v, bool is_held[ADMIN_WRITES_MAX])
+{
+	const struct wal_recovered log = {.last.index = raft_get_status(v->raft).durable};
+
+	(void)mark_writes_on_disk(v, NULL, v->wal, &log, is_held);
+}
+
+void admin_accept_loss(struct sim *s, unsigned nodes)
+{
+	bool is_held[ADMIN_WRITES_MAX] = {false};
+
+	if (s->disaster != NULL)
+		return;
+	FOR_EACH_NODE (s, v)
+		if ((nodes >> v->at & 1) != 0 && v->up && !node_is_witness(v) &&
+		    !replica_is_damaged(v->replica))
+			mark_writes_of_running_node(v, is_held);
+	for (unsigned i = 0; i < s->admin->n_writes; i++)
+		if (s->admin->must_survive[i] && !is_held[i] && EXCUSED(RECOVERY_LOSES_CHANGES))
+			s->admin->must_survive[i] = false;
 }
 
 void admin_forget_lost_writes(struct sim *s)
@@ -112,11 +122,7 @@ void admin_forget_lost_writes(struct sim *s)
 		    !v->has_started)
 			continue;
 		if (v->up)
-			(void)mark_writes_on_disk(
-			        v, NULL, v->wal,
-			        &(struct wal_recovered){.last.index =
-			                                        raft_get_status(v->raft).durable},
-			        is_held);
+			mark_writes_of_running_node(v, is_held);
 		else
 			(void)node_change_data(v, mark_writes_on_disk,
 			                       admin_host_of(v)->state == MACHINE_LOST ? was_held

@@ -5,10 +5,12 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "api_load.h"
+#include "client_errors.h"
 #include "node.h"
 
 #define SMALL_VALUE_BYTES 6u
 #define LARGE_VALUE_BYTES 600u
+#define ANSWER_US    2000000u
 #define THINK_US_MAX      300000u
 
 enum role { WRITER, WATCHER, CANDIDATE, ROLES };
@@ -121,6 +123,19 @@ static void hang_up(void *rpc)
 	           c->host->ctx);
 }
 
+/* Only watches and requests for a lock may wait for other clients. */
+static void give_up(void *rpc)
+{
+	struct rpc *c = rpc;
+	struct sim *s = c->sim;
+
+	if (!c->is_closed && sim_true_us(s) - c->sent_us >= ANSWER_US && c->kind != RPC_WATCH &&
+	    c->kind != RPC_LOCK && c->kind != RPC_CAMPAIGN &&
+	    !client_errors_allow_outage(s, c->has_lacked_leader))
+		sim_fail(s, "call %llu (%s) gets no answer", ull(c->number), rpc_path(c));
+	hang_up(c);
+}
+
 static uint64_t draw_patience_us(struct sim *s)
 {
 	if (sim_chance(s, 150))
@@ -153,7 +168,7 @@ static void begin_call(void *caller)
 	sim_trace(s, "%s: sends call %llu (%s, key %llu, revision %llu) to node %u", c->host->name,
 	          ull(c->number), rpc_path(c), ull(c->key), ull(c->revision), c->node->at + 1);
 	rpc_send(c);
-	host_after(c->host, draw_patience_us(s), hang_up, c);
+	host_after(c->host, draw_patience_us(s), give_up, c);
 }
 
 static void take_answer(struct rpc *c, const struct rpc_answer *a)

@@ -18,10 +18,8 @@
 /* All simulated hosts. The first sim_plan.nodes of them run a node, and the others only mount. */
 #define CERT_HOSTS_MAX (SIM_NODES_MAX + 3)
 #define IDENTITIES_MAX 128
-/* The most join tokens in one simulation. The roster lists them all, and must stay smaller than the largest write of a
- * client. */
-#define TOKENS_MAX 24
-#define DAY_S      ((int64_t)86400)
+#define TOKENS_MAX     64
+#define DAY_S          ((int64_t)86400)
 
 /* A token for joining, and what the cluster has acknowledged about it. */
 struct sim_token {
@@ -240,8 +238,6 @@ void errand_mend(struct cert_host *h);
 void errand_join_as_standby(struct cert_host *h);
 /* Start a random raftctl command on `h`, unless it is busy. */
 void errand_begin(struct cert_host *h);
-/* Start the raftctl command that removes the node of `h`. The host must not be running a command. */
-void errand_remove(struct cert_host *h);
 /* Resend the request of the host's running raftctl command if its retry timer has expired. */
 void errand_work(struct cert_host *h);
 /* Call this when the host's node acknowledges the newest log entry. */

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include "../../src/base/check.h"
 #include "certs.h"
 
 #define BUSY_US   50000u  /* how long a host waits after the answer "busy, try again" */
@@ -186,6 +187,12 @@ static void begin_step(struct cert_host *h, const enum errand_step *step)
 		send_request(h);
 }
 
+static bool is_refusal(int code)
+{
+	return code == -EACCES || code == -EINVAL || code == -ENOENT || code == -EEXIST ||
+	       code == -EBUSY || code == -EADDRINUSE || code == -ETIMEDOUT || code == -EOPNOTSUPP;
+}
+
 static void finish_step(struct cert_host *h, int code)
 {
 	static const enum errand_step end = STEP_END;
@@ -200,11 +207,12 @@ static void finish_step(struct cert_host *h, int code)
 			load_note_success(&h->sim->loads[LOAD_ERRANDS]);
 		me->must_go = me->must_go || h->step == remove_node || h->step == revoke_host;
 	}
-	if (code != 0 && !EXCUSED(ERRANDS_MAY_BE_REFUSED))
+	if (code != 0 && !(is_refusal(code) && EXCUSED(ERRANDS_MAY_BE_REFUSED)))
 		sim_fail(h->sim, "%s cannot %s: %s", me->key, step_names[*h->step],
 		         rfs_strerror(code));
-	if (cert_host_is_witness(h) && code == -EINVAL && h->sim->now_us > h->sim->began_us)
-		h->must_vote = false; /* it needs two servers */
+	if (cert_host_is_witness(h) && code == -EINVAL && h->sim->now_us > h->sim->began_us &&
+	    h->must_vote && EXCUSED(REFUSED_WITNESS_STAYS_OUT))
+		h->must_vote = false;
 	h->sim->totals.turned_away += *h->step == STEP_JOIN && code != 0;
 	/* ENOENT counts as success: the request was a retry, and the first attempt has already removed the node or the
 	 * token. */
@@ -290,9 +298,11 @@ static const enum errand_step *prepare_join(struct cert_host *h)
 	if (!is_token_new && h->node != NULL && token->is_witness != cert_host_is_witness(h) &&
 	    EXCUSED(WITNESS_IS_A_FIXED_NODE))
 		return NULL;
-	if (all->n_identities == IDENTITIES_MAX ||
-	    (is_token_new ? all->n_tokens == TOKENS_MAX : !token->is_created) ||
-	    (h->node != NULL && !wipe_node(h)))
+	if ((all->n_identities == IDENTITIES_MAX || (is_token_new && all->n_tokens == TOKENS_MAX)) &&
+	    EXCUSED(JOINS_ARE_LIMITED))
+		return NULL;
+	rfs_check(all->n_tokens < TOKENS_MAX || !is_token_new);
+	if ((!is_token_new && !token->is_created) || (h->node != NULL && !wipe_node(h)))
 		return NULL;
 	if (is_token_new)
 		token = new_token(s, h->node != NULL
@@ -401,9 +411,4 @@ void errand_mend(struct cert_host *h)
 void errand_join_as_standby(struct cert_host *h)
 {
 	h->must_vote = h->stands_by = true;
-}
-
-void errand_remove(struct cert_host *h)
-{
-	begin_step(h, remove_node);
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "../../src/roster/introductions.h"
 #include "certs.h"
 #include "connections.h"
 
@@ -64,8 +65,20 @@ bool links_trusts(const struct cert_host *h, const struct cert_host *other)
 	return roster_lists(&h->roster, &other->cert.name, other->cert.key);
 }
 
+static bool is_introduced(const struct cert_host *h, const struct cert_host *other)
+{
+	struct buf chain = {0};
+	bool is_valid;
+
+	introductions_put_chain(&other->roster, other->cert.key, &chain);
+	is_valid = introductions_vouch_for(&h->roster, &other->cert.name, other->cert.key, chain.data,
+	                                   chain.len, sim_keyring.has_signed_report);
+	buf_free(&chain);
+	return is_valid;
+}
+
 /* `h` also accepts a voter that its roster of certificates does not list yet, if that voter proves that it has the key
- * of the certificate authority (src/tls/voter_proof.h). */
+ * of the certificate authority (src/tls/voter_proof.h), or has an introduction. */
 bool links_accepts(const struct cert_host *h, const struct cert_host *other)
 {
 	const uint64_t key = other->proof;
@@ -73,7 +86,8 @@ bool links_accepts(const struct cert_host *h, const struct cert_host *other)
 	return links_trusts(h, other) ||
 	       (key != 0 && key == keyring_authority(h->roster.authority)) ||
 	       (key != 0 && keyring_descends(&other->roster, other->cert.authority, key) &&
-	        keyring_descends(&other->roster, key, keyring_authority(h->roster.authority)));
+	        keyring_descends(&other->roster, key, keyring_authority(h->roster.authority))) ||
+	       is_introduced(h, other);
 }
 
 /* Close the connections from nodes whose certificates `v` no longer accepts, as use_roster() in src/node/keyring.c
@@ -287,7 +301,7 @@ static void deliver_admin(struct sim_node *v, const struct sim_parcel *p,
 		sim_trace(v->sim, "node %u: gets a late copy of a request of kind %d", v->at + 1,
 		          m->admin->kind);
 	if (m->admin->kind == WIRE_ADMIN_REMOVE && has_last_intact_store(v, m->admin->member) &&
-	    EXCUSED(REMOVAL_TRUSTS_UNREAD_STORE))
+	    EXCUSED(LAST_SERVER_HAS_DAMAGE))
 		return;
 	if (!keep_visit(v, c, NULL))
 		open_visit(v, c, h, NULL);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "../../src/base/mem.h"
+#include "../../src/model/features.h"
 #include "../../src/raft/conf.h"
 #include "certs.h"
 #include "connections.h"
@@ -164,7 +165,8 @@ static void start_clone(struct sim *s)
 	struct sim_node *clone = &s->nodes[s->plan.nodes];
 	const struct sim_node *original = &s->nodes[rng_below(&all->rng, s->plan.nodes)];
 
-	if (calendar_is_upgrading(s) && EXCUSED(OLD_RELEASE_COMPARES_NOTHING))
+	if (calendar_is_upgrading(s) && s->plan.old_version < FEATURE_COMPARISON &&
+	    EXCUSED(OLD_RELEASE_COMPARES_NOTHING))
 		return;
 	if ((!node_has_sound_data(original) || !operator_is_settled(s, original) ||
 	     original->conf_now.n_voters < 2) &&

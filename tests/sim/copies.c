@@ -13,6 +13,7 @@
 #include "copies_machine.h"
 #include "copies_model.h"
 #include "kernel.h"
+#include "node.h"
 #include "secrets.h"
 #include "tree_copy.h"
 
@@ -50,7 +51,7 @@ struct sim_copies {
 
 	/* Since the reader has begun to open its file: */
 	raft_index oldest;  /* the oldest state that the mount was allowed to show */
-	uint64_t opened_us; /* that moment */
+	uint64_t opened_us, n_changeovers; /* at that moment */
 	bool was_always_stale, was_always_whole;
 };
 
@@ -114,6 +115,19 @@ static void observe_mount(void *copies)
 
 /* ---- the reader ---- */
 
+static uint64_t count_changeovers(const struct sim *s)
+{
+	return s->totals.elections + s->totals.handovers;
+}
+
+static bool lacks_leader(const struct sim *s)
+{
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (node_leads(v))
+			return false;
+	return true;
+}
+
 static bool may_fail(const struct sim_copies *c, int err)
 {
 	const uint64_t waited_us = c->sim->now_us - c->opened_us;
@@ -127,6 +141,8 @@ static bool may_fail(const struct sim_copies *c, int err)
 		return EXCUSED(SAVED_COPY_IS_INCOMPLETE);
 	/* A jump of the clock does not count toward the timeout. */
 	return !c->kernel.mount.stale &&
+	       (count_changeovers(c->sim) != c->n_changeovers || lacks_leader(c->sim) ||
+	        c->sim->lines != NULL) &&
 	       waited_us >= c->kernel.mount.options->timeout_ms * 1000ull / 4 &&
 	       EXCUSED(READ_ENDS_BEFORE_OUTAGE_IS_KNOWN);
 }
@@ -186,6 +202,7 @@ static void open_file(struct process *p)
 
 	c->path = rng_below(&c->sim->rng, READ_PATHS);
 	c->opened_us = c->sim->now_us;
+	c->n_changeovers = count_changeovers(c->sim);
 	c->oldest = c->writer.confirmed;
 	c->was_always_stale = c->was_always_whole = true;
 	p->call = choose_open(c);

@@ -88,7 +88,7 @@ static void on_deployed(void *deployer, const struct fs_result *res)
 	      EXCUSED(CONFLICTS_ARE_NOT_PREDICTED)))
 		mount_check_result(d->writer, res->err);
 	if (res->err == 0 || (res->err == -EDQUOT && EXCUSED(QUOTA_OUTLASTS_FAULTS)))
-		load_note_success(d->writer->load);
+		load_note_host_success(d->writer);
 	d->sim->totals.deployments += res->err == 0;
 	host_after(d->writer, rng_between(&d->sim->rng, 1000, 200000), stage_files, d);
 }
@@ -191,6 +191,8 @@ static void on_read(void *deployer, const struct fs_result *res)
 			         ull(get_le64(res->data)), ull(d->seen));
 		d->seen = get_le64(res->data);
 	}
+	if ((res->err == 0 && d->has_file) || res->err == -ENOENT)
+		load_note_host_success(d->reader);
 	if (res->err != 0 || d->has_file) {
 		host_after(d->reader, rng_between(&d->sim->rng, 100, 10000), read_any_file, d);
 		return;
@@ -267,6 +269,8 @@ static void start_deployer(struct sim_load *load)
 	d->sim = d->copier.sim = s;
 	d->writer = load_add_host(load, "deployer", 0, 1000);
 	d->reader = load_add_host(load, "reader", 0, 1000);
+	load_await_host(d->writer);
+	load_await_host(d->reader);
 	boot_writer(d);
 	host_boot(d->reader, &(struct client_opts){.cache_bytes = 1u << 20, .prefetches = true});
 	host_after(d->reader, 1000, read_any_file, d);

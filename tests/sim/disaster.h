@@ -18,7 +18,7 @@
 
 /* With this value of the setting, messages are also lost or late, and disks fail or fill up. */
 #define DISASTER_WITH_FAULTS 2
-/* With this one, which only --set chooses, the sites just recover, remove members and lose hosts. */
+/* With this one, the sites just recover, remove members and lose hosts. */
 #define DISASTER_OF_LOSSES 3
 #define DISASTER_SITES     3
 #define DISASTER_NEWS_US   8000000u
@@ -28,7 +28,8 @@ struct disaster_writer {
 	struct sim_host *host;
 	unsigned number; /* of its present write */
 	uint64_t asked_us, acknowledged_us;
-	raft_index epoch; /* of its last answer */
+	raft_index epoch;   /* of its last answer */
+	bool has_gone_back; /* during its present write */
 };
 
 struct disaster_answer {

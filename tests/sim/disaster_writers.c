@@ -49,6 +49,9 @@ static void on_written(void *writer, const struct fs_result *res)
 	struct sim *s = w->host->sim;
 
 	host_after(w->host, rng_below(&s->rng, s->disaster->think_us), begin_write, w);
+	/* A client that changes sides must reject a write to an inode of the old side. */
+	if (res->err == -ESTALE && w->has_gone_back)
+		return;
 	if (!(res->err == -ENOENT && EXCUSED(SHARED_FILE_MAY_BE_MISSING)))
 		mount_check_result(w->host, res->err);
 	if (res->err != 0)
@@ -81,6 +84,7 @@ static void begin_write(void *writer)
 	struct sim *s = w->host->sim;
 	const bool is_shared = rng_permille(&s->rng, 500);
 
+	w->has_gone_back = false;
 	w->number =
 	        admin_add_write(s, is_shared ? (unsigned)rng_between(&s->rng, 1, SHARED_FILES) : 0);
 	if (is_shared)
@@ -91,13 +95,21 @@ static void begin_write(void *writer)
 		       on_written);
 }
 
+static void note_going_back(void *writer, uint64_t index)
+{
+	struct disaster_writer *w = writer;
+
+	(void)index;
+	w->has_gone_back = true;
+}
+
 static void set_up_host(struct disaster_writer *w)
 {
 	struct sim_host *h = w->host;
 
 	if (h->files != NULL && !admin_enroll(admin_find_leader(h->sim), h->files, false))
 		sim_fail(h->sim, "%s cannot join a healthy cluster", h->name);
-	host_boot(h, &(struct client_opts){0});
+	host_boot(h, &(struct client_opts){.on_went_back = note_going_back, .ctx = w});
 	host_after(h, 1, begin_write, w);
 }
 

@@ -186,7 +186,8 @@ static void follow_log_writes(const struct sim_node *v, struct fork_memory *m)
 	else if (st.last.index > p->unlogged.last)
 		return;
 	p->unlogged.last = st.last.index;
-	if (v->store != NULL && store_version(v->store) >= FEATURE_ANCESTRY)
+	if (v->store != NULL &&
+	    (store_version(v->store) >= FEATURE_ANCESTRY || !EXCUSED(OLD_PROTOCOL_FORGETS_DIGESTS)))
 		p->unlogged.applied = m->state.pos.index;
 }
 
@@ -252,8 +253,9 @@ static bool lacks_committed_entry(const struct sim_node *v, const struct wire_co
 {
 	const struct raft_pos last = raft_get_status(v->raft).last, pos = c->state.pos;
 
-	return !v->spoiled && pos.index > find_model(v)->state.pos.index && last.term >= c->term &&
-	       last.term > pos.term && raft_term_at(v->raft, pos.index) != pos.term;
+	return pos.index > find_model(v)->state.pos.index && last.term >= c->term &&
+	       last.term > pos.term && raft_term_at(v->raft, pos.index) != pos.term &&
+	       !(v->spoiled && EXCUSED(DAMAGED_STORE_FORGETS));
 }
 
 static bool is_outrun_leader(const struct sim_node *v, const struct wire_comparison *c)

@@ -198,8 +198,11 @@ static void open_client(struct sim_host *h, const struct client_opts *opts)
 static void read_cluster_file(const struct sim *s, struct client_opts *opts)
 {
 	opts->n_nodes = s->plan.nodes;
-	for (unsigned i = 0; i < s->plan.nodes; i++)
+	for (unsigned i = 0; i < s->plan.nodes; i++) {
 		opts->nodes[i] = host_node(s, i);
+		if (opts->nodes[i].port != i + 1 && !EXCUSED(CLIENTS_ARE_TOLD_OF_MOVES))
+			opts->nodes[i].port = (uint16_t)(i + 1);
+	}
 }
 
 void host_boot(struct sim_host *h, struct client_opts *opts)

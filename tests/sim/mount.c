@@ -85,6 +85,12 @@ static void free_mounts(struct sim *s)
 
 /* ---- requests ---- */
 
+static void check_lock_error(const struct sim_mount *m, int err)
+{
+	if (!((err == -EAGAIN || err == -ENOLCK) && EXCUSED(CONFLICTS_ARE_NOT_PREDICTED)))
+		mount_check_result(m->host, err);
+}
+
 static void on_result(void *ctx, const struct fs_result *res)
 {
 	struct mount_request *r = ctx;
@@ -102,8 +108,10 @@ static void on_result(void *ctx, const struct fs_result *res)
 		load_note_success(m->host->load);
 	else if (res->err == 0)
 		load_note_host_success(m->host);
-	else if (r != &m->read && !EXCUSED(RANDOM_CHANGES_MAY_FAIL))
-		mount_check_result(m->host, res->err);
+	else if (r == &m->lock)
+		check_lock_error(m, res->err);
+	else if (r == &m->change || m->is_local)
+		mount_check_random_change(m->host, res->err);
 	if (r->op.kind == FS_OP_LOCK)
 		m->locked = res->err == 0;
 	if (r->op.kind == FS_OP_SETATTR && res->err == RFS_ENOQUORUM)
@@ -388,6 +396,18 @@ static void work(void *ctx)
 		cause_fault(s, m);
 }
 
+static const char *find_work(const struct sim *s)
+{
+	for (const struct sim_mount *m = s->mounts; m < s->mounts + s->plan.mounts; m++) {
+		const struct mount_request *const requests[] = {&m->read, &m->change, &m->lock};
+
+		for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++)
+			if (requests[i]->op.kind != FS_OP_NONE && requests[i]->called_us < s->ends_us)
+				return "a request has no answer";
+	}
+	return NULL;
+}
+
 const struct load_kind mounts_load = {
         .setting = PLAN_FIELD(mounts),
         .dir = "+mounts",
@@ -395,5 +415,6 @@ const struct load_kind mounts_load = {
         .needs_inode = true,
         .start = start_mounts,
         .check = watch_cache_applied,
+        .find_work = find_work,
         .free = free_mounts,
 };

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include "client_errors.h"
+#include "disaster.h"
 #include "loads.h"
 #include "node.h"
 
@@ -25,12 +26,13 @@ static bool causes_own_outages(const struct sim_host *h)
 
 	return h->load == NULL || h->load == &s->loads[LOAD_WORKSTATIONS] ||
 	       h->load == &s->loads[LOAD_HOLDERS] || h->load == &s->loads[LOAD_SHARERS] ||
-	       s->plan.burst != 0;
+	       (s->plan.burst != 0 && s->plan.editors != 0);
 }
 
 static bool may_lack_space(const struct sim_host *h)
 {
-	return h->load == NULL || h->load == &h->sim->loads[LOAD_WORKSTATIONS] ||
+	return (h->load == NULL && h->sim->plan.disaster == DISASTER_WITH_FAULTS) ||
+	       h->load == &h->sim->loads[LOAD_WORKSTATIONS] ||
 	       client_errors_allow_no_space(h->sim);
 }
 

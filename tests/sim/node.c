@@ -89,8 +89,8 @@ static void check_store(struct sim_node *v)
 	if (node_is_witness(v)) {
 		witness_check_store(v);
 	} else if (node_has_reference(v) && !(replica_is_damaged(v->replica) && EXCUSED(DAMAGED_STORE_FORGETS))) {
-		watch_past_turn(v);
 		secret_check_node(v);
+		watch_past_turn(v);
 	}
 }
 
@@ -334,12 +334,18 @@ static void version_raised(void *ctx, uint32_t version)
 	(void)version;
 }
 
+static bool is_planned_error(const struct sim_node *v, int code)
+{
+	return (v->disk_faulty || v->dying) && code == -EIO;
+}
+
 static void failed(void *ctx, const struct rfs_err *err)
 {
 	struct sim_node *v = ctx;
 
 	/* A damaged node stops if it has had no healthy leader for long, and clocks can jump that far. */
-	if (!((v->disk_faulty || v->dying || (v->spoiled && err->code == RFS_ECORRUPT)) && EXCUSED(FAULTY_DISK_STOPS_NODE)))
+	if (!((is_planned_error(v, err->code) || (v->spoiled && err->code == RFS_ECORRUPT)) &&
+	      EXCUSED(FAULTY_DISK_STOPS_NODE)))
 		sim_fail(v->sim,
 		         "node %u reports a fatal error, although its disk has no fault: %s",
 		         v->at + 1, err->msg);
@@ -531,7 +537,8 @@ static void take_message(struct sim_node *v, const struct sim_message *m)
 	rc = replica_receive(v->replica, m->from, m->incarnation, &m->wire, &err);
 	if (rc == RFS_EIDENTITY)
 		v->connected[m->from - 1] = 0;
-	else if (rc != 0 && !((v->disk_faulty || v->dying || v->full) && EXCUSED(FAULTY_DISK_STOPS_NODE)))
+	else if (rc != 0 && !((is_planned_error(v, rc) || (v->full && rc == -ENOSPC)) &&
+	                      EXCUSED(FAULTY_DISK_STOPS_NODE)))
 		sim_fail(v->sim, "node %u refuses a message of node %llu: %s", v->at + 1,
 		         ull(m->from), err.msg);
 	if (rc != 0 && m->wire.type == FRAME_COMPARISON && v->sim->rollbacks != NULL)

@@ -52,16 +52,16 @@ static void change_all(struct sim *s, struct rng *r)
 	for (unsigned i = 0; i < s->plan.nodes; i++) {
 		struct sim_node *leader = &s->nodes[i];
 		struct raft_conf conf = {0};
+		unsigned n_unsound = 0;
 
 		for (unsigned k = 0; node_leads(leader) && k < s->plan.nodes; k++) {
 			const struct raft_conf *now = raft_get_conf(leader->raft);
 			const struct sim_node *v = &s->nodes[k];
 			enum place to = r != NULL ? any[rng_below(r, 5)] : find_place(v, now);
 
-			if (to == OUTSIDE || (is_damaged(v) && EXCUSED(MAJORITY_KEEPS_DATA)) || is_stale(now, v))
+			if (to == OUTSIDE || (r == NULL && is_damaged(v)) || is_stale(now, v))
 				continue;
-			if (r != NULL && v->spoiled && to == VOTER && EXCUSED(MAJORITY_KEEPS_DATA))
-				to = LEARNER;
+			n_unsound += to == VOTER && (is_damaged(v) || v->spoiled);
 			if (to == VOTER)
 				conf.voters[conf.n_voters++] = v->id;
 			else
@@ -79,7 +79,10 @@ static void change_all(struct sim *s, struct rng *r)
 			        raft_conf_is_member(now, v->id) &&
 			        raft_conf_member(now, v->id)->is_preferred;
 		}
-		if (raft_conf_fault(&conf) != NULL)
+		/* A witness cannot repair a server. */
+		n_unsound += n_unsound > 0 && raft_conf_is_voter(&conf, raft_conf_witness(&conf));
+		if (raft_conf_fault(&conf) != NULL ||
+		    (r != NULL && 2 * n_unsound >= conf.n_voters && EXCUSED(MAJORITY_KEEPS_DATA)))
 			continue;
 		node_begin_turn(leader);
 		s->totals.changes += members_change(leader->replica->members, &conf) == 0;

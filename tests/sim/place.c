@@ -80,9 +80,8 @@ int place_open(struct sim_place *p, const struct store_opts *given, struct store
 	int rc;
 
 	opts.engine = p->engine;
-	/* Let this flush succeed even if the disk is full: it writes only what was read from this
-	 * disk. */
-	p->engine->vt = p->real;
+	if (!p->full || EXCUSED(STORE_OPENS_WITHOUT_SPACE))
+		p->engine->vt = p->real;
 	rc = store_open(store, "", &opts, err);
 	if (rc == 0)
 		rc = flush_store(*store, &durable, err);

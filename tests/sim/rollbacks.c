@@ -69,22 +69,8 @@ void rollbacks_begin_fork(struct sim *s)
 		s->lacks_reference = true;
 	}
 	s->is_forked = true;
-	s->is_unwatched |= s->n_splits == 0 && EXCUSED(FORK_ENDS_INVARIANTS);
-}
-
-/* Whether the rolled-back node `at` needs the roster of node `other` before it can accept the leader. If all copies of
- * an authority's key are lost, nothing signs the next authority, so a voter that has joined since cannot prove itself. */
-static bool needs_roster_of(const struct sim *s, unsigned at, unsigned other)
-{
-	const struct cert_host *h, *leader;
-
-	if (s->certs == NULL || s->rollbacks->nodes[other].is_unreached)
-		return false;
-	h = cert_host_of(&s->nodes[at]);
-	leader = cert_host_of(s->rollbacks->leader);
-	return !links_accepts(h, leader) &&
-	       !keyring_descends(&leader->roster, keyring_authority(leader->roster.authority),
-	                         keyring_authority(h->roster.authority));
+	s->is_unwatched |= s->n_splits == 0 && (s->plan.forge != 0 ? EXCUSED(FORGERY_ENDS_CHECKS)
+	                                                          : EXCUSED(FORK_ENDS_INVARIANTS));
 }
 
 /* Whether a rollback blocks the traffic between two nodes. Rolled-back followers are cut off from other followers until
@@ -98,7 +84,6 @@ bool rollbacks_cuts_off(const struct sim *s, unsigned from, unsigned to)
 		return false;
 	if (all->leader != NULL && all->leader->at != from && all->leader->at != to)
 		return (all->nodes[from].is_unreached || all->nodes[to].is_unreached) &&
-		       !needs_roster_of(s, from, to) && !needs_roster_of(s, to, from) &&
 		       EXCUSED(ROLLBACK_NEEDS_LEADER);
 	return (all->nodes[from].away_until_us != 0) != (all->nodes[to].away_until_us != 0);
 }
@@ -377,7 +362,7 @@ static bool forge_state(struct sim *s)
 static bool can_judge(const struct sim *s)
 {
 	if (calendar_is_upgrading(s) &&
-	    (s->plan.fork + s->plan.forge == 0 || s->plan.old_version < FEATURE_COMPARISON) &&
+	    s->plan.old_version < (s->plan.takeover != 0 ? FEATURE_STANDBYS : FEATURE_COMPARISON) &&
 	    EXCUSED(OLD_RELEASE_COMPARES_NOTHING))
 		return false;
 	if (s->plan.rollback != 0)

@@ -162,6 +162,7 @@ static struct fs_op choose_next_op(struct sim *s)
 	case SECRET_DRAIN: return destroy_op(s, FS_OP_PAST_DRAIN, 0);
 	case SECRET_DESTROY_CHUNKS:
 		buf_clear(&k->numbers);
+		if (EXCUSED(DESTROY_KNOWS_THE_CHUNKS))
 		add_nameless_contents(s);
 		trace_contents(s);
 		return destroy_op(s, FS_OP_PAST_DESTROY, PAST_OLD_CHUNKS);
@@ -237,6 +238,8 @@ void secret_check_node(struct sim_node *v)
 	struct sim *s = v->sim;
 	struct sim_secret *k = s->secret;
 
+	if (k != NULL && v->seen.is_store_new)
+		k->is_checked[v->at] = false;
 	if (k == NULL || k->scrub_at == 0 || k->is_checked[v->at] ||
 	    store_scrubbed(v->store) < k->scrub_at)
 		return;

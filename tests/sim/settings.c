@@ -50,7 +50,7 @@ const struct setting sim_settings[PLAN_FIELDS] = {
         LOAD(secret_bytes, 100, 100, SIM_SECRET_BYTES_MAX),
 
         OPTION(transfers, 15, 1, 1),
-        OPTION(disaster, 20, 1, DISASTER_WITH_FAULTS),
+        OPTION(disaster, 20, 1, DISASTER_OF_LOSSES),
         OPTION(slow_entries, 10, 1, 1),
         OPTION(sync_edits, 400, 100, 700),
         OPTION(locals, 200, 1, 2),

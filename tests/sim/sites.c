@@ -146,6 +146,8 @@ static void await_preferred_leader(struct sim_sites *all, const struct wire_stat
 	struct sim *s = all->sim;
 
 	if (!has_preferred_voter(st)) {
+		if (!EXCUSED(PREFERENCE_MAY_BE_UNSET))
+			sim_fail(s, "no voter is preferred");
 		all->finale = FINALE_DONE;
 	} else if (all->preferred_term == 0) {
 		/* The preferred node may be about to leave the cluster. */
@@ -169,7 +171,7 @@ static bool play_finale(struct sim_sites *all, const struct wire_status *st)
 	const struct sim_certs *certs = all->sim->certs;
 
 	if (!standbys_have_votes(all->survey, &(struct wire_admin){0}) ||
-	    !is_all_data_sound(all->sim) ||
+	    (!is_all_data_sound(all->sim) && EXCUSED(PROMOTED_STANDBYS_NEED_DISKS)) ||
 	    (certs != NULL && certs->absence.host != NULL && !certs->absence.is_over))
 		return false;
 	switch (all->finale) {

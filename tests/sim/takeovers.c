@@ -156,6 +156,8 @@ bool takeovers_decide(struct sim_sites *all)
 	if (t->state != TAKEOVER_WANTED)
 		return false;
 	if (!is_site_away(s)) {
+		if (!EXCUSED(TAKEOVER_MAY_BE_REFUSED))
+			sim_fail(s, "the main site has returned before a takeover");
 		t->state = TAKEOVER_OVER;
 		return false;
 	}

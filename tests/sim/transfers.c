@@ -41,7 +41,7 @@ struct transfers {
 	enum trouble trouble;
 	bool has_failover; /* a fault has begun that may take the leader or the connections away */
 	uint64_t failover_ends_us; /* 0 if that fault has hit only the line of a follower */
-	bool has_lost_leader_early;
+	uint64_t early_election_us; /* when there last was no leader while the nodes were measuring the lines */
 	uint64_t crowded_us;     /* when periodic messages last took half of a leader's line */
 	uint64_t uncommitted_us; /* when a leader last waited for the first commit of its term */
 	struct call large, small;
@@ -66,9 +66,10 @@ static void begin_call(struct transfers *t, struct call *c, struct fs_op op)
 
 /* ---- the checks ---- */
 
-static bool has_early_election(const struct transfers *t)
+static bool has_early_election(const struct transfers *t, uint64_t span_us)
 {
-	return t->has_lost_leader_early && EXCUSED(NEW_POOR_LINK_COSTS_ELECTION);
+	return t->early_election_us != 0 && t->sim->now_us - t->early_election_us < span_us &&
+	       EXCUSED(NEW_POOR_LINK_COSTS_ELECTION);
 }
 
 static bool had_crowded_line(const struct transfers *t, uint64_t span_us)
@@ -93,7 +94,7 @@ static void check_call(const struct transfers *t, const struct call *c, uint64_t
 		sim_fail(t->sim, "%s fails: %s", what, rfs_strerror(c->err));
 	if (c->is_open && took_us > limit_us &&
 	    !(took_us <= 2 * limit_us + FAULT_US &&
-	      (t->has_failover ? EXCUSED(FAILOVER_DELAYS_TRANSFER) : has_early_election(t))) &&
+	      (t->has_failover ? EXCUSED(FAILOVER_DELAYS_TRANSFER) : has_early_election(t, took_us + FAULT_US))) &&
 	    !(took_us <= MULTIPLE * limit_us && had_crowded_line(t, took_us)) &&
 	    !(c == &t->small && t->large.is_open && awaits_first_commit(t)))
 		sim_fail(t->sim, "%s has taken %llu ms, although its bytes need %llu", what,
@@ -112,7 +113,7 @@ static void check_lock(const struct transfers *t)
 		return;
 	if (!((t->sim->now_us < t->failover_ends_us || is_paused) &&
 	      EXCUSED(SILENT_LINK_STOPS_LOCK_RUN)) &&
-	    !has_early_election(t) && !awaits_first_commit(t) && !had_crowded_line(t, SPARE_US))
+	    !has_early_election(t, FAULT_US) && !awaits_first_commit(t) && !had_crowded_line(t, SPARE_US))
 		sim_fail(t->sim, "the lock is not renewed in time");
 }
 
@@ -122,7 +123,8 @@ static void note_early_election(struct transfers *t)
 
 	for (unsigned i = 0; i < t->sim->plan.nodes; i++)
 		has_leader |= node_leads(&t->sim->nodes[i]);
-	t->has_lost_leader_early |= !has_leader && t->sim->now_us < t->learned_us;
+	if (!has_leader && t->sim->now_us < t->learned_us && !t->has_failover)
+		t->early_election_us = t->sim->now_us;
 }
 
 static void note_slow_leader(struct transfers *t, const struct sim_node *v)
@@ -261,7 +263,7 @@ static void on_chunk(void *transfers, const void *p, size_t n, const struct rfs_
 	(void)n;
 	if (p != NULL ||
 	    (err->code == -EAGAIN &&
-	     (t->has_failover ? EXCUSED(FAILOVER_DELAYS_TRANSFER) : has_early_election(t))))
+	     (t->has_failover ? EXCUSED(FAILOVER_DELAYS_TRANSFER) : has_early_election(t, FAULT_US))))
 		return;
 	t->large.is_open = false;
 	t->large.err = err->code;

@@ -344,8 +344,9 @@ static void fill_numbers(struct sim *s, struct fs_op *op)
 		op->flags = fs_op_row(kind)->flags & flags;
 	if (kind == FS_OP_MKNOD)
 		fill_creation(s, op);
-	if (kind == FS_OP_READ || kind == FS_OP_COPY || kind == FS_OP_FALLOCATE)
-		op->range.size = kind == FS_OP_READ ? FS_READ_BYTES_MAX : 4 * MARKER_BYTES;
+	if (kind == FS_OP_READ || kind == FS_OP_COPY || kind == FS_OP_FALLOCATE ||
+	    kind == FS_OP_CHECKSUM)
+		op->range.size = !fs_op_is_write(kind) ? FS_READ_BYTES_MAX : 4 * MARKER_BYTES;
 	if (kind == FS_OP_READDIR || kind == FS_OP_LOCK_LIST)
 		op->list.bytes_max = FS_READ_BYTES_MAX;
 	if (kind == FS_OP_LOCK_LIST)
@@ -400,14 +401,16 @@ struct fs_op user_make_op(struct sim *s, unsigned user, enum fs_op_kind kind)
 static bool needs_special_args(enum fs_op_kind kind)
 {
 	return (kind >= FS_OP_PAST_SET && kind <= FS_OP_LOCK_MAP) ||
-	       (kind >= FS_OP_PAST_LIST && kind <= FS_OP_BACKUP_POLICY_GET);
+	       (kind >= FS_OP_PAST_LIST && kind <= FS_OP_BACKUP_POLICY_GET && kind != FS_OP_CHECKSUM);
 }
 
 /* Whether a simulated user may send this operation. Those for sessions and cache leases are excluded, because the
  * client library sends them itself. */
-static bool is_choosable(enum fs_op_kind kind, bool changes)
+static bool is_choosable(const struct sim *s, enum fs_op_kind kind, bool changes)
 {
 	return fs_op_is_known(kind) && fs_op_is_write(kind) == changes &&
+	       !(kind == FS_OP_CHECKSUM && s->plan.upgrade_us != 0 &&
+	         EXCUSED(LOADS_AWAIT_THEIR_VERSION)) &&
 	       fs_op_by(kind) != FS_BY_SERVER && kind != FS_OP_SESSION_OPEN &&
 	       kind != FS_OP_SESSION_CLOSE && kind != FS_OP_RENEW && kind != FS_OP_LOCK_AWAIT &&
 	       !(needs_special_args(kind) && EXCUSED(USERS_LACK_SOME_OPERATIONS));
@@ -442,7 +445,7 @@ struct fs_op user_choose_op(struct sim *s, unsigned user, bool changes)
 
 	if (!changes && point != 0 && happens(s, 500))
 		return make_past_read(s, user, point);
-	while (!is_choosable(kind, changes))
+	while (!is_choosable(s, kind, changes))
 		kind = (enum fs_op_kind)rng_below(&s->rng, FS_OP_KINDS_END);
 	return user_make_op(s, user, kind);
 }

@@ -6,6 +6,7 @@
 #include "../../src/model/op_table.h"
 #include "../../src/store/footprint.h"
 #include "jobs.h"
+#include "mount_limits.h"
 #include "node.h"
 
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
@@ -27,7 +28,7 @@ static void boot_user(struct sim *s, struct sim_user *u)
 	opts.prefetches = true;
 	opts.is_reader = u->at == USER_READER;
 	opts.cache_bytes = u->caches ? 1u << 20 : 0;
-	opts.read_local = !u->caches && rng_permille(&s->rng, 400);
+	opts.read_local = rng_permille(&s->rng, 400) && !(u->caches && EXCUSED(LOCAL_CACHE_IS_NOT_JUDGED));
 	host_boot(u->host, &opts);
 	host_after(u->host, 1, work, u);
 }
@@ -50,7 +51,7 @@ static void start_users(struct sim_load *load)
 	for (unsigned i = 0; i < MODEL_USERS; i++) {
 		struct sim_user *u = &s->users->all[i];
 		struct sim_host *h =
-		        load_add_host(load, model_subjects[i], i, rng_between(&s->rng, 910, 1200));
+		        load_add_host(load, model_subjects[i], i, mount_draw_clock_rate(s));
 
 		*u = (struct sim_user){.host = h, .at = i};
 		h->id = model_subject_id(i);

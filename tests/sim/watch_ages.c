@@ -59,16 +59,17 @@ void watch_ages_turn(struct sim_node *v)
 
 	if (s->sites == NULL || !node_has_reference(v) ||
 	    (s->totals.thawed > 0 && EXCUSED(AGE_NEEDS_RIGHT_CLOCK)) ||
-	    replica_last_current(v->replica).date_ms == 0 || !rng_permille(&s->sites->rng, 100))
+	    !rng_permille(&s->sites->rng, 100))
 		return;
 	v->last_current = replica_last_current(v->replica);
 	st = (struct wire_status){0};
 	replica_get_status(v->replica, &st);
 	own = survey_member_of(&st, v->id);
-	if (!wire_member_is_standby(own))
+	if (own == NULL || !wire_member_is_standby(own))
 		return;
 	if (own->is_lag_unknown) {
-		if (!((st.is_damaged || st.is_diverged || v->last_current.boot_id != v->boot_id) &&
+		if (!((st.is_damaged || st.is_diverged || v->last_current.date_ms == 0 ||
+		       v->last_current.boot_id != v->boot_id) &&
 		      EXCUSED(AGE_MAY_BE_UNKNOWN)))
 			sim_fail(s, "the standby %u does not know its age", v->at + 1);
 		return;

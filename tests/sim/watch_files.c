@@ -414,7 +414,7 @@ bool watch_script_awaits_report(const struct script_watch *sw, const struct kern
 
 static bool may_have_lost_lock(const struct script_watch *sw)
 {
-	return sw->may_have_lost || has_lost_lock(sw);
+	return has_lost_lock(sw) || (sw->may_have_lost && EXCUSED(ANY_LOSS_EXPLAINS_LOCK_ERROR));
 }
 
 void watch_files_check_reports(const struct kernel *k)

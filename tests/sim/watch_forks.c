@@ -98,7 +98,7 @@ static bool is_overwriting_excused(const struct sim_node *v, const struct fork_s
 		return false;
 	/* Both branches have the same entries. The restart has only undone a forgery, or preceded one. */
 	if (was_set_back && (lost->is_forged || now->is_forged))
-		return true;
+		return EXCUSED(FORGERY_ENDS_CHECKS);
 	if (!now->is_in_ancestry || (was_set_back && !lost->is_in_ancestry))
 		return EXCUSED(OLD_PROTOCOL_FORGETS_DIGESTS);
 	return was_set_back && lost->key.pos.index > fork_memory_commit_at_start(v) &&
@@ -576,8 +576,9 @@ static void check_losses(struct sim *s)
 	for (const struct fork_state *st = s->rollbacks->states; st != NULL; st = st->hh.next) {
 		if (has_data_of(find_record(s->nodes)->state, st))
 			continue;
-		if (s->n_splits > 0 ? EXCUSED(RECOVERY_LOSES_CHANGES)
-		                    : EXCUSED(ROLLBACK_LOSES_CHANGES))
+		if (s->n_splits > 0      ? EXCUSED(RECOVERY_LOSES_CHANGES)
+		    : s->plan.forge != 0 ? EXCUSED(FORGERY_ENDS_CHECKS)
+		                         : EXCUSED(ROLLBACK_LOSES_CHANGES))
 			return;
 		sim_fail(s, "the committed entry %llu is lost", ull(st->key.pos.index));
 	}

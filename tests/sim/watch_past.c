@@ -97,8 +97,7 @@ static void check_restored(struct past_watch *w, const struct fs_op *op)
 	rfs_check(restore_step_next(&r, &step));
 	old = tree_find_inode(&w->entries[step.point].tree, step.old_ino);
 	now = tree_find_path(watch_past_present(w->sim), step.key);
-	/* If the history was off for this file, there is no old version to compare with. */
-	if (old->mode == PAST_OFF ||
+	if ((old->mode == PAST_OFF && EXCUSED(RESTORE_NAMES_UNKEPT_FILE)) ||
 	    (w->entries[step.point].is_inexact && EXCUSED(OLD_PROTOCOL_SHOWS_LATER_INODE)))
 		return;
 	if (now == NULL || now->attr.mode != old->attr.mode || now->attr.uid != old->attr.uid ||

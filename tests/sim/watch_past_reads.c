@@ -49,7 +49,7 @@ static bool may_lack(const struct check *c, uint64_t point, const struct copied_
 	       (has_changed && part == COPIED_CONTENT && f->attr.size > PAST_CONTENT_BYTES_MAX) ||
 	       (watch_loads_may_lack(w, c->store, point, f->attr.ino) &&
 	        EXCUSED(HISTORY_OVER_ITS_LIMIT)) ||
-	       watch_past_may_have_omitted(w, point) ||
+	       (has_changed && watch_past_may_have_omitted(w, point)) ||
 	       (now == NULL && w->metadata_at >= point && EXCUSED(HISTORY_MODE_UNKNOWN));
 }
 
@@ -85,7 +85,9 @@ static void check_file(const struct check *c, uint64_t point, const struct copie
 	const struct fs_op resolve = {FS_OP_RESOLVE, .at = point, .path = fs_str_of(found->path)};
 
 	if (found->attr.ino != expected->attr.ino ||
-	    (expected->mode != PAST_OFF && !has_attr_of_point(c, point, found)))
+	    (!has_attr_of_point(c, point, found) &&
+	     !(expected->mode == PAST_OFF && S_ISDIR(found->attr.mode) &&
+	       EXCUSED(DIRECTORY_WITHOUT_HISTORY))))
 		sim_fail(s, "node %u: '/%s' has wrong attributes at point %llu", c->node,
 		         found->path, ull(point));
 	if (found->dir != 0 && read_store(c, resolve).attr.ino != found->attr.ino)

@@ -189,8 +189,10 @@ static void check_verdict(struct sim *s, const struct sent_request *r, int err, 
 	const char *name = model_subjects[r->user], *what = fs_op_name(r->op->kind);
 
 	if (err != -EACCES) {
+		/* A test for locks reports none if the file no longer exists. */
 		if (verdict == MODEL_FORBIDDEN ||
-		    (verdict == MODEL_FAILS && err == 0 && fs_op_is_write(r->op->kind)))
+		    (verdict == MODEL_FAILS && err == 0 &&
+		     !(r->op->kind == FS_OP_LOCK_TEST && EXCUSED(RIGHTS_OF_NAMELESS_FILES))))
 			sim_fail(s, "the %s of %s gets %d, but is forbidden after entry %llu", what,
 			         name, err, ull(index));
 		s->totals.allowed += is_limited(r->user);

@@ -160,7 +160,7 @@ static void take_roster(struct sim *s, const struct fs_op *op, raft_index index)
 /* Whether the cluster has had the protocol version since its start in which a learner gets the authority's key. */
 static bool has_early_keys(const struct sim *s)
 {
-	return s->plan.upgrade_us + s->plan.raise == 0;
+	return s->plan.upgrade_us == 0 || s->plan.old_version >= FS_VERSION_1_1;
 }
 
 /* Check that every voter is on the roster of certificates. Otherwise the other nodes would refuse it, and might lack a

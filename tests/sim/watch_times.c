@@ -186,7 +186,8 @@ static void check_file(const struct moment *m, uint64_t at, const char *path)
 	const struct copied_file *f = tree_find_path(copy_at(m, m->index), op.path);
 	const struct fs_result res = tree_read(m->w->sim, m->store, &op);
 
-	if (f != NULL && f->mode == PAST_OFF)
+	if (f != NULL && f->mode == PAST_OFF &&
+	    (res.err != 0 || (S_ISDIR(f->attr.mode) && EXCUSED(DIRECTORY_WITHOUT_HISTORY))))
 		return;
 	if (res.err == RFS_ENOTKEPT && may_be_unkept(m, op.path))
 		return;

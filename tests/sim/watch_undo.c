@@ -287,8 +287,8 @@ static bool concerns_vanishing_file(const struct trial *t, const char *path,
 	return vanishes(find_at(t->w, t->first - 1, path)) || vanishes(now) ||
 	       (vanishes(got) && tree_find_inode(present, got->attr.ino) != NULL) ||
 	       (is_alike(got, now) &&
-	        (vanishes_at_first_change(t, path) || holds_vanishing_file(present, path) ||
-	         is_below_skipped_name(t, path)));
+	        (vanishes_at_first_change(t, path) || vanishes(find_at(t->w, t->last, path)) ||
+	         holds_vanishing_file(present, path) || is_below_skipped_name(t, path)));
 }
 
 /* A path that was changed after the command can still be affected by the undo. It moves back with its directory, a hard
@@ -331,7 +331,7 @@ static bool is_rewritten(const struct trial *t, const char *path)
 }
 
 /* Whether no point of the history shows the command's change of `path`. Either another command has overwritten the
- * change before the next point, or the change has only restored the file as it was at the previous point, or both
+ * change before the next point, or no point has the version that it has replaced, or both
  * points show a file that vanishes. */
 static bool has_left_no_trace(const struct trial *t, const char *path)
 {
@@ -339,8 +339,7 @@ static bool has_left_no_trace(const struct trial *t, const char *path)
 
 	return is_changed_in(w, t->last + 1, t->to, path) || is_rewritten(t, path) ||
 	       (vanishes(find_at(w, t->from, path)) && vanishes(find_at(w, t->to, path))) ||
-	       (t->from != 0 && is_changed_in(w, t->from + 1, t->first - 1, path) &&
-	        is_alike(find_at(w, t->from, path), find_at(w, t->to, path)));
+	       (t->from != 0 && is_changed_in(w, t->from + 1, t->first - 1, path));
 }
 
 /* Whether another command has created a directory above `path` since the last point before the undone command. The

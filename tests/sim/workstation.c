@@ -132,7 +132,7 @@ static void boot(struct workstation *w, uint64_t root)
 
 	*w = (struct workstation){.host = w->host};
 	w->session_ms = (uint32_t)rng_between(&s->rng, 700, 2000);
-	(void)snprintf(w->owned_name, sizeof(w->owned_name), "owned%llu", ull(s->now_us));
+	(void)snprintf(w->owned_name, sizeof(w->owned_name), "owned-%.16s", w->host->name);
 	opts.session_timeout_ms = w->session_ms;
 	opts.cache_bytes = rng_permille(&s->rng, 500) ? MOUNT_CACHE_BYTES : 0;
 	opts.prefetches = s->plan.prefetch != 0;
