@@ -438,7 +438,7 @@ static void handle_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 		return;
 	if (c->tls != NULL &&
 	    c->peer.witness == 0) /* handshake.c has checked the node's certificate */
-		revocation_note_reply(c->self->revocation, r, c->self->last_term);
+		revocation_note_reply(c->self->revocation, r, c->peer.key, c->self->last_term);
 	if ((r->recovery.last.index != 0 ||
 	     revocation_shows_recovery(r, c->self->last_term)) &&
 	    c->self->on_recovery != NULL && c->peer.witness == 0)

@@ -166,15 +166,27 @@ static raft_term find_side_term(const struct revocation *r, raft_term last_term)
 	return last_term > listed ? last_term : listed;
 }
 
+/* A side that this host's side has outranked revokes nothing. After equally many recoveries, the terms do not show
+ * which side that is. The reports of a split decide it, so a node that may still serve another side proves nothing. */
+static bool may_revoke(const struct revocation *r, const char *key, raft_term term,
+                       raft_term own_term)
+{
+	const struct split_record *split = &tls_managed_roster(r->tls)->split;
+
+	if (term == 0 || raft_has_recovery_between(own_term, term))
+		return true;
+	for (const struct split_node *n = split->nodes; n < split->nodes + split->n_nodes; n++)
+		if (split_node_is_open(n) && strcmp(n->key, key) == 0)
+			return false;
+	return !raft_has_recovery_between(term, own_term);
+}
+
 void revocation_note_reply(struct revocation *r, const struct wire_hello_reply *reply,
-                           raft_term last_term)
+                           const char *key, raft_term last_term)
 {
 	const struct roster_mark roster = {reply->roster_generation, reply->roster_version};
 
-	/* A side that this host's side has outranked revokes nothing. */
-	if (r == NULL ||
-	    (reply->last_term != 0 &&
-	     raft_has_recovery_between(reply->last_term, find_side_term(r, last_term))))
+	if (r == NULL || !may_revoke(r, key, reply->last_term, find_side_term(r, last_term)))
 		return;
 	note_own_roster(r);
 	if (reply->code == 0)

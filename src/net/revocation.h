@@ -34,9 +34,9 @@ void revocation_stop(struct revocation *r); /* frees `r` */
 /* Returns a message for the user if the certificate is known to be revoked, and otherwise NULL. */
 const char *revocation_reason(const struct revocation *r);
 /* Learn from a node's reply to the hello message whether that node accepts the certificate. TLS must have proved that
- * the sender is a node of this cluster. `last_term`: see struct net_identity. */
+ * the sender is a node of this cluster with the public key `key`. `last_term`: see struct net_identity. */
 void revocation_note_reply(struct revocation *r, const struct wire_hello_reply *reply,
-                           raft_term last_term);
+                           const char *key, raft_term last_term);
 /* Whether the reply shows that a recovery has left this node out. The rosters alone cannot show it, because both sides may
  * have changed theirs. */
 bool revocation_shows_recovery(const struct wire_hello_reply *reply, raft_term last_term);

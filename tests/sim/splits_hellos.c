@@ -1,4 +1,5 @@
 /* A model of how src/net/hello.c and src/net/revocation.c read the answer to a hello. */
+#include <string.h>
 #include "../../src/base/minmax.h"
 #include "certs.h"
 #include "splits.h"
@@ -50,6 +51,16 @@ static bool shows_recovery(const struct sim_node *from, const struct sim_node *t
 	       raft_has_recovery_between(side_term, replica_side_term(to->replica));
 }
 
+static bool is_open_in_record(const struct cert_host *h, const struct cert_host *other)
+{
+	const struct split_record *r = &h->roster.split;
+
+	for (const struct split_node *n = r->nodes; n < r->nodes + r->n_nodes; n++)
+		if (split_node_is_open(n) && strcmp(n->key, other->cert.key) == 0)
+			return true;
+	return false;
+}
+
 void splits_note_roster(const struct sim_node *from, const struct sim_node *to, raft_term side_term)
 {
 	struct cert_host *h = follow_epoch(cert_host_of(from));
@@ -59,7 +70,9 @@ void splits_note_roster(const struct sim_node *from, const struct sim_node *to, 
 	const raft_term their_term = is_unlisted(from, to) ? replica_side_term(to->replica) : 0;
 
 	if (node_is_witness(to) ||
-	    (their_term != 0 && raft_has_recovery_between(their_term, own_term)))
+	    (their_term != 0 && !raft_has_recovery_between(own_term, their_term) &&
+	     (raft_has_recovery_between(their_term, own_term) ||
+	      is_open_in_record(h, cert_host_of(to)))))
 		return;
 	if (is_newer(theirs, listing) && !is_unlisted(from, to))
 		h->listing = theirs;

@@ -86,7 +86,7 @@ static bool hear(enum answer answer, uint64_t roster_generation, uint64_t roster
 	                                       .roster_version = roster_version,
 	                                       .is_unlisted = answer == LACKS_KEY};
 
-	revocation_note_reply(revocation, &reply, 0);
+	revocation_note_reply(revocation, &reply, "node", 0);
 	return is_revoked();
 }
 
@@ -118,12 +118,34 @@ START_TEST(test_the_term_of_a_recovery_is_a_proof_even_with_an_older_roster)
 	                                 .is_unlisted = true,
 	                                 .last_term = 9};
 
-	revocation_note_reply(revocation, &reply, 5);
+	revocation_note_reply(revocation, &reply, "node", 5);
 	ck_assert(!is_revoked());
 	reply.last_term += RAFT_RECOVERY_TERM_STEP;
-	revocation_note_reply(revocation, &reply, 0); /* a new node has no log yet */
+	revocation_note_reply(revocation, &reply, "node", 0); /* a new node has no log yet */
 	ck_assert(!is_revoked());
-	revocation_note_reply(revocation, &reply, 5);
+	revocation_note_reply(revocation, &reply, "node", 5);
+	ck_assert(is_revoked());
+}
+END_TEST
+
+START_TEST(test_a_node_that_may_serve_a_rival_side_revokes_nothing)
+{
+	const raft_term term = RAFT_RECOVERY_TERM_STEP + 1;
+	const struct wire_hello_reply reply = {.code = RFS_EIDENTITY,
+	                                       .roster_generation = generation + 1,
+	                                       .roster_version = OWN_VERSION + 9,
+	                                       .is_unlisted = true,
+	                                       .last_term = term + 1};
+	struct roster r;
+
+	roster_copy(&r, tls_managed_roster(tls));
+	r.version++;
+	r.split.nodes[r.split.n_nodes++] = (struct split_node){.id = 4, .key = "rival"};
+	ck_assert(tls_managed_take_roster(tls, &r));
+	roster_free(&r);
+	revocation_note_reply(revocation, &reply, "rival", term);
+	ck_assert(!is_revoked());
+	revocation_note_reply(revocation, &reply, "member", term);
 	ck_assert(is_revoked());
 }
 END_TEST
@@ -196,6 +218,7 @@ int main(void)
 	tcase_add_checked_fixture(t, set_up, tear_down);
 	tcase_add_test(t, test_only_a_later_roster_without_the_key_is_a_proof);
 	tcase_add_test(t, test_the_term_of_a_recovery_is_a_proof_even_with_an_older_roster);
+	tcase_add_test(t, test_a_node_that_may_serve_a_rival_side_revokes_nothing);
 	tcase_add_test(t, test_a_revocation_outlasts_restarts_and_nodes_with_old_rosters);
 	tcase_add_test(t, test_a_new_roster_on_the_host_ends_a_revocation);
 	tcase_add_test(t, test_a_proof_about_another_key_is_ignored);
