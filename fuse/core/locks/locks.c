@@ -211,13 +211,23 @@ static const struct held_lock *find_lock_of_thread(const struct mount *m, const 
 	return l != NULL ? l : search_locks(m, i, tid, has_descriptor_of_lock);
 }
 
+/* A file that was opened under a valid lock depends only on that one. */
+static bool truncation_depends_on(const struct mount *m, const struct file *f,
+                                  const struct held_lock *l)
+{
+	const struct truncation *t = &f->truncation;
+
+	return t->lock.exists ? t->lock.owner == l->owner && t->lock.bytes == l->bytes
+	                      : may_act_for(m, f->pid, l);
+}
+
 void held_lock_give_up(const struct mount *m, struct held_lock *l)
 {
 	struct file *f;
 
 	rfs_check(l->lost);
 	DL_FOREACH (l->is_given_up ? NULL : l->file->inode->files, f) {
-		if (f->truncation.state == TRUNCATION_PENDING && may_act_for(m, f->pid, l))
+		if (f->truncation.state == TRUNCATION_PENDING && truncation_depends_on(m, f, l))
 			f->truncation.lock_is_lost = true;
 	}
 	l->is_given_up = true;
