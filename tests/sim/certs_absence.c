@@ -121,7 +121,7 @@ static void let_return(struct sim *s)
 	}
 	v->absent = false;
 	node_start(v);
-	if (a->deadline_us == 0)
+	if (a->deadline_us == 0 || (!node_has_sound_data(v) && EXCUSED(ABSENCE_NEEDS_IDLE_CLUSTER)))
 		end_absence(s);
 }
 

@@ -51,6 +51,15 @@ static void deliver_to_host(void *ctx);
 
 /* ---- the two directions of a connection ---- */
 
+static bool strikes_less_often(struct sim *s, const uint64_t *setting, uint64_t divisor)
+{
+	const bool strikes = sim_chance(s, *setting / divisor);
+
+	if (strikes)
+		sim_note_fault(s, setting);
+	return strikes;
+}
+
 static void post_delivery(struct client_conn *c, enum host_direction d)
 {
 	struct sim *s = c->host->sim;
@@ -59,9 +68,9 @@ static void post_delivery(struct client_conn *c, enum host_direction d)
 
 	at_us = (at_us > s->now_us ? at_us : s->now_us) + net_delay(s);
 	/* Delay frames less often than messages between nodes, because a late frame also delays all later ones. */
-	if (sim_chance(s, s->plan.slow_message / 2))
+	if (strikes_less_often(s, &s->plan.slow_message, 2))
 		at_us += rng_below(&s->rng, 500000);
-	if (sim_chance(s, s->plan.old_message / 4))
+	if (strikes_less_often(s, &s->plan.old_message, 4))
 		at_us += rng_below(&s->rng, 5000000);
 	if (at_us > st->latest_us)
 		st->latest_us = at_us;
@@ -116,7 +125,7 @@ static void put_frame(struct client_conn *c, enum host_direction d, enum frame_t
 	struct stream *st = &c->streams[d];
 	/* Break connections more often if the simulation fills the disks. The bugs around full disks only show when
 	 * duplicates of requests arrive late. */
-	bool breaks = sim_chance(s, s->plan.drop / (s->plan.short_us != 0 ? 4 : 16));
+	bool breaks = strikes_less_often(s, &s->plan.drop, s->plan.short_us != 0 ? 4 : 16);
 
 	if (st->shut || st->ended)
 		return;

@@ -44,6 +44,13 @@ static void check_file(const struct viewer *w, uint64_t ino, enum access_level l
 		         model_subjects[w->user], ull(ino));
 }
 
+/* The model does not know the directory of a file that no listing has shown. */
+static void check_lingering_file(const struct viewer *w, uint64_t ino)
+{
+	if (!(model_file(w->after, ino).place.is_foreign && EXCUSED(RIGHTS_OF_NAMELESS_FILES)))
+		check_file(w, ino, ACCESS_READ);
+}
+
 static void check_path(const struct viewer *w, struct fs_str path, enum access_level level)
 {
 	if (model_path_level(w->after, w->user, path) < level)
@@ -139,7 +146,7 @@ static void check_lists(const struct viewer *w, enum fs_op_kind kind, const stru
 			sim_fail(w->sim, "%s sees the leases of others", model_subjects[w->user]);
 	if (kind == FS_OP_IN_USE)
 		for ((void)reader_u8(&r); reader_left(&r) > 0; (void)reader_u64(&r))
-			check_file(w, reader_u64(&r), ACCESS_READ);
+			check_lingering_file(w, reader_u64(&r));
 	if (kind == FS_OP_ACCESS_GET)
 		check_table(w, res);
 }
