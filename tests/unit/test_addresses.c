@@ -17,6 +17,14 @@ static struct wire_addresses sent;
 /* NOLINTBEGIN(misc-unused-parameters): stubs */
 /* clang-format off */
 const struct raft_conf *core_conf(const struct core *c) { return &c->conf; }
+const struct replica_shell *core_shell(const struct core *c)
+{
+	static const struct replica_shell without_certificates;
+
+	(void)c;
+	return &without_certificates;
+}
+
 const char *core_damage(const struct core *c) { return c->damage; }
 raft_id core_id(const struct core *c) { return 1; }
 bool core_leads(const struct core *c) { return false; }

@@ -227,6 +227,7 @@ START_TEST(test_a_snapshot_shows_a_fork_far_from_all_anchors)
 	apply(&one, 1, 10 * ANCESTRY_WINDOW, "common");
 	apply(&other, 1, 2 * ANCESTRY_WINDOW, "common");
 	ck_assert_uint_eq(lineage_find_conflict(other.lineage, store_ancestry(one.kit.s)), 0);
+	other.kit.pos = store_applied(other.kit.s);
 	(void)kit_mkdir(&other.kit, FS_ROOT_INO, "lost");
 	apply(&other, 1, 1000, "lost");
 	ck_assert_int_eq(look_for_other(), LINEAGE_COVERED);

@@ -120,6 +120,25 @@ START_TEST(test_an_old_node_that_a_leaderless_node_hears_is_not_down)
 }
 END_TEST
 
+/* Only node 5 answers. It is cut off from node 4, which leads, and relays the reports of the old voters. */
+START_TEST(test_members_that_other_nodes_have_replaced_promise_nothing)
+{
+	static struct survey s;
+	struct wire_status *st = &s.nodes[4].status;
+
+	fill_survey(&s, &(struct example){"vvvll", "llllc", ""});
+	st->reports[st->n_reports++] = (struct wire_health){.id = 5, .term = 1};
+	for (raft_id id = 1; id <= 3; id++) {
+		struct wire_health *r = &st->reports[st->n_reports++];
+
+		*r = (struct wire_health){.id = id, .term = 2, .leader_id = 4, .conf_index = (raft_index)_i};
+		for (raft_id other = 1; other <= 5; other++)
+			r->contacts[r->n_contacts++] = (struct wire_contact){.id = other, .is_linked = true};
+	}
+	ck_assert_int_eq(tolerance_of_survey(&s).takes_writes, _i == 0);
+}
+END_TEST
+
 START_TEST(test_links_between_followers_count)
 {
 	static const struct {
@@ -185,6 +204,7 @@ int main(void)
 	tcase_add_loop_test(c, test_only_working_voters_of_the_weaker_group_count, 0,
 	                    sizeof(examples) / sizeof(examples[0]));
 	tcase_add_test(c, test_an_old_node_that_a_leaderless_node_hears_is_not_down);
+	tcase_add_loop_test(c, test_members_that_other_nodes_have_replaced_promise_nothing, 0, 2);
 	tcase_add_test(c, test_links_between_followers_count);
 	tcase_add_test(c, test_one_follower_of_an_older_release_is_enough_to_refuse_a_recovery);
 	tcase_add_test(c, test_the_progress_of_a_snapshot_never_exceeds_its_estimate);

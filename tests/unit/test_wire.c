@@ -960,7 +960,7 @@ static void put_sample(int which)
 	case 0:
 		wire_put(&b, FRAME_HELLO,
 		         &(struct wire_hello){1, 2, "demo", 3, 4, 5, "host:6", true, 2, "x", "", 0,
-		                              0, "web1", 7, "", false, true});
+		                              0, "web1", 7, "", false, true, "", 0});
 		return;
 	case 1:
 		wire_put(&b, FRAME_HELLO_REPLY,
