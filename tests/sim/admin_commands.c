@@ -205,7 +205,8 @@ bool admin_recover(struct sim_node *v, unsigned kept)
 	    !raft_conf_is_member(&members, v->id) || is_recovery_refused(v))
 		return false;
 	if (node_is_witness(v) || v->spoiled || v->broken ||
-	    (s->disaster == NULL && (v->lost || admin_find_leader(s) != NULL)))
+	    ((v->lost || admin_find_leader(s) != NULL) &&
+	     !(s->disaster != NULL && EXCUSED(DISASTER_HAS_RASH_RECOVERIES))))
 		sim_fail(s, "the advice recovers node %u without its data, or beside a leader",
 		         v->at + 1);
 	sim_trace(s, "host %u: recovers, and keeps the nodes %#x", v->at + 1, kept);

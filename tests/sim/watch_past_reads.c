@@ -200,8 +200,10 @@ static raft_index find_only_removal(const struct difference *d, const struct cop
 		const struct tree_copy *t = &d->c->w->entries[i].tree;
 		const struct copied_file *dir = tree_find_inode(t, f->dir),
 		                         *g = tree_find_name(t, f);
+		/* Another cookie shows that one entry has removed the name and created it again. */
+		const bool is_back = g != NULL && (removal != 0 || g->cookie != f->cookie);
 
-		if ((dir == NULL || dir->mode == PAST_OFF || (g != NULL && removal != 0)) &&
+		if ((dir == NULL || dir->mode == PAST_OFF || is_back) &&
 		    EXCUSED(REMOVAL_IS_AMBIGUOUS))
 			return 0;
 		if (g == NULL && removal == 0)
