@@ -142,7 +142,7 @@ static bool may_fail(const struct sim_copies *c, int err)
 	/* A jump of the clock does not count toward the timeout. */
 	return !c->kernel.mount.stale &&
 	       (count_changeovers(c->sim) != c->n_changeovers || lacks_leader(c->sim) ||
-	        c->sim->lines != NULL) &&
+	        c->sim->lines != NULL || c->sim->plan.old_message != 0) &&
 	       waited_us >= c->kernel.mount.options->timeout_ms * 1000ull / 4 &&
 	       EXCUSED(READ_ENDS_BEFORE_OUTAGE_IS_KNOWN);
 }

@@ -36,7 +36,10 @@ static bool may_end_early(const struct sim_program *p, uint64_t silent_ms)
 	    silent_ms + silent_ms / 10 + 2 >= s->plan.session_ms &&
 	    EXCUSED(FAST_CLOCK_SHORTENS_TIMES))
 		return true;
-	return s->clock_jumped_us > p->session_us && EXCUSED(ANY_JUMP_EXPLAINS_LOST_SESSION);
+	if (s->clock_jumped_us > p->session_us && EXCUSED(ANY_JUMP_EXPLAINS_LOST_SESSION))
+		return true;
+	return p->woke_us > p->session_us && s->now_us - p->woke_us < s->plan.session_ms * 1000 &&
+	       EXCUSED(CHANGE_PASSES_DECIDED_EXPIRY);
 }
 
 static void on_session_lost(void *ctx, uint64_t session)
@@ -379,6 +382,8 @@ static void note_heard(const struct sim_worker *c)
 			p->heard_us = c->asked_us;
 		p->heard_session = session;
 	} else if (c->asked_us > p->heard_us) {
+		if (c->asked_us - p->heard_us >= p->host->sim->plan.session_ms * 1000)
+			p->woke_us = c->asked_us;
 		p->heard_us = c->asked_us;
 	}
 }

@@ -54,6 +54,7 @@ struct sim_program {
 	/* The last known renewal of the client's session. heard_us is when the client sent its latest change that a
 	 * leader has answered. heard_session is the session of that change. */
 	uint64_t heard_us, heard_session;
+	uint64_t woke_us;    /* heard_us of its first change after a session timeout without one */
 	uint64_t session_us; /* its present session is not older than this */
 	/* The client watches the test files. It has received the events of all log entries before this index; 0: no
 	 * events yet. */
