@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from etcd_api import api_address
 from etcdctl import Etcdctl
 from file_calls import write
-from harness import FULL, Cluster, Proc, check, equal, free_ports, limit, program, run, text_of, wait_for
+from harness import FULL, Cluster, Proc, check, equal, free_ports, limit, program, run, slow, text_of, wait_for
 from hosts import Hosts
 from managed import ManagedCluster
 
@@ -120,6 +120,27 @@ def test_five_stopped_hosts_find_each_other_if_each_one_knows_only_the_next(env)
         for host in nodes:
             host.wait_said("is mounted at")
         check_moved(cluster, nodes)
+
+
+@limit(150)
+def test_a_node_that_missed_joins_and_a_new_authority_needs_only_the_address_of_one_new_voter(env):
+    """No chain of certificates leads to the new voters, and they do not know the node's new address."""
+    with ManagedCluster(env.dir, namespaces="abcde", quick_end=True) as cluster:
+        a, b, c = cluster.grow("a", "b", "c")
+        c.kill()
+        for host in (a, b):
+            host.kill()
+            (host.tls / "ca.key").unlink()
+        for host in (a, b):
+            host.launch()
+        wait_for(lambda: all((host.tls / "ca.key").exists() for host in (a, b)), 30, "a new authority")
+        d, e = (cluster.host(name).join(a.invite()) for name in "de")
+        for host in (a, b):
+            host.kill()
+        renumber(cluster, c="10.77.0.9")
+        c.ctl("move", d.address)
+        c.launch()
+        d.ctl("--timeout", slow(30), "set", "color", "green")
 
 
 if not FULL:
