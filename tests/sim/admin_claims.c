@@ -55,7 +55,7 @@ static bool are_old_followers(const struct sim_node *a, const struct sim_node *b
 
 bool admin_may_overlook_fault(const struct sim_node *v)
 {
-	if (v->spoiled && (replica_is_damaged(v->replica) || !EXCUSED(DAMAGE_IS_NOT_YET_FOUND)))
+	if (v->spoiled)
 		return false;
 	return v->hung_until <= v->sim->now_us ||
 	       (v->sim->plan.idle_disks == 0 && EXCUSED(IDLE_HANG_IS_UNSEEN));

@@ -10,7 +10,7 @@
 
 #define SMALL_VALUE_BYTES 6u
 #define LARGE_VALUE_BYTES 600u
-#define ANSWER_US    2000000u
+#define ANSWER_US         2000000u
 #define THINK_US_MAX      300000u
 
 enum role { WRITER, WATCHER, CANDIDATE, ROLES };

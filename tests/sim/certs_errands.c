@@ -298,7 +298,8 @@ static const enum errand_step *prepare_join(struct cert_host *h)
 	if (!is_token_new && h->node != NULL && token->is_witness != cert_host_is_witness(h) &&
 	    EXCUSED(WITNESS_IS_A_FIXED_NODE))
 		return NULL;
-	if ((all->n_identities == IDENTITIES_MAX || (is_token_new && all->n_tokens == TOKENS_MAX)) &&
+	if ((all->n_identities == IDENTITIES_MAX ||
+	     (is_token_new && all->n_tokens == TOKENS_MAX)) &&
 	    EXCUSED(JOINS_ARE_LIMITED))
 		return NULL;
 	rfs_check(all->n_tokens < TOKENS_MAX || !is_token_new);

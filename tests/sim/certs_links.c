@@ -71,8 +71,8 @@ static bool is_introduced(const struct cert_host *h, const struct cert_host *oth
 	bool is_valid;
 
 	introductions_put_chain(&other->roster, other->cert.key, &chain);
-	is_valid = introductions_vouch_for(&h->roster, &other->cert.name, other->cert.key, chain.data,
-	                                   chain.len, sim_keyring.has_signed_report);
+	is_valid = introductions_vouch_for(&h->roster, &other->cert.name, other->cert.key,
+	                                   chain.data, chain.len, sim_keyring.has_signed_report);
 	buf_free(&chain);
 	return is_valid;
 }

@@ -111,10 +111,13 @@ static void announce_address(const struct sim_node *from, struct sim_node *to)
 	    !links_accepts(cert_host_of(to), cert_host_of(from)))
 		return;
 	node_begin_turn(to);
-	if (replica_accept_node(to->replica, from->id, from->incarnation, &(struct rfs_err){0}) == 0 &&
+	if (replica_accept_node(to->replica, from->id, from->incarnation, &(struct rfs_err){0}) ==
+	            0 &&
 	    !from->is_clone) {
-		sim_trace(from->sim, "node %u: announces itself to node %u", from->at + 1, to->at + 1);
-		(void)replica_take_hello(to->replica, from->id, from->incarnation, node_address(from));
+		sim_trace(from->sim, "node %u: announces itself to node %u", from->at + 1,
+		          to->at + 1);
+		(void)replica_take_hello(to->replica, from->id, from->incarnation,
+		                         node_address(from));
 	}
 	node_end_turn(to);
 }

@@ -50,7 +50,7 @@ struct sim_copies {
 	size_t path; /* that the reader uses */
 
 	/* Since the reader has begun to open its file: */
-	raft_index oldest;  /* the oldest state that the mount was allowed to show */
+	raft_index oldest;                 /* the oldest state that the mount was allowed to show */
 	uint64_t opened_us, n_changeovers; /* at that moment */
 	bool was_always_stale, was_always_whole;
 };

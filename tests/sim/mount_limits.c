@@ -32,8 +32,7 @@ static bool causes_own_outages(const struct sim_host *h)
 static bool may_lack_space(const struct sim_host *h)
 {
 	return (h->load == NULL && h->sim->plan.disaster == DISASTER_WITH_FAULTS) ||
-	       h->load == &h->sim->loads[LOAD_WORKSTATIONS] ||
-	       client_errors_allow_no_space(h->sim);
+	       h->load == &h->sim->loads[LOAD_WORKSTATIONS] || client_errors_allow_no_space(h->sim);
 }
 
 void mount_check_result(const struct sim_host *h, int result)

@@ -337,7 +337,8 @@ static void note_executed_lock(struct sim *s, const struct store_cmd *cmd,
 static bool is_refusal(const struct sim_worker *c, int err)
 {
 	return err == RFS_ENOQUORUM || err == -ENOSPC || err == -EDQUOT ||
-	       (c->op.kind == FS_OP_LOCK && err == ((c->op.flags & FS_F_LOCK_WAIT) != 0 ? -EINTR : -EAGAIN)) ||
+	       (c->op.kind == FS_OP_LOCK &&
+	        err == ((c->op.flags & FS_F_LOCK_WAIT) != 0 ? -EINTR : -EAGAIN)) ||
 	       (err == -ESTALE && (c->op.flags & FS_F_FENCED) != 0);
 }
 

@@ -70,7 +70,7 @@ void rollbacks_begin_fork(struct sim *s)
 	}
 	s->is_forked = true;
 	s->is_unwatched |= s->n_splits == 0 && (s->plan.forge != 0 ? EXCUSED(FORGERY_ENDS_CHECKS)
-	                                                          : EXCUSED(FORK_ENDS_INVARIANTS));
+	                                                           : EXCUSED(FORK_ENDS_INVARIANTS));
 }
 
 /* Whether a rollback blocks the traffic between two nodes. Rolled-back followers are cut off from other followers until

@@ -163,7 +163,7 @@ static struct fs_op choose_next_op(struct sim *s)
 	case SECRET_DESTROY_CHUNKS:
 		buf_clear(&k->numbers);
 		if (EXCUSED(DESTROY_KNOWS_THE_CHUNKS))
-		add_nameless_contents(s);
+			add_nameless_contents(s);
 		trace_contents(s);
 		return destroy_op(s, FS_OP_PAST_DESTROY, PAST_OLD_CHUNKS);
 	case SECRET_DESTROY_XATTRS: return destroy_op(s, FS_OP_PAST_DESTROY, PAST_OLD_XATTRS);

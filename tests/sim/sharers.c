@@ -104,7 +104,8 @@ static bool is_conflict(const struct sharer *x, int result)
 {
 	if (x->step == STEP_OPEN)
 		return result == -ENOENT || result == -ESTALE;
-	return (result == -ESTALE && (x->step == STEP_LOCK || only_reads(x) || has_lost_real_lock(x))) ||
+	return (result == -ESTALE &&
+	        (x->step == STEP_LOCK || only_reads(x) || has_lost_real_lock(x))) ||
 	       (x->step == STEP_LOCK && (result == -EAGAIN || (result == -ENOLCK && x->is_broken)));
 }
 

@@ -19,7 +19,6 @@
 #define MULTIPLE        4u
 #define SPARE_US        8000000u
 #define FAULT_US        15000000u
-#define LEARN_US        3000000u
 #define ANSWER_US       6000000u /* what a holder allows for one renewal */
 #define PERIODIC_KBIT_S 24u /* a leader's heartbeats, comparisons and probes for one follower */
 
@@ -37,13 +36,11 @@ struct transfers {
 	struct sim_host *mover, *locker;
 	struct holder holder;
 	uint64_t file_bytes, kbit_s;
-	uint64_t learned_us;
 	enum trouble trouble;
 	bool has_failover; /* a fault has begun that may take the leader or the connections away */
 	uint64_t failover_ends_us; /* 0 if that fault has hit only the line of a follower */
-	uint64_t early_election_us; /* when there last was no leader while the nodes were measuring the lines */
-	uint64_t crowded_us;     /* when periodic messages last took half of a leader's line */
-	uint64_t uncommitted_us; /* when a leader last waited for the first commit of its term */
+	uint64_t crowded_us;       /* when periodic messages last took half of a leader's line */
+	uint64_t uncommitted_us;   /* when a leader last waited for the first commit of its term */
 	struct call large, small;
 };
 
@@ -66,12 +63,6 @@ static void begin_call(struct transfers *t, struct call *c, struct fs_op op)
 
 /* ---- the checks ---- */
 
-static bool has_early_election(const struct transfers *t, uint64_t span_us)
-{
-	return t->early_election_us != 0 && t->sim->now_us - t->early_election_us < span_us &&
-	       EXCUSED(NEW_POOR_LINK_COSTS_ELECTION);
-}
-
 static bool had_crowded_line(const struct transfers *t, uint64_t span_us)
 {
 	return t->crowded_us != 0 && t->sim->now_us - t->crowded_us < span_us &&
@@ -93,8 +84,8 @@ static void check_call(const struct transfers *t, const struct call *c, uint64_t
 	if (c->err != 0)
 		sim_fail(t->sim, "%s fails: %s", what, rfs_strerror(c->err));
 	if (c->is_open && took_us > limit_us &&
-	    !(took_us <= 2 * limit_us + FAULT_US &&
-	      (t->has_failover ? EXCUSED(FAILOVER_DELAYS_TRANSFER) : has_early_election(t, took_us + FAULT_US))) &&
+	    !(took_us <= 2 * limit_us + FAULT_US && t->has_failover &&
+	      EXCUSED(FAILOVER_DELAYS_TRANSFER)) &&
 	    !(took_us <= MULTIPLE * limit_us && had_crowded_line(t, took_us)) &&
 	    !(c == &t->small && t->large.is_open && awaits_first_commit(t)))
 		sim_fail(t->sim, "%s has taken %llu ms, although its bytes need %llu", what,
@@ -113,18 +104,8 @@ static void check_lock(const struct transfers *t)
 		return;
 	if (!((t->sim->now_us < t->failover_ends_us || is_paused) &&
 	      EXCUSED(SILENT_LINK_STOPS_LOCK_RUN)) &&
-	    !has_early_election(t, FAULT_US) && !awaits_first_commit(t) && !had_crowded_line(t, SPARE_US))
+	    !awaits_first_commit(t) && !had_crowded_line(t, SPARE_US))
 		sim_fail(t->sim, "the lock is not renewed in time");
-}
-
-static void note_early_election(struct transfers *t)
-{
-	bool has_leader = false;
-
-	for (unsigned i = 0; i < t->sim->plan.nodes; i++)
-		has_leader |= node_leads(&t->sim->nodes[i]);
-	if (!has_leader && t->sim->now_us < t->learned_us && !t->has_failover)
-		t->early_election_us = t->sim->now_us;
 }
 
 static void note_slow_leader(struct transfers *t, const struct sim_node *v)
@@ -142,7 +123,6 @@ static void note_slow_leader(struct transfers *t, const struct sim_node *v)
 static void run_step(struct transfers *t)
 {
 	sim_run_until(t->sim, t->sim->now_us + STEP_US);
-	note_early_election(t);
 	for (unsigned i = 0; i < t->sim->plan.nodes; i++)
 		if (node_leads(&t->sim->nodes[i]))
 			note_slow_leader(t, &t->sim->nodes[i]);
@@ -171,7 +151,6 @@ static void weaken_lines(struct transfers *t)
 	struct sim_lines *ls = t->sim->lines;
 	const unsigned odds = (unsigned)rng_between(&ls->rng, 300, 1000);
 
-	t->learned_us = t->sim->now_us + LEARN_US;
 	t->kbit_s = 100000;
 	for (unsigned at = 0; at < LINES; at++) {
 		if ((at >= t->sim->plan.nodes && at != t->mover->line) ||
@@ -262,8 +241,7 @@ static void on_chunk(void *transfers, const void *p, size_t n, const struct rfs_
 
 	(void)n;
 	if (p != NULL ||
-	    (err->code == -EAGAIN &&
-	     (t->has_failover ? EXCUSED(FAILOVER_DELAYS_TRANSFER) : has_early_election(t, FAULT_US))))
+	    (err->code == -EAGAIN && t->has_failover && EXCUSED(FAILOVER_DELAYS_TRANSFER)))
 		return;
 	t->large.is_open = false;
 	t->large.err = err->code;

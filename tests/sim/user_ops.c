@@ -401,7 +401,8 @@ struct fs_op user_make_op(struct sim *s, unsigned user, enum fs_op_kind kind)
 static bool needs_special_args(enum fs_op_kind kind)
 {
 	return (kind >= FS_OP_PAST_SET && kind <= FS_OP_LOCK_MAP) ||
-	       (kind >= FS_OP_PAST_LIST && kind <= FS_OP_BACKUP_POLICY_GET && kind != FS_OP_CHECKSUM);
+	       (kind >= FS_OP_PAST_LIST && kind <= FS_OP_BACKUP_POLICY_GET &&
+	        kind != FS_OP_CHECKSUM);
 }
 
 /* Whether a simulated user may send this operation. Those for sessions and cache leases are excluded, because the

@@ -28,7 +28,8 @@ static void boot_user(struct sim *s, struct sim_user *u)
 	opts.prefetches = true;
 	opts.is_reader = u->at == USER_READER;
 	opts.cache_bytes = u->caches ? 1u << 20 : 0;
-	opts.read_local = rng_permille(&s->rng, 400) && !(u->caches && EXCUSED(LOCAL_CACHE_IS_NOT_JUDGED));
+	opts.read_local =
+	        rng_permille(&s->rng, 400) && !(u->caches && EXCUSED(LOCAL_CACHE_IS_NOT_JUDGED));
 	host_boot(u->host, &opts);
 	host_after(u->host, 1, work, u);
 }

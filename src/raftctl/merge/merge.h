@@ -79,8 +79,8 @@ struct merge {
 
 	enum merge_fit fit;
 	bool has_reused_inodes; /* both sides have given the same inode number to different files */
-	struct trees sides;          /* present: the cluster; wanted: the backup */
-	struct trees trees;          /* present: the cluster; wanted: the result. Has the steps. */
+	struct trees sides;     /* present: the cluster; wanted: the backup */
+	struct trees trees;     /* present: the cluster; wanted: the result. Has the steps. */
 	struct merge_keys conflicts; /* sorted paths in the backup */
 	struct merge_keys destroyed,
 	        forgotten;      /* by `destroy` and `history forget` on the backup's side */
