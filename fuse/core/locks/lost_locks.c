@@ -141,8 +141,13 @@ struct wire_lost_locks lost_locks_find_open(const struct mount *m)
 	if (found.n == 0)
 		return found;
 	put_loss(m, first[0], "has", &text);
-	if ((size_t)snprintf(found.first, size, "%s", (const char *)text.data) >= size)
-		memcpy(found.first + size - sizeof("..."), "...", sizeof("..."));
+	if ((size_t)snprintf(found.first, size, "%s", (const char *)text.data) >= size) {
+		char *end = found.first + size - sizeof("...");
+
+		while (end > found.first && (*end & 0xc0) == 0x80) /* within a character of UTF-8 */
+			end--;
+		memcpy(end, "...", sizeof("..."));
+	}
 	buf_free(&text);
 	return found;
 }

@@ -73,12 +73,17 @@ static bool is_changed_by(const struct past_found *command, const char *key)
 static void put_other_files(const struct trees *t, const struct past_found *command,
                             struct buf *out)
 {
+	const char *last = NULL;
 	size_t n = 0;
 
-	TREES_EACH_STEP (step, t)
-		if (!step->is_implied && step->kind != RESTORE_MTIME &&
-		    !is_changed_by(command, step->name->key) && n++ < OTHERS_SHOWN)
-			buf_printf(out, "%s%s", n > 1 ? ", " : ", such as ", step->name->key);
+	TREES_EACH_STEP (step, t) {
+		if (step->is_implied || step->kind == RESTORE_MTIME || step->name->key == last ||
+		    is_changed_by(command, step->name->key))
+			continue;
+		last = step->name->key;
+		if (n++ < OTHERS_SHOWN)
+			buf_printf(out, "%s%s", n > 1 ? ", " : ", such as ", last);
+	}
 	if (n > OTHERS_SHOWN)
 		buf_printf(out, " and %zu more", n - OTHERS_SHOWN);
 }
