@@ -85,8 +85,10 @@ static void check_clone_hello(const struct sim_node *v, const struct sim_node *c
 {
 	const struct acquaintance *original = find_acquaintance(v, (unsigned)clone->id - 1);
 
-	/* If the original has a new disk, the incarnations keep the two apart. */
+	/* If the original has a new disk, the incarnations keep the two apart. After its restart, the old connection
+	 * belongs to a dead process. */
 	if (original->accepted.conn != NULL &&
+	    original->accepted.number == run_of(&v->sim->nodes[clone->id - 1], 0).number &&
 	    original->accepted.incarnation == clone->incarnation &&
 	    sim_true_us(v->sim) - original->heard_us < ANSWER_US)
 		sim_fail(v->sim,

@@ -69,46 +69,6 @@ static int compare_numbers(const void *a, const void *b)
 	return (get_le64(a) > get_le64(b)) - (get_le64(a) < get_le64(b));
 }
 
-static bool is_named(struct sim *s, uint64_t content)
-{
-	struct fs_op op = {FS_OP_PAST_TRACE, .destroy = {PAST_OLD_INODES}};
-	struct fs_result res;
-
-	do {
-		struct past_trace trace;
-		struct reader r;
-
-		res = tree_read(s, s->newest, &op);
-		rfs_check(res.err == 0);
-		r = reader_of(res.data, res.data_len);
-		op.destroy.cursor = past_cursor_get(&r);
-		while (past_trace_next(&r, &trace))
-			if (trace.has_name && (trace.content == content || trace.number == content))
-				return true;
-	} while (res.value == 0);
-	return false;
-}
-
-/* Find chunks of the secret that trace_contents() misses, and add their content numbers (their database keys) to
- * `numbers`. If a version of the secret was replaced between two history points, the history can have its chunks but
- * not its inode.
- *
- * Add only the chunks that `raftctl destroy` would erase: those stored under the secret's inode number, and those of
- * files without a name. */
-static void add_nameless_contents(struct sim *s)
-{
-	struct sim_secret *k = s->secret;
-	const struct record_key images = record_prefix(RECORD_CHUNK_IMAGE);
-	struct store_walk w;
-
-	store_walk_open(s->newest, &w, &images, &images);
-	while (store_walk_next(s->newest, &w) == 1)
-		if (memmem(w.value.p, w.value.len, MARKER, sizeof(MARKER) - 1) != NULL &&
-		    (w.key.first == k->ino || !is_named(s, w.key.first)))
-			put_number(&k->numbers, w.key.first);
-	store_walk_close(&w);
-}
-
 /* The database stores the chunks of a file under a *content number*, and a file can get a new one. Collect in `numbers`
  * every content number that the history has for the secret file. */
 static void trace_contents(struct sim *s)
@@ -162,8 +122,7 @@ static struct fs_op choose_next_op(struct sim *s)
 	case SECRET_DRAIN: return destroy_op(s, FS_OP_PAST_DRAIN, 0);
 	case SECRET_DESTROY_CHUNKS:
 		buf_clear(&k->numbers);
-		if (EXCUSED(DESTROY_KNOWS_THE_CHUNKS))
-			add_nameless_contents(s);
+		put_number(&k->numbers, k->ino); /* as raftctl destroy does */
 		trace_contents(s);
 		return destroy_op(s, FS_OP_PAST_DESTROY, PAST_OLD_CHUNKS);
 	case SECRET_DESTROY_XATTRS: return destroy_op(s, FS_OP_PAST_DESTROY, PAST_OLD_XATTRS);
