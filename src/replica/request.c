@@ -85,7 +85,7 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 		                   ull(from));
 	/* A suspended node takes a roster too, because the sender does not repeat it soon. */
 	if (m->type == FRAME_ROSTER && r->trust != NULL)
-		return trust_receive_roster(r->trust, m->roster, err);
+		return trust_receive_roster(r->trust, from, m->roster, err);
 	if (core_is_inactive(r->core))
 		return 0;
 	if (m->type == FRAME_ADDRESSES) {

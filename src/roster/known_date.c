@@ -1,6 +1,64 @@
 /* Decides whether a node accepts the date on its host's clock. */
 #include "known_date.h"
 
+#include <sys/param.h>
+
+#define TOLD_DATE_MAX_S 253402300799 /* 9999-12-31, the last date in a certificate */
+
+static int64_t count_on(int64_t date_s, uint64_t at_ms, uint64_t now_ms)
+{
+	return date_s + (int64_t)((now_ms - at_ms) / 1000);
+}
+
+/* ---- the clocks of other nodes ---- */
+
+void known_date_hear(struct known_date *d, uint64_t node_id, int64_t date_s, uint64_t now_ms)
+{
+	struct told_date *slot = d->told;
+
+	if (date_s < KNOWN_DATE_MIN_S || date_s > TOLD_DATE_MAX_S)
+		return;
+	for (struct told_date *t = d->told; t < d->told + KNOWN_DATE_PEERS; t++)
+		if (slot->node_id != node_id && (t->node_id == node_id || t->at_ms < slot->at_ms))
+			slot = t;
+	*slot = (struct told_date){node_id, date_s, now_ms};
+}
+
+static int64_t find_latest_s(const struct known_date *d, int64_t own_s, uint64_t now_ms)
+{
+	for (const struct told_date *t = d->told; t < d->told + KNOWN_DATE_PEERS; t++)
+		if (t->node_id != 0)
+			own_s = MAX(own_s, count_on(t->date_s, t->at_ms, now_ms));
+	return own_s;
+}
+
+/* If most clocks are ahead of `clock_s`, returns the earliest of them. A node that has long been silent does not count. */
+static int64_t follow_majority(const struct known_date *d, int64_t clock_s, uint64_t now_ms)
+{
+	int64_t earliest_s = INT64_MAX;
+	unsigned n_clocks = 1, n_ahead = 0;
+
+	for (const struct told_date *t = d->told; t < d->told + KNOWN_DATE_PEERS; t++) {
+		const int64_t date_s = count_on(t->date_s, t->at_ms, now_ms);
+
+		if (t->node_id == 0 || now_ms - t->at_ms > KNOWN_DATE_BOOT_MS)
+			continue;
+		n_clocks++;
+		if (date_s <= clock_s + KNOWN_DATE_SLACK_S)
+			continue;
+		n_ahead++;
+		earliest_s = MIN(earliest_s, date_s);
+	}
+	return 2 * n_ahead > n_clocks ? earliest_s : clock_s;
+}
+
+/* ---- the clock of this host ---- */
+
+int64_t known_date_of_clock(const struct known_date *d)
+{
+	return d->doubts_clock || d->date_s < KNOWN_DATE_MIN_S ? 0 : d->date_s;
+}
+
 static bool has_stayed_behind(struct known_date *d, int64_t clock_s, uint64_t now_ms)
 {
 	if (clock_s < KNOWN_DATE_MIN_S && d->date_s >= KNOWN_DATE_MIN_S) {
@@ -19,9 +77,15 @@ int64_t known_date_update(struct known_date *d, int64_t clock_s, uint64_t now_ms
 
 	if (d->at_ms == 0)
 		d->at_ms = now_ms;
-	counted_s = d->date_s + (int64_t)((now_ms - d->at_ms) / 1000);
-	if (clock_s < counted_s - KNOWN_DATE_SLACK_S && !has_stayed_behind(d, clock_s, now_ms))
-		return counted_s;
-	*d = (struct known_date){.date_s = clock_s, .at_ms = now_ms, .has_accepted = true};
-	return clock_s;
+	counted_s = count_on(d->date_s, d->at_ms, now_ms);
+	d->doubts_clock =
+	        clock_s < counted_s - KNOWN_DATE_SLACK_S && !has_stayed_behind(d, clock_s, now_ms);
+	if (d->doubts_clock)
+		return find_latest_s(d, counted_s, now_ms);
+	d->date_s = clock_s;
+	d->at_ms = now_ms;
+	d->accept_at_ms = 0;
+	d->has_accepted = true;
+	return clock_s < KNOWN_DATE_MIN_S ? find_latest_s(d, clock_s, now_ms)
+	                                  : follow_majority(d, clock_s, now_ms);
 }

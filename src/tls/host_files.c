@@ -95,10 +95,12 @@ void host_files_read_proof(const char *dir, char proof[ROSTER_PROOF_BYTES])
 
 int64_t host_files_read_date(const char *dir)
 {
-	char text[DATE_DIGITS + 2];
+	char path[TLS_PATH_MAX], text[DATE_DIGITS + 2];
 
+	if (host_files_path(dir, HOST_DATE_FILE, path, NULL) != 0 || access(path, F_OK) != 0)
+		return 0;
 	read_text(dir, HOST_DATE_FILE, text, sizeof(text));
-	return strspn(text, "0123456789") == DATE_DIGITS ? strtoll(text, NULL, 10) : 0;
+	return strspn(text, "0123456789") == DATE_DIGITS ? strtoll(text, NULL, 10) : -1;
 }
 
 /* The text has a fixed length, so one write replaces it. */

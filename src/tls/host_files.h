@@ -56,7 +56,7 @@ void host_files_write_leader(const char *dir, uint64_t id);
 int host_files_read_ca_key(const char *dir, char pem[ROSTER_PEM_BYTES], struct rfs_err *err);
 void host_files_read_proof(const char *dir, char proof[ROSTER_PROOF_BYTES]); /* "": there is none */
 
-/* A running node must not wait for this file, so it is not synced, and errors are ignored. 0: missing or damaged. */
+/* A running node must not wait for this file, so it is not synced, and errors are ignored. 0: missing; -1: damaged. */
 int64_t host_files_read_date(const char *dir);
 void host_files_write_date(const char *dir, int64_t date_s);
 

@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include "../base/clock.h"
 #include "../roster/known_date.h"
+#include "authority.h"
 #include "host_files.h"
 #include "tls_priv.h"
 
@@ -105,12 +106,14 @@ int64_t tls_managed_date_s(const struct tls_context *t)
 	return t->managed->date_s != 0 ? t->managed->date_s : time(NULL);
 }
 
-/* The certificate may have the wrong date of another host, so it counts only against an impossible clock. */
+/* The certificate may have the wrong date of another host, so it counts only against an impossible clock, or
+ * instead of a saved date that a power cut has damaged. */
 int64_t tls_managed_load_date(const struct tls_context *t)
 {
 	const int64_t saved_s = host_files_read_date(t->opts.managed_dir);
 
-	return time(NULL) < KNOWN_DATE_MIN_S && saved_s < t->begins_s ? t->begins_s : saved_s;
+	return saved_s < 0 || (time(NULL) < KNOWN_DATE_MIN_S && saved_s < t->begins_s) ? t->begins_s
+	                                                                               : saved_s;
 }
 
 /* ---- renewal ---- */
@@ -168,13 +171,33 @@ static bool is_own_cert(const struct tls_context *t, const char *pem)
 	return ok;
 }
 
+/* A node that was off for long, has no clock and reaches no other node signs by an old date. */
+static bool is_expired_replacement(const struct tls_context *t, const char *pem)
+{
+	const int64_t now_s = tls_managed_date_s(t);
+
+	return authority_expiry_s(pem) < now_s && t->expiry_s > now_s;
+}
+
+static void refuse_expired_cert(struct tls_managed *m)
+{
+	(void)rfs_err_set(&m->failure, -ERANGE,
+	                  "a node has signed a certificate that has already expired, so the old "
+	                  "one stays. Check the clocks with 'raftctl doctor'");
+	if (!m->wants_cert)
+		log_warn("%s", m->failure.msg);
+	m->wants_cert = false;
+}
+
 void tls_managed_take_cert(struct tls_context *t, const char *pem)
 {
 	struct rfs_err err = {0};
 
 	if (!tls_managed_needs_cert(t) || !is_own_cert(t, pem))
 		return;
-	if (t->managed->wants_cert)
+	if (is_expired_replacement(t, pem))
+		refuse_expired_cert(t->managed);
+	else if (t->managed->wants_cert)
 		save_demanded_cert(t, pem);
 	else if (host_files_write(t->opts.managed_dir, HOST_CERT_FILE, pem, &err) == 0 &&
 	         tls_context_reload(t, &err) == 0)

@@ -259,7 +259,7 @@ static const struct field renewal[] = {
 #define STRUCT wire_roster
 static const struct field roster[] = {
 	[1] = FIELD_DATA(roster, roster_len), FIELD(cert), FIELD(authority_key),
-	[4] = FIELD_DATA(present, present_len), FIELD(seen_at),
+	[4] = FIELD_DATA(present, present_len), FIELD(seen_at), FIELD(date_s),
 };
 #undef STRUCT
 

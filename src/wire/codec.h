@@ -640,6 +640,7 @@ struct wire_roster {
 	const void *present;
 	uint32_t present_len;
 	char seen_at[WIRE_TEXT_MAX]; /* to a host that joins: the "host:port" of its connection */
+	int64_t date_s;              /* only to a node: see known_date_of_clock() */
 };
 
 /* A chunk of a snapshot, or an offer. First the leader offers the snapshot, without data. The

@@ -316,6 +316,7 @@ void watch_roster_follow(const struct sim_node *leader);
 void watch_roster_used(const struct cert_host *h, const struct roster *r);
 void watch_signing(const struct cert_host *signer, const struct roster_host *h);
 void watch_date_used(struct cert_host *h);
+void watch_date_told(struct cert_host *h, int64_t date_s);
 /* Whether the host of `id` has a node that is joining or being rebuilt. */
 bool watch_is_joining(const struct sim *s, const struct sim_identity *id);
 void watch_roster_received(const struct cert_host *h, const struct wire_roster *m);

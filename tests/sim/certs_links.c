@@ -162,6 +162,7 @@ static void deliver_roster(struct sim_node *v, const struct sim_parcel *p,
 		return;
 	rfs_check(replica_receive(v->replica, from->id, from->incarnation, m, NULL) == 0);
 	watch_roster_received(&s->certs->all[v->at], m->roster);
+	watch_date_told(&s->certs->all[v->at], m->roster->date_s);
 }
 
 void links_disconnect(struct sim_node *v, const struct roster_host *h)

@@ -312,6 +312,19 @@ void watch_date_used(struct cert_host *h)
 		         h->at + 1, (long long)(h->seen_date_s - h->date_s));
 }
 
+/* A node whose clock is impossible has also seen the right date if another node has told it. */
+void watch_date_told(struct cert_host *h, int64_t date_s)
+{
+	const int64_t right_s = calendar_right_date_us(h->node) / 1000000;
+
+	if (keyring_date_s(h) >= KNOWN_DATE_MIN_S || date_s < KNOWN_DATE_MIN_S ||
+	    llabs(date_s - right_s) > DATES_DIFFER_S || date_s < h->seen_date_s)
+		return;
+	h->seen_date_s = date_s;
+	h->seen_date_us = node_now_us(h->node);
+	watch_date_used(h);
+}
+
 /* A node must not sign a certificate for a removed host. */
 void watch_signing(const struct cert_host *signer, const struct roster_host *h)
 {

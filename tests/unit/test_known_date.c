@@ -26,6 +26,34 @@ START_TEST(test_1970_is_never_accepted)
 }
 END_TEST
 
+START_TEST(test_a_node_that_doubts_its_clock_takes_the_date_of_one_peer)
+{
+	struct known_date d = {.date_s = OLD_S};
+
+	ck_assert_int_eq(known_date_update(&d, 0, UP_MS), OLD_S);
+	ck_assert_int_eq(known_date_of_clock(&d), 0);
+	known_date_hear(&d, 2, SAVED_S, UP_MS);
+	known_date_hear(&d, 2, 0, UP_MS);
+	known_date_hear(&d, 3, INT64_MAX, UP_MS);
+	ck_assert_int_eq(known_date_update(&d, 9000, UP_MS + 9000000), SAVED_S + 9000);
+}
+END_TEST
+
+START_TEST(test_a_plausible_clock_yields_only_to_a_majority)
+{
+	struct known_date d = {.date_s = OLD_S};
+
+	known_date_hear(&d, 2, SAVED_S + 5000, UP_MS);
+	known_date_hear(&d, 2, SAVED_S + 5000, UP_MS);
+	ck_assert_int_eq(known_date_update(&d, OLD_S, UP_MS), OLD_S);
+	known_date_hear(&d, 3, SAVED_S, UP_MS);
+	ck_assert_int_eq(known_date_update(&d, OLD_S + 1, UP_MS + 1000), SAVED_S + 1);
+	ck_assert_int_eq(known_date_of_clock(&d), OLD_S + 1);
+	known_date_hear(&d, 3, OLD_S, UP_MS + 1000);
+	ck_assert_int_eq(known_date_update(&d, OLD_S + 1, UP_MS + 1000), OLD_S + 1);
+}
+END_TEST
+
 START_TEST(test_the_newest_backups_stay_although_they_seem_to_be_from_the_future)
 {
 	struct backup_name names[] = {{.text = "2"},
@@ -50,6 +78,8 @@ int main(void)
 
 	tcase_add_test(t, test_an_old_clock_is_accepted_only_after_the_wait_of_a_boot);
 	tcase_add_test(t, test_1970_is_never_accepted);
+	tcase_add_test(t, test_a_node_that_doubts_its_clock_takes_the_date_of_one_peer);
+	tcase_add_test(t, test_a_plausible_clock_yields_only_to_a_majority);
 	tcase_add_test(t, test_the_newest_backups_stay_although_they_seem_to_be_from_the_future);
 	suite_add_tcase(s, t);
 	srunner_run_all(sr, CK_ENV);

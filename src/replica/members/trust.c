@@ -35,6 +35,7 @@ struct trust {
 	bool must_share;      /* another node may have missed its certificate for that reason */
 	struct known_date date;
 	bool is_clock_behind;
+	int64_t shared_date_s;      /* the date that this node last told the others */
 	struct authority authority; /* the latest authority whose key this node has had */
 	struct authority proposed;  /* see trust_prepare_authority() */
 	uint64_t shared_ms;         /* when this node last sent the roster to the others */
@@ -310,6 +311,8 @@ static void send_to_node(struct trust *t, const struct roster_host *h)
 		memcpy(m.authority_key, t->authority.key, sizeof(m.authority_key));
 	else
 		sign_if_possible(t, h, m.cert);
+	(void)trust_date_s(t);
+	m.date_s = known_date_of_clock(&t->date);
 	bytes = add_roster(t, h, &m);
 	core_send(t->core, h->node_id, &(struct wire_message){.type = FRAME_ROSTER, .roster = &m});
 	buf_free(&bytes);
@@ -328,6 +331,7 @@ static void share_roster(struct trust *t)
 	const struct roster *r = trust_in_use(t);
 
 	t->shared_ms = core_now_ms(t->core);
+	t->shared_date_s = known_date_of_clock(&t->date);
 	t->must_share = false;
 	for (size_t i = 0; i < r->n_hosts; i++)
 		if (r->hosts[i].role == CERT_NODE)
@@ -423,7 +427,8 @@ static void adopt_roster(struct trust *t, const struct roster *r, const char key
 	renew_own_cert(t);
 }
 
-int trust_receive_roster(struct trust *t, const struct wire_roster *m, struct rfs_err *err)
+int trust_receive_roster(struct trust *t, raft_id from, const struct wire_roster *m,
+                         struct rfs_err *err)
 {
 	struct roster r;
 
@@ -433,6 +438,8 @@ int trust_receive_roster(struct trust *t, const struct wire_roster *m, struct rf
 	}
 	if (roster_decode(&r, m->roster, m->roster_len, err) != 0)
 		return err->code;
+	known_date_hear(&t->date, from, m->date_s, core_now_ms(t->core));
+	(void)trust_date_s(t);
 	/* A member that was on the other side of a split may have a roster with higher numbers. */
 	if (!split_outranks(split_rank_of(&t->applied.split), split_rank_of(&r.split)))
 		adopt_roster(t, &r, m->authority_key);
@@ -490,11 +497,18 @@ void trust_follow_store(struct trust *t)
 	}
 }
 
+static bool has_date_jumped(const struct trust *t)
+{
+	const int64_t date_s = known_date_of_clock(&t->date);
+
+	return date_s != 0 && llabs(date_s - t->shared_date_s) > SHARE_MS / 1000 + KNOWN_DATE_SLACK_S;
+}
+
 void trust_work(struct trust *t)
 {
 	trust_follow_store(t);
 	renew_own_cert(t);
 	count_absences(t);
-	if (t->must_share || core_now_ms(t->core) - t->shared_ms >= SHARE_MS)
+	if (t->must_share || has_date_jumped(t) || core_now_ms(t->core) - t->shared_ms >= SHARE_MS)
 		share_roster(t);
 }

@@ -59,7 +59,8 @@ void trust_remove_absent_hosts(const struct trust *t, struct roster *next);
 /* Send the roster to node `id`, to which this node has just connected. */
 void trust_greet_node(struct trust *t, raft_id id);
 /* Handle the roster that another node has sent. Error: RFS_ECORRUPT. */
-int trust_receive_roster(struct trust *t, const struct wire_roster *m, struct rfs_err *err);
+int trust_receive_roster(struct trust *t, raft_id from, const struct wire_roster *m,
+                         struct rfs_err *err);
 /* Answer a client that asks for a newer roster or a new certificate. */
 void trust_answer_renewal(struct trust *t, struct replica_client *c, const struct wire_renewal *m);
 /* Append a FRAME_ROSTER with a new certificate for the host `h` to `out`. `from`: the host's address. */

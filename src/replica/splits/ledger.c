@@ -61,7 +61,7 @@ void ledger_take_roster(const struct ledger *l, const struct split_report *r)
 {
 	if (l->trust != NULL)
 		(void)trust_receive_roster(
-		        l->trust, &(struct wire_roster){r->roster, .roster_len = r->roster_len},
+		        l->trust, 0, &(struct wire_roster){r->roster, .roster_len = r->roster_len},
 		        &(struct rfs_err){0});
 }
 

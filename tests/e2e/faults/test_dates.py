@@ -2,11 +2,12 @@
 
 import glob
 import os
+import re
 import time
 
 from certificates import openssl
 from clusters import make_leader
-from harness import check, equal, limit, run, wait_for
+from harness import check, equal, limit, program, run, wait_for
 from managed import ManagedCluster
 from wrong_dates import set_offset, start_with_date
 
@@ -92,14 +93,50 @@ def test_a_node_that_boots_with_an_old_clock_keeps_its_certificate_and_signs_val
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         a = cluster.host("a").init("--no-backups")
         certificate = (a.tls / "host.pem").read_text()
-        for name, seconds in (("days", -3 * DAY_S), ("decades", 1000 - int(time.time()))):
+        for name, seconds in (("days", -3 * DAY_S), ("decades", 1000 - int(time.time())), ("hours", -7200)):
             a.stop()
+            if name == "hours":
+                (a.tls / "date").write_text("")  # as after a power cut
             set_offset(env.dir / "offset", seconds)
             use_offset(a, env.dir / "offset")
             a.start()
             a.ctl("cert", "create", name, "--out", env.dir / name)
             openssl(a, "x509", "-in", env.dir / name / "host.pem", "-checkend", str(89 * DAY_S))
             equal((a.tls / "host.pem").read_text(), certificate, f"the certificate of a node that is {name} behind")
+
+
+@limit(120)
+def test_a_node_that_was_off_for_long_signs_by_the_date_of_the_others(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a, b, c = cluster.grow("a", "b", "c")
+        for host in (a, b, c):
+            host.kill()
+            set_offset(env.dir / f"{host.name}.offset", 100 * DAY_S if host is not c else 1000 - int(time.time()))
+            use_offset(host, env.dir / f"{host.name}.offset")
+            host.launch()
+
+        def is_led_by_c():
+            a.ctl("transfer", c.id, code=None)
+            return re.search(rf'"leader": ?{c.id}\b', a.ctl("status", "--json", code=None))
+        wait_for(is_led_by_c, 60, "the node in 1970 to lead")
+        a.ctl("cert", "create", "app", "--out", env.dir / "app")
+        openssl(a, "x509", "-in", env.dir / "app" / "host.pem", "-checkend", str(189 * DAY_S))
+
+
+@limit(120)
+def test_a_renewal_keeps_the_certificate_if_the_new_one_has_expired(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a = cluster.host("a").init("--no-backups")
+        a.ctl("cert", "create", "app", "--out", env.dir / "app")
+        certificate = (env.dir / "app" / "host.pem").read_text()
+        a.stop()
+        (a.tls / "date").unlink()
+        set_offset(env.dir / "offset", -100 * DAY_S)
+        use_offset(a, env.dir / "offset")
+        a.start()
+        done = run([program("raftctl"), "cert", "renew", env.dir / "app"], env.dir)
+        check(done.returncode == 1 and b"already expired" in done.stderr, f"the renewal gives {done}")
+        equal((env.dir / "app" / "host.pem").read_text(), certificate, "the certificate")
 
 
 @limit(120)
