@@ -150,9 +150,23 @@ static bool is_link_cut(struct visit *w)
 	return (admin_host_of(w->on)->cuts >> to->at & 1) != 0;
 }
 
+static bool is_lone_witness(struct sim_node *witness)
+{
+	FOR_EACH_NODE (witness->sim, v)
+		if (v != witness && !has_lost_data(v) &&
+		    raft_conf_is_member(&witness->conf_now, v->id))
+			return false;
+	return node_is_witness(witness) && witness->up;
+}
+
 /* Also if `leave` or `rebuild` has set it aside. admin_check_writes() notices if that loses a write. */
 static bool is_named_data_gone(struct visit *w)
 {
+	FOR_EACH_NODE (w->on->sim, v)
+		if ((find_all_named(w) >> v->at & 1) != 0 && is_lone_witness(v) &&
+		    strstr(w->finding, "split brain") != NULL &&
+		    EXCUSED(LONE_WITNESS_GETS_NO_ADVICE))
+			w->has_acted |= admin_leave(v, true);
 	FOR_EACH_NODE (w->on->sim, v)
 		if ((find_all_named(w) >> v->at & 1) != 0 && !has_lost_data(v) &&
 		    !(v->lost_before && watch_epoch_of(v) == watch_epoch_of(w->on)))
@@ -313,7 +327,11 @@ static void visit_host(struct visit *w, struct sim_node *v)
 /* All simulated addresses have the same host name, so the finding says which hosts are meant. */
 static bool visit_named_hosts(struct visit *w, struct sim_node *v, const char *line)
 {
-	(void)line;
+	if ((find_all_named(w) >> v->at & 1) != 0 && !v->up &&
+	    strstr(line, "its node must run") != NULL) {
+		admin_start_node(v);
+		w->has_acted = true;
+	}
 	FOR_EACH_NODE (v->sim, named)
 		if ((find_all_named(w) >> named->at & 1) != 0)
 			visit_host(w, named);

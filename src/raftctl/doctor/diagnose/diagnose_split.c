@@ -6,12 +6,14 @@
 
 static void advise_doctor_at(struct diagnosis *d, const struct wire_split_item *item)
 {
+	const bool is_unheard = !splits_is_changes(item) && !item->serves;
 	char host[CONFIG_HOST_MAX + 1];
 	uint16_t port;
 
 	if (config_parse_endpoint(item->address, host, &port) != 0)
 		(void)snprintf(host, sizeof(host), "the host of node %llu", ull(item->id));
-	report_explained(d->report, SHELL_LITERAL("raftctl doctor"), "on %s", host);
+	report_explained(d->report, SHELL_LITERAL("raftctl doctor"), "on %s%s", host,
+	                 is_unheard ? "; its node must run" : "");
 }
 
 static bool lacks_admin_role(const struct facts *f)
