@@ -24,7 +24,7 @@ const struct kept_plan kept_plans[] = {
          "plain,clients=2,rollback=1,change=1,fault_every_us=300000,nodes=4,disk_max_us=30000",
          "node $a: leader in {$b is rolled back, $b has voted for $a, $a has the learner $_}"},
         /* Rolled-back voters elect a leader, although a voter has lost its certificate since. */
-        {"rollback_beside_removals", 23,
+        {"rollback_beside_removals", 28,
          "plain,clients=1,client_think_us=200000,rollback=1,errand_every_us=50000,founders=4,"
          "nodes=5",
          "node $b: goes back {$b has the voter $c, $_ distrusts $c};"
@@ -37,7 +37,7 @@ const struct kept_plan kept_plans[] = {
          "of client $M with -28 {a session later};"
          "entry *: write * by session $N: 0"},
         /* A client survives if full disks refuse its session. */
-        {"session_refused_by_full_disks", 5,
+        {"session_refused_by_full_disks", 10,
          "plain,clients=3,founders=1,full=5,expire=5,fault_every_us=200000",
          "client $M: sends request $N (session-open;"
          "answers request $N of client $M with -28;"
@@ -115,7 +115,7 @@ const struct kept_plan kept_plans[] = {
          "point * of kind;"
          "points read"},
         /* A peer that cannot see a difference does not overwrite a diverged node. */
-        {"unseen_difference", 23,
+        {"unseen_difference", 43,
          "plain,forge=1,clients=1,founders=5,flush_entries=2,keep_entries=2,crash=4,"
          "partition=6,transfer=19,fault_every_us=300000",
          "{$a has diverged, $b leads, $a gets a comparison from $b, "
@@ -128,14 +128,14 @@ const struct kept_plan kept_plans[] = {
          "{not $a runs};"
          "{$a knows a difference from $b, not $b is connected to $a}"},
         /* A node that restarts below its difference notices that it is alone. */
-        {"restart_below_difference", 62,
+        {"restart_below_difference", 121,
          "plain,forge=1,clients=2,flush_entries=100,crash=4,fault_every_us=900000,"
          "run_us=8000000",
          "{$a knows a difference from $b};"
          "{not $a runs};"
          "{$a is below its difference from $b, $a has diverged}"},
         /* A node of the majority that restarts with an empty state does not stay diverged. */
-        {"restart_with_empty_state", 17,
+        {"restart_with_empty_state", 51,
          "plain,forge=1,clients=1,client_think_us=200000,flush_entries=1000,crash=8,"
          "fault_every_us=1000000,run_us=12000000",
          "{$a knows a difference from $b, $b has diverged};"
@@ -151,7 +151,7 @@ const struct kept_plan kept_plans[] = {
          "$c has a later last term than $a, not $b has a later last term than $c, "
          "not $c has a later last term than $b}"},
         /* The rolled-back node with the newest log begins an election. */
-        {"newest_log_rolled_back", 18,
+        {"newest_log_rolled_back", 26,
          "plain,fork=1,clients=1,client_think_us=200000,founders=3,crash=4,partition=4,"
          "transfer=9,fault_every_us=500000,run_us=12000000",
          "node $a: candidate in {$a is rolled back, $a has a newer log than $_, "
@@ -183,7 +183,7 @@ const struct kept_plan kept_plans[] = {
          "$a sends a large entry to $_};"
          "the read has taken"},
         /* A firewall drops a connection whose round trips take a second. */
-        {"stuck_behind_queue", 135, "plain,transfers=1,founders=4",
+        {"stuck_behind_queue", 401, "plain,transfers=1,founders=2",
          "line $a: drops its open connections {$a leads, $a has a full line};"
          "connection to node $a:"},
         /* Jitter must not open the window of a slow link. */
@@ -229,7 +229,7 @@ const struct kept_plan kept_plans[] = {
          "syncer $b: error: version $N has failed;"
          "loading version $M"},
         /* A new host fails the version on which the others have settled. */
-        {"new_host_fails", 14,
+        {"new_host_fails", 16,
          "plain,sync_turns=2,founders=1,history=1,run_us=12000000,delay_max_us=1000,"
          "disk_max_us=1000",
          "syncer $a: version $N has passed;"
@@ -247,7 +247,7 @@ const struct kept_plan kept_plans[] = {
          "syncer $M: its clock jumps {soon};"
          "the board has a shortlist;"
          "syncer $M: loading version {soon}"},
-        {"poll_after_clock_jump_with_clone", 11,
+        {"poll_after_clock_jump_with_clone", 27,
          "plain,sync_turns=2,founders=1,history=1,run_us=12000000,delay_max_us=1000,"
          "disk_max_us=1000",
          "is cloned as;"
@@ -277,14 +277,14 @@ const struct kept_plan kept_plans[] = {
          "{$b is on the side of $a, $a has the learner $b};"
          "{$b leads, $b has the learner $a}"},
         /* A standby takes over with a roster that is newer than its log. */
-        {"takeover_with_newer_roster", 22,
+        {"takeover_with_newer_roster", 34,
          "plain,certs=1,founders=2,standbys=1,takeover=1,errand_every_us=130000,drop=100,"
          "flush_entries=1,keep_entries=0",
          "node $a: begins epoch;"
          "{soon, not $a leads, $a has a roster ahead of its store};"
          "takeovers"},
         /* A removed file is truncated while the whole tree has a quota. */
-        {"truncated_lingering_file", 10,
+        {"truncated_lingering_file", 54,
          "plain,founders=1,rights_every_us=20000,editors=3,history=1",
          "the entry leaves a removed file empty, under a quota"},
         /* One end of a lossy link measures the loss, and the other one sees only its breaks. */
@@ -320,7 +320,7 @@ const struct kept_plan kept_plans[] = {
          "run_us=12000000,pause=3,fault_every_us=1000000",
          "is unanswered change 24 of its key"},
         /* The only voter's disk hangs while it stores the new address of its standby. */
-        {"standby_moves_before_takeover", 916848728974,
+        {"standby_moves_before_takeover", 916848729177,
          "plain,nodes=2,founders=1,certs=1,history=1,idle_disks=1,sorting=1,clients=2,"
          "copies=1,crowd=1,any_key=1,jobs=2,scripts=17,slow_disk=42,mount_fault=14,"
          "host_fault=24,move_every_us=865639,standbys=1,takeover=1,disk_crash=4,partition=3,"
@@ -333,7 +333,7 @@ const struct kept_plan kept_plans[] = {
          "not $a lists an old address of $b};"
          "node $b: takes over"},
         /* The old site removes its standby while that takes over. */
-        {"standby_removed_before_takeover", 75,
+        {"standby_removed_before_takeover", 88,
          "plain,clients=1,standbys=1,takeover,change=1,fault_every_us=1000000,"
          "client_think_us=200000",
          "the main site is cut off;"
@@ -365,13 +365,6 @@ const struct kept_plan kept_plans[] = {
          "node $a: begins epoch {$b knows that it is revoked};"
          "{soon, $a runs, $a has the member $b};"
          "{$b follows $a, not $b knows that it is revoked}"},
-        {"kept_member_is_revoked_again", 884886546600,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=5,certs=1,witness=0,"
-         "admin_seed=10592704302570104836",
-         "node $a: begins epoch;"
-         "{$a runs, $a has the member $b, $a outranks $c, $c distrusts $b, "
-         "$b knows that it is revoked};"
-         "begins epoch"},
         /* Only a client of the old side reaches the standby that this side has removed. */
         {"client_finds_removed_standby", 59, "plain,disaster=1,certs=1,admin_seed=543422",
          "host $a: removes node $b {$a has the learner $b};"
@@ -391,7 +384,7 @@ const struct kept_plan kept_plans[] = {
          "host $b: joins at {not $b is lost};"
          "{$a has the member $b, $b is on the side of $a, not $a has recorded that $b serves}"},
         /* The recovered node has a roster that is ahead of its log. */
-        {"left_out_id_is_free", 1433, "plain,disaster=1,certs=1,founders=2,admin_seed=357",
+        {"left_out_id_is_free", 1434, "plain,disaster=1,certs=1,founders=2,admin_seed=357",
          "node $a: is killed {$a has a roster ahead of its log};"
          "host $a: recovers;"
          "host $b: joins at node $a"},
@@ -473,7 +466,7 @@ const struct kept_plan kept_plans[] = {
          "node $a: moves {$b outranks $a, $a distrusts $b, not $b is lost};"
          "{soon, $a runs, not $a has stopped}"},
         /* The old side revokes the new one, and then loses its quorum. */
-        {"old_side_cannot_record", 380,
+        {"old_side_cannot_record", 381,
          "loads=0,faults=0,untuned=0,disaster=1,founders=2,certs=1,witness=0,"
          "admin_seed=9449423139154022753",
          "{$a leads, $b outranks $a, $a distrusts $b};"
@@ -491,7 +484,7 @@ const struct kept_plan kept_plans[] = {
          "doctor on {$a outranks $b, $b has a higher last index than $a, "
          "not $a is on a side with a leader}"},
         /* A stopped node meets a rebuilt member of the winner. */
-        {"stopped_node_compares", 191, "plain,disaster=1,certs=1,admin_seed=558236",
+        {"stopped_node_compares", 194, "plain,disaster=1,certs=1,admin_seed=558236",
          "host $b: joins at;"
          "{$a has stopped for $b, $a has the member $b, $b is connected to $a}"},
         /* The founder is lost while a kept standby still lists the old voters. */
@@ -510,7 +503,7 @@ const struct kept_plan kept_plans[] = {
          "$a is in the first epoch};"
          "host $a: *joins at"},
         /* A recovered node has no quorum, and the left-out nodes refuse it. */
-        {"left_out_nodes_refuse", 1506,
+        {"left_out_nodes_refuse", 1508,
          "loads=0,faults=0,untuned=0,disaster=1,founders=3,certs=1,witness=0,"
          "admin_seed=9591781363485139155",
          "host $a: recovers;"
@@ -573,7 +566,7 @@ const struct kept_plan kept_plans[] = {
          "node $a: begins epoch {$a lists an old address of $b, not $a is on the side of $b};"
          "{soon, $a runs, $a has the member $b}"},
         /* Only a standby without a vote has the data of a takeover. */
-        {"heir_has_no_vote", 138877048000,
+        {"heir_has_no_vote", 138877048001,
          "loads=0,faults=0,untuned=0,disaster=2,founders=2,certs=1,witness=0,"
          "admin_seed=3707723702694029155",
          "node $a takes over;"

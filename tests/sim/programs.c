@@ -196,6 +196,7 @@ static void stop_waiting(void *ctx)
 	if (c->req == NULL || c->op.kind != FS_OP_LOCK || c->program->is_closing)
 		return;
 	if (rng_permille(&s->rng, 700)) {
+		c->was_interrupted = true;
 		client_interrupt_lock(c->req);
 		return;
 	}
@@ -211,6 +212,7 @@ static struct fs_op lock_or_unlock(struct sim *s, struct sim_worker *c)
 {
 	bool unlock = c->may_hold, waits = !unlock && rng_permille(&s->rng, 700);
 
+	c->was_interrupted = false;
 	if (unlock)
 		c->key = c->locked_key;
 	c->locked_key = c->key;
@@ -339,6 +341,7 @@ static bool is_refusal(const struct sim_worker *c, int err)
 	return err == RFS_ENOQUORUM || err == -ENOSPC || err == -EDQUOT ||
 	       (c->op.kind == FS_OP_LOCK &&
 	        err == ((c->op.flags & FS_F_LOCK_WAIT) != 0 ? -EINTR : -EAGAIN)) ||
+	       (c->op.kind == FS_OP_LOCK && err == -EINTR && c->was_interrupted) ||
 	       (err == -ESTALE && (c->op.flags & FS_F_FENCED) != 0);
 }
 

@@ -36,8 +36,9 @@ struct sim_worker {
 	} known[SIM_KEYS];
 	uint64_t token;      /* the fencing token of the worker's lock; 0: none */
 	unsigned locked_key; /* the key that the worker asked to lock last */
-	bool may_hold;     /* the worker may hold a lock, so its next lock operation is an unlock */
-	struct sent_lock { /* the last LOCK that the client has sent for this worker */
+	bool may_hold; /* the worker may hold a lock, so its next lock operation is an unlock */
+	bool was_interrupted; /* during its present lock request */
+	struct sent_lock {    /* the last LOCK that the client has sent for this worker */
 		uint64_t session, seq;
 		bool is_executed;
 		bool is_unanswered; /* it has ended with RFS_EUNKNOWN */

@@ -13,6 +13,7 @@
 #include "watch.h"
 #include "loads.h"
 #include "mount_limits.h"
+#include "tree_copy.h"
 
 #define RECORD_BYTES_MIN 16u
 #define ANY_VERSION      SIZE_MAX
@@ -268,13 +269,22 @@ static void check_contents(struct sim *s, enum script_file file, uint64_t sessio
 	add_version(f, number);
 }
 
-static void check_owned_removed(struct sim *s, uint64_t ino)
+/* A request from before a reboot belongs to the previous owner. */
+static void check_owned_removed(struct sim *s, uint64_t ino, uint64_t session)
 {
 	const struct script_watch *sw;
 
 	DL_FOREACH (s->files->scripts, sw)
-		if (sw->owned_ino == ino)
+		if (sw->owned_ino == ino && client_session(sw->host->client) == session)
 			sim_fail(s, "%s removes an owned file that is open there", sw->host->name);
+}
+
+static bool has_vanished(struct sim *s, uint64_t ino)
+{
+	const struct fs_result res =
+	        tree_read(s, s->newest, &(struct fs_op){FS_OP_GETATTR, .ino = ino});
+
+	return res.err == -ESTALE || (res.err == 0 && res.attr.nlink == 0);
 }
 
 static void check_shared_file(struct sim *s, enum script_file file, const struct store_cmd *cmd,
@@ -310,7 +320,7 @@ void watch_files_applied(struct sim *s, const struct store_cmd *cmd, const struc
 	if (cmd->op->kind == FS_OP_WRITE && find_owned(s->files, cmd->op->ino) != NULL)
 		check_write_applied(s, cmd->op);
 	if (cmd->op->kind == FS_OP_REMOVE_OWNED && cmd->op->ino != 0)
-		check_owned_removed(s, cmd->op->ino);
+		check_owned_removed(s, cmd->op->ino, cmd->session);
 }
 
 /* ---- system calls: locks ---- */
@@ -602,8 +612,9 @@ static void check_result(struct script_watch *sw, const struct process *p)
 	    EXCUSED(OWNED_FILE_VANISHES_TWICE))
 		return;
 	/* The file has vanished with the session of its previous owner. */
-	if (result == -ESTALE && p->call.kind == SYSCALL_SET_OWNER && sw->may_have_lost &&
-	    EXCUSED(ANY_LOSS_EXPLAINS_LOCK_ERROR))
+	if (result == -ESTALE && p->call.kind == SYSCALL_SET_OWNER &&
+	    (has_vanished(sw->sim, sw->owned_ino) ||
+	     (sw->may_have_lost && EXCUSED(ANY_LOSS_EXPLAINS_LOCK_ERROR))))
 		return;
 	/* The lock was granted and broken while the mount had no connection. */
 	if (result == -ENOLCK && waits && p->call.kind == SYSCALL_SETLK && sw->may_have_lost &&
