@@ -305,7 +305,7 @@ const struct kept_plan kept_plans[] = {
          "fault_every_us=300000,nodes=4,founders=3,disk_max_us=30000,faults=0,untuned=0",
          "in its snapshot, it is the only voter on its disk"},
         /* A follower's snapshot is older than the leader, which lacks the authority's key. */
-        {"snapshot_older_than_leader", 276,
+        {"snapshot_older_than_leader", 584,
          "plain,certs=1,clients=1,client_think_us=200000,rollback=1,founders=2,standbys=2,"
          "lose_key=250,errand_every_us=300000,transfer=9,fault_every_us=200000",
          "its snapshot does not know node $a {$a leads, $a lacks the authority's key}"},
