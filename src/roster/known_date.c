@@ -1,8 +1,6 @@
 /* Decides whether a node accepts the date on its host's clock. */
 #include "known_date.h"
 
-#include <sys/param.h>
-
 #define TOLD_DATE_MAX_S 253402300799 /* 9999-12-31, the last date in a certificate */
 
 static int64_t count_on(int64_t date_s, uint64_t at_ms, uint64_t now_ms)
@@ -26,9 +24,12 @@ void known_date_hear(struct known_date *d, uint64_t node_id, int64_t date_s, uin
 
 static int64_t find_latest_s(const struct known_date *d, int64_t own_s, uint64_t now_ms)
 {
-	for (const struct told_date *t = d->told; t < d->told + KNOWN_DATE_PEERS; t++)
-		if (t->node_id != 0)
-			own_s = MAX(own_s, count_on(t->date_s, t->at_ms, now_ms));
+	for (const struct told_date *t = d->told; t < d->told + KNOWN_DATE_PEERS; t++) {
+		const int64_t date_s = count_on(t->date_s, t->at_ms, now_ms);
+
+		if (t->node_id != 0 && date_s > own_s)
+			own_s = date_s;
+	}
 	return own_s;
 }
 
@@ -47,7 +48,8 @@ static int64_t follow_majority(const struct known_date *d, int64_t clock_s, uint
 		if (date_s <= clock_s + KNOWN_DATE_SLACK_S)
 			continue;
 		n_ahead++;
-		earliest_s = MIN(earliest_s, date_s);
+		if (date_s < earliest_s)
+			earliest_s = date_s;
 	}
 	return 2 * n_ahead > n_clocks ? earliest_s : clock_s;
 }
