@@ -175,6 +175,8 @@ void watch_forks_started(struct sim_node *v)
 	if (!v->sim->rollbacks->is_judged)
 		v->sim->rollbacks->quiet_since_us = v->sim->now_us;
 	fork_memory_started(v);
+	if (replica_is_damaged(v->replica) && EXCUSED(DAMAGED_STORE_FORGETS))
+		return;
 	find_record(v)->state = NULL; /* a crash can undo a forgery at the same index */
 	record_opened_store(v);
 }

@@ -17,6 +17,8 @@ struct viewer {
 	/* The model's states before and after the operation. They are the same for a read. */
 	const struct model_state *before, *after;
 	uint64_t point; /* the point of the history that is read; 0: the present */
+	/* The steps of a transaction, which may return the values that it has written. */
+	struct fs_str sent;
 };
 
 static struct viewer view_at(const struct sim_node *v, unsigned user, const char *what,
@@ -24,7 +26,8 @@ static struct viewer view_at(const struct sim_node *v, unsigned user, const char
 {
 	const struct rights_history *h = &v->sim->users->history;
 
-	return (struct viewer){v->sim, user, what, past_state(h, first), past_state(h, last), 0};
+	return (struct viewer){v->sim,    user, what, past_state(h, first), past_state(h, last),
+	                       .point = 0};
 }
 
 static struct viewer view_now(const struct sim_node *v, unsigned user, const char *what)
@@ -58,6 +61,17 @@ static void check_path(const struct viewer *w, struct fs_str path, enum access_l
 		         model_subjects[w->user], (int)path.len, path.p);
 }
 
+static bool has_sent_marker(const struct viewer *w, size_t marker)
+{
+	struct fs_str rest = w->sent;
+	size_t sent;
+
+	do
+		sent = past_next_marker(&w->sim->users->history, &rest);
+	while (sent != 0 && sent != marker);
+	return sent != 0;
+}
+
 static void check_markers(const struct viewer *w, struct fs_str bytes)
 {
 	const struct rights_history *h = &w->sim->users->history;
@@ -65,7 +79,8 @@ static void check_markers(const struct viewer *w, struct fs_str bytes)
 
 	while ((marker = past_next_marker(h, &bytes)) != 0)
 		if (!past_shows_marker(h, w->before, w->user, marker, w->point) &&
-		    !past_shows_marker(h, w->after, w->user, marker, w->point))
+		    !past_shows_marker(h, w->after, w->user, marker, w->point) &&
+		    !has_sent_marker(w, marker))
 			sim_fail(w->sim, "%s shows %s the marker @%06zu of a closed file", w->what,
 			         model_subjects[w->user], marker);
 }
@@ -224,6 +239,8 @@ void watch_reply_leaks(const struct sim_node *v, unsigned user, const struct fs_
 	                                    res->index - fs_op_is_write(op->kind), res->index);
 
 	w.point = op->at;
+	w.sent = op->kind == FS_OP_ETCD_CHANGE ? (struct fs_str){op->etcd.steps, op->etcd.steps_len}
+	                                       : FS_STR("");
 	if (res->err == -EACCES)
 		check_refusal(&w, op, bytes);
 	else if (op->kind != FS_OP_PAST_CHANGES || res->err != 0)
@@ -245,7 +262,7 @@ static void read_as_each_user(struct sim *s, const struct fs_op *op)
 	const struct model_state *m = past_newest(&s->users->history);
 
 	for (unsigned user = 0; user <= USER_READER; user++) {
-		const struct viewer w = {s, user, fs_op_name(op->kind), m, m, op->at};
+		const struct viewer w = {s, user, fs_op_name(op->kind), m, m, .point = op->at};
 		const struct fs_caller caller = {model_subject_id(user), true};
 		struct fs_result res;
 

@@ -232,7 +232,7 @@ static void tick(void *ctx)
 
 	if (w->host->client != NULL)
 		watch_files_check_reports(&w->kernel);
-	if (s->calm && load_awaits_host(w->host))
+	if (s->calm && w->host->client != NULL && load_awaits_host(w->host))
 		allow_last_script(w);
 	if (s->calm && w->host->load->n_awaited == 0)
 		shut_down_if_idle(s);
