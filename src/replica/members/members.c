@@ -14,6 +14,7 @@
 
 /* The new voters may store a probe this much later than the present ones, plus an election timeout. */
 #define PROBE_LAG_MS 1000u
+#define STAY_MS      250u /* longer than a client waits before it repeats a request */
 
 /* A request that is answered when the new members are committed or a new leader is elected. */
 struct waiting {
@@ -485,6 +486,13 @@ static void promote_member(struct members *ms, struct replica_client *c,
 	}
 }
 
+/* A new leader first lets the previous one ask for its removal. Two nodes that leave at once would otherwise keep
+ * passing the leadership to each other. */
+static bool must_stay_leader(const struct members *ms)
+{
+	return ms->probes != NULL || core_now_ms(ms->core) - core_led_since_ms(ms->core) < STAY_MS;
+}
+
 static void remove_member(struct members *ms, struct replica_client *c,
                           const struct wire_admin *ask)
 {
@@ -507,10 +515,10 @@ static void remove_member(struct members *ms, struct replica_client *c,
 		return;
 	}
 	/* A leader does not remove itself. It transfers the leadership, and the client sends the
-	 * request again to the new leader. The transfer waits for other removals: two nodes that leave
-	 * at once would otherwise keep passing the leadership to each other. */
-	rc = ms->probes != NULL ? -EBUSY
-	                        : core_step(ms->core, (struct raft_event){.kind = RAFT_EV_TRANSFER});
+	 * request again to the new leader. */
+	rc = must_stay_leader(ms)
+	             ? -EBUSY
+	             : core_step(ms->core, (struct raft_event){.kind = RAFT_EV_TRANSFER});
 	if (rc == 0 || rc == -EBUSY)
 		members_reply(ms, c, ask->id, RFS_EBUSYLIMIT,
 		              "the leader transfers the leadership before it is removed");
