@@ -171,7 +171,7 @@ static bool is_own_cert(const struct tls_context *t, const char *pem)
 	return ok;
 }
 
-/* A node that was off for long, has no clock and reaches no other node signs by an old date. */
+/* Whether `pem` has expired while the present certificate is valid. The signer then has an old date. */
 static bool is_expired_replacement(const struct tls_context *t, const char *pem)
 {
 	const int64_t now_s = tls_managed_date_s(t);

@@ -58,7 +58,7 @@ void trust_remove_absent_hosts(const struct trust *t, struct roster *next);
 
 /* Send the roster to node `id`, to which this node has just connected. */
 void trust_greet_node(struct trust *t, raft_id id);
-/* Handle the roster that another node has sent. Error: RFS_ECORRUPT. */
+/* Handle the roster that node `from` has sent. `from` is 0 for a report about a split. Error: RFS_ECORRUPT. */
 int trust_receive_roster(struct trust *t, raft_id from, const struct wire_roster *m,
                          struct rfs_err *err);
 /* Answer a client that asks for a newer roster or a new certificate. */
