@@ -10,22 +10,33 @@ static int64_t count_on(int64_t date_s, uint64_t at_ms, uint64_t now_ms)
 
 /* ---- the clocks of other nodes ---- */
 
+static int64_t count_on_told(const struct told_date *t, uint64_t now_ms)
+{
+	return count_on(t->date_s, t->at_ms, now_ms) + (now_ms < t->step_ends_ms ? t->step_s : 0);
+}
+
 void known_date_hear(struct known_date *d, uint64_t node_id, int64_t date_s, uint64_t now_ms)
 {
-	struct told_date *slot = d->told;
+	struct told_date *slot = d->told,
+	                 told = {.node_id = node_id, .date_s = date_s, .at_ms = now_ms};
 
 	if (date_s < KNOWN_DATE_MIN_S || date_s > TOLD_DATE_MAX_S)
 		return;
 	for (struct told_date *t = d->told; t < d->told + KNOWN_DATE_PEERS; t++)
 		if (slot->node_id != node_id && (t->node_id == node_id || t->at_ms < slot->at_ms))
 			slot = t;
-	*slot = (struct told_date){node_id, date_s, now_ms};
+	if (slot->node_id == node_id && count_on_told(slot, now_ms) > date_s + KNOWN_DATE_SLACK_S) {
+		told.step_s = count_on_told(slot, now_ms) - date_s;
+		told.step_ends_ms = now_ms < slot->step_ends_ms ? slot->step_ends_ms
+		                                                : now_ms + KNOWN_DATE_STEP_MS;
+	}
+	*slot = told;
 }
 
 static int64_t find_latest_s(const struct known_date *d, int64_t own_s, uint64_t now_ms)
 {
 	for (const struct told_date *t = d->told; t < d->told + KNOWN_DATE_PEERS; t++) {
-		const int64_t date_s = count_on(t->date_s, t->at_ms, now_ms);
+		const int64_t date_s = count_on_told(t, now_ms);
 
 		if (t->node_id != 0 && date_s > own_s)
 			own_s = date_s;
@@ -40,7 +51,7 @@ static int64_t follow_majority(const struct known_date *d, int64_t clock_s, uint
 	unsigned n_clocks = 1, n_ahead = 0;
 
 	for (const struct told_date *t = d->told; t < d->told + KNOWN_DATE_PEERS; t++) {
-		const int64_t date_s = count_on(t->date_s, t->at_ms, now_ms);
+		const int64_t date_s = count_on_told(t, now_ms);
 
 		if (t->node_id == 0 || now_ms - t->at_ms > KNOWN_DATE_BOOT_MS)
 			continue;

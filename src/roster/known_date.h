@@ -30,6 +30,9 @@ struct told_date {
 	uint64_t node_id; /* 0: unused */
 	int64_t date_s;
 	uint64_t at_ms;
+	/* A date that steps back may come from a delayed message. So the step is added again until `step_ends_ms`. */
+	int64_t step_s;
+	uint64_t step_ends_ms;
 };
 
 /* At the start, set `date_s` to the saved date or 0, and the rest to zero. */

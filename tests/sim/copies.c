@@ -52,7 +52,7 @@ struct sim_copies {
 	/* Since the reader has begun to open its file: */
 	raft_index oldest;                 /* the oldest state that the mount was allowed to show */
 	uint64_t opened_us, n_changeovers; /* at that moment */
-	bool was_always_stale, was_always_whole;
+	bool began_without_leader, was_always_stale, was_always_whole;
 };
 
 static struct copy *copy_of(const struct sim_copies *c)
@@ -120,10 +120,12 @@ static uint64_t count_changeovers(const struct sim *s)
 	return s->totals.elections + s->totals.handovers;
 }
 
+/* A new leader answers no read before its first commit, which may wait for a follower's Raft snapshot. */
 static bool lacks_leader(const struct sim *s)
 {
 	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
-		if (node_leads(v))
+		if (node_leads(v) && raft_term_at(v->raft, raft_get_status(v->raft).commit) ==
+		                             raft_get_status(v->raft).term)
 			return false;
 	return true;
 }
@@ -142,7 +144,7 @@ static bool may_fail(const struct sim_copies *c, int err)
 	/* A jump of the clock does not count toward the timeout. */
 	return !c->kernel.mount.stale &&
 	       (count_changeovers(c->sim) != c->n_changeovers || lacks_leader(c->sim) ||
-	        c->sim->lines != NULL || c->sim->plan.old_message != 0) &&
+	        c->began_without_leader || c->sim->lines != NULL || c->sim->plan.old_message != 0) &&
 	       waited_us >= c->kernel.mount.options->timeout_ms * 1000ull / 4 &&
 	       EXCUSED(READ_ENDS_BEFORE_OUTAGE_IS_KNOWN);
 }
@@ -203,6 +205,7 @@ static void open_file(struct process *p)
 	c->path = rng_below(&c->sim->rng, READ_PATHS);
 	c->opened_us = c->sim->now_us;
 	c->n_changeovers = count_changeovers(c->sim);
+	c->began_without_leader = lacks_leader(c->sim);
 	c->oldest = c->writer.confirmed;
 	c->was_always_stale = c->was_always_whole = true;
 	p->call = choose_open(c);

@@ -79,10 +79,19 @@ static bool add_standby(struct sim_sites *all)
 	return false;
 }
 
-static bool is_all_data_sound(const struct sim *s)
+/* No leader repairs a removed node, and the operator adds it again only after the finale. */
+static bool stays_outside(const struct sim_sites *all, const struct sim_node *v)
 {
+	return certs_is_outside(v) || (all->sim->calm && all->sim->certs == NULL && v->spoiled &&
+	                               survey_member_of(view_members(all->survey), v->id) == NULL);
+}
+
+static bool is_all_data_sound(const struct sim_sites *all)
+{
+	const struct sim *s = all->sim;
+
 	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
-		if (!certs_is_outside(v) && !node_has_sound_data(v))
+		if (!stays_outside(all, v) && !node_has_sound_data(v))
 			return false;
 	return true;
 }
@@ -93,7 +102,7 @@ static void plan_switchover(struct sim_sites *all)
 
 	standbys_plan_switchover(all->survey, &without, !all->sim->calm, &all->switching);
 	if (all->switching.n_members == 0 ||
-	    (!is_all_data_sound(all->sim) && EXCUSED(PROMOTED_STANDBYS_NEED_DISKS)))
+	    (!is_all_data_sound(all) && EXCUSED(PROMOTED_STANDBYS_NEED_DISKS)))
 		all->switching.kind = 0;
 }
 
@@ -171,7 +180,7 @@ static bool play_finale(struct sim_sites *all, const struct wire_status *st)
 	const struct sim_certs *certs = all->sim->certs;
 
 	if (!standbys_have_votes(all->survey, &(struct wire_admin){0}) ||
-	    (!is_all_data_sound(all->sim) && EXCUSED(PROMOTED_STANDBYS_NEED_DISKS)) ||
+	    (!is_all_data_sound(all) && EXCUSED(PROMOTED_STANDBYS_NEED_DISKS)) ||
 	    (certs != NULL && certs->absence.host != NULL && !certs->absence.is_over))
 		return false;
 	switch (all->finale) {

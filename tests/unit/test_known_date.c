@@ -50,7 +50,20 @@ START_TEST(test_a_plausible_clock_yields_only_to_a_majority)
 	ck_assert_int_eq(known_date_update(&d, OLD_S + 1, UP_MS + 1000), SAVED_S + 1);
 	ck_assert_int_eq(known_date_of_clock(&d), OLD_S + 1);
 	known_date_hear(&d, 3, OLD_S, UP_MS + 1000);
-	ck_assert_int_eq(known_date_update(&d, OLD_S + 1, UP_MS + 1000), OLD_S + 1);
+	ck_assert_int_eq(known_date_update(&d, OLD_S + 11, UP_MS + 11000), OLD_S + 11);
+}
+END_TEST
+
+START_TEST(test_a_told_date_steps_back_only_if_it_stays_behind)
+{
+	struct known_date d = {0};
+
+	known_date_hear(&d, 2, SAVED_S, UP_MS);
+	known_date_hear(&d, 2, OLD_S, UP_MS);
+	ck_assert_int_eq(known_date_update(&d, 0, UP_MS), SAVED_S);
+	known_date_hear(&d, 2, OLD_S + 9, UP_MS + 9000);
+	ck_assert_int_eq(known_date_update(&d, 9, UP_MS + 9000), SAVED_S + 9);
+	ck_assert_int_eq(known_date_update(&d, 10, UP_MS + KNOWN_DATE_STEP_MS), OLD_S + 10);
 }
 END_TEST
 
@@ -80,6 +93,7 @@ int main(void)
 	tcase_add_test(t, test_1970_is_never_accepted);
 	tcase_add_test(t, test_a_node_that_doubts_its_clock_takes_the_date_of_one_peer);
 	tcase_add_test(t, test_a_plausible_clock_yields_only_to_a_majority);
+	tcase_add_test(t, test_a_told_date_steps_back_only_if_it_stays_behind);
 	tcase_add_test(t, test_the_newest_backups_stay_although_they_seem_to_be_from_the_future);
 	suite_add_tcase(s, t);
 	srunner_run_all(sr, CK_ENV);

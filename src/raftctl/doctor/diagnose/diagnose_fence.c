@@ -104,12 +104,25 @@ static void advise_following(struct diagnosis *d, const struct node_facts *node)
 		advise_merging_by_hand(d, &f->changes);
 }
 
-static bool is_running(const struct survey *s, raft_id id)
+static const struct survey_node *find_running(const struct survey *s, raft_id id)
 {
 	for (size_t i = 0; s != NULL && i < s->n; i++)
 		if (s->nodes[i].at.id == id && survey_sign_of(&s->nodes[i]) <= SIGN_REJECTS)
-			return true;
-	return false;
+			return &s->nodes[i];
+	return NULL;
+}
+
+/* A node that rejects this host may have been recovered itself. `recover` refuses if most voters do that. */
+static void refer_to_companions(struct diagnosis *d, const struct fence_facts *f)
+{
+	for (size_t i = 0; i < f->n_companions; i++) {
+		const struct survey_node *n = find_running(d->survey, f->companions[i]);
+
+		if (n != NULL && survey_sign_of(n) == SIGN_REJECTS)
+			report_explained(d->report, SHELL_LITERAL("raftctl doctor"),
+			                 "on %s; continue there if 'raftctl recover' refuses here",
+			                 n->at.host);
+	}
 }
 
 static void advise_continuing(struct diagnosis *d, const struct node_facts *node)
@@ -117,11 +130,12 @@ static void advise_continuing(struct diagnosis *d, const struct node_facts *node
 	struct buf kept = {0};
 
 	for (size_t i = 0; i < node->fence.n_companions; i++)
-		if (is_running(d->survey, node->fence.companions[i]))
+		if (find_running(d->survey, node->fence.companions[i]) != NULL)
 			buf_printf(&kept, "%s%llu", kept.len > 0 ? "," : "",
 			           ull(node->fence.companions[i]));
 	report_only_if(d->report, "you continue with this side instead, because the other one is "
 	                          "lost or was a mistake");
+	refer_to_companions(d, &node->fence);
 	advise_recover_command(d, node, kept.len > 0 ? (const char *)kept.data : "");
 	advise_doctor(d, "shows what is left to merge");
 	buf_free(&kept);
