@@ -147,7 +147,7 @@ void replica_propose(struct replica *r)
 		members_promote(r->members);
 		addresses_record(r->addresses);
 	}
-	site_requests_work(r->site_requests);
+	site_requests_work(r->site_requests, r->trust == NULL || registrar_is_idle(r->registrar));
 	addresses_share(r->addresses);
 	snapshots_work(r->snapshots);
 	flush_raft(r);

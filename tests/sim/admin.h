@@ -9,7 +9,7 @@
  *      must be true. A cluster without faults gets no warning.
  *   3. `recover` must refuse if a node that it can reach is in contact with a leader, or if a
  *      majority accepts its connections and then stalls.
- *   4. Typing only the commands that doctor prints must lead to one healthy cluster. No acknowledged write
+ *   4. Typing the commands that doctor prints must lead to one healthy cluster. No acknowledged write
  *      may be lost, unless doctor has named that loss in a condition.
  *
  *   admin.c           the faults, and the order of the steps

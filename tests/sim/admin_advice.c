@@ -321,7 +321,8 @@ static void visit_host(struct visit *w, struct sim_node *v)
 	if (admin_host_of(v)->state == MACHINE_BLANK && !node_is_witness(v) &&
 	    EXCUSED(ADMIN_HELPS_UNASKED))
 		w->has_acted |= admin_join(v, false);
-	(void)type_doctor(w, v, "start it");
+	if (admin_host_of(v)->state != MACHINE_OFF || EXCUSED(ADMIN_STARTS_HOSTS_UNASKED))
+		(void)type_doctor(w, v, "start it");
 }
 
 /* All simulated addresses have the same host name, so the finding says which hosts are meant. */
@@ -345,7 +346,7 @@ static bool find_working_host(struct visit *w, struct sim_node *v, const char *l
 	if (begins_with(line, "# make sure"))
 		admin_host_of(v)->cuts = 0;
 	FOR_EACH_NODE (v->sim, other)
-		if (has_no_leader(w))
+		if (has_no_leader(w) && EXCUSED(ADMIN_STARTS_HOSTS_UNASKED))
 			visit_host(w, other);
 	return true;
 }

@@ -37,7 +37,8 @@ static bool is_requested(const struct sim_api *all, enum rpc_kind kind, uint64_t
 {
 	for (size_t i = all->n_calls; i-- > 0;)
 		if (all->calls[i]->kind == kind && all->calls[i]->key == key &&
-		    !all->calls[i]->is_settled)
+		    !all->calls[i]->is_settled &&
+		    (!all->calls[i]->is_closed || EXCUSED(ABANDONED_CALL_STAYS_OPEN)))
 			return true;
 	return false;
 }
@@ -131,7 +132,8 @@ static bool has_given_up(const struct sim_api *all, uint64_t key)
 		const struct rpc *c = all->calls[i];
 
 		if ((c->kind == RPC_LOCK || c->kind == RPC_CAMPAIGN) && c->key == key &&
-		    (c->error.code != API_OK || (c->is_closed && !c->is_settled)))
+		    (c->error.code != API_OK ||
+		     (c->is_closed && !c->is_settled && EXCUSED(ABANDONED_CALL_STAYS_OPEN))))
 			return true;
 	}
 	return false;

@@ -128,8 +128,7 @@ static struct replica_opts make_options(const struct sim_node *v)
 	        .memory_bytes = rng_permille(r, 300) ? rng_between(r, 8192, 65536) : 8u << 20,
 	        .keep_entries = p->keep_entries,
 	        .check_interval_ms = p->weights[FAULT_SPOIL] != 0 && p->untuned == 0 ? rng_between(r, 20, 1000)
-	                             : p->admin != 0              ? 1500
-	                                                          : 5000,
+	                             : p->admin != 0 && EXCUSED(ADMIN_AWAITS_NO_STORE_CHECK) ? 1500 : 5000,
 	        .check_step_bytes = p->check_step_bytes,
 	        .flush_bytes = 1u << 20,
 	        .flush_entries = p->flush_entries,

@@ -8,6 +8,7 @@
 
 #define TICK_US         30000u
 #define PAUSE_COUNTS_US 2000000u /* of a pause of any length, for an ephemeral host */
+#define CLOCK_FAULTS_S 200 /* by how much the other faults of clocks move a date at most */
 #define FAULT_EVERY_US  150000u
 /* How often a host without a node asks for a newer roster of certificates. */
 #define ASK_US 700000u
@@ -163,8 +164,10 @@ void certs_note_skipped(struct sim *s, int64_t seconds)
 	for (unsigned i = 0; seconds > 0 && i < all->n_identities; i++)
 		all->identities[i].paused_us += PAUSE_COUNTS_US;
 	watch_absences(s);
-	for (struct sim_token *t = all->tokens; t < all->tokens + all->n_tokens; t++)
-		t->is_dead = t->is_dead || (t->is_created && seconds > t->ttl_s);
+	for (struct sim_token *t = all->tokens; t < all->tokens + all->n_tokens; t++) {
+		t->skipped_s += t->is_created ? seconds : 0;
+		t->is_dead |= t->is_created && (seconds > t->ttl_s || t->skipped_s > t->ttl_s + CLOCK_FAULTS_S);
+	}
 	for (struct sim_identity *i = all->identities; i < all->identities + all->n_identities; i++)
 		i->has_met_skip |= watch_is_joining(s, i);
 }

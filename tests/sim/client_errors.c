@@ -3,9 +3,9 @@
 
 bool client_errors_allow_outage(const struct sim *s, bool has_cause)
 {
-	return (has_cause || s->has_had_fault ||
-	        s->plan.errand_every_us + s->plan.slow_entries != 0) &&
-	       EXCUSED(ANY_FAULT_EXPLAINS_TIMEOUT);
+	if (has_cause || s->has_had_fault || s->plan.errand_every_us != 0)
+		return EXCUSED(ANY_FAULT_EXPLAINS_TIMEOUT);
+	return s->plan.slow_entries != 0 && EXCUSED(SLOW_ENTRY_DELAYS_OTHER_LOADS);
 }
 
 bool client_errors_allow_no_space(const struct sim *s)

@@ -52,7 +52,7 @@ struct sim_copies {
 	/* Since the reader has begun to open its file: */
 	raft_index oldest;                 /* the oldest state that the mount was allowed to show */
 	uint64_t opened_us, n_changeovers; /* at that moment */
-	bool began_without_leader, was_always_stale, was_always_whole;
+	bool has_lacked_leader, was_always_stale, was_always_whole;
 };
 
 static struct copy *copy_of(const struct sim_copies *c)
@@ -98,6 +98,19 @@ static void check_loaded_copy(struct sim_copies *c)
 	sim_fail(c->sim, "a new process does not find the copy that the mount has saved");
 }
 
+/* A leader answers no read before its first commit, or while its own disk lacks committed entries. */
+static bool lacks_leader(const struct sim *s)
+{
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
+		const struct raft_status st =
+		        node_leads(v) ? raft_get_status(v->raft) : (struct raft_status){0};
+
+		if (st.term != 0 && raft_term_at(v->raft, st.commit) == st.term && st.durable >= st.commit)
+			return false;
+	}
+	return true;
+}
+
 static void observe_mount(void *copies)
 {
 	struct sim_copies *c = copies;
@@ -107,6 +120,7 @@ static void observe_mount(void *copies)
 		check_copy(c);
 	if (is_stale && copy_of(c)->index < c->oldest && EXCUSED(STALE_READ_IS_OLD))
 		c->oldest = copy_of(c)->index;
+	c->has_lacked_leader |= lacks_leader(c->sim);
 	c->was_always_stale &= is_stale;
 	c->was_always_whole &= !c->verdict.lacks_files;
 	if (is_stale && c->sim->plan.slow_entries != 0)
@@ -118,16 +132,6 @@ static void observe_mount(void *copies)
 static uint64_t count_changeovers(const struct sim *s)
 {
 	return s->totals.elections + s->totals.handovers;
-}
-
-/* A new leader answers no read before its first commit, which may wait for a follower's Raft snapshot. */
-static bool lacks_leader(const struct sim *s)
-{
-	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
-		if (node_leads(v) && raft_term_at(v->raft, raft_get_status(v->raft).commit) ==
-		                             raft_get_status(v->raft).term)
-			return false;
-	return true;
 }
 
 static bool may_fail(const struct sim_copies *c, int err)
@@ -144,7 +148,7 @@ static bool may_fail(const struct sim_copies *c, int err)
 	/* A jump of the clock does not count toward the timeout. */
 	return !c->kernel.mount.stale &&
 	       (count_changeovers(c->sim) != c->n_changeovers || lacks_leader(c->sim) ||
-	        c->began_without_leader || c->sim->lines != NULL || c->sim->plan.old_message != 0) &&
+	        c->has_lacked_leader || c->sim->lines != NULL || c->sim->plan.old_message != 0) &&
 	       waited_us >= c->kernel.mount.options->timeout_ms * 1000ull / 4 &&
 	       EXCUSED(READ_ENDS_BEFORE_OUTAGE_IS_KNOWN);
 }
@@ -205,7 +209,7 @@ static void open_file(struct process *p)
 	c->path = rng_below(&c->sim->rng, READ_PATHS);
 	c->opened_us = c->sim->now_us;
 	c->n_changeovers = count_changeovers(c->sim);
-	c->began_without_leader = lacks_leader(c->sim);
+	c->has_lacked_leader = lacks_leader(c->sim);
 	c->oldest = c->writer.confirmed;
 	c->was_always_stale = c->was_always_whole = true;
 	p->call = choose_open(c);

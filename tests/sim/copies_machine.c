@@ -125,7 +125,8 @@ static int open_dir(void *machine, const char *path, void **dir, struct rfs_err 
 
 	(void)path;
 	(void)err;
-	memfs_heal(m->disk);
+	if (EXCUSED(COPY_LOADS_FROM_SOUND_DISK))
+		memfs_heal(m->disk);
 	*dir = mem_dup(&d, sizeof(d));
 	return 0;
 }

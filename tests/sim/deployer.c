@@ -85,7 +85,7 @@ static void on_deployed(void *deployer, const struct fs_result *res)
 	if (res->err == -EINVAL)
 		sim_fail(d->sim, "a valid deployment is refused");
 	if (!((res->err == -ESTALE || res->err == -ENOENT || res->err == RFS_EPRECONDITION) &&
-	      EXCUSED(CONFLICTS_ARE_NOT_PREDICTED)))
+	      EXCUSED(DEPLOYER_MEETS_ITSELF)))
 		mount_check_result(d->writer, res->err);
 	if (res->err == 0 || (res->err == -EDQUOT && EXCUSED(QUOTA_OUTLASTS_FAULTS)))
 		load_note_host_success(d->writer);
@@ -191,7 +191,8 @@ static void on_read(void *deployer, const struct fs_result *res)
 			         ull(get_le64(res->data)), ull(d->seen));
 		d->seen = get_le64(res->data);
 	}
-	if ((res->err == 0 && d->has_file) || res->err == -ENOENT)
+	if ((res->err == 0 && d->has_file) ||
+	    (res->err == -ENOENT && number_in(d->sim, "+app/a") == 0 && EXCUSED(QUOTA_OUTLASTS_FAULTS)))
 		load_note_host_success(d->reader);
 	if (res->err != 0 || d->has_file) {
 		host_after(d->reader, rng_between(&d->sim->rng, 100, 10000), read_any_file, d);

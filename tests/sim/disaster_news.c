@@ -24,7 +24,9 @@ static bool has_way(const struct sim_node *from, const struct sim_node *to)
 		    tcp_is_connected(h, from))
 			return true;
 	}
-	return !s->blocked[from->at][to->at] && splits_knows_address(from, to);
+	return !s->blocked[from->at][to->at] &&
+	       (splits_knows_address(from, to) ||
+	        (!splits_knows_address(to, from) && !EXCUSED(OLD_SITE_CANNOT_KNOW)));
 }
 
 static bool has_rival_in_reach(const struct sim_node *leader)

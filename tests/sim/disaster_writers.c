@@ -20,7 +20,7 @@ static raft_index find_epoch(struct sim *s, raft_index index)
 	sim_fail(s, "an answer is from entry %llu, which no side has committed", ull(index));
 }
 
-/* Within an epoch, the order of the log must be that of real time. */
+/* The order of the log must be that of real time. */
 static void check_answer(struct disaster_writer *w, const struct fs_result *res)
 {
 	struct sim *s = w->host->sim;
@@ -28,7 +28,8 @@ static void check_answer(struct disaster_writer *w, const struct fs_result *res)
 	const raft_index epoch = find_epoch(s, res->index);
 
 	for (const struct disaster_answer *a = d->answers; a < d->answers + d->n_answers; a++)
-		if (a->epoch == epoch && a->at_us < w->asked_us && a->index > res->index)
+		if (a->at_us < w->asked_us && a->index > res->index &&
+		    !(a->epoch != epoch && EXCUSED(SIDES_ANSWER_APART)))
 			sim_fail(s, "%s gets an answer from entry %llu, after one from entry %llu",
 			         w->host->name, ull(res->index), ull(a->index));
 	d->answers[d->n_answers++] = (struct disaster_answer){s->now_us, epoch, res->index};

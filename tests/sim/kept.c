@@ -304,11 +304,6 @@ const struct kept_plan kept_plans[] = {
          "links=0,slow_entries=0,lose_decision=0,rollback,clients=2,change=100,"
          "fault_every_us=300000,nodes=4,founders=3,disk_max_us=30000,faults=0,untuned=0",
          "in its snapshot, it is the only voter on its disk"},
-        /* A follower's snapshot is older than the leader, which lacks the authority's key. */
-        {"snapshot_older_than_leader", 584,
-         "plain,certs=1,clients=1,client_think_us=200000,rollback=1,founders=2,standbys=2,"
-         "lose_key=250,errand_every_us=300000,transfer=9,fault_every_us=200000",
-         "its snapshot does not know node $a {$a leads, $a lacks the authority's key}"},
         /* A server with a spoiled store is elected by the witness while the other server is cut off. */
         {"spoiled_server_beside_witness", 2,
          "plain,clients=1,witness=1,spoil=9,partition=9,fault_every_us=200000",
@@ -320,7 +315,7 @@ const struct kept_plan kept_plans[] = {
          "run_us=12000000,pause=3,fault_every_us=1000000",
          "is unanswered change 24 of its key"},
         /* The only voter's disk hangs while it stores the new address of its standby. */
-        {"standby_moves_before_takeover", 916848729177,
+        {"standby_moves_before_takeover", 916848729272,
          "plain,nodes=2,founders=1,certs=1,history=1,idle_disks=1,sorting=1,clients=2,"
          "copies=1,crowd=1,any_key=1,jobs=2,scripts=17,slow_disk=42,mount_fault=14,"
          "host_fault=24,move_every_us=865639,standbys=1,takeover=1,disk_crash=4,partition=3,"

@@ -179,7 +179,8 @@ static struct record_key choose_record(struct sim_place *p, struct rng *r)
 	struct engine_bytes key, value;
 
 	for (uint64_t n = 0; !takes_main && p->real->cursor_next(c, &key, &value, NULL) == 1;) {
-		if (!record_is_replicated(key.p[0]) || 
+		if (key.p[0] == RECORD_META ||
+		    (!record_is_replicated(key.p[0]) && EXCUSED(LOCAL_RECORDS_STAY_INTACT)) ||
 		    rng_below(r, ++n) != 0)
 			continue;
 		chosen = (struct record_key){.len = (uint8_t)key.len};

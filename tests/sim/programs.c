@@ -48,8 +48,9 @@ static void on_session_lost(void *ctx, uint64_t session)
 	struct sim *s = p->host->sim;
 	uint64_t silent_ms = (s->now_us - p->heard_us) / 1000;
 
-	if (!s->has_had_fault)
-		sim_fail(s, "%s: its session %llu has ended, although there was no fault",
+	if (!s->has_had_fault ||
+	    (session != p->host->expired_session && !EXCUSED(ANY_FAULT_EXPLAINS_LOST_SESSION)))
+		sim_fail(s, "%s: its session %llu has ended without a cause",
 		         p->host->name, ull(session));
 	if (session != p->host->expired_session && p->heard_session == session &&
 	    silent_ms + 1 < s->plan.session_ms && !is_unjudged(s) && !may_end_early(p, silent_ms))
@@ -339,8 +340,7 @@ static void note_executed_lock(struct sim *s, const struct store_cmd *cmd,
 static bool is_refusal(const struct sim_worker *c, int err)
 {
 	return err == RFS_ENOQUORUM || err == -ENOSPC || err == -EDQUOT ||
-	       (c->op.kind == FS_OP_LOCK &&
-	        err == ((c->op.flags & FS_F_LOCK_WAIT) != 0 ? -EINTR : -EAGAIN)) ||
+	       (c->op.kind == FS_OP_LOCK && err == -EAGAIN && (c->op.flags & FS_F_LOCK_WAIT) == 0) ||
 	       (c->op.kind == FS_OP_LOCK && err == -EINTR && c->was_interrupted) ||
 	       (err == -ESTALE && (c->op.flags & FS_F_FENCED) != 0);
 }
@@ -397,7 +397,7 @@ static void take_answer(struct sim *s, struct sim_worker *c, const struct fs_res
 	struct sim_program *p = c->program;
 
 	if (r->err == -ESTALE && c->op.kind == FS_OP_READ && p->reads_local &&
-	    EXCUSED(STALE_READ_IS_OLD))
+	    (r->index == 0 || r->index >= c->least_index) && EXCUSED(STALE_READ_IS_OLD))
 		return; /* the node has not applied the file's creation yet */
 	if (r->err == 0 && c->op.kind == FS_OP_READ && r->index < c->least_index)
 		sim_fail(s, "%s: a read shows the state after entry %llu, but must show entry %llu",
@@ -406,6 +406,10 @@ static void take_answer(struct sim *s, struct sim_worker *c, const struct fs_res
 	    (r->err != -EEXIST || c->op.kind != FS_OP_MKNOD))
 		sim_fail(s, "%s: the operation %s on key %u failed with the unexpected error %d",
 		         p->host->name, fs_op_name(c->op.kind), c->key, r->err);
+	if (r->err == 0 && c->op.kind == FS_OP_READ && p->reads_local && !c->recorded &&
+	    !EXCUSED(OLD_CONTENTS_ARE_UNKNOWN))
+		sim_fail(s, "%s: no model knows the contents after entry %llu", p->host->name,
+		         ull(r->index));
 	history_answered(s, c, r);
 	load_note_success(p->host->load);
 	if (r->index > p->index_seen && c->op.kind != FS_OP_LOCK)

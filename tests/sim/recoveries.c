@@ -122,7 +122,7 @@ void recoveries_watch_received(const struct sim_node *v, const struct wire_compa
 	struct sim_rollbacks *all = v->sim->rollbacks;
 	struct rollback_node *n = &all->nodes[v->at];
 
-	if (all->epoch_term == 0 || m->state.pos.term < all->epoch_term || m->is_answer)
+	if (all->epoch_term == 0 || m->state.pos.term < all->epoch_term)
 		return;
 	n->heard_life = v->life;
 }

@@ -65,7 +65,8 @@ static void note_break(struct sim *s, const struct store_cmd *cmd, const struct 
 {
 	for (unsigned i = 0; i < N_SHARERS; i++)
 		s->sharers->all[i].is_broken |=
-		        cmd != NULL && cmd->op->kind == FS_OP_LOCK_BREAK && res->err == 0;
+		        cmd != NULL && cmd->op->kind == FS_OP_LOCK_BREAK && res->err == 0 &&
+		        fs_str_cmp(cmd->op->path, FS_STR("+sharers/shared")) == 0;
 }
 
 static void check_read(struct sharer *x, const struct syscall *call)
@@ -126,7 +127,8 @@ static void on_return(struct process *p)
 	else if (x->step == STEP_SECOND && result > 0)
 		add_fact(s, x->round, ROUND_FINISHED);
 	x->step = choose_next_step(x, result < 0);
-	if (s->calm && !only_reads(x) && EXCUSED(WRITERS_STARVE_OPTIMISTIC_LOCK))
+	if (s->calm && !only_reads(x) && s->sharers->all[0].host->right == FS_RIGHT_READ &&
+	    EXCUSED(WRITERS_STARVE_OPTIMISTIC_LOCK))
 		x->pause_us_max = 2000000;
 	kernel_schedule(
 	        p,

@@ -66,7 +66,8 @@ static bool add_standby(struct sim_sites *all)
 		     EXCUSED(STANDBY_FAILS_TO_JOIN)))
 			all->unadded &= ~(1u << v->at);
 		if ((all->unadded >> v->at & 1) == 0 ||
-		    (v->is_old && EXCUSED(OLD_RELEASE_COMPARES_NOTHING)))
+		    (v->is_old && s->plan.old_version < FS_VERSION_1_1 &&
+		     EXCUSED(OLD_RELEASE_COMPARES_NOTHING)))
 			continue;
 		if (s->certs != NULL) {
 			errand_join_as_standby(cert_host_of(v));
@@ -181,7 +182,8 @@ static bool play_finale(struct sim_sites *all, const struct wire_status *st)
 
 	if (!standbys_have_votes(all->survey, &(struct wire_admin){0}) ||
 	    (!is_all_data_sound(all) && EXCUSED(PROMOTED_STANDBYS_NEED_DISKS)) ||
-	    (certs != NULL && certs->absence.host != NULL && !certs->absence.is_over))
+	    (certs != NULL && certs->absence.host != NULL && !certs->absence.is_over &&
+	     EXCUSED(ABSENCE_NEEDS_IDLE_CLUSTER)))
 		return false;
 	switch (all->finale) {
 	case FINALE_SWITCH:
@@ -223,7 +225,8 @@ static bool decide(struct sim_sites *all)
 	const uint64_t choice = rng_below(&all->rng, 100);
 	struct sim *s = all->sim;
 
-	if (st == NULL || store_version(s->newest) < FS_VERSION_1_1)
+	if (st == NULL ||
+	    (store_version(s->newest) < FS_VERSION_1_1 && EXCUSED(LOADS_AWAIT_THEIR_VERSION)))
 		return false;
 	if (all->takeover.state == TAKEOVER_WANTED || all->takeover.state == TAKEOVER_DONE)
 		return takeovers_decide(all);

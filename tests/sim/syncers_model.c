@@ -176,15 +176,16 @@ static void check_claim(const struct syncers_model *m, const struct sync_host *h
 
 		if (o == h || o->report.turns == 0)
 			continue;
-		others += tested != NULL && runs && !tested->is_urgent;
+		others += tested != NULL && runs &&
+		          !(tested->is_urgent && EXCUSED(ROLLOUT_LIMIT_HAS_CONDITIONS));
 		if ((sync_report_failure(&o->report, v->id) != NULL || (tested == v && !runs)) &&
 		    !synced_may_outlive_failure(v))
 			sim_fail(m->sim, "%s takes a turn after the version has failed on %s",
 			         h->name, o->name);
 	}
 	for (const struct synced_name *n = m->names; n < m->names + m->n_names; n++)
-		if (n->is_deleted && n->was_needed && h->report.health != SYNC_BROKEN &&
-		    sync_report_failure(&n->report, v->id) != NULL &&
+		if (n->is_deleted && n->was_needed && sync_report_failure(&n->report, v->id) != NULL &&
+		    !(h->report.health == SYNC_BROKEN && EXCUSED(ROLLOUT_LIMIT_HAS_CONDITIONS)) &&
 		    !synced_may_outlive_failure(v))
 			sim_fail(m->sim, "%s takes a turn because the report of %s was deleted",
 			         h->name, n->name);

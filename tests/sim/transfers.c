@@ -283,7 +283,7 @@ void transfers_run(struct sim *s)
 		t.trouble = TROUBLE_NONE;
 	take_lock(&t);
 	if (t.trouble == TROUBLE_LATE_NODE)
-		node_crash(late = choose_spare_node(s, false), END_KILL);
+		node_crash(late = choose_spare_node(s, !EXCUSED(LATE_NODE_IS_A_FOLLOWER)), END_KILL);
 	else if (t.trouble != TROUBLE_NONE)
 		sim_after(s, rng_below(r, rng_permille(r, 500) ? 1000 : 5000000), cause_trouble,
 		          &t);

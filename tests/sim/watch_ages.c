@@ -1,5 +1,6 @@
 /* Checks that a standby is no older than it says. */
 #include "../../src/base/mem.h"
+#include "rollbacks.h"
 #include "sites.h"
 #include "watch.h"
 
@@ -58,7 +59,8 @@ void watch_ages_turn(struct sim_node *v)
 	const struct wire_member *own;
 
 	if (s->sites == NULL || !node_has_reference(v) ||
-	    (s->totals.thawed > 0 && EXCUSED(AGE_NEEDS_RIGHT_CLOCK)) ||
+	    (s->totals.thawed > 0 && s->rollbacks->nodes[v->at].has_gone_back &&
+	     EXCUSED(AGE_NEEDS_RIGHT_CLOCK)) ||
 	    !rng_permille(&s->sites->rng, 100))
 		return;
 	v->last_current = replica_last_current(v->replica);

@@ -89,7 +89,8 @@ static void check_name(struct past_watch *w, const struct keeping *k,
 	if (old == NULL && find_version(w, made - 1, name)->cookie != name->cookie &&
 	    watch_past_may_confuse_names(w, made))
 		return;
-	if (job != 0 && job != w->entries[index].job && !may_omit(w, k, old))
+	if (job == 0 ? !may_omit(w, k, old) && !EXCUSED(VERSION_OF_UNNAMED_JOB)
+	             : job != w->entries[index].job && !may_omit(w, k, old))
 		sim_fail(w->sim,
 		         "entry %llu replaces the version of '/%s' that another job has made in "
 		         "entry "
@@ -124,7 +125,8 @@ static void check_source(const struct past_watch *w, const struct store_origin *
 		sim_fail(w->sim, "entry %zu has a job, which its protocol version does not know",
 		         w->n_entries - 1);
 	if (origin->uid >= SIM_JOB_UID && origin->uid != SIM_JOB_UID + origin->source.command &&
-	    !(w->sim->plan.upgrade_us != 0 && EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
+	    !(w->sim->plan.upgrade_us != 0 && w->sim->plan.old_version < FS_VERSION_0_3 &&
+	      EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
 		sim_fail(w->sim, "entry %zu has lost its job", w->n_entries - 1);
 }
 

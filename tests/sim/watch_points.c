@@ -293,8 +293,7 @@ static bool add_contents(void *watch, const struct store_listed *image)
 /* If the history is too large, allow the leader to drop any point; person.c checks that it picks the right ones.
  *
  * Returns whether the simulation must wait for the leader to discard more old file contents. It waits only if these
- * contents alone are well above the size limit. The margin has two reasons: old names and attributes may exceed the
- * limit, and the leader measures the history only now and then. */
+ * contents alone are above the size limit, because old names and attributes may exceed it. */
 static bool mark_any_point(struct past_watch *w)
 {
 	w->removable_bytes = 0;
@@ -307,7 +306,7 @@ static bool mark_any_point(struct past_watch *w)
 			                       &(struct past_cursor){.point = p->p.index},
 			                       add_contents, w);
 	}
-	return w->removable_bytes > w->bytes_max + w->status.bytes / 4 ||
+	return w->removable_bytes > MIN(w->bytes_max, watch_past_disk_limit_bytes(w)) ||
 	       (w->sim->calm && !EXCUSED(HISTORY_STAYS_TOO_LARGE));
 }
 

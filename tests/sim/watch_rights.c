@@ -12,6 +12,7 @@
 #include "../../src/store/store.h"
 #include "node.h"
 #include "users.h"
+#include "watch.h"
 
 struct request_key {
 	uint64_t user, life, id;
@@ -309,7 +310,8 @@ bool watch_rights_answered(const struct sim_node *v, const struct sim_host *h, u
 	if (m->type == FRAME_KEEP_ALIVE_REPLY && !m->keep_alive_reply->expired &&
 	    is_foreign(s, store_applied(v->store).index, m->keep_alive_reply->session, user))
 		sim_fail(s, "%s keeps another's session alive", model_subjects[user]);
-	if (m->type == FRAME_EVENTS && is_limited(user))
+	if (m->type == FRAME_EVENTS && is_limited(user) &&
+	    !(watch_epoch_of(v) != 0 && EXCUSED(FORK_ENDS_LOADS)))
 		watch_event_leaks(v, user, m->events);
 	if (m->type == FRAME_REPLY && m->reply->id != 0)
 		check_reply(v, find_request(h, life, m->reply->id), m->reply);

@@ -179,7 +179,7 @@ static void check_voters(struct sim *s)
 		if (cert_host_is_witness(h) != (raft_conf_witness(&all->conf) == h->node->id))
 			sim_fail(s, "the members are wrong about whether node %u is a witness",
 			         h->at + 1);
-		if (!h->identity->was_voter && !h->identity->was_standby &&
+		if (!h->identity->was_voter && !(h->identity->was_standby && s->n_splits > 0) &&
 		    !cert_host_is_witness(h) &&
 		    !roster_may_know_key(roster_find_key(&all->roster, h->identity->key)) &&
 		    (has_early_keys(s) || !EXCUSED(OLD_VERSION_SENDS_KEY_LATE)))
@@ -418,8 +418,9 @@ const char *watch_member_work(const struct cert_host *h)
 	if (raft_conf_is_voter(&all->conf, v->id) && !node_is_witness(v) &&
 	    keyring_authority(h->authority_key) != keyring_authority(all->roster.authority))
 		return "is a voter without the key of the authority";
-	if (raft_conf_is_standby(&all->conf, v->id) && store_version(v->store) >= FS_VERSION_1_1 &&
-	    keyring_authority(h->authority_key) != keyring_authority(all->roster.authority))
+	if (raft_conf_is_standby(&all->conf, v->id) &&
+	    keyring_authority(h->authority_key) != keyring_authority(all->roster.authority) &&
+	    !(store_version(v->store) < FS_VERSION_1_1 && EXCUSED(OLD_VERSION_SENDS_KEY_LATE)))
 		return "is a standby without the key of the authority";
 	for (const struct cert_host *other = all->all; other < all->all + all->n; other++)
 		if (!watch_is_listed(other) && is_still_connected(v, other))

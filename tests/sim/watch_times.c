@@ -119,18 +119,25 @@ static const struct copied_file *find_other(const struct tree_copy *a, const str
 	return NULL;
 }
 
-static bool is_untouched_file(const struct moment *m, struct fs_str key)
+static bool is_untouched(const struct moment *m, struct fs_str key, bool is_dir)
 {
 	const struct copied_file *first = tree_find_path(copy_at(m, m->before), key);
 
 	for (uint64_t i = m->before; i <= m->after; i++) {
 		const struct copied_file *f = tree_find_path(copy_at(m, i), key);
 
-		if (f == NULL || S_ISDIR(f->attr.mode) || f->mode == PAST_OFF ||
+		if (f == NULL || S_ISDIR(f->attr.mode) != is_dir || f->mode == PAST_OFF ||
 		    f->attr.ino != first->attr.ino || f->attr.version != first->attr.version)
 			return false;
 	}
 	return true;
+}
+
+static bool may_be_unkept(const struct moment *m, struct fs_str path)
+{
+	if (is_untouched(m, path, true))
+		return EXCUSED(TREE_MAY_BE_UNKEPT);
+	return !is_untouched(m, path, false) && EXCUSED(MOMENT_IS_NOT_KEPT);
 }
 
 static void check_key(const struct moment *m, const char *path)
@@ -141,7 +148,7 @@ static void check_key(const struct moment *m, const char *path)
 	                       *shown = copy_at(m, exact_index_of(at));
 	const struct copied_file *f;
 
-	if (at == 0 && is_untouched_file(m, key))
+	if (at == 0 && !may_be_unkept(m, key))
 		sim_fail(m->w->sim, "'/%s' has not changed, but entry %llu is not exact", path,
 		         ull(m->index));
 	if (at != 0 && ((f = find_other(then, shown, key, true)) != NULL ||
@@ -173,11 +180,6 @@ static bool has_attr_of_moment(const struct moment *m, const struct fs_attr *got
 	return S_ISDIR(then->mode) && (got->atime_ns | got->mtime_ns | got->ctime_ns) == 0 &&
 	       (has_mode || (got->mode & ~0111u) == S_IFDIR) && differs_at(m, m->after, then) &&
 	       EXCUSED(DIRECTORY_SHOWS_PLACEHOLDERS);
-}
-
-static bool may_be_unkept(const struct moment *m, struct fs_str path)
-{
-	return !is_untouched_file(m, path) && EXCUSED(MOMENT_IS_NOT_KEPT);
 }
 
 static void check_file(const struct moment *m, uint64_t at, const char *path)

@@ -620,7 +620,7 @@ void watch_undo_applied(struct past_watch *w, const struct store_cmd *cmd)
 	    w->entries[newest].tree.n == 1)
 		undo_cases_try_late_point(w);
 	if (w->mode == PAST_OFF || (rng_below(&rng, EVERY_ENTRIES) != 0 && !drops) ||
-	    (!watch_past_has_point_policy(w) && EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
+	    (!watch_past_has_point_policy(w) && EXCUSED(UNDO_NEEDS_POINT_POLICY)))
 		return;
 	if (!w->has_tried_case && w->mode == PAST_ON && w->sim->plan.editors != 0) {
 		w->has_tried_case = true;

@@ -169,7 +169,7 @@ static void try_to_boot(struct workstation *w)
 				propose_at_leaders(s, &put);
 		}
 	} else if (s->plan.first_version != 0 || store_version(s->newest) >= FS_VERSION_0_2 ||
-	           !EXCUSED(FIRST_PROTOCOL_TRUNCATES_LATE)) {
+	           !EXCUSED(SCRIPTS_AWAIT_UPGRADE)) {
 		rfs_check(store_read(s->newest, &resolve, &dir, NULL) == 0 && dir.err == 0);
 		boot(w, dir.attr.ino);
 	}

@@ -102,6 +102,17 @@ static bool is_next_voter(const struct registrar *rg, const struct roster_host *
 	       raft_get_peer(core_raft(rg->core), h->node_id, &ps) && ps.caught_up;
 }
 
+static bool is_standby_with_data(const struct registrar *rg, const struct roster_host *h)
+{
+	struct raft_peer_status ps;
+
+	return store_version(core_store(rg->core)) >= FS_VERSION_1_1 &&
+	       raft_conf_is_standby(core_conf(rg->core), h->node_id) &&
+	       raft_get_peer(core_raft(rg->core), h->node_id, &ps) &&
+	       ps.match >= core_status(rg->core).conf_index;
+}
+
+/* A standby counts too, because a switchover can give it a vote at any time. */
 static bool next_voter_lacks_key(const struct registrar *rg)
 {
 	const struct raft_conf *conf = core_conf(rg->core);
@@ -110,6 +121,8 @@ static bool next_voter_lacks_key(const struct registrar *rg)
 		const struct roster_host *h =
 		        roster_find_node(trust_applied(rg->trust), conf->learners[i]);
 
+		if (h != NULL && !h->has_stood_by && is_standby_with_data(rg, h))
+			return true;
 		if (h != NULL && is_next_voter(rg, h) &&
 		    !(roster_may_know_key(h) && trust_can_sign(rg->trust)))
 			return true;
@@ -238,13 +251,10 @@ static void start_from_saved_roster(const struct registrar *rg, struct roster *n
  * standby gets that key only when it has the data. Until then, its join can be undone without a new authority. */
 static void follow_standby(const struct registrar *rg, struct roster_host *h)
 {
-	struct raft_peer_status ps;
-
 	if (store_version(core_store(rg->core)) < FS_VERSION_1_1)
 		return;
 	h->is_standby = raft_conf_is_standby(core_conf(rg->core), h->node_id);
-	if (h->is_standby && raft_get_peer(core_raft(rg->core), h->node_id, &ps))
-		h->has_stood_by |= ps.match >= core_status(rg->core).conf_index;
+	h->has_stood_by |= is_standby_with_data(rg, h);
 }
 
 static void introduce_host(const struct registrar *rg, struct roster *next,

@@ -166,7 +166,7 @@ static int check_new_answers(const struct site_requests *sr, struct rfs_err *err
 	for (const raft_id *id = ask->members; id < ask->members + ask->n_members; id++) {
 		if (raft_conf_is_voter(core_conf(sr->core), *id) ||
 		    (raft_get_peer(core_raft(sr->core), *id, &ps) &&
-		     ps.heard_ms > sr->pending.since_ms))
+		     ps.heard_ms > sr->pending.since_ms && ps.match >= core_status(sr->core).conf_index))
 			continue;
 		if (peer_health_is_recent(sr->health, *id, sr->pending.since_ms))
 			return -EINPROGRESS;
@@ -175,7 +175,7 @@ static int check_new_answers(const struct site_requests *sr, struct rfs_err *err
 	return 0;
 }
 
-static void continue_switchover(struct site_requests *sr)
+static void continue_switchover(struct site_requests *sr, bool may_change_members)
 {
 	struct replica_client *c = sr->pending.client;
 	const struct wire_admin *ask = &sr->pending.ask;
@@ -183,6 +183,8 @@ static void continue_switchover(struct site_requests *sr)
 	struct raft_conf next;
 
 	if (check_switchover(sr, ask, &err) == 0 && check_new_answers(sr, &err) == -EINPROGRESS)
+		return;
+	if (err.code == 0 && !may_change_members)
 		return;
 	sr->pending.client = NULL;
 	if (err.code != 0) {
@@ -193,10 +195,10 @@ static void continue_switchover(struct site_requests *sr)
 	members_propose(sr->members, c, ask, &next, "the voters are switched");
 }
 
-void site_requests_work(struct site_requests *sr)
+void site_requests_work(struct site_requests *sr, bool may_change_members)
 {
 	if (sr->pending.client != NULL)
-		continue_switchover(sr);
+		continue_switchover(sr, may_change_members);
 }
 
 void site_requests_fail_all(struct site_requests *sr, int code)

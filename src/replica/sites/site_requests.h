@@ -19,8 +19,9 @@ void site_requests_free(struct site_requests *sr);
 /* Call client_begin_request() before. Returns false, and does nothing, if `ask` is another request. */
 bool site_requests_handle(struct site_requests *sr, struct replica_client *c,
                           const struct wire_admin *ask);
-/* Call this in each turn. */
-void site_requests_work(struct site_requests *sr);
+/* Call this in each turn. Without `may_change_members`, a switchover waits, because a new voter may lack the key of the
+ * authority. */
+void site_requests_work(struct site_requests *sr, bool may_change_members);
 /* End a waiting request with the error `code`. Call this before site_requests_free(). */
 void site_requests_fail_all(struct site_requests *sr, int code);
 
