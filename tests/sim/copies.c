@@ -98,14 +98,15 @@ static void check_loaded_copy(struct sim_copies *c)
 	sim_fail(c->sim, "a new process does not find the copy that the mount has saved");
 }
 
-/* A leader answers no read before its first commit, or while its own disk lacks committed entries. */
+/* A leader answers no read before its first commit, or while it waits for its own disk. */
 static bool lacks_leader(const struct sim *s)
 {
 	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
 		const struct raft_status st =
 		        node_leads(v) ? raft_get_status(v->raft) : (struct raft_status){0};
 
-		if (st.term != 0 && raft_term_at(v->raft, st.commit) == st.term && st.durable >= st.commit)
+		if (st.term != 0 && raft_term_at(v->raft, st.commit) == st.term &&
+		    st.durable >= st.commit && !store_is_full(v->store))
 			return false;
 	}
 	return true;

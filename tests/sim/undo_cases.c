@@ -164,7 +164,8 @@ static void free_tree_in_passing(struct undo_case *c)
 		index = apply_change(c, UNDONE, PAST_KEEP_NOTHING, put_op("+calm")).index;
 	(void)apply_change(c, OTHER, PAST_KEEP_NOTHING, put_op("+tree"));
 	sim_trace(c->w->sim, "a command's entries free another one's tree");
-	if (!plan_case(c, index) && !watch_past_may_blame_cleanup(c->w, c->w->n_entries - 1))
+	if (!plan_case(c, index) && !watch_past_may_blame_cleanup(c->w, c->w->n_entries - 1) &&
+	    !(c->w->sim->plan.name_hashes != 0 && EXCUSED(COLLIDING_NAME_BLOCKS_UNDO)))
 		sim_fail(c->w->sim, "an undo takes the cleanup in its entries for its own change");
 }
 

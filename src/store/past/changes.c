@@ -320,10 +320,14 @@ static uint64_t find_ino(struct past_tree *t, uint64_t dir, struct fs_str name)
 	return store_past_find_dentry(t, dir, name, &d, &(uint64_t){0}) == 0 ? d.ino : 0;
 }
 
-/* If the position of a new name was in use at the older point, its image describes another name. */
+/* If the position of a new name was in use at the older point, its image describes another name. The new name then came
+ * after the first change of that position, by an unknown command. */
 static struct record_image image_of_new_name(const struct record_image *image)
 {
-	return image->state == IMAGE_ABSENT ? *image : (struct record_image){0};
+	if (image->state == IMAGE_ABSENT)
+		return *image;
+	return (struct record_image){.first_change = image->first_change,
+	                             .first_date_ns = image->first_date_ns};
 }
 
 /* Compare the directory entry at one position (cookie) in the older and the newer tree. The position may hold two
