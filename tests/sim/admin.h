@@ -19,6 +19,8 @@
  *   admin_disks.c     disks that die while nobody writes
  *   admin_links.c     poor links (lines.h), which raftctl must name
  *   admin_advice.c    check 4: reads doctor's report
+ *   admin_conditions.c  evaluates its conditions
+ *   admin_typing.c    types its commands
  *   admin_commands.c  what the advised commands do
  *   admin_splits.c    those that open and close a split
  *   admin_requests.c  their requests */

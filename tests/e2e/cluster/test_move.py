@@ -143,6 +143,16 @@ def test_a_node_that_missed_joins_and_a_new_authority_needs_only_the_address_of_
         d.ctl("--timeout", slow(30), "set", "color", "green")
 
 
+@limit(120)
+def test_doctor_asks_for_a_new_address_although_the_old_ones_refuse_connections(env):
+    with ManagedCluster(env.dir, namespaces="abc", quick_end=True) as cluster:
+        a, b, c = cluster.grow("a", "b", "c")
+        for host in (a, b):
+            host.kill()
+        said = c.ctl("doctor", code=None)
+        check("Connection refused" in said and "raftctl move ADDRESS" in said, said)
+
+
 if not FULL:
     del test_five_stopped_hosts_find_each_other_if_each_one_knows_only_the_next
 

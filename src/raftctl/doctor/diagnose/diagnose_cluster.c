@@ -455,7 +455,7 @@ static void report_missing_majority(struct diagnosis *d, struct buf *text)
 			                    "its new public address");
 		}
 	}
-	if (f->has_record && !host_has_node(&f->host)) {
+	if (f->has_record && (!host_has_node(&f->host) || (!may_have_moved && n_missing > 0))) {
 		report_only_if(d->report, "the cluster now runs on nodes that joined while this "
 		                          "host was off, as after a takeover");
 		advise_host_command(d, SHELL_LITERAL("raftctl move ADDRESS"),

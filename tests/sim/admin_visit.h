@@ -1,0 +1,48 @@
+/* What the three files that follow doctor's advice share (admin.h). */
+#ifndef RFS_SIM_ADMIN_VISIT_H
+#define RFS_SIM_ADMIN_VISIT_H
+
+#include <string.h>
+#include "admin.h"
+
+#define PAUSE_US 2000000u /* how long to wait after a repair before doctor runs again */
+
+/* One run of doctor on one host, and the handling of the first problem that it reports. */
+struct visit {
+	struct sim_node *on;
+	const char *finding, *condition;
+	unsigned missing;   /* a mask of the members that did not answer, or have no data */
+	unsigned referrals; /* a mask of the hosts on which to run doctor next */
+	/* A mask of the nodes that were stopped for the repair, and are started again after it. */
+	unsigned stopped;
+	/* The node that an earlier `raftctl member remove` has removed. The next `raftctl join` replaces this node. */
+	struct sim_node *removed;
+	struct sim_node *unaware; /* of the split, so `raftctl rejoin` is meant for its host */
+	bool has_standby_token, lacks_quorum;
+	bool has_acted, has_chosen_side;
+};
+
+static inline bool begins_with(const char *text, const char *beginning)
+{
+	return strncmp(text, beginning, strlen(beginning)) == 0;
+}
+
+static inline bool has_no_leader(struct visit *w)
+{
+	return admin_find_leader(w->on->sim) == NULL;
+}
+
+/* admin_conditions.c */
+struct sim_node *visit_find_named(struct sim *s, const char *text, const char *words);
+unsigned visit_find_listed(const char *text, const char *words);
+unsigned visit_find_all_named(const struct visit *w);
+bool visit_holds(struct visit *w, const char *text);
+
+/* admin_typing.c */
+void visit_host(struct visit *w, struct sim_node *v);
+struct sim_node *visit_find_spare_machine(struct sim *s, bool is_witness);
+bool visit_has_two_voters(struct sim *s);
+void visit_promote_second_server(struct sim *s);
+bool visit_type_line(struct visit *w, const char *line);
+
+#endif
