@@ -4,7 +4,6 @@
 #
 # The file `families` has the settings with which each error is searched, from seed 1 on. Some errors need thousands of
 # seeds, so the seed in the file `seeds` is tried first. $B/mutants/seeds is that file with the seeds of this search.
-# The run that has found an error must pass without it.
 #
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
 # environment: B (build/release), MUTANT_SEEDS (20000), MUTANT_CFLAGS
@@ -44,25 +43,37 @@ list_settings() { # NAME
 
 row() { printf '%-44s %7s  %.90s\n' "$@"; }
 
+# Print the first failure that the mutant causes. A run that also fails without it is reported, and does not count.
+search() { # NAME SETTINGS FIRST LAST
+	local name=$1 settings=$2 seed=$3 line
+	while [ "$seed" -le "$4" ]; do
+		line=$("$work/$name" --seeds "$seed..$4" --set "$settings" --stop 2>&1 | grep -a '^seed .* FAILED') || break
+		read -r _ seed _ <<<"$line"
+		if "$B/simulator" --seeds "$seed" --set "$settings" >/dev/null 2>&1; then
+			echo "$line"
+			return
+		fi
+		echo "fails also without $name: simulator --seeds $seed --set $settings" >&2
+		seed=$((seed + 1))
+	done
+	return 1
+}
+
 # Print the row of a mutant. If it is caught, write its line for `seeds` to $work/NAME.seed.
 hunt() { # NAME
-	local name=$1 log=$work/$1.log seeds line seed settings
+	local name=$1 log=$work/$1.log line seed settings
 	if ! build "$name" >"$log" 2>&1; then
 		row "$name" - 'FAILED to build:'
 		cat "$log"
 		return
 	fi
 	settings=$(list_settings "$name")
-	for seeds in $(awk -v name="$name" '$1 == name { print $2 }' tests/mutants/seeds) "1..$cap"; do
-		"$work/$name" --seeds "$seeds" --set "$settings" --stop >"$log" 2>&1
-		line=$(grep -a '^seed .* FAILED' "$log") && break
-	done
+	seed=$(awk -v name="$name" '$1 == name { print $2 }' tests/mutants/seeds)
+	line=$(search "$name" "$settings" "${seed:-1}" "${seed:-1}") || line=$(search "$name" "$settings" 1 "$cap")
 	rm -f "$work/$name" "$work/$name.o" "$work/$name.c"
 	read -r _ seed _ <<<"$line"
 	if [ -z "$line" ]; then
 		row "$name" "$cap" 'FAILED: not caught'
-	elif ! "$B/simulator" --seeds "$seed" --set "$settings" >/dev/null 2>&1; then
-		row "$name" "$seed" "FAILED also without the error: see $log"
 	else
 		row "$name" "$seed" "${line#*: }"
 		echo "$name $seed" >"$work/$name.seed"
