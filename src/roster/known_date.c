@@ -69,7 +69,7 @@ static int64_t follow_majority(const struct known_date *d, int64_t clock_s, uint
 
 int64_t known_date_of_clock(const struct known_date *d)
 {
-	return d->doubts_clock || d->date_s < KNOWN_DATE_MIN_S ? 0 : d->date_s;
+	return d->to_tell_s < KNOWN_DATE_MIN_S ? 0 : d->to_tell_s;
 }
 
 static bool has_stayed_behind(struct known_date *d, int64_t clock_s, uint64_t now_ms)
@@ -91,11 +91,11 @@ int64_t known_date_update(struct known_date *d, int64_t clock_s, uint64_t now_ms
 	if (d->at_ms == 0)
 		d->at_ms = now_ms;
 	counted_s = count_on(d->date_s, d->at_ms, now_ms);
-	d->doubts_clock =
-	        clock_s < counted_s - KNOWN_DATE_SLACK_S && !has_stayed_behind(d, clock_s, now_ms);
-	if (d->doubts_clock)
+	if (clock_s < counted_s - KNOWN_DATE_SLACK_S && !has_stayed_behind(d, clock_s, now_ms)) {
+		d->to_tell_s = clock_s < KNOWN_DATE_MIN_S ? counted_s : 0;
 		return find_latest_s(d, counted_s, now_ms);
-	d->date_s = clock_s;
+	}
+	d->date_s = d->to_tell_s = clock_s;
 	d->at_ms = now_ms;
 	d->accept_at_ms = 0;
 	d->has_accepted = true;

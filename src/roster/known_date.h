@@ -40,14 +40,15 @@ struct known_date {
 	int64_t date_s;        /* the last accepted date */
 	uint64_t at_ms;        /* when that was, on the monotonic clock */
 	uint64_t accept_at_ms; /* when to accept a clock that is behind; 0: not planned */
+	int64_t to_tell_s;     /* see known_date_of_clock() */
 	bool has_accepted;
-	bool doubts_clock;
 	struct told_date told[KNOWN_DATE_PEERS];
 };
 
 /* Returns the date to use when the host's clock shows `clock_s`. Call this regularly. */
 int64_t known_date_update(struct known_date *d, int64_t clock_s, uint64_t now_ms);
-/* The date to tell other nodes, as of the last known_date_update(). 0: the clock is not to be trusted. */
+/* The date to tell other nodes, as of the last known_date_update(): that of the clock or, if that is impossible, the one
+ * counted on from the last accepted date. 0: the node cannot say which of two dates is right. */
 int64_t known_date_of_clock(const struct known_date *d);
 /* Another node has told `date_s`, a result of its known_date_of_clock(). */
 void known_date_hear(struct known_date *d, uint64_t node_id, int64_t date_s, uint64_t now_ms);

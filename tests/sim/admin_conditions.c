@@ -255,7 +255,6 @@ static const struct condition {
         {"the data of all nodes is lost for good", NULL},
         {"you continue with the data of the nodes that joined later", NULL},
         {"the cluster works again", NULL},
-        {"the cluster now runs on nodes that joined", NULL},
         {"it says the same there", NULL},
         {"that node has nothing to do with this cluster", NULL},
 };

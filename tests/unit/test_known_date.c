@@ -31,6 +31,8 @@ START_TEST(test_a_node_that_doubts_its_clock_takes_the_date_of_one_peer)
 	struct known_date d = {.date_s = OLD_S};
 
 	ck_assert_int_eq(known_date_update(&d, 0, UP_MS), OLD_S);
+	ck_assert_int_eq(known_date_of_clock(&d), OLD_S);
+	ck_assert_int_eq(known_date_update(&d, OLD_S - 86400, UP_MS), OLD_S);
 	ck_assert_int_eq(known_date_of_clock(&d), 0);
 	known_date_hear(&d, 2, SAVED_S, UP_MS);
 	known_date_hear(&d, 2, 0, UP_MS);

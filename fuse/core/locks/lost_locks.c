@@ -117,17 +117,6 @@ void lost_locks_note_release(struct mount *m, struct held_lock *l)
 
 /* ---- lost locks whose files are still open ---- */
 
-/* If the processes that have opened and locked the file have ended, a child has inherited it. */
-static void put_open_loss(const struct mount *m, const struct held_lock *l, struct buf *b)
-{
-	struct thread_label label;
-
-	if (m->shell->processes->get_label != NULL && l->pid > 0 && !get_label(m, l->pid, &label) &&
-	    !get_label(m, l->file->pid, &label))
-		buf_printf(b, "a child of ");
-	put_loss(m, l, "has", b);
-}
-
 /* Returns their number, and stores the first ones. A lock that was lost with its session counts even after the program
  * has unlocked it, because its open file stays unusable. */
 static uint32_t list_open(const struct mount *m, const struct held_lock *first[OPEN_LINES_MAX])
@@ -151,7 +140,7 @@ struct wire_lost_locks lost_locks_find_open(const struct mount *m)
 
 	if (found.n == 0)
 		return found;
-	put_open_loss(m, first[0], &text);
+	put_loss(m, first[0], "has", &text);
 	if ((size_t)snprintf(found.first, size, "%s", (const char *)text.data) >= size) {
 		char *end = found.first + size - sizeof("...");
 
@@ -174,7 +163,7 @@ static void put_open_locks(const struct mount *m, bool shows_names, struct buf *
 	for (uint32_t k = 0; k < n && k < lines_max; k++) {
 		buf_printf(b, "open_lost_lock: ");
 		if (shows_names)
-			put_open_loss(m, first[k], b);
+			put_loss(m, first[k], "has", b);
 		else
 			buf_printf(b, "a program, whose name root can see, has lost a lock");
 		buf_printf(b, ", and still has the file open; restart the program\n");

@@ -150,7 +150,7 @@ def test_doctor_asks_for_a_new_address_although_the_old_ones_refuse_connections(
         for host in (a, b):
             host.kill()
         said = c.ctl("doctor", code=None)
-        check("Connection refused" in said and "raftctl move ADDRESS" in said, said)
+        check("Connection refused" in said and "have new addresses" in said and "raftctl move ADDRESS" in said, said)
 
 
 if not FULL:

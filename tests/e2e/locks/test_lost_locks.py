@@ -157,12 +157,13 @@ def test_an_idle_program_with_a_lost_lock_is_named_until_it_closes_the_file(env)
             check("lost its lock" not in doctor.healthy() + cluster.ctl("status").stdout.decode(), "the report has stayed")
 
 
-def test_a_child_that_has_inherited_a_lost_lock_is_called_so(env):
-    with env.cluster(1) as cluster:
-        mount = cluster.mount()
+def test_doctor_leads_to_a_child_that_has_inherited_a_lost_lock(env):
+    with env.cluster(1, name=f"heir{os.getpid()}") as cluster:
+        mount, doctor = cluster.mount(), Doctor(env, cluster.toml)
         parent = subprocess.Popen(["sh", "-c", "exec 9> f 8<&0; flock 9; cat <&8 &"], cwd=mount.path, stdin=subprocess.PIPE)
         with parent.stdin:
             equal(parent.wait(slow(20)), 0, "the parent's exit code")
             cluster.ctl("lock", "break", "f")
-            wait_for(lambda: status(mount).get("open_lost_lock", "").startswith("a child of "), 20, "the report", every=0.2)
+            wait_for(lambda: "open_lost_lock" in status(mount), 20, "the report", every=0.2)
+            doctor.finds(f"problem .*lost its lock.*fuser -vm {mount.path}")
         wait_for(lambda: "open_lost_lock" not in status(mount), 20, "the child's end", every=0.2)

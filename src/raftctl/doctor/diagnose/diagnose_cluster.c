@@ -425,12 +425,13 @@ static void report_missing_majority(struct diagnosis *d, struct buf *text)
 	const struct facts *f = d->facts;
 	const struct survey_node *missing[SURVEY_NODES_MAX];
 	size_t n_missing = 0;
-	bool may_have_moved = false;
+	bool has_unreachable = false, may_have_moved = false;
 
 	for (size_t i = 0; i < d->n_sorted; i++) {
 		if (has_data(d->sorted[i]) || is_removed(d->sorted[i]))
 			continue;
 		missing[n_missing++] = d->sorted[i];
+		has_unreachable |= !d->sorted[i]->reachable;
 		may_have_moved |=
 		        !d->sorted[i]->reachable && d->sorted[i]->err.code != -ECONNREFUSED;
 		buf_printf(text, "; node %llu: %s", ull(d->sorted[i]->at.id),
@@ -445,17 +446,18 @@ static void report_missing_majority(struct diagnosis *d, struct buf *text)
 		report_explained(d->report, SHELL_LITERAL("nft list ruleset"),
 		                 "if those hosts run, this host may block outgoing connections");
 	advise_if_any_running(d);
-	if (may_have_moved && f->has_record) {
+	/* Even a refused connection may come from another machine that now has the address. */
+	if (has_unreachable && f->has_record) {
 		report_only_if(d->report, "those hosts have new addresses");
 		advise_host_command(d, SHELL_LITERAL("raftctl move ADDRESS"),
 		                    "the new address of one of them");
-		if (f->host.listen[0] != '\0') {
+		if (may_have_moved && f->host.listen[0] != '\0') {
 			report_only_if(d->report, "this host has a new public address");
 			advise_host_command(d, SHELL_LITERAL("raftctl move --advertise ADDRESS"),
 			                    "its new public address");
 		}
 	}
-	if (f->has_record && (!host_has_node(&f->host) || (!may_have_moved && n_missing > 0))) {
+	if (f->has_record && !host_has_node(&f->host)) {
 		report_only_if(d->report, "the cluster now runs on nodes that joined while this "
 		                          "host was off, as after a takeover");
 		advise_host_command(d, SHELL_LITERAL("raftctl move ADDRESS"),
