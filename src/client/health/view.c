@@ -201,7 +201,7 @@ static bool is_behind(const struct view *v, const struct view_node *n)
 		return true;
 	if (n->answer != NULL && n->answer->durable > has)
 		has = n->answer->durable;
-	if (n->answer == NULL && has == 0)
+	if (n->answer == NULL && has == 0 && ahead != v->leader->answer)
 		return false;
 	if (is_behind_witness(v, n, has))
 		return true;
