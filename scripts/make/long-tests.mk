@@ -23,7 +23,7 @@ sim-fresh: deps-test
 
 ## mutants: does the simulator find each of the defects in tests/mutants? (also: sim-mutants)
 mutants sim-mutants: deps-test
-	@$(MAKE) $(PARALLEL) $(SIM)
+	@$(MAKE) $(PARALLEL) $(SIM) $$(sed -n 's,.*\tunit:,$(B)/tests/,p' tests/mutants/families | sort -u)
 	@B='$(B)' tests/mutants/run.sh $(MUTANTS)
 
 ## mutants-apply: does each patch in tests/mutants still apply?

@@ -5,6 +5,8 @@
 # The file `families` has the settings with which each error is searched, from seed 1 on. Some errors need thousands of
 # seeds, so the seed in the file `seeds` is tried first. $B/mutants/seeds is that file with the seeds of this search.
 #
+# If the simulator reaches an error too rarely, its settings are `unit:TEST`, and that unit test must find it.
+#
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
 # environment: B (build/release), MUTANT_SEEDS (20000), MUTANT_CFLAGS
 set -u
@@ -18,16 +20,18 @@ linker=()
 [ $# -gt 0 ] || set -- $(cd tests/mutants && ls *.patch | sed 's/\.patch$//')
 
 # Compile the file that the patch changes, in the same way as the Makefile, and link it before the library.
-build() { # NAME
+build() { # NAME OBJECT…
 	local name=$1 file
+	shift
 	file=$(sed -n 's,^+++ b/,,p' "tests/mutants/$name.patch")
 	cp "$file" "$work/$name.c" &&
 		patch --quiet --no-backup-if-mismatch "$work/$name.c" "tests/mutants/$name.patch" &&
 		gcc -std=c11 -D_GNU_SOURCE -DRAFTFS_VERSION='"mutant"' -pthread -O2 ${MUTANT_CFLAGS:-} \
 			-iquote "$(dirname "$file")" -c -o "$work/$name.o" "$work/$name.c" &&
-		gcc -pthread "${linker[@]}" -Wl,--as-needed,--strip-debug -o "$work/$name" "$work/$name.o" "${objects[@]}" \
+		gcc -pthread "${linker[@]}" -Wl,--as-needed,--strip-debug -o "$work/$name" "$work/$name.o" "$@" \
 			"$B/libsupport.a" "$B/libraftfs.a" \
-			-luv -lrocksdb -lisal -lxxhash -lfuse3 -ljansson -ledit -lncursesw -ltinfo -lmicrohttpd -lnghttp2 -lssl -lcrypto -lm -lstdc++
+			-luv -lrocksdb -lisal -lxxhash -lfuse3 -ljansson -ledit -lncursesw -ltinfo -lmicrohttpd -lnghttp2 -lssl -lcrypto -lm -lstdc++ \
+			-lcheck -lsubunit
 }
 
 # Print the settings of the mutant; the file explains its rules.
@@ -59,17 +63,28 @@ search() { # NAME SETTINGS FIRST LAST
 	return 1
 }
 
+# Print the first failure of a unit test that passes without the mutant, in the form of a failed seed.
+run_unit_test() { # NAME TEST
+	"$B/tests/$2" >/dev/null 2>&1 &&
+		CK_VERBOSITY=normal "$work/$1" 2>&1 | sed -n 's/.*:F:[^:]*:\([^:]*\):.*/seed 0 FAILED: the unit test \1/p' | head -1
+}
+
 # Print the row of a mutant. If it is caught, write its line for `seeds` to $work/NAME.seed.
 hunt() { # NAME
 	local name=$1 log=$work/$1.log line seed settings
-	if ! build "$name" >"$log" 2>&1; then
+	settings=$(list_settings "$name")
+	[[ $settings != unit:* ]] || local objects=("$B/tests/unit/${settings#unit:}.o")
+	if ! build "$name" "${objects[@]}" >"$log" 2>&1; then
 		row "$name" - 'FAILED to build:'
 		cat "$log"
 		return
 	fi
-	settings=$(list_settings "$name")
 	seed=$(awk -v name="$name" '$1 == name { print $2 }' tests/mutants/seeds)
-	line=$(search "$name" "$settings" "${seed:-1}" "${seed:-1}") || line=$(search "$name" "$settings" 1 "$cap")
+	if [[ $settings == unit:* ]]; then
+		line=$(run_unit_test "$name" "${settings#unit:}")
+	else
+		line=$(search "$name" "$settings" "${seed:-1}" "${seed:-1}") || line=$(search "$name" "$settings" 1 "$cap")
+	fi
 	rm -f "$work/$name" "$work/$name.o" "$work/$name.c"
 	read -r _ seed _ <<<"$line"
 	if [ -z "$line" ]; then

@@ -93,6 +93,22 @@ static void check_is_left_out(const struct sim_node *v)
 	         v->at + 1);
 }
 
+/* The administrator may get by with a poor finding, so its text is checked too. */
+static void check_finding(const struct visit *w, const struct report *report)
+{
+	struct sim *s = w->on->sim;
+	const struct sim_node *named = visit_find_named(s, w->finding, "node ");
+
+	if (strstr(w->finding, "is no longer a member") != NULL)
+		check_is_left_out(w->on);
+	if (strstr(w->finding, "makes no progress: cut off") != NULL && named->up &&
+	    raft_get_status(named->raft).last.index == 0)
+		sim_fail(s, "doctor does not say that node %u has no data", named->at + 1);
+	if (strstr(w->finding, "but a node still runs") != NULL &&
+	    find_first(report, "problem", "no quorum") != NULL)
+		sim_fail(s, "doctor puts a node that was left out before the lost quorum");
+}
+
 /* Run doctor, and follow its advice for the first problem only, as the manual tells users to. Returns whether doctor
  * has reported a problem. */
 static bool solve_first_problem(struct visit *w)
@@ -111,8 +127,7 @@ static bool solve_first_problem(struct visit *w)
 		finding = find_first(&report, "warning", "a takeover or recovery");
 	w->finding = finding != NULL ? get_text(finding, "text") : "no problem";
 	sim_trace(w->on->sim, "doctor on host %u: %s", w->on->at + 1, w->finding);
-	if (strstr(w->finding, "is no longer a member") != NULL)
-		check_is_left_out(w->on);
+	check_finding(w, &report);
 	w->lacks_quorum = begins_with(w->finding, "no quorum");
 	w->on->sim->totals.advised += finding != NULL;
 	if (finding != NULL && !learns_of_split(w))

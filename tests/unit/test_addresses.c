@@ -1,12 +1,15 @@
-/* Tests where a node looks for the others after its damaged store has lost the list of members. */
+/* Tests where a node looks for the others if its list of members is lost or outdated. */
 #include <check.h>
 #include <stdlib.h>
+#include <string.h>
 #include "../../src/replica/members/addresses.h"
 
 /* This file replaces core.c, incarnations.c and members.c by a node 1 that has once met node 3. */
 struct core {
 	struct raft_conf conf;
 	const char *damage;
+	raft_index conf_index;
+	uint64_t now_ms;
 };
 
 static struct core core;
@@ -28,8 +31,8 @@ const struct replica_shell *core_shell(const struct core *c)
 const char *core_damage(const struct core *c) { return c->damage; }
 raft_id core_id(const struct core *c) { return 1; }
 bool core_leads(const struct core *c) { return false; }
-uint64_t core_now_ms(const struct core *c) { return 0; }
-struct raft_status core_status(const struct core *c) { return (struct raft_status){0}; }
+uint64_t core_now_ms(const struct core *c) { return c->now_ms; }
+struct raft_status core_status(const struct core *c) { return (struct raft_status){.conf_index = c->conf_index}; }
 const char *core_address_of(const struct core *c, raft_id id) { return "new:1"; }
 void core_set_address(struct core *c, const char *address) {}
 uint32_t core_version_of(const struct core *c, raft_id id) { return FS_VERSION_0_2; }
@@ -81,6 +84,34 @@ START_TEST(test_addresses_of_presumed_members_are_learned_and_shared)
 }
 END_TEST
 
+static bool is_dialed(raft_id id, const char *address)
+{
+	for (int i = 0; i < 10; i++)
+		if (strcmp(addresses_next(as, id), address) == 0)
+			return true;
+	return false;
+}
+
+START_TEST(test_a_new_member_is_dialed_at_a_contact_but_not_at_an_old_address)
+{
+	core = (struct core){.conf = {.voters = {1, 2}, .n_voters = 2}, .conf_index = 5};
+	addresses_add_listed(as, 0, "contact:9");
+	ck_assert(is_dialed(2, "contact:9") && !is_dialed(2, "listed:2"));
+}
+END_TEST
+
+START_TEST(test_a_learner_without_a_leader_dials_a_new_member_everywhere)
+{
+	core = (struct core){
+	        .conf = {.voters = {2}, .n_voters = 1, .learners = {1}, .n_learners = 1},
+	        .conf_index = 5};
+	addresses_share(as);
+	ck_assert(!is_dialed(2, "listed:2"));
+	core.now_ms = 60000;
+	ck_assert(is_dialed(2, "listed:2"));
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("addresses");
@@ -91,6 +122,8 @@ int main(void)
 	tcase_add_checked_fixture(c, set_up, tear_down);
 	tcase_add_test(c, test_known_nodes_are_presumed_members_only_while_the_list_is_lost);
 	tcase_add_test(c, test_addresses_of_presumed_members_are_learned_and_shared);
+	tcase_add_test(c, test_a_new_member_is_dialed_at_a_contact_but_not_at_an_old_address);
+	tcase_add_test(c, test_a_learner_without_a_leader_dials_a_new_member_everywhere);
 	suite_add_tcase(s, c);
 	r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);

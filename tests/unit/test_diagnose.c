@@ -614,6 +614,57 @@ START_TEST(test_a_hanging_disk_that_has_room_again_is_not_called_full)
 }
 END_TEST
 
+START_TEST(test_the_leader_of_an_earlier_recovery_leaves_nobody_out)
+{
+	struct wire_status *leader = &survey.nodes[1].status;
+
+	leader->term = RAFT_RECOVERY_TERM_STEP + 1;
+	leader->members[0] = leader->members[--leader->n_members];
+	run();
+	ASSERT(says("node 1 is no longer a member"));
+	survey.nodes[0].status.term = 2 * RAFT_RECOVERY_TERM_STEP + 1;
+	run();
+	ASSERT(!says("is no longer a member"));
+}
+END_TEST
+
+START_TEST(test_a_lost_quorum_comes_before_a_node_that_was_left_out)
+{
+	f->outsider = (struct config_node){.id = 4, .host = "host4"};
+	expect_one_problem("has left out node 4", "raftctl doctor");
+	set_nodes("+--");
+	expect_one_problem("no quorum", "raftctl recover");
+	ASSERT(says("has left out node 4"));
+}
+END_TEST
+
+START_TEST(test_the_links_of_a_new_member_count_although_it_calls_itself_removed)
+{
+	SET_TEXT(survey.nodes[2].status.role, "removed");
+	survey.nodes[1].status.conf_index = 5;
+	survey.nodes[0].status.members[2].up = false;
+	run();
+	ASSERT(says("node 1 cannot reach node 3"));
+}
+END_TEST
+
+START_TEST(test_an_old_address_in_a_removed_node_is_not_blamed_on_a_firewall)
+{
+	struct wire_member *dialed = &survey.nodes[2].status.members[0];
+
+	for (size_t i = 0; i < 2; i++) {
+		survey.nodes[i].status.n_members = 2;
+		survey.nodes[i].status.conf_index = 5;
+	}
+	dialed->up = false;
+	run();
+	ASSERT(says("node 3 cannot reach node 1"));
+	SET_TEXT(dialed->address, "old:7001");
+	run();
+	ASSERT(!says("cannot reach"));
+}
+END_TEST
+
 START_TEST(test_a_refusal_is_not_blamed_on_a_firewall)
 {
 	for (size_t i = 0; i < 2; i++)
@@ -856,6 +907,10 @@ int main(void)
 	tcase_add_test(tc, test_any_missing_connections_are_a_problem);
 	tcase_add_test(tc, test_the_host_with_blocked_outgoing_connections_is_named);
 	tcase_add_test(tc, test_a_hanging_disk_that_has_room_again_is_not_called_full);
+	tcase_add_test(tc, test_the_leader_of_an_earlier_recovery_leaves_nobody_out);
+	tcase_add_test(tc, test_a_lost_quorum_comes_before_a_node_that_was_left_out);
+	tcase_add_test(tc, test_the_links_of_a_new_member_count_although_it_calls_itself_removed);
+	tcase_add_test(tc, test_an_old_address_in_a_removed_node_is_not_blamed_on_a_firewall);
 	tcase_add_test(tc, test_a_refusal_is_not_blamed_on_a_firewall);
 	tcase_add_test(tc,
 	               test_recover_is_not_offered_on_a_node_with_a_later_term_but_an_older_log);
