@@ -132,6 +132,25 @@ void splits_carry_for_host(void *host, const char *address, const struct wire_sp
 	send_report(&(struct delivery){h->sim, .host = h, .life = h->life}, address, m);
 }
 
+/* The machines that have these changes may be out of the winner's reach, so only this report would name them. */
+static void check_passes_on(const struct sim_node *v, const struct split_report *r)
+{
+	const struct split_record *known = &r->side.record;
+
+	if (!r->is_saved || r->n_pending == SPLIT_CHANGES_MAX)
+		return;
+	for (const struct split_changes *c = known->changes; c < known->changes + known->n_changes;
+	     c++) {
+		size_t i = 0;
+
+		while (i < r->n_pending && r->pending[i].node != c->node)
+			i++;
+		if (i == r->n_pending && split_changes_are_open(c))
+			sim_fail(v->sim, "node %u stops, and forgets the unmerged changes of node %llu",
+			         v->at + 1, ull(c->node));
+	}
+}
+
 struct fence_facts splits_read_fence(struct sim_node *v)
 {
 	static struct split_report report;
@@ -141,6 +160,7 @@ struct fence_facts splits_read_fence(struct sim_node *v)
 	split_report_read(memfs_ops(v->disk), NODE_DIR, &report);
 	if (!v->up)
 		memfs_power_off(v->disk);
+	check_passes_on(v, &report);
 	return fence_facts_of(&report);
 }
 
