@@ -51,7 +51,8 @@ static void type_steps(struct visit *w, const json_t *steps)
 	for (size_t i = 0; i < json_array_size(steps); i++) {
 		const char *text = get_text(json_array_get(steps, i), "only_if");
 
-		applies &= text == NULL || strstr(text, " instead") == NULL || !visit_holds(w, text);
+		applies &=
+		        text == NULL || strstr(text, " instead") == NULL || !visit_holds(w, text);
 	}
 
 	for (size_t i = 0; goes_on && i < json_array_size(steps); i++) {

@@ -66,7 +66,8 @@ static bool is_majority_lost(struct visit *w)
 
 static bool is_named_host_lost(struct visit *w)
 {
-	return admin_host_of(visit_find_named(w->on->sim, w->finding, "node "))->state == MACHINE_LOST;
+	return admin_host_of(visit_find_named(w->on->sim, w->finding, "node "))->state ==
+	       MACHINE_LOST;
 }
 
 static bool does_named_node_run(struct visit *w)

@@ -41,7 +41,9 @@ static void check_links_of(struct sim_node *on, const struct sim_node *spoiled,
 
 	view_init(&v, admin_ask(on, ~0u));
 	for (struct poor_link l = {0}; poor_links_next(&v, &l);)
-		if (is_perfect(&lines[l.a->id - 1]) && is_perfect(&lines[l.b->id - 1]))
+		if ((is_perfect(&lines[l.a->id - 1]) && is_perfect(&lines[l.b->id - 1])) ||
+		    (l.a->id != spoiled->id && l.b->id != spoiled->id &&
+		     !EXCUSED(WEAK_LINK_MAY_BE_ACCUSED)))
 			sim_fail(s, "host %u accuses the good link between the nodes %llu and %llu",
 			         on->at + 1, ull(l.a->id), ull(l.b->id));
 	if (!could_talk(on, spoiled) || view_find(&v, on->id) == NULL ||

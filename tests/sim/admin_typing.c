@@ -166,7 +166,8 @@ static bool type_systemctl(struct visit *w, struct sim_node *v, const char *line
 
 static bool stop_for_now(struct visit *w, struct sim_node *v, const char *line)
 {
-	w->stopped |= visit_find_listed(line, "# stop the nodes ") | visit_find_listed(line, "# stop node ");
+	w->stopped |= visit_find_listed(line, "# stop the nodes ") |
+	              visit_find_listed(line, "# stop node ");
 	FOR_EACH_NODE (v->sim, other)
 		if ((w->stopped >> other->at & 1) != 0)
 			admin_stop_node(other);
@@ -270,7 +271,8 @@ static bool type_raftctl(struct visit *w, struct sim_node *v, const char *line)
 		        v, splits_find_backup(v, line)->store,
 		        strtoull(strstr(line, "--after ") + strlen("--after "), NULL, 10));
 	if (begins_with(line, "raftctl split close"))
-		return admin_close_split(v, visit_find_all_named(w), strstr(line, "--discard") != NULL);
+		return admin_close_split(v, visit_find_all_named(w),
+		                         strstr(line, "--discard") != NULL);
 	if (begins_with(line, "raftctl rebuild") || strstr(line, " --rebuild") != NULL ||
 	    strstr(line, "then add the node") != NULL)
 		return admin_rebuild(v);

@@ -132,8 +132,8 @@ static bool has_given_up(const struct sim_api *all, uint64_t key)
 		const struct rpc *c = all->calls[i];
 
 		if ((c->kind == RPC_LOCK || c->kind == RPC_CAMPAIGN) && c->key == key &&
-		    (c->error.code != API_OK ||
-		     (c->is_closed && !c->is_settled && EXCUSED(ABANDONED_CALL_STAYS_OPEN))))
+		    (c->error.code != API_OK || (c->is_closed && !c->is_settled)) &&
+		    EXCUSED(ABANDONED_CALL_STAYS_OPEN))
 			return true;
 	}
 	return false;

@@ -5,10 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/mem.h"
+#include "../../src/replica/replica_priv.h"
 
 #define TICK_US         30000u
 #define PAUSE_COUNTS_US 2000000u /* of a pause of any length, for an ephemeral host */
-#define CLOCK_FAULTS_S 200 /* by how much the other faults of clocks move a date at most */
+#define CLOCK_FAULTS_S  200      /* by how much the other faults of clocks move a date at most */
 #define FAULT_EVERY_US  150000u
 /* How often a host without a node asks for a newer roster of certificates. */
 #define ASK_US 700000u
@@ -166,7 +167,12 @@ void certs_note_skipped(struct sim *s, int64_t seconds)
 	watch_absences(s);
 	for (struct sim_token *t = all->tokens; t < all->tokens + all->n_tokens; t++) {
 		t->skipped_s += t->is_created ? seconds : 0;
-		t->is_dead |= t->is_created && (seconds > t->ttl_s || t->skipped_s > t->ttl_s + CLOCK_FAULTS_S);
+		t->is_dead |=
+		        t->skipped_s > t->ttl_s &&
+		        (seconds > t->ttl_s || t->skipped_s > t->ttl_s + CLOCK_FAULTS_S ||
+		         !(s->plan.weights[FAULT_CLOCK_JUMP] + s->plan.weights[FAULT_CLOCK_DRIFT] !=
+		                   0 &&
+		           EXCUSED(DEADLINES_BY_WRONG_DATE)));
 	}
 	for (struct sim_identity *i = all->identities; i < all->identities + all->n_identities; i++)
 		i->has_met_skip |= watch_is_joining(s, i);
@@ -230,6 +236,11 @@ static void tidy_up(struct sim *s)
 	struct sim_certs *all = s->certs;
 
 	all->skip_at_us = s->now_us + CALM_SKIP_EVERY_US;
+	/* Each jump would restart a Raft snapshot, so a large one would never end. */
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (v->up && watch_is_member(cert_host_of(v)) &&
+		    receiver_is_busy(v->replica->receiver))
+			return;
 	if (EXCUSED(ROSTER_TIMERS_OUTLAST_RUN))
 		calendar_pass_time(s, CALM_SKIP_S * 1000000ULL);
 }

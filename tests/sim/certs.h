@@ -28,7 +28,7 @@ struct sim_token {
 	enum cert_role role;
 	bool is_witness, is_standby;
 	int64_t ttl_s, skipped_s; /* by how much all dates have jumped since its creation */
-	bool is_created; /* the cluster has acknowledged the creation of the token */
+	bool is_created;          /* the cluster has acknowledged the creation of the token */
 	bool is_dead; /* the token's revocation was acknowledged, or the token expired long ago */
 	const struct sim_identity *holder; /* the last host that has joined with this token */
 	/* See the fields of the same names in struct roster_token. */

@@ -3,6 +3,7 @@
  * beginning with those that the absent voter knows. The absent voter then returns, and the running voters must elect a
  * leader in bounded time. */
 #include "../../src/raft/conf.h"
+#include "../../src/replica/replica_priv.h"
 #include "certs.h"
 
 #define SETTLE_US   5000000u /* time for the last raftctl commands to end */
@@ -125,6 +126,14 @@ static void let_return(struct sim *s)
 		end_absence(s);
 }
 
+static bool is_any_rolled_back(const struct sim *s)
+{
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (v->up && comparison_is_rolled_back(v->replica->comparison))
+			return true;
+	return false;
+}
+
 void absence_work(struct sim *s)
 {
 	struct sim_absence *a = &s->certs->absence;
@@ -139,7 +148,9 @@ void absence_work(struct sim *s)
 		return;
 	}
 	leader = find_working_leader(s);
-	if (leader != NULL && raft_get_status(a->host->node->raft).leader == leader->id)
+	if ((leader != NULL && raft_get_status(a->host->node->raft).leader == leader->id) ||
+	    (s->now_us > a->deadline_us && is_any_rolled_back(s) &&
+	     EXCUSED(ROLLED_BACK_NODE_AWAITS_ALL)))
 		end_absence(s);
 	else if (s->now_us > a->deadline_us)
 		sim_fail(s, "a majority of the voters runs with node %u, but has no leader",

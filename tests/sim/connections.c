@@ -113,7 +113,7 @@ static void announce_address(const struct sim_node *from, struct sim_node *to)
 	node_begin_turn(to);
 	if (replica_accept_node(to->replica, from->id, from->incarnation, &(struct rfs_err){0}) ==
 	            0 &&
-	    !from->is_clone) {
+	    !(from->is_clone && EXCUSED(CLONE_ANNOUNCES_NOTHING))) {
 		sim_trace(from->sim, "node %u: announces itself to node %u", from->at + 1,
 		          to->at + 1);
 		(void)replica_take_hello(to->replica, from->id, from->incarnation,

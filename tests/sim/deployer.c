@@ -192,7 +192,8 @@ static void on_read(void *deployer, const struct fs_result *res)
 		d->seen = get_le64(res->data);
 	}
 	if ((res->err == 0 && d->has_file) ||
-	    (res->err == -ENOENT && number_in(d->sim, "+app/a") == 0 && EXCUSED(QUOTA_OUTLASTS_FAULTS)))
+	    (res->err == -ENOENT && number_in(d->sim, "+app/a") == 0 &&
+	     EXCUSED(QUOTA_OUTLASTS_FAULTS)))
 		load_note_host_success(d->reader);
 	if (res->err != 0 || d->has_file) {
 		host_after(d->reader, rng_between(&d->sim->rng, 100, 10000), read_any_file, d);

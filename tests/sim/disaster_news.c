@@ -26,7 +26,8 @@ static bool has_way(const struct sim_node *from, const struct sim_node *to)
 	}
 	return !s->blocked[from->at][to->at] &&
 	       (splits_knows_address(from, to) ||
-	        (!splits_knows_address(to, from) && !EXCUSED(OLD_SITE_CANNOT_KNOW)));
+	        ((!splits_knows_address(to, from) || s->blocked[to->at][from->at]) &&
+	         !EXCUSED(OLD_SITE_CANNOT_KNOW)));
 }
 
 static bool has_rival_in_reach(const struct sim_node *leader)

@@ -69,6 +69,9 @@ static void continue_round(void *ctx)
 	holder_work(&h->holder);
 	if (!may_run(h) || (s->calm && !load_awaits_host(h->host)) || sim_chance(s, 30))
 		holder_release(&h->holder);
+	if (h->holder.state == HOLDER_ENDED && h->holder.err != 0 && !EXCUSED(HOLDER_MAY_FAIL))
+		sim_fail(s, "%s: its lock ends with: %s", h->host->name,
+		         rfs_strerror(h->holder.err));
 	if (h->holder.state == HOLDER_ENDED || sim_chance(s, 5)) {
 		holder_end(&h->holder);
 		begin_round(h);

@@ -110,7 +110,7 @@ static void on_result(void *ctx, const struct fs_result *res)
 		load_note_host_success(m->host);
 	else if (r == &m->lock)
 		check_lock_error(m, res->err);
-	else if (r == &m->change || m->is_local)
+	else
 		mount_check_random_change(m->host, res->err);
 	if (r->op.kind == FS_OP_LOCK)
 		m->locked = res->err == 0;

@@ -100,7 +100,7 @@ void node_end_turn(struct sim_node *v)
 	uint64_t busy_us = v->disk_since_us != 0 ? s->now_us - v->disk_since_us : 0;
 	bool more = true;
 
-	if (s->certs != NULL && s->n_splits > 0)
+	if (s->certs != NULL)
 		replica_set_revoked(v->replica, splits_is_revoked(v));
 	replica_check_log_stall(v->replica, busy_us / 1000);
 	replica_propose(v->replica);

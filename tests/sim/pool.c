@@ -59,8 +59,7 @@ void pool_check_turn(struct sim_node *v)
 	const uint64_t us = min_u64(s->now_us - v->freeing.turn_us, TURN_US_MAX);
 
 	v->freeing.turn_us = s->now_us;
-	if (s->plan.pool == 0 ||
-	    (s->plan.shrinks + s->plan.full_witness != 0 && EXCUSED(SPACE_STAYS_SHORT)))
+	if (s->plan.shrinks + s->plan.full_witness != 0 && EXCUSED(SPACE_STAYS_SHORT))
 		return;
 	if (v->full) {
 		v->freeing.full_us = v->freeing.room_us == 0 ? v->freeing.full_us + us : 0;

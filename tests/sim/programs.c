@@ -50,8 +50,8 @@ static void on_session_lost(void *ctx, uint64_t session)
 
 	if (!s->has_had_fault ||
 	    (session != p->host->expired_session && !EXCUSED(ANY_FAULT_EXPLAINS_LOST_SESSION)))
-		sim_fail(s, "%s: its session %llu has ended without a cause",
-		         p->host->name, ull(session));
+		sim_fail(s, "%s: its session %llu has ended without a cause", p->host->name,
+		         ull(session));
 	if (session != p->host->expired_session && p->heard_session == session &&
 	    silent_ms + 1 < s->plan.session_ms && !is_unjudged(s) && !may_end_early(p, silent_ms))
 		sim_fail(s, "%s: its session has ended only %llu ms after one of its changes",
@@ -340,7 +340,8 @@ static void note_executed_lock(struct sim *s, const struct store_cmd *cmd,
 static bool is_refusal(const struct sim_worker *c, int err)
 {
 	return err == RFS_ENOQUORUM || err == -ENOSPC || err == -EDQUOT ||
-	       (c->op.kind == FS_OP_LOCK && err == -EAGAIN && (c->op.flags & FS_F_LOCK_WAIT) == 0) ||
+	       (c->op.kind == FS_OP_LOCK && err == -EAGAIN &&
+	        (c->op.flags & FS_F_LOCK_WAIT) == 0) ||
 	       (c->op.kind == FS_OP_LOCK && err == -EINTR && c->was_interrupted) ||
 	       (err == -ESTALE && (c->op.flags & FS_F_FENCED) != 0);
 }
@@ -412,7 +413,7 @@ static void take_answer(struct sim *s, struct sim_worker *c, const struct fs_res
 		         ull(r->index));
 	history_answered(s, c, r);
 	load_note_success(p->host->load);
-	if (r->index > p->index_seen && c->op.kind != FS_OP_LOCK)
+	if (r->index > p->index_seen)
 		p->index_seen = r->index;
 	if (fs_op_is_write(c->op.kind))
 		note_heard(c);

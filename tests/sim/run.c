@@ -205,7 +205,7 @@ static void await_sites(struct sim *s)
 
 static void await_loads(struct sim *s)
 {
-	const uint64_t deadline_us = s->now_us + PHASE_US;
+	const uint64_t deadline_us = s->ends_us + PHASE_US;
 	const struct sim_load *load;
 
 	while (!is_split(s) && (load = loads_find_unfinished(s)) != NULL) {

@@ -35,6 +35,7 @@ enum secret_step {
 struct sim_secret {
 	struct sim_host *host;
 	enum secret_step step;
+	bool has_tried_delete;
 	uint64_t ino;
 	struct buf numbers;
 	struct past_cursor cursor;
@@ -142,7 +143,9 @@ static void on_result(void *sim, const struct fs_result *res)
 	struct reader r = reader_of(res->data, res->data_len);
 
 	host_after(k->host, s->calm ? 1 : rng_between(&s->rng, 1000, 100000), send_next_op, s);
-	if (res->err != 0 && !(k->step == SECRET_DELETE && res->err == -ENOENT)) {
+	if (res->err != 0 && !(k->step == SECRET_DELETE && res->err == -ENOENT &&
+	                       k->has_tried_delete && EXCUSED(TIMED_OUT_CALL_IS_UNDECIDED))) {
+		k->has_tried_delete |= k->step == SECRET_DELETE;
 		mount_check_result(k->host, res->err);
 		return;
 	}

@@ -160,15 +160,10 @@ static void await_preferred_leader(struct sim_sites *all, const struct wire_stat
 			sim_fail(s, "no voter is preferred");
 		all->finale = FINALE_DONE;
 	} else if (all->preferred_term == 0) {
-		/* The preferred node may be about to leave the cluster. */
-		if (!certs_are_settled(s) && EXCUSED(PREFERENCE_MEETS_LATE_FAULT))
-			return;
 		all->preferred_term =
 		        survey_member_of(st, st->node_id)->is_preferred ? st->term : 0;
 		all->preferred_us = s->now_us;
-	} else if (st->term > all->preferred_term &&
-	           !((s->plan.old_message != 0 || !certs_are_settled(s)) &&
-	             EXCUSED(PREFERENCE_MEETS_LATE_FAULT))) {
+	} else if (st->term > all->preferred_term) {
 		sim_fail(s, "the preferred leader is replaced without a fault");
 	} else if (s->now_us > all->preferred_us + STEADY_US) {
 		s->totals.preferred++;

@@ -41,7 +41,8 @@ static uint64_t choose_entry_us(const struct sim *s, raft_index index)
 	struct rng r = {s->seed << 24 ^ index};
 	const bool is_only_fault = s->plan.slow_entries != 0;
 
-	if (!sim_has_faults(s) || (is_only_fault && (s->slices == NULL || s->slices->term == 0)))
+	if (!sim_has_faults(s) || (is_only_fault && (s->slices == NULL || s->slices->term == 0) &&
+	                           EXCUSED(SLOW_ENTRIES_AWAIT_HOLDER)))
 		return 0;
 	if (rng_permille(&r, is_only_fault ? 20 : 3))
 		return rng_below(&r, is_only_fault ? SLOW_US_MAX : SLOW_US_MAX / 4);

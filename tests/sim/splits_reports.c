@@ -137,7 +137,7 @@ static void check_passes_on(const struct sim_node *v, const struct split_report 
 {
 	const struct split_record *known = &r->side.record;
 
-	if (!r->is_saved || r->n_pending == SPLIT_CHANGES_MAX)
+	if (!r->is_saved)
 		return;
 	for (const struct split_changes *c = known->changes; c < known->changes + known->n_changes;
 	     c++) {
@@ -146,7 +146,8 @@ static void check_passes_on(const struct sim_node *v, const struct split_report 
 		while (i < r->n_pending && r->pending[i].node != c->node)
 			i++;
 		if (i == r->n_pending && split_changes_are_open(c))
-			sim_fail(v->sim, "node %u stops, and forgets the unmerged changes of node %llu",
+			sim_fail(v->sim,
+			         "node %u stops, and forgets the unmerged changes of node %llu",
 			         v->at + 1, ull(c->node));
 	}
 }

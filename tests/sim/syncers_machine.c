@@ -442,7 +442,8 @@ static void wait_for_event(void *syncer, uint64_t ms)
 	pause_agent(m);
 	m->is_idle = false;
 	if (!m->is_dead)
-		syncers_check_shown(m, min_u64(us, m->host->sim->now_us - now_us));
+		syncers_check_shown(m, m->host->sim->now_us - m->judged_us);
+	m->judged_us = m->host->sim->now_us;
 }
 
 /* ---- the agent's life ---- */
@@ -529,6 +530,7 @@ void syncer_boot(void *syncer)
 	struct client_opts opts = {.session_timeout_ms =
 	                                   (uint32_t)rng_between(&m->host->sim->rng, 500, 1500)};
 
+	m->judged_us = m->host->sim->now_us;
 	host_boot(m->host, &opts);
 	m->host->after_event = resume_agent;
 	m->host->ctx = m;

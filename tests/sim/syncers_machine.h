@@ -43,7 +43,7 @@ struct syncer {
 	bool is_running, is_idle, is_dead, has_rebooted;
 	bool is_stuck; /* the disk has refused the last switch */
 	size_t unanswered;
-	uint64_t wake_us;
+	uint64_t wake_us, judged_us;
 };
 
 void syncer_boot(void *syncer);

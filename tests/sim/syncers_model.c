@@ -184,7 +184,8 @@ static void check_claim(const struct syncers_model *m, const struct sync_host *h
 			         h->name, o->name);
 	}
 	for (const struct synced_name *n = m->names; n < m->names + m->n_names; n++)
-		if (n->is_deleted && n->was_needed && sync_report_failure(&n->report, v->id) != NULL &&
+		if (n->is_deleted && n->was_needed &&
+		    sync_report_failure(&n->report, v->id) != NULL &&
 		    !(h->report.health == SYNC_BROKEN && EXCUSED(ROLLOUT_LIMIT_HAS_CONDITIONS)) &&
 		    !synced_may_outlive_failure(v))
 			sim_fail(m->sim, "%s takes a turn because the report of %s was deleted",
@@ -207,7 +208,8 @@ static void check_report(struct syncers_model *m, const struct sync_host *h)
 	for (struct syncer *s = m->hosts; s < m->hosts + m->n_hosts; s++)
 		if (syncers_model_find_host(m, s) == h)
 			writer = s;
-	if (n->is_deleted && (r->instance != old->instance || writer != n->writer))
+	if (n->is_deleted && (r->instance != old->instance || writer != n->writer) &&
+	    EXCUSED(ROLLOUT_LIMIT_HAS_CONDITIONS))
 		syncers_model_forget(m, n);
 	else if (r->instance != old->instance && r->n_failures < old->n_failures)
 		sim_fail(m->sim, "%s has lost its failures together with its copies", h->name);

@@ -216,7 +216,7 @@ static void take_lock(struct transfers *t)
 		run_step(t);
 }
 
-/* The leader's line carries a write once for each node. Its copies for slow followers also compete with the read. */
+/* The leader's line carries a write once for each node. */
 static void write_and_read(struct transfers *t)
 {
 	static char bytes[FILE_BYTES_MAX];
@@ -230,7 +230,7 @@ static void write_and_read(struct transfers *t)
 	await_large(t, all_bytes, "the write");
 	begin_call(t, &t->large,
 	           (struct fs_op){FS_OP_READ, .ino = t->large.ino, .range.size = FILE_BYTES_MAX});
-	await_large(t, all_bytes, "the read");
+	await_large(t, t->file_bytes, "the read");
 	if (t->large.bytes != t->file_bytes)
 		sim_fail(t->sim, "the read has returned %llu bytes", ull(t->large.bytes));
 }
@@ -283,7 +283,8 @@ void transfers_run(struct sim *s)
 		t.trouble = TROUBLE_NONE;
 	take_lock(&t);
 	if (t.trouble == TROUBLE_LATE_NODE)
-		node_crash(late = choose_spare_node(s, !EXCUSED(LATE_NODE_IS_A_FOLLOWER)), END_KILL);
+		node_crash(late = choose_spare_node(s, !EXCUSED(LATE_NODE_IS_A_FOLLOWER)),
+		           END_KILL);
 	else if (t.trouble != TROUBLE_NONE)
 		sim_after(s, rng_below(r, rng_permille(r, 500) ? 1000 : 5000000), cause_trouble,
 		          &t);

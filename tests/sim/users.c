@@ -1,6 +1,7 @@
 /* Starts the simulated users, sends their requests and their forged messages, and injects the faults of their hosts. */
 #include "users.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include "../../src/base/mem.h"
 #include "../../src/model/op_table.h"
@@ -81,8 +82,12 @@ static void free_users(struct sim *s)
 
 static void on_result(void *ctx, const struct fs_result *res)
 {
-	(void)res; /* watch_rights.c has checked the result when the node sent it */
-	((struct user_request *)ctx)->is_busy = false;
+	struct user_request *r = ctx;
+
+	/* watch_rights.c has checked EACCES when the node sent it. */
+	if (res->err != 0 && res->err != -EACCES && !EXCUSED(USERS_ACCEPT_ANY_ERROR))
+		sim_fail(r->sim, "a user's request fails: %s", rfs_strerror(res->err));
+	r->is_busy = false;
 }
 
 /* Whether `op` looks up a name in a directory that may not exist yet. The answer must not be cached, because the leader
@@ -106,6 +111,7 @@ static void submit_op(struct sim_user *u, struct user_request *r, const struct f
 	struct client_req *req = client_submit(u->host->client, op, TIMEOUT_MS, on_result, r);
 
 	jobs_label(u->host, req);
+	r->sim = s;
 	r->is_busy = true;
 	client_set_uid(req, 1000 + u->at);
 	if (u->caches && !(is_in_future_dir(s->users, op) && EXCUSED(USERS_GUESS_INODES)))

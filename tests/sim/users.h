@@ -31,6 +31,7 @@ enum {
 #define USER_NO_LOCK 77u
 
 struct user_request {
+	struct sim *sim;
 	bool is_busy;
 };
 

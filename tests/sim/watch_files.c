@@ -364,7 +364,9 @@ static bool is_losing_lock(const struct script_watch *sw)
 static bool has_lost_lock(const struct script_watch *sw)
 {
 	return sw->lock.session != 0 &&
-	       (sw->lock.n_breaks != file_of_script(sw)->n_breaks ||
+	       ((sw->lock.n_breaks != file_of_script(sw)->n_breaks &&
+	         (sw->lock.n_breaks_at_grant != file_of_script(sw)->n_breaks ||
+	          EXCUSED(ANY_LOSS_EXPLAINS_LOCK_ERROR))) ||
 	        !store_session_known(sw->sim->newest, sw->lock.session) || is_losing_lock(sw));
 }
 

@@ -201,6 +201,6 @@ void watch_lead_started(struct sim_node *v, const struct raft_status *st)
 void watch_lead_restored(struct sim_node *v)
 {
 	for (struct watch_term *t = v->sim->watch->terms; t != NULL; t = t->hh.next)
-		if (t->term >= v->seen.term)
+		if (t->term >= v->seen.term && EXCUSED(ROLLBACK_FORGETS_VOTES))
 			t->votes[v->at].incarnation = 0;
 }

@@ -45,7 +45,8 @@ static bool may_lack(const struct check *c, uint64_t point, const struct copied_
 		return n->destroyed_at != 0;
 	if (err != RFS_ENOTKEPT)
 		return false;
-	return n->metadata_at >= point ||
+	return (n->metadata_at >= point &&
+	        (f->mode == PAST_METADATA || EXCUSED(HISTORY_MODE_UNKNOWN))) ||
 	       (has_changed && part == COPIED_CONTENT && f->attr.size > PAST_CONTENT_BYTES_MAX) ||
 	       (watch_loads_may_lack(w, c->store, point, f->attr.ino) &&
 	        EXCUSED(HISTORY_OVER_ITS_LIMIT)) ||

@@ -369,7 +369,9 @@ void watch_points_applied(struct past_watch *w, const struct store_cmd *cmd,
 	else if (watch_past_has_point_policy(w))
 		w->has_excess = mark_any_point(w);
 	else
-		w->has_excess = (mark_excess(w, true) || mark_excess(w, false)) &&
+		w->has_excess = (mark_excess(w, true) || mark_excess(w, false) ||
+		                 (w->sim->calm && status.bytes > w->bytes_max &&
+		                  !EXCUSED(HISTORY_STAYS_TOO_LARGE))) &&
 		                watch_loads_is_too_large(w);
 }
 

@@ -166,7 +166,8 @@ static int check_new_answers(const struct site_requests *sr, struct rfs_err *err
 	for (const raft_id *id = ask->members; id < ask->members + ask->n_members; id++) {
 		if (raft_conf_is_voter(core_conf(sr->core), *id) ||
 		    (raft_get_peer(core_raft(sr->core), *id, &ps) &&
-		     ps.heard_ms > sr->pending.since_ms && ps.match >= core_status(sr->core).conf_index))
+		     ps.heard_ms > sr->pending.since_ms &&
+		     ps.match >= core_status(sr->core).conf_index))
 			continue;
 		if (peer_health_is_recent(sr->health, *id, sr->pending.since_ms))
 			return -EINPROGRESS;

@@ -177,7 +177,8 @@ static void check_lost_locks(struct diagnosis *d, const struct mount_facts *m)
 		report_add(d->report, FINDING_PROBLEM, "%s: %s", m->path, locks->texts[i]);
 		report_task(d->report,
 		            "restart that program. Until then, it cannot change the file");
-		report_only_if(d->report, "that process has ended, or has passed the file to a child");
+		report_only_if(d->report,
+		               "that process has ended, or has passed the file to a child");
 		report_explained(d->report, SHELL_LINE("fuser", "-vm", shell_path(m->path).text),
 		                 "lists the processes that have files of the mount open");
 	}
