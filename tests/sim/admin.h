@@ -179,6 +179,8 @@ bool admin_close_split(struct sim_node *on, unsigned nodes, bool discards);
 struct sim_node *admin_leader_of(struct sim_node *v); /* of its side; `v` if there is none */
 /* Ask the leader of the side of `to`, or that node itself for a takeover. Fails if `to` is NULL. */
 int admin_request(struct sim_node *to, const struct wire_admin *ask);
+void admin_finish_removal(struct sim_node *leader,
+                          const struct sim_node *v); /* as cert_finish_removal() */
 int admin_submit(void *sim, const struct fs_op *op,
                  struct fs_result *res); /* merge_side.ask; sim_admin.raftctl must run */
 bool admin_enroll(struct sim_node *leader, struct cert_host *h,

@@ -98,9 +98,17 @@ bool admin_is_expelled(const struct sim_node *v)
 
 bool admin_remove(struct sim_node *on, struct sim_node *v)
 {
+	struct sim_node *leader;
+
 	sim_trace(v->sim, "host %u: removes node %u", on->at + 1, v->at + 1);
-	return !is_refused(on, refusal_of_removal, v->id) &&
-	       request_removal(admin_ask_for_leader(on), v);
+	if (is_refused(on, refusal_of_removal, v->id))
+		return false;
+	leader = admin_ask_for_leader(on);
+	if (!request_removal(leader, v))
+		return false;
+	if (on != v)
+		admin_finish_removal(leader, v);
+	return true;
 }
 
 bool admin_rebuild(struct sim_node *v)

@@ -122,6 +122,20 @@ static int try_to_enroll(struct sim_node *leader, struct cert_host *h, const cha
 	return rc;
 }
 
+void admin_finish_removal(struct sim_node *leader, const struct sim_node *v)
+{
+	struct wire_admin revoke = {.kind = WIRE_ADMIN_CERT_REVOKE};
+	const struct roster_host *listed =
+	        v->sim->certs != NULL ? roster_find_node(&cert_host_of(leader)->roster, v->id)
+	                              : NULL;
+
+	if (listed == NULL || listed->expected_until_s == 0)
+		return;
+	sim_trace(v->sim, "host %u: has an unfinished rebuild, and is revoked", v->at + 1);
+	(void)snprintf(revoke.name, sizeof(revoke.name), "%.63s", listed->name);
+	(void)admin_request(leader, &revoke);
+}
+
 /* The error of a second `raftctl join` names this command. */
 static void revoke_interrupted_join(struct sim_node *leader, const struct cert_host *h)
 {

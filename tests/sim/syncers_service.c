@@ -13,7 +13,7 @@ bool service_has_flaw(const struct sim_service *v, const struct synced_files *fi
 static bool suffers(const struct sim_service *v, enum synced_flaw flaw)
 {
 	return service_has_flaw(v, &v->loaded, flaw) &&
-	       v->host->sim->now_us >= v->loaded_us + v->loaded.at[0].late_ms * 1000ull;
+	       host_now_us(v->host) >= v->loaded_us + v->loaded.at[0].late_ms * 1000ull;
 }
 
 /* A frame waits for the end of the cut in which it was sent. The slices let a rollback end the cut. */
@@ -34,7 +34,7 @@ static void cut_network(void *service)
 bool service_start(struct sim_service *v, const struct synced_files *files)
 {
 	v->loaded = *files;
-	v->loaded_us = v->host->sim->now_us;
+	v->loaded_us = host_now_us(v->host);
 	if (files->at[0].cures != 0) {
 		v->is_wrecked = false;
 		v->sick_until_us = 0;

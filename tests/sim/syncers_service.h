@@ -36,7 +36,7 @@ struct sim_service {
 	struct sim_host *host;
 	unsigned kind;
 	struct synced_files loaded;
-	uint64_t loaded_us;
+	uint64_t loaded_us; /* on the clock of the host */
 	bool is_down, is_wrecked;
 	uint64_t sick_until_us; /* for a reason other than its files */
 };

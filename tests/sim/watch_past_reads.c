@@ -66,10 +66,13 @@ static bool has_attr_of_point(const struct check *c, uint64_t point,
 	do {
 		const struct copied_file *f =
 		        tree_find_inode(&w->entries[index].tree, found->attr.ino);
+		struct fs_attr attr = found->attr;
 
 		if (f == NULL)
 			return false;
-		if (memcmp(&found->attr, &f->attr, sizeof(f->attr)) == 0)
+		if (attr.blocks < f->attr.blocks && EXCUSED(TRUNCATION_FREES_BLOCKS_LATER))
+			attr.blocks = f->attr.blocks;
+		if (memcmp(&attr, &f->attr, sizeof(attr)) == 0)
 			return true;
 	} while (++index < w->n_entries && !w->entries[index].is_in_history &&
 	         EXCUSED(POINT_SPANS_ENTRIES));

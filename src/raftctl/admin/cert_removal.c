@@ -1,11 +1,14 @@
-/* Warns of the effects that the removal of a node has on certificates and tokens. */
+/* Handles the effects that the removal of a node has on certificates and tokens. */
 #include "cert_removal.h"
 
+#include <errno.h>
 #include <inttypes.h>
+#include <string.h>
 #include <time.h>
 #include "../../base/minmax.h"
 #include "../../tls/managed.h"
 #include "../core/confirm.h"
+#include "../core/offer.h"
 #include "admin.h"
 
 /* The roster of certificates is only needed for a warning, so wait at most this long for it. */
@@ -25,11 +28,6 @@ void cert_warn_of_old(const struct ctl *ctl, const struct roster *r)
 	buf_free(&names);
 }
 
-static bool removal_ends_authority(const struct roster_host *node)
-{
-	return roster_may_know_key(node) && node->expected_until_s <= time(NULL);
-}
-
 void cert_foresee_removal(struct ctl *ctl, raft_id id, struct roster *r)
 {
 	const struct roster_host *node;
@@ -38,7 +36,7 @@ void cert_foresee_removal(struct ctl *ctl, raft_id id, struct roster *r)
 	if (tls_managed_roster(ctl->tls) != NULL)
 		ctl_try_roster(ctl, min_u64(ctl->timeout_ms, NOTE_MS), r);
 	node = roster_find_node(r, id);
-	if (node != NULL && removal_ends_authority(node))
+	if (node != NULL && roster_may_know_key(node))
 		r->generation++;
 }
 
@@ -52,9 +50,26 @@ int cert_confirm_removal(struct ctl *ctl, const struct roster *r, raft_id id)
 		return CTL_DONE;
 	for (const struct roster_token *t = r->tokens; t < r->tokens + r->n_tokens; t++)
 		n += t->key[0] == '\0' && t->expires_s > time(NULL);
-	if (n > 0 && removal_ends_authority(node))
+	if (n > 0 && roster_may_know_key(node))
 		(void)snprintf(tokens, sizeof(tokens), ", and makes %zu unused token%s invalid", n,
 		               n == 1 ? "" : "s");
 	return ctl_confirm_if_typed(ctl, "removing node %" PRIu64 " also locks out host %s%s%s", id,
 	                            node->name, node->is_witness ? "" : " with its mounts", tokens);
+}
+
+int cert_finish_removal(struct ctl *ctl, const struct roster *r, raft_id id)
+{
+	const struct roster_host *node = roster_find_node(r, id);
+	struct wire_admin what = {.kind = WIRE_ADMIN_CERT_REVOKE};
+	char text[WIRE_TEXT_MAX];
+	int rc;
+
+	if (node == NULL || node->expected_until_s == 0)
+		return CTL_DONE;
+	memcpy(what.name, node->name, sizeof(node->name));
+	rc = ctl_admin_request(ctl, &what, text);
+	if (rc == 0 || rc == -ENOENT)
+		return CTL_DONE;
+	return ctl_offer(ctl, CTL_NO, SHELL_LINE("raftctl", "cert", "revoke", node->name).text,
+	                 "host %s is not locked out yet: %s. To lock it out", node->name, text);
 }

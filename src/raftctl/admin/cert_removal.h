@@ -16,5 +16,8 @@ void cert_foresee_removal(struct ctl *ctl, raft_id id, struct roster *r);
 /* Warn that removing node `id` also locks out its host, and may invalidate unused join tokens. Returns the result of
  * ctl_confirm(), which asks the user whether to continue. */
 int cert_confirm_removal(struct ctl *ctl, const struct roster *r, raft_id id);
+/* Call this after the removal. If a rebuild of that node was interrupted, its certificate would outlast the removal, so
+ * this revokes it. Returns an exit code. */
+int cert_finish_removal(struct ctl *ctl, const struct roster *r, raft_id id);
 
 #endif

@@ -97,6 +97,8 @@ static int remove_member(struct ctl *ctl, const struct wire_admin *what)
 	if (status == CTL_DONE)
 		status = ctl_admin(ctl, NULL, what);
 	if (status == CTL_DONE)
+		status = cert_finish_removal(ctl, &after, what->member);
+	if (status == CTL_DONE)
 		cert_warn_of_old(ctl, &after);
 	roster_free(&after);
 	return status;

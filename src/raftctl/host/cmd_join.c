@@ -331,19 +331,24 @@ static int return_certificate(const struct host *h, void *ctx, struct rfs_err *e
 	return enroll_undo(&undo, err);
 }
 
-static int confirm_removal(const struct host *h, raft_id id, struct rfs_err *err)
+static int remove_and_lock_out(const struct host *h, raft_id id, struct rfs_err *err)
 {
 	struct ctl *client = host_connect(h, err);
 	struct roster r;
-	int status;
+	int rc;
 
 	if (client == NULL)
 		return err->code;
 	cert_foresee_removal(client, id, &r);
+	rc = host_check_consent(cert_confirm_removal(h->ctl, &r, id), err);
+	if (rc == 0)
+		rc = host_admin(h, WIRE_ADMIN_REMOVE, id, err);
+	/* A failure is printed with its next step, and is no reason to undo the join. */
+	if (rc == 0)
+		(void)cert_finish_removal(client, &r, id);
 	ctl_free_second(h->ctl, client);
-	status = cert_confirm_removal(h->ctl, &r, id);
 	roster_free(&r);
-	return host_check_consent(status, err);
+	return rc;
 }
 
 static int remove_dead_node(const struct host *h, const char *text, struct rfs_err *err)
@@ -364,7 +369,7 @@ static int remove_dead_node(const struct host *h, const char *text, struct rfs_e
 		                   "node %llu still runs, so it is not replaced. Join without "
 		                   "--replace, and then type 'raftctl leave' on the old host",
 		                   ull(id));
-	if (confirm_removal(h, id, err) != 0 || host_admin(h, WIRE_ADMIN_REMOVE, id, err) != 0)
+	if (remove_and_lock_out(h, id, err) != 0)
 		return err->code;
 	host_print_step("removed node %llu from the cluster", ull(id));
 	return 0;
