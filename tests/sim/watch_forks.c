@@ -444,6 +444,13 @@ static void check_split(struct sim *s)
 	}
 }
 
+static uint64_t time_to_report_us(const struct sim_node *v)
+{
+	return v->clock.rate < 1000 && EXCUSED(SLOW_CLOCK_DELAYS_REPORT)
+	               ? REPORT_US * 1000ull / v->clock.rate
+	               : REPORT_US;
+}
+
 /* Returns whether all nodes are running and have reported with which nodes they disagree. Fails the simulation if that
  * takes too long. */
 static bool await_reports(struct sim *s)
@@ -464,7 +471,7 @@ static bool await_reports(struct sim *s)
 			n->reported_us = s->now_us;
 			continue;
 		}
-		if (s->now_us > max_u64(n->reported_us, quiet_us) + REPORT_US)
+		if (s->now_us > max_u64(n->reported_us, quiet_us) + time_to_report_us(v))
 			sim_fail(s, "node %u has not reported a difference in time", v->at + 1);
 		have_all_reported = false;
 	}
