@@ -65,6 +65,7 @@ struct link {
 	/* If the node reports a slow disk: how much longer its syncs take than those of the other nodes. Otherwise
 	 * 0. */
 	uint64_t disk_lag_us;
+	uint64_t avoided_until_ms; /* until then, local reads prefer other nodes */
 
 	struct quality quality;
 	int end_code; /* see struct link_facts */

@@ -6,6 +6,8 @@
 #define ASK_AGAIN_MS 1000u
 /* A node that lacks the client's changes for this long may be cut off from the leader, or removed. */
 #define LAG_MS_MAX 1000u
+/* A node that has failed local reads may still answer status requests fastest, so it ranks last for this long. */
+#define AVOID_MS 5000u
 /* For AHEAD_MS after a commit, local reads go to the node that has reported the commit, because the nearest node may
  * still lack it. The exception is a node whose round trip exceeds AHEAD_ROUND_TRIP_US_MAX: waiting for the nearest node
  * to catch up is faster. */
@@ -23,6 +25,15 @@ static uint64_t delay_us_of(const struct link *l)
 	return l->round_trip_us + l->disk_lag_us;
 }
 
+static bool is_better(const struct nearest *n, const struct link *l, const struct link *other)
+{
+	const uint64_t now_ms = client_now(n->core);
+
+	if (l->avoided_until_ms > now_ms || other->avoided_until_ms > now_ms)
+		return l->avoided_until_ms < other->avoided_until_ms;
+	return delay_us_of(l) < delay_us_of(other);
+}
+
 struct link *nearest_choose(struct nearest *n)
 {
 	if (n->ahead != NULL && client_now(n->core) < n->ahead_until_ms)
@@ -34,7 +45,7 @@ struct link *nearest_choose(struct nearest *n)
 		struct link *l = n->links->nodes[i];
 
 		if (l->usable && !l->refuses_reads && l->round_trip_us != 0 &&
-		    (n->link == NULL || delay_us_of(l) < delay_us_of(n->link)))
+		    (n->link == NULL || is_better(n, l, n->link)))
 			n->link = l;
 	}
 	return n->link;
@@ -105,6 +116,7 @@ void nearest_leave(struct nearest *n)
 
 	n->link = NULL;
 	l->round_trip_us = 0;
+	l->avoided_until_ms = client_now(n->core) + AVOID_MS;
 	link_ask(l);
 }
 

@@ -26,7 +26,8 @@ struct link *nearest_choose(struct nearest *n);
 void nearest_note_index(struct nearest *n, struct link *l, const struct client_req *r,
                         uint64_t index);
 void nearest_link_lost(struct nearest *n, const struct link *l);
-/* Stop sending local reads to the nearest node. It can be chosen again once it has answered a status request. */
+/* Stop sending local reads to the nearest node. It can be chosen again once it has answered a status request, but
+ * others come first for a while. */
 void nearest_leave(struct nearest *n);
 /* Call this when the nearest node lacks a change that the client has seen. If that node reports a slow disk, or
  * does not catch up, the client selects the node for local reads anew. */
