@@ -1,9 +1,9 @@
 /* Tests which node answers the reads of a client with client_opts.read_local. */
 #include "client_kit.h"
 
-START_TEST(test_local_reads_leave_a_node_that_lags_because_its_disk_is_slow)
+static uint64_t find_nearest(void)
 {
-	struct fake_node *nearest = NULL;
+	uint64_t nearest = 0;
 
 	opts.read_local = true;
 	for (uint64_t id = 1; id <= 3; id++)
@@ -13,11 +13,30 @@ START_TEST(test_local_reads_leave_a_node_that_lags_because_its_disk_is_slow)
 	get_and_wait();
 	for (uint64_t id = 1; id <= 3; id++)
 		if (seen(id, FS_OP_GET) > 0)
-			nearest = fake_node(f, id);
-	ck_assert_ptr_nonnull(nearest);
+			nearest = id;
+	ck_assert_uint_ne(nearest, 0);
+	return nearest;
+}
+
+static void let_lag(struct fake_node *node)
+{
+	node->refuse_with = RFS_EBUSYLIMIT;
+	node->refusals = 1000000;
+}
+
+START_TEST(test_local_reads_leave_a_node_that_lags_because_its_disk_is_slow)
+{
+	struct fake_node *nearest = fake_node(f, find_nearest());
+
 	nearest->slow_sync_us = 30000000;
-	nearest->refuse_with = RFS_EBUSYLIMIT;
-	nearest->refusals = 1000000;
+	let_lag(nearest);
+	get_and_wait();
+}
+END_TEST
+
+START_TEST(test_local_reads_leave_a_node_that_never_catches_up)
+{
+	let_lag(fake_node(f, find_nearest()));
 	get_and_wait();
 }
 END_TEST
@@ -28,5 +47,6 @@ int main(void)
 	TCase *t = add_tcase(s, "nearest", setup);
 
 	tcase_add_test(t, test_local_reads_leave_a_node_that_lags_because_its_disk_is_slow);
+	tcase_add_test(t, test_local_reads_leave_a_node_that_never_catches_up);
 	return run_suite(s);
 }

@@ -71,7 +71,7 @@ static void ask_again(struct nearest *n, struct link *l)
 void nearest_note_index(struct nearest *n, struct link *l, const struct client_req *r,
                         uint64_t index)
 {
-	if (l == n->link && index >= n->index_seen)
+	if (l == n->link && index != 0 && index >= n->index_seen)
 		n->lags_since_ms = 0;
 	if (index <= n->index_seen)
 		return;
