@@ -332,12 +332,14 @@ static bool is_rewritten(const struct trial *t, const char *path)
 
 /* Whether no point of the history shows the command's change of `path`. Either another command has overwritten the
  * change before the next point, or no point has the version that it has replaced, or both
- * points show a file that vanishes. */
+ * points show the same file or one that vanishes. */
 static bool has_left_no_trace(const struct trial *t, const char *path)
 {
 	const struct past_watch *w = t->w;
 
 	return is_changed_in(w, t->last + 1, t->to, path) || is_rewritten(t, path) ||
+	       (find_at(w, t->from, path) != NULL &&
+	        is_alike(find_at(w, t->from, path), find_at(w, t->to, path))) ||
 	       (vanishes(find_at(w, t->from, path)) && vanishes(find_at(w, t->to, path))) ||
 	       (t->from != 0 && is_changed_in(w, t->from + 1, t->first - 1, path));
 }
