@@ -42,6 +42,7 @@ struct sim_copies {
 	raft_index
 	        goal; /* the copy must reach this entry after the last fault; 0: not chosen yet */
 	const char *work;
+	bool has_read_cluster; /* the present process of the mount has */
 	struct followed_path {
 		uint64_t ino;
 		raft_index missing_at; /* the last entry after which it did not exist */
@@ -88,6 +89,7 @@ static void after_write(struct sim *s, bool has_failed)
 
 static void check_loaded_copy(struct sim_copies *c)
 {
+	c->has_read_cluster = false;
 	if (c->verdict.digest != 0 && EXCUSED(RESTART_LOSES_UNSAVED_UPDATE))
 		copies_model_forget_answers(&c->model);
 	check_copy(c);
@@ -124,7 +126,8 @@ static void observe_mount(void *copies)
 	c->has_lacked_leader |= lacks_leader(c->sim);
 	c->was_always_stale &= is_stale;
 	c->was_always_whole &= !c->verdict.lacks_files;
-	if (is_stale && c->sim->plan.slow_entries != 0)
+	if (is_stale && c->sim->plan.slow_entries != 0 &&
+	    (c->has_read_cluster || !EXCUSED(SLOW_ENTRY_MEETS_NEW_MOUNT)))
 		sim_fail(c->sim, "a slow entry has made the reads of %s stale", c->host->name);
 }
 
@@ -174,6 +177,7 @@ static void check_call(struct sim_copies *c, const struct process *p)
 	if (!is_answer && !may_fail(c, call->result))
 		sim_fail(s, "a read fails with %d, although the mount has a saved copy",
 		         call->result);
+	c->has_read_cluster |= is_answer && !c->kernel.mount.stale;
 	if (is_answer && !c->kernel.mount.stale)
 		load_note_success(c->host->load);
 	if (call->kind != SYSCALL_READ || call->result < 0)
