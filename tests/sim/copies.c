@@ -42,7 +42,7 @@ struct sim_copies {
 	raft_index
 	        goal; /* the copy must reach this entry after the last fault; 0: not chosen yet */
 	const char *work;
-	bool has_read_cluster; /* the present process of the mount has */
+	bool has_read_cluster; /* the cluster has answered a read since the mount started */
 	struct followed_path {
 		uint64_t ino;
 		raft_index missing_at; /* the last entry after which it did not exist */

@@ -51,8 +51,9 @@ static bool may_lack(const struct check *c, uint64_t point, const struct copied_
 	       (watch_loads_may_lack(w, c->store, point, f->attr.ino) &&
 	        EXCUSED(HISTORY_OVER_ITS_LIMIT)) ||
 	       (has_changed && watch_past_may_have_omitted(w, point)) ||
-	       ((now == NULL || now->attr.size < f->attr.size) && w->metadata_at >= point &&
-	        EXCUSED(HISTORY_MODE_UNKNOWN));
+	       (now == NULL && w->metadata_at >= point && EXCUSED(HISTORY_MODE_UNKNOWN)) ||
+	       (now != NULL && now->attr.size < f->attr.size && w->metadata_at >= point &&
+	        EXCUSED(METADATA_MODE_OVERTAKES_CLEANUP));
 }
 
 /* Whether the history has returned the right attributes in `found` for `point`. Background cleanup can change

@@ -11,7 +11,7 @@
 #include "../core/offer.h"
 #include "admin.h"
 
-/* The roster of certificates is only needed for a warning, so wait at most this long for it. */
+/* A removal goes ahead without the roster of certificates if the leader does not send it within this time. */
 #define NOTE_MS 3000u
 
 void cert_warn_of_old(const struct ctl *ctl, const struct roster *r)
