@@ -82,12 +82,14 @@ uint64_t rocks_scrub_read_mark(const char *dir)
 	return *end == '\n' ? mark : 0;
 }
 
-/* Write to disk that the scrub with the number `mark` is complete. Sync the directory first, so that the deleted table
- * files cannot reappear after a crash. */
+/* Write to disk that the scrub with the number `mark` is complete. Sync the directory and its parent first, so that
+ * neither the deleted table files nor a replaced database can reappear after a crash. */
 static int write_mark(const char *dir, uint64_t mark, struct rfs_err *err)
 {
 	char *path = mem_printf("%s/" MARK_FILE, dir), temporary[PATH_MAX];
-	FILE *f = fsdir_sync_parent(path, err) == 0 ? fsdir_new_file(path, temporary, err) : NULL;
+	const bool is_synced =
+	        fsdir_sync_parent(path, err) == 0 && fsdir_sync_parent(dir, err) == 0;
+	FILE *f = is_synced ? fsdir_new_file(path, temporary, err) : NULL;
 	int rc = -EIO;
 
 	if (f != NULL) {

@@ -372,6 +372,7 @@ int wal_recover(struct wal *w, const struct wal_listing *l, struct wal_recovered
 			rc = replay_segment(&p, known.seqs[i], i + 1 == known.n_seqs);
 	if (rc == 0) {
 		w->repair = plan_repair(&p, l, known.n_seqs);
+		w->has_unsynced_removals = true; /* those of the last process, or of the repair */
 		report_recovered(w, &p, rec);
 	}
 	free(p.data);

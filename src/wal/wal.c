@@ -626,12 +626,26 @@ raft_index wal_split_after(struct wal *w, raft_index index)
 	return upto;
 }
 
+bool wal_sync_removals(struct wal *w)
+{
+	bool is_synced;
+
+	(void)pthread_mutex_lock(&w->mu);
+	is_synced = w->dead == NULL && !w->has_unsynced_removals;
+	if (!is_synced) {
+		w->wants_removals_synced = true;
+		(void)pthread_cond_signal(&w->work);
+	}
+	(void)pthread_mutex_unlock(&w->mu);
+	return is_synced;
+}
+
 bool wal_has_removed_files(struct wal *w)
 {
 	bool has_some;
 
 	(void)pthread_mutex_lock(&w->mu);
-	has_some = w->dead != NULL;
+	has_some = w->dead != NULL || w->wants_removals_synced;
 	(void)pthread_mutex_unlock(&w->mu);
 	return has_some;
 }

@@ -176,7 +176,11 @@ void wal_cut(struct wal *w, raft_index upto);
  * for it, once the segment's file exists. Call this again if entries were replaced meanwhile, or after the
  * result UINT64_MAX: an earlier split is not on disk yet. */
 raft_index wal_split_after(struct wal *w, raft_index index);
-/* Whether files of removed segments are still to be unlinked. */
+/* Returns true if the files of all removed segments are gone, also after a power loss. Otherwise the
+ * writer thread sees to that; call this again later. Compaction does not need this, because the next
+ * start deletes such files. */
+bool wal_sync_removals(struct wal *w);
+/* Whether the writer thread has yet to unlink removed segments, or to do wal_sync_removals(). */
 bool wal_has_removed_files(struct wal *w);
 
 /* Remove all entries and continue after `pos`. This is needed after the installation of a snapshot

@@ -131,6 +131,9 @@ struct wal {
 	struct wanted_state want;
 	enum wal_probe wanted_probe;
 	struct segment *dead; /* segments to unlink */
+	/* Whether a power loss could bring an unlinked segment back, and whether wal_sync_removals()
+	 * waits for the sync of the directory that prevents this. */
+	bool has_unsynced_removals, wants_removals_synced;
 	struct segment
 	        *split;      /* a segment whose file is needed before it has records; NULL: none */
 	uint64_t first_live; /* sequence number of the oldest segment to keep */

@@ -293,9 +293,30 @@ static int unlink_removed_segment(struct wal *w, bool *did, struct rfs_err *err)
 	*did = true;
 	lock(w);
 	w->dead = s->next_dead;
+	w->has_unsynced_removals = true;
 	w->disk_bytes -= s->size;
 	unlock(w);
 	segment_free(w, s);
+	return 0;
+}
+
+static int sync_removals(struct wal *w, bool *did, struct rfs_err *err)
+{
+	bool is_due;
+	int rc;
+
+	lock(w);
+	is_due = w->wants_removals_synced && w->dead == NULL;
+	unlock(w);
+	if (!is_due || w->repair != NULL)
+		return 0;
+	rc = io_sync_dir(w, err);
+	if (rc != 0)
+		return rc;
+	*did = true;
+	lock(w);
+	w->has_unsynced_removals = w->wants_removals_synced = false;
+	unlock(w);
 	return 0;
 }
 
@@ -383,6 +404,8 @@ bool writer_do_round(struct wal *w)
 	busy = did;
 	if (rc == 0)
 		rc = tolerate_no_room(unlink_removed_segment(w, &did, &err), &waits);
+	if (rc == 0)
+		rc = tolerate_no_room(sync_removals(w, &did, &err), &waits);
 	if (rc == 0 && !waits && !t.stop && (busy || !did))
 		rc = fill_spare(w, busy, &did, &err);
 	if (waits)
@@ -407,7 +430,8 @@ static bool has_work(const struct wal *w, bool try_again)
 	if (w->done.error != 0)
 		return false;
 	return w->want.changed || w->wanted_probe != WAL_PROBE_NONE ||
-	       ((w->unwritten != NULL || w->split != NULL || w->dead != NULL) &&
+	       ((w->unwritten != NULL || w->split != NULL || w->dead != NULL ||
+	         w->wants_removals_synced) &&
 	        (w->done.space == 0 || try_again));
 }
 

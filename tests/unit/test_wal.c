@@ -65,6 +65,30 @@ START_TEST(test_a_split_frees_the_newest_entries_and_those_that_they_replaced)
 }
 END_TEST
 
+START_TEST(test_no_removed_segment_returns_after_its_removal_is_synced)
+{
+	const bool restarts = _i == 1;
+	const char *path = WALKIT_DIR "/log-0000000000000001";
+
+	walkit_term(&k, 1);
+	walkit_append(&k, 1, 3, 1, 1);
+	ck_assert_uint_eq(wal_split_after(k.w, 3), 3);
+	walkit_run(&k);
+	ck_assert(memfs_exists(k.fs, path));
+	wal_cut(k.w, 3);
+	walkit_run(&k);
+	if (restarts)
+		reopen();
+	ck_assert(!memfs_exists(k.fs, path) && !wal_sync_removals(k.w));
+	walkit_run(&k);
+	ck_assert(wal_sync_removals(k.w) && !wal_has_removed_files(k.w));
+	memfs_power_off(k.fs);
+	walkit_close(&k);
+	memfs_power_on(k.fs, MEMFS_LOSE_ALL);
+	ck_assert(!memfs_exists(k.fs, path));
+}
+END_TEST
+
 START_TEST(test_a_large_entry_may_follow_a_split)
 {
 	static const uint8_t large[2 * SEGMENT] = {1};
@@ -742,6 +766,7 @@ int main(void)
 	tcase_add_test(c, test_a_new_directory_keeps_its_first_incarnation);
 	tcase_add_test(c, test_entries_and_hard_state_come_back);
 	tcase_add_test(c, test_a_split_frees_the_newest_entries_and_those_that_they_replaced);
+	tcase_add_loop_test(c, test_no_removed_segment_returns_after_its_removal_is_synced, 0, 2);
 	tcase_add_test(c, test_a_large_entry_may_follow_a_split);
 	tcase_add_test(c, test_the_log_remembers_what_is_committed);
 	tcase_add_test(c, test_a_commit_index_rides_on_the_next_records);

@@ -92,7 +92,7 @@ static bool cut_log_after_scrub(struct scrubbing *sc)
 		return false;
 	if (is_in_log && !waits_for_followers(sc, upto))
 		compaction_cut_log(sc->compaction, upto);
-	return wal_base(wal).index >= sc->index && !wal_has_removed_files(wal);
+	return wal_base(wal).index >= sc->index && wal_sync_removals(wal);
 }
 
 /* ---- the database ---- */
