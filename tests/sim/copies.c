@@ -354,7 +354,7 @@ static const char *compare_with_cluster(struct sim_copies *c)
 	if (c->on_disk.len > 8)
 		return "the saved copy is not on the disk";
 	if (store_scrub_wanted(s->newest) > c->model.secret_at &&
-	    memfs_contains(c->machine.disk, SECRET_MARKER))
+	    memfs_keeps(c->machine.disk, SECRET_MARKER))
 		return "the file of the saved copy has the destroyed secret";
 	return NULL;
 }

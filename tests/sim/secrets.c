@@ -209,7 +209,7 @@ void secret_check_node(struct sim_node *v)
 	s->totals.scrubs++;
 	if (place_contains(v->place, MARKER))
 		sim_fail(s, "node %u: its store has the secret after the scrub", v->at + 1);
-	if (memfs_contains(v->disk, MARKER))
+	if (memfs_keeps(v->disk, MARKER))
 		sim_fail(s, "node %u: its log has the secret after the scrub", v->at + 1);
 }
 

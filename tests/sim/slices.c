@@ -170,12 +170,16 @@ static bool is_checked(const struct sim *s)
  * record the lock in the log before it renews its lease. That request has to wait for the slow entry. */
 static void check_cache_leases(struct sim *s, bool is_mid_entry)
 {
+	/* A lease must last for two renewals, and each needs four messages, two of them for the leader's read. */
+	const bool is_lease_short = s->plan.lease_ms * 1000 < 8 * s->plan.delay_max_us;
+
 	for (unsigned i = 0; s->mounts != NULL && i < s->plan.mounts; i++) {
 		const struct sim_host *h = s->mounts[i].host;
 		const uint64_t now_ms = host_now_us(h) / 1000;
 		bool *is_due = &s->slices->must_keep_lease[i];
 
 		if (h->client == NULL ||
+		    (is_lease_short && EXCUSED(LEASE_IS_SHORTER_THAN_RENEWALS)) ||
 		    (h->client->lease.locks != NULL && EXCUSED(SLOW_ENTRY_ENDS_LEASE)))
 			*is_due = false;
 		else if (client_lease_until_ms(h->client) > now_ms + s->plan.lease_ms / 2)

@@ -11,7 +11,8 @@
 #include "loads.h"
 #include "syncers_promises.h"
 
-#define TIMEOUT_MS 1500u
+#define TIMEOUT_MS     1500u
+#define SLOW_ANSWER_US 200000u
 
 /* ---- time and crashes ---- */
 
@@ -93,6 +94,19 @@ static void on_answer(void *question, const struct fs_result *res)
 	q->syncer->unanswered--;
 }
 
+/* During a slow entry or a short outage, requests wait without failing. The agent cannot report anything meanwhile. */
+static void wait_for_answers(struct syncer *m)
+{
+	const uint64_t began_us = m->host->sim->now_us;
+	uint64_t waited_us;
+
+	while (!m->is_dead && m->unanswered > 0)
+		pause_agent(m);
+	waited_us = m->host->sim->now_us - began_us;
+	if (waited_us > SLOW_ANSWER_US && EXCUSED(SYNCER_CANNOT_REPORT))
+		m->judged_us += waited_us;
+}
+
 static void ask_cluster(void *syncer, struct sync_call *calls, size_t n)
 {
 	struct question questions[SYNC_CALLS_MAX];
@@ -108,8 +122,7 @@ static void ask_cluster(void *syncer, struct sync_call *calls, size_t n)
 	}
 	if (calls->op.kind == FS_OP_TXN || calls->op.kind == FS_OP_PUT)
 		(void)survives(m, 2000);
-	while (!m->is_dead && m->unanswered > 0)
-		pause_agent(m);
+	wait_for_answers(m);
 	for (size_t i = 0; i < n; i++)
 		if (questions[i].request != NULL)
 			client_cancel(questions[i].request);

@@ -558,6 +558,23 @@ static bool is_blamed_for_cleanup(const struct trial *t, const struct past_gap *
 	       watch_past_may_blame_cleanup(t->w, t->first);
 }
 
+/* Whether both the command and another one have changed the path of `gap`, whose history is off. Such entries may lie
+ * outside of t->first to t->last, so is_alone() does not see them. */
+static bool is_shared_without_history(const struct trial *t, const struct past_gap *gap)
+{
+	bool by_own = false, by_other = false;
+
+	for (raft_index i = gap->from + 1; i <= gap->to && i < t->w->n_entries; i++) {
+		const struct copied_file *old = find_at(t->w, i - 1, gap->key);
+
+		if (old == NULL || is_same_version(old, find_at(t->w, i, gap->key)))
+			continue;
+		by_own |= is_own_entry(t, i);
+		by_other |= !is_own_entry(t, i);
+	}
+	return by_own && by_other && was_history_off(t, gap->key);
+}
+
 static void try_undo(struct past_watch *w, raft_index index)
 {
 	struct ctl ctl = {.read_local = read_newest, .local_data = w->sim};
@@ -572,9 +589,10 @@ static void try_undo(struct past_watch *w, raft_index index)
 	if (is_done && is_own_entry(&t, w->points[0].p.index) && w->points[0].p.kind != PAST_START)
 		sim_fail(w->sim, "entry %llu is undone, although its command has partly expired",
 		         ull(t.last));
-	if (!is_done && ((t.from != 0 && r.gap.from != 0 && !t.overlaps && is_alone(&t) &&
-	                  !is_blamed_for_cleanup(&t, &r.gap)) ||
-	                 !EXCUSED(UNDO_MAY_REFUSE)))
+	if (!is_done &&
+	    ((t.from != 0 && r.gap.from != 0 && !t.overlaps && is_alone(&t) &&
+	      !is_blamed_for_cleanup(&t, &r.gap) && !is_shared_without_history(&t, &r.gap)) ||
+	     !EXCUSED(UNDO_MAY_REFUSE)))
 		sim_fail(w->sim, "the undo of entry %llu is refused without need: %s", ull(t.last),
 		         t.said);
 	totals->undone += is_done;

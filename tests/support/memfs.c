@@ -866,6 +866,17 @@ bool memfs_contains(struct memfs *fs, const char *text)
 	return false;
 }
 
+bool memfs_keeps(struct memfs *fs, const char *text)
+{
+	for (size_t i = 0; i < fs->disk.n; i++) {
+		const struct node *f = fs->disk.v[i].node;
+
+		if (f->disk_size > 0 && memmem(f->disk, f->disk_size, text, strlen(text)) != NULL)
+			return true;
+	}
+	return memfs_contains(fs, text);
+}
+
 bool memfs_exists(struct memfs *fs, const char *path)
 {
 	return names_find(&fs->live, path) != NULL;

@@ -89,6 +89,7 @@ size_t memfs_open_files(const struct memfs *fs);
 uint64_t memfs_used(struct memfs *fs); /* bytes of all files and snapshots together */
 bool memfs_exists(struct memfs *fs, const char *path);
 bool memfs_contains(struct memfs *fs, const char *text);      /* in any file */
+bool memfs_keeps(struct memfs *fs, const char *text);         /* now, or after a power loss */
 uint64_t memfs_file_size(struct memfs *fs, const char *path); /* 0 if the file does not exist */
 void memfs_peek(struct memfs *fs, const char *path, uint64_t offset, void *p, size_t n);
 void memfs_poke(struct memfs *fs, const char *path, uint64_t offset, const void *p, size_t n);
