@@ -35,7 +35,7 @@ static int try_attr(const struct prober *p, int fd, struct disk_attr *a)
 	if (fchown(fd, COPY_SAME_ID, a->gid) != 0) {
 		if (p->owner.gid != COPY_SAME_ID || !is_forbidden(errno))
 			return -errno;
-		(void)fchown(fd, COPY_SAME_ID, getegid());
+		(void)!fchown(fd, COPY_SAME_ID, getegid());
 		a->mode = attributes_limit_group(a->mode);
 	}
 	if (geteuid() != 0) /* a non-root sync must be able to read its files to verify them */
