@@ -70,8 +70,10 @@ static int choose_source(struct ctl *ctl, struct backup_source *from)
 	    (!needs_majority && backup_source_ask_nodes(from, ctl, &err) != 0))
 		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
 	rc = needs_majority ? backup_source_ask_majority(from, ctl) : 0;
-	status = rc == 0 ? CTL_DONE : ctl_failed(ctl, "/", rc, false);
-	if (status == CTL_NO_ANSWER && !ctl_interrupted())
+	if (ctl_exit_of(rc) != CTL_NO_ANSWER)
+		return rc == 0 ? CTL_DONE : ctl_failed(ctl, "/", rc, false);
+	status = ctl_failed(ctl, "no backup was made", rc, false);
+	if (!ctl_interrupted())
 		ctl_warn(ctl, "to back up the data of a single node, add --without-majority");
 	return status;
 }
@@ -94,10 +96,15 @@ static int make_backup(struct ctl *ctl, const struct buf *recipients)
 	struct backup_source from = {.stopped_dir = ctl_args_option(&ctl->args, OPT_FROM_DATA),
 	                             .with_history = ctl_has_option(ctl, OPT_WITH_HISTORY)};
 	struct rfs_err err = {0};
+	struct stat st;
 	int status = confirm_overwriting(ctl, to.path);
 
 	if (status != CTL_DONE || (status = choose_source(ctl, &from)) != CTL_DONE)
 		return status;
+	if (strcmp(to.path, "-") != 0 && lstat(to.path, &st) == 0 && S_ISDIR(st.st_mode))
+		return ctl_error(ctl, CTL_NO,
+		                 "no backup was made: %s: Is a directory. Name the file to write",
+		                 to.path);
 	/* Catch signals, so that an interrupted backup can remove its unfinished file. */
 	if (strcmp(to.path, "-") != 0)
 		ctl_catch_stop_signals(ctl);

@@ -61,8 +61,8 @@ static int request_switchover(struct ctl *ctl, const struct wire_admin *ask)
 		return CTL_DONE;
 	return ctl_error(ctl, rc == -EAGAIN ? CTL_NO : ctl_exit_of(rc), "nothing was changed: %s%s",
 	                 text[0] != '\0' ? text : rfs_strerror(rc),
-	                 rc == -EAGAIN ? ". See 'raftctl doctor', or add --without NODE to leave a "
-	                                 "standby out of the switchover"
+	                 rc == -EAGAIN ? ". See 'raftctl doctor'. If a standby is the cause, "
+	                                 "leave it out with --without NODE"
 	                 : rc == RFS_ENOQUORUM ? ". A switchover needs a majority of the current "
 	                                         "voters. If they are lost, use 'raftctl takeover'"
 	                                       : "");

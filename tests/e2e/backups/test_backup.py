@@ -205,6 +205,7 @@ def test_a_backup_goes_to_standard_output_and_leaves_no_half_file(env):
         equal(path.stat().st_size, said["bytes"], "the file's size")
         equal(path.stat().st_mode & 0o777, 0o600, "the file's mode")
         equal(cluster.ctl("backup", env.dir / "none" / "x", code=1).returncode, 1, "exit code where it cannot be written")
+        check("Is a directory" in text_of(cluster.ctl("backup", f"{env.dir}/.", code=1)), "a directory is not named as the cause")
         equal(sorted(p.name for p in env.dir.glob("backup*")), ["backup"], "other files beside the backup")
         equal(cluster.ctl("backup", code=2).returncode, 2, "exit code without a file")
 
@@ -232,6 +233,7 @@ def test_without_a_quorum_there_is_no_backup(env):
         cluster.kill(1, 2)
         done = cluster.ctl("--timeout", "2", "backup", env.dir / "backup", code=3)
         check(not (env.dir / "backup").exists(), f"a backup was made: {text_of(done)}")
+        check("no backup was made: no answer from a majority" in text_of(done), text_of(done))
         cluster.start()
         cluster.wait_ready()
 

@@ -99,7 +99,9 @@ int ctl_point_failed(struct ctl *ctl, const char *text, int code)
 	if (code == -ENOENT)
 		return ctl_error(
 		        ctl, CTL_NO,
-		        "%s: no such snapshot. 'raftctl snapshot list' shows the snapshots", text);
+		        "%s: no such snapshot. 'raftctl snapshot list' shows the snapshots. "
+		        "Write a time like 2h-ago or 2026-12-24T18:00",
+		        text);
 	return ctl_error(ctl, CTL_NO,
 	                 "%s: not kept: the history only goes back to %s (point %" PRIu64 ")", text,
 	                 ctl_local_date(st.oldest_ns).text, st.oldest_index);
