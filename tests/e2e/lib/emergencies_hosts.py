@@ -2,7 +2,6 @@
 
 import json
 import os
-import re
 import signal
 
 from emergencies_split import merge
@@ -132,7 +131,7 @@ def outgoing_blocked(night):
 
 @emergency("left-out host returns")
 def left_out_hosts_return(night):
-    """Two hosts return together, with a file that the survivor lacks. They cannot count it, as after a recovery by release 1.0.0."""
+    """Two hosts return together, with a file that the survivor lacks. As in release 1.0.0, the recovery has left no note of its log."""
     first, *others = night.places
     first.stop()
     wait_for(lambda: errno_of((others[0] / "newer").write_text, "only here") == "ok", 20, "a write without the first host")
@@ -145,13 +144,11 @@ def left_out_hosts_return(night):
         restart(host)
     for host in others:
         host.wait_said("was revoked")
-    night.find(first, "a node is still running at its address")
-    listed = []
-    night.solve(others[0], working=first, hands={"^ls -d": listed.append})
-    night.solve(others[1], working=first, hands={"^ls -d": nothing})
-    backup = night.directory / "left-out"
-    night.type(first, f"raftctl backup {backup} --from-data {listed[0].strip()}")
-    check(re.search("only here", night.type(first, f"raftctl extract {backup} newer")), "the kept data lacks the newer file")
+    night.find(first, "changes that are not merged", at_once=False, result="warning")
+    for host in others:
+        night.solve(host, working=first)
+    merge(night, others[0])
+    night.files["newer"] = "only here"
 
 
 @emergency("two hosts recovered")
