@@ -42,6 +42,8 @@ struct sim_seen {
 	const struct watch_entry *written; /* the last log entry that the disk has written */
 	const struct watch_entry *durable; /* the last log entry that the node considers durable */
 	const struct watch_entry *lost;    /* the last durable log entry on a lost disk */
+	/* `durable` before the last snapshot, until the node has begun the new log after that snapshot */
+	const struct watch_entry *before_snapshot;
 	uint64_t led_bytes;                /* uncommitted bytes after its last step as a leader */
 	raft_index flushed;                /* index up to which the state machine is on disk */
 	/* the node has begun to install a snapshot since its last start; after a crash, its state

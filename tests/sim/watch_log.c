@@ -306,5 +306,7 @@ void watch_log_step(struct sim_node *v, const struct raft_status *st)
 		         "node %u uses configuration %llu, but the latest one in its log is %llu",
 		         v->at + 1, ull(st->conf_index), ull(last->conf));
 	check_durable(v, watch_entry_at(v, st->durable));
+	if (!v->failed)
+		v->seen.before_snapshot = NULL;
 	check_commit(v, st);
 }

@@ -107,8 +107,10 @@ void watch_installed(struct sim_node *v)
 		seen->commit = pos.index;
 	/* If the node's log does not contain the last entry of the snapshot, the node begins a new
 	 * log after this entry, and considers the entry durable. */
-	if (!watch_contains(seen->durable, watch_find_committed(v->sim->watch, pos)))
+	if (!watch_contains(seen->durable, watch_find_committed(v->sim->watch, pos))) {
+		seen->before_snapshot = seen->durable;
 		seen->durable = watch_find_committed(v->sim->watch, pos);
+	}
 }
 
 /* Check the state machine of a node after a restart. It must be as it was at the last flush, or
@@ -130,6 +132,10 @@ void watch_started(struct sim_node *v)
 		         "node %u restarts with the state machine at entry %llu, but flushed it "
 		         "last at entry %llu",
 		         v->at + 1, ull(applied), ull(seen->flushed));
+	/* A snapshot whose installation has failed was never acknowledged, and only the store had it. */
+	if (seen->before_snapshot != NULL && v->spoiled && applied == 0 && EXCUSED(DAMAGED_STORE_FORGETS))
+		seen->durable = seen->before_snapshot;
+	seen->before_snapshot = NULL;
 	check_state(v);
 	if (!v->spoiled && store_verify(v->store, NULL, NULL, &err) != 0)
 		sim_fail(v->sim, "node %u: its store is damaged: %s", v->at + 1, err.msg);
