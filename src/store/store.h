@@ -359,6 +359,8 @@ struct raft_pos store_installed(const struct store *s);
 /* Whether it is time for a flush: the new changes take `bytes` of memory, or a good part of the
  * store's own limit, or the last flush must be repeated. */
 bool store_wants_flush(const struct store *s, uint64_t bytes);
+/* The memory that the changes since store_durable() take. Their flush writes about as much. */
+uint64_t store_unflushed_bytes(const struct store *s);
 /* Whether the caller should apply nothing more until a flush has freed memory. */
 bool store_is_full(const struct store *s);
 /* Free some of the memory that a flush has made unnecessary. Call this after store_commit(), until it returns

@@ -51,6 +51,7 @@ struct trimming {
 	struct thinning *thinning;
 	uint64_t due_ms, explain_at_ms;
 	bool is_searching;
+	raft_index dropped_at; /* the last FS_OP_PAST_DROP that was applied */
 
 	bool is_full;   /* the disks are full, and freeing data could help (space_can_be_made()) */
 	bool gives_way; /* the history is being shrunk to free disk space for changes */
@@ -79,6 +80,8 @@ void trimming_free(struct trimming *t)
 
 void trimming_note_applied(struct trimming *t, const struct fs_op *op)
 {
+	if (op->kind == FS_OP_PAST_DROP)
+		t->dropped_at = store_applied(core_store(t->core)).index;
 	if (op->kind == FS_OP_PAST_DROP || op->kind == FS_OP_PAST_SET)
 		t->due_ms = 0;
 	if (op->kind == FS_OP_PAST_SET || op->kind == FS_OP_PAST_UNNAME)
@@ -225,15 +228,19 @@ static struct retention choose_limits(const struct trimming *t, const struct pas
 
 /* Whether there is enough free disk space to drop history points. A user's snapshot inherits old contents from the
  * dropped points after it, and these contents are on the disk twice until a compaction. So if snapshots exist, a drop
- * may use the reserve only when a change is waiting for space, and then only half of the free space. */
+ * may use the reserve only when a change is waiting for space, and then only half of the free space. The copies of earlier
+ * drops count as used space even before their flush. */
 static bool has_room_to_drop(const struct trimming *t)
 {
+	const struct store *s = core_store(t->core);
 	const struct disk_level disk = space_level(t->space);
+	const uint64_t unflushed_bytes =
+	        t->dropped_at > store_durable(s).index ? store_unflushed_bytes(s) : 0;
 
-	if (!disk.is_tight || store_past_status(core_store(t->core)).n_names == 0)
+	if (!disk.is_tight || store_past_status(s).n_names == 0)
 		return true;
-	return disk.free_bytes >=
-	       (t->gives_way ? t->free_when_full / 2 : disk.reserve_bytes + MOVING_BYTES);
+	return disk.free_bytes >= (t->gives_way ? t->free_when_full / 2 + unflushed_bytes
+	                                        : disk.reserve_bytes + MOVING_BYTES);
 }
 
 /* Propose an FS_OP_PAST_DROP if the history must shrink, and return whether one was proposed. If an earlier drop is

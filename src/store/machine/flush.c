@@ -38,6 +38,11 @@ bool store_wants_flush(const struct store *s, uint64_t bytes)
 	       engine_wants_flush(s->e);
 }
 
+uint64_t store_unflushed_bytes(const struct store *s)
+{
+	return s->e->current->bytes + s->e->frozen_bytes;
+}
+
 bool store_is_full(const struct store *s)
 {
 	return engine_is_full(s->e);
