@@ -149,6 +149,9 @@ void replica_propose(struct replica *r)
 	}
 	site_requests_work(r->site_requests, r->trust == NULL || registrar_is_idle(r->registrar));
 	addresses_share(r->addresses);
+	/* A receiver waits for a snapshot as long as it is offered, and refuses that of the winning side. */
+	if (fencing_is_fenced(r->fencing))
+		snapshots_end_all(r->snapshots);
 	snapshots_work(r->snapshots);
 	flush_raft(r);
 }
