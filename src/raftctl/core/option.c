@@ -69,8 +69,7 @@ static bool parse_type(enum option_type type, const char *text, uint64_t *n)
 	case VALUE_PATH:
 	case VALUE_COMMAND: break;
 	}
-	rfs_check(!"the option is not numeric");
-	return false;
+	rfs_check_failed("the option is numeric", __FILE__, __LINE__);
 }
 
 bool option_parse(const struct ctl_option *o, const char *text, uint64_t *out)
