@@ -305,7 +305,7 @@ START_TEST(test_unfinished_frames_of_clients_share_a_budget)
 	bed.dialler.hello.node_id = 2;
 	node = bed_dial(1);
 	BED_UNTIL(node->ready == 1);
-	bed_put_frame(net_conn_out(node->conn), 0, 4u << 20);
+	bed_put_frame(net_conn_out(node->conn), 0, 512u << 10);
 	net_conn_flush(node->conn);
 	BED_UNTIL(bed.accepted[6].frames == 1);
 	/* the node continues to read from the clients one after the other, so that all frames
