@@ -1,5 +1,5 @@
 /* Tests how a rolled-back node treats the *reporter*: a peer that reported the rollback, but that is not a member
- * according to the node's own log. */
+ * according to the node's own log. Also tests when a node believes a peer that reports a conflict. */
 #include <check.h>
 #include <stdlib.h>
 #include "../../src/replica/agreement/comparison.h"
@@ -13,6 +13,7 @@ static struct roster roster;
 static struct comparison *cm;
 static struct raft_abstention abstention;
 static raft_id polled;
+static uint64_t challenge;
 
 /* Stubs for core.c and related files. They model a sole voter whose log was rolled back to entry 10. */
 static const struct raft_conf conf = {.voters = {OWN}, .n_voters = 1};
@@ -41,8 +42,12 @@ void core_set_diverged(struct core *c, bool is_diverged) {}
 const struct outline *core_outline(const struct core *c) { return NULL; }
 struct raft *core_raft(const struct core *c) { return NULL; }
 uint32_t core_version_of(const struct core *c, raft_id id) { return FS_VERSION_MAX; }
-void core_send(const struct core *c, raft_id to, const struct wire_message *m) { polled = to; }
+void core_send(const struct core *c, raft_id to, const struct wire_message *m) { polled = to; challenge = m->comparison->challenge; }
 int core_step(struct core *c, struct raft_event ev) { abstention = ev.abstention; return 0; }
+uint64_t outline_epoch(const struct outline *o) { return 0; }
+uint32_t outline_version(const struct outline *o) { return FS_VERSION_MAX; }
+raft_term raft_term_at(const struct raft *r, raft_index index) { return 0; }
+bool raft_get_peer(const struct raft *r, raft_id id, struct raft_peer_status *st) { return false; }
 void checking_repeat_soon(struct checking *ck) {}
 struct lineage_records *lineage_file_records(struct lineage_file *lf) { return &records; }
 void lineage_file_work(struct lineage_file *lf, bool is_urgent) {}
@@ -90,6 +95,20 @@ START_TEST(test_only_the_report_of_a_removed_reporter_counts)
 }
 END_TEST
 
+START_TEST(test_a_reported_conflict_counts_once_the_peer_has_heard_from_this_node)
+{
+	struct wire_comparison m = {.challenge = 7, .differs_at = 5};
+
+	comparison_begin(cm);
+	comparison_receive(cm, REPORTER, 1, &m);
+	ck_assert_uint_eq(records.peers[0].differs_at, 0);
+	ck_assert(!comparison_admits(cm, REPORTER));
+	m.echo = challenge;
+	comparison_receive(cm, REPORTER, 1, &m);
+	ck_assert_uint_eq(records.peers[0].differs_at, 5);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("comparison");
@@ -100,6 +119,7 @@ int main(void)
 	tcase_add_checked_fixture(c, set_up, tear_down);
 	tcase_add_test(c, test_the_node_polls_the_reporter_and_waits_for_it);
 	tcase_add_test(c, test_only_the_report_of_a_removed_reporter_counts);
+	tcase_add_test(c, test_a_reported_conflict_counts_once_the_peer_has_heard_from_this_node);
 	suite_add_tcase(s, c);
 	r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);

@@ -514,6 +514,14 @@ static bool concerns_own_store(const struct comparison *cm, raft_index index)
 	       index >= outline_epoch(core_outline(cm->core));
 }
 
+/* Whether the conflict that `m` reports is with this node's present data directory. After `raftctl rebuild`, a peer
+ * keeps reporting its conflict with the old directory until it hears from the new one. The echo proves that it has. */
+static bool is_about_this_node(struct comparison *cm, const struct peer_record *peer,
+                               const struct wire_comparison *m)
+{
+	return peer->differs_at != 0 || m->echo == link_of(cm, peer)->challenge;
+}
+
 /* Detect a conflict through a third node. Suppose that node C is known to conflict with this node, and a peer reports
  * the same fingerprint `f` as C. Then that peer conflicts with this node too. Returns the index of the conflict, or 0
  * if there is no such node C.
@@ -554,7 +562,7 @@ static bool log_contradicts(const struct comparison *cm, const struct wire_compa
 
 /* Returns the index of an entry after which this node and the sender of `m` have different states, or 0 if none is
  * known. `result` is what lineage_compare() has returned for m->state. */
-static raft_index find_difference(const struct comparison *cm, const struct peer_record *peer,
+static raft_index find_difference(struct comparison *cm, const struct peer_record *peer,
                                   const struct wire_comparison *m, enum lineage_result result)
 {
 	if (result == LINEAGE_OTHER || log_contradicts(cm, m))
@@ -566,7 +574,8 @@ static raft_index find_difference(const struct comparison *cm, const struct peer
 	 * known. */
 	if (m->differs_at > core_applied(cm->core)
 	            ? peer->differs_at != 0
-	            : m->differs_at != 0 && concerns_own_store(cm, m->differs_at))
+	            : m->differs_at != 0 && is_about_this_node(cm, peer, m) &&
+	                      concerns_own_store(cm, m->differs_at))
 		return m->differs_at;
 	return find_shared_difference(cm, &m->state);
 }
