@@ -171,15 +171,16 @@ void survey_get_leader(const struct survey *s, struct survey_leader *leader)
 	*leader = (struct survey_leader){0};
 	for (size_t i = 0; i < s->n; i++) {
 		const struct wire_status *st = &s->nodes[i].status;
+		const bool claims = st->node_id == st->leader_id;
 
 		if (!s->nodes[i].reachable || s->nodes[i].hidden || st->leader_id == 0 ||
 		    st->term < leader->term)
 			continue;
-		if (st->term > leader->term)
-			*leader = (struct survey_leader){.id = st->leader_id, .term = st->term};
-		if (st->node_id == st->leader_id)
-			leader->claims = true;
-		if (leader->address[0] == '\0' || st->node_id == st->leader_id)
+		/* The two sides of a split brain can have different leaders in the same term. */
+		if (st->term > leader->term || (claims && !leader->claims))
+			*leader = (struct survey_leader){
+			        .id = st->leader_id, .term = st->term, .claims = claims};
+		if (leader->address[0] == '\0' && st->leader_id == leader->id)
 			memcpy(leader->address, st->leader_address, sizeof(leader->address));
 	}
 	for (size_t i = 0; i < s->n; i++) {

@@ -194,6 +194,20 @@ START_TEST(test_the_progress_of_a_snapshot_never_exceeds_its_estimate)
 }
 END_TEST
 
+START_TEST(test_a_leader_that_answers_outranks_a_silent_leader_of_the_same_term)
+{
+	static struct survey s;
+	struct survey_leader leader;
+
+	fill_survey(&s, &(struct example){"vvv", "l++", ""});
+	s.nodes[2].status.leader_id = 3;
+	survey_get_leader(&s, &leader);
+	ck_assert(leader.claims);
+	ck_assert_uint_eq(leader.id, 3);
+	ck_assert_uint_eq(tolerance_of_survey(&s).leader, 3);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("tolerance");
@@ -208,6 +222,7 @@ int main(void)
 	tcase_add_test(c, test_links_between_followers_count);
 	tcase_add_test(c, test_one_follower_of_an_older_release_is_enough_to_refuse_a_recovery);
 	tcase_add_test(c, test_the_progress_of_a_snapshot_never_exceeds_its_estimate);
+	tcase_add_test(c, test_a_leader_that_answers_outranks_a_silent_leader_of_the_same_term);
 	suite_add_tcase(s, c);
 	r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);
