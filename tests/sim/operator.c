@@ -30,6 +30,12 @@ static bool is_damaged(const struct sim_node *v)
 	return v->broken || v->rotten || v->rot != 0;
 }
 
+static bool is_too_old_to_add(const struct sim_node *v, const struct sim_node *leader)
+{
+	return v->is_old && store_version(leader->store) > v->sim->plan.old_version &&
+	       !raft_conf_is_member(raft_get_conf(leader->raft), v->id);
+}
+
 enum place { OUTSIDE, LEARNER, VOTER };
 
 /* Choose the role of node `v` in the next configuration. `now` is the current one. */
@@ -59,7 +65,8 @@ static void change_all(struct sim *s, struct rng *r)
 			const struct sim_node *v = &s->nodes[k];
 			enum place to = r != NULL ? any[rng_below(r, 5)] : find_place(v, now);
 
-			if (to == OUTSIDE || (r == NULL && is_damaged(v)) || is_stale(now, v))
+			if (to == OUTSIDE || (r == NULL && is_damaged(v)) || is_stale(now, v) ||
+			    (is_too_old_to_add(v, leader) && EXCUSED(OLD_RELEASE_CANNOT_JOIN)))
 				continue;
 			n_unsound += to == VOTER && (is_damaged(v) || v->spoiled);
 			if (to == VOTER)

@@ -154,6 +154,15 @@ static bool has_preferred_voter(const struct wire_status *st)
 	return false;
 }
 
+/* A command that began before the faults ended may still remove the leader. */
+static bool is_command_running(const struct sim *s)
+{
+	for (unsigned i = 0; s->certs != NULL && i < s->certs->n; i++)
+		if (s->certs->all[i].step != NULL)
+			return true;
+	return false;
+}
+
 static void await_preferred_leader(struct sim_sites *all, const struct wire_status *st)
 {
 	struct sim *s = all->sim;
@@ -163,8 +172,8 @@ static void await_preferred_leader(struct sim_sites *all, const struct wire_stat
 			sim_fail(s, "no voter is preferred");
 		all->finale = FINALE_DONE;
 	} else if (all->preferred_term == 0) {
-		all->preferred_term =
-		        survey_member_of(st, st->node_id)->is_preferred ? st->term : 0;
+		if (survey_member_of(st, st->node_id)->is_preferred && !is_command_running(s))
+			all->preferred_term = st->term;
 		all->preferred_us = s->now_us;
 	} else if (st->term > all->preferred_term) {
 		sim_fail(s, "the preferred leader is replaced without a fault");
