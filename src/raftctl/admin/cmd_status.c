@@ -85,7 +85,7 @@ static void print_history(const struct wire_status *st)
 	if (st->history.lost_ns != 0) {
 		const struct ctl_history_loss loss = ctl_history_loss(&st->history);
 
-		(void)printf("history: %s. Get them from a backup. For the next time: %s\n",
+		(void)printf("history: %s. Get them from a backup. To avoid this in future: %s\n",
 		             loss.what, loss.command);
 	}
 }

@@ -28,6 +28,7 @@
 #define WAIT_S_DEFAULT 600u
 #define POLL_MS        100u
 #define SURVEY_MS      1000u
+#define SLOW_SCRUB_MS  5000u /* after this time, name the nodes that may lack disk space */
 /* How long to wait for the leader to free removed files. A new leader begins to free them only after 12 s. */
 #define REMOVED_MS 13000u
 /* The maximum number of names in one printed list. */
@@ -36,7 +37,7 @@
 struct scrubbing_node {
 	raft_id id;
 	bool is_done, answers, is_standby;
-	uint64_t heard_ms;
+	uint64_t heard_ms, free_bytes, store_bytes;
 	char address[WIRE_TEXT_MAX], set_aside[WIRE_TEXT_MAX];
 	char file_system[sizeof((struct wire_status){0}.file_system)];
 	struct wire_backup_report backup;
@@ -120,9 +121,23 @@ static void update_nodes(struct destroy_command *d, const struct survey *s)
 		memcpy(n->set_aside, answer->status.set_aside, sizeof(n->set_aside));
 		memcpy(n->file_system, answer->status.file_system, sizeof(n->file_system));
 		n->backup = answer->status.backup;
+		n->free_bytes = answer->status.disk_free;
+		n->store_bytes = answer->status.store_bytes;
 	}
 	d->n_nodes = n_nodes;
 	memcpy(d->nodes, nodes, d->n_nodes * sizeof(*nodes));
+}
+
+static void warn_of_scarce_space(const struct destroy_command *d)
+{
+	for (const struct scrubbing_node *n = d->nodes; n < d->nodes + d->n_nodes; n++)
+		if (!n->is_done && n->answers && n->free_bytes < n->store_bytes)
+			ctl_warn(d->ctl,
+			         "still waiting for node %llu, which has only %s free. Its scrub "
+			         "can need up to %s, the size of its database. Free up space on "
+			         "its disk",
+			         ull(n->id), ctl_size(n->free_bytes).text,
+			         ctl_size(n->store_bytes).text);
 }
 
 /* Wait until every node has scrubbed its disk, that is, erased the overwritten values from it. Stop when --wait runs
@@ -130,6 +145,7 @@ static void update_nodes(struct destroy_command *d, const struct survey *s)
 static void wait_for_nodes(struct destroy_command *d)
 {
 	const uint64_t began_ms = clock_mono_ms(), silent_ms = d->ctl->timeout_ms;
+	bool has_warned = false;
 
 	for (;; (void)ctl_pause(d->ctl, POLL_MS, CTL_NO_DEADLINE)) {
 		bool waits;
@@ -144,6 +160,10 @@ static void wait_for_nodes(struct destroy_command *d)
 			         (d->nodes[i].answers || now - d->nodes[i].heard_ms < silent_ms);
 		if (!waits || now - began_ms >= d->wait_ms || ctl_interrupted())
 			return;
+		if (!has_warned && now - began_ms >= SLOW_SCRUB_MS) {
+			warn_of_scarce_space(d);
+			has_warned = true;
+		}
 	}
 }
 
@@ -363,9 +383,9 @@ static int report_missing_nodes(const struct destroy_command *d)
 			                ? ", a standby, still has the values on its disk. It"
 			                : "",
 			        d->nodes[i].answers
-			                ? "has not finished its scrub; check its log for progress "
+			                ? "has not finished its scrub. Check its log for progress "
 			                  "or a lack of disk space"
-			                : "does not respond; it scrubs its disk when it returns");
+			                : "does not respond. It scrubs its disk when it returns");
 	return ctl_error(d->ctl, CTL_NO,
 	                 "%s: not every node has confirmed that the values are gone. Run this "
 	                 "command again later",

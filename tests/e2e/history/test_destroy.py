@@ -8,7 +8,7 @@ import secrets
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
-from disks import MIB, SmallDisk
+from disks import MIB, SmallDisk, cluster_on_small_disks
 from etcd_api import api_cluster
 from harness import check, equal, errno_of, limit, program, run, sanitizer_env, slow, text_of, wait_for
 from saved_copies import IMPATIENT, is_stale, wait_saved
@@ -164,3 +164,19 @@ def test_only_files_that_concern_the_destroyed_one_are_named(env):
             equal(run(["setsid", "--wait", "sh", "-c", script], env.dir, cwd=mount.path).returncode, 0, f"exit code of {script}")
         named = {file["key"] for file in json.loads(cluster.ctl("destroy", "key", "--json").stdout)["possible_copies"]}
         equal(named, {".key.swp"}, "the possible copies")
+
+
+@limit(90)
+def test_the_command_names_a_node_that_lacks_space_for_its_scrub(env):
+    with cluster_on_small_disks(env) as (cluster, disks):
+        for i in range(8):
+            cluster.ctl("set", f"key{i}", "-", data=os.urandom(MIB // 2))
+        cluster.wait_agreed()
+        full = cluster.wait_leader() % 3 + 1
+        wait_for(lambda: any((cluster.data(full) / "store").glob("*.sst")), 20, "a flush")
+        disks[full].wait_settled()
+        disks[full].fill()
+        said = text_of(cluster.ctl("destroy", "key0", "--wait", "8", code=1, seconds=40))
+        check(f"still waiting for node {full}, which has only" in said and "\\" not in said, said)
+        disks[full].empty()
+        cluster.ctl("destroy", "key0", seconds=60)

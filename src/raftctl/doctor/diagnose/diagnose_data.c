@@ -292,9 +292,10 @@ static void check_history(struct diagnosis *d)
 		report_explained(d->report, SHELL_LITERAL("raftctl log --since 1d"),
 		                 "shows the affected files. If you need the lost versions, get "
 		                 "them from a backup");
-		report_explained(d->report,
-		                 report_on_cluster(d->report, shell_line_of_syntax(loss.command)),
-		                 "helps to prevent this in the future");
+		report_explained(
+		        d->report, report_on_cluster(d->report, shell_line_of_syntax(loss.command)),
+		        "helps to prevent this in the future, but the history never gets more "
+		        "than 1/16 of a node's disk");
 	}
 }
 
