@@ -75,9 +75,6 @@ bool diagnose_wrong_address(struct diagnosis *d, const struct survey_node *n);
 /* Like diagnose_wrong_address(), for the public address that this host's node announces from behind NAT. */
 bool diagnose_announced_address(struct diagnosis *d);
 
-/* diagnose_cluster.c. Whether the connection between two nodes is broken in either direction. */
-bool diagnose_are_cut_off(const struct survey_node *a, const struct survey_node *b);
-
 /* diagnose_node.c. Report that a signal such as SIGSTOP has suspended the node, with advice. */
 void diagnose_paused_node(struct diagnosis *d, const struct node_facts *node);
 

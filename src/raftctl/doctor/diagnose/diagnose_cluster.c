@@ -216,11 +216,6 @@ static bool cannot_connect(const struct survey_node *from, const struct survey_n
 	       !(is_leader && !reaches(to, from, true));
 }
 
-bool diagnose_are_cut_off(const struct survey_node *a, const struct survey_node *b)
-{
-	return cannot_connect(a, b) || cannot_connect(b, a);
-}
-
 /* Whether `n` is an empty learner on this host that the cluster still lists at an old address. A node without a log
  * does not know the other members, so it cannot announce its new address to them. */
 static bool has_moved_while_empty(const struct diagnosis *d, const struct survey_node *n)

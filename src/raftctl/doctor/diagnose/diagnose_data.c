@@ -245,7 +245,8 @@ static void report_damaged_store(struct diagnosis *d, const struct survey_node *
 	const struct survey_node *leader = survey_answer_of(d->survey, n->status.leader_id);
 	const struct tolerance t = tolerance_of_survey(d->survey);
 	const bool has_source = leader != NULL && !leader->status.is_damaged &&
-	                        t.connected == t.voters && !diagnose_are_cut_off(n, leader);
+	                        t.connected == t.voters &&
+	                        view_health_of(d->survey, n->at.id) != NODE_CUT_OFF;
 
 	report_add(d->report, has_source ? FINDING_PROBLEM : FINDING_WARNING,
 	           "the store of node %llu is damaged: %s", ull(n->at.id), n->status.damage);
