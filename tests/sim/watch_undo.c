@@ -357,6 +357,20 @@ static bool is_in_new_directory(const struct trial *t, const char *path)
 	return false;
 }
 
+/* Whether the command has removed a file `path` that another command had created since the last point. No point shows
+ * that file, so an undo can only remove what the command has put there afterwards. */
+static bool has_removed_unseen_file(const struct trial *t, const char *path)
+{
+	const struct copied_file *old = find_at(t->w, t->first - 1, path);
+	const struct watched_point *points = t->w->points;
+
+	for (const struct watched_point *p = points; old != NULL && p < points + t->w->n_points;
+	     p++)
+		if (tree_find_inode(&t->w->entries[p->p.index].tree, old->attr.ino) != NULL)
+			return false;
+	return old != NULL && tree_find_inode(&t->w->entries[t->last].tree, old->attr.ino) == NULL;
+}
+
 /* Whether a completed undo may leave `got` at `path`, although the model expects another file. */
 static bool is_excused(const struct trial *t, const char *path, const struct copied_file *got)
 {
@@ -367,7 +381,7 @@ static bool is_excused(const struct trial *t, const char *path, const struct cop
 	    (was_history_off(t, path) && EXCUSED(UNDO_WHERE_HISTORY_WAS_OFF)))
 		return true;
 	return t->has_warned &&
-	       (t->from == 0 ||
+	       (t->from == 0 || (got == NULL && has_removed_unseen_file(t, path)) ||
 	        (is_untouched && (has_left_no_trace(t, path) || is_in_new_directory(t, path)))) &&
 	       EXCUSED(UNDO_WARNS_OF_LOST_VERSIONS);
 }
