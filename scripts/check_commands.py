@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """Reject C code that builds a shell command for the user from strings. It must use a list of words: see src/base/shell_line.h.
 
-Also rejects a newline in the message of a struct rfs_err. Checks the given files, or all in src/ and fuse/.
+Also rejects a newline in the message of a struct rfs_err, and an apostrophe in the explanation of a command.
+Checks the given files, or all in src/ and fuse/.
 """
 
 import re
@@ -16,6 +17,8 @@ MACRO = r"\b(?:PRI\w+|[A-Z][A-Z0-9_]+)\b(?!\()"
 TOKEN = re.compile(rf"/\*.*?\*/|//[^\n]*|'(?:\\.|[^'\\])+'|((?:{STRING}|{MACRO})(?:(?:\s|\\\n)*(?:{STRING}|{MACRO}))*)", re.S)
 DEFINITION = re.compile(rf"^#define (\w+)((?:(?:[ \t]|\\\n)+(?:{STRING}|{MACRO}))+)", re.M)
 ONE_LINE_FORMAT = re.compile(rf'\brfs_err_(?:set|prefix)\([^";]*({STRING}(?:\s*(?:{STRING}|{MACRO}))*)')
+# A call of a function that escapes its text with shell_put_explanation().
+EXPLAINING_CALL = re.compile(rf'\b(?:report_(?:explained|elsewhere|task|only_if)|advise_\w+|ctl_offer|offer_print)\((?:{STRING}|[^";{{])*;')
 
 # These names are not English words, so they always begin a command.
 TOOLS = ("apt|chattr|chgrp|chmod|chown|cp|curl|df|du|etcdctl|findmnt|fuser|fusermount3?|iconv|journalctl|ln|ls|mkdir|modprobe|mv|nft|"
@@ -66,6 +69,9 @@ def faults_in(source: str, macros: dict[str, str], start: re.Pattern[str]) -> It
     for call in ONE_LINE_FORMAT.finditer(source):
         if "\n" in text_of(call[1], macros):
             yield source.count("\n", 0, call.start()) + 1, "the message of an error is one line: users would see this newline as \\n"
+    for call in EXPLAINING_CALL.finditer(source):
+        if re.search(r"[a-z]'[st]\b", text_of(call[0], macros)):
+            yield source.count("\n", 0, call.start()) + 1, "an explanation is escaped for a shell: users would see this apostrophe as \\'"
 
 
 def main() -> int:

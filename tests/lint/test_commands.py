@@ -8,6 +8,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 REFUSED = [
+    'report_task(r, "restart this host\'s node");',
     r'printf("To delete it: raftctl delete --recursive %s\n", key);',
     'printf("raftctl "\n"undo %" PRIu64, n);',
     'printf("%sraftd --cluster %s", prefix, path);',
@@ -23,6 +24,7 @@ REFUSED = [
     r'rfs_err_set(err, code, "%s\n" CTL_CERT_ADVICE, why);',
 ]
 ACCEPTED = [
+    'report_task(r, "read the output of \'raftctl status\'");',
     'ctl_offer(ctl, 1, SHELL_LINE("raftctl", "ls", key).text, "%s is a directory", key);',
     'printf("\'raftctl status\' shows %s", what);',
     'printf("another raftctl is changing %s", dir);',

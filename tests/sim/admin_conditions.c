@@ -244,7 +244,7 @@ static const struct condition {
         {"you want to keep this side instead", is_winner_lost},
         {"the other side also reports a split brain, and you want to keep", prefers_other_side},
         {"those nodes are permanently lost, and another side", is_only_other_side_left},
-        {"doctor on the excluded node's host does not show how to rejoin this host's side",
+        {"doctor on the host of the excluded node does not show how to rejoin this side",
          is_named_host_unaware},
         {"doctor reports the same afterwards", still_serves},
         {"that log says that node", has_new_incarnation},

@@ -122,7 +122,7 @@ static void print_uncounted_data(const char *node_dir)
 	            SHELL_LINE("raftctl", "backup", file.text, "--with-history", "--from-data",
 	                       node_dir)
 	                    .text,
-	            "The old data of this host's node may contain changes that the cluster is "
+	            "The old data on this host may contain changes that the cluster is "
 	            "missing. To save that data as a backup that 'raftctl extract' can read, run");
 }
 

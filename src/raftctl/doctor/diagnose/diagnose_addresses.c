@@ -10,10 +10,11 @@ static void advise_move(struct diagnosis *d, const struct survey_node *n)
 	report_elsewhere(r, SHELL_LITERAL("ip -brief address"), "on the host of node %llu",
 	                 ull(n->at.id));
 	if (!facts_is_managed(d->facts)) {
-		report_task(r,
-		            "correct the address of node %llu in each host's cluster file, and "
-		            "restart that node",
-		            ull(n->at.id));
+		report_task(
+		        r,
+		        "correct the address of node %llu in the cluster file on each host, and "
+		        "restart that node",
+		        ull(n->at.id));
 	} else if (facts_own_node(d->facts, n->at.id) != NULL) {
 		report_only_if(r, "this host is not behind NAT");
 		advise_host_command(d, SHELL_LITERAL("raftctl move --advertise off"), NULL);

@@ -296,7 +296,7 @@ static void check_history(struct diagnosis *d)
 		report_explained(
 		        d->report, report_on_cluster(d->report, shell_line_of_syntax(loss.command)),
 		        "helps to prevent this in the future, but the history never gets more "
-		        "than 1/16 of a node's disk");
+		        "than 1/16 of the disk");
 	}
 }
 

@@ -78,10 +78,11 @@ static bool check_free_space(struct diagnosis *d, const struct node_facts *node)
 	report_explained(d->report,
 	                 SHELL_LINE("df", "-h", "--output=target,avail,iavail",
 	                            shell_path(node->data_dir).text),
-	                 "%sdelete other files on this disk, or enlarge the disk. Do not delete "
-	                 "anything in the data directory of the node",
+	                 "delete other files on this disk, or enlarge the disk. Do not delete "
+	                 "anything in the data directory of the node%s",
 	                 n != NULL && !n->status.is_witness
-	                         ? "delete some of the cluster's files or snapshots, "
+	                         ? ". If the disks of a majority are full, you can also delete "
+	                           "files or snapshots in the cluster"
 	                         : "");
 	advise_on_shared_space(d->report, node);
 	d->explains_stopped_node |= is_full && node->lock.failure.code == -ENOSPC;

@@ -52,7 +52,7 @@ static void advise_merging_by_hand(struct diagnosis *d, const struct split_chang
 	report_explained(d->report,
 	                 SHELL_LINE("raftctl", "merge", "BACKUP", "--after",
 	                            shell_number(c->common).text, "--cluster", d->facts->cfg.path),
-	                 "BACKUP is the file %s in the node's old data directory, which the "
+	                 "BACKUP is the file %s in the old data directory, which the "
 	                 "rebuild renames and keeps",
 	                 split_backup_name(c->newest).text);
 }
@@ -102,8 +102,8 @@ static void advise_following(struct diagnosis *d, const struct node_facts *node)
 			            "if the nodes of the winning side have new addresses, enter "
 			            "those addresses in %s, and restart the node on this host",
 			            d->facts->cfg.path);
-		advise_doctor(d, "run this again once the winning side has recorded this node's "
-		                 "unmerged changes");
+		advise_doctor(d, "run this again once the winning side has recorded the unmerged "
+		                 "changes of this node");
 		return;
 	}
 	if (!has_host)

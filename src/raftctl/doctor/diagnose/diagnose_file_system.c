@@ -15,7 +15,7 @@ static void report_unsafe_setting(struct report *r, const struct node_facts *nod
 	else if (strcmp(fs->unsafe_setting, "nobarrier") == 0)
 		report_explained(r, SHELL_LINE("mount", "-o", "remount,barrier", fs->mount_point),
 		                 "fixes this until the next mount; to make the fix permanent, "
-		                 "remove nobarrier from this file system's line in /etc/fstab");
+		                 "remove nobarrier from the options in /etc/fstab");
 	else
 		report_explained(r, SHELL_LINE("findmnt", fs->mount_point),
 		                 "shows the mount options. Mount the file system again without the "

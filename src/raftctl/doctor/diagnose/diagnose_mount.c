@@ -78,7 +78,7 @@ static void advise_larger_copy(struct diagnosis *d, const struct mount_facts *m)
 		                                m->status.saved.dir, ull(mib),
 		                                m->subdir[0] != '\0' ? ",subdir=" : "", m->subdir)
 		                           .text),
-		        "raises the size limit of the mount's saved copy. Add your other mount "
+		        "raises the size limit of the saved copy. Add your other mount "
 		        "options to this command");
 	} else if (f->has_services) {
 		report_explained(d->report, SHELL_LINE("systemctl", "edit", f->mount_unit.name),
@@ -223,7 +223,7 @@ static void check_answering_mount(struct diagnosis *d, const struct mount_facts 
 		advise_host_command(d, SHELL_LITERAL("raftctl upgrade"), NULL);
 	else
 		report_explained(d->report, SHELL_LINE("raftfs", m->path, "--take-over"),
-		                 "replaces the mount's process with the installed version of "
+		                 "replaces the FUSE process with the installed version of "
 		                 "raftfs. If this command fails, unmount and mount again");
 }
 
@@ -269,7 +269,7 @@ static void report_unsafe_mount(struct diagnosis *d, const struct unsafe_mount *
 	report_explained(d->report,
 	                 SHELL_LINE("mount", "-i", "-o", "remount,bind,nosuid,nodev", m->path),
 	                 "fixes this until the next mount; to make it permanent, add nosuid,nodev "
-	                 "to the mount's options in /etc/fstab or in its systemd unit");
+	                 "to the mount options in /etc/fstab or in its systemd unit");
 }
 
 void diagnose_mounts(struct diagnosis *d)

@@ -47,7 +47,7 @@ static void advise_giving_way(struct diagnosis *d)
 		return;
 	}
 	report_only_if(d->report, "the other side also reports a split brain, and you want to keep "
-	                          "that side and give up this host's side");
+	                          "that side and give up this one");
 	advise_freeing_id(d);
 	report_elsewhere(d->report, SHELL_LITERAL("raftctl token create --role standby"),
 	                 "on a host of the side that you keep; prints ADDRESS and TOKEN");
@@ -65,7 +65,7 @@ static void advise_fetching(struct diagnosis *d, const struct wire_split_item *f
 		return;
 	report_only_if(
 	        d->report,
-	        "doctor on the excluded node's host does not show how to rejoin this host's side");
+	        "doctor on the host of the excluded node does not show how to rejoin this side");
 	if (first->serves && survey_member_of(view_members(d->survey), first->id) != NULL)
 		advise_as_admin(
 		        d, SHELL_LINE("raftctl", "member", "remove", shell_number(first->id).text),
@@ -198,7 +198,7 @@ static void report_changes(struct diagnosis *d, const struct wire_split_status *
 		        SHELL_LINE("raftctl", "merge", "BACKUP", "--after",
 		                   shell_number(item->common).text, "--cluster",
 		                   d->facts->cfg.path),
-		        "BACKUP is the file %s in that node's old data directory on this host",
+		        "BACKUP is the file %s in the old data directory of that node on this host",
 		        split_backup_name(item->newest).text);
 	report_only_if(
 	        d->report,

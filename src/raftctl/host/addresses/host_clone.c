@@ -70,7 +70,7 @@ int host_refuse_clone(const struct host *h, struct rfs_err *err)
 	else
 		(void)snprintf(
 		        why, sizeof(why),
-		        "clones share this host's certificate: another machine runs a mount as %s",
+		        "the certificate is shared by clones: another machine runs a mount as %s",
 		        h->name);
 	(void)rfs_err_set(err, -ENOTUNIQ,
 	                  "%s. Nothing was changed. 'raftctl leave --clone' resets this machine so "

@@ -79,8 +79,9 @@ static const struct {
         {RFS_EDESTROYED,
          "this value was destroyed with 'raftctl destroy' or 'raftctl history forget'"},
         {-EFBIG, "the value is too large"},
-        {-ENOSPC, "no space left: the disks of the nodes are full ('raftctl status'), or the "
-                  "cluster's quota is used up ('raftctl quota list')"},
+        {-ENOSPC,
+         "no space left: too few running nodes have free disk space ('raftctl status'), or the "
+         "cluster's quota is used up ('raftctl quota list')"},
         {-EDQUOT, "the quota of a parent directory is used up. 'raftctl quota list' shows the "
                   "quotas"},
 };

@@ -49,11 +49,8 @@ static int check_unshared(const struct undo_request *r)
 			        r->u.ctl, CTL_NO,
 			        SHELL_LINE("raftctl", "log", shell_key(g->lines[i].path).text).text,
 			        "another command changed %s while the command or job that you want "
-			        "to undo "
-			        "was running. "
-			        "The undo would overwrite the other command's change, so nothing "
-			        "was changed. "
-			        "To list the changes",
+			        "to undo was running. The undo would overwrite that change, so "
+			        "nothing was changed. To list the changes",
 			        g->lines[i].path);
 	return CTL_DONE;
 }
