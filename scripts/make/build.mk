@@ -120,7 +120,8 @@ $(EXERCISE): $(patsubst %.c,$(B)/%.o,$(wildcard tests/exercise/*.c))
 $(B)/holders: $(B)/tests/bench/holders.o $(LIB)
 	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $< $(LIB) $(LDLIBS)
 
+# The fuzzers are only compiled, so that a change that breaks them fails without `make fuzz`.
 ## check-programs: build the programs and all tests, but run nothing
-check-programs: $(PROGRAMS) $(HELPER) $(UNIT) $(GOLDEN) $(SIM) $(EXERCISE) $(B)/holders
+check-programs: $(PROGRAMS) $(HELPER) $(UNIT) $(GOLDEN) $(SIM) $(EXERCISE) $(B)/holders $(FUZZERS:$(B)/%=$(B)/tests/fuzz/%.o)
 
 -include $(shell find $(B) -type f -name '*.d' 2>/dev/null)

@@ -54,7 +54,7 @@ static bool parse_days(const char *text, uint64_t *days)
 	return seconds % DAY_S == 0;
 }
 
-static bool parse_type(enum option_type type, const char *text, uint64_t *n)
+static bool parse_type(enum value_type type, const char *text, uint64_t *n)
 {
 	switch (type) {
 	case VALUE_NUMBER: return text_to_number(text, n);
@@ -83,7 +83,7 @@ bool option_parse(const struct ctl_option *o, const char *text, uint64_t *out)
 }
 
 /* Format `n`, the minimum or maximum of an option, in a form that the option accepts. Returns `out`. */
-static const char *format_limit(enum option_type type, uint64_t n, char out[WHEN_TEXT_BYTES])
+static const char *format_limit(enum value_type type, uint64_t n, char out[WHEN_TEXT_BYTES])
 {
 	static const char *const suffixes[] = {"", "K", "M", "G", "T"};
 	size_t i = 0;

@@ -21,7 +21,7 @@ enum option_id {
 #undef OPTION_NAME
 };
 
-enum option_type {
+enum value_type {
 	VALUE_NONE,    /* a flag */
 	VALUE_TEXT,    /* any text; the raftctl command parses it itself */
 	VALUE_PATH,    /* a local file or directory */
@@ -36,7 +36,7 @@ enum option_type {
 
 struct ctl_option {
 	enum option_id id;
-	enum option_type type;
+	enum value_type type;
 	const char *placeholder; /* names the value in --help, such as "FILE"; NULL for a flag */
 	/* The range of a numeric value, in the unit that option_parse() returns. */
 	uint64_t min, max;
