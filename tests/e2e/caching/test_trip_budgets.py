@@ -14,7 +14,7 @@ from contextlib import contextmanager
 from caches import wait_cached
 from clusters import certified, with_history
 from flights import FlightCounter
-from harness import Mount, Proc, check, equal, limit, wait_for
+from harness import Mount, Proc, alone, check, equal, limit, wait_for
 
 ATTEMPTS = 8
 Cost = namedtuple("Cost", "trips bytes log_syncs other_syncs", defaults=[0])
@@ -82,8 +82,10 @@ def make_tree(top):
     return top
 
 
+@alone
 @limit(90)
 def test_reads_and_writes_of_a_mount(env):
+    """The relay counts each pause of the sender as a round trip. A busy machine interrupts every write of 1 MB."""
     with env.cluster(n=1) as cluster, metered(env, cluster) as meter:
         mount = Mount(cluster.directory, "far", ["--cluster", meter.toml])
         file = mount / "file"

@@ -13,7 +13,7 @@ def is_locked(cluster):
 
 
 def lock_in_guest(cluster):
-    cluster.guest.must("exec 9>>/mnt/raft/lock; flock 9; sleep infinity &>/dev/null &")
+    cluster.guest.must("exec 9>>/mnt/raft/lock; flock 9; sleep infinity &>/dev/null & echo $! >/run/holder")
     check(is_locked(cluster), "the guest's lock does not keep another host out")
 
 
@@ -29,6 +29,8 @@ def pause_the_leader(cluster, guest):
     wait_session_ended(cluster)
     guest.resume()
     cluster.wait_writes()
+    guest.eventually("raftctl doctor | grep '^problem *mount .* has lost its lock'")
+    guest.must("kill $(cat /run/holder)")
 
 
 def restore_a_follower_with_its_memory(cluster, guest):
