@@ -123,6 +123,22 @@ static bool is_on_other_side(const struct sim_node *on)
 	return false;
 }
 
+/* Whether the leader has committed a change of the members that none of the answering nodes knows. */
+static bool misses_membership_change(struct sim *s, const struct survey *answers)
+{
+	const struct wire_status *known = view_members(answers);
+
+	FOR_EACH_NODE (s, v) {
+		if (!node_leads(v))
+			continue;
+		const struct raft_status st = raft_get_status(v->raft);
+
+		if (known->conf_index < st.conf_index && st.conf_index <= st.commit)
+			return true;
+	}
+	return false;
+}
+
 /* Whether a node with a hanging disk appears healthy, because raftctl did not ask it directly and an old release does
  * not forward health reports. */
 static bool misses_old_hang(struct sim *s, const struct survey *answers)
@@ -150,7 +166,9 @@ static void take_verdict(struct sim_node *on, const struct survey *answers, stru
 	buf_free(&text);
 	on->sim->totals.verdicts++;
 	c->has_no_quorum |= 2 * t.connected <= t.voters && !t.is_partial &&
-	                    !(is_on_other_side(on) && EXCUSED(VERDICT_KNOWS_ONE_SIDE));
+	                    !(is_on_other_side(on) && EXCUSED(VERDICT_KNOWS_ONE_SIDE)) &&
+	                    !(misses_membership_change(on->sim, answers) &&
+	                      EXCUSED(VERDICT_TRUSTS_OLD_MEMBERS));
 	if (t.takes_writes && !misses_old_hang(on->sim, answers)) {
 		c->takes_writes = true;
 		c->failures = (unsigned)max_u64(c->failures, t.failures);
