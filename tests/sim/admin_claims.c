@@ -167,7 +167,7 @@ static void take_verdict(struct sim_node *on, const struct survey *answers, stru
 	on->sim->totals.verdicts++;
 	c->has_no_quorum |= 2 * t.connected <= t.voters && !t.is_partial &&
 	                    !(is_on_other_side(on) && EXCUSED(VERDICT_KNOWS_ONE_SIDE)) &&
-	                    !(misses_membership_change(on->sim, answers) &&
+	                    !(!is_on_other_side(on) && misses_membership_change(on->sim, answers) &&
 	                      EXCUSED(VERDICT_TRUSTS_OLD_MEMBERS));
 	if (t.takes_writes && !misses_old_hang(on->sim, answers)) {
 		c->takes_writes = true;
