@@ -85,7 +85,7 @@ def make_tree(top):
 @alone
 @limit(90)
 def test_reads_and_writes_of_a_mount(env):
-    """The relay counts each pause of the sender as a round trip. A busy machine interrupts every write of 1 MB."""
+    """The relay counts each pause of the sender as a round trip. On a busy machine, every attempt to write 1 MB can pause."""
     with env.cluster(n=1) as cluster, metered(env, cluster) as meter:
         mount = Mount(cluster.directory, "far", ["--cluster", meter.toml])
         file = mount / "file"
