@@ -51,6 +51,7 @@ struct call {
 	enum call_state state;
 	bool is_stream, has_begun_answer;
 	bool is_renewal;    /* see enum call_kind */
+	bool has_reserved;  /* memory for the result of its change */
 	bool is_local;      /* its method has not run yet, and will wait for api.acknowledged */
 	bool is_confirmed;  /* the read needs no majority any more, and runs when it has its turn */
 	uint32_t bytes_max; /* of the read's result; 0: the read only gets its confirmation */
@@ -88,6 +89,8 @@ void call_change(struct call *c, uint32_t flags, bool is_large, call_fn next);
 void call_new_revision(struct call *c, call_fn next);
 /* Run `next` when there is memory for the values that a change will return. */
 void call_wait_for_memory(struct call *c, call_fn next);
+/* Call this when a change has its final result. Later changes reserve as much as recent ones have returned. */
+void call_note_result_size(struct call *c);
 /* Run `next` after about `ms`. */
 void call_wait(struct call *c, uint64_t ms, call_fn next);
 /* Free the request, the steps and the result. Run `next` after call_wake(), or when the client has

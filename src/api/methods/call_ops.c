@@ -23,8 +23,8 @@
 #define LARGE_READ_MS     60000u /* the timeout of a read with a large result */
 /* The memory that is charged for an answer whose values are fetched from the replica while it is sent. */
 #define READER_BYTES (1u << 20)
-/* The memory that is reserved for the result of a change, before its real size is known. */
-#define CHANGE_BYTES (64u << 10)
+/* The least memory that is reserved for the result of a change, before its real size is known. */
+#define CHANGE_BYTES_MIN (64u << 10)
 /* The hard limit for each of the budgets medium_reads, large_reads and changes. */
 #define RESULTS_BYTES_MAX (128u << 20)
 /* Limits for the linearizable reads that wait in the replica. The first limit applies to a read of one key, and the
@@ -168,9 +168,19 @@ static void wait_for_turn(struct call *c, struct budget_account *account)
 
 static void reserve_for_change(struct call *c)
 {
+	c->has_reserved = true;
 	c->memory.evict = NULL;
-	budget_set(&c->api->changes, &c->memory, CHANGE_BYTES);
+	budget_set(&c->api->changes, &c->memory,
+	           MAX(CHANGE_BYTES_MIN, c->api->calls->mean_result_bytes));
 	call_wake(c);
+}
+
+void call_note_result_size(struct call *c)
+{
+	struct calls *all = c->api->calls;
+
+	if (c->has_reserved)
+		all->mean_result_bytes = (7 * all->mean_result_bytes + c->result.data_len) / 8;
 }
 
 void call_wait_for_memory(struct call *c, call_fn next)

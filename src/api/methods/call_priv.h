@@ -16,6 +16,8 @@ struct calls {
 	struct call *reading;
 	uint64_t last_id, check_ms, leader_seen_ms;
 	uint32_t last_command;
+	/* A moving average of the result sizes of changes that return values. The next such change reserves this much. */
+	size_t mean_result_bytes;
 	/* The connections to the local replica and to the leader. Each is created at its first use. */
 	struct replica_client *replica;
 	struct client *leader;

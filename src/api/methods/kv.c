@@ -45,6 +45,7 @@ static void answer_change(struct call *c)
 	}
 	if (lacks_data)
 		call_take_kept_result(c);
+	call_note_result_size(c);
 	answer_result(c);
 }
 
