@@ -589,6 +589,14 @@ static bool is_shared_without_history(const struct trial *t, const struct past_g
 	return by_own && by_other && was_history_off(t, gap->key);
 }
 
+/* Whether the command has created the name of `gap`, and may have reused the position of a removed name with the same
+ * hash. */
+static bool may_reuse_colliding_name(const struct trial *t, const struct past_gap *gap)
+{
+	return t->w->sim->plan.name_hashes != 0 && find_at(t->w, t->first - 1, gap->key) == NULL &&
+	       find_at(t->w, t->last, gap->key) != NULL && EXCUSED(COLLIDING_NAME_BLOCKS_UNDO);
+}
+
 static void try_undo(struct past_watch *w, raft_index index)
 {
 	struct ctl ctl = {.read_local = read_newest, .local_data = w->sim};
@@ -605,7 +613,8 @@ static void try_undo(struct past_watch *w, raft_index index)
 		         ull(t.last));
 	if (!is_done &&
 	    ((t.from != 0 && r.gap.from != 0 && !t.overlaps && is_alone(&t) &&
-	      !is_blamed_for_cleanup(&t, &r.gap) && !is_shared_without_history(&t, &r.gap)) ||
+	      !is_blamed_for_cleanup(&t, &r.gap) && !is_shared_without_history(&t, &r.gap) &&
+	      !may_reuse_colliding_name(&t, &r.gap)) ||
 	     !EXCUSED(UNDO_MAY_REFUSE)))
 		sim_fail(w->sim, "the undo of entry %llu is refused without need: %s", ull(t.last),
 		         t.said);
