@@ -171,15 +171,18 @@ def test_a_late_failure_costs_the_canary_and_a_sick_host_vetoes_nothing(env):
         f.write("# late\n")
         f.expect_rollback()
 
-        f.observer.sick.add("n1")
-        f.site["n1"].must("echo 'Port 2222' >>/etc/ssh/sshd_config; systemctl reset-failed ssh; systemctl restart ssh")
+        # The canary may still be checking its rollback, and would count a failure now as caused by the change.
+        wait_for(lambda: not all(crash.running() for crash in crashes), 20, "the end of the canary's crashes")
+        sick = next(host for host, crash in zip(f.site.hosts, crashes) if host in f.site.nodes and crash.running())
+        f.observer.sick.add(sick.name)
+        sick.must("echo 'Port 2222' >>/etc/ssh/sshd_config; systemctl reset-failed ssh; systemctl restart ssh")
         f.observer.wait_shown("sick")
         f.roll_out("MaxAuthTries 4\n")
         equal(sum(not crash.running() for crash in crashes), 1, "the number of hosts that have loaded the crashing version")
         f.write(WRONG_ADDRESS)
         f.expect_rollback()
 
-        f.site["n1"].must("sed -i /Port/d /etc/ssh/sshd_config; systemctl restart ssh")
+        sick.must("sed -i /Port/d /etc/ssh/sshd_config; systemctl restart ssh")
         wait_for(lambda: not f.observer.down_since, 20, "the repaired sshd")
         f.observer.sick.clear()
         f.roll_out("MaxAuthTries 5\n")
