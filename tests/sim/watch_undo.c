@@ -589,12 +589,22 @@ static bool is_shared_without_history(const struct trial *t, const struct past_g
 	return by_own && by_other && was_history_off(t, gap->key);
 }
 
-/* Whether the command has created the name of `gap`, and may have reused the position of a removed name with the same
- * hash. */
-static bool may_reuse_colliding_name(const struct trial *t, const struct past_gap *gap)
+/* Whether the command has created the name of `gap` at a position that another name with the same hash had before. */
+static bool reuses_colliding_position(const struct trial *t, const struct past_gap *gap)
 {
-	return t->w->sim->plan.name_hashes != 0 && find_at(t->w, t->first - 1, gap->key) == NULL &&
-	       find_at(t->w, t->last, gap->key) != NULL && EXCUSED(COLLIDING_NAME_BLOCKS_UNDO);
+	const struct copied_file *created = find_at(t->w, t->last, gap->key);
+
+	if (created == NULL || find_at(t->w, t->first - 1, gap->key) != NULL)
+		return false;
+	for (raft_index i = 1; i < t->first; i++) {
+		const struct tree_copy *tree = &t->w->entries[i].tree;
+
+		for (const struct copied_file *f = tree->files; f < tree->files + tree->n; f++)
+			if (f->dir == created->dir && f->cookie == created->cookie &&
+			    f->path != created->path)
+				return true;
+	}
+	return false;
 }
 
 static void try_undo(struct past_watch *w, raft_index index)
@@ -614,7 +624,7 @@ static void try_undo(struct past_watch *w, raft_index index)
 	if (!is_done &&
 	    ((t.from != 0 && r.gap.from != 0 && !t.overlaps && is_alone(&t) &&
 	      !is_blamed_for_cleanup(&t, &r.gap) && !is_shared_without_history(&t, &r.gap) &&
-	      !may_reuse_colliding_name(&t, &r.gap)) ||
+	      !(reuses_colliding_position(&t, &r.gap) && EXCUSED(COLLIDING_NAME_BLOCKS_UNDO))) ||
 	     !EXCUSED(UNDO_MAY_REFUSE)))
 		sim_fail(w->sim, "the undo of entry %llu is refused without need: %s", ull(t.last),
 		         t.said);
