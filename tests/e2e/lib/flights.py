@@ -2,7 +2,10 @@
 
 The relay holds the nodes' bytes until all connections are quiet, and then delivers them as one *flight*. A request that
 depends on a response always needs a later flight. So a busy machine can raise a count, but never lower it. TCP's own
-handshake and slow start are not counted."""
+handshake and slow start are not counted.
+
+A flight is a round trip only if a client has sent something since the previous flight. A slow node may acknowledge the
+bytes of a request in one flight, and respond in the next."""
 
 import select
 import socket
@@ -18,7 +21,7 @@ class FlightCounter:
         self.ports = {id: listener.getsockname()[1] for id, listener in zip(ports, self.listeners)}
         self.partners, self.held = {}, {}
         self.flights = self.bytes = 0
-        self.holds, self.runs = False, True
+        self.holds, self.runs, self.has_request = False, True, False
         self.thread = threading.Thread(target=self.relay, daemon=True)
         self.thread.start()
 
@@ -46,6 +49,7 @@ class FlightCounter:
         try:
             data = end.recv(1 << 20)
             if end in self.held:
+                self.has_request |= bool(data)
                 self.partners[end].sendall(data)
             else:
                 self.held[self.partners[end]] += data
@@ -56,7 +60,8 @@ class FlightCounter:
             self.disconnect(end)
 
     def deliver(self):
-        self.flights += any(self.held.values())
+        if self.has_request and any(self.held.values()):
+            self.flights, self.has_request = self.flights + 1, False
         for client, data in list(self.held.items()):
             try:
                 client.sendall(data)
