@@ -63,6 +63,22 @@ START_TEST(test_each_session_has_its_own_timeout)
 }
 END_TEST
 
+START_TEST(test_a_reported_session_is_still_silent_until_its_client_returns)
+{
+	for (uint64_t id = 1; id <= 3; id++)
+		session_table_add(&t, id, id == 3 ? 5000 : 100, 0);
+	ck_assert_uint_eq(look(101), 2);
+	session_table_heard(&t, 1, 102);
+	n_silent = 0;
+	session_table_each_still_silent(&t, note, NULL);
+	ck_assert_uint_eq(n_silent, 1);
+	ck_assert_uint_eq(silent[0], 2);
+	session_table_heard_all(&t, 103);
+	session_table_each_still_silent(&t, note, NULL);
+	ck_assert_uint_eq(n_silent, 1);
+}
+END_TEST
+
 START_TEST(test_removed_and_unknown_sessions_use_no_memory)
 {
 	for (uint64_t id = 1; id <= N; id++) {
@@ -90,6 +106,7 @@ int main(void)
 	tcase_add_checked_fixture(c, NULL, teardown);
 	tcase_add_test(c, test_silent_sessions_are_found_and_the_others_are_not);
 	tcase_add_test(c, test_each_session_has_its_own_timeout);
+	tcase_add_test(c, test_a_reported_session_is_still_silent_until_its_client_returns);
 	tcase_add_test(c, test_removed_and_unknown_sessions_use_no_memory);
 	suite_add_tcase(s, c);
 	r = srunner_create(s);

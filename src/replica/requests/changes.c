@@ -39,7 +39,7 @@ struct change {
 	/* While the change waits, and `pos` is a tentative entry: when that becomes void. */
 	uint64_t void_at_ms;
 	bool was_tentative;
-	bool sets_roster;
+	bool sets_roster, ends_session;
 	struct change *prev, *next;
 };
 
@@ -70,6 +70,7 @@ struct changes {
 	struct change *proposed; /* entries that are not applied yet */
 	uint64_t n_proposed;
 	unsigned n_rosters; /* changes with `sets_roster`, in all three lists */
+	bool has_refused_session_end;
 	uint64_t applied_ns; /* when the last change was applied */
 	struct buf refusal;  /* of the current reply */
 
@@ -109,6 +110,7 @@ static void refuse_all(struct changes *ch, struct change **list, int code)
 		if (c->client != NULL)
 			client_refuse(c->client, c->request,
 			              c->was_tentative ? RFS_EUNKNOWN : code);
+		ch->has_refused_session_end |= c->ends_session;
 		gate_release(ch->gate, &c->ticket);
 		free_change(ch, c);
 	}
@@ -391,6 +393,7 @@ void changes_add_own(struct changes *ch, const struct fs_op *op)
 	rfs_check(fs_op_version(op) <= store_version(core_store(ch->core)));
 	wire_put_command(&ch->bytes, &cmd);
 	c->sets_roster = op->kind == FS_OP_ROSTER_SET;
+	c->ends_session = op->kind == FS_OP_SESSION_EXPIRE;
 	ch->n_rosters += c->sets_roster;
 	add_or_wait(ch, start, c, op);
 }
@@ -398,6 +401,14 @@ void changes_add_own(struct changes *ch, const struct fs_op *op)
 bool changes_have_roster(const struct changes *ch)
 {
 	return ch->n_rosters > 0;
+}
+
+bool changes_take_refused_session_end(struct changes *ch)
+{
+	const bool has_refused = ch->has_refused_session_end;
+
+	ch->has_refused_session_end = false;
+	return has_refused;
 }
 
 /* The command has no sequence number, so it does nothing else. */

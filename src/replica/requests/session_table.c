@@ -10,6 +10,7 @@
 struct session_entry {
 	uint64_t id, timeout_ms, heard_ms, proposed;
 	bool is_ending;
+	bool is_silent; /* its timeout has passed, and has not begun again since */
 	struct session_entry *prev, *next;
 	UT_hash_handle hh;
 };
@@ -25,6 +26,7 @@ static struct session_entry *find_session(const struct session_table *t, uint64_
 static void move_to_end(struct session_table *t, struct session_entry *e, uint64_t now_ms)
 {
 	e->heard_ms = now_ms;
+	e->is_silent = false;
 	DL_DELETE(t->oldest, e);
 	DL_APPEND(t->oldest, e);
 }
@@ -79,8 +81,10 @@ void session_table_heard_all(struct session_table *t, uint64_t now_ms)
 {
 	struct session_entry *e;
 
-	DL_FOREACH (t->oldest, e)
+	DL_FOREACH (t->oldest, e) {
 		e->heard_ms = now_ms;
+		e->is_silent = false;
+	}
 }
 
 void session_table_set_proposed(struct session_table *t, uint64_t id, uint64_t seq)
@@ -108,9 +112,19 @@ void session_table_each_silent(struct session_table *t, uint64_t now_ms,
 		if (now_ms <= e->heard_ms + e->timeout_ms)
 			continue;
 		move_to_end(t, e, now_ms);
-		e->is_ending = true;
+		e->is_ending = e->is_silent = true;
 		each(ctx, e->id);
 	}
+}
+
+void session_table_each_still_silent(struct session_table *t, void (*each)(void *ctx, uint64_t id),
+                                     void *ctx)
+{
+	struct session_entry *e, *next;
+
+	DL_FOREACH_SAFE (t->oldest, e, next)
+		if (e->is_silent)
+			each(ctx, e->id);
 }
 
 bool session_table_is_ending(const struct session_table *t, uint64_t id)

@@ -34,6 +34,10 @@ uint64_t session_table_proposed(const struct session_table *t, uint64_t id);
  * again after another timeout. */
 void session_table_each_silent(struct session_table *t, uint64_t now_ms,
                                void (*each)(void *ctx, uint64_t id), void *ctx);
+/* Call `each` again for the sessions that session_table_each_silent() has reported, unless their clients have sent
+ * something since. */
+void session_table_each_still_silent(struct session_table *t, void (*each)(void *ctx, uint64_t id),
+                                     void *ctx);
 
 /* Whether session_table_each_silent() has reported the session. */
 bool session_table_is_ending(const struct session_table *t, uint64_t id);

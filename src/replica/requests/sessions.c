@@ -134,6 +134,14 @@ static void propose_session_end(void *ctx, uint64_t id)
 	changes_add_own(ss->changes, &(struct fs_op){.kind = FS_OP_SESSION_EXPIRE, .session = id});
 }
 
+/* Without this retry, an overloaded leader would keep a dead host's locks for a whole further timeout. */
+static void propose_session_end_again(void *ctx, uint64_t id)
+{
+	const struct sessions *ss = ctx;
+
+	changes_add_own(ss->changes, &(struct fs_op){.kind = FS_OP_SESSION_EXPIRE, .session = id});
+}
+
 /* The clients that were turned away may pause before they try again. */
 void sessions_note_waiting_clients(struct sessions *ss)
 {
@@ -150,10 +158,13 @@ void sessions_expire(struct sessions *ss)
 	if (!core_leads(ss->core) || !complete_table(ss))
 		return;
 	ss->expired_ms = now;
-	if (since > LATE_MS || now < ss->connecting_until_ms)
+	if (since > LATE_MS || now < ss->connecting_until_ms) {
 		session_table_heard_all(&ss->table, now);
-	else
-		session_table_each_silent(&ss->table, now, propose_session_end, ss);
+		return;
+	}
+	if (changes_take_refused_session_end(ss->changes))
+		session_table_each_still_silent(&ss->table, propose_session_end_again, ss);
+	session_table_each_silent(&ss->table, now, propose_session_end, ss);
 }
 
 void sessions_expire_files(struct sessions *ss)
