@@ -84,6 +84,22 @@ static void await_nodes(struct rewrite *w)
 	}
 }
 
+/* The roster keeps trusting a node that is being rebuilt, even when it is not a member. End that for the nodes that this
+ * recovery leaves out, so that the next leader revokes them at once. */
+static void cancel_rebuilds(struct rewrite *w)
+{
+	const struct recovery *r = w->recovery;
+
+	for (struct roster_host *h = w->roster.hosts; h < w->roster.hosts + w->roster.n_hosts;
+	     h++) {
+		if (!raft_conf_is_member(r->before, h->node_id) ||
+		    raft_conf_is_member(r->after, h->node_id))
+			continue;
+		h->expected_until_s = 0;
+		h->expected_after = 0;
+	}
+}
+
 static uint64_t hash_access(struct store *s)
 {
 	struct fs_result res;
@@ -183,6 +199,7 @@ static int begin_epoch(struct rewrite *w, struct store *s, struct wal *wal, raft
 	epoch = choose_epoch(w, s, applied);
 	split_add_epoch(&w->roster.split, &epoch);
 	await_nodes(w);
+	cancel_rebuilds(w);
 	outdate_other_roster(w);
 	if (store_roster(w, s, err) != 0)
 		return err->code;
