@@ -7,6 +7,7 @@
 #include <string.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "../../src/raftctl/past/destroy/destroy.h"
 #include "../../src/store/records/state.h"
 #include "../../src/store/scrub.h"
 #include "jobs.h"
@@ -92,8 +93,30 @@ static void trace_contents(struct sim *s)
 			if (trace.content != 0)
 				put_number(&k->numbers, trace.content);
 	} while (res.value == 0);
-	if (k->numbers.len > 0)
-		qsort(k->numbers.data, k->numbers.len / 8, 8, compare_numbers);
+}
+
+static int read_newest(void *sim, const struct fs_op *op, struct fs_result *res)
+{
+	struct sim *s = sim;
+
+	*res = tree_read(s, s->newest, op);
+	res->index = store_applied(s->newest).index;
+	return res->err;
+}
+
+/* If the file was overwritten several times between two points of the history, no old inode has the content numbers in
+ * between. Add them to `numbers` with the search of raftctl destroy. Returns the last log index to erase. */
+static uint64_t trace_nameless_contents(struct sim *s)
+{
+	struct destruction f = {.execute = read_newest, .ctx = s};
+	uint64_t upto;
+	struct destroy_numbers nameless = destroy_find_nameless(&f, &upto);
+
+	rfs_check(f.error == 0);
+	for (size_t i = 0; i < nameless.n && s->secret->numbers.len / 8 < PAST_NUMBERS_MAX; i++)
+		put_number(&s->secret->numbers, nameless.at[i]);
+	destroy_free_numbers(&nameless);
+	return upto;
 }
 
 static struct fs_op destroy_op(struct sim *s, enum fs_op_kind kind, enum past_records records)
@@ -106,6 +129,22 @@ static struct fs_op destroy_op(struct sim *s, enum fs_op_kind kind, enum past_re
 	}
 	return (struct fs_op){kind, .destroy = {records, k->numbers.data, (uint32_t)k->numbers.len,
 	                                        .upto = PAST_NOW, .cursor = k->cursor}};
+}
+
+static struct fs_op destroy_chunks_op(struct sim *s)
+{
+	struct sim_secret *k = s->secret;
+	struct fs_op op;
+	uint64_t upto;
+
+	buf_clear(&k->numbers);
+	put_number(&k->numbers, k->ino); /* as raftctl destroy does */
+	trace_contents(s);
+	upto = trace_nameless_contents(s);
+	qsort(k->numbers.data, k->numbers.len / 8, 8, compare_numbers);
+	op = destroy_op(s, FS_OP_PAST_DESTROY, PAST_OLD_CHUNKS);
+	op.destroy.upto = upto;
+	return op;
 }
 
 static struct fs_op choose_next_op(struct sim *s)
@@ -121,11 +160,7 @@ static struct fs_op choose_next_op(struct sim *s)
 	case SECRET_REPLACE: return (struct fs_op){FS_OP_PUT, .put = {path, "other", 5}};
 	case SECRET_DELETE: return (struct fs_op){FS_OP_DELETE, .path = path};
 	case SECRET_DRAIN: return destroy_op(s, FS_OP_PAST_DRAIN, 0);
-	case SECRET_DESTROY_CHUNKS:
-		buf_clear(&k->numbers);
-		put_number(&k->numbers, k->ino); /* as raftctl destroy does */
-		trace_contents(s);
-		return destroy_op(s, FS_OP_PAST_DESTROY, PAST_OLD_CHUNKS);
+	case SECRET_DESTROY_CHUNKS: return destroy_chunks_op(s);
 	case SECRET_DESTROY_XATTRS: return destroy_op(s, FS_OP_PAST_DESTROY, PAST_OLD_XATTRS);
 	case SECRET_DESTROY_INODE: return destroy_op(s, FS_OP_PAST_DESTROY, PAST_OLD_INODES);
 	case SECRET_SCRUB: return (struct fs_op){FS_OP_SCRUB, .destroy.cursor = k->cursor};

@@ -264,28 +264,32 @@ static void note_image(struct destroy_step *step, const struct past_trace *t)
 		destroy_add_number(set, t->content);
 }
 
-/* Erase the old contents of all files that have no name anywhere in the history. No user can read such files, but any
- * of them may contain the destroyed value.
- *
- * The contents of a file with a name must survive, although the history grows during the search. Two rules ensure that:
+/* The contents of a file with a name must survive, although the history grows during the search. Two rules ensure that:
  * - The old inodes are read last. The history saves an inode no later than its contents, so this finds the name for all
  *   contents that were read before.
- * - Records that the history saves during the search are not erased. */
-static void destroy_nameless_images(struct destruction *f)
+ * - Records that the history saves during the search, after *upto, are not erased. */
+struct destroy_numbers destroy_find_nameless(struct destruction *f, uint64_t *upto)
 {
 	struct destroy_step step = {{.kind = FS_OP_PAST_TRACE}, note_image, .f = f};
-	uint64_t upto;
 
 	destroy_run_step(&step, PAST_OLD_XATTRS, NULL);
-	upto = step.res.index;
+	*upto = step.res.index;
 	destroy_run_step(&step, PAST_OLD_CHUNKS, NULL);
 	destroy_run_step(&step, PAST_OLD_INODES, NULL);
 	destroy_sort_numbers(&step.found);
 	destroy_sort_numbers(&step.named);
 	remove_numbers(&step.found, &step.named);
-	destroy_images(f, &step.found, &step.found, upto);
-	destroy_free_numbers(&step.found);
 	destroy_free_numbers(&step.named);
+	return step.found;
+}
+
+static void destroy_nameless_images(struct destruction *f)
+{
+	uint64_t upto;
+	struct destroy_numbers nameless = destroy_find_nameless(f, &upto);
+
+	destroy_images(f, &nameless, &nameless, upto);
+	destroy_free_numbers(&nameless);
 }
 
 int destroy_execute(struct destruction *f)

@@ -12,4 +12,9 @@ int destroy_find(struct destruction *f);
 int destroy_execute(struct destruction *f);
 void destroy_free(struct destruction *f);
 
+/* One step of destroy_execute(): find the inode and content numbers of old contents that have no name anywhere in the
+ * history. No user can read them, but any of them may contain the destroyed value. Only the records that were saved up
+ * to the log index *upto may be erased. The caller frees the result. */
+struct destroy_numbers destroy_find_nameless(struct destruction *f, uint64_t *upto);
+
 #endif
