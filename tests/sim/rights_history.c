@@ -262,7 +262,9 @@ static void follow_files(struct rights_history *h, struct model_state *m,
 		add_unseen_files(h, m);
 	for (uint64_t ino = FS_ROOT_INO; ino < m->n_files; ino++) {
 		follow_pinned(h, m, cmd, ino);
-		if (m->files[ino].version == res->index || ino == op->ino)
+		/* A transaction can write a file and remove its last name. */
+		if (m->files[ino].version == res->index ||
+		    m->files[ino].nameless_at == res->index || ino == op->ino)
 			search_file(h, ino);
 	}
 }
