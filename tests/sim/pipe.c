@@ -155,6 +155,8 @@ static void plan_retransmission(struct flow *f, bool was_just_lost)
 		f->missing_us = p->sim->now_us;
 	if (f->retries > 1 && pipe_is_ready(p))
 		p->sim->lines->lost_twice_us = p->sim->now_us;
+	if (f->pacer.window.n_marks > 0 && f->pacer.window.n_receipts == 0)
+		p->sim->lines->lost_early_us = p->sim->now_us;
 	if (p->sim->now_us - f->missing_us > UNACKED_US)
 		pipe_end(p, -ETIMEDOUT);
 	/* If the packet was lost earlier, the ACK of its predecessor triggers the retransmission. */

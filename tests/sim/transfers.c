@@ -25,6 +25,7 @@
 #define ANSWER_US 6000000u /* how long the holder of a lock waits for one renewal */
 /* The bandwidth of a leader's heartbeats, comparisons and probes, per follower. */
 #define PERIODIC_KBIT_S 24u
+#define FLOOD_US        1000000u /* a line with a queue of this length counts as flooded */
 
 enum trouble { TROUBLE_NONE, TROUBLE_LINE, TROUBLE_FIREWALL, TROUBLE_LATE_NODE, TROUBLES };
 
@@ -47,6 +48,8 @@ struct transfers {
 	uint64_t failover_ends_us;
 	uint64_t crowded_us;     /* when periodic messages last used half of a leader's bandwidth */
 	uint64_t uncommitted_us; /* when a leader last waited for the first commit of its term */
+	uint64_t
+	        flooded_us; /* when an early packet loss last made a sender flood a leader's line */
 	struct call large, small;
 };
 
@@ -81,6 +84,12 @@ static bool awaits_first_commit(const struct transfers *t)
 	       EXCUSED(NEW_LEADER_AWAITS_LARGE_ENTRY);
 }
 
+static bool had_flooded_line(const struct transfers *t)
+{
+	return t->flooded_us != 0 && t->sim->now_us - t->flooded_us < SPARE_US &&
+	       EXCUSED(EARLY_LOSS_FLOODS_SLOW_LINK);
+}
+
 static void check_call(const struct transfers *t, const struct call *c, uint64_t bytes,
                        const char *what)
 {
@@ -110,7 +119,7 @@ static void check_lock(const struct transfers *t)
 		return;
 	if (!((t->sim->now_us < t->failover_ends_us || is_paused) &&
 	      EXCUSED(SILENT_LINK_STOPS_LOCK_RUN)) &&
-	    !awaits_first_commit(t) && !had_crowded_line(t, SPARE_US))
+	    !awaits_first_commit(t) && !had_crowded_line(t, SPARE_US) && !had_flooded_line(t))
 		sim_fail(t->sim, "the lock is not renewed in time");
 }
 
@@ -122,6 +131,9 @@ static void note_slow_leader(struct transfers *t, const struct sim_node *v)
 
 	if (kbit_s != 0 && kbit_s / 2 <= PERIODIC_KBIT_S * (s->plan.nodes - 1))
 		t->crowded_us = s->now_us;
+	if (s->lines->lost_early_us != 0 && s->now_us - s->lines->lost_early_us < 2 * FLOOD_US &&
+	    s->lines->at[v->at].in_until_us > s->now_us + FLOOD_US)
+		t->flooded_us = s->now_us;
 	if (raft_term_at(v->raft, st.commit) != st.term)
 		t->uncommitted_us = s->now_us;
 }
