@@ -210,7 +210,7 @@ static bool knows_peers(const struct node *n)
 static int open_replica(struct node *n, struct rfs_err *err)
 {
 	const struct config *c = &n->config;
-	const struct replica_shell shell = node_shell(n);
+	struct replica_shell shell = node_shell(n);
 	struct replica_opts opts = {
 	        .dir = n->dir.path,
 	        .log_name = DATADIR_LOG,
@@ -258,6 +258,8 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	split_files_read_yield(n->dir.path, opts.yield_to);
 	opts.disk_id = node_disk_id(n);
 	opts.copies_on_write = file_system_may_copy_on_write(opts.file_system);
+	if (strcmp(opts.file_system, "btrfs") == 0)
+		shell.commit_file_system = node_commit_btrfs;
 	return replica_open(&n->replica, &opts, &shell, clock_mono_ns(), clock_real_ns(), err);
 }
 

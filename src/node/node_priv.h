@@ -171,6 +171,7 @@ void node_set_time(struct node *n);
 /* The size and the free space of the disk. Returns false, and sets nothing, on an error. */
 uint64_t node_disk_id(const struct node *n); /* for replica_opts.disk_id */
 bool node_disk_room(void *node, uint64_t *total_bytes, uint64_t *free_bytes);
+void node_commit_btrfs(void *node);
 bool node_is_ready(const struct node *n);       /* whether the node knows a leader */
 void node_mark_conn_dirty(struct node_conn *c); /* it has bytes to send */
 

@@ -2,8 +2,10 @@
  * and disk space, and free it when its last resource has closed. */
 #include "node_priv.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 #include "../base/check.h"
 #include "../base/clock.h"
 #include "../net/revocation.h"
@@ -39,6 +41,18 @@ bool node_disk_room(void *node, uint64_t *total_bytes, uint64_t *free_bytes)
 	*total_bytes = (uint64_t)st.f_blocks * st.f_frsize;
 	*free_bytes = (uint64_t)st.f_bavail * st.f_frsize;
 	return true;
+}
+
+/* A failure is harmless: Btrfs also commits by itself. */
+void node_commit_btrfs(void *node)
+{
+	const struct node *n = node;
+	const int fd = open(n->dir.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (fd < 0)
+		return;
+	(void)syncfs(fd);
+	(void)close(fd);
 }
 
 void node_mark_conn_dirty(struct node_conn *c)

@@ -131,6 +131,9 @@ struct replica_shell {
 	int (*founders)(void *ctx, struct raft_conf *conf, struct rfs_err *err);
 	/* The size and the free space of the disk. Returns false if they are unknown. */
 	bool (*disk_room)(void *ctx, uint64_t *total_bytes, uint64_t *free_bytes);
+	/* Make the file system release the blocks that it no longer needs (disk/pinned.h). NULL: it does so without being
+	 * asked. Thread: a job's. */
+	void (*commit_file_system)(void *ctx);
 	/* Get the report of this host's daily backups, for the status. May be NULL. */
 	void (*backup_report)(void *ctx, struct wire_backup_report *report);
 

@@ -11,6 +11,7 @@
 #include "../requests/refusals.h"
 #include "ballast.h"
 #include "disk_size.h"
+#include "pinned.h"
 
 #define MEASURE_MS       200u        /* how often to measure the free disk space */
 #define MEASURE_BYTES    (64u << 10) /* log growth after which to measure the free space */
@@ -53,6 +54,7 @@ struct space {
 	struct reclaiming *reclaiming;
 	struct disk_size *size;
 	struct ballast *ballast;
+	struct pinned *pinned;
 	struct refusals refusals;
 
 	uint64_t keep_bytes, hold_bytes, reserve_bytes, total_bytes, free_bytes;
@@ -111,6 +113,7 @@ struct space *space_new(struct core *core, struct changes *changes, const struct
 	s->reclaiming = reclaiming;
 	s->size = disk_size_new(core);
 	s->ballast = ballast_new(core);
+	s->pinned = pinned_new(core);
 	s->room = ROOM_ENOUGH;
 	s->flushed_past_bytes = s->freeing_bytes_max = UINT64_MAX;
 	total = measure(s) ? s->total_bytes : UINT64_MAX;
@@ -128,6 +131,7 @@ struct space *space_new(struct core *core, struct changes *changes, const struct
 
 void space_free(struct space *s)
 {
+	pinned_free(s->pinned);
 	ballast_free(s->ballast);
 	disk_size_free(s->size);
 	refusals_forget(&s->refusals, NULL, NULL);
@@ -603,6 +607,7 @@ void space_work(struct space *s)
 		work_regularly(s);
 	else if (core_appended_bytes(s->core) - s->measured_bytes >= MEASURE_BYTES)
 		update_room(s);
+	pinned_work(s->pinned, space_level(s), reclaiming_is_promising(s->reclaiming));
 	/* If clients are idle or space is needed, propose at once to free more deleted files. Do
 	 * the same to sort a directory, because changes may wait for that. */
 	if (trimmed && (now - changes_last_ms(s->changes) >= MEASURE_MS || is_tight(s) ||
