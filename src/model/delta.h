@@ -10,8 +10,9 @@
 
 #include "../base/buf.h"
 
-#define DELTA_PAGE_BYTES_MIN    256u
-#define DELTA_SUMMARY_BYTES_MAX (12u + 8u * 256u) /* header and page hashes of a 1 MiB file */
+#define DELTA_PAGE_BYTES_MIN 256u
+/* The largest summary that a node accepts: the 12-byte header and 256 hashes, enough for 1 MiB in pages of 4 KiB. */
+#define DELTA_SUMMARY_BYTES_MAX (12u + 8u * 256u)
 
 struct delta_bytes {
 	const uint8_t *p;

@@ -78,8 +78,7 @@ void dial_back_begin(struct node_conn *c, const struct wire_admin *ask)
 	}
 	if (c->dial_back != NULL || n->n_dial_backs >= DIAL_BACKS_MAX) {
 		send_reply(c, ask->id, DIAL_BACK_FAILED,
-		           "the node that was asked to test the connection is running too many "
-		           "such tests");
+		           "too many connection tests are already running on the remote node");
 		return;
 	}
 	d = mem_alloc(sizeof(*d));

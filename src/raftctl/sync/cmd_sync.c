@@ -275,7 +275,7 @@ static const struct ctl_option options[] = {
         OPTION_TIME(OPT_HEALTH_WAIT, "TIME", 0, OPTION_DAY_MS,
                     "how long the health check may fail after a reload (default: 5s)"),
         OPTION_TIME(OPT_HEALTH_FOR, "TIME", 0, OPTION_DAY_MS,
-                    "how long health checks must pass (default: 1s + --check runtime)"),
+                    "how long to watch health (default: 1s longer than --check took)"),
         OPTION_FLAG(OPT_REPORT_OUTPUT,
                     "publish the end of a failed command's output; may expose secrets"),
         OPTION_FLAG(OPT_FORCE, "move files in DIR aside (with --in-place: only conflicting ones)"),
