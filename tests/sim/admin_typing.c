@@ -219,6 +219,14 @@ void visit_promote_second_server(struct sim *s)
 			                                                 .member = v->id});
 }
 
+static void switch_on_removed_servers(struct sim *s)
+{
+	FOR_EACH_NODE (s, v)
+		if (admin_host_of(v)->state == MACHINE_OFF && !node_is_witness(v) &&
+		    admin_is_expelled(v))
+			admin_start_node(v);
+}
+
 static bool add_second_server(struct visit *w, struct sim_node *v, const char *line)
 {
 	struct sim_node *spare = visit_find_spare_machine(v->sim, false);
@@ -227,8 +235,10 @@ static bool add_second_server(struct visit *w, struct sim_node *v, const char *l
 	visit_promote_second_server(v->sim);
 	/* No machine can join as a server. A machine that `raftctl recover` removed from the members could, but it must
 	 * run `raftctl leave` first. Doctor advises that only on the machine itself, so run doctor on all hosts. */
-	if (spare == NULL && EXCUSED(ADMIN_HELPS_UNASKED))
+	if (spare == NULL && EXCUSED(ADMIN_HELPS_UNASKED)) {
+		switch_on_removed_servers(v->sim);
 		w->referrals = (1u << v->sim->plan.nodes) - 1;
+	}
 	if (!has_two_servers(v->sim) && spare != NULL && admin_join(spare, false))
 		admin_wait(v->sim, PAUSE_US);
 	return has_two_servers(v->sim);
