@@ -227,7 +227,7 @@ HOST_COMMANDS = """
 """
 
 # The same since 0.3.0, on another host. {number} is the number of the newest command in the log, and {key} a public key of age.
-# A slow command ends a job, so the command before `undo --job` must create a file by itself.
+# A slow command ends a job, so the command before `undo --job` creates a key that never existed.
 JOB_COMMANDS = """
     deploy source app --dry-run
     deploy source app --exclude *.pid --exclude /cache --owner 1:1 --yes
@@ -248,7 +248,7 @@ JOB_COMMANDS = """
     get ./hosts/mnt-a/app/conf
     watch --from {number} --count 1
     delete -r copy --yes
-    set app/more more
+    set fresh value
     undo --job {number} --dry-run
     undo --job 999999999
     history set --keep 6mo --yes
