@@ -201,6 +201,27 @@ static void ask_on_host(struct sim_node *on, struct claims *c)
 
 /* ---- causing the failures that raftctl calls harmless ---- */
 
+static uint64_t is_in_mask(const void *mask, raft_id id)
+{
+	return *(const unsigned *)mask >> (id - 1) & 1;
+}
+
+/* Whether the running nodes are a majority only together with one whose line comes and goes, or loses many packets. */
+static bool needs_unsteady_line(struct sim *s)
+{
+	unsigned up = 0, steady = 0;
+
+	FOR_EACH_NODE (s, v) {
+		up |= (unsigned)v->up << v->at;
+		steady |= (unsigned)(v->up && !admin_line_is_unsteady(v)) << v->at;
+	}
+	FOR_EACH_NODE (s, v)
+		if (v->up && raft_conf_quorum(&v->conf_now, is_in_mask, &up) > 0 &&
+		    raft_conf_quorum(&v->conf_now, is_in_mask, &steady) == 0)
+			return true;
+	return false;
+}
+
 /* Cut the power of the nodes in the mask `stopped`, and check that the others accept a write. The power
  * fails during an earlier write, so that the remaining logs may differ. */
 static void check_survives(struct sim *s, unsigned stopped, const char *claim)
@@ -214,7 +235,8 @@ static void check_survives(struct sim *s, unsigned stopped, const char *claim)
 		v->absent = true;
 		s->totals.tried_failures++;
 	}
-	if (!admin_write(s, WRITE_US, true))
+	if (!admin_write(s, WRITE_US, true) &&
+	    !(stopped == 0 && needs_unsteady_line(s) && EXCUSED(UNSTEADY_LINE_BREAKS_QUORUM)))
 		sim_fail(s, "no write succeeds without the nodes %#x, although %s", stopped, claim);
 }
 
