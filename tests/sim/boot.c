@@ -168,6 +168,12 @@ void node_power_on(struct sim_node *v)
 	v->rot = 0;
 }
 
+/* Whether the node knows no other voter that could repair its store. A new node knows none until its log has an entry. */
+static bool has_nobody_to_ask(const struct sim_node *v)
+{
+	return v->conf_now.n_voters == 0 || (v->conf_now.n_voters == 1 && v->sim->admin != NULL);
+}
+
 /* Handle a node that did not start. If the simulator has damaged its disk, this is correct, and the
  * operator replaces the disk. After an I/O error, or if a new disk is full, the node starts again later. With any other
  * reason, the run fails. */
@@ -178,7 +184,7 @@ static void take_refusal(struct sim_node *v, const struct rfs_err *err)
 	sim_trace(s, "node %u: does not start: %s", v->at + 1, err->msg);
 	memfs_power_off(v->disk);
 	v->end = END_KILL;
-	if (err->code == RFS_ECORRUPT && (v->rotten || (v->spoiled && v->conf_now.n_voters == 1 && s->admin != NULL)) &&
+	if (err->code == RFS_ECORRUPT && (v->rotten || (v->spoiled && has_nobody_to_ask(v))) &&
 	    EXCUSED(FAULTY_DISK_STOPS_NODE)) {
 		s->totals.refused++;
 		v->broken = true;
