@@ -14,8 +14,9 @@
 #include "node.h"
 
 #define LINE_PACKET_BYTES 1448u
-#define LINE_KBIT_S_MIN   256u /* the lowest bandwidth of a line that still counts as usable */
-#define LINES_OF_HOSTS    2u   /* the number of lines that the hosts without a node share */
+#define LINE_UNACKED_US   10000000u /* TCP_USER_TIMEOUT */
+#define LINE_KBIT_S_MIN   256u      /* the lowest bandwidth of a line that still counts as usable */
+#define LINES_OF_HOSTS    2u        /* the number of lines that the hosts without a node share */
 #define LINES             (SIM_NODES_MAX + LINES_OF_HOSTS)
 
 /* A line whose fields are all zero has no delay, loss or bandwidth limit. A slow line queues packets without limit. */

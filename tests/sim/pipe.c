@@ -12,8 +12,7 @@
 
 #define RETRY_US     200000u /* Linux retransmits after this time plus one round trip */
 #define SYN_RETRY_US 1000000u
-#define CONNECT_US   2000000u  /* net_limits.connect_timeout_ms */
-#define UNACKED_US   10000000u /* TCP_USER_TIMEOUT */
+#define CONNECT_US   2000000u /* net_limits.connect_timeout_ms */
 
 /* The sizes in bytes of the messages that the two ends send alternately to set up a connection: SYN, SYN-ACK, the TLS
  * handshake if any, and the hellos. 0 ends each list. */
@@ -157,7 +156,7 @@ static void plan_retransmission(struct flow *f, bool was_just_lost)
 		p->sim->lines->lost_twice_us = p->sim->now_us;
 	if (f->pacer.window.n_marks > 0 && f->pacer.window.n_receipts == 0)
 		p->sim->lines->lost_early_us = p->sim->now_us;
-	if (p->sim->now_us - f->missing_us > UNACKED_US)
+	if (p->sim->now_us - f->missing_us > LINE_UNACKED_US)
 		pipe_end(p, -ETIMEDOUT);
 	/* If the packet was lost earlier, the ACK of its predecessor triggers the retransmission. */
 	else

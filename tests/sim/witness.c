@@ -6,6 +6,7 @@
 #include "../../src/raft/conf.h"
 #include "../../src/wire/link/quality.h"
 #include "certs.h"
+#include "lines.h"
 #include "watch.h"
 
 /* Wait this long before the failure, so that every node has kept up with the leader for an election timeout. */
@@ -156,6 +157,15 @@ static raft_index cut_power_during_writes(struct sim_node *v)
 	return last;
 }
 
+/* Whether a firewall has dropped the open connections of a node. */
+static bool has_dropped_connections(const struct sim *s)
+{
+	for (unsigned at = 0; s->lines != NULL && at < s->plan.nodes; at++)
+		if (s->lines->at[at].dropped_pipes != 0)
+			return true;
+	return false;
+}
+
 static void await_commit(struct sim *s, raft_index after, const char *what)
 {
 	/* A line that was poor just now lengthens the election timeouts. */
@@ -165,7 +175,9 @@ static void await_commit(struct sim *s, raft_index after, const char *what)
 	const uint64_t deadline_us = s->now_us + FAILOVER_US + slack_us;
 
 	for (; s->watch->n_committed <= after; write_and_wait(s, 50000))
-		if (s->now_us > deadline_us)
+		if (s->now_us > deadline_us &&
+		    !(s->now_us <= deadline_us + LINE_UNACKED_US && has_dropped_connections(s) &&
+		      EXCUSED(DROPPED_CONNECTIONS_DELAY_FAILOVER)))
 			sim_fail(s, "no leader commits after %s", what);
 }
 
