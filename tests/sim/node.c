@@ -27,8 +27,8 @@
 #include "watch_past.h"
 #include "witness.h"
 
-#define SLOW_JOBS_US 3000000u /* after the last other fault */
-#define SLICE_US     3000u    /* between two turns in the middle of an entry */
+#define SLOW_JOBS_US 3000000u  /* after the last other fault */
+#define SLICE_US     3000u     /* between two turns in the middle of an entry */
 
 struct sim_event *node_post(struct sim_node *v, uint64_t after_us, enum sim_event_kind kind)
 {
@@ -88,8 +88,7 @@ static void check_store(struct sim_node *v)
 {
 	if (node_is_witness(v)) {
 		witness_check_store(v);
-	} else if (node_has_reference(v) &&
-	           !(replica_is_damaged(v->replica) && EXCUSED(DAMAGED_STORE_FORGETS))) {
+	} else if (node_has_reference(v) && !(replica_is_damaged(v->replica) && EXCUSED(DAMAGED_STORE_FORGETS))) {
 		secret_check_node(v);
 		watch_past_turn(v);
 	}
@@ -108,8 +107,7 @@ void node_end_turn(struct sim_node *v)
 	/* Sometimes end the turn before all committed entries are applied, as a busy node does. */
 	while (more && !slices_must_wait(v) && !rng_permille(&s->rng, 20))
 		more = replica_apply(v->replica);
-	while (s->admin != NULL && replica_is_mid_entry(v->replica) &&
-	       EXCUSED(ADMIN_SEES_NO_HALF_DEAD_NODE))
+	while (s->admin != NULL && replica_is_mid_entry(v->replica) && EXCUSED(ADMIN_SEES_NO_HALF_DEAD_NODE))
 		more = replica_apply(v->replica);
 	replica_end_turn(v->replica);
 	api_node_work(v);
@@ -146,8 +144,7 @@ bool node_is_watched(const struct sim_node *v)
 
 bool node_has_reference(const struct sim_node *v)
 {
-	return node_is_watched(v) && !v->sim->lacks_reference &&
-	       (watch_epoch_of(v) == 0 || !EXCUSED(FORK_ENDS_LOADS));
+	return node_is_watched(v) && !v->sim->lacks_reference && (watch_epoch_of(v) == 0 || !EXCUSED(FORK_ENDS_LOADS));
 }
 
 bool node_has_sound_data(const struct sim_node *v)
@@ -160,8 +157,7 @@ bool node_is_held_up(const struct sim_node *v)
 	for (unsigned i = 0; i < v->sim->plan.nodes; i++)
 		if (v->sim->blocked[v->at][i] || v->sim->blocked[i][v->at])
 			return true;
-	return v->life > 0 &&
-	       (!node_takes_part(v) || v->lost || v->spoiled || v->hung_until > v->sim->now_us);
+	return v->life > 0 && (!node_takes_part(v) || v->lost || v->spoiled || v->hung_until > v->sim->now_us);
 }
 
 bool node_takes_part(const struct sim_node *v)
@@ -225,8 +221,7 @@ static bool is_witness(void *ctx, raft_id id)
 /* Slow jobs are a fault too: two snapshots in tiny chunks would take half a minute. */
 static uint64_t shorten_late(const struct sim *s, uint64_t us)
 {
-	return s->calm && s->now_us - s->ends_us > SLOW_JOBS_US && EXCUSED(SLOW_JOBS_END) ? us / 10
-	                                                                                  : us;
+	return s->calm && s->now_us - s->ends_us > SLOW_JOBS_US && EXCUSED(SLOW_JOBS_END) ? us / 10 : us;
 }
 
 static void start_job(void *ctx, struct replica_job *job)
@@ -316,8 +311,7 @@ static bool disk_room(void *ctx, uint64_t *total_bytes, uint64_t *free_bytes)
 {
 	const struct sim_node *v = ctx;
 	struct sim *s = v->sim;
-	bool is_short =
-	        s->plan.short_us != 0 && sim_has_faults(s) && s->now_us / s->plan.short_us % 2 == 1;
+	bool is_short = s->plan.short_us != 0 && sim_has_faults(s) && s->now_us / s->plan.short_us % 2 == 1;
 
 	*total_bytes = SIM_DISK_BYTES;
 	*free_bytes = 32u << 20;
@@ -549,8 +543,7 @@ static void take_message(struct sim_node *v, const struct sim_message *m)
 
 	if (rollbacks_has_dropped(v, m) || witness_misses(v, m))
 		return;
-	if (!accepts(v, m->from, m->incarnation) ||
-	    (v->sim->clones != NULL && !clones_admit(v, m))) {
+	if (!accepts(v, m->from, m->incarnation) || (v->sim->clones != NULL && !clones_admit(v, m))) {
 		if (from->dialed[v->at] == m->connection)
 			connection_cut(from, v);
 		return;

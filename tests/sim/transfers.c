@@ -48,8 +48,8 @@ struct transfers {
 	uint64_t failover_ends_us;
 	uint64_t crowded_us;     /* when periodic messages last used half of a leader's bandwidth */
 	uint64_t uncommitted_us; /* when a leader last waited for the first commit of its term */
-	uint64_t
-	        flooded_us; /* when an early packet loss last made a sender flood a leader's line */
+	/* When an early packet loss last made a sender flood a leader's line. */
+	uint64_t flooded_us;
 	struct call large, small;
 };
 
