@@ -12,15 +12,20 @@
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include "../../src/base/fsdir.h"
 #include "../../src/legacy/legacy.h"
 #include "../../src/model/restore.h"
+#include "../../src/model/txn.h"
 #include "../../src/store/snapshot/chunk.h"
 #include "../../src/store/snapshot.h"
 #include "../../src/wire/codec.h"
 #include "../support/engine_mem.h"
 
 #define READ_BYTES (1u << 20)
+/* In the log of 1.2.0, the directory "twins" has these two names. They have the same READDIR cookie. */
+#define FIRST_TWIN  "lfjalmnmbmkfpaaa"
+#define SECOND_TWIN "glhheepkkbmejbaa"
 
 static struct rfs_err err;
 static char dir[PATH_MAX];
@@ -90,11 +95,12 @@ static void expect_digest(struct store *s, uint64_t wanted)
 	              (unsigned long long)d.pos.index);
 }
 
-/* Counts the entries of a log that use each feature of protocol versions 4 to 7. */
+/* Counts the entries of a log that use each feature of protocol versions 4 to 8. */
 struct replayed {
 	unsigned with_job, deployments, sorting_steps;
 	unsigned with_policy, drops_of_contents, mappings, staged_restores;
 	unsigned passed_writers, truncated_removed_files;
+	unsigned removed_colliding_names, changed_directories;
 };
 
 static bool is_staged_restore(const struct fs_op *op)
@@ -106,6 +112,18 @@ static bool is_staged_restore(const struct fs_op *op)
 		return false;
 	steps = reader_of(op->txn.steps, op->txn.steps_len);
 	return restore_step_next(&steps, &first) && first.kind == RESTORE_STAGED;
+}
+
+static bool removes_first_twin(const struct fs_op *op)
+{
+	struct fs_txn_step first;
+	struct reader steps;
+
+	if (op->kind != FS_OP_TXN)
+		return false;
+	steps = reader_of(op->txn.steps, op->txn.steps_len);
+	return fs_txn_next(&steps, &first) && first.kind == FS_TXN_DELETE &&
+	       fs_str_cmp(first.key, FS_STR("twins/" FIRST_TWIN)) == 0;
 }
 
 /* Apply a log that an earlier release has recorded, and compare the store's checksums with the recorded ones. If this
@@ -152,6 +170,10 @@ static struct replayed replay_and_compare_digests(const char *path)
 		                             store_version(s) >= FS_VERSION_1_1 &&
 		                             (op.attr.valid & FS_SET_SIZE) != 0 &&
 		                             res.attr.nlink == 0;
+		if (res.err == 0 && store_version(s) >= FS_VERSION_1_2) {
+			n.removed_colliding_names += removes_first_twin(&op);
+			n.changed_directories += op.kind == FS_OP_SETATTR && S_ISDIR(res.attr.mode);
+		}
 		awaited_ino =
 		        res.err == RFS_EWAITING && (op.flags & FS_F_LOCK_SHARED) == 0 ? op.ino : 0;
 	}
@@ -207,6 +229,16 @@ START_TEST(test_entries_of_protocol_version_7_do_what_they_did_in_1_1_0)
 	const struct replayed n = replay_and_compare_digests("tests/samples/1.1.0/log.xz");
 
 	ck_assert_uint_gt(n.truncated_removed_files, 0);
+}
+END_TEST
+
+START_TEST(test_entries_of_protocol_version_8_do_what_they_did_in_1_2_0)
+{
+	const struct replayed n = replay_and_compare_digests("tests/samples/1.2.0/log.xz");
+
+	ck_assert_uint_eq(fs_name_cookie(FS_STR(FIRST_TWIN)), fs_name_cookie(FS_STR(SECOND_TWIN)));
+	ck_assert_uint_gt(n.removed_colliding_names, 0);
+	ck_assert_uint_gt(n.changed_directories, 0);
 }
 END_TEST
 
@@ -312,10 +344,11 @@ int main(void)
 	TCase *second = tcase_create("908e144"), *first = tcase_create("5a7681b");
 	TCase *third = tcase_create("0.2.0"), *fourth = tcase_create("0.3.0");
 	TCase *fifth = tcase_create("0.4.0"), *sixth = tcase_create("1.0.0");
-	TCase *seventh = tcase_create("1.1.0");
+	TCase *seventh = tcase_create("1.1.0"), *eighth = tcase_create("1.2.0");
 	SRunner *sr = srunner_create(s);
 	int failed;
 
+	tcase_add_test(eighth, test_entries_of_protocol_version_8_do_what_they_did_in_1_2_0);
 	tcase_add_test(seventh, test_entries_of_protocol_version_7_do_what_they_did_in_1_1_0);
 	tcase_add_test(sixth, test_entries_of_protocol_version_6_do_what_they_did_in_1_0_0);
 	tcase_add_test(fifth, test_entries_of_protocol_version_5_do_what_they_did_in_0_4_0);
@@ -327,6 +360,7 @@ int main(void)
 	        first,
 	        test_replaying_commands_of_5a7681b_gives_the_same_state_as_converting_their_result);
 	tcase_add_loop_test(first, test_a_cut_or_changed_backup_of_5a7681b_is_refused, 0, 2);
+	suite_add_tcase(s, eighth);
 	suite_add_tcase(s, seventh);
 	suite_add_tcase(s, sixth);
 	suite_add_tcase(s, fifth);
