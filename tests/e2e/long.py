@@ -13,7 +13,8 @@ TESTS = """
     open_split.a_client_of open_split.doctor_finds open_split.rejoin_continues open_split.the_old_site_gives
     old_data.a_former_node own_address.a_join_that own_address.doctor_advises_move paths_as_keys.each_command_takes poor_links
     raftctl_rights.the_example_of rollback samples.0_2_0_cluster_drops samples.0_3_0_cluster_drops samples.0_4_0_cluster_drops
-    samples.1_0_0_cluster_drops setup.leave_never_deletes sites.a_takeover_the_return sites.doctor_leads sites.of_two_takeovers
+    samples.1_0_0_cluster_drops samples.1_1_0_cluster_drops
+    setup.leave_never_deletes sites.a_takeover_the_return sites.doctor_leads sites.of_two_takeovers
     sites.rejoin sites.the_leadership_returns slow_disk.an_idle_leader snapshot.a_follower_gets snapshot.a_node_can
     snapshot.a_snapshot_continues sorted_keys.the_table_of split status.the_life_of sync_crashes.each_step tools.thousands
     witness.a_third_node witness.a_witness_gets witness.each_server_fails witness.the_cluster_waits witness.the_server_that

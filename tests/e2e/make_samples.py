@@ -22,6 +22,7 @@ sys.dont_write_bytecode = True
 import harness  # noqa: E402
 import sample_backups  # noqa: E402
 import sample_sites  # noqa: E402
+import sample_splits  # noqa: E402
 import sample_sync  # noqa: E402
 from disks import MIB, SmallDisk  # noqa: E402
 from harness import check, cluster_toml, equal, tls_toml, wait_for  # noqa: E402
@@ -252,6 +253,28 @@ def make_embedded(version):
     write_manifest(f"{version}/embedded", shown)
 
 
+def records_in(copy):
+    """The letters of the records in a saved copy (fuse/available/copy_file.h)."""
+    data, at, letters = copy.read_bytes(), 0, set()
+    while at < len(data):
+        letters.add(chr(data[at + 8]))
+        at += 8 + int.from_bytes(data[at:at + 4], "little")
+    return letters
+
+
+def change_pages(cluster, saver, path):
+    """Changes, extends and truncates a file that the saved copy has. Since 1.2.0, the copy stores each change as a delta."""
+    path.write_bytes(pattern("paged", 40_000))
+    wait_saved(cluster, saver)
+    with open(path, "r+b", buffering=0) as f:
+        for change in (lambda: os.pwrite(f.fileno(), b"changed", 10_000), lambda: os.pwrite(f.fileno(), b"appended", 40_000),
+                       lambda: f.truncate(30_001)):
+            change()
+            os.fsync(f.fileno())
+            wait_saved(cluster, saver)
+    equal(records_in(HOME / "saved/copy"), set("HIPDC"), "the records of the saved copy")
+
+
 def make_saved(version):
     write_toml(HOME, version, [1])
     cluster = SampleCluster(HOME, 1)
@@ -269,6 +292,8 @@ def make_saved(version):
         if name == "first":
             saver = cluster.mount("saver", options)
         wait_saved(cluster, saver)
+    if is_since(version, "1.2.0"):
+        change_pages(cluster, saver, writer / "paged")
     shown = describe_saved(writer, not is_plain)
     saver.kill()
     writer.stop()
@@ -380,21 +405,35 @@ def make_takeover(version):
     wait_for(lambda: writes(d / "after-takeover", "written in the mount"), 30, "the mount of the new site to accept writes")
     sample_sites.start_old_site(a, b)
     merge = sample_sites.rejoin(a, d)
-    shown = describe(d.mount, d.ctl)
+    manifest = {"state": describe(d.mount, d.ctl), "merge": merge}
+    if is_since(version, "1.2.0"):
+        sample_splits.wait_states(d.ctl, {a.id: "unmerged", b.id: "unmerged"})
+        manifest["split"] = sample_splits.split_of(d.ctl)
     for host in hosts:
         host.kill()
-    pack_hosts(f"{version}/takeover", hosts, {"state": shown, "merge": merge})
+    pack_hosts(f"{version}/takeover", hosts, manifest)
 
 
-def make_sync(version):
+def make_split(version):
+    write_toml(HOME, version, [1, 2, 3])
+    cluster = SampleCluster(HOME)
+    cluster.start()
+    cluster.wait_ready()
+    manifest = sample_splits.create(cluster)
+    cluster.kill(1, 2)
+    pack(f"{version}/split", HOME, "cluster.toml", "data")
+    write_manifest(f"{version}/split", manifest)
+
+
+def make_sync(version, name="sync", create=sample_sync.create):
     write_toml(HOME, version, [1])
     cluster = SampleCluster(HOME, 1)
     cluster.start()
     cluster.wait_ready()
-    manifest = sample_sync.create(cluster)
+    manifest = create(cluster)
     cluster.kill(1)
-    pack(f"{version}/sync", HOME, "cluster.toml", "data", *sample_sync.HOSTS, keeps_dates=True)
-    write_manifest(f"{version}/sync", manifest)
+    pack(f"{version}/{name}", HOME, "cluster.toml", "data", *manifest["commands"], keeps_dates=True)
+    write_manifest(f"{version}/{name}", manifest)
 
 
 def makers(version):
@@ -405,6 +444,8 @@ def makers(version):
         found["witness"] = make_witness
     if is_since(version, "1.1.0"):
         found.update(standby=make_standby, takeover=make_takeover, sync=make_sync)
+    if is_since(version, "1.2.0"):
+        found.update({"split": make_split, "sync-broken": lambda v: make_sync(v, "sync-broken", sample_sync.create_broken)})
     return {**found, "saved": make_saved, "init": make_init}
 
 

@@ -12,7 +12,8 @@ from clusters import with_history
 from harness import wait_for
 from interfaces import fields_of
 from metrics import get, observed_cluster
-from synced import SyncedHost, deploy, results_of
+from sync_services import RUNNING, STOPPED, HostWithUnit
+from synced import SyncedHost, deploy, results_of, rollout_of
 
 
 class Rollouts(ExitStack):
@@ -59,6 +60,31 @@ class Rollouts(ExitStack):
             host.stop()
         deploy(self.cluster, {"conf": "good"})
         yield "all hosts are stopped", self.observe
+
+    def states_of_services(self):
+        """Like states(), for the results that 1.2.0 has added. Uses two other hosts."""
+        d, e = hosts = [self.enter_context(HostWithUnit(self.cluster, name)) for name in "de"]
+        deploy(self.cluster, {"conf": "first"})
+        for host in hosts:
+            host.start()
+        self.wait_results(d="ok", e="ok")
+        d.dead.touch()
+        e.set_unit(STOPPED)
+        yield "the service fails on d, and is stopped on e", self.observe_with_slots
+        d.dead.unlink()
+        e.set_unit(RUNNING)
+        self.wait_results(d="ok", e="ok")
+        e.stop()
+        deploy(self.cluster, {"conf": "kill"})
+        self.wait_results(d="failed", e="down")
+        deploy(self.cluster, {"conf": "second"})
+        d.wait_rollback("second", "first")
+        e.start()
+        yield "an earlier version has broken d", self.observe_with_slots
+
+    def observe_with_slots(self):
+        yield from self.observe()
+        yield f"rollout: waits_for is {rollout_of(self.cluster)['waits_for']!r}"
 
     def observe(self):
         done = self.cluster.ctl("rollout", "--json", code=None)

@@ -13,9 +13,9 @@ from pathlib import Path
 import harness
 
 # Two releases had the number 0.1.0, so these two are named by their commits.
-RELEASES = ("5a7681b", "908e144", "0.2.0", "0.3.0", "0.4.0", "1.0.0", "1.1.0")
+RELEASES = ("5a7681b", "908e144", "0.2.0", "0.3.0", "0.4.0", "1.0.0", "1.1.0", "1.2.0")
 # The newest protocol version of each. The first release has its own.
-PROTOCOLS = {"908e144": 1, "0.2.0": 3, "0.3.0": 4, "0.4.0": 5, "1.0.0": 6, "1.1.0": 7}
+PROTOCOLS = {"908e144": 1, "0.2.0": 3, "0.3.0": 4, "0.4.0": 5, "1.0.0": 6, "1.1.0": 7, "1.2.0": 8}
 
 
 def protocol_of_today():

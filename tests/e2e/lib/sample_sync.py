@@ -1,4 +1,4 @@
-"""The sample "sync": hosts that run `raftctl sync`, and their reports in the cluster.
+"""The samples "sync" and "sync-broken": hosts that run `raftctl sync`, and their reports in the cluster.
 
 use() checks only what a user sees, so the reports and the state directories may change their layout."""
 
@@ -9,6 +9,7 @@ from contextlib import ExitStack
 from clusters import with_history
 from harness import check, equal, wait_for
 from samples import known_fields
+from sync_services import FragileHost
 from synced import SyncedHost, deploy, files_in, results_of, rollout_of, steps_of_test
 
 HOSTS = {"canary": [], "exchanged": [], "in-place": ["--in-place"], "late": []}
@@ -27,10 +28,14 @@ def wait_results(cluster, wanted):
     wait_for(lambda: results_of(cluster) == wanted, 30, f"the results {wanted}", every=0.1)
 
 
-def create(cluster):
-    """In the sample, the newest version failed on the canary, and the host "late" also missed the previous one. Returns the manifest."""
+def keep_history(cluster):
     with_history(cluster)
     cluster.ctl("history", "set", "--keep", "36500d", "--bytes", "1G")  # history points must not expire while the sample is in use
+
+
+def create(cluster):
+    """In the sample, the newest version failed on the canary, and the host "late" also missed the previous one. Returns the manifest."""
+    keep_history(cluster)
     deploy(cluster, FIRST)
     hosts = [SyncedHost(cluster, name, "--one-at-a-time", *options) for name, options in HOSTS.items()]
     canary, exchanged, in_place, late = hosts
@@ -116,3 +121,54 @@ def roll_back(cluster, manifest):
             host.stop()
         tested = steps_of_test(f"bad-{step}")
         equal(host.steps(), [*tested[:tested.index(f"{step} bad-{step}") + 1], "exec good"], f"all commands that {host.name} ran")
+
+
+def repair(cluster, manifest):
+    """The node never starts, so the contents of each file can only come from the host's state. Since 1.2.0, that is one file."""
+    *current, late = hosts = hosts_of(cluster, manifest)
+    for host in hosts:
+        for name in FIRST if host is late else GOOD:
+            (host.dir / name).unlink()
+        cluster.ctl(*host.args, "--prepare")
+    check_files(current, GOOD, "after a repair")
+    check_files([late], FIRST, "after a repair")
+
+
+def create_broken(cluster):
+    """In the sample, a version has killed the service of the host "broken", and a newer one waits for its slot. Returns the manifest."""
+    keep_history(cluster)
+    deploy(cluster, GOOD)
+    broken, spared = hosts = [FragileHost(cluster, name) for name in ("broken", "spared")]
+    for host in hosts:
+        host.start()
+    wait_results(cluster, {"broken": "ok", "spared": "ok"})
+    spared.stop()
+    deploy(cluster, {**GOOD, "conf": "kill"})
+    wait_results(cluster, {"broken": "failed", "spared": "down"})
+    deploy(cluster, NEXT)
+    broken.wait_rollback("next", "good")
+    spared.start()
+    wait_results(cluster, {"broken": "broken", "spared": "waiting"})
+    running = rollout_of(cluster)
+    for host in hosts:
+        host.stop()
+        (host.home / "steps").unlink()
+    return {"commands": {host.name: list(map(str, host.args)) for host in hosts}, "running": running, "stopped": rollout_of(cluster)}
+
+
+def heal_broken(cluster, manifest):
+    """The broken host keeps its slot, also while it is down. So the other host loads nothing until a version has healed it."""
+    broken, spared = hosts = [SyncedHost(cluster, name) for name in ("broken", "spared")]
+    for host in hosts:
+        host.args = manifest["commands"][host.name]
+    cluster.start()
+    cluster.wait_ready()
+    equal(known_fields(rollout_of(cluster), manifest["stopped"]), manifest["stopped"], "the rollout while no host runs")
+    with spared.start():
+        wait_for(lambda: results_of(cluster)["spared"] == "waiting", 30, "the other host to wait", every=0.1)
+        with broken.start():
+            wait_for(lambda: known_fields(rollout_of(cluster), manifest["running"]) == manifest["running"], 30,
+                     f"the rollout to be {json.dumps(manifest['running'])}", every=0.1)
+            deploy(cluster, {"conf": "cure"}, "--wait")
+            check_files(hosts, {"conf": "cure"}, "after a version has healed the service")
+            equal(spared.steps(), steps_of_test("cure"), "all commands that the other host ran")

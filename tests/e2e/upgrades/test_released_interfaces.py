@@ -1,6 +1,6 @@
 """Scripts that were written for a release keep working.
 
-released/COMMIT/ lists what the programs of a release offer, as interfaces.py, interface_states.py and interface_rollouts.py describe it.
+released/COMMIT/ lists what the programs of a release offer, as interfaces.py and the files interface_*.py describe it.
 Today's programs must offer all of that.
 To add a release, add it to releases.py, build it in a tree of its own, and run:
 
@@ -12,6 +12,7 @@ import time
 from pathlib import Path
 
 import interface_rollouts
+import interface_splits
 import interface_states
 import interfaces
 from harness import BIN, TREE, check, equal, errno_of, limit, program, run, slow, text_of, wait_for
@@ -123,6 +124,19 @@ def test_every_released_output_of_sync_rollout_and_deploy_wait_is_unchanged(env)
 @limit(180)
 def test_every_released_output_of_a_standby_a_takeover_and_a_merge_is_unchanged(env):
     compare("sites.txt", interfaces.standby_and_takeover(env), since="1.1.0")
+
+
+@limit(180)
+def test_every_released_value_for_a_failing_service_of_sync_is_unchanged(env):
+    released = [] if RECORD else [line for _, line in released_lines("services.txt", "1.2.0")]
+    with interface_rollouts.Rollouts(env) as rollouts:
+        lines = [line for state, observe in rollouts.states_of_services() for line in lines_of_state(state, observe, released)]
+    compare("services.txt", lines, since="1.2.0")
+
+
+@limit(180)
+def test_every_released_output_for_a_split_is_unchanged(env):
+    compare("splits.txt", [*interface_splits.after_recovery(env), *interface_splits.in_split_brain(env)], since="1.2.0")
 
 
 def test_a_mount_with_commit_close_commits_each_write_at_once(env):

@@ -6,6 +6,7 @@ from contextlib import contextmanager
 
 import sample_backups
 import sample_sites
+import sample_splits
 import sample_sync
 from harness import check, equal, errno_of, limit, wait_for
 from releases import is_since
@@ -298,6 +299,25 @@ def rejoin_and_merge(env, sample):
         equal(set(standbys_of(d)), {a.id, b.id}, "the standbys")
 
 
+def close_split_of_takeover(env, sample):
+    """Host d first runs alone, so it knows of the split only from its own files. Hosts a and b have the same changes."""
+    with two_sites(env, sample) as (manifest, a, b, d):
+        sample_splits.check_report(b.ctl, sample_splits.node_in(manifest["split"], b.id))
+        start_hosts(d)
+        sample_splits.wait_split(d.ctl, manifest["split"])
+        start_hosts(a)
+        sample_sites.merge(manifest["merge"], d)
+        sample_splits.wait_states(d.ctl, {})
+
+
+def close_split_of_recovery(env, sample):
+    own_network()
+    manifest = unpack(sample, env.dir)
+    with SampleCluster(env.dir) as cluster:
+        check_offline(cluster.ctl, *map(cluster.data, cluster.ids))
+        sample_splits.use(cluster, manifest)
+
+
 def open_sync(env, sample, use):
     own_network()
     own_home(env.dir)
@@ -580,3 +600,93 @@ def test_1_1_0_sync_continues_without_a_reload_and_keeps_a_version_rejected(env)
 @limit(120)
 def test_1_1_0_sync_rolls_back_in_both_kinds_of_directories(env):
     open_sync(env, "1.1.0/sync", sample_sync.roll_back)
+
+
+@limit(240)
+def test_1_2_0_cluster_commits_its_last_entry(env):
+    open_cluster(env, "1.2.0/cluster", "with node 1")
+
+
+@limit(240)
+def test_1_2_0_cluster_drops_its_last_entry(env):
+    open_cluster(env, "1.2.0/cluster", "without node 1")
+
+
+@limit(60)
+def test_1_2_0_backup(env):
+    open_backup(env, "1.2.0/backup")
+
+
+@limit(120)
+def test_1_2_0_backup_with_history(env):
+    open_backup(env, "1.2.0/backup-with-history")
+
+
+@limit(120)
+def test_1_2_0_embedded_store(env):
+    open_embedded(env, "1.2.0/embedded")
+
+
+@limit(60)
+def test_1_2_0_saved_copy(env):
+    open_saved(env, "1.2.0/saved")
+
+
+@limit(120)
+def test_1_2_0_hosts_of_raftctl_init(env):
+    open_hosts(env, "1.2.0/init")
+
+
+@limit(180)
+def test_1_2_0_two_servers_and_a_witness(env):
+    open_witness(env, "1.2.0/witness")
+
+
+@limit(120)
+def test_1_2_0_standby_catches_up_and_leads_after_a_switchover(env):
+    switch_to_standby(env, "1.2.0/standby")
+
+
+@limit(120)
+def test_1_2_0_standby_takes_over(env):
+    take_over_on_standby(env, "1.2.0/standby")
+
+
+@limit(120)
+def test_1_2_0_takeover_has_saved_changes_that_are_merged(env):
+    merge_saved_changes(env, "1.2.0/takeover")
+
+
+@limit(120)
+def test_1_2_0_takeover_has_left_out_a_host_that_rejoins(env):
+    rejoin_and_merge(env, "1.2.0/takeover")
+
+
+@limit(120)
+def test_1_2_0_sync_continues_without_a_reload_and_keeps_a_version_rejected(env):
+    open_sync(env, "1.2.0/sync", sample_sync.use)
+
+
+@limit(120)
+def test_1_2_0_sync_rolls_back_in_both_kinds_of_directories(env):
+    open_sync(env, "1.2.0/sync", sample_sync.roll_back)
+
+
+@limit(60)
+def test_1_2_0_sync_restores_all_files_from_its_state_without_the_cluster(env):
+    open_sync(env, "1.2.0/sync", sample_sync.repair)
+
+
+@limit(120)
+def test_1_2_0_sync_keeps_the_slot_of_a_broken_host(env):
+    open_sync(env, "1.2.0/sync-broken", sample_sync.heal_broken)
+
+
+@limit(120)
+def test_1_2_0_split_of_a_takeover_is_open_until_the_changes_are_merged(env):
+    close_split_of_takeover(env, "1.2.0/takeover")
+
+
+@limit(120)
+def test_1_2_0_split_of_a_recovery_is_open_until_each_node_is_accounted_for(env):
+    close_split_of_recovery(env, "1.2.0/split")
