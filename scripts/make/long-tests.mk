@@ -7,7 +7,7 @@
 SEEDS        ?= 1..20000
 FUZZ_SECONDS ?= 60
 SOAK_SECONDS ?= 600
-LAST_RELEASE := 1.1.0
+LAST_RELEASE := 1.2.0
 
 # ---- the simulator ----
 
@@ -124,7 +124,7 @@ test-s3: deps-test
 
 ## test-upgrade: build the earlier releases from git, and upgrade real clusters of them (long)
 test-upgrade: deps-test
-	@scripts/build-release.sh 5a7681b 908e144 0.2.0 0.3.0 0.4.0 1.0.0 1.1.0
+	@scripts/build-release.sh 5a7681b 908e144 0.2.0 0.3.0 0.4.0 1.0.0 1.1.0 1.2.0
 	@$(MAKE) $(PARALLEL) $(PROGRAMS) $(HELPER)
 	@E2E_FULL=1 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
 		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py upgrade_services.py upgrade_firewalls.py upgrade_sync.py test_migration.py
@@ -132,7 +132,7 @@ test-upgrade: deps-test
 ## test-systemd: under a real systemd, restart, kill and freeze a mount ROUNDS=100 times, make backups, and change sites (needs root)
 test-systemd: deps-test
 	@scripts/deps.sh deb
-	@scripts/build-release.sh 0.2.0 0.3.0 0.4.0 1.0.0 1.1.0
+	@scripts/build-release.sh 0.2.0 0.3.0 0.4.0 1.0.0 1.1.0 1.2.0
 	@$(MAKE) $(PARALLEL) programs
 	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py booted_backups.py booted_sites.py booted_sync.py
 

@@ -1,6 +1,6 @@
 """The shipped units under real systemd, which itself reads the mount. Not part of `make test`:
 
-    scripts/build-release.sh 0.2.0 0.3.0 0.4.0 1.0.0 1.1.0
+    scripts/build-release.sh 0.2.0 0.3.0 0.4.0 1.0.0 1.1.0 1.2.0
     /usr/bin/python3 tests/e2e/run.py -v booted_services.py
 
 Each test boots a container with this machine's /usr. That needs root and the package systemd-container.
@@ -90,6 +90,11 @@ def test_the_service_continues_a_mount_of_release_1_0_0(env):
 @limit(180)
 def test_the_service_continues_a_mount_of_release_1_1_0(env):
     upgrade_in_each_way(env, "1.1.0")
+
+
+@limit(180)
+def test_the_service_continues_a_mount_of_release_1_2_0(env):
+    upgrade_in_each_way(env, "1.2.0")
 
 
 def prepare_for_init(machine):

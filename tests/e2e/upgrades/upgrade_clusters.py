@@ -30,6 +30,7 @@ FEATURED = "0.2.0"  # has the history, rights, all keys of etcd's API, and the h
 WITH_WITNESS = "0.4.0"  # also has the witness
 WITH_PASSING_LOCKS = "1.0.0"  # a request for a lock waits only for held locks
 WITH_SYNC = "1.1.0"  # also has `raftctl sync` and standbys
+WITH_SPLITS = "1.2.0"  # also records splits, and its sync watches the service
 SHORT_LOG = "\n[log]\nkeep_entries = 20\n"
 
 
@@ -567,6 +568,11 @@ def test_nodes_of_1_1_0_with_jobs_deployments_and_sorted_keys_are_upgraded_one_b
     upgrade_nodes_and_then_the_mount(env, WITH_SYNC)
 
 
+@limit(400)
+def test_nodes_of_1_2_0_with_jobs_deployments_and_sorted_keys_are_upgraded_one_by_one_and_then_the_mount(env):
+    upgrade_nodes_and_then_the_mount(env, WITH_SPLITS)
+
+
 @limit(300)
 def test_nodes_of_0_2_0_and_of_today_send_each_other_snapshots_with_history_rights_and_keys(env):
     exchange_snapshots(env, FEATURED)
@@ -593,6 +599,11 @@ def test_nodes_of_1_1_0_and_of_today_send_each_other_snapshots_with_jobs_deploym
 
 
 @limit(300)
+def test_nodes_of_1_2_0_and_of_today_send_each_other_snapshots_with_jobs_deployments_and_sorted_keys(env):
+    exchange_snapshots(env, WITH_SPLITS)
+
+
+@limit(300)
 def test_protocol_version_max_allows_the_way_back_to_0_2_0(env):
     upgrade_and_go_back(env, FEATURED)
 
@@ -615,6 +626,11 @@ def test_protocol_version_max_allows_the_way_back_to_1_0_0(env):
 @limit(300)
 def test_protocol_version_max_allows_the_way_back_to_1_1_0(env):
     upgrade_and_go_back(env, WITH_SYNC)
+
+
+@limit(300)
+def test_protocol_version_max_allows_the_way_back_to_1_2_0(env):
+    upgrade_and_go_back(env, WITH_SPLITS)
 
 
 @limit(120)
@@ -675,6 +691,11 @@ def test_a_mount_of_1_1_0_hands_over_its_open_files_directories_and_locks(env):
 
 
 @limit(90)
+def test_a_mount_of_1_2_0_hands_over_its_open_files_directories_and_locks(env):
+    outlast_two_handovers(env, release(WITH_SPLITS))
+
+
+@limit(90)
 def test_a_mount_of_0_3_0_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
     move_without_a_quorum(env, release(WITH_JOBS))
 
@@ -692,6 +713,11 @@ def test_a_mount_of_1_0_0_hands_over_its_changes_and_stale_reads_without_a_quoru
 @limit(90)
 def test_a_mount_of_1_1_0_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
     move_without_a_quorum(env, release(WITH_SYNC))
+
+
+@limit(90)
+def test_a_mount_of_1_2_0_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
+    move_without_a_quorum(env, release(WITH_SPLITS))
 
 
 @limit(120)
@@ -784,13 +810,12 @@ class MixedAgents(ExitStack):
         return conf
 
 
-@limit(180)
-def test_old_and_new_sync_agents_take_turns_on_nodes_of_1_1_0_and_of_today_and_a_bad_version_reaches_one(env):
-    with release(WITH_SYNC):
+def roll_out_with_mixed_agents(env, version):
+    with release(version):
         cluster = Cluster(env.dir / "cluster", 1)
         with_history(cluster)
         deploy(cluster, {"conf": "first"})
-    with cluster, MixedAgents(cluster, WITH_SYNC) as agents:
+    with cluster, MixedAgents(cluster, version) as agents:
         agents.start(*agents.hosts)
         good = "first"
         for upgrades_node in (False, True):
@@ -803,6 +828,16 @@ def test_old_and_new_sync_agents_take_turns_on_nodes_of_1_1_0_and_of_today_and_a
                 good = agents.pass_in_turns(step)
                 for host in set(agents.hosts) - {canary}:
                     equal(host.steps(), steps_of_test(good), f"the commands that {host.name} ran since the bad version was deployed")
+
+
+@limit(180)
+def test_old_and_new_sync_agents_take_turns_on_nodes_of_1_1_0_and_of_today_and_a_bad_version_reaches_one(env):
+    roll_out_with_mixed_agents(env, WITH_SYNC)
+
+
+@limit(180)
+def test_old_and_new_sync_agents_take_turns_on_nodes_of_1_2_0_and_of_today_and_a_bad_version_reaches_one(env):
+    roll_out_with_mixed_agents(env, WITH_SPLITS)
 
 
 # Hosts of `raftctl init`
@@ -826,6 +861,11 @@ def test_nodes_of_1_0_0_with_backup_settings_are_upgraded_host_by_host_and_keep_
 @limit(300)
 def test_nodes_of_1_1_0_with_backup_settings_are_upgraded_host_by_host_and_keep_their_mounts(env):
     upgrade_hosts_with_their_mounts(env, WITH_SYNC)
+
+
+@limit(300)
+def test_nodes_of_1_2_0_with_backup_settings_are_upgraded_host_by_host_and_keep_their_mounts(env):
+    upgrade_hosts_with_their_mounts(env, WITH_SPLITS)
 
 
 def upgrade_servers_and_witness(env, version, order):
@@ -890,6 +930,11 @@ def test_nodes_of_1_1_0_with_a_witness_fail_over_in_an_upgrade_that_begins_with_
 
 
 @limit(300)
+def test_nodes_of_1_2_0_with_a_witness_fail_over_in_an_upgrade_that_begins_with_the_witness(env):
+    upgrade_servers_and_witness(env, WITH_SPLITS, "wab")
+
+
+@limit(300)
 def test_nodes_of_0_4_0_with_a_witness_fail_over_in_an_upgrade_that_ends_with_the_witness(env):
     upgrade_servers_and_witness(env, WITH_WITNESS, "abw")
 
@@ -902,6 +947,11 @@ def test_nodes_of_1_0_0_with_a_witness_fail_over_in_an_upgrade_that_ends_with_th
 @limit(300)
 def test_nodes_of_1_1_0_with_a_witness_fail_over_in_an_upgrade_that_ends_with_the_witness(env):
     upgrade_servers_and_witness(env, WITH_SYNC, "abw")
+
+
+@limit(300)
+def test_nodes_of_1_2_0_with_a_witness_fail_over_in_an_upgrade_that_ends_with_the_witness(env):
+    upgrade_servers_and_witness(env, WITH_SPLITS, "abw")
 
 
 @limit(120)
