@@ -38,6 +38,10 @@ enum cluster_feature {
 	/* Stores and Raft snapshots keep the digests (checksums) of earlier states, and log records include a commit
 	 * index. */
 	FEATURE_ANCESTRY = FS_VERSION_1_2,
+
+	/* A silent session is suspended, and its client can resume it (docs/internals/outages.md). */
+	FEATURE_SUSPENSION = FS_VERSION_1_3,
+	FEATURE_NAMED_CHANGES = FS_VERSION_1_3, /* FS_F_NAMED */
 };
 
 /* Features that change the effect of a log entry. Old logs, and clusters whose upgrade is not finished, must keep the

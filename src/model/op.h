@@ -45,9 +45,14 @@ enum fs_op_kind {
 
 	/* ---- changes ---- */
 
-	FS_OP_SESSION_OPEN = 1, /* returns the new session's id: the index of this log entry */
+	/* Returns the new session's id: the index of this log entry. With the flag SUSPEND, the session
+	 * inherits from the suspended session lock_session, and the returned bytes list its locks (struct
+	 * fs_lock). If that session already has an heir, the heir is returned instead of a new session. */
+	FS_OP_SESSION_OPEN = 1,
 	FS_OP_SESSION_CLOSE = 2,
-	FS_OP_SESSION_EXPIRE = 3, /* end the session of a client that was silent too long */
+	/* End the session of a client that was silent too long. With the flag SUSPEND, it is only suspended
+	 * (docs/internals/outages.md). With TMPFILE too, it also keeps its files without a name. */
+	FS_OP_SESSION_EXPIRE = 3,
 	/* Create a file, directory, symbolic link, device, fifo or socket. If a regular file with
 	 * this name exists, it is returned unchanged, but with the flag EXCL this is an error. With
 	 * the flag TMPFILE, create a regular file without a name. Unless it gets a name, it is
@@ -281,6 +286,9 @@ enum fs_op_kind {
 	FS_OP_BACKUP_POLICY_GET = 97, /* returns the bytes of the last BACKUP_POLICY_SET */
 };
 
+/* fs_result.value with RFS_ESESSION: the session is suspended, and has not made this change. It never will. */
+#define FS_CHANGE_NOT_MADE 1u
+
 #define FS_OP_KINDS_END 128u /* above every kind, so that a kind is encoded as one byte */
 
 #define FS_BACKUP_POLICY_BYTES_MAX 65536u
@@ -341,7 +349,9 @@ enum fs_op_flag {
 	 * While it has such locks there, other sessions get -ENOLCK from LOCK and LOCK_TEST. From
 	 * FS_VERSION_0_4 on, so does a request that has waited. */
 	FS_F_MAPPED = 1u << 22,
-	FS_F_EACH = 1u << 27, /* for PAST_CHANGES and READDIR */
+	FS_F_SUSPEND = 1u << 23, /* for SESSION_EXPIRE and SESSION_OPEN */
+	FS_F_NAMED = 1u << 24, /* change `ino` only if it has a name; otherwise RFS_EPRECONDITION */
+	FS_F_EACH = 1u << 27,  /* for PAST_CHANGES and READDIR */
 	/* RENAME: the session that owns the replaced file becomes the owner of the moved one, which
 	 * must then be a regular file with one name. */
 	FS_F_KEEP_OWNER = 1u << 28,
@@ -422,7 +432,8 @@ struct fs_modes {
 #define FS_VERSION_1_0     6u /* of raftfs 1.0.0 */
 #define FS_VERSION_1_1     7u /* of raftfs 1.1.0 */
 #define FS_VERSION_1_2     8u /* of raftfs 1.2.0 */
-#define FS_VERSION_MAX     FS_VERSION_1_2
+#define FS_VERSION_1_3     9u /* of raftfs 1.3.0 */
+#define FS_VERSION_MAX     FS_VERSION_1_3
 /* A protocol version that adds only the flag FS_F_TEST, which does nothing. Tests use them to move a
  * running cluster to a newer version (src/config/config.c). */
 #define FS_VERSION_TEST (FS_VERSION_MAX + 1u)

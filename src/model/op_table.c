@@ -86,15 +86,15 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 
 	OP(FS_OP_SESSION_OPEN, "session-open", 1, FS_BY_STRANGER, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_RETURNS_SESSION,
-	   FS_F_LEASED,
-	   ARGS(timeout_ms, NUMBER(timeout_ms)))
+	   FS_F_LEASED | FS_F_SUSPEND,
+	   ARGS(timeout_ms, NUMBER(timeout_ms), NUMBER(lock_session)))
 	OP(FS_OP_SESSION_CLOSE, "session-close", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_URGENT,
 	   0,
 	   NO_ARGS)
 	OP(FS_OP_SESSION_EXPIRE, "session-expire", 1, FS_BY_SERVER, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
-	   FS_F_OWNED,
+	   FS_F_OWNED | FS_F_SUSPEND | FS_F_TMPFILE,
 	   ARGS(session, NUMBER(session)))
 	OP(FS_OP_RENEW, "renew", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_NEEDS_LEADER,
@@ -144,7 +144,7 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   COMMON_ARGS(INODE(STAT, ino)))
 	OP(FS_OP_SETATTR, "setattr", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_WRITES_CONTENTS | FS_RETURNS_ATTR,
-	   FS_F_TRUNC | FS_F_KILL_SUID | FS_F_DEFERRED,
+	   FS_F_TRUNC | FS_F_KILL_SUID | FS_F_DEFERRED | FS_F_NAMED,
 	   ARGS(attr, INODE(WRITE, ino), NUMBER(attr.valid), NUMBER(attr.mode), NUMBER(attr.uid),
 	        NUMBER(attr.gid), NUMBER(attr.size), NUMBER(attr.atime_ns), NUMBER(attr.mtime_ns),
 	        NUMBER(attr.ctime_ns), NUMBER(version)))
@@ -158,11 +158,11 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   COMMON_ARGS(INODE(STAT, ino)))
 	OP(FS_OP_SETXATTR, "setxattr", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS,
-	   FS_F_EXCL | FS_F_MUST_EXIST | FS_F_KILL_SGID,
+	   FS_F_EXCL | FS_F_MUST_EXIST | FS_F_KILL_SGID | FS_F_NAMED,
 	   ARGS(xattr, INODE(WRITE, ino), STRING(XATTR, xattr.name), BYTES(DATA, xattr.value)))
 	OP(FS_OP_REMOVEXATTR, "removexattr", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
-	   0,
+	   FS_F_NAMED,
 	   ARGS(xattr, INODE(WRITE, ino), STRING(XATTR, xattr.name)))
 
 	/* ---- contents ---- */
@@ -181,17 +181,17 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   ARGS(range, INODE(READ, ino), NUMBER(range.offset)))
 	OP(FS_OP_WRITE, "write", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS | FS_WRITES_CONTENTS,
-	   FS_F_APPEND | FS_F_TRUNC | FS_F_KILL_SUID | FS_F_MAPPED,
+	   FS_F_APPEND | FS_F_TRUNC | FS_F_KILL_SUID | FS_F_MAPPED | FS_F_NAMED,
 	   ARGS(write, INODE(WRITE, ino), NUMBER(write.offset), BYTES(DATA, write.data)),
 	   .grows_if = writes_bytes)
 	OP(FS_OP_FALLOCATE, "fallocate", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS | FS_WRITES_CONTENTS,
-	   FS_F_TRUNC | FS_F_KILL_SUID,
+	   FS_F_TRUNC | FS_F_KILL_SUID | FS_F_NAMED,
 	   ARGS(range, INODE(WRITE, ino), NUMBER(range.offset), NUMBER(range.size), NUMBER(range.how)),
 	   .grows_if = punches_no_hole)
 	OP(FS_OP_COPY, "copy", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS | FS_WRITES_CONTENTS,
-	   FS_F_TRUNC | FS_F_KILL_SUID,
+	   FS_F_TRUNC | FS_F_KILL_SUID | FS_F_NAMED,
 	   ARGS(range, INODE(WRITE, ino), NUMBER(range.offset), NUMBER(range.size),
 	        INODE(READ, range.from_ino), NUMBER(range.from_offset)))
 

@@ -290,6 +290,19 @@ bool store_session_has_client(const struct store *s, uint64_t id);
 uint64_t store_session_of_lease(const struct store *s, uint64_t lease); /* 0: there is none */
 uint64_t store_session_timeout_ms(const struct store *s, uint64_t id);  /* 0: it is not open */
 
+/* A suspended session is not open, so the functions above ignore it. It keeps its stored replies, and the locks that no
+ * other client has wanted (docs/internals/outages.md). */
+enum store_suspension {
+	STORE_NOT_SUSPENDED,
+	STORE_SUSPENDED,
+	STORE_SUSPENDED_WITH_FILES, /* it still keeps files without a name */
+	STORE_RESUMED,              /* another session has inherited from it */
+};
+enum store_suspension store_session_suspension(struct store *s, uint64_t id);
+size_t store_sessions_count_suspended(const struct store *s);
+/* `each` may end the session. */
+void store_each_suspended_session(struct store *s, void (*each)(void *ctx, uint64_t id), void *ctx);
+
 /* The time of the last command on the cluster's steady clock (steady.c); after store_open(), up to
  * a second less. 0: that clock does not run yet, and the date takes its place. */
 uint64_t store_steady_ns(const struct store *s);

@@ -142,12 +142,12 @@ START_TEST(test_a_node_can_be_held_at_an_older_protocol_version)
 	ck_assert_msg(load(NAMED "protocol_version_max = 2\n" NODE) == 0, "%s", err.msg);
 	ck_assert_uint_eq(cfg.protocol_version_max, 1); /* the number 2 is retired */
 	refused(NAMED "protocol_version_max = 0\n" NODE, 3, "cluster.protocol_version_max",
-	        "must be 1 to 9, but is 0");
+	        "must be 1 to 10, but is 0");
+	refused(NAMED "protocol_version_max = 11\n" NODE, 3, "cluster.protocol_version_max",
+	        "must be 1 to 10, but is 11");
+	ck_assert_int_eq(unsetenv("RAFTFS_TEST_NEXT_VERSION"), 0);
 	refused(NAMED "protocol_version_max = 10\n" NODE, 3, "cluster.protocol_version_max",
 	        "must be 1 to 9, but is 10");
-	ck_assert_int_eq(unsetenv("RAFTFS_TEST_NEXT_VERSION"), 0);
-	refused(NAMED "protocol_version_max = 9\n" NODE, 3, "cluster.protocol_version_max",
-	        "must be 1 to 8, but is 9");
 	refused(NAMED "protocol_version_max = \"1\"\n" NODE, 3, "cluster.protocol_version_max",
 	        "whole number");
 }

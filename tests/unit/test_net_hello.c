@@ -173,7 +173,7 @@ START_TEST(test_without_a_common_version_the_connection_is_refused_with_a_reason
 	raw_send_buf(fd, &b);
 	r = read_refusal(fd);
 	ck_assert_int_eq(r.code, RFS_EVERSION);
-	ck_assert_ptr_nonnull(strstr(r.text, "versions 1 to 8, the connecting program 9 to 10"));
+	ck_assert_ptr_nonnull(strstr(r.text, "versions 1 to 9, the connecting program 10 to 11"));
 	close(fd);
 }
 END_TEST
@@ -308,8 +308,8 @@ START_TEST(test_the_connecting_side_checks_the_hello_reply)
 	memcpy(r.cluster, "other", 6);
 	expect_judgement(&r, 3, RFS_EIDENTITY, "belongs to cluster \"other\", not \"demo\"");
 	r = good;
-	r.version = 9;
-	expect_judgement(&r, 3, RFS_EVERSION, "version 9");
+	r.version = 10;
+	expect_judgement(&r, 3, RFS_EVERSION, "version 10");
 	r = good;
 	r.code = -EPERM;
 	memcpy(r.text, "not\x1b[31myou", 12);

@@ -17,8 +17,9 @@ static uint32_t version_of_release(const char *release)
 		const char *release;
 		uint32_t version;
 	} since[] = {
-	        {RAFTFS_VERSION, FS_VERSION_MAX}, {"1.1", FS_VERSION_1_1}, {"1.0", FS_VERSION_1_0},
-	        {"0.4", FS_VERSION_0_4},          {"0.3", FS_VERSION_0_3}, {"0.2", FS_VERSION_0_2},
+	        {RAFTFS_VERSION, FS_VERSION_MAX}, {"1.2", FS_VERSION_1_2}, {"1.1", FS_VERSION_1_1},
+	        {"1.0", FS_VERSION_1_0},          {"0.4", FS_VERSION_0_4}, {"0.3", FS_VERSION_0_3},
+	        {"0.2", FS_VERSION_0_2},
 	};
 
 	for (size_t i = 0; i < sizeof(since) / sizeof(since[0]); i++)

@@ -64,6 +64,7 @@ struct outline_totals outline_totals(const struct outline *o)
 	if (*o->is_paused)
 		return o->frozen_totals;
 	store_get_counts(*o->store, &t.counts);
+	t.counts.sessions -= store_sessions_count_suspended(*o->store);
 	store_get_freeing(*o->store, &t.freeing);
 	t.history = store_past_status(*o->store);
 	t.events = store_history_reach(*o->store);

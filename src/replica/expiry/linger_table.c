@@ -92,7 +92,7 @@ static void forget_silent_mounts(struct linger_table *t, uint64_t now_ms)
 	struct linger_mount *m, *next;
 
 	HASH_ITER (hh, t->mounts, m, next) {
-		if (now_ms - m->progress.reported_ms < LINGER_LONG_MS)
+		if (now_ms - m->progress.reported_ms < LINGER_OUTAGE_MS)
 			continue;
 		HASH_DELETE(hh, t->mounts, m);
 		free(m);
@@ -174,7 +174,7 @@ static void end_uses(struct linger_table *t, uint64_t now_ms, uint64_t reported_
 void linger_table_get_due(struct linger_table *t, uint64_t now_ms, bool disks_full,
                           struct buf *inos)
 {
-	const struct mount_progress patient = least_progress(t, now_ms, LINGER_LONG_MS),
+	const struct mount_progress patient = least_progress(t, now_ms, LINGER_OUTAGE_MS),
 	                            hurried = least_progress(t, now_ms, LINGER_SILENT_MS);
 	uint64_t n, bytes;
 

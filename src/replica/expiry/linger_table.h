@@ -6,7 +6,7 @@
  *   1. Every living mount has checked the file, and does not use it.
  *   2. The file has lingered for LINGER_LONG_MS, because mounts of raftfs 0.1 send no reports.
  *
- * A mount counts as living until it has been silent for LINGER_LONG_MS. A new leader does not know
+ * A mount counts as living until it has been silent for LINGER_OUTAGE_MS. A new leader does not know
  * the mounts, so it frees nothing for the same time.
  *
  * Under pressure, the times are shorter: LINGER_SILENT_MS for mounts, and LINGER_SHORT_MS for files.
@@ -19,6 +19,7 @@
 #include "../../store/store.h"
 
 #define LINGER_LONG_MS   ((uint64_t)STORE_LINGER_NS / 1000000)
+#define LINGER_OUTAGE_MS 50000u /* longer than the changes of a mount wait by default */
 #define LINGER_SILENT_MS 10000u
 #define LINGER_SHORT_MS  2000u
 

@@ -184,8 +184,8 @@ static void strip_if_repeated(struct changes *ch, size_t start, struct change *c
 	struct store_cmd cmd;
 	struct fs_op bare;
 
-	/* A session's id is the index of the entry that opens it. */
-	if (c->cmd.session == 0 || c->cmd.session > core_applied(ch->core) ||
+	/* A session's id is the index of the entry that opens it. A suspended session still executes a claim. */
+	if (c->cmd.session == 0 || c->cmd.session > core_applied(ch->core) || object_op_is_claim(op) ||
 	    store_session_is_new(s, c->cmd.session, c->cmd.seq) || store_version(s) < FEATURE_RIGHTS)
 		return;
 	bare = *op;

@@ -127,6 +127,11 @@ void session_table_each_still_silent(struct session_table *t, void (*each)(void 
 			each(ctx, e->id);
 }
 
+uint64_t session_table_oldest(const struct session_table *t)
+{
+	return t->oldest != NULL ? t->oldest->id : 0;
+}
+
 bool session_table_is_ending(const struct session_table *t, uint64_t id)
 {
 	const struct session_entry *e = find_session(t, id);

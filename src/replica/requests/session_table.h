@@ -39,6 +39,9 @@ void session_table_each_silent(struct session_table *t, uint64_t now_ms,
 void session_table_each_still_silent(struct session_table *t, void (*each)(void *ctx, uint64_t id),
                                      void *ctx);
 
+/* The session whose timeout began first; 0: the table is empty. */
+uint64_t session_table_oldest(const struct session_table *t);
+
 /* Whether session_table_each_silent() has reported the session. */
 bool session_table_is_ending(const struct session_table *t, uint64_t id);
 /* How much longer the session may be silent. */

@@ -6,8 +6,11 @@
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
+#include "../../model/features.h"
+#include "../../store/footprint.h"
 #include "ending_leases.h"
 #include "session_table.h"
+#include "suspensions.h"
 
 /* If sessions_expire() was not called for longer than this, the process was suspended and may have
  * unread messages of clients. Then all timeouts begin again. */
@@ -31,6 +34,7 @@ struct sessions {
 	uint64_t expiring_ms; /* when they were proposed */
 	struct log_limit log;
 	struct ending_leases ending;
+	struct suspensions suspensions;
 };
 
 struct sessions *sessions_new(struct core *core, struct changes *changes)
@@ -39,6 +43,7 @@ struct sessions *sessions_new(struct core *core, struct changes *changes)
 
 	ss->core = core;
 	ss->changes = changes;
+	ss->suspensions = (struct suspensions){core, .changes = changes};
 	return ss;
 }
 
@@ -46,6 +51,7 @@ void sessions_free(struct sessions *ss)
 {
 	session_table_clear(&ss->table);
 	ending_leases_clear(&ss->ending);
+	suspensions_clear(&ss->suspensions);
 	free(ss);
 }
 
@@ -53,6 +59,7 @@ void sessions_begin(struct sessions *ss)
 {
 	rfs_check(core_leads(ss->core));
 	session_table_clear(&ss->table);
+	suspensions_clear(&ss->suspensions);
 	ss->complete = false;
 	ss->expired_ms = core_now_ms(ss->core);
 }
@@ -70,6 +77,7 @@ static bool complete_table(struct sessions *ss)
 	if (!ss->complete && core_is_up_to_date(ss->core)) {
 		rfs_check(core_leads(ss->core));
 		store_each_session(core_store(ss->core), add_session, ss);
+		suspensions_load(&ss->suspensions);
 		ss->complete = true;
 	}
 	return ss->complete;
@@ -98,6 +106,7 @@ void sessions_applied(struct sessions *ss, const struct store_cmd *cmd, const st
 		ss->expiring--;
 	if (!core_leads(ss->core) || res->err != 0 || id == 0)
 		return;
+	suspensions_note_applied(&ss->suspensions, cmd->op);
 	timeout_ms = store_session_timeout_ms(core_store(ss->core), id);
 	if (timeout_ms != 0)
 		add_session(ss, id, timeout_ms);
@@ -120,6 +129,17 @@ uint64_t sessions_last_proposed(const struct sessions *ss, uint64_t id)
 	return session_table_proposed(&ss->table, id);
 }
 
+/* Only the files without a name of a mount are worth keeping. Those of other clients are staged uploads. */
+static void propose_expiry(const struct sessions *ss, uint64_t id)
+{
+	const struct store *s = core_store(ss->core);
+	struct fs_op op = {.kind = FS_OP_SESSION_EXPIRE, .session = id};
+
+	if (store_version(s) >= FEATURE_SUSPENSION && store_session_has_client(s, id))
+		op.flags = store_session_caches(s, id) ? FS_F_SUSPEND | FS_F_TMPFILE : FS_F_SUSPEND;
+	changes_add_own(ss->changes, &op);
+}
+
 static void propose_session_end(void *ctx, uint64_t id)
 {
 	struct sessions *ss = ctx;
@@ -131,15 +151,13 @@ static void propose_session_end(void *ctx, uint64_t id)
 	if (store_session_has_client(core_store(ss->core), id) &&
 	    log_limit_allows(&ss->log, "messages about silent sessions"))
 		log_info("session %llu has been silent for too long: ending it", ull(id));
-	changes_add_own(ss->changes, &(struct fs_op){.kind = FS_OP_SESSION_EXPIRE, .session = id});
+	propose_expiry(ss, id);
 }
 
 /* Without this retry, an overloaded leader would keep a dead host's locks for a whole further timeout. */
 static void propose_session_end_again(void *ctx, uint64_t id)
 {
-	const struct sessions *ss = ctx;
-
-	changes_add_own(ss->changes, &(struct fs_op){.kind = FS_OP_SESSION_EXPIRE, .session = id});
+	propose_expiry(ctx, id);
 }
 
 /* The clients that were turned away may pause before they try again. */
@@ -165,6 +183,7 @@ void sessions_expire(struct sessions *ss)
 	if (changes_take_refused_session_end(ss->changes))
 		session_table_each_still_silent(&ss->table, propose_session_end_again, ss);
 	session_table_each_silent(&ss->table, now, propose_session_end, ss);
+	suspensions_expire(&ss->suspensions);
 }
 
 void sessions_expire_files(struct sessions *ss)

@@ -1,6 +1,9 @@
 /* Ends the sessions of silent clients. Only the leader knows when it last heard from each client,
  * so the leader proposes an entry that ends the session on all nodes. A new leader does not know
- * this time, and first waits for a full timeout. */
+ * this time, and first waits for a full timeout.
+ *
+ * From FEATURE_SUSPENSION on, that entry only suspends the session of a client. suspensions.h decides
+ * when the session really ends. */
 #ifndef RFS_REPLICA_SESSIONS_H
 #define RFS_REPLICA_SESSIONS_H
 

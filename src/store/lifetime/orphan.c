@@ -52,6 +52,32 @@ void store_orphans_free(struct store *s, uint64_t session)
 	store_walk_close(&w);
 }
 
+void store_orphans_move(struct store *s, uint64_t session, uint64_t heir)
+{
+	struct store_walk w;
+
+	store_walk_range(s, &w, RECORD_ORPHAN, session, 0);
+	while (store_walk_next(s, &w) > 0) {
+		struct record_key from = record_key(RECORD_ORPHAN, session, w.key.second),
+		                  to = record_key(RECORD_ORPHAN, heir, w.key.second);
+
+		(void)store_state_add(s, &to, NULL, 0);
+		store_state_del(s, &from);
+	}
+	store_walk_close(&w);
+}
+
+bool store_orphans_exist(struct store *s, uint64_t session)
+{
+	struct store_walk w;
+	bool exist;
+
+	store_walk_range(s, &w, RECORD_ORPHAN, session, 0);
+	exist = store_walk_next(s, &w) > 0;
+	store_walk_close(&w);
+	return exist;
+}
+
 uint64_t store_drop_link(struct store *s, struct store_inode *n, uint64_t keep_ino)
 {
 	if (n->attr.nlink == 0)

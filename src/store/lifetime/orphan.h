@@ -21,5 +21,8 @@ void store_orphan_forget(struct store *s, uint64_t ino);
  * are then freed. */
 void store_orphan_free(struct store *s, uint64_t session, uint64_t ino);
 void store_orphans_free(struct store *s, uint64_t session);
+/* Let the session `heir` keep the orphans of `session`. */
+void store_orphans_move(struct store *s, uint64_t session, uint64_t heir);
+bool store_orphans_exist(struct store *s, uint64_t session);
 
 #endif

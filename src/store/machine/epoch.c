@@ -88,6 +88,17 @@ static void end_old_session(void *ctx, uint64_t id, uint64_t timeout_ms)
 		(void)store_apply(e->s, next_pos(e->s), &cmd, &ignored, NULL);
 }
 
+/* The restored files may differ from those that the session's locks protected. */
+static void end_suspended_session(void *ctx, uint64_t id)
+{
+	const struct ending *e = ctx;
+	const struct fs_op op = {FS_OP_SESSION_EXPIRE, .session = id};
+	struct fs_result ignored;
+
+	(void)store_apply(e->s, next_pos(e->s), &(struct store_cmd){.time_ns = e->date_ns, .op = &op},
+	                  &ignored, NULL);
+}
+
 int store_begin_epoch(struct store *s, struct raft_pos start, const void *conf, size_t len,
                       uint64_t date_ns, struct rfs_err *err)
 {
@@ -96,6 +107,7 @@ int store_begin_epoch(struct store *s, struct raft_pos start, const void *conf, 
 	if (rc != 0)
 		return rc;
 	store_each_session(s, end_old_session, &(struct ending){s, date_ns});
+	store_each_suspended_session(s, end_suspended_session, &(struct ending){s, date_ns});
 	rc = store_set_membership(s, next_pos(s), conf, len, err);
 	if (rc != 0)
 		return rc;

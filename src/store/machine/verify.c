@@ -23,6 +23,7 @@
 #include "../records/steady.h"
 #include "../sessions/lock.h"
 #include "../sessions/lock_table.h"
+#include "../sessions/session.h"
 #include "verify_past.h"
 
 #define PROGRESS_EVERY 1024u
@@ -364,7 +365,7 @@ static const char *check_orphan_record(struct verify *v, const struct store_walk
 	if (w->value.len != 0)
 		return "the record of an open file without a name must have no value";
 	seen_of(v, w->key.second)->orphans++;
-	return store_session_known(v->s, w->key.first)
+	return store_session_exists(v->s, w->key.first)
 	               ? NULL
 	               : "this open file without a name belongs to a session that does not exist";
 }
@@ -395,7 +396,7 @@ static const char *check_reply_record(struct verify *v, const struct store_walk 
 {
 	struct record_reply r;
 
-	if (!store_session_known(v->s, w->key.first))
+	if (!store_session_exists(v->s, w->key.first))
 		return "this reply belongs to a session that does not exist";
 	return record_get_reply(w->value, &r);
 }
@@ -405,7 +406,7 @@ static const char *check_session_record(struct verify *v, const struct store_wal
 	struct record_session r;
 
 	v->counts.sessions++;
-	if (!store_session_known(v->s, w->key.first))
+	if (!store_session_exists(v->s, w->key.first))
 		return "the table of sessions in memory does not contain this session";
 	return record_get_session(w->value, &r);
 }
@@ -430,7 +431,7 @@ static const char *check_lock_record(struct verify *v, const struct store_walk *
 	if (bad != NULL)
 		return bad;
 	v->locks++;
-	if (!store_session_known(v->s, l.session))
+	if (!store_session_exists(v->s, l.session))
 		return "this lock belongs to a session that does not exist";
 	return l.asked > v->s->m.applied.index || l.token > v->s->m.applied.index
 	               ? "the log entry that requested or granted this lock is not applied yet"

@@ -11,6 +11,7 @@
 #include "files/op_write.h"
 #include "files/op_xattr.h"
 #include "../lifetime/linger.h"
+#include "../lifetime/load.h"
 #include "common/permit.h"
 #include "cluster/roster.h"
 
@@ -104,6 +105,17 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	return -EINVAL;
 }
 
+static int check_name(struct store *s, const struct fs_op *op)
+{
+	struct store_inode n;
+	int rc;
+
+	if ((op->flags & fs_op_row(op->kind)->flags & FS_F_NAMED) == 0)
+		return 0;
+	rc = store_inode_load(s, op->ino, -ESTALE, &n);
+	return rc == 0 && n.attr.nlink == 0 ? RFS_EPRECONDITION : rc;
+}
+
 int store_execute(struct store *s, const struct fs_op *op, bool changes, struct fs_result *res)
 {
 	int rc;
@@ -119,6 +131,8 @@ int store_execute(struct store *s, const struct fs_op *op, bool changes, struct 
 		return rc;
 	if ((op->flags & FS_F_FENCED) != 0 && changes && !store_lock_stands(s, op))
 		return -ESTALE;
+	if ((rc = check_name(s, op)) != 0)
+		return rc;
 	rc = dispatch(s, op, res);
 	if (rc == 0 && changes)
 		store_linger_note_change(s, op->ino);

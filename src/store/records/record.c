@@ -438,8 +438,8 @@ static const char *check_lock(uint64_t id, const struct record_lock *l)
 	bool whole = l->first == 0 && l->last == RECORD_LOCK_LAST_MAX;
 
 	if ((l->flags & ~(uint64_t)(RECORD_LOCK_BYTES | RECORD_LOCK_SHARED | RECORD_LOCK_WAITS |
-	                            RECORD_LOCK_JUMPS | RECORD_LOCK_RESERVED | RECORD_LOCK_MAPS)) !=
-	    0)
+	                            RECORD_LOCK_JUMPS | RECORD_LOCK_RESERVED | RECORD_LOCK_MAPS |
+	                            (waits ? 0 : RECORD_LOCK_SUSPENDED))) != 0)
 		return "unknown flags";
 	if (l->first > l->last || l->last > RECORD_LOCK_LAST_MAX ||
 	    ((l->flags & RECORD_LOCK_BYTES) == 0 && !whole))

@@ -236,6 +236,8 @@ struct record_session {
 	uint64_t run_ns;   /* about when it made the last one, on the steady clock */
 	uint64_t removes;  /* 1: they have removed names */
 	uint64_t turn_seq; /* the command with which that began or ended */
+	uint64_t suspended_at; /* index of the entry that suspended the session; 0: it is open */
+	uint64_t heir;         /* the session that has inherited from this suspended one; 0: none */
 };
 void record_put_session(struct buf *b, const struct record_session *r);
 const char *record_get_session(struct engine_bytes v, struct record_session *r);
@@ -278,6 +280,7 @@ enum record_lock_flag {
 	/* made by FS_OP_LOCK_RESERVE; `since` is the token under which the lock stayed */
 	RECORD_LOCK_RESERVED = 1u << 4,
 	RECORD_LOCK_MAPS = 1u << 5, /* the request has FS_F_MAPPED; only while it waits */
+	RECORD_LOCK_SUSPENDED = 1u << 6, /* a lock of a suspended session, which blocks nobody */
 };
 
 /* A lock that was split off from another lock of the same owner has this bit in its id. */

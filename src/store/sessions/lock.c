@@ -17,6 +17,9 @@
  *
  * A request that no lock blocks can still be refused: see find_refusal(). That is decided at the grant.
  *
+ * The locks of a suspended session block nobody. A grant that conflicts with one of them removes all
+ * locks of that session from the file.
+ *
  * All nodes must grant the same locks. A decision depends only on the records of one inode, except
  * for -EDEADLK and passes_queue(). Those two are decided when the request arrives; its record keeps
  * the latter. So when a session ends, its inodes can be processed in any order. */
@@ -28,6 +31,7 @@
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../inodes/inode.h"
+#include "../lifetime/load.h"
 
 #define MODE  ((uint64_t)RECORD_LOCK_SHARED)
 #define SPACE ((uint64_t)RECORD_LOCK_BYTES)
@@ -176,6 +180,93 @@ int lock_map(struct store *s, const struct lock_file *f, uint64_t session)
 		return -ENOLCK;
 	note_mapping(s, f, &r);
 	return 0;
+}
+
+/* ---- the locks of suspended sessions ---- */
+
+static void remove_suspended(struct store *s, struct lock_file *f, uint64_t session)
+{
+	struct lock *l, *next;
+
+	DL_FOREACH_SAFE (f->suspended, l, next) {
+		if (l->r.session == session)
+			lock_remove(s, f, l);
+	}
+}
+
+/* Whether the suspended lock `l` would have prevented the grant of `ask`. */
+static bool would_have_blocked(struct store *s, const struct lock *l, const struct record_lock *ask)
+{
+	struct store_inode n;
+
+	if (l->r.session == ask->session)
+		return false;
+	if (locks_conflict(&l->r, ask))
+		return true;
+	return (l->r.flags & ask->flags & SPACE) != 0 &&
+	       store_inode_read(s, l->ino, -ESTALE, &n) == 0 && n.mapped_by == l->r.session;
+}
+
+/* Call this before `ask` is granted, and before note_mapping(). */
+static void displace_suspended(struct store *s, struct lock_file *f, const struct record_lock *ask)
+{
+	const struct lock *l = f->suspended;
+
+	while (l != NULL) {
+		if (would_have_blocked(s, l, ask)) {
+			remove_suspended(s, f, l->r.session);
+			l = f->suspended;
+		} else {
+			l = l->next;
+		}
+	}
+}
+
+/* Whether the suspended lock `l` still means what its holder believes. A reservation that was not claimed has no holder. */
+static bool may_inherit(struct store *s, const struct lock_file *f, const struct lock *l, raft_index since)
+{
+	struct store_inode n;
+
+	return !lock_is_reserved(&l->r) && store_inode_load(s, f->ino, -ESTALE, &n) == 0 &&
+	       n.attr.version < since && !lock_is_mapped_by_other(s, f, &l->r);
+}
+
+static void inherit_mapping(struct store *s, uint64_t ino, uint64_t suspended, uint64_t heir)
+{
+	struct store_inode n;
+
+	if (store_inode_read(s, ino, -ESTALE, &n) != 0 || n.mapped_by != suspended)
+		return;
+	n.mapped_by = heir;
+	store_inode_save_quietly(s, &n);
+}
+
+void store_locks_inherit(struct store *s, uint64_t suspended, raft_index since, uint64_t heir)
+{
+	struct lock_holder *h = lock_holder_find(s, suspended);
+	struct lock *l, *next;
+
+	if (h == NULL)
+		return;
+	DL_FOREACH_SAFE2(h->held, l, next, holder_next)
+	{
+		struct lock_file *f = lock_file_find(s, l->ino);
+
+		if (!may_inherit(s, f, l, since)) {
+			lock_remove(s, f, l);
+			lock_file_trim(s, f);
+		}
+	}
+	while ((l = h->held) != NULL) {
+		struct record_lock r = l->r;
+
+		r.session = heir;
+		r.seq = 0; /* a LOCK_CANCEL of the heir must not find it */
+		r.flags &= ~(uint64_t)RECORD_LOCK_SUSPENDED;
+		inherit_mapping(s, l->ino, suspended, heir);
+		lock_replace(s, lock_file_find(s, l->ino), l, &r);
+	}
+	lock_holder_free(s, h);
 }
 
 /* ---- deadlocks ---- */
@@ -380,9 +471,11 @@ static void end_wait(struct store *s, struct lock_file *f, struct lock *l)
 	int rc = 0;
 
 	lock_remove(s, f, l);
-	if (store_has(s, FEATURE_WAITING_MAPS) && (rc = find_refusal(s, f, &r)) == 0 &&
-	    ((r.flags & RECORD_LOCK_MAPS) != 0 || !has_locked_bytes(f, r.session)))
-		note_mapping(s, f, &r);
+	if (store_has(s, FEATURE_WAITING_MAPS) && (rc = find_refusal(s, f, &r)) == 0) {
+		displace_suspended(s, f, &r);
+		if ((r.flags & RECORD_LOCK_MAPS) != 0 || !has_locked_bytes(f, r.session))
+			note_mapping(s, f, &r);
+	}
 	if (rc == 0)
 		grant_lock(s, f, &r);
 	report_end_of_wait(s, f, &r, rc);
@@ -432,6 +525,7 @@ int lock_ask(struct store *s, struct lock_file *f, struct record_lock *ask, bool
 	}
 	if (lock_blocker(f, ask) == NULL &&
 	    (!wait || !is_queued_behind(f, ask, NULL) || passes_queue(s, ask))) {
+		displace_suspended(s, f, ask);
 		note_mapping(s, f, ask);
 		grant_lock(s, f, ask);
 		grant_waiting(s, f, ask->first, ask->last);
@@ -487,12 +581,14 @@ uint64_t lock_break(struct store *s, struct lock_file *f)
 
 	while (f->held != NULL)
 		lock_remove(s, f, f->held);
+	while (f->suspended != NULL)
+		lock_remove(s, f, f->suspended);
 	grant_waiting(s, f, 0, RECORD_LOCK_LAST_MAX);
 	return n;
 }
 
-/* Remove a lock or a request of a session that ends, and add its file to the list *touched. */
-static void remove_lock_of_session(struct store *s, struct lock *l, struct lock_file **touched)
+/* Add the file of `l`, which is about to end, to the list *touched. Returns that file. */
+static struct lock_file *touch_file(struct store *s, const struct lock *l, struct lock_file **touched)
 {
 	struct lock_file *f = lock_file_find(s, l->ino);
 
@@ -504,6 +600,25 @@ static void remove_lock_of_session(struct store *s, struct lock *l, struct lock_
 	}
 	f->touched_first = min_u64(f->touched_first, l->r.first);
 	f->touched_last = max_u64(f->touched_last, l->r.last);
+	return f;
+}
+
+static void grant_touched(struct store *s, struct lock_file *touched)
+{
+	struct lock_file *f, *next;
+
+	LL_FOREACH_SAFE2(touched, f, next, touched_next)
+	{
+		f->touched = false;
+		grant_waiting(s, f, f->touched_first, f->touched_last);
+		lock_file_trim(s, f);
+	}
+}
+
+static void remove_lock_of_session(struct store *s, struct lock *l, struct lock_file **touched)
+{
+	struct lock_file *f = touch_file(s, l, touched);
+
 	if (lock_waits(&l->r))
 		report_end_of_wait(s, f, &l->r, RFS_ESESSION);
 	lock_remove(s, f, l);
@@ -514,19 +629,33 @@ static void remove_lock_of_session(struct store *s, struct lock *l, struct lock_
 void store_locks_end_session(struct store *s, uint64_t session)
 {
 	struct lock_holder *h = lock_holder_find(s, session);
-	struct lock_file *touched = NULL, *f, *next;
+	struct lock_file *touched = NULL;
 
 	if (h == NULL)
 		return;
 	while (h->n > 0)
 		remove_lock_of_session(s, h->waiting != NULL ? h->waiting : h->held, &touched);
 	lock_holder_free(s, h);
-	LL_FOREACH_SAFE2(touched, f, next, touched_next)
-	{
-		f->touched = false;
-		grant_waiting(s, f, f->touched_first, f->touched_last);
-		lock_file_trim(s, f);
+	grant_touched(s, touched);
+}
+
+void store_locks_suspend_session(struct store *s, uint64_t session)
+{
+	struct lock_holder *h = lock_holder_find(s, session);
+	struct lock_file *touched = NULL;
+
+	if (h == NULL)
+		return;
+	while (h->waiting != NULL)
+		remove_lock_of_session(s, h->waiting, &touched);
+	/* Each lock moves to the end of the list. */
+	for (size_t n = h->n; n > 0; n--) {
+		struct record_lock r = h->held->r;
+
+		r.flags |= RECORD_LOCK_SUSPENDED;
+		lock_replace(s, touch_file(s, h->held, &touched), h->held, &r);
 	}
+	grant_touched(s, touched);
 }
 
 /* ---- checks for store_verify() ---- */
@@ -556,6 +685,10 @@ int store_locks_verify(struct store *s)
 		DL_FOREACH (f->held, l) {
 			if (bad == NULL)
 				bad = check_held(l);
+		}
+		DL_FOREACH (f->suspended, l) {
+			if (bad == NULL && lock_blocker(f, &l->r) != NULL)
+				bad = "a suspended lock conflicts with a held one";
 		}
 		DL_FOREACH (f->waiting, l) {
 			if (bad == NULL && can_be_granted(f, l))

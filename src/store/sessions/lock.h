@@ -29,6 +29,11 @@ void lock_cancel(struct store *s, struct lock_file *f, struct lock *l);
 uint64_t lock_break(struct store *s, struct lock_file *f);
 /* Remove all locks and lock requests of a session. Then grant requests that waited for them. */
 void store_locks_end_session(struct store *s, uint64_t session);
+/* The same, but the session keeps its held locks as suspended ones, until another session gets a conflicting lock. */
+void store_locks_suspend_session(struct store *s, uint64_t session);
+/* Let the session `heir` hold the locks of `suspended`, which was suspended by the entry `since`. The locks of files that
+ * have changed since then end instead. */
+void store_locks_inherit(struct store *s, uint64_t suspended, raft_index since, uint64_t heir);
 
 /* For store_verify(): check that no held locks conflict, and that no waiting request could be granted. */
 int store_locks_verify(struct store *s);

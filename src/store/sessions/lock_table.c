@@ -5,6 +5,7 @@
 #include <utlist.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "session.h"
 
 /* ---- files and holders ---- */
 
@@ -30,7 +31,7 @@ struct lock_file *lock_file_get(struct store *s, uint64_t ino)
 
 void lock_file_trim(struct store *s, struct lock_file *f)
 {
-	if (f->n_held + f->n_waiting > 0)
+	if (f->n_held + f->n_waiting > 0 || f->suspended != NULL)
 		return;
 	HASH_DELETE(hh, s->locks->files, f);
 	free(f);
@@ -86,13 +87,16 @@ static struct lock *new_lock(struct store *s, struct lock_file *f, uint64_t id,
 		DL_APPEND2(h->waiting, l, holder_prev, holder_next);
 		f->n_waiting++;
 		h->n_waiting++;
+	} else if (lock_is_suspended(&l->r)) {
+		DL_APPEND(f->suspended, l);
+		DL_APPEND2(h->held, l, holder_prev, holder_next);
 	} else {
 		DL_APPEND(f->held, l);
 		DL_APPEND2(h->held, l, holder_prev, holder_next);
 		f->n_held++;
+		h->n_reserved += lock_is_reserved(&l->r);
 	}
 	h->n++;
-	h->n_reserved += lock_is_reserved(&l->r);
 	s->locks->n++;
 	return l;
 }
@@ -112,16 +116,28 @@ void lock_remove(struct store *s, struct lock_file *f, struct lock *l)
 		DL_DELETE2(h->waiting, l, holder_prev, holder_next);
 		f->n_waiting--;
 		h->n_waiting--;
+	} else if (lock_is_suspended(&l->r)) {
+		DL_DELETE(f->suspended, l);
+		DL_DELETE2(h->held, l, holder_prev, holder_next);
 	} else {
 		DL_DELETE(f->held, l);
 		DL_DELETE2(h->held, l, holder_prev, holder_next);
 		f->n_held--;
+		h->n_reserved -= lock_is_reserved(&l->r);
 	}
 	h->n--;
-	h->n_reserved -= lock_is_reserved(&l->r);
 	s->locks->n--;
 	free(l);
 	store_state_del(s, &k);
+}
+
+void lock_replace(struct store *s, struct lock_file *f, struct lock *l, const struct record_lock *r)
+{
+	const uint64_t id = l->id;
+
+	rfs_check(r != &l->r);
+	lock_remove(s, f, l);
+	lock_add(s, f, id, r);
 }
 
 uint64_t store_locks_count(const struct store *s)
@@ -141,8 +157,10 @@ const char *store_lock_load(struct store *s, const struct store_walk *w, void *c
 	(void)ctx;
 	if (bad != NULL)
 		return bad;
-	if (!store_session_known(s, r.session))
+	if (!store_session_exists(s, r.session))
 		return "this lock belongs to a session that does not exist";
+	if (lock_is_suspended(&r) == store_session_known(s, r.session))
+		return "this lock and its session disagree about whether the session is suspended";
 	(void)new_lock(s, lock_file_get(s, w->key.first), w->key.second, &r);
 	return NULL;
 }
@@ -155,6 +173,7 @@ void store_locks_free_all(struct store *s)
 
 	HASH_ITER (hh, s->locks->files, f, next_file) {
 		DL_CONCAT(f->held, f->waiting);
+		DL_CONCAT(f->held, f->suspended);
 		DL_FOREACH_SAFE (f->held, l, next)
 			free(l);
 		HASH_DELETE(hh, s->locks->files, f);

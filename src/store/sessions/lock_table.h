@@ -13,7 +13,7 @@ struct lock {
 	struct record_lock r; /* call lock_save() after a change */
 	uint64_t mark;        /* number of the last search for deadlocks that found this request */
 	struct lock_holder *holder;
-	/* Neighbours of this lock in the file's list of held locks, or of waiting requests. */
+	/* Neighbours of this lock in one of the three lists of its file. */
 	struct lock *prev, *next;
 	struct lock *holder_prev, *holder_next;
 };
@@ -22,6 +22,7 @@ struct lock {
 struct lock_file {
 	uint64_t ino;
 	struct lock *held, *waiting;
+	struct lock *suspended; /* the locks of suspended sessions */
 	size_t n_held, n_waiting;
 	/* While a session ends: whether it had locks or requests here, and in which range. */
 	bool touched;
@@ -30,12 +31,12 @@ struct lock_file {
 	UT_hash_handle hh;
 };
 
-/* The held locks and waiting requests of a session. Both lists may be empty. */
+/* The locks and waiting requests of a session. Both lists may be empty. `held` includes suspended locks. */
 struct lock_holder {
 	uint64_t session;
 	struct lock *held, *waiting;
 	size_t n, n_waiting; /* n: held locks and waiting requests */
-	size_t n_reserved;
+	size_t n_reserved;   /* without suspended reservations */
 	UT_hash_handle hh;
 };
 
@@ -59,6 +60,11 @@ static inline bool lock_is_reserved(const struct record_lock *r)
 	return (r->flags & RECORD_LOCK_RESERVED) != 0;
 }
 
+static inline bool lock_is_suspended(const struct record_lock *r)
+{
+	return (r->flags & RECORD_LOCK_SUSPENDED) != 0;
+}
+
 struct lock_file *lock_file_find(const struct store *s, uint64_t ino); /* NULL: none */
 struct lock_file *lock_file_get(struct store *s, uint64_t ino);        /* created if missing */
 /* Free `f` if the file has neither locks nor waiting requests. */
@@ -70,6 +76,8 @@ void lock_holder_free(struct store *s, struct lock_holder *h); /* which must hav
 void lock_add(struct store *s, struct lock_file *f, uint64_t id, const struct record_lock *r);
 void lock_save(struct store *s, struct lock *l);
 void lock_remove(struct store *s, struct lock_file *f, struct lock *l); /* takes `l` */
+/* Replace `l` by a lock with the same id and the record `r`, which may belong into other lists. Takes `l`. */
+void lock_replace(struct store *s, struct lock_file *f, struct lock *l, const struct record_lock *r);
 
 store_record_fn store_lock_load;
 void store_locks_free_all(struct store *s);

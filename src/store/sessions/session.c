@@ -13,6 +13,7 @@
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../model/etcd.h"
+#include "../../model/object.h"
 #include "../footprint.h"
 
 struct store_session {
@@ -33,6 +34,26 @@ static struct store_session *find_session(const struct store *s, uint64_t id)
 
 	HASH_FIND(hh, s->sessions->by_id, &id, sizeof(id), found);
 	return found;
+}
+
+static struct store_session *find_suspended(const struct store *s, uint64_t id)
+{
+	struct store_session *found;
+
+	HASH_FIND(hh, s->sessions->suspended, &id, sizeof(id), found);
+	return found;
+}
+
+static struct store_session *find_any_session(const struct store *s, uint64_t id)
+{
+	struct store_session *found = find_session(s, id);
+
+	return found != NULL ? found : find_suspended(s, id);
+}
+
+bool store_session_exists(const struct store *s, uint64_t id)
+{
+	return find_any_session(s, id) != NULL;
 }
 
 bool store_session_known(const struct store *s, uint64_t id)
@@ -77,7 +98,7 @@ static bool is_foreign(const struct store_session *ses, struct fs_caller caller)
 
 bool store_session_is_foreign(const struct store *s, uint64_t session, struct fs_caller caller)
 {
-	const struct store_session *ses = find_session(s, session);
+	const struct store_session *ses = find_any_session(s, session);
 
 	return ses != NULL && is_foreign(ses, caller);
 }
@@ -116,7 +137,7 @@ static size_t find_reply(const struct store_session *ses, uint64_t seq)
 void store_session_get_numbers(const struct store *s, uint64_t session, uint64_t *lowest,
                                uint64_t *seq)
 {
-	const struct store_session *ses = find_session(s, session);
+	const struct store_session *ses = find_any_session(s, session);
 
 	*lowest = ses != NULL ? ses->lowest : 0;
 	*seq = ses != NULL ? ses->highest : 0;
@@ -135,14 +156,20 @@ static void add_session(struct store *s, uint64_t id, const struct record_sessio
 
 	n->id = id;
 	n->r = *r;
-	HASH_ADD(hh, s->sessions->by_id, id, sizeof(n->id), n);
+	if (r->suspended_at != 0)
+		HASH_ADD(hh, s->sessions->suspended, id, sizeof(n->id), n);
+	else
+		HASH_ADD(hh, s->sessions->by_id, id, sizeof(n->id), n);
 	if (r->etcd_lease != 0)
 		HASH_ADD(by_lease, s->sessions->by_lease, r.etcd_lease, sizeof(r->etcd_lease), n);
 }
 
 static void remove_session(struct store *s, struct store_session *ses)
 {
-	HASH_DELETE(hh, s->sessions->by_id, ses);
+	if (ses->r.suspended_at != 0)
+		HASH_DELETE(hh, s->sessions->suspended, ses);
+	else
+		HASH_DELETE(hh, s->sessions->by_id, ses);
 	if (ses->r.etcd_lease != 0)
 		HASH_DELETE(by_lease, s->sessions->by_lease, ses);
 	free(ses->slots);
@@ -153,6 +180,8 @@ void store_session_free_all(struct store *s)
 {
 	while (s->sessions->by_id != NULL)
 		remove_session(s, s->sessions->by_id);
+	while (s->sessions->suspended != NULL)
+		remove_session(s, s->sessions->suspended);
 }
 
 void store_each_session(struct store *s, void (*each)(void *ctx, uint64_t id, uint64_t timeout_ms),
@@ -200,6 +229,15 @@ static uint32_t pick_slot(const struct store_session *ses, uint64_t lowest)
 	return (uint32_t)ses->n;
 }
 
+/* A suspended session makes no new change. It only records a claim, because a process has held that lock since before
+ * the suspension. The stored reply to any other LOCK would promise a lock that may have passed on since. */
+static bool is_refused_while_suspended(const struct store_cmd *cmd, bool has_reply)
+{
+	if (cmd->op->kind == FS_OP_LOCK)
+		return !object_op_is_claim(cmd->op);
+	return !has_reply;
+}
+
 int store_session_enter(struct store *s, const struct store_cmd *cmd, struct fs_result *res,
                         struct store_entry_ticket *t)
 {
@@ -210,7 +248,7 @@ int store_session_enter(struct store *s, const struct store_cmd *cmd, struct fs_
 	*t = (struct store_entry_ticket){0};
 	if (cmd->session == 0)
 		return 1;
-	ses = find_session(s, cmd->session);
+	ses = find_any_session(s, cmd->session);
 	if (ses == NULL || ses->r.etcd_lease != 0 || is_foreign(ses, user))
 		return RFS_ESESSION;
 	if (ses->r.caller == 0 && user.id != 0) { /* the session is older than FS_VERSION_0_2 */
@@ -222,6 +260,10 @@ int store_session_enter(struct store *s, const struct store_cmd *cmd, struct fs_
 	if (cmd->seq < ses->lowest) /* the client has received this reply; it may be deleted */
 		return RFS_EUNKNOWN;
 	stored = find_reply(ses, cmd->seq);
+	if (ses->r.suspended_at != 0 && is_refused_while_suspended(cmd, stored < ses->n)) {
+		res->value = stored < ses->n ? 0 : FS_CHANGE_NOT_MADE;
+		return RFS_ESESSION;
+	}
 	if (stored < ses->n)
 		return return_stored_reply(s, ses, (uint32_t)stored, cmd->seq, res);
 	t->lowest = cmd->lowest > ses->lowest ? cmd->lowest : ses->lowest;
@@ -253,7 +295,7 @@ void store_session_leave(struct store *s, const struct store_cmd *cmd, const str
 	struct record_key k = record_key(RECORD_REPLY, cmd->session, t->slot);
 
 	/* store no reply if the command had no session, or has closed its session */
-	if (t->session == NULL || find_session(s, cmd->session) == NULL)
+	if (t->session == NULL || !store_session_exists(s, cmd->session))
 		return;
 	if (r.res.data_len > STORE_REPLY_DATA_MAX) /* see FS_OP_ETCD_CHANGE */
 		r.res.data_len = 0;
@@ -303,7 +345,7 @@ void store_session_add(struct store *s, uint64_t id, const struct record_session
 
 void store_session_remove(struct store *s, uint64_t id)
 {
-	struct store_session *ses = find_session(s, id);
+	struct store_session *ses = find_any_session(s, id);
 	struct record_key k = record_key(RECORD_SESSION, id, 0);
 
 	rfs_check(ses != NULL);
@@ -314,6 +356,40 @@ void store_session_remove(struct store *s, uint64_t id)
 	}
 	remove_session(s, ses);
 	s->m.counts.sessions--;
+}
+
+/* ---- suspension ---- */
+
+void store_session_suspend(struct store *s, uint64_t id)
+{
+	struct store_session *ses = find_session(s, id);
+
+	rfs_check(ses != NULL && ses->r.etcd_lease == 0);
+	HASH_DELETE(hh, s->sessions->by_id, ses);
+	HASH_ADD(hh, s->sessions->suspended, id, sizeof(ses->id), ses);
+	ses->r.suspended_at = s->pos.index;
+	store_session_save(s, id, &ses->r);
+}
+
+struct record_session *store_session_suspended(struct store *s, uint64_t id)
+{
+	struct store_session *ses = find_suspended(s, id);
+
+	return ses != NULL ? &ses->r : NULL;
+}
+
+size_t store_sessions_count_suspended(const struct store *s)
+{
+	return HASH_COUNT(s->sessions->suspended);
+}
+
+void store_each_suspended_session(struct store *s, void (*each)(void *ctx, uint64_t id), void *ctx)
+{
+	struct store_session *at, *next;
+
+	HASH_ITER (hh, s->sessions->suspended, at, next) {
+		each(ctx, at->id);
+	}
 }
 
 /* ---- leases of etcd's API ---- */
@@ -375,7 +451,7 @@ const char *store_session_load(struct store *s, const struct store_walk *w, void
 
 const char *store_reply_load(struct store *s, const struct store_walk *w, void *ctx)
 {
-	struct store_session *ses = find_session(s, w->key.first);
+	struct store_session *ses = find_any_session(s, w->key.first);
 	struct record_reply r;
 	const char *bad = record_get_reply(w->value, &r);
 

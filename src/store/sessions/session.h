@@ -6,7 +6,8 @@
 #include "../records/state.h"
 
 struct store_sessions {
-	struct store_session *by_id;
+	struct store_session *by_id;     /* the open sessions */
+	struct store_session *suspended; /* by id */
 	struct store_session *by_lease; /* the leases of etcd's API, by the id of the lease */
 };
 
@@ -35,8 +36,14 @@ struct record_session *store_session_record(struct store *s, uint64_t id);
 void store_session_save(struct store *s, uint64_t id, const struct record_session *r);
 
 void store_session_add(struct store *s, uint64_t id, const struct record_session *r);
-/* Remove an open session with its stored replies. It must hold no locks, and keep no unlinked files open. */
+/* Remove an open or suspended session with its stored replies. It must hold no locks, and keep no unlinked files open. */
 void store_session_remove(struct store *s, uint64_t id);
+
+/* Suspend an open session. It then makes no new change, but still returns its stored replies. */
+void store_session_suspend(struct store *s, uint64_t id);
+/* Like store_session_record(), for a suspended session. */
+struct record_session *store_session_suspended(struct store *s, uint64_t id);
+bool store_session_exists(const struct store *s, uint64_t id); /* open or suspended */
 
 /* The id of the lease that etcd's API shows for the keys that this session owns; 0 for session 0. */
 uint64_t store_lease_of(struct store *s, uint64_t session);

@@ -38,7 +38,8 @@ MOUNT_OPTIONS = """
 SETTINGS = {
     "cluster": "data_directory='d' protocol_version_max=1 protocol_version_max=2 quota_bytes=1 quota_bytes=9223372036854775807 "
                "memory_bytes=8388608 memory_bytes=1099511627776 protocol_version_max=3 protocol_version_max=4 protocol_version_max=5 "
-               "protocol_version_max=6 protocol_version_max=7 protocol_version_max=8 check_interval_s=0 check_interval_s=31536000",
+               "protocol_version_max=6 protocol_version_max=7 protocol_version_max=8 protocol_version_max=9 "
+               "check_interval_s=0 check_interval_s=31536000",
     "raft": "heartbeat_interval_ms=149 election_timeout_ms.min=2,election_timeout_ms.max=2,heartbeat_interval_ms=1 "
             "election_timeout_ms.min=60000,election_timeout_ms.max=60000,heartbeat_interval_ms=59999",
     "client": "session_timeout_ms=1000 session_timeout_ms=3600000",

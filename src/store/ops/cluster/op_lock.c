@@ -68,7 +68,8 @@ static void let_lock_stay(struct store *s, const struct lock_file *f)
 {
 	struct store_inode n;
 
-	if (f->held != NULL || f->waiting != NULL || store_inode_load(s, f->ino, -ESTALE, &n) != 0)
+	if (f->held != NULL || f->waiting != NULL || f->suspended != NULL ||
+	    store_inode_load(s, f->ino, -ESTALE, &n) != 0)
 		return;
 	n.unlocked_at = s->pos.index;
 	n.lock_keeper = store_has(s, FEATURE_LOCK_KEEPER) ? s->session : 0;
@@ -89,9 +90,12 @@ static void end_stay(struct store *s, struct store_inode *n)
 static struct lock *find_own_reservation(const struct store *s, uint64_t ino)
 {
 	const struct lock_holder *h = lock_holder_find(s, s->session);
-	const struct lock_file *f = h != NULL && h->n_reserved > 0 ? lock_file_find(s, ino) : NULL;
-	struct lock *l = f != NULL ? f->held : NULL;
+	const struct lock_file *f = h != NULL ? lock_file_find(s, ino) : NULL;
+	struct lock *l;
 
+	if (f == NULL)
+		return NULL;
+	l = h->n_reserved > 0 ? f->held : f->suspended;
 	while (l != NULL && (l->holder != h || !lock_is_reserved(&l->r)))
 		l = l->next;
 	return l;
@@ -209,6 +213,8 @@ int store_op_lock(struct store *s, const struct fs_op *op, struct fs_result *res
 	/* A claim does not wait behind the requests that have waited for its reservation. */
 	rc = lock_ask(s, f, &ask, (op->flags & FS_F_LOCK_WAIT) != 0 && !replaces, res);
 	lock_file_trim(s, f);
+	if (!store_session_known(s, s->session)) /* a claim in a suspended session */
+		store_locks_suspend_session(s, s->session);
 	return rc;
 }
 
@@ -339,6 +345,28 @@ static void put_lock(struct store *s, uint64_t ino, uint64_t id, const struct re
 	fs_lock_put(&s->out, &l);
 }
 
+static int compare_locks(const struct lock *a, const struct lock *b)
+{
+	if (a->ino != b->ino)
+		return a->ino < b->ino ? -1 : 1;
+	return (a->id > b->id) - (a->id < b->id);
+}
+
+void store_put_locks_of_session(struct store *s, uint64_t session)
+{
+	struct lock_holder *h = lock_holder_find(s, session);
+	const struct lock *l;
+
+	if (h == NULL)
+		return;
+	/* The order in memory differs between the nodes, but their results must not. */
+	DL_SORT2(h->held, compare_locks, holder_prev, holder_next);
+	DL_FOREACH2(h->held, l, holder_next)
+	{
+		put_lock(s, l->ino, l->id, &l->r);
+	}
+}
+
 /* res->value: the log index since which the owner of the returned lock has had locks on the file. */
 int store_op_lock_test(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
@@ -420,7 +448,7 @@ int store_op_lock_list(struct store *s, const struct fs_op *op, struct fs_result
 			rc = store_fail_record(s, w.key_bytes, bad);
 			break;
 		}
-		if (store_level_of_inode(s, s->view, w.key.first) < ACCESS_READ)
+		if (lock_is_suspended(&r) || store_level_of_inode(s, s->view, w.key.first) < ACCESS_READ)
 			continue;
 		put_lock(s, w.key.first, w.key.second, &r);
 		if ((op->flags & FS_F_EACH) != 0)

@@ -12,4 +12,7 @@ store_op_fn store_op_lock_reserve, store_op_lock, store_op_unlock, store_op_lock
  * whose fencing token the command carries. A command without a token must come from the session op->lock_session. */
 bool store_lock_stands(struct store *s, const struct fs_op *op);
 
+/* Append the locks of a session to s->out, as struct fs_lock. */
+void store_put_locks_of_session(struct store *s, uint64_t session);
+
 #endif

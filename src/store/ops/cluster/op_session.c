@@ -10,20 +10,49 @@
 #include "../../lifetime/orphan.h"
 #include "../../sessions/lock.h"
 #include "../../sessions/session.h"
+#include "op_lock.h"
+
+/* Returns the record of the suspended session from which `op` asks to inherit. NULL: there is none for this client. */
+static struct record_session *find_ancestor(struct store *s, const struct fs_op *op)
+{
+	if ((op->flags & FS_F_SUSPEND) == 0 ||
+	    store_session_is_foreign(s, op->lock_session, store_session_user(s)))
+		return NULL;
+	return store_session_suspended(s, op->lock_session);
+}
+
+static int return_heir(struct store *s, uint64_t heir, struct fs_result *res)
+{
+	buf_clear(&s->out);
+	store_put_locks_of_session(s, heir);
+	res->value = heir;
+	res->data = s->out.data;
+	res->data_len = (uint32_t)s->out.len;
+	return 0;
+}
 
 int store_op_session_open(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	const struct record_session r = {op->timeout_ms, .caches = (op->flags & FS_F_LEASED) != 0,
 	                                 .caller = store_session_user(s).id};
+	struct record_session *ancestor = find_ancestor(s, op);
 
 	if (s->session != 0 || r.timeout_ms == 0 || r.timeout_ms > STORE_SESSION_TIMEOUT_MS_MAX)
 		return -EINVAL;
+	if (ancestor != NULL && store_session_exists(s, ancestor->heir)) /* a repeated request */
+		return return_heir(s, ancestor->heir, res);
 	res->value = s->pos.index;
 	store_session_add(s, res->value, &r);
-	return 0;
+	if (ancestor == NULL)
+		return 0;
+	ancestor->heir = res->value;
+	store_session_save(s, op->lock_session, ancestor);
+	store_locks_inherit(s, op->lock_session, ancestor->suspended_at, res->value);
+	store_orphans_move(s, op->lock_session, res->value);
+	return return_heir(s, res->value, res);
 }
 
-/* End an open session, but do not remove the files that it owns. */
+/* End an open or suspended session, but do not remove the files that it owns. */
 static void end_store_session(struct store *s, uint64_t id)
 {
 	store_locks_end_session(s, id);
@@ -33,7 +62,7 @@ static void end_store_session(struct store *s, uint64_t id)
 
 static int end_with_files(struct store *s, uint64_t id)
 {
-	if (!store_session_known(s, id))
+	if (!store_session_exists(s, id))
 		return -ENOENT;
 	store_remove_owned(s, id);
 	end_store_session(s, id);
@@ -56,6 +85,32 @@ static int end_but_keep_files(struct store *s, uint64_t id)
 	return 0;
 }
 
+/* For a session that is already suspended, this can only free its files without a name. */
+static int suspend_session(struct store *s, uint64_t id, bool keeps_orphans)
+{
+	if (store_session_has_client(s, id)) {
+		store_remove_owned(s, id);
+		store_locks_suspend_session(s, id);
+		store_session_suspend(s, id);
+	}
+	if (store_session_suspended(s, id) == NULL)
+		return -ENOENT;
+	if (!keeps_orphans)
+		store_orphans_free(s, id);
+	return 0;
+}
+
+enum store_suspension store_session_suspension(struct store *s, uint64_t id)
+{
+	const struct record_session *r = store_session_suspended(s, id);
+
+	if (r == NULL)
+		return STORE_NOT_SUSPENDED;
+	if (r->heir != 0)
+		return STORE_RESUMED;
+	return store_orphans_exist(s, id) ? STORE_SUSPENDED_WITH_FILES : STORE_SUSPENDED;
+}
+
 int store_op_session_close(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	(void)op;
@@ -68,6 +123,8 @@ int store_op_session_expire(struct store *s, const struct fs_op *op, struct fs_r
 	(void)res;
 	if (s->session != 0)
 		return -EINVAL;
+	if ((op->flags & FS_F_SUSPEND) != 0)
+		return suspend_session(s, op->session, (op->flags & FS_F_TMPFILE) != 0);
 	return (op->flags & FS_F_OWNED) != 0 ? end_but_keep_files(s, op->session)
 	                                     : end_with_files(s, op->session);
 }
