@@ -154,6 +154,17 @@ void client_cancel(struct client_req *r)
 	req_drop(r);
 }
 
+const struct fs_op *client_get_op(const struct client_req *r)
+{
+	RFS_MAGIC_CHECK(r, CLIENT_REQ_MAGIC);
+	return r->op;
+}
+
+void client_allow_extending(struct client_req *r, uint64_t (*extend)(void *ctx))
+{
+	r->extend = extend;
+}
+
 void client_take_over(struct client_req *r, uint64_t timeout_ms, void *ctx)
 {
 	RFS_MAGIC_CHECK(r, CLIENT_REQ_MAGIC);
@@ -198,6 +209,18 @@ bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_re
 {
 	return c->core.revoked == NULL &&
 	       (lease_answer(&c->lease, op, res) || local_cache_answer(&c->local_cache, op, res));
+}
+
+bool client_answer_lapsed(struct client *c, const struct fs_op *op, struct fs_result *res)
+{
+	return c->core.revoked == NULL && lease_answer_lapsed(&c->lease, op, res);
+}
+
+uint64_t client_outage_ms(const struct client *c, uint64_t waited_ms)
+{
+	const uint64_t ms = silence_ms(&c->requests.silence, client_now(&c->core), waited_ms);
+
+	return ms == UINT64_MAX ? ms : min_u64(ms, client_restart_age_ms(c));
 }
 
 bool client_leader_is_busy(const struct client *c)
@@ -382,6 +405,11 @@ void client_prepare_session(struct client *c)
 	session_prepare(&c->session);
 }
 
+void client_set_holds_locks(struct client *c, bool holds)
+{
+	session_set_holds_locks(&c->session, holds);
+}
+
 bool client_set_session_timeout(struct client *c, uint32_t timeout_ms)
 {
 	if (c->session.state != SESSION_NONE)
@@ -399,7 +427,7 @@ const struct client_opts *client_get_opts(const struct client *c)
 
 uint32_t client_protocol_version(const struct client *c)
 {
-	uint32_t version = c->route.protocol_version;
+	uint32_t version = c->core.protocol_version;
 
 	return version > FS_VERSION_MIN ? version : FS_VERSION_MIN;
 }
@@ -407,6 +435,11 @@ uint32_t client_protocol_version(const struct client *c)
 uint64_t client_session(const struct client *c)
 {
 	return c->session.id;
+}
+
+bool client_is_resuming(const struct client *c)
+{
+	return session_is_resuming(&c->session);
 }
 
 static void put_node(struct client_info *info, const struct link *l)

@@ -74,6 +74,7 @@ struct client_opts {
 	 * session at once, and keeps a lease (docs/internals/leases.md). With `read_local`, it needs
 	 * neither (local_cache.h). */
 	uint64_t cache_bytes;
+	bool keeps_lapsed_cache; /* for client_answer_lapsed() */
 	bool prefetches; /* fill the cache ahead of programs that walk a directory (prefetch.h) */
 	bool gathers;    /* let the changes of many writers share one message (gathering.h) */
 	/* With this many clients, the leader is spared (crowd.h); 0: the default. */
@@ -92,6 +93,11 @@ struct client_opts {
 	 * for too long. After this call, lock requests and changes that may have taken effect end
 	 * with RFS_ESESSION. Other changes are sent again in a new session. May be NULL. */
 	void (*on_session_lost)(void *ctx, uint64_t session);
+	/* If this is not NULL, the client resumes a session that the nodes have suspended, and calls this function instead
+	 * of on_session_lost (docs/internals/outages.md). Before that, each change gets its real result, or
+	 * RFS_ENOQUORUM if it was not made. Lock requests end with RFS_ESESSION. The session has a new id afterwards.
+	 * `locks` lists the locks that it still holds, as struct fs_lock, and is borrowed during the call. */
+	void (*on_session_resumed)(void *ctx, struct reader locks);
 	/* Called when the cluster has gone back: it has lost a state that this client has seen, and uses
 	 * its numbers for other things (seen.h). `index`: the cluster's present log index. The session
 	 * and the caches have ended. After this call, requests that name an inode other than the root
@@ -135,9 +141,15 @@ typedef void (*client_cb)(void *ctx, const struct fs_result *r);
 
 /* Send an operation to the cluster. It ends after `timeout_ms` (see client_opts.timeouts), unless it waits for a
  * lock (see client_interrupt_lock()). `op` and everything it points to are copied. Never returns
- * NULL. The returned request is valid until `cb` is called or client_cancel() returns. */
+ * NULL. The returned request is valid until `cb` is called or client_cancel() returns. During `cb`, it may only
+ * be passed to client_get_op(). */
 struct client_req *client_submit(struct client *c, const struct fs_op *op, uint64_t timeout_ms,
                                  client_cb cb, void *ctx);
+
+const struct fs_op *client_get_op(const struct client_req *r);
+/* When the deadline of a request that was just submitted passes, call `extend` with the request's context. It returns
+ * how much longer the request may wait, or 0. It must not start or end requests. */
+void client_allow_extending(struct client_req *r, uint64_t (*extend)(void *ctx));
 
 /* Name the local user who has caused a request that was just submitted. The log entry records it. */
 void client_set_uid(struct client_req *r, uint32_t uid);
@@ -152,6 +164,9 @@ void client_act_for(struct client_req *r, struct fs_caller caller, const char *a
  * client. The answer is as current as the leader's, except with client_opts.read_local.
  * res->data is borrowed until the loop runs again, or this function answers another FS_OP_READ. */
 bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_result *res);
+/* The same for a read during an outage. The answer comes from what the cache contained when the leader was lost, so it
+ * may be old. Needs client_opts.keeps_lapsed_cache. */
+bool client_answer_lapsed(struct client *c, const struct fs_op *op, struct fs_result *res);
 /* Name the user and the program of a lock that client_answer_cached() has just granted. */
 void client_set_lock_origin(struct client *c, uint64_t ino, uint32_t uid,
                             const struct change_source *source);
@@ -159,6 +174,10 @@ void client_set_lock_origin(struct client *c, uint64_t ino, uint32_t uid,
 bool client_leader_is_busy(const struct client *c);
 /* How long ago timeouts have last begun again (client_opts.timeouts); UINT64_MAX: never. */
 uint64_t client_restart_age_ms(const struct client *c);
+/* How long the current outage has lasted, for a call that began `waited_ms` ago. That is the time without any answer of
+ * the leader, but at least the time that the call has waited since the previous outage ended. The time begins again like
+ * a timeout, and after this process was frozen. UINT64_MAX: the leader has never answered. */
+uint64_t client_outage_ms(const struct client *c, uint64_t waited_ms);
 /* How much longer than usual the leader may be silent, because links are poor or full. */
 uint64_t client_slack_ms(const struct client *c);
 /* Whether bytes have just crossed a slow link to or from the leader, while more were waiting. */
@@ -224,6 +243,10 @@ void client_go_back(struct client *c);
 
 /* Returns the id of the client's session, or 0 if no session is open. */
 uint64_t client_session(const struct client *c);
+/* Whether the nodes have suspended the session, and client_opts.on_session_resumed or on_session_lost will follow. */
+bool client_is_resuming(const struct client *c);
+/* While the session holds locks, the client renews it so often that an outage may last almost the whole timeout. */
+void client_set_holds_locks(struct client *c, bool holds);
 /* Begin to open the session now, because a change will follow. Otherwise that change opens it. */
 void client_prepare_session(struct client *c);
 /* Change client_opts.session_timeout_ms. False: too late, because the client has a session. */

@@ -33,6 +33,7 @@
  * links/: connections and requests
  *   scouts.h       find nodes that have moved
  *   request.h      requests: their lists, deadlines, and how they end
+ *   silence.h      how long the leader has not answered
  *   link.h         the connection to one node
  *   core.h         the shell (shell.h) and the options
  *

@@ -15,6 +15,8 @@ struct saved_client {
 	const uint8_t *changes, *locks; /* lists of struct saved_change */
 	uint32_t changes_len, locks_len;
 	struct wire_fingerprint seen, seen_elsewhere;
+	bool leader_has_answered;
+	uint64_t outage_ms;
 };
 
 /* An unfinished change, as it is saved for the new process. This struct also saves a lock that the client has granted
@@ -48,6 +50,8 @@ static const struct field client_list[] = {
         [15] = FIELD(seen_elsewhere.pos.term),
         [16] = FIELD(seen_elsewhere.digest),
         [17] = FIELD(seen_elsewhere.term_id),
+        [18] = FIELD(leader_has_answered),
+        [19] = FIELD(outage_ms),
 };
 #undef STRUCT
 
@@ -118,7 +122,9 @@ void client_save(const struct client *c, struct buf *out)
 	                         .index_seen = c->nearest.index_seen,
 	                         .lease_epoch = c->lease.epoch,
 	                         .session_timeout_ms = c->core.opts.session_timeout_ms,
-	                         .protocol_version = c->route.protocol_version,
+	                         .protocol_version = c->core.protocol_version,
+	                         .leader_has_answered = c->requests.silence.has_answered,
+	                         .outage_ms = client_outage_ms(c, 0),
 	                         .seen = client_seen(c),
 	                         .seen_elsewhere = c->links.question.seen[WIRE_SEEN_ELSEWHERE]};
 	struct buf changes = {0}, locks = {0};
@@ -324,10 +330,12 @@ int client_load(struct client *c, const void *state, size_t n, struct rfs_err *e
 	if (client_caches(&c->core))
 		load_lease(&c->lease, &saved);
 	load_changes(c, &saved);
-	if (c->route.protocol_version == 0)
-		c->route.protocol_version = saved.protocol_version;
+	if (c->core.protocol_version == 0)
+		c->core.protocol_version = saved.protocol_version;
 	if (c->nearest.index_seen < saved.index_seen)
 		c->nearest.index_seen = saved.index_seen;
+	if (saved.leader_has_answered || saved.session != 0) /* releases before 1.3.0 save only the latter */
+		silence_inherit(&c->requests.silence, client_now(&c->core), saved.outage_ms);
 	seen_inherit(c, &saved.seen, &saved.seen_elsewhere);
 	client_await_session(c, false);
 	return 0;

@@ -71,6 +71,8 @@ void route_expire(struct route *rt)
 			req_restart_timeout(r, restart_ms);
 			continue;
 		}
+		if (req_extend_deadline(r))
+			continue;
 		if (r->owner == REQ_OF_CALLER)
 			set_timeout_error(rt->requests, r);
 		if (r->owner == REQ_CLOSES_SESSION)
@@ -139,7 +141,24 @@ static void end_if_session_is_over(struct route *rt, uint64_t id)
 
 	HASH_FIND(hh, rt->requests->by_id, &id, sizeof(id), r);
 	if (r != NULL && session_is_over(rt->session, r) && r->open_mask == 0)
-		session_refused(rt->session, r);
+		session_refused(rt->session, r, false);
+}
+
+/* Only a node that reaches a majority answers a request, unless that is a local read. */
+static void note_answer(struct route *rt, const struct client_req *r)
+{
+	if (!nearest_answers(rt->nearest, r))
+		silence_note_answer(&rt->requests->silence, client_now(rt->core));
+}
+
+/* A claim that the nodes refuse has failed for good. A suspended session waits until all claims have ended. */
+static void take_session_refusal(struct route *rt, struct client_req *r, const struct fs_result *res)
+{
+	if (!req_is_change(r) || r->owner == REQ_CLOSES_SESSION ||
+	    (r->owner == REQ_CLAIMS_LOCK && session_is_resuming(rt->session)))
+		finish_request(rt, r, res);
+	else
+		session_refused(rt->session, r, res->value == FS_CHANGE_NOT_MADE);
 }
 
 void route_take_reply(struct route *rt, struct link *l, const struct wire_reply *reply)
@@ -152,7 +171,7 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 		leader_refused(rt->leader, l, reply->leader_id, reply->leader_address);
 		return;
 	}
-	rt->protocol_version = reply->protocol_version;
+	rt->core->protocol_version = reply->protocol_version;
 	HASH_FIND(hh, rt->requests->by_id, &id, sizeof(id), r);
 	lease_take_reply(rt->lease, r != NULL ? r->op : NULL, reply);
 	if (r == NULL && err == 0) /* the batch also waits behind answers to cancelled requests */
@@ -161,6 +180,8 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 	if (r == NULL || (!req_clear_open(r, l) && r->waits_at != l))
 		return;
 	l->progress_ms = client_now(rt->core);
+	if (reply->result.index != 0 || err > RFS_ECORRUPT)
+		note_answer(rt, r);
 	local_cache_take_reply(rt->local_cache, r, reply);
 	nearest_note_index(rt->nearest, l, r, reply->result.index);
 	if (rt->stalled)
@@ -189,10 +210,7 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 		else
 			end_if_session_is_over(rt, id);
 	} else if (err == RFS_ESESSION) {
-		if (req_is_change(r) && r->owner != REQ_CLOSES_SESSION)
-			session_refused(rt->session, r);
-		else
-			finish_request(rt, r, &reply->result);
+		take_session_refusal(rt, r, &reply->result);
 	} else if (err == RFS_EWAITING) {
 		lock_queued(rt->session, r, l, reply->result.value);
 	} else if (err == -ENOENT && r->waits_for != 0) {
@@ -228,10 +246,10 @@ static struct store_origin origin_for(const struct route *rt, const struct clien
                                       const struct link *l)
 {
 	const bool is_understood =
-	        rt->protocol_version >= FS_VERSION_0_2 || r->origin.caller.id != 0;
+	        rt->core->protocol_version >= FS_VERSION_0_2 || r->origin.caller.id != 0;
 	struct store_origin origin = r->origin;
 
-	if (l->version < FS_VERSION_0_3 || rt->protocol_version < FS_VERSION_0_3)
+	if (l->version < FS_VERSION_0_3 || rt->core->protocol_version < FS_VERSION_0_3)
 		origin.source = (struct change_source){0};
 	return l->version >= FS_VERSION_0_2 && is_understood ? origin : (struct store_origin){0};
 }
@@ -266,8 +284,8 @@ static void send_copy(struct route *rt, struct client_req *r, struct link *l)
 	r->sent = true;
 	req_move(r, REQ_NOWHERE);
 	req_set_open(r, l);
-	lease_prepare(rt->lease, r, l, rt->protocol_version, &w);
-	local_cache_prepare(rt->local_cache, r, l, rt->protocol_version, &w);
+	lease_prepare(rt->lease, r, l, rt->core->protocol_version, &w);
+	local_cache_prepare(rt->local_cache, r, l, rt->core->protocol_version, &w);
 	link_send_in_turn(l, FRAME_REQUEST, &w);
 }
 

@@ -26,8 +26,6 @@ struct route {
 	uint64_t busy_at_ms;
 	uint64_t batch_restart_ms; /* when the timeouts of the batch last restarted (batch.h) */
 	bool stalled; /* requests wait, because the send buffer of a connection is full */
-	/* The cluster's protocol version, according to the latest reply. */
-	uint32_t protocol_version;
 	uint64_t retries;
 	/* The requests that were sent together with the hello of the client's first connection. They are listed here
 	 * until that connection is ready. */

@@ -267,6 +267,7 @@ void client_turn(struct client *c)
 	if (core->closing == CLOSE_SHUT)
 		return;
 	core->scheduled = false;
+	silence_note_turn(&c->requests.silence, client_now(core), CLIENT_NEVER);
 	links_sample(&c->links);
 	report_revocation(c);
 	stop_work_if_revoked(c);
@@ -280,6 +281,8 @@ void client_turn(struct client *c)
 	scouts_work(&c->scouts);
 	session_work(&c->session);
 	renews = lease_work(&c->lease);
+	if (c->lease.locks == NULL)
+		session_resume_if_settled(&c->session);
 	/* For the leader, receiving a packet costs more than processing the messages in it. So if the leader has many
 	 * clients, send the periodic messages (keep-alives, mount reports and roster requests) in the same packet as
 	 * the next renewal of the cache lease. */
@@ -300,8 +303,12 @@ void client_turn(struct client *c)
 		renewal_work(&c->renewal);
 		presence_work(&c->presence);
 	}
-	if (core->closing == CLOSE_ASKED && c->requests.by_id == NULL && !core->scheduled)
+	if (core->closing == CLOSE_ASKED && c->requests.by_id == NULL && !core->scheduled) {
 		client_shut(c);
-	else if ((due_ms = next_turn_ms(c, reports_wait)) != CLIENT_NEVER)
+		return;
+	}
+	due_ms = next_turn_ms(c, reports_wait);
+	silence_note_turn(&c->requests.silence, client_now(core), due_ms);
+	if (due_ms != CLIENT_NEVER)
 		core->shell.wake(core->shell.ctx, due_ms);
 }

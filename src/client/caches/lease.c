@@ -36,8 +36,16 @@ static void free_lock(struct client_lease *l, struct local_lock *k)
 	free(k);
 }
 
+static void free_lapsed(struct client_lease *l)
+{
+	if (l->lapsed != NULL)
+		cache_free(l->lapsed);
+	l->lapsed = NULL;
+}
+
 void lease_free(struct client_lease *l)
 {
+	free_lapsed(l);
 	while (l->locks != NULL)
 		free_lock(l, l->locks);
 	if (l->cache != NULL)
@@ -163,6 +171,11 @@ static void follow(struct client_lease *l, const struct lease_leader *leader)
 		return;
 	while (leader->session != old->session && l->locks != NULL)
 		free_lock(l, l->locks); /* locks end with their session */
+	if (l->core->opts.keeps_lapsed_cache && cache_objects(l->cache) > 0) {
+		free_lapsed(l);
+		l->lapsed = l->cache;
+		l->cache = cache_new(l->core->opts.cache_bytes);
+	}
 	l->followed = *leader;
 	l->epoch++;
 	l->seen = l->until_ms = l->renew_at_ms = l->idle_renew_at_ms = l->paused_until_ms = 0;
@@ -177,7 +190,7 @@ static void follow_leader(struct client_lease *l)
 	        .term = l->leader->term,
 	        .connection = l->leader->target != NULL ? l->leader->targets : 0,
 	        .wants_lease = l->leader->target != &l->leader->links->forward &&
-	                       l->core->closing == CLOSE_NOT,
+	                       l->core->closing == CLOSE_NOT && !session_is_resuming(l->session),
 	};
 
 	follow(l, &leader);
@@ -230,6 +243,8 @@ void lease_take_reply(struct client_lease *l, const struct fs_op *op,
 
 	if (l->cache == NULL)
 		return;
+	if (reply->result.index != 0) /* the outage is over */
+		free_lapsed(l);
 	if (op != NULL && object_read_is_cacheable(op))
 		prefetch_note_reply(l->prefetch, op, reply, exact_ms(l));
 	if (grant->pause_ms != 0 && grant->epoch == l->epoch) {
@@ -306,6 +321,13 @@ bool lease_answer(struct client_lease *l, const struct fs_op *op, struct fs_resu
 	l->counts.misses += !hit;
 	prefetch_note_read(l->prefetch, op, hit ? res : NULL, now_ms);
 	return hit;
+}
+
+bool lease_answer_lapsed(struct client_lease *l, const struct fs_op *op, struct fs_result *res)
+{
+	if (l->cache == NULL || !object_read_is_cacheable(op))
+		return false;
+	return cache_answer(l->cache, op, res) || (l->lapsed != NULL && cache_answer(l->lapsed, op, res));
 }
 
 /* ---- sending ---- */

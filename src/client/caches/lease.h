@@ -33,6 +33,7 @@ struct client_lease {
 	const struct leader *leader;
 	const struct session *session;
 	struct cache *cache; /* NULL: the client has no cache, and never a lease */
+	struct cache *lapsed; /* the cache from before the leader was lost; NULL: none is kept */
 	struct prefetch *prefetch;
 	struct lease_leader followed;
 	uint64_t epoch; /* grows whenever the mount gives up its lease */
@@ -57,6 +58,8 @@ struct lease_counts lease_get_counts(const struct client_lease *l);
 
 /* client_answer_cached() */
 bool lease_answer(struct client_lease *l, const struct fs_op *op, struct fs_result *res);
+/* client_answer_lapsed() */
+bool lease_answer_lapsed(struct client_lease *l, const struct fs_op *op, struct fs_result *res);
 /* Whether the lease is valid, its renewal is not late, and no program waits for an answer. */
 bool lease_is_undisturbed(const struct client_lease *l);
 struct local_lock *lease_find_lock(const struct client_lease *l, uint64_t ino); /* or NULL */

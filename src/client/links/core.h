@@ -23,6 +23,8 @@ struct client_core {
 	enum close_state closing;
 	const char *revoked;  /* why the client's certificate is revoked; NULL: it is not */
 	uint64_t last_id;     /* the highest request id so far */
+	/* The cluster's protocol version, according to the latest reply. */
+	uint32_t protocol_version;
 	char last_error[256]; /* the latest error message, which client_get_info() reports */
 };
 

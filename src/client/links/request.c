@@ -8,12 +8,12 @@
 
 /* ---- deadlines ---- */
 
-static void start_timeout(struct client_req *r, uint64_t from_ms)
+static void insert_deadline(struct client_req *r, uint64_t deadline_ms)
 {
 	struct requests *rs = r->requests;
 	struct client_req *before = rs->deadlines != NULL ? rs->deadlines->due_prev : NULL;
 
-	r->deadline_ms = from_ms + r->timeout_ms;
+	r->deadline_ms = deadline_ms;
 	/* Search the sorted list from its end: a new request usually has the latest deadline. */
 	while (before != NULL && before->deadline_ms > r->deadline_ms)
 		before = before != rs->deadlines ? before->due_prev : NULL;
@@ -36,7 +36,18 @@ void req_set_deadline(struct client_req *r, uint64_t timeout_ms)
 void req_restart_timeout(struct client_req *r, uint64_t from_ms)
 {
 	clear_deadline(r);
-	start_timeout(r, from_ms);
+	insert_deadline(r, from_ms + r->timeout_ms);
+}
+
+bool req_extend_deadline(struct client_req *r)
+{
+	const uint64_t more_ms = r->extend != NULL ? r->extend(r->ctx) : 0;
+
+	if (more_ms == 0)
+		return false;
+	clear_deadline(r);
+	insert_deadline(r, client_now(r->requests->core) + min_u64(more_ms, CLIENT_TIMEOUT_MS_MAX));
+	return true;
 }
 
 uint64_t req_due(const struct requests *rs)
@@ -58,6 +69,8 @@ struct client_req *req_new(struct requests *rs, const struct fs_op *op, enum req
 	HASH_ADD(hh, rs->by_id, id, sizeof(r->id), r);
 	if (owner == REQ_OF_CALLER && fs_op_is_write(op->kind))
 		rs->n_changes++;
+	if (!rs->core->opts.read_local || fs_op_is_write(op->kind) || fs_op_has(op->kind, FS_NEEDS_LEADER))
+		silence_note_request(&rs->silence, client_now(rs->core));
 	return r;
 }
 
@@ -138,8 +151,9 @@ static void remove_from_outstanding(struct client_req *r)
 
 	if (!r->is_outstanding)
 		return;
-	if (has_abandoned_lock(rs) && rs->lists[REQ_OUTBOX] != NULL)
-		client_schedule(rs->core); /* requests for locks may have waited for this change */
+	/* Requests for locks may have waited for this change. */
+	if (rs->awaits_replies || (has_abandoned_lock(rs) && rs->lists[REQ_OUTBOX] != NULL))
+		client_schedule(rs->core);
 	DL_DELETE2(rs->by_seq, r, seq_prev, seq_next);
 	r->is_outstanding = false;
 }
@@ -200,24 +214,32 @@ void req_end(struct client_req *r, int err)
 	client_schedule(r->requests->core);
 }
 
-void req_answer(struct client_req *r, const struct fs_result *res)
-{
-	client_cb cb = r->cb;
-	void *ctx = r->ctx;
-
-	rfs_check(r->owner == REQ_OF_CALLER);
-	req_drop(r);
-	cb(ctx, res);
-}
-
-void req_drop(struct client_req *r)
+static void remove_request(struct client_req *r)
 {
 	if (r->where != REQ_DONE)
 		req_detach(r);
 	req_move(r, REQ_NOWHERE);
+}
+
+static void free_request(struct client_req *r)
+{
 	r->magic = 0;
 	spares_free(r->op);
 	spares_free(r);
+}
+
+void req_answer(struct client_req *r, const struct fs_result *res)
+{
+	rfs_check(r->owner == REQ_OF_CALLER);
+	remove_request(r);
+	r->cb(r->ctx, res);
+	free_request(r);
+}
+
+void req_drop(struct client_req *r)
+{
+	remove_request(r);
+	free_request(r);
 }
 
 void req_drop_all(struct requests *rs)

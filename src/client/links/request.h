@@ -8,6 +8,7 @@
 #include <utlist.h>
 #include "../../base/hash.h"
 #include "link.h"
+#include "silence.h"
 
 #define CLIENT_REQ_MAGIC 0x72657175u
 
@@ -47,6 +48,7 @@ struct client_req {
 	void *ctx;
 
 	uint64_t deadline_ms, timeout_ms; /* deadline_ms is 0 if the request has no deadline */
+	uint64_t (*extend)(void *ctx);    /* client_allow_extending(), or NULL */
 
 	/* Session and sequence number of a change. Both stay the same when it is sent again. */
 	uint64_t session, seq;
@@ -101,6 +103,8 @@ struct requests {
 	/* The sequence number of the latest LOCK in this session that has ended without an answer; 0: none. */
 	uint64_t abandoned_lock_seq;
 	size_t n_changes; /* the number of unfinished changes, for client_info.inflight */
+	bool awaits_replies; /* the client needs a turn when `by_seq` shrinks */
+	struct silence silence;
 };
 
 struct client_req *req_new(struct requests *rs, const struct fs_op *op, enum req_owner owner);
@@ -108,6 +112,8 @@ struct client_req *req_new(struct requests *rs, const struct fs_op *op, enum req
 bool req_is_change(const struct client_req *r);
 void req_set_deadline(struct client_req *r, uint64_t timeout_ms);
 void req_restart_timeout(struct client_req *r, uint64_t from_ms);
+/* Returns false if the deadline of `r`, which has passed, is final. */
+bool req_extend_deadline(struct client_req *r);
 void req_move(struct client_req *r, enum req_where where);
 /* Allow the nodes to delete the reply that they store in case this change is retried. Call this when a reply has
  * arrived, or when the session has ended. Set `patient` if the request now waits in a lock's queue; that removes the
@@ -138,7 +144,7 @@ bool req_is_open(const struct client_req *r, const struct link *l);
 
 /* End `r` with the result `err`. The next client_turn() calls its callback. */
 void req_end(struct client_req *r, int err);
-/* Call the callback of `r` with `res` immediately, and free `r`. */
+/* Call the callback of `r` with `res` immediately, and then free `r`. */
 void req_answer(struct client_req *r, const struct fs_result *res);
 /* Free `r` without calling its callback. */
 void req_drop(struct client_req *r);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include "../../base/check.h"
 #include "../../base/log.h"
+#include "../../model/features.h"
 #include "../nodes/crowd.h"
 
 #define CLIENT_KEEP_ALIVE_RETRY_MS 1000u /* time until an unanswered keep-alive is repeated */
@@ -14,12 +15,19 @@
 /* A leader counts as distant if connecting to it took this long. */
 #define CLIENT_DISTANT_MS 30u
 
+/* An outage can begin just before a keep-alive, so it uses up the session one period earlier. */
+static unsigned keep_alives_per_timeout(const struct session *s)
+{
+	if (links_slack_ms(s->leader->links) > 0) /* a poor link can be silent for seconds */
+		return 10;
+	if (s->holds_locks)
+		return crowd_surrounds(s->leader) ? 10 : 50;
+	return 3;
+}
+
 static uint64_t keep_alive_period(const struct session *s)
 {
-	/* A poor link can be silent for seconds, so the session must always have most of its time left. */
-	const unsigned parts = links_slack_ms(s->leader->links) > 0 ? 10 : 3;
-
-	return max_u64(s->core->opts.session_timeout_ms / parts, 1);
+	return max_u64(s->core->opts.session_timeout_ms / keep_alives_per_timeout(s), 1);
 }
 
 static uint64_t status_period(const struct session *s)
@@ -36,7 +44,11 @@ static void session_open(struct session *s)
 
 	if (client_caches(s->core))
 		op.flags = FS_F_LEASED;
-	s->state = SESSION_OPENING;
+	if (s->state == SESSION_SUSPENDED) {
+		op.flags |= FS_F_SUSPEND;
+		op.lock_session = s->id;
+	}
+	s->state = s->state == SESSION_SUSPENDED ? SESSION_RESUMING : SESSION_OPENING;
 	req_move(req_new(s->requests, &op, REQ_OPENS_SESSION), REQ_OUTBOX);
 }
 
@@ -62,15 +74,24 @@ static void open_failed(struct session *s, int err)
 		req_end(r, s->core->opts.is_reader ? -EACCES : err);
 }
 
+static void session_lost(struct session *s, const char *how);
+
 void session_opened(struct session *s, const struct fs_result *res)
 {
+	const bool resumes = s->state == SESSION_RESUMING;
 	struct client_req *r;
 
-	rfs_check(s->state == SESSION_OPENING);
+	rfs_check(s->state == SESSION_OPENING || resumes);
+	if (resumes && (res->err != 0 || res->value == 0)) {
+		session_lost(s, "cannot be resumed");
+		return;
+	}
 	if (res->err != 0 || res->value == 0) {
 		open_failed(s, res->err != 0 ? res->err : RFS_EPROTO);
 		return;
 	}
+	if (resumes)
+		log_info("session %llu continues as session %llu", ull(s->id), ull(res->value));
 	s->state = SESSION_OPEN;
 	s->id = s->requests->links->question.session = res->value;
 	s->requests->last_seq = s->requests->abandoned_lock_seq = 0;
@@ -80,6 +101,8 @@ void session_opened(struct session *s, const struct fs_result *res)
 	while ((r = s->requests->lists[REQ_PARKED]) != NULL)
 		req_move(r, REQ_OUTBOX);
 	client_schedule(s->core);
+	if (resumes)
+		s->core->opts.on_session_resumed(s->core->opts.ctx, reader_of(res->data, res->data_len));
 }
 
 /* ---- losing ---- */
@@ -123,7 +146,7 @@ static void session_lost(struct session *s, const char *how)
 	struct client_req *r, *next;
 	uint64_t lost = s->id;
 
-	rfs_check(s->state == SESSION_OPEN);
+	rfs_check(s->id != 0);
 	log_warn("session %llu %s, so its locks are lost; the next change opens a new session",
 	         (unsigned long long)lost, how);
 	(void)snprintf(s->core->last_error, sizeof(s->core->last_error), "session %llu %s",
@@ -131,9 +154,11 @@ static void session_lost(struct session *s, const char *how)
 	rfs_check(s->core->closing == CLOSE_NOT);
 	s->state = SESSION_NONE;
 	s->id = s->requests->links->question.session = 0;
-	s->keep_alive_open = false;
+	s->keep_alive_open = s->requests->awaits_replies = false;
 	HASH_ITER (hh, s->requests->by_id, r, next) {
-		if (req_is_change(r) && r->where != REQ_PARKED)
+		if (r->owner == REQ_OPENS_SESSION)
+			req_drop(r);
+		else if (req_is_change(r) && r->where != REQ_PARKED)
 			handle_ended_session(s, r);
 	}
 	client_schedule(s->core);
@@ -146,7 +171,7 @@ void session_give_up(struct session *s)
 {
 	struct client_req *r, *next;
 
-	if (s->state != SESSION_OPEN || s->core->closing != CLOSE_NOT)
+	if (s->id == 0 || s->core->closing != CLOSE_NOT)
 		return;
 	session_lost(s, "was given up by this client");
 	HASH_ITER (hh, s->requests->by_id, r, next) {
@@ -169,22 +194,89 @@ bool session_is_over(const struct session *s, const struct client_req *r)
 	return req_is_change(r) && r->seq != 0 && r->session != s->id;
 }
 
-void session_refused(struct session *s, struct client_req *r)
+/* ---- resuming ---- */
+
+bool session_is_resuming(const struct session *s)
 {
-	if (s->state == SESSION_OPEN && r->session == s->id)
-		session_lost(s, "has ended"); /* also decides what happens to `r` */
-	else
+	return s->state == SESSION_SUSPENDED || s->state == SESSION_RESUMING;
+}
+
+static bool may_resume(const struct session *s)
+{
+	return s->core->opts.on_session_resumed != NULL && !s->core->opts.is_reader &&
+	       s->core->protocol_version >= FEATURE_SUSPENSION;
+}
+
+/* The changes that were sent stay as they are, until the nodes answer them. So do claims. */
+static void session_suspended(struct session *s)
+{
+	struct client_req *r, *next;
+
+	log_warn("session %llu has expired, because this client did not reach the leader in time; resuming it", ull(s->id));
+	s->state = SESSION_SUSPENDED;
+	s->keep_alive_open = false;
+	s->requests->awaits_replies = true;
+	HASH_ITER (hh, s->requests->by_id, r, next) {
+		if (!req_is_change(r) || r->owner == REQ_CLAIMS_LOCK)
+			continue;
+		if (r->owner != REQ_OF_CALLER)
+			req_drop(r);
+		else if (r->op->kind == FS_OP_LOCK)
+			req_end(r, RFS_ESESSION);
+		else if (r->seq == 0)
+			req_end(r, RFS_ENOQUORUM);
+	}
+	client_schedule(s->core);
+}
+
+void session_resume_if_settled(struct session *s)
+{
+	if (s->state != SESSION_SUSPENDED || s->requests->by_seq != NULL || s->core->closing != CLOSE_NOT)
+		return;
+	s->requests->awaits_replies = false;
+	session_open(s);
+}
+
+void session_refused(struct session *s, struct client_req *r, bool is_not_made)
+{
+	const bool is_claim = r->owner == REQ_CLAIMS_LOCK;
+
+	if (r->session != s->id) {
 		handle_ended_session(s, r);
+		return;
+	}
+	if (s->state == SESSION_OPEN && !may_resume(s)) {
+		session_lost(s, "has ended"); /* also decides what happens to `r` */
+		return;
+	}
+	if (is_claim) /* its next refusal is final */
+		req_move(r, REQ_OUTBOX);
+	else if (r->owner == REQ_OF_CALLER && r->op->kind != FS_OP_LOCK)
+		req_end(r, is_not_made || can_use_new_session(r) ? RFS_ENOQUORUM : RFS_ESESSION);
+	if (s->state == SESSION_OPEN)
+		session_suspended(s);
 }
 
 /* ---- keeping ---- */
+
+void session_set_holds_locks(struct session *s, bool holds)
+{
+	if (holds == s->holds_locks)
+		return;
+	s->holds_locks = holds;
+	if (holds && !s->keep_alive_open)
+		session_keep_alive_now(s);
+}
 
 void session_take_keep_alive(struct session *s, const struct wire_keep_alive_reply *reply)
 {
 	if (s->state != SESSION_OPEN || reply->session != s->id || s->core->closing != CLOSE_NOT)
 		return;
 	if (reply->expired) {
-		session_lost(s, "has ended");
+		if (may_resume(s))
+			session_suspended(s);
+		else
+			session_lost(s, "has ended");
 		return;
 	}
 	s->keep_alive_open = false;
