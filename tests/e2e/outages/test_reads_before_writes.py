@@ -1,0 +1,158 @@
+"""What a program reads during an outage never makes it write something wrong afterwards."""
+
+import fcntl
+import os
+
+from callers import all_wait, results_of, sqlite
+from harness import check, equal, limit
+from outage_site import OutageSite, append, overwrite, read_text, wait_stale, write_once
+from saved_copies import wait_saved
+
+
+def count_to(path, last):
+    """Returns the open file."""
+    fd = os.open(path, os.O_RDWR)
+    for number in range(last + 1):
+        os.pwrite(fd, b"%03d" % number, 0)
+    return fd
+
+
+def check_reads_after_outage(site, reads, wanted):
+    """Each of the reads may wait for the end of the outage. Other files must be readable meanwhile."""
+    equal(site.caller()(read_text, site.here / "conf"), "old", "another file")
+    for read in reads.values():
+        read.has_answer(0.7)
+    site.end_outage()
+    equal(results_of(reads), wanted, "the reads")
+
+
+@limit(90)
+def test_a_lagging_node_serves_nothing_older_than_the_mount_has_written_or_read(env):
+    files = {"conf": "old", "written": "000", "read": "old", "replaced": "old"}
+    with OutageSite(env, files=files, nodes=3, host=3) as site:
+        site.wait_agreed()
+        site.stop(3)
+        site.wait_leader()
+        writer = site.caller()
+        fd = writer(count_to, site.here / "written", 3)
+        (site.there / "read").write_text("new")
+        equal((site.here / "read").read_text(), "new", "a read before the outage")
+        (site.here / "temporary").write_text("new")
+        os.rename(site.here / "temporary", site.here / "replaced")
+        site.cut()
+        site.start(3)
+        wait_stale(site.here)
+        reads = {name: site.caller().begin(read_text, site.here / name) for name in ("written", "read", "replaced")}
+        reads["open file"] = writer.begin(os.pread, fd, 9, 0)
+        check_reads_after_outage(site, reads, {"written": "003", "read": "new", "replaced": "new", "open file": b"003"})
+
+
+@limit(90)
+def test_a_saved_copy_serves_nothing_older_than_the_mount_has_written(env):
+    """The copy follows a busy file with a delay."""
+    with OutageSite(env, files={"conf": "old", "counter": "000"}) as site:
+        writer = site.caller()
+        fd = writer.begin(count_to, site.here / "counter", 300).result("300 writes")
+        site.hosts.deafen("client", 1)
+        site.begin_outage()
+        reads = {"open file": writer.begin(os.pread, fd, 9, 0), "new open": site.caller().begin(read_text, site.here / "counter")}
+        check_reads_after_outage(site, reads, {"open file": b"300", "new open": "300"})
+
+
+@limit(90)
+def test_a_read_waits_if_neither_the_cache_nor_the_copy_has_what_the_mount_has_written(env):
+    with OutageSite(env, "cache=off,saved_max=1", {"conf": "old", "large": "old"}) as site:
+        (site.here / "large").write_bytes(b"n" * (2 << 20))
+        reader = site.caller()
+        fd = reader(os.open, site.here / "large", os.O_RDONLY)
+        site.begin_outage()
+        reads = {"large": reader.begin(os.pread, fd, 3, 0)}
+        all_wait(reads, 1.5)
+        check_reads_after_outage(site, reads, {"large": b"nnn"})
+
+
+@limit(90)
+def test_a_read_under_a_lock_from_before_the_outage_does_not_fail(env):
+    locks = {"flock": (fcntl.flock, fcntl.LOCK_EX), "shared": (fcntl.flock, fcntl.LOCK_SH), "lockf": (fcntl.lockf, fcntl.LOCK_EX)}
+    with OutageSite(env, files={"conf": "old", **dict.fromkeys(locks, "old")}) as site:
+        holders = {name: site.holder(site.here / name, *lock) for name, lock in locks.items()}
+        site.begin_outage()
+        reads = {name: app.begin(os.pread, app.fd, 9, 0) for name, app in holders.items()}
+        check_reads_after_outage(site, reads, dict.fromkeys(locks, b"old"))
+
+
+@limit(90)
+def test_a_write_that_has_waited_does_not_change_a_file_that_has_lost_its_name(env):
+    names = [f"{call}-{fate}" for call in ("append", "overwrite", "descriptor") for fate in ("removed", "replaced")]
+    with OutageSite(env, files={f"{name}/f": "old" for name in names}) as site:
+        calls, witness = {name: site.caller() for name in names}, site.caller()
+        nameless = {name: witness(os.open, site.there / name / "f", os.O_RDONLY) for name in names}
+        fds = {name: calls[name](os.open, site.here / name / "f", os.O_WRONLY | os.O_APPEND) for name in names if "descriptor" in name}
+        site.begin_outage()
+        for name, app in calls.items():
+            if name in fds:
+                app.begin(write_once, fds[name], b"+late")
+            else:
+                app.begin(append if "append" in name else overwrite, site.here / name / "f", "+late")
+        all_wait(calls)
+        for name in names:
+            if "removed" in name:
+                os.unlink(site.there / name / "f")
+            else:
+                (site.there / name / "g").write_text("new")
+                os.rename(site.there / name / "g", site.there / name / "f")
+        site.end_outage()
+        for name, result in results_of(calls).items():
+            equal(witness(os.pread, nameless[name], 99, 0), b"old", f"the file without a name, after {name}")
+            failed = isinstance(result, str)
+            check(failed or name not in fds, f"{name} succeeded")
+            before = "new" if "replaced" in name else ""
+            wanted = before if failed else "+late" if "overwrite" in name else before + "+late"
+            path = site.there / name / "f"
+            equal(path.read_text() if path.exists() else "", wanted, f"the file with the name, after {name} gave {result}")
+
+
+def read_under_shared_lock(path):
+    """Returns the open file, and its contents."""
+    fd = os.open(path, os.O_RDWR)
+    fcntl.lockf(fd, fcntl.LOCK_SH)
+    return fd, os.pread(fd, 99, 0)
+
+
+def write_under_exclusive_lock(fd, data):
+    fcntl.lockf(fd, fcntl.LOCK_EX)
+    os.pwrite(fd, data, 0)
+
+
+@limit(90)
+def test_a_write_after_a_stale_read_under_a_lock_succeeds_only_if_the_file_has_not_changed(env):
+    with OutageSite(env, files={"same": "old", "changed": "old"}) as site:
+        calls = {"same": site.caller(), "changed": site.caller()}
+        site.begin_outage()
+        for name, app in calls.items():
+            opened = app(read_under_shared_lock, site.here / name)
+            equal(opened[1:], (b"old",), f"open(O_RDWR), a shared lock and a read, which gave {opened}")
+            app.begin(write_under_exclusive_lock, opened[0], b"old+1")
+        all_wait(calls)
+        (site.there / "changed").write_text("new")
+        site.end_outage()
+        results = results_of(calls)
+        equal((results["same"], (site.there / "same").read_text()), (None, "old+1"), "the write to the unchanged file, and that file")
+        check(results["changed"] is not None, "the write to the changed file succeeded")
+        equal((site.there / "changed").read_text(), "new", "the changed file")
+
+
+@limit(90)
+def test_sqlite_answers_a_query_during_an_outage_and_its_next_write_waits(env):
+    with OutageSite(env) as site:
+        other = sqlite(site.there / "db")
+        equal(other("create table t(x); insert into t values (1);"), "", "creating the database")
+        wait_saved(site, site.here)
+        site.begin_outage()
+        db = sqlite(site.here / "db")
+        equal(db("select x from t;", 10), "1", "a query during the outage")
+        all_wait({"the insert": db.begin("insert into t select max(x) + 1 from t;")})
+        site.end_outage()
+        equal(db.result("the insert"), "", "the output of the insert")
+        equal(other("select x from t; pragma integrity_check;").split(), ["1", "2", "ok"], "the database on the other host")
+        equal((db.end(), other.end()), ("", ""), "the last output of sqlite3")
