@@ -26,8 +26,9 @@ BUILD="build-essential libuv1-dev libfuse3-dev fuse3
 	librocksdb-dev libisal-dev libxxhash-dev libtomlplusplus-dev uthash-dev libjansson-dev
 	libedit-dev libncurses-dev libmicrohttpd-dev libnghttp2-dev libarchive-dev libzstd-dev libssl-dev"
 TEST="acl age ccache check mold python3 sqlite3 strace rsync patch git tar attr util-linux iproute2 nftables tmux openssl faketime e2fsprogs
-	btrfs-progs curl jq rclone etcd-client etcd-server patroni python3-etcd python3-etcd3gw python3-grpcio python3-yaml zsh"
-HEAVY="acl fio nfs-ganesha-vfs libnfs-utils postgresql stress-ng vim"
+	btrfs-progs curl jq rclone etcd-client etcd-server patroni python3-etcd python3-etcd3gw python3-grpcio python3-yaml zsh
+	postgresql redis-server rsyslog"
+HEAVY="acl fio nfs-ganesha-vfs libnfs-utils stress-ng vim"
 WEB="chromium"
 RECIPES="bind9-dnsutils dnsmasq-base haproxy idn2 keepalived lego nginx openssh-server pebble procps prometheus systemd-container"
 # In Debian 12, promtool is part of the server's package.
@@ -133,6 +134,11 @@ stop_new_servers() {
 			$as_root invoke-rc.d "${package%-server}" stop
 			$as_root update-rc.d "${package%-server}" disable
 			$as_root systemctl disable "${package%-server}"
+			;;
+		redis-server | rsyslog)
+			$as_root invoke-rc.d "$package" stop
+			$as_root update-rc.d "$package" disable
+			$as_root systemctl disable --now "$package"
 			;;
 		openssh-server)
 			$as_root update-rc.d ssh disable

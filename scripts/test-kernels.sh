@@ -25,6 +25,7 @@ tests=(
 	test_posix.test_an_open_file_outlives_its_name
 	test_posix.test_private_and_shared_mappings
 	test_syscalls.test_which_calls_change_which_times
+	test_outage_table.test_programs_with_locks
 	test_mapped_changes.
 	test_waiting_changes.test_changes_and_exclusive_locks_wait
 	test_waiting_changes.test_a_signal_that_ends
