@@ -39,7 +39,9 @@
  *   ops_*.c            the operations of the file system: ops_meta.c lookups and attributes,
  *                      ops_name.c creating, removing and renaming, ops_data.c files, ops_read.c,
  *                      ops_range.c, ops_dir.c listings, ops_xattr.c, ops_lock.c
- *   optimistic_grant.c grants the shared locks that the cluster cannot grant
+ *   optimistic_grant.c grants the shared locks that the cluster cannot grant; lock_upgrades.c turns
+ *                      them into real ones after an outage
+ *   session_end.c      finds out which locks have survived the session
  *
  * dot_raft/: the directory .raft, with the past
  *   virtual.c          the files in .raft/; virtual_text.c writes their contents
@@ -55,7 +57,10 @@
  *   going_back.c       resets the core when the cluster has gone back
  *
  * requests/: the life of a request to the cluster
- *   request.c          the life of a request to the cluster: waiting, sending, signals, timeouts
+ *   request.c          starts, sends and ends requests; checks.c handles signals and timeouts
+ *   detours.c          handles the requests that cannot go to the cluster now
+ *   stale_reads.c      keeps a stale read from returning an older state than the mount has seen
+ *   outage.c           decides which requests wait through an outage, and for how long
  *   failures.c         reports failed requests
  *   timeouts.c         how long a request waits after another one has timed out
  *

@@ -255,7 +255,7 @@ const struct option_row option_rows[] = {
 	{WORDS("read=linearizable", "read=available", "read=local"), FIXED_LEASE, "linearizable",
 	 "When a read may return old data: never (linearizable), only while no majority of the "
 	 "nodes answers (available), or at any time (local). With available, this host answers "
-	 "reads during an outage and marks them as stale; changes then fail with EROFS, and "
+	 "reads during an outage and marks them as stale, and "
 	 "mounting needs no majority. With local, the nearest node answers. Its data is never "
 	 "older than what this mount has seen.",
 	 .parse = parse_read},
@@ -277,10 +277,12 @@ const struct option_row option_rows[] = {
 	 "Has no effect, and is accepted only so that old scripts keep working. Each write is "
 	 "committed when it returns.",
 	 .parse = parse_commit},
-	{WORDS("timeout=SECONDS"), OPTION_MAY_CHANGE, "10",
-	 "How long a system call waits for the cluster before it fails. Without this option, the time begins "
-	 "again while data crosses a slow link.",
+	{WORDS("timeout=SECONDS"), OPTION_MAY_CHANGE, "10 for reads, 45 for changes",
+	 "How long a read waits for the cluster before it fails, and for how long into an outage changes "
+	 "wait. Without this option, the time begins again while data crosses a slow link.",
 	 .parse = parse_timeout},
+	{WORDS("hard", "nohard"), OPTION_MAY_CHANGE, "nohard",
+	 "Changes wait until the outage is over, however long it lasts.", MEMBER(hard)},
 	{WORDS("logfile=PATH"), OPTION_MAY_CHANGE, "none",
 	 "Log to this file. Otherwise there is no log without -f.", MEMBER(logfile)},
 	{WORDS("debug"), OPTION_MAY_CHANGE, "off", "Log every request that the kernel sends to the mount.",

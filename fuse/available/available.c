@@ -95,7 +95,7 @@ static void pass_on_seen(const struct client *from, struct client *to)
 
 static void begin_stale_reads(struct available *a)
 {
-	log_warn("no quorum answers: reads are stale and come from %s%s; changes fail with EROFS",
+	log_warn("no quorum answers: reads are stale and come from %s%s; changes wait or fail",
 	         source_name(a), a->local != NULL ? ", or fail if it serves no data" : "");
 	a->state.stale_since_s = a->shell.date_s(a->shell.ctx);
 	if (a->local != NULL)

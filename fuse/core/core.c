@@ -7,6 +7,7 @@
 #include "caches/going_back.h"
 #include "handover/messages.h"
 #include "locks/lock_probes.h"
+#include "ops/lock_upgrades.h"
 #include "ops/ops.h"
 #include "caches/pages.h"
 #include "requests/request.h"
@@ -107,7 +108,10 @@ void mount_on_timer(struct mount *m, enum mount_timer timer)
 		going_back_look_up(m);
 		break;
 	case MOUNT_TIMER_WRITING: writing_report(m); break;
-	case MOUNT_TIMER_LOCKS: lock_probes_on_timer(m); break;
+	case MOUNT_TIMER_LOCKS:
+		lock_probes_on_timer(m);
+		lock_upgrades_start(m);
+		break;
 	case MOUNT_TIMER_BULK: bulk_commands_report(m); break;
 	case MOUNT_TIMER_KERNEL_CACHE: kernel_cache_check(m); break;
 	}
@@ -143,6 +147,8 @@ void mount_free(struct mount *m)
 	kernel_inodes_free(&m->kernel_inodes);
 	kernel_cache_free(m);
 	removed_files_free(&m->in_use.files);
+	seen_files_clear(&m->seen);
+	stale_bases_clear(&m->stale_bases);
 	messages_free(m);
 	buf_free(&m->lost_lock_lines);
 	buf_free(&m->last_error);

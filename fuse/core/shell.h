@@ -20,7 +20,7 @@ enum mount_timer {
 	MOUNT_TIMER_KERNEL_CACHE, /* waits for names in the kernel's cache to expire */
 	MOUNT_TIMER_WRITING,      /* reports which files are open for writing */
 	MOUNT_TIMER_BULK,         /* reports the running bulk commands, such as cp or rsync */
-	MOUNT_TIMER_LOCKS,        /* finds and reports lost locks */
+	MOUNT_TIMER_LOCKS,        /* finds and reports lost locks, and upgrades optimistic ones */
 };
 #define MOUNT_TIMERS 7u
 
@@ -28,7 +28,10 @@ enum process_answer { PROCESS_NO, PROCESS_YES, PROCESS_UNKNOWN };
 
 enum caller_signals {
 	CALLER_CONTINUES, /* no signal asks the process to exit, so it needs the reply */
-	/* The process has a pending SIGINT, SIGQUIT, SIGTERM or SIGHUP, and a handler for it. */
+	/* The process has a pending SIGTERM or SIGHUP, and a handler for it. It may reload or shut down cleanly, so
+	 * its changes must not fail. */
+	CALLER_HANDLES_STOP,
+	/* The process has a pending SIGINT or SIGQUIT, as after Ctrl-C, or a signal that will probably end it. */
 	CALLER_STOPS,
 	CALLER_KILLED,  /* a signal kills the process, so it never sees the reply */
 	CALLER_UNKNOWN, /* the process has exited, or /proc does not show it */
@@ -38,7 +41,7 @@ enum available_route {
 	AVAILABLE_CLUSTER, /* send the operation to the cluster, as usual */
 	/* Read from this host's own node or its copy of the files, which may be stale (available_read()). */
 	AVAILABLE_SOURCE,
-	AVAILABLE_REFUSE, /* fail the operation with RFS_ENOQUORUM */
+	AVAILABLE_REFUSE, /* the operation needs a quorum: let it wait, or fail it with RFS_ENOQUORUM */
 	/* Queue the operation until the inode of the mounted directory is known. */
 	AVAILABLE_WAIT,
 };
@@ -89,8 +92,11 @@ struct mount_processes {
 	/* Get the user and group with which the thread accesses files (fsuid and fsgid). If they are unknown, *who does
 	 * not change. */
 	void (*find_user)(const struct mount *m, pid_t tid, struct requester *who);
-	/* The pointers tests_writing and get_groups may be NULL. The mount then behaves as if they returned false. */
+	/* The next three pointers may be NULL. The mount then behaves as if they returned false. */
 
+	/* Whether the thread is in a system call that changes a file or a directory, or that opens a file for
+	 * writing. */
+	bool (*is_changing)(const struct mount *m, pid_t tid);
 	/* Whether the thread is in access(2) with W_OK. */
 	bool (*tests_writing)(const struct mount *m, pid_t tid);
 	/* Append the thread's supplementary groups as an array of uint32_t. Returns false if they are unknown. */

@@ -380,10 +380,12 @@ static bool is_exiting(const struct mount *m, pid_t tid)
 
 static enum caller_signals read_signals(const struct mount *m, pid_t tid)
 {
-	const uint64_t stop =
-	        signal_bit(SIGINT) | signal_bit(SIGQUIT) | signal_bit(SIGTERM) | signal_bit(SIGHUP);
+	/* These end no process, even without a handler. */
+	const uint64_t harmless = signal_bit(SIGCHLD) | signal_bit(SIGCONT) | signal_bit(SIGURG) |
+	                          signal_bit(SIGWINCH) | signal_bit(SIGSTOP) | signal_bit(SIGTSTP) |
+	                          signal_bit(SIGTTIN) | signal_bit(SIGTTOU);
 	const char *status = threads_read(tid, THREAD_STATUS);
-	uint64_t pending;
+	uint64_t pending, handled;
 
 	(void)m;
 	if (status == NULL || strstr(status, "\nSigPnd:") == NULL)
@@ -391,10 +393,15 @@ static enum caller_signals read_signals(const struct mount *m, pid_t tid)
 	/* In these masks of signals, bit n - 1 stands for signal n. */
 	pending = (proc_number(status, "\nSigPnd:", 16) | proc_number(status, "\nShdPnd:", 16)) &
 	          ~proc_number(status, "\nSigBlk:", 16);
-	/* A pending signal that will terminate the process appears in /proc as SIGKILL. */
+	handled = proc_number(status, "\nSigCgt:", 16) | proc_number(status, "\nSigIgn:", 16);
+	/* A signal that will terminate the process appears in /proc as SIGKILL, unless it dumps core or another signal
+	 * was pending first. */
 	if ((pending & signal_bit(SIGKILL)) != 0)
 		return CALLER_KILLED;
-	return (pending & stop) != 0 ? CALLER_STOPS : CALLER_CONTINUES;
+	if ((pending & (signal_bit(SIGINT) | signal_bit(SIGQUIT) | ~(handled | harmless))) != 0)
+		return CALLER_STOPS;
+	return (pending & (signal_bit(SIGTERM) | signal_bit(SIGHUP))) != 0 ? CALLER_HANDLES_STOP
+	                                                                   : CALLER_CONTINUES;
 }
 
 /* ---- system calls ---- */
@@ -474,6 +481,41 @@ static bool tests_writing(const struct mount *m, pid_t tid)
 	return (number == SYS_faccessat || number == SYS_faccessat2) && (args[2] & W_OK) != 0;
 }
 
+static bool opens_for_writing(uint64_t flags)
+{
+	return (flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) != 0;
+}
+
+/* The calls of 32-bit programs have other numbers, so they are not recognized. */
+static bool is_changing(const struct mount *m, pid_t tid)
+{
+	static const long changes[] = {
+	        SYS_write,     SYS_writev,       SYS_pwrite64,     SYS_pwritev,      SYS_pwritev2,
+	        SYS_truncate,  SYS_ftruncate,    SYS_fallocate,    SYS_mkdirat,      SYS_mknodat,
+	        SYS_unlinkat,  SYS_linkat,       SYS_symlinkat,    SYS_renameat,     SYS_renameat2,
+	        SYS_fchmod,    SYS_fchmodat,     SYS_fchown,       SYS_fchownat,     SYS_utimensat,
+	        SYS_setxattr,  SYS_lsetxattr,    SYS_fsetxattr,    SYS_removexattr,  SYS_lremovexattr,
+	        SYS_fremovexattr, SYS_copy_file_range,
+#ifdef SYS_open
+	        SYS_creat,     SYS_mkdir,        SYS_mknod,        SYS_unlink,       SYS_rmdir,
+	        SYS_link,      SYS_symlink,      SYS_rename,       SYS_chmod,        SYS_chown,
+	        SYS_lchown,
+#endif
+	};
+	uint64_t args[CALL_ARGS] = {0};
+	const long number = await_system_call(tid, args);
+
+	(void)m;
+	for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++)
+		if (number == changes[i])
+			return true;
+#ifdef SYS_open
+	if (number == SYS_open)
+		return opens_for_writing(args[1]);
+#endif
+	return number == SYS_openat && opens_for_writing(args[2]);
+}
+
 void process_await_sleep(pid_t tid)
 {
 	uint64_t args[CALL_ARGS];
@@ -540,6 +582,7 @@ const struct mount_processes linux_processes = {
         .opens_by_handle = opens_by_handle,
         .copy_length = find_copy_length,
         .find_user = find_user,
+        .is_changing = is_changing,
         .tests_writing = tests_writing,
         .get_groups = get_groups,
         .get_label = get_label,

@@ -11,7 +11,7 @@
 #include "own_cluster.h"
 #include "service.h"
 #include "../available/available.h"
-#include "../core/locks/locks.h"
+#include "../core/ops/session_end.h"
 #include "../core/caches/going_back.h"
 #include "../daemon.h"
 #include "../probe.h"
@@ -172,7 +172,15 @@ static void on_session_lost(void *ctx, uint64_t session)
 
 	(void)session; /* the client has logged the reason */
 	if (p->mount != NULL)
-		locks_lose_all(p->mount);
+		session_end_note_lost(p->mount);
+}
+
+static void on_session_resumed(void *ctx, struct reader locks)
+{
+	struct program *p = ctx;
+
+	if (p->mount != NULL)
+		session_end_note_resumed(p->mount, locks);
 }
 
 static void on_went_back(void *ctx, uint64_t index)
@@ -423,7 +431,9 @@ int program_start_client(struct program *p)
 	        /* If every node refuses this host before it has mounted, raftfs exits. It keeps trying if it
 	         * runs a node itself (--id), or continues an existing mount. */
 	        .fails_refused = p->options.id == 0 && p->inherited == NULL,
+	        .keeps_lapsed_cache = p->options.read == READ_AVAILABLE,
 	        .on_session_lost = on_session_lost,
+	        .on_session_resumed = on_session_resumed,
 	        .on_went_back = on_went_back,
 	        .on_revocation = on_revocation,
 	        .ctx = p,

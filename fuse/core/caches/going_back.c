@@ -129,7 +129,9 @@ void going_back_begin(struct mount *m, uint64_t index)
 	memset(m->found, 0, sizeof(m->found));
 	memset(&m->walks, 0, sizeof(m->walks));
 	removed_files_free(&m->in_use.files);
-	m->in_use.seen = m->writing.index = m->changed_index = m->first_stale_index = 0;
+	seen_files_clear(&m->seen);
+	stale_bases_clear(&m->stale_bases);
+	m->in_use.seen = m->writing.index = m->stuck_index = m->first_stale_index = 0;
 	m->bulk.n = 0;
 	m->bulk.has_news = false;
 	m->notify_counts.last_index = index;

@@ -2,12 +2,16 @@
 #include "write_back.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
 #include "../open_files/handle.h"
 #include "pages.h"
 #include "../state/reply.h"
 #include "../requests/request.h"
+#include "../../../src/base/log.h"
 #include "../../../src/base/mem.h"
+#include "../../../src/base/text.h"
 #include "../../../src/model/features.h"
 
 /* The most groups that fit into one WRITE. A group is a mask byte and the FS_GROUP_BYTES of data that it covers. */
@@ -24,6 +28,33 @@ static bool is_unchanged(const struct write_back *w, size_t group)
 	return w->groups.data[group * FS_GROUP_SIZE] == 0;
 }
 
+/* The kernel reports a failed write-back at most once, and often to a call that ignores it. It also drops the page. So
+ * each open file through which the page can have been mapped keeps the error. */
+static void fail_write_back(fuse_req_t req, const struct request_args *a, int errnum)
+{
+	static struct log_limit limit;
+	const struct mount *m = mount_of(req);
+	struct buf path = {0}, text = {0};
+	bool is_news = false;
+
+	for (struct file *f = a->file->inode->files; f != NULL; f = f->next) {
+		if ((f->flags & O_ACCMODE) != O_RDWR || f->deferred_errno != 0)
+			continue;
+		f->deferred_errno = errnum == ENOSPC || errnum == EDQUOT ? errnum : EIO;
+		is_news = true;
+	}
+	if (is_news || log_limit_allows(&limit, "messages about lost changes of mappings")) {
+		inode_put_path(&m->inodes, m->options->subdir, a->file->inode->ino, &path);
+		text_put_escaped(&text, (const char *)path.data, path.len);
+		log_error("cannot write back the mapped pages of \"%.*s\": %s; changes of the mapping may be lost, and "
+		          "fsync, msync and close of the file fail",
+		          (int)text.len, (const char *)text.data, strerror(errnum));
+	}
+	buf_free(&path);
+	buf_free(&text);
+	(void)fuse_reply_err(req, errnum);
+}
+
 static void end_write_back(fuse_req_t req, const struct request_args *a, int errnum)
 {
 	struct pages *p = a->file->inode->pages;
@@ -37,7 +68,7 @@ static void end_write_back(fuse_req_t req, const struct request_args *a, int err
 	if (errnum == 0)
 		(void)fuse_reply_write(req, a->size);
 	else
-		(void)fuse_reply_err(req, errnum);
+		fail_write_back(req, a, errnum);
 }
 
 static void write_next(fuse_req_t req, struct request_args a)
@@ -70,6 +101,14 @@ static void part_done(struct request *r, const struct fs_result *res)
 	write_next(request_take(r), r->args);
 }
 
+static void whole_done(struct request *r, const struct fs_result *res)
+{
+	if (res->err != 0)
+		fail_write_back(request_take(r), &r->args, reply_errno_ino(res->err, true));
+	else
+		(void)fuse_reply_write(request_take(r), r->args.size);
+}
+
 void write_back_start(fuse_req_t req, const struct request_args *whole)
 {
 	const struct saved_request *resumed = mount_of(req)->resumed;
@@ -78,15 +117,16 @@ void write_back_start(fuse_req_t req, const struct request_args *whole)
 	struct write_back *w;
 
 	rfs_check(whole->kind == REQUEST_WRITE_BACK && whole->op.kind == FS_OP_WRITE);
+	a.handles_errors = true;
 	if (p == NULL || client_protocol_version(mount_of(req)->client) < FEATURE_SHARED_PAGES) {
-		request_start(mount_of(req), req, whole);
+		a.done = whole_done;
+		request_start(mount_of(req), req, &a);
 		return;
 	}
 	a.ctx = w = mem_zalloc(sizeof(*w));
 	a.offset = a.op.write.offset;
 	a.op.flags |= FS_F_MAPPED;
 	a.done = part_done;
-	a.handles_errors = true;
 	clean_pages_compare(&p->clean_pages, a.offset, a.op.write.data, a.op.write.data_len,
 	                    &w->groups);
 	w->end = w->groups.len / FS_GROUP_SIZE;

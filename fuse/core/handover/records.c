@@ -28,7 +28,7 @@ static const struct field mount_list[] = {
         [12] = FIELD(pages.all_revoked_ms),
         [13] = FIELD(last_error_uid),
         [14] = FIELD(last_error_ns),
-        [15] = FIELD(changed_index),
+        /* 15 is retired */
         [16] = FIELD(first_stale_index),
         [17] = FIELD(notify_counts.reported),
         [18] = FIELD(notify_counts.dropped),
@@ -50,13 +50,14 @@ static const struct field bytes_list[] = {
         [3] = FIELD(parent),
         [4] = FIELD_STR(commands),
         [5] = FIELD_STR(lost_lock_lines),
+        [6] = FIELD_STR(seen),
 };
 #undef STRUCT
 
 #define STRUCT last_lookup
 static const struct field lookup_list[] = {
         [1] = FIELD_INT(pid),    [2] = FIELD(ino),  [3] = FIELD(at_ms),
-        [4] = FIELD(is_removed), ATTR_FIELDS(attr),
+        [4] = FIELD(is_removed), [5] = FIELD(is_stale), ATTR_FIELDS(attr),
 };
 #undef STRUCT
 
@@ -111,7 +112,7 @@ static const struct field kernel_inode_list[] = {
 static const struct field inode_list[] = {
         [1] = FIELD(ino),          [2] = FIELD(nameless),   [3] = FIELD(kept),
         [4] = FIELD(may_be_owned), [5] = FIELD(owning_uid), [6] = FIELD(kernel_size),
-        [7] = FIELD(closed_index),
+        [7] = FIELD(closed_index), [8] = FIELD(has_no_name), [9] = FIELD(has_lost_name_in_outage),
 };
 #undef STRUCT
 
@@ -152,6 +153,7 @@ static const struct field file_list[] = {
         [38] = FIELD(command.is_temporary),
         COMMAND_REF_FIELDS(39, command.ref),
         [43] = FIELD(truncation.n_similar),
+        [44] = FIELD_INT(deferred_errno),
 };
 #undef STRUCT
 
@@ -159,9 +161,10 @@ static const struct field file_list[] = {
 static const struct field lock_list[] = {
         [1] = FIELD(handle),           [2] = FIELD(lock.owner),
         [3] = FIELD(lock.bytes),       [4] = FIELD(lock.lost),
-        [5] = FIELD(lock.is_given_up), [6] = FIELD_INT(lock.pid),
+        [5] = FIELD(is_given_up),      [6] = FIELD_INT(lock.pid),
         [7] = FIELD(lock.token),       [8] = FIELD(lock.is_shared),
         [9] = FIELD(lock.is_broken),   [10] = FIELD(lock.loss_is_reported),
+        [11] = FIELD_STR(ranges),      [12] = FIELD(has_ranges),
 };
 #undef STRUCT
 
@@ -170,7 +173,7 @@ static const struct field optimistic_lock_list[] = {
         [1] = FIELD(handle),       [2] = FIELD(lock.owner), [3] = FIELD(lock.bytes),
         [4] = FIELD_INT(lock.pid), [5] = FIELD(lock.start), [6] = FIELD(lock.end),
         [7] = FIELD(lock.version), [8] = FIELD(lock.size),  [9] = FIELD(lock.mtime_ns),
-        [10] = FIELD_STR(copy),
+        [10] = FIELD_STR(copy),    [11] = FIELD(lock.is_final),
 };
 #undef STRUCT
 

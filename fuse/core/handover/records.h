@@ -56,6 +56,7 @@ struct saved_bytes {
 	 * lines about lost locks in .raft/status. They are not records of their own, because an older release refuses
 	 * an unknown record, but ignores an unknown field. */
 	struct fs_str commands, lost_lock_lines;
+	struct fs_str seen; /* likewise: the output of seen_files_save() and stale_bases_save() */
 };
 
 struct saved_kernel_inode {
@@ -66,6 +67,9 @@ struct saved_kernel_inode {
 struct saved_lock {
 	struct held_lock lock;
 	uint64_t handle; /* the handle of lock.file, saved in place of that pointer */
+	struct fs_str ranges;
+	/* Releases before 1.3.0 save no ranges, and keep a lost lock that the program has unlocked. */
+	bool has_ranges, is_given_up;
 };
 
 struct saved_optimistic_lock {

@@ -36,6 +36,7 @@ static const struct field request_list[] = {
         [17] = FIELD(r.token_lender),
         [18] = FIELD(r.extends_command),
         COMMAND_REF_FIELDS(19, r.command),
+        [23] = FIELD(waited_ms),
 };
 #undef STRUCT
 
@@ -50,11 +51,13 @@ static bool has_sent_change(const struct request *r)
 
 /* Whether `r` must be passed to the new process in a handover. All requests from the kernel must. A request that the
  * mount started itself is passed on in two cases:
- *   - It is a change, other than a truncation that was not sent yet.
+ *   - It is a change, other than a LOCK or a truncation that was not sent yet.
  *   - It is a barrier, which only waits for other requests. When it completes, a closed file is freed.
- * The new process starts reads and unsent truncations again when it needs them. */
+ * The new process starts reads, upgrades of locks and unsent truncations again when it needs them. */
 static bool must_move(const struct request *r)
 {
+	if (r->own && r->args.op.kind == FS_OP_LOCK)
+		return false;
 	if (!r->own || has_sent_change(r) || request_is_barrier(r))
 		return true;
 	return r->is_change && r->args.kind != REQUEST_TRUNCATION;
@@ -70,6 +73,7 @@ static struct saved_request describe_request(const struct request *r)
 	        .op_kind = op->kind,
 	        .handle = r->own && r->args.file != NULL ? r->args.file->handle : 0,
 	        .left_ms = timeouts_left_ms(r, now),
+	        .waited_ms = now - r->began_ms,
 	        .close_errno = (uint32_t)r->args.close_errno,
 	        .write_offset = op->kind == FS_OP_WRITE ? op->write.offset : 0,
 	        .change = has_sent_change(r) ? client_change_number(r->sent) : 0,

@@ -4,6 +4,8 @@
 #include <string.h>
 #include <utlist.h>
 #include "../open_files/commands.h"
+#include "../locks/lock_ranges.h"
+#include "../locks/locks.h"
 #include "records.h"
 #include "resume.h"
 #include "../../../src/client/handover.h"
@@ -81,7 +83,8 @@ static void save_inode(const struct mount *m, const struct inode *i, struct buf 
 	put_record(out, RECORD_INODE, i);
 	save_files(i->files, out);
 	DL_FOREACH (i->locks, l)
-		put_record(out, RECORD_LOCK, &(struct saved_lock){*l, l->file->handle});
+		put_record(out, RECORD_LOCK,
+		           &(struct saved_lock){*l, l->file->handle, fs_str_of_buf(&l->ranges), .has_ranges = true});
 	for (const struct optimistic_lock *o = i->optimistic_locks; o != NULL; o = o->next)
 		put_record(out, RECORD_OPTIMISTIC_LOCK,
 		           &(struct saved_optimistic_lock){*o, o->file->handle,
@@ -98,7 +101,7 @@ static void save_inode(const struct mount *m, const struct inode *i, struct buf 
 
 void saved_core_write(const struct mount *m, struct buf *out)
 {
-	struct buf part = {0}, commands = {0};
+	struct buf part = {0}, commands = {0}, seen = {0};
 
 	rfs_check(m->messages.current == 0 && m->resumed == NULL);
 	put_record(out, RECORD_MOUNT, m);
@@ -119,11 +122,15 @@ void saved_core_write(const struct mount *m, struct buf *out)
 	buf_clear(&part);
 	client_save(m->client, &part);
 	commands_save(m, &commands);
+	seen_files_save(&m->seen, &seen);
+	stale_bases_save(&m->stale_bases, &seen);
 	put_record(out, RECORD_CLIENT,
 	           &(struct saved_bytes){
 	                   part.data, (uint32_t)part.len,
 	                   .commands = {(const char *)commands.data, (uint32_t)commands.len},
-	                   .lost_lock_lines = fs_str_of_buf(&m->lost_lock_lines)});
+	                   .lost_lock_lines = fs_str_of_buf(&m->lost_lock_lines),
+	                   .seen = fs_str_of_buf(&seen)});
+	buf_free(&seen);
 	buf_free(&commands);
 	buf_free(&part);
 }
@@ -227,9 +234,14 @@ static bool load_lock(struct loader *l, const struct saved_lock *s)
 
 	if (f == NULL || l->inode == NULL || f->inode != l->inode)
 		return false;
+	if (s->is_given_up)
+		return true;
 	lock = held_lock_find_or_add(f, s->lock.owner, s->lock.bytes);
+	if (s->has_ranges)
+		buf_put(&lock->ranges, s->ranges.p, s->ranges.len);
+	else
+		lock_ranges_add(&lock->ranges, 0, lock_range_end(0, 0));
 	lock->lost = s->lock.lost;
-	lock->is_given_up = s->lock.is_given_up;
 	lock->is_broken = s->lock.is_broken;
 	lock->loss_is_reported = s->lock.loss_is_reported;
 	lock->pid = s->lock.pid;
@@ -262,6 +274,14 @@ static bool load_clean_page(struct loader *l, const struct saved_bytes *s)
 	clean_pages_add(&l->inode->pages->clean_pages, s->number, CLEAN_PAGE_BYTES, s->p,
 	                CLEAN_PAGE_BYTES);
 	return true;
+}
+
+static void load_seen(struct mount *m, struct fs_str saved)
+{
+	struct reader in = reader_of(saved.p, saved.len);
+
+	seen_files_load(&m->seen, &in);
+	stale_bases_load(&m->stale_bases, &in);
 }
 
 static bool load_record(struct loader *l, enum record_kind kind, const union record *r)
@@ -301,6 +321,7 @@ static bool load_record(struct loader *l, enum record_kind kind, const union rec
 	case RECORD_CLIENT:
 		l->client = reader_of(bytes->p, bytes->len);
 		buf_put(&m->lost_lock_lines, bytes->lost_lock_lines.p, bytes->lost_lock_lines.len);
+		load_seen(m, bytes->seen);
 		return commands_load(m, reader_of(bytes->commands.p, bytes->commands.len));
 	}
 	return true;

@@ -9,7 +9,9 @@ struct held_lock {
 	bool bytes;     /* true for an fcntl(2) lock, false for a flock(2) lock */
 	/* The lock is lost, because the cluster has ended the mount's session. */
 	bool lost;
-	bool is_given_up;  /* The lock was lost, and the program has unlocked it since. */
+	bool has_survived; /* Only for the next locks_lose_all(): the new session has inherited the lock. */
+	/* The bytes that the program has locked successfully, and has not unlocked since (lock_ranges.h). */
+	struct buf ranges;
 	pid_t pid;         /* the thread that last took the lock */
 	struct file *file; /* the open file through which the lock was last taken */
 	/* The fencing token that writes under this lock carry. It is 0 if the reply to the LOCK was lost. */

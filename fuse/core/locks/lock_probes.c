@@ -118,6 +118,7 @@ void lock_probes_on_timer(struct mount *m)
 	const uint64_t n_locks = count_locks(m);
 
 	client_set_lost_locks(m->client, &lost);
+	client_set_holds_locks(m->client, n_locks > 0);
 	if (n_locks == 0 || m->closing)
 		return;
 	/* Query each lock less often if there are many locks. Only PROBES_MAX queries run at a time, so with a fixed

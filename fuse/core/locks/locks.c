@@ -42,6 +42,7 @@ void held_lock_remove(struct inode *i, struct held_lock *l)
 {
 	rfs_check(i->locks != NULL);
 	DL_DELETE(i->locks, l);
+	buf_free(&l->ranges);
 	free(l);
 }
 
@@ -82,15 +83,6 @@ static bool is_being_unlocked(const struct inode *i, const struct held_lock *l)
 	return false;
 }
 
-bool locks_has_any(const struct inode *i)
-{
-	const struct held_lock *l = i->locks;
-
-	while (l != NULL && is_being_unlocked(i, l))
-		l = l->next;
-	return l != NULL;
-}
-
 static bool is_exclusive(const struct inode *i, const struct held_lock *l)
 {
 	return !l->is_shared && !l->lost && !is_being_unlocked(i, l);
@@ -119,31 +111,6 @@ void locks_note_refused_token(const struct request *r)
 
 	if (l != NULL)
 		lost_locks_note_break(r->mount, l);
-}
-
-void locks_lose_all(struct mount *m)
-{
-	struct held_lock *l, *next_lock;
-	struct inode *i, *next;
-	unsigned n = 0;
-
-	HASH_ITER (hh, m->inodes.by_ino, i, next) {
-		DL_FOREACH_SAFE (i->locks, l, next_lock) {
-			if (!l->lost && is_being_unlocked(i, l)) {
-				held_lock_remove(i, l);
-				continue;
-			}
-			lost_locks_report(m, l);
-			l->lost = true;
-			n++;
-		}
-	}
-	if (n > 0)
-		log_warn("%u locks of processes on this mount were lost, because the cluster ended "
-		         "the mount's session; writes "
-		         "to the locked files fail (ESTALE) until the processes close or unlock "
-		         "them",
-		         n);
 }
 
 /* ---- tokens ---- */
@@ -191,8 +158,7 @@ static const struct held_lock *search_locks(const struct mount *m, const struct 
 	unsigned n = 0;
 
 	DL_FOREACH (i->locks, l) {
-		if (l->is_given_up || (!l->lost && ++n > LOCKS_ASKED_MAX) ||
-		    !is_of_thread(m, tid, l))
+		if ((!l->lost && ++n > LOCKS_ASKED_MAX) || !is_of_thread(m, tid, l))
 			continue;
 		if (!l->lost)
 			return l;
@@ -226,11 +192,25 @@ void held_lock_give_up(const struct mount *m, struct held_lock *l)
 	struct file *f;
 
 	rfs_check(l->lost);
-	DL_FOREACH (l->is_given_up ? NULL : l->file->inode->files, f) {
+	DL_FOREACH (l->file->inode->files, f) {
 		if (f->truncation.state == TRUNCATION_PENDING && truncation_depends_on(m, f, l))
 			f->truncation.lock_is_lost = true;
 	}
-	l->is_given_up = true;
+	held_lock_remove(l->file->inode, l);
+}
+
+/* A lock that waits for the reply to its UNLOCK has no ranges. */
+uint64_t locks_token_of_reader(const struct request *r)
+{
+	const struct inode *i = r->inode != NULL ? r->inode : inode_find(&r->mount->inodes, r->args.op.ino);
+	const struct held_lock *l;
+
+	if (i == NULL || i->locks == NULL || r->own)
+		return 0;
+	l = r->args.file != NULL ? find_lock_of_change(r->args.file, 0) : NULL;
+	if (l == NULL)
+		l = find_lock_of_thread(r->mount, i, r->caller);
+	return l != NULL && l->ranges.len > 0 ? l->token : 0;
 }
 
 void locks_note_truncation(const struct mount *m, struct file *f)
@@ -339,6 +319,8 @@ int locks_add_token(struct request *r, struct fs_op *op)
 	const struct held_lock *l;
 	struct held_lock closed;
 
+	r->has_token = false; /* the request may have been prepared before */
+	r->token_lender = 0;
 	if (r->args.kind == REQUEST_TRUNCATION && f != NULL && f->truncation.lock_is_lost)
 		return -ESTALE;
 	if (r->inode == NULL || !r->is_change || r->args.ino == 0)
@@ -361,6 +343,71 @@ int locks_add_token(struct request *r, struct fs_op *op)
 	r->token_of_bytes = l->bytes;
 	r->token_owner = l->owner;
 	return 0;
+}
+
+/* ---- the end of the session ---- */
+
+/* As in Linux, a flock(2) lock ends when its conversion has to wait. */
+static bool is_being_converted(const struct inode *i, const struct held_lock *l)
+{
+	const struct request *r = i->lock_requests;
+
+	while (r != NULL && (r->args.op.kind != FS_OP_LOCK || !op_has_owner(&r->args.op, l->owner, false)))
+		r = r->list_next;
+	return r != NULL && !l->bytes;
+}
+
+/* A call that has waited must not do what its program meant to do under `l`, not even to another file. A new holder may
+ * have worked there meanwhile. */
+static void mark_waiting_requests(struct mount *m, const struct inode *i, const struct held_lock *l, bool is_held)
+{
+	for (struct request *r = m->outage_waiters; r != NULL; r = r->wait_next) {
+		const struct fs_op *op = &r->args.op;
+
+		if (op->kind == FS_OP_LOCK)
+			r->has_lost_lock |= is_held && r->inode == i && op_has_owner(op, l->owner, l->bytes);
+		else if (r->has_token && r->inode == i)
+			r->has_lost_lock |= r->token_owner == l->owner && r->token_of_bytes == l->bytes;
+		else if (op->kind != FS_OP_UNLOCK && r->args.lock.restart == NULL && r->caller != 0)
+			r->has_lost_lock |= is_held && descends_from_holder(m, r->caller, l);
+	}
+}
+
+/* Returns false if the program does not believe that it holds `l`. */
+static bool lose_lock(struct mount *m, struct inode *i, struct held_lock *l)
+{
+	const bool is_held = l->ranges.len > 0 && !is_being_unlocked(i, l) && !is_being_converted(i, l);
+
+	mark_waiting_requests(m, i, l, is_held);
+	if (!is_held) {
+		held_lock_remove(i, l);
+		return false;
+	}
+	lost_locks_report(m, l);
+	l->lost = true;
+	return true;
+}
+
+void locks_lose_all(struct mount *m)
+{
+	struct held_lock *l, *next_lock;
+	struct inode *i, *next;
+	unsigned n = 0;
+
+	HASH_ITER (hh, m->inodes.by_ino, i, next) {
+		DL_FOREACH_SAFE (i->locks, l, next_lock) {
+			if (l->has_survived)
+				l->has_survived = false;
+			else if (!l->lost)
+				n += lose_lock(m, i, l);
+		}
+	}
+	if (n > 0)
+		log_warn("%u locks of processes on this mount were lost, because the cluster ended "
+		         "the mount's session; writes "
+		         "to the locked files fail (ESTALE) until the processes close or unlock "
+		         "them",
+		         n);
 }
 
 /* ---- the order of requests ---- */
@@ -427,9 +474,9 @@ bool locks_can_retry(const struct request *r)
 {
 	const struct held_lock *l;
 
-	if (r->args.op.kind != FS_OP_LOCK || r->interrupted)
+	/* Only a blocking request ends with each signal. */
+	if (r->args.op.kind != FS_OP_LOCK || (r->interrupted && (r->args.op.flags & FS_F_LOCK_WAIT) != 0))
 		return false;
-	l = held_lock_find(r->args.file->inode, r->args.op.lock_owner,
-	                   lock_op_is_of_bytes(&r->args.op));
+	l = held_lock_find(r->inode, r->args.op.lock_owner, lock_op_is_of_bytes(&r->args.op));
 	return l == NULL || !l->lost;
 }

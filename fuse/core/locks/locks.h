@@ -3,9 +3,9 @@
  *
  * A change through an open file with a lock carries the lock's token. So does every other change of
  * that file by a process that took or opened the lock, or by its descendants, as in `flock FILE
- * COMMAND`. The nodes apply the change only if the lock is still held. When the mount loses its
- * session, it loses all its locks. Changes that depend on a lost lock fail with ESTALE: through its
- * open file for good, and in other ways until the lock is released or closed, or a new one is taken.
+ * COMMAND`. The nodes apply the change only if the lock is still held. When the mount's session
+ * expires, it loses the locks that the next session does not inherit. Changes that depend on a lost
+ * lock fail with ESTALE, until the lock is released or closed.
  *
  * A process may unlock while another thread or child still writes. Such a write must not fail, so
  * tokens and unlocking never overlap:
@@ -46,19 +46,22 @@ bool held_lock_is_settled(const struct held_lock *l);
 /* Record that UNLOCK `op` was applied at log index `index`, and that its owner has no lock left. */
 void held_lock_note_unlocked(struct inode *i, const struct fs_op *op, uint64_t index);
 
-/* These three ignore a lock that only waits for the reply to its UNLOCK. */
-bool locks_has_any(const struct inode *i);
+/* These two ignore a lock that only waits for the reply to its UNLOCK. */
 bool locks_has_exclusive_flock(const struct inode *i);
 bool locks_owner_has_exclusive(const struct inode *i, const struct fs_op *op);
 
 /* The change `r` has failed with ESTALE. If it had the token of a lock, report that lock as lost. */
 void locks_note_refused_token(const struct request *r);
 
-/* Mark all locks of the mount as lost, because the cluster has ended the client's session. */
+/* The client's session has expired. Mark all locks as lost, except those with `has_survived`. Set `has_lost_lock` in the
+ * requests that wait for the end of the outage, and whose callers may rely on such a lock. */
 void locks_lose_all(struct mount *m);
 
-/* The lost lock `l` is unlocked or closed. Only pending truncations still depend on it. */
+/* The lost lock `l` is unlocked or closed. Only pending truncations still depend on it. Takes `l`. */
 void held_lock_give_up(const struct mount *m, struct held_lock *l);
+
+/* The token of the lock that the caller of the read `r` holds on the file that it reads; 0: it holds none. */
+uint64_t locks_token_of_reader(const struct request *r);
 
 /* `f` was opened with O_TRUNC. Remember the lock on which its truncation depends, if there is one. */
 void locks_note_truncation(const struct mount *m, struct file *f);

@@ -117,9 +117,7 @@ void lost_locks_note_release(struct mount *m, struct held_lock *l)
 
 /* ---- lost locks whose files are still open ---- */
 
-/* Returns the number of lost locks whose files are still open, and stores the first OPEN_LINES_MAX of them in `first`.
- * A lock that was lost with its session counts even after the program has unlocked it, because its open file stays
- * unusable. */
+/* Returns the number of lost locks whose files are still open, and stores the first OPEN_LINES_MAX of them in `first`. */
 static uint32_t list_open(const struct mount *m, const struct held_lock *first[OPEN_LINES_MAX])
 {
 	uint32_t n = 0;

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <utlist.h>
 #include "locks.h"
+#include "../state/reply.h"
 
 static bool is_pending(const struct file *f)
 {
@@ -157,16 +158,10 @@ void truncation_fail(struct file *f)
 		f->truncation.state = TRUNCATION_FAILED;
 }
 
-/* A truncation alone may fail for the sake of another file's request. It then stays pending, unless
- * its lock is lost, or is about to be released. */
-static bool has_failed_for_good(const struct request *r, int code)
+static bool is_awaited_by_unlock(const struct request *r)
 {
 	const struct request *waiter;
 
-	if (code == -ESTALE && r->token_lender != 0)
-		return false;
-	if (code == 0 || code == -ESTALE || r->args.kind != REQUEST_TRUNCATION)
-		return code != 0;
 	DL_FOREACH2(r->inode->truncation_waiters, waiter, wait_next)
 	{
 		if (waiter->args.op.kind == FS_OP_UNLOCK &&
@@ -174,6 +169,17 @@ static bool has_failed_for_good(const struct request *r, int code)
 			return true;
 	}
 	return false;
+}
+
+/* A truncation alone may fail for the sake of another file's request. It then stays pending, unless
+ * its lock is lost, or is about to be released. */
+static bool has_failed_for_good(const struct request *r, int code)
+{
+	if (code == -ESTALE && r->token_lender != 0)
+		return false;
+	if (code == 0 || code == -ESTALE || r->args.kind != REQUEST_TRUNCATION)
+		return code != 0;
+	return is_awaited_by_unlock(r);
 }
 
 /* False if the truncation has spared the file, its new end, or its modification time. */
@@ -190,6 +196,9 @@ void truncation_note_end(const struct request *r, const struct fs_result *res)
 	rfs_check(r->inode != NULL);
 	if (f != NULL && r->args.kind == REQUEST_TRUNCATION)
 		f->truncation.has_other_mtime = has_emptied_now(res) && f->truncation.shown_ns != 0;
+	/* An unlock never fails, so close(2) must report the error. */
+	if (f != NULL && r->args.kind == REQUEST_TRUNCATION && res->err != 0 && is_awaited_by_unlock(r))
+		f->deferred_errno = reply_errno_ino(res->err, true);
 	if (r->truncates && res->err == 0)
 		note_applied(r->inode, f, res);
 	else if (res->err == 0 && (r->args.op.attr.valid & (FS_SET_MTIME | FS_SET_MTIME_NOW)) != 0)

@@ -404,7 +404,6 @@ void commands_note_start(struct request *r)
 	struct current_command *c;
 
 	rfs_check(r->command.owner == 0);
-	r->began_ms = mount_now_ms(r->mount);
 	if (!r->is_change || fs_op_has(kind, FS_SETS_LOCK) || kind == FS_OP_RELEASE)
 		return;
 	if (f == NULL) {

@@ -2,6 +2,7 @@
 #include "in_use.h"
 
 #include "handle.h"
+#include "../../../src/base/minmax.h"
 
 /* The leader lists newly removed files in batches. The mount pauses this long before it asks for the next batch, so
  * that the kernel has time to forget the files of the previous one. */
@@ -28,6 +29,18 @@ static uint64_t choose_pause_ms(const struct mount *m, size_t n_new)
 	               : IN_USE_EVERY_MS;
 }
 
+static void mark_open_files(struct mount *m, size_t n_new)
+{
+	const struct removed_files *files = &m->in_use.files;
+
+	for (size_t k = files->n - min_u64(n_new, files->n); k < files->n; k++) {
+		struct inode *i = inode_find(&m->inodes, kernel_inodes_number(&m->kernel_inodes, files->at[k].ino));
+
+		if (i != NULL)
+			i->has_no_name = true;
+	}
+}
+
 static void on_answer(void *ctx, const struct fs_result *res)
 {
 	struct mount *m = mount_of_session(ctx);
@@ -38,6 +51,7 @@ static void on_answer(void *ctx, const struct fs_result *res)
 	u->sent = NULL;
 	if (res->err == 0 && u->is_report) {
 		n_new = removed_files_add(&u->files, res);
+		mark_open_files(m, n_new);
 		u->seen = res->value;
 		ask_kernel_to_drop_unused(m);
 	}

@@ -13,6 +13,7 @@
 #include "../open_files/in_use.h"
 #include "../locks/locks.h"
 #include "../locks/optimistic_locks.h"
+#include "../requests/outage.h"
 #include "../open_files/owned.h"
 #include "../caches/pages.h"
 #include "../open_files/past_inodes.h"
@@ -49,6 +50,8 @@ static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_a
 	f->uid = opens_for_change(flags) ? requester_of(req).uid : fuse_req_ctx(req)->uid;
 	if (opens_for_change(flags))
 		commands_note_open(m, f);
+	if (opens_for_change(flags) && m->stale) /* the file may have been replaced long ago */
+		stale_bases_add(&m->stale_bases, view_cluster_ino(&m->view, attr->ino), attr->version);
 	writing_note_open(m, f);
 	file_fill_reply(m, f, NULL, &reply);
 	if (fuse_reply_open(req, &reply) != 0) /* open(2) was interrupted, so free `f` */
@@ -63,7 +66,7 @@ static bool lacks_right(const struct fs_attr *attr, int flags)
 /* See check_name(). */
 static void repeat_open(struct request *r)
 {
-	if (r->args.needs_leader)
+	if (r->args.needs_leader || r->args.awaits_quorum)
 		r->mount->found[(unsigned)r->caller % MOUNT_FOUND_FILES] =
 		        (struct found_file){.pid = r->caller, .at_ms = mount_now_ms(r->mount)};
 	request_reply_code(r, ESTALE);
@@ -93,21 +96,52 @@ static void name_checked_done(struct request *r, const struct fs_result *res)
 	}
 }
 
+/* Whether the kernel repeats the thread's open(2) after repeat_open(). True only once. */
+static bool take_repeated_open(struct mount *m, pid_t tid)
+{
+	struct found_file *found = &m->found[(unsigned)tid % MOUNT_FOUND_FILES];
+
+	if (found->pid != tid || found->name != 0)
+		return false;
+	found->pid = 0;
+	return mount_now_ms(m) - found->at_ms < REPEATED_OPEN_MS;
+}
+
+static void quorum_awaited_done(struct request *r, const struct fs_result *res)
+{
+	if (res->err != 0)
+		request_reply_code(r, reply_errno_ino(res->err, true));
+	else if (request_is_barrier(r))
+		repeat_open(r);
+	else
+		open_checked_done(r, res);
+}
+
+/* Without a quorum, a path may lead to a file that has lost this name. So an open(2) for writing waits, and the kernel
+ * then looks the whole path up again. O_RDWR must allow reading at once, so there only the first write waits. Returns
+ * false if there is nothing to wait for. */
+static bool await_quorum(struct mount *m, fuse_req_t req, struct request_args a, const struct last_lookup *l)
+{
+	const bool may_only_read = (a.open_flags & (O_ACCMODE | O_TRUNC)) == O_RDWR;
+
+	if (!opens_for_change(a.open_flags) || !(m->stale || (l != NULL && l->is_stale)) || may_only_read)
+		return false;
+	if (l != NULL)
+		a.op = (struct fs_op){.kind = FS_OP_NONE};
+	a.awaits_quorum = a.handles_errors = true;
+	a.done = quorum_awaited_done;
+	request_start(m, req, &a);
+	return true;
+}
+
 /* With read=local, the file may have lost its name before open(2) began. So ask the leader. After ESTALE,
  * the kernel repeats the call only once, and its lookups are then new enough. Without a leader, nothing
  * can be written, but O_RDWR must still allow reading. Returns false if there is nothing to ask. */
 static bool check_name(struct mount *m, fuse_req_t req, struct request_args a, bool is_by_name)
 {
-	const pid_t tid = fuse_req_ctx(req)->pid;
-	struct found_file *found = &m->found[(unsigned)tid % MOUNT_FOUND_FILES];
 	const struct known_name *n;
 	struct client_info info;
 
-	if (found->pid == tid && found->name == 0) {
-		found->pid = 0;
-		if (mount_now_ms(m) - found->at_ms < REPEATED_OPEN_MS)
-			return false;
-	}
 	if (m->options->read != READ_LOCAL || !opens_for_change(a.open_flags))
 		return false;
 	client_get_info(m->client, &info);
@@ -171,9 +205,9 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		virtual_open(m, req, ino, fi);
 	else if (past_has(m, ino))
 		open_past_file(m, req, a);
-	else if (m->stale && opens_for_change(fi->flags))
+	else if (m->stale && opens_for_change(fi->flags) && outage_time_left_ms(m, tid) == 0)
 		(void)fuse_reply_err(req, EROFS);
-	else if (check_name(m, req, a, l != NULL))
+	else if (!take_repeated_open(m, tid) && (await_quorum(m, req, a, l) || check_name(m, req, a, l != NULL)))
 		return;
 	else if (!is_good_for_open(m, l, fi->flags))
 		request_start(m, req, &a);
@@ -382,10 +416,16 @@ void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		request_start(m, req, &a);
 }
 
+static void fsync_done(struct request *r, const struct fs_result *res)
+{
+	(void)res;
+	request_reply_code(r, r->args.file->deferred_errno);
+}
+
 void op_fsync(fuse_req_t req, fuse_ino_t ino, int datasync, struct fuse_file_info *fi)
 {
 	const struct request_args a = {
-	        .kind = REQUEST_FSYNC, .file = file_with_inode(req, fi, 0), .ino = ino};
+	        .kind = REQUEST_FSYNC, .done = fsync_done, .file = file_with_inode(req, fi, 0), .ino = ino};
 
 	(void)datasync;
 	if (a.file != NULL)

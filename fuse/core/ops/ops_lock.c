@@ -7,6 +7,7 @@
 #include <sys/file.h>
 #include <utlist.h>
 #include "../open_files/handle.h"
+#include "../locks/lock_ranges.h"
 #include "../locks/locks.h"
 #include "../locks/lost_locks.h"
 #include "optimistic_grant.h"
@@ -51,7 +52,7 @@ static bool is_outcome_known(int code)
 	       code == RFS_ESESSION || code == -EACCES;
 }
 
-static void ask_cluster(fuse_req_t req, struct file *f, const struct fs_op *op);
+static void start_lock(fuse_req_t req, struct file *f, const struct fs_op *op);
 
 /* Only the cluster can turn an exclusive lock into a shared one. */
 static bool may_be_optimistic(const struct inode *i, const struct fs_op *op)
@@ -75,7 +76,7 @@ static void fall_back_to_optimistic(struct request *r, int code)
 		r->args.file->lacks_write = true;
 	if (!is_outcome_known(code) && held_lock_find(r->inode, asked.owner, asked.bytes) == NULL)
 		lock_start_own_unlock(r->mount, &unlock, r->uid);
-	optimistic_grant(request_take(r), r->args.file, op, ask_cluster);
+	optimistic_grant(request_take(r), r->args.file, op, start_lock);
 }
 
 static void lock_done(struct request *r, const struct fs_result *res)
@@ -108,6 +109,8 @@ static void lock_done(struct request *r, const struct fs_result *res)
 
 		l = held_lock_find_or_add(r->args.file, op->lock_owner, bytes);
 		l->token = res->err == 0 ? res->value : bytes ? l->token : 0;
+		if (res->err == 0)
+			lock_ranges_add(&l->ranges, op->lock.offset, lock_range_end(op->lock.offset, op->lock.size));
 		l->pid = r->caller;
 		l->is_shared = (op->flags & FS_F_LOCK_SHARED) != 0 && !keeps_exclusive;
 		lost_locks_note_grant(r, l);
@@ -123,23 +126,17 @@ static void lock_done(struct request *r, const struct fs_result *res)
 
 /* ---- unlocking ---- */
 
+/* An unlock never fails. If the cluster has not made it, the mount repeats it without the program. */
 static void unlock_done(struct request *r, const struct fs_result *res)
 {
-	int code = res->err == RFS_ESESSION ? 0 : res->err; /* The lock ended with the session. */
-	/* A reader may go on: its lock is released when the outage ends. */
-	const bool is_postponed =
-	        is_outage(r->mount, code) && !locks_owner_has_exclusive(r->inode, &r->args.op);
+	const bool is_over = res->err == 0 || res->err == RFS_ESESSION || res->err == RFS_ESHUTDOWN;
 
 	rfs_check(r->args.op.kind == FS_OP_UNLOCK && r->inode != NULL);
 	if (res->err == 0 && res->value == 0)
 		held_lock_note_unlocked(r->inode, &r->args.op, res->index);
-	if (code != 0 && code != RFS_ESHUTDOWN &&
-	    !(is_postponed && locks_has_own_unlock(r->inode, &r->args.op)))
+	if (!is_over && !locks_has_own_unlock(r->inode, &r->args.op))
 		lock_start_own_unlock(r->mount, &r->args.op, r->uid);
-	if (is_postponed)
-		code = 0;
-	request_reply_code(r, r->args.kind == REQUEST_CLOSE ? r->args.close_errno
-	                                                    : reply_errno_ino(code, true));
+	request_reply_code(r, r->args.close_errno);
 }
 
 void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t owner, int errnum)
@@ -148,21 +145,20 @@ void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t 
 	struct request_args a = {.kind = REQUEST_CLOSE,
 	                         .done = unlock_done,
 	                         .handles_errors = true,
-	                         .file = f,
-	                         .close_errno = errnum};
+	                         .file = f};
 
 	rfs_check(req != NULL);
+	a.close_errno = errnum = errnum != 0 ? errnum : f->deferred_errno;
 	optimistic_unlock(m, f->inode,
 	                  &(struct fs_op){FS_OP_UNLOCK, FS_F_LOCK_BYTES, .lock_owner = owner});
 	if (l == NULL || l->lost) {
-		if (l != NULL) {
+		if (l != NULL)
 			held_lock_give_up(m, l);
-			held_lock_remove(f->inode, l);
-		}
 		(void)fuse_reply_err(req, errnum);
 		return;
 	}
 	lost_locks_note_release(m, l);
+	buf_clear(&l->ranges);
 	a.op = unlock_all_op(f->inode, l);
 	if (m->closing || fuse_req_interrupted(req)) {
 		lock_start_own_unlock(m, &a.op, requester_of(req).uid);
@@ -179,16 +175,16 @@ void lock_end_file(struct mount *m, struct file *f)
 	optimistic_end_file(m, f);
 	DL_FOREACH_SAFE (f->inode->locks, l, next) {
 		const struct fs_op op = unlock_all_op(f->inode, l);
-		bool lost = l->lost;
 
 		if (l->file != f)
 			continue;
 		lost_locks_note_release(m, l);
-		if (lost)
+		if (l->lost) {
 			held_lock_give_up(m, l);
-		held_lock_remove(f->inode, l);
-		if (!lost)
+		} else {
+			held_lock_remove(f->inode, l);
 			lock_start_own_unlock(m, &op, f->uid);
+		}
 	}
 }
 
@@ -215,24 +211,28 @@ static bool has_request_of_owner(const struct inode *i, const struct fs_op *op)
 	return r != NULL;
 }
 
-/* If the owner's lock was lost with its session, the UNLOCK succeeds at once. */
+/* If the owner's lock was lost with its session, the UNLOCK succeeds at once. When the owner has released all of that
+ * lock, it can use the file again. */
 static void start_unlock(fuse_req_t req, struct file *f, const struct fs_op *op)
 {
 	struct held_lock *l = held_lock_find(f->inode, op->lock_owner, lock_op_is_of_bytes(op));
+	const bool is_held = l != NULL && !l->lost;
 
 	optimistic_unlock(mount_of(req), f->inode, op);
-	if (l != NULL)
+	if (l != NULL) {
 		lost_locks_note_release(mount_of(req), l);
-	if (l != NULL && l->lost && op->lock.offset == 0 && op->lock.size == 0)
+		lock_ranges_remove(&l->ranges, op->lock.offset, lock_range_end(op->lock.offset, op->lock.size));
+	}
+	if (l != NULL && l->lost && l->ranges.len == 0)
 		held_lock_give_up(mount_of(req), l);
-	if ((l == NULL || l->lost) && !has_request_of_owner(f->inode, op))
+	if (!is_held && !has_request_of_owner(f->inode, op))
 		(void)fuse_reply_err(req, 0);
 	else
 		ask_cluster(req, f, op);
 }
 
-/* fcntl(2) promises that no writer comes between a shared lock and its conversion, and an optimistic
- * lock has kept no writer away. So the program must unlock and begin again. */
+/* fcntl(2) promises that no writer comes between a shared lock and its conversion. An optimistic lock that
+ * could not be upgraded has kept no writer away, so the program must unlock and begin again. */
 static bool is_unsafe_conversion(const struct mount *m, const struct file *f,
                                  const struct fs_op *op)
 {
@@ -251,10 +251,12 @@ static void start_lock(fuse_req_t req, struct file *f, const struct fs_op *op)
 		(void)fuse_reply_err(req, ESTALE);
 	else if (past_has(m, op->ino) && (op->flags & FS_F_LOCK_SHARED) != 0)
 		(void)fuse_reply_err(req, 0); /* the past has no writers */
+	else if (!was_sent && optimistic_must_wait(m, fuse_req_ctx(req)->pid, f, op))
+		optimistic_wait(req, f, op, start_lock);
 	else if (!was_sent && is_unsafe_conversion(m, f, op))
 		(void)fuse_reply_err(req, (op->flags & FS_F_LOCK_WAIT) != 0 ? EDEADLK : EAGAIN);
 	else if (!was_sent && may_be_optimistic(f->inode, op) && optimistic_is_needed(m, f, op))
-		optimistic_grant(req, f, op, ask_cluster);
+		optimistic_grant(req, f, op, start_lock);
 	else
 		ask_cluster(req, f, op);
 }
@@ -350,6 +352,8 @@ void op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct 
 	set_range(&a.op, lock);
 	if (optimistic_find(a.file->inode, &a.op) != NULL)
 		a.kind = REQUEST_OPTIMISTIC;
+	else /* a writer asks this before it takes its lock */
+		a.awaits_quorum = (a.file->flags & O_ACCMODE) != O_RDONLY;
 	if (past_has(mount_of(req), ino))
 		(void)fuse_reply_lock(req, &(struct flock){.l_type = F_UNLCK});
 	else

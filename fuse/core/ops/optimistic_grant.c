@@ -7,9 +7,12 @@
 #include "../locks/locks.h"
 #include "ops.h"
 #include "../locks/optimistic_locks.h"
+#include "../requests/outage.h"
+#include "../open_files/pages_state.h"
 #include "../state/reply.h"
 #include "../requests/request.h"
 #include "../../../src/base/minmax.h"
+#include "../../../src/model/object.h"
 
 /* If the file changes between the LOCK_TEST and the read of the file, retry immediately, up to this many times. After
  * that, a non-blocking lock request fails, and a blocking one pauses before each attempt. */
@@ -41,6 +44,7 @@ static struct fs_op lock_op_of(const struct request_args *a)
 static void start_test(fuse_req_t req, struct request_args a)
 {
 	rfs_check(a.kind == REQUEST_OPTIMISTIC && a.handles_errors);
+	a.awaits_quorum = false;
 	a.op = lock_op_of(&a);
 	a.op.kind = FS_OP_LOCK_TEST;
 	a.op.flags &= FS_F_LOCK_BYTES | FS_F_LOCK_SHARED;
@@ -50,19 +54,90 @@ static void start_test(fuse_req_t req, struct request_args a)
 	request_start(mount_of(req), req, &a);
 }
 
+static struct request_args describe_attempt(struct file *f, const struct fs_op *op, lock_starter restart)
+{
+	return (struct request_args){
+	        .kind = REQUEST_OPTIMISTIC,
+	        .handles_errors = true,
+	        .needs_leader = true,
+	        .file = f,
+	        .lock_owner = op->lock_owner,
+	        .offset = op->lock.offset,
+	        .size = op->lock.size,
+	        .lock = {.flags = op->flags, .pid = op->lock.pid, .restart = restart},
+	};
+}
+
+/* ---- waiting for the cluster ---- */
+
+static bool may_await_quorum(const struct mount *m, pid_t tid)
+{
+	return m->stale && outage_time_left_ms(m, tid) > 0;
+}
+
+bool optimistic_must_wait(const struct mount *m, pid_t tid, const struct file *f, const struct fs_op *op)
+{
+	const struct optimistic_lock *own = optimistic_find(f->inode, op);
+	const bool converts = (op->flags & FS_F_LOCK_SHARED) == 0 && own != NULL && !own->is_final &&
+	                      !own->file->lacks_write;
+
+	return m->stale ? converts && may_await_quorum(m, tid) : converts || f->inode->is_upgrading;
+}
+
+static void wait_done(struct request *r, const struct fs_result *res)
+{
+	const struct fs_op op = lock_op_of(&r->args);
+
+	if (res->err == 0 || (res->err == RFS_ENOQUORUM && (r->mount->stale || waits(r))))
+		r->args.lock.restart(request_take(r), r->args.file, &op);
+	else
+		request_reply_code(r, reply_errno(res->err, true));
+}
+
+void optimistic_wait(fuse_req_t req, struct file *f, const struct fs_op *op, lock_starter restart)
+{
+	struct request_args a = describe_attempt(f, op, restart);
+
+	a.done = wait_done;
+	a.awaits_quorum = true;
+	request_start(mount_of(req), req, &a);
+}
+
+/* Whether the lock or the change that stands in the way of a stale attempt is probably this mount's own, which the
+ * source has not caught up with. */
+static bool is_written_here(const struct request *r)
+{
+	const struct mount *m = r->mount;
+	const struct seen_file *seen =
+	        seen_files_find(&m->seen, object_of_inode(view_cluster_ino(&m->view, r->inode->ino)));
+
+	return seen != NULL && seen->is_written_here;
+}
+
+/* Returns false if the request of `r` may not wait for the end of the outage. */
+static bool await_quorum(struct request *r)
+{
+	const struct fs_op op = lock_op_of(&r->args);
+
+	if (!may_await_quorum(r->mount, r->caller))
+		return false;
+	optimistic_wait(request_take(r), r->args.file, &op, r->args.lock.restart);
+	return true;
+}
+
 /* ---- trying again ---- */
 
 static void pause_done(struct request *r, const struct fs_result *res)
 {
 	const struct fs_op op = lock_op_of(&r->args);
 
-	rfs_check(waits(r) && r->args.lock.ask_cluster != NULL);
+	rfs_check(waits(r) && r->args.lock.restart != NULL);
 	if (res->err != 0)
 		request_reply_code(r, reply_errno(res->err, false));
 	else if (optimistic_is_needed(r->mount, r->args.file, &op))
 		start_test(request_take(r), r->args);
 	else
-		r->args.lock.ask_cluster(request_take(r), r->args.file, &op);
+		r->args.lock.restart(request_take(r), r->args.file, &op);
 }
 
 static void try_later(struct request *r)
@@ -87,7 +162,7 @@ static void handle_error(struct request *r, int code)
 {
 	if (code == RFS_ENOQUORUM && waits(r) && !r->mount->stale)
 		try_later(r);
-	else
+	else if (code != RFS_ENOQUORUM || !is_written_here(r) || !await_quorum(r))
 		request_reply_code(r, reply_errno_ino(code, false));
 }
 
@@ -120,9 +195,11 @@ static void file_done(struct request *r, const struct fs_result *res)
 		reading_end(r->mount, &f->reading);
 		reading_note_lock(r->mount, r->caller);
 		request_reply_code(r, -optimistic_add(r->mount, f, r->caller, &op, res));
+		if (!r->mount->stale && !f->lacks_write) /* the outage has ended meanwhile */
+			mount_set_timer(r->mount, MOUNT_TIMER_LOCKS, 0);
 	} else if (r->args.tries < QUICK_TRIES) {
 		start_test(request_take(r), r->args);
-	} else {
+	} else if (!await_quorum(r)) { /* the mount has seen a newer version than the source */
 		try_later(r);
 	}
 }
@@ -175,27 +252,24 @@ static void test_done(struct request *r, const struct fs_result *res)
 		read_file(r, res->index);
 	else if (!is_locked_here && may_pass(r, &blocker, res->value))
 		read_file(r, res->value);
-	else
+	else if (is_locked_here || !is_written_here(r) || !await_quorum(r))
 		try_later(r);
 }
 
-void optimistic_grant(fuse_req_t req, struct file *f, const struct fs_op *op,
-                      lock_starter ask_cluster)
+/* The processes that share the memory of a file change it under shared locks too, as in SQLite's WAL mode. So it has
+ * no version that a lock could be tied to. */
+static bool shares_memory(const struct inode *i)
 {
-	const struct request_args a = {
-	        .kind = REQUEST_OPTIMISTIC,
-	        .handles_errors = true,
-	        .needs_leader = true,
-	        .file = f,
-	        .lock_owner = op->lock_owner,
-	        .offset = op->lock.offset,
-	        .size = op->lock.size,
-	        .lock = {.flags = op->flags, .pid = op->lock.pid, .ask_cluster = ask_cluster},
-	};
+	return i->pages != NULL && i->pages->is_writable && i->locks != NULL;
+}
 
+void optimistic_grant(fuse_req_t req, struct file *f, const struct fs_op *op, lock_starter restart)
+{
 	rfs_check(op->kind == FS_OP_LOCK && (op->flags & FS_F_LOCK_SHARED) != 0);
 	if (!lock_op_is_of_bytes(op) && optimistic_find(f->inode, op) != NULL)
 		(void)fuse_reply_err(req, 0);
+	else if (shares_memory(f->inode) && may_await_quorum(mount_of(req), fuse_req_ctx(req)->pid))
+		optimistic_wait(req, f, op, restart);
 	else
-		start_test(req, a);
+		start_test(req, describe_attempt(f, op, restart));
 }

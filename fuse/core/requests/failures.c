@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include "../state/last_error.h"
+#include "outage.h"
 #include "../open_files/owned.h"
 #include "../state/lost_inodes.h"
 #include "../open_files/past_inodes.h"
@@ -20,6 +21,16 @@ static const char *find_request_name(const struct request *r)
 		return r->name;
 	n = inode_latest_name(&r->mount->inodes, r->inode != NULL ? r->inode->ino : r->args.op.ino);
 	return n != NULL ? n->name : NULL;
+}
+
+/* The time for which `r` has had no answer, as the user has configured it. */
+static uint64_t find_limit_ms(const struct request *r)
+{
+	const struct mount_options *o = r->mount->options;
+
+	if (outage_is_patient(r) && client_outage_ms(r->mount->client, 0) != UINT64_MAX)
+		return o->outage_ms;
+	return r->mount->stale ? o->patience_ms : o->timeout_ms;
 }
 
 /* Write the failure of `r` to .raft/last_error and to the log. If an access rule denied the request, `why` names the
@@ -40,7 +51,7 @@ static void report_failure(const struct request *r, const char *op, int code,
 	        .code = code,
 	        .point = r->args.op.at,
 	        .reason = reason,
-	        .timeout_ms = m->stale ? m->options->patience_ms : m->options->timeout_ms,
+	        .timeout_ms = find_limit_ms(r),
 	};
 	struct client_info info;
 	struct buf where = {0};
@@ -77,6 +88,8 @@ static bool must_report(const struct request *r, int code)
 	/* The mount tried to remove a file that its session owns (owned.h). It is not a failure if the file is already
 	 * gone, or now belongs to another session. */
 	if (owned_is_removal(r) && (code == -ENOENT || code == RFS_ESESSION))
+		return false;
+	if (r->has_lost_lock) /* requests_fail_under_lost_locks() has reported it */
 		return false;
 	if (r->args.op.at != 0 && last_error_is_for_past(code))
 		return r->args.kind != REQUEST_QUIET;

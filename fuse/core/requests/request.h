@@ -7,7 +7,8 @@
 
 /* A signal to the caller ends its request only if the signal asks the process to end, or if the
  * request waits for a lock. A file operation must not fail with EINTR because of a timer or a
- * child, and a program that repeats a write after EINTR would write twice.
+ * child, and a program that repeats a write after EINTR would write twice. A SIGTERM or SIGHUP that
+ * the program handles ends only a read that is not patient (outage.h).
  *
  * After such a signal, the reply has this time to arrive. If it does not arrive, a change that was
  * sent ends with ETIMEDOUT, because its outcome is unknown, and everything else with EINTR. */
@@ -21,9 +22,11 @@ fuse_req_t request_take(struct request *r);
 /* Reply with `errnum`; 0: success. */
 void request_reply_code(struct request *r, int errnum);
 
-/* With read=available, after the mount has lost or regained its quorum: send unanswered reads to
- * the place that can answer them now, and end changes that wait for a lost quorum. */
+/* After the mount has lost or regained its quorum, or has a new session: send unanswered reads to the
+ * place that can answer them now, continue the requests that have waited, and end those that may not. */
 void requests_reroute(struct mount *m);
+/* Fail the waiting requests that locks_lose_all() has marked. Their callers rely on a lock that is lost. */
+void requests_fail_under_lost_locks(struct mount *m);
 
 /* Let each request that waits in the queue of an inode check again whether it must wait. */
 void requests_resume_waiters(struct mount *m);

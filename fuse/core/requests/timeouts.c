@@ -3,6 +3,7 @@
 
 #include <string.h>
 #include <xxhash.h>
+#include "outage.h"
 
 /* A request that comes this long after a timeout is treated as unrelated to it. */
 #define PERIOD_MS    500u
@@ -120,14 +121,17 @@ uint64_t timeouts_left_ms(const struct request *r, uint64_t now)
 bool timeouts_is_overdue(struct request *r)
 {
 	const uint64_t now = mount_now_ms(r->mount), timeout_ms = r->mount->options->timeout_ms;
-	uint64_t silent_ms;
+	uint64_t silent_ms, more_ms;
 
 	timeouts_skip_standstill(r);
 	if (now < r->deadline_ms)
 		return false;
 	silent_ms = client_restart_age_ms(r->mount->client);
 	if (r->mount->stale || r->args.timeout_ms != 0 || silent_ms >= timeout_ms)
-		return true;
-	r->deadline_ms = now + timeout_ms - silent_ms;
-	return false;
+		more_ms = outage_request_left_ms(r);
+	else
+		more_ms = timeout_ms - silent_ms;
+	if (more_ms != 0)
+		r->deadline_ms = now + more_ms;
+	return more_ms == 0;
 }

@@ -41,7 +41,8 @@ void timeouts_skip_standstill(struct request *r);
 uint64_t timeouts_left_ms(const struct request *r, uint64_t now);
 
 /* Whether the request `r`, which has not been sent yet, has missed its deadline. As for a request that was sent, the
- * deadline is extended while the cluster is slow but still making progress (client_opts.timeouts). */
+ * deadline is extended while the cluster is slow but still making progress (client_opts.timeouts), and for a patient
+ * request (outage.h). */
 bool timeouts_is_overdue(struct request *r);
 
 #endif

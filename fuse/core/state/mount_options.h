@@ -49,6 +49,9 @@ struct mount_options {
 	uint64_t timeout_ms; /* -o timeout=: how long a request may wait for the cluster */
 	/* The user gave -o timeout=. The timeout then applies even while a slow link is transferring data. */
 	bool has_timeout;
+	/* For how long changes wait in an outage (requests/outage.h). -o timeout= sets this too. */
+	uint64_t outage_ms;
+	bool hard; /* -o hard: they wait for ever */
 	bool allow_other;
 	/* The kernel checks the modes of files (FUSE's default_permissions). */
 	bool check_permission;

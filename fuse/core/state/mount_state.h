@@ -11,7 +11,9 @@
 #include "mount_options.h"
 #include "past_walks.h"
 #include "removed_files.h"
+#include "seen_files.h"
 #include "../shell.h"
+#include "stale_bases.h"
 #include "view.h"
 #include "../../../src/model/acl.h"
 #include "../../../src/base/buf.h"
@@ -53,7 +55,7 @@ struct lock_attempt {
 	uint32_t flags, pid;  /* of the LOCK */
 	uint64_t first_index; /* of the first LOCK_TEST */
 	uint64_t free_index;  /* the latest log index without a conflicting lock */
-	lock_starter ask_cluster;
+	lock_starter restart; /* begins the LOCK again when the mount need not grant it itself */
 };
 
 /* Called once when request `r` has succeeded. The function must reply to request_take(r). `res` is
@@ -72,6 +74,7 @@ struct request_args {
 	bool moves_directory;     /* a rename that may concern a directory; see kernel_cache.c */
 	bool skips_cache;         /* the answer must come from a node */
 	bool needs_leader;        /* the answer must be current, even with read=local */
+	bool awaits_quorum;       /* it has no stale answer, and waits like a change (outage.h) */
 	struct file *file;        /* the open file that the request uses; NULL: none */
 	uint64_t ino;             /* the inode that the request reads, changes or syncs; or 0 */
 	uint64_t lock_owner; /* kernel's id of the process whose locks protect the change; or 0 */
@@ -109,11 +112,14 @@ struct request {
 	/* Directory and name of the entry that the request concerns; otherwise 0 and "". */
 	uint64_t parent;
 	char name[FS_NAME_BYTES_MAX + 1];
+	char *new_name;           /* of a rename with read=available; otherwise NULL */
 	struct fs_op *waiting_op; /* copy of the operation, if it may have to be sent later */
 	struct client_req *sent;  /* NULL: not sent, or answered */
 	bool is_stale;            /* a read that this host answers, because there is no quorum */
 	bool is_lost;             /* it began before the cluster went back; see lost_inodes.h */
 	bool is_cached;           /* the client's cache has just answered it */
+	bool needs_name;          /* the change has FS_F_NAMED */
+	bool has_lost_lock;       /* while it waited, its caller has lost a lock */
 	struct inode *inode;
 	struct request **waits_in;  /* the queue where the request waits; NULL: none */
 	struct request **listed_in; /* the list in `inode` that contains the request; NULL: none */
@@ -150,6 +156,7 @@ struct saved_request {
 	uint32_t op_kind, close_errno;
 	uint64_t handle;  /* of the open file that a request of the mount itself uses; or 0 */
 	uint64_t left_ms; /* until the deadline */
+	uint64_t waited_ms;
 	uint64_t write_offset;
 	uint64_t change; /* client_change_number(); 0: the request has sent no change */
 };
@@ -188,6 +195,7 @@ struct last_lookup {
 	uint64_t at_ms;
 	struct fs_attr attr;
 	bool is_removed; /* this mount has removed the inode since; see owned.h */
+	bool is_stale;   /* the lookup was answered without a quorum */
 };
 
 /* The file that a thread's open(2) has found at the leader, before the kernel repeats the call. */
@@ -336,12 +344,16 @@ struct mount {
 	struct buf lost_lock_lines;
 	struct lock_probe *lock_probes; /* unanswered; see lock_probes.h */
 
+	struct request *outage_waiters; /* requests that wait for a quorum, or for the session */
+	uint64_t stuck_index;           /* see outage_note_end() */
+
 	/* -o read=available; see available/available.h. */
 	bool stale;
 	time_t stale_since_s;
 	struct request *root_waiters; /* requests that wait until the inode of subdir= is known */
-	uint64_t changed_index;       /* log index of this mount's latest change or lock */
 	uint64_t first_stale_index;   /* log index of the first stale answer; 0: none */
+	struct seen_files seen;
+	struct stale_bases stale_bases;
 
 	struct notify_counts notify_counts;
 	struct fs_str notify_closes; /* during a handover: see closes_save() in notify/closes.h */

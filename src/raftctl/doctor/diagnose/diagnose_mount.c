@@ -184,7 +184,7 @@ static void check_root_permissions(struct diagnosis *d, const struct mount_facts
 
 static void check_lost_locks(struct diagnosis *d, const struct mount_facts *m)
 {
-	const struct lost_lock_status *locks = &m->status.lost_locks;
+	const struct mount_status_list *locks = &m->status.lost_locks;
 
 	for (size_t i = 0; i < locks->n_texts; i++) {
 		report_add(d->report, FINDING_PROBLEM, "%s: %s", m->path, locks->texts[i]);
@@ -204,12 +204,27 @@ static void check_lost_locks(struct diagnosis *d, const struct mount_facts *m)
 	advise_doctor(d, "run this again after restarting the programs that are named above");
 }
 
+static void check_waiting_calls(struct diagnosis *d, const struct mount_facts *m)
+{
+	const struct mount_status_list *calls = &m->status.waiting_calls;
+
+	for (size_t i = 0; i < calls->n_texts; i++)
+		report_add(d->report, FINDING_WARNING, "%s: %s", m->path, calls->texts[i]);
+	if (calls->n > calls->n_texts)
+		report_add(d->report, FINDING_WARNING, "%s: in total, %s for the cluster", m->path,
+		           text_count(calls->n, "system call waits", "system calls wait").text);
+	if (calls->n > 0)
+		report_task(d->report, "restore this host's connection to a majority of the nodes. The waiting "
+		                       "programs then continue by themselves");
+}
+
 static void check_answering_mount(struct diagnosis *d, const struct mount_facts *m)
 {
 	if (m->status.is_cut_off)
 		report_cut_off_mount(d, m);
 	else
 		report_add(d->report, FINDING_OK, "%s is responding", m->path);
+	check_waiting_calls(d, m);
 	check_lost_locks(d, m);
 	check_saved_copy(d, m);
 	check_hidden_files(d, m);

@@ -66,18 +66,18 @@ static void parse_link(struct link_status *link, const char *text)
 		link->fault--;
 }
 
-static void parse_lost_locks(struct lost_lock_status *locks, const char *text)
+/* Parse the line "KEYs: NUMBER", and the lines "KEY: TEXT". */
+static void parse_list(struct mount_status_list *list, const char *key, const char *text)
 {
-	char count[32];
+	char plural[32], line[32], count[32];
 
-	locks->n_texts = 0;
-	if (!get_value(text, "open_lost_locks", count, sizeof(count)) ||
-	    !text_to_number(count, &locks->n))
-		locks->n = 0;
-	while (locks->n_texts < MOUNT_STATUS_LOCKS_MAX &&
-	       (text = strstr(text, "\nopen_lost_lock: ")) != NULL)
-		(void)get_value(++text, "open_lost_lock", locks->texts[locks->n_texts++],
-		                sizeof(locks->texts[0]));
+	(void)snprintf(plural, sizeof(plural), "%ss", key);
+	(void)snprintf(line, sizeof(line), "\n%s: ", key);
+	list->n_texts = 0;
+	if (!get_value(text, plural, count, sizeof(count)) || !text_to_number(count, &list->n))
+		list->n = 0;
+	while (list->n_texts < MOUNT_STATUS_LINES_MAX && (text = strstr(text, line)) != NULL)
+		(void)get_value(++text, key, list->texts[list->n_texts++], sizeof(list->texts[0]));
 }
 
 void mount_status_parse(struct mount_status *st, const char *text)
@@ -89,5 +89,6 @@ void mount_status_parse(struct mount_status *st, const char *text)
 	st->is_cut_off = st->is_stale || has_value(text, "leader", "none");
 	parse_saved(&st->saved, text);
 	parse_link(&st->poor_link, text);
-	parse_lost_locks(&st->lost_locks, text);
+	parse_list(&st->lost_locks, "open_lost_lock", text);
+	parse_list(&st->waiting_calls, "waiting_call", text);
 }

@@ -7,7 +7,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define MOUNT_STATUS_LOCKS_MAX 8u
+#define MOUNT_STATUS_LINES_MAX 8u
+
+/* How many things of one kind the mount has, and the texts of the first ones. */
+struct mount_status_list {
+	uint64_t n, n_texts;
+	char texts[MOUNT_STATUS_LINES_MAX][512];
+};
 
 /* The parsed status file. Its strings are only used in messages and advised commands. A string is empty if the file has
  * no line for it. */
@@ -29,10 +35,8 @@ struct mount_status {
 		uint32_t fault; /* enum wire_link_fault */
 		char text[160], host[256];
 	} poor_link;
-	struct lost_lock_status { /* lost locks whose files are still open */
-		uint64_t n, n_texts;
-		char texts[MOUNT_STATUS_LOCKS_MAX][512];
-	} lost_locks;
+	struct mount_status_list lost_locks;    /* whose files are still open */
+	struct mount_status_list waiting_calls; /* system calls that wait for the end of an outage */
 };
 
 /* Read the lines "KEY: VALUE" of `text`. Unknown lines are ignored. */

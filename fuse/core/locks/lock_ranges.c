@@ -1,0 +1,49 @@
+/* Adds byte ranges to a set, and removes them. */
+#include "lock_ranges.h"
+
+#include "../../../src/base/minmax.h"
+
+static void put_range(struct buf *ranges, uint64_t start, uint64_t end)
+{
+	if (start >= end)
+		return;
+	buf_put_u64(ranges, start);
+	buf_put_u64(ranges, end);
+}
+
+/* Merging neighbours keeps the set as small as the nodes keep theirs. */
+void lock_ranges_add(struct buf *ranges, uint64_t start, uint64_t end)
+{
+	struct reader old = reader_of(ranges->data, ranges->len);
+	uint64_t merged_start = start, merged_end = end;
+	struct buf rest = {0};
+
+	while (reader_left(&old) >= LOCK_RANGE_BYTES) {
+		const uint64_t from = reader_u64(&old), to = reader_u64(&old);
+
+		if (to < start || end < from) {
+			put_range(&rest, from, to);
+		} else {
+			merged_start = min_u64(merged_start, from);
+			merged_end = max_u64(merged_end, to);
+		}
+	}
+	put_range(&rest, merged_start, merged_end);
+	buf_free(ranges);
+	*ranges = rest;
+}
+
+void lock_ranges_remove(struct buf *ranges, uint64_t start, uint64_t end)
+{
+	struct reader old = reader_of(ranges->data, ranges->len);
+	struct buf rest = {0};
+
+	while (reader_left(&old) >= LOCK_RANGE_BYTES) {
+		const uint64_t from = reader_u64(&old), to = reader_u64(&old);
+
+		put_range(&rest, from, min_u64(to, start));
+		put_range(&rest, max_u64(from, end), to);
+	}
+	buf_free(ranges);
+	*ranges = rest;
+}

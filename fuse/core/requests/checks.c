@@ -1,0 +1,188 @@
+/* Checks the requests that take long, and ends them after a signal or a timeout. */
+#include "request_priv.h"
+
+#include <errno.h>
+#include <utlist.h>
+#include "../open_files/handle.h"
+#include "outage.h"
+#include "timeouts.h"
+
+#define CHECK_TICK_MS          10u
+#define CHECK_SIGNALS_EVERY_MS 50u /* FUSE reports only the first signal; /proc shows the others */
+#define ROOT_FROM_MEMORY_MS    25u
+#define NO_SIGNALS_MS          3000u /* must be longer than an election */
+
+/* Whether the kernel reports no signals to the caller of this request, so that raftfs must read
+ * them in /proc. */
+static bool has_no_signals(const struct request *r)
+{
+	return !r->own && (r->args.kind == REQUEST_CLOSE || r->args.kind == REQUEST_WRITE_BACK);
+}
+
+static void start_check_timer(struct mount *m)
+{
+	if (!m->timer_is_set[MOUNT_TIMER_REQUESTS])
+		mount_set_timer(m, MOUNT_TIMER_REQUESTS, CHECK_TICK_MS);
+}
+
+void checks_schedule(struct request *r, uint64_t ms)
+{
+	start_check_timer(r->mount);
+	r->check_at_ms = mount_now_ms(r->mount) + ms;
+}
+
+static enum caller_signals read_signals(const struct mount *m, pid_t tid)
+{
+	return m->shell->processes->signals(m, tid);
+}
+
+/* Answer a request about the root directory from memory, if no leader is connected. */
+static bool answer_from_memory(struct request *r)
+{
+	struct mount *m = r->mount;
+	bool is_acl = r->args.op.kind == FS_OP_GETXATTR;
+	const struct fs_result attr = {.has_attr = true, .attr = m->root},
+	                       acl = {.err = m->root_acl_len == 0 ? -ENODATA : 0,
+	                              .data = m->root_acl,
+	                              .data_len = m->root_acl_len};
+	struct client_info info;
+
+	client_get_info(m->client, &info);
+	if (info.connected || r->is_stale || !(is_acl ? m->root_acl_known : m->root_known))
+		return false;
+	if (r->sent != NULL)
+		client_cancel(r->sent);
+	request_end(r, is_acl ? &acl : &attr);
+	return true;
+}
+
+/* End a request if its caller has received a signal that requires this. Any signal ends the wait
+ * for a lock, because programs limit this wait with alarm(2). */
+static bool end_if_interrupted(struct request *r)
+{
+	bool sent = r->is_change && r->sent != NULL;
+
+	if (request_waits_for_lock(r) || (r->args.lock.flags & FS_F_LOCK_WAIT) != 0) {
+		request_fail(r, -EINTR);
+		return true;
+	}
+	switch (read_signals(r->mount, r->caller)) {
+	case CALLER_HANDLES_STOP:
+		if (r->is_change || outage_is_patient(r) || outage_read_serves_change(r))
+			return false;
+		request_fail(r, -EINTR);
+		return true;
+	case CALLER_CONTINUES: return false;
+	case CALLER_UNKNOWN: /* the signal may be harmless, so wait for the result */
+		if (sent)
+			return false;
+		/* fall through */
+	case CALLER_STOPS: request_fail(r, sent ? RFS_EUNKNOWN : -EINTR); return true;
+	case CALLER_KILLED: request_fail(r, -EINTR); return true;
+	}
+	return false;
+}
+
+static bool is_stopping(const struct mount *m, pid_t tid)
+{
+	enum caller_signals signals = read_signals(m, tid);
+
+	return signals == CALLER_STOPS || signals == CALLER_KILLED;
+}
+
+/* Whether a signal asks the process that waits for `r` to end. When the kernel writes back pages,
+ * it does not say which process waits. So check every process that opened the file. */
+static bool is_caller_stopping(const struct request *r)
+{
+	const struct mount *m = r->mount;
+	const struct file *f;
+
+	if (r->caller > 0 || r->inode == NULL)
+		return is_stopping(m, r->caller) || m->shell->processes->is_exiting(m, r->caller);
+	DL_FOREACH (r->inode->files, f) {
+		if (is_stopping(m, f->pid))
+			return true;
+	}
+	return false;
+}
+
+/* End a slow request if a signal or a timeout requires it, or if the mount can answer it without a
+ * leader. Returns true if it has ended. */
+static bool check_request(struct request *r, uint64_t now)
+{
+	if (r->check_at_ms == 0 || now < r->check_at_ms)
+		return false;
+	if (r->args.pause_ms != 0) {
+		rfs_check(r->sent == NULL);
+		request_end(r, &(struct fs_result){0});
+		return true;
+	}
+	timeouts_skip_standstill(r);
+	if (r->waits_in != NULL && (timeouts_is_overdue(r) || detours_refuse(r))) {
+		request_fail(r, RFS_ENOQUORUM);
+		return true;
+	}
+	if (r->interrupted && end_if_interrupted(r))
+		return true;
+	if (!r->interrupted && has_no_signals(r) && is_caller_stopping(r)) {
+		request_fail(r, RFS_EUNKNOWN);
+		return true;
+	}
+	if (!r->interrupted && r->args.kind == REQUEST_ROOT && answer_from_memory(r))
+		return true;
+	r->check_at_ms = now + (r->interrupted || has_no_signals(r) ? CHECK_SIGNALS_EVERY_MS
+	                                                            : ROOT_FROM_MEMORY_MS);
+	return false;
+}
+
+void requests_check(struct mount *m)
+{
+	uint64_t now = mount_now_ms(m);
+	bool ended, needed;
+	struct request *r;
+
+	do { /* Ending a request can end other requests, so restart the scan each time. */
+		ended = needed = false;
+		DL_FOREACH (m->requests, r) {
+			ended = check_request(r, now);
+			if (ended)
+				break;
+			needed = needed || r->check_at_ms != 0;
+		}
+	} while (ended);
+	if (needed)
+		start_check_timer(m);
+}
+
+/* Must not reply: libfuse holds the request's mutex. */
+static void on_interrupt(fuse_req_t req, void *data)
+{
+	struct request *r = data;
+
+	(void)req;
+	RFS_MAGIC_CHECK(r, REQUEST_MAGIC);
+	if (r->interrupted)
+		return;
+	r->interrupted = true;
+	if (request_waits_for_lock(r) && r->sent != NULL)
+		client_interrupt_lock(r->sent);
+	checks_schedule(r, read_signals(r->mount, r->caller) == CALLER_KILLED
+	                          ? 0
+	                          : REQUEST_INTERRUPT_GRACE_MS);
+}
+
+void checks_start(struct request *r)
+{
+	if (has_no_signals(r))
+		checks_schedule(r, NO_SIGNALS_MS);
+	if (!r->own) /* calls on_interrupt() at once if an earlier step was interrupted */
+		fuse_req_interrupt_func(r->req, on_interrupt, r);
+}
+
+void checks_note_sent(struct request *r)
+{
+	if (r->args.kind == REQUEST_ROOT)
+		checks_schedule(r, ROOT_FROM_MEMORY_MS);
+	else if (mount_reads_available(r->mount) && !r->is_change && r->check_at_ms == 0)
+		checks_schedule(r, TIMEOUTS_STANDSTILL_MS);
+}

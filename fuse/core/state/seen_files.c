@@ -1,0 +1,157 @@
+/* Remembers the newest state in which the mount has seen each file and each name. */
+#include "seen_files.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../../src/base/mem.h"
+#include "../../../src/base/minmax.h"
+#include "../../../src/model/object.h"
+#include "../../../src/model/op_table.h"
+
+/* ---- the table ---- */
+
+static struct seen_file *find_entry(const struct seen_files *t, uint64_t object)
+{
+	struct seen_file *e;
+
+	HASH_FIND(hh, t->by_object, &object, sizeof(object), e);
+	return e;
+}
+
+const struct seen_file *seen_files_find(const struct seen_files *t, uint64_t object)
+{
+	return find_entry(t, object);
+}
+
+uint64_t seen_files_version(const struct seen_files *t, uint64_t object)
+{
+	const struct seen_file *e = find_entry(t, object);
+
+	return e != NULL ? e->version : t->evicted[object % SEEN_EVICTED_SLOTS];
+}
+
+static void note_evicted(uint64_t evicted[SEEN_EVICTED_SLOTS], const struct seen_file *e)
+{
+	uint64_t *slot = &evicted[e->object % SEEN_EVICTED_SLOTS];
+
+	*slot = max_u64(*slot, e->version);
+}
+
+/* Returns the entry of `object`, whose version is now at least `version`. */
+static struct seen_file *update_entry(struct seen_files *t, uint64_t object, uint64_t version)
+{
+	struct seen_file *e = find_entry(t, object), *oldest = t->by_object;
+
+	if (e != NULL && e->version >= version)
+		return e;
+	if (e != NULL) {
+		HASH_DEL(t->by_object, e);
+	} else if (HASH_COUNT(t->by_object) < SEEN_FILES_MAX) {
+		e = mem_zalloc(sizeof(*e));
+	} else {
+		note_evicted(t->evicted, oldest);
+		HASH_DEL(t->by_object, oldest);
+		e = memset(oldest, 0, sizeof(*e));
+	}
+	e->object = object;
+	e->version = version;
+	HASH_ADD(hh, t->by_object, object, sizeof(e->object), e);
+	return e;
+}
+
+void seen_files_clear(struct seen_files *t)
+{
+	struct seen_file *e = t->by_object, *next;
+
+	HASH_CLEAR(hh, t->by_object);
+	for (; e != NULL; e = next) {
+		next = e->hh.next;
+		free(e);
+	}
+	memset(t->evicted, 0, sizeof(t->evicted));
+}
+
+/* ---- results ---- */
+
+static void note_attributes(struct seen_files *t, const struct fs_op *op, const struct fs_result *res)
+{
+	struct seen_file *e = update_entry(t, object_of_inode(res->attr.ino), res->attr.version);
+
+	e->has_contents |= op->kind == FS_OP_READ || fs_op_changes_contents(op);
+	e->is_written_here |= fs_op_is_write(op->kind);
+	if (e->has_attr && res->attr.version < e->attr.version)
+		return;
+	e->attr = res->attr;
+	e->has_attr = true;
+	e->index = max_u64(e->index, res->index);
+}
+
+/* `ino` is NULL if the mount knows only that the name has changed. */
+static void note_name(struct seen_files *t, uint64_t object, const uint64_t *ino, uint64_t version,
+                      uint64_t index)
+{
+	struct seen_file *e = update_entry(t, object, version);
+
+	if (index < e->index)
+		return;
+	e->index = index;
+	e->has_attr = ino != NULL;
+	e->attr.ino = ino != NULL ? *ino : 0;
+}
+
+static void note_changed_names(struct seen_files *t, const struct fs_op *op, const struct fs_result *res)
+{
+	struct object_name names[OBJECT_NAMES_MAX];
+	struct fs_place places[FS_OP_PLACES_MAX];
+	const size_t n_known = object_names_after(op, res, names), n = fs_op_places(op, places);
+	const bool has_found_file = op->kind == FS_OP_MKNOD && res->attr.version != res->index;
+	const uint64_t version = has_found_file ? res->attr.version : res->index;
+
+	if (op->kind == FS_OP_MKNOD && n_known == 0) /* a file without a name */
+		return;
+	for (size_t i = 0; i < n; i++) {
+		note_name(t, object_of_name(places[i].dir, places[i].name), i < n_known ? &names[i].ino : NULL,
+		          version, res->index);
+		if (!has_found_file)
+			(void)update_entry(t, object_of_inode(places[i].dir), version);
+	}
+}
+
+void seen_files_note(struct seen_files *t, const struct fs_op *op, const struct fs_result *res)
+{
+	const uint64_t found = res->err == 0 ? res->attr.ino : 0;
+
+	if (op->kind == FS_OP_LOOKUP && (res->err == 0 || res->err == -ENOENT))
+		note_name(t, object_of_name(op->entry.parent, op->entry.name), &found,
+		          found != 0 ? res->attr.version : 0, res->index);
+	if (res->err != 0)
+		return;
+	if (res->has_attr)
+		note_attributes(t, op, res);
+	if (op->kind == FS_OP_LOCK && (op->flags & FS_F_LOCK_SHARED) == 0)
+		update_entry(t, object_of_inode(op->ino), 0)->is_written_here = true;
+	else if (op->kind == FS_OP_SETXATTR || op->kind == FS_OP_REMOVEXATTR)
+		(void)update_entry(t, object_of_inode(op->ino), res->index);
+	else if (fs_op_is_write(op->kind))
+		note_changed_names(t, op, res);
+}
+
+/* ---- a handover ---- */
+
+void seen_files_save(const struct seen_files *t, struct buf *out)
+{
+	uint64_t *evicted = mem_dup(t->evicted, sizeof(t->evicted));
+
+	for (const struct seen_file *e = t->by_object; e != NULL; e = e->hh.next)
+		note_evicted(evicted, e);
+	for (size_t i = 0; i < SEEN_EVICTED_SLOTS; i++)
+		buf_put_varint(out, evicted[i]);
+	free(evicted);
+}
+
+void seen_files_load(struct seen_files *t, struct reader *in)
+{
+	for (size_t i = 0; i < SEEN_EVICTED_SLOTS && reader_left(in) > 0; i++)
+		t->evicted[i] = reader_varint(in);
+}
