@@ -14,6 +14,7 @@
 #include "core/core.h"
 #include "core/caches/kernel_cache.h"
 #include "core/requests/request.h"
+#include "core/requests/reroute.h"
 #include "core/handover/resume.h"
 #include "core/handover/saved_core.h"
 #include "crash_journal.h"

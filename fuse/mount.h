@@ -57,8 +57,10 @@
  *   going_back.c       resets the core when the cluster has gone back
  *
  * requests/: the life of a request to the cluster
- *   request.c          starts, sends and ends requests; checks.c handles signals and timeouts
- *   detours.c          handles the requests that cannot go to the cluster now
+ *   checks.c           ends requests after a signal or a timeout
+ *   reroute.c          moves the requests when an outage begins or ends
+ *   request.c          starts, sends and ends requests; waiting.c has their queues
+ *   detours.c          decides about the requests that cannot go to the cluster now
  *   stale_reads.c      keeps a stale read from returning an older state than the mount has seen
  *   outage.c           decides which requests wait through an outage, and for how long
  *   failures.c         reports failed requests

@@ -10,6 +10,7 @@
 #include "ops/lock_upgrades.h"
 #include "ops/ops.h"
 #include "caches/pages.h"
+#include "requests/checks.h"
 #include "requests/request.h"
 #include "dot_raft/virtual.h"
 #include "open_files/writing.h"

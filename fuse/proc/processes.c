@@ -490,16 +490,17 @@ static bool opens_for_writing(uint64_t flags)
 static bool is_changing(const struct mount *m, pid_t tid)
 {
 	static const long changes[] = {
-	        SYS_write,     SYS_writev,       SYS_pwrite64,     SYS_pwritev,      SYS_pwritev2,
-	        SYS_truncate,  SYS_ftruncate,    SYS_fallocate,    SYS_mkdirat,      SYS_mknodat,
-	        SYS_unlinkat,  SYS_linkat,       SYS_symlinkat,    SYS_renameat,     SYS_renameat2,
-	        SYS_fchmod,    SYS_fchmodat,     SYS_fchown,       SYS_fchownat,     SYS_utimensat,
-	        SYS_setxattr,  SYS_lsetxattr,    SYS_fsetxattr,    SYS_removexattr,  SYS_lremovexattr,
-	        SYS_fremovexattr, SYS_copy_file_range,
+	        SYS_write,        SYS_writev,       SYS_pwrite64,        SYS_pwritev,
+	        SYS_pwritev2,     SYS_truncate,     SYS_ftruncate,       SYS_fallocate,
+	        SYS_mkdirat,      SYS_mknodat,      SYS_unlinkat,        SYS_linkat,
+	        SYS_symlinkat,    SYS_renameat,     SYS_renameat2,       SYS_fchmod,
+	        SYS_fchmodat,     SYS_fchown,       SYS_fchownat,        SYS_utimensat,
+	        SYS_setxattr,     SYS_lsetxattr,    SYS_fsetxattr,       SYS_removexattr,
+	        SYS_lremovexattr, SYS_fremovexattr, SYS_copy_file_range,
 #ifdef SYS_open
-	        SYS_creat,     SYS_mkdir,        SYS_mknod,        SYS_unlink,       SYS_rmdir,
-	        SYS_link,      SYS_symlink,      SYS_rename,       SYS_chmod,        SYS_chown,
-	        SYS_lchown,
+	        SYS_creat,        SYS_mkdir,        SYS_mknod,           SYS_unlink,
+	        SYS_rmdir,        SYS_link,         SYS_symlink,         SYS_rename,
+	        SYS_chmod,        SYS_chown,        SYS_lchown,
 #endif
 	};
 	uint64_t args[CALL_ARGS] = {0};

@@ -334,7 +334,8 @@ int client_load(struct client *c, const void *state, size_t n, struct rfs_err *e
 		c->core.protocol_version = saved.protocol_version;
 	if (c->nearest.index_seen < saved.index_seen)
 		c->nearest.index_seen = saved.index_seen;
-	if (saved.leader_has_answered || saved.session != 0) /* releases before 1.3.0 save only the latter */
+	if (saved.leader_has_answered ||
+	    saved.session != 0) /* releases before 1.3.0 save only the latter */
 		silence_inherit(&c->requests.silence, client_now(&c->core), saved.outage_ms);
 	seen_inherit(c, &saved.seen, &saved.seen_elsewhere);
 	client_await_session(c, false);

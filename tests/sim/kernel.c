@@ -10,6 +10,7 @@
 #include "../../fuse/available/available.h"
 #include "../../fuse/core/handover/messages.h"
 #include "../../fuse/core/requests/request.h"
+#include "../../fuse/core/requests/reroute.h"
 #include "../../fuse/core/handover/resume.h"
 #include "../../fuse/core/handover/saved_core.h"
 

@@ -46,7 +46,8 @@ static void fail_write_back(fuse_req_t req, const struct request_args *a, int er
 	if (is_news || log_limit_allows(&limit, "messages about lost changes of mappings")) {
 		inode_put_path(&m->inodes, m->options->subdir, a->file->inode->ino, &path);
 		text_put_escaped(&text, (const char *)path.data, path.len);
-		log_error("cannot write back the mapped pages of \"%.*s\": %s; changes of the mapping may be lost, and "
+		log_error("cannot write back the mapped pages of \"%.*s\": %s; changes of the "
+		          "mapping may be lost, and "
 		          "fsync, msync and close of the file fail",
 		          (int)text.len, (const char *)text.data, strerror(errnum));
 	}

@@ -56,7 +56,7 @@ static const struct field bytes_list[] = {
 
 #define STRUCT last_lookup
 static const struct field lookup_list[] = {
-        [1] = FIELD_INT(pid),    [2] = FIELD(ino),  [3] = FIELD(at_ms),
+        [1] = FIELD_INT(pid),    [2] = FIELD(ino),      [3] = FIELD(at_ms),
         [4] = FIELD(is_removed), [5] = FIELD(is_stale), ATTR_FIELDS(attr),
 };
 #undef STRUCT
@@ -110,8 +110,8 @@ static const struct field kernel_inode_list[] = {
 
 #define STRUCT inode
 static const struct field inode_list[] = {
-        [1] = FIELD(ino),          [2] = FIELD(nameless),   [3] = FIELD(kept),
-        [4] = FIELD(may_be_owned), [5] = FIELD(owning_uid), [6] = FIELD(kernel_size),
+        [1] = FIELD(ino),          [2] = FIELD(nameless),    [3] = FIELD(kept),
+        [4] = FIELD(may_be_owned), [5] = FIELD(owning_uid),  [6] = FIELD(kernel_size),
         [7] = FIELD(closed_index), [8] = FIELD(has_no_name), [9] = FIELD(has_lost_name_in_outage),
 };
 #undef STRUCT
@@ -159,20 +159,20 @@ static const struct field file_list[] = {
 
 #define STRUCT saved_lock
 static const struct field lock_list[] = {
-        [1] = FIELD(handle),           [2] = FIELD(lock.owner),
-        [3] = FIELD(lock.bytes),       [4] = FIELD(lock.lost),
-        [5] = FIELD(is_given_up),      [6] = FIELD_INT(lock.pid),
-        [7] = FIELD(lock.token),       [8] = FIELD(lock.is_shared),
-        [9] = FIELD(lock.is_broken),   [10] = FIELD(lock.loss_is_reported),
-        [11] = FIELD_STR(ranges),      [12] = FIELD(has_ranges),
+        [1] = FIELD(handle),         [2] = FIELD(lock.owner),
+        [3] = FIELD(lock.bytes),     [4] = FIELD(lock.lost),
+        [5] = FIELD(is_given_up),    [6] = FIELD_INT(lock.pid),
+        [7] = FIELD(lock.token),     [8] = FIELD(lock.is_shared),
+        [9] = FIELD(lock.is_broken), [10] = FIELD(lock.loss_is_reported),
+        [11] = FIELD_STR(ranges),    [12] = FIELD(has_ranges),
 };
 #undef STRUCT
 
 #define STRUCT saved_optimistic_lock
 static const struct field optimistic_lock_list[] = {
-        [1] = FIELD(handle),       [2] = FIELD(lock.owner), [3] = FIELD(lock.bytes),
-        [4] = FIELD_INT(lock.pid), [5] = FIELD(lock.start), [6] = FIELD(lock.end),
-        [7] = FIELD(lock.version), [8] = FIELD(lock.size),  [9] = FIELD(lock.mtime_ns),
+        [1] = FIELD(handle),       [2] = FIELD(lock.owner),     [3] = FIELD(lock.bytes),
+        [4] = FIELD_INT(lock.pid), [5] = FIELD(lock.start),     [6] = FIELD(lock.end),
+        [7] = FIELD(lock.version), [8] = FIELD(lock.size),      [9] = FIELD(lock.mtime_ns),
         [10] = FIELD_STR(copy),    [11] = FIELD(lock.is_final),
 };
 #undef STRUCT

@@ -84,7 +84,8 @@ static void save_inode(const struct mount *m, const struct inode *i, struct buf 
 	save_files(i->files, out);
 	DL_FOREACH (i->locks, l)
 		put_record(out, RECORD_LOCK,
-		           &(struct saved_lock){*l, l->file->handle, fs_str_of_buf(&l->ranges), .has_ranges = true});
+		           &(struct saved_lock){*l, l->file->handle, fs_str_of_buf(&l->ranges),
+		                                .has_ranges = true});
 	for (const struct optimistic_lock *o = i->optimistic_locks; o != NULL; o = o->next)
 		put_record(out, RECORD_OPTIMISTIC_LOCK,
 		           &(struct saved_optimistic_lock){*o, o->file->handle,

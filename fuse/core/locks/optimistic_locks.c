@@ -201,7 +201,8 @@ void optimistic_make_final(struct inode *i, const struct fs_op *op)
 
 bool optimistic_awaits_upgrade(const struct request *r)
 {
-	if (r->inode == NULL || (!r->inode->is_upgrading && optimistic_find_upgradable(r->inode) == NULL))
+	if (r->inode == NULL ||
+	    (!r->inode->is_upgrading && optimistic_find_upgradable(r->inode) == NULL))
 		return false;
 	if (request_is_barrier(r))
 		return r->args.lock.restart != NULL;

@@ -34,7 +34,8 @@ static void mark_open_files(struct mount *m, size_t n_new)
 	const struct removed_files *files = &m->in_use.files;
 
 	for (size_t k = files->n - min_u64(n_new, files->n); k < files->n; k++) {
-		struct inode *i = inode_find(&m->inodes, kernel_inodes_number(&m->kernel_inodes, files->at[k].ino));
+		struct inode *i = inode_find(
+		        &m->inodes, kernel_inodes_number(&m->kernel_inodes, files->at[k].ino));
 
 		if (i != NULL)
 			i->has_no_name = true;

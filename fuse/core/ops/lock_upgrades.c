@@ -18,8 +18,9 @@ static struct optimistic_lock *find_upgraded(const struct inode *i, const struct
 {
 	struct optimistic_lock *l = i->optimistic_locks;
 
-	while (l != NULL && (l->owner != a->lock_owner || l->bytes != ((a->lock.flags & FS_F_LOCK_BYTES) != 0) ||
-	                     l->start != a->offset || l->end != lock_range_end(a->offset, a->size)))
+	while (l != NULL &&
+	       (l->owner != a->lock_owner || l->bytes != ((a->lock.flags & FS_F_LOCK_BYTES) != 0) ||
+	        l->start != a->offset || l->end != lock_range_end(a->offset, a->size)))
 		l = l->next;
 	return l;
 }
@@ -27,7 +28,8 @@ static struct optimistic_lock *find_upgraded(const struct inode *i, const struct
 static struct fs_op op_of(enum fs_op_kind kind, const struct inode *i, const struct request_args *a)
 {
 	return (struct fs_op){.kind = kind,
-	                      .flags = kind == FS_OP_LOCK ? a->lock.flags : a->lock.flags & FS_F_LOCK_BYTES,
+	                      .flags = kind == FS_OP_LOCK ? a->lock.flags
+	                                                  : a->lock.flags & FS_F_LOCK_BYTES,
 	                      .ino = i->ino,
 	                      .lock_owner = a->lock_owner,
 	                      .lock = {a->offset, a->size, a->lock.pid}};
@@ -60,7 +62,8 @@ static void version_read_done(struct request *r, const struct fs_result *res)
 	const struct optimistic_lock *l = find_upgraded(r->inode, &r->args);
 	struct held_lock *held = held_lock_find(r->inode, op.lock_owner, lock_op_is_of_bytes(&op));
 
-	if (res->err != 0 || l == NULL || res->attr.version != l->version || held == NULL || held->lost) {
+	if (res->err != 0 || l == NULL || res->attr.version != l->version || held == NULL ||
+	    held->lost) {
 		give_up(r, res->err);
 		return;
 	}
@@ -110,7 +113,8 @@ static void start_upgrade(struct mount *m, struct inode *i, const struct optimis
 	        .uid = l->file->uid,
 	        .offset = l->start,
 	        .size = has_no_end ? 0 : l->end - l->start,
-	        .lock = {.flags = FS_F_LOCK_SHARED | (l->bytes ? FS_F_LOCK_BYTES : 0u), .pid = (uint32_t)l->pid},
+	        .lock = {.flags = FS_F_LOCK_SHARED | (l->bytes ? FS_F_LOCK_BYTES : 0u),
+	                 .pid = (uint32_t)l->pid},
 	};
 
 	a.op = op_of(FS_OP_LOCK, i, &a);

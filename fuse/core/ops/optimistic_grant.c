@@ -54,7 +54,8 @@ static void start_test(fuse_req_t req, struct request_args a)
 	request_start(mount_of(req), req, &a);
 }
 
-static struct request_args describe_attempt(struct file *f, const struct fs_op *op, lock_starter restart)
+static struct request_args describe_attempt(struct file *f, const struct fs_op *op,
+                                            lock_starter restart)
 {
 	return (struct request_args){
 	        .kind = REQUEST_OPTIMISTIC,
@@ -75,11 +76,12 @@ static bool may_await_quorum(const struct mount *m, pid_t tid)
 	return m->stale && outage_time_left_ms(m, tid) > 0;
 }
 
-bool optimistic_must_wait(const struct mount *m, pid_t tid, const struct file *f, const struct fs_op *op)
+bool optimistic_must_wait(const struct mount *m, pid_t tid, const struct file *f,
+                          const struct fs_op *op)
 {
 	const struct optimistic_lock *own = optimistic_find(f->inode, op);
-	const bool converts = (op->flags & FS_F_LOCK_SHARED) == 0 && own != NULL && !own->is_final &&
-	                      !own->file->lacks_write;
+	const bool converts = (op->flags & FS_F_LOCK_SHARED) == 0 && own != NULL &&
+	                      !own->is_final && !own->file->lacks_write;
 
 	return m->stale ? converts && may_await_quorum(m, tid) : converts || f->inode->is_upgrading;
 }
@@ -108,8 +110,8 @@ void optimistic_wait(fuse_req_t req, struct file *f, const struct fs_op *op, loc
 static bool is_written_here(const struct request *r)
 {
 	const struct mount *m = r->mount;
-	const struct seen_file *seen =
-	        seen_files_find(&m->seen, object_of_inode(view_cluster_ino(&m->view, r->inode->ino)));
+	const struct seen_file *seen = seen_files_find(
+	        &m->seen, object_of_inode(view_cluster_ino(&m->view, r->inode->ino)));
 
 	return seen != NULL && seen->is_written_here;
 }

@@ -4,13 +4,14 @@
 #include "../locks/locks.h"
 #include "../state/lost_inodes.h"
 #include "ops.h"
-#include "../requests/request.h"
+#include "../requests/reroute.h"
 
 /* A lock without a token has not been granted to its program, because the request has failed or is to be sent again. */
 static struct held_lock *find_granted(struct mount *m, const struct fs_op *op)
 {
 	const struct inode *i = inode_find(&m->inodes, op->ino);
-	struct held_lock *l = i != NULL ? held_lock_find(i, op->lock_owner, lock_op_is_of_bytes(op)) : NULL;
+	struct held_lock *l =
+	        i != NULL ? held_lock_find(i, op->lock_owner, lock_op_is_of_bytes(op)) : NULL;
 
 	return l != NULL && l->token != 0 && !l->lost ? l : NULL;
 }

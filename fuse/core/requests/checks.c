@@ -1,35 +1,16 @@
 /* Checks the requests that take long, and ends them after a signal or a timeout. */
-#include "request_priv.h"
+#include "checks.h"
 
 #include <errno.h>
 #include <utlist.h>
+#include "detours.h"
 #include "../open_files/handle.h"
 #include "outage.h"
+#include "request.h"
 #include "timeouts.h"
+#include "waiting.h"
 
-#define CHECK_TICK_MS          10u
 #define CHECK_SIGNALS_EVERY_MS 50u /* FUSE reports only the first signal; /proc shows the others */
-#define ROOT_FROM_MEMORY_MS    25u
-#define NO_SIGNALS_MS          3000u /* must be longer than an election */
-
-/* Whether the kernel reports no signals to the caller of this request, so that raftfs must read
- * them in /proc. */
-static bool has_no_signals(const struct request *r)
-{
-	return !r->own && (r->args.kind == REQUEST_CLOSE || r->args.kind == REQUEST_WRITE_BACK);
-}
-
-static void start_check_timer(struct mount *m)
-{
-	if (!m->timer_is_set[MOUNT_TIMER_REQUESTS])
-		mount_set_timer(m, MOUNT_TIMER_REQUESTS, CHECK_TICK_MS);
-}
-
-void checks_schedule(struct request *r, uint64_t ms)
-{
-	start_check_timer(r->mount);
-	r->check_at_ms = mount_now_ms(r->mount) + ms;
-}
 
 static enum caller_signals read_signals(const struct mount *m, pid_t tid)
 {
@@ -62,7 +43,7 @@ static bool end_if_interrupted(struct request *r)
 {
 	bool sent = r->is_change && r->sent != NULL;
 
-	if (request_waits_for_lock(r) || (r->args.lock.flags & FS_F_LOCK_WAIT) != 0) {
+	if (waiting_is_for_lock(r) || (r->args.lock.flags & FS_F_LOCK_WAIT) != 0) {
 		request_fail(r, -EINTR);
 		return true;
 	}
@@ -124,14 +105,15 @@ static bool check_request(struct request *r, uint64_t now)
 	}
 	if (r->interrupted && end_if_interrupted(r))
 		return true;
-	if (!r->interrupted && has_no_signals(r) && is_caller_stopping(r)) {
+	if (!r->interrupted && waiting_has_no_signals(r) && is_caller_stopping(r)) {
 		request_fail(r, RFS_EUNKNOWN);
 		return true;
 	}
 	if (!r->interrupted && r->args.kind == REQUEST_ROOT && answer_from_memory(r))
 		return true;
-	r->check_at_ms = now + (r->interrupted || has_no_signals(r) ? CHECK_SIGNALS_EVERY_MS
-	                                                            : ROOT_FROM_MEMORY_MS);
+	r->check_at_ms =
+	        now + (r->interrupted || waiting_has_no_signals(r) ? CHECK_SIGNALS_EVERY_MS
+	                                                           : REQUEST_CHECK_EVERY_MS);
 	return false;
 }
 
@@ -151,38 +133,5 @@ void requests_check(struct mount *m)
 		}
 	} while (ended);
 	if (needed)
-		start_check_timer(m);
-}
-
-/* Must not reply: libfuse holds the request's mutex. */
-static void on_interrupt(fuse_req_t req, void *data)
-{
-	struct request *r = data;
-
-	(void)req;
-	RFS_MAGIC_CHECK(r, REQUEST_MAGIC);
-	if (r->interrupted)
-		return;
-	r->interrupted = true;
-	if (request_waits_for_lock(r) && r->sent != NULL)
-		client_interrupt_lock(r->sent);
-	checks_schedule(r, read_signals(r->mount, r->caller) == CALLER_KILLED
-	                          ? 0
-	                          : REQUEST_INTERRUPT_GRACE_MS);
-}
-
-void checks_start(struct request *r)
-{
-	if (has_no_signals(r))
-		checks_schedule(r, NO_SIGNALS_MS);
-	if (!r->own) /* calls on_interrupt() at once if an earlier step was interrupted */
-		fuse_req_interrupt_func(r->req, on_interrupt, r);
-}
-
-void checks_note_sent(struct request *r)
-{
-	if (r->args.kind == REQUEST_ROOT)
-		checks_schedule(r, ROOT_FROM_MEMORY_MS);
-	else if (mount_reads_available(r->mount) && !r->is_change && r->check_at_ms == 0)
-		checks_schedule(r, TIMEOUTS_STANDSTILL_MS);
+		waiting_start_timer(m);
 }

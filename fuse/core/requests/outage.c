@@ -57,7 +57,8 @@ void outage_note_end(const struct request *r, int code)
 {
 	struct mount *m = r->mount;
 
-	if (code == RFS_EUNKNOWN && r->is_change && client_outage_ms(m->client, 0) < m->options->outage_ms &&
+	if (code == RFS_EUNKNOWN && r->is_change &&
+	    client_outage_ms(m->client, 0) < m->options->outage_ms &&
 	    client_outage_ms(m->client, mount_now_ms(m) - r->began_ms) >= m->options->outage_ms)
 		m->stuck_index = client_seen(m->client).pos.index;
 }
@@ -113,7 +114,9 @@ uint64_t outage_request_left_ms(struct request *r)
 	/* With read=available, stale_reads.h decides instead, because most reads have a stale answer. */
 	if (!r->is_change && !outage_is_patient(r) && !mount_reads_available(r->mount))
 		r->args.awaits_quorum = outage_read_serves_change(r);
-	return outage_is_patient(r) ? time_left_ms(r->mount, r->caller, mount_now_ms(r->mount) - r->began_ms) : 0;
+	return outage_is_patient(r)
+	               ? time_left_ms(r->mount, r->caller, mount_now_ms(r->mount) - r->began_ms)
+	               : 0;
 }
 
 /* ---- .raft/status ---- */
@@ -124,7 +127,8 @@ static bool is_waiting_call(const struct request *r)
 	const struct mount *m = r->mount;
 
 	return !r->own && outage_has_delayed(r) && outage_is_patient(r) &&
-	       (r->args.op.kind != FS_OP_LOCK || m->stale || client_outage_ms(m->client, 0) >= DELAYED_MS_MIN);
+	       (r->args.op.kind != FS_OP_LOCK || m->stale ||
+	        client_outage_ms(m->client, 0) >= DELAYED_MS_MIN);
 }
 
 static const char *verb_of(const struct request *r)
@@ -166,7 +170,8 @@ static void put_call(const struct request *r, struct buf *b)
 		buf_printf(b, "a program");
 	if (r->caller > 0 && m->shell->processes->get_ids(m, r->caller, &process, &parent))
 		buf_printf(b, " (process %d)", (int)process);
-	buf_printf(b, " has waited %llu s to %s \"", ull((mount_now_ms(m) - r->began_ms) / 1000), verb_of(r));
+	buf_printf(b, " has waited %llu s to %s \"", ull((mount_now_ms(m) - r->began_ms) / 1000),
+	           verb_of(r));
 	put_path(r, b);
 	buf_printf(b, "\"");
 }

@@ -1,5 +1,5 @@
 /* Sends the requests of file operations to the cluster, and gives the kernel one reply to each. */
-#include "request_priv.h"
+#include "request.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -7,6 +7,7 @@
 #include <utlist.h>
 #include "../open_files/bulk_commands.h"
 #include "../open_files/commands.h"
+#include "detours.h"
 #include "failures.h"
 #include "../open_files/handle.h"
 #include "../locks/locks.h"
@@ -20,6 +21,7 @@
 #include "stale_reads.h"
 #include "timeouts.h"
 #include "../locks/truncation.h"
+#include "waiting.h"
 #include "../open_files/writing.h"
 #include "../../../src/base/mem.h"
 #include "../../../src/base/minmax.h"
@@ -56,55 +58,27 @@ static int errno_of(const struct request *r, int code)
 	               : reply_errno_ino(code, is_change);
 }
 
-bool request_has_no_deadline(const struct request *r)
-{
-	return request_waits_for_lock(r) || locks_is_own_unlock(r) || owned_is_removal(r) ||
-	       r->args.op.kind == FS_OP_RELEASE;
-}
-
 /* ---- waiting for other requests ---- */
 
 static void send_request(struct request *r, const struct fs_op *op);
 static void send_or_wait(struct request *r, struct fs_op *op);
 
-/* `op` borrows from the kernel's message, so sending it later needs a copy. */
-void request_keep_op(struct request *r, const struct fs_op *op)
-{
-	if (r->waiting_op == NULL)
-		r->waiting_op = fs_op_dup(op);
-}
-
-void request_enter_queue(struct request *r, const struct fs_op *op, struct request **queue)
-{
-	rfs_check(r->waits_in == NULL);
-	rfs_check(r->sent == NULL);
-	request_keep_op(r, op);
-	DL_APPEND2(*queue, r, wait_prev, wait_next);
-	r->waits_in = queue;
-}
-
-void request_leave_queue(struct request *r)
-{
-	if (r->waits_in != NULL)
-		DL_DELETE2(*r->waits_in, r, wait_prev, wait_next);
-	r->waits_in = NULL;
-}
-
 void request_resume(struct request *r)
 {
 	rfs_check(r->waiting_op != NULL);
-	request_leave_queue(r);
+	waiting_leave_queue(r);
 	send_or_wait(r, r->waiting_op);
 }
 
-void request_send_again(struct request *r)
+/* Like request_resume(), for a request that has been ready to be sent before, and so has its place among the others. */
+static void send_again(struct request *r)
 {
 	/* A request for a lock may have to follow an UNLOCK that has begun meanwhile. */
 	if (!r->is_change || fs_op_has(r->args.op.kind, FS_SETS_LOCK)) {
 		request_resume(r);
 		return;
 	}
-	request_leave_queue(r);
+	waiting_leave_queue(r);
 	send_request(r, r->waiting_op);
 }
 
@@ -156,6 +130,17 @@ void requests_resume_waiters(struct mount *m)
 	}
 }
 
+/* Each request is resumed only once, because one that must wait again is appended to the queue. */
+void requests_resume_outage_waiters(struct mount *m)
+{
+	struct request *r;
+	unsigned n;
+
+	DL_COUNT2(m->outage_waiters, r, n, wait_next);
+	while (n-- > 0 && (r = m->outage_waiters) != NULL && !m->closing && !client_is_resuming(m->client))
+		send_again(r);
+}
+
 /* ---- the end of a request ---- */
 
 /* End each fsync(2) that has no earlier change to wait for. The caller must have increased
@@ -173,7 +158,7 @@ static void end_fsyncs(struct inode *i)
 static void leave_lists(struct request *r)
 {
 	DL_DELETE(r->mount->requests, r);
-	request_leave_queue(r);
+	waiting_leave_queue(r);
 	if (r->inode == NULL)
 		return;
 	if (r->listed_in != NULL)
@@ -249,7 +234,6 @@ void request_end(struct request *r, const struct fs_result *res)
 		m->on_request_ended(m);
 }
 
-/* End a request with the error `code`, and ignore a later reply of the cluster. */
 void request_fail(struct request *r, int code)
 {
 	const struct fs_result res = {.err = code};
@@ -265,6 +249,90 @@ void requests_abandon(struct mount *m)
 {
 	while (m->requests != NULL)
 		request_fail(m->requests, RFS_ESHUTDOWN);
+}
+
+/* ---- requests that cannot go to the cluster now: see detours.h ---- */
+
+static void on_result(void *ctx, const struct fs_result *res);
+
+static void end_stale_read(struct request *r, const struct fs_result *res)
+{
+	struct mount *m = r->mount;
+	struct fs_result answer = *res;
+
+	rfs_check(r->is_stale && r->sent == NULL);
+	m->shell->available.note_stale_answer(m);
+	if (m->first_stale_index == 0)
+		m->first_stale_index = res->index;
+	if ((res->err == RFS_ENOQUORUM && outage_is_refusal(m)) || stale_reads_answer(r, &answer)) {
+		request_end(r, &answer);
+		return;
+	}
+	r->args.awaits_quorum = true;
+	r->is_stale = false;
+	send_again(r);
+}
+
+static void read_source(struct request *r, const struct fs_op *op)
+{
+	struct mount *m = r->mount;
+	const uint64_t now = mount_now_ms(m);
+	struct fs_result res;
+
+	waiting_keep_op(r, op);
+	r->sent = m->shell->available.read(m, op, r->deadline_ms > now ? r->deadline_ms - now : 1, &res,
+	                                   on_result, r);
+	if (r->sent == NULL)
+		end_stale_read(r, &res);
+}
+
+static void await_quorum(struct request *r, const struct fs_op *op)
+{
+	r->has_awaited_quorum = true;
+	waiting_enter_queue(r, op, &r->mount->outage_waiters);
+	if (!waiting_has_no_deadline(r))
+		waiting_schedule_check(r, 0);
+}
+
+static void base_checked_done(struct request *r, const struct fs_result *res)
+{
+	detours_note_base(r->mount, r->args.op.ino, res);
+	requests_resume_outage_waiters(r->mount);
+}
+
+static void check_base(struct request *r, const struct fs_op *op)
+{
+	const struct request_args a = {
+	        .kind = REQUEST_QUIET,
+	        .op = {.kind = FS_OP_GETATTR, .ino = detours_find_target(r, op)},
+	        .done = base_checked_done,
+	        .handles_errors = true,
+	        .skips_cache = true,
+	        .awaits_quorum = true,
+	};
+
+	await_quorum(r, op);
+	request_start(r->mount, NULL, &a);
+}
+
+/* Returns false if the caller must handle `r` as usual. */
+static bool take_detour(struct request *r, const struct fs_op *op, enum detour detour)
+{
+	r->is_stale = detour == DETOUR_SOURCE;
+	switch (detour) {
+	case DETOUR_NONE: return false;
+	case DETOUR_SOURCE: read_source(r, op); break;
+	case DETOUR_AWAIT_ROOT:
+		waiting_enter_queue(r, op, &r->mount->root_waiters);
+		waiting_schedule_check(r, 0);
+		break;
+	case DETOUR_AWAIT_QUORUM: await_quorum(r, op); break;
+	case DETOUR_CHECK_BASE: check_base(r, op); break;
+	case DETOUR_SEND_AGAIN: send_again(r); break;
+	case DETOUR_NO_QUORUM: request_fail(r, RFS_ENOQUORUM); break;
+	case DETOUR_FILE_IS_STALE: request_fail(r, -ESTALE); break;
+	}
+	return true;
 }
 
 /* ---- sending ---- */
@@ -306,7 +374,7 @@ static void send_request(struct request *r, const struct fs_op *op)
 		request_fail(r, rc);
 		return;
 	}
-	if (detours_divert(r, op))
+	if (take_detour(r, op, detours_choose(r, op)))
 		return;
 	if (r->is_change && r->args.ino != 0 && optimistic_is_holder(r)) {
 		request_fail(r, -ESTALE);
@@ -321,10 +389,10 @@ static void send_request(struct request *r, const struct fs_op *op)
 		return;
 	}
 	if (mount_reads_available(r->mount) && !r->is_change)
-		request_keep_op(r, op); /* for requests_reroute() */
+		waiting_keep_op(r, op); /* for requests_reroute() */
 	r->mount->n_sent[op->kind % FS_OP_KINDS_END]++;
 	detours_add_flags(r, &with_token);
-	r->sent = client_submit(r->mount->client, &with_token, r->deadline_ms - now, request_on_result, r);
+	r->sent = client_submit(r->mount->client, &with_token, r->deadline_ms - now, on_result, r);
 	client_allow_extending(r->sent, extend_deadline);
 	client_allow_caching(r->sent);
 	if (r->args.is_bulk && (with_token.flags & FS_F_FENCED) == 0)
@@ -335,19 +403,29 @@ static void send_request(struct request *r, const struct fs_op *op)
 		client_set_uid(r->sent, r->uid);
 	if (commands_get_source(r, &source))
 		client_set_source(r->sent, &source);
-	checks_note_sent(r);
+	if (r->args.kind == REQUEST_ROOT)
+		waiting_schedule_check(r, REQUEST_CHECK_EVERY_MS);
+	else if (mount_reads_available(r->mount) && !r->is_change && r->check_at_ms == 0)
+		waiting_schedule_check(r, TIMEOUTS_STANDSTILL_MS);
 }
 
-void request_on_result(void *ctx, const struct fs_result *res)
+static void on_result(void *ctx, const struct fs_result *res)
 {
 	struct request *r = ctx;
 	const struct fs_op *sent;
+	enum detour detour;
 
 	RFS_MAGIC_CHECK(r, REQUEST_MAGIC);
 	rfs_check(r->sent != NULL && r->waits_in == NULL);
 	sent = client_get_op(r->sent);
 	r->sent = NULL;
-	if (!detours_take_result(r, sent, res))
+	/* A read's reply does not prove a quorum. */
+	if (mount_reads_available(r->mount) && r->is_change && res->index != 0)
+		r->mount->shell->available.note_answer(r->mount);
+	detour = detours_judge_result(r, sent, res);
+	if (detour == DETOUR_SOURCE)
+		end_stale_read(r, res);
+	else if (!take_detour(r, sent, detour))
 		request_end(r, res);
 }
 
@@ -371,9 +449,9 @@ static void wait_for_others(struct request *r, const struct fs_op *op)
 	uint64_t now = mount_now_ms(r->mount);
 
 	rfs_check(r->inode != NULL);
-	request_enter_queue(r, op, &r->inode->waiters);
-	if (!request_has_no_deadline(r) && r->check_at_ms == 0)
-		checks_schedule(r, r->deadline_ms > now && !r->mount->stale ? r->deadline_ms - now : 0);
+	waiting_enter_queue(r, op, &r->inode->waiters);
+	if (!waiting_has_no_deadline(r) && r->check_at_ms == 0)
+		waiting_schedule_check(r, r->deadline_ms > now && !r->mount->stale ? r->deadline_ms - now : 0);
 }
 
 static bool waits_for_probe(const struct request *r)
@@ -391,15 +469,13 @@ static void send_or_wait(struct request *r, struct fs_op *op)
 	    !detours_refuse(r)) {
 		wait_for_others(r, op);
 	} else if (r->inode != NULL && truncation_must_wait(r, op, &truncate_first)) {
-		request_enter_queue(r, op, &r->inode->truncation_waiters);
+		waiting_enter_queue(r, op, &r->inode->truncation_waiters);
 		if (truncate_first != NULL)
 			start_truncation(r->mount, truncate_first);
 	} else if (op->kind != FS_OP_NONE) {
 		send_request(r, op);
-	} else if (r->args.awaits_quorum && detours_refuse(r)) {
-		request_fail(r, RFS_ENOQUORUM);
 	} else if (r->args.awaits_quorum && detours_is_outage(r->mount)) {
-		detours_await_quorum(r, op);
+		(void)take_detour(r, op, detours_choose(r, op));
 	} else if (r->args.kind != REQUEST_FSYNC || r->inode == NULL || r->inode->changes == r) {
 		request_end(r, &ok);
 	} /* end_fsyncs() ends an fsync(2) that must wait for earlier changes */
@@ -435,12 +511,12 @@ static struct request *request_new(struct mount *m, fuse_req_t req, const struct
 	r->parent = places[0].dir;
 	r->is_change = fs_op_is_write(a->op.kind);
 	r->began_ms = mount_now_ms(m);
-	r->deadline_ms = r->began_ms + (request_has_no_deadline(r) ? NO_DEADLINE_MS : timeout_ms);
+	r->deadline_ms = r->began_ms + (waiting_has_no_deadline(r) ? NO_DEADLINE_MS : timeout_ms);
 	if (places[0].name.len > 0 && places[0].name.len <= FS_NAME_BYTES_MAX)
 		memcpy(r->name, places[0].name.p, places[0].name.len);
 	if (a->op.kind == FS_OP_RENAME && mount_reads_available(m))
 		r->new_name = mem_printf("%.*s", (int)places[1].name.len, places[1].name.p);
-	if (!request_has_no_deadline(r))
+	if (!waiting_has_no_deadline(r))
 		timeouts_shorten_deadline(r);
 	DL_APPEND(m->requests, r);
 	return r;
@@ -468,7 +544,7 @@ static bool continue_saved_request(struct request *r, const struct saved_request
 	r->deadline_ms = mount_now_ms(r->mount) + s->left_ms;
 	r->began_ms -= min_u64(s->waited_ms, r->began_ms);
 	if (s->change != 0)
-		r->sent = client_adopt_change(r->mount->client, s->change, request_on_result, r);
+		r->sent = client_adopt_change(r->mount->client, s->change, on_result, r);
 	if (r->sent == NULL)
 		return false;
 	client_allow_extending(r->sent, extend_deadline);
@@ -535,11 +611,11 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 	r->listed_in = find_list(r);
 	if (r->listed_in != NULL)
 		DL_APPEND2(*r->listed_in, r, list_prev, list_next);
-	checks_start(r);
+	waiting_watch_signals(r);
 	if (refusal != 0)
 		request_fail(r, refusal);
 	else if (a->pause_ms != 0)
-		checks_schedule(r, a->pause_ms);
+		waiting_schedule_check(r, a->pause_ms);
 	else if (saved == NULL || !continue_saved_request(r, saved))
 		send_or_wait(r, &op);
 }

@@ -40,7 +40,8 @@ static bool answer_attributes(const struct mount *m, uint64_t ino, struct fs_res
 	if (seen == NULL || !seen->has_attr)
 		return ino == m->view.root || (res->err == 0 && S_ISDIR(res->attr.mode));
 	if (res->err != 0 || res->attr.version < seen->attr.version)
-		*res = (struct fs_result){.index = res->index, .has_attr = true, .attr = seen->attr};
+		*res = (struct fs_result){
+		        .index = res->index, .has_attr = true, .attr = seen->attr};
 	return true;
 }
 
@@ -53,7 +54,8 @@ static bool answer_lookup(const struct request *r, const struct fs_op *op, struc
 	const bool has_answer = res->err == 0 || res->err == -ENOENT;
 
 	if (seen == NULL || !seen->has_attr) {
-		if (is_too_old(m, name, res) || (!has_answer && is_too_old(m, object_of_inode(op->entry.parent), res)))
+		if (is_too_old(m, name, res) ||
+		    (!has_answer && is_too_old(m, object_of_inode(op->entry.parent), res)))
 			return false;
 	} else if (index < seen->index && (!has_answer || found != seen->attr.ino)) {
 		*res = (struct fs_result){.err = -ENOENT, .index = index};
@@ -76,8 +78,9 @@ static bool answer_contents(const struct request *r, const struct fs_op *op, str
 	if (!is_old && !is_missing(res))
 		return true;
 	/* If the source is new enough and lacks the inode, the host may have lost its access. */
-	if (seen != NULL && (is_old || res->has_attr) && client_answer_lapsed(m->client, op, &cached) &&
-	    cached.has_attr && cached.attr.version >= max_u64(seen->version, res->attr.version)) {
+	if (seen != NULL && (is_old || res->has_attr) &&
+	    client_answer_lapsed(m->client, op, &cached) && cached.has_attr &&
+	    cached.attr.version >= max_u64(seen->version, res->attr.version)) {
 		*res = cached;
 		return true;
 	}
@@ -90,18 +93,21 @@ static bool reads_contents(const struct fs_op *op)
 	static const char user[] = "user.";
 
 	if (op->kind == FS_OP_GETXATTR)
-		return op->xattr.name.len >= strlen(user) && memcmp(op->xattr.name.p, user, strlen(user)) == 0;
+		return op->xattr.name.len >= strlen(user) &&
+		       memcmp(op->xattr.name.p, user, strlen(user)) == 0;
 	return op->kind == FS_OP_READ || op->kind == FS_OP_SEEK || op->kind == FS_OP_READLINK ||
 	       op->kind == FS_OP_READDIR;
 }
 
 /* The holder of an optimistic lock sees one version anyway. */
-static bool is_older_than_lock(const struct request *r, const struct fs_op *op, uint64_t source_index)
+static bool is_older_than_lock(const struct request *r, const struct fs_op *op,
+                               uint64_t source_index)
 {
 	const struct seen_file *seen = seen_files_find(&r->mount->seen, object_of_inode(op->ino));
 	const uint64_t index = max_u64(source_index, seen != NULL ? seen->index : 0);
 
-	return r->args.kind != REQUEST_OPTIMISTIC && index < locks_token_of_reader(r) && !optimistic_is_holder(r);
+	return r->args.kind != REQUEST_OPTIMISTIC && index < locks_token_of_reader(r) &&
+	       !optimistic_is_holder(r);
 }
 
 bool stale_reads_answer(const struct request *r, struct fs_result *res)
@@ -139,8 +145,10 @@ static void note_base(const struct request *r, const struct fs_op *op, const str
 		stale_bases_add(&m->stale_bases, res->attr.ino, res->attr.version);
 	} else if (op->kind == FS_OP_LOOKUP) {
 		name = seen_files_find(&m->seen, object_of_name(op->entry.parent, op->entry.name));
-		stale_bases_note_replaced(&m->stale_bases, name != NULL ? name->attr.ino : 0, res->attr.ino);
-	} else if (op->kind == FS_OP_READ || (r->is_change && base != NULL && base->state != STALE_BASE_OUTDATED)) {
+		stale_bases_note_replaced(&m->stale_bases, name != NULL ? name->attr.ino : 0,
+		                          res->attr.ino);
+	} else if (op->kind == FS_OP_READ ||
+	           (r->is_change && base != NULL && base->state != STALE_BASE_OUTDATED)) {
 		/* After a change that was sent before the outage, another version would prove nothing. */
 		stale_bases_remove(&m->stale_bases, res->attr.ino);
 	}

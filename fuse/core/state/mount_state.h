@@ -98,6 +98,9 @@ struct request_args {
 
 #define REQUEST_MAGIC 0x72657121u
 
+#define REQUEST_INTERRUPT_GRACE_MS 100u /* see checks.h */
+#define REQUEST_CHECK_EVERY_MS     25u
+
 struct request {
 	uint32_t magic;
 	struct mount *mount;
@@ -119,6 +122,7 @@ struct request {
 	bool is_lost;             /* it began before the cluster went back; see lost_inodes.h */
 	bool is_cached;           /* the client's cache has just answered it */
 	bool needs_name;          /* the change has FS_F_NAMED */
+	bool has_awaited_quorum;  /* it has been in mount.outage_waiters */
 	bool has_lost_lock;       /* while it waited, its caller has lost a lock */
 	struct inode *inode;
 	struct request **waits_in;  /* the queue where the request waits; NULL: none */

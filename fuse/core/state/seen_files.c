@@ -74,7 +74,8 @@ void seen_files_clear(struct seen_files *t)
 
 /* ---- results ---- */
 
-static void note_attributes(struct seen_files *t, const struct fs_op *op, const struct fs_result *res)
+static void note_attributes(struct seen_files *t, const struct fs_op *op,
+                            const struct fs_result *res)
 {
 	struct seen_file *e = update_entry(t, object_of_inode(res->attr.ino), res->attr.version);
 
@@ -100,7 +101,8 @@ static void note_name(struct seen_files *t, uint64_t object, const uint64_t *ino
 	e->attr.ino = ino != NULL ? *ino : 0;
 }
 
-static void note_changed_names(struct seen_files *t, const struct fs_op *op, const struct fs_result *res)
+static void note_changed_names(struct seen_files *t, const struct fs_op *op,
+                               const struct fs_result *res)
 {
 	struct object_name names[OBJECT_NAMES_MAX];
 	struct fs_place places[FS_OP_PLACES_MAX];
@@ -111,8 +113,8 @@ static void note_changed_names(struct seen_files *t, const struct fs_op *op, con
 	if (op->kind == FS_OP_MKNOD && n_known == 0) /* a file without a name */
 		return;
 	for (size_t i = 0; i < n; i++) {
-		note_name(t, object_of_name(places[i].dir, places[i].name), i < n_known ? &names[i].ino : NULL,
-		          version, res->index);
+		note_name(t, object_of_name(places[i].dir, places[i].name),
+		          i < n_known ? &names[i].ino : NULL, version, res->index);
 		if (!has_found_file)
 			(void)update_entry(t, object_of_inode(places[i].dir), version);
 	}

@@ -19,13 +19,14 @@ struct seen_file {
 	uint64_t object; /* object_of_inode() or object_of_name() */
 	/* The log index of the last change that the mount knows of. A source that has applied it is new enough. */
 	uint64_t version;
-	uint64_t index; /* the mount knows that the object was still in this state at this log index */
+	uint64_t
+	        index; /* the mount knows that the object was still in this state at this log index */
 	/* An inode's attributes, which can be older than `version`. For a name, only `ino` is set; 0: it is absent. */
 	struct fs_attr attr;
 	bool has_attr;
-	bool has_contents;   /* the mount has read or written the contents */
+	bool has_contents;    /* the mount has read or written the contents */
 	bool is_written_here; /* the mount has changed the inode, or locked it exclusively */
-	UT_hash_handle hh;   /* the entry that has changed least recently is first */
+	UT_hash_handle hh;    /* the entry that has changed least recently is first */
 };
 
 /* All zeros is an empty table. */
@@ -37,7 +38,8 @@ struct seen_files {
 /* Record the result of `op`. res->index must be a log index at which the result was true. */
 void seen_files_note(struct seen_files *t, const struct fs_op *op, const struct fs_result *res);
 
-const struct seen_file *seen_files_find(const struct seen_files *t, uint64_t object); /* NULL: none */
+const struct seen_file *seen_files_find(const struct seen_files *t,
+                                        uint64_t object); /* NULL: none */
 /* The `version` of the object, or an upper bound if the table has evicted it. */
 uint64_t seen_files_version(const struct seen_files *t, uint64_t object);
 

@@ -21,8 +21,8 @@ struct client_core {
 	struct client_opts opts;
 	bool scheduled; /* an immediate call of client_turn() has been requested */
 	enum close_state closing;
-	const char *revoked;  /* why the client's certificate is revoked; NULL: it is not */
-	uint64_t last_id;     /* the highest request id so far */
+	const char *revoked; /* why the client's certificate is revoked; NULL: it is not */
+	uint64_t last_id;    /* the highest request id so far */
 	/* The cluster's protocol version, according to the latest reply. */
 	uint32_t protocol_version;
 	char last_error[256]; /* the latest error message, which client_get_info() reports */

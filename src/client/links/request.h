@@ -102,7 +102,7 @@ struct requests {
 	uint64_t last_seq;         /* the last sequence number in the current session */
 	/* The sequence number of the latest LOCK in this session that has ended without an answer; 0: none. */
 	uint64_t abandoned_lock_seq;
-	size_t n_changes; /* the number of unfinished changes, for client_info.inflight */
+	size_t n_changes;    /* the number of unfinished changes, for client_info.inflight */
 	bool awaits_replies; /* the client needs a turn when `by_seq` shrinks */
 	struct silence silence;
 };

@@ -95,8 +95,8 @@ static void end_suspended_session(void *ctx, uint64_t id)
 	const struct fs_op op = {FS_OP_SESSION_EXPIRE, .session = id};
 	struct fs_result ignored;
 
-	(void)store_apply(e->s, next_pos(e->s), &(struct store_cmd){.time_ns = e->date_ns, .op = &op},
-	                  &ignored, NULL);
+	(void)store_apply(e->s, next_pos(e->s),
+	                  &(struct store_cmd){.time_ns = e->date_ns, .op = &op}, &ignored, NULL);
 }
 
 int store_begin_epoch(struct store *s, struct raft_pos start, const void *conf, size_t len,

@@ -31,7 +31,6 @@
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../inodes/inode.h"
-#include "../lifetime/load.h"
 
 #define MODE  ((uint64_t)RECORD_LOCK_SHARED)
 #define SPACE ((uint64_t)RECORD_LOCK_BYTES)
@@ -227,7 +226,7 @@ static bool may_inherit(struct store *s, const struct lock_file *f, const struct
 {
 	struct store_inode n;
 
-	return !lock_is_reserved(&l->r) && store_inode_load(s, f->ino, -ESTALE, &n) == 0 &&
+	return !lock_is_reserved(&l->r) && store_inode_read(s, f->ino, -ESTALE, &n) == 0 &&
 	       n.attr.version < since && !lock_is_mapped_by_other(s, f, &l->r);
 }
 

@@ -8,7 +8,7 @@
 struct store_sessions {
 	struct store_session *by_id;     /* the open sessions */
 	struct store_session *suspended; /* by id */
-	struct store_session *by_lease; /* the leases of etcd's API, by the id of the lease */
+	struct store_session *by_lease;  /* the leases of etcd's API, by the id of the lease */
 };
 
 /* Says where the reply to the current command will be stored: in a slot of the client's session. If the client repeats

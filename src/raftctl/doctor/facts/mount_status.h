@@ -35,8 +35,9 @@ struct mount_status {
 		uint32_t fault; /* enum wire_link_fault */
 		char text[160], host[256];
 	} poor_link;
-	struct mount_status_list lost_locks;    /* whose files are still open */
-	struct mount_status_list waiting_calls; /* system calls that wait for the end of an outage */
+	struct mount_status_list lost_locks; /* whose files are still open */
+	struct mount_status_list
+	        waiting_calls; /* system calls that wait for the end of an outage */
 };
 
 /* Read the lines "KEY: VALUE" of `text`. Unknown lines are ignored. */

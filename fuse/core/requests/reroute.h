@@ -1,0 +1,13 @@
+/* Reconsiders all unanswered requests when an outage begins or ends. */
+#ifndef RFS_FUSE_REROUTE_H
+#define RFS_FUSE_REROUTE_H
+
+#include "../state/mount_state.h"
+
+/* After the mount has lost or regained its quorum, or has a new session: send unanswered reads to the place that can
+ * answer them now, continue the requests that have waited, and end those that may not wait. */
+void requests_reroute(struct mount *m);
+/* Fail the waiting requests that locks_lose_all() has marked. Their callers rely on a lock that is lost. */
+void requests_fail_under_lost_locks(struct mount *m);
+
+#endif
