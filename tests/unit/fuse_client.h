@@ -104,6 +104,39 @@ bool client_is_in_crowd(const struct client *c)
 	return false;
 }
 
+bool client_answer_lapsed(struct client *c, const struct fs_op *op, struct fs_result *res)
+{
+	(void)c;
+	(void)op;
+	(void)res;
+	return false;
+}
+
+void client_allow_extending(struct client_req *r, uint64_t (*extend)(void *ctx))
+{
+	(void)r;
+	(void)extend;
+}
+
+uint64_t client_outage_ms(const struct client *c, uint64_t waited_ms)
+{
+	(void)c;
+	(void)waited_ms;
+	return 0;
+}
+
+bool client_is_resuming(const struct client *c)
+{
+	(void)c;
+	return false;
+}
+
+void client_set_holds_locks(struct client *c, bool holds)
+{
+	(void)c;
+	(void)holds;
+}
+
 void client_allow_passing(struct client_req *r)
 {
 	(void)r;

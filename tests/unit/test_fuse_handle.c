@@ -14,6 +14,7 @@
 #include "../../fuse/core/locks/truncation.h"
 #include "../../fuse/core/open_files/writing.h"
 #include "../../src/base/mem.h"
+#include "../../src/model/features.h"
 #include "../../src/model/writers.h"
 
 #define INO  12u
@@ -48,6 +49,11 @@ struct client_req *client_submit(struct client *c, const struct fs_op *op, uint6
 	if (writers_is_message(op) && op->linger.inos_len > 1)
 		r->closed_index = get_le64((const uint8_t *)op->linger.inos + 9);
 	return r;
+}
+
+const struct fs_op *client_get_op(const struct client_req *r)
+{
+	return &r->op;
 }
 
 void client_cancel(struct client_req *r)
@@ -87,6 +93,8 @@ static void expect_sent(size_t i, enum fs_op_kind kind, uint32_t flags)
 {
 	ck_assert_uint_lt(i, n_sent);
 	ck_assert_str_eq(fs_op_name(sent[i].op.kind), fs_op_name(kind));
+	if (protocol_version >= FEATURE_NAMED_CHANGES)
+		flags |= fs_op_row(kind)->flags & FS_F_NAMED;
 	ck_assert_uint_eq(sent[i].op.flags, flags);
 }
 

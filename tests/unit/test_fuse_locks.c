@@ -51,6 +51,11 @@ struct client_req *client_submit(struct client *c, const struct fs_op *op, uint6
 	return r;
 }
 
+const struct fs_op *client_get_op(const struct client_req *r)
+{
+	return &r->op;
+}
+
 void client_cancel(struct client_req *r)
 {
 	r->used = false;
@@ -392,18 +397,17 @@ START_TEST(test_a_truncation_before_the_write_of_another_holder_has_the_older_to
 }
 END_TEST
 
-START_TEST(test_a_lock_that_converts_a_lost_one_is_released_at_once)
+/* flock(2) may give the old lock up before it gets the new one. */
+START_TEST(test_a_flock_that_is_being_converted_cannot_be_lost)
 {
 	struct file *f = locked_file();
 	struct call *c = start_flock(f, ALICE, LOCK_SH);
 
 	locks_lose_all(&m);
 	answer(1, 0, 60);
-	ck_assert_int_eq(c->err, ESTALE);
-	ck_assert_uint_eq(expect_sent(2, FS_OP_UNLOCK)->lock_owner, ALICE);
-	locks_lose_all(&m);
-	answer(2, 0, 0);
-	ck_assert_int_eq(start_write(f, ALICE)->err, ESTALE);
+	ck_assert_int_eq(c->err, 0);
+	(void)start_write(f, ALICE);
+	ck_assert_uint_eq(expect_sent(2, FS_OP_WRITE)->lock_token, 60);
 }
 END_TEST
 
@@ -426,7 +430,7 @@ END_TEST
 
 /* ---- a lost session ---- */
 
-START_TEST(test_a_handle_that_lost_its_lock_changes_nothing_any_more)
+START_TEST(test_a_handle_that_lost_its_lock_changes_nothing_until_it_unlocks)
 {
 	struct file *f = locked_file(), *other = open_file();
 	struct call *c;
@@ -438,13 +442,11 @@ START_TEST(test_a_handle_that_lost_its_lock_changes_nothing_any_more)
 	ck_assert_int_eq(c->err, ESTALE);
 	c = start_flock(f, ALICE, LOCK_UN); /* no request is needed */
 	ck_assert_int_eq(c->err, 0);
-	c = start_write(f, BOB);
-	ck_assert_int_eq(c->err, ESTALE);
 	ck_assert_uint_eq(n_sent, 1);
-	file_release(&m, f);
-	ck_assert_uint_eq(n_sent, 1);
-	c = start_write(other, BOB);
+	(void)start_write(f, BOB);
 	ck_assert_uint_eq(expect_sent(1, FS_OP_WRITE)->flags & FS_F_FENCED, 0);
+	(void)start_write(other, BOB);
+	ck_assert_uint_eq(expect_sent(2, FS_OP_WRITE)->flags & FS_F_FENCED, 0);
 }
 END_TEST
 
@@ -517,7 +519,7 @@ START_TEST(test_an_unanswered_unlock_is_repeated)
 	c = start_range(f, ALICE, F_WRLCK, false);
 	answer(0, 0, 60);
 	c = start_close(f, ALICE);
-	answer(1, RFS_ENOQUORUM, 0);
+	answer(1, RFS_EUNKNOWN, 0);
 	ck_assert_int_eq(c->err, 0);
 	(void)expect_sent(2, FS_OP_UNLOCK);
 	ck_assert_uint_gt(sent[2].timeout_ms, 1000ull * 3600 * 24);
@@ -751,9 +753,9 @@ int main(void)
 	        0, 4);
 	tcase_add_loop_test(
 	        tc, test_a_truncation_before_the_write_of_another_holder_has_the_older_token, 0, 2);
-	tcase_add_test(tc, test_a_lock_that_converts_a_lost_one_is_released_at_once);
+	tcase_add_test(tc, test_a_flock_that_is_being_converted_cannot_be_lost);
 	tcase_add_test(tc, test_a_failed_conversion_drops_the_lock);
-	tcase_add_test(tc, test_a_handle_that_lost_its_lock_changes_nothing_any_more);
+	tcase_add_test(tc, test_a_handle_that_lost_its_lock_changes_nothing_until_it_unlocks);
 	tcase_add_test(tc, test_a_waiting_lock_request_is_repeated_in_the_next_session);
 	tcase_add_test(tc, test_close_unlocks_the_ranges_of_the_process_before_it_returns);
 	tcase_add_test(tc, test_release_unlocks_the_whole_file);

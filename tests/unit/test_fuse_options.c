@@ -249,6 +249,20 @@ START_TEST(test_each_row_may_change_or_has_a_field_of_its_own)
 }
 END_TEST
 
+START_TEST(test_a_given_timeout_replaces_both_default_times)
+{
+	ck_assert_int_eq(parse_o(""), 0);
+	ck_assert(o.timeout_ms == 10000 && o.outage_ms == 45000 && !o.has_timeout && !o.hard);
+	ck_assert_int_eq(parse_o("timeout=3,hard"), 0);
+	ck_assert(o.timeout_ms == 3000 && o.outage_ms == 3000 && o.has_timeout && o.hard);
+}
+END_TEST
+
+static bool is_timeout(const struct option_row *row)
+{
+	return strcmp(row->words[0], "timeout=SECONDS") == 0;
+}
+
 START_TEST(test_giving_the_default_of_the_help_changes_nothing)
 {
 	uint8_t before[sizeof(o)];
@@ -258,14 +272,11 @@ START_TEST(test_giving_the_default_of_the_help_changes_nothing)
 	memcpy(before, &o, sizeof(o));
 	for (const struct option_row *row = option_rows; row->words != NULL; row++) {
 		if (row->parse == NULL || row->help == NULL ||
-		    strcmp(row->default_text, "none") == 0)
+		    strcmp(row->default_text, "none") == 0 || is_timeout(row))
 			continue;
 		(void)snprintf(word, sizeof(word), "%.*s=%s", (int)strcspn(row->words[0], "="),
 		               row->words[0], row->default_text);
 		ck_assert_int_eq(options_parse_list(&o, word, &err), 0);
-		/* The one exception: a given timeout also runs while data moves. */
-		ck_assert(o.has_timeout == (strcmp(word, "timeout=10") == 0));
-		o.has_timeout = false;
 		ck_assert_msg(memcmp(before, (uint8_t *)&o, sizeof(o)) == 0,
 		              "%s is not the default", word);
 	}
@@ -294,6 +305,7 @@ int main(void)
 	                    (int)(sizeof(bad_lines) / sizeof(bad_lines[0])));
 	tcase_add_test(t, test_help_and_version_need_no_mountpoint);
 	tcase_add_test(t, test_each_row_may_change_or_has_a_field_of_its_own);
+	tcase_add_test(t, test_a_given_timeout_replaces_both_default_times);
 	tcase_add_test(t, test_giving_the_default_of_the_help_changes_nothing);
 	suite_add_tcase(s, t);
 	r = srunner_create(s);

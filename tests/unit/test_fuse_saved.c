@@ -9,6 +9,8 @@
 #include <unistd.h>
 #include "fuse_shell.h"
 #include "../../fuse/core/caches/kernel_cache.h"
+#include "../../fuse/core/locks/lock_ranges.h"
+#include "../../fuse/core/locks/locks.h"
 #include "../../fuse/core/ops/ops.h"
 #include "../../fuse/core/handover/records.h"
 #include "../../fuse/core/handover/resume.h"
@@ -71,7 +73,7 @@ static void fill_tables(struct mount *m)
 	m->root_acl_len = 1;
 	buf_printf(&m->last_error, "error");
 	buf_printf(&m->last_error_nameless, "nameless");
-	m->lookups[3] = (struct last_lookup){3, INO, 9, dir, true};
+	m->lookups[3] = (struct last_lookup){3, INO, 9, dir, true, false};
 	m->found[4] = (struct found_file){4, 1, INO, 9};
 	m->walks.at[0] = (struct past_walk_of_thread){5, 1, 2, 3, 4};
 	reading_note_lock(m, 6);
@@ -85,16 +87,19 @@ static void fill_mount(struct mount *m)
 {
 	const struct fs_op unlock = {FS_OP_UNLOCK, .ino = INO, .lock_owner = 8};
 	struct file *f = file_new(m, INO, O_RDWR | O_TRUNC, 100);
+	struct held_lock *lock = held_lock_find_or_add(f, 7, true);
 
 	fill_tables(m);
 	buf_printf(&file_new_plain(m)->text, "text");
 	buf_printf(&f->reading.bytes, "kept");
 	m->reading_bytes = f->reading.bytes.len;
 	f->truncation = (struct truncation){TRUNCATION_FAILED, .version = 3};
-	held_lock_find_or_add(f, 7, true)->token = 50;
+	lock->token = 50;
+	lock_ranges_add(&lock->ranges, 0, lock_range_end(0, 0));
 	pages_restore(m, f->inode, &(struct pages){.version = 3, .was_read = true});
 	m->client->session.state = SESSION_OPEN;
 	m->client->session.id = SESSION;
+	m->client->requests.silence.has_answered = true;
 	lock_start_own_unlock(m, &unlock, 1000);
 	req_number(m->requests->sent, SESSION);
 }

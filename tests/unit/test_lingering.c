@@ -239,7 +239,7 @@ START_TEST(test_the_file_of_a_silent_mount_is_freed_late_unless_disks_are_full)
 {
 	add_file(5, LARGE);
 	report(1, 5, 5);
-	ck_assert_uint_eq(due_after((_i ? LINGER_SILENT_MS : LINGER_LONG_MS) - 1, _i), 0);
+	ck_assert_uint_eq(due_after((_i ? LINGER_SILENT_MS : LINGER_OUTAGE_MS) - 1, _i), 0);
 	ck_assert_uint_eq(due_after(1, _i), 1);
 }
 END_TEST
@@ -251,7 +251,7 @@ START_TEST(test_after_an_outage_the_mounts_get_the_full_time_again)
 	now_ms += 3600000;
 	linger_table_wait_for_mounts(&t, now_ms);
 	add_file(6, 1);
-	ck_assert_uint_eq(due_after((_i ? LINGER_SILENT_MS : LINGER_LONG_MS) - 1, _i), 0);
+	ck_assert_uint_eq(due_after((_i ? LINGER_SILENT_MS : LINGER_OUTAGE_MS) - 1, _i), 0);
 	ck_assert_uint_eq(due_after(1, _i), 2);
 }
 END_TEST

@@ -144,16 +144,22 @@ void seen_files_note(struct seen_files *t, const struct fs_op *op, const struct 
 void seen_files_save(const struct seen_files *t, struct buf *out)
 {
 	uint64_t *evicted = mem_dup(t->evicted, sizeof(t->evicted));
+	size_t n = SEEN_EVICTED_SLOTS;
 
 	for (const struct seen_file *e = t->by_object; e != NULL; e = e->hh.next)
 		note_evicted(evicted, e);
-	for (size_t i = 0; i < SEEN_EVICTED_SLOTS; i++)
+	while (n > 0 && evicted[n - 1] == 0)
+		n--;
+	buf_put_varint(out, n);
+	for (size_t i = 0; i < n; i++)
 		buf_put_varint(out, evicted[i]);
 	free(evicted);
 }
 
 void seen_files_load(struct seen_files *t, struct reader *in)
 {
-	for (size_t i = 0; i < SEEN_EVICTED_SLOTS && reader_left(in) > 0; i++)
+	const uint64_t n = reader_left(in) > 0 ? reader_varint(in) : 0;
+
+	for (size_t i = 0; i < min_u64(n, SEEN_EVICTED_SLOTS); i++)
 		t->evicted[i] = reader_varint(in);
 }

@@ -19,8 +19,7 @@ struct seen_file {
 	uint64_t object; /* object_of_inode() or object_of_name() */
 	/* The log index of the last change that the mount knows of. A source that has applied it is new enough. */
 	uint64_t version;
-	uint64_t
-	        index; /* the mount knows that the object was still in this state at this log index */
+	uint64_t index; /* the object was still in this state at this log index */
 	/* An inode's attributes, which can be older than `version`. For a name, only `ino` is set; 0: it is absent. */
 	struct fs_attr attr;
 	bool has_attr;

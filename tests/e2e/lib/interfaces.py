@@ -29,7 +29,7 @@ MOUNT_OPTIONS = """
     timeout=3600 logfile=/log ca=ca.pem,cert=cert.pem,key=key.pem notify acl noacl debug allow_other default_permissions ro rw exec
     noexec suid nosuid dev nodev atime noatime sync async dirsync defaults auto noauto nofail _netdev user nouser users nousers owner
     noowner group nogroup relatime norelatime strictatime diratime nodiratime lazytime nolazytime nostrictatime silent loud
-    x-systemd.automount comment=x at=now history=owner history=all history=off
+    x-systemd.automount comment=x at=now history=owner history=all history=off hard nohard
     nosymfollow context=c fscontext=c defcontext=c rootcontext=c
     idmap noidmap compat32 mmap=*.db mmap=a,mmap=b symfollow user=name X-mount.mkdir helper=x uhelper=x iversion noiversion nomand seclabel
 """.split()
