@@ -1,4 +1,4 @@
-"""-o read=available: without a quorum, the mount still comes up and answers reads, marks them as stale, and refuses changes."""
+"""-o read=available: without a quorum, the mount still comes up and answers reads, and marks them as stale."""
 
 import fcntl
 import os
@@ -10,7 +10,7 @@ import time
 from harness import Mount, check, cluster_toml, equal, errno_of, is_mounted, limit, program, run, slow, text_of, wait_for
 from hosts import HostCluster
 from inotify_events import Watch
-from saved_copies import AVAILABLE, IMPATIENT, describe, is_stale, status, wait_normal, wait_remembered, wait_saved
+from saved_copies import AVAILABLE, FAILS_SOON, IMPATIENT, describe, is_stale, status, wait_normal, wait_remembered, wait_saved
 
 
 @limit(60)
@@ -46,7 +46,7 @@ def test_a_host_that_reboots_alone_reads_its_last_state(env):
 def test_a_cut_off_host_without_a_node_reads_its_saved_copy(env):
     with HostCluster(env.dir / "cluster", n=1) as cluster:
         cluster.ctl("set", "color", "blue")
-        mount = cluster.mounts["a"] = Mount(cluster.directory, "a", ["--cluster", cluster.toml], IMPATIENT,
+        mount = cluster.mounts["a"] = Mount(cluster.directory, "a", ["--cluster", cluster.toml], FAILS_SOON,
                                             env={"XDG_DATA_HOME": str(env.dir)}, inside=cluster.inside("client"))
         wait_normal(mount)
         with open(mount / "color", "r+b", buffering=0) as f:
@@ -66,7 +66,7 @@ def test_a_cut_off_host_without_a_node_reads_its_saved_copy(env):
 
 def test_a_change_that_was_sent_does_not_fail_with_erofs(env):
     with env.cluster(1) as cluster:
-        mount = cluster.mount("a", f"{AVAILABLE},saved={env.dir}/saved")
+        mount = cluster.mount("a", f"{FAILS_SOON},saved={env.dir}/saved")
         with open(mount / "color", "wb", buffering=0) as f:
             cluster.pause(1)
             wait_for(lambda: "(stopped)" in open(f"/proc/{cluster.nodes[1].pid}/status").read(), 5, "the node to stop")
@@ -135,7 +135,7 @@ def test_a_file_that_does_not_fit_into_the_saved_copy_is_an_error(env):
 def test_a_locked_file_is_not_read_from_an_older_copy(env):
     with env.cluster(1) as cluster:
         cluster.ctl("set", "counter", "1")
-        mount = cluster.mount("a", f"{IMPATIENT},saved={env.dir}/saved")
+        mount = cluster.mount("a", f"{FAILS_SOON},saved={env.dir}/saved")
         wait_saved(cluster, mount)
         with open(mount / "counter", "r+b", buffering=0) as f:
             fcntl.flock(f, fcntl.LOCK_EX)

@@ -5,7 +5,7 @@ import os
 import socket
 import time
 
-from harness import Cluster, Failure, check, equal, limit, slow, wait_for
+from harness import Cluster, Failure, check, equal, errno_of, limit, slow, wait_for
 from rawpeer import REQUEST, Peer, fields, frame, hello, message
 
 MIB = 1 << 20
@@ -164,16 +164,23 @@ def test_a_node_that_may_open_too_few_files_says_how_many_it_needs(env):
 
 
 @limit(40)
-def test_many_failed_releases_of_files_are_logged_in_one_line(env):
+def test_files_that_are_closed_during_an_outage_are_freed_after_it(env):
     with env.cluster(n=1) as cluster:
         mount = cluster.mount(options="timeout=1")
-        held = []
+
+        def count_inodes():
+            counts = os.statvfs(mount.path)
+            return counts.f_files - counts.f_ffree
+
+        held, before = [], count_inodes()
         for i in range(200):
             held.append(os.open(mount / f"f{i}", os.O_CREAT | os.O_RDWR))
             os.unlink(mount / f"f{i}")
+        equal(count_inodes(), before + 200, "the inodes of the open files")
         cluster.pause(1)
         for fd in held:
             os.close(fd)
-        wait_for(lambda: "release of inode" in mount.proc.said(), 15, "the line")
+        check(errno_of(os.mkdir, mount / "d") in ("ETIMEDOUT", "EROFS"), "the outage has not outlasted the timeout")
         cluster.resume(1)
+        wait_for(lambda: count_inodes() <= before + 1, 15, "the files to be freed")
         check(mount.proc.said().count("release of inode") <= 2, f"200 lines about releases: {mount.proc.said()}")

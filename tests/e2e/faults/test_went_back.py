@@ -177,6 +177,8 @@ def test_a_mount_leaves_a_diverged_node_and_hands_its_lost_files_over(env):
         reads(mounts[0] / "new", "other")
 
         cluster.kill(2, 3)
+        wait_for(lambda: is_stale(mounts[1].path), 15, "stale reads")
         for m in mounts:
-            wait_for(lambda: errno_of((m / "conf").read_text) == "ETIMEDOUT" or equal((m / "conf").read_text(), "yesterday", "conf"),
-                     15, f"{m.name} to fail", every=0.2)
+            if errno_of((m / "conf").read_text) != "ETIMEDOUT":
+                equal((m / "conf").read_text(), "yesterday", f"conf in {m.name}")
+            check(errno_of((m / "lost").read_text) in ("ETIMEDOUT", "ENOENT"), f"{m.name} reads from the diverged node")

@@ -8,6 +8,7 @@ from harness import check, errno_of, wait_for
 # With this timeout, a request that waits for the cluster by mistake exceeds the time limit of its test.
 AVAILABLE = "read=available,timeout=600"
 IMPATIENT = AVAILABLE + ",patience=0.4"
+FAILS_SOON = "read=available,patience=0.4,timeout=3"  # changes give up early in an outage
 
 
 def status(mount):

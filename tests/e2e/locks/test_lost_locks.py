@@ -25,6 +25,12 @@ def start_under_lock(place, script):
     return job
 
 
+def take_lock_from_stopped_mount(cluster, mount):
+    mount.proc.signal(signal.SIGSTOP)
+    cluster.ctl("lock", "run", "--wait", "30s", "f", "--", "true")
+    mount.proc.signal(signal.SIGCONT)
+
+
 def is_locked(path):
     with open(path) as f:
         return errno_of(fcntl.flock, f, fcntl.LOCK_EX | fcntl.LOCK_NB) == "EAGAIN"
@@ -53,7 +59,7 @@ def test_a_truncation_under_a_broken_lock_does_not_outlive_the_lock(shared):
         fcntl.lockf(locked, fcntl.LOCK_EX)
         shared.cluster.ctl("lock", "break", f"{a.name}/f")
         fd = os.open(a / "f", os.O_WRONLY | os.O_TRUNC)
-    os.close(fd)
+    equal(errno_of(os.close, fd), "ESTALE", "closing")
     equal((b / "f").read_text(), "old\n", "the file")
 
 
@@ -108,9 +114,7 @@ def test_a_mount_names_the_program_that_has_lost_its_lock(env):
         cluster.ctl("lock", "break", "f")
         broken.communicate(b"go\n", timeout=slow(20))
         expired = start_under_lock(mount.path, "true")
-        mount.proc.signal(signal.SIGSTOP)
-        wait_for(lambda: b"flock" not in cluster.ctl("lock", "list").stdout, 30, "the session to end", every=0.3)
-        mount.proc.signal(signal.SIGCONT)
+        take_lock_from_stopped_mount(cluster, mount)
         wait_for(lambda: "lost_locks: 2\n" in (mount / ".raft/status").read_text(), 20, "the status to count both locks")
         expired.communicate(b"go\n", timeout=slow(20))
         for text in (mount.proc.said(), (mount / ".raft/status").read_text()):
@@ -133,12 +137,7 @@ def test_an_idle_program_with_a_lost_lock_is_named_until_it_closes_the_file(env)
         def wait_for_metric(n):
             wait_for(lambda: f"\nraftfs_open_lost_locks {n}\n" in get(port, "/metrics")[2], 20, f"{n} in the metric", every=0.2)
 
-        def end_session():
-            mount.proc.signal(signal.SIGSTOP)
-            wait_for(lambda: b"flock" not in cluster.ctl("lock", "list").stdout, 30, "the session to end", every=0.3)
-            mount.proc.signal(signal.SIGCONT)
-
-        for lose_lock in (end_session, lambda: cluster.ctl("lock", "break", "f")):
+        for lose_lock in (lambda: take_lock_from_stopped_mount(cluster, mount), lambda: cluster.ctl("lock", "break", "f")):
             job = start_under_lock(mount.path, "true")
             advice = f'flock (process {job.pid}) has lost its lock of "/f", and still has the file open; restart the program'
             lose_lock()

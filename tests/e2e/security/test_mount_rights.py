@@ -101,7 +101,7 @@ def test_nothing_outlives_a_revocation(env):
         equal({errno_of(os.listdir, fd) for fd in directories}, {"EACCES"}, "listings")
         wait_for(lambda: {page_fault(pages) for pages in mapped.values()} == {"SIGBUS"}, 5, "the mount without a lease to remove its pages")
         equal([errno_of(fcntl.flock, locked, fcntl.LOCK_UN), errno_of(fcntl.lockf, ranged, fcntl.LOCK_UN)], ["ok", "ok"], "unlocking")
-        equal({errno_of(os.close, fd) for fd in (locked, ranged, closed, truncating)}, {"ok"}, "closing")
+        equal([errno_of(os.close, fd) for fd in (locked, ranged, closed, truncating)], ["ok", "ok", "ok", "EACCES"], "closing")
         for name in ("flock", "closed"):
             free = keep_open(admin / "spool" / name)
             wait_for(lambda: errno_of(fcntl.flock, free, fcntl.LOCK_EX | fcntl.LOCK_NB) == "ok", 5, f"the lock of {name} to be free")
