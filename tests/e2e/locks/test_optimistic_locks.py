@@ -167,6 +167,7 @@ def test_in_an_outage_readers_get_locks_but_no_unfinished_work(env):
         cluster.wait_ready()
         wait_normal(mounts[0])
         equal([early("range", "WW", 0, 1), early("write", "x"), early("range", "U", 0, 0)], [None, 1, None], "writing after the outage")
+        equal(first("flock", "UN"), None, "unlocking")
         wait_for(lambda: b"conf" not in cluster.ctl("lock", "list").stdout, 20, "the cluster to have no lock of the readers")
 
 
