@@ -251,4 +251,7 @@ void addr_name_of(const char *host, uint16_t port, char *name, size_t size);
 void addr_set_port(struct sockaddr *addr, uint16_t port);
 uint16_t addr_get_port(const struct sockaddr *addr);
 
+/* Call this when the peer's hello has said whether it paces. */
+void conn_set_pacing(struct net_conn *c, bool paces);
+
 #endif

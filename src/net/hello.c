@@ -360,7 +360,7 @@ static void handle_hello(struct net_conn *c, struct wire_hello *h)
 	}
 	memcpy(r.cluster, c->self->hello.cluster, sizeof(r.cluster));
 	send_hello_reply(c, &r);
-	c->paces = h->paces;
+	conn_set_pacing(c, h->paces);
 	p->version = r.version;
 	p->wants_leader = h->forward;
 	set_peer_author(c, h);
@@ -477,7 +477,7 @@ static void handle_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 	}
 	if (c->state != CONN_HELLO)
 		return;
-	c->paces = r->paces;
+	conn_set_pacing(c, r->paces);
 	c->peer.version = r->version;
 	c->peer.id = r->node_id;
 	c->peer.incarnation = r->incarnation;

@@ -23,6 +23,12 @@ struct link_facts net_conn_facts(const struct net_conn *c)
 	return facts;
 }
 
+void conn_set_pacing(struct net_conn *c, bool paces)
+{
+	c->paces = paces;
+	window_expect_round_trip(&c->pacer.window, net_conn_facts(c).round_trip_ms);
+}
+
 void net_conn_probe(struct net_conn *c, enum link_probe kind)
 {
 	if (paces_now(c))

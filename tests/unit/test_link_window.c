@@ -35,10 +35,12 @@ static void begin(uint64_t distance_ms, uint64_t speed, unsigned n)
 	paces = true;
 	most_queued = 0;
 	memset(uplinks, 0, sizeof(uplinks));
-	for (struct connection *c = all; c < all + n; c++)
+	for (struct connection *c = all; c < all + n; c++) {
 		*c = (struct connection){.sender.window.uplink = &uplinks[0],
 		                         .receiver.window.uplink = &uplinks[1],
 		                         .cwnd = TCP_FIRST_BYTES};
+		window_expect_round_trip(&c->sender.window, distance_ms);
+	}
 }
 
 static void teardown(void)
@@ -240,6 +242,26 @@ START_TEST(test_a_burst_into_a_link_that_has_become_slow_extends_the_timeouts_at
 }
 END_TEST
 
+/* The first packet is lost, so all receipts arrive together after its retransmission. */
+START_TEST(test_a_lost_packet_at_the_start_of_a_write_does_not_enlarge_the_window)
+{
+	struct window w = {.uplink = &(struct uplink){0}};
+	struct receipt r;
+
+	window_expect_round_trip(&w, 20);
+	w.n_marks = w.n_receipts = (uint64_t)_i; /* the write is the first one, or a later one */
+	window_update(&w, false, 1000);
+	while (window_room_bytes(&w) > 0) {
+		w.sent += window_piece_bytes(&w);
+		window_add_mark(&w, 1000);
+	}
+	window_update(&w, true, 1600);
+	while (window_take_receipt(&w, 1600, &r))
+		continue;
+	ck_assert_uint_le(window_room_bytes(&w), TCP_FIRST_BYTES);
+}
+END_TEST
+
 START_TEST(test_the_window_grows_after_the_route_has_become_longer)
 {
 	begin(1, FAST, CONNECTIONS);
@@ -275,6 +297,8 @@ int main(void)
 	tcase_add_test(t, test_a_link_that_has_become_fast_is_no_longer_limited);
 	tcase_add_test(t,
 	               test_both_ends_see_progress_on_a_link_that_has_become_slow_during_a_pause);
+	tcase_add_loop_test(
+	        t, test_a_lost_packet_at_the_start_of_a_write_does_not_enlarge_the_window, 0, 2);
 	tcase_add_test(t, test_the_window_grows_after_the_route_has_become_longer);
 	tcase_add_loop_test(t, test_a_probe_tells_a_slow_link_from_a_fast_one, 0, 2);
 	tcase_add_loop_test(

@@ -27,6 +27,7 @@
 /* An acknowledgement from the peer may be this late without indicating a slow link. A proxy without TCP_NODELAY adds
  * about 40 ms, because it waits for TCP's delayed ACK. */
 #define JITTER_MS      45u
+#define RETRANSMIT_MS  200u /* the least time after which TCP's timer repeats a lost packet */
 #define IDLE_SPANS     4u
 #define DRAIN_EVERY_MS 20000u
 #define CLOG_BYTES_MIN 65536u
@@ -55,6 +56,11 @@ bool window_is_limited(const struct window *w)
 static bool is_draining(const struct window *w)
 {
 	return window_is_limited(w) && w->faded_ms < w->uplink->drain_until_ms;
+}
+
+void window_expect_round_trip(struct window *w, uint64_t round_trip_ms)
+{
+	w->round_trip_ms = min_u64(round_trip_ms, ROUND_TRIP_MS_MAX);
 }
 
 void window_update(struct window *w, bool is_congested, uint64_t now_ms)
@@ -200,12 +206,17 @@ void window_add_mark(struct window *w, uint64_t now_ms)
 static void measure_round_trip(struct window *w, const struct mark *m, uint64_t took_ms)
 {
 	const bool was_alone = m->is_first && w->uplink->loaded_ms < m->sent_ms;
+	const uint64_t before_ms = w->round_trip_ms;
 
 	if (took_ms < w->round_trip_ms || w->n_receipts == 0 ||
 	    (was_alone && took_ms <= ROUND_TRIP_MS_MAX))
 		w->round_trip_ms = min_u64(took_ms, ROUND_TRIP_MS_MAX);
 	else if (was_alone && w->is_congested)
 		w->round_trip_ms = max_u64(w->round_trip_ms, ROUND_TRIP_MS_MAX / 2);
+	/* A lost packet looks the same as distance, and the receipts behind it all arrive at once, as on a fast link. So
+	 * only later marks can show that the link is fast. */
+	if (w->round_trip_ms >= before_ms + RETRANSMIT_MS)
+		w->doubtful_marks = w->n_marks;
 }
 
 static void count_in_uplink(struct window *w, uint64_t now_ms)
@@ -303,7 +314,8 @@ bool window_take_receipt(struct window *w, uint64_t now_ms, struct receipt *r)
 		w->recent_bytes += bytes * span_ms(w) / max_u64(span_ms(w), r->took_ms);
 		if (w->is_congested)
 			count_in_uplink(w, now_ms);
-	} else if (delay_ms(w, m, now_ms) <= JITTER_MS + m->flight_bytes / SLOW_BYTES_PER_MS) {
+	} else if (w->n_receipts >= w->doubtful_marks &&
+	           delay_ms(w, m, now_ms) <= JITTER_MS + m->flight_bytes / SLOW_BYTES_PER_MS) {
 		w->recent_bytes += bytes;
 		if (m->flight_bytes > SMALL_FLIGHT_BYTES &&
 		    delay_ms(w, m, now_ms) <= m->flight_bytes / SLOW_BYTES_PER_MS)

@@ -74,6 +74,9 @@ struct window {
 	/* Ring buffer of the marks (requests for an acknowledgement) that are still unanswered. */
 	struct mark marks[WINDOW_MARKS_MAX];
 	uint64_t n_marks, n_receipts;
+	/* `n_marks` when the base round-trip time last jumped up. The receipts of these marks do not enlarge an open
+	 * window. */
+	uint64_t doubtful_marks;
 	/* Start with a window smaller than TCP's initial one, because another connection of this process just sent a
 	 * burst. A leader sends each entry to all followers at once, and full windows for all of them could flood a
 	 * slow uplink. */
@@ -86,6 +89,8 @@ struct receipt {
 	bool shows_queue; /* the acknowledgement was late because our data was queued */
 };
 
+/* Set the base round-trip time that applies until the first receipt: the one that TCP has measured in its handshake. */
+void window_expect_round_trip(struct window *w, uint64_t round_trip_ms);
 /* Advance the window's clock to `now_ms`, and set w->is_congested. If time has passed since the last call, call this
  * function again before any other window function. */
 void window_update(struct window *w, bool is_congested, uint64_t now_ms);
