@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include "../model/etcd.h"
+#include "../model/features.h"
 #include "client_priv.h"
 
 /* The deadlines for stopping and for killing the work under the lock, in percent of the time that the session has left.
@@ -151,6 +152,11 @@ static void extend_deadlines(struct holder *h, uint64_t sent_ms, uint64_t left_m
 	d->kill_ms = max_u64(d->kill_ms, sent_ms + left_ms * KILL_PERCENT / 100);
 }
 
+static bool is_before_deadline(const struct holder *h)
+{
+	return h->state == HOLDER_HOLDING && now_ms(h) < h->deadlines.kill_ms;
+}
+
 static void on_renewed(void *renewal, const struct fs_result *res)
 {
 	struct holder_renewal *r = renewal;
@@ -160,7 +166,8 @@ static void on_renewed(void *renewal, const struct fs_result *res)
 	if (res->err == -ESRCH || (res->err == 0 && res->value == 0)) {
 		end_with(h, RFS_ESESSION);
 	} else if (res->err == 0) {
-		extend_deadlines(h, r->sent_ms, res->value);
+		if (!r->is_held || is_before_deadline(h))
+			extend_deadlines(h, r->sent_ms, res->value);
 		if (h->state == HOLDER_CONFIRMING)
 			finish_check(h);
 	} else if (h->state == HOLDER_CONFIRMING) {
@@ -170,13 +177,15 @@ static void on_renewed(void *renewal, const struct fs_result *res)
 
 static void begin_renewal(struct holder *h)
 {
-	const struct fs_op op = {FS_OP_ETCD_LEASE, .lease.id = ETCD_SESSION_LEASES + h->session};
+	struct fs_op op = {FS_OP_ETCD_LEASE, .lease.id = ETCD_SESSION_LEASES + h->session};
 	struct holder_renewal *r = h->renewals;
 
 	while (r->request != NULL)
 		if (++r == h->renewals + HOLDER_RENEWALS_MAX)
 			return;
 	r->holder = h;
+	r->is_held = is_before_deadline(h) && client_protocol_version(h->client) >= FEATURE_EARLY_RENEWALS;
+	op.flags = r->is_held ? FS_F_HELD : 0;
 	r->sent_ms = h->renewal_sent_ms = now_ms(h);
 	session_keep_alive_now(&h->client->session);
 	r->request = client_submit(h->client, &op, timeout_ms_of(h), on_renewed, r);

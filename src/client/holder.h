@@ -9,6 +9,10 @@
  * after this request was sent. The holder counts its deadlines from the time when it sent the request, because the
  * reply can be delayed.
  *
+ * With FS_F_HELD, a new leader replies before its first commit, which can wait behind a large write. An earlier
+ * leader's entry that ends the session may then still be committed. But that leader still led when the session timed
+ * out (src/replica/requests/sessions.h), so the reply arrives after the holder's deadline, and the holder ignores it.
+ *
  * The holder is not notified if an administrator breaks the lock (LOCK_BREAK), or if another file replaces the one at
  * the path. So it polls for both. */
 #ifndef RFS_CLIENT_HOLDER_H
@@ -41,6 +45,7 @@ struct holder_renewal {
 	struct holder *holder;
 	struct client_req *request; /* NULL: this slot is free */
 	uint64_t sent_ms;
+	bool is_held; /* sent with FS_F_HELD */
 };
 
 /* One lock, from the request to its release. The caller sets the members up to `timeout_ms`, and leaves the rest

@@ -236,7 +236,8 @@ static struct link *choose_link(struct route *rt, const struct client_req *r)
 		return nearest_choose(rt->nearest);
 	l = chosen_for(rt->chosen, r);
 	l = l != NULL ? l : crowd_follower_for(rt->crowd, r);
-	return l != NULL ? l : rt->leader->target;
+	l = l != NULL ? l : rt->leader->target;
+	return l == NULL && fs_op_is_held_renewal(r->op) ? rt->leader->lagging : l;
 }
 
 /* An older leader refuses these fields, and a forwarded connection does not show the leader's version.
@@ -297,7 +298,7 @@ static void send_outbox(struct route *rt)
 	DL_FOREACH_SAFE (rt->requests->lists[REQ_OUTBOX], r, next) {
 		struct link *l = choose_link(rt, r);
 
-		if (l == NULL && !rt->core->opts.read_local && rt->chosen->link == NULL)
+		if (l == NULL && !rt->core->opts.read_local && rt->chosen->link == NULL && rt->leader->lagging == NULL)
 			return;
 		if (l == NULL || req_waits_for_abandoned_lock(r) || !lease_may_send(rt->lease, r->op))
 			continue;

@@ -4,9 +4,9 @@
  *
  * Replies and events carry the *fingerprint* of the node's state: its log position and its digest. The client keeps the
  * newest one in links.question, and sends it with each status request, which is the first message of each connection.
- * The client accepts a node as the leader only if that node has passed through this state. A node that is merely behind
- * proves no loss. So the client forgets what it knows only when a majority has confirmed the node's different state
- * (WIRE_SEEN_LOST). */
+ * The client accepts a node as the leader only if that node has passed through this state. Until then, it sends that
+ * node only the renewals of locks. A node that is merely behind proves no loss. So the client forgets what it knows only
+ * when a majority has confirmed the node's different state (WIRE_SEEN_LOST). */
 #ifndef RFS_CLIENT_SEEN_H
 #define RFS_CLIENT_SEEN_H
 

@@ -42,6 +42,8 @@ enum cluster_feature {
 	/* A silent session is suspended, and its client can resume it (docs/internals/outages.md). */
 	FEATURE_SUSPENSION = FS_VERSION_1_3,
 	FEATURE_NAMED_CHANGES = FS_VERSION_1_3, /* FS_F_NAMED */
+	/* FS_F_HELD. It is safe because each leader confirms its term before it expires a session. */
+	FEATURE_EARLY_RENEWALS = FS_VERSION_1_3,
 };
 
 /* Features that change the effect of a log entry. Old logs, and clusters whose upgrade is not finished, must keep the

@@ -351,6 +351,9 @@ enum fs_op_flag {
 	FS_F_MAPPED = 1u << 22,
 	FS_F_SUSPEND = 1u << 23, /* for SESSION_EXPIRE and SESSION_OPEN */
 	FS_F_NAMED = 1u << 24, /* change `ino` only if it has a name; otherwise RFS_EPRECONDITION */
+	/* ETCD_LEASE: the sender holds a lock, and uses the answer only before its present deadline. So a new
+	 * leader may answer before its first commit (docs/internals/links.md). */
+	FS_F_HELD = 1u << 26,
 	FS_F_EACH = 1u << 27,  /* for PAST_CHANGES and READDIR */
 	/* RENAME: the session that owns the replaced file becomes the owner of the moved one, which
 	 * must then be a regular file with one name. */

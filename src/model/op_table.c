@@ -450,7 +450,7 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   ARGS(lease, LEASE(lease.id)))
 	OP(FS_OP_ETCD_LEASE, "etcd-lease", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_NEEDS_LEADER | FS_RETURNS_TIME_LEFT,
-	   FS_F_NAMES,
+	   FS_F_NAMES | FS_F_HELD,
 	   ARGS(lease, LEASE(lease.id)))
 	OP(FS_OP_ETCD_KEEP_ALIVE, "etcd-keep-alive", 1, FS_BY_ANYONE, FS_RIGHT_CHANGE,
 	   FS_NEEDS_LEADER | FS_RETURNS_TIME_LEFT,
@@ -559,4 +559,9 @@ size_t fs_op_places(const struct fs_op *op, struct fs_place places[FS_OP_PLACES_
 		places[n++] = (struct fs_place){fs_arg_number(a, op), fs_arg_string(a + 1, op)};
 	}
 	return n;
+}
+
+bool fs_op_is_held_renewal(const struct fs_op *op)
+{
+	return op->kind == FS_OP_ETCD_LEASE && op->flags == FS_F_HELD;
 }

@@ -162,4 +162,7 @@ struct fs_op_row {
  * traits and no arguments. */
 const struct fs_op_row *fs_op_row(enum fs_op_kind kind);
 
+/* Whether `op` renews the deadlines of a lock that is still held (FS_F_HELD). */
+bool fs_op_is_held_renewal(const struct fs_op *op);
+
 #endif

@@ -437,6 +437,8 @@ void raft_hurry_transfer(struct raft *r);
 /* Lengthen the election timeout of raft_opts, because the links are slow. Its lower end grows by `slack_ms`, and its
  * upper end by half as much again. A running timeout is not shortened. */
 void raft_set_slack(struct raft *r, uint32_t slack_ms);
+/* Send node `id` its heartbeats `extra_ms` further apart. The caller must know that this node waits longer for them. */
+void raft_space_heartbeats(struct raft *r, raft_id id, uint32_t extra_ms);
 
 /* ---- status ---- */
 
@@ -473,6 +475,9 @@ struct raft_status raft_get_status(const struct raft *r);
 bool raft_get_peer(const struct raft *r, raft_id id, struct raft_peer_status *st);
 /* Whether this node leads, and must commit with the witness, because too few voters with data keep up. */
 bool raft_needs_witness(const struct raft *r);
+/* The `read_ctx` of the latest RAFT_EV_READ after which a quorum has confirmed that this node leads; 0: none. A new
+ * leader knows that before it can answer the read. */
+uint64_t raft_confirmed_read(const struct raft *r);
 /* The configuration in force; borrowed until the next step. */
 const struct raft_conf *raft_get_conf(const struct raft *r);
 /* The configuration that was in force at `index`, and the index of its entry in `at` (may be NULL).

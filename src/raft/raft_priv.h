@@ -52,6 +52,7 @@ struct raft_peer {
 	uint64_t sent_ms; /* time of the last APPEND */
 	/* Time of the last APPEND without entries, which a peer answers at once. */
 	uint64_t asked_ms;
+	uint32_t extra_heartbeat_ms; /* see raft_space_heartbeats() */
 	uint64_t heard_ms; /* time of the peer's last answer in this term */
 	/* The peer's last acknowledgement was quick, but no quorum needed it: see replicate.c. */
 	bool is_spare;
@@ -153,6 +154,7 @@ struct raft {
 	uint64_t round; /* number of the last read round; never reused in the same term */
 	struct raft_read *reads;
 	size_t n_reads, cap_reads;
+	uint64_t confirmed_ctx; /* see raft_confirmed_read() */
 
 	struct raft_peer *peers;
 	size_t n_peers;

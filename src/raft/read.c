@@ -4,7 +4,8 @@
  * The leader gives all reads of one turn of the event loop the next round number. Each APPEND
  * carries this number, and each answer contains the highest number received. In a term, numbers are
  * not reused, so an answer to an older message cannot confirm a newer read. A leader does not know
- * the commit index before an entry of its own term is committed, so reads wait until then. */
+ * the commit index before an entry of its own term is committed, so reads wait until then. Their
+ * round does not wait, because that commit can take long (raft_confirmed_read()). */
 #include "raft_priv.h"
 
 #include <string.h>
@@ -73,7 +74,7 @@ void raft_recv_read(struct raft *r, const struct raft_msg *m)
 
 bool raft_reads_want_round(const struct raft *r)
 {
-	return r->n_reads > 0 && r->reads[r->n_reads - 1].round == 0 && r->commit >= r->term_start;
+	return r->n_reads > 0 && r->reads[r->n_reads - 1].round == 0;
 }
 
 void raft_reads_start_round(struct raft *r)
@@ -83,7 +84,7 @@ void raft_reads_start_round(struct raft *r)
 	r->round++;
 	for (size_t i = r->n_reads; i > 0 && r->reads[i - 1].round == 0; i--) {
 		r->reads[i - 1].round = r->round;
-		r->reads[i - 1].index = r->commit;
+		r->reads[i - 1].index = r->commit < r->term_start ? r->term_start : r->commit;
 	}
 }
 
@@ -97,6 +98,26 @@ static uint64_t peer_round(const void *ctx, raft_id id)
 	return p != NULL ? p->round : 0;
 }
 
+static bool is_confirmed(const struct raft_read *read, uint64_t round)
+{
+	return read->round != 0 && read->round <= round;
+}
+
+static void note_confirmed_read(struct raft *r, uint64_t round)
+{
+	for (size_t i = r->n_reads; i-- > 0;) {
+		if (r->reads[i].from == r->opts.id && is_confirmed(&r->reads[i], round)) {
+			r->confirmed_ctx = r->reads[i].ctx;
+			return;
+		}
+	}
+}
+
+uint64_t raft_confirmed_read(const struct raft *r)
+{
+	return r->confirmed_ctx;
+}
+
 void raft_reads_release(struct raft *r)
 {
 	uint64_t round;
@@ -105,7 +126,8 @@ void raft_reads_release(struct raft *r)
 	if (r->n_reads == 0)
 		return;
 	round = raft_conf_quorum(&r->conf, peer_round, r);
-	for (n = 0; n < r->n_reads && r->reads[n].round != 0 && r->reads[n].round <= round; n++)
+	note_confirmed_read(r, round);
+	for (n = 0; n < r->n_reads && is_confirmed(&r->reads[n], round) && r->reads[n].index <= r->commit; n++)
 		answer_reads(r, r->reads[n].from, r->reads[n].ctx, r->reads[n].index, false);
 	drop_first_reads(r, n);
 }

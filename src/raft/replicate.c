@@ -145,6 +145,7 @@ void raft_leader_log_durable(struct raft *r)
 	if (self->next <= self->match)
 		self->next = self->match + 1;
 	advance_commit(r);
+	raft_reads_release(r);
 }
 
 /* ---- answers ---- */
@@ -317,7 +318,15 @@ static uint64_t heartbeat_due(const struct raft *r, const struct raft_peer *p)
 {
 	uint64_t heard = p->heard_ms > p->asked_ms ? p->heard_ms : p->asked_ms;
 
-	return (p->sent_ms < heard ? p->sent_ms : heard) + r->opts.heartbeat_ms;
+	return (p->sent_ms < heard ? p->sent_ms : heard) + r->opts.heartbeat_ms + p->extra_heartbeat_ms;
+}
+
+void raft_space_heartbeats(struct raft *r, raft_id id, uint32_t extra_ms)
+{
+	struct raft_peer *p = raft_peer_find(r, id);
+
+	if (p != NULL)
+		p->extra_heartbeat_ms = extra_ms;
 }
 
 static uint64_t commit_due(const struct raft *r, const struct raft_peer *p)

@@ -64,7 +64,8 @@ static void work_periodically(struct replica *r)
 	r->period_ms = now + PERIOD_MS;
 	if (core_leads(r->core))
 		clients_find_moving(r->clients, renew_session, r->sessions);
-	sessions_expire(r->sessions);
+	if (sessions_find_silent(r->sessions))
+		sessions_expire_after(r->sessions, reads_request_round(r->reads));
 	keepers_check(r->keepers);
 	readers_work(r->readers);
 	reads_probe(r->reads);
@@ -130,6 +131,7 @@ void replica_propose(struct replica *r)
 	repair_work(r->repair);
 	core_tick(r->core);
 	work_periodically(r);
+	sessions_expire(r->sessions, reads_confirmed_round(r->reads));
 	sessions_expire_files(r->sessions);
 	space_work(r->space);
 	lingering_work(r->lingering);
@@ -256,7 +258,7 @@ void replica_end_turn(struct replica *r)
 	}
 	if (!replica_refuses_reads(r))
 		reads_answer_ready(r->reads);
-	if (!replica_refuses_reads(r) && store_is_full(core_store(r->core)))
+	if (!replica_refuses_reads(r) && (store_is_full(core_store(r->core)) || !core_is_up_to_date(r->core)))
 		reads_answer_renewals(r->reads);
 	replica_stop_serving(r);
 	checking_work(r->checking, must_check_yield(r));
@@ -264,7 +266,7 @@ void replica_end_turn(struct replica *r)
 	if (core_is_inactive(r->core)) /* installing the snapshot has failed */
 		return;
 	wake = replica_is_damaged(r) ? repair_wake_ms(r->repair) : use_store(r);
-	if (manage_certs(r) || r->was_mid_entry)
+	if (manage_certs(r) || r->was_mid_entry || sessions_can_expire(r->sessions, reads_confirmed_round(r->reads)))
 		wake = 0;
 	wake = min_u64(wake, snapshots_wake_ms(r->snapshots));
 	wake = min_u64(wake, changes_wake_ms(r->changes));

@@ -70,6 +70,12 @@ static bool has_uncommitted_entries(const struct sim_node *v)
 	return facts_node_runs(v) && raft_get_status(v->raft).uncommitted_bytes > 0;
 }
 
+static bool awaits_first_commit(const struct sim_node *v)
+{
+	return facts_node_runs(v) && node_leads(v) &&
+	       raft_term_at(v->raft, raft_get_status(v->raft).commit) != raft_get_status(v->raft).term;
+}
+
 static bool has_full_log(const struct sim_node *v)
 {
 	return facts_node_runs(v) &&
@@ -220,6 +226,7 @@ const struct fact node_facts[] = {
         {"$ is empty", .of_node = is_empty},
         {"$ has applied nothing", .of_node = has_applied_nothing},
         {"$ has uncommitted entries", .of_node = has_uncommitted_entries},
+        {"$ awaits its first commit", .of_node = awaits_first_commit},
         {"$ has a full log", .of_node = has_full_log},
         {"$ has a steady clock", .of_node = has_steady_clock},
         {"$ has a later last term than $", .of_pair = has_later_last_term},

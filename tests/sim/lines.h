@@ -47,8 +47,6 @@ struct sim_lines {
 	struct pipe *pipes; /* a list of all pipes, including closed ones */
 	uint64_t n_pipes;
 	uint64_t lost_twice_us; /* when a retransmitted packet was last lost again; 0: never */
-	/* When a packet was last lost before the first receipt of its connection; 0: never. */
-	uint64_t lost_early_us;
 };
 
 /* lines.c */

@@ -154,8 +154,6 @@ static void plan_retransmission(struct flow *f, bool was_just_lost)
 		f->missing_us = p->sim->now_us;
 	if (f->retries > 1 && pipe_is_ready(p))
 		p->sim->lines->lost_twice_us = p->sim->now_us;
-	if (f->pacer.window.n_marks > 0 && f->pacer.window.n_receipts == 0)
-		p->sim->lines->lost_early_us = p->sim->now_us;
 	if (p->sim->now_us - f->missing_us > LINE_UNACKED_US)
 		pipe_end(p, -ETIMEDOUT);
 	/* If the packet was lost earlier, the ACK of its predecessor triggers the retransmission. */
@@ -174,6 +172,8 @@ static void take_frame(struct flow *f, struct frame frame)
 
 	if (frame.type == FRAME_HELLO) {
 		p->heard_us = p->sim->now_us;
+		window_expect_round_trip(&f->pacer.window, round_trip_us(p) / 1000);
+		window_expect_round_trip(&back->pacer.window, round_trip_us(p) / 1000);
 		if (p->greetings[++p->n_greeted] != 0)
 			send_greeting(p);
 		else

@@ -189,16 +189,11 @@ static void check_cache_leases(struct sim *s, bool is_mid_entry)
 	}
 }
 
-/* Whether to transfer the leadership now, in the middle of a slow entry. All nodes must have applied as much as the
- * leader. Otherwise a client would have to wait until the new leader has applied what the client has already seen. */
+/* Whether to transfer the leadership now, in the middle of a slow entry. */
 static bool is_time_to_transfer(const struct sim_node *v)
 {
 	const struct sim *s = v->sim;
 
-	for (unsigned i = 0; i < s->plan.nodes; i++)
-		if (store_applied(s->nodes[i].store).index < store_applied(v->store).index &&
-		    EXCUSED(NO_TRANSFER_TO_SLOW_NODE))
-			return false;
 	return node_leads(v) && replica_is_mid_entry(v->replica) &&
 	       v->slow_entry.until_us > s->now_us + SLOW_US_MAX / 2;
 }

@@ -9,6 +9,7 @@
 #include <errno.h>
 #include "../../src/base/minmax.h"
 #include "../../src/client/holder.h"
+#include "../../src/replica/replica_priv.h"
 #include "host.h"
 #include "lines.h"
 #include "witness.h"
@@ -23,9 +24,7 @@
 #define SPARE_US  8000000u
 #define FAULT_US  15000000u
 #define ANSWER_US 6000000u /* how long the holder of a lock waits for one renewal */
-/* The bandwidth of a leader's heartbeats, comparisons and probes, per follower. */
-#define PERIODIC_KBIT_S 24u
-#define FLOOD_US        1000000u /* a line with a queue of this length counts as flooded */
+#define ELECTION_MIN_MS 500u /* the default */
 
 enum trouble { TROUBLE_NONE, TROUBLE_LINE, TROUBLE_FIREWALL, TROUBLE_LATE_NODE, TROUBLES };
 
@@ -46,10 +45,10 @@ struct transfers {
 	bool has_failover;
 	/* When the failover must be over; 0 if the fault hit only a follower's line. */
 	uint64_t failover_ends_us;
-	uint64_t crowded_us;     /* when periodic messages last used half of a leader's bandwidth */
 	uint64_t uncommitted_us; /* when a leader last waited for the first commit of its term */
-	/* When an early packet loss last made a sender flood a leader's line. */
-	uint64_t flooded_us;
+	uint64_t leaderless_us;  /* when no node last led */
+	bool has_short_timeouts;
+	const struct sim_node *spoiled_follower; /* it got an unusable line while another node led */
 	struct call large, small;
 };
 
@@ -72,22 +71,23 @@ static void begin_call(struct transfers *t, struct call *c, struct fs_op op)
 
 /* ---- the checks ---- */
 
-static bool had_crowded_line(const struct transfers *t, uint64_t span_us)
+static bool had_new_leader(const struct transfers *t)
 {
-	return t->crowded_us != 0 && t->sim->now_us - t->crowded_us < span_us &&
-	       EXCUSED(HEARTBEATS_FILL_SLOW_LINK);
+	return t->uncommitted_us != 0 && t->sim->now_us - t->uncommitted_us < ANSWER_US;
+}
+
+static bool repeats_elections(const struct transfers *t)
+{
+	const bool was_leaderless = t->leaderless_us != 0 && t->sim->now_us - t->leaderless_us < ANSWER_US;
+	const bool has_elected_spoiled = t->spoiled_follower != NULL && node_leads(t->spoiled_follower);
+
+	return t->has_short_timeouts && (was_leaderless || had_new_leader(t) || has_elected_spoiled) &&
+	       EXCUSED(SHORT_TIMEOUT_REPEATS_ELECTIONS);
 }
 
 static bool awaits_first_commit(const struct transfers *t)
 {
-	return t->uncommitted_us != 0 && t->sim->now_us - t->uncommitted_us < ANSWER_US &&
-	       EXCUSED(NEW_LEADER_AWAITS_LARGE_ENTRY);
-}
-
-static bool had_flooded_line(const struct transfers *t)
-{
-	return t->flooded_us != 0 && t->sim->now_us - t->flooded_us < SPARE_US &&
-	       EXCUSED(EARLY_LOSS_FLOODS_SLOW_LINK);
+	return had_new_leader(t) && EXCUSED(NEW_LEADER_DELAYS_READS);
 }
 
 static void check_call(const struct transfers *t, const struct call *c, uint64_t bytes,
@@ -101,8 +101,7 @@ static void check_call(const struct transfers *t, const struct call *c, uint64_t
 	if (c->is_open && took_us > limit_us &&
 	    !(took_us <= 2 * limit_us + FAULT_US && t->has_failover &&
 	      EXCUSED(FAILOVER_DELAYS_TRANSFER)) &&
-	    !(took_us <= MULTIPLE * limit_us && had_crowded_line(t, took_us)) &&
-	    !(c == &t->small && t->large.is_open && awaits_first_commit(t)))
+	    !(c == &t->small && t->large.is_open && (awaits_first_commit(t) || repeats_elections(t))))
 		sim_fail(t->sim, "%s has taken %llu ms, although its bytes need %llu", what,
 		         ull(took_us / 1000), ull(need_us / 1000));
 }
@@ -117,33 +116,38 @@ static void check_lock(const struct transfers *t)
 	if (t->holder.state != HOLDER_HOLDING ||
 	    host_now_us(t->locker) / 1000 < t->holder.deadlines.stop_ms)
 		return;
-	if (!((t->sim->now_us < t->failover_ends_us || is_paused) &&
-	      EXCUSED(SILENT_LINK_STOPS_LOCK_RUN)) &&
-	    !awaits_first_commit(t) && !had_crowded_line(t, SPARE_US) && !had_flooded_line(t))
-		sim_fail(t->sim, "the lock is not renewed in time");
+	if ((t->sim->now_us < t->failover_ends_us || is_paused) && EXCUSED(SILENT_LINK_STOPS_LOCK_RUN))
+		return;
+	if (repeats_elections(t))
+		return;
+	/* `lock run` would have ended by now. This holder goes on, and needs an ordinary read like a new one. */
+	if (host_now_us(t->locker) / 1000 >= t->holder.deadlines.kill_ms && awaits_first_commit(t))
+		return;
+	sim_fail(t->sim, "the lock is not renewed in time");
 }
 
-static void note_slow_leader(struct transfers *t, const struct sim_node *v)
+static void note_leader(struct transfers *t, const struct sim_node *v)
 {
-	const struct sim *s = t->sim;
-	const uint64_t kbit_s = s->lines->at[v->at].kbit_s;
 	const struct raft_status st = raft_get_status(v->raft);
 
-	if (kbit_s != 0 && kbit_s / 2 <= PERIODIC_KBIT_S * (s->plan.nodes - 1))
-		t->crowded_us = s->now_us;
-	if (s->lines->lost_early_us != 0 && s->now_us - s->lines->lost_early_us < 2 * FLOOD_US &&
-	    s->lines->at[v->at].in_until_us > s->now_us + FLOOD_US)
-		t->flooded_us = s->now_us;
+	t->has_short_timeouts = core_opts(v->replica->core)->raft.election_min_ms < ELECTION_MIN_MS;
 	if (raft_term_at(v->raft, st.commit) != st.term)
-		t->uncommitted_us = s->now_us;
+		t->uncommitted_us = t->sim->now_us;
 }
 
 static void run_step(struct transfers *t)
 {
+	bool has_leader = false;
+
 	sim_run_until(t->sim, t->sim->now_us + STEP_US);
-	for (unsigned i = 0; i < t->sim->plan.nodes; i++)
-		if (node_leads(&t->sim->nodes[i]))
-			note_slow_leader(t, &t->sim->nodes[i]);
+	for (unsigned i = 0; i < t->sim->plan.nodes; i++) {
+		if (!node_leads(&t->sim->nodes[i]))
+			continue;
+		note_leader(t, &t->sim->nodes[i]);
+		has_leader = true;
+	}
+	if (!has_leader && t->holder.state == HOLDER_HOLDING)
+		t->leaderless_us = t->sim->now_us;
 	holder_work(&t->holder);
 	check_lock(t);
 	check_call(t, &t->small, 0, "a small read");
@@ -206,8 +210,10 @@ static void cause_trouble(void *transfers)
 		const uint64_t fault = rng_between(r, 1, WIRE_LINK_FAULTS - 1);
 		const struct sim_node *v = choose_spare_node(s, true);
 
-		if (!node_leads(v))
+		if (!node_leads(v)) {
 			t->failover_ends_us = 0;
+			t->spoiled_follower = v;
+		}
 		line_spoil(s, v->at, (enum wire_link_fault)fault);
 	}
 }

@@ -253,7 +253,7 @@ static void check_read(const struct sim_node *v, const struct sent_request *r,
 	}
 	check_verdict(s, r, res->err, res->index, res->index);
 	/* The time that a lease has left depends on no other state, so only the right to ask must be current. */
-	if (fs_op_has(r->op->kind, FS_RETURNS_TIME_LEFT) && r->op->flags == 0 &&
+	if (fs_op_has(r->op->kind, FS_RETURNS_TIME_LEFT) && (r->op->flags & FS_F_NAMES) == 0 &&
 	    judge_at(s, r, r->newest) == judge_at(s, r, res->index))
 		return;
 	if (res->index < changed_at && !(r->is_local && EXCUSED(LOCAL_READS_USE_OLD_RIGHTS)))

@@ -3,6 +3,7 @@
 #include "leader.h"
 
 #include "../../base/log.h"
+#include "../../model/op_table.h"
 
 /* The interval at which the client asks all nodes who leads. While no leader is known, it is
  * CLIENT_ASK_MS for the first CLIENT_ASK_FAST_MS, then CLIENT_ASK_SLOW_MS, and CLIENT_ASK_IDLE_MS
@@ -127,6 +128,7 @@ static void set_target(struct leader *ld, struct link *l, uint64_t term)
 	log_debug("node %llu %s is the leader in term %llu", (unsigned long long)l->id, l->address,
 	          (unsigned long long)term);
 	ld->target = l;
+	ld->lagging = NULL;
 	ld->targets++;
 	ld->check_again_ms = 0;
 	ld->links->hinted = NULL;
@@ -137,6 +139,29 @@ static void set_target(struct leader *ld, struct link *l, uint64_t term)
 	l->retry_span_ms = 0;
 	resend_all(ld, l);
 	client_schedule(ld->core);
+}
+
+/* Requests do not time out while the lagging leader catches up, just as while a leader applies one long entry. */
+static void note_lagging(struct leader *ld, struct link *l, raft_index applied)
+{
+	struct client_req *r, *next;
+
+	if (ld->lagging == l && applied > ld->lagging_applied)
+		ld->busy_ms = client_now(ld->core);
+	ld->lagging_applied = applied;
+	if (!l->usable || l == ld->lagging || (ld->lagging != NULL && link_is_forwarded(l)))
+		return;
+	ld->lagging = l;
+	HASH_ITER (hh, ld->requests->by_id, r, next) {
+		if (fs_op_is_held_renewal(r->op))
+			req_move(r, REQ_OUTBOX);
+	}
+}
+
+static void forget_lagging(struct leader *ld, const struct link *l)
+{
+	if (ld->lagging == l)
+		ld->lagging = NULL;
 }
 
 static void drop_target(struct leader *ld)
@@ -187,6 +212,7 @@ static void handle_leader_claim(struct leader *ld, struct link *l, uint64_t term
 
 void leader_refused(struct leader *ld, struct link *l, raft_id leader, const char *leader_address)
 {
+	forget_lagging(ld, l);
 	if (ld->target == l) {
 		drop_target(ld);
 		ld->ask_at_ms = client_now(ld->core) + CLIENT_ASK_MS;
@@ -201,6 +227,7 @@ void leader_refused(struct leader *ld, struct link *l, raft_id leader, const cha
 
 void leader_link_lost(struct leader *ld, const struct link *l)
 {
+	forget_lagging(ld, l);
 	if (ld->target != l)
 		return;
 	drop_target(ld);
@@ -230,10 +257,14 @@ static bool is_checked(const struct leader *ld, const struct link *l, const stru
 /* Schedule another status request to the leader `l`, which has not yet confirmed that it has everything that this
  * client has seen (seen.h). Retry quickly at first: a new leader catches up in a moment, and it delays all changes
  * until each mount has contacted it. */
-static void check_again(struct leader *ld, const struct link *l, const struct wire_status *st)
+static void check_again(struct leader *ld, struct link *l, const struct wire_status *st)
 {
 	if (ld->target != NULL && (ld->target == l || st->term > ld->term))
 		drop_target(ld);
+	if (st->seen.verdict == WIRE_SEEN_AHEAD && ld->target == NULL && st->term >= ld->term)
+		note_lagging(ld, l, st->applied);
+	else if (st->id != 0)
+		forget_lagging(ld, l);
 	if (st->id == 0)
 		ld->check_again_ms = 0;
 	ld->ask_at_ms = min_u64(ld->ask_at_ms, client_now(ld->core) + ld->check_again_ms);
@@ -252,6 +283,7 @@ void leader_take_status(struct leader *ld, struct link *l, const struct wire_sta
 			ld->busy_ms = client_now(ld->core);
 		return;
 	}
+	forget_lagging(ld, l);
 	if (ld->target == l && st->term >= ld->term) {
 		drop_target(ld);
 		ask_all_now(ld);

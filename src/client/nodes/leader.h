@@ -15,11 +15,15 @@ struct leader {
 	struct links *links;
 	struct requests *requests;
 	struct link *target; /* the node that says that it leads; NULL: no node says so */
+	/* A new leader that cannot be the target yet, because it has not applied all that this client has seen; or NULL.
+	 * It gets only the renewals of locks, which read no data. */
+	struct link *lagging;
+	raft_index lagging_applied; /* from its last status */
 	uint64_t term;
 	uint64_t targets;  /* incremented each time a node becomes the target */
 	uint64_t heard_ms; /* when the leader's last message arrived */
 	uint64_t no_target_since_ms;
-	/* When the leader last reported that it is busy (wire_status.is_busy); 0: never. */
+	/* When the leader last reported that it is busy (wire_status.is_busy), or was catching up; 0: never. */
 	uint64_t busy_ms;
 	uint64_t ask_at_ms; /* time when the client will ask all nodes who leads */
 	/* How long to wait before asking a lagging leader for its status again. The leader lags if it has not yet

@@ -14,6 +14,8 @@
 
 #define PERIOD_MS 250u
 #define HEARD_MS  1000u /* a peer's message is treated as recent for this long */
+/* On a link with slack, two periodic messages are apart by half of that slack, but by at most this much. */
+#define PAUSE_MS_MAX 1000u
 /* Once this node finds a peer with conflicting data, a quorum must agree with this node within this time. Otherwise
  * this node counts as diverged. */
 #define DOUBT_MS 2000u
@@ -39,6 +41,7 @@ struct link {
 	/* The peer's latest message that is known to be recent, because it contains `challenge`. */
 	struct wire_comparison latest;
 	uint64_t heard_ms;
+	uint64_t due_ms; /* the earliest time for the next periodic message */
 };
 
 struct comparison {
@@ -424,11 +427,22 @@ bool comparison_is_paused(const struct comparison *cm)
 
 /* Send this node's fingerprint to `peer`. If `is_answer` is set, send it even without a connection to the peer. The
  * message is then lost, but the attempt makes src/node/ open a connection, even to a node that is not a member. */
+/* On a slow link, the comparisons with six peers would otherwise take a third of 256 kbit/s. A peer that was rolled back
+ * needs recent messages to vote. */
+static uint64_t choose_pause_ms(const struct comparison *cm, raft_id id, const struct link *link,
+                                const struct wire_health *own)
+{
+	const uint64_t slack_ms = max_u64(wire_find_link(own, id).slack_ms,
+	                                  wire_find_link(&link->latest.health, core_id(cm->core)).slack_ms);
+
+	return link->latest.is_rolled_back ? 0 : min_u64(slack_ms / 2, PAUSE_MS_MAX);
+}
+
 static void send_comparison(struct comparison *cm, const struct peer_record *peer, bool is_answer)
 {
 	const uint32_t version = core_version_of(cm->core, peer->id);
 	const struct raft_status st = core_status(cm->core);
-	const struct link *link = link_of(cm, peer);
+	struct link *link = link_of(cm, peer);
 	struct wire_comparison m = {.challenge = link->challenge,
 	                            .echo = link->echo,
 	                            .has_checked = link->has_checked,
@@ -453,6 +467,7 @@ static void send_comparison(struct comparison *cm, const struct peer_record *pee
 		return;
 	lineage_get_fingerprint(cm->lineage, &m.state);
 	cm->fill(cm->ctx, &m);
+	link->due_ms = core_now_ms(cm->core) + choose_pause_ms(cm, peer->id, link, &m.health);
 	core_send(cm->core, peer->id,
 	          &(struct wire_message){.type = FRAME_COMPARISON, .comparison = &m});
 }
@@ -813,7 +828,8 @@ void comparison_work(struct comparison *cm, bool is_left_out, raft_term kept_by_
 			continue;
 		peer = find_or_add_peer(cm, ids[i]);
 		peer->was_member = true;
-		send_comparison(cm, peer, false);
+		if (core_now_ms(cm->core) >= link_of(cm, peer)->due_ms)
+			send_comparison(cm, peer, false);
 	}
 	poll_awaited_nonmembers(cm);
 	lineage_file_work(cm->file, false);

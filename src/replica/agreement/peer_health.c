@@ -7,7 +7,7 @@
 #include "../../raft/conf.h"
 
 /* A node is considered unreachable if no message from it arrives for this time plus an election timeout. A running node
- * sends at least four periodic messages (comparison.h) in that time. */
+ * sends at least four periodic messages (comparison.h) in that time, or fewer on a link with slack. */
 #define SILENT_MS 1000u
 
 #define KEEP_ALIVE_MS 200u

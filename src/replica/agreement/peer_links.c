@@ -18,6 +18,8 @@
  * bulk data. */
 #define OVERDUE_MS   (QUALITY_SAMPLE_MS + BACKLOG_CONGESTED_MS)
 #define LAST_WORD_MS 20000u
+/* Heartbeats are further apart by this part of a link's slack, so that they leave room for other messages. */
+#define HEARTBEAT_SLACK_PART 8u
 /* The initial pause between two leadership transfers by this node. The pause doubles with each transfer, to keep the
  * leadership from bouncing between two nodes. For example, this node has degraded links, and transfers the leadership
  * to a node that has good links but a slow disk. That node then transfers the leadership back because of its disk. */
@@ -194,6 +196,15 @@ static bool needs_speed(const struct peer_links *pl, raft_id id)
 	       has_poor_majority(pl, leader);
 }
 
+/* The slack that both ends of the link to node `id` have measured. That node's election timeout includes it for as long
+ * as this function returns it, because the node keeps this node's share until a later report arrives. */
+static uint32_t shared_slack_ms(const struct peer_links *pl, raft_id id)
+{
+	const raft_id self = core_id(pl->core);
+
+	return (uint32_t)min_u64(report_of(pl, self, id).slack_ms, report_of(pl, id, self).slack_ms);
+}
+
 static void watch_link(struct peer_links *pl, struct peer_link *l)
 {
 	const struct replica_shell *sh = core_shell(pl->core);
@@ -204,6 +215,7 @@ static void watch_link(struct peer_links *pl, struct peer_link *l)
 	log_change(l);
 	keep_last_word(pl, l);
 	peer_health_set_slack(pl->health, l->id, peer_links_slack_ms(pl, l->id));
+	raft_space_heartbeats(core_raft(pl->core), l->id, shared_slack_ms(pl, l->id) / HEARTBEAT_SLACK_PART);
 	if (core_version_of(pl->core, l->id) == 0) {
 		l->probe_ms = now_ms + PROBE_MS;
 	} else if (quality_is_stuck(&l->quality)) {

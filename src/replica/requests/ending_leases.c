@@ -6,14 +6,19 @@
 
 #define READ_BYTES_MAX (4u << 20) /* one call reads at most this much of the log */
 
+bool ending_leases_decode(const struct raft_entry *e, struct store_cmd *cmd, struct fs_op *op)
+{
+	return (e->kind == RAFT_ENTRY_COMMAND || e->kind == RAFT_ENTRY_TENTATIVE) &&
+	       wire_get_command(e->data, e->len, cmd, op, NULL) == 0;
+}
+
 static uint64_t find_ended_lease(const struct raft_entry *e)
 {
 	struct store_cmd cmd;
 	struct fs_op op;
 
 	/* An invalid command ends no lease, because the node stops instead of applying it. */
-	if ((e->kind != RAFT_ENTRY_COMMAND && e->kind != RAFT_ENTRY_TENTATIVE) ||
-	    wire_get_command(e->data, e->len, &cmd, &op, NULL) != 0)
+	if (!ending_leases_decode(e, &cmd, &op))
 		return 0;
 	if (op.kind == FS_OP_SESSION_CLOSE)
 		return ETCD_SESSION_LEASES + cmd.session;

@@ -21,5 +21,7 @@ struct ending_leases {
 bool ending_leases_may_have(struct ending_leases *el, struct core *core, uint64_t lease,
                             uint64_t session);
 void ending_leases_clear(struct ending_leases *el);
+/* Get the command of `e`, which borrows the entry's bytes. Returns false if `e` has no valid command. */
+bool ending_leases_decode(const struct raft_entry *e, struct store_cmd *cmd, struct fs_op *op);
 
 #endif

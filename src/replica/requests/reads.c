@@ -209,6 +209,11 @@ uint64_t reads_passed_round(const struct reads *rd)
 	return rd->passed_ctx;
 }
 
+uint64_t reads_confirmed_round(const struct reads *rd)
+{
+	return raft_confirmed_read(core_raft(rd->core));
+}
+
 struct reads_moment reads_last_current(const struct reads *rd)
 {
 	return rd->passed;
@@ -325,7 +330,7 @@ void reads_answer_ready(struct reads *rd)
 bool reads_is_renewal(const struct wire_request *r)
 {
 	return !r->local && !r->caches_local && ((r->op.kind == FS_OP_RENEW && r->lease.session != 0) ||
-	                     (fs_op_has(r->op.kind, FS_RETURNS_TIME_LEFT) && r->op.flags == 0));
+	                     (fs_op_has(r->op.kind, FS_RETURNS_TIME_LEFT) && (r->op.flags & FS_F_NAMES) == 0));
 }
 
 /* The leader has revoked from all mounts what its own entries touch, so a cache lease does not depend on
@@ -353,10 +358,13 @@ void reads_answer_renewals(struct reads *rd)
 	if (!core_leads(rd->core))
 		return;
 	for (struct batch *b = rd->started; b != NULL; b = b->next) {
-		for (struct read **at = &b->reads; b->ready && *at != NULL;) {
-			struct read *r = *at;
+		const bool is_confirmed = b->ready || b->ctx <= reads_confirmed_round(rd);
 
-			if (!answer_renewal(rd, r)) {
+		for (struct read **at = &b->reads; is_confirmed && *at != NULL;) {
+			struct read *r = *at;
+			const bool needs_commit = !b->ready && !fs_op_is_held_renewal(r->op);
+
+			if (needs_commit || !answer_renewal(rd, r)) {
 				at = &r->next;
 				continue;
 			}

@@ -36,7 +36,9 @@ uint64_t reads_wake_ms(const struct reads *rd);
 uint64_t reads_request_round(struct reads *rd);
 /* The latest round that is confirmed, and whose read index is applied; 0: none. */
 uint64_t reads_passed_round(const struct reads *rd);
-/* When that round began. This node has all changes on its disk that were acknowledged before. Zeros: no round. */
+/* The latest round in which a quorum has confirmed that this node leads, even before its first commit; 0: none. */
+uint64_t reads_confirmed_round(const struct reads *rd);
+/* When the round of reads_passed_round() began. This node has all changes on its disk that were acknowledged before. Zeros: no round. */
 struct reads_moment reads_last_current(const struct reads *rd);
 /* A read round has ended: reject its reads if it has failed, or let reads_answer_ready() answer. */
 void reads_on_ready(struct reads *rd, const struct raft_read_ready *ready);
@@ -45,7 +47,8 @@ void reads_answer_ready(struct reads *rd);
 /* Whether the request only renews a cache lease or a lease of etcd's API, or asks how long a session has
  * left. Such a read needs no record. */
 bool reads_is_renewal(const struct wire_request *r);
-/* While committed entries cannot be applied at once: answer the renewals whose round is confirmed. */
+/* While entries cannot be applied at once: answer the renewals whose round is confirmed. Before the leader's first
+ * commit, answer only those with FS_F_HELD. */
 void reads_answer_renewals(struct reads *rd);
 
 /* At the start: allow local reads once the entry `commit`, which reads_save_commit() stored before

@@ -6,6 +6,7 @@
 #include "../../base/check.h"
 #include "../../base/hash.h"
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 
 struct session_entry {
 	uint64_t id, timeout_ms, heard_ms, proposed;
@@ -102,6 +103,16 @@ uint64_t session_table_proposed(const struct session_table *t, uint64_t id)
 	return e != NULL ? e->proposed : 0;
 }
 
+bool session_table_has_silent(const struct session_table *t, uint64_t now_ms)
+{
+	const struct session_entry *e = t->oldest;
+
+	for (; e != NULL && now_ms > e->heard_ms + t->timeout_min_ms; e = e->next)
+		if (now_ms > e->heard_ms + e->timeout_ms)
+			return true;
+	return false;
+}
+
 void session_table_each_silent(struct session_table *t, uint64_t now_ms,
                                void (*each)(void *ctx, uint64_t id), void *ctx)
 {
@@ -111,7 +122,7 @@ void session_table_each_silent(struct session_table *t, uint64_t now_ms,
 		next = e != last ? e->next : NULL;
 		if (now_ms <= e->heard_ms + e->timeout_ms)
 			continue;
-		move_to_end(t, e, now_ms);
+		move_to_end(t, e, max_u64(now_ms, t->oldest->prev->heard_ms));
 		e->is_ending = e->is_silent = true;
 		each(ctx, e->id);
 	}

@@ -29,9 +29,11 @@ void session_table_heard_all(struct session_table *t, uint64_t now_ms);
 void session_table_set_proposed(struct session_table *t, uint64_t id, uint64_t seq);
 uint64_t session_table_proposed(const struct session_table *t, uint64_t id);
 
-/* Call `each` for every session that has been silent for longer than its timeout. `each` should end
- * the session, and may remove it from the table. If the session does not end, `each` is called
- * again after another timeout. */
+/* Whether session_table_each_silent() would report a session. */
+bool session_table_has_silent(const struct session_table *t, uint64_t now_ms);
+/* Call `each` for every session that had been silent for longer than its timeout at `now_ms`, which may be in the
+ * past, and has been silent since. `each` should end the session, and may remove it from the table. If the session
+ * does not end, `each` is called again after another timeout. */
 void session_table_each_silent(struct session_table *t, uint64_t now_ms,
                                void (*each)(void *ctx, uint64_t id), void *ctx);
 /* Call `each` again for the sessions that session_table_each_silent() has reported, unless their clients have sent

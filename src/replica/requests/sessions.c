@@ -6,13 +6,14 @@
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
+#include "../../model/etcd.h"
 #include "../../model/features.h"
 #include "../../store/footprint.h"
 #include "ending_leases.h"
 #include "session_table.h"
 #include "suspensions.h"
 
-/* If sessions_expire() was not called for longer than this, the process was suspended and may have
+/* If sessions_find_silent() was not called for longer than this, the process was suspended and may have
  * unread messages of clients. Then all timeouts begin again. */
 #define LATE_MS 2000u
 /* For this long after its election, a leader does not count the time in which clients wait to connect. The limit keeps
@@ -28,7 +29,9 @@ struct sessions {
 	struct changes *changes;
 	struct session_table table;
 	bool complete;        /* the table contains all sessions */
-	uint64_t expired_ms;  /* last call of sessions_expire() */
+	uint64_t expired_ms;  /* last call of sessions_find_silent() */
+	/* A session was silent at `silent_ms`, and ends when `silent_round` is confirmed. A round of 0: none was. */
+	uint64_t silent_ms, silent_round;
 	uint64_t connecting_until_ms; /* until then, a silent client may still be waiting to connect */
 	size_t expiring;      /* removals of expired files that are not applied yet */
 	uint64_t expiring_ms; /* when they were proposed */
@@ -61,6 +64,7 @@ void sessions_begin(struct sessions *ss)
 	session_table_clear(&ss->table);
 	suspensions_clear(&ss->suspensions);
 	ss->complete = false;
+	ss->silent_round = 0;
 	ss->expired_ms = core_now_ms(ss->core);
 }
 
@@ -169,21 +173,42 @@ void sessions_note_waiting_clients(struct sessions *ss)
 		ss->connecting_until_ms = now + LATE_MS + WIRE_CROWD_PAUSE_MS * min_u64(ss->table.n, WIRE_CROWD_MAX);
 }
 
-void sessions_expire(struct sessions *ss)
+bool sessions_find_silent(struct sessions *ss)
 {
 	uint64_t now = core_now_ms(ss->core), since = now - ss->expired_ms;
 
 	if (!core_leads(ss->core) || !complete_table(ss))
-		return;
+		return false;
 	ss->expired_ms = now;
 	if (since > LATE_MS || now < ss->connecting_until_ms) {
 		session_table_heard_all(&ss->table, now);
-		return;
+		return false;
 	}
 	if (changes_take_refused_session_end(ss->changes))
 		session_table_each_still_silent(&ss->table, propose_session_end_again, ss);
-	session_table_each_silent(&ss->table, now, propose_session_end, ss);
 	suspensions_expire(&ss->suspensions);
+	return session_table_has_silent(&ss->table, now);
+}
+
+void sessions_expire_after(struct sessions *ss, uint64_t round)
+{
+	if (ss->silent_round != 0) /* a round can take longer than the time between two calls */
+		return;
+	ss->silent_round = round;
+	ss->silent_ms = core_now_ms(ss->core);
+}
+
+bool sessions_can_expire(const struct sessions *ss, uint64_t confirmed_round)
+{
+	return core_leads(ss->core) && ss->silent_round != 0 && ss->silent_round <= confirmed_round;
+}
+
+void sessions_expire(struct sessions *ss, uint64_t confirmed_round)
+{
+	if (!sessions_can_expire(ss, confirmed_round))
+		return;
+	ss->silent_round = 0;
+	session_table_each_silent(&ss->table, ss->silent_ms, propose_session_end, ss);
 }
 
 void sessions_expire_files(struct sessions *ss)
@@ -221,16 +246,34 @@ void sessions_finish_read(struct sessions *ss, const struct fs_op *op, struct fs
 	}
 }
 
+/* The timeout of the session that the unapplied entry `id` opens for `caller`; 0: it opens no such session. */
+static uint64_t find_unapplied_timeout_ms(const struct sessions *ss, struct fs_caller caller, uint64_t id)
+{
+	struct raft_entry e;
+	struct store_cmd cmd;
+	struct fs_op op;
+
+	if (id <= core_applied(ss->core) || id > core_status(ss->core).last.index ||
+	    wal_read(core_wal(ss->core), id, 1, UINT64_MAX, &e, &(struct rfs_err){0}) != 1 ||
+	    !ending_leases_decode(&e, &cmd, &op) || op.kind != FS_OP_SESSION_OPEN)
+		return 0;
+	return !caller.is_limited || cmd.origin.caller.id == caller.id ? op.timeout_ms : 0;
+}
+
 /* A leader that has not applied the entries of earlier terms begins all timeouts when it has. */
 bool sessions_answer_early(struct sessions *ss, struct fs_caller caller, const struct fs_op *op,
                            struct buf *data, struct fs_result *res)
 {
 	const struct outline *outline = core_outline(ss->core);
-	const uint64_t id = outline_find_permitted_lease(outline, caller, op),
-	               timeout_ms = outline_session_timeout_ms(outline, id);
+	uint64_t id = outline_find_permitted_lease(outline, caller, op);
+	uint64_t timeout_ms = outline_session_timeout_ms(outline, id);
 
 	rfs_check(fs_op_has(op->kind, FS_RETURNS_TIME_LEFT));
-	if (id == 0 || op->flags != 0 || session_table_is_ending(&ss->table, id) ||
+	if (id == 0 && !ss->complete && fs_op_is_held_renewal(op)) {
+		id = op->lease.id - ETCD_SESSION_LEASES;
+		timeout_ms = find_unapplied_timeout_ms(ss, caller, id);
+	}
+	if (timeout_ms == 0 || (op->flags & FS_F_NAMES) != 0 || session_table_is_ending(&ss->table, id) ||
 	    ending_leases_may_have(&ss->ending, ss->core, op->lease.id, id))
 		return false;
 	if (op->kind == FS_OP_ETCD_KEEP_ALIVE)

@@ -2,6 +2,9 @@
  * so the leader proposes an entry that ends the session on all nodes. A new leader does not know
  * this time, and first waits for a full timeout.
  *
+ * The leader proposes that entry only after a quorum has confirmed its term again. A deposed leader could otherwise
+ * append it while its successor renews the session, and commit it after a further election.
+ *
  * From FEATURE_SUSPENSION on, that entry only suspends the session of a client. suspensions.h decides
  * when the session really ends. */
 #ifndef RFS_REPLICA_SESSIONS_H
@@ -26,8 +29,13 @@ void sessions_applied(struct sessions *ss, const struct store_cmd *cmd,
 void sessions_note_proposed(struct sessions *ss, uint64_t id, uint64_t seq);
 uint64_t sessions_last_proposed(const struct sessions *ss, uint64_t id); /* 0: none */
 
-/* Propose the end of all sessions that have been silent for too long. Call this regularly. */
-void sessions_expire(struct sessions *ss);
+/* Call this regularly. Returns whether a session has been silent for too long. The caller must then request a read
+ * round, and pass its number to sessions_expire_after(). */
+bool sessions_find_silent(struct sessions *ss);
+void sessions_expire_after(struct sessions *ss, uint64_t round);
+/* Propose the end of the silent sessions once their round is confirmed. Call this in every turn. */
+void sessions_expire(struct sessions *ss, uint64_t confirmed_round);
+bool sessions_can_expire(const struct sessions *ss, uint64_t confirmed_round);
 /* See replica_note_waiting_clients(). */
 void sessions_note_waiting_clients(struct sessions *ss);
 
@@ -37,7 +45,7 @@ void sessions_expire_files(struct sessions *ss);
 /* If `op` asks how long an etcd lease has left, put that time into `res`. Call this after the read
  * round. */
 void sessions_finish_read(struct sessions *ss, const struct fs_op *op, struct fs_result *res);
-/* Answer a read with FS_RETURNS_TIME_LEFT after its round, although committed entries are not applied yet.
+/* Answer a read with FS_RETURNS_TIME_LEFT after its round, although entries are not applied yet.
  * `data` gets the bytes of the result. Returns false if the answer could depend on these entries, or is an error. */
 bool sessions_answer_early(struct sessions *ss, struct fs_caller caller, const struct fs_op *op,
                            struct buf *data, struct fs_result *res);
