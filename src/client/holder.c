@@ -184,7 +184,8 @@ static void begin_renewal(struct holder *h)
 		if (++r == h->renewals + HOLDER_RENEWALS_MAX)
 			return;
 	r->holder = h;
-	r->is_held = is_before_deadline(h) && client_protocol_version(h->client) >= FEATURE_EARLY_RENEWALS;
+	r->is_held = is_before_deadline(h) &&
+	             client_protocol_version(h->client) >= FEATURE_EARLY_RENEWALS;
 	op.flags = r->is_held ? FS_F_HELD : 0;
 	r->sent_ms = h->renewal_sent_ms = now_ms(h);
 	session_keep_alive_now(&h->client->session);

@@ -73,7 +73,8 @@ static bool has_uncommitted_entries(const struct sim_node *v)
 static bool awaits_first_commit(const struct sim_node *v)
 {
 	return facts_node_runs(v) && node_leads(v) &&
-	       raft_term_at(v->raft, raft_get_status(v->raft).commit) != raft_get_status(v->raft).term;
+	       raft_term_at(v->raft, raft_get_status(v->raft).commit) !=
+	               raft_get_status(v->raft).term;
 }
 
 static bool has_full_log(const struct sim_node *v)

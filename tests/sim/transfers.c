@@ -20,11 +20,12 @@
 #define SMALL_EVERY_US 500000u
 /* An operation may take MULTIPLE times as long as the transfer of its bytes over the slowest usable line, plus SPARE_US
  * for round trips. After a fault, that limit is doubled, and FAULT_US is added for the failover. */
-#define MULTIPLE  4u
-#define SPARE_US  8000000u
-#define FAULT_US  15000000u
-#define ANSWER_US 6000000u /* how long the holder of a lock waits for one renewal */
-#define ELECTION_MIN_MS 500u /* the default */
+#define MULTIPLE        4u
+#define SPARE_US        8000000u
+#define FAULT_US        15000000u
+#define ANSWER_US       6000000u /* how long the holder of a lock waits for one renewal */
+#define ELECTION_MIN_MS 500u     /* the default */
+#define CROWD_NODES     7u
 
 enum trouble { TROUBLE_NONE, TROUBLE_LINE, TROUBLE_FIREWALL, TROUBLE_LATE_NODE, TROUBLES };
 
@@ -48,7 +49,8 @@ struct transfers {
 	uint64_t uncommitted_us; /* when a leader last waited for the first commit of its term */
 	uint64_t leaderless_us;  /* when no node last led */
 	bool has_short_timeouts;
-	const struct sim_node *spoiled_follower; /* it got an unusable line while another node led */
+	uint64_t
+	        starved_us; /* when a leader of CROWD_NODES last had less than the lowest usable bandwidth */
 	struct call large, small;
 };
 
@@ -78,10 +80,10 @@ static bool had_new_leader(const struct transfers *t)
 
 static bool repeats_elections(const struct transfers *t)
 {
-	const bool was_leaderless = t->leaderless_us != 0 && t->sim->now_us - t->leaderless_us < ANSWER_US;
-	const bool has_elected_spoiled = t->spoiled_follower != NULL && node_leads(t->spoiled_follower);
+	const bool was_leaderless =
+	        t->leaderless_us != 0 && t->sim->now_us - t->leaderless_us < ANSWER_US;
 
-	return t->has_short_timeouts && (was_leaderless || had_new_leader(t) || has_elected_spoiled) &&
+	return t->has_short_timeouts && (was_leaderless || had_new_leader(t)) &&
 	       EXCUSED(SHORT_TIMEOUT_REPEATS_ELECTIONS);
 }
 
@@ -101,7 +103,8 @@ static void check_call(const struct transfers *t, const struct call *c, uint64_t
 	if (c->is_open && took_us > limit_us &&
 	    !(took_us <= 2 * limit_us + FAULT_US && t->has_failover &&
 	      EXCUSED(FAILOVER_DELAYS_TRANSFER)) &&
-	    !(c == &t->small && t->large.is_open && (awaits_first_commit(t) || repeats_elections(t))))
+	    !(c == &t->small && t->large.is_open &&
+	      (awaits_first_commit(t) || repeats_elections(t))))
 		sim_fail(t->sim, "%s has taken %llu ms, although its bytes need %llu", what,
 		         ull(took_us / 1000), ull(need_us / 1000));
 }
@@ -116,9 +119,13 @@ static void check_lock(const struct transfers *t)
 	if (t->holder.state != HOLDER_HOLDING ||
 	    host_now_us(t->locker) / 1000 < t->holder.deadlines.stop_ms)
 		return;
-	if ((t->sim->now_us < t->failover_ends_us || is_paused) && EXCUSED(SILENT_LINK_STOPS_LOCK_RUN))
+	if ((t->sim->now_us < t->failover_ends_us || is_paused) &&
+	    EXCUSED(SILENT_LINK_STOPS_LOCK_RUN))
 		return;
 	if (repeats_elections(t))
+		return;
+	if (t->starved_us != 0 && t->sim->now_us - t->starved_us < ANSWER_US &&
+	    EXCUSED(SEVEN_NODES_OVERLOAD_SLOWEST_LINK))
 		return;
 	/* `lock run` would have ended by now. This holder goes on, and needs an ordinary read like a new one. */
 	if (host_now_us(t->locker) / 1000 >= t->holder.deadlines.kill_ms && awaits_first_commit(t))
@@ -129,7 +136,10 @@ static void check_lock(const struct transfers *t)
 static void note_leader(struct transfers *t, const struct sim_node *v)
 {
 	const struct raft_status st = raft_get_status(v->raft);
+	const uint64_t kbit_s = t->sim->lines->at[v->at].kbit_s;
 
+	if (kbit_s != 0 && kbit_s < LINE_KBIT_S_MIN && t->sim->plan.nodes >= CROWD_NODES)
+		t->starved_us = t->sim->now_us;
 	t->has_short_timeouts = core_opts(v->replica->core)->raft.election_min_ms < ELECTION_MIN_MS;
 	if (raft_term_at(v->raft, st.commit) != st.term)
 		t->uncommitted_us = t->sim->now_us;
@@ -210,10 +220,8 @@ static void cause_trouble(void *transfers)
 		const uint64_t fault = rng_between(r, 1, WIRE_LINK_FAULTS - 1);
 		const struct sim_node *v = choose_spare_node(s, true);
 
-		if (!node_leads(v)) {
+		if (!node_leads(v))
 			t->failover_ends_us = 0;
-			t->spoiled_follower = v;
-		}
 		line_spoil(s, v->at, (enum wire_link_fault)fault);
 	}
 }

@@ -201,6 +201,17 @@ START_TEST(test_only_one_untried_link_bursts_although_marks_are_in_flight)
 }
 END_TEST
 
+START_TEST(test_limited_links_do_not_burst_together_after_a_pause)
+{
+	begin(200, SLOW, CONNECTIONS);
+	(void)write_all(100000);
+	pass_time(10000);
+	most_queued = 0;
+	(void)write_all(10000);
+	ck_assert_uint_le(most_queued, CONNECTIONS * 4096);
+}
+END_TEST
+
 START_TEST(test_a_link_that_has_become_fast_is_no_longer_limited)
 {
 	begin(30, SLOW, 1);
@@ -294,6 +305,7 @@ int main(void)
 	        t, test_a_fast_link_is_as_fast_as_without_a_pacer_and_is_not_called_slow, 0, 24);
 	tcase_add_loop_test(t, test_connections_share_a_slow_link_with_a_short_queue, 0, 4);
 	tcase_add_test(t, test_only_one_untried_link_bursts_although_marks_are_in_flight);
+	tcase_add_test(t, test_limited_links_do_not_burst_together_after_a_pause);
 	tcase_add_test(t, test_a_link_that_has_become_fast_is_no_longer_limited);
 	tcase_add_test(t,
 	               test_both_ends_see_progress_on_a_link_that_has_become_slow_during_a_pause);

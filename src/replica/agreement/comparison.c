@@ -432,8 +432,9 @@ bool comparison_is_paused(const struct comparison *cm)
 static uint64_t choose_pause_ms(const struct comparison *cm, raft_id id, const struct link *link,
                                 const struct wire_health *own)
 {
-	const uint64_t slack_ms = max_u64(wire_find_link(own, id).slack_ms,
-	                                  wire_find_link(&link->latest.health, core_id(cm->core)).slack_ms);
+	const uint64_t slack_ms =
+	        max_u64(wire_find_link(own, id).slack_ms,
+	                wire_find_link(&link->latest.health, core_id(cm->core)).slack_ms);
 
 	return link->latest.is_rolled_back ? 0 : min_u64(slack_ms / 2, PAUSE_MS_MAX);
 }

@@ -202,7 +202,8 @@ static uint32_t shared_slack_ms(const struct peer_links *pl, raft_id id)
 {
 	const raft_id self = core_id(pl->core);
 
-	return (uint32_t)min_u64(report_of(pl, self, id).slack_ms, report_of(pl, id, self).slack_ms);
+	return (uint32_t)min_u64(report_of(pl, self, id).slack_ms,
+	                         report_of(pl, id, self).slack_ms);
 }
 
 static void watch_link(struct peer_links *pl, struct peer_link *l)
@@ -215,7 +216,8 @@ static void watch_link(struct peer_links *pl, struct peer_link *l)
 	log_change(l);
 	keep_last_word(pl, l);
 	peer_health_set_slack(pl->health, l->id, peer_links_slack_ms(pl, l->id));
-	raft_space_heartbeats(core_raft(pl->core), l->id, shared_slack_ms(pl, l->id) / HEARTBEAT_SLACK_PART);
+	raft_space_heartbeats(core_raft(pl->core), l->id,
+	                      shared_slack_ms(pl, l->id) / HEARTBEAT_SLACK_PART);
 	if (core_version_of(pl->core, l->id) == 0) {
 		l->probe_ms = now_ms + PROBE_MS;
 	} else if (quality_is_stuck(&l->quality)) {

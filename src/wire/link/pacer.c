@@ -169,6 +169,7 @@ bool pacer_send(struct pacer *p, struct buf *frames, struct buf *out, uint64_t n
 	const size_t len = frames->len;
 
 	window_update(w, backlog_is_congested(&p->backlog, now_ms), now_ms);
+	w->unsent_bytes = p->backlog.bytes + len;
 	if (p->backlog.bytes == 0 && len <= window_room_bytes(w) && len <= window_piece_bytes(w)) {
 		buf_move(out, frames);
 		count_sent(p, len, out, now_ms);

@@ -6,8 +6,8 @@
 
 #define TCP_FIRST_BYTES 14480u /* the initial congestion window (RFC 6928) */
 /* The minimum send window on a saturated link is normally LEAST_BYTES, which is enough for a write of one memory page.
- * It is smaller for connections whose unsent frames are piling up (window.is_congested): all such connections of this
- * process share CONGESTED_LEAST_BYTES equally. */
+ * It is smaller for connections whose unsent frames are piling up (window.is_congested), or do not fit into that
+ * minimum: all such connections of this process share CONGESTED_LEAST_BYTES equally. */
 #define LEAST_BYTES           6144u
 #define CONGESTED_LEAST_BYTES 2048u
 #define PIECE_BYTES_MIN       1024u
@@ -80,7 +80,9 @@ static uint64_t least_bytes(const struct window *w)
 {
 	const uint64_t n = max_u64(max_u64(w->uplink->n_queued, w->uplink->n_queued_before), 1);
 
-	return w->is_congested ? CONGESTED_LEAST_BYTES / n : LEAST_BYTES;
+	return w->is_congested || (window_is_limited(w) && w->unsent_bytes > LEAST_BYTES)
+	               ? CONGESTED_LEAST_BYTES / n
+	               : LEAST_BYTES;
 }
 
 /* Returns the size of the send window while no data is queueing in the network. The window allows twice the bytes that

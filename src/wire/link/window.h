@@ -82,6 +82,8 @@ struct window {
 	 * slow uplink. */
 	bool is_cautious;
 	bool is_congested; /* a frame has waited for BACKLOG_CONGESTED_MS to be sent */
+	uint64_t
+	        unsent_bytes; /* the bytes of the frames that wait to be sent; the pacer sets this */
 };
 
 struct receipt {
