@@ -6,11 +6,13 @@
 #include "../locks/locks.h"
 #include "outage.h"
 #include "../open_files/requester.h"
+#include "stale_reads.h"
 #include "timeouts.h"
 #include "waiting.h"
 #include "../../../src/model/features.h"
 
-#define DEFAULT_AFTER_MS 250u /* see request_args.has_default */
+#define DEFAULT_AFTER_MS    250u /* see request_args.has_default */
+#define OWN_ANSWER_AFTER_MS 100u /* see stale_reads_has_own_answer() */
 
 bool detours_is_outage(const struct mount *m)
 {
@@ -153,6 +155,16 @@ static void shorten_for_default(struct request *r)
 		r->deadline_ms = now + DEFAULT_AFTER_MS;
 }
 
+/* The node on this host may be down too. */
+uint64_t detours_source_timeout_ms(const struct request *r)
+{
+	const uint64_t now = mount_now_ms(r->mount);
+	const uint64_t left_ms = r->deadline_ms > now ? r->deadline_ms - now : 1;
+
+	return left_ms > OWN_ANSWER_AFTER_MS && stale_reads_has_own_answer(r) ? OWN_ANSWER_AFTER_MS
+	                                                                      : left_ms;
+}
+
 enum detour detours_choose(struct request *r, const struct fs_op *op)
 {
 	struct mount *m = r->mount;
@@ -211,7 +223,8 @@ enum detour detours_judge_result(struct request *r, const struct fs_op *sent,
 	if (!mount_reads_available(r->mount))
 		return DETOUR_NONE;
 	if (r->is_stale &&
-	    (res->err != RFS_ENOQUORUM || (r->mount->stale && timeouts_is_overdue(r))))
+	    (res->err != RFS_ENOQUORUM ||
+	     (r->mount->stale && (stale_reads_has_own_answer(r) || timeouts_is_overdue(r)))))
 		return DETOUR_SOURCE;
 	/* requests_reroute() may have ended the read early. */
 	return res->err == RFS_ENOQUORUM ? DETOUR_SEND_AGAIN : DETOUR_NONE;

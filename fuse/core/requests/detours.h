@@ -23,6 +23,9 @@ enum detour detours_choose(struct request *r, const struct fs_op *op);
 enum detour detours_judge_result(struct request *r, const struct fs_op *sent,
                                  const struct fs_result *res);
 
+/* How long the stale read `r` may wait for its source. r->waiting_op must be ready. */
+uint64_t detours_source_timeout_ms(const struct request *r);
+
 /* Where `r` belongs now. AVAILABLE_REFUSE does not apply to a patient request that has time left. */
 enum available_route detours_route(const struct request *r);
 /* Whether `r` fails at once, because the mount has no quorum. */

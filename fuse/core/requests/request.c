@@ -276,12 +276,10 @@ static void end_stale_read(struct request *r, const struct fs_result *res)
 static void read_source(struct request *r, const struct fs_op *op)
 {
 	struct mount *m = r->mount;
-	const uint64_t now = mount_now_ms(m);
 	struct fs_result res;
 
 	waiting_keep_op(r, op);
-	r->sent = m->shell->available.read(m, op, r->deadline_ms > now ? r->deadline_ms - now : 1, &res,
-	                                   on_result, r);
+	r->sent = m->shell->available.read(m, op, detours_source_timeout_ms(r), &res, on_result, r);
 	if (r->sent == NULL)
 		end_stale_read(r, &res);
 }

@@ -130,6 +130,13 @@ bool stale_reads_answer(const struct request *r, struct fs_result *res)
 	return has_answer && !(is_missing(res) && outage_read_serves_change(r));
 }
 
+bool stale_reads_has_own_answer(const struct request *r)
+{
+	struct fs_result res = {.err = RFS_ENOQUORUM};
+
+	return stale_reads_answer(r, &res) && !is_missing(&res);
+}
+
 /* ---- remembering ---- */
 
 static void note_base(const struct request *r, const struct fs_op *op, const struct fs_result *res)

@@ -14,6 +14,9 @@
  * the next use of the client. Returns false if `r` must wait for the quorum. */
 bool stale_reads_answer(const struct request *r, struct fs_result *res);
 
+/* Whether the mount's memory has an answer to the read `r`, in case that the source gives none. */
+bool stale_reads_has_own_answer(const struct request *r);
+
 /* Call this with the result of each request, stale or not, before its inode numbers are converted. */
 void stale_reads_note_end(const struct request *r, const struct fs_result *res);
 

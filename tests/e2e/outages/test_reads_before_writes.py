@@ -3,6 +3,7 @@
 import fcntl
 import os
 
+from caches import wait_cached
 from callers import all_wait, results_of, sqlite
 from harness import check, equal, limit
 from outage_site import OutageSite, append, overwrite, read_text, wait_stale, write_once
@@ -24,6 +25,14 @@ def check_reads_after_outage(site, reads, wanted):
         read.has_answer(0.7)
     site.end_outage()
     equal(results_of(reads), wanted, "the reads")
+
+
+def test_cached_files_stay_readable_while_the_node_of_the_host_is_down_too(env):
+    with OutageSite(env, "timeout=600", files={"etc/conf": "old"}, host=1) as site:
+        wait_cached(site.here, lambda: read_text(site.here / "etc/conf"))
+        site.kill(1)
+        wait_stale(site.here)
+        equal(site.caller()(read_text, site.here / "etc/conf"), "old", "a read without any node")
 
 
 @limit(90)
