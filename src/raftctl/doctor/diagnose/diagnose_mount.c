@@ -214,10 +214,9 @@ static void check_waiting_calls(struct diagnosis *d, const struct mount_facts *m
 		report_add(d->report, FINDING_WARNING, "%s: in total, %s for the cluster", m->path,
 		           text_count(calls->n, "system call waits", "system calls wait").text);
 	if (calls->n > 0)
-		report_task(
-		        d->report,
-		        "restore this host's connection to a majority of the nodes. The waiting "
-		        "programs then continue by themselves");
+		report_task(d->report,
+		            "reconnect this host to a majority of the nodes. The waiting "
+		            "programs then continue by themselves");
 }
 
 static void check_answering_mount(struct diagnosis *d, const struct mount_facts *m)
