@@ -255,6 +255,9 @@ int store_session_enter(struct store *s, const struct store_cmd *cmd, struct fs_
 		ses->r.caller = user.id;
 		store_session_save(s, ses->id, &ses->r);
 	}
+	/* A client that has given up its session repeats a change with the `lowest` of its next one. */
+	if (ses->r.suspended_at != 0 && cmd->lowest > cmd->seq)
+		return RFS_ESESSION;
 	if (cmd->seq == 0 || cmd->lowest > cmd->seq)
 		return -EINVAL;
 	if (cmd->seq < ses->lowest) /* the client has received this reply; it may be deleted */
