@@ -33,12 +33,14 @@ void silence_note_turn(struct silence *s, uint64_t now_ms, uint64_t due_ms)
 	s->turn_due_ms = due_ms != UINT64_MAX ? max_u64(due_ms, now_ms) : 0;
 }
 
-void silence_inherit(struct silence *s, uint64_t now_ms, uint64_t silent_ms)
+void silence_inherit(struct silence *s, uint64_t now_ms, uint64_t silent_ms,
+                     uint64_t restart_age_ms)
 {
 	if (s->has_answered)
 		return;
 	s->has_answered = s->is_waiting = true;
 	s->waiting_since_ms = now_ms - min_u64(silent_ms, now_ms);
+	s->restarted_ms = now_ms - min_u64(restart_age_ms, now_ms);
 }
 
 uint64_t silence_ms(const struct silence *s, uint64_t now_ms, uint64_t waited_ms)

@@ -20,8 +20,10 @@ void silence_note_request(struct silence *s, uint64_t now_ms);
 void silence_note_answer(struct silence *s, uint64_t now_ms);
 /* The client has had a turn, and expects the next one at `due_ms`; UINT64_MAX: at no particular time. */
 void silence_note_turn(struct silence *s, uint64_t now_ms, uint64_t due_ms);
-/* Continue the measurement of another process, whose leader has answered, and was then silent for `silent_ms`. */
-void silence_inherit(struct silence *s, uint64_t now_ms, uint64_t silent_ms);
+/* Continue the measurement of another process, whose leader has answered, and was then silent for `silent_ms`. Its
+ * measurement has last begun again `restart_age_ms` ago. */
+void silence_inherit(struct silence *s, uint64_t now_ms, uint64_t silent_ms,
+                     uint64_t restart_age_ms);
 
 /* See client_outage_ms(). */
 uint64_t silence_ms(const struct silence *s, uint64_t now_ms, uint64_t waited_ms);
