@@ -14,6 +14,7 @@
 #include "copies_machine.h"
 #include "copies_model.h"
 #include "kernel.h"
+#include "mount_limits.h"
 #include "node.h"
 #include "secrets.h"
 #include "tree_copy.h"
@@ -156,6 +157,11 @@ static bool may_fail(const struct sim_copies *c, int err)
 		return false;
 	if (!c->was_always_whole || is_unsaved)
 		return EXCUSED(SAVED_COPY_IS_INCOMPLETE);
+	/* A read waits like a change if the mount may have seen a newer version than its copy has. */
+	if (c->kernel.mount.stale && client_seen(c->host->client).pos.index > copy_of(c)->index) {
+		mount_check_result(c->host, err);
+		return true;
+	}
 	/* Otherwise a timeout is allowed only before the mount has switched to its saved copy. The reader must really
 	 * have waited, because a clock jump does not count toward the timeout. */
 	return !c->kernel.mount.stale &&
@@ -266,9 +272,10 @@ static void hand_over(void *copies)
 }
 
 /* The mount must never see the cluster roll back, because this workload stops before the nodes' logs can diverge. */
-static void on_went_back(void *sim, uint64_t index)
+static void on_went_back(void *kernel, uint64_t index)
 {
-	sim_fail(sim, "a mount believes that the cluster has gone back to index %llu", ull(index));
+	sim_fail(((struct kernel *)kernel)->host->sim,
+	         "a mount believes that the cluster has gone back to index %llu", ull(index));
 }
 
 /* Start the mount and its reader. Few mounts get a cache, because renewing the cache lease takes more time to simulate
@@ -279,6 +286,7 @@ static void boot(struct sim_copies *c)
 	const bool is_patient = rng_permille(&s->rng, 200);
 	const struct mount_options options = {
 	        .timeout_ms = 2000,
+	        .outage_ms = kernel_draw_options(c->host, 2000).outage_ms,
 	        .read = READ_AVAILABLE,
 	        .subdir = c->model.root != FS_ROOT_INO ? DIR_NAME : NULL,
 	        .patience_ms = is_patient ? MOUNT_PATIENCE_MS_DEFAULT : MOUNT_PATIENCE_MS_MIN,
@@ -287,12 +295,10 @@ static void boot(struct sim_copies *c)
 	struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms,
 	                           .cache_bytes = rng_permille(&s->rng, 150) ? 1u << 20 : 0,
 	                           .prefetches = s->plan.prefetch != 0,
-	                           .on_went_back = on_went_back,
-	                           .ctx = s};
+	                           .on_went_back = on_went_back};
 	struct process *p;
 
-	host_boot(c->host, &opts);
-	kernel_mount_available(&c->kernel, c->host, &options, &c->machine.shell);
+	kernel_mount_available(&c->kernel, c->host, &opts, &options, &c->machine.shell);
 	check_loaded_copy(c);
 	host_plan_handover(c->host, hand_over, c);
 	p = process_fork(&c->kernel, NULL);

@@ -9,12 +9,14 @@
 #include <sys/uio.h>
 #include "../../fuse/available/available.h"
 #include "../../fuse/core/handover/messages.h"
+#include "../../fuse/core/ops/session_end.h"
 #include "../../fuse/core/requests/request.h"
 #include "../../fuse/core/requests/reroute.h"
 #include "../../fuse/core/handover/resume.h"
 #include "../../fuse/core/handover/saved_core.h"
 
 #define MESSAGE_BYTES_MAX 512u
+#define OUTAGE_MS_MAX     8000u /* the default of 45 s is far longer than a run */
 /* A fake descriptor of /dev/fuse, because libfuse requires one. The simulator does all I/O through callbacks, so
  * libfuse only passes this number to close(2). */
 #define NO_DESCRIPTOR INT_MAX
@@ -108,7 +110,8 @@ void kernel_schedule(struct process *p, uint64_t after_us, process_step next)
 static void deliver_signal(void *ctx)
 {
 	static const char *const names[] = {[CALLER_CONTINUES] = "a harmless signal",
-	                                    [CALLER_STOPS] = "SIGTERM, which it catches",
+	                                    [CALLER_HANDLES_STOP] = "SIGTERM, which it catches",
+	                                    [CALLER_STOPS] = "SIGINT, which it catches",
 	                                    [CALLER_KILLED] = "SIGKILL"};
 	struct process *p = ctx;
 	const struct fuse_interrupt_in in = {.unique = p->unique};
@@ -220,6 +223,13 @@ static bool is_exiting(const struct mount *m, pid_t tid)
 	const struct process *p = kernel_find(kernel_of(m), tid);
 
 	return p != NULL && p->is_exiting;
+}
+
+static bool is_changing(const struct mount *m, pid_t tid)
+{
+	const struct process *p = kernel_find(kernel_of(m), tid);
+
+	return p != NULL && syscall_changes(&p->call);
 }
 
 static enum process_answer never_reads_at_offset(const struct mount *m, pid_t tid, uint64_t ino)
@@ -338,6 +348,7 @@ static const struct mount_processes process_questions = {
         .has_handled_reply = has_handled_reply,
         .signals = read_signals,
         .is_exiting = is_exiting,
+        .is_changing = is_changing,
         .reads_at_offset = never_reads_at_offset,
         .opens_by_handle = is_never_called,
         .get_label = get_label,
@@ -411,6 +422,34 @@ static void on_available_stopped(void *kernel)
 	((struct kernel *)kernel)->available = NULL;
 }
 
+/* ---- the client's callbacks, as in fuse/start/program.c ---- */
+
+static void on_session_lost(void *kernel, uint64_t session)
+{
+	struct kernel *k = kernel;
+
+	(void)session;
+	if (k->session != NULL)
+		session_end_note_lost(&k->mount);
+}
+
+static void on_session_resumed(void *kernel, struct reader locks)
+{
+	struct kernel *k = kernel;
+
+	if (k->session != NULL)
+		session_end_note_resumed(&k->mount, locks);
+}
+
+static void boot_client(struct kernel *k, struct client_opts opts)
+{
+	opts.keeps_lapsed_cache = k->options.read == READ_AVAILABLE;
+	opts.on_session_lost = on_session_lost;
+	opts.on_session_resumed = on_session_resumed;
+	opts.ctx = k;
+	host_boot(k->host, &opts);
+}
+
 /* ---- mounting ---- */
 
 static void start_session(struct kernel *k)
@@ -456,24 +495,38 @@ static void end_core(struct kernel *k)
 		available_stop(k->available, on_available_stopped, k);
 }
 
-void kernel_mount_dir(struct kernel *k, struct sim_host *host, uint64_t root, uint64_t timeout_ms,
-                      struct dcache *dcache)
+struct mount_options kernel_draw_options(const struct sim_host *h, uint64_t timeout_ms)
 {
-	*k = (struct kernel){.options = {.timeout_ms = timeout_ms},
+	struct mount_options options = {.timeout_ms = timeout_ms, .outage_ms = timeout_ms};
+	struct rng r = {h->sim->seed ^ (access_id_of_name(fs_str_of(h->name)) + h->life)};
+
+	if (rng_permille(&r, 700))
+		options.outage_ms += rng_below(&r, OUTAGE_MS_MAX);
+	options.hard = rng_permille(&r, 100);
+	return options;
+}
+
+void kernel_mount_dir(struct kernel *k, struct sim_host *host, const struct client_opts *client,
+                      uint64_t root, uint64_t timeout_ms, struct dcache *dcache)
+{
+	*k = (struct kernel){.options = kernel_draw_options(host, timeout_ms),
 	                     .host = host,
 	                     .dcache = dcache,
 	                     .newest_pid = 100};
+	boot_client(k, *client);
 	init_core(k, root);
 	mount_begin(&k->mount);
 	start_session(k);
 }
 
 void kernel_mount_available(struct kernel *k, struct sim_host *host,
+                            const struct client_opts *client,
                             const struct mount_options *options,
                             const struct available_shell *machine)
 {
 	*k = (struct kernel){
 	        .options = *options, .host = host, .available_shell = machine, .newest_pid = 100};
+	boot_client(k, *client);
 	init_core(k, FS_ROOT_INO);
 	mount_begin(&k->mount);
 	start_session(k);

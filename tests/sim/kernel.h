@@ -106,11 +106,14 @@ struct kernel {
 
 /* ---- kernel.c ---- */
 
-/* Mount the directory with the inode `root`. The host must have a client. */
-void kernel_mount_dir(struct kernel *k, struct sim_host *host, uint64_t root, uint64_t timeout_ms,
-                      struct dcache *dcache);
-/* Mount with read=available and a saved copy. Borrows `machine` and the strings of `options`. */
+/* Returns options with this timeout, and with a random time for which changes wait in an outage. */
+struct mount_options kernel_draw_options(const struct sim_host *h, uint64_t timeout_ms);
+/* Start the host's client, and mount the directory with the inode `root`. The client's callbacks get `k`. */
+void kernel_mount_dir(struct kernel *k, struct sim_host *host, const struct client_opts *client,
+                      uint64_t root, uint64_t timeout_ms, struct dcache *dcache);
+/* The same with read=available and a saved copy. Borrows `machine` and the strings of `options`. */
 void kernel_mount_available(struct kernel *k, struct sim_host *host,
+                            const struct client_opts *client,
                             const struct mount_options *options,
                             const struct available_shell *machine);
 /* Move the mount and its client to a new process. */
@@ -141,6 +144,8 @@ struct process *process_fork(struct kernel *k, const struct process *parent);
 void process_dup(struct process *p, unsigned from, unsigned to);
 void process_end(struct process *p); /* the process must have closed all its descriptors */
 
+/* Whether the call changes a file, or opens one for writing. */
+bool syscall_changes(const struct syscall *call);
 /* Execute p->call. `on_return` is called once, as soon as the result is known. That call may come from the
  * mount's code, so `on_return` must use kernel_schedule() to start the next system call. */
 void syscall_start(struct process *p, process_step on_return);

@@ -37,6 +37,14 @@ static struct model_lock lock_of_command(const struct store_cmd *cmd)
 	                           .is_shared = (op->flags & FS_F_LOCK_SHARED) != 0};
 }
 
+static struct model_lock lock_of_list(const struct fs_lock *l)
+{
+	return (struct model_lock){.session = l->session,
+	                           .owner = l->owner,
+	                           .bytes = bytes_of(l->flags, l->offset, l->size),
+	                           .is_shared = (l->flags & FS_F_LOCK_SHARED) != 0};
+}
+
 static void append_lock(struct model_lock **list, const struct model_lock *l)
 {
 	struct model_lock *copy = mem_alloc(sizeof(*copy));
@@ -144,6 +152,20 @@ static void remove_requests(struct lock_model *m, uint64_t session, uint64_t seq
 		}
 }
 
+/* watch_sessions.c checks the list of the inherited locks. Here they only must not conflict with others. */
+static void inherit_locks(struct sim *s, struct lock_model *m, const struct fs_result *res)
+{
+	struct reader r = reader_of(res->data, res->data_len);
+	struct fs_lock l;
+
+	while (res->value == res->index && fs_lock_next(&r, &l)) {
+		const struct model_lock inherited = lock_of_list(&l);
+
+		if (l.ino == m->ino && !try_lock(m, &inherited))
+			sim_fail(s, "process %llu inherits a lock that another one holds", ull(l.owner));
+	}
+}
+
 static int count_bytes(const struct model_lock *list)
 {
 	int n = 0;
@@ -164,10 +186,7 @@ static void compare_with_store(struct sim *s, const struct lock_model *m)
 
 	while (fs_lock_next(&r, &l) && l.ino == m->ino) {
 		const bool waits = (l.flags & FS_F_LOCK_WAIT) != 0;
-		const struct model_lock stored = {.session = l.session,
-		                                  .owner = l.owner,
-		                                  .bytes = bytes_of(l.flags, l.offset, l.size),
-		                                  .is_shared = (l.flags & FS_F_LOCK_SHARED) != 0};
+		const struct model_lock stored = lock_of_list(&l);
 
 		if (!is_covered(waits ? m->waiting : m->held, &stored))
 			sim_fail(s, "process %llu %s a lock, but not in the model of Linux",
@@ -204,6 +223,8 @@ void lock_model_follow(struct sim *s, struct lock_model *m, const struct store_c
 			remove_lock(&m->held, m->held);
 	} else if (kind == FS_OP_SESSION_EXPIRE && res->err == 0) {
 		remove_requests(m, cmd->op->session, 0);
+	} else if (kind == FS_OP_SESSION_OPEN && res->err == 0) {
+		inherit_locks(s, m, res);
 	} else if (kind == FS_OP_SESSION_CLOSE) {
 		remove_requests(m, cmd->session, 0);
 	}

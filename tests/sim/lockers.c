@@ -108,13 +108,21 @@ static void create_file(void *locker)
 	(void)client_submit(l->host->client, &op, TIMEOUT_MS, on_created, l);
 }
 
+/* A process ends each round with an unlock, so it need not know which locks have survived. */
+static void ignore_locks(void *ctx, struct reader locks)
+{
+	(void)ctx;
+	(void)locks;
+}
+
 static void start_lockers(struct sim_load *load)
 {
 	struct sim *s = load->sim;
 
 	s->lockers = mem_zalloc(sizeof(*s->lockers));
 	for (unsigned i = 0; i < N_HOSTS; i++) {
-		struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms};
+		struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms,
+		                           .on_session_resumed = i > 0 ? ignore_locks : NULL};
 
 		s->lockers->hosts[i] = load_add_host(load, "locker", i, mount_draw_clock_rate(s));
 		load_await_host(s->lockers->hosts[i]);

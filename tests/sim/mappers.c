@@ -7,6 +7,7 @@
 #include "../../src/base/mem.h"
 #include "tree_copy.h"
 #include "mount_limits.h"
+#include "watch_sessions.h"
 
 #define N_MAPPERS  3u
 #define TIMEOUT_MS 2000u
@@ -61,7 +62,7 @@ static bool holds_lock(struct sim *s, uint64_t session)
 	struct fs_lock l;
 
 	while (fs_lock_next(&r, &l))
-		if (l.session == session && (l.flags & FS_F_LOCK_WAIT) == 0)
+		if (l.session == watch_sessions_heir(s, session) && (l.flags & FS_F_LOCK_WAIT) == 0)
 			return true;
 	return false;
 }
@@ -131,6 +132,13 @@ static void begin_round(void *mapper)
 		                    TIMEOUT_MS, on_created, m);
 }
 
+/* The host ends each round with an unlock, so it need not know which locks have survived. */
+static void ignore_locks(void *ctx, struct reader locks)
+{
+	(void)ctx;
+	(void)locks;
+}
+
 static void start_mappers(struct sim_load *load)
 {
 	struct sim *s = load->sim;
@@ -141,8 +149,8 @@ static void start_mappers(struct sim_load *load)
 
 		m->host = load_add_host(load, "mapper", i, mount_draw_clock_rate(s));
 		load_await_host(m->host);
-		host_boot(m->host, &(struct client_opts){.session_timeout_ms =
-		                                                 (uint32_t)s->plan.session_ms});
+		host_boot(m->host, &(struct client_opts){.session_timeout_ms = (uint32_t)s->plan.session_ms,
+		                                         .on_session_resumed = ignore_locks});
 		host_after(m->host, 1000, begin_round, m);
 	}
 }

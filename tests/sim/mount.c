@@ -35,6 +35,13 @@ static void on_session_lost(void *ctx, uint64_t session)
 	((struct sim_mount *)ctx)->locked = false;
 }
 
+static void on_session_resumed(void *ctx, struct reader locks)
+{
+	struct sim_mount *m = ctx;
+
+	m->locked &= reader_left(&locks) > 0;
+}
+
 static void boot_mount(struct sim *s, struct sim_mount *m)
 {
 	struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms / 2,
@@ -42,6 +49,7 @@ static void boot_mount(struct sim *s, struct sim_mount *m)
 	                           .read_local = (uint64_t)(m - s->mounts) < s->plan.locals,
 	                           .prefetches = s->plan.prefetch != 0,
 	                           .on_session_lost = on_session_lost,
+	                           .on_session_resumed = on_session_resumed,
 	                           .ctx = m};
 
 	*m = (struct sim_mount){.host = m->host, .is_local = opts.read_local};
@@ -277,7 +285,8 @@ static void replace_leader(struct sim *s)
 
 static void lock_or_unlock(struct sim *s, struct sim_mount *m)
 {
-	const struct fs_op op = {m->locked ? FS_OP_UNLOCK : FS_OP_LOCK, .ino = top_of(m)};
+	const struct fs_op op = {m->locked ? FS_OP_UNLOCK : FS_OP_LOCK, .ino = top_of(m),
+	                         .lock_owner = 1};
 	struct fs_result res;
 
 	m->locked = false;

@@ -8,6 +8,7 @@
 #include "node.h"
 #include "sites.h"
 #include "watch_past.h"
+#include "watch_sessions.h"
 
 void reference_start(struct sim *s)
 {
@@ -22,6 +23,7 @@ void reference_start(struct sim *s)
 void reference_apply(struct sim *s, const struct raft_entry *e, const struct store_cmd *cmd)
 {
 	struct fs_result res = {0};
+	struct buf data = {0};
 	uint32_t version;
 
 	if (e->pos.index <= store_applied(s->newest).index)
@@ -31,6 +33,10 @@ void reference_apply(struct sim *s, const struct raft_entry *e, const struct sto
 		rfs_check(store_set_version(s->newest, e->pos, version, NULL) == 0);
 	} else {
 		rfs_check(store_apply(s->newest, e->pos, cmd, &res, NULL) == 0);
+	}
+	if (res.data_len > 0) { /* the checks read the store, which overwrites the data */
+		buf_put(&data, res.data, res.data_len);
+		res.data = data.data;
 	}
 	if (cmd != NULL && (s->verbose || s->situation != NULL)) {
 		sim_trace(s, "entry %llu: %s of inode %llu or path '%.*s' by session %llu: %d",
@@ -42,5 +48,7 @@ void reference_apply(struct sim *s, const struct raft_entry *e, const struct sto
 	}
 	watch_ages_applied(s, e->pos.index);
 	watch_past_applied(s, cmd, &res);
+	watch_sessions_applied(s, cmd, &res);
 	loads_check(s, cmd, &res);
+	buf_free(&data);
 }

@@ -19,6 +19,7 @@
 #include "splits.h"
 #include "watch.h"
 #include "watch_past.h"
+#include "watch_sessions.h"
 #include "witness.h"
 
 /* The timeout for each of these phases: the setup, the last operations of the loads, and the convergence of the
@@ -40,6 +41,7 @@ struct sim *sim_new(uint64_t seed, const struct sim_plan *plan)
 	s->nodes = mem_calloc(SIM_NODES_MAX, sizeof(*s->nodes));
 	s->loads = mem_calloc(SIM_LOADS, sizeof(*s->loads));
 	s->watch = watch_new();
+	s->sessions = watch_sessions_new();
 	return s;
 }
 
@@ -62,6 +64,7 @@ void sim_free(struct sim *s)
 	splits_free_backups(s);
 	lines_free(s);
 	watch_free(s->watch);
+	watch_sessions_free(s->sessions);
 	free(s->connections);
 	admin_free(s);
 	free(s->disaster);
@@ -230,7 +233,7 @@ static void await_nodes(struct sim *s)
 	unsigned who;
 
 	while (!is_split(s) && (work = find_any_work(s, &who)) != NULL) {
-		if (s->now_us > deadline_us)
+		if (s->now_us > deadline_us + watch_sessions_keep_files_us(s))
 			sim_fail(s, "%u s after the last load, node %u %s", PHASE_US / 1000000,
 			         who + 1, work);
 		sim_run_until(s, s->now_us + CHECK_US);

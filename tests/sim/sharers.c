@@ -6,11 +6,11 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../../fuse/core/locks/locks.h"
 #include "../../src/base/mem.h"
 #include "../../src/store/store.h"
 #include "kernel.h"
 #include "mount_limits.h"
+#include "watch_sessions.h"
 
 #define N_SHARERS  3u /* the number of simulated hosts; the first one reads, and the others write */
 #define ROUNDS_MAX 65536u
@@ -25,6 +25,7 @@ struct sharer {
 	enum step step;
 	uint64_t round, pause_us_max;
 	uint8_t first_read[FILE_BYTES];
+	uint64_t ino;
 	uint64_t session; /* in which it has got its lock */
 	bool is_broken;   /* an operator has broken the locks since it asked for its own */
 };
@@ -57,8 +58,14 @@ static void add_fact(struct sim *s, uint64_t round, enum round_fact fact)
 /* With a role that may write, the reader gets a lock from the cluster, and so can lose it. */
 static bool has_lost_real_lock(const struct sharer *x)
 {
+	struct sim *s = x->host->sim;
+	struct fs_lock l = {x->ino, .session = x->session};
+
+	l.flags = s->sharers->lock_call == SYSCALL_SETLK ? FS_F_LOCK_BYTES : 0;
+	if (only_reads(x))
+		l.flags |= FS_F_LOCK_SHARED;
 	return x->host->right != FS_RIGHT_READ &&
-	       (x->is_broken || !store_session_known(x->host->sim->newest, x->session));
+	       (x->is_broken || watch_sessions_fate(s, &l) == LOCK_IS_LOST);
 }
 
 static void note_break(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
@@ -120,6 +127,8 @@ static void on_return(struct process *p)
 	          result);
 	if (!(is_conflict(x, result) && EXCUSED(CONFLICTS_ARE_NOT_PREDICTED)))
 		mount_check_result(x->host, result);
+	if (p->fds[0] != NULL)
+		x->ino = p->fds[0]->ino;
 	if (x->step == STEP_LOCK)
 		x->session = client_session(x->host->client);
 	if (p->call.kind == SYSCALL_READ)
@@ -176,12 +185,6 @@ static void take_step(struct process *p)
 		host_cause_fault(x->host, 1000000);
 }
 
-static void on_session_lost(void *sharer, uint64_t session)
-{
-	(void)session;
-	locks_lose_all(&((struct sharer *)sharer)->kernel.mount);
-}
-
 static void hand_over(void *sharer)
 {
 	struct sharer *x = sharer;
@@ -194,13 +197,10 @@ static void boot(struct sim *s, struct sharer *x)
 {
 	struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms,
 	                           .cache_bytes = rng_permille(&s->rng, 800) ? 1u << 20 : 0,
-	                           .is_reader = x->host->right == FS_RIGHT_READ,
-	                           .on_session_lost = on_session_lost,
-	                           .ctx = x};
+	                           .is_reader = x->host->right == FS_RIGHT_READ};
 	struct process *p;
 
-	host_boot(x->host, &opts);
-	kernel_mount_dir(&x->kernel, x->host, x->host->load->ino, 2000, NULL);
+	kernel_mount_dir(&x->kernel, x->host, &opts, x->host->load->ino, 2000, NULL);
 	host_plan_handover(x->host, hand_over, x);
 	p = process_fork(&x->kernel, NULL);
 	p->ctx = x;

@@ -27,6 +27,7 @@
  *
  *   watch.h        checks the invariants of Raft after every step
  *   reference.c    a store with every applied entry, with which the loads compare their results
+ *   watch_sessions.h  checks which locks survive the suspension of a session
  *   watch_past.h   compares the history with copies of the tree
  *
  *   main.c         the command line
@@ -220,6 +221,7 @@ struct sim {
 	bool operated; /* the queue has a SIM_OPERATE event, which changes the members */
 	uint64_t n_faults, n_connections, next_value;
 	struct sim_watch *watch;
+	struct sessions_watch *sessions;
 	bool verbose;
 	const char *situation; /* the part that a kept plan has not reached yet (kept.h), or NULL */
 	sigjmp_buf failed;

@@ -324,6 +324,14 @@ static void close_descriptor(struct process *p, struct open_file *f)
 		drop_closed_file(p);
 }
 
+bool syscall_changes(const struct syscall *call)
+{
+	if (call->kind == SYSCALL_OPEN)
+		return (call->flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) != 0;
+	return call->kind == SYSCALL_TRUNCATE || call->kind == SYSCALL_WRITE ||
+	       call->kind == SYSCALL_SET_OWNER;
+}
+
 void syscall_start(struct process *p, process_step on_return)
 {
 	struct open_file *f = p->fds[p->call.fd];

@@ -254,9 +254,8 @@ static void boot(struct sim_load *load, struct sim_walker *w, unsigned number)
 	w->host = load_add_host(load, "walker", number, mount_draw_clock_rate(s));
 	load_await_host(w->host);
 	w->threads_host = load_add_host(load, "threads", number, 1000);
-	host_boot(w->host, &opts);
 	dcache_init(&w->dcache, w->host, ticks_ms[rng_below(&s->rng, 3)]);
-	kernel_mount_dir(&w->kernel, w->host, load->ino, 3000, &w->dcache);
+	kernel_mount_dir(&w->kernel, w->host, &opts, load->ino, 3000, &w->dcache);
 	host_plan_handover(w->host, hand_over, w);
 	host_after(w->host, FAULT_EVERY_US, cause_faults, w);
 	for (struct thread *t = w->threads; t < w->threads + THREADS; t++) {

@@ -14,6 +14,7 @@
 #include "loads.h"
 #include "mount_limits.h"
 #include "tree_copy.h"
+#include "watch_sessions.h"
 
 #define RECORD_BYTES_MIN 16u
 #define ANY_VERSION      SIZE_MAX
@@ -25,7 +26,7 @@ struct record {
 	uint32_t size;
 	uint64_t counter;
 	uint64_t script; /* script_watch.id */
-	/* The writer's session, and with it its lock, had ended before the write began. */
+	/* The writer had lost its lock with its session before the write began. */
 	bool has_lost_lock;
 	bool is_applied;
 	/* If write(2) has failed, its -errno; the data must then never appear in the file. Otherwise 0. */
@@ -356,9 +357,21 @@ static bool is_losing_lock(const struct script_watch *sw)
 	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
 		if (v->up && replica_is_mid_entry(v->replica) && next <= s->watch->n_committed &&
 		    store_applied(v->store).index + 1 == next)
-			return s->watch->committed[next]->expired_session == sw->lock.session ||
+			return s->watch->committed[next]->expired_session ==
+			               watch_sessions_heir(s, sw->lock.session) ||
 			       (s->watch->committed[next]->broken_files & 1u << sw->file) != 0;
 	return false;
+}
+
+/* Whether the script's session has ended, or another client has taken the lock or changed the file during a suspension. */
+static bool has_lost_lock_with_session(const struct script_watch *sw)
+{
+	struct fs_lock l = {file_of_script(sw)->ino, .session = sw->lock.session};
+
+	l.flags = sw->lock.pid != 0 ? FS_F_LOCK_BYTES : 0;
+	if (!sw->lock.is_exclusive)
+		l.flags |= FS_F_LOCK_SHARED;
+	return watch_sessions_fate(sw->sim, &l) == LOCK_IS_LOST;
 }
 
 static bool has_lost_lock(const struct script_watch *sw)
@@ -367,7 +380,7 @@ static bool has_lost_lock(const struct script_watch *sw)
 	       ((sw->lock.n_breaks != file_of_script(sw)->n_breaks &&
 	         (sw->lock.n_breaks_at_grant != file_of_script(sw)->n_breaks ||
 	          EXCUSED(ANY_LOSS_EXPLAINS_LOCK_ERROR))) ||
-	        !store_session_known(sw->sim->newest, sw->lock.session) || is_losing_lock(sw));
+	        has_lost_lock_with_session(sw) || is_losing_lock(sw));
 }
 
 /* Count the script's lock as released while a lock call runs, because converting a lock may release it first. */
@@ -420,7 +433,7 @@ bool watch_script_awaits_report(const struct script_watch *sw, const struct kern
 {
 	return sw->lock.is_held &&
 	       (sw->lock.n_breaks_at_grant != file_of_script(sw)->n_breaks ||
-	        !store_session_known(sw->sim->newest, sw->lock.session)) &&
+	        has_lost_lock_with_session(sw)) &&
 	       !is_reported(k, 0, sw->file);
 }
 
@@ -572,11 +585,17 @@ static void begin_write(struct script_watch *sw, struct syscall *call)
 
 	if (sw->file == FILE_CONF)
 		r.size = (uint32_t)rng_between(&sw->sim->rng, RECORD_BYTES_MIN, SYSCALL_BYTES_MAX);
-	if (sw->lock.is_held && !store_session_known(sw->sim->newest, sw->lock.session))
+	if (sw->lock.is_held && has_lost_lock_with_session(sw))
 		r.has_lost_lock = true;
 	call->size = r.size;
 	fill_record(call->bytes, add_record(sw->sim->files, r), r.size);
 	sw->truncation.file_id = 0;
+}
+
+/* Whether the script's file has vanished with a session of its mount. */
+static bool has_lost_owned_file(const struct script_watch *sw)
+{
+	return sw->owned_ino != 0 && has_vanished(sw->sim, sw->owned_ino);
 }
 
 static void end_write(struct script_watch *sw, const struct process *p)
@@ -591,7 +610,7 @@ static void end_write(struct script_watch *sw, const struct process *p)
 	if (r->is_applied ? result != (int)r->size : result >= 0)
 		sim_fail(sw->sim, "%s: write %llu returns %d, but has %s", sw->host->name,
 		         ull(number), result, r->is_applied ? "taken effect" : "not taken effect");
-	if (result == -ESTALE && !has_lost_lock(sw))
+	if (result == -ESTALE && !has_lost_lock(sw) && !has_lost_owned_file(sw))
 		sim_fail(sw->sim,
 		         "%s: write %llu fails with ESTALE, but its script has lost no lock",
 		         sw->host->name, ull(number));
@@ -600,13 +619,24 @@ static void end_write(struct script_watch *sw, const struct process *p)
 
 /* ---- entry points for all system calls ---- */
 
+/* A handled SIGTERM ends only a read without a lock. */
+static bool may_be_interrupted(const struct script_watch *sw, const struct process *p)
+{
+	if (p->signal != CALLER_HANDLES_STOP)
+		return p->signal != CALLER_CONTINUES;
+	if (p->call.kind == SYSCALL_FLOCK || p->call.kind == SYSCALL_SETLK)
+		return false;
+	return !syscall_changes(&p->call) && p->call.kind != SYSCALL_FSYNC && p->call.kind != SYSCALL_CLOSE &&
+	       !(p->call.kind == SYSCALL_READ && sw->lock.is_held && !may_have_lost_lock(sw));
+}
+
 static void check_result(struct script_watch *sw, const struct process *p)
 {
 	const bool is_lock = p->call.kind == SYSCALL_FLOCK || p->call.kind == SYSCALL_SETLK;
 	const bool waits = is_lock && p->call.waits;
 	const int result = p->call.result;
 
-	if (result == -EINTR && (p->signal != CALLER_CONTINUES || (waits && p->was_interrupted)))
+	if (result == -EINTR && (may_be_interrupted(sw, p) || (waits && p->was_interrupted)))
 		return;
 	if (result == -ESTALE && p->call.kind != SYSCALL_READ && sw->lock.session != 0 &&
 	    may_have_lost_lock(sw))
@@ -614,10 +644,7 @@ static void check_result(struct script_watch *sw, const struct process *p)
 	if (result == -ESTALE && p->call.kind == SYSCALL_OPEN && sw->file == FILE_OWNED &&
 	    EXCUSED(OWNED_FILE_VANISHES_TWICE))
 		return;
-	/* The file has vanished with the session of its previous owner. */
-	if (result == -ESTALE && p->call.kind == SYSCALL_SET_OWNER &&
-	    (has_vanished(sw->sim, sw->owned_ino) ||
-	     (sw->may_have_lost && EXCUSED(ANY_LOSS_EXPLAINS_LOCK_ERROR))))
+	if (result == -ESTALE && syscall_changes(&p->call) && has_lost_owned_file(sw))
 		return;
 	/* The lock was granted and broken while the mount had no connection. */
 	if (result == -ENOLCK && waits && p->call.kind == SYSCALL_SETLK && sw->may_have_lost &&

@@ -26,7 +26,7 @@ struct script_watch {
 		uint64_t n_breaks;
 		uint64_t n_breaks_at_grant;
 	} lock;
-	/* Since the script began, its file's locks were broken, or its mount has lost a session. */
+	/* Since the script began, its file's locks were broken. */
 	bool may_have_lost;
 	bool has_failed; /* a call has met an outage, or lacked space */
 	struct {

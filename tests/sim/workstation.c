@@ -4,7 +4,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include "../../fuse/core/locks/locks.h"
 #include "../../fuse/core/locks/lost_locks.h"
 #include "../../src/base/mem.h"
 #include "../../src/store/store.h"
@@ -103,16 +102,6 @@ static void start_script_soon(struct script_run *r)
 
 /* ---- start and end ---- */
 
-static void on_session_lost(void *ctx, uint64_t session)
-{
-	struct workstation *w = ctx;
-
-	(void)session;
-	for (unsigned i = 0; i < TERMINALS; i++)
-		w->terminals[i].watch.may_have_lost = true;
-	locks_lose_all(&w->kernel.mount);
-}
-
 static void hand_over(void *ctx)
 {
 	struct workstation *w = ctx;
@@ -128,7 +117,7 @@ static void hand_over(void *ctx)
 static void boot(struct workstation *w, uint64_t root)
 {
 	struct sim *s = w->host->sim;
-	struct client_opts opts = {.on_session_lost = on_session_lost, .ctx = w};
+	struct client_opts opts = {0};
 
 	*w = (struct workstation){.host = w->host};
 	w->session_ms = (uint32_t)rng_between(&s->rng, 700, 2000);
@@ -136,9 +125,8 @@ static void boot(struct workstation *w, uint64_t root)
 	opts.session_timeout_ms = w->session_ms;
 	opts.cache_bytes = rng_permille(&s->rng, 500) ? MOUNT_CACHE_BYTES : 0;
 	opts.prefetches = s->plan.prefetch != 0;
-	host_boot(w->host, &opts);
 	kernel_mount_dir(
-	        &w->kernel, w->host, root,
+	        &w->kernel, w->host, &opts, root,
 	        rng_between(&s->rng, 20, rng_permille(&s->rng, 500) ? 300 : TIMEOUT_MS_MAX), NULL);
 	host_plan_handover(w->host, hand_over, w);
 	for (struct script_run *r = w->terminals; r < w->terminals + TERMINALS; r++) {
@@ -222,7 +210,7 @@ static void allow_last_script(struct workstation *w)
 	propose_at_leaders(w->host->sim,
 	                   &(struct fs_op){FS_OP_QUOTA_SET, .quota = {FS_STR(SCRIPT_DIR), 0}});
 	if (EXCUSED(LAST_SCRIPT_GETS_TIME))
-		w->kernel.options.timeout_ms = TIMEOUT_MS_MAX;
+		w->kernel.options.timeout_ms = w->kernel.options.outage_ms = TIMEOUT_MS_MAX;
 }
 
 static void tick(void *ctx)
