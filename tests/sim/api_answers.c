@@ -221,13 +221,15 @@ static bool is_refusal_justified(const struct rpc *c)
 		return c->is_too_new && EXCUSED(OLD_RELEASE_LACKS_METHODS);
 	if (says(c, "space exceeded"))
 		return client_errors_allow_no_space(c->sim);
-	return says(c, "no leader") && client_errors_allow_outage(c->sim, c->has_lacked_leader);
+	return says(c, "no leader") && rpc_has_met_outage(c);
 }
 
 static bool may_lack_result(const struct rpc *c)
 {
-	if (says(c, "connection reset") || says(c, "timed out"))
-		return client_errors_allow_outage(c->sim, c->has_lacked_leader);
+	if (says(c, "connection reset")) /* only by a node that is down, or refuses all clients */
+		return true;
+	if (says(c, "timed out"))
+		return rpc_has_met_outage(c);
 	return says(c, "answer was lost") && c->sim->api->scrubbed > c->floor &&
 	       (c->kind != RPC_PUT || c->made_at != 0) && EXCUSED(DESTROY_ERASES_OTHER_ANSWERS);
 }

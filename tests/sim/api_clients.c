@@ -137,7 +137,7 @@ static void give_up(void *rpc)
 
 	if (!c->is_closed && sim_true_us(s) - c->sent_us >= ANSWER_US && c->kind != RPC_WATCH &&
 	    c->kind != RPC_LOCK && c->kind != RPC_CAMPAIGN &&
-	    !client_errors_allow_outage(s, c->has_lacked_leader))
+	    !rpc_has_met_outage(c))
 		sim_fail(s, "call %llu (%s) gets no answer", ull(c->number), rpc_path(c));
 	hang_up(c);
 }

@@ -69,8 +69,6 @@ struct rpc {
 	/* Only for a watch: the client has received all events before this revision. 0 if that is not known yet. */
 	raft_index next;
 	bool is_settled; /* The call has a definite result, so it must not take effect later. */
-	/* During the call, its node was down, refused clients, or had no leader. */
-	bool has_lacked_leader;
 	/* When the call was sent, the protocol version of the cluster or the node may have been too old for it. */
 	bool is_too_new;
 };
@@ -137,6 +135,7 @@ void api_nodes_start(struct sim_load *load);
 void api_nodes_stop(struct sim *s);
 /* Drop the leader's replies to each node's API for a while, so that the APIs retry their requests. */
 void api_nodes_lose_replies(struct sim *s);
+bool rpc_has_met_outage(const struct rpc *c); /* whether it may fail; see availability.h */
 void rpc_send(struct rpc *c);
 void rpc_close(struct rpc *c);
 

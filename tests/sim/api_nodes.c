@@ -10,7 +10,10 @@
 #include "../../src/base/mem.h"
 #include "../../src/replica/refusal.h"
 #include "api_load.h"
+#include "availability.h"
 #include "node.h"
+
+#define NEWS_US 100000u
 
 struct connection {
 	struct rpc *call;
@@ -109,6 +112,8 @@ static void cross_network(struct rpc *c, void (*arrive)(void *rpc))
 
 	if (sim_strikes(s, &s->plan.old_message))
 		late_us += rng_below(&s->rng, 5000000);
+	if (late_us != 0)
+		availability_interrupt(c->host, late_us);
 	host_after(c->host, net_delay(s) + late_us, arrive, c);
 }
 
@@ -130,7 +135,6 @@ static void accept_call(void *rpc)
 	struct connection *conn;
 
 	if (!c->node->up || c->is_closed) {
-		c->has_lacked_leader = true;
 		end_call(c, &reset);
 		return;
 	}
@@ -140,6 +144,16 @@ static void accept_call(void *rpc)
 	conn->call = c;
 	DL_APPEND(sv->connections, conn);
 	wake_node(sv, 0);
+}
+
+bool rpc_has_met_outage(const struct rpc *c)
+{
+	const struct api_server *sv = &c->sim->api->servers[c->node->at];
+
+	/* A node can refuse a call at once, for an outage that has just ended. */
+	return availability_explains(&(struct failed_call){
+	        c->host, .since_us = MAX(c->sent_us, NEWS_US + 1) - NEWS_US,
+	        .server = sv->host->client != NULL ? sv->host : NULL, .nodes = 1U << c->node->at});
 }
 
 void rpc_send(struct rpc *c)
@@ -208,7 +222,6 @@ static void receive_request(struct api *a, struct connection *conn)
 static void close_connection(struct api_server *sv, struct connection *conn,
                              const struct api_error *error)
 {
-	conn->call->has_lacked_leader |= error == &reset;
 	end_call(conn->call, error);
 	conn->call->sim->totals.api_mid_entry += conn->has_met_pause;
 	if (conn->has_begun)
@@ -225,7 +238,6 @@ static void send_answer(struct api_server *sv, struct connection *conn)
 	const bool has_output = exchange_has_unsent(x);
 	char piece[1024];
 
-	c->has_lacked_leader |= !api_knows_leader(sv->api);
 	conn->has_met_pause |= replica_is_mid_entry(sv->node->replica);
 	while (exchange_has_unsent(x))
 		buf_put(&c->received, piece, exchange_read(x, piece, sizeof(piece)));

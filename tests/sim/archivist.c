@@ -50,7 +50,7 @@ static void on_result(void *host, const struct fs_result *res)
 {
 	struct sim_host *h = host;
 
-	mount_check_random_change(h, res->err);
+	mount_check_random_change(h, res->err, TIMEOUT_MS);
 	if (res->err == 0)
 		load_note_success(h->load);
 	pause_archivist(h);

@@ -13,7 +13,6 @@ void calendar_pass_time(struct sim *s, uint64_t us)
 {
 	sim_trace(s, "%llu s pass", ull(us / US_PER_S));
 	s->skipped_us += us;
-	s->clock_jumped_us = s->now_us;
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_set_clock(&s->nodes[i], us, s->nodes[i].clock.rate);
 	for (struct sim_host *h = s->hosts; h != NULL; h = h->next)

@@ -1,13 +1,6 @@
 /* Decides whether the faults of a run justify an error that a simulated client has received. See client_errors.h. */
 #include "client_errors.h"
 
-bool client_errors_allow_outage(const struct sim *s, bool has_cause)
-{
-	if (has_cause || s->has_had_fault || s->plan.errand_every_us != 0)
-		return EXCUSED(ANY_FAULT_EXPLAINS_TIMEOUT);
-	return s->plan.slow_entries != 0 && EXCUSED(SLOW_ENTRY_DELAYS_OTHER_LOADS);
-}
-
 bool client_errors_allow_no_space(const struct sim *s)
 {
 	const struct sim_plan *p = &s->plan;

@@ -5,9 +5,6 @@
 
 #include "sim.h"
 
-/* Whether a request may time out, or fail for lack of a majority. Set `has_cause` if the caller knows of a reason other
- * than an injected fault. */
-bool client_errors_allow_outage(const struct sim *s, bool has_cause);
 /* Whether a request may fail with ENOSPC or EDQUOT. */
 bool client_errors_allow_no_space(const struct sim *s);
 

@@ -159,7 +159,7 @@ static bool may_fail(const struct sim_copies *c, int err)
 		return EXCUSED(SAVED_COPY_IS_INCOMPLETE);
 	/* A read waits like a change if the mount may have seen a newer version than its copy has. */
 	if (c->kernel.mount.stale && client_seen(c->host->client).pos.index > copy_of(c)->index) {
-		mount_check_result(c->host, err);
+		mount_check_result(c->host, err, c->kernel.options.outage_ms);
 		return true;
 	}
 	/* Otherwise a timeout is allowed only before the mount has switched to its saved copy. The reader must really

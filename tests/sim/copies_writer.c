@@ -88,7 +88,7 @@ static void on_result(void *writer, const struct fs_result *res)
 	struct rng *r = &w->host->sim->rng;
 	const uint64_t us_max = rng_permille(r, 500) ? PAUSE_US_MAX : PAUSE_US_MAX / 4;
 
-	mount_check_random_change(w->host, res->err);
+	mount_check_random_change(w->host, res->err, TIMEOUT_MS);
 	if (res->err == 0)
 		w->confirmed = res->index;
 	host_after(w->host, rng_below(r, us_max), send_change, w);

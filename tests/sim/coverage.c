@@ -135,6 +135,7 @@ static const struct counter {
         COUNTER(copies_loaded, "saved copies loaded", 5000),
         COUNTER(locks_inherited, "locks that survived a suspension", 20),
         COUNTER(locks_contested, "suspended locks that were lost", 20),
+        COUNTER(failed_calls, "calls that failed in an outage", 10000),
 };
 
 void coverage_add(struct coverage *c, const struct sim *s)

@@ -86,7 +86,7 @@ static void on_deployed(void *deployer, const struct fs_result *res)
 		sim_fail(d->sim, "a valid deployment is refused");
 	if (!((res->err == -ESTALE || res->err == -ENOENT || res->err == RFS_EPRECONDITION) &&
 	      EXCUSED(DEPLOYER_MEETS_ITSELF)))
-		mount_check_result(d->writer, res->err);
+		mount_check_result(d->writer, res->err, TIMEOUT_MS);
 	if (res->err == 0 || (res->err == -EDQUOT && EXCUSED(QUOTA_OUTLASTS_FAULTS)))
 		load_note_host_success(d->writer);
 	d->sim->totals.deployments += res->err == 0;
@@ -183,7 +183,7 @@ static void on_read(void *deployer, const struct fs_result *res)
 	struct fs_result cached;
 
 	if (!is_absence_expected(d, res->err))
-		mount_check_result(d->reader, res->err);
+		mount_check_result(d->reader, res->err, TIMEOUT_MS);
 	if (res->err == 0 && d->has_file) {
 		if (get_le64(res->data) < d->seen)
 			sim_fail(d->sim,

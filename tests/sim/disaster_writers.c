@@ -57,7 +57,7 @@ static void on_written(void *writer, const struct fs_result *res)
 	if (res->err == -ESTALE && w->has_gone_back)
 		return;
 	if (!(res->err == -ENOENT && EXCUSED(SHARED_FILE_MAY_BE_MISSING)))
-		mount_check_result(w->host, res->err);
+		mount_check_result(w->host, res->err, TIMEOUT_MS);
 	if (res->err != 0)
 		return;
 	sim_trace(s, "%s: write-%u to %s is entry %llu", w->host->name, w->number,

@@ -1,6 +1,7 @@
 /* Simulates how long the disk of a node takes to write the log, and disks that are full or dead. */
 #include <errno.h>
 #include "../../src/replica/replica_priv.h"
+#include "majority.h"
 #include "node.h"
 #include "pool.h"
 #include "witness.h"
@@ -16,18 +17,23 @@ static void work_in(struct sim_node *v, uint64_t us)
 }
 
 /* Choose how long a write to a node's log takes, or how late the node learns of its end, in µs. */
-static uint64_t draw_us(struct sim *s, uint64_t min_us)
+static uint64_t draw_us(const struct sim_node *v, uint64_t min_us)
 {
+	struct sim *s = v->sim;
 	uint64_t us = rng_between(&s->rng, min_us, s->plan.disk_max_us);
 
-	return sim_strikes(s, &s->plan.slow_disk) ? us + rng_below(&s->rng, 500000) : us;
+	if (sim_strikes(s, &s->plan.slow_disk)) {
+		us += rng_below(&s->rng, 500000);
+		majority_note_slow_disk(v, us);
+	}
+	return us;
 }
 
 void disk_start(struct sim_node *v)
 {
 	if (!v->disk_busy)
 		v->disk_since_us = v->sim->now_us;
-	work_in(v, draw_us(v->sim, v->sim->plan.disk_min_us));
+	work_in(v, draw_us(v, v->sim->plan.disk_min_us));
 }
 
 /* Let the power of a node fail at a random moment while it writes its log. */
@@ -47,6 +53,7 @@ void disk_work(struct sim_node *v)
 	if (v->hung_until > s->now_us) {
 		if (v->disk_since_us == 0) /* a retry after a full disk */
 			v->disk_since_us = s->now_us;
+		majority_note_slow_disk(v, v->hung_until - s->now_us);
 		work_in(v, v->hung_until - s->now_us);
 		return;
 	}
@@ -66,7 +73,7 @@ void disk_work(struct sim_node *v)
 		return;
 	/* Notify the node later that its log was written, as a real thread does. Until then, the
 	 * node may have replaced these entries. */
-	node_post(v, draw_us(s, 0), SIM_POLL);
+	node_post(v, draw_us(v, 0), SIM_POLL);
 	if (did)
 		disk_start(v);
 }

@@ -18,7 +18,7 @@ static void on_result(void *ctx, const struct fs_result *res)
 
 	e->n_unanswered--;
 	e->host->sim->editors->n_changes += res->err == 0;
-	mount_check_random_change(e->host, res->err);
+	mount_check_random_change(e->host, res->err, TIMEOUT_MS);
 	if (res->err == 0 || (res->err == -EDQUOT && EXCUSED(QUOTA_OUTLASTS_FAULTS)))
 		load_note_host_success(e->host);
 }

@@ -6,6 +6,7 @@
 #include "../../src/raft/conf.h"
 #include "certs.h"
 #include "connections.h"
+#include "majority.h"
 #include "node.h"
 #include "programs.h"
 #include "rollbacks.h"
@@ -100,9 +101,11 @@ static void bridged_partition(struct sim *s, struct sim_node *v, struct rng *r)
 static void break_links(struct sim *s, struct sim_node *v, struct rng *r)
 {
 	sim_trace(s, "network: node %u's connections break", v->at + 1);
+	majority_note_upset(v);
 	for (unsigned i = 0; i < s->plan.nodes; i++) {
 		if (i == v->at || rng_permille(r, 400))
 			continue;
+		majority_note_upset(&s->nodes[i]);
 		connection_reset(v, &s->nodes[i]);
 		if (rng_permille(r, 700))
 			connection_reset(&s->nodes[i], v);
@@ -120,6 +123,7 @@ static void transfer(struct sim *s, struct sim_node *v, struct rng *r)
 
 		if (!node_leads(leader))
 			continue;
+		majority_note_upset(leader);
 		node_begin_turn(leader);
 		(void)replica_transfer(leader->replica, to);
 		node_end_turn(leader);
@@ -175,14 +179,8 @@ static void disturb_client(struct sim *s, struct sim_node *v, struct rng *r)
 
 static void expire(struct sim *s, struct sim_node *v, struct rng *r)
 {
-	struct sim_host *h = choose_client(s, r);
-	uint64_t session = client_session(h->client);
-
 	(void)v;
-	if (session == 0)
-		return;
-	h->expired_session = session;
-	propose_at_leaders(s, &(struct fs_op){FS_OP_SESSION_EXPIRE, .session = session});
+	host_end_session(choose_client(s, r));
 }
 
 static bool has_locks(struct sim *s, const struct sim_node *v)
@@ -230,7 +228,6 @@ static void clock_jump(struct sim *s, struct sim_node *v, struct rng *r)
 	sim_trace(s, "node %u: its clock jumps %llu ms, the date is off by %lld ms", v->at + 1,
 	          ull(us) / 1000, (long long)v->clock.date_us / 1000);
 	s->skipped_us += us;
-	s->clock_jumped_us = s->now_us;
 	node_set_clock(v, us, v->clock.rate);
 	/* A monotonic clock jumps only if this time has really passed, for example in a suspend.
 	 * Leases rely on that, so the time passes for the hosts, too. */

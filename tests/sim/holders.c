@@ -89,7 +89,7 @@ static void on_created(void *ctx, const struct fs_result *res)
 {
 	struct sim_holder *h = ctx;
 
-	mount_check_result(h->host, res->err);
+	mount_check_result(h->host, res->err, TIMEOUT_MS);
 	if (res->err != 0) {
 		host_after(h->host, HOLDER_WORK_MS * 1000ull, begin_round, h);
 		return;

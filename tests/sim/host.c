@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "availability.h"
 #include "certs.h"
 #include "lines.h"
 #include "node.h"
@@ -192,6 +193,7 @@ static void open_client(struct sim_host *h, const struct client_opts *opts)
 
 	if (h->files != NULL)
 		keyring_adapt_client(&shell);
+	availability_interrupt(h, 0);
 	h->client = client_open(&shell, opts);
 }
 
@@ -279,6 +281,8 @@ bool host_reaches(const struct sim_host *h, const struct sim_node *v)
 void host_jump(struct sim_host *h, uint64_t us)
 {
 	h->jumped_us += us;
+	if (us != 0 && h->record != NULL)
+		availability_interrupt(h, 0);
 	if (h->client != NULL)
 		wake_at(h, 0);
 }
@@ -309,6 +313,16 @@ void host_lose_replies(struct sim_host *h, uint64_t us)
 	host_after(h, us, break_connections, h);
 }
 
+void host_end_session(struct sim_host *h)
+{
+	const uint64_t session = client_session(h->client);
+
+	if (session == 0)
+		return;
+	h->expired_session = session;
+	propose_at_leaders(h->sim, &(struct fs_op){FS_OP_SESSION_EXPIRE, .session = session});
+}
+
 void host_cause_fault(struct sim_host *h, uint64_t us)
 {
 	static const char *const names[] = {"freezes", "its clock jumps", "is cut off",
@@ -318,6 +332,7 @@ void host_cause_fault(struct sim_host *h, uint64_t us)
 
 	us = rng_below(&s->rng, us);
 	sim_trace(s, "%s: %s (%llu ms)", h->name, names[kind], ull(us / 1000));
+	availability_interrupt(h, 0);
 	if (kind == 0)
 		h->frozen_until_us = s->now_us + us;
 	else if (kind == 1)

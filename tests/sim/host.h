@@ -52,6 +52,7 @@ struct sim_host {
 	bool has_turn;     /* a call of client_turn() is already scheduled */
 	uint64_t timer_us; /* time of the earliest timer that the client has asked for; 0: none */
 	struct client_conn *conns; /* all connections of the host, including the closed ones */
+	struct host_record *record; /* of availability.c; NULL: none yet */
 	struct sim_host *next;
 };
 
@@ -92,6 +93,8 @@ void host_jump(struct sim_host *h, uint64_t us);
 /* Freeze the host, let its clock jump, cut it off from some nodes, or break its connections. The fault
  * lasts up to `us`. */
 void host_cause_fault(struct sim_host *h, uint64_t us);
+/* End the session of the host's client as an operator does, if it has one. */
+void host_end_session(struct sim_host *h);
 /* For `us`, requests still reach the nodes, but no reply arrives. Then the connections break. */
 void host_lose_replies(struct sim_host *h, uint64_t us);
 

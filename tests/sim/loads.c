@@ -11,6 +11,7 @@
 #include "admin.h"
 #include "api_clients.h"
 #include "archivist.h"
+#include "availability.h"
 #include "certs.h"
 #include "copies.h"
 #include "deployer.h"
@@ -57,6 +58,7 @@ struct sim_host *load_add_host(struct sim_load *load, const char *kind, unsigned
 	struct sim_host *h = host_new(load->sim, kind, number, rate);
 
 	h->load = load;
+	availability_interrupt(h, 0);
 	if (load->sim->plan.rights_every_us != 0 && EXCUSED(RIGHTS_MODEL_KNOWS_ONLY_USERS))
 		h->right = FS_RIGHT_ADMIN;
 	return h;

@@ -39,7 +39,7 @@ static void pause_before(struct locker *l, void (*step)(void *locker))
 
 static void on_unlocked(void *locker, const struct fs_result *res)
 {
-	mount_check_result(((struct locker *)locker)->host, res->err);
+	mount_check_result(((struct locker *)locker)->host, res->err, TIMEOUT_MS);
 	pause_before(locker, res->err == 0 ? ask_for_lock : unlock_all);
 }
 
@@ -57,7 +57,7 @@ static bool is_answer(const struct locker *l, int code)
 {
 	return code == -EAGAIN || code == -EDEADLK ||
 	       (code == -ENOLCK && l->space != 0 && l->is_broken &&
-	        EXCUSED(ANY_LOSS_EXPLAINS_LOCK_ERROR));
+	        EXCUSED(BREAK_MAY_HIT_LOCK_CALL));
 }
 
 static void on_locked(void *locker, const struct fs_result *res)
@@ -68,7 +68,7 @@ static void on_locked(void *locker, const struct fs_result *res)
 	if (res->err == 0)
 		load_note_host_success(l->host);
 	else if (!is_answer(l, res->err))
-		mount_check_result(l->host, res->err);
+		mount_check_result(l->host, res->err, TIMEOUT_MS);
 	pause_before(l, wants_more ? ask_for_lock : unlock_all);
 }
 
@@ -96,7 +96,7 @@ static void on_created(void *locker, const struct fs_result *res)
 
 	if (res->err == 0)
 		l->ino = l->host->sim->lockers->model.ino = res->attr.ino;
-	mount_check_result(l->host, res->err);
+	mount_check_result(l->host, res->err, TIMEOUT_MS);
 	pause_before(l, l->ino != 0 ? ask_for_lock : create_file);
 }
 

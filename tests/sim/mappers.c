@@ -31,14 +31,14 @@ static void submit(struct sim_mapper *m, enum fs_op_kind kind, uint32_t flags, c
 static void check_lock_result(const struct sim_mapper *m, int result)
 {
 	if (!((result == -EAGAIN || result == -ENOLCK) && EXCUSED(CONFLICTS_ARE_NOT_PREDICTED)))
-		mount_check_result(m->host, result);
+		mount_check_result(m->host, result, TIMEOUT_MS);
 }
 
 static void on_unlocked(void *mapper, const struct fs_result *res)
 {
 	struct sim_mapper *m = mapper;
 
-	mount_check_result(m->host, res->err);
+	mount_check_result(m->host, res->err, TIMEOUT_MS);
 	if (res->err != 0)
 		submit(m, FS_OP_UNLOCK, FS_F_LOCK_BYTES, on_unlocked);
 	else
@@ -115,7 +115,7 @@ static void on_created(void *mapper, const struct fs_result *res)
 {
 	struct sim_mapper *m = mapper;
 
-	mount_check_result(m->host, res->err);
+	mount_check_result(m->host, res->err, TIMEOUT_MS);
 	m->ino = res->err == 0 ? res->attr.ino : 0;
 	host_after(m->host, 1000, begin_round, m);
 }

@@ -17,6 +17,8 @@
 
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
 #define FOREVER_MS     (1ull << 40)
+/* Requests have no timeout, so they fail only with their session, which the client has just given up or resumed. */
+#define SESSION_END_MS 2000u
 #define LONG_LOCK_US   2000000u
 
 static void work(void *ctx);
@@ -96,7 +98,7 @@ static void free_mounts(struct sim *s)
 static void check_lock_error(const struct sim_mount *m, int err)
 {
 	if (!((err == -EAGAIN || err == -ENOLCK) && EXCUSED(CONFLICTS_ARE_NOT_PREDICTED)))
-		mount_check_result(m->host, err);
+		mount_check_result(m->host, err, SESSION_END_MS);
 }
 
 static void on_result(void *ctx, const struct fs_result *res)
@@ -119,7 +121,7 @@ static void on_result(void *ctx, const struct fs_result *res)
 	else if (r == &m->lock)
 		check_lock_error(m, res->err);
 	else
-		mount_check_random_change(m->host, res->err);
+		mount_check_random_change(m->host, res->err, SESSION_END_MS);
 	if (r->op.kind == FS_OP_LOCK)
 		m->locked = res->err == 0;
 	if (r->op.kind == FS_OP_SETATTR && res->err == RFS_ENOQUORUM)

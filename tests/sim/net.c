@@ -5,6 +5,7 @@
 #include "../../src/base/mem.h"
 #include "connections.h"
 #include "lines.h"
+#include "majority.h"
 #include "rollbacks.h"
 #include "witness.h"
 
@@ -121,6 +122,8 @@ void net_send(struct sim *s, const struct sim_node *from, raft_id to, const stru
 		peers_put(from, to, m);
 		return;
 	}
+	if (copies == 0)
+		majority_note_late_message(from, &s->nodes[to - 1]);
 	while (!s->blocked[from->at][to - 1] && connection_is_open(from, &s->nodes[to - 1]) &&
 	       copies-- > 0) {
 		uint64_t us = net_delay(s);
@@ -130,6 +133,8 @@ void net_send(struct sim *s, const struct sim_node *from, raft_id to, const stru
 		if (sim_strikes(s, &s->plan.old_message) ||
 		    delays_later_term(s, &s->nodes[to - 1], m))
 			us += rng_below(&s->rng, 5000000);
+		if (us > s->plan.delay_max_us)
+			majority_note_late_message(from, &s->nodes[to - 1]);
 		net_post(from, to, m, us);
 	}
 }

@@ -15,6 +15,7 @@
 #include "clones.h"
 #include "connections.h"
 #include "lines.h"
+#include "majority.h"
 #include "moves.h"
 #include "pool.h"
 #include "programs.h"
@@ -69,6 +70,8 @@ static void wake_in_time(struct sim_node *v)
 
 void node_set_clock(struct sim_node *v, uint64_t jump_us, unsigned rate)
 {
+	if (jump_us != 0)
+		majority_note_upset(v);
 	v->clock.at_us = node_now_us(v) + jump_us;
 	v->clock.since_us = v->sim->now_us;
 	v->clock.rate = rate;
@@ -231,8 +234,10 @@ static void start_job(void *ctx, struct replica_job *job)
 	uint64_t us = rng_below(&s->rng, s->plan.job_us);
 	unsigned i = 0;
 
-	if (sim_strikes(s, &s->plan.slow_disk))
+	if (sim_strikes(s, &s->plan.slow_disk)) {
 		us += rng_below(&s->rng, 2000000);
+		majority_note_slow_disk(v, us);
+	}
 	us = shorten_late(s, us);
 	while (v->jobs[i].job != NULL)
 		rfs_check(++i < NODE_JOBS_MAX);
@@ -639,7 +644,6 @@ void node_resume(struct sim_node *v)
 		return;
 	sim_trace(v->sim, "node %u: continues after its pause", v->at + 1);
 	v->paused = false;
-	v->sim->clock_jumped_us = v->sim->now_us;
 	v->held = NULL;
 	v->n_held = v->cap_held = 0;
 	give_all(v, held, n);

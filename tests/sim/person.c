@@ -29,7 +29,7 @@ static void on_result(void *sim, const struct fs_result *res)
 {
 	struct sim_editors *all = ((struct sim *)sim)->editors;
 
-	mount_check_result(all->person.host, res->err);
+	mount_check_result(all->person.host, res->err, TIMEOUT_MS);
 	if (res->err == 0 && all->n_edits < PERSON_EDITS_MAX)
 		all->edits[all->n_edits++] = (struct person_edit){res->index, all->n_tries};
 	all->person.n_unanswered--;

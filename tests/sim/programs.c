@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../../src/base/mem.h"
+#include "availability.h"
 #include "client_errors.h"
 #include "jobs.h"
 #include "watch.h"
@@ -27,7 +28,7 @@ static bool is_unjudged(const struct sim *s)
 	return s->lacks_reference && EXCUSED(PROGRAMS_KNOW_ONE_HISTORY);
 }
 
-/* The clock of a node may run 10 % too fast. And after a jump, it may already have decided to end the session. */
+/* The clock of a node may run 10 % too fast. */
 static bool may_end_early(const struct sim_program *p, uint64_t silent_ms)
 {
 	const struct sim *s = p->host->sim;
@@ -36,9 +37,7 @@ static bool may_end_early(const struct sim_program *p, uint64_t silent_ms)
 	    silent_ms + silent_ms / 10 + 2 >= s->plan.session_ms &&
 	    EXCUSED(FAST_CLOCK_SHORTENS_TIMES))
 		return true;
-	if (s->clock_jumped_us > p->session_us && EXCUSED(ANY_JUMP_EXPLAINS_LOST_SESSION))
-		return true;
-	return p->woke_us > p->session_us && s->now_us - p->woke_us < s->plan.session_ms * 1000 &&
+	return p->woke_us > p->session_us && sim_true_us(s) - p->woke_us < s->plan.session_ms * 1000 &&
 	       EXCUSED(CHANGE_PASSES_DECIDED_EXPIRY);
 }
 
@@ -46,18 +45,14 @@ static void on_session_lost(void *ctx, uint64_t session)
 {
 	struct sim_program *p = ctx;
 	struct sim *s = p->host->sim;
-	uint64_t silent_ms = (s->now_us - p->heard_us) / 1000;
+	uint64_t silent_ms = (sim_true_us(s) - p->heard_us) / 1000;
 
-	if (!s->has_had_fault ||
-	    (session != p->host->expired_session && !EXCUSED(ANY_FAULT_EXPLAINS_LOST_SESSION)))
-		sim_fail(s, "%s: its session %llu has ended without a cause", p->host->name,
-		         ull(session));
 	if (session != p->host->expired_session && p->heard_session == session &&
 	    silent_ms + 1 < s->plan.session_ms && !is_unjudged(s) && !may_end_early(p, silent_ms))
 		sim_fail(s, "%s: its session has ended only %llu ms after one of its changes",
 		         p->host->name, ull(silent_ms));
 	p->workers[0].token = 0;
-	p->session_us = s->now_us;
+	p->session_us = sim_true_us(s);
 }
 
 static void boot_program(void *ctx)
@@ -70,7 +65,7 @@ static void boot_program(void *ctx)
 	                           .ctx = p};
 
 	*p = (struct sim_program){.host = p->host, .at = p->at, .reads_local = opts.read_local};
-	p->session_us = s->now_us;
+	p->session_us = sim_true_us(s);
 	p->n_working = rng_permille(&s->rng, 300) ? SIM_WORKERS_MAX : 1;
 	host_boot(p->host, &opts);
 	if (rng_permille(&s->rng, 70))
@@ -286,8 +281,8 @@ static void go_on(void *ctx)
 	if (sim_chance(s, 200))
 		timeout_ms = rng_below(&s->rng, s->plan.client_timeout_ms);
 	c->op = choose_operation(s, c);
-	c->is_hasty = timeout_ms * 1000 / p->host->rate < PATIENT_MS;
-	c->asked_us = s->now_us;
+	c->timeout_ms = timeout_ms;
+	c->asked_us = sim_true_us(s);
 	c->asked_session = client_session(p->host->client);
 	c->least_index = p->reads_local && EXCUSED(STALE_READ_IS_OLD) ? p->index_seen
 	                                                              : s->watch->n_committed;
@@ -358,8 +353,12 @@ static bool lacks_cause(const struct sim *s, const struct sim_worker *c, int err
 
 	if (err == -ENOSPC || err == -EDQUOT)
 		return !client_errors_allow_no_space(s);
+	/* client_close() ends the calls of the other worker. */
+	if (err == RFS_ESHUTDOWN)
+		return !c->program->is_closing;
 	return (err == RFS_ENOQUORUM || is_unknown(err)) &&
-	       !client_errors_allow_outage(s, c->is_hasty || needs_one_node);
+	       !availability_explains(&(struct failed_call){c->program->host, c->timeout_ms,
+	                                                    .nodes = needs_one_node ? ~0U : 0});
 }
 
 static void take_lock_answer(struct sim_worker *c, const struct fs_result *r)

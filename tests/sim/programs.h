@@ -19,8 +19,8 @@ struct sim_worker {
 
 	struct client_req *req; /* the request to which the worker has no answer yet, or NULL */
 	struct fs_op op;
-	uint64_t asked_us, asked_session;
-	bool is_hasty; /* the timeout may be too short even for a healthy cluster */
+	uint64_t asked_us, asked_session; /* all times here are those of sim_true_us() */
+	uint64_t timeout_ms;
 	/* A read must be answered from a state at or after this log index. */
 	raft_index least_index;
 	unsigned key;

@@ -5,12 +5,14 @@
 #include <sys/time.h>
 #include "../../src/base/mem.h"
 #include "admin.h"
+#include "availability.h"
 #include "certs.h"
 #include "clones.h"
 #include "connections.h"
 #include "deployer.h"
 #include "disaster.h"
 #include "lines.h"
+#include "majority.h"
 #include "moves.h"
 #include "programs.h"
 #include "rollbacks.h"
@@ -42,6 +44,8 @@ struct sim *sim_new(uint64_t seed, const struct sim_plan *plan)
 	s->loads = mem_calloc(SIM_LOADS, sizeof(*s->loads));
 	s->watch = watch_new();
 	s->sessions = watch_sessions_new();
+	s->majority = majority_new();
+	s->availability = availability_new();
 	return s;
 }
 
@@ -56,6 +60,7 @@ void sim_free(struct sim *s)
 	loads_free(s);
 	watch_past_free(s);
 	store_close(s->newest);
+	availability_free(s);
 	hosts_free(s);
 	certs_free(s);
 	moves_free(s);

@@ -181,7 +181,7 @@ static void on_result(void *sim, const struct fs_result *res)
 	if (res->err != 0 && !(k->step == SECRET_DELETE && res->err == -ENOENT &&
 	                       k->has_tried_delete && EXCUSED(TIMED_OUT_CALL_IS_UNDECIDED))) {
 		k->has_tried_delete |= k->step == SECRET_DELETE;
-		mount_check_result(k->host, res->err);
+		mount_check_result(k->host, res->err, TIMEOUT_MS);
 		return;
 	}
 	if (k->step == SECRET_WRITE) {

@@ -126,7 +126,7 @@ static void on_return(struct process *p)
 	sim_trace(s, "%s: step %d of round %llu: %d", x->host->name, x->step, ull(x->round),
 	          result);
 	if (!(is_conflict(x, result) && EXCUSED(CONFLICTS_ARE_NOT_PREDICTED)))
-		mount_check_result(x->host, result);
+		mount_check_syscall(p, false);
 	if (p->fds[0] != NULL)
 		x->ino = p->fds[0]->ino;
 	if (x->step == STEP_LOCK)

@@ -28,6 +28,7 @@
  *   watch.h        checks the invariants of Raft after every step
  *   reference.c    a store with every applied entry, with which the loads compare their results
  *   watch_sessions.h  checks which locks survive the suspension of a session
+ *   availability.h    checks that a call fails only without a majority; majority.h models the nodes
  *   watch_past.h   compares the history with copies of the tree
  *
  *   main.c         the command line
@@ -171,7 +172,6 @@ struct sim {
 	/* For each fault, the loads that ran when it happened, and those of them that had a checked success afterwards. */
 	unsigned struck[PLAN_FIELDS], met[PLAN_FIELDS];
 	unsigned struck_loads; /* since their last success */
-	bool has_had_fault;
 	struct sim_slices *slices;
 	struct sim_lines *lines; /* NULL: messages take the same time whatever their size */
 	struct sim_host *hosts; /* a list */
@@ -217,11 +217,12 @@ struct sim {
 	struct sim_backup *backups; /* a list */
 	uint64_t last_hang_ends_us; /* a write that hangs when the faults are over may take until then */
 	uint64_t seems_full_until_us; /* see disk_may_seem_full() */
-	uint64_t clock_jumped_us; /* when a clock has last jumped, or a pause of a node has ended */
 	bool operated; /* the queue has a SIM_OPERATE event, which changes the members */
 	uint64_t n_faults, n_connections, next_value;
 	struct sim_watch *watch;
 	struct sessions_watch *sessions;
+	struct majority *majority;
+	struct availability *availability;
 	bool verbose;
 	const char *situation; /* the part that a kept plan has not reached yet (kept.h), or NULL */
 	sigjmp_buf failed;

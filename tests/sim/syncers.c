@@ -46,7 +46,7 @@ static void on_done(void *syncers, const struct fs_result *res)
 	struct sim *s = all->model.sim;
 
 	if (res != NULL)
-		mount_check_random_change(all->person, res->err);
+		mount_check_random_change(all->person, res->err, TIMEOUT_MS);
 	host_after(all->person,
 	           rng_below(&s->rng, s->calm || sim_chance(s, 300) ? 40000 : all->pause_us), act,
 	           all);

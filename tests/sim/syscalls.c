@@ -62,6 +62,7 @@ static uint64_t lock_owner_of(const struct process *p)
 static void end_call(struct process *p, int result)
 {
 	p->call.result = result;
+	p->kernel->has_reached_cluster |= result > 0 && !p->kernel->mount.stale;
 	p->on_return(p);
 }
 

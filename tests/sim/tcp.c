@@ -6,6 +6,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "api_clients.h"
+#include "availability.h"
 #include "certs.h"
 #include "host.h"
 #include "moves.h"
@@ -74,6 +75,8 @@ static void post_delivery(struct client_conn *c, enum host_direction d)
 		at_us += rng_below(&s->rng, 5000000);
 	if (at_us > st->latest_us)
 		st->latest_us = at_us;
+	if (st->latest_us > s->now_us + s->plan.delay_max_us)
+		availability_interrupt(c->host, st->latest_us - s->now_us);
 	if (d == TO_NODE)
 		sim_post(s, st->latest_us - s->now_us, SIM_FROM_HOST, c->node->at)->conn = c;
 	else
@@ -111,6 +114,7 @@ static void break_conn(struct client_conn *c)
 {
 	struct sim *s = c->host->sim;
 
+	availability_interrupt(c->host, 0);
 	for (unsigned d = 0; d < HOST_DIRECTIONS; d++) {
 		if (d == TO_HOST || rng_permille(&s->rng, 300))
 			c->streams[d].bytes.len = c->streams[d].delivered;
@@ -290,8 +294,10 @@ void tcp_send(struct client_conn *c, enum frame_type type, const void *message)
 		          "%s: sends request %llu (%s, session %llu, number %llu) to node %llu",
 		          c->host->name, ull(q->id), fs_op_name(q->op.kind), ull(q->session),
 		          ull(q->seq), ull(c->node->id));
-	if (type == FRAME_REQUEST)
+	if (type == FRAME_REQUEST) {
 		watch_rights_sent(c->host, q);
+		availability_note_session(c->host, q->session);
+	}
 	put_frame(c, TO_NODE, type, message);
 }
 
@@ -536,6 +542,9 @@ void tcp_answer(void *node, void *conn, const struct wire_message *m)
 	if (m->type == FRAME_REPLY)
 		sim_trace(v->sim, "node %u: answers request %llu of %s with %d", v->at + 1,
 		          ull(m->reply->id), c->host->name, m->reply->result.err);
+	/* With full disks, a change waits until no other node can have a copy of it. */
+	if (m->type == FRAME_REPLY && m->reply->result.err == -ENOSPC)
+		availability_interrupt(c->host, 0);
 	if (v->up && replica_is_damaged(v->replica) && !is_without_store(m))
 		sim_fail(v->sim, "node %u answers from its damaged store", v->at + 1);
 	if (v->up && replica_is_diverged(v->replica) && !is_without_store(m))

@@ -118,7 +118,7 @@ static void handle_reply(void *ctx)
 		load_note_host_success(t->walker->host);
 	else if (!((t->err == -ENOENT || t->err == -EEXIST || t->err == -ESTALE) &&
 	           EXCUSED(RANDOM_CHANGES_MAY_FAIL)))
-		mount_check_result(t->walker->host, t->err);
+		mount_check_result(t->walker->host, t->err, t->walker->kernel.options.timeout_ms);
 	end_call(t);
 }
 

@@ -379,7 +379,7 @@ static bool has_lost_lock(const struct script_watch *sw)
 	return sw->lock.session != 0 &&
 	       ((sw->lock.n_breaks != file_of_script(sw)->n_breaks &&
 	         (sw->lock.n_breaks_at_grant != file_of_script(sw)->n_breaks ||
-	          EXCUSED(ANY_LOSS_EXPLAINS_LOCK_ERROR))) ||
+	          EXCUSED(BREAK_MAY_HIT_LOCK_CALL))) ||
 	        has_lost_lock_with_session(sw) || is_losing_lock(sw));
 }
 
@@ -439,7 +439,7 @@ bool watch_script_awaits_report(const struct script_watch *sw, const struct kern
 
 static bool may_have_lost_lock(const struct script_watch *sw)
 {
-	return has_lost_lock(sw) || (sw->may_have_lost && EXCUSED(ANY_LOSS_EXPLAINS_LOCK_ERROR));
+	return has_lost_lock(sw) || (sw->may_have_lost && EXCUSED(BREAK_MAY_HIT_LOCK_CALL));
 }
 
 void watch_files_check_reports(const struct kernel *k)
@@ -648,13 +648,15 @@ static void check_result(struct script_watch *sw, const struct process *p)
 		return;
 	/* The lock was granted and broken while the mount had no connection. */
 	if (result == -ENOLCK && waits && p->call.kind == SYSCALL_SETLK && sw->may_have_lost &&
-	    EXCUSED(ANY_LOSS_EXPLAINS_LOCK_ERROR))
+	    EXCUSED(BREAK_MAY_HIT_LOCK_CALL))
 		return;
 	if (result == -EAGAIN && is_lock && !waits && EXCUSED(CONFLICTS_ARE_NOT_PREDICTED))
 		return;
 	if (result == -EDEADLK && waits && EXCUSED(DEADLOCKS_ARE_NOT_PREDICTED))
 		return;
-	mount_check_result(sw->host, result);
+	/* A call that has waited must not do what its program meant to do under a lock. */
+	if ((result != -EROFS && result != -ETIMEDOUT) || !has_lost_lock(sw))
+		mount_check_syscall(p, sw->lock.is_held);
 	sw->has_failed |= result < 0;
 	if (p->call.kind == SYSCALL_CLOSE && !sw->has_failed)
 		load_note_host_success(sw->host);

@@ -5,6 +5,7 @@
 #include "../../src/base/mem.h"
 #include "rollbacks.h"
 #include "secrets.h"
+#include "availability.h"
 #include "watch.h"
 #include "watch_files.h"
 #include "witness.h"
@@ -90,6 +91,8 @@ void watch_append(struct sim_node *v, const struct raft_entry *e)
 		k->may_lack_room = disk_may_seem_full(v->sim);
 		k->conf = e->kind == RAFT_ENTRY_CONFIG ? e->pos.index : before->conf;
 		watch_files_appended(e, k);
+		if (k->expired_session != 0)
+			availability_check_expiry(v->sim, k->expired_session);
 		if (e->len > w->entry_bytes_max)
 			w->entry_bytes_max = e->len;
 		HASH_ADD(hh, w->entries, pos, sizeof(k->pos), k);

@@ -152,6 +152,18 @@ enum lock_fate watch_sessions_fate(struct sim *s, const struct fs_lock *l)
 	return LOCK_IS_SAFE;
 }
 
+bool watch_sessions_is_open(const struct sim *s, uint64_t session)
+{
+	return find_session(s, session) == NULL;
+}
+
+bool watch_sessions_has_ended(const struct sim *s, uint64_t session)
+{
+	const struct past_session *p = find_session(s, session);
+
+	return p != NULL && p->has_ended;
+}
+
 uint64_t watch_sessions_keep_files_us(const struct sim *s)
 {
 	for (const struct past_session *p = s->sessions->by_id; p != NULL; p = p->hh.next)

@@ -22,6 +22,9 @@ void watch_sessions_applied(struct sim *s, const struct store_cmd *cmd,
 /* What has become of the lock `l`, which was granted in the session l->session. This also works for a lock that a mount
  * has granted itself. It ignores unlocks, and breaks while the session was open. */
 enum lock_fate watch_sessions_fate(struct sim *s, const struct fs_lock *l);
+/* These two know only the sessions that have been suspended or ended. Any other number counts as open. */
+bool watch_sessions_is_open(const struct sim *s, uint64_t session);
+bool watch_sessions_has_ended(const struct sim *s, uint64_t session); /* without an heir */
 /* For how long the cluster may keep the nameless files of a mount that is gone; 0: no mount is gone. */
 uint64_t watch_sessions_keep_files_us(const struct sim *s);
 /* Returns the last heir of `session`, or `session` itself if it has none. */

@@ -57,7 +57,7 @@ static uint64_t disturb_script(struct workstation *w, enum script_file file)
 		return two_timeouts_us;
 	}
 	if (session != 0 && rng_permille(&s->rng, 500))
-		propose_at_leaders(s, &(struct fs_op){FS_OP_SESSION_EXPIRE, .session = session});
+		host_end_session(w->host);
 	else if (uses_locks && rng_permille(&s->rng, 750))
 		propose_at_leaders(s, &(struct fs_op){FS_OP_LOCK_BREAK,
 		                                      .path = fs_str_of(script_file_paths[file])});

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include "../../src/base/mem.h"
 #include "admin.h"
+#include "availability.h"
 #include "certs.h"
 #include "clones.h"
 #include "host.h"
@@ -63,7 +64,6 @@ void sim_note_fault(struct sim *s, const uint64_t *setting)
 {
 	s->struck[setting - (const uint64_t *)&s->plan] |= s->running_loads;
 	s->struck_loads |= s->running_loads;
-	s->has_had_fault = true;
 }
 
 bool sim_strikes(struct sim *s, const uint64_t *setting)
@@ -164,6 +164,7 @@ static void take(struct sim *s, struct sim_event *e)
 void sim_step(struct sim *s)
 {
 	s->now_us = s->heap[0].at_us;
+	availability_tick(s);
 	if (s->situation != NULL)
 		kept_take_state();
 	take(s, take_first(s));
