@@ -86,7 +86,8 @@ static void finish_job(void *machine)
 	m->work = m->done = NULL;
 	m->has_failed = m->has_deleted = false;
 	work(m->job_arg);
-	m->after_write(m->host->sim, m->has_failed);
+	if (m->after_write != NULL)
+		m->after_write(m->host->sim, m->has_failed);
 	done(m->job_arg);
 }
 
@@ -103,7 +104,8 @@ static void start_job(void *machine, available_fn *work, available_fn *done, voi
 	memfs_heal(m->disk);
 	if (sim_strikes(s, &s->plan.mount_fault))
 		memfs_fail(m->disk, MEMFS_ANY, rng_between(&s->rng, 1, JOB_CALLS), -EIO);
-	m->before_write(s);
+	if (m->before_write != NULL)
+		m->before_write(s);
 	host_after(m->host, rng_below(&s->rng, s->plan.job_us), finish_job, m);
 }
 

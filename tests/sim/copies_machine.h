@@ -8,7 +8,7 @@
 #include "host.h"
 
 struct copies_machine {
-	/* The caller sets these three members, and sets the others to zero. */
+	/* The caller sets these three members, and sets the others to zero. The two functions may be NULL. */
 	struct sim_host *host;
 	/* Called when the copy in memory has changed, before it is written. */
 	void (*before_write)(struct sim *s);

@@ -136,6 +136,8 @@ static const struct counter {
         COUNTER(locks_inherited, "locks that survived a suspension", 20),
         COUNTER(locks_contested, "suspended locks that were lost", 20),
         COUNTER(failed_calls, "calls that failed in an outage", 10000),
+        COUNTER(stale_updates, "updates from a stale read", 20),
+        COUNTER(refused_updates, "updates that failed with ESTALE", 20),
 };
 
 void coverage_add(struct coverage *c, const struct sim *s)

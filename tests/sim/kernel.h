@@ -40,6 +40,7 @@ enum syscall_kind {
 	/* setxattr(2) of user.raft.owner, so that the file is removed when it is closed. */
 	SYSCALL_SET_OWNER,
 	SYSCALL_CLOSE,
+	SYSCALL_RENAME, /* rename `old_name` to `name`, in the top directory */
 };
 
 struct syscall {
@@ -47,7 +48,7 @@ struct syscall {
 	unsigned fd;
 	int flags;
 	bool waits;
-	const char *name;
+	const char *name, *old_name;
 	uint32_t offset, size;
 	uint8_t bytes[SYSCALL_BYTES_MAX];
 	int result; /* a number of bytes, 0, or -errno */

@@ -26,6 +26,7 @@
 #include "slices.h"
 #include "syncers.h"
 #include "tree_copy.h"
+#include "updaters.h"
 #include "users.h"
 #include "walkers.h"
 #include "workstation.h"
@@ -42,7 +43,7 @@ const struct load_kind *const load_kinds[SIM_LOADS] = {
         [LOAD_API] = &api_clients_load,   [LOAD_COPIES] = &copies_load,
         [LOAD_SECRET] = &secret_load,     [LOAD_ARCHIVIST] = &archivist_load,
         [LOAD_ERRANDS] = &errands_load,   [LOAD_SLOW_ENTRIES] = &slow_entries_load,
-        [LOAD_ADMIN] = &admin_load,
+        [LOAD_ADMIN] = &admin_load,       [LOAD_UPDATERS] = &updaters_load,
 };
 
 struct load_path {

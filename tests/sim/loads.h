@@ -15,6 +15,7 @@
  *   syncers.h      hosts that load and test the versions of a directory in a rolling update
  *   api_clients.h  clients of etcd's API
  *   copies.h       a mount with a saved copy
+ *   updaters.h     programs that read, compute and write across outages
  *   secrets.h      an admin who writes a secret, and destroys it
  *   archivist.h    an admin who limits the history, and creates snapshots
  *   certs.h        hosts that join and leave
@@ -46,6 +47,7 @@ enum sim_load_id {
 	LOAD_SYNCERS,
 	LOAD_API,
 	LOAD_COPIES,
+	LOAD_UPDATERS,
 	LOAD_SECRET,
 	LOAD_ARCHIVIST,
 	LOAD_ERRANDS,

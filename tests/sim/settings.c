@@ -46,6 +46,7 @@ const struct setting sim_settings[PLAN_FIELDS] = {
         LOAD(sync_turns, 60, 1, 2),
         LOAD(api, 130, 1, 1),
         LOAD(copies, 800, 1, 1),
+        LOAD(updates, 130, 1, 1),
         LOAD(admin, 58, 1, 1),
         LOAD(rights_every_us, 90, 20000, 200000),
         LOAD(errand_every_us, 130, 50000, 200000),

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fuse.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/mem.h"
@@ -85,7 +86,7 @@ static void send_struct(struct process *p, uint32_t opcode, uint64_t ino, const 
 	            on_reply);
 }
 
-/* ---- system calls that take a path: open(2) and truncate(2) ---- */
+/* ---- system calls that take a path: open(2), truncate(2) and rename(2) ---- */
 
 static void send_lookup(struct process *p);
 static void look_up_next_name(struct process *p);
@@ -139,7 +140,7 @@ static void on_created(struct process *p, int err, const void *body, size_t len)
 	end_named_call(p, err);
 }
 
-static void on_truncated(struct process *p, int err, const void *body, size_t len)
+static void on_changed_by_name(struct process *p, int err, const void *body, size_t len)
 {
 	(void)body;
 	(void)len;
@@ -166,7 +167,34 @@ static void send_truncate(struct process *p)
 {
 	const struct fuse_setattr_in in = {.valid = FATTR_SIZE};
 
-	send_struct(p, FUSE_SETATTR, p->ino, &in, sizeof(in), on_truncated);
+	send_struct(p, FUSE_SETATTR, p->ino, &in, sizeof(in), on_changed_by_name);
+}
+
+static void send_rename(struct process *p)
+{
+	const struct fuse_rename_in in = {.newdir = FUSE_ROOT_ID};
+	char names[2 * SYSCALL_BYTES_MAX];
+	const int len = snprintf(names, sizeof(names), "%s%c%s", p->call.old_name, 0, p->call.name);
+	const struct kernel_request r = {FUSE_RENAME, FUSE_ROOT_ID, &in,
+	                                 names,       sizeof(in),   (size_t)len + 1};
+
+	kernel_send(p, &r, on_changed_by_name);
+}
+
+static void on_target_found(struct process *p, int err, const void *body, size_t len)
+{
+	(void)body;
+	(void)len;
+	if (err == 0 || err == -ENOENT)
+		continue_call(p, send_rename);
+	else
+		end_named_call(p, err);
+}
+
+static void look_up_target(struct process *p)
+{
+	send_struct(p, FUSE_LOOKUP, FUSE_ROOT_ID, p->call.name, strlen(p->call.name) + 1,
+	            on_target_found);
 }
 
 static void on_looked_up(struct process *p, int err, const void *body, size_t len)
@@ -176,6 +204,8 @@ static void on_looked_up(struct process *p, int err, const void *body, size_t le
 		p->ino = ((const struct fuse_entry_out *)body)->nodeid;
 		if (*p->unresolved != '\0')
 			continue_call(p, look_up_next_name);
+		else if (p->call.kind == SYSCALL_RENAME)
+			continue_call(p, look_up_target);
 		else
 			continue_call(p, p->call.kind == SYSCALL_OPEN ? send_open : send_truncate);
 	} else if (err == -ENOENT && (p->call.flags & O_CREAT) != 0) {
@@ -197,7 +227,7 @@ static void look_up_next_name(struct process *p)
 static void send_lookup(struct process *p)
 {
 	p->ino = FUSE_ROOT_ID;
-	p->unresolved = p->call.name;
+	p->unresolved = p->call.kind == SYSCALL_RENAME ? p->call.old_name : p->call.name;
 	look_up_next_name(p);
 }
 
@@ -330,7 +360,7 @@ bool syscall_changes(const struct syscall *call)
 	if (call->kind == SYSCALL_OPEN)
 		return (call->flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) != 0;
 	return call->kind == SYSCALL_TRUNCATE || call->kind == SYSCALL_WRITE ||
-	       call->kind == SYSCALL_SET_OWNER;
+	       call->kind == SYSCALL_SET_OWNER || call->kind == SYSCALL_RENAME;
 }
 
 void syscall_start(struct process *p, process_step on_return)
@@ -342,6 +372,7 @@ void syscall_start(struct process *p, process_step on_return)
 	p->call.result = 0;
 	switch (p->call.kind) {
 	case SYSCALL_OPEN:
+	case SYSCALL_RENAME:
 	case SYSCALL_TRUNCATE: send_lookup(p); break;
 	case SYSCALL_READ: send_read(p, f); break;
 	case SYSCALL_WRITE: send_write(p, f); break;
