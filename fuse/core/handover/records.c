@@ -154,6 +154,7 @@ static const struct field file_list[] = {
         COMMAND_REF_FIELDS(39, command.ref),
         [43] = FIELD(truncation.n_similar),
         [44] = FIELD_INT(deferred_errno),
+        [45] = FIELD(has_stale_name),
 };
 #undef STRUCT
 

@@ -50,6 +50,7 @@ static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_a
 	f->uid = opens_for_change(flags) ? requester_of(req).uid : fuse_req_ctx(req)->uid;
 	if (opens_for_change(flags))
 		commands_note_open(m, f);
+	f->has_stale_name = m->stale;
 	if (opens_for_change(flags) && m->stale) /* the file may have been replaced long ago */
 		stale_bases_add(&m->stale_bases, view_cluster_ino(&m->view, attr->ino), attr->version);
 	writing_note_open(m, f);

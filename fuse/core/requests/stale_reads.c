@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "outage.h"
+#include "../open_files/handle.h"
 #include "../locks/locks.h"
 #include "../locks/optimistic_locks.h"
 #include "../../../src/base/minmax.h"
@@ -139,18 +140,32 @@ bool stale_reads_has_own_answer(const struct request *r)
 
 /* ---- remembering ---- */
 
+/* The current contents of a file are old all the same if a stale lookup has led to it after its replacement. */
+static bool has_read_old_contents(const struct request *r, const struct fs_op *op,
+                                  const struct fs_result *res)
+{
+	const struct file *f = r->args.file;
+
+	return op->kind == FS_OP_READ &&
+	       (r->is_stale || (f != NULL && f->has_stale_name && res->attr.nlink == 0));
+}
+
 static void note_base(const struct request *r, const struct fs_op *op, const struct fs_result *res)
 {
 	struct mount *m = r->mount;
 	const struct stale_base *base;
 	const struct seen_file *name;
 
-	if (res->err != 0 || !res->has_attr || (!r->is_stale && m->stale_bases.by_ino == NULL))
+	if (res->err != 0 || !res->has_attr)
+		return;
+	if (has_read_old_contents(r, op, res)) {
+		stale_bases_add(&m->stale_bases, res->attr.ino, res->attr.version);
+		return;
+	}
+	if (m->stale_bases.by_ino == NULL)
 		return;
 	base = stale_bases_find(&m->stale_bases, res->attr.ino);
-	if (op->kind == FS_OP_READ && r->is_stale) {
-		stale_bases_add(&m->stale_bases, res->attr.ino, res->attr.version);
-	} else if (op->kind == FS_OP_LOOKUP) {
+	if (op->kind == FS_OP_LOOKUP) {
 		name = seen_files_find(&m->seen, object_of_name(op->entry.parent, op->entry.name));
 		stale_bases_note_replaced(&m->stale_bases, name != NULL ? name->attr.ino : 0,
 		                          res->attr.ino);
