@@ -55,7 +55,8 @@ static bool answer_lookup(const struct request *r, const struct fs_op *op, struc
 	const bool has_answer = res->err == 0 || res->err == -ENOENT;
 
 	if (seen == NULL || !seen->has_attr) {
-		if (is_too_old(m, name, res) ||
+		/* The source can have a newer version of the inode than of the name that leads to it. */
+		if (index < seen_files_version(&m->seen, name) ||
 		    (!has_answer && is_too_old(m, object_of_inode(op->entry.parent), res)))
 			return false;
 	} else if (index < seen->index && (!has_answer || found != seen->attr.ino)) {

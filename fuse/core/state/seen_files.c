@@ -74,11 +74,21 @@ void seen_files_clear(struct seen_files *t)
 
 /* ---- results ---- */
 
+/* An entry for such a stale result would hide the newer version that was evicted. */
+static bool is_older_than_evicted(const struct seen_files *t, uint64_t object, uint64_t index)
+{
+	return find_entry(t, object) == NULL && index < seen_files_version(t, object);
+}
+
 static void note_attributes(struct seen_files *t, const struct fs_op *op,
                             const struct fs_result *res)
 {
-	struct seen_file *e = update_entry(t, object_of_inode(res->attr.ino), res->attr.version);
+	const uint64_t object = object_of_inode(res->attr.ino);
+	struct seen_file *e;
 
+	if (is_older_than_evicted(t, object, max_u64(res->index, res->attr.version)))
+		return;
+	e = update_entry(t, object, res->attr.version);
 	e->has_contents |= op->kind == FS_OP_READ || fs_op_changes_contents(op);
 	e->is_written_here |= fs_op_is_write(op->kind);
 	if (e->has_attr && res->attr.version < e->attr.version)
@@ -92,8 +102,11 @@ static void note_attributes(struct seen_files *t, const struct fs_op *op,
 static void note_name(struct seen_files *t, uint64_t object, const uint64_t *ino, uint64_t version,
                       uint64_t index)
 {
-	struct seen_file *e = update_entry(t, object, version);
+	struct seen_file *e;
 
+	if (is_older_than_evicted(t, object, index))
+		return;
+	e = update_entry(t, object, version);
 	if (index < e->index)
 		return;
 	e->index = index;
@@ -120,6 +133,11 @@ static void note_changed_names(struct seen_files *t, const struct fs_op *op,
 	}
 }
 
+static void note_exclusive_lock(struct seen_files *t, uint64_t object)
+{
+	update_entry(t, object, seen_files_version(t, object))->is_written_here = true;
+}
+
 void seen_files_note(struct seen_files *t, const struct fs_op *op, const struct fs_result *res)
 {
 	const uint64_t found = res->err == 0 ? res->attr.ino : 0;
@@ -132,7 +150,7 @@ void seen_files_note(struct seen_files *t, const struct fs_op *op, const struct 
 	if (res->has_attr)
 		note_attributes(t, op, res);
 	if (op->kind == FS_OP_LOCK && (op->flags & FS_F_LOCK_SHARED) == 0)
-		update_entry(t, object_of_inode(op->ino), 0)->is_written_here = true;
+		note_exclusive_lock(t, object_of_inode(op->ino));
 	else if (op->kind == FS_OP_SETXATTR || op->kind == FS_OP_REMOVEXATTR)
 		(void)update_entry(t, object_of_inode(op->ino), res->index);
 	else if (fs_op_is_write(op->kind))
