@@ -159,6 +159,38 @@ void seen_files_note(struct seen_files *t, const struct fs_op *op, const struct 
 
 /* ---- a handover ---- */
 
+static bool is_known_name(const struct seen_file *e)
+{
+	return e->has_attr && e->attr.ino != 0 && e->object != object_of_inode(e->attr.ino);
+}
+
+static void save_names(const struct seen_files *t, struct buf *out)
+{
+	for (const struct seen_file *e = t->by_object; e != NULL; e = e->hh.next) {
+		if (!is_known_name(e))
+			continue;
+		buf_put_varint(out, e->attr.ino);
+		buf_put_varint(out, e->object);
+		buf_put_varint(out, e->version);
+		buf_put_varint(out, e->index);
+	}
+	buf_put_varint(out, 0);
+}
+
+static void load_names(struct seen_files *t, struct reader *in)
+{
+	uint64_t ino;
+
+	while (reader_left(in) > 0 && (ino = reader_varint(in)) != 0) {
+		const uint64_t object = reader_varint(in), version = reader_varint(in);
+		struct seen_file *e = update_entry(t, object, version);
+
+		e->index = reader_varint(in);
+		e->has_attr = true;
+		e->attr.ino = ino;
+	}
+}
+
 void seen_files_save(const struct seen_files *t, struct buf *out)
 {
 	uint64_t *evicted = mem_dup(t->evicted, sizeof(t->evicted));
@@ -172,6 +204,7 @@ void seen_files_save(const struct seen_files *t, struct buf *out)
 	for (size_t i = 0; i < n; i++)
 		buf_put_varint(out, evicted[i]);
 	free(evicted);
+	save_names(t, out);
 }
 
 void seen_files_load(struct seen_files *t, struct reader *in)
@@ -180,4 +213,5 @@ void seen_files_load(struct seen_files *t, struct reader *in)
 
 	for (size_t i = 0; i < min_u64(n, SEEN_EVICTED_SLOTS); i++)
 		t->evicted[i] = reader_varint(in);
+	load_names(t, in);
 }

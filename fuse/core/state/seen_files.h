@@ -42,7 +42,8 @@ const struct seen_file *seen_files_find(const struct seen_files *t,
 /* The `version` of the object, or an upper bound if the table has evicted it. */
 uint64_t seen_files_version(const struct seen_files *t, uint64_t object);
 
-/* For a handover. The new process gets only the versions, as if all entries had been evicted. */
+/* For a handover. The new process gets the names that lead to a file, because stale_bases.h needs them. Of the other
+ * entries it gets only the versions, as if they had been evicted. */
 void seen_files_save(const struct seen_files *t, struct buf *out);
 void seen_files_load(struct seen_files *t, struct reader *in);
 void seen_files_clear(struct seen_files *t);
