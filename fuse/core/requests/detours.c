@@ -81,7 +81,8 @@ static enum detour check_base(const struct request *r, const struct fs_op *op)
 	case STALE_BASE_CHECKING: return DETOUR_AWAIT_QUORUM;
 	case STALE_BASE_OUTDATED: break;
 	}
-	if (!overwrites(op))
+	/* The holder of a lock has read the file under that lock, and the nodes check its token. */
+	if (!overwrites(op) || r->has_token)
 		return DETOUR_NONE;
 	failures_note_reason(
 	        r, fs_op_name(op->kind),
