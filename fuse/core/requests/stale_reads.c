@@ -141,14 +141,12 @@ bool stale_reads_has_own_answer(const struct request *r)
 
 /* ---- remembering ---- */
 
-/* The current contents of a file are old all the same if a stale lookup has led to it after its replacement. */
-static bool has_read_old_contents(const struct request *r, const struct fs_op *op,
-                                  const struct fs_result *res)
+/* Whether a stale lookup has led to a file that another host has removed or replaced. */
+static bool has_read_removed_file(const struct request *r, const struct fs_result *res)
 {
 	const struct file *f = r->args.file;
 
-	return op->kind == FS_OP_READ &&
-	       (r->is_stale || (f != NULL && f->has_stale_name && res->attr.nlink == 0));
+	return f != NULL && f->has_stale_name && res->attr.nlink == 0 && !f->inode->kept;
 }
 
 static void note_base(const struct request *r, const struct fs_op *op, const struct fs_result *res)
@@ -159,7 +157,11 @@ static void note_base(const struct request *r, const struct fs_op *op, const str
 
 	if (res->err != 0 || !res->has_attr)
 		return;
-	if (has_read_old_contents(r, op, res)) {
+	if (op->kind == FS_OP_READ && has_read_removed_file(r, res)) {
+		stale_bases_add(&m->stale_bases, res->attr.ino, STALE_BASE_NO_VERSION);
+		return;
+	}
+	if (op->kind == FS_OP_READ && r->is_stale) {
 		stale_bases_add(&m->stale_bases, res->attr.ino, res->attr.version);
 		return;
 	}

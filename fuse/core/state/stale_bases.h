@@ -13,6 +13,8 @@
 /* After an outage, the programs that have waited get this long to finish their writes. Then the table is emptied. */
 #define STALE_BASES_KEPT_MS 10000u
 
+#define STALE_BASE_NO_VERSION UINT64_MAX /* what was read is outdated, whatever version the file has */
+
 enum stale_base_state {
 	STALE_BASE_UNCHECKED,
 	STALE_BASE_CHECKING, /* the mount has asked for the current version */
