@@ -37,6 +37,7 @@ static const struct field request_list[] = {
         [18] = FIELD(r.extends_command),
         COMMAND_REF_FIELDS(19, r.command),
         [23] = FIELD(waited_ms),
+        [24] = FIELD(r.needs_name),
 };
 #undef STRUCT
 

@@ -541,6 +541,7 @@ static bool continue_saved_request(struct request *r, const struct saved_request
 		return false;
 	r->deadline_ms = mount_now_ms(r->mount) + s->left_ms;
 	r->began_ms -= min_u64(s->waited_ms, r->began_ms);
+	r->needs_name |= s->r.needs_name; /* the file may have lost its name since the call began */
 	if (s->change != 0)
 		r->sent = client_adopt_change(r->mount->client, s->change, on_result, r);
 	if (r->sent == NULL)
