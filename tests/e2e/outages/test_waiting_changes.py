@@ -329,3 +329,15 @@ def test_status_and_doctor_name_a_waiting_program(env):
         wait_normal(mount)
         equal((status(mount).get("waiting_calls", "0"), status(mount).get("waiting_call")), ("0", None), "the lines afterwards")
         check("has waited" not in doctor(), "doctor still reports a waiting program")
+
+
+def test_doctor_does_not_take_a_waiting_change_in_the_top_directory_for_a_hanging_mount(env):
+    with env.cluster(1, name=f"top{os.getpid()}") as cluster:
+        mount = cluster.mount("a", "hard")
+        cluster.pause(1)
+        mkdir = Proc("mkdir", ["mkdir", mount / "d"], env.dir / "mkdir.log")
+        wait_for(lambda: "request_wait_answer" in open(f"/proc/{mkdir.pid}/wchan").read(), 10, "mkdir to wait")
+        report = text_of(run([program("raftctl"), "--cluster", cluster.toml, "doctor", "--timeout", slow(1)], env.dir))
+        cluster.resume(1)
+        equal(mkdir.wait(20), 0, f"exit code of mkdir: {mkdir.said()}")
+        check("kill -KILL" not in report and re.search("top directory waits|has waited", report), report)

@@ -145,7 +145,7 @@ static void report_cut_off_mount(struct diagnosis *d, const struct mount_facts *
 		           has_no_source(d->facts, m)
 		                   ? "reads and writes fail, because the node of this host serves "
 		                     "no data"
-		                   : "reads may return old data, and writes fail");
+		                   : "reads may return old data, and writes wait or fail");
 	else
 		report_add(d->report, result, "%s cannot reach a leader", m->path);
 	if (d->explains_no_quorum)
@@ -204,6 +204,12 @@ static void check_lost_locks(struct diagnosis *d, const struct mount_facts *m)
 	advise_doctor(d, "run this again after restarting the programs that are named above");
 }
 
+static void advise_reconnecting(struct diagnosis *d)
+{
+	report_task(d->report, "reconnect this host to a majority of the nodes. The waiting "
+	                       "programs then continue by themselves");
+}
+
 static void check_waiting_calls(struct diagnosis *d, const struct mount_facts *m)
 {
 	const struct mount_status_list *calls = &m->status.waiting_calls;
@@ -214,9 +220,7 @@ static void check_waiting_calls(struct diagnosis *d, const struct mount_facts *m
 		report_add(d->report, FINDING_WARNING, "%s: in total, %s for the cluster", m->path,
 		           text_count(calls->n, "system call waits", "system calls wait").text);
 	if (calls->n > 0)
-		report_task(d->report,
-		            "reconnect this host to a majority of the nodes. The waiting "
-		            "programs then continue by themselves");
+		advise_reconnecting(d);
 }
 
 static void check_answering_mount(struct diagnosis *d, const struct mount_facts *m)
@@ -268,6 +272,13 @@ static void check_mount(struct diagnosis *d, const struct mount_facts *m)
 		report_add(d->report, FINDING_SKIPPED, "%s: %s", m->path, rfs_strerror(m->code));
 	} else if (m->code == -ENOENT || m->code == -ENOTCONN || m->code == -ECONNABORTED) {
 		report_ended_mount(d, m);
+	} else if (m->is_held_up) {
+		report_add(
+		        d->report, FINDING_WARNING,
+		        "%s: a change in its top directory waits for the cluster, and holds back "
+		        ".raft/status",
+		        m->path);
+		advise_reconnecting(d);
 	} else {
 		report_hanging_mount(d, m);
 	}

@@ -97,8 +97,9 @@ struct mount_facts {
 	/* This is the mount that `raftctl init` or `join` has set up, so it is restarted automatically. */
 	bool is_of_host;
 	bool is_in_fstab;
-	long pid;                   /* the pid of raftfs if the mount hangs; 0 if it is not known */
-	int code;                   /* the error from reading the mount's file .raft/status, or 0 */
+	bool is_held_up; /* raftfs responds, but the kernel holds the lookup of .raft back */
+	long pid;        /* the pid of raftfs if the mount hangs; 0 if it is not known */
+	int code;        /* the error from reading the mount's file .raft/status, or 0 */
 	struct mount_status status; /* valid only if `code` is 0 */
 	/* The local files that the mount hides, because they are in its mount point. "" if there are none, or if they
 	 * are not known. */

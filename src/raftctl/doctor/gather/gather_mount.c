@@ -10,18 +10,21 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 #include "../../../base/clock.h"
 #include "../../../base/files.h"
 #include "../../../base/fsdir.h"
 #include "../../../base/mem.h"
 #include "../../../client/health/tolerance.h"
+#include "../../../model/mount_xattr.h"
 #include "../../core/probe.h"
 #include "../../process/process.h"
 #include "gather.h"
 
 #define MOUNT_TYPE   "fuse.raftfs"
 #define STATUS_BYTES 16384
+#define ATTRIBUTE_MS 1000u
 #define SEARCH_MS    5000u /* the timeout for searching /proc for a mount's process */
 
 /* ---- the status of a mount ---- */
@@ -37,6 +40,13 @@ static int probe_status(const void *mount, void *status)
 		return -errno;
 	mount_status_parse(status, text);
 	return 0;
+}
+
+/* The mount answers this by itself, and the kernel takes no lock for it. */
+static int probe_attribute(const void *mount, void *unused)
+{
+	(void)unused;
+	return getxattr(mount, MOUNT_XATTR_NAME, NULL, 0) < 0 ? -errno : 0;
 }
 
 /* Whether the mount may recover on its own in a moment: after an election, or after a restart. */
@@ -109,6 +119,8 @@ static void read_status(const struct facts *f, struct mount_facts *m, uint64_t t
 	if (m->code == 0)
 		(void)probe_run(m->path, m->hidden_files, sizeof(m->hidden_files), timeout_ms,
 		                probe_hidden_files);
+	m->is_held_up = m->code == -ETIMEDOUT && probe_run(m->path, &m->pid, sizeof(m->pid),
+	                                                   ATTRIBUTE_MS, probe_attribute) == 0;
 	if (m->code == -ETIMEDOUT &&
 	    probe_run(m->path, &m->pid, sizeof(m->pid), SEARCH_MS, probe_processes) != 0)
 		m->pid = 0;
