@@ -92,11 +92,13 @@ struct mount_processes {
 	/* Get the user and group with which the thread accesses files (fsuid and fsgid). If they are unknown, *who does
 	 * not change. */
 	void (*find_user)(const struct mount *m, pid_t tid, struct requester *who);
-	/* The next three pointers may be NULL. The mount then behaves as if they returned false. */
+	/* The next four pointers may be NULL. The mount then behaves as if they returned false. */
 
 	/* Whether the thread is in a system call that changes a file or a directory, or that opens a file for
 	 * writing. */
 	bool (*is_changing)(const struct mount *m, pid_t tid);
+	/* Whether that system call names a path, and is of no use to a program that only reads. */
+	bool (*changes_path)(const struct mount *m, pid_t tid);
 	/* Whether the thread is in access(2) with W_OK. */
 	bool (*tests_writing)(const struct mount *m, pid_t tid);
 	/* Append the thread's supplementary groups as an array of uint32_t. Returns false if they are unknown. */

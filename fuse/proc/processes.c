@@ -468,6 +468,71 @@ static uint64_t find_copy_length(const struct mount *m, pid_t tid)
 	return await_system_call(tid, args) == SYS_copy_file_range ? args[4] : 0;
 }
 
+static bool is_listed(long number, const long *list, size_t n)
+{
+	while (n > 0 && list[n - 1] != number)
+		n--;
+	return n > 0;
+}
+
+/* Returns the flags of an open(2), or O_RDONLY for another call. */
+static uint64_t open_flags_of(long number, const uint64_t args[CALL_ARGS])
+{
+#ifdef SYS_open
+	if (number == SYS_open)
+		return args[1];
+#endif
+	return number == SYS_openat ? args[2] : O_RDONLY;
+}
+
+/* The calls of 32-bit programs have other numbers, so they are not recognized. */
+static bool is_change_of_path(long number, const uint64_t args[CALL_ARGS])
+{
+	static const long calls[] = {
+	        SYS_truncate,  SYS_mkdirat,   SYS_mknodat,     SYS_unlinkat,     SYS_linkat,
+	        SYS_symlinkat, SYS_renameat,  SYS_renameat2,   SYS_fchmodat,     SYS_fchownat,
+	        SYS_setxattr,  SYS_lsetxattr, SYS_removexattr, SYS_lremovexattr,
+#ifdef SYS_open
+	        SYS_creat,     SYS_mkdir,     SYS_mknod,       SYS_unlink,       SYS_rmdir,
+	        SYS_link,      SYS_symlink,   SYS_rename,      SYS_chmod,        SYS_chown,
+	        SYS_lchown,
+#endif
+	};
+
+	/* Without a path, utimensat(2) changes an open file. An empty path does the same in fchownat(2). */
+	if (number == SYS_utimensat)
+		return args[1] != 0 && (args[3] & AT_EMPTY_PATH) == 0;
+	if (number == SYS_fchownat && (args[4] & AT_EMPTY_PATH) != 0)
+		return false;
+	return is_listed(number, calls, sizeof(calls) / sizeof(calls[0])) ||
+	       (open_flags_of(number, args) & (O_WRONLY | O_TRUNC | O_EXCL)) != 0;
+}
+
+static bool changes_path(const struct mount *m, pid_t tid)
+{
+	uint64_t args[CALL_ARGS] = {0};
+	const long number = await_system_call(tid, args);
+
+	(void)m;
+	return is_change_of_path(number, args);
+}
+
+static bool is_changing(const struct mount *m, pid_t tid)
+{
+	static const long calls[] = {
+	        SYS_write,     SYS_writev,          SYS_pwrite64,  SYS_pwritev,      SYS_pwritev2,
+	        SYS_ftruncate, SYS_fallocate,       SYS_fchmod,    SYS_fchown,       SYS_fchownat,
+	        SYS_utimensat, SYS_copy_file_range, SYS_fsetxattr, SYS_fremovexattr,
+	};
+	uint64_t args[CALL_ARGS] = {0};
+	const long number = await_system_call(tid, args);
+
+	(void)m;
+	return is_listed(number, calls, sizeof(calls) / sizeof(calls[0])) ||
+	       is_change_of_path(number, args) ||
+	       (open_flags_of(number, args) & (O_RDWR | O_CREAT)) != 0;
+}
+
 static bool tests_writing(const struct mount *m, pid_t tid)
 {
 	uint64_t args[CALL_ARGS] = {0};
@@ -479,42 +544,6 @@ static bool tests_writing(const struct mount *m, pid_t tid)
 		return (args[1] & W_OK) != 0;
 #endif
 	return (number == SYS_faccessat || number == SYS_faccessat2) && (args[2] & W_OK) != 0;
-}
-
-static bool opens_for_writing(uint64_t flags)
-{
-	return (flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) != 0;
-}
-
-/* The calls of 32-bit programs have other numbers, so they are not recognized. */
-static bool is_changing(const struct mount *m, pid_t tid)
-{
-	static const long changes[] = {
-	        SYS_write,        SYS_writev,       SYS_pwrite64,        SYS_pwritev,
-	        SYS_pwritev2,     SYS_truncate,     SYS_ftruncate,       SYS_fallocate,
-	        SYS_mkdirat,      SYS_mknodat,      SYS_unlinkat,        SYS_linkat,
-	        SYS_symlinkat,    SYS_renameat,     SYS_renameat2,       SYS_fchmod,
-	        SYS_fchmodat,     SYS_fchown,       SYS_fchownat,        SYS_utimensat,
-	        SYS_setxattr,     SYS_lsetxattr,    SYS_fsetxattr,       SYS_removexattr,
-	        SYS_lremovexattr, SYS_fremovexattr, SYS_copy_file_range,
-#ifdef SYS_open
-	        SYS_creat,        SYS_mkdir,        SYS_mknod,           SYS_unlink,
-	        SYS_rmdir,        SYS_link,         SYS_symlink,         SYS_rename,
-	        SYS_chmod,        SYS_chown,        SYS_lchown,
-#endif
-	};
-	uint64_t args[CALL_ARGS] = {0};
-	const long number = await_system_call(tid, args);
-
-	(void)m;
-	for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++)
-		if (number == changes[i])
-			return true;
-#ifdef SYS_open
-	if (number == SYS_open)
-		return opens_for_writing(args[1]);
-#endif
-	return number == SYS_openat && opens_for_writing(args[2]);
 }
 
 void process_await_sleep(pid_t tid)
@@ -584,6 +613,7 @@ const struct mount_processes linux_processes = {
         .copy_length = find_copy_length,
         .find_user = find_user,
         .is_changing = is_changing,
+        .changes_path = changes_path,
         .tests_writing = tests_writing,
         .get_groups = get_groups,
         .get_label = get_label,

@@ -136,8 +136,7 @@ static void give_up(void *rpc)
 	struct sim *s = c->sim;
 
 	if (!c->is_closed && sim_true_us(s) - c->sent_us >= ANSWER_US && c->kind != RPC_WATCH &&
-	    c->kind != RPC_LOCK && c->kind != RPC_CAMPAIGN &&
-	    !rpc_has_met_outage(c))
+	    c->kind != RPC_LOCK && c->kind != RPC_CAMPAIGN && !rpc_has_met_outage(c))
 		sim_fail(s, "call %llu (%s) gets no answer", ull(c->number), rpc_path(c));
 	hang_up(c);
 }

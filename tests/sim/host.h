@@ -51,7 +51,7 @@ struct sim_host {
 	uint64_t cut_until_us[HOST_DIRECTIONS][SIM_NODES_MAX];
 	bool has_turn;     /* a call of client_turn() is already scheduled */
 	uint64_t timer_us; /* time of the earliest timer that the client has asked for; 0: none */
-	struct client_conn *conns; /* all connections of the host, including the closed ones */
+	struct client_conn *conns;  /* all connections of the host, including the closed ones */
 	struct host_record *record; /* of availability.c; NULL: none yet */
 	struct sim_host *next;
 };

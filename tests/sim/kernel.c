@@ -520,8 +520,7 @@ void kernel_mount_dir(struct kernel *k, struct sim_host *host, const struct clie
 }
 
 void kernel_mount_available(struct kernel *k, struct sim_host *host,
-                            const struct client_opts *client,
-                            const struct mount_options *options,
+                            const struct client_opts *client, const struct mount_options *options,
                             const struct available_shell *machine)
 {
 	*k = (struct kernel){

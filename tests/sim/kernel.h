@@ -115,8 +115,7 @@ void kernel_mount_dir(struct kernel *k, struct sim_host *host, const struct clie
                       uint64_t root, uint64_t timeout_ms, struct dcache *dcache);
 /* The same with read=available and a saved copy. Borrows `machine` and the strings of `options`. */
 void kernel_mount_available(struct kernel *k, struct sim_host *host,
-                            const struct client_opts *client,
-                            const struct mount_options *options,
+                            const struct client_opts *client, const struct mount_options *options,
                             const struct available_shell *machine);
 /* Move the mount and its client to a new process. */
 void kernel_hand_over(struct kernel *k);

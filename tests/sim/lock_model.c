@@ -162,7 +162,8 @@ static void inherit_locks(struct sim *s, struct lock_model *m, const struct fs_r
 		const struct model_lock inherited = lock_of_list(&l);
 
 		if (l.ino == m->ino && !try_lock(m, &inherited))
-			sim_fail(s, "process %llu inherits a lock that another one holds", ull(l.owner));
+			sim_fail(s, "process %llu inherits a lock that another one holds",
+			         ull(l.owner));
 	}
 }
 

@@ -149,8 +149,9 @@ static void start_mappers(struct sim_load *load)
 
 		m->host = load_add_host(load, "mapper", i, mount_draw_clock_rate(s));
 		load_await_host(m->host);
-		host_boot(m->host, &(struct client_opts){.session_timeout_ms = (uint32_t)s->plan.session_ms,
-		                                         .on_session_resumed = ignore_locks});
+		host_boot(m->host,
+		          &(struct client_opts){.session_timeout_ms = (uint32_t)s->plan.session_ms,
+		                                .on_session_resumed = ignore_locks});
 		host_after(m->host, 1000, begin_round, m);
 	}
 }

@@ -37,7 +37,8 @@ static bool may_end_early(const struct sim_program *p, uint64_t silent_ms)
 	    silent_ms + silent_ms / 10 + 2 >= s->plan.session_ms &&
 	    EXCUSED(FAST_CLOCK_SHORTENS_TIMES))
 		return true;
-	return p->woke_us > p->session_us && sim_true_us(s) - p->woke_us < s->plan.session_ms * 1000 &&
+	return p->woke_us > p->session_us &&
+	       sim_true_us(s) - p->woke_us < s->plan.session_ms * 1000 &&
 	       EXCUSED(CHANGE_PASSES_DECIDED_EXPIRY);
 }
 

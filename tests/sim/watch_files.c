@@ -626,7 +626,8 @@ static bool may_be_interrupted(const struct script_watch *sw, const struct proce
 		return p->signal != CALLER_CONTINUES;
 	if (p->call.kind == SYSCALL_FLOCK || p->call.kind == SYSCALL_SETLK)
 		return false;
-	return !syscall_changes(&p->call) && p->call.kind != SYSCALL_FSYNC && p->call.kind != SYSCALL_CLOSE &&
+	return !syscall_changes(&p->call) && p->call.kind != SYSCALL_FSYNC &&
+	       p->call.kind != SYSCALL_CLOSE &&
 	       !(p->call.kind == SYSCALL_READ && sw->lock.is_held && !may_have_lost_lock(sw));
 }
 

@@ -199,6 +199,15 @@ void held_lock_give_up(const struct mount *m, struct held_lock *l)
 	held_lock_remove(l->file->inode, l);
 }
 
+bool locks_has_holder(const struct mount *m, pid_t tid)
+{
+	for (const struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next) {
+		if (search_locks(m, i, tid, descends_from_holder) != NULL)
+			return true;
+	}
+	return false;
+}
+
 /* A lock that waits for the reply to its UNLOCK has no ranges. */
 uint64_t locks_token_of_reader(const struct request *r)
 {

@@ -60,6 +60,8 @@ void locks_lose_all(struct mount *m);
 /* The lost lock `l` is unlocked or closed. Only pending truncations still depend on it. Takes `l`. */
 void held_lock_give_up(const struct mount *m, struct held_lock *l);
 
+/* Whether thread `tid` or one of its ancestors has any lock in this mount. */
+bool locks_has_holder(const struct mount *m, pid_t tid);
 /* The token of the lock that the caller of the read `r` holds on the file that it reads; 0: it holds none. */
 uint64_t locks_token_of_reader(const struct request *r);
 

@@ -13,6 +13,7 @@
 #include "../open_files/in_use.h"
 #include "../locks/locks.h"
 #include "../locks/optimistic_locks.h"
+#include "../requests/detours.h"
 #include "../requests/outage.h"
 #include "../open_files/owned.h"
 #include "../caches/pages.h"
@@ -81,6 +82,8 @@ static void open_checked_done(struct request *r, const struct fs_result *res)
 	} else if (lacks_right(&res->attr, r->args.open_flags)) {
 		failures_note_refusal(r, "open", ACCESS_WRITE);
 		request_reply_code(r, EACCES);
+	} else if ((r->args.open_flags & O_TRUNC) != 0 && detours_refuse_truncation(r, &res->attr)) {
+		request_reply_code(r, ESTALE);
 	} else {
 		reply_with_handle(r->mount, request_take(r), &res->attr, r->args.open_flags);
 	}
@@ -164,7 +167,8 @@ static bool is_good_for_truncation(struct mount *m, const struct last_lookup *l)
 {
 	const struct inode *i = inode_find(&m->inodes, l->ino);
 
-	return (i == NULL || i->files == NULL) && entries_lookup_is_current(m, l);
+	return (i == NULL || i->files == NULL) && entries_lookup_is_current(m, l) &&
+	       m->stale_bases.by_ino == NULL;
 }
 
 /* Whether the thread's lookup has all that open(2) must know. */

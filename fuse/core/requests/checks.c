@@ -2,11 +2,13 @@
 #include "checks.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <utlist.h>
 #include "detours.h"
 #include "../open_files/handle.h"
 #include "outage.h"
 #include "request.h"
+#include "stale_paths.h"
 #include "timeouts.h"
 #include "waiting.h"
 
@@ -71,20 +73,32 @@ static bool is_stopping(const struct mount *m, pid_t tid)
 	return signals == CALLER_STOPS || signals == CALLER_KILLED;
 }
 
-/* Whether a signal asks the process that waits for `r` to end. When the kernel writes back pages,
- * it does not say which process waits. So check every process that opened the file. */
+/* Any process can make the kernel write a page back, and a failure drops the changes of all writers. So the wait ends
+ * early only if signals end all of them. An ordinary exit waits. */
+static bool are_writers_stopping(const struct request *r)
+{
+	bool has_stopping = is_stopping(r->mount, r->caller);
+	const struct file *f;
+
+	DL_FOREACH (r->inode->files, f) {
+		if ((f->flags & O_ACCMODE) == O_RDONLY)
+			continue;
+		if (is_stopping(r->mount, f->pid))
+			has_stopping = true;
+		else if (read_signals(r->mount, f->pid) != CALLER_UNKNOWN)
+			return false;
+	}
+	return has_stopping;
+}
+
+/* Whether the process that waits for `r` is about to end, although the kernel sends no interrupt. */
 static bool is_caller_stopping(const struct request *r)
 {
 	const struct mount *m = r->mount;
-	const struct file *f;
 
-	if (r->caller > 0 || r->inode == NULL)
-		return is_stopping(m, r->caller) || m->shell->processes->is_exiting(m, r->caller);
-	DL_FOREACH (r->inode->files, f) {
-		if (is_stopping(m, f->pid))
-			return true;
-	}
-	return false;
+	if (r->args.kind == REQUEST_WRITE_BACK && r->inode != NULL)
+		return are_writers_stopping(r);
+	return is_stopping(m, r->caller) || m->shell->processes->is_exiting(m, r->caller);
 }
 
 /* End a slow request if a signal or a timeout requires it, or if the mount can answer it without a
@@ -99,6 +113,10 @@ static bool check_request(struct request *r, uint64_t now)
 		return true;
 	}
 	timeouts_skip_standstill(r);
+	if (stale_paths_end_wait(r)) {
+		request_resume(r);
+		return true;
+	}
 	if (r->waits_in != NULL && (timeouts_is_overdue(r) || detours_refuse(r))) {
 		request_fail(r, RFS_ENOQUORUM);
 		return true;
@@ -109,7 +127,8 @@ static bool check_request(struct request *r, uint64_t now)
 		request_fail(r, RFS_EUNKNOWN);
 		return true;
 	}
-	if (!r->interrupted && r->args.kind == REQUEST_ROOT && answer_from_memory(r))
+	if (!r->interrupted && r->args.kind == REQUEST_ROOT && !r->args.awaits_quorum &&
+	    answer_from_memory(r))
 		return true;
 	r->check_at_ms =
 	        now + (r->interrupted || waiting_has_no_signals(r) ? CHECK_SIGNALS_EVERY_MS

@@ -6,6 +6,7 @@
 #include "../locks/locks.h"
 #include "outage.h"
 #include "../open_files/requester.h"
+#include "stale_paths.h"
 #include "stale_reads.h"
 #include "timeouts.h"
 #include "waiting.h"
@@ -49,14 +50,41 @@ uint64_t detours_find_target(const struct request *r, const struct fs_op *op)
 	if (op->kind == FS_OP_RENAME)
 		return inode_number_of(&r->mount->inodes, r->args.op.entry.new_parent,
 		                       op->entry.new_name);
+	if (op->kind == FS_OP_UNLINK)
+		return inode_number_of(&r->mount->inodes, r->parent, op->entry.name);
 	return (fs_op_row(op->kind)->flags & FS_F_NAMED) != 0 ? r->args.op.ino : 0;
 }
 
 static bool overwrites(const struct fs_op *op)
 {
-	return op->kind == FS_OP_RENAME ||
+	return op->kind == FS_OP_RENAME || op->kind == FS_OP_UNLINK ||
 	       (fs_op_changes_contents(op) &&
 	        (op->flags & (FS_F_APPEND | FS_F_TRUNC)) != FS_F_APPEND);
+}
+
+static void note_outdated_base(const struct request *r, const char *call)
+{
+	failures_note_reason(
+	        r, call,
+	        "the file was read during an outage, and another host has changed it meanwhile; "
+	        "the change was not made; read the file again");
+}
+
+/* In case of doubt, check_base() decides when the truncation is sent. */
+bool detours_refuse_truncation(const struct request *r, const struct fs_attr *attr)
+{
+	struct mount *m = r->mount;
+	const struct inode *i = inode_find(&m->inodes, attr->ino);
+	const struct stale_base *base;
+
+	stale_bases_expire(&m->stale_bases, m->stale, mount_now_ms(m));
+	base = stale_bases_find(&m->stale_bases, view_cluster_ino(&m->view, attr->ino));
+	if (base == NULL || r->is_stale ||
+	    (i != NULL && (i->changes != NULL || i->locks != NULL)) ||
+	    (base->state != STALE_BASE_OUTDATED && base->version == attr->version))
+		return false;
+	note_outdated_base(r, "open");
+	return true;
 }
 
 /* Every change of the file waits for the check, because it would make the version differ. */
@@ -84,10 +112,7 @@ static enum detour check_base(const struct request *r, const struct fs_op *op)
 	/* The holder of a lock has read the file under that lock, and the nodes check its token. */
 	if (!overwrites(op) || r->has_token)
 		return DETOUR_NONE;
-	failures_note_reason(
-	        r, fs_op_name(op->kind),
-	        "the file was read during an outage, and another host has changed it meanwhile; "
-	        "the change was not made; read the file again");
+	note_outdated_base(r, fs_op_name(op->kind));
 	return DETOUR_FILE_IS_STALE;
 }
 
@@ -172,6 +197,7 @@ enum detour detours_choose(struct request *r, const struct fs_op *op)
 
 	if (m->stale)
 		shorten_for_default(r);
+	stale_paths_note_request(r);
 	switch (detours_route(r)) {
 	case AVAILABLE_SOURCE: return DETOUR_SOURCE;
 	case AVAILABLE_WAIT: return DETOUR_AWAIT_ROOT;
@@ -182,6 +208,8 @@ enum detour detours_choose(struct request *r, const struct fs_op *op)
 	/* Nothing that has waited may continue before the mount knows which locks have survived. */
 	if ((r->is_change || r->args.awaits_quorum) && client_is_resuming(m->client))
 		return DETOUR_AWAIT_QUORUM;
+	if (stale_paths_must_walk_again(r))
+		return DETOUR_WALK_AGAIN;
 	return r->is_change && m->stale_bases.by_ino != NULL ? check_base(r, op) : DETOUR_NONE;
 }
 

@@ -15,6 +15,7 @@ enum detour {
 	DETOUR_SEND_AGAIN,    /* the request has had no effect */
 	DETOUR_NO_QUORUM,     /* fail with RFS_ENOQUORUM */
 	DETOUR_FILE_IS_STALE, /* fail with ESTALE; the reason has been reported */
+	DETOUR_WALK_AGAIN,    /* let the kernel repeat the system call; see stale_paths.h */
 };
 
 /* Call this before `op` of `r` is sent. A barrier has no `op` to send, but can still have to wait. */
@@ -37,6 +38,8 @@ bool detours_is_outage(const struct mount *m);
 void detours_add_flags(const struct request *r, struct fs_op *op);
 /* Returns the kernel's number of the file that the change `r` would alter or replace; 0: none. */
 uint64_t detours_find_target(const struct request *r, const struct fs_op *op);
+/* Whether open(2) with O_TRUNC must fail, because the file has changed since a stale read. `r` has read `attr`. */
+bool detours_refuse_truncation(const struct request *r, const struct fs_attr *attr);
 /* `res` has the current attributes of the file `ino`, for which DETOUR_CHECK_BASE has asked. */
 void detours_note_base(struct mount *m, uint64_t ino, const struct fs_result *res);
 

@@ -135,6 +135,8 @@ static const char *verb_of(const struct request *r)
 {
 	if (r->args.open_flags != 0 && !r->is_change)
 		return "open";
+	if (r->begins_change)
+		return "make a change in";
 	if (r->args.lock.restart != NULL)
 		return "lock";
 	if (request_is_barrier(r))

@@ -329,6 +329,7 @@ static bool take_detour(struct request *r, const struct fs_op *op, enum detour d
 	case DETOUR_SEND_AGAIN: send_again(r); break;
 	case DETOUR_NO_QUORUM: request_fail(r, RFS_ENOQUORUM); break;
 	case DETOUR_FILE_IS_STALE: request_fail(r, -ESTALE); break;
+	case DETOUR_WALK_AGAIN: request_fail(r, -ERESTART); break;
 	}
 	return true;
 }

@@ -179,6 +179,35 @@ static void note_base(const struct request *r, const struct fs_op *op, const str
 	}
 }
 
+static bool is_in_change(const struct request *r)
+{
+	const struct mount_processes *ask = r->mount->shell->processes;
+
+	return ask->is_changing != NULL && ask->is_changing(r->mount, r->caller);
+}
+
+/* A program that finds no file may write a default. The lookup of that call must not find a new file instead. */
+static void note_absence(const struct request *r, const struct fs_op *op,
+                         const struct fs_result *res)
+{
+	struct stale_bases *bases = &r->mount->stale_bases;
+	uint64_t name;
+
+	if (op->kind != FS_OP_LOOKUP || r->own || (!r->is_stale && bases->by_ino == NULL))
+		return;
+	name = object_of_name(op->entry.parent, op->entry.name);
+	if (r->is_stale) {
+		if (res->err == -ENOENT && HASH_COUNT(bases->by_ino) < SEEN_FILES_MAX &&
+		    !is_in_change(r))
+			stale_bases_add(bases, name, STALE_BASE_NO_VERSION);
+	} else if (stale_bases_find(bases, name) != NULL &&
+	           (res->err == 0 || res->err == -ENOENT)) {
+		if (res->err == 0 && is_in_change(r))
+			stale_bases_note_replaced(bases, name, res->attr.ino);
+		stale_bases_remove(bases, name);
+	}
+}
+
 void stale_reads_note_end(const struct request *r, const struct fs_result *res)
 {
 	struct mount *m = r->mount;
@@ -193,6 +222,7 @@ void stale_reads_note_end(const struct request *r, const struct fs_result *res)
 	view_op(&m->view, &op);
 	if (r->is_cached) /* the cache is current */
 		dated.index = client_seen(m->client).pos.index;
+	note_absence(r, &op, &dated);
 	note_base(r, &op, &dated);
 	seen_files_note(&m->seen, &op, &dated);
 }

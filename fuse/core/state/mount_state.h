@@ -124,6 +124,8 @@ struct request {
 	bool needs_name;          /* the change has FS_F_NAMED */
 	bool has_awaited_quorum;  /* it has been in mount.outage_waiters */
 	bool has_lost_lock;       /* while it waited, its caller has lost a lock */
+	bool has_stale_path;      /* its system call must walk the path again (stale_paths.h) */
+	bool begins_change;       /* it is a step of a path, and has waited there (stale_paths.h) */
 	struct inode *inode;
 	struct request **waits_in;  /* the queue where the request waits; NULL: none */
 	struct request **listed_in; /* the list in `inode` that contains the request; NULL: none */
@@ -200,6 +202,12 @@ struct last_lookup {
 	struct fs_attr attr;
 	bool is_removed; /* this mount has removed the inode since; see owned.h */
 	bool is_stale;   /* the lookup was answered without a quorum */
+};
+
+/* A system call that the kernel repeats after an outage; see stale_paths.h. */
+struct repeated_call {
+	pid_t pid;
+	uint64_t at_ms;
 };
 
 /* The file that a thread's open(2) has found at the leader, before the kernel repeats the call. */
@@ -328,6 +336,7 @@ struct mount {
 	struct last_timeout timeouts[MOUNT_TIMEOUTS]; /* by pid */
 	struct last_lookup lookups[MOUNT_LOOKUPS];    /* by pid */
 	struct found_file found[MOUNT_FOUND_FILES];   /* by pid */
+	struct repeated_call repeated_calls[MOUNT_LOOKUPS]; /* by pid */
 	struct last_lock lockers[MOUNT_LOCKERS];      /* by pid */
 	uint64_t locks_seq;                           /* counts the locks that were granted */
 	uint64_t reading_bytes;                       /* that open files keep; see reading.h */

@@ -17,6 +17,7 @@ int reply_errno(int code, bool is_change)
 	case RFS_ENOTKEPT:
 	case RFS_EDESTROYED: return ENODATA;
 	case RFS_ECONFIG: return EINVAL;
+	case -ERESTART: return ESTALE; /* the kernel then repeats a call that names a path */
 	default: break;
 	}
 	/* The kernel accepts errors from 1 to 511. */

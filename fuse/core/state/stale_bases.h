@@ -3,7 +3,8 @@
  * file still has the version that was read. If not, a change that would overwrite the file fails with ESTALE.
  *
  * A file leaves the table when it turns out to be unchanged, or when a program reads its current contents. All inode
- * numbers are the cluster's. These functions only remember; requests/detours.c sends the requests. */
+ * numbers are the cluster's. A name that was found to be absent is in the table too, by object_of_name().
+ * These functions only remember; requests/detours.c sends the requests. */
 #ifndef RFS_FUSE_STALE_BASES_H
 #define RFS_FUSE_STALE_BASES_H
 
@@ -13,7 +14,8 @@
 /* After an outage, the programs that have waited get this long to finish their writes. Then the table is emptied. */
 #define STALE_BASES_KEPT_MS 10000u
 
-#define STALE_BASE_NO_VERSION UINT64_MAX /* what was read is outdated, whatever version the file has */
+#define STALE_BASE_NO_VERSION                                                                      \
+	UINT64_MAX /* what was read is outdated, whatever version the file has */
 
 enum stale_base_state {
 	STALE_BASE_UNCHECKED,

@@ -8,10 +8,12 @@ import time
 from callers import all_wait, results_of
 from harness import LIBC, check, equal, limit, wait_for
 from outage_site import SHORT_SESSION_MS, OutageSite, checked, wait_stale
+from saved_copies import status
 
 MS_SYNC, SYNC_FILE_RANGE_WRITE = 4, 2
 SIZE = 4 * mmap.PAGESIZE
 MAPPABLE = "mmap=*.map"  # for kernels before Linux 6.6
+SIGNAL_CHECK_SECONDS = 3  # after this time, the mount checks whether anybody still wants a write-back
 FILES = {f"{call}.map": "old".ljust(SIZE) for call in ("fsync", "msync", "close", "close-after-dup")}
 
 
@@ -117,3 +119,17 @@ def test_a_write_back_that_failed_during_the_outage_is_reported_afterwards(env):
         dropped = [name for name, text in contents(site.there).items() if text != "new"]
         equal([name for name in dropped if not results[name]], [], "the calls that succeeded although the change was dropped")
         wait_logged(site, dropped)
+
+
+def test_changes_of_a_mapping_survive_the_exit_of_their_program(env):
+    with OutageSite(env, MAPPABLE, files={"f.map": "old".ljust(SIZE)}) as site:
+        app = site.caller()
+        address = app(map_shared, app(os.open, site.here / "f.map", os.O_RDWR))
+        site.begin_outage()
+        app(store, address, b"new")
+        app.begin(os._exit, 0)
+        wait_for(lambda: "waiting_call" in status(site.here), 10, "the write-back to wait", every=0.1)
+        time.sleep(SIGNAL_CHECK_SECONDS)
+        site.end_outage()
+        equal(app.exit_code("the program"), 0, "the exit code")
+        equal((site.there / "f.map").read_text().strip(), "new", "the file")

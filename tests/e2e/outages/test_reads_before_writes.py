@@ -5,7 +5,7 @@ import os
 
 from caches import wait_cached
 from callers import all_wait, results_of, sqlite
-from harness import check, equal, limit
+from harness import check, equal, errno_of, limit
 from outage_site import OutageSite, append, overwrite, read_text, wait_stale, write_once
 from saved_copies import wait_saved
 
@@ -165,3 +165,51 @@ def test_sqlite_answers_a_query_during_an_outage_and_its_next_write_waits(env):
         equal(db.result("the insert"), "", "the output of the insert")
         equal(other("select x from t; pragma integrity_check;").split(), ["1", "2", "ok"], "the database on the other host")
         equal((db.end(), other.end()), ("", ""), "the last output of sqlite3")
+
+
+def check_paths_are_walked_after_the_outage(env, options):
+    files = {"log": "old", "a/f": "old", "b/f": "old"}
+    with OutageSite(env, options, files=files) as site:
+        site.begin_outage()
+        for name in ("log", "a", "b"):
+            os.rename(site.there / name, site.there / f"{name}.1")
+        for path in files:
+            (site.there / path).parent.mkdir(exist_ok=True)
+            (site.there / path).write_text("new")
+        calls = {"truncate": site.caller().begin(os.truncate, site.here / "log", 1),
+                 "unlink": site.caller().begin(os.unlink, site.here / "a/f"),
+                 "mkdir": site.caller().begin(os.mkdir, site.here / "b/d")}
+        all_wait(calls)
+        if options:
+            equal(site.caller()(os.listdir, site.here / "b"), ["f"], "a listing beside the waiting mkdir")
+        site.end_outage()
+        equal(results_of(calls), dict.fromkeys(calls), "the calls")
+        equal([read_text(site.there / path) for path in ("log", "log.1", "a.1/f")], ["n", "old", "old"], "the files")
+        equal([sorted(os.listdir(site.there / d)) for d in ("a", "b", "b.1")], [[], ["d", "f"], ["f"]], "the directories")
+
+
+def test_a_change_walks_its_path_after_the_outage(env):
+    check_paths_are_walked_after_the_outage(env, "")
+
+
+def test_with_checked_permissions_a_change_waits_before_the_kernel_locks_its_directory(env):
+    check_paths_are_walked_after_the_outage(env, "default_permissions")
+
+
+def read_and_then(path, change, *arguments):
+    errno_of(read_text, path)
+    return errno_of(change, path, *arguments)
+
+
+def test_a_stale_read_does_not_feed_a_removal_a_truncation_or_a_default(env):
+    with OutageSite(env, files={"a/f": "old", "b/f": "old", "c/other": ""}) as site:
+        site.begin_outage()
+        for directory in "abc":
+            (site.there / directory / "f").write_text("new")
+        calls = {"unlink": site.caller().begin(read_and_then, site.here / "a/f", os.unlink),
+                 "truncate": site.caller().begin(read_and_then, site.here / "b/f", os.open, os.O_WRONLY | os.O_TRUNC),
+                 "default": site.caller().begin(read_and_then, site.here / "c/f", os.open, os.O_WRONLY | os.O_TRUNC | os.O_CREAT)}
+        all_wait(calls)
+        site.end_outage()
+        equal(results_of(calls), dict.fromkeys(calls, "ESTALE"), "the calls")
+        equal([read_text(site.there / directory / "f") for directory in "abc"], ["new"] * 3, "the files")
