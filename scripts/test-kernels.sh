@@ -31,6 +31,8 @@ tests=(
 	test_waiting_changes.test_a_signal_that_ends
 	test_waiting_changes.test_a_handled_sighup
 	test_waiting_changes.test_sigkill_ends
+	test_reads_before_writes.test_a_change_walks
+	test_reads_before_writes.test_with_checked_permissions
 )
 # Naming the files saves the guests from importing all tests.
 mapfile -t files < <(printf '%s.py\n' "${tests[@]%%.*}" | uniq)
