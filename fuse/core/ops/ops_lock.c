@@ -15,6 +15,7 @@
 #include "../caches/pages.h"
 #include "../open_files/past_inodes.h"
 #include "../state/reply.h"
+#include "../requests/outage.h"
 #include "../requests/request.h"
 #include "../open_files/requester.h"
 #include "../../../src/base/mem.h"
@@ -233,12 +234,12 @@ static void start_unlock(fuse_req_t req, struct file *f, const struct fs_op *op)
 
 /* fcntl(2) promises that no writer comes between a shared lock and its conversion. An optimistic lock that
  * could not be upgraded has kept no writer away, so the program must unlock and begin again. */
-static bool is_unsafe_conversion(const struct mount *m, const struct file *f,
+static bool is_unsafe_conversion(const struct mount *m, pid_t tid, const struct file *f,
                                  const struct fs_op *op)
 {
 	return (op->flags & (FS_F_LOCK_BYTES | FS_F_LOCK_SHARED)) == FS_F_LOCK_BYTES &&
 	       optimistic_find(f->inode, op) != NULL &&
-	       (!m->stale || (op->flags & FS_F_LOCK_WAIT) != 0);
+	       (!m->stale || (op->flags & FS_F_LOCK_WAIT) != 0 || outage_time_left_ms(m, tid) > 0);
 }
 
 static void start_lock(fuse_req_t req, struct file *f, const struct fs_op *op)
@@ -253,7 +254,7 @@ static void start_lock(fuse_req_t req, struct file *f, const struct fs_op *op)
 		(void)fuse_reply_err(req, 0); /* the past has no writers */
 	else if (!was_sent && optimistic_must_wait(m, fuse_req_ctx(req)->pid, f, op))
 		optimistic_wait(req, f, op, start_lock);
-	else if (!was_sent && is_unsafe_conversion(m, f, op))
+	else if (!was_sent && is_unsafe_conversion(m, fuse_req_ctx(req)->pid, f, op))
 		(void)fuse_reply_err(req, (op->flags & FS_F_LOCK_WAIT) != 0 ? EDEADLK : EAGAIN);
 	else if (!was_sent && may_be_optimistic(f->inode, op) && optimistic_is_needed(m, f, op))
 		optimistic_grant(req, f, op, start_lock);
