@@ -52,7 +52,8 @@ static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_a
 	if (opens_for_change(flags))
 		commands_note_open(m, f);
 	f->has_stale_name = m->stale;
-	if (opens_for_change(flags) && m->stale) /* the file may have been replaced long ago */
+	/* The file may have been replaced long ago. That does not matter to a program that only appends. */
+	if (opens_for_change(flags) && (flags & O_APPEND) == 0 && m->stale)
 		stale_bases_add(&m->stale_bases, view_cluster_ino(&m->view, attr->ino), attr->version);
 	writing_note_open(m, f);
 	file_fill_reply(m, f, NULL, &reply);
