@@ -348,7 +348,7 @@ int locks_add_token(struct request *r, struct fs_op *op)
 		return 0;
 	}
 	op->lock_token = l->token;
-	r->has_token = true;
+	r->has_token = r->had_token = true;
 	r->token_of_bytes = l->bytes;
 	r->token_owner = l->owner;
 	return 0;
@@ -375,7 +375,7 @@ static void mark_waiting_requests(struct mount *m, const struct inode *i, const 
 
 		if (op->kind == FS_OP_LOCK)
 			r->has_lost_lock |= is_held && r->inode == i && op_has_owner(op, l->owner, l->bytes);
-		else if (r->has_token && r->inode == i)
+		else if (r->had_token && r->inode == i)
 			r->has_lost_lock |= r->token_owner == l->owner && r->token_of_bytes == l->bytes;
 		else if (op->kind != FS_OP_UNLOCK && r->args.lock.restart == NULL && r->caller != 0)
 			r->has_lost_lock |= is_held && descends_from_holder(m, r->caller, l);

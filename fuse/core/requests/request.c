@@ -550,7 +550,7 @@ static bool continue_saved_request(struct request *r, const struct saved_request
 	client_allow_extending(r->sent, extend_deadline);
 	r->truncates = s->r.truncates && r->inode != NULL;
 	r->needs_truncation = s->r.needs_truncation;
-	r->has_token = s->r.has_token;
+	r->has_token = r->had_token = s->r.has_token;
 	r->token_of_bytes = s->r.token_of_bytes;
 	r->token_owner = s->r.token_owner;
 	r->token_lender = s->r.token_lender;

@@ -21,7 +21,7 @@ void requests_fail_under_lost_locks(struct mount *m)
 		failures_note_reason(
 		        r, fs_op_name(r->args.op.kind),
 		        "the program has lost a lock while this call waited; no change was made");
-		request_fail(r, r->has_token ? -ESTALE : RFS_ENOQUORUM);
+		request_fail(r, r->had_token ? -ESTALE : RFS_ENOQUORUM);
 		r = m->outage_waiters;
 	}
 }

@@ -131,6 +131,7 @@ struct request {
 	struct request **listed_in; /* the list in `inode` that contains the request; NULL: none */
 	/* Whether the change was sent with the token of a lock, and which lock that is. */
 	bool has_token, token_of_bytes;
+	bool had_token; /* in any attempt; it has none once an UNLOCK waits for it */
 	uint64_t token_owner;
 	uint64_t token_lender; /* truncation: `unique` of the change whose lock it uses; or 0 */
 	uint64_t unlocked_at;  /* LOCK: log index of a later UNLOCK by the same owner; 0: none */
