@@ -150,6 +150,7 @@ void mount_free(struct mount *m)
 	removed_files_free(&m->in_use.files);
 	seen_files_clear(&m->seen);
 	stale_bases_clear(&m->stale_bases);
+	repeated_calls_clear(&m->repeated_calls);
 	messages_free(m);
 	buf_free(&m->lost_lock_lines);
 	buf_free(&m->last_error);

@@ -97,7 +97,7 @@ struct mount_processes {
 	/* Whether the thread is in a system call that changes a file or a directory, or that opens a file for
 	 * writing. */
 	bool (*is_changing)(const struct mount *m, pid_t tid);
-	/* Whether that system call names a path, and is of no use to a program that only reads. */
+	/* Whether that system call names a path, and is not open(2). */
 	bool (*changes_path)(const struct mount *m, pid_t tid);
 	/* Whether the thread is in access(2) with W_OK. */
 	bool (*tests_writing)(const struct mount *m, pid_t tid);

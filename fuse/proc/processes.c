@@ -504,8 +504,7 @@ static bool is_change_of_path(long number, const uint64_t args[CALL_ARGS])
 		return args[1] != 0 && (args[3] & AT_EMPTY_PATH) == 0;
 	if (number == SYS_fchownat && (args[4] & AT_EMPTY_PATH) != 0)
 		return false;
-	return is_listed(number, calls, sizeof(calls) / sizeof(calls[0])) ||
-	       (open_flags_of(number, args) & (O_WRONLY | O_TRUNC | O_EXCL)) != 0;
+	return is_listed(number, calls, sizeof(calls) / sizeof(calls[0]));
 }
 
 static bool changes_path(const struct mount *m, pid_t tid)
@@ -530,7 +529,7 @@ static bool is_changing(const struct mount *m, pid_t tid)
 	(void)m;
 	return is_listed(number, calls, sizeof(calls) / sizeof(calls[0])) ||
 	       is_change_of_path(number, args) ||
-	       (open_flags_of(number, args) & (O_RDWR | O_CREAT)) != 0;
+	       (open_flags_of(number, args) & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) != 0;
 }
 
 static bool tests_writing(const struct mount *m, pid_t tid)

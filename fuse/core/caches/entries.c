@@ -21,15 +21,6 @@ bool entries_lookup_is_current(const struct mount *m, const struct last_lookup *
 	return mount_now_ms(m) - l->at_ms <= LOOKUP_CURRENT_MS;
 }
 
-/* The kernel repeats an open(2) only once, so the mount must recognize the repetition even if its lookups have waited. */
-static void extend_repeated_open(const struct request *r, pid_t pid)
-{
-	struct found_file *found = &r->mount->found[(unsigned)pid % MOUNT_FOUND_FILES];
-
-	if (found->pid == pid && found->name == 0 && r->began_ms < found->at_ms + REPEATED_OPEN_MS)
-		found->at_ms = mount_now_ms(r->mount);
-}
-
 static void reply_timed_entry(struct request *r, const struct fs_attr *attr,
                               struct kernel_timeouts timeouts)
 {
@@ -45,7 +36,6 @@ static void reply_timed_entry(struct request *r, const struct fs_attr *attr,
 	}
 	m->lookups[(unsigned)pid % MOUNT_LOOKUPS] = (struct last_lookup){
 	        pid, attr->ino, mount_now_ms(m), *attr, .is_stale = r->is_stale};
-	extend_repeated_open(r, pid);
 	if (i != NULL)
 		i->kernel_size = attr->size;
 	reply_entry(&e, &m->view, attr);

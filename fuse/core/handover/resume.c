@@ -38,6 +38,7 @@ static const struct field request_list[] = {
         COMMAND_REF_FIELDS(19, r.command),
         [23] = FIELD(waited_ms),
         [24] = FIELD(r.needs_name),
+        [25] = FIELD(r.is_repetition),
 };
 #undef STRUCT
 

@@ -124,6 +124,7 @@ void saved_core_write(const struct mount *m, struct buf *out)
 	client_save(m->client, &part);
 	commands_save(m, &commands);
 	seen_files_save(&m->seen, &seen);
+	repeated_calls_save(&m->repeated_calls, &seen);
 	stale_bases_save(&m->stale_bases, &seen);
 	put_record(out, RECORD_CLIENT,
 	           &(struct saved_bytes){
@@ -282,6 +283,7 @@ static void load_seen(struct mount *m, struct fs_str saved)
 	struct reader in = reader_of(saved.p, saved.len);
 
 	seen_files_load(&m->seen, &in);
+	repeated_calls_load(&m->repeated_calls, &in, mount_now_ms(m));
 	stale_bases_load(&m->stale_bases, &in);
 }
 

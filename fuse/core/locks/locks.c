@@ -12,6 +12,8 @@
 
 /* For one change, search /proc for the holders of so many shared locks. */
 #define LOCKS_ASKED_MAX 16u
+/* After an outage, the calls that have waited in the kernel reach the mount within this time. */
+#define QUEUED_CALLS_MS 2000u
 
 struct held_lock *held_lock_find(const struct inode *i, uint64_t owner, bool bytes)
 {
@@ -199,10 +201,17 @@ void held_lock_give_up(const struct mount *m, struct held_lock *l)
 	held_lock_remove(l->file->inode, l);
 }
 
-bool locks_has_holder(const struct mount *m, pid_t tid)
+static bool descends_from_loser(const struct mount *m, pid_t tid, const struct held_lock *l)
 {
+	return l->lost && descends_from_holder(m, tid, l);
+}
+
+bool locks_may_have_queued_under_lost_lock(const struct mount *m, pid_t tid)
+{
+	if (tid <= 0 || m->queued_calls_end_ms == 0 || mount_now_ms(m) >= m->queued_calls_end_ms)
+		return false;
 	for (const struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next) {
-		if (search_locks(m, i, tid, descends_from_holder) != NULL)
+		if (search_locks(m, i, tid, descends_from_loser) != NULL)
 			return true;
 	}
 	return false;
@@ -373,6 +382,10 @@ static void mark_waiting_requests(struct mount *m, const struct inode *i, const 
 	for (struct request *r = m->outage_waiters; r != NULL; r = r->wait_next) {
 		const struct fs_op *op = &r->args.op;
 
+		if (is_held && (r->parent != 0 || r->begins_change))
+			m->queued_calls_end_ms = mount_now_ms(m) + QUEUED_CALLS_MS;
+		if (r->begins_change) /* the kernel may ignore its failure */
+			continue;
 		if (op->kind == FS_OP_LOCK)
 			r->has_lost_lock |= is_held && r->inode == i && op_has_owner(op, l->owner, l->bytes);
 		else if (r->had_token && r->inode == i)

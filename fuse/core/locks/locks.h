@@ -60,8 +60,9 @@ void locks_lose_all(struct mount *m);
 /* The lost lock `l` is unlocked or closed. Only pending truncations still depend on it. Takes `l`. */
 void held_lock_give_up(const struct mount *m, struct held_lock *l);
 
-/* Whether thread `tid` or one of its ancestors has any lock in this mount. */
-bool locks_has_holder(const struct mount *m, pid_t tid);
+/* Whether `tid` or one of its ancestors has just lost a lock, while a change of a directory was waiting. The kernel may
+ * have queued the thread's call behind that change, so the call counts as one that has waited. */
+bool locks_may_have_queued_under_lost_lock(const struct mount *m, pid_t tid);
 /* The token of the lock that the caller of the read `r` holds on the file that it reads; 0: it holds none. */
 uint64_t locks_token_of_reader(const struct request *r);
 

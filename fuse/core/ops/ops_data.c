@@ -54,7 +54,7 @@ static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_a
 	f->has_stale_name = m->stale;
 	/* The file may have been replaced long ago. That does not matter to a program that only appends. */
 	if (opens_for_change(flags) && (flags & O_APPEND) == 0 && m->stale)
-		stale_bases_add(&m->stale_bases, view_cluster_ino(&m->view, attr->ino), attr->version);
+		stale_bases_add(&m->stale_bases, view_cluster_ino(&m->view, attr->ino), stale_base_version_of(attr));
 	writing_note_open(m, f);
 	file_fill_reply(m, f, NULL, &reply);
 	if (fuse_reply_open(req, &reply) != 0) /* open(2) was interrupted, so free `f` */
@@ -69,7 +69,9 @@ static bool lacks_right(const struct fs_attr *attr, int flags)
 /* See check_name(). */
 static void repeat_open(struct request *r)
 {
-	if (r->args.needs_leader || r->args.awaits_quorum)
+	if (r->args.awaits_quorum && r->caller > 0)
+		repeated_calls_add(&r->mount->repeated_calls, r->caller, mount_now_ms(r->mount));
+	else if (r->args.needs_leader)
 		r->mount->found[(unsigned)r->caller % MOUNT_FOUND_FILES] =
 		        (struct found_file){.pid = r->caller, .at_ms = mount_now_ms(r->mount)};
 	request_reply_code(r, ESTALE);
@@ -106,6 +108,8 @@ static bool take_repeated_open(struct mount *m, pid_t tid)
 {
 	struct found_file *found = &m->found[(unsigned)tid % MOUNT_FOUND_FILES];
 
+	if (repeated_calls_take(&m->repeated_calls, tid))
+		return true;
 	if (found->pid != tid || found->name != 0)
 		return false;
 	found->pid = 0;
@@ -191,6 +195,13 @@ static void open_past_file(struct mount *m, fuse_req_t req, struct request_args 
 		request_start(m, req, &a);
 }
 
+static bool refuses_changes(const struct mount *m, pid_t tid)
+{
+	return m->stale ? outage_time_left_ms(m, tid) == 0
+	                : repeated_calls_find(&m->repeated_calls, tid) != NULL &&
+	                          locks_may_have_queued_under_lost_lock(m, tid);
+}
+
 /* An open(2) by name sends no request, because the kernel has just looked the name up. By a file
  * handle, or through /proc/PID/fd, the kernel can open a cached inode that does not exist any more.
  * So the mount first checks that the inode exists. It also asks again before it refuses to open a
@@ -211,7 +222,7 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		virtual_open(m, req, ino, fi);
 	else if (past_has(m, ino))
 		open_past_file(m, req, a);
-	else if (m->stale && opens_for_change(fi->flags) && outage_time_left_ms(m, tid) == 0)
+	else if (opens_for_change(fi->flags) && refuses_changes(m, tid))
 		(void)fuse_reply_err(req, EROFS);
 	else if (!take_repeated_open(m, tid) && (await_quorum(m, req, a, l) || check_name(m, req, a, l != NULL)))
 		return;

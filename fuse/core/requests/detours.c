@@ -14,6 +14,7 @@
 
 #define DEFAULT_AFTER_MS    250u /* see request_args.has_default */
 #define OWN_ANSWER_AFTER_MS 100u /* see stale_reads_has_own_answer() */
+#define OWN_ANSWER_AGAIN_MS 3u
 
 bool detours_is_outage(const struct mount *m)
 {
@@ -29,7 +30,7 @@ void detours_note_base(struct mount *m, uint64_t ino, const struct fs_result *re
 
 	if (base == NULL)
 		return;
-	if (res->err == 0 && res->attr.version == base->version)
+	if (res->err == 0 && stale_base_matches(base, &res->attr))
 		stale_bases_remove(&m->stale_bases, base->ino);
 	else
 		base->state =
@@ -81,7 +82,7 @@ bool detours_refuse_truncation(const struct request *r, const struct fs_attr *at
 	base = stale_bases_find(&m->stale_bases, view_cluster_ino(&m->view, attr->ino));
 	if (base == NULL || r->is_stale ||
 	    (i != NULL && (i->changes != NULL || i->locks != NULL)) ||
-	    (base->state != STALE_BASE_OUTDATED && base->version == attr->version))
+	    (base->state != STALE_BASE_OUTDATED && stale_base_matches(base, attr)))
 		return false;
 	note_outdated_base(r, "open");
 	return true;
@@ -187,29 +188,37 @@ uint64_t detours_source_timeout_ms(const struct request *r)
 	const uint64_t now = mount_now_ms(r->mount);
 	const uint64_t left_ms = r->deadline_ms > now ? r->deadline_ms - now : 1;
 
-	return left_ms > OWN_ANSWER_AFTER_MS && stale_reads_has_own_answer(r) ? OWN_ANSWER_AFTER_MS
-	                                                                      : left_ms;
+	if (left_ms <= OWN_ANSWER_AFTER_MS || !stale_reads_has_own_answer(r))
+		return left_ms;
+	return r->mount->source_is_silent ? OWN_ANSWER_AGAIN_MS : OWN_ANSWER_AFTER_MS;
 }
 
 enum detour detours_choose(struct request *r, const struct fs_op *op)
 {
 	struct mount *m = r->mount;
 
-	if (m->stale)
+	if (m->stale) {
 		shorten_for_default(r);
-	stale_paths_note_request(r);
+		stale_paths_begin_wait(r);
+	}
 	switch (detours_route(r)) {
 	case AVAILABLE_SOURCE: return DETOUR_SOURCE;
 	case AVAILABLE_WAIT: return DETOUR_AWAIT_ROOT;
 	case AVAILABLE_REFUSE:
-		return outage_request_left_ms(r) > 0 ? DETOUR_AWAIT_QUORUM : DETOUR_NO_QUORUM;
+		if (outage_request_left_ms(r) == 0)
+			return DETOUR_NO_QUORUM;
+		return stale_paths_repeat_call(r) ? DETOUR_WALK_AGAIN : DETOUR_AWAIT_QUORUM;
 	case AVAILABLE_CLUSTER: break;
 	}
 	/* Nothing that has waited may continue before the mount knows which locks have survived. */
 	if ((r->is_change || r->args.awaits_quorum) && client_is_resuming(m->client))
 		return DETOUR_AWAIT_QUORUM;
-	if (stale_paths_must_walk_again(r))
-		return DETOUR_WALK_AGAIN;
+	if (r->is_change && !r->had_token && !fs_op_has(op->kind, FS_SETS_LOCK) &&
+	    locks_may_have_queued_under_lost_lock(m, r->caller)) {
+		failures_note_lost_lock(r);
+		r->has_lost_lock = true;
+		return DETOUR_NO_QUORUM;
+	}
 	return r->is_change && m->stale_bases.by_ino != NULL ? check_base(r, op) : DETOUR_NONE;
 }
 

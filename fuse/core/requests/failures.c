@@ -119,6 +119,13 @@ void failures_note_end(const struct request *r, const struct fs_result *res)
 		report_failure(r, name_of_operation(r), res->err, has_reason ? &why : NULL, NULL);
 }
 
+void failures_note_lost_lock(const struct request *r)
+{
+	failures_note_reason(
+	        r, fs_op_name(r->args.op.kind),
+	        "the program has lost a lock while this call waited; no change was made");
+}
+
 void failures_note_refusal(const struct request *r, const char *call, enum access_level needed)
 {
 	struct fs_op op = r->args.op;

@@ -16,5 +16,6 @@ void failures_note_refusal(const struct request *r, const char *call, enum acces
 /* Report that the mount refuses the system call `call` after the cluster has replied to `r`. `reason` is the
  * explanation for the user, such as why a name does not exist in .raft/history. */
 void failures_note_reason(const struct request *r, const char *call, const char *reason);
+void failures_note_lost_lock(const struct request *r);
 
 #endif

@@ -18,6 +18,7 @@
 #include "../open_files/past_inodes.h"
 #include "../state/reply.h"
 #include "../open_files/requester.h"
+#include "stale_paths.h"
 #include "stale_reads.h"
 #include "timeouts.h"
 #include "../locks/truncation.h"
@@ -262,6 +263,7 @@ static void end_stale_read(struct request *r, const struct fs_result *res)
 
 	rfs_check(r->is_stale && r->sent == NULL);
 	m->shell->available.note_stale_answer(m);
+	m->source_is_silent = res->err == RFS_ENOQUORUM;
 	if (m->first_stale_index == 0)
 		m->first_stale_index = res->index;
 	if ((res->err == RFS_ENOQUORUM && outage_is_refusal(m)) || stale_reads_answer(r, &answer)) {
@@ -542,6 +544,7 @@ static bool continue_saved_request(struct request *r, const struct saved_request
 		return false;
 	r->deadline_ms = mount_now_ms(r->mount) + s->left_ms;
 	r->began_ms -= min_u64(s->waited_ms, r->began_ms);
+	r->is_repetition |= s->r.is_repetition;
 	r->needs_name |= s->r.needs_name; /* the file may have lost its name since the call began */
 	if (s->change != 0)
 		r->sent = client_adopt_change(r->mount->client, s->change, on_result, r);
@@ -607,6 +610,8 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 	if (r->inode != NULL && req != NULL && op.kind == FS_OP_LOCK)
 		requester_adopt_files(req, r->inode);
 	r->needs_name = can_need_name(r) && (r->inode == NULL || !(r->inode->kept || r->inode->has_no_name));
+	if (!r->own)
+		stale_paths_note_start(r);
 	find_command(r, saved);
 	r->listed_in = find_list(r);
 	if (r->listed_in != NULL)

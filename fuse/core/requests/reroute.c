@@ -18,9 +18,7 @@ void requests_fail_under_lost_locks(struct mount *m)
 			continue;
 		}
 		/* Only the locked file gets ESTALE. After that error, the kernel repeats a call that names a path. */
-		failures_note_reason(
-		        r, fs_op_name(r->args.op.kind),
-		        "the program has lost a lock while this call waited; no change was made");
+		failures_note_lost_lock(r);
 		request_fail(r, r->had_token ? -ESTALE : RFS_ENOQUORUM);
 		r = m->outage_waiters;
 	}

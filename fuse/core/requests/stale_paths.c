@@ -1,14 +1,34 @@
 /* Keeps a change that has waited from using a path that was walked without a quorum. */
 #include "stale_paths.h"
 
-#include "../locks/locks.h"
+#include <sys/stat.h>
 #include "outage.h"
 
-static bool changes_path(const struct request *r)
+/* The kernel does not repeat bind(2), or a call that names a descriptor. */
+static bool can_be_repeated(const struct request *r)
 {
 	const struct mount_processes *ask = r->mount->shell->processes;
+	const struct fs_op *op = &r->args.op;
 
-	return ask->changes_path != NULL && ask->changes_path(r->mount, r->caller);
+	if (op->kind == FS_OP_SETATTR || op->kind == FS_OP_SETXATTR ||
+	    op->kind == FS_OP_REMOVEXATTR)
+		return !r->needs_truncation && ask->changes_path != NULL &&
+		       ask->changes_path(r->mount, r->caller);
+	return r->parent != 0 && !(op->kind == FS_OP_MKNOD && S_ISSOCK(op->create.mode));
+}
+
+void stale_paths_note_start(struct request *r)
+{
+	r->is_repetition =
+	        r->is_change && repeated_calls_take(&r->mount->repeated_calls, r->caller);
+}
+
+bool stale_paths_repeat_call(const struct request *r)
+{
+	if (!r->is_change || r->is_repetition || r->caller <= 0 || !can_be_repeated(r))
+		return false;
+	repeated_calls_add(&r->mount->repeated_calls, r->caller, mount_now_ms(r->mount));
+	return true;
 }
 
 /* The kernel looks an unknown name up under the lock of its directory. */
@@ -19,56 +39,14 @@ static bool is_unlocked_step(const struct request *r)
 	return r->args.op.kind == FS_OP_GETATTR;
 }
 
-/* If the caller loses a lock, its waiting call must fail. But the kernel ignores the failure of some steps. */
-static bool can_wait_early(const struct request *r)
+void stale_paths_begin_wait(struct request *r)
 {
-	return !r->begins_change && !r->args.awaits_quorum && r->args.op.at == 0 &&
-	       is_unlocked_step(r) && outage_time_left_ms(r->mount, r->caller) > 0 &&
-	       changes_path(r) && !locks_has_holder(r->mount, r->caller);
-}
+	const struct repeated_call *call =
+	        repeated_calls_find(&r->mount->repeated_calls, r->caller);
 
-static bool is_change_by_path(const struct request *r)
-{
-	const enum fs_op_kind kind = r->args.op.kind;
-
-	if (kind == FS_OP_SETATTR || kind == FS_OP_SETXATTR || kind == FS_OP_REMOVEXATTR)
-		return changes_path(r);
-	return r->parent != 0;
-}
-
-static struct repeated_call *repetition_of(const struct request *r)
-{
-	return &r->mount->repeated_calls[(unsigned)r->caller % MOUNT_LOOKUPS];
-}
-
-static bool is_repetition(const struct request *r)
-{
-	const struct repeated_call *c = repetition_of(r);
-
-	return c->pid == r->caller && c->at_ms <= r->began_ms &&
-	       r->began_ms - c->at_ms < REPEATED_OPEN_MS;
-}
-
-void stale_paths_note_request(struct request *r)
-{
-	if (!r->mount->stale || r->own)
-		return;
-	if (r->is_change)
-		r->has_stale_path =
-		        r->has_stale_path || (!is_repetition(r) && is_change_by_path(r));
-	else if (can_wait_early(r))
+	if (call != NULL && r->began_ms < call->began_ms + REPEATED_OPEN_MS && !r->begins_change &&
+	    is_unlocked_step(r) && outage_time_left_ms(r->mount, r->caller) > 0)
 		r->begins_change = r->args.awaits_quorum = true;
-}
-
-bool stale_paths_must_walk_again(struct request *r)
-{
-	struct repeated_call *c = repetition_of(r);
-
-	if (r->has_stale_path)
-		*c = (struct repeated_call){r->caller, mount_now_ms(r->mount)};
-	else if (r->is_change && c->pid == r->caller)
-		c->pid = 0;
-	return r->has_stale_path;
 }
 
 bool stale_paths_end_wait(struct request *r)

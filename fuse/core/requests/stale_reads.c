@@ -10,6 +10,7 @@
 #include "../locks/optimistic_locks.h"
 #include "../../../src/base/minmax.h"
 #include "../../../src/model/object.h"
+#include "../../../src/model/op_table.h"
 
 /* ---- answering ---- */
 
@@ -162,7 +163,7 @@ static void note_base(const struct request *r, const struct fs_op *op, const str
 		return;
 	}
 	if (op->kind == FS_OP_READ && r->is_stale) {
-		stale_bases_add(&m->stale_bases, res->attr.ino, res->attr.version);
+		stale_bases_add(&m->stale_bases, res->attr.ino, stale_base_version_of(&res->attr));
 		return;
 	}
 	if (m->stale_bases.by_ino == NULL)
@@ -186,25 +187,37 @@ static bool is_in_change(const struct request *r)
 	return ask->is_changing != NULL && ask->is_changing(r->mount, r->caller);
 }
 
-/* A program that finds no file may write a default. The lookup of that call must not find a new file instead. */
+/* Whether a call that changes a file has met contents under the name, without having created them. */
+static bool meets_other_file(const struct request *r, const struct fs_result *res)
+{
+	if (res->err != 0 || res->attr.size == 0)
+		return false;
+	return r->args.op.kind == FS_OP_LOOKUP
+	               ? is_in_change(r)
+	               : r->args.op.kind == FS_OP_MKNOD && res->attr.version != res->index;
+}
+
+/* A program that finds no file may write a default. That must not overwrite a file that another host has created. */
 static void note_absence(const struct request *r, const struct fs_op *op,
                          const struct fs_result *res)
 {
 	struct stale_bases *bases = &r->mount->stale_bases;
-	uint64_t name;
+	struct fs_place places[FS_OP_PLACES_MAX];
+	size_t n;
 
-	if (op->kind != FS_OP_LOOKUP || r->own || (!r->is_stale && bases->by_ino == NULL))
+	if ((!r->is_stale && bases->by_ino == NULL) || (res->err != 0 && res->err != -ENOENT))
 		return;
-	name = object_of_name(op->entry.parent, op->entry.name);
-	if (r->is_stale) {
-		if (res->err == -ENOENT && HASH_COUNT(bases->by_ino) < SEEN_FILES_MAX &&
-		    !is_in_change(r))
+	for (n = r->own ? 0 : fs_op_places(op, places); n > 0; n--) {
+		const uint64_t name = object_of_name(places[n - 1].dir, places[n - 1].name);
+
+		if (!r->is_stale) {
+			if (stale_bases_find(bases, name) != NULL && meets_other_file(r, res))
+				stale_bases_note_replaced(bases, name, res->attr.ino);
+			stale_bases_remove(bases, name);
+		} else if (res->err != 0 && HASH_COUNT(bases->by_ino) < SEEN_FILES_MAX &&
+		           !is_in_change(r)) {
 			stale_bases_add(bases, name, STALE_BASE_NO_VERSION);
-	} else if (stale_bases_find(bases, name) != NULL &&
-	           (res->err == 0 || res->err == -ENOENT)) {
-		if (res->err == 0 && is_in_change(r))
-			stale_bases_note_replaced(bases, name, res->attr.ino);
-		stale_bases_remove(bases, name);
+		}
 	}
 }
 

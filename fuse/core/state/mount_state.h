@@ -11,6 +11,7 @@
 #include "mount_options.h"
 #include "past_walks.h"
 #include "removed_files.h"
+#include "repeated_calls.h"
 #include "seen_files.h"
 #include "../shell.h"
 #include "stale_bases.h"
@@ -124,7 +125,7 @@ struct request {
 	bool needs_name;          /* the change has FS_F_NAMED */
 	bool has_awaited_quorum;  /* it has been in mount.outage_waiters */
 	bool has_lost_lock;       /* while it waited, its caller has lost a lock */
-	bool has_stale_path;      /* its system call must walk the path again (stale_paths.h) */
+	bool is_repetition; /* the kernel has already repeated its call (stale_paths.h) */
 	bool begins_change;       /* it is a step of a path, and has waited there (stale_paths.h) */
 	struct inode *inode;
 	struct request **waits_in;  /* the queue where the request waits; NULL: none */
@@ -203,12 +204,6 @@ struct last_lookup {
 	struct fs_attr attr;
 	bool is_removed; /* this mount has removed the inode since; see owned.h */
 	bool is_stale;   /* the lookup was answered without a quorum */
-};
-
-/* A system call that the kernel repeats after an outage; see stale_paths.h. */
-struct repeated_call {
-	pid_t pid;
-	uint64_t at_ms;
 };
 
 /* The file that a thread's open(2) has found at the leader, before the kernel repeats the call. */
@@ -337,7 +332,9 @@ struct mount {
 	struct last_timeout timeouts[MOUNT_TIMEOUTS]; /* by pid */
 	struct last_lookup lookups[MOUNT_LOOKUPS];    /* by pid */
 	struct found_file found[MOUNT_FOUND_FILES];   /* by pid */
-	struct repeated_call repeated_calls[MOUNT_LOOKUPS]; /* by pid */
+	struct repeated_calls repeated_calls;
+	uint64_t queued_calls_end_ms; /* see locks_may_have_queued_under_lost_lock() */
+	bool source_is_silent; /* the last stale read has got no answer from its source */
 	struct last_lock lockers[MOUNT_LOCKERS];      /* by pid */
 	uint64_t locks_seq;                           /* counts the locks that were granted */
 	uint64_t reading_bytes;                       /* that open files keep; see reading.h */

@@ -10,6 +10,7 @@
 
 #include "../../../src/base/buf.h"
 #include "../../../src/base/hash.h"
+#include "../../../src/model/result.h"
 
 /* After an outage, the programs that have waited get this long to finish their writes. Then the table is emptied. */
 #define STALE_BASES_KEPT_MS 10000u
@@ -34,6 +35,17 @@ struct stale_bases {
 	struct stale_base *by_ino;
 	uint64_t kept_until_ms; /* 0: the outage lasts */
 };
+
+/* An empty file, such as a lock file, stays the same however often it is truncated. */
+static inline uint64_t stale_base_version_of(const struct fs_attr *attr)
+{
+	return attr->size == 0 && attr->nlink > 0 ? STALE_BASE_NO_VERSION - 1 : attr->version;
+}
+
+static inline bool stale_base_matches(const struct stale_base *b, const struct fs_attr *attr)
+{
+	return b->version == stale_base_version_of(attr);
+}
 
 /* A program has read this version of the file without a quorum. */
 void stale_bases_add(struct stale_bases *t, uint64_t ino, uint64_t version);

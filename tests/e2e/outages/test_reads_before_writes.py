@@ -2,9 +2,11 @@
 
 import fcntl
 import os
+import socket
 
 from caches import wait_cached
 from callers import all_wait, results_of, sqlite
+from handovers import hand_over
 from harness import check, equal, errno_of, limit
 from outage_site import OutageSite, append, overwrite, read_text, wait_stale, write_once
 from saved_copies import wait_saved
@@ -180,8 +182,7 @@ def check_paths_are_walked_after_the_outage(env, options):
                  "unlink": site.caller().begin(os.unlink, site.here / "a/f"),
                  "mkdir": site.caller().begin(os.mkdir, site.here / "b/d")}
         all_wait(calls)
-        if options:
-            equal(site.caller()(os.listdir, site.here / "b"), ["f"], "a listing beside the waiting mkdir")
+        equal(site.caller()(os.listdir, site.here / "b"), ["f"], "a listing beside the waiting mkdir")
         site.end_outage()
         equal(results_of(calls), dict.fromkeys(calls), "the calls")
         equal([read_text(site.there / path) for path in ("log", "log.1", "a.1/f")], ["n", "old", "old"], "the files")
@@ -192,8 +193,35 @@ def test_a_change_walks_its_path_after_the_outage(env):
     check_paths_are_walked_after_the_outage(env, "")
 
 
-def test_with_checked_permissions_a_change_waits_before_the_kernel_locks_its_directory(env):
+def test_with_checked_permissions_a_change_walks_its_path_after_the_outage(env):
     check_paths_are_walked_after_the_outage(env, "default_permissions")
+
+
+def create(path):
+    os.close(os.open(path, os.O_RDWR | os.O_CREAT))
+
+
+def bind_socket(directory):
+    os.chdir(directory)
+    with socket.socket(socket.AF_UNIX) as listener:
+        listener.bind("socket")
+
+
+def test_only_real_changes_wait_and_none_shows_its_repetition(env):
+    with OutageSite(env, "default_permissions", files={"d/f": "old", "e/f": "old"}) as site:
+        os.symlink(env.dir, site.there / "local")
+        wait_saved(site, site.here)
+        site.begin_outage()
+        equal(site.caller()(errno_of, os.mkdir, site.here / "d"), "EEXIST", "making a directory that exists")
+        equal(site.caller()(create, site.here / "local/log"), None, "making a local file through a link")
+        calls = {name: site.caller().begin(create, site.here / "d" / name) for name in "ab"}
+        calls["bind"] = site.caller().begin(bind_socket, site.here / "e")
+        all_wait(calls)
+        equal(site.caller()(os.listdir, site.here / "d"), ["f"], "a listing beside the waiting calls")
+        hand_over(site.here, inside=site.here.inside)
+        site.end_outage()
+        equal(results_of(calls), dict.fromkeys(calls), "the calls")
+        equal([sorted(os.listdir(site.there / d)) for d in "de"], [["a", "b", "f"], ["f", "socket"]], "the directories")
 
 
 def read_and_then(path, change, *arguments):
@@ -204,12 +232,13 @@ def read_and_then(path, change, *arguments):
 def test_a_stale_read_does_not_feed_a_removal_a_truncation_or_a_default(env):
     with OutageSite(env, files={"a/f": "old", "b/f": "old", "c/other": ""}) as site:
         site.begin_outage()
-        for directory in "abc":
+        for directory in "abc.":
             (site.there / directory / "f").write_text("new")
         calls = {"unlink": site.caller().begin(read_and_then, site.here / "a/f", os.unlink),
                  "truncate": site.caller().begin(read_and_then, site.here / "b/f", os.open, os.O_WRONLY | os.O_TRUNC),
-                 "default": site.caller().begin(read_and_then, site.here / "c/f", os.open, os.O_WRONLY | os.O_TRUNC | os.O_CREAT)}
+                 "default": site.caller().begin(read_and_then, site.here / "c/f", overwrite, "default"),
+                 "default at the top": site.caller().begin(read_and_then, site.here / "f", overwrite, "default")}
         all_wait(calls)
         site.end_outage()
         equal(results_of(calls), dict.fromkeys(calls, "ESTALE"), "the calls")
-        equal([read_text(site.there / directory / "f") for directory in "abc"], ["new"] * 3, "the files")
+        equal([read_text(site.there / directory / "f") for directory in "abc."], ["new"] * 4, "the files")

@@ -181,3 +181,18 @@ def test_an_ephemeral_file_vanishes_after_the_session_timeout_although_locks_sur
         site.end_outage()
         equal(holder(os.pwrite, holder.fd, b"own", 0), 3, "a write under the lock of another file")
         equal([(mount / "ephemeral").exists() for mount in (site.here, site.there)], [False, False], "whether the file is back")
+
+
+def test_a_change_that_the_kernel_has_queued_does_not_outlive_the_lock_of_its_program(env):
+    with OutageSite(env, files={"lock": "", "counter": "1", "next": "2"}, session_ms=SHORT_SESSION_MS) as site:
+        holder = site.holder(site.here / "lock")
+        site.begin_outage()
+        blocker = site.caller().begin(os.mkdir, site.here / "d")
+        all_wait({"mkdir": blocker})
+        holder.begin(os.rename, site.here / "next", site.here / "counter")
+        with open(site.there / "lock") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            (site.there / "counter").write_text("100")
+        site.end_outage()
+        equal([blocker.result("mkdir"), holder.result("rename")], [None, "EROFS"], "the calls")
+        equal((site.there / "counter").read_text(), "100", "the counter")

@@ -1,0 +1,35 @@
+/* The threads whose system call the kernel is repeating, because the mount has answered ESTALE during an outage
+ * (requests/stale_paths.h). The kernel does that only once, so the mount must recognize the repetition. */
+#ifndef RFS_FUSE_REPEATED_CALLS_H
+#define RFS_FUSE_REPEATED_CALLS_H
+
+#include <sys/types.h>
+#include "../../../src/base/buf.h"
+#include "../../../src/base/hash.h"
+
+/* A repetition can end without a change, and then leaves its entry behind. Beyond this number, the oldest one goes. */
+#define REPEATED_CALLS_MAX 65536u
+
+struct repeated_call {
+	pid_t tid;
+	uint64_t began_ms;
+	UT_hash_handle hh;
+};
+
+/* All zeros is an empty table. */
+struct repeated_calls {
+	struct repeated_call *by_tid;
+};
+
+void repeated_calls_add(struct repeated_calls *t, pid_t tid, uint64_t now_ms);
+const struct repeated_call *repeated_calls_find(const struct repeated_calls *t,
+                                                pid_t tid); /* NULL: none */
+/* Remove the thread's entry. Returns false if it had none. */
+bool repeated_calls_take(struct repeated_calls *t, pid_t tid);
+
+/* For a handover. The new process gets the waiting requests again, so their repetitions begin anew. */
+void repeated_calls_save(const struct repeated_calls *t, struct buf *out);
+void repeated_calls_load(struct repeated_calls *t, struct reader *in, uint64_t now_ms);
+void repeated_calls_clear(struct repeated_calls *t);
+
+#endif
