@@ -69,6 +69,11 @@ void availability_interrupt(struct sim_host *h, uint64_t us)
 	r->troubled_us = max_u64(r->troubled_us, h->sim->now_us + us + AVAILABILITY_TICK_US);
 }
 
+void availability_forget(struct sim_host *h)
+{
+	record_of(h)->first_tick = h->sim->availability->n_ticks;
+}
+
 void availability_note_session(struct sim_host *h, uint64_t session)
 {
 	if (session != 0)
@@ -113,6 +118,8 @@ static enum service judge_client(const struct sim_host *h)
 	if (service < SERVICE_MOVED && s->totals.moves > 0 &&
 	    !has_found_leader(h, a->verdict.leader))
 		service = SERVICE_MOVED;
+	if (service < SERVICE_OLD_LOCK && watch_sessions_lack_keeper(s))
+		service = SERVICE_OLD_LOCK;
 	if (service < SERVICE_POOR_LINE && majority_has_poor_line(s, h->line))
 		service = SERVICE_POOR_LINE;
 	return service == SERVICE_FULL && s->now_us < a->leases_until_us ? SERVICE_DELAYED
@@ -263,6 +270,7 @@ static bool excuse_doubt(enum service doubt)
 	switch (doubt) {
 	case SERVICE_SLOW_ENTRY: return EXCUSED(SLOW_ENTRY_DELAYS_OTHER_LOADS);
 	case SERVICE_CATCHING_UP: return EXCUSED(CATCHING_UP_DELAYS_CALLS);
+	case SERVICE_OLD_LOCK: return EXCUSED(FIRST_PROTOCOL_AWAITS_KEEPERS);
 	case SERVICE_POOR_LINE: return EXCUSED(POOR_LINE_DELAYS_CALLS);
 	case SERVICE_MOVED: return EXCUSED(MOVE_DELAYS_CALLS);
 	case SERVICE_FORKED: return EXCUSED(FORK_DELAYS_CALLS);

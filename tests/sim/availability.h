@@ -32,6 +32,8 @@ void availability_tick(struct sim *s); /* call this before each event */
 
 /* The host gets no service for `us`, or only for a moment, because of a fault that leaves no trace in struct sim_host. */
 void availability_interrupt(struct sim_host *h, uint64_t us);
+void availability_forget(
+        struct sim_host *h); /* a new program starts, which has never been served */
 /* Call this when the host sends a request in a session. */
 void availability_note_session(struct sim_host *h, uint64_t session);
 

@@ -217,6 +217,7 @@ void host_boot(struct sim_host *h, struct client_opts *opts)
 	rfs_check(h->client == NULL);
 	if (rng_permille(&s->rng, 800))
 		(void)snprintf(opts->cluster, sizeof(opts->cluster), "sim");
+	availability_forget(h);
 	opts->crowd_min = (uint32_t)s->plan.crowd;
 	read_cluster_file(s, opts);
 	open_client(h, opts);

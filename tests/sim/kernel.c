@@ -337,6 +337,7 @@ static void note_answer(struct mount *m)
 
 static void note_stale_answer(struct mount *m)
 {
+	kernel_of(m)->stale_answer_us = kernel_of(m)->host->sim->now_us;
 	available_note_source(kernel_of(m)->available);
 }
 

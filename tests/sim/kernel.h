@@ -102,6 +102,7 @@ struct kernel {
 	/* Discard all replies. This is set while the mount's old process is freed after a handover to a new one. */
 	bool drops_replies;
 	bool has_reached_cluster; /* the cluster has answered a read(2) or a write(2) */
+	uint64_t stale_answer_us; /* when the saved copy was last read */
 	pid_t newest_pid;
 	uint64_t last_id; /* the last id that was given to a FUSE request or an open file */
 };

@@ -17,6 +17,7 @@ enum service {
 	/* The model cannot tell. Each of these has an excuse. */
 	SERVICE_SLOW_ENTRY,
 	SERVICE_CATCHING_UP,
+	SERVICE_OLD_LOCK,
 	SERVICE_POOR_LINE,
 	SERVICE_MOVED,
 	SERVICE_FORKED,

@@ -185,10 +185,14 @@ static void start_program(struct process *p)
 
 static void observe_mount(void *updater)
 {
-	const struct updater *u = updater;
+	struct updater *u = updater;
+	struct updaters_model *model = u->host->sim->updaters->model;
 
-	if (!u->kernel.mount.stale)
-		updaters_model_note_quorum(u->host->sim->updaters->model, u->host);
+	if (u->kernel.mount.stale)
+		return;
+	updaters_model_note_quorum(model, u->host);
+	for (unsigned i = 0; i < N_PROGRAMS; i++)
+		update_note_quorum(model, &u->processes[i].update);
 }
 
 static void hand_over(void *updater)

@@ -26,6 +26,7 @@ struct value {
 	uint64_t base;       /* the value from which it was computed */
 	raft_index shown_at; /* the entry that made it the contents of its file; 0: none */
 	bool is_written, is_refused;
+	uint64_t n_breaks; /* of its file, when its program began */
 
 	bool has_stale_base;
 	uint64_t quorum_us;  /* when the outage of that read has ended; 0: it lasts */
@@ -150,7 +151,9 @@ static void check_update(struct updaters_model *m, enum updated_file file, uint6
 
 	sim_trace(m->sim, "%s gets the value %llu, which was computed from %llu",
 	          updated_paths[file], ull(number), ull(v->base));
-	if (is_locked(file) && v->base != m->files[file].value)
+	if (is_locked(file) && v->base != m->files[file].value &&
+	    !(file == UPDATED_UNDER_FCNTL && v->n_breaks != m->files[file].n_breaks &&
+	      EXCUSED(BREAK_MAY_HIT_LOCK_CALL)))
 		sim_fail(m->sim,
 		         "%s: its update under a lock replaces the value %llu, but has read %llu",
 		         v->host->name, ull(m->files[file].value), ull(v->base));
@@ -242,6 +245,12 @@ void updaters_model_note_quorum(struct updaters_model *m, const struct sim_host 
 
 /* ---- system calls ---- */
 
+void update_note_quorum(const struct updaters_model *m, struct update *u)
+{
+	if (u->has_stale_name && u->name_known_at == 0)
+		u->name_known_at = last_index(m);
+}
+
 void update_begin(struct updaters_model *m, struct update *u)
 {
 	u->oldest = u->view->newest[u->file];
@@ -253,7 +262,8 @@ static void end_read(struct updaters_model *m, struct update *u, const struct sy
 {
 	const uint64_t base = parse_value(m, call->bytes, (size_t)call->result);
 	const raft_index shown_at = m->values[base].shown_at;
-	const bool is_stale = u->kernel->mount.stale || u->has_stale_name;
+	const bool is_stale = u->kernel->stale_answer_us == m->sim->now_us ||
+	                      has_changed(m, u->file, u->kernel->host, shown_at, u->name_known_at);
 	raft_index *stale_base = &u->view->stale_base[u->file];
 
 	if (shown_at == 0 || shown_at < u->oldest)
@@ -262,8 +272,9 @@ static void end_read(struct updaters_model *m, struct update *u, const struct sy
 	u->view->newest[u->file] = max_u64(u->view->newest[u->file], shown_at);
 	if (!is_stale || *stale_base == 0)
 		*stale_base = is_stale ? shown_at : 0;
-	u->value = add_value(
-	        m, (struct value){u->kernel->host, u->file, base, .has_stale_base = is_stale});
+	u->value =
+	        add_value(m, (struct value){u->kernel->host, u->file, base, .n_breaks = u->n_breaks,
+	                                    .has_stale_base = is_stale});
 }
 
 void update_begin_call(struct updaters_model *m, struct update *u, struct process *p)
@@ -282,6 +293,16 @@ void update_begin_call(struct updaters_model *m, struct update *u, struct proces
 	v->awaits_log = has_name(m, v->ino);
 	put_le64(p->call.bytes, u->value);
 	p->call.size = VALUE_BYTES;
+}
+
+/* A mount takes an open(2) for writing for a read, because the program may go by the file's attributes. */
+static void end_stale_open(struct update *u, const struct syscall *call)
+{
+	raft_index *stale_base = &u->view->stale_base[u->file];
+
+	u->has_stale_name |= u->file == UPDATED_BY_RENAME && u->value == 0;
+	if (syscall_changes(call) && (call->flags & O_APPEND) == 0 && *stale_base == 0)
+		*stale_base = max_u64(u->view->newest[u->file], 1);
 }
 
 static void end_write(struct updaters_model *m, const struct update *u, int result)
@@ -314,8 +335,10 @@ static bool has_lost_lock(struct updaters_model *m, const struct update *u)
 
 static bool may_be_stale(struct updaters_model *m, const struct update *u, const struct process *p)
 {
-	const raft_index stale_base = u->view->stale_base[u->file];
+	raft_index stale_base = u->view->stale_base[u->file];
 
+	if (stale_base == 0 && u->has_stale_name)
+		stale_base = m->values[m->values[u->value].base].shown_at;
 	if (p->fds[0] != NULL && !has_name(m, p->fds[0]->ino))
 		return true;
 	if (has_lost_lock(m, u))
@@ -358,8 +381,8 @@ void update_end_call(struct updaters_model *m, struct update *u, const struct pr
 		end_write(m, u, call->result);
 	if (call->result < 0)
 		check_error(m, u, p);
-	else if (call->kind == SYSCALL_OPEN)
-		u->has_stale_name = u->file == UPDATED_BY_RENAME && u->kernel->mount.stale;
+	else if (call->kind == SYSCALL_OPEN && u->kernel->mount.stale)
+		end_stale_open(u, call);
 	else if (call->kind == SYSCALL_READ)
 		end_read(m, u, call);
 	else if (call->kind == SYSCALL_FLOCK || call->kind == SYSCALL_SETLK)

@@ -39,9 +39,10 @@ struct update {
 	struct mount_view *view;
 	enum updated_file file;
 
-	raft_index oldest;   /* the value that it reads must not be older */
-	uint64_t value;      /* the latest one that it has computed; 0: none */
-	bool has_stale_name; /* it has found its file without a quorum */
+	raft_index oldest;        /* the value that it reads must not be older */
+	uint64_t value;           /* the latest one that it has computed; 0: none */
+	bool has_stale_name;      /* it has found its file without a quorum */
+	raft_index name_known_at; /* the last entry when that outage ended; 0: it lasts */
 	bool is_exclusive;
 	struct fs_lock lock; /* its session is 0 without a lock */
 	uint64_t n_breaks;   /* of its file, when it began */
@@ -56,6 +57,7 @@ void updaters_model_follow(struct updaters_model *m, const struct store_cmd *cmd
                            const struct fs_result *res);
 /* Call this after each event on a host whose mount is not stale. */
 void updaters_model_note_quorum(struct updaters_model *m, const struct sim_host *h);
+void update_note_quorum(const struct updaters_model *m, struct update *u); /* likewise */
 
 void update_begin(struct updaters_model *m, struct update *u);
 /* Call these before and after each system call. For a write, the first one also generates the data. */
