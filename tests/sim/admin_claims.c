@@ -10,6 +10,7 @@
 #include "certs.h"
 #include "connections.h"
 #include "splits.h"
+#include "watch.h"
 
 /* The time allowed for a write: enough for several elections and a Raft snapshot. */
 #define WRITE_US 8000000u
@@ -118,7 +119,8 @@ static void check_recovery_refuses(struct sim_node *on)
 static bool is_on_other_side(const struct sim_node *on)
 {
 	FOR_EACH_NODE (on->sim, v)
-		if (node_leads(v) && store_epoch(v->store) != (on->up ? store_epoch(on->store) : 0))
+		if (node_leads(v) && (on->up ? store_epoch(v->store) != store_epoch(on->store)
+		                             : watch_epoch_of(v) != watch_epoch_of(on)))
 			return true;
 	return false;
 }

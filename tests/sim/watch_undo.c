@@ -589,7 +589,8 @@ static bool is_shared_without_history(const struct trial *t, const struct past_g
 	return by_own && by_other && was_history_off(t, gap->key);
 }
 
-/* Whether the command has created the name of `gap` at a position that another name with the same hash had before. */
+/* Whether the command has created the name of `gap` at a position that another name with the same hash had before.
+ * A removed name also leaves a placeholder for itself, if such a name has the next position. */
 static bool reuses_colliding_position(const struct trial *t, const struct past_gap *gap)
 {
 	const struct copied_file *created = find_at(t->w, t->last, gap->key);
@@ -600,8 +601,9 @@ static bool reuses_colliding_position(const struct trial *t, const struct past_g
 		const struct tree_copy *tree = &t->w->entries[i].tree;
 
 		for (const struct copied_file *f = tree->files; f < tree->files + tree->n; f++)
-			if (f->dir == created->dir && f->cookie == created->cookie &&
-			    f->path != created->path)
+			if (f->dir == created->dir && f->path != created->path &&
+			    (f->cookie == created->cookie ||
+			     (f->cookie == created->cookie + 1 && t->w->sim->plan.name_hashes != 0)))
 				return true;
 	}
 	return false;
