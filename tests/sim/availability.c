@@ -1,6 +1,7 @@
 /* Records the service that each host gets, and compares failed calls and expired sessions with that record. */
 #include "availability.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include "../../src/base/mem.h"
 #include "../../src/base/minmax.h"
@@ -12,6 +13,8 @@
 /* What a call can take in a working cluster: it may open a session, revoke caches and wait behind other calls. */
 #define CALL_US_MIN      300000u
 #define CALL_ROUND_TRIPS 8u
+#define SMALL_QUEUE_BYTES                                                                          \
+	65536u /* a leader with less room for uncommitted entries is easily overloaded */
 
 struct tick {
 	uint64_t true_us;
@@ -30,7 +33,9 @@ struct host_record {
 	uint64_t first_tick;
 	uint64_t troubled_us; /* it may lie ahead */
 	unsigned reached;     /* a mask of nodes */
+	uint64_t busy_until_us;
 	bool had_lease;
+	bool is_refused;       /* for lack of space, since it was last served */
 	uint64_t used_session; /* since the last tick */
 	/* When it last used a session that was suspended, or had ended for good; on its own clock. */
 	uint64_t suspended_us, ended_us;
@@ -49,6 +54,14 @@ void availability_free(struct sim *s)
 		free(h->record);
 	free(s->availability);
 	free(s->majority);
+}
+
+static uint64_t call_us(const struct sim *s)
+{
+	const struct sim_plan *p = &s->plan;
+
+	return CALL_US_MIN + p->job_us +
+	       CALL_ROUND_TRIPS * (4 * p->delay_max_us + 2 * p->disk_max_us);
 }
 
 /* ---- the record ---- */
@@ -72,6 +85,19 @@ void availability_interrupt(struct sim_host *h, uint64_t us)
 void availability_forget(struct sim_host *h)
 {
 	record_of(h)->first_tick = h->sim->availability->n_ticks;
+}
+
+/* With full disks, a change waits while the leader expects space, or while another node may have a copy of it. */
+void availability_note_reply(struct sim_host *h, int err)
+{
+	const struct sim *s = h->sim;
+
+	if (err == -ENOSPC || (err == RFS_EBUSYLIMIT && s->now_us < s->seems_full_until_us)) {
+		availability_interrupt(h, s->plan.delay_max_us);
+		h->record->is_refused = true;
+	} else if (err == RFS_EBUSYLIMIT && s->plan.uncommitted_bytes < SMALL_QUEUE_BYTES) {
+		record_of(h)->busy_until_us = s->now_us + call_us(s);
+	}
 }
 
 void availability_note_session(struct sim_host *h, uint64_t session)
@@ -115,9 +141,8 @@ static enum service judge_client(const struct sim_host *h)
 	if (s->now_us < troubled_us + AVAILABILITY_RECONNECT_US &&
 	    !has_found_leader(h, a->verdict.leader))
 		return SERVICE_NONE;
-	if (service < SERVICE_MOVED && s->totals.moves > 0 &&
-	    !has_found_leader(h, a->verdict.leader))
-		service = SERVICE_MOVED;
+	if (service < SERVICE_OVERLOADED && s->now_us < h->record->busy_until_us)
+		service = SERVICE_OVERLOADED;
 	if (service < SERVICE_OLD_LOCK && watch_sessions_lack_keeper(s))
 		service = SERVICE_OLD_LOCK;
 	if (service < SERVICE_POOR_LINE && majority_has_poor_line(s, h->line))
@@ -159,6 +184,7 @@ static void record_host(struct sim_host *h, size_t at)
 	if (r->had_lease && !has_lease)
 		await_leases(h->sim);
 	r->had_lease = has_lease;
+	r->is_refused &= service == SERVICE_NONE;
 	r->clock_us[at] = host_now_us(h);
 	r->service[at] = (uint8_t)service;
 	follow_session(h);
@@ -257,22 +283,14 @@ static struct finding examine_call(const struct failed_call *call)
 	return f;
 }
 
-static uint64_t call_us(const struct sim *s)
-{
-	const struct sim_plan *p = &s->plan;
-
-	return CALL_US_MIN + p->job_us +
-	       CALL_ROUND_TRIPS * (4 * p->delay_max_us + 2 * p->disk_max_us);
-}
-
 static bool excuse_doubt(enum service doubt)
 {
 	switch (doubt) {
 	case SERVICE_SLOW_ENTRY: return EXCUSED(SLOW_ENTRY_DELAYS_OTHER_LOADS);
+	case SERVICE_OVERLOADED: return EXCUSED(SMALL_QUEUE_STARVES_CALLS);
 	case SERVICE_CATCHING_UP: return EXCUSED(CATCHING_UP_DELAYS_CALLS);
 	case SERVICE_OLD_LOCK: return EXCUSED(FIRST_PROTOCOL_AWAITS_KEEPERS);
 	case SERVICE_POOR_LINE: return EXCUSED(POOR_LINE_DELAYS_CALLS);
-	case SERVICE_MOVED: return EXCUSED(MOVE_DELAYS_CALLS);
 	case SERVICE_FORKED: return EXCUSED(FORK_DELAYS_CALLS);
 	case SERVICE_FULL:
 	case SERVICE_DELAYED:
@@ -285,14 +303,18 @@ static bool excuse_doubt(enum service doubt)
 static bool was_unserved(const struct failed_call *call, uint64_t needed_us)
 {
 	const struct finding f = examine_call(call);
+	struct sim_totals *totals = &call->host->sim->totals;
 
 	if (f.served_us >= needed_us) {
 		sim_trace(call->host->sim, "model: %s was served for %llu ms, and needs %llu ms",
 		          call->host->name, ull(f.served_us / 1000), ull(needed_us / 1000));
 		return false;
 	}
-	if (f.maybe_served_us >= needed_us)
+	if (f.maybe_served_us >= needed_us) {
+		totals->doubted_timeouts = totals->excused_timeouts = 1;
 		return excuse_doubt(f.doubt);
+	}
+	totals->excused_timeouts |= !f.has_fault;
 	return f.has_fault || EXCUSED(TIMEOUT_IS_SHORTER_THAN_CALL);
 }
 
@@ -318,7 +340,8 @@ bool availability_explains(const struct failed_call *call)
 	/* availability_check_expiry() has judged the end of the session. */
 	if (has_lost_session(call, call->server != NULL ? call->server : call->host))
 		return true;
-	return was_unserved(call, call_us(s));
+	return was_unserved(call, call_us(s)) ||
+	       (call->host->record->is_refused && EXCUSED(FULL_DISKS_HIDE_OUTCOME));
 }
 
 void availability_check_expiry(struct sim *s, uint64_t session)

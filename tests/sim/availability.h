@@ -34,6 +34,8 @@ void availability_tick(struct sim *s); /* call this before each event */
 void availability_interrupt(struct sim_host *h, uint64_t us);
 void availability_forget(
         struct sim_host *h); /* a new program starts, which has never been served */
+/* Call this when a node answers a request of the host with `err`. */
+void availability_note_reply(struct sim_host *h, int err);
 /* Call this when the host sends a request in a session. */
 void availability_note_session(struct sim_host *h, uint64_t session);
 

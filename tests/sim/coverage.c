@@ -138,6 +138,8 @@ static const struct counter {
         COUNTER(failed_calls, "calls that failed in an outage", 10000),
         COUNTER(stale_updates, "updates from a stale read", 20),
         COUNTER(refused_updates, "updates that failed with ESTALE", 20),
+        COUNTER(excused_timeouts, "runs with an excuse for a timeout", 0),
+        COUNTER(doubted_timeouts, "of these not only for a short one", 0),
 };
 
 void coverage_add(struct coverage *c, const struct sim *s)

@@ -74,6 +74,7 @@ struct process {
 	process_step on_return; /* called when that system call has its result */
 	/* The call has failed with ESTALE, and is being retried with a new lookup. */
 	bool is_repeated;
+	uint64_t timeout_ms, outage_ms; /* the mount's options when the call began */
 	uint64_t ino;              /* the inode that the lookup of call.name has found */
 	const char *unresolved;    /* the rest of call.name */
 	struct open_file *closing; /* the file that a running close(2) is closing, or NULL */

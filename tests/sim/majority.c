@@ -7,7 +7,6 @@
 #include "certs.h"
 #include "connections.h"
 #include "lines.h"
-#include "moves.h"
 #include "rollbacks.h"
 #include "watch.h"
 #include "witness.h"
@@ -260,8 +259,6 @@ static enum service find_doubt(const struct sim *s)
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		if (majority_has_poor_line(s, i))
 			return SERVICE_POOR_LINE;
-	if (s->moves != NULL && !moves_are_settled(s))
-		return SERVICE_MOVED;
 	return s->totals.rollbacks + s->totals.clones > 0 ? SERVICE_FORKED : SERVICE_FULL;
 }
 

@@ -16,10 +16,10 @@ enum service {
 	SERVICE_DELAYED, /* a message is repeated, or a cache lease must expire */
 	/* The model cannot tell. Each of these has an excuse. */
 	SERVICE_SLOW_ENTRY,
+	SERVICE_OVERLOADED,
 	SERVICE_CATCHING_UP,
 	SERVICE_OLD_LOCK,
 	SERVICE_POOR_LINE,
-	SERVICE_MOVED,
 	SERVICE_FORKED,
 	SERVICE_NONE, /* there is no majority, or the time for an election or a reconnect runs */
 };

@@ -58,7 +58,7 @@ void mount_check_syscall(const struct process *p, bool holds_lock)
 {
 	const struct kernel *k = p->kernel;
 	const struct syscall *call = &p->call;
-	struct failed_call failed = {k->host, k->options.timeout_ms, .is_of_mount = true};
+	struct failed_call failed = {k->host, p->timeout_ms, .is_of_mount = true};
 
 	if (call->result >= 0)
 		return;
@@ -70,7 +70,7 @@ void mount_check_syscall(const struct process *p, bool holds_lock)
 	    (p->signal == CALLER_STOPS || p->signal == CALLER_KILLED || p->is_exiting))
 		return;
 	if (is_patient(call, holds_lock) && (k->options.hard || k->has_reached_cluster))
-		failed.stated_ms = k->options.hard ? UINT32_MAX : k->options.outage_ms;
+		failed.stated_ms = k->options.hard ? UINT32_MAX : p->outage_ms;
 	check_error(&failed, call->result);
 }
 

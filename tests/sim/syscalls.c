@@ -370,6 +370,8 @@ void syscall_start(struct process *p, process_step on_return)
 	p->on_return = on_return;
 	p->is_repeated = p->was_interrupted = false;
 	p->call.result = 0;
+	p->timeout_ms = p->kernel->options.timeout_ms;
+	p->outage_ms = p->kernel->options.outage_ms;
 	switch (p->call.kind) {
 	case SYSCALL_OPEN:
 	case SYSCALL_RENAME:

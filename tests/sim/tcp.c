@@ -532,12 +532,6 @@ static bool is_without_store(const struct wire_message *m)
 	       m->type == FRAME_STATUS || m->type == FRAME_ADMIN_REPLY || m->type == FRAME_ROSTER;
 }
 
-/* With full disks, a change waits while the leader expects space, or while another node may have a copy of it. */
-static bool means_full_disks(const struct sim *s, int err)
-{
-	return err == -ENOSPC || (err == RFS_EBUSYLIMIT && s->now_us < s->seems_full_until_us);
-}
-
 void tcp_answer(void *node, void *conn, const struct wire_message *m)
 {
 	const struct sim_node *v = node;
@@ -548,8 +542,8 @@ void tcp_answer(void *node, void *conn, const struct wire_message *m)
 	if (m->type == FRAME_REPLY)
 		sim_trace(v->sim, "node %u: answers request %llu of %s with %d", v->at + 1,
 		          ull(m->reply->id), c->host->name, m->reply->result.err);
-	if (m->type == FRAME_REPLY && means_full_disks(v->sim, m->reply->result.err))
-		availability_interrupt(c->host, 0);
+	if (m->type == FRAME_REPLY)
+		availability_note_reply(c->host, m->reply->result.err);
 	if (v->up && replica_is_damaged(v->replica) && !is_without_store(m))
 		sim_fail(v->sim, "node %u answers from its damaged store", v->at + 1);
 	if (v->up && replica_is_diverged(v->replica) && !is_without_store(m))

@@ -333,6 +333,12 @@ static bool has_lost_lock(struct updaters_model *m, const struct update *u)
 	       (m->files[u->file].n_breaks != u->n_breaks && EXCUSED(BREAK_MAY_HIT_LOCK_CALL));
 }
 
+static bool overwrites(const struct syscall *call)
+{
+	return call->kind == SYSCALL_WRITE || call->kind == SYSCALL_RENAME ||
+	       (call->kind == SYSCALL_OPEN && (call->flags & O_TRUNC) != 0);
+}
+
 static bool may_be_stale(struct updaters_model *m, const struct update *u, const struct process *p)
 {
 	raft_index stale_base = u->view->stale_base[u->file];
@@ -346,8 +352,7 @@ static bool may_be_stale(struct updaters_model *m, const struct update *u, const
 	/* A shared lock can be an optimistic one, which keeps no writer away. */
 	if (u->file == UPDATED_UNDER_FCNTL && !u->is_exclusive)
 		return has_changed(m, u->file, NULL, u->oldest, last_index(m));
-	return !is_locked(u->file) && stale_base != 0 &&
-	       (p->call.kind == SYSCALL_WRITE || p->call.kind == SYSCALL_RENAME) &&
+	return !is_locked(u->file) && stale_base != 0 && overwrites(&p->call) &&
 	       has_changed(m, u->file, NULL, stale_base, last_index(m));
 }
 

@@ -399,6 +399,7 @@ static void end_lock(struct script_watch *sw, const struct process *p)
 {
 	const struct script_watch *other;
 
+	sw->lock.is_released = p->call.flags == F_UNLCK;
 	if (p->call.result != 0 || p->call.flags == F_UNLCK)
 		return;
 	sw->lock.is_held = true;
@@ -640,7 +641,7 @@ static void check_result(struct script_watch *sw, const struct process *p)
 	if (result == -EINTR && (may_be_interrupted(sw, p) || (waits && p->was_interrupted)))
 		return;
 	if (result == -ESTALE && p->call.kind != SYSCALL_READ && sw->lock.session != 0 &&
-	    may_have_lost_lock(sw))
+	    !(is_lock && sw->lock.is_released) && may_have_lost_lock(sw))
 		return;
 	if (result == -ESTALE && p->call.kind == SYSCALL_OPEN && sw->file == FILE_OWNED &&
 	    EXCUSED(OWNED_FILE_VANISHES_TWICE))

@@ -19,6 +19,7 @@ struct script_watch {
 
 	struct { /* the script's latest lock */
 		bool is_held, is_exclusive;
+		bool is_released; /* by an unlock, so its loss must not fail the next lock */
 		uint64_t file_id; /* the id of the open file that holds the flock(2) lock, or 0 */
 		pid_t pid;        /* the process that has an fcntl(2) lock; or 0 */
 		uint64_t session; /* the session in which the lock was granted */
