@@ -115,7 +115,7 @@ const struct kept_plan kept_plans[] = {
          "point * of kind;"
          "points read"},
         /* A peer that cannot see a difference does not overwrite a diverged node. */
-        {"unseen_difference", 43,
+        {"unseen_difference", 44,
          "plain,forge=1,clients=1,founders=5,flush_entries=2,keep_entries=2,crash=4,"
          "partition=6,transfer=19,fault_every_us=300000",
          "{$a has diverged, $b leads, $a gets a comparison from $b, "
@@ -128,14 +128,14 @@ const struct kept_plan kept_plans[] = {
          "{not $a runs};"
          "{$a knows a difference from $b, not $b is connected to $a}"},
         /* A node that restarts below its difference notices that it is alone. */
-        {"restart_below_difference", 121,
+        {"restart_below_difference", 140,
          "plain,forge=1,clients=2,flush_entries=100,crash=4,fault_every_us=900000,"
          "run_us=8000000",
          "{$a knows a difference from $b};"
          "{not $a runs};"
          "{$a is below its difference from $b, $a has diverged}"},
         /* A node of the majority that restarts with an empty state does not stay diverged. */
-        {"restart_with_empty_state", 51,
+        {"restart_with_empty_state", 68,
          "plain,forge=1,clients=1,client_think_us=200000,flush_entries=1000,crash=8,"
          "fault_every_us=1000000,run_us=12000000",
          "{$a knows a difference from $b, $b has diverged};"
@@ -157,7 +157,7 @@ const struct kept_plan kept_plans[] = {
          "node $a: candidate in {$a is rolled back, $a has a newer log than $_, "
          "not $_ has a newer log than $a}"},
         /* A rolled-back node does not demand the log of a diverged one. */
-        {"newest_log_diverged", 146,
+        {"newest_log_diverged", 328,
          "plain,fork=1,clients=1,client_think_us=200000,founders=3,crash=4,partition=4,"
          "transfer=9,fault_every_us=500000,run_us=12000000",
          "{$a is rolled back, $b has diverged, $b has a newer log than $a, not $_ leads};"
@@ -178,35 +178,35 @@ const struct kept_plan kept_plans[] = {
          "node $b: leader in term $N;"
          "{$a follows $b, not $b has a newer log than $a}"},
         /* A transfer ends in time although other connections fill the line of the leader. */
-        {"leader_on_filled_line", 6, "plain,transfers=1,founders=3",
+        {"leader_on_filled_line", 18, "plain,transfers=1,founders=3",
          "mover 0: sends request * (read, * to node $a {$a leads, $a has a slow line, "
          "$a sends a large entry to $_};"
          "the read has taken"},
         /* A firewall drops a connection whose round trips take a second. */
-        {"stuck_behind_queue", 401, "plain,transfers=1,founders=2",
+        {"stuck_behind_queue", 2053, "plain,transfers=1,founders=2",
          "line $a: drops its open connections {$a leads, $a has a full line};"
          "connection to node $a:"},
         /* Jitter must not open the window of a slow link. */
-        {"quick_receipt_on_slow_line", 25, "plain,transfers=1,founders=3",
+        {"quick_receipt_on_slow_line", 26, "plain,transfers=1,founders=3",
          "{$a leads, $a has a slow line, $a has jitter, $a sends a large entry to $_};"
          "the write has taken"},
         /* The first bursts to four followers fill the line of the leader. */
-        {"four_first_bursts", 366, "transfers,founders=5",
+        {"four_first_bursts", 370, "transfers,founders=5",
          "{$a has a full line, $a sends a large entry to $b, $a sends a large entry to $c, "
          "$a sends a large entry to $d, $a sends a large entry to $e};"
          "the write has taken"},
         /* Other voters receive an entry while the leader hands over without it. */
-        {"hurried_handover", 139, "plain,transfers=1,founders=3",
+        {"hurried_handover", 144, "plain,transfers=1,founders=3",
          "{$a hurries a handover to $b, $a has a newer log than $b, "
          "$c has part of a frame from $a};"
          "node $b: leader in"},
         /* All lines are equally slow, so a handover would only do harm. */
-        {"successor_is_as_slow", 82, "plain,transfers=1,founders=3",
+        {"successor_is_as_slow", 112, "plain,transfers=1,founders=3",
          "{$a leads, $a has a slow line, not $_ has a faster line than $a, "
          "$a sends a large entry to $b, $b has probed its speed to $_};"
          "the write has taken {$a leads}"},
         /* Jitter lets one probe show a slow successor as fast. */
-        {"probe_meets_jitter", 158748700583, "transfers,founders=5,untuned=0",
+        {"probe_meets_jitter", 158748700586, "transfers,founders=5,untuned=0",
          "{$a leads, $a has a slow line, $a sends a large entry to $b, "
          "not $b has a faster line than $a, $b has jitter, $b has probed its speed to $_}"},
         /* The heartbeats wait behind the first large entry on a slow line. */
@@ -214,13 +214,13 @@ const struct kept_plan kept_plans[] = {
          "{$a has a full line, $b misses the heartbeats of $a, "
          "$b has part of a frame from $a};"
          "the write has taken"},
-        {"election_during_first_entry", 353202399013, "transfers,founders=5",
+        {"election_during_first_entry", 353202399014, "transfers,founders=5",
          "{$a has a full line, $b misses the heartbeats of $a, "
          "$c misses the heartbeats of $a, $d misses the heartbeats of $a, "
          "$b has part of a frame from $a};"
          "the write has taken"},
         /* An urgent version that fails everywhere interrupts the rollout of a good one. */
-        {"urgent_version_fails", 18,
+        {"urgent_version_fails", 51,
          "plain,sync_turns=2,founders=1,history=1,run_us=12000000,delay_max_us=1000,"
          "disk_max_us=1000",
          "version $M has passed;"
@@ -237,7 +237,7 @@ const struct kept_plan kept_plans[] = {
          "syncer $M: error: version $N has failed;"
          "syncer $M: error: version $N is not loaded"},
         /* A version is rejected after one host has settled on it. */
-        {"settled_version_is_rejected", 22, "plain,sync_turns,sync_edits=0,history,founders=1",
+        {"settled_version_is_rejected", 28, "plain,sync_turns,sync_edits=0,history,founders=1",
          "syncer $M: version $N has passed;"
          "version $N has failed;"
          "syncer $M: *version $N is rejected, so this host uses"},
@@ -288,11 +288,11 @@ const struct kept_plan kept_plans[] = {
          "plain,founders=1,rights_every_us=20000,editors=3,history=1",
          "the entry leaves a removed file empty, under a quota"},
         /* One end of a lossy link measures the loss, and the other one sees only its breaks. */
-        {"loss_looks_like_breaks", 31, "plain,admin=1,links=1,certs=0,standbys=0",
+        {"loss_looks_like_breaks", 82, "plain,admin=1,links=1,certs=0,standbys=0",
          "{$a reports heavy loss to $b, $b reports breaks to $a};"
          "poor links named"},
         /* A node drops a comparison, because its disk fails just after a Raft snapshot. */
-        {"comparison_meets_failing_disk", 863,
+        {"comparison_meets_failing_disk", 2345,
          "plain,clients=2,client_think_us=200000,fork=1,nodes=7,change=2,eio=5,full=3,"
          "flush_entries=2,keep_entries=0,fault_every_us=100000,job_us=2000,chunk_bytes=4096,"
          "run_us=2500000",
@@ -305,7 +305,7 @@ const struct kept_plan kept_plans[] = {
          "fault_every_us=300000,nodes=4,founders=3,disk_max_us=30000,faults=0,untuned=0",
          "in its snapshot, it is the only voter on its disk"},
         /* A server with a spoiled store is elected by the witness while the other server is cut off. */
-        {"spoiled_server_beside_witness", 2,
+        {"spoiled_server_beside_witness", 4,
          "plain,clients=1,witness=1,spoil=9,partition=9,fault_every_us=200000",
          "node $a: leader in {$a is spoiled, $b is the witness, $b has voted for $a, "
          "$a is cut off from $c}"},
@@ -328,7 +328,7 @@ const struct kept_plan kept_plans[] = {
          "not $a lists an old address of $b};"
          "node $b: takes over"},
         /* The old site removes its standby while that takes over. */
-        {"standby_removed_before_takeover", 88,
+        {"standby_removed_before_takeover", 90,
          "plain,clients=1,standbys=1,takeover,change=1,fault_every_us=1000000,"
          "client_think_us=200000",
          "the main site is cut off;"

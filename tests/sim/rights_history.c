@@ -266,6 +266,8 @@ static void follow_files(struct rights_history *h, struct model_state *m,
 		if (m->files[ino].version == res->index ||
 		    m->files[ino].nameless_at == res->index || ino == op->ino)
 			search_file(h, ino);
+		if (op->kind == FS_OP_ETCD_CHANGE && m->files[ino].nameless_at == res->index)
+			sim_trace(h->sim, "a transaction removes inode %llu", ull(ino));
 	}
 }
 
