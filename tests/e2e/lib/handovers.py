@@ -9,7 +9,7 @@ from harness import Proc, check, equal, program, run, slow, wait_for
 
 def start_successor(m, *args):
     log = m.directory / f"mnt-{m.name}-{time.monotonic_ns():x}.log"
-    return Proc(f"successor of {m.name}", [program("raftfs"), m.path, "--take-over", "-f", *args], log, m.env)
+    return Proc(f"successor of {m.name}", [*m.inside, program("raftfs"), m.path, "--take-over", "-f", *args], log, m.env)
 
 
 def hand_over(m, *args):

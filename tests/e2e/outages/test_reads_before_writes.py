@@ -218,7 +218,7 @@ def test_only_real_changes_wait_and_none_shows_its_repetition(env):
         calls["bind"] = site.caller().begin(bind_socket, site.here / "e")
         all_wait(calls)
         equal(site.caller()(os.listdir, site.here / "d"), ["f"], "a listing beside the waiting calls")
-        hand_over(site.here, inside=site.here.inside)
+        hand_over(site.here)
         site.end_outage()
         equal(results_of(calls), dict.fromkeys(calls), "the calls")
         equal([sorted(os.listdir(site.there / d)) for d in "de"], [["a", "b", "f"], ["f", "socket"]], "the directories")
