@@ -197,7 +197,8 @@ void truncation_note_end(const struct request *r, const struct fs_result *res)
 	if (f != NULL && r->args.kind == REQUEST_TRUNCATION)
 		f->truncation.has_other_mtime = has_emptied_now(res) && f->truncation.shown_ns != 0;
 	/* An unlock never fails, so close(2) must report the error. */
-	if (f != NULL && r->args.kind == REQUEST_TRUNCATION && res->err != 0 && is_awaited_by_unlock(r))
+	if (f != NULL && r->args.kind == REQUEST_TRUNCATION && has_failed_for_good(r, res->err) &&
+	    is_awaited_by_unlock(r))
 		f->deferred_errno = reply_errno_ino(res->err, true);
 	if (r->truncates && res->err == 0)
 		note_applied(r->inode, f, res);
