@@ -111,12 +111,16 @@ bool outage_is_patient(const struct request *r)
 
 uint64_t outage_request_left_ms(struct request *r)
 {
-	/* With read=available, stale_reads.h decides instead, because most reads have a stale answer. */
-	if (!r->is_change && !outage_is_patient(r) && !mount_reads_available(r->mount))
-		r->args.awaits_quorum = outage_read_serves_change(r);
-	return outage_is_patient(r)
-	               ? time_left_ms(r->mount, r->caller, mount_now_ms(r->mount) - r->began_ms)
-	               : 0;
+	const struct mount *m = r->mount;
+
+	if (!outage_is_patient(r)) {
+		/* With read=available, the read waits only until the mount is stale. Then stale_reads.h decides,
+		 * because most reads have a stale answer. */
+		if (r->is_change || m->stale || !outage_read_serves_change(r))
+			return 0;
+		r->args.awaits_quorum = !mount_reads_available(m);
+	}
+	return time_left_ms(m, r->caller, mount_now_ms(m) - r->began_ms);
 }
 
 /* ---- .raft/status ---- */
