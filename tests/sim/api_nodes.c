@@ -146,13 +146,19 @@ static void accept_call(void *rpc)
 	wake_node(sv, 0);
 }
 
+#define STREAM_NO_LEADER_US 5000000u /* NO_LEADER_MS of src/api/methods/streams.c */
+
 bool rpc_has_met_outage(const struct rpc *c)
 {
 	const struct api_server *sv = &c->sim->api->servers[c->node->at];
-
 	/* A node can refuse a call at once, for an outage that has just ended. */
+	uint64_t since_us = MAX(c->sent_us, NEWS_US + 1) - NEWS_US;
+
+	/* A watch has no end, so its earlier service proves nothing. */
+	if (c->kind == RPC_WATCH && sim_true_us(c->sim) > since_us + STREAM_NO_LEADER_US)
+		since_us = sim_true_us(c->sim) - STREAM_NO_LEADER_US;
 	return availability_explains(&(struct failed_call){
-	        c->host, .since_us = MAX(c->sent_us, NEWS_US + 1) - NEWS_US,
+	        c->host, .since_us = since_us,
 	        .server = sv->host->client != NULL ? sv->host : NULL, .nodes = 1U << c->node->at});
 }
 
