@@ -7,7 +7,7 @@
 #ifndef RFS_FUSE_STALE_PATHS_H
 #define RFS_FUSE_STALE_PATHS_H
 
-#include "request.h"
+#include "../state/mount_state.h"
 
 /* Call this once for each request of the kernel. */
 void stale_paths_note_start(struct request *r);
