@@ -158,8 +158,8 @@ bool rpc_has_met_outage(const struct rpc *c)
 	if (c->kind == RPC_WATCH && sim_true_us(c->sim) > since_us + STREAM_NO_LEADER_US)
 		since_us = sim_true_us(c->sim) - STREAM_NO_LEADER_US;
 	return availability_explains(&(struct failed_call){
-	        c->host, .since_us = since_us,
-	        .server = sv->host->client != NULL ? sv->host : NULL, .nodes = 1U << c->node->at});
+	        c->host, .since_us = since_us, .server = sv->host->client != NULL ? sv->host : NULL,
+	        .nodes = 1U << c->node->at});
 }
 
 void rpc_send(struct rpc *c)

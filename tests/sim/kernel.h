@@ -75,9 +75,9 @@ struct process {
 	/* The call has failed with ESTALE, and is being retried with a new lookup. */
 	bool is_repeated;
 	uint64_t timeout_ms, outage_ms; /* the mount's options when the call began */
-	uint64_t ino;              /* the inode that the lookup of call.name has found */
-	const char *unresolved;    /* the rest of call.name */
-	struct open_file *closing; /* the file that a running close(2) is closing, or NULL */
+	uint64_t ino;                   /* the inode that the lookup of call.name has found */
+	const char *unresolved;         /* the rest of call.name */
+	struct open_file *closing;      /* the file that a running close(2) is closing, or NULL */
 
 	uint64_t unique; /* the id of the process's unanswered FUSE request; 0: none */
 	/* A reply has arrived, but the process has not handled it yet; used only with a dcache. */

@@ -602,8 +602,8 @@ static bool reuses_colliding_position(const struct trial *t, const struct past_g
 
 		for (const struct copied_file *f = tree->files; f < tree->files + tree->n; f++)
 			if (f->dir == created->dir && f->path != created->path &&
-			    (f->cookie == created->cookie ||
-			     (f->cookie == created->cookie + 1 && t->w->sim->plan.name_hashes != 0)))
+			    (f->cookie == created->cookie || (f->cookie == created->cookie + 1 &&
+			                                      t->w->sim->plan.name_hashes != 0)))
 				return true;
 	}
 	return false;

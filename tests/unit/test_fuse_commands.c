@@ -255,7 +255,10 @@ END_TEST
 
 static void look_up(pid_t tid, uint64_t takes_ms)
 {
-	r = (struct request){.mount = &m, .caller = tid, .args.op.kind = FS_OP_LOOKUP};
+	r = (struct request){.mount = &m,
+	                     .caller = tid,
+	                     .args.op.kind = FS_OP_LOOKUP,
+	                     .began_ms = mount_now_ms(&m)};
 	commands_note_start(&r);
 	shell_ms += takes_ms;
 	commands_note_end(&r);

@@ -99,9 +99,10 @@ static void fill_mount(struct mount *m)
 	pages_restore(m, f->inode, &(struct pages){.version = 3, .was_read = true});
 	m->client->session.state = SESSION_OPEN;
 	m->client->session.id = SESSION;
-	m->client->requests.silence.has_answered = true;
 	lock_start_own_unlock(m, &unlock, 1000);
 	req_number(m->requests->sent, SESSION);
+	m->client->requests.silence =
+	        (struct silence){.has_answered = true, .restarted_ms = shell_ms};
 }
 
 static struct buf save_full_mount(void)

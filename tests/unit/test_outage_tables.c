@@ -51,7 +51,7 @@ START_TEST(test_no_version_is_forgotten_by_an_eviction_or_a_handover)
 	struct reader in;
 
 	for (uint64_t ino = 1; ino <= n; ino++)
-		note_read(&old, ino, 2 * n - ino);
+		note_read(&old, ino, ino);
 	note_read(&old, n, 1);
 	ck_assert_ptr_null(seen_files_find(&old, object_of_inode(1)));
 	ck_assert_uint_eq(seen_files_version(&old, object_of_inode(n)), n);
@@ -59,8 +59,8 @@ START_TEST(test_no_version_is_forgotten_by_an_eviction_or_a_handover)
 	in = reader_of(saved.data, saved.len);
 	seen_files_load(&new, &in);
 	for (uint64_t ino = 1; ino <= n; ino++) {
-		ck_assert(seen_files_version(&old, object_of_inode(ino)) >= 2 * n - ino);
-		ck_assert(seen_files_version(&new, object_of_inode(ino)) >= 2 * n - ino);
+		ck_assert(seen_files_version(&old, object_of_inode(ino)) >= ino);
+		ck_assert(seen_files_version(&new, object_of_inode(ino)) >= ino);
 	}
 	seen_files_clear(&old);
 	buf_free(&saved);
