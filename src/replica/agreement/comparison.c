@@ -425,8 +425,6 @@ bool comparison_is_paused(const struct comparison *cm)
 	return !core_status(cm->core).is_term_durable || is_replaying(cm);
 }
 
-/* Send this node's fingerprint to `peer`. If `is_answer` is set, send it even without a connection to the peer. The
- * message is then lost, but the attempt makes src/node/ open a connection, even to a node that is not a member. */
 /* On a slow link, the comparisons with six peers would otherwise take a third of 256 kbit/s. A peer that was rolled back
  * needs recent messages to vote. */
 static uint64_t choose_pause_ms(const struct comparison *cm, raft_id id, const struct link *link,
@@ -439,6 +437,8 @@ static uint64_t choose_pause_ms(const struct comparison *cm, raft_id id, const s
 	return link->latest.is_rolled_back ? 0 : min_u64(slack_ms / 2, PAUSE_MS_MAX);
 }
 
+/* Send this node's fingerprint to `peer`. If `is_answer` is set, send it even without a connection to the peer. The
+ * message is then lost, but the attempt makes src/node/ open a connection, even to a node that is not a member. */
 static void send_comparison(struct comparison *cm, const struct peer_record *peer, bool is_answer)
 {
 	const uint32_t version = core_version_of(cm->core, peer->id);
