@@ -127,8 +127,8 @@ static void quorum_awaited_done(struct request *r, const struct fs_result *res)
 }
 
 /* Without a quorum, a path may lead to a file that has lost this name. So an open(2) for writing waits, and the kernel
- * then looks the whole path up again. O_RDWR must allow reading at once, so there only the first write waits. Returns
- * false if there is nothing to wait for. */
+ * then looks the whole path up again. O_RDWR must allow reading at once, so there only the first write waits. Without
+ * the lookup `l`, the call is not repeated. Returns false if there is nothing to wait for. */
 static bool await_quorum(struct mount *m, fuse_req_t req, struct request_args a, const struct last_lookup *l)
 {
 	const bool may_only_read = (a.open_flags & (O_ACCMODE | O_TRUNC)) == O_RDWR;
@@ -224,7 +224,7 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		open_past_file(m, req, a);
 	else if (opens_for_change(fi->flags) && refuses_changes(m, tid))
 		(void)fuse_reply_err(req, EROFS);
-	else if (!take_repeated_open(m, tid) && (await_quorum(m, req, a, l) || check_name(m, req, a, l != NULL)))
+	else if (take_repeated_open(m, tid) ? await_quorum(m, req, a, NULL) : await_quorum(m, req, a, l) || check_name(m, req, a, l != NULL))
 		return;
 	else if (!is_good_for_open(m, l, fi->flags))
 		request_start(m, req, &a);

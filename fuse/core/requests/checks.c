@@ -73,12 +73,25 @@ static bool is_stopping(const struct mount *m, pid_t tid)
 	return signals == CALLER_STOPS || signals == CALLER_KILLED;
 }
 
+static bool is_caller_a_writer(const struct request *r)
+{
+	const struct file *f = r->inode->files;
+
+	while (f != NULL && ((f->flags & O_ACCMODE) == O_RDONLY ||
+	                     file_is_held_by(r->mount, f, r->caller) != PROCESS_YES))
+		f = f->next;
+	return f != NULL;
+}
+
 /* Any process can make the kernel write a page back, and a failure drops the changes of all writers. So the wait ends
- * early only if signals end all of them. An ordinary exit waits. */
+ * early only if a signal ends the writer that has caused it, or all writers. An ordinary exit waits. */
 static bool are_writers_stopping(const struct request *r)
 {
 	bool has_stopping = is_stopping(r->mount, r->caller);
 	const struct file *f;
+
+	if (has_stopping && is_caller_a_writer(r))
+		return true;
 
 	DL_FOREACH (r->inode->files, f) {
 		if ((f->flags & O_ACCMODE) == O_RDONLY)
