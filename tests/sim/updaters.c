@@ -112,6 +112,14 @@ static void on_return(struct process *p)
 	kernel_schedule(p, rng_below(&s->rng, sim_chance(s, 300) ? THINK_US_MAX : 300), take_step);
 }
 
+static void choose_temporary(struct updater_process *up, uint64_t number)
+{
+	const struct updater *u = up->updater;
+
+	(void)snprintf(up->temporary, sizeof(up->temporary), "new-%td-%td-%llu",
+	               u - u->host->sim->updaters->all, up - u->processes, ull(number));
+}
+
 static void end_program(struct process *p)
 {
 	struct updater_process *up = p->ctx;
@@ -120,6 +128,9 @@ static void end_program(struct process *p)
 
 	if (!up->has_failed)
 		load_note_host_success(u->host);
+	else if (p->call.kind ==
+	         SYSCALL_RENAME) /* a rename that has timed out can still take the old name away */
+		choose_temporary(up, s->now_us / 1000);
 	up->step = NULL;
 	kernel_schedule(p, rng_below(&s->rng, s->calm ? BUSY_US_MAX : u->pause_us_max),
 	                start_program);
@@ -230,8 +241,7 @@ static void boot(struct updater *u)
 		struct process *p = process_fork(&u->kernel, NULL);
 
 		*up = (struct updater_process){.updater = u};
-		(void)snprintf(up->temporary, sizeof(up->temporary), "new-%td-%td-%llu",
-		               u - s->updaters->all, up - u->processes, ull(u->host->life));
+		choose_temporary(up, u->host->life);
 		p->ctx = up;
 		kernel_schedule(p, 1000, start_program);
 	}
