@@ -253,6 +253,7 @@ START_TEST(test_a_given_timeout_replaces_both_default_times)
 {
 	ck_assert_int_eq(parse_o(""), 0);
 	ck_assert(o.timeout_ms == 10000 && o.outage_ms == 45000 && !o.has_timeout && !o.hard);
+	options_free(&o);
 	ck_assert_int_eq(parse_o("timeout=3,hard"), 0);
 	ck_assert(o.timeout_ms == 3000 && o.outage_ms == 3000 && o.has_timeout && o.hard);
 }
