@@ -145,7 +145,8 @@ static enum service judge_client(const struct sim_host *h)
 		service = SERVICE_OVERLOADED;
 	if (service < SERVICE_OLD_LOCK && watch_sessions_lack_keeper(s))
 		service = SERVICE_OLD_LOCK;
-	if (service < SERVICE_POOR_LINE && majority_has_poor_line(s, h->line))
+	if (service < SERVICE_POOR_LINE &&
+	    (majority_has_poor_line(s, h->line) || tcp_is_hindered(h, a->verdict.leader)))
 		service = SERVICE_POOR_LINE;
 	return service == SERVICE_FULL && s->now_us < a->leases_until_us ? SERVICE_DELAYED
 	                                                                 : service;

@@ -112,6 +112,8 @@ bool tcp_was_accepted(const struct client_conn *c);
 struct link_facts tcp_facts(const struct client_conn *c);
 void tcp_probe(struct client_conn *c);
 bool tcp_is_connected(const struct sim_host *h, const struct sim_node *v);
+/* Whether a connection that leads to `leader`, or has an unanswered request, is hindered (pipe.h). */
+bool tcp_is_hindered(const struct sim_host *h, const struct sim_node *leader);
 void tcp_break_all(struct sim_host *h);
 /* Close all connections, because the host's program has ended. With `silently`, the nodes are not notified,
  * as after a power failure. */

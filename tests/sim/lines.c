@@ -19,6 +19,12 @@ bool line_is_down(const struct sim *s, const struct sim_line *l)
 	return l->down_us != 0 && s->now_us % (l->up_us + l->down_us) >= l->up_us;
 }
 
+bool line_is_poor(const struct sim_line *l)
+{
+	return l->kbit_s + l->delay_us + l->loss + l->down_us + l->dropped_pipes != 0 ||
+	       l->drops_large;
+}
+
 static bool lets_pass(struct sim *s, const struct sim_line *l, uint64_t pipe, size_t bytes)
 {
 	return !line_is_down(s, l) && pipe > l->dropped_pipes &&

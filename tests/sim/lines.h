@@ -59,6 +59,7 @@ void line_weaken(struct sim *s, unsigned at);
 void line_spoil(struct sim *s, unsigned at, enum wire_link_fault fault);
 void line_drop_connections(struct sim *s, unsigned at);
 bool line_is_down(const struct sim *s, const struct sim_line *l);
+bool line_is_poor(const struct sim_line *l); /* whether it delays or loses packets */
 /* Send a packet of the pipe with the number `pipe`. Returns whether the packet arrives. Sets *us to its travel time,
  * even if it is lost. */
 bool lines_carry(struct sim *s, struct sim_line *from, struct sim_line *to, uint64_t pipe,
@@ -72,6 +73,8 @@ void peers_hang_up(const struct sim_node *from, raft_id to);
  * behind is closed first. */
 bool peers_have_pipe(const struct sim_node *from, raft_id to);
 bool peers_are_connected(const struct sim_node *from, raft_id to);
+/* Whether a pipe between the two nodes is hindered (pipe.h), in either direction. */
+bool peers_are_hindered(const struct sim_node *a, const struct sim_node *b);
 void peers_put(const struct sim_node *from, raft_id to, const struct wire_message *m);
 
 /* transfers.c */

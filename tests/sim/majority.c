@@ -71,11 +71,7 @@ void majority_note_upset(const struct sim_node *v)
 
 bool majority_has_poor_line(const struct sim *s, unsigned at)
 {
-	const struct sim_line *l = s->lines != NULL ? &s->lines->at[at] : NULL;
-
-	return l != NULL &&
-	       (l->kbit_s + l->delay_us + l->loss + l->down_us + l->dropped_pipes != 0 ||
-	        l->drops_large);
+	return s->lines != NULL && line_is_poor(&s->lines->at[at]);
 }
 
 /* ---- nodes and links ---- */
@@ -206,7 +202,7 @@ static enum service judge_follower(const struct sim_node *leader, const struct s
 	    raft_get_status(v->raft).term != raft_get_status(leader->raft).term ||
 	    (v != leader && !(connection_is_open(leader, v) && connection_is_open(v, leader))))
 		return SERVICE_NONE;
-	if (majority_has_poor_line(s, v->at))
+	if (majority_has_poor_line(s, v->at) || (s->lines != NULL && peers_are_hindered(leader, v)))
 		return SERVICE_POOR_LINE;
 	if (v->slow_entry.until_us > s->now_us)
 		return s->plan.slow_entries != 0 ? SERVICE_SLOW_ENTRY : SERVICE_DELAYED;
@@ -214,6 +210,16 @@ static enum service judge_follower(const struct sim_node *leader, const struct s
 		return SERVICE_CATCHING_UP;
 	return model_of(leader)->resends_until_us[v->at] > s->now_us ? SERVICE_DELAYED
 	                                                             : SERVICE_FULL;
+}
+
+/* Whether the majority `mask` needs the witness, and the leader may still wait for a server instead. The leader turns to
+ * the witness one election timeout after it has begun to wait, and a poor line lengthens that timeout for a while. */
+static bool awaits_witness(const struct sim_node *leader, unsigned mask)
+{
+	const struct sim *s = leader->sim;
+
+	return s->plan.witness != 0 && !is_quorum(leader, mask & ~(1U << (SIM_WITNESS - 1))) &&
+	       !raft_needs_witness(leader->raft) && !is_steady(s, s->majority->upset_us);
 }
 
 /* The service of a leader is that of its best majority. */
@@ -229,7 +235,8 @@ static void judge_leader(const struct sim_node *leader, struct majority_verdict 
 
 		for (unsigned i = 0; i < s->plan.nodes; i++)
 			mask |= (unsigned)(of_node[i] <= service) << i;
-		if (!is_quorum(leader, mask))
+		if (!is_quorum(leader, mask) ||
+		    (service == SERVICE_FULL && awaits_witness(leader, mask)))
 			continue;
 		verdict->service = service;
 		verdict->leader = leader;

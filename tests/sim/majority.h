@@ -13,7 +13,7 @@
 /* What a host or a node gets from the cluster at one moment. A later value is worse. */
 enum service {
 	SERVICE_FULL,
-	SERVICE_DELAYED, /* a message is repeated, or a cache lease must expire */
+	SERVICE_DELAYED, /* a message is repeated, a lease must expire, or the witness is not used yet */
 	/* The model cannot tell. Each of these has an excuse. */
 	SERVICE_SLOW_ENTRY,
 	SERVICE_OVERLOADED,

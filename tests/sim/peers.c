@@ -88,6 +88,14 @@ bool peers_are_connected(const struct sim_node *from, raft_id to)
 	return p->pipe != NULL && pipe_is_ready(p->pipe) && has_same_sender(p);
 }
 
+bool peers_are_hindered(const struct sim_node *a, const struct sim_node *b)
+{
+	const struct pipe *there = peer_of(a, b->id)->pipe, *back = peer_of(b, a->id)->pipe;
+
+	return (there != NULL && pipe_is_hindered(there)) ||
+	       (back != NULL && pipe_is_hindered(back));
+}
+
 void peers_put(const struct sim_node *from, raft_id to, const struct wire_message *m)
 {
 	if (peers_are_connected(from, to))

@@ -24,6 +24,7 @@ struct packet {
 	size_t bytes;
 	enum { PACKET_TRAVELS, PACKET_LOST, PACKET_ARRIVED } state;
 	bool will_arrive;
+	bool was_hindered; /* a poor line has queued, delayed or dropped it */
 	struct packet *prev, *next;
 };
 
@@ -91,6 +92,7 @@ static void send_packet(void *packet)
 	f->facts.lost_packets += k->state == PACKET_LOST;
 	k->state = PACKET_TRAVELS;
 	k->will_arrive = lines_carry(p->sim, f->line, other_of(f)->line, p->number, k->bytes, &us);
+	k->was_hindered |= line_is_poor(f->line) || line_is_poor(other_of(f)->line);
 	if (k->will_arrive)
 		f->way_us = f->way_us != 0 ? (7 * f->way_us + us) / 8 : us;
 	sim_after(p->sim, us, take_packet, k);
@@ -192,12 +194,23 @@ static void take_frame(struct flow *f, struct frame frame)
 	buf_free(&whole);
 }
 
+static void trace_late_packet(const struct flow *f, const struct packet *k)
+{
+	const struct sim_line *lines = f->pipe->sim->lines->at, *to = other_of(f)->line;
+
+	if (k->was_hindered && !line_is_poor(f->line) && !line_is_poor(to))
+		sim_trace(f->pipe->sim, "line %td: is mended, and delivers a %s packet to line %td",
+		          f->line - lines + 1, f->retries > 0 ? "retransmitted" : "queued",
+		          to - lines + 1);
+}
+
 static void deliver_in_order(struct flow *f)
 {
 	struct packet *k;
 	struct frame frame;
 	size_t used;
 
+	trace_late_packet(f, f->packets);
 	while ((k = f->packets) != NULL && k->state == PACKET_ARRIVED) {
 		f->arrived += k->bytes;
 		f->facts.acked_bytes += k->bytes;
@@ -317,6 +330,17 @@ void pipes_free(struct pipe *first)
 bool pipe_is_ready(const struct pipe *p)
 {
 	return !p->has_ended && p->greetings[p->n_greeted] == 0;
+}
+
+bool pipe_is_hindered(const struct pipe *p)
+{
+	const struct packet *k;
+
+	for (unsigned end = 0; end < 2 && !p->has_ended; end++)
+		DL_FOREACH (p->flows[end].packets, k)
+			if (k->was_hindered)
+				return true;
+	return false;
 }
 
 void pipe_send(struct pipe *p, unsigned from_end, enum frame_type type, const void *message)

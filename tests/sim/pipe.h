@@ -26,6 +26,9 @@ void pipe_end(struct pipe *p, int code);
 void pipes_free(struct pipe *first);
 
 bool pipe_is_ready(const struct pipe *p);
+/* Whether the pipe still waits for a packet that was sent over a poor line. All later packets wait behind it. This can
+ * last for seconds after the line is mended, because of the line's queue, or the backoff of the retransmissions. */
+bool pipe_is_hindered(const struct pipe *p);
 void pipe_send(struct pipe *p, unsigned from_end, enum frame_type type, const void *message);
 void pipe_probe(struct pipe *p, enum link_probe kind); /* sends a probe from end 0 */
 void pipe_report_progress(struct pipe *p);             /* sends a progress report from end 1 */

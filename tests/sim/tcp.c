@@ -41,7 +41,8 @@ struct client_conn {
 	/* The state that the replica of `node` keeps for this client; NULL until the first frame arrives. */
 	struct replica_client *client;
 	struct stream streams[HOST_DIRECTIONS];
-	bool closed; /* the client has closed the connection */
+	uint64_t n_requests, n_replies; /* that the client has sent, and received */
+	bool closed;                    /* the client has closed the connection */
 	/* A copy of a reply that has allowed the client to cache data. repeat_grant() delivers it again later, to test
 	 * duplicated messages. */
 	struct buf grant;
@@ -178,6 +179,7 @@ static void deliver_to_host(void *ctx)
 		client_connected(c->host->client, c, c->dialed->id,
 		                 node_version(&c->host->sim->nodes[c->dialed->id - 1]));
 	} else if (take_frame(st, &f)) {
+		c->n_replies += f.type == FRAME_REPLY;
 		client_receive(c->host->client, c, &f);
 	} else {
 		report_end(c, st->greeted ? -ECONNRESET : -ECONNREFUSED, "reset");
@@ -297,6 +299,7 @@ void tcp_send(struct client_conn *c, enum frame_type type, const void *message)
 	if (type == FRAME_REQUEST) {
 		watch_rights_sent(c->host, q);
 		availability_note_session(c->host, q->session);
+		c->n_requests++;
 	}
 	put_frame(c, TO_NODE, type, message);
 }
@@ -346,6 +349,15 @@ bool tcp_is_connected(const struct sim_host *h, const struct sim_node *v)
 	for (const struct client_conn *c = h->conns; c != NULL; c = c->next)
 		if (c->dialed == v && c->dialed_life == v->life && c->streams[TO_HOST].greeted &&
 		    !c->streams[TO_HOST].ended)
+			return true;
+	return false;
+}
+
+bool tcp_is_hindered(const struct sim_host *h, const struct sim_node *leader)
+{
+	for (const struct client_conn *c = h->conns; c != NULL; c = c->next)
+		if ((c->node == leader || c->n_requests > c->n_replies) && c->pipe != NULL &&
+		    pipe_is_hindered(c->pipe))
 			return true;
 	return false;
 }
