@@ -134,7 +134,7 @@ static void read_done(struct replica_job *job)
 
 	rfs_check(r != NULL);
 	lr->running = NULL;
-	if (core_damage(lr->core) != NULL)
+	if (core_damage(lr->core) != NULL || core_is_diverged(lr->core))
 		lr->result = (struct fs_result){.err = RFS_ESHUTDOWN};
 	store_reader_return_history(r->reader);
 	store_reader_return_listings(r->reader, core_store(lr->core));
