@@ -114,6 +114,8 @@ const struct survey *admin_ask(struct sim_node *from, unsigned asked);
 /* Like admin_ask(), but as `raftctl recover` on the host of `v` would ask. It needs no reply from nodes that are not
  * voters in the configuration of `v`. */
 const struct survey *admin_ask_for_recovery(struct sim_node *v);
+/* Returns 0 if `raftctl recover` on `v` accepts these answers, and otherwise the error of its refusal. */
+int admin_judge_recovery(struct sim_node *v, const struct survey *answers, struct rfs_err *why);
 void admin_run_doctor(struct sim_node *on, struct report *report);
 /* Returns the leader of the side that the administrator has chosen (sim_admin.favorite), or else the leader with the
  * highest term. Returns NULL if no node leads. */

@@ -98,7 +98,7 @@ static void check_recovery_refuses(struct sim_node *on)
 	unsigned stalled = 0;
 
 	if (!raft_conf_is_member(&on->conf_now, on->id) ||
-	    refusal_of_recovery(answers, on->id, &(struct rfs_err){0}) != 0)
+	    admin_judge_recovery(on, answers, &(struct rfs_err){0}) != 0)
 		return;
 	for (size_t i = 0; i < answers->n; i++)
 		stalled += answers->nodes[i].has_accepted && !answers->nodes[i].hidden;

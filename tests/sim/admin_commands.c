@@ -183,7 +183,7 @@ static bool is_recovery_refused(struct sim_node *v)
 {
 	struct rfs_err why = {0};
 
-	if (refusal_of_recovery(admin_ask_for_recovery(v), v->id, &why) != 0)
+	if (admin_judge_recovery(v, admin_ask_for_recovery(v), &why) != 0)
 		sim_trace(v->sim, "host %u: refuses: %s", v->at + 1, why.msg);
 	return why.code != 0;
 }

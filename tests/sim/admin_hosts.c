@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 #include "../../src/base/mem.h"
+#include "../../src/client/health/refusals.h"
 #include "../../src/client/health/splits.h"
 #include "../../src/client/health/tolerance.h"
 #include "../../src/raftctl/doctor/diagnose/diagnose.h"
@@ -160,6 +161,17 @@ const struct survey *admin_ask_for_recovery(struct sim_node *v)
 		n->at.is_contact = !raft_conf_is_voter(&v->conf_now, n->at.id);
 	survey_choose_shown(answers);
 	return answers;
+}
+
+int admin_judge_recovery(struct sim_node *v, const struct survey *answers, struct rfs_err *why)
+{
+	raft_id voters[SIM_NODES_MAX];
+	size_t n = 0;
+
+	FOR_EACH_NODE (v->sim, other)
+		if (raft_conf_is_voter(&v->conf_now, other->id))
+			voters[n++] = other->id;
+	return refusal_of_offline_recovery(answers, v->id, voters, n, why);
 }
 
 /* ---- gathering the facts for raftctl doctor ---- */

@@ -274,6 +274,21 @@ START_TEST(test_a_silent_host_is_replaced_only_if_the_leader_misses_it_too)
 }
 END_TEST
 
+START_TEST(test_a_recovery_counts_the_voters_that_only_its_own_node_knows)
+{
+	static const raft_id voters[] = {1, 2, 3};
+
+	set_nodes("-s+");
+	survey.nodes[2].status.members[1].learner = true;
+	ck_assert_int_eq(refusal_of_recovery(&survey, 1, &(struct rfs_err){0}), 0);
+	ck_assert_int_eq(refusal_of_offline_recovery(&survey, 1, voters, 3, &(struct rfs_err){0}),
+	                 -EBUSY);
+	set_nodes("-sc");
+	ck_assert_int_eq(refusal_of_offline_recovery(&survey, 1, voters, 3, &(struct rfs_err){0}),
+	                 0);
+}
+END_TEST
+
 START_TEST(test_a_node_that_accepts_connections_is_not_lost)
 {
 	static const struct {
@@ -898,6 +913,7 @@ int main(void)
 	tcase_add_test(tc, test_a_removed_host_leaves_only_with_proof);
 	tcase_add_test(tc, test_a_silent_host_is_replaced_only_if_the_leader_misses_it_too);
 	tcase_add_test(tc, test_only_the_newest_survivor_is_recovered);
+	tcase_add_test(tc, test_a_recovery_counts_the_voters_that_only_its_own_node_knows);
 	tcase_add_test(tc, test_a_node_that_accepts_connections_is_not_lost);
 	tcase_add_test(tc, test_a_diverged_node_is_saved_before_the_user_chooses_a_side);
 	tcase_add_test(tc, test_a_stale_mount_beside_a_diverged_node_promises_no_reads);

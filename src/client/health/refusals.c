@@ -244,6 +244,28 @@ static const struct survey_node *find_stalled_voter(const struct survey *s, raft
 	return 2 * may_run > all ? stalled : NULL;
 }
 
+/* Like find_stalled_voter(), but count the `voters` instead of those that the responding nodes list. */
+static const struct survey_node *find_stalled_among(const struct survey *s, raft_id id,
+                                                    const raft_id *voters, size_t n_voters)
+{
+	const struct survey_node *stalled = NULL;
+	size_t may_run = 0;
+
+	for (const raft_id *voter = voters; voter < voters + n_voters; voter++) {
+		bool is_stopped = true;
+
+		for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+			if (n->at.id != *voter || n->at.id == id)
+				continue;
+			is_stopped &= survey_sign_of(n) == SIGN_PORT_CLOSED;
+			if (stalled == NULL && survey_sign_of(n) == SIGN_STALLS)
+				stalled = n;
+		}
+		may_run += !is_stopped;
+	}
+	return 2 * may_run > n_voters ? stalled : NULL;
+}
+
 static bool has_stopped(const struct view *v, raft_id id)
 {
 	const struct survey_node *n = survey_answer_of(v->survey, id);
@@ -264,9 +286,9 @@ static bool does_majority_run(const struct view *v, raft_id id)
 	return view_is_majority(v, running);
 }
 
-int refusal_of_recovery(const struct survey *s, raft_id id, struct rfs_err *err)
+static int judge_recovery(const struct survey *s, raft_id id, const struct survey_node *stalled,
+                          struct rfs_err *err)
 {
-	const struct survey_node *stalled = find_stalled_voter(s, id);
 	struct wire_health contact;
 	struct view v;
 
@@ -287,4 +309,19 @@ int refusal_of_recovery(const struct survey *s, raft_id id, struct rfs_err *err)
 		                   ull(contact.id));
 	return rfs_err_set(err, -EAGAIN, "node %llu is in contact with the leader, node %llu",
 	                   ull(contact.id), ull(contact.leader_id));
+}
+
+int refusal_of_recovery(const struct survey *s, raft_id id, struct rfs_err *err)
+{
+	return judge_recovery(s, id, find_stalled_voter(s, id), err);
+}
+
+int refusal_of_offline_recovery(const struct survey *s, raft_id id, const raft_id *voters,
+                                size_t n_voters, struct rfs_err *err)
+{
+	const struct survey_node *stalled = find_stalled_voter(s, id);
+
+	if (stalled == NULL)
+		stalled = find_stalled_among(s, id, voters, n_voters);
+	return judge_recovery(s, id, stalled, err);
 }

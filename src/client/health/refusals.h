@@ -26,6 +26,10 @@ int refusal_of_removal(const struct survey *s, raft_id id, struct rfs_err *err);
  *   -EAGAIN  No majority is visible, but some node is in contact with a leader. If that leader has just lost its
  *            majority, it will step down soon. */
 int refusal_of_recovery(const struct survey *s, raft_id id, struct rfs_err *err);
+/* The same for a node that is stopped, and whose data lists these `voters`. The nodes that respond may have an older
+ * list, so a voter that does not respond blocks the recovery if it may belong to a majority of either list. */
+int refusal_of_offline_recovery(const struct survey *s, raft_id id, const raft_id *voters,
+                                size_t n_voters, struct rfs_err *err);
 
 /* Whether any node leads, or is in contact with a leader. If so, `report` gets that node's health report. */
 bool refusals_find_leader_contact(const struct survey *s, struct wire_health *report);

@@ -152,7 +152,9 @@ static int judge_other_nodes(const struct ctl *ctl, struct ctl *ask,
 	const uint64_t deadline_ms = clock_mono_ms() + ASK_MS;
 	struct rfs_err why = {0};
 
-	while (!is_forced && refusal_of_recovery(s, plan->node_id, &why) == -EAGAIN &&
+	while (!is_forced &&
+	       refusal_of_offline_recovery(s, plan->node_id, plan->before.ids, plan->before.n,
+	                                   &why) == -EAGAIN &&
 	       clock_mono_ms() < deadline_ms) {
 		survey_end(s);
 		uv_sleep(AGAIN_MS);
