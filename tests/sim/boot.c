@@ -350,9 +350,7 @@ void node_wipe(struct sim_node *v)
 	s->totals.wiped++;
 	sim_trace(s, "node %u: loses its disk, and gets the new incarnation %llx", v->at + 1,
 	          ull(v->incarnation));
-	v->seen = (struct sim_seen){.lost = v->seen.durable == NULL || watch_contains(v->seen.lost, v->seen.durable)
-	                                            ? v->seen.lost
-	                                            : v->seen.durable};
+	v->seen = (struct sim_seen){.lost = watch_find_lost(&v->seen)};
 	operator_start(s);
 }
 

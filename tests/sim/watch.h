@@ -113,6 +113,8 @@ struct watch_entry *watch_find_committed(const struct sim_watch *w, struct raft_
 struct watch_entry *watch_entry_of(const struct sim_node *v, struct raft_pos pos);
 /* Whether a log contains the entry `e`. `end` is the last entry of the log. */
 bool watch_contains(const struct watch_entry *end, const struct watch_entry *e);
+/* Returns the new value of seen->lost when the node loses its disk. An earlier loss may have taken more entries. */
+const struct watch_entry *watch_find_lost(const struct sim_seen *seen);
 bool watch_is_durable(const struct sim_node *v, const struct watch_entry *e);
 /* Whether has() is true for a quorum: a majority of the voters, and in a joint configuration also a
  * majority of the old voters. */

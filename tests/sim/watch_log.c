@@ -198,14 +198,22 @@ static const struct watch_entry *find_same(const struct sim_watch *w, const stru
 	return e != NULL ? find(w, e->pos.index, e->pos.term) : NULL;
 }
 
-/* For the invariants, a rollback is the loss of a disk. An earlier one may have lost more. */
+const struct watch_entry *watch_find_lost(const struct sim_seen *seen)
+{
+	/* An empty log needs its own case, because the log of a later epoch does not begin with entry 0. */
+	const bool is_empty = seen->durable == NULL || seen->durable->pos.index == 0;
+
+	if (seen->lost != NULL && (is_empty || watch_contains(seen->lost, seen->durable)))
+		return seen->lost;
+	return seen->durable;
+}
+
+/* For the invariants, a rollback is the loss of a disk. */
 void watch_restored(struct sim_node *v, const struct sim_seen *now)
 {
 	v->seen.written = find_same(v->sim->watch, v->seen.written);
 	v->seen.durable = find_same(v->sim->watch, v->seen.durable);
-	v->seen.lost = now->durable == NULL || watch_contains(now->lost, now->durable)
-	                       ? now->lost
-	                       : now->durable;
+	v->seen.lost = watch_find_lost(now);
 	v->lost_before = true;
 	watch_lead_restored(v);
 }
