@@ -371,6 +371,21 @@ static bool has_removed_unseen_file(const struct trial *t, const char *path)
 	return old != NULL && tree_find_inode(&t->w->entries[t->last].tree, old->attr.ino) == NULL;
 }
 
+/* Whether undo has restored the version of `path` at the first point within the command, because no point has the
+ * version from before the command. Only the command's later changes are then undone. */
+static bool is_undone_to_first_point(const struct trial *t, const char *path,
+                                     const struct copied_file *got)
+{
+	const struct past_watch *w = t->w;
+
+	if (!is_changed_in(w, t->from + 1, t->first - 1, path))
+		return false;
+	for (const struct watched_point *p = w->points; p < w->points + w->n_points; p++)
+		if (p->p.index >= t->first)
+			return p->p.index < t->last && is_alike(got, find_at(w, p->p.index, path));
+	return false;
+}
+
 /* Whether a completed undo may leave `got` at `path`, although the model expects another file. */
 static bool is_excused(const struct trial *t, const char *path, const struct copied_file *got)
 {
@@ -382,6 +397,7 @@ static bool is_excused(const struct trial *t, const char *path, const struct cop
 		return true;
 	return t->has_warned &&
 	       (t->from == 0 || (got == NULL && has_removed_unseen_file(t, path)) ||
+	        is_undone_to_first_point(t, path, got) ||
 	        (is_untouched && (has_left_no_trace(t, path) || is_in_new_directory(t, path)))) &&
 	       EXCUSED(UNDO_WARNS_OF_LOST_VERSIONS);
 }
