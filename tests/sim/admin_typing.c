@@ -229,9 +229,10 @@ static void switch_on_removed_servers(struct sim *s)
 
 static bool add_second_server(struct visit *w, struct sim_node *v, const char *line)
 {
-	struct sim_node *spare = visit_find_spare_machine(v->sim, false);
+	struct sim_node *spare;
 
-	(void)line;
+	(void)find_working_host(w, v, line);
+	spare = visit_find_spare_machine(v->sim, false);
 	visit_promote_second_server(v->sim);
 	/* No machine can join as a server. A machine that `raftctl recover` removed from the members could, but it must
 	 * run `raftctl leave` first. Doctor advises that only on the machine itself, so run doctor on all hosts. */
