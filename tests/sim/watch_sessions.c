@@ -8,6 +8,7 @@
 #include "../../src/model/object.h"
 #include "../../src/store/footprint.h"
 #include "loads.h"
+#include "node.h"
 #include "tree_copy.h"
 
 #define LOCK_FORM     (FS_F_LOCK_BYTES | FS_F_LOCK_SHARED)
@@ -171,11 +172,22 @@ bool watch_sessions_lack_keeper(const struct sim *s)
 	return s->sessions->lacks_keeper;
 }
 
+/* Returns the time in which KEEP_FILES_US pass on the slowest clock of a leader. */
+static uint64_t stretch_keep_files_us(const struct sim *s)
+{
+	unsigned rate = 1000;
+
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (node_leads(v) && v->clock.rate < rate && EXCUSED(SLOW_CLOCK_KEEPS_FILES))
+			rate = v->clock.rate;
+	return KEEP_FILES_US * 1000ull / rate;
+}
+
 uint64_t watch_sessions_keep_files_us(const struct sim *s)
 {
 	for (const struct past_session *p = s->sessions->by_id; p != NULL; p = p->hh.next)
 		if (awaits_heir(p) && p->is_of_mount)
-			return KEEP_FILES_US;
+			return stretch_keep_files_us(s);
 	return 0;
 }
 
