@@ -220,6 +220,41 @@ static void check_no_fault_is_left(struct sim *s)
 			         v->at + 1);
 }
 
+/* Returns a voter that runs with a damaged store, and that no other voter can repair because they have all lost their
+ * data. Returns NULL if there is none, or if no standby could take over. */
+static struct sim_node *find_damaged_last_server(struct sim *s)
+{
+	FOR_EACH_NODE (s, v) {
+		bool has_source = false, has_standby = false;
+
+		if (!v->up || !replica_is_damaged(v->replica) || node_is_witness(v) ||
+		    !raft_conf_is_voter(&v->conf_now, v->id))
+			continue;
+		FOR_EACH_NODE (s, other) {
+			if (other == v || node_is_witness(other) ||
+			    admin_host_of(other)->state >= MACHINE_LOST)
+				continue;
+			has_source |= raft_conf_is_voter(&v->conf_now, other->id);
+			has_standby |= raft_conf_is_standby(&v->conf_now, other->id);
+		}
+		if (!has_source && has_standby)
+			return v;
+	}
+	return NULL;
+}
+
+/* Follow the workaround of the known problem: give up the damaged server, so that doctor reports the lost quorum. */
+static void give_up_damaged_last_server(struct sim *s)
+{
+	struct sim_node *v = find_damaged_last_server(s);
+
+	if (v == NULL || !EXCUSED(DAMAGED_LAST_SERVER_HIDES_TAKEOVER))
+		return;
+	sim_trace(s, "host %u: is given up with its damaged store", v->at + 1);
+	admin_switch_off(v, MACHINE_LOST);
+	admin_wait(s, ADMIN_SETTLE_US);
+}
+
 void admin_follow_advice(struct sim *s)
 {
 	struct sim_node *on = admin_choose_host(s), *next;
@@ -234,6 +269,8 @@ void admin_follow_advice(struct sim *s)
 		    EXCUSED(DOCTOR_MISSES_THE_OTHER_SIDE))
 			FOR_EACH_NODE (s, v)
 				visit_host(&w, v);
+		if (visits >= VISITS_MAX / 2)
+			give_up_damaged_last_server(s);
 		referrals |= w.referrals;
 		next = take_referral(s, &referrals);
 		if (next == NULL && !has_problem &&
