@@ -71,6 +71,7 @@
  *   optimistic_locks.c decides what the holder of an optimistic lock reads
  *   locks.c            remembers the locks of local processes, and decides when a request must wait
  *                      for others; lost_locks.c reports the lost ones
+ *   local_ranges.c     the mount's part in the fcntl(2) locks that its client grants
  *   lock_probes.c      finds the locks that an administrator has broken
  *
  * open_files/: open files, and the processes that use them

@@ -90,6 +90,7 @@ void mount_begin(struct mount *m)
 {
 	rfs_check(m->requests == NULL && !m->closing);
 	client_on_drop(m->client, on_object_dropped, m);
+	client_on_unclaimed(m->client, lock_on_unclaimed, m);
 	kernel_cache_start(m);
 	mount_set_timer(m, MOUNT_TIMER_IN_USE, 0);
 	mount_set_timer(m, MOUNT_TIMER_LOCKS, 0);
@@ -138,6 +139,7 @@ void mount_close(struct mount *m)
 	cancel_request(&m->pages.probe);
 	lock_probes_cancel(m);
 	client_on_drop(m->client, NULL, NULL);
+	client_on_unclaimed(m->client, NULL, NULL);
 	client_hold_confirmations(m->client, false);
 }
 

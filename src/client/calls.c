@@ -216,6 +216,28 @@ bool client_answer_lapsed(struct client *c, const struct fs_op *op, struct fs_re
 	return c->core.revoked == NULL && lease_answer_lapsed(&c->lease, op, res);
 }
 
+bool client_answer_ranges(struct client *c, const struct fs_op *op, const struct client_locker *who,
+                          struct fs_result *res)
+{
+	return c->core.revoked == NULL && lease_answer_ranges(&c->lease, op, who, res);
+}
+
+void client_set_has_no_locks(struct client_req *r)
+{
+	r->has_no_locks = true;
+}
+
+bool client_doubts_ranges(const struct client *c, uint64_t ino)
+{
+	return lease_doubts_ranges(&c->lease, ino);
+}
+
+void client_on_unclaimed(struct client *c, client_unclaimed_cb cb, void *ctx)
+{
+	c->lease.ranges.on_unclaimed = cb;
+	c->lease.ranges.on_unclaimed_ctx = ctx;
+}
+
 uint64_t client_outage_ms(const struct client *c, uint64_t waited_ms)
 {
 	const uint64_t ms = silence_ms(&c->requests.silence, client_now(&c->core), waited_ms);

@@ -170,6 +170,24 @@ bool client_answer_lapsed(struct client *c, const struct fs_op *op, struct fs_re
 /* Name the user and the program of a lock that client_answer_cached() has just granted. */
 void client_set_lock_origin(struct client *c, uint64_t ino, uint32_t uid,
                             const struct change_source *source);
+
+/* Who asks for an fcntl(2) lock. */
+struct client_locker {
+	bool has_no_locks; /* the nodes have no lock of its owner on the file, and no request for one */
+	struct store_origin origin;
+};
+/* Like client_answer_cached() for a LOCK, UNLOCK or LOCK_TEST of bytes (caches/kept_ranges.h). The client may also answer
+ * such a request itself after client_submit(). */
+bool client_answer_ranges(struct client *c, const struct fs_op *op, const struct client_locker *who,
+                          struct fs_result *res);
+void client_set_has_no_locks(struct client_req *r); /* as in struct client_locker */
+/* Whether a writer may have got the file, although the client has granted a shared lock of it. Meanwhile, the client
+ * answers no READ or SEEK of the file. */
+bool client_doubts_ranges(const struct client *c, uint64_t ino);
+/* Call `cb` when the nodes refuse a lock that the client has granted. Other ranges of its owner may be in the log. */
+typedef void (*client_unclaimed_cb)(void *ctx, uint64_t ino, uint64_t owner);
+void client_on_unclaimed(struct client *c, client_unclaimed_cb cb, void *ctx);
+
 /* Whether the leader has just reported that it applies a long entry. */
 bool client_leader_is_busy(const struct client *c);
 /* How long ago timeouts have last begun again (client_opts.timeouts); UINT64_MAX: never. */

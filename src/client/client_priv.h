@@ -16,6 +16,7 @@
  *
  * caches/: answers without a request
  *   lease.h        keep a lease, so that the cache (cache.h, prefetch.h) can answer reads
+ *   kept_ranges.h  grant fcntl(2) locks within that lease (range_table.h)
  *   local_cache.h  the cache of client_opts.read_local, which needs no lease
  *
  * sessions/: the session and its locks

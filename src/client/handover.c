@@ -115,6 +115,11 @@ static void save_change(struct buf *list, const struct client_req *r)
 	put_change(list, s, r->op);
 }
 
+static void save_range(void *list, const struct fs_op *lock, const struct store_origin *origin)
+{
+	put_change(list, (struct saved_change){.r.origin = *origin}, lock);
+}
+
 void client_save(const struct client *c, struct buf *out)
 {
 	struct saved_client s = {.session = c->session.id,
@@ -141,6 +146,8 @@ void client_save(const struct client *c, struct buf *out)
 		put_change(&locks,
 		           (struct saved_change){.r.origin = k->origin, .r.sent = k->claimed},
 		           &k->claim);
+	if (c->lease.followed.session == s.session)
+		kept_ranges_save(&c->lease.ranges, save_range, &locks);
 	s.changes = changes.data;
 	s.changes_len = (uint32_t)changes.len;
 	s.locks = locks.data;

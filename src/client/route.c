@@ -98,8 +98,10 @@ static void finish_request(struct route *rt, struct client_req *r, const struct 
 {
 	enum req_owner owner = r->owner;
 	struct client_req *lock = r->cancels;
-	uint64_t ino = r->op->ino;
+	struct fs_op claim;
 
+	if (owner == REQ_CLAIMS_LOCK)
+		claim = *r->op;
 	if (r->is_in_batch)
 		rt->batch_restart_ms = client_now(rt->core);
 	if (owner != REQ_OF_CALLER) {
@@ -110,7 +112,7 @@ static void finish_request(struct route *rt, struct client_req *r, const struct 
 	case REQ_OF_CALLER: req_answer(r, res); break;
 	case REQ_OPENS_SESSION: session_opened(rt->session, res); break;
 	case REQ_CLOSES_SESSION: break;
-	case REQ_CLAIMS_LOCK: lease_claim_ended(rt->lease, ino, res->err); break;
+	case REQ_CLAIMS_LOCK: lease_claim_ended(rt->lease, &claim, res->err); break;
 	case REQ_RENEWS_LEASE: rt->lease->renewing = false; break;
 	case REQ_CANCELS_LOCK:
 		if (lock != NULL)
@@ -217,6 +219,8 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 		lock_gone(r);
 	} else if (err == 0 && r->cancel != NULL) {
 		lock_granted_while_cancelling(r, reply->result.value);
+	} else if (lease_doubts_read(rt->lease, r->op)) {
+		retry_busy_later(rt, r);
 	} else if (err == -ENOSPC && reply->result.index == 0) {
 		take_refusal(rt, l, r, &reply->result);
 	} else {

@@ -281,7 +281,7 @@ void client_turn(struct client *c)
 	scouts_work(&c->scouts);
 	session_work(&c->session);
 	renews = lease_work(&c->lease);
-	if (c->lease.locks == NULL)
+	if (!lease_has_local_locks(&c->lease))
 		session_resume_if_settled(&c->session);
 	/* For the leader, receiving a packet costs more than processing the messages in it. So if the leader has many
 	 * clients, send the periodic messages (keep-alives, mount reports and roster requests) in the same packet as

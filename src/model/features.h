@@ -130,6 +130,10 @@ enum store_feature {
 	/* In earlier protocol versions, the history confuses different names that had the same READDIR cookie, and
 	 * treats them as one name. */
 	FEATURE_COLLIDING_NAMES = FS_VERSION_1_2,
+
+	/* In earlier protocol versions, mounts grant no byte-range locks themselves, and an inode does not record when
+	 * its bytes were last locked exclusively. */
+	FEATURE_KEPT_RANGES = FS_VERSION_1_3,
 };
 
 #endif

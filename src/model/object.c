@@ -8,6 +8,10 @@
 #define KIND_NAME (1ull << 62)
 #define KIND_LOCK (2ull << 62)
 #define REST      (KIND_NAME - 1)
+/* Among locks, the next two bits say which right it is. Both are 0 for flock(2). */
+#define LOCK_SHARED_RANGES (1ull << 61)
+#define LOCK_ALL_RANGES    (1ull << 60)
+#define LOCK_REST          (LOCK_ALL_RANGES - 1)
 
 uint64_t object_of_inode(uint64_t ino)
 {
@@ -26,12 +30,38 @@ uint64_t object_of_name(uint64_t dir, struct fs_str name)
 
 uint64_t object_of_lock(uint64_t ino)
 {
-	return KIND_LOCK | (ino & REST);
+	return KIND_LOCK | (ino & LOCK_REST);
 }
 
 uint64_t object_locked_ino(uint64_t object)
 {
-	return (object & ~REST) == KIND_LOCK ? object & REST : 0;
+	return (object & ~LOCK_REST) == KIND_LOCK ? object & LOCK_REST : 0;
+}
+
+uint64_t object_of_shared_ranges(uint64_t ino)
+{
+	return object_of_lock(ino) | LOCK_SHARED_RANGES;
+}
+
+uint64_t object_of_all_ranges(uint64_t ino)
+{
+	return object_of_lock(ino) | LOCK_ALL_RANGES;
+}
+
+bool object_is_of_ranges(uint64_t object)
+{
+	return (object & ~REST) == KIND_LOCK && (object & (LOCK_SHARED_RANGES | LOCK_ALL_RANGES)) != 0;
+}
+
+uint64_t object_wanted_by_unlock(const struct fs_op *op)
+{
+	const uint32_t asks = FS_F_LOCK_BYTES | FS_F_LEASED;
+
+	if (op->kind != FS_OP_UNLOCK || (op->flags & asks) != asks)
+		return 0;
+	if ((op->flags & FS_F_LOCK_SHARED) != 0)
+		return object_of_shared_ranges(op->ino);
+	return object_of_all_ranges(op->ino);
 }
 
 bool object_read_insists(const struct fs_op *op)
@@ -63,9 +93,38 @@ bool object_op_is_flock(const struct fs_op *op)
 	return fs_op_has(op->kind, FS_SETS_LOCK) && (op->flags & FS_F_LOCK_BYTES) == 0;
 }
 
+bool object_op_is_about_ranges(const struct fs_op *op)
+{
+	return (op->flags & FS_F_LOCK_BYTES) != 0 &&
+	       (fs_op_has(op->kind, FS_SETS_LOCK) || fs_op_has(op->kind, FS_TESTS_LOCKS));
+}
+
+bool object_op_takes_cover(const struct fs_op *op)
+{
+	return op->kind == FS_OP_LOCK && (op->flags & FS_F_COVER) != 0;
+}
+
 bool object_op_is_claim(const struct fs_op *op)
 {
-	return op->kind == FS_OP_LOCK && object_op_is_flock(op) && (op->flags & FS_F_LEASED) != 0;
+	if (op->kind == FS_OP_UNLOCK)
+		return (op->flags & FS_F_COVER) != 0;
+	return op->kind == FS_OP_LOCK && (op->flags & (FS_F_LEASED | FS_F_COVER)) == FS_F_LEASED;
+}
+
+size_t object_range_rights_against(const struct fs_op *op, uint64_t rights[OBJECT_RANGE_RIGHTS])
+{
+	const bool asks_for_bytes = fs_op_has(op->kind, FS_TESTS_LOCKS) && (op->flags & FS_F_LOCK_BYTES) != 0;
+	/* A mapping keeps out even the shared locks of other mounts. */
+	const bool is_shared = (op->flags & (FS_F_LOCK_SHARED | FS_F_MAPPED)) == FS_F_LOCK_SHARED;
+	size_t n = 0;
+
+	if ((!asks_for_bytes && op->kind != FS_OP_LOCK_MAP) || object_op_is_claim(op))
+		return 0;
+	if (!object_op_takes_cover(op))
+		rights[n++] = object_of_all_ranges(op->ino);
+	if (!is_shared)
+		rights[n++] = object_of_shared_ranges(op->ino);
+	return n;
 }
 
 size_t object_names_after(const struct fs_op *op, const struct fs_result *res,

@@ -17,14 +17,28 @@ uint64_t object_of_name(uint64_t dir, struct fs_str name);
 uint64_t object_of_lock(uint64_t ino);
 uint64_t object_locked_ino(uint64_t object); /* the reverse; 0: the object is of another kind */
 
+/* The right to grant shared fcntl(2) locks of a file without asking the leader. Many mounts can have it. */
+uint64_t object_of_shared_ranges(uint64_t ino);
+/* The same for all fcntl(2) locks. No other mount has either right meanwhile. */
+uint64_t object_of_all_ranges(uint64_t ino);
+bool object_is_of_ranges(uint64_t object); /* one of these two */
+/* The right that an UNLOCK asks for; 0: none. */
+uint64_t object_wanted_by_unlock(const struct fs_op *op);
+
 /* Whether the result of a read depends only on the inode op->ino, or for a LOOKUP only on the name
  * and on the inode that it refers to. */
 bool object_read_is_cacheable(const struct fs_op *op);
 /* Whether the mount needs the read's inode as an object even while others keep changing it. */
 bool object_read_insists(const struct fs_op *op);
 bool object_op_is_flock(const struct fs_op *op); /* LOCK or UNLOCK of a whole file */
-/* Whether `op` enters a lock into the log that a mount has already given to a process. */
+bool object_op_is_about_ranges(const struct fs_op *op); /* LOCK, UNLOCK or LOCK_TEST of bytes */
+bool object_op_takes_cover(const struct fs_op *op); /* see FS_F_COVER */
+/* Whether `op` enters a lock into the log that a mount has already given to a process. The release of a cover counts
+ * too, because a mount must also make it before it confirms a revocation. */
 bool object_op_is_claim(const struct fs_op *op);
+/* Get the rights to grant fcntl(2) locks that `op` conflicts with. Returns their number. */
+#define OBJECT_RANGE_RIGHTS 2u
+size_t object_range_rights_against(const struct fs_op *op, uint64_t rights[OBJECT_RANGE_RIGHTS]);
 
 /* A name in a directory, and the inode that it refers to; 0: the name does not exist. */
 struct object_name {

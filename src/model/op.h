@@ -334,7 +334,10 @@ enum fs_op_flag {
 	 * the client, and the index of this entry is its token. LOCK of a whole file: the client
 	 * has already taken the lock that stayed with it under lock_token; -ESTALE if others have
 	 * used it since. READ, GETATTR, from FS_VERSION_0_2 on: grant the inode even if others have
-	 * changed it lately. */
+	 * changed it lately. From FS_VERSION_1_3 on, UNLOCK of bytes: the client asks for the right to
+	 * grant such locks itself; with LOCK_SHARED, only shared ones. LOCK of bytes: the client has
+	 * granted the lock after the entry lock_token. That needs a cover, or the lock must be shared,
+	 * and no bytes were locked exclusively since. Otherwise -ESTALE. */
 	FS_F_LEASED = 1u << 19,
 	/* PUT: the client's session becomes the owner of the file, as with FS_XATTR_OWNER.
 	 * SESSION_EXPIRE: the session ends for its client; its files stay for one more timeout. */
@@ -351,6 +354,10 @@ enum fs_op_flag {
 	FS_F_MAPPED = 1u << 22,
 	FS_F_SUSPEND = 1u << 23, /* for SESSION_EXPIRE and SESSION_OPEN */
 	FS_F_NAMED = 1u << 24, /* change `ino` only if it has a name; otherwise RFS_EPRECONDITION */
+	/* LOCK and UNLOCK of all bytes: the lock is the session's *cover*, under which its mount grants byte-range locks
+	 * itself. Their claims and tokens are valid while the cover is held. -ESTALE: bytes of the file were locked
+	 * exclusively after lock_token. */
+	FS_F_COVER = 1u << 25,
 	/* ETCD_LEASE: the sender holds a lock, and uses the answer only before its present deadline. So a new
 	 * leader may answer before its first commit (docs/internals/links.md). */
 	FS_F_HELD = 1u << 26,

@@ -72,7 +72,7 @@ static const struct {
          116},
         {FS_VERSION_0_3, 0, 120},
         {FS_VERSION_0_4, 0, 121},
-        {FS_VERSION_1_3, FS_F_SUSPEND | FS_F_NAMED | FS_F_HELD, 121},
+        {FS_VERSION_1_3, FS_F_SUSPEND | FS_F_NAMED | FS_F_COVER | FS_F_HELD, 121},
         {FS_VERSION_TEST, FS_F_TEST, sizeof(fields) / sizeof(fields[0])},
 };
 _Static_assert(FS_F_END == FS_F_ANY_KEY << 1 && sizeof(fields) / sizeof(fields[0]) == 121,

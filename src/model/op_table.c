@@ -244,12 +244,12 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 
 	OP(FS_OP_LOCK, "lock", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_SETS_LOCK | FS_TESTS_LOCKS,
-	   FS_F_LOCK_BYTES | FS_F_LOCK_SHARED | FS_F_LOCK_WAIT | FS_F_LEASED | FS_F_MAPPED,
+	   FS_F_LOCK_BYTES | FS_F_LOCK_SHARED | FS_F_LOCK_WAIT | FS_F_LEASED | FS_F_MAPPED | FS_F_COVER,
 	   ARGS(lock, INODE(WRITE, ino), NUMBER(lock_owner), NUMBER(lock_token), NUMBER(lock.offset),
 	        NUMBER(lock.size), NUMBER(lock.pid)))
 	OP(FS_OP_UNLOCK, "unlock", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_URGENT | FS_SETS_LOCK,
-	   FS_F_LOCK_BYTES | FS_F_LEASED,
+	   FS_F_LOCK_BYTES | FS_F_LOCK_SHARED | FS_F_LEASED | FS_F_COVER,
 	   ARGS(lock, INODE(NONE, ino), NUMBER(lock_owner), NUMBER(lock.offset), NUMBER(lock.size)))
 	OP(FS_OP_LOCK_CANCEL, "lock-cancel", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_URGENT,

@@ -42,6 +42,11 @@ struct store_staying_lock {
 	        keeper; /* the session with which it stays; 0: an UNLOCK of version 1 has left it */
 };
 bool store_get_staying_lock(struct store *s, uint64_t ino, struct store_staying_lock *out);
+/* Whether no byte-range lock of the file is held, suspended or awaited. With `only_for_sharing`, shared ones do not count,
+ * unless the file is mapped. */
+bool store_ranges_are_free(struct store *s, uint64_t ino, bool only_for_sharing);
+bool store_has_cover(const struct store *s, uint64_t ino); /* see FS_F_COVER */
+void store_each_covered_file(const struct store *s, void (*each)(void *ctx, uint64_t ino), void *ctx);
 /* Call `each` for every session that has locks from FS_OP_LOCK_RESERVE. */
 void store_each_session_with_reservations(const struct store *s,
                                           void (*each)(void *ctx, uint64_t id), void *ctx);

@@ -11,7 +11,7 @@ GUARANTEES = {
     4: ["atomic.a_write_of_1_mib_is_seen", "atomic.echo_over_a_file", "atomic.a_file_replaced_by_rename"],
     5: ["quorum.a_change_refused_with_erofs", "quorum.without_quorum_calls_fail_in_time_and_the_mount_recovers_when_the_leader"],
     6: ["failover.no_write_fails_during_a_rolling_restart", "quorum.status_is_readable"],
-    7: ["locks.an_exclusive_lock", "locks.locks_of_a_killed_mount", "lost_locks"],
+    7: ["locks.an_exclusive_lock", "locks.locks_of_a_killed_mount", "lost_locks", "kept_ranges.another_host", "kept_ranges.readers"],
     8: ["atomic.a_file_open_on_one_mount", "in_use.paths_never_give_estale"],
     9: ["mount_rights"],
     10: ["history_log", "mount_history"],

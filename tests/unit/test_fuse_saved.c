@@ -9,7 +9,7 @@
 #include <unistd.h>
 #include "fuse_shell.h"
 #include "../../fuse/core/caches/kernel_cache.h"
-#include "../../fuse/core/locks/lock_ranges.h"
+#include "../../src/model/lock_ranges.h"
 #include "../../fuse/core/locks/locks.h"
 #include "../../fuse/core/ops/ops.h"
 #include "../../fuse/core/handover/records.h"

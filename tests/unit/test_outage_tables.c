@@ -1,7 +1,7 @@
 /* Tests what a mount records for an outage: its length, the states of files, and the locked ranges. */
 #include <check.h>
 #include <stdlib.h>
-#include "../../fuse/core/locks/lock_ranges.h"
+#include "../../src/model/lock_ranges.h"
 #include "../../fuse/core/state/seen_files.h"
 #include "../../src/client/links/silence.h"
 #include "../../src/model/object.h"

@@ -160,12 +160,19 @@ static const struct field file_list[] = {
 
 #define STRUCT saved_lock
 static const struct field lock_list[] = {
-        [1] = FIELD(handle),         [2] = FIELD(lock.owner),
-        [3] = FIELD(lock.bytes),     [4] = FIELD(lock.lost),
-        [5] = FIELD(is_given_up),    [6] = FIELD_INT(lock.pid),
-        [7] = FIELD(lock.token),     [8] = FIELD(lock.is_shared),
-        [9] = FIELD(lock.is_broken), [10] = FIELD(lock.loss_is_reported),
-        [11] = FIELD_STR(ranges),    [12] = FIELD(has_ranges),
+        [1] = FIELD(handle),
+        [2] = FIELD(lock.owner),
+        [3] = FIELD(lock.bytes),
+        [4] = FIELD(lock.lost),
+        [5] = FIELD(is_given_up),
+        [6] = FIELD_INT(lock.pid),
+        [7] = FIELD(lock.token),
+        [8] = FIELD(lock.is_shared),
+        [9] = FIELD(lock.is_broken),
+        [10] = FIELD(lock.loss_is_reported),
+        [11] = FIELD_STR(ranges),
+        [12] = FIELD(has_ranges),
+        [13] = FIELD(lock.is_unclaimed),
 };
 #undef STRUCT
 

@@ -4,7 +4,6 @@
 #include <string.h>
 #include <utlist.h>
 #include "../open_files/commands.h"
-#include "../locks/lock_ranges.h"
 #include "../locks/locks.h"
 #include "records.h"
 #include "resume.h"
@@ -244,6 +243,7 @@ static bool load_lock(struct loader *l, const struct saved_lock *s)
 	else
 		lock_ranges_add(&lock->ranges, 0, lock_range_end(0, 0));
 	lock->lost = s->lock.lost;
+	lock->is_unclaimed = s->lock.is_unclaimed;
 	lock->is_broken = s->lock.is_broken;
 	lock->loss_is_reported = s->lock.loss_is_reported;
 	lock->pid = s->lock.pid;

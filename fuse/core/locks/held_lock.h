@@ -9,6 +9,8 @@ struct held_lock {
 	bool bytes;     /* true for an fcntl(2) lock, false for a flock(2) lock */
 	/* The lock is lost, because the cluster has ended the mount's session. */
 	bool lost;
+	/* The nodes have refused the claim of this shared lock, so its holder must not read later versions. */
+	bool is_unclaimed;
 	bool has_survived; /* Only for the next locks_lose_all(): the new session has inherited the lock. */
 	/* The bytes that the program has locked successfully, and has not unlocked since (lock_ranges.h). */
 	struct buf ranges;

@@ -218,17 +218,24 @@ bool locks_may_have_queued_under_lost_lock(const struct mount *m, pid_t tid)
 }
 
 /* A lock that waits for the reply to its UNLOCK has no ranges. */
-uint64_t locks_token_of_reader(const struct request *r)
+const struct held_lock *locks_find_of_reader(const struct request *r)
 {
 	const struct inode *i = r->inode != NULL ? r->inode : inode_find(&r->mount->inodes, r->args.op.ino);
 	const struct held_lock *l;
 
 	if (i == NULL || i->locks == NULL || r->own)
-		return 0;
+		return NULL;
 	l = r->args.file != NULL ? find_lock_of_change(r->args.file, 0) : NULL;
 	if (l == NULL)
 		l = find_lock_of_thread(r->mount, i, r->caller);
-	return l != NULL && l->ranges.len > 0 ? l->token : 0;
+	return l != NULL && l->ranges.len > 0 ? l : NULL;
+}
+
+uint64_t locks_token_of_reader(const struct request *r)
+{
+	const struct held_lock *l = locks_find_of_reader(r);
+
+	return l != NULL ? l->token : 0;
 }
 
 void locks_note_truncation(const struct mount *m, struct file *f)
@@ -408,6 +415,12 @@ static bool lose_lock(struct mount *m, struct inode *i, struct held_lock *l)
 	lost_locks_report(m, l);
 	l->lost = true;
 	return true;
+}
+
+void held_lock_lose(struct mount *m, struct held_lock *l)
+{
+	rfs_check(!l->lost);
+	(void)lose_lock(m, l->file->inode, l);
 }
 
 void locks_lose_all(struct mount *m)

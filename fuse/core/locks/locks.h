@@ -25,16 +25,11 @@
 #define RFS_FUSE_LOCKS_H
 
 #include "held_lock.h"
+#include "../../../src/model/lock_ranges.h"
 
 static inline bool lock_op_is_of_bytes(const struct fs_op *op)
 {
 	return (op->flags & FS_F_LOCK_BYTES) != 0;
-}
-
-/* The offset after a locked range. The size 0 means that the range has no end. */
-static inline uint64_t lock_range_end(uint64_t offset, uint64_t size)
-{
-	return size != 0 ? offset + size : (uint64_t)INT64_MAX + 1;
 }
 
 struct held_lock *held_lock_find(const struct inode *i, uint64_t owner, bool bytes); /* or NULL */
@@ -57,13 +52,18 @@ void locks_note_refused_token(const struct request *r);
  * requests that wait for the end of the outage, and whose callers may rely on such a lock. */
 void locks_lose_all(struct mount *m);
 
+/* The same for one lock. `l` may be freed. */
+void held_lock_lose(struct mount *m, struct held_lock *l);
+
 /* The lost lock `l` is unlocked or closed. Only pending truncations still depend on it. Takes `l`. */
 void held_lock_give_up(const struct mount *m, struct held_lock *l);
 
 /* Whether `tid` or one of its ancestors has just lost a lock, while a change of a directory was waiting. The kernel may
  * have queued the thread's call behind that change, so the call counts as one that has waited. */
 bool locks_may_have_queued_under_lost_lock(const struct mount *m, pid_t tid);
-/* The token of the lock that the caller of the read `r` holds on the file that it reads; 0: it holds none. */
+/* The lock that the caller of the read `r` holds on the file that it reads, or NULL. */
+const struct held_lock *locks_find_of_reader(const struct request *r);
+/* The token of that lock; 0: there is none. */
 uint64_t locks_token_of_reader(const struct request *r);
 
 /* `f` was opened with O_TRUNC. Remember the lock on which its truncation depends, if there is one. */

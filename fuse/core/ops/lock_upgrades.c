@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include "../open_files/handle.h"
-#include "../locks/lock_ranges.h"
 #include "../locks/locks.h"
 #include "../locks/lost_locks.h"
 #include "ops.h"

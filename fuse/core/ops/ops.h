@@ -88,6 +88,8 @@ void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t 
 /* ops_lock.c: send an UNLOCK for which no process waits. It has no deadline, because the lock could
  * otherwise stay held forever. */
 void lock_start_own_unlock(struct mount *m, const struct fs_op *op, uid_t uid);
+/* ops_lock.c: the client_unclaimed_cb of a mount. It marks the lock as lost (local_ranges.h). */
+void lock_on_unclaimed(void *mount, uint64_t ino, uint64_t owner);
 /* ops_lock.c: release all locks that were taken through the open file `f`. */
 void lock_end_file(struct mount *m, struct file *f);
 

@@ -7,13 +7,13 @@
 #include <sys/file.h>
 #include <utlist.h>
 #include "../open_files/handle.h"
-#include "../locks/lock_ranges.h"
 #include "../locks/locks.h"
 #include "../locks/lost_locks.h"
 #include "optimistic_grant.h"
 #include "../locks/optimistic_locks.h"
 #include "../caches/pages.h"
 #include "../open_files/past_inodes.h"
+#include "../state/lost_inodes.h"
 #include "../state/reply.h"
 #include "../requests/outage.h"
 #include "../requests/request.h"
@@ -41,6 +41,21 @@ static struct fs_op unlock_all_op(const struct inode *i, const struct held_lock 
 	                      .ino = i->ino,
 	                      .lock_owner = l->owner,
 	                      .flags = l->bytes ? FS_F_LOCK_BYTES : 0};
+}
+
+void lock_on_unclaimed(void *mount, uint64_t ino, uint64_t owner)
+{
+	struct mount *m = mount_of_session(mount);
+	const struct inode *i = inode_find(&m->inodes, lost_inodes_kernel_ino(m, ino));
+	struct held_lock *l = i != NULL ? held_lock_find(i, owner, true) : NULL;
+	struct fs_op unlock;
+
+	if (l == NULL || l->lost)
+		return;
+	unlock = unlock_all_op(i, l);
+	l->is_unclaimed = l->is_shared;
+	held_lock_lose(m, l);
+	lock_start_own_unlock(m, &unlock, m->uid); /* other ranges may have entered the log */
 }
 
 /* ---- locking ---- */

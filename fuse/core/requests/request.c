@@ -10,6 +10,7 @@
 #include "detours.h"
 #include "failures.h"
 #include "../open_files/handle.h"
+#include "../locks/local_ranges.h"
 #include "../locks/locks.h"
 #include "../state/lost_inodes.h"
 #include "../locks/optimistic_locks.h"
@@ -27,6 +28,7 @@
 #include "../../../src/base/mem.h"
 #include "../../../src/base/minmax.h"
 #include "../../../src/client/handover.h"
+#include "../../../src/model/object.h"
 
 #define NO_DEADLINE_MS (1ull << 40)
 
@@ -187,6 +189,12 @@ void request_end(struct request *r, const struct fs_result *res)
 		failures_note_reason(r, fs_op_name(r->args.op.kind),
 		                     "the file has changed under an optimistic shared lock, which "
 		                     "keeps no writer away; unlock it and lock it again");
+	}
+	if (local_ranges_hide(r, &shown)) {
+		shown = (struct fs_result){.err = -ESTALE};
+		failures_note_reason(r, fs_op_name(r->args.op.kind),
+		                     "the shared lock was taken as an outage began, and another host has "
+		                     "changed the file since; unlock it and lock it again");
 	}
 	code = shown.err;
 	if (code == 0 && fs_op_has(r->args.op.kind, FS_RETURNS_ATTR) && !shown.has_attr)
@@ -359,6 +367,26 @@ static bool has_invalid_inode(const struct request *r)
 	       (r->inode != NULL && r->inode->has_lost_name_in_outage && can_need_name(r));
 }
 
+static bool answer_without_leader(const struct request *r, const struct fs_op *op, struct fs_result *res)
+{
+	struct client *c = r->mount->client;
+	struct client_locker who = {.origin = {.has_uid = r->uid != REQUESTER_UNKNOWN}};
+
+	if (!object_op_is_about_ranges(op) && !client_answer_cached(c, op, res))
+		return false;
+	if (op->kind == FS_OP_LOCK && who.origin.has_uid) {
+		who.origin.uid = r->uid;
+		(void)commands_get_source(r, &who.origin.source);
+	}
+	if (object_op_is_about_ranges(op)) {
+		who.has_no_locks = local_ranges_owner_is_new(r);
+		return client_answer_ranges(c, op, &who, res);
+	}
+	if (op->kind == FS_OP_LOCK && who.origin.has_uid)
+		client_set_lock_origin(c, op->ino, r->uid, &who.origin.source);
+	return true;
+}
+
 static void send_request(struct request *r, const struct fs_op *op)
 {
 	uint64_t now = mount_now_ms(r->mount);
@@ -381,11 +409,8 @@ static void send_request(struct request *r, const struct fs_op *op)
 		request_fail(r, -ESTALE);
 		return;
 	}
-	r->is_cached = !r->args.skips_cache && client_answer_cached(r->mount->client, op, &cached);
+	r->is_cached = !r->args.skips_cache && answer_without_leader(r, op, &cached);
 	if (r->is_cached) {
-		if (op->kind == FS_OP_LOCK && r->uid != REQUESTER_UNKNOWN &&
-		    commands_get_source(r, &source))
-			client_set_lock_origin(r->mount->client, op->ino, r->uid, &source);
 		request_end(r, &cached);
 		return;
 	}
@@ -393,11 +418,14 @@ static void send_request(struct request *r, const struct fs_op *op)
 		waiting_keep_op(r, op); /* for requests_reroute() */
 	r->mount->n_sent[op->kind % FS_OP_KINDS_END]++;
 	detours_add_flags(r, &with_token);
+	local_ranges_ask_for_right(r, &with_token);
 	r->sent = client_submit(r->mount->client, &with_token, r->deadline_ms - now, on_result, r);
 	client_allow_extending(r->sent, extend_deadline);
 	client_allow_caching(r->sent);
 	if (r->args.is_bulk && (with_token.flags & FS_F_FENCED) == 0)
 		client_allow_passing(r->sent);
+	if (object_op_is_about_ranges(op) && local_ranges_owner_is_new(r))
+		client_set_has_no_locks(r->sent);
 	if (r->args.needs_leader)
 		client_ask_leader(r->sent);
 	if (r->is_change && r->uid != REQUESTER_UNKNOWN)

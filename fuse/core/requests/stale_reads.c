@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include "outage.h"
 #include "../open_files/handle.h"
+#include "../locks/local_ranges.h"
 #include "../locks/locks.h"
 #include "../locks/optimistic_locks.h"
 #include "../../../src/base/minmax.h"
@@ -130,6 +131,8 @@ bool stale_reads_answer(const struct request *r, struct fs_result *res)
 		has_answer = answer_attributes(r->mount, op->ino, res);
 	else if (reads_contents(op))
 		has_answer = answer_contents(r, op, res);
+	if (local_ranges_hide(r, res)) /* after the outage, the lock may turn out to be valid */
+		return false;
 	return has_answer && !(is_missing(res) && outage_read_serves_change(r));
 }
 

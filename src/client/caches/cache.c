@@ -279,8 +279,10 @@ void cache_add_result(struct cache *c, const struct fs_op *op, const struct fs_r
 	} else if (op->kind == FS_OP_LOOKUP) {
 		add_name(c, (struct object_name){q.first, q.name, res->attr.ino}, res->err);
 	} else if (op->kind == FS_OP_UNLOCK) {
-		cache_drop(c, object_of_lock(op->ino));
-		add_answer(c, use_or_add_entry(c, object_of_lock(op->ino)), q, res, res->index);
+		const uint64_t right = object_op_is_flock(op) ? object_of_lock(op->ino) : object_wanted_by_unlock(op);
+
+		cache_drop(c, right);
+		add_answer(c, use_or_add_entry(c, right), q, res, res->index);
 	} else if (op->kind == FS_OP_READ) {
 		add_contents(c, op->ino, q, res);
 	} else if (op->kind != FS_OP_GETATTR) {
@@ -330,9 +332,9 @@ uint64_t cache_find_name(struct cache *c, uint64_t dir, struct fs_str name)
 	return a != NULL ? a->value : 0;
 }
 
-uint64_t cache_find_lock(struct cache *c, uint64_t ino)
+uint64_t cache_find_right(struct cache *c, uint64_t right)
 {
-	const struct entry *e = use_entry(c, object_of_lock(ino));
+	const struct entry *e = use_entry(c, right);
 
 	return e != NULL ? e->answers->value : 0;
 }

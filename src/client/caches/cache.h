@@ -25,9 +25,9 @@ void cache_drop(struct cache *c, uint64_t object);
 bool cache_answer(struct cache *c, const struct fs_op *op, struct fs_result *res);
 /* The inode that has this name; 0: the name is absent or not cached. */
 uint64_t cache_find_name(struct cache *c, uint64_t dir, struct fs_str name);
-/* If the file's lock stays with the mount after an UNLOCK, returns that UNLOCK's log index.
+/* If the mount has `right`, the object of a lock, returns the log index of the UNLOCK that has brought it.
  * Otherwise returns 0. */
-uint64_t cache_find_lock(struct cache *c, uint64_t ino);
+uint64_t cache_find_right(struct cache *c, uint64_t right);
 
 uint64_t cache_objects(const struct cache *c);
 uint64_t cache_bytes(const struct cache *c);

@@ -22,8 +22,14 @@ static uint64_t exact_ms(const struct client_lease *l)
 	return client_exact_us(l->core) / 1000;
 }
 
+static struct kept_terms terms_of(const struct client_lease *l)
+{
+	return (struct kept_terms){l->cache, exact_ms(l), l->until_ms, l->followed.session};
+}
+
 void lease_start(struct client_lease *l)
 {
+	l->ranges.requests = l->requests;
 	if (!client_caches(l->core))
 		return;
 	l->cache = cache_new(l->core->opts.cache_bytes);
@@ -48,6 +54,7 @@ void lease_free(struct client_lease *l)
 	free_lapsed(l);
 	while (l->locks != NULL)
 		free_lock(l, l->locks);
+	kept_ranges_clear(&l->ranges);
 	if (l->cache != NULL)
 		cache_free(l->cache);
 	free(l->prefetch);
@@ -79,7 +86,7 @@ struct local_lock *lease_find_lock(const struct client_lease *l, uint64_t ino)
 static bool take_lock(struct client_lease *l, const struct fs_op *op, uint64_t now_ms,
                       struct fs_result *res)
 {
-	uint64_t token = now_ms < l->until_ms ? cache_find_lock(l->cache, op->ino) : 0;
+	uint64_t token = now_ms < l->until_ms ? cache_find_right(l->cache, object_of_lock(op->ino)) : 0;
 	struct local_lock *k;
 
 	if (token == 0 || lease_find_lock(l, op->ino) != NULL)
@@ -121,14 +128,24 @@ static void send_due_claims(struct client_lease *l, uint64_t now_ms)
 	}
 }
 
-void lease_claim_ended(struct client_lease *l, uint64_t ino, int err)
+bool lease_has_local_locks(const struct client_lease *l)
 {
-	struct local_lock *k = lease_find_lock(l, ino);
+	return l->locks != NULL || l->ranges.files != NULL;
+}
 
+void lease_claim_ended(struct client_lease *l, const struct fs_op *op, int err)
+{
+	const struct kept_terms terms = terms_of(l);
+	struct local_lock *k = lease_find_lock(l, op->ino);
+
+	if (!object_op_is_flock(op)) {
+		kept_ranges_take_result(&l->ranges, &terms, op, err);
+		return;
+	}
 	if (err != 0)
 		log_warn("a process has lost its lock of inode %llu, because this mount did not "
 		         "reach the leader in time; its writes to the file fail (ESTALE)",
-		         ull(ino));
+		         ull(op->ino));
 	if (k != NULL)
 		free_lock(l, k);
 }
@@ -141,6 +158,11 @@ static void drop_object(struct client_lease *l, uint64_t object)
 	cache_drop(l->cache, object);
 	if (object == OBJECT_ALL)
 		prefetch_forget(l->prefetch);
+	if (l->ranges.files != NULL) {
+		const struct kept_terms terms = terms_of(l);
+
+		kept_ranges_note_drop(&l->ranges, &terms, object);
+	}
 	if (l->on_drop != NULL)
 		l->on_drop(l->on_drop_ctx, object, false);
 	DL_FOREACH (l->locks, k)
@@ -157,7 +179,7 @@ static bool may_report(const struct client_lease *l)
 	DL_FOREACH (l->locks, k)
 		if (k->claim_at_ms == 0)
 			return false;
-	return !l->holds_reports && l->followed.session != 0 && l->followed.connection != 0;
+	return !kept_ranges_are_recalling(&l->ranges) && !l->holds_reports && l->followed.session != 0 && l->followed.connection != 0;
 }
 
 /* ---- the leader ---- */
@@ -171,6 +193,8 @@ static void follow(struct client_lease *l, const struct lease_leader *leader)
 		return;
 	while (leader->session != old->session && l->locks != NULL)
 		free_lock(l, l->locks); /* locks end with their session */
+	if (leader->session != old->session)
+		kept_ranges_clear(&l->ranges);
 	if (l->core->opts.keeps_lapsed_cache && cache_objects(l->cache) > 0) {
 		free_lapsed(l);
 		l->lapsed = l->cache;
@@ -243,6 +267,7 @@ void lease_take_reply(struct client_lease *l, const struct fs_op *op,
 
 	if (l->cache == NULL)
 		return;
+	l->ranges.index = max_u64(l->ranges.index, reply->result.index);
 	if (reply->result.index != 0) /* the outage is over */
 		free_lapsed(l);
 	if (op != NULL && object_read_is_cacheable(op))
@@ -316,11 +341,38 @@ bool lease_answer(struct client_lease *l, const struct fs_op *op, struct fs_resu
 		return false;
 	if (l->idle_renew_at_ms != 0 && is_idle(l))
 		client_schedule(l->core); /* the renewal is now due earlier */
-	hit = now_ms < l->until_ms && cache_answer(l->cache, op, res);
+	hit = now_ms < l->until_ms && !lease_doubts_read(l, op) && cache_answer(l->cache, op, res);
 	l->counts.hits += hit;
 	l->counts.misses += !hit;
 	prefetch_note_read(l->prefetch, op, hit ? res : NULL, now_ms);
 	return hit;
+}
+
+bool lease_answer_ranges(struct client_lease *l, const struct fs_op *op, const struct client_locker *who,
+                         struct fs_result *res)
+{
+	struct kept_terms terms;
+
+	if (l->cache == NULL)
+		return false;
+	follow_leader(l);
+	terms = terms_of(l);
+	return kept_ranges_answer(&l->ranges, &terms, op, who, res);
+}
+
+bool lease_doubts_ranges(const struct client_lease *l, uint64_t ino)
+{
+	struct kept_terms terms;
+
+	if (l->ranges.files == NULL)
+		return false;
+	terms = terms_of(l);
+	return kept_ranges_doubt(&l->ranges, &terms, ino);
+}
+
+bool lease_doubts_read(const struct client_lease *l, const struct fs_op *op)
+{
+	return (op->kind == FS_OP_READ || op->kind == FS_OP_SEEK) && lease_doubts_ranges(l, op->ino);
 }
 
 bool lease_answer_lapsed(struct client_lease *l, const struct fs_op *op, struct fs_result *res)
@@ -352,6 +404,12 @@ static bool needs_claim(const struct fs_op *op)
 
 bool lease_may_send(struct client_lease *l, const struct fs_op *op)
 {
+	if (l->ranges.files != NULL) {
+		const struct kept_terms terms = terms_of(l);
+
+		if (lease_doubts_read(l, op) || !kept_ranges_may_send(&l->ranges, &terms, op))
+			return false;
+	}
 	if (!needs_claim(op) || lease_find_lock(l, op->ino) == NULL)
 		return true;
 	drop_object(l, object_of_lock(op->ino));
@@ -380,10 +438,13 @@ static void give_back_name(struct client_lease *l, uint64_t dir, struct fs_str n
 static void give_back_touched(struct client_lease *l, const struct fs_op *op)
 {
 	struct fs_place places[FS_OP_PLACES_MAX];
+	uint64_t rights[OBJECT_RANGE_RIGHTS];
 
+	for (size_t i = 0, n = object_range_rights_against(op, rights); i < n; i++)
+		give_back(l, rights[i]);
 	if (object_op_is_flock(op) && !object_op_is_claim(op))
 		give_back(l, object_of_lock(op->ino));
-	if (fs_op_has(op->kind, FS_SETS_LOCK))
+	if (fs_op_has(op->kind, FS_SETS_LOCK) || op->kind == FS_OP_LOCK_TEST)
 		return;
 	if (op->ino != 0)
 		give_back(l, object_of_inode(op->ino));
@@ -413,7 +474,7 @@ void lease_prepare(struct client_lease *l, const struct client_req *r, const str
 		return;
 	now_ms = exact_ms(l);
 	buf_clear(&l->dropped);
-	if (fs_op_is_write(q->op.kind))
+	if (fs_op_is_write(q->op.kind) || q->op.kind == FS_OP_LOCK_TEST)
 		give_back_touched(l, &q->op);
 	if (!may_report(l) || (q->op.kind == FS_OP_RENEW && !l->followed.wants_lease))
 		return;
@@ -456,6 +517,11 @@ bool lease_work(struct client_lease *l)
 	l->must_report |= l->keep_alives != l->session->keep_alives && !l->followed.wants_lease;
 	l->keep_alives = l->session->keep_alives;
 	follow_leader(l);
+	if (l->core->closing == CLOSE_NOT) {
+		const struct kept_terms terms = terms_of(l);
+
+		kept_ranges_work(&l->ranges, &terms);
+	}
 	if (l->must_report && may_report(l)) {
 		const struct wire_lease report = make_report(l);
 
@@ -473,7 +539,8 @@ bool lease_work(struct client_lease *l)
 
 uint64_t lease_due(const struct client_lease *l)
 {
-	uint64_t at_ms = renew_at_ms(l);
+	const struct kept_terms terms = terms_of(l);
+	uint64_t at_ms = min_u64(renew_at_ms(l), kept_ranges_due_ms(&l->ranges, &terms));
 	const struct local_lock *k;
 
 	DL_FOREACH (l->locks, k)
@@ -496,8 +563,13 @@ void lease_inherit(struct client_lease *l, uint64_t session, uint64_t epoch)
 void lease_inherit_lock(struct client_lease *l, const struct fs_op *claim,
                         const struct store_origin *origin, bool is_claimed)
 {
-	struct local_lock *k = mem_alloc(sizeof(*k));
+	struct local_lock *k;
 
+	if (!object_op_is_flock(claim)) {
+		kept_ranges_inherit(&l->ranges, claim, origin);
+		return;
+	}
+	k = mem_alloc(sizeof(*k));
 	*k = (struct local_lock){.claim = *claim, .origin = *origin, .claimed = is_claimed};
 	DL_APPEND(l->locks, k);
 }

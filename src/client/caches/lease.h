@@ -7,6 +7,7 @@
 #define RFS_CLIENT_LEASE_H
 
 #include "../sessions/session.h"
+#include "kept_ranges.h"
 
 /* Where the client sends its requests. If any of this changes, it gives up the lease and empties the cache. */
 struct lease_leader {
@@ -18,7 +19,7 @@ struct lease_leader {
 	bool wants_lease;
 };
 
-/* A lock that the mount has granted to a process without asking the leader. */
+/* A flock(2) lock that the mount has granted to a process without asking the leader. */
 struct local_lock {
 	struct fs_op claim; /* the LOCK that enters it into the log */
 	struct store_origin origin;
@@ -49,6 +50,7 @@ struct client_lease {
 	void *on_drop_ctx;
 	struct buf dropped;
 	struct local_lock *locks;
+	struct kept_ranges ranges;
 	struct lease_counts counts, reported;
 };
 
@@ -60,6 +62,14 @@ struct lease_counts lease_get_counts(const struct client_lease *l);
 bool lease_answer(struct client_lease *l, const struct fs_op *op, struct fs_result *res);
 /* client_answer_lapsed() */
 bool lease_answer_lapsed(struct client_lease *l, const struct fs_op *op, struct fs_result *res);
+/* client_answer_ranges() and client_doubts_ranges() */
+bool lease_answer_ranges(struct client_lease *l, const struct fs_op *op, const struct client_locker *who,
+                         struct fs_result *res);
+bool lease_doubts_ranges(const struct client_lease *l, uint64_t ino);
+/* Whether the result of `op` may show what a writer has done in spite of a shared lock. Then read again. */
+bool lease_doubts_read(const struct client_lease *l, const struct fs_op *op);
+/* Whether the mount has granted a lock that the log does not show yet, or has a cover. */
+bool lease_has_local_locks(const struct client_lease *l);
 /* Whether the lease is valid, its renewal is not late, and no program waits for an answer. */
 bool lease_is_undisturbed(const struct client_lease *l);
 struct local_lock *lease_find_lock(const struct client_lease *l, uint64_t ino); /* or NULL */
@@ -75,8 +85,8 @@ void lease_prepare(struct client_lease *l, const struct client_req *r, const str
 void lease_take_reply(struct client_lease *l, const struct fs_op *op,
                       const struct wire_reply *reply);
 void lease_take_revoke(struct client_lease *l, const struct wire_revoke *m);
-/* Handle the result `err` of the request that enters a local lock of file `ino` into the log. */
-void lease_claim_ended(struct client_lease *l, uint64_t ino, int err);
+/* Handle the result `err` of a request with the owner REQ_CLAIMS_LOCK. */
+void lease_claim_ended(struct client_lease *l, const struct fs_op *op, int err);
 
 bool lease_work(struct client_lease *l); /* returns true if this turn sends a renewal */
 uint64_t lease_due(const struct client_lease *l);

@@ -186,9 +186,12 @@ void req_renew(struct client_req *r)
 static void req_detach(struct client_req *r)
 {
 	struct requests *rs = r->requests;
+	const bool may_still_arrive = r->is_outstanding && (r->open_mask != 0 || r->maybe);
 
-	if (r->op->kind == FS_OP_LOCK && r->is_outstanding && (r->open_mask != 0 || r->maybe))
+	if (may_still_arrive && r->op->kind == FS_OP_LOCK)
 		rs->abandoned_lock_seq = max_u64(rs->abandoned_lock_seq, r->seq);
+	if (may_still_arrive && (r->op->flags & FS_F_FENCED) != 0)
+		rs->n_abandoned_fenced++;
 	for (size_t i = 0; i < rs->links->n; i++)
 		(void)req_clear_open(r, rs->links->nodes[i]);
 	(void)req_clear_open(r, &rs->links->forward);

@@ -62,6 +62,7 @@ struct client_req {
 	/* Page hashes for a read that may return a delta (client_allow_delta()), or NULL. */
 	const struct buf *summary;
 	bool may_cache;    /* the reply may be cached: client_allow_caching() */
+	bool has_no_locks; /* client_set_has_no_locks() */
 	bool is_bulk;      /* later messages may overtake this request: client_allow_passing() */
 	bool needs_leader; /* only the leader may answer: client_ask_leader() */
 	bool is_in_batch; /* replies to other requests of the batch restart the timeout (batch.h) */
@@ -102,8 +103,10 @@ struct requests {
 	uint64_t last_seq;         /* the last sequence number in the current session */
 	/* The sequence number of the latest LOCK in this session that has ended without an answer; 0: none. */
 	uint64_t abandoned_lock_seq;
-	size_t n_changes;    /* the number of unfinished changes, for client_info.inflight */
-	bool awaits_replies; /* the client needs a turn when `by_seq` shrinks */
+	uint64_t
+	        n_abandoned_fenced; /* counts the changes under a lock that have ended without an answer */
+	size_t n_changes;           /* the number of unfinished changes, for client_info.inflight */
+	bool awaits_replies;        /* the client needs a turn when `by_seq` shrinks */
 	struct silence silence;
 };
 

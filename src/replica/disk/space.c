@@ -421,7 +421,7 @@ int space_check_change(struct space *s, const struct wire_request *r,
 	enum room least = fs_op_grows(&r->op) ? ROOM_ENOUGH : ROOM_SHORT;
 
 	rfs_check(core_leads(s->core));
-	if (r->session == 0 || fs_op_has(r->op.kind, FS_URGENT) || object_op_is_claim(&r->op))
+	if (r->session == 0 || fs_op_has(r->op.kind, FS_URGENT) || object_op_is_claim(&r->op) || object_op_takes_cover(&r->op))
 		return 0;
 	if (refusals_has(&s->refusals, r))
 		return refuse_again(s, r);

@@ -151,6 +151,11 @@ static void note_change(struct gate *g, uint64_t object, uint64_t session)
 	r->until_ms = core_now_ms(g->core) + core_opts(g->core)->lease_quiet_ms;
 }
 
+void gate_note_contention(struct gate *g, uint64_t object)
+{
+	note_change(g, object, 0);
+}
+
 bool gate_is_contended(const struct gate *g, uint64_t object, uint64_t session)
 {
 	const struct recent *r = find_recent(g, object);
@@ -224,7 +229,7 @@ static bool awaits_only_mounts(const struct gate *g, const struct gate_ticket *t
 		const struct footprint_item *item = &t->footprint.items[i];
 		const struct pin *p = find_pin(g, item->object);
 
-		if (item->object == OBJECT_ALL || object_locked_ino(item->object) != 0 ||
+		if (item->object == OBJECT_ALL || object_locked_ino(item->object) != 0 || object_is_of_ranges(item->object) ||
 		    p->waited_in[FOOTPRINT_TOUCHES] == g->pass ||
 		    (item->use == FOOTPRINT_DEPENDS ? is_being_changed(g, p)
 		                                    : p->waited_in[FOOTPRINT_DEPENDS] == g->pass))
@@ -272,6 +277,13 @@ bool gate_admit(struct gate *g, struct gate_ticket *t, const struct fs_op *op)
 		return t->admitted = true;
 	if (!g->is_open)
 		return false;
+	/* The same holds for a cover. It waits only if it arrives so late that others may grant shared locks. */
+	if (object_op_takes_cover(op) && leases_revoke(g->leases, object_of_shared_ranges(op->ino))) {
+		compute_footprint(g, t, op);
+		t->admitted = true;
+		record_outcome(g, t);
+		return true;
+	}
 	if (!leases_exist(g->leases) && g->waited_in != g->pass && t->footprint.n == 0 &&
 	    ended_session(t, op) == 0 && !keepers_have_doubts(g->keepers)) {
 		g->unexamined++;

@@ -43,6 +43,8 @@ bool gate_is_pinned(const struct gate *g, uint64_t object);
 /* Whether another session has changed the object lately. Caching it would then delay that session's
  * next change, and gain little. */
 bool gate_is_contended(const struct gate *g, uint64_t object, uint64_t session);
+/* Let the object count as contended for all sessions, as if it had just been changed. */
+void gate_note_contention(struct gate *g, uint64_t object);
 /* Whether a change that ends the session is waiting or proposed. */
 bool gate_session_is_ending(const struct gate *g, uint64_t session);
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
+#include "range_rights.h"
 #include "standby_mounts.h"
 
 #define CHANGE_ITEMS_MAX 16u /* the reply to a change grants at most this many objects */
@@ -280,6 +281,11 @@ bool grants_cover_read(const struct grants *gr, const struct replica_client *c,
 	               : is_settled(gr, op->ino);
 }
 
+bool grants_delay_read(struct grants *gr, const struct fs_op *op)
+{
+	return !range_rights_allow_read(gr->core, gr->leases, gr->gate, op);
+}
+
 /* ---- changes ---- */
 
 /* The stored reply to a repeated change grants no name, because the name may have changed since. */
@@ -313,7 +319,10 @@ void grants_for_change(struct grants *gr, struct replica_client *c, const struct
 	if (op->kind == FS_OP_MKNOD)
 		(void)grant_inode(gr, l, report->session, res->attr.ino);
 	reply->grant.result = grant_names(gr, l, report->session, op, res);
-	if (op->kind == FS_OP_UNLOCK &&
+	if (object_wanted_by_unlock(op) != 0 && level_of_mount(gr, op->ino) == ACCESS_WRITE)
+		reply->grant.result = range_rights_may_grant(gr->core, gr->leases, gr->gate, l, op, res) &&
+		                      grant_object(gr, l, report->session, object_wanted_by_unlock(op));
+	if (op->kind == FS_OP_UNLOCK && object_op_is_flock(op) &&
 	    store_lock_stays(core_store(gr->core), op->ino, res->index) &&
 	    level_of_mount(gr, op->ino) == ACCESS_WRITE)
 		reply->grant.result = grant_object(gr, l, report->session, object_of_lock(op->ino));

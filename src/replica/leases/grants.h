@@ -22,6 +22,9 @@ void grants_for_read(struct grants *gr, struct replica_client *c, const struct w
 void grants_for_change(struct grants *gr, struct replica_client *c, const struct wire_lease *report,
                        const struct fs_op *op, const struct footprint *f, struct wire_reply *reply);
 
+/* Whether a read must wait for revocations (range_rights.h). If so, ask again in each turn. */
+bool grants_delay_read(struct grants *gr, const struct fs_op *op);
+
 /* Whether a read needs no read round. That is so if the mount had a valid lease when it sent the
  * request, because no other leader could propose a change before then; and if no entry that this
  * leader has yet to apply concerns the result. Ask first with `res` NULL, then with the result. */

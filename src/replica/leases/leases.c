@@ -278,6 +278,13 @@ bool leases_add_holder(struct leases *ls, struct lease *l, uint64_t object)
 	return true;
 }
 
+bool leases_others_hold(const struct leases *ls, const struct lease *l, uint64_t object)
+{
+	const struct held_object *o = held_objects_find(&ls->of_writers.objects, object);
+
+	return o != NULL && (o->n_holders > 1 || !holdings_have(&l->holdings, o));
+}
+
 void leases_stamp(struct lease *l, struct wire_grant *grant)
 {
 	grant->epoch = l->epoch;

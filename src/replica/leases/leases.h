@@ -42,6 +42,8 @@ struct lease *leases_renew(struct leases *ls, struct replica_client *c,
 /* Record that the next message to the mount grants `object`. Returns false if the table is full, if
  * the object is being revoked, or if the lease has lapsed. */
 bool leases_add_holder(struct leases *ls, struct lease *l, uint64_t object);
+/* Whether a mount other than that of `l` may have `object`, which readers never get. */
+bool leases_others_hold(const struct leases *ls, const struct lease *l, uint64_t object);
 /* Number the next message to the mount, which the caller must send at once. */
 void leases_stamp(struct lease *l, struct wire_grant *grant);
 

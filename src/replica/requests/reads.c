@@ -281,8 +281,8 @@ static bool answer_read(struct reads *rd, struct read *r)
 	return true;
 }
 
-/* Answer the reads of a read round, except those of clients that receive too slowly: these reads
- * wait. Returns false if the state machine has failed. */
+/* Answer the reads of a read round. Those of clients that receive too slowly wait, and so do those
+ * that need revocations. Returns false if the state machine has failed. */
 static bool answer_batch(struct reads *rd, struct batch *b)
 {
 	struct read **at = &b->reads;
@@ -291,7 +291,7 @@ static bool answer_batch(struct reads *rd, struct batch *b)
 	while (*at != NULL) {
 		struct read *r = *at;
 
-		if (client_unsent_bytes(r->client) > UNSENT_BYTES_MAX) {
+		if (client_unsent_bytes(r->client) > UNSENT_BYTES_MAX || grants_delay_read(rd->grants, r->op)) {
 			at = &r->next;
 			continue;
 		}

@@ -408,12 +408,18 @@ static void touch_etcd(struct store *s, struct footprint *f, const struct fs_op 
 
 static void touch_lock(struct store *s, struct footprint *f, const struct fs_op *op)
 {
+	uint64_t rights[OBJECT_RANGE_RIGHTS];
 	struct store_path p;
 
+	for (size_t i = 0, n = object_range_rights_against(op, rights); i < n; i++)
+		footprint_add(f, rights[i], FOOTPRINT_TOUCHES);
 	if (object_op_is_flock(op))
 		footprint_add(f, object_of_lock(op->ino), FOOTPRINT_TOUCHES);
-	else if (op->kind == FS_OP_LOCK_BREAK && resolve_path(s, f, op->path, &p))
+	if (op->kind == FS_OP_LOCK_BREAK && resolve_path(s, f, op->path, &p)) {
 		footprint_add(f, object_of_lock(p.slot.ino), FOOTPRINT_TOUCHES);
+		footprint_add(f, object_of_shared_ranges(p.slot.ino), FOOTPRINT_TOUCHES);
+		footprint_add(f, object_of_all_ranges(p.slot.ino), FOOTPRINT_TOUCHES);
+	}
 }
 
 /* A host that joins has no cache yet. One that is revoked loses its rights. */
@@ -461,6 +467,7 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_RESTORE: touch_restore(s, f, op); break;
 	case FS_OP_LOCK:
 	case FS_OP_UNLOCK:
+	case FS_OP_LOCK_MAP:
 	case FS_OP_LOCK_BREAK: touch_lock(s, f, op); break;
 	case FS_OP_ETCD_CHANGE: touch_etcd(s, f, op); break;
 	case FS_OP_REMOVE_OWNED:
@@ -483,7 +490,6 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_RELEASE:
 	case FS_OP_STAGE:
 	case FS_OP_LOCK_CANCEL:
-	case FS_OP_LOCK_MAP:
 	case FS_OP_LOCK_RESERVE:
 	case FS_OP_TRIM:
 	case FS_OP_FREE:

@@ -199,6 +199,7 @@ static const struct {
 	NUMBER(source.program),
 	NUMBER(source.user),
 	NUMBER(has_new_names),
+	NUMBER(write_locked_at),
 };
 /* clang-format on */
 #define INODE_NUMBERS ((unsigned)(sizeof(inode_numbers) / sizeof(inode_numbers[0])))
@@ -439,7 +440,7 @@ static const char *check_lock(uint64_t id, const struct record_lock *l)
 
 	if ((l->flags & ~(uint64_t)(RECORD_LOCK_BYTES | RECORD_LOCK_SHARED | RECORD_LOCK_WAITS |
 	                            RECORD_LOCK_JUMPS | RECORD_LOCK_RESERVED | RECORD_LOCK_MAPS |
-	                            (waits ? 0 : RECORD_LOCK_SUSPENDED))) != 0)
+	                            (waits ? 0 : RECORD_LOCK_SUSPENDED | RECORD_LOCK_COVER))) != 0)
 		return "unknown flags";
 	if (l->first > l->last || l->last > RECORD_LOCK_LAST_MAX ||
 	    ((l->flags & RECORD_LOCK_BYTES) == 0 && !whole))

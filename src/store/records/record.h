@@ -149,6 +149,7 @@ struct store_inode {
 	 * directory: of its last change other than adding or removing a name. */
 	uint64_t rewritten_at;
 	uint64_t mapped_by;     /* the session whose last lock of bytes had FS_F_MAPPED; 0: none */
+	uint64_t write_locked_at; /* log index of the last grant of an exclusive lock of bytes; 0: none is known */
 	uint64_t expires_ns;    /* when the file expires, on the steady clock; 0: never */
 	bool vanishes_if_empty; /* a directory that a put of etcd's API has created */
 	bool put_with_slash;    /* the last put of etcd's API had a slash in front of the key */
@@ -281,6 +282,7 @@ enum record_lock_flag {
 	RECORD_LOCK_RESERVED = 1u << 4,
 	RECORD_LOCK_MAPS = 1u << 5, /* the request has FS_F_MAPPED; only while it waits */
 	RECORD_LOCK_SUSPENDED = 1u << 6, /* a lock of a suspended session, which blocks nobody */
+	RECORD_LOCK_COVER = 1u << 7,     /* see FS_F_COVER */
 };
 
 /* A lock that was split off from another lock of the same owner has this bit in its id. */

@@ -17,6 +17,8 @@
  *
  * A request that no lock blocks can still be refused: see find_refusal(). That is decided at the grant.
  *
+ * A cover (FS_F_COVER) blocks every request but the claims of its own session.
+ *
  * The locks of a suspended session block nobody. A grant that conflicts with one of them removes all
  * locks of that session from the file.
  *
@@ -40,7 +42,7 @@
 bool lock_same_owner(const struct record_lock *a, const struct record_lock *b)
 {
 	return a->session == b->session && a->owner == b->owner &&
-	       ((a->flags ^ b->flags) & (SPACE | RECORD_LOCK_RESERVED)) == 0;
+	       ((a->flags ^ b->flags) & (SPACE | RECORD_LOCK_RESERVED | RECORD_LOCK_COVER)) == 0;
 }
 
 static bool same_mode(const struct record_lock *a, const struct record_lock *b)
@@ -58,10 +60,28 @@ static bool ranges_touch(const struct record_lock *a, const struct record_lock *
 	return a->first <= b->last + 1 && b->first <= a->last + 1;
 }
 
+/* Among requests, only a claim has `since`. */
+static bool is_under_cover(const struct record_lock *r, const struct record_lock *cover)
+{
+	return lock_is_cover(cover) && r->session == cover->session && r->since != 0;
+}
+
 static bool locks_conflict(const struct record_lock *a, const struct record_lock *b)
 {
 	return ((a->flags ^ b->flags) & SPACE) == 0 && ranges_overlap(a, b) &&
-	       (a->flags & b->flags & MODE) == 0 && !lock_same_owner(a, b);
+	       (a->flags & b->flags & MODE) == 0 && !lock_same_owner(a, b) && !is_under_cover(b, a);
+}
+
+static bool has_cover_in(const struct lock *l, uint64_t session)
+{
+	while (l != NULL && (l->r.session != session || !lock_is_cover(&l->r)))
+		l = l->next;
+	return l != NULL;
+}
+
+bool lock_has_cover(const struct lock_file *f, uint64_t session)
+{
+	return has_cover_in(f->held, session) || has_cover_in(f->suspended, session);
 }
 
 const struct lock *lock_blocker(const struct lock_file *f, const struct record_lock *ask)
@@ -221,12 +241,12 @@ static void displace_suspended(struct store *s, struct lock_file *f, const struc
 	}
 }
 
-/* Whether the suspended lock `l` still means what its holder believes. A reservation that was not claimed has no holder. */
+/* Whether the suspended lock `l` still means what its holder believes. Reservations and covers have no holder. */
 static bool may_inherit(struct store *s, const struct lock_file *f, const struct lock *l, raft_index since)
 {
 	struct store_inode n;
 
-	return !lock_is_reserved(&l->r) && store_inode_read(s, f->ino, -ESTALE, &n) == 0 &&
+	return !lock_is_reserved(&l->r) && !lock_is_cover(&l->r) && store_inode_read(s, f->ino, -ESTALE, &n) == 0 &&
 	       n.attr.version < since && !lock_is_mapped_by_other(s, f, &l->r);
 }
 
@@ -406,13 +426,28 @@ static void merge_locks_of_owner(struct store *s, struct lock_file *f, struct re
 	}
 }
 
+/* From now on, a shared lock that a mount has granted earlier cannot be claimed. */
+static void note_write_lock(struct store *s, const struct lock_file *f, const struct record_lock *r)
+{
+	struct store_inode n;
+
+	if ((r->flags & (SPACE | MODE)) != SPACE || !store_has(s, FEATURE_KEPT_RANGES) ||
+	    store_inode_read(s, f->ino, -ESTALE, &n) != 0)
+		return;
+	n.write_locked_at = s->pos.index;
+	store_inode_save_quietly(s, &n);
+}
+
 static void grant_lock(struct store *s, struct lock_file *f, struct record_lock *r)
 {
 	const struct lock *own = find_lock_of_owner(f, r);
 
+	note_write_lock(s, f, r);
 	r->token = s->pos.index;
-	if (r->since == 0)
-		r->since = own != NULL ? own->r.since : s->pos.index;
+	if (own != NULL && (r->since == 0 || (r->flags & SPACE) != 0))
+		r->since = own->r.since;
+	else if (r->since == 0)
+		r->since = s->pos.index;
 	r->flags &= ~(uint64_t)(RECORD_LOCK_WAITS | RECORD_LOCK_JUMPS | RECORD_LOCK_MAPS);
 	merge_locks_of_owner(s, f, r);
 	lock_add(s, f, r->asked, r);
@@ -448,17 +483,19 @@ static bool can_be_granted(const struct lock_file *f, const struct lock *l)
 	return (l->r.flags & RECORD_LOCK_JUMPS) != 0 || !is_queued_behind(f, &l->r, l);
 }
 
-/* The rules besides conflicts. A process already holds a claimed lock, so the limits do not apply to it. */
+/* The rules besides conflicts. A process already holds a claimed lock, so the limits do not apply to it. But a session
+ * can claim any number of ranges, so their limits are only twice as high. */
 static int find_refusal(struct store *s, const struct lock_file *f, const struct record_lock *ask)
 {
 	const struct lock_holder *h = lock_holder_find(s, ask->session);
 	const bool is_claim = ask->since != 0 && store_has(s, FEATURE_LOCK_KEEPER);
+	const size_t times = is_claim ? 2 : 1;
 
 	if (lock_is_mapped_by_other(s, f, ask) && lock_blocker(f, ask) == NULL)
 		return -ENOLCK;
-	if (is_claim || find_covering(f, ask) != NULL)
+	if ((is_claim && (ask->flags & SPACE) == 0) || find_covering(f, ask) != NULL)
 		return 0;
-	return (h != NULL && h->n >= STORE_LOCKS_SESSION_MAX) || f->n_held >= STORE_LOCKS_INODE_MAX
+	return (h != NULL && h->n >= times * STORE_LOCKS_SESSION_MAX) || f->n_held >= times * STORE_LOCKS_INODE_MAX
 	               ? -ENOLCK
 	               : 0;
 }
@@ -664,7 +701,7 @@ static const char *check_held(const struct lock *l)
 	const struct lock *other;
 
 	for (other = l->next; other != NULL; other = other->next) {
-		if (locks_conflict(&other->r, &l->r))
+		if (locks_conflict(&other->r, &l->r) && locks_conflict(&l->r, &other->r))
 			return "two conflicting locks are held";
 		if (lock_same_owner(&other->r, &l->r) && ranges_overlap(&other->r, &l->r))
 			return "two locks of one owner overlap";

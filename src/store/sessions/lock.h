@@ -10,6 +10,9 @@ bool lock_same_owner(const struct record_lock *a, const struct record_lock *b);
  * returns the one with the lowest offset. */
 const struct lock *lock_blocker(const struct lock_file *f, const struct record_lock *ask);
 
+/* Whether the session has a cover of the file (FS_F_COVER), even a suspended one. */
+bool lock_has_cover(const struct lock_file *f, uint64_t session);
+
 /* Whether a session other than that of `ask` has mapped the file into memory and holds a byte-range lock on it. */
 bool lock_is_mapped_by_other(struct store *s, const struct lock_file *f,
                              const struct record_lock *ask);

@@ -60,6 +60,11 @@ static inline bool lock_is_reserved(const struct record_lock *r)
 	return (r->flags & RECORD_LOCK_RESERVED) != 0;
 }
 
+static inline bool lock_is_cover(const struct record_lock *r)
+{
+	return (r->flags & RECORD_LOCK_COVER) != 0;
+}
+
 static inline bool lock_is_suspended(const struct record_lock *r)
 {
 	return (r->flags & RECORD_LOCK_SUSPENDED) != 0;

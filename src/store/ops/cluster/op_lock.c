@@ -33,7 +33,10 @@ static int decode_lock(const struct fs_op *op, uint64_t session, struct record_l
 		return -EINVAL;
 	if ((op->flags & FS_F_LOCK_SHARED) != 0)
 		r->flags |= RECORD_LOCK_SHARED;
-	return 0;
+	if ((op->flags & FS_F_COVER) == 0)
+		return 0;
+	r->flags |= RECORD_LOCK_COVER;
+	return op->flags == (FS_F_COVER | FS_F_LOCK_BYTES) && op->lock.offset == 0 && op->lock.size == 0 ? 0 : -EINVAL;
 }
 
 /* ---- locks that stay with a mount: see FS_F_LEASED ---- */
@@ -82,6 +85,70 @@ static void end_stay(struct store *s, struct store_inode *n)
 		return;
 	n->unlocked_at = n->lock_keeper = 0;
 	store_inode_save_quietly(s, n);
+}
+
+/* ---- byte ranges that mounts lock themselves: see FS_F_LEASED and FS_F_COVER ---- */
+
+static bool has_bytes_in(const struct lock *l, bool counts_shared)
+{
+	while (l != NULL && ((l->r.flags & RECORD_LOCK_BYTES) == 0 ||
+	                     (!counts_shared && (l->r.flags & RECORD_LOCK_SHARED) != 0)))
+		l = l->next;
+	return l != NULL;
+}
+
+bool store_ranges_are_free(struct store *s, uint64_t ino, bool only_for_sharing)
+{
+	const struct lock_file *f = lock_file_find(s, ino);
+	const bool counts_shared = !only_for_sharing;
+	struct store_inode n;
+
+	if (!store_has(s, FEATURE_KEPT_RANGES) || store_inode_load(s, ino, -ESTALE, &n) != 0)
+		return false;
+	if (f == NULL)
+		return true;
+	return n.mapped_by == 0 && !has_bytes_in(f->held, counts_shared) &&
+	       !has_bytes_in(f->waiting, counts_shared) && !has_bytes_in(f->suspended, counts_shared);
+}
+
+static bool is_covered(const struct lock_file *f)
+{
+	const struct lock *l = f != NULL ? f->held : NULL;
+
+	while (l != NULL && !lock_is_cover(&l->r))
+		l = l->next;
+	return l != NULL;
+}
+
+bool store_has_cover(const struct store *s, uint64_t ino)
+{
+	return is_covered(lock_file_find(s, ino));
+}
+
+void store_each_covered_file(const struct store *s, void (*each)(void *ctx, uint64_t ino), void *ctx)
+{
+	for (const struct lock_file *f = s->locks->files; f != NULL; f = f->hh.next)
+		if (is_covered(f))
+			each(ctx, f->ino);
+}
+
+/* Whether the request claims a range or takes a cover, which older protocol versions treat as an ordinary request. */
+static bool continues_local_ranges(const struct store *s, const struct fs_op *op)
+{
+	return store_has(s, FEATURE_KEPT_RANGES) && !object_op_is_flock(op) &&
+	       (object_op_is_claim(op) || object_op_takes_cover(op));
+}
+
+/* Whether no writer can have come between the locks that the mount has granted and this request. */
+static bool are_local_ranges_valid(const struct store *s, const struct fs_op *op, const struct store_inode *n)
+{
+	const struct lock_file *f = lock_file_find(s, op->ino);
+
+	if (op->lock_token == 0 || op->lock_token >= s->pos.index || (op->flags & FS_F_LOCK_WAIT) != 0)
+		return false;
+	if (f != NULL && lock_has_cover(f, s->session))
+		return true;
+	return (op->flags & (FS_F_LOCK_SHARED | FS_F_COVER)) != 0 && n->write_locked_at <= op->lock_token;
 }
 
 /* ---- reservations: see FS_OP_LOCK_RESERVE ---- */
@@ -192,7 +259,11 @@ int store_op_lock(struct store *s, const struct fs_op *op, struct fs_result *res
 	reserved = object_op_is_flock(op) ? find_own_reservation(s, op->ino) : NULL;
 	replaces =
 	        reserved != NULL && object_op_is_claim(op) && reserved->r.since == op->lock_token;
-	if (object_op_is_claim(op)) {
+	if (continues_local_ranges(s, op)) {
+		if (!are_local_ranges_valid(s, op, &n))
+			return -ESTALE;
+		ask.since = op->lock_token;
+	} else if (object_op_is_flock(op) && object_op_is_claim(op)) {
 		if (replaces)
 			lock_remove(s, lock_file_find(s, op->ino), reserved);
 		else if (!stays_with_caller(s, op->ino, op->lock_token))
@@ -313,7 +384,7 @@ bool store_lock_stands(struct store *s, const struct fs_op *op)
 		return false;
 	for (l = f != NULL ? f->held : NULL; l != NULL; l = l->next) {
 		if (l->r.session == s->session &&
-		    (l->r.owner == op->lock_owner || lock_is_reserved(&l->r)) &&
+		    (l->r.owner == op->lock_owner || lock_is_reserved(&l->r) || lock_is_cover(&l->r)) &&
 		    (l->r.flags & RECORD_LOCK_BYTES) == space && l->r.since <= op->lock_token)
 			return true;
 	}

@@ -1,7 +1,7 @@
 /* Adds byte ranges to a set, and removes them. */
 #include "lock_ranges.h"
 
-#include "../../../src/base/minmax.h"
+#include "../base/minmax.h"
 
 static void put_range(struct buf *ranges, uint64_t start, uint64_t end)
 {
@@ -11,16 +11,23 @@ static void put_range(struct buf *ranges, uint64_t start, uint64_t end)
 	buf_put_u64(ranges, end);
 }
 
+bool lock_ranges_next(struct reader *ranges, uint64_t *start, uint64_t *end)
+{
+	if (reader_left(ranges) < LOCK_RANGE_BYTES)
+		return false;
+	*start = reader_u64(ranges);
+	*end = reader_u64(ranges);
+	return true;
+}
+
 /* Merging neighbours keeps the set as small as the nodes keep theirs. */
 void lock_ranges_add(struct buf *ranges, uint64_t start, uint64_t end)
 {
 	struct reader old = reader_of(ranges->data, ranges->len);
-	uint64_t merged_start = start, merged_end = end;
+	uint64_t merged_start = start, merged_end = end, from, to;
 	struct buf rest = {0};
 
-	while (reader_left(&old) >= LOCK_RANGE_BYTES) {
-		const uint64_t from = reader_u64(&old), to = reader_u64(&old);
-
+	while (lock_ranges_next(&old, &from, &to)) {
 		if (to < start || end < from) {
 			put_range(&rest, from, to);
 		} else {
@@ -37,10 +44,9 @@ void lock_ranges_remove(struct buf *ranges, uint64_t start, uint64_t end)
 {
 	struct reader old = reader_of(ranges->data, ranges->len);
 	struct buf rest = {0};
+	uint64_t from, to;
 
-	while (reader_left(&old) >= LOCK_RANGE_BYTES) {
-		const uint64_t from = reader_u64(&old), to = reader_u64(&old);
-
+	while (lock_ranges_next(&old, &from, &to)) {
 		put_range(&rest, from, min_u64(to, start));
 		put_range(&rest, max_u64(from, end), to);
 	}

@@ -1,0 +1,48 @@
+/* Tells the client what it needs to grant byte ranges, and protects the holders of shared ones. */
+#include "local_ranges.h"
+
+#include "locks.h"
+#include "../../../src/model/features.h"
+
+bool local_ranges_owner_is_new(const struct request *r)
+{
+	const uint64_t owner = r->args.op.lock_owner;
+
+	if (r->own || r->inode == NULL || held_lock_find(r->inode, owner, true) != NULL)
+		return false;
+	for (const struct request *other = r->inode->lock_requests; other != NULL;
+	     other = other->list_next)
+		if (other != r && other->args.op.lock_owner == owner)
+			return false;
+	return true;
+}
+
+void local_ranges_ask_for_right(const struct request *r, struct fs_op *op)
+{
+	const struct held_lock *l;
+
+	if (op->kind != FS_OP_UNLOCK || !lock_op_is_of_bytes(op) || r->inode == NULL ||
+	    client_protocol_version(r->mount->client) < FEATURE_KEPT_RANGES)
+		return;
+	l = held_lock_find(r->inode, op->lock_owner, true);
+	if (l != NULL && l->ranges.len == 0)
+		op->flags |= FS_F_LEASED | (l->is_shared ? FS_F_LOCK_SHARED : 0u);
+}
+
+bool local_ranges_hide(const struct request *r, const struct fs_result *res)
+{
+	const enum fs_op_kind kind = r->args.op.kind;
+	const struct held_lock *l;
+	bool is_in_doubt, has_unclaimed = false;
+
+	if ((kind != FS_OP_READ && kind != FS_OP_SEEK) || !res->has_attr || r->inode == NULL)
+		return false;
+	is_in_doubt = r->is_stale && client_doubts_ranges(r->mount->client, res->attr.ino);
+	for (l = r->inode->locks; l != NULL; l = l->next)
+		has_unclaimed |= l->is_unclaimed;
+	if (!is_in_doubt && !has_unclaimed) /* finding the caller's lock may need /proc */
+		return false;
+	l = locks_find_of_reader(r);
+	return l != NULL && l->bytes && (is_in_doubt || l->is_unclaimed) &&
+	       res->attr.version > l->token;
+}

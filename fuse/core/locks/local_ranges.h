@@ -1,0 +1,19 @@
+/* The mount's part in the fcntl(2) locks that its client grants without the leader (src/client/caches/kept_ranges.h). To
+ * the rest of the mount, they look like any other locks.
+ *
+ * If an outage keeps such a shared lock from entering the log, a writer may get the file. The holder then reads the
+ * version that it has locked, or nothing. */
+#ifndef RFS_FUSE_LOCAL_RANGES_H
+#define RFS_FUSE_LOCAL_RANGES_H
+
+#include "../state/mount_state.h"
+
+/* Whether the nodes certainly have no lock of the owner of the request `r`, and no request for one. */
+bool local_ranges_owner_is_new(const struct request *r);
+/* Let an UNLOCK of bytes ask for the right to grant the owner's next locks. */
+void local_ranges_ask_for_right(const struct request *r, struct fs_op *op);
+
+/* Whether the caller of the read `r` must not get `res`, because a writer has overtaken its shared lock, or may have. */
+bool local_ranges_hide(const struct request *r, const struct fs_result *res);
+
+#endif
