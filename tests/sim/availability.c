@@ -319,6 +319,13 @@ static bool was_unserved(const struct failed_call *call, uint64_t needed_us)
 	return f.has_fault || EXCUSED(TIMEOUT_IS_SHORTER_THAN_CALL);
 }
 
+bool availability_was_served(const struct sim_host *h, uint64_t since_true_us)
+{
+	const struct failed_call call = {h, .since_us = since_true_us};
+
+	return examine_call(&call).served_us >= call_us(h->sim);
+}
+
 static bool has_lost_session(const struct failed_call *call, const struct sim_host *h)
 {
 	const uint64_t waited_us =

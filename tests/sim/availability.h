@@ -40,6 +40,7 @@ void availability_note_reply(struct sim_host *h, int err);
 void availability_note_session(struct sim_host *h, uint64_t session);
 
 bool availability_explains(const struct failed_call *call);
+bool availability_was_served(const struct sim_host *h, uint64_t since_true_us);
 /* Call this when a leader appends an entry that ends or suspends `session`. */
 void availability_check_expiry(struct sim *s, uint64_t session);
 

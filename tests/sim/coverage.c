@@ -133,6 +133,8 @@ static const struct counter {
         COUNTER(copies_checked, "saved copies checked", 30000),
         COUNTER(stale_answers, "reads that a saved copy answered in an outage", 10000),
         COUNTER(copies_loaded, "saved copies loaded", 5000),
+        COUNTER(covers, "covers of byte ranges", 50),
+        COUNTER(claimed_ranges, "byte ranges claimed", 100),
         COUNTER(locks_inherited, "locks that survived a suspension", 20),
         COUNTER(locks_contested, "suspended locks that were lost", 20),
         COUNTER(failed_calls, "calls that failed in an outage", 10000),

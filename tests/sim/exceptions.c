@@ -16,7 +16,8 @@ static const struct exception {
         {"anonymous", "certs rights_every_us", &excuse_RIGHTS_NEED_CERTIFICATES},
         {"first_version",
          "certs history witness rights_every_us deploys maps locks shares holds api copies admin "
-         "updates sync_turns upgrade_us move_every_us rollback fork forge recover clone standbys",
+         "ranges updates sync_turns upgrade_us move_every_us rollback fork forge recover clone "
+         "standbys",
          &excuse_FIRST_VERSION_LACKS_FEATURES},
         {"transfers", "loads faults history first_version slow_entries",
          &excuse_TRANSFERS_RUN_ALONE},

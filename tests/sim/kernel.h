@@ -36,18 +36,20 @@ enum syscall_kind {
 	SYSCALL_FSYNC,
 	/* flock(2) with `flags` F_RDLCK, F_WRLCK or F_UNLCK; blocks if `waits` is set. */
 	SYSCALL_FLOCK,
-	SYSCALL_SETLK, /* like SYSCALL_FLOCK, but an fcntl(2) lock of the first bytes */
+	/* Like SYSCALL_FLOCK, but an fcntl(2) lock of the first bytes; with `has_range`, of `size` bytes at `offset`. */
+	SYSCALL_SETLK,
 	/* setxattr(2) of user.raft.owner, so that the file is removed when it is closed. */
 	SYSCALL_SET_OWNER,
 	SYSCALL_CLOSE,
 	SYSCALL_RENAME, /* rename `old_name` to `name`, in the top directory */
+	SYSCALL_GETLK,  /* like SYSCALL_SETLK; returns the type of a conflicting lock, or F_UNLCK */
 };
 
 struct syscall {
 	enum syscall_kind kind;
 	unsigned fd;
 	int flags;
-	bool waits;
+	bool waits, has_range;
 	const char *name, *old_name;
 	uint32_t offset, size;
 	uint8_t bytes[SYSCALL_BYTES_MAX];

@@ -21,6 +21,7 @@
 #include "mappers.h"
 #include "mount.h"
 #include "programs.h"
+#include "rangers.h"
 #include "secrets.h"
 #include "sharers.h"
 #include "slices.h"
@@ -44,6 +45,7 @@ const struct load_kind *const load_kinds[SIM_LOADS] = {
         [LOAD_SECRET] = &secret_load,     [LOAD_ARCHIVIST] = &archivist_load,
         [LOAD_ERRANDS] = &errands_load,   [LOAD_SLOW_ENTRIES] = &slow_entries_load,
         [LOAD_ADMIN] = &admin_load,       [LOAD_UPDATERS] = &updaters_load,
+        [LOAD_RANGERS] = &rangers_load,
 };
 
 struct load_path {

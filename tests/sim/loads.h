@@ -11,6 +11,7 @@
  *   mappers.h      clients that lock and map one file
  *   lockers.h      clients whose locks are compared with a model of Linux
  *   sharers.h      a reader with shared locks, and concurrent writers
+ *   rangers.h      processes whose mounts grant byte-range locks themselves
  *   holders.h      clients that hold a lock until a deadline
  *   syncers.h      hosts that load and test the versions of a directory in a rolling update
  *   api_clients.h  clients of etcd's API
@@ -43,6 +44,7 @@ enum sim_load_id {
 	LOAD_MAPPERS,
 	LOAD_LOCKERS,
 	LOAD_SHARERS,
+	LOAD_RANGERS,
 	LOAD_HOLDERS,
 	LOAD_SYNCERS,
 	LOAD_API,

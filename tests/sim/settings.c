@@ -42,6 +42,7 @@ const struct setting sim_settings[PLAN_FIELDS] = {
         LOAD(maps, 60, 1, 1),
         LOAD(locks, 70, 1, 1),
         LOAD(shares, 70, 1, 1),
+        LOAD(ranges, 80, 1, 1),
         LOAD(holds, 100, 1, 1),
         LOAD(sync_turns, 60, 1, 2),
         LOAD(api, 130, 1, 1),

@@ -202,6 +202,7 @@ struct sim {
 	struct sim_mapper *mappers;
 	struct sim_lockers *lockers;
 	struct sim_sharers *sharers;
+	struct sim_rangers *rangers;
 	struct sim_holder *holders;
 	struct sim_syncers *syncers;
 	struct sim_api *api;

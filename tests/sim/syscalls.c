@@ -280,18 +280,30 @@ static void send_fsync(struct process *p, const struct open_file *f)
 	send_struct(p, FUSE_FSYNC, f->ino, &in, sizeof(in), on_last_reply);
 }
 
+static void on_lock_tested(struct process *p, int err, const void *body, size_t len)
+{
+	(void)len;
+	end_call(p, err != 0 ? err : (int)((const struct fuse_lk_out *)body)->lk.type);
+}
+
 static void send_lock(struct process *p, const struct open_file *f)
 {
 	bool is_flock = p->call.kind == SYSCALL_FLOCK;
+	const uint64_t size = p->call.has_range ? p->call.size : LOCKED_BYTES;
+	const uint64_t start = p->call.has_range ? p->call.offset : 0;
 	const struct fuse_lk_in in = {.fh = f->fh,
 	                              .owner = is_flock ? f->id : lock_owner_of(p),
-	                              .lk = {.end = is_flock ? INT64_MAX : LOCKED_BYTES - 1,
+	                              .lk = {.start = start,
+	                                     .end = is_flock ? INT64_MAX : start + size - 1,
 	                                     .type = (uint32_t)p->call.flags,
 	                                     .pid = (uint32_t)p->pid},
 	                              .lk_flags = is_flock ? FUSE_LK_FLOCK : 0};
 
-	send_struct(p, p->call.waits ? FUSE_SETLKW : FUSE_SETLK, f->ino, &in, sizeof(in),
-	            on_last_reply);
+	if (p->call.kind == SYSCALL_GETLK)
+		send_struct(p, FUSE_GETLK, f->ino, &in, sizeof(in), on_lock_tested);
+	else
+		send_struct(p, p->call.waits ? FUSE_SETLKW : FUSE_SETLK, f->ino, &in, sizeof(in),
+		            on_last_reply);
 }
 
 static void send_set_owner(struct process *p, const struct open_file *f)
@@ -380,6 +392,7 @@ void syscall_start(struct process *p, process_step on_return)
 	case SYSCALL_WRITE: send_write(p, f); break;
 	case SYSCALL_FSYNC: send_fsync(p, f); break;
 	case SYSCALL_FLOCK:
+	case SYSCALL_GETLK:
 	case SYSCALL_SETLK: send_lock(p, f); break;
 	case SYSCALL_SET_OWNER: send_set_owner(p, f); break;
 	case SYSCALL_CLOSE: close_descriptor(p, f); break;

@@ -682,6 +682,7 @@ void watch_syscall_begin(struct script_watch *sw, struct process *p)
 		find_owned(sw->sim->files, sw->owned_ino)->must_vanish = false;
 		break;
 	case SYSCALL_CLOSE: begin_close(sw, p); break;
+	case SYSCALL_GETLK:
 	case SYSCALL_RENAME:
 	case SYSCALL_TRUNCATE:
 	case SYSCALL_FSYNC: break;
@@ -703,6 +704,7 @@ void watch_syscall_end(struct script_watch *sw, const struct process *p)
 		        (p->call.result == -ETIMEDOUT && !EXCUSED(TIMED_OUT_CALL_IS_UNDECIDED));
 		break;
 	case SYSCALL_CLOSE: end_close(sw, p); break;
+	case SYSCALL_GETLK:
 	case SYSCALL_RENAME:
 	case SYSCALL_TRUNCATE:
 	case SYSCALL_FSYNC: break;

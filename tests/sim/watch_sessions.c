@@ -227,6 +227,12 @@ static bool is_reservation(const struct fs_lock *l)
 	return l->owner == 0 && (l->flags & FS_F_LOCK_BYTES) == 0;
 }
 
+/* See FS_F_COVER. It is not inherited, but its session loses the file if it is contested. */
+static bool is_cover(const struct fs_lock *l)
+{
+	return l->owner == 0 && (l->flags & FS_F_LOCK_BYTES) != 0;
+}
+
 static void suspend_session(struct sim *s, uint64_t id, bool is_of_mount)
 {
 	const struct lock_set *held = &s->sessions->held;
@@ -244,7 +250,8 @@ static void suspend_session(struct sim *s, uint64_t id, bool is_of_mount)
 static void check_inherited(struct sim *s, const struct past_session *p, const struct lock_set *got)
 {
 	for (size_t i = 0; i < got->n; i++)
-		if (!has_lock(&p->own, &got->at[i]) || loses_file(s, p, got->at[i].ino))
+		if (!has_lock(&p->own, &got->at[i]) || is_cover(&got->at[i]) ||
+		    loses_file(s, p, got->at[i].ino))
 			sim_fail(s,
 			         "the heir of session %llu gets a lock of inode %llu that it has "
 			         "lost",
@@ -252,7 +259,7 @@ static void check_inherited(struct sim *s, const struct past_session *p, const s
 	for (size_t i = 0; i < p->own.n; i++) {
 		const struct fs_lock *l = &p->own.at[i];
 
-		if (!has_lock(got, l) && !loses_file(s, p, l->ino) &&
+		if (!has_lock(got, l) && !is_cover(l) && !loses_file(s, p, l->ino) &&
 		    !has_rival_for_mapping(s, p, l->ino))
 			sim_fail(s,
 			         "session %llu loses a lock of inode %llu that nobody has wanted",
@@ -300,8 +307,9 @@ static void note_lock(struct sim *s, const struct store_cmd *cmd)
 		return;
 	if (!object_op_is_claim(op))
 		sim_fail(s, "session %llu gets a lock, although it is not open", ull(p->id));
-	append_lock(&p->own, &(struct fs_lock){op->ino, .owner = op->lock_owner,
-	                                       .flags = op->flags & LOCK_FORM});
+	append_lock(&p->own,
+	            &(struct fs_lock){op->ino, .owner = op->lock_owner, .offset = op->lock.offset,
+	                              .size = op->lock.size, .flags = op->flags & LOCK_FORM});
 }
 
 static void note_break(struct sim *s, uint64_t ino)
