@@ -157,6 +157,11 @@ void client_save(const struct client *c, struct buf *out)
 	buf_free(&locks);
 }
 
+bool client_keeps_ranges(const struct client *c)
+{
+	return c->lease.ranges.files != NULL;
+}
+
 uint64_t client_change_number(const struct client_req *r)
 {
 	return r->id;

@@ -119,6 +119,20 @@ START_TEST(test_an_idle_cover_is_released_and_the_right_stays)
 }
 END_TEST
 
+START_TEST(test_shared_locks_do_not_keep_a_cover)
+{
+	begin_with_right(EXCLUSIVE);
+	lock_under_cover(1);
+	ck_assert_int_eq(ask(range_op(FS_OP_UNLOCK, EXCLUSIVE, 1, 0, 0)), 0);
+	for (terms.now_ms = 1010; terms.now_ms <= 1100; terms.now_ms += 10) {
+		ck_assert_int_eq(ask(range_op(FS_OP_LOCK, SHARED, 1, 0, 0)), 0);
+		ck_assert_int_eq(ask(range_op(FS_OP_UNLOCK, SHARED, 1, 0, 0)), 0);
+	}
+	ck_assert_int_eq(answer_next(0).kind, FS_OP_UNLOCK);
+	end_test();
+}
+END_TEST
+
 START_TEST(test_after_a_refused_cover_the_request_goes_to_the_leader)
 {
 	const struct fs_op op = range_op(FS_OP_LOCK, EXCLUSIVE, 1, 0, 10);
@@ -178,6 +192,7 @@ int main(void)
 	        t,
 	        test_a_recall_claims_each_part_of_a_converted_range_before_it_releases_the_cover);
 	tcase_add_test(t, test_an_idle_cover_is_released_and_the_right_stays);
+	tcase_add_test(t, test_shared_locks_do_not_keep_a_cover);
 	tcase_add_test(t, test_after_a_refused_cover_the_request_goes_to_the_leader);
 	tcase_add_test(t, test_a_write_without_an_answer_ends_the_cover_whose_token_it_has);
 	tcase_add_test(t, test_the_shared_right_allows_only_a_limited_number_of_shared_locks);

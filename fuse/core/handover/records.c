@@ -216,6 +216,7 @@ static const struct fields by_kind[] = {
         [RECORD_REQUESTS] = BYTES_FIELDS,
         [RECORD_CLIENT] = BYTES_FIELDS,
         [RECORD_HELD_REPLIES] = BYTES_FIELDS,
+        [RECORD_KEPT_RANGES] = BYTES_FIELDS,
         [RECORD_TIMED_REPLY] = FIELDS(timed_reply_list, struct timed_reply),
         [RECORD_OPTIMISTIC_LOCK] = FIELDS(optimistic_lock_list, struct saved_optimistic_lock),
 };

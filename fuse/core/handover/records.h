@@ -46,6 +46,8 @@ enum record_kind {
 	 * releases do not write this record. */
 	RECORD_HELD_REPLIES = 22,
 	RECORD_OPTIMISTIC_LOCK = 23, /* struct saved_optimistic_lock */
+	/* No bytes. The client's state has fcntl(2) locks or covers that an older release would lose. */
+	RECORD_KEPT_RANGES = 24,
 };
 
 struct saved_bytes {

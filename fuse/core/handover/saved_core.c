@@ -117,6 +117,8 @@ void saved_core_write(const struct mount *m, struct buf *out)
 	save_files(m->plain_files, out);
 	for (const struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next)
 		save_inode(m, i, out);
+	if (client_keeps_ranges(m->client))
+		put_record(out, RECORD_KEPT_RANGES, &(struct saved_bytes){0});
 	resume_save(m, &part);
 	put_bytes(out, RECORD_REQUESTS, part.data, part.len);
 	buf_clear(&part);
@@ -320,6 +322,7 @@ static bool load_record(struct loader *l, enum record_kind kind, const union rec
 	case RECORD_PAGES: return load_pages(l, &r->pages);
 	case RECORD_CLEAN_PAGE: return load_clean_page(l, bytes);
 	case RECORD_HELD_REPLIES: m->inherited_replies = reader_of(bytes->p, bytes->len); break;
+	case RECORD_KEPT_RANGES: break;
 	case RECORD_REQUESTS: l->requests = reader_of(bytes->p, bytes->len); break;
 	case RECORD_CLIENT:
 		l->client = reader_of(bytes->p, bytes->len);

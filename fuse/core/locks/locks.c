@@ -407,7 +407,8 @@ static bool lose_lock(struct mount *m, struct inode *i, struct held_lock *l)
 {
 	const bool is_held = l->ranges.len > 0 && !is_being_unlocked(i, l) && !is_being_converted(i, l);
 
-	mark_waiting_requests(m, i, l, is_held);
+	if (!l->is_unclaimed) /* like an optimistic lock, it has protected only its own file */
+		mark_waiting_requests(m, i, l, is_held);
 	if (!is_held) {
 		held_lock_remove(i, l);
 		return false;

@@ -68,6 +68,15 @@ static bool is_outcome_known(int code)
 	       code == RFS_ESESSION || code == -EACCES;
 }
 
+/* The errno for a request of an owner whose lock `l` is lost. After a refused claim, the program can unlock and begin
+ * again, as with an optimistic lock. SQLite does that by itself after EAGAIN. */
+static int errno_of_lost_lock(const struct held_lock *l, const struct fs_op *op)
+{
+	if (!l->is_unclaimed)
+		return ESTALE;
+	return (op->flags & FS_F_LOCK_WAIT) != 0 ? EDEADLK : EAGAIN;
+}
+
 static void start_lock(fuse_req_t req, struct file *f, const struct fs_op *op);
 
 /* Only the cluster can turn an exclusive lock into a shared one. */
@@ -109,7 +118,7 @@ static void lock_done(struct request *r, const struct fs_result *res)
 
 		if (res->err == 0 || !is_outcome_known(res->err))
 			lock_start_own_unlock(r->mount, &unlock, r->uid);
-		request_reply_code(r, ESTALE);
+		request_reply_code(r, errno_of_lost_lock(l, op));
 		return;
 	}
 	if ((res->err == -EACCES || is_outage(r->mount, res->err)) && may_be_optimistic(i, op)) {
@@ -264,7 +273,7 @@ static void start_lock(fuse_req_t req, struct file *f, const struct fs_op *op)
 	const bool was_sent = m->resumed != NULL && m->resumed->change != 0;
 
 	if (l != NULL && l->lost)
-		(void)fuse_reply_err(req, ESTALE);
+		(void)fuse_reply_err(req, errno_of_lost_lock(l, op));
 	else if (past_has(m, op->ino) && (op->flags & FS_F_LOCK_SHARED) != 0)
 		(void)fuse_reply_err(req, 0); /* the past has no writers */
 	else if (!was_sent && optimistic_must_wait(m, fuse_req_ctx(req)->pid, f, op))

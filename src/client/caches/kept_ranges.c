@@ -12,7 +12,7 @@
 /* Without a cover, a shared lock blocks writers only while the mount can confirm revocations. So it is claimed soon. */
 #define UNCOVERED_MS 20u
 #define COVERED_MS   1000u /* after this time, a lock is claimed in spite of the cover */
-/* A cover without locks is released after this time. If the host dies before, writers wait for its session to end. */
+/* A cover without exclusive locks is released after this time. If the host dies before, writers wait for its session to end. */
 #define IDLE_COVER_MS 50u
 
 /* A file begins as SHARING, and moves only down this list. It is freed when nothing is left to grant or to release. */
@@ -31,7 +31,7 @@ struct kept_file {
 	struct range_table table;
 	bool must_release;     /* the log may have a cover */
 	bool has_logged_locks; /* the log may have other locks, so the right to all ranges is void */
-	uint64_t used_ms;      /* of the last grant or unlock */
+	uint64_t used_ms;      /* KEPT_COVERED: when the table last had an exclusive lock */
 	uint64_t
 	        safe_until_ms; /* KEPT_RECALLED: until then, no writer can get a conflicting lock */
 	struct kept_file *prev, *next;
@@ -224,6 +224,16 @@ static bool has_room(const struct kept_ranges *k, const struct kept_file *f)
 	return n < FILES_MAX;
 }
 
+/* Call this before the table changes. If that ends the last exclusive lock, the cover is due earlier. */
+static void note_use_of_cover(struct kept_ranges *k, const struct kept_terms *t,
+                              struct kept_file *f)
+{
+	if (!range_table_has_exclusive(&f->table))
+		return;
+	f->used_ms = t->now_ms;
+	client_schedule(k->requests->core);
+}
+
 static enum grant try_lock(struct kept_ranges *k, const struct kept_terms *t,
                            const struct fs_op *op, const struct client_locker *who,
                            struct fs_result *res)
@@ -244,8 +254,8 @@ static enum grant try_lock(struct kept_ranges *k, const struct kept_terms *t,
 		                                              : GRANT_NEEDS_LEADER;
 	if (f == NULL)
 		f = add_file(k, op->ino, right);
+	note_use_of_cover(k, t, f);
 	range_table_lock(&f->table, op, t->now_ms)->origin = who->origin;
-	f->used_ms = t->now_ms;
 	*res = (struct fs_result){.value = f->token, .index = f->token};
 	return GRANT_ANSWERED;
 }
@@ -266,12 +276,10 @@ static enum grant try_unlock(struct kept_ranges *k, const struct kept_terms *t,
 
 	if (!has_owner(f, op->lock_owner) || !has_room(k, f) || has_open_change(k, op->ino))
 		return GRANT_NEEDS_LEADER;
+	note_use_of_cover(k, t, f);
 	*res = (struct fs_result){.value = range_table_unlock(&f->table, op), .index = f->token};
-	f->used_ms = t->now_ms;
 	if (f->table.owners == NULL && f->state == KEPT_SHARING)
 		free_file(k, f);
-	else if (f->table.owners == NULL) /* the cover is now due earlier */
-		client_schedule(k->requests->core);
 	return GRANT_ANSWERED;
 }
 
@@ -396,9 +404,10 @@ static uint64_t recall_at_ms(const struct kept_file *f, const struct kept_terms 
 	switch (f->state) {
 	case KEPT_SHARING: return oldest->since_ms + UNCOVERED_MS;
 	case KEPT_COVERED:
-		if (oldest == NULL)
-			return f->used_ms + IDLE_COVER_MS;
-		return min_u64(oldest->since_ms + COVERED_MS, t->until_ms);
+		if (range_table_has_exclusive(&f->table))
+			return min_u64(oldest->since_ms + COVERED_MS, t->until_ms);
+		/* The holder of a shared lock may be about to convert it. */
+		return f->used_ms + IDLE_COVER_MS + (oldest != NULL ? UNCOVERED_MS : 0);
 	case KEPT_ASKING:
 	case KEPT_RECALLED: break;
 	}

@@ -42,6 +42,15 @@ size_t range_table_count(const struct range_table *t)
 	return n;
 }
 
+bool range_table_has_exclusive(const struct range_table *t)
+{
+	const struct range_owner *o = t->owners;
+
+	while (o != NULL && o->exclusive.len == 0)
+		o = o->next;
+	return o != NULL;
+}
+
 static uint64_t end_of(const struct fs_op *op)
 {
 	return lock_range_end(op->lock.offset, op->lock.size);

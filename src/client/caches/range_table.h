@@ -23,6 +23,7 @@ void range_table_clear(struct range_table *t);
 struct range_owner *range_table_find(const struct range_table *t, uint64_t owner); /* or NULL */
 size_t range_table_count(const struct range_table *t);                             /* of ranges */
 
+bool range_table_has_exclusive(const struct range_table *t);
 /* Find a lock of another owner that conflicts with `op`. Sets only the owner, pid, range and flags of *found. */
 bool range_table_find_conflict(const struct range_table *t, const struct fs_op *op,
                                struct fs_lock *found);

@@ -133,6 +133,7 @@ def test_a_shared_lock_from_the_start_of_an_outage_never_shows_new_contents(env)
         reader.begin(os.pread, fd, 10, 0)
         cluster.hosts.heal()
         equal(reader.result("the read"), "ESTALE", "a read under the lock")
+        equal(reader(fcntl.lockf, fd, fcntl.LOCK_EX | fcntl.LOCK_NB), "EAGAIN", "a conversion, which SQLite repeats after this error")
         equal((reader(unlock, fd), reader(lock_shared, fd), reader(os.pread, fd, 10, 0)), (None, None, b"new"), "under a new lock")
         reader.end()
 
