@@ -96,6 +96,19 @@ char *kernel_mount_options(const struct kernel_mount *s, bool has_selinux)
 	return (char *)out.data;
 }
 
+uint64_t kernel_mount_flags(const struct mountinfo_row *row)
+{
+	uint64_t flags = 0;
+
+	for (const struct option_row *option = option_rows; option->words != NULL; option++) {
+		if (option->type == OPTION_FLAG &&
+		    (options_list_has(row->flags, option->words[0]) ||
+		     options_list_has(row->options, option->words[0])))
+			flags |= option->flag;
+	}
+	return flags;
+}
+
 /* ---- mounting ---- */
 
 static int call_mount(int fd, const struct kernel_mount *s, struct rfs_err *err)

@@ -4,6 +4,7 @@
 
 #include "core/state/fuse_api.h"
 #include "options.h"
+#include "../src/base/mountinfo.h"
 
 struct kernel_mount {
 	const struct mount_options *options;
@@ -18,6 +19,9 @@ int kernel_mount_enter_namespace(const char *path, struct rfs_err *err);
  * such as context= are left out, because the kernel would reject them. mount(8) does the same. */
 char *kernel_mount_options(const struct kernel_mount *s, bool has_selinux);
 bool kernel_has_selinux(void);
+
+/* Returns the flags that a mount has now, in the form of mount_options.flags. */
+uint64_t kernel_mount_flags(const struct mountinfo_row *row);
 
 /* Mount a session that was created with these options. Returns 0, or -errno; after an error of
  * libfuse, `err` is empty and libfuse has logged the reason. */

@@ -397,6 +397,17 @@ int mount_device(const struct mount *m)
 	return fuse_session_fd(linux_mount_of(m)->session);
 }
 
+static bool is_remounted(const struct linux_mount *m)
+{
+	struct mountinfo table = mountinfo_read_own();
+	const struct mountinfo_row *row = mountinfo_find(&table, m->mount_id);
+	const bool differs =
+	        row != NULL && ((kernel_mount_flags(row) ^ m->core.options->flags) & MS_RDONLY) != 0;
+
+	mountinfo_free(&table);
+	return differs;
+}
+
 static void begin_saving(const struct linux_mount *m, struct buf *state)
 {
 	struct saved_mount s = {.init = (const uint8_t *)m->protocol.init,
@@ -405,6 +416,7 @@ static void begin_saving(const struct linux_mount *m, struct buf *state)
 	                        .root = m->core.view.root,
 	                        .at = m->core.at,
 	                        .idmap = m->protocol.idmap,
+	                        .is_remounted = is_remounted(m),
 	                        .stale = m->core.stale,
 	                        .stale_since_s = m->core.stale_since_s};
 

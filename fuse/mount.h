@@ -23,8 +23,8 @@
  *   linux_mount.h      the state of the shell
  *
  * Only start/ and mount.c use the rest: options.c (the command line), option_list.c (the mount
- * options), mount_helper.c (mount.raftfs), kernel_mount.c, mountpoint.c, daemon.c, probe.c and
- * embedded.c.
+ * options), option_changes.c, mount_helper.c (mount.raftfs), kernel_mount.c, mountpoint.c, daemon.c,
+ * probe.c and embedded.c.
  *
  * The core has folders by topic. Each uses only those after it:
  *

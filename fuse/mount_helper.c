@@ -25,12 +25,11 @@ static int parse_operands(struct mount_options *o, int n, char *const words[], s
 	return 0;
 }
 
-int options_parse_helper(struct mount_options *o, int argc, char *const argv[], bool is_root,
-                         struct rfs_err *err)
+int options_parse_helper_line(struct mount_options *o, int argc, char *const argv[],
+                              struct buf *lists, struct rfs_err *err)
 {
 	static const struct option long_options[] = {
 	        {"help", no_argument, NULL, 'h'}, {"version", no_argument, NULL, 'V'}, {0}};
-	struct buf lists = {0};
 	int letter, rc = 0;
 
 	options_init(o);
@@ -46,7 +45,7 @@ int options_parse_helper(struct mount_options *o, int argc, char *const argv[], 
 		case 'v':
 		case 't': break;
 		case 'o':
-			buf_printf(&lists, "%s,", optarg);
+			buf_printf(lists, "%s,", optarg);
 			break; /* parsed later, because -s may follow */
 		case 'h': o->help = true; break;
 		case 'V': o->version = true; break;
@@ -58,14 +57,31 @@ int options_parse_helper(struct mount_options *o, int argc, char *const argv[], 
 	}
 	if (rc == 0 && !o->help && !o->version)
 		rc = parse_operands(o, argc - optind, argv + optind, err);
+	*buf_reserve(lists, 1) = '\0';
+	return rc;
+}
+
+int options_parse_helper_list(struct mount_options *o, const char *list, bool is_root,
+                              struct rfs_err *err)
+{
+	int rc;
+
 	/* By default mount(8) allows suid and dev, but libfuse does not. So add both options, if
 	 * the caller may use them. Later options override them. */
 	if (is_root)
 		o->flags &= ~(uint64_t)(MS_NOSUID | MS_NODEV);
-	if (rc == 0) {
-		*buf_reserve(&lists, 1) = '\0';
-		rc = options_parse_list(o, (const char *)lists.data, err);
-	}
-	buf_free(&lists);
+	rc = options_parse_list(o, list, err);
 	return rc == 0 ? options_finish(o, is_root, err) : rc;
+}
+
+int options_parse_helper(struct mount_options *o, int argc, char *const argv[], bool is_root,
+                         struct rfs_err *err)
+{
+	struct buf lists = {0};
+	int rc = options_parse_helper_line(o, argc, argv, &lists, err);
+
+	if (rc == 0)
+		rc = options_parse_helper_list(o, (const char *)lists.data, is_root, err);
+	buf_free(&lists);
+	return rc;
 }

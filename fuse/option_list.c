@@ -241,7 +241,9 @@ const struct option_row option_rows[] = {
 	 "Show the files read-only as they were at POINT, which is a time such as 2h-ago, a number "
 	 "from 'raftctl log', or the name of a snapshot.",
 	 MEMBER(at), .parse = parse_at},
-	{WORDS("ro", "rw"), FIXED_FLAGS, "rw", "With ro, changes fail with EROFS.", FLAG(MS_RDONLY)},
+	{WORDS("ro", "rw"), FIXED_FLAGS, "rw",
+	 "With ro, changes fail with EROFS. 'mount -o remount' switches between the two.",
+	 FLAG(MS_RDONLY)},
 	{WORDS("history=owner", "history=all", "history=off"), OPTION_MAY_CHANGE, "owner",
 	 "Who may read old versions of files in the mount's directory .raft/history: only root and "
 	 "the user who runs raftfs (owner), everybody (all), or nobody (off).",
@@ -351,8 +353,7 @@ static bool is_foreign(const struct option_row *row)
 	return row != NULL && (row->type == OPTION_LABEL || row->type == OPTION_IGNORED);
 }
 
-/* An option of raftfs also matches without its value, so that the error can name the mistake. */
-static const struct option_row *find_row(const char *word)
+const struct option_row *options_find_row(const char *word)
 {
 	for (const struct option_row *row = option_rows; row->words != NULL; row++) {
 		for (const char *const *known = row->words; *known != NULL; known++) {
@@ -391,13 +392,13 @@ static void set_flag(struct mount_options *o, uint64_t flag, bool is_on)
 
 static int parse_word(struct mount_options *o, const char *word, struct rfs_err *err)
 {
-	const struct option_row *row = find_row(word);
+	const struct option_row *row = options_find_row(word);
 	bool is_on;
 
 	if (strcmp(word, "remount") == 0)
 		return rfs_err_set(err, -EINVAL,
-		                   "-o remount: options cannot be changed while mounted; unmount "
-		                   "and mount again");
+		                   "-o remount is an option of mount(8). To change the options of "
+		                   "raftfs itself, use --take-over");
 	if (row == NULL)
 		return o->sloppy ? 0 : rfs_err_set(err, -EINVAL, "-o %s: unknown option", word);
 	is_on = strcmp(word, row->words[0]) == 0;
@@ -414,9 +415,7 @@ static int parse_word(struct mount_options *o, const char *word, struct rfs_err 
 	return 0;
 }
 
-/* Like strsep(rest, ","), but a comma in the quoted value of a label or an ignored option does not
- * end the option. In the options of raftfs itself, quotes are ordinary characters. */
-static char *cut_word(char **rest)
+char *options_cut_word(char **rest)
 {
 	char *word = *rest, *end;
 
@@ -424,10 +423,22 @@ static char *cut_word(char **rest)
 		return NULL;
 	end = word + strcspn(word, "=,");
 	if (strncmp(end, "=\"", 2) == 0 && strchr(end + 2, '"') != NULL &&
-	    is_foreign(find_row(word)))
+	    is_foreign(options_find_row(word)))
 		*rest = strchr(end + 2, '"');
 	(void)strsep(rest, ",");
 	return word;
+}
+
+bool options_list_has(const char *list, const char *word)
+{
+	char *copy = mem_strdup(list), *rest = copy;
+	const char *each;
+	bool has = false;
+
+	while (!has && (each = options_cut_word(&rest)) != NULL)
+		has = strcmp(each, word) == 0;
+	free(copy);
+	return has;
 }
 
 int options_parse_list(struct mount_options *o, const char *list, struct rfs_err *err)
@@ -435,7 +446,8 @@ int options_parse_list(struct mount_options *o, const char *list, struct rfs_err
 	char *copy = mem_strdup(list), *rest = copy, *word;
 	int rc = 0;
 
-	while (rc == 0 && (word = cut_word(&rest)) != NULL) {
+	buf_printf(&o->list, "%s,", list);
+	while (rc == 0 && (word = options_cut_word(&rest)) != NULL) {
 		if (*word != '\0')
 			rc = parse_word(o, word, err);
 	}

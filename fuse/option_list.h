@@ -1,6 +1,7 @@
 /* The table of mount options, and the parser of the list after -o.
  *
- * A new option needs a member of struct mount_options, a row in option_rows, and a paragraph in docs/man/raftfs.1.
+ * A new option needs a member of struct mount_options, a row in option_rows, a line in option_changes.c, and a
+ * paragraph in docs/man/raftfs.1.
  * --help and --take-over read the table. The shell completion and `make man` read --help. */
 #ifndef RFS_FUSE_OPTION_LIST_H
 #define RFS_FUSE_OPTION_LIST_H
@@ -74,6 +75,17 @@ extern const struct option_row option_rows[]; /* The table ends with a row whose
 /* Parse a node id. `name` is "--id " or "-o id=", for the error message. */
 int options_parse_id(struct mount_options *o, const char *name, const char *text,
                      struct rfs_err *err);
+
+/* Returns the row of an option, or NULL. An option of raftfs also matches without its value, so that the error can
+ * name the mistake. */
+const struct option_row *options_find_row(const char *word);
+
+/* Like strsep(rest, ","), but a comma in the quoted value of a label or an ignored option does not
+ * end the option. In the options of raftfs itself, quotes are ordinary characters. */
+char *options_cut_word(char **rest);
+
+/* Whether `word` is one of the options in `list`. */
+bool options_list_has(const char *list, const char *word);
 
 /* Parse the list after one -o. Errors: -EINVAL; `err` names the option. */
 int options_parse_list(struct mount_options *o, const char *list, struct rfs_err *err);

@@ -242,5 +242,6 @@ void options_free(struct mount_options *o)
 		}
 	}
 	buf_free(&o->labels);
+	buf_free(&o->list);
 	buf_free(&o->mapped_names);
 }

@@ -18,6 +18,11 @@ void options_free(struct mount_options *o);
  * usual places. */
 int options_parse_helper(struct mount_options *o, int argc, char *const argv[], bool is_root,
                          struct rfs_err *err);
+/* The two steps of options_parse_helper(). The first one joins the options after each -o into the C string `lists`. */
+int options_parse_helper_line(struct mount_options *o, int argc, char *const argv[],
+                              struct buf *lists, struct rfs_err *err);
+int options_parse_helper_list(struct mount_options *o, const char *list, bool is_root,
+                              struct rfs_err *err);
 
 /* ---- for both command lines ---- */
 

@@ -29,6 +29,7 @@ static const struct field mount_list[] = {
         [6] = FIELD(stale),
         [7] = FIELD(stale_since_s),
         [8] = FIELD(idmap),
+        [9] = FIELD(is_remounted),
 };
 #undef STRUCT
 
@@ -143,6 +144,9 @@ int saved_mount_check_options(const struct saved_mount *s, const struct mount_op
 	 * demands the opposite: -o noidmap if it has, and -o idmap if it has not. */
 	if (o->idmap != (s->idmap ? IDMAP_OFF : IDMAP_ON))
 		old[FIXED_IDMAP].number = o->idmap;
+	if (s->is_remounted)
+		old[FIXED_FLAGS].number =
+		        (old[FIXED_FLAGS].number & ~(uint64_t)MS_RDONLY) | (o->flags & MS_RDONLY);
 	for (const struct option_row *row = option_rows; row->words != NULL; row++)
 		if (row->fixed != OPTION_MAY_CHANGE && differ(old[row->fixed], value_of(o, row)))
 			return refuse_option(row, err);

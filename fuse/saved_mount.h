@@ -22,6 +22,8 @@ struct saved_mount {
 	uint64_t root;
 	uint64_t at;
 	bool idmap; /* the kernel allows idmapped mounts */
+	/* `mount -o remount` has switched between ro and rw, so the next process may have either option. */
+	bool is_remounted;
 	bool stale; /* The mount has no quorum, and serves stale reads (-o read=available). */
 	int64_t stale_since_s;
 	/* The open files, locks and session (core/handover/saved_core.h). It is NULL in the state that is stored for a crash,

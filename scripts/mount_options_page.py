@@ -20,6 +20,7 @@ The last column says whether you must unmount and mount again to change an optio
 If it says "no", [`raftfs --take-over`](../use/mount.md#replacing-the-process) can change the option while the directory stays mounted.
 "Sometimes" means that you must mount again only if the change gives the mount a [cache lease](caches.md#cached-reads), or takes it away.
 A mount with `read=local` or `cache=off` has none.
+The exception is `ro` and `rw`: [`mount -o remount`](mount.md#remounting) switches between them, and changes no other option.
 
 <!-- `make man` writes this page from fuse/option_list.c. -->
 

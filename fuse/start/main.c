@@ -12,6 +12,7 @@
 #include "first_mount.h"
 #include "guardian.h"
 #include "program.h"
+#include "remount.h"
 #include "restart.h"
 #include "service.h"
 #include "successor.h"
@@ -184,6 +185,8 @@ int main(int argc, char **argv)
 		return delegated_main(argc, argv);
 	inherited_prepare();
 	log_set_name("raftfs");
+	if (remount_is_asked(argc, argv))
+		return remount_main(&p, argc, argv);
 	if (getcwd(p.directory, sizeof(p.directory)) == NULL)
 		p.directory[0] = '\0';
 	if (program_parse_arguments(&p, argc, argv, &err) != 0) {

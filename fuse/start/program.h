@@ -6,6 +6,7 @@
  *   successor.c    --take-over: continues the mount of another process
  *   predecessor.c  hands the mount over to such a process; handover_socket.c connects the two
  *   restart.c      leaves the mount to the next process of a service, and continues such a mount
+ *   remount.c      `mount -o remount`
  *   program.c      starts and stops the parts
  *   service.c      stores the mount in the guardian or the service manager, so that it survives a crash
  *   guardian.c     the guardian process, and the watchdog that kills a hung raftfs

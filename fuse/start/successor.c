@@ -93,12 +93,11 @@ static int parse_old_arguments(struct program *p, struct rfs_err *err)
 	return program_parse_arguments(p, argc, s->argv, err);
 }
 
-static int inherit_options(struct program *p)
+static int inherit_options(struct program *p, struct rfs_err *err)
 {
 	const struct handover_offer *offer = &p->successor->offer;
 	struct mount_options own = p->options, *o = &p->options;
-	struct rfs_err err = {0};
-	int rc = parse_old_arguments(p, &err);
+	int rc = parse_old_arguments(p, err);
 
 	o->mountpoint = own.mountpoint;
 	o->take_over = true;
@@ -115,23 +114,43 @@ static int inherit_options(struct program *p)
 		log_debug("cannot enter the working directory of the old process, so relative "
 		          "paths may differ: %s",
 		          strerror(errno));
-	return rc == 0 ? 0 : refuse(p, err.msg);
+	return rc;
+}
+
+/* Closes `channel`. */
+static int learn_of_mount(struct program *p, int channel, struct rfs_err *err)
+{
+	int rc;
+
+	if (p->successor == NULL)
+		p->successor = mem_zalloc(sizeof(*p->successor));
+	rc = receive_offer(p->successor, channel, err);
+	(void)close(channel);
+	return rc;
+}
+
+int successor_copy_options(struct program *p, struct rfs_err *err)
+{
+	const int channel = handover_connect(p->mountpoint, HANDOVER_SERVER);
+	int rc;
+
+	if (channel < 0)
+		return rfs_err_set(err, channel, "%s", rfs_strerror(channel));
+	rc = learn_of_mount(p, channel, err);
+	return rc == 0 ? inherit_options(p, err) : rc;
 }
 
 int successor_find_mount(struct program *p)
 {
 	struct rfs_err err = {0};
-	int channel, rc;
+	int channel;
 
 	if (realpath(p->options.mountpoint, p->mountpoint) == NULL)
 		return report_no_mount(p->options.mountpoint, -errno);
 	channel = handover_connect(p->mountpoint, HANDOVER_SERVER);
 	if (channel < 0)
 		return report_no_mount(p->mountpoint, channel);
-	p->successor = mem_zalloc(sizeof(*p->successor));
-	rc = receive_offer(p->successor, channel, &err);
-	(void)close(channel);
-	if (rc != 0)
+	if (learn_of_mount(p, channel, &err) != 0)
 		return refuse(p, err.msg);
 	if (strcmp(p->mountpoint, p->successor->offer.mountpoint) != 0) {
 		text_print(stderr, "raftfs: cannot take over %s: the mountpoint is %s\n",
@@ -140,7 +159,9 @@ int successor_find_mount(struct program *p)
 	}
 	p->inherited = &p->successor->mount;
 	guardian_inherit_watchdog(p->successor->offer.watchdog_ms);
-	return p->options.describes_mount ? 0 : inherit_options(p);
+	if (!p->options.describes_mount && inherit_options(p, &err) != 0)
+		return refuse(p, err.msg);
+	return 0;
 }
 
 /* Check that the new certificate has the same name as the old one, because the mount's session and locks belong to that

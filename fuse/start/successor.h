@@ -19,4 +19,9 @@ void successor_start(struct program *p);
  * without returning to the event loop. */
 void successor_serve(struct program *p);
 
+/* Only ask the process that serves p->mountpoint for its options, store them in p->options, and enter its working
+ * directory. Errors: -ESRCH if this user has no such process, -ECONNREFUSED if that process refuses for now, and
+ * others. */
+int successor_copy_options(struct program *p, struct rfs_err *err);
+
 #endif

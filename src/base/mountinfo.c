@@ -45,9 +45,11 @@ static bool read_row(FILE *f, struct mountinfo_row *row)
 
 	row->line = NULL;
 	rest = getline(&row->line, &size, f) > 0 ? take_fields(row->line, first, 5) : NULL;
+	row->flags = rest;
 	rest = rest != NULL ? strstr(rest, " - ") : NULL;
 	row->options = rest != NULL ? take_fields(rest + 3, last, 2) : NULL;
 	if (row->options != NULL) {
+		row->flags[strcspn(row->flags, " ")] = '\0';
 		row->options[strcspn(row->options, "\n")] = '\0';
 		return true;
 	}

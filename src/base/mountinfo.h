@@ -11,6 +11,7 @@ struct mountinfo_row {
 	char *id, *parent_id, *device;
 	/* The mount point `path` shows the directory `root` of the mounted file system. */
 	char *root, *path;
+	char *flags; /* the options of this mount point, such as "ro,nosuid" */
 	char *type, *source;
 	char *options; /* the file system's options, separated by commas */
 };

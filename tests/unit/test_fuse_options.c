@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../../fuse/option_changes.h"
 #include "../../fuse/options.h"
 
 #define ARGC(argv) ((int)(sizeof(argv) / sizeof((argv)[0]) - 1))
@@ -249,6 +250,41 @@ START_TEST(test_each_row_may_change_or_has_a_field_of_its_own)
 }
 END_TEST
 
+/* Whether the option makes a difference if it is added to `base`. False if it is refused there. */
+static bool is_noticed(const char *base, const char *word, const char *value)
+{
+	struct mount_options before;
+	char list[128];
+	bool noticed;
+
+	ck_assert_int_eq(parse_o(base), 0);
+	before = o;
+	(void)snprintf(list, sizeof(list), "%s,%.*s%s", base, (int)strcspn(word, "=") + 1, word,
+	               strchr(word, '=') != NULL ? value : "");
+	noticed = parse_o(list) == 0 && options_find_change(&before, &o).name != NULL;
+	ck_assert_ptr_null(options_find_change(&before, &before).name);
+	options_free(&before);
+	options_free(&o);
+	return noticed;
+}
+
+START_TEST(test_a_remount_notices_each_option_that_has_an_effect)
+{
+	for (const struct option_row *row = option_rows; row->words != NULL; row++) {
+		const char *word = row->words[0];
+
+		if (row->type == OPTION_IGNORED || row->flag == MS_RDONLY ||
+		    strcmp(word, "commit=write") == 0)
+			continue;
+		ck_assert_msg(is_noticed("suid,dev", word, "7") ||
+		                      is_noticed("read=available", word, "7") ||
+		                      is_noticed("read=available", word, "local") ||
+		                      is_noticed("defaults", word, "off"),
+		              "option_changes.c lacks %s", word);
+	}
+}
+END_TEST
+
 START_TEST(test_a_given_timeout_replaces_both_default_times)
 {
 	ck_assert_int_eq(parse_o(""), 0);
@@ -270,6 +306,7 @@ START_TEST(test_giving_the_default_of_the_help_changes_nothing)
 	char word[64];
 
 	ck_assert_int_eq(parse_o(""), 0);
+	buf_free(&o.list);
 	memcpy(before, &o, sizeof(o));
 	for (const struct option_row *row = option_rows; row->words != NULL; row++) {
 		if (row->parse == NULL || row->help == NULL ||
@@ -278,6 +315,7 @@ START_TEST(test_giving_the_default_of_the_help_changes_nothing)
 		(void)snprintf(word, sizeof(word), "%.*s=%s", (int)strcspn(row->words[0], "="),
 		               row->words[0], row->default_text);
 		ck_assert_int_eq(options_parse_list(&o, word, &err), 0);
+		buf_free(&o.list); /* it has the options as text */
 		ck_assert_msg(memcmp(before, (uint8_t *)&o, sizeof(o)) == 0,
 		              "%s is not the default", word);
 	}
@@ -306,6 +344,7 @@ int main(void)
 	                    (int)(sizeof(bad_lines) / sizeof(bad_lines[0])));
 	tcase_add_test(t, test_help_and_version_need_no_mountpoint);
 	tcase_add_test(t, test_each_row_may_change_or_has_a_field_of_its_own);
+	tcase_add_test(t, test_a_remount_notices_each_option_that_has_an_effect);
 	tcase_add_test(t, test_a_given_timeout_replaces_both_default_times);
 	tcase_add_test(t, test_giving_the_default_of_the_help_changes_nothing);
 	suite_add_tcase(s, t);

@@ -78,6 +78,9 @@ struct mount_options {
 	/* The SELinux options as a C string, such as ",context=…". The user's quotes are kept. */
 	struct buf labels;
 
+	/* All options after -o as they were written, each followed by a comma. A remount repeats them. */
+	struct buf list;
+
 	/* -o mmap=: patterns for the names of files that programs map into memory. Each ends with a NUL. */
 	struct buf mapped_names;
 	enum idmap_choice idmap;
