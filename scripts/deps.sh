@@ -15,7 +15,7 @@
 #   containers also for `make test-containers`: Podman and Compose
 #   kernels also for `make test-kernels`: QEMU
 #   platforms also for `make test-platforms`: QEMU, tools for file systems and for building OpenZFS, and Prometheus
-#   bench  also for `make bench`: etcd, a load generator for it, etcdctl, GlusterFS, network tools, git, rsync and time
+#   bench  also for `make bench`: etcd, a load generator for it, etcdctl, GlusterFS, network tools, git, rsync, SQLite and time
 #   lint   also for `make lint`: the linters, and the headers that the unit tests include
 #   dev    also for `make tidy`, `make cov` and `make fuzz`
 # With INSTALL_DEPS=0 in the environment, only names the missing packages.
@@ -40,7 +40,7 @@ CONTAINERS="podman runc catatonit netavark aardvark-dns iptables docker-compose"
 KERNELS="qemu-system-x86 kmod xz-utils e2fsprogs"
 PLATFORMS="$KERNELS $ALARMS qemu-utils debootstrap debian-archive-keyring libelf-dev zstd btrfs-progs xfsprogs prometheus"
 # Debian neither starts nor enables the services of glusterfs-server.
-BENCH="python3 git rsync time etcd-client etcd-server golang-go golang-etcd-server-dev glusterfs-server iproute2 nftables"
+BENCH="python3 git rsync sqlite3 time etcd-client etcd-server golang-go golang-etcd-server-dev glusterfs-server iproute2 nftables"
 LINT="check git python3 clang-format clang-tidy flake8 mypy shellcheck"
 DEV="clang clang-tidy clang-format clang-tools libclang-rt-dev cppcheck lcov valgrind shellcheck"
 

@@ -2,7 +2,7 @@
 
 .PHONY: bench bench-release bench-scale bench-small bench-standby bench-witness
 
-## bench: measure the table of docs/reference/performance.md (installs etcd, GlusterFS and Go); BENCH=mount, etcd, trees, sync, distance or gluster: only these rows
+## bench: measure the table of docs/reference/performance.md (installs etcd, GlusterFS and Go); BENCH=mount, etcd, trees, sync, distance, gluster or everyday: only these rows
 bench: all
 	-@scripts/deps.sh bench
 	@$(MAKE) --no-print-directory $(B)/holders

@@ -36,11 +36,11 @@ def enter_namespace(fd: int) -> None:
 
 
 @contextmanager
-def distant_hosts() -> Iterator[Hosts]:
+def distant_hosts(round_trip_ms: float | None = None) -> Iterator[Hosts]:
     """Hosts 1 to 3 and "client" are far from each other. Meanwhile this thread runs on "control", which is near to all."""
     distant = [1, 2, 3, "client"]
     with scratch() as directory, closing(Hosts(directory, [*distant, "control"])) as hosts, ExitStack() as stack:
-        stack.enter_context(Distance(hosts, distant, MTU, Link.congestion)).set(Link.round_trip_ms / 1000)
+        stack.enter_context(Distance(hosts, distant, MTU, Link.congestion)).set((round_trip_ms or Link.round_trip_ms) / 1000)
         home, control = (stack.enter_context(open(f"/proc/{pid}/ns/net")) for pid in (os.getpid(), hosts.holders["control"].pid))
         enter_namespace(control.fileno())
         stack.callback(enter_namespace, home.fileno())

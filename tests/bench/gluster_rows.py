@@ -4,11 +4,12 @@ import os
 import select
 import subprocess
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import NamedTuple
 
 from kit import HERE, fsbench, harness
+from hosts import Hosts
 from report import Row
 from slices import loads_in_turn
 from systems import Systems, scratch
@@ -25,10 +26,16 @@ class Gluster(NamedTuple):
 
 
 @contextmanager
-def three_replicas() -> Iterator[Gluster]:
-    script = ["unshare", "--net", "--pid", "--kill-child", "--mount-proc", "--propagation=slave", HERE / "gluster.sh"]
-    with scratch() as directory, \
-            subprocess.Popen([*script, directory], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+def three_replicas(hosts: Hosts | None = None) -> Iterator[Gluster]:
+    """With `hosts`, the bricks run on host 1, and the mount on the host "client"."""
+    script = ["unshare", "--pid", "--kill-child", "--mount-proc", "--propagation=slave", HERE / "gluster.sh"]
+    with ExitStack() as stack:
+        directory = stack.enter_context(scratch())
+        argv, networks = ["unshare", "--net", *script, directory], []
+        if hosts:
+            networks = [stack.enter_context(open(f"/proc/{hosts.holders['client'].pid}/ns/net")).fileno()]
+            argv = [*hosts.inside(1), *script, directory, hosts.address(1), f"/proc/self/fd/{networks[0]}"]
+        process = stack.enter_context(subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, pass_fds=networks))
         try:
             name = process.stdout.readline().strip() if select.select([process.stdout], [], [], harness.slow(60))[0] else ""
             harness.check(name, "the volume was not mounted; `scripts/deps.sh bench` installs GlusterFS")
