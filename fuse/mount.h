@@ -41,6 +41,7 @@
  *                      ops_range.c, ops_dir.c listings, ops_xattr.c, ops_lock.c
  *   optimistic_grant.c grants the shared locks that the cluster cannot grant; lock_upgrades.c turns
  *                      them into real ones after an outage
+ *   directory_mirrors.c  takes the cluster's lock of a directory that a program has locked
  *   session_end.c      finds out which locks have survived the session
  *
  * dot_raft/: the directory .raft, with the past
@@ -72,6 +73,7 @@
  *   locks.c            remembers the locks of local processes, and decides when a request must wait
  *                      for others; lost_locks.c reports the lost ones
  *   local_ranges.c     the mount's part in the fcntl(2) locks that its client grants
+ *   directory_locks.c  finds the locks of directories, which the kernel does not report
  *   lock_probes.c      finds the locks that an administrator has broken
  *
  * open_files/: open files, and the processes that use them
@@ -89,6 +91,7 @@
  *   mount_state.h      struct mount and struct request
  *   removed_files.c    decides which removed files are in use
  *   kernel_inodes.c    the inodes that the kernel holds, and answers for removed directories
+ *   open_directories.c the directories that programs have open
  *   inodes.c           open inodes, and the latest names
  *   reply.c            errors and attributes in the kernel's form
  *   view.c             subtrees as roots, and other owners and modes

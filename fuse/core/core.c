@@ -7,6 +7,7 @@
 #include "caches/going_back.h"
 #include "handover/messages.h"
 #include "locks/lock_probes.h"
+#include "ops/directory_mirrors.h"
 #include "ops/lock_upgrades.h"
 #include "ops/ops.h"
 #include "caches/pages.h"
@@ -44,7 +45,7 @@ const struct fuse_lowlevel_ops mount_operations = {
         .getlk = op_getlk,
         .opendir = op_opendir,
         .readdir = op_readdir,
-        .releasedir = op_release,
+        .releasedir = op_releasedir,
         .fallocate = op_fallocate,
         .lseek = op_lseek,
         .copy_file_range = op_copy_file_range,
@@ -96,6 +97,7 @@ void mount_begin(struct mount *m)
 	mount_set_timer(m, MOUNT_TIMER_LOCKS, 0);
 	writing_start(m);
 	pages_start(m);
+	directory_mirrors_start(m);
 }
 
 void mount_on_timer(struct mount *m, enum mount_timer timer)
@@ -114,6 +116,7 @@ void mount_on_timer(struct mount *m, enum mount_timer timer)
 		lock_probes_on_timer(m);
 		lock_upgrades_start(m);
 		break;
+	case MOUNT_TIMER_DIRECTORIES: directory_mirrors_on_timer(m); break;
 	case MOUNT_TIMER_BULK: bulk_commands_report(m); break;
 	case MOUNT_TIMER_KERNEL_CACHE: kernel_cache_check(m); break;
 	}

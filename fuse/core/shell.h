@@ -21,8 +21,9 @@ enum mount_timer {
 	MOUNT_TIMER_WRITING,      /* reports which files are open for writing */
 	MOUNT_TIMER_BULK,         /* reports the running bulk commands, such as cp or rsync */
 	MOUNT_TIMER_LOCKS,        /* finds and reports lost locks, and upgrades optimistic ones */
+	MOUNT_TIMER_DIRECTORIES,  /* takes and releases the cluster's locks of directories */
 };
-#define MOUNT_TIMERS 7u
+#define MOUNT_TIMERS 8u
 
 enum process_answer { PROCESS_NO, PROCESS_YES, PROCESS_UNKNOWN };
 
@@ -58,6 +59,18 @@ struct thread_label {
 	char name[SOURCE_PROGRAM_BYTES];
 };
 
+enum flock_answer {
+	FLOCK_NO_DESCRIPTOR, /* the thread does not have the inode open, or that is unknown */
+	FLOCK_NOT_EXCLUSIVE, /* none of its descriptors of the inode has an exclusive lock */
+	FLOCK_EXCLUSIVE,
+};
+
+struct flock_search {
+	int fd; /* the descriptor that had the lock last, or -1; a search that finds the lock sets it */
+	pid_t locker;    /* the process that has called flock(2); 0 if that is unknown */
+	unsigned n_read; /* each search adds its cost, in descriptors that it has read */
+};
+
 /* Questions about the processes that use the mount. A thread's id is 0 if it belongs to another PID
  * namespace. */
 struct mount_processes {
@@ -68,6 +81,10 @@ struct mount_processes {
 	/* Returns the number of distinct open files (open file descriptions) through which thread `tid` has the inode
 	 * open with these flags, or 0 if that is unknown. This pointer may be NULL. */
 	unsigned (*count_open_files)(const struct mount *m, pid_t tid, uint64_t ino, int flags);
+	/* Whether thread `tid` has a descriptor of the inode with an exclusive flock(2) lock that only the kernel knows.
+	 * This pointer may be NULL. */
+	enum flock_answer (*find_flock)(const struct mount *m, pid_t tid, uint64_t ino,
+	                                struct flock_search *s);
 	/* Whether `tid` is a thread of the same process as `other`, or of one of its descendants. */
 	enum process_answer (*descends_from)(const struct mount *m, pid_t tid, pid_t other);
 	/* Get the process of `tid`, and the parent of that process. Returns false if /proc hides the thread. */

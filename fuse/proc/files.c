@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include "../../src/base/mountinfo.h"
 
 static bool is_of_own_namespace;
 
@@ -70,6 +71,30 @@ uint64_t proc_number(const char *text, const char *field, int base)
 	const char *at = strstr(text, field);
 
 	return at != NULL ? strtoull(at + strlen(field), NULL, base) : 0;
+}
+
+/* Get "major:minor" of a mount in the namespace of `tid`. */
+static bool find_device(pid_t tid, uint64_t mount_id, char device[32])
+{
+	FILE *f = proc_open_stream(tid, "mountinfo");
+	struct mountinfo table = mountinfo_read(f);
+	const struct mountinfo_row *row = mountinfo_find(&table, (int)mount_id);
+
+	if (row != NULL)
+		(void)snprintf(device, 32, "%s", row->device);
+	mountinfo_free(&table);
+	if (f != NULL)
+		(void)fclose(f);
+	return row != NULL;
+}
+
+bool proc_is_same_file_system(pid_t tid, uint64_t mount_id, uint64_t our_id)
+{
+	char theirs[32], ours[32];
+
+	return mount_id == our_id ||
+	       (find_device(tid, mount_id, theirs) && find_device(getpid(), our_id, ours) &&
+	        strcmp(theirs, ours) == 0);
 }
 
 bool proc_has_ended(pid_t tid)

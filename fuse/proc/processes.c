@@ -19,9 +19,9 @@
 #include <time.h>
 #include <unistd.h>
 #include "files.h"
+#include "flocks.h"
 #include "threads.h"
 #include "../linux_mount.h"
-#include "../../src/base/mountinfo.h"
 #include "../../src/client/uv/local_source.h"
 
 #define ANCESTORS_MAX 64u
@@ -51,30 +51,6 @@
 
 /* ---- descriptors ---- */
 
-/* Get "major:minor" of a mount in the namespace of `tid`. */
-static bool find_device(pid_t tid, uint64_t mount_id, char device[32])
-{
-	FILE *f = proc_open_stream(tid, "mountinfo");
-	struct mountinfo table = mountinfo_read(f);
-	const struct mountinfo_row *row = mountinfo_find(&table, (int)mount_id);
-
-	if (row != NULL)
-		(void)snprintf(device, 32, "%s", row->device);
-	mountinfo_free(&table);
-	if (f != NULL)
-		(void)fclose(f);
-	return row != NULL;
-}
-
-static bool is_same_file_system(pid_t tid, uint64_t mount_id, uint64_t our_id)
-{
-	char theirs[32], ours[32];
-
-	return mount_id == our_id ||
-	       (find_device(tid, mount_id, theirs) && find_device(getpid(), our_id, ours) &&
-	        strcmp(theirs, ours) == 0);
-}
-
 /* Whether the descriptor `name` of thread `tid` refers to the inode `ino` of this mount, and has these
  * flags. A descriptor in a bind mount also matches. Before Linux 5.14, fdinfo has no line "ino:", so the
  * answer is unknown. */
@@ -92,8 +68,8 @@ static enum process_answer matches(const struct mount *m, pid_t tid, const char 
 	if (proc_number(text, "ino:", 10) != view_shown_ino(&m->view, ino) ||
 	    ((proc_number(text, "flags:", 8) ^ (uint64_t)flags) & compared) != 0)
 		return PROCESS_NO;
-	return is_same_file_system(tid, proc_number(text, "mnt_id:", 10),
-	                           (uint64_t)linux_mount_of(m)->mount_id)
+	return proc_is_same_file_system(tid, proc_number(text, "mnt_id:", 10),
+	                                (uint64_t)linux_mount_of(m)->mount_id)
 	               ? PROCESS_YES
 	               : PROCESS_NO;
 }
@@ -601,6 +577,7 @@ static bool opens_by_handle(const struct mount *m, pid_t tid)
 const struct mount_processes linux_processes = {
         .has_descriptor = has_descriptor,
         .count_open_files = count_open_files,
+        .find_flock = flocks_find,
         .descends_from = descends_from,
         .newest = find_newest,
         .has_handled_reply = has_handled_reply,

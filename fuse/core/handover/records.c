@@ -155,6 +155,8 @@ static const struct field file_list[] = {
         [43] = FIELD(truncation.n_similar),
         [44] = FIELD_INT(deferred_errno),
         [45] = FIELD(has_stale_name),
+        [46] = FIELD(directory),
+        [47] = FIELD(was_listed),
 };
 #undef STRUCT
 

@@ -22,6 +22,10 @@ struct file *file_add(struct mount *m, struct inode *i, const struct file *from)
 	f->inode = i;
 	DL_APPEND(*list, f);
 	HASH_ADD(hh, m->by_handle, handle, sizeof(f->handle), f);
+	if (f->directory != 0)
+		open_directories_add(&m->directories, f->directory, f->handle);
+	if (f->directory != 0 && i != NULL)
+		i->is_directory = true;
 	return f;
 }
 
@@ -36,9 +40,22 @@ struct file *file_new_plain(struct mount *m)
 	return file_add(m, NULL, &(struct file){.handle = ++m->last_handle});
 }
 
+void file_attach_directory(struct mount *m, struct file *f)
+{
+	rfs_check(f->directory != 0);
+	if (f->inode != NULL)
+		return;
+	DL_DELETE(m->plain_files, f);
+	f->inode = inode_find_or_add(&m->inodes, f->directory);
+	f->inode->is_directory = true;
+	DL_APPEND(f->inode->files, f);
+}
+
 void file_free(struct mount *m, struct file *f)
 {
 	RFS_MAGIC_CHECK(f, FILE_MAGIC);
+	if (f->directory != 0)
+		open_directories_remove(&m->directories, f->directory, f->handle);
 	HASH_DEL(m->by_handle, f);
 	f->magic = 0;
 	buf_free(&f->text);

@@ -44,7 +44,7 @@ struct copying {
 struct file {
 	uint32_t magic;
 	uint64_t handle;     /* by which the kernel knows the file; never 0 */
-	struct inode *inode; /* the file's inode; NULL for directories and files in .raft/ */
+	struct inode *inode; /* NULL for files in .raft/, and for directories until they are locked */
 	int flags;           /* of open(2) */
 	pid_t pid;           /* the thread that opened it */
 	uid_t uid;           /* the opening user; may be REQUESTER_UNKNOWN if read-only */
@@ -58,6 +58,8 @@ struct file {
 	bool is_released;         /* by the kernel; only the truncation is left to do */
 	struct buf text;          /* of a file or directory in .raft/; or see listing_cookie() */
 	uint64_t end_offset;      /* offset at which the directory's listing ended; 0: unknown */
+	uint64_t directory;       /* its inode, if the file is in mount.directories; otherwise 0 */
+	bool was_listed;          /* the kernel has sent a READDIR */
 	bool lists_keys;          /* the directory is .raft/keys; each READDIR sets this */
 	struct file *prev, *next; /* in the list of open files */
 	UT_hash_handle hh;        /* in mount->by_handle */
@@ -67,6 +69,8 @@ struct file *file_new(struct mount *m, uint64_t ino, int flags, pid_t pid);
 struct file *file_new_plain(struct mount *m); /* without an inode */
 /* Add a copy of `from`, which has its handle already. `i` may be NULL. */
 struct file *file_add(struct mount *m, struct inode *i, const struct file *from);
+/* Give an open directory its struct inode, which a lock needs, unless it has one. */
+void file_attach_directory(struct mount *m, struct file *f);
 void file_free(struct mount *m,
                struct file *f); /* the caller must first remove `f` from its list */
 void file_free_plain(struct mount *m, struct file *f);

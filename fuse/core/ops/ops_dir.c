@@ -152,6 +152,7 @@ void op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct f
 	}
 	ended = cookie > 0 && cookie == dir->end_offset;
 	dir->end_offset = 0;
+	dir->was_listed = true;
 	dir->lists_keys = ino == KEYS_DIR;
 	if (past_dir_has(ino))
 		past_dir_readdir(m, req, dir, size, off);
@@ -169,10 +170,14 @@ void op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct f
 		start_listing(m, req, dir, ino, size, cookie);
 }
 
-static void reply_with_directory(fuse_req_t req)
+static void reply_with_directory(fuse_req_t req, uint64_t ino)
 {
 	struct mount *m = mount_of(req);
-	struct file *dir = file_new_plain(m);
+	struct file *dir = file_add(m, NULL,
+	                            &(struct file){.handle = ++m->last_handle,
+	                                           .pid = fuse_req_ctx(req)->pid,
+	                                           .uid = fuse_req_ctx(req)->uid,
+	                                           .directory = virtual_is(ino) ? 0 : ino});
 
 	if (fuse_reply_open(req, &(struct fuse_file_info){.fh = dir->handle}) != 0)
 		file_free_plain(m, dir);
@@ -184,7 +189,7 @@ static void opendir_checked_done(struct request *r, const struct fs_result *res)
 		failures_note_refusal(r, "opendir", ACCESS_READ);
 		request_reply_code(r, EACCES);
 	} else {
-		reply_with_directory(request_take(r));
+		reply_with_directory(request_take(r), r->args.op.ino);
 	}
 }
 
@@ -204,5 +209,5 @@ void op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		              &(struct request_args){.op = {.kind = FS_OP_GETATTR, .ino = ino},
 		                                     .done = opendir_checked_done});
 	else
-		reply_with_directory(req);
+		reply_with_directory(req, ino);
 }

@@ -75,6 +75,16 @@ static bool keep_name(struct request *r)
 	return true;
 }
 
+/* Whether other programs would notice if the kernel dropped the name, as a working directory or a mount point. */
+static bool may_be_in_use(const struct request *r)
+{
+	struct mount *m = r->mount;
+	const uint64_t ino = inode_number_of(&m->inodes, r->parent, fs_str_of(r->name));
+
+	return kernel_inodes_has_dir(&m->kernel_inodes, ino) ||
+	       m->shell->kernel.has_submounts(m, r->parent, r->name);
+}
+
 static void lookup_done(struct request *r, const struct fs_result *res)
 {
 	struct mount *m = r->mount;
@@ -85,6 +95,8 @@ static void lookup_done(struct request *r, const struct fs_result *res)
 		return;
 	if (res->err == 0) {
 		entries_reply_lookup(r, &res->attr);
+	} else if (drops_name && res->err == -ENOLCK && may_be_in_use(r)) {
+		request_reply_code(r, ENOMEM); /* the only error after which the kernel keeps the name */
 	} else {
 		if (found->name == 0) /* no open(2) follows */
 			found->pid = 0;

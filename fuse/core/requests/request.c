@@ -8,6 +8,7 @@
 #include "../open_files/bulk_commands.h"
 #include "../open_files/commands.h"
 #include "detours.h"
+#include "../locks/directory_locks.h"
 #include "failures.h"
 #include "../open_files/handle.h"
 #include "../locks/local_ranges.h"
@@ -488,12 +489,37 @@ static bool waits_for_probe(const struct request *r)
 	return r->args.kind == REQUEST_PAGES && r->mount->pages.all_revoked_ms != 0;
 }
 
+/* Returns false if no lock of a directory keeps `r` from being sent. */
+static bool stop_at_directory_lock(struct request *r, const struct fs_op *op)
+{
+	switch (directory_locks_judge(r)) {
+	case DIRECTORY_GO: return false;
+	case DIRECTORY_WAIT:
+		waiting_enter_queue(r, op, &r->mount->directories.waiters);
+		waiting_schedule_check(r, 0);
+		break;
+	case DIRECTORY_TAKEN:
+		failures_note_reason(r, fs_op_name(op->kind),
+		                     "the program has locked the directory, but another host holds that lock");
+		request_fail(r, -ENOLCK);
+		break;
+	case DIRECTORY_LOST:
+		failures_note_reason(r, fs_op_name(op->kind),
+		                     "the program has lost its lock of the directory; restart the program");
+		request_fail(r, -ESTALE);
+		break;
+	}
+	return true;
+}
+
 /* Send `op`, or let `r` wait for other requests first. End `r` if there is nothing to send. */
 static void send_or_wait(struct request *r, struct fs_op *op)
 {
 	const struct fs_result ok = {0};
 	struct file *truncate_first;
 
+	if (stop_at_directory_lock(r, op))
+		return;
 	if ((locks_must_wait(r) || optimistic_awaits_upgrade(r) || owned_must_wait(r) || waits_for_probe(r)) &&
 	    !detours_refuse(r)) {
 		wait_for_others(r, op);

@@ -94,7 +94,7 @@ struct inode *inode_find_open(struct inode_table *t, uint64_t parent, struct fs_
 {
 	struct inode *i = inode_find(t, inode_number_of(t, parent, name));
 
-	return i != NULL && i->files != NULL ? i : NULL;
+	return i != NULL && i->files != NULL && !i->is_directory ? i : NULL;
 }
 
 #define DEPTH_MAX 32u /* of a path; the known names can be old, and form a circle */

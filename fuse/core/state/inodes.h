@@ -40,6 +40,7 @@ struct last_setattr {
 
 struct inode {
 	uint64_t ino;
+	bool is_directory;       /* see file_attach_directory() */
 	bool nameless;           /* created with O_TMPFILE, and not linked yet */
 	bool kept;               /* unlinked or unnamed, but open: FS_OP_RELEASE must follow */
 	bool has_no_name;        /* another host has removed it */
@@ -79,7 +80,7 @@ void inode_add_name(struct inode_table *t, const struct fs_attr *attr, uint64_t 
 void inode_remove_name(struct inode_table *t, uint64_t parent, struct fs_str name);
 /* Returns the inode that the last lookup of this name has found; 0: unknown. */
 uint64_t inode_number_of(const struct inode_table *t, uint64_t parent, struct fs_str name);
-/* Returns the inode with this name if it is open on this mount; otherwise NULL. */
+/* Returns the file with this name if it is open on this mount; otherwise NULL. */
 struct inode *inode_find_open(struct inode_table *t, uint64_t parent, struct fs_str name);
 
 /* Returns the name by which the inode was looked up last, until the next change of the table. NULL: no

@@ -9,6 +9,7 @@
 #include "inodes.h"
 #include "kernel_inodes.h"
 #include "mount_options.h"
+#include "open_directories.h"
 #include "past_walks.h"
 #include "removed_files.h"
 #include "repeated_calls.h"
@@ -313,6 +314,7 @@ struct mount {
 	struct file *plain_files; /* open directories, and open files of .raft/ */
 	struct file *by_handle;   /* all open files */
 	uint64_t last_handle;
+	struct open_directories directories;
 	struct request *requests; /* requests that have not ended */
 	struct kernel_messages messages;
 	const struct saved_request *resumed; /* the request that is being started again, or NULL */

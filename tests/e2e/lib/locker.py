@@ -72,6 +72,12 @@ class Worker:
     def open(self, path, name="f", flags=os.O_RDWR | os.O_CREAT):
         self.fds[name] = os.open(path, flags, 0o644)
 
+    def listing(self, name="f"):
+        return sorted(os.listdir(self.fds[name]))
+
+    def unlink(self, path):
+        os.unlink(path)
+
     def close(self, name="f"):
         os.close(self.fds.pop(name))
 
