@@ -44,9 +44,9 @@ static void stop_next(void *ctx)
 	if (p->on_node_stopped != NULL)
 		return;
 	/* After the unmount, the kernel can reuse the device number for another mount. The name of the handover socket
-	 * contains that number, so stop listening. Otherwise a handover of that other mount could connect to this
-	 * process. */
-	if (mount == NULL && uv_is_active((uv_handle_t *)&p->listener)) {
+	 * contains that number, so stop listening first. Otherwise a handover or a remount of that other mount could
+	 * connect to this process. */
+	if (uv_is_active((uv_handle_t *)&p->listener)) {
 		(void)uv_poll_stop(&p->listener);
 		(void)shutdown(p->listener_fd, SHUT_RDWR);
 	}

@@ -60,8 +60,8 @@ static int ask_for_options(struct remount *r)
 	struct rfs_err err = {0};
 	int rc = successor_copy_options(r->running, &err);
 
-	/* A process refuses during a handover. So does one that is still ending after an earlier mount with the same
-	 * device number. */
+	/* A process refuses during a handover. So can a process of an older release that is still ending, if its
+	 * mount had the same device number. */
 	for (unsigned n = 0; rc == -ECONNREFUSED && n < ASK_TRIES; n++) {
 		(void)usleep(ASK_PAUSE_US);
 		err = (struct rfs_err){0};
