@@ -32,6 +32,9 @@ void store_add_footprint(struct store *s, uint64_t session, const struct fs_op *
  * change an inode without a name, a truncated file whose old chunks are not freed yet, and any
  * file while a removed tree is being freed. */
 bool store_get_cacheable(struct store *s, uint64_t ino, struct object_inode *out);
+/* Returns the version that the regular file `ino` had before log entry `index` changed it. 0: not known. The store
+ * remembers this only for the files that were changed last. */
+uint64_t store_previous_version(const struct store *s, uint64_t ino, raft_index index);
 /* Whether log entry `index` has released the file's flock(2) lock so that the lock may stay with
  * the mount, and nobody has asked for the lock since. */
 bool store_lock_stays(struct store *s, uint64_t ino, raft_index index);

@@ -94,6 +94,7 @@ static const struct field reply[] = {
 	[31] = FIELD_DATA(grant.entries, grant.entries_len), FIELD(grant.next_after),
 	[33] = FIELD(grant.pause_ms), FIELD(changed.after),
 	[35] = FIELD_DATA(changed.objects, changed.objects_len), FINGERPRINT_FIELDS(state),
+	[40] = FIELD(grant.previous_version),
 };
 #undef STRUCT
 

@@ -153,6 +153,9 @@ struct wire_grant {
 	uint32_t entries_len;
 	uint64_t next_after; /* the cookie at which a further wire_prefetch continues; 0: the end */
 	uint32_t pause_ms;   /* FS_OP_RENEW: this reader gets no lease for so long */
+	/* After a change of the regular file in the result, since FS_VERSION_1_3: the version that the file had just
+	 * before. 0: not known. */
+	uint64_t previous_version;
 };
 
 struct wire_revoke {

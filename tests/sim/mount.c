@@ -109,6 +109,8 @@ static void on_result(void *ctx, const struct fs_result *res)
 
 	if (res->has_attr && r->op.kind != FS_OP_READ && r->op.kind != FS_OP_GETATTR)
 		PICK(s, m->inos) = res->attr.ino;
+	if (res->has_attr && r->op.kind != FS_OP_READ && S_ISREG(res->attr.mode) && res->attr.nlink > 0)
+		m->file = res->attr.ino;
 	if (r->op.kind == FS_OP_MKNOD && (r->op.flags & FS_F_TMPFILE) != 0)
 		PICK(s, s->mounts[0].reads) = (struct fs_op){FS_OP_GETATTR, .ino = res->attr.ino};
 	else if (r->op.kind == FS_OP_MKNOD) /* its result is cached, too */
@@ -206,6 +208,22 @@ static struct fs_op choose_etcd_change(struct sim *s, struct sim_mount *m, struc
 	op.etcd.steps = memcpy(m->steps, b.data, b.len);
 	op.etcd.steps_len = (uint32_t)b.len;
 	buf_free(&b);
+	return op;
+}
+
+/* The files are so short that writes often overlap. */
+static struct fs_op choose_write(struct sim *s, uint64_t ino)
+{
+	static const char text[] = "abcdefghijklmnopqrstuvwxyz";
+	static const uint32_t flags[] = {0, 0, 0, 0, 0, FS_F_APPEND, FS_F_TRUNC};
+	const uint64_t offset = rng_below(&s->rng, 6), skipped = rng_below(&s->rng, 18);
+	struct fs_op op = {FS_OP_WRITE, PICK(s, flags), .ino = ino};
+
+	if (rng_permille(&s->rng, 150))
+		return (struct fs_op){FS_OP_SETATTR, .ino = ino, .attr = {.valid = FS_SET_SIZE, .size = offset}};
+	op.write.offset = op.flags == FS_F_APPEND ? 0 : offset;
+	op.write.data = text + skipped;
+	op.write.data_len = (uint32_t)rng_below(&s->rng, 8);
 	return op;
 }
 
@@ -381,6 +399,22 @@ static void lose_decision(struct sim *s, struct sim_mount *m)
 		           split_nodes, other);
 }
 
+/* Write to the mount's latest file, and watch its cached contents. Sometimes another mount writes to it at the same
+ * time, so that its change can come between the version that `m` has cached and the write of `m`. */
+static void write_file(struct sim *s, struct sim_mount *m)
+{
+	struct sim_mount *other = &s->mounts[rng_below(&s->rng, s->plan.mounts)];
+	struct fs_op read = {FS_OP_READ, .ino = m->file, .range.size = FS_READ_BYTES_MAX};
+
+	if (other != m && other->change.op.kind == FS_OP_NONE && rng_permille(&s->rng, 400))
+		begin_request(other, &other->change, choose_write(s, m->file));
+	begin_request(m, &m->change, choose_write(s, m->file));
+	PICK(s, m->reads) = read;
+	read.range.offset = rng_below(&s->rng, 8);
+	read.range.size = rng_between(&s->rng, 1, 3);
+	PICK(s, m->reads) = read;
+}
+
 static void work(void *ctx)
 {
 	static const enum fs_op_kind changes[] = {
@@ -396,6 +430,8 @@ static void work(void *ctx)
 	if (m->change.op.kind == FS_OP_NONE &&
 	    rng_permille(&s->rng, s->plan.lose_decision != 0 ? 50 : 150))
 		begin_request(m, &m->change, choose_operation(s, m, PICK(s, changes)));
+	if (m->change.op.kind == FS_OP_NONE && m->file != 0 && s->plan.own_writes != 0 && rng_permille(&s->rng, 150))
+		write_file(s, m);
 	if (m->change.op.kind == FS_OP_MKNOD && sim_chance(s, 10 * s->plan.mount_fault))
 		outdate_reply(s, m);
 	if (m->lock.op.kind == FS_OP_NONE && s->now_us >= m->unlock_at_us &&

@@ -29,7 +29,8 @@ static uint64_t read_newest(struct sim *s, const struct fs_op *op)
 
 static bool is_same_read(const struct fs_op *a, const struct fs_op *b)
 {
-	return a->kind == b->kind && a->ino == b->ino && a->entry.parent == b->entry.parent &&
+	return a->kind == b->kind && a->ino == b->ino && a->range.offset == b->range.offset &&
+	       a->range.size == b->range.size && a->entry.parent == b->entry.parent &&
 	       fs_str_cmp(a->entry.name, b->entry.name) == 0;
 }
 

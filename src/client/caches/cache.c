@@ -39,7 +39,8 @@ struct entry {
 	struct object_inode inode; /* only for the object of an inode */
 	struct answer *answers;
 	unsigned n_answers;
-	uint64_t bytes;
+	struct contents contents; /* of a regular file */
+	uint64_t bytes;           /* without the contents */
 	struct entry *prev, *next; /* in cache->by_use */
 	UT_hash_handle hh;
 };
@@ -168,7 +169,8 @@ static void free_entry(struct cache *c, struct entry *e)
 	}
 	HASH_DEL(c->by_object, e);
 	DL_DELETE(c->by_use, e);
-	c->bytes -= e->bytes;
+	c->bytes -= e->bytes + e->contents.bytes;
+	contents_clear(&e->contents);
 	free(e);
 }
 
@@ -186,6 +188,76 @@ void cache_drop(struct cache *c, uint64_t object)
 		free_entry(c, e);
 	if (object == OBJECT_ALL)
 		evict_down_to(c, 0);
+}
+
+/* ---- contents that are set aside ---- */
+
+/* No object has this number. The entry's inode has only the version. */
+static uint64_t aside_key(uint64_t ino)
+{
+	return ~object_of_inode(ino);
+}
+
+static struct contents take_contents(struct cache *c, struct entry *e)
+{
+	const struct contents taken = e->contents;
+
+	c->bytes -= taken.bytes;
+	e->contents = (struct contents){0};
+	return taken;
+}
+
+static void give_contents(struct cache *c, struct entry *e, struct contents contents)
+{
+	rfs_check(e->contents.pieces == NULL);
+	e->contents = contents;
+	c->bytes += contents.bytes;
+}
+
+bool cache_take_aside(struct cache *c, uint64_t ino, struct aside *out)
+{
+	struct entry *e = use_entry(c, aside_key(ino));
+
+	if (e == NULL)
+		return false;
+	*out = (struct aside){e->inode.attr.version, take_contents(c, e)};
+	free_entry(c, e);
+	return true;
+}
+
+void cache_put_aside(struct cache *c, uint64_t ino, struct aside aside)
+{
+	struct entry *e = use_or_add_entry(c, aside_key(ino));
+
+	if (aside.contents.bytes > max_u64(c->bytes_max / FILE_CACHE_PART, 2 * SMALL_FILE_BYTES))
+		contents_clear(&aside.contents);
+	e->inode.attr.version = aside.version;
+	give_contents(c, e, aside.contents);
+	evict_down_to(c, c->bytes_max);
+}
+
+void cache_set_aside(struct cache *c, uint64_t ino)
+{
+	struct entry *e = use_entry(c, object_of_inode(ino));
+
+	if (e != NULL && e->inode.attr.ino == ino && S_ISREG(e->inode.attr.mode)) {
+		const struct aside aside = {e->inode.attr.version, take_contents(c, e)};
+
+		free_entry(c, e);
+		cache_put_aside(c, ino, aside);
+	}
+}
+
+static void restore_aside(struct cache *c, struct entry *e)
+{
+	struct aside aside;
+
+	if (!cache_take_aside(c, e->inode.attr.ino, &aside))
+		return;
+	if (aside.version == e->inode.attr.version)
+		give_contents(c, e, aside.contents);
+	else
+		contents_clear(&aside.contents);
 }
 
 /* ---- questions ---- */
@@ -226,7 +298,10 @@ static const struct answer *find_answer(const struct entry *e, struct question q
 
 void cache_add_inode(struct cache *c, const struct object_inode *n)
 {
-	use_or_add_entry(c, object_of_inode(n->attr.ino))->inode = *n;
+	struct entry *e = use_or_add_entry(c, object_of_inode(n->attr.ino));
+
+	e->inode = *n;
+	restore_aside(c, e);
 	evict_down_to(c, c->bytes_max);
 }
 
@@ -256,15 +331,18 @@ static void add_name(struct cache *c, struct object_name n, int err)
 	           &(struct fs_result){.err = err}, err == 0 ? n.ino : 0);
 }
 
-static void add_contents(struct cache *c, uint64_t ino, struct question q,
-                         const struct fs_result *res)
+static void add_contents(struct cache *c, const struct fs_op *read, const struct fs_result *res)
 {
-	struct entry *e = use_entry(c, object_of_inode(ino));
+	struct entry *e = use_entry(c, object_of_inode(read->ino));
+	const uint64_t bytes_max = c->bytes_max / FILE_CACHE_PART;
+	struct contents contents;
 
-	if (e != NULL && res->err == 0 &&
-	    (res->attr.size <= SMALL_FILE_BYTES ||
-	     e->bytes + res->data_len <= c->bytes_max / FILE_CACHE_PART))
-		add_answer(c, e, q, res, 0);
+	if (e == NULL || res->err != 0)
+		return;
+	contents = take_contents(c, e);
+	if (res->attr.size <= SMALL_FILE_BYTES || contents.bytes + res->data_len <= bytes_max)
+		contents_put(&contents, read->range.offset, (struct fs_str){res->data, res->data_len});
+	give_contents(c, e, contents);
 }
 
 void cache_add_result(struct cache *c, const struct fs_op *op, const struct fs_result *res)
@@ -284,7 +362,7 @@ void cache_add_result(struct cache *c, const struct fs_op *op, const struct fs_r
 		cache_drop(c, right);
 		add_answer(c, use_or_add_entry(c, right), q, res, res->index);
 	} else if (op->kind == FS_OP_READ) {
-		add_contents(c, op->ino, q, res);
+		add_contents(c, op, res);
 	} else if (op->kind != FS_OP_GETATTR) {
 		add_answer(c, use_entry(c, object_of_inode(op->ino)), q, res, res->value);
 	}
@@ -339,43 +417,21 @@ uint64_t cache_find_right(struct cache *c, uint64_t right)
 	return e != NULL ? e->answers->value : 0;
 }
 
-/* The longest cached part of the file's contents that begins at `from`, up to `len` bytes. */
-static struct fs_str find_piece(const struct entry *e, uint64_t from, uint64_t len)
-{
-	struct fs_str best = {0};
-
-	for (const struct answer *a = e->answers; a != NULL && best.len < len; a = a->next) {
-		const uint64_t skipped = from - a->question.first;
-
-		if (a->question.kind == FS_OP_READ && a->question.first <= from &&
-		    skipped + best.len < a->data_len)
-			best = (struct fs_str){a->bytes + skipped,
-			                       (uint32_t)min_u64(len, a->data_len - skipped)};
-	}
-	return best;
-}
-
 /* Answer a READ with parts of earlier ones. */
 static bool answer_range(struct cache *c, const struct entry *e, const struct fs_op *op,
                          struct fs_result *res)
 {
 	const uint64_t from = op->range.offset, size = e->inode.attr.size;
-	struct fs_str piece;
 
 	if (!S_ISREG(e->inode.attr.mode))
 		return false;
 	if (from >= size)
 		return true;
 	res->data_len = (uint32_t)min_u64(size - from, op->range.size);
-	piece = find_piece(e, from, res->data_len);
-	res->data = piece.p;
-	if (piece.len == res->data_len)
+	if (res->data_len == 0)
 		return true;
-	for (buf_clear(&c->joined); piece.len > 0;
-	     piece = find_piece(e, from + c->joined.len, res->data_len - c->joined.len))
-		buf_put(&c->joined, piece.p, piece.len);
-	res->data = c->joined.data;
-	return c->joined.len == res->data_len;
+	res->data = contents_get(&e->contents, from, res->data_len, &c->joined);
+	return res->data != NULL;
 }
 
 static bool is_file_without_holes(const struct fs_attr *attr)

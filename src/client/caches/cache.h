@@ -6,6 +6,7 @@
 #define RFS_CLIENT_CACHE_H
 
 #include "../../model/object.h"
+#include "contents.h"
 
 struct cache;
 
@@ -19,6 +20,20 @@ void cache_add_result(struct cache *c, const struct fs_op *op, const struct fs_r
 void cache_add_entry(struct cache *c, const struct object_entry *e);
 /* Forget an object, or OBJECT_ALL. */
 void cache_drop(struct cache *c, uint64_t object);
+
+/* Contents that answer no read, until cache_add_inode() adds their file with this version (own_changes.h). They count
+ * as a part of the cache, so they can be evicted, and OBJECT_ALL drops them. */
+struct aside {
+	uint64_t version;
+	struct contents contents;
+};
+
+/* Set the contents of `ino` aside, if it is a cached regular file. */
+void cache_set_aside(struct cache *c, uint64_t ino);
+/* Remove what is set aside for `ino`, and give it to the caller. Returns false if there is nothing. */
+bool cache_take_aside(struct cache *c, uint64_t ino, struct aside *out);
+/* Takes `aside`. Nothing else may be set aside for `ino`. */
+void cache_put_aside(struct cache *c, uint64_t ino, struct aside aside);
 
 /* Answer a read. res->data is borrowed until the next READ or change of the cache. Returns false for
  * a miss. */

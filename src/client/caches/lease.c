@@ -8,6 +8,7 @@
 #include "../../base/mem.h"
 #include "cache.h"
 #include "../nodes/crowd.h"
+#include "own_changes.h"
 #include "prefetch.h"
 
 #define RENEW_AGAIN_MS 50u /* pause before a renewal that was not granted is repeated */
@@ -272,6 +273,8 @@ void lease_take_reply(struct client_lease *l, const struct fs_op *op,
 		free_lapsed(l);
 	if (op != NULL && object_read_is_cacheable(op))
 		prefetch_note_reply(l->prefetch, op, reply, exact_ms(l));
+	if (op != NULL)
+		own_changes_take_reply(l->cache, op, reply);
 	if (grant->pause_ms != 0 && grant->epoch == l->epoch) {
 		l->paused_until_ms = exact_ms(l) + grant->pause_ms;
 		l->renew_at_ms = l->paused_until_ms;
@@ -446,6 +449,7 @@ static void give_back_touched(struct client_lease *l, const struct fs_op *op)
 		give_back(l, object_of_lock(op->ino));
 	if (fs_op_has(op->kind, FS_SETS_LOCK) || op->kind == FS_OP_LOCK_TEST)
 		return;
+	own_changes_begin(l->cache, op);
 	if (op->ino != 0)
 		give_back(l, object_of_inode(op->ino));
 	for (size_t i = 0, n = fs_op_places(op, places); i < n; i++)

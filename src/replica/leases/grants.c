@@ -312,6 +312,7 @@ void grants_for_change(struct grants *gr, struct replica_client *c, const struct
 		client_grant_changed_inode(c, op->ino, reply);
 	if (l == NULL || res->err != 0)
 		return;
+	reply->grant.previous_version = store_previous_version(core_store(gr->core), res->attr.ino, res->index);
 	begin_grant(gr, c);
 	for (size_t i = 0; i < f->n && i < CHANGE_ITEMS_MAX; i++)
 		if (object_is_inode(f->items[i].object))

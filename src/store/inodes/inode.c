@@ -140,6 +140,18 @@ static void note_visible_change(struct store *s, struct store_inode *n)
 		s->notes->pace = PACE_CALM;
 }
 
+static void note_previous_version(struct store *s, const struct store_inode *n)
+{
+	struct store_touched_file *files = s->notes->touched_files;
+
+	s->notes->touched_ino = n->attr.ino;
+	s->notes->touched_version = n->attr.version;
+	if (!S_ISREG(n->attr.mode))
+		return;
+	files[1] = files[0];
+	files[0] = (struct store_touched_file){n->attr.ino, n->attr.version, s->pos.index};
+}
+
 static void touch_inode(struct store *s, struct store_inode *n, bool content, bool changes_names)
 {
 	if (s->notes->is_visible) {
@@ -151,10 +163,8 @@ static void touch_inode(struct store *s, struct store_inode *n, bool content, bo
 	}
 	if (store_has_point_policy(s))
 		n->remover = n->attr.nlink == 0 && store_keeps_past(s) ? s->notes->owner : 0;
-	if (n->attr.version != s->pos.index) {
-		s->notes->touched_ino = n->attr.ino;
-		s->notes->touched_version = n->attr.version;
-	}
+	if (n->attr.version != s->pos.index)
+		note_previous_version(s, n);
 	n->attr.ctime_ns = next_time(s, n->attr.ctime_ns);
 	if (content)
 		n->attr.mtime_ns = next_time(s, n->attr.mtime_ns);

@@ -16,6 +16,7 @@
 #include "../sessions/session.h"
 #include "files/deploy_check.h"
 #include "files/op_xattr.h"
+#include "../records/notes.h"
 
 /* A change with a larger footprint touches OBJECT_ALL instead. */
 #define ITEMS_MAX 8192u
@@ -548,6 +549,16 @@ void store_add_footprint(struct store *s, uint64_t session, const struct fs_op *
 		return;
 	f->n = before;
 	footprint_add(f, OBJECT_ALL, FOOTPRINT_TOUCHES);
+}
+
+uint64_t store_previous_version(const struct store *s, uint64_t ino, raft_index index)
+{
+	const struct store_touched_file *files = s->notes->touched_files;
+
+	for (size_t i = 0; i < sizeof(s->notes->touched_files) / sizeof(*files); i++)
+		if (files[i].ino == ino && files[i].index == index)
+			return files[i].previous_version;
+	return 0;
 }
 
 bool store_get_cacheable(struct store *s, uint64_t ino, struct object_inode *out)

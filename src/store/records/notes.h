@@ -61,6 +61,11 @@ struct store_notes {
 	uint64_t next_ino;
 	/* The inode that was changed last, and the version that it had before that change. */
 	uint64_t touched_ino, touched_version;
+	/* The same for the last two regular files, the newest first: a rename can change two. */
+	struct store_touched_file {
+		uint64_t ino, previous_version;
+		raft_index index; /* of the change */
+	} touched_files[2];
 	struct store_replaced of_other_job;
 	/* The newest file version that the current log entry has overwritten, among those written by earlier commands
 	 * of the same terminal or script. It is a log index, or 0 if there is none. */
