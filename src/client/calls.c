@@ -7,6 +7,8 @@
 #include "../base/check.h"
 #include "../base/mem.h"
 #include "batch.h"
+#include "caches/cache.h"
+#include "caches/redundant.h"
 #include "client_priv.h"
 #include "sessions/lock.h"
 
@@ -236,6 +238,25 @@ void client_on_unclaimed(struct client *c, client_unclaimed_cb cb, void *ctx)
 {
 	c->lease.ranges.on_unclaimed = cb;
 	c->lease.ranges.on_unclaimed_ctx = ctx;
+}
+
+bool client_alters_nothing(struct client *c, const struct fs_op *op)
+{
+	struct cache *cache = lease_valid_cache(&c->lease);
+
+	/* The nodes reject a late change only after a later one. So that one must be sent. */
+	if (cache == NULL || c->core.revoked != NULL || req_may_apply_late(&c->requests))
+		return false;
+	return redundant_is_proven(cache, op);
+}
+
+uint64_t client_room_to_read_ahead(struct client *c, const struct fs_op *read)
+{
+	struct cache *cache = lease_valid_cache(&c->lease);
+
+	_Static_assert(CLIENT_READ_AHEAD_BYTES_MIN == CACHE_LARGE_READ_BYTES,
+	               "the cache must make room for it");
+	return cache != NULL ? cache_room_to_read_ahead(cache, read) : 0;
 }
 
 uint64_t client_outage_ms(const struct client *c, uint64_t waited_ms)

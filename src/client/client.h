@@ -167,6 +167,13 @@ bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_re
 /* The same for a read during an outage. The answer comes from what the cache contained when the leader was lost, so it
  * may be old. Needs client_opts.keeps_lapsed_cache. */
 bool client_answer_lapsed(struct client *c, const struct fs_op *op, struct fs_result *res);
+/* Whether `op` is a chmod(2) or chown(2) that would succeed now, and alter nothing but the ctime. Then it need not be
+ * sent. Returns false if the client does not know. */
+bool client_alters_nothing(struct client *c, const struct fs_op *op);
+/* If the cache cannot answer the FS_OP_READ `read`, but would probably keep its result: returns to how many bytes the
+ * read may be extended. Otherwise 0. Extend a read to at least CLIENT_READ_AHEAD_BYTES_MIN, or not at all. */
+uint64_t client_room_to_read_ahead(struct client *c, const struct fs_op *read);
+#define CLIENT_READ_AHEAD_BYTES_MIN (256u << 10)
 /* Name the user and the program of a lock that client_answer_cached() has just granted. */
 void client_set_lock_origin(struct client *c, uint64_t ino, uint32_t uid,
                             const struct change_source *source);

@@ -317,6 +317,7 @@ static void load_session(struct client *c, const struct saved_client *saved)
 	 * the last change was such a LOCK. New lock requests then wait until the loaded changes have their replies
 	 * (req_waits_for_abandoned_lock()). */
 	c->requests.abandoned_lock_seq = saved->last_seq;
+	c->requests.abandoned_change_seq = saved->last_seq; /* likewise */
 	/* The nodes keep the timeout with which the session was opened, so use that one if it is shorter than this
 	 * client's. */
 	if (saved->session_timeout_ms != 0 && saved->session_timeout_ms < opts->session_timeout_ms)

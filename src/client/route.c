@@ -102,6 +102,7 @@ static void finish_request(struct route *rt, struct client_req *r, const struct 
 
 	if (owner == REQ_CLAIMS_LOCK)
 		claim = *r->op;
+	req_note_result(r, res);
 	if (r->is_in_batch)
 		rt->batch_restart_ms = client_now(rt->core);
 	if (owner != REQ_OF_CALLER) {

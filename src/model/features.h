@@ -44,6 +44,8 @@ enum cluster_feature {
 	FEATURE_NAMED_CHANGES = FS_VERSION_1_3, /* FS_F_NAMED */
 	/* FS_F_HELD. It is safe because each leader confirms its term before it expires a session. */
 	FEATURE_EARLY_RENEWALS = FS_VERSION_1_3,
+	FEATURE_TREE_PREFETCH =
+	        FS_VERSION_1_3, /* replies bring listings, and batches cover several directories */
 };
 
 /* Features that change the effect of a log entry. Old logs, and clusters whose upgrade is not finished, must keep the

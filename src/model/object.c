@@ -13,6 +13,8 @@
 #define LOCK_ALL_RANGES    (1ull << 60)
 #define LOCK_REST          (LOCK_ALL_RANGES - 1)
 
+#define FLAG_STAYS_IF_EMPTY 0x80u
+
 uint64_t object_of_inode(uint64_t ino)
 {
 	return ino & REST;
@@ -149,7 +151,7 @@ void object_inode_put(struct buf *b, const struct object_inode *n)
 {
 	fs_attr_put(b, &n->attr);
 	/* An older mount takes every other value than 0 for has_xattrs, which only costs it a request. */
-	buf_put_u8(b, (uint8_t)(n->attr.limit << 1 | n->has_xattrs));
+	buf_put_u8(b, (uint8_t)((n->stays_if_empty ? FLAG_STAYS_IF_EMPTY : 0) | n->attr.limit << 1 | n->has_xattrs));
 	buf_put_u64(b, n->entries);
 }
 
@@ -162,7 +164,8 @@ bool object_inode_next(struct reader *r, struct object_inode *n)
 	fs_attr_get(r, &n->attr);
 	flags = reader_u8(r);
 	n->has_xattrs = (flags & 1) != 0;
-	n->attr.limit = flags >> 1;
+	n->stays_if_empty = (flags & FLAG_STAYS_IF_EMPTY) != 0;
+	n->attr.limit = (flags & ~FLAG_STAYS_IF_EMPTY) >> 1;
 	n->entries = reader_u64(r);
 	return !r->bad;
 }
@@ -184,5 +187,39 @@ bool object_entry_next(struct reader *r, struct object_entry *e)
 	e->dir = reader_u64(r);
 	e->name = fs_str_read(r, reader_u16(r));
 	e->contents = fs_str_read(r, reader_u32(r));
+	return !r->bad;
+}
+
+void object_listing_put(struct buf *b, uint64_t dir, struct fs_str dirents)
+{
+	struct reader r = reader_of(dirents.p, dirents.len);
+	struct fs_dirent d;
+
+	buf_put_u64(b, dir);
+	while (fs_dirent_next(&r, &d)) {
+		buf_put_u16(b, (uint16_t)d.name.len);
+		buf_put(b, d.name.p, d.name.len);
+		buf_put_u64(b, d.cookie);
+		buf_put_u64(b, d.attr.ino);
+		buf_put_u16(b, (uint16_t)d.attr.mode);
+	}
+	buf_put_u16(b, 0); /* no name is empty */
+}
+
+bool object_listing_next(struct reader *r, uint64_t *dir, struct buf *dirents)
+{
+	if (reader_left(r) == 0)
+		return false;
+	*dir = reader_u64(r);
+	buf_clear(dirents);
+	for (uint16_t len = reader_u16(r); len > 0 && !r->bad; len = reader_u16(r)) {
+		struct fs_dirent d = {.name = fs_str_read(r, len)};
+
+		d.cookie = reader_u64(r);
+		d.attr.ino = reader_u64(r);
+		d.attr.mode = reader_u16(r);
+		if (!r->bad)
+			fs_dirent_put(dirents, &d);
+	}
 	return !r->bad;
 }

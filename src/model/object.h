@@ -58,6 +58,9 @@ struct object_inode {
 	struct fs_attr attr;
 	bool has_xattrs;
 	uint64_t entries; /* directories: number of names */
+	/* A directory that does not vanish with its last name, as those of etcd's API do. Only a mount with
+	 * wire_lease.version may get this flag, because an older one would misread it. */
+	bool stays_if_empty;
 };
 
 void object_inode_put(struct buf *b, const struct object_inode *n);
@@ -75,5 +78,11 @@ struct object_entry {
 void object_entry_put(struct buf *b, const struct object_entry *e);
 /* Like object_inode_next(). The strings point into the list. */
 bool object_entry_next(struct reader *r, struct object_entry *e);
+
+/* Append the complete listing of the directory `dir` to a list. `dirents`: the result of READDIR with the flag NAMES.
+ * The list omits the attributes that are 0 there. */
+void object_listing_put(struct buf *b, uint64_t dir, struct fs_str dirents);
+/* Like object_inode_next(). Replaces the bytes of `dirents`. */
+bool object_listing_next(struct reader *r, uint64_t *dir, struct buf *dirents);
 
 #endif

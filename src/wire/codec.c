@@ -47,6 +47,10 @@ static const struct field raft[] = {
 };
 #undef STRUCT
 
+/* A message that is one number. */
+static const struct field number[] = {[1] = {.name = "number", .type = FIELD_U64}};
+static const struct fields number_fields = FIELDS(number, uint64_t);
+
 /* A request with an unknown field is refused, also if the field belongs to its operation. Otherwise
  * a node could accept a change that a node with a newer program understands differently, and their
  * states would no longer be equal. So a new field needs a new protocol version. */
@@ -64,6 +68,8 @@ static const struct field request[] = {
 	[27] = FIELD(lease.prefetch.bytes_max), FIELD(caches_local),
 	[29] = FIELD(origin.source.job), FIELD(origin.source.command), FIELD(origin.source.program),
 	FIELD(origin.source.user), FIELD_DATA(summary, summary_len),
+	[34] = FIELD(lease.version), FIELD(lease.prefetch.listed_names_max),
+	[36] = FIELD_ARRAY(lease.prefetch.siblings, lease.prefetch.n_siblings, number_fields),
 };
 #undef STRUCT
 
@@ -94,13 +100,9 @@ static const struct field reply[] = {
 	[31] = FIELD_DATA(grant.entries, grant.entries_len), FIELD(grant.next_after),
 	[33] = FIELD(grant.pause_ms), FIELD(changed.after),
 	[35] = FIELD_DATA(changed.objects, changed.objects_len), FINGERPRINT_FIELDS(state),
-	[40] = FIELD(grant.previous_version),
+	[40] = FIELD(grant.previous_version), FIELD_DATA(grant.listings, grant.listings_len),
 };
 #undef STRUCT
-
-/* A message that is one number. */
-static const struct field number[] = {[1] = {.name = "number", .type = FIELD_U64}};
-static const struct fields number_fields = FIELDS(number, uint64_t);
 
 #define STRUCT wire_keep_alive_reply
 static const struct field keep_alive_reply[] = {

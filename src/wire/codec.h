@@ -117,12 +117,18 @@ enum wire_seen_verdict {
 };
 
 /* What a mount asks for besides the result of a read, since FS_VERSION_0_2. The leader may grant less. */
+#define WIRE_SIBLINGS_MAX 16u
 struct wire_prefetch {
 	uint64_t dir, after; /* the names of this directory after this cookie; dir 0: none */
 	uint32_t names_max;
 	bool is_listed;          /* a program has listed the directory */
 	uint32_t file_bytes_max; /* also the contents of files up to this size; 0: of none */
 	uint32_t bytes_max;      /* of all contents together */
+	/* Since FEATURE_TREE_PREFETCH: */
+	uint32_t listed_names_max; /* also the listings of granted directories, with this many names in all */
+	/* After the last name of `dir`, the batch continues with these directories. */
+	uint64_t siblings[WIRE_SIBLINGS_MAX];
+	size_t n_siblings;
 };
 
 /* What a mount reports about its cache (docs/internals/leases.md), in a request or alone. */
@@ -139,6 +145,7 @@ struct wire_lease {
 	 * renewal. */
 	uint64_t asked_ms, hits, misses;
 	struct wire_prefetch prefetch;
+	uint32_t version; /* the protocol version that the mount uses; 0: one before FS_VERSION_1_3 */
 };
 
 /* What the leader grants in a reply. Grants and revocations for one lease are numbered together. */
@@ -156,6 +163,8 @@ struct wire_grant {
 	/* After a change of the regular file in the result, since FS_VERSION_1_3: the version that the file had just
 	 * before. 0: not known. */
 	uint64_t previous_version;
+	const void *listings; /* for wire_prefetch: see object_listing_put() */
+	uint32_t listings_len;
 };
 
 struct wire_revoke {

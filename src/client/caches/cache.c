@@ -11,6 +11,7 @@
 #include "../../base/minmax.h"
 #include "../../model/key_table.h"
 #include "../../model/op_table.h"
+#include "whole_listing.h"
 
 #define OVERHEAD_BYTES 24u   /* bytes that malloc and the hash table add per allocation */
 #define ANSWERS_MAX    1024u /* most cached answers per object, such as pages of a listing */
@@ -24,6 +25,9 @@ struct question {
 	uint64_t first, second;
 	struct fs_str name;
 };
+
+/* No read asks this. The answer is the complete listing of a directory, from which all READDIRs are answered. */
+#define WHOLE_LISTING ((struct question){.kind = FS_OP_NONE})
 
 struct answer {
 	struct answer *next;
@@ -340,6 +344,8 @@ static void add_contents(struct cache *c, const struct fs_op *read, const struct
 	if (e == NULL || res->err != 0)
 		return;
 	contents = take_contents(c, e);
+	if (read->range.size >= CACHE_LARGE_READ_BYTES && res->data_len > 0 && res->data_len <= bytes_max)
+		contents_make_room(&contents, read->range.offset, bytes_max - res->data_len);
 	if (res->attr.size <= SMALL_FILE_BYTES || contents.bytes + res->data_len <= bytes_max)
 		contents_put(&contents, read->range.offset, (struct fs_str){res->data, res->data_len});
 	give_contents(c, e, contents);
@@ -363,6 +369,8 @@ void cache_add_result(struct cache *c, const struct fs_op *op, const struct fs_r
 		add_answer(c, use_or_add_entry(c, right), q, res, res->index);
 	} else if (op->kind == FS_OP_READ) {
 		add_contents(c, op, res);
+	} else if (op->kind == FS_OP_READDIR && op->list.after == 0 && res->err == 0 && res->value == 1) {
+		add_answer(c, use_entry(c, object_of_inode(op->ino)), WHOLE_LISTING, res, 1);
 	} else if (op->kind != FS_OP_GETATTR) {
 		add_answer(c, use_entry(c, object_of_inode(op->ino)), q, res, res->value);
 	}
@@ -385,7 +393,33 @@ void cache_add_entry(struct cache *c, const struct object_entry *e)
 	cache_add_result(c, &read, &res);
 }
 
+void cache_add_listings(struct cache *c, struct reader listings)
+{
+	struct buf dirents = {0};
+	uint64_t dir;
+
+	while (object_listing_next(&listings, &dir, &dirents))
+		add_answer(c, use_entry(c, object_of_inode(dir)), WHOLE_LISTING,
+		           &(struct fs_result){.data = dirents.data, .data_len = (uint32_t)dirents.len}, 1);
+	buf_free(&dirents);
+	evict_down_to(c, c->bytes_max);
+}
+
 /* ---- answering ---- */
+
+static const struct entry *use_inode(struct cache *c, uint64_t ino)
+{
+	const struct entry *e = use_entry(c, object_of_inode(ino));
+
+	return e != NULL && e->inode.attr.ino == ino ? e : NULL;
+}
+
+const struct object_inode *cache_find_inode(struct cache *c, uint64_t ino)
+{
+	const struct entry *e = use_inode(c, ino);
+
+	return e != NULL ? &e->inode : NULL;
+}
 
 static const struct answer *find_lookup(struct cache *c, uint64_t dir, struct fs_str name)
 {
@@ -394,13 +428,32 @@ static const struct answer *find_lookup(struct cache *c, uint64_t dir, struct fs
 }
 
 /* Whether the cache has every name of the directory. Then no other name exists there. */
-static bool has_all_names(struct cache *c, uint64_t dir)
+bool cache_has_all_names(struct cache *c, uint64_t dir)
 {
 	const struct entry *e = use_entry(c, object_of_inode(dir));
 	const struct name_count *count = find_name_count(c, dir);
 
 	return e != NULL && e->inode.attr.ino == dir && S_ISDIR(e->inode.attr.mode) &&
 	       e->inode.entries == (count != NULL ? count->n : 0);
+}
+
+static bool listing_lacks_name(struct cache *c, uint64_t dir, struct fs_str name)
+{
+	const struct entry *e = use_inode(c, dir);
+	const struct answer *a = find_answer(e, WHOLE_LISTING);
+
+	return a != NULL && whole_listing_lacks((struct fs_str){a->bytes, a->data_len}, &e->inode, name);
+}
+
+uint64_t cache_room_to_read_ahead(struct cache *c, const struct fs_op *read)
+{
+	const struct entry *e = use_inode(c, read->ino);
+	const uint64_t from = read->range.offset;
+
+	if (e == NULL || from >= e->inode.attr.size ||
+	    contents_have(&e->contents, from, (uint32_t)min_u64(read->range.size, e->inode.attr.size - from)))
+		return 0;
+	return c->bytes_max / FILE_CACHE_PART / 2;
 }
 
 uint64_t cache_find_name(struct cache *c, uint64_t dir, struct fs_str name)
@@ -453,20 +506,26 @@ bool cache_answer(struct cache *c, const struct fs_op *op, struct fs_result *res
 
 	if (op->kind == FS_OP_LOOKUP) {
 		a = find_lookup(c, op->entry.parent, op->entry.name);
+		if (a == NULL && listing_lacks_name(c, op->entry.parent, op->entry.name))
+			return answer_error(res, -ENOENT);
 		if (a == NULL)
-			return has_all_names(c, op->entry.parent) && answer_error(res, -ENOENT);
+			return cache_has_all_names(c, op->entry.parent) && answer_error(res, -ENOENT);
 		if (a->err != 0)
 			return answer_error(res, a->err);
 		ino = a->value;
 	}
-	e = use_entry(c, object_of_inode(ino));
-	if (e == NULL || e->inode.attr.ino != ino)
+	e = use_inode(c, ino);
+	if (e == NULL)
 		return false;
 	*res = (struct fs_result){.has_attr = true, .attr = e->inode.attr};
 	if (op->kind == FS_OP_LOOKUP || op->kind == FS_OP_GETATTR)
 		return true;
 	if (op->kind == FS_OP_READ)
 		return answer_range(c, e, op, res);
+	if (op->kind == FS_OP_READDIR && op->list.after <= INT64_MAX && (a = find_answer(e, WHOLE_LISTING)) != NULL) {
+		whole_listing_answer((struct fs_str){a->bytes, a->data_len}, op, res);
+		return true;
+	}
 	if (op->kind == FS_OP_SEEK && is_file_without_holes(&res->attr)) {
 		res->value = (op->flags & FS_F_HOLE) != 0 ? res->attr.size : op->range.offset;
 		return op->range.offset < res->attr.size || answer_error(res, -ENXIO);

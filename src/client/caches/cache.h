@@ -8,6 +8,9 @@
 #include "../../model/object.h"
 #include "contents.h"
 
+/* The result of such a large read displaces other parts of its file, if the file has filled its share of the cache. */
+#define CACHE_LARGE_READ_BYTES (256u << 10)
+
 struct cache;
 
 struct cache *cache_new(uint64_t bytes_max);
@@ -18,6 +21,8 @@ void cache_add_inode(struct cache *c, const struct object_inode *n);
  * mount. For reads other than LOOKUP, cache_add_inode() must come first. */
 void cache_add_result(struct cache *c, const struct fs_op *op, const struct fs_result *res);
 void cache_add_entry(struct cache *c, const struct object_entry *e);
+/* `listings`: see object_listing_put(). cache_add_inode() must come first. */
+void cache_add_listings(struct cache *c, struct reader listings);
 /* Forget an object, or OBJECT_ALL. */
 void cache_drop(struct cache *c, uint64_t object);
 
@@ -38,6 +43,11 @@ void cache_put_aside(struct cache *c, uint64_t ino, struct aside aside);
 /* Answer a read. res->data is borrowed until the next READ or change of the cache. Returns false for
  * a miss. */
 bool cache_answer(struct cache *c, const struct fs_op *op, struct fs_result *res);
+/* NULL: the inode is not cached. The result is borrowed until the cache changes. */
+const struct object_inode *cache_find_inode(struct cache *c, uint64_t ino);
+bool cache_has_all_names(struct cache *c, uint64_t dir); /* each with the number of its inode */
+/* client_room_to_read_ahead() */
+uint64_t cache_room_to_read_ahead(struct cache *c, const struct fs_op *read);
 /* The inode that has this name; 0: the name is absent or not cached. */
 uint64_t cache_find_name(struct cache *c, uint64_t dir, struct fs_str name);
 /* If the mount has `right`, the object of a lock, returns the log index of the UNLOCK that has brought it.

@@ -57,7 +57,8 @@ static void resize_piece(struct contents *c, struct piece *p, uint32_t len)
 static void fill_gap(struct contents *c, size_t i, uint64_t offset, struct fs_str data)
 {
 	struct piece *p = i > 0 ? &c->pieces[i - 1] : NULL;
-	const bool extends = p != NULL && end_of(p) == offset && p->len + data.len <= EXTENDED_BYTES_MAX;
+	const bool extends =
+	        p != NULL && end_of(p) == offset && p->len + data.len <= EXTENDED_BYTES_MAX;
 
 	if (!extends && c->n == PIECES_MAX)
 		return;
@@ -86,7 +87,8 @@ void contents_update(struct contents *c, uint64_t offset, struct fs_str data)
 {
 	const uint64_t end = offset + data.len;
 
-	for (size_t i = find_piece(c, offset); data.len > 0 && i < c->n && c->pieces[i].offset < end; i++) {
+	for (size_t i = find_piece(c, offset);
+	     data.len > 0 && i < c->n && c->pieces[i].offset < end; i++) {
 		const struct piece *p = &c->pieces[i];
 		const uint64_t from = max_u64(offset, p->offset), to = min_u64(end, end_of(p));
 
@@ -109,7 +111,8 @@ void contents_put(struct contents *c, uint64_t offset, struct fs_str data)
 	if (i < c->n)
 		to = min_u64(to, c->pieces[i].offset);
 	if (from < to)
-		fill_gap(c, i, from, (struct fs_str){data.p + (from - offset), (uint32_t)(to - from)});
+		fill_gap(c, i, from,
+		         (struct fs_str){data.p + (from - offset), (uint32_t)(to - from)});
 }
 
 void contents_truncate(struct contents *c, uint64_t size)
@@ -125,10 +128,10 @@ void contents_truncate(struct contents *c, uint64_t size)
 
 void contents_make_room(struct contents *c, uint64_t offset, uint64_t bytes_max)
 {
-	const size_t next = find_piece(c, offset);
+	const size_t passed = offset > 0 ? find_piece(c, offset - 1) : c->n;
 
-	if (c->bytes > bytes_max && next > 0 && end_of(&c->pieces[next - 1]) == offset)
-		remove_piece(c, next - 1);
+	if (c->bytes > bytes_max && passed < c->n && c->pieces[passed].offset < offset)
+		remove_piece(c, passed);
 	while (c->n > 0 && (c->bytes > bytes_max || c->n == PIECES_MAX))
 		remove_piece(c, c->n - 1);
 }
@@ -145,7 +148,8 @@ bool contents_have(const struct contents *c, uint64_t offset, uint32_t len)
 	return true;
 }
 
-const void *contents_get(const struct contents *c, uint64_t offset, uint32_t len, struct buf *joined)
+const void *contents_get(const struct contents *c, uint64_t offset, uint32_t len,
+                         struct buf *joined)
 {
 	const struct piece *p;
 

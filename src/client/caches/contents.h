@@ -27,6 +27,7 @@ void contents_make_room(struct contents *c, uint64_t offset, uint64_t bytes_max)
 bool contents_have(const struct contents *c, uint64_t offset, uint32_t len);
 /* Returns the `len` bytes from `offset` on, or NULL if some are missing. `len` must not be 0. The result points into
  * `c`, or into `joined` if it consists of several pieces. */
-const void *contents_get(const struct contents *c, uint64_t offset, uint32_t len, struct buf *joined);
+const void *contents_get(const struct contents *c, uint64_t offset, uint32_t len,
+                         struct buf *joined);
 
 #endif

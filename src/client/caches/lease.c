@@ -292,6 +292,7 @@ void lease_take_reply(struct client_lease *l, const struct fs_op *op,
 	add_entries(l, grant);
 	while (object_inode_next(&r, &n))
 		cache_add_inode(l->cache, &n);
+	cache_add_listings(l->cache, reader_of(grant->listings, grant->listings_len));
 	if (grant->result && op != NULL)
 		cache_add_result(l->cache, op, &reply->result);
 }
@@ -378,6 +379,14 @@ bool lease_doubts_read(const struct client_lease *l, const struct fs_op *op)
 	return (op->kind == FS_OP_READ || op->kind == FS_OP_SEEK) && lease_doubts_ranges(l, op->ino);
 }
 
+struct cache *lease_valid_cache(struct client_lease *l)
+{
+	if (l->cache == NULL)
+		return NULL;
+	follow_leader(l);
+	return exact_ms(l) < l->until_ms ? l->cache : NULL;
+}
+
 bool lease_answer_lapsed(struct client_lease *l, const struct fs_op *op, struct fs_result *res)
 {
 	if (l->cache == NULL || !object_read_is_cacheable(op))
@@ -458,14 +467,8 @@ static void give_back_touched(struct client_lease *l, const struct fs_op *op)
 
 static void ask_for_more(struct client_lease *l, struct wire_request *q, uint64_t now_ms)
 {
-	const struct fs_op *op = &q->op;
-	bool is_new;
-
-	if (!q->lease.is_valid || !object_read_is_cacheable(op))
-		return;
-	is_new = op->kind == FS_OP_LOOKUP &&
-	         cache_find_name(l->cache, op->entry.parent, op->entry.name) == 0;
-	q->lease.prefetch = prefetch_choose(l->prefetch, q, is_new, now_ms);
+	if (q->lease.is_valid && object_read_is_cacheable(&q->op))
+		q->lease.prefetch = prefetch_choose(l->prefetch, l->cache, q, now_ms);
 }
 
 void lease_prepare(struct client_lease *l, const struct client_req *r, const struct link *to,
@@ -484,6 +487,8 @@ void lease_prepare(struct client_lease *l, const struct client_req *r, const str
 		return;
 	q->lease = make_report(l);
 	q->lease.is_valid = now_ms < l->until_ms;
+	if (protocol_version >= FS_VERSION_1_3 && to->version >= FS_VERSION_1_3)
+		q->lease.version = protocol_version;
 	q->lease.dropped = l->dropped.data;
 	q->lease.dropped_len = (uint32_t)l->dropped.len;
 	if (q->op.kind == FS_OP_UNLOCK && object_op_is_flock(&q->op) && q->lease.is_valid)

@@ -60,6 +60,8 @@ struct lease_counts lease_get_counts(const struct client_lease *l);
 
 /* client_answer_cached() */
 bool lease_answer(struct client_lease *l, const struct fs_op *op, struct fs_result *res);
+/* Returns the cache if it is current, and otherwise NULL. Use it only before anything else happens. */
+struct cache *lease_valid_cache(struct client_lease *l);
 /* client_answer_lapsed() */
 bool lease_answer_lapsed(struct client_lease *l, const struct fs_op *op, struct fs_result *res);
 /* client_answer_ranges() and client_doubts_ranges() */

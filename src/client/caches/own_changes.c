@@ -18,8 +18,8 @@ static bool has_known_effect(const struct fs_op *op)
 {
 	if (op->kind == FS_OP_WRITE)
 		return (op->flags & FS_F_MAPPED) == 0;
-	return op->kind == FS_OP_SETATTR || op->kind == FS_OP_SETXATTR || op->kind == FS_OP_REMOVEXATTR ||
-	       op->kind == FS_OP_LINK || names_its_file(op);
+	return op->kind == FS_OP_SETATTR || op->kind == FS_OP_SETXATTR ||
+	       op->kind == FS_OP_REMOVEXATTR || op->kind == FS_OP_LINK || names_its_file(op);
 }
 
 void own_changes_begin(struct cache *c, const struct fs_op *op)
@@ -30,7 +30,8 @@ void own_changes_begin(struct cache *c, const struct fs_op *op)
 		cache_set_aside(c, op->ino);
 }
 
-static void repeat_change(struct contents *contents, const struct fs_op *op, const struct fs_result *res)
+static void repeat_change(struct contents *contents, const struct fs_op *op,
+                          const struct fs_result *res)
 {
 	const struct fs_str written = {op->write.data, op->write.data_len};
 
@@ -48,10 +49,12 @@ static void repeat_change(struct contents *contents, const struct fs_op *op, con
 void own_changes_take_reply(struct cache *c, const struct fs_op *op, const struct wire_reply *reply)
 {
 	const struct fs_result *res = &reply->result;
-	const bool has_changed_file = res->err == 0 && res->has_attr && res->attr.version == res->index;
+	const bool has_changed_file =
+	        res->err == 0 && res->has_attr && res->attr.version == res->index;
 	struct aside aside;
 
-	if (!has_known_effect(op) || !has_changed_file || !cache_take_aside(c, res->attr.ino, &aside))
+	if (!has_known_effect(op) || !has_changed_file ||
+	    !cache_take_aside(c, res->attr.ino, &aside))
 		return;
 	/* If another change has come in between, only the bytes of this one are known. */
 	if (aside.version != reply->grant.previous_version || res->attr.nlink == 0)

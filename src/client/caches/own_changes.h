@@ -13,6 +13,7 @@ struct cache;
 /* Call this before the cache drops the objects that the change `op` touches. */
 void own_changes_begin(struct cache *c, const struct fs_op *op);
 /* Call this with each reply to `op`, before the cache gets the reply's inodes. */
-void own_changes_take_reply(struct cache *c, const struct fs_op *op, const struct wire_reply *reply);
+void own_changes_take_reply(struct cache *c, const struct fs_op *op,
+                            const struct wire_reply *reply);
 
 #endif

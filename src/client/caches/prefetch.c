@@ -4,7 +4,9 @@
 
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
-#include "../../model/object.h"
+#include "../../model/features.h"
+#include "cache.h"
+#include "siblings.h"
 
 #define SLOTS 256u
 
@@ -20,9 +22,10 @@
 #define BATCH_NAMES      256u
 #define BATCH_BYTES      (512u << 10)
 #define BATCH_CACHE_PART 16u
-/* Prefetching continues only while the directory is really in use: for every this many prefetched names, there must
- * have been one lookup in the directory. */
-#define NAMES_PER_LOOKUP 16u
+/* The most names in all listings that come with a lookup, and with a batch. */
+#define LISTED_WITH_LOOKUP 64u
+#define LISTED_WITH_BATCH  1024u
+#define LISTED_NAME_BYTES  128u /* of a typical name in the cache */
 
 /* A cache miss can start prefetching only if the directory was listed, or had another miss, at most this long ago. */
 #define SOON_MS 1000u
@@ -60,6 +63,7 @@ struct prefetch {
 	uint32_t batch_bytes;
 	struct walk walks[SLOTS];
 	struct found_file files[SLOTS];
+	struct siblings siblings;
 };
 
 struct prefetch *prefetch_new(uint64_t cache_bytes)
@@ -103,12 +107,19 @@ static struct pass *pass_of(struct walk *w, const struct fs_op *op)
 	return op->kind == FS_OP_LOOKUP ? &w->attributes : &w->contents;
 }
 
+static enum batch_kind kind_of(const struct fs_op *op)
+{
+	return op->kind == FS_OP_LOOKUP ? BATCH_OF_ATTRIBUTES : BATCH_OF_CONTENTS;
+}
+
 static void note_found(struct prefetch *p, const struct fs_op *op, const struct fs_result *res)
 {
 	if (op->kind == FS_OP_LOOKUP && res->err == 0 && S_ISREG(res->attr.mode) &&
 	    res->attr.size <= WITH_CONTENTS_BYTES)
 		p->files[res->attr.ino % SLOTS] =
 		        (struct found_file){res->attr.ino, op->entry.parent};
+	if (op->kind == FS_OP_LOOKUP && res->err == 0 && S_ISDIR(res->attr.mode))
+		siblings_note_directory(&p->siblings, res->attr.ino, op->entry.parent);
 }
 
 static void note_listed(struct walk *w, uint64_t now_ms)
@@ -127,6 +138,8 @@ void prefetch_note_read(struct prefetch *p, const struct fs_op *op, const struct
 		note_listed(use_walk(p, op->ino, now_ms), now_ms);
 	if (op->kind == FS_OP_LOOKUP && p->walks[op->entry.parent % SLOTS].dir == op->entry.parent)
 		use_walk(p, op->entry.parent, now_ms)->lookups++;
+	if (op->kind == FS_OP_LOOKUP)
+		siblings_note_lookup(&p->siblings, op->entry.parent);
 	if (hit != NULL)
 		note_found(p, op, hit);
 }
@@ -134,42 +147,69 @@ void prefetch_note_read(struct prefetch *p, const struct fs_op *op, const struct
 /* Whether to request a batch now. Each of these starts prefetching in a directory:
  * - a lookup of an uncached name soon after a listing;
  * - the third lookup that misses the cache, even without a listing (as in `git status`);
- * - the second file whose read misses the cache. */
-static bool wants_batch(const struct walk *w, const struct pass *pass, bool is_new, uint64_t now_ms)
+ * - the second file whose read misses the cache;
+ * - the first miss, if the program comes from a sibling of the directory (siblings.h). */
+static bool wants_batch(struct prefetch *p, struct cache *c, struct walk *w, const struct fs_op *op,
+                        uint64_t now_ms)
 {
+	const struct pass *pass = pass_of(w, op);
+	const bool is_new = op->kind == FS_OP_LOOKUP &&
+	                    cache_find_name(c, op->entry.parent, op->entry.name) == 0;
+	/* Otherwise the read has missed because the file keeps changing. */
+	const bool is_first_use =
+	        is_new || (op->kind == FS_OP_READ && cache_find_inode(c, op->ino) != NULL);
+
 	if (now_ms < pass->rests_until_ms)
 		return false;
 	if (pass->after != 0)
-		return pass->names <= w->lookups * NAMES_PER_LOOKUP;
+		return pass->names <= w->lookups * PREFETCH_NAMES_PER_LOOKUP;
 	if (is_new && w->listed_ms != 0 && now_ms - w->listed_ms <= SOON_MS)
+		return true;
+	if (is_first_use && siblings_are_walked(&p->siblings, w->dir, kind_of(op), now_ms))
 		return true;
 	return now_ms - pass->missed_ms <= SOON_MS &&
 	       pass->misses >= (pass == &w->contents ? 1 : 2);
 }
 
-struct wire_prefetch prefetch_choose(struct prefetch *p, const struct wire_request *q, bool is_new,
-                                     uint64_t now_ms)
+static struct wire_prefetch ask_for_batch(struct prefetch *p, struct cache *c, struct walk *w,
+                                          const struct wire_request *q, uint64_t now_ms)
 {
 	const bool is_lookup = q->op.kind == FS_OP_LOOKUP;
-	struct walk *w = walk_of_miss(p, &q->op, now_ms);
-	struct pass *pass = w != NULL ? pass_of(w, &q->op) : NULL;
+	struct pass *pass = pass_of(w, &q->op);
+	struct wire_prefetch ask = {
+	        .dir = w->dir,
+	        .after = pass->after,
+	        .names_max = (uint32_t)min_u64(BATCH_NAMES, p->batch_bytes / 512 + 1),
+	        .is_listed = w->listed_ms != 0,
+	        .file_bytes_max = is_lookup ? WITH_ATTRIBUTES_BYTES : WITH_CONTENTS_BYTES,
+	        .bytes_max = p->batch_bytes,
+	        .listed_names_max = is_lookup ? LISTED_WITH_BATCH : 0};
 
-	if (pass != NULL && wants_batch(w, pass, is_new, now_ms)) {
-		pass->request = q->id;
-		/* Do not request another batch for REST_MS. If the reply says that the directory has more names,
-		 * prefetch_note_reply() cancels this pause. */
-		pass->rests_until_ms = now_ms + REST_MS;
-		return (struct wire_prefetch){
-		        .dir = w->dir,
-		        .after = pass->after,
-		        .names_max = (uint32_t)min_u64(BATCH_NAMES, p->batch_bytes / 512 + 1),
-		        .is_listed = w->listed_ms != 0,
-		        .file_bytes_max = is_lookup ? WITH_ATTRIBUTES_BYTES : WITH_CONTENTS_BYTES,
-		        .bytes_max = p->batch_bytes};
-	}
-	return is_lookup ? (struct wire_prefetch){.file_bytes_max = WITH_LOOKUP_BYTES,
-	                                          .bytes_max = p->batch_bytes}
-	                 : (struct wire_prefetch){0};
+	pass->request = q->id;
+	/* Do not request another batch for REST_MS. If the reply says that the directory has more names,
+	 * prefetch_note_reply() cancels this pause. */
+	pass->rests_until_ms = now_ms + REST_MS;
+	siblings_extend_batch(&p->siblings, c, kind_of(&q->op), &ask, now_ms);
+	return ask;
+}
+
+struct wire_prefetch prefetch_choose(struct prefetch *p, struct cache *c,
+                                     const struct wire_request *q, uint64_t now_ms)
+{
+	struct walk *w = walk_of_miss(p, &q->op, now_ms);
+	struct wire_prefetch ask = {0};
+
+	if (w != NULL && wants_batch(p, c, w, &q->op, now_ms))
+		ask = ask_for_batch(p, c, w, q, now_ms);
+	else if (q->op.kind == FS_OP_LOOKUP)
+		ask = (struct wire_prefetch){.file_bytes_max = WITH_LOOKUP_BYTES,
+		                             .bytes_max = p->batch_bytes,
+		                             .listed_names_max = LISTED_WITH_LOOKUP};
+	ask.listed_names_max =
+	        (uint32_t)min_u64(ask.listed_names_max, p->batch_bytes / LISTED_NAME_BYTES);
+	if (q->lease.version < FEATURE_TREE_PREFETCH) /* an older leader refuses these fields */
+		ask.n_siblings = ask.listed_names_max = 0;
+	return ask;
 }
 
 static uint64_t count_entries(const struct wire_grant *grant)

@@ -9,6 +9,7 @@
 
 #include "../../wire/codec.h"
 
+struct cache;
 struct prefetch;
 
 /* The caller frees the result with free(). */
@@ -19,10 +20,9 @@ void prefetch_forget(struct prefetch *p);
 /* Record that a program has made a cacheable read. `hit` is the cache's answer, or NULL after a miss. */
 void prefetch_note_read(struct prefetch *p, const struct fs_op *op, const struct fs_result *hit,
                         uint64_t now_ms);
-/* Returns what the request `q`, a cacheable read, should prefetch besides its own result. `is_new` says that `q` is a
- * LOOKUP of a name that the cache does not know. */
-struct wire_prefetch prefetch_choose(struct prefetch *p, const struct wire_request *q, bool is_new,
-                                     uint64_t now_ms);
+/* Returns what the request `q`, a cacheable read, should prefetch besides its own result. */
+struct wire_prefetch prefetch_choose(struct prefetch *p, struct cache *c,
+                                     const struct wire_request *q, uint64_t now_ms);
 void prefetch_note_reply(struct prefetch *p, const struct fs_op *op, const struct wire_reply *reply,
                          uint64_t now_ms);
 

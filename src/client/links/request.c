@@ -132,6 +132,7 @@ void req_number(struct client_req *r, uint64_t session)
 	r->seq = ++r->requests->last_seq;
 	r->is_outstanding = true;
 	DL_APPEND2(r->requests->by_seq, r, seq_prev, seq_next);
+	r->first_lowest = req_lowest(r->requests);
 }
 
 uint64_t req_lowest(const struct requests *rs)
@@ -154,8 +155,24 @@ static void remove_from_outstanding(struct client_req *r)
 	/* Requests for locks may have waited for this change. */
 	if (rs->awaits_replies || (has_abandoned_lock(rs) && rs->lists[REQ_OUTBOX] != NULL))
 		client_schedule(rs->core);
+	if (!r->has_result && !fs_op_has(r->op->kind, FS_SETS_LOCK))
+		rs->abandoned_change_seq = max_u64(rs->abandoned_change_seq, r->seq);
 	DL_DELETE2(rs->by_seq, r, seq_prev, seq_next);
 	r->is_outstanding = false;
+}
+
+void req_note_result(struct client_req *r, const struct fs_result *res)
+{
+	struct requests *rs = r->requests;
+
+	r->has_result = res->index != 0;
+	if (r->is_outstanding && r->has_result && res->err == 0)
+		rs->rejected_below_seq = max_u64(rs->rejected_below_seq, r->first_lowest);
+}
+
+bool req_may_apply_late(const struct requests *rs)
+{
+	return rs->abandoned_change_seq != 0 && rs->abandoned_change_seq >= rs->rejected_below_seq;
 }
 
 bool req_waits_for_abandoned_lock(const struct client_req *r)

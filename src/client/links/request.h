@@ -52,8 +52,10 @@ struct client_req {
 
 	/* Session and sequence number of a change. Both stay the same when it is sent again. */
 	uint64_t session, seq;
-	bool is_outstanding; /* a change without a reply; listed in requests.by_seq */
-	bool sent;           /* the request has been sent at least once */
+	bool is_outstanding;   /* a change without a reply; listed in requests.by_seq */
+	bool has_result;       /* a node has applied the change, and has replied */
+	uint64_t first_lowest; /* req_lowest() when the change was first sent */
+	bool sent;             /* the request has been sent at least once */
 	/* When the request was first sent. Set only with read=local, whose cache must recognize a slow reply
 	 * (LOCAL_CACHE_REPLY_US_MAX). */
 	uint64_t first_sent_us;
@@ -105,6 +107,9 @@ struct requests {
 	uint64_t abandoned_lock_seq;
 	uint64_t
 	        n_abandoned_fenced; /* counts the changes under a lock that have ended without an answer */
+	uint64_t abandoned_change_seq; /* the same for a change of files */
+	uint64_t
+	        rejected_below_seq; /* the nodes certainly reject a late change with a lower number */
 	size_t n_changes;           /* the number of unfinished changes, for client_info.inflight */
 	bool awaits_replies;        /* the client needs a turn when `by_seq` shrinks */
 	struct silence silence;
@@ -132,6 +137,10 @@ uint64_t req_lowest(const struct requests *rs);
  * reject a late change once they have applied a request whose req_lowest() is above the change's sequence number. So
  * lock requests wait, in order, until all changes before that LOCK have ended. */
 bool req_waits_for_abandoned_lock(const struct client_req *r);
+/* Call this with a node's result of `r`, before `r` ends. */
+void req_note_result(struct client_req *r, const struct fs_result *res);
+/* Whether the nodes might still apply a change of files that has ended without an answer. */
+bool req_may_apply_late(const struct requests *rs);
 /* Mark a change as never sent, and clear its session and sequence number, so that it can be sent in a new session. */
 void req_renew(struct client_req *r);
 void req_set_open(struct client_req *r, struct link *l); /* record that `r` was sent to node `l` */

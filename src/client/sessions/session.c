@@ -95,6 +95,7 @@ void session_opened(struct session *s, const struct fs_result *res)
 	s->state = SESSION_OPEN;
 	s->id = s->requests->links->question.session = res->value;
 	s->requests->last_seq = s->requests->abandoned_lock_seq = 0;
+	s->requests->abandoned_change_seq = s->requests->rejected_below_seq = 0;
 	rfs_check(s->requests->by_seq == NULL);
 	s->keep_alive_open = false;
 	s->keep_alive_at_ms = client_now(s->core) + keep_alive_period(s);

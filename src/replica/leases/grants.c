@@ -6,6 +6,7 @@
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "range_rights.h"
+#include "listings.h"
 #include "standby_mounts.h"
 
 #define CHANGE_ITEMS_MAX 16u /* the reply to a change grants at most this many objects */
@@ -23,8 +24,9 @@ struct grants {
 	struct gate *gate;
 	/* Of the current reply: */
 	const struct replica_client *client;
-	struct buf inodes, entries;
-	uint64_t bytes_left; /* for contents in `entries` */
+	uint32_t mount_version; /* wire_lease.version */
+	struct buf inodes, entries, listings;
+	uint64_t names_left, bytes_left; /* for `entries` and their contents */
 	/* Copies, because the store's next read overwrites its result. */
 	struct buf result, listing;
 };
@@ -45,6 +47,7 @@ void grants_free(struct grants *gr)
 {
 	buf_free(&gr->inodes);
 	buf_free(&gr->entries);
+	buf_free(&gr->listings);
 	buf_free(&gr->result);
 	buf_free(&gr->listing);
 	free(gr);
@@ -77,6 +80,7 @@ static bool get_grantable(const struct grants *gr, uint64_t ino, struct object_i
 	n->attr.limit = level < ACCESS_WRITE ? level : 0;
 	if (level < ACCESS_READ) /* the mount must not conclude that a hidden name is absent */
 		n->entries = UINT64_MAX;
+	n->stays_if_empty &= gr->mount_version >= FS_VERSION_1_3;
 	return true;
 }
 
@@ -96,11 +100,12 @@ static bool grant_inode(struct grants *gr, struct lease *l, uint64_t session, ui
 	       grant_unless_pinned(gr, l, ino);
 }
 
-static void begin_grant(struct grants *gr, const struct replica_client *c)
+static void begin_grant(struct grants *gr, const struct replica_client *c, const struct wire_lease *report)
 {
 	buf_clear(&gr->inodes);
 	buf_clear(&gr->entries);
 	gr->client = c;
+	gr->mount_version = report->version;
 }
 
 static void finish_grant(struct grants *gr, struct lease *l, struct wire_grant *grant)
@@ -159,9 +164,9 @@ static bool grant_entry(struct grants *gr, struct lease *l, const struct wire_le
 static uint64_t grant_batch(struct grants *gr, struct lease *l, const struct wire_lease *report)
 {
 	const struct wire_prefetch *ask = &report->prefetch;
-	uint64_t names_left = min_u64(ask->names_max, PREFETCH_NAMES_MAX), after = ask->after;
+	uint64_t after = ask->after;
 	const struct fs_op list = {FS_OP_READDIR, FS_F_NAMES, ask->dir,
-	                           .list = {after, names_left * LISTED_NAME_BYTES}};
+	                           .list = {after, gr->names_left * LISTED_NAME_BYTES}};
 	struct object_inode dir;
 	struct fs_result res;
 	struct fs_dirent d;
@@ -177,10 +182,25 @@ static uint64_t grant_batch(struct grants *gr, struct lease *l, const struct wir
 	     after = d.cookie) {
 		const struct object_entry e = {ask->dir, .name = d.name};
 
-		if (names_left-- == 0 || !grant_entry(gr, l, report, e, d.attr.ino))
+		if (gr->names_left == 0 || !grant_entry(gr, l, report, e, d.attr.ino)) {
+			gr->names_left = 0;
 			return after;
+		}
+		gr->names_left--;
 	}
 	return res.value == 1 ? 0 : after;
+}
+
+static void grant_siblings(struct grants *gr, struct lease *l, const struct wire_lease *report)
+{
+	struct wire_lease next = *report;
+
+	next.prefetch.after = 0;
+	next.prefetch.is_listed = false;
+	for (size_t i = 0; i < report->prefetch.n_siblings && gr->names_left > 0; i++) {
+		next.prefetch.dir = report->prefetch.siblings[i];
+		(void)grant_batch(gr, l, &next);
+	}
 }
 
 /* Grant what the mount has asked for besides the result of its read. */
@@ -196,12 +216,15 @@ static void grant_prefetch(struct grants *gr, struct lease *l, const struct wire
 	buf_put(&gr->result, res->data, res->data_len);
 	res->data = gr->result.data;
 	gr->bytes_left = min_u64(ask->bytes_max, PREFETCH_BYTES_MAX);
+	gr->names_left = min_u64(ask->names_max, PREFETCH_NAMES_MAX);
 	if (ask->dir != 0)
 		reply->grant.next_after = grant_batch(gr, l, report);
 	if (op->kind == FS_OP_LOOKUP && res->err == 0 && wants_contents(ask, &res->attr))
 		(void)grant_entry(gr, l, report,
 		                  (struct object_entry){op->entry.parent, .name = op->entry.name},
 		                  res->attr.ino);
+	if (reply->grant.next_after == 0)
+		grant_siblings(gr, l, report);
 }
 
 /* ---- reads ---- */
@@ -242,7 +265,7 @@ void grants_for_read(struct grants *gr, struct replica_client *c, const struct w
 		renew_lease(gr, c, report, grant);
 	if (l == NULL || !object_read_is_cacheable(op) || res->err == -EACCES)
 		return;
-	begin_grant(gr, c);
+	begin_grant(gr, c, report);
 	if (object_read_insists(op)) {
 		grant->result = grant_unless_pinned(gr, l, op->ino);
 	} else if (op->kind != FS_OP_LOOKUP) {
@@ -255,6 +278,8 @@ void grants_for_read(struct grants *gr, struct replica_client *c, const struct w
 	}
 	grant_prefetch(gr, l, report, op, reply);
 	finish_grant(gr, l, grant);
+	if (report->prefetch.bytes_max != 0) /* grant_prefetch() has copied the result */
+		listings_add(core_store(gr->core), client_caller(c), report->prefetch.listed_names_max, &gr->listings, grant);
 }
 
 static bool is_settled(const struct grants *gr, uint64_t ino)
@@ -313,7 +338,7 @@ void grants_for_change(struct grants *gr, struct replica_client *c, const struct
 	if (l == NULL || res->err != 0)
 		return;
 	reply->grant.previous_version = store_previous_version(core_store(gr->core), res->attr.ino, res->index);
-	begin_grant(gr, c);
+	begin_grant(gr, c, report);
 	for (size_t i = 0; i < f->n && i < CHANGE_ITEMS_MAX; i++)
 		if (object_is_inode(f->items[i].object))
 			(void)grant_inode(gr, l, report->session, f->items[i].object);

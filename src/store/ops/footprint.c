@@ -568,7 +568,7 @@ bool store_get_cacheable(struct store *s, uint64_t ino, struct object_inode *out
 	if (store_inode_load(s, ino, -1, &n) != 0 || n.attr.nlink == 0)
 		return false;
 	*out = (struct object_inode){n.attr, n.xattrs > 0 || n.attr.owner != 0 || n.attr.ttl_s != 0,
-	                             n.entries};
+	                             n.entries, S_ISDIR(n.attr.mode) && !n.vanishes_if_empty};
 	/* A file does not know its names, so it may be in a removed tree that is still being
 	 * freed. */
 	return S_ISDIR(n.attr.mode) ||
