@@ -85,6 +85,20 @@ bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_re
 	return false;
 }
 
+bool client_alters_nothing(struct client *c, const struct fs_op *op)
+{
+	(void)c;
+	(void)op;
+	return false;
+}
+
+uint64_t client_room_to_read_ahead(struct client *c, const struct fs_op *read)
+{
+	(void)c;
+	(void)read;
+	return 0;
+}
+
 uint64_t client_lease_until_ms(const struct client *c)
 {
 	(void)c;

@@ -133,6 +133,14 @@ void file_fill_reply(const struct mount *m, struct file *f, const char *name,
 	              f->truncation.state == TRUNCATION_NONE && !m->has_byte_locks;
 }
 
+bool file_wants_large_blocks(const struct inode *i)
+{
+	for (const struct file *f = i->files; f != NULL; f = f->next)
+		if ((f->flags & (O_ACCMODE | O_APPEND)) != O_WRONLY)
+			return false;
+	return i->files != NULL;
+}
+
 bool file_is_gone(struct mount *m, const struct fs_attr *attr)
 {
 	const struct inode *i = inode_find(&m->inodes, attr->ino);

@@ -2,6 +2,7 @@
 #ifndef RFS_FUSE_HANDLE_H
 #define RFS_FUSE_HANDLE_H
 
+#include "read_ahead.h"
 #include "reading.h"
 
 #define FILE_MAGIC 0x66696c65u
@@ -53,6 +54,7 @@ struct file {
 	int deferred_errno;  /* of a change that no call could report: fsync(2) and close(2) fail with it */
 	struct truncation truncation;
 	struct reading reading;
+	struct read_ahead read_ahead;
 	struct copying copying;
 	struct file_command command;
 	bool is_released;         /* by the kernel; only the truncation is left to do */
@@ -86,6 +88,12 @@ struct file *file_with_inode(fuse_req_t req, const struct fuse_file_info *fi, in
  * that of a new file; otherwise NULL. */
 void file_fill_reply(const struct mount *m, struct file *f, const char *name,
                      struct fuse_file_info *fi);
+
+/* Whether stat(2) should ask for the largest writes, because each write(2) costs a round trip. That is so while the file
+ * is open on this mount, but neither for reading nor for appending. A reader would size its buffer accordingly, and
+ * fetch all of it for each random read. The kernel may split an unaligned write of that size, so appended records of
+ * several programs could mix. */
+bool file_wants_large_blocks(const struct inode *i);
 
 /* Whether the file has lost its last name, and is not open on this mount. */
 bool file_is_gone(struct mount *m, const struct fs_attr *attr);

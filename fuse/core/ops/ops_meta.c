@@ -166,11 +166,11 @@ static bool must_fail_access(const struct request *r, const struct fs_attr *attr
 	       m->shell->processes->tests_writing(m, r->caller);
 }
 
-static void reply_attr_done(struct request *r, const struct fs_result *res)
+static void reply_attr(struct request *r, const struct fs_result *res, bool kernel_may_cache)
 {
 	struct mount *m = r->mount;
 	struct fs_attr shown = res->attr;
-	struct kernel_timeouts timeouts;
+	struct kernel_timeouts timeouts = {0};
 	struct inode *i;
 	struct stat st;
 
@@ -189,7 +189,10 @@ static void reply_attr_done(struct request *r, const struct fs_result *res)
 	reply_stat(&st, &m->view, &shown);
 	if (i != NULL)
 		i->kernel_size = (uint64_t)st.st_size;
-	timeouts = kernel_cache_choose(r, &res->attr);
+	if (i != NULL && file_wants_large_blocks(i))
+		st.st_blksize = FS_WRITE_BYTES_MAX;
+	if (kernel_may_cache)
+		timeouts = kernel_cache_choose(r, &res->attr);
 	(void)fuse_reply_attr(request_take(r), &st, timeouts.attr_s);
 }
 
@@ -205,7 +208,7 @@ static void getattr_done(struct request *r, const struct fs_result *res)
 	again.skips_cache = true;
 	if (i == NULL || r->is_stale || truncation_is_pending_for(i, r->caller) ||
 	    pages_try_growing(m, i, &res->attr) || mount_now_ms(m) >= again.until_ms)
-		reply_attr_done(r, res);
+		reply_attr(r, res, true);
 	else
 		request_start(m, request_take(r), &again);
 }
@@ -225,7 +228,7 @@ static void root_attr_done(struct request *r, const struct fs_result *res)
 	if (res->err == -EACCES)
 		r->mount->root_known = r->mount->root_acl_known = false;
 	if (res->err == 0) {
-		reply_attr_done(r, res);
+		reply_attr(r, res, true);
 	} else if (mount_is_run_by(r->mount, requester_uid(r)) &&
 	           (res->err == -EACCES || (res->err == -ESTALE && r->mount->at != 0) ||
 	            (res->err == RFS_ENOQUORUM && r->mount->stale))) {
@@ -291,38 +294,20 @@ void op_access(fuse_req_t req, fuse_ino_t ino, int mask)
 		request_start(m, req, &a);
 }
 
-#define TICK_MS_MAX 10u /* the longest tick of Linux */
-
-/* If a chown(2) must clear set-id bits, the kernel adds the new mode to it. If it must remove
- * capabilities, the kernel has done so before, which has changed the version. */
-static bool has_wanted_values(const struct fs_attr *attr, const struct fs_op *op)
+/* Whether the mount may answer a chmod(2) or chown(2) without sending it, because it would only advance the ctime. The
+ * kernel has already checked the caller's permissions. */
+static bool is_redundant(struct mount *m, struct fs_op op)
 {
-	const uint32_t valid = op->attr.valid;
+	const struct inode *i = inode_find(&m->inodes, op.ino);
 
-	return valid != 0 && (valid & ~(uint32_t)(FS_SET_MODE | FS_SET_UID | FS_SET_GID)) == 0 &&
-	       ((valid & FS_SET_MODE) == 0 || op->attr.mode == attr->mode) &&
-	       ((valid & FS_SET_UID) == 0 || op->attr.uid == attr->uid) &&
-	       ((valid & FS_SET_GID) == 0 || op->attr.gid == attr->gid);
-}
-
-/* tar(1) and similar programs set the times, the owner and the mode of each new file, even if the file
- * already has this owner or mode. Such a call would only advance the ctime, and a local file system does
- * not advance it within one tick of the kernel's clock. So the mount answers the call from its cache if
- * the same thread has set attributes of the open file less than a tick ago. */
-static bool is_redundant(struct mount *m, pid_t tid, const struct fs_op *op)
-{
-	const struct fs_op getattr = {FS_OP_GETATTR, .ino = without_alias(op->ino)};
-	const struct inode *i = inode_find(&m->inodes, op->ino);
-	struct fs_result res;
-
-	/* Under a lock, the nodes must check that the lock is not lost. */
-	if (i == NULL || i->locks != NULL || m->stale || tid == 0 || i->last_setattr.tid != tid ||
-	    mount_now_ms(m) - i->last_setattr.at_ms >= TICK_MS_MAX)
+	/* Under a lock, the change must fail if the lock is lost. */
+	if (i != NULL && (i->locks != NULL || i->optimistic_locks != NULL))
 		return false;
-	/* Without a cache lease, the cached attributes may be old. */
-	return options_need_lease(m->options) &&
-	       client_answer_cached(m->client, &getattr, &res) && res.attr.limit == 0 &&
-	       res.attr.version == i->last_setattr.version && has_wanted_values(&res.attr, op);
+	/* After a handover, the previous process may have sent the change. */
+	if (m->stale || m->resumed != NULL)
+		return false;
+	view_op(&m->view, &op);
+	return client_alters_nothing(m->client, &op);
 }
 
 /* With read=local, the path may have led to a removed file. After ESTALE, the kernel looks it up again. */
@@ -333,10 +318,8 @@ static void setattr_done(struct request *r, const struct fs_result *res)
 		request_reply_code(r, ESTALE);
 		return;
 	}
-	if (r->args.op.kind == FS_OP_SETATTR && r->inode != NULL && r->inode->files != NULL)
-		r->inode->last_setattr =
-		        (struct last_setattr){r->caller, res->attr.version, mount_now_ms(r->mount)};
-	reply_attr_done(r, res);
+	/* The kernel takes this reply even if the mount has expired the attributes since. */
+	reply_attr(r, res, false);
 }
 
 void op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
@@ -358,7 +341,7 @@ void op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 	if (fi != NULL && (a.file = file_of(req, fi)) == NULL)
 		return;
 	rc = reply_setattr_op(&a.op, attr, to_set);
-	if (rc == 0 && is_redundant(mount_of(req), fuse_req_ctx(req)->pid, &a.op))
+	if (rc == 0 && is_redundant(mount_of(req), a.op))
 		a.op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = ino};
 	if (rc != 0)
 		(void)fuse_reply_err(req, reply_errno(rc, true));

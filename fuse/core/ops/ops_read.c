@@ -33,6 +33,21 @@ static struct read_call call_of(fuse_req_t req, const struct request_args *a)
 	                          a->locks_seq};
 }
 
+/* Returns how many bytes to fetch for the range that a read(2) asks for. Only a read of a read-only file lets other
+ * requests overtake it, so only that one reads ahead. */
+static uint64_t bytes_to_fetch(struct mount *m, const struct request_args *a)
+{
+	struct read_ahead *ahead = &a->file->read_ahead;
+	const bool is_latest = ahead->offset == a->offset && ahead->size == a->size;
+	struct fs_op op = read_op(a->ino, a->offset, a->size);
+
+	if (!is_latest || !read_ahead_is_due(ahead) || (a->file->flags & O_ACCMODE) != O_RDONLY ||
+	    m->stale)
+		return a->size;
+	view_op(&m->view, &op);
+	return read_ahead_choose(ahead, client_room_to_read_ahead(m->client, &op), mount_now_ms(m));
+}
+
 static void take_step(fuse_req_t req, struct request_args a, enum read_step step,
                       const struct read_reply *reply)
 {
@@ -45,8 +60,10 @@ static void take_step(fuse_req_t req, struct request_args a, enum read_step step
 		a.op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = a.ino};
 	else if (step == READ_WHOLE)
 		a.op = read_op(a.ino, 0, FS_READ_BYTES_MAX);
+	else if (step == READ_VERSION)
+		a.op = read_op(a.ino, a.offset, 1);
 	else
-		a.op = read_op(a.ino, a.offset, step == READ_VERSION ? 1 : a.size);
+		a.op = read_op(a.ino, a.offset, bytes_to_fetch(mount_of(req), &a));
 	a.read_step = (int)step;
 	a.locks_seq = mount_of(req)->locks_seq;
 	/* Let later messages overtake this read on a slow link only if the file is open read-only. Otherwise the reply
@@ -156,6 +173,7 @@ void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse
 		a.done = past_read_done;
 		request_start(c.mount, req, &a);
 	} else if (fi->lock_owner != 0) {
+		read_ahead_note_read(&a.file->read_ahead, a.offset, size, mount_now_ms(c.mount));
 		take_step(req, a, reading_begin(&c, a.file->inode->kernel_size), &reply);
 	} else if (maps_locked_file(c.mount, a.file)) {
 		a.op = (struct fs_op){.kind = FS_OP_LOCK_MAP, .ino = ino};

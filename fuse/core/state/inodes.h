@@ -32,12 +32,6 @@ struct known_name {
 	char name[];
 };
 
-/* The latest change of an open inode's attributes; see is_redundant() in ops_meta.c. */
-struct last_setattr {
-	pid_t tid; /* 0: there was none */
-	uint64_t version, at_ms;
-};
-
 struct inode {
 	uint64_t ino;
 	bool is_directory;       /* see file_attach_directory() */
@@ -54,7 +48,6 @@ struct inode {
 	uint64_t kernel_size;    /* while the inode is open: the size that the kernel knows */
 	uint64_t closed_index;   /* while it is open for writing: see WRITERS_REPORT */
 	struct request *truncation; /* the unanswered request that truncates the inode */
-	struct last_setattr last_setattr;
 	struct optimistic_lock *optimistic_locks;
 	/* Requests, in order of arrival: */
 	struct request *truncation_waiters; /* wait until `truncation` has ended */
