@@ -38,6 +38,7 @@ static const struct counter {
         COUNTER(cached, "cached reads", 100000),
         COUNTER(kernel_cached, "calls answered by the kernel", 100000),
         COUNTER(local_locks, "locks taken without a commit", 200),
+        COUNTER(not_sent, "changes that altered nothing, and were not sent", 500),
         COUNTER(not_made, "refused changes checked", 5000),
         COUNTER(forwarded, "forwarded connections", 5000),
         COUNTER(joined, "hosts joined", 6000),

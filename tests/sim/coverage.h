@@ -13,6 +13,7 @@ struct sim_totals {
 	uint64_t steps, syscalls, stale, elections, transfers, changes, committed, answered,
 	        crashes, wiped, refused, cuts, snapshots, former, expired, waits, full, cached,
 	        kernel_cached, local_locks, not_made, forwarded;
+	uint64_t not_sent;
 	uint64_t joined, turned_away, revoked, renewed, authorities;
 	uint64_t rules, allowed, forbidden, events;
 	uint64_t points, samples, dropped, points_read, not_kept, restored, scrubs;

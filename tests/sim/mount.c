@@ -111,6 +111,8 @@ static void on_result(void *ctx, const struct fs_result *res)
 		PICK(s, m->inos) = res->attr.ino;
 	if (res->has_attr && r->op.kind != FS_OP_READ && S_ISREG(res->attr.mode) && res->attr.nlink > 0)
 		m->file = res->attr.ino;
+	if (res->has_attr && r->op.kind != FS_OP_READ && res->attr.ino != top_of(m))
+		m->attr = res->attr;
 	if (r->op.kind == FS_OP_MKNOD && (r->op.flags & FS_F_TMPFILE) != 0)
 		PICK(s, s->mounts[0].reads) = (struct fs_op){FS_OP_GETATTR, .ino = res->attr.ino};
 	else if (r->op.kind == FS_OP_MKNOD) /* its result is cached, too */
@@ -227,6 +229,18 @@ static struct fs_op choose_write(struct sim *s, uint64_t ino)
 	return op;
 }
 
+/* Sometimes the result has room for only one name, or begins after one. */
+static struct fs_op choose_listing(struct sim *s, uint64_t dir, struct fs_str name)
+{
+	struct fs_op op = {FS_OP_READDIR, FS_F_NAMES, dir, .list.bytes_max = 4096};
+
+	if (rng_permille(&s->rng, 300))
+		op.list.bytes_max = 150;
+	if (rng_permille(&s->rng, 200))
+		op.list.after = fs_name_cookie(name);
+	return op;
+}
+
 static struct fs_op choose_operation(struct sim *s, struct sim_mount *m, enum fs_op_kind kind)
 {
 	static const char *const names[] = {"a", "b"}, *const paths[] = {"a", "b", "a/a", "a/b"};
@@ -253,7 +267,7 @@ static struct fs_op choose_operation(struct sim *s, struct sim_mount *m, enum fs
 	if (kind == FS_OP_LINK)
 		return (struct fs_op){kind, .ino = ino, .entry = {dir, name}};
 	if (kind == FS_OP_READDIR)
-		return (struct fs_op){kind, FS_F_NAMES, dir, .list.bytes_max = 4096};
+		return choose_listing(s, dir, name);
 	if (kind == FS_OP_SETATTR)
 		return (struct fs_op){kind, .ino = ino, .attr.valid = FS_SET_MTIME_NOW};
 	if (kind == FS_OP_READ) {
@@ -415,6 +429,59 @@ static void write_file(struct sim *s, struct sim_mount *m)
 	PICK(s, m->reads) = read;
 }
 
+/* Give the mount's latest inode its own mode or owner again, or change what that would depend on. */
+static void set_permissions(struct sim *s, struct sim_mount *m)
+{
+	static const uint32_t modes[] = {0644, 0755, 04755};
+	const struct fs_attr *a = &m->attr;
+	const struct fs_op same[] = {{FS_OP_SETATTR, .ino = a->ino, .attr = {.valid = FS_SET_MODE, .mode = a->mode}},
+	                             {FS_OP_SETATTR, .ino = a->ino, .attr = {.valid = FS_SET_UID, .uid = a->uid}}};
+	const struct fs_op others[] = {
+	        {FS_OP_SETATTR, .ino = a->ino, .attr = {.valid = FS_SET_MODE, .mode = (a->mode & S_IFMT) | PICK(s, modes)}},
+	        {FS_OP_SETXATTR, .ino = a->ino, .xattr = {FS_STR("security.capability"), "x", 1}}};
+
+	m->chmod = PICK(s, same);
+	if (client_alters_nothing(m->host->client, &m->chmod))
+		s->totals.not_sent++;
+	else if (rng_permille(&s->rng, 300))
+		begin_request(m, &m->change, m->chmod);
+	if (m->change.op.kind == FS_OP_NONE && S_ISREG(a->mode) && rng_permille(&s->rng, 400))
+		begin_request(m, &m->change, PICK(s, others));
+}
+
+static void cancel_change(void *mount)
+{
+	struct sim_mount *m = mount;
+
+	if (m->change.op.kind != FS_OP_SETATTR || m->change.op.attr.atime_ns == 0)
+		return;
+	m->abandoned_atime_ns = m->change.op.attr.atime_ns;
+	m->has_skipped_since = false;
+	client_cancel(m->change.sent);
+	m->change.op.kind = FS_OP_NONE;
+}
+
+/* As after a signal. The nodes may still apply the change, but not after a later one. */
+static void abandon_change(struct sim *s, struct sim_mount *m)
+{
+	begin_request(m, &m->change,
+	              (struct fs_op){FS_OP_SETATTR, .ino = m->file,
+	                             .attr = {.valid = FS_SET_ATIME, .atime_ns = (int64_t)s->now_us * SIM_MOUNTS_MAX + (m - s->mounts)}});
+	host_after(m->host, rng_below(&s->rng, s->plan.delay_max_us + 1), cancel_change, m);
+}
+
+static void change_own_file(struct sim *s, struct sim_mount *m)
+{
+	const uint64_t choice = rng_below(&s->rng, 100);
+
+	if (choice < 15 && m->file != 0)
+		write_file(s, m);
+	else if (choice >= 15 && choice < 25 && m->attr.ino != 0)
+		set_permissions(s, m);
+	else if (choice == 25 && m->file != 0)
+		abandon_change(s, m);
+}
+
 static void work(void *ctx)
 {
 	static const enum fs_op_kind changes[] = {
@@ -430,8 +497,8 @@ static void work(void *ctx)
 	if (m->change.op.kind == FS_OP_NONE &&
 	    rng_permille(&s->rng, s->plan.lose_decision != 0 ? 50 : 150))
 		begin_request(m, &m->change, choose_operation(s, m, PICK(s, changes)));
-	if (m->change.op.kind == FS_OP_NONE && m->file != 0 && s->plan.own_writes != 0 && rng_permille(&s->rng, 150))
-		write_file(s, m);
+	if (m->change.op.kind == FS_OP_NONE && s->plan.own_changes != 0)
+		change_own_file(s, m);
 	if (m->change.op.kind == FS_OP_MKNOD && sim_chance(s, 10 * s->plan.mount_fault))
 		outdate_reply(s, m);
 	if (m->lock.op.kind == FS_OP_NONE && s->now_us >= m->unlock_at_us &&

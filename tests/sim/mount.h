@@ -37,6 +37,11 @@ struct sim_mount {
 	struct fs_op reads[MOUNT_READS];
 	uint64_t inos[MOUNT_INODES]; /* from recent results */
 	uint64_t file;               /* the latest regular file among them; 0: none */
+	struct fs_attr attr;         /* of the latest inode below the mount's directory */
+
+	struct fs_op chmod;         /* a SETATTR that altered nothing when the mount chose it */
+	int64_t abandoned_atime_ns; /* of the last SETATTR that was cancelled; 0: none */
+	bool has_skipped_since;     /* since then, the mount would have answered `chmod` without sending it */
 
 	int64_t refused_mtime_ns; /* of the last SETATTR that was certainly not made; 0: none */
 

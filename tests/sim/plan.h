@@ -95,7 +95,8 @@ struct sim_plan {
 	uint64_t locals;   /* the number of mounts that use read=local */
 	uint64_t nameless; /* mounts create files without names, and other mounts read them */
 	uint64_t prefetch; /* mounts read whole directories ahead */
-	uint64_t own_writes; /* mounts write to files that they have cached */
+	uint64_t
+	        own_changes; /* mounts change the contents and permissions of files that they have cached */
 	/* From this many clients on, followers serve background reads (src/client/nodes/crowd.h). */
 	uint64_t crowd;
 	uint64_t any_key; /* mounts also write etcd keys that are not valid paths */

@@ -124,6 +124,17 @@ static void submit_op(struct sim_user *u, struct user_request *r, const struct f
 		act_for(req, USER_API);
 }
 
+/* The nodes must refuse a forbidden chmod, even if it alters nothing. */
+static void check_chmod(struct sim *s, const struct sim_user *u, const struct fs_attr *attr)
+{
+	const struct fs_op op = {FS_OP_SETATTR, .ino = attr->ino,
+	                         .attr = {.valid = FS_SET_MODE, .mode = attr->mode}};
+
+	if (client_alters_nothing(u->host->client, &op) &&
+	    model_judge(past_newest(&s->users->history), u->at, &op) == MODEL_FORBIDDEN)
+		sim_fail(s, "%s would not send a chmod that is forbidden", u->host->name);
+}
+
 static void read_something(struct sim *s, struct sim_user *u)
 {
 	const struct config_node node = host_node(s, (unsigned)rng_below(&s->rng, s->plan.nodes));
@@ -139,10 +150,13 @@ static void read_something(struct sim *s, struct sim_user *u)
 	}
 	if (!u->caches && rng_permille(&s->rng, 20))
 		client_choose(u->host->client, rng_permille(&s->rng, 500) ? &node : NULL);
-	if (client_answer_cached(u->host->client, *op, &res))
-		s->totals.cached++;
-	else
+	if (!client_answer_cached(u->host->client, *op, &res)) {
 		submit_op(u, &u->read, *op);
+		return;
+	}
+	s->totals.cached++;
+	if (res.has_attr)
+		check_chmod(s, u, &res.attr);
 }
 
 /* Lock a file, or unlock it again. A user mostly locks the same file as before, so that its client gets to keep the

@@ -30,7 +30,8 @@ static uint64_t read_newest(struct sim *s, const struct fs_op *op)
 static bool is_same_read(const struct fs_op *a, const struct fs_op *b)
 {
 	return a->kind == b->kind && a->ino == b->ino && a->range.offset == b->range.offset &&
-	       a->range.size == b->range.size && a->entry.parent == b->entry.parent &&
+	       a->range.size == b->range.size && a->list.after == b->list.after &&
+	       a->list.bytes_max == b->list.bytes_max && a->entry.parent == b->entry.parent &&
 	       fs_str_cmp(a->entry.name, b->entry.name) == 0;
 }
 
@@ -93,6 +94,43 @@ void watch_local_answered(const struct mount_request *r, const struct fs_result 
 
 /* ---- cache leases ---- */
 
+/* Whether the chmod or chown `op` would alter more than the ctime in the newest state. */
+static bool would_alter(struct sim *s, const struct fs_op *op)
+{
+	const struct fs_op read = {FS_OP_GETXATTR, .ino = op->ino, .xattr.name = FS_STR("security.capability")};
+	struct object_inode n = {0};
+	struct fs_result res;
+
+	(void)store_get_cacheable(s->newest, op->ino, &n);
+	if (n.attr.ino == 0 || (S_ISDIR(n.attr.mode) && !n.stays_if_empty))
+		return true;
+	if (op->attr.valid == FS_SET_MODE)
+		return op->attr.mode != n.attr.mode;
+	rfs_check(store_read(s->newest, &read, &res, NULL) == 0);
+	return op->attr.uid != n.attr.uid || res.err == 0 || (S_ISREG(n.attr.mode) && (n.attr.mode & S_ISUID) != 0);
+}
+
+static void watch_chmod(struct sim *s, struct sim_mount *m)
+{
+	if (m->chmod.kind == FS_OP_NONE || !client_alters_nothing(m->host->client, &m->chmod))
+		return;
+	if (would_alter(s, &m->chmod))
+		sim_fail(s, "%s would not send a chmod or chown that alters inode %llu", m->host->name,
+		         ull(m->chmod.ino));
+	m->has_skipped_since = true;
+}
+
+static void check_abandoned_change(struct sim *s, const struct sim_mount *m, const struct store_cmd *cmd,
+                                   const struct fs_result *res)
+{
+	const bool is_abandoned = cmd->op->kind == FS_OP_SETATTR && m->abandoned_atime_ns != 0 &&
+	                          cmd->op->attr.atime_ns == m->abandoned_atime_ns;
+
+	if (is_abandoned && m->has_skipped_since && res->err == 0 && load_is_new_command(s, cmd, res))
+		sim_fail(s, "entry %llu makes an abandoned change of %s after a later chmod that was not sent",
+		         ull(res->index), m->host->name);
+}
+
 void watch_cache(void *mount)
 {
 	struct sim_mount *m = mount;
@@ -110,6 +148,7 @@ void watch_cache(void *mount)
 			sim_fail(s, "%s has an old result of %s in its cache after entry %llu",
 			         m->host->name, fs_op_name(op->kind),
 			         ull(store_applied(s->newest).index));
+	watch_chmod(s, m);
 	if (client_session(c) == 0 || store_session_known(s->newest, client_session(c)))
 		return;
 	client_get_info(c, &info);
@@ -137,6 +176,7 @@ static void check_lock(struct sim *s, struct sim_mount *m, const struct store_cm
 void watch_cache_applied(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
 {
 	for (unsigned i = 0; i < s->plan.mounts && cmd != NULL; i++) {
+		check_abandoned_change(s, &s->mounts[i], cmd, res);
 		watch_cache(&s->mounts[i]);
 		if (cmd->op->kind == FS_OP_SETATTR && cmd->op->attr.mtime_ns != 0 &&
 		    cmd->op->attr.mtime_ns == s->mounts[i].refused_mtime_ns && res->err == 0)
