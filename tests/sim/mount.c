@@ -2,6 +2,7 @@
 #include "mount.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/check.h"
@@ -234,6 +235,8 @@ static struct fs_op choose_listing(struct sim *s, uint64_t dir, struct fs_str na
 {
 	struct fs_op op = {FS_OP_READDIR, FS_F_NAMES, dir, .list.bytes_max = 4096};
 
+	if (s->plan.tree_walks == 0)
+		return op;
 	if (rng_permille(&s->rng, 300))
 		op.list.bytes_max = 150;
 	if (rng_permille(&s->rng, 200))
@@ -289,25 +292,71 @@ static void cancel_read(void *mount)
 	m->read.op.kind = FS_OP_NONE;
 }
 
-static void read_something(struct sim *s, struct sim_mount *m)
+/* Returns true and sets `res` if the cache has answered. */
+static bool read_once(struct sim *s, struct sim_mount *m, const struct fs_op *op, struct fs_result *res)
 {
-	static const enum fs_op_kind kinds[] = {FS_OP_LOOKUP,  FS_OP_LOOKUP,  FS_OP_GETATTR,
-	                                        FS_OP_GETATTR, FS_OP_READDIR, FS_OP_READ};
-	struct fs_op *op = &PICK(s, m->reads);
-	struct fs_result res;
-
-	if (op->kind == FS_OP_NONE || rng_permille(&s->rng, 300))
-		*op = choose_operation(s, m, PICK(s, kinds));
-	if (client_answer_cached(m->host->client, op, &res)) {
+	if (client_answer_cached(m->host->client, op, res)) {
 		s->totals.cached++;
 		if (!(m->is_local && EXCUSED(LOCAL_MOUNTS_READ_OLD_DATA)))
-			history_add_read(s, op, s->now_us, &res);
-	} else if (m->read.op.kind == FS_OP_NONE) {
+			history_add_read(s, op, s->now_us, res);
+		return true;
+	}
+	if (m->read.op.kind == FS_OP_NONE) {
 		begin_request(m, &m->read, *op);
 		watch_read_asked(s, &m->read);
 		if (m->is_local && rng_permille(&s->rng, 150))
 			host_after(m->host, rng_below(&s->rng, s->plan.delay_max_us + 1), cancel_read, m);
 	}
+	return false;
+}
+
+static void read_something(struct sim *s, struct sim_mount *m)
+{
+	static const enum fs_op_kind kinds[] = {FS_OP_LOOKUP,  FS_OP_LOOKUP,  FS_OP_GETATTR,
+	                                        FS_OP_GETATTR, FS_OP_READDIR, FS_OP_READ};
+	struct fs_op *op = &PICK(s, m->reads);
+
+	if (op->kind == FS_OP_NONE || rng_permille(&s->rng, 300))
+		*op = choose_operation(s, m, PICK(s, kinds));
+	(void)read_once(s, m, op, &(struct fs_result){0});
+}
+
+/* ---- walks of the tree t/DIRECTORY/FILE, which make the leader prefetch siblings ---- */
+
+static const char *const tree_names[] = {"0", "1", "2", "3", "4"};
+#define TREE_NAMES (sizeof(tree_names) / sizeof(tree_names[0]))
+
+/* Read the next file of the tree, as far as the cache knows its path. The first miss is sent. */
+static void walk_tree(struct sim *s, struct sim_mount *m)
+{
+	const char *const path[] = {"t", tree_names[m->walked / TREE_NAMES % TREE_NAMES], tree_names[m->walked % TREE_NAMES]};
+	struct fs_result res = {.attr.ino = top_of(m)};
+	struct fs_op op;
+
+	for (size_t i = 0; i <= 3 && res.err == 0; i++) {
+		if (i < 3)
+			op = (struct fs_op){FS_OP_LOOKUP, .entry = {res.attr.ino, fs_str_of(path[i])}};
+		else
+			op = (struct fs_op){FS_OP_READ, .ino = res.attr.ino, .range.size = FS_READ_BYTES_MAX};
+		if (!read_once(s, m, &op, &res))
+			return;
+	}
+	PICK(s, m->reads) = op;
+	m->walked++;
+}
+
+static void change_tree(struct sim *s, struct sim_mount *m)
+{
+	const char *directory = PICK(s, tree_names), *file = PICK(s, tree_names), *text = PICK(s, tree_names);
+	char name[16];
+	struct fs_str path;
+
+	(void)snprintf(name, sizeof(name), "t/%s/%s", directory, file);
+	path = load_path(m->host->load, name);
+	if (rng_permille(&s->rng, 150))
+		begin_request(m, &m->change, (struct fs_op){FS_OP_DELETE, .path = path});
+	else
+		begin_request(m, &m->change, (struct fs_op){FS_OP_PUT, .put = {path, text, 1}});
 }
 
 /* A new leader does not know which locks the mounts have given out. */
@@ -493,7 +542,11 @@ static void work(void *ctx)
 
 	host_after(m->host, rng_between(&s->rng, 1000, s->plan.lose_decision != 0 ? 5000 : 40000), work,
 	           m);
+	if (s->plan.tree_walks != 0 && rng_permille(&s->rng, 600))
+		walk_tree(s, m);
 	read_something(s, m);
+	if (s->plan.tree_walks != 0 && m->change.op.kind == FS_OP_NONE && rng_permille(&s->rng, 100))
+		change_tree(s, m);
 	if (m->change.op.kind == FS_OP_NONE &&
 	    rng_permille(&s->rng, s->plan.lose_decision != 0 ? 50 : 150))
 		begin_request(m, &m->change, choose_operation(s, m, PICK(s, changes)));

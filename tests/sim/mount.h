@@ -36,6 +36,7 @@ struct sim_mount {
 	uint8_t steps[64];                       /* of the current FS_OP_ETCD_CHANGE */
 	struct fs_op reads[MOUNT_READS];
 	uint64_t inos[MOUNT_INODES]; /* from recent results */
+	uint64_t walked;             /* the number of files that walk_tree() has read */
 	uint64_t file;               /* the latest regular file among them; 0: none */
 	struct fs_attr attr;         /* of the latest inode below the mount's directory */
 

@@ -92,11 +92,11 @@ struct sim_plan {
 	uint64_t transfers; /* large files must cross degraded links in time (transfers.c) */
 	/* Entries take seconds to apply, and nothing may time out (slices.h). */
 	uint64_t slow_entries;
-	uint64_t locals;   /* the number of mounts that use read=local */
-	uint64_t nameless; /* mounts create files without names, and other mounts read them */
-	uint64_t prefetch; /* mounts read whole directories ahead */
-	uint64_t
-	        own_changes; /* mounts change the contents and permissions of files that they have cached */
+	uint64_t locals;      /* the number of mounts that use read=local */
+	uint64_t nameless;    /* mounts create files without names, and other mounts read them */
+	uint64_t prefetch;    /* mounts read whole directories ahead */
+	uint64_t tree_walks;  /* mounts walk a changing tree, and list in parts */
+	uint64_t own_changes; /* mounts write to cached files, and chmod them */
 	/* From this many clients on, followers serve background reads (src/client/nodes/crowd.h). */
 	uint64_t crowd;
 	uint64_t any_key; /* mounts also write etcd keys that are not valid paths */

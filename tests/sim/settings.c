@@ -60,6 +60,7 @@ const struct setting sim_settings[PLAN_FIELDS] = {
         OPTION(locals, 200, 1, 2),
         OPTION(nameless, 100, 1, 1),
         OPTION(prefetch, 700, 1, 1),
+        OPTION(tree_walks, 300, 1, 1),
         OPTION(own_changes, 600, 1, 1),
         OPTION(crowd, 400, 1, 4),
         OPTION(any_key, 500, 1, 1),
