@@ -43,9 +43,9 @@ struct open_directory {
 	enum mirror_state mirror;
 	/* Unless `mirror` is MIRROR_NONE: */
 	struct directory_holder holder;
-	uint64_t
-	        wait_end_ms; /* ends the wait for the other host, or that of reads for a majority */
-	bool has_warned;     /* that programs continue without the lock */
+	/* ends the wait for the other host, or that of reads for a majority */
+	uint64_t wait_end_ms;
+	bool has_warned;                    /* that programs continue without the lock */
 	struct open_directory *prev, *next; /* in open_directories.mirrored */
 	UT_hash_handle hh;
 };

@@ -32,8 +32,8 @@ struct kept_file {
 	bool must_release;     /* the log may have a cover */
 	bool has_logged_locks; /* the log may have other locks, so the right to all ranges is void */
 	uint64_t used_ms;      /* KEPT_COVERED: when the table last had an exclusive lock */
-	uint64_t
-	        safe_until_ms; /* KEPT_RECALLED: until then, no writer can get a conflicting lock */
+	/* KEPT_RECALLED: until then, no writer can get a conflicting lock */
+	uint64_t safe_until_ms;
 	struct kept_file *prev, *next;
 };
 

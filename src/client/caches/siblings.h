@@ -26,8 +26,8 @@ struct siblings {
 		uint64_t lookups; /* in the subdirectories */
 		struct family_pass {
 			uint64_t last_dir; /* the subdirectory of the latest batch; 0: none */
-			uint64_t
-			        after; /* the siblings up to this cookie of the parent have had their turn */
+			/* the siblings up to this cookie of the parent have had their turn */
+			uint64_t after;
 			uint64_t names; /* of these siblings */
 		} passes[BATCH_KINDS];
 	} families[SIBLINGS_SLOTS];

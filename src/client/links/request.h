@@ -105,13 +105,13 @@ struct requests {
 	uint64_t last_seq;         /* the last sequence number in the current session */
 	/* The sequence number of the latest LOCK in this session that has ended without an answer; 0: none. */
 	uint64_t abandoned_lock_seq;
-	uint64_t
-	        n_abandoned_fenced; /* counts the changes under a lock that have ended without an answer */
+	/* counts the changes under a lock that have ended without an answer */
+	uint64_t n_abandoned_fenced;
 	uint64_t abandoned_change_seq; /* the same for a change of files */
-	uint64_t
-	        rejected_below_seq; /* the nodes certainly reject a late change with a lower number */
-	size_t n_changes;           /* the number of unfinished changes, for client_info.inflight */
-	bool awaits_replies;        /* the client needs a turn when `by_seq` shrinks */
+	/* the nodes certainly reject a late change with a lower number */
+	uint64_t rejected_below_seq;
+	size_t n_changes;    /* the number of unfinished changes, for client_info.inflight */
+	bool awaits_replies; /* the client needs a turn when `by_seq` shrinks */
 	struct silence silence;
 };
 

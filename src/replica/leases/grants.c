@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
+#include "../../model/features.h"
 #include "range_rights.h"
 #include "listings.h"
 #include "standby_mounts.h"
@@ -345,7 +346,9 @@ void grants_for_change(struct grants *gr, struct replica_client *c, const struct
 	if (op->kind == FS_OP_MKNOD)
 		(void)grant_inode(gr, l, report->session, res->attr.ino);
 	reply->grant.result = grant_names(gr, l, report->session, op, res);
-	if (object_wanted_by_unlock(op) != 0 && level_of_mount(gr, op->ino) == ACCESS_WRITE)
+	/* After a handover, an older mount may repeat such an UNLOCK. It would take the right for that of flock(2). */
+	if (object_wanted_by_unlock(op) != 0 && report->version >= FEATURE_KEPT_RANGES &&
+	    level_of_mount(gr, op->ino) == ACCESS_WRITE)
 		reply->grant.result = range_rights_may_grant(gr->core, gr->leases, gr->gate, l, op, res) &&
 		                      grant_object(gr, l, report->session, object_wanted_by_unlock(op));
 	if (op->kind == FS_OP_UNLOCK && object_op_is_flock(op) &&
