@@ -126,6 +126,32 @@ bool client_answer_lapsed(struct client *c, const struct fs_op *op, struct fs_re
 	return false;
 }
 
+bool client_answer_ranges(struct client *c, const struct fs_op *op, const struct client_locker *who,
+                          struct fs_result *res)
+{
+	(void)who;
+	return client_answer_lapsed(c, op, res);
+}
+
+void client_set_has_no_locks(struct client_req *r)
+{
+	(void)r;
+}
+
+bool client_doubts_ranges(const struct client *c, uint64_t ino)
+{
+	(void)c;
+	(void)ino;
+	return false;
+}
+
+void client_on_unclaimed(struct client *c, client_unclaimed_cb cb, void *ctx)
+{
+	(void)c;
+	(void)cb;
+	(void)ctx;
+}
+
 void client_allow_extending(struct client_req *r, uint64_t (*extend)(void *ctx))
 {
 	(void)r;
