@@ -224,20 +224,17 @@ def test_only_real_changes_wait_and_none_shows_its_repetition(env):
         equal([sorted(os.listdir(site.there / d)) for d in "de"], [["a", "b", "f"], ["f", "socket"]], "the directories")
 
 
-def read_and_then(path, change, *arguments):
-    errno_of(read_text, path)
-    return errno_of(change, path, *arguments)
-
-
 def test_a_stale_read_does_not_feed_a_removal_a_truncation_or_a_default(env):
     with OutageSite(env, files={"a/f": "old", "b/f": "old", "c/other": ""}) as site:
         site.begin_outage()
         for directory in "abc.":
             (site.there / directory / "f").write_text("new")
-        calls = {"unlink": site.caller().begin(read_and_then, site.here / "a/f", os.unlink),
-                 "truncate": site.caller().begin(read_and_then, site.here / "b/f", os.open, os.O_WRONLY | os.O_TRUNC),
-                 "default": site.caller().begin(read_and_then, site.here / "c/f", overwrite, "default"),
-                 "default at the top": site.caller().begin(read_and_then, site.here / "f", overwrite, "default")}
+        # All reads come first, because a waiting creation at the top holds back the first lookups there.
+        equal([site.caller()(read_text, site.here / directory / "f") for directory in "abc."], ["old", "old", "ENOENT", "ENOENT"], "the reads")
+        calls = {"default at the top": site.caller().begin(overwrite, site.here / "f", "default"),
+                 "unlink": site.caller().begin(os.unlink, site.here / "a/f"),
+                 "truncate": site.caller().begin(os.open, site.here / "b/f", os.O_WRONLY | os.O_TRUNC),
+                 "default": site.caller().begin(overwrite, site.here / "c/f", "default")}
         all_wait(calls)
         site.end_outage()
         equal(results_of(calls), dict.fromkeys(calls, "ESTALE"), "the calls")
