@@ -15,6 +15,8 @@ tests=(
 	test_reading.test_copy_file_range_copies
 	test_reading.test_sqlite
 	test_optimistic_locks.test_a_reader_keeps
+	test_directory_locks.test_a_second_host
+	test_remount.test_a_remount_with_a_line
 	test_close_write.test_each_close
 	test_kernel_cache.
 	test_handover.test_open_files_directories_and_locks

@@ -14,6 +14,8 @@
  * thread that locks nothing loses about a millisecond at first, and then about 0.5% of its time. */
 #define LOOKUP_DEBT_MS_MAX 64u
 #define CHANGE_DEBT_MS_MAX 128u
+/* A database writes only after it has locked. No other search can use up this reserve for its first change. */
+#define FIRST_CHANGE_DEBT_MS_MAX 16384u
 
 #define HANDLES_MAX 64u /* of one directory, whose openers are searched */
 #define DEPTH_MAX   32u /* of a path; the known names can be old, and form a circle */
@@ -80,19 +82,26 @@ static void begin_mirror(struct mount *m, struct open_directory *d,
 	mount_set_timer(m, MOUNT_TIMER_DIRECTORIES, 0);
 }
 
-void directory_locks_mirror_next_holder(struct mount *m, struct open_directory *d)
+bool directory_locks_find_next_holder(struct mount *m, const struct open_directory *d,
+                                      const struct file *except, struct directory_holder *holder)
 {
-	struct directory_holder holder;
 	unsigned n_read = 0;
 
 	for (size_t k = 0; k < min_u64(open_directory_count(d), HANDLES_MAX); k++) {
 		const struct file *f = file_find(m, open_directory_handle(d, k));
 
-		if (!f->was_listed && find_holder(m, f, 0, &holder, &n_read)) {
-			begin_mirror(m, d, &holder);
-			return;
-		}
+		if (f != except && !f->was_listed && find_holder(m, f, 0, holder, &n_read))
+			return true;
 	}
+	return false;
+}
+
+void directory_locks_mirror_next_holder(struct mount *m, struct open_directory *d)
+{
+	struct directory_holder holder;
+
+	if (directory_locks_find_next_holder(m, d, NULL, &holder))
+		begin_mirror(m, d, &holder);
 }
 
 /* Programs that walk a tree list each directory that they open, and then look up or remove its names. They cost no
@@ -104,6 +113,12 @@ static bool is_worth_a_search(const struct request *r, const struct file *f)
 	return !f->was_listed || kind == FS_OP_MKNOD || kind == FS_OP_LINK || kind == FS_OP_RENAME;
 }
 
+/* Removals do not count, because a program that removes a tree opens each of its directories. */
+static bool adds_data(const struct request *r)
+{
+	return r->is_change && r->args.op.kind != FS_OP_UNLINK && r->args.op.kind != FS_OP_RMDIR;
+}
+
 static struct search_debt *find_debt(struct mount *m, pid_t tid, uint64_t now_ms)
 {
 	struct search_debt *debt = &m->directories.debts[(unsigned)tid % SEARCH_DEBTS];
@@ -113,7 +128,7 @@ static struct search_debt *find_debt(struct mount *m, pid_t tid, uint64_t now_ms
 	return debt;
 }
 
-/* `r` uses a name in the directory `ino`. Begin a mirror if that directory is locked. A holder that has listed it may
+/* `r` uses a name in the directory `ino`, or changes a file there. Begin a mirror if that directory is locked. A holder that has listed it may
  * be a cleaner, so only its own requests count. */
 static void mirror_if_locked(const struct request *r, uint64_t ino)
 {
@@ -124,7 +139,8 @@ static void mirror_if_locked(const struct request *r, uint64_t ino)
 	if (d == NULL || d->mirror != MIRROR_NONE || past_has(m, ino))
 		return;
 	for (size_t k = 0; k < min_u64(open_directory_count(d), HANDLES_MAX); k++) {
-		const struct file *f = file_find(m, open_directory_handle(d, k));
+		struct file *f = file_find(m, open_directory_handle(d, k));
+		const bool is_first_change = adds_data(r) && !f->was_listed && !f->has_seen_change;
 		struct directory_holder holder;
 		struct search_debt *debt;
 		unsigned n_read = 0;
@@ -134,8 +150,10 @@ static void mirror_if_locked(const struct request *r, uint64_t ino)
 			continue;
 		now_ms = mount_now_ms(m);
 		debt = find_debt(m, f->pid, now_ms);
-		if (debt->paid_at_ms - now_ms > debt_ms_max)
+		if (debt->paid_at_ms - now_ms >
+		    (is_first_change ? FIRST_CHANGE_DEBT_MS_MAX : debt_ms_max))
 			continue;
+		f->has_seen_change |= is_first_change;
 		if (find_holder(m, f, r->caller, &holder, &n_read) &&
 		    (!f->was_listed || acts_for(m, r->caller, &holder, ino))) {
 			begin_mirror(m, d, &holder);
@@ -262,6 +280,17 @@ static bool uses_files(const struct request *r)
 	return r->is_change ? !fs_op_has(r->args.op.kind, FS_SETS_LOCK) : r->parent != 0;
 }
 
+/* The directory in which `r` uses a name or changes a file; 0: none is known. */
+static uint64_t directory_of(const struct request *r)
+{
+	const struct known_name *n;
+
+	if (r->parent != 0)
+		return r->parent;
+	n = inode_latest_name(&r->mount->inodes, r->args.op.ino);
+	return n != NULL ? n->parent : 0;
+}
+
 enum directory_verdict directory_locks_judge(struct request *r)
 {
 	struct open_directories *all = &r->mount->directories;
@@ -269,7 +298,7 @@ enum directory_verdict directory_locks_judge(struct request *r)
 
 	if (all->by_ino == NULL || !uses_files(r))
 		return DIRECTORY_GO;
-	mirror_if_locked(r, r->parent);
+	mirror_if_locked(r, directory_of(r));
 	if (r->args.op.kind == FS_OP_RENAME && r->args.op.entry.new_parent != r->parent)
 		mirror_if_locked(r, r->args.op.entry.new_parent);
 	DL_FOREACH (all->mirrored, d) {

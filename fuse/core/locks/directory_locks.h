@@ -30,6 +30,9 @@ struct held_lock *directory_locks_find_granted(struct mount *m, const struct ope
 
 /* Ask /proc whether the holder of the mirrored directory `d` still has its lock. */
 enum flock_answer directory_locks_check_holder(const struct mount *m, struct open_directory *d);
+/* Find a process that holds the lock of `d`, through another open file than `except`, which may be NULL. */
+bool directory_locks_find_next_holder(struct mount *m, const struct open_directory *d,
+                                      const struct file *except, struct directory_holder *holder);
 /* Begin a mirror if any process that has opened `d` holds its lock. `d` must have no mirror. */
 void directory_locks_mirror_next_holder(struct mount *m, struct open_directory *d);
 

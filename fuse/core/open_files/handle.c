@@ -13,6 +13,9 @@
 #define DESCRIPTORS_MAX 4096u
 #define PROCESSES_MAX   1024
 
+/* The largest write can take this long on a slow link. A timeout that the user has given also counts that time. */
+#define LARGE_WRITE_MS 60000u
+
 struct file *file_add(struct mount *m, struct inode *i, const struct file *from)
 {
 	struct file *f = mem_dup(from, sizeof(*f));
@@ -133,8 +136,10 @@ void file_fill_reply(const struct mount *m, struct file *f, const char *name,
 	              f->truncation.state == TRUNCATION_NONE && !m->has_byte_locks;
 }
 
-bool file_wants_large_blocks(const struct inode *i)
+bool file_wants_large_blocks(const struct mount *m, const struct inode *i)
 {
+	if (m->options->has_timeout && m->options->timeout_ms < LARGE_WRITE_MS)
+		return false;
 	for (const struct file *f = i->files; f != NULL; f = f->next)
 		if ((f->flags & (O_ACCMODE | O_APPEND)) != O_WRONLY)
 			return false;

@@ -62,6 +62,7 @@ struct file {
 	uint64_t end_offset;      /* offset at which the directory's listing ended; 0: unknown */
 	uint64_t directory;       /* its inode, if the file is in mount.directories; otherwise 0 */
 	bool was_listed;          /* the kernel has sent a READDIR */
+	bool has_seen_change;     /* a file in the directory was changed since it was opened */
 	bool lists_keys;          /* the directory is .raft/keys; each READDIR sets this */
 	struct file *prev, *next; /* in the list of open files */
 	UT_hash_handle hh;        /* in mount->by_handle */
@@ -93,7 +94,7 @@ void file_fill_reply(const struct mount *m, struct file *f, const char *name,
  * is open on this mount, but neither for reading nor for appending. A reader would size its buffer accordingly, and
  * fetch all of it for each random read. The kernel may split an unaligned write of that size, so appended records of
  * several programs could mix. */
-bool file_wants_large_blocks(const struct inode *i);
+bool file_wants_large_blocks(const struct mount *m, const struct inode *i);
 
 /* Whether the file has lost its last name, and is not open on this mount. */
 bool file_is_gone(struct mount *m, const struct fs_attr *attr);

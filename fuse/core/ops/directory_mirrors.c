@@ -106,6 +106,23 @@ static void end_mirror(struct mount *m, struct open_directory *d)
 	lock_end_file(m, f);
 }
 
+/* The next holder on this host may already work under the cluster's lock, so that lock must not end in between. `closed`
+ * may be NULL. Returns false if there is no such holder. */
+static bool pass_mirror_on(struct mount *m, struct open_directory *d, const struct file *closed)
+{
+	struct held_lock *l = directory_locks_find_granted(m, d);
+	struct directory_holder next;
+
+	if (l == NULL || l->lost || l->is_broken ||
+	    !directory_locks_find_next_holder(m, d, closed, &next))
+		return false;
+	d->holder = next;
+	l->pid = next.process;
+	l->file = file_find(m, next.handle);
+	file_attach_directory(m, l->file);
+	return true;
+}
+
 /* /proc does not show to which open file a descriptor belongs. So if the holder has opened the directory twice, the
  * mirror may belong to the wrong one, `closed`. Returns false if the lock has really ended with `closed`. */
 static bool move_mirror(struct mount *m, struct open_directory *d, const struct file *closed)
@@ -132,14 +149,15 @@ void op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	struct open_directory *d =
 	        f != NULL ? open_directories_find(&m->directories, f->directory) : NULL;
 	const bool ends_mirror = d != NULL && d->mirror != MIRROR_NONE &&
-	                         d->holder.handle == f->handle && !move_mirror(m, d, f);
+	                         d->holder.handle == f->handle && !move_mirror(m, d, f) &&
+	                         !pass_mirror_on(m, d, f);
 
 	if (ends_mirror)
 		end_mirror(m, d);
 	op_release(req, ino, fi);
 	if (!ends_mirror)
 		return;
-	/* The next holder may have used the directory already, under the mirror that has just ended. */
+	/* The next holder may be waiting for the mirror that has just ended. */
 	d = open_directories_find(&m->directories, ino);
 	if (d != NULL)
 		directory_locks_mirror_next_holder(m, d);
@@ -153,6 +171,8 @@ void op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 static void check_mirror(struct mount *m, struct open_directory *d)
 {
 	if (directory_locks_check_holder(m, d) == FLOCK_NOT_EXCLUSIVE) {
+		if (pass_mirror_on(m, d, NULL))
+			return;
 		end_mirror(m, d);
 		directory_locks_mirror_next_holder(m, d);
 	} else if (d->mirror == MIRROR_DUE && !m->stale) {

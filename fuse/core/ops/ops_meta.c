@@ -189,7 +189,7 @@ static void reply_attr(struct request *r, const struct fs_result *res, bool kern
 	reply_stat(&st, &m->view, &shown);
 	if (i != NULL)
 		i->kernel_size = (uint64_t)st.st_size;
-	if (i != NULL && file_wants_large_blocks(i))
+	if (i != NULL && file_wants_large_blocks(m, i))
 		st.st_blksize = FS_WRITE_BYTES_MAX;
 	if (kernel_may_cache)
 		timeouts = kernel_cache_choose(r, &res->attr);

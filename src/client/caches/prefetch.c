@@ -27,6 +27,10 @@
 #define LISTED_WITH_BATCH  1024u
 #define LISTED_NAME_BYTES  128u /* of a typical name in the cache */
 
+/* A batch for a walk through sibling directories should arrive within this time. */
+#define WALK_BATCH_MS 500u
+#define ENTRY_BYTES   128u /* of a typical entry without contents */
+
 /* A cache miss can start prefetching only if the directory was listed, or had another miss, at most this long ago. */
 #define SOON_MS 1000u
 /* After its last batch, a directory is not prefetched again for this long. */
@@ -41,6 +45,7 @@ struct pass {
 	unsigned misses;
 	uint64_t missed_ms;
 	uint64_t request; /* id of the unanswered request for a batch; 0: none */
+	uint64_t asked_ms;
 	/* The READDIR cookie after which the next batch begins. 0: no batch has arrived yet. */
 	uint64_t after;
 	uint64_t names;          /* number of names received so far */
@@ -61,6 +66,8 @@ struct found_file {
 
 struct prefetch {
 	uint32_t batch_bytes;
+	uint64_t
+	        walk_bytes; /* what would arrive in WALK_BATCH_MS, at the speed of the latest batch */
 	struct walk walks[SLOTS];
 	struct found_file files[SLOTS];
 	struct siblings siblings;
@@ -185,7 +192,12 @@ static struct wire_prefetch ask_for_batch(struct prefetch *p, struct cache *c, s
 	        .bytes_max = p->batch_bytes,
 	        .listed_names_max = is_lookup ? LISTED_WITH_BATCH : 0};
 
+	if (siblings_are_walked(&p->siblings, w->dir, kind_of(&q->op), now_ms)) {
+		ask.bytes_max = (uint32_t)min_u64(ask.bytes_max, p->walk_bytes + 1);
+		ask.names_max = (uint32_t)min_u64(ask.names_max, p->walk_bytes / ENTRY_BYTES + 1);
+	}
 	pass->request = q->id;
+	pass->asked_ms = now_ms;
 	/* Do not request another batch for REST_MS. If the reply says that the directory has more names,
 	 * prefetch_note_reply() cancels this pause. */
 	pass->rests_until_ms = now_ms + REST_MS;
@@ -234,6 +246,11 @@ void prefetch_note_reply(struct prefetch *p, const struct fs_op *op, const struc
 	if (w == NULL)
 		return;
 	pass = pass_of(w, op);
+	if (pass->request == reply->id) {
+		const uint64_t bytes = (uint64_t)grant->entries_len + reply->result.data_len;
+
+		p->walk_bytes = bytes * WALK_BATCH_MS / max_u64(now_ms - pass->asked_ms, 1);
+	}
 	if (pass->request == reply->id && grant->next_after == 0) {
 		*pass = (struct pass){.rests_until_ms = now_ms + REST_MS};
 	} else if (pass->request == reply->id) {

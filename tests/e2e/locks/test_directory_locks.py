@@ -5,6 +5,7 @@ import signal
 import subprocess
 from contextlib import contextmanager
 
+from caches import stopped_by_signal
 from handovers import hand_over, status_of
 from harness import check, equal, limit, slow, wait_for
 from locker import Locker
@@ -75,6 +76,32 @@ def test_the_lock_ends_when_its_holder_closes_unlocks_or_dies(env):
                 end(first)
                 equal(second.answer(slow(10)), None, "the second host's first file")
             await_locks(cluster, 0)
+
+
+def test_a_busy_process_is_refused_at_its_first_write(env):
+    with two_hosts(env) as (cluster, a, b), holder(a), Locker() as second:
+        (b / "other").mkdir()
+        for n in range(300):
+            equal(second("open", "/dev/null", f"fd{n}"), None, "another descriptor")
+        equal(second("open", str(b / "other"), "unlocked", os.O_RDONLY), None, "opening a directory without a lock")
+        equal(second("open", str(b / "db/first")), None, "opening a file before the lock")
+        equal(second("open", str(b / "other/f"), "g"), None, "a call that makes the mount search in vain")
+        lock(second, b)
+        equal(second("write", "x"), "ENOLCK", "a write")
+
+
+def test_the_lock_passes_to_the_next_holder_of_the_same_host_without_a_gap(env):
+    with two_hosts(env, "timeout=20") as (cluster, a, b), holder(a) as first, Locker() as successor, Locker() as other:
+        lock(other, b)
+        other.begin("open", str(b / "db/other"))
+        await_locks(cluster, 2)
+        equal(successor("open", str(a / "db"), "dir", os.O_RDONLY), None, "opening the directory")
+        successor.begin("flock", "EX", "dir")
+        with stopped_by_signal(a):  # so that the mount sees no moment without a holder
+            equal((first("flock", "UN", "dir"), successor.answer()), (None, None), "passing the kernel's lock on")
+        equal((first("close", "dir"), create(successor, a, "next")), (None, None), "the first holder's end, and the next one's file")
+        check(not other.has_answer(), "the other host has got the lock in between")
+        equal((successor("close", "dir"), other.answer()), (None, None), "the other host's turn")
 
 
 def test_the_lock_lasts_while_any_descriptor_of_it_is_open(env):
