@@ -30,6 +30,21 @@ static struct fs_result read_store(const struct check *c, struct fs_op op)
 
 /* ---- checking the tree at one point of the history ---- */
 
+/* Whether the first change of `f` after `point` made the file shorter, and the history kept its contents until then. */
+static bool was_truncated_while_kept(const struct past_watch *w, uint64_t point,
+                                     const struct copied_file *f)
+{
+	for (raft_index i = point; i < w->n_entries; i++) {
+		const struct copied_file *later = tree_find_inode(&w->entries[i].tree, f->attr.ino);
+
+		if (later == NULL || later->mode != PAST_ON)
+			return false;
+		if (later->attr.version != f->attr.version)
+			return later->attr.size < f->attr.size && w->rules_at <= point;
+	}
+	return false;
+}
+
 /* Whether the history is allowed to answer with `err` for the contents or extended attributes (`part`) of `f` at
  * `point`. */
 static bool may_lack(const struct check *c, uint64_t point, const struct copied_file *f,
@@ -40,20 +55,22 @@ static bool may_lack(const struct check *c, uint64_t point, const struct copied_
 	const struct copied_file *now =
 	        tree_find_inode(&w->entries[store_applied(c->store).index].tree, f->attr.ino);
 	const bool has_changed = now == NULL || now->attr.version != f->attr.version;
+	const bool is_shorter = now != NULL && now->attr.size < f->attr.size;
+	const bool knows_mode =
+	        is_shorter && part == COPIED_CONTENT && was_truncated_while_kept(w, point, f);
 
 	if (err == RFS_EDESTROYED)
 		return n->destroyed_at != 0;
 	if (err != RFS_ENOTKEPT)
 		return false;
 	return (n->metadata_at >= point &&
-	        (f->mode == PAST_METADATA || EXCUSED(HISTORY_MODE_UNKNOWN))) ||
+	        (f->mode == PAST_METADATA || (!knows_mode && EXCUSED(HISTORY_MODE_UNKNOWN)))) ||
 	       (has_changed && part == COPIED_CONTENT && f->attr.size > PAST_CONTENT_BYTES_MAX) ||
 	       (watch_loads_may_lack(w, c->store, point, f->attr.ino) &&
 	        EXCUSED(HISTORY_OVER_ITS_LIMIT)) ||
 	       (has_changed && watch_past_may_have_omitted(w, point)) ||
 	       (now == NULL && w->metadata_at >= point && EXCUSED(HISTORY_MODE_UNKNOWN)) ||
-	       (now != NULL && now->attr.size < f->attr.size && w->metadata_at >= point &&
-	        EXCUSED(METADATA_MODE_OVERTAKES_CLEANUP));
+	       (is_shorter && w->metadata_at >= point && EXCUSED(METADATA_MODE_OVERTAKES_CLEANUP));
 }
 
 /* Whether the history has returned the right attributes in `found` for `point`. Background cleanup can change
