@@ -105,6 +105,7 @@ $(B)/tests/test_%: $(B)/tests/unit/test_%.o $(SUPPORT) $(LIB)
 	@mkdir -p $(@D)
 	$(if $(V),,@echo '  LD   $@';) $(CC) $(TEST_LINKER) $(LDFLAGS) -o $@ $(filter %.o,$^) $(SUPPORT) $(LIB) $(TESTLIBS) $(LDLIBS)
 $(B)/tests/test_slow_disk: $(filter-out %/main.o,$(SIM_OBJ))
+$(B)/tests/test_sim_lost_logs: $(B)/tests/sim/watch_ancestry.o
 $(B)/tests/test_net: LDFLAGS += -Wl,--wrap=getaddrinfo
 $(B)/tests/test_store_cost: LDFLAGS += -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc
 $(B)/golden: $(GOLDEN_OBJ) $(SUPPORT) $(LIB)

@@ -50,13 +50,6 @@ struct watch_entry *watch_entry_of(const struct sim_node *v, struct raft_pos pos
 	                                                       : watch_entry_at(v, pos.index);
 }
 
-bool watch_contains(const struct watch_entry *end, const struct watch_entry *e)
-{
-	while (end != NULL && end->pos.index > e->pos.index)
-		end = end->before;
-	return end == e;
-}
-
 /* Check that a leader appends a configuration only after the previous configuration is committed,
  * and after an entry of the leader's own term is committed. */
 static void check_change(struct sim_node *v, const struct watch_entry *e)
@@ -196,16 +189,6 @@ void watch_log_started(struct sim_node *v, const struct raft_status *st)
 static const struct watch_entry *find_same(const struct sim_watch *w, const struct watch_entry *e)
 {
 	return e != NULL ? find(w, e->pos.index, e->pos.term) : NULL;
-}
-
-const struct watch_entry *watch_find_lost(const struct sim_seen *seen)
-{
-	/* An empty log needs its own case, because the log of a later epoch does not begin with entry 0. */
-	const bool is_empty = seen->durable == NULL || seen->durable->pos.index == 0;
-
-	if (seen->lost != NULL && (is_empty || watch_contains(seen->lost, seen->durable)))
-		return seen->lost;
-	return seen->durable;
 }
 
 /* For the invariants, a rollback is the loss of a disk. */
