@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include "../../src/base/mem.h"
 #include "../../src/base/minmax.h"
+#include "../../src/client/links/core.h"
 #include "majority.h"
 #include "watch_sessions.h"
 
@@ -18,6 +19,7 @@
 
 struct tick {
 	uint64_t true_us;
+	unsigned working;               /* a mask of nodes */
 	uint8_t of_node[SIM_NODES_MAX]; /* enum service */
 };
 
@@ -209,6 +211,7 @@ void availability_tick(struct sim *s)
 		sim_trace(s, "model: the leader with a working majority is node %llu",
 		          ull(a->verdict.leader != NULL ? a->verdict.leader->id : 0));
 	a->ticks[at].true_us = sim_true_us(s);
+	a->ticks[at].working = a->verdict.working;
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		a->ticks[at].of_node[i] = (uint8_t)a->verdict.of_node[i];
 	for (struct sim_host *h = s->hosts; h != NULL; h = h->next)
@@ -340,6 +343,18 @@ static bool has_lost_session(const struct failed_call *call, const struct sim_ho
 	       host_now_us(h) - lost_us <= waited_us + AVAILABILITY_TICK_US * h->rate / 1000;
 }
 
+/* The time that a call can lose at a chosen node that does not work. The client waits CLIENT_DOUBT_MS before it asks
+ * for the node's status, and as long again before it sends the call to the leader. */
+static uint64_t find_detour_us(const struct failed_call *call)
+{
+	const struct availability *a = call->host->sim->availability;
+
+	for (uint64_t tick = a->n_ticks; tick-- > 0 && is_within_call(call, tick);)
+		if ((call->tried_first & ~a->ticks[tick % TICKS].working) != 0)
+			return 2000ull * CLIENT_DOUBT_MS;
+	return 0;
+}
+
 bool availability_explains(const struct failed_call *call)
 {
 	struct sim *s = call->host->sim;
@@ -348,7 +363,7 @@ bool availability_explains(const struct failed_call *call)
 	/* availability_check_expiry() has judged the end of the session. */
 	if (has_lost_session(call, call->server != NULL ? call->server : call->host))
 		return true;
-	return was_unserved(call, call_us(s)) ||
+	return was_unserved(call, call_us(s) + find_detour_us(call)) ||
 	       (call->host->record->is_refused && EXCUSED(FULL_DISKS_HIDE_OUTCOME));
 }
 

@@ -22,7 +22,9 @@ struct failed_call {
 	/* The rest is optional. */
 	uint64_t since_us; /* instead of `stated_ms`: it has waited since this sim_true_us() */
 	const struct sim_host *server; /* another host that it has needed */
-	unsigned nodes;   /* a mask of the nodes that it has needed, besides a majority */
+	unsigned nodes; /* a mask of the nodes that it has needed, besides a majority */
+	/* A mask of the nodes to which the client may have sent it before the leader (client_choose()). */
+	unsigned tried_first;
 	bool is_of_mount; /* it must outlast the suspension of its session */
 };
 

@@ -167,18 +167,29 @@ static struct fs_op write_numbers(struct sim *s, struct sim_worker *c, bool many
 	return op;
 }
 
+/* Direct the requests of both workers to the node `at`, or sometimes to no node. */
+static void choose_node(struct sim *s, struct sim_program *p, unsigned at)
+{
+	const struct config_node node = host_node(s, at);
+	const bool has_choice = rng_permille(&s->rng, 700);
+
+	client_choose(p->host->client, has_choice ? &node : NULL);
+	p->has_chosen = true;
+	p->chosen_node = (unsigned)has_choice << at;
+	for (unsigned i = 0; i < SIM_WORKERS_MAX; i++)
+		p->workers[i].chosen_nodes |= p->chosen_node;
+}
+
 /* Make a request that reads a key. Sometimes direct the client to a random node, because followers answer
  * reads too. */
 static struct fs_op read_key(struct sim *s, struct sim_worker *c)
 {
-	const struct config_node node = host_node(s, (unsigned)rng_below(&s->rng, s->plan.nodes));
+	const unsigned at = (unsigned)rng_below(&s->rng, s->plan.nodes);
 
 	if (!(c->program->reads_local && EXCUSED(STALE_READ_IS_OLD)))
 		history_asked(s, c, LINEAR_READ, 0, 0);
-	if (rng_permille(&s->rng, 300)) {
-		client_choose(c->program->host->client, rng_permille(&s->rng, 700) ? &node : NULL);
-		c->program->has_chosen = true;
-	}
+	if (rng_permille(&s->rng, 300))
+		choose_node(s, c->program, at);
 	return (struct fs_op){.kind = FS_OP_READ,
 	                      .ino = s->keys[c->key].ino,
 	                      .range = {.size = FS_READ_BYTES_MAX}};
@@ -283,6 +294,7 @@ static void go_on(void *ctx)
 		timeout_ms = rng_below(&s->rng, s->plan.client_timeout_ms);
 	c->op = choose_operation(s, c);
 	c->timeout_ms = timeout_ms;
+	c->chosen_nodes = p->chosen_node;
 	c->asked_us = sim_true_us(s);
 	c->asked_session = client_session(p->host->client);
 	c->least_index = p->reads_local && EXCUSED(STALE_READ_IS_OLD) ? p->index_seen
@@ -351,15 +363,16 @@ static bool lacks_cause(const struct sim *s, const struct sim_worker *c, int err
 {
 	const bool needs_one_node =
 	        c->op.kind == FS_OP_READ && (c->program->has_chosen || c->program->reads_local);
+	const struct failed_call call = {
+	        c->program->host, c->timeout_ms, .nodes = needs_one_node ? ~0U : 0,
+	        .tried_first = c->op.kind != FS_OP_LOCK ? c->chosen_nodes : 0};
 
 	if (err == -ENOSPC || err == -EDQUOT)
 		return !client_errors_allow_no_space(s);
 	/* client_close() ends the calls of the other worker. */
 	if (err == RFS_ESHUTDOWN)
 		return !c->program->is_closing;
-	return (err == RFS_ENOQUORUM || is_unknown(err)) &&
-	       !availability_explains(&(struct failed_call){c->program->host, c->timeout_ms,
-	                                                    .nodes = needs_one_node ? ~0U : 0});
+	return (err == RFS_ENOQUORUM || is_unknown(err)) && !availability_explains(&call);
 }
 
 static void take_lock_answer(struct sim_worker *c, const struct fs_result *r)

@@ -21,6 +21,8 @@ struct sim_worker {
 	struct fs_op op;
 	uint64_t asked_us, asked_session; /* all times here are those of sim_true_us() */
 	uint64_t timeout_ms;
+	unsigned
+	        chosen_nodes; /* a mask of the nodes that the client has chosen during the request */
 	/* A read must be answered from a state at or after this log index. */
 	raft_index least_index;
 	unsigned key;
@@ -48,8 +50,9 @@ struct sim_worker {
 struct sim_program {
 	struct sim_host *host;
 	unsigned at;
-	bool reads_local; /* client_opts.read_local */
-	bool has_chosen;  /* it has directed its reads to one node, which may be catching up */
+	bool reads_local;     /* client_opts.read_local */
+	bool has_chosen;      /* it has directed its reads to one node, which may be catching up */
+	unsigned chosen_node; /* its present choice, as a mask; 0: none */
 	bool is_closing;
 	raft_index index_seen; /* the highest log index that an answer has shown */
 	/* The last known renewal of the client's session. heard_us is when the client sent its latest change that a
