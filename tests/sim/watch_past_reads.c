@@ -297,6 +297,18 @@ static void list_changes(struct difference *d, uint64_t to)
 	} while (res.value == 0);
 }
 
+/* Whether the history cannot resolve the path d->filter in one of the two trees, because it has kept no names there.
+ * `raftctl diff` resolves its key in both trees first, and then fails with RFS_ENOTKEPT. */
+static bool is_filter_unkept(const struct difference *d)
+{
+	const struct copied_file *older = tree_find_path(d->trees[0], d->filter),
+	                         *newer = tree_find_path(d->trees[1], d->filter);
+	const bool is_newer_present = d->to == store_applied(d->c->store).index;
+
+	return (older != NULL && older->is_below_off) ||
+	       (newer != NULL && newer->is_below_off && !is_newer_present);
+}
+
 /* Whether the file `f` must appear in the list of changes between the two trees of `d`. The list may be limited to the
  * directory d->filter. If that path names different files in the two trees, one item stands for all below it. */
 static bool must_be_listed(const struct difference *d, int side, const struct copied_file *f)
@@ -311,7 +323,7 @@ static bool must_be_listed(const struct difference *d, int side, const struct co
 	if (strcmp(f->path, KEY_TABLE_NAME) == 0)
 		return false;
 	if (other_dir == NULL || other_dir->mode == PAST_OFF || f->mode == PAST_OFF ||
-	    (other != NULL && copied_is_same(f, other)))
+	    (other != NULL && copied_is_same(f, other)) || is_filter_unkept(d))
 		return false;
 	return top != NULL && other_top != NULL && top->attr.ino == other_top->attr.ino &&
 	       (dir == top || access_path_is_below(fs_str_of(dir->path), d->filter));
