@@ -313,7 +313,9 @@ bool watch_rights_answered(const struct sim_node *v, const struct sim_host *h, u
 	if (m->type == FRAME_EVENTS && is_limited(user) &&
 	    !(watch_epoch_of(v) != 0 && EXCUSED(FORK_ENDS_LOADS)))
 		watch_event_leaks(v, user, m->events);
-	if (m->type == FRAME_REPLY && m->reply->id != 0)
+	/* A node of the old site can answer a waiting read after it has got the state of the new site. */
+	if (m->type == FRAME_REPLY && m->reply->id != 0 &&
+	    !(watch_epoch_of(v) != 0 && EXCUSED(FORK_ENDS_LOADS)))
 		check_reply(v, find_request(h, life, m->reply->id), m->reply);
 	return !(m->type == FRAME_REPLY && m->reply->id >= USER_FORGED) &&
 	       !(m->type == FRAME_EVENTS && m->events->id >= USER_FORGED);
