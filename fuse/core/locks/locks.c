@@ -65,7 +65,11 @@ void held_lock_note_unlocked(struct inode *i, const struct fs_op *op, uint64_t i
 		    op_has_owner(&r->args.op, op->lock_owner, lock_op_is_of_bytes(op)))
 			r->unlocked_at = index;
 	}
-	if (l != NULL && !l->lost && l->token <= index)
+	if (l == NULL || l->lost || l->token > index)
+		return;
+	/* If the program still holds other bytes, `raftctl lock break` has removed them. Their token fences its writes. */
+	lock_ranges_remove(&l->ranges, op->lock.offset, lock_range_end(op->lock.offset, op->lock.size));
+	if (l->ranges.len == 0)
 		held_lock_remove(i, l);
 }
 

@@ -424,6 +424,19 @@ def test_raftctl_breaks_a_lock_and_its_old_owner_can_no_longer_write(shared):
         c.ctl("lock", "break", code=2)
 
 
+def test_broken_bytes_stay_fenced_when_their_owner_locks_or_unlocks_others(shared):
+    a, _ = shared.fresh()
+    with Locker() as one:
+        one("open", str(a / "f"))
+        for other_call in ("U", 5, 5), ("W", 20, 5):
+            equal(one("range", "W", 0, 10), None, "a lock")
+            equal(one("write", "one"), 3, "a write with it")
+            shared.cluster.ctl("lock", "break", f"{a.name}/f")
+            equal(one("range", *other_call), None, "the call for other bytes")
+            equal(one("write", "xxx"), "ESTALE", f"a write of the broken bytes after {other_call}")
+            equal(one("range", "U", 0, 0), None, "unlock")
+
+
 def test_of_several_conditional_changes_only_one_succeeds(env, shared):
     c = shared.cluster
     a, b = shared.fresh()
