@@ -230,7 +230,8 @@ def test_a_stale_read_does_not_feed_a_removal_a_truncation_or_a_default(env):
         for directory in "abc.":
             (site.there / directory / "f").write_text("new")
         # All reads come first, because a waiting creation at the top holds back the first lookups there.
-        equal([site.caller()(read_text, site.here / directory / "f") for directory in "abc."], ["old", "old", "ENOENT", "ENOENT"], "the reads")
+        reads = [site.caller()(read_text, site.here / directory / "f") for directory in "abc."]
+        equal(reads, ["old", "old", "ENOENT", "ENOENT"], "the reads")
         calls = {"default at the top": site.caller().begin(overwrite, site.here / "f", "default"),
                  "unlink": site.caller().begin(os.unlink, site.here / "a/f"),
                  "truncate": site.caller().begin(os.open, site.here / "b/f", os.O_WRONLY | os.O_TRUNC),
