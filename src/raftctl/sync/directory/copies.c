@@ -78,6 +78,20 @@ static int get_root(struct reader *r, struct copies *c)
 	return 0;
 }
 
+static void find_free_space(struct copies *c)
+{
+	struct blobs used = {0};
+
+	for (const struct copy *copy = c->at; copy < c->at + c->n; copy++) {
+		for (size_t i = 0; i < copy->files.n; i++)
+			blobs_add(&used, copy->files.at[i].data);
+		for (size_t i = 0; i < copy->files.pages.n; i++)
+			blobs_add(&used, copy->files.pages.at[i]);
+	}
+	pack_set_used(&c->pack, &used);
+	free(used.at);
+}
+
 int copies_open(struct copies *c, int fd)
 {
 	struct reader r;
@@ -87,7 +101,9 @@ int copies_open(struct copies *c, int fd)
 	rc = pack_open(&c->pack, fd, &c->committed);
 	c->was_damaged = rc == RFS_ECORRUPT;
 	r = reader_of(c->committed.data, c->committed.len);
-	return c->was_damaged ? 0 : rc != 0 ? rc : get_root(&r, c);
+	if (rc == 0 && (rc = get_root(&r, c)) == 0)
+		find_free_space(c);
+	return rc == RFS_ECORRUPT ? 0 : rc;
 }
 
 void copies_free(struct copies *c)
@@ -133,7 +149,6 @@ static void forget_unneeded(struct copies *c)
 
 int copies_sweep(struct copies *c)
 {
-	struct blobs used = {0};
 	int rc;
 
 	forget_unneeded(c);
@@ -141,14 +156,8 @@ int copies_sweep(struct copies *c)
 		c->rollback_bytes = 0;
 	if ((rc = copies_commit(c)) != 0)
 		return rc;
-	for (const struct copy *copy = c->at; copy < c->at + c->n; copy++) {
-		for (size_t i = 0; i < copy->files.n; i++)
-			blobs_add(&used, copy->files.at[i].data);
-		for (size_t i = 0; i < copy->files.pages.n; i++)
-			blobs_add(&used, copy->files.pages.at[i]);
-	}
-	rc = pack_sweep(&c->pack, &used);
-	free(used.at);
+	find_free_space(c);
+	rc = pack_sweep(&c->pack);
 	(void)pack_set_reserve(&c->pack, RESERVE_BYTES_MIN + c->rollback_bytes);
 	return rc;
 }

@@ -130,12 +130,8 @@ static int read_slot(struct pack *p, uint64_t slot, struct buf *root)
 int pack_open(struct pack *p, int fd, struct buf *root)
 {
 	bool has_bad_slot = false;
-	struct stat st;
 
-	*p = (struct pack){.fd = fd};
-	if (fstat(fd, &st) != 0)
-		return -errno;
-	p->end = max_u64((uint64_t)st.st_size, BLOBS_OFFSET); /* pack_sweep() finds the real end */
+	*p = (struct pack){.fd = fd, .end = BLOBS_OFFSET};
 	for (uint64_t slot = 0; slot < 2; slot++) {
 		const int rc = read_slot(p, slot, root);
 
@@ -283,12 +279,8 @@ static int compare_offsets(const void *a, const void *b)
 	return (x->offset > y->offset) - (x->offset < y->offset);
 }
 
-int pack_sweep(struct pack *p, struct blobs *used)
+void pack_set_used(struct pack *p, struct blobs *used)
 {
-	bool has_written = false;
-	struct stat st;
-	int rc = disk_result(fstat(p->fd, &st));
-
 	if (used->n > 0)
 		qsort(used->at, used->n, sizeof(*used->at), compare_offsets);
 	p->gaps.n = 0;
@@ -299,10 +291,18 @@ int pack_sweep(struct pack *p, struct blobs *used)
 		if (b.offset > p->end)
 			blobs_add(&p->gaps,
 			          (struct blob){.offset = p->end, .size = b.offset - p->end});
-		if (rc == 0)
-			rc = erase_range(p, p->end, b.offset, &has_written);
 		p->end = max_u64(p->end, b.offset + b.size);
 	}
+}
+
+int pack_sweep(const struct pack *p)
+{
+	bool has_written = false;
+	struct stat st;
+	int rc = disk_result(fstat(p->fd, &st));
+
+	for (size_t i = 0; rc == 0 && i < p->gaps.n; i++)
+		rc = erase_range(p, p->gaps.at[i].offset, p->gaps.at[i].offset + p->gaps.at[i].size, &has_written);
 	if (rc == 0)
 		rc = erase_range(p, p->end, (uint64_t)st.st_size, &has_written);
 	return rc == 0 && has_written ? disk_result(fdatasync(p->fd)) : rc;

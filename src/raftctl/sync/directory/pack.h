@@ -72,9 +72,10 @@ disk_take_fn pack_write;
 int pack_read(const struct pack *p, struct blob b, disk_take_fn *take, void *ctx);
 int pack_read_whole(const struct pack *p, struct blob b, struct buf *out);
 
-/* Erase all data in the file except the root records and the blobs in `used`. The list must include every blob that the
- * committed root record refers to, directly or through other blobs. Sorts `used`. */
-int pack_sweep(struct pack *p, struct blobs *used);
+/* Treat all space outside the blobs in `used` as free. The list must include every blob that the committed root record
+ * refers to, directly or through other blobs. Call this after pack_open(), before any write. Sorts `used`. */
+void pack_set_used(struct pack *p, struct blobs *used);
+int pack_sweep(const struct pack *p); /* erases all data in the free space */
 int pack_set_reserve(struct pack *p, uint64_t bytes);
 
 #endif

@@ -99,17 +99,20 @@ static int create_file(const struct writer *w, int at, const char *name, const s
 	return rc;
 }
 
+/* Allocate the space before the first write, so that a full disk leaves the old contents intact. */
 static int overwrite_file(const struct writer *w, int at, const struct entry *e,
                           const struct entry *old)
 {
 	const int fd =
 	        openat(at, disk_last_name(e->path), O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	const off_t size = (off_t)e->data.size;
 	struct stat st;
-	const bool can = fd >= 0 && S_ISREG(e->attr.mode) && fstat(fd, &st) == 0 &&
-	                 st.st_nlink == 1 && disk_set_attr(fd, e->attr) == 0 &&
-	                 ftruncate(fd, (off_t)e->data.size) == 0;
-	const int rc = can ? fill_file(w, fd, e, old) : -ENOSPC;
+	int rc = -ENOSPC;
 
+	if (fd >= 0 && S_ISREG(e->attr.mode) && fstat(fd, &st) == 0 && st.st_nlink == 1 &&
+	    (size <= st.st_size || fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, size) == 0) &&
+	    disk_set_attr(fd, e->attr) == 0 && ftruncate(fd, size) == 0)
+		rc = fill_file(w, fd, e, old);
 	disk_close(fd);
 	return rc;
 }
