@@ -252,10 +252,23 @@ static bool may_use(const struct state_dir *s)
 	        st.st_uid == parent.st_uid);
 }
 
+/* Release 1.1.0 creates an empty STATE_OLD_FILE even if it then refuses the local directory. If it accepts the
+ * directory, it also writes the note "key". A conversion (migrate.h) fills STATE_OLD_FILE before it removes that note. */
+static void remove_unused_old_file(const struct state_dir *s)
+{
+	struct stat st;
+
+	if (disk_has(s->fd, STATE_FILE) && !disk_has(s->fd, "key") &&
+	    fstatat(s->fd, STATE_OLD_FILE, &st, 0) == 0 && st.st_size == 0 &&
+	    unlinkat(s->fd, STATE_OLD_FILE, 0) == 0 && s->is_inside)
+		(void)fchmod(s->fd, 0755); /* that release has set 0700 */
+}
+
 static int open_file(struct state_dir *s)
 {
 	struct stat st;
 
+	remove_unused_old_file(s);
 	s->file_fd = openat(s->fd, STATE_OLD_FILE, FILE_FLAGS);
 	if (s->file_fd < 0 && errno == ENOENT)
 		s->file_fd = openat(s->fd, STATE_FILE, FILE_FLAGS | O_CREAT, 0600);
