@@ -71,7 +71,7 @@ static int open_and_lock(struct machine *m, struct rfs_err *err)
 
 	/* Retry if another process replaced or moved the state file while this process was waiting for the lock. */
 	while ((rc = state_open(s, m->options.dir, m->options.is_in_place, err)) == 0 &&
-	       (rc = take_locks(m, err)) == 0 && state_find_fate(s) != STATE_IS_THERE &&
+	       (rc = take_locks(m, err)) == 0 && !state_is_at_path(s) &&
 	       !ctl_interrupted())
 		state_close(s);
 	return rc != 0 ? rc : load_state(m, err);
@@ -205,27 +205,16 @@ int claim_dir(struct machine *m, struct rfs_err *err)
 void claim_release_dir(struct machine *m)
 {
 	struct state_dir *s = &m->state;
-	const enum state_fate fate = m->is_damaged ? state_find_fate(s) : STATE_IS_THERE;
 	struct stat st;
-	int rc;
 
-	if (fate == STATE_IS_COVERED) {
-		rc = upkeep_erase_hidden(&m->view);
-		if (rc == 0)
-			machine_log(m,
-			            "a newly mounted file system hides %s. sync erased the synced "
-			            "files and its own state file underneath that mount",
-			            s->dir);
-		else
-			machine_log(m,
-			            "a newly mounted file system hides %s. The synced files may "
-			            "still be on disk underneath that mount, because sync could "
-			            "not erase them: %s",
-			            s->dir, rfs_strerror(rc));
-	}
-	if (fate == STATE_WAS_REMOVED && fstat(s->file_fd, &st) == 0 && st.st_nlink == 0) {
+	if (m->is_damaged && fstat(s->file_fd, &st) == 0 && st.st_nlink == 0) {
 		m->removed_state_fd = s->file_fd;
 		s->file_fd = -1;
+	} else if (m->is_damaged && !state_is_at_path(s)) {
+		machine_log(m,
+		            "a mount, an unmount or a move has changed where %s leads. The files and "
+		            "the state at the previous location remain, including any secrets",
+		            s->dir);
 	}
 	view_close(&m->view);
 	state_close(s);

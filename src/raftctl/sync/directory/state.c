@@ -357,48 +357,27 @@ int state_reopen_dir(struct state_dir *s)
 	return 0;
 }
 
-static bool is_file_at_path(const struct state_dir *s)
+static const char *name_file(const struct state_dir *s)
 {
-	char *path =
-	        disk_join(s->path, disk_has(s->fd, STATE_OLD_FILE) ? STATE_OLD_FILE : STATE_FILE);
+	return disk_has(s->fd, STATE_OLD_FILE) ? STATE_OLD_FILE : STATE_FILE;
+}
+
+bool state_is_at_path(const struct state_dir *s)
+{
+	const struct statx dir = find_volume(AT_FDCWD, s->dir);
+	char *path = disk_join(s->path, name_file(s));
 	struct stat named, opened;
 	const bool is_there = lstat(path, &named) == 0 && fstat(s->file_fd, &opened) == 0 &&
 	                      named.st_ino == opened.st_ino && named.st_dev == opened.st_dev;
+	const bool lacks_dir = dir.stx_mask == 0; /* state_reopen_dir() creates it again */
 
 	free(path);
-	return is_there;
-}
-
-enum state_fate state_find_fate(const struct state_dir *s)
-{
-	const struct statx own = find_volume(s->fd, ""), dir = find_volume(s->dir_fd, "");
-	char path[PATH_MAX];
-	struct mountinfo mounts;
-	struct statx now;
-	bool is_mounted;
-
-	memcpy(path, s->dir, sizeof(path));
-	while (!disk_has(AT_FDCWD, path) && strchr(path, '/') != NULL)
-		*strrchr(path, '/') = '\0';
-	now = find_volume(AT_FDCWD, path[0] != '\0' ? path : "/");
-	if (now.stx_mnt_id == own.stx_mnt_id)
-		return is_file_at_path(s) ? STATE_IS_THERE : STATE_WAS_REMOVED;
-	/* The path s->dir leads through a different mount than before, but still to the same directory. That happens if
-	 * the directory is bind-mounted onto itself. Such a mount hides no files, so STATE_IS_COVERED would be wrong.
-	 * Return STATE_WAS_REMOVED although nothing was removed, because the caller then reopens the state directory
-	 * and erases nothing. */
-	if (now.stx_ino == dir.stx_ino && now.stx_dev_major == dir.stx_dev_major &&
-	    now.stx_dev_minor == dir.stx_dev_minor)
-		return STATE_WAS_REMOVED;
-	mounts = mountinfo_read_own();
-	is_mounted = mountinfo_find(&mounts, (int)own.stx_mnt_id) != NULL;
-	mountinfo_free(&mounts);
-	return is_mounted ? STATE_IS_COVERED : STATE_WAS_UNMOUNTED;
+	return is_there && (lacks_dir || dir.stx_mnt_id == find_volume(s->fd, "").stx_mnt_id);
 }
 
 int state_replace_file(const struct state_dir *s, int from)
 {
-	const char *name = disk_has(s->fd, STATE_OLD_FILE) ? STATE_OLD_FILE : STATE_FILE;
+	const char *name = name_file(s);
 	const struct disk_attr own = {disk_mode(s->fd, "") & ~022u, geteuid(), getegid()};
 	int rc = disk_set_attr(s->fd, own), fd;
 	off_t offset = 0;

@@ -61,13 +61,8 @@ void state_remove_new(const struct state_dir *s);
 bool state_has_other_owner(const struct state_dir *s);
 int state_refuse_other_owner(const struct state_dir *s, struct rfs_err *err);
 
-enum state_fate {
-	STATE_IS_THERE,
-	STATE_WAS_REMOVED,
-	STATE_WAS_UNMOUNTED,
-	STATE_IS_COVERED, /* a new mount hides the state directory */
-};
-enum state_fate state_find_fate(const struct state_dir *s);
+/* Whether s->dir and s->path still lead to the open state. A removal, a mount or an unmount ends that. */
+bool state_is_at_path(const struct state_dir *s);
 
 /* Whether a name in the local directory is reserved for sync's bookkeeping or for the file system (lost+found). */
 bool state_is_reserved(const char *name);

@@ -121,14 +121,6 @@ int upkeep_adopt_dir(struct view *v)
 
 /* ---- erasing ---- */
 
-static int remove_own_files(struct view *v, const struct manifest *files)
-{
-	const struct change c = {files, &(struct manifest){0}, &v->copies, .keeps_strangers = true};
-
-	return writer_update(
-	        &(struct writer){&c, v->state->dir_fd, WRITER_FLUSH_EACH, .successors = -1});
-}
-
 /* Remove the `erased` files from the local directory first, and then from the stored version `number`. In this order,
  * an interrupted attempt can be repeated, because the stored version still lists the files that may remain in the
  * directory. */
@@ -137,7 +129,9 @@ static int erase_listed(struct view *v, uint64_t number, const struct manifest *
 {
 	struct copies *c = &v->copies;
 	const bool is_shown = copies_find(c, number)->is_in_dir;
-	int rc = is_shown && view_has_version(v) ? remove_own_files(v, erased) : 0;
+	const struct change removal = {erased, &(struct manifest){0}, c, .keeps_strangers = true};
+	struct writer w = {&removal, v->state->dir_fd, WRITER_FLUSH_EACH, .successors = -1};
+	int rc = is_shown && view_has_version(v) ? writer_update(&w) : 0;
 
 	if (rc == 0) {
 		/* Forget the free gaps in the state file, so that new data goes to the preallocated space at the end of
@@ -169,16 +163,4 @@ int upkeep_erase_files(struct view *v, uint64_t copy,
 	manifest_free(&kept);
 	manifest_free(&erased);
 	return rc;
-}
-
-int upkeep_erase_hidden(struct view *v)
-{
-	const struct state_dir *s = v->state;
-	int rc = survey_take(&v->found, s->dir_fd, &v->copies, NULL);
-
-	if (rc == 0 && view_has_version(v))
-		rc = remove_own_files(v, &v->found);
-	if (rc == 0)
-		rc = disk_remove(s->fd, STATE_FILE);
-	return rc != 0 ? rc : disk_result(fsync(s->fd));
 }

@@ -20,8 +20,5 @@ int upkeep_adopt_dir(struct view *v);
  * contains that version, remove the files there too. */
 int upkeep_erase_files(struct view *v, uint64_t copy,
                        bool (*is_destroyed)(void *arg, const char *path), void *arg);
-/* Call this when another file system has been mounted over the local directory. This function removes the synced files
- * and the state file that the mount hides, because a later `raftctl destroy` could not reach them. */
-int upkeep_erase_hidden(struct view *v);
 
 #endif
