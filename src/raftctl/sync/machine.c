@@ -256,7 +256,7 @@ static int rehearse_check(struct machine *m, uint64_t copy, uint64_t version, st
 {
 	const struct preview next = {&m->view, copy}, present = {&m->view, m->shown};
 
-	if (view_find_holders(&m->view).first[0] == '\0' || !preview_is_possible(&next) ||
+	if (!view_may_be_watched(&m->view) || !preview_is_possible(&next) ||
 	    steps_check(&m->steps, version, &next, err) == 0)
 		return 0;
 	return steps_check(&m->steps, m->stored.good.number, &present, &(struct rfs_err){0}) == 0

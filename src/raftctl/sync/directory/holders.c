@@ -1,11 +1,11 @@
 #include "holders.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 #include "../../../base/files.h"
 #include "../../../base/mem.h"
@@ -17,13 +17,13 @@
 #define LOOKS 100u
 
 struct search {
-	const char *dir;
-	uint64_t *inodes; /* the inode numbers of `dir` and its contents, sorted */
+	dev_t dev;        /* st_dev of the local directory */
+	uint64_t *inodes; /* the inode numbers of that directory and its contents, sorted */
 	size_t n_inodes;
-	const char *device; /* "MAJOR:MINOR" of the mount that contains `dir` */
-	char *root;         /* `dir`, relative to the root of its file system */
+	const char *device; /* "MAJOR:MINOR" of its file system; on Btrfs, this differs from `dev` */
+	char *root;         /* its path within that file system, which is the same in all containers */
 	char own_pid[16], last_namespace[64];
-	struct holders result;
+	struct holder result;
 };
 
 static int compare_numbers(const void *a, const void *b)
@@ -58,7 +58,7 @@ static void read_link(int at, const char *name, char *target, size_t size)
 	target[n > 0 ? n : 0] = '\0';
 }
 
-/* Whether the inotify or fanotify descriptor `fd` watches s->dir or anything below it. /proc/PID/fdinfo/FD has a line
+/* Whether the inotify or fanotify descriptor `fd` watches one of s->inodes. /proc/PID/fdinfo/FD has a line
  * "... ino:HEX sdev:HEX ..." for each watch. The low 20 bits of sdev are the minor device number. */
 static bool has_watch(const struct search *s, int process, const char *fd)
 {
@@ -80,42 +80,37 @@ static bool has_watch(const struct search *s, int process, const char *fd)
 	return has;
 }
 
-/* Whether `link`, such as /proc/PID/cwd, keeps pointing to s->dir or one of its subdirectories. The link is checked
- * LOOKS times, and must pass every check. Each check calls stat(2) only if the link's target path is within s->dir,
- * because stat(2) could hang on an unrelated file system. */
+/* Whether `link`, such as /proc/PID/cwd, keeps pointing to a directory in s->inodes. AT_STATX_DONT_SYNC prevents a
+ * request to the server of an unrelated file system, which could hang. */
 static bool keeps_dir(const struct search *s, int at, const char *link)
 {
-	char target[PATH_MAX];
-	struct stat st;
+	struct statx st;
 
 	for (unsigned i = 0; i < LOOKS; i++) {
-		read_link(at, link, target, sizeof(target));
-		if (!is_within(target, s->dir) || fstatat(at, link, &st, 0) != 0 ||
-		    !S_ISDIR(st.st_mode) || !has_inode(s, st.st_ino))
+		if (statx(at, link, AT_STATX_DONT_SYNC, STATX_TYPE | STATX_INO, &st) != 0 ||
+		    makedev(st.stx_dev_major, st.stx_dev_minor) != s->dev ||
+		    !S_ISDIR(st.stx_mode) || !has_inode(s, st.stx_ino))
 			return false;
 		(void)usleep(1000);
 	}
 	return true;
 }
 
-static const char *search_descriptors(struct search *s, int process)
+static const char *search_descriptors(const struct search *s, int process)
 {
 	const int fd = disk_open_dir(process, "fd");
 	DIR *list = fd >= 0 ? fdopendir(fd) : NULL;
 	const char *use = NULL;
 	char target[PATH_MAX];
 
-	s->result.may_be_hidden |= fd == -EACCES;
 	// NOLINTNEXTLINE(concurrency-mt-unsafe)
 	for (const struct dirent *e; use == NULL && list != NULL && (e = readdir(list)) != NULL;) {
 		disk_tick();
 		read_link(fd, e->d_name, target, sizeof(target));
 		if (text_has_prefix(target, "anon_inode:") && strstr(target, "notify") != NULL)
 			use = has_watch(s, process, e->d_name) ? "is watching it" : NULL;
-		else if (is_within(target, s->dir) && keeps_dir(s, fd, e->d_name))
+		else if (target[0] == '/' && keeps_dir(s, fd, e->d_name))
 			use = "has it open";
-		else if (target[0] == '\0' && errno == EACCES)
-			s->result.may_be_hidden = true;
 	}
 	if (list != NULL)
 		(void)closedir(list);
@@ -163,30 +158,29 @@ static int search_process(int at, const char *pid, const struct stat *st, void *
 	else if (strcmp(pid, s->own_pid) != 0)
 		use = search_descriptors(s, process);
 	if (use != NULL)
-		(void)snprintf(s->result.first, sizeof(s->result.first), "%s (%.16s) %s", name, pid,
+		(void)snprintf(s->result.text, sizeof(s->result.text), "%s (%.16s) %s", name, pid,
 		               use);
 	disk_close(process);
 	return use != NULL;
 }
 
-struct holders holders_find(const char *dir, const struct manifest *found)
+struct holder holders_find(const char *dir, const struct manifest *found)
 {
 	struct mountinfo mounts = mountinfo_read_own();
 	const struct mountinfo_row *row = mountinfo_find_path(&mounts, dir);
-	struct search s = {dir, mem_calloc(found->n, sizeof(uint64_t)), .n_inodes = found->n};
+	struct search s = {.inodes = mem_calloc(found->n, sizeof(uint64_t)), .n_inodes = found->n};
+	struct stat st;
 
 	for (size_t i = 0; i < found->n; i++)
 		s.inodes[i] = found->at[i].ino;
 	qsort(s.inodes, s.n_inodes, sizeof(uint64_t), compare_numbers);
 	read_link(AT_FDCWD, "/proc/self", s.own_pid, sizeof(s.own_pid));
-	/* If /proc/1 is missing, /proc is mounted with `hidepid`, and hides the processes of other users. */
-	s.result.may_be_hidden = row == NULL || !disk_has(AT_FDCWD, "/proc/1");
-	if (row != NULL && text_has_prefix(dir, row->path)) {
+	if (row != NULL && text_has_prefix(dir, row->path) && stat(dir, &st) == 0) {
+		s.dev = st.st_dev;
 		s.device = row->device;
 		s.root = mem_printf("%s%s", strcmp(row->root, "/") != 0 ? row->root : "",
 		                    strcmp(row->path, "/") != 0 ? dir + strlen(row->path) : dir);
-		if (disk_each(AT_FDCWD, "/proc", search_process, &s) < 0)
-			s.result.may_be_hidden = true;
+		(void)disk_each(AT_FDCWD, "/proc", search_process, &s);
 	}
 	free(s.root);
 	free(s.inodes);

@@ -6,16 +6,12 @@
 
 #include "manifest.h"
 
-struct holders {
-	/* Describes the first program found to use the local directory, as in "dnsmasq (712) is watching it". Empty if
-	 * none was found. */
-	char first[96];
-	/* Some processes could not be inspected, so a program may be using the directory even if `first` is empty. */
-	bool may_be_hidden;
+struct holder {
+	char text[96]; /* such as "dnsmasq (712) is watching it"; empty if no holder was found */
 };
 
-/* Search for a program that uses the directory `dir`, which must be a canonical path. `found` lists the current
- * contents of `dir` (survey.h). */
-struct holders holders_find(const char *dir, const struct manifest *found);
+/* Find a holder of the directory `dir` among the processes that sync may inspect. `dir` must be a canonical path, and
+ * `found` lists its current contents (survey.h). */
+struct holder holders_find(const char *dir, const struct manifest *found);
 
 #endif

@@ -9,6 +9,7 @@
 #include "../../../base/mem.h"
 #include "../../../base/no_room.h"
 #include "aside.h"
+#include "holders.h"
 #include "writer.h"
 
 /* For more files than this, one syncfs(2) is faster than an fsync(2) of each. */
@@ -88,15 +89,9 @@ struct change view_plan(struct view *v, const struct manifest *wanted)
 	return (struct change){&v->found, wanted, &v->copies, v->state->is_shared};
 }
 
-struct holders view_find_holders(const struct view *v)
+bool view_may_be_watched(const struct view *v)
 {
-	struct holders h = holders_find(v->state->dir, &v->found);
-
-	if (h.first[0] == '\0' && !v->has_reload && (h.may_be_hidden || v->state->is_shared))
-		(void)snprintf(h.first, sizeof(h.first),
-		               "the service may be watching it: --exec is not set, and sync cannot "
-		               "detect every watcher");
-	return h;
+	return !v->has_reload || holders_find(v->state->dir, &v->found).text[0] != '\0';
 }
 
 /* ---- files that sync did not create ---- */
@@ -229,14 +224,14 @@ static int exchange_with_dir(struct view *v, const char *name)
 	return disk_result(fsync(s->fd));
 }
 
-static bool may_exchange(struct view *v)
+static bool may_exchange(const struct view *v)
 {
-	const struct holders h = view_find_holders(v);
+	const struct holder h = holders_find(v->state->dir, &v->found);
 
-	if (h.first[0] != '\0' && strcmp(h.first, v->logged.first) != 0)
-		state_log(v->state, "updating %s in place, because %s", v->state->dir, h.first);
-	v->logged = h;
-	return h.first[0] == '\0';
+	if (h.text[0] != '\0')
+		state_log(v->state, "updating %s in place, because %s", v->state->dir, h.text);
+	/* A new overlay would keep showing the old directory, which sync then empties. */
+	return h.text[0] == '\0' && state_is_at_path(v->state);
 }
 
 static enum writer_flush choose_flush(size_t flushes)

@@ -14,7 +14,6 @@
 #ifndef RFS_RAFTCTL_SYNC_VIEW_H
 #define RFS_RAFTCTL_SYNC_VIEW_H
 
-#include "holders.h"
 #include "state.h"
 #include "survey.h"
 
@@ -29,7 +28,6 @@ struct view {
 	/* The contents of the local directory after the last reload command (--exec), if that command changed any files
 	 * there (drift.h). Otherwise empty. */
 	struct manifest reloaded;
-	struct holders logged;
 	bool has_changed; /* sync has changed the local directory since view_open() */
 };
 
@@ -47,10 +45,8 @@ bool view_needs_consent(struct view *v);
 int view_survey(struct view *v);
 /* Returns the change that turns the local directory, as view_survey() last found it, into the tree `wanted`. */
 struct change view_plan(struct view *v, const struct manifest *wanted);
-/* Check whether a program may be watching the local directory or have it open. If so, the directory must not be swapped
- * for a new one. The field `first` of the result gives the reason, or is "" if a swap is safe. Call view_survey()
- * first. */
-struct holders view_find_holders(const struct view *v);
+/* Whether a program may load files as soon as they appear in the local directory. Call view_survey() first. */
+bool view_may_be_watched(const struct view *v);
 
 enum view_purpose {
 	VIEW_TRIAL,
