@@ -136,19 +136,35 @@ static bool is_before_start(const struct machine *m)
 	       (state == UNIT_UNKNOWN && !m->options.has_no_service);
 }
 
+/* Only a new version needs the owner, so an unknown owner prevents no rollback. After an error, systemd restarts sync. */
+static int find_owner_and_connect(struct machine *m, struct rfs_err *err)
+{
+	struct sync_options *o = &m->options;
+	const char *why = NULL;
+
+	if (o->lacks_owner) {
+		boot_wait_for_unit(m->ctl, "nss-user-lookup.target",
+		                   clock_mono_ms() + m->ctl->timeout_ms);
+		why = sync_options_find_owner(o);
+	}
+	if (why != NULL)
+		return rfs_err_set(err, -ENOENT, "cannot use the owner %s: %s", o->owner_name, why);
+	return connection_open(&m->connection, m->ctl, err);
+}
+
 static int prepare_dir(struct machine *m, struct rfs_err *err)
 {
 	int rc = claim_restore_dir(m, err);
 
 	if (rc != 0 || view_has_version(&m->view) || !is_before_start(m))
 		return rc;
-	rc = connection_open(&m->connection, m->ctl, err);
+	rc = find_owner_and_connect(m, err);
 	return rc != 0 ? rc : run_agent(m, err);
 }
 
 static int keep_dir(struct machine *m, struct rfs_err *err)
 {
-	int rc = connection_open(&m->connection, m->ctl, err);
+	int rc = find_owner_and_connect(m, err);
 
 	if (rc != 0) {
 		(void)claim_restore_dir(m, &(struct rfs_err){0});

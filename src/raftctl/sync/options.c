@@ -87,24 +87,38 @@ static bool parse_id(const char *text, uint32_t *id)
 	return true;
 }
 
-static void take_owner(struct taking *t, const char *text)
+const char *sync_options_find_owner(struct sync_options *o)
 {
-	struct copy_owner *owner = &t->o->owner;
-	char *group = mem_strdup(text), *user = strsep(&group, ":");
+	struct copy_owner *owner = &o->owner;
+	char *group = mem_strdup(o->owner_name), *user = strsep(&group, ":");
 	const bool has_group = group != NULL && group[0] != '\0';
 	const struct passwd *pw = getpwnam(user); // NOLINT(concurrency-mt-unsafe)
 	const struct group *gr =
 	        has_group ? getgrnam(group) : NULL; // NOLINT(concurrency-mt-unsafe)
+	const char *why = NULL;
 
-	if (pw != NULL)
-		*owner = (struct copy_owner){pw->pw_uid, group != NULL ? pw->pw_gid : COPY_SAME_ID};
-	else if ((user[0] != '\0' || !has_group) && !parse_id(user, &owner->uid))
-		refuse_value(t, OPT_OWNER, "this host has no such user");
 	if (gr != NULL)
 		owner->gid = gr->gr_gid;
 	else if (has_group && !parse_id(group, &owner->gid))
-		refuse_value(t, OPT_OWNER, "this host has no such group");
+		why = "this host has no such group";
+	if (pw != NULL)
+		owner->uid = pw->pw_uid;
+	else if ((user[0] != '\0' || !has_group) && !parse_id(user, &owner->uid))
+		why = "this host has no such user";
+	if (pw != NULL && group != NULL && !has_group)
+		owner->gid = pw->pw_gid;
 	free(user);
+	o->lacks_owner = why != NULL;
+	return why;
+}
+
+/* In the units of raftfs-sync@NAME, an unknown owner is not a usage error, because LDAP may answer later. */
+static void take_owner(struct taking *t)
+{
+	const char *why = sync_options_find_owner(t->o);
+
+	if (why != NULL && getenv("RAFTFS_SYNC_SERVICE") == NULL) // NOLINT(concurrency-mt-unsafe)
+		refuse_value(t, OPT_OWNER, why);
 }
 
 static void take_service(struct taking *t)
@@ -161,8 +175,9 @@ static void take_values(struct taking *t)
 		refuse_value(t, OPT_NAME,
 		             "must be a name such as web1, with up to 64 letters, digits, '.', '_' "
 		             "and '-'");
-	if (value_of(t, OPT_OWNER) != NULL)
-		take_owner(t, value_of(t, OPT_OWNER));
+	o->owner_name = value_of(t, OPT_OWNER);
+	if (o->owner_name != NULL)
+		take_owner(t);
 	take_turns(t);
 	o->canary_ms = take_number(t, OPT_CANARY_TIME, 0);
 	if (o->canary_ms != 0 && o->turns == 0)

@@ -17,7 +17,9 @@ struct sync_options {
 	/* How long the health check must keep passing (--health-for). UINT64_MAX selects the default: 1 s plus the time
 	 * that --check took. */
 	uint64_t health_for_ms;
+	const char *owner_name; /* the value of --owner, or NULL */
 	struct copy_owner owner;
+	bool lacks_owner; /* `owner_name` is not resolved yet */
 	bool is_in_place, reports_output, may_replace;
 	bool must_service_exist;
 	bool has_no_service;       /* the user set the service to "none" or "" */
@@ -27,5 +29,7 @@ struct sync_options {
 /* Parse the command line and the settings file into `o`. Settings for the connection to the cluster go into `ctl`
  * instead. Returns 0, or prints an error and returns an exit code. */
 int sync_options_take(struct ctl *ctl, struct sync_options *o);
+/* Resolve o->owner_name into o->owner. Returns NULL, or the reason for the failure. */
+const char *sync_options_find_owner(struct sync_options *o);
 
 #endif
