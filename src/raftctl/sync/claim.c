@@ -71,8 +71,7 @@ static int open_and_lock(struct machine *m, struct rfs_err *err)
 
 	/* Retry if another process replaced or moved the state file while this process was waiting for the lock. */
 	while ((rc = state_open(s, m->options.dir, m->options.is_in_place, err)) == 0 &&
-	       (rc = take_locks(m, err)) == 0 && !state_is_at_path(s) &&
-	       !ctl_interrupted())
+	       (rc = take_locks(m, err)) == 0 && !state_is_at_path(s) && !ctl_interrupted())
 		state_close(s);
 	return rc != 0 ? rc : load_state(m, err);
 }
@@ -211,10 +210,11 @@ void claim_release_dir(struct machine *m)
 		m->removed_state_fd = s->file_fd;
 		s->file_fd = -1;
 	} else if (m->is_damaged && !state_is_at_path(s)) {
-		machine_log(m,
-		            "a mount, an unmount or a move has changed where %s leads. The files and "
-		            "the state at the previous location remain, including any secrets",
-		            s->dir);
+		machine_log(
+		        m,
+		        "a mount, an unmount or a move has changed where %s leads. The files and "
+		        "the state at the previous location remain, including any secrets",
+		        s->dir);
 	}
 	view_close(&m->view);
 	state_close(s);

@@ -41,8 +41,7 @@ static uint64_t shell_now_ms(void *machine)
 
 static bool has_lost_state(const struct machine *m)
 {
-	return !state_is_at_path(&m->state) ||
-	       (!m->is_trial && state_has_other_owner(&m->state));
+	return !state_is_at_path(&m->state) || (!m->is_trial && state_has_other_owner(&m->state));
 }
 
 static void shell_wait(void *machine, uint64_t ms)

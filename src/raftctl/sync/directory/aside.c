@@ -5,75 +5,63 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 #include "../../../base/mem.h"
 #include "../../../base/process/subprocess.h"
 
-#define PACKED  ".tar.gz"
-#define ARCHIVE STATE_ORIGINAL PACKED
-/* If tar fails and fewer blocks than this are free, assume a full disk. tar's exit status does not show the cause. */
-#define FULL_BLOCKS 16u
+#define PACKED    ".tar.gz"
+#define ARCHIVE   STATE_ORIGINAL PACKED /* release 1.2.0 packed STATE_ORIGINAL during a test */
+#define TAR_WORDS "--numeric-owner", "-C", "/proc/self/fd/3", ".", NULL
 
 /* ---- archiving ---- */
 
 /* Run tar on the directory `tree`, with `archive` as tar's standard input and output. tar gets the directory as a
  * descriptor, not as a path, because another user could make the path point elsewhere. */
-static int run_tar(const char *options, int archive, int tree)
+static bool run_tar(char *const *argv, int archive, int tree)
 {
-	char *const argv[] = {"tar", (char *)options,   "-", "--numeric-owner",
-	                      "-C",  "/proc/self/fd/3", ".", NULL};
 	const int fds[] = {archive, archive, -1, tree};
-	struct statvfs disk;
+	const struct subprocess tar = {argv, .fds = fds, .n_fds = 4, .is_detached = true};
 
-	if (archive < 0 || tree < 0)
-		return archive < 0 ? archive : tree;
-	if (subprocess_wait(subprocess_start(
-	            &(struct subprocess){argv, .fds = fds, .n_fds = 4, .is_detached = true})) == 0)
-		return 0;
-	return fstatvfs(tree, &disk) == 0 && disk.f_bavail < FULL_BLOCKS ? -ENOSPC : -EIO;
+	return archive >= 0 && tree >= 0 && subprocess_wait(subprocess_start(&tar)) == 0;
 }
 
 /* Pack the directory `name` into the tar file `archive`, and delete the directory.
  *
  * The directory is renamed before it is deleted. So if a directory called `name` still exists after a crash, it is
  * complete, even if the archive exists too. */
-static int pack_tree(const struct state_dir *s, int at, const char *name, const char *archive)
+static bool pack_tree(const struct state_dir *s, int at, const char *name, const char *archive)
 {
-	const int tree = disk_open_dir(at, name);
-	int rc = disk_remove(s->fd, STATE_NEW);
-	const int fd =
-	        disk_result(openat(s->fd, STATE_NEW, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+	char *const argv[] = {"tar", "-czf", "-", "--acls", "--xattrs", "--selinux", TAR_WORDS};
+	const int tree = disk_remove(s->fd, STATE_NEW) == 0 ? disk_open_dir(at, name) : -1;
+	const int fd = openat(s->fd, STATE_NEW, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	const bool is_packed = run_tar(argv, fd, tree) && fsync(fd) == 0 &&
+	                       renameat(s->fd, STATE_NEW, s->fd, archive) == 0 &&
+	                       fsync(s->fd) == 0 && renameat(at, name, s->fd, STATE_NEW) == 0 &&
+	                       fsync(s->fd) == 0;
 
-	if (rc == 0 && (rc = run_tar("-czf", fd, tree)) == 0 &&
-	    (fsync(fd) != 0 || renameat(s->fd, STATE_NEW, s->fd, archive) != 0 ||
-	     fsync(s->fd) != 0 || renameat(at, name, s->fd, STATE_NEW) != 0 || fsync(s->fd) != 0))
-		rc = -errno;
 	(void)disk_remove(s->fd, STATE_NEW);
 	disk_close(fd);
 	disk_close(tree);
-	return rc;
+	return is_packed;
 }
 
-/* Extract the archive of the user's saved files into the directory STATE_ORIGINAL. If another user owns the archive, do
- * not extract it, because that user could have put a setuid program into it. Instead, rename the archive, and keep it
- * as a backup. */
+/* Extract ARCHIVE into STATE_ORIGINAL. If that fails, keep the archive as a backup. Never extract an archive of another
+ * user, who could have put a setuid program into it. */
 static int unpack_original(const struct state_dir *s)
 {
-	const int fd = disk_result(openat(s->fd, ARCHIVE, O_RDONLY | O_NOFOLLOW | O_CLOEXEC));
+	const int fd = openat(s->fd, ARCHIVE, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
 	const int tree = state_make_dir(s, STATE_NEW);
 	struct stat st;
-	int rc = fstat(fd, &st) == 0 && st.st_uid != geteuid() ? aside_keep_for_good(s)
-	                                                       : run_tar("-xpzf", fd, tree);
+	const bool is_unpacked = fstat(fd, &st) == 0 && st.st_uid == geteuid() &&
+	                         run_tar((char *[]){"tar", "-xpzf", "-", TAR_WORDS}, fd, tree) &&
+	                         disk_flush_all(s->fd) == 0 &&
+	                         renameat(s->fd, STATE_NEW, s->fd, STATE_ORIGINAL) == 0;
 
-	if (rc == 0 && (rc = disk_flush_all(s->fd)) == 0 &&
-	    (renameat(s->fd, STATE_NEW, s->fd, STATE_ORIGINAL) != 0 || fsync(s->fd) != 0))
-		rc = -errno;
 	(void)disk_remove(s->fd, STATE_NEW);
 	disk_close(fd);
 	disk_close(tree);
-	return rc;
+	return is_unpacked ? disk_result(fsync(s->fd)) : aside_keep_for_good(s);
 }
 
 bool aside_exists(const struct state_dir *s)
@@ -81,7 +69,7 @@ bool aside_exists(const struct state_dir *s)
 	return disk_has(s->fd, STATE_ORIGINAL) || disk_has(s->fd, ARCHIVE);
 }
 
-/* Open the directory `name`. If it is missing, create it with the owner and mode of the directory `model`, so that
+/* Open the directory `name`. If it is missing, create it with the attributes of the directory `model`, so that
  * files that are moved here from `model` do not become accessible to more users. */
 static int mirror_dir(int at, const char *name, int model)
 {
@@ -91,6 +79,7 @@ static int mirror_dir(int at, const char *name, int model)
 
 	if (is_new && fd >= 0 && fstat(model, &st) == 0) {
 		st.st_mode |= geteuid() != 0 ? S_IWUSR : 0;
+		(void)disk_copy_xattrs(model, fd);
 		(void)disk_set_attr(fd, disk_attr_of(&st));
 	}
 	return fd;
@@ -110,49 +99,47 @@ int aside_close(const struct state_dir *s, int original)
 	const int rc = disk_flush_all(original);
 
 	disk_close(original);
-	if (unlinkat(s->fd, STATE_ORIGINAL, AT_REMOVEDIR) != 0 && s->is_inside &&
-	    pack_tree(s, s->fd, STATE_ORIGINAL, ARCHIVE) != 0)
-		state_log(s,
-		          "cannot archive %s/" STATE_ORIGINAL
-		          " with tar and gzip. That directory holds your files that sync has set "
-		          "aside. Make sure that your service does not load them",
-		          s->path);
+	(void)unlinkat(s->fd, STATE_ORIGINAL, AT_REMOVEDIR);
 	return rc;
 }
 
 /* ---- adding ---- */
 
-static int keep_entry(const struct state_dir *s, int from, int to, const char *name)
+/* Link or move `name` into the directory whose descriptor `ctx` points to. */
+static int keep_entry(int from, const char *name, const struct stat *st, void *ctx)
 {
-	int rc;
+	const int to = *(int *)ctx;
+	int rc, model, mirror;
 
 	if (disk_has(to, name))
 		return disk_identity(to, name) == disk_identity(from, name) ? 0 : -EEXIST;
 	if (linkat(from, name, to, name, 0) == 0)
 		return 0;
-	if ((rc = disk_rename(from, name, to, name, 0)) != -EXDEV)
+	if ((rc = disk_rename(from, name, to, name, 0)) != -EXDEV || !S_ISDIR(st->st_mode))
 		return rc;
-	/* overlayfs cannot rename a directory of a lower layer, so copy the directory instead. */
-	if ((rc = disk_remove(s->fd, STATE_NEW)) != 0 ||
-	    (rc = disk_clone(from, name, s->fd, STATE_NEW)) != 0 ||
-	    (rc = disk_flush_all(s->fd)) != 0)
-		return rc;
-	return disk_rename(s->fd, STATE_NEW, to, name, 0);
+	/* overlayfs cannot rename a directory of a lower layer, so keep each of its entries instead. */
+	model = disk_open_dir(from, name);
+	mirror = model < 0 ? model : mirror_dir(to, name, model);
+	rc = mirror < 0 ? mirror : disk_each(from, name, keep_entry, &mirror);
+	(void)futimens(mirror, (const struct timespec[]){st->st_atim, st->st_mtim});
+	disk_close(model);
+	disk_close(mirror);
+	return rc;
 }
 
 // NOLINTNEXTLINE(misc-no-recursion)
-static int keep_path(const struct state_dir *s, int from, int to, const char *path)
+static int keep_path(int from, int to, const char *path)
 {
 	const char *slash = strchr(path, '/');
 	char *name;
 	int rc;
 
 	if (slash == NULL)
-		return keep_entry(s, from, to, path);
+		return disk_visit(from, path, keep_entry, &to);
 	name = mem_strndup(path, (size_t)(slash - path));
 	from = disk_open_dir(from, name);
 	to = from < 0 ? from : mirror_dir(to, name, from);
-	rc = to == -ENOTDIR ? -EEXIST : to < 0 ? to : keep_path(s, from, to, slash + 1);
+	rc = to == -ENOTDIR ? -EEXIST : to < 0 ? to : keep_path(from, to, slash + 1);
 	disk_close(from);
 	disk_close(to);
 	free(name);
@@ -161,7 +148,7 @@ static int keep_path(const struct state_dir *s, int from, int to, const char *pa
 
 int aside_add(const struct state_dir *s, int original, const struct entry *e)
 {
-	const int rc = keep_path(s, s->dir_fd, original, e->path);
+	const int rc = keep_path(s->dir_fd, original, e->path);
 
 	return rc == -ENOENT ? 0 : rc;
 }
@@ -240,7 +227,7 @@ int aside_keep_dir(const struct state_dir *s, int at, const char *name)
 	char *path = choose_lasting_path(s, PACKED);
 	int rc = 0;
 
-	if (!is_tree || !s->is_inside || pack_tree(s, at, name, disk_last_name(path)) != 0) {
+	if (!is_tree || !s->is_inside || !pack_tree(s, at, name, disk_last_name(path))) {
 		const int to = disk_open_dir(s->fd, s->is_inside ? "." : "..");
 
 		free(path);

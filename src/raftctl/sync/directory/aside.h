@@ -1,7 +1,6 @@
 /* Sets aside the user's own files in the local directory DIR before a version replaces them, and restores them if that
  * version is rolled back. The files are saved under their relative paths in STATE_ORIGINAL, a subdirectory of sync's
- * state directory (state.h). If the state directory is inside DIR, the saved files are archived with tar(1), so that no
- * service can load them.
+ * state directory (state.h). They are only linked or renamed, so they come back with their inodes and attributes.
  *
  * Each function can safely be repeated after a crash. Errors: -errno. */
 #ifndef RFS_RAFTCTL_SYNC_ASIDE_H
@@ -24,7 +23,8 @@ int aside_add(const struct state_dir *s, int original, const struct entry *e);
  * currently contains. A saved file is not moved back if its path is listed in `shown`. */
 int aside_restore(const struct state_dir *s, int original, const struct manifest *shown);
 
-/* Turn the files that were set aside into a permanent backup, whose name has a timestamp. Logs the backup's path. */
+/* Turn the files that were set aside into a permanent backup, whose name has a timestamp. Logs the backup's path. A
+ * backup inside DIR is archived with tar(1) if possible, so that no service can load it. */
 int aside_keep_for_good(const struct state_dir *s);
 /* Like aside_keep_for_good(), but for the directory `name` in the directory `at`. */
 int aside_keep_dir(const struct state_dir *s, int at, const char *name);

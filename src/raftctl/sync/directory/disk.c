@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
 #include <xxhash.h>
@@ -115,9 +116,7 @@ uint64_t disk_identity(int at, const char *name)
 
 /* ---- reading ---- */
 
-/* Call `visit` for one directory entry. Skip the entry if another program has removed it since the directory was
- * listed. */
-static int visit_entry(int at, const char *name, disk_visit_fn *visit, void *ctx)
+int disk_visit(int at, const char *name, disk_visit_fn *visit, void *ctx)
 {
 	struct stat st;
 
@@ -141,7 +140,7 @@ int disk_each(int at, const char *name, disk_visit_fn *visit, void *ctx)
 
 	for (int i = 0; i < n; i++) {
 		if (rc == 0)
-			rc = visit_entry(fd, entries[i]->d_name, visit, ctx);
+			rc = disk_visit(fd, entries[i]->d_name, visit, ctx);
 		free(entries[i]);
 	}
 	free(entries);
@@ -207,27 +206,43 @@ int disk_set_attr(int fd, struct disk_attr a)
 	return 0;
 }
 
-struct destination {
-	int at;
-	const char *name; /* NULL: the copy gets the name of the original */
-};
-
-static int clone_entry(int at, const char *name, const struct stat *st, void *ctx)
+int disk_copy_xattrs(int from, int to)
 {
-	const struct destination *to = ctx;
-	const char *to_name = to->name != NULL ? to->name : name;
+	static char wanted[XATTR_SIZE_MAX], present[XATTR_SIZE_MAX];
+	int n = disk_result(flistxattr(to, block, sizeof(block)));
+
+	for (const char *name = block; n > 0 && name < block + n; name += strlen(name) + 1)
+		if (fgetxattr(from, name, NULL, 0) < 0 && fremovexattr(to, name) != 0)
+			return -errno;
+	n = disk_result(flistxattr(from, block, sizeof(block)));
+	for (const char *name = block; n > 0 && name < block + n; name += strlen(name) + 1) {
+		const ssize_t size = fgetxattr(from, name, wanted, sizeof(wanted));
+
+		if (size < 0)
+			return -errno;
+		/* A process may inherit a label that it is not allowed to set. */
+		if (fgetxattr(to, name, present, sizeof(present)) == size &&
+		    memcmp(wanted, present, (size_t)size) == 0)
+			continue;
+		if (fsetxattr(to, name, wanted, (size_t)size, 0) != 0)
+			return -errno;
+	}
+	return n >= 0 || n == -EOPNOTSUPP ? 0 : n;
+}
+
+int disk_clone(int at, const char *name, const struct stat *st, void *ctx)
+{
+	const int to = *(int *)ctx;
 	int rc, fd;
 
 	if (S_ISLNK(st->st_mode))
-		return (rc = read_target(at, name)) < 0
-		               ? rc
-		               : disk_result(symlinkat(block, to->at, to_name));
+		return (rc = read_target(at, name)) < 0 ? rc
+		                                        : disk_result(symlinkat(block, to, name));
 	if (S_ISDIR(st->st_mode)) {
-		fd = mkdirat(to->at, to_name, 0700) != 0 ? -errno : disk_open_dir(to->at, to_name);
-		rc = fd < 0 ? fd
-		            : disk_each(at, name, clone_entry, &(struct destination){.at = fd});
+		fd = mkdirat(to, name, 0700) != 0 ? -errno : disk_open_dir(to, name);
+		rc = fd < 0 ? fd : disk_each(at, name, disk_clone, &fd);
 	} else if (S_ISREG(st->st_mode)) {
-		fd = openat(to->at, to_name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+		fd = openat(to, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 		rc = fd < 0 ? -errno : disk_read(at, name, st->st_mode, disk_write, &fd);
 	} else {
 		return 0;
@@ -239,11 +254,6 @@ static int clone_entry(int at, const char *name, const struct stat *st, void *ct
 	}
 	disk_close(fd);
 	return rc;
-}
-
-int disk_clone(int at, const char *name, int to, const char *new_name)
-{
-	return visit_entry(at, name, clone_entry, &(struct destination){to, new_name});
 }
 
 int disk_rename(int at, const char *name, int to, const char *new_name, unsigned flags)

@@ -32,6 +32,8 @@ uint64_t disk_identity(int at, const char *name);
 /* Call `visit` for each entry of a directory. Stops as soon as `visit` returns nonzero, and returns that value. */
 typedef int disk_visit_fn(int at, const char *name, const struct stat *st, void *ctx);
 int disk_each(int at, const char *name, disk_visit_fn *visit, void *ctx);
+/* Call `visit` for `name` itself. Returns 0 if there is no such file. */
+int disk_visit(int at, const char *name, disk_visit_fn *visit, void *ctx);
 
 /* Pass the contents of a file, or the target of a symbolic link, to `take` block by block. Stops as soon as `take`
  * returns nonzero, and returns that value. */
@@ -44,10 +46,12 @@ struct disk_attr {
 };
 struct disk_attr disk_attr_of(const struct stat *st);
 int disk_set_attr(int fd, struct disk_attr a);
+/* Give `to` exactly the extended attributes of `from`, including ACLs and security labels. An ACL also sets the mode. */
+int disk_copy_xattrs(int from, int to);
 
-/* Copy the tree `name` to `new_name` in the directory `to`, skipping devices, fifos and sockets. The caller must ensure
- * that other users cannot access `to`. */
-int disk_clone(int at, const char *name, int to, const char *new_name);
+/* Copy a tree into the directory whose descriptor `ctx` points to, without devices, fifos, sockets and extended
+ * attributes. The caller must ensure that other users cannot access that directory. */
+disk_visit_fn disk_clone;
 /* Like renameat2(2), but also lets a non-root user move a read-only directory. */
 int disk_rename(int at, const char *name, int to, const char *new_name, unsigned flags);
 int disk_flush_dir(int at, const char *name);

@@ -126,7 +126,7 @@ int drift_note_reload(struct view *v, uint64_t copy, struct rfs_err *err)
 	/* The reload command emptied or removed the local directory DIR, so any files in DIR come from the service, and
 	 * not from the user. Record DIR as a directory that sync manages, even if it was recreated. Otherwise
 	 * view_show() would refuse to fill DIR. */
-	v->copies.dir_id = disk_identity(s->dir_fd, ".");
+	(void)view_take_dir(v, c.wanted);
 	if (view_show(v, copy, VIEW_REPAIR, err) != 0 && !was_removed)
 		return err->code;
 	if (!was_removed)

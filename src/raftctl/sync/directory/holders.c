@@ -20,8 +20,9 @@ struct search {
 	dev_t dev;        /* st_dev of the local directory */
 	uint64_t *inodes; /* the inode numbers of that directory and its contents, sorted */
 	size_t n_inodes;
-	const char *device; /* "MAJOR:MINOR" of its file system; on Btrfs, this differs from `dev` */
-	char *root;         /* its path within that file system, which is the same in all containers */
+	const char
+	        *device; /* "MAJOR:MINOR" of its file system; on Btrfs, this differs from `dev` */
+	char *root;      /* its path within that file system, which is the same in all containers */
 	char own_pid[16], last_namespace[64];
 	struct holder result;
 };

@@ -133,8 +133,7 @@ static int import_state(struct view *v)
 	c->spare_id = made.second;
 	c->closed = (struct disk_attr){(uint32_t)top.first, (uint32_t)(top.second >> 32),
 	                               (uint32_t)top.second};
-	if (rc == 0 && (rc = pack_sweep(&c->pack)) == 0 &&
-	    (rc = migrate_read_report(v)) == 0)
+	if (rc == 0 && (rc = pack_sweep(&c->pack)) == 0 && (rc = migrate_read_report(v)) == 0)
 		rc = disk_each(s->fd, ".", import_copy, v);
 	if (rc == 0 && !view_is_foreign(v) && disk_has(s->dir_fd, name_shown_tree(s)) &&
 	    (rc = import_tree(v, COPY_RETIRED, 0, s->dir_fd, name_shown_tree(s))) == 0)

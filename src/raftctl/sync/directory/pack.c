@@ -302,7 +302,8 @@ int pack_sweep(const struct pack *p)
 	int rc = disk_result(fstat(p->fd, &st));
 
 	for (size_t i = 0; rc == 0 && i < p->gaps.n; i++)
-		rc = erase_range(p, p->gaps.at[i].offset, p->gaps.at[i].offset + p->gaps.at[i].size, &has_written);
+		rc = erase_range(p, p->gaps.at[i].offset, p->gaps.at[i].offset + p->gaps.at[i].size,
+		                 &has_written);
 	if (rc == 0)
 		rc = erase_range(p, p->end, (uint64_t)st.st_size, &has_written);
 	return rc == 0 && has_written ? disk_result(fdatasync(p->fd)) : rc;

@@ -62,20 +62,24 @@ static int mount_writable_twin(const char *dir, int real)
 	const bool has_overlay = geteuid() == 0 && !has_mount_below(dir) &&
 	                         mkdir("upper", 0700) == 0 && mkdir("work", 0700) == 0 &&
 	                         mount("overlay", dir, "overlay", 0, options) == 0;
-	int rc = 0;
+	int twin, rc;
 
 	free(options);
-	if (!has_overlay && (rc = disk_clone(real, ".", AT_FDCWD, "twin")) == 0)
-		rc = disk_result(mount("twin", dir, NULL, MS_BIND, NULL));
-	return rc;
+	if (has_overlay)
+		return 0;
+	if (mkdir("twin", 0700) != 0 || (twin = disk_open_dir(AT_FDCWD, "twin")) < 0)
+		return -errno;
+	rc = disk_each(real, ".", disk_clone, &twin);
+	return rc != 0 ? rc : disk_result(mount("twin", dir, NULL, MS_BIND, NULL));
 }
 
-static int show_in_twin(const struct preview *p)
+static int show_in_twin(const struct preview *p, int real)
 {
 	const struct change c = view_plan(p->view, copies_get_files(&p->view->copies, p->copy));
 	struct writer w = {&c, disk_open_dir(AT_FDCWD, p->view->state->dir), WRITER_FLUSH_NOTHING,
 	                   .successors = -1};
 
+	(void)disk_copy_xattrs(real, w.dir);
 	(void)disk_set_attr(w.dir, c.found->at[0].attr);
 	return w.dir < 0 ? w.dir : writer_update(&w);
 }
@@ -97,7 +101,7 @@ int preview_enter(const struct preview *p)
 	    mount("tmpfs", dir, "tmpfs", 0, TMPFS_OPTIONS) != 0 || chdir(dir) != 0)
 		return -errno;
 	if ((rc = mount_writable_twin(dir, real)) == 0)
-		rc = show_in_twin(p);
+		rc = show_in_twin(p, real);
 	if (rc == 0 && (works_in_dir || fchdir(home) != 0))
 		rc = disk_result(chdir(dir));
 	return rc;

@@ -135,7 +135,7 @@ size_t change_count_steps(const struct change *c)
 	for (size_t i = 0; i < c->wanted->n; i++) {
 		const struct entry *found = manifest_find(c->found, c->wanted->at[i].path);
 
-		n += !entry_is_equal(&c->wanted->at[i], found);
+		n += !entry_is_equal(&c->wanted->at[i], found) && (i > 0 || !c->keeps_top);
 		kept += found != NULL;
 	}
 	for (size_t i = 0; kept < c->found->n && i < c->found->n; i++)

@@ -18,6 +18,7 @@ struct change {
 	const struct manifest *found, *wanted;
 	struct copies *copies;
 	bool keeps_strangers; /* do not remove *strangers*, the files that sync did not create */
+	bool keeps_top;       /* do not change the owner and mode of the top directory */
 };
 
 bool change_is_stranger(const struct change *c, const struct entry *found);

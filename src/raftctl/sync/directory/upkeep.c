@@ -1,9 +1,7 @@
 #include "upkeep.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <sys/statvfs.h>
-#include <unistd.h>
 #include "writer.h"
 
 #define BLOCK_BYTES 4096u
@@ -36,26 +34,6 @@ static int price_change(struct view *v, const struct manifest *from, const struc
 	return rc;
 }
 
-/* Increase the costs `forth` and `back` by the disk space that price_change() does not count:
- * - `forth` is the cost of loading the version `next`. If sync swaps the local directory as a whole, it needs space to
- *   create every subdirectory again.
- * - `back` is the cost of rolling back from `next`. If sync sets the user's files aside in a tar archive (aside.h), the
- *   rollback needs space to extract them. */
-static void price_layout(const struct view *v, const struct manifest *next, struct cost *forth,
-                         struct cost *back)
-{
-	struct stat st;
-
-	for (const struct entry *e = next->at; e < next->at + next->n; e++) {
-		if (!v->state->is_shared && entry_is_dir(e))
-			add_cost(forth, 0);
-		if (v->state->is_inside && v->is_forced && !e->is_borrowed &&
-		    copies_find_own(&v->copies, e->path) == NULL &&
-		    fstatat(v->state->dir_fd, e->path, &st, AT_SYMLINK_NOFOLLOW) == 0)
-			add_cost(back, (uint64_t)st.st_size);
-	}
-}
-
 int upkeep_prepare_change(struct view *v, uint64_t shown, uint64_t next)
 {
 	struct copies *c = &v->copies;
@@ -70,7 +48,9 @@ int upkeep_prepare_change(struct view *v, uint64_t shown, uint64_t next)
 	for (size_t i = 0; rc == 0 && i < c->n; i++)
 		if (c->at[i].number != next && c->at[i].number != COPY_RETIRED)
 			rc = price_change(v, files, &c->at[i].files, &back);
-	price_layout(v, files, &forth, &back);
+	for (size_t i = 0; !v->state->is_shared && i < files->n; i++)
+		if (entry_is_dir(&files->at[i])) /* an exchange creates each directory again */
+			add_cost(&forth, 0);
 	if (rc == 0 && fstatvfs(c->pack.fd, &fs) == 0 && fs.f_files > 0 &&
 	    fs.f_favail < forth.inodes)
 		rc = -ENOSPC;

@@ -84,9 +84,24 @@ bool view_needs_consent(struct view *v)
 	return false;
 }
 
+/* sync sets the owner and mode of the local directory only when a version changes them. Otherwise it would undo a
+ * chmod or setfacl of the administrator. */
 struct change view_plan(struct view *v, const struct manifest *wanted)
 {
-	return (struct change){&v->found, wanted, &v->copies, v->state->is_shared};
+	bool keeps_top = wanted->n > 0 && view_has_version(v);
+
+	for (const struct copy *c = v->copies.at; keeps_top && c < v->copies.at + v->copies.n; c++)
+		keeps_top = !c->is_in_dir || entry_is_equal(c->files.at, wanted->at);
+	return (struct change){&v->found, wanted, &v->copies, v->state->is_shared, keeps_top};
+}
+
+int view_take_dir(struct view *v, const struct manifest *files)
+{
+	const int rc = is_own(v) ? 0 : disk_set_attr(v->state->dir_fd, files->at[0].attr);
+
+	if (rc == 0)
+		v->copies.dir_id = disk_identity(v->state->dir_fd, ".");
+	return rc;
 }
 
 bool view_may_be_watched(const struct view *v)
@@ -96,47 +111,23 @@ bool view_may_be_watched(const struct view *v)
 
 /* ---- files that sync did not create ---- */
 
-struct removal {
-	const struct state_dir *state;
-	const char *dir;
-};
-
-static int log_removal(int at, const char *name, const struct stat *st, void *removal)
-{
-	struct removal r = *(struct removal *)removal;
-	char *path = disk_join(r.dir, name);
-
-	state_log(r.state, "removing %s, which sync did not create", path);
-	r.dir = path;
-	if (S_ISDIR(st->st_mode))
-		(void)disk_each(at, name, log_removal, &r);
-	free(path);
-	return 0;
-}
-
-static bool is_edited(const struct view *v, const struct entry *e)
-{
-	for (size_t i = 0; i < v->copies.n; i++)
-		if (entry_is_equal(e, manifest_find(&v->copies.at[i].files, e->path)))
-			return false;
-	return !entry_is_equal(e, manifest_find(&v->reloaded, e->path));
-}
-
 static void log_losses(const struct view *v, const struct change *c)
 {
 	const struct state_dir *s = v->state;
 
 	for (const struct entry *e = v->found.at + 1; e < v->found.at + v->found.n; e++) {
 		const struct entry *wanted = manifest_find(c->wanted, e->path);
+		bool is_known = entry_is_equal(e, manifest_find(&v->reloaded, e->path));
 
 		if (entry_is_equal(e, wanted) || (entry_is_dir(e) && entry_is_dir(wanted)))
 			continue;
+		for (size_t i = 0; !is_known && i < v->copies.n; i++)
+			is_known =
+			        entry_is_equal(e, manifest_find(&v->copies.at[i].files, e->path));
 		if (!c->keeps_strangers && change_is_stranger(c, e))
-			(void)log_removal(s->dir_fd, e->path,
-			                  &(struct stat){.st_mode = e->attr.mode},
-			                  &(struct removal){s, s->dir});
-		else if (!entry_is_dir(e) && copies_find_own(&v->copies, e->path) != NULL &&
-		         is_edited(v, e))
+			state_log(s, "removing %s/%s, which sync did not create", s->dir, e->path);
+		else if (!is_known && !entry_is_dir(e) &&
+		         copies_find_own(&v->copies, e->path) != NULL)
 			state_log(s, "discarding a local change to %s/%s", s->dir, e->path);
 	}
 }
@@ -271,20 +262,12 @@ static int update_dir(struct view *v, struct writer *w, struct copy *copy, size_
 	const bool may_return = (s->is_shared || copy == NULL) && aside_exists(s);
 	int rc = copy != NULL ? set_displaced_aside(v, w->change) : 0, closed;
 
-	if (rc == 0 && copy != NULL) {
+	if (rc == 0 && copy != NULL && (rc = view_take_dir(v, &copy->files)) == 0) {
 		copy->is_in_dir = true;
-		v->copies.dir_id = disk_identity(s->dir_fd, ".");
 		rc = copies_commit(&v->copies);
 	}
-	if (rc == 0 && may_return && (w->successors = aside_open(s)) < 0) {
-		if (w->lacks_space)
-			state_log(s,
-			          "no disk space to restore your original files, which sync had "
-			          "set aside; they remain in %s",
-			          s->path);
-		else
-			rc = w->successors;
-	}
+	if (rc == 0 && may_return && (w->successors = aside_open(s)) < 0)
+		rc = w->successors;
 	w->flush = choose_flush(steps);
 	if (rc == 0 && is_own(v))
 		rc = writer_update(w);
@@ -305,6 +288,13 @@ static int update_dir(struct view *v, struct writer *w, struct copy *copy, size_
 
 /* ---- writing a stored version into the local directory ---- */
 
+/* Whether the exchange failed because this host does not allow it, as on overlayfs, or with a label that sync may not
+ * set. */
+static bool is_refusal(int rc)
+{
+	return rc == -EXDEV || rc == -EINVAL || rc == -EOPNOTSUPP || rc == -EPERM || rc == -EACCES;
+}
+
 /* Update the local directory, either by swapping it with a new tree, or in place, file by file. If only one file
  * changes, no swap is needed, because one rename is already atomic. */
 static int change_dir(struct view *v, struct writer *w, struct copy *copy)
@@ -320,11 +310,17 @@ static int change_dir(struct view *v, struct writer *w, struct copy *copy)
 	v->has_changed |= steps > 0 && (copy != NULL || is_own(v));
 	if (steps > 0 && is_own(v) && !w->lacks_space)
 		log_losses(v, w->change);
-	if (w->change->keeps_strangers || w->lacks_space || !suits_exchange || !may_exchange(v))
+	if (w->change->keeps_strangers || w->lacks_space || !suits_exchange || !may_exchange(v)) {
 		rc = update_dir(v, w, copy, steps);
-	else if ((rc = copy != NULL ? exchange_dir(v, w, copy, steps)
-	                            : exchange_with_dir(v, STATE_ORIGINAL)) == 0)
+	} else if ((rc = copy != NULL ? exchange_dir(v, w, copy, steps)
+	                              : exchange_with_dir(v, STATE_ORIGINAL)) == 0) {
 		copies_note_shown(&v->copies, copy != NULL ? copy->number : 0);
+	} else if (is_refusal(rc) && s->dir_fd == w->dir && state_is_at_path(s)) {
+		state_log(s, "updating %s in place, because it cannot be exchanged: %s", s->dir,
+		          rfs_strerror(rc));
+		if ((rc = remove_spare(v)) == 0)
+			rc = update_dir(v, w, copy, steps);
+	}
 	if (rc == 0)
 		rc = remove_spare(v);
 	if (rc == 0 && steps > 0 &&
@@ -338,9 +334,9 @@ static int try_showing(struct view *v, uint64_t number, enum view_purpose purpos
 {
 	const struct state_dir *s = v->state;
 	struct copy *copy = copies_find(&v->copies, number);
-	struct change change = view_plan(v, copies_get_files(&v->copies, number));
-	struct writer w = {&change, .successors = -1, .lacks_space = lacks_space};
 	int rc = copy != NULL || number == 0 ? view_survey(v) : RFS_ECORRUPT;
+	struct change change = view_plan(v, copies_get_files(&v->copies, number));
+	struct writer w = {&change, s->dir_fd, .successors = -1, .lacks_space = lacks_space};
 
 	if (rc == 0 && copy == NULL && v->copies.pack.sequence == 0 && !aside_exists(s))
 		/* There is nothing to restore, because sync has never changed the local directory. Return early,
@@ -359,7 +355,6 @@ static int try_showing(struct view *v, uint64_t number, enum view_purpose purpos
 	if (rc == 0)
 		rc = remove_spare(v);
 	change.keeps_strangers |= purpose == VIEW_REPAIR && is_own(v);
-	w.dir = s->dir_fd;
 	if (rc == 0)
 		rc = change_dir(v, &w, copy);
 	if (rc != 0 && w.failed_path != NULL)

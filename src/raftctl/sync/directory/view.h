@@ -45,6 +45,8 @@ bool view_needs_consent(struct view *v);
 int view_survey(struct view *v);
 /* Returns the change that turns the local directory, as view_survey() last found it, into the tree `wanted`. */
 struct change view_plan(struct view *v, const struct manifest *wanted);
+/* Record the local directory as sync's own. If it was not, it gets the owner and mode that `files` has for it. */
+int view_take_dir(struct view *v, const struct manifest *files);
 /* Whether a program may load files as soon as they appear in the local directory. Call view_survey() first. */
 bool view_may_be_watched(const struct view *v);
 

@@ -218,7 +218,7 @@ static int write_entries(struct writer *w, struct cursor *c, bool are_replacemen
 			continue;
 		w->failed_path = e->path;
 		if (i == 0)
-			rc = set_dir_attr(c->top, e);
+			rc = w->change->keeps_top ? 0 : set_dir_attr(c->top, e);
 		else if ((rc = enter_parent(c, e->path)) == 0)
 			rc = write_entry(w, c->fd, e, old);
 	}
@@ -251,13 +251,32 @@ int writer_update(struct writer *w)
 	return finish_writing(w, &c, rc);
 }
 
+/* Give the new directory `name` in `at` the ACLs and labels of the one that it replaces. This must happen while the
+ * directory is empty, because its files inherit from it. */
+static int inherit_xattrs(int old_at, int at, const char *name, struct disk_attr attr)
+{
+	const int from = disk_open_dir(old_at, name), to = disk_open_dir(at, name);
+	int rc = from < 0 ? from : to;
+
+	if (rc >= 0 && (rc = disk_copy_xattrs(from, to)) == 0)
+		rc = disk_set_attr(to, attr);
+	disk_close(from);
+	disk_close(to);
+	return rc;
+}
+
 static int build_entry(const struct writer *w, struct cursor *from, int at, const struct entry *e)
 {
 	const struct entry *old = manifest_find(w->change->found, e->path);
 	const char *name = disk_last_name(e->path);
 
-	if (entry_is_dir(e))
-		return create_dir(at, e);
+	if (entry_is_dir(e)) {
+		int rc = create_dir(at, e);
+
+		if (rc == 0 && entry_is_dir(old) && (rc = enter_parent(from, e->path)) == 0)
+			rc = inherit_xattrs(from->fd, at, name, e->attr);
+		return rc;
+	}
 	if (entry_is_equal(e, old) && enter_parent(from, e->path) == 0 &&
 	    linkat(from->fd, name, at, name, 0) == 0)
 		return 0;
@@ -269,7 +288,8 @@ int writer_build(struct writer *w, int to)
 	const struct manifest *wanted = w->change->wanted;
 	struct cursor c = {to, -1, .writes = true, .flushes = w->flush == WRITER_FLUSH_EACH};
 	struct cursor from = {w->dir, .fd = -1};
-	int rc = 0;
+	const struct entry *top = w->change->keeps_top ? w->change->found->at : wanted->at;
+	int rc = inherit_xattrs(w->dir, to, ".", (struct disk_attr){0700, geteuid(), getegid()});
 
 	for (size_t i = 1; rc == 0 && i < wanted->n; i++) {
 		w->failed_path = wanted->at[i].path;
@@ -277,5 +297,5 @@ int writer_build(struct writer *w, int to)
 			rc = build_entry(w, &from, c.fd, &wanted->at[i]);
 	}
 	(void)leave_dir(&from);
-	return finish_writing(w, &c, rc != 0 ? rc : set_dir_attr(to, wanted->at));
+	return finish_writing(w, &c, rc != 0 ? rc : set_dir_attr(to, top));
 }
