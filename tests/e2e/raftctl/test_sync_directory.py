@@ -11,7 +11,7 @@ from harness import Skipped, check, equal, program, run, text_of, wait_for
 from inotify_events import Watch
 from make_trees import make
 from questions import asks, on_terminal, says
-from synced import SyncedHost, files_in, mounted
+from synced import SyncedHost, deploy, files_in, mounted
 
 LAYOUTS = {"replaced": [], "in-place": ["--in-place"]}
 
@@ -19,6 +19,31 @@ LAYOUTS = {"replaced": [], "in-place": ["--in-place"]}
 def attributes(path):
     st = path.stat()
     return st.st_mode & 0o7777, st.st_uid, st.st_gid
+
+
+def xattrs(path):
+    return {name: os.getxattr(path, name) for name in os.listxattr(path)}
+
+
+def mark(*paths):
+    subprocess.run(["setfacl", "-m", "u:1234:rx", *paths], check=True)
+    for path in paths:
+        os.setxattr(path, "trusted.label", b"mine")
+
+
+def test_an_exchange_keeps_the_acls_of_directories(env):
+    with env.cluster(1) as cluster:
+        host = SyncedHost(cluster, "h")
+        host.dir.mkdir(0o700)
+        subprocess.run(["setfacl", "-m", "d:u:99:rx", host.home], check=True)  # DIR must not inherit this one
+        deploy(cluster, {"conf": "1", "sub/conf": "1"})
+        host.once()
+        mark(host.dir, host.dir / "sub")
+        inode, before = host.dir.stat().st_ino, [xattrs(host.dir), xattrs(host.dir / "sub")]
+        deploy(cluster, {"conf": "2", "sub/conf": "2"})
+        host.once()
+        equal([xattrs(host.dir), xattrs(host.dir / "sub")], before, "the extended attributes")
+        check(host.dir.stat().st_ino != inode and "system.posix_acl_default" not in before[0], "no exchange, or an inherited ACL")
 
 
 def test_files_keep_their_modes_owners_links_and_dates(env):
@@ -119,7 +144,7 @@ def test_damage_heals(env):
                          "seek=$(LC_ALL=C grep -obaP '\\x98\\x90\\x90\\x9b' $s | cut -d: -f1)")
                 host.once()
                 for damage in ("echo x >$d/conf", "rm $d/conf", "rm -r $d", spoil, f"{spoil}; rm $d/conf",
-                               "truncate -s 24k $s", "echo x >$s"):
+                               "touch ${s%state}lock", "truncate -s 24k $s", "echo x >$s"):  # 1.1.0 leaves `lock` when it refuses DIR
                     subprocess.run(["sh", "-ec", f"d={host.dir} s={state}; {damage}"], check=True)
                     host.once()
                     equal(files_in(host.dir), {"conf": "good"}, f"the files after {damage}")
@@ -138,17 +163,37 @@ def test_damage_heals(env):
                 wait_for(state.exists, 20, "a new state")
 
 
-def test_a_full_tmpfs_loses_nothing(env):
-    with env.cluster(1) as cluster, mounted("tmpfs", cluster.directory / "h/site", "size=256k") as top:
+def test_an_unknown_owner_is_retried_by_the_unit_and_blocks_no_repair(env):
+    with env.cluster(1) as cluster:
         host = SyncedHost(cluster, "h")
         cluster.ctl("set", "app/conf", "good")
         host.once()
+        for mode, code in (["--prepare"], 0), ([], 1):  # systemd restarts the unit unless the exit code is 2
+            (host.dir / "conf").unlink()
+            done = run([program("raftctl"), "--cluster", cluster.toml, *host.args, "--owner", "no-such", "--service", "none", *mode],
+                       env.dir, env={"RAFTFS_SYNC_SERVICE": "app.service"})
+            equal((done.returncode, files_in(host.dir)), (code, {"conf": "good"}), text_of(done))
+
+
+def test_a_full_tmpfs_loses_nothing(env):
+    with env.cluster(1) as cluster, mounted("tmpfs", cluster.directory / "h/site", "size=256k") as top:
+        host = SyncedHost(cluster, "h")
+        (top / "conf").write_text("mine")
+        mark(top / "conf")
+        os.link(top / "conf", top / "link")
+        cluster.ctl("set", "app/conf", "bad-exec")
+        host.once("--force", code=1)
+        check((top / "conf").samefile(top / "link") and len(xattrs(top / "conf")) == 2, "the user's file has not come back whole")
+        (top / "link").unlink()
+        cluster.ctl("set", "app/conf", "good")
+        host.once("--force")
+        steps = host.steps()
         equal(sorted(os.listdir(host.home)), ["site", "steps"], "the names outside of the tmpfs")
         says(cluster.ctl("sync", "app", host.home, "--once", "--force", code=2), "is mounted")
         for size in 300_000, 150_000:
             cluster.ctl("set", "app/conf", "-", data=b"x" * size)
             says(host.once(code=1), "o space left")
-        equal((files_in(top), len(host.steps())), ({"conf": "good"}, 3), "the files and the number of commands")
+        equal((files_in(top), host.steps()), ({"conf": "good"}, steps), "the files and the commands")
         cluster.ctl("set", "app/conf", "new")
         says(cluster.ctl("sync", "app", top, "--once", "--exec", f"cat /dev/zero >>{top}/filler", code=1), "exited with status 1")
         equal((top / "conf").read_text(), "good", "the file after the disk has filled up in a test")
@@ -163,11 +208,12 @@ def test_a_directory_of_a_container_image(env):
         raise Skipped("the kernel has no overlayfs")
     with env.cluster(1) as cluster, mounted("tmpfs", env.dir / "layers", "size=4m") as layers:
         image = make(layers / "image", {"lower/site/sub/file": "old", "upper": None, "work": None})
+        mark(image / "lower/site/sub", image / "lower/site/sub/file")
         with mounted("overlay", env.dir / "root", f"lowerdir={image}/lower,upperdir={image}/upper,workdir={image}/work") as root:
-            cluster.ctl("set", "app/conf", "good")
+            deploy(cluster, {"conf": "good", "sub": "file"})
             cluster.ctl("sync", "app", root / "site", "--once", "--force", "--exec", "false", code=1)
             equal(files_in(root / "site"), {"sub/file": "old"}, "the files after a failure")
-            cluster.ctl("set", "app/sub", "file")
+            equal([len(xattrs(root / "site" / name)) for name in ("sub", "sub/file")], [2, 2], "the number of extended attributes")
             for name in "site", "new":
                 cluster.ctl("sync", "app", root / name, "--once", "--force")
                 equal(files_in(root / name), {"conf": "good", "sub": "file"}, "the files")
@@ -187,12 +233,16 @@ def test_an_ordinary_user(env):
             os.chmod(app / path, mode)
         for own, target in ("home", "home/site"), ("volume", "volume"):
             os.chown(make(top / own, {}), 1234, 1234)
+            inodes = []
             for value, code, result in ("1", 0, "1"), ("2", 0, "2"), ("bad", 1, "2"):
-                (app / "sub/key").write_text(value)
+                for name in "key", "other":
+                    (app / "sub" / name).write_text(value)
                 done = run(["setpriv", "--reuid=1234", "--regid=1234", "--clear-groups", "./raftctl", "--endpoint", cluster.address(1),
                             *"--ca ca.pem --cert reader-r.pem --key reader-r.key sync app --once".split(), target,
                             "--check", '! grep -q bad "$RAFTFS_SYNC_DIR/sub/key"'], env.dir, cwd=top)
-                equal((done.returncode, files_in(top / target)), (code, {"sub/key": result}), text_of(done))
+                equal((done.returncode, files_in(top / target)), (code, {"sub/key": result, "sub/other": result}), text_of(done))
+                inodes.append((top / target).stat().st_ino)
+            equal(inodes[0] != inodes[1], own == "home", "whether DIR was exchanged")
             equal(attributes(top / target / "sub/key"), (0o600, 1234, 1234), "a file whose group cannot be kept")
             equal(sum(path.endswith("/sub") for path, _, _ in os.walk(top / own)), 1, "the number of trees")
         if subprocess.run([*done.args[:4], "unshare", "-rm", "true"], capture_output=True).returncode == 0:

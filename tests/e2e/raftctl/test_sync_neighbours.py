@@ -11,7 +11,7 @@ from harness import check, equal, limit, program, wait_for
 from inotify_events import Watch
 from make_trees import make, make_tree
 from questions import says
-from synced import SyncedHost, deploy, files_in, has_text, mounted, results_of
+from synced import SyncedHost, deploy, files_in, mounted, results_of
 
 
 def version(text):
@@ -32,6 +32,7 @@ def test_dir_is_exchanged_unless_a_program_would_lose_it(env):
         host.once()
         holders = {"is watching it": lambda: Watch(host.dir / "sub"), "is running in it": lambda: program_that(f"cd {host.dir}"),
                    "has it open": lambda: program_that(f"exec 3<{host.dir}"), "": lambda: open(host.dir / "conf"),
+                   ") is running in it": lambda: program_that(f"mount --bind {host.home} /mnt; cd /mnt/site"),
                    "has mounted it": lambda: program_that(f"mount --bind {host.dir} {make(env.dir / 'volume', {})}")}
         for reason, hold in holders.items():
             deploy(cluster, version(reason))
@@ -150,14 +151,17 @@ def test_systemd_removes_dir_or_gives_it_away(env):
         equal((files_in(host.dir), (host.state / "state").stat().st_uid), (version("2"), 0), "the files, and the owner of the state")
 
 
-def test_a_new_mount_hides_no_secret(env):
+def test_a_new_mount_erases_nothing(env):
     with env.cluster(1) as cluster, SyncedHost(cluster, "h") as host:
-        deploy(cluster, {"key": "the secret"})
+        deploy(cluster, version("1"))
         host.start().wait_said("has passed")
         with mounted("tmpfs", host.dir, "size=1m"):
-            host.wait_files(key="the secret")
+            host.wait_files(**version("1"))
             host.stop()
-        check(not has_text(host.home, "the secret"), "the secret is left below the mount")
+        equal(files_in(host.dir), version("1"), "the files below the mount")
+        host.start().wait_said("up to date")
+        with mounted("overlay", host.home, f"ro,lowerdir={make(env.dir / 'extension', {})}:{host.home}"):
+            equal((host.proc.wait(20), files_in(host.dir)), (1, version("1")), "the exit code and the files in a read-only overlay")
 
 
 def test_work_follows_the_change(env):
