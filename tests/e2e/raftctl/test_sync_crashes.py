@@ -5,10 +5,10 @@ import os
 import shutil
 
 from disks import SmallDisk
-from harness import check, equal, limit, wait_for
+from harness import check, equal, limit
 from make_trees import make, make_tree
 from sync_crashes import all_files, list_steps, run_with_fault
-from synced import deploy, files_in, mounted
+from synced import SyncedHost, deploy, mounted
 
 OLD = {"conf": "old", "same": "same", "gone": "g" * 9000, "was-dir/file": "x", "was-file": "x", "link": "->same"}
 NEW = {"conf": "new", "same": "same", "added": "a" * 9000, "was-dir": "y", "was-file/file": "y", "link": "->conf", "shared/new": "z"}
@@ -63,13 +63,16 @@ def sweep(env, layout, stride, is_first=False):
 
 
 def test_the_rescuer_rolls_back_on_a_full_disk(env):
-    with env.cluster(1) as cluster, mounted("tmpfs", env.dir / "disk", "size=1m") as disk:
-        args = ["sync", "app", disk / "site", "--once"]
-        deploy(cluster, {"conf": "good" * 30_000})
-        cluster.ctl(*args)
-        deploy(cluster, {"conf": "bad"})
-        cluster.ctl(*args, "--exec", f"grep -q good {disk}/site/conf || {{ cat /dev/zero >{disk}/log; kill -9 $PPID; }}", code=None)
-        wait_for(lambda: files_in(disk / "site") == {"conf": "good" * 30_000}, 10, "the rollback")
+    with env.cluster(1) as cluster, SyncedHost(cluster, "h") as host, mounted("tmpfs", host.dir, "size=1m"):
+        deploy(cluster, {"conf": "good", "list": "x" * 100_000})
+        host.start().wait_said("has passed")
+        deploy(cluster, {"conf": "hang-exec", "list": ""})
+        host.wait_step("exec hang-exec")
+        with contextlib.suppress(OSError):
+            (host.dir / "filler").write_bytes(bytes(1 << 20))
+        host.proc.kill()
+        host.wait_said("sync was killed")
+        check((host.dir / "list").read_text() == "x" * 100_000, "the file is not restored")
 
 
 @limit(120)

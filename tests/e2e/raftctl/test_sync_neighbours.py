@@ -162,6 +162,12 @@ def test_a_new_mount_erases_nothing(env):
         host.start().wait_said("up to date")
         with mounted("overlay", host.home, f"ro,lowerdir={make(env.dir / 'extension', {})}:{host.home}"):
             equal((host.proc.wait(20), files_in(host.dir)), (1, version("1")), "the exit code and the files in a read-only overlay")
+        layers = make(env.dir / "layers", {"upper": None, "work": None})
+        with mounted("overlay", host.home, f"lowerdir={host.home},upperdir={layers}/upper,workdir={layers}/work"):
+            for text, code in ("2", 0), ("bad-exec", 1):
+                deploy(cluster, version(text))
+                host.once(code=code)
+                equal((files_in(host.dir), [*host.home.glob("*before-*")]), (version("2"), []), "the files and backups in an overlay")
 
 
 def test_work_follows_the_change(env):

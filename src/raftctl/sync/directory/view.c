@@ -275,7 +275,8 @@ static int update_dir(struct view *v, struct writer *w, struct copy *copy, size_
 	 * moves the user's original files back to those paths. */
 	if (rc == 0) {
 		copies_note_shown(&v->copies, copy != NULL ? copy->number : 0);
-		v->copies.dir_id = copy != NULL ? v->copies.dir_id : 0;
+		/* On overlayfs, the first write gives the directory a new identity. */
+		v->copies.dir_id = copy != NULL ? disk_identity(s->dir_fd, ".") : 0;
 		rc = copies_commit(&v->copies);
 	}
 	if (w->successors < 0)
@@ -301,7 +302,7 @@ static int change_dir(struct view *v, struct writer *w, struct copy *copy)
 {
 	const struct state_dir *s = v->state;
 	const size_t steps = change_count_steps(w->change);
-	const bool has_original = disk_has(s->fd, STATE_ORIGINAL);
+	const bool has_original = disk_has(s->fd, STATE_ORIGINAL), was_own = is_own(v);
 	const bool suits_exchange = copy == NULL ? is_own(v) && has_original
 	                            : is_own(v)  ? steps > 1
 	                                         : !has_original;
@@ -318,6 +319,8 @@ static int change_dir(struct view *v, struct writer *w, struct copy *copy)
 	} else if (is_refusal(rc) && s->dir_fd == w->dir && state_is_at_path(s)) {
 		state_log(s, "updating %s in place, because it cannot be exchanged: %s", s->dir,
 		          rfs_strerror(rc));
+		if (was_own) /* on overlayfs, the attempt can give the directory a new identity */
+			v->copies.dir_id = disk_identity(s->dir_fd, ".");
 		if ((rc = remove_spare(v)) == 0)
 			rc = update_dir(v, w, copy, steps);
 	}
@@ -336,7 +339,7 @@ static int try_showing(struct view *v, uint64_t number, enum view_purpose purpos
 	struct copy *copy = copies_find(&v->copies, number);
 	int rc = copy != NULL || number == 0 ? view_survey(v) : RFS_ECORRUPT;
 	struct change change = view_plan(v, copies_get_files(&v->copies, number));
-	struct writer w = {&change, s->dir_fd, .successors = -1, .lacks_space = lacks_space};
+	struct writer w = {&change, .successors = -1, .lacks_space = lacks_space};
 
 	if (rc == 0 && copy == NULL && v->copies.pack.sequence == 0 && !aside_exists(s))
 		/* There is nothing to restore, because sync has never changed the local directory. Return early,
@@ -355,6 +358,7 @@ static int try_showing(struct view *v, uint64_t number, enum view_purpose purpos
 	if (rc == 0)
 		rc = remove_spare(v);
 	change.keeps_strangers |= purpose == VIEW_REPAIR && is_own(v);
+	w.dir = s->dir_fd;
 	if (rc == 0)
 		rc = change_dir(v, &w, copy);
 	if (rc != 0 && w.failed_path != NULL)
