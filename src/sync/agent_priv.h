@@ -73,8 +73,8 @@ struct agent {
 	bool must_compare;
 	/* This host is allowed to test a version again, even if that version already failed on this host. */
 	bool may_repeat;
-	/* The id of a version that could not be fetched, because the cluster's history no longer has it. */
-	uint64_t lost_id;
+	/* The log index of the newest version that was missing from the history. Older ones are presumed missing too. */
+	uint64_t lost_index;
 	/* The id of a version that passed on other hosts, but did not fix this host's unhealthy service. */
 	uint64_t useless_id;
 	uint64_t rejected_id; /* the last version that was logged as rejected */

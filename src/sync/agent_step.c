@@ -29,7 +29,7 @@ static struct sync_version find_stopover(const struct agent *a, const struct syn
 	                      sync_is_outrun(b, self)))
 		v = sync_newest_passed(b, &a->head.order);
 	if (a->s->mode != SYNC_PREPARE &&
-	    (v.id == a->lost_id || v.id == good->id || v.seen < good->seen ||
+	    (v.seen <= a->lost_index || v.id == good->id || v.seen < good->seen ||
 	     (!a->may_repeat && find_own_failure(a, v.id) != NULL) ||
 	     (good->id != 0 && self->report.health != SYNC_HEALTHY) || v.id == a->useless_id))
 		v.id = 0;
@@ -59,7 +59,7 @@ static struct sync_version choose_target(struct agent *a)
 		const struct sync_obstacle o =
 		        sync_find_obstacle(b, &head->order, v.id, a->member.self);
 
-		if (sync_obstacle_lasts(&o) || (v.id != head->version.id && v.id == a->lost_id))
+		if (sync_obstacle_lasts(&o) || (v.id != head->version.id && v.seen <= a->lost_index))
 			v = self.report.settled;
 	}
 	if (v.id != 0 && v.id != head->version.id && a->rejected_id != head->version.id &&
@@ -302,8 +302,8 @@ static enum round_outcome fetch_version(struct agent *a, const struct sync_versi
 {
 	const int rc = sync_local_fetch(&a->local, &a->head, v, &a->error);
 
-	if (rc == RFS_ENOTKEPT && a->lost_id != v->id) {
-		a->lost_id = v->id;
+	if (rc == RFS_ENOTKEPT && v->seen > a->lost_index) {
+		a->lost_index = v->seen;
 		return ROUND_AGAIN;
 	}
 	if (rc != 0)
