@@ -64,6 +64,20 @@ static uint64_t take_number(struct taking *t, enum option_id id, uint64_t n)
 	return n;
 }
 
+/* The shell also succeeds for a command that is only a comment. */
+static const char *take_command(const struct taking *t, enum option_id id)
+{
+	const char *text = value_of(t, id);
+
+	if (text != NULL && strchr(text, '\n') == NULL &&
+	    fnmatch("*([ \t])?(#*)", text, FNM_EXTMATCH) == 0)
+		ctl_warn(t->ctl,
+		         "warning: '%s' has no command, so this step passes for every version. Add "
+		         "a command, or omit '%s'",
+		         option_name(id), option_name(id));
+	return text_of(t, id);
+}
+
 static void take_turns(struct taking *t)
 {
 	const bool is_typed = ctl_has_option(t->ctl, OPT_ONE_AT_A_TIME);
@@ -153,9 +167,9 @@ static void take_values(struct taking *t)
 {
 	struct sync_options *o = t->o;
 
-	o->commands[SYNC_CHECK] = text_of(t, OPT_CHECK);
-	o->commands[SYNC_RELOAD] = text_of(t, OPT_EXEC);
-	o->commands[SYNC_HEALTH] = text_of(t, OPT_HEALTH);
+	o->commands[SYNC_CHECK] = take_command(t, OPT_CHECK);
+	o->commands[SYNC_RELOAD] = take_command(t, OPT_EXEC);
+	o->commands[SYNC_HEALTH] = take_command(t, OPT_HEALTH);
 	o->mode = value_of(t, OPT_ONCE) != NULL ? SYNC_ONCE : SYNC_FOREVER;
 	if (ctl_has_option(t->ctl, OPT_PREPARE))
 		o->mode = SYNC_PREPARE;
@@ -227,7 +241,7 @@ int sync_options_take(struct ctl *ctl, struct sync_options *o)
 	const char *key;
 
 	*o = (struct sync_options){.owner = {COPY_SAME_ID, COPY_SAME_ID},
-	                           .file.path = ctl_args_option(a, OPT_SETTINGS)};
+	                           .file = {ctl_args_option(a, OPT_SETTINGS), ctl}};
 	if (a->n_operands == 1 || (a->n_operands == 0 && o->file.path == NULL))
 		return ctl_usage_error(ctl, "too few arguments", NULL);
 	for (size_t i = 0; i < a->n_given; i++)

@@ -146,9 +146,13 @@ static int parse_value(const struct settings_file *f, const struct ctl_option *o
 		return 0;
 	if (o->type == VALUE_NONE && !matches("@(yes|true|on|1)", value))
 		return rfs_err_set(err, RFS_ECONFIG, "%s must be yes or no", option_name(o->id));
-	if (o->type == VALUE_PATH)
-		return settings_path_resolve(f->path, value, is_literal, out, err);
-	*out = mem_strdup(o->type != VALUE_NONE ? value : "");
+	if (o->type != VALUE_PATH)
+		*out = mem_strdup(o->type != VALUE_NONE ? value : "");
+	else if (!settings_path_resolve(f->path, value, is_literal, out))
+		ctl_warn(f->ctl,
+		         "warning: %s: cannot expand %s, so %s is literally %s. If that is wrong, "
+		         "write out the full path",
+		         f->path, value, option_name(o->id), *out);
 	return 0;
 }
 

@@ -14,6 +14,7 @@ struct setting {
 
 struct settings_file {
 	const char *path;
+	const struct ctl *ctl; /* prints the warnings */
 	struct setting settings[SETTINGS_MAX];
 	size_t n;
 };

@@ -9,10 +9,6 @@
 #include "../../base/buf.h"
 #include "../../base/mem.h"
 
-#define ADVICE                                                                                     \
-	"Write out the full path. If the path really contains these characters, put it in single " \
-	"quotes, and write ./ before a leading ~ or $"
-
 /* Patterns that are probably mistakes in a path: command substitutions, wildcards, backslash escapes, systemd's %h,
  * Windows's %NAME%, a leading = or > left over from == or =>, and a trailing comma. */
 static const char *const foreign_notations[] = {"*$(*",          "*`*",        "*[*]*",
@@ -58,40 +54,34 @@ static size_t measure_variable(const char *p)
 	return n > 1 ? n : 0;
 }
 
-static int put_expansion(struct buf *path, const char *p, int n, struct rfs_err *err)
+static bool put_expansion(struct buf *path, const char *p, int n)
 {
 	const int braces = p[1] == '{' && p[n - 1] == '}';
 	char *name = mem_printf("%.*s", n - 1 - 2 * braces, p + 1 + braces);
 	const char *value = p[0] == '~' ? get_home(name) : get_variable(name);
 
 	free(name);
-	if (value == NULL)
-		return rfs_err_set(err, RFS_ECONFIG, "%.*s %s. " ADVICE, n, p,
-		                   p[0] == '~' ? "does not name a user on this host"
-		                               : "is not set in the environment of 'raftctl sync'");
-	buf_put(path, value, strlen(value));
-	return 0;
+	if (value != NULL)
+		buf_put(path, value, strlen(value));
+	return value != NULL;
 }
 
-static int expand_path(const char *value, struct buf *path, struct rfs_err *err)
+static bool expand_path(const char *value, struct buf *path)
 {
 	for (size_t i = 0; i < sizeof(foreign_notations) / sizeof(foreign_notations[0]); i++)
 		if (fnmatch(foreign_notations[i], value, 0) == 0)
-			return rfs_err_set(err, RFS_ECONFIG,
-			                   "the path %s contains special characters that sync does "
-			                   "not expand. " ADVICE,
-			                   value);
+			return false;
 	for (const char *p = value; *p != '\0';) {
 		const size_t n = p == value && *p == '~' ? strcspn(p, "/") : measure_variable(p);
 
 		if (n == 0)
 			buf_put(path, p++, 1);
-		else if (put_expansion(path, p, (int)n, err) != 0)
-			return err->code;
+		else if (!put_expansion(path, p, (int)n))
+			return false;
 		p += n;
 	}
 	buf_put_u8(path, 0);
-	return 0;
+	return true;
 }
 
 static char *place_beside(const char *file, const char *path)
@@ -103,19 +93,20 @@ static char *place_beside(const char *file, const char *path)
 	return mem_printf("%.*s/%s", (int)(slash - file), file, path);
 }
 
-int settings_path_resolve(const char *file, const char *value, bool is_literal, char **out,
-                          struct rfs_err *err)
+bool settings_path_resolve(const char *file, const char *value, bool is_literal, char **out)
 {
 	struct buf path = {0};
-	int rc;
+	bool is_expanded;
 
 	/* If the path exists exactly as written, such as a directory named "a$b", use it without expanding it. */
 	*out = place_beside(file, value);
 	if (value[0] != '~' && value[0] != '$' && (is_literal || access(*out, F_OK) == 0))
-		return 0;
-	free(*out);
-	rc = expand_path(value, &path, err);
-	*out = rc == 0 ? place_beside(file, (const char *)path.data) : NULL;
+		return true;
+	is_expanded = expand_path(value, &path);
+	if (is_expanded) {
+		free(*out);
+		*out = place_beside(file, (const char *)path.data);
+	}
 	buf_free(&path);
-	return rc;
+	return is_expanded;
 }

@@ -50,12 +50,14 @@ def test_paths_mean_what_their_author_meant(env):
             equal(files_in(env.dir / str(i) / path), {"conf": "good"}, f"the files for {value}")
 
         home = env.dir / "home"
-        for value in "$UNSET/site", "~no-such/site", "${HOME", "$(pwd)/a", "`pwd`", "%h/site", "a/%i", "a/*", "my\\ site", "= a", "a,":
-            says(sync_with(cluster, home, f"dir = {value}", code=2), "line 3", "full path")
-        equal(os.listdir(home / "etc"), ["app.conf"], "the files after the refusals")
+        for value in "$UNSET/site", "~no-such/site", "${HOME", "$(pwd)/a", "`pwd`", "%h/site", "a/%i", "a/*", "$HOME/%i", "my\\ site", "= a", "a,":
+            says(sync_with(cluster, home, f"dir = {value}"), "app.conf", "full path")
+            equal(files_in(home / "etc" / value), {"conf": "good"}, f"the files in {value}, which 1.1.0 used as written")
+        for value in "", '""', "# later":
+            says(sync_with(cluster, home, f"dir = b\nhealth = {value}"), "'health' has no command")
         (home / "etc/in$use").mkdir()
         sync_with(cluster, home, "dir = in$use")
-        done = sync_with(cluster, home, "dir = a\nforce = no ; why\ncheck = 'true' ; echo one\nexec = a=two ; echo $a '~'")
+        done = sync_with(cluster, home, "dir = c\nforce = no ; why\ncheck = 'true' ; echo one\nexec = a=two ; echo $a '~'")
         equal(done.stdout, b"one\ntwo ~\n", "the output of the commands")
 
 
