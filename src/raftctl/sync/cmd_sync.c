@@ -301,7 +301,7 @@ static const struct ctl_option options[] = {
 
 static const char details[] =
         "  raftctl sync nginx /etc/nginx/site --check 'nginx -t' --one-at-a-time \\\n"
-        "      --exec 'reload-and-wait nginx' --health 'curl -fs localhost/health'\n"
+        "      --exec 'reload-and-wait nginx' --health 'curl -fs -m 5 localhost/health'\n"
         "  raftctl sync secrets/app /run/app --once --owner app\n"
         "  raftctl sync --settings /etc/raftfs/sync/nginx.conf\n"
         "\n"
