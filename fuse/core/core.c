@@ -1,7 +1,6 @@
 /* Starts and stops the core of a mount, and lists its operations for libfuse. */
 #include "core.h"
 
-#include "open_files/bulk_commands.h"
 #include "open_files/in_use.h"
 #include "caches/kernel_cache.h"
 #include "caches/going_back.h"
@@ -117,7 +116,6 @@ void mount_on_timer(struct mount *m, enum mount_timer timer)
 		lock_upgrades_start(m);
 		break;
 	case MOUNT_TIMER_DIRECTORIES: directory_mirrors_on_timer(m); break;
-	case MOUNT_TIMER_BULK: bulk_commands_report(m); break;
 	case MOUNT_TIMER_KERNEL_CACHE: kernel_cache_check(m); break;
 	}
 }
@@ -138,7 +136,6 @@ void mount_close(struct mount *m)
 	cancel_request(&m->in_use.sent);
 	cancel_request(&m->lost.root_lookup);
 	cancel_request(&m->writing.sent);
-	cancel_request(&m->bulk.sent);
 	cancel_request(&m->pages.probe);
 	lock_probes_cancel(m);
 	client_on_drop(m->client, NULL, NULL);

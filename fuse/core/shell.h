@@ -19,11 +19,10 @@ enum mount_timer {
 	MOUNT_TIMER_IN_USE,       /* reports which removed files are still in use */
 	MOUNT_TIMER_KERNEL_CACHE, /* waits for names in the kernel's cache to expire */
 	MOUNT_TIMER_WRITING,      /* reports which files are open for writing */
-	MOUNT_TIMER_BULK,         /* reports the running bulk commands, such as cp or rsync */
 	MOUNT_TIMER_LOCKS,        /* finds and reports lost locks, and upgrades optimistic ones */
 	MOUNT_TIMER_DIRECTORIES,  /* takes and releases the cluster's locks of directories */
 };
-#define MOUNT_TIMERS 8u
+#define MOUNT_TIMERS 7u
 
 enum process_answer { PROCESS_NO, PROCESS_YES, PROCESS_UNKNOWN };
 
@@ -97,7 +96,7 @@ struct mount_processes {
 
 	/* Call the following functions only for a thread that is waiting for a reply of the mount. */
 	enum caller_signals (*signals)(const struct mount *m, pid_t tid);
-	/* Whether the thread is in exit(2), or is a zombie. This also works for a thread that is not waiting. */
+	/* Whether the thread is in exit(2). */
 	bool (*is_exiting)(const struct mount *m, pid_t tid);
 	/* Whether the thread reads the inode at an explicit offset, as with pread(2) or io_uring,
 	 * instead of at the position of its descriptor. */

@@ -27,9 +27,7 @@ enum writers_message {
 	 * leader returns an enum writer_state (1 byte) and a log index (8 bytes). The index says that the file was
 	 * closed after each of the session's changes up to that index. */
 	WRITERS_QUESTION = 2,
-	/* The messages about bulk commands, such as a running cp or rsync. bulk.h describes their format. */
-	WRITERS_BULK_REPORT = 3,
-	WRITERS_BULK_QUESTION = 4,
+	/* 3 and 4 are reserved. Mounts and `raftctl sync` of raftfs 1.2.0 send them, and tolerate the reply -EINVAL. */
 };
 
 enum writer_state {

@@ -55,7 +55,6 @@ static void stop_leading(struct replica *r)
 	keepers_clear(r->keepers);
 	lingering_clear(r->lingering);
 	writers_clear(r->writers);
-	bulk_table_clear(&r->bulk);
 	lock_waits_fail_all(r->lock_waits, RFS_ENOTLEADER);
 	members_fail_all(r->members, RFS_ENOTLEADER);
 	site_requests_fail_all(r->site_requests, RFS_ENOTLEADER);
@@ -73,7 +72,6 @@ static void on_step(void *ctx, const struct raft_out *out, enum raft_role was)
 	if (was != RAFT_LEADER && core_leads(r->core)) {
 		sessions_begin(r->sessions);
 		writers_begin(r->writers, core_now_ms(r->core));
-		bulk_table_begin(&r->bulk, core_now_ms(r->core), core_status(r->core).last.index);
 		r->send_status = true; /* changes wait for mounts to report to the new leader */
 	} else if (was == RAFT_LEADER && !core_leads(r->core)) {
 		stop_leading(r); /* for a damaged leader, in the step of repair_begin() */
@@ -524,7 +522,6 @@ static void free_parts(struct replica *r)
 
 	postponed_free(r->postponed);
 	writers_free(r->writers);
-	bulk_table_clear(&r->bulk);
 	kept_results_free(r->kept_results);
 	mount_table_free(r->mounts);
 	lock_waits_free(r->lock_waits);

@@ -25,7 +25,6 @@
 #include "clients/kept_results.h"
 #include "clients/lock_waits.h"
 #include "clients/mount_table.h"
-#include "clients/bulk_table.h"
 #include "clients/writers.h"
 #include "core/core.h"
 #include "disk/backups.h"
@@ -77,7 +76,6 @@ struct replica {
 	struct mount_table *mounts;
 	struct kept_results *kept_results;
 	struct writers *writers;
-	struct bulk_table bulk;
 	struct postponed *postponed;
 
 	struct keepers *keepers;

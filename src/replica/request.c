@@ -466,8 +466,6 @@ static void answer_about_writers(struct replica *r, struct replica_client *c,
 
 	if (!core_is_up_to_date(r->core))
 		rc = RFS_EBUSYLIMIT;
-	else if (bulk_is_message(&q->op))
-		rc = bulk_table_handle(&r->bulk, &context, &q->op, &out);
 	else
 		rc = writers_handle(r->writers, &context, &q->op, &out);
 	if (rc != 0)

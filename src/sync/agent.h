@@ -12,7 +12,7 @@
  *   excerpt.h    chooses the hosts for shortlist.h  agent_priv.h  the agent's internals
  *   forget.h     removes reports                    summary.h     the rollout status for users
  *
- * bulk_wait.h is a part of edits.h, and removed.h a part of summary.h. */
+ * removed.h is a part of summary.h. */
 #ifndef RFS_SYNC_AGENT_H
 #define RFS_SYNC_AGENT_H
 

@@ -58,7 +58,7 @@ static enum round_outcome scan_head(struct agent *a)
 	const int rc = sync_tree_scan(a->s->cluster, a->s->key, &a->head, &a->error);
 
 	a->news.must_scan = rc != 0;
-	if (rc == -EAGAIN && sync_edits_find_command(&a->news.edits))
+	if (rc == -EAGAIN && !sync_edits_are_finished(&a->news.edits))
 		return ROUND_WAITING;
 	if (rc != 0)
 		return agent_outcome_of(a, rc);
@@ -66,6 +66,8 @@ static enum round_outcome scan_head(struct agent *a)
 		a->must_compare = true;
 		a->last_test.version.id = 0;
 	}
+	if (a->news.scanned_index == 0 && a->head.version.id != a->local.report.good.id)
+		sync_edits_suspect(&a->news.edits, a->head.version.seen);
 	a->news.scanned_index = a->head.version.seen;
 	a->order_index = a->head.order.index;
 	forget_future(&a->local.report, a->head.version.seen);

@@ -59,7 +59,8 @@ static struct sync_version choose_target(struct agent *a)
 		const struct sync_obstacle o =
 		        sync_find_obstacle(b, &head->order, v.id, a->member.self);
 
-		if (sync_obstacle_lasts(&o) || (v.id != head->version.id && v.seen <= a->lost_index))
+		if (sync_obstacle_lasts(&o) ||
+		    (v.id != head->version.id && v.seen <= a->lost_index))
 			v = self.report.settled;
 	}
 	if (v.id != 0 && v.id != head->version.id && a->rejected_id != head->version.id &&
@@ -292,7 +293,7 @@ static bool is_unfinished(struct agent *a, const struct sync_version *v)
 {
 	return v->id == a->head.version.id &&
 	       !(a->s->turns > 0 && sync_has_passed(&a->member.board, v->id)) &&
-	       !sync_edits_are_finished(&a->news.edits, &a->head);
+	       !sync_edits_are_finished(&a->news.edits);
 }
 
 /* Copy the version `v` to the local disk. If the files of `v` are identical to those of this host's last good version,

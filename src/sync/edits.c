@@ -1,21 +1,28 @@
 #include "edits.h"
 
-#include <stdio.h>
 #include <string.h>
+#include <xxhash.h>
 #include "../base/minmax.h"
-#include "../model/deploy.h"
-#include "../model/key_table.h"
+#include "../model/writers.h"
 
-/* The agent waits at most this long for a program to close a file that it has written. */
+/* A burst lasts at most this many times --quiet-time, by default ten minutes. A spool can make progress for ever. */
+#define BURST_QUIET_TIMES_MAX 1200u
+/* After the last progress, the agent waits at most this long for a program to close a file that it has written. */
 #define OPEN_MS_MAX   60000u
 #define OPEN_PAUSE_MS 250u
-/* After the agent gives up waiting for bulk commands such as cp, it ignores all such commands for this long. That gives
- * the agent time to find a pause between two changes, and to fetch the files during that pause. */
-#define GIVEN_UP_MS 3000u
+/* The longest wait of sync_edits_suspect(). It delays --once and --prepare, so it ignores a long --quiet-time. */
+#define SUSPECT_MS_MAX 500u
 
-_Static_assert(
-        DEPLOY_NAMES_MAX < 2 * WRITERS_PAIRS_MAX,
-        "the inode numbers of all files of a version must fit into one WRITERS_BULK_QUESTION");
+/* What a burst has done to a name. A copy may first remove all old files, then write new ones, and then rename them to
+ * the old names. Each value exceeds the sum of the lower ones, so each of these passes makes progress. */
+enum stage { STAGE_UNTOUCHED = 0, STAGE_REMOVED = 1, STAGE_WRITTEN = 2, STAGE_RENAMED = 4 };
+
+/* Whether a recently written file is open. Of several files, the highest value counts. */
+enum openness {
+	FILES_CLOSED,
+	FILE_REOPENED, /* it was opened after the last progress, like a list that is written again */
+	FILE_FILLING,  /* it has been open since the last progress, like a large file in a copy */
+};
 
 /* ---- events ---- */
 
@@ -32,195 +39,189 @@ static bool is_in_version(const struct sync_edits *d, const struct wire_event *e
 	return name.len > 0 && (S_ISDIR(e->mode) || !sync_ignores_name(name));
 }
 
+/* A name that the burst has written and then removes was temporary, and counts no longer. Otherwise, a list that is
+ * replaced through random temporary names would seem to make progress. */
+static void advance_name(struct sync_burst *b, struct fs_str path, enum stage stage)
+{
+	uint8_t *slot = &b->stages[XXH3_64bits(path.p, path.len) % SYNC_NAMES];
+
+	b->sum -= *slot;
+	if (stage == STAGE_REMOVED && *slot > STAGE_REMOVED)
+		*slot = STAGE_UNTOUCHED;
+	else if (stage > *slot)
+		*slot = (uint8_t)stage;
+	b->sum += *slot;
+}
+
+/* The pause that ends the burst. A copy that has taken long is slow, and likely to stall for longer too. */
+static uint64_t choose_quiet_ms(const struct sync_edits *d)
+{
+	const uint64_t ms = (d->burst.progress_ms - d->burst.first_ms) / 4;
+
+	return min_u64(max_u64(ms, d->s->quiet_ms), SYNC_QUIET_TIMES_MAX * d->s->quiet_ms);
+}
+
+static void begin_burst(struct sync_edits *d, uint64_t index, uint64_t wait_ms)
+{
+	struct sync_burst *b = &d->burst;
+	const uint64_t now_ms = sync_now_ms(d->s);
+
+	d->is_restless &= now_ms <= b->last_ms + choose_quiet_ms(d);
+	d->are_pending = true;
+	d->due_ms = now_ms + wait_ms;
+	memset(b, 0, sizeof(*b));
+	b->first_ms = b->progress_ms = now_ms;
+	b->first_index = index;
+}
+
 bool sync_edits_note(struct sync_edits *d, const struct wire_event *e)
 {
-	const uint64_t now_ms = sync_now_ms(d->s);
-	const struct fs_str key = fs_str_of(d->s->key);
-	const bool is_inside = e->path.len > key.len && key_path_is_within(e->path, key);
+	struct sync_burst *b = &d->burst;
 
 	if (!is_in_version(d, e, e->path) && !is_in_version(d, e, e->old_path))
 		return false;
-	d->writes[e->ino % SYNC_WRITES] = (struct sync_write){
-	        e->kind != STORE_CHANGE_REMOVE ? e->session : 0, e->ino, is_inside ? e->parent : 0};
-	if (fs_str_cmp(e->path, key) == 0)
-		d->order_ino = e->ino;
-	if (!d->are_pending) {
-		d->is_restless &= now_ms <= d->last_ms + d->s->quiet_ms;
-		d->first_ms = now_ms;
-		d->first_index = e->index;
+	if (!d->are_pending)
+		begin_burst(d, e->index, d->s->quiet_ms);
+	b->last_ms = sync_now_ms(d->s);
+	b->writes[e->ino % SYNC_WRITES] =
+	        (struct sync_write){e->kind != STORE_CHANGE_REMOVE ? e->session : 0, e->ino};
+	if (fs_str_cmp(e->path, fs_str_of(d->s->key)) == 0)
+		b->order_ino = e->ino;
+	if (e->kind == STORE_CHANGE_RENAME) {
+		advance_name(b, e->old_path, STAGE_REMOVED);
+		advance_name(b, e->path, STAGE_RENAMED);
+	} else {
+		advance_name(b, e->path,
+		             e->kind == STORE_CHANGE_REMOVE ? STAGE_REMOVED : STAGE_WRITTEN);
 	}
-	d->last_ms = now_ms;
-	d->are_pending = true;
+	if (b->sum > b->sum_max) {
+		b->sum_max = b->sum;
+		b->progress_ms = b->last_ms;
+		b->progress_index = e->index;
+	}
 	return true;
+}
+
+void sync_edits_suspect(struct sync_edits *d, uint64_t index)
+{
+	if (!d->are_pending)
+		begin_burst(d, index, min_u64(d->s->quiet_ms, SUSPECT_MS_MAX));
 }
 
 /* ---- queries to the leader ---- */
 
-static bool has_open_file(const struct sync_edits *d)
+/* An outage pauses a copy too. So a file counts as open while no leader responds, and while a new leader still waits
+ * for the report of its mount. */
+static enum openness find_open_file(struct sync_edits *d)
 {
+	struct sync_burst *b = &d->burst;
+	enum openness found = FILES_CLOSED;
 	struct buf pairs = {0};
 	struct sync_call call = {0};
-	bool is_open = false;
 
 	buf_put_u8(&pairs, WRITERS_QUESTION);
 	for (size_t i = 0; i < SYNC_WRITES; i++) {
-		if (d->writes[i].session == 0)
+		if (b->writes[i].session == 0)
 			continue;
-		buf_put_u64(&pairs, d->writes[i].session);
-		buf_put_u64(&pairs, d->writes[i].ino);
+		buf_put_u64(&pairs, b->writes[i].session);
+		buf_put_u64(&pairs, b->writes[i].ino);
 	}
 	call.op = (struct fs_op){FS_OP_IN_USE,
 	                         .linger = {.inos = pairs.data, .inos_len = (uint32_t)pairs.len}};
-	d->s->cluster->ask(d->s->cluster->ctx, &call, 1);
-	for (size_t at = 0; call.res.err == 0 && at < call.data.len; at += WRITERS_ANSWER_BYTES)
-		is_open |= call.data.data[at] == WRITER_OPEN;
+	if (pairs.len > 1)
+		d->s->cluster->ask(d->s->cluster->ctx, &call, 1);
+	for (struct reader r = reader_of(call.data.data, call.data.len);
+	     reader_left(&r) >= WRITERS_ANSWER_BYTES;) {
+		const uint8_t state = reader_u8(&r);
+		const uint64_t closed_index = reader_u64(&r);
+
+		if (state == WRITER_CLOSED || closed_index == WRITERS_ALL_CHANGES)
+			continue;
+		if (closed_index <= b->progress_index)
+			found = FILE_FILLING;
+		else if (found == FILES_CLOSED)
+			found = FILE_REOPENED;
+		/* Writing a large file in the middle of a copy is progress. A log was opened before the burst. */
+		if (b->first_index <= closed_index && closed_index <= b->progress_index)
+			b->progress_ms = b->last_ms;
+	}
 	sync_calls_free(&call, 1);
 	buf_free(&pairs);
-	return is_open;
+	return sync_is_outage(call.res.err) ? FILE_FILLING : found;
 }
 
-/* Ask the leader whether a bulk command such as cp is writing any file in the listing `head`. If `head` is NULL, ask
- * about the most recently written files (d->writes) instead. Returns false if the cluster is unavailable. If the leader
- * rejects the query, *answer says that no command is running. */
-static bool ask_for_command(const struct sync_edits *d, const struct sync_tree *head,
-                            struct bulk_answer *answer)
+/* Whether a user has run `raftctl rollout urgent` during this burst. */
+static bool is_urgent(struct sync_edits *d)
 {
-	struct bulk_question q = {.at = head != NULL ? head->version.seen : 0,
-	                          .from = d->urgent_index,
-	                          .awaited = d->bulk.command.first,
-	                          .changed = head != NULL ? head->version.number : d->first_index};
-	struct buf message = {0};
-	struct sync_call call = {0};
-
-	if (q.awaited != 0)
-		q.changed = q.awaited;
-	buf_put_u8(&message, WRITERS_BULK_QUESTION);
-	bulk_put_question(&message, &q);
-	for (size_t i = 0; head != NULL && i < head->n; i++)
-		buf_put_u64(&message, head->files[i].attr.ino);
-	for (size_t i = 0; head == NULL && i < SYNC_WRITES; i++) {
-		if (d->writes[i].ino == 0)
-			continue;
-		buf_put_u64(&message, d->writes[i].ino);
-		buf_put_u64(&message, d->writes[i].parent);
-	}
-	call.op = bulk_make_op(&message);
-	d->s->cluster->ask(d->s->cluster->ctx, &call, 1);
-	*answer = bulk_get_answer(reader_of(call.data.data, call.res.err == 0 ? call.data.len : 0));
-	sync_calls_free(&call, 1);
-	buf_free(&message);
-	return !sync_is_outage(call.res.err);
-}
-
-/* Check whether a user ran `raftctl rollout urgent`, which ends the agent's wait for programs that are still writing.
- * The check is needed only during that wait. At other times, the agent notices the request when it lists the synced
- * directory. */
-static void read_new_order(struct sync_edits *d)
-{
-	const uint64_t ino = d->order_ino;
+	const uint64_t ino = d->burst.order_ino;
 	struct sync_order order;
 
-	if (ino == 0 || d->awaited[0] == '\0')
-		return;
-	d->order_ino = 0;
+	if (ino == 0)
+		return false;
+	d->burst.order_ino = 0;
 	if (sync_is_outage(sync_tree_get_order(d->s->cluster, ino, &order)))
-		d->order_ino = ino;
-	else if (order.kind == SYNC_URGENT)
-		d->urgent_index = order.index;
+		d->burst.order_ino = ino;
+	return order.kind == SYNC_URGENT && order.index > d->burst.first_index;
 }
 
 /* ---- waiting ---- */
 
-static bool await_command(struct sync_edits *d, const struct bulk_answer *answer)
+static bool await_changes(struct sync_edits *d)
 {
-	char text[SYNC_MESSAGE_BYTES];
+	const struct sync_burst *b = &d->burst;
+	const uint64_t now_ms = sync_now_ms(d->s), quiet_ms = d->s->quiet_ms;
+	const uint64_t limit_ms = min_u64(b->progress_ms + SYNC_QUIET_TIMES_MAX * quiet_ms,
+	                                  b->first_ms + BURST_QUIET_TIMES_MAX * quiet_ms);
+	const uint64_t end_ms = min_u64(b->last_ms + choose_quiet_ms(d), limit_ms);
 
-	d->ask_ms = sync_bulk_wait_step(&d->bulk, answer, sync_now_ms(d->s));
-	d->has_given_up = !d->bulk.is_on && answer->state != BULK_NONE;
-	if (d->has_given_up)
-		d->resume_ms = sync_now_ms(d->s) + GIVEN_UP_MS;
-	if (d->bulk.n_commands > 0) {
-		(void)snprintf(
-		        text, sizeof(text),
-		        "%s is still writing the files; 'raftctl rollout urgent' ends the wait",
-		        d->bulk.command.program);
-		sync_set_message(d->awaited, text);
-	}
-	return d->bulk.is_on;
+	if (b->last_ms == 0 || now_ms >= end_ms)
+		return false;
+	d->due_ms = min_u64(end_ms, now_ms + quiet_ms);
+	if (b->progress_ms > b->first_ms + SYNC_QUIET_TIMES_MAX * quiet_ms)
+		sync_set_message(
+		        d->awaited,
+		        "files are still being written; 'raftctl rollout urgent' ends the wait");
+	return true;
 }
 
 static bool await_open_file(struct sync_edits *d)
 {
-	if (sync_now_ms(d->s) >= d->first_ms + OPEN_MS_MAX || d->urgent_index > d->first_index ||
-	    !has_open_file(d))
+	struct sync_burst *b = &d->burst;
+	const uint64_t end_ms =
+	        min_u64(b->progress_ms, b->first_ms + BURST_QUIET_TIMES_MAX * d->s->quiet_ms) +
+	        OPEN_MS_MAX;
+	const bool was_filling = b->was_filling;
+	enum openness found;
+
+	if (sync_now_ms(d->s) >= end_ms)
 		return false;
-	d->ask_ms = sync_now_ms(d->s) + OPEN_PAUSE_MS;
+	found = find_open_file(d);
+	b->was_filling = found == FILE_FILLING;
+	if (found == FILES_CLOSED) {
+		/* After a large file, a copy needs time to begin the next one. */
+		d->due_ms = sync_now_ms(d->s) + choose_quiet_ms(d);
+		return was_filling;
+	}
+	d->due_ms = sync_now_ms(d->s) + OPEN_PAUSE_MS;
 	sync_set_message(d->awaited, "a file is still open for writing");
 	return true;
 }
 
-uint64_t sync_edits_due_ms(const struct sync_edits *d)
-{
-	if (d->bulk.is_on)
-		return d->ask_ms;
-	return max_u64(d->ask_ms, min_u64(d->last_ms + d->s->quiet_ms,
-	                                  d->first_ms + SYNC_QUIET_TIMES_MAX * d->s->quiet_ms));
-}
-
-/* Ask the leader whether programs are still writing to the synced directory, and end the agent's wait if none are. Also
- * end the wait if the cluster is unavailable, so that the agent tries to list the directory and reports the outage.
- * That cannot make the agent load half-written files: before the agent tests a version, sync_edits_are_finished()
- * checks again for writers. */
 void sync_edits_review(struct sync_edits *d)
 {
-	struct bulk_answer answer;
+	const bool is_forced = d->awaited[0] != '\0' && is_urgent(d);
 
-	d->has_given_up = sync_now_ms(d->s) < d->resume_ms;
-	read_new_order(d);
-	if (d->has_given_up) {
-		if (await_open_file(d))
-			return;
-	} else if (ask_for_command(d, NULL, &answer) &&
-	           (await_command(d, &answer) || await_open_file(d))) {
+	/* More events can arrive while await_open_file() queries the leader. */
+	if (!is_forced && (await_changes(d) || await_open_file(d) || await_changes(d)))
 		return;
-	}
-	d->is_restless = d->has_given_up ||
-	                 sync_now_ms(d->s) >= d->first_ms + SYNC_QUIET_TIMES_MAX * d->s->quiet_ms;
+	d->is_restless =
+	        is_forced ||
+	        sync_now_ms(d->s) >= d->burst.first_ms + SYNC_QUIET_TIMES_MAX * d->s->quiet_ms;
 	d->are_pending = false;
 	d->awaited[0] = '\0';
-	memset(d->writes, 0, sizeof(d->writes));
 }
 
-bool sync_edits_find_command(struct sync_edits *d)
+bool sync_edits_are_finished(const struct sync_edits *d)
 {
-	struct bulk_answer answer;
-
-	return d->are_pending && !d->has_given_up &&
-	       (d->bulk.is_on || (ask_for_command(d, NULL, &answer) && await_command(d, &answer)));
-}
-
-bool sync_edits_are_finished(struct sync_edits *d, const struct sync_tree *head)
-{
-	struct bulk_answer answer;
-
-	if (d->are_pending && !d->is_restless)
-		return false;
-	if (d->finished_id == head->version.id)
-		return true;
-	if (d->are_pending && d->bulk.is_on)
-		return false;
-	/* urgent_index is the log index of the last `raftctl rollout urgent`. If it is higher than the cluster's
-	 * current log index, the cluster was restored from a backup, so discard urgent_index. */
-	if (head->order.kind == SYNC_URGENT || d->urgent_index > head->version.seen)
-		d->urgent_index = head->order.kind == SYNC_URGENT ? head->order.index : 0;
-	if (d->has_given_up || (ask_for_command(d, head, &answer) && !await_command(d, &answer))) {
-		d->finished_id = head->version.id;
-		return true;
-	}
-	if (!d->are_pending) {
-		d->first_ms = d->last_ms = sync_now_ms(d->s);
-		d->first_index = head->version.number;
-		d->are_pending = true;
-	}
-	return false;
+	return !d->are_pending || d->is_restless;
 }

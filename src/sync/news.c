@@ -111,15 +111,9 @@ bool sync_news_wait(struct sync_news *n, uint64_t pause_end_ms, uint64_t end_ms)
 {
 	const struct sync_settings *s = n->s;
 
-	/* If the last listing of the synced directory failed, a command such as cp may still be changing that
-	 * directory. With --once or --prepare, the agent would exit with the listing's error. So if such a command is
-	 * running, wait for it to finish instead. */
-	if (s->mode != SYNC_FOREVER && n->must_scan && sync_edits_find_command(&n->edits))
-		pause_end_ms = end_ms = UINT64_MAX;
 	while (!s->shell->must_stop(s->ctx)) {
 		const uint64_t ms = sync_now_ms(s);
-		const uint64_t files_ms =
-		        n->edits.are_pending ? sync_edits_due_ms(&n->edits) : n->scan_ms;
+		const uint64_t files_ms = n->edits.are_pending ? n->edits.due_ms : n->scan_ms;
 		const uint64_t board_ms = n->has_reports ? pause_end_ms : UINT64_MAX;
 
 		if ((ms >= files_ms && (!n->edits.are_pending || review_edits(n))) ||

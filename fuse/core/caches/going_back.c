@@ -132,8 +132,6 @@ void going_back_begin(struct mount *m, uint64_t index)
 	seen_files_clear(&m->seen);
 	stale_bases_clear(&m->stale_bases);
 	m->in_use.seen = m->writing.index = m->stuck_index = m->first_stale_index = 0;
-	m->bulk.n = 0;
-	m->bulk.has_news = false;
 	m->notify_counts.last_index = index;
 	m->lost.has_root = m->options->subdir != NULL || m->at != 0;
 	m->lost.has_names = true;

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <utlist.h>
-#include "bulk_commands.h"
 #include "handle.h"
 #include "requester.h"
 #include "../../../src/model/object.h"
@@ -173,31 +172,19 @@ static void go_to_program_of_worker(struct mount *m, struct process *p)
 	}
 }
 
-/* Whether `p` may be a server, which keeps running after a child process has finished its work. The child's changes
- * must then not be reported as a bulk command of `p` (bulk_commands.h). */
-static bool may_serve(const struct process *p)
-{
-	return has_name(p, "rsync") || has_name(p, "git-daemon");
-}
-
 static void find_owner(struct mount *m, struct command_thread *t, bool is_outside_exec)
 {
 	const struct mount_processes *ask = m->shell->processes;
 	struct process p = {.pid = t->tid, .label = t->label};
-	bool may_be_server = false;
 
 	if (ask->get_ids(m, t->tid, &p.pid, &p.parent) && p.pid != t->tid &&
 	    !ask->get_label(m, p.pid, &p.label))
 		p.label = t->label;
 	memcpy(t->program, p.label.name, sizeof(t->program));
-	t->bulk_pid = bulk_commands_has_program(p.label.name) ? p.pid : 0;
 	if (is_outside_exec)
 		go_to_program_of_worker(m, &p);
-	for (unsigned i = 0; i < ANCESTORS_MAX && go_to_program_of_helper(m, &p); i++) {
-		may_be_server |= may_serve(&p);
-		if (!may_be_server && bulk_commands_has_program(p.label.name))
-			t->bulk_pid = p.pid;
-	}
+	for (unsigned i = 0; i < ANCESTORS_MAX && go_to_program_of_helper(m, &p); i++)
+		continue;
 	t->owner = owner_of(&p);
 	t->has_passes = runs_helpers(&p) || has_name(&p, "shred");
 }
@@ -288,7 +275,7 @@ static struct command_ref choose_command(struct mount *m, const struct command_t
                                          const struct fs_op *op)
 {
 	struct current_command *c = find_or_add_current(m, t->owner);
-	struct command_ref ref = {t->owner, .job = t->label.job, .bulk_pid = t->bulk_pid};
+	struct command_ref ref = {t->owner, .job = t->label.job};
 	const uint64_t now = mount_now_ms(m);
 	const uint32_t old_number = c->number;
 

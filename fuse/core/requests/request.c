@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
-#include "../open_files/bulk_commands.h"
 #include "../open_files/commands.h"
 #include "detours.h"
 #include "../locks/directory_locks.h"
@@ -226,7 +225,6 @@ void request_end(struct request *r, const struct fs_result *res)
 		request_reply_code(r, errno_of(r, code));
 	rfs_check(r->req == NULL); /* exactly one reply */
 	writing_note_end(r, res);
-	bulk_commands_note_end(r, res);
 	r->magic = 0;
 	free(r->new_name);
 	free(r->waiting_op);

@@ -4,7 +4,6 @@
 #define RFS_FUSE_COMMAND_STATE_H
 
 #include "../shell.h"
-#include "../../../src/model/bulk.h"
 
 #define COMMAND_THREADS   256u
 #define COMMAND_ROWS      256u
@@ -18,11 +17,9 @@ struct command_ref {
 	uint64_t job;
 	uint32_t number;
 	char program[SOURCE_PROGRAM_BYTES];
-	/* The process of the bulk command (bulk_commands.h) that this is part of, or 0. */
-	pid_t bulk_pid;
 };
 
-/* Lists the 4 saved fields of the struct command_ref `m` in a table of base/fields.h, with numbers from `first` on. */
+/* Lists the 4 fields of the struct command_ref `m` in a table of base/fields.h, with numbers from `first` on. */
 /* NOLINTBEGIN(bugprone-macro-parentheses): `m` is the name of a member */
 #define COMMAND_REF_FIELDS(first, m)                                                               \
 	[first] = FIELD(m.owner), FIELD(m.job), FIELD(m.number), FIELD(m.program)
@@ -48,7 +45,6 @@ struct command_thread {
 	/* The thread's program may write a file several times in one run, as rsync does. The second write then begins
 	 * no new command. Only idle time does. */
 	bool has_passes;
-	pid_t bulk_pid; /* the process of the thread's bulk command (bulk_commands.h), or 0 */
 	uint64_t owner, last_ms;
 };
 
@@ -66,24 +62,6 @@ struct commands {
 	/* Remembers which command has written which file, as a set of hashes (enum mark in commands.c). Each row has
 	 * its newest hash first. A full row drops its oldest hash. */
 	uint64_t marks[COMMAND_MARK_ROWS][COMMAND_ROW_LEN];
-};
-
-struct bulk_process {
-	pid_t pid;          /* 0 once the process has exited */
-	uint64_t expiry_ms; /* after this time, reports to the leader omit the command */
-	uint64_t last_index;
-	uint64_t new_file; /* the inode of the file that the command created last */
-	struct bulk_command command;
-};
-
-/* The running and recently finished bulk commands, such as cp or rsync, that the mount reports to the leader
- * (bulk_commands.h). */
-struct bulk_commands {
-	struct bulk_process all[BULK_COMMANDS_MAX];
-	size_t n;
-	uint64_t sent_ms;
-	struct client_req *sent; /* the report that awaits the leader's reply, or NULL */
-	bool has_news;           /* a changed inode was recorded since the last report */
 };
 
 #endif

@@ -308,7 +308,6 @@ struct mount {
 	struct lost_inodes lost;
 	struct in_use in_use;
 	struct writing writing;
-	struct bulk_commands bulk;
 
 	struct inode_table inodes;
 	struct file *plain_files; /* open directories, and open files of .raft/ */

@@ -1,49 +1,50 @@
-"""`raftctl sync` loads only finished changes: it waits for cp, rsync, tar and git, but not for editors and loops."""
+"""`raftctl sync` loads only finished changes: it waits while a burst reaches further files, whichever program makes it."""
 
 import contextlib
-import io
+import itertools
 import os
 import signal
 import subprocess
-import tarfile
+import threading
 import time
 
-from harness import equal, free_ports, limit, slow, wait_for
+from harness import equal, limit, program, slow, wait_for
 from questions import says
 from synced import SyncedHost, files_in
 
-GIT = "git -c user.name=a -c user.email=a@example.org"
+QUIET_S = 0.3
+NAMES = [f"f{i:02}" for i in range(40)]  # at the pace of slowly(), more than ten quiet times
 
 
 @contextlib.contextmanager
-def running(env, line):
-    with subprocess.Popen(line, shell=True, cwd=env.dir, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, bufsize=0,
-                          start_new_session=True) as p:
-        try:
-            yield p
-        finally:
-            if p.returncode is None:
-                os.killpg(p.pid, signal.SIGKILL)
-
-
-def sh(env, line):
-    subprocess.run(line, shell=True, cwd=env.dir, check=True, timeout=slow(40))
-
-
-@contextlib.contextmanager
-def site(env, nodes=1, options=""):
+def site(env, nodes=1):
     """Yields the cluster, a host that has loaded app/conf, and the directory app in a mount."""
     with env.cluster(nodes) as cluster, SyncedHost(cluster, "h", "--one-at-a-time") as host:
-        host.args[host.args.index("20ms")] = "100ms"
+        host.args[host.args.index("20ms")] = f"{QUIET_S * 1000:.0f}ms"
         cluster.ctl("set", "app/conf", "old")
-        mount = cluster.mount("m", options)
+        app = cluster.mount("m") / "app"
         host.start().wait_said("has passed")
-        yield cluster, host, mount.path if options else mount / "app"
+        yield cluster, host, app
 
 
-def wait_shown(cluster, program, hosts=1):
-    text = f"{program} is still writing".encode()
-    wait_for(lambda: cluster.ctl("rollout", code=None).stdout.count(text) >= hosts, 10, f"rollout to show {program}", every=0.1)
+def slowly(items):
+    for item in items:
+        yield item
+        time.sleep(QUIET_S / 3)
+
+
+@contextlib.contextmanager
+def repeating(change):
+    """Calls change(0), change(1) and so on in the background."""
+    done = threading.Event()
+    numbers = itertools.takewhile(lambda _: not done.wait(QUIET_S / 6), itertools.count())
+    thread = threading.Thread(target=lambda: [change(n) for n in numbers])
+    thread.start()
+    try:
+        yield
+    finally:
+        done.set()
+        thread.join()
 
 
 def check_loads(host, *wanted):
@@ -52,117 +53,82 @@ def check_loads(host, *wanted):
     equal(tested, list(wanted), f"the versions that {host.name} has tested")
 
 
-@contextlib.contextmanager
-def paused_tar(env, target):
-    """Start a tar that extracts conf and then blocks with no file open. Yields the process, and the input that lets it finish."""
-    data = io.BytesIO()
-    with tarfile.open(fileobj=data, mode="w", format=tarfile.USTAR_FORMAT) as archive:
-        for name in "conf", "last":
-            info = tarfile.TarInfo(name)
-            info.size = 3
-            archive.addfile(info, io.BytesIO(b"new"))
-    with running(env, f"exec tar -x -b 1 --no-same-owner -C {target}") as tar:
-        tar.stdin.write(data.getvalue()[:1024])
-        wait_for(lambda: files_in(target) == {"conf": "new"}, 10, "the first file")
-        yield tar, data.getvalue()[1024:]
-
-
-def test_a_pausing_tar_is_awaited_also_by_hosts_that_start_meanwhile(env):
-    with site(env, options="subdir=app") as (cluster, host, app), paused_tar(env, app) as (tar, rest), \
-            SyncedHost(cluster, "late", "--name", "late") as late, SyncedHost(cluster, "once") as once:
-        once.start("--once")
-        late.start()
-        wait_shown(cluster, "tar", hosts=2)
-        tar.communicate(rest)
-        equal(once.proc.wait(20), 0, "the exit code of --once")
-        for h in host, late, once:
-            h.wait_files(conf="new", last="new")
-        check_loads(host, "old", "new")
-        check_loads(late, "new")
-
-
-def test_the_wait_outlasts_the_leader(env):
-    with site(env, nodes=3) as (cluster, host, app), paused_tar(env, app) as (tar, rest):
-        wait_shown(cluster, "tar")
-        mount = cluster.mounts["m"].proc
-        mount.signal(signal.SIGSTOP)  # so that the syncing host reaches the new leader before the mount does
-        cluster.kill(cluster.wait_leader())
-        cluster.wait_leader(cluster.running())
-        time.sleep(1)
-        mount.signal(signal.SIGCONT)
-        time.sleep(3)  # longer than WRITERS_GRACE_MS
-        tar.communicate(rest)
-        host.wait_files(conf="new", last="new")
-        check_loads(host, "old", "new")
-
-
-def test_an_urgent_order_ends_the_wait_for_that_writer_only(env):
-    with site(env) as (cluster, host, app), paused_tar(env, app):
-        wait_shown(cluster, "tar")
-        cluster.ctl("rollout", "urgent", "app")
-        check_loads(host, "old", "new")
-        with open(app / "conf", "ab", buffering=0) as file:
-            file.write(b"er")
-            wait_for(lambda: b"still open" in cluster.ctl("rollout").stdout, 10, "the wait for the file", every=0.1)
-            cluster.ctl("rollout", "urgent", "app")
-            host.wait_step("health newer")
-        with paused_tar(env, app):
-            wait_shown(cluster, "tar")
-
-
-def test_a_killed_writer_ends_the_wait(env):
-    with site(env) as (cluster, host, app), paused_tar(env, app) as (tar, _):
-        wait_shown(cluster, "tar")
-        tar.kill()  # it remains a zombie
-        check_loads(host, "old", "new")
+def wait_shown(cluster, text):
+    wait_for(lambda: text.encode() in cluster.ctl("rollout", code=None).stdout, 10, f"rollout to show '{text}'", every=0.1)
 
 
 @limit(90)
-def test_a_steady_copy_is_one_version(env):
+def test_each_pass_of_a_slow_copy_continues_the_burst(env):
+    """The copy removes the old files, writes new ones under temporary names with a large one among them, and renames them."""
     with site(env) as (cluster, host, app), SyncedHost(cluster, "once") as once:
-        files = {"conf": "new", **{f"f{i}": "x" for i in range(300)}}
-        (env.dir / "source").mkdir()
-        for name, text in files.items():
-            (env.dir / "source" / name).write_text(text)
-        with running(env, f"exec cp -r source/. {app}") as cp:
-            wait_for(lambda: len(os.listdir(app)) > 20, 10, "the first files")
-            once.start("--once")
-            equal(cp.wait(slow(40)), 0, "the exit code of cp")
-        equal(once.proc.wait(40), 0, "the exit code of --once")
-        equal(len(files_in(once.dir)), len(files), "the number of files after --once")
-        host.wait_files(**files)
+        for name in NAMES:
+            (app / name).write_text("old")
+        host.wait_files(conf="old", **dict.fromkeys(NAMES, "old"))
+        (app / "conf").write_text("half")
+        for name in slowly(NAMES):
+            (app / name).unlink()
+        once.args[once.args.index("20ms")] = "500ms"
+        once.start("--once")
+        for name in slowly(NAMES):
+            with open(app / f".{name}.tmp", "w") as file:
+                file.write("new")
+                time.sleep(12 * QUIET_S if name == "f20" else 0)
+        for name in slowly(NAMES):
+            (app / f".{name}.tmp").rename(app / name)
+        (app / "conf").write_text("new")
+        host.wait_step("health new")
+        equal(host.steps().count("check half"), 0, "the tests of an unfinished copy")
+        equal(once.proc.wait(20), 0, "the exit code of --once, which started during the copy")
+        check_loads(once, "new")
+
+
+def test_a_copy_outlasts_the_leader(env):
+    with site(env, nodes=3) as (cluster, host, app):
+        leader = cluster.wait_leader()
+        with subprocess.Popen(f"exec cat >{app}/conf", shell=True, stdin=subprocess.PIPE, bufsize=0) as cat:
+            cat.stdin.write(b"ne")
+            wait_shown(cluster, "still open")
+            mount = cluster.mounts["m"].proc
+            mount.signal(signal.SIGSTOP)  # so that the syncing host reaches the new leader before the mount does
+            cluster.kill(leader)
+            cluster.wait_leader(cluster.running())
+            time.sleep(1)
+            mount.signal(signal.SIGCONT)
+            cat.stdin.write(b"w")
         check_loads(host, "old", "new")
 
 
-def test_a_slow_rsync_is_awaited_but_not_its_daemon(env):
-    with site(env) as (_, host, app):
-        port, = free_ports(1)
-        ids = "uid = 0\ngid = 0\n" if os.getuid() == 0 else ""
-        (env.dir / "rsyncd.conf").write_text(f"use chroot = no\nreverse lookup = no\n{ids}[app]\npath = {app}\nread only = no\n")
-        sh(env, "mkdir source; printf newer >source/conf; for i in $(seq 30); do seq 5000 >source/f$i; done")
-        with running(env, f"exec rsync --daemon --no-detach --config rsyncd.conf --log-file rsyncd.txt --address 127.0.0.1 --port {port}"):
-            sh(env, f"until rsync rsync://127.0.0.1:{port} >/dev/null 2>&1; do sleep 0.1; done")
-            sh(env, f"rsync -r --bwlimit 250 source/ rsync://127.0.0.1:{port}/app")
-            host.wait_files(**files_in(env.dir / "source"))
-        check_loads(host, "old", "newer")
+def test_a_list_that_never_rests_is_delivered(env):
+    def replace(n):
+        (app / f"tmp{n}").write_text("new")
+        (app / f"tmp{n}").rename(app / "conf")
+
+    with site(env) as (_, host, app), repeating(replace):
+        wait_for(lambda: "health new" in host.steps(), 15, "a version of the list")
 
 
-def test_git_clone_and_git_pull_are_awaited(env):
+def test_an_urgent_order_ends_the_wait(env):
     with site(env) as (cluster, host, app):
-        gate = f"until [ -e {env.dir}/go ]; do sleep 0.1; done"
-        sh(env, f"git init -q source; cd source; printf cloned >conf; git add .; {GIT} commit -qm 1; mv {app} {app}.old")
-        with running(env, f"git clone -q --template= --upload-pack '{gate}; git-upload-pack' file://$PWD/source {app}") as git:
-            wait_shown(cluster, "git")
-            (env.dir / "go").touch()
-            equal(git.wait(slow(20)), 0, "the exit code of git clone")
-        check_loads(host, "old", "cloned")
-        sh(env, f"rm go; echo 'last filter=slow' >attributes; cd source; printf pulled | tee conf >last; git add .; {GIT} commit -qm 2")
-        with running(env, f"git -C {app} -c core.attributesFile=$PWD/attributes -c filter.slow.smudge='{gate}; cat' pull -q") as git:
-            wait_shown(cluster, "git")
-            (env.dir / "go").touch()
-            equal(git.wait(slow(20)), 0, "the exit code of git pull")
-        host.wait_files(conf="pulled", last="pulled")
-        check_loads(host, "old", "cloned", "pulled")
+        with open(app / "conf", "wb", buffering=0) as file:
+            file.write(b"open")
+            wait_shown(cluster, "still open")
+            cluster.ctl("rollout", "urgent", "app")
+            host.wait_step("health open")
+        with repeating(lambda n: (app / f"job{n}").touch()):
+            (app / "conf").write_text("spool")
+            wait_shown(cluster, "still being written")
+            cluster.ctl("rollout", "urgent", "app")
+            host.wait_step("health spool")
+
+
+def test_a_git_hook_can_wait_for_the_rollout(env):
+    with site(env) as (cluster, host, app):
+        (env.dir / "post-checkout").write_text(f"#!/bin/sh\n{program('raftctl')} --cluster {cluster.toml} rollout wait app --wait-timeout 20\n")
+        os.chmod(env.dir / "post-checkout", 0o755)
+        subprocess.run("git init -q source; cd source; printf cloned >conf; git add .; git -c user.name=a -c user.email=a@example.org commit -qm 1; "
+                       f"mv {app} {app}.old; git -c core.hooksPath={env.dir} clone -q --template= . {app}",
+                       shell=True, cwd=env.dir, check=True, timeout=slow(40), stdout=subprocess.DEVNULL)
+        equal(files_in(host.dir), {"conf": "cloned"}, "the files when the hook has returned")
 
 
 def test_a_directory_with_only_git_empties_no_host(env):
@@ -176,21 +142,11 @@ def test_a_directory_with_only_git_empties_no_host(env):
         equal(files_in(host.dir), {"conf": "old"}, "the files")
 
 
-def test_open_shells_and_editors_and_copies_elsewhere_delay_nothing(env):
-    with site(env) as (_, host, app):
-        (app.parent / "other").mkdir()
-        with paused_tar(env, app.parent / "other"), running(env, f"printf shell >{app}/conf; read x"):
-            host.wait_step("health shell")
-            with open(app / ".conf.swp", "wb", buffering=0) as swap:  # the steps of vim's :w
-                swap.write(b"x")
-                (app / "conf").rename(app / "conf~")
-                (app / "conf").write_text("editor")
-                (app / "conf~").unlink()
-                host.wait_step("health editor")
-
-
-def test_an_endless_series_of_bulk_commands_is_delivered(env):
-    """The commands overlap, so one of them is always running."""
-    with site(env) as (_, host, app):
-        with running(env, f"printf new >new; while :; do find new -exec cp new {app}/conf ';' -exec sleep 0.6 ';' & sleep 0.3; done"):
-            wait_for(lambda: "health new" in host.steps(), 15, "a version from the loop")
+def test_an_open_editor_and_a_copy_elsewhere_delay_nothing(env):
+    with site(env) as (_, host, app), repeating(lambda n: (app.parent / f"other{n}").touch()):
+        with open(app / ".conf.swp", "wb", buffering=0) as swap:  # the steps of vim's :w
+            swap.write(b"x")
+            (app / "conf").rename(app / "conf~")
+            (app / "conf").write_text("editor")
+            (app / "conf~").unlink()
+            host.wait_step("health editor")
