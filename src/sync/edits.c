@@ -13,9 +13,20 @@
 /* The longest wait of sync_edits_suspect(). It delays --once and --prepare, so it ignores a long --quiet-time. */
 #define SUSPECT_MS_MAX 500u
 
-/* What a burst has done to a name. A copy may first remove all old files, then write new ones, and then rename them to
- * the old names. Each value exceeds the sum of the lower ones, so each of these passes makes progress. */
-enum stage { STAGE_UNTOUCHED = 0, STAGE_REMOVED = 1, STAGE_WRITTEN = 2, STAGE_RENAMED = 4 };
+/* What a burst has done to a name. A copy may remove all old files, then write new ones, and then rename them to the
+ * old names. Each weight exceeds the sum of the lower ones, so each of these passes makes progress. */
+enum stage { UNTOUCHED, REMOVED, WRITTEN, RENAMED, STAGES };
+enum action { ACTION_WRITE, ACTION_REMOVE, ACTION_RENAME_FROM, ACTION_RENAME_TO };
+
+static const uint8_t weights[STAGES] = {0, 1, 2, 4};
+/* A written name that vanishes was temporary, and counts no longer. Otherwise, a list that is replaced through random
+ * temporary names would make progress. A second rename does make progress, as in `rsync --delay-updates`. */
+static const uint8_t next_stages[][STAGES] = {
+        [ACTION_WRITE] = {WRITTEN, WRITTEN, WRITTEN, RENAMED},
+        [ACTION_REMOVE] = {REMOVED, REMOVED, UNTOUCHED, UNTOUCHED},
+        [ACTION_RENAME_FROM] = {REMOVED, REMOVED, UNTOUCHED, WRITTEN},
+        [ACTION_RENAME_TO] = {RENAMED, RENAMED, RENAMED, RENAMED},
+};
 
 /* Whether a recently written file is open. Of several files, the highest value counts. */
 enum openness {
@@ -39,26 +50,31 @@ static bool is_in_version(const struct sync_edits *d, const struct wire_event *e
 	return name.len > 0 && (S_ISDIR(e->mode) || !sync_ignores_name(name));
 }
 
-/* A name that the burst has written and then removes was temporary, and counts no longer. Otherwise, a list that is
- * replaced through random temporary names would seem to make progress. */
-static void advance_name(struct sync_burst *b, struct fs_str path, enum stage stage)
+static void advance_name(struct sync_burst *b, struct fs_str path, enum action action)
 {
-	uint8_t *slot = &b->stages[XXH3_64bits(path.p, path.len) % SYNC_NAMES];
+	uint8_t *stage = &b->stages[XXH3_64bits(path.p, path.len) % SYNC_NAMES];
 
-	b->sum -= *slot;
-	if (stage == STAGE_REMOVED && *slot > STAGE_REMOVED)
-		*slot = STAGE_UNTOUCHED;
-	else if (stage > *slot)
-		*slot = (uint8_t)stage;
-	b->sum += *slot;
+	b->sum -= weights[*stage];
+	*stage = next_stages[action][*stage];
+	b->sum += weights[*stage];
 }
 
-/* The pause that ends the burst. A copy that has taken long is slow, and likely to stall for longer too. */
+/* The pause that ends the burst. A copy that has taken long may stall for longer than --quiet-time. Each stall halves
+ * the limit, so that a loop of copies is still read in one of its pauses. */
 static uint64_t choose_quiet_ms(const struct sync_edits *d)
 {
-	const uint64_t ms = (d->burst.progress_ms - d->burst.first_ms) / 4;
+	const struct sync_burst *b = &d->burst;
+	const uint64_t limit_ms = SYNC_QUIET_TIMES_MAX * d->s->quiet_ms >> b->stalls;
 
-	return min_u64(max_u64(ms, d->s->quiet_ms), SYNC_QUIET_TIMES_MAX * d->s->quiet_ms);
+	return max_u64(min_u64((b->progress_ms - b->first_ms) / 4, limit_ms), d->s->quiet_ms);
+}
+
+/* What follows a stall may be a second copy of the same files, so all names count as new again. */
+static void note_stall(struct sync_burst *b)
+{
+	memset(b->stages, 0, sizeof(b->stages));
+	b->sum = b->sum_max = 0;
+	b->stalls++;
 }
 
 static void begin_burst(struct sync_edits *d, uint64_t index, uint64_t wait_ms)
@@ -77,27 +93,31 @@ static void begin_burst(struct sync_edits *d, uint64_t index, uint64_t wait_ms)
 bool sync_edits_note(struct sync_edits *d, const struct wire_event *e)
 {
 	struct sync_burst *b = &d->burst;
+	const uint64_t now_ms = sync_now_ms(d->s), pause_ms = now_ms - b->last_ms;
 
 	if (!is_in_version(d, e, e->path) && !is_in_version(d, e, e->old_path))
 		return false;
 	if (!d->are_pending)
 		begin_burst(d, e->index, d->s->quiet_ms);
-	b->last_ms = sync_now_ms(d->s);
+	else if (pause_ms > d->s->quiet_ms && pause_ms <= choose_quiet_ms(d))
+		note_stall(b);
+	b->last_ms = now_ms;
 	b->writes[e->ino % SYNC_WRITES] =
 	        (struct sync_write){e->kind != STORE_CHANGE_REMOVE ? e->session : 0, e->ino};
 	if (fs_str_cmp(e->path, fs_str_of(d->s->key)) == 0)
 		b->order_ino = e->ino;
 	if (e->kind == STORE_CHANGE_RENAME) {
-		advance_name(b, e->old_path, STAGE_REMOVED);
-		advance_name(b, e->path, STAGE_RENAMED);
+		advance_name(b, e->old_path, ACTION_RENAME_FROM);
+		advance_name(b, e->path, ACTION_RENAME_TO);
 	} else {
 		advance_name(b, e->path,
-		             e->kind == STORE_CHANGE_REMOVE ? STAGE_REMOVED : STAGE_WRITTEN);
+		             e->kind == STORE_CHANGE_REMOVE ? ACTION_REMOVE : ACTION_WRITE);
 	}
 	if (b->sum > b->sum_max) {
 		b->sum_max = b->sum;
 		b->progress_ms = b->last_ms;
 		b->progress_index = e->index;
+		b->was_filling = false;
 	}
 	return true;
 }

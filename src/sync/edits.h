@@ -29,9 +29,10 @@ struct sync_edits {
 		uint64_t first_ms, progress_ms, last_ms;
 		uint64_t first_index, progress_index;
 		/* For each hash of a path, how far the burst has got with that name (enum stage in edits.c). The burst
-		 * makes progress whenever the sum of the stages exceeds its earlier maximum. */
+		 * makes progress whenever the sum of the stages' weights exceeds its earlier maximum. */
 		uint8_t stages[SYNC_NAMES];
 		uint32_t sum, sum_max;
+		unsigned stalls; /* pauses that exceeded --quiet-time, but did not end the burst */
 		/* The most recently written files. The programs that wrote them may still have them open. */
 		struct sync_write {
 			uint64_t session, ino;

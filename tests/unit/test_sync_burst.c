@@ -26,17 +26,19 @@ static void change_file(enum store_change_kind kind, unsigned number)
 /* Each writer makes a step every 100 ms, until it has made `steps`. */
 static const struct writer {
 	unsigned steps;
-	unsigned names;       /* it begins again with the first name after this many */
-	unsigned kept;        /* it removes all but this many files; 0: none */
-	unsigned stall_after; /* from this step on, it omits 19 of 20 steps; 0: never */
+	unsigned names; /* it begins again with the first name after this many */
+	unsigned kept;  /* it removes all but this many files; 0: none */
+	bool stalls;    /* it omits the last 15 of every 100 steps */
 	uint64_t end_ms;
 } writers[] = {
-        {1, 1, .end_ms = 500},                           /* one edit */
-        {600, 600, .end_ms = 64900},                     /* a copy */
-        {600, 600, .stall_after = 100, .end_ms = 63000}, /* a copy that stalls for 2 s at a time */
-        {9000, 3, .end_ms = 5200},                       /* a list */
-        {9000, 9000, .kept = 3, .end_ms = 5300},         /* a spool that is emptied */
-        {9000, 9000, .stall_after = 100, .end_ms = 600000}, /* a spool that grows */
+        {1, 1, .end_ms = 500},                       /* one edit */
+        {600, 600, .end_ms = 64900},                 /* a copy */
+        {150, 150, .stalls = true, .end_ms = 17400}, /* a copy that stalls */
+        {9000, 100, .stalls = true,
+         .end_ms = 29700},         /* a loop of copies: it is read in the third pause */
+        {9000, 3, .end_ms = 5200}, /* a list */
+        {9000, 9000, .kept = 3, .end_ms = 5300}, /* a spool that is emptied */
+        {9000, 9000, .end_ms = 600000},          /* a spool that grows */
 };
 
 START_TEST(test_a_burst_ends_when_it_stops_reaching_new_files)
@@ -47,8 +49,7 @@ START_TEST(test_a_burst_ends_when_it_stops_reaching_new_files)
 	edits = (struct sync_edits){.s = &settings};
 	do {
 		now_ms = 1000 + step * 100u;
-		if (step < w->steps &&
-		    (w->stall_after == 0 || step < w->stall_after || step % 20 == 0))
+		if (step < w->steps && !(w->stalls && step % 100 >= 85))
 			change_file(STORE_CHANGE_MODIFY, step % w->names);
 		if (w->kept != 0 && step >= w->kept)
 			change_file(STORE_CHANGE_REMOVE, step - w->kept);
@@ -61,7 +62,7 @@ START_TEST(test_a_burst_ends_when_it_stops_reaching_new_files)
 	/* The next change of a writer that never rests does not hold the version back. */
 	now_ms += 100;
 	change_file(STORE_CHANGE_MODIFY, 0);
-	ck_assert_int_eq(sync_edits_are_finished(&edits), step < w->steps);
+	ck_assert_int_eq(sync_edits_are_finished(&edits), step < w->steps && !w->stalls);
 }
 END_TEST
 

@@ -59,7 +59,7 @@ def wait_shown(cluster, text):
 
 @limit(90)
 def test_each_pass_of_a_slow_copy_continues_the_burst(env):
-    """The copy removes the old files, writes new ones under temporary names with a large one among them, and renames them."""
+    """The copy removes the old files, stages new ones with a large one among them, and renames them into place."""
     with site(env) as (cluster, host, app), SyncedHost(cluster, "once") as once:
         for name in NAMES:
             (app / name).write_text("old")
@@ -70,9 +70,10 @@ def test_each_pass_of_a_slow_copy_continues_the_burst(env):
         once.args[once.args.index("20ms")] = "500ms"
         once.start("--once")
         for name in slowly(NAMES):
-            with open(app / f".{name}.tmp", "w") as file:
+            with open(app / "tmp", "w") as file:
                 file.write("new")
                 time.sleep(12 * QUIET_S if name == "f20" else 0)
+            (app / "tmp").rename(app / f".{name}.tmp")
         for name in slowly(NAMES):
             (app / f".{name}.tmp").rename(app / name)
         (app / "conf").write_text("new")
