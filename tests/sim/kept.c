@@ -241,6 +241,13 @@ const struct kept_plan kept_plans[] = {
          "syncer $M: version $N has passed;"
          "version $N has failed;"
          "syncer $M: *version $N is rejected, so this host uses"},
+        /* A host without files can use only earlier versions, and the history has lost them. */
+        {"earlier_versions_are_lost", 830,
+         "plain,sync_turns=2,founders=1,history=1,keep_s=1,host_fault=60,run_us=9000000,"
+         "delay_max_us=1000,disk_max_us=1000",
+         "syncer $M: loses its copies;"
+         "syncer $M: *is rejected, so this host uses;"
+         "syncer $M: error: cannot fetch version"},
         /* After a jump of its clock, a host on a large board still polls for its turn. */
         {"poll_after_clock_jump", 14, "plain,sync_turns,sync_edits=0,history,founders=1",
          "the board has a shortlist;"
