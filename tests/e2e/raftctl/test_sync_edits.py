@@ -2,7 +2,6 @@
 
 import contextlib
 import itertools
-import os
 import signal
 import subprocess
 import threading
@@ -124,9 +123,11 @@ def test_an_urgent_order_ends_the_wait(env):
 
 def test_a_git_hook_can_wait_for_the_rollout(env):
     with site(env) as (cluster, host, app):
-        (env.dir / "post-checkout").write_text(f"#!/bin/sh\n{program('raftctl')} --cluster {cluster.toml} rollout wait app --wait-timeout 20\n")
-        os.chmod(env.dir / "post-checkout", 0o755)
-        subprocess.run("git init -q source; cd source; printf cloned >conf; git add .; git -c user.name=a -c user.email=a@example.org commit -qm 1; "
+        hook = env.dir / "post-checkout"
+        hook.write_text(f"#!/bin/sh\n{program('raftctl')} --cluster {cluster.toml} rollout wait app --wait-timeout 20\n")
+        hook.chmod(0o755)
+        subprocess.run("git init -q source; cd source; printf cloned >conf; git add .; "
+                       "git -c user.name=a -c user.email=a@example.org commit -qm 1; "
                        f"mv {app} {app}.old; git -c core.hooksPath={env.dir} clone -q --template= . {app}",
                        shell=True, cwd=env.dir, check=True, timeout=slow(40), stdout=subprocess.DEVNULL)
         equal(files_in(host.dir), {"conf": "cloned"}, "the files when the hook has returned")

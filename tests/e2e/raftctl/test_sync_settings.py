@@ -50,7 +50,7 @@ def test_paths_mean_what_their_author_meant(env):
             equal(files_in(env.dir / str(i) / path), {"conf": "good"}, f"the files for {value}")
 
         home = env.dir / "home"
-        for value in "$UNSET/site", "~no-such/site", "${HOME", "$(pwd)/a", "`pwd`", "%h/site", "a/%i", "a/*", "$HOME/%i", "my\\ site", "= a", "a,":
+        for value in "$UNSET/a", "~no-such/a", "${HOME", "$(pwd)/a", "`pwd`", "%h/a", "a/%i", "a/*", "$HOME/%i", "my\\ site", "= a", "a,":
             says(sync_with(cluster, home, f"dir = {value}"), "app.conf", "full path")
             equal(files_in(home / "etc" / value), {"conf": "good"}, f"the files in {value}, which 1.1.0 used as written")
         for value in "", '""', "# later":
