@@ -20,7 +20,7 @@ class Site:
     def __init__(self, cluster, disk, layout):
         self.cluster, self.disk, self.is_shared = cluster, disk, layout != "exchanged"
         self.dir = disk.path if layout == "volume" else disk.path / "site"
-        self.args = ["sync", "app", self.dir, "--force", "--health-for", "0", *["--in-place"] * self.is_shared]
+        self.args = ["sync", "app", self.dir, "--force", "--quiet-time", "0", "--health-for", "0", *["--in-place"] * self.is_shared]
 
     def deploy(self, files):
         self.cluster.ctl("deploy", make(self.cluster.directory / "source", files), "app")
