@@ -30,6 +30,21 @@ static void erase_destroyed(struct agent *a)
 		a->news.must_erase = true;
 }
 
+/* Returns the text for the field `problem` of this host's status report, or "". A reload that is still due is no problem
+ * while a new version is waiting to be loaded, or while report.untested explains it. */
+static const char *describe_problem(const struct agent *a, enum round_outcome outcome)
+{
+	const struct sync_report *r = &a->local.report;
+	const bool awaits_version = a->local.next_id != 0 && a->local.next_id != r->good.id;
+
+	if (outcome >= ROUND_UNFIT)
+		return a->error.msg;
+	if (r->is_edited == 0 || awaits_version ||
+	    (r->is_edited == SYNC_RELOAD_IS_PENDING && r->untested[0] != '\0'))
+		return "";
+	return a->drift.finding.msg;
+}
+
 /* Check the service and the local files, read the cluster's state, and take one step toward the version that this host
  * should have. The service's health is evaluated even if the cluster is unreachable, because the host can roll back a
  * failing version without the cluster. */
@@ -51,11 +66,15 @@ static enum round_outcome read_and_step(struct agent *a)
 	if (a->watch.is_new && a->s->mode == SYNC_FOREVER)
 		a->drift.due_ms = 0;
 	(void)agent_check_dir(a);
-	agent_repair_dir(a);
+	agent_restore_dir(a);
+	if ((a->s->turns == 0 || !a->s->has_reload) && agent_owes_reload(a))
+		agent_reload(a);
 	read = agent_read(a);
 	outcome = agent_judge_service(a);
 	if (outcome == ROUND_OK)
 		outcome = read;
+	if (a->local.report.problem[0] == '\0')
+		sync_set_message(a->local.report.problem, describe_problem(a, ROUND_OK));
 	if (outcome == ROUND_OK)
 		outcome = agent_publish(a);
 	return outcome == ROUND_OK ? agent_step(a) : outcome;
@@ -71,16 +90,7 @@ static void check_invariants(const struct agent *a, enum round_outcome outcome)
 	rfs_check(l->next_id == 0 || l->next_copy != 0);
 	rfs_check(outcome < ROUND_REFUSED || a->error.code != 0);
 	rfs_check(!a->watch.is_new);
-}
-
-/* Returns the text for the field `problem` of this host's status report, or "". An edit of the local files is not
- * reported as a problem while a new version is waiting to be loaded, because loading that version reverts the edit
- * anyway. */
-static const char *describe_problem(const struct agent *a, enum round_outcome outcome)
-{
-	if (outcome >= ROUND_UNFIT)
-		return a->error.msg;
-	return a->local.report.is_edited != 0 && a->local.next_id == 0 ? a->drift.finding.msg : "";
+	rfs_check(l->report.health == sync_phase_health(l->phase));
 }
 
 static enum round_outcome run_round(struct agent *a)
@@ -164,7 +174,7 @@ static enum sync_end start_agent(struct agent *a)
 	/* With --once, skip the periodic health check, so that no user command runs unless there is a new version. But
 	 * do run it if this host last reported an unhealthy service, because other hosts may be waiting for the service
 	 * to recover. */
-	a->watch.since_ms = sync_now_ms(s);
+	a->watch.since_ms = a->last_test.end_ms = sync_now_ms(s);
 	if (s->mode != SYNC_FOREVER && (!sync_has_report(s) || r->health == SYNC_HEALTHY))
 		a->watch.due_ms = UINT64_MAX;
 	else if (s->turns == 0 && r->good_copy == 0)
@@ -180,8 +190,9 @@ static enum sync_end start_agent(struct agent *a)
 enum sync_end sync_agent_run(const struct sync_settings *s, const struct sync_report *stored,
                              struct rfs_err *err)
 {
-	struct agent a = {s, .local = {s, *stored, .has_unused_copies = true}, .member.s = s,
-	                  .random = s->random, .must_compare = true};
+	struct agent a = {
+	        s, .local = {s, *stored, sync_phase_of_report(stored), .has_unused_copies = true},
+	        .member.s = s, .random = s->random, .must_compare = true};
 	struct sync_report *r = &a.local.report;
 	enum sync_end end;
 

@@ -2,7 +2,7 @@
  * each version, and coordinates rolling updates with the other hosts (docs/internals/sync.md). Each header in this list
  * depends only on those before it (left column first):
  *
- *   calls.h      sends requests to the cluster      local.h       the local copies of versions
+ *   calls.h      sends requests to the cluster      local.h       the local copies of versions, and the phase (phase.h)
  *   tree.h       reads a version                    health.h      whether the service works
  *   report.h     the status that a host publishes   trial.h       tests a version, and rolls back
  *   shortlist.h  the hosts whose reports matter     member.h      writes this host's report

@@ -183,7 +183,7 @@ enum round_outcome agent_claim(struct agent *a, const struct sync_version *v)
 	r->problem[0] = r->awaited[0] = '\0';
 	r->testing = *v;
 	r->test_session = m->self != NULL ? m->self->alive.owner : 0;
-	if (r->turns > 0 && !sync_is_urgent(&m->board, &a->head.order, v->id))
+	if (r->turns > 0 && !sync_skips_turn(&m->board, &a->head.order, v->id, m->self))
 		outcome = outcome_of_report(a, sync_member_claim(m, r, &err), &err);
 	else
 		outcome = write_report(a);

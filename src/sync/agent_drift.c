@@ -24,10 +24,9 @@ void agent_note_new_files(struct agent *a)
 	(void)rfs_err_set(
 	        &a->drift.finding, -ESTALE,
 	        "the synced files were edited locally, and the service may have loaded that edit");
-	/* If the reload command failed and must be repeated, drop this message: report.untested already explains the
-	 * failure. */
 	if (is_reload_pending(a))
-		a->drift.finding = (struct rfs_err){0};
+		(void)rfs_err_set(&a->drift.finding, -ESTALE, "the last reload did not succeed");
+	a->drift.has_wrong_files = false;
 	a->drift.repairs = 0;
 	a->drift.due_ms =
 	        a->s->mode == SYNC_FOREVER ? sync_now_ms(a->s) + a->s->inspect_ms : UINT64_MAX;
@@ -48,6 +47,12 @@ static bool may_repair(const struct agent *a)
 	                                                           << min_u64(a->drift.repairs, 16);
 }
 
+static void count_repair(struct agent *a)
+{
+	a->drift.repairs++;
+	a->drift.repaired_ms = sync_now_ms(a->s);
+}
+
 bool agent_check_dir(struct agent *a)
 {
 	const struct sync_settings *s = a->s;
@@ -59,6 +64,7 @@ bool agent_check_dir(struct agent *a)
 		return false;
 	if (a->local.report.good_copy != 0 && s->shell->check_dir(s->ctx, &finding) != 0) {
 		a->drift.finding = finding;
+		a->drift.has_wrong_files = true;
 		a->local.report.is_edited = 1;
 	}
 	if (!was_known && begin_ms - a->drift.repaired_ms >= CALM_PAUSES * s->inspect_ms)
@@ -69,24 +75,37 @@ bool agent_check_dir(struct agent *a)
 	return a->local.report.is_edited != 0 && (!was_known || may_repair(a));
 }
 
-void agent_repair_dir(struct agent *a)
+void agent_restore_dir(struct agent *a)
 {
-	if (a->local.report.is_edited == 0 || !may_repair(a))
-		return;
-	if (is_reload_pending(a))
-		(void)rfs_err_set(&a->drift.finding, -ESTALE, "the last reload failed");
 	/* Save report.is_edited on disk before restoring the files. Otherwise, if the host crashed between restoring
 	 * the files and reloading the service, nothing would show that the service still needs a reload. */
-	if (sync_local_save(&a->local, &(struct rfs_err){0}) != 0)
+	if (!a->drift.has_wrong_files || !may_repair(a) ||
+	    sync_local_save(&a->local, &(struct rfs_err){0}) != 0)
 		return;
-	sync_log(a->s, true, "%s: %s",
-	         is_reload_pending(a) ? "reloading the service"
-	                              : "restoring the synced files on this host",
-	         a->drift.finding.msg);
-	if (sync_trial_repair(&a->local, &a->drift.finding) == 0)
-		a->local.report.is_edited = 0;
-	a->drift.repairs++;
-	a->drift.repaired_ms = sync_now_ms(a->s);
+	sync_log(a->s, true, "restoring the synced files on this host: %s", a->drift.finding.msg);
+	if (a->s->shell->repair_dir(a->s->ctx, &a->drift.finding) != 0) {
+		count_repair(a);
+		return;
+	}
+	a->drift.has_wrong_files = false;
+}
+
+bool agent_owes_reload(const struct agent *a)
+{
+	return a->local.report.is_edited != 0 && !a->drift.has_wrong_files && may_repair(a);
+}
+
+void agent_reload(struct agent *a)
+{
+	const char *failure = "reverted a local edit, but could not reload the service";
+
+	if (is_reload_pending(a)) {
+		sync_log(a->s, true, "reloading the service: the last reload did not succeed");
+		failure = "the service still has not loaded the synced files";
+	}
+	if (sync_trial_reload(&a->local, &a->drift.finding) != 0)
+		(void)rfs_err_prefix(&a->drift.finding, "%s", failure);
+	count_repair(a);
 	a->watch.is_new = false;
 	agent_note_reload(a);
 }

@@ -53,7 +53,8 @@ static uint64_t look_for_end(struct agent *a)
 	const struct sync_board *b = &a->member.board;
 	const uint64_t now_ms = sync_now_ms(a->s);
 
-	if (b->shortlist.running == 0 || a->own_turn != b->turn) {
+	if (b->shortlist.running == 0 || a->own_turn == 0 || a->own_turn != b->shortlist.begun ||
+	    a->last_test.version.id != b->shortlist.id) {
 		a->end_check_ms = 0;
 		return UINT64_MAX;
 	}
@@ -101,8 +102,8 @@ void agent_wait(struct agent *a, enum round_outcome outcome)
 {
 	const struct sync_settings *s = a->s;
 	const uint64_t now_ms = sync_now_ms(s);
-	const uint64_t repeat_ms = outcome == ROUND_REFUSED && s->repeat_ms != 0
-	                                   ? a->last_test.end_ms + s->repeat_ms
+	const uint64_t repeat_ms = outcome == ROUND_REFUSED || outcome == ROUND_UNFIT
+	                                   ? agent_repeat_at_ms(a)
 	                                   : UINT64_MAX;
 	uint64_t end_ms = min_u64(now_ms + choose_retry_ms(a, outcome), repeat_ms);
 	uint64_t pause_end_ms =
@@ -120,12 +121,14 @@ void agent_wait(struct agent *a, enum round_outcome outcome)
 		pause_end_ms = min_u64(pause_end_ms, now_ms + s->repair_ms / 4);
 	if (now_ms < a->member.repair_end_ms)
 		end_ms = min_u64(end_ms, a->member.repair_end_ms);
-	do
+	do {
 		a->watch.is_fresh = false;
-	while (!sync_news_wait(&a->news, pause_end_ms,
-	                       a->local.report.testing.id == 0
-	                               ? min_u64(end_ms, min_u64(a->watch.due_ms, a->drift.due_ms))
-	                               : end_ms) &&
-	       sync_now_ms(s) < end_ms && !agent_check_service(a) && !agent_check_dir(a));
+		s->shell->release_service(s->ctx);
+	} while (
+	        !sync_news_wait(&a->news, pause_end_ms,
+	                        a->local.report.testing.id == 0
+	                                ? min_u64(end_ms, min_u64(a->watch.due_ms, a->drift.due_ms))
+	                                : end_ms) &&
+	        sync_now_ms(s) < end_ms && !agent_check_service(a) && !agent_check_dir(a));
 	a->may_repeat |= sync_now_ms(s) >= repeat_ms;
 }

@@ -3,7 +3,8 @@
  *
  *   agent_board.c   reads and publishes           agent_step.c   takes one step
  *   agent_watch.c   watches the service           agent_pace.c   waits between two rounds
- *   agent_drift.c   watches the local directory   agent.c        runs the rounds */
+ *   agent_drift.c   watches the local directory   agent.c        runs the rounds
+ *   agent_target.c  chooses the version */
 #ifndef RFS_SYNC_AGENT_PRIV_H
 #define RFS_SYNC_AGENT_PRIV_H
 
@@ -64,10 +65,11 @@ struct agent {
 		struct rfs_err finding;
 		/* How often the agent has reverted local edits since the last long period without such edits. */
 		unsigned repairs;
+		bool has_wrong_files;
 		uint64_t due_ms, repaired_ms;
 	} drift;
 
-	/* agent_step.c */
+	/* agent_target.c and agent_step.c */
 	/* Whether the agent must compare the local files with the cluster's, because they may differ even if the
 	 * version's id is unchanged. */
 	bool must_compare;
@@ -75,14 +77,15 @@ struct agent {
 	bool may_repeat;
 	/* The log index of the newest version that was missing from the history. Older ones are presumed missing too. */
 	uint64_t lost_index;
-	/* The id of a version that passed on other hosts, but did not fix this host's unhealthy service. */
+	/* The id of a version that did not work on this host, but is not to blame for that. */
 	uint64_t useless_id;
 	uint64_t rejected_id; /* the last version that was logged as rejected */
 	struct {
 		struct sync_version version;
 		enum sync_verdict verdict;
 		struct rfs_err why;
-		bool was_trusted;
+		unsigned repeats; /* how often in a row this version was tested again */
+		bool was_trusted, has_broken;
 		uint64_t begin_ms, end_ms;
 	} last_test;
 	struct rfs_err failed_test; /* the error of the last test that failed in this process */
@@ -90,9 +93,8 @@ struct agent {
 	/* agent_pace.c */
 	unsigned failed_rounds;
 	uint64_t seen_turn, seen_turn_ms;
-	/* The version of the shared file .turn (board.h) at the time of this host's last test. Every test changes that
-	 * file, so if the file still has this version, no other host has started a test since. look_for_end() resets
-	 * this field to 0 when it checks whether the rollout has finished. */
+	/* How many hosts had begun to test the version when this host did (shortlist.h). look_for_end() resets this field
+	 * to 0 when it checks whether the rollout has finished. */
 	uint64_t own_turn;
 	uint64_t end_check_ms;
 };
@@ -133,9 +135,29 @@ bool agent_order_check(struct agent *a);
 /* Check the local directory for edits if a check is due. Returns whether the agent must run a round to handle an
  * edit. */
 bool agent_check_dir(struct agent *a);
-/* Revert local edits, and reload the service. If the repair fails or is postponed, report.is_edited stays set. */
-void agent_repair_dir(struct agent *a);
+/* Revert local edits. report.is_edited stays set until agent_reload() has succeeded. */
+void agent_restore_dir(struct agent *a);
+bool agent_owes_reload(const struct agent *a);
+/* In a rolling update, the host must have an update slot. */
+void agent_reload(struct agent *a);
 void agent_note_new_files(struct agent *a);
+
+/* ---- agent_target.c ---- */
+
+/* Returns why the version `id` has failed on this host, or NULL. */
+const char *agent_find_own_failure(const struct agent *a, uint64_t id);
+bool agent_had_verdict(const struct agent *a, uint64_t id, enum sync_verdict verdict);
+bool agent_has_failed_last_good(const struct agent *a);
+/* Whether this host must load the last good version before a later one. That does not hold for a broken host, which has
+ * the slot. A host that cannot load that version tries the current one once, if no other host can test it. */
+bool agent_must_catch_up(const struct agent *a);
+/* When the host may test a version again that has failed here; UINT64_MAX: never. */
+uint64_t agent_repeat_at_ms(const struct agent *a);
+/* Returns id 0 if the host should keep its files. */
+struct sync_version agent_choose_target(struct agent *a);
+bool agent_is_good_rejected(const struct agent *a);
+/* Settle on the host's version if its rollout has finished. */
+void agent_review_good_version(struct agent *a);
 
 /* ---- agent_step.c ---- */
 

@@ -5,98 +5,6 @@
 #include "../base/check.h"
 #include "agent_priv.h"
 
-/* ---- choosing the version ---- */
-
-static const char *find_own_failure(const struct agent *a, uint64_t id)
-{
-	const struct sync_failure *f = sync_report_failure(&a->local.report, id);
-
-	return f == NULL || sync_is_forgiven(&a->head.order, id, f->index) ? NULL : f->message;
-}
-
-/* Returns an older version that this host should load before the newest one, or a version with id 0 if there is none.
- * The older version has already passed its test on another host. This host loads it in two cases:
- * - This host has no good version yet, and needs one to roll back to.
- * - New versions appear faster than canaries can test them, so waiting for the newest one would never update this
- *   host. */
-static struct sync_version find_stopover(const struct agent *a, const struct sync_host *self)
-{
-	const struct sync_board *b = &a->member.board;
-	const struct sync_version *good = &self->report.good;
-	struct sync_version v = {0};
-
-	if (good->id == 0 || (a->s->canary_ms > 0 && !sync_has_passed(b, a->head.version.id) &&
-	                      sync_is_outrun(b, self)))
-		v = sync_newest_passed(b, &a->head.order);
-	if (a->s->mode != SYNC_PREPARE &&
-	    (v.seen <= a->lost_index || v.id == good->id || v.seen < good->seen ||
-	     (!a->may_repeat && find_own_failure(a, v.id) != NULL) ||
-	     (good->id != 0 && self->report.health != SYNC_HEALTHY) || v.id == a->useless_id))
-		v.id = 0;
-	return v;
-}
-
-static struct sync_version choose_target(struct agent *a)
-{
-	const struct sync_board *b = &a->member.board;
-	const struct sync_tree *head = &a->head;
-	const struct sync_host self = {.report = a->local.report};
-	struct sync_version v;
-
-	if (a->s->turns == 0)
-		return head->version;
-	v = find_stopover(a, &self);
-	if (v.id != 0)
-		return v;
-	if (a->may_repeat && !sync_must_roll_back(b, &head->order, &self) &&
-	    !sync_others_reject(b, &head->order, head->version.id, a->member.self))
-		return head->version;
-	v = sync_target(b, head, &self);
-	/* If this host runs a rejected version, it must replace that version, normally with `v`. But a broken or down
-	 * host may block the update to `v`, or the cluster's history may no longer have `v`. In these cases, fall back
-	 * to the last version that was fully rolled out (report.settled). */
-	if (a->member.self != NULL && sync_must_roll_back(b, &head->order, &self)) {
-		const struct sync_obstacle o =
-		        sync_find_obstacle(b, &head->order, v.id, a->member.self);
-
-		if (sync_obstacle_lasts(&o) ||
-		    (v.id != head->version.id && v.seen <= a->lost_index))
-			v = self.report.settled;
-	}
-	if (v.id != 0 && v.id != head->version.id && a->rejected_id != head->version.id &&
-	    sync_is_rejected(b, &head->order, head->version.id)) {
-		sync_log(a->s, true,
-		         "version %" PRIu64 " is rejected, so this host uses version %" PRIu64,
-		         head->version.number, v.number);
-		a->rejected_id = head->version.id;
-	}
-	return v;
-}
-
-static bool is_good_rejected(const struct agent *a)
-{
-	const struct sync_report *r = &a->local.report;
-
-	return r->good_copy != r->settled_copy &&
-	       sync_is_rejected(&a->member.board, &a->head.order, r->good.id);
-}
-
-static void review_good_version(struct agent *a)
-{
-	const struct sync_board *b = &a->member.board;
-	struct sync_report *r = &a->local.report;
-
-	/* r->good is the last version that passed on this host. The synced directory can become identical to r->good
-	 * again, for example through an undo. In that case, update the log indexes in r->good, so that r->good counts
-	 * as newer than the versions that were undone. */
-	if (r->good.id == a->head.version.id && sync_has_later_version(b, &r->good))
-		r->good = a->head.version;
-	if (r->turns == 0 || r->settled.id == r->good.id ||
-	    (sync_now_ms(a->s) >= a->member.repair_end_ms &&
-	     sync_may_settle(b, &a->head.order, r->good.id)))
-		sync_local_settle(&a->local);
-}
-
 /* ---- the test ---- */
 
 /* Whether this host may load the version `id` without testing it. That matters if the service on this host is stopped
@@ -142,20 +50,18 @@ static enum sync_advice attend_board(void *agent, uint64_t ms)
 	return needs_canary(a, r->testing.id) ? SYNC_GO_ON : SYNC_END_EARLY;
 }
 
-static bool had_verdict(const struct agent *a, uint64_t id, enum sync_verdict verdict)
-{
-	return a->last_test.version.id == id && a->last_test.verdict == verdict;
-}
-
 static enum round_outcome test_version(struct agent *a, const struct sync_version *v)
 {
 	const struct sync_board *b = &a->member.board;
+	const bool can_be_rejected =
+	        !sync_is_settled(b, v->id) && !sync_is_urgent(b, &a->head.order, v->id);
 	struct sync_trial t = {
 	        &a->local,
 	        .is_trusted = is_trusted(a, v->id),
 	        .is_very_first = a->local.report.good.id == 0 &&
 	                         sync_newest_passed(b, &a->head.order).id == 0,
-	        .was_cut_off = had_verdict(a, v->id, SYNC_CUT_OFF),
+	        .has_no_veto = agent_has_failed_last_good(a) && can_be_rejected,
+	        .was_cut_off = agent_had_verdict(a, v->id, SYNC_CUT_OFF),
 	        .canary_ms = needs_canary(a, v->id) ? a->s->canary_ms : 0,
 	        .attend = attend_board,
 	        .warn = agent_warn,
@@ -168,14 +74,16 @@ static enum round_outcome test_version(struct agent *a, const struct sync_versio
 	rc = sync_trial_run(&t, &a->error);
 	a->may_repeat &= t.verdict == SYNC_CUT_OFF || t.verdict == SYNC_UNDECIDED;
 	a->news.must_erase = true;
-	a->own_turn = b->turn;
+	a->own_turn = b->shortlist.begun;
 	a->must_read_all |= b->shortlist.begun == b->shortlist.running;
+	a->last_test.repeats = a->last_test.version.id == v->id ? a->last_test.repeats + 1 : 0;
 	a->last_test.version = *v;
 	a->last_test.verdict = t.verdict;
 	a->last_test.why = t.why;
 	a->last_test.was_trusted = t.is_trusted;
 	a->last_test.end_ms = sync_now_ms(a->s);
-	if (t.verdict == SYNC_NO_CURE && t.is_trusted)
+	a->last_test.has_broken = a->local.report.health == SYNC_BROKEN;
+	if (t.verdict == SYNC_NO_CURE && (t.is_trusted || t.has_no_veto))
 		a->useless_id = v->id;
 	if (t.verdict == SYNC_PASSED || t.verdict == SYNC_DELIVERED)
 		agent_note_new_files(a);
@@ -192,14 +100,14 @@ static enum round_outcome explain_unfit(struct agent *a, const struct sync_versi
 {
 	const bool is_stopped = a->local.report.health == SYNC_STOPPED;
 
-	if (a->local.is_cut_off)
+	if (a->local.phase == SYNC_IS_CUT_OFF)
 		(void)rfs_err_set(
 		        &a->error, -ESRCH,
 		        "version %" PRIu64
 		        " is on hold until this host can open new connections to the cluster again",
 		        v->number);
-	else if (had_verdict(a, v->id, SYNC_NO_CURE) &&
-	         (a->last_test.was_trusted || a->local.report.health == SYNC_BROKEN))
+	else if (agent_had_verdict(a, v->id, SYNC_NO_CURE) &&
+	         (a->last_test.was_trusted || a->local.phase == SYNC_IS_BROKEN))
 		(void)rfs_err_set(&a->error, -ESRCH, "version %" PRIu64 " is not loaded: %s",
 		                  v->number, a->last_test.why.msg);
 	else
@@ -208,8 +116,9 @@ static enum round_outcome explain_unfit(struct agent *a, const struct sync_versi
 		        "the service on this host is not %s, so version %" PRIu64
 		        " must first pass on another host%s",
 		        is_stopped ? "running" : "healthy", v->number,
-		        had_verdict(a, v->id, SYNC_NO_CURE)
-		                ? ". Loading that version on this host did not fix the service"
+		        agent_had_verdict(a, v->id, SYNC_NO_CURE)
+		                ? ". The service did not work with that version either. To keep "
+		                  "it anyway, run 'raftctl rollout urgent'"
 		        : is_stopped && needs_canary(a, v->id)
 		                ? ". If no other host can test that version, run 'raftctl rollout "
 		                  "urgent'"
@@ -233,8 +142,9 @@ static enum round_outcome check_fitness(struct agent *a, const struct sync_versi
 		        sync_find_obstacle(b, &a->head.order, v->id, a->member.self).host == NULL;
 		return a->must_read_all ? ROUND_AGAIN : ROUND_WAITING;
 	}
-	if ((had_verdict(a, v->id, SYNC_NO_CURE) && (a->last_test.was_trusted || !trusts)) ||
-	    (had_verdict(a, v->id, SYNC_UNDECIDED) && a->local.is_cut_off))
+	if ((agent_had_verdict(a, v->id, SYNC_NO_CURE) &&
+	     (!trusts || (a->last_test.was_trusted && !a->may_repeat))) ||
+	    (agent_had_verdict(a, v->id, SYNC_UNDECIDED) && a->local.phase == SYNC_IS_CUT_OFF))
 		return explain_unfit(a, v);
 	if (trusts || health == SYNC_BROKEN ||
 	    (health == SYNC_SICK && !sync_others_can_test(b, a->member.self)))
@@ -310,7 +220,7 @@ static enum round_outcome fetch_version(struct agent *a, const struct sync_versi
 	if (rc != 0)
 		return agent_outcome_of(a, rc);
 	a->restless_rounds = 0;
-	if (a->local.report.health != SYNC_BROKEN && !is_good_rejected(a) &&
+	if (a->local.report.health != SYNC_BROKEN && !agent_is_good_rejected(a) &&
 	    a->local.report.is_edited == 0 && sync_local_adopt(&a->local, v)) {
 		a->must_compare = false;
 		return ROUND_AGAIN;
@@ -323,10 +233,21 @@ static enum round_outcome fetch_version(struct agent *a, const struct sync_versi
 	return ROUND_AGAIN;
 }
 
+/* Whether the history lacks the last good version `v`, but other hosts are still testing the current one. */
+static bool awaits_end_of_rollout(const struct agent *a, const struct sync_version *v)
+{
+	const uint64_t head = a->head.version.id;
+
+	return a->s->turns > 0 && v->id != head && v->seen <= a->lost_index &&
+	       agent_must_catch_up(a) && !sync_is_rejected(&a->member.board, &a->head.order, head);
+}
+
 static enum round_outcome load_version(struct agent *a, const struct sync_version *v)
 {
 	enum round_outcome outcome = is_unfinished(a, v) ? ROUND_WAITING : ROUND_OK;
 
+	if (awaits_end_of_rollout(a, v))
+		return ROUND_WAITING;
 	if (outcome == ROUND_OK && a->local.next_id != v->id)
 		outcome = fetch_version(a, v);
 	if (outcome != ROUND_OK)
@@ -337,7 +258,7 @@ static enum round_outcome load_version(struct agent *a, const struct sync_versio
 	return try_version(a, v);
 }
 
-enum round_outcome agent_step(struct agent *a)
+static enum round_outcome approach_target(struct agent *a)
 {
 	const struct sync_report *r = &a->local.report;
 	const struct sync_version *head = &a->head.version;
@@ -347,9 +268,9 @@ enum round_outcome agent_step(struct agent *a)
 	rfs_check(head->id != 0 && r->testing.id == 0);
 	rfs_check(a->member.self != NULL || a->s->turns == 0 || a->s->mode == SYNC_PREPARE);
 	if (r->good.id != 0)
-		review_good_version(a);
-	v = choose_target(a);
-	failure = find_own_failure(a, v.id != 0 ? v.id : head->id);
+		agent_review_good_version(a);
+	v = agent_choose_target(a);
+	failure = agent_find_own_failure(a, v.id != 0 ? v.id : head->id);
 	if (failure != NULL && (!a->may_repeat || v.id == 0)) {
 		(void)rfs_err_set(&a->error, -ECANCELED, "version %" PRIu64 " is not loaded: %s",
 		                  v.id != 0 ? v.number : head->number, failure);
@@ -364,4 +285,32 @@ enum round_outcome agent_step(struct agent *a)
 	}
 	return v.id != r->good.id || (a->must_compare && v.id == head->id) ? load_version(a, &v)
 	                                                                   : ROUND_OK;
+}
+
+/* Take an update slot, and reload the version that the host already has. */
+static enum round_outcome repeat_reload(struct agent *a)
+{
+	const struct sync_version good = a->local.report.good;
+	enum round_outcome outcome = check_turn(a, &good);
+
+	if (outcome == ROUND_OK)
+		outcome = agent_claim(a, &good);
+	if (outcome != ROUND_OK)
+		return outcome;
+	agent_reload(a);
+	return ROUND_AGAIN;
+}
+
+enum round_outcome agent_step(struct agent *a)
+{
+	const enum round_outcome outcome = approach_target(a);
+	const bool expects_no_test =
+	        outcome == ROUND_OK || outcome == ROUND_REFUSED || outcome == ROUND_UNFIT;
+
+	if (!expects_no_test || a->member.self == NULL || a->s->turns == 0 ||
+	    a->local.report.good.id == 0 || !agent_owes_reload(a))
+		return outcome;
+	if (outcome != ROUND_UNFIT)
+		sync_local_drop_next(&a->local);
+	return repeat_reload(a);
 }

@@ -53,9 +53,11 @@ bool agent_check_service(struct agent *a)
 	a->watch.finding = examine_service(a);
 	end_ms = sync_now_ms(a->s);
 	a->watch.is_fresh = true;
-	a->watch.is_new = !a->s->shell->must_stop(a->s->ctx) &&
-	                  (sync_health_after(r, a->watch.finding.service) != r->health ||
-	                   (r->health == SYNC_HEALTHY && r->untested[0] != '\0'));
+	a->watch.is_new =
+	        !a->s->shell->must_stop(a->s->ctx) &&
+	        (sync_phase_after(a->local.phase, sync_event_of(a->watch.finding.service)) !=
+	                 a->local.phase ||
+	         (r->health == SYNC_HEALTHY && r->untested[0] != '\0'));
 	a->watch.is_hanging = !sync_service_works(a->watch.finding.service) &&
 	                      end_ms - begin_ms >= a->s->health_every_ms;
 	if (a->watch.is_new) {
@@ -68,33 +70,34 @@ bool agent_check_service(struct agent *a)
 }
 
 /* Whether a failure of the service is blamed on the version that this host runs. That is the case if the version passed
- * its test on this host, but the rollout of the version has not finished yet. */
+ * its test on this host, but the rollout of the version has not finished yet, and no other key was loaded later. */
 static bool is_version_to_blame(const struct agent *a)
 {
 	const struct sync_report *r = &a->local.report;
 
-	return r->turns > 0 && r->health == SYNC_HEALTHY && r->untested[0] == '\0' &&
-	       r->good.id != 0 && r->good.id != r->settled.id && r->good_copy != r->settled_copy &&
-	       sync_count_settled(&a->member.board, r->good.id) == 0;
+	return r->turns > 0 && r->untested[0] == '\0' && r->good.id != 0 &&
+	       r->good.id != r->settled.id && r->good_copy != r->settled_copy &&
+	       !sync_is_settled(&a->member.board, r->good.id) &&
+	       a->s->shell->has_reloaded_last(a->s->ctx);
 }
 
 enum round_outcome agent_judge_service(struct agent *a)
 {
 	const struct sync_finding *f = &a->watch.finding;
-	enum sync_health health = sync_health_after(&a->local.report, f->service);
+	enum sync_event event = sync_event_of(f->service);
+	const bool falls_sick = event == SYNC_FAILS && a->local.phase == SYNC_IS_HEALTHY;
 	struct sync_trial t = {&a->local, .warn = agent_warn, .ctx = a, .why = f->why};
 	int rc;
 
 	if (!a->watch.is_new)
 		return ROUND_OK;
 	a->watch.is_new = false;
-	if (health != SYNC_SICK || !is_version_to_blame(a)) {
-		if (health == SYNC_SICK && a->local.report.health == SYNC_HEALTHY &&
-		    a->watch.age_ms < a->local.probation_ms)
-			health = SYNC_BROKEN;
-		else if (health == SYNC_SICK)
+	if (!falls_sick || !is_version_to_blame(a)) {
+		if (falls_sick && a->watch.age_ms < a->local.probation_ms)
+			event = SYNC_IS_HARMED;
+		else if (falls_sick)
 			a->local.probation_ms = 0;
-		sync_health_set(&a->local, health, f->why.msg);
+		sync_health_note(&a->local, event, f->why.msg);
 		return ROUND_OK;
 	}
 	(void)rfs_err_prefix(&t.why, "the version passed its test, but the service then failed");

@@ -325,6 +325,17 @@ static bool has_new_loss(const struct sync_board *old, const struct sync_board *
 	return false;
 }
 
+static struct sync_version find_last_good(const struct sync_board *b)
+{
+	struct sync_version newest = {0};
+
+	for (size_t i = 0; i < b->n; i++)
+		if (sync_host_takes_turns(b->hosts[i]) &&
+		    b->hosts[i]->report.settled.seen > newest.seen)
+			newest = b->hosts[i]->report.settled;
+	return newest;
+}
+
 int sync_board_read(const struct sync_cluster *c, const char *key, enum sync_scope scope,
                     const char *reader, struct sync_board *b)
 {
@@ -342,5 +353,6 @@ int sync_board_read(const struct sync_cluster *c, const char *key, enum sync_sco
 			rc = -EAGAIN;
 		sync_board_free(&old);
 	}
+	b->last_good = find_last_good(b);
 	return rc;
 }

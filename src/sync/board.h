@@ -42,6 +42,7 @@ struct sync_board {
 	/* The version of the shared file .turn, or 0 if that file is missing. The hosts rewrite the file whenever a
 	 * test begins or fails. sync_board_read() gets this version before it reads the hosts' reports. */
 	uint64_t turn;
+	struct sync_version last_good; /* the newest version on which a host has settled */
 	struct sync_shortlist shortlist;
 	/* `hosts` is partial: it has only the reading host and the hosts named in the file .shortlist. */
 	bool is_excerpt;
@@ -103,11 +104,17 @@ static inline bool sync_host_is_unknown(const struct sync_host *h)
 	return !h->is_valid && (sync_host_is_up(h) || h->is_needed);
 }
 
-/* Whether the host is up, healthy and part of the rolling update, so that its test of a version would be meaningful. */
-static inline bool sync_host_can_test(const struct sync_host *h)
+/* Whether the host with the report `r` lacks the last good version. It may then also lack what later versions need. */
+static inline bool sync_is_behind(const struct sync_board *b, const struct sync_report *r)
+{
+	return r->good.id != b->last_good.id && r->good.seen < b->last_good.seen;
+}
+
+/* Whether the host's test of a new version would be meaningful. */
+static inline bool sync_host_can_test(const struct sync_board *b, const struct sync_host *h)
 {
 	return sync_host_takes_turns(h) && sync_host_is_up(h) && h->report.problem[0] == '\0' &&
-	       h->report.health == SYNC_HEALTHY;
+	       h->report.health == SYNC_HEALTHY && !sync_is_behind(b, &h->report);
 }
 
 #endif

@@ -7,17 +7,6 @@
  * to if the newest one is rejected. */
 #define NEWEST_VERSIONS 3u
 
-static struct sync_version find_newest_settled(const struct sync_board *b)
-{
-	struct sync_version newest = {0};
-
-	for (size_t i = 0; i < b->n; i++)
-		if (sync_host_takes_turns(b->hosts[i]) &&
-		    b->hosts[i]->report.settled.seen > newest.seen)
-			newest = b->hosts[i]->report.settled;
-	return newest;
-}
-
 static bool is_needed(const struct sync_host *h, const struct sync_version *settled)
 {
 	const struct sync_report *r = &h->report;
@@ -28,25 +17,6 @@ static bool is_needed(const struct sync_host *h, const struct sync_version *sett
 		if (r->failures[i].id != settled->id && r->failures[i].index > settled->seen)
 			return true;
 	return sync_host_uses_turn(h);
-}
-
-/* Add to the shortlist `l` some of the hosts that have accepted version `id` as final (report.settled). A version that
- * failed on N hosts is rejected unless more than N hosts have accepted it as final. So the accepting hosts in `l` must
- * outnumber the hosts on which the version has failed or is still being tested. Otherwise a host that reads only the
- * reports of the hosts in `l` would wrongly reject the version. */
-static void add_settled_hosts(struct sync_shortlist *l, const struct sync_board *b, uint64_t id)
-{
-	size_t wanted = 2;
-
-	for (size_t i = 0; i < b->n; i++)
-		wanted += sync_report_failure(&b->hosts[i]->report, id) != NULL ||
-		          b->hosts[i]->report.testing.id == id;
-	for (size_t i = 0; id != 0 && wanted > 0 && i < b->n; i++) {
-		if (sync_host_takes_turns(b->hosts[i]) && b->hosts[i]->report.settled.id == id) {
-			(void)sync_shortlist_add(l, b->hosts[i]->name, false);
-			wanted--;
-		}
-	}
 }
 
 static void add_newest_versions(struct sync_shortlist *l, const struct sync_board *b)
@@ -75,24 +45,28 @@ static void add_newest_versions(struct sync_shortlist *l, const struct sync_boar
 
 static void add_examples(struct sync_shortlist *l, const struct sync_board *b)
 {
-	bool has_healthy_host = false;
+	bool has_healthy_host = false, has_settled_host = false;
 
 	for (size_t i = 0; i < b->n; i++) {
 		const struct sync_host *h = b->hosts[i];
+		const struct sync_report *r = &h->report;
+		const bool has_last_good =
+		        r->settled.id == b->last_good.id && r->settled.seen == b->last_good.seen;
 
-		if ((sync_host_takes_turns(h) &&
-		     (h->report.n_failures > 0 || h->report.testing.id != 0 ||
-		      h->report.suspect != 0)) ||
-		    (!has_healthy_host && sync_host_can_test(h)))
+		if (!sync_host_takes_turns(h))
+			continue;
+		if (r->n_failures > 0 || r->testing.id != 0 || r->suspect != 0 ||
+		    (!has_healthy_host && sync_host_can_test(b, h)) ||
+		    (!has_settled_host && has_last_good))
 			(void)sync_shortlist_add(l, h->name, false);
-		has_healthy_host |= sync_host_can_test(h);
+		has_settled_host |= has_last_good;
+		has_healthy_host |= sync_host_can_test(b, h);
 	}
 	add_newest_versions(l, b);
 }
 
 struct sync_shortlist sync_choose_shortlist(const struct sync_board *b, size_t few_hosts)
 {
-	const struct sync_version settled = find_newest_settled(b);
 	struct sync_shortlist l = {.running = b->is_excerpt ? b->shortlist.running : 0,
 	                           .id = b->shortlist.id,
 	                           .begun = b->shortlist.begun};
@@ -100,11 +74,9 @@ struct sync_shortlist sync_choose_shortlist(const struct sync_board *b, size_t f
 	for (size_t i = 0; !b->is_excerpt && b->n > few_hosts && i < b->n; i++)
 		l.running += sync_host_is_up(b->hosts[i]) && sync_host_takes_turns(b->hosts[i]);
 	for (size_t i = 0; i < b->n; i++)
-		if (is_needed(b->hosts[i], &settled))
+		if (is_needed(b->hosts[i], &b->last_good))
 			(void)sync_shortlist_add(&l, b->hosts[i]->name, true);
-	if (l.running > 0) {
+	if (l.running > 0)
 		add_examples(&l, b);
-		add_settled_hosts(&l, b, settled.id);
-	}
 	return l;
 }

@@ -31,7 +31,8 @@ static struct sync_finding check_once(const struct sync_local *l, enum sync_purp
 		f.service = sync_run_step(l, SYNC_HEALTH, purpose, &f.why) == 0
 		                    ? SYNC_SERVICE_RUNS
 		                    : SYNC_SERVICE_IS_UNHEALTHY;
-	if (l->is_cut_off && purpose != SYNC_FOR_TRIAL && sync_service_works(f.service))
+	if (l->phase == SYNC_IS_CUT_OFF && purpose != SYNC_FOR_TRIAL &&
+	    sync_service_works(f.service))
 		f.service = l->s->shell->check_reach(l->s->ctx, &f.why) == 0
 		                    ? SYNC_SERVICE_RUNS
 		                    : SYNC_SERVICE_IS_UNHEALTHY;
@@ -107,29 +108,28 @@ void sync_health_note_late_failure(struct sync_local *l, uint64_t age_ms)
 	l->probation_ms = max_u64(l->probation_ms, 2 * age_ms);
 }
 
-enum sync_health sync_health_after(const struct sync_report *r, enum sync_service service)
+enum sync_event sync_event_of(enum sync_service service)
 {
-	if (r->health == SYNC_BROKEN && service != SYNC_SERVICE_RUNS)
-		return SYNC_BROKEN;
 	if (sync_service_works(service))
-		return SYNC_HEALTHY;
-	return service == SYNC_SERVICE_IS_STOPPED ? SYNC_STOPPED : SYNC_SICK;
+		return SYNC_WORKS;
+	return service == SYNC_SERVICE_IS_STOPPED ? SYNC_STOPS : SYNC_FAILS;
 }
 
 /* This function updates the symptom in the host's status report only when the health changes. Otherwise, if the error
  * text of a health check differed each time, the report would be rewritten after every check. */
-void sync_health_set(struct sync_local *l, enum sync_health health, const char *symptom)
+void sync_health_note(struct sync_local *l, enum sync_event event, const char *symptom)
 {
 	static const char *const words[] = {[SYNC_HEALTHY] = "works again",
 	                                    [SYNC_SICK] = "is sick: ",
 	                                    [SYNC_BROKEN] = "is broken: ",
 	                                    [SYNC_STOPPED] = "is stopped: "};
 	struct sync_report *r = &l->report;
+	enum sync_health health;
 
-	if (health == SYNC_HEALTHY) {
+	l->phase = sync_phase_after(l->phase, event);
+	health = sync_phase_health(l->phase);
+	if (event == SYNC_WORKS)
 		r->untested[0] = '\0';
-		l->is_cut_off = false;
-	}
 	if (r->health == health)
 		return;
 	r->health = health;

@@ -25,7 +25,8 @@ static inline bool sync_service_works(enum sync_service service)
 
 static inline bool sync_unit_is_down(enum sync_service service)
 {
-	return service == SYNC_SERVICE_IS_STOPPED || service == SYNC_SERVICE_HAS_FAILED;
+	return service == SYNC_SERVICE_IS_STOPPED || service == SYNC_SERVICE_HAS_EXITED ||
+	       service == SYNC_SERVICE_HAS_FAILED;
 }
 
 /* Run the command that the user configured for `step`: --check, --exec or --health. If `purpose` is SYNC_FOR_TRIAL, the
@@ -42,11 +43,8 @@ uint64_t sync_health_pause_ms(const struct sync_settings *s, uint64_t age_ms, ui
  * some damage, that damage could take equally long to show. So this function raises l->probation_ms, the period in
  * which another failure is still blamed on that version. */
 void sync_health_note_late_failure(struct sync_local *l, uint64_t age_ms);
-/* Returns the host's new health, given its report `r` and the state `service` that a check has just found. This
- * function assumes that a new failure is not caused by a new version. A host that is SYNC_BROKEN stays so until
- * `service` is SYNC_SERVICE_RUNS. */
-enum sync_health sync_health_after(const struct sync_report *r, enum sync_service service);
-/* Record `health` in l->report, and log a message if the health has changed. */
-void sync_health_set(struct sync_local *l, enum sync_health health, const char *symptom);
+enum sync_event sync_event_of(enum sync_service service);
+/* Move the host to its next phase. If that changes its health, record `symptom` in l->report, and log it. */
+void sync_health_note(struct sync_local *l, enum sync_event event, const char *symptom);
 
 #endif

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include "health.h"
 #include "turns.h"
 
 /* A host sets the mtime of the file HOST.alive to this value to find out whether the agent that wrote the file is still
@@ -129,20 +130,20 @@ static int ask_name_owner(struct sync_member *m)
  * If that report shows that the host held an update slot, assume that a version broke the service: mark the host as
  * SYNC_BROKEN, so that it keeps the slot until the service works. Do not do that if the service was stopped, or was
  * already failing for another reason (SYNC_SICK). */
-static void inherit_failures(struct sync_report *r, const struct sync_host *h)
+static void inherit_failures(struct sync_local *l, const struct sync_host *h)
 {
+	struct sync_report *r = &l->report;
 	const struct sync_report *old = &h->report;
+	const uint64_t tested = old->testing.id != old->good.id ? old->testing.id : 0;
 
-	if (old->testing.id != 0)
-		sync_report_add_failure(r, old->testing.id, old->test_index, SYNC_LOST_IN_TEST);
+	if (tested != 0)
+		sync_report_add_failure(r, tested, old->test_index, SYNC_LOST_IN_TEST);
 	for (const struct sync_failure *f = old->failures; f < old->failures + old->n_failures; f++)
-		if (f->id != old->testing.id || f->index == old->test_index)
+		if (f->id != tested || f->index == old->test_index)
 			sync_report_add_failure(r, f->id, f->index, f->message);
-	if (sync_host_uses_turn(h) && old->health != SYNC_SICK && old->health != SYNC_STOPPED) {
-		r->health = SYNC_BROKEN;
-		sync_set_message(r->symptom,
+	if (sync_host_uses_turn(h) && old->health != SYNC_SICK && old->health != SYNC_STOPPED)
+		sync_health_note(l, SYNC_INHERITS_SLOT,
 		                 old->symptom[0] != '\0' ? old->symptom : SYNC_LOST_IN_TEST);
-	}
 }
 
 int sync_join(struct sync_member *m, struct sync_local *l, enum sync_scope scope,
@@ -168,6 +169,6 @@ int sync_join(struct sync_member *m, struct sync_local *l, enum sync_scope scope
 	m->has_joined = true;
 	if (r->turns > 0 &&
 	    (m->self->report.instance != r->instance || is_from_clone(&m->self->report, r)))
-		inherit_failures(r, m->self);
+		inherit_failures(l, m->self);
 	return 0;
 }

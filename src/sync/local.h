@@ -5,13 +5,14 @@
 #ifndef RFS_SYNC_LOCAL_H
 #define RFS_SYNC_LOCAL_H
 
-#include "report.h"
+#include "phase.h"
 #include "settings.h"
 
 struct sync_local {
 	const struct sync_settings *s;
 	struct sync_report report;
-	struct buf saved; /* the text of the report as last saved on disk */
+	enum sync_phase phase; /* only sync_health_note() changes it */
+	struct buf saved;      /* the text of the report as last saved on disk */
 	/* The id of the version that is fetched and ready for its test, and the number of its local copy; 0: none. */
 	uint64_t next_id, next_copy;
 	bool has_unused_copies;
@@ -19,9 +20,6 @@ struct sync_local {
 	 * service fail later. The period begins when the service recovers. If the service fails again within the
 	 * period, the agent blames that version again: the host becomes SYNC_BROKEN instead of SYNC_SICK. */
 	uint64_t probation_ms;
-	/* New connections between this host and the cluster began to fail while the host tested a version, and the
-	 * rollback did not fix them. */
-	bool is_cut_off;
 };
 
 void sync_log(const struct sync_settings *s, bool is_error, const char *fmt, ...)

@@ -58,8 +58,7 @@ void sync_hide_removed(struct sync_summary *s)
 	rfs_check(s->all_hosts == NULL);
 	if (s->certs == NULL || b->n == 0)
 		return;
-	is_accepted =
-	        s->state != SYNC_STATE_REJECTED && sync_count_settled(b, s->head.version.id) > 0;
+	is_accepted = s->state != SYNC_STATE_REJECTED && sync_is_settled(b, s->head.version.id);
 	s->all_hosts = b->hosts;
 	s->n_all_hosts = b->n;
 	b->hosts = mem_calloc(b->n, sizeof(struct sync_host *));

@@ -15,7 +15,7 @@
 #define SYNC_LOST_IN_TEST "the host stopped or lost its connection during the test"
 
 /* A value of sync_report.is_edited. It means that the local files are correct, but that the reload command must be
- * repeated, because it failed while the service was unhealthy. */
+ * repeated, because it failed or could not run while the service was unhealthy. */
 #define SYNC_RELOAD_IS_PENDING 2u
 
 struct sync_failure {

@@ -13,7 +13,7 @@ const char *sync_host_failure(const struct sync_host *h, const struct sync_order
 
 	if (f != NULL && !sync_is_forgiven(order, id, f->index))
 		return f->message;
-	if (id != 0 && r->testing.id == id && !sync_host_is_testing(h) &&
+	if (id != 0 && r->testing.id == id && r->good.id != id && !sync_host_is_testing(h) &&
 	    !sync_is_forgiven(order, id, r->test_index))
 		return SYNC_LOST_IN_TEST;
 	return NULL;
@@ -33,25 +33,22 @@ bool sync_is_urgent(const struct sync_board *b, const struct sync_order *order, 
 	return true;
 }
 
-size_t sync_count_settled(const struct sync_board *b, uint64_t id)
+bool sync_is_settled(const struct sync_board *b, uint64_t id)
 {
-	size_t n = 0;
-
 	for (size_t i = 0; i < b->n; i++)
-		n += sync_host_takes_turns(b->hosts[i]) && b->hosts[i]->report.settled.id == id;
-	return n;
+		if (sync_host_takes_turns(b->hosts[i]) && b->hosts[i]->report.settled.id == id)
+			return true;
+	return false;
 }
 
 bool sync_others_reject(const struct sync_board *b, const struct sync_order *order, uint64_t id,
                         const struct sync_host *h)
 {
-	size_t failures = 0;
-
 	for (size_t i = 0; i < b->n; i++)
-		failures += b->hosts[i] != h && sync_host_takes_turns(b->hosts[i]) &&
-		            sync_host_failure(b->hosts[i], order, id) != NULL;
-	return failures > 0 && failures >= sync_count_settled(b, id) &&
-	       !sync_is_urgent(b, order, id);
+		if (b->hosts[i] != h && sync_host_takes_turns(b->hosts[i]) &&
+		    sync_host_failure(b->hosts[i], order, id) != NULL)
+			return !sync_is_settled(b, id) && !sync_is_urgent(b, order, id);
+	return false;
 }
 
 bool sync_is_rejected(const struct sync_board *b, const struct sync_order *order, uint64_t id)
@@ -64,7 +61,7 @@ bool sync_has_passed(const struct sync_board *b, uint64_t id)
 	for (size_t i = 0; i < b->n; i++)
 		if (sync_host_takes_turns(b->hosts[i]) && b->hosts[i]->report.good.id == id)
 			return true;
-	return sync_count_settled(b, id) > 0;
+	return sync_is_settled(b, id);
 }
 
 /* Whether host `h` may load the version `id`: the version is not rejected, and has not failed on `h`. If `h` is NULL,
@@ -134,12 +131,13 @@ bool sync_may_settle(const struct sync_board *b, const struct sync_order *order,
 {
 	if (sync_is_rejected(b, order, id))
 		return false;
-	if (sync_is_urgent(b, order, id) || sync_count_settled(b, id) > 0)
+	if (sync_is_urgent(b, order, id) || sync_is_settled(b, id))
 		return true;
 	for (size_t i = 0; i < b->n; i++) {
 		const struct sync_host *h = b->hosts[i];
 
-		if (sync_host_is_unknown(h) || (sync_host_can_test(h) && h->report.good.id != id))
+		if (sync_host_is_unknown(h) ||
+		    (sync_host_can_test(b, h) && h->report.good.id != id))
 			return false;
 	}
 	return !b->is_excerpt;

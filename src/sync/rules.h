@@ -22,7 +22,8 @@ bool sync_others_reject(const struct sync_board *b, const struct sync_order *ord
                         const struct sync_host *h);
 /* Whether the version `id` has passed its test on at least one host. */
 bool sync_has_passed(const struct sync_board *b, uint64_t id);
-size_t sync_count_settled(const struct sync_board *b, uint64_t id);
+/* Whether a host has accepted the version `id` as final. Nothing can reject it afterwards. */
+bool sync_is_settled(const struct sync_board *b, uint64_t id);
 /* Returns the newest version that passed on some host and is not rejected, or id 0 if there is none. */
 struct sync_version sync_newest_passed(const struct sync_board *b, const struct sync_order *order);
 /* Whether the host runs a rejected version, and has an earlier version to roll back to. */

@@ -27,6 +27,7 @@ enum sync_service {
 	SYNC_SERVICE_RUNS,
 	SYNC_SERVICE_IS_UNHEALTHY, /* the health check failed; get_service() never returns this */
 	SYNC_SERVICE_IS_STOPPED,
+	SYNC_SERVICE_HAS_EXITED, /* with success, but systemd did not stop it, as after `pg_ctl stop` */
 	SYNC_SERVICE_HAS_FAILED,
 };
 
@@ -61,9 +62,16 @@ struct sync_shell {
 	void (*erase_files)(void *ctx, uint64_t copy,
 	                    bool (*is_destroyed)(void *arg, const char *path), void *arg);
 
+	/* Several agents can share a unit. get_service() and run() wait until no other agent uses it, and reserve it until
+	 * the next release_service(). */
+	void (*release_service)(void *ctx);
+	/* False if another agent has reloaded the unit since this one did. */
+	bool (*has_reloaded_last)(void *ctx);
 	/* Get the state of the service's systemd unit. Waits while the unit is starting or stopping. Sets `err` if the
 	 * unit is not running. */
 	enum sync_service (*get_service)(void *ctx, enum sync_purpose purpose, struct rfs_err *err);
+	/* Whether the last get_service() found a wrapper with a running part, even if another part was down. */
+	bool (*has_running_part)(void *ctx);
 	int (*start_service)(void *ctx, struct rfs_err *err);
 	/* Run the user's command for `step` once, if one is configured. On failure, `err` is set to a text such as "the
 	 * health check exited with status 22".

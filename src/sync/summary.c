@@ -112,6 +112,11 @@ static bool wants_turn(const struct sync_summary *s, const struct sync_host *h)
 	       failure_of(s, h) == NULL;
 }
 
+static bool is_held_up(const struct sync_summary *s, const struct sync_host *h)
+{
+	return sync_find_obstacle(&s->board, &s->head.order, s->head.version.id, h).host != NULL;
+}
+
 /* Set s->is_blocked, which says whether the rollout is stuck. A rollout is not stuck while a broken host can still try
  * the current version, or while a host can roll back, because neither action needs a free update slot.
  *
@@ -126,7 +131,7 @@ static void find_obstacle(struct sync_summary *s)
 		const struct sync_host *h = s->board.hosts[i];
 		const bool wants = s->state != SYNC_STATE_REJECTED && wants_turn(s, h);
 
-		if (sync_host_uses_turn(h))
+		if (sync_host_uses_turn(h) && !(wants && is_held_up(s, h)))
 			goes_on |= wants;
 		else if (sync_host_takes_turns(h))
 			*(wants ? &waiting : &other) = h;
@@ -139,7 +144,7 @@ static void find_obstacle(struct sync_summary *s)
 		        sync_find_obstacle(&s->board, &(struct sync_order){0}, FUTURE_ID, other);
 	for (size_t i = 0; sync_obstacle_lasts(&s->obstacle) && !goes_on && i < s->board.n; i++)
 		goes_on = s->obstacle.kind != SYNC_WAITS_FOR_REPORT &&
-		          sync_host_can_test(s->board.hosts[i]) &&
+		          sync_host_can_test(&s->board, s->board.hosts[i]) &&
 		          sync_must_roll_back(&s->board, &s->head.order, s->board.hosts[i]);
 	s->is_blocked = sync_obstacle_lasts(&s->obstacle) && !goes_on && s->n_testing == 0;
 	if (waiting == NULL && !s->is_blocked)

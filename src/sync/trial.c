@@ -19,13 +19,38 @@ static enum sync_service get_unit(const struct sync_trial *t, enum sync_purpose 
 	return t->local->s->shell->get_service(t->local->s->ctx, purpose, &(struct rfs_err){0});
 }
 
-/* Whether `raftctl sync` must start the service's systemd unit. A unit that an administrator stopped stays stopped. */
+/* Whether sync has ended the unit, and must therefore start it. A unit that failed before the host had its first version
+ * is started too, because it lacked its files. */
 static bool must_start(const struct sync_trial *t, enum sync_service unit)
 {
-	return unit == SYNC_SERVICE_HAS_FAILED ||
-	       (unit == SYNC_SERVICE_IS_STOPPED &&
-	        ((t->has_reloaded && t->unit == SYNC_SERVICE_RUNS) ||
-	         t->local->report.health == SYNC_BROKEN));
+	const struct sync_local *l = t->local;
+	const bool ran_before = t->has_reloaded && t->unit == SYNC_SERVICE_RUNS;
+
+	if (unit == SYNC_SERVICE_IS_STOPPED)
+		return ran_before && !l->s->shell->must_stop(l->s->ctx);
+	if (unit == SYNC_SERVICE_HAS_FAILED && l->report.good.id == 0)
+		return true;
+	return sync_unit_is_down(unit) && (ran_before || sync_phase_owns_failure(l->phase));
+}
+
+/* Whether the reload command must not run, because it may start a unit that sync has not ended. It does run for a
+ * failed unit if there is a new version, which may be the fix. */
+static bool must_stay_down(const struct sync_trial *t, enum sync_service unit)
+{
+	const struct sync_report *r = &t->local->report;
+
+	if (unit == SYNC_SERVICE_HAS_FAILED && r->testing.id != 0 && r->testing.id != r->good.id)
+		return false;
+	return sync_unit_is_down(unit) && !must_start(t, unit);
+}
+
+/* Whether the service may fail only because its host is shutting down. */
+static bool is_shutting_down(const struct sync_trial *t, enum sync_service unit)
+{
+	const struct sync_settings *s = t->local->s;
+
+	return s->shell->must_stop(s->ctx) && !s->shell->must_abort(s->ctx) &&
+	       (unit == SYNC_SERVICE_IS_STOPPED || unit == SYNC_SERVICE_IS_UNKNOWN);
 }
 
 static int start_unit(const struct sync_settings *s, struct rfs_err *err)
@@ -52,6 +77,19 @@ static int reload_or_start(const struct sync_trial *t, enum sync_purpose purpose
 	if (rc != 0 && purpose == SYNC_FOR_TRIAL && unit == SYNC_SERVICE_RUNS)
 		return sync_run_step(t->local, SYNC_RELOAD, purpose, err);
 	return rc;
+}
+
+/* Call this before the first reload of a test, with t->unit up to date. A service that is down, or has no files, has
+ * nothing to lose. */
+static void begin_reload(const struct sync_trial *t)
+{
+	const bool is_harmless =
+	        t->is_trusted || sync_unit_is_down(t->unit) || t->local->report.good_copy == 0;
+
+	if (sync_unit_is_down(t->unit))
+		sync_health_note(t->local, sync_event_of(t->unit), t->why.msg);
+	sync_health_note(t->local, is_harmless ? SYNC_LOADS_PROVEN : SYNC_LOADS_UNPROVEN,
+	                 t->why.msg);
 }
 
 static void record_failure(struct sync_trial *t)
@@ -95,48 +133,54 @@ static bool has_got_worse(const struct sync_trial *t, enum sync_service unit, bo
 	        (t->has_taken_reload && refuses_reload && t->local->report.good_copy != 0));
 }
 
-static void reload_old_files(const struct sync_trial *t)
+/* Reload the service with the last good version, and check it. Returns the result of the reload. */
+static int reload_old_files(const struct sync_trial *t, struct rfs_err *err)
 {
 	struct sync_local *l = t->local;
-	const struct sync_report *r = &l->report;
 	const enum sync_service unit = get_unit(t, SYNC_FOR_ROLLBACK);
 	struct sync_finding f = {0};
-	struct rfs_err reload = {0};
-	int reload_rc;
+	int rc;
 
-	if (unit == SYNC_SERVICE_IS_STOPPED && !must_start(t, unit))
-		return;
+	if (must_stay_down(t, unit))
+		return 0;
 	l->report.loaded_number = 0;
-	reload_rc = reload_or_start(t, SYNC_FOR_ROLLBACK, &reload);
-	if (reload_rc != 0) {
-		sync_log(l->s, true, "restored the previous files, but %s", reload.msg);
-		f = (struct sync_finding){SYNC_SERVICE_IS_UNHEALTHY, reload};
-	} else if (r->good.id != 0) {
-		sync_log(l->s, false, "rolled back to version %" PRIu64, r->good.number);
-	}
-	if (unit != SYNC_SERVICE_IS_UNKNOWN || l->is_cut_off ||
+	rc = reload_or_start(t, SYNC_FOR_ROLLBACK, err);
+	if (rc != 0)
+		f = (struct sync_finding){SYNC_SERVICE_IS_UNHEALTHY, *err};
+	if (unit != SYNC_SERVICE_IS_UNKNOWN || l->phase == SYNC_IS_CUT_OFF ||
 	    (l->s->has_health_check && sync_has_report(l->s)))
 		f = examine_old_files(t);
-	else if (r->good_copy == 0)
-		return; /* no earlier version exists, so the service may never have worked */
+	else if (l->report.good_copy == 0)
+		return rc; /* no earlier version exists, so the service may never have worked */
 	if (sync_service_works(f.service))
-		sync_health_set(l, SYNC_HEALTHY, "");
-	else if (r->health == SYNC_HEALTHY || has_got_worse(t, f.service, reload_rc != 0))
-		sync_health_set(l, SYNC_BROKEN, f.why.msg);
+		sync_health_note(l, SYNC_WORKS, "");
+	else if (!is_shutting_down(t, get_unit(t, SYNC_FOR_ROLLBACK)))
+		sync_health_note(l,
+		                 has_got_worse(t, f.service, rc != 0) ? SYNC_IS_HARMED : SYNC_FAILS,
+		                 f.why.msg);
+	return rc;
 }
 
 static int roll_back(const struct sync_trial *t, bool must_reload, struct rfs_err *err)
 {
 	const struct sync_local *l = t->local;
 	const int rc = l->s->shell->show(l->s->ctx, l->report.good_copy, false, err);
+	struct rfs_err reload = {0};
 
-	if (rc == 0 && must_reload)
-		reload_old_files(t);
-	return rc;
+	if (rc != 0 || !must_reload)
+		return rc;
+	if (reload_old_files(t, &reload) != 0)
+		sync_log(l->s, true, "restored the previous files, but %s", reload.msg);
+	else if (l->report.good.id != 0)
+		sync_log(l->s, false, "rolled back to version %" PRIu64, l->report.good.number);
+	return 0;
 }
 
 static int end_test(struct sync_local *l, struct rfs_err *err)
 {
+	sync_health_note(l, SYNC_TEST_ENDS, "the service was not checked after the rollback");
+	if (l->phase == SYNC_IS_IN_DOUBT) /* for sync_phase_of_report() */
+		l->report.suspect = 0;
 	l->report.testing = (struct sync_version){0};
 	sync_local_drop_next(l);
 	return sync_local_save(l, err);
@@ -149,7 +193,8 @@ int sync_trial_recover(struct sync_local *l, struct rfs_err *err)
 	struct sync_trial t = {l, .health_for_ms = choose_health_for_ms(l->s, 0)};
 	int rc;
 
-	if (r->testing.id != 0 && (known == NULL || known->index != r->test_index)) {
+	if (r->testing.id != 0 && r->testing.id != r->good.id &&
+	    (known == NULL || known->index != r->test_index)) {
 		(void)rfs_err_set(&t.why, -EINTR, SYNC_LOST_IN_TEST);
 		record_failure(&t);
 	}
@@ -161,25 +206,25 @@ int sync_trial_recover(struct sync_local *l, struct rfs_err *err)
 	return end_test(l, err);
 }
 
-/* Revert local edits, and then reload the service, because it may have loaded the edited files. If the service fails
- * after that, no version is blamed; the periodic health check reports the failure. */
-int sync_trial_repair(struct sync_local *l, struct rfs_err *err)
+int sync_trial_reload(struct sync_local *l, struct rfs_err *err)
 {
-	const struct sync_trial t = {.local = l};
-	const int rc = l->s->shell->repair_dir(l->s->ctx, err);
+	struct sync_trial t = {l, .is_trusted = true, .has_reloaded = true,
+	                       .health_for_ms = choose_health_for_ms(l->s, 0)};
+	int rc = sync_local_save(l, err);
 
-	if (rc != 0 || get_unit(&t, SYNC_FOR_ROLLBACK) == SYNC_SERVICE_IS_STOPPED)
-		return rc;
-	l->report.loaded_number = 0;
-	if (reload_or_start(&t, SYNC_FOR_ROLLBACK, err) != 0)
-		return rfs_err_prefix(
-		        err, l->report.is_edited == SYNC_RELOAD_IS_PENDING
-		                     ? "the service still has not loaded the synced files"
-		                     : "reverted a local edit, but could not reload the service");
-	if (l->s->has_health_check)
-		(void)sync_health_examine(
-		        l, (struct sync_exam){SYNC_FOR_WATCH, .wait_ms = l->s->health_wait_ms});
-	return 0;
+	t.unit = l->s->shell->get_service(l->s->ctx, SYNC_FOR_ROLLBACK, &t.why);
+	if (rc == 0) /* the files may have been edited again while the host waited */
+		rc = l->s->shell->repair_dir(l->s->ctx, err);
+	if (rc == 0) {
+		begin_reload(&t);
+		rc = reload_old_files(&t, err);
+	}
+	if (rc == 0 && sync_unit_is_down(t.unit) && l->s->shell->has_running_part(l->s->ctx))
+		l->report.is_edited = SYNC_RELOAD_IS_PENDING;
+	else if (rc == 0)
+		l->report.is_edited = 0;
+	(void)end_test(l, &(struct rfs_err){0}); /* the agent saves the report again */
+	return rc;
 }
 
 int sync_trial_revoke(struct sync_trial *t, uint64_t index, struct rfs_err *err)
@@ -195,10 +240,11 @@ int sync_trial_revoke(struct sync_trial *t, uint64_t index, struct rfs_err *err)
 	r->test_index = max_u64(r->test_index, index);
 	l->s->shell->log_health_output(l->s->ctx);
 	if (r->settled_copy == 0) { /* there is no version to roll back to */
-		sync_health_set(l, SYNC_BROKEN, t->why.msg);
+		sync_health_note(l, SYNC_IS_HARMED, t->why.msg);
 		record_failure(t);
 		return end_test(l, err);
 	}
+	sync_health_note(l, SYNC_LOADS_PROVEN, "");
 	l->next_copy = r->good_copy;
 	r->good = r->settled;
 	r->good_copy = r->settled_copy;
@@ -211,16 +257,15 @@ int sync_trial_revoke(struct sync_trial *t, uint64_t index, struct rfs_err *err)
 
 /* ---- testing a version ---- */
 
-/* Whether the version under test is blamed if the service fails. Without a rolling update, the version is always
- * blamed. In a rolling update, two conditions must hold:
- * - The service was healthy before the test, or no version has passed on any host yet.
- * - The service's systemd unit was neither stopped nor failed before the reload. */
+/* Whether the version under test is blamed if the service fails. A unit that was down may refuse any reload. In a
+ * rolling update, the service must also have been healthy, unless no version has passed on any host yet. */
 static bool has_vote(const struct sync_trial *t)
 {
 	const struct sync_report *r = &t->local->report;
 
-	return r->turns == 0 ||
-	       ((r->health == SYNC_HEALTHY || t->is_very_first) && !sync_unit_is_down(t->unit));
+	if (sync_unit_is_down(t->unit))
+		return r->turns == 0 && must_start(t, t->unit);
+	return r->turns == 0 || r->health == SYNC_HEALTHY || t->is_very_first;
 }
 
 static enum sync_verdict judge_failing_service(struct sync_trial *t)
@@ -229,6 +274,8 @@ static enum sync_verdict judge_failing_service(struct sync_trial *t)
 	const enum sync_service unit = get_unit(t, SYNC_FOR_TRIAL);
 
 	s->shell->log_health_output(s->ctx);
+	if (is_shutting_down(t, unit))
+		return SYNC_UNDECIDED;
 	if (has_vote(t) || has_got_worse(t, unit, false))
 		return SYNC_FAILED;
 	(void)rfs_err_prefix(&t->why, "the service was already failing, and still fails");
@@ -257,6 +304,25 @@ static bool reaches_cluster(struct sync_trial *t)
 	return !checks_reach(s) || s->shell->check_reach(s->ctx, &t->why) == 0;
 }
 
+/* The service has passed its test, and fails `age_ms` later. If its unit is stopped, an administrator has probably done
+ * that. But systemd reports the same when a forking daemon dies, so the host keeps its slot. */
+static enum sync_verdict judge_failing_canary(struct sync_trial *t, uint64_t age_ms)
+{
+	const struct sync_settings *s = t->local->s;
+	const enum sync_service unit = get_unit(t, SYNC_FOR_TRIAL);
+
+	s->shell->log_health_output(s->ctx);
+	if (is_shutting_down(t, unit))
+		return SYNC_UNDECIDED;
+	if (unit == SYNC_SERVICE_IS_STOPPED) {
+		t->unit = unit;
+		sync_health_note(t->local, SYNC_STOPS, t->why.msg);
+		return SYNC_UNDECIDED;
+	}
+	sync_health_note_late_failure(t->local, t->health_for_ms + age_ms);
+	return SYNC_FAILED;
+}
+
 static enum sync_verdict run_as_canary(struct sync_trial *t)
 {
 	const struct sync_settings *s = t->local->s;
@@ -275,11 +341,8 @@ static enum sync_verdict run_as_canary(struct sync_trial *t)
 			(void)rfs_err_set(&t->why, -EINTR, "its test was cancelled");
 			return SYNC_UNDECIDED;
 		}
-		if (!passes_finding(t, sync_health_confirm(t->local, SYNC_FOR_TRIAL))) {
-			s->shell->log_health_output(s->ctx);
-			sync_health_note_late_failure(t->local, t->health_for_ms + age_ms);
-			return SYNC_FAILED;
-		}
+		if (!passes_finding(t, sync_health_confirm(t->local, SYNC_FOR_TRIAL)))
+			return judge_failing_canary(t, age_ms);
 		if (advice == SYNC_NO_ANSWER && !reaches_cluster(t))
 			return SYNC_CUT_OFF;
 	}
@@ -292,10 +355,11 @@ static enum sync_verdict load_and_examine(struct sync_trial *t)
 	const struct sync_exam exam = {SYNC_FOR_TRIAL, s->health_wait_ms, t->health_for_ms};
 	enum sync_verdict verdict = SYNC_PASSED;
 
-	if (checks_reach(s) && !t->local->is_cut_off)
+	if (checks_reach(s) && t->local->phase != SYNC_IS_CUT_OFF)
 		s->shell->note_reach(s->ctx);
 	if (s->shell->show(s->ctx, t->local->next_copy, true, &t->why) != 0)
 		return SYNC_FAILED;
+	begin_reload(t);
 	t->has_reloaded = true;
 	t->has_taken_reload = reload_or_start(t, SYNC_FOR_TRIAL, &t->why) == 0;
 	if (!t->has_taken_reload || !passes_finding(t, sync_health_examine(t->local, exam)))
@@ -321,9 +385,8 @@ static enum sync_verdict run_steps(struct sync_trial *t)
 		return has_vote(t) || !t->is_trusted ? SYNC_FAILED : SYNC_NO_CURE;
 	t->unit = s->shell->get_service(s->ctx, SYNC_FOR_TRIAL, &t->why);
 	if (sync_unit_is_down(t->unit))
-		sync_health_set(t->local, sync_health_after(&t->local->report, t->unit),
-		                t->why.msg);
-	if (t->unit != SYNC_SERVICE_IS_STOPPED || must_start(t, t->unit))
+		sync_health_note(t->local, sync_event_of(t->unit), t->why.msg);
+	if (!must_stay_down(t, t->unit))
 		return load_and_examine(t);
 	(void)rfs_err_prefix(&t->why, "not tested");
 	if (!t->is_trusted)
@@ -332,7 +395,7 @@ static enum sync_verdict run_steps(struct sync_trial *t)
 		return SYNC_FAILED;
 	/* If the unit started in the meantime, it may have read the old files, and needs a reload. */
 	t->unit = get_unit(t, SYNC_FOR_TRIAL);
-	return t->unit == SYNC_SERVICE_IS_STOPPED ? SYNC_DELIVERED : load_and_examine(t);
+	return must_stay_down(t, t->unit) ? SYNC_DELIVERED : load_and_examine(t);
 }
 
 static int keep_version(struct sync_trial *t, struct rfs_err *err)
@@ -348,13 +411,13 @@ static int keep_version(struct sync_trial *t, struct rfs_err *err)
 	if (t->verdict == SYNC_PASSED && (!t->is_trusted || r->health == SYNC_HEALTHY))
 		r->suspect = l->probation_ms = 0;
 	if (t->verdict == SYNC_PASSED)
-		sync_health_set(l, SYNC_HEALTHY, "");
+		sync_health_note(l, SYNC_WORKS, "");
 	else
 		sync_set_message(r->untested, t->why.msg);
+	/* Without a reload, a process that keeps running still has the old configuration. */
 	if (t->has_taken_reload)
 		r->is_edited = 0;
-	else if (t->unit ==
-	         SYNC_SERVICE_IS_UNKNOWN) /* no reload has succeeded, so retry it later */
+	else if (t->unit == SYNC_SERVICE_IS_UNKNOWN || l->s->shell->has_running_part(l->s->ctx))
 		r->is_edited = SYNC_RELOAD_IS_PENDING;
 	r->has_erased = r->has_erased != 0 && l->next_copy == r->settled_copy;
 	sync_local_accept(l, r->testing, l->next_copy);
@@ -380,9 +443,8 @@ static void judge_lost_cluster(struct sync_trial *t)
 	if (l->s->shell->check_reach(l->s->ctx, &(struct rfs_err){0}) != 0) {
 		sync_log(l->s, true, "the cluster is still unreachable after the rollback");
 		t->verdict = SYNC_UNDECIDED;
-		l->is_cut_off = l->report.turns > 0;
-		if (l->is_cut_off)
-			sync_health_set(l, SYNC_BROKEN, t->why.msg);
+		if (l->report.turns > 0)
+			sync_health_note(l, SYNC_LOSES_CLUSTER, t->why.msg);
 	} else if (t->was_cut_off) {
 		t->verdict = SYNC_FAILED;
 		record_failure(t);
@@ -394,11 +456,13 @@ int sync_trial_run(struct sync_trial *t, struct rfs_err *err)
 	struct sync_local *l = t->local;
 	const struct sync_settings *s = l->s;
 	struct sync_report *r = &l->report;
-	const bool was_sick = r->health == SYNC_SICK;
+	const bool was_broken = l->phase == SYNC_IS_BROKEN;
 	int rc;
 
 	rfs_check(r->testing.id != 0 && r->testing.id == l->next_id && l->next_copy != 0);
 	r->commands = s->commands;
+	if (l->phase == SYNC_IS_SICK && !t->is_trusted) /* for sync_phase_of_report() */
+		r->suspect = r->testing.id;
 	rc = sync_local_save(l, err);
 	if (rc != 0) {
 		t->verdict = SYNC_UNDECIDED;
@@ -412,6 +476,8 @@ int sync_trial_run(struct sync_trial *t, struct rfs_err *err)
 			return keep_version(t, err);
 		t->verdict = SYNC_FAILED;
 	}
+	if (t->verdict == SYNC_FAILED && t->has_no_veto)
+		t->verdict = SYNC_NO_CURE;
 	if (t->verdict == SYNC_FAILED)
 		record_failure(t);
 	else
@@ -420,7 +486,7 @@ int sync_trial_run(struct sync_trial *t, struct rfs_err *err)
 	rc = roll_back(t, t->has_reloaded || s->shell->shows_trial(s->ctx), err);
 	if (rc == 0 && t->verdict == SYNC_CUT_OFF)
 		judge_lost_cluster(t);
-	if (t->verdict == SYNC_NO_CURE && was_sick && r->health == SYNC_BROKEN) {
+	if (t->verdict == SYNC_NO_CURE && !was_broken && l->phase == SYNC_IS_BROKEN) {
 		t->verdict = SYNC_FAILED;
 		record_failure(t);
 	}

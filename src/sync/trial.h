@@ -17,7 +17,7 @@ enum sync_verdict {
 	SYNC_DELIVERED,
 	/* The following verdicts cause a rollback: */
 	SYNC_FAILED,
-	/* The service did not work before the test either, so the version is not at fault. */
+	/* The service did not work before the test either, or the host is behind, so the version is not at fault. */
 	SYNC_NO_CURE,
 	/* This host could not reach the cluster while the version was loaded, but could again after the rollback. If
 	 * that happens twice, the version fails. */
@@ -35,6 +35,7 @@ struct sync_trial {
 	bool is_trusted; /* the host may keep the version even if it cannot test it */
 	/* No version has passed on any host yet, so the service may have been failing only because it had no files. */
 	bool is_very_first;
+	bool has_no_veto; /* the last good version fails on this host too */
 	bool was_cut_off; /* the previous test of this version had the verdict SYNC_CUT_OFF */
 	uint64_t canary_ms;
 	/* Called repeatedly while this host is the canary. Waits for about `ms`, reads the status reports (report.h) of
@@ -65,8 +66,9 @@ int sync_trial_revoke(struct sync_trial *t, uint64_t index, struct rfs_err *err)
 /* Restore the files of the last good version in the local directory. If a test was left unfinished, record it as
  * failed, and roll it back. */
 int sync_trial_recover(struct sync_local *l, struct rfs_err *err);
-/* Revert the edits that were made in the local directory, and reload the service. */
-int sync_trial_repair(struct sync_local *l, struct rfs_err *err);
+/* Reload the service with the last good version, and end the test that report.testing may name. If the service fails
+ * afterwards, the host is broken, but no version is blamed. */
+int sync_trial_reload(struct sync_local *l, struct rfs_err *err);
 /* Install the fetched version `v` on a host that has no version yet, and whose service has not started. Only the
  * --check command runs. Returns -ECANCELED if the check or the installation fails. Unless `is_trusted`, the version
  * must still be tested later. */

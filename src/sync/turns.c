@@ -1,11 +1,12 @@
 #include "turns.h"
 
+#include <string.h>
 #include "../base/minmax.h"
 
 bool sync_others_can_test(const struct sync_board *b, const struct sync_host *h)
 {
 	for (size_t i = 0; i < b->n; i++)
-		if (b->hosts[i] != h && sync_host_can_test(b->hosts[i]))
+		if (b->hosts[i] != h && sync_host_can_test(b, b->hosts[i]))
 			return true;
 	return false;
 }
@@ -39,7 +40,7 @@ static bool goes_before(const struct sync_board *b, const struct sync_host *othe
 	const bool seeks_cure = sync_host_uses_turn(other) && r->health == SYNC_BROKEN &&
 	                        sync_host_is_up(other) && r->problem[0] == '\0';
 
-	if (is_hurt(h) || !(sync_host_can_test(other) || seeks_cure))
+	if (is_hurt(h) || !(sync_host_can_test(b, other) || seeks_cure))
 		return false;
 	return is_hurt(other) ||
 	       (b->shortlist.running == 0 && r->testing.id == 0 &&
@@ -103,14 +104,43 @@ static struct sync_obstacle find_turn_user(const struct sync_board *b, const str
 	return o;
 }
 
+/* A broken host has its slot. But a failing backend can leave more hosts broken than there are slots, and they must not
+ * all risk a version that has passed nowhere. So `h` counts the running tests, and the broken hosts with lower names. */
+static struct sync_obstacle find_rival(const struct sync_board *b, const struct sync_host *h)
+{
+	uint64_t taken = 0;
+
+	for (size_t i = 0; i < b->n; i++) {
+		const struct sync_host *other = b->hosts[i];
+		const bool is_testing = sync_host_is_testing(other);
+		const bool is_ahead =
+		        other->report.health == SYNC_BROKEN && strcmp(other->name, h->name) < 0;
+
+		if (other == h || !sync_host_uses_turn(other) || !(is_testing || is_ahead))
+			continue;
+		if (++taken == h->report.turns)
+			return (struct sync_obstacle){
+			        is_testing ? SYNC_WAITS_FOR_TEST : SYNC_WAITS_FOR_BROKEN, other};
+	}
+	return (struct sync_obstacle){0};
+}
+
+bool sync_skips_turn(const struct sync_board *b, const struct sync_order *order, uint64_t id,
+                     const struct sync_host *h)
+{
+	return sync_is_urgent(b, order, id) && h->report.good.id != id &&
+	       sync_host_failure(h, order, id) == NULL;
+}
+
 struct sync_obstacle sync_find_obstacle(const struct sync_board *b, const struct sync_order *order,
                                         uint64_t id, const struct sync_host *h)
 {
 	struct sync_obstacle o = {0};
 
-	if (!sync_host_takes_turns(h) || h->report.health == SYNC_BROKEN ||
-	    sync_is_urgent(b, order, id))
+	if (!sync_host_takes_turns(h) || sync_skips_turn(b, order, id, h))
 		return o;
+	if (h->report.health == SYNC_BROKEN)
+		return sync_has_passed(b, id) ? o : find_rival(b, h);
 	if (!sync_has_passed(b, id))
 		o = find_first_host(b, order, id, h);
 	if (o.kind != SYNC_WAITS_FOR_CANARY) {

@@ -37,6 +37,9 @@ static inline bool sync_obstacle_lasts(const struct sync_obstacle *o)
 	return o->kind == SYNC_WAITS_FOR_BROKEN || (o->host != NULL && !sync_host_is_up(o->host));
 }
 
+/* Whether host `h` needs no slot for the version `id`. An urgent order covers only the first attempt to load it. */
+bool sync_skips_turn(const struct sync_board *b, const struct sync_order *order, uint64_t id,
+                     const struct sync_host *h);
 /* Returns what currently prevents host `h` from testing the version `id`. */
 struct sync_obstacle sync_find_obstacle(const struct sync_board *b, const struct sync_order *order,
                                         uint64_t id, const struct sync_host *h);

@@ -29,7 +29,7 @@ struct sim_totals {
 	uint64_t deployments;
 	uint64_t sync_turns, sync_returns, sync_crashes, sync_from_history;
 	uint64_t sync_broken, sync_late_failures, sync_starts, sync_cuts, sync_clones,
-	        sync_deletions, sync_repairs;
+	        sync_deletions, sync_repairs, sync_lags;
 	uint64_t undone, undos_refused, undo_gaps;
 	uint64_t undos_locked_out, undos_under_lock, undo_rivals, undos_overlapping,
 	        undos_after_vanishing;

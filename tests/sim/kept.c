@@ -220,7 +220,7 @@ const struct kept_plan kept_plans[] = {
          "$b has part of a frame from $a};"
          "the write has taken"},
         /* An urgent version that fails everywhere interrupts the rollout of a good one. */
-        {"urgent_version_fails", 51,
+        {"urgent_version_fails", 55,
          "plain,sync_turns=2,founders=1,history=1,run_us=12000000,delay_max_us=1000,"
          "disk_max_us=1000",
          "version $M has passed;"
@@ -237,24 +237,24 @@ const struct kept_plan kept_plans[] = {
          "syncer $M: error: version $N has failed;"
          "syncer $M: error: version $N is not loaded"},
         /* A version is rejected after one host has settled on it. */
-        {"settled_version_is_rejected", 28, "plain,sync_turns,sync_edits=0,history,founders=1",
+        {"settled_version_is_rejected", 30, "plain,sync_turns,sync_edits=0,history,founders=1",
          "syncer $M: version $N has passed;"
          "version $N has failed;"
          "syncer $M: *version $N is rejected, so this host uses"},
         /* A host without files can use only earlier versions, and the history has lost them. */
-        {"earlier_versions_are_lost", 830,
+        {"earlier_versions_are_lost", 913,
          "plain,sync_turns=2,founders=1,history=1,keep_s=1,host_fault=60,run_us=9000000,"
          "delay_max_us=1000,disk_max_us=1000",
          "syncer $M: loses its copies;"
          "syncer $M: *is rejected, so this host uses;"
          "syncer $M: error: cannot fetch version"},
         /* After a jump of its clock, a host on a large board still polls for its turn. */
-        {"poll_after_clock_jump", 14, "plain,sync_turns,sync_edits=0,history,founders=1",
+        {"poll_after_clock_jump", 30, "plain,sync_turns,sync_edits=0,history,founders=1",
          "the board has a shortlist;"
          "syncer $M: its clock jumps {soon};"
          "the board has a shortlist;"
          "syncer $M: loading version {soon}"},
-        {"poll_after_clock_jump_with_clone", 27,
+        {"poll_after_clock_jump_with_clone", 28,
          "plain,sync_turns=2,founders=1,history=1,run_us=12000000,delay_max_us=1000,"
          "disk_max_us=1000",
          "is cloned as;"
@@ -263,14 +263,14 @@ const struct kept_plan kept_plans[] = {
          "the board has a shortlist;"
          "syncer $M: loading version {soon}"},
         /* A person starts a dead unit just after the reload of its cure has failed. */
-        {"unit_starts_beside_reload", 14,
+        {"unit_starts_beside_reload", 24,
          "plain,sync_turns=2,founders=1,history=1,run_us=12000000,delay_max_us=1000,"
          "disk_max_us=1000",
          "syncer $M: reloads its dead unit with version $N for a trial;"
          "syncer $M: a person repairs {soon};"
          "syncer $M: reloads its running unit with version $N for a trial {soon}"},
         /* A host falls sick just after it has rolled back a late failure. */
-        {"sick_after_rollback", 47,
+        {"sick_after_rollback", 61,
          "plain,sync_turns=2,founders=1,history=1,run_us=12000000,delay_max_us=1000,"
          "disk_max_us=1000",
          "syncer $M: error: version $N has failed: step 2;"

@@ -119,9 +119,18 @@ static struct synced_value draw_value(struct sim_syncers *all)
 	return value;
 }
 
-static void repair_wreck(struct syncer *m)
+static bool was_delivered_to_dead_unit(const struct syncer *m)
 {
-	if (!m->service.is_wrecked)
+	return m->service.is_down && m->is_idle && m->stored.testing.id == 0 &&
+	       m->stored.untested[0] != '\0';
+}
+
+static void repair_service(struct syncer *m)
+{
+	if (m->host->sim->calm)
+		m->service.needs_module = 0;
+	if (!m->service.is_wrecked && !m->service.is_stopped && !m->service.has_crashed &&
+	    !was_delivered_to_dead_unit(m))
 		return;
 	sim_trace(m->host->sim, "syncer %u: a person repairs the service", m->number);
 	m->service.is_wrecked = false;
@@ -169,14 +178,53 @@ static void delete_reports(struct sim_syncers *all, const char *host)
 	free(path);
 }
 
-/* Make a service fail for a while, clone a host, or delete reports of hosts. Returns whether a request was sent. */
+static void end_service(struct syncer *m, bool is_stop)
+{
+	if (m->service.has_no_unit || m->service.is_down ||
+	    ((!m->is_idle || m->is_reserved || m->stored.testing.id != 0 ||
+	      m->stored.good.id != m->stored.settled.id || m->stored.health == SYNC_BROKEN ||
+	      m->stored.suspect != 0) &&
+	     EXCUSED(ROLLOUT_CLAIMS_ENDED_SERVICE)))
+		return;
+	sim_trace(m->host->sim, "syncer %u: the service %s", m->number,
+	          is_stop ? "is stopped" : "crashes");
+	m->service.is_down = true;
+	m->service.is_stopped = is_stop;
+	m->service.has_crashed = !is_stop;
+}
+
+/* If the host has missed the last good version, pretend that it also missed a module which that version needs. */
+static void let_host_lag(struct sim_syncers *all, struct syncer *m)
+{
+	const struct sync_board *b = &all->model.board;
+	const struct synced_version *last = syncers_model_find(&all->model, b->last_good.id),
+	                            *own = syncers_model_find(&all->model, m->stored.good.id);
+
+	if (m->is_running || m->turns == 0 || m->stored.testing.id != 0 ||
+	    m->service.needs_module != 0 || last == NULL || own == NULL ||
+	    own->files.at[0].serial >= last->files.at[0].serial || !sync_is_behind(b, &m->stored))
+		return;
+	sim_trace(m->host->sim, "syncer %u: lacks a module", m->number);
+	m->service.needs_module = last->files.at[0].serial;
+	all->model.sim->totals.sync_lags++;
+}
+
+/* Make services fail for a while, clone a host, or delete reports of hosts. Returns whether a request was sent. */
 static bool cause_mishap(struct sim_syncers *all)
 {
 	struct sim *s = all->model.sim;
 	struct syncer *m = &all->hosts[rng_below(&s->rng, all->n)];
-	const uint64_t choice = rng_below(&s->rng, 6);
+	const uint64_t choice = rng_below(&s->rng, 9);
 
-	if (choice < 2) {
+	if (choice == 8) {
+		const uint64_t until_us = s->now_us + rng_below(&s->rng, 3000000);
+
+		sim_trace(s, "sync: the backend of all services fails");
+		for (m = all->hosts; m < all->hosts + all->n; m++)
+			m->service.sick_until_us = until_us;
+	} else if (choice >= 6) {
+		end_service(m, choice == 6);
+	} else if (choice < 2) {
 		sim_trace(s, "syncer %u: the service falls sick", m->number);
 		m->service.sick_until_us = s->now_us + rng_below(&s->rng, 2000000);
 	} else if (choice < 4) {
@@ -184,7 +232,7 @@ static bool cause_mishap(struct sim_syncers *all)
 	} else {
 		delete_reports(all, choice == 4 ? m->host->name : "");
 	}
-	return choice >= 4;
+	return choice == 4 || choice == 5;
 }
 
 static void edit_locally(struct syncer *m)
@@ -204,9 +252,13 @@ static void change_something(struct sim_syncers *all)
 	const struct synced_value value = draw_value(all);
 	const unsigned edit_permille = (unsigned)all->model.sim->plan.sync_edits;
 
-	repair_wreck(&all->hosts[rng_below(r, all->n)]);
+	repair_service(&all->hosts[rng_below(r, all->n)]);
+	for (struct syncer *m = all->hosts; m < all->hosts + all->n; m++)
+		let_host_lag(all, m);
 	if (edit_permille != 0 && rng_permille(r, edit_permille))
-		edit_locally(&all->hosts[rng_below(r, all->n)]);
+		for (uint64_t i = rng_below(r, all->n), n = rng_permille(r, 300) ? all->n : 1;
+		     n-- > 0; i++)
+			edit_locally(&all->hosts[i % all->n]);
 	if (head != NULL && rng_permille(r, all->mishap_permille) && cause_mishap(all))
 		return;
 	if (choice < 9)
@@ -292,6 +344,13 @@ static const char *find_wrong_version(const struct sim_syncers *all, const struc
 	return "a host lacks the newest version that has passed";
 }
 
+/* A host on which the last good version fails does not record that the present one fails too. */
+static bool fails_without_veto(const struct sim_syncers *all, const struct syncer *m)
+{
+	return sync_report_failure(&m->stored, all->model.board.last_good.id) != NULL &&
+	       (find_head(all)->files.at[0].fails_on >> m->service.kind & 1) != 0;
+}
+
 static const char *find_lag(const struct sim_syncers *all, const struct syncer *m)
 {
 	const struct sync_report *r = &m->stored;
@@ -305,7 +364,9 @@ static const char *find_lag(const struct sim_syncers *all, const struct syncer *
 	    (r->health == SYNC_HEALTHY) != service_works(&m->service))
 		return "a host has not noticed the state of its service";
 	lag = find_wrong_version(all, m);
-	if (lag == NULL || (r->health != SYNC_HEALTHY && EXCUSED(SICK_HOST_CANNOT_TEST)) ||
+	if (lag == NULL ||
+	    ((r->health != SYNC_HEALTHY || fails_without_veto(all, m)) &&
+	     EXCUSED(SICK_HOST_CANNOT_TEST)) ||
 	    (has_lasting_damage(all) && EXCUSED(DAMAGED_HOST_KEEPS_TURN)))
 		return NULL;
 	return lag;
@@ -371,7 +432,8 @@ static void begin_last_version(struct sim_syncers *all)
 	syncer_crash(&all->hosts[0]);
 	for (const struct syncer *m = all->hosts; m < all->hosts + all->n; m++)
 		is_settled &= m->stored.good.id != 0 && m->stored.good.id == m->stored.settled.id &&
-		              m->stored.health == SYNC_HEALTHY;
+		              m->stored.health == SYNC_HEALTHY &&
+		              !sync_is_behind(&all->model.board, &m->stored);
 	/* If a service fails for an unrelated reason during a rollout, or just after a rollback, the version gets the
 	 * blame, and the host blocks the others. The last version must then also repair the services. */
 	all->needs_cure = (choice == 0 && EXCUSED(SICK_HOST_CANNOT_TEST)) ||
@@ -386,6 +448,20 @@ static void begin_last_version(struct sim_syncers *all)
 	                        : "none is");
 }
 
+/* sync does not start units that have crashed, so a version may be unable to pass while no service runs. */
+static bool needs_urgent_order(const struct sim_syncers *all)
+{
+	bool are_all_down = true, is_holder_down = false;
+
+	for (const struct syncer *m = all->hosts + 1; m < all->hosts + all->n; m++) {
+		are_all_down &= m->turns == 0 || m->service.is_down;
+		is_holder_down |= m->service.is_down && m->stored.health == SYNC_BROKEN &&
+		                  m->stored.suspect == 0;
+	}
+	return (are_all_down || is_holder_down) && !find_head(all)->is_urgent &&
+	       EXCUSED(SICK_HOST_CANNOT_TEST);
+}
+
 static void act(void *syncers)
 {
 	struct sim_syncers *all = syncers;
@@ -396,7 +472,7 @@ static void act(void *syncers)
 		return;
 	}
 	for (unsigned i = 0; i < all->n; i++)
-		repair_wreck(&all->hosts[i]);
+		repair_service(&all->hosts[i]);
 	if (forget_unused_name(all))
 		return;
 	if (all->last_serial == 0 && find_first_lag(all) == NULL)
@@ -404,6 +480,8 @@ static void act(void *syncers)
 	if (all->last_serial != 0 && (head == NULL || head->files.at[0].serial != all->last_serial))
 		deploy_value(all,
 		             (struct synced_value){all->last_serial, .cures = all->needs_cure});
+	else if (all->last_serial != 0 && needs_urgent_order(all))
+		give_order(all, SYNC_URGENT);
 	else
 		on_done(all, NULL);
 }
@@ -424,6 +502,7 @@ static void start_syncers(struct sim_load *load)
 	        s->plan.slow_entries != 0 && EXCUSED(SLOW_ENTRIES_RUN_ALONE)
 	                ? 0
 	                : max_u64(rng_below(&s->rng, 12), s->plan.host_fault / 3);
+	const uint64_t style = rng_below(&s->rng, 4);
 
 	all->n = (unsigned)rng_between(&s->rng, 3, SYNCERS_MAX);
 	all->model.sim = s;
@@ -444,7 +523,10 @@ static void start_syncers(struct sim_load *load)
 		                        i == SYNCERS_MAX - 1 ? 0 : all->model.turns,
 		                        .crash_permille = crash_permille,
 		                        .machine = i % 2 == 0 ? i + 1 : 0};
-		all->hosts[i].service = (struct sim_service){.host = all->hosts[i].host, .kind = i};
+		all->hosts[i].service = (struct sim_service){.host = all->hosts[i].host,
+		                                             .kind = i,
+		                                             .is_restarted = style > 1,
+		                                             .has_no_unit = style > 2};
 		host_after(all->hosts[i].host, rng_below(&s->rng, i == 0 ? s->plan.run_us : 1000),
 		           syncer_boot, &all->hosts[i]);
 	}

@@ -104,7 +104,7 @@ static void wait_for_answers(struct syncer *m)
 		pause_agent(m);
 	waited_us = m->host->sim->now_us - began_us;
 	if (waited_us > SLOW_ANSWER_US && EXCUSED(SYNCER_CANNOT_REPORT))
-		m->judged_us += waited_us;
+		m->judged_us = min_u64(m->judged_us + waited_us, m->host->sim->now_us);
 }
 
 static void ask_cluster(void *syncer, struct sync_call *calls, size_t n)
@@ -195,10 +195,13 @@ unsigned syncer_count_copies(const struct syncer *m)
 static int save_report(void *syncer, struct fs_str report, struct rfs_err *err)
 {
 	struct syncer *m = syncer;
+	const uint64_t good_id = m->stored.good.id;
 
 	if (use_disk(m, err) != 0)
 		return -EIO;
 	rfs_check(sync_report_parse(report, &m->stored));
+	m->is_revoking =
+	        m->stored.testing.id != 0 && (m->is_revoking || m->stored.good.id != good_id);
 	return use_disk(m, err);
 }
 
@@ -261,6 +264,9 @@ static int show_copy(void *syncer, uint64_t number, bool is_trial, struct rfs_er
 		sim_fail(m->host->sim, "%s keeps a version that has not passed", m->host->name);
 	if (!is_trial && number != m->stored.good_copy)
 		syncers_check_kept(m, &get_whole_copy(m, number)->files);
+	/* An urgent order also ends a test that has already begun. */
+	m->is_exempt |= !is_trial && m->shows_trial && m->shown == number &&
+	                syncers_model_is_urgent(m->model, &get_whole_copy(m, number)->files);
 	m->is_edited &= m->shown == number;
 	m->is_mixed = false;
 	m->shown = number;
@@ -324,11 +330,30 @@ static enum sync_service get_service(void *syncer, enum sync_purpose purpose, st
 {
 	struct syncer *m = syncer;
 
+	if (m->service.has_no_unit)
+		return SYNC_SERVICE_IS_UNKNOWN;
 	if (!m->service.is_down)
 		return SYNC_SERVICE_RUNS;
-	m->was_sick |= purpose != SYNC_FOR_TRIAL;
-	(void)rfs_err_set(err, -ESRCH, "the unit has failed");
-	return SYNC_SERVICE_HAS_FAILED;
+	m->was_sick |= purpose != SYNC_FOR_TRIAL || !service_is_damaged(&m->service);
+	(void)rfs_err_set(err, -ESRCH, "the unit is down");
+	return m->service.is_stopped ? SYNC_SERVICE_IS_STOPPED : SYNC_SERVICE_HAS_FAILED;
+}
+
+static void release_service(void *syncer)
+{
+	((struct syncer *)syncer)->is_reserved = false;
+}
+
+static bool has_reloaded_last(void *syncer)
+{
+	(void)syncer;
+	return true;
+}
+
+static bool has_running_part(void *syncer)
+{
+	(void)syncer;
+	return false;
 }
 
 void syncer_start_service(struct syncer *m)
@@ -343,9 +368,22 @@ static int start_service(void *syncer, struct rfs_err *err)
 
 	if (!survives(m, 5000))
 		return rfs_err_set(err, -EINTR, "the host has crashed");
+	syncers_check_start(m, false);
 	syncer_start_service(m);
 	m->host->sim->totals.sync_starts += !m->service.is_down;
 	return m->service.is_down ? rfs_err_set(err, -ESRCH, "the unit does not start") : 0;
+}
+
+/* Of several sick hosts, only one may risk its service. But a backend that fails during a rollout can make several hosts
+ * count as broken, and a host without files has no service to lose. */
+static bool is_only_trier(const struct syncer *m)
+{
+	for (const struct syncer *o = m->model->hosts; o < m->model->hosts + m->model->n_hosts; o++)
+		if (o != m && m->stored.health == SYNC_BROKEN &&
+		    (o->stored.health == SYNC_BROKEN || o->stored.testing.id != 0 ||
+		     service_is_damaged(&o->service)))
+			return false;
+	return m->stored.good_copy != 0;
 }
 
 /* Simulate the check command on the copy `c`, and return whether it succeeds. If the host's service was already
@@ -356,13 +394,18 @@ static bool run_check(struct syncer *m, struct synced_copy *c, uint64_t id)
 	const bool is_urgent = syncers_model_is_urgent(m->model, &c->files);
 
 	m->has_tested = true;
-	if (m->turns > 0 && !(m->was_sick && EXCUSED(SICK_HOST_CANNOT_TEST)))
+	if (m->turns > 0 &&
+	    !((m->was_sick ||
+	       sync_report_failure(&m->stored, m->model->board.last_good.id) != NULL) &&
+	      EXCUSED(SICK_HOST_CANNOT_TEST)))
 		syncers_model_note_test(m->model, m->number, id);
+	m->was_sick |= m->service.is_stopped || m->service.has_crashed;
 	if (m->was_sick && !c->has_passed && EXCUSED(SICK_HOST_CANNOT_TEST))
-		c->has_passed = c->is_untested =
-		        is_urgent || m->model->passed[c->files.at[0].serial];
-	m->is_exempt |=
-	        is_urgent || c->is_untested || (m->was_sick && !service_is_damaged(&m->service));
+		c->has_passed = c->is_untested = is_urgent ||
+		                                 m->model->passed[c->files.at[0].serial] ||
+		                                 (m->turns == 0 && m->service.is_down);
+	m->is_exempt |= is_urgent || c->is_untested ||
+	                (m->was_sick && !service_is_damaged(&m->service) && !is_only_trier(m));
 	return !service_has_flaw(&m->service, &c->files, FLAW_CHECK);
 }
 
@@ -370,6 +413,7 @@ static bool run_health_check(struct syncer *m, struct synced_copy *c, enum sync_
 {
 	const bool works = service_works(&m->service);
 
+	m->is_in_doubt &= !works;
 	if (purpose != SYNC_FOR_TRIAL) {
 		m->was_sick = !works;
 		m->is_exempt &= !works || purpose != SYNC_FOR_WATCH ||
@@ -381,12 +425,33 @@ static bool run_health_check(struct syncer *m, struct synced_copy *c, enum sync_
 	return works;
 }
 
+/* A rollback of a rejected version does not wait for the slots of broken hosts. A host on which the version has failed,
+ * or that is broken, needs no free slot. */
+static bool run_reload(struct syncer *m, const struct synced_copy *c, const struct sync_version *v)
+{
+	const bool rolls_back =
+	        m->is_revoking || (v->id == m->stored.settled.id && v->id != m->stored.good.id);
+	bool succeeds;
+
+	if (m->service.is_restarted)
+		syncers_check_start(m, true);
+	m->is_disturbed =
+	        service_works(&m->service) && !((rolls_back || m->stored.health == SYNC_BROKEN) &&
+	                                        EXCUSED(ROLLOUT_LIMIT_HAS_CONDITIONS));
+	m->is_reserved = true;
+	m->is_in_doubt |= m->was_sick && !m->service.is_down && !c->has_passed && !m->is_exempt;
+	succeeds = service_reload(&m->service, &c->files);
+	if (succeeds)
+		m->runs_edit = m->is_edited;
+	return succeeds;
+}
+
 static int run_command(void *syncer, enum sync_step step, uint64_t number,
                        const struct sync_version *v, enum sync_purpose purpose, struct rfs_err *err)
 {
 	struct syncer *m = syncer;
 	struct synced_copy *c;
-	bool succeeds, is_risk;
+	bool succeeds;
 
 	if (m->is_dead || (purpose != SYNC_FOR_WATCH && !survives(m, 5000)))
 		return rfs_err_set(err, -EINTR, "the host has crashed");
@@ -397,7 +462,11 @@ static int run_command(void *syncer, enum sync_step step, uint64_t number,
 		sim_fail(m->host->sim, "%s runs a command with the files of another version",
 		         m->host->name);
 	if (step == SYNC_RELOAD && purpose == SYNC_FOR_ROLLBACK) {
+		const struct synced_version *tested =
+		        syncers_model_find(m->model, m->stored.testing.id);
+
 		m->host->sim->totals.sync_returns++;
+		m->is_exempt |= tested != NULL && tested->is_urgent && tested->id != v->id;
 		m->is_exempt |= c->is_untested || syncers_model_is_urgent(m->model, &c->files);
 	}
 	if (step == SYNC_RELOAD)
@@ -405,17 +474,12 @@ static int run_command(void *syncer, enum sync_step step, uint64_t number,
 		          m->number, m->service.is_down ? "dead" : "running", ull(number),
 		          purpose == SYNC_FOR_TRIAL ? "trial" : "rollback");
 	succeeds = step == SYNC_CHECK    ? run_check(m, c, v->id)
-	           : step == SYNC_RELOAD ? service_reload(&m->service, &c->files)
+	           : step == SYNC_RELOAD ? run_reload(m, c, v)
 	                                 : run_health_check(m, c, purpose);
-	if (step == SYNC_RELOAD && succeeds)
-		m->runs_edit = m->is_edited;
-	is_risk = step == SYNC_RELOAD && purpose == SYNC_FOR_TRIAL &&
-	          !((v->id == m->stored.settled.id || m->stored.health == SYNC_BROKEN) &&
-	            EXCUSED(ROLLOUT_LIMIT_HAS_CONDITIONS));
-	syncers_check_damage(m->model, is_risk ? m : NULL);
-	if ((step != SYNC_HEALTH && !survives(m, 20000)) || !succeeds)
-		return rfs_err_set(err, -EINVAL, "step %u has failed", step);
-	return 0;
+	syncers_check_damage(m->model);
+	succeeds &= step == SYNC_HEALTH || survives(m, 20000);
+	m->is_disturbed = false;
+	return succeeds ? 0 : rfs_err_set(err, -EINVAL, "step %u has failed", step);
 }
 
 static int check_reach(void *syncer, struct rfs_err *err)
@@ -437,7 +501,8 @@ static void check_service(struct syncer *m)
 	const struct synced_copy *c = get_whole_copy(m, m->shown);
 
 	if (m->is_dead || m->stored.testing.id != 0 ||
-	    (c->has_passed && synced_are_equal(&c->files, &m->service.loaded)))
+	    (c->has_passed &&
+	     (m->service.is_down || synced_are_equal(&c->files, &m->service.loaded))))
 		return;
 	if (!(m->is_stuck && EXCUSED(DISK_ERROR_STOPS_ROLLBACK)))
 		sim_fail(m->host->sim,
@@ -480,7 +545,10 @@ static const struct sync_shell shell = {
         .repair_dir = repair_dir,
         .keep_only = keep_only,
         .erase_files = erase_files,
+        .release_service = release_service,
+        .has_reloaded_last = has_reloaded_last,
         .get_service = get_service,
+        .has_running_part = has_running_part,
         .start_service = start_service,
         .run = run_command,
         .log_health_output = do_nothing,
@@ -566,6 +634,10 @@ void syncer_crash(struct syncer *m)
 
 	if (m->is_running) {
 		s->totals.sync_crashes += m->stored.testing.id != 0;
+		/* The next agent cannot tell whether the service crashed before or after the reload. */
+		if (m->service.has_crashed && m->stored.testing.id != 0 &&
+		    m->stored.health == SYNC_HEALTHY && EXCUSED(ROLLOUT_CLAIMS_ENDED_SERVICE))
+			m->service.has_crashed = false;
 		m->is_dead = true;
 		m->has_rebooted = sim_chance(s, 500);
 		m->host->client = NULL; /* so that tcp_send() sends nothing */

@@ -38,6 +38,10 @@ struct syncer {
 	/* For syncers_promises.h: */
 	bool was_sick; /* the service failed its last health check before the current test */
 	bool is_exempt, has_no_answer;
+	bool is_reserved;  /* the agent is still checking the result of a reload */
+	bool is_in_doubt;  /* the sick service got untested files, and has not worked since */
+	bool is_disturbed; /* a reload of the working service has not returned yet */
+	bool is_revoking;  /* the agent rolls back a version that failed after its test */
 	uint64_t falsely_ok_us;
 
 	struct fiber *fiber;

@@ -163,9 +163,21 @@ static void note_lost_reports(struct syncers_model *m, const struct synced_name 
 			syncers_model_forget(m, n);
 }
 
+static bool lacks_module(const struct syncers_model *m, const struct sync_host *h)
+{
+	for (const struct syncer *s = m->hosts; s < m->hosts + m->n_hosts; s++)
+		if (syncers_model_find_host(m, s) == h)
+			return s->service.needs_module != 0 &&
+			       sync_is_behind(&m->board, &h->report) &&
+			       sync_report_failure(&h->report, m->board.last_good.id) != NULL;
+	return false;
+}
+
 static void check_claim(const struct syncers_model *m, const struct sync_host *h)
 {
 	const struct synced_version *v = syncers_model_find(m, h->report.testing.id);
+	const bool is_new =
+	        h->report.testing.id != h->report.good.id; /* otherwise, an edit is reverted */
 	unsigned others = 0;
 
 	if (v == NULL)
@@ -179,13 +191,15 @@ static void check_claim(const struct syncers_model *m, const struct sync_host *h
 			continue;
 		others += tested != NULL && runs &&
 		          !(tested->is_urgent && EXCUSED(ROLLOUT_LIMIT_HAS_CONDITIONS));
-		if ((sync_report_failure(&o->report, v->id) != NULL || (tested == v && !runs)) &&
+		if (is_new &&
+		    (sync_report_failure(&o->report, v->id) != NULL ||
+		     (tested == v && !runs && o->report.good.id != v->id)) &&
 		    !synced_may_outlive_failure(v))
 			sim_fail(m->sim, "%s takes a turn after the version has failed on %s",
 			         h->name, o->name);
 	}
 	for (const struct synced_name *n = m->names; n < m->names + m->n_names; n++)
-		if (n->is_deleted && n->was_needed &&
+		if (is_new && n->is_deleted && n->was_needed &&
 		    sync_report_failure(&n->report, v->id) != NULL &&
 		    !(h->report.health == SYNC_BROKEN && EXCUSED(ROLLOUT_LIMIT_HAS_CONDITIONS)) &&
 		    !synced_may_outlive_failure(v))
@@ -195,6 +209,21 @@ static void check_claim(const struct syncers_model *m, const struct sync_host *h
 	                            EXCUSED(ROLLOUT_LIMIT_HAS_CONDITIONS)))
 		sim_fail(m->sim, "%s takes a turn beside %u other hosts", h->name, others);
 	m->sim->totals.sync_turns++;
+}
+
+/* A host that cannot load the last good version must not reject a later one, unless it goes down during the test. */
+static void check_vetoes(const struct syncers_model *m, const struct sync_host *h,
+                         const struct sync_report *old)
+{
+	const struct sync_report *r = &h->report;
+	const struct sync_failure *f = sync_report_failure(r, old->testing.id);
+
+	if (f != NULL && sync_report_failure(old, f->id) == NULL && r->health != SYNC_BROKEN &&
+	    strcmp(f->message, SYNC_LOST_IN_TEST) != 0 &&
+	    !syncers_model_find(m, f->id)->was_settled &&
+	    !syncers_model_find(m, f->id)->is_urgent && lacks_module(m, h))
+		sim_fail(m->sim, "%s rejects a version although it cannot load the last good one",
+		         h->name);
 }
 
 static void check_report(struct syncers_model *m, const struct sync_host *h)
@@ -214,7 +243,13 @@ static void check_report(struct syncers_model *m, const struct sync_host *h)
 		syncers_model_forget(m, n);
 	else if (r->instance != old->instance && r->n_failures < old->n_failures)
 		sim_fail(m->sim, "%s has lost its failures together with its copies", h->name);
+	if (writer != n->writer && n->writer != NULL && old->testing.id != 0 && old->machine == 0 &&
+	    EXCUSED(ROLLOUT_LIMIT_HAS_CONDITIONS))
+		n->writer->is_exempt = true;
 	n->writer = writer;
+	/* In these cases, the host was not shown as ok so far. */
+	if (writer != NULL && (old->testing.id != 0 || old->good.id != r->good.id))
+		writer->judged_us = m->sim->now_us;
 	if (v != NULL)
 		v->was_settled = true;
 	for (size_t k = 0; k < r->n_failures; k++)
@@ -227,6 +262,7 @@ static void check_report(struct syncers_model *m, const struct sync_host *h)
 	m->sim->totals.sync_broken += r->health == SYNC_BROKEN && old->health != SYNC_BROKEN;
 	m->sim->totals.sync_late_failures += failure != NULL && r->testing.id == old->good.id;
 	m->sim->totals.sync_clones += r->clone != 0 && old->instance == 0;
+	check_vetoes(m, h, old);
 	n->report = *r;
 	n->was_needed = h->is_needed;
 }

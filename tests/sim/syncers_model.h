@@ -10,6 +10,7 @@
  * instead, and the versions that it named may be tried again:
  *
  *   - The report's host also lost its disk.
+ *   - The host has no machine id and lost its session in a test, and another host with its name replaced the report.
  *   - The shortlist (src/sync/shortlist.h) did not yet mark the report as needed.
  *   - The shortlist was deleted too, and a host takes an update slot. That host must be new, or must have waited for
  *     the others to rewrite their reports. */

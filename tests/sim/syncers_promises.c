@@ -6,14 +6,16 @@
  * starting service, and one retry of the report's write. */
 #define SHOWN_OK_US ((SYNCER_HEALTH_EVERY_MS + SYNCER_HEALTH_WAIT_MS + 500u) * 1000u)
 
-void syncers_check_damage(const struct syncers_model *model, const struct syncer *at_risk)
+void syncers_check_damage(const struct syncers_model *model)
 {
 	unsigned damaged = 0, exempt = 0;
 
 	for (unsigned i = 0; i < model->n_hosts; i++) {
 		const struct syncer *m = &model->hosts[i];
 
-		if (m->turns > 0 && (m == at_risk || service_is_damaged(&m->service)))
+		if (m->turns > 0 &&
+		    (m->is_disturbed || (m->is_in_doubt && !service_works(&m->service)) ||
+		     service_is_damaged(&m->service)))
 			damaged |= 1U << i;
 		exempt |= (unsigned)m->is_exempt << i;
 	}
@@ -23,6 +25,15 @@ void syncers_check_damage(const struct syncers_model *model, const struct syncer
 	if ((unsigned)__builtin_popcount(damaged) > model->turns)
 		sim_fail(model->sim, "changes damage or risk the hosts %#x at once, with %u turns",
 		         damaged, model->turns);
+}
+
+void syncers_check_start(const struct syncer *m, bool is_by_reload)
+{
+	const struct sync_report *r = &m->stored;
+	const bool tries_fix = is_by_reload && r->testing.id != 0 && r->testing.id != r->good.id;
+
+	if (m->service.is_stopped || (m->service.has_crashed && !tries_fix && r->good.id != 0))
+		sim_fail(m->host->sim, "host %u starts a service that it has not ended", m->number);
 }
 
 void syncers_check_kept(const struct syncer *m, const struct synced_files *files)

@@ -7,6 +7,8 @@
 bool service_has_flaw(const struct sim_service *v, const struct synced_files *files,
                       enum synced_flaw flaw)
 {
+	if (flaw == FLAW_CHECK && v->needs_module != 0 && files->at[0].serial >= v->needs_module)
+		return true;
 	return (files->at[0].fails_on >> v->kind & 1) != 0 && files->at[0].flaw == flaw;
 }
 
@@ -34,6 +36,7 @@ static void cut_network(void *service)
 
 bool service_start(struct sim_service *v, const struct synced_files *files)
 {
+	v->is_stopped = v->has_crashed = false;
 	v->loaded = *files;
 	v->loaded_us = host_now_us(v->host);
 	if (files->at[0].cures != 0) {
@@ -48,6 +51,8 @@ bool service_start(struct sim_service *v, const struct synced_files *files)
 
 bool service_reload(struct sim_service *v, const struct synced_files *files)
 {
+	if (v->is_restarted)
+		return service_start(v, files);
 	if (v->is_down || service_has_flaw(v, files, FLAW_RELOAD))
 		return false;
 	(void)service_start(v, files);
@@ -62,6 +67,8 @@ bool service_works(const struct sim_service *v)
 
 bool service_is_damaged(const struct sim_service *v)
 {
+	if (v->is_stopped || v->has_crashed)
+		return false;
 	return v->is_down || suffers(v, FLAW_HEALTH) || suffers(v, FLAW_LATE) ||
 	       suffers(v, FLAW_CUTS) ||
 	       (suffers(v, FLAW_VERY_LATE) && !EXCUSED(CANARY_MISSES_FLAW));

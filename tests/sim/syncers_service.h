@@ -40,7 +40,13 @@ struct sim_service {
 	unsigned kind;
 	struct synced_files loaded;
 	uint64_t loaded_us; /* on the clock of the host */
+	/* The reload command restarts the service; sync knows no unit of it. */
+	bool is_restarted, has_no_unit;
 	bool is_down, is_wrecked;
+	/* Why the service is down, if not because of its files: an administrator stopped it, or it crashed. */
+	bool is_stopped, has_crashed;
+	/* If not 0, the check rejects all files from this serial on: they need a module that this host lacks. */
+	uint16_t needs_module;
 	/* Until this time, the service fails for a reason unrelated to its files. */
 	uint64_t sick_until_us;
 };

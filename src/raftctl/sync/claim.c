@@ -269,16 +269,9 @@ int claim_restore_dir(struct machine *m, struct rfs_err *err)
 	 * reload the service here. */
 	if (r->testing.id != 0)
 		return 0;
-	if (m->options.mode == SYNC_PREPARE) {
-		/* The user's reload command (--exec) may have modified the local directory (reloaded_hash != 0). The
-		 * restore above has undone those modifications, and `sync --prepare` does not reload. In that case set
-		 * `is_edited`, so that the long-running sync reloads again. */
-		m->stored.is_edited |= m->view.copies.reloaded_hash != 0;
-		return save_stored(m, err);
-	}
-	if (steps_reload_good(&m->steps, r->good.number, err) != 0)
-		machine_log(m, "%s", err->msg);
-	if (machine_note_reload(m, err) != 0)
-		machine_log(m, "%s", err->msg);
-	return 0;
+	/* The agent reloads the service when it has an update slot. After --prepare, the service starts with the right
+	 * files, but without the changes that --exec made to them (reloaded_hash != 0). */
+	if (m->options.mode != SYNC_PREPARE || m->view.copies.reloaded_hash != 0)
+		m->stored.is_edited = 1;
+	return save_stored(m, err);
 }

@@ -21,7 +21,7 @@
  * In this directory:
  *   options.h    parses the command line; settings_file.h parses the settings file
  *   consent.h    asks before the user's files are replaced
- *   steps.h      runs the user's commands; service.h queries the state of the systemd unit
+ *   steps.h      runs the user's commands; service.h queries the systemd unit, and unit_lock.h reserves it
  *   rescue.h     rolls back if sync is killed during a test
  *   machine.h    the agent's callbacks
  *   claim.h      locks DIR, and loads its state
@@ -130,9 +130,9 @@ static int run_agent(struct machine *m, struct rfs_err *err)
  * version. A service that is already running would need a reload, and `sync --prepare` never reloads. */
 static bool is_before_start(const struct machine *m)
 {
-	const enum unit_state state = service_get_state(m->ctl, m->options.service, NULL);
+	const enum unit_state state = service_inspect(m->ctl, m->options.service).state;
 
-	return state == UNIT_STOPPED || state == UNIT_DUE ||
+	return state == UNIT_STOPPED || state == UNIT_DUE || state == UNIT_JOB ||
 	       (state == UNIT_UNKNOWN && !m->options.has_no_service);
 }
 
@@ -207,6 +207,8 @@ static int claim_and_run(struct machine *m, struct rfs_err *err)
 	    has_tested_nothing(m))
 		state_remove_new(&m->state);
 	claim_release_dir(m);
+	unit_lock_close(&m->steps.lock);
+	m->steps.unit.state = UNIT_UNKNOWN;
 	return rc == -EALREADY ? 0 : rc;
 }
 
@@ -222,7 +224,7 @@ static int run_machine(struct machine *m)
 	struct volume volume = {""};
 	int rc, signum;
 
-	if (o->must_service_exist && service_get_state(m->ctl, o->service, NULL) == UNIT_MISSING)
+	if (o->must_service_exist && service_inspect(m->ctl, o->service).state == UNIT_MISSING)
 		return ctl_error(m->ctl, CTL_USAGE, "sync: systemd has no service %s", o->service);
 	m->steps = (struct steps){.ctl = m->ctl, .options = o, .state = &m->state};
 	m->state.key = o->key;

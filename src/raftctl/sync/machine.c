@@ -238,6 +238,23 @@ static enum sync_service shell_get_service(void *machine, enum sync_purpose purp
 	return steps_get_service(&((struct machine *)machine)->steps, purpose, err);
 }
 
+static void shell_release_service(void *machine)
+{
+	unit_lock_release(&((struct machine *)machine)->steps.lock);
+}
+
+static bool shell_has_reloaded_last(void *machine)
+{
+	const struct machine *m = machine;
+
+	return unit_lock_was_last(&m->steps.lock, m->state.dir);
+}
+
+static bool shell_has_running_part(void *machine)
+{
+	return ((const struct machine *)machine)->steps.unit.has_running_part;
+}
+
 static int shell_start_service(void *machine, struct rfs_err *err)
 {
 	return steps_start_service(&((struct machine *)machine)->steps, err);
@@ -280,17 +297,15 @@ static int check_copy(struct machine *m, uint64_t copy, uint64_t version, struct
 	return rc != 0 ? rc : steps_check(&m->steps, version, NULL, err);
 }
 
-int machine_note_reload(struct machine *m, struct rfs_err *err)
-{
-	return m->view.has_reload ? drift_note_reload(&m->view, m->shown, err) : 0;
-}
-
+/* The changes that --exec makes in the local directory are kept (drift.h). */
 static int reload_service(struct machine *m, uint64_t version, enum sync_purpose purpose,
                           struct rfs_err *err)
 {
 	const int rc = steps_reload(&m->steps, version, purpose, err);
 
-	return machine_note_reload(m, err) != 0 ? err->code : rc;
+	if (m->view.has_reload && drift_note_reload(&m->view, m->shown, err) != 0)
+		return err->code;
+	return rc;
 }
 
 static int shell_run(void *machine, enum sync_step step, uint64_t copy,
@@ -341,7 +356,10 @@ const struct sync_shell machine_shell = {
         .repair_dir = shell_repair_dir,
         .keep_only = shell_keep_only,
         .erase_files = shell_erase_files,
+        .release_service = shell_release_service,
+        .has_reloaded_last = shell_has_reloaded_last,
         .get_service = shell_get_service,
+        .has_running_part = shell_has_running_part,
         .start_service = shell_start_service,
         .run = shell_run,
         .log_health_output = shell_log_health_output,

@@ -36,8 +36,6 @@ struct machine {
 
 extern const struct sync_shell machine_shell;
 
-/* Call this after a reload, to accept the changes that the --exec command made to the local directory (drift.h). */
-int machine_note_reload(struct machine *m, struct rfs_err *err);
 void machine_log(const struct machine *m, const char *fmt, ...)
         __attribute__((format(printf, 2, 3)));
 

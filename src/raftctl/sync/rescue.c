@@ -43,7 +43,9 @@ static void bring_back_good(struct view *view, const struct sync_options *option
 	rc = view_show(view, stored.good_copy, VIEW_LASTING, &err);
 	(void)state_lock(state, STATE_READY);
 	if (rc == 0 && stored.testing.id != 0)
-		rc = steps_reload_good(&steps, stored.good.number, &err);
+		rc = steps_reload_good(&steps, stored.good.number, stored.health == SYNC_HEALTHY,
+		                       &err);
+	unit_lock_close(&steps.lock);
 	ctl_warn(&offline, "%s: sync was killed while it was testing a version on this host; %s",
 	         options->key, rc == 0 ? "restored the previous files" : err.msg);
 }

@@ -3,61 +3,194 @@
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../../base/mem.h"
 #include "systemctl.h"
 
 static const char properties[] =
-        "LoadState,ActiveState,SubState,Job,NRestarts,RemainAfterExit,TriggeredBy,"
-        "ExecMainExitTimestampMonotonic,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic";
+        "Id,LoadState,ActiveState,SubState,Result,Job,NRestarts,Type,RemainAfterExit,ExecStart,"
+        "TriggeredBy,ConsistsOf,PropagatesReloadTo,Wants,WantedBy,RequiredBy,"
+        "ConditionTimestampMonotonic,ExecMainExitTimestampMonotonic,"
+        "InactiveExitTimestampMonotonic,ActiveEnterTimestampMonotonic,ActiveExitTimestampMonotonic";
+
+/* Returns the value of a property in `text`, the output of `systemctl show`. */
+static struct fs_str find_value(const char *text, const char *name)
+{
+	const size_t len = strlen(name);
+
+	while (*text != '\0') {
+		const size_t line = strcspn(text, "\n");
+
+		if (strncmp(text, name, len) == 0 && text[len] == '=')
+			return (struct fs_str){text + len + 1, (uint32_t)(line - len - 1)};
+		text += line + (text[line] != '\0');
+	}
+	return FS_STR("");
+}
+
+static bool has_value(const char *text, const char *name, const char *value)
+{
+	return fs_str_cmp(find_value(text, name), fs_str_of(value)) == 0;
+}
+
+static bool mentions(const char *text, const char *name, const char *part)
+{
+	const struct fs_str value = find_value(text, name);
+
+	return memmem(value.p, value.len, part, strlen(part)) != NULL;
+}
 
 static uint64_t find_number(const char *text, const char *name)
 {
-	const char *line = strstr(text, name);
+	const struct fs_str value = find_value(text, name);
 
-	return line != NULL ? strtoull(line + strlen(name), NULL, 10) : 0;
+	return value.len > 0 ? strtoull(value.p, NULL, 10) : 0;
 }
 
-/* Whether the service's main process exited without being told to stop. The timestamps in `text`, the output of
- * `systemctl show`, reveal that: such a process exits while its unit is still active. After `systemctl stop`, the unit
- * leaves the active state first.
- *
- * Returns false for a service that a socket or a timer starts, because it is normal for such a service to exit. */
-static bool has_exited_by_itself(const char *text)
-{
-	const uint64_t exit_us = find_number(text, "ExecMainExitTimestampMonotonic=");
+/* ---- one unit ---- */
 
-	return exit_us > find_number(text, "ActiveEnterTimestampMonotonic=") &&
-	       exit_us <= find_number(text, "ActiveExitTimestampMonotonic=") &&
-	       strstr(text, "RemainAfterExit=no\n") != NULL &&
-	       strstr(text, "TriggeredBy=\n") != NULL;
+static bool is_job(const char *text)
+{
+	return has_value(text, "RemainAfterExit", "no") &&
+	       (has_value(text, "Type", "oneshot") || mentions(text, "TriggeredBy", ".timer") ||
+	        mentions(text, "TriggeredBy", ".path"));
 }
 
-static enum unit_state parse_state(const char *text, uint64_t *restarts)
+/* A process that exits by itself does so while its unit is still active. After `systemctl stop`, the unit leaves the
+ * active state first. The unit may then fail nevertheless, as when Java exits with 143 or ExecStop= fails. */
+static enum unit_state judge_end(const char *text)
 {
-	bool has_job;
+	const uint64_t exit_us = find_number(text, "ExecMainExitTimestampMonotonic"),
+	               entered_us = find_number(text, "ActiveEnterTimestampMonotonic"),
+	               left_us = find_number(text, "ActiveExitTimestampMonotonic");
+	const bool had_no_process = exit_us <= entered_us;
+	const bool was_stopped =
+	        entered_us >= find_number(text, "InactiveExitTimestampMonotonic") &&
+	        (exit_us > left_us || had_no_process) && left_us > 0;
+
+	if (!has_value(text, "ActiveState", "failed")) {
+		const bool has_exited = exit_us > entered_us && exit_us <= left_us &&
+		                        has_value(text, "RemainAfterExit", "no");
+
+		return has_exited ? UNIT_EXITED : UNIT_STOPPED;
+	}
+	if (was_stopped &&
+	    (has_value(text, "Result", "exit-code") || has_value(text, "Result", "signal") ||
+	     has_value(text, "Result", "timeout")))
+		return UNIT_STOPPED;
+	return UNIT_FAILED;
+}
+
+static enum unit_state parse_state(const char *text)
+{
+	const bool is_queued = find_number(text, "Job") != 0;
 
 	if (text[0] == '\0')
 		return UNIT_UNKNOWN;
-	if (restarts != NULL)
-		*restarts = find_number(text, "NRestarts=");
-	has_job = fnmatch("*Job=[1-9]*", text, 0) == 0;
-	if (strstr(text, "LoadState=not-found") != NULL)
+	if (has_value(text, "LoadState", "not-found"))
 		return UNIT_MISSING;
-	if (strstr(text, "SubState=auto-restart") != NULL)
+	if (has_value(text, "LoadState", "masked") && !has_value(text, "ActiveState", "active"))
+		return UNIT_MASKED;
+	if (is_job(text))
+		return UNIT_JOB;
+	if (mentions(text, "SubState", "auto-restart"))
 		return UNIT_FAILED;
-	if (strstr(text, "SubState=start-pre") != NULL)
+	if (has_value(text, "SubState", "start-pre"))
 		return UNIT_DUE;
-	if (strstr(text, "ActiveState=failed") != NULL)
-		return has_job ? UNIT_DUE : UNIT_FAILED;
-	if (strstr(text, "ActiveState=inactive") != NULL)
-		return has_job ? UNIT_DUE : has_exited_by_itself(text) ? UNIT_FAILED : UNIT_STOPPED;
-	return has_job || strstr(text, "activating\n") != NULL ? UNIT_BUSY : UNIT_RUNNING;
+	if (has_value(text, "ActiveState", "failed") || has_value(text, "ActiveState", "inactive"))
+		return is_queued ? UNIT_DUE : judge_end(text);
+	return is_queued || mentions(text, "ActiveState", "activating") ? UNIT_BUSY : UNIT_RUNNING;
 }
 
-enum unit_state service_get_state(struct ctl *ctl, const char *unit, uint64_t *restarts)
+static struct unit_status parse_status(const char *text, const char *unit)
 {
-	char *text = unit != NULL ? systemctl_show(ctl, unit, properties) : NULL;
-	const enum unit_state state = text != NULL ? parse_state(text, restarts) : UNIT_UNKNOWN;
+	const struct fs_str id = find_value(text, "Id");
+	struct unit_status status = {parse_state(text), .restarts = find_number(text, "NRestarts")};
+
+	(void)snprintf(status.id, sizeof(status.id), "%.*s", (int)id.len, id.p);
+	(void)snprintf(status.cause, sizeof(status.cause), "%s", id.len > 0 ? status.id : unit);
+	return status;
+}
+
+/* ---- related units ---- */
+
+static bool is_wrapper(const char *text)
+{
+	return mentions(text, "Id", ".target") ||
+	       (has_value(text, "Type", "oneshot") && (mentions(text, "ExecStart", "bin/true ;") ||
+	                                               !has_value(text, "PropagatesReloadTo", "")));
+}
+
+/* Whether the unit has never run, and a restart of its wrapper would not start it either. */
+static bool is_unused(const char *text)
+{
+	const bool is_wanted =
+	        !has_value(text, "WantedBy", "") || !has_value(text, "RequiredBy", "");
+
+	return has_value(text, "InactiveExitTimestampMonotonic", "0") &&
+	       find_number(text, "Job") == 0 &&
+	       (!is_wanted || find_number(text, "ConditionTimestampMonotonic") != 0);
+}
+
+/* Returns the status of the worst unit among those that the property `name` lists, and whose names match `pattern`. */
+static struct unit_status inspect_listed(struct ctl *ctl, const char *text, const char *name,
+                                         const char *pattern)
+{
+	const struct fs_str value = find_value(text, name);
+	char *list = mem_strndup(value.p, value.len), *rest = list;
+	struct unit_status worst = {0};
+	uint64_t restarts = 0;
+	bool is_any_running = false;
+
+	for (const char *unit; (unit = systemctl_next_unit(&rest)) != NULL;) {
+		char *facts = fnmatch(pattern, unit, 0) == 0 ? systemctl_show(ctl, unit, properties)
+		                                             : NULL;
+		const struct unit_status status = parse_status(facts != NULL ? facts : "", unit);
+
+		restarts += status.restarts;
+		is_any_running |= status.state == UNIT_RUNNING;
+		if (status.state > worst.state &&
+		    !(status.state == UNIT_STOPPED && is_unused(facts)))
+			worst = status;
+		free(facts);
+	}
+	free(list);
+	worst.restarts = restarts;
+	worst.has_running_part = is_any_running;
+	return worst;
+}
+
+bool service_is_host_stopping(struct ctl *ctl)
+{
+	char *text = systemctl_show(ctl, NULL, "SystemState");
+	const bool is_stopping = has_value(text, "SystemState", "stopping");
 
 	free(text);
-	return state;
+	return is_stopping;
+}
+
+struct unit_status service_inspect(struct ctl *ctl, const char *unit)
+{
+	struct unit_status status = {0};
+	char *text;
+
+	if (unit == NULL)
+		return status;
+	text = systemctl_show(ctl, unit, properties);
+	status = parse_status(text, unit);
+	if (status.state >= UNIT_RUNNING && is_wrapper(text)) {
+		struct unit_status part = inspect_listed(ctl, text, "ConsistsOf", "*.service");
+
+		memcpy(part.id, status.id, sizeof(part.id));
+		if (part.state >= status.state)
+			status = part;
+		/* A masked instance is no longer listed as a part. */
+		else if (part.state == UNIT_UNKNOWN &&
+		         inspect_listed(ctl, text, "Wants", "*@*.service").state == UNIT_MASKED)
+			status.state = UNIT_MASKED;
+	} else if ((status.state == UNIT_STOPPED || status.state == UNIT_EXITED) &&
+	           inspect_listed(ctl, text, "TriggeredBy", "*.socket").state == UNIT_RUNNING) {
+		status.state = UNIT_RUNNING;
+	}
+	free(text);
+	return status;
 }

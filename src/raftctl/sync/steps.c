@@ -17,7 +17,9 @@
 
 #define GRACE_MS       2000u /* the time between SIGTERM and SIGKILL */
 #define UNIT_PAUSE_MS  200u
+#define SILENT_PAUSES  25u /* after this many, sync logs that it waits for another sync */
 #define REPORTED_BYTES 300u
+#define PARTS_MAX      64u /* the most parts of a wrapper that sync starts */
 
 /* One run of a shell command, such as the command of --check, --exec or --health. */
 struct attempt {
@@ -149,30 +151,90 @@ static int run_once(struct attempt *a, struct rfs_err *err)
 
 /* ---- the systemd unit ---- */
 
+static void pause_for_unit(const struct steps *s)
+{
+	for (const uint64_t end_ms = clock_mono_ms() + UNIT_PAUSE_MS; clock_mono_ms() < end_ms;)
+		ctl_turn(s->ctl, UNIT_PAUSE_MS / 4);
+}
+
+static void inspect_unit(struct steps *s)
+{
+	static const char *const reasons[] = {[UNIT_MISSING] = "does not exist",
+	                                      [UNIT_MASKED] = "is masked",
+	                                      [UNIT_JOB] = "is a job that does not keep running"};
+	const struct sync_options *o = s->options;
+	const enum unit_state old = s->unit.state;
+
+	s->unit = service_inspect(s->ctl, o->service);
+	if (s->unit.state == UNIT_MASKED && (o->must_service_exist || s->was_watched))
+		s->unit.state = UNIT_STOPPED;
+	/* In a shutdown, sync's own SIGTERM may come only after the service has ended. */
+	if (s->unit.state > UNIT_RUNNING && o->mode == SYNC_FOREVER &&
+	    service_is_host_stopping(s->ctl)) {
+		s->unit.state = UNIT_STOPPED;
+		if (runner_stop_signal() == 0)
+			(void)raise(SIGTERM);
+	}
+	if (s->unit.state >= UNIT_RUNNING) {
+		s->was_watched = true;
+		unit_lock_open(&s->lock, s->unit.id);
+	}
+	if (o->mode != SYNC_FOREVER || s->unit.state == old || s->unit.state == UNIT_UNKNOWN)
+		return;
+	if (s->unit.state < UNIT_RUNNING)
+		ctl_warn(s->ctl, "%s: watching no unit, because %s %s", o->key, o->service,
+		         reasons[s->unit.state]);
+	else if (old < UNIT_RUNNING && strcmp(s->unit.cause, s->unit.id) != 0 &&
+	         s->unit.id[0] != '\0')
+		ctl_warn(s->ctl, "%s: watching the parts of %s, such as %s", o->key, s->unit.id,
+		         s->unit.cause);
+	else if (old < UNIT_RUNNING)
+		ctl_warn(s->ctl, "%s: watching the unit %s", o->key, s->unit.cause);
+}
+
+/* --prepare takes no turn: the other sync may be waiting for the service, whose start waits for --prepare. */
+static void wait_for_other_syncs(struct steps *s, enum sync_purpose purpose)
+{
+	if (s->options->mode == SYNC_PREPARE)
+		return;
+	if (s->unit.state == UNIT_UNKNOWN)
+		inspect_unit(s);
+	for (unsigned i = 0; !unit_lock_try(&s->lock) && !must_end(s, purpose); i++) {
+		if (i == SILENT_PAUSES)
+			ctl_warn(s->ctl,
+			         "%s: waiting until another sync has finished its test of %s",
+			         s->options->key, s->unit.id);
+		pause_for_unit(s);
+	}
+}
+
 static enum unit_state wait_for_unit(struct steps *s, enum sync_purpose purpose)
 {
-	const uint64_t end_ms = clock_mono_ms() + s->options->test_timeout_ms;
+	uint64_t end_ms;
 
+	wait_for_other_syncs(s, purpose);
+	end_ms = clock_mono_ms() + s->options->test_timeout_ms;
 	for (;;) {
-		const enum unit_state state =
-		        service_get_state(s->ctl, s->options->service, &s->restarts);
-		const uint64_t next_ms = clock_mono_ms() + UNIT_PAUSE_MS;
-
-		if ((state != UNIT_BUSY && state != UNIT_DUE) || must_end(s, purpose) ||
-		    next_ms > end_ms)
-			return state;
-		while (clock_mono_ms() < next_ms)
-			ctl_turn(s->ctl, UNIT_PAUSE_MS / 4);
+		inspect_unit(s);
+		if (s->unit.state < UNIT_DUE || must_end(s, purpose) ||
+		    clock_mono_ms() + UNIT_PAUSE_MS > end_ms)
+			return s->unit.state;
+		pause_for_unit(s);
 	}
 }
 
 enum sync_service steps_get_service(struct steps *s, enum sync_purpose purpose, struct rfs_err *err)
 {
-	const char *unit = s->options->service;
+	const char *unit = s->unit.cause;
 
 	switch (wait_for_unit(s, purpose)) {
 	case UNIT_UNKNOWN:
-	case UNIT_MISSING: return SYNC_SERVICE_IS_UNKNOWN;
+	case UNIT_MISSING:
+	case UNIT_MASKED:
+	case UNIT_JOB: return SYNC_SERVICE_IS_UNKNOWN;
+	case UNIT_EXITED:
+		(void)rfs_err_set(err, -ESRCH, "%s has exited", unit);
+		return SYNC_SERVICE_HAS_EXITED;
 	case UNIT_RUNNING: return SYNC_SERVICE_RUNS;
 	case UNIT_DUE:
 	case UNIT_STOPPED:
@@ -186,11 +248,10 @@ enum sync_service steps_get_service(struct steps *s, enum sync_purpose purpose, 
 	return SYNC_SERVICE_HAS_FAILED;
 }
 
-/* Start the service's unit. Run `systemctl reset-failed` first, because systemd refuses to start a unit that has
+/* Start `unit`. Run `systemctl reset-failed` first, because systemd refuses to start a unit that has
  * reached its start rate limit. The option --job-mode=fail keeps the unit from starting while the host shuts down. */
-int steps_start_service(struct steps *s, struct rfs_err *err)
+static int start_unit(struct steps *s, const char *unit, struct rfs_err *err)
 {
-	const char *unit = s->options->service;
 	char *command = mem_printf(
 	        "%s 2>/dev/null; %s", SHELL_LINE("systemctl", "reset-failed", "--", unit).text,
 	        SHELL_LINE("systemctl", "start", "--job-mode=fail", "--no-ask-password", "--", unit)
@@ -204,11 +265,26 @@ int steps_start_service(struct steps *s, struct rfs_err *err)
 	return rc;
 }
 
+int steps_start_service(struct steps *s, struct rfs_err *err)
+{
+	for (unsigned i = 0; i < PARTS_MAX; i++) {
+		const struct unit_status down = s->unit;
+		const int rc = start_unit(s, down.cause, err);
+
+		inspect_unit(s);
+		if (rc != 0 || (s->unit.state != UNIT_FAILED && s->unit.state != UNIT_EXITED) ||
+		    strcmp(s->unit.cause, down.cause) == 0)
+			return rc;
+	}
+	return 0;
+}
+
 /* ---- running the commands of --check, --exec and --health ---- */
 
 int steps_check(struct steps *s, uint64_t version, const struct preview *preview,
                 struct rfs_err *err)
 {
+	wait_for_other_syncs(s, SYNC_FOR_TRIAL);
 	return run_once(&(struct attempt){s, "the check", s->options->commands[SYNC_CHECK], version,
 	                                  SYNC_FOR_TRIAL, .preview = preview},
 	                err);
@@ -217,20 +293,24 @@ int steps_check(struct steps *s, uint64_t version, const struct preview *preview
 int steps_reload(struct steps *s, uint64_t version, enum sync_purpose purpose, struct rfs_err *err)
 {
 	s->has_checked = false;
+	unit_lock_note_reload(&s->lock, s->state->dir);
 	return run_once(&(struct attempt){s, "the reload", s->options->commands[SYNC_RELOAD],
 	                                  version, .purpose = purpose},
 	                err);
 }
 
-int steps_reload_good(struct steps *s, uint64_t version, struct rfs_err *err)
+int steps_reload_good(struct steps *s, uint64_t version, bool was_running, struct rfs_err *err)
 {
+	enum unit_state state = wait_for_unit(s, SYNC_FOR_ROLLBACK);
 	int rc;
 
-	if (wait_for_unit(s, SYNC_FOR_ROLLBACK) == UNIT_STOPPED)
+	if (state == UNIT_STOPPED || (state == UNIT_EXITED && !was_running))
 		return 0;
 	rc = steps_reload(s, version, SYNC_FOR_ROLLBACK, err);
-	return wait_for_unit(s, SYNC_FOR_ROLLBACK) == UNIT_FAILED ? steps_start_service(s, err)
-	                                                          : rc;
+	state = wait_for_unit(s, SYNC_FOR_ROLLBACK);
+	if (was_running && (state == UNIT_FAILED || state == UNIT_EXITED))
+		return steps_start_service(s, err);
+	return rc;
 }
 
 /* Run the health check. A service in a crash loop could pass every check, if it happens to be up each time. So after
@@ -245,10 +325,10 @@ int steps_check_health(struct steps *s, uint64_t version, enum sync_purpose purp
 
 	if (!s->has_checked)
 		s->crash_end_ms = 0;
-	else if (s->restarts > s->checked_restarts)
+	else if (s->unit.restarts > s->checked_restarts)
 		s->crash_end_ms = clock_mono_ms() + SYNC_HEALTH_EVERY_MS;
 	s->has_checked |= rc == 0;
-	s->checked_restarts = s->restarts;
+	s->checked_restarts = s->unit.restarts;
 	if (rc == 0 && clock_mono_ms() < s->crash_end_ms)
 		return rfs_err_set(err, -ECANCELED, "%s crashed, and systemd restarted it",
 		                   s->options->service);

@@ -7,6 +7,7 @@
 #include "options.h"
 #include "directory/preview.h"
 #include "service.h"
+#include "unit_lock.h"
 
 #define STEPS_OUTPUT_BYTES 4096
 
@@ -14,8 +15,10 @@ struct steps {
 	struct ctl *ctl;
 	const struct sync_options *options;
 	const struct state_dir *state;
-	/* How many times systemd has restarted the unit: the latest count, and the count at the last health check. */
-	uint64_t restarts, checked_restarts;
+	struct unit_status unit; /* as last seen */
+	bool was_watched;        /* if so, masking the unit is a way to stop it */
+	struct unit_lock lock;
+	uint64_t checked_restarts; /* unit.restarts at the last health check */
 	/* After systemd has restarted the crashed service, health checks are treated as failed until this time. */
 	uint64_t crash_end_ms;
 	/* A health check has passed since sync last reloaded or started the service. */
@@ -40,9 +43,8 @@ void steps_print_health_output(struct steps *s);
 enum sync_service steps_get_service(struct steps *s, enum sync_purpose purpose,
                                     struct rfs_err *err);
 int steps_start_service(struct steps *s, struct rfs_err *err);
-/* Reload the service, and start its unit if the unit has failed. Call this after restoring the last good version of the
- * files in the local directory, for example because sync was killed during a test. Does nothing if an administrator
- * stopped the service. */
-int steps_reload_good(struct steps *s, uint64_t version, struct rfs_err *err);
+/* Reload the service after an unfinished test, when the local directory has the last good version again. If the service
+ * `was_running` before the test, also start its unit if that has failed. A stopped unit stays stopped. */
+int steps_reload_good(struct steps *s, uint64_t version, bool was_running, struct rfs_err *err);
 
 #endif

@@ -57,7 +57,7 @@ static char *show_units(struct ctl *ctl, char *const *units, size_t n, const cha
 
 char *systemctl_show(struct ctl *ctl, const char *unit, const char *properties)
 {
-	return show_units(ctl, (char *[]){(char *)unit}, 1, properties);
+	return show_units(ctl, (char *[]){(char *)unit}, unit != NULL, properties);
 }
 
 bool systemctl_has_job(struct ctl *ctl, const char *unit)
@@ -85,16 +85,16 @@ static void add_unit(struct unit_set *set, const char *name)
 	set->names[set->n++] = mem_strdup(name);
 }
 
-/* `text` is the output of `systemctl show`. Add each unit name in it to `set`. If a name contains a backslash,
- * systemctl puts the name in quotes and doubles the backslash. This function removes the quotes and the extra
- * backslash. */
-static void add_listed_units(struct unit_set *set, char *text)
+/* If a name contains a backslash, systemctl puts the name in quotes and doubles the backslash. */
+const char *systemctl_next_unit(char **rest)
 {
-	for (char *p = text; (p = strstr(p, "\\\\")) != NULL; p++)
+	char *word;
+
+	while ((word = strsep(rest, "=\" \n")) != NULL && strchr(word, '.') == NULL)
+		continue;
+	for (char *p = word; p != NULL && (p = strstr(p, "\\\\")) != NULL; p++)
 		memmove(p, p + 1, strlen(p));
-	for (const char *word; (word = strsep(&text, "=\" \n")) != NULL;)
-		if (strchr(word, '.') != NULL)
-			add_unit(set, word);
+	return word;
 }
 
 bool systemctl_is_after(struct ctl *ctl, const char *unit, const char *other)
@@ -105,9 +105,11 @@ bool systemctl_is_after(struct ctl *ctl, const char *unit, const char *other)
 	add_unit(&earlier, unit);
 	for (size_t n_asked = 0; n_asked < earlier.n && !is_after;) {
 		char *text = show_units(ctl, earlier.names + n_asked, earlier.n - n_asked, "After");
+		char *rest = text;
 
 		n_asked = earlier.n;
-		add_listed_units(&earlier, text);
+		for (const char *name; (name = systemctl_next_unit(&rest)) != NULL;)
+			add_unit(&earlier, name);
 		free(text);
 		is_after = has_unit(&earlier, other);
 	}

@@ -5,8 +5,11 @@
 #include "../core/ctl.h"
 
 /* Read the `properties` of `unit`, given as a comma-separated list of names. Returns one line NAME=VALUE for each
- * property, or "" if systemd does not respond. The caller frees the result. */
+ * property, or "" if systemd does not respond. If `unit` is NULL, reads those of the manager. The caller frees the
+ * result. */
 char *systemctl_show(struct ctl *ctl, const char *unit, const char *properties);
+/* Returns the next unit that the output in `*rest` lists, or NULL. Changes that output. */
+const char *systemctl_next_unit(char **rest);
 bool systemctl_has_job(struct ctl *ctl, const char *unit);
 /* Whether `unit` is ordered after `other`, directly or through other units. */
 bool systemctl_is_after(struct ctl *ctl, const char *unit, const char *other);
