@@ -33,7 +33,7 @@ UNITS = {
 
 class Machine:
     def __init__(self, directory, cluster):
-        self.root, self.init = directory / "data-machine", None
+        self.root, self.init, self.cluster = directory / "data-machine", None, cluster
         self.groups = [Path(f"{top}/raftfs-e2e-{os.getpid()}") for top in CGROUPS if os.path.exists(f"{top}/cgroup.procs")]
         files = {"raftfs/cluster.toml": cluster.toml.read_text(), "os-release": "ID=debian\n", "machine-id": os.urandom(16).hex() + "\n",
                  "passwd": "root:x:0:0::/root:/bin/sh\n", "group": "root:x:0:\n", **{f"systemd/system/{k}": v for k, v in UNITS.items()}}

@@ -1,4 +1,4 @@
-"""raftfs-sync@.service at a boot with late volumes and early services. `make test-systemd` runs this; see booted_services.py."""
+"""raftfs-sync@.service with real units, and at a boot with late volumes. `make test-systemd` runs this; see booted_services.py."""
 
 import os
 import shutil
@@ -6,7 +6,8 @@ from contextlib import contextmanager
 
 import harness
 from booted_machine import Machine
-from harness import Skipped, equal, limit
+from harness import Skipped, equal, limit, wait_for
+from synced import deploy, results_of, rollout_of
 
 EARLY = "DefaultDependencies=no\nWants=local-fs-pre.target\nBefore=local-fs-pre.target"
 LATE = "x-systemd.requires=unlock.service"
@@ -77,3 +78,138 @@ def test_early_services_form_no_cycle(env):
 def test_raftctl_itself_is_on_a_late_volume(env):
     with booted_with(env, {"usual": ("/etc/usual", "")}, f"/opt/bin /srv/bin none bind,{LATE}\n", bindir="/srv/bin") as machine:
         machine.must("grep good /run/usual.seen")
+
+
+RESTART = "exec = systemctl restart web\nat-a-time = 1\nquiet-time = 20ms\nhealth-wait = 0\n"
+DAEMON = "[Service]\nExecStart=sleep infinity\n"
+
+
+@contextmanager
+def syncing_for(env, units, settings, first="true"):
+    """Runs raftfs-sync@web for the key app, until the first version has passed."""
+    with booted_with(env, {}, "", units) as machine:
+        deploy(machine.cluster, {"conf": "first"})
+        (machine.root / "etc/raftfs/sync/web.conf").write_text(f"key = app\ndir = /etc/app\nname = h\n{settings}")
+        machine.must(f"{first}; systemctl start raftfs-sync@web")
+        wait_result(machine, "ok")
+        yield machine
+
+
+def wait_result(machine, result):
+    wait_for(lambda: results_of(machine.cluster) == {"h": result}, 30, f"the result {result}", 0.1)
+
+
+@limit(120)
+def test_a_failed_job_is_not_run_and_gets_its_fix(env):
+    units = {"web.service": "[Service]\nExecStart=sh -c 'echo >>/run/runs; false'\n", "web.timer": "[Timer]\nOnActiveSec=12h\n"}
+    with syncing_for(env, units, "", "systemctl start web.timer web") as machine:
+        deploy(machine.cluster, {"conf": "fix"}, "--wait")
+        machine.must("[ $(wc -l </run/runs) = 1 ]; journalctl -u raftfs-sync@web | grep 'web.service is a job'")
+
+
+@limit(120)
+def test_a_part_of_a_wrapper_that_somebody_ended_stays_down(env):
+    units = {"web.service": "[Unit]\nWants=web@1.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n",
+             "web@.service": "[Unit]\nPartOf=web.service\n[Service]\n"
+                             "ExecStart=sh -c 'trap \"exit 143\" TERM; trap \"exit 0\" USR1; sleep infinity & wait'\n"}
+    with syncing_for(env, units, "exec = systemctl restart web\n", "systemctl start web") as machine:
+        for result, command in ("stopped", "stop"), ("sick", "kill --kill-who=main -s USR1"):
+            machine.must(f"systemctl start web@1; sleep 0.5; systemctl {command} web@1")
+            wait_result(machine, result)
+            deploy(machine.cluster, {"conf": result})
+            machine.eventually(f"journalctl -u raftfs-sync@web | grep 'is in place'; grep {result} /etc/app/conf")
+            wait_result(machine, result)
+            machine.must("! systemctl is-active web@1")
+
+
+@limit(120)
+def test_the_running_parts_of_a_wrapper_get_their_reload(env):
+    units = {"web.service": "[Unit]\nWants=web@1.service web@2.service\nBefore=web@idle.service\n"
+                            "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n",
+             "web@.service": f"[Unit]\nPartOf=web.service\n{DAEMON}"}
+    with syncing_for(env, units, "exec = cp /etc/app/conf /run/loaded\n", "systemctl start web") as machine:
+        machine.must("systemctl show -p ConsistsOf web | grep idle; systemctl stop web@2")
+        wait_result(machine, "stopped")
+        deploy(machine.cluster, {"conf": "second"})
+        machine.eventually("journalctl -u raftfs-sync@web | grep 'is in place'")
+        machine.must("grep first /run/loaded; systemctl start web@2")
+        machine.eventually("grep second /run/loaded")
+
+
+@limit(120)
+def test_a_wrapper_with_a_new_or_masked_part_is_stopped(env):
+    units = {"web.service": "[Unit]\nWants=web@1.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n",
+             "web@.service": f"[Unit]\nPartOf=web.service\n{DAEMON}[Install]\nWantedBy=web.service\n"}
+    with syncing_for(env, units, RESTART, "systemctl start web") as machine:
+        for command, undo in ("enable web@2", "disable web@2"), ("mask --now web@1", "unmask web@1; systemctl start web@1"):
+            machine.must(f"systemctl {command}")
+            wait_result(machine, "stopped")
+            machine.must(f"systemctl {undo}")
+            wait_result(machine, "ok")
+
+
+@limit(120)
+def test_a_local_edit_starts_no_unit_however_it_has_ended(env):
+    units = {"web.service": "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=test ! -e /run/broken\nExecStop=false\n"}
+    with syncing_for(env, units, RESTART, "systemctl start web") as machine:
+        for result, command in ("stopped", "systemctl stop web"), ("sick", "touch /run/broken; ! systemctl start web; rm /run/broken"):
+            machine.must(command)
+            wait_result(machine, result)
+            machine.must("echo edit >/etc/app/conf")
+            machine.eventually("grep first /etc/app/conf")
+            wait_for(lambda: b"is_edited" not in machine.cluster.ctl("get", ".raftfs-sync/app/h.report").stdout, 30, "the repair", 0.1)
+            machine.must("systemctl is-failed web")
+
+
+@limit(120)
+def test_a_unit_that_is_masked_for_maintenance_is_stopped(env):
+    with syncing_for(env, {"web.service": DAEMON}, RESTART, "systemctl start web") as machine:
+        machine.must("systemctl stop web; ln -sf /dev/null /etc/systemd/system/web.service; systemctl daemon-reload")
+        wait_result(machine, "stopped")
+
+
+@limit(120)
+def test_a_listening_socket_counts_as_running(env):
+    units = {"web.service": DAEMON, "web.socket": "[Socket]\nListenStream=/run/web.sock\n"}
+    with syncing_for(env, units, "at-a-time = 1\n", "systemctl start web.socket") as machine:
+        deploy(machine.cluster, {"conf": "second"}, "--wait")
+        machine.must("! systemctl is-active web")
+
+
+@limit(120)
+def test_a_canary_that_shuts_down_has_not_failed(env):
+    with syncing_for(env, {"web.service": DAEMON}, RESTART, "systemctl start web") as machine:
+        machine.must("echo canary-time = 1h >>/etc/raftfs/sync/web.conf; systemctl restart raftfs-sync@web")
+        deploy(machine.cluster, {"conf": "second"})
+        machine.eventually("journalctl -u raftfs-sync@web | grep 'is the canary'")
+        machine.must("systemctl stop web raftfs-sync@web; grep first /etc/app/conf; ! systemctl is-active web")
+        wait_result(machine, "down")
+        equal(rollout_of(machine.cluster)["waits_for"], None, "the host that holds the slot")
+
+
+@limit(120)
+def test_a_poweroff_during_the_reload_rejects_nothing(env):
+    units = {"web.service": f"[Unit]\nAfter=raftfs-sync@web.service\n{DAEMON}ExecStopPost=sleep 1\n"
+                            "ExecStartPre=sh -c '! grep -qs second /etc/app/conf || { touch /run/slow; exec sleep 60; }'\n"}
+    with syncing_for(env, units, RESTART, "systemctl start web") as machine:
+        deploy(machine.cluster, {"conf": "second"})
+        machine.eventually("test -e /run/slow")
+        machine.must("systemd-run --on-active=0.1 --timer-property=AccuracySec=1ms systemctl poweroff")
+        machine.proc.wait(60)
+        wait_result(machine, "down")
+        equal(rollout_of(machine.cluster)["waits_for"], None, "the host that holds the slot")
+
+
+@limit(120)
+def test_two_syncs_of_one_unit_take_turns(env):
+    health = "health = ! grep -qs bad /etc/other/conf\n"
+    with syncing_for(env, {"web.service": DAEMON}, RESTART + health + "health-for = 3s\n", "systemctl start web") as machine:
+        machine.cluster.ctl("set", "other/conf", "good")
+        (machine.root / "etc/raftfs/sync/other.conf").write_text(f"key = other\ndir = /etc/other\nservice = web\n{RESTART}{health}")
+        machine.must("systemctl start raftfs-sync@other")
+        machine.eventually("journalctl -u raftfs-sync@other | grep 'has passed'")
+        deploy(machine.cluster, {"conf": "second"})
+        machine.eventually("grep second /etc/app/conf")
+        machine.cluster.ctl("set", "other/conf", "bad")
+        machine.cluster.ctl("rollout", "wait", "other", code=1)
+        machine.cluster.ctl("rollout", "wait", "app")

@@ -11,10 +11,10 @@ from synced import deploy, files_in, results_of, rollout_of
 
 # The service works unless the file `dead` or `sick` exists. The version "kill" stops it, and only the version "cure" or
 # an administrator repairs it. The version "late" starts to fail once the file ../trigger exists.
-RELOAD = ("c=$(cat site/conf); echo $c >>loads; "
+RELOAD = ("c=$(cat site/conf); echo $c >>loads; while [ -e ../hang ]; do sleep 0.05; done; "
           "case $c in cure) rm -f dead sick;; kill) test ! -e dead && touch dead;; *) test ! -e dead;; esac")
 HEALTH = "test ! -e dead -a ! -e sick && case $(cat site/conf 2>&-) in bad) false;; late) test ! -e ../trigger;; esac"
-CHECK = "while [ -e slow ]; do sleep 0.05; done"
+CHECK = "while [ -e slow ]; do sleep 0.05; done; test ! -e lacks-module"
 
 
 def says(done, *parts):
@@ -106,6 +106,21 @@ def test_a_host_that_is_lost_in_its_test_keeps_its_turn_until_it_is_forgotten(en
 
 
 @limit(120)
+def test_a_host_without_a_unit_that_shuts_down_in_its_test_frees_its_turn(env):
+    with env.cluster(1) as c, Fleet(c, "ab") as fleet:
+        fleet.stop("b")
+        (fleet.dir / "hang").touch()
+        c.ctl("set", "app/conf", "second")
+        wait_for(lambda: fleet.loaders("second") == ["a"], 30, "the reload", 0.05)
+        (fleet.dir / "a/dead").touch()
+        fleet.procs["a"].signal(signal.SIGTERM)
+        (fleet.dir / "hang").unlink()
+        fleet.procs["a"].wait(20)
+        fleet.start("b")
+        fleet.wait_results("down", "ok")
+
+
+@limit(120)
 def test_a_late_failure_stops_the_rollout_and_rolls_back(env):
     with env.cluster(1) as c, Fleet(c, "abc") as fleet:
         fleet.procs["c"].signal(signal.SIGSTOP)  # so that the rollout cannot finish
@@ -184,6 +199,96 @@ def test_a_sick_host_has_no_vote_and_a_fix_reaches_a_sick_fleet(env):
         c.ctl("set", "app/conf", "cure")
         wait_for(lambda: fleet.confs() == ["cure"] * 3, 60, "the fix", 0.1)
         fleet.wait_results("ok", "ok", "ok")
+
+
+@limit(120)
+def test_one_sick_host_tries_a_version_and_keeps_its_turn(env):
+    with env.cluster(1) as c, Fleet(c, "abc") as fleet:
+        for name in "abc":
+            (fleet.dir / name / "sick").touch()
+        fleet.wait_results("sick", "sick", "sick")
+        says(fleet.set("second", 6), "whose service is broken")
+        equal(len(fleet.loaders("second")), 1, "the hosts that have loaded it")
+        for name in "abc":
+            (fleet.dir / name / "sick").unlink()
+        fleet.wait_settled()
+
+
+@limit(120)
+def test_of_the_hosts_that_an_outage_has_broken_only_one_tries_a_version(env):
+    with env.cluster(1) as c, Fleet(c, "abc") as fleet:
+        fleet.procs["c"].signal(signal.SIGSTOP)  # so that the rollout cannot finish
+        c.ctl("set", "app/conf", "second")
+        fleet.wait_results("ok", "ok", "waiting")
+        for name in "ab":
+            fleet.procs[name].signal(signal.SIGSTOP)
+            (fleet.dir / name / "sick").touch()
+        for name in "ab":
+            fleet.procs[name].signal(signal.SIGCONT)
+        wait_for(lambda: all("\nhealth 2\n" in fleet.report(name) for name in "ab"), 30, "two broken hosts", 0.1)
+        fleet.procs["c"].signal(signal.SIGCONT)
+        says(fleet.set("third", 6), "waiting for a, whose service is broken")
+        equal(fleet.loaders("third"), ["a"], "the hosts that have loaded it")
+        c.ctl("set", "app/conf", "cure")
+        fleet.wait_results("ok", "ok", "ok")
+
+
+@limit(120)
+def test_a_new_host_whose_service_is_sick_tries_again(env):
+    with env.cluster(1) as c, Fleet(c, "a") as fleet:
+        (fleet.dir / "b").mkdir()
+        for name in "sick", "lacks-module":
+            (fleet.dir / "b" / name).touch()
+        fleet.start("b")
+        wait_for(lambda: "is not loaded" in fleet.procs["b"].said(), 30, "the failed check", 0.05)
+        (fleet.dir / "b/lacks-module").unlink()
+        wait_for(lambda: fleet.confs() == ["first"] * 2, 60, "the second attempt", 0.1)
+
+
+@limit(120)
+def test_a_host_that_is_behind_tests_an_urgent_version_once(env):
+    with env.cluster(1) as c, Fleet(c, "ab") as fleet:
+        fleet.stop("b")
+        fleet.set("second", 0)
+        (fleet.dir / "b/lacks-module").touch()
+        fleet.start("b")
+        fleet.wait_results("ok", "failed")
+        fleet.set("bad", 1)
+        c.ctl("rollout", "urgent", "app")
+        fleet.wait_results("failed", "failed")
+
+
+@limit(120)
+def test_local_edits_are_reverted_at_once_but_reloaded_in_turns(env):
+    with env.cluster(1) as c, Fleet(c, "abc") as fleet:
+        def reloads():
+            return sorted((fleet.dir / name / "loads").read_text().count("first") for name in "abc")
+
+        (fleet.dir / "hang").touch()
+        fleet.stop("c")
+        for name in "abc":
+            (fleet.dir / name / "site/conf").write_text("edit")
+        fleet.start("c")
+        fleet.wait_results("testing", "problem", "problem")
+        wait_for(lambda: reloads()[-1] == 2, 20, "the first reload")
+        equal((fleet.confs(), reloads()), (["first"] * 3, [1, 1, 2]), "the files and the reloads")
+        (fleet.dir / "hang").unlink()
+        fleet.wait_results("ok", "ok", "ok")
+        equal(reloads(), [2, 2, 2], "the reloads")
+
+
+@limit(120)
+def test_a_host_that_is_behind_vetoes_nothing_and_tries_again(env):
+    with env.cluster(1) as c, Fleet(c, "ab") as fleet:
+        fleet.stop("b")
+        fleet.set("second", 0)
+        (fleet.dir / "b/lacks-module").touch()
+        fleet.start("b")
+        fleet.wait_results("ok", "failed")
+        fleet.set("third", 6)
+        equal(fleet.confs(), ["third", "first"], "the files")
+        (fleet.dir / "b/lacks-module").unlink()
+        fleet.wait_results("ok", "ok")
 
 
 @limit(120)

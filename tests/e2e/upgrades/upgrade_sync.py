@@ -1,14 +1,17 @@
-"""Today's `raftctl sync` converts the links of release 1.1.0 into plain files."""
+"""Today's `raftctl sync` takes over the directories of the releases 1.1.0 and 1.2.0."""
 
 import os
 import shutil
+import signal
 import threading
+from pathlib import Path
 
 from disks import SmallDisk
 from harness import check, equal, limit
 from make_trees import make, make_tree
 from releases import release
 from sync_crashes import all_files, list_steps, run_with_fault
+from synced import SyncedHost
 
 FILES = {"conf": "good", "sub/deep/file": "deep", "link": "->conf"}
 
@@ -40,6 +43,21 @@ def test_the_service_reads_on_during_the_conversion(env):
         equal([(top / name).stat().st_ino for name in ("conf", "sub")], inodes, "the inodes")
         equal((top / "conf").stat().st_mode & 0o777, 0o600, "the mode of a file whose directory is closed in the cluster")
         equal([path.read_text() for path in env.dir.glob(".site*-before-*/displaced")], ["before"], "what the release had set aside")
+
+
+def test_files_that_1_2_0_had_packed_come_back_after_a_power_cut(env):
+    with env.cluster(1) as cluster, SmallDisk(env.dir / "disk", 8 << 20) as disk:
+        top = disk.path
+        make_tree(top, {"conf": "mine"})
+        cluster.ctl("set", "app/conf", "untested")
+        with release("1.2.0"), SyncedHost(cluster, "h") as host:
+            host.args = ["sync", "app", top, "--in-place", "--force", "--exec", "echo reloading; sleep 5"]
+            host.start().wait_said("reloading")
+            os.kill(next(p for p in host.children() if Path(f"/proc/{p}/comm").read_text() == "sync-rescuer\n"), signal.SIGKILL)
+            host.proc.kill()
+        check((top / ".raftctl-sync/original.tar.gz").exists(), "the release has packed nothing")
+        cluster.ctl("sync", "app", top, "--prepare", "--in-place", "--service", "none")
+        equal((top / "conf").read_text(), "mine", "the user's file")
 
 
 @limit(600)
