@@ -1,6 +1,7 @@
 /* A simulated administrator that configures the file history, and creates and deletes snapshots. See archivist.h. */
 #include "archivist.h"
 
+#include "../../src/store/store.h"
 #include "editors.h"
 #include "jobs.h"
 #include "mount_limits.h"
@@ -50,7 +51,9 @@ static void on_result(void *host, const struct fs_result *res)
 {
 	struct sim_host *h = host;
 
-	mount_check_random_change(h, res->err, TIMEOUT_MS);
+	if (res->err != RFS_EUNKNOWN || store_version(h->sim->newest) >= FS_VERSION_0_2 ||
+	    !EXCUSED(HISTORY_AWAITS_ABSENT_FOUNDER))
+		mount_check_random_change(h, res->err, TIMEOUT_MS);
 	if (res->err == 0)
 		load_note_success(h->load);
 	pause_archivist(h);
