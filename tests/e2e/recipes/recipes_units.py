@@ -54,8 +54,11 @@ def test_a_stopped_service_rejects_nothing(env):
         web.boot()
         web.eventually("grep four /run/loaded; raftctl rollout wait app")
 
-        web.must("systemctl kill -s KILL app")  # unlike a stopped unit, a failed one is started
+        # sync has not ended this unit either, so the version waits until somebody starts it.
+        web.must("systemctl kill -s KILL app")
         change(n1, "five", "raftctl deploy conf app")
+        n1.eventually("raftctl rollout status app | grep 'did not work with that version either'")
+        web.must("systemctl is-failed app; systemctl start app")
         web.eventually("grep five /run/loaded; systemctl is-active app")
 
 
