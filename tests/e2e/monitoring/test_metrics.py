@@ -20,7 +20,7 @@ def test_prometheus_gets_counters_gauges_and_histograms(env):
         mount = cluster.mount()
         for i in range(50):
             (mount / "key").write_text(str(i))
-            (mount / "key").read_text()
+            cluster.ctl("get", "key")  # the mount would answer from its cache
         leader = cluster.wait_leader()
         status, headers, text = get(ports[leader], "/metrics")
         equal(status, 200, "status of /metrics")

@@ -1,13 +1,14 @@
 """What a program reads during an outage never makes it write something wrong afterwards."""
 
 import fcntl
+import json
 import os
 import socket
 
 from caches import wait_cached
 from callers import all_wait, results_of, sqlite
 from handovers import hand_over
-from harness import check, equal, errno_of, limit
+from harness import check, equal, errno_of, limit, wait_for
 from outage_site import OutageSite, append, overwrite, read_text, wait_stale, write_once
 from saved_copies import wait_saved
 
@@ -158,6 +159,8 @@ def test_sqlite_answers_a_query_during_an_outage_and_its_next_write_waits(env):
     with OutageSite(env) as site:
         other = sqlite(site.there / "db")
         equal(other("create table t(x); insert into t values (1);"), "", "creating the database")
+        # The other mount unlocks in the background. A saved copy with its lock may show half of a transaction.
+        wait_for(lambda: json.loads(site.ctl("lock", "list", "--json").stdout) == [], 10, "the release of the locks")
         wait_saved(site, site.here)
         site.begin_outage()
         db = sqlite(site.here / "db")
