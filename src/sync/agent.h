@@ -9,7 +9,7 @@
  *   board.h      reads the reports of all hosts     join.h        registers the host under a unique name
  *   rules.h      which version a host should have   edits.h       whether the writers have finished
  *   turns.h      when a host may load a version     news.h        watches the cluster for changes
- *   excerpt.h    chooses the hosts for shortlist.h  agent_priv.h  the agent's internals
+ *   excerpt.h    chooses the hosts for shortlist.h  agent/        the agent's internals
  *   forget.h     removes reports                    summary.h     the rollout status for users
  *
  * removed.h is a part of summary.h. */

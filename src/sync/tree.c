@@ -221,7 +221,7 @@ static int walk_tree(const struct sync_cluster *c, const char *key, uint64_t at,
 	}
 	/* While `git clone` is fetching, the directory contains only .git. sync ignores .git, so this version is empty,
 	 * and loading it would delete the hosts' files. The agent skips an empty directory that is newly created, which
-	 * it recognizes by an mtime equal to the atime (is_placeholder() in agent_step.c). So make the two times equal
+	 * it recognizes by an mtime equal to the atime (is_placeholder() in agent/agent_step.c). So make the two times equal
 	 * in this listing. */
 	if (t->n == 1 && t->has_git)
 		t->files[0].attr.mtime_ns = t->files[0].attr.atime_ns;

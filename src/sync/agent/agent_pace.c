@@ -5,7 +5,7 @@
  * during a rollout. The pause between polls grows with the number of hosts, which keeps the total rate of reads
  * constant. */
 #include <errno.h>
-#include "../base/minmax.h"
+#include "../../base/minmax.h"
 #include "agent_priv.h"
 
 #define RETRY_MS     250u

@@ -1,6 +1,6 @@
 /* Watches the local directory between tests, and reverts the changes that other programs make in it. */
 #include <errno.h>
-#include "../base/minmax.h"
+#include "../../base/minmax.h"
 #include "agent_priv.h"
 
 /* A *repair* reverts edits of the local files, and reloads the service. If the service rewrites its own files after

@@ -2,7 +2,7 @@
  * hosts' reports. */
 #include <errno.h>
 #include <inttypes.h>
-#include "../base/check.h"
+#include "../../base/check.h"
 #include "agent_priv.h"
 
 /* ---- the test ---- */

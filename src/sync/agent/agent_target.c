@@ -1,7 +1,7 @@
 /* Chooses the version that this host should load next. rules.h knows the hosts' reports; this file adds what only the
  * agent knows: its earlier attempts, and the versions that the history lacks. */
 #include <inttypes.h>
-#include "../base/minmax.h"
+#include "../../base/minmax.h"
 #include "agent_priv.h"
 
 /* A host that is behind tries again after health_every_ms. The pause doubles up to this many times. */

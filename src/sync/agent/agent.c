@@ -1,9 +1,9 @@
 /* The agent's main loop. agent_priv.h describes one iteration, which is called a round. */
-#include "agent.h"
+#include "../agent.h"
 
 #include <errno.h>
 #include <string.h>
-#include "../base/check.h"
+#include "../../base/check.h"
 #include "agent_priv.h"
 
 static bool is_under_way(enum round_outcome outcome)

@@ -8,10 +8,10 @@
 #ifndef RFS_SYNC_AGENT_PRIV_H
 #define RFS_SYNC_AGENT_PRIV_H
 
-#include "join.h"
-#include "news.h"
-#include "trial.h"
-#include "turns.h"
+#include "../join.h"
+#include "../news.h"
+#include "../trial.h"
+#include "../turns.h"
 
 /* The result of a round, or of a part of a round. For ROUND_REFUSED and all later values, agent.error has the
  * reason. */

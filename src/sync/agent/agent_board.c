@@ -1,7 +1,7 @@
 /* The agent's reads from and writes to the cluster. This file converts their errors to enum round_outcome. */
 #include <errno.h>
-#include "../base/check.h"
-#include "../base/minmax.h"
+#include "../../base/check.h"
+#include "../../base/minmax.h"
 #include "agent_priv.h"
 
 /* Reading the synced directory fails if the directory changes during the read. If that happens in this many consecutive
