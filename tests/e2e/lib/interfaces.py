@@ -488,6 +488,13 @@ def command_results(env, cluster):
                     yield f"exit {row}: {done.returncode}"
             errno_of(locked.close)  # may fail, because its lock was broken
 
+    def find_calm_status():
+        """The nodes show a lost lock until the mount's next keep-alive."""
+        status = json.loads(cluster.ctl("status", "--json", code=None).stdout)
+        return not any(shown.get("open_lost_locks") for shown in status.get("mounts", [])) and status
+    status = wait_for(find_calm_status, 30, "a status without the broken lock", 0.2)
+    yield from (f"json status: {field}" for field in fields_of(status))
+
 
 def mount_files(mount, node_runs=True):
     def read(name):
