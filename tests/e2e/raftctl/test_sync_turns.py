@@ -69,6 +69,14 @@ class Fleet:
         self.cluster.ctl("set", "app/conf", conf)
         return self.wait(code)
 
+    def leave_behind(self, name):
+        """The host misses the version "second", and its check fails afterwards."""
+        self.stop(name)
+        self.set("second", 0)
+        (self.dir / name / "lacks-module").touch()
+        self.start(name)
+        self.wait_results("ok", "failed")
+
     def wait(self, code):
         return self.cluster.ctl("rollout", "wait", "app", code=code, seconds=90)
 
@@ -248,11 +256,7 @@ def test_a_new_host_whose_service_is_sick_tries_again(env):
 @limit(120)
 def test_a_host_that_is_behind_tests_an_urgent_version_once(env):
     with env.cluster(1) as c, Fleet(c, "ab") as fleet:
-        fleet.stop("b")
-        fleet.set("second", 0)
-        (fleet.dir / "b/lacks-module").touch()
-        fleet.start("b")
-        fleet.wait_results("ok", "failed")
+        fleet.leave_behind("b")
         fleet.set("bad", 1)
         c.ctl("rollout", "urgent", "app")
         fleet.wait_results("failed", "failed")
@@ -280,11 +284,7 @@ def test_local_edits_are_reverted_at_once_but_reloaded_in_turns(env):
 @limit(120)
 def test_a_host_that_is_behind_vetoes_nothing_and_tries_again(env):
     with env.cluster(1) as c, Fleet(c, "ab") as fleet:
-        fleet.stop("b")
-        fleet.set("second", 0)
-        (fleet.dir / "b/lacks-module").touch()
-        fleet.start("b")
-        fleet.wait_results("ok", "failed")
+        fleet.leave_behind("b")
         fleet.set("third", 6)
         equal(fleet.confs(), ["third", "first"], "the files")
         (fleet.dir / "b/lacks-module").unlink()

@@ -46,8 +46,8 @@ static bool pack_tree(const struct state_dir *s, int at, const char *name, const
 	return is_packed;
 }
 
-/* Extract ARCHIVE into STATE_ORIGINAL. If that fails, keep the archive as a backup. Never extract an archive of another
- * user, who could have put a setuid program into it. */
+/* Extract ARCHIVE into STATE_ORIGINAL. If that fails, keep the archive as a backup. Never extract an archive that
+ * another user owns, because it could contain a setuid program. */
 static int unpack_original(const struct state_dir *s)
 {
 	const int fd = openat(s->fd, ARCHIVE, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
