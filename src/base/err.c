@@ -15,6 +15,7 @@ int rfs_err_set(struct rfs_err *e, int code, const char *fmt, ...)
 		return code;
 	e->code = code;
 	e->is_stranger = false;
+	e->remedy_at = 0;
 	va_start(ap, fmt);
 	n = vsnprintf(e->msg, sizeof(e->msg), fmt, ap);
 	va_end(ap);
@@ -23,6 +24,26 @@ int rfs_err_set(struct rfs_err *e, int code, const char *fmt, ...)
 	else if ((size_t)n >= sizeof(e->msg))
 		memcpy(e->msg + sizeof(e->msg) - sizeof(dots), dots, sizeof(dots));
 	return code;
+}
+
+/* Set the message to `first`, ": " and `rest`. The last `remedy_len` bytes of `rest` are a remedy, unless they are cut. */
+static void join_message(struct rfs_err *e, const char *first, const char *rest, size_t remedy_len)
+{
+	const size_t len = strlen(first) + strlen(RFS_REMEDY_SEPARATOR) + strlen(rest);
+
+	(void)rfs_err_set(e, e->code, "%s" RFS_REMEDY_SEPARATOR "%s", first, rest);
+	if (remedy_len > 0 && len < sizeof(e->msg))
+		e->remedy_at = (unsigned short)(len - remedy_len);
+}
+
+void rfs_err_add_remedy(struct rfs_err *e, const char *command)
+{
+	char cause[sizeof(e->msg)];
+
+	if (e == NULL)
+		return;
+	memcpy(cause, e->msg, sizeof(cause));
+	join_message(e, cause, command, strlen(command));
 }
 
 int rfs_err_prefix(struct rfs_err *e, const char *fmt, ...)
@@ -35,7 +56,8 @@ int rfs_err_prefix(struct rfs_err *e, const char *fmt, ...)
 		prefix[0] = '\0';
 	va_end(ap);
 	memcpy(old, e->msg, sizeof(old));
-	return rfs_err_set(e, e->code, "%s: %s", prefix, old);
+	join_message(e, prefix, old, e->remedy_at != 0 ? strlen(old + e->remedy_at) : 0);
+	return e->code;
 }
 
 static const char *own_text(enum rfs_code code)

@@ -35,6 +35,8 @@ struct rfs_err {
 	/* With RFS_EIDENTITY: the other end is not the dialled node, or has no certificate that this program trusts. */
 	bool is_stranger;
 	char msg[512];
+	/* The offset in `msg` of a command that the user can paste to correct the error; 0: there is none. */
+	unsigned short remedy_at;
 };
 
 /* Set the code and the message of `e`, which may be NULL, and return `code`. A message that is too
@@ -42,7 +44,13 @@ struct rfs_err {
 int rfs_err_set(struct rfs_err *e, int code, const char *fmt, ...)
         __attribute__((format(printf, 3, 4)));
 
-/* Add a prefix and ": " at the beginning of an error message. Returns e->code. */
+#define RFS_REMEDY_SEPARATOR ": "
+
+/* Append RFS_REMEDY_SEPARATOR and a remedy, the text of a struct shell_line, to the message that was just set. A log shows both
+ * on one line, while raftctl prints the command on a line of its own. `e` may be NULL. */
+void rfs_err_add_remedy(struct rfs_err *e, const char *command);
+
+/* Add a prefix and ": " at the beginning of an error message, and keep its remedy. Returns e->code. */
 int rfs_err_prefix(struct rfs_err *e, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
 /* A short text for a negative error code; a static string. Thread: any. */

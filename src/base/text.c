@@ -102,9 +102,8 @@ bool text_is_printable(const char *text)
 
 /* To tell the newlines of the format from those of the arguments, this function formats ever longer
  * beginnings of `fmt`, each up to the next newline, and prints what each one adds. */
-void text_vprint(FILE *f, const char *fmt, va_list ap)
+void text_put_vformat(struct buf *shown, const char *fmt, va_list ap)
 {
-	struct buf shown = {0};
 	size_t fmt_done = 0, raw_done = 0;
 
 	while (fmt[fmt_done] != '\0') {
@@ -120,14 +119,21 @@ void text_vprint(FILE *f, const char *fmt, va_list ap)
 		if (n < 0)
 			break;
 		if ((size_t)n > raw_done)
-			text_put_printable(&shown, raw + raw_done, (size_t)n - raw_done);
+			text_put_printable(shown, raw + raw_done, (size_t)n - raw_done);
 		free(raw);
 		if (fmt[end] == '\0')
 			break;
-		buf_put_u8(&shown, '\n');
+		buf_put_u8(shown, '\n');
 		fmt_done = end + 1;
 		raw_done = (size_t)n + 1;
 	}
+}
+
+void text_vprint(FILE *f, const char *fmt, va_list ap)
+{
+	struct buf shown = {0};
+
+	text_put_vformat(&shown, fmt, ap);
 	if (shown.len > 0)
 		(void)fwrite(shown.data, 1, shown.len, f);
 	buf_free(&shown);

@@ -22,6 +22,8 @@ bool text_has_prefix(const char *text, const char *prefix);
  * text_put_printable(). Use this for every message that contains a name. */
 void text_print(FILE *f, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void text_vprint(FILE *f, const char *fmt, va_list ap) __attribute__((format(printf, 2, 0)));
+/* Append what text_vprint() would write. `ap` is not consumed. */
+void text_put_vformat(struct buf *shown, const char *fmt, va_list ap) __attribute__((format(printf, 2, 0)));
 
 struct text_count {
 	char text[80];

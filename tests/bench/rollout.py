@@ -28,7 +28,7 @@ def wait_settled(cluster, hosts, text):
     def is_settled(name):
         if not (cluster.directory / name / "conf").exists() or (cluster.directory / name / "conf").read_text() != text:
             return False
-        state = (cluster.directory / f".{name}.raftctl-sync/state").read_bytes()  # see src/raftctl/sync/directory/pack.h
+        state = (cluster.directory / f".{name}.raftctl-sync/state").read_bytes()  # see src/sync/directory/pack.h
         slot = max(state[:12288], state[12288:24576], key=lambda slot: int.from_bytes(slot[16:24], "little"))
         report = slot.partition(b"\nend\n")[0].decode(errors="replace")
         lines = dict(line.partition(" ")[::2] for line in report.splitlines())

@@ -2,7 +2,7 @@
  * cluster is healthy. */
 #include "../../src/client/health/tolerance.h"
 #include "../../src/raft/conf.h"
-#include "../../src/raftctl/doctor/facts/report.h"
+#include "../../src/doctor/facts/report.h"
 #include "admin_visit.h"
 #include "splits.h"
 

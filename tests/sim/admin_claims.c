@@ -33,14 +33,14 @@ static bool gets_packets(const struct sim_node *v, const struct sim_node *sender
 static bool hears(const struct sim_node *v, const struct sim_node *sender)
 {
 	return gets_packets(v, sender) && !connection_was_refused(sender, v) &&
-	       (raft_conf_is_member(&sender->conf_now, v->id) || connection_is_open(sender, v));
+	       (raft_conf_is_member(&sender->conf_now, v->id) || connection_is_up(sender, v));
 }
 
 /* Whether `v` has evidence that `sender` is running. A hello that `v` refuses is such evidence too, if a valid
  * certificate proves who sent it. */
 static bool can_tell_that_runs(const struct sim_node *v, const struct sim_node *sender)
 {
-	return hears(v, sender) || (sender->lost && connection_is_open(v, sender) &&
+	return hears(v, sender) || (sender->lost && connection_is_up(v, sender) &&
 	                            gets_packets(v, sender) && links_may_connect(sender, v));
 }
 

@@ -7,7 +7,7 @@
 #include "../../src/client/health/refusals.h"
 #include "../../src/client/health/splits.h"
 #include "../../src/client/health/tolerance.h"
-#include "../../src/raftctl/doctor/diagnose/diagnose.h"
+#include "../../src/doctor/diagnose/diagnose.h"
 #include "../../src/replica/core/witness.h"
 #include "admin.h"
 #include "certs.h"
@@ -221,7 +221,7 @@ static void gather_other_hosts(const struct sim_node *on, struct facts *f)
 		const struct raft_member *dropped =
 		        raft_conf_member(&admin_host_of(on)->left_out, v->id);
 
-		if (connection_is_open(v, on) && try_to_connect(v, on) == 0 &&
+		if (connection_is_up(v, on) && try_to_connect(v, on) == 0 &&
 		    try_to_connect(on, v) == -ETIMEDOUT)
 			f->heard_node = v->id;
 		if (dropped != NULL && strcmp(dropped->address, node_address(v)) == 0 &&

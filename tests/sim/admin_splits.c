@@ -5,7 +5,7 @@
 #include "../../src/client/health/refusals.h"
 #include "../../src/client/health/splits.h"
 #include "../../src/client/health/standbys.h"
-#include "../../src/raftctl/merge/merge.h"
+#include "../../src/merge/merge.h"
 #include "../../src/store/scrub.h"
 #include "admin.h"
 #include "host.h"

@@ -103,7 +103,7 @@ void links_close_unlisted(struct sim_node *v)
 
 bool links_is_open(const struct sim *s, unsigned from, unsigned to)
 {
-	return connection_is_open(&s->nodes[from], &s->nodes[to]);
+	return connection_is_up(&s->nodes[from], &s->nodes[to]);
 }
 
 bool links_may_connect(const struct sim_node *from, const struct sim_node *to)

@@ -197,7 +197,7 @@ static bool is_accepted_by_stranger(const struct sim_node *clone)
 	const struct sim *s = clone->sim;
 
 	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
-		if (connection_is_open(clone, v) &&
+		if (connection_is_up(clone, v) &&
 		    !raft_conf_is_member(raft_get_conf(v->raft), clone->id))
 			return true;
 	return false;

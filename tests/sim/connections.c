@@ -38,7 +38,7 @@ static bool seems_open(const struct sim_node *from, const struct sim_node *to)
 	return from->up && connection_of(from, to)->from_life == from->life;
 }
 
-bool connection_is_open(const struct sim_node *from, const struct sim_node *to)
+bool connection_is_up(const struct sim_node *from, const struct sim_node *to)
 {
 	return seems_open(from, to) && to->up && connection_of(from, to)->to_life == to->life;
 }
@@ -167,7 +167,7 @@ static bool takes_for_member(const struct sim_node *v, raft_id id)
 static bool is_wanted(const struct sim_node *from, const struct sim_node *to)
 {
 	return !replica_is_clone(from->replica) &&
-	       (takes_for_member(from, to->id) || connection_is_open(to, from));
+	       (takes_for_member(from, to->id) || connection_is_up(to, from));
 }
 
 static void dial(struct sim_node *from, struct sim_node *to)
@@ -195,7 +195,7 @@ static void tend_connections(void *sim)
 	for (struct sim_node *from = s->nodes; from < s->nodes + SIM_NODES_MAX; from++)
 		for (struct sim_node *to = s->nodes;
 		     to < s->nodes + s->plan.nodes && node_takes_part(from); to++) {
-			if (to->id == from->id || connection_is_open(from, to))
+			if (to->id == from->id || connection_is_up(from, to))
 				continue;
 			if (!seems_open(from, to))
 				dial(from, to);

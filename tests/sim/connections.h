@@ -9,7 +9,7 @@
 
 void connections_start(struct sim *s);
 /* Whether the connection from `from` to `to` is open at both ends. */
-bool connection_is_open(const struct sim_node *from, const struct sim_node *to);
+bool connection_is_up(const struct sim_node *from, const struct sim_node *to);
 /* Whether the last attempt of `from` to connect to `to` was refused during the exchange of certificates and hello
  * messages. */
 bool connection_was_refused(const struct sim_node *from, const struct sim_node *to);

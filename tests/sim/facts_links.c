@@ -123,7 +123,7 @@ static bool reports_breaks(const struct sim_node *v, const struct sim_node *othe
 }
 
 const struct fact link_facts[] = {
-        {"$ is connected to $", .of_pair = connection_is_open},
+        {"$ is connected to $", .of_pair = connection_is_up},
         {"$ is cut off from $", .of_pair = connection_is_blocked},
         {"$ gets a comparison from $", .of_pair = gets_comparison},
         {"$ gets an old address from $", .of_pair = gets_old_address},

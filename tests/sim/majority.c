@@ -88,7 +88,7 @@ static bool node_works(const struct sim_node *v)
 static bool link_passes(const struct sim_node *a, const struct sim_node *b)
 {
 	return !connection_is_blocked(a, b) && !connection_is_blocked(b, a) &&
-	       ((connection_is_open(a, b) && connection_is_open(b, a)) ||
+	       ((connection_is_up(a, b) && connection_is_up(b, a)) ||
 	        (links_may_connect(a, b) && links_may_connect(b, a)));
 }
 
@@ -200,7 +200,7 @@ static enum service judge_follower(const struct sim_node *leader, const struct s
 
 	if (!has_node(model_of(leader)->reached, v) || model_of(v)->reached == 0 ||
 	    raft_get_status(v->raft).term != raft_get_status(leader->raft).term ||
-	    (v != leader && !(connection_is_open(leader, v) && connection_is_open(v, leader))))
+	    (v != leader && !(connection_is_up(leader, v) && connection_is_up(v, leader))))
 		return SERVICE_NONE;
 	if (majority_has_poor_line(s, v->at) || (s->lines != NULL && peers_are_hindered(leader, v)))
 		return SERVICE_POOR_LINE;

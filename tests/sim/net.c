@@ -124,7 +124,7 @@ void net_send(struct sim *s, const struct sim_node *from, raft_id to, const stru
 	}
 	if (copies == 0)
 		majority_note_late_message(from, &s->nodes[to - 1]);
-	while (!s->blocked[from->at][to - 1] && connection_is_open(from, &s->nodes[to - 1]) &&
+	while (!s->blocked[from->at][to - 1] && connection_is_up(from, &s->nodes[to - 1]) &&
 	       copies-- > 0) {
 		uint64_t us = net_delay(s);
 

@@ -211,7 +211,7 @@ static uint32_t version_of(void *ctx, raft_id id)
 	if (s->lines != NULL && id <= s->plan.nodes)
 		return peers_are_connected(v, id) ? node_version(&s->nodes[id - 1]) : 0;
 	if (id > s->plan.nodes || !s->nodes[id - 1].up || s->blocked[v->at][id - 1] ||
-	    !connection_is_open(v, &s->nodes[id - 1]))
+	    !connection_is_up(v, &s->nodes[id - 1]))
 		return 0;
 	return node_version(&s->nodes[id - 1]);
 }

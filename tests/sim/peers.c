@@ -42,7 +42,7 @@ static void on_frame(void *peer, unsigned from_end, const struct frame *f)
 	void *m = wire_get(f, NULL);
 
 	rfs_check(m != NULL && from_end == 0);
-	if (has_same_sender(p) && connection_is_open(p->from, p->to))
+	if (has_same_sender(p) && connection_is_up(p->from, p->to))
 		net_post(p->from, p->to->id, &(struct wire_message){f->type, .any = m}, 0);
 	free(m);
 }

@@ -163,7 +163,7 @@ static bool is_sound_leader(const struct sim_node *v)
 static bool can_reach_alone(const struct sim_node *leader, const struct sim_node *v)
 {
 	return raft_conf_is_member(raft_get_conf(leader->raft), v->id) &&
-	       ((!v->absent && (v->sim->moves == NULL || connection_is_open(leader, v))) ||
+	       ((!v->absent && (v->sim->moves == NULL || connection_is_up(leader, v))) ||
 	        !EXCUSED(ROLLBACK_NEEDS_LEADER));
 }
 

@@ -7,7 +7,7 @@
 #include <string.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
-#include "../../src/raftctl/past/destroy/destroy.h"
+#include "../../src/history/destroy/destroy.h"
 #include "../../src/store/records/state.h"
 #include "../../src/store/scrub.h"
 #include "jobs.h"

@@ -3,7 +3,7 @@
  * the leader's decision to keep no version of a file that changes too often. */
 #include "../../src/model/exact.h"
 #include "../../src/model/features.h"
-#include "../../src/raftctl/keys/calls/call.h"
+#include "../../src/cluster/cluster.h"
 #include "undo_copy.h"
 
 /* Enough log entries to free a removed tree, since each entry frees a part. */
@@ -221,10 +221,10 @@ static void read_between_chmods(struct undo_case *c)
 	read.at = EXACT_BETWEEN |
 	          apply_change(c, OTHER, PAST_KEEP_NOTHING, chmod_op(dir, 0700)).index;
 	(void)apply_change(c, OTHER, PAST_KEEP_NOTHING, chmod_op(dir, 0750));
-	if (ctl_ask(&c->ctl, &read, &res) != 0)
+	if (cluster_ask(c->ctl.cluster, &read, &res) != 0)
 		sim_fail(c->w->sim, "two chmods of a directory hide its unchanged file");
 	read.path = FS_STR("+dir");
-	if (ctl_ask(&c->ctl, &read, &res) != 0 || res.attr.mode != (S_IFDIR | 0110))
+	if (cluster_ask(c->ctl.cluster, &read, &res) != 0 || res.attr.mode != (S_IFDIR | 0110))
 		sim_fail(c->w->sim, "a directory shows the mode %o between two chmods",
 		         res.attr.mode);
 	sim_trace(c->w->sim, "a path leads through a directory of unknown mode");
@@ -250,7 +250,7 @@ void undo_cases_try_late_point(struct past_watch *w)
 	for (unsigned i = 0; i < CLEANUP_ENTRIES; i++)
 		(void)undo_copy_change(c.copy, OTHER, PAST_KEEP_NOTHING, &failing);
 	(void)apply_change(&c, UNDONE, PAST_KEEP_CHANGE, chmod_op(file.ino, 0400));
-	if (ctl_ask(&c.ctl, &read, &res) == 0 && res.attr.mode != file.mode &&
+	if (cluster_ask(c.ctl.cluster, &read, &res) == 0 && res.attr.mode != file.mode &&
 	    !(store_version(w->sim->newest) < FEATURE_EXACT_IMAGES &&
 	      EXCUSED(OLD_PROTOCOL_SHOWS_LATER_INODE)))
 		sim_fail(w->sim, "the point before a chmod shows the later mode");

@@ -14,6 +14,7 @@
 #define LEASE_ID  1000000u /* an etcd lease id that no load uses */
 
 struct undo_copy {
+	struct cluster cluster;
 	struct past_watch *w;
 	struct rng rng;
 	struct store_engine *engine;
@@ -188,9 +189,9 @@ static bool try_lock(struct undo_copy *c, uint64_t session, unsigned permille)
 	return true;
 }
 
-static void answer_op(struct ctl *ctl, const struct fs_op *op, struct fs_result *res)
+static void answer_op(void *copy, const struct fs_op *op, struct fs_result *res)
 {
-	struct undo_copy *c = ctl->local_data;
+	struct undo_copy *c = copy;
 
 	if (c->trees != NULL)
 		(void)try_lock(c, c->rival, 60);
@@ -200,15 +201,17 @@ static void answer_op(struct ctl *ctl, const struct fs_op *op, struct fs_result 
 
 void undo_copy_connect(struct undo_copy *c, struct ctl *ctl)
 {
-	ctl->read_local = answer_op;
-	ctl->local_data = c;
+	cluster_drop_replies(&c->cluster);
+	c->cluster = cluster_of_answers(answer_op, c);
+	c->cluster.keeps_large = ctl->cluster != NULL && ctl->cluster->keeps_large;
+	ctl->cluster = &c->cluster;
 }
 
 /* Whether the undo may ignore `lock`. The locks of the simulation's loads are treated as the caller's own, so that only
  * the session `rival` can block the undo. */
 static bool is_own_lock(struct ctl *ctl, const struct fs_lock *lock)
 {
-	const struct undo_copy *c = ctl->local_data;
+	const struct undo_copy *c = ctl->cluster->answer_ctx;
 
 	return lock->session == c->caller || lock->session == c->raftctl ||
 	       (lock->session != c->rival && EXCUSED(UNDO_IGNORES_LOCKS_OF_LOADS));
@@ -241,7 +244,7 @@ static bool send_steps(struct undo_copy *c, const struct undo *u)
 
 static bool lock_and_send(struct undo_copy *c, struct undo *u)
 {
-	struct lock_list left = {.ctl = u->ctl};
+	struct lock_list left = {.cluster = u->ctl->cluster};
 	struct sim *s = c->w->sim;
 	bool has_own, is_done;
 	int rc;

@@ -3,7 +3,7 @@
 #ifndef RFS_SIM_UNDO_COPY_H
 #define RFS_SIM_UNDO_COPY_H
 
-#include "../../src/raftctl/past/undo/undo_request.h"
+#include "../../src/history/undo/undo_request.h"
 #include "watch_past.h"
 
 struct undo_copy *undo_copy_new(struct past_watch *w, uint64_t seed);

@@ -7,7 +7,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/key_table.h"
-#include "../../src/raftctl/past/undo/undo_request.h"
+#include "../../src/history/undo/undo_request.h"
 #include "undo_copy.h"
 
 #define EVERY_ENTRIES 12u
@@ -171,9 +171,9 @@ static bool is_entangled(const struct trial *t)
 
 /* ---- running the undo ---- */
 
-static void read_newest(struct ctl *ctl, const struct fs_op *op, struct fs_result *res)
+static void read_newest(void *sim, const struct fs_op *op, struct fs_result *res)
 {
-	struct sim *s = ctl->local_data;
+	struct sim *s = sim;
 
 	*res = tree_read(s, s->newest, op);
 }
@@ -627,7 +627,8 @@ static bool reuses_colliding_position(const struct trial *t, const struct past_g
 
 static void try_undo(struct past_watch *w, raft_index index)
 {
-	struct ctl ctl = {.read_local = read_newest, .local_data = w->sim};
+	struct cluster newest = cluster_of_answers(read_newest, w->sim);
+	struct ctl ctl = {.cluster = &newest};
 	struct sim_totals *totals = &w->sim->totals;
 	struct trial t = {.w = w};
 	struct undo_request r;

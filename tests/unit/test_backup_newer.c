@@ -2,7 +2,7 @@
  * checksums are right, although this release cannot read its records. Otherwise it must be discarded. */
 #include <unistd.h>
 #include "store_kit.h"
-#include "../../src/raftctl/data/backups/backup_output.h"
+#include "../../src/backup/backup_output.h"
 #include "../../src/store/snapshot/chunk.h"
 
 #define CHUNKS 5

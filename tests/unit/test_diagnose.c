@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/mem.h"
-#include "../../src/raftctl/admin/old_hosts.h"
-#include "../../src/raftctl/core/old_protocol.h"
-#include "../../src/raftctl/doctor/diagnose/diagnose.h"
-#include "../../src/raftctl/doctor/gather/gather.h"
+#include "../../src/status/old_hosts.h"
+#include "../../src/cluster/old_protocol.h"
+#include "../../src/doctor/diagnose/diagnose.h"
+#include "../../src/doctor/gather/gather.h"
 
 #define NODES                  3
 #define SET_TEXT(field, value) (void)snprintf(field, sizeof(field), "%s", value)

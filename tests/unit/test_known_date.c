@@ -1,6 +1,6 @@
 /* Tests how a node and the expiry of its backups cope with a system clock that is behind. */
 #include <check.h>
-#include "../../src/raftctl/data/backups/backup_dir.h"
+#include "../../src/backup/backup_dir.h"
 #include "../../src/roster/known_date.h"
 
 #define SAVED_S 1800000000

@@ -5,7 +5,7 @@
 #include "../../src/base/fields.h"
 #include "../../src/base/mem.h"
 #include "../../src/raftctl/admin/host_table.h"
-#include "../../src/raftctl/admin/mount_list.h"
+#include "../../src/cluster/mount_list.h"
 #include "../../src/replica/clients/mount_table.h"
 
 static struct mount_table *nodes[2];

@@ -2,7 +2,7 @@
  * tests cover the pauses, sessions and omitted versions that those cannot produce reliably. */
 #include <check.h>
 #include <stdlib.h>
-#include "../../src/raftctl/past/reading/groups.h"
+#include "../../src/history/reading/groups.h"
 
 #define MS 1000000ll
 

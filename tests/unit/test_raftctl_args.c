@@ -40,8 +40,8 @@ START_TEST(test_options_may_stand_before_and_behind_the_command)
 	ck_assert_int_eq(PARSE("--cluster", "c.toml", "--timeout=2.5", "set", "--json", "k", "v"),
 	                 0);
 	ck_assert_str_eq(args.command->name, "set");
-	ck_assert_str_eq(args.cluster, "c.toml");
-	ck_assert_uint_eq(args.timeout_ms, 2500);
+	ck_assert_str_eq(args.target.file, "c.toml");
+	ck_assert_uint_eq(args.target.timeout_ms, 2500);
 	ck_assert(args.json);
 	ck_assert_uint_eq(args.n_operands, 2);
 	ck_assert_str_eq(args.operands[1], "v");
@@ -49,7 +49,7 @@ START_TEST(test_options_may_stand_before_and_behind_the_command)
 	                 0);
 	ck_assert_ptr_nonnull(ctl_args_option(&args, OPT_KEYS));
 	ck_assert_ptr_null(ctl_args_option(&args, OPT_PREFIX));
-	ck_assert_uint_eq(args.n_endpoints, 2);
+	ck_assert_uint_eq(args.target.n_endpoints, 2);
 	ck_assert_int_eq(PARSE("--keys", "show"), 0);
 	ck_assert_ptr_nonnull(ctl_args_option(&args, OPT_KEYS));
 	ck_assert_int_eq(PARSE("show"), 0);

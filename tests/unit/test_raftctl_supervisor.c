@@ -7,8 +7,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "../../src/base/clock.h"
-#include "../../src/raftctl/process/process.h"
-#include "../../src/raftctl/process/supervisor.h"
+#include "../../src/process/process.h"
+#include "../../src/process/supervisor.h"
 
 #define HOUR_MS 3600000u
 

@@ -7,11 +7,11 @@
 #include "../../src/client/services/watch.h"
 #include "../../src/model/access.h"
 #include "../../src/raft/raft.h"
-#include "../../src/raftctl/admin/mount_list.h"
+#include "../../src/cluster/mount_list.h"
 #include "../../src/raftctl/core/signs.h"
-#include "../../src/raftctl/doctor/facts/report.h"
-#include "../../src/raftctl/keys/calls/list_dir.h"
-#include "../../src/raftctl/past/reading/groups.h"
+#include "../../src/doctor/facts/report.h"
+#include "../../src/cluster/dirs.h"
+#include "../../src/history/reading/groups.h"
 #include "../../src/sync/summary.h"
 
 #define NODES 3u
@@ -165,13 +165,13 @@ END_TEST
 
 START_TEST(test_each_type_of_file_keeps_its_word)
 {
-	ck_assert_str_eq(ctl_type_name(S_IFREG), "file");
-	ck_assert_str_eq(ctl_type_name(S_IFDIR), "directory");
-	ck_assert_str_eq(ctl_type_name(S_IFLNK), "symlink");
-	ck_assert_str_eq(ctl_type_name(S_IFIFO), "fifo");
-	ck_assert_str_eq(ctl_type_name(S_IFSOCK), "socket");
-	ck_assert_str_eq(ctl_type_name(S_IFCHR), "character device");
-	ck_assert_str_eq(ctl_type_name(S_IFBLK), "block device");
+	ck_assert_str_eq(file_type_name(S_IFREG), "file");
+	ck_assert_str_eq(file_type_name(S_IFDIR), "directory");
+	ck_assert_str_eq(file_type_name(S_IFLNK), "symlink");
+	ck_assert_str_eq(file_type_name(S_IFIFO), "fifo");
+	ck_assert_str_eq(file_type_name(S_IFSOCK), "socket");
+	ck_assert_str_eq(file_type_name(S_IFCHR), "character device");
+	ck_assert_str_eq(file_type_name(S_IFBLK), "block device");
 }
 END_TEST
 
@@ -187,7 +187,8 @@ END_TEST
 /* Check what `recover` and `takeover` report about a node whose status request ended with `code`. */
 static void expect_seen(int code, bool has_accepted, const char *word)
 {
-	static const struct ctl ctl;
+	struct cluster closed = {0};
+	const struct ctl ctl = {.cluster = &closed};
 	json_t *others = json_array();
 
 	reset_survey();

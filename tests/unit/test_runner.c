@@ -8,13 +8,15 @@
 #include <unistd.h>
 #include "../../src/base/clock.h"
 #include "../../src/raftctl/core/ctl.h"
-#include "../../src/raftctl/run/relay.h"
-#include "../../src/raftctl/run/runner.h"
+#include "../../src/process/runner/relay.h"
+#include "../../src/process/runner/runner.h"
 
 static struct ctl ctl;
 
 static void start_script(char *script, struct runner_command command)
 {
+	if (ctl.connection == NULL)
+		ctl_init(&ctl);
 	command.argv = (char *[]){"sh", "-c", script, NULL};
 	ck_assert_int_eq(runner_start(&ctl, &command), 0);
 }

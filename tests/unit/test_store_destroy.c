@@ -1,6 +1,6 @@
 /* Tests that `raftctl destroy` erases every old value of a key from the store, and keeps all other values. */
-#include "../../src/raftctl/past/destroy/destroy.h"
-#include "../../src/raftctl/past/destroy/destroy_copies.h"
+#include "../../src/history/destroy/destroy.h"
+#include "../../src/history/destroy/destroy_copies.h"
 #include "../../src/store/watch_backlog.h"
 #include "../../src/store/past/past_tree.h"
 #include "../../src/store/scrub.h"

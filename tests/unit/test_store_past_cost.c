@@ -1,6 +1,6 @@
 /* Tests what the reads behind `raftctl log`, `diff` and `history` cost. Set $PAST_COST_FILES to choose the number of
  * files in the smaller of the two test trees, and to print the figures. */
-#include "../../src/raftctl/past/reading/found.h"
+#include "../../src/history/reading/found.h"
 #include "../../src/store/past/past_tree.h"
 #include "../../src/store/places.h"
 #include "past_kit.h"
@@ -77,9 +77,9 @@ static void run_command(uint64_t job, const char *path)
 	OK(put(path, "x"));
 }
 
-static void read_counted(struct ctl *ctl, const struct fs_op *op, struct fs_result *res)
+static void read_counted(void *count, const struct fs_op *op, struct fs_result *res)
 {
-	++*(uint64_t *)ctl->local_data;
+	++*(uint64_t *)count;
 	(void)run(op);
 	*res = k.res;
 }
@@ -88,7 +88,8 @@ static void read_counted(struct ctl *ctl, const struct fs_op *op, struct fs_resu
  * of requests in cost[0], and the store's work in cost[1]. */
 static void measure_search(const char *key, uint64_t cost[2])
 {
-	struct ctl ctl = {.read_local = read_counted, .local_data = cost};
+	struct cluster cluster = cluster_of_answers(read_counted, cost);
+	struct ctl ctl = {.cluster = &cluster};
 	struct past_spans *spans = past_spans_new(&ctl);
 	const uint64_t before = store_past_work(k.s);
 	struct past_found found = {0};

@@ -7,130 +7,47 @@
 #include "../core/json_text.h"
 #include "../core/output.h"
 
-struct answer {
-	bool done;
-	int code;
-	char text[WIRE_TEXT_MAX];
-};
-
-static void on_answer(void *ctx, int code, const char *text)
-{
-	struct answer *a = ctx;
-
-	a->done = true;
-	a->code = code;
-	(void)snprintf(a->text, sizeof(a->text), "%s", text);
-}
-
-/* Ctrl-C cannot cancel a request, so this waits for its answer or its timeout. With `roster`, the
- * request goes to the leader, and `roster` gets the bytes of the answer. */
-static struct answer send_request(struct ctl *ctl, const struct config_node *node,
-                                  const struct wire_admin *what, uint64_t timeout_ms,
-                                  struct buf *roster)
-{
-	struct answer a = {0};
-
-	if (roster != NULL)
-		client_admin_roster(ctl->client, what, timeout_ms, roster, on_answer, &a);
-	else
-		client_admin(ctl->client, node, what, timeout_ms, on_answer, &a);
-	while (!a.done)
-		ctl_turn(ctl, 1000);
-	return a;
-}
-
-/* Returns an exit code. */
-static int print_failure(const struct ctl *ctl, const struct answer *a)
-{
-	double seconds = (double)ctl->timeout_ms / 1000;
-	const char *colon = a->text[0] != '\0' ? ": " : "";
-
-	if (a->code == RFS_EUNKNOWN)
-		return ctl_error(ctl, CTL_NO_ANSWER,
-		                 "the cluster did not confirm the change within %g s%s%s. The "
-		                 "change may still happen. Check with 'raftctl member list', or "
-		                 "repeat the command, which is safe",
-		                 seconds, colon, a->text);
-	if (a->code == RFS_ENOQUORUM)
-		return ctl_error(ctl, CTL_NO_ANSWER,
-		                 "no leader was found within %g s, so nothing was "
-		                 "changed%s%s\n'raftctl status' shows which nodes are up.",
-		                 seconds, colon, a->text);
-	return ctl_error(ctl, ctl_exit_of(a->code), "%s",
-	                 a->text[0] != '\0' ? a->text : rfs_strerror(a->code));
-}
-
 /* Print the error of the answer, or else its text. Returns an exit code. */
-static int print_answer(const struct ctl *ctl, const struct answer *a)
+static int print_answer(const struct ctl *ctl, int code, const char *text)
 {
-	if (a->code != 0)
-		return print_failure(ctl, a);
-	if (ctl->args.json)
-		ctl_json_print(json_pack("{s:b, s:o}", "done", 1, "text",
-		                         ctl_json_message(a->text, strlen(a->text))));
+	struct failure f = {0};
+
+	if (code != 0)
+		(void)cluster_explain_admin(ctl->cluster, code, text, &f);
+	else if (ctl->args.json)
+		ctl_json_print(json_pack("{s:b, s:o}", "done", 1, "text", ctl_json_message(text, strlen(text))));
 	else
-		text_print(stdout, "%s\n", a->text);
-	return CTL_DONE;
+		text_print(stdout, "%s\n", text);
+	return ctl_report(ctl, &f);
 }
 
 int ctl_admin(struct ctl *ctl, const struct config_node *node, const struct wire_admin *what)
 {
-	const struct answer a = send_request(ctl, node, what, ctl->timeout_ms, NULL);
+	char text[WIRE_TEXT_MAX];
 
-	return print_answer(ctl, &a);
+	return print_answer(ctl, cluster_admin(ctl->cluster, node, what, text), text);
 }
 
 int ctl_admin_roster(struct ctl *ctl, const struct wire_admin *what, struct roster *r)
 {
-	struct rfs_err err = {0};
-	struct buf bytes = {0};
-	const struct answer a = send_request(ctl, NULL, what, ctl->timeout_ms, &bytes);
-	int status = a.code == 0 ? CTL_DONE : print_failure(ctl, &a);
+	struct failure f = {0};
 
-	if (status == CTL_DONE && roster_decode(r, bytes.data, bytes.len, &err) != 0)
-		status = ctl_error(ctl, CTL_NO, "%s", err.msg);
-	buf_free(&bytes);
-	return status;
-}
-
-void ctl_try_roster(struct ctl *ctl, uint64_t timeout_ms, struct roster *r)
-{
-	const struct wire_admin what = {.kind = WIRE_ADMIN_ROSTER};
-	struct buf bytes = {0};
-
-	*r = (struct roster){0};
-	if (send_request(ctl, NULL, &what, timeout_ms, &bytes).code == 0)
-		(void)roster_decode(r, bytes.data, bytes.len, NULL);
-	buf_free(&bytes);
+	(void)cluster_admin_roster(ctl->cluster, what, r, &f);
+	return ctl_report(ctl, &f);
 }
 
 int ctl_revoke(struct ctl *ctl, enum wire_admin_kind kind, const char *name)
 {
 	struct wire_admin what = {.kind = kind};
-	struct answer a;
+	char text[WIRE_TEXT_MAX];
+	int rc;
 
 	(void)snprintf(what.name, sizeof(what.name), "%s", name);
-	a = send_request(ctl, NULL, &what, ctl->timeout_ms, NULL);
-	if (a.code == 0)
-		(void)snprintf(a.text, sizeof(a.text), "%s %s is revoked",
-		               kind == WIRE_ADMIN_TOKEN_REVOKE ? "token"
-		                                               : "the certificate of host",
-		               what.name);
-	return print_answer(ctl, &a);
-}
-
-int ctl_admin_ask_node(struct ctl *ctl, const struct config_node *node,
-                       const struct wire_admin *what, char text[WIRE_TEXT_MAX])
-{
-	const struct answer a = send_request(ctl, node, what, ctl->timeout_ms, NULL);
-
-	memcpy(text, a.text, sizeof(a.text));
-	return a.code;
-}
-
-int ctl_admin_request(struct ctl *ctl, const struct wire_admin *what, char text[WIRE_TEXT_MAX])
-{
-	return ctl_admin_ask_node(ctl, NULL, what, text);
+	rc = cluster_admin(ctl->cluster, NULL, &what, text);
+	if (rc == 0)
+		(void)snprintf(text, sizeof(text), "%s %s is revoked",
+		               kind == WIRE_ADMIN_TOKEN_REVOKE ? "token" : "the certificate of host", what.name);
+	return print_answer(ctl, rc, text);
 }
 
 void ctl_list_rule(struct buf *list, const struct access_rule *rule)

@@ -6,7 +6,7 @@
 #include "../../base/fsdir.h"
 #include "../../model/features.h"
 #include "../../tls/host_files.h"
-#include "../keys/calls/call.h"
+#include "../../cluster/cluster.h"
 
 int cert_report_error(const struct ctl *ctl, const struct rfs_err *err)
 {
@@ -43,21 +43,21 @@ int cert_find_authority(const struct ctl *ctl, const struct config *cfg, char di
 
 int cert_call(struct ctl *ctl, const struct fs_op *op, struct buf *out)
 {
-	struct ctl_call call = {0};
+	struct cluster_call call = {0};
 	struct client_info info;
 	int rc;
 
-	ctl_start(ctl, &call, op);
-	/* Unlike ctl_wait(), this loop keeps waiting for the reply after Ctrl-C. */
+	cluster_send(ctl->cluster, &call, op);
+	/* Unlike cluster_wait(), this loop keeps waiting for the reply after Ctrl-C. */
 	while (!call.done)
-		ctl_turn(ctl, ctl->timeout_ms);
+		cluster_turn(ctl->cluster, ctl->cluster->timeout_ms);
 	rc = call.result.err;
 	if (out != NULL)
 		buf_put(out, call.data.data, call.data.len);
-	ctl_call_end(&call);
+	cluster_call_end(&call);
 	if (rc == 0)
 		return CTL_DONE;
-	client_get_info(ctl->client, &info);
+	client_get_info(ctl->cluster->client, &info);
 	return ctl_error(ctl, ctl_exit_of(rc), "%s%s%s", rfs_strerror(rc),
 	                 info.last_error[0] != '\0' ? ": " : "", info.last_error);
 }
@@ -68,7 +68,7 @@ int cert_get_rights(struct ctl *ctl, struct access_table **rights)
 	/* This STATFS is sent only to learn the cluster's protocol version, which every reply carries. */
 	int status = cert_call(ctl, &(struct fs_op){.kind = FS_OP_STATFS}, NULL);
 
-	if (status != CTL_DONE || client_protocol_version(ctl->client) < FEATURE_ROSTER)
+	if (status != CTL_DONE || client_protocol_version(ctl->cluster->client) < FEATURE_ROSTER)
 		return status;
 	status = cert_call(ctl, &(struct fs_op){.kind = FS_OP_ACCESS_GET}, &bytes);
 	if (status == CTL_DONE && (*rights = access_decode(bytes.data, bytes.len)) == NULL)

@@ -120,9 +120,9 @@ static int enroll_service(struct creation *c, const struct token *token)
 	struct enroll_opts opts = {.contact = info.leader_address,
 	                           .token = text,
 	                           .name = c->who.name,
-	                           .timeout_ms = c->ctl->timeout_ms};
+	                           .timeout_ms = c->ctl->cluster->timeout_ms};
 
-	client_get_info(c->ctl->client, &info);
+	client_get_info(c->ctl->cluster->client, &info);
 	if (c->local_node[0] != '\0' && info.leader == c->cfg.own_id)
 		opts.contact = c->local_node;
 	token_format(token, text);
@@ -154,7 +154,7 @@ static bool remove_service(const struct creation *c)
 	roster_free(&r);
 	what.kind = WIRE_ADMIN_CERT_REVOKE;
 	memcpy(what.name, c->who.name, sizeof(c->who.name));
-	return !is_listed || ctl_admin_request(c->ctl, &what, text) == 0;
+	return !is_listed || cluster_admin(c->ctl->cluster, NULL, &what, text) == 0;
 }
 
 /* Create a temporary token, use it to have the leader sign the certificate, and then revoke the token. A failure to
@@ -162,7 +162,7 @@ static bool remove_service(const struct creation *c)
 static int create_with_token(struct creation *c)
 {
 	struct wire_admin what = {.role = c->who.role,
-	                          .period_ms = c->ctl->timeout_ms + TOKEN_EXTRA_MS};
+	                          .period_ms = c->ctl->cluster->timeout_ms + TOKEN_EXTRA_MS};
 	struct roster_token listed;
 	struct token token;
 	bool is_withdrawn;
@@ -173,7 +173,7 @@ static int create_with_token(struct creation *c)
 	status = ctl_add_token(c->ctl, &what, &token, &listed);
 	if (status != CTL_DONE)
 		return status;
-	status = ctl_interrupted() ? ctl_error(c->ctl, CTL_NO, "interrupted")
+	status = interrupts_pending() ? ctl_error(c->ctl, CTL_NO, "interrupted")
 	                           : enroll_service(c, &token);
 	is_withdrawn = ctl_withdraw_token(c->ctl, &listed) == 0;
 	if (status != CTL_DONE && !(is_withdrawn && remove_service(c)))
@@ -220,7 +220,7 @@ static int join_groups(struct ctl *ctl, const char *name, const char *groups)
 	struct buf changes = {0};
 	int status;
 
-	if (tls_context_name(ctl->tls)->role < CERT_ADMIN)
+	if (tls_context_name(ctl->connection->tls)->role < CERT_ADMIN)
 		return ctl_error(ctl, CTL_REFUSED,
 		                 "--group: permission denied: this needs an admin certificate "
 		                 "(--cert FILE --key FILE)");
@@ -228,7 +228,7 @@ static int join_groups(struct ctl *ctl, const char *name, const char *groups)
 	status = cert_call(ctl, &(struct fs_op){.kind = FS_OP_STATFS}, NULL);
 	if (status != CTL_DONE)
 		return status;
-	if (client_protocol_version(ctl->client) < FEATURE_ROSTER)
+	if (client_protocol_version(ctl->cluster->client) < FEATURE_ROSTER)
 		return ctl_error(ctl, CTL_NO, ROSTER_NEEDS_UPGRADE);
 	for (const char *at = groups; *at != '\0'; at += strspn(at, ",")) {
 		c.member.group = (struct fs_str){at, (uint32_t)strcspn(at, ",")};
@@ -269,7 +269,7 @@ static void print_files(const struct creation *c)
 	                                       {"ca", HOST_CA_FILE},
 	                                       {"cert", HOST_CERT_FILE},
 	                                       {"key", HOST_KEY_FILE}};
-	const struct ctl_date date = ctl_date(authority_expiry_s(c->cert));
+	const struct shown_date date = shown_date(authority_expiry_s(c->cert));
 	char path[CONFIG_PATH_MAX + 16];
 	json_t *object;
 
@@ -325,7 +325,7 @@ static int load_cluster_file(struct creation *c, struct rfs_err *err)
 	const struct config_node *own;
 	char path[CONFIG_PATH_MAX];
 
-	if (config_find(c->ctl->args.cluster, path, err) != 0)
+	if (config_find(c->ctl->args.target.file, path, err) != 0)
 		return err->code = RFS_ECONFIG;
 	if (config_load(&c->cfg, path, err) != 0)
 		return err->code;
@@ -362,7 +362,7 @@ static int create_service(struct creation *c, const char *name, int days)
 	if ((has_roster ? cert_check_managed_options(c->ctl)
 	                : cert_find_authority(c->ctl, &c->cfg, authority)) != CTL_DONE)
 		return CTL_USAGE;
-	if (((has_roster || c->groups[0] != '\0') && c->ctl->client == NULL &&
+	if (((has_roster || c->groups[0] != '\0') && c->ctl->cluster->client == NULL &&
 	     ctl_open(c->ctl, &err) != 0) ||
 	    create_empty_files(c, owner_text != NULL ? &owner : NULL, has_roster, &err) != 0)
 		return cert_report_error(c->ctl, &err);
@@ -373,7 +373,7 @@ int cert_create_run(struct ctl *ctl, const char *name, int days)
 {
 	struct creation *c = mem_zalloc(sizeof(*c));
 	/* Catch Ctrl-C, so that an interrupted command can clean up its files and its token. */
-	bool must_release = ctl_catch_interrupts(ctl);
+	bool must_release = interrupts_catch();
 	int status;
 
 	c->ctl = ctl;
@@ -383,7 +383,7 @@ int cert_create_run(struct ctl *ctl, const char *name, int days)
 	if (status == CTL_DONE)
 		print_files(c);
 	if (must_release)
-		ctl_release_interrupts(ctl);
+		interrupts_release();
 	buf_free(&c->authority);
 	buf_free(&c->cluster_file);
 	buf_free(&c->roster);

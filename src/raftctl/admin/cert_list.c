@@ -14,7 +14,7 @@ static void put_host(const struct roster *r, const struct roster_host *h, const 
 {
 	const char *kind = h->is_service ? "service" : "host";
 	bool is_old = roster_has_old_cert(r, h);
-	const struct ctl_date date = ctl_date(h->cert_expires_s);
+	const struct shown_date date = shown_date(h->cert_expires_s);
 
 	buf_printf(cells, "%s\t%s\t", h->name, cert_role_label(h->role, h->is_witness));
 	if (h->role == CERT_NODE)

@@ -33,8 +33,8 @@ void cert_foresee_removal(struct ctl *ctl, raft_id id, struct roster *r)
 	const struct roster_host *node;
 
 	*r = (struct roster){0};
-	if (tls_managed_roster(ctl->tls) != NULL)
-		ctl_try_roster(ctl, min_u64(ctl->timeout_ms, NOTE_MS), r);
+	if (tls_managed_roster(ctl->connection->tls) != NULL)
+		cluster_try_roster(ctl->cluster, min_u64(ctl->cluster->timeout_ms, NOTE_MS), r);
 	node = roster_find_node(r, id);
 	if (node != NULL && roster_may_know_key(node))
 		r->generation++;
@@ -67,7 +67,7 @@ int cert_finish_removal(struct ctl *ctl, const struct roster *r, raft_id id)
 	if (node == NULL || node->expected_until_s == 0)
 		return CTL_DONE;
 	memcpy(what.name, node->name, sizeof(node->name));
-	rc = ctl_admin_request(ctl, &what, text);
+	rc = cluster_admin(ctl->cluster, NULL, &what, text);
 	if (rc == 0 || rc == -ENOENT)
 		return CTL_DONE;
 	return ctl_offer(ctl, CTL_NO, SHELL_LINE("raftctl", "cert", "revoke", node->name).text,

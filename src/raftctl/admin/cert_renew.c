@@ -9,7 +9,6 @@
 #include "../../tls/issue.h"
 #include "../../tls/managed.h"
 #include "../core/output.h"
-#include "../core/waiting.h"
 
 static int print_renewed(const struct ctl *ctl, const char *file)
 {
@@ -21,11 +20,11 @@ static int print_renewed(const struct ctl *ctl, const char *file)
 		return cert_report_error(ctl, &err);
 	if (!ctl->args.json) {
 		text_print(stdout, "renewed %s: valid until %.10s\n", file,
-		           ctl_date(facts.ends_s).text);
+		           shown_date(facts.ends_s).text);
 		return CTL_DONE;
 	}
 	object = json_pack("{s:s, s:s}", "name", facts.name.name, "expires",
-	                   ctl_date(facts.ends_s).text);
+	                   shown_date(facts.ends_s).text);
 	ctl_json_set_bytes(object, "cert", file, strlen(file));
 	ctl_json_print(object);
 	return CTL_DONE;
@@ -36,14 +35,14 @@ static int print_renewed(const struct ctl *ctl, const char *file)
 static int await_certificate(struct ctl *own)
 {
 	const struct fs_op ping = {.kind = FS_OP_STATFS};
-	uint64_t deadline_ms = clock_mono_ms() + own->timeout_ms;
+	uint64_t deadline_ms = clock_mono_ms() + own->cluster->timeout_ms;
 	struct rfs_err err = {0};
 	int status = cert_call(own, &ping, NULL);
 
 	if (status != CTL_DONE)
 		return status;
-	while (tls_managed_get_outcome(own->tls, &err) == -EINPROGRESS)
-		if (!ctl_await_event(own, own->timeout_ms, deadline_ms))
+	while (tls_managed_get_outcome(own->connection->tls, &err) == -EINPROGRESS)
+		if (!cluster_await_event(own->cluster, own->cluster->timeout_ms, deadline_ms))
 			return ctl_error(own, CTL_NO_ANSWER,
 			                 "timed out waiting for a node to sign the certificate");
 	if (err.code != 0)
@@ -67,14 +66,14 @@ static int renew_from_cluster(struct ctl *ctl, const struct config *cfg)
 		                 cfg->path);
 	own = ctl_new_second(ctl);
 	own->args.command = ctl->args.command;
-	own->args.cluster = cfg->path;
-	own->args.n_endpoints = ctl->args.n_endpoints;
-	memcpy(own->args.endpoints, ctl->args.endpoints, sizeof(own->args.endpoints));
-	own->timeout_ms = ctl->timeout_ms;
+	own->args.target.file = cfg->path;
+	own->args.target.n_endpoints = ctl->args.target.n_endpoints;
+	memcpy(own->args.target.endpoints, ctl->args.target.endpoints, sizeof(own->args.target.endpoints));
+	own->cluster->timeout_ms = ctl->cluster->timeout_ms;
 	/* Use the certificate that is being renewed, even if $RAFTFS_CERT names another one. */
-	own->tls_files = cfg->tls;
-	own->tls_settled = true;
-	if (ctl_open(own, &err) != 0 || tls_managed_demand_cert(own->tls, &err) != 0)
+	own->connection->tls_files = cfg->tls;
+	own->connection->tls_settled = true;
+	if (ctl_open(own, &err) != 0 || tls_managed_demand_cert(own->connection->tls, &err) != 0)
 		status = cert_report_error(ctl, &err);
 	else
 		status = await_certificate(own);

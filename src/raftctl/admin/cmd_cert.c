@@ -34,12 +34,12 @@ static int issue_and_print(struct ctl *ctl, const char *dir, struct cert_name *w
 		              cert_role_label(who->role, who->is_witness));
 		ctl_json_set_text(o, "cert", made.cert);
 		ctl_json_set_text(o, "key", made.key);
-		ctl_json_set_text(o, "expires", ctl_date(facts.ends_s).text);
+		ctl_json_set_text(o, "expires", shown_date(facts.ends_s).text);
 		ctl_json_print(o);
 	} else {
 		cert_name_describe(who, text);
 		text_print(stdout, "%s: %s, until %.10s\n", made.cert, text,
-		           ctl_date(facts.ends_s).text);
+		           shown_date(facts.ends_s).text);
 	}
 	return CTL_DONE;
 }
@@ -136,7 +136,7 @@ static int find_cluster(const struct ctl *ctl, struct config *cfg, struct rfs_er
 		(void)snprintf(cfg->name, sizeof(cfg->name), "%s", name);
 		return 0;
 	}
-	rc = config_find(ctl->args.cluster, path, err);
+	rc = config_find(ctl->args.target.file, path, err);
 	if (rc == 0)
 		rc = config_load(cfg, path, err);
 	if (rc == -ENOENT)
@@ -216,7 +216,7 @@ static int show_run(struct ctl *ctl)
 		return ctl_error(ctl, err.code == -EACCES ? CTL_REFUSED : CTL_NO, "%s", err.msg);
 	left_s = facts.ends_s - (int64_t)time(NULL);
 	(ctl->args.json ? print_certificate_json : print_certificate_text)(
-	        &facts, ctl_date(facts.begins_s).text, ctl_date(facts.ends_s).text, left_s);
+	        &facts, shown_date(facts.begins_s).text, shown_date(facts.ends_s).text, left_s);
 	return left_s > 0 ? CTL_DONE : CTL_NO;
 }
 
@@ -228,7 +228,7 @@ static int roster_run(struct ctl *ctl, const char *name)
 	struct rfs_err err = {0};
 
 	if ((name != NULL && cert_word_check(name, "name for a host", &err) != 0) ||
-	    (ctl->client == NULL && ctl_open(ctl, &err) != 0))
+	    (ctl_open(ctl, &err) != 0))
 		return cert_report_error(ctl, &err);
 	return name != NULL ? cert_revoke_run(ctl, name) : cert_list_run(ctl);
 }

@@ -17,7 +17,7 @@ static void print_config(const struct ctl *ctl, const struct config *cfg)
 		           cfg->data_directory);
 	for (size_t i = 0; i < cfg->n_nodes; i++) {
 		const struct config_node *n = &cfg->nodes[i];
-		char address[CTL_ADDRESS_BYTES], listen[CTL_ADDRESS_BYTES];
+		char address[CONNECTION_ADDRESS_BYTES], listen[CONNECTION_ADDRESS_BYTES];
 
 		config_format_endpoint(n->host, n->port, address, sizeof(address));
 		config_format_endpoint(config_listen_host(n), config_listen_port(n), listen,
@@ -48,7 +48,7 @@ static void print_config(const struct ctl *ctl, const struct config *cfg)
 static int check_config(const struct ctl *ctl)
 {
 	static struct config cfg;
-	const char *given = ctl->args.n_operands > 1 ? ctl->args.operands[1] : ctl->args.cluster;
+	const char *given = ctl->args.n_operands > 1 ? ctl->args.operands[1] : ctl->args.target.file;
 	char path[CONFIG_PATH_MAX];
 	struct rfs_err err = {0};
 

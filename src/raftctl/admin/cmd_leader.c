@@ -33,14 +33,14 @@ static bool ask_all_nodes(struct search *s, uint64_t timeout_ms)
 	uint64_t now = clock_mono_ms();
 	struct survey_leader before = s->leader;
 	struct survey *survey =
-	        ctl_survey_start(s->ctl, timeout_ms < ROUND_MS ? timeout_ms : ROUND_MS, ROUND_MS);
+	        cluster_survey_start(s->ctl->cluster, timeout_ms < ROUND_MS ? timeout_ms : ROUND_MS, ROUND_MS);
 	bool certain;
 
 	do {
-		ctl_turn(s->ctl, PAUSE_MS);
+		cluster_turn(s->ctl->cluster, PAUSE_MS);
 		survey_get_leader(survey, &s->leader);
 		certain = s->leader.confirmed && s->leader.claims;
-	} while (!certain && survey->pending > 0 && !ctl_interrupted());
+	} while (!certain && survey->pending > 0 && !interrupts_pending());
 	s->leader.known |= s->leader.id != 0 && tolerance_of_survey(survey).leader == s->leader.id;
 	s->answered |= survey->answered;
 	(void)survey_refused(survey, &s->refusal);
@@ -54,24 +54,24 @@ static bool ask_all_nodes(struct search *s, uint64_t timeout_ms)
 
 static int leader_run(struct ctl *ctl)
 {
-	uint64_t now = clock_mono_ms(), give_up_ms = now + ctl->timeout_ms;
+	uint64_t now = clock_mono_ms(), give_up_ms = now + ctl->cluster->timeout_ms;
 	struct search s = {.ctl = ctl};
 
-	for (; now < give_up_ms && !ctl_interrupted(); now = clock_mono_ms()) {
+	for (; now < give_up_ms && !interrupts_pending(); now = clock_mono_ms()) {
 		if (ask_all_nodes(&s, give_up_ms - now)) {
 			print_leader(ctl, &s.leader);
 			return CTL_DONE;
 		}
 		if (s.refusal.code != 0)
 			return ctl_error(ctl, CTL_REFUSED, "%s", s.refusal.msg);
-		ctl_turn(ctl, PAUSE_MS);
+		cluster_turn(ctl->cluster, PAUSE_MS);
 	}
-	if (ctl_interrupted())
+	if (interrupts_pending())
 		return ctl_error(ctl, CTL_NO_ANSWER, "interrupted before a leader was found");
 	return ctl_error(
 	        ctl, CTL_NO_ANSWER,
 	        "no leader was found within %g s: %s\n'raftctl status' shows which nodes are up.",
-	        (double)ctl->timeout_ms / 1000,
+	        (double)ctl->cluster->timeout_ms / 1000,
 	        s.answered ? "the nodes that respond have no leader. A majority of the nodes must "
 	                     "be up to elect one"
 	                   : "no node responds");

@@ -8,7 +8,6 @@
 #include "../core/confirm.h"
 #include "../core/output.h"
 #include "../core/survey.h"
-#include "../core/waiting.h"
 #include "admin.h"
 #include "cert_removal.h"
 
@@ -46,7 +45,7 @@ static void print_member(const struct survey *s, const struct wire_member *m, js
 
 static int list_members(struct ctl *ctl)
 {
-	struct survey *s = ctl_survey(ctl, ctl->timeout_ms, LIST_GRACE_MS);
+	struct survey *s = cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, LIST_GRACE_MS);
 	const struct wire_status *membership;
 	struct survey_leader leader;
 	json_t *members = ctl->args.json ? json_array() : NULL;
@@ -78,7 +77,7 @@ static int list_members(struct ctl *ctl)
 static int wait_for_other_voters(struct ctl *ctl, raft_id id)
 {
 	struct rfs_err why = {0};
-	const int rc = ctl_check_refusal(ctl, refusal_of_removal, id, ctl->timeout_ms, &why);
+	const int rc = cluster_check_refusal(ctl->cluster, refusal_of_removal, id, ctl->cluster->timeout_ms, &why);
 
 	if (rc != RFS_ENOQUORUM && rc != -EINTR)
 		return CTL_DONE; /* the leader gives the other refusals itself */
@@ -128,8 +127,8 @@ static int wait_for_node(struct ctl *ctl, const struct wire_admin *added)
 	struct catch_up before = {0};
 	bool is_done = false;
 
-	while (!is_done && !ctl_interrupted() && clock_mono_ms() - progress_ms < ctl->timeout_ms) {
-		struct survey *s = ctl_survey(ctl, ctl->timeout_ms, LIST_GRACE_MS);
+	while (!is_done && !interrupts_pending() && clock_mono_ms() - progress_ms < ctl->cluster->timeout_ms) {
+		struct survey *s = cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, LIST_GRACE_MS);
 		const struct catch_up now = catch_up_of(s, added->member);
 
 		is_done = has_caught_up(s, added, &now);
@@ -155,18 +154,18 @@ static int wait_for_node(struct ctl *ctl, const struct wire_admin *added)
 /* The leader would only note the promotion, and make it whenever the learner returns. */
 static int promote_member(struct ctl *ctl, const struct wire_admin *what)
 {
-	const uint64_t deadline_ms = clock_mono_ms() + ctl->timeout_ms;
+	const uint64_t deadline_ms = clock_mono_ms() + ctl->cluster->timeout_ms;
 	bool is_missing;
 	int status;
 
 	do {
-		struct survey *s = ctl_survey(ctl, ctl->timeout_ms, POLL_MS);
+		struct survey *s = cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, POLL_MS);
 		const struct wire_status *st = view_members(s);
 		const struct wire_member *m = survey_member_of(st, what->member);
 
 		is_missing = m != NULL && m->learner && !m->up && st->leader_id == st->node_id;
 		survey_end(s);
-	} while (is_missing && ctl_pause(ctl, POLL_MS, deadline_ms));
+	} while (is_missing && cluster_pause(ctl->cluster, POLL_MS, deadline_ms));
 	if (is_missing)
 		return ctl_error(ctl, CTL_NO_ANSWER,
 		                 "node %" PRIu64 " was not promoted, because the leader cannot "
@@ -230,7 +229,7 @@ static int change_members(struct ctl *ctl, enum wire_admin_kind kind)
 		                       NULL);
 	status = kind == WIRE_ADMIN_ADD ? add_member(ctl, &what) : change_member(ctl, &what);
 	if (status == CTL_DONE)
-		warn_of_two_voters(ctl, ctl_survey(ctl, LIST_GRACE_MS, POLL_MS));
+		warn_of_two_voters(ctl, cluster_survey(ctl->cluster, LIST_GRACE_MS, POLL_MS));
 	return status;
 }
 

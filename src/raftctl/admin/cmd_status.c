@@ -3,11 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../core/backup_status.h"
-#include "../core/identity.h"
 #include "../core/output.h"
 #include "../sync/rollout.h"
 #include "host_table.h"
-#include "mount_list.h"
+#include "../../cluster/mount_list.h"
 
 #define STATUS_TIMEOUT_MS 2000u
 #define STATUS_GRACE_MS   700u /* how long to wait for other nodes after the first answer */
@@ -27,7 +26,7 @@ static const char *reason_of(const struct survey_node *n, const char *address)
 static void print_table(const struct ctl *ctl, const struct survey *s)
 {
 	const struct survey_node *nodes[SURVEY_NODES_MAX];
-	size_t n = ctl_sort_nodes(s, nodes);
+	size_t n = survey_sort_nodes(s, nodes);
 	struct buf cells = {0};
 
 	buf_printf(&cells, FACT_COLUMNS "protocol\treachable\n");
@@ -37,7 +36,7 @@ static void print_table(const struct ctl *ctl, const struct survey *s)
 		ctl_put_node_cells(&cells, nodes[i], FACT_COLUMNS);
 		if (!nodes[i]->reachable) {
 			buf_printf(&cells, "-\tno: %s\n",
-			           reason_of(nodes[i], ctl_node_address(nodes[i])));
+			           reason_of(nodes[i], survey_node_address(nodes[i])));
 			continue;
 		}
 		buf_printf(&cells, "%u", st->protocol_version);
@@ -56,7 +55,7 @@ static void print_hosts(const struct ctl *ctl, const struct survey *s,
 	struct buf text = {0};
 
 	host_table_put(s, mounts, ctl_has_option(ctl, OPT_MOUNTS), &text);
-	if (text.len > 0 && ctl_is_limited(ctl))
+	if (text.len > 0 && cluster_is_limited(ctl->cluster))
 		buf_printf(&text, "to see the mounts of other hosts, use a certificate with the "
 		                  "role admin\n");
 	if (text.len > 0)
@@ -76,9 +75,9 @@ static void print_history(const struct wire_status *st)
 		(void)printf("history: %s\n", past_mode_name(st->history.mode));
 		return;
 	}
-	(void)printf("history: %s of %s, back to %s%s\n", ctl_size(st->history.bytes).text,
-	             ctl_size(st->history.bytes_max).text,
-	             ctl_local_date(st->history.oldest_ns).text,
+	(void)printf("history: %s of %s, back to %s%s\n", shown_size(st->history.bytes).text,
+	             shown_size(st->history.bytes_max).text,
+	             shown_local_date(st->history.oldest_ns).text,
 	             st->is_history_short || st->history.is_full
 	                     ? "; it is at its limit: 'raftctl history' shows what uses the space"
 	                     : "");
@@ -93,7 +92,7 @@ static void print_history(const struct wire_status *st)
 static void print_store_checks(const struct survey *s)
 {
 	const struct survey_node *nodes[SURVEY_NODES_MAX];
-	const size_t n = ctl_sort_nodes(s, nodes);
+	const size_t n = survey_sort_nodes(s, nodes);
 	struct buf text = {0};
 
 	for (size_t i = 0; i < n; i++) {
@@ -137,7 +136,7 @@ static void print_sites(const struct survey *s)
 	}
 	if (n > 0) {
 		buf_printf(&text, "preferred as the leader: ");
-		ctl_put_nodes(&text, s, preferred, n);
+		survey_put_nodes(&text, s, preferred, n);
 		buf_printf(&text, "\n");
 	}
 	ctl_print_buf(&text);
@@ -151,13 +150,13 @@ static void print_text(const struct ctl *ctl, const struct survey *s,
 		return;
 	print_hosts(ctl, s, mounts);
 	print_sites(s);
-	if (has_history(ctl_newest_status(s)))
-		print_history(ctl_newest_status(s));
-	if (!ctl_is_witness(ctl)) { /* the nodes do not tell a witness these things */
+	if (has_history(survey_newest_status(s)))
+		print_history(survey_newest_status(s));
+	if (!cluster_is_witness(ctl->cluster)) { /* the nodes do not tell a witness these things */
 		print_store_checks(s);
 		backup_status_print(s);
 	}
-	if (ctl_is_restricted(s))
+	if (survey_is_restricted(s))
 		(void)puts("the cluster is restricted: 'raftctl access list' shows who may read "
 		           "and write");
 	verdict_print(v);
@@ -167,9 +166,9 @@ static void print_json(const struct ctl *ctl, const struct survey *s,
                        const struct mount_list *mounts, const struct verdict *v)
 {
 	const struct survey_node *nodes[SURVEY_NODES_MAX];
-	const struct wire_status *newest = ctl_newest_status(s);
-	const char *cluster = ctl->cluster;
-	size_t n = ctl_sort_nodes(s, nodes);
+	const struct wire_status *newest = survey_newest_status(s);
+	const char *cluster = ctl->cluster->name;
+	size_t n = survey_sort_nodes(s, nodes);
 	json_t *list = json_array(), *o;
 	struct fact_output out;
 
@@ -180,9 +179,9 @@ static void print_json(const struct ctl *ctl, const struct survey *s,
 	}
 	o = json_pack("{s:s?, s:o, s:b, s:o?, s:o, s:o}", "cluster",
 	              cluster[0] != '\0' ? cluster : NULL, "leader",
-	              ctl_json_id(v->tolerance.leader), "restricted", ctl_is_restricted(s),
+	              ctl_json_id(v->tolerance.leader), "restricted", survey_is_restricted(s),
 	              "history", has_history(newest) ? ctl_history_json(&newest->history) : NULL,
-	              "nodes", list, "mounts", mount_list_json(mounts));
+	              "nodes", list, "mounts", ctl_mounts_json(mounts));
 	(void)json_object_set_new(o, "backup", backup_status_newest_json(s));
 	out = ctl_fact_output(o);
 	verdict_put_facts(v, &out);
@@ -231,15 +230,15 @@ static void judge_rollouts(struct ctl *ctl, const struct survey *s, uint64_t tim
 
 static int status_run(struct ctl *ctl)
 {
-	uint64_t given_ms = ctl->args.timeout_ms;
-	struct survey *s = ctl_survey(ctl, given_ms != 0 ? given_ms : STATUS_TIMEOUT_MS,
+	uint64_t given_ms = ctl->args.target.timeout_ms;
+	struct survey *s = cluster_survey(ctl->cluster, given_ms != 0 ? given_ms : STATUS_TIMEOUT_MS,
 	                              given_ms != 0 ? given_ms : STATUS_GRACE_MS);
 	struct rfs_err err = {0};
 	struct mount_list mounts;
 	struct verdict v;
 
 	rollout_glance_ahead(ctl, s);
-	mount_list_fetch(ctl, s, &mounts);
+	mount_list_fetch(ctl->cluster, s, &mounts);
 	verdict_begin(&v, s);
 	host_table_judge_mounts(s, &mounts, &v);
 	judge_backups(s, &v);

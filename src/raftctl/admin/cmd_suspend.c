@@ -35,9 +35,9 @@ static void wait_for_new_leader(struct ctl *ctl, raft_id id, uint64_t period_ms)
 	struct survey_leader leader;
 
 	do {
-		survey_get_leader(ctl_survey(ctl, ROUND_MS, GRACE_MS), &leader);
+		survey_get_leader(cluster_survey(ctl->cluster, ROUND_MS, GRACE_MS), &leader);
 	} while ((!leader.confirmed || leader.id == id) && clock_mono_ms() < give_up_ms &&
-	         !ctl_interrupted());
+	         !interrupts_pending());
 }
 
 static int suspend_run(struct ctl *ctl)
@@ -58,7 +58,7 @@ static int suspend_run(struct ctl *ctl)
 	rc = ctl->args.n_operands == 2 ? ctl_parse_node(ctl, ctl->args.operands[0], &id) : CTL_DONE;
 	if (rc != CTL_DONE)
 		return rc;
-	s = ctl_survey(ctl, ctl->timeout_ms, 500);
+	s = cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, 500);
 	survey_get_leader(s, &leader);
 	if (id == 0 && ctl->chosen.port != 0)
 		id = ctl->chosen.id;

@@ -7,7 +7,7 @@
 #include "../../model/when.h"
 #include "../../tls/authority.h"
 #include "../core/offer.h"
-#include "../keys/calls/own_rights.h"
+#include "../../cluster/own_rights.h"
 #include "admin.h"
 
 #define TTL_S_DEFAULT 86400u
@@ -32,7 +32,7 @@ static void format_join_command(struct ctl *ctl, const struct token *token,
 	char text[TOKEN_TEXT_BYTES];
 	struct client_info info;
 
-	client_get_info(ctl->client, &info);
+	client_get_info(ctl->cluster->client, &info);
 	token_format(token, text);
 	SHELL_ADD(&join, info.leader_address, text,
 	          listed->role == CERT_NODE ? NULL : "--mount-only");
@@ -48,7 +48,7 @@ static void print_new_token(struct ctl *ctl, const struct token *token,
 	char text[TOKEN_TEXT_BYTES], command[CTL_JOIN_COMMAND_BYTES];
 	struct client_info info;
 
-	client_get_info(ctl->client, &info);
+	client_get_info(ctl->cluster->client, &info);
 	token_format(token, text);
 	format_join_command(ctl, token, listed, command);
 	if (ctl->args.json)
@@ -56,7 +56,7 @@ static void print_new_token(struct ctl *ctl, const struct token *token,
 		        json_pack("{s:s#, s:s, s:s, s:s, s:s, s:s, s:o}", "id", listed->hash,
 		                  ROSTER_TOKEN_ID_CHARS, "token", text, "role",
 		                  roster_token_role(listed), "expires",
-		                  ctl_date(listed->expires_s).text, "address", info.leader_address,
+		                  shown_date(listed->expires_s).text, "address", info.leader_address,
 		                  "command", command, "groups", ctl_json_groups(listed->groups)),
 		        listed));
 	else
@@ -128,7 +128,7 @@ int ctl_withdraw_token(struct ctl *ctl, const struct roster_token *listed)
 	int rc;
 
 	memcpy(what.name, listed->hash, sizeof(what.name));
-	rc = ctl_admin_request(ctl, &what, text);
+	rc = cluster_admin(ctl->cluster, NULL, &what, text);
 	return rc == -ENOENT ? 0 : rc;
 }
 
@@ -200,7 +200,7 @@ static int copy_groups(struct ctl *ctl, const struct roster_host *h, char out[RO
 	struct own_rights rights;
 	struct buf groups = {0};
 	size_t len;
-	int rc = own_rights_get(ctl, &rights);
+	int rc = own_rights_get(ctl->cluster, &rights);
 
 	if (rc != 0)
 		return ctl_error(ctl, ctl_exit_of(rc), "cannot get the groups of %s: %s", h->name,
@@ -327,7 +327,7 @@ static int list_tokens(struct ctl *ctl)
 		if (t->expires_s <= (int64_t)time(NULL))
 			continue;
 		buf_printf(&cells, "%.*s\t%s\t%s\t%s\t%s\t%u\t%s\n", ROSTER_TOKEN_ID_CHARS, t->hash,
-		           roster_token_role(t), ctl_date(t->expires_s).text,
+		           roster_token_role(t), shown_date(t->expires_s).text,
 		           h != NULL ? h->name : "-", t->groups[0] != '\0' ? t->groups : "-",
 		           roster_uses_left(t),
 		           t->ephemeral_s != 0 ? when_format_duration(t->ephemeral_s, absence)
@@ -335,7 +335,7 @@ static int list_tokens(struct ctl *ctl)
 		item = json_pack("{s:s#, s:s, s:s, s:s?, s:o}", "id", t->hash,
 		                 ROSTER_TOKEN_ID_CHARS, "role",
 		                 roster_token_role(t), "expires",
-		                 ctl_date(t->expires_s).text, "used_by", h != NULL ? h->name : NULL,
+		                 shown_date(t->expires_s).text, "used_by", h != NULL ? h->name : NULL,
 		                 "groups", ctl_json_groups(t->groups));
 		(void)json_array_append_new(list, add_uses(item, t));
 	}

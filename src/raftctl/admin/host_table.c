@@ -50,7 +50,7 @@ static void put_state(struct buf *out, const struct wire_mount *m, const struct 
 	switch ((enum wire_mount_state)m->state) {
 	case WIRE_MOUNT_OK: return;
 	case WIRE_MOUNT_STALE:
-		if (m->fallback != WIRE_FALLBACK_COPY && ctl_serves_no_data(node))
+		if (m->fallback != WIRE_FALLBACK_COPY && survey_serves_no_data(node))
 			buf_printf(out, ": reads fail, because %s serves no data", fallback);
 		else
 			buf_printf(out, ": reads come from %s", fallback);
@@ -142,7 +142,7 @@ void host_table_put(const struct survey *s, const struct mount_list *mounts, boo
 	                  .mounts = mounts,
 	                  .is_shown = mem_zalloc((mounts->n + 1) * sizeof(bool))};
 	const struct survey_node *nodes[SURVEY_NODES_MAX];
-	size_t n = ctl_sort_nodes(s, nodes), rows_left = shows_all ? SIZE_MAX : OTHER_ROWS_MAX;
+	size_t n = survey_sort_nodes(s, nodes), rows_left = shows_all ? SIZE_MAX : OTHER_ROWS_MAX;
 	size_t header_len, not_ok, ok;
 
 	buf_printf(&t.cells, "host\tnode\tmount\tversion\tstate of the mount\n");

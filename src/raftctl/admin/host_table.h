@@ -4,7 +4,7 @@
 
 #include "../../status/verdict.h"
 #include "../core/survey.h"
-#include "mount_list.h"
+#include "../../cluster/mount_list.h"
 
 /* Append the table of hosts and mounts to `out`. Unless `shows_all` is set, a long list is shortened. Mounts with a
  * problem come first. */

@@ -3,7 +3,7 @@
 #define RFS_RAFTCTL_CORE_ARGS_H
 
 #include "../../base/err.h"
-#include "../../config/config.h"
+#include "../../cluster/local/connection.h"
 #include "command.h"
 
 #define CTL_OPERANDS_MAX 256
@@ -11,14 +11,8 @@
 #define CTL_GIVEN_MAX    128
 
 struct ctl_args {
-	/* The path of the cluster file, or NULL to search for it in the default places. */
-	const char *cluster;
-	const char *data_dir;        /* --data-dir, or NULL */
-	struct config_tls_given tls; /* --ca, --cert, --key */
-	/* The addresses given with --endpoint. Their node ids are not known, and are 0. */
-	struct config_node endpoints[CONFIG_NODES_MAX];
-	size_t n_endpoints;
-	uint64_t timeout_ms; /* --timeout, or 0 if it was not given */
+	/* --cluster, --data-dir, --endpoint, --ca, --cert, --key and --timeout */
+	struct connection_target target;
 	bool json, help, version;
 	bool brief_help;                   /* `help` was requested with -h */
 	const struct ctl_command *command; /* NULL: print the --help text of raftctl */

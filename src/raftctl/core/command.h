@@ -127,7 +127,7 @@ struct ctl_form {
 	/* The maximum number of operands, including the subcommand. A word such as -y is an option if counting it as an
 	 * operand would exceed this maximum. So with 0, the word is always an option. */
 	size_t operands_max;
-	/* Checks whether operand `i` names an existing key or file. Returns 0, -ENOENT, or an error of ctl_wait().
+	/* Checks whether operand `i` names an existing key or file. Returns 0, -ENOENT, or an error of cluster_wait().
 	 * Leave this NULL if the command also accepts names that do not exist. */
 	int (*find)(struct ctl *ctl, size_t i);
 };

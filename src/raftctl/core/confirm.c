@@ -23,7 +23,7 @@ struct answer {
 static struct answer read_answer(struct ctl *ctl)
 {
 	struct answer a;
-	const ssize_t n = ctl_read(ctl, STDIN_FILENO, a.text, sizeof(a.text) - 1);
+	const ssize_t n = connection_read(ctl->connection, STDIN_FILENO, a.text, sizeof(a.text) - 1);
 
 	a.text[n > 0 ? n : 0] = '\0';
 	return a;
@@ -52,7 +52,7 @@ bool ctl_agrees_if_typed(struct ctl *ctl, bool otherwise, const char *question)
 
 	if (ctl_is_typed(ctl))
 		return ctl_user_agrees(ctl, question);
-	if (ctl_is_in_background() || (!otherwise && ctl_poll(ctl, STDIN_FILENO, 0) == 0))
+	if (ctl_is_in_background() || (!otherwise && connection_poll(ctl->connection, STDIN_FILENO, 0) == 0))
 		return otherwise;
 	(void)fflush(stdout);
 	text_print(stderr,
@@ -60,11 +60,11 @@ bool ctl_agrees_if_typed(struct ctl *ctl, bool otherwise, const char *question)
 	           "assumes %s.\n"
 	           "%s [y/N] ",
 	           SCRIPT_WAIT_S, otherwise ? "yes" : "no", question);
-	while (!has_input && !ctl_interrupted() && clock_mono_ms() < end_ms)
-		has_input = ctl_poll(ctl, STDIN_FILENO, POLL_MS) != 0;
+	while (!has_input && !interrupts_pending() && clock_mono_ms() < end_ms)
+		has_input = connection_poll(ctl->connection, STDIN_FILENO, POLL_MS) != 0;
 	if (has_input)
 		a = read_answer(ctl);
-	if (a.text[0] != '\0' || ctl_interrupted())
+	if (a.text[0] != '\0' || interrupts_pending())
 		return is_yes(a.text);
 	text_print(stderr, "\n");
 	return otherwise;
@@ -84,9 +84,13 @@ bool ctl_script_has_refused(struct ctl *ctl)
 	return a.text[0] != '\0' && strchr("nNq", a.text[0]) != NULL;
 }
 
-static bool can_ask(const struct ctl *ctl)
+bool ctl_may_continue(struct ctl *ctl, enum dialog_kind question)
 {
-	return !ctl_has_option(ctl, OPT_YES) && isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+	if (ctl_has_option(ctl, OPT_YES) || !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+		return true;
+	if (question == DIALOG_CONFIRM_IF_TYPED)
+		return ctl_agrees_if_typed(ctl, true, "Continue?");
+	return ctl_user_agrees(ctl, "Continue?");
 }
 
 int ctl_confirm(struct ctl *ctl, const char *fmt, ...)
@@ -96,7 +100,7 @@ int ctl_confirm(struct ctl *ctl, const char *fmt, ...)
 	va_start(ap, fmt);
 	ctl_vprint_notice(ctl, fmt, ap);
 	va_end(ap);
-	if (!can_ask(ctl) || ctl_user_agrees(ctl, "Continue?"))
+	if (ctl_may_continue(ctl, DIALOG_CONFIRM))
 		return CTL_DONE;
 	return ctl_error(ctl, CTL_NO, "nothing was changed");
 }
@@ -108,7 +112,7 @@ int ctl_confirm_if_typed(struct ctl *ctl, const char *fmt, ...)
 	va_start(ap, fmt);
 	ctl_vprint_notice(ctl, fmt, ap);
 	va_end(ap);
-	if (!can_ask(ctl) || ctl_agrees_if_typed(ctl, true, "Continue?"))
+	if (ctl_may_continue(ctl, DIALOG_CONFIRM_IF_TYPED))
 		return CTL_DONE;
 	return ctl_error(ctl, CTL_NO, "nothing was changed");
 }
@@ -147,7 +151,7 @@ int ctl_confirm_and_run(struct ctl *ctl)
 		status = ctl_error(ctl, status != CTL_DONE ? (enum ctl_exit)status : CTL_NO,
 		                   "the command ran, but its result cannot be printed as JSON, "
 		                   "because it contains text that is not valid UTF-8");
-	if (ctl->client != NULL && ctl->shell == NULL)
-		ctl_close(ctl);
+	if (ctl->cluster->client != NULL && ctl->shell == NULL)
+		connection_close(ctl->connection);
 	return status;
 }

@@ -20,6 +20,8 @@ bool ctl_agrees_if_typed(struct ctl *ctl, bool otherwise, const char *question);
 /* Whether the terminal's input already contains a "no". Does not ask or wait. */
 bool ctl_script_has_refused(struct ctl *ctl);
 
+/* Ask the question of ctl_confirm() or ctl_confirm_if_typed(), after the caller has printed its own notice. */
+bool ctl_may_continue(struct ctl *ctl, enum dialog_kind question);
 /* Print on standard error what the command is about to do. If standard input and standard error are terminals, also ask
  * whether to continue, unless --yes was given.
  * Returns CTL_DONE to continue. If the user declines, prints "nothing was changed" and returns CTL_NO. */

@@ -1,6 +1,7 @@
 /* Formats the output of raftctl's commands as tables and as JSON. */
 #include "output.h"
 
+#include <errno.h>
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
@@ -96,35 +97,6 @@ void ctl_json_print(json_t *value)
 	(void)fputc('\n', stdout);
 }
 
-struct ctl_size ctl_size(uint64_t bytes)
-{
-	struct ctl_size size;
-
-	progress_format_bytes(bytes, size.text, sizeof(size.text));
-	return size;
-}
-
-struct ctl_date ctl_date(int64_t at_s)
-{
-	struct ctl_date date;
-
-	(void)when_format_utc(at_s, date.text);
-	return date;
-}
-
-struct ctl_date ctl_local_date(int64_t date_ns)
-{
-	struct ctl_date date;
-	size_t n;
-
-	_Static_assert(sizeof(date.text) >= WHEN_TEXT_BYTES, "a local date fits");
-	n = strlen(when_format_local(date_ns, date.text));
-	/* Scripts get the same text as with TZ=UTC. They have the warning on standard error. */
-	if (time_zone_unknown_name() != NULL && isatty(STDOUT_FILENO))
-		(void)snprintf(date.text + n, sizeof(date.text) - n, "%s", time_zone_suffix());
-	return date;
-}
-
 struct fact_output ctl_fact_output(json_t *object)
 {
 	return (struct fact_output){FACTS_FOR_CTL, .object = object, .set_text = ctl_json_set_bytes};
@@ -148,10 +120,26 @@ struct ctl_history_loss ctl_history_loss(const struct past_status *st)
 	(void)snprintf(loss.what, sizeof(loss.what),
 	               "the command or script of %s has removed or overwritten %s. That is too "
 	               "much for the history, so old contents of these files were not kept",
-	               ctl_local_date(st->lost_ns).text, ctl_size(st->lost_bytes).text);
+	               shown_local_date(st->lost_ns).text, shown_size(st->lost_bytes).text);
 	(void)snprintf(loss.command, sizeof(loss.command), "%.63s",
 	               SHELL_LINE("raftctl", "history", "set", "--bytes", bytes.text).text);
 	return loss;
+}
+
+int ctl_print_value(struct ctl *ctl, const struct cluster_value *v, struct rfs_err *err)
+{
+	struct rfs_err why = {0};
+	int write_errno = 0;
+
+	if (cluster_value_write(v, stdout, &write_errno, &why) == 0)
+		return 0;
+	if (write_errno == 0) {
+		*err = why;
+		return why.code;
+	}
+	errno = write_errno;
+	ctl_note_stdout_error(ctl);
+	return 0;
 }
 
 void ctl_print_buf(struct buf *text)

@@ -3,6 +3,8 @@
 #define RFS_RAFTCTL_CORE_OUTPUT_H
 
 #include <jansson.h>
+#include "../../cluster/local/value.h"
+#include "../../model/shown.h"
 #include "../../status/fact.h"
 #include "ctl.h"
 
@@ -12,21 +14,10 @@ void ctl_put_table(struct buf *out, const char *cells);
 
 /* Print `object` if the command has --json, and otherwise print `cells` as a table. Frees both. */
 void ctl_print_table(const struct ctl *ctl, json_t *object, struct buf *cells);
+/* Write a value on standard output. An error of standard output is not returned: main() reports it. */
+int ctl_print_value(struct ctl *ctl, const struct cluster_value *v, struct rfs_err *err);
 /* Print `text` on standard output, and free it. */
 void ctl_print_buf(struct buf *text);
-
-/* A formatted size such as "1.5 MiB". It is returned by value, so that callers can write ctl_size(bytes).text. */
-struct ctl_size {
-	char text[32];
-};
-struct ctl_size ctl_size(uint64_t bytes);
-
-/* A formatted date. It is returned by value, so that callers can write ctl_date(at_s).text. */
-struct ctl_date {
-	char text[32];
-};
-struct ctl_date ctl_date(int64_t at_s);          /* "2026-11-20T12:00:00Z" */
-struct ctl_date ctl_local_date(int64_t date_ns); /* "2026-12-24 18:03:11" in the local time zone */
 
 /* Returns a fact_output that adds each status field to the JSON object `object`. The caller keeps ownership of
  * `object`. */

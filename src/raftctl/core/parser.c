@@ -83,10 +83,10 @@ static int add_endpoint(const struct parse *p, const char *text)
 		return rfs_err_set(p->err, -EINVAL,
 		                   "--endpoint %s: must be HOST:PORT, such as 127.0.0.1:7001",
 		                   text);
-	if (a->n_endpoints == CONFIG_NODES_MAX)
+	if (a->target.n_endpoints == CONFIG_NODES_MAX)
 		return rfs_err_set(p->err, -EINVAL, "more than %d --endpoint options",
 		                   CONFIG_NODES_MAX);
-	a->endpoints[a->n_endpoints++] = node;
+	a->target.endpoints[a->target.n_endpoints++] = node;
 	return 0;
 }
 
@@ -96,18 +96,18 @@ static int set_common_option(const struct parse *p, const struct ctl_option *o, 
 
 	if (o->id == OPT_ENDPOINT)
 		return add_endpoint(p, value);
-	if (o->id == OPT_TIMEOUT && ctl_parse_option(o, value, &a->timeout_ms, p->err) != 0)
+	if (o->id == OPT_TIMEOUT && ctl_parse_option(o, value, &a->target.timeout_ms, p->err) != 0)
 		return p->err->code = -EINVAL;
 	if (o->id == OPT_CLUSTER)
-		a->cluster = value;
+		a->target.file = value;
 	else if (o->id == OPT_DATA_DIR)
-		a->data_dir = value;
+		a->target.data_dir = value;
 	else if (o->id == OPT_CERT)
-		a->tls.cert = value;
+		a->target.tls.cert = value;
 	else if (o->id == OPT_KEY)
-		a->tls.key = value;
+		a->target.tls.key = value;
 	else if (o->id == OPT_CA)
-		a->tls.ca = value;
+		a->target.tls.ca = value;
 	a->json = a->json || o->id == OPT_JSON;
 	a->help = a->help || o->id == OPT_HELP;
 	a->version = a->version || o->id == OPT_VERSION;
@@ -253,8 +253,8 @@ int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *er
 	rc = parse_arguments(&p, at);
 	if (rc == 0 && a->command != NULL && (a->help || !short_options_fit_as_names(a)))
 		short_options_take(a);
-	if (a->cluster == NULL)
-		a->cluster = a->data_dir; /* config_find() also accepts a directory */
+	if (a->target.file == NULL)
+		a->target.file = a->target.data_dir; /* config_find() also accepts a directory */
 	if (rc == 0 && a->command == NULL)
 		rc = find_topic(a, err);
 	else if (p.implied && (rc != 0 || a->help))

@@ -10,7 +10,7 @@ void signs_report(const struct ctl *ctl, const struct survey *s, raft_id own, js
 	        [SIGN_STALLS] = "stalls",           [SIGN_HANGS_UP] = "hangs up",
 	        [SIGN_PORT_CLOSED] = "port closed", [SIGN_NONE] = "nothing"};
 	const struct survey_node *nodes[SURVEY_NODES_MAX];
-	const size_t count = ctl_sort_nodes(s, nodes);
+	const size_t count = survey_sort_nodes(s, nodes);
 
 	for (size_t i = 0; i < count; i++) {
 		const struct survey_node *n = nodes[i];

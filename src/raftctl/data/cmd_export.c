@@ -3,7 +3,7 @@
 #include "../core/command.h"
 #include "../core/confirm.h"
 #include "../keys/calls/point.h"
-#include "archives/archive.h"
+#include "../../archive/archive.h"
 
 static const char export_details[] =
         "  raftctl export /srv/copy\n"

@@ -2,16 +2,24 @@
 #include "backup_reader.h"
 
 #include <errno.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
 #include "../../datadir/backup_view.h"
-#include "../data/backups/backup_input.h"
+#include "../../backup/backup_input.h"
 
-static void read_backup(struct ctl *ctl, const struct fs_op *op, struct fs_result *res)
+struct open_backup {
+	const struct ctl *ctl;
+	struct backup_view *view;
+};
+
+static void read_backup(void *backup, const struct fs_op *op, struct fs_result *res)
 {
+	const struct open_backup *b = backup;
 	struct rfs_err err = {0};
 
-	if (backup_view_read(ctl->local_data, op, res, &err) == 0)
+	if (backup_view_read(b->view, op, res, &err) == 0)
 		return;
-	(void)ctl_error(ctl, CTL_NO, "%s", err.msg);
+	(void)ctl_error(b->ctl, CTL_NO, "%s", err.msg);
 	*res = (struct fs_result){.err = -EIO};
 }
 
@@ -28,20 +36,25 @@ static int open_backup(struct ctl *ctl, struct backup_view **view, struct rfs_er
 struct ctl *backup_reader_open(struct ctl *ctl, struct rfs_err *err)
 {
 	struct backup_view *view = NULL;
+	struct open_backup *b;
 	struct ctl *reader;
 
 	if (open_backup(ctl, &view, err) != 0)
 		return NULL;
 	reader = ctl_new_second(ctl);
 	reader->args = ctl->args;
-	reader->timeout_ms = ctl->timeout_ms;
-	reader->read_local = read_backup;
-	reader->local_data = view;
+	reader->cluster->timeout_ms = ctl->cluster->timeout_ms;
+	reader->cluster->answer = read_backup;
+	reader->cluster->answer_ctx = b = mem_zalloc(sizeof(*b));
+	*b = (struct open_backup){reader, view};
 	return reader;
 }
 
 void backup_reader_close(struct ctl *ctl, struct ctl *reader)
 {
-	backup_view_close(reader->local_data);
+	struct open_backup *b = reader->cluster->answer_ctx;
+
+	backup_view_close(b->view);
+	free(b);
 	ctl_free_second(ctl, reader);
 }

@@ -10,8 +10,8 @@
 #include <unistd.h>
 #include "../../base/mem.h"
 #include "../core/output.h"
-#include "../data/archives/archive.h"
-#include "../keys/calls/mount_path.h"
+#include "../../archive/archive.h"
+#include "../../cluster/local/mount_path.h"
 
 /* Refuse a local path that leads through a mount into the copied tree, because the command would copy its
  * own output for ever. Returns an exit code. */
@@ -21,9 +21,9 @@ static int refuse_copy_into_itself(const struct copying *x, const char *key, boo
 	struct mount_path p;
 	bool is_inside;
 
-	if (x->is_tar || x->ctl->at != 0 || x->ctl->read_local != NULL)
+	if (x->is_tar || x->ctl->cluster->at != 0 || x->ctl->cluster->answer != NULL)
 		return CTL_DONE;
-	is_inside = mount_path_begin(&p, x->ctl, x->path) && mount_path_finish(&p, &ignored) == 0 &&
+	is_inside = mount_path_begin(&p, x->ctl->cluster, x->path) && mount_path_finish(&p, &ignored) == 0 &&
 	            access_path_is_below(fs_str_of(is_import ? key : p.key),
 	                                 fs_str_of(is_import ? p.key : key));
 	mount_path_end(&p);
@@ -91,7 +91,7 @@ void copy_print_counts(const struct copying *x)
 	text_print(stdout,
 	           "%s: %" PRIu64 " files, %" PRIu64 " directories, %" PRIu64 " links, %" PRIu64
 	           " others, %s\n",
-	           x->path, x->files, x->directories, x->links, x->others, ctl_size(x->bytes).text);
+	           x->path, x->files, x->directories, x->links, x->others, shown_size(x->bytes).text);
 	if (x->skipped > 0)
 		(void)printf("skipped %s, which raftctl does not copy\n",
 		             text_count(x->skipped, "socket", "sockets").text);

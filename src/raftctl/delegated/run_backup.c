@@ -5,9 +5,9 @@
 #include <unistd.h>
 #include "../core/confirm.h"
 #include "../core/output.h"
-#include "../keys/calls/failure.h"
-#include "../data/backups/age.h"
-#include "../data/backups/backup_source.h"
+#include "../core/failed.h"
+#include "../../backup/age.h"
+#include "../../backup/backup_source.h"
 #include "run.h"
 
 static bool has_digest(const struct backup_info *info)
@@ -48,14 +48,14 @@ static void print_backup(const struct ctl *ctl, const struct backup_source *from
 	}
 	if (!has_digest(&m->info)) {
 		text_print(stdout, "%s: state of index %" PRIu64 " or later, %s\n", m->path,
-		           m->info.pos.index, ctl_size(m->bytes).text);
+		           m->info.pos.index, shown_size(m->bytes).text);
 		return;
 	}
 	text_print(stdout,
 	           "%s: state of index %" PRIu64 ", digest %016" PRIx64 ", %" PRIu64
 	           " inodes, %s (%s/s)\n",
 	           m->path, m->info.pos.index, m->info.digest, m->info.inodes,
-	           ctl_size(m->bytes).text, ctl_size(m->bytes * 1000 / (ms > 0 ? ms : 1)).text);
+	           shown_size(m->bytes).text, shown_size(m->bytes * 1000 / (ms > 0 ? ms : 1)).text);
 }
 
 static int choose_source(struct ctl *ctl, struct backup_source *from)
@@ -66,14 +66,14 @@ static int choose_source(struct ctl *ctl, struct backup_source *from)
 
 	if (from->stopped_dir != NULL)
 		return CTL_DONE;
-	if ((ctl->client == NULL && ctl_open(ctl, &err) != 0) ||
+	if ((ctl_open(ctl, &err) != 0) ||
 	    (!needs_majority && backup_source_ask_nodes(from, ctl, &err) != 0))
 		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
 	rc = needs_majority ? backup_source_ask_majority(from, ctl) : 0;
-	if (ctl_exit_of(rc) != CTL_NO_ANSWER)
+	if (!cluster_is_unanswered(rc))
 		return rc == 0 ? CTL_DONE : ctl_failed(ctl, "/", rc, false);
 	status = ctl_failed(ctl, "no backup was made", rc, false);
-	if (!ctl_interrupted())
+	if (!interrupts_pending())
 		ctl_warn(ctl, "to back up the data of a single node, add --without-majority");
 	return status;
 }
@@ -107,7 +107,7 @@ static int make_backup(struct ctl *ctl, const struct buf *recipients)
 		                 to.path);
 	/* Catch signals, so that an interrupted backup can remove its unfinished file. */
 	if (strcmp(to.path, "-") != 0)
-		ctl_catch_stop_signals(ctl);
+		interrupts_catch_stop_signals();
 	if (backup_source_copy(&from, ctl, &to, &err) != 0)
 		return ctl_error(ctl, ctl_exit_of(err.code), "no backup was made: %s", err.msg);
 	if (strcmp(to.path, "-") != 0)

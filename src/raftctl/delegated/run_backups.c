@@ -4,13 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../core/output.h"
-#include "../data/backups/backup_order.h"
-#include "../host/backups/host_backup_files.h"
-#include "../host/backups/host_backup_job.h"
-#include "../host/backups/host_backup_policy.h"
-#include "../host/backups/host_backups.h"
-#include "../host/programs/host_command.h"
-#include "../host/state/old_data.h"
+#include "../../backup/backup_order.h"
+#include "../../host/backups/host_backup_files.h"
+#include "../../host/backups/host_backup_job.h"
+#include "../../host/backups/host_backup_policy.h"
+#include "../../host/backups/host_backups.h"
+#include "../../host/programs/host_command.h"
+#include "../../host/state/old_data.h"
 #include "run.h"
 
 static void print_settings(const struct host *h, const struct backup_plan *plan)
@@ -31,7 +31,7 @@ static void print_settings(const struct host *h, const struct backup_plan *plan)
 	host_backups_read_report(h, &report);
 	if (report.error[0] != '\0')
 		host_print_step("the last attempt, at %s, failed: %s",
-		                ctl_local_date((int64_t)(report.tried_s * 1000000000u)).text,
+		                shown_local_date((int64_t)(report.tried_s * 1000000000u)).text,
 		                report.error);
 	if (plan->target.remote[0] != '\0')
 		host_print_step("copied to: %s%s%s\n"
@@ -64,7 +64,7 @@ static void print_policy(const struct backup_plan *plan, const struct backup_pol
 static void print_files(const struct backup_plan *plan, const struct backup_list *list)
 {
 	for (size_t i = list->n; i-- > 0;) {
-		host_print_step("%10s  %s/%s", ctl_size(list->at[i].bytes).text, plan->dir,
+		host_print_step("%10s  %s/%s", shown_size(list->at[i].bytes).text, plan->dir,
 		                list->at[i].text);
 	}
 }

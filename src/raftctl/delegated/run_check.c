@@ -7,8 +7,8 @@
 #include "../../datadir/check.h"
 #include "../../datadir/paths.h"
 #include "../core/output.h"
-#include "../data/backups/backup_dir.h"
-#include "../data/backups/backup_input.h"
+#include "../../backup/backup_dir.h"
+#include "../../backup/backup_input.h"
 #include "run.h"
 
 static const char *const sources[] = {
@@ -47,7 +47,7 @@ static void print_dir(const char *dir, const struct datadir_finding *f)
 	           "%s: cluster %s, node %" PRIu64 "\nlog: good, entries %" PRIu64 " to %" PRIu64
 	           ", term %" PRIu64 ", %" PRIu64 " segments, %s\n",
 	           dir, f->cluster, f->node_id, f->log_first, f->log_last, f->term, f->segments,
-	           ctl_size(f->log_bytes).text);
+	           shown_size(f->log_bytes).text);
 	if (f->torn)
 		(void)printf(
 		        "  the last write is incomplete, for example after a power failure. It was "

@@ -5,9 +5,10 @@
 #include <unistd.h>
 #include "../../base/mem.h"
 #include "../../model/features.h"
-#include "../core/old_protocol.h"
-#include "../deploy/deploy.h"
-#include "../keys/calls/list_dir.h"
+#include "../core/failed.h"
+#include "../../deploy/deploy.h"
+#include "../../cluster/dirs.h"
+#include "../keys/calls/modes.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
 #include "copy_files.h"
@@ -18,20 +19,20 @@ static int ask_cluster(struct deploy *d)
 	const char *key = archive_key(d->x);
 	int rc;
 
-	ctl_send_ahead(d->ctl, &(struct fs_op){.kind = FS_OP_PAST_LIST});
+	cluster_send_ahead(d->ctl->cluster, &(struct fs_op){.kind = FS_OP_PAST_LIST});
 	/* Prefetch each path that deploy_find_top() will look up. */
 	for (size_t n = 0; n <= d->x->root_len; n++)
 		if (n == 0 || key[n] == '/' || key[n] == '\0')
-			ctl_resolve_ahead(d->ctl, key, n);
-	rc = own_rights_get(d->ctl, &d->rights);
-	if (rc == 0 && client_protocol_version(d->ctl->client) < FEATURE_DEPLOY)
-		return old_protocol_error(
+			cluster_resolve_ahead(d->ctl->cluster, key, n);
+	rc = own_rights_get(d->ctl->cluster, &d->rights);
+	if (rc == 0 && client_protocol_version(d->ctl->cluster->client) < FEATURE_DEPLOY)
+		return ctl_old_protocol(
 		        d->ctl,
 		        "deploy needs protocol version %u, but the cluster uses an older one. "
 		        "Until it is upgraded, use 'raftctl import'",
 		        FEATURE_DEPLOY);
 	if (rc == 0)
-		rc = ctl_past_status(d->ctl, &d->history);
+		rc = cluster_history_status(d->ctl->cluster, &d->history);
 	return rc == 0 ? CTL_DONE : deploy_failed(d, d->trees.wanted.root, rc);
 }
 
@@ -80,7 +81,7 @@ static int check_removals(const struct deploy *d, bool is_dry)
 static int deploy_stages(struct deploy *d, int fd)
 {
 	const bool is_dry = ctl_has_option(d->ctl, OPT_DRY_RUN);
-	struct ctl_modes modes;
+	struct cluster_modes modes;
 	int status = ctl_modes_take(d->ctl, &modes);
 
 	d->owner = modes.more;

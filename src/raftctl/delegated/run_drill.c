@@ -3,11 +3,10 @@
 #include "../../base/clock.h"
 #include "../../base/log.h"
 #include "../core/offer.h"
-#include "../core/waiting.h"
-#include "../data/backups/backup_source.h"
-#include "../run/runner.h"
-#include "../sites/private_copy.h"
-#include "../sites/readiness.h"
+#include "../../backup/backup_source.h"
+#include "../../process/runner/runner.h"
+#include "../../sites/private_copy.h"
+#include "../../sites/readiness.h"
 #include "run.h"
 
 #define START_MS 5000u /* time for a newly started standby to measure its replication lag */
@@ -19,12 +18,12 @@
 static const struct survey_node *choose_standby(const struct ctl *ctl, const struct survey *s,
                                                 struct rfs_err *err)
 {
-	const struct survey_node *n = survey_answer_of(s, ctl->own_id);
+	const struct survey_node *n = survey_answer_of(s, ctl->cluster->own_id);
 	struct wire_admin unused;
 
 	if (survey_refused(s, err))
 		return NULL;
-	if (!standbys_include(s, ctl->own_id))
+	if (!standbys_include(s, ctl->cluster->own_id))
 		n = standbys_plan_takeover(s, &unused, err);
 	else if (n == NULL)
 		(void)rfs_err_set(err, RFS_ENOQUORUM, "the standby on this host does not respond");
@@ -45,12 +44,12 @@ static bool is_any_standby_starting(const struct survey *s)
 
 static const struct survey *survey_standbys(struct ctl *ctl)
 {
-	const struct survey *s = ctl_survey(ctl, ctl->timeout_ms, GRACE_MS);
+	const struct survey *s = cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, GRACE_MS);
 
 	for (unsigned ms = 0; ms < START_MS && is_any_standby_starting(s); ms += GRACE_MS) {
-		ctl_surveys_end(ctl);
+		cluster_surveys_end(ctl->cluster);
 		uv_sleep(GRACE_MS);
-		s = ctl_survey(ctl, ctl->timeout_ms, GRACE_MS);
+		s = cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, GRACE_MS);
 	}
 	return s;
 }
@@ -106,9 +105,9 @@ static int keep_mounted(struct ctl *ctl, struct private_copy *copy)
 	offer_print(stdout, SHELL_LINE("raftctl", "status", "--cluster", copy->cluster_file).text,
 	            "To use raftctl on the test copy, add --cluster, for example");
 	(void)fflush(stdout);
-	while (private_copy_runs(copy) && ctl_await_event(ctl, TURN_MS, CTL_NO_DEADLINE))
+	while (private_copy_runs(copy) && cluster_await_event(ctl->cluster, TURN_MS, CLUSTER_NO_DEADLINE))
 		continue;
-	return ctl_interrupted() ? CTL_DONE
+	return interrupts_pending() ? CTL_DONE
 	                         : ctl_error(ctl, CTL_NO,
 	                                     "the process that serves the test copy of the standby "
 	                                     "stopped unexpectedly");

@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 #include <string.h>
-#include "../data/archives/archive.h"
+#include "../../archive/archive.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
 #include "copy_files.h"

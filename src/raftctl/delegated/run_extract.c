@@ -3,43 +3,43 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../keys/cmd_ls.h"
-#include "../keys/calls/failure.h"
+#include "../core/failed.h"
 #include "../keys/calls/take_key.h"
-#include "../keys/calls/tree_walk.h"
-#include "../keys/calls/value.h"
-#include "../data/archives/archive.h"
+#include "../../cluster/tree_walk.h"
+#include "../../cluster/local/value.h"
+#include "../../archive/archive.h"
 #include "backup_reader.h"
 #include "run.h"
 #include "run_export.h"
 
 static int list_files(struct ctl *ctl, const char *key, const struct fs_attr *attr)
 {
-	struct ctl_dir all = {0};
+	struct dir_list all = {0};
 	int rc = 0;
 
 	if (S_ISDIR(attr->mode))
-		rc = tree_walk_collect(ctl, key, attr->ino, &all);
+		rc = tree_walk_collect(ctl->cluster, key, attr->ino, &all);
 	else
-		ctl_dir_add(&all, fs_str_of(key), attr);
+		dir_list_add(&all, fs_str_of(key), attr);
 	if (rc == 0)
 		ctl_print_dir(ctl, &all, true);
-	ctl_dir_free(&all);
+	dir_list_free(&all);
 	return rc == 0 ? CTL_DONE : ctl_failed(ctl, key, rc, false);
 }
 
 static int print_file(struct ctl *ctl, const char *key, const struct fs_attr *attr)
 {
-	struct ctl_value value;
+	struct cluster_value value;
 	struct rfs_err err = {0};
 	int rc;
 
 	if (!S_ISREG(attr->mode))
 		return ctl_error(ctl, CTL_NO, "%s is a %s. Add --list, or --to DIR",
-		                 key[0] != '\0' ? key : "/", ctl_type_name(attr->mode));
-	rc = ctl_value_get(ctl, key, &value, &err);
+		                 key[0] != '\0' ? key : "/", file_type_name(attr->mode));
+	rc = cluster_value_get(ctl->cluster, key, &value, &err);
 	if (rc == 0)
-		rc = ctl_value_write(ctl, &value, stdout, &err);
-	ctl_value_free(&value);
+		rc = ctl_print_value(ctl, &value, &err);
+	cluster_value_free(&value);
 	if (err.code != 0)
 		return ctl_error(ctl, CTL_NO, "%s: %s", key, err.msg);
 	return rc == 0 ? CTL_DONE : ctl_failed(ctl, key, rc, false);
@@ -50,7 +50,7 @@ static int extract_key(struct ctl *ctl, char *key)
 	const char *to = ctl_args_option(&ctl->args, OPT_TO);
 	char *slash = strrchr(key, '/');
 	struct fs_attr attr;
-	int rc = ctl_resolve(ctl, key, strlen(key), &attr);
+	int rc = cluster_resolve(ctl->cluster, key, strlen(key), &attr);
 
 	if (rc == -ENOENT)
 		return ctl_error(ctl, CTL_NO,

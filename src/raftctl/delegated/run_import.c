@@ -1,5 +1,5 @@
 /* Runs 'raftctl import'. */
-#include "../data/archives/archive.h"
+#include "../../archive/archive.h"
 #include "../keys/calls/take_key.h"
 #include "copy_files.h"
 #include "run.h"

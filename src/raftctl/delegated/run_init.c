@@ -1,9 +1,9 @@
 /* Runs 'raftctl init --restore'. Without that option, raftctl runs init itself. */
 #include <unistd.h>
 #include "../../datadir/restore.h"
-#include "../data/backups/backup_input.h"
+#include "../../backup/backup_input.h"
 #include "../host/cmd_init.h"
-#include "../host/programs/host_command.h"
+#include "../../host/programs/host_command.h"
 #include "run.h"
 
 static int restore_data(const struct host *h, struct rfs_err *err)

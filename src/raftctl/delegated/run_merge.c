@@ -9,10 +9,9 @@
 #include "../admin/admin.h"
 #include "../core/confirm.h"
 #include "../core/offer.h"
-#include "../core/waiting.h"
-#include "../data/backups/backup_input.h"
-#include "../keys/calls/call.h"
-#include "../keys/calls/failure.h"
+#include "../../backup/backup_input.h"
+#include "../../cluster/cluster.h"
+#include "../core/failed.h"
 #include "../merge/print.h"
 #include "run.h"
 
@@ -57,9 +56,9 @@ static int ask_cluster(void *merging, const struct fs_op *op, struct fs_result *
 	int rc;
 
 	if (!changes_file(op->kind))
-		return ctl_ask(r->ctl, op, res);
+		return cluster_ask(r->ctl->cluster, op, res);
 	plan_fence(&r->plan, r->session, &fenced);
-	if ((rc = ctl_ask(r->ctl, &fenced, res)) == 0)
+	if ((rc = cluster_ask(r->ctl->cluster, &fenced, res)) == 0)
 		r->last_change = res->index;
 	return rc;
 }
@@ -81,7 +80,7 @@ static int open_sides(struct merging *r)
 	struct store_roster roster;
 	struct rfs_err err = {0};
 	/* Check first that the cluster responds, because opening a large backup is slow. */
-	const int rc = ctl_ask(ctl, &(struct fs_op){FS_OP_GETATTR, .ino = FS_ROOT_INO}, NULL);
+	const int rc = cluster_ask(ctl->cluster, &(struct fs_op){FS_OP_GETATTR, .ino = FS_ROOT_INO}, NULL);
 
 	if (rc != 0)
 		return ctl_failed(ctl, "/", rc, false);
@@ -96,9 +95,9 @@ static int open_sides(struct merging *r)
 	roster = store_get_roster(backup_view_store(r->backup));
 	if (roster_decode(&in->backup.roster, roster.data, roster.len, &err) != 0)
 		return ctl_error(ctl, CTL_NO, "%s", err.msg);
-	if (ctl->tls != NULL)
-		ctl_try_roster(ctl, ctl->timeout_ms, &in->cluster.roster);
-	r->lacks_roster = !in->keeps_access && ctl->tls != NULL && in->backup.roster.n_hosts > 0 &&
+	if (ctl->connection->tls != NULL)
+		cluster_try_roster(ctl->cluster, ctl->cluster->timeout_ms, &in->cluster.roster);
+	r->lacks_roster = !in->keeps_access && ctl->connection->tls != NULL && in->backup.roster.n_hosts > 0 &&
 	                  in->cluster.roster.n_hosts == 0;
 	return CTL_DONE;
 }
@@ -149,7 +148,7 @@ static int revoke_certs(const struct merging *r)
 		if (a->kind != MERGE_REVOKE_CERT)
 			continue;
 		(void)snprintf(what.name, sizeof(what.name), "%.*s", (int)a->name.len, a->name.p);
-		rc = ctl_admin_request(r->ctl, &what, text);
+		rc = cluster_admin(r->ctl->cluster, NULL, &what, text);
 		if (rc != 0 && rc != -ENOENT)
 			return ctl_error(r->ctl, ctl_exit_of(rc),
 			                 "cannot revoke the certificate %s: %s", what.name,
@@ -164,9 +163,9 @@ static int lock_files(struct merging *r)
 	int rc;
 
 	while ((rc = plan_lock(&r->plan)) == -EAGAIN &&
-	       ctl_await_event(r->ctl, LOCK_POLL_MS, give_up_ms))
+	       cluster_await_event(r->ctl->cluster, LOCK_POLL_MS, give_up_ms))
 		continue;
-	r->session = client_session(r->ctl->client);
+	r->session = client_session(r->ctl->cluster->client);
 	if (rc != -EAGAIN)
 		return rc == 0 ? CTL_DONE : ctl_failed(r->ctl, "/", rc, false);
 	for (const struct plan_file *f = r->plan.files; f < r->plan.files + r->plan.n; f++)
@@ -203,7 +202,7 @@ static void offer_undo(const struct merging *r)
 	const struct shell_line undo =
 	        SHELL_LINE("raftctl", "undo", shell_number(r->last_change).text);
 
-	if (r->last_change != 0 && ctl_ask(r->ctl, &find, NULL) == 0)
+	if (r->last_change != 0 && cluster_ask(r->ctl->cluster, &find, NULL) == 0)
 		(void)ctl_offer(r->ctl, CTL_DONE, ctl_on_same_cluster(r->ctl, undo).text,
 		                "the files were merged. To undo the merge, run");
 }
@@ -297,7 +296,7 @@ static int finish_merge(const struct merging *r)
 	                                  .common = r->input.common,
 	                                  .newest = store_applied(backup_view_store(r->backup))};
 	char text[WIRE_TEXT_MAX] = "";
-	const int rc = ctl_admin_request(r->ctl, &merged, text);
+	const int rc = cluster_admin(r->ctl->cluster, NULL, &merged, text);
 
 	if (rc != 0 && rc != -ENOENT) /* a leader older than release 1.2.0 replies with -ENOENT */
 		ctl_warn(r->ctl,

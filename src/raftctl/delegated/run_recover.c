@@ -11,7 +11,7 @@
 #include "../core/output.h"
 #include "../core/signs.h"
 #include "../data/cmd_recover.h"
-#include "../host/state/host.h"
+#include "../../host/state/host.h"
 #include "run.h"
 
 #define ASK_MS   3000u
@@ -131,7 +131,7 @@ static void warn_of_newer_nodes(const struct ctl *ctl, const struct survey *s,
  * would accept a node of another cluster that has taken over the address of a lost member. */
 static struct survey *ask_own_cluster(struct ctl *ask, const char *cluster)
 {
-	struct survey *s = ctl_survey(ask, ASK_MS, ASK_MS);
+	struct survey *s = cluster_survey(ask->cluster, ASK_MS, ASK_MS);
 
 	for (struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		if (!n->reachable || strcmp(n->status.cluster, cluster) == 0)
@@ -161,7 +161,7 @@ static int judge_other_nodes(const struct ctl *ctl, struct ctl *ask,
 		why = (struct rfs_err){0};
 		s = ask_own_cluster(ask, plan->cluster);
 	}
-	if (ctl_interrupted())
+	if (interrupts_pending())
 		return ctl_error(ctl, CTL_NO, "interrupted; nothing was changed");
 	signs_report(ctl, s, plan->node_id, others);
 	if (why.code == 0) {
@@ -204,10 +204,10 @@ static int check_majority_is_lost(struct ctl *ctl, const char *dir, const struct
 	struct rfs_err err = {0};
 	int status = CTL_DONE;
 
-	ask->args.cluster = file;
-	ask->args.n_endpoints = survivor_get_other_members(s, ask->args.endpoints);
-	ask->timeout_ms = ASK_MS;
-	if (ask->args.n_endpoints > 0 && ctl_open(ask, &err) == 0)
+	ask->args.target.file = file;
+	ask->args.target.n_endpoints = survivor_get_other_members(s, ask->args.target.endpoints);
+	ask->cluster->timeout_ms = ASK_MS;
+	if (ask->args.target.n_endpoints > 0 && ctl_open(ask, &err) == 0)
 		status = judge_other_nodes(ctl, ask, plan, is_forced, others);
 	if (err.code != 0)
 		ctl_warn(ctl, "cannot check whether the other nodes are running: %s", err.msg);
@@ -295,7 +295,7 @@ int run_recover(struct ctl *ctl)
 	const struct config *file = NULL;
 	char path[CONFIG_PATH_MAX], dir[CONFIG_PATH_MAX];
 	struct rfs_err err = {0};
-	int status, rc = config_find(ctl->args.cluster, path, &err);
+	int status, rc = config_find(ctl->args.target.file, path, &err);
 
 	if (rc == 0) {
 		rc = config_load(&cfg, path, &err);

@@ -7,7 +7,7 @@
 #include "../../datadir/restore.h"
 #include "../core/offer.h"
 #include "../core/output.h"
-#include "../data/backups/backup_input.h"
+#include "../../backup/backup_input.h"
 #include "run.h"
 
 struct restoring {
@@ -25,7 +25,7 @@ static int parse_options(const struct ctl *ctl, struct restoring *r, struct rfs_
 	char path[CONFIG_PATH_MAX];
 	raft_id id;
 
-	if (config_find(ctl->args.cluster, path, err) != 0 ||
+	if (config_find(ctl->args.target.file, path, err) != 0 ||
 	    config_load(&r->config, path, err) != 0)
 		return err->code;
 	if (id_text != NULL)

@@ -4,14 +4,14 @@
 #include <unistd.h>
 #include "../../client/uv/local_source.h"
 #include "../core/offer.h"
-#include "../keys/calls/own_rights.h"
+#include "../../cluster/own_rights.h"
 #include "../keys/calls/point.h"
-#include "../past/reading/gaps.h"
-#include "../past/reading/listing.h"
-#include "../past/reading/off_dirs.h"
-#include "../past/reading/patch.h"
-#include "deploy.h"
-#include "../past/reading/print.h"
+#include "../../history/reading/gaps.h"
+#include "../../history/reading/listing.h"
+#include "../../history/reading/off_dirs.h"
+#include "../../history/reading/patch.h"
+#include "../../deploy/deploy.h"
+#include "../history/print.h"
 
 static struct past_line line_of(const struct deploy_change *c)
 {
@@ -45,7 +45,7 @@ static int report_name(struct deploy *d, const struct deploy_change *c, bool is_
 
 	if (has_diff) /* the patch omits the contents of large files, so skip reading them */
 		rc = deploy_read_piece(d, name, 0,
-		                       ctl_is_too_large_to_keep(d->ctl, size) ? 0 : size);
+		                       cluster_is_too_large_to_keep(d->ctl->cluster, size) ? 0 : size);
 	if (has_diff && rc == 0)
 		rc = past_patch_make(d->ctl, &line, true, &d->piece, &patch, &err);
 	if (rc == 0 && list != NULL) {
@@ -74,15 +74,15 @@ static bool lies_between_points(const struct deploy *d)
 {
 	struct past_point p;
 
-	return ctl_ask_point(d->ctl, &(struct when){PAST_BY_INDEX, .value = d->index - 1}, &p) ==
+	return cluster_ask_point(d->ctl->cluster, &(struct when){PAST_BY_INDEX, .value = d->index - 1}, &p) ==
 	               0 &&
 	       p.stamp.index < d->index && p.until_index == d->index &&
-	       ctl_ask_point(d->ctl, &(struct when){PAST_BY_INDEX, .value = d->index}, &p) == 0 &&
+	       cluster_ask_point(d->ctl->cluster, &(struct when){PAST_BY_INDEX, .value = d->index}, &p) == 0 &&
 	       p.stamp.index == d->index;
 }
 
 /* Returns 1 if the history has everything that is needed to undo the deployment, otherwise 0. Errors: those
- * of ctl_wait(). */
+ * of cluster_wait(). */
 static int check_undo(const struct deploy *d)
 {
 	struct change_source own = *local_source_of_raftctl();
@@ -93,9 +93,9 @@ static int check_undo(const struct deploy *d)
 	bool is_kept;
 	int rc;
 
-	ctl_ask_point_ahead(d->ctl, &(struct when){PAST_BY_INDEX, .value = d->index - 1});
-	ctl_ask_point_ahead(d->ctl, &(struct when){PAST_BY_INDEX, .value = d->index});
-	rc = own_rights_get(d->ctl, &rights);
+	cluster_ask_point_ahead(d->ctl->cluster, &(struct when){PAST_BY_INDEX, .value = d->index - 1});
+	cluster_ask_point_ahead(d->ctl->cluster, &(struct when){PAST_BY_INDEX, .value = d->index});
+	rc = own_rights_get(d->ctl->cluster, &rights);
 	is_kept = rc == 0;
 	for (size_t i = 0; is_kept && i < d->x->plan.n; i++)
 		is_kept = d->x->plan.files[i].loss == NULL;

@@ -2,8 +2,8 @@
 #include "../../base/mem.h"
 #include "../core/offer.h"
 #include "../core/output.h"
-#include "diagnose/diagnose.h"
-#include "gather/gather.h"
+#include "../../doctor/diagnose/diagnose.h"
+#include "../../doctor/gather/gather.h"
 
 #define DOCTOR_TIMEOUT_MS 5000u
 
@@ -13,10 +13,10 @@ static struct shell_line own_command(const struct ctl_args *args)
 	struct shell_line command = SHELL_LINE("raftctl", "doctor");
 	struct ctl others = {.args = *args};
 
-	if (args->data_dir != NULL)
-		SHELL_ADD(&command, "--data-dir", args->data_dir);
-	if (args->cluster == args->data_dir)
-		others.args.cluster = NULL;
+	if (args->target.data_dir != NULL)
+		SHELL_ADD(&command, "--data-dir", args->target.data_dir);
+	if (args->target.file == args->target.data_dir)
+		others.args.target.file = NULL;
 	return ctl_on_same_cluster(&others, command);
 }
 
@@ -49,8 +49,8 @@ static int doctor_run(struct ctl *ctl)
 
 	connection->args = ctl->args;
 	gather_facts(f, connection,
-	             ctl->args.timeout_ms != 0 ? ctl->args.timeout_ms : DOCTOR_TIMEOUT_MS);
-	rc = ctl_interrupted() ? ctl_error(ctl, CTL_NO, "interrupted")
+	             ctl->args.target.timeout_ms != 0 ? ctl->args.target.timeout_ms : DOCTOR_TIMEOUT_MS);
+	rc = interrupts_pending() ? ctl_error(ctl, CTL_NO, "interrupted")
 	                       : print_diagnosis(ctl, f);
 	ctl_free_second(ctl, connection);
 	facts_free(f);

@@ -1,8 +1,8 @@
 /* The command 'raftctl backups': shows, changes and runs the daily backups of this host. */
 #include "../core/command.h"
 #include "../core/confirm.h"
-#include "../data/backups/rclone.h"
-#include "programs/host_options.h"
+#include "../../backup/rclone.h"
+#include "../../host/programs/host_options.h"
 
 static const struct ctl_option options[] = {
         HOST_BACKUP_OPTIONS,

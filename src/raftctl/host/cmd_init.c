@@ -4,11 +4,11 @@
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
 #include "../../tls/host_files.h"
-#include "../data/backups/backup_input.h"
+#include "../../backup/backup_input.h"
 #include "cmd_init.h"
-#include "programs/host_command.h"
-#include "programs/host_options.h"
-#include "setup/host_setup.h"
+#include "../../host/programs/host_command.h"
+#include "../../host/programs/host_options.h"
+#include "../../host/setup/host_setup.h"
 
 static int choose_cluster_id(const char *dir, struct rfs_err *err)
 {

@@ -2,7 +2,7 @@
 #ifndef RFS_RAFTCTL_HOST_CMD_INIT_H
 #define RFS_RAFTCTL_HOST_CMD_INIT_H
 
-#include "state/host.h"
+#include "../../host/state/host.h"
 
 /* Set up this host as the first one of a new cluster. For `init --restore`, the function `restore` creates the node's
  * data before the node starts. Otherwise `restore` is NULL. */

@@ -12,15 +12,15 @@
 #include "../admin/cert_removal.h"
 #include "../core/confirm.h"
 #include "../core/survey.h"
-#include "addresses/host_address.h"
-#include "backups/host_backups.h"
-#include "state/host_cluster.h"
-#include "programs/host_command.h"
-#include "addresses/host_nat.h"
-#include "state/host_offer.h"
-#include "programs/host_options.h"
-#include "setup/host_setup.h"
-#include "state/host_wait.h"
+#include "../../host/addresses/host_address.h"
+#include "../../host/backups/host_backups.h"
+#include "../../host/state/host_cluster.h"
+#include "../../host/programs/host_command.h"
+#include "../../host/addresses/host_nat.h"
+#include "../../host/state/host_offer.h"
+#include "../../host/programs/host_options.h"
+#include "../../host/setup/host_setup.h"
+#include "../../host/state/host_wait.h"
 
 #define TOKEN_LINE_BYTES   4096
 #define UNATTENDED_WAIT_MS (600 * 1000ull)
@@ -29,7 +29,7 @@
 #define ASK_MS             2000u
 
 struct joining {
-	char contact[CTL_ADDRESS_BYTES], tls_dir[PATH_MAX], line[TOKEN_LINE_BYTES];
+	char contact[CONNECTION_ADDRESS_BYTES], tls_dir[PATH_MAX], line[TOKEN_LINE_BYTES];
 	struct enroll_opts enroll;
 	struct config_node seen_at; /* see enroll_opts */
 	const char *token;    /* "-": it was not read yet */
@@ -171,20 +171,20 @@ static bool may_be_own_token(const struct host *h, const struct joining *j, cons
 static bool is_for_other_cluster(const struct host *h, struct joining *j, bool *is_silent)
 {
 	struct ctl *client = ctl_new_second(h->ctl);
-	struct config_node *contact = &client->args.endpoints[client->args.n_endpoints++];
+	struct config_node *contact = &client->args.target.endpoints[client->args.target.n_endpoints++];
 	struct rfs_err why = {0};
 	char file[PATH_MAX];
 	struct token t;
 	bool is_other;
 
-	client->args.cluster = host_config_path(h, HOST_CLUSTER_FILE, file);
+	client->args.target.file = host_config_path(h, HOST_CLUSTER_FILE, file);
 	is_other = (j->token_file == NULL || read_token(j, &why) == 0) &&
 	           token_parse(&t, j->token, &why) == 0 && !host_is_revoked(h) &&
 	           config_parse_endpoint(j->contact, contact->host, &contact->port) == 0 &&
-	           ctl_open(client, &why) == 0 && tls_managed_roster(client->tls) != NULL &&
-	           !may_be_own_token(h, j, &t, tls_managed_roster(client->tls));
+	           ctl_open(client, &why) == 0 && tls_managed_roster(client->connection->tls) != NULL &&
+	           !may_be_own_token(h, j, &t, tls_managed_roster(client->connection->tls));
 	if (is_other) {
-		const struct survey *s = ctl_survey(client, ASK_MS, 0);
+		const struct survey *s = cluster_survey(client->cluster, ASK_MS, 0);
 		const bool is_refused = survey_refused(s, &why);
 
 		*is_silent = !is_refused && !s->answered;
@@ -240,7 +240,7 @@ static int join_on_retry(void *ctx, uint64_t waited_ms, const char *why, struct 
 static bool does_cluster_answer(const struct host *h)
 {
 	struct ctl *client = host_connect(h, NULL);
-	const bool answers = client == NULL || ctl_survey(client, ASK_MS, 0)->answered;
+	const bool answers = client == NULL || cluster_survey(client->cluster, ASK_MS, 0)->answered;
 
 	ctl_free_second(h->ctl, client);
 	return answers;
@@ -325,7 +325,7 @@ static int return_certificate(const struct host *h, void *ctx, struct rfs_err *e
 	const struct joining *j = ctx;
 	struct enroll_opts undo = j->enroll;
 
-	undo.timeout_ms = h->ctl->timeout_ms;
+	undo.timeout_ms = h->ctl->cluster->timeout_ms;
 	undo.on_retry = NULL; /* this also runs after Ctrl-C */
 	return enroll_undo(&undo, err);
 }
@@ -434,7 +434,7 @@ static int add_node(struct host *h, void *ctx, struct rfs_err *err)
 static bool does_other_node_answer(const struct host *h)
 {
 	struct ctl *client = host_connect(h, NULL);
-	const struct survey *s = client != NULL ? ctl_survey(client, ASK_MS, ASK_MS) : NULL;
+	const struct survey *s = client != NULL ? cluster_survey(client->cluster, ASK_MS, ASK_MS) : NULL;
 	bool answers = s == NULL;
 
 	for (size_t i = 0; s != NULL && i < s->n; i++)
@@ -462,8 +462,8 @@ static int parse_token_and_wait(const struct host *h, struct joining *j, struct 
 
 	j->token_file = host_option(h, OPT_TOKEN_FILE);
 	j->token = j->token_file != NULL ? "-" : args->operands[1];
-	j->wait_ms = j->token_file != NULL && args->timeout_ms == 0 ? UNATTENDED_WAIT_MS
-	                                                            : h->ctl->timeout_ms;
+	j->wait_ms = j->token_file != NULL && args->target.timeout_ms == 0 ? UNATTENDED_WAIT_MS
+	                                                            : h->ctl->cluster->timeout_ms;
 	return ctl_args_number(args, OPT_WAIT, &j->wait_ms, err);
 }
 

@@ -8,16 +8,16 @@
 #include "../../client/uv/enroll.h"
 #include "../../tls/host_files.h"
 #include "../core/confirm.h"
-#include "state/host.h"
-#include "backups/host_backups.h"
-#include "addresses/host_clone.h"
-#include "state/host_cluster.h"
-#include "programs/host_command.h"
-#include "programs/host_data.h"
-#include "state/host_offer.h"
-#include "programs/host_sync.h"
-#include "state/leave_effects.h"
-#include "state/old_data.h"
+#include "../../host/state/host.h"
+#include "../../host/backups/host_backups.h"
+#include "../../host/addresses/host_clone.h"
+#include "../../host/state/host_cluster.h"
+#include "../../host/programs/host_command.h"
+#include "../../host/programs/host_data.h"
+#include "../../host/state/host_offer.h"
+#include "../../host/programs/host_sync.h"
+#include "../../host/state/leave_effects.h"
+#include "../../host/state/old_data.h"
 
 /* Check that the cluster can remove the node. Error: RFS_EIDENTITY if the cluster refuses this host. */
 static int check_removal(const struct host *h, struct host_view *view, struct rfs_err *err)
@@ -78,7 +78,7 @@ static int remove_from_cluster(const struct host *h, bool *is_unmounted, struct 
 	if (host_is_revoked(h) || view.is_refused)
 		return rfs_err_set(err, RFS_EIDENTITY, "the cluster has revoked this host");
 	*is_unmounted = stop_mount_early(h, &view);
-	return enroll_leave(&cfg, h->ctl->timeout_ms, err);
+	return enroll_leave(&cfg, h->ctl->cluster->timeout_ms, err);
 }
 
 static int leave_with_new_keys(const struct host *h, struct rfs_err *err)
@@ -92,7 +92,7 @@ static int leave_with_new_keys(const struct host *h, struct rfs_err *err)
 	cfg.n_nodes = cfg.n_contacts = 0; /* they are those of the old site */
 	if (config_tls_load_managed(&cfg, err) != 0)
 		return err->code;
-	return enroll_leave(&cfg, h->ctl->timeout_ms, err);
+	return enroll_leave(&cfg, h->ctl->cluster->timeout_ms, err);
 }
 
 /* An interrupted `raftctl rejoin` may have received a second certificate. */
@@ -133,9 +133,9 @@ static int begin_leaving(struct host *h, struct rfs_err *err)
 	}
 	if (rc == 0) {
 		host_print_step("removed %s from the cluster", h->name);
-	} else if (rc == RFS_EIDENTITY && !ctl_interrupted()) {
+	} else if (rc == RFS_EIDENTITY && !interrupts_pending()) {
 		host_print_step("the cluster no longer accepts %s", h->name);
-	} else if (host_option(h, OPT_FORCE) != NULL && !ctl_interrupted()) {
+	} else if (host_option(h, OPT_FORCE) != NULL && !interrupts_pending()) {
 		host_print_step("leaving without the cluster's confirmation: %s", why.msg);
 	} else {
 		if (is_unmounted)

@@ -15,14 +15,14 @@
 #include "../../tls/managed.h"
 #include "../core/offer.h"
 #include "../core/survey.h"
-#include "state/host.h"
-#include "addresses/host_address.h"
-#include "addresses/host_clone.h"
-#include "state/host_cluster.h"
-#include "programs/host_command.h"
-#include "programs/host_data.h"
-#include "programs/host_runner.h"
-#include "state/host_wait.h"
+#include "../../host/state/host.h"
+#include "../../host/addresses/host_address.h"
+#include "../../host/addresses/host_clone.h"
+#include "../../host/state/host_cluster.h"
+#include "../../host/programs/host_command.h"
+#include "../../host/programs/host_data.h"
+#include "../../host/programs/host_runner.h"
+#include "../../host/state/host_wait.h"
 
 /* A short timeout for status requests, because nothing responds at an old address. */
 #define ASK_MS   1500u
@@ -115,7 +115,7 @@ static int detect_address(struct move *m, struct rfs_err *err)
 	const struct config_node *other = m->n_contacts > 0       ? &m->contacts[0]
 	                                  : m->config.n_nodes > 1 ? &m->config.nodes[1]
 	                                                          : NULL;
-	char contact[CTL_ADDRESS_BYTES] = "", address[CTL_ADDRESS_BYTES];
+	char contact[CONNECTION_ADDRESS_BYTES] = "", address[CONNECTION_ADDRESS_BYTES];
 	char *host = m->node.listen_port != 0 ? m->node.listen_host : m->node.host;
 	uint16_t default_port;
 
@@ -199,12 +199,12 @@ static int ask_nodes(const struct move *m, const struct config_node *old, struct
 		return err->code;
 	/* nodes[0] is this host's node. If its announced address changes, ask it at the new one. Otherwise keep the
 	 * address from the cluster file, which may be a local address instead of the announced one. */
-	if (host_has_node(h) && !config_same_address(&client->nodes[0], &m->node))
-		client->nodes[0] = m->node;
+	if (host_has_node(h) && !config_same_address(&client->cluster->nodes[0], &m->node))
+		client->cluster->nodes[0] = m->node;
 	if (old != NULL && !config_same_address(old, &m->node) &&
-	    client->n_nodes < CONFIG_NODES_MAX)
-		client->nodes[client->n_nodes++] = *old;
-	s = ctl_survey(client, ASK_MS, GRACE_MS);
+	    client->cluster->n_nodes < CONFIG_NODES_MAX)
+		client->cluster->nodes[client->cluster->n_nodes++] = *old;
+	s = cluster_survey(client->cluster, ASK_MS, GRACE_MS);
 	out->has_original = old != NULL && host_has_original(h, s);
 	out->has_node = host_has_node(h) && s->nodes[0].reachable;
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
@@ -216,7 +216,7 @@ static int ask_nodes(const struct move *m, const struct config_node *old, struct
 	}
 	survey_get_leader(s, &leader);
 	leading = leader.known ? survey_answer_of(s, leader.id) : NULL;
-	roster = tls_managed_roster(client->tls);
+	roster = tls_managed_roster(client->connection->tls);
 	listed = roster != NULL ? roster_find_node(roster, h->id) : NULL;
 	out->is_settled = leading != NULL && roster != NULL &&
 	                  lists_addresses(roster, &leading->status) &&
@@ -291,7 +291,7 @@ static void put_line(FILE *out, const char *line, const struct config_node *old,
 	             {"api_host", old->api_host, node->api_host},
 	             {"metrics_host", old->metrics_host, node->metrics_host}};
 	const char *value = find_value(line, "port");
-	char announced[CTL_ADDRESS_BYTES];
+	char announced[CONNECTION_ADDRESS_BYTES];
 
 	if (find_value(line, "advertise") != NULL)
 		return;
@@ -403,7 +403,7 @@ static int write_files(const struct move *m, struct rfs_err *err)
 {
 	const struct config_node *old = &m->config.nodes[0];
 	const struct host *h = m->host;
-	char address[CTL_ADDRESS_BYTES];
+	char address[CONNECTION_ADDRESS_BYTES];
 
 	if (m->n_contacts > 0 && write_contacts(h, m->contacts, m->n_contacts, err) != 0)
 		return err->code;
@@ -455,7 +455,7 @@ static int wait_for_cluster(const struct move *m, struct rfs_err *err)
 {
 	const struct host *h = m->host;
 	uint64_t deadline_ms =
-	        clock_mono_ms() + (h->ctl->timeout_ms < SETTLE_MS ? h->ctl->timeout_ms : SETTLE_MS);
+	        clock_mono_ms() + (h->ctl->cluster->timeout_ms < SETTLE_MS ? h->ctl->cluster->timeout_ms : SETTLE_MS);
 	struct outlook now;
 
 	do {

@@ -4,11 +4,11 @@
 #include <inttypes.h>
 #include "../../datadir/learner_mark.h"
 #include "../../datadir/paths.h"
-#include "addresses/host_address.h"
-#include "state/host_cluster.h"
-#include "programs/host_command.h"
-#include "programs/host_data.h"
-#include "state/host_wait.h"
+#include "../../host/addresses/host_address.h"
+#include "../../host/state/host_cluster.h"
+#include "../../host/programs/host_command.h"
+#include "../../host/programs/host_data.h"
+#include "../../host/state/host_wait.h"
 
 static int check_other_nodes(const struct host *h, bool *stays_learner, struct rfs_err *err)
 {

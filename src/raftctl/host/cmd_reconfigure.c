@@ -4,17 +4,17 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/network/listen.h"
-#include "addresses/host_address.h"
-#include "backups/host_backups.h"
-#include "programs/host_command.h"
-#include "programs/host_data.h"
-#include "programs/host_lost_settings.h"
-#include "state/host_mount_point.h"
-#include "state/host_offer.h"
-#include "programs/host_options.h"
-#include "state/host.h"
-#include "programs/host_runner.h"
-#include "programs/host_sync.h"
+#include "../../host/addresses/host_address.h"
+#include "../../host/backups/host_backups.h"
+#include "../../host/programs/host_command.h"
+#include "../../host/programs/host_data.h"
+#include "../../host/programs/host_lost_settings.h"
+#include "../../host/state/host_mount_point.h"
+#include "../../host/state/host_offer.h"
+#include "../../host/programs/host_options.h"
+#include "../../host/state/host.h"
+#include "../../host/programs/host_runner.h"
+#include "../../host/programs/host_sync.h"
 
 /* Choose the node's addresses after all copies of the settings are lost. The default is the node's address in the
  * cluster's list of hosts.
@@ -138,7 +138,7 @@ static int start_programs(const struct host *h, struct rfs_err *err)
 
 static int reconfigure_host(struct host *h, struct rfs_err *err)
 {
-	const enum host_loss loss = host_find_loss(h, h->ctl->args.data_dir);
+	const enum host_loss loss = host_find_loss(h, h->ctl->args.target.data_dir);
 
 	if (loss == HOST_LOST_NOTHING) {
 		if (host_find(h, err) != 0 || host_check_ready(h, err) != 0)

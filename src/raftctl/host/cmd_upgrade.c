@@ -8,21 +8,20 @@
 #include <sys/mount.h>
 #include <unistd.h>
 #include "../../base/clock.h"
-#include "../admin/old_hosts.h"
-#include "../core/identity.h"
-#include "../keys/locks/lock_list.h"
-#include "../process/process.h"
-#include "state/host.h"
-#include "addresses/host_address.h"
-#include "backups/host_backups.h"
-#include "state/host_cluster.h"
-#include "programs/host_command.h"
-#include "state/host_mount_point.h"
-#include "addresses/host_page.h"
-#include "programs/host_runner.h"
-#include "programs/host_sync.h"
-#include "programs/host_trial.h"
-#include "state/host_wait.h"
+#include "../../status/old_hosts.h"
+#include "../../cluster/lock_list.h"
+#include "../../process/process.h"
+#include "../../host/state/host.h"
+#include "../../host/addresses/host_address.h"
+#include "../../host/backups/host_backups.h"
+#include "../../host/state/host_cluster.h"
+#include "../../host/programs/host_command.h"
+#include "../../host/state/host_mount_point.h"
+#include "../../host/addresses/host_page.h"
+#include "../../host/programs/host_runner.h"
+#include "../../host/programs/host_sync.h"
+#include "../../host/programs/host_trial.h"
+#include "../../host/state/host_wait.h"
 
 #define POLL_MS      100u
 #define OUTPUT_BYTES 400
@@ -74,7 +73,7 @@ static void print_lock(const struct host *h, const struct named_lock *l)
 static int find_locks(const struct host *h, struct ctl *client, bool prints, size_t *n,
                       struct rfs_err *err)
 {
-	struct lock_list locks = {.ctl = client};
+	struct lock_list locks = {.cluster = client->cluster};
 	uint64_t session = 0;
 	int rc;
 
@@ -104,13 +103,13 @@ static int find_locks(const struct host *h, struct ctl *client, bool prints, siz
 static int wait_for_locks(const struct host *h, struct rfs_err *err)
 {
 	struct ctl *client = host_connect(h, err);
-	const uint64_t deadline_ms = clock_mono_ms() + h->ctl->timeout_ms;
+	const uint64_t deadline_ms = clock_mono_ms() + h->ctl->cluster->timeout_ms;
 	size_t n = 0;
 	int rc = client == NULL ? err->code : find_locks(h, client, false, &n, err);
 
 	if (rc == 0 && n > 0)
 		host_print_step("waiting up to %g s (--timeout) until programs release their locks",
-		                (double)h->ctl->timeout_ms / 1000);
+		                (double)h->ctl->cluster->timeout_ms / 1000);
 	for (bool is_last = false; rc == 0 && n > 0 && !is_last;) {
 		uv_sleep(POLL_MS);
 		is_last = clock_mono_ms() >= deadline_ms;
@@ -274,13 +273,13 @@ static bool find_old_hosts(const struct host *h, struct old_hosts *hosts)
 
 	if (client == NULL)
 		return false;
-	own.host = ctl_cert_name(client);
+	own.host = cluster_cert_name(client->cluster);
 	(void)gethostname(own.hostname, sizeof(own.hostname) - 1);
-	s = ctl_survey(client, SURVEY_MS, SURVEY_MS);
-	mount_list_fetch(client, s, &mounts);
+	s = cluster_survey(client->cluster, SURVEY_MS, SURVEY_MS);
+	mount_list_fetch(client->cluster, s, &mounts);
 	old_hosts_add_nodes(hosts, s, h->id);
 	old_hosts_add_mounts(hosts, s, &mounts, is_own_mount, &own);
-	sees_all = mounts.is_known && !ctl_is_limited(client);
+	sees_all = mounts.is_known && !cluster_is_limited(client->cluster);
 	free(mounts.at);
 	ctl_free_second(h->ctl, client);
 	return sees_all;

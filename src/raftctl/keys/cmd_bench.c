@@ -13,10 +13,9 @@
 #include "../core/output.h"
 #include "../../client/uv/client_uv.h"
 #include "../../client/uv/local_source.h"
-#include "../core/identity.h"
-#include "calls/call.h"
-#include "calls/failure.h"
-#include "calls/list_dir.h"
+#include "../../cluster/cluster.h"
+#include "../core/failed.h"
+#include "../../cluster/dirs.h"
 
 #define SECONDS_MAX     86400u
 #define CONCURRENCY_MAX 4096u
@@ -90,7 +89,7 @@ static void send_request(struct worker *w, enum fs_op_kind kind, client_cb done)
 		client = b->clients[w->key / FS_OWNED_MAX];
 		op.flags = FS_F_OWNED;
 	}
-	req = client_submit(client, &op, b->ctl->timeout_ms, done, w);
+	req = client_submit(client, &op, b->ctl->cluster->timeout_ms, done, w);
 	if (kind != FS_OP_GET)
 		client_set_source(req, local_source_of_raftctl());
 }
@@ -103,7 +102,7 @@ static bool count_end(struct bench *b, const struct fs_result *r)
 		return true;
 	b->errors++;
 	b->last_error = r->err;
-	ctl_note_result(b->ctl, r);
+	cluster_note_refusal(b->ctl->cluster, r);
 	return false;
 }
 
@@ -115,16 +114,16 @@ static void create_dir(struct bench *b)
 {
 	char *key = mem_printf("%s/0", b->dir);
 	struct fs_op op = {.kind = FS_OP_ETCD_CHANGE};
-	struct ctl_call create = {0};
+	struct cluster_call create = {0};
 	struct buf steps = {0};
 
 	etcd_step_put(&steps, &(struct etcd_step){ETCD_PUT, .range.key = fs_str_of(key)});
 	op.etcd.steps = steps.data;
 	op.etcd.steps_len = (uint32_t)steps.len;
-	ctl_start(b->ctl, &create, &op);
+	cluster_send(b->ctl->cluster, &create, &op);
 	op = (struct fs_op){FS_OP_PUT, FS_F_OWNED, .put.path = fs_str_of(key)};
-	(void)ctl_ask(b->ctl, &op, NULL);
-	ctl_call_end(&create);
+	(void)cluster_ask(b->ctl->cluster, &op, NULL);
+	cluster_call_end(&create);
 	buf_free(&steps);
 	free(key);
 }
@@ -135,7 +134,7 @@ static void fill_next_key(struct worker *w)
 {
 	struct bench *b = w->bench;
 
-	if (b->filled == b->keys || b->errors > 0 || ctl_interrupted())
+	if (b->filled == b->keys || b->errors > 0 || interrupts_pending())
 		return;
 	w->key = b->filled++;
 	send_request(w, FS_OP_PUT, on_filled);
@@ -161,7 +160,7 @@ static void start_operation(struct worker *w, uint64_t now_ns)
 	struct bench *b = w->bench;
 	bool puts = b->workload == WORK_MIXED && random_below(2) == 0;
 
-	if (now_ns >= b->end_ns || ctl_interrupted())
+	if (now_ns >= b->end_ns || interrupts_pending())
 		return;
 	w->key = random_below(b->keys);
 	w->began_ns = now_ns;
@@ -194,12 +193,12 @@ static void wait_for_workers(struct bench *b, const char *unit, const uint64_t *
 {
 	uint64_t began_ms = clock_mono_ms(), shown_ms = began_ms, shown = 0;
 
-	while (b->running > 0 && !ctl_interrupted()) {
+	while (b->running > 0 && !interrupts_pending()) {
 		uint64_t now_ms;
 
-		(void)uv_run(b->ctl->loop, UV_RUN_ONCE);
+		(void)uv_run(b->ctl->connection->loop, UV_RUN_ONCE);
 		now_ms = clock_mono_ms();
-		if (b->end_ns != 0 && now_ms > b->end_ns / 1000000 + b->ctl->timeout_ms)
+		if (b->end_ns != 0 && now_ms > b->end_ns / 1000000 + b->ctl->cluster->timeout_ms)
 			return;
 		if (now_ms - shown_ms < 1000 || (b->ctl->args.json && !isatty(STDERR_FILENO)))
 			continue;
@@ -251,14 +250,14 @@ static int measure(struct bench *b)
 		fill_next_key(&b->workers[i]);
 	}
 	wait_for_workers(b, "keys created", &b->filled);
-	if (b->errors > 0 || ctl_interrupted())
+	if (b->errors > 0 || interrupts_pending())
 		return ctl_failed(b->ctl, b->dir, b->errors > 0 ? b->last_error : -EINTR, true);
 	began_ns = clock_mono_ns();
 	b->end_ns = began_ns + b->duration_ms * 1000000u;
 	for (uint64_t i = 0; i < b->concurrency; i++)
 		start_operation(&b->workers[i], began_ns);
 	wait_for_workers(b, "operations", &b->ops);
-	if (b->running > 0 && !ctl_interrupted()) {
+	if (b->running > 0 && !interrupts_pending()) {
 		b->errors += b->running;
 		b->last_error = RFS_EUNKNOWN;
 	}
@@ -308,12 +307,12 @@ static int connect_and_measure(struct bench *b)
 
 	create_dir(b);
 	while (b->n_clients < max_u64(b->connections, n_owners))
-		b->clients[b->n_clients++] = client_new(b->ctl->loop, client_get_opts(b->ctl->client));
+		b->clients[b->n_clients++] = client_new(b->ctl->connection->loop, client_get_opts(b->ctl->cluster->client));
 	status = measure(b);
 	for (uint64_t i = 0; i < b->n_clients; i++)
 		client_close(b->clients[i], on_connection_closed, b);
 	while (b->n_clients > 0)
-		ctl_turn(b->ctl, 100);
+		cluster_turn(b->ctl->cluster, 100);
 	return status;
 }
 
@@ -322,8 +321,8 @@ static int remove_keys(struct bench *b)
 	const struct fs_op op = {FS_OP_DELETE, FS_F_RECURSIVE, .path = fs_str_of(b->dir)};
 	int rc;
 
-	ctl_forget_interrupt();
-	rc = ctl_ask(b->ctl, &op, NULL);
+	interrupts_forget();
+	rc = cluster_ask(b->ctl->cluster, &op, NULL);
 	if (rc == 0 || rc == -ENOENT || (rc == -EACCES && b->inos[0] == 0)) /* no key was created */
 		return CTL_DONE;
 	return ctl_offer(b->ctl, ctl_exit_of(rc),
@@ -346,7 +345,7 @@ static int bench_run(struct ctl *ctl)
 
 	if (status != CTL_DONE)
 		return status;
-	if ((rc = ctl_resolve(ctl, "", 0, &root)) != 0)
+	if ((rc = cluster_resolve(ctl->cluster, "", 0, &root)) != 0)
 		return ctl_failed(ctl, "/", rc, false);
 	(void)snprintf(b.dir, sizeof(b.dir), "bench-%012" PRIx64, clock_random_u64() >> 16);
 	b.inos = mem_calloc(b.keys, sizeof(*b.inos));
@@ -354,11 +353,11 @@ static int bench_run(struct ctl *ctl)
 	b.random_bytes = mem_alloc(FS_WRITE_BYTES_MAX + b.size);
 	for (size_t i = 0; i < FS_WRITE_BYTES_MAX + b.size; i++)
 		b.random_bytes[i] = (uint8_t)(lrand48() >> 16);
-	caught = ctl_catch_interrupts(ctl);
+	caught = interrupts_catch();
 	status = connect_and_measure(&b);
 	rc = remove_keys(&b);
 	if (caught)
-		ctl_release_interrupts(ctl);
+		interrupts_release();
 	free(b.inos);
 	free(b.samples_us);
 	free(b.random_bytes);

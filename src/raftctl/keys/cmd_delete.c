@@ -1,25 +1,24 @@
 /* The command 'raftctl delete': removes a key, or a directory with everything in it. */
 #include <errno.h>
 #include "../core/confirm.h"
-#include "../core/identity.h"
-#include "calls/call.h"
+#include "../../cluster/cluster.h"
 #include "calls/condition.h"
-#include "calls/list_dir.h"
-#include "calls/own_rights.h"
+#include "../../cluster/dirs.h"
+#include "../../cluster/own_rights.h"
 #include "calls/take_key.h"
 
 static void mention_table_keys(struct ctl *ctl, const char *key)
 {
-	struct ctl_dir left = {0};
+	struct dir_list left = {0};
 	struct fs_attr table;
 
 	key += key[0] == '/';
-	if (ctl_list_table(ctl, key, &table, &left) == 0 && left.n > 0)
+	if (cluster_list_table(ctl->cluster, key, &table, &left) == 0 && left.n > 0)
 		ctl_warn(ctl,
 		        "%s: %zu keys of etcd's API at or below this path stay, because they "
 		        "are in " KEY_TABLE_NAME ". The first is " KEY_TABLE_NAME "/%s",
 		        key, left.n, left.at[0].name);
-	ctl_dir_free(&left);
+	dir_list_free(&left);
 }
 
 /* Say which rules a recursive delete removes. If the rules are not known, the delete itself fails. */
@@ -31,7 +30,7 @@ static int confirm_rules(struct ctl *ctl, const char *key)
 	bool is_exact;
 	size_t n = 0;
 
-	if (ctl_is_limited(ctl) || own_rights_get(ctl, &r) != 0)
+	if (cluster_is_limited(ctl->cluster) || own_rights_get(ctl->cluster, &r) != 0)
 		return CTL_DONE;
 	top = access_find_path(r.table, fs_str_of(key), &is_exact);
 	for (const struct access_dir *d = top; is_exact && d < r.table->dirs + r.table->n_dirs; d++)
@@ -39,7 +38,7 @@ static int confirm_rules(struct ctl *ctl, const char *key)
 		    n++ == 0)
 			first = d;
 	if (first != NULL && top->parent != NULL &&
-	    client_protocol_version(ctl->client) >= FS_VERSION_0_3)
+	    client_protocol_version(ctl->cluster->client) >= FS_VERSION_0_3)
 		status = ctl_confirm_if_typed(
 		        ctl,
 		        "this also removes the rules of %.*s%s. A new directory with "
@@ -54,7 +53,7 @@ static int delete_run(struct ctl *ctl)
 {
 	const char *key = ctl->args.operands[0];
 	struct fs_op op = {.kind = FS_OP_DELETE};
-	struct ctl_condition only_if;
+	struct cluster_condition only_if;
 	struct fs_result result;
 	int rc = ctl_take_key(ctl, &key, CTL_KEY_EXISTING), status;
 
@@ -69,7 +68,7 @@ static int delete_run(struct ctl *ctl)
 		op.flags |= FS_F_RECURSIVE;
 	if (op.flags != 0 && (status = confirm_rules(ctl, key)) != CTL_DONE)
 		return status;
-	rc = ctl_change(ctl, op, &only_if, &result);
+	rc = cluster_change(ctl->cluster, op, &only_if, &result);
 	status = ctl_finish_change(ctl, key, rc == -ENOTDIR ? -ENOENT : rc, &result, &only_if);
 	if (rc == -ENOENT || rc == -ENOTDIR || (rc == 0 && op.flags != 0))
 		mention_table_keys(ctl, key);

@@ -5,14 +5,14 @@
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "../core/output.h"
-#include "calls/call.h"
-#include "calls/failure.h"
-#include "calls/list_dir.h"
+#include "../../cluster/cluster.h"
+#include "../core/failed.h"
+#include "../../cluster/dirs.h"
 #include "calls/point.h"
 #include "calls/take_key.h"
-#include "calls/value.h"
+#include "../../cluster/local/value.h"
 
-static bool ends_with_newline(const struct ctl_value *v)
+static bool ends_with_newline(const struct cluster_value *v)
 {
 	return v->data.len > 0 && v->data.data[v->data.len - 1] == '\n';
 }
@@ -20,7 +20,7 @@ static bool ends_with_newline(const struct ctl_value *v)
 /* ---- get ---- */
 
 /* Write the value of a key to `file`. After an error, an existing regular file is unchanged. */
-static int write_file(struct ctl *ctl, const struct ctl_value *v, const char *file,
+static int write_file( const struct cluster_value *v, const char *file,
                       struct rfs_err *err)
 {
 	char temporary[CONFIG_PATH_MAX];
@@ -35,7 +35,7 @@ static int write_file(struct ctl *ctl, const struct ctl_value *v, const char *fi
 		return err->code != 0
 		               ? err->code
 		               : rfs_err_set(err, -errno, "%s: %s", file, rfs_strerror(-errno));
-	rc = ctl_value_write(ctl, v, f, err);
+	rc = cluster_value_write(v, f, &(int){0}, err);
 	if (replace) {
 		(void)fchmod(fileno(f), there ? old.st_mode & 0777 : 0666 & ~mask);
 		return fsdir_finish_file(f, temporary, file, rc, err);
@@ -47,19 +47,19 @@ static int write_file(struct ctl *ctl, const struct ctl_value *v, const char *fi
 
 /* Print a value (with --json, as JSON), or write it to the file that --out names. Only on a
  * terminal, add a newline if the value does not end with one. */
-static int print_value(struct ctl *ctl, const char *key, struct ctl_value *v, struct rfs_err *err)
+static int print_value(struct ctl *ctl, const char *key, struct cluster_value *v, struct rfs_err *err)
 {
 	const char *file = ctl_args_option(&ctl->args, OPT_OUT);
-	int rc = file != NULL ? write_file(ctl, v, file, err) : 0;
+	int rc = file != NULL ? write_file( v, file, err) : 0;
 	json_t *o;
 
 	if (rc == 0 && !ctl->args.json && file == NULL) {
-		rc = ctl_value_write(ctl, v, stdout, err);
+		rc = ctl_print_value(ctl, v, err);
 		if (rc == 0 && isatty(STDOUT_FILENO) && v->data.len > 0 && !ends_with_newline(v))
 			(void)fputc('\n', stdout);
 	}
 	if (rc == 0 && ctl->args.json && file == NULL)
-		rc = ctl_value_load(v, err);
+		rc = cluster_value_load(v, err);
 	if (rc != 0 || !ctl->args.json)
 		return rc;
 	o = json_object();
@@ -77,10 +77,10 @@ static int print_value(struct ctl *ctl, const char *key, struct ctl_value *v, st
 /* ---- getval ---- */
 
 /* Print the value of a key on one line, or "None" if `v` is NULL: then there is no such key. */
-static int print_line(struct ctl *ctl, const char *key, struct ctl_value *v, struct rfs_err *err)
+static int print_line(struct ctl *ctl, const char *key, struct cluster_value *v, struct rfs_err *err)
 {
 	struct buf line = {0};
-	int rc = v != NULL ? ctl_value_load(v, err) : 0;
+	int rc = v != NULL ? cluster_value_load(v, err) : 0;
 
 	if (rc != 0)
 		return rc;
@@ -107,18 +107,18 @@ static int print_line(struct ctl *ctl, const char *key, struct ctl_value *v, str
 /* ---- the commands ---- */
 
 /* If no file has the key, etcd's API may have it in the table. */
-static int get_value(struct ctl *ctl, const char *key, struct ctl_value *v, struct rfs_err *err)
+static int get_value(struct ctl *ctl, const char *key, struct cluster_value *v, struct rfs_err *err)
 {
-	const int rc = ctl_value_get(ctl, key, v, err);
+	const int rc = cluster_value_get(ctl->cluster, key, v, err);
 	char path[KEY_TABLE_PATH_BYTES_MAX + 1];
 	int found;
 
 	if (rc != -ENOENT && rc != -EISDIR && rc != -ENOTDIR && rc != -ELOOP)
 		return rc;
-	if ((found = ctl_find_table_key(ctl, key, path)) != 0)
+	if ((found = cluster_find_table_key(ctl->cluster, key, path)) != 0)
 		return found == -ENOENT || found == -EACCES ? rc : found;
-	ctl_value_free(v);
-	return ctl_value_get(ctl, path, v, err);
+	cluster_value_free(v);
+	return cluster_value_get(ctl->cluster, path, v, err);
 }
 
 static int get_run(struct ctl *ctl)
@@ -126,7 +126,7 @@ static int get_run(struct ctl *ctl)
 	bool is_getval = strcmp(ctl->args.command->name, "getval") == 0;
 	const char *key = ctl->args.operands[0];
 	struct rfs_err err = {0};
-	struct ctl_value v;
+	struct cluster_value v;
 	int rc = ctl_take_key(ctl, &key, CTL_KEY_EXISTING);
 
 	if (rc != 0 || (rc = ctl_check_key(ctl, key)) != 0 || (rc = ctl_take_at(ctl)) != 0)
@@ -136,7 +136,7 @@ static int get_run(struct ctl *ctl)
 		rc = print_line(ctl, key, rc == 0 ? &v : NULL, &err);
 	else if (rc == 0)
 		rc = print_value(ctl, key, &v, &err);
-	ctl_value_free(&v);
+	cluster_value_free(&v);
 	if (err.code != 0)
 		return ctl_error(ctl, CTL_NO, "%s: %s", key, err.msg);
 	return rc != 0 ? ctl_failed(ctl, key, rc, false) : CTL_DONE;

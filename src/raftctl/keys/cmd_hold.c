@@ -2,33 +2,34 @@
 #include <errno.h>
 #include <string.h>
 #include "../../base/clock.h"
-#include "../run/runner.h"
-#include "calls/call.h"
+#include "../../process/runner/runner.h"
+#include "../../cluster/cluster.h"
 #include "calls/condition.h"
-#include "calls/failure.h"
-#include "calls/list_dir.h"
+#include "../core/failed.h"
+#include "../../cluster/dirs.h"
+#include "calls/modes.h"
 #include "calls/session_timeout.h"
 #include "calls/take_key.h"
-#include "calls/value.h"
+#include "../../cluster/local/value.h"
 
 #define RETRY_MS 1000u
 
 struct holding {
 	struct ctl *ctl;
 	const char *key, *value;
-	struct ctl_modes modes;
+	struct cluster_modes modes;
 	uint64_t ino, session; /* the file and its owner, when the key was last stored */
 	uint64_t retry_at_ms;  /* after the session has ended: when to try again; otherwise 0 */
 };
 
-static int store_key(struct holding *h, const struct ctl_condition *only_if)
+static int store_key(struct holding *h, const struct cluster_condition *only_if)
 {
-	struct fs_op op = ctl_put_op(h->key, &h->modes, h->value, strlen(h->value));
+	struct fs_op op = cluster_put_op(h->key, &h->modes, h->value, strlen(h->value));
 	struct fs_result result;
 	int rc;
 
 	op.flags |= FS_F_OWNED;
-	rc = ctl_change(h->ctl, op, only_if, &result);
+	rc = cluster_change(h->ctl->cluster, op, only_if, &result);
 	if (rc != 0)
 		return rc;
 	h->ino = result.attr.ino;
@@ -41,14 +42,14 @@ static int store_key(struct holding *h, const struct ctl_condition *only_if)
  * to the old session after a restore, and to the new one if an earlier attempt got no answer. */
 static int store_key_again(struct holding *h)
 {
-	struct ctl_condition only_if = {.is_set = true};
+	struct cluster_condition only_if = {.is_set = true};
 	struct fs_attr attr;
-	int rc = ctl_resolve(h->ctl, h->key, strlen(h->key), &attr);
+	int rc = cluster_resolve(h->ctl->cluster, h->key, strlen(h->key), &attr);
 
 	if (rc != 0)
 		return rc == -ENOENT ? store_key(h, &only_if) : rc;
 	if (attr.owner == 0 ||
-	    (attr.owner != h->session && attr.owner != client_session(h->ctl->client)))
+	    (attr.owner != h->session && attr.owner != client_session(h->ctl->cluster->client)))
 		return -EEXIST;
 	only_if.version = attr.version;
 	return store_key(h, &only_if);
@@ -59,7 +60,7 @@ static int store_key_again(struct holding *h)
 static void keep_key(struct holding *h)
 {
 	runner_turn(h->ctl, RETRY_MS);
-	if (client_session(h->ctl->client) == h->session || clock_mono_ms() < h->retry_at_ms)
+	if (client_session(h->ctl->cluster->client) == h->session || clock_mono_ms() < h->retry_at_ms)
 		return;
 	if (h->retry_at_ms == 0)
 		(void)ctl_error(h->ctl, CTL_NO,
@@ -81,8 +82,8 @@ static void remove_key(struct holding *h)
 	const struct fs_op op = {.kind = FS_OP_REMOVE_OWNED, .ino = h->ino};
 	int rc;
 
-	ctl_forget_interrupt(); /* only another signal interrupts the removal */
-	rc = ctl_ask(h->ctl, &op, NULL);
+	interrupts_forget(); /* only another signal interrupts the removal */
+	rc = cluster_ask(h->ctl->cluster, &op, NULL);
 	if (rc != 0 && rc != -ENOENT && rc != RFS_ESESSION)
 		(void)ctl_error(h->ctl, CTL_NO,
 		                "%s: cannot remove the key: %s. It vanishes when the session ends",
@@ -114,7 +115,7 @@ static int hold_key(struct holding *h, char *const argv[])
 		return ctl_failed(h->ctl, h->key, rc, true);
 	if (argv != NULL)
 		status = hold_during_program(h, argv);
-	while (argv == NULL && !ctl_interrupted())
+	while (argv == NULL && !interrupts_pending())
 		keep_key(h);
 	remove_key(h);
 	return status;

@@ -3,12 +3,12 @@
 #include <inttypes.h>
 #include <string.h>
 #include "../core/output.h"
-#include "calls/call.h"
-#include "calls/failure.h"
+#include "../../cluster/cluster.h"
+#include "../core/failed.h"
 #include "calls/session_timeout.h"
-#include "locks/lock_list.h"
+#include "../../cluster/lock_list.h"
 #include "locks/lock_run.h"
-#include "calls/own_rights.h"
+#include "../../cluster/own_rights.h"
 #include "calls/take_key.h"
 #include "calls/who.h"
 
@@ -72,9 +72,9 @@ static void add_json(json_t *list, const struct fs_lock *l, const char *key,
 }
 
 /* Print all locks. `with_nameless`: also those of deleted files, which have no key. */
-static void print_all(const struct lock_list *all, bool with_nameless)
+static void print_all(const struct ctl *ctl, const struct lock_list *all, bool with_nameless)
 {
-	json_t *list = all->ctl->args.json ? json_array() : NULL;
+	json_t *list = ctl->args.json ? json_array() : NULL;
 
 	for (const struct named_lock *l = all->at; l < all->at + all->n; l++) {
 		const struct past_stamp who = lock_list_who(l);
@@ -93,12 +93,12 @@ static void print_all(const struct lock_list *all, bool with_nameless)
 static int list_locks(struct ctl *ctl)
 {
 	char prefix[FS_PATH_BYTES_MAX + 1];
-	struct lock_list all = {.ctl = ctl};
+	struct lock_list all = {.cluster = ctl->cluster};
 	struct own_rights rights = {0};
 	int status = ctl_take_folder(ctl, 1, prefix), rc;
 
 	if (status == CTL_DONE)
-		status = own_rights_get_for_prefix(ctl, &rights, prefix);
+		status = ctl_get_rights(ctl, &rights, prefix);
 	own_rights_free(&rights);
 	if (status != CTL_DONE)
 		return status;
@@ -106,7 +106,7 @@ static int list_locks(struct ctl *ctl)
 	if (rc == 0)
 		rc = lock_list_find_keys(&all, prefix);
 	if (rc == 0)
-		print_all(&all, prefix[0] == '\0');
+		print_all(ctl, &all, prefix[0] == '\0');
 	lock_list_free(&all);
 	return rc == 0 ? CTL_DONE : ctl_failed(ctl, prefix, rc, false);
 }
@@ -123,7 +123,7 @@ static int break_locks(struct ctl *ctl)
 	if (rc != 0 || (rc = ctl_check_key(ctl, key)) != 0)
 		return rc;
 	op.path = fs_str_of(key);
-	rc = ctl_ask(ctl, &op, &result);
+	rc = cluster_ask(ctl->cluster, &op, &result);
 	if (rc != 0)
 		return ctl_failed(ctl, key, rc == -ENOTDIR ? -ENOENT : rc, true);
 	if (result.value == 0)

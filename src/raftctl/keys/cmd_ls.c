@@ -8,7 +8,7 @@
 #include <unistd.h>
 #include "../../base/time_zone.h"
 #include "../core/output.h"
-#include "calls/failure.h"
+#include "../core/failed.h"
 #include "calls/point.h"
 #include "calls/take_key.h"
 
@@ -16,7 +16,7 @@ static void format_details(struct buf *b, const struct fs_attr *a)
 {
 	static const char bits[] = "rwxrwxrwx";
 	time_t s = (time_t)(a->mtime_ns / 1000000000);
-	/* See ctl_local_date(). */
+	/* See shown_local_date(). */
 	const bool has_suffix = time_zone_unknown_name() != NULL && isatty(STDOUT_FILENO);
 	char when[32] = "?";
 	struct tm tm;
@@ -31,11 +31,11 @@ static void format_details(struct buf *b, const struct fs_attr *a)
 	           a->version);
 }
 
-static void print_list_text(const struct ctl_dir *d, bool detailed)
+static void print_list_text(const struct dir_list *d, bool detailed)
 {
 	struct buf b = {0};
 
-	for (const struct ctl_entry *e = d->at; e < d->at + d->n; e++) {
+	for (const struct dir_entry *e = d->at; e < d->at + d->n; e++) {
 		if (detailed)
 			format_details(&b, &e->attr);
 		text_put_escaped(&b, e->name, strlen(e->name));
@@ -50,11 +50,11 @@ static void print_list_text(const struct ctl_dir *d, bool detailed)
 	ctl_print_buf(&b);
 }
 
-static void print_list_json(const struct ctl_dir *d)
+static void print_list_json(const struct dir_list *d)
 {
 	json_t *all = json_array();
 
-	for (const struct ctl_entry *e = d->at; e < d->at + d->n; e++) {
+	for (const struct dir_entry *e = d->at; e < d->at + d->n; e++) {
 		const struct fs_attr *a = &e->attr;
 		json_t *o = json_object();
 		char mode[16];
@@ -63,7 +63,7 @@ static void print_list_json(const struct ctl_dir *d)
 		ctl_json_set_bytes(o, "name", e->name, strlen(e->name));
 		(void)json_object_update_new(
 		        o, json_pack("{s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:I}", "type",
-		                     ctl_type_name(a->mode), "mode", mode, "uid",
+		                     file_type_name(a->mode), "mode", mode, "uid",
 		                     (json_int_t)a->uid, "gid", (json_int_t)a->gid, "links",
 		                     (json_int_t)a->nlink, "size", (json_int_t)a->size, "mtime_ns",
 		                     (json_int_t)a->mtime_ns, "version", (json_int_t)a->version));
@@ -74,7 +74,7 @@ static void print_list_json(const struct ctl_dir *d)
 	ctl_json_print(all);
 }
 
-void ctl_print_dir(const struct ctl *ctl, const struct ctl_dir *d, bool detailed)
+void ctl_print_dir(const struct ctl *ctl, const struct dir_list *d, bool detailed)
 {
 	if (ctl->args.json)
 		print_list_json(d);
@@ -83,24 +83,24 @@ void ctl_print_dir(const struct ctl *ctl, const struct ctl_dir *d, bool detailed
 }
 
 /* List the files in the directory `key`. If `key` is a file, list only that file. */
-static int list_key(struct ctl *ctl, const char *key, struct ctl_dir *d)
+static int list_key(struct ctl *ctl, const char *key, struct dir_list *d)
 {
 	struct fs_attr attr;
-	int rc = ctl_resolve(ctl, key, strlen(key), &attr);
+	int rc = cluster_resolve(ctl->cluster, key, strlen(key), &attr);
 
 	if (rc == 0 && S_ISDIR(attr.mode)) {
-		rc = ctl_list_dir(ctl, attr.ino, d);
-		return rc == 0 && attr.ino == FS_ROOT_INO ? ctl_add_table(ctl, d) : rc;
+		rc = cluster_list_dir(ctl->cluster, attr.ino, d);
+		return rc == 0 && attr.ino == FS_ROOT_INO ? cluster_add_table(ctl->cluster, d) : rc;
 	}
 	if (rc == 0)
-		ctl_dir_add(d, fs_str_of(basename(key)), &attr);
+		dir_list_add(d, fs_str_of(basename(key)), &attr);
 	return rc;
 }
 
 static int ls_run(struct ctl *ctl)
 {
 	char key[FS_PATH_BYTES_MAX + 1];
-	struct ctl_dir d = {0};
+	struct dir_list d = {0};
 	int status = ctl_take_folder(ctl, 0, key), rc;
 
 	if (status != CTL_DONE || (status = ctl_take_at(ctl)) != CTL_DONE)
@@ -110,7 +110,7 @@ static int ls_run(struct ctl *ctl)
 		status = ctl_failed(ctl, key, rc, false);
 	else
 		ctl_print_dir(ctl, &d, ctl_has_option(ctl, OPT_L));
-	ctl_dir_free(&d);
+	dir_list_free(&d);
 	return status;
 }
 

@@ -5,12 +5,11 @@
 #include <string.h>
 #include "../../base/mem.h"
 #include "../core/confirm.h"
-#include "../core/identity.h"
 #include "../core/output.h"
-#include "calls/call.h"
+#include "../../cluster/cluster.h"
 #include "calls/condition.h"
-#include "calls/failure.h"
-#include "calls/own_rights.h"
+#include "../core/failed.h"
+#include "../../cluster/own_rights.h"
 #include "calls/take_key.h"
 
 static bool is_root(const char *key)
@@ -61,7 +60,7 @@ static int list_quotas(struct ctl *ctl)
 	struct fs_quota *all = NULL, q;
 	size_t n = 0, cap = 0;
 	struct reader r;
-	const int rc = ctl_ask_data(ctl, &(struct fs_op){.kind = FS_OP_QUOTA_LIST}, &r);
+	const int rc = cluster_ask_data(ctl->cluster, &(struct fs_op){.kind = FS_OP_QUOTA_LIST}, &r);
 	json_t *list;
 
 	if (rc != 0)
@@ -89,7 +88,7 @@ static int list_quotas(struct ctl *ctl)
 static int find_quota(struct ctl *ctl, const char *key, struct fs_quota *q)
 {
 	struct reader r;
-	const int rc = ctl_ask_data(ctl, &(struct fs_op){.kind = FS_OP_QUOTA_LIST}, &r);
+	const int rc = cluster_ask_data(ctl->cluster, &(struct fs_op){.kind = FS_OP_QUOTA_LIST}, &r);
 
 	while (fs_quota_next(&r, q))
 		if (fs_str_cmp(q->path, fs_str_of(key + (key[0] == '/'))) == 0)
@@ -106,7 +105,7 @@ static int check_readable(struct ctl *ctl, const char *key)
 
 	if (status != CTL_DONE)
 		return status;
-	status = own_rights_get_for_prefix(ctl, &r, key + (key[0] == '/'));
+	status = ctl_get_rights(ctl, &r, key + (key[0] == '/'));
 	if (status == CTL_DONE && access_level_of_path(r.view, fs_str_of(key)) < ACCESS_READ)
 		status = ctl_refuse_right(ctl, "quota", ACCESS_READ, key);
 	own_rights_free(&r);
@@ -170,7 +169,7 @@ static int change_quota(struct ctl *ctl, const char *key, uint64_t bytes, uint64
 		rc = confirm_removed_limit(ctl, key, bytes == 0);
 	if (rc != 0)
 		return rc;
-	rc = ctl_ask(ctl, &op, &result);
+	rc = cluster_ask(ctl->cluster, &op, &result);
 	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
 		if (reasons[i].code == rc)
 			return ctl_error(ctl, CTL_NO, "%s: %s", key, reasons[i].text);

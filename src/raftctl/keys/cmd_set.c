@@ -5,12 +5,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../core/offer.h"
-#include "calls/call.h"
+#include "../../cluster/cluster.h"
 #include "calls/condition.h"
+#include "calls/modes.h"
 #include "calls/take_key.h"
-#include "calls/value.h"
+#include "../../cluster/local/value.h"
 
-static int store_file(struct ctl *ctl, const struct ctl_put *put, const char *file,
+static int store_file(struct ctl *ctl, const struct cluster_put *put, const char *file,
                       struct fs_result *result, struct rfs_err *err)
 {
 	int fd = open(file, O_RDONLY | O_CLOEXEC), rc;
@@ -21,7 +22,7 @@ static int store_file(struct ctl *ctl, const struct ctl_put *put, const char *fi
 	if (fstat(fd, &st) == 0 && S_ISDIR(st.st_mode))
 		rc = rfs_err_set(err, -EISDIR, "%s: %s", file, rfs_strerror(-EISDIR));
 	else
-		rc = ctl_value_store_fd(ctl, put, fd, result, err);
+		rc = cluster_value_store_fd(ctl->cluster, put, fd, result, err);
 	(void)close(fd);
 	return rc;
 }
@@ -54,8 +55,8 @@ static int set_run(struct ctl *ctl)
 	const char *key = ctl->args.operands[0];
 	const char *value = ctl->args.n_operands > 1 ? ctl->args.operands[1] : NULL;
 	const char *file = ctl_args_option(&ctl->args, OPT_FILE);
-	struct ctl_condition only_if;
-	struct ctl_put put = {.only_if = &only_if};
+	struct cluster_condition only_if;
+	struct cluster_put put = {.only_if = &only_if};
 	struct rfs_err err = {0};
 	struct fs_result result = {0};
 	int rc = ctl_take_key(ctl, &key, CTL_KEY_NEW);
@@ -71,7 +72,7 @@ static int set_run(struct ctl *ctl)
 		rc = ctl_modes_take(ctl, &put.modes);
 	/* This saves a round trip while the version is requested. */
 	if (rc == 0 && (value != NULL || access(file, R_OK) == 0))
-		client_prepare_session(ctl->client);
+		client_prepare_session(ctl->cluster->client);
 	if (rc == 0)
 		rc = ctl_modes_fit_version(ctl, key, &put.modes);
 	if (rc != 0)
@@ -79,9 +80,9 @@ static int set_run(struct ctl *ctl)
 	if (value == NULL)
 		rc = store_file(ctl, &put, file, &result, &err);
 	else if (strcmp(value, "-") == 0)
-		rc = ctl_value_store_fd(ctl, &put, STDIN_FILENO, &result, &err);
+		rc = cluster_value_store_fd(ctl->cluster, &put, STDIN_FILENO, &result, &err);
 	else
-		rc = ctl_change(ctl, ctl_put_op(key, &put.modes, value, strlen(value)), &only_if,
+		rc = cluster_change(ctl->cluster, cluster_put_op(key, &put.modes, value, strlen(value)), &only_if,
 		                &result);
 	if (err.code != 0)
 		return ctl_error(ctl, CTL_NO, "%s: %s", key, err.msg);

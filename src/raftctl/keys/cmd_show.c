@@ -8,14 +8,14 @@
 #include "../../base/mem.h"
 #include "../../base/text.h"
 #include "../core/output.h"
-#include "calls/call.h"
-#include "calls/failure.h"
-#include "calls/list_dir.h"
-#include "calls/own_rights.h"
+#include "../../cluster/cluster.h"
+#include "../core/failed.h"
+#include "../../cluster/dirs.h"
+#include "../../cluster/own_rights.h"
 #include "calls/point.h"
 #include "calls/take_key.h"
-#include "calls/tree_walk.h"
-#include "calls/value.h"
+#include "../../cluster/tree_walk.h"
+#include "../../cluster/local/value.h"
 
 /* Limits for the values that are requested at a time. */
 #define VALUES_WINDOW       256u
@@ -28,7 +28,7 @@ struct listing {
 	struct ctl *ctl;
 	const char *prefix;
 	struct own_rights rights;
-	struct ctl_dir keys; /* their names are whole keys */
+	struct dir_list keys; /* their names are whole keys */
 	size_t printed;
 	uint64_t unkept; /* files and directories that the history lacks */
 };
@@ -37,11 +37,11 @@ struct listing {
 
 static void add_key(struct listing *l, const char *key, uint64_t parent, const struct fs_attr *attr)
 {
-	ctl_dir_add(&l->keys, fs_str_of(key), attr);
+	dir_list_add(&l->keys, fs_str_of(key), attr);
 	l->keys.at[l->keys.n - 1].parent = parent;
 }
 
-static void keep_names_with_prefix(struct ctl_dir *dir, const char *prefix)
+static void keep_names_with_prefix(struct dir_list *dir, const char *prefix)
 {
 	size_t kept = 0;
 
@@ -60,11 +60,11 @@ static void keep_names_with_prefix(struct ctl_dir *dir, const char *prefix)
 static int list_tree(struct listing *l, struct buf *path, uint64_t ino)
 {
 	struct tree_walk w = {.path = path};
-	int rc = tree_walk_list(&w, l->ctl, ino, NULL);
+	int rc = tree_walk_list(&w, l->ctl->cluster, ino, NULL);
 
 	keep_names_with_prefix(&w.levels[0].dir, basename(l->prefix));
 	while (w.depth > 0) {
-		const struct ctl_entry *e = rc == 0 ? tree_walk_next(&w) : NULL;
+		const struct dir_entry *e = rc == 0 ? tree_walk_next(&w) : NULL;
 		const char *key = (const char *)path->data;
 
 		if (e == NULL) {
@@ -73,8 +73,8 @@ static int list_tree(struct listing *l, struct buf *path, uint64_t ino)
 		           access_level_of_path(l->rights.view, fs_str_of(key)) < ACCESS_PASS) {
 			continue;
 		} else if (S_ISDIR(e->attr.mode)) {
-			rc = tree_walk_list(&w, l->ctl, e->attr.ino, NULL);
-			rc = ctl_skip_unkept(l->ctl, key, rc, &l->unkept);
+			rc = tree_walk_list(&w, l->ctl->cluster, e->attr.ino, NULL);
+			rc = cluster_skip_unkept(&l->ctl->dialog, key, rc, &l->unkept);
 		} else {
 			add_key(l, key, tree_walk_parent(&w), &e->attr);
 		}
@@ -85,11 +85,11 @@ static int list_tree(struct listing *l, struct buf *path, uint64_t ino)
 /* Add the files of the table of keys whose key or whose path starts with the prefix. */
 static int list_table(struct listing *l)
 {
-	struct ctl_dir files = {0};
+	struct dir_list files = {0};
 	struct fs_attr table;
-	const int rc = ctl_list_table(l->ctl, "", &table, &files);
+	const int rc = cluster_list_table(l->ctl->cluster, "", &table, &files);
 
-	for (const struct ctl_entry *e = files.at; e < files.at + files.n; e++) {
+	for (const struct dir_entry *e = files.at; e < files.at + files.n; e++) {
 		char *path = mem_printf(KEY_TABLE_NAME "/%s", e->name);
 
 		if (text_has_prefix(path, l->prefix) ||
@@ -97,7 +97,7 @@ static int list_table(struct listing *l)
 			add_key(l, path, table.ino, &e->attr);
 		free(path);
 	}
-	ctl_dir_free(&files);
+	dir_list_free(&files);
 	return rc;
 }
 
@@ -115,7 +115,7 @@ static int list_keys(struct listing *l)
 	const size_t n = top_dir_len(l);
 	struct buf path = {0};
 	struct fs_attr attr;
-	int rc = ctl_resolve(l->ctl, l->prefix, n, &attr);
+	int rc = cluster_resolve(l->ctl->cluster, l->prefix, n, &attr);
 
 	buf_put(&path, l->prefix, n);
 	if (rc == 0 && S_ISDIR(attr.mode) && !text_has_prefix(l->prefix, KEY_TABLE_NAME "/"))
@@ -123,7 +123,7 @@ static int list_keys(struct listing *l)
 	buf_free(&path);
 	if (rc == 0 || rc == -ENOENT || rc == -ENOTDIR || rc == -ELOOP)
 		rc = list_table(l);
-	ctl_dir_sort(&l->keys);
+	dir_list_sort(&l->keys);
 	return rc;
 }
 
@@ -167,60 +167,60 @@ static void print_key(struct listing *l, const char *key, const char *kind, cons
 }
 
 /* Whether the key is too long for a request. Its value is then read by directory and name. */
-static bool is_too_long(const struct ctl_entry *k)
+static bool is_too_long(const struct dir_entry *k)
 {
 	return strlen(k->name) > FS_PATH_BYTES_MAX;
 }
 
-static void start_value(struct ctl *ctl, struct ctl_call *call, const struct ctl_entry *k)
+static void start_value(struct ctl *ctl, struct cluster_call *call, const struct dir_entry *k)
 {
 	const struct fs_op get = {.kind = FS_OP_GET, .path = fs_str_of(k->name)};
 	const struct fs_op link = {.kind = FS_OP_READLINK, .ino = k->attr.ino};
 
 	if ((S_ISREG(k->attr.mode) && !is_too_long(k)) || S_ISLNK(k->attr.mode))
-		ctl_start(ctl, call, S_ISLNK(k->attr.mode) ? &link : &get);
+		cluster_send(ctl->cluster, call, S_ISLNK(k->attr.mode) ? &link : &get);
 }
 
 /* Print a key and its value, which start_value() has requested. */
-static int finish_value(struct listing *l, struct ctl_call *call, const struct ctl_entry *k,
+static int finish_value(struct listing *l, struct cluster_call *call, const struct dir_entry *k,
                         struct rfs_err *err)
 {
-	const char *type = ctl_type_name(k->attr.mode);
-	struct ctl_value v = {0};
+	const char *type = file_type_name(k->attr.mode);
+	struct cluster_value v = {0};
 	int rc;
 
 	if (!S_ISREG(k->attr.mode) && !S_ISLNK(k->attr.mode)) {
 		print_key(l, k->name, "type", type, strlen(type));
 		return 0;
 	}
-	rc = S_ISREG(k->attr.mode) && is_too_long(k) ? -EAGAIN : ctl_wait(l->ctl, call);
+	rc = S_ISREG(k->attr.mode) && is_too_long(k) ? -EAGAIN : cluster_wait(l->ctl->cluster, call);
 	if (rc == 0 && S_ISLNK(k->attr.mode)) {
 		print_key(l, k->name, "target", call->data.data, call->data.len);
 		return 0;
 	}
 	if (rc == 0)
-		rc = ctl_value_finish(l->ctl, call, &v, err);
+		rc = cluster_value_finish(l->ctl->cluster, call, &v, err);
 	if (rc == -EAGAIN)
-		rc = ctl_value_get_at(l->ctl, k->parent, basename(k->name), &v, err);
+		rc = cluster_value_get_at(l->ctl->cluster, k->parent, basename(k->name), &v, err);
 	if (rc == 0)
-		rc = ctl_value_load(&v, err);
+		rc = cluster_value_load(&v, err);
 	if (rc == 0)
 		print_key(l, k->name, "value", v.data.data, v.data.len);
-	ctl_value_free(&v);
-	if (l->ctl->at != 0)
-		return ctl_skip_unkept(l->ctl, k->name, rc, &l->unkept);
-	return ctl_is_gone(l->ctl, rc) ? 0 : rc;
+	cluster_value_free(&v);
+	if (l->ctl->cluster->at != 0)
+		return cluster_skip_unkept(&l->ctl->dialog, k->name, rc, &l->unkept);
+	return cluster_is_gone(l->ctl->cluster, rc) ? 0 : rc;
 }
 
 static int print_values(struct listing *l, struct rfs_err *err)
 {
-	static struct ctl_call calls[VALUES_WINDOW];
+	static struct cluster_call calls[VALUES_WINDOW];
 	size_t started = 0;
 	uint64_t bytes = 0, window_bytes = FIRST_WINDOW_BYTES;
 	int rc = 0;
 
 	for (size_t i = 0; i < l->keys.n && rc == 0 && l->ctl->stdout_error == 0; i++) {
-		struct ctl_call *call = &calls[i % VALUES_WINDOW];
+		struct cluster_call *call = &calls[i % VALUES_WINDOW];
 
 		while (started < l->keys.n && started - i < VALUES_WINDOW &&
 		       bytes < min_u64(window_bytes, VALUES_WINDOW_BYTES)) {
@@ -230,10 +230,10 @@ static int print_values(struct listing *l, struct rfs_err *err)
 		bytes -= l->keys.at[i].attr.size;
 		window_bytes += l->keys.at[i].attr.size;
 		rc = finish_value(l, call, &l->keys.at[i], err);
-		ctl_call_end(call);
+		cluster_call_end(call);
 	}
 	for (size_t i = 0; i < VALUES_WINDOW; i++)
-		ctl_call_end(&calls[i]);
+		cluster_call_end(&calls[i]);
 	return rc;
 }
 
@@ -280,7 +280,7 @@ static int list_and_print(struct listing *l)
 		return ctl_error(l->ctl, CTL_NO, "show: %s", err.msg);
 	if (rc != 0)
 		return ctl_failed(l->ctl, l->prefix[0] != '\0' ? l->prefix : "show", rc, false);
-	(void)own_rights_report_gaps(l->ctl, &l->rights, l->prefix);
+	(void)own_rights_report_gaps(l->ctl->cluster, &l->rights, l->prefix, l->ctl->args.command->name, &l->ctl->dialog);
 	return l->unkept == 0 ? CTL_DONE : CTL_NO;
 }
 
@@ -303,13 +303,13 @@ static int show_run(struct ctl *ctl)
 		rc = ctl_take_at(ctl);
 	if (rc != 0)
 		return rc;
-	ctl_resolve_ahead(ctl, l.prefix, top_dir_len(&l));
-	ctl_find_table_ahead(ctl);
-	rc = own_rights_get_for_prefix(ctl, &l.rights, l.prefix);
+	cluster_resolve_ahead(ctl->cluster, l.prefix, top_dir_len(&l));
+	cluster_find_table_ahead(ctl->cluster);
+	rc = ctl_get_rights(ctl, &l.rights, l.prefix);
 	if (rc == 0)
 		rc = list_and_print(&l);
 	own_rights_free(&l.rights);
-	ctl_dir_free(&l.keys);
+	dir_list_free(&l.keys);
 	return rc;
 }
 

@@ -11,18 +11,18 @@
 #include "../core/json_text.h"
 #include "../core/output.h"
 #include "../core/shell_words.h"
-#include "calls/call.h"
-#include "calls/failure.h"
+#include "../../cluster/cluster.h"
+#include "../core/failed.h"
 #include "calls/modes.h"
 #include "calls/take_key.h"
-#include "calls/value.h"
+#include "../../cluster/local/value.h"
 
 #define TEXT_BYTES_MAX (8u << 20)
 
 struct transaction {
 	struct ctl *ctl;
 	const char *file; /* its name in messages */
-	struct ctl_modes modes;
+	struct cluster_modes modes;
 	struct buf steps;
 	struct {
 		unsigned line;
@@ -164,7 +164,7 @@ static int read_text(struct transaction *t, struct buf *text)
 		        "txn: standard input is already used for the commands. Use txn FILE");
 	if (fd < 0)
 		return ctl_error(ctl, CTL_NO, "%s: %s", file, rfs_strerror(-errno));
-	rc = ctl_read_text(ctl, fd, TEXT_BYTES_MAX, text);
+	rc = connection_read_text(ctl->connection, fd, TEXT_BYTES_MAX, text);
 	if (!from_stdin)
 		(void)close(fd);
 	if (rc == -EFBIG)
@@ -212,7 +212,7 @@ static int run_transaction(const struct transaction *t)
 	                                 .steps = t->steps.data,
 	                                 .steps_len = (uint32_t)t->steps.len}};
 	struct fs_result result;
-	int rc = ctl_ask(t->ctl, &op, &result), status = CTL_DONE;
+	int rc = cluster_ask(t->ctl->cluster, &op, &result), status = CTL_DONE;
 
 	if (rc != 0 && ctl_exit_of(rc) == CTL_NO && result.value != 0)
 		status = report_failed_step(t, &result);

@@ -5,13 +5,13 @@
 #include "../../base/clock.h"
 #include "../../model/key_table.h"
 #include "../../model/sync_boards.h"
-#include "../core/identity.h"
+#include "../core/failed.h"
 #include "../core/json_text.h"
 #include "../core/offer.h"
 #include "../core/output.h"
-#include "../run/runner.h"
-#include "calls/call.h"
-#include "calls/own_rights.h"
+#include "../../process/runner/runner.h"
+#include "../../cluster/cluster.h"
+#include "../../cluster/own_rights.h"
 #include "calls/take_key.h"
 #include "watching/watch_exec.h"
 #include "watching/watch_state.h"
@@ -25,7 +25,7 @@ struct watching {
 	struct watch_exec exec;   /* exec.command NULL: print the changes */
 	struct watch_state state; /* state.path NULL: there is no --state */
 	struct {
-		struct ctl_call
+		struct cluster_call
 		        call; /* gets the rights; nothing waits for it, as it needs a quorum */
 		bool has_heard, is_due;
 		struct buf
@@ -143,7 +143,7 @@ static void on_events(void *ctx, const struct wire_events *ev)
 	if (w->initial && !w->heard)
 		watch_exec_add_unknown(&w->exec);
 	w->heard = true;
-	if (w->ended || ctl_interrupted())
+	if (w->ended || interrupts_pending())
 		return;
 	w->next = (struct watch_pos){ev->next_index, ev->next_sub};
 	if (ev->lost_to != 0)
@@ -175,7 +175,7 @@ static void finish_changes(struct watching *w)
 	if (w->exec.keys == NULL) {
 		if (w->has_printed || watch_state_is_outdated(&w->state, next))
 			save_position(w, next);
-	} else if (watch_exec_is_due(&w->exec) && !ctl_interrupted()) {
+	} else if (watch_exec_is_due(&w->exec) && !interrupts_pending()) {
 		if (watch_exec_run(&w->exec, w->ctl))
 			save_position(w, next);
 		else if (w->ended)
@@ -196,15 +196,17 @@ static void on_rights_events(void *ctx, const struct wire_events *ev)
 static void check_rights(struct watching *w, const struct own_rights *r)
 {
 	const struct buf *before = &w->rights.readable;
+	struct failure f = {0};
 	struct buf now = {0};
 
-	w->status = own_rights_check_prefix(w->ctl, r, w->prefix.p);
+	(void)own_rights_check_prefix(w->ctl->cluster, r, w->prefix.p, "watch", &f);
+w->status = ctl_report(w->ctl, &f);
 	own_rights_put_readable(r, w->prefix.p, &now);
 	if (now.len != before->len || memcmp(now.data, before->data, now.len) != 0) {
 		if (before->len > 0 && w->exec.command != NULL)
 			watch_exec_add_unknown(&w->exec);
 		if (w->status == CTL_DONE)
-			(void)own_rights_report_gaps(w->ctl, r, w->prefix.p);
+			(void)own_rights_report_gaps(w->ctl->cluster, r, w->prefix.p, w->ctl->args.command->name, &w->ctl->dialog);
 	}
 	buf_free(&w->rights.readable);
 	w->rights.readable = now;
@@ -214,33 +216,33 @@ static void check_rights(struct watching *w, const struct own_rights *r)
  * wait for ever. Get the rights when the watch has begun, and again after each change of them. */
 static void follow_rights(struct watching *w)
 {
-	struct ctl_call *call = &w->rights.call;
+	struct cluster_call *call = &w->rights.call;
 	struct client_info info;
 	struct own_rights r;
 
-	client_get_info(w->ctl->client, &info);
+	client_get_info(w->ctl->cluster->client, &info);
 	if (w->status == CTL_DONE && info.is_revoked)
 		w->status = ctl_error(w->ctl, CTL_REFUSED, "watch: %s", info.last_error);
 	if (w->status != CTL_DONE || w->ended)
 		return;
 	if (call->done) {
-		const int rc = own_rights_decode(w->ctl, &call->result, &r);
+		const int rc = own_rights_decode(w->ctl->cluster, &call->result, &r);
 
 		if (rc == 0)
 			check_rights(w, &r);
-		w->rights.is_due |= ctl_exit_of(rc) == CTL_NO_ANSWER;
+		w->rights.is_due |= cluster_is_unanswered(rc);
 		own_rights_free(&r);
-		ctl_call_end(call);
+		cluster_call_end(call);
 	}
 	if (w->rights.is_due && call->req == NULL) {
 		w->rights.is_due = false;
-		ctl_start(w->ctl, call, &(struct fs_op){.kind = FS_OP_ACCESS_GET});
+		cluster_send(w->ctl->cluster, call, &(struct fs_op){.kind = FS_OP_ACCESS_GET});
 	}
 }
 
 static bool is_finished(const struct watching *w)
 {
-	return w->status != CTL_DONE || ctl_interrupted() || (w->ended && w->exec.keys == NULL);
+	return w->status != CTL_DONE || interrupts_pending() || (w->ended && w->exec.keys == NULL);
 }
 
 /* Handle changes until Ctrl-C or --count. Fails if the watch does not start within --timeout. */
@@ -248,28 +250,28 @@ static int watch_changes(struct ctl *ctl, struct watching *w)
 {
 	const struct client_watch_opts opts = {
 	        .prefix = w->prefix, .from_index = w->next.index, .from_sub = w->next.sub};
-	uint64_t give_up_ms = clock_mono_ms() + ctl->timeout_ms;
-	struct client_watch *watch = client_watch(ctl->client, &opts, on_events, w);
+	uint64_t give_up_ms = clock_mono_ms() + ctl->cluster->timeout_ms;
+	struct client_watch *watch = client_watch(ctl->cluster->client, &opts, on_events, w);
 	/* A second watch, because an event does not say whether it is silent. No key has its prefix. */
 	const struct client_watch_opts silent = {.prefix = FS_STR(".raft/none"),
 	                                         .with_silent = true};
 	struct client_watch *rights =
-	        ctl_is_limited(ctl) ? client_watch(ctl->client, &silent, on_rights_events, w)
+	        cluster_is_limited(ctl->cluster) ? client_watch(ctl->cluster->client, &silent, on_rights_events, w)
 	                            : NULL;
 	struct client_info info;
 
 	do {
-		ctl_turn(ctl, 1000);
+		cluster_turn(ctl->cluster, 1000);
 		follow_rights(w);
 		if (w->status != CTL_REFUSED)
 			finish_changes(w);
-		client_get_info(ctl->client, &info);
+		client_get_info(ctl->cluster->client, &info);
 	} while (!is_finished(w) &&
 	         (w->heard || (clock_mono_ms() < give_up_ms && info.refused == 0)));
 	client_watch_end(watch);
 	if (rights != NULL)
 		client_watch_end(rights);
-	ctl_call_end(&w->rights.call);
+	cluster_call_end(&w->rights.call);
 	buf_free(&w->rights.readable);
 	if (w->heard || is_finished(w))
 		return w->status;
@@ -278,7 +280,7 @@ static int watch_changes(struct ctl *ctl, struct watching *w)
 	return ctl_error(ctl, CTL_NO_ANSWER,
 	                 "no node responded within %g s%s%s%s\n'raftctl status' shows which "
 	                 "nodes are up.",
-	                 (double)ctl->timeout_ms / 1000, info.last_error[0] != '\0' ? " (" : "",
+	                 (double)ctl->cluster->timeout_ms / 1000, info.last_error[0] != '\0' ? " (" : "",
 	                 info.last_error, info.last_error[0] != '\0' ? ")" : "");
 }
 
@@ -328,7 +330,7 @@ static int watch_run(struct ctl *ctl)
 		return status;
 	if (w.initial && w.exec.command == NULL)
 		return ctl_error(ctl, CTL_USAGE, "watch: --initial needs --exec COMMAND");
-	if (ctl_is_witness(ctl))
+	if (cluster_is_witness(ctl->cluster))
 		return ctl_refuse_role(ctl, "watch", CERT_CLIENT);
 	prefix += prefix[0] == '/';
 	if (strlen(prefix) > FS_PATH_BYTES_MAX)

@@ -11,7 +11,7 @@
 
 /* ---- files ---- */
 
-int cluster_load(struct cluster *c, const char *given, struct rfs_err *err)
+int local_load(struct local_cluster *c, const char *given, struct rfs_err *err)
 {
 	char path[CONFIG_PATH_MAX], folder[PATH_MAX], real[PATH_MAX] = "";
 	int rc = config_find(given, path, err);
@@ -26,7 +26,7 @@ int cluster_load(struct cluster *c, const char *given, struct rfs_err *err)
 	return rc;
 }
 
-void cluster_path(const struct cluster *c, const char *name, raft_id id, const char *end,
+void local_path(const struct local_cluster *c, const char *name, raft_id id, const char *end,
                   char out[CLUSTER_PATH_MAX])
 {
 	if (id != 0)
@@ -38,7 +38,7 @@ void cluster_path(const struct cluster *c, const char *name, raft_id id, const c
 
 /* ---- which nodes ---- */
 
-int cluster_choose(const struct cluster *c, const char *text, struct cluster_choice *choice,
+int local_choose(const struct local_cluster *c, const char *text, struct local_choice *choice,
                    struct rfs_err *err)
 {
 	choice->n = 0;
@@ -65,7 +65,7 @@ int cluster_choose(const struct cluster *c, const char *text, struct cluster_cho
 	return 0;
 }
 
-bool cluster_is_here(const struct config_node *node, char why[CLUSTER_WHY_BYTES])
+bool local_is_here(const struct config_node *node, char why[CLUSTER_WHY_BYTES])
 {
 	struct rfs_err err = {0};
 	bool here = node->is_local || local_host_is(config_listen_host(node), &err);
@@ -81,14 +81,14 @@ bool cluster_is_here(const struct config_node *node, char why[CLUSTER_WHY_BYTES]
 
 /* ---- asking the nodes ---- */
 
-struct ctl *cluster_client_open(const struct cluster *c)
+struct ctl *local_client_open(const struct local_cluster *c)
 {
 	struct ctl *ask = ctl_new_second(c->ctl);
 	struct rfs_err err = {0};
 
-	ask->args.cluster = c->file;
-	ask->args.tls = c->ctl->args.tls;
-	ask->timeout_ms = ASK_MS;
+	ask->args.target.file = c->file;
+	ask->args.target.tls = c->ctl->args.target.tls;
+	ask->cluster->timeout_ms = ASK_MS;
 	if (ctl_open(ask, &err) == 0)
 		return ask;
 	(void)ctl_error(c->ctl, CTL_NO, "%s", err.msg);

@@ -11,47 +11,47 @@
 
 #define CLUSTER_PATH_MAX (CONFIG_PATH_MAX + 64)
 
-struct cluster {
+struct local_cluster {
 	struct ctl *ctl; /* used to print messages */
 	struct config cfg;
 	char file[CONFIG_PATH_MAX]; /* absolute path of the cluster file */
 };
 
 /* Load the cluster file `given`; NULL: search for it. Errors: RFS_ECONFIG, -errno. */
-int cluster_load(struct cluster *c, const char *given, struct rfs_err *err);
+int local_load(struct local_cluster *c, const char *given, struct rfs_err *err);
 /* Make the path NAME-ID.END of a file in the data directory, or NAME.END if id is 0. */
-void cluster_path(const struct cluster *c, const char *name, raft_id id, const char *end,
+void local_path(const struct local_cluster *c, const char *name, raft_id id, const char *end,
                   char out[CLUSTER_PATH_MAX]);
 
 /* The nodes of the cluster file that --nodes names. */
-struct cluster_choice {
+struct local_choice {
 	const struct config_node *nodes[CONFIG_NODES_MAX];
 	size_t n;
 };
 /* Parse the value of --nodes: "all", or ids such as "1,2,3". Error: RFS_ECONFIG. */
-int cluster_choose(const struct cluster *c, const char *text, struct cluster_choice *choice,
+int local_choose(const struct local_cluster *c, const char *text, struct local_choice *choice,
                    struct rfs_err *err);
 
 /* Create a client for the cluster; free it with ctl_free_second(). NULL: an error was printed. */
-struct ctl *cluster_client_open(const struct cluster *c);
+struct ctl *local_client_open(const struct local_cluster *c);
 
 #define CLUSTER_WHY_BYTES 512
 
 /* Returns whether the host of a node is this machine. If not, `why` is the reason. */
-bool cluster_is_here(const struct config_node *node, char why[CLUSTER_WHY_BYTES]);
+bool local_is_here(const struct config_node *node, char why[CLUSTER_WHY_BYTES]);
 
 /* cluster_start.c: the command 'raftctl cluster start'. */
-int cluster_start(const struct cluster *c);
+int local_start(const struct local_cluster *c);
 
 /* supervise.c: start nodes, and restart them after a crash, until SIGINT, SIGTERM or SIGHUP.
  * Returns an exit code. Closes `lock` (-1: none) as soon as supervisor.pid is written. */
-int supervise(const struct cluster *c, const struct cluster_choice *choice, int lock);
+int supervise(const struct local_cluster *c, const struct local_choice *choice, int lock);
 
 /* ---- node_settings.c ---- */
 
 /* Write the settings with which a node is started to a file. */
-void settings_record(const struct cluster *c, raft_id id);
+void settings_record(const struct local_cluster *c, raft_id id);
 /* List the settings of the cluster file that have changed since the node was started: "a = 1". */
-void settings_changed(const struct cluster *c, raft_id id, struct buf *changed);
+void settings_changed(const struct local_cluster *c, raft_id id, struct buf *changed);
 
 #endif

@@ -9,8 +9,7 @@
 #include "../core/offer.h"
 #include "../core/output.h"
 #include "../core/survey.h"
-#include "../core/waiting.h"
-#include "../process/process.h"
+#include "../../process/process.h"
 #include "cluster.h"
 #include "processes.h"
 
@@ -20,9 +19,9 @@
 #define TAIL_BYTES 700
 
 struct start {
-	const struct cluster *c;
+	const struct local_cluster *c;
 	FILE *notes;                  /* where to print notes: stdout, or with --json stderr */
-	struct cluster_choice choice; /* the nodes to start */
+	struct local_choice choice; /* the nodes to start */
 	size_t n_running;             /* further nodes that were chosen, but already run */
 	bool incomplete;              /* a node was not started, because it is not yet a member */
 };
@@ -30,10 +29,10 @@ struct start {
 /* ---- waiting ---- */
 
 /* Whether all chosen nodes answer and, if they are a majority of the cluster, have a leader. */
-static bool is_ready(struct ctl *ask, const struct cluster_choice *choice, size_t of,
+static bool is_ready(struct ctl *ask, const struct local_choice *choice, size_t of,
                      struct survey_leader *leader, bool *up)
 {
-	struct survey *s = ctl_survey(ask, ROUND_MS, ROUND_MS);
+	struct survey *s = cluster_survey(ask->cluster, ROUND_MS, ROUND_MS);
 	size_t n = 0;
 
 	for (size_t i = 0; i < choice->n; i++) {
@@ -41,12 +40,12 @@ static bool is_ready(struct ctl *ask, const struct cluster_choice *choice, size_
 		n += up[i];
 	}
 	survey_get_leader(s, leader);
-	ctl_surveys_end(ask);
+	cluster_surveys_end(ask->cluster);
 	return n == choice->n && (leader->confirmed || n <= of / 2);
 }
 
 /* Print the last log lines of the nodes that do not answer. */
-static void show_logs(const struct cluster *c, const struct cluster_choice *choice, const bool *up)
+static void show_logs(const struct local_cluster *c, const struct local_choice *choice, const bool *up)
 {
 	char path[CLUSTER_PATH_MAX], text[TAIL_BYTES + 1];
 
@@ -56,7 +55,7 @@ static void show_logs(const struct cluster *c, const struct cluster_choice *choi
 
 		if (up[i])
 			continue;
-		cluster_path(c, "raftd", choice->nodes[i]->id, "log", path);
+		local_path(c, "raftd", choice->nodes[i]->id, "log", path);
 		f = fopen(path, "re");
 		if (f == NULL)
 			continue;
@@ -79,17 +78,17 @@ static bool has_child_ended(const pid_t *children, size_t n)
 }
 
 /* `started`: the nodes or their supervisor. The start has failed if one of them ends. */
-static int wait_ready(const struct cluster *c, const struct cluster_choice *choice,
+static int wait_ready(const struct local_cluster *c, const struct local_choice *choice,
                       const pid_t *started, size_t n_started, struct survey_leader *leader)
 {
 	uint64_t give_up_ms = clock_mono_ms() + READY_MS;
-	struct ctl *ask = cluster_client_open(c);
+	struct ctl *ask = local_client_open(c);
 	bool ready = false, up[CONFIG_NODES_MAX] = {false};
 
 	if (ask == NULL)
 		return CTL_NO;
 	while (!(ready = is_ready(ask, choice, c->cfg.n_nodes, leader, up)) &&
-	       !has_child_ended(started, n_started) && ctl_await_event(ask, PAUSE_MS, give_up_ms))
+	       !has_child_ended(started, n_started) && cluster_await_event(ask->cluster, PAUSE_MS, give_up_ms))
 		continue;
 	ctl_free_second(c->ctl, ask);
 	if (ready)
@@ -106,7 +105,7 @@ static int wait_ready(const struct cluster *c, const struct cluster_choice *choi
 
 static int restart_changed(struct start *s, const struct config_node *node, const char *changed)
 {
-	const struct cluster_choice one = {.nodes = {node}, .n = 1};
+	const struct local_choice one = {.nodes = {node}, .n = 1};
 	struct survey_leader leader;
 	pid_t pid;
 	int status;
@@ -123,20 +122,20 @@ static int restart_changed(struct start *s, const struct config_node *node, cons
 	(void)fprintf(s->notes, "node %" PRIu64 " is restarted, because %s has changed: %s\n",
 	              node->id, s->c->file, changed);
 	(void)fflush(s->notes);
-	status = cluster_restart_node(s->c, node, &pid);
+	status = local_restart_node(s->c, node, &pid);
 	return status != CTL_DONE ? status : wait_ready(s->c, &one, &pid, 1, &leader);
 }
 
 /* Find out whether the node runs. If its settings are outdated, restart it or print an error. */
 static int update_running(struct start *s, const struct config_node *node, bool *runs)
 {
-	pid_t pid = cluster_node_pid(s->c, node->id);
+	pid_t pid = local_node_pid(s->c, node->id);
 	struct buf changed = {0};
 	bool elsewhere = false;
 	int status = CTL_DONE;
 
 	if (pid == 0)
-		pid = cluster_find_node(s->c, node->id, &elsewhere);
+		pid = local_find_node(s->c, node->id, &elsewhere);
 	*runs = pid != 0;
 	if (pid == 0)
 		return CTL_DONE;
@@ -169,7 +168,7 @@ static int select_nodes(struct start *s, bool named)
 		char why[CLUSTER_WHY_BYTES];
 		bool runs;
 
-		if (!cluster_is_here(node, why)) {
+		if (!local_is_here(node, why)) {
 			if (named)
 				return ctl_error(s->c->ctl, CTL_USAGE,
 				                 "cluster start: node %" PRIu64
@@ -213,7 +212,7 @@ static int spawn_supervisor(const struct start *s, pid_t *pid, struct rfs_err *e
 	char *argv[] = {raftctl,   "--cluster", (char *)s->c->file,
 	                "cluster", "start",     "--to-logs",
 	                "--nodes", ids,         NULL};
-	int log = cluster_open_log(s->c, "supervisor", 0, err), rc;
+	int log = local_open_log(s->c, "supervisor", 0, err), rc;
 
 	if (log < 0)
 		return log;
@@ -228,7 +227,7 @@ static int spawn_supervisor(const struct start *s, pid_t *pid, struct rfs_err *e
 
 static void print_cluster_up(const struct start *s, const struct survey_leader *leader)
 {
-	const struct cluster *c = s->c;
+	const struct local_cluster *c = s->c;
 	const size_t n = s->choice.n + s->n_running;
 
 	if (c->ctl->args.json) {
@@ -256,7 +255,7 @@ static int start_in_background(const struct start *s, bool supervised)
 	int rc = supervised ? spawn_supervisor(s, &started[0], &err) : 0, status;
 
 	for (size_t i = 0; i < s->choice.n && !supervised && rc == 0; i++)
-		rc = cluster_spawn_node(s->c, s->choice.nodes[i]->id, -1, &started[i], &err);
+		rc = local_spawn_node(s->c, s->choice.nodes[i]->id, -1, &started[i], &err);
 	if (rc != 0)
 		return ctl_error(s->c->ctl, CTL_NO, "%s", err.msg);
 	status = wait_ready(s->c, &s->choice, started, supervised ? 1 : s->choice.n, &leader);
@@ -265,7 +264,7 @@ static int start_in_background(const struct start *s, bool supervised)
 	return status;
 }
 
-int cluster_start(const struct cluster *c)
+int local_start(const struct local_cluster *c)
 {
 	const struct ctl *ctl = c->ctl;
 	const char *nodes = ctl_args_option(&ctl->args, OPT_NODES);
@@ -280,12 +279,12 @@ int cluster_start(const struct cluster *c)
 		return ctl_error(ctl, CTL_USAGE,
 		                 "cluster start: in the shell, this command needs the option -d. "
 		                 "Without -d, it would run until Ctrl-C");
-	if (cluster_choose(c, nodes != NULL ? nodes : "all", &s.choice, &err) != 0)
+	if (local_choose(c, nodes != NULL ? nodes : "all", &s.choice, &err) != 0)
 		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
 	/* With --to-logs, the `raftctl cluster start` that started this process holds the lock. */
-	if (!ctl_has_option(ctl, OPT_TO_LOGS) && cluster_take_turn(c, &lock, &err) != 0)
+	if (!ctl_has_option(ctl, OPT_TO_LOGS) && local_take_turn(c, &lock, &err) != 0)
 		return ctl_error(ctl, CTL_NO, "%s", err.msg);
-	if (supervised && (pid = cluster_supervisor_pid(c)) != 0)
+	if (supervised && (pid = local_supervisor_pid(c)) != 0)
 		status = ctl_error(ctl, CTL_NO,
 		                   "'raftctl cluster start' already runs for this cluster, pid "
 		                   "%ld. To restart one node: raftctl cluster restart ID. To stop "

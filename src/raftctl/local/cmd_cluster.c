@@ -8,10 +8,10 @@
 
 #define STATUS_MS 1000u
 
-static int stop_cluster(const struct cluster *c)
+static int stop_cluster(const struct local_cluster *c)
 {
 	size_t n;
-	int status = cluster_stop_all(c, &n);
+	int status = local_stop_all(c, &n);
 
 	if (status != CTL_DONE)
 		return status;
@@ -27,10 +27,10 @@ static int stop_cluster(const struct cluster *c)
 	return CTL_DONE;
 }
 
-static int restart_node(const struct cluster *c)
+static int restart_node(const struct local_cluster *c)
 {
 	const struct ctl *ctl = c->ctl;
-	struct cluster_choice choice;
+	struct local_choice choice;
 	struct rfs_err err = {0};
 	char why[CLUSTER_WHY_BYTES];
 	raft_id id;
@@ -39,15 +39,15 @@ static int restart_node(const struct cluster *c)
 
 	if (ctl->args.n_operands != 2)
 		return ctl_error(ctl, CTL_USAGE, "cluster restart: the ID of the node is missing");
-	if (cluster_choose(c, ctl->args.operands[1], &choice, &err) != 0 || choice.n != 1)
+	if (local_choose(c, ctl->args.operands[1], &choice, &err) != 0 || choice.n != 1)
 		return ctl_error(ctl, CTL_USAGE, "cluster restart: %s has no node '%s'", c->file,
 		                 ctl->args.operands[1]);
 	id = choice.nodes[0]->id;
-	if (!cluster_is_here(choice.nodes[0], why))
+	if (!local_is_here(choice.nodes[0], why))
 		return ctl_error(ctl, CTL_USAGE,
 		                 "cluster restart: node %" PRIu64 " does not run here: %s", id,
 		                 why);
-	status = cluster_restart_node(c, choice.nodes[0], &pid);
+	status = local_restart_node(c, choice.nodes[0], &pid);
 	if (status != CTL_DONE)
 		return status;
 	if (ctl->args.json)
@@ -59,11 +59,11 @@ static int restart_node(const struct cluster *c)
 }
 
 /* Print the state of a node, or add it to the list `json`. Returns whether the node answers. */
-static bool show_node(const struct cluster *c, const struct survey *s,
+static bool show_node(const struct local_cluster *c, const struct survey *s,
                       const struct config_node *node, json_t *json)
 {
 	const struct survey_node *up = survey_answer_of(s, node->id);
-	pid_t pid = cluster_node_pid(c, node->id);
+	pid_t pid = local_node_pid(c, node->id);
 	char address[CONFIG_HOST_MAX + 16], number[32] = "-";
 
 	config_format_endpoint(node->host, node->port, address, sizeof(address));
@@ -83,17 +83,17 @@ static bool show_node(const struct cluster *c, const struct survey *s,
 	return up != NULL;
 }
 
-static int show_cluster_status(const struct cluster *c)
+static int show_cluster_status(const struct local_cluster *c)
 {
-	pid_t supervisor = cluster_supervisor_pid(c);
-	struct ctl *ask = cluster_client_open(c);
+	pid_t supervisor = local_supervisor_pid(c);
+	struct ctl *ask = local_client_open(c);
 	struct survey *s;
 	json_t *nodes = json_array();
 	bool all = true;
 
 	if (ask == NULL)
 		return CTL_NO;
-	s = ctl_survey(ask, STATUS_MS, STATUS_MS);
+	s = cluster_survey(ask->cluster, STATUS_MS, STATUS_MS);
 	if (!c->ctl->args.json)
 		text_print(stdout, "cluster %s, data in %s\n%-4s %-22s %-8s %s\n", c->cfg.name,
 		           c->cfg.data_directory, "id", "address", "pid", "role");
@@ -113,18 +113,18 @@ static int show_cluster_status(const struct cluster *c)
 
 /* ---- the command ---- */
 
-static int cluster_run(struct ctl *ctl)
+static int local_run(struct ctl *ctl)
 {
 	static const struct {
 		const char *name;
-		int (*run)(const struct cluster *c);
-	} subs[] = {{"start", cluster_start},
+		int (*run)(const struct local_cluster *c);
+	} subs[] = {{"start", local_start},
 	            {"stop", stop_cluster},
 	            {"status", show_cluster_status},
 	            {"restart", restart_node}};
 	const char *sub = ctl->args.operands[0];
 	struct rfs_err err = {0};
-	struct cluster c = {.ctl = ctl};
+	struct local_cluster c = {.ctl = ctl};
 	size_t k = 0;
 
 	while (k < 4 && strcmp(subs[k].name, sub) != 0)
@@ -137,11 +137,11 @@ static int cluster_run(struct ctl *ctl)
 	if (ctl->args.n_operands > 1 && subs[k].run != restart_node)
 		return ctl_error(ctl, CTL_USAGE, "cluster %s: unexpected argument '%s'", sub,
 		                 ctl->args.operands[1]);
-	if (ctl->args.n_endpoints > 0)
+	if (ctl->args.target.n_endpoints > 0)
 		return ctl_error(
 		        ctl, CTL_USAGE,
 		        "cluster %s: needs a cluster file (--cluster FILE), not --endpoint", sub);
-	if (cluster_load(&c, ctl->args.cluster, &err) != 0)
+	if (local_load(&c, ctl->args.target.file, &err) != 0)
 		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
 	return subs[k].run(&c);
 }
@@ -187,5 +187,5 @@ const struct ctl_command cmd_cluster = {
         .operands_max = 2,
         .options = options,
         .offline = true,
-        .run = cluster_run,
+        .run = local_run,
 };

@@ -14,9 +14,8 @@
 #include "../../base/process/subprocess.h"
 #include "../core/output.h"
 #include "../core/survey.h"
-#include "../core/waiting.h"
-#include "../keys/calls/value.h"
-#include "../process/process.h"
+#include "../../cluster/local/value.h"
+#include "../../process/process.h"
 #include "cluster.h"
 #include "processes.h"
 
@@ -31,7 +30,7 @@
 struct demo {
 	struct ctl *ctl;    /* for messages and options */
 	struct ctl *client; /* connection to the temporary cluster; NULL: none yet */
-	struct cluster *cluster;
+	struct local_cluster *cluster;
 	char dir[64], toml[128], mount[128];
 	bool mounted;
 	uint64_t started_ms, longest_ms;
@@ -106,7 +105,7 @@ static int make_place(struct demo *d)
 		rc = -errno;
 	if (rc != 0)
 		return report_demo_failure(d, d->dir, rfs_strerror(rc));
-	if (cluster_load(d->cluster, d->toml, &err) != 0)
+	if (local_load(d->cluster, d->toml, &err) != 0)
 		return report_demo_failure(d, "cluster file", err.msg);
 	return CTL_DONE;
 }
@@ -116,7 +115,7 @@ static int start_node(const struct demo *d, raft_id id)
 	struct rfs_err err = {0};
 	pid_t pid;
 
-	return cluster_spawn_node(d->cluster, id, -1, &pid, &err) == 0
+	return local_spawn_node(d->cluster, id, -1, &pid, &err) == 0
 	               ? CTL_DONE
 	               : ctl_error(d->ctl, CTL_NO, "demo: %s", err.msg);
 }
@@ -124,7 +123,7 @@ static int start_node(const struct demo *d, raft_id id)
 /* Whether exactly `up` nodes name the same leader and have the same data. */
 static bool do_nodes_agree(const struct demo *d, size_t up, struct survey_leader *leader)
 {
-	struct survey *s = ctl_survey(d->client, 500, 500);
+	struct survey *s = cluster_survey(d->client->cluster, 500, 500);
 	const struct wire_status *first = NULL;
 	size_t same = 0;
 
@@ -138,7 +137,7 @@ static bool do_nodes_agree(const struct demo *d, size_t up, struct survey_leader
 		same += st->leader_id == leader->id && st->applied == first->applied &&
 		        st->digest == first->digest;
 	}
-	ctl_surveys_end(d->client);
+	cluster_surveys_end(d->client->cluster);
 	return same == up && leader->confirmed;
 }
 
@@ -147,8 +146,8 @@ static int wait_for_nodes(const struct demo *d, size_t up, struct survey_leader 
 	uint64_t give_up_ms = clock_mono_ms() + READY_MS;
 
 	while (!do_nodes_agree(d, up, leader))
-		if (!ctl_await_event(d->client, POLL_MS, give_up_ms))
-			return ctl_interrupted() ? CTL_NO
+		if (!cluster_await_event(d->client->cluster, POLL_MS, give_up_ms))
+			return interrupts_pending() ? CTL_NO
 			                         : report_demo_failure(d, d->dir,
 			                                               "the nodes did not start in time");
 	return CTL_DONE;
@@ -190,8 +189,8 @@ static int write_key(const struct demo *d, const char *key, const char *value)
 	FILE *f;
 
 	if (!d->mounted)
-		return ctl_change(d->client,
-		                  ctl_put_op(key, &(struct ctl_modes){0}, value, strlen(value)),
+		return cluster_change(d->client->cluster,
+		                  cluster_put_op(key, &(struct cluster_modes){0}, value, strlen(value)),
 		                  NULL, NULL);
 	(void)snprintf(path, sizeof(path), "%s/%s", d->mount, key);
 	f = fopen(path, "we");
@@ -204,11 +203,11 @@ static int write_key(const struct demo *d, const char *key, const char *value)
 static bool has_value(const struct demo *d, const char *key, const char *value)
 {
 	struct rfs_err err = {0};
-	struct ctl_value v;
-	bool has = ctl_value_get(d->client, key, &v, &err) == 0 && v.data.len == strlen(value) &&
+	struct cluster_value v;
+	bool has = cluster_value_get(d->client->cluster, key, &v, &err) == 0 && v.data.len == strlen(value) &&
 	           memcmp(v.data.data, value, v.data.len) == 0;
 
-	ctl_value_free(&v);
+	cluster_value_free(&v);
 	return has;
 }
 
@@ -223,9 +222,9 @@ static int step_start(struct demo *d)
 		print_message(d, "1. Start three nodes that share a directory (in %s)\n", d->dir);
 	for (raft_id id = 1; id <= NODES && status == CTL_DONE; id++)
 		status = start_node(d, id);
-	if (status != CTL_DONE || (d->client = cluster_client_open(d->cluster)) == NULL)
+	if (status != CTL_DONE || (d->client = local_client_open(d->cluster)) == NULL)
 		return CTL_NO;
-	d->client->timeout_ms = READY_MS;
+	d->client->cluster->timeout_ms = READY_MS;
 	status = wait_for_nodes(d, NODES, &leader);
 	if (status != CTL_DONE)
 		return status;
@@ -256,7 +255,7 @@ static int kill_leader(struct demo *d)
 
 	if (status != CTL_DONE)
 		return status;
-	pid = cluster_node_pid(d->cluster, leader.id);
+	pid = local_node_pid(d->cluster, leader.id);
 	if (pid == 0 || kill(pid, SIGKILL) != 0)
 		return report_demo_failure(d, "killing the leader", "it does not run");
 	d->killed = leader.id;
@@ -276,7 +275,7 @@ static int step_kill(struct demo *d)
 	char key[32], value[32];
 
 	print_message(d, "\n3. Write %u keys, one after the other\n", KEYS);
-	for (; d->written < KEYS && !ctl_interrupted(); d->written++) {
+	for (; d->written < KEYS && !interrupts_pending(); d->written++) {
 		uint64_t begin_ms, ms;
 
 		if (d->written == KILL_AT && kill_leader(d) != CTL_DONE)
@@ -289,7 +288,7 @@ static int step_kill(struct demo *d)
 		d->longest_ms = ms > d->longest_ms ? ms : d->longest_ms;
 		uv_sleep(KEY_EVERY_MS);
 	}
-	if (!ctl_interrupted())
+	if (!interrupts_pending())
 		print_message(d,
 		              "  all %u writes succeeded; the slowest waited %" PRIu64
 		              " ms for the new leader\n",
@@ -365,8 +364,8 @@ static int run_steps(struct demo *d)
 	for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]) && status == CTL_DONE; i++) {
 		status = steps[i](d);
 		if (slow)
-			(void)ctl_pause(d->ctl, PAUSE_MS, CTL_NO_DEADLINE);
-		if (ctl_interrupted())
+			(void)cluster_pause(d->ctl->cluster, PAUSE_MS, CLUSTER_NO_DEADLINE);
+		if (interrupts_pending())
 			return ctl_error(d->ctl, CTL_NO, "demo: interrupted");
 	}
 	return status;
@@ -383,7 +382,7 @@ static void clean_up(struct demo *d)
 		(void)run_program(argv);
 	ctl_free_second(d->ctl, d->client);
 	if (d->cluster->cfg.n_nodes > 0)
-		(void)cluster_stop_all(d->cluster, &n);
+		(void)local_stop_all(d->cluster, &n);
 	rc = d->dir[0] != '\0' ? fsdir_remove_tree(d->dir) : 0;
 	if (rc != 0)
 		(void)ctl_error(d->ctl, CTL_NO, "demo: cannot delete the directory %s: %s", d->dir,
@@ -392,11 +391,11 @@ static void clean_up(struct demo *d)
 
 static int demo_run(struct ctl *ctl)
 {
-	struct cluster cluster = {.ctl = ctl};
+	struct local_cluster cluster = {.ctl = ctl};
 	struct demo d = {.ctl = ctl, .cluster = &cluster, .started_ms = clock_mono_ms()};
 	int status;
 
-	(void)ctl_catch_interrupts(ctl); /* Ctrl-C must not prevent clean_up() */
+	(void)interrupts_catch(); /* Ctrl-C must not prevent clean_up() */
 	status = run_steps(&d);
 	clean_up(&d);
 	if (status == CTL_DONE && ctl->args.json)

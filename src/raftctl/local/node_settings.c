@@ -59,7 +59,7 @@ static void put_settings(const struct config *c, raft_id id, struct buf *b)
 
 /* This does not use c->cfg: the cluster file may have changed since this process read it, and the
  * node that is being started reads it now. */
-void settings_record(const struct cluster *c, raft_id id)
+void settings_record(const struct local_cluster *c, raft_id id)
 {
 	struct config *now = mem_zalloc(sizeof(*now));
 	char path[CLUSTER_PATH_MAX], temporary[PATH_MAX];
@@ -67,7 +67,7 @@ void settings_record(const struct cluster *c, raft_id id)
 	struct buf text = {0};
 	FILE *f;
 
-	cluster_path(c, "raftd", id, "settings", path);
+	local_path(c, "raftd", id, "settings", path);
 	if (config_load(now, c->file, &err) == 0)
 		put_settings(now, id, &text);
 	f = fsdir_new_file(path, temporary, &err);
@@ -79,12 +79,12 @@ void settings_record(const struct cluster *c, raft_id id)
 	free(now);
 }
 
-void settings_changed(const struct cluster *c, raft_id id, struct buf *changed)
+void settings_changed(const struct local_cluster *c, raft_id id, struct buf *changed)
 {
 	char path[CLUSTER_PATH_MAX], was[CONFIG_PATH_MAX * 4] = "\n", *line, *end;
 	struct buf now = {0};
 
-	cluster_path(c, "raftd", id, "settings", path);
+	local_path(c, "raftd", id, "settings", path);
 	if (files_read_start(path, was + 1, sizeof(was) - 1) <= 0)
 		return; /* the node was not started by raftctl */
 	buf_put_u8(&now, '\n');

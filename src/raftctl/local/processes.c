@@ -15,7 +15,7 @@
 #include "../../base/fsdir.h"
 #include "../../base/log.h"
 #include "../../datadir/paths.h"
-#include "../process/process.h"
+#include "../../process/process.h"
 
 #define POLL_MS       20u
 #define CMDLINE_BYTES 16384u
@@ -51,7 +51,7 @@ static bool has_word(pid_t pid, const char *word)
 	return false;
 }
 
-static bool is_node(const struct cluster *c, pid_t pid, raft_id id)
+static bool is_node(const struct local_cluster *c, pid_t pid, raft_id id)
 {
 	char word[32];
 
@@ -59,23 +59,23 @@ static bool is_node(const struct cluster *c, pid_t pid, raft_id id)
 	return runs_program(pid, "raftd") && has_word(pid, c->file) && has_word(pid, word);
 }
 
-static pid_t read_pid(const struct cluster *c, const char *name, raft_id id)
+static pid_t read_pid(const struct local_cluster *c, const char *name, raft_id id)
 {
 	char path[CLUSTER_PATH_MAX], text[32];
 
-	cluster_path(c, name, id, "pid", path);
+	local_path(c, name, id, "pid", path);
 	(void)files_read_start(path, text, sizeof(text));
 	return (pid_t)strtol(text, NULL, 10);
 }
 
-pid_t cluster_node_pid(const struct cluster *c, raft_id id)
+pid_t local_node_pid(const struct local_cluster *c, raft_id id)
 {
 	pid_t pid = read_pid(c, "raftd", id);
 
 	return is_node(c, pid, id) ? pid : 0;
 }
 
-pid_t cluster_find_node(const struct cluster *c, raft_id id, bool *elsewhere)
+pid_t local_find_node(const struct local_cluster *c, raft_id id, bool *elsewhere)
 {
 	char data[CLUSTER_PATH_MAX];
 	DIR *dir = opendir("/proc");
@@ -94,7 +94,7 @@ pid_t cluster_find_node(const struct cluster *c, raft_id id, bool *elsewhere)
 	return found;
 }
 
-pid_t cluster_supervisor_pid(const struct cluster *c)
+pid_t local_supervisor_pid(const struct local_cluster *c)
 {
 	pid_t pid = read_pid(c, "supervisor", 0);
 
@@ -105,21 +105,21 @@ pid_t cluster_supervisor_pid(const struct cluster *c)
 
 /* Two `raftctl cluster start` at the same time would start each node twice. So the second one waits
  * for a lock, and then finds that the nodes already run. */
-int cluster_take_turn(const struct cluster *c, int *lock, struct rfs_err *err)
+int local_take_turn(const struct local_cluster *c, int *lock, struct rfs_err *err)
 {
 	char path[CLUSTER_PATH_MAX];
 	int rc = fsdir_make(c->cfg.data_directory, err);
 
 	if (rc != 0)
 		return rc;
-	cluster_path(c, "start", 0, "lock", path);
+	local_path(c, "start", 0, "lock", path);
 	*lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (*lock < 0 || flock(*lock, LOCK_EX) != 0)
 		return rfs_err_set(err, -errno, "cannot lock %s: %s", path, rfs_strerror(-errno));
 	return 0;
 }
 
-int cluster_write_pid(const char *path, pid_t pid, struct rfs_err *err)
+int local_write_pid(const char *path, pid_t pid, struct rfs_err *err)
 {
 	char temporary[PATH_MAX];
 	FILE *f = fsdir_new_file(path, temporary, err);
@@ -130,24 +130,24 @@ int cluster_write_pid(const char *path, pid_t pid, struct rfs_err *err)
 	return fsdir_finish_file(f, temporary, path, 0, err);
 }
 
-int cluster_open_log(const struct cluster *c, const char *name, raft_id id, struct rfs_err *err)
+int local_open_log(const struct local_cluster *c, const char *name, raft_id id, struct rfs_err *err)
 {
 	char path[CLUSTER_PATH_MAX];
 	int fd;
 
-	cluster_path(c, name, id, "log", path);
+	local_path(c, name, id, "log", path);
 	fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 	return fd >= 0 ? fd : rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
 }
 
-int cluster_spawn_node(const struct cluster *c, raft_id id, int output, pid_t *pid,
+int local_spawn_node(const struct local_cluster *c, raft_id id, int output, pid_t *pid,
                        struct rfs_err *err)
 {
 	char raftd[PROCESS_PATH_MAX], number[32], data[CLUSTER_PATH_MAX], path[CLUSTER_PATH_MAX];
-	/* raftd does not need --data-dir, but cluster_find_node() reads it from the process. */
+	/* raftd does not need --data-dir, but local_find_node() reads it from the process. */
 	char *argv[] = {raftd, "--cluster", (char *)c->file, "--id", number, "--data-dir",
 	                data,  NULL};
-	int log = output >= 0 ? output : cluster_open_log(c, "raftd", id, err), rc;
+	int log = output >= 0 ? output : local_open_log(c, "raftd", id, err), rc;
 	struct rfs_err unwritten = {0};
 
 	if (log < 0)
@@ -160,8 +160,8 @@ int cluster_spawn_node(const struct cluster *c, raft_id id, int output, pid_t *p
 		(void)close(log);
 	if (rc != 0)
 		return rfs_err_prefix(err, "node %" PRIu64, id);
-	cluster_path(c, "raftd", id, "pid", path);
-	if (cluster_write_pid(path, *pid, &unwritten) != 0)
+	local_path(c, "raftd", id, "pid", path);
+	if (local_write_pid(path, *pid, &unwritten) != 0)
 		log_warn("node %llu runs, but its process ID was not saved: %s. So 'raftctl "
 		         "cluster stop' will not find it",
 		         (unsigned long long)id, unwritten.msg);
@@ -172,7 +172,7 @@ int cluster_spawn_node(const struct cluster *c, raft_id id, int output, pid_t *p
 /* ---- stopping ---- */
 
 /* Send SIGTERM to a process. If that fails, print an error about `what`; returns CTL_REFUSED. */
-static int terminate_process(const struct cluster *c, pid_t pid, const char *what)
+static int terminate_process(const struct local_cluster *c, pid_t pid, const char *what)
 {
 	if (kill(pid, SIGTERM) != 0 && errno != ESRCH)
 		return ctl_error(c->ctl, CTL_REFUSED,
@@ -182,7 +182,7 @@ static int terminate_process(const struct cluster *c, pid_t pid, const char *wha
 	return CTL_DONE;
 }
 
-int cluster_stop_all(const struct cluster *c, size_t *n)
+int local_stop_all(const struct local_cluster *c, size_t *n)
 {
 	const struct config_node *nodes = c->cfg.nodes;
 	pid_t pids[CONFIG_NODES_MAX], supervisor;
@@ -191,19 +191,19 @@ int cluster_stop_all(const struct cluster *c, size_t *n)
 
 	/* A `raftctl cluster start` may just be starting nodes. Wait until it has done that. */
 	if (access(c->cfg.data_directory, F_OK) == 0)
-		(void)cluster_take_turn(c, &lock, &err);
+		(void)local_take_turn(c, &lock, &err);
 	*n = 0;
 	for (size_t i = 0; i < c->cfg.n_nodes; i++) {
-		pids[i] = cluster_node_pid(c, nodes[i].id);
+		pids[i] = local_node_pid(c, nodes[i].id);
 		*n += pids[i] != 0;
 	}
-	supervisor = cluster_supervisor_pid(c);
+	supervisor = local_supervisor_pid(c);
 	if (supervisor != 0)
 		status = terminate_process(c, supervisor, "'raftctl cluster start'");
 	if (supervisor != 0 && status == CTL_DONE) /* the supervisor stops its nodes */
 		process_wait_end(supervisor, PROCESS_STOP_MS + 2000);
 	for (size_t i = 0; i < c->cfg.n_nodes && status == CTL_DONE; i++)
-		if (pids[i] != 0 && cluster_node_pid(c, nodes[i].id) == pids[i])
+		if (pids[i] != 0 && local_node_pid(c, nodes[i].id) == pids[i])
 			status = terminate_process(c, pids[i], "a node");
 	for (size_t i = 0; i < c->cfg.n_nodes && status == CTL_DONE; i++) {
 		char path[CLUSTER_PATH_MAX];
@@ -211,7 +211,7 @@ int cluster_stop_all(const struct cluster *c, size_t *n)
 		if (pids[i] == 0)
 			continue;
 		process_wait_end(pids[i], PROCESS_STOP_MS);
-		cluster_path(c, "raftd", nodes[i].id, "pid", path);
+		local_path(c, "raftd", nodes[i].id, "pid", path);
 		(void)unlink(path);
 	}
 	if (lock >= 0)
@@ -219,10 +219,10 @@ int cluster_stop_all(const struct cluster *c, size_t *n)
 	return status;
 }
 
-int cluster_restart_node(const struct cluster *c, const struct config_node *node, pid_t *pid)
+int local_restart_node(const struct local_cluster *c, const struct config_node *node, pid_t *pid)
 {
 	uint64_t give_up_ms = clock_mono_ms() + PROCESS_STOP_MS;
-	pid_t old = cluster_node_pid(c, node->id), supervisor = cluster_supervisor_pid(c);
+	pid_t old = local_node_pid(c, node->id), supervisor = local_supervisor_pid(c);
 	struct rfs_err err = {0};
 
 	if (old != 0 && terminate_process(c, old, "the node") != CTL_DONE)
@@ -231,7 +231,7 @@ int cluster_restart_node(const struct cluster *c, const struct config_node *node
 		process_wait_end(old, PROCESS_STOP_MS);
 	if (supervisor == 0) {
 		if (fsdir_make(c->cfg.data_directory, &err) != 0 ||
-		    cluster_spawn_node(c, node->id, -1, pid, &err) != 0)
+		    local_spawn_node(c, node->id, -1, pid, &err) != 0)
 			return ctl_error(c->ctl, CTL_NO, "%s", err.msg);
 		return CTL_DONE;
 	}
@@ -241,7 +241,7 @@ int cluster_restart_node(const struct cluster *c, const struct config_node *node
 		                 "%s. Try as the user that started that process",
 		                 (long)supervisor, (unsigned long long)node->id,
 		                 rfs_strerror(-errno));
-	while ((*pid = cluster_node_pid(c, node->id)) == 0 || *pid == old) {
+	while ((*pid = local_node_pid(c, node->id)) == 0 || *pid == old) {
 		if (clock_mono_ms() >= give_up_ms)
 			return ctl_error(c->ctl, CTL_NO,
 			                 "node %" PRIu64

@@ -13,8 +13,8 @@
 #include "../../base/log.h"
 #include "../../base/shell_line.h"
 #include "../../base/process/subprocess.h"
-#include "../process/process.h"
-#include "../process/supervisor.h"
+#include "../../process/process.h"
+#include "../../process/supervisor.h"
 #include "cluster.h"
 #include "processes.h"
 
@@ -30,7 +30,7 @@ struct local_node {
 };
 
 struct local_nodes {
-	const struct cluster *cluster;
+	const struct local_cluster *cluster;
 	struct local_node nodes[CONFIG_NODES_MAX]; /* all nodes of the cluster file */
 	size_t n;
 	struct supervisor supervisor; /* its child i is nodes[i] */
@@ -93,7 +93,7 @@ static void start_child(struct local_nodes *s, size_t i)
 	if (!ctl_has_option(s->cluster->ctl, OPT_TO_LOGS) && pipe2(pipe_ends, O_CLOEXEC) != 0)
 		rc = rfs_err_set(&err, -errno, "cannot create a pipe: %s", rfs_strerror(-errno));
 	if (rc == 0)
-		rc = cluster_spawn_node(s->cluster, c->id, pipe_ends[1], &pid, &err);
+		rc = local_spawn_node(s->cluster, c->id, pipe_ends[1], &pid, &err);
 	if (pipe_ends[1] >= 0)
 		(void)close(pipe_ends[1]);
 	c->output = pipe_ends[0];
@@ -160,7 +160,7 @@ static void collect_ended(struct local_nodes *s)
 		while (c->output >= 0)
 			copy_output(c, i);
 		c->status = subprocess_exit_code(s->supervisor.children[i].status);
-		cluster_path(s->cluster, "raftd", c->id, "pid", path);
+		local_path(s->cluster, "raftd", c->id, "pid", path);
 		(void)unlink(path);
 		report_end(c);
 		restart_or_give_up(s, i);
@@ -228,7 +228,7 @@ static bool handle_events(struct local_nodes *s, int signals)
 	return true;
 }
 
-int supervise(const struct cluster *c, const struct cluster_choice *choice, int lock)
+int supervise(const struct local_cluster *c, const struct local_choice *choice, int lock)
 {
 	struct local_nodes s = {.cluster = c, .n = c->cfg.n_nodes, .supervisor.rule = backoff};
 	const int signums[] = {SIGINT, SIGTERM, SIGHUP, SIGCHLD, SUPERVISE_START};
@@ -243,11 +243,11 @@ int supervise(const struct cluster *c, const struct cluster_choice *choice, int 
 		(void)sigaddset(&handled, signums[i]);
 	(void)sigprocmask(SIG_BLOCK, &handled, NULL);
 	signals = signalfd(-1, &handled, SFD_CLOEXEC | SFD_NONBLOCK);
-	cluster_path(c, "supervisor", 0, "pid", path);
+	local_path(c, "supervisor", 0, "pid", path);
 	if (signals < 0)
 		(void)rfs_err_set(&err, -errno, "cannot receive signals: %s", rfs_strerror(-errno));
 	else
-		(void)cluster_write_pid(path, getpid(), &err);
+		(void)local_write_pid(path, getpid(), &err);
 	if (lock >= 0)
 		(void)close(lock);
 	if (err.code != 0)

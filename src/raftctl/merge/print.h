@@ -2,8 +2,8 @@
 #ifndef RFS_RAFTCTL_MERGE_PRINT_H
 #define RFS_RAFTCTL_MERGE_PRINT_H
 
-#include "../plan/plan.h"
-#include "merge.h"
+#include "../../plan/plan.h"
+#include "../../merge/merge.h"
 
 struct merge_counts {
 	size_t copied, removed, restricted;

@@ -3,10 +3,9 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/clock.h"
-#include "../core/identity.h"
+#include "../core/failed.h"
 #include "../core/survey.h"
 #include "../core/output.h"
-#include "../core/waiting.h"
 #include "monitor.h"
 
 static void print_status_text(const struct monitor *m)
@@ -32,11 +31,11 @@ static void print_status_text(const struct monitor *m)
 /* Print the state of the cluster once. Ask the nodes twice, to get the changes per second. */
 static int print_monitor_once(struct monitor *m)
 {
-	uint64_t give_up_ms = clock_mono_ms() + m->ctl->timeout_ms;
+	uint64_t give_up_ms = clock_mono_ms() + m->ctl->cluster->timeout_ms;
 
 	do
 		(void)monitor_work(m);
-	while (m->before == NULL && ctl_await_event(m->ctl, 20, give_up_ms));
+	while (m->before == NULL && cluster_await_event(m->ctl->cluster, 20, give_up_ms));
 	if (m->up == 0)
 		return ctl_error(
 		        m->ctl, CTL_NO_ANSWER,
@@ -54,16 +53,16 @@ static int monitor_run(struct ctl *ctl)
 	bool text = ctl->args.json || ctl_has_option(ctl, OPT_ONCE);
 	int status;
 
-	if (ctl_is_witness(ctl))
+	if (cluster_is_witness(ctl->cluster))
 		return ctl_refuse_role(ctl, "monitor", CERT_CLIENT);
 	if (!text && (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO)))
 		return ctl_error(ctl, CTL_USAGE,
 		                 "monitor: standard input and output must be a terminal. To print "
 		                 "text: raftctl monitor --once");
 	m = (struct monitor){.ctl = ctl};
-	memcpy(m.cluster, ctl->cluster, sizeof(m.cluster));
+	memcpy(m.cluster, ctl->cluster->name, sizeof(m.cluster));
 	status = text ? print_monitor_once(&m) : monitor_screen(&m);
-	ctl_surveys_end(ctl);
+	cluster_surveys_end(ctl->cluster);
 	return status;
 }
 

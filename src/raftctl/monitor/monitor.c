@@ -52,7 +52,7 @@ static void report_nodes(struct monitor *m)
 
 		if (n->reachable != (was != NULL && was->reachable))
 			monitor_add_event(m, "node %" PRIu64 " at %s %s", n->at.id,
-			                  ctl_node_address(n),
+			                  survey_node_address(n),
 			                  n->reachable ? "answers" : "does not answer");
 		if (!n->reachable || was == NULL)
 			continue;
@@ -156,7 +156,7 @@ static void finish_survey(struct monitor *m)
 	m->now = m->asked;
 	m->asked = NULL;
 	m->now_ms = m->asked_ms; /* a slow node delays the end, but not the other answers */
-	m->n = ctl_sort_nodes(m->now, m->nodes);
+	m->n = survey_sort_nodes(m->now, m->nodes);
 	m->up = 0;
 	for (size_t i = 0; i < m->n; i++) {
 		const struct wire_status *st = &m->nodes[i]->status;
@@ -184,7 +184,7 @@ bool monitor_work(struct monitor *m)
 	}
 	if (m->asked == NULL && now - m->asked_ms >= PERIOD_MS) {
 		m->asked_ms = now;
-		m->asked = survey_start(m->ctl->client, m->ctl->nodes, m->ctl->n_nodes, ANSWER_MS,
+		m->asked = survey_start(m->ctl->cluster->client, m->ctl->cluster->nodes, m->ctl->cluster->n_nodes, ANSWER_MS,
 		                        GRACE_MS, NULL, NULL);
 	}
 	return false;
@@ -225,7 +225,7 @@ void monitor_put_table(const struct monitor *m, struct buf *out)
 		const struct wire_status *st = &n->status;
 		const char *name = survey_name_of(m->now, n->at.id);
 
-		buf_printf(&cells, "%" PRIu64 "\t%s\t", n->at.id, ctl_node_address(n));
+		buf_printf(&cells, "%" PRIu64 "\t%s\t", n->at.id, survey_node_address(n));
 		if (!n->reachable) {
 			const bool is_down = view_health_of(m->now, n->at.id) == NODE_DOWN;
 

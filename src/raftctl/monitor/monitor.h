@@ -34,7 +34,7 @@ struct monitor {
 };
 
 /* Ask the nodes for their status again when it is time, and read their answers. Returns whether
- * there are new values. ctl_surveys_end() frees the answers. */
+ * there are new values. cluster_surveys_end() frees the answers. */
 bool monitor_work(struct monitor *m);
 void monitor_add_event(struct monitor *m, const char *fmt, ...)
         __attribute__((format(printf, 2, 3)));

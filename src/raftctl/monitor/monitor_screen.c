@@ -217,7 +217,7 @@ static void send_request(struct screen *sc, enum wire_admin_kind kind)
 		                  suspends ? "asking node %" PRIu64 " to suspend"
 		                           : "transferring the leadership to node %" PRIu64,
 		                  sc->chosen);
-		client_admin(m->ctl->client, suspends ? &m->nodes[i]->at : NULL, &what, ADMIN_MS,
+		client_admin(m->ctl->cluster->client, suspends ? &m->nodes[i]->at : NULL, &what, ADMIN_MS,
 		             on_admin, sc->m);
 	}
 }
@@ -270,14 +270,14 @@ static void update_until_quit(struct screen *sc)
 	bool changed = true;
 	time_t drawn = 0;
 
-	while (!sc->ended && !ctl_interrupted()) {
+	while (!sc->ended && !interrupts_pending()) {
 		int key;
 
 		if (changed || time(NULL) != drawn) {
 			drawn = time(NULL);
 			draw_screen(sc);
 		}
-		if ((ctl_poll(sc->m->ctl, STDIN_FILENO, WAIT_MS) & ~POLLIN) != 0)
+		if ((connection_poll(sc->m->ctl->connection, STDIN_FILENO, WAIT_MS) & ~POLLIN) != 0)
 			break; /* the terminal was closed */
 		for (changed = false; (key = getch()) != ERR; changed = true) {
 			if (sc->asking != ASK_NOTHING && key != KEY_RESIZE)
@@ -315,7 +315,7 @@ int monitor_screen(struct monitor *m)
 		                 "monitor: cannot draw on a terminal of type '%s' ($TERM). To "
 		                 "print text: raftctl monitor --once",
 		                 getenv("TERM") != NULL ? getenv("TERM") : "");
-	(void)ctl_catch_interrupts(m->ctl);
+	(void)interrupts_catch();
 	(void)cbreak();
 	(void)noecho();
 	(void)keypad(stdscr, TRUE);

@@ -12,8 +12,9 @@
 #include "../core/confirm.h"
 #include "../core/output.h"
 #include "../core/survey.h"
-#include "../keys/calls/call.h"
-#include "../keys/calls/list_dir.h"
+#include "../../cluster/cluster.h"
+#include "../../cluster/dirs.h"
+#include "../keys/calls/take_key.h"
 #include "access_priv.h"
 
 /* When asking all nodes for their status: how long to wait for the others after the first has responded. */
@@ -121,29 +122,29 @@ static int confirm_grant(const struct rights *r, const struct subject *s, const 
  * every rule. */
 static int check_nodes_require_tls(struct rights *r)
 {
-	const struct survey *s = ctl_survey(r->ctl, r->ctl->timeout_ms, SURVEY_GRACE_MS);
+	const struct survey *s = cluster_survey(r->ctl->cluster, r->ctl->cluster->timeout_ms, SURVEY_GRACE_MS);
 	const struct survey_node *nodes[SURVEY_NODES_MAX];
-	const size_t n = ctl_sort_nodes(s, nodes);
-	int status = ctl_interrupted() ? ctl_error(r->ctl, CTL_NO, "interrupted") : CTL_DONE;
+	const size_t n = survey_sort_nodes(s, nodes);
+	int status = interrupts_pending() ? ctl_error(r->ctl, CTL_NO, "interrupted") : CTL_DONE;
 
 	for (size_t i = 0; i < n && status == CTL_DONE; i++) {
 		if (!nodes[i]->reachable)
 			rights_warn(r,
 			            "the node at %s does not respond, so it is unknown whether it "
 			            "requires TLS. Run 'raftctl doctor' when it is back",
-			            ctl_node_address(nodes[i]));
+			            survey_node_address(nodes[i]));
 		else if (nodes[i]->status.accepts_plain)
 			status = ctl_error(
 			        r->ctl, CTL_REFUSED,
 			        "nothing was changed: node %" PRIu64
 			        " at %s accepts connections without TLS, to which access rules do "
 			        "not apply. %s, and restart the nodes",
-			        nodes[i]->status.node_id, ctl_node_address(nodes[i]),
-			        r->ctl->tls != NULL
+			        nodes[i]->status.node_id, survey_node_address(nodes[i]),
+			        r->ctl->connection->tls != NULL
 			                ? "Set the mode in [tls] of the cluster files to required"
 			                : "Set up TLS with raftctl cert, set its mode to required");
 	}
-	ctl_surveys_end(r->ctl);
+	cluster_surveys_end(r->ctl->cluster);
 	return status;
 }
 
@@ -157,7 +158,7 @@ static bool is_missing(struct ctl *ctl, const char *path)
 {
 	struct fs_attr attr;
 
-	return ctl_resolve(ctl, path, strlen(path), &attr) == -ENOENT;
+	return cluster_resolve(ctl->cluster, path, strlen(path), &attr) == -ENOENT;
 }
 
 static int confirm_change(const struct rights *r, const struct change *c)

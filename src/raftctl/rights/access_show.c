@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
-#include "../core/identity.h"
+#include "../core/failed.h"
 #include "../core/output.h"
 #include "access_priv.h"
 
@@ -107,7 +107,7 @@ static int find_checked_subject(struct rights *r, struct subject *s)
 		return status;
 	/* A certificate that is neither admin nor node receives only the rules that apply to itself. So it cannot check
 	 * the access of other certificates or groups. */
-	if (ctl_is_limited(r->ctl) && s->id != r->own.id &&
+	if (cluster_is_limited(r->ctl->cluster) && s->id != r->own.id &&
 	    !access_includes(r->own.table, s->id, r->own.id))
 		return ctl_refuse_role(r->ctl, who, CERT_ADMIN);
 	if (s->is_unknown && r->has_roster)

@@ -1,9 +1,8 @@
 /* The command 'raftctl access': controls who may read and write which directories. */
 #include <string.h>
 #include "../core/confirm.h"
-#include "../core/identity.h"
-#include "../keys/calls/failure.h"
-#include "../keys/calls/list_dir.h"
+#include "../core/failed.h"
+#include "../../cluster/dirs.h"
 #include "../keys/calls/take_key.h"
 #include "access_priv.h"
 
@@ -13,10 +12,10 @@ static int refuse_links(struct ctl *ctl, const char *path)
 {
 	char target[FS_PATH_BYTES_MAX + 1];
 	size_t n = strlen(path);
-	const int rc = ctl_find_link(ctl, path, &n, target);
+	const int rc = cluster_find_link(ctl->cluster, path, &n, target);
 
 	if (rc != 0)
-		return ctl_exit_of(rc) == CTL_NO_ANSWER ? ctl_failed(ctl, path, rc, false)
+		return cluster_is_unanswered(rc) ? ctl_failed(ctl, path, rc, false)
 		                                        : CTL_DONE;
 	return ctl_error(ctl, CTL_NO,
 	                 "/%.*s is a symbolic link to %s, and access rules do not follow links. "
@@ -73,7 +72,7 @@ static int access_run(struct ctl *ctl)
 		if (ctl_has_option(ctl, OPT_RECURSIVE) && strcmp(verb, "revoke") != 0)
 			return ctl_usage_error(ctl, "--recursive only works with 'access revoke'",
 			                       NULL);
-		if (subcommands[i].is_change && ctl_is_limited(ctl))
+		if (subcommands[i].is_change && cluster_is_limited(ctl->cluster))
 			return ctl_refuse_role(ctl, "access", CERT_ADMIN);
 		return rights_run(ctl, subcommands[i].run);
 	}

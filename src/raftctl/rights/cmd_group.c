@@ -4,7 +4,7 @@
 #include "../../base/mem.h"
 #include "../admin/admin.h"
 #include "../core/confirm.h"
-#include "../core/identity.h"
+#include "../core/failed.h"
 #include "../core/offer.h"
 #include "../core/output.h"
 #include "subject.h"
@@ -99,7 +99,7 @@ static int take_group(const struct rights *r, bool must_exist, struct subject *g
 		return ctl_error(r->ctl, CTL_USAGE,
 		                 "the name everyone means all certificates, and is not a group. "
 		                 "Choose another name");
-	if (must_exist && group->is_unknown && ctl_is_limited(r->ctl))
+	if (must_exist && group->is_unknown && cluster_is_limited(r->ctl->cluster))
 		return ctl_refuse_role(r->ctl, group->name, CERT_ADMIN);
 	if (must_exist && group->is_unknown)
 		return ctl_error(r->ctl, CTL_NO,
@@ -257,7 +257,7 @@ static int group_run(struct ctl *ctl)
 	if (n < (is_add ? 3 : 2))
 		return ctl_error(ctl, CTL_USAGE, "usage: raftctl group %s GROUP %s", verb,
 		                 is_add ? "NAME..." : "[NAME...]");
-	if (ctl_is_limited(ctl))
+	if (cluster_is_limited(ctl->cluster))
 		return ctl_refuse_role(ctl, "group", CERT_ADMIN);
 	return rights_run(ctl, is_add ? add_run : remove_run);
 }

@@ -1,5 +1,4 @@
 /* The command 'raftctl whoami': shows the certificate that raftctl uses, and what it may do. */
-#include "../core/identity.h"
 #include "../core/output.h"
 #include "../core/survey.h"
 #include "rights.h"
@@ -54,8 +53,8 @@ static int print_identity(struct rights *r)
 {
 	const struct ctl *ctl = r->ctl;
 	const enum cert_role role =
-	        ctl->tls != NULL ? tls_context_name(ctl->tls)->role : CERT_ADMIN;
-	const char *name = ctl->tls != NULL ? ctl_cert_name(ctl) : NULL;
+	        ctl->connection->tls != NULL ? tls_context_name(ctl->connection->tls)->role : CERT_ADMIN;
+	const char *name = ctl->connection->tls != NULL ? cluster_cert_name(ctl->cluster) : NULL;
 	json_t *o = json_pack("{s:s?, s:s}", "name", name, "role", cert_role_name(role));
 	struct buf cells = {0};
 
@@ -75,9 +74,9 @@ static int print_witness(struct ctl *ctl)
 	struct rfs_err refusal = {0};
 	struct buf cells = {0};
 
-	if (survey_refused(ctl_survey(ctl, ctl->timeout_ms, 0), &refusal))
+	if (survey_refused(cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, 0), &refusal))
 		return ctl_error(ctl, CTL_REFUSED, "%s", refusal.msg);
-	name = ctl_cert_name(ctl);
+	name = cluster_cert_name(ctl->cluster);
 	buf_printf(&cells, "name\t%s\nrole\twitness\ngroups\t-\n%s\t/\n", name, none);
 	ctl_print_table(ctl,
 	                json_pack("{s:s, s:s, s:[], s:[{s:s, s:s}]}", "name", name, "role",
@@ -88,7 +87,7 @@ static int print_witness(struct ctl *ctl)
 
 static int whoami_run(struct ctl *ctl)
 {
-	return ctl_is_witness(ctl) ? print_witness(ctl) : rights_run(ctl, print_identity);
+	return cluster_is_witness(ctl->cluster) ? print_witness(ctl) : rights_run(ctl, print_identity);
 }
 
 static const char details[] =

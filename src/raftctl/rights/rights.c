@@ -9,23 +9,22 @@
 #include "../../base/sentence.h"
 #include "../../model/features.h"
 #include "../admin/admin.h"
-#include "../core/identity.h"
 #include "../core/offer.h"
 #include "../core/output.h"
 #include "../keys/calls/condition.h"
-#include "../keys/calls/failure.h"
+#include "../core/failed.h"
 
 int rights_run(struct ctl *ctl, int (*run)(struct rights *r))
 {
 	const struct wire_admin get_roster = {.kind = WIRE_ADMIN_ROSTER};
 	struct rights *r = mem_zalloc(sizeof(*r));
-	int rc = own_rights_get(ctl, &r->own);
+	int rc = own_rights_get(ctl->cluster, &r->own);
 	int status = rc == 0 ? CTL_DONE : ctl_failed(ctl, ctl->args.command->name, rc, false);
 
 	r->ctl = ctl;
 	r->has_roster = access_id_is_key(r->own.id);
 	r->warnings = json_array();
-	if (status == CTL_DONE && r->has_roster && !ctl_is_limited(ctl))
+	if (status == CTL_DONE && r->has_roster && !cluster_is_limited(ctl->cluster))
 		status = ctl_admin_roster(ctl, &get_roster, &r->roster);
 	if (status == CTL_DONE)
 		status = run(r);
@@ -65,8 +64,8 @@ static const struct {
 int rights_change(struct rights *r, const struct fs_op *op, const char *what, bool *changed)
 {
 	struct fs_result result;
-	int rc = client_protocol_version(r->ctl->client) >= FEATURE_RIGHTS
-	                 ? ctl_change(r->ctl, *op, NULL, &result)
+	int rc = client_protocol_version(r->ctl->cluster->client) >= FEATURE_RIGHTS
+	                 ? cluster_change(r->ctl->cluster, *op, NULL, &result)
 	                 : -EOPNOTSUPP;
 
 	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
@@ -76,7 +75,7 @@ int rights_change(struct rights *r, const struct fs_op *op, const char *what, bo
 		return ctl_failed(r->ctl, what, rc, true);
 	*changed = result.value != 0;
 	own_rights_free(&r->own);
-	rc = own_rights_get(r->ctl, &r->own);
+	rc = own_rights_get(r->ctl->cluster, &r->own);
 	return rc == 0 ? CTL_DONE
 	               : ctl_error(r->ctl, ctl_exit_of(rc),
 	                           "%s: the change was made, but the new access rules cannot be "

@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include "../../base/shell_line.h"
 #include "../../roster/roster.h"
-#include "../keys/calls/own_rights.h"
+#include "../../cluster/own_rights.h"
 
 struct rights {
 	struct ctl *ctl;

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <time.h>
 #include "../../base/text.h"
-#include "../core/identity.h"
+#include "../core/failed.h"
 
 #define GROUP_PREFIX "group:"
 #define CERT_PREFIX  "cert:"
@@ -25,8 +25,8 @@ struct subject_text subject_text(uint64_t id, struct fs_str name)
 
 enum cert_role rights_role_of(const struct rights *r, uint64_t id)
 {
-	if (id == r->own.id && r->ctl->tls != NULL)
-		return tls_context_name(r->ctl->tls)->role;
+	if (id == r->own.id && r->ctl->connection->tls != NULL)
+		return tls_context_name(r->ctl->connection->tls)->role;
 	for (size_t i = 0; access_id_is_key(id) && i < r->roster.n_hosts; i++)
 		if (access_id_of_key(r->roster.hosts[i].key) == id)
 			return r->roster.hosts[i].role;
@@ -97,7 +97,7 @@ static uint64_t id_in_roster(const struct rights *r, const char *name)
 
 	if (h != NULL)
 		return access_id_of_key(h->key);
-	if (strcmp(name, ctl_cert_name(r->ctl)) == 0)
+	if (strcmp(name, cluster_cert_name(r->ctl->cluster)) == 0)
 		return r->own.id;
 	/* Also search the access rules, so that an admin can revoke the rule of a certificate that was removed from the
 	 * roster. */
@@ -116,7 +116,7 @@ int rights_find_cert(const struct rights *r, const char *who, struct subject *s)
 		return status;
 	if (r->has_roster)
 		s->id = id_in_roster(r, s->name);
-	if (s->id == 0 && ctl_is_limited(r->ctl))
+	if (s->id == 0 && cluster_is_limited(r->ctl->cluster))
 		return ctl_refuse_role(r->ctl, who, CERT_ADMIN);
 	if (s->id == 0)
 		return ctl_error(r->ctl, CTL_NO,

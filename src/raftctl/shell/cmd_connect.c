@@ -4,7 +4,6 @@
 #include <string.h>
 #include "../core/output.h"
 #include "../core/survey.h"
-#include "../core/waiting.h"
 #include "shell.h"
 
 #define CONNECT_MS 2000u
@@ -31,15 +30,15 @@ static void copy_tls_files(struct ctl *trial, const struct ctl *ctl)
 	static struct config cfg;
 	struct rfs_err none;
 
-	trial->args.tls = ctl->args.tls;
-	trial->tls_files = ctl->tls_files;
-	trial->tls_settled = ctl->tls_settled;
-	if (ctl->tls_settled || config_find(ctl->args.cluster, path, &none) != 0 ||
+	trial->args.target.tls = ctl->args.target.tls;
+	trial->connection->tls_files = ctl->connection->tls_files;
+	trial->connection->tls_settled = ctl->connection->tls_settled;
+	if (ctl->connection->tls_settled || config_find(ctl->args.target.file, path, &none) != 0 ||
 	    config_load(&cfg, path, &none) != 0 ||
-	    config_tls_override(&cfg, &ctl->args.tls, &none) != 0)
+	    config_tls_override(&cfg, &ctl->args.target.tls, &none) != 0)
 		return;
-	trial->tls_files = cfg.tls;
-	trial->tls_settled = true;
+	trial->connection->tls_files = cfg.tls;
+	trial->connection->tls_settled = true;
 }
 
 /* Ask a node for its status. This uses a second client: if the node does not answer, the shell
@@ -49,18 +48,18 @@ static int request_status(struct ctl *ctl, struct config_node *at, struct wire_s
 {
 	struct ctl *trial = ctl_new_second(ctl);
 	char text[CONFIG_HOST_MAX + 16];
-	uint64_t given_ms = ctl->args.timeout_ms;
+	uint64_t given_ms = ctl->args.target.timeout_ms;
 	struct survey *s;
 	int rc;
 
 	config_format_endpoint(at->host, at->port, text, sizeof(text));
-	trial->args.endpoints[0] = *at;
-	trial->args.n_endpoints = 1;
+	trial->args.target.endpoints[0] = *at;
+	trial->args.target.n_endpoints = 1;
 	copy_tls_files(trial, ctl);
 	rc = ctl_open(trial, err);
 	if (rc == 0) {
-		s = ctl_survey_start(trial, given_ms != 0 ? given_ms : CONNECT_MS, 0);
-		while (!s->nodes[0].done && ctl_await_event(trial, CONNECT_MS, CTL_NO_DEADLINE))
+		s = cluster_survey_start(trial->cluster, given_ms != 0 ? given_ms : CONNECT_MS, 0);
+		while (!s->nodes[0].done && cluster_await_event(trial->cluster, CONNECT_MS, CLUSTER_NO_DEADLINE))
 			continue;
 		if (!s->nodes[0].done)
 			(void)rfs_err_set(&s->nodes[0].err, -EINTR, "%s: interrupted", text);
@@ -70,9 +69,9 @@ static int request_status(struct ctl *ctl, struct config_node *at, struct wire_s
 		rc = err->code;
 	}
 	/* Keep the TLS settings: after 'connect', raftctl's shell does not use the cluster file. */
-	if (rc == 0 && trial->tls != NULL) {
-		ctl->tls_files = trial->tls_files;
-		ctl->tls_settled = true;
+	if (rc == 0 && trial->connection->tls != NULL) {
+		ctl->connection->tls_files = trial->connection->tls_files;
+		ctl->connection->tls_settled = true;
 	}
 	ctl_free_second(ctl, trial);
 	return rc;

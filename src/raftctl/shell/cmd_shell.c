@@ -11,7 +11,6 @@
 #include "../core/parser.h"
 #include "../core/shell_words.h"
 #include "../core/survey.h"
-#include "../core/waiting.h"
 #include "shell.h"
 
 #define CHOSEN_UP_MS 2000u
@@ -22,13 +21,13 @@
  * fails. */
 static void copy_known_nodes(struct ctl *ctl, const struct client_info *info)
 {
-	ctl->n_nodes = info->n_nodes;
-	memcpy(ctl->nodes, info->nodes, sizeof(ctl->nodes));
+	ctl->cluster->n_nodes = info->n_nodes;
+	memcpy(ctl->cluster->nodes, info->nodes, sizeof(ctl->cluster->nodes));
 }
 
 static bool is_known_node(const struct ctl *ctl, const struct config_node *at)
 {
-	for (const struct config_node *n = ctl->nodes; n < ctl->nodes + ctl->n_nodes; n++)
+	for (const struct config_node *n = ctl->cluster->nodes; n < ctl->cluster->nodes + ctl->cluster->n_nodes; n++)
 		if (config_same_address(n, at))
 			return true;
 	return false;
@@ -42,23 +41,22 @@ int shell_choose(struct shell *sh, const struct config_node *at, struct rfs_err 
 
 	sh->has_left_cluster = sh->has_left_cluster || !is_known_node(ctl, at);
 	/* The chosen node may belong to another cluster, so connect with a new client. */
-	if (ctl->client != NULL)
-		ctl_close(ctl);
-	sh->base.cluster = ctl->args.cluster = NULL;
-	sh->base.endpoints[0] = ctl->args.endpoints[0] = *at;
-	sh->base.n_endpoints = ctl->args.n_endpoints = 1;
+	connection_close(ctl->connection);
+	sh->base.target.file = ctl->args.target.file = NULL;
+	sh->base.target.endpoints[0] = ctl->args.target.endpoints[0] = *at;
+	sh->base.target.n_endpoints = ctl->args.target.n_endpoints = 1;
 	ctl->chosen.port = 0;
 	sh->passed_on_text[0] = '\0';
 	config_format_endpoint(at->host, at->port, sh->chosen_text, sizeof(sh->chosen_text));
 	if (ctl_open(ctl, err) != 0)
 		return err->code;
-	client_choose(ctl->client, at);
+	client_choose(ctl->cluster->client, at);
 	do
-		client_get_info(ctl->client, &info);
-	while (!info.chosen_ready && ctl_await_event(ctl, 10, give_up_ms));
+		client_get_info(ctl->cluster->client, &info);
+	while (!info.chosen_ready && cluster_await_event(ctl->cluster, 10, give_up_ms));
 	sh->passed_on = info.passed_on;
 	if (!info.chosen_ready) {
-		client_choose(ctl->client, NULL);
+		client_choose(ctl->cluster->client, NULL);
 		return rfs_err_set(err, -ETIMEDOUT, "%s: no connection within 2 s",
 		                   sh->chosen_text);
 	}
@@ -74,7 +72,7 @@ static void report_passed_on(struct shell *sh)
 	char text[sizeof(sh->passed_on_text)];
 	struct client_info info;
 
-	client_get_info(sh->ctl->client, &info);
+	client_get_info(sh->ctl->cluster->client, &info);
 	if (info.passed_on == sh->passed_on)
 		return;
 	sh->passed_on = info.passed_on;
@@ -94,11 +92,11 @@ static void report_chosen_node(struct shell *sh)
 	struct ctl *ctl = sh->ctl;
 	struct client_info info;
 
-	if (ctl->chosen.port == 0 || ctl->client == NULL)
+	if (ctl->chosen.port == 0 || ctl->cluster->client == NULL)
 		return;
-	(void)uv_run(ctl->loop, UV_RUN_NOWAIT);
+	(void)uv_run(ctl->connection->loop, UV_RUN_NOWAIT);
 	report_passed_on(sh);
-	client_get_info(ctl->client, &info);
+	client_get_info(ctl->cluster->client, &info);
 	if (info.chosen != 0)
 		return;
 	(void)ctl_error(ctl, CTL_NO_ANSWER,
@@ -138,21 +136,21 @@ static int run_args(struct shell *sh, struct ctl_args *args)
 	int status;
 
 	args->json = args->json || sh->base.json;
-	if (args->timeout_ms == 0)
-		args->timeout_ms = sh->base.timeout_ms;
-	if (args->tls.ca == NULL && args->tls.cert == NULL && args->tls.key == NULL)
-		args->tls = sh->base.tls;
-	if (args->cluster != NULL || args->n_endpoints > 0)
+	if (args->target.timeout_ms == 0)
+		args->target.timeout_ms = sh->base.target.timeout_ms;
+	if (args->target.tls.ca == NULL && args->target.tls.cert == NULL && args->target.tls.key == NULL)
+		args->target.tls = sh->base.target.tls;
+	if (args->target.file != NULL || args->target.n_endpoints > 0)
 		return run_on_other_cluster(ctl, args);
-	args->cluster = from->cluster;
-	args->n_endpoints = from->n_endpoints;
-	memcpy(args->endpoints, from->endpoints, sizeof(args->endpoints));
+	args->target.file = from->target.file;
+	args->target.n_endpoints = from->target.n_endpoints;
+	memcpy(args->target.endpoints, from->target.endpoints, sizeof(args->target.endpoints));
 	ctl->args = *args;
 	report_chosen_node(sh);
 	status = ctl_confirm_and_run(ctl);
 	report_chosen_node(sh);
-	if (ctl->client != NULL)
-		ctl_surveys_end(ctl);
+	if (ctl->cluster->client != NULL)
+		cluster_surveys_end(ctl->cluster);
 	return status;
 }
 
@@ -227,10 +225,10 @@ static void read_terminal(struct shell *sh)
 	struct edit *e = edit_new(sh);
 	const char *line;
 
-	(void)ctl_catch_interrupts(sh->ctl);
+	(void)interrupts_catch();
 	while (!sh->ended && (line = edit_line(e)) != NULL) {
 		(void)run_line(sh, line);
-		ctl_forget_interrupt();
+		interrupts_forget();
 	}
 	edit_free(e);
 }
@@ -240,7 +238,7 @@ static void read_terminal(struct shell *sh)
 static ssize_t read_script(void *ctx, char *to, size_t n)
 {
 	struct shell *sh = ctx;
-	ssize_t got = ctl_read(sh->ctl, STDIN_FILENO, to, n);
+	ssize_t got = connection_read(sh->ctl->connection, STDIN_FILENO, to, n);
 
 	if (got > 0)
 		sh->line_bytes =
@@ -299,8 +297,7 @@ static int shell_run(struct ctl *ctl)
 		status = run_script(&sh);
 	else
 		read_terminal(&sh);
-	if (ctl->client != NULL)
-		ctl_close(ctl);
+	connection_close(ctl->connection);
 	ctl->shell = NULL;
 	return status;
 }

@@ -10,12 +10,11 @@
 #include "../../base/mem.h"
 #include "../../tls/managed.h"
 #include "../admin/admin.h"
-#include "../core/identity.h"
 #include "../core/parser.h"
 #include "../core/survey.h"
-#include "../keys/calls/call.h"
-#include "../keys/calls/list_dir.h"
-#include "../keys/calls/own_rights.h"
+#include "../../cluster/cluster.h"
+#include "../../cluster/dirs.h"
+#include "../../cluster/own_rights.h"
 #include "shell.h"
 
 #define ANSWER_MS  700u /* the timeout for fetching names from the cluster */
@@ -91,21 +90,21 @@ static void add_text(struct completion *c, const char *name)
 static void add_keys(struct completion *c, struct ctl *ctl)
 {
 	const char *word = c->typed, *slash = strrchr(word, '/');
-	struct ctl_dir dir = {0};
+	struct dir_list dir = {0};
 	struct buf name = {0};
 	struct fs_attr attr;
 
 	c->typed = slash != NULL ? slash + 1 : word;
-	if (ctl_resolve(ctl, word, slash != NULL ? (size_t)(slash - word) : 0, &attr) == 0 &&
+	if (cluster_resolve(ctl->cluster, word, slash != NULL ? (size_t)(slash - word) : 0, &attr) == 0 &&
 	    S_ISDIR(attr.mode))
-		(void)ctl_list_dir(ctl, attr.ino, &dir);
+		(void)cluster_list_dir(ctl->cluster, attr.ino, &dir);
 	for (size_t i = 0; i < dir.n; i++) {
 		buf_clear(&name);
 		buf_printf(&name, "%s%s", dir.at[i].name, S_ISDIR(dir.at[i].attr.mode) ? "/" : "");
 		add_name(c, (const char *)name.data, name.len);
 	}
 	buf_free(&name);
-	ctl_dir_free(&dir);
+	dir_list_free(&dir);
 }
 
 static void add_id(struct completion *c, raft_id id)
@@ -121,16 +120,16 @@ static void add_id(struct completion *c, raft_id id)
  * this host's cluster file and its list of hosts. */
 static void add_nodes(struct completion *c, struct ctl *ctl)
 {
-	struct survey *s = ctl_survey(ctl, ctl->timeout_ms, GRACE_MS);
+	struct survey *s = cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, GRACE_MS);
 	const struct wire_status *st = survey_membership(s);
-	const struct roster *r = st == NULL ? tls_managed_roster(ctl->tls) : NULL;
+	const struct roster *r = st == NULL ? tls_managed_roster(ctl->connection->tls) : NULL;
 
 	for (size_t i = 0; st != NULL && i < st->n_members; i++) {
 		add_id(c, st->members[i].id);
 		add_text(c, survey_name_of(s, st->members[i].id));
 	}
-	for (size_t i = 0; st == NULL && i < ctl->n_nodes; i++)
-		add_id(c, ctl->nodes[i].id);
+	for (size_t i = 0; st == NULL && i < ctl->cluster->n_nodes; i++)
+		add_id(c, ctl->cluster->nodes[i].id);
 	for (size_t i = 0; r != NULL && i < r->n_hosts; i++)
 		if (r->hosts[i].role == CERT_NODE)
 			add_text(c, r->hosts[i].name);
@@ -139,10 +138,10 @@ static void add_nodes(struct completion *c, struct ctl *ctl)
 
 static void add_addresses(struct completion *c, struct ctl *ctl)
 {
-	char address[CTL_ADDRESS_BYTES];
+	char address[CONNECTION_ADDRESS_BYTES];
 
-	for (size_t i = 0; i < ctl->n_nodes; i++) {
-		config_format_endpoint(ctl->nodes[i].host, ctl->nodes[i].port, address,
+	for (size_t i = 0; i < ctl->cluster->n_nodes; i++) {
+		config_format_endpoint(ctl->cluster->nodes[i].host, ctl->cluster->nodes[i].port, address,
 		                       sizeof(address));
 		add_text(c, address);
 	}
@@ -155,10 +154,10 @@ static void get_roster(struct ctl *ctl, struct roster *r)
 	*r = (struct roster){0};
 	/* Only admins and nodes may fetch the roster. Do not try with another certificate, because the leader would log
 	 * a warning. */
-	if (!ctl_is_limited(ctl))
-		ctl_try_roster(ctl, ctl->timeout_ms, r);
-	if (r->n_hosts == 0 && tls_managed_roster(ctl->tls) != NULL)
-		roster_copy(r, tls_managed_roster(ctl->tls));
+	if (!cluster_is_limited(ctl->cluster))
+		cluster_try_roster(ctl->cluster, ctl->cluster->timeout_ms, r);
+	if (r->n_hosts == 0 && tls_managed_roster(ctl->connection->tls) != NULL)
+		roster_copy(r, tls_managed_roster(ctl->connection->tls));
 }
 
 static void add_hosts(struct completion *c, struct ctl *ctl)
@@ -187,7 +186,7 @@ static void add_groups(struct completion *c, struct ctl *ctl)
 	struct own_rights rights;
 	const struct access_table *t;
 
-	if (own_rights_get(ctl, &rights) != 0)
+	if (own_rights_get(ctl->cluster, &rights) != 0)
 		return;
 	t = rights.table;
 	for (const struct access_member *m = t->members; m < t->members + t->n_members; m++)
@@ -201,8 +200,8 @@ static void add_groups(struct completion *c, struct ctl *ctl)
 
 static void add_snapshots(struct completion *c, struct ctl *ctl)
 {
-	struct ctl_call call = {0};
-	int rc = ctl_do(ctl, &call, &(struct fs_op){FS_OP_PAST_LIST, .flags = FS_F_NAMES});
+	struct cluster_call call = {0};
+	int rc = cluster_do(ctl->cluster, &call, &(struct fs_op){FS_OP_PAST_LIST, .flags = FS_F_NAMES});
 	struct reader r = reader_of(call.data.data, call.data.len);
 	struct past_status status;
 	struct past_point point;
@@ -210,7 +209,7 @@ static void add_snapshots(struct completion *c, struct ctl *ctl)
 	if (rc == 0 && past_status_next(&r, &status))
 		while (past_point_next(&r, &point))
 			add_name(c, point.name.p, point.name.len);
-	ctl_call_end(&call);
+	cluster_call_end(&call);
 }
 
 /* ---- names for a placeholder in a usage line, such as KEY or NODE ---- */
@@ -269,15 +268,15 @@ static const char *const forms[][2] = {
 
 static void ask_cluster(struct completion *c, struct ctl *ctl, const struct kind *k)
 {
-	uint64_t timeout_ms = ctl->timeout_ms;
+	uint64_t timeout_ms = ctl->cluster->timeout_ms;
 	struct rfs_err err = {0};
 
-	if (ctl->client == NULL && ctl_open(ctl, &err) != 0)
+	if (ctl_open(ctl, &err) != 0)
 		return;
-	ctl->timeout_ms = k->add[1] != NULL ? ANSWER_MS / 2 : ANSWER_MS;
+	ctl->cluster->timeout_ms = k->add[1] != NULL ? ANSWER_MS / 2 : ANSWER_MS;
 	for (size_t i = 0; i < 2 && k->add[i] != NULL; i++)
 		k->add[i](c, ctl);
-	ctl->timeout_ms = timeout_ms;
+	ctl->cluster->timeout_ms = timeout_ms;
 }
 
 /* Whether the typed text looks like the beginning of a local path, and not of a path in the cluster. */
@@ -302,7 +301,7 @@ static void add_kind(struct completion *c, struct ctl *ctl, const struct ctl_arg
 	add_words(c, k->words);
 	if (k->add[0] == NULL || c->is_file)
 		return;
-	if (ctl->shell != NULL && line->cluster == NULL && line->n_endpoints == 0) {
+	if (ctl->shell != NULL && line->target.file == NULL && line->target.n_endpoints == 0) {
 		ctl->args = ctl->shell->base;
 		ask_cluster(c, ctl, k);
 		return;

@@ -32,7 +32,7 @@ static int get_char(EditLine *el, wchar_t *to)
 	char c;
 
 	(void)el_get(el, EL_CLIENTDATA, &e);
-	while ((n = ctl_read(e->sh->ctl, STDIN_FILENO, &c, 1)) == 1) {
+	while ((n = connection_read(e->sh->ctl->connection, STDIN_FILENO, &c, 1)) == 1) {
 		size_t used = mbrtowc(to, &c, 1, &state);
 
 		if (used == (size_t)-1)
@@ -171,8 +171,8 @@ const char *edit_line(struct edit *e)
 	free(e->line);
 	e->line = NULL;
 	got = el_gets(e->el, &n);
-	if (ctl_interrupted()) {
-		ctl_forget_interrupt();
+	if (interrupts_pending()) {
+		interrupts_forget();
 		el_reset(e->el);
 		(void)puts("^C");
 		return "";

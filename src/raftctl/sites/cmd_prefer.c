@@ -2,7 +2,7 @@
 #include "../../base/log.h"
 #include "../../model/features.h"
 #include "../admin/admin.h"
-#include "../core/old_protocol.h"
+#include "../core/failed.h"
 #include "../core/output.h"
 #include "../core/survey.h"
 
@@ -16,7 +16,7 @@ static void print_preferred(const struct ctl *ctl, const struct survey *s,
 
 	buf_printf(&text, preferred->n_members > 0 ? "preferred as the leader: "
 	                                           : "no node is preferred as the leader");
-	ctl_put_nodes(&text, s, preferred->members, preferred->n_members);
+	survey_put_nodes(&text, s, preferred->members, preferred->n_members);
 	buf_printf(&text, "\n");
 	for (size_t i = 0; i < preferred->n_members; i++) {
 		const raft_id id = preferred->members[i];
@@ -44,12 +44,12 @@ static int set_preferred(struct ctl *ctl, const struct survey *s, struct wire_ad
 	int rc;
 
 	for (size_t i = 0; i < ctl->args.n_operands; i++) {
-		if (ctl_find_node(s, ctl->args.operands[i], &id, &err) != 0)
+		if (survey_find_node(s, ctl->args.operands[i], &id, &err) != 0)
 			return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
 		if (!wire_admin_names(ask, id))
 			ask->members[ask->n_members++] = id;
 	}
-	rc = ctl_admin_request(ctl, ask, text);
+	rc = cluster_admin(ctl->cluster, NULL, ask, text);
 	return rc == 0 ? CTL_DONE
 	               : ctl_error(ctl, ctl_exit_of(rc), "cannot set the preferred leaders: %s",
 	                           text[0] != '\0' ? text : rfs_strerror(rc));
@@ -66,7 +66,7 @@ static int prefer_run(struct ctl *ctl)
 
 	if (is_cleared && ctl->args.n_operands > 0)
 		return ctl_usage_error(ctl, "specify either nodes or --none, not both", NULL);
-	s = ctl_survey(ctl, ctl->timeout_ms, GRACE_MS);
+	s = cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, GRACE_MS);
 	st = view_members(s);
 	if (survey_refused(s, &err))
 		return ctl_error(ctl, CTL_REFUSED, "%s", err.msg);
@@ -74,7 +74,7 @@ static int prefer_run(struct ctl *ctl)
 		return ctl_error(ctl, CTL_NO_ANSWER, "no node responds. See 'raftctl status'");
 	/* Do not send the request to a leader of an older release, which would misread it as a membership change. */
 	if ((is_cleared || ctl->args.n_operands > 0) && st->protocol_version_max < FEATURE_STANDBYS)
-		return old_protocol_error(
+		return ctl_old_protocol(
 		        ctl, "preferred leaders need protocol version %d (raftfs 1.1.0)",
 		        FEATURE_STANDBYS);
 	if (is_cleared || ctl->args.n_operands > 0)

@@ -15,14 +15,14 @@
 #include "../../base/log.h"
 #include "../../client/uv/enroll.h"
 #include "../../tls/token.h"
-#include "../host/addresses/host_address.h"
-#include "../host/backups/host_backup_files.h"
-#include "../host/state/host_cluster.h"
-#include "../host/programs/host_command.h"
-#include "../host/programs/host_data.h"
-#include "../host/programs/host_sync.h"
-#include "../host/state/host_wait.h"
-#include "left_changes.h"
+#include "../../host/addresses/host_address.h"
+#include "../../host/backups/host_backup_files.h"
+#include "../../host/state/host_cluster.h"
+#include "../../host/programs/host_command.h"
+#include "../../host/programs/host_data.h"
+#include "../../host/programs/host_sync.h"
+#include "../../host/state/host_wait.h"
+#include "../../sites/left_changes.h"
 
 static bool exists(const struct host *h, const char *name)
 {
@@ -53,10 +53,10 @@ static int ask_contact(const struct host *h, const char *contact, struct needs *
 
 	if (client == NULL)
 		return err->code;
-	client->n_nodes = 1;
-	client->nodes[0] = (struct config_node){0};
-	(void)config_parse_endpoint(contact, client->nodes[0].host, &client->nodes[0].port);
-	n = &ctl_survey(client, client->timeout_ms, 0)->nodes[0];
+	client->cluster->n_nodes = 1;
+	client->cluster->nodes[0] = (struct config_node){0};
+	(void)config_parse_endpoint(contact, client->cluster->nodes[0].host, &client->cluster->nodes[0].port);
+	n = &cluster_survey(client->cluster, client->cluster->timeout_ms, 0)->nodes[0];
 	own = survey_member_of(&n->status, h->id);
 	*needs = (struct needs){.keys = !n->reachable,
 	                        .data = own == NULL,
@@ -106,7 +106,7 @@ static int enroll_again(const struct host *h, const char *contact, const char *t
 	                                 .name = h->name,
 	                                 .address = h->address,
 	                                 .node_id = h->id,
-	                                 .timeout_ms = h->ctl->timeout_ms};
+	                                 .timeout_ms = h->ctl->cluster->timeout_ms};
 	struct cert_name me;
 
 	if (enroll_join(&opts, &me, err) != 0)
@@ -166,7 +166,7 @@ static int move_nodes_dir(const struct host *h, struct rfs_err *err)
 
 static int secure_left_changes(const struct host *h, const char *contact, struct rfs_err *err)
 {
-	if (left_changes_secure(h, contact, err) != 0 && !ctl_interrupted() &&
+	if (left_changes_secure(h, contact, err) != 0 && !interrupts_pending() &&
 	    host_option(h, OPT_FORCE) == NULL)
 		return err->code;
 	*err = (struct rfs_err){0};
@@ -230,7 +230,7 @@ static int mark_unfinished(const struct host *h, bool is_unfinished, struct rfs_
 static int rejoin_host(struct host *h, struct rfs_err *err)
 {
 	const char *token = h->ctl->args.operands[1];
-	char contact[CTL_ADDRESS_BYTES];
+	char contact[CONNECTION_ADDRESS_BYTES];
 	struct needs needs = {true, true, true};
 
 	if (host_open_ready(h, err) != 0 || check_host_and_token(h, token, err) != 0 ||

@@ -17,7 +17,7 @@
 
 static int read_split(struct ctl *ctl, struct wire_split_status *split)
 {
-	const struct survey *s = ctl_survey(ctl, ctl->timeout_ms, GRACE_MS);
+	const struct survey *s = cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, GRACE_MS);
 	struct rfs_err err = {0};
 	struct survey_leader leader;
 
@@ -130,7 +130,7 @@ static int send_requests(struct ctl *ctl, const struct wire_split_status *split,
                          const struct wire_admin *lost)
 {
 	char text[WIRE_TEXT_MAX] = "";
-	int rc = lost->n_members > 0 ? ctl_admin_request(ctl, lost, text) : 0;
+	int rc = lost->n_members > 0 ? cluster_admin(ctl->cluster, NULL, lost, text) : 0;
 	bool has_served = false;
 
 	for (const struct wire_split_item *item = split->items;
@@ -142,7 +142,7 @@ static int send_requests(struct ctl *ctl, const struct wire_split_status *split,
 
 		has_served |= item->serves && wire_admin_names(lost, item->id);
 		if (splits_is_changes(item) && wire_admin_names(lost, item->id))
-			rc = ctl_admin_request(ctl, &discard, text);
+			rc = cluster_admin(ctl->cluster, NULL, &discard, text);
 	}
 	if (rc != 0)
 		return ctl_error(ctl, ctl_exit_of(rc), "cannot close the split: %s",

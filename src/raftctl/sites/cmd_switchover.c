@@ -6,8 +6,7 @@
 #include "../admin/admin.h"
 #include "../core/confirm.h"
 #include "../core/output.h"
-#include "../core/waiting.h"
-#include "votes.h"
+#include "../../sites/votes.h"
 
 #define AGAIN_MS   200u
 #define MEASURE_MS 3000u
@@ -21,7 +20,7 @@ static int find_left_out(struct ctl *ctl, const struct survey *s, raft_id target
 	for (*n = 0; (text = ctl_args_repeated(&ctl->args, OPT_WITHOUT, *n)) != NULL; (*n)++) {
 		if (*n == WIRE_MEMBERS_MAX)
 			return ctl_usage_error(ctl, "--without is given too many times", NULL);
-		if (ctl_find_node(s, text, &ids[*n], &err) != 0)
+		if (survey_find_node(s, text, &ids[*n], &err) != 0)
 			return ctl_error(ctl, ctl_exit_of(err.code), "--without: %s", err.msg);
 		if (ids[*n] == target || !standbys_include(s, ids[*n]))
 			return ctl_usage_error(ctl,
@@ -37,7 +36,7 @@ static int confirm_switchover(struct ctl *ctl, const struct survey *s, const str
 	struct buf names = {0};
 	int status;
 
-	ctl_put_nodes(&names, s, ask->members, ask->n_members);
+	survey_put_nodes(&names, s, ask->members, ask->n_members);
 	status = ctl_confirm(ctl,
 	                     "the current voters (except a witness) will become standbys, and %s "
 	                     "will vote instead",
@@ -50,12 +49,12 @@ static int confirm_switchover(struct ctl *ctl, const struct survey *s, const str
  * for a moment, or another membership change has to finish first. */
 static int request_switchover(struct ctl *ctl, const struct wire_admin *ask)
 {
-	const uint64_t deadline_ms = clock_mono_ms() + ctl->timeout_ms;
+	const uint64_t deadline_ms = clock_mono_ms() + ctl->cluster->timeout_ms;
 	char text[WIRE_TEXT_MAX];
 	int rc;
 
-	while ((rc = ctl_admin_request(ctl, ask, text)) == -EAGAIN &&
-	       ctl_pause(ctl, AGAIN_MS, deadline_ms))
+	while ((rc = cluster_admin(ctl->cluster, NULL, ask, text)) == -EAGAIN &&
+	       cluster_pause(ctl->cluster, AGAIN_MS, deadline_ms))
 		continue;
 	if (rc == 0 || rc == RFS_EUNKNOWN)
 		return CTL_DONE;
@@ -102,7 +101,7 @@ static int finish_switchover(struct ctl *ctl, const struct wire_admin *ask)
 	const struct survey *s = votes_wait(ctl, ask);
 
 	if (s != NULL) {
-		(void)ctl_check_refusal(ctl, find_unmeasured_standby, 0, MEASURE_MS,
+		(void)cluster_check_refusal(ctl->cluster, find_unmeasured_standby, 0, MEASURE_MS,
 		                        &(struct rfs_err){0});
 		s = votes_wait(ctl, ask);
 	}
@@ -119,13 +118,13 @@ static int finish_switchover(struct ctl *ctl, const struct wire_admin *ask)
 
 static int switchover_run(struct ctl *ctl)
 {
-	const struct survey *s = ctl_survey(ctl, ctl->timeout_ms, VOTES_GRACE_MS);
+	const struct survey *s = cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, VOTES_GRACE_MS);
 	struct wire_admin ask = {.n_members = 1};
 	const struct wire_member *m;
 	struct rfs_err err = {0};
 	int status = CTL_DONE;
 
-	if (ctl_find_node(s, ctl->args.operands[0], &ask.members[0], &err) != 0)
+	if (survey_find_node(s, ctl->args.operands[0], &ask.members[0], &err) != 0)
 		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
 	m = survey_member_of(view_members(s), ask.members[0]);
 	if (strcmp(view_members(s)->role, "removed") == 0)

@@ -8,9 +8,8 @@
 #include "../core/offer.h"
 #include "../core/output.h"
 #include "../core/signs.h"
-#include "../core/waiting.h"
 #include "../data/cmd_recover.h"
-#include "votes.h"
+#include "../../sites/votes.h"
 
 #define ASK_MS   3000u
 #define AGAIN_MS 200u
@@ -48,7 +47,7 @@ static bool is_other_site_silent(const struct survey *s)
 static bool has_begun(const struct ctl *ctl, struct takeover *t)
 {
 	const struct wire_status *st = view_members(t->survey);
-	const struct wire_member *own = survey_member_of(st, ctl->own_id);
+	const struct wire_member *own = survey_member_of(st, ctl->cluster->own_id);
 
 	if (own == NULL || standbys_may_take_over(st, own) || st->leader_id != st->node_id ||
 	    !(raft_has_recovery_between(1, st->term) || is_other_site_silent(t->survey)))
@@ -64,10 +63,10 @@ static int plan_once(struct ctl *ctl, struct takeover *t, struct rfs_err *why)
 {
 	const bool is_forced = ctl_has_option(ctl, OPT_EVEN_IF_A_MAJORITY_RUNS);
 
-	ctl_surveys_end(ctl);
+	cluster_surveys_end(ctl->cluster);
 	*why = (struct rfs_err){0};
-	*t = (struct takeover){.survey = ctl_survey(ctl, ASK_MS, ASK_MS)};
-	if (ctl_interrupted())
+	*t = (struct takeover){.survey = cluster_survey(ctl->cluster, ASK_MS, ASK_MS)};
+	if (interrupts_pending())
 		return rfs_err_set(why, -EINTR, "the command was interrupted");
 	t->has_begun = has_begun(ctl, t);
 	if (t->has_begun || survey_refused(t->survey, why))
@@ -94,7 +93,7 @@ static int make_plan(struct ctl *ctl, struct takeover *t, struct rfs_err *why)
 
 	while ((plan_once(ctl, t, why) == -EAGAIN ||
 	        (why->code == -EBUSY && !does_voter_answer(t->survey))) &&
-	       ctl_pause(ctl, AGAIN_MS, deadline_ms))
+	       cluster_pause(ctl->cluster, AGAIN_MS, deadline_ms))
 		continue;
 	return why->code;
 }
@@ -126,7 +125,7 @@ static void put_age_of_data(const struct takeover *t, struct buf *text)
 	if (age.is_known && age.ms < date_ms)
 		buf_printf(text, ":\nthis standby %s all changes that were acknowledged before %s",
 		           age.is_estimate ? "probably has" : "has",
-		           ctl_local_date((int64_t)(date_ms - age.ms) * 1000000).text);
+		           shown_local_date((int64_t)(date_ms - age.ms) * 1000000).text);
 	if (age.is_estimate)
 		buf_printf(text, ".\n"
 		                 "The standby's host has rebooted, so this estimate relies on its "
@@ -146,9 +145,9 @@ static void put_effects(const struct takeover *t, struct buf *text)
 		if (!standbys_may_take_over(st, m))
 			removed[n++] = m->id;
 	buf_printf(text, "\nvoters after: ");
-	ctl_put_nodes(text, t->survey, t->ask.members, t->ask.n_members);
+	survey_put_nodes(text, t->survey, t->ask.members, t->ask.n_members);
 	buf_printf(text, "\nlocked out:   ");
-	ctl_put_nodes(text, t->survey, removed, n);
+	survey_put_nodes(text, t->survey, removed, n);
 	buf_printf(text, "\n\n"
 	                 "You may lose data: changes that the standby has not received are missing "
 	                 "until the old\n"
@@ -242,8 +241,8 @@ static int start_takeover(struct ctl *ctl, const struct takeover *t)
 	char text[WIRE_TEXT_MAX];
 	int rc;
 
-	while ((rc = ctl_admin_ask_node(ctl, &t->chosen->at, &t->ask, text)) == -EAGAIN &&
-	       ctl_pause(ctl, AGAIN_MS, deadline_ms))
+	while ((rc = cluster_admin(ctl->cluster, &t->chosen->at, &t->ask, text)) == -EAGAIN &&
+	       cluster_pause(ctl->cluster, AGAIN_MS, deadline_ms))
 		continue;
 	/* The node restarts during a takeover, so its reply may be lost. RFS_EUNKNOWN is therefore not an error. */
 	if (rc != 0 && rc != RFS_EUNKNOWN)
@@ -273,7 +272,7 @@ static int finish_takeover(struct ctl *ctl, const struct takeover *t, json_t *re
 		        "the takeover succeeded, but not all standbys are voters yet. Each becomes "
 		        "a voter once it has caught up. See 'raftctl status'");
 	votes_print(ctl, s, json_incref(result));
-	if (!t->has_begun && !ctl->args.json && ctl->tls_files.managed[0] != '\0')
+	if (!t->has_begun && !ctl->args.json && ctl->connection->tls_files.managed[0] != '\0')
 		offer_print(stdout,
 		            ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "token", "create",
 		                                                "--role", "standby"))

@@ -17,7 +17,7 @@
 #include "../core/confirm.h"
 #include "../core/ctl.h"
 #include "../core/parser.h"
-#include "../process/process.h"
+#include "../../process/process.h"
 
 /* Flush standard output. Returns `status`, or an error if the output is incomplete. */
 static int flush_stdout(const struct ctl *ctl, int status)
@@ -61,6 +61,7 @@ int ctl_main(int argc, char **argv, const struct ctl_delegated *delegated)
 
 	/* This comes first, so that raftfs inherits what this process has inherited. The shell may
 	 * get a delegated command later. Without raftfs it still runs all other commands. */
+	ctl_init(&ctl);
 	ctl.delegated = delegated;
 	if (rc == 0 && delegated == NULL && !ctl.args.help && !ctl.args.version &&
 	    (ctl.args.command == ctl_default_command || ctl_is_delegated(&ctl.args)))
@@ -91,7 +92,7 @@ int ctl_main(int argc, char **argv, const struct ctl_delegated *delegated)
 		return flush_stdout(&ctl, CTL_DONE);
 	}
 	status = flush_stdout(&ctl, ctl_confirm_and_run(&ctl));
-	if (ctl.has_lookup)
+	if (connection_left_lookup())
 		_exit(status);
 	return status;
 }

@@ -6,7 +6,7 @@
 #include "../core/ctl.h"
 
 /* Returns a handle that sends requests through `ctl`. The handle keeps a pointer to `ctl`, which must be connected. Its
- * requests have the same timeout and errors as ctl_wait(). */
+ * requests have the same timeout and errors as cluster_wait(). */
 struct sync_cluster ctl_sync_cluster(struct ctl *ctl);
 
 #endif

@@ -38,22 +38,21 @@
 #include "../../base/mem.h"
 #include "../../base/process/service_manager.h"
 #include "../../sync/board.h"
-#include "../core/identity.h"
 #include "../core/output.h"
-#include "../run/runner.h"
-#include "boot.h"
-#include "claim.h"
+#include "../../process/runner/runner.h"
+#include "../../sync/host/boot.h"
+#include "../../sync/host/claim.h"
 #include "cluster_calls.h"
-#include "directory/disk.h"
-#include "directory/view.h"
-#include "volume.h"
+#include "../../sync/directory/disk.h"
+#include "../../sync/directory/view.h"
+#include "../../sync/host/volume.h"
 
 static void name_host(const struct machine *m, char name[SYNC_NAME_BYTES])
 {
 	const char *given = m->options.name;
 
-	if (m->ctl->tls != NULL)
-		(void)snprintf(name, SYNC_NAME_BYTES, "%s%s%s", ctl_cert_name(m->ctl),
+	if (m->ctl->connection->tls != NULL)
+		(void)snprintf(name, SYNC_NAME_BYTES, "%s%s%s", cluster_cert_name(m->ctl->cluster),
 		               given != NULL ? ":" : "", given != NULL ? given : "");
 	else if (given != NULL || gethostname(name, SYNC_NAME_BYTES) != 0 || name[0] == '\0')
 		(void)snprintf(name, SYNC_NAME_BYTES, "%s", given != NULL ? given : "localhost");
@@ -109,7 +108,7 @@ static int run_agent(struct machine *m, struct rfs_err *err)
 	        .inspect_ms = SYNC_INSPECT_MS,
 	        .repair_ms = SYNC_REPAIR_MS,
 	        .few_hosts = SYNC_FEW_HOSTS,
-	        .client = m->ctl->client,
+	        .client = m->ctl->cluster->client,
 	        .cluster = &cluster,
 	        .shell = &machine_shell,
 	        .ctx = m,
@@ -144,12 +143,12 @@ static int find_owner_and_connect(struct machine *m, struct rfs_err *err)
 
 	if (o->lacks_owner) {
 		boot_wait_for_unit(m->ctl, "nss-user-lookup.target",
-		                   clock_mono_ms() + m->ctl->timeout_ms);
+		                   clock_mono_ms() + m->ctl->cluster->timeout_ms);
 		why = sync_options_find_owner(o);
 	}
 	if (why != NULL)
 		return rfs_err_set(err, -ENOENT, "cannot use the owner %s: %s", o->owner_name, why);
-	return connection_open(&m->connection, m->ctl, err);
+	return sync_connection_open(&m->connection, m->ctl, err);
 }
 
 static int prepare_dir(struct machine *m, struct rfs_err *err)
@@ -214,7 +213,7 @@ static int claim_and_run(struct machine *m, struct rfs_err *err)
 
 static void turn_loop(void *ctl)
 {
-	ctl_turn(ctl, 0);
+	cluster_turn(((struct ctl *)ctl)->cluster, 0);
 }
 
 static int run_machine(struct machine *m)
@@ -238,7 +237,7 @@ static int run_machine(struct machine *m)
 		if (rc == 0)
 			rc = claim_and_run(m, &err);
 		if (m->is_muted)
-			ctl_close(m->ctl);
+			connection_close(m->ctl->connection);
 	} while ((m->is_damaged || m->is_muted) && runner_stop_signal() == 0);
 	disk_set_tick(NULL, NULL);
 	signum = runner_release_signals();

@@ -4,7 +4,7 @@
 #define RFS_RAFTCTL_SYNC_CONSENT_H
 
 #include "options.h"
-#include "directory/view.h"
+#include "../../sync/directory/view.h"
 
 struct consent {
 	struct ctl *ctl;

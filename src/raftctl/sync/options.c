@@ -7,7 +7,7 @@
 #include <string.h>
 #include "../../base/mem.h"
 #include "../../sync/board.h"
-#include "../keys/calls/call.h"
+#include "../../cluster/cluster.h"
 #include "../keys/calls/take_key.h"
 
 #define QUIET_MS        500u
@@ -150,7 +150,7 @@ static void take_service(struct taking *t)
 static void take_connection(struct taking *t)
 {
 	struct ctl_args *a = &t->ctl->args;
-	const char **const paths[] = {&a->cluster, &a->tls.ca, &a->tls.cert, &a->tls.key};
+	const char **const paths[] = {&a->target.file, &a->target.tls.ca, &a->target.tls.cert, &a->target.tls.key};
 	static const enum option_id ids[] = {OPT_CLUSTER, OPT_CA, OPT_CERT, OPT_CERT_KEY};
 
 	for (size_t i = 0; i < sizeof(ids) / sizeof(ids[0]); i++) {
@@ -159,8 +159,8 @@ static void take_connection(struct taking *t)
 		else if (*paths[i] == NULL)
 			*paths[i] = text_of(t, ids[i]);
 	}
-	if (a->timeout_ms == 0 && value_of(t, OPT_TIMEOUT) != NULL)
-		t->ctl->timeout_ms = a->timeout_ms = take_number(t, OPT_TIMEOUT, 0);
+	if (a->target.timeout_ms == 0 && value_of(t, OPT_TIMEOUT) != NULL)
+		t->ctl->cluster->timeout_ms = a->target.timeout_ms = take_number(t, OPT_TIMEOUT, 0);
 }
 
 static void take_values(struct taking *t)
@@ -216,7 +216,7 @@ static int take_key(struct ctl *ctl, const char *text, char key[FS_PATH_BYTES_MA
 	size_t n;
 
 	if (text[0] == '/' || text[0] == '.') {
-		if (ctl->client == NULL && ctl_open(ctl, &err) != 0)
+		if (ctl_open(ctl, &err) != 0)
 			return ctl_print_failure(ctl, &err);
 		if ((status = ctl_take_key(ctl, &text, CTL_KEY_PREFIX)) != CTL_DONE)
 			return status;

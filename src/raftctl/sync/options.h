@@ -3,8 +3,8 @@
 #define RFS_RAFTCTL_SYNC_OPTIONS_H
 
 #include "../../sync/agent.h"
-#include "directory/attributes.h"
-#include "settings_file.h"
+#include "../../sync/directory/attributes.h"
+#include "../../sync/host/settings_file.h"
 
 struct sync_options {
 	char key[FS_PATH_BYTES_MAX + 1];

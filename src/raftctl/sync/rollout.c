@@ -7,7 +7,7 @@
 #include "../../base/text.h"
 #include "../core/json_text.h"
 #include "../core/offer.h"
-#include "../keys/calls/list_dir.h"
+#include "../../cluster/dirs.h"
 
 int rollout_fail_without_hosts(const struct ctl *ctl, const char *key)
 {
@@ -108,7 +108,7 @@ void rollout_print_obstacle(struct ctl *ctl, const struct sync_summary *s, FILE 
 static const char *explain_missing(struct ctl *ctl, const char *key)
 {
 	struct fs_attr attr;
-	const int rc = ctl_resolve(ctl, key, strlen(key), &attr);
+	const int rc = cluster_resolve(ctl->cluster, key, strlen(key), &attr);
 
 	if (rc == 0)
 		return S_ISDIR(attr.mode) ? "the directory is too large to sync"
@@ -139,7 +139,7 @@ static const char *explain_read_error(int rc)
 		       "read";
 	if (rc == -E2BIG)
 		return SYNC_BOARDS " has too many entries";
-	return ctl_exit_of(rc) == CTL_NO_ANSWER ? "the leader did not respond in time"
+	return cluster_is_unanswered(rc) ? "the leader did not respond in time"
 	                                        : rfs_strerror(rc);
 }
 

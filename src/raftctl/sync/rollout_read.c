@@ -7,11 +7,10 @@
 #include "../../client/health/tolerance.h"
 #include "../../roster/roster.h"
 #include "../../sync/removed.h"
-#include "../core/identity.h"
 #include "../core/survey.h"
-#include "../keys/calls/call.h"
-#include "../keys/calls/failure.h"
-#include "../keys/calls/own_rights.h"
+#include "../../cluster/cluster.h"
+#include "../core/failed.h"
+#include "../../cluster/own_rights.h"
 #include "cluster_calls.h"
 #include "rollout.h"
 
@@ -56,13 +55,13 @@ static void hide_removed_hosts(struct ctl *ctl, struct sync_summaries *all)
 
 	for (size_t i = 0; i < all->n; i++)
 		has_down_host |= all->at[i].n_up < all->at[i].board.n;
-	if (!has_down_host || ctl->tls == NULL || ctl_is_limited(ctl))
+	if (!has_down_host || ctl->connection->tls == NULL || cluster_is_limited(ctl->cluster))
 		return;
-	client_admin_roster(ctl->client, &(struct wire_admin){.kind = WIRE_ADMIN_ROSTER},
-	                    ROSTER_MS + 2 * client_slack_ms(ctl->client), &bytes, on_roster,
+	client_admin_roster(ctl->cluster->client, &(struct wire_admin){.kind = WIRE_ADMIN_ROSTER},
+	                    ROSTER_MS + 2 * client_slack_ms(ctl->cluster->client), &bytes, on_roster,
 	                    &is_done);
 	while (!is_done)
-		ctl_turn(ctl, TURN_MS);
+		cluster_turn(ctl->cluster, TURN_MS);
 	if (bytes.len > 0 && roster_decode(&roster, bytes.data, bytes.len, NULL) == 0) {
 		sync_summaries_set_certs(all, roster.n_hosts, name_in_roster, &roster);
 		roster_free(&roster);
@@ -113,7 +112,7 @@ int rollout_find(struct ctl *ctl, const char *key, bool needs_all, struct sync_s
 	const struct sync_cluster cluster = ctl_sync_cluster(ctl);
 	char *board = mem_printf(SYNC_BOARDS "%s%s", key[0] != '\0' ? "/" : "", key);
 	struct own_rights rights = {0};
-	int rc = ctl_is_limited(ctl) ? own_rights_get(ctl, &rights) : 0, status = CTL_DONE;
+	int rc = cluster_is_limited(ctl->cluster) ? own_rights_get(ctl->cluster, &rights) : 0, status = CTL_DONE;
 	const char *closed;
 
 	if (rc == 0)
@@ -144,7 +143,7 @@ struct glance {
 static struct glance begin_glance(struct ctl *ctl, uint64_t timeout_ms)
 {
 	const uint64_t idle_ms =
-	        max_u64(timeout_ms, IDLE_MS_MIN) + 4 * client_slack_ms(ctl->client);
+	        max_u64(timeout_ms, IDLE_MS_MIN) + 4 * client_slack_ms(ctl->cluster->client);
 	const uint64_t now_ms = clock_mono_ms();
 
 	return (struct glance){ctl, idle_ms, now_ms, .end_ms = now_ms + GLANCE_TIMEOUTS * idle_ms};
@@ -153,24 +152,24 @@ static struct glance begin_glance(struct ctl *ctl, uint64_t timeout_ms)
 static bool may_wait(const struct glance *g)
 {
 	return clock_mono_ms() < min_u64(g->answered_ms + g->idle_ms, g->end_ms) &&
-	       (g->ignores_signals || !ctl_interrupted());
+	       (g->ignores_signals || !interrupts_pending());
 }
 
 static void ask_until_deadline(void *glance, struct sync_call *calls, size_t n)
 {
 	static const struct fs_result late = {.err = RFS_ENOQUORUM};
-	struct ctl_call sent[SYNC_CALLS_MAX] = {0};
+	struct cluster_call sent[SYNC_CALLS_MAX] = {0};
 	struct glance *g = glance;
 
 	for (size_t i = 0; i < n && may_wait(g); i++)
-		ctl_start(g->ctl, &sent[i], &calls[i].op);
+		cluster_send(g->ctl->cluster, &sent[i], &calls[i].op);
 	for (size_t i = 0; i < n; i++) {
 		while (!sent[i].done && may_wait(g))
-			ctl_turn(g->ctl, TURN_MS);
+			cluster_turn(g->ctl->cluster, TURN_MS);
 		if (sent[i].done)
 			g->answered_ms = clock_mono_ms();
 		sync_call_finish(&calls[i], sent[i].done ? &sent[i].result : &late);
-		ctl_call_end(&sent[i]);
+		cluster_call_end(&sent[i]);
 	}
 }
 
@@ -180,9 +179,9 @@ static int find_readable(struct glance *g, const struct sync_cluster *c, struct 
 	struct own_rights rights = {0};
 	int rc = 0;
 
-	if (ctl_is_limited(g->ctl)) {
+	if (cluster_is_limited(g->ctl->cluster)) {
 		ask_until_deadline(g, &get, 1);
-		rc = own_rights_decode(g->ctl, &get.res, &rights);
+		rc = own_rights_decode(g->ctl->cluster, &get.res, &rights);
 		sync_calls_free(&get, 1);
 	}
 	if (rc == 0)
@@ -193,19 +192,19 @@ static int find_readable(struct glance *g, const struct sync_cluster *c, struct 
 
 static bool can_glance(const struct ctl *ctl, struct tolerance t)
 {
-	return t.has_quorum && t.reaches_leader && !ctl_is_witness(ctl);
+	return t.has_quorum && t.reaches_leader && !cluster_is_witness(ctl->cluster);
 }
 
 void rollout_glance_ahead(struct ctl *ctl, const struct survey *s)
 {
 	if (!can_glance(ctl, tolerance_of_survey(s)))
 		return;
-	if (ctl_is_limited(ctl))
-		ctl_send_ahead(ctl, &(struct fs_op){.kind = FS_OP_ACCESS_GET});
+	if (cluster_is_limited(ctl->cluster))
+		cluster_send_ahead(ctl->cluster, &(struct fs_op){.kind = FS_OP_ACCESS_GET});
 	/* Look up SYNC_BOARDS, the directory in which the hosts publish their sync status. Skip this early lookup if
 	 * the access rules might deny it. */
-	if (!ctl_is_limited(ctl) || !ctl_is_restricted(s))
-		ctl_send_ahead(ctl, &(struct fs_op){FS_OP_RESOLVE, .path = FS_STR(SYNC_BOARDS)});
+	if (!cluster_is_limited(ctl->cluster) || !survey_is_restricted(s))
+		cluster_send_ahead(ctl->cluster, &(struct fs_op){FS_OP_RESOLVE, .path = FS_STR(SYNC_BOARDS)});
 }
 
 int rollout_glance(struct ctl *ctl, const struct survey *s, uint64_t timeout_ms,
@@ -215,7 +214,7 @@ int rollout_glance(struct ctl *ctl, const struct survey *s, uint64_t timeout_ms,
 	const struct survey_node *leader = survey_answer_of(s, t.leader);
 	struct glance g = begin_glance(ctl, leader != NULL && leader->status.is_busy ? IDLE_MS_MIN
 	                                                                             : timeout_ms);
-	const struct sync_cluster cluster = {ask_until_deadline, &g, ctl->tls != NULL};
+	const struct sync_cluster cluster = {ask_until_deadline, &g, ctl->connection->tls != NULL};
 	const int64_t now_ns = leader != NULL ? (int64_t)(leader->status.date_ms * 1000000u) : 0;
 	int rc;
 
@@ -233,13 +232,13 @@ int rollout_glance(struct ctl *ctl, const struct survey *s, uint64_t timeout_ms,
 void rollout_catch_signals(struct ctl *ctl)
 {
 	if (ctl->shell == NULL)
-		ctl_catch_stop_signals(ctl);
+		interrupts_catch_stop_signals();
 }
 
 bool rollout_complete_results(struct ctl *ctl, struct sync_summaries *all, int rc)
 {
 	struct glance g = begin_glance(ctl, IDLE_MS_MIN);
-	const struct sync_cluster cluster = {ask_until_deadline, &g, ctl->tls != NULL};
+	const struct sync_cluster cluster = {ask_until_deadline, &g, ctl->connection->tls != NULL};
 
 	if (rc != -EINTR)
 		return rc == 0 || rc == -ETIMEDOUT;

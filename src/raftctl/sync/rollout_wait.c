@@ -3,8 +3,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include "../../base/clock.h"
-#include "../core/waiting.h"
-#include "../keys/calls/failure.h"
+#include "../core/failed.h"
 #include "cluster_calls.h"
 #include "rollout.h"
 
@@ -258,8 +257,8 @@ static void name_awaited(const struct following *f, const struct sync_summary *s
 static int poll_rollouts(struct following *f, uint64_t began_ms)
 {
 	const struct rollout_wait *w = f->w;
-	const int read = ctl_interrupted() ? -EINTR : read_rollouts(f);
-	const bool is_outage = ctl_exit_of(read) == CTL_NO_ANSWER;
+	const int read = interrupts_pending() ? -EINTR : read_rollouts(f);
+	const bool is_outage = cluster_is_unanswered(read);
 	const bool is_late = w->limit_ms != 0
 	                             ? clock_mono_ms() - began_ms >= w->limit_ms
 	                             : clock_mono_ms() - f->progress_ms >= SYNC_STALL_S * 1000ull;
@@ -297,7 +296,7 @@ int rollout_wait(struct rollout_wait *w)
 			poll_ms += POLL_PER_HOST_MS * w->all.at[i].n_up;
 		if (w->limit_ms != 0)
 			poll_ms = MIN(poll_ms, began_ms + w->limit_ms);
-		while (ctl_await_event(w->ctl, POLL_MS / 4, poll_ms))
+		while (cluster_await_event(w->ctl->cluster, POLL_MS / 4, poll_ms))
 			continue;
 	}
 	json_decref(f.printed);

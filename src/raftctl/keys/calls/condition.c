@@ -5,33 +5,23 @@
 #include <string.h>
 #include "../../../base/text.h"
 #include "../../core/output.h"
-#include "call.h"
-#include "failure.h"
+#include "../../../cluster/cluster.h"
+#include "../../core/failed.h"
 
-int ctl_condition_take(struct ctl *ctl, const char *key, struct ctl_condition *c)
+int ctl_condition_take(struct ctl *ctl, const char *key, struct cluster_condition *c)
 {
 	const char *version = ctl_args_option(&ctl->args, OPT_IF_VERSION);
 	const char *create = ctl_args_option(&ctl->args, OPT_CREATE);
 
-	*c = (struct ctl_condition){.is_set = version != NULL || create != NULL};
+	*c = (struct cluster_condition){.is_set = version != NULL || create != NULL};
 	if (version != NULL && create != NULL)
 		return ctl_error(ctl, CTL_USAGE,
 		                 "%s: --create and --if-version cannot be used together", key);
 	return ctl_take_number(ctl, OPT_IF_VERSION, &c->version);
 }
 
-int ctl_change(struct ctl *ctl, struct fs_op op, const struct ctl_condition *only_if,
-               struct fs_result *result)
-{
-	if (only_if != NULL && only_if->is_set) {
-		op.flags |= FS_F_IF_VERSION;
-		op.version = only_if->version;
-	}
-	return ctl_ask(ctl, &op, result);
-}
-
 int ctl_finish_change(struct ctl *ctl, const char *key, int code, const struct fs_result *result,
-                      const struct ctl_condition *only_if)
+                      const struct cluster_condition *only_if)
 {
 	json_t *o;
 

@@ -9,9 +9,9 @@
 #include "../../../base/mem.h"
 #include "../../../base/text.h"
 #include "../../../model/features.h"
-#include "../../core/old_protocol.h"
-#include "call.h"
-#include "failure.h"
+#include "../../../cluster/old_protocol.h"
+#include "../../../cluster/cluster.h"
+#include "../../core/failed.h"
 
 static int take_mode(const struct ctl *ctl, const char *text, struct fs_modes *m)
 {
@@ -81,41 +81,41 @@ static int take_owner(const struct ctl *ctl, const char *text, struct fs_modes *
 	return why == NULL ? CTL_DONE : ctl_error(ctl, CTL_USAGE, "--owner %s: %s", text, why);
 }
 
-int ctl_modes_take(const struct ctl *ctl, struct ctl_modes *m)
+int ctl_modes_take(const struct ctl *ctl, struct cluster_modes *m)
 {
 	const char *mode = ctl_args_option(&ctl->args, OPT_MODE);
 	const char *owner = ctl_args_option(&ctl->args, OPT_OWNER);
 	const mode_t mask = umask(0777);
 
 	(void)umask(mask);
-	*m = (struct ctl_modes){.new_file = 0666, .more = {.dir_mode = 0777, .umask = mask}};
+	*m = (struct cluster_modes){.new_file = 0666, .more = {.dir_mode = 0777, .umask = mask}};
 	if (mode != NULL && take_mode(ctl, mode, &m->more) != CTL_DONE)
 		return CTL_USAGE;
 	return owner != NULL ? take_owner(ctl, owner, &m->more) : CTL_DONE;
 }
 
-int ctl_modes_fit_version(struct ctl *ctl, const char *key, struct ctl_modes *m)
+int ctl_modes_fit_version(struct ctl *ctl, const char *key, struct cluster_modes *m)
 {
 	const uint32_t masked = m->new_file & ~m->more.umask;
 	int rc = 0;
 
 	/* The client learns the cluster's protocol version from any reply. So send a cheap request: FS_OP_RENEW reads
 	 * no data, and the leader answers it. */
-	if (client_protocol_version(ctl->client) < FEATURE_MODES)
-		rc = ctl_ask(ctl, &(struct fs_op){.kind = FS_OP_RENEW}, NULL);
+	if (client_protocol_version(ctl->cluster->client) < FEATURE_MODES)
+		rc = cluster_ask(ctl->cluster, &(struct fs_op){.kind = FS_OP_RENEW}, NULL);
 	if (rc != 0)
 		return ctl_failed(ctl, key, rc, true);
-	if (client_protocol_version(ctl->client) >= FEATURE_MODES)
+	if (client_protocol_version(ctl->cluster->client) >= FEATURE_MODES)
 		return CTL_DONE;
 	/* Protocol versions before FEATURE_MODES cannot carry --mode and --owner. They cannot carry the mode 0000
 	 * either, because the nodes interpret 0 as the default, 0644. */
 	if (m->more.valid != 0 || masked == 0)
-		return old_protocol_error(
+		return ctl_old_protocol(
 		        ctl,
 		        "%s: nothing was stored: %s protocol version %u, but the cluster uses an "
 		        "older one",
 		        key, masked == 0 ? "this umask needs" : "--mode and --owner need",
 		        FEATURE_MODES);
-	*m = (struct ctl_modes){.new_file = masked};
+	*m = (struct cluster_modes){.new_file = masked};
 	return CTL_DONE;
 }

@@ -2,6 +2,7 @@
 #ifndef RFS_RAFTCTL_KEYS_MODES_H
 #define RFS_RAFTCTL_KEYS_MODES_H
 
+#include "../../../cluster/local/value.h"
 #include "../../core/ctl.h"
 
 /* clang-format off */
@@ -10,22 +11,15 @@
 	OPTION_TEXT(OPT_OWNER, "USER[:GROUP]", "set this user and group, even if the key exists")
 /* clang-format on */
 
-/* The permissions and owner that FS_OP_PUT and FS_OP_TXN give to files. If the struct is all zero, the defaults
- * apply. */
-struct ctl_modes {
-	uint32_t new_file; /* fs_op.put.mode */
-	struct fs_modes more;
-};
-
 /* Get the uid or gid of `name` on this host. If there is no such name, parse `name` as a number. Returns false if both
  * fail. */
 bool ctl_find_user(const char *name, uint32_t *uid);
 bool ctl_find_group(const char *name, uint32_t *gid);
 
 /* Fill `m` from the umask and the options --mode and --owner. Returns 0, or an exit code after printing an error. */
-int ctl_modes_take(const struct ctl *ctl, struct ctl_modes *m);
+int ctl_modes_take(const struct ctl *ctl, struct cluster_modes *m);
 /* Ask for the cluster's protocol version, and reduce `m` to what that version supports. Returns 0, or an exit code
  * after printing an error about `key`. */
-int ctl_modes_fit_version(struct ctl *ctl, const char *key, struct ctl_modes *m);
+int ctl_modes_fit_version(struct ctl *ctl, const char *key, struct cluster_modes *m);
 
 #endif

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 #include <unistd.h>
-#include "own_rights.h"
+#include "../../../cluster/own_rights.h"
 #include "take_key.h"
 
 int operand_find_key(struct ctl *ctl, size_t i)
@@ -28,7 +28,7 @@ int operand_find_member(struct ctl *ctl, size_t i)
 {
 	const struct fs_str name = fs_str_of(ctl->args.operands[i]);
 	struct own_rights rights;
-	const int rc = own_rights_get(ctl, &rights);
+	const int rc = own_rights_get(ctl->cluster, &rights);
 	bool exists = false;
 
 	if (rc != 0)

@@ -9,7 +9,7 @@ int session_timeout_take(struct ctl *ctl)
 		return CTL_DONE;
 	if (ctl_take_number(ctl, OPT_SESSION_TIMEOUT, &ms) != CTL_DONE)
 		return CTL_USAGE;
-	if (!client_set_session_timeout(ctl->client, (uint32_t)ms))
+	if (!client_set_session_timeout(ctl->cluster->client, (uint32_t)ms))
 		return ctl_error(ctl, CTL_USAGE,
 		                 "%s: --session-timeout cannot be used, because this 'raftctl "
 		                 "shell' has already opened its session with the cluster",

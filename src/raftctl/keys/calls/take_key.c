@@ -5,10 +5,10 @@
 #include <sys/param.h>
 #include <unistd.h>
 #include "../../core/confirm.h"
-#include "call.h"
-#include "failure.h"
-#include "list_dir.h"
-#include "mount_path.h"
+#include "../../../cluster/cluster.h"
+#include "../../core/failed.h"
+#include "../../../cluster/dirs.h"
+#include "../../../cluster/local/mount_path.h"
 #include "point.h"
 
 /* The timeout for the checks of a key prefix. It is short, because a watch must start even if the cluster has no
@@ -22,7 +22,7 @@ static bool is_dot_path(const char *text)
 	return (n == 1 || n == 2) && (text[n] == '\0' || text[n] == '/');
 }
 
-/* Look for the key `text`, which may end with a slash. Errors: those of ctl_wait(). */
+/* Look for the key `text`, which may end with a slash. Errors: those of cluster_wait(). */
 static int find_key(struct ctl *ctl, const char *text)
 {
 	size_t n = strlen(text);
@@ -32,7 +32,7 @@ static int find_key(struct ctl *ctl, const char *text)
 	if (n > FS_PATH_BYTES_MAX ||
 	    (n > 0 && fs_path_check((struct fs_str){text, (uint32_t)n}) != 0))
 		return -ENOENT;
-	return ctl_resolve(ctl, text, n, &attr);
+	return cluster_resolve(ctl->cluster, text, n, &attr);
 }
 
 /* Whether the history shows that `key` once existed. Looks for the key just before each of its recorded changes. */
@@ -40,20 +40,20 @@ static bool is_in_history(struct ctl *ctl, const char *key)
 {
 	const size_t n = strlen(key);
 	const struct fs_str path = {key, (uint32_t)(n - (n > 1 && key[n - 1] == '/'))};
-	struct ctl_pages p = {
+	struct cluster_pages p = {
 	        .op = {FS_OP_PAST_CHANGES, FS_F_EACH, .past = {.path = path, .to = PAST_NOW}}};
 	struct past_status st;
 	struct past_change c;
 
-	if (ctl->read_local != NULL || fs_path_check(path) != 0 || ctl_past_status(ctl, &st) != 0 ||
+	if (ctl->cluster->answer != NULL || fs_path_check(path) != 0 || cluster_history_status(ctl->cluster, &st) != 0 ||
 	    st.oldest_index == 0)
 		return false;
 	p.op.past.from = st.oldest_index;
-	while (ctl_next_page(ctl, &p)) {
+	while (cluster_next_page(ctl->cluster, &p)) {
 		while (p.rc == 0 && past_change_next(&p.page, &c)) {
-			ctl->at = c.from;
+			ctl->cluster->at = c.from;
 			p.rc = find_key(ctl, key) == 0;
-			ctl->at = 0;
+			ctl->cluster->at = 0;
 		}
 	}
 	return p.rc == 1;
@@ -99,8 +99,8 @@ static int check_links(struct ctl *ctl, const char *text, enum ctl_key_use use)
 	if (n == 0 || n > FS_PATH_BYTES_MAX ||
 	    fs_path_check((struct fs_str){text, (uint32_t)n}) != 0)
 		return CTL_DONE;
-	rc = ctl_find_link(ctl, text, &n, target);
-	if (ctl_exit_of(rc) == CTL_NO_ANSWER && use != CTL_KEY_PREFIX)
+	rc = cluster_find_link(ctl->cluster, text, &n, target);
+	if (cluster_is_unanswered(rc) && use != CTL_KEY_PREFIX)
 		return ctl_failed(ctl, text, rc, false);
 	if (rc != 0)
 		return CTL_DONE;
@@ -116,7 +116,7 @@ static bool has_parent(struct ctl *ctl, const char *key)
 	const char *slash = strrchr(key, '/');
 	struct fs_attr attr;
 
-	return slash == NULL || ctl_resolve(ctl, key, (size_t)(slash - key), &attr) == 0;
+	return slash == NULL || cluster_resolve(ctl->cluster, key, (size_t)(slash - key), &attr) == 0;
 }
 
 /* Whether the user probably means the file `text` in the current directory, whose key is p->key. For example, "db.conf"
@@ -142,7 +142,7 @@ static int check_bare_name(struct ctl *ctl, struct mount_path *p, const char *te
 	const int rc = find_key(ctl, text);
 	const bool is_absent = rc == -ENOENT || rc == -ENOTDIR || rc == -EACCES;
 
-	if (ctl_exit_of(rc) == CTL_NO_ANSWER && use != CTL_KEY_PREFIX)
+	if (cluster_is_unanswered(rc) && use != CTL_KEY_PREFIX)
 		return ctl_failed(ctl, text, rc, false);
 	if (!(is_absent || (rc == 0 && isatty(STDERR_FILENO))) ||
 	    mount_path_finish(p, &ignored) != 0 ||
@@ -217,7 +217,7 @@ static int check_outside(struct ctl *ctl, const struct mount_path *p, const char
 	const size_t n = mount_path_find_unmounted(p);
 	const int rc = n > 0 ? find_key(ctl, text) : 0;
 
-	if (ctl_exit_of(rc) == CTL_NO_ANSWER)
+	if (cluster_is_unanswered(rc))
 		return ctl_failed(ctl, text, rc, false);
 	if (rc != 0)
 		return ctl_error(ctl, CTL_USAGE,
@@ -237,26 +237,26 @@ static int take_argument(struct ctl *ctl, const char **text, enum ctl_key_use us
 {
 	const char *const typed = *text;
 	const bool is_path = typed[0] == '/' || is_dot_path(typed);
-	const uint64_t timeout_ms = ctl->timeout_ms, at = ctl->at;
+	const uint64_t timeout_ms = ctl->cluster->timeout_ms, at = ctl->cluster->at;
 	struct mount_path p;
 	int status = CTL_DONE;
 	bool is_in_mount;
 
 	if (typed[0] == '\0' || strcmp(typed, "/") == 0)
 		return CTL_DONE;
-	is_in_mount = mount_path_begin(&p, ctl, typed);
-	ctl->at = 0;
+	is_in_mount = mount_path_begin(&p, ctl->cluster, typed);
+	ctl->cluster->at = 0;
 	if (is_path)
 		status = is_in_mount ? take_path(ctl, &p, text, use)
 		                     : check_outside(ctl, &p, typed, use);
 	if (use == CTL_KEY_PREFIX)
-		ctl->timeout_ms = MIN(timeout_ms, PREFIX_CHECK_MS);
+		ctl->cluster->timeout_ms = MIN(timeout_ms, PREFIX_CHECK_MS);
 	if (!is_path && is_in_mount)
 		status = check_bare_name(ctl, &p, typed, use);
 	if (status == CTL_DONE && *text == typed && (use == CTL_KEY_ANY || use == CTL_KEY_PREFIX))
 		status = check_links(ctl, typed, use);
-	ctl->timeout_ms = timeout_ms;
-	ctl->at = at;
+	ctl->cluster->timeout_ms = timeout_ms;
+	ctl->cluster->at = at;
 	mount_path_end(&p);
 	return status;
 }
@@ -282,4 +282,38 @@ int ctl_take_folder(struct ctl *ctl, size_t operand, char key[FS_PATH_BYTES_MAX 
 	n -= n > 0 && text[n - 1] == '/'; /* drop a final slash: app/ means app */
 	(void)snprintf(key, FS_PATH_BYTES_MAX + 1, "%.*s", (int)n, text);
 	return n == 0 ? CTL_DONE : ctl_check_key(ctl, n > FS_PATH_BYTES_MAX ? text : key);
+}
+
+int ctl_check_key(const struct ctl *ctl, const char *text)
+{
+	int rc = strlen(text) <= FS_PATH_BYTES_MAX ? fs_path_check(fs_str_of(text)) : -ENAMETOOLONG;
+	const struct fs_str key = fs_str_of(text);
+	char in_table[KEY_TABLE_PATH_BYTES_MAX + 1];
+
+	if (rc == 0)
+		return 0;
+	in_table[key_table_path(etcd_path_of(key), etcd_spelling_of(key), in_table).len] = '\0';
+	if (rc == -ENAMETOOLONG)
+		return ctl_error(ctl, CTL_USAGE,
+		                 "%s: the key is too long. A key has at most %u bytes, and each "
+		                 "name in it at most %u. 'raftctl ls " KEY_TABLE_NAME
+		                 "' lists the longer keys of etcd's API",
+		                 text, FS_PATH_BYTES_MAX, FS_NAME_BYTES_MAX);
+	return ctl_error(
+	        ctl, CTL_USAGE,
+	        "'%s' is not a valid key. A key is a path such as app/db/url, "
+	        "without empty names, '.' and '..'. A path on this host must lead into a mount%s%s",
+	        text, text[0] != '\0' ? ". If etcd's API has this key, write " : "",
+	        text[0] != '\0' ? in_table : "");
+}
+
+int ctl_check_new_key(const struct ctl *ctl, const char *text)
+{
+	const char *key = text + (text[0] == '/');
+
+	/* Reject keys below .raft: in a mount, the status directory .raft would hide them. */
+	if (strcmp(key, ".raft") == 0 || strncmp(key, ".raft/", 6) == 0)
+		return ctl_error(ctl, CTL_USAGE,
+		                 "%s: keys below .raft are reserved. Choose another key", text);
+	return ctl_check_key(ctl, text);
 }

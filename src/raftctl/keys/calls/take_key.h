@@ -25,8 +25,13 @@ int ctl_take_key(struct ctl *ctl, const char **text, enum ctl_key_use use);
  * `key`, without slashes at its ends. If the operand is missing, `key` is "", the top directory. */
 int ctl_take_folder(struct ctl *ctl, size_t operand, char key[FS_PATH_BYTES_MAX + 1]);
 
+/* Returns 0 if `text` is a valid key. Otherwise prints an error and returns an exit code. */
+int ctl_check_key(const struct ctl *ctl, const char *text);
+/* Like ctl_check_key(), but also refuses the reserved keys below .raft. */
+int ctl_check_new_key(const struct ctl *ctl, const char *text);
+
 /* Returns 0 if `key` exists now or in the history. Returns -ENOENT if it does not, or if the certificate may not read
- * it. Other errors are those of ctl_wait(). */
+ * it. Other errors are those of cluster_wait(). */
 int ctl_find_key_ever(struct ctl *ctl, const char *key);
 
 #endif

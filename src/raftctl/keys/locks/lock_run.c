@@ -12,17 +12,16 @@
 #include "../../../client/holder.h"
 #include "../../../client/uv/local_source.h"
 #include "../../../tls/managed.h"
-#include "../../core/identity.h"
-#include "../../core/waiting.h"
-#include "../../process/descendants.h"
-#include "../../run/runner.h"
-#include "../calls/call.h"
+#include "../../../process/descendants.h"
+#include "../../../process/runner/runner.h"
+#include "../../../cluster/cluster.h"
 #include "../calls/condition.h"
-#include "../calls/failure.h"
-#include "../calls/list_dir.h"
+#include "../../core/failed.h"
+#include "../../../cluster/dirs.h"
+#include "../calls/modes.h"
 #include "../calls/session_timeout.h"
 #include "../calls/take_key.h"
-#include "../calls/value.h"
+#include "../../../cluster/local/value.h"
 
 enum { EXIT_NOT_GOT = 75, EXIT_LOST = 76 };
 
@@ -38,7 +37,7 @@ struct locked_run {
 	uint32_t flags;
 	uint64_t give_up_ms; /* the time at which --wait runs out */
 	bool was_queued;
-	struct ctl_modes modes;
+	struct cluster_modes modes;
 	struct holder holder;
 };
 
@@ -46,13 +45,13 @@ struct locked_run {
 
 static int find_or_create_file(struct locked_run *r, struct fs_attr *attr)
 {
-	const struct ctl_condition if_missing = {.is_set = true};
+	const struct cluster_condition if_missing = {.is_set = true};
 	struct fs_result result;
-	int rc = ctl_resolve(r->ctl, r->key, strlen(r->key), attr);
+	int rc = cluster_resolve(r->ctl->cluster, r->key, strlen(r->key), attr);
 
 	if (rc != -ENOENT)
 		return rc;
-	rc = ctl_change(r->ctl, ctl_put_op(r->key, &r->modes, "", 0), &if_missing, &result);
+	rc = cluster_change(r->ctl->cluster, cluster_put_op(r->key, &r->modes, "", 0), &if_missing, &result);
 	*attr = result.attr;
 	return rc == RFS_EPRECONDITION ? 0 : rc;
 }
@@ -65,15 +64,15 @@ static int await_lock(struct locked_run *r)
 		r->was_queued |= holder_is_queued(h);
 		if (holder_is_queued(h) && clock_mono_ms() >= r->give_up_ms)
 			return -EAGAIN;
-		ctl_turn(r->ctl, HOLDER_WORK_MS);
-		if (ctl_interrupted())
+		cluster_turn(r->ctl->cluster, HOLDER_WORK_MS);
+		if (interrupts_pending())
 			return -EINTR;
 	}
 	return h->err;
 }
 
 /* Create the lock's file if it does not exist, and wait for the lock. Errors: -ELOOP if the key is a symbolic link,
- * -EBADF if it is any other file that is not regular, those in holder.err, and those of ctl_wait(). */
+ * -EBADF if it is any other file that is not regular, those in holder.err, and those of cluster_wait(). */
 static int try_to_lock(struct locked_run *r)
 {
 	struct client_req *request;
@@ -86,12 +85,12 @@ static int try_to_lock(struct locked_run *r)
 	 * symbolic links, and its locks on other types of file are local to one host. */
 	if (!S_ISREG(attr.mode))
 		return S_ISLNK(attr.mode) ? -ELOOP : -EBADF;
-	r->holder = (struct holder){.client = r->ctl->client,
+	r->holder = (struct holder){.client = r->ctl->cluster->client,
 	                            .path = r->key,
 	                            .ino = attr.ino,
 	                            .flags = r->flags,
 	                            .pid = (uint32_t)getpid(),
-	                            .timeout_ms = r->ctl->timeout_ms};
+	                            .timeout_ms = r->ctl->cluster->timeout_ms};
 	request = holder_begin(&r->holder);
 	client_set_uid(request, getuid());
 	client_set_source(request, local_source_of_raftctl());
@@ -104,7 +103,7 @@ static int try_to_lock(struct locked_run *r)
  * queued for the lock, and only until --wait runs out. */
 static bool should_try_again(const struct locked_run *r, int rc)
 {
-	if (ctl_exit_of(rc) == CTL_NO_ANSWER)
+	if (cluster_is_unanswered(rc))
 		return r->was_queued && clock_mono_ms() < r->give_up_ms;
 	return rc == -ESTALE || rc == -ECANCELED;
 }
@@ -125,8 +124,8 @@ static int get_lock(struct locked_run *r)
 	}
 	if (rc == -EBADF)
 		return ctl_error(r->ctl, CTL_NO, "%s: only a regular file can be locked", r->key);
-	if (rc == -EACCES && r->ctl->tls != NULL)
-		return tls_context_name(r->ctl->tls)->role == CERT_READER || ctl_is_witness(r->ctl)
+	if (rc == -EACCES && r->ctl->connection->tls != NULL)
+		return tls_context_name(r->ctl->connection->tls)->role == CERT_READER || cluster_is_witness(r->ctl->cluster)
 		               ? ctl_refuse_role(r->ctl, "lock run", CERT_CLIENT)
 		               : ctl_refuse_right(r->ctl, "lock run", ACCESS_WRITE, r->key);
 	return rc == 0 ? CTL_DONE : ctl_failed(r->ctl, r->key, rc, false);
@@ -164,10 +163,10 @@ static int run_guarded(struct locked_run *r, struct runner_result *result)
 static void release_lock(struct locked_run *r)
 {
 	const uint64_t until_ms =
-	        min_u64(r->holder.deadlines.stop_ms, clock_mono_ms() + r->ctl->timeout_ms);
+	        min_u64(r->holder.deadlines.stop_ms, clock_mono_ms() + r->ctl->cluster->timeout_ms);
 
 	holder_release(&r->holder);
-	while (r->holder.state != HOLDER_ENDED && ctl_await_event(r->ctl, HOLDER_WORK_MS, until_ms))
+	while (r->holder.state != HOLDER_ENDED && cluster_await_event(r->ctl->cluster, HOLDER_WORK_MS, until_ms))
 		continue;
 	holder_end(&r->holder);
 }
@@ -221,8 +220,8 @@ static int take_wait_limit(struct locked_run *r)
 	if (ctl_take_number(ctl, OPT_WAIT, &ms) != CTL_DONE)
 		return CTL_USAGE;
 	r->give_up_ms = clock_mono_ms() + ms;
-	if (ctl->args.timeout_ms == 0)
-		ctl->timeout_ms = min_u64(ctl->timeout_ms, max_u64(ms, ANSWER_MS_MIN));
+	if (ctl->args.target.timeout_ms == 0)
+		ctl->cluster->timeout_ms = min_u64(ctl->cluster->timeout_ms, max_u64(ms, ANSWER_MS_MIN));
 	return CTL_DONE;
 }
 
@@ -238,16 +237,16 @@ static int take_arguments(struct locked_run *r)
 	r->key = ctl->args.operands[1];
 	r->flags = (ctl_has_option(ctl, OPT_SHARED) ? FS_F_LOCK_SHARED : 0) |
 	           (ctl_has_option(ctl, OPT_NO_WAIT) ? 0 : FS_F_LOCK_WAIT);
-	if (client_get_opts(ctl->client)->session_timeout_ms < SESSION_MS_MIN)
-		(void)client_set_session_timeout(ctl->client, SESSION_MS_MIN);
+	if (client_get_opts(ctl->cluster->client)->session_timeout_ms < SESSION_MS_MIN)
+		(void)client_set_session_timeout(ctl->cluster->client, SESSION_MS_MIN);
 	if (take_wait_limit(r) != CTL_DONE || session_timeout_take(ctl) != CTL_DONE ||
 	    ctl_modes_take(ctl, &r->modes) != CTL_DONE)
 		return CTL_USAGE;
 	if ((status = ctl_take_key(ctl, &r->key, CTL_KEY_NEW)) != CTL_DONE ||
 	    (status = ctl_check_new_key(ctl, r->key)) != CTL_DONE)
 		return status;
-	client_prepare_session(ctl->client);
-	ctl_resolve_ahead(ctl, r->key, strlen(r->key));
+	client_prepare_session(ctl->cluster->client);
+	cluster_resolve_ahead(ctl->cluster, r->key, strlen(r->key));
 	return ctl_modes_fit_version(ctl, r->key, &r->modes);
 }
 

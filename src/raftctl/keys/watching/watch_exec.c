@@ -8,8 +8,8 @@
 #include "../../../base/clock.h"
 #include "../../../base/hash.h"
 #include "../../../base/mem.h"
-#include "../../run/runner.h"
-#include "../calls/value.h"
+#include "../../../process/runner/runner.h"
+#include "../../../cluster/local/value.h"
 #include "../calls/who.h"
 
 #define QUIET_MS       250u  /* a burst has ended if nothing has changed for this time */
@@ -123,7 +123,7 @@ static int write_keys(struct watch_exec *x)
 		text_put_escaped(&lines, k->name, k->len);
 		buf_put_u8(&lines, '\n');
 	}
-	fd = ctl_memory_file(lines.data, lines.len);
+	fd = value_memory_file(lines.data, lines.len);
 	buf_free(&lines);
 	return fd;
 }

@@ -10,9 +10,9 @@
 #include "../../../base/fsdir.h"
 #include "../../../base/mem.h"
 #include "../../core/survey.h"
-#include "../calls/call.h"
-#include "../calls/failure.h"
-#include "../calls/mount_path.h"
+#include "../../../cluster/cluster.h"
+#include "../../core/failed.h"
+#include "../../../cluster/local/mount_path.h"
 
 #define GRACE_MS 500u /* how long to wait for the other nodes when one has answered */
 #define IDLE_SAVE_MS 5000u /* how often to save the position while only other keys change */
@@ -53,7 +53,7 @@ static int read_state(const struct ctl *ctl, const char *path, json_t **json, st
 static json_t *describe_watch(struct ctl *ctl, struct fs_str prefix)
 {
 	const struct survey_node *nodes[SURVEY_NODES_MAX];
-	size_t n = ctl_sort_nodes(ctl_survey(ctl, ctl->timeout_ms, GRACE_MS), nodes);
+	size_t n = survey_sort_nodes(cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, GRACE_MS), nodes);
 	json_t *ids = json_object(), *json;
 	struct buf text = {0};
 
@@ -65,7 +65,7 @@ static json_t *describe_watch(struct ctl *ctl, struct fs_str prefix)
 		if (st->incarnation != 0)
 			(void)json_object_set_new(ids, name, ctl_json_id(st->node_id));
 	}
-	ctl_surveys_end(ctl);
+	cluster_surveys_end(ctl->cluster);
 	text_put_escaped(&text, prefix.p, prefix.len);
 	buf_put_u8(&text, 0);
 	json = json_pack("{s:s, s:o}", "prefix", (const char *)text.data, "nodes", ids);
@@ -91,7 +91,7 @@ static bool is_same_watch(const json_t *a, const json_t *b)
 static int find_end(struct ctl *ctl, struct watch_pos *end)
 {
 	struct fs_result result;
-	int rc = ctl_ask(ctl, &(struct fs_op){.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO}, &result);
+	int rc = cluster_ask(ctl->cluster, &(struct fs_op){.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO}, &result);
 
 	*end = (struct watch_pos){.index = result.index + 1};
 	return rc == 0 ? CTL_DONE : ctl_failed(ctl, "watch", rc, false);
@@ -105,7 +105,7 @@ int watch_state_open(struct watch_state *s, struct ctl *ctl, struct fs_str prefi
 	struct mount_path where;
 	int status = read_state(ctl, s->path, &old, next);
 
-	s->is_in_mount = mount_path_begin(&where, ctl, s->path);
+	s->is_in_mount = mount_path_begin(&where, ctl->cluster, s->path);
 	mount_path_end(&where);
 	if (status == CTL_DONE)
 		status = find_end(ctl, &end);

@@ -1,0 +1,460 @@
+/* Copy files from the cluster to a directory or a tar file. */
+#include "../cluster/pipeline.h"
+#include "archive.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "../base/mem.h"
+#include "../cluster/cluster.h"
+#include "../raftctl/core/failed.h"
+#include "../cluster/dirs.h"
+#include "../cluster/own_rights.h"
+#include "../raftctl/keys/calls/point.h"
+#include "../cluster/tree_walk.h"
+#include "../cluster/local/value.h"
+#include "../cluster/xattrs.h"
+
+#define REPLACED_TRIES  10u
+#define AHEAD_FILES_MAX 256u
+#define AHEAD_BYTES_MAX (8u << 20)
+/* So many files of up to this size are requested before the walk enters their directories. */
+#define NEIGHBOURS_MAX      100u
+#define NEIGHBOUR_BYTES_MAX 65536u
+
+/* A file that was read from the cluster. */
+struct exported {
+	struct archive_entry *entry;
+	struct cluster_value value;
+	bool is_plain; /* it is known to have no extended attributes and no spelling */
+	bool with_privileges;
+	bool stripped; /* it has lost set-ID bits or file capabilities */
+};
+
+/* ---- the next small files of a directory are read together, to save round trips ---- */
+
+struct read_ahead {
+	struct early_file {
+		struct cluster_value value;
+		bool is_usable;
+	} files[AHEAD_FILES_MAX];
+	size_t n, next;
+};
+
+static int note_answer(struct early_file *f, const struct cluster_call *call, bool is_expected)
+{
+	const int rc = call->result.err;
+
+	f->is_usable &=
+	        is_expected && (rc != 0 || call->result.attr.version == f->value.attr.version);
+	return cluster_is_unanswered(rc) || rc == -EINTR ? rc : 0;
+}
+
+static int take_contents(void *early_file, struct cluster_call *call)
+{
+	struct early_file *f = early_file;
+
+	f->value.data = call->data;
+	call->data = (struct buf){0};
+	return note_answer(f, call,
+	                   call->result.err == 0 && f->value.data.len == f->value.attr.size);
+}
+
+static int take_xattr_names(void *early_file, struct cluster_call *call)
+{
+	return note_answer(early_file, call, call->result.err == 0 && call->data.len == 0);
+}
+
+static int take_spelling(void *early_file, struct cluster_call *call)
+{
+	return note_answer(early_file, call, call->result.err == -ENODATA);
+}
+
+static void drop_files(struct read_ahead *r)
+{
+	while (r->next < r->n)
+		cluster_value_free(&r->files[r->next++].value);
+	r->n = r->next = 0;
+}
+
+static bool is_small_file(const struct fs_attr *a)
+{
+	return S_ISREG(a->mode) && a->size <= FS_READ_BYTES_MAX;
+}
+
+struct file_ops {
+	struct fs_op read, list, spelling;
+};
+
+static struct file_ops ops_of_file(const struct fs_attr *a)
+{
+	return (struct file_ops){
+	        {FS_OP_READ, .ino = a->ino, .range.size = a->size},
+	        {FS_OP_LISTXATTR, .ino = a->ino},
+	        {FS_OP_GETXATTR, .ino = a->ino, .xattr.name = FS_STR(FS_XATTR_SPELLING)}};
+}
+
+/* Request the files of the next subdirectories of `level` whose listings have arrived. */
+static void request_neighbours(struct ctl *ctl, const struct tree_level *level)
+{
+	for (size_t i = level->next, n = 0; i < level->dir.n_ahead && n < NEIGHBOURS_MAX; i++) {
+		struct reader r = cluster_peek_listing(ctl->cluster, level->dir.at[i].attr.ino);
+
+		for (struct fs_dirent e; n < NEIGHBOURS_MAX && fs_dirent_next(&r, &e); n++) {
+			const struct file_ops ops = ops_of_file(&e.attr);
+
+			if (!S_ISREG(e.attr.mode) || e.attr.size > NEIGHBOUR_BYTES_MAX)
+				continue;
+			cluster_send_ahead(ctl->cluster, &ops.read);
+			cluster_send_ahead(ctl->cluster, &ops.list);
+			cluster_send_ahead(ctl->cluster, &ops.spelling);
+		}
+	}
+}
+
+/* A file counts only if it is still as its directory has listed it. */
+static int read_files(struct read_ahead *r, struct ctl *ctl, const struct tree_level *level)
+{
+	const struct dir_entry *e = level->dir.at + level->next - 1,
+	                       *end = level->dir.at + level->dir.n;
+	struct pipeline p = {.cluster = ctl->cluster};
+
+	drop_files(r);
+	for (uint64_t bytes = 0; e < end && is_small_file(&e->attr) && r->n < AHEAD_FILES_MAX &&
+	                         bytes < AHEAD_BYTES_MAX;
+	     e++) {
+		struct early_file *f = &r->files[r->n++];
+		const struct file_ops ops = ops_of_file(&e->attr);
+
+		*f = (struct early_file){.value.attr = e->attr, .is_usable = true};
+		bytes += e->attr.size;
+		(void)pipeline_send(&p, &ops.read, take_contents, f);
+		(void)pipeline_send(&p, &ops.list, take_xattr_names, f);
+		(void)pipeline_send(&p, &ops.spelling, take_spelling, f);
+	}
+	return pipeline_drain(&p);
+}
+
+/* Get the current file of a walk. 1: the caller takes `v`, and the file has no extended attributes and no
+ * spelling. 0: the caller must read the file itself. Errors: those of cluster_wait() that mean no answer. */
+static int read_ahead_take(struct read_ahead *r, struct ctl *ctl, const struct tree_walk *w,
+                           struct cluster_value *v)
+{
+	const struct tree_level *level = &w->levels[w->depth - 1];
+	const struct fs_attr *listed = &level->dir.at[level->next - 1].attr;
+	struct early_file *f;
+	int rc;
+
+	if (!is_small_file(listed))
+		return 0;
+	if ((r->next == r->n || r->files[r->next].value.attr.ino != listed->ino) &&
+	    (rc = read_files(r, ctl, level)) != 0)
+		return rc;
+	f = &r->files[r->next++];
+	if (f->is_usable)
+		*v = f->value;
+	else
+		cluster_value_free(&f->value);
+	return f->is_usable;
+}
+
+/* ---- attributes ---- */
+
+static bool keeps_privileges(const struct copying *x)
+{
+	return ctl_has_option(x->ctl, OPT_PRIVILEGES);
+}
+
+static int add_xattr(void *exported, const char *name, const void *value, size_t len)
+{
+	struct exported *f = exported;
+
+	if (strcmp(name, "security.capability") == 0 && !f->with_privileges)
+		f->stripped = true;
+	else
+		archive_entry_xattr_add_entry(f->entry, name, value, len);
+	return 0;
+}
+
+static int add_target(struct copying *x, struct exported *f)
+{
+	char target[FS_PATH_BYTES_MAX + 1];
+	const int rc = cluster_read_link(x->ctl->cluster, f->value.attr.ino, target);
+
+	archive_entry_set_symlink(f->entry, target);
+	return rc;
+}
+
+/* Set the path of the current file in the copy. */
+static void set_path(struct copying *x, struct archive_entry *e)
+{
+	const char *path = archive_key(x) + (x->is_in_table ? strlen(KEY_TABLE_NAME) : x->root_len);
+	char in_table[KEY_TABLE_PATH_BYTES_MAX + 1];
+
+	if (x->is_in_table) {
+		(void)snprintf(in_table, sizeof(in_table), ARCHIVE_KEYS_DIR "%s", path);
+		archive_entry_set_pathname(e, in_table);
+	} else {
+		archive_entry_set_pathname(e, *path == '\0' ? "." : path + (x->root_len > 0));
+	}
+}
+
+/* Create f->entry for the current file, whose attributes are in f->value. */
+static int describe_file(struct copying *x, struct exported *f)
+{
+	const struct fs_attr *a = &f->value.attr;
+	struct stat st = fs_stat_of(a);
+	int rc;
+
+	f->with_privileges = keeps_privileges(x);
+	if (!f->with_privileges && !S_ISDIR(a->mode))
+		st.st_mode &= ~(mode_t)(S_ISUID | S_ISGID);
+	f->stripped = st.st_mode != a->mode;
+	f->entry = archive_entry_new();
+	archive_entry_copy_stat(f->entry, &st);
+	set_path(x, f->entry);
+	if (f->is_plain)
+		return 0;
+	rc = S_ISLNK(a->mode)   ? add_target(x, f)
+	     : S_ISREG(a->mode) ? archive_describe_key(x, f->entry, a->ino)
+	                        : 0;
+	if (rc != 0)
+		return rc;
+	rc = xattrs_each(x->ctl->cluster, a->ino, add_xattr, f);
+	/* The history may have the files of a directory, although it lacks its extended attributes. */
+	return S_ISDIR(a->mode) ? cluster_skip_unkept(&x->ctl->dialog, archive_key(x), rc, &x->unkept) : rc;
+}
+
+/* ---- files ---- */
+
+static void free_exported(struct exported *f)
+{
+	archive_entry_free(f->entry);
+	cluster_value_free(&f->value);
+	*f = (struct exported){0};
+}
+
+/* Read the contents and all attributes of a file. If a client replaces it, read the new one. */
+static int read_file(struct copying *x, const struct tree_walk *w, const struct dir_entry *listed,
+                     struct exported *f, struct rfs_err *err)
+{
+	bool is_regular = S_ISREG(listed->attr.mode);
+	const uint64_t parent = tree_walk_parent(w);
+	unsigned tries = 0;
+	int rc = read_ahead_take(x->ahead, x->ctl, w, &f->value);
+
+	f->is_plain = rc == 1;
+	if (rc != 0)
+		return f->is_plain ? describe_file(x, f) : rc;
+	do {
+		free_exported(f);
+		f->value.attr = listed->attr;
+		rc = is_regular ? cluster_value_get_at(x->ctl->cluster, parent, listed->name, &f->value, err)
+		                : 0;
+		if (rc != 0)
+			return rc;
+		rc = describe_file(x, f);
+	} while (is_regular && cluster_is_gone(x->ctl->cluster, rc) && ++tries < REPLACED_TRIES);
+	return tries == REPLACED_TRIES ? -EAGAIN : rc;
+}
+
+static int write_file(struct copying *x, const struct archive_sink *sink, struct exported *f)
+{
+	archive_link(x, f->entry);
+	if (archive_entry_hardlink(f->entry) == NULL) {
+		x->unprivileged += f->stripped;
+		x->vanishing += f->value.attr.owner != 0 || f->value.attr.ttl_s != 0;
+	}
+	archive_count(x, f->entry);
+	return sink->add(x, f->entry, &f->value);
+}
+
+/* Let the walk continue in the directory `f`. The walk takes f->entry. */
+static int enter_directory(struct copying *x, struct tree_walk *w, struct exported *f)
+{
+	int rc = tree_walk_list(w, x->ctl->cluster, f->value.attr.ino, f->entry);
+
+	if (w->depth > 1)
+		request_neighbours(x->ctl, &w->levels[w->depth - 2]);
+	f->entry = NULL;
+	rc = cluster_skip_unkept(&x->ctl->dialog, archive_key(x), rc, &x->unkept);
+	return rc == 0 ? CTL_DONE : ctl_failed(x->ctl, archive_key(x), rc, false);
+}
+
+/* Request the listings and attributes of the current directory of the walk, and of the next ones beside it. */
+static void request_next_dirs(struct ctl *ctl, struct tree_walk *w)
+{
+	struct tree_level *level = &w->levels[w->depth - 1];
+	size_t i = level->next - 1;
+
+	if (i < level->dir.n_ahead)
+		return;
+	for (cluster_list_next_ahead(ctl->cluster, &level->dir, i); i < level->dir.n_ahead; i++)
+		if (S_ISDIR(level->dir.at[i].attr.mode))
+			cluster_send_ahead(ctl->cluster, &(struct fs_op){FS_OP_LISTXATTR,
+			                                    .ino = level->dir.at[i].attr.ino});
+}
+
+/* Export the current file of the walk. Skips a file that was removed meanwhile. */
+static int export_file(struct copying *x, const struct archive_sink *sink, struct tree_walk *w,
+                       const struct dir_entry *listed)
+{
+	uint32_t mode = listed->attr.mode;
+	struct exported f = {0};
+	struct rfs_err err = {0};
+	int rc, status;
+
+	if (interrupts_pending())
+		return ctl_error(x->ctl, CTL_NO, "interrupted");
+	if (S_ISSOCK(mode)) { /* archives cannot contain sockets */
+		x->skipped++;
+		return CTL_DONE;
+	}
+	if ((S_ISCHR(mode) || S_ISBLK(mode)) && !keeps_privileges(x)) {
+		x->devices++;
+		return CTL_DONE;
+	}
+	if (S_ISDIR(mode))
+		request_next_dirs(x->ctl, w);
+	rc = read_file(x, w, listed, &f, &err);
+	if (rc != 0 && err.code != 0)
+		status = ctl_error(x->ctl, CTL_NO, "%s: %s", archive_key(x), err.msg);
+	else if (rc != 0)
+		status = cluster_is_gone(x->ctl->cluster, rc) || cluster_skip_unkept(&x->ctl->dialog, archive_key(x), rc,
+		                                                    &x->unkept) == 0
+		                 ? CTL_DONE
+		                 : ctl_failed(x->ctl, archive_key(x), rc, false);
+	else if ((status = write_file(x, sink, &f)) == CTL_DONE && S_ISDIR(mode))
+		status = enter_directory(x, w, &f);
+	free_exported(&f);
+	return status;
+}
+
+static int export_table_files(struct copying *x, const struct archive_sink *sink,
+                              struct tree_walk *w, const struct fs_attr *table)
+{
+	struct exported dir = {.value.attr = *table};
+	const struct dir_entry *listed;
+	int rc, status;
+
+	/* The modes of the directories that the keys name do not protect the files here. */
+	dir.value.attr.mode = S_IFDIR | 0700;
+	rc = describe_file(x, &dir);
+	status =
+	        rc == 0 ? write_file(x, sink, &dir) : ctl_failed(x->ctl, KEY_TABLE_NAME, rc, false);
+	while (status == CTL_DONE && (listed = tree_walk_next(w)) != NULL)
+		status = export_file(x, sink, w, listed);
+	if (status == CTL_DONE && sink->leave != NULL)
+		status = sink->leave(x, dir.entry);
+	free_exported(&dir);
+	return status;
+}
+
+/* Export the keys of the table that are below the copied directory, which is the current file. */
+static int export_table(struct copying *x, const struct archive_sink *sink)
+{
+	char *top = mem_strdup(archive_key(x)), *below = mem_printf("%s/", top);
+	struct tree_walk w = {.path = &x->key};
+	struct dir_list all = {0};
+	struct fs_attr table = {0};
+	const int rc = cluster_list_table(x->ctl->cluster, top, &table, &all);
+	int status = rc == 0 ? CTL_DONE : ctl_failed(x->ctl, KEY_TABLE_NAME, rc, false);
+	struct dir_list *files;
+
+	buf_clear(&x->key);
+	buf_printf(&x->key, KEY_TABLE_NAME);
+	x->is_in_table = true;
+	files = &tree_walk_enter(&w, table.ino, NULL)->dir;
+	for (const struct dir_entry *e = all.at; e < all.at + all.n; e++)
+		if (top[0] == '\0' || key_table_begins_with(fs_str_of(e->name), fs_str_of(below)))
+			dir_list_add(files, fs_str_of(e->name), &e->attr);
+	if (status == CTL_DONE && files->n > 0)
+		status = export_table_files(x, sink, &w, &table);
+	(void)tree_walk_leave(&w);
+	x->is_in_table = false;
+	buf_clear(&x->key);
+	buf_printf(&x->key, "%s", top);
+	dir_list_free(&all);
+	free(below);
+	free(top);
+	return status;
+}
+
+static int export_tree(struct copying *x, const struct archive_sink *sink, struct exported *top,
+                       const struct access_view *view)
+{
+	struct tree_walk w = {.path = &x->key};
+	int status = enter_directory(x, &w, top);
+
+	while (w.depth > 0) {
+		const struct dir_entry *listed = status == CTL_DONE ? tree_walk_next(&w) : NULL;
+		struct archive_entry *dir;
+
+		if (listed != NULL && x->only != NULL && strcmp(listed->name, x->only) != 0)
+			continue;
+		if (listed != NULL &&
+		    access_level_of_path(view, fs_str_of(archive_key(x))) < ACCESS_PASS)
+			continue;
+		if (listed != NULL) {
+			status = export_file(x, sink, &w, listed);
+			continue;
+		}
+		dir = tree_walk_leave(&w);
+		if (status == CTL_DONE && w.depth == 0 && x->only == NULL)
+			status = export_table(x, sink);
+		if (status == CTL_DONE && w.depth == 0)
+			status = sink->close(x, dir);
+		else if (status == CTL_DONE && sink->leave != NULL)
+			status = sink->leave(x, dir);
+		archive_entry_free(dir);
+	}
+	return status;
+}
+
+static int export_readable(struct copying *x, const struct access_view *view)
+{
+	const struct archive_sink *sink = x->is_tar ? &archive_to_tar : &archive_to_dir;
+	struct exported top = {0};
+	int rc = cluster_resolve(x->ctl->cluster, archive_key(x), x->key.len, &top.value.attr), status;
+
+	if (rc == 0) {
+		(void)cluster_list_ahead(x->ctl->cluster, &top.value.attr);
+		rc = S_ISDIR(top.value.attr.mode) ? describe_file(x, &top) : -ENOTDIR;
+	}
+	status = rc == 0 ? sink->open(x, top.entry) : ctl_failed(x->ctl, archive_key(x), rc, false);
+	if (status == CTL_DONE)
+		status = export_tree(x, sink, &top, view);
+	/* An incomplete tar file must not get the end marker, which would make it look complete. */
+	if (status != CTL_DONE && x->archive != NULL)
+		(void)archive_write_fail(x->archive);
+	free_exported(&top);
+	return status;
+}
+
+int archive_export(struct copying *x)
+{
+	char *prefix = mem_printf("%s%s", archive_key(x), x->key.len > 0 ? "/" : "");
+	struct own_rights rights;
+	int status;
+
+	cluster_resolve_ahead(x->ctl->cluster, archive_key(x), x->key.len);
+	cluster_find_table_ahead(x->ctl->cluster);
+	status = ctl_get_rights(x->ctl, &rights, prefix);
+	x->ahead = mem_zalloc(sizeof(*x->ahead));
+	if (status == CTL_DONE)
+		status = export_readable(x, rights.view);
+	drop_files(x->ahead);
+	free(x->ahead);
+	if (status == CTL_DONE)
+		x->closed = own_rights_report_gaps(x->ctl->cluster, &rights, prefix, x->ctl->args.command->name, &x->ctl->dialog);
+	own_rights_free(&rights);
+	/* A revocation during the export may have hidden names without an error. */
+	if (status == CTL_DONE && x->closed == 0 &&
+	    (status = ctl_get_rights(x->ctl, &rights, prefix)) == CTL_DONE)
+		x->closed = own_rights_report_gaps(x->ctl->cluster, &rights, prefix, x->ctl->args.command->name, &x->ctl->dialog);
+	own_rights_free(&rights);
+	free(prefix);
+	return status;
+}

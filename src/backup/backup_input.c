@@ -1,0 +1,392 @@
+/* Finds, opens and decrypts backups. */
+#include "backup_input.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "../base/fsdir.h"
+#include "../base/mem.h"
+#include "../datadir/scratch.h"
+#include "../raftctl/core/confirm.h"
+#include "../raftctl/core/output.h"
+#include "../host/state/host_layout.h"
+#include "age.h"
+#include "backup_order.h"
+#include "backup_plan.h"
+#include "backup_remote.h"
+#include "kept_backups.h"
+
+#define DOWNLOAD_TIMEOUT_MS 30000u
+#define ONLY_FILE           "backup"
+
+/* Load this host's settings for daily backups, if it has any, but not their public keys. */
+static int load_own_plan(const struct ctl *ctl, struct backup_plan *plan, struct rfs_err *err)
+{
+	char file[CONFIG_PATH_MAX], real[PATH_MAX], dir[PATH_MAX], *settings;
+	struct rfs_err why = {0};
+	int rc = config_find(ctl->args.target.file, file, &why);
+
+	if (rc == 0 && realpath(file, real) != NULL && fsdir_parent(real, dir) == 0) {
+		settings = mem_printf("%s/" BACKUP_PLAN_FILE, dir);
+		rc = backup_plan_load(plan, settings, &why);
+		buf_free(&plan->recipients);
+		free(settings);
+	}
+	return rc == 0 || rc == -ENOENT ? 0 : rfs_err_set(err, rc, "%s", why.msg);
+}
+
+/* Set `dir` to the host's most recent former backup directory, from the list in `settings_dir` (kept_backups.h). If
+ * that list is empty, set `dir` to `usual`. Returns false only if the list is empty and `usual` does not exist. */
+static bool find_kept_dir(const char *settings_dir, const char *usual, char dir[PATH_MAX])
+{
+	struct kept_backups kept;
+
+	kept_backups_read(&kept, settings_dir);
+	(void)snprintf(dir, PATH_MAX, "%s", kept.n > 0 ? kept.dirs[0] : usual);
+	return kept.n > 0 || access(dir, F_OK) == 0;
+}
+
+/* Find the backup directory of a host that has no settings, because it has left its cluster or is being restored. There
+ * are two candidates: the directory used under systemd, and the one used with --foreground. If both exist, the first is
+ * chosen, unless the command has --data-dir or --foreground. */
+static void find_former_dir(const struct ctl *ctl, char dir[PATH_MAX])
+{
+	const char *given = ctl->args.target.data_dir;
+	const char *data_dir = given != NULL ? given : HOST_DEFAULT_DATA_DIR;
+	char *usual = mem_printf("%s/" BACKUP_FOREGROUND_DIR, data_dir), of_foreground[PATH_MAX];
+	const bool had_services = find_kept_dir(HOST_ETC_DIR, BACKUP_DEFAULT_DIR, dir);
+
+	if (find_kept_dir(data_dir, usual, of_foreground) &&
+	    (!had_services || given != NULL || ctl_has_option(ctl, OPT_FOREGROUND)))
+		memcpy(dir, of_foreground, PATH_MAX);
+	free(usual);
+}
+
+static int find_own_dir(const struct ctl *ctl, char dir[PATH_MAX], struct rfs_err *err)
+{
+	struct backup_plan plan = {0};
+	const char *given;
+
+	if (load_own_plan(ctl, &plan, err) != 0)
+		return err->code;
+	given = plan.dir[0] != '\0' ? plan.dir : ctl_args_option(&ctl->args, OPT_BACKUP_DIR);
+	if (given != NULL)
+		(void)snprintf(dir, PATH_MAX, "%s", given);
+	else
+		find_former_dir(ctl, dir);
+	return 0;
+}
+
+/* The private key given with --identity. It is read only once, because its file may be a pipe. */
+struct identity {
+	const char *path; /* NULL if the command has no --identity */
+	int fd;           /* a file in memory with the key; -1 until the key has been read */
+	bool needs_plugin;
+};
+
+static int read_identity(struct identity *key, struct rfs_err *err)
+{
+	if (key->fd < 0)
+		key->fd = age_open_identity(key->path, &key->needs_plugin, err);
+	return key->fd < 0 ? err->code : 0;
+}
+
+/* ---- choosing a cluster ---- */
+
+static void select_cluster(struct backup_list *list, struct backup_name of)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < list->n; i++)
+		if (backup_names_share_cluster(&list->at[i], &of))
+			list->at[n++] = list->at[i];
+	list->n = n;
+}
+
+/* Add the latest backup of each cluster to `latest`, and print a line about each cluster's backups. */
+static void list_clusters(const struct ctl *ctl, const char *dir, const struct backup_list *list,
+                          struct backup_list *latest)
+{
+	for (size_t i = 0; i < list->n; i++) {
+		size_t earlier = 0, n = 0, oldest = i;
+		char *path;
+
+		for (size_t j = 0; j < list->n; j++) {
+			if (!backup_names_share_cluster(&list->at[j], &list->at[i]))
+				continue;
+			earlier += j < i;
+			oldest = j;
+			n++;
+		}
+		if (earlier > 0)
+			continue;
+		latest->at = mem_grow(latest->at, &latest->cap, latest->n + 1, sizeof(*latest->at));
+		latest->at[latest->n++] = list->at[i];
+		path = backup_remote_path(dir, list->at[i].text);
+		ctl_warn(ctl, "cluster %zu: %zu backup%s since %.4s-%.2s-%.2s; latest (%s): %s",
+		         latest->n, n, n == 1 ? "" : "s", list->at[oldest].text,
+		         list->at[oldest].text + 4, list->at[oldest].text + 6,
+		         shown_size(list->at[i].bytes).text, path);
+		free(path);
+	}
+}
+
+/* Reduce `list`, which must not be empty, to the backups of one cluster. `init` and `restore` make the user choose the
+ * cluster, because after a disaster the latest backup often belongs to a new and empty cluster. Other commands take the
+ * cluster with the latest backup. */
+static int choose_cluster(struct ctl *ctl, const char *dir, struct backup_list *list,
+                          struct rfs_err *err)
+{
+	const char *command = ctl->args.command->name;
+	const bool restores = strcmp(command, "init") == 0 || strcmp(command, "restore") == 0;
+	const bool can_ask =
+	        !ctl_has_option(ctl, OPT_YES) && isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+	struct backup_list latest = {0};
+	size_t chosen = 0;
+
+	if (backup_list_count_foreign(list, list->at) == 0)
+		return 0;
+	ctl_warn(ctl, "warning: %s contains backups of several clusters%s", dir,
+	         restores ? ""
+	                  : ". The cluster with the latest backup is used. To use another backup, "
+	                    "specify its path");
+	list_clusters(ctl, dir, list, &latest);
+	for (; restores && chosen < latest.n; chosen++) {
+		char question[96];
+
+		(void)snprintf(question, sizeof(question), "Restore cluster %zu?%s", chosen + 1,
+		               chosen + 1 < latest.n ? " Type n for the next one." : "");
+		if (can_ask && !interrupts_pending() && ctl_user_agrees(ctl, question))
+			break;
+	}
+	if (chosen < latest.n)
+		select_cluster(list, latest.at[chosen]);
+	free(latest.at);
+	return chosen < latest.n ? 0
+	                         : rfs_err_set(err, RFS_ECONFIG,
+	                                       "choose one of these clusters: specify its latest "
+	                                       "backup instead of the directory");
+}
+
+/* ---- choosing a backup ---- */
+
+/* The first backup in `list` was chosen because it has the newest data. If another backup has a later timestamp in its
+ * name, explain to the user why that backup was not chosen. */
+static void explain_choice(const struct ctl *ctl, const struct backup_list *list)
+{
+	const struct backup_name *chosen = list->at, *last = chosen;
+
+	for (size_t i = 1; i < list->n; i++)
+		if (strcmp(list->at[i].text, last->text) > 0)
+			last = &list->at[i];
+	if (last == chosen)
+		return;
+	if (last->has_index && chosen->has_index)
+		ctl_warn(ctl,
+		         "%s has a later timestamp, but its data is not newer. Either a clock was "
+		         "wrong, or that backup came from a lagging node or an earlier cluster",
+		         last->text);
+	else
+		ctl_warn(ctl,
+		         "warning: %s has a later timestamp, but a clock was wrong, so its data "
+		         "may or may not be newer. To use that backup, specify its path",
+		         last->text);
+}
+
+/* Move the backup with the newest data to the head of the list, which is not empty. */
+static int choose_newest(const struct ctl *ctl, const char *dir, struct backup_list *list,
+                         struct identity *key, struct rfs_err *err)
+{
+	for (size_t i = 0; i < list->n; i++)
+		if (list->at[i].is_encrypted && key->path != NULL && read_identity(key, err) != 0)
+			return err->code;
+	/* Sorting may decrypt the start of each backup. Do not use a key that needs an age plugin for this, because the
+	 * user might have to touch a hardware token for every backup. */
+	backup_order_sort(dir, list, key->needs_plugin ? -1 : key->fd);
+	explain_choice(ctl, list);
+	return 0;
+}
+
+static int find_newest(struct ctl *ctl, const char *dir, struct identity *key,
+                       struct backup_input *in, struct rfs_err *err)
+{
+	struct backup_list list = {0};
+	int rc = backup_dir_list(dir, NULL, &list, err);
+
+	if (rc == 0 && list.n == 0)
+		return rfs_err_set(err, -ENOENT, "the directory %s contains no daily backup", dir);
+	if (rc == 0 && (rc = choose_cluster(ctl, dir, &list, err)) == 0)
+		rc = choose_newest(ctl, dir, &list, key, err);
+	in->has_older = list.n > 1;
+	if (rc == 0 && snprintf(in->path, PATH_MAX, "%s/%s", dir, list.at[0].text) >= PATH_MAX)
+		rc = rfs_err_set(err, -ENAMETOOLONG, "%s: the path is too long", dir);
+	if (rc == 0)
+		ctl_warn(ctl, "reading %s", in->path);
+	free(list.at);
+	return rc;
+}
+
+/* Set in->path to the backup that `name` refers to. `name` is a file, a directory of daily backups, or the word
+ * "latest". */
+static int find_backup(struct ctl *ctl, const char *name, struct identity *key,
+                       struct backup_input *in, struct rfs_err *err)
+{
+	char dir[PATH_MAX];
+	struct stat st;
+	const int rc = stat(name, &st) == 0 ? 0 : -errno;
+
+	if (rc == 0 && !S_ISDIR(st.st_mode)) {
+		(void)snprintf(in->path, PATH_MAX, "%s", name);
+		return 0;
+	}
+	if (rc == 0)
+		return find_newest(ctl, name, key, in, err);
+	if (strcmp(name, "latest") != 0)
+		return rfs_err_set(err, rc, "%s: %s", name, rfs_strerror(rc));
+	return find_own_dir(ctl, dir, err) == 0 ? find_newest(ctl, dir, key, in, err) : err->code;
+}
+
+/* ---- opening ---- */
+
+static int start_decrypting(struct backup_input *in, int fd, struct identity *key,
+                            struct rfs_err *err)
+{
+	if (key->path == NULL)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "%s is encrypted. Specify the private key with --identity FILE",
+		                   in->path);
+	if (read_identity(key, err) != 0)
+		return err->code;
+	in->file = age_decrypt(key->fd, fd, true, &in->age_err);
+	if (in->file == NULL)
+		*err = in->age_err;
+	return in->age_err.code;
+}
+
+static int open_file(struct backup_input *in, const char *path, struct identity *key,
+                     struct rfs_err *err)
+{
+	FILE *f = fopen(path, "re");
+	char head[AGE_HEAD_BYTES];
+	ssize_t n;
+	int rc;
+
+	if (f == NULL)
+		return rfs_err_set(err, -errno, "%s: %s", in->path, rfs_strerror(-errno));
+	/* pread() fails for a pipe. Piped input is treated as encrypted if the user has given a private key. */
+	n = pread(fileno(f), head, sizeof(head), 0);
+	in->is_encrypted = n >= 0 ? age_is_encrypted(head, (size_t)n) : key->path != NULL;
+	if (!in->is_encrypted) {
+		in->file = f;
+		return 0;
+	}
+	rc = start_decrypting(in, fileno(f), key, err);
+	(void)fclose(f);
+	return rc;
+}
+
+/* Download from `remote` into `dir` each backup that may have the newest data. If `remote` is a single file, it is
+ * stored as ONLY_FILE, and `list` stays empty.
+ *
+ * If this host copies its own backups to the same rclone remote, the configuration file for those copies is the default
+ * for --rclone-config. */
+static int download_backups(struct ctl *ctl, const char *remote, const char *dir,
+                            struct backup_list *list, struct rfs_err *err)
+{
+	struct rclone r = {ctl_args_option(&ctl->args, OPT_RCLONE_CONFIG),
+	                   .timeout_ms = DOWNLOAD_TIMEOUT_MS};
+	struct backup_plan own = {0};
+	int rc;
+
+	if (r.config == NULL && load_own_plan(ctl, &own, NULL) == 0 &&
+	    strncmp(remote, own.target.remote, strcspn(remote, ":") + 1) == 0)
+		r.config = own.target.config;
+	if (r.config != NULL && access(r.config, R_OK) != 0)
+		return rfs_err_set(err, RFS_ECONFIG, "--rclone-config %s: %s", r.config,
+		                   rfs_strerror(-errno));
+	rc = backup_remote_list(&r, remote, list, err);
+	if (rc == -ENOTDIR) {
+		char *to = mem_printf("%s/" ONLY_FILE, dir);
+
+		rc = backup_remote_download(&r, remote, to, err);
+		free(to);
+	} else if (rc == 0 && list->n == 0) {
+		rc = rfs_err_set(err, -ENOENT, "there is no daily backup");
+	} else if (rc == 0) {
+		if (choose_cluster(ctl, remote, list, err) != 0)
+			return err->code;
+		rc = backup_remote_download_newest(&r, remote, list, dir, err);
+	}
+	if (rc != 0)
+		return rfs_err_prefix(err, "%s is not a local file, and cannot be downloaded",
+		                      remote);
+	*err = (struct rfs_err){0};
+	return 0;
+}
+
+/* Download the backup to a temporary directory, open it, and delete the directory. */
+static int open_remote(struct backup_input *in, struct ctl *ctl, const char *remote,
+                       struct identity *key, struct rfs_err *err)
+{
+	struct backup_list list = {0};
+	struct scratch dir = {0};
+	int rc;
+
+	if (rclone_check_remote(remote, err) != 0 || scratch_create(&dir, false, err) != 0)
+		return err->code;
+	rc = download_backups(ctl, remote, dir.path, &list, err);
+	if (rc == 0 && list.n > 0)
+		rc = choose_newest(ctl, dir.path, &list, key, err);
+	if (rc == 0) {
+		char *shown = list.n > 0 ? backup_remote_path(remote, list.at[0].text)
+		                         : mem_strdup(remote);
+		char *path =
+		        mem_printf("%s/%s", dir.path, list.n > 0 ? list.at[0].text : ONLY_FILE);
+
+		(void)snprintf(in->path, sizeof(in->path), "%s", shown);
+		ctl_warn(ctl, "reading %s", shown);
+		rc = open_file(in, path, key, err);
+		free(path);
+		free(shown);
+	}
+	in->has_older = list.n > 1;
+	scratch_remove(&dir);
+	free(list.at);
+	return rc;
+}
+
+int backup_input_open(struct backup_input *in, struct ctl *ctl, const char *name,
+                      struct rfs_err *err)
+{
+	struct identity key = {.path = ctl_args_option(&ctl->args, OPT_IDENTITY), .fd = -1};
+	int rc;
+
+	*in = (struct backup_input){0};
+	if (rclone_is_remote(name))
+		rc = open_remote(in, ctl, name, &key, err);
+	else if ((rc = find_backup(ctl, name, &key, in, err)) == 0)
+		rc = open_file(in, in->path, &key, err);
+	if (key.fd >= 0)
+		(void)close(key.fd);
+	return rc;
+}
+
+int backup_input_close(struct backup_input *in, int rc, struct rfs_err *err)
+{
+	(void)fclose(in->file);
+	if (in->age_err.code != 0) {
+		*err = in->age_err;
+		rc = rfs_err_prefix(err, "%s", in->path);
+	}
+	if (rc == RFS_ECORRUPT && in->has_older) {
+		const struct rfs_err why = *err;
+
+		(void)rfs_err_set(
+		        err, rc, "%s. To use an older backup from this directory, specify its path",
+		        why.msg);
+	}
+	return rc;
+}

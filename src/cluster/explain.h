@@ -1,0 +1,34 @@
+/* Says why an operation has failed, and what the user can do. These functions may ask the cluster for details, so call
+ * them right after the operation. Each sets `f`, and returns its code. */
+#ifndef RFS_CLUSTER_EXPLAIN_H
+#define RFS_CLUSTER_EXPLAIN_H
+
+#include "../base/failure.h"
+#include "cluster.h"
+
+#define CLUSTER_POINT_DROPPED                                                                      \
+	"this point is no longer in the history. 'raftctl log' shows the changes that are still "  \
+	"kept"
+
+/* The operation on `key` has failed with `code`. Set `is_change` if the caller modifies the key: after a timeout, the
+ * message then says that the change may have happened. An interruption, and a value that keeps changing, get a code
+ * for which cluster_is_unanswered() is true. */
+int cluster_explain(struct cluster *c, const char *key, int code, bool is_change, struct failure *f);
+/* The same for an operation on the history. It also explains -ESTALE (the point was dropped) and -EOPNOTSUPP. */
+int cluster_explain_history(struct cluster *c, const char *key, int code, bool is_change,
+                            struct failure *f);
+
+/* The next three need TLS, and return -EACCES. */
+
+/* `what` needs a certificate with a higher role. */
+int cluster_refuse_role(const struct cluster *c, const char *what, enum cert_role needed,
+                        struct failure *f);
+/* `what` needs access to `key`. */
+int cluster_refuse_right(const struct cluster *c, const char *what, enum access_level needed,
+                         const char *key, struct failure *f);
+/* An operation on `key` was refused as c->refusal says. With `is_change`, the message asks for write access, even if
+ * the refused operation was a read. */
+int cluster_explain_refusal(const struct cluster *c, const char *key, bool is_change,
+                            struct failure *f);
+
+#endif

@@ -1,0 +1,533 @@
+/* Checks the connections from this host to each member, those between the members, and the quorum. Each node connects
+ * to every other node, and its status lists the connections that work. So the responses of all nodes together cover
+ * both directions. */
+#include <errno.h>
+#include <string.h>
+#include "../../base/log.h"
+#include "../../client/health/warnings.h"
+#include "advice.h"
+
+/* Whether `n` was really removed from the cluster. Its role alone does not show that: a new member also reports the
+ * role "removed" while it applies configurations that predate its own membership. */
+static bool is_removed(const struct survey_node *n)
+{
+	const struct wire_status *st;
+
+	if (strcmp(n->status.role, "removed") != 0)
+		return false;
+	st = view_members(n->survey);
+	return n->status.split.has_stopped || survey_member_of(st, n->at.id) == NULL ||
+	       st->conf_index <= n->status.conf_index;
+}
+
+static bool has_data(const struct survey_node *n)
+{
+	return n->reachable && n->status.last != 0 && !is_removed(n);
+}
+
+/* Whether the two nodes may be refusing each other's connections for a harmless reason. A node that has missed a
+ * membership change may refuse the new members until the leader reaches it. */
+static bool may_be_strangers(const struct survey_node *a, const struct survey_node *b)
+{
+	return a->status.conf_index != b->status.conf_index && a->status.leader_id != a->at.id &&
+	       b->status.leader_id != b->at.id;
+}
+
+static bool hears(const struct survey_node *n, const struct survey_node *sender)
+{
+	return n->status.n_reports > 0 &&
+	       wire_find_contact(&n->status.reports[0], sender->at.id) != NULL;
+}
+
+/* Whether the messages of node `from` arrive at node `to`. The status of `to` must confirm that. An open connection
+ * proves nothing, because TCP notices a network failure late.
+ *
+ * `if_no_member` is for the case that `from` does not list `to` as a member. If it is false, so is the result. If it is
+ * true, the result says whether the replies of `from` arrive. */
+static bool reaches(const struct survey_node *from, const struct survey_node *to, bool if_no_member)
+{
+	const struct wire_member *m = survey_member_of(&from->status, to->at.id);
+
+	/* `from` does not list `to` as a member, so all that it sends to `to` are replies. The connection is broken
+	 * only if `from` receives messages from `to`, while `to` receives no replies. */
+	if (m == NULL)
+		return if_no_member &&
+		       (!hears(from, to) || hears(to, from) || to->status.n_reports == 0);
+	return m->up &&
+	       (to->status.n_reports == 0 || may_be_strangers(from, to) || hears(to, from));
+}
+
+static bool is_reached_by_a_node(const struct survey *s, const struct survey_node *to)
+{
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (n->reachable && n->at.id != to->at.id && reaches(n, to, false))
+			return true;
+	return false;
+}
+
+/* ---- ports ---- */
+
+/* If node `n` refuses this host's certificate, an administrator may have run `raftctl recover` on `n`, and so excluded
+ * this host. Add advice for that case. Do so even if this host sees a quorum, because several excluded nodes can elect
+ * their own leader. */
+static void advise_if_left_out(struct diagnosis *d, const struct survey_node *n)
+{
+	if (n->reachable || n->err.code != RFS_EIDENTITY || !d->facts->has_record ||
+	    d->facts->answers_instead[n - d->survey->nodes] != 0)
+		return;
+	if (d->has_quorum && n->at.id != 0) {
+		report_only_if(
+		        d->report,
+		        "node %llu was recovered, and you want to keep the data of this side",
+		        ull(n->at.id));
+		report_task(d->report, "on %s, run 'raftctl leave --force'. That %s", n->at.host,
+		            leave_describe((struct leave_facts){.state = HOST_READY}));
+		advise_replacing_host(d, n->at.id);
+	}
+	report_only_if(d->report,
+	               "the cluster was recovered on %s without this host, and you want to abandon "
+	               "the data of this side",
+	               n->at.host);
+	advise_returning(d);
+}
+
+/* Whether `n` is on another host, and accepts connections but does not respond. */
+static bool does_other_stall(const struct diagnosis *d, const struct survey_node *n)
+{
+	return survey_sign_of(n) == SIGN_STALLS && facts_own_node(d->facts, n->at.id) == NULL;
+}
+
+static void report_stalled_node(struct diagnosis *d, const struct survey_node *n)
+{
+	struct report *r = d->report;
+
+	report_add(r, FINDING_PROBLEM,
+	           "this host cannot reach node %llu, although it is running: %s %s. The link "
+	           "probably has an MTU black hole, or the process is frozen",
+	           ull(n->at.id), n->address, survey_sign_text(SIGN_STALLS));
+	report_elsewhere(
+	        r, SHELL_LITERAL("raftctl doctor"),
+	        "on %s; detects a frozen process, and shows whether the cluster works from there",
+	        n->at.host);
+	report_explained(r, SHELL_LINE("ping", "-c", "3", "-s", "9000", n->at.host),
+	                 "sends full-size packets");
+	report_only_if(r, "that ping gets no reply, but one without -s does");
+	report_explained(
+	        r, SHELL_LITERAL("ip link"),
+	        "shows the MTU. Lower it on both hosts, or fix the MTU of the tunnel between them");
+	report_only_if(r, "that node cannot be repaired");
+	report_task(r, "shut down %s, or the proxy in front of it. Then run 'raftctl doctor' again",
+	            n->at.host);
+}
+
+static void report_missing_answer(struct diagnosis *d, const struct survey_node *n)
+{
+	struct report *r = d->report;
+
+	if (n->at.id != 0)
+		report_add(r, FINDING_PROBLEM, "this host cannot reach node %llu%s: %s",
+		           ull(n->at.id),
+		           view_node_runs(d->survey, n->at.id) ? ", although it is running" : "",
+		           n->err.msg);
+	else
+		report_add(r, FINDING_PROBLEM, "this host cannot reach a node: %s", n->err.msg);
+	if (n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION) {
+		report_elsewhere(r, SHELL_LITERAL("journalctl -t raftd -n 30"),
+		                 "on %s; shows why the node rejects this host", n->at.host);
+		advise_doctor_on(d, n);
+		advise_if_left_out(d, n);
+	} else if (view_node_runs(d->survey, n->at.id)) {
+		advise_opening_port(d, n);
+		if (d->facts->has_record) {
+			report_only_if(r,
+			               "that host is behind NAT, and %s is not its public address",
+			               n->at.host);
+			report_elsewhere(r, SHELL_LITERAL("raftctl move --advertise ADDRESS"),
+			                 "on the host of node %llu; ADDRESS is its public address",
+			                 ull(n->at.id));
+		}
+	} else {
+		advise_doctor_on(d, n);
+		advise_if_running(d, n);
+		/* Advise replacing the node's host, except in two cases. After ECONNREFUSED, the host is evidently up.
+		 * If the node's id is not known, the command for replacing it cannot be written. */
+		if (n->err.code == -ECONNREFUSED || n->at.id == 0)
+			return;
+		report_only_if(r, "that host is permanently lost");
+		advise_replacing_host(d, n->at.id);
+	}
+}
+
+static bool is_refused(const struct survey_node *from, const struct survey_node *to)
+{
+	const struct wire_member *m = survey_member_of(&from->status, to->at.id);
+
+	return m != NULL && m->is_refused;
+}
+
+/* Report a node that rejects another node's certificate, data or version, although the network between them works.
+ * Returns whether there is such a pair of nodes. */
+static bool check_refusals(struct diagnosis *d)
+{
+	const size_t n = d->n_sorted;
+
+	for (size_t i = 0; i < n * n; i++) {
+		const struct survey_node *from = d->sorted[i / n], *to = d->sorted[i % n];
+
+		if (!has_data(from) || !has_data(to) || !is_refused(from, to) ||
+		    (d->has_quorum && may_be_strangers(from, to)))
+			continue;
+		report_add(d->report, FINDING_PROBLEM,
+		           "node %llu reaches node %llu at %s, but one of them rejects the other's "
+		           "certificate, data or version",
+		           ull(from->at.id), ull(to->at.id), to->address);
+		report_elsewhere(d->report, SHELL_LITERAL("journalctl -t raftd -n 30"),
+		                 "on %s; the line 'node %llu is not reachable' gives the reason",
+		                 from->at.host, ull(to->at.id));
+		d->explains_no_quorum = true;
+		return true;
+	}
+	return false;
+}
+
+/* Whether the status of `from` is evidence about the network path from `from` to `to`. That is normally so only if
+ * `from` has data, because other nodes may refuse or ignore an empty node. The exception is a new node that receives
+ * from `to` but cannot connect to it: the network fault may be the reason why it is still empty. */
+static bool shows_network(const struct survey_node *from, const struct survey_node *to)
+{
+	const struct wire_member *m = survey_member_of(&from->status, to->at.id);
+
+	return has_data(from) || (from->reachable && !is_removed(from) && m != NULL && !m->up &&
+	                          !m->is_refused && hears(from, to));
+}
+
+/* Whether the connection from node `from` to node `to` is broken. A leader also marks a follower as unreachable if only
+ * the follower's replies get lost. That case is excluded here, because the fault is in the other direction. */
+static bool cannot_connect(const struct survey_node *from, const struct survey_node *to)
+{
+	bool is_leader = from->status.leader_id == from->at.id;
+
+	/* A node that has stopped serving after a split ignores the nodes of the other side, so this is not a network
+	 * fault. */
+	if (to->status.split.has_stopped && survey_member_of(&from->status, to->at.id) == NULL)
+		return false;
+	return shows_network(from, to) && !to->status.is_diverged &&
+	       !(has_data(to) && is_refused(from, to)) && !reaches(from, to, true) &&
+	       !(is_leader && !reaches(to, from, true));
+}
+
+/* Whether `n` is an empty learner on this host that the cluster still lists at an old address. A node without a log
+ * does not know the other members, so it cannot announce its new address to them. */
+static bool has_moved_while_empty(const struct diagnosis *d, const struct survey_node *n)
+{
+	const struct wire_member *m = survey_member_of(view_members(d->survey), n->at.id);
+
+	return n->status.last == 0 && facts_own_node(d->facts, n->at.id) != NULL && m != NULL &&
+	       m->learner && strcmp(m->address, n->status.address) != 0;
+}
+
+/* Whether `from` was removed from the cluster, and still connects to an old address of `to`. A removed node does not
+ * learn new addresses, so its failure to connect is not evidence of a firewall. */
+static bool was_removed_before_move(const struct diagnosis *d, const struct survey_node *from,
+                                    const struct survey_node *to)
+{
+	const struct wire_member *m = survey_member_of(&from->status, to->at.id);
+
+	return d->has_quorum && survey_member_of(view_members(d->survey), from->at.id) == NULL &&
+	       m != NULL && strcmp(m->address, to->status.address) != 0;
+}
+
+static void check_connections_to(struct diagnosis *d, const struct survey_node *to)
+{
+	size_t found = 0;
+	struct buf ids = {0};
+
+	for (size_t i = 0; i < d->n_sorted; i++)
+		if (d->sorted[i] != to && cannot_connect(d->sorted[i], to) &&
+		    !was_removed_before_move(d, d->sorted[i], to))
+			buf_printf(&ids, "%s%llu", found++ > 0 ? ", " : "",
+			           ull(d->sorted[i]->at.id));
+	if (found > 0) {
+		report_add(d->report, FINDING_PROBLEM,
+		           "node%s %.*s cannot reach node %llu at %s, although it is running%s",
+		           found > 1 ? "s" : "", (int)ids.len, (const char *)ids.data,
+		           ull(to->at.id), to->address,
+		           to->status.last == 0 ? ". It has no data" : "");
+		/* Node `to` has an empty log. If it has lost its data, the other nodes refuse it, and doctor on its
+		 * host will say so. */
+		if (has_moved_while_empty(d, to))
+			advise_rebuild(d, facts_own_node(d->facts, to->at.id));
+		else if (to->status.last == 0)
+			advise_doctor_on(d, to);
+		advise_opening_port(d, to);
+		if (found == 1 && !is_reached_by_a_node(d->survey, to)) {
+			report_only_if(d->report, "the port is open there");
+			report_task(d->report,
+			            "allow outgoing connections on the host of node %.*s",
+			            (int)ids.len, (const char *)ids.data);
+		}
+		d->explains_no_quorum = true;
+	}
+	buf_free(&ids);
+}
+
+/* Whether node `from` can connect to none of the other nodes, although at least two of them respond to this host. */
+static bool connects_to_none(const struct survey *s, const struct survey_node *from)
+{
+	unsigned missed = 0;
+
+	for (const struct survey_node *to = s->nodes; to < s->nodes + s->n; to++) {
+		if (to == from || to->hidden || !to->reachable || is_removed(to))
+			continue;
+		if (reaches(from, to, false))
+			return false;
+		missed += cannot_connect(from, to);
+	}
+	return missed >= 2;
+}
+
+/* Whether this host's outgoing connections seem to be blocked. The sign is that this host reaches no other node, but
+ * still receives data from the host of node f->heard_node.
+ *
+ * Returns false if connecting to that node failed with ECONNREFUSED, because the attempt then got through. That node is
+ * probably stopped, and the data comes from the mount on its host. */
+static bool is_blocked_here(const struct facts *f)
+{
+	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
+	     n++) {
+		if (n->hidden || facts_own_node(f, n->at.id) != NULL)
+			continue;
+		if (n->reachable || n->has_accepted || n->err.code == RFS_EIDENTITY ||
+		    n->err.code == RFS_EVERSION ||
+		    (n->at.id == f->heard_node && n->err.code == -ECONNREFUSED))
+			return false;
+	}
+	return f->heard_node != 0;
+}
+
+static void report_blocked_node(struct diagnosis *d, const struct config_node *at)
+{
+	const bool is_own = facts_own_node(d->facts, at->id) != NULL;
+
+	report_add(d->report, FINDING_PROBLEM,
+	           "%s (node %llu, %s) cannot open connections to the other nodes, although they "
+	           "are running",
+	           is_own ? "this host" : "a host", ull(at->id), at->host);
+	report_elsewhere(
+	        d->report, SHELL_LITERAL("nft list ruleset"),
+	        "on %s; its firewall must allow outgoing TCP connections to the ports of the nodes",
+	        at->host);
+	d->explains_no_quorum = true;
+}
+
+/* Report a host whose outgoing connections all fail. Returns whether there is such a host. */
+static bool check_outgoing(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+	const struct survey_node *blocked = NULL;
+
+	if (is_blocked_here(f)) {
+		report_blocked_node(d, &f->nodes[0].at);
+		report_only_if(d->report, "that firewall already allows these connections");
+		for (const struct survey_node *n = f->survey->nodes;
+		     n < f->survey->nodes + f->survey->n; n++)
+			if (!n->hidden && facts_own_node(f, n->at.id) == NULL)
+				advise_doctor_on(d, n);
+		advise_if_any_running(d);
+		return true;
+	}
+	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
+	     n++) {
+		if (n->hidden || !connects_to_none(f->survey, n))
+			continue;
+		/* A second node cannot connect to any other node either, so the cause is probably not the firewall of a
+		 * single host. */
+		if (blocked != NULL)
+			return false;
+		blocked = n;
+	}
+	if (blocked != NULL)
+		report_blocked_node(d, &blocked->at);
+	return blocked != NULL;
+}
+
+/* Report the nodes that cannot be reached. Two cases are left to other checks. diagnose_services() reports a node of
+ * this host that does not respond or has no data. Without a quorum, diagnose_quorum() reports all missing nodes in one
+ * finding. */
+void diagnose_ports(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+	const size_t problems_before = d->report->n_problems;
+	bool is_complete = true;
+
+	if (d->explains_missing_links) {
+		report_add(d->report, FINDING_SKIPPED, "see the problem above");
+		return;
+	}
+	if (check_refusals(d) || check_outgoing(d))
+		return;
+	for (size_t i = 0; i < d->n_sorted; i++) {
+		const struct survey_node *to = d->sorted[i];
+		bool is_explained = facts_own_node(f, to->at.id) != NULL && problems_before > 0;
+		bool is_blocked = does_other_stall(d, to) ||
+		                  (!to->reachable && view_node_runs(d->survey, to->at.id));
+
+		if (is_removed(to) || (!is_explained && (diagnose_wrong_address(d, to) ||
+		                                         diagnose_empty_learner(d, to))))
+			continue;
+		if (!has_data(to) && (is_explained || (!d->has_quorum && !is_blocked)))
+			is_complete = false;
+		else if (to->reachable)
+			check_connections_to(d, to);
+		else if (does_other_stall(d, to) && to->at.id != 0)
+			report_stalled_node(d, to);
+		else
+			report_missing_answer(d, to);
+		d->explains_no_quorum |= is_blocked;
+	}
+	if (d->report->n_problems > problems_before)
+		return;
+	if (is_complete)
+		report_add(d->report, FINDING_OK,
+		           "this host can reach all nodes, and they can reach each other");
+	else
+		report_add(d->report, FINDING_SKIPPED, "not all nodes are working");
+}
+
+/* ---- the quorum ---- */
+
+/* Advise reading the nodes' logs. This is the fallback if the cluster does not work although all nodes respond, and no
+ * fact points to one of them. */
+static void advise_examining_nodes(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+
+	for (size_t i = 0; i < f->n_nodes; i++)
+		advise_log(d, &f->nodes[i].unit, "raftd");
+	advise_doctor_elsewhere(d);
+	if (d->n_sorted == 0 && f->n_nodes == 0)
+		report_elsewhere(d->report, SHELL_LITERAL("raftctl doctor"),
+		                 "on a host with a node");
+	report_only_if(d->report, "neither the logs nor doctor on the other hosts show a cause");
+	for (size_t i = 0; i < f->n_nodes; i++)
+		advise_node_restart(d, &f->nodes[i]);
+}
+
+/* This host's node may have stopped serving in favour of a recovered node that is now missing. Advise rejoining for the
+ * case that the recovered node is lost, but a third side of the split still works. */
+static void advise_if_third_side_works(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+
+	if (!f->has_record || f->host.is_witness || f->n_nodes == 0 ||
+	    !f->nodes[0].fence.has_stopped)
+		return;
+	report_only_if(
+	        d->report,
+	        "those nodes are permanently lost, and another side of the split has a leader");
+	advise_freeing_id(d);
+	advise_rejoining(d);
+}
+
+static void report_missing_majority(struct diagnosis *d, struct buf *text)
+{
+	const struct facts *f = d->facts;
+	const struct survey_node *missing[SURVEY_NODES_MAX];
+	size_t n_missing = 0;
+	bool has_unreachable = false, may_have_moved = false;
+
+	for (size_t i = 0; i < d->n_sorted; i++) {
+		if (has_data(d->sorted[i]) || is_removed(d->sorted[i]))
+			continue;
+		missing[n_missing++] = d->sorted[i];
+		has_unreachable |= !d->sorted[i]->reachable;
+		may_have_moved |=
+		        !d->sorted[i]->reachable && d->sorted[i]->err.code != -ECONNREFUSED;
+		buf_printf(text, "; node %llu: %s", ull(d->sorted[i]->at.id),
+		           d->sorted[i]->reachable ? "no data" : d->sorted[i]->err.msg);
+	}
+	report_add(d->report, FINDING_PROBLEM, "%.*s", (int)text->len, (const char *)text->data);
+	for (size_t i = 0; i < n_missing; i++)
+		advise_doctor_on(d, missing[i]);
+	if (n_missing == 0)
+		advise_examining_nodes(d);
+	if (may_have_moved && !f->survey->answered)
+		report_explained(
+		        d->report, SHELL_LITERAL("nft list ruleset"),
+		        "if those hosts are up, this host may be blocking outgoing connections");
+	advise_if_any_running(d);
+	/* Offer this even after ECONNREFUSED, because the refusal may come from another machine that has taken over the
+	 * node's old address. */
+	if (has_unreachable && f->has_record) {
+		report_only_if(d->report, "those hosts have new addresses");
+		advise_host_command(d, SHELL_LITERAL("raftctl move ADDRESS"),
+		                    "ADDRESS is the new address of one of them");
+		if (may_have_moved && f->host.listen[0] != '\0') {
+			report_only_if(d->report, "this host has a new public address");
+			advise_host_command(d, SHELL_LITERAL("raftctl move --advertise ADDRESS"),
+			                    "ADDRESS is the new public address");
+		}
+	}
+	if (f->has_record && !host_has_node(&f->host)) {
+		report_only_if(d->report, "the cluster now runs on nodes that joined while this "
+		                          "host was down, for example after a takeover");
+		advise_host_command(d, SHELL_LITERAL("raftctl move ADDRESS"),
+		                    "ADDRESS is the address of one of them");
+	}
+	for (size_t i = 0; i < n_missing; i++)
+		advise_if_left_out(d, missing[i]);
+	if (n_missing > 0)
+		advise_if_third_side_works(d);
+	diagnose_lost_majority(d);
+	d->explains_no_quorum = true;
+}
+
+static void describe_quorum(const struct diagnosis *d, const struct tolerance *t, struct buf *text)
+{
+	struct buf note = {0};
+	struct view v;
+
+	view_init(&v, d->survey);
+	if (!t->has_quorum && d->explains_no_quorum && is_blocked_here(d->facts))
+		buf_printf(text, "this host cannot reach a quorum; the other nodes may have one");
+	else
+		tolerance_describe(t, text);
+	for (const struct view_node *n = v.nodes; !t->has_quorum && n < v.nodes + v.n; n++)
+		if (view_awaits_recovered_node(&n->report))
+			buf_printf(text, "; node %llu is waiting for the node that was recovered",
+			           ull(n->id));
+	for (warning_fn *const *put = warnings_of_cluster; *put != NULL; put++) {
+		if ((*put)(d->survey, &note))
+			buf_printf(text, "; %s", (const char *)note.data);
+		buf_free(&note);
+	}
+}
+
+void diagnose_quorum(struct diagnosis *d)
+{
+	const struct survey *s = d->survey;
+	const struct tolerance t = tolerance_of_survey(s);
+	const bool is_healthy = t.is_healthy;
+	struct report *r = d->report;
+	struct buf text = {0};
+
+	describe_quorum(d, &t, &text);
+	if (!t.has_quorum && !d->explains_no_quorum) {
+		report_missing_majority(d, &text);
+	} else if (!t.takes_writes && r->n_problems == 0) {
+		report_add(r, FINDING_PROBLEM, "%s", (const char *)text.data);
+		advise_examining_nodes(d);
+	} else {
+		report_add(r, is_healthy ? FINDING_OK : FINDING_WARNING, "%.*s", (int)text.len,
+		           (const char *)text.data);
+		if (!is_healthy)
+			advise_doctor(d, r->n_problems > 0
+			                         ? DIAGNOSE_AGAIN
+			                         : "run this again once the nodes have caught up");
+	}
+	if (is_healthy && t.voters == 2 && !t.joint) {
+		report_add(r, FINDING_WARNING, "%s", warnings_of_two_voters(s, 0));
+		advise_adding_hosts(d);
+	}
+	buf_free(&text);
+}

@@ -1,0 +1,222 @@
+/* A takeover or recovery can split a cluster into two sides. One side wins and continues the cluster, and the nodes of
+ * the losing side stop serving. This file reports such a stopped node, and advises the user to join it to the winning
+ * side. As an alternative, the advice shows how to continue the cluster on the losing side. */
+#include <string.h>
+#include "../../base/log.h"
+#include "../../client/health/splits.h"
+#include "advice.h"
+
+static bool is_witness(const struct diagnosis *d, const struct node_facts *node)
+{
+	return node->at.is_witness || d->facts->host.is_witness;
+}
+
+static void report_cause(struct diagnosis *d, const struct node_facts *node)
+{
+	const struct fence_facts *f = &node->fence;
+	struct buf text = {0};
+
+	buf_printf(&text, "node %llu no longer serves requests, because ", ull(node->at.id));
+	if (f->has_yielded)
+		buf_printf(&text, "a takeover or recovery split the cluster, and an administrator "
+		                  "kept the other side by running 'raftctl rejoin'");
+	else if (f->founder == 0)
+		buf_printf(&text, "a takeover or recovery excluded it");
+	else if (f->is_takeover)
+		buf_printf(&text, "standby node %llu took over", ull(f->founder));
+	else
+		buf_printf(&text,
+		           "'raftctl recover' excluded it, and the cluster continues on node %llu",
+		           ull(f->founder));
+	if (f->changes.node != 0 && f->changes.count == 0)
+		buf_printf(&text, ". The winning side of the split may be missing some of this "
+		                  "node's changes");
+	else if (f->changes.node != 0)
+		buf_printf(&text,
+		           ". The winning side of the split is missing %s%llu of this node's "
+		           "changes, which were made after log entry %llu",
+		           f->changes.is_partial ? "at least " : "", ull(f->changes.count),
+		           ull(f->changes.common));
+	else if (f->is_filed)
+		buf_printf(&text,
+		           ". The winning side of the split has all of this node's file changes");
+	report_add(d->report, FINDING_PROBLEM, "%s", (const char *)text.data);
+	buf_free(&text);
+}
+
+/* Suggest a `raftctl merge` command that applies the changes that the winning side of a split is missing. The user
+ * needs this suggestion only if the winning side runs an older release, which does not record unmerged changes. With a
+ * newer release, a later run of doctor finds the recorded changes and prints the command. */
+static void advise_merging_by_hand(struct diagnosis *d, const struct split_changes *c)
+{
+	report_explained(d->report,
+	                 SHELL_LINE("raftctl", "merge", "BACKUP", "--after",
+	                            shell_number(c->common).text, "--cluster", d->facts->cfg.path),
+	                 "BACKUP is the file %s in the old data directory, which the "
+	                 "rebuild renames and keeps",
+	                 split_backup_name(c->newest).text);
+}
+
+/* This host's node is on the losing side of a split, and can be rebuilt only while the winning side works. So if no
+ * quorum responds, advise running doctor on each node of the winning side that does not respond. The advice covers only
+ * the nodes that doctor otherwise does not show (n->hidden), for example because this host's member list lacks them. */
+static void advise_starting_winners(struct diagnosis *d, const struct fence_facts *f)
+{
+	const struct survey *s = d->survey;
+
+	if (s == NULL || d->has_quorum)
+		return;
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		for (size_t i = 0; i < f->n_winners; i++)
+			if (n->hidden && n->at.id == f->winners[i].id &&
+			    survey_answer_of(s, n->at.id) == NULL)
+				advise_doctor_on(d, n);
+}
+
+static void advise_following(struct diagnosis *d, const struct node_facts *node)
+{
+	const struct fence_facts *f = &node->fence;
+	const bool has_host = d->facts->has_record;
+
+	for (size_t i = 0; has_host && !f->is_member && i < f->n_winners; i++)
+		if (f->winners[i].id == node->at.id)
+			advise_freeing_id(d);
+	if (has_host && !f->is_member && !is_witness(d, node) &&
+	    (f->is_takeover || f->has_yielded || !f->is_filed)) {
+		advise_rejoining(d);
+		return;
+	}
+	if (has_host && f->has_record && !is_witness(d, node))
+		advise_rejoining_instead(
+		        d, shell_format("the side of node %llu, which won this split, has since "
+		                        "been replaced by another takeover or recovery",
+		                        ull(f->founder))
+		                   .text);
+	if (!f->is_filed && !is_witness(d, node)) {
+		if (!node->lock.is_held)
+			advise_node_resume(d, node);
+		report_task(d->report, "make sure that the node on this host can reach the winning "
+		                       "side of the split, and that the winning side has a leader");
+		if (!facts_is_managed(d->facts))
+			report_task(d->report,
+			            "if the nodes of the winning side have new addresses, enter "
+			            "those addresses in %s, and restart the node on this host",
+			            d->facts->cfg.path);
+		advise_doctor(d, "run this again once the winning side has recorded the unmerged "
+		                 "changes of this node");
+		return;
+	}
+	if (!has_host)
+		advise_starting_winners(d, f);
+	if (has_host && !f->is_member)
+		advise_joining_again(d, !d->facts->is_revoked, false);
+	else
+		advise_rebuild(d, node);
+	if (f->changes.node != 0 && f->has_record)
+		advise_doctor(
+		        d, "prints the command that merges the missing changes into the cluster");
+	else if (f->changes.node != 0)
+		advise_merging_by_hand(d, &f->changes);
+}
+
+static const struct survey_node *find_running(const struct survey *s, raft_id id)
+{
+	for (size_t i = 0; s != NULL && i < s->n; i++)
+		if (s->nodes[i].at.id == id && survey_sign_of(&s->nodes[i]) <= SIGN_REJECTS)
+			return &s->nodes[i];
+	return NULL;
+}
+
+/* Advise running doctor on each *companion* that rejects this host's certificate. A companion is a node that was on the
+ * same side of the split as this host. The user may have to continue the repair on the companion's host, for either of
+ * two reasons:
+ *   - `raftctl recover` may already have run on the companion.
+ *   - `raftctl recover` refuses to run on this host if most voters reject this host's certificate. */
+static void refer_to_companions(struct diagnosis *d, const struct fence_facts *f)
+{
+	for (size_t i = 0; i < f->n_companions; i++) {
+		const struct survey_node *n = find_running(d->survey, f->companions[i]);
+
+		if (n != NULL && survey_sign_of(n) == SIGN_REJECTS)
+			report_elsewhere(d->report, SHELL_LITERAL("raftctl doctor"),
+			                 "on %s; continue there if 'raftctl recover' refuses to "
+			                 "run on this host",
+			                 n->at.host);
+	}
+}
+
+static void advise_continuing(struct diagnosis *d, const struct node_facts *node)
+{
+	struct buf kept = {0};
+
+	for (size_t i = 0; i < node->fence.n_companions; i++)
+		if (find_running(d->survey, node->fence.companions[i]) != NULL)
+			buf_printf(&kept, "%s%llu", kept.len > 0 ? "," : "",
+			           ull(node->fence.companions[i]));
+	report_only_if(d->report,
+	               "you want to keep this side instead of the winning side, because the "
+	               "winning side is lost, or its takeover or recovery was a mistake");
+	refer_to_companions(d, &node->fence);
+	advise_recover_command(d, node, kept.len > 0 ? (const char *)kept.data : "");
+	advise_doctor(d, "shows what is left to merge");
+	buf_free(&kept);
+}
+
+/* Whether the cluster's member list is known, and does not contain node `id`. Doctor needs this check because a node on
+ * the losing side of a split does not always know that it is no longer a member. */
+static bool is_unlisted(const struct survey *s, raft_id id)
+{
+	return s != NULL && view_members(s) != NULL &&
+	       survey_member_of(view_members(s), id) == NULL;
+}
+
+static bool report_own_node(struct diagnosis *d, const struct node_facts *node)
+{
+	const struct fence_facts *f = &node->fence;
+	const struct survey_node *answer = facts_answer_of(d->facts, node->at.id);
+
+	if (!f->has_stopped || (answer != NULL && !answer->status.split.has_stopped))
+		return false;
+	if (f->save_error[0] != '\0' && node->lock.is_held) {
+		report_add(
+		        d->report, FINDING_PROBLEM,
+		        "node %llu stopped serving after a takeover or recovery split the cluster. "
+		        "Some changes exist only on this node, and it cannot back them up: %s",
+		        ull(node->at.id), f->save_error);
+		report_explained(
+		        d->report, SHELL_LINE("df", "-h", shell_path(node->data_dir).text),
+		        "the node needs free space for a backup, and retries automatically");
+		return true;
+	}
+	if (f->will_follow && (d->has_quorum || !is_unlisted(d->survey, node->at.id)))
+		return false;
+	report_cause(d, node);
+	advise_following(d, node);
+	if (!is_witness(d, node))
+		advise_continuing(d, node);
+	return true;
+}
+
+bool diagnose_fence(struct diagnosis *d)
+{
+	const struct survey_node *stopped =
+	        d->survey != NULL ? splits_find_stopped(d->survey) : NULL;
+
+	for (size_t i = 0; i < d->facts->n_nodes; i++)
+		if (report_own_node(d, &d->facts->nodes[i]))
+			return true;
+	if (stopped == NULL || d->has_quorum || d->facts->n_nodes > 0 ||
+	    strcmp(stopped->status.role, "removed") != 0)
+		return false;
+	report_add(d->report, FINDING_PROBLEM,
+	           "node %llu stopped serving after a takeover or recovery split the cluster, and "
+	           "this host gets no response from the nodes that took over (the winning side)",
+	           ull(stopped->at.id));
+	advise_doctor_on(d, stopped);
+	if (d->facts->has_record) {
+		report_only_if(d->report, "the nodes of the winning side are working, and this "
+		                          "host still cannot use them");
+		advise_joining_again(d, true, false);
+	}
+	return true;
+}

@@ -1,0 +1,311 @@
+/* Checks each raftfs mount on this host. Also checks a mount's *saved copy*: the copy of the files that the mount keeps
+ * on the local disk, so that it can serve reads during an outage. */
+#include <errno.h>
+#include <string.h>
+#include "../../base/log.h"
+#include "advice.h"
+
+static struct shell_line mount_command(const struct facts *f, const struct mount_facts *m)
+{
+	struct shell_line command = SHELL_LINE("raftfs", m->path);
+
+	if (f->cfg.path[0] != '\0')
+		SHELL_ADD(&command, "--cluster", f->cfg.path);
+	if (m->subdir[0] != '\0')
+		SHELL_ADD(&command, "-o", shell_format("subdir=%s", m->subdir).text);
+	return command;
+}
+
+static void advise_mounting_by_hand(struct diagnosis *d, const struct mount_facts *m)
+{
+	const struct facts *f = d->facts;
+
+	if (m->is_in_fstab)
+		report_step(d->report, SHELL_LINE("mount", m->path));
+	else
+		report_explained(d->report, mount_command(f, m),
+		                 "add your mount options to this command. If the path was a bind "
+		                 "mount, repeat the bind mount instead");
+}
+
+/* Advise starting a new raftfs on top of a mount whose process has exited. The advice does not unmount first, because
+ * programs would then see an empty directory. */
+static void advise_new_mount(struct diagnosis *d, const struct mount_facts *m)
+{
+	if (!m->is_of_host)
+		advise_mounting_by_hand(d, m);
+	else if (d->facts->has_services)
+		report_step(d->report,
+		            SHELL_LINE("systemctl", "restart", d->facts->mount_unit.name));
+}
+
+static void report_hanging_mount(struct diagnosis *d, const struct mount_facts *m)
+{
+	report_add(d->report, FINDING_PROBLEM, "%s is not responding: %s", m->path,
+	           rfs_strerror(m->code));
+	if (m->pid != 0)
+		report_explained(d->report,
+		                 SHELL_LINE("kill", "-KILL", shell_number((uint64_t)m->pid).text),
+		                 "kills the raftfs process of the mount%s",
+		                 m->is_of_host ? "; a new one starts automatically" : "");
+	else
+		report_explained(d->report, SHELL_LITERAL("pgrep -a raftfs"),
+		                 "find the process of this mount, and kill it with SIGKILL");
+	if (!m->is_of_host)
+		advise_mounting_by_hand(d, m);
+}
+
+/* ---- the copy of the files that a mount saves on disk ---- */
+
+static void advise_moving_large_files(struct diagnosis *d, const struct mount_facts *m)
+{
+	struct shell_line command = SHELL_LINE("du", "-ah", m->path);
+
+	SHELL_ADD_SYNTAX(&command, " | sort -h | tail");
+	report_explained(d->report, command, "lists the largest files. Move them out of the mount");
+}
+
+static void advise_larger_copy(struct diagnosis *d, const struct mount_facts *m)
+{
+	const uint64_t mib = 2 * (m->status.saved.bytes_max >> 20);
+	const struct facts *f = d->facts;
+
+	if (!m->is_of_host) {
+		report_explained(
+		        d->report,
+		        SHELL_LINE("raftfs", m->path, "--take-over", "--cluster", f->cfg.path, "-o",
+		                   shell_format("read=available,saved=%s,saved_max=%llu%s%s",
+		                                m->status.saved.dir, ull(mib),
+		                                m->subdir[0] != '\0' ? ",subdir=" : "", m->subdir)
+		                           .text),
+		        "raises the size limit of the saved copy. Add your other mount "
+		        "options to this command");
+	} else if (f->has_services) {
+		report_explained(d->report, SHELL_LINE("systemctl", "edit", f->mount_unit.name),
+		                 "in '[Service]', add: Environment=MORE_OPTIONS=saved_max=%llu",
+		                 ull(mib));
+		advise_host_command(d, SHELL_LITERAL("raftctl upgrade"), NULL);
+	} else {
+		advise_moving_large_files(d, m);
+	}
+}
+
+static void check_saved_copy(struct diagnosis *d, const struct mount_facts *m)
+{
+	const struct saved_status *saved = &m->status.saved;
+	struct report *r = d->report;
+
+	if (!saved->exists)
+		return;
+	if (saved->has_failed) {
+		report_add(r, FINDING_PROBLEM,
+		           "the mount %s cannot update its saved copy of the cluster's files, "
+		           "which it keeps on the local disk: %s",
+		           m->path, saved->error);
+		report_explained(r, SHELL_LINE("df", "-h", saved->dir),
+		                 "if the disk is full, delete other files on it");
+	} else if (saved->is_too_small) {
+		report_add(r, FINDING_PROBLEM,
+		           "the saved copy that the mount %s keeps on the local disk is missing "
+		           "%s. The mount cannot read the missing files while it has no quorum",
+		           m->path, saved->lacks);
+		advise_larger_copy(d, m);
+	} else if (saved->is_filling) {
+		report_add(r, FINDING_WARNING,
+		           "the mount %s saves a copy of the cluster's files on the local disk, "
+		           "and that copy is still being filled%s%s",
+		           m->path, saved->lacks[0] != '\0' ? "; it is missing " : "",
+		           saved->lacks);
+		advise_doctor(d, "run this again in a minute; filling the copy needs a quorum");
+	} else {
+		report_add(r, FINDING_OK,
+		           "the mount %s has a complete saved copy of the files, for reads during "
+		           "an outage",
+		           m->path);
+	}
+}
+
+/* ---- the mount ---- */
+
+/* Whether mount `m` has no data from which to serve stale reads while there is no quorum. That is the case if the mount
+ * keeps no copy of the files on disk, and the data of this host's node is damaged or has diverged. */
+static bool has_no_source(const struct facts *f, const struct mount_facts *m)
+{
+	return f->n_nodes == 1 && !m->status.saved.exists &&
+	       survey_serves_no_data(facts_answer_of(f, f->nodes[0].at.id));
+}
+
+static void report_cut_off_mount(struct diagnosis *d, const struct mount_facts *m)
+{
+	enum finding_result result = d->explains_no_quorum ? FINDING_WARNING : FINDING_PROBLEM;
+
+	if (m->status.is_stale)
+		report_add(d->report, result, "%s has been stale %s: %s", m->path,
+		           m->status.stale_since,
+		           has_no_source(d->facts, m)
+		                   ? "reads and writes fail, because the node of this host serves "
+		                     "no data"
+		                   : "reads may return old data, and writes wait or fail");
+	else
+		report_add(d->report, result, "%s cannot reach a leader", m->path);
+	if (d->explains_no_quorum)
+		advise_doctor(d, DIAGNOSE_AGAIN);
+	else
+		report_explained(d->report,
+		                 SHELL_LINE("cat", shell_format("%s/.raft/status", m->path).text),
+		                 "shows which nodes the mount can reach");
+}
+
+static void check_hidden_files(struct diagnosis *d, const struct mount_facts *m)
+{
+	if (m->hidden_files[0] == '\0')
+		return;
+	report_add(d->report, FINDING_WARNING,
+	           "the mount at %s hides local files, which are not in the cluster: %s", m->path,
+	           m->hidden_files);
+	report_task(d->report,
+	            "stop the mount or its container, and run 'chattr -i' on the mount point. Then "
+	            "move the hidden files elsewhere, and start the mount again");
+}
+
+static void check_root_permissions(struct diagnosis *d, const struct mount_facts *m)
+{
+	if (!m->root.denies_writing)
+		return;
+	report_add(d->report, FINDING_WARNING,
+	           "user %u cannot create files directly in %s, which belongs to user %u and has "
+	           "mode %04o",
+	           (unsigned)d->facts->user, m->path, (unsigned)m->root.owner,
+	           (unsigned)m->root.mode);
+	report_task(d->report,
+	            "ask the administrator for a subdirectory of your own. If you run the cluster "
+	            "yourself, mount it with the option uid=N, where N is your user ID");
+}
+
+static void check_lost_locks(struct diagnosis *d, const struct mount_facts *m)
+{
+	const struct mount_status_list *locks = &m->status.lost_locks;
+
+	for (size_t i = 0; i < locks->n_texts; i++) {
+		report_add(d->report, FINDING_PROBLEM, "%s: %s", m->path, locks->texts[i]);
+		report_task(d->report, "restart the program that lost the lock. Until then, that "
+		                       "program cannot change the file");
+		report_only_if(
+		        d->report,
+		        "that process has exited, or has passed the open file to a child process");
+		report_explained(d->report, SHELL_LINE("fuser", "-vm", shell_path(m->path).text),
+		                 "lists the processes that have files open on the mount");
+	}
+	if (locks->n <= locks->n_texts)
+		return;
+	report_add(d->report, FINDING_WARNING,
+	           "in total, programs that use %s have %s on files that are still open", m->path,
+	           text_count(locks->n, "lost lock", "lost locks").text);
+	advise_doctor(d, "run this again after restarting the programs that are named above");
+}
+
+static void advise_reconnecting(struct diagnosis *d)
+{
+	report_task(d->report, "reconnect this host to a majority of the nodes. The waiting "
+	                       "programs then continue by themselves");
+}
+
+static void check_waiting_calls(struct diagnosis *d, const struct mount_facts *m)
+{
+	const struct mount_status_list *calls = &m->status.waiting_calls;
+
+	for (size_t i = 0; i < calls->n_texts; i++)
+		report_add(d->report, FINDING_WARNING, "%s: %s", m->path, calls->texts[i]);
+	if (calls->n > calls->n_texts)
+		report_add(d->report, FINDING_WARNING, "%s: in total, %s for the cluster", m->path,
+		           text_count(calls->n, "system call waits", "system calls wait").text);
+	if (calls->n > 0)
+		advise_reconnecting(d);
+}
+
+static void check_answering_mount(struct diagnosis *d, const struct mount_facts *m)
+{
+	if (m->status.is_cut_off)
+		report_cut_off_mount(d, m);
+	else
+		report_add(d->report, FINDING_OK, "%s is responding", m->path);
+	check_waiting_calls(d, m);
+	check_lost_locks(d, m);
+	check_saved_copy(d, m);
+	check_hidden_files(d, m);
+	check_root_permissions(d, m);
+	if (strcmp(m->status.version, RAFTFS_VERSION) == 0)
+		return;
+	report_add(d->report, FINDING_WARNING,
+	           "the mount %s is running version %s, but this raftctl is version %s", m->path,
+	           m->status.version, RAFTFS_VERSION);
+	if (m->is_of_host)
+		advise_host_command(d, SHELL_LITERAL("raftctl upgrade"), NULL);
+	else
+		report_explained(d->report, SHELL_LINE("raftfs", m->path, "--take-over"),
+		                 "replaces the FUSE process with the installed version of "
+		                 "raftfs. If this command fails, unmount and mount again");
+}
+
+static void report_ended_mount(struct diagnosis *d, const struct mount_facts *m)
+{
+	const struct facts *f = d->facts;
+	bool is_restarting =
+	        m->is_of_host && (f->is_supervised || strcmp(f->mount_unit.state, "dead") != 0);
+
+	report_add(d->report, FINDING_PROBLEM, "%s is %s%s", m->path,
+	           m->code == -ENOENT ? "not mounted" : "dead: its raftfs process has exited",
+	           is_restarting ? ", and a new raftfs fails to start" : "");
+	if (is_restarting)
+		advise_log(d, &f->mount_unit, "raftfs");
+	advise_new_mount(d, m);
+}
+
+static void check_mount(struct diagnosis *d, const struct mount_facts *m)
+{
+	if (m->code == 0) {
+		check_answering_mount(d, m);
+	} else if (d->explains_stopped_mount) {
+		report_add(d->report, FINDING_SKIPPED, "%s is not working; see the problem above",
+		           m->path);
+	} else if (m->code == -EACCES) {
+		report_add(d->report, FINDING_SKIPPED, "%s: %s", m->path, rfs_strerror(m->code));
+	} else if (m->code == -ENOENT || m->code == -ENOTCONN || m->code == -ECONNABORTED) {
+		report_ended_mount(d, m);
+	} else if (m->is_held_up) {
+		report_add(
+		        d->report, FINDING_WARNING,
+		        "%s: a change in its top directory waits for the cluster, and holds back "
+		        ".raft/status",
+		        m->path);
+		advise_reconnecting(d);
+	} else {
+		report_hanging_mount(d, m);
+	}
+}
+
+static void report_unsafe_mount(struct diagnosis *d, const struct unsafe_mount *m)
+{
+	if (!m->allows_suid && !m->allows_devices)
+		return;
+	report_add(d->report, FINDING_WARNING,
+	           "%s allows %s%s%s, so any client with write access can become root on this host",
+	           m->path, m->allows_suid ? "set-user-ID files" : "",
+	           m->allows_suid && m->allows_devices ? " and " : "",
+	           m->allows_devices ? "devices" : "");
+	report_explained(d->report,
+	                 SHELL_LINE("mount", "-i", "-o", "remount,bind,nosuid,nodev", m->path),
+	                 "fixes this until the next mount; to make it permanent, add nosuid,nodev "
+	                 "to the mount options in /etc/fstab or in its systemd unit");
+}
+
+void diagnose_mounts(struct diagnosis *d)
+{
+	for (size_t i = 0; i < d->facts->n_mounts; i++)
+		check_mount(d, &d->facts->mounts[i]);
+	for (size_t i = 0; i < d->facts->n_unsafe_mounts; i++)
+		report_unsafe_mount(d, &d->facts->unsafe_mounts[i]);
+	if (d->facts->n_mounts == 0)
+		report_add(d->report, FINDING_SKIPPED,
+		           "this host does not mount the shared directory");
+}

@@ -1,0 +1,221 @@
+/* A takeover or recovery splits a cluster into two sides, because it excludes some nodes. This file reports the
+ * excluded nodes that are still running or have not been heard from. It also reports changes of excluded nodes that are
+ * not merged yet.
+ *
+ * These checks apply if this host's side of the split still serves requests. diagnose_fence.c handles a side that has
+ * stopped serving. */
+#include <stdio.h>
+#include "../../base/log.h"
+#include "../../client/health/splits.h"
+#include "advice.h"
+
+static void advise_doctor_at(struct diagnosis *d, const struct wire_split_item *item)
+{
+	const bool is_unheard = !splits_is_changes(item) && !item->serves;
+	char host[CONFIG_HOST_MAX + 1];
+	uint16_t port;
+
+	if (config_parse_endpoint(item->address, host, &port) != 0)
+		(void)snprintf(host, sizeof(host), "the host of node %llu", ull(item->id));
+	report_elsewhere(d->report, SHELL_LITERAL("raftctl doctor"), "on %s%s", host,
+	                 is_unheard ? "; the node on that host must be running" : "");
+}
+
+static bool lacks_admin_role(const struct facts *f)
+{
+	return facts_is_managed(f) &&
+	       ((f->n_nodes == 0 && f->role < CERT_ADMIN) || f->host.is_witness);
+}
+
+static void advise_as_admin(struct diagnosis *d, struct shell_line command, const char *effect)
+{
+	if (lacks_admin_role(d->facts))
+		report_elsewhere(d->report, command, ADVICE_ON_WORKING_HOST "; %s", effect);
+	else
+		report_explained(d->report, report_on_cluster(d->report, command), "%s", effect);
+}
+
+static void advise_giving_way(struct diagnosis *d)
+{
+	if (!d->facts->has_record || !host_has_data(&d->facts->host)) {
+		report_task(d->report,
+		            facts_is_managed(d->facts)
+		                    ? "choose the side to keep. Then run 'raftctl doctor' on a "
+		                      "server of the side that you give up, and follow its advice"
+		                    : "let the nodes of the two sides reach each other; "
+		                      "one side then stops serving");
+		return;
+	}
+	report_only_if(d->report, "the other side also reports a split brain, and you want to keep "
+	                          "that side and give up this one");
+	advise_freeing_id(d);
+	report_elsewhere(d->report, SHELL_LITERAL("raftctl token create --role standby"),
+	                 "on a host of the side that you keep; prints ADDRESS and TOKEN");
+	advise_host_command(d, SHELL_LITERAL("raftctl rejoin ADDRESS TOKEN"),
+	                    "stops all nodes on the same side of the split as this host, and saves "
+	                    "their changes for a merge");
+}
+
+/* Advise running `raftctl rejoin` on a host of the other side of the split. Doctor on that host normally gives this
+ * advice itself. But the other side may not know about the split: it may have no quorum, or this host's side may not
+ * know the other side's address. */
+static void advise_fetching(struct diagnosis *d, const struct wire_split_item *first)
+{
+	if (!facts_is_managed(d->facts) || !d->has_quorum)
+		return;
+	report_only_if(
+	        d->report,
+	        "doctor on the host of the excluded node does not show how to rejoin this side");
+	if (first->serves && survey_member_of(view_members(d->survey), first->id) != NULL)
+		advise_as_admin(
+		        d, SHELL_LINE("raftctl", "member", "remove", shell_number(first->id).text),
+		        "frees the id of the excluded node, so that the node can rejoin");
+	advise_token(d, "standby");
+	report_explained(
+	        d->report, SHELL_LITERAL("raftctl rejoin ADDRESS TOKEN"),
+	        "run this on the host of the excluded node; stops that node and all other nodes on "
+	        "the same side of the split, and saves their changes for a merge");
+}
+
+static void advise_merging(struct diagnosis *d, const char *backup, raft_index common)
+{
+	struct shell_line merge = SHELL_LINE("raftctl", "merge", shell_path(backup).text, "--after",
+	                                     shell_number(common).text);
+
+	if (lacks_admin_role(d->facts))
+		report_task(d->report,
+		            "a merge needs the admin role, which this host does not have. Copy the "
+		            "backup file named in the next command to a host whose node works");
+	else
+		SHELL_ADD(&merge, "--cluster", d->facts->cfg.path);
+	advise_as_admin(
+	        d, merge,
+	        "merges the changes into the cluster, and lists the files that both sides changed");
+}
+
+static void report_moved_data(struct diagnosis *d, raft_id id, const struct split_source *source)
+{
+	const struct shell_arg backup = shell_format("%s.backup", shell_path(source->path).text);
+
+	report_add(d->report, FINDING_WARNING,
+	           "a takeover or recovery excluded node %llu, and its old data on this host may "
+	           "contain changes that the cluster does not have",
+	           ull(id));
+	report_step(d->report, SHELL_LINE("raftctl", "backup", backup.text, "--with-history",
+	                                  "--from-data", shell_path(source->path).text));
+	advise_merging(d, backup.text, source->common);
+	report_only_if(d->report, "the merge does not ask you to run it again");
+	advise_as_admin(d, SHELL_LINE("raftctl", "split", "close", shell_number(id).text),
+	                "makes the cluster stop waiting for the changes of the excluded node");
+}
+
+static bool has_changes(const struct wire_split_status *split, raft_id id)
+{
+	for (size_t i = 0; i < split->n_items; i++)
+		if (split->items[i].id == id && splits_is_changes(&split->items[i]))
+			return true;
+	return false;
+}
+
+static bool report_nodes(struct diagnosis *d, const struct wire_split_status *split, bool serves)
+{
+	struct shell_line close = SHELL_LINE("raftctl", "split", "close");
+	const struct wire_split_item *found[WIRE_SPLIT_ITEMS_MAX];
+	struct buf text = {0};
+	bool must_discard = false;
+	size_t n = 0;
+
+	for (const struct wire_split_item *item = split->items;
+	     item < split->items + split->n_items; item++) {
+		const struct split_source *source = &d->facts->split_sources[item - split->items];
+
+		if (splits_is_changes(item) || item->serves != serves)
+			continue;
+		if (source->path[0] != '\0') {
+			report_moved_data(d, item->id, source);
+			continue;
+		}
+		buf_printf(&text, "%s", n > 0 ? "; " : "");
+		splits_put_item(item, &text);
+		SHELL_ADD(&close, shell_number(item->id).text);
+		must_discard |= has_changes(split, item->id);
+		found[n++] = item;
+	}
+	if (n == 0)
+		return false;
+	/* If this host's side of the split has no quorum, report a split brain only as a warning. Without a quorum,
+	 * this side accepts no writes, and what it knows about the other side may be outdated. */
+	report_add(d->report, serves && d->has_quorum ? FINDING_PROBLEM : FINDING_WARNING,
+	           serves ? "split brain: a second cluster may have been accepting writes since a "
+	                    "takeover or recovery: %s"
+	                  : "a takeover or recovery has split the cluster, and changes may be "
+	                    "missing: %s",
+	           (const char *)text.data);
+	buf_free(&text);
+	for (size_t i = 0; i < n; i++)
+		advise_doctor_at(d, found[i]);
+	if (serves)
+		advise_giving_way(d);
+	advise_fetching(d, found[0]);
+	report_only_if(d->report, "the data of %s is permanently lost",
+	               n > 1 ? "these nodes" : "that node");
+	if (must_discard)
+		SHELL_ADD(&close, "--discard");
+	advise_as_admin(d, close, "makes the cluster stop waiting for the lost data");
+	return true;
+}
+
+/* Report the changes of an excluded node that are not merged into the cluster yet. An excluded node is one that a
+ * takeover or recovery left out of the cluster. If several excluded nodes have unmerged changes, report only the node
+ * with the newest changes, because that node also has the changes of the other nodes on its side of the split. */
+static void report_changes(struct diagnosis *d, const struct wire_split_status *split)
+{
+	const struct wire_split_item *item = split->items;
+	struct buf text = {0};
+	const char *backup;
+
+	while (item < split->items + split->n_items && !splits_is_changes(item))
+		item++;
+	if (item == split->items + split->n_items)
+		return;
+	backup = d->facts->split_sources[item - split->items].path;
+	splits_put_item(item, &text);
+	if (item > split->items)
+		buf_printf(&text,
+		           ". Other nodes that the takeover or recovery excluded may have newer "
+		           "changes. If you can, merge only after those nodes have reported "
+		           "their changes");
+	report_add(d->report, FINDING_WARNING, "since a takeover or recovery, %s",
+	           (const char *)text.data);
+	buf_free(&text);
+	if (backup[0] != '\0')
+		advise_merging(d, backup, item->common);
+	else if (facts_own_node(d->facts, item->id) == NULL)
+		advise_doctor_at(d, item);
+	else
+		report_explained(
+		        d->report,
+		        SHELL_LINE("raftctl", "merge", "BACKUP", "--after",
+		                   shell_number(item->common).text, "--cluster",
+		                   d->facts->cfg.path),
+		        "BACKUP is the file %s in the old data directory of that node on this host",
+		        split_backup_name(item->newest).text);
+	report_only_if(
+	        d->report,
+	        "the data of that node is permanently lost, or you want to discard its changes");
+	advise_as_admin(
+	        d,
+	        SHELL_LINE("raftctl", "split", "close", shell_number(item->id).text, "--discard"),
+	        "makes the cluster stop waiting for these changes, and does not delete any files");
+}
+
+bool diagnose_split(struct diagnosis *d)
+{
+	const struct wire_split_status *split = splits_of_survey(d->survey);
+	const bool has_rival = report_nodes(d, split, true);
+
+	(void)report_nodes(d, split, false);
+	if (!has_rival)
+		report_changes(d, split);
+	return has_rival;
+}

@@ -1,0 +1,45 @@
+/* Repeats an operation of `raftctl destroy` until the nodes have processed all its records, a page at a time. */
+#include "destroy_steps.h"
+
+#include <sys/param.h>
+#include "../../base/err.h"
+
+void destroy_repeat_step(struct destroy_step *step)
+{
+	struct destruction *f = step->f;
+	struct fs_op op = step->op;
+	struct past_trace t;
+
+	while (f->error == 0 && (f->error = f->execute(f->ctx, &op, &step->res)) == 0) {
+		struct reader r = reader_of(step->res.data, step->res.data_len);
+
+		if (op.kind != FS_OP_PAST_DRAIN && reader_left(&r) >= PAST_CURSOR_BYTES)
+			op.destroy.cursor = past_cursor_get(&r);
+		while (op.kind == FS_OP_PAST_TRACE && past_trace_next(&r, &t))
+			step->on_trace(step, &t);
+		f->error = r.bad ? RFS_EPROTO : 0;
+		if (step->res.value != 0)
+			return;
+	}
+}
+
+void destroy_run_step(struct destroy_step *step, enum past_records records,
+                      const struct destroy_numbers *numbers)
+{
+	uint8_t part[8 * PAST_NUMBERS_MAX];
+
+	step->op.destroy.records = records;
+	if (numbers == NULL)
+		destroy_repeat_step(step);
+	for (size_t at = 0; numbers != NULL && at < numbers->n; at += PAST_NUMBERS_MAX) {
+		const size_t n = MIN(numbers->n - at, PAST_NUMBERS_MAX);
+
+		for (size_t i = 0; i < n; i++)
+			put_le64(part + 8 * i, numbers->at[at + i]);
+		step->op.destroy.numbers = part;
+		step->op.destroy.numbers_len = (uint32_t)(8 * n);
+		destroy_repeat_step(step);
+	}
+	step->op.destroy.numbers = NULL;
+	step->op.destroy.numbers_len = 0;
+}

@@ -1,0 +1,216 @@
+/* Reads the directories that exist at only one of two history points, and adds their names to the listing. The listing
+ * also serves as the queue of directories that are still to be read. */
+#include "listing.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+#include "../../cluster/cluster.h"
+#include "../../cluster/dirs.h"
+#include "../../raftctl/keys/calls/point.h"
+
+#define PROBE_BYTES 8192u
+
+const struct fs_attr *past_line_attr(const struct past_line *line)
+{
+	return line->after.ino != 0 ? &line->after : &line->before;
+}
+
+json_t *past_line_json(const struct past_line *line)
+{
+	const char *key = line->path[0] != '\0' ? line->path : "/";
+	json_t *o = json_pack("{s:s}", "action", past_verb_name(line->verb));
+
+	ctl_json_set_bytes(o, "key", key, strlen(key));
+	if (line->verb == PAST_RENAMED)
+		ctl_json_set_bytes(o, "old_key", line->other, strlen(line->other));
+	(void)json_object_set_new(o, "type",
+	                          json_string(file_type_name(past_line_attr(line)->mode)));
+	return o;
+}
+
+void past_line_put_path(struct buf *b, const struct past_line *line)
+{
+	const char *slash = S_ISDIR(past_line_attr(line)->mode) ? "/" : "";
+
+	if (line->verb == PAST_RENAMED) {
+		text_put_escaped(b, line->other, strlen(line->other));
+		buf_printf(b, "%s -> ", slash);
+	}
+	text_put_escaped(b, line->path, strlen(line->path));
+	buf_printf(b, "%s", slash);
+}
+
+void past_listing_add(struct past_listing *l, const struct past_line *line)
+{
+	struct past_line copy = *line;
+
+	copy.path = copy.old_path = mem_strdup(line->path);
+	copy.other = NULL;
+	copy.verb = line->before.ino == 0  ? PAST_CREATED
+	            : line->after.ino == 0 ? PAST_REMOVED
+	                                   : PAST_CHANGED;
+	l->at = mem_grow(l->at, &l->cap, l->n + 1, sizeof(*l->at));
+	l->at[l->n++] = copy;
+}
+
+void past_listing_free(struct past_listing *l)
+{
+	while (l->n > 0)
+		free((char *)l->at[--l->n].path);
+	free(l->at);
+	*l = (struct past_listing){0};
+}
+
+/* ---- directories ---- */
+
+static struct fs_op probe_op(uint64_t ino)
+{
+	return (struct fs_op){FS_OP_READDIR, .ino = ino, .list.bytes_max = PROBE_BYTES};
+}
+
+/* Like cluster_list_dir(), but begins with a small page, and returns -E2BIG if that already has more than `most` names. */
+static int list_small_dir(struct ctl *ctl, uint64_t ino, size_t most, struct dir_list *dir)
+{
+	const struct fs_op op = probe_op(ino);
+	struct fs_result page;
+	int rc = cluster_ask(ctl->cluster, &op, &page);
+	struct reader r = reader_of(page.data, page.data_len);
+	const bool is_whole = page.value == 1;
+	struct fs_dirent e;
+
+	for (size_t n = 1; rc == 0 && fs_dirent_next(&r, &e); n++) {
+		if (is_whole && e.attr.ino != 0)
+			dir_list_add(dir, e.name, &e.attr);
+		rc = n > most ? -E2BIG : 0;
+	}
+	dir_list_sort(dir);
+	rc = r.bad ? RFS_EPROTO : rc;
+	return rc != 0 || is_whole ? rc : cluster_list_dir(ctl->cluster, ino, dir);
+}
+
+/* Prefetch: send the first request of list_side() without waiting for the reply. Returns false if `attr` is not a
+ * directory, so that no request is needed. */
+static bool request_side(struct ctl *ctl, const struct fs_attr *attr, uint64_t point, size_t most)
+{
+	const struct fs_op probe = probe_op(attr->ino);
+
+	if (!S_ISDIR(attr->mode))
+		return false;
+	ctl->cluster->at = cluster_at(point);
+	if (most != SIZE_MAX)
+		cluster_send_ahead(ctl->cluster, &probe);
+	else
+		(void)cluster_list_ahead(ctl->cluster, attr);
+	ctl->cluster->at = 0;
+	return true;
+}
+
+static int list_side(struct ctl *ctl, const struct fs_attr *attr, uint64_t point, size_t most,
+                     struct dir_list *dir)
+{
+	int rc;
+
+	if (!S_ISDIR(attr->mode))
+		return 0;
+	ctl->cluster->at = cluster_at(point);
+	rc = most != SIZE_MAX ? list_small_dir(ctl, attr->ino, most, dir)
+	                      : cluster_list_dir(ctl->cluster, attr->ino, dir);
+	ctl->cluster->at = 0;
+	/* In the current tree, another client may have just removed the directory. In that case, treat it as empty. */
+	return point == PAST_NOW && (rc == -ENOENT || rc == -ESTALE) ? 0 : rc;
+}
+
+static void add_names(struct past_listing *l, const struct past_line *dir,
+                      const struct dir_list *old, const struct dir_list *now)
+{
+	for (size_t i = 0, k = 0; i < old->n || k < now->n;) {
+		const int order = i == old->n   ? 1
+		                  : k == now->n ? -1
+		                                : strcmp(old->at[i].name, now->at[k].name);
+		char *path = mem_printf("%s/%s", dir->path,
+		                        order < 0 ? old->at[i].name : now->at[k].name);
+		struct past_line line = {.path = path,
+		                         .from = dir->from,
+		                         .to = dir->to,
+		                         .is_sampled = dir->is_sampled};
+
+		if (order <= 0)
+			line.before = old->at[i++].attr;
+		if (order >= 0)
+			line.after = now->at[k++].attr;
+		if (line.before.ino != line.after.ino ||
+		    line.before.version != line.after.version || S_ISDIR(line.after.mode))
+			past_listing_add(l, &line);
+		free(path);
+	}
+}
+
+static int expand_line(struct ctl *ctl, struct past_listing *l, struct past_line dir, size_t most)
+{
+	struct dir_list old = {0}, now = {0};
+	int rc = list_side(ctl, &dir.before, dir.from, most, &old);
+
+	if (rc == 0)
+		rc = list_side(ctl, &dir.after, dir.to, most, &now);
+	if (rc == 0)
+		add_names(l, &dir, &old, &now);
+	dir_list_free(&old);
+	dir_list_free(&now);
+	/* Skip an unreadable directory: the listing has only what the certificate may see. */
+	if (rc == -EACCES)
+		return 0;
+	return rc == 0 && l->n > most ? -E2BIG : cluster_skip_unkept(&ctl->dialog, dir.path, rc, &l->unkept);
+}
+
+static int by_path(const void *a, const void *b)
+{
+	return past_path_cmp(((const struct past_line *)a)->path,
+	                     ((const struct past_line *)b)->path);
+}
+
+static bool needs_expanding(const struct past_listing *l, size_t i, size_t n_given)
+{
+	return i >= n_given || l->at[i].before.ino != l->at[i].after.ino;
+}
+
+/* Prefetch the listings for the next batch of directories, starting at line `i`. Returns the index of the first line
+ * after that batch. */
+static size_t request_lines(struct ctl *ctl, const struct past_listing *l, size_t i, size_t n_given,
+                            size_t most)
+{
+	for (size_t sent = 0; i < l->n && sent < CLUSTER_DIRS_AHEAD; i++) {
+		if (!needs_expanding(l, i, n_given))
+			continue;
+		sent += request_side(ctl, &l->at[i].before, l->at[i].from, most);
+		sent += request_side(ctl, &l->at[i].after, l->at[i].to, most);
+	}
+	return i;
+}
+
+int past_listing_expand(struct ctl *ctl, struct past_listing *l, size_t most)
+{
+	const size_t n_given = l->n;
+	size_t kept = 0;
+	int rc = 0;
+
+	for (size_t i = 0, requested = 0; i < l->n && rc == 0; i++) {
+		if (i == requested)
+			requested = request_lines(ctl, l, i, n_given, most);
+		if (needs_expanding(l, i, n_given))
+			rc = expand_line(ctl, l, l->at[i], most);
+	}
+	if (rc != 0)
+		cluster_drop_ahead(ctl->cluster);
+	if (l->n > 0)
+		qsort(l->at, l->n, sizeof(*l->at), by_path);
+	for (size_t i = 0; i < l->n; i++) {
+		if (kept > 0 && by_path(&l->at[kept - 1], &l->at[i]) == 0)
+			free((char *)l->at[i].path);
+		else
+			l->at[kept++] = l->at[i];
+	}
+	l->n = kept;
+	return rc;
+}

@@ -1,0 +1,98 @@
+/* An unfinished undo is marked by a snapshot with the name unfinished-undo-NUMBER-COMMAND (see struct mark). */
+#include "undo_marks.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+#include "../../client/uv/local_source.h"
+#include "../../cluster/cluster.h"
+#include "../reading/changes.h"
+
+#define MARK_PREFIX "unfinished-undo-"
+
+struct mark {
+	/* The number in `raftctl log` of the command that is being undone. */
+	uint64_t number;
+	/* The command id that the history records for the undo's own changes. */
+	uint32_t command;
+};
+
+static void change_mark(struct ctl *ctl, enum fs_op_kind kind, struct mark mark)
+{
+	char *name = mem_printf(MARK_PREFIX "%" PRIu64 "-%" PRIx32, mark.number, mark.command);
+
+	(void)cluster_ask(ctl->cluster, &(struct fs_op){kind, .past.name = fs_str_of(name)}, NULL);
+	free(name);
+}
+
+struct marks {
+	struct mark at[PAST_POINTS_PAGE];
+	size_t n;
+	/* The log index of the oldest snapshot that marks an unfinished undo. */
+	uint64_t oldest;
+
+	uint64_t found;
+	bool is_newest;
+};
+
+static void read_marks(struct ctl *ctl, struct marks *all)
+{
+	struct past_points named;
+
+	*all = (struct marks){.oldest = PAST_NOW, .is_newest = true};
+	(void)past_read_snapshots(ctl, &named);
+	for (const struct past_point *p = named.at; p < named.at + named.n; p++) {
+		char *name = mem_strndup(p->name.p, p->name.len), *end = name;
+		const uint64_t number = strncmp(name, MARK_PREFIX, strlen(MARK_PREFIX)) == 0
+		                                ? strtoull(name + strlen(MARK_PREFIX), &end, 10)
+		                                : 0;
+
+		if (number != 0 && *end == '-') {
+			all->at[all->n++] =
+			        (struct mark){number, (uint32_t)strtoul(end + 1, NULL, 16)};
+			all->oldest = p->stamp.index < all->oldest ? p->stamp.index : all->oldest;
+		}
+		free(name);
+	}
+}
+
+void past_mark_unfinished(struct ctl *ctl, uint64_t number)
+{
+	change_mark(ctl, FS_OP_PAST_NAME,
+	            (struct mark){number, local_source_of_raftctl()->command});
+}
+
+void past_unmark_unfinished(struct ctl *ctl, uint64_t number, bool only_own)
+{
+	struct marks all;
+
+	read_marks(ctl, &all);
+	for (size_t i = 0; i < all.n; i++)
+		if (all.at[i].number == number &&
+		    (!only_own || all.at[i].command == local_source_of_raftctl()->command))
+			change_mark(ctl, FS_OP_PAST_UNNAME, all.at[i]);
+}
+
+static int find_marked(const struct past_group *g, void *marks)
+{
+	struct marks *all = marks;
+
+	for (size_t i = 0; i < all->n; i++)
+		all->found =
+		        all->at[i].command == g->stamp.command ? all->at[i].number : all->found;
+	all->is_newest &= all->found != 0;
+	return all->found != 0;
+}
+
+uint64_t past_find_unfinished(struct ctl *ctl, const char *key, bool *is_newest)
+{
+	struct marks all;
+
+	read_marks(ctl, &all);
+	if (all.n > 0)
+		(void)past_read_groups(ctl, &(struct past_query){key, all.oldest, .to = PAST_NOW},
+		                       find_marked, &all);
+	*is_newest = all.is_newest;
+	return all.found;
+}

@@ -1,0 +1,309 @@
+/* Runs the node and the mount as systemd services. The packages contain the units
+ * (contrib/systemd). A drop-in file for each unit adds what depends on the host. */
+#include <ctype.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+#include "../../base/fsdir.h"
+#include "../../base/shell_line.h"
+#include "../../base/shell_line.h"
+#include "../../process/process.h"
+#include "host_runner.h"
+
+#define OUTPUT_BYTES 300
+#define SYSTEMD_MIN  "246" /* also in install.sh */
+#define LINUX_MIN    "5.3"
+
+/* ---- systemctl ---- */
+
+/* Run `systemctl VERB [UNIT [OPTION]]`. `output` returns the first line that it has printed. */
+static int read_systemctl(const char *verb, const char *unit, const char *option,
+                          char output[OUTPUT_BYTES], struct rfs_err *err)
+{
+	char *argv[] = {"systemctl", "--quiet", (char *)verb, (char *)unit, (char *)option, NULL};
+	int code = 0, rc = process_run(argv, output, OUTPUT_BYTES, &code, err);
+
+	if (rc == 0 && code != 0)
+		return rfs_err_set(err, -EIO, "'%s' failed: %s", SHELL_LINE("systemctl", verb).text,
+		                   output);
+	return rc;
+}
+
+int host_systemctl(const char *verb, const char *unit, const char *option, struct rfs_err *err)
+{
+	char output[OUTPUT_BYTES];
+
+	return read_systemctl(verb, unit, option, output, err);
+}
+
+int host_get_unit_property(const char *unit, const char *name, char value[HOST_PROPERTY_BYTES],
+                           struct rfs_err *err)
+{
+	char option[64], output[OUTPUT_BYTES];
+	const char *equals;
+	int rc;
+
+	(void)snprintf(option, sizeof(option), "--property=%s", name);
+	rc = read_systemctl("show", unit, option, output, err);
+	equals = strchr(output, '=');
+	(void)snprintf(value, HOST_PROPERTY_BYTES, "%s", equals != NULL ? equals + 1 : "");
+	return rc;
+}
+
+bool host_name_unit(const struct host *h, enum host_program program, char unit[HOST_UNIT_BYTES])
+{
+	struct buf name = {0};
+	int n;
+
+	if (program == HOST_NODE)
+		return snprintf(unit, HOST_UNIT_BYTES, HOST_NODE_UNIT "%" PRIu64 ".service",
+		                h->id) > 0;
+	for (const char *p = h->mount + 1; *p != '\0'; p++) {
+		uint8_t c = (uint8_t)*p;
+
+		if (c == '/')
+			buf_put_u8(&name, '-');
+		else if (isalnum(c) || c == '_' || (c == '.' && name.len > 0))
+			buf_put_u8(&name, c);
+		else
+			buf_printf(&name, "\\x%02x", c);
+	}
+	buf_put_u8(&name, 0);
+	n = snprintf(unit, HOST_UNIT_BYTES, HOST_MOUNT_UNIT "%s.service", (const char *)name.data);
+	buf_free(&name);
+	return n < HOST_UNIT_BYTES;
+}
+
+/* ---- installing ---- */
+
+/* Whether ProtectHome= or PrivateTmp= in raftd@.service hides `dir` from the node. */
+static bool is_hidden_from_node(const char *dir)
+{
+	static const char *const hidden[] = {"/home/", "/root/", "/run/user/", "/tmp/",
+	                                     "/var/tmp/"};
+
+	for (size_t i = 0; i < sizeof(hidden) / sizeof(hidden[0]); i++)
+		if (strncmp(dir, hidden[i], strlen(hidden[i])) == 0)
+			return true;
+	return false;
+}
+
+/* With an older systemd, which lacks RestartKillSignal=, a restart unmounts. The standby needs pidfd_open(2). */
+static int check_versions(struct rfs_err *err)
+{
+	char version[OUTPUT_BYTES];
+	struct utsname kernel;
+
+	if (read_systemctl("--version", NULL, NULL, version, err) != 0)
+		return err->code;
+	if (strverscmp(version, "systemd " SYSTEMD_MIN) < 0)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "the services need systemd " SYSTEMD_MIN
+		                   " or newer, but this host has %s. Add the option --foreground",
+		                   version);
+	if (uname(&kernel) == 0 && strverscmp(kernel.release, LINUX_MIN) < 0)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "the services need Linux " LINUX_MIN
+		                   " or newer, but this host has %s. Add the option --foreground",
+		                   kernel.release);
+	return 0;
+}
+
+int host_check_services(const struct host *h, struct rfs_err *err)
+{
+	char unit[HOST_UNIT_BYTES];
+
+	if (access("/run/systemd/system", F_OK) != 0)
+		return rfs_err_set(
+		        err, RFS_ECONFIG,
+		        "systemd does not run on this host. Add the option --foreground");
+	if (check_versions(err) != 0)
+		return err->code;
+	if (!host_name_unit(h, HOST_MOUNT, unit))
+		return rfs_err_set(err, RFS_ECONFIG, "--mount: the path is too long for systemd");
+	if ((!h->is_witness && host_systemctl("cat", HOST_MOUNT_UNIT ".service", NULL, err) != 0) ||
+	    (host_has_node(h) && host_systemctl("cat", HOST_NODE_UNIT ".service", NULL, err) != 0))
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "the systemd units are missing. Install the packages raftfs and "
+		                   "raftd, or run 'make install'");
+	if (host_has_node(h) && is_hidden_from_node(h->data_dir))
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "--data-dir %s: the service of the node cannot use home "
+		                   "directories and temporary directories",
+		                   h->data_dir);
+	return 0;
+}
+
+static void put_drop_in(const struct host *h, enum host_program program, struct buf *text)
+{
+	char options[HOST_OPTIONS_BYTES];
+
+	buf_printf(text,
+	           "# Written by raftctl. For your own settings, use 'systemctl edit'.\n"
+	           "[Unit]\nRequiresMountsFor=%s\n",
+	           h->data_dir);
+	if (program == HOST_NODE) {
+		buf_printf(text,
+		           "StartLimitIntervalSec=0\n\n[Service]\n"
+		           "# Neither the boot nor the mount waits until the node knows a leader.\n"
+		           "Type=exec\nReadWritePaths=%s\n",
+		           h->data_dir);
+		return;
+	}
+	if (host_has_node(h))
+		buf_printf(text, "After=" HOST_NODE_UNIT "%" PRIu64 ".service\n", h->id);
+	host_mount_options(h, options);
+	buf_printf(text, "\n[Service]\nEnvironment=OPTIONS=%s\n", options);
+}
+
+static void name_drop_in(const char *unit, char dir[PATH_MAX], char path[PATH_MAX])
+{
+	(void)snprintf(dir, PATH_MAX, HOST_UNITS_DIR "/%s.d", unit);
+	(void)snprintf(path, PATH_MAX, HOST_UNITS_DIR "/%s.d/" HOST_DROP_IN, unit);
+}
+
+static int install_service(const struct host *h, enum host_program program, struct rfs_err *err)
+{
+	char unit[HOST_UNIT_BYTES], dir[PATH_MAX], path[PATH_MAX];
+	struct buf text = {0};
+	int rc;
+
+	(void)host_name_unit(h, program, unit);
+	name_drop_in(unit, dir, path);
+	if (host_make_dir(dir, err) != 0)
+		return err->code;
+	put_drop_in(h, program, &text);
+	rc = host_write_file(path, (const char *)text.data, err);
+	buf_free(&text);
+	if (rc != 0 || host_systemctl("enable", unit, NULL, err) != 0) /* also reloads all units */
+		return err->code;
+	(void)fsdir_sync(HOST_UNITS_DIR "/multi-user.target.wants");
+	host_print_step("enabled %s", unit);
+	return 0;
+}
+
+int host_install_services(const struct host *h, struct rfs_err *err)
+{
+	if (host_has_node(h) && install_service(h, HOST_NODE, err) != 0)
+		return err->code;
+	return h->is_witness ? 0 : install_service(h, HOST_MOUNT, err);
+}
+
+/* ---- the runner ---- */
+
+static int stop_service(const char *unit, struct rfs_err *err)
+{
+	/* `systemctl stop` also fails if the package with the unit was removed. */
+	if (host_systemctl("stop", unit, NULL, err) != 0 &&
+	    host_systemctl("cat", unit, NULL, NULL) == 0)
+		return err->code;
+	return 0;
+}
+
+static int check_service(const char *unit, struct rfs_err *err)
+{
+	char output[OUTPUT_BYTES];
+
+	if (read_systemctl("show", unit, "--property=Result", output, err) != 0)
+		return err->code;
+	if (strcmp(output, "Result=success") != 0) {
+(void)rfs_err_set(err,  -EIO, "%s has failed. To see why", unit);
+rfs_err_add_remedy(err, SHELL_LINE("journalctl", "-u", unit).text);
+return -EIO;
+}
+	return 0;
+}
+
+static int remove_service(const struct host *h, enum host_program program, struct rfs_err *err)
+{
+	char unit[HOST_UNIT_BYTES], dir[PATH_MAX], path[PATH_MAX];
+
+	(void)host_name_unit(h, program, unit);
+	name_drop_in(unit, dir, path);
+	if (stop_service(unit, err) != 0)
+		return err->code;
+	(void)host_systemctl("reset-failed", unit, NULL, NULL);
+	(void)unlink(path);
+	(void)rmdir(dir);
+	/* Ignore errors: even an enabled unit does not start without the cluster file. */
+	(void)host_systemctl("disable", unit, NULL, NULL);
+	return 0;
+}
+
+static int remove_services(const struct host *h, struct rfs_err *err)
+{
+	if (!h->is_witness && remove_service(h, HOST_MOUNT, err) != 0)
+		return err->code;
+	return h->id != 0 ? remove_service(h, HOST_NODE, err) : 0;
+}
+
+/* Append the value of the variable `name`, such as "OPTIONS=", and a comma. `environment` is the
+ * property of a unit: assignments with spaces between them, some of them in double quotes. */
+static void put_variable(struct buf *out, const char *environment, const char *name)
+{
+	for (const char *p = environment; *p != '\0'; p += strspn(p, " ")) {
+		const bool is_quoted = *p == '"';
+		const bool matches = strncmp(p + is_quoted, name, strlen(name)) == 0;
+
+		p += is_quoted + (matches ? strlen(name) : 0);
+		for (; *p != '\0' && *p != (is_quoted ? '"' : ' '); p++) {
+			p += *p == '\\' && p[1] != '\0';
+			if (matches)
+				buf_put_u8(out, (uint8_t)*p);
+		}
+		p += *p == '"';
+		if (matches)
+			buf_put_u8(out, ',');
+	}
+}
+
+int host_get_service_options(const struct host *h, char options[HOST_ALL_OPTIONS_BYTES],
+                             struct rfs_err *err)
+{
+	char unit[HOST_UNIT_BYTES], environment[HOST_ALL_OPTIONS_BYTES];
+	char *argv[] = {"systemctl", "show", "--value", "--property=Environment", unit, NULL};
+	struct buf list = {0};
+	int code = 0;
+
+	(void)host_name_unit(h, HOST_MOUNT, unit);
+	(void)host_systemctl("daemon-reload", NULL, NULL,
+	                     NULL); /* somebody may have edited the unit */
+	if (process_run(argv, environment, sizeof(environment), &code, err) != 0)
+		return err->code;
+	if (code != 0 || strlen(environment) == sizeof(environment) - 1)
+		return rfs_err_set(err, -EIO, "cannot get the mount options of %s: %s", unit,
+		                   code != 0 ? environment : "its Environment= is too long");
+	put_variable(&list, environment, "OPTIONS=");
+	put_variable(&list, environment, "MORE_OPTIONS=");
+	buf_put_u8(&list, 0);
+	(void)snprintf(options, HOST_ALL_OPTIONS_BYTES, "%s", (const char *)list.data);
+	buf_free(&list);
+	return 0;
+}
+
+int host_services(const struct host *h, enum runner_action action, enum host_program program,
+                  struct rfs_err *err)
+{
+	char unit[HOST_UNIT_BYTES];
+
+	(void)host_name_unit(h, program, unit);
+	switch (action) {
+	case RUNNER_START:
+		(void)host_systemctl("reset-failed", unit, NULL, NULL);
+		return host_systemctl("start", unit, "--no-block", err);
+	case RUNNER_STOP: return stop_service(unit, err);
+	case RUNNER_CHECK: return check_service(unit, err);
+	case RUNNER_REMOVE: return remove_services(h, err);
+	case RUNNER_CAN_HAND_OVER: break;
+	case RUNNER_HAND_OVER:
+		if (host_systemctl("reload", unit, NULL, NULL) != 0) {
+(void)rfs_err_set(err,  -EIO, "to see why, type");
+rfs_err_add_remedy(err, SHELL_LINE("journalctl", "-u", unit).text);
+return -EIO;
+}
+		break;
+	}
+	return 0;
+}

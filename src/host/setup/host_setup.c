@@ -1,0 +1,408 @@
+/* The steps of init and join, and how they are undone.
+ *
+ * Two files show how far an earlier run has come:
+ *
+ *   no record              Nothing exists. Begin, and undo everything after a failure.
+ *   no cluster file        At most keys exist. The same, but use the key again.
+ *   HOST_UNFINISHED        The node may vote, or have data. Continue, and never undo.
+ *   HOST_READY             Only start the programs. */
+#include "host_setup.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../base/no_room.h"
+#include "../../tls/host_files.h"
+#include "../../raftctl/admin/cmd_token.h"
+#include "../../raftctl/core/survey.h"
+#include "../addresses/host_address.h"
+#include "../backups/host_backups.h"
+#include "../state/host_cluster.h"
+#include "../programs/host_command.h"
+#include "../programs/host_data.h"
+#include "../programs/host_lost_settings.h"
+#include "../state/host_mount_point.h"
+#include "../state/host_origin.h"
+#include "../addresses/host_page.h"
+#include "../state/host_permanent.h"
+#include "../programs/host_options.h"
+#include "../programs/host_runner.h"
+#include "../programs/host_sync.h"
+#include "../state/host_wait.h"
+#include "../state/old_data.h"
+
+#define REVOKED_TEXT                                                                               \
+	"the cluster has revoked this host's certificate, and a host that is set up uses no "      \
+	"token. To join again, first run 'raftctl leave'; 'raftctl doctor' prints all steps"
+
+#define ADD_WITNESS "to add a witness, which only votes and gets no data"
+#define ADD_NODE    "to add another host as a full node, which gets all data"
+
+struct attempt {
+	struct host *host;
+	const struct host_setup *setup;
+	bool has_record;      /* an earlier run has written the host's record */
+	bool is_continued;    /* an earlier run has also written the cluster file */
+	bool has_certificate; /* `create_keys` has succeeded */
+	bool may_be_member;   /* `add_node` has begun */
+	bool has_started_mount;
+	bool is_in_use; /* programs may have written to the mount */
+	int listener;         /* the control socket, with --foreground */
+};
+
+/* ---- before anything is changed ---- */
+
+static int follow_token(const struct attempt *a, const struct host *saved, struct rfs_err *err)
+{
+	const struct host_setup *setup = a->setup;
+
+	return setup->follow_token != NULL && !a->host->is_mount_only
+	               ? setup->follow_token(a->host, saved, setup->ctx, err)
+	               : 0;
+}
+
+static int leave_lost_cluster(struct host *h, struct host *saved, struct rfs_err *err)
+{
+	saved->state = HOST_ABANDONED;
+	if (host_save(saved, err) != 0 || host_control(saved, RUNNER_REMOVE, HOST_NODE, err) != 0 ||
+	    host_delete_files(saved, err) != 0)
+		return err->code;
+	host_unlock();
+	host_print_step("left cluster %s, which does not answer, and kept its files as %s/*.left-*",
+	                saved->cluster, saved->data_dir);
+	if (h->ctl->args.target.data_dir == NULL)
+		memcpy(h->data_dir, saved->data_dir, sizeof(h->data_dir));
+	if (host_option(h, OPT_MOUNT) == NULL)
+		memcpy(h->mount, saved->mount, sizeof(h->mount));
+	return 0;
+}
+
+static int find_earlier_run(struct attempt *a, struct rfs_err *err)
+{
+	struct host *h = a->host, saved = *h;
+	char path[PATH_MAX];
+	int rc = host_load(&saved, h->foreground ? h->data_dir : HOST_ETC_DIR, err);
+
+	if (rc != 0)
+		return rc == -ENOENT ? 0 : rc;
+	if (host_lock(&saved, err) != 0)
+		return err->code;
+	if (saved.state == HOST_REMOVED || saved.state == HOST_ABANDONED)
+		return rfs_err_set(err, -EBUSY,
+		                   "'raftctl leave' has not finished. Repeat it first");
+	if (h->foreground && host_is_supervised(h))
+		return rfs_err_set(err, -EBUSY, "another raftctl already runs the host in %s",
+		                   h->data_dir);
+	if (saved.state == HOST_READY && !host_has_node(&saved) &&
+	    a->setup->change_cluster != NULL &&
+	    (rc = a->setup->change_cluster(h, &saved, a->setup->ctx, err)) != 0)
+		return rc < 0 ? rc : leave_lost_cluster(h, &saved, err);
+	a->is_continued = saved.state == HOST_READY ||
+	                  access(host_config_path(h, HOST_CLUSTER_FILE, path), F_OK) == 0;
+	if (a->is_continued) {
+		rc = follow_token(a, &saved, err);
+		if (rc == 0)
+			rc = host_compare_options(h, &saved, err);
+		*h = saved;
+		return rc;
+	}
+	a->has_record = strcmp(h->data_dir, saved.data_dir) == 0;
+	h->created_data_dir = a->has_record && saved.created_data_dir;
+	return 0;
+}
+
+static int check_new_host(const struct attempt *a, struct rfs_err *err)
+{
+	struct host *h = a->host;
+
+	if (follow_token(a, NULL, err) != 0)
+		return err->code;
+	if (!host_has_node(h) && !h->is_mount_only &&
+	    host_choose_address(a->setup->contact, h->address, err) != 0)
+		return err->code;
+	if ((!h->foreground && host_check_services(h, err) != 0) ||
+	    (!a->has_record && host_check_data_dir(h, err) != 0) ||
+	    (host_has_node(h) && (host_check_name(h, err) != 0 || host_check_listen(h, err) != 0)) ||
+	    (host_has_data(h) && host_choose_api_port(h, err) != 0) || host_check_page(h, err) != 0)
+		return err->code;
+	return h->is_witness ? 0 : host_check_mount_point(h, err);
+}
+
+/* ---- the steps ---- */
+
+static int create_record(const struct attempt *a, struct rfs_err *err)
+{
+	struct host *h = a->host;
+
+	if (check_new_host(a, err) != 0 || host_create_data_dir(h, err) != 0 ||
+	    host_lock(h, err) != 0)
+		return err->code;
+	/* Another raftctl may have set up the host before this one got the lock. */
+	if (!a->has_record && host_check_data_dir(h, err) != 0)
+		return err->code;
+	h->created_mount = !h->is_witness && access(h->mount, F_OK) != 0;
+	return host_save(h, err);
+}
+
+static int create_files(struct attempt *a, struct rfs_err *err)
+{
+	struct host *h = a->host;
+	char path[PATH_MAX];
+	int rc = host_begin_node_user(h, err);
+
+	if (rc == 0)
+		rc = a->setup->create_keys(h, a->setup->ctx, err);
+	host_end_node_user();
+	a->has_certificate = rc == 0;
+	if (rc != 0 || host_save(h, err) != 0 || host_write_cluster_file(h, err) != 0)
+		return err->code;
+	host_print_step("wrote %s", host_config_path(h, HOST_CLUSTER_FILE, path));
+	if (h->api_port != 0)
+		host_print_step("the node serves etcd's API on port %u", h->api_port);
+	return host_check_interrupt(err);
+}
+
+static int prepare_runner(struct attempt *a, struct rfs_err *err)
+{
+	if (!a->host->foreground)
+		return host_install_services(a->host, err);
+	a->listener = host_control_listen(a->host, err);
+	if (a->host->state == HOST_READY && is_no_room(a->listener)) {
+		host_print_step("warning: %s; trying again until there is room", err->msg);
+		*err = (struct rfs_err){0};
+		return 0;
+	}
+	return a->listener < 0 ? a->listener : 0;
+}
+
+static int run_steps(struct attempt *a, struct rfs_err *err)
+{
+	const struct host_setup *setup = a->setup;
+	struct host *h = a->host;
+
+	if (host_create_mount_point(h, err) != 0 ||
+	    (!a->is_continued && create_files(a, err) != 0) ||
+	    (host_has_node(h) && setup->contact != NULL && host_check_address_unused(h, err) != 0) ||
+	    (setup->create_data != NULL && setup->create_data(h, err) != 0) ||
+	    prepare_runner(a, err) != 0 ||
+	    (host_has_node(h) && host_start(h, HOST_NODE, err) != 0))
+		return err->code;
+	a->has_started_mount = !h->is_witness;
+	if (host_start(h, HOST_MOUNT, err) != 0)
+		return err->code;
+	/* Adding the node comes last, because the cluster depends on a node that votes. */
+	a->may_be_member = host_has_node(h) && setup->add_node != NULL;
+	if ((a->may_be_member && setup->add_node(h, setup->ctx, err) != 0) ||
+	    (host_has_node(h) && host_wait_for_vote(h, err) != 0) ||
+	    (setup->is_empty && geteuid() != 0 && host_take_top_directory(h, err) != 0) ||
+	    host_wait_for_fresh_mount(h, err) != 0)
+		return err->code;
+	a->is_in_use = true;
+	host_backups_set_up(h);
+	h->state = HOST_READY;
+	return host_save(h, err);
+}
+
+/* The files of an existing cluster or of a backup keep their owners. */
+static void explain_foreign_top(const struct host *h)
+{
+	if (geteuid() != 0 && access(h->mount, W_OK) != 0 && errno == EACCES)
+		host_print_step("user %u may not create files in the top directory. To get a "
+		                "directory of this user, run: raftctl set DIR/KEY VALUE",
+		                (unsigned)geteuid());
+}
+
+/* Whether the cluster has two voters, and would accept a witness as the third. */
+static bool lacks_witness(struct ctl *client)
+{
+	const struct wire_status *st = survey_membership(host_survey(client));
+	unsigned voters = 0;
+
+	for (size_t i = 0; st != NULL && i < st->n_members; i++) {
+		if (st->members[i].is_witness)
+			return false;
+		voters += !st->members[i].learner;
+	}
+	return voters == 2 && st->protocol_version >= FS_VERSION_0_4;
+}
+
+/* Print the join command for the next host. An error here does not fail the setup. Scripts rely on that command
+ * being the last line. A witness's join command looks the same, so it is not printed. */
+static void print_next_commands(const struct host *h)
+{
+	const char *wanted = getenv("RAFTFS_PRINT_TOKEN"); // NOLINT(concurrency-mt-unsafe)
+	struct rfs_err err = {0};
+	struct ctl *client = host_connect(h, &err);
+	const bool prints_tokens = client != NULL && (wanted == NULL || strcmp(wanted, "1") == 0);
+	char command[CTL_JOIN_COMMAND_BYTES];
+
+	if (client != NULL && lacks_witness(client))
+		host_print_step(ADD_WITNESS ", run: raftctl token create --role witness");
+	if (prints_tokens && ctl_create_join_command(client, command) == CTL_DONE) {
+		host_print_step(ADD_NODE ", run this command on that host within a day:");
+		host_print_step("%s", command);
+	} else {
+		host_print_step(ADD_NODE ", run: raftctl token create");
+	}
+	ctl_free_second(h->ctl, client);
+}
+
+/* ---- undoing ---- */
+
+/* Whether the cluster can commit the removal of this host's node while that node is stopped. A voter may be needed for
+ * the majority, and a learner that receives data may become a voter at any moment. */
+static bool can_stop_node_early(const struct host *h)
+{
+	struct host_view view;
+
+	return host_view_node(h, h->id, &view, &(struct rfs_err){0}) == 0 && view.has_leader &&
+	       view.is_settled && !view.is_voter && view.applied == 0;
+}
+
+/* Make sure that the cluster does not know this host. */
+static int withdraw_host(const struct attempt *a, struct rfs_err *err)
+{
+	char key[PATH_MAX];
+	bool stops_node;
+	int rc;
+
+	if (a->setup->withdraw == NULL ||
+	    access(host_data_path(a->host, HOST_TLS_DIR "/" HOST_KEY_FILE, key), F_OK) != 0)
+		return 0;
+	if (!a->has_certificate)
+		return rfs_err_set(err, RFS_EUNKNOWN,
+		                   "the token may already be marked as used, and then works only "
+		                   "with this host's key");
+	/* A running mount or node would report that its certificate is revoked. */
+	if (a->has_started_mount)
+		(void)host_control(a->host, RUNNER_STOP, HOST_MOUNT, &(struct rfs_err){0});
+	stops_node = a->may_be_member && can_stop_node_early(a->host);
+	if (stops_node)
+		(void)host_control(a->host, RUNNER_STOP, HOST_NODE, &(struct rfs_err){0});
+	rc = host_begin_node_user(a->host, err);
+	if (rc == 0)
+		rc = a->setup->withdraw(a->host, a->setup->ctx, err);
+	host_end_node_user();
+	if (rc != 0 && stops_node)
+		(void)host_control(a->host, RUNNER_START, HOST_NODE, &(struct rfs_err){0});
+	return rc;
+}
+
+static void undo_steps(const struct attempt *a)
+{
+	const struct host *h = a->host;
+	struct rfs_err why = {0}, err = {0};
+	const bool must_stay = a->is_continued || a->is_in_use;
+	bool is_withdrawn = !must_stay && withdraw_host(a, &why) == 0;
+
+	if (must_stay || (a->may_be_member && !is_withdrawn)) {
+		if (h->foreground)
+			(void)host_control(h, RUNNER_REMOVE, HOST_NODE, &err);
+		else if (a->has_started_mount)
+			(void)host_control(h, RUNNER_START, HOST_MOUNT, &err);
+		host_print_step(
+		        "undid nothing, because the cluster may depend on this host. Repeat "
+		        "the command to finish it, or run: raftctl leave");
+	} else if (host_control(h, RUNNER_REMOVE, HOST_NODE, &err) != 0 ||
+	           (is_withdrawn ? host_delete_files(h, &err) : host_delete_data(h, &err)) != 0) {
+		host_print_step("cannot undo the setup of this host: %s. To try again: raftctl "
+		                "leave --force",
+		                err.msg);
+	} else if (is_withdrawn) {
+		host_print_step("undid all steps on this host; the command can be repeated");
+	} else {
+		host_print_step(
+		        "undid all steps, but kept this host's key for the next attempt: %s",
+		        why.msg);
+	}
+}
+
+/* ---- the whole command ---- */
+
+static int finish_setup(struct attempt *a, struct rfs_err *err)
+{
+	const struct host *h = a->host;
+
+	if (a->is_continued)
+		host_print_step("continuing an unfinished '%s'", host_origin_command(h).text);
+	else if (create_record(a, err) != 0)
+		return err->code;
+	if (run_steps(a, err) != 0) {
+		if (a->has_certificate && a->setup->explain_failure != NULL)
+			a->setup->explain_failure(h, a->setup->ctx, err);
+		undo_steps(a);
+		return err->code;
+	}
+	host_copy_settings(h);
+	host_unlock();
+	host_print_page(h);
+	host_print_etcdctl(h);
+	if (a->setup->add_node != NULL && host_has_node(h))
+		host_print_verdict(h);
+	if (!host_has_data(h))
+		old_data_print(h);
+	if (h->is_witness) {
+		host_print_step("ready: this host is the witness of cluster %s", h->cluster);
+		return 0;
+	}
+	host_print_step("ready: %s is the directory of cluster %s", h->mount, h->cluster);
+	explain_foreign_top(h);
+	if (host_is_standby(h))
+		host_print_step("this host is a standby. To rehearse a takeover, run: raftctl drill");
+	else if (host_has_node(h))
+		print_next_commands(h);
+	return 0;
+}
+
+/* Waits for nothing: the other hosts may be down, and may need this node for a quorum. */
+static int start_again(struct attempt *a, struct rfs_err *err)
+{
+	const struct host *h = a->host;
+
+	if (a->setup->check_cluster != NULL && a->setup->check_cluster(h, a->setup->ctx, err) != 0)
+		return err->code;
+	if (host_create_mount_point(h, err) != 0 || prepare_runner(a, err) != 0 ||
+	    (host_has_node(h) && host_control(h, RUNNER_START, HOST_NODE, err) != 0) ||
+	    host_control(h, RUNNER_START, HOST_MOUNT, err) != 0)
+		return err->code;
+	host_backups_set_up(h);
+	host_copy_settings(h);
+	if (!is_no_room(a->listener)) /* otherwise host_supervise() unlocks */
+		host_unlock();
+	host_print_page(h);
+	host_print_etcdctl(h);
+	host_print_step("this host already belongs to cluster %s; starting it %s%s", h->cluster,
+	                h->is_witness ? "as a witness" : "with the mount at ",
+	                h->is_witness ? "" : h->mount);
+	if (a->setup->contact != NULL && host_has_node(h))
+		host_print_step("to join another or a restored cluster, first run: raftctl leave");
+	if (!host_is_revoked(h))
+		return 0;
+	/* The programs must run all the same, to notice if the cluster accepts this host again. */
+	if (!h->foreground)
+		return rfs_err_set(err, RFS_EIDENTITY, REVOKED_TEXT);
+	host_print_step("warning: " REVOKED_TEXT);
+	return 0;
+}
+
+int host_set_up(struct host *h, const struct host_setup *setup, struct rfs_err *err)
+{
+	struct attempt a = {.host = h, .setup = setup, .listener = -1};
+
+	if (host_parse_options(h, err) != 0)
+		return err->code;
+	if (!h->foreground && geteuid() != 0)
+		return rfs_err_set(err, -EACCES,
+		                   "only root can set up services. Use sudo, or add --foreground");
+	if (!host_wait_while_left(h))
+		return 0;
+	if (host_check_no_loss(h->data_dir, err) != 0 ||
+	    (!h->foreground && host_check_no_loss(NULL, err) != 0))
+		return err->code;
+	if (find_earlier_run(&a, err) != 0 || host_backups_check_options(h, err) != 0 ||
+	    (h->state == HOST_READY ? start_again(&a, err) : finish_setup(&a, err)) != 0)
+		return err->code;
+	host_sync_start(h);
+	return h->foreground ? host_supervise(h, a.listener, err) : 0;
+}

@@ -1,0 +1,109 @@
+/* Sets up this host and takes care of it: the parts that the commands init, join, leave, rebuild
+ * and upgrade share. host_layout.h names the files and units. This header has the host itself, and
+ * what all parts use: options, messages, paths and files.
+ *
+ * Each command is a series of steps, and each step can be repeated. So a command that was killed
+ * continues when it is typed again. All functions block. Those with `err` return 0 or a negative
+ * code: RFS_ECONFIG for wrong options, and -EINTR after Ctrl-C. */
+#ifndef RFS_HOST_STATE_HOST_H
+#define RFS_HOST_STATE_HOST_H
+
+#include <limits.h>
+#include "../../roster/roster.h"
+#include "../../raftctl/core/ctl.h"
+#include "host_layout.h"
+
+#define HOST_DIR_BYTES         1024
+#define HOST_OPTIONS_BYTES     (HOST_DIR_BYTES + 64)
+#define HOST_ALL_OPTIONS_BYTES 8192 /* with the options that the administrator has added */
+
+enum host_state {
+	HOST_UNFINISHED, /* init or join has begun */
+	HOST_READY,
+	HOST_REMOVED,   /* the cluster has removed the host, so delete its data */
+	HOST_ABANDONED, /* the host leaves without a confirmation, so keep its data */
+};
+
+enum host_program { HOST_NODE, HOST_MOUNT, HOST_PROGRAMS };
+
+/* What host_control() does with a program. The numbers are sent to raftctl of other releases. */
+enum runner_action {
+	RUNNER_START =
+	        1,   /* unless it runs, or is the mount of a witness; does not wait for an answer */
+	RUNNER_STOP, /* if it runs, and wait for its end */
+	RUNNER_CHECK,         /* return an error if it has failed since its start */
+	RUNNER_REMOVE,        /* stop both programs permanently */
+	RUNNER_CAN_HAND_OVER, /* does nothing, but the --foreground of an older release refuses it */
+	RUNNER_HAND_OVER, /* start the installed raftfs, and wait until it has taken the mount over */
+};
+
+struct host {
+	/* host_save() writes the following fields to host.json: */
+	enum host_state state;
+	char origin[HOST_DIR_BYTES]; /* "init", "init --restore FILE" or "join ADDRESS" */
+	char data_dir[HOST_DIR_BYTES], mount[HOST_DIR_BYTES]; /* absolute, without links */
+	char address[CONNECTION_ADDRESS_BYTES]; /* that the node announces; "": no node */
+	char listen[CONNECTION_ADDRESS_BYTES];  /* where the node listens; "": at `address` */
+	char name[CERT_WORD_MAX + 1], cluster[CERT_WORD_MAX + 1];
+	char first_authority[ROSTER_HASH_BYTES]; /* in the token of the join; "": not known */
+	raft_id id; /* the node's id; 0: no node, or the cluster has not chosen the id yet */
+	bool is_witness; /* the node has no data, and the host has neither a mount nor backups */
+	bool foreground;
+	bool created_data_dir, created_mount; /* these directories did not exist before */
+
+	uint16_t api_port;  /* port of etcd's API, only known during init and join; 0: none */
+	bool is_mount_only; /* only during join: --mount-only or the token says so */
+	struct ctl *ctl;
+	struct buf *next_command; /* lines to print below the error; see host_offer() */
+	/* Runs the programs: host_services(), host_children() or host_remote(). */
+	int (*runner)(const struct host *h, enum runner_action action, enum host_program program,
+	              struct rfs_err *err);
+};
+
+static inline bool host_has_node(const struct host *h)
+{
+	return h->address[0] != '\0';
+}
+
+static inline bool host_has_data(const struct host *h)
+{
+	return host_has_node(h) && !h->is_witness;
+}
+
+static inline int host_control(const struct host *h, enum runner_action action,
+                               enum host_program program, struct rfs_err *err)
+{
+	if (action == RUNNER_START && program == HOST_MOUNT && h->is_witness)
+		return 0;
+	return h->runner(h, action, program, err);
+}
+
+const char *host_option(const struct host *h, enum option_id id);
+void host_mount_options(const struct host *h, char options[HOST_OPTIONS_BYTES]);
+void host_print_step(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+int host_check_interrupt(struct rfs_err *err);
+/* Set `err` to "cannot VERB PATH: " and the text of errno. */
+int host_errno(struct rfs_err *err, const char *verb, const char *path);
+
+/* Write the path of a file in the data directory to `path`, and return `path`. */
+char *host_data_path(const struct host *h, const char *name, char path[PATH_MAX]);
+/* Write the path of HOST_CLUSTER_FILE or HOST_RECORD_FILE to `path`, and return `path`. */
+char *host_config_path(const struct host *h, const char *name, char path[PATH_MAX]);
+char *host_node_path(const struct host *h, char path[PATH_MAX]);
+/* This host's node in the cluster file, valid until the next call. NULL: none, or no valid file. */
+const struct config_node *host_load_node(const struct host *h);
+bool host_is_inside(const char *path, const char *dir); /* or equal to it */
+bool host_dir_is_empty(const char *dir);
+/* Create `dir` and its missing parents, with mode 0755. */
+int host_make_dir(const char *dir, struct rfs_err *err);
+/* Replace a file atomically. Everybody may read the file. */
+int host_write_file(const char *path, const char *text, struct rfs_err *err);
+
+/* ---- host_record.c: the file host.json, which records how this host was set up ---- */
+
+/* Read the record in `dir`. Errors: -ENOENT, -EACCES (another user owns it), RFS_ECORRUPT. */
+int host_load(struct host *h, const char *dir, struct rfs_err *err);
+int host_load_file(struct host *h, const char *path, struct rfs_err *err); /* a copy of it */
+int host_save(const struct host *h, struct rfs_err *err);
+
+#endif

@@ -1,0 +1,120 @@
+/* The steps that wait for the node or the mount of this host. */
+#include "host_wait.h"
+
+#include "../../base/clock.h"
+#include "../../base/log.h"
+#include "../../raftctl/core/survey.h"
+#include "host_cluster.h"
+#include "host_mount_point.h"
+
+#define POLL_MS           50u
+#define SLOW_POLL_MS      1000u /* each poll takes bandwidth from a slow link */
+#define TIMEOUTS_PER_STEP 3u /* a step may take this many times --timeout */
+
+static uint64_t step_deadline_ms(const struct host *h)
+{
+	return clock_mono_ms() + TIMEOUTS_PER_STEP * h->ctl->cluster->timeout_ms;
+}
+
+/* Wait before the next attempt. Returns an error if there must be no next attempt. */
+static int pause_step(const struct host *h, enum host_program program, uint64_t deadline_ms,
+                      struct rfs_err *err)
+{
+	uv_sleep(POLL_MS);
+	if (host_check_interrupt(err) != 0 || host_control(h, RUNNER_CHECK, program, err) != 0)
+		return err->code;
+	if (clock_mono_ms() >= deadline_ms)
+		return rfs_err_set(err, RFS_ENOQUORUM, "the %s at %s did not get ready in time",
+		                   program == HOST_NODE ? "node" : "mount",
+		                   program == HOST_NODE ? h->address : h->mount);
+	return 0;
+}
+
+/* Asks only this host's node, so that a dead member does not delay the answer. */
+static bool node_answers(const struct host *h)
+{
+	struct ctl *client = host_connect(h, NULL);
+	bool answers;
+
+	if (client == NULL)
+		return false;
+	client->cluster->n_nodes = 1;
+	client->cluster->nodes[0].id = h->id;
+	(void)config_parse_endpoint(h->address, client->cluster->nodes[0].host, &client->cluster->nodes[0].port);
+	answers = survey_answer_of(cluster_survey(client->cluster, client->cluster->timeout_ms, 0), h->id) != NULL;
+	ctl_free_second(h->ctl, client);
+	return answers;
+}
+
+int host_start(const struct host *h, enum host_program program, struct rfs_err *err)
+{
+	uint64_t deadline_ms = step_deadline_ms(h);
+
+	if (program == HOST_MOUNT && h->is_witness)
+		return 0;
+	if (host_control(h, RUNNER_START, program, err) != 0)
+		return err->code;
+	do {
+		if (pause_step(h, program, deadline_ms, err) != 0)
+			return err->code;
+	} while (program == HOST_NODE ? !node_answers(h) : host_probe_mount(h) != 0);
+	if (program == HOST_NODE)
+		host_print_step("started node %llu at %s", ull(h->id), h->address);
+	else
+		host_print_step("mounted %s", h->mount);
+	return 0;
+}
+
+/* Returns 0 when the node has applied what was committed when it got its final role. */
+static int follow_catching_up(const struct host *h, struct catch_up_display *display,
+                              struct host_view *view, struct rfs_err *err)
+{
+	uint64_t deadline_ms = step_deadline_ms(h), applied = 0, goal = 0;
+
+	do {
+		if (host_view_node(h, h->id, view, err) != 0)
+			return err->code;
+		if (goal == 0 && view->has_leader && (view->is_voter || view->stays_learner) &&
+		    view->is_settled)
+			goal = view->leader_commit;
+		if (goal != 0 && view->applied >= goal)
+			return 0;
+		if (view->progress.is_snapshot || view->progress.is_moving || view->applied > applied) {
+			applied = view->applied;
+			deadline_ms = step_deadline_ms(h);
+		}
+		catch_up_show(display, h->id, &view->progress);
+		if (view->progress.is_moving)
+			uv_sleep(SLOW_POLL_MS);
+	} while (pause_step(h, HOST_NODE, deadline_ms, err) == 0);
+	return err->code;
+}
+
+int host_wait_for_vote(const struct host *h, struct rfs_err *err)
+{
+	struct catch_up_display display = {0};
+	struct host_view view;
+	int rc = follow_catching_up(h, &display, &view, err);
+
+	catch_up_hide(&display);
+	if (rc == 0)
+		host_print_step("node %llu %s; voters in the cluster: %u", ull(h->id),
+		                view.stays_learner ? "has caught up as a standby, and does not vote" : "votes",
+		                view.other_voters + !view.stays_learner);
+	if (rc != RFS_ENOQUORUM)
+		return rc;
+	return rfs_err_set(err, RFS_ENOQUORUM,
+	                   "node %llu receives no data from a leader. Check that the other "
+	                   "nodes run, and that no firewall blocks their connections to %s",
+	                   ull(h->id), h->address);
+}
+
+int host_wait_for_fresh_mount(const struct host *h, struct rfs_err *err)
+{
+	uint64_t deadline_ms = step_deadline_ms(h);
+
+	while (!h->is_witness && !host_mount_is_fresh(h))
+		if (pause_step(h, HOST_MOUNT, deadline_ms, err) != 0)
+			return err->code;
+	return 0;
+}

@@ -1,0 +1,151 @@
+/* After a split brain, applies the changes made on one side (the *backup*) to the other side (the *cluster*).
+ *
+ * Both sides have the same log up to the index merge.common. A file's version is the log index of its last change,
+ * including a rename. So a version above merge.common proves that a side changed the file after the split.
+ *
+ * After a takeover or recovery, the two sides assign inode numbers from different ranges. So an inode number that
+ * exists on both sides means the same file.
+ *
+ * If both sides changed a file, the history may show that one side only renamed it and the other only wrote to it. Both
+ * changes are then kept. Otherwise the file is a conflict, and stays as it is in the cluster.
+ *
+ * Call merge_decide(), merge_apply(), merge_write_receipt() and merge_free(), in this order. These functions print
+ * nothing. They access both sides only through merge_side.ask(), and pass on its errors. */
+#ifndef RFS_MERGE_MERGE_H
+#define RFS_MERGE_MERGE_H
+
+#include "../model/access.h"
+#include "../roster/roster.h"
+#include "../plan/trees.h"
+
+struct merge_side {
+	/* Execute `op` on this side of the merge, and return res->err. res->data must stay valid until the next call
+	 * for this side. The backup gets only reads. The cluster also gets writes, so the callback for the cluster must
+	 * use a client that has a session. */
+	int (*ask)(void *ctx, const struct fs_op *op, struct fs_result *res);
+	void *ctx;
+	struct roster roster; /* borrowed; may be empty */
+
+	/* Set by merge_decide(): */
+	uint64_t index; /* the index of the last log entry that this side has applied */
+	/* The index of this side's newest history point at or before the last log entry that both sides share (`common`
+	 * in struct merge). 0 if there is no such point. */
+	uint64_t point;
+	int64_t point_ns;
+	/* The history point `point` shows the files exactly as they were at the split. */
+	bool has_base;
+	struct access_table *access;
+	uint64_t access_hash; /* hash of the access rules and groups, as in struct split_epoch */
+};
+
+/* Whether the backup and the cluster have the same log up to merge.common, where they are assumed to have split. */
+enum merge_fit {
+	MERGE_FITS,
+	MERGE_ENDS_EARLY,  /* the backup's log ends before merge.common */
+	MERGE_CONTRADICTS, /* the two sides already differed at merge.common */
+	MERGE_UNRELATED,   /* nothing shows that the sides were ever one cluster */
+};
+
+enum merge_access_kind {
+	/* merge_apply() revokes no certificates. Its caller must do that first. */
+	MERGE_REVOKE_CERT,
+	MERGE_LEAVE_GROUP,
+	MERGE_LIMIT_RULE,
+	MERGE_LIMIT_HISTORY,
+
+	/* The merge only reports the following kinds of difference to the user, and does not apply them. */
+
+	/* Only the cluster has this certificate. Either it was issued after the split, or the backup's side revoked
+	 * it. */
+	MERGE_DOUBTFUL_CERT,
+	MERGE_EXTRA_CERT,
+	MERGE_EXTRA_MEMBER,
+	MERGE_EXTRA_RULE,
+};
+
+/* A difference between the backup and the cluster in a certificate, a group, an access rule or a history mode. */
+struct merge_access {
+	enum merge_access_kind kind;
+	uint64_t subject;
+	struct fs_str name, group;
+	const struct tree_name *dir; /* a directory of merge.trees.wanted */
+	/* An enum past_mode if `kind` is MERGE_LIMIT_HISTORY; an enum access_level for an access rule. */
+	uint32_t level;
+};
+
+struct merge_keys {
+	char **at;
+	size_t n, cap;
+};
+
+/* The record of a finished merge, stored in the cluster. That merge covered the backup's log entries from after + 1 to
+ * `upto`. `at` is the cluster's log index when the merge finished. */
+struct merge_receipt {
+	uint64_t after, upto, at;
+};
+
+/* The caller sets the fields up to and including `keeps_access`, and zeroes the rest. */
+struct merge {
+	struct merge_side backup, cluster;
+	/* The last log index that the backup and the cluster share. merge_decide() raises this index if both sides have
+	 * the same change at a later index. */
+	uint64_t common;
+	/* From the backup: the log index of its last restore or recovery (store_epoch()), and of its last request to
+	 * erase old values from the disks (store_scrub_wanted()). */
+	uint64_t epoch, scrub_index;
+	bool is_forced; /* if `fit` is not MERGE_FITS, merge anyway, and match the files by path */
+	bool keeps_access; /* do not compare or change certificates, groups and access rules */
+
+	enum merge_fit fit;
+	/* The two sides assigned the same inode number to different files. */
+	bool has_reused_inodes;
+	/* The files of both sides: sides.present is the cluster's tree, and sides.wanted is the backup's tree. */
+	struct trees sides;
+	/* The plan of the merge: trees.present is the cluster's current tree, trees.wanted is the tree after the merge,
+	 * and trees.steps turn the first into the second. */
+	struct trees trees;
+	struct merge_keys conflicts; /* the paths of the conflicting files, sorted */
+	struct merge_keys destroyed,
+	        forgotten; /* paths erased on the backup's side by `destroy` and `history forget` */
+	/* Files that the backup's side removed, but that the merge keeps because the cluster changed them. */
+	struct merge_keys kept;
+	/* Directories that both sides changed, and whose permissions admit more users in the cluster than in the
+	 * backup. The merge copies nothing into these directories, because that could expose private files. Each entry
+	 * is a text such as "/dir (mode 0700, owner 0:0)", with the mode and owner from the backup. */
+	struct merge_keys open_dirs;
+	struct merge_access *access;
+	size_t n_access, cap_access;
+	/* The record of an earlier merge of this backup, or of another backup from the same side of the split. All
+	 * zeros if there was no such merge. */
+	struct merge_receipt receipt;
+	const char *failed_key; /* the path on which merge_apply() failed; may be NULL */
+};
+
+/* Read the backup and the cluster, and list the steps of the merge and its conflicts. If m->fit is not MERGE_FITS, the
+ * lists stay empty unless `is_forced` is set. Returns -EAGAIN if concurrent renames of directories disturbed every
+ * attempt to read the cluster's tree. */
+int merge_decide(struct merge *m);
+/* Whether two results of merge_decide() have the same steps, on the same versions of the same files. */
+bool merge_has_same_steps(const struct merge *a, const struct merge *b);
+/* Restrict the cluster's groups and access rules where the backup's are stricter, and change the cluster's files as
+ * merge_decide() planned. Stops at the first failure. To plan the remaining steps, call merge_decide() again. Returns
+ * RFS_EPRECONDITION if the file m->failed_key has changed since merge_decide() read it. */
+int merge_apply(struct merge *m);
+/* Like merge_apply(), but changes no files. It only restricts the cluster's groups and access rules where the backup's
+ * are stricter. Rules for directories that do not exist in the cluster yet are skipped. */
+int merge_apply_access_only(struct merge *m);
+/* Record the merge in the cluster, so that later merges do not repeat its changes. Call this after merge_apply()
+ * succeeded. */
+int merge_write_receipt(const struct merge *m);
+void merge_free(struct merge *m);
+
+void merge_keys_add(struct merge_keys *keys, const char *key); /* copies `key` */
+void merge_keys_sort(struct merge_keys *keys);                 /* also removes duplicates */
+void merge_keys_free(struct merge_keys *keys);
+
+static inline bool merge_is_carried_over(const struct merge_access *a)
+{
+	return a->kind < MERGE_DOUBTFUL_CERT;
+}
+
+#endif

@@ -1,0 +1,368 @@
+/* The command 'raftctl diff': shows how the files differ between two points in the history. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+#include "../../base/mem.h"
+#include "../../cluster/cluster.h"
+#include "../../cluster/dirs.h"
+#include "../../cluster/own_rights.h"
+#include "../core/failed.h"
+#include "../keys/calls/point.h"
+#include "../keys/calls/take_key.h"
+#include "../../history/reading/changes.h"
+#include "../../history/reading/listing.h"
+#include "../../history/reading/off_dirs.h"
+#include "../../history/reading/patch.h"
+#include "print.h"
+
+#define OBSTACLES_SHOWN_MAX 10u
+
+struct diff {
+	struct ctl *ctl;
+	char key[FS_PATH_BYTES_MAX + 1];
+	uint64_t from, to; /* the compared points; `from` may be later than `to` */
+	bool names_only, counts;
+	struct past_listing listing;
+	uint64_t printed, incomplete, obstacles, added, removed;
+	struct rfs_err err;
+};
+
+/* ---- what differs ---- */
+
+/* Add a change to the listing. Changes inside a moved directory are skipped, because past_listing_expand()
+ * finds them later. */
+static int add_change(const struct past_change *c, void *ctx)
+{
+	struct diff *d = ctx;
+	const bool is_backwards = d->from > d->to;
+	char *path = mem_printf("%.*s", (int)c->path.len, c->path.len > 0 ? c->path.p : "");
+
+	if (fs_str_cmp(c->path, c->old_path) == 0)
+		past_listing_add(&d->listing,
+		                 &(struct past_line){.path = path,
+		                                     .from = d->from,
+		                                     .to = d->to,
+		                                     .before = is_backwards ? c->after : c->before,
+		                                     .after = is_backwards ? c->before : c->after});
+	free(path);
+	return 0;
+}
+
+static int path_to_line(const void *path, const void *line)
+{
+	return past_path_cmp(path, ((const struct past_line *)line)->path);
+}
+
+/* Find the renames in the listing. A patch can only rename a regular file to a name that did not exist, so other
+ * renames are shown as a removal plus a creation or change. */
+static void find_renames(struct past_listing *l)
+{
+	past_find_renames(l->at, l->n);
+	for (struct past_line *line = l->at; line < l->at + l->n; line++) {
+		struct past_line *source;
+
+		if (line->verb != PAST_RENAMED)
+			continue;
+		source = bsearch(line->other, l->at, l->n, sizeof(*l->at), path_to_line);
+		if (line->before.ino == 0 && S_ISREG(line->after.mode)) {
+			line->before = source->before;
+			continue;
+		}
+		source->verb = PAST_REMOVED;
+		line->verb = line->before.ino == 0 ? PAST_CREATED : PAST_CHANGED;
+	}
+}
+
+static int try_listing(struct diff *d, uint64_t point, const struct fs_attr *attr)
+{
+	const struct fs_op op = {FS_OP_READDIR, .ino = attr->ino, .at = cluster_at(point),
+	                         .list.bytes_max = 1024};
+
+	return S_ISDIR(attr->mode) ? cluster_ask(d->ctl->cluster, &op, NULL) : 0;
+}
+
+/* Check that the key exists at the history point `point`, and can be read there. The list of changes does not show
+ * this: it is simply empty for a missing key, and for a key whose history is not kept. */
+static int check_key_at(struct diff *d, uint64_t point)
+{
+	struct fs_attr attr;
+	int rc;
+
+	d->ctl->cluster->at = cluster_at(point);
+	rc = cluster_resolve(d->ctl->cluster, d->key, strlen(d->key), &attr);
+	d->ctl->cluster->at = 0;
+	if (rc == 0)
+		rc = try_listing(d, point, &attr);
+	return rc == -ENOTDIR || rc == -ELOOP ? -ENOENT : rc;
+}
+
+/* Warn if, at one of the two compared history points, the directory of `line` was unreadable or its history was off.
+ * Without a warning, its files would appear unchanged. If the directory is still unreadable or its history is still
+ * off, other code prints the warning. */
+static void check_dir(struct diff *d, const struct own_rights *rights, const struct past_line *line)
+{
+	const bool has_stayed = line->before.ino == line->after.ino;
+	int rc;
+
+	if ((!has_stayed && rights->view == NULL) ||
+	    past_find_off_dir(rights->table, line->path) != NULL ||
+	    access_level_of_path(rights->view, fs_str_of(line->path)) < ACCESS_READ)
+		return;
+	if ((rc = try_listing(d, d->from, &line->before)) == 0)
+		rc = try_listing(d, d->to, &line->after);
+	if (rc == -EACCES || (rc == RFS_ENOTKEPT && has_stayed)) {
+		d->incomplete++;
+		ctl_warn(d->ctl, "%s: %s", line->path,
+		         rc == -EACCES
+		                 ? "you do not have read access to the history of this directory"
+		                 : "the history was off in this directory");
+	}
+}
+
+static int report_gaps(struct diff *d)
+{
+	char *prefix = mem_printf("%s%s", d->key, d->key[0] != '\0' ? "/" : "");
+	struct own_rights rights;
+	const int rc = own_rights_get(d->ctl->cluster, &rights);
+
+	for (size_t i = 0; rc == 0 && i < d->listing.n; i++)
+		check_dir(d, &rights, &d->listing.at[i]);
+	if (rc == 0) {
+		(void)own_rights_report_gaps(d->ctl->cluster, &rights, prefix, d->ctl->args.command->name, &d->ctl->dialog);
+		own_rights_free(&rights);
+	}
+	free(prefix);
+	return rc;
+}
+
+static int list_differences(struct diff *d)
+{
+	const struct past_query q = {d->key, MIN(d->from, d->to), .to = MAX(d->from, d->to),
+	                             .hides_reports = true};
+	const int before = check_key_at(d, d->from);
+	int rc = before == 0 || before == -ENOENT ? check_key_at(d, d->to) : before;
+	/* The key exists at neither point. It may still be an etcd key that is stored in .raft/keys, so this is an
+	 * error only if no change is found either. */
+	const bool is_missing = rc == -ENOENT && before != 0;
+
+	if (rc == 0 || rc == -ENOENT)
+		rc = q.from != q.to ? past_read_changes(d->ctl, &q, add_change, d) : 0;
+	if (rc == 0 && is_missing && d->listing.n == 0)
+		rc = -ENOENT;
+	if (rc == 0)
+		rc = past_listing_expand(d->ctl, &d->listing, SIZE_MAX);
+	if (rc == 0)
+		rc = report_gaps(d);
+	if (rc == 0 && d->listing.n > 0)
+		find_renames(&d->listing);
+	return rc;
+}
+
+/* ---- printing ---- */
+
+static int print_json(const struct diff *d, const struct past_line *line,
+                      const struct past_patch *p)
+{
+	json_t *o = past_line_json(line);
+
+	if (!d->names_only)
+		(void)json_object_update_new(
+		        o, json_pack("{s:I, s:I, s:b}", "added", (json_int_t)p->added, "removed",
+		                     (json_int_t)p->removed, "kept", !p->is_incomplete));
+	if (!d->names_only && !d->counts)
+		ctl_json_set_bytes(o, "diff", p->text.data, p->text.len);
+	return past_print_item(d->ctl, o, d->printed);
+}
+
+static int print_text(const struct diff *d, const struct past_line *line, struct past_patch *p)
+{
+	if (d->names_only || d->counts) {
+		buf_clear(&p->text);
+		buf_printf(&p->text, "%-10s  ", past_verb_name(line->verb));
+		past_line_put_path(&p->text, line);
+		if (p->added + p->removed > 0)
+			buf_printf(&p->text, "  +%" PRIu64 " -%" PRIu64, p->added, p->removed);
+		buf_printf(&p->text, "%s\n", p->is_incomplete ? "  (contents not kept)" : "");
+	}
+	return past_print(d->ctl, &p->text, isatty(STDOUT_FILENO));
+}
+
+/* Warn if patch(1) cannot apply the change in `line`. `obstacle` is what patch(1) cannot do, such as "change the
+ * owner", or NULL. Also warn about a new or removed empty directory, because patch(1) creates and removes directories
+ * only together with their files. */
+static void warn_of_obstacle(struct diff *d, const struct past_line *line, const char *obstacle)
+{
+	if (d->names_only || d->counts || d->ctl->args.json)
+		return;
+	if ((line->before.ino == 0 || line->after.ino == 0) &&
+	    S_ISDIR(past_line_attr(line)->mode) &&
+	    (line + 1 == d->listing.at + d->listing.n ||
+	     !access_path_is_below(fs_str_of(line[1].path), fs_str_of(line->path))))
+		obstacle = "create or remove an empty directory";
+	if (obstacle != NULL && d->obstacles++ < OBSTACLES_SHOWN_MAX)
+		ctl_warn(d->ctl, "%s: patch cannot %s", line->path[0] != '\0' ? line->path : "/",
+		         obstacle);
+}
+
+static int print_line(struct diff *d, struct past_line *line)
+{
+	struct past_patch p;
+	int rc = past_patch_make(d->ctl, line, !d->names_only, NULL, &p, &d->err);
+
+	if (rc == 0 && p.text.len > 0) {
+		if (line->verb == PAST_CHANGED && !p.has_other_contents)
+			line->verb = PAST_ATTRIBUTES;
+		rc = d->ctl->args.json ? print_json(d, line, &p) : print_text(d, line, &p);
+		warn_of_obstacle(d, line, p.obstacle);
+		d->printed++;
+		d->incomplete += p.is_incomplete;
+		d->added += p.added;
+		d->removed += p.removed;
+	}
+	buf_free(&p.text);
+	return rc;
+}
+
+static int print_differences(struct diff *d)
+{
+	int rc = 0;
+
+	for (size_t i = 0; i < d->listing.n && rc == 0; i++)
+		if (d->listing.at[i].verb != PAST_MOVED_AWAY)
+			rc = print_line(d, &d->listing.at[i]);
+	if (rc == 0 && d->obstacles > 0)
+		ctl_warn(d->ctl,
+		         "patch cannot apply all of this diff (keys: %" PRIu64
+		         "). To restore an earlier tree, use 'raftctl revert'",
+		         d->obstacles);
+	if (rc == 0 && d->ctl->args.json)
+		(void)puts(d->printed > 0 ? "\n]" : "[]");
+	else if (rc == 0 && d->counts && d->printed > 0)
+		(void)printf("keys: %" PRIu64 ", lines: +%" PRIu64 " -%" PRIu64 "\n", d->printed,
+		             d->added, d->removed);
+	return rc;
+}
+
+/* ---- the command ---- */
+
+static int take_group(const struct past_group *g, void *ctx)
+{
+	struct diff *d = ctx;
+
+	d->from = g->from;
+	d->to = g->to;
+	return 1;
+}
+
+/* Without --from: set d->from and d->to to the history points just before and after the key's last change up to d->to.
+ * Returns an exit code. */
+static int find_last_change(struct diff *d)
+{
+	const int rc = past_read_groups(
+	        d->ctl, &(struct past_query){d->key, .to = d->to, .hides_reports = true},
+	        take_group, d);
+	char to[24] = "now";
+
+	if (rc < 0)
+		return ctl_past_failed(d->ctl, d->key, rc, false);
+	if (rc == 0)
+		return ctl_error(d->ctl, CTL_NO, "%s: the history has no changes for this key",
+		                 d->key[0] != '\0' ? d->key : "/");
+	if (d->to != PAST_NOW)
+		(void)snprintf(to, sizeof(to), "%" PRIu64, d->to);
+	ctl_warn(d->ctl,
+	         "comparing the kept versions before and after the last change: --from %" PRIu64
+	         " --to %s",
+	         d->from, to);
+	return CTL_DONE;
+}
+
+static int take_options(struct diff *d)
+{
+	const struct ctl_args *a = &d->ctl->args;
+	const char *from = ctl_args_option(a, OPT_FROM), *to = ctl_args_option(a, OPT_TO);
+	struct past_status st;
+	int status = ctl_take_folder(d->ctl, 0, d->key);
+
+	d->names_only = ctl_has_option(d->ctl, OPT_NAME_STATUS);
+	d->counts = ctl_has_option(d->ctl, OPT_STAT);
+	if (status != CTL_DONE)
+		return status;
+	if (from == NULL && a->n_operands == 0)
+		return ctl_usage_error(d->ctl, "diff needs a KEY or --from, such as --from 2h-ago",
+		                       NULL);
+	if (d->names_only && d->counts)
+		return ctl_usage_error(d->ctl, "--stat and --name-status cannot be combined", NULL);
+	if ((from != NULL &&
+	     (status = ctl_find_point(d->ctl, OPT_FROM, from, &d->from)) != CTL_DONE) ||
+	    (status = ctl_find_point(d->ctl, OPT_TO, to != NULL ? to : "now", &d->to)) != CTL_DONE)
+		return status;
+	d->from = (d->from & EXACT_BETWEEN) != 0 ? PAST_NOW : d->from;
+	d->to = (d->to & EXACT_BETWEEN) != 0 ? PAST_NOW : d->to;
+	status = ctl_need_history(d->ctl, &st);
+	return status == CTL_DONE && from == NULL ? find_last_change(d) : status;
+}
+
+static int diff_run(struct ctl *ctl)
+{
+	struct diff d = {.ctl = ctl};
+	int status = take_options(&d), rc;
+
+	if (status != CTL_DONE || (status = past_report_off_dirs(ctl, d.key)) != CTL_DONE)
+		return status;
+	rc = list_differences(&d);
+	if (rc == 0)
+		rc = print_differences(&d);
+	d.incomplete += d.listing.unkept;
+	past_listing_free(&d.listing);
+	if (d.err.code != 0)
+		return ctl_error(ctl, CTL_NO, "%s", d.err.msg);
+	if (rc != 0 && rc != -EPIPE)
+		return ctl_past_failed(ctl, d.key, rc, false);
+	if (rc == 0 && d.incomplete > 0)
+		return ctl_error(ctl, CTL_NO,
+		                 "the diff is incomplete: the contents of %s not kept. Use "
+		                 "--name-status to list only the keys",
+		                 text_count(d.incomplete, "key was", "keys were").text);
+	return CTL_DONE;
+}
+
+static const struct ctl_option options[] = {
+        OPTION_TEXT(OPT_FROM, "POINT",
+                    "the older state: 1207, 2h-ago, 2026-12-24T18:00 or a snapshot"),
+        OPTION_TEXT(OPT_TO, "POINT", "the newer state (default: now)"),
+        OPTION_FLAG(OPT_NAME_STATUS, "only list the keys that differ"),
+        OPTION_FLAG(OPT_STAT, "list the keys, and count the added and removed lines"),
+        {0},
+};
+
+static const char details[] =
+        "  raftctl diff app/db.conf\n"
+        "  raftctl diff app/ --from 2h-ago\n"
+        "  raftctl diff --from before-upgrade --to 1207 --name-status\n"
+        "\n"
+        "Shows how KEY, or the whole tree, differs between two points in the history. The output\n"
+        "is a unified diff with git headers, which 'patch -p1' can apply. Lines that start with\n"
+        "# describe what a patch cannot express: owners, extended attributes, directories,\n"
+        "binary files, and contents that were not kept. Times are not compared. On a terminal,\n"
+        "control characters are shown as \\xNN. With --json: an array of objects with action,\n"
+        "key, type, added, removed, kept and diff.\n"
+        "\n"
+        "Without --from, it compares the points before and after the last change of KEY.\n"
+        "\n"
+        "Exit codes: 0 shown, whether or not something differs; 1 no such key, or a point or\n"
+        "contents are not kept; 2 wrong usage; 3 no response from a majority in time; 4\n"
+        "permission denied.\n";
+
+const struct ctl_command cmd_diff = {
+        .name = "diff",
+        .operands = "[KEY]",
+        .summary = "show how files differ from an earlier time",
+        .details = details,
+        .operands_max = 1,
+        .options = options,
+        .run = diff_run,
+};

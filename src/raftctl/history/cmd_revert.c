@@ -1,0 +1,231 @@
+/* The command 'raftctl revert': restores a directory as it was at a point in the history. */
+#include <inttypes.h>
+#include <string.h>
+#include "../../base/mem.h"
+#include "../../model/key_table.h"
+#include "../core/confirm.h"
+#include "../core/failed.h"
+#include "../core/offer.h"
+#include "../../cluster/local/mount_path.h"
+#include "../keys/calls/point.h"
+#include "../keys/calls/take_key.h"
+#include "../../history/reading/changes.h"
+#include "../../history/reading/found.h"
+#include "../../history/undo/undo.h"
+
+static int revert_key(struct undo *u, const char *key, uint64_t point)
+{
+	/* The directory .raft/keys itself is never removed or created, so only the keys in it are reverted. */
+	const bool is_table = strcmp(key, KEY_TABLE_NAME) == 0;
+	struct tree_name *now = is_table ? NULL : undo_add_key(u, key, PAST_NOW, NULL);
+	struct tree_name *old = is_table ? NULL : undo_add_key(u, key, point, NULL);
+	size_t n_table_keys = undo_add_table_keys(u, key, PAST_NOW);
+
+	n_table_keys += undo_add_table_keys(u, key, point);
+	(void)progress_end(&u->progress);
+	if (u->status == CTL_DONE && now == NULL && old == NULL && n_table_keys == 0)
+		return ctl_error(u->ctl, CTL_NO, "%s: no such key, either now or at point %" PRIu64,
+		                 key, exact_index_of(point));
+	u->reverted_dir = now == NULL || trees_is_dir(now) ? key : NULL;
+	if (now != NULL)
+		undo_list_tree(u, now);
+	if (old != NULL)
+		undo_list_tree(u, old);
+	return undo_run(u, exact_index_of(point));
+}
+
+/* Callback for past_read_steps(). Returns 1 if `c` may include a change from before the command `ctx` (a past_found).
+ * One `c` can stand for several changes of a name. */
+static int is_earlier_change(const struct past_change *c, void *ctx)
+{
+	const struct past_found *command = ctx;
+
+	if (c->stamp.job == command->stamp.job && c->stamp.command == command->stamp.command &&
+	    c->stamp.job != 0 && !c->is_sampled)
+		return 0;
+	return c->first_index < command->first_index;
+}
+
+/* Returns the log index of the state just before `command`. The command may have started by writing temporary files,
+ * which the history does not show. So use the history point that precedes its first known change, unless that would
+ * also revert another command's change of the key. */
+static uint64_t index_before(struct ctl *ctl, const char *key, struct past_found *command)
+{
+	const uint64_t index = command->first_index - 1;
+	const struct past_query step = {key, index, .to = index + 1, .hides_reports = true};
+	struct past_point p;
+
+	if (command->n > 0 &&
+	    cluster_ask_point(ctl->cluster, &(struct when){PAST_BY_INDEX, .value = index}, &p) == 0 &&
+	    past_read_steps(ctl, &step, is_earlier_change, command) == 0)
+		return p.stamp.index;
+	return index;
+}
+
+struct overlap {
+	const struct past_found *command;
+	char key[FS_PATH_BYTES_MAX + 1];
+};
+
+/* Callback for past_read_steps(): looks for a change that another command made while o->command was running. If `c` is
+ * such a change, stores its key in o->key and returns 1. */
+static int find_overlap(const struct past_change *c, void *ctx)
+{
+	struct overlap *o = ctx;
+	const struct past_stamp *own = &o->command->stamp;
+
+	if (own->job == 0 || (c->stamp.job == own->job && c->stamp.command == own->command) ||
+	    c->stamp.index < o->command->first_index || c->stamp.index > o->command->number)
+		return 0;
+	(void)snprintf(o->key, sizeof(o->key), "%.*s", (int)c->path.len, c->path.p);
+	return 1;
+}
+
+/* Ask before reverting changes that other commands made while `command` was running. `raftctl log` lists those changes
+ * as older than `command`, so the user expects them to be kept. */
+static int confirm_overlap(struct ctl *ctl, const char *key, const struct past_found *command)
+{
+	const struct past_query during = {key, command->first_index, .to = command->number,
+	                                  .hides_reports = true};
+	struct overlap o = {.command = command};
+	const int rc = past_read_steps(ctl, &during, find_overlap, &o);
+
+	if (rc < 0)
+		return ctl_past_failed(ctl, key, rc, false);
+	if (rc == 0 || ctl_has_option(ctl, OPT_FORCE))
+		return CTL_DONE;
+	(void)ctl_offer(ctl, CTL_DONE,
+	                ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "undo",
+	                                                    shell_number(command->number).text))
+	                        .text,
+	                "another command changed %s while command %" PRIu64
+	                " was running, and that change would be reverted too. To keep it",
+	                o.key, command->number);
+	return plan_confirm(&(struct plan){ctl, .must_ask = true}, false);
+}
+
+/* For --before: find the history point that has the key as it was just before the first change of the command with the
+ * number `text`. */
+static int find_point_before(struct ctl *ctl, const char *key, const char *text, uint64_t *point)
+{
+	struct past_found found = {0};
+	struct past_spans *spans;
+	struct past_status history;
+	uint64_t number;
+	char index[24];
+	int status;
+
+	if (!text_to_number(text, &number) || number == 0)
+		return ctl_usage_error(ctl, "--before must be a number from 'raftctl log'", text);
+	if ((status = ctl_need_history(ctl, &history)) != CTL_DONE)
+		return status;
+	spans = past_spans_new(ctl);
+	status = past_find_number(ctl, spans, number, &found);
+	(void)snprintf(index, sizeof(index), "%" PRIu64, index_before(ctl, key, &found));
+	if (status == CTL_DONE && found.n == 0)
+		status = ctl_error(ctl, CTL_NO, "%s: 'raftctl log' has no change with this number",
+		                   text);
+	else if (status == CTL_DONE &&
+	         (status = ctl_find_point(ctl, OPT_BEFORE, index, point)) == CTL_NO)
+		(void)ctl_offer(
+		        ctl, CTL_NO,
+		        ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "undo", text)).text,
+		        "the state just before command %s is point %s. To undo only this command",
+		        text, index);
+	if (status == CTL_DONE)
+		status = confirm_overlap(ctl, key, &found);
+	past_found_free(&found);
+	past_spans_free(spans);
+	return status;
+}
+
+/* Without DIR, the whole tree is reverted. Ask first if the current directory is a subdirectory of a mount, because the
+ * user probably meant only that directory. */
+static int confirm_whole_tree(struct ctl *ctl)
+{
+	struct rfs_err ignored = {0};
+	struct mount_path here;
+	int status = CTL_DONE;
+
+	if (ctl->args.n_operands > 0 || ctl_has_option(ctl, OPT_DRY_RUN) ||
+	    ctl_has_option(ctl, OPT_FORCE))
+		return CTL_DONE;
+	if (mount_path_begin(&here, ctl->cluster, ".") && mount_path_finish(&here, &ignored) == 0 &&
+	    here.key[0] != '\0')
+		status = ctl_confirm_if_typed(ctl, "this reverts the whole tree. To revert only "
+		                                   "the current directory, run: raftctl revert .");
+	mount_path_end(&here);
+	return status;
+}
+
+static int revert_run(struct ctl *ctl)
+{
+	const char *to = ctl_args_option(&ctl->args, OPT_TO),
+	           *before = ctl_args_option(&ctl->args, OPT_BEFORE);
+	char key[FS_PATH_BYTES_MAX + 1];
+	uint64_t point = PAST_NOW;
+	struct undo u;
+	int status;
+
+	if (to == NULL && before == NULL)
+		return ctl_usage_error(ctl, "revert needs --to POINT or --before INDEX", NULL);
+	if (to != NULL && before != NULL)
+		return ctl_usage_error(ctl, "--to and --before cannot be combined", NULL);
+	if ((status = confirm_whole_tree(ctl)) != CTL_DONE ||
+	    (status = ctl_take_folder(ctl, 0, key)) != CTL_DONE ||
+	    (status = to != NULL ? ctl_find_point(ctl, OPT_TO, to, &point)
+	                         : find_point_before(ctl, key, before, &point)) != CTL_DONE)
+		return status;
+	if (point == PAST_NOW)
+		return ctl_usage_error(ctl, "--to must be a point in the past", to);
+	status = undo_begin(&u, ctl);
+	u.again =
+	        mem_strdup(ctl_on_same_cluster(
+	                           ctl, SHELL_LINE("raftctl", "revert", shell_key(key).text, "--to",
+	                                           shell_number(exact_index_of(point)).text,
+	                                           u.touches ? "--touch" : NULL))
+	                           .text);
+	if (status == CTL_DONE)
+		status = revert_key(&u, key, point);
+	undo_end(&u);
+	return status;
+}
+
+static const struct ctl_option options[] = {
+        OPTION_TEXT(OPT_TO, "POINT", "1207, 2h-ago, 2026-12-24T18:00 or a snapshot"),
+        OPTION_TEXT(OPT_BEFORE, "INDEX",
+                    "revert to just before the command with this number in the log"),
+        UNDO_OPTIONS,
+        {0},
+};
+
+static const char details[] =
+        "  raftctl revert app --to before-upgrade --dry-run\n"
+        "  raftctl revert app --to 2h-ago\n"
+        "  raftctl revert app --before 1195\n"
+        "\n"
+        "Restores DIR, or a single file, to its state at POINT: names, contents, modes, owners,\n"
+        "mtimes, extended attributes and links. Newer files are removed. Without DIR, the whole\n"
+        "tree is reverted. Files that are owned by a session or have a time to live are left\n"
+        "alone. When run interactively, revert asks before it removes over half of the files.\n"
+        "\n"
+        "A revert is a new change: 'raftctl log' shows it, and it can be undone. It fails if\n"
+        "another client changes one of the files while it runs. It is atomic up to 75,000 steps\n"
+        "and 64 MiB. A larger revert asks first and takes a snapshot; if it is interrupted, run\n"
+        "it again. If another program holds an exclusive lock on a file that must be written,\n"
+        "revert waits up to 3 s and then fails.\n"
+        "\n"
+        "Exit codes: 0 done; 1 not done, or not completely; 2 wrong usage; 3 no answer from a\n"
+        "majority in time; 4 permission denied.\n";
+
+const struct ctl_command cmd_revert = {
+        .name = "revert",
+        .operands = "[DIR] --to POINT",
+        .summary = "restore a directory to an earlier state",
+        .details = details,
+        .operands_max = 1,
+        .options = options,
+        .offers_commands = true,
+        .run = revert_run,
+        .leaves_session_empty = true,
+};

@@ -1,0 +1,131 @@
+/* The command 'raftctl snapshot': creates, lists and deletes snapshots, which are named points in the history. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../core/failed.h"
+#include "../core/offer.h"
+#include "../../cluster/cluster.h"
+#include "../keys/calls/point.h"
+#include "../../history/reading/changes.h"
+
+static int by_age(const void *a, const void *b)
+{
+	const struct past_point *x = a, *y = b;
+
+	if (x->stamp.index != y->stamp.index)
+		return x->stamp.index < y->stamp.index ? -1 : 1;
+	return (x->named_ns > y->named_ns) - (x->named_ns < y->named_ns);
+}
+
+static int list_snapshots(struct ctl *ctl)
+{
+	struct past_points all;
+	const int rc = past_read_snapshots(ctl, &all);
+	struct buf cells = {0};
+	json_t *list;
+
+	if (rc != 0)
+		return ctl_past_failed(ctl, "snapshot list", rc, false);
+	qsort(all.at, all.n, sizeof(*all.at), by_age);
+	list = json_array();
+	if (all.n > 0)
+		buf_printf(&cells, "NAME\tPOINT\tCREATED\n");
+	for (const struct past_point *p = all.at; p < all.at + all.n; p++) {
+		json_t *o = json_pack("{s:I, s:s}", "point", (json_int_t)p->stamp.index, "created",
+		                      shown_date(p->named_ns / 1000000000).text);
+
+		ctl_json_set_bytes(o, "name", p->name.p, p->name.len);
+		(void)json_array_append_new(list, o);
+		text_put_escaped(&cells, p->name.p, p->name.len);
+		buf_printf(&cells, "\t%" PRIu64 "\t%s\n", p->stamp.index,
+		           shown_local_date(p->named_ns).text);
+	}
+	ctl_print_table(ctl, json_pack("{s:o}", "snapshots", list), &cells);
+	return CTL_DONE;
+}
+
+static int explain_failure(struct ctl *ctl, const char *name, int code)
+{
+	if (code == -EEXIST)
+		return ctl_offer(
+		        ctl, CTL_NO,
+		        ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "snapshot", "delete", name))
+		                .text,
+		        "%s: this snapshot already exists. To delete it", name);
+	if (code == -EUSERS)
+		return ctl_error(
+		        ctl, CTL_NO,
+		        "the limit of %u snapshots is reached. 'raftctl snapshot list' shows them",
+		        PAST_NAMES_MAX);
+	if (code == -EACCES && ctl->connection->tls != NULL)
+		return ctl_refuse_role(ctl, "snapshot", CERT_ADMIN);
+	if (code == -ENOENT || code == RFS_ENOTKEPT)
+		return ctl_point_failed(ctl, name, code);
+	return ctl_past_failed(ctl, name, code, true);
+}
+
+static int change_snapshot(struct ctl *ctl, enum fs_op_kind kind, const char *name)
+{
+	struct fs_result result;
+	const int rc = cluster_ask(ctl->cluster, &(struct fs_op){kind, .past.name = fs_str_of(name)}, &result);
+
+	if (rc != 0)
+		return explain_failure(ctl, name, rc);
+	if (ctl->args.json) {
+		json_t *o = json_object();
+
+		ctl_json_set_bytes(o, "name", name, strlen(name));
+		ctl_json_set_nonzero(o, "point", result.value);
+		ctl_json_print(o);
+	} else if (kind == FS_OP_PAST_NAME) {
+		text_print(stdout, "created the snapshot %s of point %" PRIu64 "\n", name,
+		           result.value);
+	}
+	return CTL_DONE;
+}
+
+static int snapshot_run(struct ctl *ctl)
+{
+	const char *verb = ctl->args.operands[0], *name = ctl->args.operands[1];
+	const bool creates = strcmp(verb, "create") == 0, lists = strcmp(verb, "list") == 0;
+
+	if (!creates && !lists && strcmp(verb, "delete") != 0)
+		return ctl_usage_error(
+		        ctl, "the subcommand of snapshot must be create, list or delete", verb);
+	if (lists != (name == NULL))
+		return ctl_usage_error(ctl, lists ? "too many arguments" : "missing NAME", NULL);
+	if (lists)
+		return list_snapshots(ctl);
+	if (creates ? !when_is_name(fs_str_of(name)) : strlen(name) > PAST_NAME_BYTES_MAX)
+		return ctl_error(ctl, CTL_USAGE,
+		                 "'%s' is not a valid snapshot name. A name must start with a "
+		                 "letter, consist of at most %u letters, digits, '.', '_' and '-', "
+		                 "and not be 'now', 'today' or 'yesterday'",
+		                 name, PAST_NAME_BYTES_MAX);
+	return change_snapshot(ctl, creates ? FS_OP_PAST_NAME : FS_OP_PAST_UNNAME, name);
+}
+
+static const char details[] =
+        "  raftctl snapshot create before-upgrade\n"
+        "  raftctl diff app --from before-upgrade\n"
+        "  raftctl snapshot delete before-upgrade\n"
+        "\n"
+        "Gives the current tree a name. The history keeps that tree until the snapshot is\n"
+        "deleted, regardless of its limits. A snapshot is not a backup: it copies nothing, and\n"
+        "has only what the history keeps, for example no contents of files above 1 MiB. There\n"
+        "can be up to 64 snapshots. Only admins can create and delete them.\n"
+        "\n"
+        "Exit codes: 0 done; 1 NAME already exists or is unknown, or the history is off; 2\n"
+        "wrong usage; 3 no response from a majority in time; 4 permission denied.\n";
+
+const struct ctl_command cmd_snapshot = {
+        .name = "snapshot",
+        .operands = "create|list|delete [NAME]",
+        .summary = "save the current state of all files in the history, under a name",
+        .details = details,
+        .operands_min = 1,
+        .operands_max = 2,
+        .run = snapshot_run,
+        .leaves_session_empty = true,
+};

@@ -1,0 +1,190 @@
+/* The readiness checks of `raftctl drill`. They verify that the standbys are ready, that this host has the CA key, and
+ * that services and mounts would find the standbys after a takeover. */
+#include "readiness.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include "../base/log.h"
+#include "../model/features.h"
+#include "../tls/host_files.h"
+#include "../tls/managed.h"
+#include "../cluster/mount_list.h"
+
+#define NAMES_MAX 10u
+
+/* Print `text` as an "ok" or "PROBLEM" line, and free it. Returns the number of problems: 0 or 1. */
+static unsigned print_finding(bool is_good, struct buf *text)
+{
+	(void)printf("%-9s%s\n", is_good ? "ok" : "PROBLEM", (const char *)text->data);
+	buf_free(text);
+	return !is_good;
+}
+
+static unsigned check_standby(const struct view *v, const struct view_node *n)
+{
+	const struct standby_age age = standbys_age_of(v->survey, n->id);
+	const char *fault = NULL;
+	struct rfs_err why = {0};
+	struct buf text = {0};
+
+	if (n->answer == NULL)
+		fault = "does not respond to this host, so a takeover would not make it a voter";
+	else if (n->answer->protocol_version_max < FEATURE_STANDBYS)
+		fault = "does not support a takeover. Upgrade it";
+	else if (standbys_check_fitness(v, n->id, &why) != 0)
+		fault = why.msg;
+	buf_printf(&text, "standby ");
+	status_put_node(&text, v->survey, n->id);
+	buf_printf(&text, " %s", fault != NULL ? fault : "is ");
+	if (fault == NULL)
+		standbys_put_age(age, &text);
+	return print_finding(fault == NULL && age.is_known && age.ms < STANDBYS_LATE_MS, &text);
+}
+
+/* Check that the standby has the private key of the CA. The key is a local file, so skip the check unless this is the
+ * standby's own host. */
+static unsigned check_authority_key(const struct ctl *ctl, raft_id standby)
+{
+	char pem[ROSTER_PEM_BYTES];
+	struct rfs_err err = {0};
+	struct buf text = {0};
+
+	if (ctl->connection->tls_files.managed[0] == '\0' || standby != ctl->cluster->own_id)
+		return 0;
+	if (host_files_read_ca_key(ctl->connection->tls_files.managed, pem, &err) == 0)
+		buf_printf(&text, "this host has the CA key, so other hosts will trust this host "
+		                  "after a takeover");
+	else
+		buf_printf(&text,
+		           "this host does not have the CA key. The leader sends the key to each "
+		           "standby once the standby has caught up. Reading the key failed: %s",
+		           err.msg);
+	explicit_bzero(pem, sizeof(pem));
+	return print_finding(err.code == 0, &text);
+}
+
+/* Append to `names` the services that got their certificates before any standby joined, and return their number.
+ *
+ * The roster `r` lists the hosts and services that may connect to the cluster. When a service renews its certificate,
+ * roster_note_cert() moves the service's entry after the entries of all nodes. So a service that is listed before the
+ * first standby got its certificate before that standby joined. */
+static unsigned put_early_services(const struct roster *r, const struct survey *s,
+                                   struct buf *names)
+{
+	unsigned n = 0;
+
+	for (size_t i = 0; i < r->n_hosts && !standbys_include(s, r->hosts[i].node_id); i++)
+		if (r->hosts[i].is_service && n++ < NAMES_MAX)
+			buf_printf(names, "%s%s", n > 1 ? ", " : "", r->hosts[i].name);
+	if (n > NAMES_MAX)
+		buf_printf(names, ", and %u more", n - NAMES_MAX);
+	return n;
+}
+
+/* Check that the services (programs with a certificate from `raftctl cert create`) know the addresses of the standbys.
+ * A service gets the list of nodes together with its certificate, so it may not know of standbys that joined later. */
+static unsigned check_services(const struct ctl *ctl, const struct survey *s)
+{
+	const struct roster *r = tls_managed_roster(ctl->connection->tls);
+	struct buf text = {0}, names = {0};
+
+	if (r != NULL && ctl->cluster->own_id == 0)
+		(void)printf("%-9sthe check of the services' certificates, because this host runs "
+		             "no node\n",
+		             "skipped");
+	if (r == NULL || ctl->cluster->own_id == 0 || put_early_services(r, s, &names) == 0)
+		return 0;
+	buf_printf(
+	        &text,
+	        "some services got their certificates before the standbys joined, and may not find "
+	        "the standbys. The affected services are %s. For each service, run 'raftctl cert "
+	        "renew DIR' on its certificate directory",
+	        (const char *)names.data);
+	buf_free(&names);
+	return print_finding(false, &text);
+}
+
+static bool has_running_mount(const struct mount_list *list, const char *host)
+{
+	for (const struct wire_mount *m = list->at; m < list->at + list->n; m++)
+		if (mount_is_running(m) && strcmp(m->host, host) == 0)
+			return true;
+	return false;
+}
+
+static bool has_node(const struct survey *s, const char *host)
+{
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (strcmp(survey_name_of(s, n->at.id), host) == 0)
+			return true;
+	return false;
+}
+
+static void print_silent_hosts(const struct survey *s, const struct mount_list *all)
+{
+	const char *last = "";
+	unsigned n = 0;
+
+	for (const struct wire_mount *m = all->at; m < all->at + all->n && n < NAMES_MAX; m++) {
+		if (has_running_mount(all, m->host) || has_node(s, m->host) ||
+		    strcmp(m->host, last) == 0)
+			continue;
+		last = m->host;
+		n++;
+		text_print(stdout,
+		           "%-9schecking host %s, because its mount is not reporting to any node\n",
+		           "skipped", m->host);
+	}
+}
+
+/* Check that each host with a mount but no node can reach `standby`. A mount sends its status to every node that it can
+ * reach. So if other nodes list a mount, but the standby does not, that mount cannot reach the standby. */
+static unsigned check_mounts(struct ctl *ctl, const struct survey *s, raft_id standby)
+{
+	struct mount_list all, here;
+	struct buf text = {0}, names = {0};
+	unsigned hosts = 0, missing = 0;
+	const char *last = "";
+
+	mount_list_fetch(ctl->cluster, s, &all);
+	mount_list_fetch_from(ctl->cluster, s, standby, &here);
+	for (const struct wire_mount *m = all.at; m < all.at + all.n; m++) {
+		if (!mount_is_running(m) || has_node(s, m->host) || strcmp(m->host, last) == 0)
+			continue;
+		last = m->host;
+		hosts++;
+		if (has_running_mount(&here, m->host) || missing++ >= NAMES_MAX)
+			continue;
+		buf_printf(&names, "%s", missing > 1 ? ", " : "");
+		text_put_escaped(&names, m->host, strlen(m->host));
+	}
+	buf_printf(&text, "%u of %u running mount-only hosts can reach node %llu", hosts - missing,
+	           hosts, ull(standby));
+	if (missing > 0)
+		buf_printf(&text,
+		           ". The following hosts cannot reach that node, and would lose access to "
+		           "the cluster after a takeover: %.*s%s",
+		           (int)names.len, (const char *)names.data,
+		           missing > NAMES_MAX ? ", and more" : "");
+	(void)print_finding(missing == 0, &text);
+	print_silent_hosts(s, &all);
+	buf_free(&names);
+	free(all.at);
+	free(here.at);
+	return missing > 0;
+}
+
+unsigned readiness_report(struct ctl *ctl, const struct survey *s,
+                          const struct survey_node *standby)
+{
+	unsigned problems = 0;
+	struct view v;
+
+	view_init(&v, s);
+	for (const struct view_node *n = v.nodes; n < v.nodes + v.n; n++)
+		if (wire_member_is_standby(n->member))
+			problems += check_standby(&v, n);
+	problems += check_authority_key(ctl, standby->at.id);
+	problems += check_services(ctl, s);
+	return problems + check_mounts(ctl, s, standby->at.id);
+}

@@ -1,0 +1,32 @@
+/* Sets aside the user's own files in the local directory DIR before a version replaces them, and restores them if that
+ * version is rolled back. The files are saved under their relative paths in STATE_ORIGINAL, a subdirectory of sync's
+ * state directory (state.h). They are only linked or renamed, so they come back with their inodes and attributes.
+ *
+ * Each function can safely be repeated after a crash. Errors: -errno. */
+#ifndef RFS_SYNC_DIRECTORY_ASIDE_H
+#define RFS_SYNC_DIRECTORY_ASIDE_H
+
+#include "manifest.h"
+#include "state.h"
+
+bool aside_exists(const struct state_dir *s);
+/* Call aside_open() before aside_add() or aside_restore(), and aside_close() afterwards. aside_open() returns a
+ * descriptor of STATE_ORIGINAL, the directory with the saved files. Pass it to the other functions as `original`. */
+int aside_open(const struct state_dir *s);
+int aside_close(const struct state_dir *s, int original);
+
+/* Save the user's file or directory `e` in the directory `original`. A file is hard-linked if possible, so it also
+ * stays in the local directory until the caller replaces it. Returns -EEXIST if a different file is already saved
+ * under the same path. */
+int aside_add(const struct state_dir *s, int original, const struct entry *e);
+/* Move the user's saved files back into the local directory. `shown` lists the files of the version that the directory
+ * currently contains. A saved file is not moved back if its path is listed in `shown`. */
+int aside_restore(const struct state_dir *s, int original, const struct manifest *shown);
+
+/* Turn the files that were set aside into a permanent backup, whose name has a timestamp. Logs the backup's path. A
+ * backup inside DIR is archived with tar(1) if possible, so that no service can load it. */
+int aside_keep_for_good(const struct state_dir *s);
+/* Like aside_keep_for_good(), but for the directory `name` in the directory `at`. */
+int aside_keep_dir(const struct state_dir *s, int at, const char *name);
+
+#endif
