@@ -63,7 +63,8 @@ static int fill_block(struct tar_source *t, struct archive *a, uint32_t wanted)
 		uint8_t *to = t->block + z->avail_in;
 
 		n = interrupts_pending() ? -EINTR
-		                      : connection_read(t->x->ctl->connection, t->fd, to, BLOCK_BYTES - z->avail_in);
+		                         : connection_read(t->x->ctl->connection, t->fd, to,
+		                                           BLOCK_BYTES - z->avail_in);
 		if (n < 0 ||
 		    (t->saved != NULL && fwrite(to, 1, (size_t)n, t->saved) != (size_t)n)) {
 			archive_set_error(a, n < 0 ? (int)-n : errno,

@@ -152,9 +152,9 @@ static int put_key(struct ctl *ctl, struct etcd_range key, const struct buf *val
 	                              ETCD_PUT, key,
 	                              .value = {(const char *)value->data, (uint32_t)value->len}});
 	rc = cluster_ask(ctl->cluster,
-	             &(struct fs_op){FS_OP_ETCD_CHANGE, FS_F_ANY_KEY,
-	                             .etcd = {steps.data, (uint32_t)steps.len, .mode = 0600}},
-	             NULL);
+	                 &(struct fs_op){FS_OP_ETCD_CHANGE, FS_F_ANY_KEY,
+	                                 .etcd = {steps.data, (uint32_t)steps.len, .mode = 0600}},
+	                 NULL);
 	buf_free(&steps);
 	return rc;
 }

@@ -25,7 +25,8 @@ int backup_source_ask_majority(struct backup_source *from, struct ctl *ctl)
 
 int backup_source_ask_nodes(struct backup_source *from, struct ctl *ctl, struct rfs_err *err)
 {
-	const struct survey *s = cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, SURVEY_GRACE_MS);
+	const struct survey *s =
+	        cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, SURVEY_GRACE_MS);
 	const struct wire_status *newest = survey_newest_status(s);
 	int rc = 0;
 
@@ -94,8 +95,8 @@ static int receive_from(raft_id sender, const struct backup_source *from, struct
                         struct backup_output *to, struct rfs_err *err)
 {
 	struct receiving r = {.ctl = ctl, .to = to, .err = err};
-	struct client_backup *b =
-	        client_backup(ctl->cluster->client, from->min_index, ctl->cluster->timeout_ms, on_backup_part, &r);
+	struct client_backup *b = client_backup(ctl->cluster->client, from->min_index,
+	                                        ctl->cluster->timeout_ms, on_backup_part, &r);
 
 	*err = (struct rfs_err){0};
 	if (from->with_history)
@@ -110,7 +111,8 @@ static int receive_from(raft_id sender, const struct backup_source *from, struct
 static bool is_on_standby(const struct ctl *ctl)
 {
 	const struct roster *r = tls_managed_roster(ctl->connection->tls);
-	const struct roster_host *own = r != NULL ? roster_find_node(r, ctl->cluster->own_id) : NULL;
+	const struct roster_host *own =
+	        r != NULL ? roster_find_node(r, ctl->cluster->own_id) : NULL;
 
 	return own != NULL && own->is_standby;
 }
@@ -121,7 +123,8 @@ static int receive_backup(const struct backup_source *from, struct ctl *ctl,
                           struct backup_output *to, struct rfs_err *err)
 {
 	if (from->only_from == 0 && is_on_standby(ctl) &&
-	    (receive_from(ctl->cluster->own_id, from, ctl, to, err) != -ETIMEDOUT || to->file != NULL))
+	    (receive_from(ctl->cluster->own_id, from, ctl, to, err) != -ETIMEDOUT ||
+	     to->file != NULL))
 		return err->code;
 	return receive_from(from->only_from, from, ctl, to, err);
 }
@@ -129,7 +132,7 @@ static int receive_backup(const struct backup_source *from, struct ctl *ctl,
 static int write_chunk(void *to, const void *p, size_t n, struct rfs_err *err)
 {
 	return interrupts_pending() ? rfs_err_set(err, -EINTR, "interrupted")
-	                         : backup_output_write(to, p, n, err);
+	                            : backup_output_write(to, p, n, err);
 }
 
 static int read_stopped_node(struct backup_source *from, struct backup_output *to,

@@ -30,7 +30,8 @@ int failure_vset(struct failure *f, int code, const char *fmt, va_list ap)
 	if (f == NULL)
 		return code;
 	text_put_vformat(&text, fmt, ap);
-	if (strchr(fmt, '\n') != NULL) { /* a second line may be a command, which must stay as it is */
+	if (strchr(fmt, '\n') !=
+	    NULL) { /* a second line may be a command, which must stay as it is */
 		buf_put(&safe, text.data, text.len);
 	} else {
 		char *sentence = sentence_vformat(fmt, ap);
@@ -38,8 +39,8 @@ int failure_vset(struct failure *f, int code, const char *fmt, va_list ap)
 		text_put_printable(&safe, sentence, strlen(sentence));
 		free(sentence);
 	}
-	return replace_failure(f, (struct failure){code, finish_text(&text),
-	                                           .safe_text = finish_text(&safe)});
+	return replace_failure(
+	        f, (struct failure){code, finish_text(&text), .safe_text = finish_text(&safe)});
 }
 
 int failure_set(struct failure *f, int code, const char *fmt, ...)
@@ -70,7 +71,8 @@ int failure_voffer(struct failure *f, int code, const char *remedy, const char *
 		return code;
 	rfs_check(vasprintf(&raw, fmt, ap) >= 0);
 	shell_put_explanation(&escaped, raw);
-	fresh = (struct failure){code, finish_text(&escaped), .remedy = mem_zalloc(sizeof(*fresh.remedy))};
+	fresh = (struct failure){code, finish_text(&escaped),
+	                         .remedy = mem_zalloc(sizeof(*fresh.remedy))};
 	(void)snprintf(fresh.remedy->text, sizeof(fresh.remedy->text), "%s", remedy);
 	fresh.safe_text = mem_strdup(fresh.text);
 	free(raw);
@@ -87,17 +89,18 @@ int failure_offer(struct failure *f, int code, const char *remedy, const char *f
 	return code;
 }
 
-int failure_offer_on_cluster(struct failure *f, int code, struct shell_line remedy, const char *fmt, ...)
+int failure_offer_on_cluster(struct failure *f, int code, struct shell_line remedy, const char *fmt,
+                             ...)
 {
 	va_list ap;
 
 	va_start(ap, fmt);
 	(void)failure_voffer(f, code, "", fmt, ap);
-va_end(ap);
-if (f != NULL) {
-*f->remedy = remedy;
-f->remedy_needs_cluster = true;
-}
+	va_end(ap);
+	if (f != NULL) {
+		*f->remedy = remedy;
+		f->remedy_needs_cluster = true;
+	}
 	return code;
 }
 

@@ -16,7 +16,8 @@ struct failure {
 	char *text; /* names in it are escaped for a terminal; it may have several lines */
 	/* The same for a place from which the user may paste it into a shell (sentence.h). */
 	char *safe_text;
-	struct shell_line *remedy; /* a command that the user can paste, or NULL; `text` leads up to it */
+	struct shell_line
+	        *remedy; /* a command that the user can paste, or NULL; `text` leads up to it */
 	/* The remedy is a raftctl command that still needs the options with which the user chose the cluster. */
 	bool remedy_needs_cluster;
 };
@@ -35,8 +36,8 @@ int failure_offer(struct failure *f, int code, const char *remedy, const char *f
 int failure_voffer(struct failure *f, int code, const char *remedy, const char *fmt, va_list ap)
         __attribute__((format(printf, 4, 0)));
 /* The same, and set remedy_needs_cluster. */
-int failure_offer_on_cluster(struct failure *f, int code, struct shell_line remedy, const char *fmt, ...)
-        __attribute__((format(printf, 4, 5)));
+int failure_offer_on_cluster(struct failure *f, int code, struct shell_line remedy, const char *fmt,
+                             ...) __attribute__((format(printf, 4, 5)));
 
 void failure_free(struct failure *f); /* leaves `f` all zero */
 

@@ -84,5 +84,6 @@ int cluster_admin_roster(struct cluster *c, const struct wire_admin *what, struc
 void cluster_try_roster(struct cluster *c, uint64_t timeout_ms, struct roster *r)
 {
 	*r = (struct roster){0};
-	(void)ask_for_roster(c, &(struct wire_admin){.kind = WIRE_ADMIN_ROSTER}, timeout_ms, r, NULL);
+	(void)ask_for_roster(c, &(struct wire_admin){.kind = WIRE_ADMIN_ROSTER}, timeout_ms, r,
+	                     NULL);
 }

@@ -78,7 +78,7 @@ struct cluster {
 	/* ---- set by the caller ---- */
 	uint64_t timeout_ms; /* of one operation */
 	uint64_t at;         /* the point that reads of files use (fs_op.at); 0: the present */
-	bool keeps_session;  /* further commands follow in the same session, as in `raftctl shell` */
+	bool keeps_session; /* further commands follow in the same session, as in `raftctl shell` */
 
 	/* ---- set by this folder ---- */
 	struct cluster_refusal refusal; /* the latest one */

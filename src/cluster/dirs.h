@@ -15,7 +15,8 @@ int cluster_lookup(struct cluster *c, uint64_t dir, struct fs_str name, struct f
 int cluster_read_link(struct cluster *c, uint64_t ino, char target[FS_PATH_BYTES_MAX + 1]);
 /* Find the first component that is a symbolic link in the first *n bytes of `path`. Sets *n to the length of the link's
  * path. Errors: -ENOENT if there is no link, and those of cluster_wait(). */
-int cluster_find_link(struct cluster *c, const char *path, size_t *n, char target[FS_PATH_BYTES_MAX + 1]);
+int cluster_find_link(struct cluster *c, const char *path, size_t *n,
+                      char target[FS_PATH_BYTES_MAX + 1]);
 
 const char *file_type_name(uint32_t mode); /* "file", "directory", "symlink" and so on */
 
@@ -56,9 +57,11 @@ void cluster_find_table_ahead(struct cluster *c);
 int cluster_add_table(struct cluster *c, struct dir_list *top);
 /* Fill the empty `list` with the files in .raft/keys whose etcd keys are `dir` or below it. If `dir` is "", list all of
  * them. */
-int cluster_list_table(struct cluster *c, const char *dir, struct fs_attr *table, struct dir_list *list);
+int cluster_list_table(struct cluster *c, const char *dir, struct fs_attr *table,
+                       struct dir_list *list);
 /* Find the path in .raft/keys of the etcd key `key`. If there is none, try the key with its leading slash added or
  * removed. Returns -ENOENT if neither exists. */
-int cluster_find_table_key(struct cluster *c, const char *key, char path[KEY_TABLE_PATH_BYTES_MAX + 1]);
+int cluster_find_table_key(struct cluster *c, const char *key,
+                           char path[KEY_TABLE_PATH_BYTES_MAX + 1]);
 
 #endif

@@ -13,22 +13,24 @@
 
 /* ---- refusals ---- */
 
-int cluster_refuse_role(const struct cluster *c, const char *what, enum cert_role needed, struct failure *f)
+int cluster_refuse_role(const struct cluster *c, const char *what, enum cert_role needed,
+                        struct failure *f)
 {
 	if (cluster_is_witness(c))
 		return failure_set(f, -EACCES, "%s: permission denied: " CERT_WITNESS_REFUSAL,
-		                 what);
+		                   what);
 	return failure_set(f, -EACCES,
-	                 "%s: permission denied: this needs %s certificate (--cert FILE --key "
-	                 "FILE), but yours is a %s certificate",
-	                 what, needed == CERT_CLIENT ? "a client or admin" : "an admin",
-	                 cert_role_name(cluster_certificate(c)->role));
+	                   "%s: permission denied: this needs %s certificate (--cert FILE --key "
+	                   "FILE), but yours is a %s certificate",
+	                   what, needed == CERT_CLIENT ? "a client or admin" : "an admin",
+	                   cert_role_name(cluster_certificate(c)->role));
 }
 
 int cluster_refuse_right(const struct cluster *c, const char *what, enum access_level needed,
- const char *key, struct failure *f)
+                         const char *key, struct failure *f)
 {
-	return failure_set(f, -EACCES,
+	return failure_set(
+	        f, -EACCES,
 	        "%s: permission denied: the certificate %s does not have %s access to /%s. "
 	        "'raftctl whoami' shows its access, and 'raftctl access grant' grants more",
 	        what, cluster_cert_name(c), needed == ACCESS_WRITE ? "write" : "read",
@@ -66,18 +68,19 @@ static int explain_timeout(const struct cluster *c, const char *key, int code, b
 	if (is_change && code == RFS_ENOQUORUM)
 		outcome = "; nothing was changed";
 	else if (is_change)
-		outcome = "; the change may or may not have happened: check with 'raftctl get' once the nodes respond";
+		outcome = "; the change may or may not have happened: check with 'raftctl get' "
+		          "once the nodes respond";
 	if (client_get_opts(c->client)->timeouts == TIMEOUTS_STRICT && client_is_moving(c->client))
-		return failure_set(f, code,
+		return failure_set(
+		        f, code,
 		        "%s: data was still being transferred over a slow link after %g s%s\n"
 		        "Without --timeout, raftctl waits as long as the transfer makes progress.",
 		        key, seconds, outcome);
 	return failure_set(f, code,
-	                 "%s: no answer from a majority of the nodes within %g s%s%s%s%s\n"
-	                 "'raftctl status' shows which nodes are up.",
-	                 key, seconds, outcome,
-	                 info.last_error[0] != '\0' ? " (" : "", info.last_error,
-	                 info.last_error[0] != '\0' ? ")" : "");
+	                   "%s: no answer from a majority of the nodes within %g s%s%s%s%s\n"
+	                   "'raftctl status' shows which nodes are up.",
+	                   key, seconds, outcome, info.last_error[0] != '\0' ? " (" : "",
+	                   info.last_error, info.last_error[0] != '\0' ? ")" : "");
 }
 
 /* failure_set() does not escape a message of two lines for a shell, so escape its key here. */
@@ -97,7 +100,8 @@ static int explain_timeout_safely(const struct cluster *c, const char *key, int 
 }
 
 /* Say which part of the path `key` is a file instead of a directory. */
-static int explain_not_directory(struct cluster *c, const char *key, bool is_change, struct failure *f)
+static int explain_not_directory(struct cluster *c, const char *key, bool is_change,
+                                 struct failure *f)
 {
 	for (const char *end = key; *end != '\0'; end++) {
 		size_t n = (size_t)(end - key);
@@ -106,7 +110,7 @@ static int explain_not_directory(struct cluster *c, const char *key, bool is_cha
 		if (*end == '/' && n > 0 && cluster_resolve(c, key, n, &attr) == 0 &&
 		    !S_ISDIR(attr.mode))
 			return failure_set(f, -ENOTDIR, "cannot %s \"%s\": \"%.*s\" is a file",
-			                 is_change ? "create" : "find", key, (int)n, key);
+			                   is_change ? "create" : "find", key, (int)n, key);
 	}
 	return failure_set(f, -ENOTDIR, "%s: not a directory", key);
 }
@@ -158,13 +162,15 @@ int cluster_explain(struct cluster *c, const char *key, int code, bool is_change
 
 	key = key[0] != '\0' ? key : "/";
 	if (code == -EINTR && is_change)
-		return failure_set(f, RFS_EUNKNOWN, "%s: interrupted; the change may or may not have happened", key);
+		return failure_set(f, RFS_EUNKNOWN,
+		                   "%s: interrupted; the change may or may not have happened", key);
 	if (code == -EINTR)
 		return failure_set(f, RFS_ENOQUORUM, "%s: interrupted", key);
 	if (cluster_is_unanswered(code))
 		return explain_timeout_safely(c, key, code, is_change, f);
 	if (code == -EOPNOTSUPP)
-		return old_protocol_fail(c, f, "%s: the cluster does not support this command", key);
+		return old_protocol_fail(c, f, "%s: the cluster does not support this command",
+		                         key);
 	if (code == -ENOTDIR)
 		return explain_not_directory(c, key, is_change, f);
 	if (c->client != NULL)
@@ -186,7 +192,8 @@ int cluster_explain(struct cluster *c, const char *key, int code, bool is_change
 	if (code == -EISDIR)
 		return offer_command(SHELL_LINE("raftctl", "ls"), key, code, text, f);
 	if (code == -ENOTEMPTY)
-		return offer_command(SHELL_LINE("raftctl", "delete", "--recursive"), key, code, text, f);
+		return offer_command(SHELL_LINE("raftctl", "delete", "--recursive"), key, code,
+		                     text, f);
 	if (code == -EBUSY)
 		return offer_command(SHELL_LINE("raftctl", "access", "list"), key, code, text, f);
 	return failure_set(f, code == -EAGAIN ? RFS_EBUSYLIMIT : code, "%s: %s", key, text);
@@ -196,8 +203,11 @@ int cluster_explain_history(struct cluster *c, const char *key, int code, bool i
                             struct failure *f)
 {
 	if (code == -EOPNOTSUPP)
-		return old_protocol_fail(c, f, "the cluster's protocol version is too old for this use of the history");
+		return old_protocol_fail(
+		        c, f,
+		        "the cluster's protocol version is too old for this use of the history");
 	if (code == -ESTALE)
-		return failure_set(f, code, "%s: %s", key[0] != '\0' ? key : "/", CLUSTER_POINT_DROPPED);
+		return failure_set(f, code, "%s: %s", key[0] != '\0' ? key : "/",
+		                   CLUSTER_POINT_DROPPED);
 	return cluster_explain(c, key, code, is_change, f);
 }

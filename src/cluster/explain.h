@@ -13,7 +13,8 @@
 /* The operation on `key` has failed with `code`. Set `is_change` if the caller modifies the key: after a timeout, the
  * message then says that the change may have happened. An interruption, and a value that keeps changing, get a code
  * for which cluster_is_unanswered() is true. */
-int cluster_explain(struct cluster *c, const char *key, int code, bool is_change, struct failure *f);
+int cluster_explain(struct cluster *c, const char *key, int code, bool is_change,
+                    struct failure *f);
 /* The same for an operation on the history. It also explains -ESTALE (the point was dropped) and -EOPNOTSUPP. */
 int cluster_explain_history(struct cluster *c, const char *key, int code, bool is_change,
                             struct failure *f);

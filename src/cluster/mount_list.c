@@ -9,7 +9,6 @@
 #include "../client/health/tolerance.h"
 #include "../status/facts.h"
 
-
 #define ANSWER_MS 2000u
 
 bool mount_is_heard(const struct wire_mount *m)

@@ -42,5 +42,4 @@ void mount_list_merge(struct mount_list *list, bool has_roster);
 /* Whether the mount is running, and has sent its status to the nodes within the last MOUNT_HEARD_MS. */
 bool mount_is_heard(const struct wire_mount *m);
 
-
 #endif

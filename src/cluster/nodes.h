@@ -19,7 +19,7 @@ void cluster_surveys_end(struct cluster *c);
  * `refusal`. Returns the callback's result: 0 if the action is safe, or an error. An election or a reconnect may clear
  * RFS_ENOQUORUM and -EAGAIN, so after these errors the check is retried for up to `patience_ms`. */
 int cluster_check_refusal(struct cluster *c, refusal_fn *refusal, raft_id id, uint64_t patience_ms,
-                      struct rfs_err *err);
+                          struct rfs_err *err);
 
 /* Fill `nodes` with pointers to the nodes of `s`, sorted by id, and return their number. Entries that are marked
  * `hidden`, such as duplicates, are left out. */

@@ -10,6 +10,7 @@
 void old_protocol_explain(const struct survey *s, struct buf *out);
 /* Set the failure `fmt` for a procedure that needs a newer protocol version. Asks the nodes for their status, and adds
  * which nodes keep the cluster on its old version. Returns -EOPNOTSUPP. */
-int old_protocol_fail(struct cluster *c, struct failure *f, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+int old_protocol_fail(struct cluster *c, struct failure *f, const char *fmt, ...)
+        __attribute__((format(printf, 3, 4)));
 
 #endif

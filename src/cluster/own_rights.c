@@ -57,7 +57,8 @@ static bool is_readable(const struct own_rights *r, const struct access_dir *dir
 	return access_level_of_dir(r->view, dir) >= ACCESS_READ;
 }
 
-int own_rights_check_prefix(const struct cluster *c, const struct own_rights *r, const char *prefix, const char *what, struct failure *f)
+int own_rights_check_prefix(const struct cluster *c, const struct own_rights *r, const char *prefix,
+                            const char *what, struct failure *f)
 {
 	if (access_level_of_path(r->view, fs_str_of(prefix)) >= ACCESS_READ)
 		return 0;
@@ -67,18 +68,20 @@ int own_rights_check_prefix(const struct cluster *c, const struct own_rights *r,
 	return cluster_refuse_right(c, what, ACCESS_READ, prefix, f);
 }
 
-int own_rights_get_for_prefix(struct cluster *c, struct own_rights *r, const char *prefix, const char *what, struct failure *f)
+int own_rights_get_for_prefix(struct cluster *c, struct own_rights *r, const char *prefix,
+                              const char *what, struct failure *f)
 {
 	int rc;
 
 	*r = (struct own_rights){0};
 	rc = cluster_is_limited(c) ? own_rights_get(c, r) : 0;
 	if (rc != 0)
-return cluster_explain(c, prefix, rc, false, f);
-return own_rights_check_prefix(c, r, prefix, what, f);
+		return cluster_explain(c, prefix, rc, false, f);
+	return own_rights_check_prefix(c, r, prefix, what, f);
 }
 
-size_t own_rights_report_gaps(const struct cluster *c, const struct own_rights *r, const char *prefix, const char *what, const struct dialog *dialog)
+size_t own_rights_report_gaps(const struct cluster *c, const struct own_rights *r,
+                              const char *prefix, const char *what, const struct dialog *dialog)
 {
 	size_t n = 0;
 
@@ -91,13 +94,14 @@ size_t own_rights_report_gaps(const struct cluster *c, const struct own_rights *
 		     !is_readable(r, dir->parent)))
 			continue;
 		n++;
-		dialog_warn(dialog,
-		         "%s: skipping /%.*s%s: the certificate %s does not have read access to it",
-		         what, (int)dir->path.len, dir->path.p,
-		         access_level_of_dir(r->view, dir) == ACCESS_PASS
-		                 ? ", except the readable directories in it"
-		                 : "",
-		         cluster_cert_name(c));
+		dialog_warn(
+		        dialog,
+		        "%s: skipping /%.*s%s: the certificate %s does not have read access to it",
+		        what, (int)dir->path.len, dir->path.p,
+		        access_level_of_dir(r->view, dir) == ACCESS_PASS
+		                ? ", except the readable directories in it"
+		                : "",
+		        cluster_cert_name(c));
 	}
 	return n;
 }

@@ -25,7 +25,8 @@ int cluster_need_history(struct cluster *c, struct past_status *st, struct failu
 		return cluster_explain_history(c, "history", rc, false, f);
 	c->keeps_large = st->keeps_large;
 	if (st->mode == PAST_OFF)
-		return failure_set(f, RFS_ENOTKEPT,
+		return failure_set(
+		        f, RFS_ENOTKEPT,
 		        "the history is off. 'raftctl history on' starts recording changes");
 	return 0;
 }
@@ -60,13 +61,14 @@ int cluster_explain_point(struct cluster *c, const char *text, int code, struct 
 	if ((rc = cluster_need_history(c, &st, f)) != 0)
 		return rc;
 	if (code == -ENOENT)
-		return failure_set(f, code,
+		return failure_set(
+		        f, code,
 		        "%s: no such snapshot. 'raftctl snapshot list' shows the snapshots. "
 		        "Write a time like 2h-ago or 2026-12-24T18:00",
 		        text);
 	return failure_set(f, RFS_ENOTKEPT,
-	                 "%s: not kept: the history only goes back to %s (point %" PRIu64 ")", text,
-	                 shown_local_date(st.oldest_ns).text, st.oldest_index);
+	                   "%s: not kept: the history only goes back to %s (point %" PRIu64 ")",
+	                   text, shown_local_date(st.oldest_ns).text, st.oldest_index);
 }
 
 /* Find the first history point after the log index `index`, by binary search up to the point `newest`. Returns 0 if a
@@ -87,7 +89,8 @@ static uint64_t find_next_point(struct cluster *c, uint64_t index, uint64_t newe
 	return newest;
 }
 
-static int explain_gap(struct cluster *c, uint64_t index, const struct past_point *before, struct failure *f)
+static int explain_gap(struct cluster *c, uint64_t index, const struct past_point *before,
+                       struct failure *f)
 {
 	const struct when now = {PAST_BY_INDEX, .value = PAST_NOW};
 	struct past_point newest;
@@ -96,10 +99,10 @@ static int explain_gap(struct cluster *c, uint64_t index, const struct past_poin
 	if (rc != 0)
 		return cluster_explain_history(c, "history", rc, false, f);
 	return failure_set(f, RFS_ENOTKEPT,
-	                 "%" PRIu64 ": this version was not kept. The nearest points are %" PRIu64
-	                 " before it and %" PRIu64 " after it",
-	                 index, before->stamp.index,
-	                 find_next_point(c, index, newest.stamp.index));
+	                   "%" PRIu64 ": this version was not kept. The nearest points are %" PRIu64
+	                   " before it and %" PRIu64 " after it",
+	                   index, before->stamp.index,
+	                   find_next_point(c, index, newest.stamp.index));
 }
 
 static int find_exact_point(struct cluster *c, const struct cluster_moment *m, uint64_t *point,
@@ -125,8 +128,8 @@ static int find_exact_point(struct cluster *c, const struct cluster_moment *m, u
 	(void)exact_search_explain(&s, &why);
 	dialog_warn(dialog, "%s: %s", m->text, why.msg);
 	return failure_set(f, RFS_ENOTKEPT,
-	                 "retry with one of these. For a directory, you can also choose a path "
-	                 "below it that has no frequently written files, such as logs");
+	                   "retry with one of these. For a directory, you can also choose a path "
+	                   "below it that has no frequently written files, such as logs");
 }
 
 int cluster_find_point(struct cluster *c, const struct cluster_moment *m, uint64_t *point,

@@ -21,9 +21,9 @@ int cluster_stage(struct cluster *c, struct file_step put, uint64_t *ino)
 		put.data = (struct fs_str){rest.p, MIN(rest.len, STAGING_PIECE_BYTES)};
 		buf_clear(&step);
 		file_step_put(&step, &put);
-		rc = cluster_ask(c,
-		             &(struct fs_op){FS_OP_STAGE, .txn = {step.data, (uint32_t)step.len}},
-		             &res);
+		rc = cluster_ask(
+		        c, &(struct fs_op){FS_OP_STAGE, .txn = {step.data, (uint32_t)step.len}},
+		        &res);
 		if (rc == 0)
 			*ino = put.ino = res.attr.ino;
 		put.kind = FILE_STEP_APPEND;
@@ -68,7 +68,7 @@ static int send_together(struct cluster *c, const struct fs_op ops[N_OPS], struc
 }
 
 int cluster_create_and_rename(struct cluster *c, struct fs_op create, struct fs_op rename,
-                          struct fs_result *result)
+                              struct fs_result *result)
 {
 	const uint64_t dir = rename.entry.parent = rename.entry.new_parent;
 	struct fs_op unlink = {FS_OP_UNLINK, .entry = {dir, .keep_ino = create.ino}};

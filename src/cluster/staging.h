@@ -26,7 +26,7 @@ void cluster_unstage(struct cluster *c, uint64_t ino);
  * An unlink of the temporary name is sent together with `create` and `rename`. So the temporary name is not left
  * behind, even if raftctl is killed. */
 int cluster_create_and_rename(struct cluster *c, struct fs_op create, struct fs_op rename,
-                          struct fs_result *result);
+                              struct fs_result *result);
 /* `op` is a MKNOD or LINK operation. Returns a copy of `op`, changed so that it creates `name` in the directory
  * `dir`. */
 struct fs_op staging_with_name(struct fs_op op, uint64_t dir, struct fs_str name);

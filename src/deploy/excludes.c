@@ -58,7 +58,8 @@ static int add_line(struct deploy *d, char *line, const char *place)
 static int read_whole(struct deploy *d, const char *path, struct buf *text, struct rfs_err *err)
 {
 	const int fd = open(path, O_RDONLY | O_CLOEXEC);
-	const int rc = fd >= 0 ? connection_read_text(d->ctl->connection, fd, FILE_BYTES_MAX, text) : -errno;
+	const int rc = fd >= 0 ? connection_read_text(d->ctl->connection, fd, FILE_BYTES_MAX, text)
+	                       : -errno;
 
 	if (fd >= 0)
 		(void)close(fd);

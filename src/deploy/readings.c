@@ -258,7 +258,9 @@ static int keep_pipe(struct deploy *d, int fd)
 	char piece[65536];
 	ssize_t n = copy < 0 ? copy : 1;
 
-	for (off_t at = 0; n > 0 && (n = connection_read(d->ctl->connection, fd, piece, sizeof(piece))) > 0; at += n)
+	for (off_t at = 0;
+	     n > 0 && (n = connection_read(d->ctl->connection, fd, piece, sizeof(piece))) > 0;
+	     at += n)
 		if (pwrite(copy, piece, (size_t)n, at) != n)
 			n = -ENOMEM;
 	if (n == 0 && dup3(copy, fd, O_CLOEXEC) < 0)

@@ -51,7 +51,8 @@ static int flush_staged(struct sending *s)
 	for (size_t i = 0; i < s->n;) {
 		const struct fs_op op = {FS_OP_STAGE,
 		                         .txn = {rest.p, (uint32_t)reader_left(&rest)}};
-		const int rc = interrupts_pending() ? -EINTR : cluster_ask(s->d->ctl->cluster, &op, &res);
+		const int rc =
+		        interrupts_pending() ? -EINTR : cluster_ask(s->d->ctl->cluster, &op, &res);
 
 		if (rc != 0 || res.value == 0)
 			return rc != 0 ? rc : RFS_EPROTO;

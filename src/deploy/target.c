@@ -76,9 +76,9 @@ int deploy_find_top(struct deploy *d)
 	do {
 		struct tree_name *name = d->top = deploy_child(d, d->top, text);
 		struct fs_attr old;
-		const int rc = present != NULL
-		                       ? cluster_resolve(d->ctl->cluster, name->key, strlen(name->key), &old)
-		                       : -ENOENT;
+		const int rc = present != NULL ? cluster_resolve(d->ctl->cluster, name->key,
+		                                                 strlen(name->key), &old)
+		                               : -ENOENT;
 
 		if (rc != 0 && rc != -ENOENT)
 			return deploy_failed(d, name, rc);

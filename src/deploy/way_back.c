@@ -183,8 +183,8 @@ static int begin_way_back(struct deploy *d, struct deploy *back)
 	trees_begin(&back->trees);
 	back->top = back->trees.present.root;
 	do {
-		rc = cluster_resolve(d->ctl->cluster, d->top->key, (size_t)(text.p - d->top->key) + text.len,
-		                 &attr);
+		rc = cluster_resolve(d->ctl->cluster, d->top->key,
+		                     (size_t)(text.p - d->top->key) + text.len, &attr);
 		if (rc == 0)
 			back->top = trees_add(&back->trees, back->top, text, &attr, false);
 	} while (rc == 0 && fs_path_next(&rest, &text));
@@ -260,9 +260,9 @@ int deploy_go_back(struct deploy *d)
 		         back.trees.present.root);
 		if ((status = deploy_plan(&back)) == CTL_DONE)
 			status = deploy_send(&back);
-		rc = status == CTL_DONE                             ? 0
+		rc = status == CTL_DONE                                ? 0
 		     : status == CTL_NO_ANSWER || interrupts_pending() ? RFS_EUNKNOWN
-		                                                    : -ECANCELED;
+		                                                       : -ECANCELED;
 	}
 	if (rc == 0)
 		restore_xattrs_of_dirs(&back);

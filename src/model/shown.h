@@ -14,7 +14,8 @@ struct shown_size shown_size(uint64_t bytes);
 struct shown_date {
 	char text[32];
 };
-struct shown_date shown_date(int64_t at_s);          /* "2026-11-20T12:00:00Z" */
-struct shown_date shown_local_date(int64_t date_ns); /* "2026-12-24 18:03:11" in the local time zone */
+struct shown_date shown_date(int64_t at_s); /* "2026-11-20T12:00:00Z" */
+struct shown_date
+shown_local_date(int64_t date_ns); /* "2026-12-24 18:03:11" in the local time zone */
 
 #endif

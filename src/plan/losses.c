@@ -63,7 +63,8 @@ int plan_find_losses(struct plan *plan)
 	struct plan_file *const end = plan->files + plan->n;
 	struct past_status history = {.mode = PAST_OFF};
 	const struct survey *survey =
-	        needs_survey(plan) ? cluster_survey_start(plan->ctl->cluster, SURVEY_MS, GRACE_MS) : NULL;
+	        needs_survey(plan) ? cluster_survey_start(plan->ctl->cluster, SURVEY_MS, GRACE_MS)
+	                           : NULL;
 	struct own_rights rights;
 	const char *shortage;
 	bool keeps_some = false;

@@ -23,7 +23,8 @@ static bool is_path_of(struct ctl *ctl, const char *path, uint64_t ino)
 	struct fs_attr attr;
 	const bool is_same = mount_path_begin(&p, ctl->cluster, path) &&
 	                     mount_path_finish(&p, &(struct rfs_err){0}) == 0 &&
-	                     cluster_resolve(ctl->cluster, p.key, strlen(p.key), &attr) == 0 && attr.ino == ino;
+	                     cluster_resolve(ctl->cluster, p.key, strlen(p.key), &attr) == 0 &&
+	                     attr.ino == ino;
 
 	mount_path_end(&p);
 	return is_same;

@@ -90,7 +90,7 @@ static const char *find_sure_loss(const struct ctl *ctl, const struct access_tab
 {
 	if (cluster_is_too_large_to_keep(ctl->cluster, f->size))
 		return ctl->cluster->keeps_large ? "the history does not keep files above 1.5 MiB"
-		                        : "the history does not keep files above 1 MiB";
+		                                 : "the history does not keep files above 1 MiB";
 	mode = plan_history_mode(t, mode, fs_str_of(f->key));
 	if (mode == PAST_OFF)
 		return "the history is off in this directory";

@@ -26,14 +26,16 @@ const struct survey *votes_wait(struct ctl *ctl, const struct wire_admin *ask)
 	uint64_t progress_ms = clock_mono_ms();
 
 	do {
-		struct survey *s = cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, VOTES_GRACE_MS);
+		struct survey *s =
+		        cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, VOTES_GRACE_MS);
 
 		if (standbys_have_votes(s, ask))
 			return s;
 		if (is_any_catching_up(s, ask))
 			progress_ms = clock_mono_ms();
 		survey_end(s);
-	} while (cluster_pause(ctl->cluster, POLL_MS, progress_ms + TIMEOUTS_PER_STEP * ctl->cluster->timeout_ms));
+	} while (cluster_pause(ctl->cluster, POLL_MS,
+	                       progress_ms + TIMEOUTS_PER_STEP * ctl->cluster->timeout_ms));
 	return NULL;
 }
 

@@ -14,7 +14,6 @@
 #define LEASE_ID  1000000u /* an etcd lease id that no load uses */
 
 struct undo_copy {
-	struct cluster cluster;
 	struct past_watch *w;
 	struct rng rng;
 	struct store_engine *engine;
@@ -29,6 +28,7 @@ struct undo_copy {
 	/* The inodes on which the session `rival` has exclusive locks. */
 	uint64_t locked[LOCKS_MAX];
 	size_t n_locked;
+	struct cluster cluster;
 };
 
 /* ---- the store ---- */

@@ -60,7 +60,8 @@ static int find_embedded(struct connection *c, const struct rfs_err *none, struc
 	return 0;
 }
 
-static int find_nodes(struct connection *c, const struct connection_target *to, struct config *cfg, struct rfs_err *err)
+static int find_nodes(struct connection *c, const struct connection_target *to, struct config *cfg,
+                      struct rfs_err *err)
 {
 	bool has_endpoints = to->n_endpoints > 0;
 	char path[CONFIG_PATH_MAX];
@@ -117,7 +118,8 @@ static void advise_certificate(const struct connection_target *to, struct rfs_er
 /* ---- opening and closing ---- */
 
 /* Load the TLS files, and get the name of the cluster from the certificate. */
-static int load_certificate(struct connection *c, const struct connection_target *to, struct config *cfg, struct rfs_err *err)
+static int load_certificate(struct connection *c, const struct connection_target *to,
+                            struct config *cfg, struct rfs_err *err)
 {
 	int rc = 0;
 
@@ -143,7 +145,7 @@ int connection_open(struct connection *c, const struct connection_target *to, st
 	int rc;
 
 	rfs_check(!connection_is_open(c));
-cfg = (struct config){0};
+	cfg = (struct config){0};
 	rc = find_nodes(c, to, &cfg, err);
 	if (rc != 0)
 		advise_certificate(to, err);
@@ -157,7 +159,7 @@ cfg = (struct config){0};
 	rc = uv_loop_init(c->loop);
 	if (rc != 0) {
 		free(c->loop);
-c->loop = NULL;
+		c->loop = NULL;
 		tls_context_free(c->tls);
 		c->tls = NULL;
 		return rfs_err_set(err, rc, "cannot create an event loop: %s", uv_strerror(rc));
@@ -167,7 +169,8 @@ c->loop = NULL;
 	opts.tls = c->tls;
 	if (to->notices_revocation)
 		opts.tls_dir = c->tls_files.managed;
-	if (c->tls_files.managed[0] != '\0' && c->cluster.timeout_ms >= LIKELY_LEADER_TIMEOUT_MS_MIN)
+	if (c->tls_files.managed[0] != '\0' &&
+	    c->cluster.timeout_ms >= LIKELY_LEADER_TIMEOUT_MS_MIN)
 		opts.likely_leader = host_files_read_leader(c->tls_files.managed);
 	opts.owner = cfg.owner;
 	memcpy(opts.nodes, c->cluster.nodes, sizeof(opts.nodes));
@@ -198,8 +201,8 @@ static void remember_leader(const struct connection *c)
 void connection_close(struct connection *c)
 {
 	if (!connection_is_open(c))
-return;
-cluster_drop_replies(&c->cluster);
+		return;
+	cluster_drop_replies(&c->cluster);
 	remember_leader(c);
 	client_close(c->cluster.client, on_client_closed, &c->cluster);
 	while (c->cluster.client != NULL)

@@ -14,12 +14,14 @@
 #define HOST_RECORD_FILE         "host.json" /* see host_load() */
 
 /* For a user who may not use the certificate of the host. */
-#define CONNECTION_CERT_ADVICE "For a certificate of your own, ask root on a host with a node to type 'raftctl cert create NAME --owner USER --out DIR'. Then use --cluster DIR"
+#define CONNECTION_CERT_ADVICE                                                                     \
+	"For a certificate of your own, ask root on a host with a node to type 'raftctl cert "     \
+	"create NAME --owner USER --out DIR'. Then use --cluster DIR"
 
 /* Which cluster to connect to, and how. All zero: the cluster of the usual cluster file. */
 struct connection_target {
-	const char *file;            /* the cluster file or its directory; NULL: the usual places */
-	const char *data_dir;        /* set if the user has named `file` as a host's data directory */
+	const char *file;     /* the cluster file or its directory; NULL: the usual places */
+	const char *data_dir; /* set if the user has named `file` as a host's data directory */
 	struct config_tls_given tls; /* replaces the certificate of the cluster file */
 	/* Connect to these addresses instead of those in the cluster file. Their node ids are 0. */
 	struct config_node endpoints[CONFIG_NODES_MAX];

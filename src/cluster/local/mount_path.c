@@ -67,8 +67,8 @@ static bool ask_mount(const struct mount_path *p, struct mount_xattr *x,
                       char text[MOUNT_XATTR_BYTES])
 {
 	memset(text, 0, MOUNT_XATTR_BYTES);
-	if (probe_run(p->mount->path, text, MOUNT_XATTR_BYTES, p->cluster->timeout_ms, read_xattr) !=
-	            0 &&
+	if (probe_run(p->mount->path, text, MOUNT_XATTR_BYTES, p->cluster->timeout_ms,
+	              read_xattr) != 0 &&
 	    strncmp(p->mount->source, "raftfs:", 7) == 0)
 		(void)snprintf(text, MOUNT_XATTR_BYTES, "0 0 %s", p->mount->source + 7);
 	return mount_xattr_parse(x, text);

@@ -8,7 +8,8 @@
 raft_id connection_find_node_at(const struct config *cfg, const struct config_tls_given *tls,
                                 const struct config_node *at, uint64_t timeout_ms)
 {
-	struct connection_target to = {.tls = *tls, .endpoints[0].port = at->port, .n_endpoints = 1};
+	struct connection_target to = {
+	        .tls = *tls, .endpoints[0].port = at->port, .n_endpoints = 1};
 	struct connection *c = connection_new(0, NULL);
 	raft_id id = 0;
 

@@ -130,7 +130,8 @@ static void gather_rights(struct facts *f, struct ctl *connection, uint64_t time
 	    own_rights_get(connection->cluster, &rights) == 0) {
 		f->rights = rights.table;
 		f->rights_id = rights.id;
-		(void)snprintf(f->cert_name, sizeof(f->cert_name), "%s", cluster_cert_name(connection->cluster));
+		(void)snprintf(f->cert_name, sizeof(f->cert_name), "%s",
+		               cluster_cert_name(connection->cluster));
 		free(rights.view);
 	} else if (facts_is_managed(f)) {
 		host_files_read_rights(f->cfg.tls.managed, &saved);

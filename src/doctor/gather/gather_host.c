@@ -74,7 +74,8 @@ static void gather_without_file(struct facts *f, const struct ctl_args *args)
 	if (has_default && (args->target.n_endpoints > 0 || has_embedded_node()))
 		f->config_err = (struct rfs_err){0};
 	else if (args->target.data_dir != NULL || has_default)
-		gather_record(f, args->target.data_dir != NULL ? args->target.data_dir : HOST_ETC_DIR);
+		gather_record(f,
+		              args->target.data_dir != NULL ? args->target.data_dir : HOST_ETC_DIR);
 }
 
 static void gather_files(struct facts *f, const struct ctl_args *args)
@@ -96,7 +97,8 @@ static void gather_files(struct facts *f, const struct ctl_args *args)
 static bool find_data_dir(const struct facts *f, const struct ctl_args *args, char dir[PATH_MAX])
 {
 	// NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment
-	const char *given = args->target.file != NULL ? args->target.file : getenv("RAFTFS_CLUSTER");
+	const char *given =
+	        args->target.file != NULL ? args->target.file : getenv("RAFTFS_CLUSTER");
 
 	if (f->config_err.code == 0)
 		return !f->has_record && strcmp(basename(f->cfg.tls.managed), HOST_TLS_DIR) == 0 &&

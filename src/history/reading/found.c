@@ -135,7 +135,8 @@ static int find_without_job(struct ctl *ctl, uint64_t index, struct past_found *
 	if (rc == 0) {
 		const uint64_t date_ns = (uint64_t)MAX(p.stamp.date_ns, p.until_ns) + GROUP_NS_MAX;
 
-		rc = cluster_ask_point(ctl->cluster, &(struct when){PAST_BY_DATE, .value = date_ns}, &p);
+		rc = cluster_ask_point(ctl->cluster, &(struct when){PAST_BY_DATE, .value = date_ns},
+		                       &p);
 	}
 	if (rc != 0)
 		return rc;

@@ -191,8 +191,9 @@ void past_find_loss_ahead(struct ctl *ctl, const struct past_status *history,
 		buf_free(&room);
 	}
 	if (is_near_oldest(history, found))
-		cluster_ask_point_ahead(ctl->cluster,
-		                    &(struct when){PAST_BY_INDEX, .value = history->oldest_index});
+		cluster_ask_point_ahead(
+		        ctl->cluster,
+		        &(struct when){PAST_BY_INDEX, .value = history->oldest_index});
 }
 
 /* A command that ran near the start of the history may have lost its first changes when old history expired. The oldest
@@ -209,8 +210,9 @@ int past_find_loss(struct ctl *ctl, const struct past_status *history,
 	rc = found->choice.job != 0 ? find_hidden_changes(ctl, found, is_job, loss) : 0;
 	if (rc != 0 || !is_near_oldest(history, found))
 		return rc;
-	rc = cluster_ask_point(ctl->cluster, &(struct when){PAST_BY_INDEX, .value = history->oldest_index},
-	                   &oldest);
+	rc = cluster_ask_point(ctl->cluster,
+	                       &(struct when){PAST_BY_INDEX, .value = history->oldest_index},
+	                       &oldest);
 	if (rc == 0 && oldest.kind == PAST_START)
 		return 0;
 	*loss = PAST_LOSS_POSSIBLE;

@@ -161,7 +161,8 @@ static int expand_line(struct ctl *ctl, struct past_listing *l, struct past_line
 	/* Skip an unreadable directory: the listing has only what the certificate may see. */
 	if (rc == -EACCES)
 		return 0;
-	return rc == 0 && l->n > most ? -E2BIG : cluster_skip_unkept(&ctl->dialog, dir.path, rc, &l->unkept);
+	return rc == 0 && l->n > most ? -E2BIG
+	                              : cluster_skip_unkept(&ctl->dialog, dir.path, rc, &l->unkept);
 }
 
 static int by_path(const void *a, const void *b)

@@ -59,7 +59,8 @@ static int read_data(struct ctl *ctl, struct version *v)
 	if (!has_data(v) || v->attr->size == 0)
 		return 0;
 	if (cluster_is_too_large_to_keep(ctl->cluster, v->attr->size)) {
-		v->lacks = ctl->cluster->keeps_large ? "not kept above 1.5 MiB" : "not kept above 1 MiB";
+		v->lacks = ctl->cluster->keeps_large ? "not kept above 1.5 MiB"
+		                                     : "not kept above 1 MiB";
 		return 0;
 	}
 	if (v->given != NULL) {

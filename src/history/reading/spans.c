@@ -173,8 +173,9 @@ static void forget_commands(struct past_spans *s)
 
 static bool is_moved_here(struct ctl *ctl, const struct past_change *c)
 {
-	return cluster_ask(ctl->cluster, &(struct fs_op){FS_OP_GETATTR, .ino = c->after.ino, .at = c->from},
-	               NULL) == 0;
+	return cluster_ask(ctl->cluster,
+	                   &(struct fs_op){FS_OP_GETATTR, .ino = c->after.ino, .at = c->from},
+	                   NULL) == 0;
 }
 
 /* If the change `c` creates a directory, extend `span` to the last change inside that directory. The nodes do not
@@ -488,7 +489,8 @@ static int match_change(const struct past_change *c, void *ctx)
 int past_spans_find_change(struct past_spans *s, uint64_t index, struct past_stamp *out)
 {
 	struct past_point p;
-	int rc = cluster_ask_point(s->ctl->cluster, &(struct when){PAST_BY_INDEX, .value = index}, &p);
+	int rc = cluster_ask_point(s->ctl->cluster, &(struct when){PAST_BY_INDEX, .value = index},
+	                           &p);
 
 	*out = (struct past_stamp){0};
 	if (rc != 0)

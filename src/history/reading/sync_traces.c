@@ -18,7 +18,8 @@ bool past_is_order(struct ctl *ctl, uint64_t ino, uint64_t from, uint64_t to)
 	const struct fs_op stat = {FS_OP_GETATTR, .ino = ino, .at = cluster_at(from)};
 	struct cluster_call after = {0}, before = {0}, old = {0};
 	bool is_order =
-	        cluster_do(ctl->cluster, &after, &get) == 0 && cluster_do(ctl->cluster, &old, &stat) == 0 &&
+	        cluster_do(ctl->cluster, &after, &get) == 0 &&
+	        cluster_do(ctl->cluster, &old, &stat) == 0 &&
 	        trees_compare_files(&after.result.attr, &old.result.attr, true) == TREE_SAME;
 
 	get.at = stat.at;

@@ -213,9 +213,10 @@ size_t recent_print(const struct recent *list, size_t chosen)
 		width = MAX(width, (int)strlen(list->at[i].found.who));
 	for (size_t i = 0; i < list->n; i++) {
 		const struct past_found *f = &list->at[i].found;
-		char *head = mem_printf(
-		        "%s [%zu] %5" PRIu64 "  %s  %-*s", i == chosen ? "*" : " ", i + 1,
-		        f->number, shown_local_date(f->stamp.date_ns).text + skipped, width, f->who);
+		char *head = mem_printf("%s [%zu] %5" PRIu64 "  %s  %-*s", i == chosen ? "*" : " ",
+		                        i + 1, f->number,
+		                        shown_local_date(f->stamp.date_ns).text + skipped, width,
+		                        f->who);
 
 		rows += print_command(head, &list->at[i]);
 		free(head);

@@ -90,8 +90,8 @@ static int confirm(const struct run *r)
 		          r->command);
 	if (u->reverted_dir != NULL)
 		plan_warn_of_removals(plan, u->reverted_dir);
-	plan->has_snapshot =
-	        !r->is_atomic && !cluster_is_limited(u->ctl->cluster) && u->history.n_names < PAST_NAMES_MAX;
+	plan->has_snapshot = !r->is_atomic && !cluster_is_limited(u->ctl->cluster) &&
+	                     u->history.n_names < PAST_NAMES_MAX;
 	plan->waits_for_locks = !ctl_has_option(u->ctl, OPT_FORCE);
 	plan->is_own_lock = plan_is_lock_of_caller;
 	status = plan_show(plan);
@@ -162,8 +162,9 @@ static int make_snapshot(struct run *r)
 	for (unsigned i = 0; rc == -EEXIST && i < PAST_NAMES_MAX; i++) {
 		(void)snprintf(name, sizeof(name), "before-%s-%s%s%.0u", r->command, date,
 		               i > 0 ? "-" : "", i);
-		rc = cluster_ask(ctl->cluster, &(struct fs_op){FS_OP_PAST_NAME, .past.name = fs_str_of(name)},
-		             NULL);
+		rc = cluster_ask(ctl->cluster,
+		                 &(struct fs_op){FS_OP_PAST_NAME, .past.name = fs_str_of(name)},
+		                 NULL);
 	}
 	if (rc == -EACCES || rc == -EPERM || rc == -EUSERS) {
 		ctl_warn(ctl, "not creating a snapshot before changing the files: %s",
@@ -330,7 +331,8 @@ static int send_part(struct run *r, struct buf *b)
 	plan_fence(&r->u->plan, r->session, &op);
 	if (rc == 0)
 		rc = cluster_ask(r->u->ctl->cluster, &op, &result);
-	if (rc == -ESTALE && op.flags != 0 && op.lock_session != client_session(r->u->ctl->cluster->client))
+	if (rc == -ESTALE && op.flags != 0 &&
+	    op.lock_session != client_session(r->u->ctl->cluster->client))
 		rc = -ENOLCK;
 	cluster_unstage(r->u->ctl->cluster, ino);
 	failed = steps + (result.value - 1 < n ? result.value - 1 : 0);

@@ -28,7 +28,8 @@ static bool reads_same(const struct file_pair *p, struct fs_op op)
 	is_same = cluster_do(p->ctl->cluster, &now, &op) == 0;
 	op.ino = p->old_ino;
 	op.at = p->point;
-	is_same = is_same && cluster_ask(p->ctl->cluster, &op, &old) == 0 && old.data_len == now.data.len &&
+	is_same = is_same && cluster_ask(p->ctl->cluster, &op, &old) == 0 &&
+	          old.data_len == now.data.len &&
 	          (old.data_len == 0 || memcmp(old.data, now.data.data, old.data_len) == 0);
 	cluster_call_end(&now);
 	return is_same;
@@ -70,8 +71,8 @@ bool undo_is_only_touched(struct undo *u, uint64_t point, uint64_t old_ino,
 	struct fs_result old;
 
 	if (!S_ISREG(now->mode) ||
-	    cluster_ask(u->ctl->cluster, &(struct fs_op){FS_OP_GETATTR, .ino = old_ino, .at = point}, &old) !=
-	            0 ||
+	    cluster_ask(u->ctl->cluster,
+	                &(struct fs_op){FS_OP_GETATTR, .ino = old_ino, .at = point}, &old) != 0 ||
 	    old.attr.mode != now->mode || old.attr.uid != now->uid || old.attr.gid != now->gid ||
 	    old.attr.size != now->size || old.attr.mtime_ns >= now->mtime_ns)
 		return false;

@@ -135,7 +135,8 @@ size_t undo_add_table_keys(struct undo *u, const char *key, uint64_t point)
 	if (u->status != CTL_DONE)
 		return 0;
 	u->ctl->cluster->at = cluster_at(point);
-	rc = cluster_list_table(u->ctl->cluster, strcmp(key, KEY_TABLE_NAME) != 0 ? key : "", &table, &list);
+	rc = cluster_list_table(u->ctl->cluster, strcmp(key, KEY_TABLE_NAME) != 0 ? key : "",
+	                        &table, &list);
 	u->ctl->cluster->at = 0;
 	if (rc != 0)
 		fail_at_key(u, KEY_TABLE_NAME, rc);
@@ -285,7 +286,8 @@ int undo_begin(struct undo *u, struct ctl *ctl)
 		return rc;
 	if ((rc = read_borders(u)) != 0)
 		return ctl_past_failed(ctl, "", rc, false);
-	u->version = ctl->cluster->client != NULL ? client_protocol_version(ctl->cluster->client) : FS_VERSION_MAX;
+	u->version = ctl->cluster->client != NULL ? client_protocol_version(ctl->cluster->client)
+	                                          : FS_VERSION_MAX;
 	trees_begin(&u->trees);
 	undo_file(u->trees.present.root->file)->point = PAST_NOW;
 	progress_begin(&u->progress, "reading", 0, false);

@@ -129,7 +129,8 @@ static bool choose_by_interfaces(struct address_choice *c, const struct ifaddrs 
 	return c->n == 1;
 }
 
-int host_choose_address(const char *contact, char address[CONNECTION_ADDRESS_BYTES], struct rfs_err *err)
+int host_choose_address(const char *contact, char address[CONNECTION_ADDRESS_BYTES],
+                        struct rfs_err *err)
 {
 	struct ifaddrs *interfaces = NULL;
 	struct address_choice c = {0};

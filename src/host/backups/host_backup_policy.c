@@ -79,8 +79,9 @@ bool host_policy_refresh(const struct host *h, struct backup_policy *policy)
 	const bool was_saved = host_policy_load(h, policy);
 	struct rfs_err ignored = {0};
 
-	return host_policy_fetch(h, h->state == HOST_UNFINISHED ? h->ctl->cluster->timeout_ms : REFRESH_MS,
-	                         policy, &ignored) == 0 ||
+	return host_policy_fetch(
+	               h, h->state == HOST_UNFINISHED ? h->ctl->cluster->timeout_ms : REFRESH_MS,
+	               policy, &ignored) == 0 ||
 	       was_saved;
 }
 

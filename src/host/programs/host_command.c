@@ -46,7 +46,8 @@ int host_run_command(struct ctl *ctl, int (*command)(struct host *h, struct rfs_
 		                 args->command->name);
 	if (host_option(&h, OPT_FOREGROUND) != NULL)
 		(void)dup2(STDOUT_FILENO, STDERR_FILENO);
-	if (args->target.file != args->target.data_dir || args->target.n_endpoints > 0 || args->json)
+	if (args->target.file != args->target.data_dir || args->target.n_endpoints > 0 ||
+	    args->json)
 		return ctl_error(ctl, CTL_USAGE,
 		                 "%s does not work with --cluster, --endpoint or --json. To "
 		                 "specify this host's data directory, use --data-dir DIR",

@@ -223,10 +223,12 @@ int host_check_no_loss(const char *data_dir, struct rfs_err *err)
 
 	if (host_find_loss(&h, data_dir) == HOST_LOST_NOTHING)
 		return 0;
-(void)rfs_err_set(err,  -EEXIST,
+	(void)rfs_err_set(
+	        err, -EEXIST,
 	        "%s belongs to the host %s of cluster %s, which has lost its settings. To restore "
 	        "them, run",
 	        h.data_dir, h.name, h.cluster);
-rfs_err_add_remedy(err, SHELL_LINE("raftctl", "reconfigure", "--data-dir", h.data_dir).text);
-return -EEXIST;
+	rfs_err_add_remedy(err,
+	                   SHELL_LINE("raftctl", "reconfigure", "--data-dir", h.data_dir).text);
+	return -EEXIST;
 }

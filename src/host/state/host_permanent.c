@@ -40,7 +40,8 @@ bool host_wait_while_left(const struct host *h)
 	        stdout, SHELL_LINE("rm", path).text,
 	        "this host has left its cluster, so raftfs was not started. Remove the container "
 	        "or service that starts raftfs. To set the host up again instead, run");
-	while (access(path, F_OK) == 0 && cluster_pause(h->ctl->cluster, POLL_MS, CLUSTER_NO_DEADLINE))
+	while (access(path, F_OK) == 0 &&
+	       cluster_pause(h->ctl->cluster, POLL_MS, CLUSTER_NO_DEADLINE))
 		continue;
 	return !interrupts_pending();
 }

@@ -289,8 +289,8 @@ static void find_owned_files(struct effects *e)
 		struct fs_result result;
 
 		rc = cluster_ask(e->client->cluster,
-		             &(struct fs_op){.kind = FS_OP_GETATTR, .ino = e->files[i].ino},
-		             &result);
+		                 &(struct fs_op){.kind = FS_OP_GETATTR, .ino = e->files[i].ino},
+		                 &result);
 		if (rc == 0 && result.attr.owner == e->session)
 			add_name(&e->owned, e->files[i].path, 0);
 	}

@@ -265,7 +265,7 @@ void runner_set_deadlines(uint64_t stop_ms, uint64_t kill_ms)
 void runner_turn(struct ctl *ctl, uint64_t ms)
 {
 	(void)connection_poll(ctl->connection, run.guard != 0 ? run.ends[GUARD_PAIR][0] : -1,
-	               (int)min_u64(ms, run.relay.n > 0 ? RELAY_TURN_MS : TURN_MS_MAX));
+	                      (int)min_u64(ms, run.relay.n > 0 ? RELAY_TURN_MS : TURN_MS_MAX));
 }
 
 /* ---- starting and finishing a command ---- */

@@ -174,7 +174,7 @@ static int create_with_token(struct creation *c)
 	if (status != CTL_DONE)
 		return status;
 	status = interrupts_pending() ? ctl_error(c->ctl, CTL_NO, "interrupted")
-	                           : enroll_service(c, &token);
+	                              : enroll_service(c, &token);
 	is_withdrawn = ctl_withdraw_token(c->ctl, &listed) == 0;
 	if (status != CTL_DONE && !(is_withdrawn && remove_service(c)))
 		(void)ctl_offer(c->ctl, CTL_NO,

@@ -68,7 +68,8 @@ static int renew_from_cluster(struct ctl *ctl, const struct config *cfg)
 	own->args.command = ctl->args.command;
 	own->args.target.file = cfg->path;
 	own->args.target.n_endpoints = ctl->args.target.n_endpoints;
-	memcpy(own->args.target.endpoints, ctl->args.target.endpoints, sizeof(own->args.target.endpoints));
+	memcpy(own->args.target.endpoints, ctl->args.target.endpoints,
+	       sizeof(own->args.target.endpoints));
 	own->cluster->timeout_ms = ctl->cluster->timeout_ms;
 	/* Use the certificate that is being renewed, even if $RAFTFS_CERT names another one. */
 	own->connection->tls_files = cfg->tls;

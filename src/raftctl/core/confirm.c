@@ -23,7 +23,8 @@ struct answer {
 static struct answer read_answer(struct ctl *ctl)
 {
 	struct answer a;
-	const ssize_t n = connection_read(ctl->connection, STDIN_FILENO, a.text, sizeof(a.text) - 1);
+	const ssize_t n =
+	        connection_read(ctl->connection, STDIN_FILENO, a.text, sizeof(a.text) - 1);
 
 	a.text[n > 0 ? n : 0] = '\0';
 	return a;
@@ -52,7 +53,8 @@ bool ctl_agrees_if_typed(struct ctl *ctl, bool otherwise, const char *question)
 
 	if (ctl_is_typed(ctl))
 		return ctl_user_agrees(ctl, question);
-	if (ctl_is_in_background() || (!otherwise && connection_poll(ctl->connection, STDIN_FILENO, 0) == 0))
+	if (ctl_is_in_background() ||
+	    (!otherwise && connection_poll(ctl->connection, STDIN_FILENO, 0) == 0))
 		return otherwise;
 	(void)fflush(stdout);
 	text_print(stderr,

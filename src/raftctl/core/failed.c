@@ -28,7 +28,8 @@ int ctl_refuse_role(const struct ctl *ctl, const char *what, enum cert_role need
 	return ctl_report(ctl, &f);
 }
 
-int ctl_refuse_right(const struct ctl *ctl, const char *what, enum access_level needed, const char *key)
+int ctl_refuse_right(const struct ctl *ctl, const char *what, enum access_level needed,
+                     const char *key)
 {
 	struct failure f = {0};
 

@@ -60,8 +60,8 @@ struct shell_line ctl_on_same_cluster(const struct ctl *ctl, struct shell_line c
 	if (ctl->shell != NULL) /* inside `raftctl shell`, the cluster is already selected */
 		return command;
 	add_if_given(&command, "--cluster", args->target.file);
-	for (const struct config_node *n = args->target.endpoints; n < args->target.endpoints + args->target.n_endpoints;
-	     n++) {
+	for (const struct config_node *n = args->target.endpoints;
+	     n < args->target.endpoints + args->target.n_endpoints; n++) {
 		config_format_endpoint(n->host, n->port, address, sizeof(address));
 		SHELL_ADD(&command, "--endpoint", address);
 	}

@@ -95,7 +95,8 @@ int short_options_settle(struct ctl *ctl)
 		n_names += short_option_at(a, i) == NULL;
 	if (form.find == NULL || n_names == a->n_operands || n_names < a->command->operands_min)
 		return CTL_DONE;
-	ctl->cluster->timeout_ms = a->target.timeout_ms != 0 ? a->target.timeout_ms : CLUSTER_TIMEOUT_MS_DEFAULT;
+	ctl->cluster->timeout_ms =
+	        a->target.timeout_ms != 0 ? a->target.timeout_ms : CLUSTER_TIMEOUT_MS_DEFAULT;
 	if (ctl_open(ctl, &err) != 0)
 		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
 	for (size_t i = 0; i < a->n_operands; i++) {

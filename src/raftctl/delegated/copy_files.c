@@ -23,7 +23,8 @@ static int refuse_copy_into_itself(const struct copying *x, const char *key, boo
 
 	if (x->is_tar || x->ctl->cluster->at != 0 || x->ctl->cluster->answer != NULL)
 		return CTL_DONE;
-	is_inside = mount_path_begin(&p, x->ctl->cluster, x->path) && mount_path_finish(&p, &ignored) == 0 &&
+	is_inside = mount_path_begin(&p, x->ctl->cluster, x->path) &&
+	            mount_path_finish(&p, &ignored) == 0 &&
 	            access_path_is_below(fs_str_of(is_import ? key : p.key),
 	                                 fs_str_of(is_import ? p.key : key));
 	mount_path_end(&p);
@@ -91,7 +92,8 @@ void copy_print_counts(const struct copying *x)
 	text_print(stdout,
 	           "%s: %" PRIu64 " files, %" PRIu64 " directories, %" PRIu64 " links, %" PRIu64
 	           " others, %s\n",
-	           x->path, x->files, x->directories, x->links, x->others, shown_size(x->bytes).text);
+	           x->path, x->files, x->directories, x->links, x->others,
+	           shown_size(x->bytes).text);
 	if (x->skipped > 0)
 		(void)printf("skipped %s, which raftctl does not copy\n",
 		             text_count(x->skipped, "socket", "sockets").text);

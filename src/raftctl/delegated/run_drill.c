@@ -105,12 +105,14 @@ static int keep_mounted(struct ctl *ctl, struct private_copy *copy)
 	offer_print(stdout, SHELL_LINE("raftctl", "status", "--cluster", copy->cluster_file).text,
 	            "To use raftctl on the test copy, add --cluster, for example");
 	(void)fflush(stdout);
-	while (private_copy_runs(copy) && cluster_await_event(ctl->cluster, TURN_MS, CLUSTER_NO_DEADLINE))
+	while (private_copy_runs(copy) &&
+	       cluster_await_event(ctl->cluster, TURN_MS, CLUSTER_NO_DEADLINE))
 		continue;
-	return interrupts_pending() ? CTL_DONE
-	                         : ctl_error(ctl, CTL_NO,
-	                                     "the process that serves the test copy of the standby "
-	                                     "stopped unexpectedly");
+	return interrupts_pending()
+	               ? CTL_DONE
+	               : ctl_error(ctl, CTL_NO,
+	                           "the process that serves the test copy of the standby "
+	                           "stopped unexpectedly");
 }
 
 static int use_copy(struct ctl *ctl, struct private_copy *copy, unsigned problems)

@@ -80,7 +80,8 @@ static int open_sides(struct merging *r)
 	struct store_roster roster;
 	struct rfs_err err = {0};
 	/* Check first that the cluster responds, because opening a large backup is slow. */
-	const int rc = cluster_ask(ctl->cluster, &(struct fs_op){FS_OP_GETATTR, .ino = FS_ROOT_INO}, NULL);
+	const int rc =
+	        cluster_ask(ctl->cluster, &(struct fs_op){FS_OP_GETATTR, .ino = FS_ROOT_INO}, NULL);
 
 	if (rc != 0)
 		return ctl_failed(ctl, "/", rc, false);
@@ -97,8 +98,8 @@ static int open_sides(struct merging *r)
 		return ctl_error(ctl, CTL_NO, "%s", err.msg);
 	if (ctl->connection->tls != NULL)
 		cluster_try_roster(ctl->cluster, ctl->cluster->timeout_ms, &in->cluster.roster);
-	r->lacks_roster = !in->keeps_access && ctl->connection->tls != NULL && in->backup.roster.n_hosts > 0 &&
-	                  in->cluster.roster.n_hosts == 0;
+	r->lacks_roster = !in->keeps_access && ctl->connection->tls != NULL &&
+	                  in->backup.roster.n_hosts > 0 && in->cluster.roster.n_hosts == 0;
 	return CTL_DONE;
 }
 

@@ -44,8 +44,8 @@ static int report_name(struct deploy *d, const struct deploy_change *c, bool is_
 	int rc = 0;
 
 	if (has_diff) /* the patch omits the contents of large files, so skip reading them */
-		rc = deploy_read_piece(d, name, 0,
-		                       cluster_is_too_large_to_keep(d->ctl->cluster, size) ? 0 : size);
+		rc = deploy_read_piece(
+		        d, name, 0, cluster_is_too_large_to_keep(d->ctl->cluster, size) ? 0 : size);
 	if (has_diff && rc == 0)
 		rc = past_patch_make(d->ctl, &line, true, &d->piece, &patch, &err);
 	if (rc == 0 && list != NULL) {
@@ -74,10 +74,11 @@ static bool lies_between_points(const struct deploy *d)
 {
 	struct past_point p;
 
-	return cluster_ask_point(d->ctl->cluster, &(struct when){PAST_BY_INDEX, .value = d->index - 1}, &p) ==
-	               0 &&
+	return cluster_ask_point(d->ctl->cluster,
+	                         &(struct when){PAST_BY_INDEX, .value = d->index - 1}, &p) == 0 &&
 	       p.stamp.index < d->index && p.until_index == d->index &&
-	       cluster_ask_point(d->ctl->cluster, &(struct when){PAST_BY_INDEX, .value = d->index}, &p) == 0 &&
+	       cluster_ask_point(d->ctl->cluster, &(struct when){PAST_BY_INDEX, .value = d->index},
+	                         &p) == 0 &&
 	       p.stamp.index == d->index;
 }
 
@@ -93,7 +94,8 @@ static int check_undo(const struct deploy *d)
 	bool is_kept;
 	int rc;
 
-	cluster_ask_point_ahead(d->ctl->cluster, &(struct when){PAST_BY_INDEX, .value = d->index - 1});
+	cluster_ask_point_ahead(d->ctl->cluster,
+	                        &(struct when){PAST_BY_INDEX, .value = d->index - 1});
 	cluster_ask_point_ahead(d->ctl->cluster, &(struct when){PAST_BY_INDEX, .value = d->index});
 	rc = own_rights_get(d->ctl->cluster, &rights);
 	is_kept = rc == 0;

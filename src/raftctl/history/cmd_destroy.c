@@ -468,7 +468,9 @@ static int take_arguments(struct destroy_command *d, size_t operand)
 		        "raftctl history forget --recursive /");
 	if (ctl_take_number(ctl, OPT_WAIT, &d->wait_ms) != CTL_DONE)
 		return CTL_USAGE;
-	return cluster_is_limited(ctl->cluster) ? ctl_refuse_role(ctl, "destroying values", CERT_ADMIN) : 0;
+	return cluster_is_limited(ctl->cluster)
+	               ? ctl_refuse_role(ctl, "destroying values", CERT_ADMIN)
+	               : 0;
 }
 
 static bool needs_recursive(struct destroy_command *d)
@@ -477,7 +479,8 @@ static bool needs_recursive(struct destroy_command *d)
 
 	return d->f.was_dir && !d->f.is_recursive &&
 	       (d->f.inodes.n == 0 ||
-	        (cluster_resolve(d->ctl->cluster, d->key, strlen(d->key), &attr) == 0 && S_ISDIR(attr.mode)));
+	        (cluster_resolve(d->ctl->cluster, d->key, strlen(d->key), &attr) == 0 &&
+	         S_ISDIR(attr.mode)));
 }
 
 static bool is_confirmed(const struct destroy_command *d)

@@ -131,7 +131,8 @@ static int report_gaps(struct diff *d)
 	for (size_t i = 0; rc == 0 && i < d->listing.n; i++)
 		check_dir(d, &rights, &d->listing.at[i]);
 	if (rc == 0) {
-		(void)own_rights_report_gaps(d->ctl->cluster, &rights, prefix, d->ctl->args.command->name, &d->ctl->dialog);
+		(void)own_rights_report_gaps(d->ctl->cluster, &rights, prefix,
+		                             d->ctl->args.command->name, &d->ctl->dialog);
 		own_rights_free(&rights);
 	}
 	free(prefix);

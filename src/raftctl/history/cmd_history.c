@@ -57,7 +57,8 @@ static int explain_refusal(struct ctl *ctl, const char *what, int rc)
 static int change_history(struct ctl *ctl, const char *what, const struct fs_op *op)
 {
 	struct fs_result result;
-	const int rc = cluster_ask(ctl->cluster, op, &result), status = explain_refusal(ctl, what, rc);
+	const int rc = cluster_ask(ctl->cluster, op, &result),
+	          status = explain_refusal(ctl, what, rc);
 
 	if (status != CTL_DONE)
 		return status;
@@ -75,8 +76,9 @@ static bool has_points_before(struct ctl *ctl, const struct past_status *st, int
 	struct past_point p;
 
 	return st->n_points > 0 && date_ns > st->oldest_ns &&
-	       (cluster_ask_point(ctl->cluster, &(struct when){PAST_BY_DATE, .value = (uint64_t)date_ns}, &p) !=
-	                0 ||
+	       (cluster_ask_point(ctl->cluster,
+	                          &(struct when){PAST_BY_DATE, .value = (uint64_t)date_ns},
+	                          &p) != 0 ||
 	        p.stamp.index > st->oldest_index);
 }
 

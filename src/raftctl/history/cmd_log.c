@@ -225,12 +225,14 @@ static int match_other_name(const struct past_change *c, void *ctx)
  * rename. */
 static int print_new_or_removed(struct log *l, const struct past_line *line)
 {
-	const struct fs_op op = {FS_OP_GETATTR, .ino = past_line_attr(line)->ino,
-	                         .at = cluster_at(line->verb == PAST_REMOVED ? line->to : line->from)};
+	const struct fs_op op = {
+	        FS_OP_GETATTR, .ino = past_line_attr(line)->ino,
+	        .at = cluster_at(line->verb == PAST_REMOVED ? line->to : line->from)};
 	struct other_name o = {.line = *line};
 	int rc;
 
-	if (l->key[0] != '\0' && l->group->n_lines == 1 && cluster_ask(l->ctl->cluster, &op, NULL) == 0)
+	if (l->key[0] != '\0' && l->group->n_lines == 1 &&
+	    cluster_ask(l->ctl->cluster, &op, NULL) == 0)
 		(void)past_read_changes(l->ctl,
 		                        &(struct past_query){"", line->from, .to = line->to},
 		                        match_other_name, &o);

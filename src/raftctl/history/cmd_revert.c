@@ -56,7 +56,8 @@ static uint64_t index_before(struct ctl *ctl, const char *key, struct past_found
 	struct past_point p;
 
 	if (command->n > 0 &&
-	    cluster_ask_point(ctl->cluster, &(struct when){PAST_BY_INDEX, .value = index}, &p) == 0 &&
+	    cluster_ask_point(ctl->cluster, &(struct when){PAST_BY_INDEX, .value = index}, &p) ==
+	            0 &&
 	    past_read_steps(ctl, &step, is_earlier_change, command) == 0)
 		return p.stamp.index;
 	return index;

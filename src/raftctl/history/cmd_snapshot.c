@@ -68,7 +68,8 @@ static int explain_failure(struct ctl *ctl, const char *name, int code)
 static int change_snapshot(struct ctl *ctl, enum fs_op_kind kind, const char *name)
 {
 	struct fs_result result;
-	const int rc = cluster_ask(ctl->cluster, &(struct fs_op){kind, .past.name = fs_str_of(name)}, &result);
+	const int rc = cluster_ask(ctl->cluster,
+	                           &(struct fs_op){kind, .past.name = fs_str_of(name)}, &result);
 
 	if (rc != 0)
 		return explain_failure(ctl, name, rc);

@@ -455,7 +455,8 @@ static int wait_for_cluster(const struct move *m, struct rfs_err *err)
 {
 	const struct host *h = m->host;
 	uint64_t deadline_ms =
-	        clock_mono_ms() + (h->ctl->cluster->timeout_ms < SETTLE_MS ? h->ctl->cluster->timeout_ms : SETTLE_MS);
+	        clock_mono_ms() +
+	        (h->ctl->cluster->timeout_ms < SETTLE_MS ? h->ctl->cluster->timeout_ms : SETTLE_MS);
 	struct outlook now;
 
 	do {

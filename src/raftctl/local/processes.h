@@ -24,9 +24,10 @@ int local_write_pid(const char *path, pid_t pid, struct rfs_err *err);
 /* Start a node, and write its pid file. Its messages go to the descriptor `output`, or to its log file if `output` is
  * -1. */
 int local_spawn_node(const struct local_cluster *c, raft_id id, int output, pid_t *pid,
-                       struct rfs_err *err);
+                     struct rfs_err *err);
 /* Open the file NAME-ID.log in the data directory, to append messages. Error: -errno. */
-int local_open_log(const struct local_cluster *c, const char *name, raft_id id, struct rfs_err *err);
+int local_open_log(const struct local_cluster *c, const char *name, raft_id id,
+                   struct rfs_err *err);
 
 /* Stop the cluster's nodes on this machine, and the process that supervises them. Sets *n to the number of nodes that
  * were running. Returns an exit code. */

@@ -122,7 +122,8 @@ static int confirm_grant(const struct rights *r, const struct subject *s, const 
  * every rule. */
 static int check_nodes_require_tls(struct rights *r)
 {
-	const struct survey *s = cluster_survey(r->ctl->cluster, r->ctl->cluster->timeout_ms, SURVEY_GRACE_MS);
+	const struct survey *s =
+	        cluster_survey(r->ctl->cluster, r->ctl->cluster->timeout_ms, SURVEY_GRACE_MS);
 	const struct survey_node *nodes[SURVEY_NODES_MAX];
 	const size_t n = survey_sort_nodes(s, nodes);
 	int status = interrupts_pending() ? ctl_error(r->ctl, CTL_NO, "interrupted") : CTL_DONE;

@@ -15,8 +15,7 @@ static int refuse_links(struct ctl *ctl, const char *path)
 	const int rc = cluster_find_link(ctl->cluster, path, &n, target);
 
 	if (rc != 0)
-		return cluster_is_unanswered(rc) ? ctl_failed(ctl, path, rc, false)
-		                                        : CTL_DONE;
+		return cluster_is_unanswered(rc) ? ctl_failed(ctl, path, rc, false) : CTL_DONE;
 	return ctl_error(ctl, CTL_NO,
 	                 "/%.*s is a symbolic link to %s, and access rules do not follow links. "
 	                 "Specify the link's target instead",

@@ -52,8 +52,9 @@ static json_t *list_own_rights(const struct rights *r, enum cert_role role, stru
 static int print_identity(struct rights *r)
 {
 	const struct ctl *ctl = r->ctl;
-	const enum cert_role role =
-	        ctl->connection->tls != NULL ? tls_context_name(ctl->connection->tls)->role : CERT_ADMIN;
+	const enum cert_role role = ctl->connection->tls != NULL
+	                                    ? tls_context_name(ctl->connection->tls)->role
+	                                    : CERT_ADMIN;
 	const char *name = ctl->connection->tls != NULL ? cluster_cert_name(ctl->cluster) : NULL;
 	json_t *o = json_pack("{s:s?, s:s}", "name", name, "role", cert_role_name(role));
 	struct buf cells = {0};
@@ -87,7 +88,8 @@ static int print_witness(struct ctl *ctl)
 
 static int whoami_run(struct ctl *ctl)
 {
-	return cluster_is_witness(ctl->cluster) ? print_witness(ctl) : rights_run(ctl, print_identity);
+	return cluster_is_witness(ctl->cluster) ? print_witness(ctl)
+	                                        : rights_run(ctl, print_identity);
 }
 
 static const char details[] =

@@ -95,7 +95,8 @@ static void add_keys(struct completion *c, struct ctl *ctl)
 	struct fs_attr attr;
 
 	c->typed = slash != NULL ? slash + 1 : word;
-	if (cluster_resolve(ctl->cluster, word, slash != NULL ? (size_t)(slash - word) : 0, &attr) == 0 &&
+	if (cluster_resolve(ctl->cluster, word, slash != NULL ? (size_t)(slash - word) : 0,
+	                    &attr) == 0 &&
 	    S_ISDIR(attr.mode))
 		(void)cluster_list_dir(ctl->cluster, attr.ino, &dir);
 	for (size_t i = 0; i < dir.n; i++) {
@@ -141,8 +142,8 @@ static void add_addresses(struct completion *c, struct ctl *ctl)
 	char address[CONNECTION_ADDRESS_BYTES];
 
 	for (size_t i = 0; i < ctl->cluster->n_nodes; i++) {
-		config_format_endpoint(ctl->cluster->nodes[i].host, ctl->cluster->nodes[i].port, address,
-		                       sizeof(address));
+		config_format_endpoint(ctl->cluster->nodes[i].host, ctl->cluster->nodes[i].port,
+		                       address, sizeof(address));
 		add_text(c, address);
 	}
 }
@@ -201,7 +202,8 @@ static void add_groups(struct completion *c, struct ctl *ctl)
 static void add_snapshots(struct completion *c, struct ctl *ctl)
 {
 	struct cluster_call call = {0};
-	int rc = cluster_do(ctl->cluster, &call, &(struct fs_op){FS_OP_PAST_LIST, .flags = FS_F_NAMES});
+	int rc = cluster_do(ctl->cluster, &call,
+	                    &(struct fs_op){FS_OP_PAST_LIST, .flags = FS_F_NAMES});
 	struct reader r = reader_of(call.data.data, call.data.len);
 	struct past_status status;
 	struct past_point point;

@@ -74,9 +74,9 @@ static int prefer_run(struct ctl *ctl)
 		return ctl_error(ctl, CTL_NO_ANSWER, "no node responds. See 'raftctl status'");
 	/* Do not send the request to a leader of an older release, which would misread it as a membership change. */
 	if ((is_cleared || ctl->args.n_operands > 0) && st->protocol_version_max < FEATURE_STANDBYS)
-		return ctl_old_protocol(
-		        ctl, "preferred leaders need protocol version %d (raftfs 1.1.0)",
-		        FEATURE_STANDBYS);
+		return ctl_old_protocol(ctl,
+		                        "preferred leaders need protocol version %d (raftfs 1.1.0)",
+		                        FEATURE_STANDBYS);
 	if (is_cleared || ctl->args.n_operands > 0)
 		status = set_preferred(ctl, s, &ask);
 	else

@@ -55,7 +55,8 @@ static int ask_contact(const struct host *h, const char *contact, struct needs *
 		return err->code;
 	client->cluster->n_nodes = 1;
 	client->cluster->nodes[0] = (struct config_node){0};
-	(void)config_parse_endpoint(contact, client->cluster->nodes[0].host, &client->cluster->nodes[0].port);
+	(void)config_parse_endpoint(contact, client->cluster->nodes[0].host,
+	                            &client->cluster->nodes[0].port);
 	n = &cluster_survey(client->cluster, client->cluster->timeout_ms, 0)->nodes[0];
 	own = survey_member_of(&n->status, h->id);
 	*needs = (struct needs){.keys = !n->reachable,

@@ -102,7 +102,7 @@ static int finish_switchover(struct ctl *ctl, const struct wire_admin *ask)
 
 	if (s != NULL) {
 		(void)cluster_check_refusal(ctl->cluster, find_unmeasured_standby, 0, MEASURE_MS,
-		                        &(struct rfs_err){0});
+		                            &(struct rfs_err){0});
 		s = votes_wait(ctl, ask);
 	}
 	if (s == NULL)
@@ -118,7 +118,8 @@ static int finish_switchover(struct ctl *ctl, const struct wire_admin *ask)
 
 static int switchover_run(struct ctl *ctl)
 {
-	const struct survey *s = cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, VOTES_GRACE_MS);
+	const struct survey *s =
+	        cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, VOTES_GRACE_MS);
 	struct wire_admin ask = {.n_members = 1};
 	const struct wire_member *m;
 	struct rfs_err err = {0};

@@ -20,5 +20,6 @@ static void ask_cluster(void *ctx, struct sync_call *calls, size_t n)
 
 struct sync_cluster ctl_sync_cluster(struct ctl *ctl)
 {
-	return (struct sync_cluster){.ask = ask_cluster, .ctx = ctl, .has_tls = ctl->connection->tls != NULL};
+	return (struct sync_cluster){
+	        .ask = ask_cluster, .ctx = ctl, .has_tls = ctl->connection->tls != NULL};
 }

@@ -150,7 +150,8 @@ static void take_service(struct taking *t)
 static void take_connection(struct taking *t)
 {
 	struct ctl_args *a = &t->ctl->args;
-	const char **const paths[] = {&a->target.file, &a->target.tls.ca, &a->target.tls.cert, &a->target.tls.key};
+	const char **const paths[] = {&a->target.file, &a->target.tls.ca, &a->target.tls.cert,
+	                              &a->target.tls.key};
 	static const enum option_id ids[] = {OPT_CLUSTER, OPT_CA, OPT_CERT, OPT_CERT_KEY};
 
 	for (size_t i = 0; i < sizeof(ids) / sizeof(ids[0]); i++) {

@@ -139,8 +139,7 @@ static const char *explain_read_error(int rc)
 		       "read";
 	if (rc == -E2BIG)
 		return SYNC_BOARDS " has too many entries";
-	return cluster_is_unanswered(rc) ? "the leader did not respond in time"
-	                                        : rfs_strerror(rc);
+	return cluster_is_unanswered(rc) ? "the leader did not respond in time" : rfs_strerror(rc);
 }
 
 void rollout_put_search_error(struct buf *out, int rc)

@@ -58,8 +58,8 @@ static void hide_removed_hosts(struct ctl *ctl, struct sync_summaries *all)
 	if (!has_down_host || ctl->connection->tls == NULL || cluster_is_limited(ctl->cluster))
 		return;
 	client_admin_roster(ctl->cluster->client, &(struct wire_admin){.kind = WIRE_ADMIN_ROSTER},
-	                    ROSTER_MS + 2 * client_slack_ms(ctl->cluster->client), &bytes, on_roster,
-	                    &is_done);
+	                    ROSTER_MS + 2 * client_slack_ms(ctl->cluster->client), &bytes,
+	                    on_roster, &is_done);
 	while (!is_done)
 		cluster_turn(ctl->cluster, TURN_MS);
 	if (bytes.len > 0 && roster_decode(&roster, bytes.data, bytes.len, NULL) == 0) {
@@ -112,7 +112,8 @@ int rollout_find(struct ctl *ctl, const char *key, bool needs_all, struct sync_s
 	const struct sync_cluster cluster = ctl_sync_cluster(ctl);
 	char *board = mem_printf(SYNC_BOARDS "%s%s", key[0] != '\0' ? "/" : "", key);
 	struct own_rights rights = {0};
-	int rc = cluster_is_limited(ctl->cluster) ? own_rights_get(ctl->cluster, &rights) : 0, status = CTL_DONE;
+	int rc = cluster_is_limited(ctl->cluster) ? own_rights_get(ctl->cluster, &rights) : 0,
+	    status = CTL_DONE;
 	const char *closed;
 
 	if (rc == 0)
@@ -204,7 +205,8 @@ void rollout_glance_ahead(struct ctl *ctl, const struct survey *s)
 	/* Look up SYNC_BOARDS, the directory in which the hosts publish their sync status. Skip this early lookup if
 	 * the access rules might deny it. */
 	if (!cluster_is_limited(ctl->cluster) || !survey_is_restricted(s))
-		cluster_send_ahead(ctl->cluster, &(struct fs_op){FS_OP_RESOLVE, .path = FS_STR(SYNC_BOARDS)});
+		cluster_send_ahead(ctl->cluster,
+		                   &(struct fs_op){FS_OP_RESOLVE, .path = FS_STR(SYNC_BOARDS)});
 }
 
 int rollout_glance(struct ctl *ctl, const struct survey *s, uint64_t timeout_ms,

@@ -34,7 +34,8 @@ static uint64_t hash_host_file(const char *dir, const char *name, uint64_t seed)
 	               : seed;
 }
 
-static struct connection_files hash_files(const struct sync_connection *c, const struct config_tls *tls)
+static struct connection_files hash_files(const struct sync_connection *c,
+                                          const struct config_tls *tls)
 {
 	struct connection_files f = {hash_contents(c->cluster_file, 0), hash_contents(tls->ca, 0)};
 
@@ -65,7 +66,8 @@ int sync_connection_open(struct sync_connection *c, struct ctl *ctl, struct rfs_
 		ctl->connection->tls_settled = false;
 	if ((rc = ctl_open(ctl, err)) != 0)
 		return rc;
-	*c = (struct sync_connection){.reloaded_ms = clock_mono_ms(), .connected_ms = clock_mono_ms()};
+	*c = (struct sync_connection){.reloaded_ms = clock_mono_ms(),
+	                              .connected_ms = clock_mono_ms()};
 	find_cluster_file(ctl, c->cluster_file);
 	c->opened = c->latest = hash_files(c, &ctl->connection->tls_files);
 	return 0;
@@ -123,7 +125,8 @@ bool sync_connection_refresh(struct sync_connection *c, struct ctl *ctl)
 		c->inspected_ms = now_ms;
 		c->is_outdated = needs_new_client(c, ctl, now_ms);
 	}
-	if (ctl->connection->tls != NULL && !c->is_outdated && now_ms >= c->reloaded_ms + RELOAD_MS) {
+	if (ctl->connection->tls != NULL && !c->is_outdated &&
+	    now_ms >= c->reloaded_ms + RELOAD_MS) {
 		c->reloaded_ms = now_ms;
 		reload_certificate(ctl->connection->tls);
 	}

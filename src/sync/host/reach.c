@@ -105,7 +105,8 @@ static bool make_plan(struct probe_plan *plan, struct ctl *ctl)
 	bool has_members;
 
 	client_get_info(ctl->cluster->client, &info);
-	s = survey_start(ctl->cluster->client, info.nodes, info.n_nodes, limit_ms, limit_ms, NULL, NULL);
+	s = survey_start(ctl->cluster->client, info.nodes, info.n_nodes, limit_ms, limit_ms, NULL,
+	                 NULL);
 	while ((st = survey_membership(s)) == NULL && s->pending > 0)
 		cluster_turn(ctl->cluster, limit_ms);
 	has_members = st != NULL;
@@ -130,7 +131,8 @@ static bool quorum_answers(struct ctl *ctl)
 	const struct fs_op op = {FS_OP_GETATTR, .ino = FS_ROOT_INO};
 	int code = -EINPROGRESS;
 
-	client_ask_leader(client_submit(ctl->cluster->client, &op, ANSWER_MS, read_on_answer, &code));
+	client_ask_leader(
+	        client_submit(ctl->cluster->client, &op, ANSWER_MS, read_on_answer, &code));
 	while (code == -EINPROGRESS)
 		cluster_turn(ctl->cluster, ANSWER_MS);
 	return code != RFS_ENOQUORUM;

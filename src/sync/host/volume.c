@@ -103,7 +103,8 @@ static void wait_for_mount(struct ctl *ctl, const char *path, uint64_t end_ms)
 
 	boot_wait_for_unit(ctl, unit, end_ms);
 	free(unit);
-	while (!is_mounted(ctl, path) && cluster_await_event(ctl->cluster, POLL_MS, min_u64(plan_ms, end_ms)))
+	while (!is_mounted(ctl, path) &&
+	       cluster_await_event(ctl->cluster, POLL_MS, min_u64(plan_ms, end_ms)))
 		continue;
 }
 

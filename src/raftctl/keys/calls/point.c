@@ -55,7 +55,8 @@ void ctl_set_point_key(const char *key, bool is_prefix)
 int ctl_take_moment(const struct ctl *ctl, enum option_id option, const char *text,
                     struct cluster_moment *m)
 {
-	*m = (struct cluster_moment){.text = text, .key = wanted.key, .is_prefix = wanted.is_prefix};
+	*m = (struct cluster_moment){
+	        .text = text, .key = wanted.key, .is_prefix = wanted.is_prefix};
 	return ctl_parse_when(ctl, option, text, &m->when);
 }
 

@@ -45,8 +45,8 @@ static bool is_in_history(struct ctl *ctl, const char *key)
 	struct past_status st;
 	struct past_change c;
 
-	if (ctl->cluster->answer != NULL || fs_path_check(path) != 0 || cluster_history_status(ctl->cluster, &st) != 0 ||
-	    st.oldest_index == 0)
+	if (ctl->cluster->answer != NULL || fs_path_check(path) != 0 ||
+	    cluster_history_status(ctl->cluster, &st) != 0 || st.oldest_index == 0)
 		return false;
 	p.op.past.from = st.oldest_index;
 	while (cluster_next_page(ctl->cluster, &p)) {
@@ -116,7 +116,8 @@ static bool has_parent(struct ctl *ctl, const char *key)
 	const char *slash = strrchr(key, '/');
 	struct fs_attr attr;
 
-	return slash == NULL || cluster_resolve(ctl->cluster, key, (size_t)(slash - key), &attr) == 0;
+	return slash == NULL ||
+	       cluster_resolve(ctl->cluster, key, (size_t)(slash - key), &attr) == 0;
 }
 
 /* Whether the user probably means the file `text` in the current directory, whose key is p->key. For example, "db.conf"

@@ -51,7 +51,8 @@ static int find_or_create_file(struct locked_run *r, struct fs_attr *attr)
 
 	if (rc != -ENOENT)
 		return rc;
-	rc = cluster_change(r->ctl->cluster, cluster_put_op(r->key, &r->modes, "", 0), &if_missing, &result);
+	rc = cluster_change(r->ctl->cluster, cluster_put_op(r->key, &r->modes, "", 0), &if_missing,
+	                    &result);
 	*attr = result.attr;
 	return rc == RFS_EPRECONDITION ? 0 : rc;
 }
@@ -125,7 +126,8 @@ static int get_lock(struct locked_run *r)
 	if (rc == -EBADF)
 		return ctl_error(r->ctl, CTL_NO, "%s: only a regular file can be locked", r->key);
 	if (rc == -EACCES && r->ctl->connection->tls != NULL)
-		return tls_context_name(r->ctl->connection->tls)->role == CERT_READER || cluster_is_witness(r->ctl->cluster)
+		return tls_context_name(r->ctl->connection->tls)->role == CERT_READER ||
+		                       cluster_is_witness(r->ctl->cluster)
 		               ? ctl_refuse_role(r->ctl, "lock run", CERT_CLIENT)
 		               : ctl_refuse_right(r->ctl, "lock run", ACCESS_WRITE, r->key);
 	return rc == 0 ? CTL_DONE : ctl_failed(r->ctl, r->key, rc, false);
@@ -166,7 +168,8 @@ static void release_lock(struct locked_run *r)
 	        min_u64(r->holder.deadlines.stop_ms, clock_mono_ms() + r->ctl->cluster->timeout_ms);
 
 	holder_release(&r->holder);
-	while (r->holder.state != HOLDER_ENDED && cluster_await_event(r->ctl->cluster, HOLDER_WORK_MS, until_ms))
+	while (r->holder.state != HOLDER_ENDED &&
+	       cluster_await_event(r->ctl->cluster, HOLDER_WORK_MS, until_ms))
 		continue;
 	holder_end(&r->holder);
 }
@@ -221,7 +224,8 @@ static int take_wait_limit(struct locked_run *r)
 		return CTL_USAGE;
 	r->give_up_ms = clock_mono_ms() + ms;
 	if (ctl->args.target.timeout_ms == 0)
-		ctl->cluster->timeout_ms = min_u64(ctl->cluster->timeout_ms, max_u64(ms, ANSWER_MS_MIN));
+		ctl->cluster->timeout_ms =
+		        min_u64(ctl->cluster->timeout_ms, max_u64(ms, ANSWER_MS_MIN));
 	return CTL_DONE;
 }
 
