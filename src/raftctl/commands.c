@@ -24,78 +24,25 @@
  * A folder uses only folders above it in this list; scripts/layers.sh says which ones. A large folder has its commands
  * at the top, and their parts in folders by topic. */
 #include <string.h>
-#include "core/args.h"
 #include "core/command.h"
-#include "keys/calls/operands.h"
 
-/* keys/ */
-extern const struct ctl_command cmd_set, cmd_setval, cmd_get, cmd_getval, cmd_delete, cmd_show,
-        cmd_ls, cmd_watch, cmd_txn, cmd_hold, cmd_lock, cmd_quota, cmd_bench;
-/* past/ */
-extern const struct ctl_command cmd_log, cmd_diff, cmd_undo, cmd_revert, cmd_snapshot, cmd_history,
-        cmd_destroy;
-/* admin/ */
-extern const struct ctl_command cmd_leader, cmd_getleader, cmd_status, cmd_member, cmd_transfer,
-        cmd_suspend, cmd_token, cmd_cert, cmd_config;
-/* rights/ */
-extern const struct ctl_command cmd_access, cmd_group, cmd_whoami;
-/* data/ */
-extern const struct ctl_command cmd_backup, cmd_extract, cmd_restore, cmd_check, cmd_recover,
-        cmd_export, cmd_import;
-/* merge/ */
-extern const struct ctl_command cmd_merge;
-/* deploy/ */
-extern const struct ctl_command cmd_deploy;
-/* sync/ */
-extern const struct ctl_command cmd_sync, cmd_rollout;
-/* host/ */
-extern const struct ctl_command cmd_init, cmd_join, cmd_backups, cmd_leave, cmd_move, cmd_rebuild,
-        cmd_upgrade;
-extern const struct ctl_command cmd_reconfigure;
-/* sites/ */
-extern const struct ctl_command cmd_drill, cmd_switchover, cmd_takeover, cmd_rejoin, cmd_split,
-        cmd_prefer;
-/* local/, doctor/, shell/ and monitor/ */
-extern const struct ctl_command cmd_cluster, cmd_demo, cmd_doctor, cmd_shell, cmd_connect,
-        cmd_monitor;
-extern const struct ctl_command cmd_complete; /* in no group, because only bash calls it */
+#define COMMAND(name) FIRST_COMMAND(name, NULL)
+
+#define FIRST_COMMAND(name, title) extern const struct ctl_command cmd_##name;
+#include "commands.def"
+#undef FIRST_COMMAND
+extern const struct ctl_command cmd_complete; /* not listed, because only bash calls it */
+
+static const struct {
+	const struct ctl_command *command;
+	const char *title;
+} listed[] = {
+#define FIRST_COMMAND(name, title) {&cmd_##name, title},
+#include "commands.def"
+#undef FIRST_COMMAND
+};
 
 const struct ctl_command *const ctl_default_command = &cmd_shell;
-
-#define COMMANDS(...) ((const struct ctl_command *const[]){__VA_ARGS__, NULL})
-
-/* In the order of --help and of the manual page. */
-const struct ctl_group ctl_groups[] = {
-        {"Set up and maintain this host",
-         COMMANDS(&cmd_init, &cmd_join, &cmd_token, &cmd_upgrade, &cmd_move, &cmd_leave)},
-
-        {"Monitor the cluster",
-         COMMANDS(&cmd_status, &cmd_doctor, &cmd_monitor, &cmd_leader)},
-
-        {"Read and change keys",
-         COMMANDS(&cmd_get, &cmd_set, &cmd_delete, &cmd_ls, &cmd_show, &cmd_watch, &cmd_txn,
-                  &cmd_deploy, &cmd_sync, &cmd_rollout, &cmd_hold, &cmd_lock, &cmd_quota)},
-
-        {"See and undo changes", COMMANDS(&cmd_log, &cmd_diff, &cmd_undo, &cmd_revert,
-                                          &cmd_snapshot, &cmd_history, &cmd_destroy)},
-
-        {"Back up and copy files", COMMANDS(&cmd_backups, &cmd_backup, &cmd_extract, &cmd_restore,
-                                            &cmd_check, &cmd_export, &cmd_import)},
-
-        {"Manage and repair nodes", COMMANDS(&cmd_member, &cmd_transfer, &cmd_rebuild,
-                                             &cmd_reconfigure, &cmd_recover, &cmd_merge, &cmd_config)},
-
-        {"Disaster recovery",
-         COMMANDS(&cmd_drill, &cmd_switchover, &cmd_takeover, &cmd_rejoin, &cmd_split, &cmd_prefer)},
-
-        {"Control access", COMMANDS(&cmd_cert, &cmd_access, &cmd_group, &cmd_whoami)},
-
-        {"Try things out", COMMANDS(&cmd_demo, &cmd_cluster, &cmd_bench, &cmd_suspend)},
-
-        {"Work interactively",
-         COMMANDS(&cmd_shell, &cmd_connect, &cmd_getleader, &cmd_getval, &cmd_setval)},
-        {0},
-};
 
 const struct ctl_example ctl_examples[] = {
         {"init", &cmd_init},
@@ -115,21 +62,6 @@ const struct ctl_example ctl_examples[] = {
         {"undo KEY", &cmd_undo},
         {"backup FILE", &cmd_backup},
         {"upgrade", &cmd_upgrade},
-        {0},
-};
-
-const struct ctl_form ctl_forms[] = {
-        {"@(backups|cluster|connect|join|move|prefer|rejoin|rollout|snapshot|switchover|token) *", 0, NULL},
-        {"@(cert list|history set|member list|quota list)", 1, NULL},
-        {"@(access @(list|reset)|cert @(create|init|renew|revoke|show))", 2, NULL},
-        {"member @(promote|remove)", 2, NULL},
-        {"access revoke", 3, NULL},
-        {"@(diff|log|ls|revert|undo) *", 1, operand_find_key},
-        {"export *", 2, operand_find_key},
-        {"import *", 2, operand_find_file},
-        {"txn *", 1, operand_find_file},
-        {"@(set|setval) *", 2, operand_find_value},
-        {"group remove", CTL_OPERANDS_MAX, operand_find_member},
         {0},
 };
 
@@ -175,11 +107,12 @@ const struct ctl_foreign_word ctl_foreign_words[] = {
 
 const struct ctl_command *ctl_command_at(size_t i)
 {
-	for (const struct ctl_group *g = ctl_groups; g->commands != NULL; g++)
-		for (const struct ctl_command *const *c = g->commands; *c != NULL; c++)
-			if (i-- == 0)
-				return *c;
-	return NULL;
+	return i < sizeof(listed) / sizeof(listed[0]) ? listed[i].command : NULL;
+}
+
+const char *ctl_title_at(size_t i)
+{
+	return listed[i].title;
 }
 
 const struct ctl_command *ctl_command_by_name(const char *name)

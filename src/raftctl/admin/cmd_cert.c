@@ -44,12 +44,23 @@ static int issue_and_print(struct ctl *ctl, const char *dir, struct cert_name *w
 	return CTL_DONE;
 }
 
-static int issue_run(struct ctl *ctl, enum cert_role role, int days)
+/* Returns the value of --days, or -1 after printing an error. */
+static int take_days(const struct ctl *ctl)
 {
+	uint64_t days = ISSUE_CERT_DAYS;
+
+	return ctl_take_number(ctl, OPT_DAYS, &days) == CTL_DONE ? (int)days : -1;
+}
+
+static int issue_certificate(struct ctl *ctl, enum cert_role role, bool is_witness)
+{
+	const int days = take_days(ctl);
 	const char *name = ctl->args.operands[2], *host = ctl_args_option(&ctl->args, OPT_HOST);
 	struct cert_name who = {.role = role,
-	                        .is_witness = strcmp(ctl->args.operands[0], "witness") == 0};
+	                        .is_witness = is_witness};
 
+	if (days < 0)
+		return CTL_USAGE;
 	if (role == CERT_NODE && !ctl_parse_id(name, &who.node_id))
 		return ctl_error(ctl, CTL_USAGE,
 		                 "cert node: ID must be a whole number above 0, not '%s'", name);
@@ -148,14 +159,17 @@ static int find_cluster(const struct ctl *ctl, struct config *cfg, struct rfs_er
 	return rc;
 }
 
-static int init_run(struct ctl *ctl, int days)
+static int init_run(struct ctl *ctl)
 {
+	const int days = take_days(ctl);
 	const char *dir = ctl->args.operands[1];
 	bool all = ctl_has_option(ctl, OPT_ALL);
 	struct config cfg = {0};
 	struct rfs_err err = {0};
 	int status;
 
+	if (days < 0)
+		return CTL_USAGE;
 	if (find_cluster(ctl, &cfg, &err) != 0 || issue_ca(dir, cfg.name, &err) != 0)
 		return cert_report_error(ctl, &err);
 	status = all ? issue_all(ctl, &cfg, dir, days) : CTL_DONE;
@@ -212,6 +226,8 @@ static int show_run(struct ctl *ctl)
 	struct rfs_err err = {0};
 	int64_t left_s;
 
+	if (take_days(ctl) < 0)
+		return CTL_USAGE;
 	if (issue_show(ctl->args.operands[1], &facts, &err) != 0)
 		return ctl_error(ctl, err.code == -EACCES ? CTL_REFUSED : CTL_NO, "%s", err.msg);
 	left_s = facts.ends_s - (int64_t)time(NULL);
@@ -222,81 +238,85 @@ static int show_run(struct ctl *ctl)
 
 /* ---- list and revoke, in a cluster that manages its certificates ---- */
 
-/* List the hosts, or revoke the certificate of the host `name` if that is not NULL. */
-static int roster_run(struct ctl *ctl, const char *name)
+/* List the hosts, or revoke the certificate of the host that an operand names. */
+static int roster_run(struct ctl *ctl)
 {
+	const char *name = ctl->args.operands[1];
 	struct rfs_err err = {0};
 
-	if ((name != NULL && cert_word_check(name, "name for a host", &err) != 0) ||
-	    (ctl_open(ctl, &err) != 0))
+	if (take_days(ctl) < 0)
+		return CTL_USAGE;
+	if ((name != NULL && cert_word_check(name, "name for a host", &err) != 0) || ctl_open(ctl, &err) != 0)
 		return cert_report_error(ctl, &err);
 	return name != NULL ? cert_revoke_run(ctl, name) : cert_list_run(ctl);
 }
 
 /* ---- the command ---- */
 
-/* Refuse an option that would be ignored, although it decides about rights. */
-static int check_options(const struct ctl *ctl, const char *sub)
+
+static int create_run(struct ctl *ctl)
 {
-	static const enum option_id of_create[] = {OPT_GROUP, OPT_ROLE, OPT_OUT, OPT_OWNER, OPT_AUTHORITY};
+	const int days = take_days(ctl);
 
-	for (size_t i = 0; i < sizeof(of_create) / sizeof(of_create[0]); i++) {
-		const enum option_id id = of_create[i];
+	return days < 0 ? CTL_USAGE : cert_create_run(ctl, ctl->args.operands[1], days);
+}
 
-		if (ctl_has_option(ctl, id) && strcmp(sub, "create") != 0 &&
-		    !(id == OPT_AUTHORITY && strcmp(sub, "renew") == 0))
-			return ctl_error(ctl, CTL_USAGE,
-			                 "--%s is for 'cert create', not for 'cert %s'",
-			                 option_name(id), sub);
-	}
+static int renew_run(struct ctl *ctl)
+{
+	const int days = take_days(ctl);
+
+	return days < 0 ? CTL_USAGE : cert_renew_run(ctl, ctl->args.operands[1], days);
+}
+
+static int issue_run(struct ctl *ctl)
+{
+	return issue_certificate(ctl, (enum cert_role)ctl_find_subcommand(&ctl->args)->variant, false);
+}
+
+static int witness_run(struct ctl *ctl)
+{
+	return issue_certificate(ctl, CERT_NODE, true);
+}
+
+static int print_mistake(const struct ctl *ctl, enum ctl_mistake mistake, enum option_id option)
+{
+	const char *name = ctl->args.operands[0];
+
+	if (take_days(ctl) < 0)
+		return CTL_USAGE;
+	if (mistake == CTL_FOREIGN_OPTION)
+		return ctl_error(ctl, CTL_USAGE, "--%s is for 'cert create', not for 'cert %s'", option_name(option), name);
+	if (mistake == CTL_UNKNOWN_SUBCOMMAND)
+		return ctl_error(ctl, CTL_USAGE,
+		                 "cert %s: unknown subcommand. Use create, list, renew, revoke, init, "
+		                 "node, witness, client, reader, admin or show", name);
 	return CTL_DONE;
 }
 
-static int cert_run(struct ctl *ctl)
-{
-	const char *sub = ctl->args.operands[0];
-	size_t n = ctl->args.n_operands;
-	uint64_t days = ISSUE_CERT_DAYS;
+static const struct ctl_subcommand rows[] = {
+        {"create", create_run, 1, 1, .usage = "cert create NAME --out DIR", .options = CTL_OPTION_LIST(OPT_GROUP, OPT_ROLE, OPT_OUT, OPT_OWNER, OPT_AUTHORITY)},
+        {"list", roster_run, .usage = "cert list"},
+        {"renew", renew_run, 1, 1, {OPERAND_FILE}, .usage = "cert renew DIR", .options = CTL_OPTION_LIST(OPT_AUTHORITY)},
+        {"revoke", roster_run, 1, 1, {OPERAND_CERT}, .usage = "cert revoke NAME"},
+        {"show", show_run, 1, 1, {OPERAND_FILE}, .usage = "cert show FILE"},
+        {"init", init_run, 1, 1, {OPERAND_FILE}, .usage = "cert init DIR"},
+        {"reader", issue_run, 2, 2, {OPERAND_FILE}, .is_unlisted = true, .variant = CERT_READER, .usage = "cert reader DIR NAME"},
+        {"client", issue_run, 2, 2, {OPERAND_FILE}, .is_unlisted = true, .variant = CERT_CLIENT, .usage = "cert client DIR NAME"},
+        {"admin", issue_run, 2, 2, {OPERAND_FILE}, .is_unlisted = true, .variant = CERT_ADMIN, .usage = "cert admin DIR NAME"},
+        {"node", issue_run, 2, 2, {OPERAND_FILE}, .is_unlisted = true, .variant = CERT_NODE, .usage = "cert node DIR ID"},
+        {"witness", witness_run, 2, 2, .is_unlisted = true, .usage = "cert witness DIR ID"},
+        {0},
+};
 
-	if (ctl_take_number(ctl, OPT_DAYS, &days) != CTL_DONE ||
-	    check_options(ctl, sub) != CTL_DONE)
-		return CTL_USAGE;
-	if (strcmp(sub, "create") == 0)
-		return n == 2 ? cert_create_run(ctl, ctl->args.operands[1], (int)days)
-		              : ctl_error(ctl, CTL_USAGE, "usage: cert create NAME --out DIR");
-	if (strcmp(sub, "renew") == 0)
-		return n == 2 ? cert_renew_run(ctl, ctl->args.operands[1], (int)days)
-		              : ctl_error(ctl, CTL_USAGE, "usage: cert renew DIR");
-	if (strcmp(sub, "init") == 0)
-		return n == 2 ? init_run(ctl, (int)days)
-		              : ctl_error(ctl, CTL_USAGE, "usage: cert init DIR");
-	if (strcmp(sub, "show") == 0)
-		return n == 2 ? show_run(ctl) : ctl_error(ctl, CTL_USAGE, "usage: cert show FILE");
-	if (strcmp(sub, "list") == 0)
-		return n == 1 ? roster_run(ctl, NULL)
-		              : ctl_error(ctl, CTL_USAGE, "usage: cert list");
-	if (strcmp(sub, "revoke") == 0)
-		return n == 2 ? roster_run(ctl, ctl->args.operands[1])
-		              : ctl_error(ctl, CTL_USAGE, "usage: cert revoke NAME");
-	for (enum cert_role r = CERT_READER; r <= CERT_NODE; r++) {
-		if (strcmp(sub, cert_role_name(r)) != 0 &&
-		    (r != CERT_NODE || strcmp(sub, "witness") != 0))
-			continue;
-		if (n == 3)
-			return issue_run(ctl, r, (int)days);
-		return ctl_error(ctl, CTL_USAGE, "usage: cert %s DIR %s", sub,
-		                 r == CERT_NODE ? "ID" : "NAME");
-	}
-	return ctl_error(ctl, CTL_USAGE,
-	                 "cert %s: unknown subcommand. Use create, list, renew, revoke, init, "
-	                 "node, witness, client, reader, admin or show",
-	                 sub);
-}
+static const struct ctl_subcommands subcommands = {
+        .rows = rows,
+        .print_mistake = print_mistake,
+};
 
 static const struct ctl_option options[] = {
         OPTION_PATH(OPT_OUT, "DIR", "create: the directory for the new files"),
-        OPTION_TEXT(OPT_GROUP, "GROUP", "create: the certificate joins this group; may be repeated"),
-        OPTION_TEXT(OPT_ROLE, "ROLE", "create: client (default), reader or admin"),
+        OPTION_OF(OPERAND_GROUP, OPT_GROUP, "GROUP", "create: the certificate joins this group; may be repeated"),
+        OPTION_OF(OPERAND_SERVICE_ROLE, OPT_ROLE, "ROLE", "create: client (default), reader or admin"),
         OPTION_TEXT(OPT_OWNER, "USER[:GROUP]", "create: the owner of the files (default: the owner of DIR)"),
         OPTION_PATH(OPT_AUTHORITY, "DIR", "create, renew: where ca.key is, in a cluster set up by hand"),
         OPTION_FLAG(OPT_ALL, "init: also issue certificates for all nodes, a client and an administrator"),
@@ -353,5 +373,6 @@ const struct ctl_command cmd_cert = {
         .operands_max = 3,
         .options = options,
         .offline = true,
-        .run = cert_run,
+        .subcommands = &subcommands,
+        .kinds = {OPERAND_ROLE},
 };

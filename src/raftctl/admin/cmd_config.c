@@ -45,7 +45,7 @@ static void print_config(const struct ctl *ctl, const struct config *cfg)
 		json_decref(o);
 }
 
-static int check_config(const struct ctl *ctl)
+static int check_config(struct ctl *ctl)
 {
 	static struct config cfg;
 	const char *given = ctl->args.n_operands > 1 ? ctl->args.operands[1] : ctl->args.target.file;
@@ -97,7 +97,7 @@ static void print_import(const struct ctl *ctl, const char *out, const struct bu
 	}
 }
 
-static int import_config(const struct ctl *ctl)
+static int import_config(struct ctl *ctl)
 {
 	const char *out = ctl_args_option(&ctl->args, OPT_OUT);
 	struct rfs_err err = {0};
@@ -105,8 +105,6 @@ static int import_config(const struct ctl *ctl)
 	size_t n_nodes = 0;
 	int status;
 
-	if (ctl->args.n_operands < 2)
-		return ctl_usage_error(ctl, "config import: say which FILE to import", NULL);
 	if (foreign_config_convert(ctl->args.operands[1], &toml, &n_nodes, &err) != 0)
 		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
 	status = out != NULL ? write_new_file(ctl, out, &toml) : CTL_DONE;
@@ -116,18 +114,24 @@ static int import_config(const struct ctl *ctl)
 	return status;
 }
 
-static int config_run(struct ctl *ctl)
+static int print_mistake(const struct ctl *ctl, enum ctl_mistake mistake, enum option_id option)
 {
-	const char *sub = ctl->args.operands[0];
-
-	if (strcmp(sub, "check") == 0)
-		return check_config(ctl);
-	if (strcmp(sub, "import") == 0)
-		return import_config(ctl);
-	return ctl_error(ctl, CTL_USAGE,
-	                 "config %s: unknown subcommand. Use 'config check' or 'config import'",
-	                 sub);
+	(void)option;
+	if (mistake != CTL_UNKNOWN_SUBCOMMAND)
+		return CTL_DONE;
+	return ctl_error(ctl, CTL_USAGE, "config %s: unknown subcommand. Use 'config check' or 'config import'", ctl->args.operands[0]);
 }
+
+static const struct ctl_subcommand rows[] = {
+        {"check", check_config, 0, 1, .kinds = {OPERAND_FILE}},
+        {"import", import_config, 1, 1, {OPERAND_FILE}, .too_few = "config import: say which FILE to import"},
+        {0},
+};
+
+static const struct ctl_subcommands subcommands = {
+        .rows = rows,
+        .print_mistake = print_mistake,
+};
 
 static const struct ctl_option options[] = {
         OPTION_PATH(OPT_OUT, "FILE", "import: create FILE instead of printing; it must not exist"),
@@ -167,5 +171,5 @@ const struct ctl_command cmd_config = {
         .operands_max = 2,
         .options = options,
         .offline = true,
-        .run = config_run,
+        .subcommands = &subcommands,
 };

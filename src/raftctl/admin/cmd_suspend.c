@@ -100,4 +100,5 @@ const struct ctl_command cmd_suspend = {
         .operands_min = 1,
         .operands_max = 2,
         .run = suspend_run,
+        .kinds = {OPERAND_NODE},
 };

@@ -406,9 +406,9 @@ static int token_run(struct ctl *ctl)
 
 static const struct ctl_option options[] = {
         OPTION_SECONDS(OPT_EPHEMERAL, "TIME", ROSTER_EPHEMERAL_S_MIN, TTL_S_MAX, "create: remove a host after it has been offline this long, such as 1h"),
-        OPTION_TEXT(OPT_GROUP, "GROUP", "create: the host joins this group; may be repeated"),
+        OPTION_OF(OPERAND_GROUP, OPT_GROUP, "GROUP", "create: the host joins this group; may be repeated"),
         OPTION_TEXT(OPT_LIKE, "NAME", "create: copy the role and the groups of this host"),
-        OPTION_TEXT(OPT_ROLE, "ROLE", "create: node (default), standby, witness, admin, client or reader"),
+        OPTION_OF(OPERAND_ROLE, OPT_ROLE, "ROLE", "create: node (default), standby, witness, admin, client or reader"),
         OPTION_SECONDS(OPT_TTL, "TIME", 1, TTL_S_MAX, "create: how long the token is valid, such as 15m (default: 1d)"),
         OPTION_NUMBER(OPT_USES, "N", 1, ROSTER_USES_MAX, "create: let N hosts join, as clients, readers or standbys"),
         {0},
@@ -450,4 +450,5 @@ const struct ctl_command cmd_token = {
         .operands_max = 2,
         .options = options,
         .run = token_run,
+        .has_no_dash_operands = true,
 };

@@ -30,4 +30,5 @@ const struct ctl_command cmd_transfer = {
         .details = details,
         .operands_max = 1,
         .run = transfer_run,
+        .kinds = {OPERAND_NODE},
 };

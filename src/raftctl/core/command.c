@@ -1,14 +1,10 @@
-/* The options and subcommands that a command takes. */
+/* The options that a command takes. */
 #include "command.h"
-
-#include <ctype.h>
-#include <stdio.h>
-#include <string.h>
 
 const struct ctl_option ctl_common_options[] = {
         OPTION_PATH(OPT_CLUSTER, "FILE", "the cluster file"),
         OPTION_PATH(OPT_DATA_DIR, "DIR", "the data directory of a host set up by init or join"),
-        OPTION_TEXT(OPT_ENDPOINT, "HOST:PORT",
+        OPTION_OF(OPERAND_ENDPOINT, OPT_ENDPOINT, "HOST:PORT",
                     "ask this node instead of those in the cluster file, which is then\n"
                     "                        only used for [tls]; may be repeated"),
         OPTION_PATH(
@@ -53,20 +49,5 @@ const struct ctl_option *ctl_option_at(const struct ctl_command *c, size_t i)
 		if ((common_bits[k] & ignored) == 0 &&
 		    option_find(own, ctl_common_options[k].id) == NULL && i-- == 0)
 			return &ctl_common_options[k];
-	return NULL;
-}
-
-const char *ctl_subcommand_at(const struct ctl_command *c, size_t i,
-                              char name[CTL_SUBCOMMAND_BYTES])
-{
-	for (const char *at = c->operands; *at != '\0'; at += strspn(at, " |[]")) {
-		size_t n = strcspn(at, " |[]");
-
-		if (islower((unsigned char)*at) && i-- == 0) {
-			(void)snprintf(name, CTL_SUBCOMMAND_BYTES, "%.*s", (int)n, at);
-			return at + n;
-		}
-		at += n;
-	}
 	return NULL;
 }

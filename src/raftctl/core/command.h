@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
-#include "option.h"
+#include "subcommand.h"
 
 struct ctl;
 
@@ -40,6 +40,11 @@ struct ctl_command {
 	 * indented paragraph keeps its layout. */
 	const char *details;
 	size_t operands_min, operands_max;
+	enum operand_kind kinds[OPERAND_KINDS_MAX];
+	/* Set this if an operand must exist. A word such as -y that names nothing is then an option. */
+	operand_find_fn *find_operand;
+	bool has_no_dash_operands; /* a word such as -y is always an option */
+	const struct ctl_subcommands *subcommands; /* may be NULL */
 	const struct ctl_option *options; /* the command's own options; may be NULL */
 	/* The CTL_OPTION_* bits of the common options that have no effect on this command. --help and completion omit
 	 * them. */
@@ -57,8 +62,9 @@ struct ctl_command {
 	/* The command may print messages that contain keys, and then suggest a command to paste. See
 	 * ctl_may_offer(). */
 	bool offers_commands;
-	/* Runs the command, and returns an exit code. NULL if the command needs RocksDB or libarchive, which raftctl
-	 * does not link. raftctl then executes raftfs to run the command (start/start.h). */
+	/* Runs the command, and returns an exit code. If no subcommand has a function either, NULL means that the
+	 * command needs RocksDB or libarchive, which raftctl does not link. raftctl then executes raftfs to run the
+	 * command (start/start.h). */
 	int (*run)(struct ctl *ctl);
 	/* An option with which the command needs RocksDB or libarchive, such as OPT_RESTORE for `init --restore`. If the
 	 * user gives that option, raftfs runs the command, and `run` is not called. May be 0. */
@@ -82,12 +88,6 @@ const struct ctl_option *ctl_option_at(const struct ctl_command *c, size_t i);
  * must not accept --yes, because it has an option such as --yes-i-may-lose-data. */
 const struct ctl_option *ctl_option_yes(const struct ctl_command *c);
 
-#define CTL_SUBCOMMAND_BYTES 32
-/* Copy subcommand number `i`, counted from 0, to `name`. The subcommands are the lower-case words in the usage line
- * c->operands. Returns the rest of the usage line after that word, or NULL if there are fewer subcommands. */
-const char *ctl_subcommand_at(const struct ctl_command *c, size_t i,
-                              char name[CTL_SUBCOMMAND_BYTES]);
-
 /* ---- help.c ---- */
 
 /* Print the --help text of the command `c`, or that of raftctl itself if `c` is NULL. */
@@ -97,13 +97,9 @@ void ctl_help_briefly(void);
 
 /* ---- ../commands.c: the list of commands ---- */
 
-/* Commands that --help lists under one title. */
-struct ctl_group {
-	const char *title;
-	const struct ctl_command *const *commands; /* ends with NULL */
-};
-
-extern const struct ctl_group ctl_groups[]; /* ends with a group without commands */
+/* Returns the title under which --help lists command number `i` and those after it, or NULL if that command does not
+ * begin a group. */
+const char *ctl_title_at(size_t i);
 
 /* A command that `raftctl -h` lists, with its most common operands. */
 struct ctl_example {
@@ -118,21 +114,6 @@ const struct ctl_command *ctl_command_at(size_t i);
 const struct ctl_command *ctl_command_by_name(const char *name); /* NULL: no such command */
 /* The command that runs if the command line names none. */
 extern const struct ctl_command *const ctl_default_command;
-
-/* Rules by which short_options.c decides whether a word such as -y is an operand or an option. They apply if the
- * command and its first operand match the fnmatch(3) pattern `words`. If no pattern matches, ctl_command.operands_max
- * decides. */
-struct ctl_form {
-	const char *words;
-	/* The maximum number of operands, including the subcommand. A word such as -y is an option if counting it as an
-	 * operand would exceed this maximum. So with 0, the word is always an option. */
-	size_t operands_max;
-	/* Checks whether operand `i` names an existing key or file. Returns 0, -ENOENT, or an error of cluster_wait().
-	 * Leave this NULL if the command also accepts names that do not exist. */
-	int (*find)(struct ctl *ctl, size_t i);
-};
-
-extern const struct ctl_form ctl_forms[];
 
 /* What raftctl suggests if the user types a command that only other tools have. */
 struct ctl_foreign_word {

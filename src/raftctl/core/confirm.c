@@ -124,7 +124,7 @@ static int confirm_operand(struct ctl *ctl, size_t i)
 	const struct ctl_args *a = &ctl->args;
 	const struct ctl_option *o = short_option_at(a, i);
 	const char *word = a->operands[i];
-	const bool is_value = i > 0 && strstr(a->command->operands, "VALUE") != NULL;
+	const bool is_value = i < OPERAND_KINDS_MAX && a->command->kinds[i] == OPERAND_VALUE;
 
 	if (o != NULL && (!is_value || isatty(STDERR_FILENO)))
 		return ctl_confirm_if_typed(

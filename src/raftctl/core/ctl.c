@@ -179,8 +179,10 @@ int ctl_take_number(const struct ctl *ctl, enum option_id id, uint64_t *out)
 
 bool ctl_is_delegated(const struct ctl_args *args)
 {
-	return args->command->run == NULL ||
-	       ctl_args_option(args, args->command->delegated_option) != NULL;
+	const struct ctl_command *c = args->command;
+	const bool has_function = c->run != NULL || (c->subcommands != NULL && c->subcommands->rows[0].run != NULL);
+
+	return !has_function || ctl_args_option(args, c->delegated_option) != NULL;
 }
 
 static int run_delegated(struct ctl *ctl)
@@ -193,16 +195,26 @@ static int run_delegated(struct ctl *ctl)
 	return d->run(ctl);
 }
 
+static int run_function(struct ctl *ctl)
+{
+	const struct ctl_subcommand *sub = ctl_find_subcommand(&ctl->args);
+
+	if (ctl_check_subcommand(ctl) != CTL_DONE)
+		return CTL_USAGE;
+	if (ctl_is_delegated(&ctl->args))
+		return run_delegated(ctl);
+	return sub != NULL ? sub->run(ctl) : ctl->args.command->run(ctl);
+}
+
 int ctl_run(struct ctl *ctl)
 {
 	const struct ctl_command *command = ctl->args.command;
-	const bool is_delegated = ctl_is_delegated(&ctl->args);
 	char hint[SUGGESTION_BYTES];
 	struct rfs_err err = {0};
 	const char *zone_warning;
 	int status;
 
-	if (is_delegated && ctl->delegated == NULL)
+	if (ctl_is_delegated(&ctl->args) && ctl->delegated == NULL)
 		return ctl_error(ctl, CTL_USAGE,
 		                 "%s needs the program raftfs, in the directory of raftctl or in "
 		                 "$PATH: %s",
@@ -214,7 +226,7 @@ int ctl_run(struct ctl *ctl)
 	if (!command->offline && ctl_open(ctl, &err) != 0)
 		status = ctl_print_failure(ctl, &err);
 	else
-		status = is_delegated ? run_delegated(ctl) : command->run(ctl);
+		status = run_function(ctl);
 	if (status == CTL_USAGE && ctl->args.n_operands > 0 &&
 	    suggest_subcommand(command, ctl->args.operands[0], hint)[0] != '\0')
 		(void)fprintf(stderr, "%s\n", hint);

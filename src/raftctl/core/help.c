@@ -36,16 +36,20 @@ static void print_options(const struct ctl_command *c)
 	}
 }
 
-static void print_group(const struct ctl_group *g)
+static void print_commands(void)
 {
-	(void)printf("\n%s:\n", g->title);
-	for (const struct ctl_command *const *c = g->commands; *c != NULL; c++) {
-		int width = printf("  %s %s", (*c)->name, (*c)->operands);
+	const struct ctl_command *c;
 
+	for (size_t i = 0; (c = ctl_command_at(i)) != NULL; i++) {
+		int width;
+
+		if (ctl_title_at(i) != NULL)
+			(void)printf("\n%s:\n", ctl_title_at(i));
+		width = printf("  %s %s", c->name, c->operands);
 		if (width < HELP_COLUMN)
-			(void)printf("%*s%s\n", HELP_COLUMN - width, "", (*c)->summary);
+			(void)printf("%*s%s\n", HELP_COLUMN - width, "", c->summary);
 		else
-			(void)printf("\n%*s%s\n", HELP_COLUMN, "", (*c)->summary);
+			(void)printf("\n%*s%s\n", HELP_COLUMN, "", c->summary);
 	}
 }
 
@@ -55,8 +59,7 @@ static void help_tool(void)
 	             "raftfs cluster, and manage its nodes.\n\n  raftctl set color blue\n  raftctl "
 	             "get color\n  raftctl status\n\nWithout a command, raftctl reads commands "
 	             "line by line. These are the commands:\n");
-	for (const struct ctl_group *g = ctl_groups; g->commands != NULL; g++)
-		print_group(g);
+	print_commands();
 	(void)printf("\noptions, before or after the command:\n");
 	print_options(NULL);
 	(void)printf("  --help                show this text; for one command: raftctl COMMAND "

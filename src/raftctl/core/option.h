@@ -13,6 +13,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include "operand.h"
 
 enum option_id {
 	OPTIONS_END, /* marks the end of an option table */
@@ -41,19 +42,21 @@ struct ctl_option {
 	/* The range of a numeric value, in the unit that option_parse() returns. */
 	uint64_t min, max;
 	const char *help; /* NULL: --help omits the option */
+	enum operand_kind kind; /* what the value names, for completion */
 };
 
 /* clang-format off */
-#define OPTION_FLAG(id, help)                           {id, VALUE_NONE, NULL, 0, 0, help}
-#define OPTION_TEXT(id, placeholder, help)              {id, VALUE_TEXT, placeholder, 0, 0, help}
-#define OPTION_PATH(id, placeholder, help)              {id, VALUE_PATH, placeholder, 0, 0, help}
-#define OPTION_COMMAND(id, help)                        {id, VALUE_COMMAND, "COMMAND", 0, 0, help}
-#define OPTION_NUMBER(id, placeholder, min, max, help)  {id, VALUE_NUMBER, placeholder, min, max, help}
-#define OPTION_AMOUNT(id, placeholder, min, max, help)  {id, VALUE_AMOUNT, placeholder, min, max, help}
-#define OPTION_TIME(id, placeholder, min, max, help)    {id, VALUE_TIME, placeholder, min, max, help}
-#define OPTION_SECONDS(id, placeholder, min, max, help) {id, VALUE_SECONDS, placeholder, min, max, help}
-#define OPTION_PERIOD(id, placeholder, min, max, help)  {id, VALUE_PERIOD, placeholder, min, max, help}
-#define OPTION_DAYS(id, placeholder, min, max, help)    {id, VALUE_DAYS, placeholder, min, max, help}
+#define OPTION_FLAG(id, help)                           {id, VALUE_NONE, NULL, 0, 0, help, OPERAND_OTHER}
+#define OPTION_TEXT(id, placeholder, help)              {id, VALUE_TEXT, placeholder, 0, 0, help, OPERAND_OTHER}
+#define OPTION_OF(kind, id, placeholder, help)          {id, VALUE_TEXT, placeholder, 0, 0, help, kind}
+#define OPTION_PATH(id, placeholder, help)              {id, VALUE_PATH, placeholder, 0, 0, help, OPERAND_FILE}
+#define OPTION_COMMAND(id, help)                        {id, VALUE_COMMAND, "COMMAND", 0, 0, help, OPERAND_OTHER}
+#define OPTION_NUMBER(id, placeholder, min, max, help)  {id, VALUE_NUMBER, placeholder, min, max, help, OPERAND_OTHER}
+#define OPTION_AMOUNT(id, placeholder, min, max, help)  {id, VALUE_AMOUNT, placeholder, min, max, help, OPERAND_OTHER}
+#define OPTION_TIME(id, placeholder, min, max, help)    {id, VALUE_TIME, placeholder, min, max, help, OPERAND_OTHER}
+#define OPTION_SECONDS(id, placeholder, min, max, help) {id, VALUE_SECONDS, placeholder, min, max, help, OPERAND_OTHER}
+#define OPTION_PERIOD(id, placeholder, min, max, help)  {id, VALUE_PERIOD, placeholder, min, max, help, OPERAND_OTHER}
+#define OPTION_DAYS(id, placeholder, min, max, help)    {id, VALUE_DAYS, placeholder, min, max, help, OPERAND_OTHER}
 /* clang-format on */
 
 #define OPTION_DAY_MS UINT64_C(86400000)

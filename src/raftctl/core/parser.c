@@ -161,17 +161,12 @@ static int parse_option(const struct parse *p, int *i)
 	return rc;
 }
 
-/* A subcommand takes a program only if its usage has "--", and only after an operand of its own. */
+/* A subcommand takes a program only after an operand of its own. */
 static bool can_program_follow(const struct ctl_args *a)
 {
-	char name[CTL_SUBCOMMAND_BYTES];
-	const char *form;
+	const struct ctl_subcommand *sub = ctl_find_subcommand(a);
 
-	for (size_t i = 0; (form = ctl_subcommand_at(a->command, i, name)) != NULL; i++)
-		if (strcmp(name, a->operands[0]) == 0)
-			return a->n_operands > 1 &&
-			       memmem(form, strcspn(form, "|"), "--", 2) != NULL;
-	return true;
+	return sub == NULL || (sub->takes_program && a->n_operands > 1);
 }
 
 static bool begins_program(const struct ctl_args *a, const char *arg)

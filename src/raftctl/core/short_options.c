@@ -3,7 +3,6 @@
 
 #include <ctype.h>
 #include <errno.h>
-#include <fnmatch.h>
 #include <string.h>
 #include "ctl.h"
 
@@ -35,26 +34,17 @@ const struct ctl_option *short_option_at(const struct ctl_args *a, size_t i)
 	return find_letter(a->command, word[1]);
 }
 
-static struct ctl_form find_form(const struct ctl_args *a)
-{
-	char words[2 * CTL_SUBCOMMAND_BYTES];
-
-	(void)snprintf(words, sizeof(words), "%s %s", a->command->name,
-	               a->n_operands > 0 ? a->operands[0] : "");
-	for (const struct ctl_form *form = ctl_forms; form->words != NULL; form++)
-		if (fnmatch(form->words, words, FNM_EXTMATCH) == 0)
-			return *form;
-	return (struct ctl_form){.operands_max = a->command->operands_max};
-}
 
 bool short_options_fit_as_names(const struct ctl_args *a)
 {
-	char name[CTL_SUBCOMMAND_BYTES];
+	const struct ctl_command *c = a->command;
+	const struct ctl_subcommand *sub = ctl_find_subcommand(a);
 
-	if (a->n_operands > 0 && short_option_at(a, 0) != NULL &&
-	    ctl_subcommand_at(a->command, 0, name) != NULL)
+	if (a->n_operands == 0)
+		return true;
+	if (c->has_no_dash_operands || (c->subcommands != NULL && short_option_at(a, 0) != NULL))
 		return false;
-	return a->n_operands <= find_form(a).operands_max;
+	return a->n_operands <= c->operands_max && (sub == NULL || a->n_operands - 1 <= sub->operands_max);
 }
 
 static void add_letters(struct ctl_args *a, const char *letters)
@@ -87,20 +77,21 @@ void short_options_take(struct ctl_args *a)
 int short_options_settle(struct ctl *ctl)
 {
 	struct ctl_args *a = &ctl->args;
-	const struct ctl_form form = find_form(a);
+	const struct ctl_subcommand *sub = ctl_find_subcommand(a);
+	operand_find_fn *find = sub != NULL ? sub->find_operand : a->command->find_operand;
 	struct rfs_err err = {0};
 	size_t n_names = 0;
 
 	for (size_t i = 0; i < a->n_operands; i++)
 		n_names += short_option_at(a, i) == NULL;
-	if (form.find == NULL || n_names == a->n_operands || n_names < a->command->operands_min)
+	if (find == NULL || n_names == a->n_operands || n_names < a->command->operands_min)
 		return CTL_DONE;
 	ctl->cluster->timeout_ms =
 	        a->target.timeout_ms != 0 ? a->target.timeout_ms : CLUSTER_TIMEOUT_MS_DEFAULT;
 	if (ctl_open(ctl, &err) != 0)
 		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
 	for (size_t i = 0; i < a->n_operands; i++) {
-		const int rc = short_option_at(a, i) != NULL ? form.find(ctl, i) : 0;
+		const int rc = short_option_at(a, i) != NULL ? find(ctl, i) : 0;
 
 		if (rc == -ENOENT)
 			short_options_take(a);

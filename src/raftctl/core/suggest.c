@@ -170,13 +170,16 @@ const char *suggest_subcommand(const struct ctl_command *c, const char *word,
                                char out[SUGGESTION_BYTES])
 {
 	struct search s = begin_search(word, strlen(word));
-	char name[CTL_SUBCOMMAND_BYTES];
-
+	
 	out[0] = '\0';
-	for (size_t i = 0; ctl_subcommand_at(c, i, name) != NULL; i++) {
-		if (strcmp(name, word) == 0)
+	if (c->subcommands == NULL)
+		return out;
+	for (const struct ctl_subcommand *sub = c->subcommands->rows; sub->name != NULL; sub++) {
+		if (sub->is_unlisted)
+			continue;
+		if (strcmp(sub->name, word) == 0)
 			return out;
-		consider_meaning(&s, name);
+		consider_meaning(&s, sub->name);
 	}
 	return ask_about(&s, begin_command(c->name), out);
 }

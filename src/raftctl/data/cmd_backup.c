@@ -51,4 +51,5 @@ const struct ctl_command cmd_backup = {
         .operands_max = 1,
         .options = options,
         .offline = true, /* --from-data needs no cluster */
+        .kinds = {OPERAND_FILE},
 };

@@ -29,4 +29,5 @@ const struct ctl_command cmd_check = {
         .operands_min = 1,
         .operands_max = 1,
         .offline = true,
+        .kinds = {OPERAND_FILE},
 };

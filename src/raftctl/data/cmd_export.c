@@ -2,6 +2,7 @@
  * directory or tar file, and back. */
 #include "../core/command.h"
 #include "../core/confirm.h"
+#include "../keys/calls/operands.h"
 #include "../keys/calls/point.h"
 #include "../../archive/archive.h"
 
@@ -70,6 +71,8 @@ const struct ctl_command cmd_export = {
         .options = export_options,
         .operands_min = 1,
         .operands_max = 2,
+        .kinds = {OPERAND_FILE, OPERAND_KEY},
+        .find_operand = operand_find_key,
 };
 
 const struct ctl_command cmd_import = {
@@ -81,4 +84,6 @@ const struct ctl_command cmd_import = {
         .operands_min = 1,
         .operands_max = 2,
         .leaves_session_empty = true,
+        .kinds = {OPERAND_FILE, OPERAND_KEY},
+        .find_operand = operand_find_file,
 };

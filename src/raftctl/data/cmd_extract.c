@@ -39,4 +39,5 @@ const struct ctl_command cmd_extract = {
         .operands_max = 2,
         .options = options,
         .offline = true,
+        .kinds = {OPERAND_FILE, OPERAND_KEY},
 };

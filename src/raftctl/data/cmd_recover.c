@@ -54,4 +54,5 @@ const struct ctl_command cmd_recover = {
         .operands_max = 1,
         .options = options,
         .offline = true,
+        .kinds = {OPERAND_FILE},
 };

@@ -40,4 +40,5 @@ const struct ctl_command cmd_restore = {
         .operands_max = 1,
         .options = options,
         .offline = true,
+        .kinds = {OPERAND_FILE},
 };

@@ -60,4 +60,5 @@ const struct ctl_command cmd_deploy = {
         .operands_min = 2,
         .operands_max = 2,
         .leaves_session_empty = true,
+        .kinds = {OPERAND_FILE, OPERAND_KEY},
 };

@@ -602,4 +602,5 @@ const struct ctl_command cmd_destroy = {
         .options = options,
         .offers_commands = true,
         .run = destroy_run,
+        .kinds = {OPERAND_KEY},
 };

@@ -10,6 +10,7 @@
 #include "../../cluster/dirs.h"
 #include "../../cluster/own_rights.h"
 #include "../core/failed.h"
+#include "../keys/calls/operands.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
 #include "../../history/reading/changes.h"
@@ -332,9 +333,9 @@ static int diff_run(struct ctl *ctl)
 }
 
 static const struct ctl_option options[] = {
-        OPTION_TEXT(OPT_FROM, "POINT",
+        OPTION_OF(OPERAND_POINT, OPT_FROM, "POINT",
                     "the older state: 1207, 2h-ago, 2026-12-24T18:00 or a snapshot"),
-        OPTION_TEXT(OPT_TO, "POINT", "the newer state (default: now)"),
+        OPTION_OF(OPERAND_POINT, OPT_TO, "POINT", "the newer state (default: now)"),
         OPTION_FLAG(OPT_NAME_STATUS, "only list the keys that differ"),
         OPTION_FLAG(OPT_STAT, "list the keys, and count the added and removed lines"),
         {0},
@@ -366,4 +367,6 @@ const struct ctl_command cmd_diff = {
         .operands_max = 1,
         .options = options,
         .run = diff_run,
+        .kinds = {OPERAND_KEY},
+        .find_operand = operand_find_key,
 };

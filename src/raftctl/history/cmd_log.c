@@ -11,6 +11,7 @@
 #include "../../cluster/cluster.h"
 #include "../../cluster/dirs.h"
 #include "../core/failed.h"
+#include "../keys/calls/operands.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
 #include "../../history/reading/author.h"
@@ -508,10 +509,10 @@ static int log_run(struct ctl *ctl)
 
 static const struct ctl_option options[] = {
         OPTION_FLAG(OPT_P, "also show the differences, as 'raftctl diff' does"),
-        OPTION_TEXT(OPT_SINCE, "POINT",
+        OPTION_OF(OPERAND_POINT, OPT_SINCE, "POINT",
                     "only later changes: 2h, yesterday, 2026-12-24, 1207 or a snapshot"),
-        OPTION_TEXT(OPT_UNTIL, "POINT", "only changes up to this point"),
-        OPTION_TEXT(OPT_BY, "AUTHOR",
+        OPTION_OF(OPERAND_POINT, OPT_UNTIL, "POINT", "only changes up to this point"),
+        OPTION_OF(OPERAND_CERT, OPT_BY, "AUTHOR",
                     "only changes by this host, certificate or user: web1, deploy, uid:1000"),
         OPTION_NUMBER(OPT_N, "COUNT", 1, UINT64_MAX, "only the newest COUNT changes"),
         OPTION_FLAG(OPT_ALL, "list every name instead of summaries, including editor swap files"),
@@ -546,4 +547,6 @@ const struct ctl_command cmd_log = {
         .operands_max = 1,
         .options = options,
         .run = log_run,
+        .kinds = {OPERAND_KEY},
+        .find_operand = operand_find_key,
 };

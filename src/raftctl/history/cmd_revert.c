@@ -7,6 +7,7 @@
 #include "../core/failed.h"
 #include "../core/offer.h"
 #include "../../cluster/local/mount_path.h"
+#include "../keys/calls/operands.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
 #include "../../history/reading/changes.h"
@@ -193,7 +194,7 @@ static int revert_run(struct ctl *ctl)
 }
 
 static const struct ctl_option options[] = {
-        OPTION_TEXT(OPT_TO, "POINT", "1207, 2h-ago, 2026-12-24T18:00 or a snapshot"),
+        OPTION_OF(OPERAND_POINT, OPT_TO, "POINT", "1207, 2h-ago, 2026-12-24T18:00 or a snapshot"),
         OPTION_TEXT(OPT_BEFORE, "INDEX",
                     "revert to just before the command with this number in the log"),
         UNDO_OPTIONS,
@@ -229,4 +230,6 @@ const struct ctl_command cmd_revert = {
         .offers_commands = true,
         .run = revert_run,
         .leaves_session_empty = true,
+        .kinds = {OPERAND_KEY},
+        .find_operand = operand_find_key,
 };

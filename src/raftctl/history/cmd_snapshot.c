@@ -129,4 +129,5 @@ const struct ctl_command cmd_snapshot = {
         .operands_max = 2,
         .run = snapshot_run,
         .leaves_session_empty = true,
+        .has_no_dash_operands = true,
 };

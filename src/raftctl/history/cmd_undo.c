@@ -11,6 +11,7 @@
 #include "../core/failed.h"
 #include "../core/offer.h"
 #include "../core/typed.h"
+#include "../keys/calls/operands.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
 #include "keyboard.h"
@@ -567,4 +568,6 @@ const struct ctl_command cmd_undo = {
         .offers_commands = true,
         .run = undo_command,
         .leaves_session_empty = true,
+        .kinds = {OPERAND_KEY},
+        .find_operand = operand_find_key,
 };

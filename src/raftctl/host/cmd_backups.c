@@ -70,4 +70,5 @@ const struct ctl_command cmd_backups = {
         .operands_max = 1,
         .options = options,
         .offline = true,
+        .has_no_dash_operands = true,
 };

@@ -25,7 +25,7 @@
 #define FILL_WORKERS    64u        /* at least so many workers create the keys */
 
 enum workload { WORK_PUT, WORK_GET, WORK_MIXED, WORK_APPEND, WORK_LOCK, WORKLOADS };
-static const char *const workloads[WORKLOADS] = {"put", "get", "mixed", "append", "lock"};
+
 
 /* Sends one request at a time. */
 struct worker {
@@ -227,7 +227,7 @@ static void print_result(struct bench *b, double seconds)
 	if (b->ctl->args.json)
 		ctl_json_print(
 		        json_pack("{s:s, s:I, s:f, s:f, s:I, s:I, s:I, s:I, s:I}", "workload",
-		                  workloads[b->workload], "ops", (json_int_t)b->ops, "seconds",
+		                  b->ctl->args.operands[0], "ops", (json_int_t)b->ops, "seconds",
 		                  seconds, "ops_s", rate, "p50_us", (json_int_t)us[n / 2], "p90_us",
 		                  (json_int_t)us[n * 9 / 10], "p99_us",
 		                  (json_int_t)us[n * 99 / 100], "p999_us",
@@ -235,7 +235,7 @@ static void print_result(struct bench *b, double seconds)
 	else
 		(void)printf("%s: %.0f operations per second (%llu in %.1f s), %llu errors\n"
 		             "latency in µs: p50 %u, p90 %u, p99 %u, p99.9 %u\n",
-		             workloads[b->workload], rate, ull(b->ops), seconds, ull(b->errors),
+		             b->ctl->args.operands[0], rate, ull(b->ops), seconds, ull(b->errors),
 		             us[n / 2], us[n * 9 / 10], us[n * 99 / 100], us[n * 999 / 1000]);
 }
 
@@ -281,12 +281,7 @@ static int parse_duration_option(struct ctl *ctl, struct bench *b)
 
 static int parse_options(struct ctl *ctl, struct bench *b)
 {
-	while (b->workload < WORKLOADS &&
-	       strcmp(workloads[b->workload], ctl->args.operands[0]) != 0)
-		b->workload++;
-	if (b->workload == WORKLOADS)
-		return ctl_usage_error(ctl, "the workload must be put, get, mixed, append or lock",
-		                       ctl->args.operands[0]);
+	b->workload = (enum workload)ctl_find_subcommand(&ctl->args)->variant;
 	if (ctl_take_number(ctl, OPT_SIZE, &b->size) != CTL_DONE ||
 	    ctl_take_number(ctl, OPT_CONCURRENCY, &b->concurrency) != CTL_DONE ||
 	    ctl_take_number(ctl, OPT_CONNECTIONS, &b->connections) != CTL_DONE ||
@@ -365,6 +360,20 @@ static int bench_run(struct ctl *ctl)
 	return status != CTL_DONE ? status : rc;
 }
 
+static const struct ctl_subcommand rows[] = {
+        {"put", bench_run, .variant = WORK_PUT},
+        {"get", bench_run, .variant = WORK_GET},
+        {"mixed", bench_run, .variant = WORK_MIXED},
+        {"append", bench_run, .variant = WORK_APPEND},
+        {"lock", bench_run, .variant = WORK_LOCK},
+        {0},
+};
+
+static const struct ctl_subcommands subcommands = {
+        .rows = rows,
+        .unknown = "the workload must be put, get, mixed, append or lock",
+};
+
 static const struct ctl_option options[] = {
         OPTION_AMOUNT(OPT_SIZE, "N", 1, FS_WRITE_BYTES_MAX, "size of each value in bytes, at most 1M (default: 16)"),
         OPTION_AMOUNT(OPT_CONCURRENCY, "N", 1, CONCURRENCY_MAX, "number of concurrent requests (default: 64)"),
@@ -398,5 +407,5 @@ const struct ctl_command cmd_bench = {
         .operands_min = 1,
         .operands_max = 1,
         .options = options,
-        .run = bench_run,
+        .subcommands = &subcommands,
 };

@@ -105,4 +105,5 @@ const struct ctl_command cmd_delete = {
         .options = options,
         .run = delete_run,
         .leaves_session_empty = true,
+        .kinds = {OPERAND_KEY},
 };

@@ -169,6 +169,7 @@ const struct ctl_command cmd_get = {
         .operands_max = 1,
         .options = options,
         .run = get_run,
+        .kinds = {OPERAND_KEY},
 };
 
 static const char getval_details[] =
@@ -190,4 +191,5 @@ const struct ctl_command cmd_getval = {
         .operands_min = 1,
         .operands_max = 1,
         .run = get_run,
+        .kinds = {OPERAND_KEY},
 };

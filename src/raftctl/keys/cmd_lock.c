@@ -150,24 +150,25 @@ static const struct ctl_option options[] = {
         {0},
 };
 
-static int lock_run(struct ctl *ctl)
+static int print_mistake(const struct ctl *ctl, enum ctl_mistake mistake, enum option_id option)
 {
-	const char *what = ctl->args.operands[0];
-
-	if (strcmp(what, "run") == 0)
-		return lock_run_program(ctl);
-	for (const struct ctl_option *o = options; o->id != OPTIONS_END; o++)
-		if (ctl_has_option(ctl, o->id))
-			return ctl_error(ctl, CTL_USAGE, "lock: --%s is only for 'lock run'",
-			                 option_name(o->id));
-	if (strcmp(what, "list") == 0)
-		return list_locks(ctl);
-	if (strcmp(what, "break") != 0)
-		return ctl_usage_error(ctl, "the subcommand of lock must be list, break or run",
-		                       what);
-	return ctl->args.n_operands == 2 ? break_locks(ctl)
-	                                 : ctl_usage_error(ctl, "lock break: missing KEY", NULL);
+	if (mistake != CTL_FOREIGN_OPTION)
+		return CTL_DONE;
+	return ctl_error(ctl, CTL_USAGE, "lock: --%s is only for 'lock run'", option_name(option));
 }
+
+static const struct ctl_subcommand rows[] = {
+        {"list", list_locks, 0, 1, .kinds = {OPERAND_KEY}},
+        {"break", break_locks, 1, 1, {OPERAND_KEY}, .too_few = "lock break: missing KEY"},
+        {"run", lock_run_program, 0, 1, {OPERAND_KEY}, .owns_all_options = true, .takes_program = true},
+        {0},
+};
+
+static const struct ctl_subcommands subcommands = {
+        .rows = rows,
+        .unknown = "the subcommand of lock must be list, break or run",
+        .print_mistake = print_mistake,
+};
 
 static const char details[] =
         "  raftctl lock run nightly.lock -- backup.sh\n"
@@ -210,6 +211,6 @@ const struct ctl_command cmd_lock = {
         .operands_max = 2,
         .options = options,
         .takes_program = true,
-        .run = lock_run,
+        .subcommands = &subcommands,
         .leaves_session_empty = true,
 };

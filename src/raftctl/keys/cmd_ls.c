@@ -9,6 +9,7 @@
 #include "../../base/time_zone.h"
 #include "../core/output.h"
 #include "../core/failed.h"
+#include "calls/operands.h"
 #include "calls/point.h"
 #include "calls/take_key.h"
 
@@ -144,4 +145,6 @@ const struct ctl_command cmd_ls = {
         .operands_max = 1,
         .options = options,
         .run = ls_run,
+        .kinds = {OPERAND_KEY},
+        .find_operand = operand_find_key,
 };

@@ -188,28 +188,37 @@ static int set_quota(struct ctl *ctl, const char *key)
 	return change_quota(ctl, key, bytes, inodes);
 }
 
-static int quota_run(struct ctl *ctl)
+static int remove_quota(struct ctl *ctl, const char *key)
 {
-	const char *verb = ctl->args.operands[0], *key = ctl->args.operands[1];
-	bool is_set = strcmp(verb, "set") == 0, is_list = strcmp(verb, "list") == 0;
-	int status;
-
-	if (!is_set && (ctl_has_option(ctl, OPT_BYTES) || ctl_has_option(ctl, OPT_INODES)))
-		return ctl_usage_error(ctl, "--bytes and --inodes only work with 'quota set'",
-		                       NULL);
-	if (!is_set && !is_list && strcmp(verb, "get") != 0 && strcmp(verb, "remove") != 0)
-		return ctl_usage_error(
-		        ctl, "the subcommand of quota must be list, get, set or remove", verb);
-	if (is_list != (key == NULL))
-		return ctl_usage_error(ctl, is_list ? "too many arguments" : "missing KEY", NULL);
-	if (is_list)
-		return list_quotas(ctl);
-	if ((status = ctl_take_key(ctl, &key, CTL_KEY_EXISTING)) != CTL_DONE)
-		return status;
-	if (is_set)
-		return set_quota(ctl, key);
-	return strcmp(verb, "remove") == 0 ? change_quota(ctl, key, 0, 0) : show_quota(ctl, key);
+	return change_quota(ctl, key, 0, 0);
 }
+
+enum action { GET, SET, REMOVE };
+
+static int run_on_key(struct ctl *ctl)
+{
+	static int (*const actions[])(struct ctl *ctl, const char *key) = {[GET] = show_quota, [SET] = set_quota, [REMOVE] = remove_quota};
+	const char *key = ctl->args.operands[1];
+	const int status = ctl_take_key(ctl, &key, CTL_KEY_EXISTING);
+
+	if (status != CTL_DONE)
+		return status;
+	return actions[ctl_find_subcommand(&ctl->args)->variant](ctl, key);
+}
+
+static const struct ctl_subcommand rows[] = {
+        {"list", list_quotas, .operands_max = 0},
+        {"get", run_on_key, 1, 1, {OPERAND_KEY}, .variant = GET, .too_few = "missing KEY"},
+        {"set", run_on_key, 1, 1, {OPERAND_KEY}, .variant = SET, .too_few = "missing KEY", .options = CTL_OPTION_LIST(OPT_BYTES, OPT_INODES)},
+        {"remove", run_on_key, 1, 1, {OPERAND_KEY}, .variant = REMOVE, .too_few = "missing KEY"},
+        {0},
+};
+
+static const struct ctl_subcommands subcommands = {
+        .rows = rows,
+        .unknown = "the subcommand of quota must be list, get, set or remove",
+        .foreign_option = "--bytes and --inodes only work with 'quota set'",
+};
 
 static const struct ctl_option options[] = {
         OPTION_AMOUNT(OPT_BYTES, "N", 1, UINT64_MAX, "limit for the sizes of all files: 4096, 64K, 10M, 2G, 1T"),
@@ -243,6 +252,6 @@ const struct ctl_command cmd_quota = {
         .operands_min = 1,
         .operands_max = 2,
         .options = options,
-        .run = quota_run,
+        .subcommands = &subcommands,
         .leaves_session_empty = true,
 };

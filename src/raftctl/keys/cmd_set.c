@@ -8,6 +8,7 @@
 #include "../../cluster/cluster.h"
 #include "calls/condition.h"
 #include "calls/modes.h"
+#include "calls/operands.h"
 #include "calls/take_key.h"
 #include "../../cluster/local/value.h"
 
@@ -136,6 +137,8 @@ const struct ctl_command cmd_set = {
         .options = options,
         .run = set_run,
         .leaves_session_empty = true,
+        .kinds = {OPERAND_KEY, OPERAND_VALUE},
+        .find_operand = operand_find_value,
 };
 
 /* Another name for `raftctl set`, which users of other systems know. */
@@ -149,4 +152,6 @@ const struct ctl_command cmd_setval = {
         .options = options,
         .run = set_run,
         .leaves_session_empty = true,
+        .kinds = {OPERAND_KEY, OPERAND_VALUE},
+        .find_operand = operand_find_value,
 };

@@ -315,7 +315,7 @@ static int show_run(struct ctl *ctl)
 
 static const struct ctl_option options[] = {
         OPTION_FLAG(OPT_KEYS, "only print the keys, not their values"),
-        OPTION_TEXT(OPT_PREFIX, "PREFIX", "the same as the argument PREFIX"),
+        OPTION_OF(OPERAND_KEY, OPT_PREFIX, "PREFIX", "the same as the argument PREFIX"),
         CTL_OPTION_AT,
         {0},
 };
@@ -344,4 +344,5 @@ const struct ctl_command cmd_show = {
         .operands_max = 1,
         .options = options,
         .run = show_run,
+        .kinds = {OPERAND_KEY},
 };

@@ -14,6 +14,7 @@
 #include "../../cluster/cluster.h"
 #include "../core/failed.h"
 #include "calls/modes.h"
+#include "calls/operands.h"
 #include "calls/take_key.h"
 #include "../../cluster/local/value.h"
 
@@ -288,4 +289,6 @@ const struct ctl_command cmd_txn = {
         .operands_max = 1,
         .options = options,
         .run = txn_run,
+        .kinds = {OPERAND_FILE},
+        .find_operand = operand_find_file,
 };

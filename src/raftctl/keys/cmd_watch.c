@@ -405,4 +405,5 @@ const struct ctl_command cmd_watch = {
         .options = options,
         .notices_revocation = true,
         .run = watch_run,
+        .kinds = {OPERAND_KEY},
 };

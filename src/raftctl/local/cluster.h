@@ -51,7 +51,8 @@ int supervise(const struct local_cluster *c, const struct local_choice *choice, 
 
 /* Write the settings with which a node is started to a file. */
 void settings_record(const struct local_cluster *c, raft_id id);
-/* List the settings of the cluster file that have changed since the node was started: "a = 1". */
-void settings_changed(const struct local_cluster *c, raft_id id, struct buf *changed);
+/* List the settings of the cluster file that have changed since the node was started: "a = 1". Returns whether one of them must be
+ * the same on all nodes. */
+bool settings_changed(const struct local_cluster *c, raft_id id, struct buf *changed);
 
 #endif

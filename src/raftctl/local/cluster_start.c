@@ -103,15 +103,14 @@ static int wait_ready(const struct local_cluster *c, const struct local_choice *
 
 /* ---- which nodes ---- */
 
-static int restart_changed(struct start *s, const struct config_node *node, const char *changed)
+static int restart_changed(struct start *s, const struct config_node *node, const char *changed, bool is_shared)
 {
 	const struct local_choice one = {.nodes = {node}, .n = 1};
 	struct survey_leader leader;
 	pid_t pid;
 	int status;
 
-	if (strstr(changed, "cluster.name") != NULL || strstr(changed, "tls.mode") != NULL ||
-	    strstr(changed, "node.address") != NULL)
+	if (is_shared)
 		return ctl_offer(
 		        s->c->ctl, CTL_NO,
 		        SHELL_LINE("raftctl", "--cluster", s->c->file, "cluster", "stop").text,
@@ -131,6 +130,7 @@ static int update_running(struct start *s, const struct config_node *node, bool 
 {
 	pid_t pid = local_node_pid(s->c, node->id);
 	struct buf changed = {0};
+	bool is_shared;
 	bool elsewhere = false;
 	int status = CTL_DONE;
 
@@ -146,9 +146,9 @@ static int update_running(struct start *s, const struct config_node *node, bool 
 		                 "because data_directory in %s was changed. Change that setting "
 		                 "back, or stop the node: kill %ld",
 		                 node->id, (long)pid, s->c->file, (long)pid);
-	settings_changed(s->c, node->id, &changed);
+	is_shared = settings_changed(s->c, node->id, &changed);
 	if (changed.len > 0)
-		status = restart_changed(s, node, (const char *)changed.data);
+		status = restart_changed(s, node, (const char *)changed.data, is_shared);
 	else
 		(void)fprintf(s->notes, "node %" PRIu64 " already runs, pid %ld\n", node->id,
 		              (long)pid);

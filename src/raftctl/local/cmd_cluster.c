@@ -113,38 +113,45 @@ static int show_cluster_status(const struct local_cluster *c)
 
 /* ---- the command ---- */
 
-static int local_run(struct ctl *ctl)
-{
-	static const struct {
-		const char *name;
-		int (*run)(const struct local_cluster *c);
-	} subs[] = {{"start", local_start},
-	            {"stop", stop_cluster},
-	            {"status", show_cluster_status},
-	            {"restart", restart_node}};
-	const char *sub = ctl->args.operands[0];
-	struct rfs_err err = {0};
-	struct local_cluster c = {.ctl = ctl};
-	size_t k = 0;
+enum action { START, STOP, RESTART, STATUS };
 
-	while (k < 4 && strcmp(subs[k].name, sub) != 0)
-		k++;
-	if (k == 4)
-		return ctl_error(
-		        ctl, CTL_USAGE,
-		        "cluster %s: unknown subcommand. Use start, stop, restart ID or status",
-		        sub);
-	if (ctl->args.n_operands > 1 && subs[k].run != restart_node)
-		return ctl_error(ctl, CTL_USAGE, "cluster %s: unexpected argument '%s'", sub,
-		                 ctl->args.operands[1]);
+static int run_action(struct ctl *ctl)
+{
+	static int (*const actions[])(const struct local_cluster *c) = {
+	        [START] = local_start, [STOP] = stop_cluster, [RESTART] = restart_node, [STATUS] = show_cluster_status};
+	const struct ctl_subcommand *sub = ctl_find_subcommand(&ctl->args);
+	struct local_cluster c = {.ctl = ctl};
+	struct rfs_err err = {0};
+
 	if (ctl->args.target.n_endpoints > 0)
-		return ctl_error(
-		        ctl, CTL_USAGE,
-		        "cluster %s: needs a cluster file (--cluster FILE), not --endpoint", sub);
+		return ctl_error(ctl, CTL_USAGE, "cluster %s: needs a cluster file (--cluster FILE), not --endpoint", sub->name);
 	if (local_load(&c, ctl->args.target.file, &err) != 0)
 		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
-	return subs[k].run(&c);
+	return actions[sub->variant](&c);
 }
+
+static int print_mistake(const struct ctl *ctl, enum ctl_mistake mistake, enum option_id option)
+{
+	const char *const *words = ctl->args.operands;
+
+	(void)option;
+	if (mistake == CTL_WRONG_COUNT)
+		return ctl_error(ctl, CTL_USAGE, "cluster %s: unexpected argument '%s'", words[0], words[1]);
+	return ctl_error(ctl, CTL_USAGE, "cluster %s: unknown subcommand. Use start, stop, restart ID or status", words[0]);
+}
+
+static const struct ctl_subcommand rows[] = {
+        {"start", run_action, .variant = START},
+        {"stop", run_action, .variant = STOP},
+        {"restart", run_action, 0, 1, .variant = RESTART},
+        {"status", run_action, .variant = STATUS},
+        {0},
+};
+
+static const struct ctl_subcommands subcommands = {
+        .rows = rows,
+        .print_mistake = print_mistake,
+};
 
 static const struct ctl_option options[] = {
         OPTION_TEXT(OPT_NODES, "LIST", "start: nodes to start, such as 1,2,3 (default: all of this machine)"),
@@ -187,5 +194,6 @@ const struct ctl_command cmd_cluster = {
         .operands_max = 2,
         .options = options,
         .offline = true,
-        .run = local_run,
+        .subcommands = &subcommands,
+        .has_no_dash_operands = true,
 };

@@ -79,20 +79,30 @@ void settings_record(const struct local_cluster *c, raft_id id)
 	free(now);
 }
 
-void settings_changed(const struct local_cluster *c, raft_id id, struct buf *changed)
+/* Whether a line of put_settings() has a setting that must be the same on all nodes. */
+static bool is_shared_setting(const char *line)
+{
+	return text_has_prefix(line, "cluster.name =") || text_has_prefix(line, "tls.mode =") || text_has_prefix(line, "node.address =");
+}
+
+bool settings_changed(const struct local_cluster *c, raft_id id, struct buf *changed)
 {
 	char path[CLUSTER_PATH_MAX], was[CONFIG_PATH_MAX * 4] = "\n", *line, *end;
+	bool has_shared = false;
 	struct buf now = {0};
 
 	local_path(c, "raftd", id, "settings", path);
 	if (files_read_start(path, was + 1, sizeof(was) - 1) <= 0)
-		return; /* the node was not started by raftctl */
+		return false; /* the node was not started by raftctl */
 	buf_put_u8(&now, '\n');
 	put_settings(&c->cfg, id, &now);
 	/* Search for each setting with the newlines around it, to match only whole lines. */
-	for (line = (char *)now.data; (end = strchr(line + 1, '\n')) != NULL; line = end)
-		if (memmem(was, strlen(was), line, (size_t)(end + 1 - line)) == NULL)
-			buf_printf(changed, "%s%.*s", changed->len > 0 ? ", " : "",
-			           (int)(end - line - 1), line + 1);
+	for (line = (char *)now.data; (end = strchr(line + 1, '\n')) != NULL; line = end) {
+		if (memmem(was, strlen(was), line, (size_t)(end + 1 - line)) != NULL)
+			continue;
+		buf_printf(changed, "%s%.*s", changed->len > 0 ? ", " : "", (int)(end - line - 1), line + 1);
+		has_shared |= is_shared_setting(line + 1);
+	}
 	buf_free(&now);
+	return has_shared;
 }

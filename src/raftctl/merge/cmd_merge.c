@@ -47,4 +47,5 @@ const struct ctl_command cmd_merge = {
         .operands_min = 1,
         .operands_max = 1,
         .options = options,
+        .kinds = {OPERAND_FILE},
 };

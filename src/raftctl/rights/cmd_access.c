@@ -44,40 +44,46 @@ int access_take_level(const struct ctl *ctl, size_t operand, enum access_level *
 	return ctl_usage_error(ctl, "the access level must be read or write", word);
 }
 
-static const struct {
-	const char *name, *operands;
-	size_t operands_min, operands_max;
-	bool is_change;
-	int (*run)(struct rights *r);
-} subcommands[] = {
-        {"grant", "WHO read|write DIR", 3, 3, true, access_run_grant},
-        {"revoke", "[--recursive] WHO DIR", 2, 2, true, access_run_revoke},
-        {"reset", "DIR", 1, 1, true, access_run_reset},
-        {"list", "[DIR]", 0, 1, false, access_run_list},
-        {"check", "NAME KEY [read|write]", 2, 3, false, access_run_check},
+static int grant_run(struct ctl *ctl)
+{
+	return rights_run_change(ctl, access_run_grant);
+}
+
+static int revoke_run(struct ctl *ctl)
+{
+	return rights_run_change(ctl, access_run_revoke);
+}
+
+static int reset_run(struct ctl *ctl)
+{
+	return rights_run_change(ctl, access_run_reset);
+}
+
+static int list_run(struct ctl *ctl)
+{
+	return rights_run(ctl, access_run_list);
+}
+
+static int check_run(struct ctl *ctl)
+{
+	return rights_run(ctl, access_run_check);
+}
+
+static const struct ctl_subcommand rows[] = {
+        {"grant", grant_run, 3, 3, {OPERAND_WHO, OPERAND_RIGHT, OPERAND_KEY}, .usage = "raftctl access grant WHO read|write DIR"},
+        {"revoke", revoke_run, 2, 2, {OPERAND_WHO, OPERAND_KEY}, .options = CTL_OPTION_LIST(OPT_RECURSIVE), .usage = "raftctl access revoke [--recursive] WHO DIR"},
+        {"reset", reset_run, 1, 1, {OPERAND_KEY}, .usage = "raftctl access reset DIR"},
+        {"list", list_run, 0, 1, {OPERAND_KEY}, .usage = "raftctl access list [DIR]"},
+        {"check", check_run, 2, 3, {OPERAND_WHO, OPERAND_KEY, OPERAND_RIGHT}, .usage = "raftctl access check NAME KEY [read|write]"},
+        {0},
 };
 
-static int access_run(struct ctl *ctl)
-{
-	const char *verb = ctl->args.operands[0];
-	const size_t n = ctl->args.n_operands - 1;
-
-	for (size_t i = 0; i < sizeof(subcommands) / sizeof(subcommands[0]); i++) {
-		if (strcmp(verb, subcommands[i].name) != 0)
-			continue;
-		if (n < subcommands[i].operands_min || n > subcommands[i].operands_max)
-			return ctl_error(ctl, CTL_USAGE, "usage: raftctl access %s %s", verb,
-			                 subcommands[i].operands);
-		if (ctl_has_option(ctl, OPT_RECURSIVE) && strcmp(verb, "revoke") != 0)
-			return ctl_usage_error(ctl, "--recursive only works with 'access revoke'",
-			                       NULL);
-		if (subcommands[i].is_change && cluster_is_limited(ctl->cluster))
-			return ctl_refuse_role(ctl, "access", CERT_ADMIN);
-		return rights_run(ctl, subcommands[i].run);
-	}
-	return ctl_usage_error(
-	        ctl, "the subcommand of access must be grant, revoke, reset, list or check", verb);
-}
+static const struct ctl_subcommands subcommands = {
+        .rows = rows,
+        .unknown = "the subcommand of access must be grant, revoke, reset, list or check",
+        .foreign_option = "--recursive only works with 'access revoke'",
+        .checks_options_last = true,
+};
 
 static const struct ctl_option options[] = {
         OPTION_FLAG(OPT_RECURSIVE, "revoke: also remove the rules for WHO below DIR"),
@@ -125,6 +131,6 @@ const struct ctl_command cmd_access = {
         .operands_max = 4,
         .options = options,
         .offers_commands = true,
-        .run = access_run,
+        .subcommands = &subcommands,
         .leaves_session_empty = true,
 };

@@ -7,6 +7,7 @@
 #include "../core/failed.h"
 #include "../core/offer.h"
 #include "../core/output.h"
+#include "../keys/calls/operands.h"
 #include "subject.h"
 
 static bool is_in_group(const struct access_member *m, const char *group)
@@ -242,25 +243,35 @@ static int remove_run(struct rights *r)
 
 /* ---- the command ---- */
 
-static int group_run(struct ctl *ctl)
+static int add_members(struct ctl *ctl)
 {
-	const char *verb = ctl->args.operands[0];
-	const bool is_add = strcmp(verb, "add") == 0;
-	const size_t n = ctl->args.n_operands;
-
-	if (strcmp(verb, "list") == 0)
-		return n <= 2 ? rights_run(ctl, list_run)
-		              : ctl_error(ctl, CTL_USAGE, "usage: raftctl group list [GROUP]");
-	if (!is_add && strcmp(verb, "remove") != 0)
-		return ctl_usage_error(ctl, "the subcommand of group must be add, remove or list",
-		                       verb);
-	if (n < (is_add ? 3 : 2))
-		return ctl_error(ctl, CTL_USAGE, "usage: raftctl group %s GROUP %s", verb,
-		                 is_add ? "NAME..." : "[NAME...]");
-	if (cluster_is_limited(ctl->cluster))
-		return ctl_refuse_role(ctl, "group", CERT_ADMIN);
-	return rights_run(ctl, is_add ? add_run : remove_run);
+	return rights_run_change(ctl, add_run);
 }
+
+static int remove_members(struct ctl *ctl)
+{
+	return rights_run_change(ctl, remove_run);
+}
+
+/* The row does not limit the operands, so that a word such as -y after GROUP is no option. */
+static int list_members(struct ctl *ctl)
+{
+	if (ctl->args.n_operands > 2)
+		return ctl_error(ctl, CTL_USAGE, "usage: raftctl group list [GROUP]");
+	return rights_run(ctl, list_run);
+}
+
+static const struct ctl_subcommand rows[] = {
+        {"add", add_members, 2, CTL_OPERANDS_MAX, {OPERAND_GROUP, OPERAND_CERT, OPERAND_MORE}, .usage = "raftctl group add GROUP NAME..."},
+        {"remove", remove_members, 1, CTL_OPERANDS_MAX, {OPERAND_GROUP, OPERAND_CERT, OPERAND_MORE}, operand_find_member, .usage = "raftctl group remove GROUP [NAME...]"},
+        {"list", list_members, 0, CTL_OPERANDS_MAX, .kinds = {OPERAND_GROUP}},
+        {0},
+};
+
+static const struct ctl_subcommands subcommands = {
+        .rows = rows,
+        .unknown = "the subcommand of group must be add, remove or list",
+};
 
 static const struct ctl_option options[] = {
         CTL_OPTION_YES,
@@ -293,6 +304,6 @@ const struct ctl_command cmd_group = {
         .operands_max = CTL_OPERANDS_MAX,
         .options = options,
         .offers_commands = true,
-        .run = group_run,
+        .subcommands = &subcommands,
         .leaves_session_empty = true,
 };

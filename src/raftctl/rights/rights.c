@@ -35,6 +35,13 @@ int rights_run(struct ctl *ctl, int (*run)(struct rights *r))
 	return status;
 }
 
+int rights_run_change(struct ctl *ctl, int (*run)(struct rights *r))
+{
+	if (cluster_is_limited(ctl->cluster))
+		return ctl_refuse_role(ctl, ctl->args.command->name, CERT_ADMIN);
+	return rights_run(ctl, run);
+}
+
 /* ---- changes ---- */
 
 static const struct {

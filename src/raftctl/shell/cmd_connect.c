@@ -144,4 +144,6 @@ const struct ctl_command cmd_connect = {
         .operands_max = 2,
         .offline = true,
         .run = connect_run,
+        .kinds = {OPERAND_ENDPOINT},
+        .has_no_dash_operands = true,
 };

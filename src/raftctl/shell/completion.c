@@ -1,7 +1,6 @@
 /* Decides what kind of name belongs at the end of a command line, and collects such names. */
 #include "completion.h"
 
-#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +17,7 @@
 #include "shell.h"
 
 #define ANSWER_MS  700u /* the timeout for fetching names from the cluster */
-#define FORM_BYTES 128u
+#define NAME_BYTES 128u
 
 /* ---- the list of names ---- */
 
@@ -214,58 +213,24 @@ static void add_snapshots(struct completion *c, struct ctl *ctl)
 	cluster_call_end(&call);
 }
 
-/* ---- names for a placeholder in a usage line, such as KEY or NODE ---- */
+/* ---- names for a kind of operand ---- */
 
-/* For each placeholder in a usage line, such as KEY or NODE, the source of its completions. The first matching row is
- * used. */
 static const struct kind {
-	const char *placeholder; /* a pattern for fnmatch(3) */
 	const char *words;
 	void (*add[2])(struct completion *c, struct ctl *ctl);
-	bool is_file;
-} kinds[] = {
-        {"KEY*", .add = {add_keys}},
-        {"PREFIX", .add = {add_keys}},
-        {"NODE", .add = {add_nodes}},
-        {"ENDPOINT", .add = {add_addresses}},
-        {"AUTHOR", .add = {add_hosts}},
-        {"CERT*", .add = {add_hosts}},
-        {"TOKEN-ID", .add = {add_tokens}},
-        {"GROUP", .add = {add_groups}},
-        {"WHO", "everyone", .add = {add_groups, add_hosts}},
-        {"SNAPSHOT", .add = {add_snapshots}},
-        {"POINT", "now yesterday 1h-ago", .add = {add_snapshots}},
-        {"RIGHT", .words = "read write"},
-        {"ROLE", .words = "reader client admin node"},
-        {"SERVICE-ROLE", .words = "reader client admin"},
-        {"*FILE*", .is_file = true},
-        {"*DIR*", .is_file = true},
-        {"*BACKUP*", .is_file = true},
-};
-
-/* What to complete where a usage line is too vague. The first column is an fnmatch(3) pattern for a command with its
- * subcommand or option. The second lists the placeholders to use instead of the usage line's. A placeholder that ends
- * with "..." may be repeated. */
-static const char *const forms[][2] = {
-        {"* --endpoint", "ENDPOINT"},
-        {"connect", "ENDPOINT"},
-        {"cert --role", "SERVICE-ROLE"},
-        {"cert revoke", "CERT"},
-        {"cert node", "DIR"},
-        {"cert admin", "DIR"},
-        {"cert client", "DIR"},
-        {"cert reader", "DIR"},
-        {"token revoke", "TOKEN-ID"},
-        {"group list", "GROUP"},
-        {"group *", "GROUP CERT..."},
-        {"access grant", "WHO RIGHT KEY"},
-        {"access revoke", "WHO KEY"},
-        {"access check", "WHO KEY RIGHT"},
-        {"access *", "KEY"},
-        {"quota [gsr]*", "KEY"},
-        {"history *", "KEY"},
-        {"revert", "KEY"},
-        {"snapshot delete", "SNAPSHOT"},
+} kinds[OPERAND_MORE] = {
+        [OPERAND_KEY] = {.add = {add_keys}},
+        [OPERAND_NODE] = {.add = {add_nodes}},
+        [OPERAND_ENDPOINT] = {.add = {add_addresses}},
+        [OPERAND_CERT] = {.add = {add_hosts}},
+        [OPERAND_TOKEN_ID] = {.add = {add_tokens}},
+        [OPERAND_GROUP] = {.add = {add_groups}},
+        [OPERAND_WHO] = {"everyone", {add_groups, add_hosts}},
+        [OPERAND_SNAPSHOT] = {.add = {add_snapshots}},
+        [OPERAND_POINT] = {"now yesterday 1h-ago", {add_snapshots}},
+        [OPERAND_RIGHT] = {.words = "read write"},
+        [OPERAND_ROLE] = {.words = "reader client admin node"},
+        [OPERAND_SERVICE_ROLE] = {.words = "reader client admin"},
 };
 
 static void ask_cluster(struct completion *c, struct ctl *ctl, const struct kind *k)
@@ -295,11 +260,12 @@ static bool is_local_path(const char *typed)
 }
 
 static void add_kind(struct completion *c, struct ctl *ctl, const struct ctl_args *line,
-                     const struct kind *k)
+                     enum operand_kind kind)
 {
+	const struct kind *k = &kinds[kind];
 	struct ctl *other;
 
-	c->is_file = k->is_file || (k->add[0] == add_keys && is_local_path(c->typed));
+	c->is_file = kind == OPERAND_FILE || (kind == OPERAND_KEY && is_local_path(c->typed));
 	add_words(c, k->words);
 	if (k->add[0] == NULL || c->is_file)
 		return;
@@ -314,37 +280,13 @@ static void add_kind(struct completion *c, struct ctl *ctl, const struct ctl_arg
 	ctl_free_second(ctl, other);
 }
 
-/* Add the completions for placeholder number `i` of `form`, a usage text such as "DIR|TAR [KEY]". */
-static void add_placeholder(struct completion *c, struct ctl *ctl, const struct ctl_args *line,
-                            const char *form, size_t i)
+/* Returns the kind of operand number `i`. */
+static enum operand_kind find_kind(const enum operand_kind listed[OPERAND_KINDS_MAX], size_t i)
 {
-	char copy[FORM_BYTES], *rest, *placeholder;
-
-	(void)snprintf(copy, sizeof(copy), "%s", form);
-	placeholder = strtok_r(copy, " []", &rest);
-	for (; i > 0 && placeholder != NULL && strstr(placeholder, "...") == NULL; i--)
-		placeholder = strtok_r(NULL, " []", &rest);
-	for (size_t k = 0; placeholder != NULL && k < sizeof(kinds) / sizeof(kinds[0]); k++) {
-		if (fnmatch(kinds[k].placeholder, placeholder, 0) == 0) {
-			add_kind(c, ctl, line, &kinds[k]);
-			return;
-		}
-	}
-}
-
-/* Look up "COMMAND WORD" in forms[], and return the placeholders of the first matching row, or `usual` if there is
- * none. `word` is a subcommand, an option or NULL. */
-static const char *find_form(const struct ctl_command *command, const char *word, const char *usual)
-{
-	char start[FORM_BYTES];
-
-	(void)snprintf(start, sizeof(start), "%s%s%s", command != NULL ? command->name : "",
-	               word != NULL ? " " : "", word != NULL ? word : "");
-	for (size_t i = 0; i < sizeof(forms) / sizeof(forms[0]); i++)
-		if (fnmatch(forms[i][0], start, 0) == 0 &&
-		    (strstr(forms[i][0], "--") != NULL) == (strstr(start, "--") != NULL))
-			return forms[i][1];
-	return usual;
+	for (size_t k = 1; k <= i && k < OPERAND_KINDS_MAX; k++)
+		if (listed[k] == OPERAND_MORE)
+			return listed[k - 1];
+	return i < OPERAND_KINDS_MAX ? listed[i] : OPERAND_OTHER;
 }
 
 /* ---- the parts of a command line ---- */
@@ -359,7 +301,7 @@ static void add_commands(struct completion *c, const struct ctl *ctl)
 static void add_options(struct completion *c, const struct ctl_command *command)
 {
 	const struct ctl_option *o;
-	char name[FORM_BYTES];
+	char name[NAME_BYTES];
 
 	for (size_t i = 0; (o = ctl_option_at(command, i)) != NULL; i++) {
 		(void)snprintf(name, sizeof(name), "%s%s", option_dashes(o->id),
@@ -381,32 +323,24 @@ static void add_values(struct completion *c, struct ctl *ctl, const struct ctl_a
 	for (size_t i = 0; (o = ctl_option_at(line->command, i)) != NULL; i++)
 		if (o->type != VALUE_NONE &&
 		    strcmp(option_name(o->id), name + strspn(name, "-")) == 0)
-			add_placeholder(c, ctl, line,
-			                find_form(line->command, name, o->placeholder), 0);
+			add_kind(c, ctl, line, o->kind);
 	free(name);
 }
 
 static void add_operands(struct completion *c, struct ctl *ctl, const struct ctl_args *line)
 {
 	const struct ctl_command *command = line->command;
-	char name[CTL_SUBCOMMAND_BYTES], form[FORM_BYTES] = "";
-	const char *rest;
-	size_t i = 0;
+	const struct ctl_subcommand *sub = ctl_find_subcommand(line);
 
-	for (; (rest = ctl_subcommand_at(command, i, name)) != NULL; i++) {
-		if (line->n_operands == 0)
-			add_words(c, name);
-		else if (strcmp(name, line->operands[0]) == 0)
-			(void)snprintf(form, sizeof(form), "%.*s", (int)strcspn(rest, "|"), rest);
+	if (sub != NULL) {
+		add_kind(c, ctl, line, find_kind(sub->kinds, line->n_operands - 1));
+		return;
 	}
-	if (i == 0)
-		add_placeholder(c, ctl, line, find_form(command, NULL, command->operands),
-		                line->n_operands);
-	else if (line->n_operands > 0)
-		add_placeholder(c, ctl, line, find_form(command, line->operands[0], form),
-		                line->n_operands - 1);
-	else if (strstr(command->operands, "|ROLE") != NULL)
-		add_placeholder(c, ctl, line, "ROLE", 0);
+	if (command->subcommands != NULL && line->n_operands == 0)
+		for (sub = command->subcommands->rows; sub->name != NULL; sub++)
+			if (!sub->is_unlisted)
+				add_text(c, sub->name);
+	add_kind(c, ctl, line, find_kind(command->kinds, line->n_operands));
 }
 
 /* Parse the first `n` words of an incomplete command line. --help is added, because it makes the parser accept a line

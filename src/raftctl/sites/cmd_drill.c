@@ -32,4 +32,5 @@ const struct ctl_command cmd_drill = {
         .ignores = CTL_OPTION_JSON,
         .operands_max = 1,
         .takes_program = true,
+        .kinds = {OPERAND_FILE},
 };

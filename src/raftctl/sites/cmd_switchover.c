@@ -152,7 +152,7 @@ static int switchover_run(struct ctl *ctl)
 }
 
 static const struct ctl_option options[] = {
-        OPTION_TEXT(OPT_WITHOUT, "NODE", "keep NODE as a standby; may be repeated"),
+        OPTION_OF(OPERAND_NODE, OPT_WITHOUT, "NODE", "keep NODE as a standby; may be repeated"),
         CTL_OPTION_YES,
         {0},
 };
@@ -185,4 +185,6 @@ const struct ctl_command cmd_switchover = {
         .operands_max = 1,
         .options = options,
         .run = switchover_run,
+        .kinds = {OPERAND_NODE},
+        .has_no_dash_operands = true,
 };

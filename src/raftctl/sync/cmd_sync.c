@@ -345,4 +345,5 @@ const struct ctl_command cmd_sync = {
         .offline = true,
         .notices_revocation = true,
         .run = sync_run,
+        .kinds = {OPERAND_KEY, OPERAND_FILE},
 };

@@ -286,4 +286,5 @@ const struct ctl_command cmd_rollout = {
         .options = options,
         .operands_max = CTL_OPERANDS_MAX,
         .run = rollout_run,
+        .has_no_dash_operands = true,
 };

@@ -1,4 +1,4 @@
-/* Callbacks for ctl_form.find. Each checks whether the thing that operand number `i` of the command line names exists,
+/* Callbacks for ctl_command.find_operand. Each checks whether the thing that operand number `i` of the command line names exists,
  * and returns -ENOENT if it does not. */
 #ifndef RFS_RAFTCTL_KEYS_OPERANDS_H
 #define RFS_RAFTCTL_KEYS_OPERANDS_H
