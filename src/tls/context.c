@@ -301,7 +301,9 @@ int tls_context_new(struct tls_context **out, const struct tls_opts *opts, struc
 		rc = tls_policy_try_handshake(&why);
 	if (rc != 0) {
 		tls_context_free(t);
-		return rfs_err_set(err, rc, "%s", why.msg);
+		if (err != NULL)
+			*err = why;
+		return rc;
 	}
 	*out = t;
 	return 0;

@@ -51,15 +51,14 @@ static int check_secret(const char *path, const struct stat *st, struct rfs_err 
 		                   "%s: the key file belongs to another user (uid %u): change its "
 		                   "owner with chown",
 		                   path, (unsigned)st->st_uid);
-	if ((st->st_mode & 0777 & ~allowed) != 0) {
-(void)rfs_err_set(err,  -EACCES,
-		                   "%s: other users can access the key file, which has the mode "
-		                   "%04o. To change that",
-		                   path, (unsigned)(st->st_mode & 07777));
-rfs_err_add_remedy(err, SHELL_LINE("chmod", "600", shell_path(path).text).text);
-return -EACCES;
-}
-	return 0;
+	if ((st->st_mode & 0777 & ~allowed) == 0)
+		return 0;
+	(void)rfs_err_set(err, -EACCES,
+	                  "%s: other users can access the key file, which has the mode "
+	                  "%04o. To change that",
+	                  path, (unsigned)(st->st_mode & 07777));
+	rfs_err_add_remedy(err, SHELL_LINE("chmod", "600", shell_path(path).text).text);
+	return -EACCES;
 }
 
 static int check_file(const char *path, int fd, bool secret, struct rfs_err *err)

@@ -7,6 +7,7 @@
 #include "../../src/base/buf.h"
 #include "../../src/base/crc.h"
 #include "../../src/base/err.h"
+#include "../../src/base/failure.h"
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/op_codec.h"
@@ -52,6 +53,25 @@ START_TEST(test_operations_that_need_space_are_distinguished_from_those_that_fre
 		ck_assert(fs_op_grows(&(struct fs_op){.kind = grows[i]}));
 	ck_assert(fs_op_grows(&(struct fs_op){.kind = FS_OP_WRITE, .write = {.data_len = 1}}));
 	ck_assert(!fs_op_grows(&(struct fs_op){.kind = FS_OP_WRITE, .flags = FS_F_TRUNC}));
+}
+END_TEST
+
+START_TEST(test_a_remedy_survives_a_prefix_unless_it_is_cut)
+{
+	struct failure f = {0};
+	struct rfs_err e = {0};
+
+	(void)rfs_err_set(&e, -EACCES, "a: b is open. To close it");
+	rfs_err_add_remedy(&e, "chmod 600 'a: b'");
+	(void)rfs_err_prefix(&e, "join");
+	ck_assert_str_eq(e.msg, "join: a: b is open. To close it: chmod 600 'a: b'");
+	ck_assert_int_eq(failure_take(&f, &e), -EACCES);
+	ck_assert_str_eq(f.text, "join: a: b is open. To close it");
+	ck_assert_str_eq(f.remedy->text, "chmod 600 'a: b'");
+	(void)rfs_err_prefix(&e, "%470s", "");
+	(void)failure_take(&f, &e);
+	ck_assert_ptr_null(f.remedy);
+	failure_free(&f);
 }
 END_TEST
 
@@ -249,6 +269,7 @@ int main(void)
 	tcase_add_test(t,
 	               test_operations_that_need_space_are_distinguished_from_those_that_free_it);
 	tcase_add_test(t, test_err_has_its_place_and_marks_a_truncated_message);
+	tcase_add_test(t, test_a_remedy_survives_a_prefix_unless_it_is_cut);
 	tcase_add_test(t, test_every_code_has_a_text);
 	tcase_add_test(t, test_reader_stops_at_the_end_and_stays_bad);
 	tcase_add_test(t, test_varints_of_each_length_are_read_back_whatever_follows_them);
