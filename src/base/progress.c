@@ -22,6 +22,8 @@ void progress_format_bytes(uint64_t bytes, char *out, unsigned size)
 
 void progress_begin(struct progress *p, const char *what, uint64_t total, bool bytes)
 {
+	if (p == NULL)
+		return;
 	*p = (struct progress){.what = what, .total = total, .bytes = bytes};
 	p->began_ms = clock_mono_ms();
 	p->terminal = isatty(STDERR_FILENO) != 0;
@@ -53,6 +55,8 @@ void progress_set(struct progress *p, uint64_t done)
 {
 	uint64_t now;
 
+	if (p == NULL)
+		return;
 	p->done = done;
 	if (!p->terminal)
 		return;
@@ -65,6 +69,8 @@ void progress_set(struct progress *p, uint64_t done)
 
 uint64_t progress_end(struct progress *p)
 {
+	if (p == NULL)
+		return 0;
 	if (p->shown)
 		(void)fprintf(stderr, "\r\x1b[K");
 	p->shown = false;

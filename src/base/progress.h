@@ -1,4 +1,4 @@
-/* Show the progress of a long operation on standard error, if that is a terminal. */
+/* Show the progress of a long operation on standard error, if that is a terminal. A NULL progress shows nothing. */
 #ifndef RFS_BASE_PROGRESS_H
 #define RFS_BASE_PROGRESS_H
 
