@@ -15,16 +15,18 @@
 
 /* ---- a cluster without a machine ---- */
 
-static uint64_t read_stopped_clock(void *ctx)
+static _Thread_local uint64_t skipped_ms;
+
+static uint64_t read_skipped_time(void *ctx)
 {
 	(void)ctx;
-	return 0;
+	return skipped_ms;
 }
 
 static void skip_wait(void *ctx, uint64_t ms)
 {
 	(void)ctx;
-	(void)ms;
+	skipped_ms += ms;
 }
 
 static bool is_never_interrupted(void *ctx)
@@ -35,7 +37,7 @@ static bool is_never_interrupted(void *ctx)
 
 struct cluster cluster_of_answers(cluster_answer_fn *answer, void *ctx)
 {
-	static const struct cluster_shell timeless = {read_stopped_clock, skip_wait,
+	static const struct cluster_shell timeless = {read_skipped_time, skip_wait,
 	                                              .is_interrupted = is_never_interrupted};
 
 	return (struct cluster){.shell = &timeless, .answer = answer, .answer_ctx = ctx};

@@ -87,7 +87,7 @@ struct cluster {
 	struct cluster_call latest; /* of cluster_ask() */
 };
 
-/* Returns a cluster whose operations `answer` answers. Its time stands still, and nothing interrupts it. */
+/* Returns a cluster whose operations `answer` answers. A wait only advances its clock, and nothing interrupts it. */
 struct cluster cluster_of_answers(cluster_answer_fn *answer, void *ctx);
 /* Cancel the prefetched reads, and free the latest reply. Call this before the client is closed. */
 void cluster_drop_replies(struct cluster *c);
