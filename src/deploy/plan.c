@@ -83,7 +83,7 @@ static int check_step(const struct deploy *d, const struct tree_step *step)
 
 static int compare_changes(const void *a, const void *b)
 {
-	return past_path_cmp(((const struct deploy_change *)a)->name->key,
+	return history_path_cmp(((const struct deploy_change *)a)->name->key,
 	                     ((const struct deploy_change *)b)->name->key);
 }
 

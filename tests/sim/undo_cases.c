@@ -79,7 +79,7 @@ static void overwrite_last_change(struct undo_case *c)
 
 	(void)apply_change(c, UNDONE, PAST_KEEP_NOTHING, put_op("+busy"));
 	(void)apply_change(c, OTHER, PAST_KEEP_NOTHING, put_op("+busy"));
-	if (plan_case(c, index) && c->request.loss == PAST_LOSS_NONE)
+	if (plan_case(c, index) && c->request.loss == HISTORY_LOSS_NONE)
 		sim_fail(c->w->sim,
 		         "an undo overlooks that its command's last change was overwritten");
 }
@@ -90,7 +90,7 @@ static void cancel_other_change(struct undo_case *c)
 	(void)apply_change(c, UNDONE, PAST_KEEP_NOTHING, delete_op("+busy"));
 	sim_trace(c->w->sim, "a command cancels another one's change");
 	if (plan_case(c, apply_change(c, UNDONE, PAST_KEEP_CHANGE, put_op("+calm")).index) &&
-	    c->request.loss == PAST_LOSS_NONE)
+	    c->request.loss == HISTORY_LOSS_NONE)
 		sim_fail(c->w->sim, "an undo neither brings a removed file back, nor warns");
 }
 
@@ -151,7 +151,7 @@ static void drop_points_of_new_directory(struct undo_case *c)
 	index = apply_change(c, UNDONE, PAST_KEEP_CHANGE, put_op("+calm")).index;
 	undo_copy_begin_drop(c->copy, first, last);
 	sim_trace(c->w->sim, "a new directory hides a change");
-	if (plan_case(c, index) && c->request.loss == PAST_LOSS_NONE)
+	if (plan_case(c, index) && c->request.loss == HISTORY_LOSS_NONE)
 		sim_fail(c->w->sim,
 		         "an undo overlooks a change in another command's new directory");
 }

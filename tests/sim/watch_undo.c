@@ -186,23 +186,23 @@ static bool plan_undo(struct trial *t, struct ctl *ctl, struct undo_request *r)
 	bool is_planned;
 
 	ctl->args.command = &command;
-	*r = (struct undo_request){.spans = past_spans_new(ctl)};
+	*r = (struct undo_request){.spans = history_spans_new(ctl)};
 	stderr = fmemopen(t->said, sizeof(t->said) - 1, "w");
 	rfs_check(stderr != NULL);
 	is_planned = undo_begin(&r->u, ctl) == CTL_DONE &&
-	             past_find_number(ctl, r->spans, t->last, &r->part) == CTL_DONE &&
+	             history_find_number(ctl, r->spans, t->last, &r->part) == CTL_DONE &&
 	             r->part.n > 0 && undo_read_request(r) == CTL_DONE &&
 	             undo_prepare(&r->u) == CTL_DONE;
 	(void)fclose(stderr);
 	stderr = terminal;
-	t->has_warned = r->loss != PAST_LOSS_NONE;
-	if (r->loss == PAST_LOSS_CERTAIN && t->from != 0)
+	t->has_warned = r->loss != HISTORY_LOSS_NONE;
+	if (r->loss == HISTORY_LOSS_CERTAIN && t->from != 0)
 		sim_fail(t->w->sim, "the undo of entry %llu misses changes that have not expired",
 		         ull(t->last));
 	if (!is_planned || t->has_warned)
 		sim_trace(t->w->sim, "undo %llu: %s", ull(t->last), t->said);
 	for (size_t i = 0; i < r->part.n; i++) {
-		const struct past_line *line = &r->part.lines[i];
+		const struct history_line *line = &r->part.lines[i];
 
 		sim_trace(t->w->sim, "undo %llu: '/%s' had inode %llu at %llu, then %llu",
 		          ull(t->last), line->path, ull(line->before.ino), ull(line->from),
@@ -579,7 +579,7 @@ static void check_after_vanishing(struct trial *t)
 }
 
 /* Whether `gap` is a tree that was removed before the command, and whose cleanup may count as the command's change. */
-static bool is_blamed_for_cleanup(const struct trial *t, const struct past_gap *gap)
+static bool is_blamed_for_cleanup(const struct trial *t, const struct history_gap *gap)
 {
 	const struct copied_file *dir = find_at(t->w, gap->from, gap->key);
 
@@ -590,7 +590,7 @@ static bool is_blamed_for_cleanup(const struct trial *t, const struct past_gap *
 
 /* Whether both the command and another one have changed the path of `gap`, whose history is off. Such entries may lie
  * outside of t->first to t->last, so is_alone() does not see them. */
-static bool is_shared_without_history(const struct trial *t, const struct past_gap *gap)
+static bool is_shared_without_history(const struct trial *t, const struct history_gap *gap)
 {
 	bool by_own = false, by_other = false;
 
@@ -607,7 +607,7 @@ static bool is_shared_without_history(const struct trial *t, const struct past_g
 
 /* Whether the command has created the name of `gap` at a position that another name with the same hash had before.
  * A removed name also leaves a placeholder for itself, if such a name has the next position. */
-static bool reuses_colliding_position(const struct trial *t, const struct past_gap *gap)
+static bool reuses_colliding_position(const struct trial *t, const struct history_gap *gap)
 {
 	const struct copied_file *created = find_at(t->w, t->last, gap->key);
 

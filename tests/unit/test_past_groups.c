@@ -21,11 +21,11 @@ struct row {
 	bool is_sampled;
 };
 
-static int note_group(const struct past_group *g, void *text)
+static int note_group(const struct history_group *g, void *text)
 {
 	buf_printf(text, "%d", (int)g->stamp.index);
 	for (size_t i = 0; i < g->n_lines; i++)
-		buf_printf(text, " %s %s@%d", past_verb_name(g->lines[i].verb), g->lines[i].path,
+		buf_printf(text, " %s %s@%d", history_verb_name(g->lines[i].verb), g->lines[i].path,
 		           (int)g->lines[i].from);
 	buf_printf(text, ";");
 	return 0;
@@ -44,7 +44,7 @@ static struct fs_attr attr_of(const char *path, int size)
 static void check_groups(const struct row *rows, size_t n, const char *wanted)
 {
 	struct buf text = {0};
-	struct past_grouper *g = past_grouper_new("", false, NULL, note_group, &text);
+	struct history_grouper *g = history_grouper_new("", false, NULL, note_group, &text);
 
 	for (const struct row *r = rows + n; r-- > rows;) {
 		const struct past_change c = {r->from,
@@ -58,13 +58,13 @@ static void check_groups(const struct row *rows, size_t n, const char *wanted)
 		                               .command = (uint32_t)r->session % 100},
 		                              .is_sampled = r->is_sampled,
 		                              .is_written = r->before >= 0 && r->after >= 0};
-		const struct past_step step = {(r->begin_ms != 0 ? r->begin_ms : r->ms) * MS,
+		const struct history_step step = {(r->begin_ms != 0 ? r->begin_ms : r->ms) * MS,
 		                               r->ms * MS, r->begin_ms == 0};
 
-		ck_assert_int_eq(past_grouper_add(g, &c, &step), 0);
+		ck_assert_int_eq(history_grouper_add(g, &c, &step), 0);
 	}
-	ck_assert_int_eq(past_grouper_flush(g), 0);
-	past_grouper_free(g);
+	ck_assert_int_eq(history_grouper_flush(g), 0);
+	history_grouper_free(g);
 	buf_put_u8(&text, 0);
 	ck_assert_str_eq((const char *)text.data, wanted);
 	buf_free(&text);
@@ -142,7 +142,7 @@ END_TEST
 
 int main(void)
 {
-	Suite *suite = suite_create("past_groups");
+	Suite *suite = suite_create("history_groups");
 	TCase *tc = tcase_create("groups");
 	SRunner *runner = srunner_create(suite);
 	int failed;

@@ -90,18 +90,18 @@ static void measure_search(const char *key, uint64_t cost[2])
 {
 	struct cluster cluster = cluster_of_answers(read_counted, cost);
 	struct ctl ctl = {.cluster = &cluster};
-	struct past_spans *spans = past_spans_new(&ctl);
+	struct history_spans *spans = history_spans_new(&ctl);
 	const uint64_t before = store_past_work(k.s);
-	struct past_found found = {0};
-	struct past_choice job;
+	struct history_found found = {0};
+	struct history_choice job;
 	size_t n = 0;
 
 	cost[0] = 0;
-	OK(past_find_newest(&ctl, &(struct past_query){key, .to = PAST_NOW}, &found));
-	OK(past_find_number(&ctl, spans, found.number, &found));
+	OK(history_find_newest(&ctl, &(struct history_query){key, .to = PAST_NOW}, &found));
+	OK(history_find_number(&ctl, spans, found.number, &found));
 	ck_assert_uint_eq(found.n, 1);
-	ck_assert_int_ge(past_spans_find_neighbours(spans, &found.stamp, &found.span, &job,
-	                                            &(struct past_span){0}),
+	ck_assert_int_ge(history_spans_find_neighbours(spans, &found.stamp, &found.span, &job,
+	                                            &(struct history_span){0}),
 	                 0);
 	(void)list_changes(
 	        (struct fs_op){.past = {.path = kit_str(key), .from = found.from, .to = PAST_NOW}},
@@ -109,8 +109,8 @@ static void measure_search(const char *key, uint64_t cost[2])
 	ck_assert_uint_eq(n, 1);
 	cost[1] = store_past_work(k.s) - before;
 	free(job.commands);
-	past_found_free(&found);
-	past_spans_free(spans);
+	history_found_free(&found);
+	history_spans_free(spans);
 }
 
 static void run_others(unsigned n, int variant)

@@ -4,7 +4,7 @@
 #include <pwd.h>
 #include <stdio.h>
 
-struct fs_str past_user_name(const struct past_stamp *stamp)
+struct fs_str history_user_name(const struct past_stamp *stamp)
 {
 	static char name[256];
 	static int64_t known_uid = -1;
@@ -21,9 +21,9 @@ struct fs_str past_user_name(const struct past_stamp *stamp)
 	return fs_str_of(name);
 }
 
-void past_put_host_and_user(struct buf *b, const struct past_stamp *stamp)
+void history_put_host_and_user(struct buf *b, const struct past_stamp *stamp)
 {
-	const struct fs_str user = past_user_name(stamp);
+	const struct fs_str user = history_user_name(stamp);
 	const char *space = stamp->author.len > 0 ? " " : "";
 
 	buf_put(b, stamp->author.p, stamp->author.len);

@@ -1,4 +1,4 @@
-/* Reads the history's changes from the cluster, page by page. past_read_groups() groups the changes by the user command
+/* Reads the history's changes from the cluster, page by page. history_read_groups() groups the changes by the user command
  * that made them. The grouping depends on the pauses between changes, so that function also fetches the times of the
  * history points before and after each change. */
 #include "changes.h"
@@ -6,19 +6,19 @@
 #include "../../cluster/cluster.h"
 #include "sync_traces.h"
 
-static bool is_hidden(struct ctl *ctl, const struct past_query *q, uint32_t flags,
+static bool is_hidden(struct ctl *ctl, const struct history_query *q, uint32_t flags,
                       const struct past_change *c)
 {
-	if (q->hides_reports && q->key[0] == '\0' && past_is_report(c->path))
+	if (q->hides_reports && q->key[0] == '\0' && history_is_report(c->path))
 		return true;
 	return flags == FS_F_EACH && S_ISDIR(c->after.mode) && c->before.ino == c->after.ino &&
 	       fs_str_cmp(c->stamp.program, FS_STR("raftctl")) == 0 &&
-	       past_is_order(ctl, c->after.ino, c->from, c->to);
+	       history_is_order(ctl, c->after.ino, c->from, c->to);
 }
 
 /* Build the FS_OP_PAST_CHANGES operation for `q`. The operation points into the buffer `room`, which the caller
  * frees. */
-static struct fs_op changes_op(const struct past_query *q, uint32_t flags, struct buf *room)
+static struct fs_op changes_op(const struct history_query *q, uint32_t flags, struct buf *room)
 {
 	struct fs_op op = {FS_OP_PAST_CHANGES, flags,
 	                   .past = {.path = fs_str_of(q->key), .from = q->from, .to = q->to}};
@@ -27,7 +27,7 @@ static struct fs_op changes_op(const struct past_query *q, uint32_t flags, struc
 	return op;
 }
 
-static void send_changes_ahead(struct ctl *ctl, const struct past_query *q, uint32_t flags)
+static void send_changes_ahead(struct ctl *ctl, const struct history_query *q, uint32_t flags)
 {
 	struct buf room = {0};
 	const struct fs_op op = changes_op(q, flags, &room);
@@ -38,8 +38,8 @@ static void send_changes_ahead(struct ctl *ctl, const struct past_query *q, uint
 
 /* Call `cb` for each change that matches `q`. The changes arrive in pages. If `is_last` is not NULL, `cb` can read
  * *is_last to learn whether the current page is the last one. */
-static int read_pages(struct ctl *ctl, const struct past_query *q, uint32_t flags, bool *is_last,
-                      past_change_cb *cb, void *ctx)
+static int read_pages(struct ctl *ctl, const struct history_query *q, uint32_t flags, bool *is_last,
+                      history_change_cb *cb, void *ctx)
 {
 	struct buf source = {0};
 	struct cluster_pages p = {.op = changes_op(q, flags, &source)};
@@ -59,29 +59,29 @@ static int read_pages(struct ctl *ctl, const struct past_query *q, uint32_t flag
 	return p.rc;
 }
 
-int past_read_changes(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx)
+int history_read_changes(struct ctl *ctl, const struct history_query *q, history_change_cb *cb, void *ctx)
 {
 	return read_pages(ctl, q, 0, NULL, cb, ctx);
 }
 
-int past_read_steps(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx)
+int history_read_steps(struct ctl *ctl, const struct history_query *q, history_change_cb *cb, void *ctx)
 {
 	return q->from < q->to ? read_pages(ctl, q, FS_F_EACH, NULL, cb, ctx) : 0;
 }
 
-int past_read_covered(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx)
+int history_read_covered(struct ctl *ctl, const struct history_query *q, history_change_cb *cb, void *ctx)
 {
 	return read_pages(ctl, q, FS_F_EACH | FS_F_NAMES, NULL, cb, ctx);
 }
 
-void past_read_covered_ahead(struct ctl *ctl, const struct past_query *q)
+void history_read_covered_ahead(struct ctl *ctl, const struct history_query *q)
 {
 	send_changes_ahead(ctl, q, FS_F_EACH | FS_F_NAMES);
 }
 
 /* ---- points in the history ---- */
 
-static int list_points(struct ctl *ctl, const struct fs_op *op, struct past_points *out)
+static int list_points(struct ctl *ctl, const struct fs_op *op, struct history_points *out)
 {
 	struct fs_result result = {0};
 	int rc = cluster_ask(ctl->cluster, op, &result);
@@ -91,7 +91,7 @@ static int list_points(struct ctl *ctl, const struct fs_op *op, struct past_poin
 	out->n = 0;
 	if (rc == 0 && !past_status_next(&r, &(struct past_status){0}))
 		rc = RFS_EPROTO;
-	while (rc == 0 && out->n < PAST_POINTS_PAGE && past_point_next(&r, &out->at[out->n]))
+	while (rc == 0 && out->n < HISTORY_POINTS_PAGE && past_point_next(&r, &out->at[out->n]))
 		out->n++;
 	return rc;
 }
@@ -99,13 +99,13 @@ static int list_points(struct ctl *ctl, const struct fs_op *op, struct past_poin
 static struct fs_op points_op(struct past_source source, uint64_t newest, struct buf *room)
 {
 	struct fs_op op = {FS_OP_PAST_LIST, .past = {.to = newest == PAST_NOW ? 0 : newest + 1,
-	                                             .count = PAST_POINTS_PAGE}};
+	                                             .count = HISTORY_POINTS_PAGE}};
 
 	past_source_put(&op, source, room);
 	return op;
 }
 
-void past_read_points_ahead(struct ctl *ctl, struct past_source source, uint64_t newest)
+void history_read_points_ahead(struct ctl *ctl, struct past_source source, uint64_t newest)
 {
 	struct buf room = {0};
 	const struct fs_op op = points_op(source, newest, &room);
@@ -114,8 +114,8 @@ void past_read_points_ahead(struct ctl *ctl, struct past_source source, uint64_t
 	buf_free(&room);
 }
 
-int past_read_points_of(struct ctl *ctl, struct past_source source, uint64_t newest,
-                        struct past_points *out)
+int history_read_points_of(struct ctl *ctl, struct past_source source, uint64_t newest,
+                        struct history_points *out)
 {
 	struct buf room = {0};
 	const struct fs_op op = points_op(source, newest, &room);
@@ -125,46 +125,46 @@ int past_read_points_of(struct ctl *ctl, struct past_source source, uint64_t new
 	return rc;
 }
 
-int past_read_points(struct ctl *ctl, uint64_t newest, struct past_points *out)
+int history_read_points(struct ctl *ctl, uint64_t newest, struct history_points *out)
 {
-	return past_read_points_of(ctl, (struct past_source){0}, newest, out);
+	return history_read_points_of(ctl, (struct past_source){0}, newest, out);
 }
 
-int past_read_snapshots(struct ctl *ctl, struct past_points *out)
+int history_read_snapshots(struct ctl *ctl, struct history_points *out)
 {
-	_Static_assert(PAST_NAMES_MAX <= PAST_POINTS_PAGE, "all snapshots fit into a page");
+	_Static_assert(PAST_NAMES_MAX <= HISTORY_POINTS_PAGE, "all snapshots fit into a page");
 	return list_points(ctl, &(struct fs_op){FS_OP_PAST_LIST, .flags = FS_F_NAMES}, out);
 }
 
-struct past_step past_step_of(const struct past_point *from, const struct past_point *to)
+struct history_step history_step_of(const struct past_point *from, const struct past_point *to)
 {
-	return (struct past_step){from->until_ns, to->stamp.date_ns,
+	return (struct history_step){from->until_ns, to->stamp.date_ns,
 	                          from->until_index == to->stamp.index};
 }
 
-/* has_no_earlier_change() sends at most this many requests per call of past_read_groups(). Each request asks the nodes
- * whether a user's command made any changes before those read so far. If it made none, past_read_groups() can report
+/* has_no_earlier_change() sends at most this many requests per call of history_read_groups(). Each request asks the nodes
+ * whether a user's command made any changes before those read so far. If it made none, history_read_groups() can report
  * the command without reading older history. These requests save time only if the caller wants just a few commands. */
 #define PROBES_MAX 64u
 
 struct group_reader {
 	struct ctl *ctl;
-	const struct past_query *query;
-	struct past_grouper *grouper;
+	const struct history_query *query;
+	struct history_grouper *grouper;
 	unsigned n_probes;
 	size_t n_points;
 	uint64_t last_point;
 	bool has_last_page;
 	bool is_cut; /* reading stopped at query->points_max */
-	struct past_points points;
+	struct history_points points;
 };
 
 static bool find_step(const struct group_reader *g, const struct past_change *c,
-                      struct past_step *step)
+                      struct history_step *step)
 {
 	for (size_t i = 1; i < g->points.n; i++) {
 		if (g->points.at[i].stamp.index == c->from) {
-			*step = past_step_of(&g->points.at[i], &g->points.at[i - 1]);
+			*step = history_step_of(&g->points.at[i], &g->points.at[i - 1]);
 			return true;
 		}
 	}
@@ -176,7 +176,7 @@ static int add_change(const struct past_change *c, void *ctx)
 	struct group_reader *g = ctx;
 	/* Start with the time of `c` itself, as a fallback. find_step() below overwrites `step` with the times from the
 	 * history points before and after `c`. It fails if the history has just dropped the point before `c`. */
-	struct past_step step = {c->stamp.date_ns, c->stamp.date_ns, false};
+	struct history_step step = {c->stamp.date_ns, c->stamp.date_ns, false};
 
 	g->n_points += c->from != g->last_point;
 	g->last_point = c->from;
@@ -184,13 +184,13 @@ static int add_change(const struct past_change *c, void *ctx)
 	if (g->is_cut)
 		return 1;
 	if (!find_step(g, c, &step)) {
-		const int rc = past_read_points(g->ctl, c->to, &g->points);
+		const int rc = history_read_points(g->ctl, c->to, &g->points);
 
 		if (rc != 0)
 			return rc;
 		(void)find_step(g, c, &step);
 	}
-	return past_grouper_add(g->grouper, c, &step);
+	return history_grouper_add(g->grouper, c, &step);
 }
 
 /* Returns true if the user's command identified by `stamp` certainly made no change at or before the history point
@@ -218,26 +218,26 @@ static bool has_no_earlier_change(const struct past_stamp *stamp, uint64_t index
 	return rc == 0 && result.value == 1 && result.data_len == PAST_CURSOR_BYTES;
 }
 
-void past_read_groups_ahead(struct ctl *ctl, const struct past_query *q)
+void history_read_groups_ahead(struct ctl *ctl, const struct history_query *q)
 {
 	if (q->from >= q->to)
 		return;
 	send_changes_ahead(ctl, q, FS_F_EACH);
-	past_read_points_ahead(ctl, (struct past_source){0}, q->to);
+	history_read_points_ahead(ctl, (struct past_source){0}, q->to);
 }
 
-int past_read_groups(struct ctl *ctl, const struct past_query *q, past_group_cb *cb, void *ctx)
+int history_read_groups(struct ctl *ctl, const struct history_query *q, history_group_cb *cb, void *ctx)
 {
 	struct group_reader g = {
-	        ctl, q, .grouper = past_grouper_new(q->key, q->has_scratch, q->choice, cb, ctx)};
+	        ctl, q, .grouper = history_grouper_new(q->key, q->has_scratch, q->choice, cb, ctx)};
 	int rc = 0;
 
-	past_grouper_set_probe(g.grouper, has_no_earlier_change, &g);
-	past_read_groups_ahead(ctl, q);
-	if (q->from < q->to && (rc = past_read_points(ctl, q->to, &g.points)) == 0)
+	history_grouper_set_probe(g.grouper, has_no_earlier_change, &g);
+	history_read_groups_ahead(ctl, q);
+	if (q->from < q->to && (rc = history_read_points(ctl, q->to, &g.points)) == 0)
 		rc = read_pages(ctl, q, FS_F_EACH, &g.has_last_page, add_change, &g);
 	if (rc == 0 || g.is_cut)
-		rc = past_grouper_flush(g.grouper);
-	past_grouper_free(g.grouper);
+		rc = history_grouper_flush(g.grouper);
+	history_grouper_free(g.grouper);
 	return rc;
 }

@@ -15,7 +15,7 @@
 #define GROUP_NS_MAX (600ll * 1000000000)
 #define SEARCH_ENDED 1
 
-void past_found_free(struct past_found *found)
+void history_found_free(struct history_found *found)
 {
 	for (size_t i = 0; i < found->n; i++) {
 		free((char *)found->lines[i].path);
@@ -24,20 +24,20 @@ void past_found_free(struct past_found *found)
 	free(found->lines);
 	free(found->who);
 	free(found->choice.commands);
-	*found = (struct past_found){0};
+	*found = (struct history_found){0};
 }
 
-void past_found_set(struct past_found *found, const struct past_group *g)
+void history_found_set(struct history_found *found, const struct history_group *g)
 {
 	const struct past_stamp *s = &g->stamp;
 	struct buf who = {0};
 
-	past_put_host_and_user(&who, s);
+	history_put_host_and_user(&who, s);
 	if (s->program.len > 0)
 		buf_put_u8(&who, ' ');
 	buf_put(&who, s->program.p, s->program.len);
-	past_found_free(found);
-	*found = (struct past_found){{s->index, s->date_ns, .job = s->job, .command = s->command},
+	history_found_free(found);
+	*found = (struct history_found){{s->index, s->date_ns, .job = s->job, .command = s->command},
 	                             mem_strndup((const char *)who.data, who.len),
 	                             s->index,
 	                             g->first_index,
@@ -47,7 +47,7 @@ void past_found_set(struct past_found *found, const struct past_group *g)
 	                             .has_inner_changes = g->has_inner_changes};
 	(void)snprintf(found->user, sizeof(found->user), "%.*s", (int)s->user.len,
 	               s->user.len > 0 ? s->user.p : "");
-	for (struct past_line *line = found->lines; line < found->lines + found->n; line++) {
+	for (struct history_line *line = found->lines; line < found->lines + found->n; line++) {
 		line->path = mem_strdup(line->path);
 		line->old_path = mem_strdup(line->old_path);
 		line->other = NULL;
@@ -57,36 +57,36 @@ void past_found_set(struct past_found *found, const struct past_group *g)
 
 static int compare_with_line(const void *path, const void *line)
 {
-	return past_path_cmp(path, ((const struct past_line *)line)->path);
+	return history_path_cmp(path, ((const struct history_line *)line)->path);
 }
 
-struct past_line *past_found_line(const struct past_found *found, const char *path)
+struct history_line *history_found_line(const struct history_found *found, const char *path)
 {
 	return found->n > 0 ? bsearch(path, found->lines, found->n, sizeof(*found->lines),
 	                              compare_with_line)
 	                    : NULL;
 }
 
-static int take_any_group(const struct past_group *g, void *found)
+static int take_any_group(const struct history_group *g, void *found)
 {
-	past_found_set(found, g);
+	history_found_set(found, g);
 	return SEARCH_ENDED;
 }
 
-int past_find_newest(struct ctl *ctl, const struct past_query *q, struct past_found *found)
+int history_find_newest(struct ctl *ctl, const struct history_query *q, struct history_found *found)
 {
 	int rc;
 
-	past_found_free(found);
-	rc = past_read_groups(ctl, q, take_any_group, found);
+	history_found_free(found);
+	rc = history_read_groups(ctl, q, take_any_group, found);
 	return rc >= 0 ? CTL_DONE : ctl_past_failed(ctl, q->key, rc, false);
 }
 
-int past_find_choice(struct ctl *ctl, const struct past_choice *choice,
-                     const struct past_span *span, const char *key, struct past_found *found)
+int history_find_choice(struct ctl *ctl, const struct history_choice *choice,
+                     const struct history_span *span, const char *key, struct history_found *found)
 {
-	const struct past_query q = {key, span->first - 1, span->last, .choice = choice};
-	const int status = past_find_newest(ctl, &q, found);
+	const struct history_query q = {key, span->first - 1, span->last, .choice = choice};
+	const int status = history_find_newest(ctl, &q, found);
 
 	found->number = span->last;
 	found->span = *span;
@@ -95,17 +95,17 @@ int past_find_choice(struct ctl *ctl, const struct past_choice *choice,
 	return status;
 }
 
-int past_find_command(struct ctl *ctl, struct past_spans *spans, const struct past_stamp *change,
-                      const char *key, int64_t reach_ns, struct past_found *found)
+int history_find_command(struct ctl *ctl, struct history_spans *spans, const struct past_stamp *change,
+                      const char *key, int64_t reach_ns, struct history_found *found)
 {
 	uint32_t command = change->command;
-	const struct past_choice choice = {change->job, &command, 1};
-	struct past_span span;
-	const int rc = past_spans_find_command(spans, change, reach_ns, reach_ns, &span);
-	const int status = rc == 0 ? past_find_choice(ctl, &choice, &span, key, found)
+	const struct history_choice choice = {change->job, &command, 1};
+	struct history_span span;
+	const int rc = history_spans_find_command(spans, change, reach_ns, reach_ns, &span);
+	const int status = rc == 0 ? history_find_choice(ctl, &choice, &span, key, found)
 	                           : ctl_past_failed(ctl, key, rc, false);
 
-	found->has_merged_step = past_spans_has_merged_step(spans);
+	found->has_merged_step = history_spans_has_merged_step(spans);
 	return status;
 }
 
@@ -113,21 +113,21 @@ int past_find_command(struct ctl *ctl, struct past_spans *spans, const struct pa
 
 struct number_search {
 	uint64_t index;
-	struct past_found *found;
+	struct history_found *found;
 };
 
-static int take_group_without_job(const struct past_group *g, void *ctx)
+static int take_group_without_job(const struct history_group *g, void *ctx)
 {
 	const struct number_search *search = ctx;
 
 	if (g->stamp.index < search->index)
 		return SEARCH_ENDED;
-	if (g->stamp.job != 0 || !past_group_has(g, search->index))
+	if (g->stamp.job != 0 || !history_group_has(g, search->index))
 		return 0;
 	return take_any_group(g, search->found);
 }
 
-static int find_without_job(struct ctl *ctl, uint64_t index, struct past_found *found)
+static int find_without_job(struct ctl *ctl, uint64_t index, struct history_found *found)
 {
 	struct past_point p;
 	int rc = cluster_ask_point(ctl->cluster, &(struct when){PAST_BY_INDEX, .value = index}, &p);
@@ -140,19 +140,19 @@ static int find_without_job(struct ctl *ctl, uint64_t index, struct past_found *
 	}
 	if (rc != 0)
 		return rc;
-	return past_read_groups(ctl, &(struct past_query){"", .to = MAX(p.stamp.index, index)},
+	return history_read_groups(ctl, &(struct history_query){"", .to = MAX(p.stamp.index, index)},
 	                        take_group_without_job, &(struct number_search){index, found});
 }
 
-int past_find_number(struct ctl *ctl, struct past_spans *spans, uint64_t index,
-                     struct past_found *found)
+int history_find_number(struct ctl *ctl, struct history_spans *spans, uint64_t index,
+                     struct history_found *found)
 {
 	struct past_stamp change;
 	char text[24];
-	int rc = past_spans_find_change(spans, index, &change);
+	int rc = history_spans_find_change(spans, index, &change);
 
 	if (rc == 0 && change.job != 0)
-		return past_find_command(ctl, spans, &change, "", PAST_REACH_ALL, found);
+		return history_find_command(ctl, spans, &change, "", HISTORY_REACH_ALL, found);
 	if (rc == 0)
 		rc = find_without_job(ctl, index, found);
 	(void)snprintf(text, sizeof(text), "%" PRIu64, index);

@@ -14,10 +14,10 @@
 #include "links.h"
 
 struct gap_search {
-	const struct past_found *found;
+	const struct history_found *found;
 	bool is_job;
 	const char *key;
-	struct past_gap *gap;
+	struct history_gap *gap;
 	/* The change that is being examined may have overwritten file versions before the history could keep them.
 	 * These flags say who wrote those versions:
 	 * - covers_own: one of the commands that are being undone
@@ -26,7 +26,7 @@ struct gap_search {
 	bool covers_own, covers_other_job;
 };
 
-static void note_gap(struct past_gap *gap, const char *key, uint64_t from, uint64_t to)
+static void note_gap(struct history_gap *gap, const char *key, uint64_t from, uint64_t to)
 {
 	if (gap->from != 0 && gap->from <= from)
 		return;
@@ -35,14 +35,14 @@ static void note_gap(struct past_gap *gap, const char *key, uint64_t from, uint6
 	gap->to = to;
 }
 
-static bool is_own(const struct past_choice *own, const struct past_stamp *stamp)
+static bool is_own(const struct history_choice *own, const struct past_stamp *stamp)
 {
 	return (stamp->job == own->job || stamp->job == 0) &&
 	       bsearch(&stamp->command, own->commands, own->n, sizeof(uint32_t),
-	               past_command_cmp) != NULL;
+	               history_command_cmp) != NULL;
 }
 
-bool past_is_vanishing(const struct fs_attr *before, const struct fs_attr *after)
+bool history_is_vanishing(const struct fs_attr *before, const struct fs_attr *after)
 {
 	return before->ino == after->ino && deploy_spares(before) && deploy_spares(after);
 }
@@ -60,7 +60,7 @@ static bool has_vanished(const struct past_change *c)
  * between the job's own commands do not matter. */
 static bool is_gap(const struct gap_search *s, const struct past_change *c)
 {
-	if (past_is_vanishing(&c->before, &c->after))
+	if (history_is_vanishing(&c->before, &c->after))
 		return false;
 	/* If `c` was made by a command that is not being undone, `c` is a gap if it overwrote a version that the undo
 	 * needs (covers_own). There are two exceptions, in which nothing is left to undo:
@@ -77,7 +77,7 @@ static bool is_gap(const struct gap_search *s, const struct past_change *c)
 static int take_change(const struct past_change *c, void *search)
 {
 	struct gap_search *s = search;
-	const struct past_choice *own = &s->found->choice;
+	const struct history_choice *own = &s->found->choice;
 	char path[FS_PATH_BYTES_MAX + 1];
 	struct past_change named = *c;
 
@@ -89,10 +89,10 @@ static int take_change(const struct past_change *c, void *search)
 	(void)snprintf(path, sizeof(path), "%.*s", (int)c->path.len,
 	               c->path.len > 0 ? c->path.p : "");
 	named.path = fs_str_of(path);
-	if (is_gap(s, c) && (!past_change_is_scratch(&named) || strcmp(path, s->key) == 0))
+	if (is_gap(s, c) && (!history_change_is_scratch(&named) || strcmp(path, s->key) == 0))
 		note_gap(s->gap, path, c->from, c->to);
 	s->gap->removes_scratch |=
-	        c->after.ino == 0 && is_own(own, &c->stamp) && past_change_is_scratch(&named);
+	        c->after.ino == 0 && is_own(own, &c->stamp) && history_change_is_scratch(&named);
 	s->covers_own = s->covers_other_job = false;
 	return 0;
 }
@@ -102,45 +102,45 @@ static int take_change(const struct past_change *c, void *search)
  *
  * The file's old and new paths differ if such a directory was renamed. The command being undone cannot have made that
  * rename: its list of changes would then have a line for the directory, but none for the files inside. */
-static bool is_moved_by_other(const struct past_line *line, const char *key)
+static bool is_moved_by_other(const struct history_line *line, const char *key)
 {
 	return strcmp(line->path, line->old_path) != 0 &&
 	       key_path_is_within(fs_str_of(line->path), fs_str_of(key));
 }
 
-static struct past_query steps_of(const struct past_found *found, const char *key)
+static struct history_query steps_of(const struct history_found *found, const char *key)
 {
-	return (struct past_query){key, found->span.first - 1, .to = found->span.last};
+	return (struct history_query){key, found->span.first - 1, .to = found->span.last};
 }
 
-void past_find_gap_ahead(struct ctl *ctl, const struct past_found *found, const char *key)
+void history_find_gap_ahead(struct ctl *ctl, const struct history_found *found, const char *key)
 {
-	const struct past_query steps = steps_of(found, key);
+	const struct history_query steps = steps_of(found, key);
 
 	if (found->choice.job != 0)
-		past_read_covered_ahead(ctl, &steps);
+		history_read_covered_ahead(ctl, &steps);
 }
 
-int past_find_gap(struct ctl *ctl, const struct past_found *found, bool is_job, const char *key,
-                  struct past_gap *gap)
+int history_find_gap(struct ctl *ctl, const struct history_found *found, bool is_job, const char *key,
+                  struct history_gap *gap)
 {
-	const struct past_query steps = steps_of(found, key);
+	const struct history_query steps = steps_of(found, key);
 	struct gap_search s = {found, is_job, key, .gap = gap};
 
 	gap->from = 0;
 	gap->removes_scratch = false;
 	for (size_t i = 0; i < found->n; i++) {
-		const struct past_line *line = &found->lines[i];
+		const struct history_line *line = &found->lines[i];
 
-		if (past_is_vanishing(&line->before, &line->after))
+		if (history_is_vanishing(&line->before, &line->after))
 			continue;
 		if ((line->is_sampled && !is_job) || is_moved_by_other(line, key))
 			note_gap(gap, line->path, line->from, line->to);
 	}
-	return found->choice.job != 0 ? past_read_covered(ctl, &steps, take_change, &s) : 0;
+	return found->choice.job != 0 ? history_read_covered(ctl, &steps, take_change, &s) : 0;
 }
 
-static bool is_near_oldest(const struct past_status *history, const struct past_found *found)
+static bool is_near_oldest(const struct past_status *history, const struct history_found *found)
 {
 	return found->choice.job != 0 &&
 	       found->span.first_ns - history->oldest_ns < PAST_COMMAND_GAP_NS;
@@ -148,7 +148,7 @@ static bool is_near_oldest(const struct past_status *history, const struct past_
 
 /* Build the operation that asks whether the command or job `found` made changes that no history point shows. The
  * operation points into the buffer `room`, which the caller frees. */
-static struct fs_op activity_op(const struct past_found *found, bool is_job, struct buf *room)
+static struct fs_op activity_op(const struct history_found *found, bool is_job, struct buf *room)
 {
 	const struct past_source source = {found->choice.job,
 	                                   is_job ? 0 : found->choice.commands[0]};
@@ -160,13 +160,13 @@ static struct fs_op activity_op(const struct past_found *found, bool is_job, str
 }
 
 /* Ask the nodes whether the command or job `found` may have made changes that no history point shows. If so, set *loss
- * to PAST_LOSS_POSSIBLE.
+ * to HISTORY_LOSS_POSSIBLE.
  *
  * Nodes up to release 1.1.0 cannot answer this question, and reply with PAST_LISTED_ALL. This function then uses
  * found->has_merged_step instead. That flag says that the command may have run between two consecutive history points
  * that are several changes apart. */
-static int find_hidden_changes(struct ctl *ctl, const struct past_found *found, bool is_job,
-                               enum past_loss *loss)
+static int find_hidden_changes(struct ctl *ctl, const struct history_found *found, bool is_job,
+                               enum history_loss *loss)
 {
 	struct buf room = {0};
 	const struct fs_op op = activity_op(found, is_job, &room);
@@ -176,12 +176,12 @@ static int find_hidden_changes(struct ctl *ctl, const struct past_found *found, 
 	buf_free(&room);
 	if (result.value == PAST_LISTED_ALL ? found->has_merged_step
 	                                    : result.value != PAST_LISTED_COMPLETE)
-		*loss = PAST_LOSS_POSSIBLE;
+		*loss = HISTORY_LOSS_POSSIBLE;
 	return rc;
 }
 
-void past_find_loss_ahead(struct ctl *ctl, const struct past_status *history,
-                          const struct past_found *found)
+void history_find_loss_ahead(struct ctl *ctl, const struct past_status *history,
+                          const struct history_found *found)
 {
 	if (found->choice.job != 0) {
 		struct buf room = {0};
@@ -199,14 +199,14 @@ void past_find_loss_ahead(struct ctl *ctl, const struct past_status *history,
 /* A command that ran near the start of the history may have lost its first changes when old history expired. The oldest
  * history point names the command that made the last expired change. If that is the command being undone, the loss is
  * certain. If it is another command, a loss is still possible, because the two commands may have run concurrently. */
-int past_find_loss(struct ctl *ctl, const struct past_status *history,
-                   const struct past_found *found, bool is_job, enum past_loss *loss)
+int history_find_loss(struct ctl *ctl, const struct past_status *history,
+                   const struct history_found *found, bool is_job, enum history_loss *loss)
 {
 	const int64_t pause_ns = found->span.first_ns - history->oldest_ns;
 	struct past_point oldest;
 	int rc;
 
-	*loss = PAST_LOSS_NONE;
+	*loss = HISTORY_LOSS_NONE;
 	rc = found->choice.job != 0 ? find_hidden_changes(ctl, found, is_job, loss) : 0;
 	if (rc != 0 || !is_near_oldest(history, found))
 		return rc;
@@ -215,10 +215,10 @@ int past_find_loss(struct ctl *ctl, const struct past_status *history,
 	                       &oldest);
 	if (rc == 0 && oldest.kind == PAST_START)
 		return 0;
-	*loss = PAST_LOSS_POSSIBLE;
+	*loss = HISTORY_LOSS_POSSIBLE;
 	if (rc == 0 && oldest.stamp.job == found->choice.job &&
 	    (is_own(&found->choice, &oldest.stamp) ||
 	     (is_job && pause_ns < (int64_t)SOURCE_PAUSE_NS)))
-		*loss = PAST_LOSS_CERTAIN;
+		*loss = HISTORY_LOSS_CERTAIN;
 	return rc == RFS_ENOTKEPT ? 0 : rc; /* the oldest point expired in the meantime */
 }

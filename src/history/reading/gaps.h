@@ -7,7 +7,7 @@
 
 /* A *gap* is a version of `key` that is missing from the history. A gap arises when two commands change the key in
  * quick succession, with no history point between them. */
-struct past_gap {
+struct history_gap {
 	char key[FS_PATH_BYTES_MAX + 1];
 	/* The history points before and after the gap. `from` is 0 if there is no gap, and `to` may be PAST_NOW. */
 	uint64_t from, to;
@@ -17,24 +17,24 @@ struct past_gap {
 
 /* Whether `before` and `after` are the same inode, and that file belongs to a session or has a time to live. An undo
  * leaves such a file alone, so it needs none of the file's old versions. */
-bool past_is_vanishing(const struct fs_attr *before, const struct fs_attr *after);
+bool history_is_vanishing(const struct fs_attr *before, const struct fs_attr *after);
 
 /* An undo of `found` needs old versions of the files at or below `key`. Find the oldest such version that is missing
  * from the history, and store it in `gap`. `is_job` says that `found` is a whole job (a script or terminal) instead of
  * one command. Errors: those of cluster_wait(). */
-int past_find_gap(struct ctl *ctl, const struct past_found *found, bool is_job, const char *key,
-                  struct past_gap *gap);
-/* Prefetch: send the first request of past_find_gap() without waiting for the reply (core/ahead.h). */
-void past_find_gap_ahead(struct ctl *ctl, const struct past_found *found, const char *key);
+int history_find_gap(struct ctl *ctl, const struct history_found *found, bool is_job, const char *key,
+                  struct history_gap *gap);
+/* Prefetch: send the first request of history_find_gap() without waiting for the reply (core/ahead.h). */
+void history_find_gap_ahead(struct ctl *ctl, const struct history_found *found, const char *key);
 
 /* Whether a command has made changes that the history no longer shows at all. */
-enum past_loss { PAST_LOSS_NONE, PAST_LOSS_POSSIBLE, PAST_LOSS_CERTAIN };
+enum history_loss { HISTORY_LOSS_NONE, HISTORY_LOSS_POSSIBLE, HISTORY_LOSS_CERTAIN };
 
 /* Find out whether some changes of the command or job `found` are missing from the history. Errors: those of
  * cluster_wait(). */
-int past_find_loss(struct ctl *ctl, const struct past_status *history,
-                   const struct past_found *found, bool is_job, enum past_loss *loss);
-void past_find_loss_ahead(struct ctl *ctl, const struct past_status *history,
-                          const struct past_found *found);
+int history_find_loss(struct ctl *ctl, const struct past_status *history,
+                   const struct history_found *found, bool is_job, enum history_loss *loss);
+void history_find_loss_ahead(struct ctl *ctl, const struct past_status *history,
+                          const struct history_found *found);
 
 #endif

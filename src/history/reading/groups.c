@@ -15,46 +15,46 @@
 #define EDITS_MAX 500000u
 
 struct edits {
-	struct past_edit **at;
+	struct history_edit **at;
 	size_t n, cap;
 };
 
-struct past_grouper {
+struct history_grouper {
 	const char *key;
 	bool has_scratch;
-	past_group_cb *cb;
+	history_group_cb *cb;
 	void *ctx;
-	const struct past_choice *choice; /* NULL: report all commands */
+	const struct history_choice *choice; /* NULL: report all commands */
 	struct edits edits;
 	/* Changes that do not record their command (before release 0.3.0), and that links.c has not yet grouped. */
 	struct edits unlinked;
 	/* The changes of the commands that `choice` does not list. Empty if `choice` is NULL. */
 	struct edits others;
 	/* The time of the oldest change in `unlinked`, or INT64_MAX. A pause before this time shows that the commands
-	 * in `unlinked` are complete, and can be grouped. Files that change all the time (past_edit_is_busy()) are
+	 * in `unlinked` are complete, and can be grouped. Files that change all the time (history_edit_is_busy()) are
 	 * ignored. */
 	int64_t oldest_ns;
 	uint64_t step_from; /* the history point before the change that was added last */
 	int64_t step_ns;
 	/* The number of edits that remained in the buffer after the last report_groups(). */
 	size_t n_left;
-	past_probe_cb *probe; /* may be NULL */
+	history_probe_cb *probe; /* may be NULL */
 	void *probe_ctx;
 };
 
 #define ORDER(a, b) (((a) > (b)) - ((a) < (b)))
 
-const char *past_verb_name(enum past_verb verb)
+const char *history_verb_name(enum history_verb verb)
 {
 	static const char *const names[] = {
-	        [PAST_CREATED] = "created", [PAST_CHANGED] = "changed",
-	        [PAST_REMOVED] = "removed", [PAST_ATTRIBUTES] = "attributes",
-	        [PAST_RENAMED] = "renamed", [PAST_MOVED_AWAY] = "renamed"};
+	        [HISTORY_CREATED] = "created", [HISTORY_CHANGED] = "changed",
+	        [HISTORY_REMOVED] = "removed", [HISTORY_ATTRIBUTES] = "attributes",
+	        [HISTORY_RENAMED] = "renamed", [HISTORY_MOVED_AWAY] = "renamed"};
 
 	return names[verb];
 }
 
-bool past_group_has(const struct past_group *g, uint64_t index)
+bool history_group_has(const struct history_group *g, uint64_t index)
 {
 	for (size_t i = 0; i < g->n_indexes; i++)
 		if (g->indexes[i] == index)
@@ -62,14 +62,14 @@ bool past_group_has(const struct past_group *g, uint64_t index)
 	return false;
 }
 
-int past_command_cmp(const void *a, const void *b)
+int history_command_cmp(const void *a, const void *b)
 {
 	return ORDER(*(const uint32_t *)a, *(const uint32_t *)b);
 }
 
 /* ---- the lines of a group ---- */
 
-int past_path_cmp(const char *a, const char *b)
+int history_path_cmp(const char *a, const char *b)
 {
 	for (; *a == *b && *a != '\0'; a++)
 		b++;
@@ -79,73 +79,73 @@ int past_path_cmp(const char *a, const char *b)
 }
 
 /* Combine the `n` changes of one name, which are sorted from old to new, into one line. */
-static void sum_up_name(struct past_edit **edits, size_t n, struct past_line *line)
+static void sum_up_name(struct history_edit **edits, size_t n, struct history_line *line)
 {
 	const struct past_change *first = &edits[0]->c, *last = &edits[n - 1]->c;
 
-	*line = (struct past_line){PAST_ATTRIBUTES,     last->path.p,   first->old_path.p,
+	*line = (struct history_line){HISTORY_ATTRIBUTES,     last->path.p,   first->old_path.p,
 	                           .from = first->from, .to = last->to, .before = first->before,
 	                           .after = last->after};
 	for (size_t i = 0; i < n; i++) {
-		line->is_sampled |= past_edit_is_busy(edits[i]);
+		line->is_sampled |= history_edit_is_busy(edits[i]);
 		line->is_replaced |= edits[i]->c.before.ino != edits[i]->c.after.ino;
-		if (!past_edit_keeps_contents(edits[i]))
-			line->verb = PAST_CHANGED;
+		if (!history_edit_keeps_contents(edits[i]))
+			line->verb = HISTORY_CHANGED;
 	}
 	if (line->before.ino == 0 || line->after.ino == 0)
-		line->verb = line->before.ino == 0 ? PAST_CREATED : PAST_REMOVED;
+		line->verb = line->before.ino == 0 ? HISTORY_CREATED : HISTORY_REMOVED;
 }
 
-static bool has_come_and_gone(const struct past_line *line)
+static bool has_come_and_gone(const struct history_line *line)
 {
 	return line->before.ino == 0 && line->after.ino == 0;
 }
 
 static int by_old_inode(const void *a, const void *b)
 {
-	return ORDER((*(struct past_line *const *)a)->before.ino,
-	             (*(struct past_line *const *)b)->before.ino);
+	return ORDER((*(struct history_line *const *)a)->before.ino,
+	             (*(struct history_line *const *)b)->before.ino);
 }
 
-void past_find_renames(struct past_line *lines, size_t n)
+void history_find_renames(struct history_line *lines, size_t n)
 {
-	struct past_line **removed = mem_calloc(n + 1, sizeof(struct past_line *));
+	struct history_line **removed = mem_calloc(n + 1, sizeof(struct history_line *));
 	size_t n_removed = 0;
 
 	for (size_t i = 0; i < n; i++)
-		if (lines[i].verb == PAST_REMOVED)
+		if (lines[i].verb == HISTORY_REMOVED)
 			removed[n_removed++] = &lines[i];
-	qsort(removed, n_removed, sizeof(struct past_line *), by_old_inode);
-	for (struct past_line *line = lines; line < lines + n; line++) {
-		const struct past_line wanted = {.before.ino = line->after.ino}, *key = &wanted;
-		struct past_line **source =
-		        bsearch(&key, removed, n_removed, sizeof(struct past_line *), by_old_inode);
+	qsort(removed, n_removed, sizeof(struct history_line *), by_old_inode);
+	for (struct history_line *line = lines; line < lines + n; line++) {
+		const struct history_line wanted = {.before.ino = line->after.ino}, *key = &wanted;
+		struct history_line **source =
+		        bsearch(&key, removed, n_removed, sizeof(struct history_line *), by_old_inode);
 
-		if (source == NULL || (*source)->verb != PAST_REMOVED ||
+		if (source == NULL || (*source)->verb != HISTORY_REMOVED ||
 		    line->before.ino == line->after.ino)
 			continue;
-		(*source)->verb = PAST_MOVED_AWAY;
+		(*source)->verb = HISTORY_MOVED_AWAY;
 		(*source)->other = line->path;
-		line->verb = PAST_RENAMED;
+		line->verb = HISTORY_RENAMED;
 		line->is_sampled |= (*source)->is_sampled;
 		line->other = (*source)->old_path;
 	}
 	free(removed);
 }
 
-static bool has_same_verb(const struct past_line *dir, const struct past_line *line)
+static bool has_same_verb(const struct history_line *dir, const struct history_line *line)
 {
-	return (dir->verb == PAST_CREATED || dir->verb == PAST_REMOVED) && dir->verb == line->verb;
+	return (dir->verb == HISTORY_CREATED || dir->verb == HISTORY_REMOVED) && dir->verb == line->verb;
 }
 
-static bool is_temporary_work(const struct past_line *dir, const struct past_line *line)
+static bool is_temporary_work(const struct history_line *dir, const struct history_line *line)
 {
 	return has_come_and_gone(dir) ||
 	       ((dir->before.ino == 0 || dir->after.ino == 0) && dir->is_replaced &&
 	        line->before.ino != 0 && (line->after.ino != 0 || dir->before.ino == 0));
 }
 
-static bool is_in_replaced(const struct past_line *dir, const struct past_line *line)
+static bool is_in_replaced(const struct history_line *dir, const struct history_line *line)
 {
 	(void)line;
 	return dir->is_replaced;
@@ -153,11 +153,11 @@ static bool is_in_replaced(const struct past_line *dir, const struct past_line *
 
 /* Merge lines into the line of a directory above them, so that `rm -r dir` shows as one line. `folds` decides which
  * lines are merged. Returns the number of remaining lines. */
-static size_t fold_directories(struct past_line *lines, size_t n,
-                               bool (*folds)(const struct past_line *dir,
-                                             const struct past_line *line))
+static size_t fold_directories(struct history_line *lines, size_t n,
+                               bool (*folds)(const struct history_line *dir,
+                                             const struct history_line *line))
 {
-	struct past_line *dir = NULL;
+	struct history_line *dir = NULL;
 	size_t kept = 0;
 
 	for (size_t i = 0; i < n; i++) {
@@ -180,17 +180,17 @@ static size_t fold_directories(struct past_line *lines, size_t n,
 
 static int by_line_path(const void *path, const void *line)
 {
-	return past_path_cmp(path, ((const struct past_line *)line)->path);
+	return history_path_cmp(path, ((const struct history_line *)line)->path);
 }
 
 /* Find the lines that conflict with `e`, a change of another command. A line conflicts if undoing it would undo `e`
  * too. Stores the log index of `e` in the other_index of these lines. */
-static void mark_shared(struct past_line *lines, size_t n, const struct past_edit *e)
+static void mark_shared(struct history_line *lines, size_t n, const struct history_edit *e)
 {
 	char *path = mem_strdup(e->c.path.p), *end = path + e->c.path.len;
 
 	for (bool is_above = false; end != NULL; end = strrchr(path, '/'), is_above = true) {
-		struct past_line *line;
+		struct history_line *line;
 
 		*end = '\0';
 		line = bsearch(path, lines, n, sizeof(*lines), by_line_path);
@@ -201,8 +201,8 @@ static void mark_shared(struct past_line *lines, size_t n, const struct past_edi
 	free(path);
 }
 
-static size_t simplify_lines(const struct past_grouper *g, struct past_group *group,
-                             struct past_line *lines, size_t n)
+static size_t simplify_lines(const struct history_grouper *g, struct history_group *group,
+                             struct history_line *lines, size_t n)
 {
 	size_t n_folded = n, kept = 0;
 
@@ -213,7 +213,7 @@ static size_t simplify_lines(const struct past_grouper *g, struct past_group *gr
 	for (size_t i = 0; i < n_folded; i++)
 		if (!has_come_and_gone(&lines[i]))
 			lines[kept++] = lines[i];
-	past_find_renames(lines, kept);
+	history_find_renames(lines, kept);
 	kept = fold_directories(lines, kept, has_same_verb);
 	for (size_t i = 0; i < g->others.n; i++)
 		mark_shared(lines, kept, g->others.at[i]);
@@ -222,11 +222,11 @@ static size_t simplify_lines(const struct past_grouper *g, struct past_group *gr
 
 /* Build the group for the changes of one command, and pass it to the callback. `edits` is sorted by path, and then by
  * time. */
-static int report_group(const struct past_grouper *g, struct past_edit **edits, size_t n)
+static int report_group(const struct history_grouper *g, struct history_edit **edits, size_t n)
 {
-	struct past_line *lines = mem_calloc(n, sizeof(*lines));
+	struct history_line *lines = mem_calloc(n, sizeof(*lines));
 	uint64_t *indexes = mem_calloc(n, sizeof(*indexes));
-	struct past_group group = {.first_index = PAST_NOW,
+	struct history_group group = {.first_index = PAST_NOW,
 	                           .from = PAST_NOW,
 	                           .lines = lines,
 	                           .indexes = indexes,
@@ -235,7 +235,7 @@ static int report_group(const struct past_grouper *g, struct past_edit **edits, 
 
 	for (size_t i = 0, first = 0; i < n; i++) {
 		indexes[i] = edits[i]->c.stamp.index;
-		group.first_index = MIN(group.first_index, past_change_first_index(&edits[i]->c));
+		group.first_index = MIN(group.first_index, history_change_first_index(&edits[i]->c));
 		if (indexes[i] >= group.stamp.index)
 			group.stamp = edits[i]->c.stamp;
 		if (i + 1 < n && fs_str_cmp(edits[i]->c.path, edits[i + 1]->c.path) == 0)
@@ -260,8 +260,8 @@ static int report_group(const struct past_grouper *g, struct past_edit **edits, 
 
 static int by_time(const void *a, const void *b)
 {
-	const struct past_change *x = &(*(struct past_edit *const *)a)->c,
-	                         *y = &(*(struct past_edit *const *)b)->c;
+	const struct past_change *x = &(*(struct history_edit *const *)a)->c,
+	                         *y = &(*(struct history_edit *const *)b)->c;
 
 	if (x->from != y->from)
 		return ORDER(x->from, y->from);
@@ -274,28 +274,28 @@ static int by_time(const void *a, const void *b)
 
 static int by_group(const void *a, const void *b)
 {
-	const struct past_edit *x = *(struct past_edit *const *)a,
-	                       *y = *(struct past_edit *const *)b;
+	const struct history_edit *x = *(struct history_edit *const *)a,
+	                       *y = *(struct history_edit *const *)b;
 	int order = ORDER(y->number, x->number);
 
 	if (order == 0)
-		order = past_path_cmp(x->c.path.p, y->c.path.p);
+		order = history_path_cmp(x->c.path.p, y->c.path.p);
 	return order != 0 ? order : by_time(a, b);
 }
 
 static int by_command(const void *a, const void *b)
 {
-	const struct past_stamp *x = &(*(struct past_edit *const *)a)->c.stamp,
-	                        *y = &(*(struct past_edit *const *)b)->c.stamp;
+	const struct past_stamp *x = &(*(struct history_edit *const *)a)->c.stamp,
+	                        *y = &(*(struct history_edit *const *)b)->c.stamp;
 
 	if (x->job != y->job)
 		return ORDER(x->job, y->job);
 	return x->command != y->command ? ORDER(x->command, y->command) : by_time(a, b);
 }
 
-static void add_edit(struct edits *list, struct past_edit *e)
+static void add_edit(struct edits *list, struct history_edit *e)
 {
-	list->at = mem_grow(list->at, &list->cap, list->n + 1, sizeof(struct past_edit *));
+	list->at = mem_grow(list->at, &list->cap, list->n + 1, sizeof(struct history_edit *));
 	list->at[list->n++] = e;
 }
 
@@ -312,7 +312,7 @@ static void sort_edits(struct edits *list, int (*order)(const void *a, const voi
 	size_t kept = 0;
 
 	if (list->n > 0)
-		qsort(list->at, list->n, sizeof(struct past_edit *), order);
+		qsort(list->at, list->n, sizeof(struct history_edit *), order);
 	for (size_t i = 0; i < list->n; i++) {
 		if (kept > 0 && by_time(&list->at[kept - 1], &list->at[i]) == 0)
 			free(list->at[i]);
@@ -322,19 +322,19 @@ static void sort_edits(struct edits *list, int (*order)(const void *a, const voi
 	list->n = kept;
 }
 
-static void number_unlinked(struct past_grouper *g)
+static void number_unlinked(struct history_grouper *g)
 {
 	struct edits *list = &g->unlinked;
 
 	sort_edits(list, by_time);
-	past_link_edits(list->at, list->n);
+	history_link_edits(list->at, list->n);
 	for (size_t i = 0; i < list->n; i++) {
-		struct past_edit *root = past_edit_root(list->at[i]);
+		struct history_edit *root = history_edit_root(list->at[i]);
 
 		root->number = MAX(root->number, list->at[i]->c.stamp.index);
 	}
 	for (size_t i = 0; i < list->n; i++) {
-		list->at[i]->number = past_edit_root(list->at[i])->number;
+		list->at[i]->number = history_edit_root(list->at[i])->number;
 		list->at[i]->begin_ns = INT64_MAX;
 		add_edit(&g->edits, list->at[i]);
 	}
@@ -344,15 +344,15 @@ static void number_unlinked(struct past_grouper *g)
 
 /* Whether the change `e` belongs to the same user command as `last`. The ids of job and command must be equal, and
  * there must be no long pause between the two changes. */
-static bool continues_command(const struct past_edit *last, const struct past_edit *e)
+static bool continues_command(const struct history_edit *last, const struct history_edit *e)
 {
 	return last->c.stamp.job == e->c.stamp.job && last->c.stamp.command == e->c.stamp.command &&
 	       e->step.first_ns - last->step.last_ns <= PAST_COMMAND_GAP_NS;
 }
 
-static void number_commands(struct past_grouper *g)
+static void number_commands(struct history_grouper *g)
 {
-	struct past_edit **at = g->edits.at;
+	struct history_edit **at = g->edits.at;
 	uint64_t number = 0;
 
 	sort_edits(&g->edits, by_command);
@@ -375,7 +375,7 @@ static void number_commands(struct past_grouper *g)
 	}
 }
 
-static bool is_complete(const struct past_grouper *g, const struct past_edit *e, int64_t unread_ns)
+static bool is_complete(const struct history_grouper *g, const struct history_edit *e, int64_t unread_ns)
 {
 	return e->begin_ns > unread_ns + PAST_COMMAND_GAP_NS ||
 	       (g->probe != NULL && g->probe(&e->c.stamp, g->step_from, g->probe_ctx));
@@ -383,9 +383,9 @@ static bool is_complete(const struct past_grouper *g, const struct past_edit *e,
 
 /* Pass the complete groups to the callback, newest first. The history is read backwards, and the changes up to the time
  * `unread_ns` are still unread. A group that begins soon after that time may be incomplete, so stop at such a group. */
-static int report_groups(struct past_grouper *g, int64_t unread_ns)
+static int report_groups(struct history_grouper *g, int64_t unread_ns)
 {
-	struct past_edit **at = g->edits.at;
+	struct history_edit **at = g->edits.at;
 	uint64_t newest_unlinked = 0;
 	size_t first = 0;
 	int rc = 0;
@@ -407,11 +407,11 @@ static int report_groups(struct past_grouper *g, int64_t unread_ns)
 			free(at[first++]);
 	}
 	g->n_left = g->edits.n -= first;
-	memmove(at, at + first, g->edits.n * sizeof(struct past_edit *));
+	memmove(at, at + first, g->edits.n * sizeof(struct history_edit *));
 	return rc;
 }
 
-int past_grouper_flush(struct past_grouper *g)
+int history_grouper_flush(struct history_grouper *g)
 {
 	number_unlinked(g);
 	return report_groups(g, INT64_MIN);
@@ -422,11 +422,11 @@ int past_grouper_flush(struct past_grouper *g)
  *
  * report_groups() is slow, because it sorts all buffered changes. So it runs only when their number has doubled, or
  * when a long pause has completed all groups. */
-static int begin_step(struct past_grouper *g, const struct past_step *step)
+static int begin_step(struct history_grouper *g, const struct history_step *step)
 {
 	if (g->edits.n + g->unlinked.n >= EDITS_MAX)
-		return past_grouper_flush(g);
-	if (step->last_ns < g->oldest_ns - PAST_PAUSE_NS)
+		return history_grouper_flush(g);
+	if (step->last_ns < g->oldest_ns - HISTORY_PAUSE_NS)
 		number_unlinked(g);
 	if (g->edits.n > 2 * g->n_left || step->last_ns < g->step_ns - PAST_COMMAND_GAP_NS)
 		return report_groups(g, step->last_ns);
@@ -441,9 +441,9 @@ static char *copy_string(char *to, struct fs_str *s)
 	return to + s->len + 1;
 }
 
-static struct past_edit *new_edit(const struct past_change *c, const struct past_step *step)
+static struct history_edit *new_edit(const struct past_change *c, const struct history_step *step)
 {
-	struct past_edit *e =
+	struct history_edit *e =
 	        mem_zalloc(sizeof(*e) + (size_t)c->path.len + c->old_path.len +
 	                   c->stamp.author.len + c->stamp.program.len + c->stamp.user.len + 5);
 	char *next = e->strings;
@@ -456,10 +456,10 @@ static struct past_edit *new_edit(const struct past_change *c, const struct past
 	return e;
 }
 
-static bool is_chosen(const struct past_choice *choice, const struct past_stamp *stamp)
+static bool is_chosen(const struct history_choice *choice, const struct past_stamp *stamp)
 {
 	return stamp->job == choice->job && bsearch(&stamp->command, choice->commands, choice->n,
-	                                            sizeof(uint32_t), past_command_cmp) != NULL;
+	                                            sizeof(uint32_t), history_command_cmp) != NULL;
 }
 
 /* Whether `c` removes a file that belongs to a session or has a time to live. Such a removal never conflicts with an
@@ -469,45 +469,45 @@ static bool is_vanishing(const struct past_change *c)
 	return c->after.ino == 0 && (c->before.owner != 0 || c->before.ttl_s != 0);
 }
 
-int past_grouper_add(struct past_grouper *g, const struct past_change *c,
-                     const struct past_step *step)
+int history_grouper_add(struct history_grouper *g, const struct past_change *c,
+                     const struct history_step *step)
 {
 	const int rc = g->choice == NULL && g->step_from != c->from ? begin_step(g, step) : 0;
 	const bool is_other = g->choice != NULL && !is_chosen(g->choice, &c->stamp);
-	struct past_edit *e = new_edit(c, step);
+	struct history_edit *e = new_edit(c, step);
 
 	g->step_from = c->from;
 	g->step_ns = step->first_ns;
-	e->is_left_out = !g->has_scratch && past_change_is_scratch(&e->c) &&
+	e->is_left_out = !g->has_scratch && history_change_is_scratch(&e->c) &&
 	                 strcmp(e->c.path.p, g->key) != 0;
 	if ((e->is_left_out && (is_other || c->stamp.job == 0)) || (is_other && is_vanishing(c))) {
 		free(e);
 	} else if (is_other || c->stamp.job != 0) {
 		add_edit(is_other ? &g->others : &g->edits, e);
 	} else {
-		if (!past_edit_is_busy(e))
+		if (!history_edit_is_busy(e))
 			g->oldest_ns = step->first_ns;
 		add_edit(&g->unlinked, e);
 	}
 	return rc;
 }
 
-struct past_grouper *past_grouper_new(const char *key, bool has_scratch,
-                                      const struct past_choice *choice, past_group_cb *cb,
+struct history_grouper *history_grouper_new(const char *key, bool has_scratch,
+                                      const struct history_choice *choice, history_group_cb *cb,
                                       void *ctx)
 {
-	const struct past_grouper g = {key, has_scratch, cb, ctx, choice, .oldest_ns = INT64_MAX};
+	const struct history_grouper g = {key, has_scratch, cb, ctx, choice, .oldest_ns = INT64_MAX};
 
 	return mem_dup(&g, sizeof(g));
 }
 
-void past_grouper_set_probe(struct past_grouper *g, past_probe_cb *probe, void *ctx)
+void history_grouper_set_probe(struct history_grouper *g, history_probe_cb *probe, void *ctx)
 {
 	g->probe = probe;
 	g->probe_ctx = ctx;
 }
 
-void past_grouper_free(struct past_grouper *g)
+void history_grouper_free(struct history_grouper *g)
 {
 	free_edits(&g->edits);
 	free_edits(&g->unlinked);

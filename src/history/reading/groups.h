@@ -9,21 +9,21 @@
 #include "../../model/past.h"
 #include "step.h"
 
-enum past_verb {
-	PAST_CREATED,
-	PAST_CHANGED, /* the contents changed, or another file took the name */
-	PAST_REMOVED,
-	PAST_ATTRIBUTES,
+enum history_verb {
+	HISTORY_CREATED,
+	HISTORY_CHANGED, /* the contents changed, or another file took the name */
+	HISTORY_REMOVED,
+	HISTORY_ATTRIBUTES,
 	/* The file with the name `other` was renamed to `path`. It replaced the file `before`, if that existed. */
-	PAST_RENAMED,
+	HISTORY_RENAMED,
 	/* The other half of a rename: the file at `path` was renamed to `other`. */
-	PAST_MOVED_AWAY,
+	HISTORY_MOVED_AWAY,
 };
 
 /* What one group of changes has done to one name, as a line of `raftctl log`. The line of a created or removed
  * directory stands for all names in it. */
-struct past_line {
-	enum past_verb verb;
+struct history_line {
+	enum history_verb verb;
 	/* The path after the change, and before it. They differ if a directory above was renamed. */
 	const char *path, *old_path;
 	const char *other; /* for a rename, the file's other name; otherwise NULL */
@@ -36,47 +36,47 @@ struct past_line {
 	/* The name was created, removed, or given to another inode. */
 	bool is_replaced;
 	/* The log index of the last change that another command has made to this name between `from` and `to`, or 0.
-	 * Only set if the grouper has a past_choice. */
+	 * Only set if the grouper has a history_choice. */
 	uint64_t other_index;
 };
 
-struct past_group {
+struct history_group {
 	/* The author, date and log index of the group's newest change. */
 	struct past_stamp stamp;
 	uint64_t first_index; /* the log index of the group's first change */
 	/* The history points before the group's first change, and after its last change. */
 	uint64_t from, to;
-	const struct past_line *lines; /* at least one; sorted by path */
+	const struct history_line *lines; /* at least one; sorted by path */
 	size_t n_lines;
 	const uint64_t *indexes; /* the log indexes of the group's changes, in any order */
 	size_t n_indexes;
 	/* Whether changes inside a directory were merged into that directory's line. Only set if the grouper has a
-	 * past_choice. */
+	 * history_choice. */
 	bool has_inner_changes;
 };
 
 /* A selection of commands that one job (a script, service or terminal) has run. */
-struct past_choice {
+struct history_choice {
 	uint64_t job;
 	uint32_t *commands; /* sorted */
 	size_t n;
 };
 
 /* Compares two command ids (uint32_t), for qsort() and bsearch(). */
-int past_command_cmp(const void *a, const void *b);
+int history_command_cmp(const void *a, const void *b);
 
 /* Whether the change with this log index is in the group. */
-bool past_group_has(const struct past_group *g, uint64_t index);
-const char *past_verb_name(enum past_verb verb);
+bool history_group_has(const struct history_group *g, uint64_t index);
+const char *history_verb_name(enum history_verb verb);
 /* Compare two paths like strcmp(), but sort '/' first, so that a directory's contents directly follow the directory. */
-int past_path_cmp(const char *a, const char *b);
-/* Where one line removes an inode and another line adds it under a new name, turn the two into PAST_MOVED_AWAY and
- * PAST_RENAMED. */
-void past_find_renames(struct past_line *lines, size_t n);
+int history_path_cmp(const char *a, const char *b);
+/* Where one line removes an inode and another line adds it under a new name, turn the two into HISTORY_MOVED_AWAY and
+ * HISTORY_RENAMED. */
+void history_find_renames(struct history_line *lines, size_t n);
 
 /* Called for each complete group. `g` is valid only during the call. A result other than 0 is passed on as the result
- * of past_grouper_add() or past_grouper_flush(). */
-typedef int past_group_cb(const struct past_group *g, void *ctx);
+ * of history_grouper_add() or history_grouper_flush(). */
+typedef int history_group_cb(const struct history_group *g, void *ctx);
 
 /* Create a *grouper*, which joins single changes into one group for each user command. It passes each complete group to
  * `cb`. It borrows `key` and `choice`.
@@ -85,20 +85,20 @@ typedef int past_group_cb(const struct past_group *g, void *ctx);
  *
  * If `choice` is not NULL, only the commands that it lists are reported, all in a single group. A directory that they
  * have created, removed or renamed then gets one line, and the names inside it get none. */
-struct past_grouper *past_grouper_new(const char *key, bool has_scratch,
-                                      const struct past_choice *choice, past_group_cb *cb,
+struct history_grouper *history_grouper_new(const char *key, bool has_scratch,
+                                      const struct history_choice *choice, history_group_cb *cb,
                                       void *ctx);
 /* Returns true if the command of `stamp` certainly made no change up to the history point `index`. */
-typedef bool past_probe_cb(const struct past_stamp *stamp, uint64_t index, void *ctx);
+typedef bool history_probe_cb(const struct past_stamp *stamp, uint64_t index, void *ctx);
 /* Set a callback that lets the grouper report a group early. Without this callback, a group is complete only after the
  * changes from the minute before its start have been added. */
-void past_grouper_set_probe(struct past_grouper *g, past_probe_cb *probe, void *ctx);
-/* Add a change from past_read_steps(), and call `cb` for each group that is complete by now. Changes must be added in
- * the order of past_read_steps(), which goes backwards in time. */
-int past_grouper_add(struct past_grouper *g, const struct past_change *c,
-                     const struct past_step *step);
+void history_grouper_set_probe(struct history_grouper *g, history_probe_cb *probe, void *ctx);
+/* Add a change from history_read_steps(), and call `cb` for each group that is complete by now. Changes must be added in
+ * the order of history_read_steps(), which goes backwards in time. */
+int history_grouper_add(struct history_grouper *g, const struct past_change *c,
+                     const struct history_step *step);
 /* Report the remaining groups. Call this after adding the oldest change. */
-int past_grouper_flush(struct past_grouper *g);
-void past_grouper_free(struct past_grouper *g);
+int history_grouper_flush(struct history_grouper *g);
+void history_grouper_free(struct history_grouper *g);
 
 #endif

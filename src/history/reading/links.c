@@ -28,7 +28,7 @@
 
 /* ---- classifying one change ---- */
 
-bool past_change_is_scratch(const struct past_change *c)
+bool history_change_is_scratch(const struct past_change *c)
 {
 	const char *name = basename(c->path.p);
 	const struct fs_attr *a = c->after.ino != 0 ? &c->after : &c->before;
@@ -42,29 +42,29 @@ bool past_change_is_scratch(const struct past_change *c)
 	return editor_file_is(name, EDITOR_SWAP);
 }
 
-static bool is_in_place(const struct past_edit *e)
+static bool is_in_place(const struct history_edit *e)
 {
 	return e->c.before.ino == e->c.after.ino;
 }
 
-static bool continues_file(const struct past_edit *e)
+static bool continues_file(const struct history_edit *e)
 {
 	return is_in_place(e) && e->c.before.size % BLOCK_BYTES == 0 &&
 	       e->c.after.size > e->c.before.size;
 }
 
-bool past_edit_keeps_contents(const struct past_edit *e)
+bool history_edit_keeps_contents(const struct history_edit *e)
 {
 	return is_in_place(e) && (!e->c.is_written || e->c.before.size + e->c.after.size == 0);
 }
 
-static bool overwrites(const struct past_edit *e)
+static bool overwrites(const struct history_edit *e)
 {
 	return e->c.before.ino != 0 && e->c.after.ino != 0 && !S_ISDIR(e->c.after.mode) &&
 	       !continues_file(e);
 }
 
-bool past_edit_is_busy(const struct past_edit *e)
+bool history_edit_is_busy(const struct history_edit *e)
 {
 	if (e->c.stamp.job != 0)
 		return e->c.is_sampled;
@@ -73,7 +73,7 @@ bool past_edit_is_busy(const struct past_edit *e)
 
 /* ---- comparing two changes ---- */
 
-struct past_edit *past_edit_root(struct past_edit *e)
+struct history_edit *history_edit_root(struct history_edit *e)
 {
 	for (; e->joined != NULL; e = e->joined)
 		if (e->joined->joined != NULL)
@@ -81,10 +81,10 @@ struct past_edit *past_edit_root(struct past_edit *e)
 	return e;
 }
 
-static void join_edits(struct past_edit *a, struct past_edit *b)
+static void join_edits(struct history_edit *a, struct history_edit *b)
 {
-	a = past_edit_root(a);
-	b = past_edit_root(b);
+	a = history_edit_root(a);
+	b = history_edit_root(b);
 	if (a != b)
 		b->joined = a;
 }
@@ -94,7 +94,7 @@ static void join_edits(struct past_edit *a, struct past_edit *b)
  * A change may have no session (0), for two reasons:
  * - It is one of several changes between two history points, and its session was not recorded. It matches any session.
  * - It came through etcd's API, where each request is a command of its own. It matches no other change. */
-static bool has_same_author(const struct past_edit *a, const struct past_edit *b)
+static bool has_same_author(const struct history_edit *a, const struct history_edit *b)
 {
 	const struct past_stamp *x = &a->c.stamp, *y = &b->c.stamp;
 
@@ -105,10 +105,10 @@ static bool has_same_author(const struct past_edit *a, const struct past_edit *b
 	return (x->session != 0 || !a->step.is_exact) && (y->session != 0 || !b->step.is_exact);
 }
 
-static bool follows(const struct past_edit *earlier, const struct past_edit *e)
+static bool follows(const struct history_edit *earlier, const struct history_edit *e)
 {
-	return earlier != NULL && has_same_author(earlier, e) && !past_edit_is_busy(earlier) &&
-	       !past_edit_is_busy(e) && e->step.first_ns - earlier->step.last_ns <= PAST_PAUSE_NS;
+	return earlier != NULL && has_same_author(earlier, e) && !history_edit_is_busy(earlier) &&
+	       !history_edit_is_busy(e) && e->step.first_ns - earlier->step.last_ns <= HISTORY_PAUSE_NS;
 }
 
 static bool ends_with_tilde(struct fs_str path)
@@ -118,7 +118,7 @@ static bool ends_with_tilde(struct fs_str path)
 
 /* Whether `e` gives a new file the mode or owner of the file that it replaces. `old` is the removal of that file, or
  * NULL. */
-static bool restores_rights(const struct past_edit *old, const struct past_edit *e)
+static bool restores_rights(const struct history_edit *old, const struct history_edit *e)
 {
 	const struct fs_attr *a = &e->c.before, *b = &e->c.after;
 
@@ -129,7 +129,7 @@ static bool restores_rights(const struct past_edit *old, const struct past_edit 
 
 /* Whether `e` finishes the work of `last`, the previous change of the same name, in one of the ways listed at the top
  * of this file. */
-static bool completes(const struct past_edit *last, const struct past_edit *e)
+static bool completes(const struct history_edit *last, const struct history_edit *e)
 {
 	const struct fs_attr *a = &e->c.before, *b = &e->c.after;
 
@@ -139,7 +139,7 @@ static bool completes(const struct past_edit *last, const struct past_edit *e)
 		return ends_with_tilde(e->c.path);
 	if (!is_in_place(e) || last->source != NULL)
 		return false;
-	if (!past_edit_keeps_contents(e))
+	if (!history_edit_keeps_contents(e))
 		return continues_file(e);
 	if (a->mode == b->mode && a->uid == b->uid && a->gid == b->gid)
 		return a->mtime_ns != b->mtime_ns;
@@ -149,7 +149,7 @@ static bool completes(const struct past_edit *last, const struct past_edit *e)
 
 /* Whether the rename `e` moves a newly written file into place: it replaces another file, or its old name looks
  * temporary. */
-static bool publishes(const struct past_edit *e)
+static bool publishes(const struct history_edit *e)
 {
 	const char *old_name = basename(e->source->c.path.p);
 
@@ -160,7 +160,7 @@ static bool publishes(const struct past_edit *e)
 
 /* Put two changes into one group, because the same log entry has made both. A rename consists of two such changes: a
  * removal and a creation. In that case, set the creation's `source` to the removal. */
-static void link_same_entry(struct past_edit *a, struct past_edit *b)
+static void link_same_entry(struct history_edit *a, struct history_edit *b)
 {
 	join_edits(a, b);
 	if (a->c.after.ino == 0 && a->c.before.ino == b->c.after.ino)
@@ -175,22 +175,22 @@ static struct fs_str dir_of(struct fs_str path)
 }
 
 /* Whether two changes between the same two history points are probably the work of one program. */
-static bool is_same_series(const struct past_edit *a, const struct past_edit *b)
+static bool is_same_series(const struct history_edit *a, const struct history_edit *b)
 {
 	return has_same_author(a, b) && overwrites(a) == overwrites(b) &&
-	       past_edit_is_busy(a) == past_edit_is_busy(b) &&
-	       (past_edit_is_busy(a) || fs_str_cmp(dir_of(a->c.path), dir_of(b->c.path)) == 0);
+	       history_edit_is_busy(a) == history_edit_is_busy(b) &&
+	       (history_edit_is_busy(a) || fs_str_cmp(dir_of(a->c.path), dir_of(b->c.path)) == 0);
 }
 
-static void link_steps(struct past_edit **edits, size_t n)
+static void link_steps(struct history_edit **edits, size_t n)
 {
 	/* One change from each group found so far; later changes are compared with it. If the group has a change with a
 	 * known session, that one is used, because an unknown session would match every session. */
-	struct past_edit *series[SERIES_MAX];
+	struct history_edit *series[SERIES_MAX];
 	size_t n_series = 0;
 
 	for (size_t i = 0; i < n; i++) {
-		struct past_edit *e = edits[i];
+		struct history_edit *e = edits[i];
 		size_t k = 0;
 
 		if (i > 0 && edits[i - 1]->c.from != e->c.from)
@@ -211,29 +211,29 @@ static void link_steps(struct past_edit **edits, size_t n)
 
 /* ---- the changes of one name ---- */
 
-static struct past_edit *find_edit(struct past_edit *table, const char *path, size_t len)
+static struct history_edit *find_edit(struct history_edit *table, const char *path, size_t len)
 {
-	struct past_edit *found;
+	struct history_edit *found;
 
 	HASH_FIND(hh, table, path, len, found);
 	return found;
 }
 
-static void remember_edit(struct past_edit **table, struct past_edit *e)
+static void remember_edit(struct history_edit **table, struct history_edit *e)
 {
-	struct past_edit *old = find_edit(*table, e->c.path.p, e->c.path.len);
+	struct history_edit *old = find_edit(*table, e->c.path.p, e->c.path.len);
 
 	if (old != NULL)
 		HASH_DELETE(hh, *table, old);
 	HASH_ADD_KEYPTR(hh, *table, e->c.path.p, e->c.path.len, e);
 }
 
-static void link_names(struct past_edit **edits, size_t n)
+static void link_names(struct history_edit **edits, size_t n)
 {
-	struct past_edit *table = NULL;
+	struct history_edit *table = NULL;
 
 	for (size_t i = 0; i < n; i++) {
-		struct past_edit *e = edits[i],
+		struct history_edit *e = edits[i],
 		                 *last = find_edit(table, e->c.path.p, e->c.path.len);
 		const bool is_next = follows(last, e);
 
@@ -243,7 +243,7 @@ static void link_names(struct past_edit **edits, size_t n)
 			e->replaced = last;
 		if (e->c.before.ino == 0 && e->source == NULL)
 			e->birth = e;
-		else if (is_next && (e->c.after.ino == 0 || past_edit_keeps_contents(e) ||
+		else if (is_next && (e->c.after.ino == 0 || history_edit_keeps_contents(e) ||
 		                     (is_in_place(e) && e->c.after.size > e->c.before.size)))
 			e->birth = last->birth;
 		/* Chain the changes of a new file, back to its creation. The file may turn out to be a temporary file
@@ -254,10 +254,10 @@ static void link_names(struct past_edit **edits, size_t n)
 	}
 	HASH_CLEAR(hh, table);
 	for (size_t i = 0; i < n; i++) {
-		struct past_edit *e = edits[i];
+		struct history_edit *e = edits[i];
 
 		if (e->source != NULL && e->source->birth != NULL && publishes(e))
-			for (struct past_edit *p = e->source; p != NULL; p = p->previous)
+			for (struct history_edit *p = e->source; p != NULL; p = p->previous)
 				join_edits(p, e);
 	}
 }
@@ -268,23 +268,23 @@ static void link_names(struct past_edit **edits, size_t n)
  * detect `rm -r` in the same way for removals. `table` maps each directory's path to its creation or removal. If `e`
  * does not fit a directory's group, another command is working in that directory, so the group accepts no more
  * changes. */
-static void link_to_dirs(struct past_edit *table, struct past_edit *e, bool removes)
+static void link_to_dirs(struct history_edit *table, struct history_edit *e, bool removes)
 {
 	const bool fits =
 	        removes ? e->c.after.ino == 0 && !e->is_moved
 	                : (e->c.before.ino == 0 && e->source == NULL) || !e->step.is_exact;
 
 	for (size_t len = e->c.path.len; table != NULL && len-- > 0;) {
-		struct past_edit *dir =
+		struct history_edit *dir =
 		        e->c.path.p[len] == '/' ? find_edit(table, e->c.path.p, len) : NULL;
 
 		if (dir == NULL || dir->is_closed)
 			continue;
-		if (fits && has_same_author(dir, e) && !past_edit_is_busy(e) &&
+		if (fits && has_same_author(dir, e) && !history_edit_is_busy(e) &&
 		    (removes ? dir->edge_ns - e->step.last_ns : e->step.first_ns - dir->edge_ns) <=
-		            PAST_PAUSE_NS)
+		            HISTORY_PAUSE_NS)
 			join_edits(dir, e);
-		dir->is_closed = past_edit_root(dir) != past_edit_root(e);
+		dir->is_closed = history_edit_root(dir) != history_edit_root(e);
 		dir->edge_ns = removes ? e->step.first_ns : e->step.last_ns;
 	}
 }
@@ -292,9 +292,9 @@ static void link_to_dirs(struct past_edit *table, struct past_edit *e, bool remo
 /* Stop adding changes to the group of a directory once `e` creates, removes or renames a directory at the same path.
  * Changes on the other side of `e` concern a different directory. A rename has this effect on all subdirectories too.
  * `table` maps each directory's path to its creation or removal. */
-static void close_dirs(struct past_edit *table, const struct past_edit *e)
+static void close_dirs(struct history_edit *table, const struct history_edit *e)
 {
-	struct past_edit *dir = find_edit(table, e->c.path.p, e->c.path.len);
+	struct history_edit *dir = find_edit(table, e->c.path.p, e->c.path.len);
 
 	if (is_in_place(e) || !(S_ISDIR(e->c.before.mode) || S_ISDIR(e->c.after.mode)))
 		return;
@@ -308,12 +308,12 @@ static void close_dirs(struct past_edit *table, const struct past_edit *e)
 
 /* Group the changes inside a new directory with its creation, as for `cp -r`. With `removes`, go backwards in time
  * instead, and group the removals inside a directory with its own removal, as for `rm -r`. */
-static void link_dirs(struct past_edit **edits, size_t n, bool removes)
+static void link_dirs(struct history_edit **edits, size_t n, bool removes)
 {
-	struct past_edit *table = NULL;
+	struct history_edit *table = NULL;
 
 	for (size_t i = 0; i < n; i++) {
-		struct past_edit *e = edits[removes ? n - 1 - i : i];
+		struct history_edit *e = edits[removes ? n - 1 - i : i];
 		const struct fs_attr *dir = removes ? &e->c.before : &e->c.after,
 		                     *none = removes ? &e->c.after : &e->c.before;
 
@@ -327,7 +327,7 @@ static void link_dirs(struct past_edit **edits, size_t n, bool removes)
 	HASH_CLEAR(hh, table);
 }
 
-void past_link_edits(struct past_edit **edits, size_t n)
+void history_link_edits(struct history_edit **edits, size_t n)
 {
 	link_steps(edits, n);
 	for (size_t i = 0; i < n; i++)

@@ -12,29 +12,29 @@
 
 #define PROBE_BYTES 8192u
 
-const struct fs_attr *past_line_attr(const struct past_line *line)
+const struct fs_attr *history_line_attr(const struct history_line *line)
 {
 	return line->after.ino != 0 ? &line->after : &line->before;
 }
 
-json_t *past_line_json(const struct past_line *line)
+json_t *history_line_json(const struct history_line *line)
 {
 	const char *key = line->path[0] != '\0' ? line->path : "/";
-	json_t *o = json_pack("{s:s}", "action", past_verb_name(line->verb));
+	json_t *o = json_pack("{s:s}", "action", history_verb_name(line->verb));
 
 	ctl_json_set_bytes(o, "key", key, strlen(key));
-	if (line->verb == PAST_RENAMED)
+	if (line->verb == HISTORY_RENAMED)
 		ctl_json_set_bytes(o, "old_key", line->other, strlen(line->other));
 	(void)json_object_set_new(o, "type",
-	                          json_string(file_type_name(past_line_attr(line)->mode)));
+	                          json_string(file_type_name(history_line_attr(line)->mode)));
 	return o;
 }
 
-void past_line_put_path(struct buf *b, const struct past_line *line)
+void history_line_put_path(struct buf *b, const struct history_line *line)
 {
-	const char *slash = S_ISDIR(past_line_attr(line)->mode) ? "/" : "";
+	const char *slash = S_ISDIR(history_line_attr(line)->mode) ? "/" : "";
 
-	if (line->verb == PAST_RENAMED) {
+	if (line->verb == HISTORY_RENAMED) {
 		text_put_escaped(b, line->other, strlen(line->other));
 		buf_printf(b, "%s -> ", slash);
 	}
@@ -42,25 +42,25 @@ void past_line_put_path(struct buf *b, const struct past_line *line)
 	buf_printf(b, "%s", slash);
 }
 
-void past_listing_add(struct past_listing *l, const struct past_line *line)
+void history_listing_add(struct history_listing *l, const struct history_line *line)
 {
-	struct past_line copy = *line;
+	struct history_line copy = *line;
 
 	copy.path = copy.old_path = mem_strdup(line->path);
 	copy.other = NULL;
-	copy.verb = line->before.ino == 0  ? PAST_CREATED
-	            : line->after.ino == 0 ? PAST_REMOVED
-	                                   : PAST_CHANGED;
+	copy.verb = line->before.ino == 0  ? HISTORY_CREATED
+	            : line->after.ino == 0 ? HISTORY_REMOVED
+	                                   : HISTORY_CHANGED;
 	l->at = mem_grow(l->at, &l->cap, l->n + 1, sizeof(*l->at));
 	l->at[l->n++] = copy;
 }
 
-void past_listing_free(struct past_listing *l)
+void history_listing_free(struct history_listing *l)
 {
 	while (l->n > 0)
 		free((char *)l->at[--l->n].path);
 	free(l->at);
-	*l = (struct past_listing){0};
+	*l = (struct history_listing){0};
 }
 
 /* ---- directories ---- */
@@ -122,7 +122,7 @@ static int list_side(struct ctl *ctl, const struct fs_attr *attr, uint64_t point
 	return point == PAST_NOW && (rc == -ENOENT || rc == -ESTALE) ? 0 : rc;
 }
 
-static void add_names(struct past_listing *l, const struct past_line *dir,
+static void add_names(struct history_listing *l, const struct history_line *dir,
                       const struct dir_list *old, const struct dir_list *now)
 {
 	for (size_t i = 0, k = 0; i < old->n || k < now->n;) {
@@ -131,7 +131,7 @@ static void add_names(struct past_listing *l, const struct past_line *dir,
 		                                : strcmp(old->at[i].name, now->at[k].name);
 		char *path = mem_printf("%s/%s", dir->path,
 		                        order < 0 ? old->at[i].name : now->at[k].name);
-		struct past_line line = {.path = path,
+		struct history_line line = {.path = path,
 		                         .from = dir->from,
 		                         .to = dir->to,
 		                         .is_sampled = dir->is_sampled};
@@ -142,12 +142,12 @@ static void add_names(struct past_listing *l, const struct past_line *dir,
 			line.after = now->at[k++].attr;
 		if (line.before.ino != line.after.ino ||
 		    line.before.version != line.after.version || S_ISDIR(line.after.mode))
-			past_listing_add(l, &line);
+			history_listing_add(l, &line);
 		free(path);
 	}
 }
 
-static int expand_line(struct ctl *ctl, struct past_listing *l, struct past_line dir, size_t most)
+static int expand_line(struct ctl *ctl, struct history_listing *l, struct history_line dir, size_t most)
 {
 	struct dir_list old = {0}, now = {0};
 	int rc = list_side(ctl, &dir.before, dir.from, most, &old);
@@ -167,18 +167,18 @@ static int expand_line(struct ctl *ctl, struct past_listing *l, struct past_line
 
 static int by_path(const void *a, const void *b)
 {
-	return past_path_cmp(((const struct past_line *)a)->path,
-	                     ((const struct past_line *)b)->path);
+	return history_path_cmp(((const struct history_line *)a)->path,
+	                     ((const struct history_line *)b)->path);
 }
 
-static bool needs_expanding(const struct past_listing *l, size_t i, size_t n_given)
+static bool needs_expanding(const struct history_listing *l, size_t i, size_t n_given)
 {
 	return i >= n_given || l->at[i].before.ino != l->at[i].after.ino;
 }
 
 /* Prefetch the listings for the next batch of directories, starting at line `i`. Returns the index of the first line
  * after that batch. */
-static size_t request_lines(struct ctl *ctl, const struct past_listing *l, size_t i, size_t n_given,
+static size_t request_lines(struct ctl *ctl, const struct history_listing *l, size_t i, size_t n_given,
                             size_t most)
 {
 	for (size_t sent = 0; i < l->n && sent < CLUSTER_DIRS_AHEAD; i++) {
@@ -190,7 +190,7 @@ static size_t request_lines(struct ctl *ctl, const struct past_listing *l, size_
 	return i;
 }
 
-int past_listing_expand(struct ctl *ctl, struct past_listing *l, size_t most)
+int history_listing_expand(struct ctl *ctl, struct history_listing *l, size_t most)
 {
 	const size_t n_given = l->n;
 	size_t kept = 0;

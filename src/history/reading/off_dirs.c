@@ -4,7 +4,7 @@
 #include "../../raftctl/core/failed.h"
 #include "../../cluster/own_rights.h"
 
-const struct access_dir *past_find_off_dir(const struct access_table *t, const char *key)
+const struct access_dir *history_find_off_dir(const struct access_table *t, const char *key)
 {
 	bool is_exact;
 	const struct access_dir *dir = access_find_path(t, fs_str_of(key), &is_exact);
@@ -14,7 +14,7 @@ const struct access_dir *past_find_off_dir(const struct access_table *t, const c
 	return dir;
 }
 
-int past_report_off_dirs(struct ctl *ctl, const char *key)
+int history_report_off_dirs(struct ctl *ctl, const char *key)
 {
 	struct own_rights rights;
 	const int rc = own_rights_get(ctl->cluster, &rights);
@@ -22,7 +22,7 @@ int past_report_off_dirs(struct ctl *ctl, const char *key)
 
 	if (rc != 0)
 		return ctl_failed(ctl, key, rc, false);
-	above = past_find_off_dir(rights.table, key);
+	above = history_find_off_dir(rights.table, key);
 	for (size_t i = 0; i < rights.table->n_dirs; i++) {
 		const struct access_dir *dir = &rights.table->dirs[i];
 

@@ -7,9 +7,9 @@
 #include "../../raftctl/core/output.h"
 
 /* Returns the directory at or above `key` whose history is off, or NULL if there is none. */
-const struct access_dir *past_find_off_dir(const struct access_table *t, const char *key);
+const struct access_dir *history_find_off_dir(const struct access_table *t, const char *key);
 /* Print on standard error in which directories at, above or below `key` the history is off.
  * Returns an exit code. */
-int past_report_off_dirs(struct ctl *ctl, const char *key);
+int history_report_off_dirs(struct ctl *ctl, const char *key);
 
 #endif

@@ -129,7 +129,7 @@ static void put_side(struct buf *b, const char *before, const char *prefix, cons
 /* Append "# PATH: " for the file `v`, and return the buffer for the rest of the line. Such a comment line describes a
  * difference that the patch format cannot express. `obstacle` is what patch(1) therefore cannot do, such as "change the
  * owner", or NULL. */
-static struct buf *begin_note(struct past_patch *p, const struct version *v, const char *obstacle)
+static struct buf *begin_note(struct history_patch *p, const struct version *v, const char *obstacle)
 {
 	if (p->obstacle == NULL)
 		p->obstacle = obstacle;
@@ -143,7 +143,7 @@ static struct buf *begin_note(struct past_patch *p, const struct version *v, con
 
 /* Add a '#' line for each extended attribute that `v` has and `other` does not. With `lists_changed`, also add a line
  * for each attribute whose value differs. */
-static void put_xattrs(struct past_patch *p, const struct version *v, const struct version *other,
+static void put_xattrs(struct history_patch *p, const struct version *v, const struct version *other,
                        bool lists_changed)
 {
 	const json_t *value;
@@ -167,7 +167,7 @@ static void put_xattrs(struct past_patch *p, const struct version *v, const stru
 	}
 }
 
-static void put_attributes(struct past_patch *p, const struct version *a, const struct version *b)
+static void put_attributes(struct history_patch *p, const struct version *a, const struct version *b)
 {
 	const struct fs_attr *x = a->attr, *y = b->attr;
 
@@ -306,7 +306,7 @@ static void put_header(struct buf *out, const struct version *a, const struct ve
 	}
 }
 
-static int put_hunks(struct past_patch *p, const struct version *a, const struct version *b,
+static int put_hunks(struct history_patch *p, const struct version *a, const struct version *b,
                      struct rfs_err *err)
 {
 	size_t at;
@@ -325,7 +325,7 @@ static int put_hunks(struct past_patch *p, const struct version *a, const struct
 }
 
 /* Append the difference between `a` and `b`. Either both have the same file type, or only one of them exists. */
-static int put_file(struct past_patch *p, const struct version *a, const struct version *b,
+static int put_file(struct history_patch *p, const struct version *a, const struct version *b,
                     struct rfs_err *err)
 {
 	const bool is_in_both = a->attr->ino != 0 && b->attr->ino != 0;
@@ -363,7 +363,7 @@ static int put_file(struct past_patch *p, const struct version *a, const struct 
 
 /* Append the difference of any two versions. A change of the file's type, or of a symbolic link's target,
  * is written as a removal and a creation. */
-static int put_versions(struct past_patch *p, const struct version *a, const struct version *b,
+static int put_versions(struct history_patch *p, const struct version *a, const struct version *b,
                         struct rfs_err *err)
 {
 	const struct version none = {&(struct fs_attr){0}, .path = b->path};
@@ -387,7 +387,7 @@ static bool has_same_shape(const struct fs_attr *x, const struct fs_attr *y)
 }
 
 static int read_versions(struct ctl *ctl, struct version *a, struct version *b,
-                         struct past_patch *p)
+                         struct history_patch *p)
 {
 	const struct fs_attr *x = a->attr, *y = b->attr;
 	int rc;
@@ -406,15 +406,15 @@ static int read_versions(struct ctl *ctl, struct version *a, struct version *b,
 	return (rc = read_xattrs(ctl, a)) != 0 ? rc : read_xattrs(ctl, b);
 }
 
-int past_patch_make(struct ctl *ctl, const struct past_line *line, bool with_contents,
-                    const struct buf *after, struct past_patch *p, struct rfs_err *err)
+int history_patch_make(struct ctl *ctl, const struct history_line *line, bool with_contents,
+                    const struct buf *after, struct history_patch *p, struct rfs_err *err)
 {
-	struct version a = {&line->before, line->verb == PAST_RENAMED ? line->other : line->path,
+	struct version a = {&line->before, line->verb == HISTORY_RENAMED ? line->other : line->path,
 	                    .point = line->from},
 	               b = {&line->after, line->path, .point = line->to, .given = after};
 	int rc = 0;
 
-	*p = (struct past_patch){0};
+	*p = (struct history_patch){0};
 	if (with_contents || has_same_shape(a.attr, b.attr))
 		rc = read_versions(ctl, &a, &b, p);
 	else

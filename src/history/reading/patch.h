@@ -6,7 +6,7 @@
 #include "../../raftctl/core/output.h"
 #include "groups.h"
 
-struct past_patch {
+struct history_patch {
 	struct buf text; /* the patch; empty if nothing differs */
 	bool has_other_contents;
 	bool is_incomplete; /* the contents of a version are unavailable; `text` says so */
@@ -18,7 +18,7 @@ struct past_patch {
 };
 
 /* Write into `p` the patch between two versions of a file. The old version is line->before at the history point
- * line->from, and the new one is line->after at line->to. For PAST_RENAMED, line->before is the file under its old
+ * line->from, and the new one is line->after at line->to. For HISTORY_RENAMED, line->before is the file under its old
  * name. The caller frees p->text in any case.
  *
  * The parameter `after` may supply the new contents. If it is NULL, they are read from the cluster.
@@ -27,7 +27,7 @@ struct past_patch {
  * contents are then read only if the attributes cannot decide that.
  *
  * Errors: those of cluster_wait(). `err` is set only for local errors. */
-int past_patch_make(struct ctl *ctl, const struct past_line *line, bool with_contents,
-                    const struct buf *after, struct past_patch *p, struct rfs_err *err);
+int history_patch_make(struct ctl *ctl, const struct history_line *line, bool with_contents,
+                    const struct buf *after, struct history_patch *p, struct rfs_err *err);
 
 #endif

@@ -21,7 +21,7 @@
  * needs. The next search may then find its period in the cache. */
 #define EXTRA_NS 5000000000ll
 /* Each search starts from one change, and normally reads only the changes of the user command that made it. If that
- * takes too many requests, searches read the changes of all commands instead. A leaky bucket (past_spans.n_requests)
+ * takes too many requests, searches read the changes of all commands instead. A leaky bucket (history_spans.n_requests)
  * decides when:
  * - Each request adds 1 to the bucket.
  * - Each search compares the timestamp of its starting change with that of the previous search's starting change. It
@@ -33,15 +33,15 @@
  * read adds to the leaky bucket described above: 1 for every REQUEST_BYTES that the interval occupies in the
  * history. */
 #define REQUEST_BYTES 1024u
-/* past_spans_find_neighbours() starts from one command, and looks for the other commands of the same job. It returns
- * PAST_HAS_MANY once it has found MANY_COMMANDS such commands, or MANY_CHANGES changes made by them. An editor stays
+/* history_spans_find_neighbours() starts from one command, and looks for the other commands of the same job. It returns
+ * HISTORY_HAS_MANY once it has found MANY_COMMANDS such commands, or MANY_CHANGES changes made by them. An editor stays
  * below both limits when it creates and removes its swap file. */
 #define MANY_COMMANDS 3u
 #define MANY_CHANGES  32u
 #define EXPECTED_MAX  128u
 
 struct marks {
-	struct past_span *at;
+	struct history_span *at;
 	size_t n, cap;
 };
 
@@ -55,7 +55,7 @@ struct known_command {
 	UT_hash_handle hh;
 };
 
-struct past_spans {
+struct history_spans {
 	struct ctl *ctl;
 	struct known_command *commands;
 	/* The job or command to which the current search is restricted. Only the changes of that job or command are
@@ -66,19 +66,19 @@ struct past_spans {
 	int64_t searched_ns; /* the time of the change that the last search started from */
 	uint64_t last_read;  /* the history point at which the most recently read interval begins */
 	bool reads_all;
-	/* Used only by past_spans_find_neighbours(), which looks for the other commands of one job. `centre` is the
+	/* Used only by history_spans_find_neighbours(), which looks for the other commands of one job. `centre` is the
 	 * period in which the job is known to have run so far. `own_command` is the command that the search started
 	 * from. `n_near` counts the changes that the job's other commands made in or near that period. */
-	const struct past_span *centre;
+	const struct history_span *centre;
 	uint32_t own_command, n_near;
 	bool has_period;
 	/* The period of the history that has been read into `commands`. */
 	int64_t from_ns, to_ns;
 	/* The interval that is currently being read. It lies between two history points. */
-	struct past_step step;
+	struct history_step step;
 	/* The last change in `step`. Its index is 0 if that change is not known. */
 	struct past_stamp last_change;
-	/* past_spans_expect() stores here the last change of each command that will soon be searched for.
+	/* history_spans_expect() stores here the last change of each command that will soon be searched for.
 	 * request_expected_points() later requests the history points of these commands, and empties the array. */
 	struct past_stamp expected[EXPECTED_MAX];
 	size_t n_expected;
@@ -86,19 +86,19 @@ struct past_spans {
 
 /* ---- the periods in which a command made changes ---- */
 
-static void join_span(struct past_span *all, const struct past_span *part)
+static void join_span(struct history_span *all, const struct history_span *part)
 {
-	*all = (struct past_span){MIN(all->first, part->first), MAX(all->last, part->last),
+	*all = (struct history_span){MIN(all->first, part->first), MAX(all->last, part->last),
 	                          MIN(all->first_ns, part->first_ns),
 	                          MAX(all->last_ns, part->last_ns)};
 }
 
-static bool is_near(const struct past_span *a, const struct past_span *b, int64_t gap_ns)
+static bool is_near(const struct history_span *a, const struct history_span *b, int64_t gap_ns)
 {
 	return a->first_ns - b->last_ns < gap_ns && b->first_ns - a->last_ns < gap_ns;
 }
 
-static void add_mark(struct marks *m, const struct past_span *span)
+static void add_mark(struct marks *m, const struct history_span *span)
 {
 	if (m->n > 0 && is_near(&m->at[m->n - 1], span, SOURCE_PAUSE_NS)) {
 		join_span(&m->at[m->n - 1], span);
@@ -108,7 +108,7 @@ static void add_mark(struct marks *m, const struct past_span *span)
 	m->at[m->n++] = *span;
 }
 
-static bool has_mark_near(const struct marks *m, const struct past_span *span, int64_t gap_ns)
+static bool has_mark_near(const struct marks *m, const struct history_span *span, int64_t gap_ns)
 {
 	for (size_t i = 0; i < m->n; i++)
 		if (is_near(&m->at[i], span, gap_ns))
@@ -118,19 +118,19 @@ static bool has_mark_near(const struct marks *m, const struct past_span *span, i
 
 static int by_first_date(const void *a, const void *b)
 {
-	const struct past_span *x = a, *y = b;
+	const struct history_span *x = a, *y = b;
 
 	return (x->first_ns > y->first_ns) - (x->first_ns < y->first_ns);
 }
 
 /* Extend the period `span` to include each period in `m` that is less than `gap_ns` away. This is transitive: periods
  * that are near the extended period are included too. */
-static void grow_span(struct past_span *span, struct marks *m, int64_t gap_ns)
+static void grow_span(struct history_span *span, struct marks *m, int64_t gap_ns)
 {
 	if (m->n > 0)
 		qsort(m->at, m->n, sizeof(*m->at), by_first_date);
 	for (size_t i = 0; i < m->n;) {
-		struct past_span run = m->at[i++];
+		struct history_span run = m->at[i++];
 
 		while (i < m->n && is_near(&run, &m->at[i], gap_ns))
 			join_span(&run, &m->at[i++]);
@@ -139,7 +139,7 @@ static void grow_span(struct past_span *span, struct marks *m, int64_t gap_ns)
 	}
 }
 
-static struct marks *marks_of(struct past_spans *s, const struct past_stamp *stamp)
+static struct marks *marks_of(struct history_spans *s, const struct past_stamp *stamp)
 {
 	const struct command_id id = {stamp->job, stamp->command};
 	struct known_command *c;
@@ -152,12 +152,12 @@ static struct marks *marks_of(struct past_spans *s, const struct past_stamp *sta
 	return &c->marks;
 }
 
-static struct past_span span_of(const struct past_stamp *stamp)
+static struct history_span span_of(const struct past_stamp *stamp)
 {
-	return (struct past_span){stamp->index, stamp->index, stamp->date_ns, stamp->date_ns};
+	return (struct history_span){stamp->index, stamp->index, stamp->date_ns, stamp->date_ns};
 }
 
-static void forget_commands(struct past_spans *s)
+static void forget_commands(struct history_spans *s)
 {
 	struct known_command *c = s->commands;
 
@@ -181,11 +181,11 @@ static bool is_moved_here(struct ctl *ctl, const struct past_change *c)
 /* If the change `c` creates a directory, extend `span` to the last change inside that directory. The nodes do not
  * report the changes inside a new directory. So this function lists the directory's files, and uses the log index of
  * each file's last change. */
-static void follow_new_directory(const struct past_spans *s, const struct past_change *c,
-                                 struct past_span *span)
+static void follow_new_directory(const struct history_spans *s, const struct past_change *c,
+                                 struct history_span *span)
 {
 	const struct past_stamp *last = &s->last_change;
-	struct past_listing all = {0};
+	struct history_listing all = {0};
 	char *path;
 
 	if (!S_ISDIR(c->after.mode) || c->before.ino == c->after.ino || s->step.is_exact ||
@@ -193,8 +193,8 @@ static void follow_new_directory(const struct past_spans *s, const struct past_c
 	    is_moved_here(s->ctl, c))
 		return;
 	path = mem_strndup(c->path.p, c->path.len);
-	past_listing_add(&all, &(struct past_line){.path = path, .to = c->to, .after = c->after});
-	(void)past_listing_expand(s->ctl, &all, SIZE_MAX);
+	history_listing_add(&all, &(struct history_line){.path = path, .to = c->to, .after = c->after});
+	(void)history_listing_expand(s->ctl, &all, SIZE_MAX);
 	for (size_t i = 0; i < all.n; i++) {
 		const struct fs_attr *a = &all.at[i].after;
 
@@ -203,15 +203,15 @@ static void follow_new_directory(const struct past_spans *s, const struct past_c
 			span->last_ns = a->ctime_ns;
 		}
 	}
-	past_listing_free(&all);
+	history_listing_free(&all);
 	free(path);
 }
 
-static struct past_span span_of_change(const struct past_spans *s, const struct past_change *c)
+static struct history_span span_of_change(const struct history_spans *s, const struct past_change *c)
 {
-	struct past_span span = span_of(&c->stamp);
+	struct history_span span = span_of(&c->stamp);
 
-	span.first = past_change_first_index(c);
+	span.first = history_change_first_index(c);
 	if (S_ISDIR(c->before.mode) && c->after.ino != c->before.ino && s->step.first_ns != 0)
 		/* `c` removed a directory. The nodes do not report when the files inside were removed. So assume that
 		 * the removal began with the first change after the history point c->from. */
@@ -223,7 +223,7 @@ static struct past_span span_of_change(const struct past_spans *s, const struct 
 	return span;
 }
 
-static size_t count_neighbours(const struct past_spans *s)
+static size_t count_neighbours(const struct history_spans *s)
 {
 	size_t n = 0;
 
@@ -233,53 +233,53 @@ static size_t count_neighbours(const struct past_spans *s)
 	return n;
 }
 
-static int note_span(struct past_spans *s, const struct past_stamp *stamp, struct past_span span)
+static int note_span(struct history_spans *s, const struct past_stamp *stamp, struct history_span span)
 {
 	add_mark(marks_of(s, stamp), &span);
 	if (s->centre == NULL || stamp->command == s->own_command ||
 	    !is_near(&span, s->centre, SOURCE_PAUSE_NS))
 		return 0;
-	return ++s->n_near == MANY_CHANGES || count_neighbours(s) >= MANY_COMMANDS ? PAST_HAS_MANY
+	return ++s->n_near == MANY_CHANGES || count_neighbours(s) >= MANY_COMMANDS ? HISTORY_HAS_MANY
 	                                                                           : 0;
 }
 
-static bool is_in_scope(const struct past_spans *s, const struct past_stamp *stamp)
+static bool is_in_scope(const struct history_spans *s, const struct past_stamp *stamp)
 {
 	return stamp->job != 0 && past_source_has(s->scope, stamp->job, stamp->command);
 }
 
 static int note_change(const struct past_change *c, void *ctx)
 {
-	struct past_spans *s = ctx;
+	struct history_spans *s = ctx;
 
 	return is_in_scope(s, &c->stamp) ? note_span(s, &c->stamp, span_of_change(s, c)) : 0;
 }
 
-static int read_steps(struct past_spans *s, uint64_t from, uint64_t to, past_change_cb *cb)
+static int read_steps(struct history_spans *s, uint64_t from, uint64_t to, history_change_cb *cb)
 {
-	const struct past_query q = {"", from, to, .source = s->scope,
+	const struct history_query q = {"", from, to, .source = s->scope,
 	                             .n_pages = s->reads_all ? NULL : &s->n_requests};
 
-	return past_read_steps(s->ctl, &q, cb, s);
+	return history_read_steps(s->ctl, &q, cb, s);
 }
 
 /* Record in s->step and s->last_change that the interval between the history points `from` and `to` is being read. `to`
  * is NULL if the newer point is not known. */
-static void enter_step(struct past_spans *s, const struct past_point *from,
+static void enter_step(struct history_spans *s, const struct past_point *from,
                        const struct past_point *to)
 {
-	s->step = to != NULL ? past_step_of(from, to)
-	                     : (struct past_step){.first_ns = from->until_ns};
+	s->step = to != NULL ? history_step_of(from, to)
+	                     : (struct history_step){.first_ns = from->until_ns};
 	s->last_change = to != NULL ? to->stamp : (struct past_stamp){0};
 }
 
-static int note_step(struct past_spans *s, const struct past_point *from,
+static int note_step(struct history_spans *s, const struct past_point *from,
                      const struct past_point *to)
 {
 	enter_step(s, from, to);
 	if (is_in_scope(s, &s->last_change) &&
 	    note_span(s, &s->last_change, span_of(&s->last_change)) != 0)
-		return PAST_HAS_MANY;
+		return HISTORY_HAS_MANY;
 	if (s->step.is_exact && s->last_change.job != 0)
 		return 0;
 	if (from->stamp.index == s->last_read && !s->reads_all)
@@ -292,13 +292,13 @@ static int note_step(struct past_spans *s, const struct past_point *from,
  * skipped unless `c` changes a directory, because note_change() needs s->step only for directories. */
 static int note_change_and_step(const struct past_change *c, void *ctx)
 {
-	struct past_spans *s = ctx;
-	struct past_points page;
+	struct history_spans *s = ctx;
+	struct history_points page;
 	int rc;
 
 	if (!S_ISDIR(c->before.mode) && !S_ISDIR(c->after.mode))
 		return note_change(c, s);
-	if ((rc = past_read_points(s->ctl, c->to, &page)) != 0)
+	if ((rc = history_read_points(s->ctl, c->to, &page)) != 0)
 		return rc;
 	if (page.n >= 2)
 		enter_step(s, &page.at[1], &page.at[0]);
@@ -307,7 +307,7 @@ static int note_change_and_step(const struct past_change *c, void *ctx)
 
 /* ---- prefetching for the next searches ---- */
 
-/* To find the command that made `change`, past_spans_find_command() first reads a period of the history around that
+/* To find the command that made `change`, history_spans_find_command() first reads a period of the history around that
  * change. This function returns the end of that period, so that the caller can prefetch the history point for that
  * time. */
 static struct when end_of_search(const struct past_stamp *change)
@@ -316,7 +316,7 @@ static struct when end_of_search(const struct past_stamp *change)
 	                     .value = (uint64_t)(change->date_ns + PAST_COMMAND_GAP_NS + EXTRA_NS)};
 }
 
-void past_spans_expect(struct past_spans *s, struct reader page, size_t most)
+void history_spans_expect(struct history_spans *s, struct reader page, size_t most)
 {
 	struct past_change c;
 
@@ -341,7 +341,7 @@ void past_spans_expect(struct past_spans *s, struct reader page, size_t most)
 	}
 }
 
-static void request_expected_points(struct past_spans *s)
+static void request_expected_points(struct history_spans *s)
 {
 	for (; s->n_expected > 0; s->n_expected--) {
 		const struct past_stamp *e = &s->expected[s->n_expected - 1];
@@ -355,7 +355,7 @@ static void request_expected_points(struct past_spans *s)
 			continue;
 		r = reader_of(call->data.data, call->data.len);
 		if (past_point_next(&r, &top))
-			past_read_points_ahead(s->ctl, (struct past_source){e->job, e->command},
+			history_read_points_ahead(s->ctl, (struct past_source){e->job, e->command},
 			                       MAX(top.stamp.index, e->index));
 	}
 }
@@ -364,7 +364,7 @@ static void request_expected_points(struct past_spans *s)
 
 /* A fallback for read_period() if access rules forbid the user to see who made the history points. Reads the changes
  * instead of the points, from the history point `newest` back to the time `from_ns`. */
-static int read_without_points(struct past_spans *s, int64_t from_ns, uint64_t newest,
+static int read_without_points(struct history_spans *s, int64_t from_ns, uint64_t newest,
                                uint64_t index)
 {
 	const struct when begin = {PAST_BY_DATE, .value = (uint64_t)MAX(from_ns - 1, 1)};
@@ -381,10 +381,10 @@ static int read_without_points(struct past_spans *s, int64_t from_ns, uint64_t n
 /* Read the changes from the time `from_ns` to the time `to_ns` into the cache `s`. Unless `index` is 0, extend that
  * period as needed to include the change with the log index `index`. Clocks can jump, so that change may lie outside
  * the two times. */
-static int read_period(struct past_spans *s, int64_t from_ns, int64_t to_ns, uint64_t index)
+static int read_period(struct history_spans *s, int64_t from_ns, int64_t to_ns, uint64_t index)
 {
 	const struct when end = {PAST_BY_DATE, .value = (uint64_t)MAX(to_ns, 1)};
-	struct past_points page = {.n = PAST_POINTS_PAGE};
+	struct history_points page = {.n = HISTORY_POINTS_PAGE};
 	struct past_point top = {0};
 	int rc = cluster_ask_point(s->ctl->cluster, &end, &top);
 	uint64_t newest = MAX(top.stamp.index, index);
@@ -403,8 +403,8 @@ static int read_period(struct past_spans *s, int64_t from_ns, int64_t to_ns, uin
 		from_ns = 0;
 		newest = PAST_NOW;
 	}
-	while (rc == 0 && page.n == PAST_POINTS_PAGE) {
-		rc = past_read_points_of(s->ctl, s->scope, newest, &page);
+	while (rc == 0 && page.n == HISTORY_POINTS_PAGE) {
+		rc = history_read_points_of(s->ctl, s->scope, newest, &page);
 		if (rc == 0 && page.listed == PAST_LISTED_NONE)
 			return read_without_points(s, from_ns, newest, index);
 		s->n_requests += !s->reads_all;
@@ -417,14 +417,14 @@ static int read_period(struct past_spans *s, int64_t from_ns, int64_t to_ns, uin
 			s->from_ns = MIN(s->from_ns, from->until_ns);
 			newest = from->stamp.index;
 			if (page.listed == PAST_LISTED_PAIRS)
-				s->has_merged_step |= !past_step_of(from, to).is_exact;
+				s->has_merged_step |= !history_step_of(from, to).is_exact;
 			rc = note_step(s, from, to);
 		}
 	}
 	return rc == RFS_ENOTKEPT ? 0 : rc;
 }
 
-static int know_period(struct past_spans *s, int64_t from_ns, int64_t to_ns, uint64_t index)
+static int know_period(struct history_spans *s, int64_t from_ns, int64_t to_ns, uint64_t index)
 {
 	const int64_t extra_ns = s->centre == NULL ? EXTRA_NS : 0;
 	int rc = 0;
@@ -444,13 +444,13 @@ static int know_period(struct past_spans *s, int64_t from_ns, int64_t to_ns, uin
 	return rc;
 }
 
-static void set_scope(struct past_spans *s, struct past_source scope)
+static void set_scope(struct history_spans *s, struct past_source scope)
 {
 	s->has_period &= scope.job == s->scope.job && scope.command == s->scope.command;
 	s->scope = scope;
 }
 
-static void choose_scope(struct past_spans *s, const struct past_stamp *change)
+static void choose_scope(struct history_spans *s, const struct past_stamp *change)
 {
 	const uint64_t leaked =
 	        (uint64_t)llabs(change->date_ns / REQUEST_NS - s->searched_ns / REQUEST_NS);
@@ -468,7 +468,7 @@ static void choose_scope(struct past_spans *s, const struct past_stamp *change)
 /* ---- searches ---- */
 
 struct change_search {
-	struct past_spans *spans;
+	struct history_spans *spans;
 	uint64_t index;
 	struct past_stamp *out;
 };
@@ -486,7 +486,7 @@ static int match_change(const struct past_change *c, void *ctx)
 	return stamp->index == search->index;
 }
 
-int past_spans_find_change(struct past_spans *s, uint64_t index, struct past_stamp *out)
+int history_spans_find_change(struct history_spans *s, uint64_t index, struct past_stamp *out)
 {
 	struct past_point p;
 	int rc = cluster_ask_point(s->ctl->cluster, &(struct when){PAST_BY_INDEX, .value = index},
@@ -500,15 +500,15 @@ int past_spans_find_change(struct past_spans *s, uint64_t index, struct past_sta
 		return 0;
 	}
 	enter_step(s, &p, NULL);
-	rc = past_read_steps(s->ctl, &(struct past_query){"", index - 1, .to = index}, match_change,
+	rc = history_read_steps(s->ctl, &(struct history_query){"", index - 1, .to = index}, match_change,
 	                     &(struct change_search){s, index, out});
 	return MIN(rc, 0);
 }
 
-int past_spans_find_command(struct past_spans *s, const struct past_stamp *change, int64_t back_ns,
-                            int64_t ahead_ns, struct past_span *out)
+int history_spans_find_command(struct history_spans *s, const struct past_stamp *change, int64_t back_ns,
+                            int64_t ahead_ns, struct history_span *out)
 {
-	struct past_span known;
+	struct history_span known;
 	int rc;
 
 	*out = span_of(change);
@@ -524,12 +524,12 @@ int past_spans_find_command(struct past_spans *s, const struct past_stamp *chang
 	return rc;
 }
 
-bool past_spans_has_merged_step(const struct past_spans *s)
+bool history_spans_has_merged_step(const struct history_spans *s)
 {
 	return s->has_merged_step;
 }
 
-static void grow_job(const struct past_spans *s, uint64_t job, struct past_span *span)
+static void grow_job(const struct history_spans *s, uint64_t job, struct history_span *span)
 {
 	struct marks all = {0};
 
@@ -542,15 +542,15 @@ static void grow_job(const struct past_spans *s, uint64_t job, struct past_span 
 
 /* Add to `choice` each command of choice->job that has made a change during the period `job`. Returns the period that
  * covers these commands completely. It can be longer than `job`, because a command may keep writing to an open file. */
-static struct past_span choose_commands(const struct past_spans *s, const struct past_span *job,
-                                        struct past_choice *choice)
+static struct history_span choose_commands(const struct history_spans *s, const struct history_span *job,
+                                        struct history_choice *choice)
 {
-	struct past_span all = *job;
+	struct history_span all = *job;
 
 	choice->commands = mem_calloc(HASH_COUNT(s->commands) + 1, sizeof(uint32_t));
 	for (struct known_command *c = s->commands; c != NULL; c = c->hh.next) {
 		size_t i = 0;
-		struct past_span span;
+		struct history_span span;
 
 		while (i < c->marks.n && !is_near(&c->marks.at[i], job, 1))
 			i++;
@@ -561,20 +561,20 @@ static struct past_span choose_commands(const struct past_spans *s, const struct
 		join_span(&all, &span);
 		choice->commands[choice->n++] = (uint32_t)c->id.command;
 	}
-	qsort(choice->commands, choice->n, sizeof(uint32_t), past_command_cmp);
+	qsort(choice->commands, choice->n, sizeof(uint32_t), history_command_cmp);
 	return all;
 }
 
 /* Find the job (script or terminal) that made `change`, and store its commands in `choice`. `job` is the period in
  * which the job is known to have run. This function reads the history for `margin_ns` before and after that period,
  * extends the period by the job's changes found there, and repeats until the period stops growing. */
-static int find_job(struct past_spans *s, const struct past_stamp *change, struct past_span *job,
-                    int64_t margin_ns, struct past_choice *choice)
+static int find_job(struct history_spans *s, const struct past_stamp *change, struct history_span *job,
+                    int64_t margin_ns, struct history_choice *choice)
 {
-	struct past_span known;
+	struct history_span known;
 	int rc;
 
-	*choice = (struct past_choice){.job = change->job};
+	*choice = (struct history_choice){.job = change->job};
 	set_scope(s, (struct past_source){.job = change->job});
 	do {
 		known = *job;
@@ -586,17 +586,17 @@ static int find_job(struct past_spans *s, const struct past_stamp *change, struc
 	return rc;
 }
 
-int past_spans_find_job(struct past_spans *s, const struct past_stamp *change,
-                        const struct past_span *command, struct past_choice *choice,
-                        struct past_span *out)
+int history_spans_find_job(struct history_spans *s, const struct past_stamp *change,
+                        const struct history_span *command, struct history_choice *choice,
+                        struct history_span *out)
 {
 	*out = *command;
 	return find_job(s, change, out, PAST_COMMAND_GAP_NS, choice);
 }
 
-int past_spans_find_neighbours(struct past_spans *s, const struct past_stamp *change,
-                               const struct past_span *command, struct past_choice *choice,
-                               struct past_span *out)
+int history_spans_find_neighbours(struct history_spans *s, const struct past_stamp *change,
+                               const struct history_span *command, struct history_choice *choice,
+                               struct history_span *out)
 {
 	int rc;
 
@@ -607,15 +607,15 @@ int past_spans_find_neighbours(struct past_spans *s, const struct past_stamp *ch
 	rc = find_job(s, change, out, SOURCE_PAUSE_NS, choice);
 	s->centre = NULL;
 	s->has_period = false;
-	return rc == 0 && choice->n > MANY_COMMANDS ? PAST_HAS_MANY : rc;
+	return rc == 0 && choice->n > MANY_COMMANDS ? HISTORY_HAS_MANY : rc;
 }
 
-struct past_spans *past_spans_new(struct ctl *ctl)
+struct history_spans *history_spans_new(struct ctl *ctl)
 {
-	return mem_dup(&(struct past_spans){.ctl = ctl}, sizeof(struct past_spans));
+	return mem_dup(&(struct history_spans){.ctl = ctl}, sizeof(struct history_spans));
 }
 
-void past_spans_free(struct past_spans *s)
+void history_spans_free(struct history_spans *s)
 {
 	forget_commands(s);
 	free(s);

@@ -6,7 +6,7 @@
 #include "../../model/past.h"
 #include "../../model/past_source.h"
 
-struct past_step {
+struct history_step {
 	/* The times of the first and the last change between the two points. */
 	int64_t first_ns, last_ns;
 	bool is_exact; /* exactly one change lies between the two points */
@@ -14,7 +14,7 @@ struct past_step {
 
 /* Returns the log index at which the command that made `c` first changed the name. If the history does not know that,
  * returns the index of the command's last change of the name. */
-static inline uint64_t past_change_first_index(const struct past_change *c)
+static inline uint64_t history_change_first_index(const struct past_change *c)
 {
 	return c->first_index != 0 && !c->is_sampled ? c->first_index : c->stamp.index;
 }

@@ -6,12 +6,12 @@
 #include "../../raftctl/keys/calls/point.h"
 #include "../../plan/trees.h"
 
-bool past_is_report(struct fs_str path)
+bool history_is_report(struct fs_str path)
 {
 	return key_path_is_within(path, FS_STR(SYNC_BOARDS));
 }
 
-bool past_is_order(struct ctl *ctl, uint64_t ino, uint64_t from, uint64_t to)
+bool history_is_order(struct ctl *ctl, uint64_t ino, uint64_t from, uint64_t to)
 {
 	struct fs_op get = {FS_OP_GETXATTR, .ino = ino, .at = cluster_at(to),
 	                    .xattr.name = FS_STR(SYNC_ORDER_XATTR)};

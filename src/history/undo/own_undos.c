@@ -23,10 +23,10 @@ struct job_name {
 };
 
 struct undo_search {
-	const struct past_found *job;
+	const struct history_found *job;
 	struct job_name *names;
 	uint64_t job_end; /* the history point after the job's last change */
-	struct past_found *out;
+	struct history_found *out;
 	size_t cap;
 };
 
@@ -44,7 +44,7 @@ static void note_name(struct undo_search *s, const char *path, uint64_t from, bo
 	name->change.was_made |= was_made;
 }
 
-static int note_command(const struct past_group *g, void *search)
+static int note_command(const struct history_group *g, void *search)
 {
 	struct undo_search *s = search;
 
@@ -74,11 +74,11 @@ static struct job_change find_change(const struct undo_search *s, const char *pa
 	return all;
 }
 
-static bool is_undo(const struct undo_search *s, const struct past_group *g)
+static bool is_undo(const struct undo_search *s, const struct history_group *g)
 {
 	bool is = fs_str_cmp(g->stamp.program, FS_STR("raftctl")) == 0;
 
-	for (const struct past_line *line = g->lines; is && line < g->lines + g->n_lines; line++) {
+	for (const struct history_line *line = g->lines; is && line < g->lines + g->n_lines; line++) {
 		const struct job_change change = find_change(s, line->path);
 
 		is = change.from != 0 &&
@@ -88,21 +88,21 @@ static bool is_undo(const struct undo_search *s, const struct past_group *g)
 	return is;
 }
 
-static int take_undo(const struct past_group *g, void *search)
+static int take_undo(const struct history_group *g, void *search)
 {
 	struct undo_search *s = search;
-	struct past_found *out = s->out;
+	struct history_found *out = s->out;
 
 	if (g->first_index <= s->job->span.last || !is_undo(s, g))
 		return 0;
 	out->lines = mem_grow(out->lines, &s->cap, out->n + g->n_lines, sizeof(*out->lines));
-	for (const struct past_line *line = g->lines; line < g->lines + g->n_lines; line++) {
+	for (const struct history_line *line = g->lines; line < g->lines + g->n_lines; line++) {
 		/* If the earlier undo has renamed a directory back, it has not restored the files inside. They should
 		 * still be as the job left them. So compare them with the end of the job. */
-		const bool is_moved_dir = line->verb == PAST_RENAMED && S_ISDIR(line->after.mode);
+		const bool is_moved_dir = line->verb == HISTORY_RENAMED && S_ISDIR(line->after.mode);
 
 		out->lines[out->n++] =
-		        (struct past_line){line->verb,
+		        (struct history_line){line->verb,
 		                           mem_strdup(line->path),
 		                           mem_strdup(line->path),
 		                           .from = find_change(s, line->path).from,
@@ -114,22 +114,22 @@ static int take_undo(const struct past_group *g, void *search)
 
 static int compare_lines(const void *first, const void *second)
 {
-	const struct past_line *a = first, *b = second;
+	const struct history_line *a = first, *b = second;
 	const int order = strcmp(a->path, b->path);
 
 	return order != 0 ? order : (a->to > b->to) - (a->to < b->to);
 }
 
-int past_find_undos_of_job(struct ctl *ctl, const struct past_found *job, struct past_found *out)
+int history_find_undos_of_job(struct ctl *ctl, const struct history_found *job, struct history_found *out)
 {
 	struct undo_search s = {job, .out = out};
-	int rc = past_read_groups(
-	        ctl, &(struct past_query){"", job->span.first - 1, .to = job->span.last},
+	int rc = history_read_groups(
+	        ctl, &(struct history_query){"", job->span.first - 1, .to = job->span.last},
 	        note_command, &s);
 	struct job_name *name = s.names, *next;
 
 	if (rc == 0)
-		rc = past_read_groups(ctl, &(struct past_query){"", job->span.last, .to = PAST_NOW},
+		rc = history_read_groups(ctl, &(struct history_query){"", job->span.last, .to = PAST_NOW},
 		                      take_undo, &s);
 	if (out->n > 0)
 		qsort(out->lines, out->n, sizeof(*out->lines), compare_lines);

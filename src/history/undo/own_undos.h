@@ -6,8 +6,8 @@
 #include "../reading/found.h"
 
 /* Earlier runs of `raftctl undo` may have undone parts of `job`. Find the changes that those runs made. `out` gets one
- * struct past_line for each change, sorted by path and then from old to new. In each line, `from` is the history point
+ * struct history_line for each change, sorted by path and then from old to new. In each line, `from` is the history point
  * before `job` changed that path. Returns an exit code. */
-int past_find_undos_of_job(struct ctl *ctl, const struct past_found *job, struct past_found *out);
+int history_find_undos_of_job(struct ctl *ctl, const struct history_found *job, struct history_found *out);
 
 #endif

@@ -29,12 +29,12 @@
 /* Returns the client session in which the command `g` ran, or 0 if the session is not known. The history does not
  * record the session of every change. If `g` has no session, use the session of a nearby history point that the same
  * program made in the same job. */
-static uint64_t find_session(struct ctl *ctl, const struct past_group *g)
+static uint64_t find_session(struct ctl *ctl, const struct history_group *g)
 {
-	struct past_points page;
+	struct history_points page;
 
 	if (g->stamp.session != 0 ||
-	    past_read_points_of(ctl, (struct past_source){.job = g->stamp.job}, g->to, &page) != 0)
+	    history_read_points_of(ctl, (struct past_source){.job = g->stamp.job}, g->to, &page) != 0)
 		return g->stamp.session;
 	for (const struct past_point *p = page.at; p < page.at + page.n; p++)
 		if (p->stamp.job == g->stamp.job &&
@@ -43,22 +43,22 @@ static uint64_t find_session(struct ctl *ctl, const struct past_group *g)
 	return 0;
 }
 
-static void put_question(struct buf *question, struct ctl *ctl, const struct past_group *g)
+static void put_question(struct buf *question, struct ctl *ctl, const struct history_group *g)
 {
 	const uint64_t session = find_session(ctl, g);
-	struct past_listing files = {0};
+	struct history_listing files = {0};
 
-	for (const struct past_line *line = g->lines;
+	for (const struct history_line *line = g->lines;
 	     line < g->lines + g->n_lines && files.n < FILES_MAX; line++)
-		if (line->verb == PAST_CREATED || line->verb == PAST_CHANGED)
-			past_listing_add(&files, line);
-	(void)past_listing_expand(ctl, &files, FILES_MAX);
+		if (line->verb == HISTORY_CREATED || line->verb == HISTORY_CHANGED)
+			history_listing_add(&files, line);
+	(void)history_listing_expand(ctl, &files, FILES_MAX);
 	buf_put_u8(question, WRITERS_QUESTION);
 	for (size_t i = 0; i < MIN(files.n, FILES_MAX); i++) {
 		buf_put_u64(question, session);
 		buf_put_u64(question, files.at[i].after.ino);
 	}
-	past_listing_free(&files);
+	history_listing_free(&files);
 }
 
 static bool has_open_file(struct ctl *ctl, const struct recent_command *c)
@@ -81,14 +81,14 @@ static bool has_open_file(struct ctl *ctl, const struct recent_command *c)
  * command's last change. Set c->is_running if the command has made another change since the previous call. */
 static int update_number(struct ctl *ctl, struct recent_command *c)
 {
-	struct past_spans *spans = past_spans_new(ctl);
+	struct history_spans *spans = history_spans_new(ctl);
 	const uint64_t known = c->found.span.last;
 	const int rc =
-	        past_spans_find_command(spans, &c->found.stamp, 0, PAST_REACH_NS, &c->found.span);
+	        history_spans_find_command(spans, &c->found.stamp, 0, HISTORY_REACH_NS, &c->found.span);
 
 	c->found.number = c->found.span.last;
 	c->is_running |= known != 0 && c->found.number > known;
-	past_spans_free(spans);
+	history_spans_free(spans);
 	return rc;
 }
 
@@ -119,28 +119,28 @@ struct reading {
 	size_t n_changes;
 };
 
-static void put_summary(struct buf *b, const struct past_group *g)
+static void put_summary(struct buf *b, const struct history_group *g)
 {
 	size_t n = 0;
 
-	for (const struct past_line *line = g->lines; line < g->lines + g->n_lines; line++) {
-		if (line->verb == PAST_MOVED_AWAY || n++ > 0)
+	for (const struct history_line *line = g->lines; line < g->lines + g->n_lines; line++) {
+		if (line->verb == HISTORY_MOVED_AWAY || n++ > 0)
 			continue;
-		buf_printf(b, "%s  ", past_verb_name(line->verb));
-		past_line_put_path(b, line);
+		buf_printf(b, "%s  ", history_verb_name(line->verb));
+		history_line_put_path(b, line);
 	}
 	if (n > 1)
 		buf_printf(b, " and %zu more", n - 1);
 }
 
-static int take_group(const struct past_group *g, void *reading)
+static int take_group(const struct history_group *g, void *reading)
 {
 	struct reading *r = reading;
 	struct recent_command *c = &r->list->at[r->list->n];
 	size_t n_alike = 0;
 	int rc = 0;
 
-	past_found_set(&c->found, g);
+	history_found_set(&c->found, g);
 	for (const struct recent_command *newer = r->list->at; newer < c; newer++)
 		n_alike += newer->found.stamp.job == g->stamp.job &&
 		           strcmp(newer->found.who, c->found.who) == 0;
@@ -164,7 +164,7 @@ int recent_read(struct ctl *ctl, const char *key, struct recent *out)
 	int rc;
 
 	*out = (struct recent){0};
-	rc = past_read_groups(ctl, &(struct past_query){key, .to = PAST_NOW, .hides_reports = true},
+	rc = history_read_groups(ctl, &(struct history_query){key, .to = PAST_NOW, .hides_reports = true},
 	                      take_group, &(struct reading){ctl, .list = out});
 	if (rc >= 0)
 		rc = watch_commands(ctl, out);
@@ -212,7 +212,7 @@ size_t recent_print(const struct recent *list, size_t chosen)
 	for (size_t i = 0; i < list->n; i++)
 		width = MAX(width, (int)strlen(list->at[i].found.who));
 	for (size_t i = 0; i < list->n; i++) {
-		const struct past_found *f = &list->at[i].found;
+		const struct history_found *f = &list->at[i].found;
 		char *head = mem_printf("%s [%zu] %5" PRIu64 "  %s  %-*s", i == chosen ? "*" : " ",
 		                        i + 1, f->number,
 		                        shown_local_date(f->stamp.date_ns).text + skipped, width,
@@ -227,7 +227,7 @@ size_t recent_print(const struct recent *list, size_t chosen)
 void recent_free(struct recent *list)
 {
 	for (size_t i = 0; i < RECENT_MAX; i++) {
-		past_found_free(&list->at[i].found);
+		history_found_free(&list->at[i].found);
 		buf_free(&list->at[i].summary);
 		buf_free(&list->at[i].question);
 	}

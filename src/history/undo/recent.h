@@ -9,7 +9,7 @@
 struct recent_command {
 	/* The command's number in `raftctl log`, and the changes that the command made at or below KEY. KEY is the
 	 * operand of `raftctl undo KEY`. */
-	struct past_found found;
+	struct history_found found;
 	struct buf summary;
 	/* The encoded request that asks the leader whether the files written by the command are still open
 	 * (src/model/writers.h). */

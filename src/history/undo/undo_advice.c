@@ -53,24 +53,24 @@ static bool is_kept_at(struct ctl *ctl, const char *key, uint64_t index)
 
 enum outlook { REVERT_WORKS, REVERT_REMOVES, REVERT_SKIPS_SOME, REVERT_FAILS };
 
-static bool is_changed_by(const struct past_found *command, const char *key)
+static bool is_changed_by(const struct history_found *command, const char *key)
 {
 	char *path = mem_strdup(key), *slash;
-	bool is_changed = past_found_line(command, path) != NULL;
+	bool is_changed = history_found_line(command, path) != NULL;
 
 	while (!is_changed && (slash = strrchr(path, '/')) != NULL) {
-		const struct past_line *dir;
+		const struct history_line *dir;
 
 		*slash = '\0';
-		dir = past_found_line(command, path);
-		is_changed = dir != NULL && dir->verb != PAST_ATTRIBUTES;
+		dir = history_found_line(command, path);
+		is_changed = dir != NULL && dir->verb != HISTORY_ATTRIBUTES;
 	}
 	free(path);
 	return is_changed;
 }
 
 /* Append to `out` the first few files that the steps in `t` would change, but that `command` did not change. */
-static void put_other_files(const struct trees *t, const struct past_found *command,
+static void put_other_files(const struct trees *t, const struct history_found *command,
                             struct buf *out)
 {
 	const char *last = NULL;
@@ -150,7 +150,7 @@ static void print_revert(const struct undo_request *r, const char *key, uint64_t
 
 void undo_advise_revert(const struct undo_request *r)
 {
-	const struct past_found *g = &r->part;
+	const struct history_found *g = &r->part;
 	const uint64_t from =
 	        r->gap.from != 0 && (g->n == 0 || r->gap.from < g->from) ? r->gap.from : g->from;
 	struct dir_list places = {0};
@@ -197,7 +197,7 @@ void undo_advise_for_lost_number(struct undo_request *r, uint64_t number)
 {
 	struct lost_number lost = {.number = number};
 
-	(void)past_read_steps(r->u.ctl, &(struct past_query){"", number - 1, .to = number},
+	(void)history_read_steps(r->u.ctl, &(struct history_query){"", number - 1, .to = number},
 	                      note_covering_change, &lost);
 	if (lost.places.n > 0)
 		ctl_warn(r->u.ctl,

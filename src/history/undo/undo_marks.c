@@ -27,7 +27,7 @@ static void change_mark(struct ctl *ctl, enum fs_op_kind kind, struct mark mark)
 }
 
 struct marks {
-	struct mark at[PAST_POINTS_PAGE];
+	struct mark at[HISTORY_POINTS_PAGE];
 	size_t n;
 	/* The log index of the oldest snapshot that marks an unfinished undo. */
 	uint64_t oldest;
@@ -38,10 +38,10 @@ struct marks {
 
 static void read_marks(struct ctl *ctl, struct marks *all)
 {
-	struct past_points named;
+	struct history_points named;
 
 	*all = (struct marks){.oldest = PAST_NOW, .is_newest = true};
-	(void)past_read_snapshots(ctl, &named);
+	(void)history_read_snapshots(ctl, &named);
 	for (const struct past_point *p = named.at; p < named.at + named.n; p++) {
 		char *name = mem_strndup(p->name.p, p->name.len), *end = name;
 		const uint64_t number = strncmp(name, MARK_PREFIX, strlen(MARK_PREFIX)) == 0
@@ -57,13 +57,13 @@ static void read_marks(struct ctl *ctl, struct marks *all)
 	}
 }
 
-void past_mark_unfinished(struct ctl *ctl, uint64_t number)
+void history_mark_unfinished(struct ctl *ctl, uint64_t number)
 {
 	change_mark(ctl, FS_OP_PAST_NAME,
 	            (struct mark){number, local_source_of_raftctl()->command});
 }
 
-void past_unmark_unfinished(struct ctl *ctl, uint64_t number, bool only_own)
+void history_unmark_unfinished(struct ctl *ctl, uint64_t number, bool only_own)
 {
 	struct marks all;
 
@@ -74,7 +74,7 @@ void past_unmark_unfinished(struct ctl *ctl, uint64_t number, bool only_own)
 			change_mark(ctl, FS_OP_PAST_UNNAME, all.at[i]);
 }
 
-static int find_marked(const struct past_group *g, void *marks)
+static int find_marked(const struct history_group *g, void *marks)
 {
 	struct marks *all = marks;
 
@@ -85,13 +85,13 @@ static int find_marked(const struct past_group *g, void *marks)
 	return all->found != 0;
 }
 
-uint64_t past_find_unfinished(struct ctl *ctl, const char *key, bool *is_newest)
+uint64_t history_find_unfinished(struct ctl *ctl, const char *key, bool *is_newest)
 {
 	struct marks all;
 
 	read_marks(ctl, &all);
 	if (all.n > 0)
-		(void)past_read_groups(ctl, &(struct past_query){key, all.oldest, .to = PAST_NOW},
+		(void)history_read_groups(ctl, &(struct history_query){key, all.oldest, .to = PAST_NOW},
 		                       find_marked, &all);
 	*is_newest = all.is_newest;
 	return all.found;

@@ -108,7 +108,7 @@ static void take_if_changed(struct undo *u, const struct question *q)
 	undo_name(q->name)->is_changed = q->verdict.likeness != RESTORE_SAME &&
 	                                 !is_only_touched(u, q, q->name->file) &&
 	                                 !(trees_is_dir(q->name) && q->old_ino == q->ino &&
-	                                   past_is_order(u->ctl, q->ino, q->point, PAST_NOW));
+	                                   history_is_order(u->ctl, q->ino, q->point, PAST_NOW));
 }
 
 /* ---- finding removed hard links whose inode still exists; they are restored as links, not as copies ---- */

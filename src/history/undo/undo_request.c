@@ -19,7 +19,7 @@
 static int check_no_gap(struct undo_request *r)
 {
 	const char *key = r->key != NULL ? r->key : "";
-	const int rc = past_find_gap(r->u.ctl, &r->part, r->is_job, key, &r->gap);
+	const int rc = history_find_gap(r->u.ctl, &r->part, r->is_job, key, &r->gap);
 	char later[48] = "the current one";
 
 	if (rc != 0)
@@ -41,11 +41,11 @@ static int check_no_gap(struct undo_request *r)
 
 static int check_unshared(const struct undo_request *r)
 {
-	const struct past_found *g = &r->part;
+	const struct history_found *g = &r->part;
 
 	for (size_t i = 0; i < g->n; i++)
 		if (g->lines[i].other_index != 0 &&
-		    !past_is_vanishing(&g->lines[i].before, &g->lines[i].after))
+		    !history_is_vanishing(&g->lines[i].before, &g->lines[i].after))
 			return ctl_offer(
 			        r->u.ctl, CTL_NO,
 			        SHELL_LINE("raftctl", "log", shell_key(g->lines[i].path).text).text,
@@ -62,14 +62,14 @@ static int check_complete(struct undo_request *r)
 {
 	struct undo *u = &r->u;
 	const char *what = r->is_job ? "job" : "command";
-	const int rc = past_find_loss(u->ctl, &u->history, &r->part, r->is_job, &r->loss);
+	const int rc = history_find_loss(u->ctl, &u->history, &r->part, r->is_job, &r->loss);
 
 	if (rc != 0)
 		return ctl_past_failed(u->ctl, "history", rc, false);
-	if (r->loss == PAST_LOSS_NONE)
+	if (r->loss == HISTORY_LOSS_NONE)
 		return CTL_DONE;
 	(void)progress_end(&u->progress);
-	if (r->loss == PAST_LOSS_CERTAIN && r->cut_index == 0 &&
+	if (r->loss == HISTORY_LOSS_CERTAIN && r->cut_index == 0 &&
 	    !ctl_has_option(u->ctl, OPT_SKIP_MISSING))
 		return ctl_error(
 		        u->ctl, CTL_NO,
@@ -92,22 +92,22 @@ static int check_complete(struct undo_request *r)
  * scratch files are only reported as skipped, because an editor normally removes its swap file when it exits. */
 static void add_scratch_files(struct undo_request *r)
 {
-	struct past_found *g = &r->part, all = {0};
-	const struct past_query q = {r->key != NULL ? r->key : "", g->span.first - 1, g->span.last,
+	struct history_found *g = &r->part, all = {0};
+	const struct history_query q = {r->key != NULL ? r->key : "", g->span.first - 1, g->span.last,
 	                             .has_scratch = true, .choice = &g->choice};
 
-	r->u.status = past_find_newest(r->u.ctl, &q, &all);
-	for (const struct past_line *line = all.lines; line < all.lines + all.n; line++) {
-		struct past_line *known = past_found_line(g, line->path);
+	r->u.status = history_find_newest(r->u.ctl, &q, &all);
+	for (const struct history_line *line = all.lines; line < all.lines + all.n; line++) {
+		struct history_line *known = history_found_line(g, line->path);
 
-		if (known == NULL && line->verb == PAST_REMOVED) {
+		if (known == NULL && line->verb == HISTORY_REMOVED) {
 			undo_skip(&r->u, line->path, UNDO_SCRATCH);
 		} else if (known != NULL && line->from < known->from) {
 			known->from = line->from;
 			g->from = line->from < g->from ? line->from : g->from;
 		}
 	}
-	past_found_free(&all);
+	history_found_free(&all);
 }
 
 /* ---- building the old and the present tree (undo.h) ---- */
@@ -130,14 +130,14 @@ static void note_then(struct tree_name *now, uint64_t point, const struct fs_att
 /* Add the file that `line` describes to the old and the present tree. `now` has the file's present attributes, or is
  * NULL if they are not known. For a directory, the old attributes are read from the history point line->from, because
  * the attributes in line->before may be newer than that point. */
-static void add_line(struct undo *u, const struct past_line *line, const struct fs_attr *now,
+static void add_line(struct undo *u, const struct history_line *line, const struct fs_attr *now,
                      bool is_of_undo)
 {
 	struct tree_name *name = undo_add_key(u, line->path, PAST_NOW, now), *old = NULL;
 
 	if (name != NULL) {
 		note_then(name, line->to, &line->after);
-		undo_name(name)->is_moved_back |= is_of_undo && line->verb == PAST_RENAMED;
+		undo_name(name)->is_moved_back |= is_of_undo && line->verb == HISTORY_RENAMED;
 	}
 	if (line->before.ino != 0 || is_of_undo)
 		old = undo_add_key(u, line->old_path, line->from,
@@ -174,7 +174,7 @@ static void request_parents(struct ctl *ctl, const char *path, const char *previ
 
 /* For each change in `g`, add its path to the old and the present tree. The present attributes are fetched in a
  * pipeline, to save a round trip for each name. If such a request fails, add_line() repeats it. */
-static void add_lines(struct undo *u, const struct past_found *g, bool is_of_undo)
+static void add_lines(struct undo *u, const struct history_found *g, bool is_of_undo)
 {
 	struct present_key *keys = mem_calloc(g->n + 1, sizeof(*keys));
 	struct pipeline p = {.cluster = u->ctl->cluster};
@@ -217,15 +217,15 @@ static const struct tree_name *find_in(const struct tree *t, const char *key)
 
 static int compare_with_line(const void *path, const void *line)
 {
-	return strcmp(path, ((const struct past_line *)line)->path);
+	return strcmp(path, ((const struct history_line *)line)->path);
 }
 
 /* Find the files that were removed after the change being undone. The undo must not restore such a file, so set its
  * undo_file.lost_key in u->trees.wanted, the tree that was read from the history. */
-static void note_lost_files(struct undo *u, const struct past_found *g,
-                            const struct past_found *undos)
+static void note_lost_files(struct undo *u, const struct history_found *g,
+                            const struct history_found *undos)
 {
-	for (const struct past_line *line = g->lines; line < g->lines + g->n; line++) {
+	for (const struct history_line *line = g->lines; line < g->lines + g->n; line++) {
 		struct tree_file *before = trees_find_file(&u->trees.wanted, line->before.ino),
 		                 *after = trees_find_file(&u->trees.wanted, line->after.ino);
 
@@ -239,7 +239,7 @@ static void note_lost_files(struct undo *u, const struct past_found *g,
 			undo_file(after)->lost_key = line->path;
 	}
 	for (size_t i = 0; i < undos->n; i++) {
-		const struct past_line *line = &undos->lines[i];
+		const struct history_line *line = &undos->lines[i];
 		const bool is_last = i + 1 == undos->n || strcmp(line[1].path, line->path) != 0;
 		const struct tree_name *old = find_in(&u->trees.wanted, line->path);
 
@@ -341,13 +341,13 @@ static void add_partners(struct undo_request *r)
 {
 	struct undo *u = &r->u;
 	const char *key = r->key;
-	const struct past_found *all = &r->all;
+	const struct history_found *all = &r->all;
 	bool *is_added = mem_calloc(all->n + 1, sizeof(bool)), has_grown = true;
 
 	while (has_grown) {
 		has_grown = false;
 		for (size_t i = 0; u->status == CTL_DONE && i < all->n; i++) {
-			const struct past_line *line = &all->lines[i];
+			const struct history_line *line = &all->lines[i];
 
 			if (is_added[i] || is_at_or_below(line->path, key))
 				continue;
@@ -359,7 +359,7 @@ static void add_partners(struct undo_request *r)
 				has_grown |= is_added[i];
 				if (is_added[i])
 					add_line(u, line, NULL, false);
-			} else if (line->verb == PAST_RENAMED || line->verb == PAST_MOVED_AWAY) {
+			} else if (line->verb == HISTORY_RENAMED || line->verb == HISTORY_MOVED_AWAY) {
 				(void)progress_end(&u->progress);
 				u->status = ctl_offer(
 				        u->ctl, CTL_NO,
@@ -408,8 +408,8 @@ void undo_request_free(struct undo_request *r)
 {
 	cluster_drop_ahead(r->u.ctl->cluster);
 	undo_end(&r->u);
-	past_found_free(&r->part);
-	past_found_free(&r->all);
-	past_found_free(&r->undos);
-	past_spans_free(r->spans);
+	history_found_free(&r->part);
+	history_found_free(&r->all);
+	history_found_free(&r->undos);
+	history_spans_free(r->spans);
 }

@@ -358,7 +358,7 @@ static int send_steps(struct run *r, struct buf *b)
 	int status = CTL_DONE;
 
 	if (marks)
-		past_mark_unfinished(r->u->ctl, r->u->number);
+		history_mark_unfinished(r->u->ctl, r->u->number);
 	progress_begin(&r->u->progress, r->command, r->u->trees.n_steps, false);
 	while (status == CTL_DONE && r->n_done < r->u->trees.n_steps) {
 		status = interrupts_pending()
@@ -369,9 +369,9 @@ static int send_steps(struct run *r, struct buf *b)
 	}
 	(void)progress_end(&r->u->progress);
 	if (status == CTL_DONE && r->u->number != 0 && (marks || r->u->history.n_names > 0))
-		past_unmark_unfinished(r->u->ctl, r->u->number, false);
+		history_unmark_unfinished(r->u->ctl, r->u->number, false);
 	else if (marks && r->n_done == 0 && status != CTL_NO_ANSWER && !interrupts_pending())
-		past_unmark_unfinished(r->u->ctl, r->u->number, true);
+		history_unmark_unfinished(r->u->ctl, r->u->number, true);
 	return status;
 }
 

@@ -121,7 +121,7 @@ static bool is_unkept_key(const struct undo *u, const char *name)
 	        etcd_directory_of(etcd_path_of(key_table_key(fs_str_of(name), bytes)));
 
 	(void)snprintf(key, sizeof(key), "%.*s", (int)dir.len, dir.len > 0 ? dir.p : "");
-	return past_find_off_dir(u->rights.table, key) != NULL;
+	return history_find_off_dir(u->rights.table, key) != NULL;
 }
 
 size_t undo_add_table_keys(struct undo *u, const char *key, uint64_t point)
@@ -182,7 +182,7 @@ void undo_list_dir(struct undo *u, struct tree_name *dir)
 	}
 	rc = undo_list_at(u, undo_file(f)->point, f->attr.ino, &list);
 	for (size_t i = 0; rc == 0 && i < list.n; i++)
-		if (dir->parent != NULL || !past_is_report(fs_str_of(list.at[i].name)))
+		if (dir->parent != NULL || !history_is_report(fs_str_of(list.at[i].name)))
 			(void)add_name(u, dir, list.at[i].name, &list.at[i].attr,
 			               undo_file(f)->point, false);
 	dir_list_free(&list);

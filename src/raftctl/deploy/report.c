@@ -13,18 +13,18 @@
 #include "../../deploy/deploy.h"
 #include "../history/print.h"
 
-static struct past_line line_of(const struct deploy_change *c)
+static struct history_line line_of(const struct deploy_change *c)
 {
-	struct past_line line = {PAST_REMOVED, c->name->key, .from = PAST_NOW, .to = PAST_NOW};
+	struct history_line line = {HISTORY_REMOVED, c->name->key, .from = PAST_NOW, .to = PAST_NOW};
 
 	if (c->old != NULL)
 		line.before = c->old->file->attr;
 	if (c->wanted != NULL) {
 		const struct tree_file *f = c->wanted->file;
 
-		line.verb = c->old == NULL ? PAST_CREATED
-		            : f->replaces  ? PAST_CHANGED
-		                           : PAST_ATTRIBUTES;
+		line.verb = c->old == NULL ? HISTORY_CREATED
+		            : f->replaces  ? HISTORY_CHANGED
+		                           : HISTORY_ATTRIBUTES;
 		line.after = f->attr;
 		line.after.ino = f->replaces ? UINT64_MAX : line.before.ino;
 	}
@@ -35,9 +35,9 @@ static struct past_line line_of(const struct deploy_change *c)
 /* Print how the deployment changes one name. With --json, add that to the array `list` instead. */
 static int report_name(struct deploy *d, const struct deploy_change *c, bool is_dry, json_t *list)
 {
-	const struct past_line line = line_of(c);
+	const struct history_line line = line_of(c);
 	const struct tree_name *name = c->wanted != NULL ? c->wanted : c->old;
-	struct past_patch patch = {0};
+	struct history_patch patch = {0};
 	struct rfs_err err = {0};
 	const bool has_diff = is_dry && !ctl_has_option(d->ctl, OPT_NAMES_ONLY);
 	const uint64_t size = spooled_len(&deploy_file(name)->data);
@@ -47,20 +47,20 @@ static int report_name(struct deploy *d, const struct deploy_change *c, bool is_
 		rc = deploy_read_piece(
 		        d, name, 0, cluster_is_too_large_to_keep(d->ctl->cluster, size) ? 0 : size);
 	if (has_diff && rc == 0)
-		rc = past_patch_make(d->ctl, &line, true, &d->piece, &patch, &err);
+		rc = history_patch_make(d->ctl, &line, true, &d->piece, &patch, &err);
 	if (rc == 0 && list != NULL) {
-		json_t *o = past_line_json(&line);
+		json_t *o = history_line_json(&line);
 
 		if (has_diff)
 			ctl_json_set_bytes(o, "diff", patch.text.data, patch.text.len);
 		(void)json_array_append_new(list, o);
 	} else if (rc == 0) {
 		if (is_dry && !has_diff) {
-			buf_printf(&patch.text, "%-10s ", past_verb_name(line.verb));
-			past_line_put_path(&patch.text, &line);
+			buf_printf(&patch.text, "%-10s ", history_verb_name(line.verb));
+			history_line_put_path(&patch.text, &line);
 			buf_put_u8(&patch.text, '\n');
 		}
-		rc = past_print(d->ctl, &patch.text, isatty(STDOUT_FILENO));
+		rc = ctl_print_lines(d->ctl, &patch.text, isatty(STDOUT_FILENO));
 	}
 	buf_free(&patch.text);
 	if (err.code != 0)
@@ -87,10 +87,10 @@ static bool lies_between_points(const struct deploy *d)
 static int check_undo(const struct deploy *d)
 {
 	struct change_source own = *local_source_of_raftctl();
-	const struct past_found command = {.span = {d->index, .last = d->index},
+	const struct history_found command = {.span = {d->index, .last = d->index},
 	                                   .choice = {own.job, &own.command, 1}};
 	struct own_rights rights;
-	struct past_gap gap;
+	struct history_gap gap;
 	bool is_kept;
 	int rc;
 
@@ -102,11 +102,11 @@ static int check_undo(const struct deploy *d)
 	for (size_t i = 0; is_kept && i < d->x->plan.n; i++)
 		is_kept = d->x->plan.files[i].loss == NULL;
 	for (size_t i = 0; is_kept && i < d->n_changes; i++)
-		is_kept = past_find_off_dir(rights.table, d->changes[i].name->key) == NULL;
+		is_kept = history_find_off_dir(rights.table, d->changes[i].name->key) == NULL;
 	own_rights_free(&rights);
 	if (is_kept && lies_between_points(d))
 		return 1;
-	if (!is_kept || (rc = past_find_gap(d->ctl, &command, false, "", &gap)) != 0)
+	if (!is_kept || (rc = history_find_gap(d->ctl, &command, false, "", &gap)) != 0)
 		return rc;
 	return gap.from == 0;
 }

@@ -25,14 +25,14 @@ struct diff {
 	char key[FS_PATH_BYTES_MAX + 1];
 	uint64_t from, to; /* the compared points; `from` may be later than `to` */
 	bool names_only, counts;
-	struct past_listing listing;
+	struct history_listing listing;
 	uint64_t printed, incomplete, obstacles, added, removed;
 	struct rfs_err err;
 };
 
 /* ---- what differs ---- */
 
-/* Add a change to the listing. Changes inside a moved directory are skipped, because past_listing_expand()
+/* Add a change to the listing. Changes inside a moved directory are skipped, because history_listing_expand()
  * finds them later. */
 static int add_change(const struct past_change *c, void *ctx)
 {
@@ -41,8 +41,8 @@ static int add_change(const struct past_change *c, void *ctx)
 	char *path = mem_printf("%.*s", (int)c->path.len, c->path.len > 0 ? c->path.p : "");
 
 	if (fs_str_cmp(c->path, c->old_path) == 0)
-		past_listing_add(&d->listing,
-		                 &(struct past_line){.path = path,
+		history_listing_add(&d->listing,
+		                 &(struct history_line){.path = path,
 		                                     .from = d->from,
 		                                     .to = d->to,
 		                                     .before = is_backwards ? c->after : c->before,
@@ -53,26 +53,26 @@ static int add_change(const struct past_change *c, void *ctx)
 
 static int path_to_line(const void *path, const void *line)
 {
-	return past_path_cmp(path, ((const struct past_line *)line)->path);
+	return history_path_cmp(path, ((const struct history_line *)line)->path);
 }
 
 /* Find the renames in the listing. A patch can only rename a regular file to a name that did not exist, so other
  * renames are shown as a removal plus a creation or change. */
-static void find_renames(struct past_listing *l)
+static void find_renames(struct history_listing *l)
 {
-	past_find_renames(l->at, l->n);
-	for (struct past_line *line = l->at; line < l->at + l->n; line++) {
-		struct past_line *source;
+	history_find_renames(l->at, l->n);
+	for (struct history_line *line = l->at; line < l->at + l->n; line++) {
+		struct history_line *source;
 
-		if (line->verb != PAST_RENAMED)
+		if (line->verb != HISTORY_RENAMED)
 			continue;
 		source = bsearch(line->other, l->at, l->n, sizeof(*l->at), path_to_line);
 		if (line->before.ino == 0 && S_ISREG(line->after.mode)) {
 			line->before = source->before;
 			continue;
 		}
-		source->verb = PAST_REMOVED;
-		line->verb = line->before.ino == 0 ? PAST_CREATED : PAST_CHANGED;
+		source->verb = HISTORY_REMOVED;
+		line->verb = line->before.ino == 0 ? HISTORY_CREATED : HISTORY_CHANGED;
 	}
 }
 
@@ -102,13 +102,13 @@ static int check_key_at(struct diff *d, uint64_t point)
 /* Warn if, at one of the two compared history points, the directory of `line` was unreadable or its history was off.
  * Without a warning, its files would appear unchanged. If the directory is still unreadable or its history is still
  * off, other code prints the warning. */
-static void check_dir(struct diff *d, const struct own_rights *rights, const struct past_line *line)
+static void check_dir(struct diff *d, const struct own_rights *rights, const struct history_line *line)
 {
 	const bool has_stayed = line->before.ino == line->after.ino;
 	int rc;
 
 	if ((!has_stayed && rights->view == NULL) ||
-	    past_find_off_dir(rights->table, line->path) != NULL ||
+	    history_find_off_dir(rights->table, line->path) != NULL ||
 	    access_level_of_path(rights->view, fs_str_of(line->path)) < ACCESS_READ)
 		return;
 	if ((rc = try_listing(d, d->from, &line->before)) == 0)
@@ -141,7 +141,7 @@ static int report_gaps(struct diff *d)
 
 static int list_differences(struct diff *d)
 {
-	const struct past_query q = {d->key, MIN(d->from, d->to), .to = MAX(d->from, d->to),
+	const struct history_query q = {d->key, MIN(d->from, d->to), .to = MAX(d->from, d->to),
 	                             .hides_reports = true};
 	const int before = check_key_at(d, d->from);
 	int rc = before == 0 || before == -ENOENT ? check_key_at(d, d->to) : before;
@@ -150,11 +150,11 @@ static int list_differences(struct diff *d)
 	const bool is_missing = rc == -ENOENT && before != 0;
 
 	if (rc == 0 || rc == -ENOENT)
-		rc = q.from != q.to ? past_read_changes(d->ctl, &q, add_change, d) : 0;
+		rc = q.from != q.to ? history_read_changes(d->ctl, &q, add_change, d) : 0;
 	if (rc == 0 && is_missing && d->listing.n == 0)
 		rc = -ENOENT;
 	if (rc == 0)
-		rc = past_listing_expand(d->ctl, &d->listing, SIZE_MAX);
+		rc = history_listing_expand(d->ctl, &d->listing, SIZE_MAX);
 	if (rc == 0)
 		rc = report_gaps(d);
 	if (rc == 0 && d->listing.n > 0)
@@ -164,10 +164,10 @@ static int list_differences(struct diff *d)
 
 /* ---- printing ---- */
 
-static int print_json(const struct diff *d, const struct past_line *line,
-                      const struct past_patch *p)
+static int print_json(const struct diff *d, const struct history_line *line,
+                      const struct history_patch *p)
 {
-	json_t *o = past_line_json(line);
+	json_t *o = history_line_json(line);
 
 	if (!d->names_only)
 		(void)json_object_update_new(
@@ -175,31 +175,31 @@ static int print_json(const struct diff *d, const struct past_line *line,
 		                     (json_int_t)p->removed, "kept", !p->is_incomplete));
 	if (!d->names_only && !d->counts)
 		ctl_json_set_bytes(o, "diff", p->text.data, p->text.len);
-	return past_print_item(d->ctl, o, d->printed);
+	return ctl_print_item(d->ctl, o, d->printed);
 }
 
-static int print_text(const struct diff *d, const struct past_line *line, struct past_patch *p)
+static int print_text(const struct diff *d, const struct history_line *line, struct history_patch *p)
 {
 	if (d->names_only || d->counts) {
 		buf_clear(&p->text);
-		buf_printf(&p->text, "%-10s  ", past_verb_name(line->verb));
-		past_line_put_path(&p->text, line);
+		buf_printf(&p->text, "%-10s  ", history_verb_name(line->verb));
+		history_line_put_path(&p->text, line);
 		if (p->added + p->removed > 0)
 			buf_printf(&p->text, "  +%" PRIu64 " -%" PRIu64, p->added, p->removed);
 		buf_printf(&p->text, "%s\n", p->is_incomplete ? "  (contents not kept)" : "");
 	}
-	return past_print(d->ctl, &p->text, isatty(STDOUT_FILENO));
+	return ctl_print_lines(d->ctl, &p->text, isatty(STDOUT_FILENO));
 }
 
 /* Warn if patch(1) cannot apply the change in `line`. `obstacle` is what patch(1) cannot do, such as "change the
  * owner", or NULL. Also warn about a new or removed empty directory, because patch(1) creates and removes directories
  * only together with their files. */
-static void warn_of_obstacle(struct diff *d, const struct past_line *line, const char *obstacle)
+static void warn_of_obstacle(struct diff *d, const struct history_line *line, const char *obstacle)
 {
 	if (d->names_only || d->counts || d->ctl->args.json)
 		return;
 	if ((line->before.ino == 0 || line->after.ino == 0) &&
-	    S_ISDIR(past_line_attr(line)->mode) &&
+	    S_ISDIR(history_line_attr(line)->mode) &&
 	    (line + 1 == d->listing.at + d->listing.n ||
 	     !access_path_is_below(fs_str_of(line[1].path), fs_str_of(line->path))))
 		obstacle = "create or remove an empty directory";
@@ -208,14 +208,14 @@ static void warn_of_obstacle(struct diff *d, const struct past_line *line, const
 		         obstacle);
 }
 
-static int print_line(struct diff *d, struct past_line *line)
+static int print_line(struct diff *d, struct history_line *line)
 {
-	struct past_patch p;
-	int rc = past_patch_make(d->ctl, line, !d->names_only, NULL, &p, &d->err);
+	struct history_patch p;
+	int rc = history_patch_make(d->ctl, line, !d->names_only, NULL, &p, &d->err);
 
 	if (rc == 0 && p.text.len > 0) {
-		if (line->verb == PAST_CHANGED && !p.has_other_contents)
-			line->verb = PAST_ATTRIBUTES;
+		if (line->verb == HISTORY_CHANGED && !p.has_other_contents)
+			line->verb = HISTORY_ATTRIBUTES;
 		rc = d->ctl->args.json ? print_json(d, line, &p) : print_text(d, line, &p);
 		warn_of_obstacle(d, line, p.obstacle);
 		d->printed++;
@@ -232,7 +232,7 @@ static int print_differences(struct diff *d)
 	int rc = 0;
 
 	for (size_t i = 0; i < d->listing.n && rc == 0; i++)
-		if (d->listing.at[i].verb != PAST_MOVED_AWAY)
+		if (d->listing.at[i].verb != HISTORY_MOVED_AWAY)
 			rc = print_line(d, &d->listing.at[i]);
 	if (rc == 0 && d->obstacles > 0)
 		ctl_warn(d->ctl,
@@ -249,7 +249,7 @@ static int print_differences(struct diff *d)
 
 /* ---- the command ---- */
 
-static int take_group(const struct past_group *g, void *ctx)
+static int take_group(const struct history_group *g, void *ctx)
 {
 	struct diff *d = ctx;
 
@@ -262,8 +262,8 @@ static int take_group(const struct past_group *g, void *ctx)
  * Returns an exit code. */
 static int find_last_change(struct diff *d)
 {
-	const int rc = past_read_groups(
-	        d->ctl, &(struct past_query){d->key, .to = d->to, .hides_reports = true},
+	const int rc = history_read_groups(
+	        d->ctl, &(struct history_query){d->key, .to = d->to, .hides_reports = true},
 	        take_group, d);
 	char to[24] = "now";
 
@@ -312,13 +312,13 @@ static int diff_run(struct ctl *ctl)
 	struct diff d = {.ctl = ctl};
 	int status = take_options(&d), rc;
 
-	if (status != CTL_DONE || (status = past_report_off_dirs(ctl, d.key)) != CTL_DONE)
+	if (status != CTL_DONE || (status = history_report_off_dirs(ctl, d.key)) != CTL_DONE)
 		return status;
 	rc = list_differences(&d);
 	if (rc == 0)
 		rc = print_differences(&d);
 	d.incomplete += d.listing.unkept;
-	past_listing_free(&d.listing);
+	history_listing_free(&d.listing);
 	if (d.err.code != 0)
 		return ctl_error(ctl, CTL_NO, "%s", d.err.msg);
 	if (rc != 0 && rc != -EPIPE)

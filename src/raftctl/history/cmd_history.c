@@ -229,7 +229,7 @@ static void warn_if_overruled(struct ctl *ctl, const char *dir)
 	if (cluster_history_status(ctl->cluster, &st) == 0 && st.mode == PAST_OFF) {
 		ctl_warn(ctl, "%s: nothing is kept until you run 'raftctl history on'", dir);
 	} else if (own_rights_get(ctl->cluster, &rights) == 0) {
-		if ((off = past_find_off_dir(rights.table, dir)) != NULL)
+		if ((off = history_find_off_dir(rights.table, dir)) != NULL)
 			ctl_warn(ctl, "%s: nothing is kept while the history is off in %.*s", dir,
 			         (int)off->path.len, off->path.p);
 		own_rights_free(&rights);

@@ -38,16 +38,16 @@
 struct log {
 	struct ctl *ctl;
 	char key[FS_PATH_BYTES_MAX + 1];
-	struct past_query query;
+	struct history_query query;
 	int64_t since_ns;
 	const char *by;
 	uint64_t groups_max;
 	bool with_patches, lists_all;
 	/* Print the short form, with summaries. It is off with --all, -p and --json. */
 	bool sums_up;
-	struct past_spans *spans;
+	struct history_spans *spans;
 
-	const struct past_group *group; /* the changes that are being printed */
+	const struct history_group *group; /* the changes that are being printed */
 	/* The author, log index and date that the lines of `group` show. take_group() sets them. */
 	struct past_stamp stamp;
 	uint64_t seen, groups, lines;
@@ -84,7 +84,7 @@ static void put_prefix(struct log *l, struct buf *b)
 
 	buf_printf(b, "%4" PRIu64 "  %s  ", stamp->index,
 	           shown_local_date(stamp->date_ns).text + (is_recent ? strlen("2026-") : 0));
-	past_put_host_and_user(&author, stamp);
+	history_put_host_and_user(&author, stamp);
 	put_column(b, author.data, author.len, &l->author_width);
 	put_column(b, stamp->program.p, stamp->program.len, &l->program_width);
 	buf_free(&author);
@@ -92,18 +92,18 @@ static void put_prefix(struct log *l, struct buf *b)
 
 static const char busy_note[] = "  (busy: intermediate versions were not kept)";
 
-static int print_text(struct log *l, const struct past_line *line, const char *note,
+static int print_text(struct log *l, const struct history_line *line, const char *note,
                       const struct buf *patch)
 {
 	struct buf b = {0};
 	int rc;
 
 	put_prefix(l, &b);
-	buf_printf(&b, "%s  ", past_verb_name(line->verb));
-	past_line_put_path(&b, line);
+	buf_printf(&b, "%s  ", history_verb_name(line->verb));
+	history_line_put_path(&b, line);
 	buf_printf(&b, "%s\n", line->is_sampled ? busy_note : note);
 	buf_put(&b, patch->data, patch->len);
-	rc = past_print(l->ctl, &b, true);
+	rc = ctl_print_lines(l->ctl, &b, true);
 	buf_free(&b);
 	return rc;
 }
@@ -116,7 +116,7 @@ static void set_name(json_t *o, const char *field, struct fs_str name)
 		(void)json_object_set_new(o, field, json_null());
 }
 
-static int print_json(const struct log *l, const struct past_line *line, const struct buf *patch)
+static int print_json(const struct log *l, const struct history_line *line, const struct buf *patch)
 {
 	const struct past_stamp *stamp = &l->stamp;
 	json_t *o = json_pack("{s:I, s:s, s:n, s:o?}", "index", (json_int_t)stamp->index, "time",
@@ -124,24 +124,24 @@ static int print_json(const struct log *l, const struct past_line *line, const s
 	                      stamp->has_uid ? json_integer(stamp->uid) : NULL);
 
 	set_name(o, "author", stamp->author);
-	set_name(o, "user", past_user_name(stamp));
+	set_name(o, "user", history_user_name(stamp));
 	set_name(o, "program", stamp->program);
 	(void)json_object_set_new(
 	        o, "job", stamp->job != 0 ? json_sprintf("%016" PRIx64, stamp->job) : json_null());
-	(void)json_object_update_new(o, past_line_json(line));
+	(void)json_object_update_new(o, history_line_json(line));
 	(void)json_object_update_new(
 	        o, json_pack("{s:b, s:I, s:o?}", "sampled", line->is_sampled, "from",
 	                     (json_int_t)line->from, "to",
 	                     line->to != PAST_NOW ? json_integer((json_int_t)line->to) : NULL));
 	if (l->with_patches)
 		ctl_json_set_bytes(o, "diff", patch->data, patch->len);
-	return past_print_item(l->ctl, o, l->lines);
+	return ctl_print_item(l->ctl, o, l->lines);
 }
 
-static int print_line(struct log *l, const struct past_line *line, const char *note)
+static int print_line(struct log *l, const struct history_line *line, const char *note)
 {
-	struct past_patch p = {0};
-	int rc = l->with_patches ? past_patch_make(l->ctl, line, true, NULL, &p, &l->err) : 0;
+	struct history_patch p = {0};
+	int rc = l->with_patches ? history_patch_make(l->ctl, line, true, NULL, &p, &l->err) : 0;
 
 	if (rc == 0)
 		rc = l->ctl->args.json ? print_json(l, line, &p.text)
@@ -154,35 +154,35 @@ static int print_line(struct log *l, const struct past_line *line, const char *n
 /* ---- directories and renames ---- */
 
 /* Print a new or removed directory, and the names in it if they are few. */
-static int print_tree(struct log *l, const struct past_line *dir)
+static int print_tree(struct log *l, const struct history_line *dir)
 {
 	const size_t most = l->sums_up ? LINES_MAX : l->lists_all ? SIZE_MAX : LISTED_MAX;
-	struct past_listing all = {0};
+	struct history_listing all = {0};
 	char note[64] = "  (with many files: --all lists them)";
 	bool is_large;
 	int rc;
 
-	past_listing_add(&all, dir);
-	rc = past_listing_expand(l->ctl, &all, l->sums_up ? COUNTED_MAX : most);
+	history_listing_add(&all, dir);
+	rc = history_listing_expand(l->ctl, &all, l->sums_up ? COUNTED_MAX : most);
 	is_large = rc == -E2BIG || (rc == 0 && all.n > most);
 	if (rc == 0)
 		(void)snprintf(note, sizeof(note), "  (with %zu files: --all lists them)",
 		               all.n - 1);
 	for (size_t i = 0; i < all.n && rc == 0 && !is_large; i++)
 		rc = print_line(l, &all.at[i], "");
-	past_listing_free(&all);
+	history_listing_free(&all);
 	return is_large ? print_line(l, dir, note) : rc;
 }
 
-static int print_rename(struct log *l, const struct past_line *line)
+static int print_rename(struct log *l, const struct history_line *line)
 {
-	struct past_line renamed = *line;
+	struct history_line renamed = *line;
 
 	renamed.before = line->after;
 	for (size_t i = 0; l->with_patches && i < l->group->n_lines; i++) {
-		const struct past_line *source = &l->group->lines[i];
+		const struct history_line *source = &l->group->lines[i];
 
-		if (source->verb == PAST_MOVED_AWAY && source->other == line->path) {
+		if (source->verb == HISTORY_MOVED_AWAY && source->other == line->path) {
 			renamed.before = source->before;
 			renamed.from = source->from;
 		}
@@ -193,28 +193,28 @@ static int print_rename(struct log *l, const struct past_line *line)
 /* The state of a search for the other half of a rename. `raftctl log KEY` sees only one half if the file was moved into
  * or out of KEY. */
 struct other_name {
-	struct past_line line;
+	struct history_line line;
 	char *path;
 };
 
 static int match_other_name(const struct past_change *c, void *ctx)
 {
 	struct other_name *o = ctx;
-	struct past_line *line = &o->line;
+	struct history_line *line = &o->line;
 
-	if (line->verb == PAST_REMOVED && c->after.ino == line->before.ino &&
+	if (line->verb == HISTORY_REMOVED && c->after.ino == line->before.ino &&
 	    c->before.ino != c->after.ino) {
 		line->other = line->path;
 		line->path = o->path = mem_strndup(c->path.p, c->path.len);
 		line->after = c->after;
-	} else if (line->verb == PAST_CREATED && c->before.ino == line->after.ino &&
+	} else if (line->verb == HISTORY_CREATED && c->before.ino == line->after.ino &&
 	           c->after.ino == 0) {
 		line->other = o->path = mem_strndup(c->old_path.p, c->old_path.len);
 		line->before = c->before;
 	} else {
 		return 0;
 	}
-	line->verb = PAST_RENAMED;
+	line->verb = HISTORY_RENAMED;
 	return HAS_ENOUGH;
 }
 
@@ -223,20 +223,20 @@ static int match_other_name(const struct past_change *c, void *ctx)
  * To `raftctl log KEY`, a move into or out of KEY also looks like a creation or removal. But the inode of a moved file
  * exists both before and after the change. For such a file, find its other name in the whole tree, and print a
  * rename. */
-static int print_new_or_removed(struct log *l, const struct past_line *line)
+static int print_new_or_removed(struct log *l, const struct history_line *line)
 {
 	const struct fs_op op = {
-	        FS_OP_GETATTR, .ino = past_line_attr(line)->ino,
-	        .at = cluster_at(line->verb == PAST_REMOVED ? line->to : line->from)};
+	        FS_OP_GETATTR, .ino = history_line_attr(line)->ino,
+	        .at = cluster_at(line->verb == HISTORY_REMOVED ? line->to : line->from)};
 	struct other_name o = {.line = *line};
 	int rc;
 
 	if (l->key[0] != '\0' && l->group->n_lines == 1 &&
 	    cluster_ask(l->ctl->cluster, &op, NULL) == 0)
-		(void)past_read_changes(l->ctl,
-		                        &(struct past_query){"", line->from, .to = line->to},
+		(void)history_read_changes(l->ctl,
+		                        &(struct history_query){"", line->from, .to = line->to},
 		                        match_other_name, &o);
-	rc = o.path == NULL && S_ISDIR(past_line_attr(line)->mode) ? print_tree(l, line)
+	rc = o.path == NULL && S_ISDIR(history_line_attr(line)->mode) ? print_tree(l, line)
 	                                                           : print_line(l, &o.line, "");
 	free(o.path);
 	return rc;
@@ -251,10 +251,10 @@ static bool is_by(const struct past_stamp *stamp, const char *by)
 	if (strncmp(by, "uid:", 4) == 0 && text_to_number(by + 4, &uid))
 		return stamp->has_uid && stamp->uid == uid;
 	return fs_str_cmp(stamp->author, fs_str_of(by)) == 0 ||
-	       (by[0] != '\0' && fs_str_cmp(past_user_name(stamp), fs_str_of(by)) == 0);
+	       (by[0] != '\0' && fs_str_cmp(history_user_name(stamp), fs_str_of(by)) == 0);
 }
 
-static bool is_busy(const struct past_group *g)
+static bool is_busy(const struct history_group *g)
 {
 	for (size_t i = 0; i < g->n_lines; i++)
 		if (g->lines[i].is_sampled)
@@ -264,7 +264,7 @@ static bool is_busy(const struct past_group *g)
 
 /* Whether to omit the command `g` from the log. A script that overwrites files all the time would flood the log, so it
  * gets only one line in each BUSY_NS. If this returns false for such a script, it also records the date of `g`. */
-static bool repeats_busy_job(struct log *l, const struct past_group *g)
+static bool repeats_busy_job(struct log *l, const struct history_group *g)
 {
 	if (g->stamp.job == 0 || !is_busy(g))
 		return false;
@@ -285,14 +285,14 @@ static int print_omitted(struct log *l)
 		return 0;
 	buf_printf(&l->omitted_line, "and %" PRIu64 " more from busy programs: --all lists them\n",
 	           l->omitted);
-	rc = past_print(l->ctl, &l->omitted_line, true);
+	rc = ctl_print_lines(l->ctl, &l->omitted_line, true);
 	buf_clear(&l->omitted_line);
 	l->omitted = 0;
 	return rc;
 }
 
 /* Returns the length of the longest directory prefix, including its final slash, that all paths in `g` share. */
-static size_t common_dir_len(const struct past_group *g)
+static size_t common_dir_len(const struct history_group *g)
 {
 	const char *first = g->lines[0].path, *last = g->lines[g->n_lines - 1].path;
 	size_t len = 0;
@@ -306,54 +306,54 @@ static size_t common_dir_len(const struct past_group *g)
 /* Print "removed  500 files in app/" or "changed  app/db.conf and 12 more" for `n` names. */
 static int print_summary(struct log *l, size_t n)
 {
-	const struct past_group *g = l->group;
-	const struct past_line *shown = NULL;
+	const struct history_group *g = l->group;
+	const struct history_line *shown = NULL;
 	const size_t dir_len = common_dir_len(g);
-	bool is_uniform = g->lines[0].verb == PAST_CREATED || g->lines[0].verb == PAST_REMOVED;
+	bool is_uniform = g->lines[0].verb == HISTORY_CREATED || g->lines[0].verb == HISTORY_REMOVED;
 	struct buf b = {0};
 	int rc;
 
-	for (const struct past_line *line = g->lines; line < g->lines + g->n_lines; line++) {
+	for (const struct history_line *line = g->lines; line < g->lines + g->n_lines; line++) {
 		is_uniform &=
-		        line->verb == g->lines[0].verb && !S_ISDIR(past_line_attr(line)->mode);
-		if (line->verb != PAST_MOVED_AWAY &&
+		        line->verb == g->lines[0].verb && !S_ISDIR(history_line_attr(line)->mode);
+		if (line->verb != HISTORY_MOVED_AWAY &&
 		    (shown == NULL ||
-		     (shown->verb == PAST_ATTRIBUTES && line->verb != shown->verb)))
+		     (shown->verb == HISTORY_ATTRIBUTES && line->verb != shown->verb)))
 			shown = line;
 	}
 	shown = shown != NULL ? shown : g->lines;
 	put_prefix(l, &b);
-	buf_printf(&b, "%s  ", past_verb_name(shown->verb));
+	buf_printf(&b, "%s  ", history_verb_name(shown->verb));
 	if (is_uniform) {
 		buf_printf(&b, "%zu files in ", n);
 		text_put_escaped(&b, dir_len > 0 ? shown->path : "/", MAX(dir_len, 1));
 	} else {
-		past_line_put_path(&b, shown);
+		history_line_put_path(&b, shown);
 		buf_printf(&b, " and %zu more", n - 1);
 	}
 	buf_printf(&b, "%s\n", is_busy(g) ? busy_note : "");
-	rc = past_print(l->ctl, &b, true);
+	rc = ctl_print_lines(l->ctl, &b, true);
 	l->lines++;
 	buf_free(&b);
 	return rc;
 }
 
-static int print_lines(struct log *l, const struct past_group *g)
+static int print_lines(struct log *l, const struct history_group *g)
 {
 	size_t n = 0;
 	int rc = 0;
 
 	for (size_t i = 0; i < g->n_lines; i++)
-		n += g->lines[i].verb != PAST_MOVED_AWAY;
+		n += g->lines[i].verb != HISTORY_MOVED_AWAY;
 	if (l->sums_up && n > LINES_MAX)
 		return print_summary(l, n);
-	for (const struct past_line *line = g->lines; line < g->lines + g->n_lines && rc == 0;
+	for (const struct history_line *line = g->lines; line < g->lines + g->n_lines && rc == 0;
 	     line++) {
-		if (line->verb == PAST_CREATED || line->verb == PAST_REMOVED)
+		if (line->verb == HISTORY_CREATED || line->verb == HISTORY_REMOVED)
 			rc = print_new_or_removed(l, line);
-		else if (line->verb == PAST_RENAMED)
+		else if (line->verb == HISTORY_RENAMED)
 			rc = print_rename(l, line);
-		else if (line->verb != PAST_MOVED_AWAY)
+		else if (line->verb != HISTORY_MOVED_AWAY)
 			rc = print_line(l, line, "");
 	}
 	return rc;
@@ -362,16 +362,16 @@ static int print_lines(struct log *l, const struct past_group *g)
 /* Prepare to print the command `g`: set l->group and l->stamp. The log shows each command with the log index and the
  * time of its last change. That change must be looked up in the history, because `g` does not include changes to other
  * keys or changes after --until. */
-static int take_group(struct log *l, const struct past_group *g)
+static int take_group(struct log *l, const struct history_group *g)
 {
-	struct past_span span;
+	struct history_span span;
 	int rc;
 
 	l->group = g;
 	l->stamp = g->stamp;
 	if (g->stamp.job == 0)
 		return 0;
-	rc = past_spans_find_command(l->spans, &g->stamp, 0, PAST_REACH_NS, &span);
+	rc = history_spans_find_command(l->spans, &g->stamp, 0, HISTORY_REACH_NS, &span);
 	l->stamp.index = span.last;
 	l->stamp.date_ns = span.last_ns;
 	return rc;
@@ -382,11 +382,11 @@ static void expect_groups(struct reader page, void *log)
 	const struct log *l = log;
 
 	if (l->by == NULL)
-		past_spans_expect(l->spans, page,
+		history_spans_expect(l->spans, page,
 		                  l->groups_max != 0 ? l->groups_max - l->groups : SIZE_MAX);
 }
 
-static int print_group(const struct past_group *g, void *ctx)
+static int print_group(const struct history_group *g, void *ctx)
 {
 	struct log *l = ctx;
 	int rc;
@@ -446,7 +446,7 @@ static int take_options(struct log *l)
 	l->with_patches = ctl_has_option(l->ctl, OPT_P);
 	l->lists_all = ctl_has_option(l->ctl, OPT_ALL);
 	l->sums_up = !l->lists_all && !l->with_patches && !a->json;
-	l->query = (struct past_query){l->key, 0, PAST_NOW, .has_scratch = l->lists_all};
+	l->query = (struct history_query){l->key, 0, PAST_NOW, .has_scratch = l->lists_all};
 	if (status != CTL_DONE)
 		return status;
 	if (ctl_take_number(l->ctl, OPT_N, &l->groups_max) != CTL_DONE)
@@ -476,18 +476,18 @@ static int log_run(struct ctl *ctl)
 	if (status != CTL_DONE)
 		return status;
 	cluster_send_ahead(ctl->cluster, &(struct fs_op){.kind = FS_OP_ACCESS_GET});
-	past_read_groups_ahead(ctl, &l.query);
+	history_read_groups_ahead(ctl, &l.query);
 	if ((status = ctl_need_history(ctl, &st)) != CTL_DONE ||
-	    (status = past_report_off_dirs(ctl, l.key)) != CTL_DONE)
+	    (status = history_report_off_dirs(ctl, l.key)) != CTL_DONE)
 		return status;
-	l.spans = past_spans_new(ctl);
+	l.spans = history_spans_new(ctl);
 	l.query.hides_reports = true;
 	l.query.preview = expect_groups;
 	l.query.preview_ctx = &l;
-	rc = past_read_groups(ctl, &l.query, print_group, &l);
+	rc = history_read_groups(ctl, &l.query, print_group, &l);
 	if (rc == 0)
 		rc = print_omitted(&l);
-	past_spans_free(l.spans);
+	history_spans_free(l.spans);
 	buf_free(&l.omitted_line);
 	if (rc == 0)
 		rc = check_known(&l);

@@ -34,11 +34,11 @@ static int revert_key(struct undo *u, const char *key, uint64_t point)
 	return undo_run(u, exact_index_of(point));
 }
 
-/* Callback for past_read_steps(). Returns 1 if `c` may include a change from before the command `ctx` (a past_found).
+/* Callback for history_read_steps(). Returns 1 if `c` may include a change from before the command `ctx` (a history_found).
  * One `c` can stand for several changes of a name. */
 static int is_earlier_change(const struct past_change *c, void *ctx)
 {
-	const struct past_found *command = ctx;
+	const struct history_found *command = ctx;
 
 	if (c->stamp.job == command->stamp.job && c->stamp.command == command->stamp.command &&
 	    c->stamp.job != 0 && !c->is_sampled)
@@ -49,26 +49,26 @@ static int is_earlier_change(const struct past_change *c, void *ctx)
 /* Returns the log index of the state just before `command`. The command may have started by writing temporary files,
  * which the history does not show. So use the history point that precedes its first known change, unless that would
  * also revert another command's change of the key. */
-static uint64_t index_before(struct ctl *ctl, const char *key, struct past_found *command)
+static uint64_t index_before(struct ctl *ctl, const char *key, struct history_found *command)
 {
 	const uint64_t index = command->first_index - 1;
-	const struct past_query step = {key, index, .to = index + 1, .hides_reports = true};
+	const struct history_query step = {key, index, .to = index + 1, .hides_reports = true};
 	struct past_point p;
 
 	if (command->n > 0 &&
 	    cluster_ask_point(ctl->cluster, &(struct when){PAST_BY_INDEX, .value = index}, &p) ==
 	            0 &&
-	    past_read_steps(ctl, &step, is_earlier_change, command) == 0)
+	    history_read_steps(ctl, &step, is_earlier_change, command) == 0)
 		return p.stamp.index;
 	return index;
 }
 
 struct overlap {
-	const struct past_found *command;
+	const struct history_found *command;
 	char key[FS_PATH_BYTES_MAX + 1];
 };
 
-/* Callback for past_read_steps(): looks for a change that another command made while o->command was running. If `c` is
+/* Callback for history_read_steps(): looks for a change that another command made while o->command was running. If `c` is
  * such a change, stores its key in o->key and returns 1. */
 static int find_overlap(const struct past_change *c, void *ctx)
 {
@@ -84,12 +84,12 @@ static int find_overlap(const struct past_change *c, void *ctx)
 
 /* Ask before reverting changes that other commands made while `command` was running. `raftctl log` lists those changes
  * as older than `command`, so the user expects them to be kept. */
-static int confirm_overlap(struct ctl *ctl, const char *key, const struct past_found *command)
+static int confirm_overlap(struct ctl *ctl, const char *key, const struct history_found *command)
 {
-	const struct past_query during = {key, command->first_index, .to = command->number,
+	const struct history_query during = {key, command->first_index, .to = command->number,
 	                                  .hides_reports = true};
 	struct overlap o = {.command = command};
-	const int rc = past_read_steps(ctl, &during, find_overlap, &o);
+	const int rc = history_read_steps(ctl, &during, find_overlap, &o);
 
 	if (rc < 0)
 		return ctl_past_failed(ctl, key, rc, false);
@@ -109,8 +109,8 @@ static int confirm_overlap(struct ctl *ctl, const char *key, const struct past_f
  * number `text`. */
 static int find_point_before(struct ctl *ctl, const char *key, const char *text, uint64_t *point)
 {
-	struct past_found found = {0};
-	struct past_spans *spans;
+	struct history_found found = {0};
+	struct history_spans *spans;
 	struct past_status history;
 	uint64_t number;
 	char index[24];
@@ -120,8 +120,8 @@ static int find_point_before(struct ctl *ctl, const char *key, const char *text,
 		return ctl_usage_error(ctl, "--before must be a number from 'raftctl log'", text);
 	if ((status = ctl_need_history(ctl, &history)) != CTL_DONE)
 		return status;
-	spans = past_spans_new(ctl);
-	status = past_find_number(ctl, spans, number, &found);
+	spans = history_spans_new(ctl);
+	status = history_find_number(ctl, spans, number, &found);
 	(void)snprintf(index, sizeof(index), "%" PRIu64, index_before(ctl, key, &found));
 	if (status == CTL_DONE && found.n == 0)
 		status = ctl_error(ctl, CTL_NO, "%s: 'raftctl log' has no change with this number",
@@ -135,8 +135,8 @@ static int find_point_before(struct ctl *ctl, const char *key, const char *text,
 		        text, index);
 	if (status == CTL_DONE)
 		status = confirm_overlap(ctl, key, &found);
-	past_found_free(&found);
-	past_spans_free(spans);
+	history_found_free(&found);
+	history_spans_free(spans);
 	return status;
 }
 

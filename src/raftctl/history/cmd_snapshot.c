@@ -20,8 +20,8 @@ static int by_age(const void *a, const void *b)
 
 static int list_snapshots(struct ctl *ctl)
 {
-	struct past_points all;
-	const int rc = past_read_snapshots(ctl, &all);
+	struct history_points all;
+	const int rc = history_read_snapshots(ctl, &all);
 	struct buf cells = {0};
 	json_t *list;
 

@@ -45,7 +45,7 @@ struct plain_who {
 };
 
 /* Returns found->who without its parentheses, which ctl_offer() would escape. */
-static struct plain_who plain_who(const struct past_found *found)
+static struct plain_who plain_who(const struct history_found *found)
 {
 	struct plain_who plain = {""};
 	size_t n = 0;
@@ -65,7 +65,7 @@ static int find_interrupted(struct undo_request *r, const char *key)
 	bool is_newest;
 
 	if (r->u.history.n_names == 0 ||
-	    (r->u.number = past_find_unfinished(r->u.ctl, key, &is_newest)) == 0)
+	    (r->u.number = history_find_unfinished(r->u.ctl, key, &is_newest)) == 0)
 		return CTL_DONE;
 	(void)progress_end(&r->u.progress);
 	if (is_newest) {
@@ -85,21 +85,21 @@ static int find_by_key(struct undo_request *r, const char *key, const struct pas
 {
 	struct ctl *ctl = r->u.ctl;
 	const uint64_t to = chosen != NULL ? chosen->index : r->u.number;
-	const struct past_query q = {key, .to = to != 0 ? to : PAST_NOW, .hides_reports = true};
+	const struct history_query q = {key, .to = to != 0 ? to : PAST_NOW, .hides_reports = true};
 	const bool is_known = chosen != NULL && chosen->job != 0;
-	int status = is_known ? CTL_DONE : past_find_newest(ctl, &q, &r->part);
+	int status = is_known ? CTL_DONE : history_find_newest(ctl, &q, &r->part);
 	const struct past_stamp change = is_known ? *chosen : r->part.stamp;
 
 	if (status != CTL_DONE || change.index == 0)
 		return status;
 	if (change.job == 0)
-		return r->key != NULL ? past_find_number(ctl, r->spans, change.index, &r->all)
+		return r->key != NULL ? history_find_number(ctl, r->spans, change.index, &r->all)
 		                      : CTL_DONE;
 	if (r->key != NULL)
-		status = past_find_command(ctl, r->spans, &change, "", PAST_REACH_NS, &r->all);
+		status = history_find_command(ctl, r->spans, &change, "", HISTORY_REACH_NS, &r->all);
 	return status == CTL_DONE
-	               ? past_find_command(ctl, r->spans, &change, key,
-	                                   r->key != NULL ? PAST_REACH_NS : PAST_REACH_ALL,
+	               ? history_find_command(ctl, r->spans, &change, key,
+	                                   r->key != NULL ? HISTORY_REACH_NS : HISTORY_REACH_ALL,
 	                                   &r->part)
 	               : status;
 }
@@ -109,8 +109,8 @@ static int find_by_key(struct undo_request *r, const char *key, const struct pas
 static int cut_at_other_change(struct undo_request *r, const char *key)
 {
 	uint32_t command = r->part.stamp.command;
-	const struct past_choice choice = {r->part.stamp.job, &command, 1};
-	struct past_span span = r->part.span;
+	const struct history_choice choice = {r->part.stamp.job, &command, 1};
+	struct history_span span = r->part.span;
 	uint64_t other = 0;
 	int status;
 
@@ -120,9 +120,9 @@ static int cut_at_other_change(struct undo_request *r, const char *key)
 		return CTL_DONE;
 	span.first = other + 1;
 	r->cut_index = other;
-	status = past_find_choice(r->u.ctl, &choice, &span, key, &r->part);
+	status = history_find_choice(r->u.ctl, &choice, &span, key, &r->part);
 	return status == CTL_DONE && r->key != NULL
-	               ? past_find_choice(r->u.ctl, &choice, &span, "", &r->all)
+	               ? history_find_choice(r->u.ctl, &choice, &span, "", &r->all)
 	               : status;
 }
 
@@ -130,8 +130,8 @@ static int widen_to_job(struct undo_request *r)
 {
 	struct ctl *ctl = r->u.ctl;
 	const uint64_t number = r->part.number;
-	struct past_choice job = {0};
-	struct past_span span;
+	struct history_choice job = {0};
+	struct history_span span;
 	int rc, status;
 
 	if (r->part.stamp.job == 0)
@@ -141,16 +141,16 @@ static int widen_to_job(struct undo_request *r)
 		        ": the history has no job for this change, because an older release of "
 		        "raftfs made it. Use 'raftctl revert DIR --before NUMBER'",
 		        number);
-	rc = past_spans_find_job(r->spans, &r->part.stamp, &r->part.span, &job, &span);
-	status = rc == 0 ? past_find_choice(ctl, &job, &span, "", &r->part)
+	rc = history_spans_find_job(r->spans, &r->part.stamp, &r->part.span, &job, &span);
+	status = rc == 0 ? history_find_choice(ctl, &job, &span, "", &r->part)
 	                 : ctl_past_failed(ctl, "history", rc, false);
 	r->part.number = number;
-	/* past_find_choice() leaves the job id 0 if the job has no net effect, such as creating a file and removing it
+	/* history_find_choice() leaves the job id 0 if the job has no net effect, such as creating a file and removing it
 	 * again. So set the id here. */
 	r->part.stamp.job = job.job;
 	free(job.commands);
 	if (status != CTL_DONE ||
-	    (status = past_find_undos_of_job(ctl, &r->part, &r->undos)) != CTL_DONE)
+	    (status = history_find_undos_of_job(ctl, &r->part, &r->undos)) != CTL_DONE)
 		return status;
 	ctl_warn(ctl, "the job ran %zu command%s, from %s to %s", job.n, job.n == 1 ? "" : "s",
 	         shown_local_date(span.first_ns).text, shown_local_date(span.last_ns).text);
@@ -163,17 +163,17 @@ static int widen_to_job(struct undo_request *r)
  * made visible changes, without a pause in between. */
 static bool is_part_of_job(const struct undo_request *r)
 {
-	const struct past_found *g = &r->part;
-	struct past_found others = {0};
-	struct past_choice job = {0};
-	struct past_span span;
+	const struct history_found *g = &r->part;
+	struct history_found others = {0};
+	struct history_choice job = {0};
+	struct history_span span;
 	size_t n = 0;
 	bool has_others;
 
 	if (g->stamp.job == 0 || r->is_job)
 		return false;
-	has_others = past_spans_find_neighbours(r->spans, &g->stamp, &g->span, &job, &span) ==
-	             PAST_HAS_MANY;
+	has_others = history_spans_find_neighbours(r->spans, &g->stamp, &g->span, &job, &span) ==
+	             HISTORY_HAS_MANY;
 	for (size_t i = 0; i < job.n; i++)
 		if (job.commands[i] != g->stamp.command)
 			job.commands[n++] = job.commands[i];
@@ -181,12 +181,12 @@ static bool is_part_of_job(const struct undo_request *r)
 	/* If there are only one or two other commands, check that they have made a visible change. They may only have
 	 * created and removed a text editor's swap file. */
 	if (n > 0 && !has_others)
-		(void)past_find_newest(r->u.ctl,
-		                       &(struct past_query){"", span.first - 1, span.last,
+		(void)history_find_newest(r->u.ctl,
+		                       &(struct history_query){"", span.first - 1, span.last,
 		                                            .choice = &job, .source.job = job.job},
 		                       &others);
 	has_others |= others.n > 0;
-	past_found_free(&others);
+	history_found_free(&others);
 	free(job.commands);
 	return has_others;
 }
@@ -196,16 +196,16 @@ static bool is_part_of_job(const struct undo_request *r)
  * edit. So find the last command of another job that ran between two changes of the job of `newest`. */
 struct covered_search {
 	const struct past_stamp *newest;
-	struct past_found found;
+	struct history_found found;
 	bool is_covered;
 };
 
-static int take_covered(const struct past_group *g, void *ctx)
+static int take_covered(const struct history_group *g, void *ctx)
 {
 	struct covered_search *s = ctx;
 
 	if (g->stamp.job != s->newest->job && s->found.n == 0)
-		past_found_set(&s->found, g);
+		history_found_set(&s->found, g);
 	s->is_covered = s->found.n > 0 && (g->stamp.job == s->newest->job);
 	return s->is_covered || s->newest->date_ns - g->stamp.date_ns > COVERED_NS_MAX;
 }
@@ -214,11 +214,11 @@ static int take_covered(const struct past_group *g, void *ctx)
  * the points, which is far cheaper than reading their changes. */
 static uint64_t find_point_of_other_job(struct ctl *ctl, const struct past_stamp *change)
 {
-	struct past_points page = {.n = PAST_POINTS_PAGE};
+	struct history_points page = {.n = HISTORY_POINTS_PAGE};
 	uint64_t index = change->index;
 
-	for (unsigned n = 0; n < COVERED_PAGES_MAX && page.n == PAST_POINTS_PAGE; n++) {
-		(void)past_read_points(ctl, index, &page);
+	for (unsigned n = 0; n < COVERED_PAGES_MAX && page.n == HISTORY_POINTS_PAGE; n++) {
+		(void)history_read_points(ctl, index, &page);
 		for (size_t i = 0; i < page.n; i++) {
 			index = page.at[i].stamp.index;
 			if (page.at[i].stamp.job != change->job)
@@ -232,24 +232,24 @@ static void name_covered_command(const struct undo_request *r)
 {
 	const char *key = r->key != NULL ? r->key : "";
 	struct covered_search s = {.newest = &r->part.stamp};
-	const struct past_query q = {key, .to = find_point_of_other_job(r->u.ctl, s.newest),
+	const struct history_query q = {key, .to = find_point_of_other_job(r->u.ctl, s.newest),
 	                             .points_max = COVERED_POINTS_MAX, .hides_reports = true};
-	struct past_span span;
+	struct history_span span;
 
-	(void)past_read_groups(r->u.ctl, &q, take_covered, &s);
+	(void)history_read_groups(r->u.ctl, &q, take_covered, &s);
 	if (s.is_covered && s.found.stamp.job != 0 &&
-	    past_spans_find_command(r->spans, &s.found.stamp, 0, PAST_REACH_NS, &span) == 0)
+	    history_spans_find_command(r->spans, &s.found.stamp, 0, HISTORY_REACH_NS, &span) == 0)
 		(void)ctl_offer(
 		        r->u.ctl, CTL_DONE, undo_line(r, span.last, false).text,
 		        "while that job was running, %s changed %s. To undo this change instead",
 		        plain_who(&s.found).text, s.found.lines[0].path);
-	past_found_free(&s.found);
+	history_found_free(&s.found);
 }
 
 static void print_notices(struct undo_request *r, bool is_by_key)
 {
 	struct ctl *ctl = r->u.ctl;
-	const struct past_found *g = &r->part;
+	const struct history_found *g = &r->part;
 
 	(void)progress_end(&r->u.progress);
 	if (r->cut_index != 0)
@@ -278,7 +278,7 @@ static void print_notices(struct undo_request *r, bool is_by_key)
  * to undo that whole job. */
 static int choose_extent(struct undo_request *r)
 {
-	const struct past_found *g = &r->part;
+	const struct history_found *g = &r->part;
 	const char *me = local_source_of_raftctl()->user;
 	char *text;
 
@@ -292,8 +292,8 @@ static int choose_extent(struct undo_request *r)
 		ctl_warn(r->u.ctl, "%s", text);
 	free(text);
 	if (!r->is_job && !plan_can_ask(&r->u.plan))
-		past_find_gap_ahead(r->u.ctl, g, r->key != NULL ? r->key : "");
-	past_find_loss_ahead(r->u.ctl, &r->u.history, g);
+		history_find_gap_ahead(r->u.ctl, g, r->key != NULL ? r->key : "");
+	history_find_loss_ahead(r->u.ctl, &r->u.history, g);
 	r->is_of_job = is_part_of_job(r);
 	if (r->is_of_job && r->u.ask == NULL && plan_can_ask(&r->u.plan) &&
 	    ctl_agrees_if_typed(r->u.ctl, false,
@@ -311,7 +311,7 @@ static int choose_extent(struct undo_request *r)
 static int undo_found(struct undo_request *r, bool is_by_key)
 {
 	struct undo *u = &r->u;
-	const struct past_found *g = &r->part;
+	const struct history_found *g = &r->part;
 	struct shell_line again;
 	int status;
 
@@ -333,7 +333,7 @@ static int undo_found(struct undo_request *r, bool is_by_key)
 static int undo_number(struct undo_request *r, const char *text, uint64_t number)
 {
 	struct ctl *ctl = r->u.ctl;
-	int status = past_find_number(ctl, r->spans, number, &r->part);
+	int status = history_find_number(ctl, r->spans, number, &r->part);
 
 	if (status != CTL_DONE)
 		return status;
@@ -425,7 +425,7 @@ static int offer_choice(struct ctl *ctl, struct menu *m, const char *key)
 	size_t rows;
 	int status;
 
-	m->r = (struct undo_request){.spans = past_spans_new(ctl), .is_job = m->is_job};
+	m->r = (struct undo_request){.spans = history_spans_new(ctl), .is_job = m->is_job};
 	m->has_asked = m->has_new_choice = false;
 	text_print(stderr, "Recent commands that changed %s:\n", key[0] != '\0' ? key : "/");
 	rows = recent_print(&m->list, m->chosen);
@@ -508,7 +508,7 @@ static int undo_command(struct ctl *ctl)
 	if (text[0] == '\0')
 		return ctl_usage_error(
 		        ctl, "KEY is empty. To undo the last change of any key, use /", NULL);
-	r.spans = past_spans_new(ctl);
+	r.spans = history_spans_new(ctl);
 	status = undo_begin(&r.u, ctl);
 	if (status == CTL_DONE)
 		status = is_number ? undo_number(&r, text, number) : undo_key(&r, key);

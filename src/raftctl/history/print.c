@@ -4,7 +4,7 @@
 #include <errno.h>
 #include "../core/json_text.h"
 
-int past_print(struct ctl *ctl, const struct buf *text, bool escapes)
+int ctl_print_lines(struct ctl *ctl, const struct buf *text, bool escapes)
 {
 	struct buf safe = {0};
 	const struct buf *out = escapes ? &safe : text;
@@ -23,7 +23,7 @@ int past_print(struct ctl *ctl, const struct buf *text, bool escapes)
 	return ferror(stdout) == 0 ? 0 : -EPIPE;
 }
 
-int past_print_item(struct ctl *ctl, json_t *item, uint64_t number)
+int ctl_print_item(struct ctl *ctl, json_t *item, uint64_t number)
 {
 	(void)fputs(number == 0 ? "[\n " : ",\n ", stdout);
 	ctl_json_dump(item, JSON_COMPACT);
