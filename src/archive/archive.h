@@ -3,10 +3,12 @@
  *
  * A struct archive_entry of libarchive describes each file. Its path is relative to the copied
  * directory, which itself has the path ".". Access control lists are extended attributes in it, as
- * they are in the cluster. Functions that return int print their errors and return an exit code.
+ * they are in the cluster. Functions that return int return 0, or set copying.failure and return its code.
  *
- * This is the shared header of archive.c and these files:
+ * archive_export() and archive_import() are the procedures. `deploy` reads its source with the same code, between
+ * archive_begin() and archive_end().
  *
+ *   archive.c             begins and ends a copy, and has what both directions share
  *   archive_export.c      reads the cluster, and passes each file to a struct archive_sink:
  *   archive_to_dir.c        a directory
  *   archive_to_tar.c        a tar file
@@ -23,19 +25,28 @@
 
 #include <archive.h>
 #include <archive_entry.h>
-#include "../raftctl/core/ctl.h"
-#include "../base/progress.h"
+#include <jansson.h>
+#include "../cluster/explain.h"
 #include "../cluster/local/value.h"
 #include "../plan/plan.h"
 
-/* One run of `raftctl export` or `raftctl import`. */
+/* One export, import or deployment. The caller sets the members up to `keeps_privileges`, and in `plan` only the user.
+ * At the end, it frees `plan` and `failure`. */
 struct copying {
-	struct ctl *ctl;
+	struct cluster *cluster;
+	/* Keeps the session alive while a tar file is read from a pipe. NULL if the cluster has no connection. */
+	struct connection *connection;
+	struct plan plan; /* import and deploy: the risks */
 	const char *path; /* of the directory or the tar file */
-	bool is_tar;
 	/* export: copy only the file with this name, into a directory that need not be empty;
 	 * NULL: all files */
 	const char *only;
+	bool keeps_privileges; /* see archive_export() */
+
+	struct failure failure;
+	bool is_tar;
+	int home_fd;  /* the working directory before the copy; -1: not open */
+	char *locale; /* LC_CTYPE before the copy; NULL: the copy has not begun */
 	struct archive *archive;          /* the open tar file */
 	int write_error;                  /* export: the errno of a failed write to it */
 	struct archive_file *file;        /* export: where it is written; `archive` owns this */
@@ -46,8 +57,6 @@ struct copying {
 	bool is_in_table; /* export: `key` is in the table of keys, and not below that directory */
 	int top_fd;       /* export: the directory x->path; -1: not open */
 	bool made_top;    /* this run has created the directory that it copies to */
-	struct progress progress;
-	struct plan plan; /* import and deploy */
 	/* How much was copied. */
 	uint64_t files, directories, links, others, bytes, skipped;
 	uint64_t missing; /* see archive_missing() */
@@ -67,18 +76,13 @@ int archive_filter_of_path(const char *path);
 
 /* ---- archive_export.c, archive_to_dir.c and archive_to_tar.c ---- */
 
-/* Export all files below the key x->key to the directory or tar file x->path. An existing directory
+/* Export all files below `key` to the directory or tar file x->path. An existing directory
  * must be empty. Other clients may change files meanwhile.
  *
  * Any client of the cluster can create a set-user-ID file that belongs to root. If root exported
  * it, every user of this host could become root. So set-user-ID and set-group-ID bits of files,
- * file capabilities and device nodes are exported only with --privileges. */
-int archive_export(struct copying *x);
-
-// clang-format off
-#define EXPORT_OPTION_PRIVILEGES \
-	OPTION_FLAG(OPT_PRIVILEGES, "also copy set-user-ID/set-group-ID bits, capabilities and devices")
-// clang-format on
+ * file capabilities and device nodes are exported only with x->keeps_privileges. */
+int archive_export(struct copying *x, const char *key);
 
 /* Where an export goes. The files of a directory come between its `add` and its `leave`. `open` and
  * `close` do the same for the copied directory itself. */
@@ -92,9 +96,9 @@ extern const struct archive_sink archive_to_dir, archive_to_tar;
 
 /* ---- archive_import.c, archive_from_dir.c and archive_from_tar.c ---- */
 
-/* Import all files of the directory or tar file x->path below the key x->key. Replaces existing
- * files after ctl_confirm(), but not directories. */
-int archive_import(struct copying *x);
+/* Import all files of the directory or tar file x->path below `key`. Replaces existing
+ * files after plan_confirm(), but not directories. */
+int archive_import(struct copying *x, const char *key);
 
 /* Where the files of an import go. */
 struct archive_importer {
@@ -168,12 +172,20 @@ int archive_put_key(struct copying *x, struct archive_entry *e, const struct buf
 
 /* ---- archive.c: functions for export and import ---- */
 
+/* Prepare to copy the cluster's directory `key`. Until archive_end(), the process has the C locale, and may have
+ * another working directory. Call archive_end() even after a failure; it fails if the copy has failed or is
+ * incomplete. */
+int archive_begin(struct copying *x, const char *key, bool is_import);
+int archive_end(struct copying *x);
 /* Open x->path. The caller closes *fd. */
-int archive_open_source(const struct copying *x, int *fd);
-int archive_failed(const struct copying *x); /* print x->archive's error */
+int archive_open_source(struct copying *x, int *fd);
+/* Like connection_read(). */
+ssize_t archive_read_input(const struct copying *x, int fd, void *to, size_t n);
+int archive_failed(struct copying *x); /* fail with x->archive's error */
+int archive_interrupted(struct copying *x);
 /* Whether the result `rc` of libarchive means that nothing was lost. */
 bool archive_is_fine(const struct copying *x, int rc);
-/* Print that the copy of the file `name` lacks something. The command continues, but fails. */
+/* Warn that the copy of the file `name` lacks something. The copy continues, but fails at its end. */
 void archive_missing(struct copying *x, const char *name, const char *what, const char *why);
 const char *archive_key(struct copying *x); /* the key of the current file as a string */
 /* Convert the path of a file in the archive to its key x->key: "./a//b/" becomes "a/b" below the

@@ -1,5 +1,4 @@
 /* Copy files from the cluster to a directory or a tar file. */
-#include "../cluster/pipeline.h"
 #include "archive.h"
 
 #include <errno.h>
@@ -7,14 +6,12 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../base/check.h"
 #include "../base/mem.h"
-#include "../cluster/cluster.h"
-#include "../raftctl/core/failed.h"
-#include "../cluster/dirs.h"
 #include "../cluster/own_rights.h"
-#include "../raftctl/keys/calls/point.h"
+#include "../cluster/pipeline.h"
+#include "../cluster/points.h"
 #include "../cluster/tree_walk.h"
-#include "../cluster/local/value.h"
 #include "../cluster/xattrs.h"
 
 #define REPLACED_TRIES  10u
@@ -97,29 +94,29 @@ static struct file_ops ops_of_file(const struct fs_attr *a)
 }
 
 /* Request the files of the next subdirectories of `level` whose listings have arrived. */
-static void request_neighbours(struct ctl *ctl, const struct tree_level *level)
+static void request_neighbours(struct cluster *cluster, const struct tree_level *level)
 {
 	for (size_t i = level->next, n = 0; i < level->dir.n_ahead && n < NEIGHBOURS_MAX; i++) {
-		struct reader r = cluster_peek_listing(ctl->cluster, level->dir.at[i].attr.ino);
+		struct reader r = cluster_peek_listing(cluster, level->dir.at[i].attr.ino);
 
 		for (struct fs_dirent e; n < NEIGHBOURS_MAX && fs_dirent_next(&r, &e); n++) {
 			const struct file_ops ops = ops_of_file(&e.attr);
 
 			if (!S_ISREG(e.attr.mode) || e.attr.size > NEIGHBOUR_BYTES_MAX)
 				continue;
-			cluster_send_ahead(ctl->cluster, &ops.read);
-			cluster_send_ahead(ctl->cluster, &ops.list);
-			cluster_send_ahead(ctl->cluster, &ops.spelling);
+			cluster_send_ahead(cluster, &ops.read);
+			cluster_send_ahead(cluster, &ops.list);
+			cluster_send_ahead(cluster, &ops.spelling);
 		}
 	}
 }
 
 /* A file counts only if it is still as its directory has listed it. */
-static int read_files(struct read_ahead *r, struct ctl *ctl, const struct tree_level *level)
+static int read_files(struct read_ahead *r, struct cluster *cluster, const struct tree_level *level)
 {
 	const struct dir_entry *e = level->dir.at + level->next - 1,
 	                       *end = level->dir.at + level->dir.n;
-	struct pipeline p = {.cluster = ctl->cluster};
+	struct pipeline p = {.cluster = cluster};
 
 	drop_files(r);
 	for (uint64_t bytes = 0; e < end && is_small_file(&e->attr) && r->n < AHEAD_FILES_MAX &&
@@ -139,7 +136,7 @@ static int read_files(struct read_ahead *r, struct ctl *ctl, const struct tree_l
 
 /* Get the current file of a walk. 1: the caller takes `v`, and the file has no extended attributes and no
  * spelling. 0: the caller must read the file itself. Errors: those of cluster_wait() that mean no answer. */
-static int read_ahead_take(struct read_ahead *r, struct ctl *ctl, const struct tree_walk *w,
+static int read_ahead_take(struct read_ahead *r, struct cluster *cluster, const struct tree_walk *w,
                            struct cluster_value *v)
 {
 	const struct tree_level *level = &w->levels[w->depth - 1];
@@ -150,7 +147,7 @@ static int read_ahead_take(struct read_ahead *r, struct ctl *ctl, const struct t
 	if (!is_small_file(listed))
 		return 0;
 	if ((r->next == r->n || r->files[r->next].value.attr.ino != listed->ino) &&
-	    (rc = read_files(r, ctl, level)) != 0)
+	    (rc = read_files(r, cluster, level)) != 0)
 		return rc;
 	f = &r->files[r->next++];
 	if (f->is_usable)
@@ -160,12 +157,17 @@ static int read_ahead_take(struct read_ahead *r, struct ctl *ctl, const struct t
 	return f->is_usable;
 }
 
-/* ---- attributes ---- */
-
-static bool keeps_privileges(const struct copying *x)
+static int explain_read(struct copying *x, const char *key, int code)
 {
-	return ctl_has_option(x->ctl, OPT_PRIVILEGES);
+	return cluster_explain(x->cluster, key, code, false, &x->failure);
 }
+
+static int skip_unkept(struct copying *x, int code)
+{
+	return cluster_skip_unkept(x->plan.user.dialog, archive_key(x), code, &x->unkept);
+}
+
+/* ---- attributes ---- */
 
 static int add_xattr(void *exported, const char *name, const void *value, size_t len)
 {
@@ -181,7 +183,7 @@ static int add_xattr(void *exported, const char *name, const void *value, size_t
 static int add_target(struct copying *x, struct exported *f)
 {
 	char target[FS_PATH_BYTES_MAX + 1];
-	const int rc = cluster_read_link(x->ctl->cluster, f->value.attr.ino, target);
+	const int rc = cluster_read_link(x->cluster, f->value.attr.ino, target);
 
 	archive_entry_set_symlink(f->entry, target);
 	return rc;
@@ -208,7 +210,7 @@ static int describe_file(struct copying *x, struct exported *f)
 	struct stat st = fs_stat_of(a);
 	int rc;
 
-	f->with_privileges = keeps_privileges(x);
+	f->with_privileges = x->keeps_privileges;
 	if (!f->with_privileges && !S_ISDIR(a->mode))
 		st.st_mode &= ~(mode_t)(S_ISUID | S_ISGID);
 	f->stripped = st.st_mode != a->mode;
@@ -222,9 +224,9 @@ static int describe_file(struct copying *x, struct exported *f)
 	                        : 0;
 	if (rc != 0)
 		return rc;
-	rc = xattrs_each(x->ctl->cluster, a->ino, add_xattr, f);
+	rc = xattrs_each(x->cluster, a->ino, add_xattr, f);
 	/* The history may have the files of a directory, although it lacks its extended attributes. */
-	return S_ISDIR(a->mode) ? cluster_skip_unkept(&x->ctl->dialog, archive_key(x), rc, &x->unkept) : rc;
+	return S_ISDIR(a->mode) ? skip_unkept(x, rc) : rc;
 }
 
 /* ---- files ---- */
@@ -243,7 +245,7 @@ static int read_file(struct copying *x, const struct tree_walk *w, const struct 
 	bool is_regular = S_ISREG(listed->attr.mode);
 	const uint64_t parent = tree_walk_parent(w);
 	unsigned tries = 0;
-	int rc = read_ahead_take(x->ahead, x->ctl, w, &f->value);
+	int rc = read_ahead_take(x->ahead, x->cluster, w, &f->value);
 
 	f->is_plain = rc == 1;
 	if (rc != 0)
@@ -251,12 +253,12 @@ static int read_file(struct copying *x, const struct tree_walk *w, const struct 
 	do {
 		free_exported(f);
 		f->value.attr = listed->attr;
-		rc = is_regular ? cluster_value_get_at(x->ctl->cluster, parent, listed->name, &f->value, err)
+		rc = is_regular ? cluster_value_get_at(x->cluster, parent, listed->name, &f->value, err)
 		                : 0;
 		if (rc != 0)
 			return rc;
 		rc = describe_file(x, f);
-	} while (is_regular && cluster_is_gone(x->ctl->cluster, rc) && ++tries < REPLACED_TRIES);
+	} while (is_regular && cluster_is_gone(x->cluster, rc) && ++tries < REPLACED_TRIES);
 	return tries == REPLACED_TRIES ? -EAGAIN : rc;
 }
 
@@ -274,26 +276,26 @@ static int write_file(struct copying *x, const struct archive_sink *sink, struct
 /* Let the walk continue in the directory `f`. The walk takes f->entry. */
 static int enter_directory(struct copying *x, struct tree_walk *w, struct exported *f)
 {
-	int rc = tree_walk_list(w, x->ctl->cluster, f->value.attr.ino, f->entry);
+	int rc = tree_walk_list(w, x->cluster, f->value.attr.ino, f->entry);
 
 	if (w->depth > 1)
-		request_neighbours(x->ctl, &w->levels[w->depth - 2]);
+		request_neighbours(x->cluster, &w->levels[w->depth - 2]);
 	f->entry = NULL;
-	rc = cluster_skip_unkept(&x->ctl->dialog, archive_key(x), rc, &x->unkept);
-	return rc == 0 ? CTL_DONE : ctl_failed(x->ctl, archive_key(x), rc, false);
+	rc = skip_unkept(x, rc);
+	return rc == 0 ? 0 : explain_read(x, archive_key(x), rc);
 }
 
 /* Request the listings and attributes of the current directory of the walk, and of the next ones beside it. */
-static void request_next_dirs(struct ctl *ctl, struct tree_walk *w)
+static void request_next_dirs(struct cluster *cluster, struct tree_walk *w)
 {
 	struct tree_level *level = &w->levels[w->depth - 1];
 	size_t i = level->next - 1;
 
 	if (i < level->dir.n_ahead)
 		return;
-	for (cluster_list_next_ahead(ctl->cluster, &level->dir, i); i < level->dir.n_ahead; i++)
+	for (cluster_list_next_ahead(cluster, &level->dir, i); i < level->dir.n_ahead; i++)
 		if (S_ISDIR(level->dir.at[i].attr.mode))
-			cluster_send_ahead(ctl->cluster, &(struct fs_op){FS_OP_LISTXATTR,
+			cluster_send_ahead(cluster, &(struct fs_op){FS_OP_LISTXATTR,
 			                                    .ino = level->dir.at[i].attr.ino});
 }
 
@@ -304,30 +306,29 @@ static int export_file(struct copying *x, const struct archive_sink *sink, struc
 	uint32_t mode = listed->attr.mode;
 	struct exported f = {0};
 	struct rfs_err err = {0};
-	int rc, status;
+	int rc, status = 0;
 
-	if (interrupts_pending())
-		return ctl_error(x->ctl, CTL_NO, "interrupted");
+	if (cluster_is_interrupted(x->cluster))
+		return archive_interrupted(x);
 	if (S_ISSOCK(mode)) { /* archives cannot contain sockets */
 		x->skipped++;
-		return CTL_DONE;
+		return 0;
 	}
-	if ((S_ISCHR(mode) || S_ISBLK(mode)) && !keeps_privileges(x)) {
+	if ((S_ISCHR(mode) || S_ISBLK(mode)) && !x->keeps_privileges) {
 		x->devices++;
-		return CTL_DONE;
+		return 0;
 	}
 	if (S_ISDIR(mode))
-		request_next_dirs(x->ctl, w);
+		request_next_dirs(x->cluster, w);
 	rc = read_file(x, w, listed, &f, &err);
-	if (rc != 0 && err.code != 0)
-		status = ctl_error(x->ctl, CTL_NO, "%s: %s", archive_key(x), err.msg);
-	else if (rc != 0)
-		status = cluster_is_gone(x->ctl->cluster, rc) || cluster_skip_unkept(&x->ctl->dialog, archive_key(x), rc,
-		                                                    &x->unkept) == 0
-		                 ? CTL_DONE
-		                 : ctl_failed(x->ctl, archive_key(x), rc, false);
-	else if ((status = write_file(x, sink, &f)) == CTL_DONE && S_ISDIR(mode))
-		status = enter_directory(x, w, &f);
+	if (rc == 0) {
+		if ((status = write_file(x, sink, &f)) == 0 && S_ISDIR(mode))
+			status = enter_directory(x, w, &f);
+	} else if (err.code != 0) {
+		status = failure_set(&x->failure, -EIO, "%s: %s", archive_key(x), err.msg);
+	} else if (!cluster_is_gone(x->cluster, rc) && skip_unkept(x, rc) != 0) {
+		status = explain_read(x, archive_key(x), rc);
+	}
 	free_exported(&f);
 	return status;
 }
@@ -343,10 +344,10 @@ static int export_table_files(struct copying *x, const struct archive_sink *sink
 	dir.value.attr.mode = S_IFDIR | 0700;
 	rc = describe_file(x, &dir);
 	status =
-	        rc == 0 ? write_file(x, sink, &dir) : ctl_failed(x->ctl, KEY_TABLE_NAME, rc, false);
-	while (status == CTL_DONE && (listed = tree_walk_next(w)) != NULL)
+	        rc == 0 ? write_file(x, sink, &dir) : explain_read(x, KEY_TABLE_NAME, rc);
+	while (status == 0 && (listed = tree_walk_next(w)) != NULL)
 		status = export_file(x, sink, w, listed);
-	if (status == CTL_DONE && sink->leave != NULL)
+	if (status == 0 && sink->leave != NULL)
 		status = sink->leave(x, dir.entry);
 	free_exported(&dir);
 	return status;
@@ -359,8 +360,8 @@ static int export_table(struct copying *x, const struct archive_sink *sink)
 	struct tree_walk w = {.path = &x->key};
 	struct dir_list all = {0};
 	struct fs_attr table = {0};
-	const int rc = cluster_list_table(x->ctl->cluster, top, &table, &all);
-	int status = rc == 0 ? CTL_DONE : ctl_failed(x->ctl, KEY_TABLE_NAME, rc, false);
+	const int rc = cluster_list_table(x->cluster, top, &table, &all);
+	int status = rc == 0 ? 0 : explain_read(x, KEY_TABLE_NAME, rc);
 	struct dir_list *files;
 
 	buf_clear(&x->key);
@@ -370,7 +371,7 @@ static int export_table(struct copying *x, const struct archive_sink *sink)
 	for (const struct dir_entry *e = all.at; e < all.at + all.n; e++)
 		if (top[0] == '\0' || key_table_begins_with(fs_str_of(e->name), fs_str_of(below)))
 			dir_list_add(files, fs_str_of(e->name), &e->attr);
-	if (status == CTL_DONE && files->n > 0)
+	if (status == 0 && files->n > 0)
 		status = export_table_files(x, sink, &w, &table);
 	(void)tree_walk_leave(&w);
 	x->is_in_table = false;
@@ -389,7 +390,7 @@ static int export_tree(struct copying *x, const struct archive_sink *sink, struc
 	int status = enter_directory(x, &w, top);
 
 	while (w.depth > 0) {
-		const struct dir_entry *listed = status == CTL_DONE ? tree_walk_next(&w) : NULL;
+		const struct dir_entry *listed = status == 0 ? tree_walk_next(&w) : NULL;
 		struct archive_entry *dir;
 
 		if (listed != NULL && x->only != NULL && strcmp(listed->name, x->only) != 0)
@@ -402,11 +403,11 @@ static int export_tree(struct copying *x, const struct archive_sink *sink, struc
 			continue;
 		}
 		dir = tree_walk_leave(&w);
-		if (status == CTL_DONE && w.depth == 0 && x->only == NULL)
+		if (status == 0 && w.depth == 0 && x->only == NULL)
 			status = export_table(x, sink);
-		if (status == CTL_DONE && w.depth == 0)
+		if (status == 0 && w.depth == 0)
 			status = sink->close(x, dir);
-		else if (status == CTL_DONE && sink->leave != NULL)
+		else if (status == 0 && sink->leave != NULL)
 			status = sink->leave(x, dir);
 		archive_entry_free(dir);
 	}
@@ -417,44 +418,54 @@ static int export_readable(struct copying *x, const struct access_view *view)
 {
 	const struct archive_sink *sink = x->is_tar ? &archive_to_tar : &archive_to_dir;
 	struct exported top = {0};
-	int rc = cluster_resolve(x->ctl->cluster, archive_key(x), x->key.len, &top.value.attr), status;
+	int rc = cluster_resolve(x->cluster, archive_key(x), x->key.len, &top.value.attr), status;
 
 	if (rc == 0) {
-		(void)cluster_list_ahead(x->ctl->cluster, &top.value.attr);
+		(void)cluster_list_ahead(x->cluster, &top.value.attr);
 		rc = S_ISDIR(top.value.attr.mode) ? describe_file(x, &top) : -ENOTDIR;
 	}
-	status = rc == 0 ? sink->open(x, top.entry) : ctl_failed(x->ctl, archive_key(x), rc, false);
-	if (status == CTL_DONE)
+	status = rc == 0 ? sink->open(x, top.entry) : explain_read(x, archive_key(x), rc);
+	if (status == 0)
 		status = export_tree(x, sink, &top, view);
 	/* An incomplete tar file must not get the end marker, which would make it look complete. */
-	if (status != CTL_DONE && x->archive != NULL)
+	if (status != 0 && x->archive != NULL)
 		(void)archive_write_fail(x->archive);
 	free_exported(&top);
 	return status;
 }
 
-int archive_export(struct copying *x)
+/* Unless `exports`, only check again which directories are unreadable. */
+static int read_prefix(struct copying *x, const char *prefix, bool exports)
 {
-	char *prefix = mem_printf("%s%s", archive_key(x), x->key.len > 0 ? "/" : "");
+	const char *command = x->plan.user.command;
 	struct own_rights rights;
-	int status;
+	int rc = own_rights_get_for_prefix(x->cluster, &rights, prefix, command, &x->failure);
 
-	cluster_resolve_ahead(x->ctl->cluster, archive_key(x), x->key.len);
-	cluster_find_table_ahead(x->ctl->cluster);
-	status = ctl_get_rights(x->ctl, &rights, prefix);
-	x->ahead = mem_zalloc(sizeof(*x->ahead));
-	if (status == CTL_DONE)
-		status = export_readable(x, rights.view);
-	drop_files(x->ahead);
-	free(x->ahead);
-	if (status == CTL_DONE)
-		x->closed = own_rights_report_gaps(x->ctl->cluster, &rights, prefix, x->ctl->args.command->name, &x->ctl->dialog);
+	if (rc == 0 && exports)
+		rc = export_readable(x, rights.view);
+	rfs_check(rc == x->failure.code);
+	if (rc == 0)
+		x->closed = own_rights_report_gaps(x->cluster, &rights, prefix, command,
+		                                   x->plan.user.dialog);
 	own_rights_free(&rights);
-	/* A revocation during the export may have hidden names without an error. */
-	if (status == CTL_DONE && x->closed == 0 &&
-	    (status = ctl_get_rights(x->ctl, &rights, prefix)) == CTL_DONE)
-		x->closed = own_rights_report_gaps(x->ctl->cluster, &rights, prefix, x->ctl->args.command->name, &x->ctl->dialog);
-	own_rights_free(&rights);
-	free(prefix);
-	return status;
+	return rc;
 }
+
+int archive_export(struct copying *x, const char *key)
+{
+	char *prefix = mem_printf("%s%s", key, key[0] != '\0' ? "/" : "");
+
+	if (archive_begin(x, key, false) == 0) {
+		cluster_resolve_ahead(x->cluster, key, x->key.len);
+		cluster_find_table_ahead(x->cluster);
+		x->ahead = mem_zalloc(sizeof(*x->ahead));
+		/* A revocation during the export may have hidden names without an error. */
+		if (read_prefix(x, prefix, true) == 0 && x->closed == 0)
+			(void)read_prefix(x, prefix, false);
+		drop_files(x->ahead);
+		free(x->ahead);
+	}
+	free(prefix);
+	return archive_end(x);
+}
+

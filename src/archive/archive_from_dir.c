@@ -25,8 +25,8 @@ static int cannot_read(const struct dir_source *d)
 {
 	const char *why = rfs_strerror(-errno);
 
-	return ctl_error(d->x->ctl, CTL_NO, "cannot read %s/%s: %s", d->x->path,
-	                 (const char *)d->path.data, why);
+	return failure_set(&d->x->failure, -EIO, "cannot read %s/%s: %s", d->x->path,
+	                   (const char *)d->path.data, why);
 }
 
 /* Add the extended attributes of the file `name` to `e`. Returns false, and sets errno, if one cannot be read. */
@@ -77,7 +77,7 @@ static int enter_directory(struct dir_source *d, const char *name, const struct 
 	for (errno = 0; (found = readdir(list)) != NULL; errno = 0)
 		if (strcmp(found->d_name, ".") != 0 && strcmp(found->d_name, "..") != 0)
 			dir_list_add(dir, fs_str_of(found->d_name), &(struct fs_attr){0});
-	status = errno == 0 ? CTL_DONE : cannot_read(d);
+	status = errno == 0 ? 0 : cannot_read(d);
 	(void)closedir(list);
 	return status;
 }
@@ -91,9 +91,9 @@ static int return_to_parent(struct dir_source *d)
 	if (chdir("..") != 0 || stat(".", &st) != 0)
 		return cannot_read(d);
 	if (st.st_ino != tree_walk_parent(&d->walk))
-		return ctl_error(d->x->ctl, CTL_NO, "%s/%s was moved while it was being read",
-		                 d->x->path, (const char *)d->path.data);
-	return CTL_DONE;
+		return failure_set(&d->x->failure, -EIO, "%s/%s was moved while it was being read",
+		                   d->x->path, (const char *)d->path.data);
+	return 0;
 }
 
 static int import_described(struct dir_source *d, const char *name, struct archive_entry *e)
@@ -129,14 +129,14 @@ static int import_file(struct dir_source *d, const char *name)
 	archive_entry_set_pathname(e, d->path.len > 0 ? (const char *)d->path.data : ".");
 	if (d->im->skips != NULL && d->im->skips(d->im->ctx, e)) {
 		archive_entry_free(e);
-		return CTL_DONE;
+		return 0;
 	}
 	if ((S_ISLNK(st.st_mode) && !read_target(name, e)) || !read_xattrs(name, e))
 		status = cannot_read(d);
 	else
 		status = import_described(d, name, e);
 	archive_entry_free(e);
-	return status == CTL_DONE && S_ISDIR(st.st_mode) ? enter_directory(d, name, &st) : status;
+	return status == 0 && S_ISDIR(st.st_mode) ? enter_directory(d, name, &st) : status;
 }
 
 static int walk_tree(struct copying *x, const struct archive_importer *im, int fd, bool is_preview)
@@ -145,21 +145,22 @@ static int walk_tree(struct copying *x, const struct archive_importer *im, int f
 	int status;
 
 	if (fchdir(fd) != 0)
-		return ctl_error(x->ctl, CTL_NO, "%s: %s: %s", x->ctl->args.command->name, x->path,
-		                 errno == ENOTDIR ? "not a directory, and its name does not end in "
-		                                    ".tar, .tar.gz, .tar.xz or .tar.zst"
-		                                  : rfs_strerror(-errno));
+		return failure_set(&x->failure, -EIO, "%s: %s: %s", x->plan.user.command, x->path,
+		                   errno == ENOTDIR
+		                           ? "not a directory, and its name does not end in "
+		                             ".tar, .tar.gz, .tar.xz or .tar.zst"
+		                           : rfs_strerror(-errno));
 	*buf_reserve(&d.path, 1) = '\0';
 	status = import_file(&d, ".");
 	while (d.walk.depth > 0) {
-		const struct dir_entry *next = status == CTL_DONE ? tree_walk_next(&d.walk) : NULL;
+		const struct dir_entry *next = status == 0 ? tree_walk_next(&d.walk) : NULL;
 
 		if (next != NULL) {
 			status = import_file(&d, next->name);
 			continue;
 		}
 		(void)tree_walk_leave(&d.walk);
-		if (status == CTL_DONE && d.walk.depth > 0)
+		if (status == 0 && d.walk.depth > 0)
 			status = return_to_parent(&d);
 	}
 	buf_free(&d.path);
@@ -168,9 +169,9 @@ static int walk_tree(struct copying *x, const struct archive_importer *im, int f
 
 int archive_from_dir(struct copying *x, const struct archive_importer *im, int fd)
 {
-	int status = im->preview != NULL ? walk_tree(x, im, fd, true) : CTL_DONE;
+	int status = im->preview != NULL ? walk_tree(x, im, fd, true) : 0;
 
-	if (status == CTL_DONE && im->preview != NULL)
+	if (status == 0 && im->preview != NULL)
 		status = im->confirm(im->ctx);
-	return status == CTL_DONE ? walk_tree(x, im, fd, false) : status;
+	return status == 0 ? walk_tree(x, im, fd, false) : status;
 }

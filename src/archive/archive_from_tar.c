@@ -43,10 +43,10 @@ struct tar_source {
 	ZSTD_DCtx *zstd;
 };
 
-static int cannot_use_tmp(const struct copying *x)
+static int cannot_use_tmp(struct copying *x)
 {
-	return ctl_error(x->ctl, CTL_NO, "cannot write to $TMPDIR or /tmp: %s",
-	                 rfs_strerror(-errno));
+	return failure_set(&x->failure, -EIO, "cannot write to $TMPDIR or /tmp: %s",
+	                   rfs_strerror(-errno));
 }
 
 /* Read input until t->block has `wanted` unread bytes, or the input ends. The event loop runs while this function
@@ -62,9 +62,9 @@ static int fill_block(struct tar_source *t, struct archive *a, uint32_t wanted)
 	for (; n > 0 && z->avail_in < wanted; z->avail_in += (uint32_t)n) {
 		uint8_t *to = t->block + z->avail_in;
 
-		n = interrupts_pending() ? -EINTR
-		                         : connection_read(t->x->ctl->connection, t->fd, to,
-		                                           BLOCK_BYTES - z->avail_in);
+		n = cluster_is_interrupted(t->x->cluster)
+		            ? -EINTR
+		            : archive_read_input(t->x, t->fd, to, BLOCK_BYTES - z->avail_in);
 		if (n < 0 ||
 		    (t->saved != NULL && fwrite(to, 1, (size_t)n, t->saved) != (size_t)n)) {
 			archive_set_error(a, n < 0 ? (int)-n : errno,
@@ -199,13 +199,13 @@ static int check_end(struct tar_source *t)
 	la_ssize_t n = 1;
 
 	if (archive_filter_bytes(a, 0) == archive_read_header_position(a))
-		return ctl_error(t->x->ctl, CTL_NO, "%s: the end of the tar file is missing",
-		                 t->x->path);
+		return failure_set(&t->x->failure, -EIO, "%s: the end of the tar file is missing",
+		                   t->x->path);
 	while (n > 0 && t->data_end <= used)
 		n = read_for_libarchive(a, t, &bytes);
 	if (n > 0)
 		(void)refuse_input(a, "unexpected data after the end of the compressed stream");
-	return n == 0 ? CTL_DONE : archive_failed(t->x);
+	return n == 0 ? 0 : archive_failed(t->x);
 }
 
 /* ---- files ---- */
@@ -286,17 +286,17 @@ static bool has_long_xattr_name(struct archive_entry *e)
 /* libarchive returns a warning without a message if it skips a part of a header. That is harmless if the
  * part is an extended attribute with a long name, because each attribute is stored twice, and libarchive
  * has read the other copy. */
-static int check_header(const struct copying *x, struct archive_entry *e, int rc)
+static int check_header(struct copying *x, struct archive_entry *e, int rc)
 {
 	const char *name;
 
 	if (rc != ARCHIVE_WARN || archive_error_string(x->archive) != NULL)
-		return archive_is_fine(x, rc) ? CTL_DONE : archive_failed(x);
+		return archive_is_fine(x, rc) ? 0 : archive_failed(x);
 	if (has_long_xattr_name(e))
-		return CTL_DONE;
+		return 0;
 	name = archive_entry_pathname(e);
-	return ctl_error(
-	        x->ctl, CTL_NO,
+	return failure_set(
+	        &x->failure, -EIO,
 	        "%s: %s: %s cannot read part of this file's header. The header is damaged, or has "
 	        "an extended attribute whose name is longer than %u bytes. Unpack the tar file "
 	        "with GNU tar, and use the unpacked directory instead",
@@ -337,7 +337,7 @@ static int import_next(struct copying *x, const struct archive_importer *im,
 	const char *bad;
 
 	if (im->skips != NULL && im->skips(im->ctx, e))
-		return CTL_DONE;
+		return 0;
 	if (archive_entry_xattr_count(e) > 1)
 		drop_duplicate_xattrs(e);
 	bad = archive_acl_from_tar(e);
@@ -357,7 +357,7 @@ static int read_pass(struct tar_source *t, const struct archive_importer *im, bo
 	struct copying *x = t->x;
 	struct archive *a = archive_read_new();
 	struct archive_entry *e;
-	int status = CTL_DONE, rc;
+	int status = 0, rc;
 
 	(void)archive_free(x->archive);
 	x->archive = a;
@@ -371,14 +371,14 @@ static int read_pass(struct tar_source *t, const struct archive_importer *im, bo
 	            ARCHIVE_OK ||
 	    archive_read_open(a, t, NULL, read_for_libarchive, NULL) != ARCHIVE_OK)
 		return archive_failed(x);
-	while (status == CTL_DONE && (rc = archive_read_next_header(a, &e)) != ARCHIVE_EOF) {
+	while (status == 0 && (rc = archive_read_next_header(a, &e)) != ARCHIVE_EOF) {
 		status = check_header(x, e, rc);
-		if (status == CTL_DONE && !only_checks)
+		if (status == 0 && !only_checks)
 			status = import_next(x, im, e);
-		else if (status == CTL_DONE && im->preview != NULL)
+		else if (status == 0 && im->preview != NULL)
 			status = im->preview(im->ctx, e);
 	}
-	return status == CTL_DONE ? check_end(t) : status;
+	return status == 0 ? check_end(t) : status;
 }
 
 /* The first of two passes over the tar file: check all of it, and rewind it. If the importer has a `preview` callback,
@@ -392,13 +392,13 @@ static int check_first(struct tar_source *t, const struct archive_importer *im, 
 
 	if (!is_file && (t->saved = *copy = value_temporary_file()) == NULL)
 		return cannot_use_tmp(t->x);
-	if ((status = read_pass(t, im, true)) != CTL_DONE)
+	if ((status = read_pass(t, im, true)) != 0)
 		return status;
 	t->saved = NULL;
 	t->fd = is_file ? t->fd : fileno(*copy);
 	if ((!is_file && fflush(*copy) != 0) || lseek(t->fd, start, SEEK_SET) != start)
 		return cannot_use_tmp(t->x);
-	return im->preview != NULL ? im->confirm(im->ctx) : CTL_DONE;
+	return im->preview != NULL ? im->confirm(im->ctx) : 0;
 }
 
 int archive_from_tar(struct copying *x, const struct archive_importer *im, int fd)
@@ -408,15 +408,15 @@ int archive_from_tar(struct copying *x, const struct archive_importer *im, int f
 	int status;
 
 	if (isatty(fd))
-		return ctl_error(x->ctl, CTL_USAGE, "%s: cannot read a tar file from a terminal",
-		                 x->path);
+		return failure_set(&x->failure, RFS_ECONFIG,
+		                   "%s: cannot read a tar file from a terminal", x->path);
 	t = mem_zalloc(sizeof(*t));
 	t->x = x;
 	t->fd = fd;
 	t->zstd = ZSTD_createDCtx();
 	rfs_check(t->zstd != NULL);
-	status = im->bytes_max == 0 ? check_first(t, im, &copy) : CTL_DONE;
-	if (status == CTL_DONE)
+	status = im->bytes_max == 0 ? check_first(t, im, &copy) : 0;
+	if (status == 0)
 		status = read_pass(t, im, false);
 	(void)archive_free(x->archive);
 	x->archive = NULL;

@@ -8,11 +8,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include <utlist.h>
+#include "../base/check.h"
+#include "../cluster/protocol.h"
 #include "../model/acl.h"
 #include "../model/etcd.h"
 #include "../model/file_step.h"
 #include "../base/mem.h"
-#include "../raftctl/core/failed.h"
 #include "../cluster/dirs.h"
 #include "../cluster/staging.h"
 #include "../cluster/local/value.h"
@@ -27,7 +28,6 @@ struct postponed {
 
 struct importing {
 	struct copying *x;
-	struct ctl *ctl;
 	bool has_top;            /* the directory that the user gave exists */
 	struct fs_result result; /* answer to the latest change */
 	struct rfs_err err;      /* an error of this machine */
@@ -55,7 +55,7 @@ struct place {
 
 static int change(struct importing *im, const struct fs_op *op)
 {
-	return cluster_ask(im->ctl->cluster, op, &im->result);
+	return cluster_ask(im->x->cluster, op, &im->result);
 }
 
 /* ---- keys ---- */
@@ -71,7 +71,7 @@ static int make_directory(struct importing *im, struct place p, uint32_t mode, u
 	int rc;
 
 	do { /* another client may create it at the same time */
-		rc = cluster_lookup(im->ctl->cluster, p.parent, p.name, &attr);
+		rc = cluster_lookup(im->x->cluster, p.parent, p.name, &attr);
 		*made = rc == -ENOENT && !im->is_preview;
 		if (*made && (rc = change(im, &mkdir)) == 0)
 			attr = im->result.attr;
@@ -119,13 +119,13 @@ static int create_or_replace(struct importing *im, const struct fs_op *op, struc
 	                   move = {FS_OP_RENAME, .entry = {.new_parent = p.parent, p.name}};
 	const int rc = change(im, &create);
 
-	return rc == -EEXIST ? cluster_create_and_rename(im->ctl->cluster, *op, move, &im->result) : rc;
+	return rc == -EEXIST ? cluster_create_and_rename(im->x->cluster, *op, move, &im->result) : rc;
 }
 
 /* ---- attributes ---- */
 
 struct old_file {
-	struct ctl *ctl;
+	struct cluster *cluster;
 	uint64_t ino;
 	struct archive_entry *wanted;
 };
@@ -136,7 +136,7 @@ static int remove_unwanted_xattr(void *old_file, const char *name, const void *v
 
 	(void)value;
 	return archive_find_xattr(f->wanted, name, &len) == NULL
-	               ? xattrs_remove(f->ctl->cluster, f->ino, name)
+	               ? xattrs_remove(f->cluster, f->ino, name)
 	               : 0;
 }
 
@@ -157,7 +157,7 @@ static int set_xattrs(struct importing *im, struct archive_entry *e, uint64_t in
 	(void)archive_entry_xattr_reset(e);
 	while (archive_entry_xattr_next(e, &name, &value, &len) == ARCHIVE_OK) {
 		int rc = strcmp(name, FS_XATTR_VERSION) != 0 && !archive_is_key_xattr(name)
-		                 ? xattrs_set(im->ctl->cluster, ino, name, value, len)
+		                 ? xattrs_set(im->x->cluster, ino, name, value, len)
 		                 : 0;
 		struct acl a;
 
@@ -207,8 +207,8 @@ static int set_attributes(struct importing *im, struct archive_entry *e, uint64_
 {
 	struct fs_op op = setattr_of(im, e, ino);
 	int rc = is_new ? 0
-	                : xattrs_each(im->ctl->cluster, ino, remove_unwanted_xattr,
-	                              &(struct old_file){im->ctl, ino, e});
+	                : xattrs_each(im->x->cluster, ino, remove_unwanted_xattr,
+	                              &(struct old_file){im->x->cluster, ino, e});
 
 	if (rc == 0 && archive_entry_xattr_count(e) > 0) {
 		rc = change(im,
@@ -253,7 +253,7 @@ static int create_regular(struct importing *im, struct archive_entry *e, struct 
 
 	if (rc != 0)
 		return rc;
-	rc = cluster_value_write_fd(im->ctl->cluster, ino, 0, fd, &im->err);
+	rc = cluster_value_write_fd(im->x->cluster, ino, 0, fd, &im->err);
 	if (rc == 0)
 		rc = set_attributes(im, e, ino, true);
 	if (rc == 0)
@@ -269,14 +269,14 @@ static int create_regular(struct importing *im, struct archive_entry *e, struct 
 static int import_regular(struct importing *im, struct archive_entry *e, struct place p, int fd)
 {
 	struct fs_attr old;
-	int rc = cluster_lookup(im->ctl->cluster, p.parent, p.name, &old);
+	int rc = cluster_lookup(im->x->cluster, p.parent, p.name, &old);
 
 	if (rc != 0 && rc != -ENOENT)
 		return rc;
 	if (rc != 0 || !S_ISREG(old.mode) || old.nlink > 1 ||
 	    im->x->key.len + STAGING_NAME_BYTES > FS_PATH_BYTES_MAX)
 		return create_regular(im, e, p, fd);
-	rc = cluster_value_store_fd(im->ctl->cluster, &(struct cluster_put){.key = archive_key(im->x)}, fd,
+	rc = cluster_value_store_fd(im->x->cluster, &(struct cluster_put){.key = archive_key(im->x)}, fd,
 	                        &im->result, &im->err);
 	return rc == 0 ? set_attributes(im, e, im->result.attr.ino, false) : rc;
 }
@@ -341,7 +341,7 @@ static int find_linked(struct importing *im, const char *path, uint64_t *ino)
 	                                                                    : -ENOENT;
 
 	if (rc == 0)
-		rc = cluster_lookup(im->ctl->cluster, p.parent, p.name, &attr);
+		rc = cluster_lookup(im->x->cluster, p.parent, p.name, &attr);
 	*ino = attr.ino;
 	return rc;
 }
@@ -349,8 +349,10 @@ static int find_linked(struct importing *im, const char *path, uint64_t *ino)
 static int report_outcome(struct importing *im, int rc)
 {
 	if (rc != 0 && im->err.code != 0)
-		return ctl_error(im->ctl, CTL_NO, "%s: %s", archive_key(im->x), im->err.msg);
-	return rc == 0 ? CTL_DONE : ctl_failed(im->ctl, archive_key(im->x), rc, true);
+		return failure_set(&im->x->failure, -EIO, "%s: %s", archive_key(im->x), im->err.msg);
+	if (rc != 0)
+		return cluster_explain(im->x->cluster, archive_key(im->x), rc, true, &im->x->failure);
+	return 0;
 }
 
 /* ---- the keys of etcd's API ---- */
@@ -402,7 +404,7 @@ static int import_key(struct importing *im, struct archive_entry *e, int fd)
 	return 0;
 }
 
-/* Store the files of a list as long as `status` is CTL_DONE, and free the list. */
+/* Store the files of a list as long as `status` is 0, and free the list. */
 static int store_postponed(struct importing *im, struct postponed *list, int status,
                            int (*store)(struct importing *im, struct archive_entry *e,
                                         const struct buf *value))
@@ -411,9 +413,9 @@ static int store_postponed(struct importing *im, struct postponed *list, int sta
 
 	DL_FOREACH_SAFE (list, p, next) {
 		(void)archive_set_key(im->x, archive_entry_pathname(p->entry));
-		if (status == CTL_DONE)
-			status = interrupts_pending()
-			                 ? ctl_error(im->ctl, CTL_NO, "interrupted")
+		if (status == 0)
+			status = cluster_is_interrupted(im->x->cluster)
+			                 ? archive_interrupted(im->x)
 			                 : report_outcome(im, store(im, p->entry, &p->value));
 		archive_entry_free(p->entry);
 		buf_free(&p->value);
@@ -488,7 +490,7 @@ static bool read_plain(struct importing *im, struct archive_entry *e, int fd, st
 	const char *target = archive_entry_symlink(e);
 	const mode_t type = archive_entry_filetype(e);
 
-	if (client_protocol_version(im->ctl->cluster->client) < FS_VERSION_0_3 ||
+	if (cluster_protocol_version(im->x->cluster) < FS_VERSION_0_3 ||
 	    im->x->key.len > FS_PATH_BYTES_MAX || archive_key_kind(e) != ARCHIVE_ORDINARY ||
 	    archive_entry_xattr_count(e) > 0 || archive_entry_hardlink(e) != NULL)
 		return false;
@@ -541,17 +543,17 @@ static int preview_entry(void *importing, struct archive_entry *e)
 	struct place p;
 	int rc;
 
-	if (interrupts_pending())
-		return ctl_error(im->ctl, CTL_NO, "interrupted");
+	if (cluster_is_interrupted(im->x->cluster))
+		return archive_interrupted(im->x);
 	if (archive_set_key(im->x, archive_entry_pathname(e)) != NULL ||
 	    im->x->key.len == im->x->root_len || archive_entry_filetype(e) == AE_IFSOCK)
-		return CTL_DONE;
+		return 0;
 	if (im->x->key.len <= FS_PATH_BYTES_MAX)
 		return archive_preview_add(
 		        im->preview, e,
 		        &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(archive_key(im->x))});
 	if ((rc = find_place(im, &p)) != 0)
-		return cluster_is_unanswered(rc) ? report_outcome(im, rc) : CTL_DONE;
+		return cluster_is_unanswered(rc) ? report_outcome(im, rc) : 0;
 	return archive_preview_add(im->preview, e,
 	                           &(struct fs_op){FS_OP_LOOKUP, .entry = {p.parent, p.name}});
 }
@@ -576,30 +578,30 @@ static int import_entry(void *importing, struct archive_entry *e, int fd)
 	enum archive_key_kind kind;
 	struct buf data = {0};
 	uint64_t linked = 0;
-	int rc = interrupts_pending() ? -EINTR : make_top(im);
+	int rc = cluster_is_interrupted(im->x->cluster) ? -EINTR : make_top(im);
 
 	if (rc == -EINTR)
-		return ctl_error(im->ctl, CTL_NO, "interrupted");
+		return archive_interrupted(im->x);
 	if (rc == 0 && hardlink != NULL && (rc = send_batch(im)) == 0)
 		rc = find_linked(im, hardlink, &linked);
 	if (rc != 0)
 		return report_outcome(im, rc);
 	bad = archive_set_key(x, path);
 	if (bad != NULL)
-		return ctl_error(im->ctl, CTL_NO, "%s: cannot import the path %s, because %s",
+		return failure_set(&im->x->failure, -EIO, "%s: cannot import the path %s, because %s",
 		                 x->path, path != NULL ? path : "(no name)", bad);
 	if (x->key.len == x->root_len) /* a target that existed before keeps its attributes */
 		return x->made_top && type == AE_IFDIR
 		               ? report_outcome(im, import_file(im, e, 0, -1))
-		               : CTL_DONE;
+		               : 0;
 	if (hardlink == NULL && (type == 0 || type == AE_IFSOCK)) {
 		x->skipped++;
-		return CTL_DONE;
+		return 0;
 	}
 	archive_count(x, e);
 	kind = archive_key_kind(e);
 	if (kind == ARCHIVE_TABLE)
-		return CTL_DONE;
+		return 0;
 	if (read_plain(im, e, fd, &data))
 		rc = import_plain(im, e, &data);
 	else if ((rc = send_batch(im)) == 0)
@@ -609,18 +611,18 @@ static int import_entry(void *importing, struct archive_entry *e, int fd)
 	return report_outcome(im, rc);
 }
 
-int archive_import(struct copying *x)
+static int import_source(struct copying *x)
 {
-	struct importing im = {.x = x, .ctl = x->ctl};
+	struct importing im = {.x = x};
 	struct archive_importer importer = {
 	        .add = import_entry, .confirm = confirm_import, .ctx = &im};
 	struct fs_attr top;
 	int fd, rc = 0, status = archive_open_source(x, &fd);
 
-	if (status != CTL_DONE)
+	if (status != 0)
 		return status;
 	im.is_preview = x->root_len == 0 ||
-	                (rc = cluster_resolve(x->ctl->cluster, archive_key(x), x->root_len, &top)) == 0;
+	                (rc = cluster_resolve(x->cluster, archive_key(x), x->root_len, &top)) == 0;
 	if (!im.is_preview && cluster_is_unanswered(rc)) {
 		(void)close(fd);
 		return report_outcome(&im, rc);
@@ -630,17 +632,25 @@ int archive_import(struct copying *x)
 	status = archive_read_source(x, &importer, fd);
 	archive_preview_free(im.preview);
 	(void)close(fd);
-	rc = interrupts_pending() ? -EINTR : send_batch(&im);
-	if (status == CTL_DONE) /* a tar file may be empty */
+	rc = cluster_is_interrupted(x->cluster) ? -EINTR : send_batch(&im);
+	if (status == 0) /* a tar file may be empty */
 		status = report_outcome(&im, rc != 0 ? rc : make_top(&im));
 	status = store_postponed(&im, im.table_keys, status, store_key);
 	status = store_postponed(&im, im.no_keys, status, store_from_memory);
-	if (status == CTL_DONE)
+	if (status == 0)
 		status = report_outcome(&im, repeat_dirs(&im));
 	rc = set_later(&im);
 	buf_free(&im.known_key);
 	buf_free(&im.batch);
 	buf_free(&im.dirs);
 	free(im.known_inos);
-	return status == CTL_DONE ? report_outcome(&im, rc) : status;
+	return status == 0 ? report_outcome(&im, rc) : status;
+}
+
+int archive_import(struct copying *x, const char *key)
+{
+	const int rc = archive_begin(x, key, true) == 0 ? import_source(x) : x->failure.code;
+
+	rfs_check(rc == x->failure.code);
+	return archive_end(x);
 }

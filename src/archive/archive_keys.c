@@ -24,7 +24,7 @@
 static int describe_table_key(struct copying *x, struct archive_entry *e, uint64_t ino)
 {
 	struct fs_str key;
-	const int rc = xattrs_get(x->ctl->cluster, ino, FS_XATTR_KEY, &key);
+	const int rc = xattrs_get(x->cluster, ino, FS_XATTR_KEY, &key);
 	const struct fs_str path = etcd_path_of(key);
 	const size_t skipped = x->is_in_table && x->root_len > 0 ? x->root_len + 1 : 0;
 
@@ -38,7 +38,7 @@ static int describe_table_key(struct copying *x, struct archive_entry *e, uint64
 int archive_describe_key(struct copying *x, struct archive_entry *e, uint64_t ino)
 {
 	struct fs_str spelling, name;
-	int rc = xattrs_get(x->ctl->cluster, ino, FS_XATTR_SPELLING, &spelling);
+	int rc = xattrs_get(x->cluster, ino, FS_XATTR_SPELLING, &spelling);
 
 	if (rc == 0)
 		archive_entry_xattr_add_entry(e, XATTR_SPELLING, spelling.p, spelling.len);
@@ -134,16 +134,16 @@ static bool find_key(struct copying *x, struct archive_entry *e, struct buf *key
 	return key->len > 0;
 }
 
-static int find_file(struct ctl *ctl, struct fs_str key, struct fs_attr *attr)
+static int find_file(struct cluster *cluster, struct fs_str key, struct fs_attr *attr)
 {
 	char text[KEY_TABLE_PATH_BYTES_MAX];
 	const struct fs_str path = key_table_path(etcd_path_of(key), etcd_spelling_of(key), text);
-	const int rc = cluster_resolve(ctl->cluster, path.p, path.len, attr);
+	const int rc = cluster_resolve(cluster, path.p, path.len, attr);
 
-	return rc == -ENOENT ? cluster_resolve(ctl->cluster, key.p, key.len, attr) : rc;
+	return rc == -ENOENT ? cluster_resolve(cluster, key.p, key.len, attr) : rc;
 }
 
-static int put_key(struct ctl *ctl, struct etcd_range key, const struct buf *value)
+static int put_key(struct cluster *cluster, struct etcd_range key, const struct buf *value)
 {
 	struct buf steps = {0};
 	int rc;
@@ -151,7 +151,7 @@ static int put_key(struct ctl *ctl, struct etcd_range key, const struct buf *val
 	etcd_step_put(&steps, &(struct etcd_step){
 	                              ETCD_PUT, key,
 	                              .value = {(const char *)value->data, (uint32_t)value->len}});
-	rc = cluster_ask(ctl->cluster,
+	rc = cluster_ask(cluster,
 	                 &(struct fs_op){FS_OP_ETCD_CHANGE, FS_F_ANY_KEY,
 	                                 .etcd = {steps.data, (uint32_t)steps.len, .mode = 0600}},
 	                 NULL);
@@ -172,8 +172,9 @@ int archive_put_key(struct copying *x, struct archive_entry *e, const struct buf
 	if (!is_known)
 		archive_missing(x, archive_key(x), "this key",
 		                "the exported file is missing the extended attribute " XATTR_PATH);
-	else if ((rc = put_key(x->ctl, (struct etcd_range){key, .dialect = dialect}, value)) == 0)
-		rc = find_file(x->ctl, key, &attr);
+	else if ((rc = put_key(x->cluster, (struct etcd_range){key, .dialect = dialect}, value)) ==
+	         0)
+		rc = find_file(x->cluster, key, &attr);
 	*ino = attr.ino;
 	buf_free(&bytes);
 	return rc;

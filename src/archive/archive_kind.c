@@ -53,11 +53,12 @@ int archive_choose_kind(struct copying *x)
 		ending = NULL;
 	x->is_tar = ending != NULL || strcmp(x->path, "-") == 0;
 	if (ending == NULL || ending->filter != NO_TAR)
-		return CTL_DONE;
-	return ctl_error(x->ctl, CTL_USAGE,
-	                 "%s: the format %s is not supported. Use .tar, .tar.gz, .tar.xz, .tar.zst "
-	                 "or .tar.bz2. For a directory, end the name with /",
-	                 x->path, ending->text);
+		return 0;
+	return failure_set(
+	        &x->failure, RFS_ECONFIG,
+	        "%s: the format %s is not supported. Use .tar, .tar.gz, .tar.xz, .tar.zst "
+	        "or .tar.bz2. For a directory, end the name with /",
+	        x->path, ending->text);
 }
 
 int archive_filter_of_path(const char *path)

@@ -5,7 +5,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include "../base/mem.h"
-#include "../raftctl/core/failed.h"
 #include "../cluster/pipeline.h"
 
 #define KEYS_SHOWN 3u
@@ -81,7 +80,9 @@ static int compare_with_old(void *asked_file, struct cluster_call *call)
 
 static int check_lookups(struct archive_preview *p, int rc)
 {
-	return rc == 0 ? CTL_DONE : ctl_failed(p->x->ctl, archive_key(p->x), rc, true);
+	return rc == 0 ? 0
+	               : cluster_explain(p->x->cluster, archive_key(p->x), rc, true,
+	                                 &p->x->failure);
 }
 
 int archive_preview_add(struct archive_preview *p, struct archive_entry *e,
@@ -100,7 +101,7 @@ int archive_preview_confirm(struct archive_preview *p)
 	int status = check_lookups(p, pipeline_drain(&p->lookups));
 	struct buf text = {0};
 
-	if (status != CTL_DONE)
+	if (status != 0)
 		return status;
 	trees_pair(&p->trees);
 	trees_list_steps(&p->trees);
@@ -120,8 +121,8 @@ int archive_preview_confirm(struct archive_preview *p)
 	buf_free(&text);
 	buf_free(&files.keys);
 	buf_free(&dirs.keys);
-	status = plan_show(&p->x->plan);
-	return status == CTL_DONE ? plan_confirm(&p->x->plan, false) : status;
+	status = plan_review(&p->x->plan, &p->x->failure);
+	return status == 0 ? plan_confirm(&p->x->plan, &p->x->failure) : status;
 }
 
 struct archive_preview *archive_preview_new(struct copying *x)
@@ -129,9 +130,8 @@ struct archive_preview *archive_preview_new(struct copying *x)
 	struct archive_preview *p = mem_zalloc(sizeof(*p));
 
 	p->x = x;
-	p->x->plan.is_own_lock = plan_is_lock_of_caller;
 	trees_begin(&p->trees);
-	p->lookups.cluster = x->ctl->cluster;
+	p->lookups.cluster = x->cluster;
 	return p;
 }
 

@@ -24,8 +24,8 @@ static int cannot_write(struct copying *x, struct archive_entry *e)
 {
 	const char *why = rfs_strerror(-errno);
 
-	return ctl_error(x->ctl, CTL_NO, "cannot write %s/%s: %s", x->path,
-	                 archive_entry_pathname(e), why);
+	return failure_set(&x->failure, -EIO, "cannot write %s/%s: %s", x->path,
+	                   archive_entry_pathname(e), why);
 }
 
 /* ---- attributes ---- */
@@ -151,11 +151,11 @@ static int write_to_file(struct copying *x, void *fd, const void *p, size_t n, o
 		                          : pwrite(*(int *)fd, block, len, at + (off_t)done);
 
 		if (written < 0)
-			return ctl_error(x->ctl, CTL_NO, "%s: cannot write the copy of %s: %s",
-			                 x->path, archive_key(x), rfs_strerror(-errno));
+			return failure_set(&x->failure, -EIO, "%s: cannot write the copy of %s: %s",
+			                   x->path, archive_key(x), rfs_strerror(-errno));
 		done += (size_t)written;
 	}
-	return CTL_DONE;
+	return 0;
 }
 
 /* ---- the callbacks of struct archive_sink ---- */
@@ -176,16 +176,16 @@ static int create_regular(struct copying *x, struct archive_entry *e, const stru
 	if (fd < 0)
 		return cannot_write(x, e);
 	status = archive_each_piece(x, v, true, write_to_file, &fd);
-	if (status == CTL_DONE && ftruncate(fd, (off_t)v->attr.size) != 0)
+	if (status == 0 && ftruncate(fd, (off_t)v->attr.size) != 0)
 		status = cannot_write(x, e);
-	if (status == CTL_DONE && !has_name) {
+	if (status == 0 && !has_name) {
 		(void)snprintf(self, sizeof(self), "/proc/self/fd/%d", fd);
 		has_name = linkat(AT_FDCWD, self, AT_FDCWD, name_of(e), AT_SYMLINK_FOLLOW) == 0;
-		status = has_name ? CTL_DONE : cannot_write(x, e);
+		status = has_name ? 0 : cannot_write(x, e);
 	}
-	if (close(fd) != 0 && status == CTL_DONE)
+	if (close(fd) != 0 && status == 0)
 		status = cannot_write(x, e);
-	if (status != CTL_DONE && has_name)
+	if (status != 0 && has_name)
 		(void)unlink(name_of(e));
 	return status;
 }
@@ -194,18 +194,18 @@ static int add_to_dir(struct copying *x, struct archive_entry *e, const struct c
 {
 	const char *name = name_of(e), *first = archive_entry_hardlink(e);
 	mode_t type = archive_entry_filetype(e);
-	int status = CTL_DONE;
+	int status = 0;
 
 	if (first != NULL)
-		return create_hard_link(x, first, name) == 0 ? CTL_DONE : cannot_write(x, e);
+		return create_hard_link(x, first, name) == 0 ? 0 : cannot_write(x, e);
 	if (type == AE_IFDIR)
-		return mkdir(name, 0700) == 0 && chdir(name) == 0 ? CTL_DONE : cannot_write(x, e);
+		return mkdir(name, 0700) == 0 && chdir(name) == 0 ? 0 : cannot_write(x, e);
 	if (type == AE_IFREG)
 		status = create_regular(x, e, v);
 	else if ((type == AE_IFLNK ? symlink(archive_entry_symlink(e), name)
 	                           : mknod(name, type | 0600, archive_entry_rdev(e))) != 0)
 		status = cannot_write(x, e);
-	if (status == CTL_DONE)
+	if (status == 0)
 		set_attributes(x, e);
 	return status;
 }
@@ -215,7 +215,7 @@ static int leave_dir(struct copying *x, struct archive_entry *dir)
 	if (chdir("..") != 0)
 		return cannot_write(x, dir);
 	set_attributes(x, dir);
-	return CTL_DONE;
+	return 0;
 }
 
 static int open_dir(struct copying *x, struct archive_entry *top)
@@ -226,8 +226,9 @@ static int open_dir(struct copying *x, struct archive_entry *top)
 	(void)top;
 	uv_fs_req_cleanup(&list);
 	if (n > 0 && x->only == NULL)
-		return ctl_error(x->ctl, CTL_NO,
-		                 "%s is not an empty directory. Choose another directory", x->path);
+		return failure_set(&x->failure, -EIO,
+		                   "%s is not an empty directory. Choose another directory",
+		                   x->path);
 	x->made_top = n == UV_ENOENT;
 	if (x->made_top)
 		n = mkdir(x->path, 0700) == 0 ? 0 : -errno;
@@ -235,9 +236,9 @@ static int open_dir(struct copying *x, struct archive_entry *top)
 		x->top_fd = open(x->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 		n = x->top_fd >= 0 && fchdir(x->top_fd) == 0 ? 0 : -errno;
 	}
-	return n == 0 ? CTL_DONE
-	              : ctl_error(x->ctl, CTL_NO, "%s: %s: %s", x->ctl->args.command->name, x->path,
-	                          rfs_strerror(n));
+	return n == 0 ? 0
+	              : failure_set(&x->failure, -EIO, "%s: %s: %s", x->plan.user.command, x->path,
+	                            rfs_strerror(n));
 }
 
 /* Set the attributes of the top directory, but only if the export created it. An existing directory keeps its
@@ -246,7 +247,7 @@ static int close_dir(struct copying *x, struct archive_entry *top)
 {
 	if (x->made_top)
 		set_attributes(x, top);
-	return CTL_DONE;
+	return 0;
 }
 
 const struct archive_sink archive_to_dir = {open_dir, add_to_dir, leave_dir, close_dir};

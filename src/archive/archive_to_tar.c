@@ -92,8 +92,7 @@ static int open_output(struct copying *x)
 static int write_header(struct copying *x, struct archive_entry *e)
 {
 	archive_acl_to_tar(e);
-	return archive_is_fine(x, archive_write_header(x->archive, e)) ? CTL_DONE
-	                                                               : archive_failed(x);
+	return archive_is_fine(x, archive_write_header(x->archive, e)) ? 0 : archive_failed(x);
 }
 
 /* Whether a directory has only the default attributes, which `raftctl import` would also give it if the tar file had no
@@ -114,7 +113,7 @@ static int open_tar(struct copying *x, struct archive_entry *top)
 		return archive_failed(x);
 	/* When tar unpacks, it applies the attributes of the entry "." to the destination directory. To avoid that side
 	 * effect, omit the entry if it has only default attributes. */
-	return is_plain_directory(top) ? CTL_DONE : write_header(x, top);
+	return is_plain_directory(top) ? 0 : write_header(x, top);
 }
 
 /* Record in the archive entry where the file has holes. */
@@ -133,7 +132,7 @@ static int write_to_tar(struct copying *x, void *ctx, const void *p, size_t n, o
 {
 	(void)ctx;
 	(void)at;
-	return archive_write_data(x->archive, p, n) < 0 ? archive_failed(x) : CTL_DONE;
+	return archive_write_data(x->archive, p, n) < 0 ? archive_failed(x) : 0;
 }
 
 static int add_to_tar(struct copying *x, struct archive_entry *e, const struct cluster_value *v)
@@ -145,8 +144,8 @@ static int add_to_tar(struct copying *x, struct archive_entry *e, const struct c
 		add_holes(e, fileno(v->file));
 	status = write_header(x, e);
 	/* Holes are passed as zeros, because libarchive expects all bytes of a sparse file. */
-	return status == CTL_DONE && has_value ? archive_each_piece(x, v, false, write_to_tar, NULL)
-	                                       : status;
+	return status == 0 && has_value ? archive_each_piece(x, v, false, write_to_tar, NULL)
+	                                : status;
 }
 
 static int close_tar(struct copying *x, struct archive_entry *top)
@@ -157,9 +156,9 @@ static int close_tar(struct copying *x, struct archive_entry *top)
 	if (archive_write_close(x->archive) != ARCHIVE_OK || x->write_error != 0)
 		return archive_failed(x);
 	rc = archive_file_finish(x->file);
-	return rc == 0 ? CTL_DONE
-	               : ctl_error(x->ctl, CTL_NO, "%s: cannot be written: %s", x->path,
-	                           rfs_strerror(rc));
+	return rc == 0 ? 0
+	               : failure_set(&x->failure, -EIO, "%s: cannot be written: %s", x->path,
+	                             rfs_strerror(rc));
 }
 
 const struct archive_sink archive_to_tar = {open_tar, add_to_tar, NULL, close_tar};

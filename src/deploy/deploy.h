@@ -1,19 +1,20 @@
-/* `raftctl deploy` (model/deploy.h) compares the cluster's directory, the *present* tree, with the source, the *wanted*
- * tree (plan/trees.h):
+/* A deployment (model/deploy.h) makes a directory of the cluster, the *present* tree, equal to a local directory or tar
+ * file, the *wanted* tree (plan/trees.h), in one operation. Its caller goes through these stages:
  *
- *   excludes.c  reads --exclude and --exclude-from
- *   patterns.c  decides which names are excluded
- *   readings.c  finds other interpretations of a pattern that matches nothing
- *   target.c    reads the present tree
- *   spool.h     buffers file contents in a temporary file
- *   source.c    reads the wanted tree, and keeps the contents that differ
- *   plan.c      chooses the owners, and checks and sorts the steps of the comparison
- *   send.c      sends the contents and the plan
- *   report.c    prints the differences and the result
- *   way_back.c  rolls back by deploying the old tree
- *   wait.c      waits for the hosts that sync the directory
+ *   deploy_begin()            deploy.c     opens the source
+ *   deploy_add_pattern()      patterns.c   decides which names are excluded
+ *   deploy_prepare()          readings.c   finds other interpretations of a pattern that matches nothing
+ *                             target.c     reads the present tree
+ *                             source.c     reads the wanted tree, and keeps the contents that differ (spool.h)
+ *                             plan.c       chooses the owners, and checks and sorts the steps of the comparison
+ *   plan_review(), plan_confirm()          show the risks of d->x->plan, and ask; a dry run ends here
+ *   deploy_send()             send.c       uploads the contents, and then sends the plan
+ *   deploy_end()
  *
- * Functions that return an int return an exit code, and print their own errors. */
+ * A caller that waits for the hosts that sync the directory also uses rollouts.c, which judges their results, and
+ * way_back.c, which rolls back by deploying the old tree.
+ *
+ * Functions that return an int return 0, or set d->x->failure and return its code. */
 #ifndef RFS_DEPLOY_DEPLOY_H
 #define RFS_DEPLOY_DEPLOY_H
 
@@ -22,13 +23,12 @@
 #include "../cluster/dirs.h"
 #include "../cluster/own_rights.h"
 #include "../cluster/pipeline.h"
+#include "../sync/summary.h"
 #include "spool.h"
 
 /* The limit for the total size of the new contents. The nodes need space for the old and the new contents at the same
  * time. */
 #define DEPLOY_BYTES_MAX (512u << 20)
-/* The exit code of --dry-run if it finds differences. */
-#define DEPLOY_DIFFERS 5
 
 /* What deploy stores in tree_file.own for each file of the source. deploy_keep_old() also uses it for the cluster's
  * files. */
@@ -57,9 +57,48 @@ struct deploy_change {
 	const struct tree_name *old, *wanted;
 };
 
+/* What the failure of a deployment means. */
+enum deploy_stop {
+	DEPLOY_REFUSED,           /* the failure says all there is to say */
+	DEPLOY_OPERATION_FAILED,  /* nothing was deployed */
+	DEPLOY_UNREADABLE_SUBDIR, /* the deployment would work if this directory were excluded */
+	DEPLOY_IN_DOUBT, /* the directory has either the whole old tree or the whole new one */
+};
+
+/* The synced directories that a deployment affects. The caller sets the members up to `ctx`. */
+struct deploy_rollouts {
+	struct sync_summaries *all; /* borrowed; the caller keeps it up to date */
+	bool is_urgent;             /* all hosts load the new version at once */
+	int (*give_order)(void *ctx, const struct sync_summary *s,
+	                  enum sync_order_kind kind); /* sync_tree_give_order() */
+	void *ctx;
+
+	/* One entry for each synced directory in `all`. */
+	struct deploy_rollout {
+		uint64_t old_id, new_id;
+		struct sync_order old_order;
+		bool old_has_passed;
+		/* This deployment creates the first version of the directory. Before the deployment, the directory
+		 * either did not exist, or was empty and had not been loaded by any host. */
+		bool is_first;
+		bool has_begun;
+	} * dirs;
+	size_t n_up;          /* the running hosts, summed over these directories */
+	const char *obstacle; /* why the deployment must not be undone, or NULL */
+};
+
 struct deploy {
-	struct ctl *ctl;
-	struct copying *x;
+	struct cluster *cluster;
+	struct copying *x; /* the source, the user, the risks and the failure */
+	/* The caller may set these four after deploy_begin(). */
+	struct fs_modes owner;
+	uint64_t
+	        max_removed; /* refuse to remove more files, or with `max_is_percent` a larger share */
+	bool max_is_percent;
+	bool allows_empty_tar;
+
+	enum deploy_stop stop;
+	int fd;               /* of the source */
 	struct buf excluded;  /* the patterns of --exclude, each followed by a NUL */
 	size_t builtin_bytes; /* the length of the built-in patterns at the start of `excluded` */
 	/* For each offset in `excluded`: whether the pattern that begins there has matched a name. */
@@ -67,18 +106,17 @@ struct deploy {
 	struct buf dotted; /* patterns typed with a leading "./", each followed by a NUL */
 	struct reading *readings;
 	size_t n_readings, cap_readings;
-	json_t *unmatched; /* the patterns that matched nothing */
+	struct text_list unmatched; /* the patterns that matched nothing */
 	/* The real path of the source directory, or NULL if the source is not a directory. */
 	char *source;
-	struct fs_modes owner;
 	struct own_rights rights;
 	struct past_status history;
 
 	struct trees trees;
 	struct tree_name *top; /* the deployed directory in the wanted tree */
 	struct pipeline comparisons;
-	struct spool *spool;
-	struct buf piece; /* the output buffer of deploy_read_piece() */
+	struct spool *spool, own_spool; /* a rollback uses the spool of its deployment */
+	struct buf piece;               /* the output buffer of deploy_read_piece() */
 	uint64_t fingerprint;
 	/* The number of names below `top` in the cluster, and in the source. */
 	uint64_t n_old, n_wanted;
@@ -91,15 +129,25 @@ struct deploy {
 	/* The log index of the deployment, or 0 if nothing was changed. */
 	uint64_t index;
 
-	struct deploy_wait *wait; /* NULL without --wait */
-	json_t *rollout;          /* the result of --wait, for deploy_report() */
-	bool is_way_back;         /* this deployment is the rollback of another one */
+	struct deploy_rollouts rollouts;
+	bool is_way_back; /* this deployment is the rollback of another one */
 };
 
 static inline struct deploy_file *deploy_file(const struct tree_name *wanted)
 {
 	return wanted->file->own;
 }
+
+/* ---- deploy.c ---- */
+
+/* Begin to deploy x->path to the directory `key`. Call deploy_end() even after a failure; it also ends and frees
+ * `x`. */
+int deploy_begin(struct deploy *d, struct copying *x, const char *key);
+int deploy_prepare(struct deploy *d); /* sets d->changes, and changes nothing */
+/* Returns 1 if the history has everything that is needed to undo the deployment, which `own` has sent, otherwise 0.
+ * Errors: those of cluster_wait(). */
+int deploy_can_be_undone(const struct deploy *d, struct change_source own);
+void deploy_end(struct deploy *d);
 
 /* ---- names.c ---- */
 
@@ -112,19 +160,17 @@ const struct fs_attr *deploy_old(const struct tree_name *wanted);
  * `number` is the count so far, and the limit is DEPLOY_NAMES_MAX. */
 int deploy_check_name(struct deploy *d, const struct tree_name *name, uint64_t number);
 int deploy_refuse_size(struct deploy *d, uint64_t limit, const char *what);
-/* Print why an operation on `name` failed with `code`, and that nothing was deployed. */
+/* Fail because an operation on `name` has failed with `code`. */
 int deploy_failed(struct deploy *d, const struct tree_name *name, int code);
 
-/* Read `n` bytes at offset `at` of the contents of `name` into d->piece. On failure, prints the cause and returns
+/* Read `n` bytes at offset `at` of the contents of `name` into d->piece. On failure, warns of the cause and returns
  * -ECANCELED. */
 int deploy_read_piece(struct deploy *d, const struct tree_name *name, uint64_t at, size_t n);
 
-/* ---- excludes.c ---- */
-
-int deploy_take_patterns(struct deploy *d);
-
 /* ---- patterns.c ---- */
 
+/* Exclude the names that match `given`. `place` says in messages where the user has written it. */
+int deploy_add_pattern(struct deploy *d, const char *given, const char *place);
 /* Whether `text` is a valid path, and uses no syntax that only other programs support, such as **. */
 bool deploy_is_pattern(const char *text);
 int deploy_check_patterns_fit(const struct deploy *d);
@@ -148,7 +194,7 @@ bool deploy_add_readings(struct deploy *d, const char *given);
 int deploy_choose_readings(struct deploy *d, int fd);
 void deploy_free_readings(struct deploy *d);
 
-/* ---- the stages, in their order: target.c, source.c, plan.c, send.c and report.c ---- */
+/* ---- target.c, source.c, plan.c and send.c ---- */
 
 /* Add the deployed directory and those above it to both trees, and set d->top. */
 int deploy_find_top(struct deploy *d);
@@ -165,7 +211,6 @@ int deploy_plan(struct deploy *d);
 int deploy_send(struct deploy *d);
 /* Give the inode `ino` the extended attributes of a wanted name. Errors: those of cluster_wait(). */
 int deploy_send_xattrs(const struct deploy *d, const struct tree_name *name, uint64_t ino);
-int deploy_report(struct deploy *d, bool is_dry);
 
 /* ---- way_back.c ---- */
 
@@ -174,16 +219,24 @@ int deploy_report(struct deploy *d, bool is_dry);
 const char *deploy_find_obstacle(const struct deploy *d);
 /* Save the files that deploy_send() will replace or remove, for a rollback. Call this before deploy_send(). */
 int deploy_keep_old(struct deploy *d);
-/* These two functions return 0 or an error code, not an exit code. Errors: RFS_EPRECONDITION if the directory has
- * changed since the deployment; -ECANCELED if an error was printed; and those of cluster_wait(). */
+/* Errors of these two: RFS_EPRECONDITION if the directory has changed since the deployment, and those of
+ * cluster_wait(). If the rollback fails later, it sets d->x->failure, and returns RFS_EUNKNOWN or -ECANCELED. */
 int deploy_check_unchanged(struct deploy *d);
 int deploy_go_back(struct deploy *d);
 
-/* ---- wait.c ---- */
+/* ---- rollouts.c ---- */
 
-/* After deploy_plan(): set d->wait if an option asks for it, and fail if no host would report a result. */
-int deploy_wait_prepare(struct deploy *d, bool is_dry);
-int deploy_wait(struct deploy *d); /* also calls deploy_report() */
-void deploy_wait_free(struct deploy *d);
+#define DEPLOY_WAS_CHANGED "another client changed the directory in the meantime"
+
+/* Before deploy_send(): reduce d->rollouts.all to the directories to follow, and record their present versions. */
+int deploy_follow_rollouts(struct deploy *d);
+/* Call this after deploy_send(), and whenever a synced directory gets a new version. A change to other files than the
+ * deployed ones is no error, because the resulting version still contains them. Errors: those of
+ * deploy_check_unchanged(), and -EAGAIN if d->rollouts.all must be read again. */
+int deploy_check_rollouts(struct deploy *d);
+bool deploy_has_bad_version(
+        const struct sync_summaries *all); /* rejected, or failed on half of the hosts */
+/* Returns why a rejected deployment must not be rolled back, or NULL. */
+const char *deploy_find_reason_to_stay(const struct deploy_rollouts *w);
 
 #endif

@@ -1,5 +1,6 @@
 /* Matches names against the patterns of --exclude, and reports the patterns that match nothing. */
 #include <string.h>
+#include "../base/text.h"
 #include "deploy.h"
 
 /* ---- the list of patterns ---- */
@@ -15,11 +16,27 @@ bool deploy_is_pattern(const char *text)
 
 int deploy_check_patterns_fit(const struct deploy *d)
 {
-	return d->excluded.len <= DEPLOY_EXCLUDED_BYTES_MAX
-	               ? CTL_DONE
-	               : ctl_error(d->ctl, CTL_USAGE,
-	                           "the --exclude patterns must not exceed %u bytes in total",
-	                           DEPLOY_EXCLUDED_BYTES_MAX);
+	if (d->excluded.len <= DEPLOY_EXCLUDED_BYTES_MAX)
+		return 0;
+	return failure_set(&d->x->failure, RFS_ECONFIG,
+	                   "the --exclude patterns must not exceed %u bytes in total",
+	                   DEPLOY_EXCLUDED_BYTES_MAX);
+}
+
+int deploy_add_pattern(struct deploy *d, const char *given, const char *place)
+{
+	const char *pattern = given + (strncmp(given, "./", 2) == 0);
+
+	if (!deploy_add_readings(d, given) && !deploy_is_pattern(pattern))
+		return failure_set(
+		        &d->x->failure, RFS_ECONFIG,
+		        "%s must be a file name or a path, and may use only the wildcards "
+		        "*, ? and [a-z]. This pattern is invalid: '%s'",
+		        place, given);
+	buf_put(&d->excluded, pattern, strlen(pattern) + 1);
+	if (pattern != given)
+		buf_put(&d->dotted, given, strlen(given) + 1);
+	return deploy_check_patterns_fit(d);
 }
 
 const char *deploy_as_typed(const struct deploy *d, const char *pattern)
@@ -67,12 +84,7 @@ static const struct tree_name *find_removed(const struct deploy *d, const char *
  * not exist yet. */
 static void report_unmatched(struct deploy *d, const char *pattern)
 {
-	struct buf shown = {0};
-
-	text_put_escaped(&shown, pattern, strlen(pattern));
-	buf_put_u8(&shown, '\0');
-	(void)json_array_append_new(d->unmatched, json_string((const char *)shown.data));
-	buf_free(&shown);
+	text_list_add(&d->unmatched, "%s", pattern);
 	pattern = deploy_as_typed(d, pattern);
 	if (!text_is_printable(pattern))
 		plan_warn(&d->x->plan,
@@ -80,14 +92,13 @@ static void report_unmatched(struct deploy *d, const char *pattern)
 		          "invalid UTF-8",
 		          pattern);
 	else
-		ctl_warn(d->ctl, "--exclude %s matches nothing", pattern);
+		dialog_warn(d->x->plan.user.dialog, "--exclude %s matches nothing", pattern);
 }
 
 int deploy_check_patterns(struct deploy *d)
 {
 	const char *all = (const char *)d->excluded.data;
 
-	d->unmatched = json_array();
 	for (size_t at = d->builtin_bytes; at < d->excluded.len; at += strlen(all + at) + 1) {
 		/* Patterns are relative to the deployed directory, but the user may have written a whole key. When
 		 * deploying to app, `app/cache` matches app/web/app/cache, but not the key app/cache. Fail if that key
@@ -95,12 +106,13 @@ int deploy_check_patterns(struct deploy *d)
 		const struct tree_name *removed = find_removed(d, all + at);
 
 		if (removed != NULL)
-			return ctl_error(d->ctl, CTL_USAGE,
-			                 "--exclude would not protect %s, because patterns are "
-			                 "relative to the deployed directory. Omit the leading %s/",
-			                 removed->key, d->top->key);
+			return failure_set(
+			        &d->x->failure, RFS_ECONFIG,
+			        "--exclude would not protect %s, because patterns are "
+			        "relative to the deployed directory. Omit the leading %s/",
+			        removed->key, d->top->key);
 		if (!d->has_matched[at])
 			report_unmatched(d, all + at);
 	}
-	return CTL_DONE;
+	return 0;
 }

@@ -2,8 +2,9 @@
  * before anything is sent. */
 #include <stdlib.h>
 #include <unistd.h>
+#include "../base/check.h"
 #include "../base/mem.h"
-#include "../model/features.h"
+#include "../cluster/protocol.h"
 #include "../history/reading/groups.h"
 #include "deploy.h"
 
@@ -42,7 +43,7 @@ static void compare_files(const struct deploy *d, struct tree_name *name)
 		compare_files(d, child);
 }
 
-/* Print the error for a step that would remove the protected file `spared`. That happens if the source needs the file's
+/* Refuse a step that would remove the protected file `spared`. That happens if the source needs the file's
  * name, or the name of a directory above it, for another file. */
 static int refuse_spared(const struct deploy *d, const struct tree_name *spared)
 {
@@ -50,11 +51,12 @@ static int refuse_spared(const struct deploy *d, const struct tree_name *spared)
 
 	while (trees_find_rival(name) == NULL)
 		name = name->parent;
-	return ctl_error(d->ctl, CTL_NO, "cannot replace %s, because %s %s. Nothing was changed",
-	                 name->key, name == spared ? "it" : spared->key,
-	                 deploy_spares(&spared->file->attr)
-	                         ? "is owned by a running program or has a time to live"
-	                         : "is excluded");
+	return failure_set(&d->x->failure, -EINVAL,
+	                   "cannot replace %s, because %s %s. Nothing was changed", name->key,
+	                   name == spared ? "it" : spared->key,
+	                   deploy_spares(&spared->file->attr)
+	                           ? "is owned by a running program or has a time to live"
+	                           : "is excluded");
 }
 
 static int check_step(const struct deploy *d, const struct tree_step *step)
@@ -65,30 +67,32 @@ static int check_step(const struct deploy *d, const struct tree_step *step)
 		return refuse_spared(d, name);
 	if (step->kind == RESTORE_CREATE && deploy_file(name)->spelling != ETCD_EITHER &&
 	    deploy_file(name)->present == NULL &&
-	    client_protocol_version(d->ctl->cluster->client) < FEATURE_PLAN_SPELLING)
-		return ctl_error(
-		        d->ctl, CTL_NO,
+	    cluster_protocol_version(d->cluster) < FEATURE_PLAN_SPELLING)
+		return failure_set(
+		        &d->x->failure, -EINVAL,
 		        "cannot create %s as a key of etcd's API before protocol version %u. "
 		        "Nothing was changed. Use 'raftctl import'",
 		        name->key, FEATURE_PLAN_SPELLING);
 	if (step->kind == RESTORE_REMOVE &&
 	    access_find_ino(d->rights.table, name->file->attr.ino) != NULL)
-		return ctl_error(d->ctl, CTL_NO,
-		                 "cannot remove %s, because this directory or one below it has "
-		                 "access rules or its own history mode. Nothing was changed. Keep "
-		                 "it with --exclude, or remove it with 'raftctl delete'",
-		                 name->key);
-	return CTL_DONE;
+		return failure_set(
+		        &d->x->failure, -EINVAL,
+		        "cannot remove %s, because this directory or one below it has "
+		        "access rules or its own history mode. Nothing was changed. Keep "
+		        "it with --exclude, or remove it with 'raftctl delete'",
+		        name->key);
+	return 0;
 }
 
 static int compare_changes(const void *a, const void *b)
 {
 	return history_path_cmp(((const struct deploy_change *)a)->name->key,
-	                     ((const struct deploy_change *)b)->name->key);
+	                        ((const struct deploy_change *)b)->name->key);
 }
 
 int deploy_plan(struct deploy *d)
 {
+	rfs_check(d->changes == NULL);
 	compare_files(d, d->trees.wanted.root);
 	trees_pair(&d->trees);
 	trees_list_steps(&d->trees);
@@ -97,8 +101,8 @@ int deploy_plan(struct deploy *d)
 	TREES_EACH_STEP (step, &d->trees) {
 		const struct tree_name *name = step->name, *rival = trees_find_rival(name);
 
-		if (check_step(d, step) != CTL_DONE)
-			return CTL_NO;
+		if (check_step(d, step) != 0)
+			return d->x->failure.code;
 		/* A name that is removed and then created again is listed as a single change. */
 		if (name->is_present)
 			d->changes[d->n_changes++] = (struct deploy_change){name, name, rival};
@@ -107,7 +111,7 @@ int deploy_plan(struct deploy *d)
 	}
 	qsort(d->changes, d->n_changes, sizeof(*d->changes), compare_changes);
 	return d->n_changes <= DEPLOY_CHANGES_MAX
-	               ? CTL_DONE
+	               ? 0
 	               : deploy_refuse_size(d, DEPLOY_CHANGES_MAX,
 	                                    "created, changed or removed names");
 }

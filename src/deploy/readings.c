@@ -134,7 +134,7 @@ static void add_path_in_mount(struct deploy *d, const char *path, bool is_as_giv
 	const size_t top = d->x->root_len;
 	struct mount_path p;
 
-	if (mount_path_begin(&p, d->ctl->cluster, path) &&
+	if (mount_path_begin(&p, d->cluster, path) &&
 	    mount_path_finish(&p, &(struct rfs_err){0}) == 0 &&
 	    access_path_is_below(fs_str_of(p.key), fs_str_of(archive_key(d->x))))
 		add_path(d, p.key + top + (top > 0), is_as_given && path[0] == '/');
@@ -213,7 +213,7 @@ static bool try_name(struct deploy *d, struct fs_str key, bool is_dir)
 static int try_target(struct deploy *d, const char *dir, uint64_t ino, unsigned depth)
 {
 	struct dir_list list = {0};
-	int rc = depth <= DEPLOY_DEPTH_MAX ? cluster_list_dir(d->ctl->cluster, ino, &list) : 0;
+	int rc = depth <= DEPLOY_DEPTH_MAX ? cluster_list_dir(d->cluster, ino, &list) : 0;
 
 	for (size_t i = 0; rc == 0 && i < list.n; i++) {
 		const struct dir_entry *e = &list.at[i];
@@ -225,7 +225,7 @@ static int try_target(struct deploy *d, const char *dir, uint64_t ino, unsigned 
 		free(key);
 	}
 	dir_list_free(&list);
-	return rc == -EACCES || cluster_is_gone(d->ctl->cluster, rc) ? 0 : rc;
+	return rc == -EACCES || cluster_is_gone(d->cluster, rc) ? 0 : rc;
 }
 
 /* Call try_name() for `e`, a file or directory of the deployment's source, to find out which corrected --exclude
@@ -247,7 +247,7 @@ static int ignore_entry(void *deploy, struct archive_entry *e, int fd)
 	(void)deploy;
 	(void)e;
 	(void)fd;
-	return CTL_DONE;
+	return 0;
 }
 
 /* Read the pipe `fd` into an in-memory file, and make `fd` refer to that file, so that the data can be read twice. No
@@ -258,8 +258,7 @@ static int keep_pipe(struct deploy *d, int fd)
 	char piece[65536];
 	ssize_t n = copy < 0 ? copy : 1;
 
-	for (off_t at = 0;
-	     n > 0 && (n = connection_read(d->ctl->connection, fd, piece, sizeof(piece))) > 0;
+	for (off_t at = 0; n > 0 && (n = archive_read_input(d->x, fd, piece, sizeof(piece))) > 0;
 	     at += n)
 		if (pwrite(copy, piece, (size_t)n, at) != n)
 			n = -ENOMEM;
@@ -267,8 +266,9 @@ static int keep_pipe(struct deploy *d, int fd)
 		n = -errno;
 	if (copy >= 0)
 		(void)close(copy);
-	return n == 0 ? CTL_DONE
-	              : ctl_error(d->ctl, CTL_NO, "%s: %s", d->x->path, rfs_strerror((int)n));
+	return n == 0 ? 0
+	              : failure_set(&d->x->failure, -EINVAL, "%s: %s", d->x->path,
+	                            rfs_strerror((int)n));
 }
 
 static int try_source(struct deploy *d, int fd)
@@ -276,9 +276,9 @@ static int try_source(struct deploy *d, int fd)
 	const struct archive_importer names = {
 	        .add = ignore_entry, .skips = try_entry, .ctx = d, .bytes_max = DEPLOY_BYTES_MAX};
 	const off_t start = lseek(fd, 0, SEEK_CUR);
-	int status = start < 0 && d->x->is_tar && !isatty(fd) ? keep_pipe(d, fd) : CTL_DONE;
+	int status = start < 0 && d->x->is_tar && !isatty(fd) ? keep_pipe(d, fd) : 0;
 
-	if (status == CTL_DONE)
+	if (status == 0)
 		status = archive_read_source(d->x, &names, fd);
 	(void)lseek(fd, start > 0 ? start : 0, SEEK_SET);
 	return status;
@@ -297,8 +297,10 @@ static void put_meaning(const struct deploy *d, size_t at, struct buf *chosen)
 		if (r->of != at || strcmp(r->text, pattern) == 0 ||
 		    (!r->is_sure && (d->has_matched[at] || !r->has_matched)))
 			continue;
-		ctl_warn(d->ctl, "--exclude %s is %sinterpreted as %s in the deployed directory",
-		         deploy_as_typed(d, pattern), d->has_matched[at] ? "also " : "", r->text);
+		dialog_warn(d->x->plan.user.dialog,
+		            "--exclude %s is %sinterpreted as %s in the deployed directory",
+		            deploy_as_typed(d, pattern), d->has_matched[at] ? "also " : "",
+		            r->text);
 		buf_put(chosen, r->text, strlen(r->text) + 1);
 	}
 	if (chosen->len == len || d->has_matched[at])
@@ -312,8 +314,8 @@ int deploy_choose_readings(struct deploy *d, int fd)
 	int rc, status;
 
 	if (d->n_readings == 0)
-		return CTL_DONE;
-	if ((status = try_source(d, fd)) != CTL_DONE)
+		return 0;
+	if ((status = try_source(d, fd)) != 0)
 		return status;
 	if (top != 0 && (rc = try_target(d, d->top->key, top, d->top->depth)) != 0)
 		return deploy_failed(d, d->top, rc);

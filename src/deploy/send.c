@@ -5,12 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include "../base/check.h"
 #include "../base/mem.h"
 #include "../model/key_table.h"
-#include "../raftctl/core/failed.h"
 #include "../cluster/staging.h"
 #include "../cluster/xattrs.h"
-#include "../raftctl/sync/rollout.h"
 #include "deploy.h"
 
 struct sending {
@@ -21,7 +20,8 @@ struct sending {
 	size_t n, cap;
 	/* The inode of the uploaded plan, if the plan is too large for one operation; otherwise 0. */
 	uint64_t staged_plan;
-	bool has_failed; /* the target of a link could not be read */
+	uint64_t n_bytes; /* uploaded so far */
+	bool has_failed;  /* the target of a link could not be read */
 };
 
 static void add_step(struct sending *s, const struct tree_name *name, struct file_step t)
@@ -44,21 +44,21 @@ static void add_step(struct sending *s, const struct tree_name *name, struct fil
 static int flush_staged(struct sending *s)
 {
 	struct reader rest = reader_of(s->steps.data, s->steps.len);
-	struct progress *progress = &s->d->x->progress;
 	struct fs_result res;
 	struct file_step t;
 
 	for (size_t i = 0; i < s->n;) {
 		const struct fs_op op = {FS_OP_STAGE,
 		                         .txn = {rest.p, (uint32_t)reader_left(&rest)}};
-		const int rc =
-		        interrupts_pending() ? -EINTR : cluster_ask(s->d->ctl->cluster, &op, &res);
+		const int rc = cluster_is_interrupted(s->d->cluster)
+		                       ? -EINTR
+		                       : cluster_ask(s->d->cluster, &op, &res);
 
 		if (rc != 0 || res.value == 0)
 			return rc != 0 ? rc : RFS_EPROTO;
 		for (uint64_t left = res.value; left > 0 && file_step_next(&rest, &t); left--) {
 			deploy_file(s->names[i++])->staged = res.attr.ino + 1 - left;
-			progress_set(progress, progress->done + t.data.len);
+			progress_set(s->d->x->plan.user.progress, s->n_bytes += t.data.len);
 		}
 	}
 	buf_clear(&s->steps);
@@ -74,12 +74,12 @@ static int stage_large_file(struct sending *s, const struct tree_name *name, str
 	int rc = flush_staged(s);
 
 	for (uint64_t at = 0; rc == 0 && at < size; at += STAGING_PIECE_BYTES) {
-		rc = interrupts_pending()
+		rc = cluster_is_interrupted(d->cluster)
 		             ? -EINTR
 		             : deploy_read_piece(d, name, at, MIN(size - at, STAGING_PIECE_BYTES));
 		t.data = fs_str_of_buf(&d->piece);
-		if (rc == 0 && (rc = cluster_stage(d->ctl->cluster, t, &f->staged)) == 0)
-			progress_set(&d->x->progress, d->x->progress.done + t.data.len);
+		if (rc == 0 && (rc = cluster_stage(d->cluster, t, &f->staged)) == 0)
+			progress_set(d->x->plan.user.progress, s->n_bytes += t.data.len);
 		t.kind = FILE_STEP_APPEND;
 		t.ino = f->staged;
 	}
@@ -115,7 +115,7 @@ int deploy_send_xattrs(const struct deploy *d, const struct tree_name *name, uin
 		const size_t value_at = at + strlen(xattr) + 1 + 8;
 
 		at = value_at + get_le64(list->data + value_at - 8);
-		rc = xattrs_set(d->ctl->cluster, ino, xattr, list->data + value_at, at - value_at);
+		rc = xattrs_set(d->cluster, ino, xattr, list->data + value_at, at - value_at);
 	}
 	return rc;
 }
@@ -183,7 +183,7 @@ static int stage_plan(struct sending *s)
 {
 	char *key = mem_printf("%s/plan", s->d->top->key);
 	const int rc = cluster_stage(
-	        s->d->ctl->cluster,
+	        s->d->cluster,
 	        (struct file_step){FILE_STEP_PUT, fs_str_of(key), .mode = S_IFREG,
 	                           .data = {(const char *)s->steps.data, (uint32_t)s->steps.len}},
 	        &s->staged_plan);
@@ -215,40 +215,35 @@ static int send_plan(struct sending *s)
 		op.deploy.steps = s->steps.data;
 		op.deploy.steps_len = (uint32_t)s->steps.len;
 	}
-	if (rc != 0 || interrupts_pending())
+	if (rc != 0 || cluster_is_interrupted(d->cluster))
 		return deploy_failed(d, d->top, rc != 0 ? rc : -EINTR);
-	rc = cluster_ask(d->ctl->cluster, &op, &res);
-	(void)progress_end(&d->x->progress);
+	rc = cluster_ask(d->cluster, &op, &res);
+	(void)progress_end(d->x->plan.user.progress);
 	d->index = rc == 0 ? res.index : 0;
-	if (!d->is_way_back && (rc == RFS_EUNKNOWN || rc == RFS_ESESSION || rc == -EINTR))
-		return ctl_error(
-		        d->ctl, (enum ctl_exit)ctl_failed(d->ctl, d->top->key, rc, false),
-		        "the directory contains either the complete old tree or the complete new "
-		        "one. To make sure of the new one, run the command again");
-	return rc == 0 ? CTL_DONE
-	               : deploy_failed(d, res.value - 1 < s->n ? s->names[res.value - 1] : d->top,
-	                               rc);
+	if (rc == 0)
+		return 0;
+	if (d->is_way_back || (rc != RFS_EUNKNOWN && rc != RFS_ESESSION && rc != -EINTR))
+		return deploy_failed(d, res.value - 1 < s->n ? s->names[res.value - 1] : d->top,
+		                     rc);
+	d->stop = DEPLOY_IN_DOUBT;
+	return cluster_explain(d->cluster, d->top->key, rc, false, &d->x->failure);
 }
 
 int deploy_send(struct deploy *d)
 {
-	const bool catches = interrupts_catch();
 	struct sending s = {.d = d};
 	int rc, status;
 
-	if (d->wait != NULL)
-		rollout_catch_signals(d->ctl);
-	progress_begin(&d->x->progress, "sending", d->bytes, true);
+	rfs_check(d->changes != NULL && d->index == 0 && !d->x->plan.user.is_dry);
+	progress_begin(d->x->plan.user.progress, "sending", d->bytes, true);
 	rc = stage_files(&s);
 	status = rc == 0 ? send_plan(&s) : deploy_failed(d, d->top, rc);
-	if (d->ctl->shell != NULL)
+	if (d->cluster->keeps_session) /* the uploads must be freed even after an interruption */
 		interrupts_forget();
-	for (size_t i = 0; d->index == 0 && status != CTL_NO_ANSWER && i < d->n_changes; i++)
+	for (size_t i = 0; d->index == 0 && !cluster_is_unanswered(status) && i < d->n_changes; i++)
 		if (d->changes[i].wanted != NULL)
-			cluster_unstage(d->ctl->cluster, deploy_file(d->changes[i].wanted)->staged);
-	cluster_unstage(d->ctl->cluster, s.staged_plan);
-	if (catches)
-		interrupts_release();
+			cluster_unstage(d->cluster, deploy_file(d->changes[i].wanted)->staged);
+	cluster_unstage(d->cluster, s.staged_plan);
 	buf_free(&s.steps);
 	free(s.names);
 	return status;

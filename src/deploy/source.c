@@ -10,9 +10,9 @@ static int refuse_entry(struct deploy *d, struct archive_entry *e, const char *w
 {
 	const char *path = archive_entry_pathname(e);
 
-	(void)progress_end(&d->x->progress);
-	return ctl_error(d->ctl, CTL_NO, "%s: cannot deploy %s, because %s. Nothing was changed",
-	                 d->x->path, path != NULL ? path : "(no name)", why);
+	return failure_set(&d->x->failure, -EINVAL,
+	                   "%s: cannot deploy %s, because %s. Nothing was changed", d->x->path,
+	                   path != NULL ? path : "(no name)", why);
 }
 
 /* ---- names ---- */
@@ -53,9 +53,9 @@ static int find_name(struct deploy *d, struct archive_entry *e, const char *path
 	const char *bad = archive_set_key(d->x, path);
 	struct fs_str rest = fs_str_of(archive_key(d->x) + d->x->root_len), text;
 	struct tree_name *name = *out = d->top;
-	int status = bad == NULL ? CTL_DONE : refuse_entry(d, e, bad);
+	int status = bad == NULL ? 0 : refuse_entry(d, e, bad);
 
-	while (status == CTL_DONE && fs_path_next(&rest, &text)) {
+	while (status == 0 && fs_path_next(&rest, &text)) {
 		if (name->file->attr.mode == 0)
 			status = want_name(d, name,
 			                   S_ISDIR(deploy_old(name)->mode) ? deploy_old(name)->mode
@@ -138,7 +138,7 @@ static int check_comparisons(struct deploy *d, int rc)
 {
 	if (rc == -EFBIG)
 		return deploy_refuse_size(d, DEPLOY_BYTES_MAX >> 20, "MiB of new contents");
-	return rc == 0 ? CTL_DONE : deploy_failed(d, d->top, rc);
+	return rc == 0 ? 0 : deploy_failed(d, d->top, rc);
 }
 
 /* Record `data` as the wanted contents of `name`, and take ownership of it. This only starts the comparison with the
@@ -180,7 +180,7 @@ static int copy_spooled(struct deploy *d, const struct tree_name *from, struct s
 			return deploy_failed(d, from, -ECANCELED);
 		spool_append(d->spool, data, d->piece.data, d->piece.len);
 	}
-	return CTL_DONE;
+	return 0;
 }
 
 /* A hard link in the source is deployed as a copy of `first`, the file that it links to. If `first` is unchanged, its
@@ -193,13 +193,13 @@ static int copy_linked(struct deploy *d, const struct tree_name *first, struct s
 
 	if (!deploy_file(first)->keeps_inode || S_ISLNK(first->file->attr.mode))
 		return copy_spooled(d, first, data);
-	if ((rc = cluster_value_get(d->ctl->cluster, first->key, &v, &err)) == 0 &&
+	if ((rc = cluster_value_get(d->cluster, first->key, &v, &err)) == 0 &&
 	    (rc = cluster_value_load(&v, &err)) == 0)
 		spool_append(d->spool, data, v.data.data, v.data.len);
 	cluster_value_free(&v);
 	if (err.code != 0)
-		return ctl_error(d->ctl, CTL_NO, "%s: %s", first->key, err.msg);
-	return rc == 0 ? CTL_DONE : deploy_failed(d, first, rc);
+		return failure_set(&d->x->failure, -EINVAL, "%s: %s", first->key, err.msg);
+	return rc == 0 ? 0 : deploy_failed(d, first, rc);
 }
 
 /* Read a regular source file into `data`. The last read asks for one byte more than expected, to detect a file that has
@@ -221,7 +221,7 @@ static int read_regular(struct deploy *d, struct archive_entry *e, int fd, struc
 	} while (n > 0 && spooled_len(data) < size);
 	if (n >= 0)
 		return spooled_len(data) == size
-		               ? CTL_DONE
+		               ? 0
 		               : refuse_entry(d, e, "its size changed while it was being read");
 	(void)rfs_err_set(&err, -EIO, "it cannot be read: %s", rfs_strerror(-errno));
 	return refuse_entry(d, e, err.msg);
@@ -239,7 +239,7 @@ static int read_contents(struct deploy *d, struct archive_entry *e, int fd, stru
 	if (target == NULL || target[0] == '\0' || strlen(target) > FS_PATH_BYTES_MAX)
 		return refuse_entry(d, e, "its target is empty or too long");
 	spool_append(d->spool, data, target, strlen(target));
-	return CTL_DONE;
+	return 0;
 }
 
 /* ---- entries ---- */
@@ -251,7 +251,7 @@ static int describe_entry(struct deploy *d, struct archive_entry *e, int fd, uin
 	int status;
 
 	if (archive_entry_hardlink(e) != NULL) {
-		if ((status = find_name(d, e, archive_entry_hardlink(e), &first)) != CTL_DONE)
+		if ((status = find_name(d, e, archive_entry_hardlink(e), &first)) != 0)
 			return status;
 		*mode = first->file->attr.mode;
 		return *mode == 0 || S_ISDIR(*mode)
@@ -266,7 +266,7 @@ static int describe_entry(struct deploy *d, struct archive_entry *e, int fd, uin
 	if (S_ISREG(*mode) || S_ISLNK(*mode))
 		return read_contents(d, e, fd, data);
 	return S_ISDIR(*mode)
-	               ? CTL_DONE
+	               ? 0
 	               : refuse_entry(
 	                         d, e,
 	                         "it is a fifo, a socket or a device. Use --exclude to skip it");
@@ -280,21 +280,20 @@ static int add_entry(void *deploy, struct archive_entry *e, int fd)
 	uint32_t mode = 0;
 	int status = find_name(d, e, archive_entry_pathname(e), &name);
 
-	if (status == CTL_DONE &&
-	    (deploy_file(name)->deploy != NULL || archive_entry_hardlink(e) != NULL))
+	if (status == 0 && (deploy_file(name)->deploy != NULL || archive_entry_hardlink(e) != NULL))
 		status = check_comparisons(d, pipeline_drain(&d->comparisons));
-	if (status == CTL_DONE)
+	if (status == 0)
 		status = describe_entry(d, e, fd, &mode, &data);
-	if (status == CTL_DONE && S_ISDIR(name->file->attr.mode) != S_ISDIR(mode) &&
+	if (status == 0 && S_ISDIR(name->file->attr.mode) != S_ISDIR(mode) &&
 	    name->file->attr.mode != 0)
 		status = refuse_entry(d, e, "it is both a directory and a file");
-	if (status == CTL_DONE && (name != d->top || deploy_old(name)->mode == 0))
+	if (status == 0 && (name != d->top || deploy_old(name)->mode == 0))
 		status = want_name(d, name, mode);
-	if (status == CTL_DONE && S_ISREG(mode))
+	if (status == 0 && S_ISREG(mode))
 		deploy_file(name)->spelling = archive_exact_spelling(e);
-	if (status == CTL_DONE && !S_ISDIR(mode))
+	if (status == 0 && !S_ISDIR(mode))
 		status = want_contents(d, name, &data);
-	if (status == CTL_DONE)
+	if (status == 0)
 		archive_count(d->x, e);
 	spool_clear(d->spool, &data);
 	return status;
@@ -306,12 +305,12 @@ int deploy_read_source(struct deploy *d, int fd)
 	        .add = add_entry, .skips = is_left_out, .ctx = d, .bytes_max = DEPLOY_BYTES_MAX};
 	int status;
 
-	progress_begin(&d->x->progress, "reading", 0, true);
-	d->comparisons.cluster = d->ctl->cluster;
+	progress_begin(d->x->plan.user.progress, "reading", 0, true);
+	d->comparisons.cluster = d->cluster;
 	status = archive_read_source(d->x, &reader, fd);
-	if (status == CTL_DONE)
+	if (status == 0)
 		status = check_comparisons(d, pipeline_drain(&d->comparisons));
 	pipeline_cancel(&d->comparisons);
-	(void)progress_end(&d->x->progress);
+	(void)progress_end(d->x->plan.user.progress);
 	return status;
 }

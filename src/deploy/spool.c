@@ -10,7 +10,6 @@
 #include "../base/files.h"
 #include "../base/minmax.h"
 #include "../tls/keystream.h"
-#include "../raftctl/core/output.h"
 
 #define MEMORY_BYTES_MAX (8u << 20)
 /* The temporary file uses at most 1/DISK_PART of the free space, because a node may use the same disk. */
@@ -58,9 +57,10 @@ static bool store_bytes(struct spool *sp, struct spooled *c, const void *p, size
 		open_file(sp);
 	if (sp->file_bytes + n > sp->room && !sp->has_warned) {
 		sp->has_warned = true;
-		ctl_warn(sp->ctl, "warning: keeping file contents in memory, because the temporary "
-		                  "directory is unusable or too small. To use less memory, set "
-		                  "TMPDIR to another directory");
+		dialog_warn(sp->dialog,
+		            "warning: keeping file contents in memory, because the temporary "
+		            "directory is unusable or too small. To use less memory, set "
+		            "TMPDIR to another directory");
 	}
 	if (sp->file_bytes + n > sp->room ||
 	    (c->n_stored > 0 && c->offset + c->n_stored != sp->file_bytes))

@@ -10,10 +10,11 @@
 #define RFS_DEPLOY_SPOOL_H
 
 #include "../base/buf.h"
+#include "../base/dialog.h"
 
-/* Holds the file contents of a deployment until they are sent. Initialize it with zeros, and then set `ctl`. */
+/* Holds the file contents of a deployment until they are sent. Initialize it with zeros, and then set `dialog`. */
 struct spool {
-	const struct ctl *ctl;
+	const struct dialog *dialog;
 	struct keystream *key; /* encrypts the temporary file; NULL if there is no such file */
 	int fd;
 	bool is_tried; /* opening the temporary file has been attempted */

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../base/mem.h"
-#include "../raftctl/core/failed.h"
 #include "../cluster/dirs.h"
 #include "deploy.h"
 
@@ -21,7 +20,7 @@ void deploy_list_next_ahead(struct deploy *d, const char *dir, struct dir_list *
 			continue;
 		key = mem_printf("%s%s%s", dir, dir[0] != '\0' ? "/" : "", e->name);
 		if (!deploy_is_excluded(d, fs_str_of(key), true))
-			sent += cluster_list_ahead(d->ctl->cluster, &e->attr);
+			sent += cluster_list_ahead(d->cluster, &e->attr);
 		free(key);
 	}
 	list->n_ahead = i;
@@ -32,14 +31,14 @@ static int add_old_name(struct deploy *d, struct tree_name *dir, const struct di
 	struct tree_name *name = trees_add(&d->trees, dir, fs_str_of(e->name), &e->attr, false);
 	const int status = deploy_check_name(d, name, ++d->n_old);
 
-	if (status != CTL_DONE)
+	if (status != 0)
 		return status;
 	name->file->is_spared |= deploy_is_excluded(d, fs_str_of(name->key), S_ISDIR(e->attr.mode));
 	if (name->file->is_spared)
-		return CTL_DONE;
+		return 0;
 	d->fingerprint += deploy_hash_name(dir->file->attr.ino, fs_str_of(e->name), &e->attr);
-	progress_set(&d->x->progress, d->n_old);
-	return S_ISDIR(e->attr.mode) ? list_target_dir(d, name) : CTL_DONE;
+	progress_set(d->x->plan.user.progress, d->n_old);
+	return S_ISDIR(e->attr.mode) ? list_target_dir(d, name) : 0;
 }
 
 static int list_target_dir(struct deploy *d, struct tree_name *dir)
@@ -50,15 +49,14 @@ static int list_target_dir(struct deploy *d, struct tree_name *dir)
 	/* Check for read access here. Without read access, the nodes would return an incomplete listing instead of an
 	 * error. */
 	if (access_level_of_path(d->rights.view, fs_str_of(dir->key)) < ACCESS_READ) {
-		status = ctl_refuse_right(d->ctl, "deploy", ACCESS_READ, dir->key);
-		return dir->depth == d->top->depth
-		               ? status
-		               : ctl_error(d->ctl, CTL_REFUSED,
-		                           "to leave this directory unchanged, use --exclude");
+		if (dir->depth != d->top->depth)
+			d->stop = DEPLOY_UNREADABLE_SUBDIR;
+		return cluster_refuse_right(d->cluster, "deploy", ACCESS_READ, dir->key,
+		                            &d->x->failure);
 	}
-	rc = cluster_list_dir(d->ctl->cluster, dir->file->attr.ino, &list);
-	status = rc == 0 ? CTL_DONE : deploy_failed(d, dir, rc);
-	for (size_t i = 0; status == CTL_DONE && i < list.n; i++) {
+	rc = cluster_list_dir(d->cluster, dir->file->attr.ino, &list);
+	status = rc == 0 ? 0 : deploy_failed(d, dir, rc);
+	for (size_t i = 0; status == 0 && i < list.n; i++) {
 		deploy_list_next_ahead(d, dir->key, &list, i);
 		status = add_old_name(d, dir, &list.at[i]);
 	}
@@ -76,15 +74,16 @@ int deploy_find_top(struct deploy *d)
 	do {
 		struct tree_name *name = d->top = deploy_child(d, d->top, text);
 		struct fs_attr old;
-		const int rc = present != NULL ? cluster_resolve(d->ctl->cluster, name->key,
+		const int rc = present != NULL ? cluster_resolve(d->cluster, name->key,
 		                                                 strlen(name->key), &old)
 		                               : -ENOENT;
 
 		if (rc != 0 && rc != -ENOENT)
 			return deploy_failed(d, name, rc);
 		if (rc == 0 && !S_ISDIR(old.mode))
-			return ctl_error(d->ctl, CTL_NO, "%s is a %s, but deploy needs a directory",
-			                 name->key, file_type_name(old.mode));
+			return failure_set(&d->x->failure, -EINVAL,
+			                   "%s is a %s, but deploy needs a directory", name->key,
+			                   file_type_name(old.mode));
 		present = rc == 0 ? trees_add(&d->trees, present, text, &old, false) : NULL;
 		name->file->attr.mode = rc == 0 ? old.mode : S_IFDIR | 0755;
 		*deploy_file(name) =
@@ -99,11 +98,11 @@ int deploy_read_target(struct deploy *d)
 	int status;
 
 	if (top == NULL)
-		return CTL_DONE;
-	progress_begin(&d->x->progress, "listing", 0, false);
+		return 0;
+	progress_begin(d->x->plan.user.progress, "listing", 0, false);
 	d->fingerprint = top->file->attr.ino;
 	status = list_target_dir(d, top);
-	cluster_drop_ahead(d->ctl->cluster);
-	(void)progress_end(&d->x->progress);
+	cluster_drop_ahead(d->cluster);
+	(void)progress_end(d->x->plan.user.progress);
 	return status;
 }

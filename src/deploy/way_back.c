@@ -4,10 +4,13 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/param.h>
+#include "../base/check.h"
 #include "../sync/tree.h"
 #include "../cluster/dirs.h"
 #include "../cluster/xattrs.h"
 #include "deploy.h"
+
+#define GO_BACK_TIMEOUT_MS 60000u
 
 /* ---- saving the old files before the deployment ---- */
 
@@ -97,7 +100,7 @@ const char *deploy_find_obstacle(const struct deploy *d)
 int deploy_keep_old(struct deploy *d)
 {
 	const struct deploy_change *end = d->changes + d->n_changes;
-	struct pipeline p = {.cluster = d->ctl->cluster};
+	struct pipeline p = {.cluster = d->cluster};
 	int rc;
 
 	for (const struct deploy_change *c = d->changes; c < end; c++)
@@ -106,9 +109,9 @@ int deploy_keep_old(struct deploy *d)
 	rc = pipeline_drain(&p);
 	for (const struct deploy_change *c = d->changes; rc == 0 && c < end; c++)
 		if (loses_inode(c) && deploy_file(c->old)->has_xattrs)
-			rc = xattrs_each(d->ctl->cluster, c->old->file->attr.ino, keep_xattr,
+			rc = xattrs_each(d->cluster, c->old->file->attr.ino, keep_xattr,
 			                 &deploy_file(c->old)->xattrs);
-	return rc == 0 ? CTL_DONE : deploy_failed(d, d->top, rc);
+	return rc == 0 ? 0 : deploy_failed(d, d->top, rc);
 }
 
 /* ---- checking that the directory has not changed since the deployment ---- */
@@ -134,7 +137,7 @@ static int read_unchanged(struct deploy *d, struct deploy *back, struct tree_nam
 {
 	size_t n_missing = wanted != NULL ? HASH_COUNT(wanted->children) : 0;
 	struct dir_list list = {0};
-	int rc = cluster_list_dir(d->ctl->cluster, dir->file->attr.ino, &list);
+	int rc = cluster_list_dir(d->cluster, dir->file->attr.ino, &list);
 
 	for (size_t i = 0; rc == 0 && i < list.n; i++) {
 		const struct dir_entry *e = &list.at[i];
@@ -173,9 +176,9 @@ static int begin_way_back(struct deploy *d, struct deploy *back)
 	struct fs_attr attr = {0};
 	int rc;
 
-	*back = (struct deploy){d->ctl,
+	*back = (struct deploy){d->cluster,
 	                        d->x,
-	                        d->excluded,
+	                        .excluded = d->excluded,
 	                        .rights = d->rights,
 	                        .spool = d->spool,
 	                        .is_way_back = true,
@@ -183,7 +186,7 @@ static int begin_way_back(struct deploy *d, struct deploy *back)
 	trees_begin(&back->trees);
 	back->top = back->trees.present.root;
 	do {
-		rc = cluster_resolve(d->ctl->cluster, d->top->key,
+		rc = cluster_resolve(d->cluster, d->top->key,
 		                     (size_t)(text.p - d->top->key) + text.len, &attr);
 		if (rc == 0)
 			back->top = trees_add(&back->trees, back->top, text, &attr, false);
@@ -193,7 +196,7 @@ static int begin_way_back(struct deploy *d, struct deploy *back)
 		rc = is_as_deployed(d, d->top, &attr) ? read_unchanged(d, back, back->top, d->top,
 		                                                       deploy_file(d->top)->present)
 		                                      : RFS_EPRECONDITION;
-	cluster_drop_ahead(d->ctl->cluster);
+	cluster_drop_ahead(d->cluster);
 	return rc == -ENOENT || rc == -ENOTDIR || rc == -ESTALE ? RFS_EPRECONDITION : rc;
 }
 
@@ -241,31 +244,35 @@ static void restore_xattrs_of_dirs(const struct deploy *back)
 		struct fs_attr now;
 
 		if (dir != NULL && trees_is_dir(dir) && deploy_file(dir)->xattrs.len > 0 &&
-		    (cluster_resolve(back->ctl->cluster, dir->key, strlen(dir->key), &now) != 0 ||
+		    (cluster_resolve(back->cluster, dir->key, strlen(dir->key), &now) != 0 ||
 		     deploy_send_xattrs(back, dir, now.ino) != 0))
-			(void)ctl_error(back->ctl, CTL_NO,
-			                "%s: cannot restore its extended attributes", dir->key);
+			dialog_warn(back->x->plan.user.dialog,
+			            "%s: cannot restore its extended attributes", dir->key);
 	}
 }
 
 int deploy_go_back(struct deploy *d)
 {
-	struct copying x = {.ctl = d->ctl, .plan.ctl = d->ctl};
+	const uint64_t timeout_ms = d->cluster->timeout_ms;
+	struct copying x = {d->cluster, .plan = {d->cluster, d->x->plan.user}};
 	struct deploy back;
-	int rc = begin_way_back(d, &back), status;
+	int rc;
 
-	if (rc == 0) {
+	rfs_check(d->index != 0 && d->x->failure.code == 0);
+	d->cluster->timeout_ms = MAX(timeout_ms, GO_BACK_TIMEOUT_MS);
+	if ((rc = begin_way_back(d, &back)) == 0) {
 		back.x = &x;
 		want_old(&back, back.trees.wanted.root, d->trees.present.root,
 		         back.trees.present.root);
-		if ((status = deploy_plan(&back)) == CTL_DONE)
-			status = deploy_send(&back);
-		rc = status == CTL_DONE                                ? 0
-		     : status == CTL_NO_ANSWER || interrupts_pending() ? RFS_EUNKNOWN
-		                                                       : -ECANCELED;
+		if ((rc = deploy_plan(&back)) != 0 || (rc = deploy_send(&back)) != 0)
+			rc = cluster_is_unanswered(rc) || cluster_is_interrupted(d->cluster)
+			             ? RFS_EUNKNOWN
+			             : -ECANCELED;
+		d->x->failure = x.failure;
 	}
 	if (rc == 0)
 		restore_xattrs_of_dirs(&back);
+	d->cluster->timeout_ms = timeout_ms;
 	plan_free(&x.plan);
 	free(back.changes);
 	buf_free(&back.piece);

@@ -1,12 +1,12 @@
-/* Checks on the client whether a directory can get its own history mode, which makes it a zone (see new_zone.h). */
-#include "new_zone.h"
+/* Checks on the client whether a directory can get its own history mode, which makes it a zone (model/access.h).
+ * These checks mirror those of the state machine in store/ops/cluster/rezone.c. */
+#include "settings.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include "../base/hash.h"
 #include "../base/mem.h"
-#include "../cluster/cluster.h"
 #include "../cluster/dirs.h"
 #include "../cluster/own_rights.h"
 
@@ -48,11 +48,11 @@ static bool is_zone(const struct access_table *t, uint64_t ino)
 	return dir != NULL && dir->zone != 0;
 }
 
-static int add_children(struct ctl *ctl, const struct access_table *t, uint64_t ino,
+static int add_children(struct cluster *cluster, const struct access_table *t, uint64_t ino,
                         struct member **all)
 {
 	struct dir_list dir = {0};
-	int rc = cluster_list_dir(ctl->cluster, ino, &dir);
+	int rc = cluster_list_dir(cluster, ino, &dir);
 
 	for (size_t i = 0; rc == 0 && i < dir.n; i++) {
 		if (!is_zone(t, dir.at[i].attr.ino))
@@ -67,18 +67,18 @@ static int add_children(struct ctl *ctl, const struct access_table *t, uint64_t 
 /* Returns -EXDEV if the file `m` has a hard link outside the directory tree that is being checked. That is the case if
  * m->names is less than the file's link count. If the file's ctime has changed since the tree was listed, both numbers
  * may be outdated, so the result is 0. */
-static int check_links(struct ctl *ctl, const struct member *m)
+static int check_links(struct cluster *cluster, const struct member *m)
 {
 	struct fs_result now;
 	int rc;
 
 	if (S_ISDIR(m->attr.mode) || m->names >= m->attr.nlink)
 		return 0;
-	rc = cluster_ask(ctl->cluster, &(struct fs_op){FS_OP_GETATTR, .ino = m->attr.ino}, &now);
+	rc = cluster_ask(cluster, &(struct fs_op){FS_OP_GETATTR, .ino = m->attr.ino}, &now);
 	return rc == 0 && now.attr.ctime_ns == m->attr.ctime_ns ? -EXDEV : rc;
 }
 
-static int check_tree(struct ctl *ctl, const struct access_table *t, uint64_t top)
+static int check_tree(struct cluster *cluster, const struct access_table *t, uint64_t top)
 {
 	struct member *all = NULL;
 	int rc = 0;
@@ -87,15 +87,15 @@ static int check_tree(struct ctl *ctl, const struct access_table *t, uint64_t to
 	/* add_children() appends the inodes that it finds, so this loop reaches them too. */
 	for (const struct member *m = all; m != NULL && rc == 0; m = m->hh.next)
 		if (S_ISDIR(m->attr.mode))
-			rc = add_children(ctl, t, m->attr.ino, &all);
+			rc = add_children(cluster, t, m->attr.ino, &all);
 	for (const struct member *m = all; m != NULL && rc == 0; m = m->hh.next)
-		rc = check_links(ctl, m);
+		rc = check_links(cluster, m);
 	free_members(all);
 	/* -ENOENT and -ESTALE only mean that the tree changed during the check, so ignore them. */
 	return rc == -ENOENT || rc == -ESTALE ? 0 : rc;
 }
 
-static int check_zone(struct ctl *ctl, const struct access_table *t, uint64_t ino)
+static int check_zone(struct cluster *cluster, const struct access_table *t, uint64_t ino)
 {
 	size_t zones = 0;
 
@@ -105,18 +105,18 @@ static int check_zone(struct ctl *ctl, const struct access_table *t, uint64_t in
 		zones += t->dirs[i].zone != 0;
 	if (zones >= ACCESS_ZONES_MAX)
 		return -EUSERS;
-	return ino != 0 ? check_tree(ctl, t, ino) : 0;
+	return ino != 0 ? check_tree(cluster, t, ino) : 0;
 }
 
-int new_zone_check(struct ctl *ctl, uint64_t ino)
+int history_check_new_zone(struct cluster *cluster, uint64_t ino)
 {
 	struct own_rights rights;
-	int rc = own_rights_get(ctl->cluster, &rights);
+	int rc = own_rights_get(cluster, &rights);
 
 	/* Skip check_zone() if access rules restrict the user (rights.view is set). Such a user is not an admin, and
 	 * should see the cluster's "permission denied" instead of an error from check_zone(). */
 	if (rc == 0 && rights.view == NULL)
-		rc = check_zone(ctl, rights.table, ino);
+		rc = check_zone(cluster, rights.table, ino);
 	own_rights_free(&rights);
 	return rc;
 }

@@ -155,7 +155,7 @@ static int update_attributes(const struct merge *m, const struct tree_step *step
 
 static int add_link(const struct merge *m, const struct tree_step *step)
 {
-	const struct tree_name *name = merge_find_path(m->trees.wanted.root, fs_str_of(step->key));
+	const struct tree_name *name = trees_find_path(m->trees.wanted.root, fs_str_of(step->key));
 
 	return merge_ask(&m->cluster,
 	                 &(struct fs_op){FS_OP_LINK, .ino = merge_file(step->wanted)->ino,

@@ -13,7 +13,7 @@ static bool is_mergeable(const struct tree_file *f)
 
 void merge_add_conflict(struct merge *m, const struct tree_name *name)
 {
-	merge_keys_add(&m->conflicts, name->parent != NULL ? name->key : "/");
+	text_list_add(&m->conflicts, "%s", name->parent != NULL ? name->key : "/");
 }
 
 void merge_keep_names(const struct tree_file *b)
@@ -173,8 +173,8 @@ int merge_list_kept(struct merge *m)
 		if (rc < 0)
 			return rc;
 		if (rc == 1)
-			merge_keys_add(&m->kept, name->key);
+			text_list_add(&m->kept, "%s", name->key);
 	}
-	merge_keys_sort(&m->kept);
+	text_list_sort(&m->kept, NULL);
 	return 0;
 }

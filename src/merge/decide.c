@@ -117,8 +117,8 @@ static int list_steps(struct merge *m)
 	trees_pair(&m->sides);
 	if ((rc = merge_choose(m)) != 0 || (rc = merge_reconcile(m)) != 0)
 		return rc;
-	merge_keys_sort(&m->conflicts);
-	merge_keys_sort(&m->open_dirs);
+	text_list_sort(&m->conflicts, NULL);
+	text_list_sort(&m->open_dirs, NULL);
 	m->trees = (struct trees){.follows_inodes = true, .file_bytes = sizeof(struct merge_file)};
 	trees_begin(&m->trees);
 	add_present(m, m->trees.present.root, m->sides.present.root);
@@ -188,11 +188,11 @@ void merge_free(struct merge *m)
 {
 	trees_free(&m->sides);
 	trees_free(&m->trees);
-	merge_keys_free(&m->conflicts);
-	merge_keys_free(&m->kept);
-	merge_keys_free(&m->open_dirs);
-	merge_keys_free(&m->destroyed);
-	merge_keys_free(&m->forgotten);
+	text_list_free(&m->conflicts);
+	text_list_free(&m->kept);
+	text_list_free(&m->open_dirs);
+	text_list_free(&m->destroyed);
+	text_list_free(&m->forgotten);
 	access_free(m->backup.access);
 	access_free(m->cluster.access);
 	free(m->access);

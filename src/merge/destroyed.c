@@ -10,10 +10,10 @@ static int check_old_file(struct merge *m, const struct tree_name *name)
 	const int rc = merge_ask(&m->backup, &op, NULL);
 
 	if (rc == RFS_EDESTROYED)
-		merge_keys_add(merge_find_path(m->sides.wanted.root, fs_str_of(name->key)) != NULL
-		                       ? &m->forgotten
-		                       : &m->destroyed,
-		               name->key);
+		text_list_add(trees_find_path(m->sides.wanted.root, fs_str_of(name->key)) != NULL
+		                      ? &m->forgotten
+		                      : &m->destroyed,
+		              "%s", name->key);
 	return merge_is_unavailable(rc) ? 0 : rc;
 }
 
@@ -30,7 +30,7 @@ int merge_find_destroyed(struct merge *m)
 		if (rc == 0 && S_ISREG(name->file->attr.mode))
 			rc = check_old_file(m, name);
 	trees_free(&old);
-	merge_keys_sort(&m->destroyed);
-	merge_keys_sort(&m->forgotten);
+	text_list_sort(&m->destroyed, NULL);
+	text_list_sort(&m->forgotten, NULL);
 	return rc;
 }

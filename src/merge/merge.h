@@ -9,22 +9,29 @@
  * If both sides changed a file, the history may show that one side only renamed it and the other only wrote to it. Both
  * changes are then kept. Otherwise the file is a conflict, and stays as it is in the cluster.
  *
- * Call merge_decide(), merge_apply(), merge_write_receipt() and merge_free(), in this order. These functions print
- * nothing. They access both sides only through merge_side.ask(), and pass on its errors. */
+ * A merge has these stages (run.c):
+ *
+ *   merge_plan()     merge_decide() reads both trees (sides.c, decide.c), checks that they have a common origin (fit.c),
+ *                    decides for each file (choose.c, compare.c), cancels decisions that do not fit together
+ *                    (reconcile.c), and compares the access rules (protections.c) and what was erased (destroyed.c).
+ *                    Then the user sees the risks (plan/plan.h).
+ *   merge_execute()  revokes certificates, locks the files, and decides once more. merge_apply() changes the cluster
+ *                    (apply.c, copy.c), and merge_write_receipt() records that (receipt.c).
+ *   merge_finish()   notifies the leader.
+ *
+ * The functions with a struct merge return the errors of cluster_wait(). */
 #ifndef RFS_MERGE_MERGE_H
 #define RFS_MERGE_MERGE_H
 
-#include "../model/access.h"
+#include "../plan/plan.h"
 #include "../roster/roster.h"
-#include "../plan/trees.h"
 
 struct merge_side {
-	/* Execute `op` on this side of the merge, and return res->err. res->data must stay valid until the next call
-	 * for this side. The backup gets only reads. The cluster also gets writes, so the callback for the cluster must
-	 * use a client that has a session. */
-	int (*ask)(void *ctx, const struct fs_op *op, struct fs_result *res);
-	void *ctx;
-	struct roster roster; /* borrowed; may be empty */
+	struct cluster *cluster; /* the backup gets only reads */
+	struct roster roster;    /* borrowed; may be empty */
+
+	/* If not NULL, changes of files go through plan_change(). */
+	struct plan *plan;
 
 	/* Set by merge_decide(): */
 	uint64_t index; /* the index of the last log entry that this side has applied */
@@ -73,11 +80,6 @@ struct merge_access {
 	uint32_t level;
 };
 
-struct merge_keys {
-	char **at;
-	size_t n, cap;
-};
-
 /* The record of a finished merge, stored in the cluster. That merge covered the backup's log entries from after + 1 to
  * `upto`. `at` is the cluster's log index when the merge finished. */
 struct merge_receipt {
@@ -104,15 +106,15 @@ struct merge {
 	/* The plan of the merge: trees.present is the cluster's current tree, trees.wanted is the tree after the merge,
 	 * and trees.steps turn the first into the second. */
 	struct trees trees;
-	struct merge_keys conflicts; /* the paths of the conflicting files, sorted */
-	struct merge_keys destroyed,
+	struct text_list conflicts; /* the paths of the conflicting files, sorted */
+	struct text_list destroyed,
 	        forgotten; /* paths erased on the backup's side by `destroy` and `history forget` */
 	/* Files that the backup's side removed, but that the merge keeps because the cluster changed them. */
-	struct merge_keys kept;
+	struct text_list kept;
 	/* Directories that both sides changed, and whose permissions admit more users in the cluster than in the
 	 * backup. The merge copies nothing into these directories, because that could expose private files. Each entry
 	 * is a text such as "/dir (mode 0700, owner 0:0)", with the mode and owner from the backup. */
-	struct merge_keys open_dirs;
+	struct text_list open_dirs;
 	struct merge_access *access;
 	size_t n_access, cap_access;
 	/* The record of an earlier merge of this backup, or of another backup from the same side of the split. All
@@ -139,9 +141,25 @@ int merge_apply_access_only(struct merge *m);
 int merge_write_receipt(const struct merge *m);
 void merge_free(struct merge *m);
 
-void merge_keys_add(struct merge_keys *keys, const char *key); /* copies `key` */
-void merge_keys_sort(struct merge_keys *keys);                 /* also removes duplicates */
-void merge_keys_free(struct merge_keys *keys);
+/* A whole merge. The caller sets `input`, and the cluster and the user of `plan`. It frees `merge`, `plan` and the
+ * failures. */
+struct merge_run {
+	struct merge input; /* `merge` before merge_decide(), kept to plan the merge again */
+	struct merge merge;
+	struct plan plan;
+	bool lacks_roster; /* the cluster's list of certificates is unavailable */
+	/* Why merge_execute() has changed no file. It still restricts the access rules, which may set `failure` too. */
+	struct failure obstacle;
+	bool is_blocked; /* the obstacle are the files with plan_file.is_blocked */
+	struct failure failure;
+};
+
+/* Both return 0, or the code of r->failure or r->obstacle. */
+int merge_plan(struct merge_run *r);
+int merge_execute(struct merge_run *r);
+/* Notify the leader that the backup was merged up to `newest`, so that the leader can close the split (roster/split.h)
+ * from which the backup came. Does nothing unless every change in the backup is in the cluster or is a conflict. */
+void merge_finish(const struct merge_run *r, struct raft_pos newest);
 
 static inline bool merge_is_carried_over(const struct merge_access *a)
 {

@@ -57,7 +57,7 @@ static inline bool merge_is_changed(const struct merge *m, const struct tree_fil
 
 /* ---- sides.c ---- */
 
-/* Execute `op` on the side `s`. `res` may be NULL. */
+/* Execute `op` on the side `s`. `res` may be NULL; its data is valid until the next call for that side. */
 int merge_ask(const struct merge_side *s, const struct fs_op *op, struct fs_result *res);
 /* Read all files of the side `s`, as they were at the history point `at` (0: as they are now), into the empty tree
  * `root`. The status reports that `raftctl sync` stores in the cluster are skipped. */
@@ -70,7 +70,6 @@ bool merge_is_unavailable(int rc);
  * merges (MERGE_RECEIPT_PREFIX) are skipped. */
 int merge_list_xattrs(const struct merge_side *s, uint64_t at, uint64_t ino, struct buf *names);
 struct tree_name *merge_next_name(const struct tree_name *name);
-struct tree_name *merge_find_path(struct tree_name *root, struct fs_str path); /* or NULL */
 
 /* ---- compare.c ---- */
 

@@ -1,9 +1,7 @@
 /* choose.c decides for each file separately what the merge does with it. This module finds the decisions that are
  * invalid in combination, such as two renames that form a cycle, and turns them into conflicts. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include "../base/mem.h"
 #include "merge_priv.h"
 
 /* ---- SQLite databases: a database and its journal files must all come from the same side ---- */
@@ -95,10 +93,10 @@ static int mark_boundaries(const struct merge *m)
 	if (rc != 0)
 		return rc;
 	for (struct reader r = reader_of(res.data, res.data_len); fs_quota_next(&r, &q);)
-		if ((dir = merge_find_path(m->sides.present.root, q.path)) != NULL)
+		if ((dir = trees_find_path(m->sides.present.root, q.path)) != NULL)
 			merge_name(dir)->has_quota = true;
 	for (size_t i = 0; i < t->n_dirs; i++)
-		if ((dir = merge_find_path(m->sides.present.root, t->dirs[i].path)) != NULL)
+		if ((dir = trees_find_path(m->sides.present.root, t->dirs[i].path)) != NULL)
 			merge_name(dir)->is_zone = t->dirs[i].zone != 0;
 	return 0;
 }
@@ -201,11 +199,9 @@ static bool admits_more(const struct fs_attr *now, const struct fs_attr *old)
 static void note_open_dir(struct merge *m, const struct tree_name *dir)
 {
 	const struct fs_attr *a = &dir->file->attr;
-	char *text = mem_printf("/%s (mode %04o, owner %u:%u)", dir->key, a->mode & 07777, a->uid,
-	                        a->gid);
 
-	merge_keys_add(&m->open_dirs, text);
-	free(text);
+	text_list_add(&m->open_dirs, "/%s (mode %04o, owner %u:%u)", dir->key, a->mode & 07777,
+	              a->uid, a->gid);
 }
 
 /* Whether the backup's file `name` will still be below the directory `dir` after the merge. The cluster may have moved

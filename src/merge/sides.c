@@ -11,9 +11,14 @@
 
 int merge_ask(const struct merge_side *s, const struct fs_op *op, struct fs_result *res)
 {
+	const bool changes_file = op->kind == FS_OP_PUT || op->kind == FS_OP_RESTORE ||
+	                          op->kind == FS_OP_RENAME || op->kind == FS_OP_LINK ||
+	                          op->kind == FS_OP_SETATTR;
 	struct fs_result ignored;
 
-	return s->ask(s->ctx, op, res != NULL ? res : &ignored);
+	if (changes_file && s->plan != NULL)
+		return plan_change(s->plan, *op, res != NULL ? res : &ignored);
+	return cluster_ask(s->cluster, op, res);
 }
 
 bool merge_is_unavailable(int rc)
@@ -29,19 +34,6 @@ struct tree_name *merge_next_name(const struct tree_name *name)
 	while (name != NULL && name->hh.next == NULL)
 		name = name->parent;
 	return name != NULL ? name->hh.next : NULL;
-}
-
-struct tree_name *merge_find_path(struct tree_name *root, struct fs_str path)
-{
-	struct tree_name *name = root;
-	struct fs_str rest = path, text;
-
-	while (name != NULL && key_table_path_next(path, &rest, &text)) {
-		const struct tree_name *dir = name;
-
-		HASH_FIND(hh, dir->children, text.p, text.len, name);
-	}
-	return name;
 }
 
 static int add_entry(struct trees *t, struct tree_name *dir, const struct fs_dirent *d)

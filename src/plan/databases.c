@@ -101,9 +101,9 @@ static int take_header(void *candidate, struct cluster_call *call)
 	return ignore_absence(call->result.err);
 }
 
-static int read_candidates(struct ctl *ctl, struct candidates *all)
+static int read_candidates(struct cluster *cluster, struct candidates *all)
 {
-	struct pipeline p = {.cluster = ctl->cluster};
+	struct pipeline p = {.cluster = cluster};
 
 	for (size_t i = 0; i < all->n; i++) {
 		for (size_t k = 0; k < N_MEMBERS; k++) {
@@ -168,7 +168,7 @@ int plan_find_databases(struct plan *plan)
 	list_candidates(plan->database_steps, &all);
 	for (size_t i = 0; i < plan->n; i++)
 		plan->files[i].is_unmerged_log = false;
-	rc = read_candidates(plan->ctl, &all);
+	rc = read_candidates(plan->cluster, &all);
 	for (size_t i = 0; i < all.n; i++) {
 		for (size_t k = 0; k < N_MEMBERS; k++) {
 			if (all.at[i].is_database && all.at[i].files[k].ino != 0)

@@ -12,12 +12,14 @@
  * database are guarded. For a database in WAL mode, the fcntl(2) lock is exclusive instead of shared. */
 #include <errno.h>
 #include <unistd.h>
+#include "../base/check.h"
 #include "../cluster/pipeline.h"
 #include "plan.h"
 
 /* The most files that one command locks. A session can hold 65,536 locks, and each file needs two. For any further
  * files, the command only checks the cluster's list of locks. */
 #define GUARDED_FILES_MAX 32000u
+#define POLL_MS           20u
 #define END_OF_BYTES      (1ull << 63)
 
 /* The locks on one file: `n` consecutive entries of a struct lock_list, starting at `at`. */
@@ -57,8 +59,8 @@ static int judge_files(struct plan *plan, struct lock_list *all)
 
 			plan_judge_lock(f, l,
 			                plan_is_guarded(f) && (l->flags & FS_F_LOCK_WAIT) == 0 &&
-			                        plan->is_own_lock != NULL &&
-			                        plan->is_own_lock(plan->ctl, l));
+			                        plan->user.is_own_lock != NULL &&
+			                        plan->user.is_own_lock(plan->cluster, l));
 		}
 		if (f->is_blocked)
 			rc = -EAGAIN;
@@ -68,7 +70,7 @@ static int judge_files(struct plan *plan, struct lock_list *all)
 
 int plan_find_locks(struct plan *plan)
 {
-	struct lock_list all = {.cluster = plan->ctl->cluster};
+	struct lock_list all = {.cluster = plan->cluster};
 	int rc = plan_find_databases(plan);
 
 	if (rc == 0 && plan->n > 0)
@@ -108,7 +110,7 @@ static const struct fs_lock *find_exclusive(struct file_locks of, uint32_t kind,
 }
 
 /* Lock the file `f`, except for the ranges that already have an exclusive lock. `of` lists the file's existing locks.
- * Every exclusive lock in that list is held on raftctl's behalf, for example by flock(1). Otherwise plan_lock() would
+ * Every exclusive lock in that list is held on raftctl's behalf, for example by flock(1). Otherwise try_locks() would
  * have failed before calling this function. `kind` selects a flock lock (0) or byte-range locks (FS_F_LOCK_BYTES). */
 static void lock_around_own(struct pipeline *p, struct plan_file *f, struct file_locks of,
                             uint32_t kind)
@@ -127,10 +129,10 @@ static void lock_around_own(struct pipeline *p, struct plan_file *f, struct file
 	}
 }
 
-int plan_lock(struct plan *plan)
+static int try_locks(struct plan *plan)
 {
-	struct lock_list all = {.cluster = plan->ctl->cluster};
-	struct pipeline p = {.cluster = plan->ctl->cluster};
+	struct lock_list all = {.cluster = plan->cluster};
+	struct pipeline p = {.cluster = plan->cluster};
 	int rc = plan_find_databases(plan);
 
 	if (rc != 0)
@@ -158,17 +160,35 @@ int plan_lock(struct plan *plan)
 	return rc;
 }
 
-void plan_fence(const struct plan *plan, uint64_t session, struct fs_op *op)
+int plan_lock(struct plan *plan, uint64_t wait_ms)
 {
-	if (plan->n_guarded == 0)
-		return;
-	op->flags |= FS_F_FENCED;
-	op->lock_session = session;
+	const uint64_t deadline_ms = cluster_now_ms(plan->cluster) + wait_ms;
+	int rc;
+
+	rfs_check(plan->n_guarded == 0 && !plan->user.is_dry);
+	while ((rc = try_locks(plan)) == -EAGAIN &&
+	       cluster_pause(plan->cluster, POLL_MS, deadline_ms))
+		continue;
+	if (plan->cluster->client != NULL)
+		plan->session = client_session(plan->cluster->client);
+	return rc;
+}
+
+int plan_change(struct plan *plan, struct fs_op op, struct fs_result *result)
+{
+	rfs_check(!plan->user.is_dry);
+	if (plan->n_guarded > 0) {
+		op.flags |= FS_F_FENCED;
+		op.lock_session = plan->session;
+	}
+	if (cluster_ask(plan->cluster, &op, result) == 0)
+		plan->index = result->index;
+	return result->err;
 }
 
 void plan_unlock(struct plan *plan)
 {
-	struct pipeline p = {.cluster = plan->ctl->cluster};
+	struct pipeline p = {.cluster = plan->cluster};
 
 	for (; plan->n_guarded > 0; plan->n_guarded--) {
 		struct plan_file *f = &plan->files[plan->n_guarded - 1];

@@ -1,10 +1,10 @@
 /* Asks the cluster what its history keeps, and whether the history has space for the file contents that a command will
  * overwrite or remove. */
-#include "../raftctl/core/survey.h"
-#include "../model/features.h"
-#include "../cluster/cluster.h"
+#include "../cluster/nodes.h"
 #include "../cluster/own_rights.h"
-#include "../raftctl/keys/calls/point.h"
+#include "../cluster/points.h"
+#include "../cluster/protocol.h"
+#include "../status/facts.h"
 #include "plan.h"
 
 #define SURVEY_MS 2000u
@@ -25,7 +25,7 @@ static const char *find_shortage(const struct plan *plan, const struct past_stat
 	uint64_t bytes_max = history->bytes_max;
 
 	while (s != NULL && s->pending > 0 &&
-	       cluster_await_event(plan->ctl->cluster, SURVEY_MS, CLUSTER_NO_DEADLINE))
+	       cluster_await_event(plan->cluster, SURVEY_MS, CLUSTER_NO_DEADLINE))
 		continue;
 	for (size_t i = 0; s != NULL && i < s->n; i++) {
 		const struct wire_status *st = &s->nodes[i].status;
@@ -53,7 +53,8 @@ static bool needs_survey(const struct plan *plan)
 
 	for (const struct plan_file *f = plan->files; f < plan->files + plan->n; f++)
 		bytes += (f->effects & PLAN_ENDS_CONTENTS) != 0 ? f->size : 0;
-	return !plan->has_snapshot && bytes > (plan->needs_no_room ? 0 : SURVEY_BYTES);
+	return plan->cluster->client != NULL && !plan->has_snapshot &&
+	       bytes > (plan->needs_no_room ? 0 : SURVEY_BYTES);
 }
 
 /* If the history is off for the whole cluster, no loss is reported, because users then do not expect to get old
@@ -63,33 +64,33 @@ int plan_find_losses(struct plan *plan)
 	struct plan_file *const end = plan->files + plan->n;
 	struct past_status history = {.mode = PAST_OFF};
 	const struct survey *survey =
-	        needs_survey(plan) ? cluster_survey_start(plan->ctl->cluster, SURVEY_MS, GRACE_MS)
+	        needs_survey(plan) ? cluster_survey_start(plan->cluster, SURVEY_MS, GRACE_MS)
 	                           : NULL;
 	struct own_rights rights;
-	const char *shortage;
+	const char *shortage = NULL;
 	bool keeps_some = false;
 	uint64_t bytes = 0;
 	int rc;
 
 	/* Fetch the access rules and the history's status again. They may have changed while the command was reading
 	 * its input or waiting for the user. */
-	if (client_protocol_version(plan->ctl->cluster->client) >= FEATURE_HISTORY)
-		cluster_send_ahead(plan->ctl->cluster, &(struct fs_op){.kind = FS_OP_PAST_LIST});
-	rc = own_rights_get(plan->ctl->cluster, &rights);
-	if (rc == 0 && client_protocol_version(plan->ctl->cluster->client) >= FEATURE_HISTORY)
-		rc = cluster_history_status(plan->ctl->cluster, &history);
+	if (cluster_protocol_version(plan->cluster) >= FEATURE_HISTORY)
+		cluster_send_ahead(plan->cluster, &(struct fs_op){.kind = FS_OP_PAST_LIST});
+	rc = own_rights_get(plan->cluster, &rights);
+	if (rc == 0 && cluster_protocol_version(plan->cluster) >= FEATURE_HISTORY)
+		rc = cluster_history_status(plan->cluster, &history);
 	if (rc == 0 && history.mode != PAST_OFF)
 		bytes = plan_judge_losses(plan, rights.table, history.mode);
-	shortage = bytes > 0 && !plan->has_snapshot
-	                   ? find_shortage(plan, &history, survey, bytes, &keeps_some)
-	                   : NULL;
+	if (bytes > 0 && !plan->has_snapshot)
+		shortage = find_shortage(plan, &history, survey, bytes, &keeps_some);
 	for (struct plan_file *f = plan->files; f < end; f++) {
 		if (f->loss != NULL || (f->effects & PLAN_ENDS_CONTENTS) == 0 || f->size == 0)
 			continue;
 		f->loss = shortage;
 		f->may_stay = keeps_some;
 	}
-	cluster_surveys_end(plan->ctl->cluster);
+	if (survey != NULL)
+		cluster_surveys_end(plan->cluster);
 	own_rights_free(&rights);
 	return rc;
 }

@@ -17,13 +17,13 @@
 
 /* ---- locks held through inherited file descriptors ---- */
 
-static bool is_path_of(struct ctl *ctl, const char *path, uint64_t ino)
+static bool is_path_of(struct cluster *cluster, const char *path, uint64_t ino)
 {
 	struct mount_path p;
 	struct fs_attr attr;
-	const bool is_same = mount_path_begin(&p, ctl->cluster, path) &&
+	const bool is_same = mount_path_begin(&p, cluster, path) &&
 	                     mount_path_finish(&p, &(struct rfs_err){0}) == 0 &&
-	                     cluster_resolve(ctl->cluster, p.key, strlen(p.key), &attr) == 0 &&
+	                     cluster_resolve(cluster, p.key, strlen(p.key), &attr) == 0 &&
 	                     attr.ino == ino;
 
 	mount_path_end(&p);
@@ -31,9 +31,9 @@ static bool is_path_of(struct ctl *ctl, const char *path, uint64_t ino)
 }
 
 /* Whether the cluster still lists `lock`. Also returns true if the list cannot be fetched. */
-static bool is_still_held(struct ctl *ctl, const struct fs_lock *lock)
+static bool is_still_held(struct cluster *cluster, const struct fs_lock *lock)
 {
-	struct lock_list all = {.cluster = ctl->cluster};
+	struct lock_list all = {.cluster = cluster};
 	bool is_held = lock_list_get(&all, lock->session) != 0;
 
 	for (size_t i = 0; i < all.n; i++)
@@ -53,14 +53,14 @@ static bool is_range_free(int fd, int command, const struct fs_lock *lock)
 /* Whether `lock` is held through the descriptor `fd`. Only the holder of `lock` can get an exclusive lock on the same
  * range, so this function tests whether `fd` can get one. For an fcntl(2) lock, it asks with F_GETLK. flock(2) has no
  * such query, so for a flock lock the function really tries to lock the file. */
-static bool is_held_through(struct ctl *ctl, int fd, const struct fs_lock *lock)
+static bool is_held_through(struct cluster *cluster, int fd, const struct fs_lock *lock)
 {
 	if ((lock->flags & FS_F_LOCK_BYTES) != 0)
 		return (is_range_free(fd, F_OFD_GETLK, lock) || is_range_free(fd, F_GETLK, lock)) &&
-		       is_still_held(ctl, lock);
+		       is_still_held(cluster, lock);
 	if ((lock->flags & FS_F_LOCK_SHARED) != 0 || flock(fd, LOCK_EX | LOCK_NB) != 0)
 		return false;
-	if (is_still_held(ctl, lock))
+	if (is_still_held(cluster, lock))
 		return true;
 	/* The holder had just released `lock`, so the flock() above took a new lock. Release it again. */
 	(void)flock(fd, LOCK_UN);
@@ -69,7 +69,7 @@ static bool is_held_through(struct ctl *ctl, int fd, const struct fs_lock *lock)
 
 /* Whether the process `pid` has a descriptor for the file that `lock` is on. If `pid` is raftctl itself, a descriptor
  * counts only if `lock` is held through it. */
-static bool has_descriptor(struct ctl *ctl, pid_t pid, const struct fs_lock *lock)
+static bool has_descriptor(struct cluster *cluster, pid_t pid, const struct fs_lock *lock)
 {
 	const struct dirent *e;
 	char path[PATH_MAX];
@@ -83,9 +83,9 @@ static bool has_descriptor(struct ctl *ctl, pid_t pid, const struct fs_lock *loc
 		const ssize_t len = readlinkat(dirfd(fds), e->d_name, path, sizeof(path) - 1);
 
 		path[len > 0 ? len : 0] = '\0';
-		has = path[0] == '/' && is_path_of(ctl, path, lock->ino) &&
+		has = path[0] == '/' && is_path_of(cluster, path, lock->ino) &&
 		      (pid != getpid() ||
-		       is_held_through(ctl, (int)strtol(e->d_name, NULL, 10), lock));
+		       is_held_through(cluster, (int)strtol(e->d_name, NULL, 10), lock));
 	}
 	(void)closedir(fds);
 	return has;
@@ -111,7 +111,7 @@ static bool has_token(pid_t pid, const struct fs_lock *lock)
 	return has;
 }
 
-static bool is_held_by_wrapper(struct ctl *ctl, const struct fs_lock *lock)
+static bool is_held_by_wrapper(struct cluster *cluster, const struct fs_lock *lock)
 {
 	for (pid_t pid = getpid(); pid > 0;) {
 		char path[PROC_PATH_BYTES], stat[128];
@@ -121,7 +121,7 @@ static bool is_held_by_wrapper(struct ctl *ctl, const struct fs_lock *lock)
 		(void)files_read_start(path, stat, sizeof(stat)); /* "PID (NAME) S PARENT ..." */
 		if (has_token(pid, lock) ||
 		    (lock->pid == (uint32_t)pid && strstr(stat, " (flock) ") != NULL &&
-		     has_descriptor(ctl, pid, lock)))
+		     has_descriptor(cluster, pid, lock)))
 			return true;
 		end = strrchr(stat, ')');
 		pid = end != NULL ? (pid_t)strtol(end + strlen(") S"), NULL, 10) : 0;
@@ -129,8 +129,8 @@ static bool is_held_by_wrapper(struct ctl *ctl, const struct fs_lock *lock)
 	return false;
 }
 
-bool plan_is_lock_of_caller(struct ctl *ctl, const struct fs_lock *lock)
+bool plan_is_lock_of_caller(struct cluster *cluster, const struct fs_lock *lock)
 {
-	return ((lock->flags & FS_F_LOCK_BYTES) == 0 && is_held_by_wrapper(ctl, lock)) ||
-	       has_descriptor(ctl, getpid(), lock);
+	return ((lock->flags & FS_F_LOCK_BYTES) == 0 && is_held_by_wrapper(cluster, lock)) ||
+	       has_descriptor(cluster, getpid(), lock);
 }

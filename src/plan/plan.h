@@ -1,18 +1,30 @@
-/* Warns about the risks of `deploy`, `import`, `undo` and `revert`. A *plan* lists the existing files that the steps of
- * a comparison (trees.h) will change. risks.c decides, without I/O, which of them are locked, and whose contents the
- * history will not keep. The other files fetch the facts, print the risks, and ask the user before anything changes.
+/* The planner, which `deploy`, `import`, `merge`, `undo` and `revert` share. It finds the steps that turn one tree of
+ * files into another, and what these steps put at risk. A *plan* lists the existing files that the steps will change.
  *
- * A script gets the same warnings as a terminal, on standard error and in the JSON, but is not asked.
+ * A procedure goes through these stages:
  *
- * This is the shared header of all files in the folder. */
+ *   trees_*()           trees.c, steps.c       compare two trees, and list the steps (trees.h)
+ *   plan_take_steps()   risks.c                list the files that the steps change
+ *   plan_review()       losses.c, share.c      find the contents that the history will not keep
+ *                       locks.c, databases.c   find the files that other programs have locked
+ *   plan_confirm()      plan.c                 ask the user
+ *   plan_lock()         locks.c, own_locks.c   keep other programs from locking the files
+ *   plan_change()       locks.c                send each change, fenced by these locks
+ *   plan_unlock()
+ *
+ * The risks are data in struct plan_file. The callbacks of struct plan_user show them, and ask. trees.c, steps.c and
+ * risks.c do no I/O. */
 #ifndef RFS_PLAN_PLAN_H
 #define RFS_PLAN_PLAN_H
 
-#include "../raftctl/core/output.h"
+#include "../base/dialog.h"
+#include "../base/progress.h"
+#include "../base/text_list.h"
 #include "../cluster/lock_list.h"
 #include "trees.h"
 
-#define PLAN_LINES_MAX 20u /* the maximum lines in a printed list, except with --dry-run */
+#define PLAN_LINES_MAX    20u /* the maximum lines in a printed list, except with --dry-run */
+#define PLAN_LOCK_WAIT_MS 3000u
 #define PLAN_UNMERGED_LOG                                                                          \
 	"contains transactions that would corrupt the restored database. To checkpoint them, "     \
 	"stop the programs that use the database, then open and close it once"
@@ -28,6 +40,9 @@ enum plan_effect {
 	 * necessarily this one. */
 	PLAN_CHANGES_DATABASE = 8,
 };
+
+/* What plan_review() has found that the user must know about a file's locks. */
+enum plan_hazard { PLAN_HAZARD_NONE, PLAN_HAZARD_LOCK, PLAN_HAZARD_UNMERGED_LOG };
 
 struct plan_file {
 	/* The step that changes the file. Valid as long as the trees exist. NULL if the file is listed only because it
@@ -52,6 +67,7 @@ struct plan_file {
 	/* This is a non-empty -wal file. SQLite would apply its transactions to the restored database, so the file
 	 * blocks the command just as a lock does. */
 	bool is_unmerged_log;
+	enum plan_hazard hazard; /* plan_lock() updates the four flags above, but not this */
 };
 
 static inline bool plan_is_guarded(const struct plan_file *f)
@@ -59,13 +75,32 @@ static inline bool plan_is_guarded(const struct plan_file *f)
 	return (f->effects & (PLAN_OVERWRITES | PLAN_CHANGES_DATABASE)) != 0;
 }
 
-/* The existing files that a command will change, and the warnings about them. Initialize it with `ctl`, and zeros
- * elsewhere. */
+struct plan;
+
+/* The user who has started a procedure. Every pointer but `command` may be NULL; the user then agrees to everything. */
+struct plan_user {
+	const char *command; /* names the procedure in messages, such as "undo" */
+	const struct dialog *dialog;
+	struct progress *progress;
+	bool is_dry;                                      /* nothing will be changed */
+	bool can_ask;                                     /* `confirm` may wait for an answer */
+	void (*show)(void *ctx, const struct plan *plan); /* the losses and hazards of the files */
+	/* Returns 0 if the procedure may continue. Otherwise sets `f`. */
+	int (*confirm)(void *ctx, const struct plan *plan, struct failure *f);
+	void *ctx;
+	/* Returns whether `lock` is held on behalf of this user, so that it does not block the procedure. */
+	bool (*is_own_lock)(struct cluster *cluster, const struct fs_lock *lock);
+};
+
+/* The existing files that a command will change, and the warnings about them. Initialize it with `cluster` and `user`,
+ * and zeros elsewhere. */
 struct plan {
-	struct ctl *ctl;
+	struct cluster *cluster;
+	struct plan_user user;
 	/* Wait for an answer even from a script, if the script has a terminal. This is for commands that have prompted
-	 * in every release (confirm.h). */
+	 * in every release (base/dialog.h). */
 	bool asks_scripts;
+	bool needs_force; /* the same, and a user who cannot be asked does not agree */
 	/* The command has read its data from standard input, so the user's answer must be read from /dev/tty. */
 	bool has_used_stdin;
 	/* The command makes a snapshot before its first change, so the old contents are kept even if the history is
@@ -79,9 +114,6 @@ struct plan {
 	bool waits_for_locks;
 	/* If not NULL, plan_lock() locks all files of each SQLite database that these steps change. */
 	const struct trees *database_steps;
-	/* Returns whether `lock` is held on behalf of this command, so that it does not block the command. If NULL, all
-	 * locks are treated as belonging to other programs. */
-	bool (*is_own_lock)(struct ctl *ctl, const struct fs_lock *lock);
 
 	struct plan_file *files;
 	size_t n, cap;
@@ -89,8 +121,10 @@ struct plan {
 	uint64_t n_present, n_removed;
 	/* plan_lock() has requested locks for files among the first `n_guarded` entries of `files`. */
 	size_t n_guarded;
-	json_t *locked, *warnings; /* JSON arrays for the output; NULL while they are empty */
-	bool must_ask;
+	uint64_t session; /* the session that holds these locks */
+	uint64_t index;   /* the log index of the last successful plan_change(); 0: none */
+	struct text_list warnings;
+	bool must_ask; /* there is a warning, a loss or a lock */
 	/* Set if the contents of some file will certainly be lost, because the file is too large for the history, or
 	 * the history does not keep contents in its directory. */
 	bool has_sure_loss;
@@ -98,7 +132,7 @@ struct plan {
 
 /* ---- plan.c ---- */
 
-/* Print a warning that is specific to the calling command. plan_confirm() will then ask the user. */
+/* Record a warning that is specific to the calling procedure, and pass it to the dialog at once. */
 void plan_warn(struct plan *plan, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
 struct plan_count {
@@ -110,19 +144,9 @@ struct plan_count {
 struct plan_count plan_count_removals(const struct plan *plan);
 /* Warn if the plan removes more than half of the files in `dir`. The user probably gave the wrong directory or time. */
 void plan_warn_of_removals(struct plan *plan, const char *dir);
-/* Find and print the files whose old contents will be lost, and those that are locked. Returns an exit code. */
-int plan_show(struct plan *plan);
-/* Whether the command has --yes, --force or --dry-run. */
-bool plan_is_decided(const struct plan *plan);
-/* Whether the user can be asked for confirmation: there is a terminal, and none of --yes, --force and --dry-run is
- * given. */
-bool plan_can_ask(const struct plan *plan);
-/* Decide whether the command may continue, and return an exit code. With --yes, --force or --dry-run, it always may.
- * Otherwise, if a warning was printed, an interactive user is asked, and a script continues. With `needs_force`, a
- * script is asked too, and fails if it has no terminal. */
-int plan_confirm(const struct plan *plan, bool needs_force);
-/* Add the arrays "lost", "locked" and "warnings" to the command's JSON output `o`. */
-void plan_put_json(const struct plan *plan, json_t *o);
+/* Set `loss` and `hazard` in all files, and show them to the user. After a failure, shows what was found so far. */
+int plan_review(struct plan *plan, struct failure *f);
+int plan_confirm(const struct plan *plan, struct failure *f);
 void plan_free(struct plan *plan);
 
 /* ---- risks.c ---- */
@@ -157,19 +181,19 @@ int plan_find_databases(struct plan *plan);
 
 /* Set `is_locked` and `is_blocked` in all files of the plan, according to the cluster's current locks. */
 int plan_find_locks(struct plan *plan);
-/* Try once to lock the files for which plan_is_guarded() is true, so that other programs cannot get an exclusive lock
- * on them. The locks last until plan_unlock(), or until the session ends. Returns -EAGAIN if some files have
- * `is_blocked` set; no locks are held in that case. */
-int plan_lock(struct plan *plan);
-/* Fence `op`: make it fail with -ESTALE if `session`, in which plan_lock() took the locks, has ended. */
-void plan_fence(const struct plan *plan, uint64_t session, struct fs_op *op);
+/* Lock the files for which plan_is_guarded() is true, so that other programs cannot get an exclusive lock on them. The
+ * locks last until plan_unlock(), or until the session ends. Returns -EAGAIN if some files still have `is_blocked` set
+ * after `wait_ms` or an interruption; no locks are held in that case. */
+int plan_lock(struct plan *plan, uint64_t wait_ms);
+/* Like cluster_ask() for a change of files. It fails with -ESTALE if the session that held the locks has ended. */
+int plan_change(struct plan *plan, struct fs_op op, struct fs_result *result);
 void plan_unlock(struct plan *plan);
 
 /* ---- own_locks.c ---- */
 
-/* A callback for plan.is_own_lock. Returns whether raftctl's caller holds `lock` on behalf of raftctl, as in `flock
- * FILE raftctl undo FILE`. */
-bool plan_is_lock_of_caller(struct ctl *ctl, const struct fs_lock *lock);
+/* A callback for plan_user.is_own_lock. Returns whether raftctl's caller holds `lock` on behalf of raftctl, as in
+ * `flock FILE raftctl undo FILE`. */
+bool plan_is_lock_of_caller(struct cluster *cluster, const struct fs_lock *lock);
 
 /* ---- share.c ---- */
 

@@ -1,8 +1,8 @@
 /* Decides which files are at risk if a command carries out its planned steps (trees.h): files that are locked, and
  * files whose current contents would be lost. Does no I/O. */
 #include "../base/mem.h"
+#include "../cluster/points.h"
 #include "../model/key_table.h"
-#include "../raftctl/keys/calls/point.h"
 #include "plan.h"
 
 /* ---- what each step does to an existing file ---- */
@@ -85,12 +85,12 @@ enum past_mode plan_history_mode(const struct access_table *t, enum past_mode mo
 
 /* If the history will certainly not keep the contents of `f`, returns the reason. Otherwise returns NULL. `mode` is the
  * cluster's default for what the history keeps. */
-static const char *find_sure_loss(const struct ctl *ctl, const struct access_table *t,
+static const char *find_sure_loss(const struct cluster *cluster, const struct access_table *t,
                                   enum past_mode mode, const struct plan_file *f)
 {
-	if (cluster_is_too_large_to_keep(ctl->cluster, f->size))
-		return ctl->cluster->keeps_large ? "the history does not keep files above 1.5 MiB"
-		                                 : "the history does not keep files above 1 MiB";
+	if (cluster_is_too_large_to_keep(cluster, f->size))
+		return cluster->keeps_large ? "the history does not keep files above 1.5 MiB"
+		                            : "the history does not keep files above 1 MiB";
 	mode = plan_history_mode(t, mode, fs_str_of(f->key));
 	if (mode == PAST_OFF)
 		return "the history is off in this directory";
@@ -106,8 +106,8 @@ uint64_t plan_judge_losses(struct plan *plan, const struct access_table *t, enum
 	for (struct plan_file *f = plan->files; f < plan->files + plan->n; f++) {
 		if ((f->effects & PLAN_ENDS_CONTENTS) == 0)
 			continue;
-		f->loss = find_sure_loss(plan->ctl, t, mode, f);
-		plan->has_sure_loss |= cluster_is_too_large_to_keep(plan->ctl->cluster, f->size) ||
+		f->loss = find_sure_loss(plan->cluster, t, mode, f);
+		plan->has_sure_loss |= cluster_is_too_large_to_keep(plan->cluster, f->size) ||
 		                       (f->loss != NULL && !f->vanishes);
 		if (f->loss == NULL && f->vanishes)
 			f->loss =

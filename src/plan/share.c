@@ -9,8 +9,6 @@
 #include "../base/hash.h"
 #include "../base/mem.h"
 #include "../base/minmax.h"
-#include "../cluster/cluster.h"
-#include "../raftctl/keys/calls/point.h"
 #include "plan.h"
 
 /* A file or directory that competes for space in the history with the files that the command will change. If these
@@ -93,7 +91,7 @@ uint64_t plan_estimate_share(const struct plan *plan, uint64_t limit)
 	struct rival *rivals = NULL, *r, *next;
 	struct fs_quota usage;
 
-	while (own.len > 0 && cluster_next_page(plan->ctl->cluster, &pages))
+	while (own.len > 0 && cluster_next_page(plan->cluster, &pages))
 		while (fs_quota_next(&pages.page, &usage))
 			add_usage(&rivals, own, &usage);
 	for (uint32_t i = 0; i < own.len; i++)

@@ -10,6 +10,7 @@
  *   4. Remove the remaining directories that are not in the wanted tree, if phase 3 has emptied them.
  *   5. Set the mtimes of the directories. */
 #include <stdlib.h>
+#include "../base/check.h"
 #include "../base/mem.h"
 #include "trees.h"
 
@@ -226,6 +227,8 @@ static void set_times(struct trees *t, struct tree_name *wanted)
 
 void trees_list_steps(struct trees *t)
 {
+	rfs_check(t->n_steps == 0 &&
+	          t->wanted.root->match == t->present.root); /* after trees_pair() */
 	match_in_place(t->wanted.root);
 	for (const struct tree_file *f = t->files; f != NULL; f = f->next)
 		if (f->counterpart != NULL && !f->names->is_present)

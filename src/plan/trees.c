@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../base/mem.h"
+#include "../model/key_table.h"
 
 /* ---- lookups ---- */
 
@@ -22,6 +23,19 @@ struct tree_name *trees_find_name(const struct tree_name *dir, const char *text)
 
 	if (dir != NULL)
 		HASH_FIND_STR(dir->children, text, name);
+	return name;
+}
+
+struct tree_name *trees_find_path(struct tree_name *root, struct fs_str path)
+{
+	struct tree_name *name = root;
+	struct fs_str rest = path, text;
+
+	while (name != NULL && key_table_path_next(path, &rest, &text)) {
+		const struct tree_name *dir = name;
+
+		HASH_FIND(hh, dir->children, text.p, text.len, name);
+	}
 	return name;
 }
 

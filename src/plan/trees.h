@@ -160,6 +160,7 @@ struct tree_name *trees_add(struct trees *t, struct tree_name *dir, struct fs_st
  * NULL. */
 struct tree_name *trees_find_name(const struct tree_name *dir, const char *text);
 struct tree_file *trees_find_file(const struct tree *t, uint64_t ino);
+struct tree_name *trees_find_path(struct tree_name *root, struct fs_str path); /* or NULL */
 /* Returns the entry of the other tree that has the same name as `name`, and is in the corresponding directory. That
  * entry may be a different file. Returns NULL if there is none. Call this only after trees_pair(). */
 struct tree_name *trees_find_rival(const struct tree_name *name);

@@ -3,7 +3,6 @@
  * the leader's decision to keep no version of a file that changes too often. */
 #include "../../src/model/exact.h"
 #include "../../src/model/features.h"
-#include "../../src/cluster/cluster.h"
 #include "undo_copy.h"
 
 /* Enough log entries to free a removed tree, since each entry frees a part. */
@@ -14,8 +13,7 @@ enum command { EARLIER = 2000000000, UNDONE, OTHER }; /* command numbers that no
 struct undo_case {
 	struct past_watch *w;
 	struct undo_copy *copy;
-	struct ctl ctl;
-	struct undo_request request;
+	struct undo undo;
 };
 
 static struct fs_result apply_change(struct undo_case *c, enum command by, enum past_keep keep,
@@ -51,9 +49,9 @@ static struct fs_op chmod_op(uint64_t ino, uint32_t mode)
 
 static bool plan_case(struct undo_case *c, raft_index index)
 {
-	if (c->request.spans != NULL)
-		undo_request_free(&c->request);
-	return watch_undo_plan(c->w, &c->ctl, index, &c->request);
+	if (c->undo.spans != NULL)
+		undo_end(&c->undo);
+	return watch_undo_plan(c->w, undo_copy_cluster(c->copy), index, &c->undo);
 }
 
 static void replace_directory(struct undo_case *c)
@@ -68,7 +66,7 @@ static void replace_directory(struct undo_case *c)
 	(void)apply_change(c, OTHER, PAST_KEEP_CHANGE, mkdir_op("+dir", 0700));
 	if (!plan_case(c, index))
 		sim_fail(c->w->sim, "the undo of a chmod is refused");
-	TREES_EACH_STEP (step, &c->request.u.trees)
+	TREES_EACH_STEP (step, &c->undo.trees)
 		if (step->kind == RESTORE_CREATE)
 			sim_fail(c->w->sim, "the undo of a chmod brings '/%s' back", step->key);
 }
@@ -79,7 +77,7 @@ static void overwrite_last_change(struct undo_case *c)
 
 	(void)apply_change(c, UNDONE, PAST_KEEP_NOTHING, put_op("+busy"));
 	(void)apply_change(c, OTHER, PAST_KEEP_NOTHING, put_op("+busy"));
-	if (plan_case(c, index) && c->request.loss == HISTORY_LOSS_NONE)
+	if (plan_case(c, index) && c->undo.loss == HISTORY_LOSS_NONE)
 		sim_fail(c->w->sim,
 		         "an undo overlooks that its command's last change was overwritten");
 }
@@ -90,7 +88,7 @@ static void cancel_other_change(struct undo_case *c)
 	(void)apply_change(c, UNDONE, PAST_KEEP_NOTHING, delete_op("+busy"));
 	sim_trace(c->w->sim, "a command cancels another one's change");
 	if (plan_case(c, apply_change(c, UNDONE, PAST_KEEP_CHANGE, put_op("+calm")).index) &&
-	    c->request.loss == HISTORY_LOSS_NONE)
+	    c->undo.loss == HISTORY_LOSS_NONE)
 		sim_fail(c->w->sim, "an undo neither brings a removed file back, nor warns");
 }
 
@@ -151,7 +149,7 @@ static void drop_points_of_new_directory(struct undo_case *c)
 	index = apply_change(c, UNDONE, PAST_KEEP_CHANGE, put_op("+calm")).index;
 	undo_copy_begin_drop(c->copy, first, last);
 	sim_trace(c->w->sim, "a new directory hides a change");
-	if (plan_case(c, index) && c->request.loss == HISTORY_LOSS_NONE)
+	if (plan_case(c, index) && c->undo.loss == HISTORY_LOSS_NONE)
 		sim_fail(c->w->sim,
 		         "an undo overlooks a change in another command's new directory");
 }
@@ -221,10 +219,11 @@ static void read_between_chmods(struct undo_case *c)
 	read.at = EXACT_BETWEEN |
 	          apply_change(c, OTHER, PAST_KEEP_NOTHING, chmod_op(dir, 0700)).index;
 	(void)apply_change(c, OTHER, PAST_KEEP_NOTHING, chmod_op(dir, 0750));
-	if (cluster_ask(c->ctl.cluster, &read, &res) != 0)
+	if (cluster_ask(undo_copy_cluster(c->copy), &read, &res) != 0)
 		sim_fail(c->w->sim, "two chmods of a directory hide its unchanged file");
 	read.path = FS_STR("+dir");
-	if (cluster_ask(c->ctl.cluster, &read, &res) != 0 || res.attr.mode != (S_IFDIR | 0110))
+	if (cluster_ask(undo_copy_cluster(c->copy), &read, &res) != 0 ||
+	    res.attr.mode != (S_IFDIR | 0110))
 		sim_fail(c->w->sim, "a directory shows the mode %o between two chmods",
 		         res.attr.mode);
 	sim_trace(c->w->sim, "a path leads through a directory of unknown mode");
@@ -240,7 +239,6 @@ void undo_cases_try_late_point(struct past_watch *w)
 	struct fs_op read = {FS_OP_GETATTR, .ino = file.ino};
 	struct fs_result res;
 
-	undo_copy_connect(c.copy, &c.ctl);
 	(void)apply_change(&c, EARLIER, PAST_KEEP_CHANGE, beat);
 	(void)apply_change(&c, EARLIER, PAST_KEEP_CHANGE,
 	                   (struct fs_op){FS_OP_LINK, .ino = file.ino,
@@ -250,7 +248,8 @@ void undo_cases_try_late_point(struct past_watch *w)
 	for (unsigned i = 0; i < CLEANUP_ENTRIES; i++)
 		(void)undo_copy_change(c.copy, OTHER, PAST_KEEP_NOTHING, &failing);
 	(void)apply_change(&c, UNDONE, PAST_KEEP_CHANGE, chmod_op(file.ino, 0400));
-	if (cluster_ask(c.ctl.cluster, &read, &res) == 0 && res.attr.mode != file.mode &&
+	if (cluster_ask(undo_copy_cluster(c.copy), &read, &res) == 0 &&
+	    res.attr.mode != file.mode &&
 	    !(store_version(w->sim->newest) < FEATURE_EXACT_IMAGES &&
 	      EXCUSED(OLD_PROTOCOL_SHOWS_LATER_INODE)))
 		sim_fail(w->sim, "the point before a chmod shows the later mode");
@@ -273,9 +272,8 @@ void undo_cases_try_one(struct past_watch *w)
 	const size_t chosen = w->sim->seed % (sizeof(cases) / sizeof(cases[0]));
 	struct undo_case c = {w, .copy = undo_copy_new(w, 0)};
 
-	undo_copy_connect(c.copy, &c.ctl);
 	cases[chosen](&c);
-	if (c.request.spans != NULL)
-		undo_request_free(&c.request);
+	if (c.undo.spans != NULL)
+		undo_end(&c.undo);
 	undo_copy_free(c.copy);
 }

@@ -70,6 +70,7 @@ struct undo_copy *undo_copy_new(struct past_watch *w, uint64_t seed)
 
 void undo_copy_free(struct undo_copy *c)
 {
+	cluster_drop_replies(&c->cluster);
 	store_abandon(c->store);
 	engine_close(c->engine);
 	free(c);
@@ -193,25 +194,32 @@ static void answer_op(void *copy, const struct fs_op *op, struct fs_result *res)
 {
 	struct undo_copy *c = copy;
 
+	/* Sometimes expire raftctl's session before the steps, and with it the locks. The real client then sends the
+	 * change in a new session. */
+	if (op->kind == FS_OP_RESTORE && rng_permille(&c->rng, 100)) {
+		undo_copy_expire(c, c->raftctl);
+		c->raftctl = open_session(c);
+	}
 	if (c->trees != NULL)
-		(void)try_lock(c, c->rival, 60);
+		(void)try_lock(c, c->rival, op->kind == FS_OP_RESTORE ? 1000 : 60);
 	*res = fs_op_is_write(op->kind) ? apply_op(c, c->raftctl, op)
 	                                : tree_read(c->w->sim, c->store, op);
+	if (op->kind == FS_OP_RESTORE && res->err == 0)
+		c->trees = NULL;
 }
 
-void undo_copy_connect(struct undo_copy *c, struct ctl *ctl)
+struct cluster *undo_copy_cluster(struct undo_copy *c)
 {
-	cluster_drop_replies(&c->cluster);
-	c->cluster = cluster_of_answers(answer_op, c);
-	c->cluster.keeps_large = ctl->cluster != NULL && ctl->cluster->keeps_large;
-	ctl->cluster = &c->cluster;
+	if (c->cluster.answer == NULL)
+		c->cluster = cluster_of_answers(answer_op, c);
+	return &c->cluster;
 }
 
 /* Whether the undo may ignore `lock`. The locks of the simulation's loads are treated as the caller's own, so that only
  * the session `rival` can block the undo. */
-static bool is_own_lock(struct ctl *ctl, const struct fs_lock *lock)
+static bool is_own_lock(struct cluster *cluster, const struct fs_lock *lock)
 {
-	const struct undo_copy *c = ctl->cluster->answer_ctx;
+	const struct undo_copy *c = cluster->answer_ctx;
 
 	return lock->session == c->caller || lock->session == c->raftctl ||
 	       (lock->session != c->rival && EXCUSED(UNDO_IGNORES_LOCKS_OF_LOADS));
@@ -219,51 +227,30 @@ static bool is_own_lock(struct ctl *ctl, const struct fs_lock *lock)
 
 /* ---- the undo ---- */
 
-static bool send_steps(struct undo_copy *c, const struct undo *u)
-{
-	struct fs_op op = {.kind = FS_OP_RESTORE};
-	struct buf steps = {0};
-	int err;
-
-	TREES_EACH_STEP (step, &u->trees)
-		undo_put_step(&steps, step);
-	op.txn.steps = steps.data;
-	op.txn.steps_len = (uint32_t)steps.len;
-	plan_fence(&u->plan, c->raftctl, &op);
-	/* Sometimes expire raftctl's session, and with it the locks. The real client then sends the change in a new
-	 * session. */
-	if (rng_permille(&c->rng, 100)) {
-		undo_copy_expire(c, c->raftctl);
-		c->raftctl = open_session(c);
-	}
-	(void)try_lock(c, c->rival, 1000);
-	err = apply_op(c, c->raftctl, &op).err;
-	buf_free(&steps);
-	return err == 0;
-}
-
 static bool lock_and_send(struct undo_copy *c, struct undo *u)
 {
-	struct lock_list left = {.cluster = u->ctl->cluster};
+	struct lock_list left = {.cluster = undo_copy_cluster(c)};
+	struct cluster *planned_on = u->cluster;
 	struct sim *s = c->w->sim;
 	bool has_own, is_done;
 	int rc;
 
-	c->raftctl = open_session(c);
+	u->plan.session = c->raftctl = open_session(c);
 	c->caller = open_session(c);
 	c->rival = open_session(c);
 	c->trees = &u->trees;
-	undo_copy_connect(c, u->ctl);
-	u->plan.is_own_lock = is_own_lock;
+	c->cluster.keeps_large = u->cluster->keeps_large;
+	u->cluster = u->plan.cluster = &c->cluster;
+	u->plan.user.is_own_lock = is_own_lock;
 	has_own = try_lock(c, c->caller, 400);
 	(void)try_lock(c, c->rival, 150);
-	rc = plan_lock(&u->plan);
-	if (rc != 0 && (rc != -EAGAIN || c->n_locked == 0))
+	rc = undo_protect(u);
+	if (rc != 0 && (u->reason != UNDO_LOCKED || c->n_locked == 0))
 		sim_fail(
 		        s,
 		        "an undo gets no locks, although no other program has an exclusive one: %d",
 		        rc);
-	is_done = rc == 0 && send_steps(c, u);
+	is_done = rc == 0 && undo_send(u) == 0;
 	s->totals.undos_locked_out += rc != 0;
 	s->totals.undos_under_lock += is_done && has_own && u->plan.n_guarded > 0;
 	c->trees = NULL;
@@ -272,6 +259,7 @@ static bool lock_and_send(struct undo_copy *c, struct undo *u)
 	if (lock_list_get(&left, c->raftctl) != 0 || left.n > 0)
 		sim_fail(s, "an undo keeps %zu locks", left.n);
 	lock_list_free(&left);
+	u->cluster = u->plan.cluster = planned_on;
 	return is_done;
 }
 

@@ -3,13 +3,12 @@
 #ifndef RFS_SIM_UNDO_COPY_H
 #define RFS_SIM_UNDO_COPY_H
 
-#include "../../src/history/undo/undo_request.h"
+#include "../../src/history/history.h"
 #include "watch_past.h"
 
 struct undo_copy *undo_copy_new(struct past_watch *w, uint64_t seed);
 void undo_copy_free(struct undo_copy *c);
-/* From now on, the operations of `ctl` go to the copy. */
-void undo_copy_connect(struct undo_copy *c, struct ctl *ctl);
+struct cluster *undo_copy_cluster(struct undo_copy *c); /* its operations go to the copy */
 /* Apply `op` to the copy, as a change by the user command with the number `command`. The change gets the same number as
  * its job. */
 struct fs_result undo_copy_change(struct undo_copy *c, uint32_t command, enum past_keep keep,
@@ -27,9 +26,9 @@ void undo_copy_continue(struct undo_copy *c, const struct watched_entry *of);
 bool undo_copy_run(struct undo_copy *c, struct undo *u, struct tree_copy *result);
 
 /* watch_undo.c: Plan the undo of the user command that the log entry `index` belongs to. Returns false if the undo is
- * refused. The caller frees `r`. */
-bool watch_undo_plan(struct past_watch *w, struct ctl *ctl, raft_index index,
-                     struct undo_request *r);
+ * refused. The caller frees `u`. */
+bool watch_undo_plan(struct past_watch *w, struct cluster *cluster, raft_index index,
+                     struct undo *u);
 /* undo_cases.c */
 void undo_cases_try_one(struct past_watch *w);
 /* Check that a point of the history stays correct if the background cleanup modifies a file after the point's change,

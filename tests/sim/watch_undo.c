@@ -1,13 +1,12 @@
 /* Tests `raftctl undo` in all simulations with a history. The real code of undo plans how to take back a user's
- * command, and undo_copy.c applies the plan to a copy of the store. An undo must restore exactly the files from before
- * that command, or fail and change nothing. The expected files come from the simulator's copies of the tree, and not
- * from the history. */
+ * command, and undo_copy.c runs the rest of the undo on a copy of the store. An undo must restore exactly the files
+ * from before that command, or fail and change nothing. The expected files come from the simulator's copies of the
+ * tree, and not from the history. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/key_table.h"
-#include "../../src/history/undo/undo_request.h"
 #include "undo_copy.h"
 
 #define EVERY_ENTRIES 12u
@@ -23,7 +22,6 @@ struct trial {
 	/* The history points before and after the command. `from` is 0 if it has expired; `to` may be the present. */
 	raft_index from, to;
 	bool has_warned; /* undo has said that it may be incomplete */
-	char said[400];
 };
 
 /* ---- comparing files ---- */
@@ -178,46 +176,38 @@ static void read_newest(void *sim, const struct fs_op *op, struct fs_result *res
 	*res = tree_read(s, s->newest, op);
 }
 
-/* Let the real code of `raftctl undo` plan its steps. Returns false if it refuses. The caller frees `r`. */
-static bool plan_undo(struct trial *t, struct ctl *ctl, struct undo_request *r)
+/* Let the real code of `raftctl undo` plan its steps. Returns false if it refuses. The caller frees `u`. */
+static bool plan_undo(struct trial *t, struct cluster *cluster, struct undo *u)
 {
-	static const struct ctl_command command = {.name = "undo"};
-	FILE *const terminal = stderr;
-	bool is_planned;
+	const bool is_planned = undo_begin(u, cluster, (struct plan_user){.command = "undo"},
+	                                   (struct undo_options){0}) == 0 &&
+	                        undo_find_number(u, t->last) == 0 && u->part.n > 0 &&
+	                        undo_read_changes(u) == 0 && undo_plan(u) == 0;
 
-	ctl->args.command = &command;
-	*r = (struct undo_request){.spans = history_spans_new(ctl)};
-	stderr = fmemopen(t->said, sizeof(t->said) - 1, "w");
-	rfs_check(stderr != NULL);
-	is_planned = undo_begin(&r->u, ctl) == CTL_DONE &&
-	             history_find_number(ctl, r->spans, t->last, &r->part) == CTL_DONE &&
-	             r->part.n > 0 && undo_read_request(r) == CTL_DONE &&
-	             undo_prepare(&r->u) == CTL_DONE;
-	(void)fclose(stderr);
-	stderr = terminal;
-	t->has_warned = r->loss != HISTORY_LOSS_NONE;
-	if (r->loss == HISTORY_LOSS_CERTAIN && t->from != 0)
+	t->has_warned = u->loss != HISTORY_LOSS_NONE;
+	if (u->loss == HISTORY_LOSS_CERTAIN && t->from != 0)
 		sim_fail(t->w->sim, "the undo of entry %llu misses changes that have not expired",
 		         ull(t->last));
 	if (!is_planned || t->has_warned)
-		sim_trace(t->w->sim, "undo %llu: %s", ull(t->last), t->said);
-	for (size_t i = 0; i < r->part.n; i++) {
-		const struct history_line *line = &r->part.lines[i];
+		sim_trace(t->w->sim, "undo %llu: loss %d, reason %d: %s", ull(t->last), u->loss,
+		          u->reason, u->failure.code != 0 ? u->failure.text : "");
+	for (size_t i = 0; i < u->part.n; i++) {
+		const struct history_line *line = &u->part.lines[i];
 
 		sim_trace(t->w->sim, "undo %llu: '/%s' had inode %llu at %llu, then %llu",
 		          ull(t->last), line->path, ull(line->before.ino), ull(line->from),
 		          ull(line->after.ino));
 	}
-	TREES_EACH_STEP (step, &r->u.trees)
+	TREES_EACH_STEP (step, &u->trees)
 		sim_trace(t->w->sim, "undo %llu: step %d of '/%s'", ull(t->last), step->kind,
 		          step->key);
 	return is_planned;
 }
 
-bool watch_undo_plan(struct past_watch *w, struct ctl *ctl, raft_index index,
-                     struct undo_request *r)
+bool watch_undo_plan(struct past_watch *w, struct cluster *cluster, raft_index index,
+                     struct undo *u)
 {
-	return plan_undo(&(struct trial){w, .last = index}, ctl, r);
+	return plan_undo(&(struct trial){w, .last = index}, cluster, u);
 }
 
 /* ---- checks ---- */
@@ -434,8 +424,8 @@ static void trace_file(const struct trial *t, raft_index index, const struct cop
 
 static void trace_path(const struct trial *t, const char *path, const struct copied_file *got)
 {
-	sim_trace(t->w->sim, "undo %llu: between the points %llu and %llu %s", ull(t->last),
-	          ull(t->from), ull(t->to), t->said);
+	sim_trace(t->w->sim, "undo %llu: between the points %llu and %llu", ull(t->last),
+	          ull(t->from), ull(t->to));
 	for (raft_index i = t->from; i < t->w->n_entries; i++)
 		if (i == t->from || is_changed_by(t->w, i, path))
 			trace_file(t, i, find_at(t->w, i, path));
@@ -550,9 +540,8 @@ static bool needs_point(const struct trial *t, const struct copied_file *f)
 static void check_after_vanishing(struct trial *t)
 {
 	const struct tree_copy *now = watch_past_present(t->w->sim);
-	struct undo_request r;
+	struct undo u;
 	struct undo_copy *copy;
-	struct ctl ctl = {0};
 	const bool continues = t->last == t->w->n_entries - 1;
 	size_t n_owned = 0;
 
@@ -569,12 +558,11 @@ static void check_after_vanishing(struct trial *t)
 			undo_copy_expire(copy, f->attr.owner);
 	if (continues)
 		undo_copy_continue(copy, &t->w->entries[t->last]);
-	undo_copy_connect(copy, &ctl);
-	t->w->sim->totals.undos_after_vanishing += plan_undo(t, &ctl, &r);
-	if (r.gap.from != 0)
+	t->w->sim->totals.undos_after_vanishing += plan_undo(t, undo_copy_cluster(copy), &u);
+	if (u.reason == UNDO_GAP)
 		sim_fail(t->w->sim, "a file that has vanished blocks the undo of entry %llu: %s",
-		         ull(t->last), t->said);
-	undo_request_free(&r);
+		         ull(t->last), u.failure.text);
+	undo_end(&u);
 	undo_copy_free(copy);
 }
 
@@ -628,30 +616,31 @@ static bool reuses_colliding_position(const struct trial *t, const struct histor
 static void try_undo(struct past_watch *w, raft_index index)
 {
 	struct cluster newest = cluster_of_answers(read_newest, w->sim);
-	struct ctl ctl = {.cluster = &newest};
 	struct sim_totals *totals = &w->sim->totals;
 	struct trial t = {.w = w};
-	struct undo_request r;
+	struct undo u;
 	bool is_done;
 
 	if (!find_command(&t, index))
 		return;
-	is_done = plan_undo(&t, &ctl, &r) && run_and_check(&t, &r.u);
+	is_done = plan_undo(&t, &newest, &u) && run_and_check(&t, &u);
 	if (is_done && is_own_entry(&t, w->points[0].p.index) && w->points[0].p.kind != PAST_START)
 		sim_fail(w->sim, "entry %llu is undone, although its command has partly expired",
 		         ull(t.last));
 	if (!is_done &&
-	    ((t.from != 0 && r.gap.from != 0 && !t.overlaps && is_alone(&t) &&
-	      !is_blamed_for_cleanup(&t, &r.gap) && !is_shared_without_history(&t, &r.gap) &&
-	      !(reuses_colliding_position(&t, &r.gap) && EXCUSED(COLLIDING_NAME_BLOCKS_UNDO))) ||
+	    ((t.from != 0 && u.reason == UNDO_GAP && !t.overlaps && is_alone(&t) &&
+	      !is_blamed_for_cleanup(&t, &u.gap) && !is_shared_without_history(&t, &u.gap) &&
+	      !(reuses_colliding_position(&t, &u.gap) && EXCUSED(COLLIDING_NAME_BLOCKS_UNDO))) ||
 	     !EXCUSED(UNDO_MAY_REFUSE)))
-		sim_fail(w->sim, "the undo of entry %llu is refused without need: %s", ull(t.last),
-		         t.said);
+		sim_fail(w->sim,
+		         "the undo of entry %llu is refused without need, for the reason %d",
+		         ull(t.last), u.reason);
 	totals->undone += is_done;
 	totals->undos_refused += !is_done;
-	totals->undo_gaps += r.gap.from != 0;
+	totals->undo_gaps += u.reason == UNDO_GAP;
 	totals->undos_overlapping += is_done && t.overlaps && !t.is_entangled;
-	undo_request_free(&r);
+	undo_end(&u);
+	cluster_drop_replies(&newest);
 	if (is_done)
 		check_after_vanishing(&t);
 }

@@ -59,7 +59,7 @@ static void check_groups(const struct row *rows, size_t n, const char *wanted)
 		                              .is_sampled = r->is_sampled,
 		                              .is_written = r->before >= 0 && r->after >= 0};
 		const struct history_step step = {(r->begin_ms != 0 ? r->begin_ms : r->ms) * MS,
-		                               r->ms * MS, r->begin_ms == 0};
+		                                  r->ms * MS, r->begin_ms == 0};
 
 		ck_assert_int_eq(history_grouper_add(g, &c, &step), 0);
 	}

@@ -1,6 +1,5 @@
 /* Tests that `raftctl destroy` erases every old value of a key from the store, and keeps all other values. */
-#include "../../src/history/destroy/destroy.h"
-#include "../../src/history/destroy/destroy_copies.h"
+#include "../../src/history/destroy/destroy_priv.h"
 #include "../../src/store/watch_backlog.h"
 #include "../../src/store/past/past_tree.h"
 #include "../../src/store/scrub.h"
@@ -10,19 +9,11 @@
 
 static char large[40000]; /* file contents of three chunks, with the text MARKER in the last one */
 static struct destruction f;
+static struct cluster cluster;
 static unsigned requests;
+static bool has_leader;         /* removed files are freed while destroy waits */
+static uint64_t now_ms;         /* at the last request */
 static void (*meanwhile)(void); /* if set, called before each request that destroy sends */
-
-static int execute_op(void *ctx, const struct fs_op *op, struct fs_result *res)
-{
-	(void)ctx;
-	ck_assert_uint_lt(++requests, 100000);
-	if (meanwhile != NULL)
-		meanwhile();
-	(void)run(op);
-	*res = k.res;
-	return res->err;
-}
 
 static void add_lingering(void *inos, uint64_t ino, uint64_t index, uint64_t bytes)
 {
@@ -31,23 +22,28 @@ static void add_lingering(void *inos, uint64_t ino, uint64_t index, uint64_t byt
 	buf_put_u64(inos, ino);
 }
 
-static bool free_like_the_leader(void *ctx)
+static void free_like_the_leader(void)
 {
 	struct buf inos = {0};
 
-	(void)ctx;
 	(void)store_each_lingering(k.s, 0, 100, add_lingering, &inos);
 	OK(administer(&(struct fs_op){
 	        FS_OP_FREE, .linger = {.inos = inos.data, .inos_len = (uint32_t)inos.len}}));
 	OK(administer(&(struct fs_op){.kind = FS_OP_TRIM}));
 	buf_free(&inos);
-	return true;
 }
 
-static bool give_up(void *ctx)
+static void answer_op(void *ctx, const struct fs_op *op, struct fs_result *res)
 {
 	(void)ctx;
-	return false;
+	ck_assert_uint_lt(++requests, 100000);
+	if (meanwhile != NULL)
+		meanwhile();
+	if (has_leader && cluster_now_ms(&cluster) != now_ms)
+		free_like_the_leader();
+	now_ms = cluster_now_ms(&cluster);
+	(void)run(op);
+	*res = k.res;
 }
 
 /* Flush the store, and return how many of its records contain the text MARKER. */
@@ -75,8 +71,7 @@ static void find_and_destroy(struct destruction how)
 	ck_assert_uint_gt(count_marked(), 0);
 	destroy_free(&f);
 	f = how;
-	f.execute = execute_op;
-	f.pause = how.pause != NULL ? how.pause : give_up;
+	f.cluster = &cluster;
 	OK(destroy_find(&f));
 	OK(destroy_execute(&f));
 	ck_assert_uint_eq(store_scrub_wanted(k.s), f.scrub_index);
@@ -90,12 +85,14 @@ static void destroy(struct destruction how)
 	how.deletes_key = true;
 	find_and_destroy(how);
 	ck_assert_uint_eq(count_marked(), 0);
-	(void)free_like_the_leader(NULL);
+	free_like_the_leader();
 	ck_assert_uint_eq(count_marked(), 0);
 }
 
 static void setup(void)
 {
+	cluster = cluster_of_answers(answer_op, NULL);
+	has_leader = false;
 	open_with_history();
 	k.s->limits.past_steps = 3;
 	k.s->limits.read_budget = 6;
@@ -106,6 +103,7 @@ static void setup(void)
 
 static void teardown(void)
 {
+	cluster_drop_replies(&cluster);
 	destroy_free(&f);
 	kit_close(&k);
 }
@@ -244,7 +242,8 @@ START_TEST(test_a_file_that_no_point_shows_is_destroyed)
 	(void)edit("other", "");
 	find_and_destroy((struct destruction){.key = "dir/key"});
 	ck_assert(count_marked() > 0 && f.open_files > 0);
-	destroy((struct destruction){"dir/key", .pause = free_like_the_leader});
+	has_leader = true;
+	destroy((struct destruction){.key = "dir/key"});
 	ck_assert_uint_eq(f.open_files, 0);
 }
 END_TEST
@@ -265,7 +264,7 @@ static uint64_t measure_tree(unsigned n_files, uint64_t *seeks)
 	OK(RUN(FS_OP_PAST_NAME, .past.name = FS_STR("all")));
 	work = store_past_work(k.s);
 	*seeks = k.s->e->seeks;
-	f = (struct destruction){"top", true, .deletes_key = true, execute_op, give_up};
+	f = (struct destruction){"top", true, .deletes_key = true, &cluster};
 	OK(destroy_find(&f));
 	OK(destroy_execute(&f));
 	*seeks = k.s->e->seeks - *seeks;
@@ -308,7 +307,7 @@ static uint64_t keep_point(void)
 	return last_point();
 }
 
-static void check_paths(const struct destroy_paths *paths, const char *expected)
+static void check_paths(const struct text_list *paths, const char *expected)
 {
 	struct buf text = {0};
 
@@ -339,7 +338,8 @@ START_TEST(test_a_temporary_file_that_no_point_shows_as_the_key_is_destroyed)
 		OK(RUN(FS_OP_RENAME,
 		       .entry = {ino_of("tmp"), FS_STR("tmp-b"), ino_of("db"), FS_STR("other")}));
 	}
-	destroy((struct destruction){"db/key", .pause = free_like_the_leader});
+	has_leader = true;
+	destroy((struct destruction){.key = "db/key"});
 	check_paths(&f.copy_names, "tmp/tmp-a ");
 	ck_assert(was(point, "tmp/tmp-b", "unrelated"));
 }

@@ -89,19 +89,19 @@ static void read_counted(void *count, const struct fs_op *op, struct fs_result *
 static void measure_search(const char *key, uint64_t cost[2])
 {
 	struct cluster cluster = cluster_of_answers(read_counted, cost);
-	struct ctl ctl = {.cluster = &cluster};
-	struct history_spans *spans = history_spans_new(&ctl);
+	struct history_spans *spans = history_spans_new(&cluster, NULL);
 	const uint64_t before = store_past_work(k.s);
 	struct history_found found = {0};
 	struct history_choice job;
 	size_t n = 0;
 
 	cost[0] = 0;
-	OK(history_find_newest(&ctl, &(struct history_query){key, .to = PAST_NOW}, &found));
-	OK(history_find_number(&ctl, spans, found.number, &found));
+	OK(history_find_newest(&cluster, &(struct history_query){key, .to = PAST_NOW}, &found,
+	                       NULL));
+	OK(history_find_number(&cluster, spans, found.number, &found, NULL));
 	ck_assert_uint_eq(found.n, 1);
 	ck_assert_int_ge(history_spans_find_neighbours(spans, &found.stamp, &found.span, &job,
-	                                            &(struct history_span){0}),
+	                                               &(struct history_span){0}),
 	                 0);
 	(void)list_changes(
 	        (struct fs_op){.past = {.path = kit_str(key), .from = found.from, .to = PAST_NOW}},
@@ -111,6 +111,7 @@ static void measure_search(const char *key, uint64_t cost[2])
 	free(job.commands);
 	history_found_free(&found);
 	history_spans_free(spans);
+	cluster_drop_replies(&cluster);
 }
 
 static void run_others(unsigned n, int variant)

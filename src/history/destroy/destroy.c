@@ -2,12 +2,14 @@
  *
  * The history stores old contents in records called *images*. Freeing a removed file creates new images of it. So all
  * removed files are freed first, and only then are the images emptied. */
-#include "destroy.h"
-
 #include <errno.h>
+#include "../../base/check.h"
 #include "../../model/key_table.h"
-#include "destroy_copies.h"
-#include "destroy_steps.h"
+#include "destroy_priv.h"
+
+#define POLL_MS 100u
+/* How long to wait for the leader to free removed files. A new leader begins to free them only after 12 s. */
+#define REMOVED_MS 13000u
 
 /* Add the numbers in `more` to `set`, and sort `set`. */
 static void unite_numbers(struct destroy_numbers *set, const struct destroy_numbers *more)
@@ -79,16 +81,18 @@ static void note_table_entry(struct destroy_step *step, const struct past_trace 
 	                    : fs_str_cmp(path, key) != 0)
 		return;
 	destroy_add_number(&step->found, t->number);
-	if (step->op.destroy.records == PAST_ENTRIES)
-		destroy_add_path(&f->table_files,
-		                 key_table_path(path, etcd_spelling_of(t->path), file));
+	if (step->op.destroy.records == PAST_ENTRIES) {
+		const struct fs_str name = key_table_path(path, etcd_spelling_of(t->path), file);
+
+		text_list_add(&f->table_files, "%.*s", (int)name.len, name.p);
+	}
 }
 
 /* Add the inodes in .raft/keys that have ever stored the key or one below it. That directory holds the etcd keys that
  * cannot be ordinary files. */
 static void find_table_keys(struct destroy_step *step)
 {
-	destroy_free_paths(&step->f->table_files);
+	text_list_free(&step->f->table_files);
 	destroy_free_numbers(&step->dirs);
 	destroy_add_number(&step->dirs, FS_ROOT_INO);
 	descend(step, FS_STR(KEY_TABLE_NAME));
@@ -133,13 +137,13 @@ static bool is_own_path(const struct destruction *f, struct fs_str path)
 static void note_inode(struct destroy_step *step, const struct past_trace *t)
 {
 	const enum past_records records = step->op.destroy.records;
-	struct destroy_paths *paths =
+	struct text_list *paths =
 	        records == PAST_INODES || records == PAST_LINKS ? &step->f->kept : &step->f->former;
 
 	if (t->content != 0)
 		destroy_add_number(&step->found, t->content);
 	if (t->path.len > 0 && !is_own_path(step->f, t->path))
-		destroy_add_path(paths, t->path);
+		text_list_add(paths, "%.*s", (int)t->path.len, t->path.p);
 }
 
 /* Find all inodes that the key has ever named (f->inodes), and their other names (f->kept and f->former). Returns their
@@ -149,12 +153,12 @@ static struct destroy_numbers find_all(struct destruction *f)
 	struct destroy_step step = {{.kind = FS_OP_PAST_TRACE}, note_inode, .f = f};
 
 	find_inodes(f);
-	destroy_free_paths(&f->kept);
-	destroy_free_paths(&f->former);
+	text_list_free(&f->kept);
+	text_list_free(&f->former);
 	for (enum past_records r = PAST_INODES; r <= PAST_OLD_LINKS; r++)
 		destroy_run_step(&step, r, &f->inodes);
-	destroy_sort_paths(&f->kept, &(struct destroy_paths){0});
-	destroy_sort_paths(&f->former, &f->kept);
+	text_list_sort(&f->kept, NULL);
+	text_list_sort(&f->former, &f->kept);
 	return step.found;
 }
 
@@ -176,6 +180,7 @@ int destroy_find(struct destruction *f)
 static void wait_for_removed_files(struct destroy_step *drain)
 {
 	struct destruction *f = drain->f;
+	const uint64_t deadline_ms = cluster_now_ms(f->cluster) + REMOVED_MS;
 	uint64_t lingering;
 
 	drain->op.destroy.upto = drain->res.index;
@@ -189,15 +194,14 @@ static void wait_for_removed_files(struct destroy_step *drain)
 		lingering = reader_u64(&r);
 		f->open_files = lingering + reader_u64(&r);
 		lingering += r.bad;
-	} while (lingering > 0 && f->pause(f->ctx));
+	} while (lingering > 0 && cluster_pause(f->cluster, POLL_MS, deadline_ms));
 }
 
 static void delete_path(struct destruction *f, const char *path)
 {
 	const struct fs_op op = {FS_OP_DELETE, f->is_recursive ? FS_F_RECURSIVE : 0,
 	                         .path = fs_str_of(path)};
-	struct fs_result res;
-	const int rc = f->error == 0 ? f->execute(f->ctx, &op, &res) : 0;
+	const int rc = f->error == 0 ? cluster_ask(f->cluster, &op, NULL) : 0;
 
 	if (rc != 0 && rc != -ENOENT && rc != -ENOTDIR && rc != -ELOOP)
 		f->error = rc;
@@ -297,6 +301,7 @@ int destroy_execute(struct destruction *f)
 	struct destroy_step scrub = {{.kind = FS_OP_SCRUB}, .f = f};
 	struct destroy_numbers contents;
 
+	rfs_check(f->error == 0 && f->scrub_index == 0);
 	free_files(f);
 	contents = find_all(f);
 	unite_numbers(&contents, &f->inodes);
@@ -314,10 +319,10 @@ void destroy_free(struct destruction *f)
 	destroy_free_numbers(&f->parents);
 	destroy_free_numbers(&f->replacements);
 	destroy_free_numbers(&f->copies);
-	destroy_free_paths(&f->copy_names);
-	destroy_free_paths(&f->suspects);
+	text_list_free(&f->copy_names);
+	text_list_free(&f->suspects);
 	destroy_free_numbers(&f->inodes);
-	destroy_free_paths(&f->kept);
-	destroy_free_paths(&f->former);
-	destroy_free_paths(&f->table_files);
+	text_list_free(&f->kept);
+	text_list_free(&f->former);
+	text_list_free(&f->table_files);
 }

@@ -5,15 +5,13 @@
  *
  * 2. Other files in the key's directory. They are judged by their names, and by the user commands that wrote them. A
  *    command may write many unrelated files, so the same command alone is never a reason to destroy a file. */
-#include "destroy_copies.h"
-
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/hash.h"
 #include "../../base/mem.h"
 #include "../../model/editor_files.h"
-#include "destroy_steps.h"
+#include "destroy_priv.h"
 
 /* The key's files may have had other names too. Copies are searched for at most this many of those names. */
 #define OTHER_NAMES_MAX 16u
@@ -43,7 +41,7 @@ struct candidate {
 	enum suspicion suspicion;
 	size_t suspect_name;
 	/* All names that the file has had. Its current name, if any, comes first. */
-	struct destroy_paths names;
+	struct text_list names;
 	UT_hash_handle hh;
 };
 
@@ -173,7 +171,7 @@ static void note_name(struct destroy_step *step, const struct past_trace *t)
 
 /* Whether `name` is a typical name for a copy of a path in `others`, such as "b~" for "b". `others` are the other names
  * that the key's files have had. An editor may have opened the file under such a name. */
-static bool resembles_other_name(const struct destroy_paths *others, const char *name)
+static bool resembles_other_name(const struct text_list *others, const char *name)
 {
 	for (size_t i = 0; i < others->n && i < OTHER_NAMES_MAX; i++)
 		if (copy_sign_of(name, basename(others->at[i])) == COPY_CERTAIN)
@@ -227,7 +225,7 @@ static void note_version(struct destroy_step *step, const struct past_trace *t)
 	c->has_value |= t->has_value;
 	if (t->path.len == 0)
 		return;
-	destroy_add_path(&c->names, t->path);
+	text_list_add(&c->names, "%.*s", (int)t->path.len, t->path.p);
 	if (c->names.n > 1 && strcmp(c->names.at[c->names.n - 1], c->names.at[c->names.n - 2]) == 0)
 		free(c->names.at[--c->names.n]);
 	judge_name(s, c, t, basename(c->names.at[c->names.n - 1]));
@@ -235,7 +233,7 @@ static void note_version(struct destroy_step *step, const struct past_trace *t)
 
 /* Whether the removed file `c` was just an old version of some other file. That is assumed if `c` was renamed to an
  * ordinary name, as by `sed -i`, or if an existing file has the same name. */
-static bool is_version_of_other(const struct candidate *c, const struct destroy_paths *present)
+static bool is_version_of_other(const struct candidate *c, const struct text_list *present)
 {
 	for (size_t i = 0; i < present->n; i++)
 		if (strcmp(present->at[i], c->names.at[c->suspect_name]) == 0)
@@ -247,42 +245,41 @@ static bool is_version_of_other(const struct candidate *c, const struct destroy_
  * that has also had an ordinary name may have contents of its own, so it is destroyed only if it was renamed to the
  * key. */
 static void take_candidate(struct destruction *f, const struct candidate *c,
-                           const struct destroy_paths *present)
+                           const struct text_list *present)
 {
 	const bool is_copy = !c->exists && c->is_certain && (c->was_renamed || !c->is_doubtful);
 
 	if (is_copy)
 		destroy_add_number(&f->copies, c->ino);
 	for (size_t i = 0; is_copy && c->has_value && i < c->names.n; i++)
-		destroy_add_path(&f->copy_names, fs_str_of(c->names.at[i]));
+		text_list_add(&f->copy_names, "%s", c->names.at[i]);
 	if (is_copy || !c->has_value || c->suspicion == SUSPICION_NONE)
 		return;
 	if (c->suspicion == SUSPICION_STRONG || !is_version_of_other(c, present))
-		destroy_add_path(&f->suspects, fs_str_of(c->names.at[c->suspect_name]));
+		text_list_add(&f->suspects, "%s", c->names.at[c->suspect_name]);
 }
 
 static void take_candidates(struct search *s)
 {
-	const struct destroy_paths none = {0};
-	struct destroy_paths present = {0};
+	struct text_list present = {0};
 	struct candidate *c = s->by_ino;
 
 	for (const struct candidate *o = c; o != NULL; o = o->hh.next)
 		if (o->exists && o->names.n > 0)
-			destroy_add_path(&present, fs_str_of(o->names.at[0]));
+			text_list_add(&present, "%s", o->names.at[0]);
 	HASH_CLEAR(hh, s->by_ino);
 	while (c != NULL) {
 		struct candidate *next = c->hh.next;
 
 		take_candidate(s->f, c, &present);
-		destroy_free_paths(&c->names);
+		text_list_free(&c->names);
 		free(c);
 		c = next;
 	}
-	destroy_free_paths(&present);
+	text_list_free(&present);
 	destroy_sort_numbers(&s->f->copies);
-	destroy_sort_paths(&s->f->copy_names, &none);
-	destroy_sort_paths(&s->f->suspects, &s->f->kept);
+	text_list_sort(&s->f->copy_names, NULL);
+	text_list_sort(&s->f->suspects, &s->f->kept);
 }
 
 void destroy_find_copies(struct destruction *f)

@@ -1,8 +1,39 @@
-/* Repeats an operation of `raftctl destroy` until the nodes have processed all its records, a page at a time. */
-#include "destroy_steps.h"
-
+/* Keeps sets of numbers, and repeats an operation on them until the nodes have processed all its records. */
+#include <stdlib.h>
 #include <sys/param.h>
-#include "../../base/err.h"
+#include "../../base/mem.h"
+#include "../../base/minmax.h"
+#include "destroy_priv.h"
+
+void destroy_add_number(struct destroy_numbers *set, uint64_t number)
+{
+	set->at = mem_grow(set->at, &set->cap, set->n + 1, sizeof(*set->at));
+	set->at[set->n++] = number;
+}
+
+void destroy_sort_numbers(struct destroy_numbers *set)
+{
+	size_t n = 0;
+
+	if (set->n > 0)
+		qsort(set->at, set->n, sizeof(*set->at), compare_u64_items);
+	for (size_t i = 0; i < set->n; i++)
+		if (n == 0 || set->at[n - 1] != set->at[i])
+			set->at[n++] = set->at[i];
+	set->n = n;
+}
+
+bool destroy_has_number(const struct destroy_numbers *sorted, uint64_t number)
+{
+	return sorted->n > 0 &&
+	       bsearch(&number, sorted->at, sorted->n, sizeof(number), compare_u64_items) != NULL;
+}
+
+void destroy_free_numbers(struct destroy_numbers *set)
+{
+	free(set->at);
+	*set = (struct destroy_numbers){0};
+}
 
 void destroy_repeat_step(struct destroy_step *step)
 {
@@ -10,7 +41,7 @@ void destroy_repeat_step(struct destroy_step *step)
 	struct fs_op op = step->op;
 	struct past_trace t;
 
-	while (f->error == 0 && (f->error = f->execute(f->ctx, &op, &step->res)) == 0) {
+	while (f->error == 0 && (f->error = cluster_ask(f->cluster, &op, &step->res)) == 0) {
 		struct reader r = reader_of(step->res.data, step->res.data_len);
 
 		if (op.kind != FS_OP_PAST_DRAIN && reader_left(&r) >= PAST_CURSOR_BYTES)

@@ -1,19 +1,18 @@
-/* Reads the history's changes from the cluster, page by page. history_read_groups() groups the changes by the user command
- * that made them. The grouping depends on the pauses between changes, so that function also fetches the times of the
- * history points before and after each change. */
+/* Reads the history's changes from the cluster, page by page. history_read_groups() groups the changes by the user
+ * command that made them. The grouping depends on the pauses between changes, so that function also fetches the times
+ * of the history points before and after each change. */
 #include "changes.h"
 
-#include "../../cluster/cluster.h"
 #include "sync_traces.h"
 
-static bool is_hidden(struct ctl *ctl, const struct history_query *q, uint32_t flags,
+static bool is_hidden(struct cluster *cluster, const struct history_query *q, uint32_t flags,
                       const struct past_change *c)
 {
 	if (q->hides_reports && q->key[0] == '\0' && history_is_report(c->path))
 		return true;
 	return flags == FS_F_EACH && S_ISDIR(c->after.mode) && c->before.ino == c->after.ino &&
 	       fs_str_cmp(c->stamp.program, FS_STR("raftctl")) == 0 &&
-	       history_is_order(ctl, c->after.ino, c->from, c->to);
+	       history_is_order(cluster, c->after.ino, c->from, c->to);
 }
 
 /* Build the FS_OP_PAST_CHANGES operation for `q`. The operation points into the buffer `room`, which the caller
@@ -27,31 +26,32 @@ static struct fs_op changes_op(const struct history_query *q, uint32_t flags, st
 	return op;
 }
 
-static void send_changes_ahead(struct ctl *ctl, const struct history_query *q, uint32_t flags)
+static void send_changes_ahead(struct cluster *cluster, const struct history_query *q,
+                               uint32_t flags)
 {
 	struct buf room = {0};
 	const struct fs_op op = changes_op(q, flags, &room);
 
-	cluster_send_ahead(ctl->cluster, &op);
+	cluster_send_ahead(cluster, &op);
 	buf_free(&room);
 }
 
 /* Call `cb` for each change that matches `q`. The changes arrive in pages. If `is_last` is not NULL, `cb` can read
  * *is_last to learn whether the current page is the last one. */
-static int read_pages(struct ctl *ctl, const struct history_query *q, uint32_t flags, bool *is_last,
-                      history_change_cb *cb, void *ctx)
+static int read_pages(struct cluster *cluster, const struct history_query *q, uint32_t flags,
+                      bool *is_last, history_change_cb *cb, void *ctx)
 {
 	struct buf source = {0};
 	struct cluster_pages p = {.op = changes_op(q, flags, &source)};
 	struct past_change c;
 
-	while (cluster_next_page(ctl->cluster, &p)) {
+	while (cluster_next_page(cluster, &p)) {
 		if (q->preview != NULL)
 			q->preview(p.page, q->preview_ctx);
 		if (is_last != NULL)
 			*is_last = p.call.result.value == 1;
 		while (p.rc == 0 && past_change_next(&p.page, &c))
-			p.rc = is_hidden(ctl, q, flags, &c) ? 0 : cb(&c, ctx);
+			p.rc = is_hidden(cluster, q, flags, &c) ? 0 : cb(&c, ctx);
 		if (q->n_pages != NULL)
 			++*q->n_pages;
 	}
@@ -59,32 +59,35 @@ static int read_pages(struct ctl *ctl, const struct history_query *q, uint32_t f
 	return p.rc;
 }
 
-int history_read_changes(struct ctl *ctl, const struct history_query *q, history_change_cb *cb, void *ctx)
+int history_read_changes(struct cluster *cluster, const struct history_query *q,
+                         history_change_cb *cb, void *ctx)
 {
-	return read_pages(ctl, q, 0, NULL, cb, ctx);
+	return read_pages(cluster, q, 0, NULL, cb, ctx);
 }
 
-int history_read_steps(struct ctl *ctl, const struct history_query *q, history_change_cb *cb, void *ctx)
+int history_read_steps(struct cluster *cluster, const struct history_query *q,
+                       history_change_cb *cb, void *ctx)
 {
-	return q->from < q->to ? read_pages(ctl, q, FS_F_EACH, NULL, cb, ctx) : 0;
+	return q->from < q->to ? read_pages(cluster, q, FS_F_EACH, NULL, cb, ctx) : 0;
 }
 
-int history_read_covered(struct ctl *ctl, const struct history_query *q, history_change_cb *cb, void *ctx)
+int history_read_covered(struct cluster *cluster, const struct history_query *q,
+                         history_change_cb *cb, void *ctx)
 {
-	return read_pages(ctl, q, FS_F_EACH | FS_F_NAMES, NULL, cb, ctx);
+	return read_pages(cluster, q, FS_F_EACH | FS_F_NAMES, NULL, cb, ctx);
 }
 
-void history_read_covered_ahead(struct ctl *ctl, const struct history_query *q)
+void history_read_covered_ahead(struct cluster *cluster, const struct history_query *q)
 {
-	send_changes_ahead(ctl, q, FS_F_EACH | FS_F_NAMES);
+	send_changes_ahead(cluster, q, FS_F_EACH | FS_F_NAMES);
 }
 
 /* ---- points in the history ---- */
 
-static int list_points(struct ctl *ctl, const struct fs_op *op, struct history_points *out)
+static int list_points(struct cluster *cluster, const struct fs_op *op, struct history_points *out)
 {
 	struct fs_result result = {0};
-	int rc = cluster_ask(ctl->cluster, op, &result);
+	int rc = cluster_ask(cluster, op, &result);
 	struct reader r = reader_of(result.data, rc == 0 ? result.data_len : 0);
 
 	out->listed = (enum past_listed)result.value;
@@ -105,50 +108,51 @@ static struct fs_op points_op(struct past_source source, uint64_t newest, struct
 	return op;
 }
 
-void history_read_points_ahead(struct ctl *ctl, struct past_source source, uint64_t newest)
+void history_read_points_ahead(struct cluster *cluster, struct past_source source, uint64_t newest)
 {
 	struct buf room = {0};
 	const struct fs_op op = points_op(source, newest, &room);
 
-	cluster_send_ahead(ctl->cluster, &op);
+	cluster_send_ahead(cluster, &op);
 	buf_free(&room);
 }
 
-int history_read_points_of(struct ctl *ctl, struct past_source source, uint64_t newest,
-                        struct history_points *out)
+int history_read_points_of(struct cluster *cluster, struct past_source source, uint64_t newest,
+                           struct history_points *out)
 {
 	struct buf room = {0};
 	const struct fs_op op = points_op(source, newest, &room);
-	const int rc = list_points(ctl, &op, out);
+	const int rc = list_points(cluster, &op, out);
 
 	buf_free(&room);
 	return rc;
 }
 
-int history_read_points(struct ctl *ctl, uint64_t newest, struct history_points *out)
+int history_read_points(struct cluster *cluster, uint64_t newest, struct history_points *out)
 {
-	return history_read_points_of(ctl, (struct past_source){0}, newest, out);
+	return history_read_points_of(cluster, (struct past_source){0}, newest, out);
 }
 
-int history_read_snapshots(struct ctl *ctl, struct history_points *out)
+int history_read_snapshots(struct cluster *cluster, struct history_points *out)
 {
 	_Static_assert(PAST_NAMES_MAX <= HISTORY_POINTS_PAGE, "all snapshots fit into a page");
-	return list_points(ctl, &(struct fs_op){FS_OP_PAST_LIST, .flags = FS_F_NAMES}, out);
+	return list_points(cluster, &(struct fs_op){FS_OP_PAST_LIST, .flags = FS_F_NAMES}, out);
 }
 
 struct history_step history_step_of(const struct past_point *from, const struct past_point *to)
 {
 	return (struct history_step){from->until_ns, to->stamp.date_ns,
-	                          from->until_index == to->stamp.index};
+	                             from->until_index == to->stamp.index};
 }
 
-/* has_no_earlier_change() sends at most this many requests per call of history_read_groups(). Each request asks the nodes
- * whether a user's command made any changes before those read so far. If it made none, history_read_groups() can report
- * the command without reading older history. These requests save time only if the caller wants just a few commands. */
+/* has_no_earlier_change() sends at most this many requests per call of history_read_groups(). Each request asks the
+ * nodes whether a user's command made any changes before those read so far. If it made none, history_read_groups() can
+ * report the command without reading older history. These requests save time only if the caller wants just a few
+ * commands. */
 #define PROBES_MAX 64u
 
 struct group_reader {
-	struct ctl *ctl;
+	struct cluster *cluster;
 	const struct history_query *query;
 	struct history_grouper *grouper;
 	unsigned n_probes;
@@ -184,7 +188,7 @@ static int add_change(const struct past_change *c, void *ctx)
 	if (g->is_cut)
 		return 1;
 	if (!find_step(g, c, &step)) {
-		const int rc = history_read_points(g->ctl, c->to, &g->points);
+		const int rc = history_read_points(g->cluster, c->to, &g->points);
 
 		if (rc != 0)
 			return rc;
@@ -211,31 +215,33 @@ static bool has_no_earlier_change(const struct past_stamp *stamp, uint64_t index
 		return false;
 	g->n_probes++;
 	past_source_put(&op, (struct past_source){stamp->job, stamp->command}, &source);
-	rc = cluster_ask(g->ctl->cluster, &op, &result);
+	rc = cluster_ask(g->cluster, &op, &result);
 	buf_free(&source);
 	if (rc != 0)
 		g->n_probes = PROBES_MAX;
 	return rc == 0 && result.value == 1 && result.data_len == PAST_CURSOR_BYTES;
 }
 
-void history_read_groups_ahead(struct ctl *ctl, const struct history_query *q)
+void history_read_groups_ahead(struct cluster *cluster, const struct history_query *q)
 {
 	if (q->from >= q->to)
 		return;
-	send_changes_ahead(ctl, q, FS_F_EACH);
-	history_read_points_ahead(ctl, (struct past_source){0}, q->to);
+	send_changes_ahead(cluster, q, FS_F_EACH);
+	history_read_points_ahead(cluster, (struct past_source){0}, q->to);
 }
 
-int history_read_groups(struct ctl *ctl, const struct history_query *q, history_group_cb *cb, void *ctx)
+int history_read_groups(struct cluster *cluster, const struct history_query *q,
+                        history_group_cb *cb, void *ctx)
 {
 	struct group_reader g = {
-	        ctl, q, .grouper = history_grouper_new(q->key, q->has_scratch, q->choice, cb, ctx)};
+	        cluster, q,
+	        .grouper = history_grouper_new(q->key, q->has_scratch, q->choice, cb, ctx)};
 	int rc = 0;
 
 	history_grouper_set_probe(g.grouper, has_no_earlier_change, &g);
-	history_read_groups_ahead(ctl, q);
-	if (q->from < q->to && (rc = history_read_points(ctl, q->to, &g.points)) == 0)
-		rc = read_pages(ctl, q, FS_F_EACH, &g.has_last_page, add_change, &g);
+	history_read_groups_ahead(cluster, q);
+	if (q->from < q->to && (rc = history_read_points(cluster, q->to, &g.points)) == 0)
+		rc = read_pages(cluster, q, FS_F_EACH, &g.has_last_page, add_change, &g);
 	if (rc == 0 || g.is_cut)
 		rc = history_grouper_flush(g.grouper);
 	history_grouper_free(g.grouper);

@@ -3,8 +3,8 @@
 #ifndef RFS_HISTORY_READING_CHANGES_H
 #define RFS_HISTORY_READING_CHANGES_H
 
+#include "../../cluster/points.h"
 #include "../../model/past_source.h"
-#include "../../raftctl/core/ctl.h"
 #include "groups.h"
 
 struct history_query {
@@ -17,7 +17,8 @@ struct history_query {
 	const struct history_choice *choice;
 	struct past_source source; /* the nodes may omit changes by other jobs or commands */
 	uint64_t *n_pages;         /* if not NULL, incremented for each page that is read */
-	/* If not 0, history_read_groups() reads only this many points with changes. The groups may then be incomplete. */
+	/* If not 0, history_read_groups() reads only this many points with changes. The groups may then be
+	 * incomplete. */
 	size_t points_max;
 	/* If `key` is "", omit .raftfs-sync, the directory with the status reports of `raftctl sync`. */
 	bool hides_reports;
@@ -38,14 +39,14 @@ struct history_points {
 
 /* Read one page of consecutive history points, going backwards from the log index `newest`. Errors: those of
  * cluster_wait(). */
-int history_read_points(struct ctl *ctl, uint64_t newest, struct history_points *out);
+int history_read_points(struct cluster *cluster, uint64_t newest, struct history_points *out);
 /* Like history_read_points(), but the nodes may omit the points at which the job or command `source` changed nothing.
  * out->listed says which points the result contains. */
-int history_read_points_of(struct ctl *ctl, struct past_source source, uint64_t newest,
-                        struct history_points *out);
-void history_read_points_ahead(struct ctl *ctl, struct past_source source, uint64_t newest);
+int history_read_points_of(struct cluster *cluster, struct past_source source, uint64_t newest,
+                           struct history_points *out);
+void history_read_points_ahead(struct cluster *cluster, struct past_source source, uint64_t newest);
 /* Read the points that are named snapshots. Errors: those of cluster_wait(). */
-int history_read_snapshots(struct ctl *ctl, struct history_points *out);
+int history_read_snapshots(struct cluster *cluster, struct history_points *out);
 struct history_step history_step_of(const struct past_point *from, const struct past_point *to);
 
 /* Called for each change. `c` is valid only during the call. The callback may send other operations. If it returns a
@@ -54,24 +55,28 @@ typedef int history_change_cb(const struct past_change *c, void *ctx);
 
 /* Call `cb` for each name that differs between the history points q->from and q->to. The order is arbitrary, and a name
  * may be reported twice. Errors: those of cluster_wait(). */
-int history_read_changes(struct ctl *ctl, const struct history_query *q, history_change_cb *cb, void *ctx);
+int history_read_changes(struct cluster *cluster, const struct history_query *q,
+                         history_change_cb *cb, void *ctx);
 
-/* Like history_read_changes(), but compares each history point with the next one, so that intermediate versions show up.
- * The newest pair of points comes first. Covers the changes after the log index q->from and up to q->to. */
-int history_read_steps(struct ctl *ctl, const struct history_query *q, history_change_cb *cb, void *ctx);
+/* Like history_read_changes(), but compares each history point with the next one, so that intermediate versions show
+ * up. The newest pair of points comes first. Covers the changes after the log index q->from and up to q->to. */
+int history_read_steps(struct cluster *cluster, const struct history_query *q,
+                       history_change_cb *cb, void *ctx);
 
-/* Like history_read_steps(), but also reports the commands whose version of a file was overwritten before the history had
- * kept it (src/store/past/covered.h). Each such command arrives as a past_change without files, just before the change
- * that overwrote it. Nodes up to release 0.4.0 report no such commands. */
-int history_read_covered(struct ctl *ctl, const struct history_query *q, history_change_cb *cb, void *ctx);
+/* Like history_read_steps(), but also reports the commands whose version of a file was overwritten before the history
+ * had kept it (src/store/past/covered.h). Each such command arrives as a past_change without files, just before the
+ * change that overwrote it. Nodes up to release 0.4.0 report no such commands. */
+int history_read_covered(struct cluster *cluster, const struct history_query *q,
+                         history_change_cb *cb, void *ctx);
 
 /* Prefetch: send the first requests of history_read_groups() or history_read_covered() without waiting for the replies
- * (core/ahead.h). */
-void history_read_groups_ahead(struct ctl *ctl, const struct history_query *q);
-void history_read_covered_ahead(struct ctl *ctl, const struct history_query *q);
+ * (see cluster_send_ahead()). */
+void history_read_groups_ahead(struct cluster *cluster, const struct history_query *q);
+void history_read_covered_ahead(struct cluster *cluster, const struct history_query *q);
 
 /* Call `cb` for each group of changes (what one user command has done), the newest first. Covers the changes after the
  * log index q->from and up to q->to. Errors: those of cluster_wait(). */
-int history_read_groups(struct ctl *ctl, const struct history_query *q, history_group_cb *cb, void *ctx);
+int history_read_groups(struct cluster *cluster, const struct history_query *q,
+                        history_group_cb *cb, void *ctx);
 
 #endif

@@ -2,12 +2,11 @@
  * changes. */
 #include "found.h"
 
-#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
 #include "../../base/mem.h"
-#include "../../raftctl/core/failed.h"
-#include "../../raftctl/keys/calls/point.h"
+#include "../../cluster/explain.h"
 #include "author.h"
 
 /* A change from before release 0.3.0 does not record its command, so the end of that command is unknown. The search
@@ -37,14 +36,15 @@ void history_found_set(struct history_found *found, const struct history_group *
 		buf_put_u8(&who, ' ');
 	buf_put(&who, s->program.p, s->program.len);
 	history_found_free(found);
-	*found = (struct history_found){{s->index, s->date_ns, .job = s->job, .command = s->command},
-	                             mem_strndup((const char *)who.data, who.len),
-	                             s->index,
-	                             g->first_index,
-	                             g->from,
-	                             mem_dup(g->lines, g->n_lines * sizeof(*g->lines)),
-	                             g->n_lines,
-	                             .has_inner_changes = g->has_inner_changes};
+	*found =
+	        (struct history_found){{s->index, s->date_ns, .job = s->job, .command = s->command},
+	                               mem_strndup((const char *)who.data, who.len),
+	                               s->index,
+	                               g->first_index,
+	                               g->from,
+	                               mem_dup(g->lines, g->n_lines * sizeof(*g->lines)),
+	                               g->n_lines,
+	                               .has_inner_changes = g->has_inner_changes};
 	(void)snprintf(found->user, sizeof(found->user), "%.*s", (int)s->user.len,
 	               s->user.len > 0 ? s->user.p : "");
 	for (struct history_line *line = found->lines; line < found->lines + found->n; line++) {
@@ -73,40 +73,44 @@ static int take_any_group(const struct history_group *g, void *found)
 	return SEARCH_ENDED;
 }
 
-int history_find_newest(struct ctl *ctl, const struct history_query *q, struct history_found *found)
+int history_find_newest(struct cluster *cluster, const struct history_query *q,
+                        struct history_found *found, struct failure *f)
 {
 	int rc;
 
 	history_found_free(found);
-	rc = history_read_groups(ctl, q, take_any_group, found);
-	return rc >= 0 ? CTL_DONE : ctl_past_failed(ctl, q->key, rc, false);
+	rc = history_read_groups(cluster, q, take_any_group, found);
+	return rc >= 0 ? 0 : cluster_explain_history(cluster, q->key, rc, false, f);
 }
 
-int history_find_choice(struct ctl *ctl, const struct history_choice *choice,
-                     const struct history_span *span, const char *key, struct history_found *found)
+int history_find_choice(struct cluster *cluster, const struct history_choice *choice,
+                        const struct history_span *span, const char *key,
+                        struct history_found *found, struct failure *f)
 {
 	const struct history_query q = {key, span->first - 1, span->last, .choice = choice};
-	const int status = history_find_newest(ctl, &q, found);
+	const int rc = history_find_newest(cluster, &q, found, f);
 
 	found->number = span->last;
 	found->span = *span;
 	found->choice = *choice;
 	found->choice.commands = mem_dup(choice->commands, choice->n * sizeof(uint32_t));
-	return status;
+	return rc;
 }
 
-int history_find_command(struct ctl *ctl, struct history_spans *spans, const struct past_stamp *change,
-                      const char *key, int64_t reach_ns, struct history_found *found)
+int history_find_command(struct cluster *cluster, struct history_spans *spans,
+                         const struct past_stamp *change, const char *key, int64_t reach_ns,
+                         struct history_found *found, struct failure *f)
 {
 	uint32_t command = change->command;
 	const struct history_choice choice = {change->job, &command, 1};
 	struct history_span span;
-	const int rc = history_spans_find_command(spans, change, reach_ns, reach_ns, &span);
-	const int status = rc == 0 ? history_find_choice(ctl, &choice, &span, key, found)
-	                           : ctl_past_failed(ctl, key, rc, false);
+	int rc = history_spans_find_command(spans, change, reach_ns, reach_ns, &span);
 
+	if (rc != 0)
+		return cluster_explain_history(cluster, key, rc, false, f);
+	rc = history_find_choice(cluster, &choice, &span, key, found, f);
 	found->has_merged_step = history_spans_has_merged_step(spans);
-	return status;
+	return rc;
 }
 
 /* ---- finding a command by its number in `raftctl log` ---- */
@@ -127,34 +131,33 @@ static int take_group_without_job(const struct history_group *g, void *ctx)
 	return take_any_group(g, search->found);
 }
 
-static int find_without_job(struct ctl *ctl, uint64_t index, struct history_found *found)
+static int find_without_job(struct cluster *cluster, uint64_t index, struct history_found *found)
 {
 	struct past_point p;
-	int rc = cluster_ask_point(ctl->cluster, &(struct when){PAST_BY_INDEX, .value = index}, &p);
+	int rc = cluster_ask_point(cluster, &(struct when){PAST_BY_INDEX, .value = index}, &p);
 
 	if (rc == 0) {
 		const uint64_t date_ns = (uint64_t)MAX(p.stamp.date_ns, p.until_ns) + GROUP_NS_MAX;
 
-		rc = cluster_ask_point(ctl->cluster, &(struct when){PAST_BY_DATE, .value = date_ns},
-		                       &p);
+		rc = cluster_ask_point(cluster, &(struct when){PAST_BY_DATE, .value = date_ns}, &p);
 	}
 	if (rc != 0)
 		return rc;
-	return history_read_groups(ctl, &(struct history_query){"", .to = MAX(p.stamp.index, index)},
-	                        take_group_without_job, &(struct number_search){index, found});
+	return history_read_groups(cluster,
+	                           &(struct history_query){"", .to = MAX(p.stamp.index, index)},
+	                           take_group_without_job, &(struct number_search){index, found});
 }
 
-int history_find_number(struct ctl *ctl, struct history_spans *spans, uint64_t index,
-                     struct history_found *found)
+int history_find_number(struct cluster *cluster, struct history_spans *spans, uint64_t index,
+                        struct history_found *found, struct failure *f)
 {
 	struct past_stamp change;
-	char text[24];
 	int rc = history_spans_find_change(spans, index, &change);
 
 	if (rc == 0 && change.job != 0)
-		return history_find_command(ctl, spans, &change, "", HISTORY_REACH_ALL, found);
+		return history_find_command(cluster, spans, &change, "", HISTORY_REACH_ALL, found,
+		                            f);
 	if (rc == 0)
-		rc = find_without_job(ctl, index, found);
-	(void)snprintf(text, sizeof(text), "%" PRIu64, index);
-	return rc >= 0 ? CTL_DONE : ctl_point_failed(ctl, text, rc);
+		rc = find_without_job(cluster, index, found);
+	return rc >= 0 ? 0 : cluster_explain_point(cluster, shell_number(index).text, rc, f);
 }

@@ -4,13 +4,12 @@
  * then *covers* A. When the nodes list the changes, they put an extra item that names A just before B's change. */
 #include "gaps.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include "../../model/deploy.h"
 #include "../../model/key_table.h"
-#include "../../cluster/cluster.h"
-#include "../../raftctl/keys/calls/point.h"
 #include "links.h"
 
 struct gap_search {
@@ -113,16 +112,17 @@ static struct history_query steps_of(const struct history_found *found, const ch
 	return (struct history_query){key, found->span.first - 1, .to = found->span.last};
 }
 
-void history_find_gap_ahead(struct ctl *ctl, const struct history_found *found, const char *key)
+void history_find_gap_ahead(struct cluster *cluster, const struct history_found *found,
+                            const char *key)
 {
 	const struct history_query steps = steps_of(found, key);
 
 	if (found->choice.job != 0)
-		history_read_covered_ahead(ctl, &steps);
+		history_read_covered_ahead(cluster, &steps);
 }
 
-int history_find_gap(struct ctl *ctl, const struct history_found *found, bool is_job, const char *key,
-                  struct history_gap *gap)
+int history_find_gap(struct cluster *cluster, const struct history_found *found, bool is_job,
+                     const char *key, struct history_gap *gap)
 {
 	const struct history_query steps = steps_of(found, key);
 	struct gap_search s = {found, is_job, key, .gap = gap};
@@ -137,7 +137,7 @@ int history_find_gap(struct ctl *ctl, const struct history_found *found, bool is
 		if ((line->is_sampled && !is_job) || is_moved_by_other(line, key))
 			note_gap(gap, line->path, line->from, line->to);
 	}
-	return found->choice.job != 0 ? history_read_covered(ctl, &steps, take_change, &s) : 0;
+	return found->choice.job != 0 ? history_read_covered(cluster, &steps, take_change, &s) : 0;
 }
 
 static bool is_near_oldest(const struct past_status *history, const struct history_found *found)
@@ -165,13 +165,13 @@ static struct fs_op activity_op(const struct history_found *found, bool is_job, 
  * Nodes up to release 1.1.0 cannot answer this question, and reply with PAST_LISTED_ALL. This function then uses
  * found->has_merged_step instead. That flag says that the command may have run between two consecutive history points
  * that are several changes apart. */
-static int find_hidden_changes(struct ctl *ctl, const struct history_found *found, bool is_job,
-                               enum history_loss *loss)
+static int find_hidden_changes(struct cluster *cluster, const struct history_found *found,
+                               bool is_job, enum history_loss *loss)
 {
 	struct buf room = {0};
 	const struct fs_op op = activity_op(found, is_job, &room);
 	struct fs_result result = {0};
-	const int rc = cluster_ask(ctl->cluster, &op, &result);
+	const int rc = cluster_ask(cluster, &op, &result);
 
 	buf_free(&room);
 	if (result.value == PAST_LISTED_ALL ? found->has_merged_step
@@ -180,39 +180,37 @@ static int find_hidden_changes(struct ctl *ctl, const struct history_found *foun
 	return rc;
 }
 
-void history_find_loss_ahead(struct ctl *ctl, const struct past_status *history,
-                          const struct history_found *found)
+void history_find_loss_ahead(struct cluster *cluster, const struct past_status *history,
+                             const struct history_found *found)
 {
 	if (found->choice.job != 0) {
 		struct buf room = {0};
 		const struct fs_op op = activity_op(found, false, &room);
 
-		cluster_send_ahead(ctl->cluster, &op);
+		cluster_send_ahead(cluster, &op);
 		buf_free(&room);
 	}
 	if (is_near_oldest(history, found))
 		cluster_ask_point_ahead(
-		        ctl->cluster,
-		        &(struct when){PAST_BY_INDEX, .value = history->oldest_index});
+		        cluster, &(struct when){PAST_BY_INDEX, .value = history->oldest_index});
 }
 
 /* A command that ran near the start of the history may have lost its first changes when old history expired. The oldest
  * history point names the command that made the last expired change. If that is the command being undone, the loss is
  * certain. If it is another command, a loss is still possible, because the two commands may have run concurrently. */
-int history_find_loss(struct ctl *ctl, const struct past_status *history,
-                   const struct history_found *found, bool is_job, enum history_loss *loss)
+int history_find_loss(struct cluster *cluster, const struct past_status *history,
+                      const struct history_found *found, bool is_job, enum history_loss *loss)
 {
 	const int64_t pause_ns = found->span.first_ns - history->oldest_ns;
 	struct past_point oldest;
 	int rc;
 
 	*loss = HISTORY_LOSS_NONE;
-	rc = found->choice.job != 0 ? find_hidden_changes(ctl, found, is_job, loss) : 0;
+	rc = found->choice.job != 0 ? find_hidden_changes(cluster, found, is_job, loss) : 0;
 	if (rc != 0 || !is_near_oldest(history, found))
 		return rc;
-	rc = cluster_ask_point(ctl->cluster,
-	                       &(struct when){PAST_BY_INDEX, .value = history->oldest_index},
-	                       &oldest);
+	rc = cluster_ask_point(
+	        cluster, &(struct when){PAST_BY_INDEX, .value = history->oldest_index}, &oldest);
 	if (rc == 0 && oldest.kind == PAST_START)
 		return 0;
 	*loss = HISTORY_LOSS_POSSIBLE;

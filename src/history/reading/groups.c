@@ -83,9 +83,9 @@ static void sum_up_name(struct history_edit **edits, size_t n, struct history_li
 {
 	const struct past_change *first = &edits[0]->c, *last = &edits[n - 1]->c;
 
-	*line = (struct history_line){HISTORY_ATTRIBUTES,     last->path.p,   first->old_path.p,
-	                           .from = first->from, .to = last->to, .before = first->before,
-	                           .after = last->after};
+	*line = (struct history_line){HISTORY_ATTRIBUTES,  last->path.p,   first->old_path.p,
+	                              .from = first->from, .to = last->to, .before = first->before,
+	                              .after = last->after};
 	for (size_t i = 0; i < n; i++) {
 		line->is_sampled |= history_edit_is_busy(edits[i]);
 		line->is_replaced |= edits[i]->c.before.ino != edits[i]->c.after.ino;
@@ -118,8 +118,8 @@ void history_find_renames(struct history_line *lines, size_t n)
 	qsort(removed, n_removed, sizeof(struct history_line *), by_old_inode);
 	for (struct history_line *line = lines; line < lines + n; line++) {
 		const struct history_line wanted = {.before.ino = line->after.ino}, *key = &wanted;
-		struct history_line **source =
-		        bsearch(&key, removed, n_removed, sizeof(struct history_line *), by_old_inode);
+		struct history_line **source = bsearch(&key, removed, n_removed,
+		                                       sizeof(struct history_line *), by_old_inode);
 
 		if (source == NULL || (*source)->verb != HISTORY_REMOVED ||
 		    line->before.ino == line->after.ino)
@@ -135,7 +135,8 @@ void history_find_renames(struct history_line *lines, size_t n)
 
 static bool has_same_verb(const struct history_line *dir, const struct history_line *line)
 {
-	return (dir->verb == HISTORY_CREATED || dir->verb == HISTORY_REMOVED) && dir->verb == line->verb;
+	return (dir->verb == HISTORY_CREATED || dir->verb == HISTORY_REMOVED) &&
+	       dir->verb == line->verb;
 }
 
 static bool is_temporary_work(const struct history_line *dir, const struct history_line *line)
@@ -227,15 +228,16 @@ static int report_group(const struct history_grouper *g, struct history_edit **e
 	struct history_line *lines = mem_calloc(n, sizeof(*lines));
 	uint64_t *indexes = mem_calloc(n, sizeof(*indexes));
 	struct history_group group = {.first_index = PAST_NOW,
-	                           .from = PAST_NOW,
-	                           .lines = lines,
-	                           .indexes = indexes,
-	                           .n_indexes = n};
+	                              .from = PAST_NOW,
+	                              .lines = lines,
+	                              .indexes = indexes,
+	                              .n_indexes = n};
 	int rc = 0;
 
 	for (size_t i = 0, first = 0; i < n; i++) {
 		indexes[i] = edits[i]->c.stamp.index;
-		group.first_index = MIN(group.first_index, history_change_first_index(&edits[i]->c));
+		group.first_index =
+		        MIN(group.first_index, history_change_first_index(&edits[i]->c));
 		if (indexes[i] >= group.stamp.index)
 			group.stamp = edits[i]->c.stamp;
 		if (i + 1 < n && fs_str_cmp(edits[i]->c.path, edits[i + 1]->c.path) == 0)
@@ -275,7 +277,7 @@ static int by_time(const void *a, const void *b)
 static int by_group(const void *a, const void *b)
 {
 	const struct history_edit *x = *(struct history_edit *const *)a,
-	                       *y = *(struct history_edit *const *)b;
+	                          *y = *(struct history_edit *const *)b;
 	int order = ORDER(y->number, x->number);
 
 	if (order == 0)
@@ -375,7 +377,8 @@ static void number_commands(struct history_grouper *g)
 	}
 }
 
-static bool is_complete(const struct history_grouper *g, const struct history_edit *e, int64_t unread_ns)
+static bool is_complete(const struct history_grouper *g, const struct history_edit *e,
+                        int64_t unread_ns)
 {
 	return e->begin_ns > unread_ns + PAST_COMMAND_GAP_NS ||
 	       (g->probe != NULL && g->probe(&e->c.stamp, g->step_from, g->probe_ctx));
@@ -470,7 +473,7 @@ static bool is_vanishing(const struct past_change *c)
 }
 
 int history_grouper_add(struct history_grouper *g, const struct past_change *c,
-                     const struct history_step *step)
+                        const struct history_step *step)
 {
 	const int rc = g->choice == NULL && g->step_from != c->from ? begin_step(g, step) : 0;
 	const bool is_other = g->choice != NULL && !is_chosen(g->choice, &c->stamp);
@@ -493,10 +496,11 @@ int history_grouper_add(struct history_grouper *g, const struct past_change *c,
 }
 
 struct history_grouper *history_grouper_new(const char *key, bool has_scratch,
-                                      const struct history_choice *choice, history_group_cb *cb,
-                                      void *ctx)
+                                            const struct history_choice *choice,
+                                            history_group_cb *cb, void *ctx)
 {
-	const struct history_grouper g = {key, has_scratch, cb, ctx, choice, .oldest_ns = INT64_MAX};
+	const struct history_grouper g = {key, has_scratch, cb,
+	                                  ctx, choice,      .oldest_ns = INT64_MAX};
 
 	return mem_dup(&g, sizeof(g));
 }

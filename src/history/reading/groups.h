@@ -86,17 +86,17 @@ typedef int history_group_cb(const struct history_group *g, void *ctx);
  * If `choice` is not NULL, only the commands that it lists are reported, all in a single group. A directory that they
  * have created, removed or renamed then gets one line, and the names inside it get none. */
 struct history_grouper *history_grouper_new(const char *key, bool has_scratch,
-                                      const struct history_choice *choice, history_group_cb *cb,
-                                      void *ctx);
+                                            const struct history_choice *choice,
+                                            history_group_cb *cb, void *ctx);
 /* Returns true if the command of `stamp` certainly made no change up to the history point `index`. */
 typedef bool history_probe_cb(const struct past_stamp *stamp, uint64_t index, void *ctx);
 /* Set a callback that lets the grouper report a group early. Without this callback, a group is complete only after the
  * changes from the minute before its start have been added. */
 void history_grouper_set_probe(struct history_grouper *g, history_probe_cb *probe, void *ctx);
-/* Add a change from history_read_steps(), and call `cb` for each group that is complete by now. Changes must be added in
- * the order of history_read_steps(), which goes backwards in time. */
+/* Add a change from history_read_steps(), and call `cb` for each group that is complete by now. Changes must be added
+ * in the order of history_read_steps(), which goes backwards in time. */
 int history_grouper_add(struct history_grouper *g, const struct past_change *c,
-                     const struct history_step *step);
+                        const struct history_step *step);
 /* Report the remaining groups. Call this after adding the oldest change. */
 int history_grouper_flush(struct history_grouper *g);
 void history_grouper_free(struct history_grouper *g);

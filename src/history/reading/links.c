@@ -108,7 +108,8 @@ static bool has_same_author(const struct history_edit *a, const struct history_e
 static bool follows(const struct history_edit *earlier, const struct history_edit *e)
 {
 	return earlier != NULL && has_same_author(earlier, e) && !history_edit_is_busy(earlier) &&
-	       !history_edit_is_busy(e) && e->step.first_ns - earlier->step.last_ns <= HISTORY_PAUSE_NS;
+	       !history_edit_is_busy(e) &&
+	       e->step.first_ns - earlier->step.last_ns <= HISTORY_PAUSE_NS;
 }
 
 static bool ends_with_tilde(struct fs_str path)
@@ -234,7 +235,7 @@ static void link_names(struct history_edit **edits, size_t n)
 
 	for (size_t i = 0; i < n; i++) {
 		struct history_edit *e = edits[i],
-		                 *last = find_edit(table, e->c.path.p, e->c.path.len);
+		                    *last = find_edit(table, e->c.path.p, e->c.path.len);
 		const bool is_next = follows(last, e);
 
 		if (is_next && completes(last, e))

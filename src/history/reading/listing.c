@@ -6,28 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
-#include "../../cluster/cluster.h"
+#include "../../base/text.h"
 #include "../../cluster/dirs.h"
-#include "../../raftctl/keys/calls/point.h"
 
 #define PROBE_BYTES 8192u
 
 const struct fs_attr *history_line_attr(const struct history_line *line)
 {
 	return line->after.ino != 0 ? &line->after : &line->before;
-}
-
-json_t *history_line_json(const struct history_line *line)
-{
-	const char *key = line->path[0] != '\0' ? line->path : "/";
-	json_t *o = json_pack("{s:s}", "action", history_verb_name(line->verb));
-
-	ctl_json_set_bytes(o, "key", key, strlen(key));
-	if (line->verb == HISTORY_RENAMED)
-		ctl_json_set_bytes(o, "old_key", line->other, strlen(line->other));
-	(void)json_object_set_new(o, "type",
-	                          json_string(file_type_name(history_line_attr(line)->mode)));
-	return o;
 }
 
 void history_line_put_path(struct buf *b, const struct history_line *line)
@@ -71,11 +57,11 @@ static struct fs_op probe_op(uint64_t ino)
 }
 
 /* Like cluster_list_dir(), but begins with a small page, and returns -E2BIG if that already has more than `most` names. */
-static int list_small_dir(struct ctl *ctl, uint64_t ino, size_t most, struct dir_list *dir)
+static int list_small_dir(struct cluster *cluster, uint64_t ino, size_t most, struct dir_list *dir)
 {
 	const struct fs_op op = probe_op(ino);
 	struct fs_result page;
-	int rc = cluster_ask(ctl->cluster, &op, &page);
+	int rc = cluster_ask(cluster, &op, &page);
 	struct reader r = reader_of(page.data, page.data_len);
 	const bool is_whole = page.value == 1;
 	struct fs_dirent e;
@@ -87,37 +73,38 @@ static int list_small_dir(struct ctl *ctl, uint64_t ino, size_t most, struct dir
 	}
 	dir_list_sort(dir);
 	rc = r.bad ? RFS_EPROTO : rc;
-	return rc != 0 || is_whole ? rc : cluster_list_dir(ctl->cluster, ino, dir);
+	return rc != 0 || is_whole ? rc : cluster_list_dir(cluster, ino, dir);
 }
 
 /* Prefetch: send the first request of list_side() without waiting for the reply. Returns false if `attr` is not a
  * directory, so that no request is needed. */
-static bool request_side(struct ctl *ctl, const struct fs_attr *attr, uint64_t point, size_t most)
+static bool request_side(struct cluster *cluster, const struct fs_attr *attr, uint64_t point,
+                         size_t most)
 {
 	const struct fs_op probe = probe_op(attr->ino);
 
 	if (!S_ISDIR(attr->mode))
 		return false;
-	ctl->cluster->at = cluster_at(point);
+	cluster->at = cluster_at(point);
 	if (most != SIZE_MAX)
-		cluster_send_ahead(ctl->cluster, &probe);
+		cluster_send_ahead(cluster, &probe);
 	else
-		(void)cluster_list_ahead(ctl->cluster, attr);
-	ctl->cluster->at = 0;
+		(void)cluster_list_ahead(cluster, attr);
+	cluster->at = 0;
 	return true;
 }
 
-static int list_side(struct ctl *ctl, const struct fs_attr *attr, uint64_t point, size_t most,
-                     struct dir_list *dir)
+static int list_side(struct cluster *cluster, const struct fs_attr *attr, uint64_t point,
+                     size_t most, struct dir_list *dir)
 {
 	int rc;
 
 	if (!S_ISDIR(attr->mode))
 		return 0;
-	ctl->cluster->at = cluster_at(point);
-	rc = most != SIZE_MAX ? list_small_dir(ctl, attr->ino, most, dir)
-	                      : cluster_list_dir(ctl->cluster, attr->ino, dir);
-	ctl->cluster->at = 0;
+	cluster->at = cluster_at(point);
+	rc = most != SIZE_MAX ? list_small_dir(cluster, attr->ino, most, dir)
+	                      : cluster_list_dir(cluster, attr->ino, dir);
+	cluster->at = 0;
 	/* In the current tree, another client may have just removed the directory. In that case, treat it as empty. */
 	return point == PAST_NOW && (rc == -ENOENT || rc == -ESTALE) ? 0 : rc;
 }
@@ -132,9 +119,9 @@ static void add_names(struct history_listing *l, const struct history_line *dir,
 		char *path = mem_printf("%s/%s", dir->path,
 		                        order < 0 ? old->at[i].name : now->at[k].name);
 		struct history_line line = {.path = path,
-		                         .from = dir->from,
-		                         .to = dir->to,
-		                         .is_sampled = dir->is_sampled};
+		                            .from = dir->from,
+		                            .to = dir->to,
+		                            .is_sampled = dir->is_sampled};
 
 		if (order <= 0)
 			line.before = old->at[i++].attr;
@@ -147,13 +134,14 @@ static void add_names(struct history_listing *l, const struct history_line *dir,
 	}
 }
 
-static int expand_line(struct ctl *ctl, struct history_listing *l, struct history_line dir, size_t most)
+static int expand_line(struct cluster *cluster, struct history_listing *l, struct history_line dir,
+                       size_t most)
 {
 	struct dir_list old = {0}, now = {0};
-	int rc = list_side(ctl, &dir.before, dir.from, most, &old);
+	int rc = list_side(cluster, &dir.before, dir.from, most, &old);
 
 	if (rc == 0)
-		rc = list_side(ctl, &dir.after, dir.to, most, &now);
+		rc = list_side(cluster, &dir.after, dir.to, most, &now);
 	if (rc == 0)
 		add_names(l, &dir, &old, &now);
 	dir_list_free(&old);
@@ -161,14 +149,13 @@ static int expand_line(struct ctl *ctl, struct history_listing *l, struct histor
 	/* Skip an unreadable directory: the listing has only what the certificate may see. */
 	if (rc == -EACCES)
 		return 0;
-	return rc == 0 && l->n > most ? -E2BIG
-	                              : cluster_skip_unkept(&ctl->dialog, dir.path, rc, &l->unkept);
+	return rc == 0 && l->n > most ? -E2BIG : rc;
 }
 
 static int by_path(const void *a, const void *b)
 {
 	return history_path_cmp(((const struct history_line *)a)->path,
-	                     ((const struct history_line *)b)->path);
+	                        ((const struct history_line *)b)->path);
 }
 
 static bool needs_expanding(const struct history_listing *l, size_t i, size_t n_given)
@@ -178,19 +165,20 @@ static bool needs_expanding(const struct history_listing *l, size_t i, size_t n_
 
 /* Prefetch the listings for the next batch of directories, starting at line `i`. Returns the index of the first line
  * after that batch. */
-static size_t request_lines(struct ctl *ctl, const struct history_listing *l, size_t i, size_t n_given,
-                            size_t most)
+static size_t request_lines(struct cluster *cluster, const struct history_listing *l, size_t i,
+                            size_t n_given, size_t most)
 {
 	for (size_t sent = 0; i < l->n && sent < CLUSTER_DIRS_AHEAD; i++) {
 		if (!needs_expanding(l, i, n_given))
 			continue;
-		sent += request_side(ctl, &l->at[i].before, l->at[i].from, most);
-		sent += request_side(ctl, &l->at[i].after, l->at[i].to, most);
+		sent += request_side(cluster, &l->at[i].before, l->at[i].from, most);
+		sent += request_side(cluster, &l->at[i].after, l->at[i].to, most);
 	}
 	return i;
 }
 
-int history_listing_expand(struct ctl *ctl, struct history_listing *l, size_t most)
+int history_listing_expand(struct cluster *cluster, struct history_listing *l, size_t most,
+                           const struct dialog *dialog)
 {
 	const size_t n_given = l->n;
 	size_t kept = 0;
@@ -198,12 +186,13 @@ int history_listing_expand(struct ctl *ctl, struct history_listing *l, size_t mo
 
 	for (size_t i = 0, requested = 0; i < l->n && rc == 0; i++) {
 		if (i == requested)
-			requested = request_lines(ctl, l, i, n_given, most);
+			requested = request_lines(cluster, l, i, n_given, most);
 		if (needs_expanding(l, i, n_given))
-			rc = expand_line(ctl, l, l->at[i], most);
+			rc = expand_line(cluster, l, l->at[i], most);
+		rc = cluster_skip_unkept(dialog, l->at[i].path, rc, &l->unkept);
 	}
 	if (rc != 0)
-		cluster_drop_ahead(ctl->cluster);
+		cluster_drop_ahead(cluster);
 	if (l->n > 0)
 		qsort(l->at, l->n, sizeof(*l->at), by_path);
 	for (size_t i = 0; i < l->n; i++) {

@@ -3,13 +3,13 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <jansson.h>
 #include <string.h>
 #include <unistd.h>
 #include "../../base/process/subprocess.h"
+#include "../../base/text.h"
 #include "../../sync/version.h"
-#include "../../cluster/cluster.h"
 #include "../../cluster/dirs.h"
-#include "../../raftctl/keys/calls/point.h"
 #include "../../cluster/local/value.h"
 #include "../../cluster/xattrs.h"
 
@@ -51,16 +51,15 @@ static int note_lack(struct version *v, int rc)
 	return 0;
 }
 
-static int read_data(struct ctl *ctl, struct version *v)
+static int read_data(struct cluster *cluster, struct version *v)
 {
 	struct fs_op op = {FS_OP_READLINK, .ino = v->attr->ino, .at = cluster_at(v->point)};
 	int rc;
 
 	if (!has_data(v) || v->attr->size == 0)
 		return 0;
-	if (cluster_is_too_large_to_keep(ctl->cluster, v->attr->size)) {
-		v->lacks = ctl->cluster->keeps_large ? "not kept above 1.5 MiB"
-		                                     : "not kept above 1 MiB";
+	if (cluster_is_too_large_to_keep(cluster, v->attr->size)) {
+		v->lacks = cluster->keeps_large ? "not kept above 1.5 MiB" : "not kept above 1 MiB";
 		return 0;
 	}
 	if (v->given != NULL) {
@@ -74,7 +73,7 @@ static int read_data(struct ctl *ctl, struct version *v)
 	do {
 		struct reader piece;
 
-		rc = cluster_ask_data(ctl->cluster, &op, &piece);
+		rc = cluster_ask_data(cluster, &op, &piece);
 		buf_put(&v->data, piece.p, reader_left(&piece));
 		op.range.offset += FS_READ_BYTES_MAX;
 	} while (rc == 0 && op.range.offset < v->attr->size);
@@ -86,14 +85,14 @@ static int add_xattr(void *xattrs, const char *name, const void *value, size_t l
 	return json_object_set_new_nocheck(xattrs, name, json_stringn_nocheck(value, len));
 }
 
-static int read_xattrs(struct ctl *ctl, struct version *v)
+static int read_xattrs(struct cluster *cluster, struct version *v)
 {
 	int rc;
 
 	v->xattrs = json_object();
-	ctl->cluster->at = cluster_at(v->point);
-	rc = xattrs_each(ctl->cluster, v->attr->ino, add_xattr, v->xattrs);
-	ctl->cluster->at = 0;
+	cluster->at = cluster_at(v->point);
+	rc = xattrs_each(cluster, v->attr->ino, add_xattr, v->xattrs);
+	cluster->at = 0;
 	return note_lack(v, rc);
 }
 
@@ -129,7 +128,8 @@ static void put_side(struct buf *b, const char *before, const char *prefix, cons
 /* Append "# PATH: " for the file `v`, and return the buffer for the rest of the line. Such a comment line describes a
  * difference that the patch format cannot express. `obstacle` is what patch(1) therefore cannot do, such as "change the
  * owner", or NULL. */
-static struct buf *begin_note(struct history_patch *p, const struct version *v, const char *obstacle)
+static struct buf *begin_note(struct history_patch *p, const struct version *v,
+                              const char *obstacle)
 {
 	if (p->obstacle == NULL)
 		p->obstacle = obstacle;
@@ -143,8 +143,8 @@ static struct buf *begin_note(struct history_patch *p, const struct version *v, 
 
 /* Add a '#' line for each extended attribute that `v` has and `other` does not. With `lists_changed`, also add a line
  * for each attribute whose value differs. */
-static void put_xattrs(struct history_patch *p, const struct version *v, const struct version *other,
-                       bool lists_changed)
+static void put_xattrs(struct history_patch *p, const struct version *v,
+                       const struct version *other, bool lists_changed)
 {
 	const json_t *value;
 	const char *name;
@@ -167,7 +167,8 @@ static void put_xattrs(struct history_patch *p, const struct version *v, const s
 	}
 }
 
-static void put_attributes(struct history_patch *p, const struct version *a, const struct version *b)
+static void put_attributes(struct history_patch *p, const struct version *a,
+                           const struct version *b)
 {
 	const struct fs_attr *x = a->attr, *y = b->attr;
 
@@ -386,7 +387,7 @@ static bool has_same_shape(const struct fs_attr *x, const struct fs_attr *y)
 	return (x->mode & S_IFMT) == (y->mode & S_IFMT) && (x->size == y->size || S_ISDIR(x->mode));
 }
 
-static int read_versions(struct ctl *ctl, struct version *a, struct version *b,
+static int read_versions(struct cluster *cluster, struct version *a, struct version *b,
                          struct history_patch *p)
 {
 	const struct fs_attr *x = a->attr, *y = b->attr;
@@ -394,7 +395,7 @@ static int read_versions(struct ctl *ctl, struct version *a, struct version *b,
 
 	if (x->ino == y->ino && x->version == y->version)
 		return 0;
-	if ((rc = read_data(ctl, a)) != 0 || (rc = read_data(ctl, b)) != 0)
+	if ((rc = read_data(cluster, a)) != 0 || (rc = read_data(cluster, b)) != 0)
 		return rc;
 	/* If the history has not kept the contents, assume that they differ if the inode or the mtime differs. */
 	p->has_other_contents =
@@ -403,11 +404,11 @@ static int read_versions(struct ctl *ctl, struct version *a, struct version *b,
 	                                          : !has_same_data(a, b));
 	if (x->ino == 0 || y->ino == 0 || b->given != NULL)
 		return 0;
-	return (rc = read_xattrs(ctl, a)) != 0 ? rc : read_xattrs(ctl, b);
+	return (rc = read_xattrs(cluster, a)) != 0 ? rc : read_xattrs(cluster, b);
 }
 
-int history_patch_make(struct ctl *ctl, const struct history_line *line, bool with_contents,
-                    const struct buf *after, struct history_patch *p, struct rfs_err *err)
+int history_patch_make(struct cluster *cluster, const struct history_line *line, bool with_contents,
+                       const struct buf *after, struct history_patch *p, struct rfs_err *err)
 {
 	struct version a = {&line->before, line->verb == HISTORY_RENAMED ? line->other : line->path,
 	                    .point = line->from},
@@ -416,7 +417,7 @@ int history_patch_make(struct ctl *ctl, const struct history_line *line, bool wi
 
 	*p = (struct history_patch){0};
 	if (with_contents || has_same_shape(a.attr, b.attr))
-		rc = read_versions(ctl, &a, &b, p);
+		rc = read_versions(cluster, &a, &b, p);
 	else
 		p->has_other_contents = true;
 	if (rc == 0 && (with_contents || !p->has_other_contents))

@@ -3,7 +3,7 @@
 #ifndef RFS_HISTORY_READING_PATCH_H
 #define RFS_HISTORY_READING_PATCH_H
 
-#include "../../raftctl/core/output.h"
+#include "../../cluster/points.h"
 #include "groups.h"
 
 struct history_patch {
@@ -27,7 +27,7 @@ struct history_patch {
  * contents are then read only if the attributes cannot decide that.
  *
  * Errors: those of cluster_wait(). `err` is set only for local errors. */
-int history_patch_make(struct ctl *ctl, const struct history_line *line, bool with_contents,
-                    const struct buf *after, struct history_patch *p, struct rfs_err *err);
+int history_patch_make(struct cluster *cluster, const struct history_line *line, bool with_contents,
+                       const struct buf *after, struct history_patch *p, struct rfs_err *err);
 
 #endif

@@ -11,10 +11,9 @@
 
 #include <stdlib.h>
 #include <sys/param.h>
+#include "../../base/check.h"
 #include "../../base/hash.h"
 #include "../../base/mem.h"
-#include "../../cluster/cluster.h"
-#include "../../raftctl/keys/calls/point.h"
 #include "listing.h"
 
 /* When a search must read a period of the history that is not cached, it reads this many nanoseconds more than it
@@ -56,7 +55,8 @@ struct known_command {
 };
 
 struct history_spans {
-	struct ctl *ctl;
+	struct cluster *cluster;
+	const struct dialog *dialog;
 	struct known_command *commands;
 	/* The job or command to which the current search is restricted. Only the changes of that job or command are
 	 * recorded in `commands`. If `scope` is all zeros, the search records the changes of every job. */
@@ -89,8 +89,8 @@ struct history_spans {
 static void join_span(struct history_span *all, const struct history_span *part)
 {
 	*all = (struct history_span){MIN(all->first, part->first), MAX(all->last, part->last),
-	                          MIN(all->first_ns, part->first_ns),
-	                          MAX(all->last_ns, part->last_ns)};
+	                             MIN(all->first_ns, part->first_ns),
+	                             MAX(all->last_ns, part->last_ns)};
 }
 
 static bool is_near(const struct history_span *a, const struct history_span *b, int64_t gap_ns)
@@ -171,9 +171,9 @@ static void forget_commands(struct history_spans *s)
 
 /* ---- the changes between two consecutive history points ---- */
 
-static bool is_moved_here(struct ctl *ctl, const struct past_change *c)
+static bool is_moved_here(struct cluster *cluster, const struct past_change *c)
 {
-	return cluster_ask(ctl->cluster,
+	return cluster_ask(cluster,
 	                   &(struct fs_op){FS_OP_GETATTR, .ino = c->after.ino, .at = c->from},
 	                   NULL) == 0;
 }
@@ -190,11 +190,12 @@ static void follow_new_directory(const struct history_spans *s, const struct pas
 
 	if (!S_ISDIR(c->after.mode) || c->before.ino == c->after.ino || s->step.is_exact ||
 	    (last->job == c->stamp.job && last->command == c->stamp.command) ||
-	    is_moved_here(s->ctl, c))
+	    is_moved_here(s->cluster, c))
 		return;
 	path = mem_strndup(c->path.p, c->path.len);
-	history_listing_add(&all, &(struct history_line){.path = path, .to = c->to, .after = c->after});
-	(void)history_listing_expand(s->ctl, &all, SIZE_MAX);
+	history_listing_add(&all,
+	                    &(struct history_line){.path = path, .to = c->to, .after = c->after});
+	(void)history_listing_expand(s->cluster, &all, SIZE_MAX, s->dialog);
 	for (size_t i = 0; i < all.n; i++) {
 		const struct fs_attr *a = &all.at[i].after;
 
@@ -207,7 +208,8 @@ static void follow_new_directory(const struct history_spans *s, const struct pas
 	free(path);
 }
 
-static struct history_span span_of_change(const struct history_spans *s, const struct past_change *c)
+static struct history_span span_of_change(const struct history_spans *s,
+                                          const struct past_change *c)
 {
 	struct history_span span = span_of(&c->stamp);
 
@@ -233,14 +235,16 @@ static size_t count_neighbours(const struct history_spans *s)
 	return n;
 }
 
-static int note_span(struct history_spans *s, const struct past_stamp *stamp, struct history_span span)
+static int note_span(struct history_spans *s, const struct past_stamp *stamp,
+                     struct history_span span)
 {
 	add_mark(marks_of(s, stamp), &span);
 	if (s->centre == NULL || stamp->command == s->own_command ||
 	    !is_near(&span, s->centre, SOURCE_PAUSE_NS))
 		return 0;
-	return ++s->n_near == MANY_CHANGES || count_neighbours(s) >= MANY_COMMANDS ? HISTORY_HAS_MANY
-	                                                                           : 0;
+	return ++s->n_near == MANY_CHANGES || count_neighbours(s) >= MANY_COMMANDS
+	               ? HISTORY_HAS_MANY
+	               : 0;
 }
 
 static bool is_in_scope(const struct history_spans *s, const struct past_stamp *stamp)
@@ -258,9 +262,9 @@ static int note_change(const struct past_change *c, void *ctx)
 static int read_steps(struct history_spans *s, uint64_t from, uint64_t to, history_change_cb *cb)
 {
 	const struct history_query q = {"", from, to, .source = s->scope,
-	                             .n_pages = s->reads_all ? NULL : &s->n_requests};
+	                                .n_pages = s->reads_all ? NULL : &s->n_requests};
 
-	return history_read_steps(s->ctl, &q, cb, s);
+	return history_read_steps(s->cluster, &q, cb, s);
 }
 
 /* Record in s->step and s->last_change that the interval between the history points `from` and `to` is being read. `to`
@@ -298,7 +302,7 @@ static int note_change_and_step(const struct past_change *c, void *ctx)
 
 	if (!S_ISDIR(c->before.mode) && !S_ISDIR(c->after.mode))
 		return note_change(c, s);
-	if ((rc = history_read_points(s->ctl, c->to, &page)) != 0)
+	if ((rc = history_read_points(s->cluster, c->to, &page)) != 0)
 		return rc;
 	if (page.n >= 2)
 		enter_step(s, &page.at[1], &page.at[0]);
@@ -337,7 +341,7 @@ void history_spans_expect(struct history_spans *s, struct reader page, size_t mo
 	for (size_t i = s->n_expected; i-- > 0;) {
 		const struct when end = end_of_search(&s->expected[i]);
 
-		cluster_ask_point_ahead(s->ctl->cluster, &end);
+		cluster_ask_point_ahead(s->cluster, &end);
 	}
 }
 
@@ -347,7 +351,7 @@ static void request_expected_points(struct history_spans *s)
 		const struct past_stamp *e = &s->expected[s->n_expected - 1];
 		const struct when end = end_of_search(e);
 		const struct fs_op find = when_find_op(&end);
-		const struct cluster_call *call = cluster_peek_ahead(s->ctl->cluster, &find);
+		const struct cluster_call *call = cluster_peek_ahead(s->cluster, &find);
 		struct past_point top;
 		struct reader r;
 
@@ -355,8 +359,9 @@ static void request_expected_points(struct history_spans *s)
 			continue;
 		r = reader_of(call->data.data, call->data.len);
 		if (past_point_next(&r, &top))
-			history_read_points_ahead(s->ctl, (struct past_source){e->job, e->command},
-			                       MAX(top.stamp.index, e->index));
+			history_read_points_ahead(s->cluster,
+			                          (struct past_source){e->job, e->command},
+			                          MAX(top.stamp.index, e->index));
 	}
 }
 
@@ -369,7 +374,7 @@ static int read_without_points(struct history_spans *s, int64_t from_ns, uint64_
 {
 	const struct when begin = {PAST_BY_DATE, .value = (uint64_t)MAX(from_ns - 1, 1)};
 	struct past_point p;
-	const int rc = cluster_ask_point(s->ctl->cluster, &begin, &p);
+	const int rc = cluster_ask_point(s->cluster, &begin, &p);
 	const uint64_t from = rc == 0 ? p.stamp.index : 0;
 
 	if (rc != 0 && rc != RFS_ENOTKEPT)
@@ -386,7 +391,7 @@ static int read_period(struct history_spans *s, int64_t from_ns, int64_t to_ns, 
 	const struct when end = {PAST_BY_DATE, .value = (uint64_t)MAX(to_ns, 1)};
 	struct history_points page = {.n = HISTORY_POINTS_PAGE};
 	struct past_point top = {0};
-	int rc = cluster_ask_point(s->ctl->cluster, &end, &top);
+	int rc = cluster_ask_point(s->cluster, &end, &top);
 	uint64_t newest = MAX(top.stamp.index, index);
 
 	request_expected_points(s);
@@ -404,7 +409,7 @@ static int read_period(struct history_spans *s, int64_t from_ns, int64_t to_ns, 
 		newest = PAST_NOW;
 	}
 	while (rc == 0 && page.n == HISTORY_POINTS_PAGE) {
-		rc = history_read_points_of(s->ctl, s->scope, newest, &page);
+		rc = history_read_points_of(s->cluster, s->scope, newest, &page);
 		if (rc == 0 && page.listed == PAST_LISTED_NONE)
 			return read_without_points(s, from_ns, newest, index);
 		s->n_requests += !s->reads_all;
@@ -489,8 +494,7 @@ static int match_change(const struct past_change *c, void *ctx)
 int history_spans_find_change(struct history_spans *s, uint64_t index, struct past_stamp *out)
 {
 	struct past_point p;
-	int rc = cluster_ask_point(s->ctl->cluster, &(struct when){PAST_BY_INDEX, .value = index},
-	                           &p);
+	int rc = cluster_ask_point(s->cluster, &(struct when){PAST_BY_INDEX, .value = index}, &p);
 
 	*out = (struct past_stamp){0};
 	if (rc != 0)
@@ -500,17 +504,18 @@ int history_spans_find_change(struct history_spans *s, uint64_t index, struct pa
 		return 0;
 	}
 	enter_step(s, &p, NULL);
-	rc = history_read_steps(s->ctl, &(struct history_query){"", index - 1, .to = index}, match_change,
-	                     &(struct change_search){s, index, out});
+	rc = history_read_steps(s->cluster, &(struct history_query){"", index - 1, .to = index},
+	                        match_change, &(struct change_search){s, index, out});
 	return MIN(rc, 0);
 }
 
-int history_spans_find_command(struct history_spans *s, const struct past_stamp *change, int64_t back_ns,
-                            int64_t ahead_ns, struct history_span *out)
+int history_spans_find_command(struct history_spans *s, const struct past_stamp *change,
+                               int64_t back_ns, int64_t ahead_ns, struct history_span *out)
 {
 	struct history_span known;
 	int rc;
 
+	rfs_check(change->job != 0);
 	*out = span_of(change);
 	choose_scope(s, change);
 	do {
@@ -542,8 +547,9 @@ static void grow_job(const struct history_spans *s, uint64_t job, struct history
 
 /* Add to `choice` each command of choice->job that has made a change during the period `job`. Returns the period that
  * covers these commands completely. It can be longer than `job`, because a command may keep writing to an open file. */
-static struct history_span choose_commands(const struct history_spans *s, const struct history_span *job,
-                                        struct history_choice *choice)
+static struct history_span choose_commands(const struct history_spans *s,
+                                           const struct history_span *job,
+                                           struct history_choice *choice)
 {
 	struct history_span all = *job;
 
@@ -568,8 +574,8 @@ static struct history_span choose_commands(const struct history_spans *s, const 
 /* Find the job (script or terminal) that made `change`, and store its commands in `choice`. `job` is the period in
  * which the job is known to have run. This function reads the history for `margin_ns` before and after that period,
  * extends the period by the job's changes found there, and repeats until the period stops growing. */
-static int find_job(struct history_spans *s, const struct past_stamp *change, struct history_span *job,
-                    int64_t margin_ns, struct history_choice *choice)
+static int find_job(struct history_spans *s, const struct past_stamp *change,
+                    struct history_span *job, int64_t margin_ns, struct history_choice *choice)
 {
 	struct history_span known;
 	int rc;
@@ -587,16 +593,16 @@ static int find_job(struct history_spans *s, const struct past_stamp *change, st
 }
 
 int history_spans_find_job(struct history_spans *s, const struct past_stamp *change,
-                        const struct history_span *command, struct history_choice *choice,
-                        struct history_span *out)
+                           const struct history_span *command, struct history_choice *choice,
+                           struct history_span *out)
 {
 	*out = *command;
 	return find_job(s, change, out, PAST_COMMAND_GAP_NS, choice);
 }
 
 int history_spans_find_neighbours(struct history_spans *s, const struct past_stamp *change,
-                               const struct history_span *command, struct history_choice *choice,
-                               struct history_span *out)
+                                  const struct history_span *command, struct history_choice *choice,
+                                  struct history_span *out)
 {
 	int rc;
 
@@ -610,9 +616,10 @@ int history_spans_find_neighbours(struct history_spans *s, const struct past_sta
 	return rc == 0 && choice->n > MANY_COMMANDS ? HISTORY_HAS_MANY : rc;
 }
 
-struct history_spans *history_spans_new(struct ctl *ctl)
+struct history_spans *history_spans_new(struct cluster *cluster, const struct dialog *dialog)
 {
-	return mem_dup(&(struct history_spans){.ctl = ctl}, sizeof(struct history_spans));
+	return mem_dup(&(struct history_spans){cluster, .dialog = dialog},
+	               sizeof(struct history_spans));
 }
 
 void history_spans_free(struct history_spans *s)

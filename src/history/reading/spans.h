@@ -24,8 +24,9 @@ struct history_span {
 };
 
 /* Create a cache that remembers which user commands ran in a period of the history. If several calls of
- * history_spans_find_*() concern the same period, the period is read from the nodes only once. */
-struct history_spans *history_spans_new(struct ctl *ctl);
+ * history_spans_find_*() concern the same period, the period is read from the nodes only once. `dialog`
+ * is borrowed for history_listing_expand(). */
+struct history_spans *history_spans_new(struct cluster *cluster, const struct dialog *dialog);
 void history_spans_free(struct history_spans *s);
 
 /* Find out which job and command made the change with this log index. out->job is 0 if there is no such change, or if
@@ -33,8 +34,8 @@ void history_spans_free(struct history_spans *s);
 int history_spans_find_change(struct history_spans *s, uint64_t index, struct past_stamp *out);
 /* Find the first and the last change of the command that made `change`. The search reaches about `back_ns` before that
  * change, and `ahead_ns` after it. change->job must not be 0. */
-int history_spans_find_command(struct history_spans *s, const struct past_stamp *change, int64_t back_ns,
-                            int64_t ahead_ns, struct history_span *out);
+int history_spans_find_command(struct history_spans *s, const struct past_stamp *change,
+                               int64_t back_ns, int64_t ahead_ns, struct history_span *out);
 /* The history sometimes keeps only the combined result of several consecutive changes: a *merged step*. Returns whether
  * the command given to the preceding history_spans_find_command() may have run during a merged step. If so, some of its
  * changes may be missing from the history. */
@@ -47,12 +48,12 @@ void history_spans_expect(struct history_spans *s, struct reader page, size_t mo
  *
  * `command` is the period of the command that made `change`. */
 int history_spans_find_job(struct history_spans *s, const struct past_stamp *change,
-                        const struct history_span *command, struct history_choice *choice,
-                        struct history_span *out);
-/* Like history_spans_find_job(), but stops early and returns HISTORY_HAS_MANY if the job is large. The job is large if, apart
- * from the command that made `change`, it has several commands or many changes. */
+                           const struct history_span *command, struct history_choice *choice,
+                           struct history_span *out);
+/* Like history_spans_find_job(), but stops early and returns HISTORY_HAS_MANY if the job is large. The job is large if,
+ * apart from the command that made `change`, it has several commands or many changes. */
 int history_spans_find_neighbours(struct history_spans *s, const struct past_stamp *change,
-                               const struct history_span *command, struct history_choice *choice,
-                               struct history_span *out);
+                                  const struct history_span *command, struct history_choice *choice,
+                                  struct history_span *out);
 
 #endif

@@ -2,14 +2,11 @@
  * undo of a job (a script or terminal) if each of its changes does one of two things:
  * - It removes a file that the job had created.
  * - It gives a file that the job had changed an mtime from before the job's end. */
-#include "own_undos.h"
-
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/hash.h"
 #include "../../base/mem.h"
-#include "../../raftctl/core/failed.h"
-#include "../../raftctl/keys/calls/point.h"
+#include "undo_priv.h"
 
 struct job_change {
 	uint64_t from; /* the history point before the job first changed the name */
@@ -78,7 +75,8 @@ static bool is_undo(const struct undo_search *s, const struct history_group *g)
 {
 	bool is = fs_str_cmp(g->stamp.program, FS_STR("raftctl")) == 0;
 
-	for (const struct history_line *line = g->lines; is && line < g->lines + g->n_lines; line++) {
+	for (const struct history_line *line = g->lines; is && line < g->lines + g->n_lines;
+	     line++) {
 		const struct job_change change = find_change(s, line->path);
 
 		is = change.from != 0 &&
@@ -99,15 +97,16 @@ static int take_undo(const struct history_group *g, void *search)
 	for (const struct history_line *line = g->lines; line < g->lines + g->n_lines; line++) {
 		/* If the earlier undo has renamed a directory back, it has not restored the files inside. They should
 		 * still be as the job left them. So compare them with the end of the job. */
-		const bool is_moved_dir = line->verb == HISTORY_RENAMED && S_ISDIR(line->after.mode);
+		const bool is_moved_dir =
+		        line->verb == HISTORY_RENAMED && S_ISDIR(line->after.mode);
 
 		out->lines[out->n++] =
 		        (struct history_line){line->verb,
-		                           mem_strdup(line->path),
-		                           mem_strdup(line->path),
-		                           .from = find_change(s, line->path).from,
-		                           .to = is_moved_dir ? s->job_end : line->to,
-		                           .after = line->after};
+		                              mem_strdup(line->path),
+		                              mem_strdup(line->path),
+		                              .from = find_change(s, line->path).from,
+		                              .to = is_moved_dir ? s->job_end : line->to,
+		                              .after = line->after};
 	}
 	return 0;
 }
@@ -120,17 +119,20 @@ static int compare_lines(const void *first, const void *second)
 	return order != 0 ? order : (a->to > b->to) - (a->to < b->to);
 }
 
-int history_find_undos_of_job(struct ctl *ctl, const struct history_found *job, struct history_found *out)
+int undo_find_earlier_undos(struct undo *u)
 {
+	const struct history_found *job = &u->part;
+	struct history_found *out = &u->undos;
 	struct undo_search s = {job, .out = out};
 	int rc = history_read_groups(
-	        ctl, &(struct history_query){"", job->span.first - 1, .to = job->span.last},
+	        u->cluster, &(struct history_query){"", job->span.first - 1, .to = job->span.last},
 	        note_command, &s);
 	struct job_name *name = s.names, *next;
 
 	if (rc == 0)
-		rc = history_read_groups(ctl, &(struct history_query){"", job->span.last, .to = PAST_NOW},
-		                      take_undo, &s);
+		rc = history_read_groups(
+		        u->cluster, &(struct history_query){"", job->span.last, .to = PAST_NOW},
+		        take_undo, &s);
 	if (out->n > 0)
 		qsort(out->lines, out->n, sizeof(*out->lines), compare_lines);
 	HASH_CLEAR(hh, s.names);
@@ -138,5 +140,5 @@ int history_find_undos_of_job(struct ctl *ctl, const struct history_found *job, 
 		next = name->hh.next;
 		free(name);
 	}
-	return rc == 0 ? CTL_DONE : ctl_past_failed(ctl, "history", rc, false);
+	return rc == 0 ? 0 : cluster_explain_history(u->cluster, "history", rc, false, &u->failure);
 }

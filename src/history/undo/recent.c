@@ -1,17 +1,11 @@
 #include "recent.h"
 
-#include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include "../../base/clock.h"
-#include "../../base/mem.h"
+#include "../../cluster/explain.h"
 #include "../../model/writers.h"
-#include "../../cluster/cluster.h"
-#include "../../raftctl/core/failed.h"
-#include "../../raftctl/keys/calls/point.h"
 #include "../reading/listing.h"
-#include "../../raftctl/history/screen.h"
 
 /* The menu of `raftctl undo` shows at most this many commands that one program ran in the same job (script or
  * terminal). Otherwise a busy service could fill the whole menu. */
@@ -22,19 +16,19 @@
 /* A command that made a change within the last WATCH_MS may still be running. To find out, wait another WATCH_MS, and
  * check for new changes. */
 #define WATCH_MS 200u
-#define INDENT   "      "
 
 /* ---- detecting whether a command is still running ---- */
 
 /* Returns the client session in which the command `g` ran, or 0 if the session is not known. The history does not
  * record the session of every change. If `g` has no session, use the session of a nearby history point that the same
  * program made in the same job. */
-static uint64_t find_session(struct ctl *ctl, const struct history_group *g)
+static uint64_t find_session(struct cluster *cluster, const struct history_group *g)
 {
 	struct history_points page;
 
 	if (g->stamp.session != 0 ||
-	    history_read_points_of(ctl, (struct past_source){.job = g->stamp.job}, g->to, &page) != 0)
+	    history_read_points_of(cluster, (struct past_source){.job = g->stamp.job}, g->to,
+	                           &page) != 0)
 		return g->stamp.session;
 	for (const struct past_point *p = page.at; p < page.at + page.n; p++)
 		if (p->stamp.job == g->stamp.job &&
@@ -43,16 +37,17 @@ static uint64_t find_session(struct ctl *ctl, const struct history_group *g)
 	return 0;
 }
 
-static void put_question(struct buf *question, struct ctl *ctl, const struct history_group *g)
+static void put_question(struct buf *question, struct cluster *cluster, const struct dialog *dialog,
+                         const struct history_group *g)
 {
-	const uint64_t session = find_session(ctl, g);
+	const uint64_t session = find_session(cluster, g);
 	struct history_listing files = {0};
 
 	for (const struct history_line *line = g->lines;
 	     line < g->lines + g->n_lines && files.n < FILES_MAX; line++)
 		if (line->verb == HISTORY_CREATED || line->verb == HISTORY_CHANGED)
 			history_listing_add(&files, line);
-	(void)history_listing_expand(ctl, &files, FILES_MAX);
+	(void)history_listing_expand(cluster, &files, FILES_MAX, dialog);
 	buf_put_u8(question, WRITERS_QUESTION);
 	for (size_t i = 0; i < MIN(files.n, FILES_MAX); i++) {
 		buf_put_u64(question, session);
@@ -61,14 +56,14 @@ static void put_question(struct buf *question, struct ctl *ctl, const struct his
 	history_listing_free(&files);
 }
 
-static bool has_open_file(struct ctl *ctl, const struct recent_command *c)
+static bool has_open_file(struct cluster *cluster, const struct recent_command *c)
 {
 	const struct fs_op op = {FS_OP_IN_USE, .linger = {.inos = c->question.data,
 	                                                  .inos_len = (uint32_t)c->question.len}};
 	struct reader answer;
 	bool is_open = false;
 
-	(void)cluster_ask_data(ctl->cluster, &op, &answer);
+	(void)cluster_ask_data(cluster, &op, &answer);
 	while (reader_left(&answer) >= WRITERS_ANSWER_BYTES) {
 		const uint8_t state = reader_u8(&answer);
 
@@ -79,12 +74,13 @@ static bool has_open_file(struct ctl *ctl, const struct recent_command *c)
 
 /* Update c->found.number, the number under which `raftctl log` lists the command. That number is the log index of the
  * command's last change. Set c->is_running if the command has made another change since the previous call. */
-static int update_number(struct ctl *ctl, struct recent_command *c)
+static int update_number(struct cluster *cluster, const struct dialog *dialog,
+                         struct recent_command *c)
 {
-	struct history_spans *spans = history_spans_new(ctl);
+	struct history_spans *spans = history_spans_new(cluster, dialog);
 	const uint64_t known = c->found.span.last;
-	const int rc =
-	        history_spans_find_command(spans, &c->found.stamp, 0, HISTORY_REACH_NS, &c->found.span);
+	const int rc = history_spans_find_command(spans, &c->found.stamp, 0, HISTORY_REACH_NS,
+	                                          &c->found.span);
 
 	c->found.number = c->found.span.last;
 	c->is_running |= known != 0 && c->found.number > known;
@@ -92,21 +88,21 @@ static int update_number(struct ctl *ctl, struct recent_command *c)
 	return rc;
 }
 
-static int watch_commands(struct ctl *ctl, struct recent *list)
+static int watch_commands(struct cluster *cluster, const struct dialog *dialog, struct recent *list)
 {
 	const int64_t lately_ns = (int64_t)clock_real_ns() - WATCH_MS * 1000000ll;
-	const uint64_t end_ms = clock_mono_ms() + WATCH_MS;
+	const uint64_t end_ms = cluster_now_ms(cluster) + WATCH_MS;
 	int rc = 0;
 
 	for (struct recent_command *c = list->at; rc == 0 && c < list->at + list->n; c++) {
 		if (c->is_running || c->found.span.last_ns < lately_ns)
 			continue;
-		while (cluster_await_event(ctl->cluster, WATCH_MS / 10, end_ms))
+		while (cluster_await_event(cluster, WATCH_MS / 10, end_ms))
 			continue;
 		/* Ask again whether the command has a file open, because mounts report their open files to the leader
 		 * with a delay. */
-		c->is_running = has_open_file(ctl, c);
-		rc = update_number(ctl, c);
+		c->is_running = has_open_file(cluster, c);
+		rc = update_number(cluster, dialog, c);
 	}
 	return rc;
 }
@@ -114,7 +110,8 @@ static int watch_commands(struct ctl *ctl, struct recent *list)
 /* ---- building the list of recent commands ---- */
 
 struct reading {
-	struct ctl *ctl;
+	struct cluster *cluster;
+	const struct dialog *dialog;
 	struct recent *list;
 	size_t n_changes;
 };
@@ -149,9 +146,9 @@ static int take_group(const struct history_group *g, void *reading)
 	} else {
 		r->list->n++;
 		put_summary(&c->summary, g);
-		put_question(&c->question, r->ctl, g);
-		c->is_running = has_open_file(r->ctl, c);
-		rc = g->stamp.job != 0 ? update_number(r->ctl, c) : 0;
+		put_question(&c->question, r->cluster, r->dialog, g);
+		c->is_running = has_open_file(r->cluster, c);
+		rc = g->stamp.job != 0 ? update_number(r->cluster, r->dialog, c) : 0;
 	}
 	r->n_changes += g->n_indexes;
 	return rc != 0 ? rc
@@ -159,69 +156,18 @@ static int take_group(const struct history_group *g, void *reading)
 	                         (r->n_changes > CHANGES_MAX && c > r->list->at);
 }
 
-int recent_read(struct ctl *ctl, const char *key, struct recent *out)
+int recent_read(struct cluster *cluster, const char *key, struct recent *out,
+                const struct dialog *dialog, struct failure *f)
 {
 	int rc;
 
 	*out = (struct recent){0};
-	rc = history_read_groups(ctl, &(struct history_query){key, .to = PAST_NOW, .hides_reports = true},
-	                      take_group, &(struct reading){ctl, .list = out});
+	rc = history_read_groups(
+	        cluster, &(struct history_query){key, .to = PAST_NOW, .hides_reports = true},
+	        take_group, &(struct reading){cluster, dialog, .list = out});
 	if (rc >= 0)
-		rc = watch_commands(ctl, out);
-	return rc == 0 ? CTL_DONE : ctl_past_failed(ctl, key, rc, false);
-}
-
-/* Returns how many leading bytes to omit from each printed timestamp. The year is always omitted. The month and day are
- * omitted too if all commands ran today. */
-static size_t count_obvious_date_bytes(const struct recent *list)
-{
-	const size_t day_len = strlen("2026-12-24 ");
-
-	for (size_t i = 0; i < list->n; i++)
-		if (strncmp(shown_local_date(list->at[i].found.stamp.date_ns).text,
-		            shown_local_date((int64_t)clock_real_ns()).text, day_len) != 0)
-			return strlen("2026-");
-	return day_len;
-}
-
-/* Print `head` and the command's summary on one line, or on two lines if the terminal is too narrow. Returns the number
- * of terminal rows used. */
-static size_t print_command(const char *head, const struct recent_command *c)
-{
-	const char *mark = c->is_running ? "  (still running)" : "";
-	const size_t len = c->summary.len + strlen(mark);
-	const bool fits = screen_rows_of(strlen(head) + strlen("  ") + len) == 1;
-
-	text_print(stderr, "%s", head);
-	(void)fputs(fits ? "  " : "\n" INDENT, stderr);
-	(void)fwrite(c->summary.data, 1, c->summary.len, stderr);
-	(void)fprintf(stderr, "%s\n", mark);
-	if (c->n_omitted > 0)
-		(void)fprintf(stderr, INDENT "and %zu similar command%s\n", c->n_omitted,
-		              c->n_omitted == 1 ? "" : "s");
-	return screen_rows_of(strlen(head)) + (fits ? 0 : screen_rows_of(strlen(INDENT) + len)) +
-	       (c->n_omitted > 0);
-}
-
-size_t recent_print(const struct recent *list, size_t chosen)
-{
-	const size_t skipped = count_obvious_date_bytes(list);
-	size_t rows = 0;
-	int width = 0;
-
-	for (size_t i = 0; i < list->n; i++)
-		width = MAX(width, (int)strlen(list->at[i].found.who));
-	for (size_t i = 0; i < list->n; i++) {
-		const struct history_found *f = &list->at[i].found;
-		char *head = mem_printf("%s [%zu] %5" PRIu64 "  %s  %-*s", i == chosen ? "*" : " ",
-		                        i + 1, f->number,
-		                        shown_local_date(f->stamp.date_ns).text + skipped, width,
-		                        f->who);
-
-		rows += print_command(head, &list->at[i]);
-		free(head);
-	}
-	return rows;
+		rc = watch_commands(cluster, dialog, out);
+	return rc == 0 ? 0 : cluster_explain_history(cluster, key, rc, false, f);
 }
 
 void recent_free(struct recent *list)

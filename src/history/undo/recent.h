@@ -26,11 +26,10 @@ struct recent {
 	size_t n;
 };
 
-/* Fill `out` with the most recent commands that changed `key` or a key below it. Returns an exit code. Call
- * recent_free() even after a failure. */
-int recent_read(struct ctl *ctl, const char *key, struct recent *out);
-/* Print the list on standard error, and mark entry `chosen` with a star. Returns the number of terminal rows used. */
-size_t recent_print(const struct recent *list, size_t chosen);
+/* Fill `out` with the most recent commands that changed `key` or a key below it. Call recent_free() even after a
+ * failure. */
+int recent_read(struct cluster *cluster, const char *key, struct recent *out,
+                const struct dialog *dialog, struct failure *f);
 void recent_free(struct recent *list);
 
 #endif

@@ -1,16 +1,74 @@
-/* After an undo has failed, prints a `raftctl revert` command that the user can run instead. */
-#include "undo_advice.h"
-
+/* Finds what the user may want instead of an undo: a revert, or the undo of another command. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
 #include "../../model/key_table.h"
-#include "../../raftctl/core/offer.h"
-#include "../../cluster/cluster.h"
-#include "../../raftctl/keys/calls/point.h"
+#include "undo_priv.h"
 
-#define OTHERS_SHOWN 3u
+/* If a script made the newest change, the user may want to undo an older command instead. These constants limit how far
+ * back undo_find_covered() searches for such a command: the time, the pages of history points made by the script
+ * itself, and the number of points before those pages. */
+#define COVERED_NS_MAX     (600ll * 1000000000)
+#define COVERED_PAGES_MAX  4u
+#define COVERED_POINTS_MAX 32u
+
+/* ---- another command ---- */
+
+/* The search for a command that the user may have meant instead of `newest`. For example, a script keeps writing to a
+ * directory, and the user edits a file there. The newest change is then the script's, but the user wants to undo the
+ * edit. So find the last command of another job that ran between two changes of the job of `newest`. */
+struct covered_search {
+	const struct past_stamp *newest;
+	struct history_found *found;
+	bool is_covered;
+};
+
+static int take_covered(const struct history_group *g, void *ctx)
+{
+	struct covered_search *s = ctx;
+
+	if (g->stamp.job != s->newest->job && s->found->n == 0)
+		history_found_set(s->found, g);
+	s->is_covered = s->found->n > 0 && (g->stamp.job == s->newest->job);
+	return s->is_covered || s->newest->date_ns - g->stamp.date_ns > COVERED_NS_MAX;
+}
+
+/* Returns the log index of the last history point before `change` that another job may have made, or 0. This reads only
+ * the points, which is far cheaper than reading their changes. */
+static uint64_t find_point_of_other_job(struct cluster *cluster, const struct past_stamp *change)
+{
+	struct history_points page = {.n = HISTORY_POINTS_PAGE};
+	uint64_t index = change->index;
+
+	for (unsigned n = 0; n < COVERED_PAGES_MAX && page.n == HISTORY_POINTS_PAGE; n++) {
+		(void)history_read_points(cluster, index, &page);
+		for (size_t i = 0; i < page.n; i++) {
+			index = page.at[i].stamp.index;
+			if (page.at[i].stamp.job != change->job)
+				return index;
+		}
+	}
+	return 0;
+}
+
+bool undo_find_covered(const struct undo *u, struct history_found *covered)
+{
+	struct covered_search s = {&u->part.stamp, .found = covered};
+	const struct history_query q = {u->key != NULL ? u->key : "",
+	                                .to = find_point_of_other_job(u->cluster, s.newest),
+	                                .points_max = COVERED_POINTS_MAX, .hides_reports = true};
+
+	(void)history_read_groups(u->cluster, &q, take_covered, &s);
+	if (!s.is_covered || covered->stamp.job == 0 ||
+	    history_spans_find_command(u->spans, &covered->stamp, 0, HISTORY_REACH_NS,
+	                               &covered->span) != 0)
+		return false;
+	covered->number = covered->span.last;
+	return true;
+}
+
+/* ---- a revert ---- */
 
 /* Add `key` to `places`, the paths for which a revert is suggested. Keys below the same top-level directory are merged
  * into their common ancestor. So the suggestion covers the whole tree only if the top directory itself has changed. */
@@ -37,7 +95,7 @@ static void add_place(struct dir_list *places, const char *key)
 		dir_list_add(places, fs_str_of(key), &(struct fs_attr){0});
 }
 
-static bool is_kept_at(struct ctl *ctl, const char *key, uint64_t index)
+static bool is_kept_at(struct cluster *cluster, const char *key, uint64_t index)
 {
 	struct exact_search s = exact_search_key(&(struct when){PAST_BY_INDEX, .value = index},
 	                                         fs_str_of(key), false);
@@ -45,13 +103,11 @@ static bool is_kept_at(struct ctl *ctl, const char *key, uint64_t index)
 	int rc;
 
 	do {
-		(void)cluster_ask(ctl->cluster, &s.op, &page);
+		(void)cluster_ask(cluster, &s.op, &page);
 		rc = exact_search_take(&s, &page);
 	} while (rc == 1);
 	return rc == 0 && s.at != 0;
 }
-
-enum outlook { REVERT_WORKS, REVERT_REMOVES, REVERT_SKIPS_SOME, REVERT_FAILS };
 
 static bool is_changed_by(const struct history_found *command, const char *key)
 {
@@ -69,105 +125,78 @@ static bool is_changed_by(const struct history_found *command, const char *key)
 	return is_changed;
 }
 
-/* Append to `out` the first few files that the steps in `t` would change, but that `command` did not change. */
-static void put_other_files(const struct trees *t, const struct history_found *command,
-                            struct buf *out)
+/* List the files that the steps in `t` would change, but that `command` did not change. */
+static void list_other_files(const struct trees *t, const struct history_found *command,
+                             struct text_list *out)
 {
 	const char *last = NULL;
-	size_t n = 0;
 
 	TREES_EACH_STEP (step, t) {
 		if (step->is_implied || step->kind == RESTORE_MTIME || step->name->key == last ||
 		    is_changed_by(command, step->name->key))
 			continue;
 		last = step->name->key;
-		if (n++ < OTHERS_SHOWN)
-			buf_printf(out, "%s%s", n > 1 ? ", " : ", such as ", last);
+		text_list_add(out, "%s", last);
 	}
-	if (n > OTHERS_SHOWN)
-		buf_printf(out, " and %zu more", n - OTHERS_SHOWN);
 }
 
-/* Predict the outcome of a revert with a dry run. It is not enough that the key existed at `point`, because the history
- * may have kept a file without its contents. */
-static enum outlook rehearse_revert(const struct undo_request *r, const char *key, uint64_t point,
-                                    struct buf *others)
+/* Predict the outcome of a revert with a dry run, and pass it to `cb`. It is not enough that the key existed at the
+ * point, because the history may have kept a file without its contents. */
+static void rehearse_revert(const struct undo *failed, struct undo_revert revert,
+                            undo_revert_cb *cb, void *ctx)
 {
-	enum outlook outlook = REVERT_WORKS;
 	struct undo u;
 
-	if (undo_begin(&u, r->u.ctl) == CTL_DONE && strcmp(key, KEY_TABLE_NAME) != 0) {
-		struct tree_name *now = undo_add_key(&u, key, PAST_NOW, NULL),
-		                 *old = undo_add_key(&u, key, point, NULL);
+	if (undo_begin(&u, failed->cluster, failed->plan.user, failed->options) == 0 &&
+	    strcmp(revert.key, KEY_TABLE_NAME) != 0) {
+		struct tree_name *now = undo_add_key(&u, revert.key, PAST_NOW, NULL),
+		                 *old = undo_add_key(&u, revert.key, revert.point, NULL);
 
 		if (now != NULL && old == NULL)
-			outlook = REVERT_REMOVES;
+			revert.outlook = REVERT_REMOVES;
 		if (now != NULL)
 			undo_list_tree(&u, now);
 		if (old != NULL)
 			undo_list_tree(&u, old);
 		undo_match(&u);
-		put_other_files(&u.trees, &r->part, others);
+		list_other_files(&u.trees, &failed->part, &revert.others);
 		for (size_t i = 0; i < u.n_skips; i++)
 			if (u.skips[i].why != 0)
-				outlook = strcmp(u.skips[i].key, key) == 0 ? REVERT_FAILS
-				                                           : REVERT_SKIPS_SOME;
+				revert.outlook = strcmp(u.skips[i].key, revert.key) == 0
+				                         ? REVERT_FAILS
+				                         : REVERT_SKIPS_SOME;
 	}
+	(void)progress_end(u.plan.user.progress);
+	revert.failure = &u.failure;
+	cb(ctx, &revert);
+	text_list_free(&revert.others);
 	undo_end(&u);
-	return outlook;
 }
 
-/* Print the `raftctl revert` command that restores `key` to the history point `point`. If that is the state just before
- * a user command, `command` is that command's number, and the suggestion uses --before. Otherwise `command` is 0. */
-static void print_revert(const struct undo_request *r, const char *key, uint64_t point,
-                         uint64_t command)
+void undo_advise_revert(const struct undo *u, undo_revert_cb *cb, void *ctx)
 {
-	struct buf others = {0};
-	const enum outlook outlook = rehearse_revert(r, key, point, &others);
-	const struct shell_line revert = SHELL_LINE(
-	        "raftctl", "revert", shell_key(key).text, command != 0 ? "--before" : "--to",
-	        shell_number(command != 0 ? command : point).text, r->u.touches ? "--touch" : NULL,
-	        outlook == REVERT_SKIPS_SOME ? "--skip-missing" : NULL);
-
-	buf_put_u8(&others, '\0');
-	if (outlook == REVERT_FAILS)
-		(void)ctl_offer(r->u.ctl, CTL_DONE,
-		                SHELL_LINE("raftctl", "log", "-p", shell_key(key).text).text,
-		                "the contents of %s at point %" PRIu64
-		                " were not kept either. To see the remaining versions",
-		                key, point);
-	else
-		(void)ctl_offer(r->u.ctl, CTL_DONE, ctl_on_same_cluster(r->u.ctl, revert).text,
-		                "a revert also rolls back what other programs wrote%s. To revert "
-		                "to %s%s, and lose all later changes there",
-		                (const char *)others.data,
-		                command != 0 ? "the state before the command"
-		                             : "the nearest earlier version",
-		                outlook == REVERT_REMOVES ? ", in which this key does not exist"
-		                                          : "");
-	buf_free(&others);
-}
-
-void undo_advise_revert(const struct undo_request *r)
-{
-	const struct history_found *g = &r->part;
+	const struct history_found *g = &u->part;
 	const uint64_t from =
-	        r->gap.from != 0 && (g->n == 0 || r->gap.from < g->from) ? r->gap.from : g->from;
+	        u->gap.from != 0 && (g->n == 0 || u->gap.from < g->from) ? u->gap.from : g->from;
 	struct dir_list places = {0};
 
-	if (r->key != NULL)
-		add_place(&places, r->key);
-	if (r->gap.from != 0 && r->gap.key[0] != '\0')
-		add_place(&places, r->gap.key);
-	for (size_t i = 0; r->key == NULL && i < g->n; i++)
+	if (u->key != NULL)
+		add_place(&places, u->key);
+	if (u->gap.from != 0 && u->gap.key[0] != '\0')
+		add_place(&places, u->gap.key);
+	for (size_t i = 0; u->key == NULL && i < g->n; i++)
 		add_place(&places, g->lines[i].path);
 	if (places.n > PLAN_LINES_MAX)
-		print_revert(r, "", from, 0);
+		rehearse_revert(u, (struct undo_revert){"", .point = from}, cb, ctx);
 	for (size_t i = 0; places.n <= PLAN_LINES_MAX && i < places.n; i++) {
-		const bool is_before = !r->is_job && r->gap.from == 0 &&
-		                       is_kept_at(r->u.ctl, places.at[i].name, g->first_index - 1);
+		const bool is_before =
+		        !u->is_job && u->gap.from == 0 &&
+		        is_kept_at(u->cluster, places.at[i].name, g->first_index - 1);
 
-		print_revert(r, places.at[i].name, from, is_before ? g->number : 0);
+		rehearse_revert(u,
+		                (struct undo_revert){places.at[i].name, from,
+		                                     .command = is_before ? g->number : 0},
+		                cb, ctx);
 	}
 	dir_list_free(&places);
 }
@@ -193,18 +222,21 @@ static int note_covering_change(const struct past_change *c, void *lost_number)
 	return 0;
 }
 
-void undo_advise_for_lost_number(struct undo_request *r, uint64_t number)
+void undo_advise_for_lost_number(const struct undo *u, uint64_t number, undo_revert_cb *cb,
+                                 void *ctx)
 {
 	struct lost_number lost = {.number = number};
 
-	(void)history_read_steps(r->u.ctl, &(struct history_query){"", number - 1, .to = number},
-	                      note_covering_change, &lost);
+	(void)history_read_steps(u->cluster, &(struct history_query){"", number - 1, .to = number},
+	                         note_covering_change, &lost);
 	if (lost.places.n > 0)
-		ctl_warn(r->u.ctl,
-		         "some versions from that time were not kept. The nearest earlier ones are "
-		         "at point %" PRIu64 ". If the command changed one of these keys:",
-		         lost.from);
+		dialog_warn(
+		        u->plan.user.dialog,
+		        "some versions from that time were not kept. The nearest earlier ones are "
+		        "at point %" PRIu64 ". If the command changed one of these keys:",
+		        lost.from);
 	for (size_t i = 0; i < lost.places.n; i++)
-		print_revert(r, lost.places.at[i].name, lost.from, 0);
+		rehearse_revert(u, (struct undo_revert){lost.places.at[i].name, .point = lost.from},
+		                cb, ctx);
 	dir_list_free(&lost.places);
 }

@@ -1,13 +1,9 @@
 /* An unfinished undo is marked by a snapshot with the name unfinished-undo-NUMBER-COMMAND (see struct mark). */
-#include "undo_marks.h"
-
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
-#include "../../client/uv/local_source.h"
-#include "../../cluster/cluster.h"
-#include "../reading/changes.h"
+#include "undo_priv.h"
 
 #define MARK_PREFIX "unfinished-undo-"
 
@@ -18,11 +14,11 @@ struct mark {
 	uint32_t command;
 };
 
-static void change_mark(struct ctl *ctl, enum fs_op_kind kind, struct mark mark)
+static void change_mark(struct cluster *cluster, enum fs_op_kind kind, struct mark mark)
 {
 	char *name = mem_printf(MARK_PREFIX "%" PRIu64 "-%" PRIx32, mark.number, mark.command);
 
-	(void)cluster_ask(ctl->cluster, &(struct fs_op){kind, .past.name = fs_str_of(name)}, NULL);
+	(void)cluster_ask(cluster, &(struct fs_op){kind, .past.name = fs_str_of(name)}, NULL);
 	free(name);
 }
 
@@ -36,12 +32,12 @@ struct marks {
 	bool is_newest;
 };
 
-static void read_marks(struct ctl *ctl, struct marks *all)
+static void read_marks(struct cluster *cluster, struct marks *all)
 {
 	struct history_points named;
 
 	*all = (struct marks){.oldest = PAST_NOW, .is_newest = true};
-	(void)history_read_snapshots(ctl, &named);
+	(void)history_read_snapshots(cluster, &named);
 	for (const struct past_point *p = named.at; p < named.at + named.n; p++) {
 		char *name = mem_strndup(p->name.p, p->name.len), *end = name;
 		const uint64_t number = strncmp(name, MARK_PREFIX, strlen(MARK_PREFIX)) == 0
@@ -57,21 +53,20 @@ static void read_marks(struct ctl *ctl, struct marks *all)
 	}
 }
 
-void history_mark_unfinished(struct ctl *ctl, uint64_t number)
+void undo_mark_unfinished(const struct undo *u)
 {
-	change_mark(ctl, FS_OP_PAST_NAME,
-	            (struct mark){number, local_source_of_raftctl()->command});
+	change_mark(u->cluster, FS_OP_PAST_NAME, (struct mark){u->number, u->options.own_command});
 }
 
-void history_unmark_unfinished(struct ctl *ctl, uint64_t number, bool only_own)
+void undo_unmark_unfinished(const struct undo *u, bool only_own)
 {
 	struct marks all;
 
-	read_marks(ctl, &all);
+	read_marks(u->cluster, &all);
 	for (size_t i = 0; i < all.n; i++)
-		if (all.at[i].number == number &&
-		    (!only_own || all.at[i].command == local_source_of_raftctl()->command))
-			change_mark(ctl, FS_OP_PAST_UNNAME, all.at[i]);
+		if (all.at[i].number == u->number &&
+		    (!only_own || all.at[i].command == u->options.own_command))
+			change_mark(u->cluster, FS_OP_PAST_UNNAME, all.at[i]);
 }
 
 static int find_marked(const struct history_group *g, void *marks)
@@ -85,14 +80,15 @@ static int find_marked(const struct history_group *g, void *marks)
 	return all->found != 0;
 }
 
-uint64_t history_find_unfinished(struct ctl *ctl, const char *key, bool *is_newest)
+uint64_t undo_find_unfinished(struct cluster *cluster, const char *key, bool *is_newest)
 {
 	struct marks all;
 
-	read_marks(ctl, &all);
+	read_marks(cluster, &all);
 	if (all.n > 0)
-		(void)history_read_groups(ctl, &(struct history_query){key, all.oldest, .to = PAST_NOW},
-		                       find_marked, &all);
+		(void)history_read_groups(cluster,
+		                          &(struct history_query){key, all.oldest, .to = PAST_NOW},
+		                          find_marked, &all);
 	*is_newest = all.is_newest;
 	return all.found;
 }

@@ -2,13 +2,10 @@
  * nodes compare the two files, so that hardly any contents cross the network. */
 #include <stdlib.h>
 #include "../../base/mem.h"
+#include "../../cluster/protocol.h"
 #include "../../model/key_table.h"
-#include "../../model/features.h"
-#include "../../cluster/cluster.h"
-#include "../../raftctl/keys/calls/point.h"
 #include "../reading/sync_traces.h"
-#include "undo.h"
-#include "undo_touch.h"
+#include "undo_priv.h"
 
 #define QUESTIONS_PAGE 512u
 /* All calls of has_same_contents() together read at most COMPARED_BYTES_MAX bytes. Each file counts as its size plus
@@ -55,7 +52,7 @@ static int ask_page(struct undo *u, struct questions *all, size_t *i)
 	}
 	op.past.points = pairs.data;
 	op.past.points_len = (uint32_t)pairs.len;
-	rc = cluster_ask(u->ctl->cluster, &op, &result);
+	rc = cluster_ask(u->cluster, &op, &result);
 	r = reader_of(result.data, result.data_len);
 	while (rc == 0 && *i < end && restore_verdict_next(&r, &all->at[*i].verdict))
 		all->at[(*i)++].index = result.index;
@@ -73,12 +70,13 @@ static void ask_nodes(struct undo *u, struct tree_name *root,
 	int rc;
 
 	ask(&all, root);
-	progress_begin(&u->progress, "comparing", all.n, false);
-	for (size_t i = 0; u->status == CTL_DONE && i < all.n; progress_set(&u->progress, i))
+	progress_begin(u->plan.user.progress, "comparing", all.n, false);
+	for (size_t i = 0; u->failure.code == 0 && i < all.n;
+	     progress_set(u->plan.user.progress, i))
 		if ((rc = ask_page(u, &all, &i)) != 0)
 			undo_fail(u, all.at[i].name, rc);
-	(void)progress_end(&u->progress);
-	for (size_t i = 0; u->status == CTL_DONE && i < all.n; i++)
+	(void)progress_end(u->plan.user.progress);
+	for (size_t i = 0; u->failure.code == 0 && i < all.n; i++)
 		take(u, &all.at[i]);
 	free(all.at);
 }
@@ -89,8 +87,8 @@ static void ask_nodes(struct undo *u, struct tree_name *root,
  * `undo --touch` may have set that mtime, so the file counts as unchanged. */
 static bool is_only_touched(struct undo *u, const struct question *q, const struct tree_file *now)
 {
-	return u->touches && q->verdict.likeness == RESTORE_DIFFERS && q->verdict.err == 0 &&
-	       undo_is_only_touched(u, q->point, q->old_ino, &now->attr);
+	return u->options.touches && q->verdict.likeness == RESTORE_DIFFERS &&
+	       q->verdict.err == 0 && undo_is_only_touched(u, q->point, q->old_ino, &now->attr);
 }
 
 static void ask_if_changed(struct questions *all, struct tree_name *name)
@@ -105,10 +103,10 @@ static void ask_if_changed(struct questions *all, struct tree_name *name)
 
 static void take_if_changed(struct undo *u, const struct question *q)
 {
-	undo_name(q->name)->is_changed = q->verdict.likeness != RESTORE_SAME &&
-	                                 !is_only_touched(u, q, q->name->file) &&
-	                                 !(trees_is_dir(q->name) && q->old_ino == q->ino &&
-	                                   history_is_order(u->ctl, q->ino, q->point, PAST_NOW));
+	undo_name(q->name)->is_changed =
+	        q->verdict.likeness != RESTORE_SAME && !is_only_touched(u, q, q->name->file) &&
+	        !(trees_is_dir(q->name) && q->old_ino == q->ino &&
+	          history_is_order(u->cluster, q->ino, q->point, PAST_NOW));
 }
 
 /* ---- finding removed hard links whose inode still exists; they are restored as links, not as copies ---- */
@@ -162,8 +160,9 @@ static bool must_replace(const struct undo *u, const struct tree_file *old)
 	return then->ino != now->ino && S_ISREG(then->mode) && old->n_names == 1 &&
 	       now->nlink == 1 &&
 	       !key_table_has_path(fs_str_of(old->names->key), &(struct fs_str){0}) &&
-	       !cluster_is_too_large_to_keep(u->ctl->cluster, then->size) &&
-	       undo_file(old)->bytes >= then->size && u->version >= FEATURE_LARGE_RESTORE;
+	       !cluster_is_too_large_to_keep(u->cluster, then->size) &&
+	       undo_file(old)->bytes >= then->size &&
+	       cluster_protocol_version(u->cluster) >= FEATURE_LARGE_RESTORE;
 }
 
 /* Whether the file `old` from the history has the same contents as the current file. The nodes report that two files
@@ -245,12 +244,12 @@ static void skip_vanishing(struct undo *u, struct tree_name *name)
 
 void undo_match(struct undo *u)
 {
-	(void)progress_end(&u->progress);
+	(void)progress_end(u->plan.user.progress);
 	ask_nodes(u, u->trees.present.root, ask_if_changed, take_if_changed);
 	ask_nodes(u, u->trees.wanted.root, ask_if_alive, take_if_alive);
 	trees_pair(&u->trees);
 	ask_nodes(u, u->trees.wanted.root, ask_if_same, take_if_same);
-	if (u->status != CTL_DONE)
+	if (u->failure.code != 0)
 		return;
 	skip_vanishing(u, u->trees.wanted.root);
 	trees_list_steps(&u->trees);

@@ -1,20 +1,17 @@
 /* FS_OP_RESTORE always gives a file its old mtime. So the option --touch sets the mtime to the current time afterwards,
  * with separate operations. The history records these as part of the same undo. */
-#include "undo_touch.h"
-
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include "../../base/mem.h"
 #include "../../cluster/pipeline.h"
-#include "../../raftctl/core/failed.h"
-#include "../../raftctl/keys/calls/point.h"
+#include "undo_priv.h"
 
 /* ---- comparing without the mtime ---- */
 
 struct file_pair {
-	struct ctl *ctl;
+	struct cluster *cluster;
 	uint64_t point, old_ino, ino;
 };
 
@@ -25,10 +22,10 @@ static bool reads_same(const struct file_pair *p, struct fs_op op)
 	bool is_same;
 
 	op.ino = p->ino;
-	is_same = cluster_do(p->ctl->cluster, &now, &op) == 0;
+	is_same = cluster_do(p->cluster, &now, &op) == 0;
 	op.ino = p->old_ino;
 	op.at = p->point;
-	is_same = is_same && cluster_ask(p->ctl->cluster, &op, &old) == 0 &&
+	is_same = is_same && cluster_ask(p->cluster, &op, &old) == 0 &&
 	          old.data_len == now.data.len &&
 	          (old.data_len == 0 || memcmp(old.data, now.data.data, old.data_len) == 0);
 	cluster_call_end(&now);
@@ -39,7 +36,7 @@ static bool has_same_xattrs(const struct file_pair *p)
 {
 	const struct fs_op list = {FS_OP_LISTXATTR, .ino = p->ino};
 	struct cluster_call names = {0};
-	bool is_same = reads_same(p, list) && cluster_do(p->ctl->cluster, &names, &list) == 0;
+	bool is_same = reads_same(p, list) && cluster_do(p->cluster, &names, &list) == 0;
 
 	for (size_t at = 0; is_same && at < names.data.len;) {
 		const char *text = (const char *)names.data.data + at;
@@ -55,7 +52,7 @@ static bool has_same_xattrs(const struct file_pair *p)
 bool undo_has_same_contents(struct undo *u, uint64_t point, uint64_t old_ino,
                             const struct fs_attr *now)
 {
-	const struct file_pair pair = {u->ctl, point, old_ino, now->ino};
+	const struct file_pair pair = {u->cluster, point, old_ino, now->ino};
 
 	for (uint64_t at = 0; at < now->size; at += FS_READ_BYTES_MAX)
 		if (!reads_same(&pair,
@@ -67,12 +64,12 @@ bool undo_has_same_contents(struct undo *u, uint64_t point, uint64_t old_ino,
 bool undo_is_only_touched(struct undo *u, uint64_t point, uint64_t old_ino,
                           const struct fs_attr *now)
 {
-	const struct file_pair pair = {u->ctl, point, old_ino, now->ino};
+	const struct file_pair pair = {u->cluster, point, old_ino, now->ino};
 	struct fs_result old;
 
 	if (!S_ISREG(now->mode) ||
-	    cluster_ask(u->ctl->cluster,
-	                &(struct fs_op){FS_OP_GETATTR, .ino = old_ino, .at = point}, &old) != 0 ||
+	    cluster_ask(u->cluster, &(struct fs_op){FS_OP_GETATTR, .ino = old_ino, .at = point},
+	                &old) != 0 ||
 	    old.attr.mode != now->mode || old.attr.uid != now->uid || old.attr.gid != now->gid ||
 	    old.attr.size != now->size || old.attr.mtime_ns >= now->mtime_ns)
 		return false;
@@ -103,11 +100,10 @@ static int take_index(void *last, struct cluster_call *call)
 	return unless_gone(call->result.err);
 }
 
-int undo_touch_files(struct undo *u, uint64_t *index)
+int undo_touch_files(struct undo *u)
 {
 	uint64_t *inos = mem_calloc(u->trees.n_steps + 1, sizeof(*inos));
-	struct pipeline p = {.cluster = u->ctl->cluster};
-	int status;
+	struct pipeline p = {.cluster = u->cluster};
 
 	for (size_t i = 0; i < u->trees.n_steps; i++)
 		if (u->trees.steps[i].kind != RESTORE_REMOVE &&
@@ -123,11 +119,10 @@ int undo_touch_files(struct undo *u, uint64_t *index)
 			(void)pipeline_send(&p,
 			                    &(struct fs_op){FS_OP_SETATTR, .ino = inos[i],
 			                                    .attr.valid = FS_SET_MTIME_NOW},
-			                    take_index, index);
+			                    take_index, &u->plan.index);
 	free(inos);
 	if (pipeline_drain(&p) == 0)
-		return CTL_DONE;
-	status = ctl_past_failed(u->ctl, "--touch", p.rc, true);
-	return ctl_error(u->ctl, (enum ctl_exit)status,
-	                 "all files were restored, but some may still have their old mtime");
+		return 0;
+	u->reason = UNDO_TOUCH_FAILED;
+	return cluster_explain_history(u->cluster, "--touch", p.rc, true, &u->failure);
 }

@@ -1,23 +1,19 @@
 /* Builds two trees in memory with the files that an undo or revert affects: the old tree as the history has it, and the
  * present tree. */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
-#include "../../raftctl/core/failed.h"
-#include "../../cluster/cluster.h"
-#include "../../cluster/dirs.h"
-#include "../../raftctl/keys/calls/point.h"
-#include "../reading/off_dirs.h"
 #include "../reading/sync_traces.h"
-#include "undo.h"
+#include "../settings.h"
+#include "undo_priv.h"
 
 /* ---- names and files ---- */
 
 static void fail_at_key(struct undo *u, const char *key, int code)
 {
-	(void)progress_end(&u->progress);
-	u->status = ctl_past_failed(u->ctl, key, code, false);
+	(void)cluster_explain_history(u->cluster, key, code, false, &u->failure);
 }
 
 void undo_fail(struct undo *u, const struct tree_name *name, int code)
@@ -61,9 +57,9 @@ static int resolve_at(struct undo *u, uint64_t point, const char *key, size_t le
 {
 	int rc;
 
-	u->ctl->cluster->at = cluster_at(point);
-	rc = cluster_resolve(u->ctl->cluster, key, len, attr);
-	u->ctl->cluster->at = 0;
+	u->cluster->at = cluster_at(point);
+	rc = cluster_resolve(u->cluster, key, len, attr);
+	u->cluster->at = 0;
 	return rc;
 }
 
@@ -76,7 +72,7 @@ struct tree_name *undo_add_key(struct undo *u, const char *key, uint64_t point,
 	struct fs_attr attr;
 	int rc = 0;
 
-	if (u->status != CTL_DONE)
+	if (u->failure.code != 0)
 		return NULL;
 	if (key[0] == '\0' && (rc = resolve_at(u, point, key, 0, &attr)) == 0)
 		(void)add_name(u, name, "", &attr, point, false);
@@ -95,7 +91,7 @@ struct tree_name *undo_add_key(struct undo *u, const char *key, uint64_t point,
 		else if ((rc = resolve_at(u, point, key, len, &attr)) == 0)
 			name = add_name(u, name, text, &attr, point, key[len] != '\0');
 	}
-	progress_set(&u->progress, ++u->n_listed);
+	progress_set(u->plan.user.progress, ++u->n_listed);
 	if (rc != 0 && rc != -ENOENT && rc != -ENOTDIR && rc != -ELOOP)
 		fail_at_key(u, key, rc);
 	return rc == 0 ? name : NULL;
@@ -105,10 +101,10 @@ int undo_list_at(struct undo *u, uint64_t point, uint64_t ino, struct dir_list *
 {
 	int rc;
 
-	u->ctl->cluster->at = cluster_at(point);
-	rc = cluster_list_dir(u->ctl->cluster, ino, list);
-	u->ctl->cluster->at = 0;
-	progress_set(&u->progress, u->n_listed += list->n);
+	u->cluster->at = cluster_at(point);
+	rc = cluster_list_dir(u->cluster, ino, list);
+	u->cluster->at = 0;
+	progress_set(u->plan.user.progress, u->n_listed += list->n);
 	return rc;
 }
 
@@ -132,12 +128,12 @@ size_t undo_add_table_keys(struct undo *u, const char *key, uint64_t point)
 	size_t n, n_added = 0;
 	int rc;
 
-	if (u->status != CTL_DONE)
+	if (u->failure.code != 0)
 		return 0;
-	u->ctl->cluster->at = cluster_at(point);
-	rc = cluster_list_table(u->ctl->cluster, strcmp(key, KEY_TABLE_NAME) != 0 ? key : "",
-	                        &table, &list);
-	u->ctl->cluster->at = 0;
+	u->cluster->at = cluster_at(point);
+	rc = cluster_list_table(u->cluster, strcmp(key, KEY_TABLE_NAME) != 0 ? key : "", &table,
+	                        &list);
+	u->cluster->at = 0;
 	if (rc != 0)
 		fail_at_key(u, KEY_TABLE_NAME, rc);
 	for (n = 0; n < list.n; n++) {
@@ -166,18 +162,18 @@ static bool is_closed(const struct undo *u, const struct tree_name *dir)
 	return false;
 }
 
-void undo_list_dir(struct undo *u, struct tree_name *dir)
+/* Read the directory `dir` from the cluster, and add its entries as children of `dir`. */
+static void list_dir(struct undo *u, struct tree_name *dir)
 {
 	const struct tree_file *f = dir->file;
 	struct dir_list list = {0};
 	int rc;
 
-	if (u->status != CTL_DONE)
+	if (u->failure.code != 0)
 		return;
 	if (is_closed(u, dir)) {
-		(void)progress_end(&u->progress);
-		u->status =
-		        ctl_refuse_right(u->ctl, u->ctl->args.command->name, ACCESS_READ, dir->key);
+		(void)cluster_refuse_right(u->cluster, u->plan.user.command, ACCESS_READ, dir->key,
+		                           &u->failure);
 		return;
 	}
 	rc = undo_list_at(u, undo_file(f)->point, f->attr.ino, &list);
@@ -195,48 +191,58 @@ void undo_list_dir(struct undo *u, struct tree_name *dir)
 	}
 }
 
-void undo_list_ahead(struct undo *u, uint64_t point, const struct fs_attr *dir)
+static void list_ahead(struct undo *u, uint64_t point, const struct fs_attr *dir)
 {
-	u->ctl->cluster->at = cluster_at(point);
-	if (u->status == CTL_DONE)
-		(void)cluster_list_ahead(u->ctl->cluster, dir);
-	u->ctl->cluster->at = 0;
+	u->cluster->at = cluster_at(point);
+	if (u->failure.code == 0)
+		(void)cluster_list_ahead(u->cluster, dir);
+	u->cluster->at = 0;
 }
 
-static bool needs_listing(const struct tree_name *name)
+static bool is_wanted(const struct undo *u, const struct tree_name *name, undo_dir_test *test)
 {
-	const struct tree_file *f = name->file;
-
 	return trees_is_dir(name) && !name->is_frame && !undo_name(name)->keeps_names &&
-	       (undo_file(f)->point == PAST_NOW || f->counterpart == NULL ||
-	        f->counterpart->names->is_listed);
+	       test(u, name);
 }
 
-/* Prefetch the listings of up to CLUSTER_DIRS_AHEAD directories, starting at `name` and continuing with its siblings.
- * Returns the sibling at which the next call must start, or NULL. */
-static const struct tree_name *request_dirs(struct undo *u, const struct tree_name *name)
+void undo_list_dirs(struct undo *u, struct tree_name *name, undo_dir_test *test,
+                    void (*compare)(struct undo *u, struct tree_name *dir))
 {
-	for (size_t sent = 0; name != NULL && sent < CLUSTER_DIRS_AHEAD; name = name->hh.next) {
-		if (!needs_listing(name))
-			continue;
-		undo_list_ahead(u, undo_file(name->file)->point, &name->file->attr);
-		sent++;
+	const struct tree_name *next;
+
+	if (is_wanted(u, name, test)) {
+		list_dir(u, name);
+		if (compare != NULL)
+			compare(u, name);
 	}
-	return name;
+	next = name->children; /* the first child whose listing was not prefetched */
+	TREES_EACH_CHILD (child, name) {
+		const size_t batch = child == next ? CLUSTER_DIRS_AHEAD : 0;
+
+		for (size_t sent = 0; next != NULL && sent < batch; next = next->hh.next) {
+			if (!is_wanted(u, next, test))
+				continue;
+			list_ahead(u, undo_file(next->file)->point, &next->file->attr);
+			if (compare != NULL && !undo_name(next)->is_changed)
+				list_ahead(u, undo_name(next)->then_point, &next->file->attr);
+			sent++;
+		}
+		undo_list_dirs(u, child, test, compare);
+	}
+}
+
+static bool has_entries_to_compare(const struct undo *u, const struct tree_name *dir)
+{
+	const struct tree_file *f = dir->file;
+
+	(void)u;
+	return undo_file(f)->point == PAST_NOW || f->counterpart == NULL ||
+	       f->counterpart->names->is_listed;
 }
 
 void undo_list_tree(struct undo *u, struct tree_name *name)
 {
-	const struct tree_name *unrequested;
-
-	if (needs_listing(name))
-		undo_list_dir(u, name);
-	unrequested = name->children;
-	TREES_EACH_CHILD (child, name) {
-		if (child == unrequested)
-			unrequested = request_dirs(u, child);
-		undo_list_tree(u, child);
-	}
+	undo_list_dirs(u, name, has_entries_to_compare, NULL);
 }
 
 /* ---- setup and cleanup ---- */
@@ -245,7 +251,7 @@ static int read_borders(struct undo *u)
 {
 	const struct fs_attr none = {0};
 	struct cluster_call call = {0};
-	int rc = own_rights_get(u->ctl->cluster, &u->rights);
+	int rc = own_rights_get(u->cluster, &u->rights);
 	struct fs_quota quota;
 	struct reader r;
 
@@ -254,56 +260,59 @@ static int read_borders(struct undo *u)
 			dir_list_add(&u->borders, u->rights.table->dirs[i].path, &none);
 	dir_list_add(&u->borders, FS_STR(KEY_TABLE_NAME), &none);
 	if (rc == 0)
-		rc = cluster_do(u->ctl->cluster, &call, &(struct fs_op){.kind = FS_OP_QUOTA_LIST});
+		rc = cluster_do(u->cluster, &call, &(struct fs_op){.kind = FS_OP_QUOTA_LIST});
 	for (r = reader_of(call.data.data, call.data.len); rc == 0 && fs_quota_next(&r, &quota);)
-		cluster_resolve_ahead(u->ctl->cluster, quota.path.p, quota.path.len);
+		cluster_resolve_ahead(u->cluster, quota.path.p, quota.path.len);
 	for (r = reader_of(call.data.data, call.data.len); rc == 0 && fs_quota_next(&r, &quota);) {
 		struct fs_attr top = none;
 
 		/* Record the inode of the quota's directory as well as its path, because the directory may have had
 		 * another path in the history. */
-		(void)cluster_resolve(u->ctl->cluster, quota.path.p, quota.path.len, &top);
+		(void)cluster_resolve(u->cluster, quota.path.p, quota.path.len, &top);
 		dir_list_add(&u->borders, quota.path, &top);
 	}
 	cluster_call_end(&call);
 	return rc;
 }
 
-int undo_begin(struct undo *u, struct ctl *ctl)
+int undo_begin(struct undo *u, struct cluster *cluster, struct plan_user user,
+               struct undo_options options)
 {
 	int rc;
 
-	*u = (struct undo){.ctl = ctl,
-	                   .plan = {ctl, .needs_no_room = true},
+	*u = (struct undo){cluster, options,
+	                   .plan = {cluster, user, .needs_no_room = true,
+	                            .waits_for_locks = !options.ignores_locks},
+	                   .spans = history_spans_new(cluster, user.dialog),
 	                   .trees = {.follows_inodes = true,
 	                             .sets_dir_times = true,
 	                             .name_bytes = sizeof(struct undo_name),
-	                             .file_bytes = sizeof(struct undo_file)},
-	                   .touches = ctl_has_option(ctl, OPT_TOUCH)};
-	cluster_send_ahead(ctl->cluster, &(struct fs_op){.kind = FS_OP_ACCESS_GET});
-	cluster_send_ahead(ctl->cluster, &(struct fs_op){.kind = FS_OP_QUOTA_LIST});
-	if ((rc = ctl_need_history(ctl, &u->history)) != CTL_DONE)
+	                             .file_bytes = sizeof(struct undo_file)}};
+	cluster_send_ahead(cluster, &(struct fs_op){.kind = FS_OP_ACCESS_GET});
+	cluster_send_ahead(cluster, &(struct fs_op){.kind = FS_OP_QUOTA_LIST});
+	if ((rc = cluster_need_history(cluster, &u->history, &u->failure)) != 0)
 		return rc;
 	if ((rc = read_borders(u)) != 0)
-		return ctl_past_failed(ctl, "", rc, false);
-	u->version = ctl->cluster->client != NULL ? client_protocol_version(ctl->cluster->client)
-	                                          : FS_VERSION_MAX;
+		return cluster_explain_history(cluster, "", rc, false, &u->failure);
 	trees_begin(&u->trees);
 	undo_file(u->trees.present.root->file)->point = PAST_NOW;
-	progress_begin(&u->progress, "reading", 0, false);
-	return CTL_DONE;
+	progress_begin(user.progress, "reading", 0, false);
+	return 0;
 }
 
 void undo_end(struct undo *u)
 {
-	if (u->trees.wanted.root != NULL)
-		(void)progress_end(&u->progress);
+	(void)progress_end(u->plan.user.progress);
+	cluster_drop_ahead(u->cluster);
 	trees_free(&u->trees);
 	for (size_t i = 0; i < u->n_skips; i++)
 		free(u->skips[i].key);
 	free(u->skips);
-	free(u->again);
-	free(u->who);
+	history_found_free(&u->part);
+	history_found_free(&u->all);
+	history_found_free(&u->undos);
+	history_spans_free(u->spans);
+	failure_free(&u->failure);
 	plan_free(&u->plan);
 	dir_list_free(&u->borders);
 	own_rights_free(&u->rights);

@@ -3,7 +3,6 @@
 #include "../core/command.h"
 #include "../core/confirm.h"
 #include "../keys/calls/point.h"
-#include "../../archive/archive.h"
 
 static const char export_details[] =
         "  raftctl export /srv/copy\n"
@@ -55,7 +54,7 @@ static const char import_details[] =
         "response from a majority in time; 4 permission denied.\n";
 
 static const struct ctl_option export_options[] = {
-        EXPORT_OPTION_PRIVILEGES,
+        OPTION_FLAG(OPT_PRIVILEGES, "also copy set-user-ID/set-group-ID bits, capabilities and devices"),
         CTL_OPTION_AT,
         {0},
 };

@@ -1,13 +1,13 @@
 /* The command 'raftctl extract': lists a backup, or copies files out of it, without a cluster. */
 #include "../core/command.h"
-#include "../../archive/archive.h"
 #include "../../backup/backup_input.h"
 
 static const struct ctl_option options[] = {
         OPTION_FLAG(OPT_LIST, "list everything below KEY, as 'raftctl ls -l' does"),
         OPTION_PATH(OPT_TO, "DIR|TAR", "copy KEY to a directory or a tar file"),
         BACKUP_INPUT_OPTIONS,
-        EXPORT_OPTION_PRIVILEGES,
+        OPTION_FLAG(OPT_PRIVILEGES,
+                    "also copy set-user-ID/set-group-ID bits, capabilities and devices"),
         {0},
 };
 

@@ -23,23 +23,16 @@ static void read_backup(void *backup, const struct fs_op *op, struct fs_result *
 	*res = (struct fs_result){.err = -EIO};
 }
 
-static int open_backup(struct ctl *ctl, struct backup_view **view, struct rfs_err *err)
-{
-	struct backup_input in;
-
-	if (backup_input_open(&in, ctl, ctl->args.operands[0], err) != 0)
-		return err->code;
-	return backup_input_close(
-	        &in, backup_view_open(view, in.file, in.path, in.is_encrypted, err), err);
-}
-
 struct ctl *backup_reader_open(struct ctl *ctl, struct rfs_err *err)
 {
 	struct backup_view *view = NULL;
+	struct backup_input in;
 	struct open_backup *b;
 	struct ctl *reader;
 
-	if (open_backup(ctl, &view, err) != 0)
+	if (backup_input_open(&in, ctl, ctl->args.operands[0], err) != 0 ||
+	    backup_input_close(&in, backup_view_open(&view, in.file, in.path, in.is_encrypted, err),
+	                       err) != 0)
 		return NULL;
 	reader = ctl_new_second(ctl);
 	reader->args = ctl->args;
@@ -48,6 +41,13 @@ struct ctl *backup_reader_open(struct ctl *ctl, struct rfs_err *err)
 	reader->cluster->answer_ctx = b = mem_zalloc(sizeof(*b));
 	*b = (struct open_backup){reader, view};
 	return reader;
+}
+
+struct store *backup_reader_store(const struct ctl *reader)
+{
+	const struct open_backup *b = reader->cluster->answer_ctx;
+
+	return backup_view_store(b->view);
 }
 
 void backup_reader_close(struct ctl *ctl, struct ctl *reader)

@@ -1,9 +1,6 @@
 /* Runs 'raftctl export'. */
-#include "run_export.h"
-
 #include <inttypes.h>
 #include <string.h>
-#include "../../archive/archive.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
 #include "copy_files.h"
@@ -12,11 +9,12 @@
 int export_files(struct ctl *ctl, const char *path, const char *key, const char *only)
 {
 	const char *command = ctl->args.command->name;
-	struct copying x = {.ctl = ctl, .path = path, .only = only};
-	int status = copy_files(&x, key, archive_export);
+	struct progress progress = {0};
+	struct copying x = copy_of_command(ctl, path, &progress);
 
-	if (status != CTL_DONE)
-		return status;
+	x.only = only;
+	if (archive_export(&x, key) != 0)
+		return ctl_report(ctl, &x.failure);
 	if (x.unprivileged > 0)
 		ctl_warn(ctl,
 		         "%s: %s exported without the set-user-ID bit, set-group-ID bit or "
@@ -38,7 +36,7 @@ int export_files(struct ctl *ctl, const char *path, const char *key, const char 
 		         "root or to a tar file",
 		         command, text_count(x.other_owners, "file was", "files were").text);
 	if (strcmp(x.path, "-") != 0)
-		copy_print_counts(&x);
+		copy_print_counts(ctl, &x, false);
 	else if (x.skipped > 0)
 		ctl_warn(ctl, "%s: %s not exported", command,
 		         text_count(x.skipped, "socket was", "sockets were").text);

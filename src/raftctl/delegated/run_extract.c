@@ -2,15 +2,15 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "../core/output.h"
 #include "../keys/cmd_ls.h"
 #include "../core/failed.h"
 #include "../keys/calls/take_key.h"
 #include "../../cluster/tree_walk.h"
 #include "../../cluster/local/value.h"
-#include "../../archive/archive.h"
 #include "backup_reader.h"
+#include "copy_files.h"
 #include "run.h"
-#include "run_export.h"
 
 static int list_files(struct ctl *ctl, const char *key, const struct fs_attr *attr)
 {
@@ -72,15 +72,16 @@ static int extract_key(struct ctl *ctl, char *key)
 /* Fail if --to names an existing tar file. Unlike export, extract never replaces one. */
 static int check_target(struct ctl *ctl)
 {
-	struct copying x = {.ctl = ctl, .path = ctl_args_option(&ctl->args, OPT_TO)};
-	const int status = archive_choose_kind(&x);
+	struct copying x = {.path = ctl_args_option(&ctl->args, OPT_TO)};
 	struct stat st;
 
-	if (status == CTL_DONE && x.is_tar && strcmp(x.path, "-") != 0 && stat(x.path, &st) == 0 &&
-	    S_ISREG(st.st_mode) && st.st_size > 0)
+	if (archive_choose_kind(&x) != 0)
+		return ctl_report(ctl, &x.failure);
+	if (x.is_tar && strcmp(x.path, "-") != 0 && stat(x.path, &st) == 0 && S_ISREG(st.st_mode) &&
+	    st.st_size > 0)
 		return ctl_error(ctl, CTL_NO,
 		                 "%s already exists, and extract does not overwrite files", x.path);
-	return status;
+	return CTL_DONE;
 }
 
 int run_extract(struct ctl *ctl)

@@ -1,19 +1,19 @@
 /* Runs 'raftctl import'. */
-#include "../../archive/archive.h"
 #include "../keys/calls/take_key.h"
 #include "copy_files.h"
 #include "run.h"
 
 int run_import(struct ctl *ctl)
 {
-	struct copying x = {.ctl = ctl, .path = ctl->args.operands[0]};
+	struct progress progress = {0};
+	struct copying x = copy_of_command(ctl, ctl->args.operands[0], &progress);
 	char key[FS_PATH_BYTES_MAX + 1];
-	int status = ctl_take_folder(ctl, 1, key);
+	const int status = ctl_take_folder(ctl, 1, key);
 
-	if (status == CTL_DONE)
-		status = copy_files(&x, key, archive_import);
-	if (status == CTL_DONE)
-		copy_print_counts(&x);
+	if (status != CTL_DONE)
+		return status;
+	if (archive_import(&x, key) == 0)
+		copy_print_counts(ctl, &x, true);
 	plan_free(&x.plan);
-	return status;
+	return ctl_report(ctl, &x.failure);
 }

@@ -1,21 +1,39 @@
-/* Prints what a deployment would change, or has changed. */
+/* Prints what a deployment would change, has changed, or why it has failed. */
 #include <errno.h>
 #include <inttypes.h>
+#include <string.h>
 #include <unistd.h>
 #include "../../client/uv/local_source.h"
 #include "../core/offer.h"
-#include "../../cluster/own_rights.h"
-#include "../keys/calls/point.h"
-#include "../../history/reading/gaps.h"
-#include "../../history/reading/listing.h"
-#include "../../history/reading/off_dirs.h"
-#include "../../history/reading/patch.h"
-#include "../../deploy/deploy.h"
 #include "../history/print.h"
+#include "../history/review.h"
+#include "deploying.h"
+
+/* The exit code of --dry-run if it finds differences. */
+#define DEPLOY_DIFFERS 5
+
+int deploying_report_failure(struct deploying *g)
+{
+	static const char *const consequences[] = {
+	        [DEPLOY_OPERATION_FAILED] = "nothing was deployed",
+	        [DEPLOY_UNREADABLE_SUBDIR] = "to leave this directory unchanged, use --exclude",
+	        [DEPLOY_IN_DOUBT] =
+	                "the directory contains either the complete old tree or the complete new "
+	                "one. To make sure of the new one, run the command again",
+	};
+	int status;
+
+	(void)progress_end(&g->progress);
+	status = ctl_report(g->ctl, &g->d.x->failure);
+	if (status != CTL_DONE && g->d.stop != DEPLOY_REFUSED)
+		ctl_warn(g->ctl, "%s", consequences[g->d.stop]);
+	return status;
+}
 
 static struct history_line line_of(const struct deploy_change *c)
 {
-	struct history_line line = {HISTORY_REMOVED, c->name->key, .from = PAST_NOW, .to = PAST_NOW};
+	struct history_line line = {HISTORY_REMOVED, c->name->key, .from = PAST_NOW,
+	                            .to = PAST_NOW};
 
 	if (c->old != NULL)
 		line.before = c->old->file->attr;
@@ -33,23 +51,25 @@ static struct history_line line_of(const struct deploy_change *c)
 }
 
 /* Print how the deployment changes one name. With --json, add that to the array `list` instead. */
-static int report_name(struct deploy *d, const struct deploy_change *c, bool is_dry, json_t *list)
+static int report_name(struct deploying *g, const struct deploy_change *c, bool is_dry,
+                       json_t *list)
 {
+	struct deploy *d = &g->d;
 	const struct history_line line = line_of(c);
 	const struct tree_name *name = c->wanted != NULL ? c->wanted : c->old;
 	struct history_patch patch = {0};
 	struct rfs_err err = {0};
-	const bool has_diff = is_dry && !ctl_has_option(d->ctl, OPT_NAMES_ONLY);
+	const bool has_diff = is_dry && !ctl_has_option(g->ctl, OPT_NAMES_ONLY);
 	const uint64_t size = spooled_len(&deploy_file(name)->data);
 	int rc = 0;
 
 	if (has_diff) /* the patch omits the contents of large files, so skip reading them */
-		rc = deploy_read_piece(
-		        d, name, 0, cluster_is_too_large_to_keep(d->ctl->cluster, size) ? 0 : size);
+		rc = deploy_read_piece(d, name, 0,
+		                       cluster_is_too_large_to_keep(d->cluster, size) ? 0 : size);
 	if (has_diff && rc == 0)
-		rc = history_patch_make(d->ctl, &line, true, &d->piece, &patch, &err);
+		rc = history_patch_make(d->cluster, &line, true, &d->piece, &patch, &err);
 	if (rc == 0 && list != NULL) {
-		json_t *o = history_line_json(&line);
+		json_t *o = ctl_line_json(&line);
 
 		if (has_diff)
 			ctl_json_set_bytes(o, "diff", patch.text.data, patch.text.len);
@@ -60,66 +80,26 @@ static int report_name(struct deploy *d, const struct deploy_change *c, bool is_
 			history_line_put_path(&patch.text, &line);
 			buf_put_u8(&patch.text, '\n');
 		}
-		rc = ctl_print_lines(d->ctl, &patch.text, isatty(STDOUT_FILENO));
+		rc = ctl_print_lines(g->ctl, &patch.text, isatty(STDOUT_FILENO));
 	}
 	buf_free(&patch.text);
 	if (err.code != 0)
-		return ctl_error(d->ctl, CTL_NO, "%s", err.msg);
-	return rc == 0 ? CTL_DONE : rc == -EPIPE ? DEPLOY_DIFFERS : deploy_failed(d, name, rc);
+		return ctl_error(g->ctl, CTL_NO, "%s", err.msg);
+	if (rc == 0 || rc == -EPIPE)
+		return rc == 0 ? CTL_DONE : DEPLOY_DIFFERS;
+	(void)deploy_failed(d, name, rc);
+	return deploying_report_failure(g);
 }
 
-/* Whether the history has points directly before and directly after the deployment. That is the normal case, and
- * check_undo() then does not have to read thousands of changes. */
-static bool lies_between_points(const struct deploy *d)
+static void print_undo(const struct deploying *g)
 {
-	struct past_point p;
-
-	return cluster_ask_point(d->ctl->cluster,
-	                         &(struct when){PAST_BY_INDEX, .value = d->index - 1}, &p) == 0 &&
-	       p.stamp.index < d->index && p.until_index == d->index &&
-	       cluster_ask_point(d->ctl->cluster, &(struct when){PAST_BY_INDEX, .value = d->index},
-	                         &p) == 0 &&
-	       p.stamp.index == d->index;
-}
-
-/* Returns 1 if the history has everything that is needed to undo the deployment, otherwise 0. Errors: those
- * of cluster_wait(). */
-static int check_undo(const struct deploy *d)
-{
-	struct change_source own = *local_source_of_raftctl();
-	const struct history_found command = {.span = {d->index, .last = d->index},
-	                                   .choice = {own.job, &own.command, 1}};
-	struct own_rights rights;
-	struct history_gap gap;
-	bool is_kept;
-	int rc;
-
-	cluster_ask_point_ahead(d->ctl->cluster,
-	                        &(struct when){PAST_BY_INDEX, .value = d->index - 1});
-	cluster_ask_point_ahead(d->ctl->cluster, &(struct when){PAST_BY_INDEX, .value = d->index});
-	rc = own_rights_get(d->ctl->cluster, &rights);
-	is_kept = rc == 0;
-	for (size_t i = 0; is_kept && i < d->x->plan.n; i++)
-		is_kept = d->x->plan.files[i].loss == NULL;
-	for (size_t i = 0; is_kept && i < d->n_changes; i++)
-		is_kept = history_find_off_dir(rights.table, d->changes[i].name->key) == NULL;
-	own_rights_free(&rights);
-	if (is_kept && lies_between_points(d))
-		return 1;
-	if (!is_kept || (rc = history_find_gap(d->ctl, &command, false, "", &gap)) != 0)
-		return rc;
-	return gap.from == 0;
-}
-
-static void print_undo(const struct deploy *d)
-{
-	const int rc = check_undo(d);
+	const int rc = deploy_can_be_undone(&g->d, *local_source_of_raftctl());
 	struct shell_line undo =
-	        SHELL_LINE("raftctl", "undo", shell_number(d->index).text, "--touch");
+	        SHELL_LINE("raftctl", "undo", shell_number(g->d.index).text, "--touch");
 
 	/* Add the options that select the cluster only on a terminal. Scripts parse the log index from this line. */
 	if (isatty(STDOUT_FILENO))
-		undo = ctl_on_same_cluster(d->ctl, undo);
+		undo = ctl_on_same_cluster(g->ctl, undo);
 	if (rc > 0)
 		(void)printf("; undo with: %s", undo.text);
 	else if (rc == 0)
@@ -129,8 +109,24 @@ static void print_undo(const struct deploy *d)
 		(void)printf("; cannot check whether this can be undone: %s", rfs_strerror(rc));
 }
 
-static void print_result(const struct deploy *d, bool is_dry, json_t *list)
+static json_t *patterns_json(const struct text_list *patterns)
 {
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < patterns->n; i++) {
+		struct buf shown = {0};
+
+		text_put_escaped(&shown, patterns->at[i], strlen(patterns->at[i]));
+		buf_put_u8(&shown, '\0');
+		(void)json_array_append_new(list, json_string((const char *)shown.data));
+		buf_free(&shown);
+	}
+	return list;
+}
+
+static void print_result(const struct deploying *g, bool is_dry, json_t *list)
+{
+	const struct deploy *d = &g->d;
 	uint64_t changed = 0, created = 0, removed = 0;
 	/* A dry run prints a patch on standard output, so its summary goes to standard error. */
 	FILE *out = is_dry ? stderr : stdout;
@@ -147,10 +143,10 @@ static void print_result(const struct deploy *d, bool is_dry, json_t *list)
 		                      "changes", list);
 
 		ctl_json_set_nonzero(o, "index", d->index);
-		plan_put_json(&d->x->plan, o);
-		(void)json_object_set(o, "unmatched", d->unmatched);
-		if (d->rollout != NULL)
-			(void)json_object_set(o, "rollout", d->rollout);
+		ctl_put_risks(o, &d->x->plan);
+		(void)json_object_set_new(o, "unmatched", patterns_json(&d->unmatched));
+		if (g->rollout != NULL)
+			(void)json_object_set(o, "rollout", g->rollout);
 		ctl_json_print(o);
 	} else if (d->n_changes == 0) {
 		(void)fputs("nothing to change\n", out);
@@ -159,20 +155,22 @@ static void print_result(const struct deploy *d, bool is_dry, json_t *list)
 		              "%s%" PRIu64 " changed, %" PRIu64 " created, %" PRIu64 " removed",
 		              is_dry ? "dry run: " : "", changed, created, removed);
 		if (!is_dry && d->history.mode != PAST_OFF)
-			print_undo(d);
+			print_undo(g);
 		(void)fputc('\n', out);
 	}
 }
 
-int deploy_report(struct deploy *d, bool is_dry)
+int deploying_report(struct deploying *g)
 {
-	json_t *list = d->ctl->args.json ? json_array() : NULL;
+	const struct deploy *d = &g->d;
+	const bool is_dry = d->x->plan.user.is_dry;
+	json_t *list = g->ctl->args.json ? json_array() : NULL;
 	int status = CTL_DONE;
 
 	for (size_t i = 0; status == CTL_DONE && i < d->n_changes; i++)
-		status = report_name(d, &d->changes[i], is_dry, list);
+		status = report_name(g, &d->changes[i], is_dry, list);
 	if (status == CTL_DONE)
-		print_result(d, is_dry, list);
+		print_result(g, is_dry, list);
 	json_decref(list);
 	return status == CTL_DONE && is_dry && d->n_changes > 0 ? DEPLOY_DIFFERS : status;
 }

@@ -1,56 +1,32 @@
 /* The command 'raftctl destroy': removes a key and all its old values from every node. */
 #include "cmd_destroy.h"
 
-#include <errno.h>
 #include <string.h>
 #include <unistd.h>
-#include <sys/stat.h>
-#include "../../base/clock.h"
+#include "../../backup/kept_backups.h"
 #include "../../base/file_system.h"
 #include "../../base/log.h"
 #include "../../base/sentence.h"
+#include "../../history/history.h"
 #include "../../sync/summary.h"
 #include "../core/confirm.h"
 #include "../core/failed.h"
-#include "../core/offer.h"
-#include "../core/survey.h"
-#include "../../backup/kept_backups.h"
-#include "../../cluster/cluster.h"
-#include "../../cluster/dirs.h"
-#include "../keys/calls/point.h"
-#include "../keys/calls/take_key.h"
-#include "../../cluster/tree_walk.h"
-#include "../sync/cluster_calls.h"
-#include "../../history/destroy/destroy.h"
 #include "../core/json_text.h"
+#include "../core/offer.h"
+#include "../keys/calls/take_key.h"
+#include "../sync/cluster_calls.h"
+#include "review.h"
 
 #define WAIT_S_DEFAULT 600u
-#define POLL_MS        100u
-#define SURVEY_MS      1000u
-#define SLOW_SCRUB_MS  5000u /* after this time, name the nodes that may lack disk space */
-/* How long to wait for the leader to free removed files. A new leader begins to free them only after 12 s. */
-#define REMOVED_MS 13000u
 /* The maximum number of names in one printed list. */
 #define SHOWN_MAX 20u
-
-struct scrubbing_node {
-	raft_id id;
-	bool is_done, answers, is_standby;
-	uint64_t heard_ms, free_bytes, store_bytes;
-	char address[WIRE_TEXT_MAX], set_aside[WIRE_TEXT_MAX];
-	char file_system[sizeof((struct wire_status){0}.file_system)];
-	struct wire_backup_report backup;
-};
 
 struct destroy_command {
 	struct ctl *ctl;
 	struct destruction f;
 	char key[FS_PATH_BYTES_MAX + 1];
 	const char *shown; /* the key as messages show it: "/" instead of "" */
-	uint64_t wait_ms, removed_end_ms;
-	/* All members that store files, and whether each has finished scrubbing its disk. */
-	struct scrubbing_node nodes[WIRE_MEMBERS_MAX];
-	size_t n_nodes;
+	uint64_t wait_ms;
 	struct kept_backups kept; /* the directories with earlier backups on this host */
 };
 
@@ -63,121 +39,18 @@ static const char *const beyond_reach[] = {
         "snapshots of file systems, of LVM volumes and of virtual machines",
 };
 
-/* ---- callbacks for struct destruction ---- */
-
-static int execute_op(void *ctx, const struct fs_op *op, struct fs_result *res)
-{
-	const struct destroy_command *d = ctx;
-
-	return cluster_ask(d->ctl->cluster, op, res);
-}
-
-static bool wait_for_leader(void *ctx)
-{
-	struct destroy_command *d = ctx;
-
-	if (d->removed_end_ms == 0)
-		d->removed_end_ms = clock_mono_ms() + REMOVED_MS;
-	(void)cluster_pause(d->ctl->cluster, POLL_MS, CLUSTER_NO_DEADLINE);
-	return clock_mono_ms() < d->removed_end_ms;
-}
-
-/* ---- waiting for the nodes to erase their disks ---- */
-
-static struct scrubbing_node find_node(const struct destroy_command *d, raft_id id)
-{
-	for (size_t i = 0; i < d->n_nodes; i++)
-		if (d->nodes[i].id == id)
-			return d->nodes[i];
-	return (struct scrubbing_node){id, .heard_ms = clock_mono_ms()};
-}
-
-static void update_nodes(struct destroy_command *d, const struct survey *s)
-{
-	const struct wire_status *members = survey_membership(s);
-	struct scrubbing_node nodes[WIRE_MEMBERS_MAX];
-	size_t n_nodes = 0;
-
-	for (size_t i = 0; i < d->n_nodes; i++)
-		d->nodes[i].answers = false;
-	if (members == NULL)
-		return;
-	for (size_t i = 0; i < members->n_members; i++) {
-		const struct survey_node *answer = survey_answer_of(s, members->members[i].id);
-		struct scrubbing_node *n = &nodes[n_nodes];
-
-		if (members->members[i].is_witness)
-			continue;
-		n_nodes++;
-		*n = find_node(d, members->members[i].id);
-		memcpy(n->address, members->members[i].address, sizeof(n->address));
-		n->is_standby = wire_member_is_standby(&members->members[i]);
-		if (answer == NULL)
-			continue;
-		n->answers = true;
-		n->heard_ms = clock_mono_ms();
-		n->is_done |= answer->status.scrubbed >= d->f.scrub_index;
-		memcpy(n->set_aside, answer->status.set_aside, sizeof(n->set_aside));
-		memcpy(n->file_system, answer->status.file_system, sizeof(n->file_system));
-		n->backup = answer->status.backup;
-		n->free_bytes = answer->status.disk_free;
-		n->store_bytes = answer->status.store_bytes;
-	}
-	d->n_nodes = n_nodes;
-	memcpy(d->nodes, nodes, d->n_nodes * sizeof(*nodes));
-}
-
-static void warn_of_scarce_space(const struct destroy_command *d)
-{
-	for (const struct scrubbing_node *n = d->nodes; n < d->nodes + d->n_nodes; n++)
-		if (!n->is_done && n->answers && n->free_bytes < n->store_bytes)
-			ctl_warn(d->ctl,
-			         "still waiting for node %llu, which has only %s free. Its scrub "
-			         "can need up to %s, the size of its database. Free up space on "
-			         "its disk",
-			         ull(n->id), shown_size(n->free_bytes).text,
-			         shown_size(n->store_bytes).text);
-}
-
-/* Wait until every node has scrubbed its disk, that is, erased the overwritten values from it. Stop when --wait runs
- * out. Do not wait for a node that has been silent for --timeout. */
-static void wait_for_nodes(struct destroy_command *d)
-{
-	const uint64_t began_ms = clock_mono_ms(), silent_ms = d->ctl->cluster->timeout_ms;
-	bool has_warned = false;
-
-	for (;; (void)cluster_pause(d->ctl->cluster, POLL_MS, CLUSTER_NO_DEADLINE)) {
-		bool waits;
-		uint64_t now;
-
-		update_nodes(d, cluster_survey(d->ctl->cluster, silent_ms, SURVEY_MS));
-		cluster_surveys_end(d->ctl->cluster);
-		now = clock_mono_ms();
-		waits = d->n_nodes == 0 && now - began_ms < silent_ms;
-		for (size_t i = 0; i < d->n_nodes; i++)
-			waits |= !d->nodes[i].is_done &&
-			         (d->nodes[i].answers || now - d->nodes[i].heard_ms < silent_ms);
-		if (!waits || now - began_ms >= d->wait_ms || interrupts_pending())
-			return;
-		if (!has_warned && now - began_ms >= SLOW_SCRUB_MS) {
-			warn_of_scarce_space(d);
-			has_warned = true;
-		}
-	}
-}
-
 static size_t count_missing(const struct destroy_command *d)
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < d->n_nodes; i++)
-		n += !d->nodes[i].is_done;
+	for (size_t i = 0; i < d->f.n_nodes; i++)
+		n += !d->f.nodes[i].is_done;
 	return n;
 }
 
 static bool is_complete(const struct destroy_command *d)
 {
-	return d->n_nodes > 0 && count_missing(d) == 0;
+	return d->f.n_nodes > 0 && count_missing(d) == 0;
 }
 
 /* ---- the report ---- */
@@ -191,8 +64,8 @@ static struct shell_line first_name(const struct destroy_command *d, const char 
 
 /* Print the heading `meaning` and the paths, if there are any. Each file that may be a copy of the key is printed as
  * the `raftctl destroy` command that would destroy it. */
-static void print_paths(FILE *to, const struct destroy_paths *paths,
-                        const struct destroy_command *d, const char *meaning)
+static void print_paths(FILE *to, const struct text_list *paths, const struct destroy_command *d,
+                        const char *meaning)
 {
 	if (paths->n > 0)
 		(void)fprintf(to, "%s\n", meaning);
@@ -232,7 +105,7 @@ static bool has_found_nothing(const struct destruction *f)
 
 static void print_backups(const struct destroy_command *d)
 {
-	for (const struct scrubbing_node *n = d->nodes; n < d->nodes + d->n_nodes; n++) {
+	for (const struct scrubbing_node *n = d->f.nodes; n < d->f.nodes + d->f.n_nodes; n++) {
 		if (n->backup.good_s != 0)
 			text_print(stdout,
 			           "  the daily backups on node %llu, such as %s:\n"
@@ -266,7 +139,7 @@ static void print_synced_copies(const struct destroy_command *d)
 
 static void print_file_systems(const struct destroy_command *d)
 {
-	for (const struct scrubbing_node *n = d->nodes; n < d->nodes + d->n_nodes; n++)
+	for (const struct scrubbing_node *n = d->f.nodes; n < d->f.nodes + d->f.n_nodes; n++)
 		if (file_system_can_snapshot(n->file_system))
 			text_print(stdout,
 			           "Node %llu keeps its data on %s. Earlier snapshots of that file "
@@ -293,8 +166,8 @@ static void print_report(const struct destroy_command *d)
 		(void)printf(
 		        "A directory also had this name. To destroy its files, use --recursive.\n");
 	print_other_names(stdout, d);
-	(void)printf("%zu of %zu nodes have scrubbed their disks.\n", d->n_nodes - count_missing(d),
-	             d->n_nodes);
+	(void)printf("%zu of %zu nodes have scrubbed their disks.\n",
+	             d->f.n_nodes - count_missing(d), d->f.n_nodes);
 	print_file_systems(d);
 	(void)printf("If a secret has leaked, change it. This command cannot reach:\n");
 	if (f->open_files > 0)
@@ -302,29 +175,17 @@ static void print_report(const struct destroy_command *d)
 		             "the value,\n"
 		             "    stop the program that uses it and run this command again\n",
 		             ull(f->open_files));
-	for (size_t i = 0; i < d->n_nodes; i++)
-		if (d->nodes[i].set_aside[0] != '\0')
+	for (size_t i = 0; i < d->f.n_nodes; i++)
+		if (d->f.nodes[i].set_aside[0] != '\0')
 			text_print(stdout,
 			           "  %s on node %llu, and other directories that were set aside "
 			           "there: delete them\n",
-			           first_name(d, d->nodes[i].set_aside).text, ull(d->nodes[i].id));
+			           first_name(d, d->f.nodes[i].set_aside).text,
+			           ull(d->f.nodes[i].id));
 	print_backups(d);
 	print_synced_copies(d);
 	for (size_t i = 0; i < sizeof(beyond_reach) / sizeof(beyond_reach[0]); i++)
 		(void)printf("  %s\n", beyond_reach[i]);
-}
-
-static json_t *paths_json(const struct destroy_paths *paths)
-{
-	json_t *list = json_array();
-
-	for (size_t i = 0; i < paths->n; i++) {
-		json_t *o = json_object();
-
-		ctl_json_set_bytes(o, "key", paths->at[i], strlen(paths->at[i]));
-		(void)json_array_append_new(list, o);
-	}
-	return list;
 }
 
 static json_t *node_json(const struct scrubbing_node *n)
@@ -353,17 +214,17 @@ static void print_report_json(const struct destroy_command *d)
 	for (size_t i = 0; i < d->kept.n; i++)
 		(void)json_array_append_new(
 		        dirs, ctl_json_message(d->kept.dirs[i], strlen(d->kept.dirs[i])));
-	for (size_t i = 0; i < d->n_nodes; i++)
-		(void)json_array_append_new(nodes, node_json(&d->nodes[i]));
+	for (size_t i = 0; i < d->f.n_nodes; i++)
+		(void)json_array_append_new(nodes, node_json(&d->f.nodes[i]));
 	for (size_t i = 0; i < sizeof(beyond_reach) / sizeof(beyond_reach[0]); i++)
 		(void)json_array_append_new(unreached, json_string(beyond_reach[i]));
 	o = json_pack("{s:b, s:I, s:I, s:I, s:o, s:o, s:o, s:o}", "complete", is_complete(d),
 	              "index", (json_int_t)f->scrub_index, "files", (json_int_t)f->inodes.n,
-	              "open_files", (json_int_t)f->open_files, "kept_names", paths_json(&f->kept),
-	              "former_names", paths_json(&f->former), "nodes", nodes, "beyond_reach",
-	              unreached);
-	(void)json_object_set_new(o, "destroyed_copies", paths_json(&f->copy_names));
-	(void)json_object_set_new(o, "possible_copies", paths_json(&f->suspects));
+	              "open_files", (json_int_t)f->open_files, "kept_names",
+	              ctl_list_json("key", &f->kept), "former_names",
+	              ctl_list_json("key", &f->former), "nodes", nodes, "beyond_reach", unreached);
+	(void)json_object_set_new(o, "destroyed_copies", ctl_list_json("key", &f->copy_names));
+	(void)json_object_set_new(o, "possible_copies", ctl_list_json("key", &f->suspects));
 	(void)json_object_set_new(o, "former_backup_dirs", dirs);
 	(void)json_object_set_new(o, "found", json_boolean(!has_found_nothing(f)));
 	ctl_json_set_bytes(o, "key", d->shown, strlen(d->shown));
@@ -373,15 +234,15 @@ static void print_report_json(const struct destroy_command *d)
 static int report_missing_nodes(const struct destroy_command *d)
 {
 	(void)fflush(stdout);
-	for (size_t i = 0; i < d->n_nodes; i++)
-		if (!d->nodes[i].is_done)
+	for (size_t i = 0; i < d->f.n_nodes; i++)
+		if (!d->f.nodes[i].is_done)
 			(void)ctl_error(
-			        d->ctl, CTL_NO, "node %llu (%s)%s %s", ull(d->nodes[i].id),
-			        d->nodes[i].address,
-			        d->nodes[i].is_standby
+			        d->ctl, CTL_NO, "node %llu (%s)%s %s", ull(d->f.nodes[i].id),
+			        d->f.nodes[i].address,
+			        d->f.nodes[i].is_standby
 			                ? ", a standby, still has the values on its disk. It"
 			                : "",
-			        d->nodes[i].answers
+			        d->f.nodes[i].answers
 			                ? "has not finished its scrub. Check its log for progress "
 			                  "or a lack of disk space"
 			                : "does not respond. It scrubs its disk when it returns");
@@ -389,62 +250,6 @@ static int report_missing_nodes(const struct destroy_command *d)
 	                 "%s: not every node has confirmed that the values are gone. Run this "
 	                 "command again later",
 	                 d->shown);
-}
-
-/* ---- warning about symbolic links, whose targets are not destroyed ---- */
-
-/* Print a notice if the symbolic link `key` may lead out of the destroyed tree. The link is `depth` levels below the
- * top of that tree. */
-static int report_link(struct ctl *ctl, const char *key, uint64_t ino, size_t depth)
-{
-	char target[FS_PATH_BYTES_MAX + 1];
-	const int rc = cluster_read_link(ctl->cluster, ino, target);
-	const char *rest = target;
-
-	for (; depth > 1 && strncmp(rest, "../", 3) == 0; depth--)
-		rest += 3;
-	if (rc == 0 && (depth == 0 || target[0] == '/' || strstr(rest, "..") != NULL))
-		ctl_warn(ctl,
-		         "%s is a symbolic link to %s. The target keeps all its values and must be "
-		         "destroyed separately",
-		         key, target);
-	return rc == -ENOENT || rc == -ESTALE ? 0 : rc;
-}
-
-static int report_links_below(struct ctl *ctl, const char *key, uint64_t dir)
-{
-	struct buf path = {0};
-	struct tree_walk w = {.path = &path};
-	int rc;
-
-	buf_printf(&path, "%s", key);
-	rc = tree_walk_list(&w, ctl->cluster, dir, NULL);
-	while (w.depth > 0) {
-		const struct dir_entry *e = rc == 0 ? tree_walk_next(&w) : NULL;
-
-		if (e == NULL)
-			(void)tree_walk_leave(&w);
-		else if (S_ISDIR(e->attr.mode))
-			rc = tree_walk_list(&w, ctl->cluster, e->attr.ino, NULL);
-		else if (S_ISLNK(e->attr.mode))
-			rc = report_link(ctl, (const char *)path.data, e->attr.ino, w.depth);
-	}
-	buf_free(&path);
-	return rc;
-}
-
-/* Print a notice for each symbolic link at or below `key` whose target may be outside `key`. Errors: those of
- * cluster_wait(). */
-static int report_links(struct ctl *ctl, const char *key)
-{
-	struct fs_attr attr;
-	const int rc = cluster_resolve(ctl->cluster, key, strlen(key), &attr);
-
-	if (rc != 0)
-		return ctl_exit_of(rc) == CTL_NO && rc != -EINTR ? 0 : rc;
-	if (S_ISLNK(attr.mode))
-		return report_link(ctl, key, attr.ino, 0);
-	return S_ISDIR(attr.mode) && key[0] != '\0' ? report_links_below(ctl, key, attr.ino) : 0;
 }
 
 /* ---- the command ---- */
@@ -473,16 +278,6 @@ static int take_arguments(struct destroy_command *d, size_t operand)
 	               : 0;
 }
 
-static bool needs_recursive(struct destroy_command *d)
-{
-	struct fs_attr attr;
-
-	return d->f.was_dir && !d->f.is_recursive &&
-	       (d->f.inodes.n == 0 ||
-	        (cluster_resolve(d->ctl->cluster, d->key, strlen(d->key), &attr) == 0 &&
-	         S_ISDIR(attr.mode)));
-}
-
 static bool is_confirmed(const struct destroy_command *d)
 {
 	if (ctl_has_option(d->ctl, OPT_YES) || !isatty(STDIN_FILENO))
@@ -509,12 +304,12 @@ static int destroy_values(struct destroy_command *d)
 
 	if (rc != 0)
 		return ctl_past_failed(ctl, d->key, rc, false);
-	if (needs_recursive(d))
+	if (destroy_needs_recursion(&d->f))
 		return ctl_error(ctl, CTL_NO,
 		                 "%s: this is or was a directory. Use --recursive to destroy the "
 		                 "values of all files in it",
 		                 d->shown);
-	if ((rc = report_links(ctl, d->key)) != 0)
+	if ((rc = destroy_warn_of_links(&d->f)) != 0)
 		return ctl_past_failed(ctl, d->key, rc, false);
 	if (!is_confirmed(d))
 		return ctl_error(ctl, CTL_NO, "nothing was destroyed");
@@ -523,7 +318,7 @@ static int destroy_values(struct destroy_command *d)
 		                 "%s: the values have not been destroyed yet. It is safe to run "
 		                 "the command again",
 		                 d->shown);
-	wait_for_nodes(d);
+	destroy_await_scrubs(&d->f, d->wait_ms);
 	if (config_find(ctl->args.target.file, cluster_file, &(struct rfs_err){0}) == 0)
 		kept_backups_find(&d->kept, cluster_file, ctl->cluster->timeout_ms);
 	if (ctl->args.json)
@@ -540,14 +335,11 @@ static int destroy_values(struct destroy_command *d)
 
 int ctl_destroy(struct ctl *ctl, size_t operand, bool deletes_key)
 {
-	struct destroy_command d = {ctl, .wait_ms = WAIT_S_DEFAULT * 1000ull};
-	int status;
+	struct destroy_command d = {ctl,
+	                            .f = {.deletes_key = deletes_key, ctl->cluster, &ctl->dialog},
+	                            .wait_ms = WAIT_S_DEFAULT * 1000ull};
+	int status = take_arguments(&d, operand);
 
-	d.f = (struct destruction){.deletes_key = deletes_key,
-	                           .execute = execute_op,
-	                           .pause = wait_for_leader,
-	                           .ctx = &d};
-	status = take_arguments(&d, operand);
 	if (status == 0)
 		status = destroy_values(&d);
 	destroy_free(&d.f);

@@ -1,21 +1,10 @@
 /* The command 'raftctl diff': shows how the files differ between two points in the history. */
 #include <errno.h>
 #include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/param.h>
 #include <unistd.h>
-#include "../../base/mem.h"
-#include "../../cluster/cluster.h"
-#include "../../cluster/dirs.h"
-#include "../../cluster/own_rights.h"
 #include "../core/failed.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
-#include "../../history/reading/changes.h"
-#include "../../history/reading/listing.h"
-#include "../../history/reading/off_dirs.h"
-#include "../../history/reading/patch.h"
 #include "print.h"
 
 #define OBSTACLES_SHOWN_MAX 10u
@@ -23,151 +12,18 @@
 struct diff {
 	struct ctl *ctl;
 	char key[FS_PATH_BYTES_MAX + 1];
-	uint64_t from, to; /* the compared points; `from` may be later than `to` */
+	struct history_diff compared;
 	bool names_only, counts;
-	struct history_listing listing;
 	uint64_t printed, incomplete, obstacles, added, removed;
 	struct rfs_err err;
 };
-
-/* ---- what differs ---- */
-
-/* Add a change to the listing. Changes inside a moved directory are skipped, because history_listing_expand()
- * finds them later. */
-static int add_change(const struct past_change *c, void *ctx)
-{
-	struct diff *d = ctx;
-	const bool is_backwards = d->from > d->to;
-	char *path = mem_printf("%.*s", (int)c->path.len, c->path.len > 0 ? c->path.p : "");
-
-	if (fs_str_cmp(c->path, c->old_path) == 0)
-		history_listing_add(&d->listing,
-		                 &(struct history_line){.path = path,
-		                                     .from = d->from,
-		                                     .to = d->to,
-		                                     .before = is_backwards ? c->after : c->before,
-		                                     .after = is_backwards ? c->before : c->after});
-	free(path);
-	return 0;
-}
-
-static int path_to_line(const void *path, const void *line)
-{
-	return history_path_cmp(path, ((const struct history_line *)line)->path);
-}
-
-/* Find the renames in the listing. A patch can only rename a regular file to a name that did not exist, so other
- * renames are shown as a removal plus a creation or change. */
-static void find_renames(struct history_listing *l)
-{
-	history_find_renames(l->at, l->n);
-	for (struct history_line *line = l->at; line < l->at + l->n; line++) {
-		struct history_line *source;
-
-		if (line->verb != HISTORY_RENAMED)
-			continue;
-		source = bsearch(line->other, l->at, l->n, sizeof(*l->at), path_to_line);
-		if (line->before.ino == 0 && S_ISREG(line->after.mode)) {
-			line->before = source->before;
-			continue;
-		}
-		source->verb = HISTORY_REMOVED;
-		line->verb = line->before.ino == 0 ? HISTORY_CREATED : HISTORY_CHANGED;
-	}
-}
-
-static int try_listing(struct diff *d, uint64_t point, const struct fs_attr *attr)
-{
-	const struct fs_op op = {FS_OP_READDIR, .ino = attr->ino, .at = cluster_at(point),
-	                         .list.bytes_max = 1024};
-
-	return S_ISDIR(attr->mode) ? cluster_ask(d->ctl->cluster, &op, NULL) : 0;
-}
-
-/* Check that the key exists at the history point `point`, and can be read there. The list of changes does not show
- * this: it is simply empty for a missing key, and for a key whose history is not kept. */
-static int check_key_at(struct diff *d, uint64_t point)
-{
-	struct fs_attr attr;
-	int rc;
-
-	d->ctl->cluster->at = cluster_at(point);
-	rc = cluster_resolve(d->ctl->cluster, d->key, strlen(d->key), &attr);
-	d->ctl->cluster->at = 0;
-	if (rc == 0)
-		rc = try_listing(d, point, &attr);
-	return rc == -ENOTDIR || rc == -ELOOP ? -ENOENT : rc;
-}
-
-/* Warn if, at one of the two compared history points, the directory of `line` was unreadable or its history was off.
- * Without a warning, its files would appear unchanged. If the directory is still unreadable or its history is still
- * off, other code prints the warning. */
-static void check_dir(struct diff *d, const struct own_rights *rights, const struct history_line *line)
-{
-	const bool has_stayed = line->before.ino == line->after.ino;
-	int rc;
-
-	if ((!has_stayed && rights->view == NULL) ||
-	    history_find_off_dir(rights->table, line->path) != NULL ||
-	    access_level_of_path(rights->view, fs_str_of(line->path)) < ACCESS_READ)
-		return;
-	if ((rc = try_listing(d, d->from, &line->before)) == 0)
-		rc = try_listing(d, d->to, &line->after);
-	if (rc == -EACCES || (rc == RFS_ENOTKEPT && has_stayed)) {
-		d->incomplete++;
-		ctl_warn(d->ctl, "%s: %s", line->path,
-		         rc == -EACCES
-		                 ? "you do not have read access to the history of this directory"
-		                 : "the history was off in this directory");
-	}
-}
-
-static int report_gaps(struct diff *d)
-{
-	char *prefix = mem_printf("%s%s", d->key, d->key[0] != '\0' ? "/" : "");
-	struct own_rights rights;
-	const int rc = own_rights_get(d->ctl->cluster, &rights);
-
-	for (size_t i = 0; rc == 0 && i < d->listing.n; i++)
-		check_dir(d, &rights, &d->listing.at[i]);
-	if (rc == 0) {
-		(void)own_rights_report_gaps(d->ctl->cluster, &rights, prefix,
-		                             d->ctl->args.command->name, &d->ctl->dialog);
-		own_rights_free(&rights);
-	}
-	free(prefix);
-	return rc;
-}
-
-static int list_differences(struct diff *d)
-{
-	const struct history_query q = {d->key, MIN(d->from, d->to), .to = MAX(d->from, d->to),
-	                             .hides_reports = true};
-	const int before = check_key_at(d, d->from);
-	int rc = before == 0 || before == -ENOENT ? check_key_at(d, d->to) : before;
-	/* The key exists at neither point. It may still be an etcd key that is stored in .raft/keys, so this is an
-	 * error only if no change is found either. */
-	const bool is_missing = rc == -ENOENT && before != 0;
-
-	if (rc == 0 || rc == -ENOENT)
-		rc = q.from != q.to ? history_read_changes(d->ctl, &q, add_change, d) : 0;
-	if (rc == 0 && is_missing && d->listing.n == 0)
-		rc = -ENOENT;
-	if (rc == 0)
-		rc = history_listing_expand(d->ctl, &d->listing, SIZE_MAX);
-	if (rc == 0)
-		rc = report_gaps(d);
-	if (rc == 0 && d->listing.n > 0)
-		find_renames(&d->listing);
-	return rc;
-}
 
 /* ---- printing ---- */
 
 static int print_json(const struct diff *d, const struct history_line *line,
                       const struct history_patch *p)
 {
-	json_t *o = history_line_json(line);
+	json_t *o = ctl_line_json(line);
 
 	if (!d->names_only)
 		(void)json_object_update_new(
@@ -178,7 +34,8 @@ static int print_json(const struct diff *d, const struct history_line *line,
 	return ctl_print_item(d->ctl, o, d->printed);
 }
 
-static int print_text(const struct diff *d, const struct history_line *line, struct history_patch *p)
+static int print_text(const struct diff *d, const struct history_line *line,
+                      struct history_patch *p)
 {
 	if (d->names_only || d->counts) {
 		buf_clear(&p->text);
@@ -200,7 +57,7 @@ static void warn_of_obstacle(struct diff *d, const struct history_line *line, co
 		return;
 	if ((line->before.ino == 0 || line->after.ino == 0) &&
 	    S_ISDIR(history_line_attr(line)->mode) &&
-	    (line + 1 == d->listing.at + d->listing.n ||
+	    (line + 1 == d->compared.listing.at + d->compared.listing.n ||
 	     !access_path_is_below(fs_str_of(line[1].path), fs_str_of(line->path))))
 		obstacle = "create or remove an empty directory";
 	if (obstacle != NULL && d->obstacles++ < OBSTACLES_SHOWN_MAX)
@@ -211,7 +68,7 @@ static void warn_of_obstacle(struct diff *d, const struct history_line *line, co
 static int print_line(struct diff *d, struct history_line *line)
 {
 	struct history_patch p;
-	int rc = history_patch_make(d->ctl, line, !d->names_only, NULL, &p, &d->err);
+	int rc = history_patch_make(d->ctl->cluster, line, !d->names_only, NULL, &p, &d->err);
 
 	if (rc == 0 && p.text.len > 0) {
 		if (line->verb == HISTORY_CHANGED && !p.has_other_contents)
@@ -231,9 +88,9 @@ static int print_differences(struct diff *d)
 {
 	int rc = 0;
 
-	for (size_t i = 0; i < d->listing.n && rc == 0; i++)
-		if (d->listing.at[i].verb != HISTORY_MOVED_AWAY)
-			rc = print_line(d, &d->listing.at[i]);
+	for (size_t i = 0; i < d->compared.listing.n && rc == 0; i++)
+		if (d->compared.listing.at[i].verb != HISTORY_MOVED_AWAY)
+			rc = print_line(d, &d->compared.listing.at[i]);
 	if (rc == 0 && d->obstacles > 0)
 		ctl_warn(d->ctl,
 		         "patch cannot apply all of this diff (keys: %" PRIu64
@@ -253,17 +110,18 @@ static int take_group(const struct history_group *g, void *ctx)
 {
 	struct diff *d = ctx;
 
-	d->from = g->from;
-	d->to = g->to;
+	d->compared.from = g->from;
+	d->compared.to = g->to;
 	return 1;
 }
 
-/* Without --from: set d->from and d->to to the history points just before and after the key's last change up to d->to.
+/* Without --from: compare the history points just before and after the key's last change up to --to.
  * Returns an exit code. */
 static int find_last_change(struct diff *d)
 {
 	const int rc = history_read_groups(
-	        d->ctl, &(struct history_query){d->key, .to = d->to, .hides_reports = true},
+	        d->ctl->cluster,
+	        &(struct history_query){d->key, .to = d->compared.to, .hides_reports = true},
 	        take_group, d);
 	char to[24] = "now";
 
@@ -272,12 +130,12 @@ static int find_last_change(struct diff *d)
 	if (rc == 0)
 		return ctl_error(d->ctl, CTL_NO, "%s: the history has no changes for this key",
 		                 d->key[0] != '\0' ? d->key : "/");
-	if (d->to != PAST_NOW)
-		(void)snprintf(to, sizeof(to), "%" PRIu64, d->to);
+	if (d->compared.to != PAST_NOW)
+		(void)snprintf(to, sizeof(to), "%" PRIu64, d->compared.to);
 	ctl_warn(d->ctl,
 	         "comparing the kept versions before and after the last change: --from %" PRIu64
 	         " --to %s",
-	         d->from, to);
+	         d->compared.from, to);
 	return CTL_DONE;
 }
 
@@ -298,27 +156,28 @@ static int take_options(struct diff *d)
 	if (d->names_only && d->counts)
 		return ctl_usage_error(d->ctl, "--stat and --name-status cannot be combined", NULL);
 	if ((from != NULL &&
-	     (status = ctl_find_point(d->ctl, OPT_FROM, from, &d->from)) != CTL_DONE) ||
-	    (status = ctl_find_point(d->ctl, OPT_TO, to != NULL ? to : "now", &d->to)) != CTL_DONE)
+	     (status = ctl_find_point(d->ctl, OPT_FROM, from, &d->compared.from)) != CTL_DONE) ||
+	    (status = ctl_find_point(d->ctl, OPT_TO, to != NULL ? to : "now", &d->compared.to)) !=
+	            CTL_DONE)
 		return status;
-	d->from = (d->from & EXACT_BETWEEN) != 0 ? PAST_NOW : d->from;
-	d->to = (d->to & EXACT_BETWEEN) != 0 ? PAST_NOW : d->to;
+	d->compared.from = (d->compared.from & EXACT_BETWEEN) != 0 ? PAST_NOW : d->compared.from;
+	d->compared.to = (d->compared.to & EXACT_BETWEEN) != 0 ? PAST_NOW : d->compared.to;
 	status = ctl_need_history(d->ctl, &st);
 	return status == CTL_DONE && from == NULL ? find_last_change(d) : status;
 }
 
 static int diff_run(struct ctl *ctl)
 {
-	struct diff d = {.ctl = ctl};
+	struct diff d = {ctl, .compared = {ctl->cluster, &ctl->dialog, .key = d.key}};
 	int status = take_options(&d), rc;
 
-	if (status != CTL_DONE || (status = history_report_off_dirs(ctl, d.key)) != CTL_DONE)
+	if (status != CTL_DONE || (status = ctl_warn_of_off_dirs(ctl, d.key)) != CTL_DONE)
 		return status;
-	rc = list_differences(&d);
+	rc = history_list_differences(&d.compared);
 	if (rc == 0)
 		rc = print_differences(&d);
-	d.incomplete += d.listing.unkept;
-	history_listing_free(&d.listing);
+	d.incomplete += d.compared.incomplete + d.compared.listing.unkept;
+	history_listing_free(&d.compared.listing);
 	if (d.err.code != 0)
 		return ctl_error(ctl, CTL_NO, "%s", d.err.msg);
 	if (rc != 0 && rc != -EPIPE)

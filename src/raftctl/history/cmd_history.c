@@ -1,33 +1,24 @@
 /* The command 'raftctl history': shows and sets what the history keeps. */
 #include <errno.h>
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/clock.h"
-#include "../../base/hash.h"
-#include "../../base/mem.h"
 #include "../../base/units.h"
+#include "../../cluster/dirs.h"
+#include "../../history/settings.h"
 #include "../core/confirm.h"
 #include "../core/failed.h"
 #include "../core/offer.h"
-#include "../../cluster/cluster.h"
 #include "../keys/calls/condition.h"
-#include "../../cluster/dirs.h"
-#include "../../cluster/own_rights.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
-#include "../../plan/plan.h"
 #include "cmd_destroy.h"
-#include "../../history/new_zone.h"
-#include "../../history/reading/off_dirs.h"
 
 /* Shortening --keep below this needs a confirmation, because the user has probably mistaken the unit. */
 #define SHORT_KEEP_S 86400u
 #define DIRS_SHOWN   10u
-/* The summary lists directories down to this depth. The space used by a/b/c is added to that of a/b. */
-#define USAGE_DEPTH 2u
 
 static const struct {
 	int code;
@@ -69,26 +60,14 @@ static int change_history(struct ctl *ctl, const char *what, const struct fs_op 
 
 /* ---- limits ---- */
 
-/* Whether the history has old versions that were replaced before `date_ns`. An age limit at that date would delete
- * them. */
-static bool has_points_before(struct ctl *ctl, const struct past_status *st, int64_t date_ns)
-{
-	struct past_point p;
-
-	return st->n_points > 0 && date_ns > st->oldest_ns &&
-	       (cluster_ask_point(ctl->cluster,
-	                          &(struct when){PAST_BY_DATE, .value = (uint64_t)date_ns},
-	                          &p) != 0 ||
-	        p.stamp.index > st->oldest_index);
-}
-
 /* Append to `out` a warning that says which old versions the new value of --keep would delete. Appends nothing if the
  * change is harmless. */
 static void put_loss_by_age(struct ctl *ctl, const struct past_status *st, const char *keep,
                             uint64_t keep_s, struct buf *out)
 {
 	const int64_t limit_ns = (int64_t)clock_real_ns() - (int64_t)keep_s * (int64_t)NS_PER_S;
-	const bool loses_now = keep_s < st->keep_s && has_points_before(ctl, st, limit_ns);
+	const bool loses_now =
+	        keep_s < st->keep_s && history_has_versions_before(ctl->cluster, st, limit_ns);
 	const int digits = (int)strspn(keep, "0123456789.");
 	char a[WHEN_TEXT_BYTES], b[WHEN_TEXT_BYTES];
 
@@ -188,34 +167,22 @@ static int confirm_deletion(struct ctl *ctl)
 	return ctl_error(ctl, CTL_NO, "nothing was changed");
 }
 
-/* Ask the user before setting a history mode that keeps no contents. Snapshots share the contents of unchanged files
- * with the present tree. Under such a mode, the next change of a file therefore removes its contents from the existing
- * snapshots too. Returns an exit code. */
+/* Ask the user before setting a history mode that keeps no contents. Returns an exit code. */
 static int confirm_loss_in_snapshots(struct ctl *ctl, const char *dir, enum past_mode mode)
 {
-	const char *slash = strrchr(dir, '/');
-	const struct fs_str above = {dir, slash != NULL ? (uint32_t)(slash - dir) : 0};
-	struct own_rights rights;
-	struct past_status st;
-	bool loses;
-	int rc = cluster_history_status(ctl->cluster, &st);
+	uint64_t n;
+	const int rc = history_mode_thins_snapshots(ctl->cluster, dir, mode, &n);
 
-	if (rc == 0 && (st.n_names == 0 || mode == PAST_ON))
-		return CTL_DONE;
-	if (rc != 0 || (rc = own_rights_get(ctl->cluster, &rights)) != 0)
+	if (rc != 0)
 		return ctl_past_failed(ctl, dir, rc, false);
-	loses = plan_history_mode(rights.table, st.mode, fs_str_of(dir)) == PAST_ON &&
-	        (mode != PAST_INHERIT ||
-	         plan_history_mode(rights.table, st.mode, above) != PAST_ON);
-	own_rights_free(&rights);
-	if (!loses)
+	if (n == 0)
 		return CTL_DONE;
 	return ctl_confirm_if_typed(
 	        ctl,
 	        "%s: from now on, when a file in this directory is changed or removed, its current "
 	        "contents are also lost from the existing snapshots (%" PRIu64
 	        "). To save a snapshot first, run 'raftctl export --at NAME'",
-	        dir[0] != '\0' ? dir : "/", st.n_names);
+	        dir[0] != '\0' ? dir : "/", n);
 }
 
 /* Warn if the new history mode of `dir` has no effect yet, because the history is off above it or for the whole
@@ -242,7 +209,7 @@ static int check_off(struct ctl *ctl, const char *dir, const struct fs_attr *att
 {
 	const int rc = attr != NULL && !S_ISDIR(attr->mode)
 	                       ? -ENOTDIR
-	                       : new_zone_check(ctl, attr != NULL ? attr->ino : 0);
+	                       : history_check_new_zone(ctl->cluster, attr != NULL ? attr->ino : 0);
 	const int status = explain_refusal(ctl, dir, rc);
 
 	return rc == 0 || status != CTL_DONE ? status : ctl_past_failed(ctl, dir, rc, false);
@@ -300,62 +267,6 @@ static int set_mode(struct ctl *ctl, enum past_mode mode)
 		return status;
 	return change_history(ctl, "history",
 	                      &(struct fs_op){FS_OP_PAST_SET, .settings.mode = mode});
-}
-
-/* ---- the summary: what uses the space ---- */
-
-struct dir_use {
-	uint64_t bytes;
-	UT_hash_handle hh;
-	char path[];
-};
-
-static void add_use(struct dir_use **table, struct fs_str path, uint64_t bytes)
-{
-	struct dir_use *use;
-	uint32_t len = 0;
-
-	for (unsigned slashes = 0; len < path.len && (slashes += path.p[len] == '/') < USAGE_DEPTH;)
-		len++;
-	if (len == 0)
-		path = FS_STR("/");
-	else
-		path.len = len;
-	HASH_FIND(hh, *table, path.p, path.len, use);
-	if (use == NULL) {
-		use = mem_zalloc(sizeof(*use) + path.len + 1);
-		memcpy(use->path, path.p, path.len);
-		HASH_ADD_KEYPTR(hh, *table, use->path, path.len, use);
-	}
-	use->bytes += bytes;
-}
-
-static int by_bytes(const struct dir_use *a, const struct dir_use *b)
-{
-	return a->bytes != b->bytes ? (a->bytes < b->bytes ? 1 : -1) : strcmp(a->path, b->path);
-}
-
-static int read_usage(struct ctl *ctl, struct dir_use **table)
-{
-	struct cluster_pages p = {.op.kind = FS_OP_PAST_USAGE};
-	struct fs_quota q;
-
-	while (cluster_next_page(ctl->cluster, &p))
-		while (fs_quota_next(&p.page, &q))
-			add_use(table, q.path, q.bytes);
-	HASH_SORT(*table, by_bytes);
-	return p.rc;
-}
-
-static void free_usage(struct dir_use *table)
-{
-	struct dir_use *use = table;
-
-	HASH_CLEAR(hh, table);
-	for (struct dir_use *next; use != NULL; use = next) {
-		next = use->hh.next;
-		free(use);
-	}
 }
 
 /* ---- the summary: each function adds its rows to the text table and to the JSON ---- */
@@ -422,7 +333,7 @@ static json_t *put_modes(struct buf *cells, const struct access_table *t)
 	return list;
 }
 
-static json_t *put_usage(struct buf *cells, const struct dir_use *use)
+static json_t *put_usage(struct buf *cells, const struct history_use *use)
 {
 	json_t *list = json_array();
 
@@ -436,7 +347,7 @@ static json_t *put_usage(struct buf *cells, const struct dir_use *use)
 }
 
 static void print_rows(const struct ctl *ctl, const struct past_status *st,
-                       const struct access_table *t, const struct dir_use *usage)
+                       const struct access_table *t, const struct history_use *usage)
 {
 	struct buf cells = {0};
 	json_t *o = ctl_history_json(st);
@@ -450,17 +361,17 @@ static void print_rows(const struct ctl *ctl, const struct past_status *st,
 static int print_summary(struct ctl *ctl)
 {
 	struct own_rights rights = {0};
-	struct dir_use *usage = NULL;
+	struct history_use *usage = NULL;
 	struct past_status st;
 	int rc = cluster_history_status(ctl->cluster, &st);
 
 	if (rc == 0)
 		rc = own_rights_get(ctl->cluster, &rights);
 	if (rc == 0)
-		rc = read_usage(ctl, &usage);
+		rc = history_read_usage(ctl->cluster, &usage);
 	if (rc == 0)
 		print_rows(ctl, &st, rights.table, usage);
-	free_usage(usage);
+	history_free_usage(usage);
 	own_rights_free(&rights);
 	return rc == 0 ? CTL_DONE : ctl_past_failed(ctl, "history", rc, false);
 }

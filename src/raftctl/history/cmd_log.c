@@ -8,18 +8,11 @@
 #include "../../base/clock.h"
 #include "../../base/mem.h"
 #include "../../base/units.h"
-#include "../../cluster/cluster.h"
 #include "../../cluster/dirs.h"
 #include "../core/failed.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
-#include "../../history/reading/author.h"
-#include "../../history/reading/changes.h"
-#include "../../history/reading/listing.h"
-#include "../../history/reading/off_dirs.h"
-#include "../../history/reading/patch.h"
 #include "print.h"
-#include "../../history/reading/spans.h"
 
 /* A command that changed more names than this is printed as one summary line. */
 #define LINES_MAX 3u
@@ -128,7 +121,7 @@ static int print_json(const struct log *l, const struct history_line *line, cons
 	set_name(o, "program", stamp->program);
 	(void)json_object_set_new(
 	        o, "job", stamp->job != 0 ? json_sprintf("%016" PRIx64, stamp->job) : json_null());
-	(void)json_object_update_new(o, history_line_json(line));
+	(void)json_object_update_new(o, ctl_line_json(line));
 	(void)json_object_update_new(
 	        o, json_pack("{s:b, s:I, s:o?}", "sampled", line->is_sampled, "from",
 	                     (json_int_t)line->from, "to",
@@ -141,7 +134,9 @@ static int print_json(const struct log *l, const struct history_line *line, cons
 static int print_line(struct log *l, const struct history_line *line, const char *note)
 {
 	struct history_patch p = {0};
-	int rc = l->with_patches ? history_patch_make(l->ctl, line, true, NULL, &p, &l->err) : 0;
+	int rc = l->with_patches
+	                 ? history_patch_make(l->ctl->cluster, line, true, NULL, &p, &l->err)
+	                 : 0;
 
 	if (rc == 0)
 		rc = l->ctl->args.json ? print_json(l, line, &p.text)
@@ -163,7 +158,8 @@ static int print_tree(struct log *l, const struct history_line *dir)
 	int rc;
 
 	history_listing_add(&all, dir);
-	rc = history_listing_expand(l->ctl, &all, l->sums_up ? COUNTED_MAX : most);
+	rc = history_listing_expand(l->ctl->cluster, &all, l->sums_up ? COUNTED_MAX : most,
+	                            &l->ctl->dialog);
 	is_large = rc == -E2BIG || (rc == 0 && all.n > most);
 	if (rc == 0)
 		(void)snprintf(note, sizeof(note), "  (with %zu files: --all lists them)",
@@ -233,11 +229,11 @@ static int print_new_or_removed(struct log *l, const struct history_line *line)
 
 	if (l->key[0] != '\0' && l->group->n_lines == 1 &&
 	    cluster_ask(l->ctl->cluster, &op, NULL) == 0)
-		(void)history_read_changes(l->ctl,
-		                        &(struct history_query){"", line->from, .to = line->to},
-		                        match_other_name, &o);
+		(void)history_read_changes(l->ctl->cluster,
+		                           &(struct history_query){"", line->from, .to = line->to},
+		                           match_other_name, &o);
 	rc = o.path == NULL && S_ISDIR(history_line_attr(line)->mode) ? print_tree(l, line)
-	                                                           : print_line(l, &o.line, "");
+	                                                              : print_line(l, &o.line, "");
 	free(o.path);
 	return rc;
 }
@@ -309,7 +305,8 @@ static int print_summary(struct log *l, size_t n)
 	const struct history_group *g = l->group;
 	const struct history_line *shown = NULL;
 	const size_t dir_len = common_dir_len(g);
-	bool is_uniform = g->lines[0].verb == HISTORY_CREATED || g->lines[0].verb == HISTORY_REMOVED;
+	bool is_uniform =
+	        g->lines[0].verb == HISTORY_CREATED || g->lines[0].verb == HISTORY_REMOVED;
 	struct buf b = {0};
 	int rc;
 
@@ -383,7 +380,7 @@ static void expect_groups(struct reader page, void *log)
 
 	if (l->by == NULL)
 		history_spans_expect(l->spans, page,
-		                  l->groups_max != 0 ? l->groups_max - l->groups : SIZE_MAX);
+		                     l->groups_max != 0 ? l->groups_max - l->groups : SIZE_MAX);
 }
 
 static int print_group(const struct history_group *g, void *ctx)
@@ -476,15 +473,15 @@ static int log_run(struct ctl *ctl)
 	if (status != CTL_DONE)
 		return status;
 	cluster_send_ahead(ctl->cluster, &(struct fs_op){.kind = FS_OP_ACCESS_GET});
-	history_read_groups_ahead(ctl, &l.query);
+	history_read_groups_ahead(ctl->cluster, &l.query);
 	if ((status = ctl_need_history(ctl, &st)) != CTL_DONE ||
-	    (status = history_report_off_dirs(ctl, l.key)) != CTL_DONE)
+	    (status = ctl_warn_of_off_dirs(ctl, l.key)) != CTL_DONE)
 		return status;
-	l.spans = history_spans_new(ctl);
+	l.spans = history_spans_new(ctl->cluster, &ctl->dialog);
 	l.query.hides_reports = true;
 	l.query.preview = expect_groups;
 	l.query.preview_ctx = &l;
-	rc = history_read_groups(ctl, &l.query, print_group, &l);
+	rc = history_read_groups(ctl->cluster, &l.query, print_group, &l);
 	if (rc == 0)
 		rc = print_omitted(&l);
 	history_spans_free(l.spans);

@@ -1,95 +1,20 @@
 /* The command 'raftctl revert': restores a directory as it was at a point in the history. */
 #include <inttypes.h>
-#include <string.h>
-#include "../../base/mem.h"
-#include "../../model/key_table.h"
-#include "../core/confirm.h"
+#include "../../cluster/local/mount_path.h"
 #include "../core/failed.h"
 #include "../core/offer.h"
-#include "../../cluster/local/mount_path.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
-#include "../../history/reading/changes.h"
-#include "../../history/reading/found.h"
-#include "../../history/undo/undo.h"
-
-static int revert_key(struct undo *u, const char *key, uint64_t point)
-{
-	/* The directory .raft/keys itself is never removed or created, so only the keys in it are reverted. */
-	const bool is_table = strcmp(key, KEY_TABLE_NAME) == 0;
-	struct tree_name *now = is_table ? NULL : undo_add_key(u, key, PAST_NOW, NULL);
-	struct tree_name *old = is_table ? NULL : undo_add_key(u, key, point, NULL);
-	size_t n_table_keys = undo_add_table_keys(u, key, PAST_NOW);
-
-	n_table_keys += undo_add_table_keys(u, key, point);
-	(void)progress_end(&u->progress);
-	if (u->status == CTL_DONE && now == NULL && old == NULL && n_table_keys == 0)
-		return ctl_error(u->ctl, CTL_NO, "%s: no such key, either now or at point %" PRIu64,
-		                 key, exact_index_of(point));
-	u->reverted_dir = now == NULL || trees_is_dir(now) ? key : NULL;
-	if (now != NULL)
-		undo_list_tree(u, now);
-	if (old != NULL)
-		undo_list_tree(u, old);
-	return undo_run(u, exact_index_of(point));
-}
-
-/* Callback for history_read_steps(). Returns 1 if `c` may include a change from before the command `ctx` (a history_found).
- * One `c` can stand for several changes of a name. */
-static int is_earlier_change(const struct past_change *c, void *ctx)
-{
-	const struct history_found *command = ctx;
-
-	if (c->stamp.job == command->stamp.job && c->stamp.command == command->stamp.command &&
-	    c->stamp.job != 0 && !c->is_sampled)
-		return 0;
-	return c->first_index < command->first_index;
-}
-
-/* Returns the log index of the state just before `command`. The command may have started by writing temporary files,
- * which the history does not show. So use the history point that precedes its first known change, unless that would
- * also revert another command's change of the key. */
-static uint64_t index_before(struct ctl *ctl, const char *key, struct history_found *command)
-{
-	const uint64_t index = command->first_index - 1;
-	const struct history_query step = {key, index, .to = index + 1, .hides_reports = true};
-	struct past_point p;
-
-	if (command->n > 0 &&
-	    cluster_ask_point(ctl->cluster, &(struct when){PAST_BY_INDEX, .value = index}, &p) ==
-	            0 &&
-	    history_read_steps(ctl, &step, is_earlier_change, command) == 0)
-		return p.stamp.index;
-	return index;
-}
-
-struct overlap {
-	const struct history_found *command;
-	char key[FS_PATH_BYTES_MAX + 1];
-};
-
-/* Callback for history_read_steps(): looks for a change that another command made while o->command was running. If `c` is
- * such a change, stores its key in o->key and returns 1. */
-static int find_overlap(const struct past_change *c, void *ctx)
-{
-	struct overlap *o = ctx;
-	const struct past_stamp *own = &o->command->stamp;
-
-	if (own->job == 0 || (c->stamp.job == own->job && c->stamp.command == own->command) ||
-	    c->stamp.index < o->command->first_index || c->stamp.index > o->command->number)
-		return 0;
-	(void)snprintf(o->key, sizeof(o->key), "%.*s", (int)c->path.len, c->path.p);
-	return 1;
-}
+#include "restore.h"
 
 /* Ask before reverting changes that other commands made while `command` was running. `raftctl log` lists those changes
  * as older than `command`, so the user expects them to be kept. */
 static int confirm_overlap(struct ctl *ctl, const char *key, const struct history_found *command)
 {
-	const struct history_query during = {key, command->first_index, .to = command->number,
-	                                  .hides_reports = true};
-	struct overlap o = {.command = command};
-	const int rc = history_read_steps(ctl, &during, find_overlap, &o);
+	const struct plan plan = {ctl->cluster, ctl_plan_user(ctl, NULL), .must_ask = true};
+	char other[FS_PATH_BYTES_MAX + 1];
+	const int rc = undo_find_overlap(ctl->cluster, key, command, other);
+	struct failure f = {0};
 
 	if (rc < 0)
 		return ctl_past_failed(ctl, key, rc, false);
@@ -101,8 +26,9 @@ static int confirm_overlap(struct ctl *ctl, const char *key, const struct histor
 	                        .text,
 	                "another command changed %s while command %" PRIu64
 	                " was running, and that change would be reverted too. To keep it",
-	                o.key, command->number);
-	return plan_confirm(&(struct plan){ctl, .must_ask = true}, false);
+	                other, command->number);
+	(void)plan_confirm(&plan, &f);
+	return ctl_report(ctl, &f);
 }
 
 /* For --before: find the history point that has the key as it was just before the first change of the command with the
@@ -112,6 +38,7 @@ static int find_point_before(struct ctl *ctl, const char *key, const char *text,
 	struct history_found found = {0};
 	struct history_spans *spans;
 	struct past_status history;
+	struct failure f = {0};
 	uint64_t number;
 	char index[24];
 	int status;
@@ -120,9 +47,11 @@ static int find_point_before(struct ctl *ctl, const char *key, const char *text,
 		return ctl_usage_error(ctl, "--before must be a number from 'raftctl log'", text);
 	if ((status = ctl_need_history(ctl, &history)) != CTL_DONE)
 		return status;
-	spans = history_spans_new(ctl);
-	status = history_find_number(ctl, spans, number, &found);
-	(void)snprintf(index, sizeof(index), "%" PRIu64, index_before(ctl, key, &found));
+	spans = history_spans_new(ctl->cluster, &ctl->dialog);
+	(void)history_find_number(ctl->cluster, spans, number, &found, &f);
+	status = ctl_report(ctl, &f);
+	(void)snprintf(index, sizeof(index), "%" PRIu64,
+	               undo_index_before(ctl->cluster, key, &found));
 	if (status == CTL_DONE && found.n == 0)
 		status = ctl_error(ctl, CTL_NO, "%s: 'raftctl log' has no change with this number",
 		                   text);
@@ -165,7 +94,7 @@ static int revert_run(struct ctl *ctl)
 	           *before = ctl_args_option(&ctl->args, OPT_BEFORE);
 	char key[FS_PATH_BYTES_MAX + 1];
 	uint64_t point = PAST_NOW;
-	struct undo u;
+	struct restoring r;
 	int status;
 
 	if (to == NULL && before == NULL)
@@ -179,16 +108,17 @@ static int revert_run(struct ctl *ctl)
 		return status;
 	if (point == PAST_NOW)
 		return ctl_usage_error(ctl, "--to must be a point in the past", to);
-	status = undo_begin(&u, ctl);
-	u.again =
-	        mem_strdup(ctl_on_same_cluster(
-	                           ctl, SHELL_LINE("raftctl", "revert", shell_key(key).text, "--to",
-	                                           shell_number(exact_index_of(point)).text,
-	                                           u.touches ? "--touch" : NULL))
-	                           .text);
-	if (status == CTL_DONE)
-		status = revert_key(&u, key, point);
-	undo_end(&u);
+	if (restoring_begin(&r, ctl) == 0 && undo_read_point(&r.u, key, point) == 0) {
+		r.point = exact_index_of(point);
+		r.again = ctl_on_same_cluster(ctl,
+		                              SHELL_LINE("raftctl", "revert", shell_key(key).text,
+		                                         "--to", shell_number(r.point).text,
+		                                         r.u.options.touches ? "--touch" : NULL));
+		status = restoring_run(&r);
+	} else {
+		status = restoring_report(&r);
+	}
+	undo_end(&r.u);
 	return status;
 }
 

@@ -5,7 +5,6 @@
 #include <string.h>
 #include "../core/failed.h"
 #include "../core/offer.h"
-#include "../../cluster/cluster.h"
 #include "../keys/calls/point.h"
 #include "../../history/reading/changes.h"
 
@@ -21,7 +20,7 @@ static int by_age(const void *a, const void *b)
 static int list_snapshots(struct ctl *ctl)
 {
 	struct history_points all;
-	const int rc = history_read_snapshots(ctl, &all);
+	const int rc = history_read_snapshots(ctl->cluster, &all);
 	struct buf cells = {0};
 	json_t *list;
 

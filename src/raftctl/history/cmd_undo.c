@@ -5,39 +5,28 @@
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
+#include "../../base/clock.h"
 #include "../../base/mem.h"
 #include "../../client/uv/local_source.h"
-#include "../core/confirm.h"
-#include "../core/failed.h"
 #include "../core/offer.h"
 #include "../core/typed.h"
-#include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
 #include "keyboard.h"
-#include "../../history/undo/own_undos.h"
-#include "../../history/undo/recent.h"
+#include "restore.h"
 #include "screen.h"
-#include "../../history/undo/undo_advice.h"
-#include "../../history/undo/undo_marks.h"
-#include "../../history/undo/undo_request.h"
-
-/* If a script made the newest change, the user may want to undo an older command instead. These constants limit how far
- * back name_covered_command() searches for such a command: the time, the pages of history points made by the script
- * itself, and the number of points before those pages. */
-#define COVERED_NS_MAX     (600ll * 1000000000)
-#define COVERED_PAGES_MAX  4u
-#define COVERED_POINTS_MAX 32u
 
 /* The terminal rows that the menu needs for its headings, the author, the line "and 9 more", the hints on which keys to
  * press, and the prompt. */
-#define MENU_ROWS 9u
+#define MENU_ROWS    9u
+#define INDENT       "      "
+#define OTHERS_SHOWN 3u
 
-static struct shell_line undo_line(const struct undo_request *r, uint64_t number, bool is_job)
+static struct shell_line undo_line(const struct restoring *r, uint64_t number, bool is_job)
 {
 	return ctl_on_same_cluster(
-	        r->u.ctl,
+	        r->ctl,
 	        SHELL_LINE("raftctl", "undo", is_job ? "--job" : NULL, shell_number(number).text,
-	                   ctl_has_option(r->u.ctl, OPT_DRY_RUN) ? "--dry-run" : NULL));
+	                   ctl_has_option(r->ctl, OPT_DRY_RUN) ? "--dry-run" : NULL));
 }
 
 struct plain_who {
@@ -56,213 +45,71 @@ static struct plain_who plain_who(const struct history_found *found)
 	return plain;
 }
 
-/* ---- finding the command ---- */
-
-/* Look for an interrupted undo at or below `key`, so that repeating `raftctl undo KEY` continues it. If there is one,
- * set r->u.number to the command that it was undoing. */
-static int find_interrupted(struct undo_request *r, const char *key)
-{
-	bool is_newest;
-
-	if (r->u.history.n_names == 0 ||
-	    (r->u.number = history_find_unfinished(r->u.ctl, key, &is_newest)) == 0)
-		return CTL_DONE;
-	(void)progress_end(&r->u.progress);
-	if (is_newest) {
-		ctl_warn(r->u.ctl, "continuing the interrupted undo of command %" PRIu64,
-		         r->u.number);
-		return CTL_DONE;
-	}
-	return ctl_offer(
-	        r->u.ctl, CTL_NO, undo_line(r, r->u.number, false).text,
-	        "an undo was interrupted here, and other commands have run since. To undo one of "
-	        "those, give its number from 'raftctl log', or delete the snapshot whose name "
-	        "begins with unfinished-undo. To continue the interrupted undo");
-}
-
-/* Find the command that made the change `chosen`. If `chosen` is NULL, find the last command that changed `key`. */
-static int find_by_key(struct undo_request *r, const char *key, const struct past_stamp *chosen)
-{
-	struct ctl *ctl = r->u.ctl;
-	const uint64_t to = chosen != NULL ? chosen->index : r->u.number;
-	const struct history_query q = {key, .to = to != 0 ? to : PAST_NOW, .hides_reports = true};
-	const bool is_known = chosen != NULL && chosen->job != 0;
-	int status = is_known ? CTL_DONE : history_find_newest(ctl, &q, &r->part);
-	const struct past_stamp change = is_known ? *chosen : r->part.stamp;
-
-	if (status != CTL_DONE || change.index == 0)
-		return status;
-	if (change.job == 0)
-		return r->key != NULL ? history_find_number(ctl, r->spans, change.index, &r->all)
-		                      : CTL_DONE;
-	if (r->key != NULL)
-		status = history_find_command(ctl, r->spans, &change, "", HISTORY_REACH_NS, &r->all);
-	return status == CTL_DONE
-	               ? history_find_command(ctl, r->spans, &change, key,
-	                                   r->key != NULL ? HISTORY_REACH_NS : HISTORY_REACH_ALL,
-	                                   &r->part)
-	               : status;
-}
-
-/* Another command may have changed the same files while this command ran. In that case only the changes after the other
- * command's last one can be undone. Narrow r->part to these, and set r->cut_index. */
-static int cut_at_other_change(struct undo_request *r, const char *key)
-{
-	uint32_t command = r->part.stamp.command;
-	const struct history_choice choice = {r->part.stamp.job, &command, 1};
-	struct history_span span = r->part.span;
-	uint64_t other = 0;
-	int status;
-
-	for (size_t i = 0; i < r->part.n; i++)
-		other = MAX(other, r->part.lines[i].other_index);
-	if (other == 0 || other >= r->part.stamp.index)
-		return CTL_DONE;
-	span.first = other + 1;
-	r->cut_index = other;
-	status = history_find_choice(r->u.ctl, &choice, &span, key, &r->part);
-	return status == CTL_DONE && r->key != NULL
-	               ? history_find_choice(r->u.ctl, &choice, &span, "", &r->all)
-	               : status;
-}
-
-static int widen_to_job(struct undo_request *r)
-{
-	struct ctl *ctl = r->u.ctl;
-	const uint64_t number = r->part.number;
-	struct history_choice job = {0};
-	struct history_span span;
-	int rc, status;
-
-	if (r->part.stamp.job == 0)
-		return ctl_error(
-		        ctl, CTL_NO,
-		        "%" PRIu64
-		        ": the history has no job for this change, because an older release of "
-		        "raftfs made it. Use 'raftctl revert DIR --before NUMBER'",
-		        number);
-	rc = history_spans_find_job(r->spans, &r->part.stamp, &r->part.span, &job, &span);
-	status = rc == 0 ? history_find_choice(ctl, &job, &span, "", &r->part)
-	                 : ctl_past_failed(ctl, "history", rc, false);
-	r->part.number = number;
-	/* history_find_choice() leaves the job id 0 if the job has no net effect, such as creating a file and removing it
-	 * again. So set the id here. */
-	r->part.stamp.job = job.job;
-	free(job.commands);
-	if (status != CTL_DONE ||
-	    (status = history_find_undos_of_job(ctl, &r->part, &r->undos)) != CTL_DONE)
-		return status;
-	ctl_warn(ctl, "the job ran %zu command%s, from %s to %s", job.n, job.n == 1 ? "" : "s",
-	         shown_local_date(span.first_ns).text, shown_local_date(span.last_ns).text);
-	return CTL_DONE;
-}
-
 /* ---- what the user may have meant instead ---- */
 
-/* Whether the command was part of a longer job, such as a script. That is the case if the job ran other commands that
- * made visible changes, without a pause in between. */
-static bool is_part_of_job(const struct undo_request *r)
+static void name_covered_command(const struct restoring *r)
 {
-	const struct history_found *g = &r->part;
-	struct history_found others = {0};
-	struct history_choice job = {0};
-	struct history_span span;
-	size_t n = 0;
-	bool has_others;
+	struct history_found covered = {0};
 
-	if (g->stamp.job == 0 || r->is_job)
-		return false;
-	has_others = history_spans_find_neighbours(r->spans, &g->stamp, &g->span, &job, &span) ==
-	             HISTORY_HAS_MANY;
-	for (size_t i = 0; i < job.n; i++)
-		if (job.commands[i] != g->stamp.command)
-			job.commands[n++] = job.commands[i];
-	job.n = n;
-	/* If there are only one or two other commands, check that they have made a visible change. They may only have
-	 * created and removed a text editor's swap file. */
-	if (n > 0 && !has_others)
-		(void)history_find_newest(r->u.ctl,
-		                       &(struct history_query){"", span.first - 1, span.last,
-		                                            .choice = &job, .source.job = job.job},
-		                       &others);
-	has_others |= others.n > 0;
-	history_found_free(&others);
-	free(job.commands);
-	return has_others;
-}
-
-/* The search for a command that the user may have meant instead of `newest`. For example, a script keeps writing to a
- * directory, and the user edits a file there. The newest change is then the script's, but the user wants to undo the
- * edit. So find the last command of another job that ran between two changes of the job of `newest`. */
-struct covered_search {
-	const struct past_stamp *newest;
-	struct history_found found;
-	bool is_covered;
-};
-
-static int take_covered(const struct history_group *g, void *ctx)
-{
-	struct covered_search *s = ctx;
-
-	if (g->stamp.job != s->newest->job && s->found.n == 0)
-		history_found_set(&s->found, g);
-	s->is_covered = s->found.n > 0 && (g->stamp.job == s->newest->job);
-	return s->is_covered || s->newest->date_ns - g->stamp.date_ns > COVERED_NS_MAX;
-}
-
-/* Returns the log index of the last history point before `change` that another job may have made, or 0. This reads only
- * the points, which is far cheaper than reading their changes. */
-static uint64_t find_point_of_other_job(struct ctl *ctl, const struct past_stamp *change)
-{
-	struct history_points page = {.n = HISTORY_POINTS_PAGE};
-	uint64_t index = change->index;
-
-	for (unsigned n = 0; n < COVERED_PAGES_MAX && page.n == HISTORY_POINTS_PAGE; n++) {
-		(void)history_read_points(ctl, index, &page);
-		for (size_t i = 0; i < page.n; i++) {
-			index = page.at[i].stamp.index;
-			if (page.at[i].stamp.job != change->job)
-				return index;
-		}
-	}
-	return 0;
-}
-
-static void name_covered_command(const struct undo_request *r)
-{
-	const char *key = r->key != NULL ? r->key : "";
-	struct covered_search s = {.newest = &r->part.stamp};
-	const struct history_query q = {key, .to = find_point_of_other_job(r->u.ctl, s.newest),
-	                             .points_max = COVERED_POINTS_MAX, .hides_reports = true};
-	struct history_span span;
-
-	(void)history_read_groups(r->u.ctl, &q, take_covered, &s);
-	if (s.is_covered && s.found.stamp.job != 0 &&
-	    history_spans_find_command(r->spans, &s.found.stamp, 0, HISTORY_REACH_NS, &span) == 0)
+	if (undo_find_covered(&r->u, &covered))
 		(void)ctl_offer(
-		        r->u.ctl, CTL_DONE, undo_line(r, span.last, false).text,
+		        r->ctl, CTL_DONE, undo_line(r, covered.number, false).text,
 		        "while that job was running, %s changed %s. To undo this change instead",
-		        plain_who(&s.found).text, s.found.lines[0].path);
-	history_found_free(&s.found);
+		        plain_who(&covered).text, covered.lines[0].path);
+	history_found_free(&covered);
 }
 
-static void print_notices(struct undo_request *r, bool is_by_key)
+static void offer_revert(void *restoring, const struct undo_revert *v)
 {
-	struct ctl *ctl = r->u.ctl;
-	const struct history_found *g = &r->part;
+	const struct restoring *r = restoring;
+	const bool is_before = v->command != 0;
+	const struct shell_line revert = SHELL_LINE(
+	        "raftctl", "revert", shell_key(v->key).text, is_before ? "--before" : "--to",
+	        shell_number(is_before ? v->command : v->point).text,
+	        r->u.options.touches ? "--touch" : NULL,
+	        v->outlook == REVERT_SKIPS_SOME ? "--skip-missing" : NULL);
+	struct buf others = {0};
 
-	(void)progress_end(&r->u.progress);
-	if (r->cut_index != 0)
+	(void)ctl_report(r->ctl, v->failure);
+	for (size_t i = 0; i < MIN(v->others.n, OTHERS_SHOWN); i++)
+		buf_printf(&others, "%s%s", i > 0 ? ", " : ", such as ", v->others.at[i]);
+	if (v->others.n > OTHERS_SHOWN)
+		buf_printf(&others, " and %zu more", v->others.n - OTHERS_SHOWN);
+	buf_put_u8(&others, '\0');
+	if (v->outlook == REVERT_FAILS)
+		(void)ctl_offer(r->ctl, CTL_DONE,
+		                SHELL_LINE("raftctl", "log", "-p", shell_key(v->key).text).text,
+		                "the contents of %s at point %" PRIu64
+		                " were not kept either. To see the remaining versions",
+		                v->key, v->point);
+	else
+		(void)ctl_offer(
+		        r->ctl, CTL_DONE, ctl_on_same_cluster(r->ctl, revert).text,
+		        "a revert also rolls back what other programs wrote%s. To revert "
+		        "to %s%s, and lose all later changes there",
+		        (const char *)others.data,
+		        is_before ? "the state before the command" : "the nearest earlier version",
+		        v->outlook == REVERT_REMOVES ? ", in which this key does not exist" : "");
+	buf_free(&others);
+}
+
+static void print_notices(struct restoring *r, bool is_by_key)
+{
+	struct ctl *ctl = r->ctl;
+	const struct history_found *g = &r->u.part;
+
+	(void)progress_end(&r->progress);
+	if (r->u.cut_index != 0)
 		ctl_warn(ctl,
 		         "another command changed the same files while this one was running, so "
 		         "undo covers only the changes after index %" PRIu64,
-		         r->cut_index);
-	else if (r->left_key != NULL)
-		(void)ctl_offer(ctl, CTL_DONE, undo_line(r, r->all.number, false).text,
+		         r->u.cut_index);
+	else if (r->u.left_key != NULL)
+		(void)ctl_offer(ctl, CTL_DONE, undo_line(r, r->u.all.number, false).text,
 		                "this command also changed keys outside %s, such as %s. To undo "
 		                "all its changes",
-		                r->key, r->left_key);
-	if (!r->is_of_job || r->u.ask != NULL)
+		                r->u.key, r->u.left_key);
+	if (!r->u.is_of_job || r->ask != NULL)
 		return;
 	(void)ctl_offer(ctl, CTL_DONE, undo_line(r, g->number, true).text,
 	                "command %" PRIu64
@@ -275,74 +122,69 @@ static void print_notices(struct undo_request *r, bool is_by_key)
 /* ---- running the undo ---- */
 
 /* Print who ran the command that will be undone. If the command was part of a script or loop, ask on a terminal whether
- * to undo that whole job. */
-static int choose_extent(struct undo_request *r)
+ * to undo that whole job. Returns r->u.failure.code. */
+static int choose_extent(struct restoring *r)
 {
-	const struct history_found *g = &r->part;
+	const struct history_found *g = &r->u.part;
 	const char *me = local_source_of_raftctl()->user;
+	struct failure f = {0};
 	char *text;
 
-	(void)progress_end(&r->u.progress);
-	r->u.who = mem_strdup(g->who);
+	(void)progress_end(&r->progress);
 	text = mem_printf("command %" PRIu64 " was run by %s at %s", g->number, g->who,
 	                  shown_local_date(g->stamp.date_ns).text);
 	if (g->user[0] != '\0' && strcmp(g->user, me) != 0)
 		plan_warn(&r->u.plan, "%s", text);
 	else if (isatty(STDERR_FILENO))
-		ctl_warn(r->u.ctl, "%s", text);
+		ctl_warn(r->ctl, "%s", text);
 	free(text);
-	if (!r->is_job && !plan_can_ask(&r->u.plan))
-		history_find_gap_ahead(r->u.ctl, g, r->key != NULL ? r->key : "");
-	history_find_loss_ahead(r->u.ctl, &r->u.history, g);
-	r->is_of_job = is_part_of_job(r);
-	if (r->is_of_job && r->u.ask == NULL && plan_can_ask(&r->u.plan) &&
-	    ctl_agrees_if_typed(r->u.ctl, false,
-	                        "It was part of a script or loop. Undo the whole job instead of "
-	                        "only this command?"))
-		r->is_job = true;
-	if (!r->is_job)
-		return CTL_DONE;
-	r->is_of_job = false;
-	r->key = NULL;
-	r->cut_index = 0;
-	return widen_to_job(r);
+	undo_find_neighbours(&r->u, &f);
+	(void)ctl_report(r->ctl, &f);
+	if (r->u.is_of_job && r->ask == NULL && r->u.plan.user.can_ask)
+		r->u.is_job = ctl_agrees_if_typed(
+		        r->ctl, false,
+		        "It was part of a script or loop. Undo the whole job instead of "
+		        "only this command?");
+	if (r->u.is_job && undo_widen_to_job(&r->u) == 0)
+		ctl_warn(r->ctl, "the job ran %zu command%s, from %s to %s", g->choice.n,
+		         g->choice.n == 1 ? "" : "s", shown_local_date(g->span.first_ns).text,
+		         shown_local_date(g->span.last_ns).text);
+	return r->u.failure.code;
 }
 
-static int undo_found(struct undo_request *r, bool is_by_key)
+static int undo_found(struct restoring *r, bool is_by_key)
 {
 	struct undo *u = &r->u;
-	const struct history_found *g = &r->part;
-	struct shell_line again;
+	char *who = mem_strdup(u->part.who); /* choose_extent() may replace u->part */
 	int status;
 
-	u->status = choose_extent(r);
-	status = undo_read_request(r);
+	if (choose_extent(r) == 0)
+		(void)undo_read_changes(u);
+	status = restoring_report(r);
 	if (status == CTL_DONE || u->needs_revert)
 		print_notices(r, is_by_key);
-	again = undo_line(r, g->number, r->is_job);
-	SHELL_ADD(&again, u->touches ? "--touch" : NULL);
-	u->again = mem_strdup(again.text);
-	u->number = u->number != 0 ? u->number : g->number;
+	r->again = undo_line(r, u->part.number, u->is_job);
+	SHELL_ADD(&r->again, u->options.touches ? "--touch" : NULL);
+	r->point = u->part.from;
+	r->who = who;
 	if (status == CTL_DONE)
-		status = undo_run(u, g->from);
+		status = restoring_run(r);
 	if (u->needs_revert)
-		undo_advise_revert(r);
+		undo_advise_revert(u, offer_revert, r);
+	free(who);
 	return status;
 }
 
-static int undo_number(struct undo_request *r, const char *text, uint64_t number)
+static int undo_number(struct restoring *r, const char *text, uint64_t number)
 {
-	struct ctl *ctl = r->u.ctl;
-	int status = history_find_number(ctl, r->spans, number, &r->part);
-
-	if (status != CTL_DONE)
-		return status;
-	if (r->part.n > 0)
+	if (undo_find_number(&r->u, number) != 0)
+		return restoring_report(r);
+	if (r->u.part.n > 0)
 		return undo_found(r, false);
-	(void)ctl_error(ctl, CTL_NO, "%s: 'raftctl log' has no change with this number%s%s", text,
-	                r->is_job ? "" : ". If you meant the key with this name, use /",
-	                r->is_job ? "" : text);
-	undo_advise_for_lost_number(r, number);
+	(void)ctl_error(r->ctl, CTL_NO, "%s: 'raftctl log' has no change with this number%s%s",
+	                text, r->u.is_job ? "" : ". If you meant the key with this name, use /",
+	                r->u.is_job ? "" : text);
+	undo_advise_for_lost_number(&r->u, number, offer_revert, r);
 	return CTL_NO;
 }
 
@@ -352,23 +194,17 @@ static int fail_without_change(struct ctl *ctl)
 	                 ctl->args.operands[0]);
 }
 
-static int undo_at_key(struct undo_request *r, const char *key, const struct past_stamp *chosen)
+static int undo_at_key(struct restoring *r, const char *key, const struct past_stamp *chosen)
 {
-	int status;
-
-	r->key = key[0] != '\0' ? key : NULL;
-	status = find_by_key(r, key, chosen);
-	if (status == CTL_DONE)
-		status = cut_at_other_change(r, key);
-	if (status == CTL_DONE && r->part.n == 0)
-		return fail_without_change(r->u.ctl);
-	return status == CTL_DONE ? undo_found(r, true) : status;
+	if (undo_find_at_key(&r->u, key, chosen) != 0)
+		return restoring_report(r);
+	return r->u.part.n > 0 ? undo_found(r, true) : fail_without_change(r->ctl);
 }
 
 /* ---- the interactive menu ---- */
 
 struct menu {
-	struct undo_request r; /* must be first: confirm_choice() casts &r.u to the menu */
+	struct restoring r; /* must be first: confirm_choice() casts it to the menu */
 	struct recent list;
 	size_t chosen;
 	bool is_job;
@@ -376,10 +212,64 @@ struct menu {
 	unsigned n_keys;
 };
 
+/* Returns how many leading bytes to omit from each printed timestamp. The year is always omitted. The month and day are
+ * omitted too if all commands ran today. */
+static size_t count_obvious_date_bytes(const struct recent *list)
+{
+	const size_t day_len = strlen("2026-12-24 ");
+
+	for (size_t i = 0; i < list->n; i++)
+		if (strncmp(shown_local_date(list->at[i].found.stamp.date_ns).text,
+		            shown_local_date((int64_t)clock_real_ns()).text, day_len) != 0)
+			return strlen("2026-");
+	return day_len;
+}
+
+/* Print `head` and the command's summary on one line, or on two lines if the terminal is too narrow. Returns the number
+ * of terminal rows used. */
+static size_t print_command(const char *head, const struct recent_command *c)
+{
+	const char *mark = c->is_running ? "  (still running)" : "";
+	const size_t len = c->summary.len + strlen(mark);
+	const bool fits = screen_rows_of(strlen(head) + strlen("  ") + len) == 1;
+
+	text_print(stderr, "%s", head);
+	(void)fputs(fits ? "  " : "\n" INDENT, stderr);
+	(void)fwrite(c->summary.data, 1, c->summary.len, stderr);
+	(void)fprintf(stderr, "%s\n", mark);
+	if (c->n_omitted > 0)
+		(void)fprintf(stderr, INDENT "and %zu similar command%s\n", c->n_omitted,
+		              c->n_omitted == 1 ? "" : "s");
+	return screen_rows_of(strlen(head)) + (fits ? 0 : screen_rows_of(strlen(INDENT) + len)) +
+	       (c->n_omitted > 0);
+}
+
+/* Print the list on standard error, and mark entry `chosen` with a star. Returns the number of terminal rows used. */
+static size_t print_recent(const struct recent *list, size_t chosen)
+{
+	const size_t skipped = count_obvious_date_bytes(list);
+	size_t rows = 0;
+	int width = 0;
+
+	for (size_t i = 0; i < list->n; i++)
+		width = MAX(width, (int)strlen(list->at[i].found.who));
+	for (size_t i = 0; i < list->n; i++) {
+		const struct history_found *f = &list->at[i].found;
+		char *head = mem_printf("%s [%zu] %5" PRIu64 "  %s  %-*s", i == chosen ? "*" : " ",
+		                        i + 1, f->number,
+		                        shown_local_date(f->stamp.date_ns).text + skipped, width,
+		                        f->who);
+
+		rows += print_command(head, &list->at[i]);
+		free(head);
+	}
+	return rows;
+}
+
 /* Prompt for one key press, unless there is nothing to choose. Returns whether the user confirmed the plan. */
 static bool ask_for_choice(struct menu *m, bool has_plan)
 {
-	const bool has_job = m->r.is_of_job || m->is_job;
+	const bool has_job = m->r.u.is_of_job || m->is_job;
 	const size_t n = m->list.n;
 	int key;
 
@@ -393,7 +283,7 @@ static bool ask_for_choice(struct menu *m, bool has_plan)
 		                      : "This command was part of a script or loop. Press j to "
 		                        "undo the whole job.\n",
 		            stderr);
-	key = keyboard_ask(m->r.u.ctl,
+	key = keyboard_ask(m->r.ctl,
 	                   has_plan ? "Continue? [y/N] " : "Or press q to quit: ", m->n_keys++ > 0);
 	if (n > 0 && (key == KEYBOARD_UP || key == KEYBOARD_DOWN))
 		m->chosen = (m->chosen + (key == KEYBOARD_UP ? n - 1 : 1)) % n;
@@ -407,16 +297,16 @@ static bool ask_for_choice(struct menu *m, bool has_plan)
 	return false;
 }
 
-static int confirm_choice(struct undo *u)
+static int confirm_choice(struct restoring *r)
 {
-	struct menu *m = (struct menu *)u;
-	const bool has_plan = u->trees.n_steps > 0, agrees = ask_for_choice(m, has_plan);
+	struct menu *m = (struct menu *)r;
+	const bool has_plan = r->u.trees.n_steps > 0, agrees = ask_for_choice(m, has_plan);
 
-	_Static_assert(offsetof(struct menu, r.u) == 0, "a menu begins with its undo");
+	_Static_assert(offsetof(struct menu, r) == 0, "a menu begins with its undo");
 	if (m->has_new_choice)
 		return CTL_NO;
 	screen_end();
-	return agrees || !has_plan ? CTL_DONE : ctl_error(u->ctl, CTL_NO, "nothing was changed");
+	return agrees || !has_plan ? CTL_DONE : ctl_error(r->ctl, CTL_NO, "nothing was changed");
 }
 
 /* Show the recent commands and the plan for undoing the chosen one. Run the plan if the user confirms it. */
@@ -425,29 +315,33 @@ static int offer_choice(struct ctl *ctl, struct menu *m, const char *key)
 	size_t rows;
 	int status;
 
-	m->r = (struct undo_request){.spans = history_spans_new(ctl), .is_job = m->is_job};
 	m->has_asked = m->has_new_choice = false;
 	text_print(stderr, "Recent commands that changed %s:\n", key[0] != '\0' ? key : "/");
-	rows = recent_print(&m->list, m->chosen);
+	rows = print_recent(&m->list, m->chosen);
 	(void)fprintf(stderr, "To undo %s[%zu]%s:\n", m->is_job ? "the whole job of " : "",
 	              m->chosen + 1,
 	              m->list.at[m->chosen].is_running ? ", which is still running" : "");
-	status = undo_begin(&m->r.u, ctl);
-	m->r.u.ask = confirm_choice;
-	m->r.u.ask_rows = rows + MENU_ROWS;
+	(void)restoring_begin(&m->r, ctl);
+	status = restoring_report(&m->r);
+	m->r.u.is_job = m->is_job;
+	m->r.ask = confirm_choice;
+	m->r.ask_rows = rows + MENU_ROWS;
 	if (status == CTL_DONE)
 		status = undo_at_key(&m->r, key, &m->list.at[m->chosen].found.stamp);
 	if (status == CTL_NO && !m->has_asked && !interrupts_pending())
 		(void)ask_for_choice(m, false);
-	undo_request_free(&m->r);
+	undo_end(&m->r.u);
 	return status;
 }
 
 static int undo_by_menu(struct ctl *ctl, const char *key)
 {
 	struct menu m = {0};
-	int status = recent_read(ctl, key, &m.list);
+	struct failure f = {0};
+	int status;
 
+	(void)recent_read(ctl->cluster, key, &m.list, &ctl->dialog, &f);
+	status = ctl_report(ctl, &f);
 	if (status == CTL_DONE && m.list.n == 0)
 		status = fail_without_change(ctl);
 	screen_begin();
@@ -466,14 +360,13 @@ static bool has_person(const struct ctl *ctl)
 	       ctl_is_typed(ctl);
 }
 
-static int undo_key(struct undo_request *r, const char *key)
+static int undo_key(struct restoring *r, const char *key)
 {
-	struct ctl *ctl = r->u.ctl;
-	const int status = find_interrupted(r, key);
+	struct ctl *ctl = r->ctl;
 
-	if (status != CTL_DONE)
-		return status;
-	if (r->u.number != 0 || ctl->args.json || plan_is_decided(&r->u.plan))
+	if (undo_find_interrupted(&r->u, key) != 0)
+		return restoring_report(r);
+	if (r->u.number != 0 || ctl->args.json || ctl_is_decided(ctl))
 		return undo_at_key(r, key, NULL);
 	/* A script that has a terminal does not get the menu. But release 1.1.0 showed the menu to such scripts, so a
 	 * script may send "no" to it. Honour that answer. */
@@ -481,7 +374,7 @@ static int undo_key(struct undo_request *r, const char *key)
 		return tcgetpgrp(STDIN_FILENO) == getpid() && ctl_script_has_refused(ctl)
 		               ? ctl_error(ctl, CTL_NO, "nothing was changed")
 		               : undo_at_key(r, key, NULL);
-	(void)progress_end(&r->u.progress);
+	(void)progress_end(&r->progress);
 	return undo_by_menu(ctl, key);
 }
 
@@ -489,7 +382,7 @@ static int undo_command(struct ctl *ctl)
 {
 	const char *job = ctl_args_option(&ctl->args, OPT_JOB),
 	           *text = ctl->args.n_operands > 0 ? ctl->args.operands[0] : job;
-	struct undo_request r = {.is_job = job != NULL};
+	struct restoring r;
 	char key[FS_PATH_BYTES_MAX + 1];
 	uint64_t number = 0;
 	bool is_number;
@@ -508,11 +401,12 @@ static int undo_command(struct ctl *ctl)
 	if (text[0] == '\0')
 		return ctl_usage_error(
 		        ctl, "KEY is empty. To undo the last change of any key, use /", NULL);
-	r.spans = history_spans_new(ctl);
-	status = undo_begin(&r.u, ctl);
+	(void)restoring_begin(&r, ctl);
+	status = restoring_report(&r);
+	r.u.is_job = job != NULL;
 	if (status == CTL_DONE)
 		status = is_number ? undo_number(&r, text, number) : undo_key(&r, key);
-	undo_request_free(&r);
+	undo_end(&r.u);
 	return status;
 }
 

@@ -2,6 +2,9 @@
 #include "print.h"
 
 #include <errno.h>
+#include <string.h>
+#include "../../cluster/dirs.h"
+#include "../core/failed.h"
 #include "../core/json_text.h"
 
 int ctl_print_lines(struct ctl *ctl, const struct buf *text, bool escapes)
@@ -30,4 +33,40 @@ int ctl_print_item(struct ctl *ctl, json_t *item, uint64_t number)
 	if (ferror(stdout) != 0)
 		ctl_note_stdout_error(ctl);
 	return ferror(stdout) == 0 ? 0 : -EPIPE;
+}
+
+json_t *ctl_line_json(const struct history_line *line)
+{
+	const char *key = line->path[0] != '\0' ? line->path : "/";
+	json_t *o = json_pack("{s:s}", "action", history_verb_name(line->verb));
+
+	ctl_json_set_bytes(o, "key", key, strlen(key));
+	if (line->verb == HISTORY_RENAMED)
+		ctl_json_set_bytes(o, "old_key", line->other, strlen(line->other));
+	(void)json_object_set_new(o, "type",
+	                          json_string(file_type_name(history_line_attr(line)->mode)));
+	return o;
+}
+
+int ctl_warn_of_off_dirs(struct ctl *ctl, const char *key)
+{
+	struct own_rights rights;
+	const int rc = own_rights_get(ctl->cluster, &rights);
+	const struct access_dir *above;
+
+	if (rc != 0)
+		return ctl_failed(ctl, key, rc, false);
+	above = history_find_off_dir(rights.table, key);
+	for (size_t i = 0; i < rights.table->n_dirs; i++) {
+		const struct access_dir *dir = &rights.table->dirs[i];
+
+		if (dir == above ||
+		    (dir->history == PAST_OFF && access_path_is_below(dir->path, fs_str_of(key))))
+			ctl_warn(ctl,
+			         "%.*s: the history is off in this directory, so new changes in it "
+			         "are not kept",
+			         (int)dir->path.len, dir->path.p);
+	}
+	own_rights_free(&rights);
+	return CTL_DONE;
 }

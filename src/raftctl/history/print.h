@@ -1,7 +1,8 @@
-/* Writes long output piece by piece, and notices when standard output has failed. */
+/* Prints changes of files. Long output is written piece by piece, and stops when standard output has failed. */
 #ifndef RFS_RAFTCTL_HISTORY_PRINT_H
 #define RFS_RAFTCTL_HISTORY_PRINT_H
 
+#include "../../history/history.h"
 #include "../core/output.h"
 
 /* Write lines to standard output. With `escapes`, control characters except tabs become \xNN. Error:
@@ -10,5 +11,9 @@ int ctl_print_lines(struct ctl *ctl, const struct buf *text, bool escapes);
 /* Write `item` as the element at index `number` of a JSON array, and free it. The first item also opens the array, and
  * the caller prints the closing bracket. Returns -EPIPE if the output has failed. */
 int ctl_print_item(struct ctl *ctl, json_t *item, uint64_t number);
+/* Returns a JSON object with the members "action", "key" and "type", and "old_key" for a rename. */
+json_t *ctl_line_json(const struct history_line *line);
+/* Print on standard error in which directories at, above or below `key` the history is off. Returns an exit code. */
+int ctl_warn_of_off_dirs(struct ctl *ctl, const char *key);
 
 #endif

@@ -3,67 +3,54 @@
 
 #include <string.h>
 #include "../core/offer.h"
+#include "../history/review.h"
 
-static void describe_access(const struct merge_access *a, struct buf *text)
+static void describe_access(const struct merge_access *a, struct text_list *list)
 {
 	const int len = (int)a->name.len;
 
 	switch (a->kind) {
 	case MERGE_REVOKE_CERT:
-	case MERGE_DOUBTFUL_CERT: buf_printf(text, "cert revoke %.*s", len, a->name.p); break;
-	case MERGE_EXTRA_CERT: buf_printf(text, "cert create %.*s", len, a->name.p); break;
+	case MERGE_DOUBTFUL_CERT: text_list_add(list, "cert revoke %.*s", len, a->name.p); break;
+	case MERGE_EXTRA_CERT: text_list_add(list, "cert create %.*s", len, a->name.p); break;
 	case MERGE_LEAVE_GROUP:
 	case MERGE_EXTRA_MEMBER:
-		buf_printf(text, "group %s %.*s %.*s",
-		           a->kind == MERGE_LEAVE_GROUP ? "remove" : "add", (int)a->group.len,
-		           a->group.p, len, a->name.p);
+		text_list_add(list, "group %s %.*s %.*s",
+		              a->kind == MERGE_LEAVE_GROUP ? "remove" : "add", (int)a->group.len,
+		              a->group.p, len, a->name.p);
 		break;
 	case MERGE_LIMIT_HISTORY:
-		buf_printf(text, "history %s /%s", past_mode_name((enum past_mode)a->level),
-		           a->dir->key);
+		text_list_add(list, "history %s /%s", past_mode_name((enum past_mode)a->level),
+		              a->dir->key);
 		break;
 	case MERGE_LIMIT_RULE:
 	case MERGE_EXTRA_RULE:
 		if (a->level == ACCESS_NONE)
-			buf_printf(text, "access revoke %.*s /%s", len, a->name.p, a->dir->key);
+			text_list_add(list, "access revoke %.*s /%s", len, a->name.p, a->dir->key);
 		else
-			buf_printf(text, "access grant %.*s %s /%s", len, a->name.p,
-			           access_level_name((enum access_level)a->level), a->dir->key);
+			text_list_add(list, "access grant %.*s %s /%s", len, a->name.p,
+			              access_level_name((enum access_level)a->level), a->dir->key);
 		break;
 	}
-	buf_put_u8(text, 0);
 }
 
-static void list_access(const struct merge *m, struct merge_keys *restricted,
-                        struct merge_keys *skipped)
-{
-	for (size_t i = 0; i < m->n_access; i++) {
-		struct buf text = {0};
-
-		describe_access(&m->access[i], &text);
-		merge_keys_add(merge_is_carried_over(&m->access[i]) ? restricted : skipped,
-		               (const char *)text.data);
-		buf_free(&text);
-	}
-}
-
-static void list_files(const struct merge *m, struct merge_keys *copied, struct merge_keys *removed)
+static void list_files(const struct merge *m, struct text_list *copied, struct text_list *removed)
 {
 	TREES_EACH_STEP (step, &m->trees) {
 		const struct tree_name *name = step->name;
 
 		if (step->wanted != NULL)
-			merge_keys_add(copied, step->key[0] != '\0' ? step->key : "/");
+			text_list_add(copied, "%s", step->key[0] != '\0' ? step->key : "/");
 		else if (name->match != NULL)
-			merge_keys_add(copied, name->match->key);
+			text_list_add(copied, "%s", name->match->key);
 		if (step->wanted == NULL && trees_find_rival(name) == NULL)
-			merge_keys_add(removed, name->key);
+			text_list_add(removed, "%s", name->key);
 	}
-	merge_keys_sort(copied);
-	merge_keys_sort(removed);
+	text_list_sort(copied, NULL);
+	text_list_sort(removed, NULL);
 }
 
-static void print_lines(const char *label, const struct merge_keys *list)
+static void print_lines(const char *label, const struct text_list *list)
 {
 	for (size_t i = 0; i < list->n; i++) {
 		struct buf text = {0};
@@ -74,40 +61,29 @@ static void print_lines(const char *label, const struct merge_keys *list)
 	}
 }
 
-static void put_json_list(json_t *o, const char *name, const char *member,
-                          const struct merge_keys *list)
+struct merge_counts merge_print(const struct ctl *ctl, const struct merge *m,
+                                const struct plan *plan)
 {
-	json_t *all = json_array();
-
-	for (size_t i = 0; i < list->n; i++) {
-		json_t *item = json_object();
-
-		ctl_json_set_bytes(item, member, list->at[i], strlen(list->at[i]));
-		(void)json_array_append_new(all, item);
-	}
-	(void)json_object_set_new(o, name, all);
-}
-
-struct merge_counts merge_print(const struct merge *m, const struct plan *plan)
-{
-	struct merge_keys copied = {0}, removed = {0}, restricted = {0}, skipped = {0};
+	struct text_list copied = {0}, removed = {0}, restricted = {0}, skipped = {0};
 	struct merge_counts counts;
 
 	list_files(m, &copied, &removed);
-	list_access(m, &restricted, &skipped);
+	for (size_t i = 0; i < m->n_access; i++)
+		describe_access(&m->access[i],
+		                merge_is_carried_over(&m->access[i]) ? &restricted : &skipped);
 	counts = (struct merge_counts){copied.n, removed.n, restricted.n};
-	if (plan->ctl->args.json) {
+	if (ctl->args.json) {
 		json_t *o = json_object();
 
-		put_json_list(o, "copy", "key", &copied);
-		put_json_list(o, "remove", "key", &removed);
-		put_json_list(o, "conflicts", "key", &m->conflicts);
-		put_json_list(o, "keep", "key", &m->kept);
-		put_json_list(o, "restrict", "text", &restricted);
-		put_json_list(o, "skip", "text", &skipped);
-		put_json_list(o, "destroyed", "key", &m->destroyed);
-		put_json_list(o, "forgotten", "key", &m->forgotten);
-		plan_put_json(plan, o);
+		(void)json_object_set_new(o, "copy", ctl_list_json("key", &copied));
+		(void)json_object_set_new(o, "remove", ctl_list_json("key", &removed));
+		(void)json_object_set_new(o, "conflicts", ctl_list_json("key", &m->conflicts));
+		(void)json_object_set_new(o, "keep", ctl_list_json("key", &m->kept));
+		(void)json_object_set_new(o, "restrict", ctl_list_json("text", &restricted));
+		(void)json_object_set_new(o, "skip", ctl_list_json("text", &skipped));
+		(void)json_object_set_new(o, "destroyed", ctl_list_json("key", &m->destroyed));
+		(void)json_object_set_new(o, "forgotten", ctl_list_json("key", &m->forgotten));
+		ctl_put_risks(o, plan);
 		ctl_json_print(o);
 	} else {
 		print_lines("restrict", &restricted);
@@ -120,15 +96,15 @@ struct merge_counts merge_print(const struct merge *m, const struct plan *plan)
 			(void)puts("nothing to change");
 	}
 	(void)fflush(stdout);
-	merge_keys_free(&copied);
-	merge_keys_free(&removed);
-	merge_keys_free(&restricted);
-	merge_keys_free(&skipped);
+	text_list_free(&copied);
+	text_list_free(&removed);
+	text_list_free(&restricted);
+	text_list_free(&skipped);
 	return counts;
 }
 
 static void offer_erasure(const struct ctl *ctl, struct shell_line command,
-                          const struct merge_keys *keys)
+                          const struct text_list *keys)
 {
 	for (size_t i = 0; i < keys->n; i++) {
 		struct shell_line line = command;
