@@ -99,12 +99,18 @@ bool admin_rejoin(struct sim_node *v)
 
 /* ---- merge ---- */
 
-static int ask_backup(void *store, const struct fs_op *op, struct fs_result *res)
+static void ask_backup(void *store, const struct fs_op *op, struct fs_result *res)
 {
 	const int rc = store_read(store, op, res, NULL);
 
+	if (rc != 0)
+		*res = (struct fs_result){.err = rc};
 	res->index = store_applied(store).index;
-	return rc != 0 ? rc : res->err;
+}
+
+static void ask_cluster(void *sim, const struct fs_op *op, struct fs_result *res)
+{
+	(void)admin_submit(sim, op, res);
 }
 
 static void decode_roster(struct roster *r, struct store *store)
@@ -137,7 +143,7 @@ static int run_merge(struct sim *s, struct merge *m)
 	if (rc == -EDQUOT && EXCUSED(ADMIN_REMOVES_QUOTAS))
 		remove_quotas(s);
 	for (size_t i = 0; rc == 0 && i < m->conflicts.n; i++)
-		admin_accept_conflict(s, m->backup.ctx, m->conflicts.at[i]);
+		admin_accept_conflict(s, m->backup.cluster->answer_ctx, m->conflicts.at[i]);
 	return rc;
 }
 
@@ -145,8 +151,10 @@ bool admin_merge(struct sim_node *on, struct store *backup, raft_index common)
 {
 	struct sim *s = on->sim;
 	struct sim_node *leader = admin_ask_for_leader(on);
-	struct merge m = {.backup = {ask_backup, .ctx = backup},
-	                  .cluster = {admin_submit, .ctx = s},
+	struct cluster old = cluster_of_answers(ask_backup, backup),
+	               now = cluster_of_answers(ask_cluster, s);
+	struct merge m = {.backup.cluster = &old,
+	                  .cluster.cluster = &now,
 	                  .common = common,
 	                  .epoch = store_epoch(backup),
 	                  .scrub_index = store_scrub_wanted(backup)};
@@ -167,6 +175,8 @@ bool admin_merge(struct sim_node *on, struct store *backup, raft_index common)
 	rc = run_merge(s, &m);
 	host_switch_off(s->admin->raftctl);
 	merge_free(&m);
+	cluster_drop_replies(&old);
+	cluster_drop_replies(&now);
 	roster_free(&rosters[0]);
 	roster_free(&rosters[1]);
 	s->totals.merges += rc == 0;

@@ -7,7 +7,7 @@
 #include <string.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
-#include "../../src/history/destroy/destroy.h"
+#include "../../src/history/destroy/destroy_priv.h"
 #include "../../src/store/records/state.h"
 #include "../../src/store/scrub.h"
 #include "jobs.h"
@@ -95,20 +95,20 @@ static void trace_contents(struct sim *s)
 	} while (res.value == 0);
 }
 
-static int read_newest(void *sim, const struct fs_op *op, struct fs_result *res)
+static void read_newest(void *sim, const struct fs_op *op, struct fs_result *res)
 {
 	struct sim *s = sim;
 
 	*res = tree_read(s, s->newest, op);
 	res->index = store_applied(s->newest).index;
-	return res->err;
 }
 
 /* If the file was overwritten several times between two points of the history, no old inode has the content numbers in
  * between. Add them to `numbers` with the search of raftctl destroy. Returns the last log index to erase. */
 static uint64_t trace_nameless_contents(struct sim *s)
 {
-	struct destruction f = {.execute = read_newest, .ctx = s};
+	struct cluster newest = cluster_of_answers(read_newest, s);
+	struct destruction f = {.cluster = &newest};
 	uint64_t upto;
 	struct destroy_numbers nameless = destroy_find_nameless(&f, &upto);
 
@@ -116,6 +116,7 @@ static uint64_t trace_nameless_contents(struct sim *s)
 	for (size_t i = 0; i < nameless.n && s->secret->numbers.len / 8 < PAST_NUMBERS_MAX; i++)
 		put_number(&s->secret->numbers, nameless.at[i]);
 	destroy_free_numbers(&nameless);
+	cluster_drop_replies(&newest);
 	return upto;
 }
 

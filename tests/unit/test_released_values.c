@@ -138,12 +138,12 @@ START_TEST(test_each_kind_of_change_keeps_its_word)
 	ck_assert_str_eq(event_word(STORE_CHANGE_RENAME), "rename");
 	ck_assert_str_eq(event_word(STORE_CHANGE_RIGHTS), "rights");
 	ck_assert_str_eq(event_word(STORE_CHANGE_SCRUB), "scrub");
-	ck_assert_str_eq(past_verb_name(PAST_CREATED), "created");
-	ck_assert_str_eq(past_verb_name(PAST_CHANGED), "changed");
-	ck_assert_str_eq(past_verb_name(PAST_REMOVED), "removed");
-	ck_assert_str_eq(past_verb_name(PAST_ATTRIBUTES), "attributes");
-	ck_assert_str_eq(past_verb_name(PAST_RENAMED), "renamed");
-	ck_assert_str_eq(past_verb_name(PAST_MOVED_AWAY), "renamed");
+	ck_assert_str_eq(history_verb_name(HISTORY_CREATED), "created");
+	ck_assert_str_eq(history_verb_name(HISTORY_CHANGED), "changed");
+	ck_assert_str_eq(history_verb_name(HISTORY_REMOVED), "removed");
+	ck_assert_str_eq(history_verb_name(HISTORY_ATTRIBUTES), "attributes");
+	ck_assert_str_eq(history_verb_name(HISTORY_RENAMED), "renamed");
+	ck_assert_str_eq(history_verb_name(HISTORY_MOVED_AWAY), "renamed");
 }
 END_TEST
 
