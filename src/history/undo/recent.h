@@ -9,7 +9,7 @@
 struct recent_command {
 	/* The command's number in `raftctl log`, and the changes that the command made at or below KEY. KEY is the
 	 * operand of `raftctl undo KEY`. */
-	struct past_found found;
+	struct history_found found;
 	struct buf summary;
 	/* The encoded request that asks the leader whether the files written by the command are still open
 	 * (src/model/writers.h). */
@@ -26,11 +26,10 @@ struct recent {
 	size_t n;
 };
 
-/* Fill `out` with the most recent commands that changed `key` or a key below it. Returns an exit code. Call
- * recent_free() even after a failure. */
-int recent_read(struct ctl *ctl, const char *key, struct recent *out);
-/* Print the list on standard error, and mark entry `chosen` with a star. Returns the number of terminal rows used. */
-size_t recent_print(const struct recent *list, size_t chosen);
+/* Fill `out` with the most recent commands that changed `key` or a key below it. Call recent_free() even after a
+ * failure. */
+int recent_read(struct cluster *cluster, const char *key, struct recent *out,
+                const struct dialog *dialog, struct failure *f);
 void recent_free(struct recent *list);
 
 #endif
