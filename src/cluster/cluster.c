@@ -5,13 +5,15 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include "../base/check.h"
+#include "../base/minmax.h"
 #include "../client/batch.h"
 #include "../model/op_codec.h"
 #include "../model/op_table.h"
 #include "../roster/roster.h"
 #include "ahead.h"
 
-#define TURN_MS 1000u
+#define TURN_MS       1000u
+#define LIMIT_TURN_MS 20u /* how often to check cluster.limit */
 
 /* ---- a cluster without a machine ---- */
 
@@ -58,13 +60,23 @@ static struct fs_op with_point(const struct cluster *c, const struct fs_op *op)
 	return sent;
 }
 
+static bool has_limit_expired(const struct cluster *c)
+{
+	const struct cluster_limit *l = c->limit;
+
+	if (cluster_is_interrupted(c) && !l->ignores_interruption)
+		return true;
+	return cluster_now_ms(c) >= min_u64(l->answered_ms + l->idle_ms, l->end_ms);
+}
+
 void cluster_send(struct cluster *c, struct cluster_call *call, const struct fs_op *op)
 {
 	const struct fs_op sent = with_point(c, op);
 	const bool is_change = fs_op_is_write(op->kind);
 
-	call->data = (struct buf){0};
-	call->done = false;
+	*call = (struct cluster_call){0};
+	if (c->shell->on_send != NULL)
+		c->shell->on_send(c->shell_ctx, op);
 	if (c->answer != NULL) {
 		struct fs_result result;
 
@@ -73,6 +85,9 @@ void cluster_send(struct cluster *c, struct cluster_call *call, const struct fs_
 		return;
 	}
 	rfs_check(c->client != NULL);
+	rfs_check(c->limit == NULL || !is_change);
+	if (c->limit != NULL && has_limit_expired(c))
+		return;
 	(void)cluster_now_ms(c); /* the timeout starts now */
 	if (is_change)
 		cluster_drop_ahead(c);
@@ -101,19 +116,37 @@ void cluster_note_refusal(struct cluster *c, const struct fs_result *r)
 		               why.path.p);
 }
 
+static void give_up_call(struct cluster_call *call, int code)
+{
+	cluster_call_end(call);
+	cluster_call_finish(call, &(struct fs_result){.err = code});
+}
+
+static void wait_within_limit(struct cluster *c, struct cluster_call *call)
+{
+	while (!call->done && !has_limit_expired(c))
+		cluster_turn(c, LIMIT_TURN_MS);
+	if (call->done)
+		c->limit->answered_ms = cluster_now_ms(c);
+	else
+		give_up_call(call, RFS_ENOQUORUM);
+}
+
 int cluster_wait(struct cluster *c, struct cluster_call *call)
 {
+	if (c->limit != NULL)
+		wait_within_limit(c, call);
 	if (!call->done) { /* the caller may have been blocked since cluster_send(), as by a pager */
 		(void)cluster_now_ms(c);
 		client_restart_batch(c->client);
 	}
 	while (!call->done) {
 		cluster_turn(c, TURN_MS);
-		if (call->done || !cluster_is_interrupted(c))
-			continue;
-		client_cancel(call->req);
-		cluster_call_finish(call, &(struct fs_result){.err = -EINTR});
+		if (!call->done && cluster_is_interrupted(c))
+			give_up_call(call, -EINTR);
 	}
+	if (c->shell->on_reply != NULL)
+		c->shell->on_reply(c->shell_ctx, &call->result);
 	cluster_note_refusal(c, &call->result);
 	return call->result.err;
 }

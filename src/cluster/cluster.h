@@ -7,7 +7,7 @@
  *
  * The other headers build on this one:
  *
- *   pipeline.h      many operations at once
+ *   pipeline.h      many operations at once; batch.h sends a few in one round trip
  *   dirs.h          paths and listings; tree_walk.h visits whole trees
  *   xattrs.h        extended attributes
  *   staging.h       data that is too large for one operation
@@ -43,6 +43,9 @@ struct cluster_shell {
 	const struct cert_name *(*certificate)(void *ctx);
 	/* Returns this host's copy of the roster, or NULL if it has none. May be NULL. */
 	const struct roster *(*roster)(void *ctx);
+	/* Called before each cluster_send(), and after each cluster_wait(). Both may be NULL. */
+	void (*on_send)(void *ctx, const struct fs_op *op);
+	void (*on_reply)(void *ctx, const struct fs_result *result);
 };
 
 /* One operation that was sent to the cluster. Once `done` is set, `result` holds the reply. */
@@ -58,6 +61,13 @@ struct cluster_refusal {
 	enum access_level needed;        /* ACCESS_NONE: the role is too low */
 	uint64_t step;                   /* of a transaction, from 1; 0: none */
 	char key[FS_PATH_BYTES_MAX + 1]; /* "": the operation has named an inode */
+};
+
+/* A time limit for a whole series of reads, which must end soon in any state of the cluster. It expires `idle_ms` after
+ * the latest reply, at `end_ms`, or with an interruption. Reads then fail with RFS_ENOQUORUM, and are not sent. */
+struct cluster_limit {
+	uint64_t idle_ms, answered_ms, end_ms;
+	bool ignores_interruption;
 };
 
 /* Answers an operation at once. res->data must stay valid until the next call. */
@@ -79,6 +89,7 @@ struct cluster {
 	uint64_t timeout_ms; /* of one operation */
 	uint64_t at;         /* the point that reads of files use (fs_op.at); 0: the present */
 	bool keeps_session; /* further commands follow in the same session, as in `raftctl shell` */
+	struct cluster_limit *limit; /* NULL: none */
 
 	/* ---- set by this folder ---- */
 	struct cluster_refusal refusal; /* the latest one */
