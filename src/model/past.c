@@ -61,11 +61,22 @@ const char *past_mode_name(enum past_mode mode)
 	return mode <= PAST_OFF ? names[mode] : "unknown";
 }
 
+#define UID_BEGIN "(uid "
+
 void past_put_author(struct buf *b, const struct past_stamp *stamp)
 {
 	buf_put(b, stamp->author.p, stamp->author.len);
 	if (stamp->has_uid)
-		buf_printf(b, "%s(uid %u)", stamp->author.len > 0 ? " " : "", stamp->uid);
+		buf_printf(b, "%s" UID_BEGIN "%u)", stamp->author.len > 0 ? " " : "", stamp->uid);
+}
+
+struct fs_str past_get_author(struct fs_str text)
+{
+	const char *end = memmem(text.p, text.len, " " UID_BEGIN, strlen(" " UID_BEGIN));
+
+	if (end != NULL)
+		text.len = (uint32_t)(end - text.p);
+	return text;
 }
 
 void past_put_source(struct buf *b, const struct past_stamp *stamp)

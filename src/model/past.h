@@ -61,6 +61,9 @@ struct past_stamp {
 /* Append the host and the uid that made a change to `b`, as "web1 (uid 1000)", "web1" or "(uid 1000)". The host's name
  * is not escaped. */
 void past_put_author(struct buf *b, const struct past_stamp *stamp);
+/* The inverse: returns the host's name in such a text. A text without a host is returned whole. The text is the value of
+ * FS_XATTR_AUTHOR, so its format is the same in all releases. */
+struct fs_str past_get_author(struct fs_str text);
 
 /* Like past_put_author(), but with the names of the user and the program if they are known: "web1 (deploy) rsync". */
 void past_put_source(struct buf *b, const struct past_stamp *stamp);

@@ -2,6 +2,7 @@
 #include <check.h>
 #include <string.h>
 #include "../../src/base/text.h"
+#include "../../src/model/past.h"
 #include "../../src/sync/report.h"
 #include "../../src/sync/shortlist.h"
 
@@ -103,6 +104,15 @@ START_TEST(test_needed_hosts_outlive_a_deleted_shortlist_but_not_a_rewritten_one
 }
 END_TEST
 
+/* The nodes of all releases name the author of a report in these forms. */
+START_TEST(test_the_author_of_a_report_is_the_host_without_the_uid)
+{
+	ck_assert(fs_str_cmp(past_get_author(FS_STR("web1 (uid 1000)")), FS_STR("web1")) == 0);
+	ck_assert(fs_str_cmp(past_get_author(FS_STR("node/3")), FS_STR("node/3")) == 0);
+	ck_assert(fs_str_cmp(past_get_author(FS_STR("(uid 0)")), FS_STR("(uid 0)")) == 0);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *suite = suite_create("sync_report");
@@ -116,6 +126,7 @@ int main(void)
 	tcase_add_test(tc, test_release_1_1_0_sees_a_symptom_as_a_problem);
 	tcase_add_test(tc, test_a_damaged_shortlist_means_the_whole_board);
 	tcase_add_test(tc, test_needed_hosts_outlive_a_deleted_shortlist_but_not_a_rewritten_one);
+	tcase_add_test(tc, test_the_author_of_a_report_is_the_host_without_the_uid);
 	suite_add_tcase(suite, tc);
 	srunner_run_all(runner, CK_ENV);
 	failed = srunner_ntests_failed(runner);
