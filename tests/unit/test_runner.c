@@ -7,18 +7,18 @@
 #include <stdlib.h>
 #include <unistd.h>
 #include "../../src/base/clock.h"
-#include "../../src/raftctl/core/ctl.h"
+#include "../../src/cluster/local/connection.h"
 #include "../../src/process/runner/relay.h"
 #include "../../src/process/runner/runner.h"
 
-static struct ctl ctl;
+static struct connection *connection;
 
 static void start_script(char *script, struct runner_command command)
 {
-	if (ctl.connection == NULL)
-		ctl_init(&ctl);
+	if (connection == NULL)
+		connection = connection_new(0, NULL);
 	command.argv = (char *[]){"sh", "-c", script, NULL};
-	ck_assert_int_eq(runner_start(&ctl, &command), 0);
+	ck_assert_int_eq(runner_start(connection, &command), 0);
 }
 
 static void expect_end(enum runner_outcome outcome, int status)
@@ -26,7 +26,7 @@ static void expect_end(enum runner_outcome outcome, int status)
 	struct runner_result result;
 
 	while (!runner_has_ended(&result))
-		runner_turn(&ctl, 1000);
+		runner_turn(connection, 1000);
 	ck_assert_int_eq(result.outcome, outcome);
 	ck_assert_int_eq(result.status, status);
 }

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -13,11 +14,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "../../base/clock.h"
+#include "../../base/err.h"
 #include "../../base/files.h"
 #include "../../base/process/inherited.h"
 #include "../../base/minmax.h"
 #include "../../base/process/subprocess.h"
-#include "../../raftctl/core/ctl.h"
+#include "../../base/text.h"
 #include "../descendants.h"
 #include "bystander.h"
 
@@ -110,7 +112,7 @@ static pid_t fork_command(const struct runner_command *c, int channel, int unuse
 	(void)close(unused_fd);
 	(void)close(ends[1]);
 	if (read(ends[0], &byte, 1) != 1)
-		_exit(CTL_NO);
+		_exit(1);
 	execute_command(c, channel);
 }
 

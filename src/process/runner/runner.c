@@ -17,7 +17,7 @@
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../../base/process/subprocess.h"
-#include "../../raftctl/core/ctl.h"
+#include "../../cluster/local/connection.h"
 #include "../descendants.h"
 #include "bystander.h"
 #include "guard.h"
@@ -122,16 +122,13 @@ int runner_release_signals(void)
 	return caught.has_received[caught.fatal_signal] ? caught.fatal_signal : 0;
 }
 
-void runner_die_of(struct ctl *ctl, int signum)
+void runner_die_of(struct connection *c, int signum)
 {
-	const bool is_interactive = ctl->shell != NULL && !ctl->reads_script;
-
-	if (signum == 0 || is_ignored(signum) || getpid() == 1 ||
-	    (is_interactive && (signum == SIGINT || signum == SIGQUIT)))
+	if (signum == 0 || is_ignored(signum) || getpid() == 1)
 		return;
 	(void)signal(signum, SIG_DFL);
 	(void)prctl(PR_SET_DUMPABLE, 0); /* a core dump of raftctl would be useless */
-	connection_close(ctl->connection);
+	connection_close(c);
 	(void)fflush(stdout);
 	(void)raise(signum);
 	_exit(128 + signum);
@@ -262,9 +259,9 @@ void runner_set_deadlines(uint64_t stop_ms, uint64_t kill_ms)
 	run.must_send_deadlines = !send_order(&run.deadlines);
 }
 
-void runner_turn(struct ctl *ctl, uint64_t ms)
+void runner_turn(struct connection *c, uint64_t ms)
 {
-	(void)connection_poll(ctl->connection, run.guard != 0 ? run.ends[GUARD_PAIR][0] : -1,
+	(void)connection_poll(c, run.guard != 0 ? run.ends[GUARD_PAIR][0] : -1,
 	                      (int)min_u64(ms, run.relay.n > 0 ? RELAY_TURN_MS : TURN_MS_MAX));
 }
 
@@ -304,7 +301,7 @@ static void end_run(void)
 }
 
 /* Fork the guard process (guard.h), which starts the command. The caller must have blocked all signals. */
-static int start_guard(struct ctl *ctl, const struct runner_command *command)
+static int start_guard(struct connection *c, const struct runner_command *command)
 {
 	for (size_t i = 0; i < N_PAIRS; i++) {
 		const int type = i == BYSTANDER_PAIR ? SOCK_STREAM : SOCK_SEQPACKET;
@@ -329,15 +326,15 @@ static int start_guard(struct ctl *ctl, const struct runner_command *command)
 	caught.fd = run.ends[HANDLER_PAIR][1];
 	if (run.mode == RUNNER_FOREGROUND)
 		caught.foreground_until_ms = UINT64_MAX;
-	if (ctl->connection->loop != NULL) {
+	if (c->loop != NULL) {
 		run.check = mem_zalloc(sizeof(*run.check));
-		(void)uv_check_init(ctl->connection->loop, run.check);
+		(void)uv_check_init(c->loop, run.check);
 		(void)uv_check_start(run.check, runner_on_check);
 	}
 	return 0;
 }
 
-int runner_start(struct ctl *ctl, const struct runner_command *command)
+int runner_start(struct connection *c, const struct runner_command *command)
 {
 	sigset_t all, old;
 	int rc = 0;
@@ -351,7 +348,7 @@ int runner_start(struct ctl *ctl, const struct runner_command *command)
 	if (caught.stop_signal != 0 && run.mode != RUNNER_UNDISTURBED)
 		run.result = (struct runner_result){RUNNER_FINISHED, 128 + caught.stop_signal,
 		                                    caught.stop_signal};
-	else if ((rc = start_guard(ctl, command)) != 0)
+	else if ((rc = start_guard(c, command)) != 0)
 		end_run();
 	(void)pthread_sigmask(SIG_SETMASK, &old, NULL);
 	return rc;
