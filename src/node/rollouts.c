@@ -25,6 +25,8 @@ struct rollout_counts {
 
 struct rollouts {
 	struct node *node;
+	struct cluster store;       /* answers from this node's store */
+	struct cluster_shell shell; /* of `store` */
 	struct fiber *fiber;
 	uv_timer_t timer;
 	bool is_counting, is_stopping;
@@ -45,19 +47,20 @@ static bool may_read_store(const struct rollouts *r)
 	return !r->is_stopping && node_is_ready(r->node);
 }
 
-static void read_store(void *rollouts, struct sync_call *calls, size_t n)
+static void read_store(void *rollouts, const struct fs_op *op, struct fs_result *res)
 {
 	struct rollouts *r = rollouts;
 
-	for (size_t i = 0; i < n; i++) {
-		struct fs_result res;
+	pause_if_due(r);
+	if (!may_read_store(r) || store_read(replica_store(r->node->replica), op, res, NULL) != 0)
+		*res = (struct fs_result){.err = RFS_ESHUTDOWN};
+}
 
-		pause_if_due(r);
-		if (!may_read_store(r) ||
-		    store_read(replica_store(r->node->replica), &calls[i].op, &res, NULL) != 0)
-			res = (struct fs_result){.err = RFS_ESHUTDOWN};
-		sync_call_finish(&calls[i], &res);
-	}
+static const struct cert_name *get_certificate(void *node)
+{
+	const struct node *n = node;
+
+	return n->tls != NULL ? tls_context_name(n->tls) : NULL;
 }
 
 static void count_summary(struct rollouts *r, const struct sync_summary *s,
@@ -74,29 +77,24 @@ static void count_summary(struct rollouts *r, const struct sync_summary *s,
 	}
 }
 
-static const char *name_in_roster(const void *roster, size_t i)
-{
-	return ((const struct roster *)roster)->hosts[i].name;
-}
-
 static void count_rollouts(void *rollouts)
 {
 	struct rollouts *r = rollouts;
-	const struct sync_cluster store = {read_store, r, r->node->tls != NULL};
 	struct sync_summaries all = {0};
-	int rc = sync_find_boards(&store, NULL, "", &all);
+	int rc = sync_find_boards(&r->store, NULL, "", &all);
 	struct rollout_counts counts = {.directories = all.n, .unreadable = rc != 0};
 	const struct roster *roster =
 	        tls_managed_roster(r->node->tls); /* a fiber_pause() invalidates `roster` */
 
 	if (roster != NULL && all.n > 0)
-		sync_summaries_set_certs(&all, roster->n_hosts, name_in_roster, roster);
+		sync_summaries_set_certs(&all, roster);
 	for (size_t i = 0; rc != RFS_ESHUTDOWN && i < all.n; i++) {
-		rc = sync_summary_read(&store, &all.at[i], (int64_t)clock_real_ns());
+		rc = sync_summary_read(&r->store, &all.at[i], (int64_t)clock_real_ns());
 		count_summary(r, &all.at[i], &counts);
 		sync_summary_clear(&all.at[i]);
 	}
 	sync_summaries_free(&all);
+	cluster_drop_replies(&r->store);
 	r->has_recent_counts = rc != RFS_ESHUTDOWN;
 	if (r->has_recent_counts)
 		r->counts = counts;
@@ -120,6 +118,11 @@ struct rollouts *rollouts_new(struct node *n)
 	struct rollouts *r = mem_zalloc(sizeof(*r));
 
 	r->node = n;
+	r->store = cluster_of_answers(read_store, r);
+	r->shell = *r->store.shell;
+	r->shell.certificate = get_certificate;
+	r->store.shell = &r->shell;
+	r->store.shell_ctx = n;
 	r->fiber = fiber_new();
 	(void)uv_timer_init(n->loop, &r->timer);
 	r->timer.data = r;

@@ -6,6 +6,9 @@
 #include <string.h>
 #include "../base/mem.h"
 #include "../base/minmax.h"
+#include "../cluster/batch.h"
+#include "../model/past.h"
+#include "listing.h"
 
 #define PASSES_MAX 8u
 
@@ -63,7 +66,7 @@ struct sync_host *sync_board_find(const struct sync_board *b, const char *name)
 
 /* ---- listing the hosts ---- */
 
-static struct sync_host *enter_host(struct sync_board *b, const char *name)
+struct sync_host *sync_board_enter(struct sync_board *b, const char *name)
 {
 	const size_t i = find_place(b, name);
 
@@ -87,91 +90,92 @@ static bool split_name(struct fs_str file, const char *suffix, char host[SYNC_NA
 	return true;
 }
 
-/* Send the `n` requests in `calls` to the cluster, using paths[i] as the path of calls[i]. Frees the paths. A missing
- * file is not an error: the result of that request is zeroed. */
-static int ask_for_files(const struct sync_cluster *c, char **paths, struct sync_call *calls,
-                         size_t n)
+/* Send a read of the file `path`, and free `path`. */
+static void ask_for_file(struct cluster *c, struct cluster_batch *batch, enum fs_op_kind kind,
+                         char *path)
+{
+	cluster_batch_send(c, batch, &(struct fs_op){kind, .path = fs_str_of(path)});
+	free(path);
+}
+
+/* Returns the first error. A missing file is not an error: the result of that request is zeroed. */
+static int wait_for_files(struct cluster *c, struct cluster_batch *batch)
 {
 	int rc = 0;
 
-	for (size_t i = 0; i < n; i++)
-		calls[i].op.path = fs_str_of(paths[i]);
-	c->ask(c->ctx, calls, n);
-	for (size_t i = 0; i < n; i++) {
-		if (calls[i].res.err == -ENOENT)
-			calls[i].res = (struct fs_result){0};
-		rc = rc != 0 ? rc : calls[i].res.err;
-		free(paths[i]);
+	for (struct cluster_call *call = batch->calls; call < batch->calls + batch->n; call++) {
+		if (cluster_wait(c, call) == -ENOENT)
+			call->result = (struct fs_result){0};
+		if (rc == 0)
+			rc = call->result.err;
 	}
 	return rc;
 }
 
 /* Read the files .turn and .shortlist, which all hosts share (board.h), into `b`. Sets *dir to the inode number of the
  * directory that contains these files, or to 0 if that directory is missing. */
-static int read_top(const struct sync_cluster *c, const char *key, struct sync_board *b,
-                    uint64_t *dir)
+static int read_top(struct cluster *c, const char *key, struct sync_board *b, uint64_t *dir)
 {
-	struct sync_call calls[] = {
-	        {.op.kind = FS_OP_RESOLVE}, {.op.kind = FS_OP_RESOLVE}, {.op.kind = FS_OP_GET}};
-	char *paths[] = {sync_board_path(key, "", ""), sync_board_path(key, "", SYNC_TURN),
-	                 sync_board_path(key, "", SYNC_SHORTLIST)};
-	const int rc = ask_for_files(c, paths, calls, 3);
+	struct cluster_batch batch = {0};
+	const struct cluster_call *calls = batch.calls;
+	int rc;
 
-	if (rc == 0) {
-		*dir = calls[0].res.attr.ino;
-		b->turn = *dir != 0 ? calls[1].res.attr.version : 0;
-		sync_shortlist_update(&b->shortlist, &calls[2].res.attr,
+	ask_for_file(c, &batch, FS_OP_RESOLVE, sync_board_path(key, "", ""));
+	ask_for_file(c, &batch, FS_OP_RESOLVE, sync_board_path(key, "", SYNC_TURN));
+	ask_for_file(c, &batch, FS_OP_GET, sync_board_path(key, "", SYNC_SHORTLIST));
+	if ((rc = wait_for_files(c, &batch)) == 0) {
+		*dir = calls[0].result.attr.ino;
+		b->turn = *dir != 0 ? calls[1].result.attr.version : 0;
+		sync_shortlist_update(&b->shortlist, &calls[2].result.attr,
 		                      fs_str_of_buf(&calls[2].data));
 	}
-	sync_calls_free(calls, 3);
+	cluster_batch_clear(&batch);
 	return rc;
 }
 
-/* Get the attributes of the .report and .alive files of up to SYNC_CALLS_MAX / 2 hosts. */
-static int resolve_hosts(const struct sync_cluster *c, const char *key, struct sync_host **hosts,
-                         size_t n)
+/* Get the attributes of the .report and .alive files of up to BATCH_CALLS_MAX / 2 hosts. */
+static int resolve_hosts(struct cluster *c, const char *key, struct sync_host **hosts, size_t n)
 {
-	struct sync_call *calls = mem_calloc(2 * n, sizeof(*calls));
-	char *paths[SYNC_CALLS_MAX] = {0};
+	struct cluster_batch batch = {0};
 	int rc;
 
-	for (size_t i = 0; i < 2 * n; i++) {
-		calls[i].op.kind = FS_OP_RESOLVE;
-		paths[i] =
-		        sync_board_path(key, hosts[i % n]->name, i < n ? SYNC_REPORT : SYNC_ALIVE);
-	}
-	rc = ask_for_files(c, paths, calls, 2 * n);
+	for (size_t i = 0; i < n; i++)
+		ask_for_file(c, &batch, FS_OP_RESOLVE,
+		             sync_board_path(key, hosts[i]->name, SYNC_REPORT));
+	for (size_t i = 0; i < n; i++)
+		ask_for_file(c, &batch, FS_OP_RESOLVE,
+		             sync_board_path(key, hosts[i]->name, SYNC_ALIVE));
+	rc = wait_for_files(c, &batch);
 	for (size_t i = 0; rc == 0 && i < n; i++) {
-		if (S_ISREG(calls[i].res.attr.mode))
-			hosts[i]->file = calls[i].res.attr;
-		if (calls[n + i].res.attr.owner != 0)
-			hosts[i]->alive = calls[n + i].res.attr;
+		if (S_ISREG(batch.calls[i].result.attr.mode))
+			hosts[i]->file = batch.calls[i].result.attr;
+		if (batch.calls[n + i].result.attr.owner != 0)
+			hosts[i]->alive = batch.calls[n + i].result.attr;
 	}
-	sync_calls_free(calls, 2 * n);
-	free(calls);
+	cluster_batch_clear(&batch);
 	return rc;
 }
 
 /* Add to `b` each host that has a file HOST.alive or HOST.report in the directory `dir`, up to SYNC_HOSTS_MAX hosts.
  * Running hosts are added first, so that old reports of hosts that are down cannot use up that limit. */
-static int list_all_hosts(const struct sync_cluster *c, uint64_t dir, struct sync_board *b)
+static int list_all_hosts(struct cluster *c, uint64_t dir, struct sync_board *b)
 {
 	struct buf entries = {0};
-	int rc = sync_list_whole(c, dir, 0, &entries);
+	int rc = sync_list(c, dir, ACCESS_READ, &entries);
 	struct reader r = reader_of(entries.data, entries.len);
 	char host[SYNC_NAME_BYTES];
 	struct fs_dirent e;
 
 	while (rc == 0 && fs_dirent_next(&r, &e)) {
 		if (e.attr.owner != 0 && split_name(e.name, SYNC_ALIVE, host))
-			enter_host(b, host)->alive = e.attr;
+			sync_board_enter(b, host)->alive = e.attr;
 		rc = b->n > SYNC_HOSTS_MAX ? -E2BIG : 0;
 	}
 	for (r = reader_of(entries.data, entries.len); rc == 0 && fs_dirent_next(&r, &e);) {
 		if (!S_ISREG(e.attr.mode) || !split_name(e.name, SYNC_REPORT, host))
 			continue;
 		if (b->n < SYNC_HOSTS_MAX || sync_board_find(b, host) != NULL)
-			enter_host(b, host)->file = e.attr;
+			sync_board_enter(b, host)->file = e.attr;
 		else
 			b->n_unread++;
 	}
@@ -179,8 +183,8 @@ static int list_all_hosts(const struct sync_cluster *c, uint64_t dir, struct syn
 	return rc == -ENOENT || rc == -ESTALE ? -EAGAIN : rc;
 }
 
-static int list_hosts(const struct sync_cluster *c, const char *key, enum sync_scope scope,
-                      const char *reader, struct sync_board *b)
+static int list_hosts(struct cluster *c, const char *key, enum sync_scope scope, const char *reader,
+                      struct sync_board *b)
 {
 	const struct sync_shortlist *list = &b->shortlist;
 	uint64_t dir = 0;
@@ -191,12 +195,12 @@ static int list_hosts(const struct sync_cluster *c, const char *key, enum sync_s
 	        (scope == SYNC_READ_EXCERPT && sync_board_has_shortlist(b) && list->running > 0);
 	for (size_t i = 0; i < list->n; i++)
 		if (b->is_excerpt || list->at[i].is_needed)
-			enter_host(b, list->at[i].name)->is_needed |= list->at[i].is_needed;
+			sync_board_enter(b, list->at[i].name)->is_needed |= list->at[i].is_needed;
 	if (!b->is_excerpt)
 		return rc == 0 && dir != 0 ? list_all_hosts(c, dir, b) : rc;
-	(void)enter_host(b, reader);
-	for (size_t i = 0; rc == 0 && i < b->n; i += SYNC_CALLS_MAX / 2)
-		rc = resolve_hosts(c, key, b->hosts + i, min_u64(b->n - i, SYNC_CALLS_MAX / 2));
+	(void)sync_board_enter(b, reader);
+	for (size_t i = 0; rc == 0 && i < b->n; i += BATCH_CALLS_MAX / 2)
+		rc = resolve_hosts(c, key, b->hosts + i, min_u64(b->n - i, BATCH_CALLS_MAX / 2));
 	return rc;
 }
 
@@ -212,13 +216,11 @@ static bool is_same_file(const struct fs_attr *a, const struct fs_attr *b)
  * file. */
 static void find_forger(struct sync_host *h, const struct buf *author)
 {
-	char name[SYNC_NAME_BYTES], *uid;
+	const struct fs_str cert =
+	        author->len > 0 ? past_get_author(fs_str_of_buf(author)) : FS_STR("?");
+	char name[SYNC_NAME_BYTES];
 
-	(void)snprintf(name, sizeof(name), "%.*s", author->len > 0 ? (int)author->len : 1,
-	               author->len > 0 ? (const char *)author->data : "?");
-	uid = strstr(name, " (uid ");
-	if (uid != NULL)
-		*uid = '\0';
+	(void)snprintf(name, sizeof(name), "%.*s", (int)cert.len, cert.p);
 	for (char *p = name; (p = strchr(p, '/')) != NULL;) /* node/3 becomes node-3 */
 		*p = '-';
 	if (strlen(name) != strcspn(h->name, ":") || strncmp(name, h->name, strlen(name)) != 0)
@@ -240,18 +242,19 @@ static void limit_indexes(struct sync_report *r, uint64_t written)
 
 /* Parse a host's status report into h->report. `text` is the completed request that read the report's file. `author` is
  * the completed request that asked who wrote that file, or NULL without TLS. */
-static int take_report(struct sync_host *h, const struct sync_call *text,
-                       const struct sync_call *author)
+static int take_report(struct sync_host *h, const struct cluster_call *text,
+                       const struct cluster_call *author)
 {
-	int rc = text->res.err;
+	int rc = text->result.err;
 
-	if (rc == 0 && author != NULL && author->res.err != -ENODATA)
-		rc = author->res.err == 0 && !is_same_file(&author->res.attr, &text->res.attr)
-		             ? -EAGAIN
-		             : author->res.err;
+	if (rc == 0 && author != NULL && author->result.err != -ENODATA) {
+		rc = author->result.err;
+		if (rc == 0 && !is_same_file(&author->result.attr, &text->result.attr))
+			return -EAGAIN;
+	}
 	if (rc != 0)
 		return rc == -ENOENT || rc == -ESTALE ? -EAGAIN : rc;
-	h->file = text->res.attr;
+	h->file = text->result.attr;
 	if (author != NULL)
 		find_forger(h, &author->data);
 	h->is_valid =
@@ -260,34 +263,35 @@ static int take_report(struct sync_host *h, const struct sync_call *text,
 	return 0;
 }
 
-/* Read the status reports of `n` hosts from the cluster. `n` must be at most SYNC_CALLS_MAX / 2. */
-static int read_reports(const struct sync_cluster *c, struct sync_host *const *hosts, size_t n)
+/* Read the status reports of `n` hosts from the cluster. `n` must be at most BATCH_CALLS_MAX / 2. */
+static int read_reports(struct cluster *c, struct sync_host *const *hosts, size_t n)
 {
-	struct sync_call *calls = mem_calloc(2 * n, sizeof(*calls));
+	/* Only with TLS do the nodes record which certificate wrote a file. */
+	const bool has_authors = cluster_certificate(c) != NULL;
+	struct cluster_batch batch = {0};
 	int rc = 0;
 
-	for (size_t i = 0; i < n; i++) {
-		const uint64_t ino = hosts[i]->file.ino;
-
-		calls[i].op = (struct fs_op){FS_OP_READ, .ino = ino,
-		                             .range.size = SYNC_REPORT_BYTES_MAX + 1};
-		calls[n + i].op = (struct fs_op){FS_OP_GETXATTR, .ino = ino,
-		                                 .xattr.name = FS_STR(FS_XATTR_AUTHOR)};
-	}
-	c->ask(c->ctx, calls, c->has_tls ? 2 * n : n);
+	for (size_t i = 0; i < n; i++)
+		cluster_batch_send(c, &batch,
+		                   &(struct fs_op){FS_OP_READ, .ino = hosts[i]->file.ino,
+		                                   .range.size = SYNC_REPORT_BYTES_MAX + 1});
+	for (size_t i = 0; has_authors && i < n; i++)
+		cluster_batch_send(c, &batch,
+		                   &(struct fs_op){FS_OP_GETXATTR, .ino = hosts[i]->file.ino,
+		                                   .xattr.name = FS_STR(FS_XATTR_AUTHOR)});
+	cluster_batch_wait(c, &batch);
 	for (size_t i = 0; rc == 0 && i < n; i++)
-		rc = take_report(hosts[i], &calls[i], c->has_tls ? &calls[n + i] : NULL);
-	sync_calls_free(calls, 2 * n);
-	free(calls);
+		rc = take_report(hosts[i], &batch.calls[i],
+		                 has_authors ? &batch.calls[n + i] : NULL);
+	cluster_batch_clear(&batch);
 	return rc;
 }
 
 /* Fill in the status report of each host in `b`. A report that has not changed is copied from `old`, the result of the
  * previous read. The other reports are read from the cluster. */
-static int fill_reports(const struct sync_cluster *c, const struct sync_board *old,
-                        struct sync_board *b)
+static int fill_reports(struct cluster *c, const struct sync_board *old, struct sync_board *b)
 {
-	struct sync_host *changed[SYNC_CALLS_MAX / 2];
+	struct sync_host *changed[BATCH_CALLS_MAX / 2];
 	size_t n = 0;
 	int rc = 0;
 
@@ -301,7 +305,7 @@ static int fill_reports(const struct sync_cluster *c, const struct sync_board *o
 		} else if (h->file.ino != 0 && rc == 0) {
 			changed[n++] = h;
 		}
-		if (n == SYNC_CALLS_MAX / 2 || (n > 0 && i + 1 == b->n)) {
+		if (n == BATCH_CALLS_MAX / 2 || (n > 0 && i + 1 == b->n)) {
 			rc = read_reports(c, changed, n);
 			n = 0;
 		}
@@ -336,8 +340,8 @@ static struct sync_version find_last_good(const struct sync_board *b)
 	return newest;
 }
 
-int sync_board_read(const struct sync_cluster *c, const char *key, enum sync_scope scope,
-                    const char *reader, struct sync_board *b)
+int sync_board_read(struct cluster *c, const char *key, enum sync_scope scope, const char *reader,
+                    struct sync_board *b)
 {
 	int rc = -EAGAIN;
 

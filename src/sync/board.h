@@ -12,7 +12,7 @@
 
 #include "../model/sync_boards.h"
 #include "../model/txn.h"
-#include "calls.h"
+#include "../cluster/cluster.h"
 #include "report.h"
 #include "shortlist.h"
 
@@ -70,12 +70,14 @@ void sync_board_put_step(struct buf *steps, const char *key, const char *host, c
  * of the calling host; it can be NULL with SYNC_READ_ALL.
  * Errors: -EAGAIN: the reports keep changing; -E2BIG: too many hosts are running; errors from the cluster. After an
  * error, do not use `b`, except to read into it again or to free it. */
-int sync_board_read(const struct sync_cluster *c, const char *key, enum sync_scope scope,
-                    const char *reader, struct sync_board *b);
+int sync_board_read(struct cluster *c, const char *key, enum sync_scope scope, const char *reader,
+                    struct sync_board *b);
 /* Whether the file .shortlist (shortlist.h) is up to date. If so, the file names each host that holds an update slot,
  * and each host on which a version recently failed. */
 bool sync_board_has_shortlist(const struct sync_board *b);
 struct sync_host *sync_board_find(const struct sync_board *b, const char *name);
+/* Like sync_board_find(), but adds a host that is missing, with only its name set. */
+struct sync_host *sync_board_enter(struct sync_board *b, const char *name);
 void sync_board_free(struct sync_board *b);
 
 static inline bool sync_host_is_up(const struct sync_host *h)

@@ -137,7 +137,9 @@ static enum openness find_open_file(struct sync_edits *d)
 	struct sync_burst *b = &d->burst;
 	enum openness found = FILES_CLOSED;
 	struct buf pairs = {0};
-	struct sync_call call = {0};
+	struct reader answers = {0};
+	struct fs_op op = {.kind = FS_OP_IN_USE};
+	int rc = 0;
 
 	buf_put_u8(&pairs, WRITERS_QUESTION);
 	for (size_t i = 0; i < SYNC_WRITES; i++) {
@@ -146,14 +148,13 @@ static enum openness find_open_file(struct sync_edits *d)
 		buf_put_u64(&pairs, b->writes[i].session);
 		buf_put_u64(&pairs, b->writes[i].ino);
 	}
-	call.op = (struct fs_op){FS_OP_IN_USE,
-	                         .linger = {.inos = pairs.data, .inos_len = (uint32_t)pairs.len}};
+	op.linger.inos = pairs.data;
+	op.linger.inos_len = (uint32_t)pairs.len;
 	if (pairs.len > 1)
-		d->s->cluster->ask(d->s->cluster->ctx, &call, 1);
-	for (struct reader r = reader_of(call.data.data, call.data.len);
-	     reader_left(&r) >= WRITERS_ANSWER_BYTES;) {
-		const uint8_t state = reader_u8(&r);
-		const uint64_t closed_index = reader_u64(&r);
+		rc = cluster_ask_data(d->s->cluster, &op, &answers);
+	while (reader_left(&answers) >= WRITERS_ANSWER_BYTES) {
+		const uint8_t state = reader_u8(&answers);
+		const uint64_t closed_index = reader_u64(&answers);
 
 		if (state == WRITER_CLOSED || closed_index == WRITERS_ALL_CHANGES)
 			continue;
@@ -165,9 +166,8 @@ static enum openness find_open_file(struct sync_edits *d)
 		if (b->first_index <= closed_index && closed_index <= b->progress_index)
 			b->progress_ms = b->last_ms;
 	}
-	sync_calls_free(&call, 1);
 	buf_free(&pairs);
-	return sync_is_outage(call.res.err) ? FILE_FILLING : found;
+	return sync_is_outage(rc) ? FILE_FILLING : found;
 }
 
 /* Whether a user has run `raftctl rollout urgent` during this burst. */

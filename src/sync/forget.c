@@ -37,7 +37,7 @@ static void put_shortlist_without(struct buf *steps, const char *key,
 	sync_shortlist_free(&list);
 }
 
-int sync_forget_hosts(const struct sync_cluster *c, const char *key, const struct sync_board *b,
+int sync_forget_hosts(struct cluster *c, const char *key, const struct sync_board *b,
                       struct sync_host *const *hosts, size_t n)
 {
 	struct buf steps = {0};
@@ -58,8 +58,8 @@ int sync_forget_hosts(const struct sync_cluster *c, const char *key, const struc
 		if (hosts[i]->file.ino != 0)
 			sync_board_put_step(&steps, key, hosts[i]->name, SYNC_REPORT,
 			                    (struct fs_txn_step){.kind = FS_TXN_DELETE});
-	rc = sync_ask(c, &(struct fs_op){FS_OP_TXN, .txn = {steps.data, (uint32_t)steps.len}},
-	              NULL);
+	rc = cluster_ask(c, &(struct fs_op){FS_OP_TXN, .txn = {steps.data, (uint32_t)steps.len}},
+	                 NULL);
 	buf_free(&steps);
 	return rc;
 }
@@ -70,7 +70,7 @@ static int compare_ages(const void *a, const void *b)
 	                   (*(struct sync_host *const *)b)->file.version);
 }
 
-void sync_forget_oldest(const struct sync_cluster *c, const char *key, const struct sync_board *b)
+void sync_forget_oldest(struct cluster *c, const char *key, const struct sync_board *b)
 {
 	struct sync_host **down;
 	size_t n = 0;

@@ -45,7 +45,7 @@ static int read_board(struct sync_member *m, const struct sync_report *r, enum s
 static bool is_shown_running(const struct sync_member *m)
 {
 	return m->self != NULL && sync_host_is_up(m->self) &&
-	       m->self->alive.owner == client_session(m->s->client);
+	       m->self->alive.owner == client_session(m->s->cluster->client);
 }
 
 /* Write the file HOST.alive, which shows other hosts that this host is running. The file contains `instance`, the
@@ -58,14 +58,15 @@ static int write_alive_file(const struct sync_member *m, uint64_t instance)
 	struct fs_op put = {FS_OP_PUT, FS_F_OWNED | FS_F_IF_VERSION,
 	                    .put = {fs_str_of(path), text, (uint32_t)len}};
 	struct fs_result old;
-	int rc = sync_ask(m->s->cluster, &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(path)},
-	                  &old);
+	int rc = cluster_ask(m->s->cluster, &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(path)},
+	                     &old);
 
 	put.version = rc == 0 ? old.attr.version : 0;
-	if (rc == 0 && old.attr.owner != 0 && old.attr.owner != client_session(m->s->client))
+	if (rc == 0 && old.attr.owner != 0 &&
+	    old.attr.owner != client_session(m->s->cluster->client))
 		rc = -EAGAIN;
 	if (rc == 0 || rc == -ENOENT)
-		rc = sync_ask(m->s->cluster, &put, NULL);
+		rc = cluster_ask(m->s->cluster, &put, NULL);
 	free(path);
 	return rc;
 }
@@ -112,7 +113,7 @@ static int ask_name_owner(struct sync_member *m)
 	const struct fs_attr *alive = &m->self->alive;
 	const struct fs_op op = {FS_OP_SETATTR, .ino = alive->ino,
 	                         .attr = {.valid = FS_SET_MTIME, .mtime_ns = QUESTION_NS}};
-	const int rc = alive->mtime_ns != QUESTION_NS ? sync_ask(m->s->cluster, &op, NULL) : 0;
+	const int rc = alive->mtime_ns != QUESTION_NS ? cluster_ask(m->s->cluster, &op, NULL) : 0;
 
 	if (rc == 0 && m->asked_session != alive->owner) {
 		sync_log(

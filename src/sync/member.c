@@ -86,7 +86,7 @@ static int commit_steps(struct sync_member *m, struct buf *steps, uint64_t *inde
 {
 	const struct fs_op op = txn_of(steps);
 	struct fs_result res;
-	const int rc = sync_ask(m->s->cluster, &op, &res);
+	const int rc = cluster_ask(m->s->cluster, &op, &res);
 
 	buf_free(steps);
 	if (rc != 0)
@@ -208,7 +208,7 @@ void sync_member_warn(struct sync_member *m, const struct sync_report *r)
 	if (r->turns > 0)
 		stop_claims(&steps, m);
 	op = txn_of(&steps);
-	(void)client_submit(m->s->client, &op, WARNING_TIMEOUT_MS, ignore_answer, NULL);
+	(void)client_submit(m->s->cluster->client, &op, WARNING_TIMEOUT_MS, ignore_answer, NULL);
 	buf_free(&steps);
 	m->self = NULL;
 }

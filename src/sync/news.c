@@ -62,7 +62,7 @@ static struct client_watch *watch_prefix(struct sync_news *n, char *prefix, clie
 {
 	const struct client_watch_opts opts = {
 	        fs_str_of(prefix), .with_silent = cb == on_file_events, .is_background = true};
-	struct client_watch *w = client_watch(n->s->client, &opts, cb, n);
+	struct client_watch *w = client_watch(n->s->cluster->client, &opts, cb, n);
 
 	free(prefix);
 	return w;

@@ -16,14 +16,15 @@ static int compare_names(const void *a, const void *b)
 	return strcmp(a, b);
 }
 
-void sync_summaries_set_certs(struct sync_summaries *all, size_t n,
-                              const char *(*name_at)(const void *ctx, size_t i), const void *ctx)
+void sync_summaries_set_certs(struct sync_summaries *all, const struct roster *roster)
 {
+	const size_t n = roster->n_hosts;
+
 	rfs_check(all->certs == NULL);
 	all->certs = mem_zalloc(sizeof(*all->certs) + n * SYNC_NAME_BYTES);
 	all->certs->n = n;
 	for (size_t i = 0; i < n; i++)
-		(void)snprintf(all->certs->names[i], SYNC_NAME_BYTES, "%s", name_at(ctx, i));
+		(void)snprintf(all->certs->names[i], SYNC_NAME_BYTES, "%s", roster->hosts[i].name);
 	qsort(all->certs->names, n, SYNC_NAME_BYTES, compare_names);
 	for (size_t i = 0; i < all->n; i++) {
 		all->at[i].certs = all->certs;

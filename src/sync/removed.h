@@ -4,12 +4,12 @@
 #ifndef RFS_SYNC_REMOVED_H
 #define RFS_SYNC_REMOVED_H
 
+#include "../roster/roster.h"
 #include "summary.h"
 
-/* Copy the names of the cluster's `n` certificates into `all`. name_at(ctx, i) returns the name of certificate `i`.
- * Each summary in `all` then hides the hosts whose certificate is not in this list. */
-void sync_summaries_set_certs(struct sync_summaries *all, size_t n,
-                              const char *(*name_at)(const void *ctx, size_t i), const void *ctx);
+/* Copy the names of the certificates in `roster` into `all`. Each summary in `all` then hides the hosts whose
+ * certificate is not among them. */
+void sync_summaries_set_certs(struct sync_summaries *all, const struct roster *roster);
 /* Returns the reports of all hosts, including those hidden from s->board because their certificates were removed. The
  * functions in rules.h need all reports. The result borrows from `s`. */
 struct sync_board sync_whole_board(const struct sync_summary *s);

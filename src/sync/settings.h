@@ -1,8 +1,7 @@
-/* The settings of an agent (agent.h). */
+/* The settings of an agent (sync.h). */
 #ifndef RFS_SYNC_SETTINGS_H
 #define RFS_SYNC_SETTINGS_H
 
-#include "../client/client.h"
 #include "shell.h"
 
 enum sync_mode {
@@ -46,7 +45,7 @@ struct sync_settings {
 	/* How long the first host (the canary) runs a new version before the other hosts may load it. */
 	uint64_t canary_ms;
 
-	/* raftctl sets the next five members to the constants at the top of this file, such as SYNC_HEALTH_PAUSE_MS.
+	/* host/run.c sets the next five members to the constants at the top of this file, such as SYNC_HEALTH_PAUSE_MS.
 	 * Only the simulator uses other values. */
 	uint64_t health_pause_ms; /* the pause between two health checks in a test */
 	uint64_t health_every_ms; /* the longest time between two health checks */
@@ -60,15 +59,14 @@ struct sync_settings {
 	 * normally reads only some of them (shortlist.h). */
 	uint32_t few_hosts;
 
-	struct client *client;
-	const struct sync_cluster *cluster;
+	struct cluster *cluster; /* it must have a client */
 	const struct sync_shell *shell;
 	void *ctx; /* passed to the functions of `shell` */
 };
 
 static inline uint64_t sync_now_ms(const struct sync_settings *s)
 {
-	return s->shell->now_ms(s->ctx);
+	return cluster_now_ms(s->cluster);
 }
 
 static inline bool sync_has_report(const struct sync_settings *s)

@@ -1,4 +1,4 @@
-/* The callbacks through which the agent (agent.h) uses its host: the disk, the user's commands and the clock.
+/* The callbacks through which the agent (sync.h) uses its host: the disk, the service and the user's commands.
  *
  * A *copy* is one version of the synced directory, stored on the local disk. The agent numbers the copies from 1. The
  * local directory, from which the service reads, contains the files of one copy at a time. Copy 0 is whatever that
@@ -32,8 +32,7 @@ enum sync_service {
 };
 
 struct sync_shell {
-	uint64_t (*now_ms)(void *ctx);
-	/* Run the event loop of the cluster client until it has handled an event, but for at most `ms` milliseconds. */
+	/* Like cluster_turn(), for the times at which the agent is idle. */
 	void (*wait)(void *ctx, uint64_t ms);
 	bool (*must_stop)(void *ctx);  /* whether the agent must exit after the current test */
 	bool (*must_abort)(void *ctx); /* whether the agent must also abort the current test */

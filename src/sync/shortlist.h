@@ -8,7 +8,7 @@
 #ifndef RFS_SYNC_SHORTLIST_H
 #define RFS_SYNC_SHORTLIST_H
 
-#include "calls.h"
+#include "../model/result.h"
 
 #define SYNC_NAME_BYTES    160u
 #define SYNC_SHORTLIST_MAX 2048u

@@ -4,13 +4,14 @@
 #include <string.h>
 #include "../base/mem.h"
 #include "../model/key_table.h"
+#include "listing.h"
 #include "removed.h"
 
 /* The state of a search for synced directories. The search visits at most SYNC_DIRS_MAX directories. It is
  * breadth-first, so that one deep tree of unrelated files cannot use up that limit before the other directories are
  * found. */
 struct search {
-	const struct sync_cluster *cluster;
+	struct cluster *cluster;
 	const struct access_view *view;
 	struct fs_str near;
 	struct sync_summaries *found;
@@ -69,7 +70,7 @@ static int search_dir(struct search *s, struct search_dir dir)
 	const char *key = key_of_board(dir.path);
 	struct sync_summaries *all = s->found;
 	struct buf entries = {0};
-	const int rc = sync_list(s->cluster, dir.ino, 0, &entries);
+	const int rc = sync_list(s->cluster, dir.ino, ACCESS_NONE, &entries);
 	struct reader r = reader_of(entries.data, entries.len);
 	bool has_report = false;
 	struct fs_dirent e;
@@ -94,7 +95,7 @@ static int compare_keys(const void *a, const void *b)
 	return strcmp(((const struct sync_summary *)a)->key, ((const struct sync_summary *)b)->key);
 }
 
-int sync_find_boards(const struct sync_cluster *c, const struct access_view *view, const char *near,
+int sync_find_boards(struct cluster *c, const struct access_view *view, const char *near,
                      struct sync_summaries *all)
 {
 	struct search s = {c, view, fs_str_of(near), .found = all};
@@ -103,7 +104,7 @@ int sync_find_boards(const struct sync_cluster *c, const struct access_view *vie
 
 	if (!has_right(&s, SYNC_BOARDS, ACCESS_PASS))
 		return 0;
-	rc = sync_ask(c, &(struct fs_op){FS_OP_RESOLVE, .path = FS_STR(SYNC_BOARDS)}, &top);
+	rc = cluster_ask(c, &(struct fs_op){FS_OP_RESOLVE, .path = FS_STR(SYNC_BOARDS)}, &top);
 	if (rc != 0)
 		return is_gone(rc) ? 0 : rc;
 	queue_dir(&s, mem_strdup(SYNC_BOARDS), top.attr.ino);
@@ -120,7 +121,7 @@ int sync_find_boards(const struct sync_cluster *c, const struct access_view *vie
 
 /* Read the hosts' reports first, and then list the synced directory into s->head. In the opposite order, a report could
  * mention a version that is newer than the listing. */
-int sync_summary_read(const struct sync_cluster *c, struct sync_summary *s, int64_t now_ns)
+int sync_summary_read(struct cluster *c, struct sync_summary *s, int64_t now_ns)
 {
 	int rc;
 

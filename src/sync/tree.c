@@ -12,14 +12,23 @@
 #include <xxhash.h>
 #include "../base/mem.h"
 #include "../base/minmax.h"
+#include "../cluster/batch.h"
 #include "../model/deploy.h"
 #include "../model/editor_files.h"
 #include "../model/exact.h"
+#include "listing.h"
 
 #define LISTINGS_MAX 8u
 #define ORDER_BYTES  64u
 
 static const char *const order_names[] = {[SYNC_RETRY] = "retry ", [SYNC_URGENT] = "urgent "};
+
+bool sync_is_outage(int code)
+{
+	return code == RFS_ENOQUORUM || code == RFS_EUNKNOWN || code == RFS_ESESSION ||
+	       code == RFS_ESHUTDOWN || code == RFS_EBUSYLIMIT || code == RFS_EIDENTITY ||
+	       code == RFS_EVERSION || code == -EINTR;
+}
 
 bool sync_ignores_name(struct fs_str name)
 {
@@ -113,54 +122,64 @@ static bool is_copied(const struct fs_dirent *e)
 /* Prefetched replies for the directories that walk_tree() will visit next. Each reply has the first page of one
  * directory's listing. */
 struct first_pages {
-	struct sync_call calls[SYNC_CALLS_MAX];
-	size_t n, used;
+	struct cluster_batch batch;
+	uint64_t inos[BATCH_CALLS_MAX]; /* the directory of each call */
+	size_t used;
 };
 
-static void add_list_ops(const struct sync_tree *t, size_t i, uint64_t at, struct first_pages *p)
+/* Fill the batch with the directories from t->files[i] on, and wait for it. */
+static void fetch_first_pages(struct cluster *c, const struct sync_tree *t, size_t i, uint64_t at,
+                              struct first_pages *p)
 {
-	for (; i < t->n && p->n < SYNC_CALLS_MAX; i++)
-		if (S_ISDIR(t->files[i].attr.mode))
-			p->calls[p->n++].op = sync_list_op(t->files[i].attr.ino, at);
+	for (; i < t->n && p->batch.n < BATCH_CALLS_MAX; i++) {
+		const struct fs_op op = sync_list_op(t->files[i].attr.ino, at);
+
+		if (!S_ISDIR(t->files[i].attr.mode))
+			continue;
+		p->inos[p->batch.n] = op.ino;
+		cluster_batch_send(c, &p->batch, &op);
+	}
+	cluster_batch_wait(c, &p->batch);
 }
 
 /* Look up the synced directory `key`. In the same batch of requests, prefetch directory listings into `p`. The set of
  * directories rarely changes between scans, so this function prefetches the directories in `t`, the result of the
  * previous scan. Returns the result of the lookup, with `index` set to the lowest log index among the batch's
  * replies. */
-static struct fs_result resolve_top(const struct sync_cluster *c, const char *key, uint64_t at,
+static struct fs_result resolve_top(struct cluster *c, const char *key, uint64_t at,
                                     const struct sync_tree *t, struct first_pages *p)
 {
 	struct fs_result top;
 
-	p->calls[0].op = (struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(key), .at = at};
-	p->n = p->used = 1;
-	add_list_ops(t, 0, at, p);
-	c->ask(c->ctx, p->calls, p->n);
-	top = p->calls[0].res;
-	for (size_t i = 1; i < p->n; i++)
-		if (p->calls[i].res.err == 0)
-			top.index = min_u64(top.index, p->calls[i].res.index);
+	cluster_batch_send(c, &p->batch,
+	                   &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(key), .at = at});
+	p->used = 1;
+	fetch_first_pages(c, t, 0, at, p);
+	top = p->batch.calls[0].result;
+	for (size_t i = 1; i < p->batch.n; i++)
+		if (p->batch.calls[i].result.err == 0)
+			top.index = min_u64(top.index, p->batch.calls[i].result.index);
 	return top;
 }
 
 /* Returns the first page of the listing of the directory t->files[i]. Call this for each directory, in order. */
-static struct sync_call *take_first_page(const struct sync_cluster *c, const struct sync_tree *t,
-                                         size_t i, struct first_pages *p)
+static struct cluster_call *take_first_page(struct cluster *c, const struct sync_tree *t, size_t i,
+                                            struct first_pages *p)
 {
-	if (p->used == p->n || p->calls[p->used].op.ino != t->files[i].attr.ino) {
-		p->n = p->used = 0;
-		add_list_ops(t, i, t->at, p);
-		c->ask(c->ctx, p->calls, p->n);
+	if (p->used == p->batch.n || p->inos[p->used] != t->files[i].attr.ino) {
+		cluster_batch_clear(&p->batch);
+		p->used = 0;
+		fetch_first_pages(c, t, i, t->at, p);
 	}
-	return &p->calls[p->used++];
+	return &p->batch.calls[p->used++];
 }
 
-static int add_entries(const struct sync_cluster *c, struct sync_tree *t, struct sync_file dir,
-                       struct sync_call *first_page)
+static int add_entries(struct cluster *c, struct sync_tree *t, struct sync_file dir,
+                       struct cluster_call *first_page)
 {
 	struct buf entries = {0};
-	int rc = sync_list_rest(c, first_page, &entries);
+	int rc = sync_list_rest(c, sync_list_op(dir.attr.ino, t->at), first_page, ACCESS_READ,
+	                        &entries);
 	struct reader r = reader_of(entries.data, entries.len);
 	struct fs_dirent e;
 
@@ -182,8 +201,8 @@ static bool is_too_deep(const char *path)
 	return levels > DEPLOY_DEPTH_MAX;
 }
 
-static int walk_tree(const struct sync_cluster *c, const char *key, uint64_t at,
-                     struct sync_tree *t, struct first_pages *pages, struct rfs_err *err)
+static int walk_tree(struct cluster *c, const char *key, uint64_t at, struct sync_tree *t,
+                     struct first_pages *pages, struct rfs_err *err)
 {
 	const struct fs_result top = resolve_top(c, key, at, t, pages);
 	uint64_t bytes = 0;
@@ -229,14 +248,13 @@ static int walk_tree(const struct sync_cluster *c, const char *key, uint64_t at,
 	return 0;
 }
 
-static int list_tree(const struct sync_cluster *c, const char *key, uint64_t at,
-                     struct sync_tree *t, struct rfs_err *err)
+static int list_tree(struct cluster *c, const char *key, uint64_t at, struct sync_tree *t,
+                     struct rfs_err *err)
 {
-	struct first_pages *pages = mem_zalloc(sizeof(*pages));
-	const int rc = walk_tree(c, key, at, t, pages, err);
+	struct first_pages pages = {0};
+	const int rc = walk_tree(c, key, at, t, &pages, err);
 
-	sync_calls_free(pages->calls, SYNC_CALLS_MAX);
-	free(pages);
+	cluster_batch_clear(&pages.batch);
 	return rc;
 }
 
@@ -265,19 +283,18 @@ static struct sync_order parse_order(const struct fs_result *res)
 	return (struct sync_order){0};
 }
 
-int sync_tree_get_order(const struct sync_cluster *c, uint64_t ino, struct sync_order *order)
+int sync_tree_get_order(struct cluster *c, uint64_t ino, struct sync_order *order)
 {
-	struct sync_call call = {
-	        .op = {FS_OP_GETXATTR, .ino = ino, .xattr.name = FS_STR(SYNC_ORDER_XATTR)}};
+	const struct fs_op op = {FS_OP_GETXATTR, .ino = ino,
+	                         .xattr.name = FS_STR(SYNC_ORDER_XATTR)};
+	struct fs_result res;
+	const int rc = cluster_ask(c, &op, &res);
 
-	c->ask(c->ctx, &call, 1);
-	*order = parse_order(&call.res);
-	sync_calls_free(&call, 1);
-	return call.res.err == -ENODATA ? 0 : call.res.err;
+	*order = parse_order(&res);
+	return rc == -ENODATA ? 0 : rc;
 }
 
-static int read_order(const struct sync_cluster *c, const char *key, struct sync_tree *t,
-                      struct rfs_err *err)
+static int read_order(struct cluster *c, const char *key, struct sync_tree *t, struct rfs_err *err)
 {
 	int rc = sync_tree_get_order(c, t->files[0].attr.ino, &t->order);
 
@@ -285,17 +302,17 @@ static int read_order(const struct sync_cluster *c, const char *key, struct sync
 	return rc == 0 ? 0 : explain_error(rc, key, "", err);
 }
 
-int sync_tree_give_order(const struct sync_cluster *c, const struct sync_tree *t,
-                         enum sync_order_kind kind)
+int sync_tree_give_order(struct cluster *c, const struct sync_tree *t, enum sync_order_kind kind)
 {
 	char text[ORDER_BYTES];
 	const int len = snprintf(text, sizeof(text), "%s%" PRIu64 " %" PRIu64, order_names[kind],
 	                         t->version.id, t->version.seen + 1);
 
-	return sync_ask(c,
-	                &(struct fs_op){FS_OP_SETXATTR, .ino = t->files[0].attr.ino,
-	                                .xattr = {FS_STR(SYNC_ORDER_XATTR), text, (uint32_t)len}},
-	                NULL);
+	return cluster_ask(
+	        c,
+	        &(struct fs_op){FS_OP_SETXATTR, .ino = t->files[0].attr.ino,
+	                        .xattr = {FS_STR(SYNC_ORDER_XATTR), text, (uint32_t)len}},
+	        NULL);
 }
 
 /* ---- consistent listings ---- */
@@ -309,8 +326,7 @@ static uint64_t sum_versions(const struct sync_tree *t)
 	return sum;
 }
 
-int sync_tree_scan(const struct sync_cluster *c, const char *key, struct sync_tree *t,
-                   struct rfs_err *err)
+int sync_tree_scan(struct cluster *c, const char *key, struct sync_tree *t, struct rfs_err *err)
 {
 	int rc = 0;
 
@@ -331,7 +347,7 @@ int sync_tree_scan(const struct sync_cluster *c, const char *key, struct sync_tr
 	return rc != 0 ? rc : explain_error(-EAGAIN, key, "", err);
 }
 
-int sync_tree_scan_roughly(const struct sync_cluster *c, const char *key, struct sync_tree *t,
+int sync_tree_scan_roughly(struct cluster *c, const char *key, struct sync_tree *t,
                            struct rfs_err *err)
 {
 	int rc = sync_tree_scan(c, key, t, err);
@@ -343,7 +359,7 @@ int sync_tree_scan_roughly(const struct sync_cluster *c, const char *key, struct
 	return rc;
 }
 
-int sync_tree_find(const struct sync_cluster *c, const char *key, const struct sync_version *v,
+int sync_tree_find(struct cluster *c, const char *key, const struct sync_version *v,
                    struct sync_tree *t, struct rfs_err *err)
 {
 	const int rc = list_tree(c, key, v->seen | EXACT_BETWEEN, t, err);
@@ -356,17 +372,17 @@ int sync_tree_find(const struct sync_cluster *c, const char *key, const struct s
 	return sync_is_outage(rc) ? rc : explain_loss(v, err);
 }
 
-int sync_tree_is_destroyed(const struct sync_cluster *c, const char *key,
-                           const struct sync_version *v, const char *path)
+int sync_tree_is_destroyed(struct cluster *c, const char *key, const struct sync_version *v,
+                           const char *path)
 {
 	char *whole = join_path(key, fs_str_of(path));
-	int rc = sync_ask(c, &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(whole)}, NULL);
+	int rc = cluster_ask(c, &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(whole)}, NULL);
 
 	if (rc == -ENOENT)
-		rc = sync_ask(c,
-		              &(struct fs_op){FS_OP_GET, .path = fs_str_of(whole),
-		                              .at = v->seen | EXACT_BETWEEN},
-		              NULL);
+		rc = cluster_ask(c,
+		                 &(struct fs_op){FS_OP_GET, .path = fs_str_of(whole),
+		                                 .at = v->seen | EXACT_BETWEEN},
+		                 NULL);
 	free(whole);
 	return sync_is_outage(rc) ? rc : rc == RFS_EDESTROYED;
 }
@@ -416,12 +432,26 @@ static int check_piece(const struct sync_tree *t, struct piece p, const struct f
 	                     "", f->path, err);
 }
 
-int sync_tree_read(const struct sync_cluster *c, const struct sync_tree *t, sync_piece_fn *take,
-                   void *ctx, struct rfs_err *err)
+/* Replace the replies in `batch` by those for the next pieces that are not empty, from `p` on. */
+static void fetch_pieces(struct cluster *c, const struct sync_tree *t, struct piece p,
+                         struct cluster_batch *batch)
 {
-	struct sync_call *calls = mem_calloc(SYNC_CALLS_MAX, sizeof(*calls));
+	cluster_batch_clear(batch);
+	for (; p.file < t->files + t->n && batch->n < BATCH_CALLS_MAX; p = next_piece(p)) {
+		const struct fs_op op = op_for_piece(p, t->at);
+
+		if (size_of_piece(p) > 0)
+			cluster_batch_send(c, batch, &op);
+	}
+	cluster_batch_wait(c, batch);
+}
+
+int sync_tree_read(struct cluster *c, const struct sync_tree *t, sync_piece_fn *take, void *ctx,
+                   struct rfs_err *err)
+{
 	const struct sync_file *end = t->files + t->n;
-	size_t n = 0, used = 0;
+	struct cluster_batch batch = {0};
+	size_t used = 0;
 	int rc = 0;
 
 	for (struct piece p = {t->files, 0}; rc == 0 && p.file < end; p = next_piece(p)) {
@@ -429,19 +459,15 @@ int sync_tree_read(const struct sync_cluster *c, const struct sync_tree *t, sync
 			rc = take(ctx, p.file, 0, FS_STR(""), err);
 			continue;
 		}
-		if (used == n) {
-			n = used = 0;
-			for (struct piece q = p; q.file < end && n < SYNC_CALLS_MAX;
-			     q = next_piece(q))
-				if (size_of_piece(q) > 0)
-					calls[n++].op = op_for_piece(q, t->at);
-			c->ask(c->ctx, calls, n);
+		if (used == batch.n) {
+			fetch_pieces(c, t, p, &batch);
+			used = 0;
 		}
-		rc = check_piece(t, p, &calls[used].res, err);
+		rc = check_piece(t, p, &batch.calls[used].result, err);
 		if (rc == 0)
-			rc = take(ctx, p.file, p.offset, fs_str_of_buf(&calls[used++].data), err);
+			rc = take(ctx, p.file, p.offset, fs_str_of_buf(&batch.calls[used++].data),
+			          err);
 	}
-	sync_calls_free(calls, SYNC_CALLS_MAX);
-	free(calls);
+	cluster_batch_clear(&batch);
 	return rc;
 }

@@ -84,20 +84,23 @@ static void edit_file(struct sim_syncers *all, const char *path, struct synced_v
 	send_steps(all, &steps);
 }
 
-static void send_order(void *syncers, struct sync_call *calls, size_t n)
+/* The person does not wait for the reply. */
+static void send_order(void *syncers, const struct fs_op *op, struct fs_result *res)
 {
 	struct sim_syncers *all = syncers;
 
-	(void)n;
-	(void)client_submit(all->person->client, &calls->op, TIMEOUT_MS, on_done, all);
+	(void)client_submit(all->person->client, op, TIMEOUT_MS, on_done, all);
+	*res = (struct fs_result){0};
 }
 
 static void give_order(struct sim_syncers *all, enum sync_order_kind kind)
 {
+	struct cluster cluster = cluster_of_answers(send_order, all);
 	struct sync_tree head = all->model.head;
 
 	head.version.seen = store_applied(all->model.sim->newest).index;
-	(void)sync_tree_give_order(&(struct sync_cluster){send_order, all, false}, &head, kind);
+	(void)sync_tree_give_order(&cluster, &head, kind);
+	cluster_drop_replies(&cluster);
 }
 
 static struct synced_value draw_value(struct sim_syncers *all)
@@ -400,6 +403,7 @@ static const char *find_work(const struct sim *s)
  * that lost its disk, may have left such a name behind. Returns whether a request was sent. */
 static bool forget_unused_name(struct sim_syncers *all)
 {
+	struct cluster cluster = cluster_of_answers(send_order, all);
 	struct syncers_model *model = &all->model;
 
 	syncers_model_read_board(model);
@@ -415,8 +419,8 @@ static bool forget_unused_name(struct sim_syncers *all)
 			continue;
 		sim_trace(model->sim, "sync: a person forgets %s", h->name);
 		syncers_model_forget(model, n);
-		(void)sync_forget_hosts(&(struct sync_cluster){.ask = send_order, .ctx = all},
-		                        SYNCED_DIR, &model->board, &h, 1);
+		(void)sync_forget_hosts(&cluster, SYNCED_DIR, &model->board, &h, 1);
+		cluster_drop_replies(&cluster);
 		return true;
 	}
 	return false;

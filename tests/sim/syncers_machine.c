@@ -7,7 +7,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/fiber.h"
 #include "../../src/base/minmax.h"
-#include "../../src/sync/agent.h"
+#include "../../src/sync/sync.h"
 #include "loads.h"
 #include "syncers_promises.h"
 
@@ -79,69 +79,70 @@ static void trace_log(void *syncer, bool is_error, const char *text)
 
 /* ---- the cluster ---- */
 
-struct question {
-	struct syncer *syncer;
-	struct sync_call *call;
-	struct client_req *request;
-};
-
-static void on_answer(void *question, const struct fs_result *res)
+static void on_send(void *syncer, const struct fs_op *op)
 {
-	struct question *q = question;
+	struct syncer *m = syncer;
 
-	sync_call_finish(q->call, res);
-	q->request = NULL;
-	q->syncer->unanswered--;
+	if (m->unanswered++ > 0)
+		return;
+	if (m->lists_slowly && op->kind == FS_OP_READDIR)
+		(void)survives(m, 60000);
+	m->first_kind = op->kind;
+	m->asked_us = m->host->sim->now_us;
+	m->has_no_answer = false;
+}
+
+/* The host can crash while its write is on the way. */
+static void on_change(void *syncer, struct client_req *request)
+{
+	struct syncer *m = syncer;
+
+	(void)request;
+	if (m->first_kind == FS_OP_TXN || m->first_kind == FS_OP_PUT)
+		(void)survives(m, 2000);
+	m->asked_us = m->host->sim->now_us;
+}
+
+/* The client's own timers end the wait. */
+static void wait_for_reply(void *syncer, uint64_t ms)
+{
+	(void)ms;
+	pause_agent(syncer);
 }
 
 /* During a slow entry or a short outage, requests wait without failing. The agent cannot report anything meanwhile. */
-static void wait_for_answers(struct syncer *m)
+static void on_reply(void *syncer, const struct fs_result *res)
 {
-	const uint64_t began_us = m->host->sim->now_us;
-	uint64_t waited_us;
+	struct syncer *m = syncer;
+	const uint64_t waited_us = m->host->sim->now_us - m->asked_us;
 
-	while (!m->is_dead && m->unanswered > 0)
-		pause_agent(m);
-	waited_us = m->host->sim->now_us - began_us;
-	if (waited_us > SLOW_ANSWER_US && EXCUSED(SYNCER_CANNOT_REPORT))
+	m->has_no_answer |= sync_is_outage(res->err) || res->err == -ENOSPC || res->err == -EDQUOT;
+	if (--m->unanswered == 0 && waited_us > SLOW_ANSWER_US && EXCUSED(SYNCER_CANNOT_REPORT))
 		m->judged_us = min_u64(m->judged_us + waited_us, m->host->sim->now_us);
 }
 
-static void ask_cluster(void *syncer, struct sync_call *calls, size_t n)
+static const struct cert_name *get_certificate(void *syncer)
 {
-	struct question questions[SYNC_CALLS_MAX];
-	struct syncer *m = syncer;
+	static const struct cert_name client = {.role = CERT_CLIENT};
 
-	m->unanswered = n;
-	for (size_t i = 0; i < n; i++) {
-		questions[i] = (struct question){m, &calls[i], NULL};
-		sync_call_finish(&calls[i], &(struct fs_result){.err = -EINTR});
-		if (!m->is_dead)
-			questions[i].request = client_submit(m->host->client, &calls[i].op,
-			                                     TIMEOUT_MS, on_answer, &questions[i]);
-	}
-	if (calls->op.kind == FS_OP_TXN || calls->op.kind == FS_OP_PUT)
-		(void)survives(m, 2000);
-	wait_for_answers(m);
-	for (size_t i = 0; i < n; i++)
-		if (questions[i].request != NULL)
-			client_cancel(questions[i].request);
-	m->has_no_answer = false;
-	for (size_t i = 0; i < n; i++)
-		m->has_no_answer |= sync_is_outage(calls[i].res.err) ||
-		                    calls[i].res.err == -ENOSPC || calls[i].res.err == -EDQUOT;
+	return ((struct syncer *)syncer)->host->is_author ? &client : NULL;
 }
 
-static struct sync_cluster cluster_of(struct syncer *m)
-{
-	return (struct sync_cluster){ask_cluster, m, m->host->is_author};
-}
+static const struct cluster_shell cluster_shell = {
+        .now_ms = read_now_ms,
+        .wait = wait_for_reply,
+        .is_interrupted = must_stop,
+        .on_change = on_change,
+        .certificate = get_certificate,
+        .on_send = on_send,
+        .on_reply = on_reply,
+};
 
-static void ask_slowly(void *syncer, struct sync_call *calls, size_t n)
+static void answer_after_crash(void *ctx, const struct fs_op *op, struct fs_result *res)
 {
-	if (calls->op.kind == FS_OP_READDIR)
-		(void)survives(syncer, 60000);
-	ask_cluster(syncer, calls, n);
+	(void)ctx;
+	(void)op;
+	*res = (struct fs_result){.err = -EINTR};
 }
 
 static void check_listing(const struct syncer *m, const struct sync_tree *t)
@@ -154,11 +155,12 @@ static void check_listing(const struct syncer *m, const struct sync_tree *t)
  * reports a change, but that notification can be late. */
 static void list_without_watch(struct syncer *m)
 {
-	const struct sync_cluster cluster = {ask_slowly, m, m->host->is_author};
 	struct sync_tree t = {0};
 
-	if (sync_tree_scan(&cluster, SYNCED_DIR, &t, NULL) == 0)
+	m->lists_slowly = true;
+	if (sync_tree_scan(&m->cluster, SYNCED_DIR, &t, NULL) == 0)
 		check_listing(m, &t);
+	m->lists_slowly = false;
 	sync_tree_free(&t);
 }
 
@@ -224,7 +226,6 @@ static int write_piece(void *copy, const struct sync_file *f, uint64_t offset, s
 static int make_copy(void *syncer, uint64_t number, const struct sync_tree *t, struct rfs_err *err)
 {
 	struct syncer *m = syncer;
-	const struct sync_cluster cluster = cluster_of(m);
 	struct synced_copy *c = find_copy(m, 0);
 	int rc = use_disk(m, err);
 
@@ -234,7 +235,7 @@ static int make_copy(void *syncer, uint64_t number, const struct sync_tree *t, s
 		sim_fail(m->host->sim, "%s has not removed an old copy", m->host->name);
 	check_listing(m, t);
 	*c = (struct synced_copy){.number = number};
-	rc = sync_tree_read(&cluster, t, write_piece, c, err);
+	rc = sync_tree_read(&m->cluster, t, write_piece, c, err);
 	if (sim_chance(m->host->sim, 150))
 		list_without_watch(m);
 	rc = rc == 0 ? use_disk(m, err) : rc;
@@ -485,8 +486,8 @@ static int run_command(void *syncer, enum sync_step step, uint64_t number,
 static int check_reach(void *syncer, struct rfs_err *err)
 {
 	struct syncer *m = syncer;
-	const struct sync_cluster cluster = cluster_of(m);
-	const int rc = sync_ask(&cluster, &(struct fs_op){FS_OP_GETATTR, .ino = FS_ROOT_INO}, NULL);
+	const int rc =
+	        cluster_ask(&m->cluster, &(struct fs_op){FS_OP_GETATTR, .ino = FS_ROOT_INO}, NULL);
 	const bool is_cut = service_has_flaw(&m->service, &m->service.loaded, FLAW_CUTS);
 
 	m->host->sim->totals.sync_cuts += is_cut;
@@ -531,7 +532,6 @@ static void wait_for_event(void *syncer, uint64_t ms)
 /* ---- starting and stopping the agent ---- */
 
 static const struct sync_shell shell = {
-        .now_ms = read_now_ms,
         .wait = wait_for_event,
         .must_stop = must_stop,
         .must_abort = must_stop,
@@ -559,7 +559,6 @@ static const struct sync_shell shell = {
 static void run_agent(void *syncer)
 {
 	struct syncer *m = syncer;
-	const struct sync_cluster cluster = cluster_of(m);
 	struct sync_settings settings = {SYNCED_DIR,
 	                                 m->host->name,
 	                                 SYNC_PREPARE,
@@ -579,8 +578,7 @@ static void run_agent(void *syncer)
 	                                                       : UINT32_MAX,
 	                                 .repair_ms = SYNCER_REPAIR_MS,
 	                                 .few_hosts = m->model->few_hosts,
-	                                 .client = m->host->client,
-	                                 &cluster,
+	                                 .cluster = &m->cluster,
 	                                 &shell,
 	                                 m};
 	struct rfs_err err;
@@ -623,6 +621,7 @@ void syncer_boot(void *syncer)
 	m->is_running = true;
 	m->is_dead = false;
 	m->wake_us = 0;
+	m->cluster = (struct cluster){&cluster_shell, m, m->host->client, .timeout_ms = TIMEOUT_MS};
 	m->fiber = fiber_new();
 	rfs_check(!fiber_start(m->fiber, run_agent, m));
 }
@@ -641,7 +640,10 @@ void syncer_crash(struct syncer *m)
 		m->is_dead = true;
 		m->has_rebooted = sim_chance(s, 500);
 		m->host->client = NULL; /* so that tcp_send() sends nothing */
+		m->cluster.answer = answer_after_crash;
 		rfs_check(fiber_resume(m->fiber));
+		rfs_check(m->unanswered == 0);
+		cluster_drop_replies(&m->cluster);
 		m->host->client = client;
 		fiber_free(m->fiber);
 		m->is_running = false;

@@ -47,7 +47,11 @@ struct syncer {
 	struct fiber *fiber;
 	bool is_running, is_idle, is_dead, has_rebooted;
 	bool is_stuck; /* the last switch to another version failed with a disk error */
-	size_t unanswered;
+	struct cluster cluster;
+	bool lists_slowly;
+	size_t unanswered;          /* requests of the current round trip */
+	enum fs_op_kind first_kind; /* of its first request */
+	uint64_t asked_us;          /* when the agent began to wait for it */
 	uint64_t wake_us, judged_us;
 };
 

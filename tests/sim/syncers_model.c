@@ -30,15 +30,11 @@ struct synced_version *syncers_model_find(const struct syncers_model *m, uint64_
 	return NULL;
 }
 
-static void ask_reference(void *sim, struct sync_call *calls, size_t n)
+static void ask_reference(void *sim, const struct fs_op *op, struct fs_result *res)
 {
 	struct sim *s = sim;
 
-	for (size_t i = 0; i < n; i++) {
-		const struct fs_result res = tree_read(s, s->newest, &calls[i].op);
-
-		sync_call_finish(&calls[i], &res);
-	}
+	*res = tree_read(s, s->newest, op);
 }
 
 static struct synced_files read_files(struct sim *s)
@@ -56,13 +52,16 @@ static struct synced_files read_files(struct sim *s)
 	return files;
 }
 
-static void record_version(struct syncers_model *m, const struct sync_cluster *c, bool is_order)
+static void record_version(struct syncers_model *m, bool is_order)
 {
+	struct cluster c = cluster_of_answers(ask_reference, m->sim);
 	const struct synced_files files = read_files(m->sim);
 	const uint64_t before = m->head.version.id;
+	const int rc = sync_tree_scan(&c, SYNCED_DIR, &m->head, NULL);
 	struct synced_version *v;
 
-	if (sync_tree_scan(c, SYNCED_DIR, &m->head, NULL) != 0)
+	cluster_drop_replies(&c);
+	if (rc != 0)
 		return;
 	v = syncers_model_find(m, m->head.version.id);
 	if (v == NULL) {
@@ -269,10 +268,11 @@ static void check_report(struct syncers_model *m, const struct sync_host *h)
 
 void syncers_model_read_board(struct syncers_model *m)
 {
-	const struct sync_cluster c = {.ask = ask_reference, .ctx = m->sim};
+	struct cluster c = cluster_of_answers(ask_reference, m->sim);
 
 	sync_shortlist_free(&m->board.shortlist);
 	rfs_check(sync_board_read(&c, SYNCED_DIR, SYNC_READ_ALL, NULL, &m->board) == 0);
+	cluster_drop_replies(&c);
 	if (m->board.shortlist.running > 0)
 		sim_trace(m->sim, "sync: the board has a shortlist");
 	for (size_t i = 0; i < m->board.n; i++)
@@ -283,18 +283,17 @@ void syncers_model_read_board(struct syncers_model *m)
 
 void syncers_model_apply(struct syncers_model *m, const struct fs_op *op)
 {
-	const struct sync_cluster c = {ask_reference, m->sim, false};
 	struct reader steps = reader_of(op->txn.steps, op->txn.steps_len);
 	struct fs_txn_step first;
 
 	if (op->kind == FS_OP_SETXATTR && fs_str_cmp(op->xattr.name, FS_STR(SYNC_ORDER_XATTR)) == 0)
-		record_version(m, &c, true);
+		record_version(m, true);
 	if (op->kind == FS_OP_DELETE && fs_str_has_prefix(op->path, FS_STR(SYNC_BOARDS)))
 		syncers_model_read_board(m);
 	if (op->kind != FS_OP_TXN || !fs_txn_next(&steps, &first))
 		return;
 	if (fs_str_has_prefix(first.key, FS_STR(SYNCED_DIR)))
-		record_version(m, &c, false);
+		record_version(m, false);
 	else if (fs_str_has_prefix(first.key, FS_STR(SYNC_BOARDS)))
 		syncers_model_read_board(m);
 }

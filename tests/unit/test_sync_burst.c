@@ -11,8 +11,9 @@ static uint64_t read_clock(void *ctx)
 	return now_ms;
 }
 
-static const struct sync_shell shell = {.now_ms = read_clock};
-static const struct sync_settings settings = {.key = "app", .quiet_ms = 500, .shell = &shell};
+static const struct cluster_shell shell = {.now_ms = read_clock};
+static struct cluster cluster = {.shell = &shell};
+static const struct sync_settings settings = {.key = "app", .quiet_ms = 500, .cluster = &cluster};
 static struct sync_edits edits;
 
 static void change_file(enum store_change_kind kind, unsigned number)

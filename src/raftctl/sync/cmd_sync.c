@@ -1,265 +1,74 @@
-/* The command 'raftctl sync', which keeps the local directory DIR equal to a directory in the cluster. The *agent*
- * (src/sync/agent.h) decides what to do, and the modules below carry it out on this host. Each module uses only those
- * listed before it.
- *
- * In directory/:
- *   disk.h       operations on local directory trees
- *   pack.h       the format of the state file
- *   manifest.h   lists of files
- *   copies.h     the *copies*: the versions that are stored on this host
- *   state.h      the directory that holds the state file
- *   fetch.h      downloads a version; attributes.h chooses its owners and modes
- *   survey.h     scans DIR
- *   writer.h     writes and removes files in DIR
- *   aside.h      sets the user's own files aside
- *   view.h       puts the files of a copy into DIR
- *   drift.h      detects local edits
- *   upkeep.h     repairs copies, and erases files after `raftctl destroy`
- *   preview.h    shows a copy in DIR to the --check command only
- *   migrate.h    converts the state that release 1.1.0 wrote
- *
- * In this directory:
- *   options.h    parses the command line; settings_file.h parses the settings file
- *   consent.h    asks before the user's files are replaced
- *   steps.h      runs the user's commands; service.h queries the systemd unit, and unit_lock.h reserves it
- *   rescue.h     rolls back if sync is killed during a test
- *   machine.h    the agent's callbacks
- *   claim.h      locks DIR, and loads its state
- *
- * At startup, boot.h and volume.h wait for the file systems. connection.h reconnects when the cluster file or the
- * certificate is replaced. */
-#include <errno.h>
-#include <fcntl.h>
-#include <stdlib.h>
-#include <string.h>
+/* The command 'raftctl sync', which keeps a local directory equal to a directory in the cluster (sync/sync.h). */
 #include <unistd.h>
-#include <xxhash.h>
-#include "../../base/clock.h"
-#include "../../base/mem.h"
-#include "../../base/process/service_manager.h"
-#include "../../sync/board.h"
-#include "../core/output.h"
-#include "../../process/runner/runner.h"
 #include "../../sync/host/boot.h"
-#include "../../sync/host/claim.h"
-#include "cluster_calls.h"
-#include "../../sync/directory/disk.h"
-#include "../../sync/directory/view.h"
-#include "../../sync/host/volume.h"
+#include "../../sync/host/run.h"
+#include "../core/confirm.h"
+#include "../core/die.h"
+#include "../core/output.h"
+#include "options.h"
 
-static void name_host(const struct machine *m, char name[SYNC_NAME_BYTES])
+struct sync_command {
+	struct ctl *ctl;
+	struct ctl *log; /* prints without the prefix that names a line of the shell's script */
+	struct sync_request request;
+};
+
+static void show_output(const char *line)
 {
-	const char *given = m->options.name;
-
-	if (m->ctl->connection->tls != NULL)
-		(void)snprintf(name, SYNC_NAME_BYTES, "%s%s%s", cluster_cert_name(m->ctl->cluster),
-		               given != NULL ? ":" : "", given != NULL ? given : "");
-	else if (given != NULL || gethostname(name, SYNC_NAME_BYTES) != 0 || name[0] == '\0')
-		(void)snprintf(name, SYNC_NAME_BYTES, "%s", given != NULL ? given : "localhost");
-	for (char *slash; (slash = strchr(name, '/')) != NULL;)
-		*slash = '-';
+	text_print(stderr, "%s\n", line);
 }
 
-static uint64_t hash_test(const struct sync_options *o)
+static enum sync_answer ask_to_replace(void *command, const char *conflict)
 {
-	const uint64_t numbers[] = {o->test_timeout_ms, o->health_wait_ms, o->health_for_ms,
-	                            o->owner.uid, o->owner.gid};
-	uint64_t hash = XXH3_64bits(numbers, sizeof(numbers));
+	const struct sync_command *s = command;
 
-	for (size_t i = 0; i <= SYNC_HEALTH; i++)
-		hash = XXH3_64bits_withSeed(
-		        o->commands[i], o->commands[i] != NULL ? strlen(o->commands[i]) : 0, hash);
-	return hash;
+	if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+		return SYNC_CANNOT_ASK;
+	ctl_warn(s->log, "%s: %s", s->request.key, conflict);
+	return ctl_user_agrees(s->ctl, "Replace them?") ? SYNC_AGREED : SYNC_DECLINED;
 }
 
-static uint64_t hash_machine_id(void)
+static void print_result(void *command, const char *dir, uint64_t version, bool has_changed)
 {
-	const int fd = open("/etc/machine-id", O_RDONLY | O_CLOEXEC);
-	char id[64];
-	const ssize_t n = fd >= 0 ? read(fd, id, sizeof(id)) : 0;
+	const struct sync_command *s = command;
+	json_t *o;
 
-	if (fd >= 0)
-		(void)close(fd);
-	return n > 0 ? XXH3_64bits(id, (size_t)n) : 0;
+	if (!s->ctl->args.json)
+		return;
+	o = json_pack("{s:I, s:b}", "version", (json_int_t)version, "changed", has_changed);
+	ctl_json_print(
+	        ctl_json_with_path("key", s->request.key, ctl_json_with_path("dir", dir, o)));
 }
 
-static int run_agent(struct machine *m, struct rfs_err *err)
+static int run_sync(struct ctl *ctl)
 {
-	const struct sync_options *o = &m->options;
-	const struct sync_cluster cluster = ctl_sync_cluster(m->ctl);
-	char name[SYNC_NAME_BYTES];
-	const struct sync_settings settings = {
-	        .key = o->key,
-	        .name = name,
-	        .mode = o->mode,
-	        .turns = o->turns,
-	        .quiet_ms = o->quiet_ms,
-	        .repeat_ms = o->repeat_ms,
-	        .random = clock_random_u64() | 1,
-	        .commands = hash_test(o),
-	        .machine = hash_machine_id(),
-	        .has_reload = o->commands[SYNC_RELOAD] != NULL,
-	        .has_health_check = o->commands[SYNC_HEALTH] != NULL,
-	        .health_wait_ms = o->health_wait_ms,
-	        .health_for_ms = o->health_for_ms,
-	        .canary_ms = o->canary_ms,
-	        .health_pause_ms = SYNC_HEALTH_PAUSE_MS,
-	        .health_every_ms = SYNC_HEALTH_EVERY_MS,
-	        .inspect_ms = SYNC_INSPECT_MS,
-	        .repair_ms = SYNC_REPAIR_MS,
-	        .few_hosts = SYNC_FEW_HOSTS,
-	        .client = m->ctl->cluster->client,
-	        .cluster = &cluster,
-	        .shell = &machine_shell,
-	        .ctx = m,
+	struct sync_command s = {ctl, .log = ctl_new_second(ctl)};
+	const struct sync_caller caller = {
+	        .connection = ctl->connection,
+	        .target = &ctl->args.target,
+	        .shares_connection = ctl->shell != NULL,
+	        .dialog = &ctl->dialog,
+	        .log = &s.log->dialog,
+	        .output = ctl->args.json ? STDERR_FILENO : 0,
+	        .show_output = show_output,
+	        .ask_to_replace = ask_to_replace,
+	        .on_result = print_result,
+	        .ctx = &s,
 	};
-	enum sync_end end;
+	struct settings_file file;
+	struct failure f = {0};
+	int status, signum;
 
-	name_host(m, name);
-	if (o->mode == SYNC_FOREVER)
-		machine_log(m, "keeping %s up to date, as host %s", m->state.dir, name);
-	end = sync_agent_run(&settings, &m->stored, err);
-	m->is_muted = end == SYNC_END_MUTED;
-	if (m->refusal.code != 0)
-		*err = m->refusal;
-	return end == SYNC_END_DONE ? 0 : err->code;
-}
-
-/* Whether the service that reads the synced directory has yet to start. Only then does `sync --prepare` fetch the first
- * version. A service that is already running would need a reload, and `sync --prepare` never reloads. */
-static bool is_before_start(const struct machine *m)
-{
-	const enum unit_state state = service_inspect(m->ctl, m->options.service).state;
-
-	return state == UNIT_STOPPED || state == UNIT_DUE || state == UNIT_JOB ||
-	       (state == UNIT_UNKNOWN && !m->options.has_no_service);
-}
-
-/* Only a new version needs the owner, so an unknown owner prevents no rollback. After an error, systemd restarts sync. */
-static int find_owner_and_connect(struct machine *m, struct rfs_err *err)
-{
-	struct sync_options *o = &m->options;
-	const char *why = NULL;
-
-	if (o->lacks_owner) {
-		boot_wait_for_unit(m->ctl, "nss-user-lookup.target",
-		                   clock_mono_ms() + m->ctl->cluster->timeout_ms);
-		why = sync_options_find_owner(o);
+	s.log->place = NULL;
+	ctl->args.target.notices_revocation = ctl->args.command->notices_revocation;
+	boot_wait_for_file_systems(ctl->connection);
+	if ((status = sync_options_take(ctl, &file, &s.request)) == CTL_DONE) {
+		(void)sync_run(&s.request, &caller, &signum, &f);
+		ctl_die_of(ctl, signum);
+		status = ctl_report(ctl, &f);
 	}
-	if (why != NULL)
-		return rfs_err_set(err, -ENOENT, "cannot use the owner %s: %s", o->owner_name, why);
-	return sync_connection_open(&m->connection, m->ctl, err);
-}
-
-static int prepare_dir(struct machine *m, struct rfs_err *err)
-{
-	int rc = claim_restore_dir(m, err);
-
-	if (rc != 0 || view_has_version(&m->view) || !is_before_start(m))
-		return rc;
-	rc = find_owner_and_connect(m, err);
-	return rc != 0 ? rc : run_agent(m, err);
-}
-
-static int keep_dir(struct machine *m, struct rfs_err *err)
-{
-	int rc = find_owner_and_connect(m, err);
-
-	if (rc != 0) {
-		(void)claim_restore_dir(m, &(struct rfs_err){0});
-		return rc;
-	}
-	if (m->options.mode == SYNC_FOREVER) {
-		service_manager_notify("READY=1");
-		service_manager_flush();
-	}
-	rc = claim_restore_dir(m, err);
-	return rc != 0 ? rc : run_agent(m, err);
-}
-
-static void print_json(const struct machine *m, bool has_changed)
-{
-	json_t *o = json_pack("{s:I, s:b}", "version", (json_int_t)m->stored.good.number, "changed",
-	                      has_changed);
-
-	ctl_json_print(ctl_json_with_path("key", m->options.key,
-	                                  ctl_json_with_path("dir", m->state.dir, o)));
-}
-
-static bool has_tested_nothing(const struct machine *m)
-{
-	return m->stored.good_copy == 0 && m->stored.testing.id == 0 && m->stored.n_failures == 0 &&
-	       !view_has_version(&m->view);
-}
-
-static int claim_and_run(struct machine *m, struct rfs_err *err)
-{
-	int rc = claim_dir(m, err);
-	const bool is_claimed = rc == 0;
-
-	if (rc == 0)
-		rc = m->options.mode == SYNC_PREPARE ? prepare_dir(m, err) : keep_dir(m, err);
-	if (m->ctl->args.json && (rc == 0 || rc == -EALREADY))
-		print_json(m, rc == 0 && m->view.has_changed);
-	rescuer_dismiss(&m->rescuer);
-	if (is_claimed && rc != 0 && (m->options.mode == SYNC_ONCE || m->refusal.code != 0) &&
-	    has_tested_nothing(m))
-		state_remove_new(&m->state);
-	claim_release_dir(m);
-	unit_lock_close(&m->steps.lock);
-	m->steps.unit.state = UNIT_UNKNOWN;
-	return rc == -EALREADY ? 0 : rc;
-}
-
-static void turn_loop(void *ctl)
-{
-	cluster_turn(((struct ctl *)ctl)->cluster, 0);
-}
-
-static int run_machine(struct machine *m)
-{
-	const struct sync_options *o = &m->options;
-	struct rfs_err err = {0};
-	struct volume volume = {""};
-	int rc, signum;
-
-	if (o->must_service_exist && service_inspect(m->ctl, o->service).state == UNIT_MISSING)
-		return ctl_error(m->ctl, CTL_USAGE, "sync: systemd has no service %s", o->service);
-	m->steps = (struct steps){.ctl = m->ctl, .options = o, .state = &m->state};
-	m->state.key = o->key;
-	m->view = (struct view){&m->state, o->may_replace,
-	                        .has_reload = o->commands[SYNC_RELOAD] != NULL};
-	runner_catch_signals();
-	disk_set_tick(turn_loop, m->ctl);
-	do {
-		m->is_damaged = m->is_muted = false;
-		rc = volume_wait(&volume, m->ctl, o, &err);
-		if (rc == 0)
-			rc = claim_and_run(m, &err);
-		if (m->is_muted)
-			connection_close(m->ctl->connection);
-	} while ((m->is_damaged || m->is_muted) && runner_stop_signal() == 0);
-	disk_set_tick(NULL, NULL);
-	signum = runner_release_signals();
-	runner_die_of(m->ctl, signum);
-	if (rc == 0 || (signum != 0 && o->mode == SYNC_FOREVER))
-		return CTL_DONE;
-	err.code = rc;
-	return ctl_print_failure(m->ctl, &err);
-}
-
-static int sync_run(struct ctl *ctl)
-{
-	struct machine *m = mem_zalloc(sizeof(*m));
-	int status;
-
-	boot_wait_for_file_systems(ctl);
-	status = sync_options_take(ctl, &m->options);
-	m->ctl = ctl;
-	if (status == CTL_DONE)
-		status = run_machine(m);
-	settings_file_free(&m->options.file);
-	free(m);
+	settings_file_free(&file);
+	ctl_free_second(ctl, s.log);
 	return status;
 }
 
@@ -344,5 +153,5 @@ const struct ctl_command cmd_sync = {
         .options = options,
         .offline = true,
         .notices_revocation = true,
-        .run = sync_run,
+        .run = run_sync,
 };

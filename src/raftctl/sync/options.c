@@ -1,13 +1,9 @@
 #include "options.h"
 
 #include <fnmatch.h>
-#include <grp.h>
-#include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../../base/mem.h"
 #include "../../sync/board.h"
-#include "../../cluster/cluster.h"
 #include "../keys/calls/take_key.h"
 
 #define QUIET_MS        500u
@@ -17,14 +13,15 @@
 
 struct taking {
 	struct ctl *ctl;
-	struct sync_options *o;
+	const struct settings_file *file;
+	struct sync_request *o;
 	int status; /* the exit code of the first error, or CTL_DONE */
 };
 
 static const char *value_of(const struct taking *t, enum option_id id)
 {
 	const char *given = ctl_args_option(&t->ctl->args, id);
-	const struct setting *s = settings_file_find(&t->o->file, id);
+	const struct setting *s = settings_file_find(t->file, id);
 
 	return given != NULL || s == NULL ? given : s->value;
 }
@@ -38,14 +35,14 @@ static const char *text_of(const struct taking *t, enum option_id id)
 
 static void refuse_value(struct taking *t, enum option_id id, const char *why)
 {
-	const struct setting *s = settings_file_find(&t->o->file, id);
+	const struct setting *s = settings_file_find(t->file, id);
 	const char *value = value_of(t, id);
 
 	if (t->status != CTL_DONE)
 		return;
 	if (s != NULL && !ctl_has_option(t->ctl, id))
-		t->status = ctl_error(t->ctl, CTL_USAGE, "%s, line %u: %s = %s: %s",
-		                      t->o->file.path, s->line, option_name(id), value, why);
+		t->status = ctl_error(t->ctl, CTL_USAGE, "%s, line %u: %s = %s: %s", t->file->path,
+		                      s->line, option_name(id), value, why);
 	else
 		t->status = ctl_error(t->ctl, CTL_USAGE, "sync: --%s%s%s: %s", option_name(id),
 		                      text_of(t, id) != NULL ? " " : "", value, why);
@@ -91,45 +88,10 @@ static void take_turns(struct taking *t)
 	t->o->turns = (uint32_t)n;
 }
 
-static bool parse_id(const char *text, uint32_t *id)
-{
-	uint64_t n;
-
-	if (!text_to_number(text, &n) || n >= COPY_SAME_ID)
-		return false;
-	*id = (uint32_t)n;
-	return true;
-}
-
-const char *sync_options_find_owner(struct sync_options *o)
-{
-	struct copy_owner *owner = &o->owner;
-	char *group = mem_strdup(o->owner_name), *user = strsep(&group, ":");
-	const bool has_group = group != NULL && group[0] != '\0';
-	const struct passwd *pw = getpwnam(user); // NOLINT(concurrency-mt-unsafe)
-	const struct group *gr =
-	        has_group ? getgrnam(group) : NULL; // NOLINT(concurrency-mt-unsafe)
-	const char *why = NULL;
-
-	if (gr != NULL)
-		owner->gid = gr->gr_gid;
-	else if (has_group && !parse_id(group, &owner->gid))
-		why = "this host has no such group";
-	if (pw != NULL)
-		owner->uid = pw->pw_uid;
-	else if ((user[0] != '\0' || !has_group) && !parse_id(user, &owner->uid))
-		why = "this host has no such user";
-	if (pw != NULL && group != NULL && !has_group)
-		owner->gid = pw->pw_gid;
-	free(user);
-	o->lacks_owner = why != NULL;
-	return why;
-}
-
 /* In the units of raftfs-sync@NAME, an unknown owner is not a usage error, because LDAP may answer later. */
 static void take_owner(struct taking *t)
 {
-	const char *why = sync_options_find_owner(t->o);
+	const char *why = sync_request_find_owner(t->o);
 
 	if (why != NULL && getenv("RAFTFS_SYNC_SERVICE") == NULL) // NOLINT(concurrency-mt-unsafe)
 		refuse_value(t, OPT_OWNER, why);
@@ -166,7 +128,7 @@ static void take_connection(struct taking *t)
 
 static void take_values(struct taking *t)
 {
-	struct sync_options *o = t->o;
+	struct sync_request *o = t->o;
 
 	o->commands[SYNC_CHECK] = take_command(t, OPT_CHECK);
 	o->commands[SYNC_RELOAD] = take_command(t, OPT_EXEC);
@@ -234,28 +196,29 @@ static int take_key(struct ctl *ctl, const char *text, char key[FS_PATH_BYTES_MA
 	return ctl_check_new_key(ctl, n > FS_PATH_BYTES_MAX ? text : key);
 }
 
-int sync_options_take(struct ctl *ctl, struct sync_options *o)
+int sync_options_take(struct ctl *ctl, struct settings_file *file, struct sync_request *o)
 {
 	const struct ctl_args *a = &ctl->args;
-	struct taking t = {.ctl = ctl, .o = o};
+	struct taking t = {.ctl = ctl, .file = file, .o = o};
 	struct rfs_err err = {0};
 	const char *key;
 
-	*o = (struct sync_options){.owner = {COPY_SAME_ID, COPY_SAME_ID},
-	                           .file = {ctl_args_option(a, OPT_SETTINGS), ctl}};
-	if (a->n_operands == 1 || (a->n_operands == 0 && o->file.path == NULL))
+	*file = (struct settings_file){ctl_args_option(a, OPT_SETTINGS), .ctl = ctl};
+	*o = (struct sync_request){.owner = {COPY_SAME_ID, COPY_SAME_ID},
+	                           .has_settings_file = file->path != NULL};
+	if (a->n_operands == 1 || (a->n_operands == 0 && file->path == NULL))
 		return ctl_usage_error(ctl, "too few arguments", NULL);
 	for (size_t i = 0; i < a->n_given; i++)
 		if (a->given[i].value[0] != '\0' &&
 		    ctl_args_repeated(a, a->given[i].option->id, 1) != NULL)
 			return ctl_error(ctl, CTL_USAGE, "sync: --%s was given more than once",
 			                 option_name(a->given[i].option->id));
-	if (o->file.path != NULL && settings_file_read(&o->file, a->command, &err) != 0)
+	if (file->path != NULL && settings_file_read(file, a->command, &err) != 0)
 		return ctl_print_failure(ctl, &err);
 	key = a->n_operands > 0 ? a->operands[0] : text_of(&t, OPT_KEY);
 	o->dir = a->n_operands > 0 ? a->operands[1] : text_of(&t, OPT_DIR);
 	if (key == NULL || o->dir == NULL)
-		return ctl_error(ctl, CTL_USAGE, "%s needs a line such as '%s'", o->file.path,
+		return ctl_error(ctl, CTL_USAGE, "%s needs a line such as '%s'", file->path,
 		                 key == NULL ? "key = nginx" : "dir = /etc/nginx/site");
 	if (o->dir[0] == '\0')
 		return ctl_usage_error(

@@ -1,13 +1,19 @@
-/* Formats the status of synced directories as text and as JSON. */
+/* Prints the status of synced directories as text and as JSON. */
 #include "rollout.h"
 
-#include <errno.h>
-#include <inttypes.h>
 #include <string.h>
 #include "../../base/text.h"
 #include "../core/json_text.h"
 #include "../core/offer.h"
-#include "../../cluster/dirs.h"
+
+int rollout_find(struct ctl *ctl, const char *key, bool needs_all, struct sync_summaries *all)
+{
+	const struct rollout_search search = {key, needs_all, ctl->args.command->name};
+	struct failure f = {0};
+
+	(void)rollout_read(ctl->cluster, &search, all, &ctl->dialog, &f);
+	return ctl_report(ctl, &f);
+}
 
 int rollout_fail_without_hosts(const struct ctl *ctl, const char *key)
 {
@@ -17,64 +23,7 @@ int rollout_fail_without_hosts(const struct ctl *ctl, const char *key)
 	                 key[0] != '\0' ? key : "a directory", key[0] != '\0' ? key : "KEY");
 }
 
-struct shell_line rollout_command(const char *verb, const char *key)
-{
-	return SHELL_LINE("raftctl", "rollout", verb, shell_key(key).text);
-}
-
 /* ---- the rollout status as text ---- */
-
-void rollout_put_host(struct buf *out, const struct sync_summary *s, const struct sync_host *h)
-{
-	const struct sync_reason reason = sync_host_reason(s, h);
-
-	text_put_escaped(out, h->name, strlen(h->name));
-	buf_printf(out, ": %s%s", sync_result_name(sync_host_result(s, h)),
-	           reason.text[0] != '\0' ? ": " : "");
-	text_put_printable(out, reason.text, strlen(reason.text));
-	buf_put_u8(out, 0);
-	out->len--;
-}
-
-void rollout_put_state(struct buf *out, const struct sync_summary *s)
-{
-	const size_t n_ok = sync_count_hosts(s, SYNC_HOST_OK);
-
-	text_put_escaped(out, s->key, strlen(s->key));
-	buf_printf(out, ": version %" PRIu64, s->head.version.number);
-	if (s->state == SYNC_STATE_REJECTED)
-		buf_printf(out, " is rejected");
-	else if (s->state == SYNC_STATE_NO_HOSTS)
-		buf_printf(out, " is the newest version, but all hosts are down");
-	else if (s->state == SYNC_STATE_INCOMPLETE &&
-	         sync_count_hosts(s, SYNC_HOST_STOPPED) == s->n_up)
-		buf_printf(out,
-		           " was copied to the hosts, but the service is not running on any host");
-	else
-		buf_printf(out, " runs on %zu of %zu host%s%s", n_ok, s->board.n,
-		           s->board.n == 1 ? "" : "s",
-		           s->state == SYNC_STATE_RUNNING ? " so far" : "");
-}
-
-void rollout_put_obstacle(struct buf *out, const struct sync_summary *s)
-{
-	static const char *const reasons[] = {
-	        [SYNC_WAITS_FOR_TEST] = "which holds an update slot",
-	        [SYNC_WAITS_FOR_CANARY] = "the canary",
-	        [SYNC_WAITS_FOR_FIRST] = "which must test the version first",
-	        [SYNC_WAITS_FOR_REPORT] = "whose status report is missing",
-	        [SYNC_WAITS_FOR_LOST] = "which went down during its test",
-	        [SYNC_WAITS_FOR_BROKEN] = "whose service is broken",
-	};
-	const struct sync_host *h = s->obstacle.host;
-
-	buf_printf(out, "%s for ",
-	           s->is_blocked ? "all new versions are waiting" : "the rollout is waiting");
-	text_put_escaped(out, h->name, strlen(h->name));
-	buf_printf(out, ", %s", reasons[s->obstacle.kind]);
-	if (s->obstacle.kind == SYNC_WAITS_FOR_CANARY && h->report.canary_ms > 0)
-		buf_printf(out, " (canary-time is %g s)", (double)h->report.canary_ms / 1000);
-}
 
 void rollout_print_obstacle(struct ctl *ctl, const struct sync_summary *s, FILE *to)
 {
@@ -105,18 +54,6 @@ void rollout_print_obstacle(struct ctl *ctl, const struct sync_summary *s, FILE 
 		                      "the host from the rollout");
 }
 
-static const char *explain_missing(struct ctl *ctl, const char *key)
-{
-	struct fs_attr attr;
-	const int rc = cluster_resolve(ctl->cluster, key, strlen(key), &attr);
-
-	if (rc == 0)
-		return S_ISDIR(attr.mode) ? "the directory is too large to sync"
-		                          : "this path is not a directory";
-	return rc == -ENOENT || rc == -ENOTDIR ? "the directory is missing"
-	                                       : "the directory cannot be read";
-}
-
 void rollout_print_state(struct ctl *ctl, const struct sync_summary *s)
 {
 	struct buf line = {0};
@@ -124,42 +61,12 @@ void rollout_print_state(struct ctl *ctl, const struct sync_summary *s)
 	if (s->state == SYNC_STATE_MISSING) {
 		text_put_escaped(&line, s->key, strlen(s->key));
 		buf_printf(&line, ": %s, so the hosts keep the files that they already have",
-		           explain_missing(ctl, s->key));
+		           rollout_explain_missing(ctl->cluster, s->key));
 	} else {
 		rollout_put_state(&line, s);
 	}
 	buf_printf(&line, "\n");
 	ctl_print_buf(&line);
-}
-
-static const char *explain_read_error(int rc)
-{
-	if (rc == -EAGAIN)
-		return "the synced files or the hosts' status reports kept changing during the "
-		       "read";
-	if (rc == -E2BIG)
-		return SYNC_BOARDS " has too many entries";
-	return cluster_is_unanswered(rc) ? "the leader did not respond in time" : rfs_strerror(rc);
-}
-
-void rollout_put_search_error(struct buf *out, int rc)
-{
-	buf_printf(out, "cannot list all synced directories: %s", explain_read_error(rc));
-}
-
-void rollout_put_unread(struct buf *out, const struct sync_summary *s)
-{
-	text_put_escaped(out, s->key, strlen(s->key));
-	if (s->error != 0)
-		buf_printf(out, ": cannot read the rollout status: %s",
-		           explain_read_error(s->error));
-	else
-		buf_printf(out,
-		           ": skipped the status reports of %s, because raftctl reads the reports "
-		           "of at most %u hosts",
-		           text_count(s->board.n_unread, "host that is down", "hosts that are down")
-		                   .text,
-		           SYNC_HOSTS_MAX);
 }
 
 /* ---- as JSON ---- */

@@ -1,16 +1,11 @@
 /* The command 'raftctl rollout', which shows and controls the rollouts on the hosts that run 'raftctl sync'. */
 #include <errno.h>
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 #include "../../base/text.h"
 #include "../../sync/forget.h"
-#include "../core/confirm.h"
 #include "../core/offer.h"
-#include "../../cluster/cluster.h"
-#include "../core/failed.h"
 #include "../keys/calls/take_key.h"
-#include "cluster_calls.h"
 #include "rollout.h"
 
 enum verb { STATUS, WAIT, RETRY, URGENT, FORGET, VERBS };
@@ -75,13 +70,10 @@ static int show_rollouts(struct rollout_wait *w)
 
 static int give_order(struct ctl *ctl, const struct sync_summary *s, enum sync_order_kind kind)
 {
-	const struct sync_cluster cluster = ctl_sync_cluster(ctl);
-	const int rc = s->state != SYNC_STATE_MISSING
-	                       ? sync_tree_give_order(&cluster, &s->head, kind)
-	                       : -ENOENT;
+	struct failure f = {0};
 
-	if (rc != 0)
-		return ctl_failed(ctl, s->key, rc, true);
+	if (rollout_give_order(ctl->cluster, s, kind, &f) != 0)
+		return ctl_report(ctl, &f);
 	if (ctl->args.json)
 		ctl_json_print(ctl_json_with_path("key", s->key, json_pack("{s:b}", "done", true)));
 	else if (s->n_up == 0)
@@ -98,101 +90,46 @@ static int give_order(struct ctl *ctl, const struct sync_summary *s, enum sync_o
 		            "The hosts that do not have the newest version will now test it%s. To "
 		            "see the results",
 		            kind == SYNC_URGENT ? " all at once" : "");
+	if (s->n_up == 0)
+		(void)rollout_fail_without_hosts(ctl, s->key);
 	return CTL_DONE;
-}
-
-static bool is_named(const struct ctl *ctl, const char *host)
-{
-	for (size_t i = 2; i < ctl->args.n_operands; i++)
-		if (strcmp(ctl->args.operands[i], host) == 0)
-			return true;
-	return false;
-}
-
-static int remove_reports(struct ctl *ctl, const struct sync_summary *s)
-{
-	const struct sync_cluster cluster = ctl_sync_cluster(ctl);
-	struct sync_host *hosts[CTL_OPERANDS_MAX];
-	size_t n = 0;
-	int rc;
-
-	_Static_assert(CTL_OPERANDS_MAX <= SYNC_FORGET_MAX,
-	               "all named hosts must fit into one transaction");
-	for (size_t i = 0; i < s->board.n; i++)
-		if (is_named(ctl, s->board.hosts[i]->name))
-			hosts[n++] = s->board.hosts[i];
-	rc = sync_forget_hosts(&cluster, s->key, &s->board, hosts, n);
-	if (rc == RFS_EPRECONDITION)
-		return ctl_error(ctl, CTL_NO,
-		                 "the hosts' status reports for %s changed while this command ran. "
-		                 "Run the command again",
-		                 s->key);
-	return rc == 0 ? CTL_DONE : ctl_failed(ctl, SYNC_BOARDS, rc, true);
 }
 
 static int forget_hosts(struct ctl *ctl, struct sync_summary *s)
 {
 	const bool was_rejected = s->state == SYNC_STATE_REJECTED;
+	struct failure f = {0};
 	bool lifts;
-	int status;
 
-	for (size_t i = 2; i < ctl->args.n_operands; i++) {
-		const char *name = ctl->args.operands[i];
-		struct sync_host *h = sync_board_find(&s->board, name);
-
-		if (h == NULL)
-			return ctl_error(ctl, CTL_NO,
-			                 "the host %s has not reported that it syncs %s", name,
-			                 s->key);
-		if (sync_host_is_up(h))
-			return ctl_error(
-			        ctl, CTL_NO,
-			        "%s is still syncing %s. Stop 'raftctl sync' on that host first",
-			        name, s->key);
-		h->report = (struct sync_report){0};
-	}
-	sync_summary_judge(s, 0);
+	_Static_assert(CTL_OPERANDS_MAX <= SYNC_FORGET_MAX,
+	               "all named hosts must fit into one transaction");
+	if (rollout_forget(ctl->cluster, s, ctl->args.operands + 2, ctl->args.n_operands - 2,
+	                   &ctl->dialog, &f) != 0)
+		return ctl_report(ctl, &f);
 	lifts = was_rejected && s->state != SYNC_STATE_REJECTED;
-	status = lifts ? ctl_confirm(ctl, "the newest version was rejected because it failed on a "
-	                                  "host that you are removing. After the removal, another "
-	                                  "host will load that version")
-	               : CTL_DONE;
-	if (status == CTL_DONE)
-		status = remove_reports(ctl, s);
-	if (status == CTL_DONE && ctl->args.json)
+	if (ctl->args.json)
 		ctl_json_print(ctl_json_with_path("key", s->key,
 		                                  json_pack("{s:b}", "lifts_rejection", lifts)));
-	else if (status == CTL_DONE && lifts)
+	else if (lifts)
 		text_print(stdout,
 		           "%s: version %" PRIu64
 		           " is no longer rejected, so the other hosts will test it\n",
 		           s->key, s->head.version.number);
-	return status;
+	return CTL_DONE;
 }
 
-/* Run the subcommand `retry`, `urgent` or `forget`. Do so even if no host has reported that it syncs `key`, because
- * such a host may still exist. A host without write access to .raftfs-sync cannot report its status, but it still
- * syncs, and obeys `retry` and `urgent`. */
 static int steer_rollout(struct rollout_wait *w, enum verb verb, char *key)
 {
-	const struct sync_cluster cluster = ctl_sync_cluster(w->ctl);
 	struct sync_summary s = {.key = key};
-	bool is_synced = w->all.n == 0;
-	int rc, status;
+	struct failure f = {0};
+	int status;
 
-	for (size_t i = 0; i < w->all.n; i++)
-		is_synced |= strcmp(w->all.at[i].key, key) == 0;
-	if (!is_synced)
-		return ctl_error(w->ctl, CTL_NO,
-		                 "this command needs the exact directory that the hosts sync. They "
-		                 "sync %s, not %s",
-		                 w->all.at[0].key, key);
-	if ((rc = sync_summary_read(&cluster, &s, 0)) != 0)
-		return ctl_failed(w->ctl, key, rc, false);
-	status = verb == FORGET ? forget_hosts(w->ctl, &s)
-	                        : give_order(w->ctl, &s, verb == RETRY ? SYNC_RETRY : SYNC_URGENT);
-	if (status == CTL_DONE && verb != FORGET && s.n_up == 0)
-		(void)rollout_fail_without_hosts(w->ctl, key);
+	if (rollout_read_exactly(w->ctl->cluster, &w->all, &s, &f) != 0)
+		status = ctl_report(w->ctl, &f);
+	else if (verb == FORGET)
+		status = forget_hosts(w->ctl, &s);
+	else
+		status = give_order(w->ctl, &s, verb == RETRY ? SYNC_RETRY : SYNC_URGENT);
 	sync_summary_clear(&s);
 	return status;
 }

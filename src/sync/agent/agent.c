@@ -1,5 +1,5 @@
 /* The agent's main loop. agent_priv.h describes one iteration, which is called a round. */
-#include "../agent.h"
+#include "../sync.h"
 
 #include <errno.h>
 #include <string.h>
@@ -13,8 +13,9 @@ static bool is_under_way(enum round_outcome outcome)
 
 static bool is_closed(const struct agent *a)
 {
-	return sync_ask(a->s->cluster, &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(a->s->key)},
-	                NULL) == -EACCES;
+	return cluster_ask(a->s->cluster,
+	                   &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(a->s->key)},
+	                   NULL) == -EACCES;
 }
 
 /* After `raftctl destroy` removed files from the cluster, also erase them from this host's local copies of old

@@ -5,6 +5,7 @@
 #include <xxhash.h>
 #include "../../base/mem.h"
 #include "../../base/text.h"
+#include "../../cluster/batch.h"
 #include "../../model/acl.h"
 
 _Static_assert(SYNC_PIECE_BYTES % DISK_BLOCK_BYTES == 0, "see blob_hash()");
@@ -79,11 +80,10 @@ static int write_piece(void *download, const struct sync_file *file, uint64_t of
 
 /* Reduce the group bits of *mode to the permissions that the file's ACL gives the owning group. This is needed because
  * the group bits of a file with an ACL show the ACL's mask, which can allow more. */
-static int limit_to_acl(const struct sync_call *call, uint32_t *mode)
+static int limit_to_acl(const struct fs_result *res, uint32_t *mode)
 {
 	struct acl acl;
-	const int rc =
-	        call->res.err != 0 ? call->res.err : acl_get(&acl, call->data.data, call->data.len);
+	const int rc = res->err != 0 ? res->err : acl_get(&acl, res->data, res->data_len);
 
 	for (uint32_t i = 0; rc == 0 && i < acl.n; i++)
 		if (acl.entries[i].tag == ACL_GROUP_OBJ)
@@ -95,27 +95,25 @@ static int limit_to_acl(const struct sync_call *call, uint32_t *mode)
 
 static int read_acls(const struct fetch *f, const struct sync_tree *t)
 {
-	struct sync_call *calls = mem_calloc(SYNC_CALLS_MAX, sizeof(*calls));
-	struct entry *entries[SYNC_CALLS_MAX];
+	struct cluster_batch batch = {0};
+	struct entry *entries[BATCH_CALLS_MAX];
 	int rc = 0;
 
 	for (const struct sync_file *file = t->files; rc == 0 && file < t->files + t->n;) {
-		size_t n = 0;
-
-		for (; n < SYNC_CALLS_MAX && file < t->files + t->n; file++) {
+		for (; batch.n < BATCH_CALLS_MAX && file < t->files + t->n; file++) {
 			if (file->attr.mode == attributes_limit_group(file->attr.mode))
 				continue;
-			entries[n] = manifest_find(&f->files, file->path);
-			calls[n++].op =
-			        (struct fs_op){FS_OP_GETXATTR, .ino = file->attr.ino, .at = t->at,
-			                       .xattr.name = FS_STR(ACL_XATTR_ACCESS)};
+			entries[batch.n] = manifest_find(&f->files, file->path);
+			cluster_batch_send(f->cluster, &batch,
+			                   &(struct fs_op){FS_OP_GETXATTR, .ino = file->attr.ino,
+			                                   .at = t->at,
+			                                   .xattr.name = FS_STR(ACL_XATTR_ACCESS)});
 		}
-		f->cluster->ask(f->cluster->ctx, calls, n);
-		for (size_t i = 0; rc == 0 && i < n; i++)
-			rc = limit_to_acl(&calls[i], &entries[i]->source_mode);
+		cluster_batch_wait(f->cluster, &batch);
+		for (size_t i = 0; rc == 0 && i < batch.n; i++)
+			rc = limit_to_acl(&batch.calls[i].result, &entries[i]->source_mode);
+		cluster_batch_clear(&batch);
 	}
-	sync_calls_free(calls, SYNC_CALLS_MAX);
-	free(calls);
 	return rc;
 }
 

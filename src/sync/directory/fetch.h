@@ -7,7 +7,7 @@
 #include "attributes.h"
 
 struct fetch {
-	const struct sync_cluster *cluster;
+	struct cluster *cluster;
 	const struct sync_tree *tree;
 	const struct state_dir *state;
 	struct copies *copies;

@@ -32,7 +32,7 @@ void state_log(const struct state_dir *s, const char *fmt, ...)
 	va_start(ap, fmt);
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
-	text_print(stderr, "raftctl: %s: %s\n", s->key, text);
+	dialog_warn(s->log, "%s: %s", s->key, text);
 }
 
 /* ---- choosing the location of the state directory ---- */

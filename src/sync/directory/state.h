@@ -17,7 +17,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
-#include "../../base/err.h"
+#include "../../base/dialog.h"
 
 #define STATE_NAME ".raftctl-sync"
 /* The temporary name of a file that sync is writing into the local directory. */
@@ -30,8 +30,9 @@
 
 struct state_dir {
 	/* The path of the synced directory in the cluster. state_log() prefixes each message with it. The caller sets
-	 * this member. */
+	 * this member and the next. */
 	const char *key;
+	const struct dialog *log; /* gets those messages */
 	char dir[PATH_MAX];       /* the local directory, without symbolic links */
 	char path[PATH_MAX + 32]; /* the path of the state directory */
 	/* The topmost directory in the path `dir` that state_open() had to create, or "". */

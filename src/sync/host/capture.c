@@ -59,10 +59,10 @@ static void read_pending(struct capture *c)
 	}
 }
 
-void capture_turn(struct capture *c, struct ctl *ctl, uint64_t ms)
+void capture_turn(struct capture *c, struct connection *connection, uint64_t ms)
 {
-	runner_turn(ctl, c->fd >= 0 ? 0 : ms);
-	if (c->fd >= 0 && connection_poll(ctl->connection, c->fd, TURN_MS) != 0)
+	runner_turn(connection, c->fd >= 0 ? 0 : ms);
+	if (c->fd >= 0 && connection_poll(connection, c->fd, TURN_MS) != 0)
 		read_pending(c);
 }
 

@@ -3,7 +3,7 @@
 #ifndef RFS_SYNC_HOST_CAPTURE_H
 #define RFS_SYNC_HOST_CAPTURE_H
 
-#include "../../raftctl/core/ctl.h"
+#include "../../cluster/local/connection.h"
 
 struct capture {
 	/* The read end of the pipe, or -1 if there is nothing more to read. */
@@ -16,7 +16,7 @@ struct capture {
  * collected in `text`, which must stay valid until capture_end(). */
 int capture_begin(struct capture *c, char *text, size_t size);
 /* Run the event loop once, like runner_turn(), and read any new output of the command. */
-void capture_turn(struct capture *c, struct ctl *ctl, uint64_t ms);
+void capture_turn(struct capture *c, struct connection *connection, uint64_t ms);
 /* NUL-terminate the captured text. Call this after the command has exited.
  *
  * If the command started a daemon, the daemon may keep writing to the pipe. With `logs_rest`, that output is copied to

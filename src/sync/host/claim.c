@@ -7,10 +7,10 @@
 #include <xxhash.h>
 #include "../../base/clock.h"
 #include "../directory/aside.h"
-#include "../../raftctl/sync/consent.h"
 #include "../directory/drift.h"
 #include "../directory/migrate.h"
 #include "../directory/upkeep.h"
+#include "consent.h"
 
 #define LOCK_POLL_MS 20u
 
@@ -43,8 +43,8 @@ static bool has_files_for_service(struct machine *m)
 static int take_locks(struct machine *m, struct rfs_err *err)
 {
 	const struct state_dir *s = &m->state;
-	const bool prepares = m->options.mode == SYNC_PREPARE;
-	const uint64_t end_ms = clock_mono_ms() + m->ctl->cluster->timeout_ms;
+	const bool prepares = m->request.mode == SYNC_PREPARE;
+	const uint64_t end_ms = clock_mono_ms() + m->cluster->timeout_ms;
 	int rc = prepares ? 0 : state_lock(s, STATE_AGENT);
 
 	if (rc == -EAGAIN)
@@ -59,7 +59,7 @@ static int take_locks(struct machine *m, struct rfs_err *err)
 			        err, -EBUSY,
 			        "another sync manages %s, but has not loaded a version yet",
 			        s->dir);
-		cluster_turn(m->ctl->cluster, LOCK_POLL_MS);
+		cluster_turn(m->cluster, LOCK_POLL_MS);
 	}
 	return state_explain(s, rc, "lock", err);
 }
@@ -70,7 +70,7 @@ static int open_and_lock(struct machine *m, struct rfs_err *err)
 	int rc;
 
 	/* Retry if another process replaced or moved the state file while this process was waiting for the lock. */
-	while ((rc = state_open(s, m->options.dir, m->options.is_in_place, err)) == 0 &&
+	while ((rc = state_open(s, m->request.dir, m->request.is_in_place, err)) == 0 &&
 	       (rc = take_locks(m, err)) == 0 && !state_is_at_path(s) && !interrupts_pending())
 		state_close(s);
 	return rc != 0 ? rc : load_state(m, err);
@@ -93,7 +93,7 @@ static int replace_state(struct machine *m, int from, struct rfs_err *err)
 static bool has_written_state(const struct machine *m)
 {
 	if (m->view.copies.pack.sequence == 0)
-		return !migrate_is_due(&m->state) || m->options.service != NULL;
+		return !migrate_is_due(&m->state) || m->request.service != NULL;
 	return m->view.copies.uid == geteuid();
 }
 
@@ -123,7 +123,7 @@ static int open_state(struct machine *m, struct rfs_err *err)
 		rc = replace_state(m, m->removed_state_fd, err);
 	if (rc == 0 && migrate_is_due(s))
 		rc = state_explain(s, migrate_dir(&m->view), "upgrade the layout of", err);
-	if (rc == 0 && m->options.is_in_place && !s->is_shared)
+	if (rc == 0 && m->request.is_in_place && !s->is_shared)
 		rc = share_dir(m, err);
 	return rc;
 }
@@ -141,7 +141,7 @@ static int save_stored(struct machine *m, struct rfs_err *err)
 
 static int bind_to_key(struct machine *m, const struct consent *consent, struct rfs_err *err)
 {
-	const uint64_t key = XXH3_64bits(m->options.key, strlen(m->options.key));
+	const uint64_t key = XXH3_64bits(m->request.key, strlen(m->request.key));
 	struct copies *c = &m->view.copies;
 	const bool has_changed = c->key != 0 && c->key != key;
 
@@ -173,7 +173,7 @@ static void recognize_dir(struct machine *m)
 
 int claim_dir(struct machine *m, struct rfs_err *err)
 {
-	const struct consent consent = {m->ctl, &m->options, &m->view};
+	const struct consent consent = {m->caller, &m->request, &m->view};
 	struct view *v = &m->view;
 	struct stat st;
 	int rc = open_state(m, err);
@@ -271,7 +271,7 @@ int claim_restore_dir(struct machine *m, struct rfs_err *err)
 		return 0;
 	/* The agent reloads the service when it has an update slot. After --prepare, the service starts with the right
 	 * files, but without the changes that --exec made to them (reloaded_hash != 0). */
-	if (m->options.mode != SYNC_PREPARE || m->view.copies.reloaded_hash != 0)
+	if (m->request.mode != SYNC_PREPARE || m->view.copies.reloaded_hash != 0)
 		m->stored.is_edited = 1;
 	return save_stored(m, err);
 }

@@ -46,65 +46,69 @@ static struct connection_files hash_files(const struct sync_connection *c,
 	return f;
 }
 
-static void find_cluster_file(const struct ctl *ctl, char path[CONFIG_PATH_MAX])
+static void find_cluster_file(const struct sync_caller *caller, char path[CONFIG_PATH_MAX])
 {
-	if (config_find(ctl->args.target.file, path, &(struct rfs_err){0}) != 0)
+	if (config_find(caller->target->file, path, &(struct rfs_err){0}) != 0)
 		path[0] = '\0';
 }
 
-int sync_connection_open(struct sync_connection *c, struct ctl *ctl, struct rfs_err *err)
+int sync_connection_open(struct sync_connection *c, const struct sync_caller *caller,
+                         struct rfs_err *err)
 {
+	struct connection *connection = caller->connection;
 	int rc;
 
-	if (c->is_outdated && ctl->cluster->client != NULL) {
-		ctl_warn(ctl, "the cluster file or the certificate was replaced; reconnecting");
-		connection_close(ctl->connection);
+	if (c->is_outdated && connection_is_open(connection)) {
+		dialog_warn(caller->dialog,
+		            "the cluster file or the certificate was replaced; reconnecting");
+		connection_close(connection);
 	}
-	if (ctl->cluster->client != NULL && c->reloaded_ms != 0)
+	if (connection_is_open(connection) && c->reloaded_ms != 0)
 		return 0;
-	if (ctl->shell == NULL)
-		ctl->connection->tls_settled = false;
-	if ((rc = ctl_open(ctl, err)) != 0)
+	if (!caller->shares_connection)
+		connection->tls_settled = false;
+	if (!connection_is_open(connection) &&
+	    (rc = connection_open(connection, caller->target, err)) != 0)
 		return rc;
 	*c = (struct sync_connection){.reloaded_ms = clock_mono_ms(),
 	                              .connected_ms = clock_mono_ms()};
-	find_cluster_file(ctl, c->cluster_file);
-	c->opened = c->latest = hash_files(c, &ctl->connection->tls_files);
+	find_cluster_file(caller, c->cluster_file);
+	c->opened = c->latest = hash_files(c, &caller->connection->tls_files);
 	return 0;
 }
 
 /* Whether sync can safely reconnect with the current cluster file and certificate. Returns false if one of these files
  * is missing or half-written, because the failed reconnect would make sync exit. Also returns false if config_find()
  * chooses a cluster file at a different path than before, because that file may describe another cluster. */
-static bool are_files_usable(const struct sync_connection *c, struct ctl *ctl)
+static bool are_files_usable(const struct sync_connection *c, const struct sync_caller *caller)
 {
-	struct ctl *second = ctl_new_second(ctl);
+	struct connection *trial = connection_new(0, caller->dialog);
 	char path[CONFIG_PATH_MAX];
 	bool are_usable;
 
-	second->args = ctl->args;
-	find_cluster_file(ctl, path);
-	are_usable =
-	        strcmp(path, c->cluster_file) == 0 && ctl_open(second, &(struct rfs_err){0}) == 0;
-	ctl_free_second(ctl, second);
+	find_cluster_file(caller, path);
+	are_usable = strcmp(path, c->cluster_file) == 0 &&
+	             connection_open(trial, caller->target, &(struct rfs_err){0}) == 0;
+	connection_free(trial);
 	return are_usable;
 }
 
-static bool needs_new_client(struct sync_connection *c, struct ctl *ctl, uint64_t now_ms)
+static bool needs_new_client(struct sync_connection *c, const struct sync_caller *caller,
+                             uint64_t now_ms)
 {
 	const struct connection_files before = c->latest;
 	struct client_info info;
 
-	client_get_info(ctl->cluster->client, &info);
+	client_get_info(caller->connection->cluster.client, &info);
 	if (info.connected)
 		c->connected_ms = now_ms;
-	c->latest = hash_files(c, &ctl->connection->tls_files);
+	c->latest = hash_files(c, &caller->connection->tls_files);
 	if (c->latest.identity != before.identity || c->latest.renewable != before.renewable)
 		return false; /* a file has just changed, and may be incomplete; check again later */
 	return (c->latest.identity != c->opened.identity ||
 	        (c->latest.renewable != c->opened.renewable &&
 	         now_ms >= c->connected_ms + OUTAGE_MS)) &&
-	       are_files_usable(c, ctl);
+	       are_files_usable(c, caller);
 }
 
 static void reload_certificate(struct tls_context *tls)
@@ -115,20 +119,18 @@ static void reload_certificate(struct tls_context *tls)
 		(void)tls_context_reload(tls, &(struct rfs_err){0});
 }
 
-bool sync_connection_refresh(struct sync_connection *c, struct ctl *ctl)
+bool sync_connection_refresh(struct sync_connection *c, const struct sync_caller *caller)
 {
 	const uint64_t now_ms = clock_mono_ms();
 
-	/* Never replace the connection if sync runs in raftctl's interactive shell, because the shell manages the
-	 * connection. */
-	if (ctl->shell == NULL && now_ms >= c->inspected_ms + INSPECT_MS) {
+	if (!caller->shares_connection && now_ms >= c->inspected_ms + INSPECT_MS) {
 		c->inspected_ms = now_ms;
-		c->is_outdated = needs_new_client(c, ctl, now_ms);
+		c->is_outdated = needs_new_client(c, caller, now_ms);
 	}
-	if (ctl->connection->tls != NULL && !c->is_outdated &&
+	if (caller->connection->tls != NULL && !c->is_outdated &&
 	    now_ms >= c->reloaded_ms + RELOAD_MS) {
 		c->reloaded_ms = now_ms;
-		reload_certificate(ctl->connection->tls);
+		reload_certificate(caller->connection->tls);
 	}
 	return c->is_outdated;
 }

@@ -2,7 +2,7 @@
 #ifndef RFS_SYNC_HOST_CONNECTION_H
 #define RFS_SYNC_HOST_CONNECTION_H
 
-#include "../../raftctl/core/ctl.h"
+#include "request.h"
 
 /* Hashes of the files that configure the connection, for detecting changes. */
 struct connection_files {
@@ -20,11 +20,12 @@ struct sync_connection {
 	bool is_outdated;
 };
 
-/* Connect `ctl` to the cluster. If it is already connected, reconnect only if sync_connection_refresh() has asked for that.
- * Errors: those of ctl_open(). */
-int sync_connection_open(struct sync_connection *c, struct ctl *ctl, struct rfs_err *err);
+/* Connect the caller to the cluster. If it is already connected, reconnect only if sync_connection_refresh() has asked
+ * for that. Errors: those of connection_open(). */
+int sync_connection_open(struct sync_connection *c, const struct sync_caller *caller,
+                         struct rfs_err *err);
 /* Call this regularly, to load a renewed certificate. Returns true if the cluster file or the TLS files have changed in
  * a way that requires a new client. The caller must then stop using the old client, and call sync_connection_open(). */
-bool sync_connection_refresh(struct sync_connection *c, struct ctl *ctl);
+bool sync_connection_refresh(struct sync_connection *c, const struct sync_caller *caller);
 
 #endif

@@ -6,11 +6,10 @@
 #include "../../base/clock.h"
 #include "../../process/runner/runner.h"
 #include "../directory/aside.h"
-#include "../../raftctl/sync/cluster_calls.h"
-#include "../../raftctl/sync/consent.h"
 #include "../directory/drift.h"
 #include "../directory/fetch.h"
 #include "../directory/upkeep.h"
+#include "consent.h"
 
 #define INSPECT_MS 1000u
 
@@ -22,7 +21,7 @@ void machine_log(const struct machine *m, const char *fmt, ...)
 	va_start(ap, fmt);
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
-	ctl_warn(m->ctl, "%s: %s", m->options.key, text);
+	dialog_warn(m->caller->dialog, "%s: %s", m->request.key, text);
 }
 
 static void shell_log(void *machine, bool is_error, const char *text)
@@ -32,12 +31,6 @@ static void shell_log(void *machine, bool is_error, const char *text)
 }
 
 /* ---- waiting ---- */
-
-static uint64_t shell_now_ms(void *machine)
-{
-	(void)machine;
-	return clock_mono_ms();
-}
 
 static bool has_lost_state(const struct machine *m)
 {
@@ -53,9 +46,9 @@ static void shell_wait(void *machine, uint64_t ms)
 		m->inspected_ms = now_ms;
 		m->is_damaged |= has_lost_state(m);
 	}
-	if (sync_connection_refresh(&m->connection, m->ctl) && !m->is_trial)
+	if (sync_connection_refresh(&m->files, m->caller) && !m->is_trial)
 		m->is_damaged = true;
-	(void)connection_poll(m->ctl->connection, -1, (int)(ms < INSPECT_MS ? ms : INSPECT_MS));
+	(void)connection_poll(m->connection, -1, (int)(ms < INSPECT_MS ? ms : INSPECT_MS));
 }
 
 static bool shell_must_stop(void *machine)
@@ -98,7 +91,7 @@ static int get_consent(struct machine *m, const struct manifest *wanted, struct 
 		        "or add --force to let sync move them to a backup",
 		        m->state.dir);
 	if (rc == 0)
-		rc = consent_to_names(&(struct consent){m->ctl, &m->options, &m->view}, wanted,
+		rc = consent_to_names(&(struct consent){m->caller, &m->request, &m->view}, wanted,
 		                      err);
 	if (rc == RFS_ECONFIG || rc == -ECANCELED)
 		m->refusal = *err;
@@ -112,12 +105,11 @@ static int shell_make_copy(void *machine, uint64_t copy, const struct sync_tree 
                            struct rfs_err *err)
 {
 	struct machine *m = machine;
-	const struct sync_cluster cluster = ctl_sync_cluster(m->ctl);
-	struct fetch f = {&cluster, t, &m->state, .copies = &m->view.copies};
+	struct fetch f = {m->cluster, t, &m->state, .copies = &m->view.copies};
 	int rc = fetch_names(&f, err);
 
 	if (rc == 0 && (rc = get_consent(m, &f.files, err)) == 0)
-		rc = fetch_contents(&f, m->options.owner, err);
+		rc = fetch_contents(&f, m->request.owner, err);
 	if (rc != 0) {
 		manifest_free(&f.files);
 		return rc;
@@ -150,12 +142,11 @@ static int show_copy(struct machine *m, uint64_t copy, enum view_purpose purpose
 static int shell_show(void *machine, uint64_t copy, bool is_trial, struct rfs_err *err)
 {
 	struct machine *m = machine;
-	int rc = is_trial ? state_explain(&m->state,
-	                                  rescuer_start(&m->rescuer, &m->view, &m->options),
-	                                  "update", err)
-	                  : 0;
+	int rc = is_trial ? rescuer_start(&m->rescuer, &m->view, &m->steps) : 0;
 
-	if (rc == 0 && (!m->is_shown || m->shown != copy))
+	if (rc != 0)
+		return state_explain(&m->state, rc, "update", err);
+	if (!m->is_shown || m->shown != copy)
 		rc = show_copy(m, copy, is_trial ? VIEW_TRIAL : VIEW_LASTING, err);
 	if (rc != 0)
 		return rc;
@@ -203,7 +194,7 @@ static void shell_keep_only(void *machine, const uint64_t *copies, size_t n)
 			c->at[i].number = COPY_RETIRED;
 	if (has_good) {
 		c->was_damaged = false;
-		m->view.is_forced = m->options.may_replace;
+		m->view.is_forced = m->request.may_replace;
 	}
 	rc = copies_sweep(c);
 	/* If the only version still stored is the one that last passed its test, no rollback will return to the files
@@ -285,7 +276,7 @@ static int check_copy(struct machine *m, uint64_t copy, uint64_t version, struct
 	const struct preview preview = {&m->view, copy};
 	int rc;
 
-	if (m->options.commands[SYNC_CHECK] == NULL)
+	if (m->request.commands[SYNC_CHECK] == NULL)
 		return 0;
 	rc = state_explain(&m->state, view_survey(&m->view), "read", err);
 	if (rc == 0 && geteuid() == 0 && preview_is_possible(&preview))
@@ -322,7 +313,7 @@ static int shell_run(void *machine, enum sync_step step, uint64_t copy,
 
 static void shell_log_health_output(void *machine)
 {
-	steps_print_health_output(&((struct machine *)machine)->steps);
+	steps_show_health_output(&((struct machine *)machine)->steps);
 }
 
 /* ---- the network ---- */
@@ -331,18 +322,17 @@ static void shell_note_reach(void *machine)
 {
 	struct machine *m = machine;
 
-	reach_note(&m->reach, m->ctl);
+	reach_note(&m->reach, m->connection);
 }
 
 static int shell_check_reach(void *machine, struct rfs_err *err)
 {
 	struct machine *m = machine;
 
-	return reach_check(&m->reach, m->ctl, err);
+	return reach_check(&m->reach, m->connection, err);
 }
 
 const struct sync_shell machine_shell = {
-        .now_ms = shell_now_ms,
         .wait = shell_wait,
         .must_stop = shell_must_stop,
         .must_abort = shell_must_abort,

@@ -1,5 +1,5 @@
-/* Implements the callbacks in src/sync/shell.h, through which the logic of `raftctl sync` (the *agent*) uses the disk,
- * the processes and the clock of this host. */
+/* Implements the callbacks in src/sync/shell.h, through which the logic of `raftctl sync` (the *agent*) uses the disk
+ * and the processes of this host. */
 #ifndef RFS_SYNC_HOST_MACHINE_H
 #define RFS_SYNC_HOST_MACHINE_H
 
@@ -10,14 +10,16 @@
 
 /* The `ctx` argument of the callbacks in machine_shell. */
 struct machine {
-	struct ctl *ctl;
-	struct sync_options options;
+	const struct sync_caller *caller;
+	struct connection *connection; /* the caller's */
+	struct cluster *cluster;       /* that of `connection` */
+	struct sync_request request;
 	struct state_dir state;
 	struct view view;
 	struct steps steps;
 	struct rescuer rescuer;
 	struct reach reach;
-	struct sync_connection connection;
+	struct sync_connection files;
 	struct sync_report stored;
 	/* The number of the stored version (copies.h) that the local directory contains. Valid if `is_shown`. */
 	uint64_t shown;

@@ -71,13 +71,13 @@ static enum mount_plan judge_unit(const char *text, enum mount_plan in_fstab)
 	return has_text(text, "FragmentPath=/etc/") ? MOUNT_PLAN_MANUAL : in_fstab;
 }
 
-enum mount_plan mount_plan_find(struct ctl *ctl, const char *path)
+enum mount_plan mount_plan_find(struct connection *c, const char *path)
 {
 	enum mount_plan plan = find_in_fstab(path);
 
 	if (plan != MOUNT_PLAN_AUTOMATIC && access("/run/systemd/system", F_OK) == 0) {
 		char *unit = systemctl_mount_unit(path),
-		     *text = systemctl_show(ctl, unit, properties);
+		     *text = systemctl_show(c, unit, properties);
 
 		plan = judge_unit(text, plan);
 		free(text);

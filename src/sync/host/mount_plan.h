@@ -2,7 +2,7 @@
 #ifndef RFS_SYNC_HOST_MOUNT_PLAN_H
 #define RFS_SYNC_HOST_MOUNT_PLAN_H
 
-#include "../../raftctl/core/ctl.h"
+#include "../../cluster/local/connection.h"
 
 enum mount_plan {
 	MOUNT_PLAN_NONE,
@@ -12,6 +12,6 @@ enum mount_plan {
 
 /* Returns whether and how a volume is configured to be mounted at `path`. `path` must be canonical, and nothing may be
  * mounted there yet. */
-enum mount_plan mount_plan_find(struct ctl *ctl, const char *path);
+enum mount_plan mount_plan_find(struct connection *c, const char *path);
 
 #endif

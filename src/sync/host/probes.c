@@ -174,20 +174,20 @@ static bool has_enough(const struct probes *all)
 	return reached.outgoing >= needed.outgoing && reached.incoming >= needed.incoming;
 }
 
-static void close_probes(struct probes *all, struct ctl *ctl)
+static void close_probes(struct probes *all, struct connection *c)
 {
 	for (size_t i = 0; i < all->plan->n_targets; i++)
 		if (all->each[i].net != NULL)
 			net_conn_close(all->each[i].net);
 	for (size_t i = 0; i < all->plan->n_targets; i++)
 		while (all->each[i].net != NULL)
-			cluster_turn(ctl->cluster, 0);
+			cluster_turn(&c->cluster, 0);
 }
 
-int probes_run(struct ctl *ctl, const struct probe_plan *plan, struct probe_result *result,
+int probes_run(struct connection *c, const struct probe_plan *plan, struct probe_result *result,
                struct rfs_err *err)
 {
-	const struct client_opts *opts = client_get_opts(ctl->cluster->client);
+	const struct client_opts *opts = client_get_opts(c->cluster.client);
 	const uint64_t end_ms = clock_mono_ms() + plan->limit_ms;
 	struct probes all = {
 	        .plan = plan,
@@ -202,11 +202,11 @@ int probes_run(struct ctl *ctl, const struct probe_plan *plan, struct probe_resu
 	*result = (struct probe_result){0};
 	schedule_probes(&all);
 	while (!has_enough(&all) && clock_mono_ms() < end_ms) {
-		dial_due_targets(&all, ctl->connection->loop);
-		cluster_turn(ctl->cluster, TURN_MS);
+		dial_due_targets(&all, c->loop);
+		cluster_turn(&c->cluster, TURN_MS);
 	}
 	result->reached = count_reached(&all);
-	close_probes(&all, ctl);
+	close_probes(&all, c);
 	if (result->reached.outgoing < plan->needed.outgoing)
 		return rfs_err_set(err, RFS_ENOQUORUM,
 		                   "this host can no longer reach the cluster: %s",

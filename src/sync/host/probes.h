@@ -4,7 +4,7 @@
 #ifndef RFS_SYNC_HOST_PROBES_H
 #define RFS_SYNC_HOST_PROBES_H
 
-#include "../../raftctl/core/ctl.h"
+#include "../../cluster/local/connection.h"
 
 struct probe_target {
 	raft_id id; /* the expected node id; 0: accept any node */
@@ -39,7 +39,7 @@ struct probe_result {
 
 /* Probe the targets repeatedly, until the counts in plan->needed are reached or plan->limit_ms has passed. Runs the
  * event loop. Returns RFS_ENOQUORUM on a timeout; `result` is valid in either case. */
-int probes_run(struct ctl *ctl, const struct probe_plan *plan, struct probe_result *result,
+int probes_run(struct connection *c, const struct probe_plan *plan, struct probe_result *result,
                struct rfs_err *err);
 
 #endif

@@ -7,7 +7,6 @@
 #include "../../base/process/inherited.h"
 #include "../../base/process/subprocess.h"
 #include "../../process/runner/runner.h"
-#include "steps.h"
 
 #define SOCKETS_MAX 256
 
@@ -27,16 +26,16 @@ static bool receive_byte(int channel)
 	return n == 1;
 }
 
-static void bring_back_good(struct view *view, const struct sync_options *options)
+static void bring_back_good(struct view *view, const struct steps *killed)
 {
-	static struct ctl offline;
+	const struct sync_caller offline = {connection_new(0, NULL), .dialog = killed->caller->log,
+	                                    .show_output = killed->caller->show_output};
 	const struct state_dir *state = view->state;
-	struct steps steps = {.ctl = &offline, .options = options, .state = state};
+	struct steps steps = {&offline, killed->request, .state = state};
 	struct sync_report stored;
 	struct rfs_err err = {0};
 	int rc;
 
-	ctl_init(&offline);
 	view_close(view);
 	if (view_open(view) != 0 ||
 	    !sync_report_parse(fs_str_of_buf(&view->copies.report), &stored))
@@ -47,8 +46,8 @@ static void bring_back_good(struct view *view, const struct sync_options *option
 		rc = steps_reload_good(&steps, stored.good.number, stored.health == SYNC_HEALTHY,
 		                       &err);
 	unit_lock_close(&steps.lock);
-	ctl_warn(&offline, "%s: sync was killed while it was testing a version on this host; %s",
-	         options->key, rc == 0 ? "restored the previous files" : err.msg);
+	state_log(state, "sync was killed while it was testing a version on this host; %s",
+	          rc == 0 ? "restored the previous files" : err.msg);
 }
 
 /* Close the sockets that this process inherited from sync, so that sync's connections to the cluster close when sync
@@ -62,8 +61,7 @@ static void close_sockets(int except)
 			(void)close(fd);
 }
 
-static _Noreturn void run_rescuer(int channel, struct view *view,
-                                  const struct sync_options *options)
+static _Noreturn void run_rescuer(int channel, struct view *view, const struct steps *steps)
 {
 	(void)setsid();
 	(void)prctl(PR_SET_NAME, "sync-rescuer");
@@ -79,11 +77,11 @@ static _Noreturn void run_rescuer(int channel, struct view *view,
 		_exit(1);
 	send_byte(channel);
 	if (!receive_byte(channel))
-		bring_back_good(view, options);
+		bring_back_good(view, steps);
 	_exit(0);
 }
 
-int rescuer_start(struct rescuer *r, struct view *view, const struct sync_options *options)
+int rescuer_start(struct rescuer *r, struct view *view, const struct steps *steps)
 {
 	int ends[2];
 	pid_t pid;
@@ -94,7 +92,7 @@ int rescuer_start(struct rescuer *r, struct view *view, const struct sync_option
 		return -errno;
 	(void)fflush(stdout);
 	if ((pid = subprocess_fork(0)) == 0)
-		run_rescuer(ends[1], view, options);
+		run_rescuer(ends[1], view, steps);
 	(void)close(ends[1]);
 	*r = (struct rescuer){pid, ends[0]};
 	if (receive_byte(r->channel))

@@ -4,16 +4,16 @@
 #ifndef RFS_SYNC_HOST_RESCUE_H
 #define RFS_SYNC_HOST_RESCUE_H
 
-#include "../../raftctl/sync/options.h"
 #include "../directory/view.h"
+#include "steps.h"
 
 struct rescuer {
 	pid_t pid; /* 0: no rescuer is running */
 	int channel;
 };
 
-/* Start a rescuer, unless one is already running. Returns 0 or -errno. */
-int rescuer_start(struct rescuer *r, struct view *view, const struct sync_options *options);
+/* Start a rescuer, unless one is already running. It runs the commands of `steps`. Returns 0 or -errno. */
+int rescuer_start(struct rescuer *r, struct view *view, const struct steps *steps);
 void rescuer_dismiss(struct rescuer *r);
 
 #endif

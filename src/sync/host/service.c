@@ -132,7 +132,7 @@ static bool is_unused(const char *text)
 }
 
 /* Returns the status of the worst unit among those that the property `name` lists, and whose names match `pattern`. */
-static struct unit_status inspect_listed(struct ctl *ctl, const char *text, const char *name,
+static struct unit_status inspect_listed(struct connection *c, const char *text, const char *name,
                                          const char *pattern)
 {
 	const struct fs_str value = find_value(text, name);
@@ -142,8 +142,8 @@ static struct unit_status inspect_listed(struct ctl *ctl, const char *text, cons
 	bool is_any_running = false;
 
 	for (const char *unit; (unit = systemctl_next_unit(&rest)) != NULL;) {
-		char *facts = fnmatch(pattern, unit, 0) == 0 ? systemctl_show(ctl, unit, properties)
-		                                             : NULL;
+		char *facts =
+		        fnmatch(pattern, unit, 0) == 0 ? systemctl_show(c, unit, properties) : NULL;
 		const struct unit_status status = parse_status(facts != NULL ? facts : "", unit);
 
 		restarts += status.restarts;
@@ -159,36 +159,36 @@ static struct unit_status inspect_listed(struct ctl *ctl, const char *text, cons
 	return worst;
 }
 
-bool service_is_host_stopping(struct ctl *ctl)
+bool service_is_host_stopping(struct connection *c)
 {
-	char *text = systemctl_show(ctl, NULL, "SystemState");
+	char *text = systemctl_show(c, NULL, "SystemState");
 	const bool is_stopping = has_value(text, "SystemState", "stopping");
 
 	free(text);
 	return is_stopping;
 }
 
-struct unit_status service_inspect(struct ctl *ctl, const char *unit)
+struct unit_status service_inspect(struct connection *c, const char *unit)
 {
 	struct unit_status status = {0};
 	char *text;
 
 	if (unit == NULL)
 		return status;
-	text = systemctl_show(ctl, unit, properties);
+	text = systemctl_show(c, unit, properties);
 	status = parse_status(text, unit);
 	if (status.state >= UNIT_RUNNING && is_wrapper(text)) {
-		struct unit_status part = inspect_listed(ctl, text, "ConsistsOf", "*.service");
+		struct unit_status part = inspect_listed(c, text, "ConsistsOf", "*.service");
 
 		memcpy(part.id, status.id, sizeof(part.id));
 		if (part.state >= status.state)
 			status = part;
 		/* A masked instance is no longer listed as a part. */
 		else if (part.state == UNIT_UNKNOWN &&
-		         inspect_listed(ctl, text, "Wants", "*@*.service").state == UNIT_MASKED)
+		         inspect_listed(c, text, "Wants", "*@*.service").state == UNIT_MASKED)
 			status.state = UNIT_MASKED;
 	} else if ((status.state == UNIT_STOPPED || status.state == UNIT_EXITED) &&
-	           inspect_listed(ctl, text, "TriggeredBy", "*.socket").state == UNIT_RUNNING) {
+	           inspect_listed(c, text, "TriggeredBy", "*.socket").state == UNIT_RUNNING) {
 		status.state = UNIT_RUNNING;
 	}
 	free(text);

@@ -3,7 +3,7 @@
 #ifndef RFS_SYNC_HOST_SERVICE_H
 #define RFS_SYNC_HOST_SERVICE_H
 
-#include "../../raftctl/core/ctl.h"
+#include "../../cluster/local/connection.h"
 
 #define UNIT_NAME_BYTES 256
 
@@ -30,8 +30,8 @@ struct unit_status {
 	bool has_running_part;
 };
 
-/* `unit` may be NULL. raftctl's event loop keeps running during the call. */
-struct unit_status service_inspect(struct ctl *ctl, const char *unit);
-bool service_is_host_stopping(struct ctl *ctl);
+/* `unit` may be NULL. The event loop keeps running during the call. */
+struct unit_status service_inspect(struct connection *c, const char *unit);
+bool service_is_host_stopping(struct connection *c);
 
 #endif

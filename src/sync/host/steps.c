@@ -12,8 +12,8 @@
 #include "../../base/shell_line.h"
 #include "../../base/process/subprocess.h"
 #include "../../process/runner/runner.h"
-#include "capture.h"
 #include "../directory/disk.h"
+#include "capture.h"
 
 #define GRACE_MS       2000u /* the time between SIGTERM and SIGKILL */
 #define UNIT_PAUSE_MS  200u
@@ -39,7 +39,8 @@ bool steps_must_abort(const struct steps *s)
 	const bool is_key = runner_stop_signal() == SIGINT || runner_stop_signal() == SIGQUIT;
 
 	if (interrupts_pending() && !is_key)
-		ctl_warn(s->ctl, "%s: stopping after the current test", s->options->key);
+		dialog_warn(s->caller->dialog, "%s: stopping after the current test",
+		            s->request->key);
 	interrupts_forget();
 	return is_key;
 }
@@ -63,49 +64,47 @@ static int prepare_process(void *attempt)
 
 static int start_command(struct attempt *a, int output)
 {
-	const struct sync_options *o = a->steps->options;
+	const struct sync_request *r = a->steps->request;
 	char *const argv[] = {"/bin/sh", "-c", (char *)a->command, NULL};
-	char *const variables[] = {mem_printf("RAFTFS_SYNC_KEY=%s", o->key),
+	char *const variables[] = {mem_printf("RAFTFS_SYNC_KEY=%s", r->key),
 	                           mem_printf("RAFTFS_SYNC_DIR=%s", a->steps->state->dir),
 	                           mem_printf("RAFTFS_SYNC_VERSION=%" PRIu64, a->version), NULL};
 	const struct runner_command command = {
 	        .argv = argv,
 	        .variables = variables,
 	        .mode = RUNNER_UNDISTURBED,
-	        .output = output >= 0                ? output
-	                  : a->steps->ctl->args.json ? STDERR_FILENO
-	                                             : 0,
-	        .stop_ms = clock_mono_ms() + o->test_timeout_ms,
+	        .output = output >= 0 ? output : a->steps->caller->output,
+	        .stop_ms = clock_mono_ms() + r->test_timeout_ms,
 	        .grace_ms = GRACE_MS,
 	        .prepare = prepare_process,
 	        .ctx = a,
 	};
-	const int rc = runner_start(a->steps->ctl, &command);
+	const int rc = runner_start(a->steps->caller->connection, &command);
 
 	for (char *const *v = variables; *v != NULL; v++)
 		free(*v);
 	return rc;
 }
 
-static void print_output(char *output)
+static void show_output(const struct steps *s, char *output)
 {
 	for (char *rest = output; rest != NULL && *rest != '\0';)
-		text_print(stderr, "%s\n", strsep(&rest, "\n"));
+		s->caller->show_output(strsep(&rest, "\n"));
 	output[0] = '\0';
 }
 
 static int explain_result(const struct attempt *a, const struct runner_result *r,
                           struct rfs_err *err)
 {
-	const struct sync_options *o = a->steps->options;
-	const char *name = a->name, *tail = o->reports_output ? a->output : "";
+	const struct sync_request *request = a->steps->request;
+	const char *name = a->name, *tail = request->reports_output ? a->output : "";
 
 	if (r->outcome == RUNNER_FAILED)
 		return rfs_err_set(err, -ECANCELED, "%s could not start: %s", name,
 		                   rfs_strerror(-r->status));
 	if (r->outcome == RUNNER_EXPIRED)
 		return rfs_err_set(err, -ECANCELED, "%s timed out after %g s", name,
-		                   (double)o->test_timeout_ms / 1000);
+		                   (double)request->test_timeout_ms / 1000);
 	if (r->status == 0)
 		return 0;
 	if (r->status == 127 && tail[0] == '\0')
@@ -118,7 +117,7 @@ static int explain_result(const struct attempt *a, const struct runner_result *r
 
 static int run_attempt(struct attempt *a, struct rfs_err *err)
 {
-	const bool captures = a->is_quiet || a->steps->options->reports_output;
+	const bool captures = a->is_quiet || a->steps->request->reports_output;
 	struct capture capture = {.fd = -1};
 	const int output = captures ? capture_begin(&capture, a->output, sizeof(a->output)) : -1;
 	bool is_stopped = must_end(a->steps, a->purpose);
@@ -128,7 +127,7 @@ static int run_attempt(struct attempt *a, struct rfs_err *err)
 	if (output >= 0)
 		(void)close(output);
 	while (rc == 0 && !runner_has_ended(&result)) {
-		capture_turn(&capture, a->steps->ctl, 1000);
+		capture_turn(&capture, a->steps->caller->connection, 1000);
 		if (must_end(a->steps, a->purpose) && !is_stopped) {
 			runner_set_deadlines(clock_mono_ms(), clock_mono_ms() + GRACE_MS);
 			is_stopped = true;
@@ -145,7 +144,7 @@ static int run_once(struct attempt *a, struct rfs_err *err)
 {
 	const int rc = a->command != NULL ? run_attempt(a, err) : 0;
 
-	print_output(a->output);
+	show_output(a->steps, a->output);
 	return rc;
 }
 
@@ -154,7 +153,7 @@ static int run_once(struct attempt *a, struct rfs_err *err)
 static void pause_for_unit(const struct steps *s)
 {
 	for (const uint64_t end_ms = clock_mono_ms() + UNIT_PAUSE_MS; clock_mono_ms() < end_ms;)
-		cluster_turn(s->ctl->cluster, UNIT_PAUSE_MS / 4);
+		cluster_turn(&s->caller->connection->cluster, UNIT_PAUSE_MS / 4);
 }
 
 static void inspect_unit(struct steps *s)
@@ -162,15 +161,15 @@ static void inspect_unit(struct steps *s)
 	static const char *const reasons[] = {[UNIT_MISSING] = "does not exist",
 	                                      [UNIT_MASKED] = "is masked",
 	                                      [UNIT_JOB] = "is a job that does not keep running"};
-	const struct sync_options *o = s->options;
+	const struct sync_request *r = s->request;
 	const enum unit_state old = s->unit.state;
 
-	s->unit = service_inspect(s->ctl, o->service);
-	if (s->unit.state == UNIT_MASKED && (o->must_service_exist || s->was_watched))
+	s->unit = service_inspect(s->caller->connection, r->service);
+	if (s->unit.state == UNIT_MASKED && (r->must_service_exist || s->was_watched))
 		s->unit.state = UNIT_STOPPED;
 	/* In a shutdown, sync's own SIGTERM may come only after the service has ended. */
-	if (s->unit.state > UNIT_RUNNING && o->mode == SYNC_FOREVER &&
-	    service_is_host_stopping(s->ctl)) {
+	if (s->unit.state > UNIT_RUNNING && r->mode == SYNC_FOREVER &&
+	    service_is_host_stopping(s->caller->connection)) {
 		s->unit.state = UNIT_STOPPED;
 		if (runner_stop_signal() == 0)
 			(void)raise(SIGTERM);
@@ -179,31 +178,31 @@ static void inspect_unit(struct steps *s)
 		s->was_watched = true;
 		unit_lock_open(&s->lock, s->unit.id);
 	}
-	if (o->mode != SYNC_FOREVER || s->unit.state == old || s->unit.state == UNIT_UNKNOWN)
+	if (r->mode != SYNC_FOREVER || s->unit.state == old || s->unit.state == UNIT_UNKNOWN)
 		return;
 	if (s->unit.state < UNIT_RUNNING)
-		ctl_warn(s->ctl, "%s: watching no unit, because %s %s", o->key, o->service,
-		         reasons[s->unit.state]);
+		dialog_warn(s->caller->dialog, "%s: watching no unit, because %s %s", r->key,
+		            r->service, reasons[s->unit.state]);
 	else if (old < UNIT_RUNNING && strcmp(s->unit.cause, s->unit.id) != 0 &&
 	         s->unit.id[0] != '\0')
-		ctl_warn(s->ctl, "%s: watching the parts of %s, such as %s", o->key, s->unit.id,
-		         s->unit.cause);
+		dialog_warn(s->caller->dialog, "%s: watching the parts of %s, such as %s", r->key,
+		            s->unit.id, s->unit.cause);
 	else if (old < UNIT_RUNNING)
-		ctl_warn(s->ctl, "%s: watching the unit %s", o->key, s->unit.cause);
+		dialog_warn(s->caller->dialog, "%s: watching the unit %s", r->key, s->unit.cause);
 }
 
 /* --prepare takes no turn: the other sync may be waiting for the service, whose start waits for --prepare. */
 static void wait_for_other_syncs(struct steps *s, enum sync_purpose purpose)
 {
-	if (s->options->mode == SYNC_PREPARE)
+	if (s->request->mode == SYNC_PREPARE)
 		return;
 	if (s->unit.state == UNIT_UNKNOWN)
 		inspect_unit(s);
 	for (unsigned i = 0; !unit_lock_try(&s->lock) && !must_end(s, purpose); i++) {
 		if (i == SILENT_PAUSES)
-			ctl_warn(s->ctl,
-			         "%s: waiting until another sync has finished its test of %s",
-			         s->options->key, s->unit.id);
+			dialog_warn(s->caller->dialog,
+			            "%s: waiting until another sync has finished its test of %s",
+			            s->request->key, s->unit.id);
 		pause_for_unit(s);
 	}
 }
@@ -213,7 +212,7 @@ static enum unit_state wait_for_unit(struct steps *s, enum sync_purpose purpose)
 	uint64_t end_ms;
 
 	wait_for_other_syncs(s, purpose);
-	end_ms = clock_mono_ms() + s->options->test_timeout_ms;
+	end_ms = clock_mono_ms() + s->request->test_timeout_ms;
 	for (;;) {
 		inspect_unit(s);
 		if (s->unit.state < UNIT_DUE || must_end(s, purpose) ||
@@ -285,7 +284,7 @@ int steps_check(struct steps *s, uint64_t version, const struct preview *preview
                 struct rfs_err *err)
 {
 	wait_for_other_syncs(s, SYNC_FOR_TRIAL);
-	return run_once(&(struct attempt){s, "the check", s->options->commands[SYNC_CHECK], version,
+	return run_once(&(struct attempt){s, "the check", s->request->commands[SYNC_CHECK], version,
 	                                  SYNC_FOR_TRIAL, .preview = preview},
 	                err);
 }
@@ -294,7 +293,7 @@ int steps_reload(struct steps *s, uint64_t version, enum sync_purpose purpose, s
 {
 	s->has_checked = false;
 	unit_lock_note_reload(&s->lock, s->state->dir);
-	return run_once(&(struct attempt){s, "the reload", s->options->commands[SYNC_RELOAD],
+	return run_once(&(struct attempt){s, "the reload", s->request->commands[SYNC_RELOAD],
 	                                  version, .purpose = purpose},
 	                err);
 }
@@ -319,7 +318,7 @@ int steps_reload_good(struct steps *s, uint64_t version, bool was_running, struc
 int steps_check_health(struct steps *s, uint64_t version, enum sync_purpose purpose,
                        struct rfs_err *err)
 {
-	struct attempt a = {s,       "the health check", s->options->commands[SYNC_HEALTH], version,
+	struct attempt a = {s,       "the health check", s->request->commands[SYNC_HEALTH], version,
 	                    purpose, .is_quiet = true};
 	int rc = a.command != NULL ? run_attempt(&a, err) : 0;
 
@@ -331,12 +330,12 @@ int steps_check_health(struct steps *s, uint64_t version, enum sync_purpose purp
 	s->checked_restarts = s->unit.restarts;
 	if (rc == 0 && clock_mono_ms() < s->crash_end_ms)
 		return rfs_err_set(err, -ECANCELED, "%s crashed, and systemd restarted it",
-		                   s->options->service);
+		                   s->request->service);
 	(void)snprintf(s->health_output, sizeof(s->health_output), "%s", rc != 0 ? a.output : "");
 	return rc;
 }
 
-void steps_print_health_output(struct steps *s)
+void steps_show_health_output(struct steps *s)
 {
-	print_output(s->health_output);
+	show_output(s, s->health_output);
 }

@@ -4,16 +4,16 @@
 #ifndef RFS_SYNC_HOST_STEPS_H
 #define RFS_SYNC_HOST_STEPS_H
 
-#include "../../raftctl/sync/options.h"
 #include "../directory/preview.h"
+#include "request.h"
 #include "service.h"
 #include "unit_lock.h"
 
 #define STEPS_OUTPUT_BYTES 4096
 
 struct steps {
-	struct ctl *ctl;
-	const struct sync_options *options;
+	const struct sync_caller *caller;
+	const struct sync_request *request;
 	const struct state_dir *state;
 	struct unit_status unit; /* as last seen */
 	bool was_watched;        /* if so, masking the unit is a way to stop it */
@@ -27,7 +27,7 @@ struct steps {
 	char health_output[STEPS_OUTPUT_BYTES];
 };
 
-/* Whether sync must abort its test of a version, because the user pressed Ctrl-C. Also clears raftctl's interrupt flag
+/* Whether sync must abort its test of a version, because the user pressed Ctrl-C. Also clears the interrupt flag
  * (interrupts_pending()), so that sync can still send the test's result to the cluster. */
 bool steps_must_abort(const struct steps *s);
 
@@ -39,7 +39,7 @@ int steps_check(struct steps *s, uint64_t version, const struct preview *preview
 int steps_reload(struct steps *s, uint64_t version, enum sync_purpose purpose, struct rfs_err *err);
 int steps_check_health(struct steps *s, uint64_t version, enum sync_purpose purpose,
                        struct rfs_err *err);
-void steps_print_health_output(struct steps *s);
+void steps_show_health_output(struct steps *s);
 enum sync_service steps_get_service(struct steps *s, enum sync_purpose purpose,
                                     struct rfs_err *err);
 int steps_start_service(struct steps *s, struct rfs_err *err);

@@ -18,7 +18,7 @@ struct unit_set {
 	size_t n, cap;
 };
 
-static void read_answer(struct ctl *ctl, char *const *argv, struct buf *text)
+static void read_answer(struct connection *c, char *const *argv, struct buf *text)
 {
 	const uint64_t end_ms = clock_mono_ms() + ANSWER_MS;
 	char piece[4096];
@@ -31,7 +31,7 @@ static void read_answer(struct ctl *ctl, char *const *argv, struct buf *text)
 	        .argv = argv, .fds = (int[]){-1, ends[1], -1}, .n_fds = 3, .is_detached = true});
 	(void)close(ends[1]);
 	for (ssize_t n = 1; n > 0 && clock_mono_ms() < end_ms;)
-		if (connection_poll(ctl->connection, ends[0], 100) != 0 &&
+		if (connection_poll(c, ends[0], 100) != 0 &&
 		    (n = read(ends[0], piece, sizeof(piece))) > 0)
 			buf_put(text, piece, (size_t)n);
 	(void)close(ends[0]);
@@ -40,7 +40,7 @@ static void read_answer(struct ctl *ctl, char *const *argv, struct buf *text)
 	(void)subprocess_wait(pid);
 }
 
-static char *show_units(struct ctl *ctl, char *const *units, size_t n, const char *properties)
+static char *show_units(struct connection *c, char *const *units, size_t n, const char *properties)
 {
 	char *const words[] = {"systemctl", "show", "-p", (char *)properties, "--"};
 	const size_t n_words = sizeof(words) / sizeof(words[0]);
@@ -49,20 +49,20 @@ static char *show_units(struct ctl *ctl, char *const *units, size_t n, const cha
 
 	memcpy(argv, words, sizeof(words));
 	memcpy(argv + n_words, units, n * sizeof(*units));
-	read_answer(ctl, argv, &text);
+	read_answer(c, argv, &text);
 	free(argv);
 	buf_put_u8(&text, 0);
 	return (char *)text.data;
 }
 
-char *systemctl_show(struct ctl *ctl, const char *unit, const char *properties)
+char *systemctl_show(struct connection *c, const char *unit, const char *properties)
 {
-	return show_units(ctl, (char *[]){(char *)unit}, unit != NULL, properties);
+	return show_units(c, (char *[]){(char *)unit}, unit != NULL, properties);
 }
 
-bool systemctl_has_job(struct ctl *ctl, const char *unit)
+bool systemctl_has_job(struct connection *c, const char *unit)
 {
-	char *text = systemctl_show(ctl, unit, "Job");
+	char *text = systemctl_show(c, unit, "Job");
 	const bool has_job = fnmatch("Job=[1-9]*", text, 0) == 0;
 
 	free(text);
@@ -97,14 +97,14 @@ const char *systemctl_next_unit(char **rest)
 	return word;
 }
 
-bool systemctl_is_after(struct ctl *ctl, const char *unit, const char *other)
+bool systemctl_is_after(struct connection *c, const char *unit, const char *other)
 {
 	struct unit_set earlier = {0};
 	bool is_after = false;
 
 	add_unit(&earlier, unit);
 	for (size_t n_asked = 0; n_asked < earlier.n && !is_after;) {
-		char *text = show_units(ctl, earlier.names + n_asked, earlier.n - n_asked, "After");
+		char *text = show_units(c, earlier.names + n_asked, earlier.n - n_asked, "After");
 		char *rest = text;
 
 		n_asked = earlier.n;

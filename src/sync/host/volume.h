@@ -4,7 +4,7 @@
 #define RFS_SYNC_HOST_VOLUME_H
 
 #include <limits.h>
-#include "../../raftctl/sync/options.h"
+#include "request.h"
 
 struct volume {
 	/* The mount point of the volume that held the local directory when volume_wait() last succeeded, or "". If that
@@ -12,12 +12,12 @@ struct volume {
 	char mount_point[PATH_MAX];
 };
 
-/* Wait until all volumes on the path to the local directory o->dir are mounted. Writes nothing to the disk. Before this
+/* Wait until all volumes on the path to the local directory r->dir are mounted. Writes nothing to the disk. Before this
  * function waits, it closes the connection to the cluster, so that other hosts see this host as down.
  *
  * With --once or --prepare, the wait ends after --timeout; see boot_wait_for_unit() for an exception during the boot.
  * Returns -ENODEV on failure, or if a signal interrupts the wait. */
-int volume_wait(struct volume *v, struct ctl *ctl, const struct sync_options *o,
+int volume_wait(struct volume *v, const struct sync_caller *caller, const struct sync_request *r,
                 struct rfs_err *err);
 
 #endif

@@ -1,8 +1,8 @@
 /* Reads the file of `raftctl sync --settings`: lines of the form "name = value" (docs/reference/sync.md). */
-#ifndef RFS_SYNC_HOST_SETTINGS_FILE_H
-#define RFS_SYNC_HOST_SETTINGS_FILE_H
+#ifndef RFS_RAFTCTL_SYNC_SETTINGS_FILE_H
+#define RFS_RAFTCTL_SYNC_SETTINGS_FILE_H
 
-#include "../../raftctl/core/ctl.h"
+#include "../core/ctl.h"
 
 #define SETTINGS_MAX 48
 

@@ -1,6 +1,6 @@
 /* Expands and resolves the paths in the file of `raftctl sync --settings`. */
-#ifndef RFS_SYNC_HOST_SETTINGS_PATH_H
-#define RFS_SYNC_HOST_SETTINGS_PATH_H
+#ifndef RFS_RAFTCTL_SYNC_SETTINGS_PATH_H
+#define RFS_RAFTCTL_SYNC_SETTINGS_PATH_H
 
 #include <stdbool.h>
 

@@ -1,24 +1,26 @@
 #include "consent.h"
 
 #include <errno.h>
-#include <unistd.h>
-#include "../core/confirm.h"
+#include <stdio.h>
 
 static const char *name_force(const struct consent *c)
 {
-	return c->options->file.path != NULL ? "the line 'force = yes'" : "--force";
+	return c->request->has_settings_file ? "the line 'force = yes'" : "--force";
 }
 
-/* Print err->msg, which says which files sync would replace, and ask the user for confirmation. */
+/* Ask the user for confirmation. err->msg says which files sync would replace. */
 static int ask_user(const struct consent *c, struct rfs_err *err)
 {
-	if (c->view->is_forced)
-		return 0;
-	if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+	enum sync_answer answer = SYNC_AGREED;
+
+	if (!c->view->is_forced)
+		answer = c->caller->ask_to_replace(c->caller->ctx, err->msg);
+	if (answer == SYNC_CANNOT_ASK)
 		return RFS_ECONFIG;
-	state_log(c->view->state, "%s", err->msg);
-	c->view->is_forced = ctl_user_agrees(c->ctl, "Replace them?");
-	return c->view->is_forced ? 0 : rfs_err_set(err, -ECANCELED, "nothing was changed");
+	if (answer == SYNC_DECLINED)
+		return rfs_err_set(err, -ECANCELED, "nothing was changed");
+	c->view->is_forced = true;
+	return 0;
 }
 
 int consent_to_foreign_dir(const struct consent *c, struct rfs_err *err)
@@ -27,7 +29,7 @@ int consent_to_foreign_dir(const struct consent *c, struct rfs_err *err)
 	                  "%s has files that sync did not create. To leave them there, add %s. To "
 	                  "move all of them to another directory, add %s",
 	                  c->view->state->dir,
-	                  c->options->file.path != NULL ? "the line 'in-place = yes'"
+	                  c->request->has_settings_file ? "the line 'in-place = yes'"
 	                                                : "--in-place",
 	                  name_force(c));
 	return ask_user(c, err);
@@ -40,7 +42,7 @@ int consent_to_other_key(const struct consent *c, struct rfs_err *err)
 	        "%s was previously synced from a KEY other than '%s'. If you meant to sync "
 	        "this new KEY, choose another local directory, or add %s to remove the "
 	        "existing files",
-	        c->view->state->dir, c->options->key, name_force(c));
+	        c->view->state->dir, c->request->key, name_force(c));
 	return ask_user(c, err);
 }
 

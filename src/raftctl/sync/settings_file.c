@@ -9,7 +9,7 @@
 #include "../../base/files.h"
 #include "../../base/fsdir.h"
 #include "../../base/mem.h"
-#include "../../raftctl/core/suggest.h"
+#include "../core/suggest.h"
 #include "settings_path.h"
 
 #define FILE_BYTES_MAX 65536
@@ -117,12 +117,9 @@ static int refuse_name(const struct ctl_option *names, const char *name, struct 
 {
 	const struct ctl_command all = {
 	        .name = "sync", .operands = "", .options = names, .ignores = ~0u};
-	char hint[SUGGESTION_BYTES], *option = mem_printf("--%s", name);
+	char hint[SUGGESTION_BYTES];
 
-	(void)suggest_option(&all, option, hint);
-	free(option);
-	for (char *p; (p = strstr(hint, "--")) != NULL;)
-		memmove(p, p + 2, strlen(p + 2) + 1);
+	(void)suggest_option(&all, name, hint);
 	return rfs_err_set(err, RFS_ECONFIG, "unknown setting '%s'. %s", name,
 	                   hint[0] != '\0' ? hint : "'raftctl sync --help' lists the settings");
 }

@@ -1,14 +1,14 @@
 /* Asks for confirmation before sync replaces files that it did not create, unless the user passed --force.
- * Errors: RFS_ECONFIG: there is no terminal to ask on; -ECANCELED: the user declined. */
-#ifndef RFS_RAFTCTL_SYNC_CONSENT_H
-#define RFS_RAFTCTL_SYNC_CONSENT_H
+ * Errors: RFS_ECONFIG: the caller cannot ask; -ECANCELED: the user declined. */
+#ifndef RFS_SYNC_HOST_CONSENT_H
+#define RFS_SYNC_HOST_CONSENT_H
 
-#include "options.h"
-#include "../../sync/directory/view.h"
+#include "../directory/view.h"
+#include "request.h"
 
 struct consent {
-	struct ctl *ctl;
-	const struct sync_options *options;
+	const struct sync_caller *caller;
+	const struct sync_request *request;
 	struct view *view;
 };
 
