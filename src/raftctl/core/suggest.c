@@ -190,5 +190,5 @@ const char *suggest_option(const struct ctl_command *c, const char *arg, char ou
 	for (size_t i = 0; (o = ctl_option_at(c, i)) != NULL; i++)
 		if (option_name(o->id)[1] != '\0')
 			consider_meaning(&s, option_name(o->id));
-	return ask_about(&s, SHELL_LITERAL("--"), out);
+	return ask_about(&s, arg[0] == '-' ? SHELL_LITERAL("--") : SHELL_LITERAL(""), out);
 }

@@ -15,7 +15,7 @@ const char *suggest_command(const char *word, char out[SUGGESTION_BYTES]);
 const char *suggest_subcommand(const struct ctl_command *c, const char *word,
                                char out[SUGGESTION_BYTES]);
 /* Suggest an option of `c` for a misspelled `arg`, such as "--recursve" or "--timout=5". If `c` is NULL, only the
- * common options are considered. */
+ * common options are considered. The suggestion has dashes only if `arg` has, so this also serves for settings. */
 const char *suggest_option(const struct ctl_command *c, const char *arg,
                            char out[SUGGESTION_BYTES]);
 
