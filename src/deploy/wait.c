@@ -8,7 +8,6 @@
 #include "../sync/removed.h"
 #include "../raftctl/core/failed.h"
 #include "../raftctl/core/offer.h"
-#include "../raftctl/sync/cluster_calls.h"
 #include "../raftctl/sync/rollout.h"
 #include "deploy.h"
 
@@ -183,7 +182,6 @@ static bool has_failed_earlier(const struct deploy *d, const struct sync_summary
  * request, because `s` is then outdated. */
 static int begin_rollout(struct deploy *d, const struct sync_summary *s, struct followed *dir)
 {
-	const struct sync_cluster cluster = ctl_sync_cluster(d->ctl);
 	const bool is_urgent = ctl_has_option(d->ctl, OPT_URGENT);
 	int rc;
 
@@ -192,7 +190,7 @@ static int begin_rollout(struct deploy *d, const struct sync_summary *s, struct 
 	if (dir->new_id == 0 ||
 	    (!is_urgent && (dir->new_id == dir->old_id || !has_failed_earlier(d, s))))
 		return 0;
-	rc = sync_tree_give_order(&cluster, &s->head, is_urgent ? SYNC_URGENT : SYNC_RETRY);
+	rc = sync_tree_give_order(d->ctl->cluster, &s->head, is_urgent ? SYNC_URGENT : SYNC_RETRY);
 	dir->has_begun = !cluster_is_unanswered(rc);
 	if (rc == -EACCES && !is_urgent)
 		return 0; /* this client may not request a retry, so the version still counts as failed */

@@ -18,7 +18,7 @@ void gather_sync(struct facts *f, struct ctl *connection)
 	struct own_rights rights = {0};
 
 	sync->search_error =
-	        rollout_glance(connection, f->survey, connection->cluster->timeout_ms, &sync->dirs);
+	        rollout_glance(connection->cluster, f->survey, connection->cluster->timeout_ms, &sync->dirs);
 	/* Read the access rules only if the cluster has any. Without rules, the administrator has chosen to trust all
 	 * hosts, so doctor does not warn about their write access. */
 	if (sync->dirs.n == 0 || !is_fully_read(sync) || connection->connection->tls == NULL ||

@@ -211,7 +211,7 @@ static void judge_rollouts(struct ctl *ctl, const struct survey *s, uint64_t tim
 {
 	struct sync_summaries all = {0};
 	struct buf text = {0};
-	const int rc = rollout_glance(ctl, s, timeout_ms, &all);
+	const int rc = rollout_glance(ctl->cluster, s, timeout_ms, &all);
 
 	if (rollout_put_gaps(&text, &all, rc)) {
 		buf_printf(&text, ". To try again, run: raftctl rollout");
@@ -237,7 +237,7 @@ static int status_run(struct ctl *ctl)
 	struct mount_list mounts;
 	struct verdict v;
 
-	rollout_glance_ahead(ctl, s);
+	rollout_glance_ahead(ctl->cluster, s);
 	mount_list_fetch(ctl->cluster, s, &mounts);
 	verdict_begin(&v, s);
 	host_table_judge_mounts(s, &mounts, &v);

@@ -87,12 +87,12 @@ static int run_user_command(struct ctl *ctl, const struct private_copy *copy)
 	int rc;
 
 	(void)snprintf(variable, sizeof(variable), "RAFTFS_CLUSTER=%s", copy->cluster_file);
-	rc = runner_start(ctl, &command);
+	rc = runner_start(ctl->connection, &command);
 	if (rc != 0)
 		return ctl_error(ctl, CTL_NO, "cannot run %s: %s", command.argv[0],
 		                 rfs_strerror(rc));
 	while (!runner_has_ended(&result))
-		runner_turn(ctl, TURN_MS);
+		runner_turn(ctl->connection, TURN_MS);
 	if (result.outcome == RUNNER_FINISHED && result.status == 0)
 		return CTL_DONE;
 	return ctl_error(ctl, CTL_NO, "%s failed with status %d", command.argv[0], result.status);

@@ -20,7 +20,6 @@
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
 #include "../../cluster/tree_walk.h"
-#include "../sync/cluster_calls.h"
 #include "../../history/destroy/destroy.h"
 #include "../core/json_text.h"
 
@@ -252,10 +251,9 @@ static void print_backups(const struct destroy_command *d)
 
 static void print_synced_copies(const struct destroy_command *d)
 {
-	const struct sync_cluster cluster = ctl_sync_cluster(d->ctl);
 	struct sync_summaries all = {0};
 
-	(void)sync_find_boards(&cluster, NULL, d->key, &all);
+	(void)sync_find_boards(d->ctl->cluster, NULL, d->key, &all);
 	for (size_t i = 0; i < all.n; i++)
 		text_print(stdout,
 		           "  the local copies on the hosts that sync %s,\n"

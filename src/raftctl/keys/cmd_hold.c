@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <string.h>
 #include "../../base/clock.h"
-#include "../../process/runner/runner.h"
+#include "../core/die.h"
 #include "../../cluster/cluster.h"
 #include "calls/condition.h"
 #include "../core/failed.h"
@@ -59,7 +59,7 @@ static int store_key_again(struct holding *h)
  * anyway, try to store the key again. */
 static void keep_key(struct holding *h)
 {
-	runner_turn(h->ctl, RETRY_MS);
+	runner_turn(h->ctl->connection, RETRY_MS);
 	if (client_session(h->ctl->cluster->client) == h->session || clock_mono_ms() < h->retry_at_ms)
 		return;
 	if (h->retry_at_ms == 0)
@@ -93,7 +93,7 @@ static void remove_key(struct holding *h)
 static int hold_during_program(struct holding *h, char *const argv[])
 {
 	struct runner_result result = {0};
-	int rc = runner_start(h->ctl, &(struct runner_command){.argv = argv});
+	int rc = runner_start(h->ctl->connection, &(struct runner_command){.argv = argv});
 
 	while (rc == 0 && !runner_has_ended(&result))
 		keep_key(h);
@@ -138,7 +138,7 @@ static int hold_run(struct ctl *ctl)
 	status = hold_key(&h, ctl->args.program);
 	signum = runner_release_signals();
 	if (ctl->args.program != NULL)
-		runner_die_of(ctl, signum);
+		ctl_die_of(ctl, signum);
 	return status;
 }
 

@@ -9,7 +9,7 @@
 #include "../core/json_text.h"
 #include "../core/offer.h"
 #include "../core/output.h"
-#include "../../process/runner/runner.h"
+#include "../core/die.h"
 #include "../../cluster/cluster.h"
 #include "../../cluster/own_rights.h"
 #include "calls/take_key.h"
@@ -309,7 +309,7 @@ static int watch_with_clean_end(struct ctl *ctl, struct watching *w)
 		status = watch_changes(ctl, w);
 	watch_exec_free(&w->exec);
 	json_decref(w->state.json);
-	runner_die_of(ctl, runner_release_signals());
+	ctl_die_of(ctl, runner_release_signals());
 	return status;
 }
 

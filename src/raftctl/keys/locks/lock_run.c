@@ -13,7 +13,7 @@
 #include "../../../client/uv/local_source.h"
 #include "../../../tls/managed.h"
 #include "../../../process/descendants.h"
-#include "../../../process/runner/runner.h"
+#include "../../core/die.h"
 #include "../../../cluster/cluster.h"
 #include "../calls/condition.h"
 #include "../../core/failed.h"
@@ -150,10 +150,10 @@ static int run_guarded(struct locked_run *r, struct runner_result *result)
 	int rc;
 
 	(void)snprintf(variable, sizeof(variable), "RAFTFS_LOCK_TOKEN=%" PRIu64, r->holder.token);
-	if ((rc = runner_start(r->ctl, &command)) != 0)
+	if ((rc = runner_start(r->ctl->connection, &command)) != 0)
 		return rc;
 	while (!runner_has_ended(result)) {
-		runner_turn(r->ctl, HOLDER_WORK_MS);
+		runner_turn(r->ctl->connection, HOLDER_WORK_MS);
 		holder_work(&r->holder);
 		runner_set_deadlines(d->stop_ms, d->kill_ms);
 	}
@@ -273,6 +273,6 @@ int lock_run_program(struct ctl *ctl)
 	signum = runner_release_signals();
 	/* re-raise the signal, unless the exit code reports a lost lock. */
 	if (status == 128 + signum)
-		runner_die_of(ctl, signum);
+		ctl_die_of(ctl, signum);
 	return status;
 }

@@ -161,7 +161,7 @@ static int start_command(struct watch_exec *x, struct ctl *ctl)
 		return fd;
 	variables[0] = export_lines(&x->authors, AUTHORS_VARIABLE);
 	variables[1] = export_lines(&x->programs, PROGRAMS_VARIABLE);
-	rc = runner_start(ctl, &command);
+	rc = runner_start(ctl->connection, &command);
 	free(variables[0]);
 	free(variables[1]);
 	(void)close(fd);
@@ -174,7 +174,7 @@ static int run_command(struct watch_exec *x, struct ctl *ctl)
 	int rc = start_command(x, ctl);
 
 	while (rc == 0 && !runner_has_ended(&result))
-		runner_turn(ctl, 1000);
+		runner_turn(ctl->connection, 1000);
 	if (result.outcome == RUNNER_FAILED)
 		rc = -result.status;
 	if (rc != 0)
