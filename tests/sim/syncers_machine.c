@@ -138,13 +138,6 @@ static const struct cluster_shell cluster_shell = {
         .on_reply = on_reply,
 };
 
-static void answer_after_crash(void *ctx, const struct fs_op *op, struct fs_result *res)
-{
-	(void)ctx;
-	(void)op;
-	*res = (struct fs_result){.err = -EINTR};
-}
-
 static void check_listing(const struct syncer *m, const struct sync_tree *t)
 {
 	if (syncers_model_find(m->model, t->version.id) == NULL)
@@ -640,7 +633,6 @@ void syncer_crash(struct syncer *m)
 		m->is_dead = true;
 		m->has_rebooted = sim_chance(s, 500);
 		m->host->client = NULL; /* so that tcp_send() sends nothing */
-		m->cluster.answer = answer_after_crash;
 		rfs_check(fiber_resume(m->fiber));
 		rfs_check(m->unanswered == 0);
 		cluster_drop_replies(&m->cluster);
