@@ -229,7 +229,7 @@ const struct kept_plan kept_plans[] = {
          "syncer $b: error: version $N has failed;"
          "loading version $M"},
         /* A new host fails the version on which the others have settled. */
-        {"new_host_fails", 28,
+        {"new_host_fails", 29,
          "plain,sync_turns=2,founders=1,history=1,run_us=12000000,delay_max_us=1000,"
          "disk_max_us=1000",
          "syncer $a: version $N has passed;"
