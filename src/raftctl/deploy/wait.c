@@ -1,7 +1,6 @@
 /* `deploy --wait`: prints the rollouts that a deployment starts, and undoes the deployment if the hosts reject it. */
 #include <errno.h>
 #include "../core/offer.h"
-#include "../sync/cluster_calls.h"
 #include "deploying.h"
 
 static int give_order(void *ctl, const struct sync_summary *s, enum sync_order_kind kind)
