@@ -46,4 +46,10 @@ uint64_t backup_status_age_s(const struct wire_status *st, uint64_t date_s);
 /* Append the age `s`, in seconds, as "5 min", "30 hours" or "3 days". */
 void backup_status_put_age(struct buf *text, uint64_t s);
 
+/* Append how old the cluster's newest backup is and where it is stored, or else why there is no backup. */
+void backup_status_describe(const struct survey *s, struct buf *text);
+/* Append the age and the destination of the newest off-site copy of a backup. Returns false if no host makes such
+ * copies. */
+bool backup_status_describe_copy(const struct survey *s, struct buf *text);
+
 #endif

@@ -85,6 +85,14 @@ const struct wire_status *survey_newest_status(const struct survey *s)
 	return newest;
 }
 
+bool survey_has_newer_log(const struct survey_node *n, struct raft_pos last)
+{
+	const struct wire_status *st = &n->status;
+
+	return n->reachable && !n->hidden &&
+	       (st->last_term != last.term ? st->last_term > last.term : st->last > last.index);
+}
+
 bool survey_is_restricted(const struct survey *s)
 {
 	const struct wire_status *newest = survey_newest_status(s);

@@ -29,6 +29,8 @@ size_t survey_sort_nodes(const struct survey *s, const struct survey_node *nodes
 const char *survey_node_address(const struct survey_node *n);
 /* Whether the node reports that its data is damaged, or differs from that of the other nodes. `n` may be NULL. */
 bool survey_serves_no_data(const struct survey_node *n);
+/* Whether node `n` responded, and its log is more up to date than the position `last`. */
+bool survey_has_newer_log(const struct survey_node *n, struct raft_pos last);
 /* Whether the access rules keep some clients from writing to some directory, according to the most up-to-date node. */
 bool survey_is_restricted(const struct survey *s);
 /* Returns the status of the node that has applied the most entries, or NULL if there is none. Ignores witnesses, and

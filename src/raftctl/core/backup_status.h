@@ -5,11 +5,6 @@
 #include <jansson.h>
 #include "../../client/backup_status.h"
 
-/* Append how old the cluster's newest backup is and where it is stored, or else why there is no backup. */
-void backup_status_describe(const struct survey *s, struct buf *text);
-/* Append the age and the destination of the newest off-site copy of a backup. Returns false if no host makes such
- * copies. */
-bool backup_status_describe_copy(const struct survey *s, struct buf *text);
 /* Print the lines about backups in the output of `raftctl status`. */
 void backup_status_print(const struct survey *s);
 

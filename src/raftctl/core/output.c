@@ -110,22 +110,6 @@ json_t *ctl_history_json(const struct past_status *st)
 	return out.object;
 }
 
-struct ctl_history_loss ctl_history_loss(const struct past_status *st)
-{
-	const uint64_t enough = MAX(st->lost_bytes, st->bytes_max) * 2;
-	const struct shell_arg bytes =
-	        shell_format("%lluM", (unsigned long long)(enough >> 20) + 1);
-	struct ctl_history_loss loss;
-
-	(void)snprintf(loss.what, sizeof(loss.what),
-	               "the command or script of %s has removed or overwritten %s. That is too "
-	               "much for the history, so old contents of these files were not kept",
-	               shown_local_date(st->lost_ns).text, shown_size(st->lost_bytes).text);
-	(void)snprintf(loss.command, sizeof(loss.command), "%.63s",
-	               SHELL_LINE("raftctl", "history", "set", "--bytes", bytes.text).text);
-	return loss;
-}
-
 int ctl_print_value(struct ctl *ctl, const struct cluster_value *v, struct rfs_err *err)
 {
 	struct rfs_err why = {0};

@@ -24,12 +24,7 @@ void ctl_print_buf(struct buf *text);
 struct fact_output ctl_fact_output(json_t *object);
 /* Describe the state of the file history as JSON, for `raftctl status` and `raftctl history`. */
 json_t *ctl_history_json(const struct past_status *st);
-/* The two parts of the warning that old file versions were dropped from the history (st->lost_ns is set). `what`
- * describes the loss. `command` is the command that prevents further losses. */
-struct ctl_history_loss {
-	char what[256], command[64];
-};
-struct ctl_history_loss ctl_history_loss(const struct past_status *st);
+
 
 void ctl_put_base64(struct buf *b, const void *p, size_t n);
 /* Add bytes to a JSON object as the member `name`, or as `name`_base64 if they are not UTF-8. */

@@ -25,11 +25,3 @@ void signs_report(const struct ctl *ctl, const struct survey *s, raft_id own, js
 		                                              n->address, "seen", names[sign]));
 	}
 }
-
-bool signs_show_newer_log(const struct survey_node *n, struct raft_pos last)
-{
-	const struct wire_status *st = &n->status;
-
-	return n->reachable && !n->hidden &&
-	       (st->last_term != last.term ? st->last_term > last.term : st->last > last.index);
-}
