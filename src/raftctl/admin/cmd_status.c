@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../../status/history_loss.h"
 #include "../core/backup_status.h"
 #include "../core/output.h"
 #include "../sync/rollout.h"
@@ -82,7 +83,7 @@ static void print_history(const struct wire_status *st)
 	                     ? "; it is at its limit: 'raftctl history' shows what uses the space"
 	                     : "");
 	if (st->history.lost_ns != 0) {
-		const struct ctl_history_loss loss = ctl_history_loss(&st->history);
+		const struct history_loss loss = history_loss_of(&st->history);
 
 		(void)printf("history: %s. Get them from a backup. To avoid this in future: %s\n",
 		             loss.what, loss.command);

@@ -114,7 +114,7 @@ static void warn_of_newer_nodes(const struct ctl *ctl, const struct survey *s,
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		const struct wire_status *st = &n->status;
 
-		if (signs_show_newer_log(n, plan->last))
+		if (survey_has_newer_log(n, plan->last))
 			ctl_warn(ctl,
 			         "warning: node %" PRIu64
 			         " is running and has a newer log (entry %" PRIu64 ", term %" PRIu64

@@ -9,6 +9,7 @@
 #include "../../base/hash.h"
 #include "../../base/mem.h"
 #include "../../base/units.h"
+#include "../../status/history_loss.h"
 #include "../core/confirm.h"
 #include "../core/failed.h"
 #include "../core/offer.h"
@@ -387,7 +388,7 @@ static void put_status(struct buf *cells, const struct past_status *st)
 	           : st->is_sampling ? "all files, because there were too many changes recently"
 	                             : "only busy files");
 	if (st->lost_ns != 0) {
-		const struct ctl_history_loss loss = ctl_history_loss(st);
+		const struct history_loss loss = history_loss_of(st);
 
 		buf_printf(cells,
 		           "not kept\t%s\n"

@@ -161,7 +161,7 @@ static void warn_of_newer_nodes(const struct ctl *ctl, const struct takeover *t)
 
 	for (const struct survey_node *n = t->survey->nodes; n < t->survey->nodes + t->survey->n;
 	     n++)
-		if (signs_show_newer_log(n, last) && !n->status.is_witness)
+		if (survey_has_newer_log(n, last) && !n->status.is_witness)
 			ctl_warn(
 			        ctl,
 			        "warning: node %llu is running, and has a newer Raft log (entry "
