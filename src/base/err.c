@@ -15,6 +15,7 @@ int rfs_err_set(struct rfs_err *e, int code, const char *fmt, ...)
 		return code;
 	e->code = code;
 	e->is_stranger = false;
+	e->repair_failure = 0;
 	e->remedy_at = 0;
 	va_start(ap, fmt);
 	n = vsnprintf(e->msg, sizeof(e->msg), fmt, ap);

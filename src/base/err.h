@@ -35,6 +35,8 @@ struct rfs_err {
 	/* With RFS_EIDENTITY: the other end is not the dialled node, or has no certificate that this program trusts. */
 	bool is_stranger;
 	char msg[512];
+	/* With RFS_ECORRUPT from a node that stops: an enum repair_failure. */
+	unsigned char repair_failure;
 	/* The offset in `msg` of a command that the user can paste to correct the error; 0: there is none. */
 	unsigned short remedy_at;
 };
