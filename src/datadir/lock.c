@@ -13,13 +13,12 @@
 #include "../base/clock.h"
 #include "../base/log.h"
 #include "../base/no_room.h"
-#include "../model/repair_failure.h"
 #include "paths.h"
 
 #define LOCK_WAIT_MS  500u
 #define LOCK_EVERY_MS 10
 #define PID_BYTES     10
-/* Buffer size for the newline and the text "CODE MESSAGE" that follow the pid in the lock file after a failure. */
+/* Buffer size for what follows the pid in the lock file after a failure. */
 #define FAILURE_BYTES (sizeof(struct rfs_err) + 16)
 
 /* Take the lock of the data directory. A killed process holds the lock until it has exited, so retry for a moment. */
@@ -100,19 +99,30 @@ int datadir_check_unused(const char *dir, struct rfs_err *err)
 
 void datadir_note_failure(int fd, const struct rfs_err *failure)
 {
-	char text[FAILURE_BYTES] = "";
+	char text[FAILURE_BYTES];
+	int n = 0;
 
 	if (fd < 0 || (failure != NULL && failure->code == -EBUSY))
 		return; /* do not write into a lock file that another process holds */
 	if (failure != NULL)
-		(void)snprintf(text, sizeof(text), "\n%d %s", failure->code, failure->msg);
-	if (pwrite(fd, text, strlen(text), PID_BYTES) < 0 ||
-	    ftruncate(fd, PID_BYTES + (off_t)strlen(text)) != 0)
+		n = snprintf(text, sizeof(text), "\n%d %s%c%u", failure->code, failure->msg, '\0',
+		             failure->repair_failure);
+	if (pwrite(fd, text, (size_t)n, PID_BYTES) < 0 || ftruncate(fd, PID_BYTES + n) != 0)
 		log_debug("cannot write the lock file: %s", rfs_strerror(-errno));
 }
 
+/* Read the message of a release that records no enum repair_failure. */
+static enum repair_failure parse_old_message(const char *message)
+{
+	if (strstr(message, REPAIR_FAILED) == NULL)
+		return REPAIR_NOT_THE_CAUSE;
+	return strstr(message, REPAIR_WHOLE_LOG) != NULL ? REPAIR_HAS_WHOLE_LOG : REPAIR_NEEDS_COPY;
+}
+
+/* At least two NULs follow the contents of the file in `text`. */
 static void parse_lock_file(const char *text, struct datadir_lock_state *state)
 {
+	const int digit = text[strlen(text) + 1] - '0';
 	char *rest;
 	long code;
 
@@ -120,8 +130,12 @@ static void parse_lock_file(const char *text, struct datadir_lock_state *state)
 	code = strtol(rest, &rest, 10);
 	if (code < 0 && code > INT_MIN && *rest == ' ')
 		(void)rfs_err_set(&state->failure, (int)code, "%s", rest + 1);
-	state->has_damaged_store = code == RFS_ECORRUPT && strstr(rest, REPAIR_FAILED) != NULL;
-	state->has_whole_log = state->has_damaged_store && strstr(rest, REPAIR_WHOLE_LOG) != NULL;
+	if (state->failure.code != RFS_ECORRUPT)
+		return;
+	if (digit >= REPAIR_NOT_THE_CAUSE && digit <= REPAIR_HAS_WHOLE_LOG)
+		state->failure.repair_failure = (unsigned char)digit;
+	else
+		state->failure.repair_failure = (unsigned char)parse_old_message(rest);
 }
 
 int datadir_probe_lock(const char *dir, struct datadir_lock_state *state)
@@ -134,7 +148,7 @@ int datadir_probe_lock(const char *dir, struct datadir_lock_state *state)
 	*state = (struct datadir_lock_state){0};
 	if (fd < 0)
 		return -errno;
-	if (fstat(fd, &st) != 0 || read(fd, text, sizeof(text) - 1) < 0) {
+	if (fstat(fd, &st) != 0 || read(fd, text, sizeof(text) - 2) < 0) {
 		rc = -errno;
 	} else {
 		state->owner = st.st_uid;

@@ -1,6 +1,7 @@
 /* The lock of a data directory: flock(2) on a file that contains the pid of the node. If the node exited with an error,
- * the error code and message follow the pid, for `raftctl doctor`. This file already has a disk block, so the error can
- * be written even if the disk is full.
+ * the error follows the pid, for `raftctl doctor`: a newline, "CODE MESSAGE", a NUL, and its enum repair_failure as one
+ * digit. Earlier releases write nothing after the message, and stop reading at the NUL. This file already has a disk
+ * block, so the error can be written even if the disk is full.
  *
  * The functions with `fd` store a file descriptor there, or -1. The caller closes it, even after an error; that
  * releases the lock. Errors: -EBUSY: another process holds the lock; -errno. */
@@ -10,6 +11,7 @@
 #include <stdbool.h>
 #include <sys/types.h>
 #include "../base/err.h"
+#include "../model/repair_failure.h"
 
 /* Take the lock for a node, and create the lock file if it is missing. Blocks for up to half a second. */
 int datadir_lock_for_node(const char *dir, int *fd, struct rfs_err *err);
@@ -31,10 +33,6 @@ struct datadir_lock_state {
 	uid_t owner;
 	long pid;               /* the process id of the node that started last; 0: not known */
 	struct rfs_err failure; /* the error with which the node last exited; code 0: none */
-	/* According to `failure`, the node exited because it could not repair its damaged store. */
-	bool has_damaged_store;
-	/* The node's own log has all changes, so the damaged store can be rebuilt from it. */
-	bool has_whole_log;
 };
 
 /* Read the lock file, and test whether a node holds the lock. Returns 0 or -errno. The test takes the lock for a

@@ -88,12 +88,15 @@ static int name_way_out(const struct repair *rp, const char *why, struct rfs_err
 {
 	const bool has_whole_log = wal_base(core_wal(rp->core)).index == 0;
 
-	return rfs_err_set(
+	(void)rfs_err_set(
 	        err, RFS_ECORRUPT, "node %llu " REPAIR_FAILED "%s. %s", ull(core_id(rp->core)), why,
 	        has_whole_log ? REPAIR_WHOLE_LOG ": rename the directory \"store\" in its "
 	                                         "data directory, and start the node again"
 	                      : "If no intact store is left, restore a backup, or copy the "
 	                        "remaining files: see 'raftctl doctor' and operate/disks.md");
+	if (err != NULL)
+		err->repair_failure = has_whole_log ? REPAIR_HAS_WHOLE_LOG : REPAIR_NEEDS_COPY;
+	return RFS_ECORRUPT;
 }
 
 /* Whether another voter with data exists, which could become the leader. A node that has lost its configuration assumes
