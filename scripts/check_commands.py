@@ -18,7 +18,8 @@ TOKEN = re.compile(rf"/\*.*?\*/|//[^\n]*|'(?:\\.|[^'\\])+'|((?:{STRING}|{MACRO})
 DEFINITION = re.compile(rf"^#define (\w+)((?:(?:[ \t]|\\\n)+(?:{STRING}|{MACRO}))+)", re.M)
 ONE_LINE_FORMAT = re.compile(rf'\brfs_err_(?:set|prefix)\([^";]*({STRING}(?:\s*(?:{STRING}|{MACRO}))*)')
 # A call of a function that escapes its text with shell_put_explanation().
-EXPLAINING_CALL = re.compile(rf'\b(?:report_(?:explained|elsewhere|task|only_if)|advise_\w+|ctl_offer|offer_print)\((?:{STRING}|[^";{{])*;')
+EXPLAINING_CALL = re.compile(rf'\b(?:report_(?:explained|elsewhere|task|remark)|advise_\w+|ctl_offer|offer_print)\((?:{STRING}|[^";{{])*;'
+                             rf'|^CONDITION\((?:{STRING}|[^"])*?\)$', re.M)
 
 # These names are not English words, so they always begin a command.
 TOOLS = ("apt|chattr|chgrp|chmod|chown|cp|curl|df|du|etcdctl|findmnt|fuser|fusermount3?|iconv|journalctl|ln|ls|mkdir|modprobe|mv|nft|"
@@ -75,7 +76,8 @@ def faults_in(source: str, macros: dict[str, str], start: re.Pattern[str]) -> It
 
 
 def main() -> int:
-    tree = {path: path.read_text() for folder in ("src", "fuse") for path in sorted((ROOT / folder).rglob("*.[ch]"))}
+    tree = {path: path.read_text() for folder in ("src", "fuse") for path in sorted((ROOT / folder).rglob("*"))
+            if path.suffix in (".c", ".h") or path.name == "conditions.def"}
     macros = macros_in("".join(source for path, source in tree.items() if path.suffix == ".h"))
     start = command_start(list(tree.values()))
     chosen = {Path(name): Path(name).read_text() for name in sys.argv[1:]} or {path.relative_to(ROOT): tree[path] for path in tree}

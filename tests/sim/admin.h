@@ -10,7 +10,7 @@
  *      must be true. A cluster without faults gets no warning.
  *   3. `recover` must refuse if a node that it can reach is in contact with a leader, or if a
  *      majority accepts its connections and then stalls.
- *   4. Running the commands that doctor prints must lead to one healthy cluster. No acknowledged write
+ *   4. Following the steps that doctor advises must lead to one healthy cluster. No acknowledged write
  *      may be lost, unless doctor has named that loss in a condition.
  *
  *   admin.c             the faults, and the order of the steps
@@ -21,7 +21,7 @@
  *   admin_links.c       degraded links (lines.h), which raftctl must report
  *   admin_advice.c      check 4: reads doctor's report
  *   admin_conditions.c  evaluates the conditions in the report
- *   admin_typing.c      interprets the command lines in the report
+ *   admin_typing.c      carries out the steps in the report
  *   admin_commands.c    simulates the advised commands
  *   admin_splits.c      simulates the commands that open and close a split
  *   admin_requests.c    sends the requests of these commands to the nodes */

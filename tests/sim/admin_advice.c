@@ -2,7 +2,6 @@
  * cluster is healthy. */
 #include "../../src/client/health/tolerance.h"
 #include "../../src/raft/conf.h"
-#include "../../src/doctor/facts/report.h"
 #include "admin_visit.h"
 #include "splits.h"
 
@@ -10,64 +9,45 @@
 
 /* ---- reading doctor's report ---- */
 
-static const char *get_text(const json_t *object, const char *key)
-{
-	return json_string_value(json_object_get(object, key));
-}
+/* A mask of topics, and the mask of all. */
+#define TOPIC(name) (1u << TOPIC_##name)
+#define ANY_TOPIC   (~0u)
 
-/* Returns the first finding in doctor's report that has this `result` and whose text contains `words`, or NULL. */
-static const json_t *find_first(const struct report *r, const char *result, const char *words)
+/* Returns the first finding in doctor's report that has this `result` and one of the `topics`, or NULL. */
+static const struct finding *find_first(const struct report *r, enum finding_result result,
+                                        unsigned topics)
 {
-	for (size_t i = 0; i < json_array_size(r->findings); i++) {
-		const json_t *finding = json_array_get(r->findings, i);
+	for (size_t i = 0; i < r->n_findings; i++) {
+		const struct finding *f = &r->findings[i];
+		const bool needs_host_facts = f->check == CHECK_MOUNT ||
+		                              f->check == CHECK_BACKUPS || f->check == CHECK_CLOCK;
 
-		if (strcmp(get_text(finding, "result"), result) == 0 &&
-		    strstr(get_text(finding, "text"), words) != NULL &&
-		    !(strstr("mount backups clock", get_text(finding, "check")) != NULL &&
-		      EXCUSED(DOCTOR_LACKS_HOST_FACTS)))
-			return finding;
+		if (f->result == result && (topics >> f->topic & 1) != 0 &&
+		    !(needs_host_facts && EXCUSED(DOCTOR_LACKS_HOST_FACTS)))
+			return f;
 	}
 	return NULL;
 }
 
-/* Run one step of doctor's advice. The step is passed on as the line "COMMAND  # EXPLANATION", in which either part may
- * be missing. */
-static bool type_step(struct visit *w, const json_t *step)
+static void follow_steps(struct visit *w)
 {
-	const char *command = get_text(step, "bare_command"),
-	           *explanation = get_text(step, "explanation");
-	char line[1024];
+	const struct advice *steps = w->finding->steps, *end = steps + w->finding->n_steps;
+	bool applies = true;
 
-	if (command == NULL || explanation == NULL)
-		return visit_type_line(w, get_text(step, "command"));
-	(void)snprintf(line, sizeof(line), "%s  # %s", command, explanation);
-	return visit_type_line(w, line);
-}
+	/* For a node that a split has stopped, doctor offers two alternatives, and only the second has a condition. If
+	 * that condition holds, skip the steps of the first alternative. */
+	for (const struct advice *a = steps; a < end; a++)
+		if (a->only_if.kind == IF_KEEPING_LOSING_SIDE && visit_holds(w, a))
+			applies = false;
 
-static void type_steps(struct visit *w, const json_t *steps)
-{
-	const char *condition = NULL;
-	bool applies = true, goes_on = true;
-
-	/* For a node that a split has stopped, doctor offers two alternatives, and only the second has a condition
-	 * ("... instead"). If that condition holds, skip the steps of the first alternative. */
-	for (size_t i = 0; i < json_array_size(steps); i++) {
-		const char *text = get_text(json_array_get(steps, i), "only_if");
-
-		applies &=
-		        text == NULL || strstr(text, " instead") == NULL || !visit_holds(w, text);
-	}
-
-	for (size_t i = 0; goes_on && i < json_array_size(steps); i++) {
-		const json_t *step = json_array_get(steps, i);
-
-		if (get_text(step, "only_if") != condition) {
-			condition = get_text(step, "only_if");
-			applies = visit_holds(w, condition);
-			sim_trace(w->on->sim, "  only if %s: %s", condition,
+	for (const struct advice *a = steps; a < end; a++) {
+		if (a->begins_branch && a->only_if.kind != IF_NONE) {
+			applies = visit_holds(w, a);
+			sim_trace(w->on->sim, "  only if %s: %s", a->condition,
 			          applies ? "yes" : "no");
 		}
-		goes_on = !applies || type_step(w, step);
+		if (applies && !visit_carry_out(w, a))
+			break;
 	}
 	FOR_EACH_NODE (w->on->sim, v)
 		if ((w->stopped >> v->at & 1) != 0)
@@ -78,7 +58,7 @@ static void type_steps(struct visit *w, const json_t *steps)
  * split. Do so, and return whether the node has learned of the split and stopped serving. */
 static bool learns_of_split(struct visit *w)
 {
-	if (strstr(w->finding, "In that case, first let") == NULL || w->on->sim->n_splits == 0)
+	if (w->finding->topic != TOPIC_REVOKED_SERVER || w->on->sim->n_splits == 0)
 		return false;
 	admin_start_node(w->on);
 	admin_wait(w->on->sim, 2 * PAUSE_US);
@@ -99,20 +79,30 @@ static void check_is_left_out(const struct sim_node *v)
 	         v->at + 1);
 }
 
-/* Check the text of doctor's finding. This is needed because the repair may succeed even after a misleading finding. */
+/* Check what doctor's finding claims. This is needed because the repair may succeed even after a misleading finding. */
 static void check_finding(const struct visit *w, const struct report *report)
 {
 	struct sim *s = w->on->sim;
-	const struct sim_node *named = visit_find_named(s, w->finding, "node ");
 
-	if (strstr(w->finding, "is no longer a member") != NULL)
-		check_is_left_out(w->on);
-	if (strstr(w->finding, "is making no progress: cut off") != NULL && named->up &&
-	    raft_get_status(named->raft).last.index == 0)
-		sim_fail(s, "doctor does not say that node %u has no data", named->at + 1);
-	if (strstr(w->finding, "but a node is still running") != NULL &&
-	    find_first(report, "problem", "no quorum") != NULL)
-		sim_fail(s, "doctor puts a node that was left out before the lost quorum");
+	switch (w->finding->topic) {
+	case TOPIC_LEFT_OUT: check_is_left_out(w->on); break;
+	case TOPIC_CUT_OFF:
+		FOR_EACH_NODE (s, v)
+			if (is_named(w, v) && v->up && raft_get_status(v->raft).last.index == 0)
+				sim_fail(s, "doctor does not say that node %u has no data",
+				         v->at + 1);
+		break;
+	case TOPIC_OUTSIDER:
+		if (find_first(report, FINDING_PROBLEM, TOPIC(NO_QUORUM)) != NULL)
+			sim_fail(s, "doctor puts a node that was left out before the lost quorum");
+		break;
+	case TOPIC_OTHER:
+	case TOPIC_NO_QUORUM:
+	case TOPIC_REVOKED_SERVER:
+	case TOPIC_SPLIT_BRAIN:
+	case TOPIC_OPEN_SPLIT:
+	case TOPIC_UNMERGED_CHANGES: break;
+	}
 }
 
 /* Run doctor, and follow its advice for the first problem only, as the manual tells users to. Returns whether doctor
@@ -121,25 +111,32 @@ static bool solve_first_problem(struct visit *w)
 {
 	const struct survey *answers = &w->on->sim->admin->survey;
 	struct report report = {0};
-	const json_t *finding;
+	const struct finding *finding;
+	bool has_problem;
 
 	admin_run_doctor(w->on, &report);
 	for (const struct survey_node *n = answers->nodes; n < answers->nodes + answers->n; n++)
 		w->missing |= !n->hidden && n->status.last == 0 ? 1u << (n->at.id - 1) : 0;
-	finding = find_first(&report, "problem", "");
+	finding = find_first(&report, FINDING_PROBLEM, ANY_TOPIC);
 	if (finding == NULL)
-		finding = find_first(&report, "warning", "since a takeover or recovery");
+		finding = find_first(&report, FINDING_WARNING,
+		                     TOPIC(SPLIT_BRAIN) | TOPIC(UNMERGED_CHANGES));
 	if (finding == NULL)
-		finding = find_first(&report, "warning", "a takeover or recovery");
-	w->finding = finding != NULL ? get_text(finding, "text") : "no problem";
-	sim_trace(w->on->sim, "doctor on host %u: %s", w->on->at + 1, w->finding);
-	check_finding(w, &report);
-	w->lacks_quorum = begins_with(w->finding, "no quorum");
-	w->on->sim->totals.advised += finding != NULL;
-	if (finding != NULL && !learns_of_split(w))
-		type_steps(w, json_object_get(finding, "steps"));
+		finding = find_first(&report, FINDING_WARNING, TOPIC(OPEN_SPLIT));
+	sim_trace(w->on->sim, "doctor on host %u: %s", w->on->at + 1,
+	          finding != NULL ? finding->text : "no problem");
+	w->finding = finding;
+	has_problem = finding != NULL;
+	if (has_problem) {
+		check_finding(w, &report);
+		w->lacks_quorum = finding->topic == TOPIC_NO_QUORUM;
+		w->on->sim->totals.advised++;
+		if (!learns_of_split(w))
+			follow_steps(w);
+	}
+	w->finding = NULL;
 	report_clear(&report);
-	return finding != NULL;
+	return has_problem;
 }
 
 /* ---- choosing the host on which doctor runs next ---- */

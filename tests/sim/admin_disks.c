@@ -1,5 +1,4 @@
 /* Makes a disk fail or hang in a healthy, idle cluster, and checks that raftctl reports it in time. */
-#include <string.h>
 #include "../../src/client/health/warnings.h"
 #include "admin.h"
 
@@ -8,14 +7,17 @@
 #define NOTICE_US      5000000u
 #define NOTICE_SYNC_US 65000000u
 
-static void check_all_hosts_name(const struct sim_node *v, const char *cause)
+static void check_all_hosts_warn(const struct sim_node *v, bool hangs)
 {
 	FOR_EACH_NODE (v->sim, on) {
-		const char *warning = warnings_of_node(admin_ask(on, ~0u), v->id);
+		const struct survey *answers = admin_ask(on, ~0u);
+		const char *warning = warnings_of_node(answers, v->id);
 
-		if (warning == NULL || strstr(warning, cause) == NULL)
-			sim_fail(v->sim, "node %u has an idle %s, but host %u says that it %s",
-			         v->at + 1, cause, on->at + 1, warning != NULL ? warning : "works");
+		if (warning == NULL || view_health_of(answers, v->id) != NODE_DISK_HANGS ||
+		    (view_disk_error(answers, v->id) == 0) != hangs)
+			sim_fail(v->sim, "node %u has an idle %s disk, but host %u says that it %s",
+			         v->at + 1, hangs ? "hung" : "failing", on->at + 1,
+			         warning != NULL ? warning : "works");
 	}
 }
 
@@ -42,6 +44,6 @@ void admin_break_idle_disk(struct sim *s)
 	/* Skip the check if the node has exited or restarted. It exits when a write to its log fails, and a restart
 	 * repairs the simulated disk. */
 	if (v->up && v->life == life)
-		check_all_hosts_name(v, hangs ? "hung disk" : "failing disk");
+		check_all_hosts_warn(v, hangs);
 	admin_wait(s, ADMIN_SETTLE_US);
 }

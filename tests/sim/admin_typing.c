@@ -1,6 +1,5 @@
-/* Executes the command lines that doctor advises. Each handler gets the `line`, and the node `v` on whose host the line
- * is run. The run fails if doctor advises a command that has no handler in the table commands[]. */
-#include <stdlib.h>
+/* Carries out the steps that doctor advises. `v` is the node on whose host a step is carried out. */
+#include <string.h>
 #include "../../src/raft/conf.h"
 #include "../../src/client/health/view.h"
 #include "../../src/replica/replica_priv.h"
@@ -9,14 +8,14 @@
 #include "moves.h"
 #include "splits.h"
 
-static bool type_doctor(struct visit *w, struct sim_node *v, const char *line)
+/* Schedule a run of doctor on the host of `v`. With `may_start`, switch that host on if it is off. */
+static void refer_to(struct visit *w, struct sim_node *v, bool may_start)
 {
-	if (admin_host_of(v)->state == MACHINE_OFF && strstr(line, "start it") != NULL) {
+	if (admin_host_of(v)->state == MACHINE_OFF && may_start) {
 		admin_start_node(v);
 		w->has_acted = true;
 	}
 	w->referrals |= v != w->on ? 1u << v->at : 0;
-	return true;
 }
 
 /* Schedule a run of doctor on the host of `v`, and switch that host on if it is off. If the host is outside the
@@ -27,69 +26,63 @@ void visit_host(struct visit *w, struct sim_node *v)
 	    EXCUSED(ADMIN_HELPS_UNASKED))
 		w->has_acted |= admin_join(v, false);
 	if (admin_host_of(v)->state != MACHINE_OFF || EXCUSED(ADMIN_STARTS_HOSTS_UNASKED))
-		(void)type_doctor(w, v, "start it");
+		refer_to(w, v, true);
 }
 
-/* Schedule a run of doctor on each host that the finding names. The node ids come from the finding and not from `line`,
- * because all simulated addresses have the same host name. */
-static bool visit_named_hosts(struct visit *w, struct sim_node *v, const char *line)
+/* Schedule a run of doctor on each host that the finding names. */
+static void visit_named_hosts(struct visit *w, bool must_start)
 {
-	if ((visit_find_all_named(w) >> v->at & 1) != 0 && !v->up &&
-	    strstr(line, "the node on that host must be running") != NULL) {
-		admin_start_node(v);
+	if (is_named(w, w->on) && !w->on->up && must_start) {
+		admin_start_node(w->on);
 		w->has_acted = true;
 	}
-	FOR_EACH_NODE (v->sim, named)
-		if ((visit_find_all_named(w) >> named->at & 1) != 0)
-			visit_host(w, named);
-	return true;
+	FOR_EACH_NODE (w->on->sim, v)
+		if (is_named(w, v))
+			visit_host(w, v);
 }
 
 /* Handle a step that needs a working cluster: creating a token, or reaching the leader of the other side. If there is
  * no leader, schedule a run of doctor on the other hosts. */
-static bool find_working_host(struct visit *w, struct sim_node *v, const char *line)
+static void find_working_host(struct visit *w, enum step_role role)
 {
-	w->has_standby_token = strstr(line, "--role standby") != NULL;
-	if (begins_with(line, "# make sure"))
-		admin_host_of(v)->cuts = 0;
-	FOR_EACH_NODE (v->sim, other)
+	w->has_standby_token = role == AS_STANDBY;
+	FOR_EACH_NODE (w->on->sim, v)
 		if (has_no_leader(w) && EXCUSED(ADMIN_STARTS_HOSTS_UNASKED))
-			visit_host(w, other);
-	return true;
+			visit_host(w, v);
 }
 
-static bool update_cluster_file(struct visit *w, struct sim_node *v, const char *line)
+static void restart_node(struct sim_node *v)
 {
-	(void)line;
+	admin_stop_node(v);
+	admin_start_node(v);
+}
+
+static void update_cluster_file(struct visit *w, struct sim_node *v)
+{
 	FOR_EACH_NODE (v->sim, other) {
 		if (strcmp(moves_listed_address(v, other->at), node_address(other)) == 0)
 			continue;
 		moves_update_file(v);
-		admin_stop_node(v);
-		admin_start_node(v);
+		restart_node(v);
 		w->has_acted = true;
 	}
-	return true;
 }
 
-static bool run_client(struct visit *w, struct sim_node *v, const char *line)
+static void run_client(struct sim_node *v, unsigned seconds)
 {
 	struct sim_host *h = v->sim->admin->raftctl;
 
 	host_boot(h, &(struct client_opts){0});
-	admin_wait(v->sim, strtoull(line + strlen("timeout "), NULL, 10) * 1000000);
+	admin_wait(v->sim, seconds * 1000000ull);
 	host_switch_off(h);
-	w->has_acted = true;
-	return true;
 }
 
 /* Run `raftctl rejoin` instead of the remaining steps of the advice. Returns false, so that the caller skips those
  * steps. */
-static bool rejoin_instead(struct visit *w, struct sim_node *v, const char *line)
+static bool rejoin_instead(struct visit *w, struct sim_node *v)
 {
-	(void)find_working_host(w, v, line);
-	if (strstr(line, "member remove") != NULL && !has_no_leader(w) &&
-	    raft_conf_is_member(&admin_find_leader(v->sim)->conf_now, v->id))
+	find_working_host(w, AS_SERVER);
+	if (!has_no_leader(w) && raft_conf_is_member(&admin_find_leader(v->sim)->conf_now, v->id))
 		(void)admin_remove(admin_find_leader(v->sim), v);
 	if (!admin_rejoin(v) && !EXCUSED(ADVICE_MAY_FAIL))
 		sim_fail(v->sim, "the advised rejoin fails");
@@ -97,31 +90,27 @@ static bool rejoin_instead(struct visit *w, struct sim_node *v, const char *line
 	return false;
 }
 
-static bool rejoin_if_awaited(struct visit *w, struct sim_node *v, const char *line)
+static bool rejoin_if_awaited(struct visit *w, struct sim_node *v)
 {
 	const struct sim_node *leader = admin_find_leader(v->sim);
 
 	return leader == NULL ||
 	       !split_awaits_node(ledger_record(leader->replica->ledger), v->id) ||
-	       rejoin_instead(w, v, line);
+	       rejoin_instead(w, v);
 }
 
-static bool rejoin_if_winner_is_gone(struct visit *w, struct sim_node *v, const char *line)
+static bool rejoin_if_winner_is_gone(struct visit *w, struct sim_node *v)
 {
 	const struct sim_node *leader = admin_find_leader(v->sim);
 
 	if (leader != NULL && split_last_epoch(ledger_record(leader->replica->ledger)).founder ==
 	                              splits_read_fence(v).founder)
 		return true;
-	return rejoin_instead(w, v, line);
+	return rejoin_instead(w, v);
 }
 
-static bool open_firewall(struct visit *w, struct sim_node *v, const char *line)
+static void open_firewall(struct visit *w, struct sim_node *v, bool is_incoming)
 {
-	const bool is_incoming = strstr(line, "on the path") != NULL;
-
-	if (visit_find_named(v->sim, line, "host of node ") != NULL)
-		v = visit_find_named(v->sim, line, "host of node ");
 	FOR_EACH_NODE (v->sim, other) {
 		struct admin_host *from = admin_host_of(is_incoming ? other : v);
 		const unsigned bit = 1u << (is_incoming ? v : other)->at;
@@ -129,54 +118,21 @@ static bool open_firewall(struct visit *w, struct sim_node *v, const char *line)
 		w->has_acted |= (from->cuts & bit) != 0;
 		from->cuts &= ~bit;
 	}
-	return true;
 }
 
-static bool lower_mtu(struct visit *w, struct sim_node *v, const char *line)
+static void lower_mtu(struct sim_node *v, const struct sim_node *to)
 {
-	const struct sim_node *to = visit_find_named(v->sim, w->finding, "node ");
-
-	(void)line;
 	admin_host_of(v)->cuts &= ~(1u << to->at);
 	admin_host_of(to)->cuts &= ~(1u << v->at);
-	w->has_acted = true;
-	return true;
 }
 
-static bool mend_disk(struct visit *w, struct sim_node *v, const char *line)
+/* Stop the `nodes` until the last step is done. */
+static void stop_for_now(struct visit *w, unsigned nodes)
 {
-	if (begins_with(line, "df ")) {
-		disk_empty(v);
-	} else if ((v->hung_until > v->sim->now_us || v->disk_dead) &&
-	           EXCUSED(RESTART_MENDS_DISK)) {
-		admin_stop_node(v);
-		admin_start_node(v);
-	}
-	w->has_acted = true;
-	return true;
-}
-
-static bool type_systemctl(struct visit *w, struct sim_node *v, const char *line)
-{
-	if (!begins_with(line, "systemctl start"))
-		admin_stop_node(v);
-	if (!begins_with(line, "systemctl stop"))
-		admin_start_node(v);
-	else if (v == w->on)
-		/* Start the node again after the last step, in case a failed command has left it stopped. */
-		w->stopped |= 1u << v->at;
-	w->has_acted = true;
-	return true;
-}
-
-static bool stop_for_now(struct visit *w, struct sim_node *v, const char *line)
-{
-	w->stopped |=
-	        visit_find_listed(line, "# stop nodes ") | visit_find_listed(line, "# stop node ");
-	FOR_EACH_NODE (v->sim, other)
-		if ((w->stopped >> other->at & 1) != 0)
-			admin_stop_node(other);
-	return true;
+	w->stopped |= nodes;
+	FOR_EACH_NODE (w->on->sim, v)
+		if ((w->stopped >> v->at & 1) != 0)
+			admin_stop_node(v);
 }
 
 /* Returns a machine outside the cluster that can join as a new server or, with `is_witness`, as a new witness. Returns
@@ -227,11 +183,11 @@ static void switch_on_removed_servers(struct sim *s)
 			admin_start_node(v);
 }
 
-static bool add_second_server(struct visit *w, struct sim_node *v, const char *line)
+static bool add_second_server(struct visit *w, struct sim_node *v)
 {
 	struct sim_node *spare;
 
-	(void)find_working_host(w, v, line);
+	find_working_host(w, AS_SERVER);
 	spare = visit_find_spare_machine(v->sim, false);
 	visit_promote_second_server(v->sim);
 	/* No machine can join as a server. A machine that `raftctl recover` removed from the members could, but it must
@@ -245,13 +201,12 @@ static bool add_second_server(struct visit *w, struct sim_node *v, const char *l
 	return has_two_servers(v->sim);
 }
 
-static bool type_join(struct visit *w, struct sim_node *v, const char *line)
+static bool type_join(struct visit *w, struct sim_node *v, raft_id replaced)
 {
-	struct sim_node *replaced = visit_find_named(v->sim, line, "--replace ");
-
-	if (replaced != NULL)
-		return admin_remove(w->on, replaced) && admin_join(replaced, w->has_standby_token);
-	return admin_join(w->removed != NULL ? w->removed : v, w->has_standby_token);
+	if (replaced == 0)
+		return admin_join(w->removed != NULL ? w->removed : v, w->has_standby_token);
+	return admin_remove(w->on, visit_node(w, replaced)) &&
+	       admin_join(visit_node(w, replaced), w->has_standby_token);
 }
 
 /* Check that doctor advises recovering the node with the newest log. Otherwise a later merge would restore the newer
@@ -275,93 +230,106 @@ static void check_newest_is_recovered(const struct sim_node *v)
 	}
 }
 
-static bool type_raftctl(struct visit *w, struct sim_node *v, const char *line)
+/* Only for messages. */
+static const char *words_of(const struct advice *a)
 {
-	w->has_acted = true;
-	if (strstr(line, "unless that side lists the node in this command") != NULL)
-		return has_no_leader(w) || admin_remove(admin_find_leader(v->sim), v);
-	if (begins_with(line, "raftctl takeover"))
-		return admin_take_over(v);
-	if (begins_with(line, "raftctl rejoin"))
-		return admin_rejoin(w->unaware != NULL ? w->unaware : v);
-	if (begins_with(line, "raftctl merge /"))
-		return admin_merge(
-		        v, splits_find_backup(v, line)->store,
-		        strtoull(strstr(line, "--after ") + strlen("--after "), NULL, 10));
-	if (begins_with(line, "raftctl split close"))
-		return admin_close_split(v, visit_find_all_named(w),
-		                         strstr(line, "--discard") != NULL);
-	if (begins_with(line, "raftctl rebuild") || strstr(line, " --rebuild") != NULL ||
-	    strstr(line, "then add the node") != NULL)
-		return admin_rebuild(v);
-	if (begins_with(line, "raftctl recover") && w->condition != NULL &&
-	    begins_with(w->condition, "the data of those nodes"))
-		check_newest_is_recovered(v);
-	if (begins_with(line, "raftctl recover"))
-		return admin_recover(v, visit_find_listed(line, "--keep "));
-	if (begins_with(line, "raftctl leave"))
-		return admin_leave(v, strstr(line, "--force") != NULL);
-	if (begins_with(line, "raftctl join"))
-		return type_join(w, v, line);
-	w->removed = visit_find_named(v->sim, line, "raftctl member remove ");
-	if (w->removed == NULL)
-		sim_fail(v->sim, "the administrator cannot type: %s", line);
-	return admin_remove(v, w->removed);
+	return a->command != NULL ? a->command : a->remarks[0];
 }
 
-static const struct command {
-	const char *beginning;
-	/* Executes the command, and returns false if it fails. NULL for commands that do not change the cluster; those
-	 * are skipped. */
-	bool (*type)(struct visit *w, struct sim_node *v, const char *line);
-} commands[] = {
-        {"raftctl doctor  # on node", visit_named_hosts},
-        {"raftctl doctor  # on the host of node", visit_named_hosts},
-        {"raftctl doctor", type_doctor},
-        {"timeout 10 raftctl watch", run_client},
-        {"# if the side of node", rejoin_if_winner_is_gone},
-        {"# if 'raftctl split' on a working host", rejoin_if_awaited},
-        {"nft list ruleset", open_firewall},
-        {"# allow outgoing connections", open_firewall},
-        {"ip link ", lower_mtu},
-        {"df ", mend_disk},
-        {"dmesg ", mend_disk},
-        {"systemctl ", type_systemctl},
-        {"# stop ", stop_for_now},
-        {"# a witness needs two servers", add_second_server},
-        {"# make sure that the node on this host can reach", find_working_host},
-        {"# if the nodes of the winning side have new addresses", update_cluster_file},
-        {"raftctl token", find_working_host},
-        {"# read the log of the leader", NULL},
-        {"# let the nodes of the two sides reach", NULL},
-        {"# choose the side to keep", NULL},
-        {"raftctl merge BACKUP", NULL},
-        {"# /node.* will then contain", NULL},
-        {"raftctl member --help", NULL},
-        {"raftctl backup ", NULL},
-        {"raftctl extract ", NULL},
-        {"raftctl cert list", NULL},
-        {"journalctl ", NULL},
-        {"ping ", NULL},
-        {"vmstat ", NULL},
-        {"mkdir ", NULL},
-        {"diff ", NULL},
-        {"ls ", NULL},
-        {"rm -rf /node.sides", NULL},
-        {"", type_raftctl},
-};
-
-bool visit_type_line(struct visit *w, const char *line)
+/* Returns `has_succeeded`, the result of the raftctl command of `a`. */
+static bool check_command(struct visit *w, const struct advice *a, bool has_succeeded)
 {
-	struct sim_node *elsewhere = visit_find_named(w->on->sim, line, "# on host");
-	const struct command *c = commands;
+	w->has_acted = true;
+	if (!has_succeeded && !EXCUSED(ADVICE_MAY_FAIL))
+		sim_fail(w->on->sim, "the advised command fails: %s", words_of(a));
+	return has_succeeded;
+}
 
-	while (!begins_with(line, c->beginning))
-		c++;
-	sim_trace(w->on->sim, "  $ %s", line);
-	if (c->type == NULL || c->type(w, elsewhere != NULL ? elsewhere : w->on, line))
+bool visit_carry_out(struct visit *w, const struct advice *a)
+{
+	const struct step *step = &a->step;
+	struct sim_node *v = step->on.node != 0 ? visit_node(w, step->on.node) : w->on;
+	struct sim *s = v->sim;
+
+	sim_trace(s, "  host %u$ %s", v->at + 1, words_of(a));
+	switch (step->kind) {
+	case STEP_EXAMINE:
+	case STEP_DOCTOR_AGAIN:
+	case STEP_CHOOSE_SIDE: return true;
+	case STEP_FIX:
+	case STEP_REPEAT_SETUP:
+	case STEP_RESTORE: sim_fail(s, "the administrator cannot type: %s", words_of(a));
+
+	case STEP_DOCTOR_THERE: refer_to(w, v, step->must_start); return true;
+	case STEP_DOCTOR_ON_EXCLUDED: visit_named_hosts(w, step->must_start); return true;
+	case STEP_OPEN_PORT: open_firewall(w, v, true); return true;
+	case STEP_CHECK_OUTGOING:
+	case STEP_ALLOW_OUTGOING: open_firewall(w, v, false); return true;
+	case STEP_PAUSE_NODES: stop_for_now(w, mask_of_ids(&step->nodes)); return true;
+	case STEP_STOP_EXCLUDED: stop_for_now(w, 1u << v->at); return true;
+	case STEP_GET_TOKEN:
+	case STEP_GET_TOKEN_HERE:
+	case STEP_GET_TOKEN_ON_KEPT_SIDE: find_working_host(w, step->role); return true;
+	case STEP_REACH_WINNERS:
+		admin_host_of(v)->cuts = 0;
+		find_working_host(w, AS_SERVER);
 		return true;
-	if (c->type == type_raftctl && !EXCUSED(ADVICE_MAY_FAIL))
-		sim_fail(w->on->sim, "the advised command fails: %s", line);
-	return false;
+	case STEP_UPDATE_ADDRESSES: update_cluster_file(w, v); return true;
+	case STEP_ADD_SECOND_SERVER: return add_second_server(w, v);
+	case STEP_REJOIN_IF_AWAITED: return rejoin_if_awaited(w, v);
+	case STEP_REJOIN_IF_WINNER_REPLACED:
+		return rejoin_if_winner_is_gone(w, v);
+
+		/* The commands of raftctl that change the cluster. */
+	case STEP_LEAVE: return check_command(w, a, admin_leave(v, step->is_forced));
+	case STEP_JOIN_AGAIN:
+	case STEP_JOIN_NEW_HOST: return check_command(w, a, type_join(w, v, step->node));
+	case STEP_REMOVE_MEMBER:
+		w->removed = visit_node(w, step->node);
+		return check_command(w, a, admin_remove(v, w->removed));
+	case STEP_FREE_ID:
+		return check_command(w, a,
+		                     has_no_leader(w) || admin_remove(admin_find_leader(s), v));
+	case STEP_ADD_OR_STOP_NODE:
+	case STEP_REBUILD:
+	case STEP_REBUILD_THERE: return check_command(w, a, admin_rebuild(v));
+	case STEP_RECOVER:
+		if (a->only_if.kind == IF_MAJORITY_IS_LOST)
+			check_newest_is_recovered(v);
+		return check_command(w, a, admin_recover(v, mask_of_ids(&step->nodes)));
+	case STEP_TAKE_OVER: return check_command(w, a, admin_take_over(v));
+	case STEP_REJOIN:
+	case STEP_GIVE_UP_SIDE:
+	case STEP_REJOIN_EXCLUDED:
+		return check_command(w, a, admin_rejoin(w->unaware != NULL ? w->unaware : v));
+	case STEP_MERGE:
+		if (step->backup == NULL)
+			return true;
+		return check_command(
+		        w, a,
+		        admin_merge(v, splits_find_backup(v, step->backup)->store, step->after));
+	case STEP_CLOSE_SPLIT:
+		return check_command(
+		        w, a, admin_close_split(v, mask_of_ids(&step->nodes), step->discards));
+
+		/* Actions that cannot fail. */
+	case STEP_CARRY_NEWS: run_client(v, step->seconds); break;
+	case STEP_LOWER_MTU: lower_mtu(v, visit_node(w, step->node)); break;
+	case STEP_FREE_SPACE:
+	case STEP_FREE_SPACE_FOR_BACKUP: disk_empty(v); break;
+	case STEP_CHECK_DISK:
+		if ((v->hung_until > s->now_us || v->disk_dead) && EXCUSED(RESTART_MENDS_DISK))
+			restart_node(v);
+		break;
+	case STEP_RESTART_NODE: restart_node(v); break;
+	case STEP_START_THERE: admin_start_node(v); break;
+	case STEP_STOP_THERE: admin_stop_node(v); break;
+	case STEP_STOP_NODE:
+		admin_stop_node(v);
+		/* Start the node again after the last step, in case a failed command has left it stopped. */
+		w->stopped |= 1u << v->at;
+		break;
+	}
+	w->has_acted = true;
+	return true;
 }

@@ -3,7 +3,7 @@
 #ifndef RFS_SIM_ADMIN_VISIT_H
 #define RFS_SIM_ADMIN_VISIT_H
 
-#include <string.h>
+#include "../../src/doctor/report/report.h"
 #include "admin.h"
 
 #define PAUSE_US 2000000u /* how long to wait after a repair before doctor runs again */
@@ -11,7 +11,7 @@
 /* One run of doctor on one host, and the handling of the first problem that it reports. */
 struct visit {
 	struct sim_node *on;
-	const char *finding, *condition;
+	const struct finding *finding;
 	unsigned missing;   /* a mask of the members that did not respond, or have no data */
 	unsigned referrals; /* a mask of the hosts on which to run doctor next */
 	/* A mask of the nodes that were stopped for the repair, and are started again after it. */
@@ -24,27 +24,41 @@ struct visit {
 	bool has_acted, has_chosen_side;
 };
 
-static inline bool begins_with(const char *text, const char *beginning)
-{
-	return strncmp(text, beginning, strlen(beginning)) == 0;
-}
-
 static inline bool has_no_leader(struct visit *w)
 {
 	return admin_find_leader(w->on->sim) == NULL;
 }
 
+static inline struct sim_node *visit_node(const struct visit *w, raft_id id)
+{
+	rfs_check(id > 0 && id <= w->on->sim->plan.nodes);
+	return &w->on->sim->nodes[id - 1];
+}
+
+static inline unsigned mask_of_ids(const struct node_ids *ids)
+{
+	unsigned mask = 0;
+
+	for (size_t i = 0; i < ids->n; i++)
+		mask |= 1u << (ids->at[i] - 1);
+	return mask;
+}
+
+/* Whether the finding is about the node `v`. */
+static inline bool is_named(const struct visit *w, const struct sim_node *v)
+{
+	return (mask_of_ids(&w->finding->nodes) >> v->at & 1) != 0;
+}
+
 /* admin_conditions.c */
-struct sim_node *visit_find_named(struct sim *s, const char *text, const char *words);
-unsigned visit_find_listed(const char *text, const char *words);
-unsigned visit_find_all_named(const struct visit *w);
-bool visit_holds(struct visit *w, const char *text);
+bool visit_holds(struct visit *w, const struct advice *a); /* evaluates the condition of `a` */
 
 /* admin_typing.c */
 void visit_host(struct visit *w, struct sim_node *v);
 struct sim_node *visit_find_spare_machine(struct sim *s, bool is_witness);
 bool visit_has_two_voters(struct sim *s);
 void visit_promote_second_server(struct sim *s);
-bool visit_type_line(struct visit *w, const char *line);
+/* Returns false if the remaining steps must be skipped. */
+bool visit_carry_out(struct visit *w, const struct advice *a);
 
 #endif

@@ -3,9 +3,11 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include "../../src/base/mem.h"
 #include "../../src/status/old_hosts.h"
 #include "../../src/cluster/old_protocol.h"
+#include "../../src/datadir/paths.h"
 #include "../../src/doctor/diagnose/diagnose.h"
 #include "../../src/doctor/gather/gather.h"
 
@@ -100,25 +102,27 @@ static void tear_down(void)
 	buf_free(&text);
 }
 
+static bool mentions(const struct advice *a, const char *words)
+{
+	bool is_found = a->command != NULL && strstr(a->command, words) != NULL;
+
+	for (size_t i = 0; i < a->n_remarks && (a->command == NULL || a->is_elsewhere); i++)
+		is_found |= strstr(a->remarks[i], words) != NULL;
+	return is_found;
+}
+
 /* Each problem must come with steps that solve it. No step may be `raftctl status`, because that command advises
  * doctor, and the user would go in a circle. */
 static void check_each_finding_has_a_way_out(void)
 {
-	const json_t *finding, *step;
-	size_t i, k;
+	for (size_t i = 0; i < report.n_findings; i++) {
+		const struct finding *found = &report.findings[i];
 
-	json_array_foreach(report.findings, i, finding)
-	{
-		const char *result = json_string_value(json_object_get(finding, "result"));
-		const json_t *steps = json_object_get(finding, "steps");
-
-		ck_assert_msg(json_array_size(steps) > 0 || strcmp(result, "ok") == 0 ||
-		                      strcmp(result, "skipped") == 0,
+		ck_assert_msg(found->n_steps > 0 || found->result < FINDING_WARNING,
 		              "a finding without steps in:\n%.1500s", (const char *)text.data);
-		json_array_foreach(steps, k, step)
-		        ck_assert_msg(strstr(json_string_value(json_object_get(step, "command")),
-		                             "raftctl status") == NULL,
-		                      "status is advised in:\n%.1500s", (const char *)text.data);
+		for (size_t k = 0; k < found->n_steps; k++)
+			ck_assert_msg(!mentions(&found->steps[k], "raftctl status"),
+			              "status is advised in:\n%.1500s", (const char *)text.data);
 	}
 }
 
@@ -139,29 +143,28 @@ static bool says(const char *words)
 /* Whether the report advises a command with these words, without any condition. */
 static bool insists_on(const char *words)
 {
-	const json_t *finding, *step;
-	size_t i, k;
+	for (size_t i = 0; i < report.n_findings; i++) {
+		for (size_t k = 0; k < report.findings[i].n_steps; k++) {
+			const struct advice *a = &report.findings[i].steps[k];
 
-	json_array_foreach(report.findings, i, finding) json_array_foreach(
-	        json_object_get(finding, "steps"), k,
-	        step) if (json_is_null(json_object_get(step, "only_if")) &&
-	                  strstr(json_string_value(json_object_get(step, "command")), words) !=
-	                          NULL) return true;
+			if (a->only_if.kind == IF_NONE && mentions(a, words))
+				return true;
+		}
+	}
 	return false;
 }
 
 /* Whether the report advises `command`, with an explanation that has this beginning. */
 static bool explains(const char *command, const char *beginning)
 {
-	for (size_t i = 0; i < json_array_size(report.findings); i++) {
-		json_t *steps = json_object_get(json_array_get(report.findings, i), "steps");
-		const char *bare, *explanation;
+	for (size_t i = 0; i < report.n_findings; i++) {
+		for (size_t k = 0; k < report.findings[i].n_steps; k++) {
+			const struct advice *a = &report.findings[i].steps[k];
 
-		for (size_t k = 0; k < json_array_size(steps); k++)
-			if (json_unpack(json_array_get(steps, k), "{s:s, s:s}", "bare_command",
-			                &bare, "explanation", &explanation) == 0 &&
-			    strcmp(bare, command) == 0 && text_has_prefix(explanation, beginning))
+			if (a->command != NULL && strcmp(a->command, command) == 0 &&
+			    a->n_remarks > 0 && text_has_prefix(a->remarks[0], beginning))
 				return true;
+		}
 	}
 	return false;
 }
@@ -873,16 +876,18 @@ END_TEST
 
 START_TEST(test_a_step_on_this_host_changes_the_examined_cluster)
 {
-	struct report aimed = {.check = "cluster", .cluster_options = "--cluster test.toml"};
+	struct report aimed = {.cluster_options = "--cluster test.toml"};
 	struct buf shown = {0};
 
 	report_add(&aimed, FINDING_PROBLEM, "two nodes are lost");
-	report_elsewhere(&aimed, SHELL_LITERAL("raftctl member remove 3"), "there");
-	report_explained(&aimed,
+	report_elsewhere(&aimed, STEP_FIX, SHELL_LITERAL("raftctl member remove 3"), "there");
+	report_explained(&aimed, STEP_FIX,
 	                 report_on_cluster(&aimed, SHELL_LITERAL("raftctl member remove 2")),
 	                 "on Sunday");
 	/* Scripts recognize a command for another host by its comment, whatever the words are. */
-	json_t *steps = json_object_get(json_array_get(aimed.findings, 0), "steps");
+	json_t *all = report_to_json(&aimed);
+	json_t *steps =
+	        json_object_get(json_array_get(json_object_get(all, "findings"), 0), "steps");
 	ck_assert_str_eq(json_string_value(json_object_get(json_array_get(steps, 0), "command")),
 	                 "raftctl member remove 3  # there");
 	ck_assert_str_eq(json_string_value(json_object_get(json_array_get(steps, 1), "command")),
@@ -892,7 +897,35 @@ START_TEST(test_a_step_on_this_host_changes_the_examined_cluster)
 	ck_assert_ptr_nonnull(strstr((char *)shown.data, "remove 2 --cluster test.toml\n"));
 	ck_assert_ptr_nonnull(strstr((char *)shown.data, "remove 3\n"));
 	buf_free(&shown);
+	json_decref(all);
 	report_clear(&aimed);
+}
+END_TEST
+
+static enum repair_failure read_repair_failure(const char *dir, const struct rfs_err *written)
+{
+	struct datadir_lock_state state;
+
+	ck_assert_int_eq(datadir_probe_lock(dir, &state), 0);
+	ck_assert_str_eq(state.failure.msg, written->msg);
+	return state.failure.repair_failure;
+}
+
+START_TEST(test_only_an_old_lock_file_is_judged_by_its_message)
+{
+	struct rfs_err err = {RFS_ECORRUPT, .msg = REPAIR_FAILED REPAIR_WHOLE_LOG,
+	                      .repair_failure = REPAIR_NEEDS_COPY};
+	char dir[] = "/tmp/raftfs-lock-XXXXXX", path[DATADIR_PATH_MAX];
+	int fd;
+
+	ck_assert_int_eq(datadir_lock_for_node(mkdtemp(dir), &fd, NULL), 0);
+	datadir_note_failure(fd, &err);
+	ck_assert_int_eq(read_repair_failure(dir, &err), REPAIR_NEEDS_COPY);
+	/* The file of an earlier release ends with the message. */
+	ck_assert_int_eq(ftruncate(fd, lseek(fd, 0, SEEK_END) - 2), 0);
+	ck_assert_int_eq(read_repair_failure(dir, &err), REPAIR_HAS_WHOLE_LOG);
+	ck_assert(close(fd) == 0 && unlink(datadir_path(path, dir, DATADIR_LOCK)) == 0 &&
+	          rmdir(dir) == 0);
 }
 END_TEST
 
@@ -905,6 +938,7 @@ int main(void)
 
 	tcase_add_checked_fixture(tc, set_up, tear_down);
 	tcase_add_test(tc, test_a_healthy_host_has_no_findings);
+	tcase_add_test(tc, test_only_an_old_lock_file_is_judged_by_its_message);
 	tcase_add_test(tc, test_the_removal_is_named_with_a_rejoin);
 	tcase_add_test(tc, test_a_node_in_a_restart_loop_is_a_problem_although_its_process_exists);
 	tcase_add_test(tc, test_a_slow_restart_loop_is_a_warning);

@@ -9,7 +9,7 @@
 #include "../../src/raft/raft.h"
 #include "../../src/cluster/mount_list.h"
 #include "../../src/raftctl/core/signs.h"
-#include "../../src/doctor/facts/report.h"
+#include "../../src/doctor/report/report.h"
 #include "../../src/cluster/dirs.h"
 #include "../../src/history/reading/groups.h"
 #include "../../src/sync/summary.h"
@@ -107,12 +107,14 @@ END_TEST
 
 static void expect_result(enum finding_result result, const char *word)
 {
-	struct report report = {.check = "config"};
-	const json_t *finding;
+	struct report report = {0};
+	json_t *all, *finding;
 
 	report_add(&report, result, "text");
-	finding = json_array_get(report.findings, 0);
+	all = report_to_json(&report);
+	finding = json_array_get(json_object_get(all, "findings"), 0);
 	ck_assert_str_eq(json_string_value(json_object_get(finding, "result")), word);
+	json_decref(all);
 	report_clear(&report);
 }
 

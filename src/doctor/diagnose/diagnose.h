@@ -5,7 +5,7 @@
  *
  * A step that discards data or removes a member is advised only if the facts prove that it is right, and that it can
  * succeed. No fact can prove that another host is permanently lost. So steps that assume this are marked with
- * report_only_if(), and are omitted if a fact contradicts the assumption.
+ * ONLY_IF(), and are omitted if a fact contradicts the assumption.
  *
  * Each warning and each problem comes with a step to take. That step is never `raftctl status`, because that command
  * advises running doctor.
@@ -15,7 +15,7 @@
 #define RFS_DOCTOR_DIAGNOSE_DIAGNOSE_H
 
 #include "../facts/facts.h"
-#include "../facts/report.h"
+#include "../report/report.h"
 
 /* Run all checks on the facts, and add their findings to `r`, which must be empty. */
 void diagnose(const struct facts *f, struct report *r);

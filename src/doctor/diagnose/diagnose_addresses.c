@@ -7,26 +7,28 @@ static void advise_move(struct diagnosis *d, const struct survey_node *n)
 {
 	struct report *r = d->report;
 
-	report_elsewhere(r, SHELL_LITERAL("ip -brief address"), "on the host of node %llu",
-	                 ull(n->at.id));
+	report_elsewhere(r, STEP_FIX, SHELL_LITERAL("ip -brief address"),
+	                 "on the host of node %llu", ull(n->at.id));
 	if (!facts_is_managed(d->facts)) {
 		report_task(
-		        r,
+		        r, STEP_FIX,
 		        "correct the address of node %llu in the cluster file on each host, and "
 		        "restart that node",
 		        ull(n->at.id));
 	} else if (facts_own_node(d->facts, n->at.id) != NULL) {
-		report_only_if(r, "this host is not behind NAT");
+		ONLY_IF(r, IF_HOST_HAS_NO_NAT);
 		advise_host_command(d, SHELL_LITERAL("raftctl move --advertise off"), NULL);
-		report_only_if(r, "this host is behind NAT");
+		ONLY_IF(r, IF_HOST_HAS_NAT);
 		advise_host_command(d, SHELL_LITERAL("raftctl move --advertise ADDRESS"),
 		                    "ADDRESS is the public address of this host");
 	} else {
-		report_only_if(r, "the host of node %llu is not behind NAT", ull(n->at.id));
-		report_elsewhere(r, SHELL_LITERAL("raftctl move --advertise off"), "on that host");
-		report_only_if(r, "that host is behind NAT");
-		report_elsewhere(r, SHELL_LITERAL("raftctl move --advertise ADDRESS"),
-		                 "on that host; ADDRESS is its public address");
+		ONLY_IF(r, IF_OTHER_HAS_NO_NAT, .node = n->at.id);
+		report_elsewhere(r, STEP_FIX, SHELL_LITERAL("raftctl move --advertise off"),
+		                 "on that host");
+		ONLY_IF(r, IF_OTHER_HAS_NAT);
+		report_elsewhere(r, STEP_FIX, SHELL_LITERAL("raftctl move --advertise ADDRESS"),
+		                 "on that host");
+		report_remark(r, "ADDRESS is its public address");
 	}
 }
 
@@ -42,8 +44,7 @@ bool diagnose_wrong_address(struct diagnosis *d, const struct survey_node *n)
 	           ull(n->at.id), n->address, ull(other));
 	advise_move(d, n);
 	if (d->has_quorum && !view_node_runs(d->survey, n->at.id)) {
-		report_only_if(d->report, "the host of node %llu is permanently lost",
-		               ull(n->at.id));
+		ONLY_IF(d->report, IF_MISADDRESSED_HOST_IS_LOST, .node = n->at.id);
 		advise_replacing_host(d, n->at.id);
 	}
 	return true;

@@ -9,7 +9,8 @@
 #include "../../base/log.h"
 #include "../../client/health/tolerance.h"
 #include "../../datadir/paths.h"
-#include "../../raftctl/core/output.h"
+#include "../../base/text.h"
+#include "../../model/shown.h"
 #include "advice.h"
 
 struct sides {
@@ -77,23 +78,28 @@ static void advise_saving(struct diagnosis *d, const struct node_facts *node,
 	        SHELL_LINE("diff", "-r", "--no-dereference", own.text, other.text);
 	struct report *r = d->report;
 
-	report_step(r, SHELL_LINE("mkdir", "-p", "-m", "700", sides->dir.text));
+	report_step(r, STEP_EXAMINE, SHELL_LINE("mkdir", "-p", "-m", "700", sides->dir.text));
 	advise_node_stop(d, node);
-	report_step(r, SHELL_LINE("raftctl", "backup", own_backup.text, "--with-history",
-	                          "--from-data", node->data_dir));
+	report_step(r, STEP_EXAMINE,
+	            SHELL_LINE("raftctl", "backup", own_backup.text, "--with-history",
+	                       "--from-data", node->data_dir));
 	advise_node_resume(d, node);
 	if (!sides->has_majority) {
-		report_step(r, SHELL_LINE("raftctl", "extract", own_backup.text, "--list"));
+		report_step(r, STEP_EXAMINE,
+		            SHELL_LINE("raftctl", "extract", own_backup.text, "--list"));
 		return;
 	}
-	report_step(r, SHELL_LINE("raftctl", "backup", other_backup.text, "--with-history",
-	                          "--cluster", d->facts->cfg.path));
-	report_explained(r, SHELL_LINE("rm", "-rf", own.text, other.text),
+	report_step(r, STEP_EXAMINE,
+	            SHELL_LINE("raftctl", "backup", other_backup.text, "--with-history",
+	                       "--cluster", d->facts->cfg.path));
+	report_explained(r, STEP_EXAMINE, SHELL_LINE("rm", "-rf", own.text, other.text),
 	                 "deletes the files of an earlier comparison");
-	report_step(r, SHELL_LINE("raftctl", "extract", own_backup.text, "--to", own.text));
-	report_step(r, SHELL_LINE("raftctl", "extract", other_backup.text, "--to", other.text));
+	report_step(r, STEP_EXAMINE,
+	            SHELL_LINE("raftctl", "extract", own_backup.text, "--to", own.text));
+	report_step(r, STEP_EXAMINE,
+	            SHELL_LINE("raftctl", "extract", other_backup.text, "--to", other.text));
 	SHELL_ADD_SYNTAX(&compare, " | cat -v");
-	report_explained(r, compare, "compares the files of the two sides");
+	report_explained(r, STEP_EXAMINE, compare, "compares the files of the two sides");
 }
 
 /* ---- continuing with the data of the diverged node ---- */
@@ -119,25 +125,17 @@ static bool stays_voter(const struct sides *sides, const struct survey_node *n)
 	       n->status.last != 0 && !n->status.is_rolled_back && !would_stay_diverged(sides, n);
 }
 
-/* Advise stopping or starting the other nodes, depending on whether `verb` is "stop" or "start". The leader is left
+/* Advise stopping or starting the other nodes, depending on `kind`. The leader is left
  * running: it cannot commit anything once its followers are stopped. */
-static void advise_other_nodes(struct diagnosis *d, const struct sides *sides, const char *verb)
+static void advise_other_nodes(struct diagnosis *d, const struct sides *sides, enum step_kind kind)
 {
 	const struct survey *s = d->survey;
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		if (n->hidden || n == sides->diverged || n == sides->other || !n->reachable ||
-		    (strcmp(verb, "start") == 0 && !stays_voter(sides, n)))
+		    (kind == STEP_START_THERE && !stays_voter(sides, n)))
 			continue;
-		if (d->facts->has_services)
-			report_elsewhere(d->report,
-			                 SHELL_LINE("systemctl", verb,
-			                            shell_format("raftd@%llu", ull(n->at.id)).text),
-			                 "on %s", n->at.host);
-		else
-			report_task(d->report, "on %s: %s node %llu, which runs as %s", n->at.host,
-			            verb, ull(n->at.id),
-			            d->facts->has_record ? "'raftctl --foreground'" : "raftd");
+		ADVISE(d, kind, .on = step_host_of(&n->at));
 	}
 }
 
@@ -146,40 +144,38 @@ static void advise_keeping_diverged(struct diagnosis *d, const struct node_facts
 {
 	const struct survey *s = d->survey;
 	const bool has_working_side = sides->other != NULL && !sides->other->status.is_diverged;
-	struct buf kept = {0};
+	struct node_ids kept = {0};
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		if (!stays_voter(sides, n))
 			continue;
-		buf_printf(&kept, "%s%llu", kept.len > 0 ? "," : "", ull(n->at.id));
-		if (n->status.is_diverged)
-			report_elsewhere(
-			        d->report, SHELL_LITERAL("raftctl doctor"),
-			        "on %s; run only the advised commands that back up node %llu",
-			        n->at.host, ull(n->at.id));
+		node_ids_add(&kept, n->at.id);
+		if (!n->status.is_diverged)
+			continue;
+		ADVISE(d, STEP_DOCTOR_THERE, .on = step_host_of(&n->at));
+		report_remark(d->report, "run only the advised commands that back up node %llu",
+		              ull(n->at.id));
 	}
-	buf_put_u8(&kept, 0);
 	if (has_working_side) {
-		advise_other_nodes(d, sides, "stop");
+		advise_other_nodes(d, sides, STEP_STOP_THERE);
 		report_explained(
-		        d->report,
+		        d->report, STEP_EXAMINE,
 		        SHELL_LINE("raftctl", "backup",
 		                   shell_format("%s/majority-last.backup", sides->dir.text).text,
 		                   "--with-history", "--without-majority", "--cluster",
 		                   d->facts->cfg.path),
 		        "also includes the changes made since the first backup");
 	}
-	advise_recover_command(d, node, (const char *)kept.data);
+	advise_recover(d, node, &kept);
 	if (has_working_side)
-		advise_other_nodes(d, sides, "start");
-	buf_free(&kept);
+		advise_other_nodes(d, sides, STEP_START_THERE);
 }
 
 /* ---- the findings ---- */
 
 static void advise_choosing(struct diagnosis *d, const struct node_facts *node, struct sides *sides)
 {
-	const unsigned long long id = node->at.id;
+	const raft_id id = node->at.id;
 	char dir[FACTS_PATH_MAX + 32];
 	bool is_any_missing, may_leave = false;
 
@@ -193,37 +189,31 @@ static void advise_choosing(struct diagnosis *d, const struct node_facts *node, 
 	if (!sides->has_majority && !is_any_missing && sides->other != NULL &&
 	    !sides->other->status.is_diverged) {
 		advise_doctor(d, "run this again once the other nodes have a leader");
-		report_only_if(d->report, "they do not elect a leader within a minute");
+		ONLY_IF(d->report, IF_NO_ELECTION);
 		for (size_t i = 0; i < d->n_sorted; i++)
 			if (!d->sorted[i]->status.is_diverged)
 				advise_opening_port(d, d->sorted[i]);
-		report_only_if(
-		        d->report,
-		        "they still have no leader, and you want to keep the data of node %llu",
-		        id);
+		ONLY_IF(d->report, IF_KEEPING_NODE_WITHOUT_LEADER, .node = id);
 		advise_keeping_diverged(d, node, sides);
 		return;
 	}
 	if (sides->has_majority) {
-		report_only_if(d->report, "you want to keep the data of the majority");
+		ONLY_IF(d->report, IF_KEEPING_MAJORITY);
 		advise_rebuild(d, node);
 	} else if (sides->other == NULL && !is_any_missing && d->facts->has_record) {
-		report_only_if(d->report,
-		               "you want to keep the data of the nodes that joined later");
+		ONLY_IF(d->report, IF_KEEPING_LATER_NODES);
 		advise_joining_again(d, true, true);
 		may_leave = true;
 	}
-	report_only_if(d->report, "%syou want to keep the data of node %llu",
-	               is_any_missing ? "the missing nodes are permanently lost, and " : "", id);
+	ONLY_IF(d->report, is_any_missing ? IF_KEEPING_NODE_AFTER_LOSS : IF_KEEPING_NODE,
+	        .node = id);
 	advise_keeping_diverged(d, node, sides);
 	if (!sides->has_majority && sides->other != NULL) {
-		report_only_if(d->report, "you prefer the data of node %llu",
-		               ull(sides->other->at.id));
+		ONLY_IF(d->report, IF_PREFERRING_NODE, .node = sides->other->at.id);
 		advise_doctor_on(d, sides->other);
 	}
-	report_only_if(d->report,
-	               "the cluster is working again, and has all the files that you need");
-	report_explained(d->report, SHELL_LINE("rm", "-r", sides->dir.text),
+	ONLY_IF(d->report, IF_SIDES_ARE_NOT_NEEDED);
+	report_explained(d->report, STEP_FIX, SHELL_LINE("rm", "-r", sides->dir.text),
 	                 "deletes the backups of both sides, which contain all secrets%s",
 	                 may_leave ? ". 'raftctl leave' moves these backups to " HOST_NODES_DIR
 	                             ".left-TIME"
@@ -236,10 +226,9 @@ static void advise_starting_own(struct diagnosis *d, const struct node_facts *no
 {
 	if (!node->lock.is_held && !d->facts->is_supervised)
 		advise_node_resume(d, node);
-	report_explained(
-	        d->report, report_doctor_command(d->report),
-	        "run this again once node %llu responds; shows how to choose which data to keep",
-	        ull(node->at.id));
+	ADVISE(d, STEP_DOCTOR_AGAIN);
+	report_remark(d->report, "run this again once node %llu responds", ull(node->at.id));
+	report_remark(d->report, "shows how to choose which data to keep");
 }
 
 /* Append a description of a node's last change as "DATE, PATH, by AUTHOR". Unknown parts are left out. */
@@ -388,19 +377,20 @@ static void report_outsider(struct diagnosis *d)
 	           "a takeover or 'raftctl recover' excluded node %llu, but a node is still "
 	           "running at its address, and may belong to a second cluster",
 	           ull(f->outsider.id));
-	report_elsewhere(d->report, SHELL_LITERAL("raftctl doctor"), "on %s", f->outsider.host);
-	report_only_if(
-	        d->report,
-	        "doctor reports the same there, and you want to abandon the data of this side");
+	report_about(d->report, TOPIC_OUTSIDER, node_ids_of(f->outsider.id));
+	ADVISE(d, STEP_DOCTOR_THERE, .on = step_host_of(&f->outsider));
+	ONLY_IF(d->report, IF_OUTSIDER_IS_KEPT);
 	if (f->has_record && members != NULL && members->n_members == 1)
 		advise_joining_again(d, true, false);
 	else
-		report_task(d->report, "back up this side with 'raftctl backup', stop its nodes, "
-		                       "and add their hosts to the other side");
-	report_only_if(d->report, "that node has nothing to do with this cluster");
-	report_step(d->report, SHELL_LINE("rm", shell_format("%s/" DATADIR_LEFT_OUT,
-	                                                     shell_path(f->nodes[0].data_dir).text)
-	                                                .text));
+		report_task(d->report, STEP_FIX,
+		            "back up this side with 'raftctl backup', stop its nodes, "
+		            "and add their hosts to the other side");
+	ONLY_IF(d->report, IF_OUTSIDER_IS_UNRELATED);
+	report_step(d->report, STEP_FIX,
+	            SHELL_LINE("rm", shell_format("%s/" DATADIR_LEFT_OUT,
+	                                          shell_path(f->nodes[0].data_dir).text)
+	                                     .text));
 }
 
 static void report_former_witness(struct diagnosis *d)
@@ -413,7 +403,7 @@ static void report_former_witness(struct diagnosis *d)
 	           ull(at->id));
 	if (tolerance_of_survey(d->survey).voters < 2)
 		advise_adding_hosts(d);
-	report_elsewhere(d->report, SHELL_LITERAL("raftctl doctor"), "on %s", at->host);
+	ADVISE(d, STEP_DOCTOR_THERE, .on = step_host_of(at));
 }
 
 void diagnose_agreement(struct diagnosis *d)

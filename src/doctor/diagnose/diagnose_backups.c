@@ -1,6 +1,6 @@
 /* Checks the daily backups of all hosts, and looks for data that this host still has from an earlier membership. */
 #include "../../base/log.h"
-#include "../../raftctl/core/backup_status.h"
+#include "../../client/backup_status.h"
 #include "advice.h"
 
 /* Report a fault in the backups of node `n`. It is only a warning if the cluster has a recent backup or copy anyway, or
@@ -63,12 +63,10 @@ static void report_old_data(const struct old_data *old, struct report *r)
 
 		old_data_describe(&old->items[i], &text);
 		report_add(r, FINDING_WARNING, "%s", (const char *)text.data);
-		report_step(r, SHELL_LINE("ls", "-l", old->items[i].dir));
+		report_step(r, STEP_EXAMINE, SHELL_LINE("ls", "-l", old->items[i].dir));
 		if (!old->items[i].may_need_merge) {
-			report_only_if(
-			        r,
-			        "the cluster is working, and you no longer need any of this data");
-			report_step(r, old_data_delete_command(&old->items[i]));
+			ONLY_IF(r, IF_OLD_DATA_IS_NOT_NEEDED);
+			report_step(r, STEP_FIX, old_data_delete_command(&old->items[i]));
 		}
 		buf_free(&text);
 	}

@@ -1,6 +1,6 @@
 /* Checks the certificates and keys of this host. */
 #include "../../base/log.h"
-#include "../../raftctl/core/output.h"
+#include "../../model/shown.h"
 #include "advice.h"
 
 #define DAY_S        86400
@@ -24,17 +24,17 @@ static void report_file_fault(struct report *r, const struct file_fault *fault)
 	switch (fault->kind) {
 	case FILE_WRITABLE_BY_ALL:
 		report_add(r, FINDING_PROBLEM, "all users can write to %s", fault->path);
-		report_step(r, SHELL_LINE("chmod", "go-w", path.text));
+		report_step(r, STEP_FIX, SHELL_LINE("chmod", "go-w", path.text));
 		break;
 	case FILE_KEY_EXPOSED:
 		report_add(r, FINDING_PROBLEM, "other users can access the key %s (mode %04o)",
 		           fault->path, fault->mode & 07777);
-		report_step(r, SHELL_LINE("chmod", "600", path.text));
+		report_step(r, STEP_FIX, SHELL_LINE("chmod", "600", path.text));
 		break;
 	case FILE_WRONG_OWNER:
 		report_add(r, FINDING_PROBLEM, "%s belongs to user %u instead of user %u",
 		           fault->path, fault->owner, fault->user);
-		report_step(r,
+		report_step(r, STEP_FIX,
 		            SHELL_LINE("chown", "-h", shell_number(fault->user).text, path.text));
 		break;
 	}
@@ -44,8 +44,9 @@ static void advise_moving_aside(struct report *r, const char *file)
 {
 	const struct shell_arg path = shell_path(file);
 
-	report_step(r, SHELL_LINE("mv", "--backup=numbered", path.text,
-	                          shell_format("%s.old", path.text).text));
+	report_step(r, STEP_FIX,
+	            SHELL_LINE("mv", "--backup=numbered", path.text,
+	                       shell_format("%s.old", path.text).text));
 }
 
 static void advise_certificate_by_hand(struct diagnosis *d, const struct identity_facts *who)
@@ -56,7 +57,7 @@ static void advise_certificate_by_hand(struct diagnosis *d, const struct identit
 	struct report *r = d->report;
 
 	if (who->authority_expires) {
-		report_explained(r, SHELL_LITERAL("raftctl cert init --all NEW-DIR"),
+		report_explained(r, STEP_FIX, SHELL_LITERAL("raftctl cert init --all NEW-DIR"),
 		                 "then replace the files on all hosts");
 		return;
 	}
@@ -67,22 +68,26 @@ static void advise_certificate_by_hand(struct diagnosis *d, const struct identit
 	}
 	if (node == NULL) {
 		report_explained(
-		        r, SHELL_LINE("raftctl", "cert", cert_role_name(who->role), "DIR", "NAME"),
+		        r, STEP_FIX,
+		        SHELL_LINE("raftctl", "cert", cert_role_name(who->role), "DIR", "NAME"),
 		        "%s", hint);
 		return;
 	}
 	report_explained(
-	        r, SHELL_LINE("raftctl", "cert", "node", "DIR", shell_number(who->node_id).text),
-	        "%s", hint);
+	        r, STEP_FIX,
+	        SHELL_LINE("raftctl", "cert", "node", "DIR", shell_number(who->node_id).text), "%s",
+	        hint);
 	if (node->user != d->facts->user)
-		report_step(r, SHELL_LINE("chown", shell_number(node->user).text,
-		                          shell_path(who->files.cert).text,
-		                          shell_path(who->files.key).text));
+		report_step(r, STEP_FIX,
+		            SHELL_LINE("chown", shell_number(node->user).text,
+		                       shell_path(who->files.cert).text,
+		                       shell_path(who->files.key).text));
 	if (!node->lock.is_held)
 		advise_node_start(d, node);
 	else
 		report_explained(
-		        r, SHELL_LINE("kill", "-HUP", shell_number((uint64_t)node->lock.pid).text),
+		        r, STEP_FIX,
+		        SHELL_LINE("kill", "-HUP", shell_number((uint64_t)node->lock.pid).text),
 		        "makes the node load the new files");
 }
 
@@ -92,12 +97,14 @@ static void advise_new_certificate(struct diagnosis *d, const struct identity_fa
 	struct report *r = d->report;
 
 	if (is_service(f) && who->err.code == 0) {
-		report_step(r, SHELL_LINE("raftctl", "cert", "renew",
-		                          shell_path(f->cfg.tls.managed).text));
+		report_step(r, STEP_FIX,
+		            SHELL_LINE("raftctl", "cert", "renew",
+		                       shell_path(f->cfg.tls.managed).text));
 	} else if (!facts_is_managed(f)) {
 		advise_certificate_by_hand(d, who);
 	} else if (who->err.code == 0) {
-		advise_doctor(d, "run this again in a minute; the certificate is renewed once this "
+		advise_doctor(d, "run this again in a minute");
+		report_remark(r, "the certificate is renewed once this "
 		                 "host is running and reaches a quorum");
 		if (f->n_nodes > 0)
 			advise_log(d, &f->nodes[0].unit, "raftd");
@@ -106,10 +113,10 @@ static void advise_new_certificate(struct diagnosis *d, const struct identity_fa
 	} else if (!f->has_record) {
 		advise_new_service(d);
 	} else {
-		report_explained(r, SHELL_LINE("ls", "-l", shell_path(f->cfg.tls.managed).text),
+		report_explained(r, STEP_EXAMINE,
+		                 SHELL_LINE("ls", "-l", shell_path(f->cfg.tls.managed).text),
 		                 "if you have a copy of the file, restore it");
-		report_only_if(r,
-		               "the file is permanently lost, and the other hosts have a leader");
+		ONLY_IF(r, IF_KEY_IS_LOST);
 		advise_joining_again(d, true, true);
 	}
 }
@@ -162,10 +169,10 @@ static void report_future_certificate(struct diagnosis *d, const struct identity
 	           "%s is not valid before %s: either the clock was ahead when it was issued, or "
 	           "this host's clock is behind",
 	           who->files.cert, shown_date(who->begins_s).text);
-	report_explained(r, SHELL_LITERAL("date -u"),
+	report_explained(r, STEP_FIX, SHELL_LITERAL("date -u"),
 	                 "if the time is wrong, run: timedatectl set-ntp true");
 	if (!facts_is_managed(f) || is_service(f))
-		report_only_if(r, "the system time is correct");
+		ONLY_IF(r, IF_TIME_IS_CORRECT);
 	advise_new_certificate(d, who);
 }
 
@@ -186,7 +193,7 @@ static bool check_identity(struct diagnosis *d, const struct identity_facts *who
 		if (d->facts->user != 0)
 			advise_sudo(d, d->facts->cfg.path);
 		else
-			report_explained(r,
+			report_explained(r, STEP_FIX,
 			                 SHELL_LINE("chown", "-h", shell_number(who->user).text,
 			                            shell_path(who->unreadable).text),
 			                 "the user also needs access to its directory");
@@ -203,7 +210,8 @@ static bool check_identity(struct diagnosis *d, const struct identity_facts *who
 	report_add(r, FINDING_PROBLEM, "%s", who->err.msg);
 	d->explains_no_quorum |= who->is_forbidden;
 	if (who->is_forbidden)
-		report_task(r, "change that OpenSSL setting, and restart raftfs on this host");
+		report_task(r, STEP_FIX,
+		            "change that OpenSSL setting, and restart raftfs on this host");
 	else
 		advise_new_certificate(d, who);
 	return true;
@@ -217,13 +225,13 @@ static void check_trust(const struct facts *f, struct report *r)
 		           "authority, whose key a removed node may have: %s",
 		           (const char *)f->old_certificates.data);
 		report_explained(
-		        r, SHELL_LITERAL("raftctl cert renew DIR"),
+		        r, STEP_FIX, SHELL_LITERAL("raftctl cert renew DIR"),
 		        "run this for each of them. DIR is the directory that 'cert create' wrote");
 	}
 	if (f->cfg.tls.optional) {
 		report_add(r, FINDING_WARNING,
 		           "the nodes also accept connections without a certificate");
-		report_explained(r, SHELL_LINE("editor", shell_path(f->cfg.path).text),
+		report_explained(r, STEP_FIX, SHELL_LINE("editor", shell_path(f->cfg.path).text),
 		                 "remove 'mode = \"optional\"' once all hosts have certificates");
 	}
 }

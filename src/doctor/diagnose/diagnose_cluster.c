@@ -76,18 +76,12 @@ static void advise_if_left_out(struct diagnosis *d, const struct survey_node *n)
 	    d->facts->answers_instead[n - d->survey->nodes] != 0)
 		return;
 	if (d->has_quorum && n->at.id != 0) {
-		report_only_if(
-		        d->report,
-		        "node %llu was recovered, and you want to keep the data of this side",
-		        ull(n->at.id));
-		report_task(d->report, "on %s, run 'raftctl leave --force'. That %s", n->at.host,
-		            leave_describe((struct leave_facts){.state = HOST_READY}));
+		ONLY_IF(d->report, IF_KEEPING_UNRECOVERED_SIDE, .node = n->at.id);
+		report_task(d->report, STEP_FIX, "on %s, run 'raftctl leave --force'. That %s",
+		            n->at.host, leave_describe((struct leave_facts){.state = HOST_READY}));
 		advise_replacing_host(d, n->at.id);
 	}
-	report_only_if(d->report,
-	               "the cluster was recovered on %s without this host, and you want to abandon "
-	               "the data of this side",
-	               n->at.host);
+	ONLY_IF(d->report, IF_RECOVERED_WITHOUT_HOST, .host = n->at.host);
 	advise_returning(d);
 }
 
@@ -105,18 +99,16 @@ static void report_stalled_node(struct diagnosis *d, const struct survey_node *n
 	           "this host cannot reach node %llu, although it is running: %s %s. The link "
 	           "probably has an MTU black hole, or the process is frozen",
 	           ull(n->at.id), n->address, survey_sign_text(SIGN_STALLS));
-	report_elsewhere(
-	        r, SHELL_LITERAL("raftctl doctor"),
-	        "on %s; detects a frozen process, and shows whether the cluster works from there",
-	        n->at.host);
-	report_explained(r, SHELL_LINE("ping", "-c", "3", "-s", "9000", n->at.host),
+	ADVISE(d, STEP_DOCTOR_THERE, .on = step_host_of(&n->at));
+	report_remark(r,
+	              "detects a frozen process, and shows whether the cluster works from there");
+	report_explained(r, STEP_EXAMINE, SHELL_LINE("ping", "-c", "3", "-s", "9000", n->at.host),
 	                 "sends full-size packets");
-	report_only_if(r, "that ping gets no reply, but one without -s does");
-	report_explained(
-	        r, SHELL_LITERAL("ip link"),
-	        "shows the MTU. Lower it on both hosts, or fix the MTU of the tunnel between them");
-	report_only_if(r, "that node cannot be repaired");
-	report_task(r, "shut down %s, or the proxy in front of it. Then run 'raftctl doctor' again",
+	ONLY_IF(r, IF_ONLY_SMALL_PING_PASSES, .node = n->at.id);
+	ADVISE(d, STEP_LOWER_MTU, .node = n->at.id);
+	ONLY_IF(r, IF_NODE_IS_BEYOND_REPAIR);
+	report_task(r, STEP_FIX,
+	            "shut down %s, or the proxy in front of it. Then run 'raftctl doctor' again",
 	            n->at.host);
 }
 
@@ -132,19 +124,19 @@ static void report_missing_answer(struct diagnosis *d, const struct survey_node 
 	else
 		report_add(r, FINDING_PROBLEM, "this host cannot reach a node: %s", n->err.msg);
 	if (n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION) {
-		report_elsewhere(r, SHELL_LITERAL("journalctl -t raftd -n 30"),
-		                 "on %s; shows why the node rejects this host", n->at.host);
+		report_elsewhere(r, STEP_EXAMINE, SHELL_LITERAL("journalctl -t raftd -n 30"),
+		                 "on %s", n->at.host);
+		report_remark(r, "shows why the node rejects this host");
 		advise_doctor_on(d, n);
 		advise_if_left_out(d, n);
 	} else if (view_node_runs(d->survey, n->at.id)) {
 		advise_opening_port(d, n);
 		if (d->facts->has_record) {
-			report_only_if(r,
-			               "that host is behind NAT, and %s is not its public address",
-			               n->at.host);
-			report_elsewhere(r, SHELL_LITERAL("raftctl move --advertise ADDRESS"),
-			                 "on the host of node %llu; ADDRESS is its public address",
-			                 ull(n->at.id));
+			ONLY_IF(r, IF_OTHER_HAS_PRIVATE_ADDRESS, .host = n->at.host);
+			report_elsewhere(r, STEP_FIX,
+			                 SHELL_LITERAL("raftctl move --advertise ADDRESS"),
+			                 "on the host of node %llu", ull(n->at.id));
+			report_remark(r, "ADDRESS is its public address");
 		}
 	} else {
 		advise_doctor_on(d, n);
@@ -153,7 +145,7 @@ static void report_missing_answer(struct diagnosis *d, const struct survey_node 
 		 * If the node's id is not known, the command for replacing it cannot be written. */
 		if (n->err.code == -ECONNREFUSED || n->at.id == 0)
 			return;
-		report_only_if(r, "that host is permanently lost");
+		ONLY_IF(r, IF_HOST_IS_LOST, .node = n->at.id);
 		advise_replacing_host(d, n->at.id);
 	}
 }
@@ -181,9 +173,11 @@ static bool check_refusals(struct diagnosis *d)
 		           "node %llu reaches node %llu at %s, but one of them rejects the other's "
 		           "certificate, data or version",
 		           ull(from->at.id), ull(to->at.id), to->address);
-		report_elsewhere(d->report, SHELL_LITERAL("journalctl -t raftd -n 30"),
-		                 "on %s; the line 'node %llu is not reachable' gives the reason",
-		                 from->at.host, ull(to->at.id));
+		report_elsewhere(d->report, STEP_EXAMINE,
+		                 SHELL_LITERAL("journalctl -t raftd -n 30"), "on %s",
+		                 from->at.host);
+		report_remark(d->report, "the line 'node %llu is not reachable' gives the reason",
+		              ull(to->at.id));
 		d->explains_no_quorum = true;
 		return true;
 	}
@@ -239,14 +233,17 @@ static bool was_removed_before_move(const struct diagnosis *d, const struct surv
 
 static void check_connections_to(struct diagnosis *d, const struct survey_node *to)
 {
+	const struct survey_node *from = NULL;
 	size_t found = 0;
 	struct buf ids = {0};
 
-	for (size_t i = 0; i < d->n_sorted; i++)
-		if (d->sorted[i] != to && cannot_connect(d->sorted[i], to) &&
-		    !was_removed_before_move(d, d->sorted[i], to))
-			buf_printf(&ids, "%s%llu", found++ > 0 ? ", " : "",
-			           ull(d->sorted[i]->at.id));
+	for (size_t i = 0; i < d->n_sorted; i++) {
+		if (d->sorted[i] == to || !cannot_connect(d->sorted[i], to) ||
+		    was_removed_before_move(d, d->sorted[i], to))
+			continue;
+		from = d->sorted[i];
+		buf_printf(&ids, "%s%llu", found++ > 0 ? ", " : "", ull(from->at.id));
+	}
 	if (found > 0) {
 		report_add(d->report, FINDING_PROBLEM,
 		           "node%s %.*s cannot reach node %llu at %s, although it is running%s",
@@ -261,10 +258,8 @@ static void check_connections_to(struct diagnosis *d, const struct survey_node *
 			advise_doctor_on(d, to);
 		advise_opening_port(d, to);
 		if (found == 1 && !is_reached_by_a_node(d->survey, to)) {
-			report_only_if(d->report, "the port is open there");
-			report_task(d->report,
-			            "allow outgoing connections on the host of node %.*s",
-			            (int)ids.len, (const char *)ids.data);
+			ONLY_IF(d->report, IF_PORT_IS_OPEN);
+			ADVISE(d, STEP_ALLOW_OUTGOING, .on = step_host_of(&from->at));
 		}
 		d->explains_no_quorum = true;
 	}
@@ -313,10 +308,7 @@ static void report_blocked_node(struct diagnosis *d, const struct config_node *a
 	           "%s (node %llu, %s) cannot open connections to the other nodes, although they "
 	           "are running",
 	           is_own ? "this host" : "a host", ull(at->id), at->host);
-	report_elsewhere(
-	        d->report, SHELL_LITERAL("nft list ruleset"),
-	        "on %s; its firewall must allow outgoing TCP connections to the ports of the nodes",
-	        at->host);
+	ADVISE(d, STEP_CHECK_OUTGOING, .on = step_host_of(at));
 	d->explains_no_quorum = true;
 }
 
@@ -328,7 +320,7 @@ static bool check_outgoing(struct diagnosis *d)
 
 	if (is_blocked_here(f)) {
 		report_blocked_node(d, &f->nodes[0].at);
-		report_only_if(d->report, "that firewall already allows these connections");
+		ONLY_IF(d->report, IF_FIREWALL_IS_OPEN);
 		for (const struct survey_node *n = f->survey->nodes;
 		     n < f->survey->nodes + f->survey->n; n++)
 			if (!n->hidden && facts_own_node(f, n->at.id) == NULL)
@@ -406,9 +398,8 @@ static void advise_examining_nodes(struct diagnosis *d)
 		advise_log(d, &f->nodes[i].unit, "raftd");
 	advise_doctor_elsewhere(d);
 	if (d->n_sorted == 0 && f->n_nodes == 0)
-		report_elsewhere(d->report, SHELL_LITERAL("raftctl doctor"),
-		                 "on a host with a node");
-	report_only_if(d->report, "neither the logs nor doctor on the other hosts show a cause");
+		ADVISE(d, STEP_DOCTOR_THERE, .on.name = "a host with a node");
+	ONLY_IF(d->report, IF_NOTHING_SHOWS_A_CAUSE);
 	for (size_t i = 0; i < f->n_nodes; i++)
 		advise_node_restart(d, &f->nodes[i]);
 }
@@ -422,9 +413,7 @@ static void advise_if_third_side_works(struct diagnosis *d)
 	if (!f->has_record || f->host.is_witness || f->n_nodes == 0 ||
 	    !f->nodes[0].fence.has_stopped)
 		return;
-	report_only_if(
-	        d->report,
-	        "those nodes are permanently lost, and another side of the split has a leader");
+	ONLY_IF(d->report, IF_THIRD_SIDE_WORKS);
 	advise_freeing_id(d);
 	advise_rejoining(d);
 }
@@ -452,25 +441,22 @@ static void report_missing_majority(struct diagnosis *d, struct buf *text)
 	if (n_missing == 0)
 		advise_examining_nodes(d);
 	if (may_have_moved && !f->survey->answered)
-		report_explained(
-		        d->report, SHELL_LITERAL("nft list ruleset"),
-		        "if those hosts are up, this host may be blocking outgoing connections");
+		ADVISE(d, STEP_CHECK_OUTGOING);
 	advise_if_any_running(d);
 	/* Offer this even after ECONNREFUSED, because the refusal may come from another machine that has taken over the
 	 * node's old address. */
 	if (has_unreachable && f->has_record) {
-		report_only_if(d->report, "those hosts have new addresses");
+		ONLY_IF(d->report, IF_OTHERS_HAVE_MOVED);
 		advise_host_command(d, SHELL_LITERAL("raftctl move ADDRESS"),
 		                    "ADDRESS is the new address of one of them");
 		if (may_have_moved && f->host.listen[0] != '\0') {
-			report_only_if(d->report, "this host has a new public address");
+			ONLY_IF(d->report, IF_PUBLIC_ADDRESS_IS_NEW);
 			advise_host_command(d, SHELL_LITERAL("raftctl move --advertise ADDRESS"),
 			                    "ADDRESS is the new public address");
 		}
 	}
 	if (f->has_record && !host_has_node(&f->host)) {
-		report_only_if(d->report, "the cluster now runs on nodes that joined while this "
-		                          "host was down, for example after a takeover");
+		ONLY_IF(d->report, IF_NODES_ARE_NEW);
 		advise_host_command(d, SHELL_LITERAL("raftctl move ADDRESS"),
 		                    "ADDRESS is the address of one of them");
 	}
@@ -525,6 +511,8 @@ void diagnose_quorum(struct diagnosis *d)
 			                         ? DIAGNOSE_AGAIN
 			                         : "run this again once the nodes have caught up");
 	}
+	if (!t.has_quorum)
+		report_about(r, TOPIC_NO_QUORUM, (struct node_ids){0});
 	if (is_healthy && t.voters == 2 && !t.joint) {
 		report_add(r, FINDING_WARNING, "%s", warnings_of_two_voters(s, 0));
 		advise_adding_hosts(d);

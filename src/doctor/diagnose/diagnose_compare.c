@@ -22,7 +22,7 @@ static void report_clock_offset(struct diagnosis *d, const struct survey_node *n
 	           "the clock of this host is %.0f s %s that of node %llu",
 	           (double)llabs(offset_ms) / 1000, offset_ms < 0 ? "ahead of" : "behind",
 	           ull(n->at.id));
-	report_elsewhere(d->report, SHELL_LITERAL("timedatectl set-ntp true"), "on %s%s",
+	report_elsewhere(d->report, STEP_FIX, SHELL_LITERAL("timedatectl set-ntp true"), "on %s%s",
 	                 wrong_here ? "this host, then on " : "", n->at.host);
 }
 
@@ -55,10 +55,10 @@ static void report_other_version(struct diagnosis *d, const struct survey_node *
 	if (strverscmp(n->status.version, RAFTFS_VERSION) > 0)
 		advise_installing(d);
 	else if (d->facts->has_record)
-		report_elsewhere(d->report, SHELL_LITERAL("raftctl upgrade"),
+		report_elsewhere(d->report, STEP_FIX, SHELL_LITERAL("raftctl upgrade"),
 		                 "on %s, after installing this version there", n->at.host);
 	else
-		report_elsewhere(d->report,
+		report_elsewhere(d->report, STEP_FIX,
 		                 SHELL_LINE("systemctl", "restart",
 		                            shell_format("raftd@%llu", ull(n->at.id)).text),
 		                 "on %s, after installing this version there", n->at.host);
@@ -90,7 +90,7 @@ static void report_old_mounts(struct diagnosis *d)
 		           "these hosts still need to be upgraded to version %s, and 'raftctl "
 		           "backup' can fail there: %s",
 		           RAFTFS_VERSION, (const char *)hosts.older.text.data);
-		report_elsewhere(d->report,
+		report_elsewhere(d->report, STEP_FIX,
 		                 d->facts->has_record
 		                         ? SHELL_LITERAL("raftctl upgrade")
 		                         : SHELL_LITERAL("raftfs MOUNTPOINT --take-over"),

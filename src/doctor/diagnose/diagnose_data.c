@@ -1,13 +1,11 @@
 /* Decides what may be advised when data is damaged or lost: a rebuild, a recovery, or a restore. */
-#include <stdio.h>
 #include <string.h>
 #include "../../base/log.h"
 #include "../../client/health/tolerance.h"
-#include "../../raftctl/core/output.h"
-#include "../../raftctl/core/signs.h"
+#include "../../client/health/standbys.h"
+#include "../../status/facts.h"
+#include "../../status/history_loss.h"
 #include "advice.h"
-
-#define ID_LIST_BYTES (SURVEY_NODES_MAX * 21ul)
 
 /* A summary of the status responses of the voters on other hosts. */
 struct other_voters {
@@ -18,12 +16,12 @@ struct other_voters {
 	bool is_any_hidden;
 	/* The voter with the newest log among those on which `raftctl recover` could be run. NULL if there is none. */
 	const struct survey_node *newest;
-	/* Two lists of node ids, such as "4,5". `running` has the running voters that have data. `kept` has those that
-	 * should stay voters after `raftctl recover`, and the standbys.
+	/* `running` has the running voters that have data. `kept` has those that should stay voters after `raftctl
+	 * recover`, and the standbys.
 	 *
 	 * `kept` omits a node that was rolled back to an old disk image. Such a node does not vote until it has heard
 	 * from all voters, so it would wait for ever for the lost ones. */
-	char running[ID_LIST_BYTES], kept[ID_LIST_BYTES];
+	struct node_ids running, kept;
 };
 
 /* Compare two logs as an election does: by the term of the last entry, then by its index. Nodes before
@@ -54,20 +52,13 @@ static bool can_be_recovered(const struct survey_node *n)
 	return n->status.last != 0 && !n->status.is_witness && !n->status.is_damaged;
 }
 
-static void add_id(char list[ID_LIST_BYTES], raft_id id)
-{
-	const size_t len = strlen(list);
-
-	(void)snprintf(list + len, ID_LIST_BYTES - len, "%s%llu", len > 0 ? "," : "", ull(id));
-}
-
 static struct other_voters find_other_voters(const struct survey *s, raft_id own)
 {
 	struct other_voters v = {0};
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		if (!n->hidden && n->at.id != own && standbys_include(s, n->at.id))
-			add_id(v.kept, n->at.id);
+			node_ids_add(&v.kept, n->at.id);
 		if (n->hidden || (own != 0 && n->at.id == own) || !is_voter(s, n->at.id))
 			continue;
 		v.all++;
@@ -78,9 +69,9 @@ static struct other_voters find_other_voters(const struct survey *s, raft_id own
 			continue;
 		v.voting += !n->status.is_rolled_back && strcmp(n->status.role, "removed") != 0;
 		if (!n->status.is_witness)
-			add_id(v.running, n->at.id);
+			node_ids_add(&v.running, n->at.id);
 		if (!n->status.is_witness && !n->status.is_rolled_back)
-			add_id(v.kept, n->at.id);
+			node_ids_add(&v.kept, n->at.id);
 		if (can_be_recovered(n) &&
 		    (v.newest == NULL || is_newer(&n->status, &v.newest->status)))
 			v.newest = n;
@@ -108,12 +99,13 @@ static void advise_without_majority(struct diagnosis *d, const struct node_facts
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
 		if (!n->hidden && n->at.id != node->at.id)
 			advise_doctor_on(d, n);
-	report_explained(d->report, SHELL_LINE("ls", "-l", shell_path(node->data_dir).text),
+	report_explained(d->report, STEP_EXAMINE,
+	                 SHELL_LINE("ls", "-l", shell_path(node->data_dir).text),
 	                 "if the disk for this directory is not mounted, mount it");
 	advise_if_any_running(d);
 	if (others.newest != NULL || others.is_any_hidden)
 		return;
-	report_only_if(d->report, "the data of all nodes is permanently lost");
+	ONLY_IF(d->report, IF_ALL_DATA_IS_LOST);
 	advise_restore(d);
 }
 
@@ -124,11 +116,10 @@ static void advise_new_data(struct diagnosis *d, const struct node_facts *node, 
 	} else if (is_proven) {
 		advise_rebuild(d, node);
 	} else {
-		report_task(d->report, "read the log of the leader");
-		report_only_if(d->report, "that log says that node %llu has lost its data",
-		               ull(node->at.id));
+		report_task(d->report, STEP_EXAMINE, "read the log of the leader");
+		ONLY_IF(d->report, IF_LEADER_LOGS_LOSS, .node = node->at.id);
 		advise_rebuild(d, node);
-		report_only_if(d->report, "that log does not say so");
+		ONLY_IF(d->report, IF_LEADER_LOGS_NO_LOSS);
 		advise_doctor_elsewhere(d);
 	}
 	d->explains_no_quorum = true;
@@ -162,7 +153,7 @@ static void advise_moving_store(struct diagnosis *d, const struct node_facts *no
 	struct shell_line command = SHELL_LINE("mv", store.text, store.text);
 
 	SHELL_ADD_SYNTAX(&command, ".damaged-$(date -u +%Y%m%dT%H%M%SZ)");
-	report_explained(d->report, command,
+	report_explained(d->report, STEP_FIX, command,
 	                 "moves the store aside, so that the node builds a new one from its log");
 }
 
@@ -170,9 +161,10 @@ static void advise_moving_store(struct diagnosis *d, const struct node_facts *no
  * get a new store from the other nodes, or build one from its log. Returns whether advice was added. */
 static bool advise_new_store(struct diagnosis *d, const struct node_facts *node)
 {
+	const enum repair_failure why = node->lock.failure.repair_failure;
 	const bool has_source = diagnose_can_rebuild(d, node);
 
-	if (!node->lock.has_damaged_store || (!has_source && !node->lock.has_whole_log))
+	if (why == REPAIR_NOT_THE_CAUSE || (!has_source && why == REPAIR_NEEDS_COPY))
 		return false;
 	if (!has_source)
 		advise_moving_store(d, node);
@@ -210,10 +202,7 @@ bool diagnose_empty_learner(struct diagnosis *d, const struct survey_node *n)
 	else if (facts_is_managed(d->facts))
 		advise_doctor_on(d, n);
 	else
-		report_task(d->report,
-		            "on %s, stop the raftd process of node %llu, and start it once with "
-		            "--rebuild",
-		            n->at.host, ull(n->at.id));
+		ADVISE(d, STEP_REBUILD_THERE, .on = step_host_of(&n->at));
 	return true;
 }
 
@@ -251,13 +240,14 @@ static void report_damaged_store(struct diagnosis *d, const struct survey_node *
 	report_add(d->report, has_source ? FINDING_PROBLEM : FINDING_WARNING,
 	           "the store of node %llu is damaged: %s", ull(n->at.id), n->status.damage);
 	if (has_source && strverscmp(leader->status.version, "0.3") < 0)
-		report_task(d->report,
+		report_task(d->report, STEP_FIX,
 		            "upgrade node %llu: its release cannot send a copy of the store",
 		            ull(leader->at.id));
+	else if (has_source)
+		advise_doctor(d, "run this again once the node has received an intact copy");
 	else
-		report_explained(d->report, report_doctor_command(d->report),
-		                 "run this again once the node has received an intact copy%s",
-		                 has_source ? "" : ". First solve the other problems");
+		advise_doctor(d, "run this again once the node has received an intact copy. First "
+		                 "solve the other problems");
 }
 
 static void report_replaced_store(struct diagnosis *d, const struct survey_node *n)
@@ -270,8 +260,9 @@ static void report_replaced_store(struct diagnosis *d, const struct survey_node 
 		advise_doctor_on(d, n);
 		return;
 	}
-	advise_disk_log(d);
-	report_explained(d->report, SHELL_LINE("rm", "-r", shell_path(st->set_aside).text),
+	ADVISE(d, STEP_CHECK_DISK);
+	report_explained(d->report, STEP_FIX,
+	                 SHELL_LINE("rm", "-r", shell_path(st->set_aside).text),
 	                 "deletes the damaged store");
 }
 
@@ -283,18 +274,19 @@ static void check_history(struct diagnosis *d)
 	if (st != NULL && st->history.is_full) {
 		report_add(d->report, FINDING_WARNING,
 		           "the history is full, so new versions are not being kept");
-		report_explained(d->report, SHELL_LITERAL("raftctl history"),
+		report_explained(d->report, STEP_FIX, SHELL_LITERAL("raftctl history"),
 		                 "then delete snapshots, or raise --bytes");
 	}
 	if (st != NULL && st->history.lost_ns != 0) {
-		const struct ctl_history_loss loss = ctl_history_loss(&st->history);
+		const struct history_loss loss = history_loss_of(&st->history);
 
 		report_add(d->report, FINDING_WARNING, "%s", loss.what);
-		report_explained(d->report, SHELL_LITERAL("raftctl log --since 1d"),
+		report_explained(d->report, STEP_EXAMINE, SHELL_LITERAL("raftctl log --since 1d"),
 		                 "shows the affected files. If you need the lost versions, get "
 		                 "them from a backup");
 		report_explained(
-		        d->report, report_on_cluster(d->report, shell_line_of_syntax(loss.command)),
+		        d->report, STEP_FIX,
+		        report_on_cluster(d->report, shell_line_of_syntax(loss.command)),
 		        "helps to prevent this in the future, but the history never gets more "
 		        "than 1/16 of the disk");
 	}
@@ -371,7 +363,7 @@ static const struct survey_node *find_standby_ahead(const struct survey *s,
 		return NULL;
 	if (n == voter) /* an unfinished switchover has made this standby a voter */
 		return n;
-	return voter == NULL || signs_show_newer_log(n, (struct raft_pos){voter->status.last,
+	return voter == NULL || survey_has_newer_log(n, (struct raft_pos){voter->status.last,
 	                                                                  voter->status.last_term})
 	               ? n
 	               : NULL;
@@ -401,12 +393,26 @@ static const struct survey_node *find_heir(const struct survey *s)
 	return find_newest_member(s, survey_answer_of(s, m->id));
 }
 
+/* Advise `raftctl recover` on `survivor` with the steps before and after it, or refer the user to its host. */
+static void advise_recovering(struct diagnosis *d, const struct survey_node *survivor)
+{
+	const struct node_facts *own = facts_own_node(d->facts, survivor->at.id);
+	const struct other_voters others = find_other_voters(d->survey, survivor->at.id);
+
+	if (own == NULL) {
+		advise_doctor_on(d, survivor);
+		return;
+	}
+	if (others.running.n > 0)
+		ADVISE(d, STEP_PAUSE_NODES, .nodes = others.running);
+	advise_recover(d, own, &others.kept);
+	advise_adding_hosts(d);
+}
+
 void diagnose_lost_majority(struct diagnosis *d)
 {
 	struct other_voters all = find_other_voters(d->survey, 0);
 	const struct survey_node *standby = find_standby_ahead(d->survey, all.newest);
-	const struct node_facts *own;
-	struct other_voters others;
 
 	if (all.newest == NULL && standby == NULL)
 		all.newest = find_heir(d->survey);
@@ -415,26 +421,20 @@ void diagnose_lost_majority(struct diagnosis *d)
 	     !lacks_joint_majority(d->survey)) ||
 	    refusals_find_leader_contact(d->survey, &(struct wire_health){0}))
 		return;
-	report_only_if(d->report, "%s, and no other host has a leader",
-	               standbys_are_switching(view_members(d->survey))
-	                       ? "you want to abandon the other site of the unfinished switchover"
-	                       : "the data of those nodes is permanently lost");
+	ONLY_IF(d->report, standbys_are_switching(view_members(d->survey))
+	                           ? IF_SWITCHOVER_IS_ABANDONED
+	                           : IF_MAJORITY_IS_LOST);
 	/* A stopped node refuses a takeover. */
 	if (standby != NULL && standby->status.split.has_stopped) {
 		all.newest = find_newest_member(d->survey, standby);
 	} else if (standby != NULL) {
 		if (d->facts->n_nodes > 0 && !d->facts->host.is_witness)
-			advise_takeover(d);
+			ADVISE(d, STEP_TAKE_OVER);
 		else
 			advise_doctor_on(d, standby);
 		return;
 	}
-	own = facts_own_node(d->facts, all.newest->at.id);
-	others = find_other_voters(d->survey, all.newest->at.id);
-	if (own != NULL)
-		advise_recover(d, own, others.running, others.kept);
-	else
-		advise_doctor_on(d, all.newest);
+	advise_recovering(d, all.newest);
 }
 
 /* ---- a learner that blocks the elections ---- */
@@ -460,8 +460,6 @@ void diagnose_learner_ahead(struct diagnosis *d)
 {
 	const struct other_voters all = find_other_voters(d->survey, 0);
 	const struct survey_node *learner, *survivor;
-	const struct node_facts *own;
-	struct other_voters others;
 
 	if (all.newest == NULL || !is_election_impossible(d->survey, &all) ||
 	    refusals_find_leader_contact(d->survey, &(struct wire_health){0}))
@@ -476,13 +474,9 @@ void diagnose_learner_ahead(struct diagnosis *d)
 	           "missing acknowledged changes. Recovering node %llu %s these changes",
 	           ull(learner->at.id), ull(survivor->at.id),
 	           survivor == learner ? "keeps" : "discards");
+	report_about(d->report, TOPIC_NO_QUORUM, (struct node_ids){0});
 	advise_doctor(d, "run this again in a minute");
-	report_only_if(d->report, "there is still no leader");
-	own = facts_own_node(d->facts, survivor->at.id);
-	others = find_other_voters(d->survey, survivor->at.id);
-	if (own != NULL)
-		advise_recover(d, own, others.running, others.kept);
-	else
-		advise_doctor_on(d, survivor);
+	ONLY_IF(d->report, IF_NO_LEADER_YET);
+	advise_recovering(d, survivor);
 	d->explains_no_quorum = true;
 }

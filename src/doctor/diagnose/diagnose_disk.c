@@ -38,11 +38,11 @@ static void advise_on_shared_space(struct report *r, const struct node_facts *no
 {
 	if (node->file_system.dataset[0] != '\0')
 		report_explained(
-		        r, SHELL_LITERAL("zfs list -o space,refreservation"),
+		        r, STEP_EXAMINE, SHELL_LITERAL("zfs list -o space,refreservation"),
 		        "shows how much of the ZFS pool the snapshots and other datasets use. To "
 		        "reserve space for a dataset, set its refreservation property");
 	else if (strcmp(node->file_system.type, "btrfs") == 0)
-		report_explained(r,
+		report_explained(r, STEP_FIX,
 		                 SHELL_LINE("btrfs", "subvolume", "list", "-s",
 		                            shell_path(node->data_dir).text),
 		                 "lists the Btrfs snapshots. Deleting a file frees no space while "
@@ -75,15 +75,7 @@ static bool check_free_space(struct diagnosis *d, const struct node_facts *node)
 	                     "needs space for a second copy of its database to catch up with the "
 	                     "leader"
 	                   : "");
-	report_explained(d->report,
-	                 SHELL_LINE("df", "-h", "--output=target,avail,iavail",
-	                            shell_path(node->data_dir).text),
-	                 "delete other files on this disk, or enlarge the disk. Do not delete "
-	                 "anything in the data directory of the node%s",
-	                 n != NULL && !n->status.is_witness
-	                         ? ". If the disks of a majority are full, you can also delete "
-	                           "files or snapshots in the cluster"
-	                         : "");
+	ADVISE(d, STEP_FREE_SPACE, .node = node->at.id);
 	advise_on_shared_space(d->report, node);
 	d->explains_stopped_node |= is_full && node->lock.failure.code == -ENOSPC;
 	return is_full;
@@ -92,7 +84,7 @@ static bool check_free_space(struct diagnosis *d, const struct node_facts *node)
 static void advise_faster_disk(struct report *r)
 {
 	report_explained(
-	        r, SHELL_LITERAL("vmstat 1 3"),
+	        r, STEP_EXAMINE, SHELL_LITERAL("vmstat 1 3"),
 	        "the bi, bo and wa columns show whether other programs keep the disk busy. Move "
 	        "such programs to another disk, or give the node a faster disk");
 }
@@ -119,7 +111,7 @@ static void report_starved_node(struct diagnosis *d, const struct survey_node *n
 	           "the node spends most of that time waiting for a CPU",
 	           ull(n->at.id), ms);
 	if (is_own)
-		report_explained(d->report, SHELL_LITERAL("vmstat 1 3"),
+		report_explained(d->report, STEP_EXAMINE, SHELL_LITERAL("vmstat 1 3"),
 		                 "if the idle time in the id column is near 0, other programs keep "
 		                 "the CPUs busy. Otherwise raise the CPU limit of the node, such "
 		                 "as CPUQuota= in systemd or --cpus in Docker");
@@ -181,7 +173,7 @@ static bool report_failing_disk(struct diagnosis *d, raft_id id)
 
 static void advise_kernel_log(struct diagnosis *d)
 {
-	advise_disk_log(d);
+	ADVISE(d, STEP_CHECK_DISK);
 	d->explains_stopped_node = true;
 }
 
@@ -228,7 +220,8 @@ static void check_quota(struct diagnosis *d)
 	           lacks_bytes ? "bytes" : "inodes");
 	if (lacks_bytes && d->facts->cfg.quota_bytes != 0)
 		report_explained(
-		        d->report, SHELL_LINE("editor", shell_path(d->facts->cfg.path).text),
+		        d->report, STEP_FIX,
+		        SHELL_LINE("editor", shell_path(d->facts->cfg.path).text),
 		        "on each host, raise quota_bytes and restart the node. Alternatively, "
 		        "delete files");
 	else

@@ -49,12 +49,11 @@ static void report_cause(struct diagnosis *d, const struct node_facts *node)
  * newer release, a later run of doctor finds the recorded changes and prints the command. */
 static void advise_merging_by_hand(struct diagnosis *d, const struct split_changes *c)
 {
-	report_explained(d->report,
-	                 SHELL_LINE("raftctl", "merge", "BACKUP", "--after",
-	                            shell_number(c->common).text, "--cluster", d->facts->cfg.path),
-	                 "BACKUP is the file %s in the old data directory, which the "
-	                 "rebuild renames and keeps",
-	                 split_backup_name(c->newest).text);
+	ADVISE(d, STEP_MERGE, .after = c->common);
+	report_remark(d->report,
+	              "BACKUP is the file %s in the old data directory, which the "
+	              "rebuild renames and keeps",
+	              split_backup_name(c->newest).text);
 }
 
 /* This host's node is on the losing side of a split, and can be rebuilt only while the winning side works. So if no
@@ -87,21 +86,13 @@ static void advise_following(struct diagnosis *d, const struct node_facts *node)
 		return;
 	}
 	if (has_host && f->has_record && !is_witness(d, node))
-		advise_rejoining_instead(
-		        d, shell_format("the side of node %llu, which won this split, has since "
-		                        "been replaced by another takeover or recovery",
-		                        ull(f->founder))
-		                   .text);
+		ADVISE(d, STEP_REJOIN_IF_WINNER_REPLACED, .node = f->founder);
 	if (!f->is_filed && !is_witness(d, node)) {
 		if (!node->lock.is_held)
 			advise_node_resume(d, node);
-		report_task(d->report, "make sure that the node on this host can reach the winning "
-		                       "side of the split, and that the winning side has a leader");
+		ADVISE(d, STEP_REACH_WINNERS);
 		if (!facts_is_managed(d->facts))
-			report_task(d->report,
-			            "if the nodes of the winning side have new addresses, enter "
-			            "those addresses in %s, and restart the node on this host",
-			            d->facts->cfg.path);
+			ADVISE(d, STEP_UPDATE_ADDRESSES);
 		advise_doctor(d, "run this again once the winning side has recorded the unmerged "
 		                 "changes of this node");
 		return;
@@ -137,29 +128,25 @@ static void refer_to_companions(struct diagnosis *d, const struct fence_facts *f
 	for (size_t i = 0; i < f->n_companions; i++) {
 		const struct survey_node *n = find_running(d->survey, f->companions[i]);
 
-		if (n != NULL && survey_sign_of(n) == SIGN_REJECTS)
-			report_elsewhere(d->report, SHELL_LITERAL("raftctl doctor"),
-			                 "on %s; continue there if 'raftctl recover' refuses to "
-			                 "run on this host",
-			                 n->at.host);
+		if (n == NULL || survey_sign_of(n) != SIGN_REJECTS)
+			continue;
+		ADVISE(d, STEP_DOCTOR_THERE, .on = step_host_of(&n->at));
+		report_remark(d->report,
+		              "continue there if 'raftctl recover' refuses to run on this host");
 	}
 }
 
 static void advise_continuing(struct diagnosis *d, const struct node_facts *node)
 {
-	struct buf kept = {0};
+	struct node_ids kept = {0};
 
 	for (size_t i = 0; i < node->fence.n_companions; i++)
 		if (find_running(d->survey, node->fence.companions[i]) != NULL)
-			buf_printf(&kept, "%s%llu", kept.len > 0 ? "," : "",
-			           ull(node->fence.companions[i]));
-	report_only_if(d->report,
-	               "you want to keep this side instead of the winning side, because the "
-	               "winning side is lost, or its takeover or recovery was a mistake");
+			node_ids_add(&kept, node->fence.companions[i]);
+	ONLY_IF(d->report, IF_KEEPING_LOSING_SIDE);
 	refer_to_companions(d, &node->fence);
-	advise_recover_command(d, node, kept.len > 0 ? (const char *)kept.data : "");
+	advise_recover(d, node, &kept);
 	advise_doctor(d, "shows what is left to merge");
-	buf_free(&kept);
 }
 
 /* Whether the cluster's member list is known, and does not contain node `id`. Doctor needs this check because a node on
@@ -183,9 +170,7 @@ static bool report_own_node(struct diagnosis *d, const struct node_facts *node)
 		        "node %llu stopped serving after a takeover or recovery split the cluster. "
 		        "Some changes exist only on this node, and it cannot back them up: %s",
 		        ull(node->at.id), f->save_error);
-		report_explained(
-		        d->report, SHELL_LINE("df", "-h", shell_path(node->data_dir).text),
-		        "the node needs free space for a backup, and retries automatically");
+		ADVISE(d, STEP_FREE_SPACE_FOR_BACKUP, .node = node->at.id);
 		return true;
 	}
 	if (f->will_follow && (d->has_quorum || !is_unlisted(d->survey, node->at.id)))
@@ -214,8 +199,7 @@ bool diagnose_fence(struct diagnosis *d)
 	           ull(stopped->at.id));
 	advise_doctor_on(d, stopped);
 	if (d->facts->has_record) {
-		report_only_if(d->report, "the nodes of the winning side are working, and this "
-		                          "host still cannot use them");
+		ONLY_IF(d->report, IF_WINNERS_WORK);
 		advise_joining_again(d, true, false);
 	}
 	return true;

@@ -10,16 +10,19 @@ static void report_unsafe_setting(struct report *r, const struct node_facts *nod
 	           "%s: the file system is configured with %s, so a power failure can lose "
 	           "acknowledged writes",
 	           node->data_dir, fs->unsafe_setting);
-	if (fs->dataset[0] != '\0')
-		report_step(r, SHELL_LINE("zfs", "set", "sync=standard", fs->dataset));
-	else if (strcmp(fs->unsafe_setting, "nobarrier") == 0)
-		report_explained(r, SHELL_LINE("mount", "-o", "remount,barrier", fs->mount_point),
-		                 "fixes this until the next mount; to make the fix permanent, "
-		                 "remove nobarrier from the options in /etc/fstab");
-	else
-		report_explained(r, SHELL_LINE("findmnt", fs->mount_point),
+	if (fs->dataset[0] != '\0') {
+		report_step(r, STEP_FIX, SHELL_LINE("zfs", "set", "sync=standard", fs->dataset));
+	} else if (strcmp(fs->unsafe_setting, "nobarrier") == 0) {
+		report_explained(r, STEP_FIX,
+		                 SHELL_LINE("mount", "-o", "remount,barrier", fs->mount_point),
+		                 "fixes this until the next mount");
+		report_remark(r, "to make the fix permanent, remove nobarrier from the options in "
+		                 "/etc/fstab");
+	} else {
+		report_explained(r, STEP_FIX, SHELL_LINE("findmnt", fs->mount_point),
 		                 "shows the mount options. Mount the file system again without the "
 		                 "option that this warning names");
+	}
 }
 
 static void report_snapper(struct report *r, const struct node_facts *node)
@@ -29,7 +32,8 @@ static void report_snapper(struct report *r, const struct node_facts *node)
 	           "data and destroyed secrets, and restoring a snapshot rolls the node back",
 	           node->data_dir, node->file_system.snapper_dir);
 	report_explained(
-	        r, SHELL_LINE("btrfs", "subvolume", "list", "-s", shell_path(node->data_dir).text),
+	        r, STEP_FIX,
+	        SHELL_LINE("btrfs", "subvolume", "list", "-s", shell_path(node->data_dir).text),
 	        "lists the snapshots. Move the data to its own subvolume, as described in "
 	        "operate/file-systems.md in the manual");
 }

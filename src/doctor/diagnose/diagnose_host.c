@@ -1,10 +1,8 @@
 /* Checks whether this host is set up, and whether it still belongs to its cluster. If one of these checks finds a
  * problem, all later checks are skipped. */
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include "../../base/log.h"
-#include "../../base/mem.h"
 #include "../../client/health/splits.h"
 #include "advice.h"
 
@@ -17,7 +15,7 @@
 static void advise_user(struct diagnosis *d, const char *cluster_file)
 {
 	advise_sudo(d, cluster_file);
-	report_task(d->report, CONNECTION_CERT_ADVICE);
+	report_task(d->report, STEP_FIX, CONNECTION_CERT_ADVICE);
 }
 
 static void report_unreadable_record(struct diagnosis *d)
@@ -28,10 +26,11 @@ static void report_unreadable_record(struct diagnosis *d)
 	if (f->record_err.code == -EACCES && f->user != 0)
 		advise_user(d, f->record_dir);
 	else
-		report_step(d->report, SHELL_LINE("ls", "-l",
-		                                  shell_format("%s/" HOST_RECORD_FILE,
-		                                               shell_path(f->record_dir).text)
-		                                          .text));
+		report_step(d->report, STEP_EXAMINE,
+		            SHELL_LINE("ls", "-l",
+		                       shell_format("%s/" HOST_RECORD_FILE,
+		                                    shell_path(f->record_dir).text)
+		                               .text));
 }
 
 static void report_unfinished_command(struct diagnosis *d)
@@ -43,9 +42,9 @@ static void report_unfinished_command(struct diagnosis *d)
 	if (h->state == HOST_UNFINISHED && d->facts->is_revoked)
 		advise_joining_again(d, false, false);
 	else if (h->state == HOST_UNFINISHED)
-		advise_setup(d);
+		ADVISE(d, STEP_REPEAT_SETUP);
 	else
-		advise_leave(d, NULL);
+		ADVISE(d, STEP_LEAVE);
 }
 
 static void report_unfinished_rejoin(struct diagnosis *d)
@@ -63,13 +62,12 @@ static void report_lost_keys(struct diagnosis *d)
 		           f->host.data_dir);
 	else
 		report_add(d->report, FINDING_PROBLEM, "%s", f->config_err.msg);
-	report_explained(d->report, SHELL_LINE("ls", "-lR", f->host.data_dir),
+	report_explained(d->report, STEP_EXAMINE, SHELL_LINE("ls", "-lR", f->host.data_dir),
 	                 "if the disk for this directory is not mounted, mount it");
-	report_only_if(d->report,
-	               "the files are permanently lost, and the other hosts have a leader");
+	ONLY_IF(d->report, IF_KEYS_ARE_LOST);
 	advise_joining_again(d, true, true);
 	if (host_has_node(&f->host)) {
-		report_only_if(d->report, "the data of all nodes is permanently lost");
+		ONLY_IF(d->report, IF_ALL_DATA_IS_LOST);
 		advise_restore(d);
 	}
 }
@@ -89,7 +87,7 @@ static void report_lost_settings(struct diagnosis *d)
 	                            : "keeps the data. If the host was set up with --mount, "
 	                              "--api-port or --metrics, add them");
 	if (f->host.foreground && !f->is_supervised)
-		advise_setup(d);
+		ADVISE(d, STEP_REPEAT_SETUP);
 }
 
 static void report_bad_cluster_file(struct diagnosis *d)
@@ -98,26 +96,27 @@ static void report_bad_cluster_file(struct diagnosis *d)
 	struct report *r = d->report;
 
 	report_add(r, FINDING_PROBLEM, "%s", f->config_err.msg);
-	if (f->config_path[0] != '\0' && f->config_err.code == -EACCES)
+	if (f->config_path[0] != '\0' && f->config_err.code == -EACCES) {
 		advise_user(d, f->config_path);
-	else if (f->config_path[0] != '\0')
-		report_step(r, SHELL_LINE("editor", shell_path(f->config_path).text));
-	else if (f->has_record)
-		report_explained(r,
+	} else if (f->config_path[0] != '\0') {
+		report_step(r, STEP_FIX, SHELL_LINE("editor", shell_path(f->config_path).text));
+	} else if (f->has_record) {
+		report_explained(r, STEP_FIX,
 		                 SHELL_LINE("editor", shell_format("%s/" HOST_CLUSTER_FILE,
 		                                                   shell_path(f->record_dir).text)
 		                                              .text),
 		                 "copy the file from another host. The node id of this host is "
 		                 "%llu, where 0 means none, and its address is '%s'",
 		                 ull(f->host.id), f->host.address);
-	else if (f->user != 0)
-		report_explained(r, SHELL_LITERAL("raftctl doctor --cluster FILE"),
+	} else if (f->user != 0) {
+		report_explained(r, STEP_FIX, SHELL_LITERAL("raftctl doctor --cluster FILE"),
 		                 CONNECTION_CERT_ADVICE);
-	else
-		report_explained(r, SHELL_LITERAL("raftctl doctor --cluster FILE"),
+	} else {
+		report_explained(r, STEP_FIX, SHELL_LITERAL("raftctl doctor --cluster FILE"),
 		                 "or use --data-dir DIR. If a cluster file that you wrote is lost, "
-		                 "copy it from another host; to set up a new host, use raftctl "
-		                 "init or raftctl join");
+		                 "copy it from another host");
+		report_remark(r, "to set up a new host, use raftctl init or raftctl join");
+	}
 }
 
 static void report_no_host(struct diagnosis *d)
@@ -126,12 +125,12 @@ static void report_no_host(struct diagnosis *d)
 
 	report_add(d->report, FINDING_PROBLEM,
 	           "this host is not set up: %s has no " HOST_CLUSTER_FILE, d->facts->config_path);
-	report_explained(d->report,
+	report_explained(d->report, STEP_FIX,
 	                 SHELL_LINE("raftctl", "join", "ADDRESS", "TOKEN", "--data-dir", dir),
 	                 "'raftctl token' on a host of the cluster prints ADDRESS and TOKEN. "
 	                 "Without systemd, add --foreground");
-	report_only_if(d->report, "this is the first host of a new cluster");
-	report_explained(d->report, SHELL_LINE("raftctl", "init", "--data-dir", dir),
+	ONLY_IF(d->report, IF_FIRST_HOST);
+	report_explained(d->report, STEP_FIX, SHELL_LINE("raftctl", "init", "--data-dir", dir),
 	                 "run this instead of the command above");
 }
 
@@ -168,9 +167,9 @@ static void advise_fresh_host(struct diagnosis *d)
 	const struct host *h = &d->facts->host;
 	struct shell_line join = SHELL_LITERAL("raftctl join ADDRESS TOKEN --name NAME");
 
-	advise_leave(d, "--clone");
-	report_only_if(d->report, "this host should join the cluster as a new node");
-	advise_token(d, NULL);
+	ADVISE(d, STEP_LEAVE, .is_clone = true);
+	ONLY_IF(d->report, IF_CLONE_JOINS);
+	advise_token(d, AS_SERVER);
 	SHELL_ADD(&join, h->foreground ? "--foreground" : NULL);
 	if (strcmp(h->mount, HOST_DEFAULT_MOUNT) != 0)
 		SHELL_ADD(&join, "--mount", h->mount);
@@ -187,20 +186,20 @@ static void report_own_clone(struct diagnosis *d, const struct node_facts *node)
 	if (f->has_record) {
 		advise_fresh_host(d);
 	} else {
-		report_task(r, "stop the raftd process of node %llu on this host",
+		report_task(r, STEP_FIX, "stop the raftd process of node %llu on this host",
 		            ull(node->at.id));
 		report_explained(
-		        r,
+		        r, STEP_FIX,
 		        SHELL_LINE("mv", shell_path(node->data_dir).text,
 		                   shell_format("%s.clone", shell_path(node->data_dir).text).text),
 		        "moves the cloned data aside. The original machine still has the data");
 	}
-	report_only_if(r, "this host should replace the other machine, which will stay off");
+	ONLY_IF(r, IF_CLONE_REPLACES_ORIGINAL);
 	if (f->has_record)
 		advise_host_command(d, SHELL_LITERAL("raftctl move"),
 		                    "run this instead of the commands above");
 	else
-		report_task(r, "instead of the commands above, restart the node");
+		report_task(r, STEP_FIX, "instead of the commands above, restart the node");
 	d->explains_all = true;
 }
 
@@ -210,21 +209,19 @@ static void report_own_clone(struct diagnosis *d, const struct node_facts *node)
 static void advise_on_clone(struct diagnosis *d, raft_id id, const char *at)
 {
 	const struct facts *f = d->facts;
+	const bool is_original = f->has_record && f->host.id == id;
 	struct shell_line leave = SHELL_LITERAL("raftctl leave --clone");
-	char *where = mem_printf(
-	        "on %s, and not on the original; %s", at,
-	        leave_describe((struct leave_facts){.state = HOST_READY, .is_clone = true}));
 
-	if (f->has_record && f->host.id == id) {
-		host_add_data_dir(&leave, &f->host);
-		report_elsewhere(d->report, leave, "%s", where);
-	} else if (facts_is_managed(f)) {
-		report_elsewhere(d->report, leave,
-		                 "%s. Add --data-dir if the original uses that option", where);
-	} else {
-		report_elsewhere(d->report, SHELL_LITERAL("raftctl doctor"), "on %s", at);
+	if (!is_original && !facts_is_managed(f)) {
+		ADVISE(d, STEP_DOCTOR_THERE, .on.name = at);
+		return;
 	}
-	free(where);
+	if (is_original)
+		host_add_data_dir(&leave, &f->host);
+	report_elsewhere(d->report, STEP_FIX, leave, "on %s, and not on the original", at);
+	report_remark(d->report, "%s%s",
+	              leave_describe((struct leave_facts){.state = HOST_READY, .is_clone = true}),
+	              is_original ? "" : ". Add --data-dir if the original uses that option");
 }
 
 static void check_clones(struct diagnosis *d)
@@ -305,13 +302,15 @@ static void report_revocation(struct diagnosis *d)
 	report_add(
 	        d->report, FINDING_PROBLEM,
 	        "the cluster has removed or replaced this host, or has revoked its certificate%s",
-	        host_has_node(&d->facts->host) && !d->facts->host.is_witness
+	        host_has_data(&d->facts->host)
 	                ? ". If 'raftctl recover' or a takeover excluded this host, its data may "
 	                  "contain changes that the cluster does not have. In that case, first let "
 	                  "its node run and contact the recovered node, then run this command again"
 	                : "");
-	if (host_has_data(&d->facts->host))
-		advise_rejoining_instead(d, "'raftctl split' on a working host lists this node");
+	if (host_has_data(&d->facts->host)) {
+		report_about(d->report, TOPIC_REVOKED_SERVER, node_ids_of(d->facts->host.id));
+		ADVISE(d, STEP_REJOIN_IF_AWAITED);
+	}
 	advise_returning(d);
 }
 
@@ -324,19 +323,20 @@ static void report_refusal(struct diagnosis *d, const struct survey_node *by)
 	report_add(d->report, FINDING_PROBLEM, "the other nodes reject this host: %s", by->err.msg);
 	if (d->facts->host.foreground && !d->facts->is_supervised &&
 	    host_has_node(&d->facts->host)) {
-		advise_setup(d);
-		report_task(d->report, "while that command is running, run 'raftctl doctor' again");
+		ADVISE(d, STEP_REPEAT_SETUP);
+		report_task(d->report, STEP_FIX,
+		            "while that command is running, run 'raftctl doctor' again");
 		return;
 	}
 	if (d->facts->has_record && !host_has_node(&d->facts->host))
-		report_task(d->report, "if the cluster was restored from a backup, just run its "
-		                       "'raftctl join' command here");
-	report_elsewhere(d->report, SHELL_LITERAL("raftctl cert list"), "on %s", by->at.host);
+		report_task(d->report, STEP_FIX,
+		            "if the cluster was restored from a backup, just run its "
+		            "'raftctl join' command here");
+	report_elsewhere(d->report, STEP_EXAMINE, SHELL_LITERAL("raftctl cert list"), "on %s",
+	                 by->at.host);
 	advise_doctor_elsewhere(d);
 	advise_if_any_running(d);
-	report_only_if(d->report,
-	               "the cluster is working there, and the list does not include this host, %s",
-	               d->facts->host.name);
+	ONLY_IF(d->report, IF_HOST_IS_NOT_LISTED, .host = d->facts->host.name);
 	advise_returning(d);
 }
 
@@ -351,8 +351,7 @@ static void report_former_member(struct diagnosis *d, const struct node_facts *n
 		return;
 	}
 	advise_before_adding(d, node);
-	report_explained(d->report, SHELL_LITERAL("raftctl member list"),
-	                 "then add the node to the cluster, or stop it");
+	ADVISE(d, STEP_ADD_OR_STOP_NODE);
 }
 
 /* Detect that `raftctl recover` has excluded node `id`, which has data and still considers itself a member. Returns the
@@ -378,12 +377,8 @@ static const struct survey_node *find_leader_without(const struct facts *f, raft
  * address has changed does not receive that report directly, so it has not yet saved its unmerged changes. */
 static void advise_carrying_news(struct diagnosis *d)
 {
-	report_explained(d->report,
-	                 SHELL_LINE("timeout", "10", "raftctl", "watch", "/", "--cluster",
-	                            d->facts->cfg.path),
-	                 "needs the admin role; notifies this node of the split, so that it saves "
-	                 "its changes");
-	report_only_if(d->report, "doctor reports the same afterwards");
+	ADVISE(d, STEP_CARRY_NEWS, .seconds = 10);
+	ONLY_IF(d->report, IF_NODE_STILL_SERVES);
 }
 
 /* Report a node that `raftctl recover` has excluded, and advise rebuilding it. The other excluded nodes must be stopped
@@ -399,14 +394,15 @@ static void report_left_out_node(struct diagnosis *d, const struct node_facts *n
 	           "node %llu is no longer a member: 'raftctl recover' excluded it, or it was "
 	           "removed later. Its data may contain changes that the cluster does not have",
 	           ull(node->at.id));
+	report_about(r, TOPIC_LEFT_OUT, node_ids_of(node->at.id));
 	if (leader->status.split.needs_couriers)
 		advise_carrying_news(d);
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
 		if (n->reachable && !n->hidden && n->at.id != node->at.id &&
 		    survey_member_of(&leader->status, n->at.id) == NULL)
-			advise_stopping_left_out(d, n);
+			ADVISE(d, STEP_STOP_EXCLUDED, .on = step_host_of(&n->at));
 	advise_rebuild(d, node);
-	report_task(r, "%s.* will then contain " ADVICE_OLD_DATA, node->data_dir);
+	report_task(r, STEP_EXAMINE, "%s.* will then contain " ADVICE_OLD_DATA, node->data_dir);
 }
 
 static void check_nodes_are_members(struct diagnosis *d)

@@ -12,18 +12,18 @@ static void advise_examining(struct report *r, uint32_t fault, const char *from,
 	const unsigned payload_bytes = strchr(to, ':') != NULL ? 1452 : 1472;
 
 	if (fault == WIRE_LINK_DROPS_LARGE)
-		report_elsewhere(r,
+		report_elsewhere(r, STEP_EXAMINE,
 		                 SHELL_LINE("ping", "-c", "3", "-M", "do", "-s",
 		                            shell_number(payload_bytes).text, to),
 		                 "on %s. If only smaller packets get through, lower the MTU on "
 		                 "both hosts, or fix the MTU of the tunnel between them",
 		                 from);
 	else if (fault == WIRE_LINK_SLOW)
-		report_explained(r, SHELL_LITERAL("raftctl log"),
+		report_explained(r, STEP_FIX, SHELL_LITERAL("raftctl log"),
 		                 "shows which files were written recently. If they are large, the "
 		                 "hosts need a faster link");
 	else
-		report_elsewhere(r, SHELL_LINE("ping", "-c", "60", to),
+		report_elsewhere(r, STEP_EXAMINE, SHELL_LINE("ping", "-c", "60", to),
 		                 "on %s. Check the cables, switches, tunnels and firewalls on the "
 		                 "path, and whether other traffic saturates the link",
 		                 from);
@@ -70,7 +70,7 @@ static void check_mount_link(struct diagnosis *d, const struct mount_facts *m)
 
 void diagnose_links(struct diagnosis *d)
 {
-	const size_t before = json_array_size(d->report->findings);
+	const size_t before = d->report->n_findings;
 	/* Whether the loop below has reported a degraded link to or from a node on this host. If so, the links of this
 	 * host's mounts are not checked, because the mounts use the same network path as that node. */
 	bool has_own = false;
@@ -84,7 +84,7 @@ void diagnose_links(struct diagnosis *d)
 	}
 	for (size_t i = 0; i < d->facts->n_mounts && !has_own; i++)
 		check_mount_link(d, &d->facts->mounts[i]);
-	if (json_array_size(d->report->findings) > before)
+	if (d->report->n_findings > before)
 		return;
 	if (d->survey->answered)
 		report_add(d->report, FINDING_OK, "no node reports a degraded link");

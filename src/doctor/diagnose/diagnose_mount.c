@@ -21,9 +21,9 @@ static void advise_mounting_by_hand(struct diagnosis *d, const struct mount_fact
 	const struct facts *f = d->facts;
 
 	if (m->is_in_fstab)
-		report_step(d->report, SHELL_LINE("mount", m->path));
+		report_step(d->report, STEP_FIX, SHELL_LINE("mount", m->path));
 	else
-		report_explained(d->report, mount_command(f, m),
+		report_explained(d->report, STEP_FIX, mount_command(f, m),
 		                 "add your mount options to this command. If the path was a bind "
 		                 "mount, repeat the bind mount instead");
 }
@@ -35,7 +35,7 @@ static void advise_new_mount(struct diagnosis *d, const struct mount_facts *m)
 	if (!m->is_of_host)
 		advise_mounting_by_hand(d, m);
 	else if (d->facts->has_services)
-		report_step(d->report,
+		report_step(d->report, STEP_FIX,
 		            SHELL_LINE("systemctl", "restart", d->facts->mount_unit.name));
 }
 
@@ -43,14 +43,15 @@ static void report_hanging_mount(struct diagnosis *d, const struct mount_facts *
 {
 	report_add(d->report, FINDING_PROBLEM, "%s is not responding: %s", m->path,
 	           rfs_strerror(m->code));
-	if (m->pid != 0)
-		report_explained(d->report,
-		                 SHELL_LINE("kill", "-KILL", shell_number((uint64_t)m->pid).text),
-		                 "kills the raftfs process of the mount%s",
-		                 m->is_of_host ? "; a new one starts automatically" : "");
-	else
-		report_explained(d->report, SHELL_LITERAL("pgrep -a raftfs"),
+	if (m->pid == 0)
+		report_explained(d->report, STEP_FIX, SHELL_LITERAL("pgrep -a raftfs"),
 		                 "find the process of this mount, and kill it with SIGKILL");
+	else
+		report_explained(d->report, STEP_FIX,
+		                 SHELL_LINE("kill", "-KILL", shell_number((uint64_t)m->pid).text),
+		                 "kills the raftfs process of the mount");
+	if (m->pid != 0 && m->is_of_host)
+		report_remark(d->report, "a new one starts automatically");
 	if (!m->is_of_host)
 		advise_mounting_by_hand(d, m);
 }
@@ -62,7 +63,8 @@ static void advise_moving_large_files(struct diagnosis *d, const struct mount_fa
 	struct shell_line command = SHELL_LINE("du", "-ah", m->path);
 
 	SHELL_ADD_SYNTAX(&command, " | sort -h | tail");
-	report_explained(d->report, command, "lists the largest files. Move them out of the mount");
+	report_explained(d->report, STEP_FIX, command,
+	                 "lists the largest files. Move them out of the mount");
 }
 
 static void advise_larger_copy(struct diagnosis *d, const struct mount_facts *m)
@@ -72,7 +74,7 @@ static void advise_larger_copy(struct diagnosis *d, const struct mount_facts *m)
 
 	if (!m->is_of_host) {
 		report_explained(
-		        d->report,
+		        d->report, STEP_FIX,
 		        SHELL_LINE("raftfs", m->path, "--take-over", "--cluster", f->cfg.path, "-o",
 		                   shell_format("read=available,saved=%s,saved_max=%llu%s%s",
 		                                m->status.saved.dir, ull(mib),
@@ -81,9 +83,9 @@ static void advise_larger_copy(struct diagnosis *d, const struct mount_facts *m)
 		        "raises the size limit of the saved copy. Add your other mount "
 		        "options to this command");
 	} else if (f->has_services) {
-		report_explained(d->report, SHELL_LINE("systemctl", "edit", f->mount_unit.name),
-		                 "in '[Service]', add: Environment=MORE_OPTIONS=saved_max=%llu",
-		                 ull(mib));
+		report_explained(
+		        d->report, STEP_FIX, SHELL_LINE("systemctl", "edit", f->mount_unit.name),
+		        "in '[Service]', add: Environment=MORE_OPTIONS=saved_max=%llu", ull(mib));
 		advise_host_command(d, SHELL_LITERAL("raftctl upgrade"), NULL);
 	} else {
 		advise_moving_large_files(d, m);
@@ -102,7 +104,7 @@ static void check_saved_copy(struct diagnosis *d, const struct mount_facts *m)
 		           "the mount %s cannot update its saved copy of the cluster's files, "
 		           "which it keeps on the local disk: %s",
 		           m->path, saved->error);
-		report_explained(r, SHELL_LINE("df", "-h", saved->dir),
+		report_explained(r, STEP_FIX, SHELL_LINE("df", "-h", saved->dir),
 		                 "if the disk is full, delete other files on it");
 	} else if (saved->is_too_small) {
 		report_add(r, FINDING_PROBLEM,
@@ -116,7 +118,8 @@ static void check_saved_copy(struct diagnosis *d, const struct mount_facts *m)
 		           "and that copy is still being filled%s%s",
 		           m->path, saved->lacks[0] != '\0' ? "; it is missing " : "",
 		           saved->lacks);
-		advise_doctor(d, "run this again in a minute; filling the copy needs a quorum");
+		advise_doctor(d, "run this again in a minute");
+		report_remark(r, "filling the copy needs a quorum");
 	} else {
 		report_add(r, FINDING_OK,
 		           "the mount %s has a complete saved copy of the files, for reads during "
@@ -151,7 +154,7 @@ static void report_cut_off_mount(struct diagnosis *d, const struct mount_facts *
 	if (d->explains_no_quorum)
 		advise_doctor(d, DIAGNOSE_AGAIN);
 	else
-		report_explained(d->report,
+		report_explained(d->report, STEP_EXAMINE,
 		                 SHELL_LINE("cat", shell_format("%s/.raft/status", m->path).text),
 		                 "shows which nodes the mount can reach");
 }
@@ -163,7 +166,7 @@ static void check_hidden_files(struct diagnosis *d, const struct mount_facts *m)
 	report_add(d->report, FINDING_WARNING,
 	           "the mount at %s hides local files, which are not in the cluster: %s", m->path,
 	           m->hidden_files);
-	report_task(d->report,
+	report_task(d->report, STEP_FIX,
 	            "stop the mount or its container, and run 'chattr -i' on the mount point. Then "
 	            "move the hidden files elsewhere, and start the mount again");
 }
@@ -177,7 +180,7 @@ static void check_root_permissions(struct diagnosis *d, const struct mount_facts
 	           "mode %04o",
 	           (unsigned)d->facts->user, m->path, (unsigned)m->root.owner,
 	           (unsigned)m->root.mode);
-	report_task(d->report,
+	report_task(d->report, STEP_FIX,
 	            "ask the administrator for a subdirectory of your own. If you run the cluster "
 	            "yourself, mount it with the option uid=N, where N is your user ID");
 }
@@ -188,12 +191,12 @@ static void check_lost_locks(struct diagnosis *d, const struct mount_facts *m)
 
 	for (size_t i = 0; i < locks->n_texts; i++) {
 		report_add(d->report, FINDING_PROBLEM, "%s: %s", m->path, locks->texts[i]);
-		report_task(d->report, "restart the program that lost the lock. Until then, that "
-		                       "program cannot change the file");
-		report_only_if(
-		        d->report,
-		        "that process has exited, or has passed the open file to a child process");
-		report_explained(d->report, SHELL_LINE("fuser", "-vm", shell_path(m->path).text),
+		report_task(d->report, STEP_FIX,
+		            "restart the program that lost the lock. Until then, that "
+		            "program cannot change the file");
+		ONLY_IF(d->report, IF_LOCK_OWNER_IS_GONE);
+		report_explained(d->report, STEP_EXAMINE,
+		                 SHELL_LINE("fuser", "-vm", shell_path(m->path).text),
 		                 "lists the processes that have files open on the mount");
 	}
 	if (locks->n <= locks->n_texts)
@@ -206,8 +209,9 @@ static void check_lost_locks(struct diagnosis *d, const struct mount_facts *m)
 
 static void advise_reconnecting(struct diagnosis *d)
 {
-	report_task(d->report, "reconnect this host to a majority of the nodes. The waiting "
-	                       "programs then continue by themselves");
+	report_task(d->report, STEP_FIX,
+	            "reconnect this host to a majority of the nodes. The waiting "
+	            "programs then continue by themselves");
 }
 
 static void check_waiting_calls(struct diagnosis *d, const struct mount_facts *m)
@@ -242,7 +246,7 @@ static void check_answering_mount(struct diagnosis *d, const struct mount_facts 
 	if (m->is_of_host)
 		advise_host_command(d, SHELL_LITERAL("raftctl upgrade"), NULL);
 	else
-		report_explained(d->report, SHELL_LINE("raftfs", m->path, "--take-over"),
+		report_explained(d->report, STEP_FIX, SHELL_LINE("raftfs", m->path, "--take-over"),
 		                 "replaces the FUSE process with the installed version of "
 		                 "raftfs. If this command fails, unmount and mount again");
 }
@@ -293,10 +297,11 @@ static void report_unsafe_mount(struct diagnosis *d, const struct unsafe_mount *
 	           m->path, m->allows_suid ? "set-user-ID files" : "",
 	           m->allows_suid && m->allows_devices ? " and " : "",
 	           m->allows_devices ? "devices" : "");
-	report_explained(d->report,
+	report_explained(d->report, STEP_FIX,
 	                 SHELL_LINE("mount", "-i", "-o", "remount,bind,nosuid,nodev", m->path),
-	                 "fixes this until the next mount; to make it permanent, add nosuid,nodev "
-	                 "to the mount options in /etc/fstab or in its systemd unit");
+	                 "fixes this until the next mount");
+	report_remark(d->report, "to make it permanent, add nosuid,nodev "
+	                         "to the mount options in /etc/fstab or in its systemd unit");
 }
 
 void diagnose_mounts(struct diagnosis *d)

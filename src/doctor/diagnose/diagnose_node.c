@@ -18,15 +18,15 @@ static void check_running_unit(struct diagnosis *d, const struct unit_facts *uni
 
 	if (unit->err.code != 0) {
 		report_add(r, if_wrong, "%s: %s", unit->name, unit->err.msg);
-		report_step(r, SHELL_LINE("systemctl", "status", unit->name));
+		report_step(r, STEP_EXAMINE, SHELL_LINE("systemctl", "status", unit->name));
 	} else if (strcmp(unit->state, "dead") == 0 || strcmp(unit->state, "failed") == 0) {
 		report_add(r, if_wrong, "the program of %s is running, but not as this service",
 		           unit->name);
-		report_explained(r, SHELL_LINE("systemctl", "enable", unit->name),
+		report_explained(r, STEP_FIX, SHELL_LINE("systemctl", "enable", unit->name),
 		                 "then stop the program, and start the service");
 	} else if (strcmp(unit->at_boot, "enabled") != 0) {
 		report_add(r, if_wrong, "%s is not enabled to start at boot", unit->name);
-		report_step(r, SHELL_LINE("systemctl", "enable", unit->name));
+		report_step(r, STEP_FIX, SHELL_LINE("systemctl", "enable", unit->name));
 	} else {
 		report_add(r, FINDING_OK, "%s is running, and starts at boot", unit->name);
 	}
@@ -77,10 +77,11 @@ static void report_wrong_owner(struct diagnosis *d, const struct node_facts *nod
 	           node->user_name[0] != '\0' ? node->user_name : "of this command",
 	           ull(node->at.id));
 	if (d->facts->has_record)
-		report_step(r, chown_command(d->facts->host.data_dir, node->user));
+		report_step(r, STEP_FIX, chown_command(d->facts->host.data_dir, node->user));
 	else
-		report_step(r, SHELL_LINE("chown", "-R", shell_number(node->user).text,
-		                          shell_path(node->data_dir).text));
+		report_step(r, STEP_FIX,
+		            SHELL_LINE("chown", "-R", shell_number(node->user).text,
+		                       shell_path(node->data_dir).text));
 	if (!works)
 		advise_node_start(d, node);
 }
@@ -91,25 +92,24 @@ static void report_lost_address(struct diagnosis *d, const struct node_facts *no
 
 	report_add(r, FINDING_PROBLEM, "this host no longer has the address of node %llu, %s",
 	           ull(node->at.id), config_listen_host(&node->at));
-	report_explained(r, SHELL_LITERAL("ip -brief address"),
+	report_explained(r, STEP_FIX, SHELL_LITERAL("ip -brief address"),
 	                 "if the network is down, fix that first");
 	if (d->facts->has_record) {
-		report_only_if(r,
-		               "this host has a new address, and the other hosts have kept theirs");
+		ONLY_IF(r, IF_ONLY_HOST_HAS_MOVED);
 		advise_host_command(d, SHELL_LITERAL("raftctl move"), NULL);
-		report_only_if(r, "all hosts have new addresses");
+		ONLY_IF(r, IF_ALL_HAVE_MOVED);
 		advise_host_command(
 		        d, SHELL_LITERAL("raftctl move ADDRESS"),
 		        "run this for every host, always with the new address of the same host");
 		if (node->at.listen_port == 0) {
-			report_only_if(r, "the other hosts reach this one through NAT");
+			ONLY_IF(r, IF_REACHED_THROUGH_NAT);
 			advise_host_command(d, SHELL_LITERAL("raftctl move --advertise ADDRESS"),
 			                    "ADDRESS is the public address of this host");
 		}
 	} else {
-		report_only_if(r, "this host has a new address");
+		ONLY_IF(r, IF_HOST_HAS_MOVED);
 		report_explained(
-		        r, SHELL_LINE("editor", shell_path(d->facts->cfg.path).text),
+		        r, STEP_FIX, SHELL_LINE("editor", shell_path(d->facts->cfg.path).text),
 		        "change the addresses, in this file and in those of the other hosts");
 		advise_node_start(d, node);
 	}
@@ -122,7 +122,8 @@ static void report_temporary_address(struct diagnosis *d, const struct node_fact
 	           "node %llu has a temporary IPv6 address. The node will fail when the kernel "
 	           "removes that address, usually within a week",
 	           ull(node->at.id));
-	report_explained(d->report, SHELL_LITERAL("ip -6 address show scope global -temporary"),
+	report_explained(d->report, STEP_EXAMINE,
+	                 SHELL_LITERAL("ip -6 address show scope global -temporary"),
 	                 "shows the stable addresses");
 	if (d->facts->has_record) {
 		advise_host_command(d,
@@ -131,7 +132,7 @@ static void report_temporary_address(struct diagnosis *d, const struct node_fact
 		                            : SHELL_LITERAL("raftctl move"),
 		                    "chooses a stable address");
 	} else {
-		report_explained(d->report,
+		report_explained(d->report, STEP_FIX,
 		                 SHELL_LINE("editor", shell_path(d->facts->cfg.path).text),
 		                 "give the node a stable address");
 		advise_node_restart(d, node);
@@ -144,7 +145,7 @@ static void report_busy_port(struct diagnosis *d, const struct node_facts *node)
 	           "node %llu cannot start, because another program is using its port %u",
 	           ull(node->at.id), node->busy_port);
 	report_explained(
-	        d->report,
+	        d->report, STEP_FIX,
 	        SHELL_LINE("ss", "-ltnp", "sport", "=", shell_format(":%u", node->busy_port).text),
 	        "shows which program uses the port. Stop that program");
 	advise_node_start(d, node);
@@ -157,17 +158,17 @@ static void report_failure(struct diagnosis *d, const struct node_facts *node)
 
 	report_add(r, FINDING_PROBLEM, "node %llu has failed: %s", ull(node->at.id), failure->msg);
 	if (failure->code == -EIO || failure->code == -EROFS)
-		advise_disk_log(d);
+		ADVISE(d, STEP_CHECK_DISK);
 	else if (failure->code == RFS_EVERSION)
 		advise_installing(d);
 	else if (failure->code == RFS_ECONFIG)
-		report_step(r, SHELL_LINE("editor", shell_path(d->facts->cfg.path).text));
+		report_step(r, STEP_FIX, SHELL_LINE("editor", shell_path(d->facts->cfg.path).text));
 	else
 		advise_log(d, &node->unit, "raftd");
 	advise_node_start(d, node);
 	if ((failure->code == -EIO || failure->code == -ENOENT || failure->code == RFS_ECORRUPT) &&
 	    d->survey != NULL && diagnose_can_rebuild(d, node)) {
-		report_only_if(r, "the disk works, and the node fails again");
+		ONLY_IF(r, IF_NODE_FAILS_AGAIN);
 		advise_rebuild(d, node);
 	}
 }
@@ -178,7 +179,7 @@ static void report_silent_node(struct diagnosis *d, const struct node_facts *nod
 	           "node %llu is running, but is not responding. It may still be loading its data",
 	           ull(node->at.id));
 	advise_log(d, &node->unit, "raftd");
-	report_only_if(d->report, "the node is hung");
+	ONLY_IF(d->report, IF_NODE_IS_HUNG);
 	advise_node_restart(d, node);
 }
 
@@ -195,12 +196,12 @@ void diagnose_paused_node(struct diagnosis *d, const struct node_facts *node)
 {
 	report_add(d->report, FINDING_PROBLEM, "a signal has stopped the process of node %llu",
 	           ull(node->at.id));
-	report_step(d->report,
+	report_step(d->report, STEP_FIX,
 	            SHELL_LINE("kill", "-CONT", shell_number((uint64_t)node->lock.pid).text));
 	if (!d->facts->is_supervised)
 		return;
-	report_only_if(d->report, "'raftctl --foreground' was stopped too, for example by Ctrl-Z");
-	report_step(d->report, continue_group_command(node->lock.pid));
+	ONLY_IF(d->report, IF_SUPERVISOR_IS_STOPPED);
+	report_step(d->report, STEP_FIX, continue_group_command(node->lock.pid));
 }
 
 /* ---- one node ---- */
@@ -219,8 +220,9 @@ static void advise_cluster_start(struct diagnosis *d)
 	for (const struct node_facts *node = f->nodes; node < f->nodes + f->n_nodes; node++)
 		if (node->is_of_stopped_cluster)
 			buf_printf(&ids, "%s%llu", ids.len > 0 ? "," : "", ull(node->at.id));
-	report_step(d->report, SHELL_LINE("raftctl", "cluster", "start", "-d", "--nodes",
-	                                  (const char *)ids.data, "--cluster", f->cfg.path));
+	report_step(d->report, STEP_FIX,
+	            SHELL_LINE("raftctl", "cluster", "start", "-d", "--nodes",
+	                       (const char *)ids.data, "--cluster", f->cfg.path));
 	buf_free(&ids);
 }
 
@@ -312,7 +314,7 @@ void diagnose_services(struct diagnosis *d)
 	if (f->has_record && f->host.foreground && !f->is_supervised) {
 		report_add(d->report, FINDING_PROBLEM, "'%s --foreground' is not running",
 		           host_origin_command(&f->host).text);
-		advise_setup(d);
+		ADVISE(d, STEP_REPEAT_SETUP);
 		d->explains_stopped_mount = d->explains_no_quorum = true;
 		return;
 	}

@@ -2,7 +2,7 @@
  * node that responds, but is stuck for some other reason. */
 #include "../../base/log.h"
 #include "../../client/health/tolerance.h"
-#include "../../raftctl/core/catch_up.h"
+#include "../../status/catch_up.h"
 #include "advice.h"
 
 static uint64_t stood_ms_of(const struct facts *f, raft_id id)
@@ -36,12 +36,13 @@ static void advise_for_stuck_node(struct diagnosis *d, const struct survey_node 
 	}
 	advise_log(d, &own->unit, "raftd");
 	if (n->status.disk_hangs)
-		advise_disk_log(d);
-	report_only_if(d->report, "that output does not show a cause");
+		ADVISE(d, STEP_CHECK_DISK);
+	ONLY_IF(d->report, IF_LOG_SHOWS_NO_CAUSE);
 	advise_node_restart(d, own);
 	if (leader != NULL && leader != n) {
-		report_only_if(d->report, "the node is still stuck after its restart");
-		report_task(d->report, "read the log of the leader, on %s", leader->at.host);
+		ONLY_IF(d->report, IF_NODE_STAYS_STUCK);
+		report_task(d->report, STEP_EXAMINE, "read the log of the leader, on %s",
+		            leader->at.host);
 		if (diagnose_can_rebuild(d, own))
 			advise_rebuild(d, own);
 	}
@@ -53,9 +54,10 @@ static void check_member(struct diagnosis *d, const struct survey_node *n)
 	const enum node_health health = view_health_of(s, n->at.id);
 	const uint64_t stood_ms = stood_ms_of(d->facts, n->at.id);
 	const struct catch_up c = catch_up_of(s, n->at.id);
+	const bool is_empty = is_empty_and_cut_off(s, n);
 	char how_far[CATCH_UP_TEXT_BYTES];
 
-	if (is_empty_and_cut_off(s, n))
+	if (is_empty)
 		report_add(d->report, FINDING_PROBLEM, "node %llu has no data, and receives none",
 		           ull(n->at.id));
 	else if (health != NODE_WORKS && health != NODE_CATCHING_UP && health != NODE_ROLLED_BACK)
@@ -67,6 +69,8 @@ static void check_member(struct diagnosis *d, const struct survey_node *n)
 		           ull(stood_ms / 1000), catch_up_describe(&c, how_far));
 	else
 		return;
+	if (health == NODE_CUT_OFF && !is_empty)
+		report_about(d->report, TOPIC_CUT_OFF, node_ids_of(n->at.id));
 	advise_for_stuck_node(d, n);
 }
 

@@ -26,16 +26,17 @@ static void report_closed_mount(struct diagnosis *d, const struct mount_facts *m
 
 	report_add(r, FINDING_PROBLEM, "the certificate %s does not have access to anything in %s",
 	           d->facts->cert_name, m->path);
-	report_elsewhere(r, SHELL_LITERAL("raftctl access list"),
-	                 ADVICE_ON_WORKING_HOST "; shows the groups and their access rules");
+	report_elsewhere(r, STEP_EXAMINE, SHELL_LITERAL("raftctl access list"),
+	                 ADVICE_ON_WORKING_HOST);
+	report_remark(r, "shows the groups and their access rules");
 	if (facts_is_managed(d->facts)) {
-		report_only_if(r, "a group has the access that this host needs");
-		report_elsewhere(r, SHELL_LINE("raftctl", "group", "add", "GROUP", name),
+		ONLY_IF(r, IF_GROUP_HAS_ACCESS);
+		report_elsewhere(r, STEP_FIX, SHELL_LINE("raftctl", "group", "add", "GROUP", name),
 		                 ADVICE_ON_WORKING_HOST);
-		report_only_if(r, "no group has that access");
+		ONLY_IF(r, IF_NO_GROUP_HAS_ACCESS);
 	}
 	report_elsewhere(
-	        r,
+	        r, STEP_FIX,
 	        SHELL_LINE(
 	                "raftctl", "access", "grant",
 	                shell_format("%s%s", facts_is_managed(d->facts) ? "cert:" : "", name).text,
@@ -60,7 +61,7 @@ void diagnose_rights(struct diagnosis *d)
 		           "without TLS, which can read and change everything",
 		           ull(d->sorted[i]->at.id));
 		report_elsewhere(
-		        d->report,
+		        d->report, STEP_FIX,
 		        SHELL_LINE("systemctl", "restart",
 		                   shell_format("raftd@%llu", ull(d->sorted[i]->at.id)).text),
 		        "on %s, after setting 'mode = \"required\"' in '[tls]' of its cluster file",

@@ -17,8 +17,7 @@ static void advise_doctor_at(struct diagnosis *d, const struct wire_split_item *
 
 	if (config_parse_endpoint(item->address, host, &port) != 0)
 		(void)snprintf(host, sizeof(host), "the host of node %llu", ull(item->id));
-	report_elsewhere(d->report, SHELL_LITERAL("raftctl doctor"), "on %s%s", host,
-	                 is_unheard ? "; the node on that host must be running" : "");
+	ADVISE(d, STEP_DOCTOR_ON_EXCLUDED, .on = {host, item->id}, .must_start = is_unheard);
 }
 
 static bool lacks_admin_role(const struct facts *f)
@@ -27,33 +26,23 @@ static bool lacks_admin_role(const struct facts *f)
 	       ((f->n_nodes == 0 && f->role < CERT_ADMIN) || f->host.is_witness);
 }
 
-static void advise_as_admin(struct diagnosis *d, struct shell_line command, const char *effect)
+/* Returns the host for a command that needs the admin role. */
+static struct step_host admin_host(const struct diagnosis *d)
 {
-	if (lacks_admin_role(d->facts))
-		report_elsewhere(d->report, command, ADVICE_ON_WORKING_HOST "; %s", effect);
-	else
-		report_explained(d->report, report_on_cluster(d->report, command), "%s", effect);
+	return (struct step_host){.name = lacks_admin_role(d->facts) ? ADVICE_WORKING_HOST : NULL};
 }
 
 static void advise_giving_way(struct diagnosis *d)
 {
 	if (!d->facts->has_record || !host_has_data(&d->facts->host)) {
-		report_task(d->report,
-		            facts_is_managed(d->facts)
-		                    ? "choose the side to keep. Then run 'raftctl doctor' on a "
-		                      "server of the side that you give up, and follow its advice"
-		                    : "let the nodes of the two sides reach each other; "
-		                      "one side then stops serving");
+		ADVISE(d, STEP_CHOOSE_SIDE);
 		return;
 	}
-	report_only_if(d->report, "the other side also reports a split brain, and you want to keep "
-	                          "that side and give up this one");
+	ONLY_IF(d->report, IF_KEEPING_OTHER_SIDE);
 	advise_freeing_id(d);
-	report_elsewhere(d->report, SHELL_LITERAL("raftctl token create --role standby"),
-	                 "on a host of the side that you keep; prints ADDRESS and TOKEN");
-	advise_host_command(d, SHELL_LITERAL("raftctl rejoin ADDRESS TOKEN"),
-	                    "stops all nodes on the same side of the split as this host, and saves "
-	                    "their changes for a merge");
+	ADVISE(d, STEP_GET_TOKEN_ON_KEPT_SIDE, .on.name = "a host of the side that you keep",
+	       .role = AS_STANDBY);
+	ADVISE(d, STEP_GIVE_UP_SIDE);
 }
 
 /* Advise running `raftctl rejoin` on a host of the other side of the split. Doctor on that host normally gives this
@@ -63,34 +52,23 @@ static void advise_fetching(struct diagnosis *d, const struct wire_split_item *f
 {
 	if (!facts_is_managed(d->facts) || !d->has_quorum)
 		return;
-	report_only_if(
-	        d->report,
-	        "doctor on the host of the excluded node does not show how to rejoin this side");
-	if (first->serves && survey_member_of(view_members(d->survey), first->id) != NULL)
-		advise_as_admin(
-		        d, SHELL_LINE("raftctl", "member", "remove", shell_number(first->id).text),
-		        "frees the id of the excluded node, so that the node can rejoin");
-	advise_token(d, "standby");
-	report_explained(
-	        d->report, SHELL_LITERAL("raftctl rejoin ADDRESS TOKEN"),
-	        "run this on the host of the excluded node; stops that node and all other nodes on "
-	        "the same side of the split, and saves their changes for a merge");
+	ONLY_IF(d->report, IF_EXCLUDED_HOST_IS_UNAWARE);
+	if (first->serves && survey_member_of(view_members(d->survey), first->id) != NULL) {
+		ADVISE(d, STEP_REMOVE_MEMBER, .on = admin_host(d), .node = first->id);
+		report_remark(d->report,
+		              "frees the id of the excluded node, so that the node can rejoin");
+	}
+	advise_token(d, AS_STANDBY);
+	ADVISE(d, STEP_REJOIN_EXCLUDED);
 }
 
 static void advise_merging(struct diagnosis *d, const char *backup, raft_index common)
 {
-	struct shell_line merge = SHELL_LINE("raftctl", "merge", shell_path(backup).text, "--after",
-	                                     shell_number(common).text);
-
 	if (lacks_admin_role(d->facts))
-		report_task(d->report,
+		report_task(d->report, STEP_FIX,
 		            "a merge needs the admin role, which this host does not have. Copy the "
 		            "backup file named in the next command to a host whose node works");
-	else
-		SHELL_ADD(&merge, "--cluster", d->facts->cfg.path);
-	advise_as_admin(
-	        d, merge,
-	        "merges the changes into the cluster, and lists the files that both sides changed");
+	ADVISE(d, STEP_MERGE, .on = admin_host(d), .backup = backup, .after = common);
 }
 
 static void report_moved_data(struct diagnosis *d, raft_id id, const struct split_source *source)
@@ -101,12 +79,15 @@ static void report_moved_data(struct diagnosis *d, raft_id id, const struct spli
 	           "a takeover or recovery excluded node %llu, and its old data on this host may "
 	           "contain changes that the cluster does not have",
 	           ull(id));
-	report_step(d->report, SHELL_LINE("raftctl", "backup", backup.text, "--with-history",
-	                                  "--from-data", shell_path(source->path).text));
+	report_about(d->report, TOPIC_OPEN_SPLIT, node_ids_of(id));
+	report_step(d->report, STEP_EXAMINE,
+	            SHELL_LINE("raftctl", "backup", backup.text, "--with-history", "--from-data",
+	                       shell_path(source->path).text));
 	advise_merging(d, backup.text, source->common);
-	report_only_if(d->report, "the merge does not ask you to run it again");
-	advise_as_admin(d, SHELL_LINE("raftctl", "split", "close", shell_number(id).text),
-	                "makes the cluster stop waiting for the changes of the excluded node");
+	ONLY_IF(d->report, IF_MERGE_IS_COMPLETE);
+	ADVISE(d, STEP_CLOSE_SPLIT, .on = admin_host(d), .nodes = node_ids_of(id));
+	report_remark(d->report,
+	              "makes the cluster stop waiting for the changes of the excluded node");
 }
 
 static bool has_changes(const struct wire_split_status *split, raft_id id)
@@ -119,11 +100,10 @@ static bool has_changes(const struct wire_split_status *split, raft_id id)
 
 static bool report_nodes(struct diagnosis *d, const struct wire_split_status *split, bool serves)
 {
-	struct shell_line close = SHELL_LINE("raftctl", "split", "close");
 	const struct wire_split_item *found[WIRE_SPLIT_ITEMS_MAX];
 	struct buf text = {0};
 	bool must_discard = false;
-	size_t n = 0;
+	struct node_ids ids = {0};
 
 	for (const struct wire_split_item *item = split->items;
 	     item < split->items + split->n_items; item++) {
@@ -135,13 +115,13 @@ static bool report_nodes(struct diagnosis *d, const struct wire_split_status *sp
 			report_moved_data(d, item->id, source);
 			continue;
 		}
-		buf_printf(&text, "%s", n > 0 ? "; " : "");
+		buf_printf(&text, "%s", ids.n > 0 ? "; " : "");
 		splits_put_item(item, &text);
-		SHELL_ADD(&close, shell_number(item->id).text);
 		must_discard |= has_changes(split, item->id);
-		found[n++] = item;
+		found[ids.n] = item;
+		node_ids_add(&ids, item->id);
 	}
-	if (n == 0)
+	if (ids.n == 0)
 		return false;
 	/* If this host's side of the split has no quorum, report a split brain only as a warning. Without a quorum,
 	 * this side accepts no writes, and what it knows about the other side may be outdated. */
@@ -152,16 +132,15 @@ static bool report_nodes(struct diagnosis *d, const struct wire_split_status *sp
 	                    "missing: %s",
 	           (const char *)text.data);
 	buf_free(&text);
-	for (size_t i = 0; i < n; i++)
+	report_about(d->report, serves ? TOPIC_SPLIT_BRAIN : TOPIC_OPEN_SPLIT, ids);
+	for (size_t i = 0; i < ids.n; i++)
 		advise_doctor_at(d, found[i]);
 	if (serves)
 		advise_giving_way(d);
 	advise_fetching(d, found[0]);
-	report_only_if(d->report, "the data of %s is permanently lost",
-	               n > 1 ? "these nodes" : "that node");
-	if (must_discard)
-		SHELL_ADD(&close, "--discard");
-	advise_as_admin(d, close, "makes the cluster stop waiting for the lost data");
+	ONLY_IF(d->report, ids.n > 1 ? IF_NODES_ARE_LOST : IF_NODE_IS_LOST);
+	ADVISE(d, STEP_CLOSE_SPLIT, .on = admin_host(d), .nodes = ids, .discards = must_discard);
+	report_remark(d->report, "makes the cluster stop waiting for the lost data");
 	return true;
 }
 
@@ -188,24 +167,23 @@ static void report_changes(struct diagnosis *d, const struct wire_split_status *
 	report_add(d->report, FINDING_WARNING, "since a takeover or recovery, %s",
 	           (const char *)text.data);
 	buf_free(&text);
-	if (backup[0] != '\0')
+	report_about(d->report, TOPIC_UNMERGED_CHANGES, node_ids_of(item->id));
+	if (backup[0] != '\0') {
 		advise_merging(d, backup, item->common);
-	else if (facts_own_node(d->facts, item->id) == NULL)
+	} else if (facts_own_node(d->facts, item->id) == NULL) {
 		advise_doctor_at(d, item);
-	else
-		report_explained(
+	} else {
+		ADVISE(d, STEP_MERGE, .after = item->common);
+		report_remark(
 		        d->report,
-		        SHELL_LINE("raftctl", "merge", "BACKUP", "--after",
-		                   shell_number(item->common).text, "--cluster",
-		                   d->facts->cfg.path),
 		        "BACKUP is the file %s in the old data directory of that node on this host",
 		        split_backup_name(item->newest).text);
-	report_only_if(
+	}
+	ONLY_IF(d->report, IF_CHANGES_ARE_GIVEN_UP, .node = item->id);
+	ADVISE(d, STEP_CLOSE_SPLIT, .on = admin_host(d), .nodes = node_ids_of(item->id),
+	       .discards = true);
+	report_remark(
 	        d->report,
-	        "the data of that node is permanently lost, or you want to discard its changes");
-	advise_as_admin(
-	        d,
-	        SHELL_LINE("raftctl", "split", "close", shell_number(item->id).text, "--discard"),
 	        "makes the cluster stop waiting for these changes, and does not delete any files");
 }
 

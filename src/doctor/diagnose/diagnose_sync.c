@@ -11,12 +11,10 @@ static void offer_forget(struct report *r, const struct sync_summary *s, const s
 {
 	if (h->name[0] == '-')
 		return;
-	report_only_if(r, "the host in the next command is retired%s",
-	               sync_host_is_unhealthy(h) ? ", and the current version of the synced files "
-	                                           "did not make that host fail"
-	                                         : "");
-	report_step(r, report_on_cluster(r, SHELL_LINE("raftctl", "rollout", "forget",
-	                                               shell_key(s->key).text, h->name)));
+	ONLY_IF(r, sync_host_is_unhealthy(h) ? IF_UNHEALTHY_HOST_IS_RETIRED : IF_HOST_IS_RETIRED);
+	report_step(r, STEP_FIX,
+	            report_on_cluster(r, SHELL_LINE("raftctl", "rollout", "forget",
+	                                            shell_key(s->key).text, h->name)));
 }
 
 /* ---- unhealthy hosts ---- */
@@ -33,21 +31,24 @@ static enum ailment ailment_of(const struct sync_host *h)
 static void advise_on_unhealthy(struct report *r, const struct sync_summary *s,
                                 const struct sync_host *h)
 {
-	report_explained(r, report_on_cluster(r, rollout_command("status", s->key)),
+	report_explained(r, STEP_EXAMINE, report_on_cluster(r, rollout_command("status", s->key)),
 	                 "shows the result for each host");
 	switch (ailment_of(h)) {
 	case AILMENT_BROKEN:
-		report_task(r, "fix the service on each broken host, or deploy corrected files. A "
-		               "broken host tries new files before the other hosts do");
+		report_task(r, STEP_FIX,
+		            "fix the service on each broken host, or deploy corrected files. A "
+		            "broken host tries new files before the other hosts do");
 		break;
 	case AILMENT_LOST:
-		report_task(r, "start each lost host, and run 'raftctl sync' on it. Check that the "
-		               "host can reach the cluster");
+		report_task(r, STEP_FIX,
+		            "start each lost host, and run 'raftctl sync' on it. Check that the "
+		            "host can reach the cluster");
 		offer_forget(r, s, h);
 		break;
 	case AILMENT_SICK:
-		report_task(r, "fix the service on each sick host; the log of 'raftctl sync' on "
-		               "the host shows the failed health check");
+		report_task(r, STEP_FIX,
+		            "fix the service on each sick host; the log of 'raftctl sync' on "
+		            "the host shows the failed health check");
 		break;
 	}
 }
@@ -101,7 +102,8 @@ static void report_gaps(struct report *r, const struct sync_summaries *all, int 
 		return;
 	report_add(r, FINDING_WARNING, "%s", (const char *)text.data);
 	buf_free(&text);
-	report_explained(r, report_on_cluster(r, SHELL_LITERAL("raftctl rollout status")),
+	report_explained(r, STEP_EXAMINE,
+	                 report_on_cluster(r, SHELL_LITERAL("raftctl rollout status")),
 	                 "tries again, with a longer timeout");
 }
 
@@ -115,12 +117,11 @@ static void report_warning(struct report *r, const struct sync_summary *s,
 		return;
 	report_add(r, FINDING_WARNING, "%s", (const char *)text.data);
 	buf_free(&text);
-	report_explained(r, report_on_cluster(r, rollout_command("status", s->key)),
+	report_explained(r, STEP_EXAMINE, report_on_cluster(r, rollout_command("status", s->key)),
 	                 "shows the result for each host");
 	if (sync_host_result(s, h) == SYNC_HOST_FAILED) {
-		report_only_if(r, "the files are correct, and you have fixed the cause on the host "
-		                  "that failed");
-		report_step(r, report_on_cluster(r, rollout_command("retry", s->key)));
+		ONLY_IF(r, IF_ROLLOUT_CAUSE_IS_FIXED);
+		report_step(r, STEP_FIX, report_on_cluster(r, rollout_command("retry", s->key)));
 	} else if (!sync_host_is_up(h)) {
 		offer_forget(r, s, h);
 	}
@@ -134,8 +135,9 @@ static void report_mixed_turns(struct report *r, const struct sync_summary *s)
 		return;
 	report_add(r, FINDING_WARNING, "%s", (const char *)text.data);
 	buf_free(&text);
-	report_explained(r, report_on_cluster(r, rollout_command("status", s->key)),
-	                 "lists the hosts that sync this directory; give all of them the same "
+	report_explained(r, STEP_EXAMINE, report_on_cluster(r, rollout_command("status", s->key)),
+	                 "lists the hosts that sync this directory");
+	report_remark(r, "give all of them the same "
 	                 "at-a-time setting");
 }
 
@@ -172,9 +174,9 @@ static void report_writer(struct report *r, const struct access_table *t,
 			           "host %s syncs %s, but the access rule for %.*s also lets that "
 			           "host change the files that all hosts receive",
 			           h->name, s->key, (int)rule->name.len, rule->name.p);
-			report_explained(
-			        r, SHELL_LITERAL("raftctl access list"),
-			        "shows the rules; a syncing host only needs to read its directory");
+			report_explained(r, STEP_EXAMINE, SHELL_LITERAL("raftctl access list"),
+			                 "shows the rules");
+			report_remark(r, "a syncing host only needs to read its directory");
 			return;
 		}
 	}
@@ -184,12 +186,13 @@ void diagnose_sync(const struct sync_facts *sync, struct report *r)
 {
 	const size_t warnings_before = r->n_warnings;
 
-	r->check = "sync";
+	r->check = CHECK_SYNC;
 	report_gaps(r, &sync->dirs, sync->search_error);
 	if (sync->are_rules_unreadable) {
 		report_add(r, FINDING_WARNING,
 		           "cannot read the access rules of the synced directories");
-		report_explained(r, SHELL_LITERAL("raftctl access list"), "tries again");
+		report_explained(r, STEP_EXAMINE, SHELL_LITERAL("raftctl access list"),
+		                 "tries again");
 	}
 	for (size_t i = 0; i < sync->dirs.n; i++) {
 		const struct sync_summary *s = &sync->dirs.at[i];

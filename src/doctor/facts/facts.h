@@ -1,10 +1,4 @@
-/* What `raftctl doctor` knows about this host and its cluster. The command has three steps:
- *
- *   gather.h     examines the host, asks the nodes, and fills in struct facts; repairs nothing
- *   diagnose.h   finds the causes in the facts, and chooses the advice; does no I/O
- *   report.h     holds the findings, and prints them
- *
- * A zeroed struct facts means that nothing is known about the host. */
+/* What `raftctl doctor` knows about this host and its cluster. A zeroed struct facts means that nothing is known. */
 #ifndef RFS_DOCTOR_FACTS_FACTS_H
 #define RFS_DOCTOR_FACTS_FACTS_H
 
@@ -14,7 +8,7 @@
 #include "../../model/access.h"
 #include "../../sync/summary.h"
 #include "../../cluster/mount_list.h"
-#include "../../raftctl/core/survey.h"
+#include "../../status/facts.h"
 #include "../../host/state/host.h"
 #include "../../host/programs/host_lost_settings.h"
 #include "../../host/state/host_origin.h"

@@ -55,7 +55,7 @@ static void gather_locks(struct facts *f, uint64_t timeout_ms)
 
 /* Ask the nodes repeatedly until the cluster looks healthy, or `timeout_ms` has passed. So only faults that outlast the
  * timeout are reported. A shorter one may just be an election or a reconnect, especially on a busy host. */
-static void watch_cluster(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
+static void watch_cluster(struct facts *f, struct connection *connection, uint64_t timeout_ms)
 {
 	uint64_t deadline_ms = clock_mono_ms() + timeout_ms;
 	uint64_t patience_ms = clock_mono_ms() + 2ull * FACTS_STUCK_MS;
@@ -63,7 +63,7 @@ static void watch_cluster(struct facts *f, struct ctl *connection, uint64_t time
 	for (;;) {
 		bool is_behind;
 
-		f->survey = cluster_survey(connection->cluster, timeout_ms, timeout_ms);
+		f->survey = cluster_survey(&connection->cluster, timeout_ms, timeout_ms);
 		gather_locks(f, timeout_ms);
 		is_behind = gather_progress(f, clock_mono_ms());
 		if (interrupts_pending() ||
@@ -119,19 +119,19 @@ static void gather_backups(struct facts *f, uint64_t timeout_ms)
 	                                                 strcmp(timer.at_boot, "enabled") != 0);
 }
 
-static void gather_rights(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
+static void gather_rights(struct facts *f, struct connection *connection, uint64_t timeout_ms)
 {
 	struct own_rights rights;
 	struct buf saved = {0};
 
-	connection->cluster->timeout_ms = timeout_ms;
-	if (f->survey != NULL && cluster_is_limited(connection->cluster) &&
+	connection->cluster.timeout_ms = timeout_ms;
+	if (f->survey != NULL && cluster_is_limited(&connection->cluster) &&
 	    tolerance_of_survey(f->survey).reaches_leader &&
-	    own_rights_get(connection->cluster, &rights) == 0) {
+	    own_rights_get(&connection->cluster, &rights) == 0) {
 		f->rights = rights.table;
 		f->rights_id = rights.id;
 		(void)snprintf(f->cert_name, sizeof(f->cert_name), "%s",
-		               cluster_cert_name(connection->cluster));
+		               cluster_cert_name(&connection->cluster));
 		free(rights.view);
 	} else if (facts_is_managed(f)) {
 		host_files_read_rights(f->cfg.tls.managed, &saved);
@@ -162,45 +162,46 @@ static void gather_root_permissions(struct facts *f, uint64_t timeout_ms)
 	}
 }
 
-static void gather_quota(struct facts *f, struct ctl *connection)
+static void gather_quota(struct facts *f, struct connection *connection)
 {
 	struct fs_quota q;
 	struct reader r;
 
 	if (f->survey == NULL || !tolerance_of_survey(f->survey).reaches_leader)
 		return;
-	(void)cluster_ask_data(connection->cluster, &(struct fs_op){.kind = FS_OP_QUOTA_LIST}, &r);
+	(void)cluster_ask_data(&connection->cluster, &(struct fs_op){.kind = FS_OP_QUOTA_LIST}, &r);
 	while (fs_quota_next(&r, &q))
 		if (q.path.len == 0)
 			f->quota = q;
 	f->quota.path = (struct fs_str){0};
 }
 
-void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
+void gather_facts(struct facts *f, struct connection *connection,
+                  const struct connection_target *target, uint64_t timeout_ms)
 {
 	f->user = geteuid();
 	(void)gethostname(f->hostname, sizeof(f->hostname) - 1);
-	gather_host(f, &connection->args);
-	/* host_has_original() may use this connection to ask the nodes again. */
-	f->host.ctl = connection;
+	gather_host(f, target);
+	/* host_has_original() may ask the nodes again. */
+	f->host.dialog = connection->dialog;
 	gather_own_nodes(f);
 	gather_locks(f, timeout_ms);
-	if (f->config_err.code == 0 && ctl_open(connection, &f->survey_err) == 0)
+	if (f->config_err.code == 0 && connection_open(connection, target, &f->survey_err) == 0)
 		watch_cluster(f, connection, timeout_ms);
 	if (f->survey != NULL && !facts_is_managed(f))
 		forget_outdated_nodes(f);
 	for (size_t i = 0; i < f->n_nodes && !interrupts_pending(); i++)
 		gather_node(f, &f->nodes[i], timeout_ms);
-	gather_wrong_addresses(f, connection, timeout_ms);
+	gather_wrong_addresses(f, &target->tls, timeout_ms);
 	gather_senders(f, timeout_ms);
 	if (f->has_record && host_has_node(&f->host) && f->survey != NULL)
 		f->has_original = host_has_original(&f->host, f->survey);
-	gather_split(f, connection, timeout_ms);
+	gather_split(f, connection->dialog, timeout_ms);
 	gather_certificates(f, timeout_ms);
 	gather_rights(f, connection, timeout_ms);
 	gather_quota(f, connection);
 	if (f->survey != NULL && !interrupts_pending())
-		mount_list_fetch(connection->cluster, f->survey, &f->all_mounts);
+		mount_list_fetch(&connection->cluster, f->survey, &f->all_mounts);
 	if (f->config_err.code == 0)
 		gather_mounts(f, timeout_ms);
 	gather_root_permissions(f, timeout_ms);

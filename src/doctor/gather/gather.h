@@ -6,18 +6,20 @@
 #ifndef RFS_DOCTOR_GATHER_GATHER_H
 #define RFS_DOCTOR_GATHER_GATHER_H
 
+#include "../../cluster/local/connection.h"
 #include "../facts/facts.h"
 
 #define GATHER_AGAIN_MS 100u /* the pause between two rounds of polling */
 
-/* Gather all facts into `f`, which must be zeroed. `connection` must have the command's arguments, and must not be open
- * yet. f->survey belongs to `connection`, and is freed with it. */
-void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms);
+/* Gather all facts into `f`, which must be zeroed. `connection` must be closed, and is opened to `target`. f->survey
+ * belongs to `connection`, and is freed with it. */
+void gather_facts(struct facts *f, struct connection *connection,
+                  const struct connection_target *target, uint64_t timeout_ms);
 
 /* ---- gather_host.c ---- */
 
 /* Read host.json and the cluster file. */
-void gather_host(struct facts *f, const struct ctl_args *args);
+void gather_host(struct facts *f, const struct connection_target *target);
 /* Ask systemd for the state of the unit whose name the caller has put into unit->name. */
 void gather_unit(struct unit_facts *unit);
 
@@ -35,15 +37,16 @@ void gather_node(const struct facts *f, struct node_facts *node, uint64_t timeou
 /* ---- gather_addresses.c ---- */
 
 /* Set f->answers_instead. */
-void gather_wrong_addresses(struct facts *f, struct ctl *connection, uint64_t timeout_ms);
+void gather_wrong_addresses(struct facts *f, const struct config_tls_given *tls,
+                            uint64_t timeout_ms);
 
 /* ---- gather_split.c ---- */
 
-void gather_split(struct facts *f, struct ctl *connection, uint64_t timeout_ms);
+void gather_split(struct facts *f, const struct dialog *dialog, uint64_t timeout_ms);
 
 /* ---- gather_sync.c ---- */
 
-void gather_sync(struct facts *f, struct ctl *connection);
+void gather_sync(struct facts *f, struct connection *connection);
 
 /* ---- gather_progress.c ---- */
 

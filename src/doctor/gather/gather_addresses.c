@@ -12,7 +12,8 @@ static bool has_refusal(const struct survey *s)
 	return false;
 }
 
-void gather_wrong_addresses(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
+void gather_wrong_addresses(struct facts *f, const struct config_tls_given *tls,
+                            uint64_t timeout_ms)
 {
 	const struct survey *s = f->survey;
 
@@ -27,8 +28,7 @@ void gather_wrong_addresses(struct facts *f, struct ctl *connection, uint64_t ti
 		 * node's public address is still untested. */
 		if (n->hidden || n->at.id == 0 || (n->err.code != RFS_EIDENTITY && !n->at.is_local))
 			continue;
-		id = connection_find_node_at(&f->cfg, &connection->args.target.tls, &n->at,
-		                             timeout_ms);
+		id = connection_find_node_at(&f->cfg, tls, &n->at, timeout_ms);
 		if (id != n->at.id && survey_member_of(survey_membership(s), id) != NULL)
 			f->answers_instead[i] = id;
 	}

@@ -66,39 +66,38 @@ static bool has_embedded_node(void)
 	return access(path, F_OK) == 0;
 }
 
-static void gather_without_file(struct facts *f, const struct ctl_args *args)
+static void gather_without_file(struct facts *f, const struct connection_target *target)
 {
 	bool has_default = f->config_err.code == -ENOENT;
 
 	f->config_path[0] = '\0';
-	if (has_default && (args->target.n_endpoints > 0 || has_embedded_node()))
+	if (has_default && (target->n_endpoints > 0 || has_embedded_node()))
 		f->config_err = (struct rfs_err){0};
-	else if (args->target.data_dir != NULL || has_default)
-		gather_record(f,
-		              args->target.data_dir != NULL ? args->target.data_dir : HOST_ETC_DIR);
+	else if (target->data_dir != NULL || has_default)
+		gather_record(f, target->data_dir != NULL ? target->data_dir : HOST_ETC_DIR);
 }
 
-static void gather_files(struct facts *f, const struct ctl_args *args)
+static void gather_files(struct facts *f, const struct connection_target *target)
 {
 	char real[PATH_MAX], dir[PATH_MAX];
 
-	if (config_find(args->target.file, f->config_path, &f->config_err) != 0) {
-		gather_without_file(f, args);
+	if (config_find(target->file, f->config_path, &f->config_err) != 0) {
+		gather_without_file(f, target);
 		return;
 	}
 	if (realpath(f->config_path, real) != NULL && fsdir_parent(real, dir) == 0)
 		gather_record(f, dir);
 	if (config_load(&f->cfg, f->config_path, &f->config_err) == 0)
-		(void)config_tls_override(&f->cfg, &args->target.tls, &f->config_err);
+		(void)config_tls_override(&f->cfg, &target->tls, &f->config_err);
 }
 
 /* Decide whether this host may have lost its host.json or its cluster file. If so, return true, and set `dir` to the
  * data directory that must be examined to find out. "" stands for the default directory. */
-static bool find_data_dir(const struct facts *f, const struct ctl_args *args, char dir[PATH_MAX])
+static bool find_data_dir(const struct facts *f, const struct connection_target *target,
+                          char dir[PATH_MAX])
 {
 	// NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment
-	const char *given =
-	        args->target.file != NULL ? args->target.file : getenv("RAFTFS_CLUSTER");
+	const char *given = target->file != NULL ? target->file : getenv("RAFTFS_CLUSTER");
 
 	if (f->config_err.code == 0)
 		return !f->has_record && strcmp(basename(f->cfg.tls.managed), HOST_TLS_DIR) == 0 &&
@@ -125,12 +124,12 @@ static bool has_damaged_roster(const struct host *h)
 	return false;
 }
 
-void gather_host(struct facts *f, const struct ctl_args *args)
+void gather_host(struct facts *f, const struct connection_target *target)
 {
 	char dir[PATH_MAX];
 
-	gather_files(f, args);
-	if (find_data_dir(f, args, dir))
+	gather_files(f, target);
+	if (find_data_dir(f, target, dir))
 		f->loss = host_find_loss(&f->host, dir[0] != '\0' ? dir : NULL);
 	if (f->has_record || f->loss != HOST_LOST_NOTHING)
 		f->is_supervised = f->host.foreground && host_is_supervised(&f->host);

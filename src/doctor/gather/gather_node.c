@@ -84,11 +84,8 @@ void gather_lock(struct node_facts *node, uint64_t timeout_ms)
 	node->starts += before.pid != 0 && node->lock.pid != before.pid;
 	/* Each start of the node erases the failure that is recorded in its lock file. Keep the one that was read
 	 * earlier, because the node may be about to fail in the same way. */
-	if (node->lock.failure.code == 0) {
+	if (node->lock.failure.code == 0)
 		node->lock.failure = before.failure;
-		node->lock.has_damaged_store = before.has_damaged_store;
-		node->lock.has_whole_log = before.has_whole_log;
-	}
 }
 
 static bool is_paused(long pid)

@@ -1,6 +1,6 @@
 /* Tracks the progress of each member while doctor repeatedly asks the nodes for their status. */
 #include "../../client/health/tolerance.h"
-#include "../../raftctl/core/catch_up.h"
+#include "../../status/catch_up.h"
 #include "gather.h"
 
 static struct progress_facts *find_progress(struct facts *f, raft_id id)

@@ -65,27 +65,27 @@ static void take_answer(struct facts *f, const struct config_node *at, const str
 }
 
 /* Check whether the nodes that `raftctl recover` excluded are still running. Sets f->outsider and f->former_witness. */
-static void gather_left_out(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
+static void gather_left_out(struct facts *f, const struct dialog *dialog, uint64_t timeout_ms)
 {
+	struct connection_target to = {.file = f->config_path};
 	struct left_out list = {0};
 	struct rfs_err ignored = {0};
 	const struct survey *s;
-	struct ctl *ask;
+	struct connection *ask;
 
 	if (!f->survey->answered || f->n_nodes == 0 ||
 	    probe_run(f->nodes[0].data_dir, &list, sizeof(list), timeout_ms, probe_list) != 0)
 		return;
-	ask = ctl_new_second(connection);
-	ask->args.target.file = f->config_path;
+	ask = connection_new(0, dialog);
 	for (size_t i = 0; i < list.n; i++)
 		if (!belongs_to_member(f, &list.nodes[i]))
-			ask->args.target.endpoints[ask->args.target.n_endpoints++] = list.nodes[i];
-	if (ask->args.target.n_endpoints > 0 && ctl_open(ask, &ignored) == 0) {
-		s = cluster_survey(ask->cluster, timeout_ms, timeout_ms);
-		for (size_t i = ask->args.target.n_endpoints; i-- > 0;)
-			take_answer(f, &ask->args.target.endpoints[i], s);
+			to.endpoints[to.n_endpoints++] = list.nodes[i];
+	if (to.n_endpoints > 0 && connection_open(ask, &to, &ignored) == 0) {
+		s = cluster_survey(&ask->cluster, timeout_ms, timeout_ms);
+		for (size_t i = to.n_endpoints; i-- > 0;)
+			take_answer(f, &to.endpoints[i], s);
 	}
-	ctl_free_second(connection, ask);
+	connection_free(ask);
 }
 
 /* ---- searching this host for the data of excluded nodes ---- */
@@ -119,14 +119,14 @@ static int probe_sources(const void *facts, void *sources)
 	return 0;
 }
 
-void gather_split(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
+void gather_split(struct facts *f, const struct dialog *dialog, uint64_t timeout_ms)
 {
 	if (f->survey == NULL)
 		return;
 	if (splits_of_survey(f->survey)->has_record)
 		(void)probe_run(f, &f->split_record, sizeof(f->split_record), timeout_ms,
 		                probe_record);
-	gather_left_out(f, connection, timeout_ms);
+	gather_left_out(f, dialog, timeout_ms);
 	if (splits_of_survey(f->survey)->n_items > 0)
 		(void)probe_run(f, f->split_sources, sizeof(f->split_sources), timeout_ms,
 		                probe_sources);

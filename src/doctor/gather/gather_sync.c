@@ -12,19 +12,19 @@ static bool is_fully_read(const struct sync_facts *sync)
 	return sync->search_error == 0;
 }
 
-void gather_sync(struct facts *f, struct ctl *connection)
+void gather_sync(struct facts *f, struct connection *connection)
 {
 	struct sync_facts *sync = &f->sync;
 	struct own_rights rights = {0};
 
-	sync->search_error =
-	        rollout_glance(connection, f->survey, connection->cluster->timeout_ms, &sync->dirs);
+	sync->search_error = rollout_glance(&connection->cluster, f->survey,
+	                                    connection->cluster.timeout_ms, &sync->dirs);
 	/* Read the access rules only if the cluster has any. Without rules, the administrator has chosen to trust all
 	 * hosts, so doctor does not warn about their write access. */
-	if (sync->dirs.n == 0 || !is_fully_read(sync) || connection->connection->tls == NULL ||
+	if (sync->dirs.n == 0 || !is_fully_read(sync) || connection->tls == NULL ||
 	    !survey_is_restricted(f->survey))
 		return;
-	sync->are_rules_unreadable = own_rights_get(connection->cluster, &rights) != 0;
+	sync->are_rules_unreadable = own_rights_get(&connection->cluster, &rights) != 0;
 	sync->rules = rights.table;
 	rights.table = NULL;
 	own_rights_free(&rights);

@@ -1,11 +1,7 @@
-/* The command 'raftctl doctor'. facts.h describes its parts. */
-#include "../../base/mem.h"
+/* The command 'raftctl doctor'. doctor/doctor.h describes its parts. */
 #include "../core/offer.h"
 #include "../core/output.h"
-#include "../../doctor/diagnose/diagnose.h"
-#include "../../doctor/gather/gather.h"
-
-#define DOCTOR_TIMEOUT_MS 5000u
+#include "../../doctor/doctor.h"
 
 /* Returns this command with the options that have chosen the host, the cluster and the certificate. */
 static struct shell_line own_command(const struct ctl_args *args)
@@ -20,7 +16,7 @@ static struct shell_line own_command(const struct ctl_args *args)
 	return ctl_on_same_cluster(&others, command);
 }
 
-static int print_diagnosis(const struct ctl *ctl, const struct facts *f)
+static int doctor_run(struct ctl *ctl)
 {
 	const struct shell_line again = own_command(&ctl->args);
 	const struct shell_line options = ctl_on_same_cluster(ctl, (struct shell_line){0});
@@ -28,7 +24,8 @@ static int print_diagnosis(const struct ctl *ctl, const struct facts *f)
 	struct buf text = {0};
 	int status;
 
-	diagnose(f, &report);
+	if (doctor_examine(&ctl->args.target, &ctl->dialog, &report) != 0)
+		return ctl_error(ctl, CTL_NO, "interrupted");
 	if (ctl->args.json) {
 		ctl_json_print(report_to_json(&report));
 	} else {
@@ -38,23 +35,6 @@ static int print_diagnosis(const struct ctl *ctl, const struct facts *f)
 	status = report.n_problems == 0 ? CTL_DONE : CTL_NO;
 	report_clear(&report);
 	return status;
-}
-
-static int doctor_run(struct ctl *ctl)
-{
-	struct facts *f = mem_zalloc(sizeof(*f));
-	/* The shell may be connected to another cluster than that of this host. */
-	struct ctl *connection = ctl_new_second(ctl);
-	int rc;
-
-	connection->args = ctl->args;
-	gather_facts(f, connection,
-	             ctl->args.target.timeout_ms != 0 ? ctl->args.target.timeout_ms : DOCTOR_TIMEOUT_MS);
-	rc = interrupts_pending() ? ctl_error(ctl, CTL_NO, "interrupted")
-	                       : print_diagnosis(ctl, f);
-	ctl_free_second(ctl, connection);
-	facts_free(f);
-	return rc;
 }
 
 static const char details[] =
