@@ -355,12 +355,11 @@ static int check_recipients(const struct buf *recipients, struct rfs_err *err)
 	return err->code = RFS_ECONFIG;
 }
 
-int age_parse_recipients(struct buf *recipients, const struct ctl_args *args, struct rfs_err *err)
+int age_parse_recipients(struct buf *recipients, const struct age_values *given,
+                         struct rfs_err *err)
 {
-	const char *value;
-
-	for (size_t i = 0; (value = ctl_args_repeated(args, OPT_ENCRYPT_TO, i)) != NULL; i++)
-		if (add_recipients(recipients, value, err) != 0)
+	for (size_t i = 0; i < given->n; i++)
+		if (add_recipients(recipients, given->at[i], err) != 0)
 			return err->code;
 	return recipients->len > 0 && check_recipients(recipients, err) != 0
 	               ? rfs_err_prefix(err, "--encrypt-to")

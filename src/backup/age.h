@@ -6,22 +6,25 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include "../base/buf.h"
-#include "../raftctl/core/args.h"
+#include "../base/err.h"
 
 #define AGE_HEAD_BYTES 35u
+#define AGE_VALUES_MAX 128u
 
 /* Whether a file that begins with these `n` bytes is encrypted by age. The first AGE_HEAD_BYTES bytes are enough to
  * decide that. */
 bool age_is_encrypted(const void *head, size_t n);
 
-// clang-format off
-#define AGE_OPTION_ENCRYPT_TO \
-	OPTION_TEXT(OPT_ENCRYPT_TO, "RECIPIENT", "encrypt to this age public key, or to the keys in this file")
-// clang-format on
+/* The values of --encrypt-to. Each is a public key, or the path of a file with public keys. */
+struct age_values {
+	const char *at[AGE_VALUES_MAX];
+	size_t n;
+};
 
-/* Append the public keys from all --encrypt-to options to `recipients`, one per line. If there are any, check that age
+/* Append the public keys from all values to `recipients`, one per line. If there are any, check that age
  * is installed and accepts them. Error: RFS_ECONFIG. */
-int age_parse_recipients(struct buf *recipients, const struct ctl_args *args, struct rfs_err *err);
+int age_parse_recipients(struct buf *recipients, const struct age_values *given,
+                         struct rfs_err *err);
 /* Generate a key pair, and append the public key to `recipients`. Returns the descriptor of an in-memory file that
  * holds the private key, or a negative error. */
 int age_create_key(struct buf *recipients, struct rfs_err *err);

@@ -7,11 +7,12 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../base/check.h"
 #include "../base/fsdir.h"
 #include "../base/mem.h"
 #include "../datadir/scratch.h"
-#include "../raftctl/core/confirm.h"
-#include "../raftctl/core/output.h"
+#include "../config/config.h"
+#include "../model/shown.h"
 #include "../host/state/host_layout.h"
 #include "age.h"
 #include "backup_order.h"
@@ -23,11 +24,12 @@
 #define ONLY_FILE           "backup"
 
 /* Load this host's settings for daily backups, if it has any, but not their public keys. */
-static int load_own_plan(const struct ctl *ctl, struct backup_plan *plan, struct rfs_err *err)
+static int load_own_plan(const struct backup_request *req, struct backup_plan *plan,
+                         struct rfs_err *err)
 {
 	char file[CONFIG_PATH_MAX], real[PATH_MAX], dir[PATH_MAX], *settings;
 	struct rfs_err why = {0};
-	int rc = config_find(ctl->args.target.file, file, &why);
+	int rc = config_find(req->cluster_file, file, &why);
 
 	if (rc == 0 && realpath(file, real) != NULL && fsdir_parent(real, dir) == 0) {
 		settings = mem_printf("%s/" BACKUP_PLAN_FILE, dir);
@@ -52,31 +54,31 @@ static bool find_kept_dir(const char *settings_dir, const char *usual, char dir[
 /* Find the backup directory of a host that has no settings, because it has left its cluster or is being restored. There
  * are two candidates: the directory used under systemd, and the one used with --foreground. If both exist, the first is
  * chosen, unless the command has --data-dir or --foreground. */
-static void find_former_dir(const struct ctl *ctl, char dir[PATH_MAX])
+static void find_former_dir(const struct backup_request *req, char dir[PATH_MAX])
 {
-	const char *given = ctl->args.target.data_dir;
+	const char *given = req->data_dir;
 	const char *data_dir = given != NULL ? given : HOST_DEFAULT_DATA_DIR;
 	char *usual = mem_printf("%s/" BACKUP_FOREGROUND_DIR, data_dir), of_foreground[PATH_MAX];
 	const bool had_services = find_kept_dir(HOST_ETC_DIR, BACKUP_DEFAULT_DIR, dir);
 
 	if (find_kept_dir(data_dir, usual, of_foreground) &&
-	    (!had_services || given != NULL || ctl_has_option(ctl, OPT_FOREGROUND)))
+	    (!had_services || given != NULL || req->is_foreground))
 		memcpy(dir, of_foreground, PATH_MAX);
 	free(usual);
 }
 
-static int find_own_dir(const struct ctl *ctl, char dir[PATH_MAX], struct rfs_err *err)
+static int find_own_dir(const struct backup_request *req, char dir[PATH_MAX], struct rfs_err *err)
 {
 	struct backup_plan plan = {0};
 	const char *given;
 
-	if (load_own_plan(ctl, &plan, err) != 0)
+	if (load_own_plan(req, &plan, err) != 0)
 		return err->code;
-	given = plan.dir[0] != '\0' ? plan.dir : ctl_args_option(&ctl->args, OPT_BACKUP_DIR);
+	given = plan.dir[0] != '\0' ? plan.dir : req->backup_dir;
 	if (given != NULL)
 		(void)snprintf(dir, PATH_MAX, "%s", given);
 	else
-		find_former_dir(ctl, dir);
+		find_former_dir(req, dir);
 	return 0;
 }
 
@@ -106,9 +108,9 @@ static void select_cluster(struct backup_list *list, struct backup_name of)
 	list->n = n;
 }
 
-/* Add the latest backup of each cluster to `latest`, and print a line about each cluster's backups. */
-static void list_clusters(const struct ctl *ctl, const char *dir, const struct backup_list *list,
-                          struct backup_list *latest)
+/* Add the latest backup of each cluster to `latest`, and show a line about each cluster's backups. */
+static void list_clusters(const struct backup_request *req, const char *dir,
+                          const struct backup_list *list, struct backup_list *latest)
 {
 	for (size_t i = 0; i < list->n; i++) {
 		size_t earlier = 0, n = 0, oldest = i;
@@ -126,56 +128,51 @@ static void list_clusters(const struct ctl *ctl, const char *dir, const struct b
 		latest->at = mem_grow(latest->at, &latest->cap, latest->n + 1, sizeof(*latest->at));
 		latest->at[latest->n++] = list->at[i];
 		path = backup_remote_path(dir, list->at[i].text);
-		ctl_warn(ctl, "cluster %zu: %zu backup%s since %.4s-%.2s-%.2s; latest (%s): %s",
-		         latest->n, n, n == 1 ? "" : "s", list->at[oldest].text,
-		         list->at[oldest].text + 4, list->at[oldest].text + 6,
-		         shown_size(list->at[i].bytes).text, path);
+		dialog_warn(req->dialog,
+		            "cluster %zu: %zu backup%s since %.4s-%.2s-%.2s; latest (%s): %s",
+		            latest->n, n, n == 1 ? "" : "s", list->at[oldest].text,
+		            list->at[oldest].text + 4, list->at[oldest].text + 6,
+		            shown_size(list->at[i].bytes).text, path);
 		free(path);
 	}
 }
 
-/* Reduce `list`, which must not be empty, to the backups of one cluster. `init` and `restore` make the user choose the
- * cluster, because after a disaster the latest backup often belongs to a new and empty cluster. Other commands take the
- * cluster with the latest backup. */
-static int choose_cluster(struct ctl *ctl, const char *dir, struct backup_list *list,
-                          struct rfs_err *err)
+/* Reduce `list`, which must not be empty, to the backups of one cluster. */
+static int choose_cluster(const struct backup_request *req, const char *dir,
+                          struct backup_list *list, struct rfs_err *err)
 {
-	const char *command = ctl->args.command->name;
-	const bool restores = strcmp(command, "init") == 0 || strcmp(command, "restore") == 0;
-	const bool can_ask =
-	        !ctl_has_option(ctl, OPT_YES) && isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+	const bool restores = req->purpose == BACKUP_TO_RESTORE;
 	struct backup_list latest = {0};
 	size_t chosen = 0;
 
+	rfs_check(list->n > 0);
 	if (backup_list_count_foreign(list, list->at) == 0)
 		return 0;
-	ctl_warn(ctl, "warning: %s contains backups of several clusters%s", dir,
-	         restores ? ""
-	                  : ". The cluster with the latest backup is used. To use another backup, "
-	                    "specify its path");
-	list_clusters(ctl, dir, list, &latest);
-	for (; restores && chosen < latest.n; chosen++) {
-		char question[96];
-
-		(void)snprintf(question, sizeof(question), "Restore cluster %zu?%s", chosen + 1,
-		               chosen + 1 < latest.n ? " Type n for the next one." : "");
-		if (can_ask && !interrupts_pending() && ctl_user_agrees(ctl, question))
+	dialog_warn(
+	        req->dialog, "warning: %s contains backups of several clusters%s", dir,
+	        restores ? ""
+	                 : ". The cluster with the latest backup is used. To use another backup, "
+	                   "specify its path");
+	list_clusters(req, dir, list, &latest);
+	for (; restores && chosen < latest.n; chosen++)
+		if (req->wants_cluster != NULL &&
+		    req->wants_cluster(req->ctx, chosen + 1, chosen + 1 == latest.n))
 			break;
-	}
 	if (chosen < latest.n)
 		select_cluster(list, latest.at[chosen]);
 	free(latest.at);
-	return chosen < latest.n ? 0
-	                         : rfs_err_set(err, RFS_ECONFIG,
-	                                       "choose one of these clusters: specify its latest "
-	                                       "backup instead of the directory");
+	if (chosen == latest.n)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "choose one of these clusters: specify its latest backup "
+		                   "instead of the directory");
+	return 0;
 }
 
 /* ---- choosing a backup ---- */
 
 /* The first backup in `list` was chosen because it has the newest data. If another backup has a later timestamp in its
  * name, explain to the user why that backup was not chosen. */
-static void explain_choice(const struct ctl *ctl, const struct backup_list *list)
+static void explain_choice(const struct backup_request *req, const struct backup_list *list)
 {
 	const struct backup_name *chosen = list->at, *last = chosen;
 
@@ -185,20 +182,21 @@ static void explain_choice(const struct ctl *ctl, const struct backup_list *list
 	if (last == chosen)
 		return;
 	if (last->has_index && chosen->has_index)
-		ctl_warn(ctl,
-		         "%s has a later timestamp, but its data is not newer. Either a clock was "
-		         "wrong, or that backup came from a lagging node or an earlier cluster",
-		         last->text);
+		dialog_warn(
+		        req->dialog,
+		        "%s has a later timestamp, but its data is not newer. Either a clock was "
+		        "wrong, or that backup came from a lagging node or an earlier cluster",
+		        last->text);
 	else
-		ctl_warn(ctl,
-		         "warning: %s has a later timestamp, but a clock was wrong, so its data "
-		         "may or may not be newer. To use that backup, specify its path",
-		         last->text);
+		dialog_warn(req->dialog,
+		            "warning: %s has a later timestamp, but a clock was wrong, so its data "
+		            "may or may not be newer. To use that backup, specify its path",
+		            last->text);
 }
 
 /* Move the backup with the newest data to the head of the list, which is not empty. */
-static int choose_newest(const struct ctl *ctl, const char *dir, struct backup_list *list,
-                         struct identity *key, struct rfs_err *err)
+static int choose_newest(const struct backup_request *req, const char *dir,
+                         struct backup_list *list, struct identity *key, struct rfs_err *err)
 {
 	for (size_t i = 0; i < list->n; i++)
 		if (list->at[i].is_encrypted && key->path != NULL && read_identity(key, err) != 0)
@@ -206,11 +204,11 @@ static int choose_newest(const struct ctl *ctl, const char *dir, struct backup_l
 	/* Sorting may decrypt the start of each backup. Do not use a key that needs an age plugin for this, because the
 	 * user might have to touch a hardware token for every backup. */
 	backup_order_sort(dir, list, key->needs_plugin ? -1 : key->fd);
-	explain_choice(ctl, list);
+	explain_choice(req, list);
 	return 0;
 }
 
-static int find_newest(struct ctl *ctl, const char *dir, struct identity *key,
+static int find_newest(const struct backup_request *req, const char *dir, struct identity *key,
                        struct backup_input *in, struct rfs_err *err)
 {
 	struct backup_list list = {0};
@@ -218,20 +216,20 @@ static int find_newest(struct ctl *ctl, const char *dir, struct identity *key,
 
 	if (rc == 0 && list.n == 0)
 		return rfs_err_set(err, -ENOENT, "the directory %s contains no daily backup", dir);
-	if (rc == 0 && (rc = choose_cluster(ctl, dir, &list, err)) == 0)
-		rc = choose_newest(ctl, dir, &list, key, err);
+	if (rc == 0 && (rc = choose_cluster(req, dir, &list, err)) == 0)
+		rc = choose_newest(req, dir, &list, key, err);
 	in->has_older = list.n > 1;
 	if (rc == 0 && snprintf(in->path, PATH_MAX, "%s/%s", dir, list.at[0].text) >= PATH_MAX)
 		rc = rfs_err_set(err, -ENAMETOOLONG, "%s: the path is too long", dir);
 	if (rc == 0)
-		ctl_warn(ctl, "reading %s", in->path);
+		dialog_warn(req->dialog, "reading %s", in->path);
 	free(list.at);
 	return rc;
 }
 
 /* Set in->path to the backup that `name` refers to. `name` is a file, a directory of daily backups, or the word
  * "latest". */
-static int find_backup(struct ctl *ctl, const char *name, struct identity *key,
+static int find_backup(const struct backup_request *req, const char *name, struct identity *key,
                        struct backup_input *in, struct rfs_err *err)
 {
 	char dir[PATH_MAX];
@@ -243,10 +241,10 @@ static int find_backup(struct ctl *ctl, const char *name, struct identity *key,
 		return 0;
 	}
 	if (rc == 0)
-		return find_newest(ctl, name, key, in, err);
+		return find_newest(req, name, key, in, err);
 	if (strcmp(name, "latest") != 0)
 		return rfs_err_set(err, rc, "%s: %s", name, rfs_strerror(rc));
-	return find_own_dir(ctl, dir, err) == 0 ? find_newest(ctl, dir, key, in, err) : err->code;
+	return find_own_dir(req, dir, err) == 0 ? find_newest(req, dir, key, in, err) : err->code;
 }
 
 /* ---- opening ---- */
@@ -293,15 +291,14 @@ static int open_file(struct backup_input *in, const char *path, struct identity 
  *
  * If this host copies its own backups to the same rclone remote, the configuration file for those copies is the default
  * for --rclone-config. */
-static int download_backups(struct ctl *ctl, const char *remote, const char *dir,
+static int download_backups(const struct backup_request *req, const char *remote, const char *dir,
                             struct backup_list *list, struct rfs_err *err)
 {
-	struct rclone r = {ctl_args_option(&ctl->args, OPT_RCLONE_CONFIG),
-	                   .timeout_ms = DOWNLOAD_TIMEOUT_MS};
+	struct rclone r = {req->rclone_config, .timeout_ms = DOWNLOAD_TIMEOUT_MS};
 	struct backup_plan own = {0};
 	int rc;
 
-	if (r.config == NULL && load_own_plan(ctl, &own, NULL) == 0 &&
+	if (r.config == NULL && load_own_plan(req, &own, NULL) == 0 &&
 	    strncmp(remote, own.target.remote, strcspn(remote, ":") + 1) == 0)
 		r.config = own.target.config;
 	if (r.config != NULL && access(r.config, R_OK) != 0)
@@ -316,7 +313,7 @@ static int download_backups(struct ctl *ctl, const char *remote, const char *dir
 	} else if (rc == 0 && list->n == 0) {
 		rc = rfs_err_set(err, -ENOENT, "there is no daily backup");
 	} else if (rc == 0) {
-		if (choose_cluster(ctl, remote, list, err) != 0)
+		if (choose_cluster(req, remote, list, err) != 0)
 			return err->code;
 		rc = backup_remote_download_newest(&r, remote, list, dir, err);
 	}
@@ -328,8 +325,8 @@ static int download_backups(struct ctl *ctl, const char *remote, const char *dir
 }
 
 /* Download the backup to a temporary directory, open it, and delete the directory. */
-static int open_remote(struct backup_input *in, struct ctl *ctl, const char *remote,
-                       struct identity *key, struct rfs_err *err)
+static int open_remote(struct backup_input *in, const struct backup_request *req,
+                       const char *remote, struct identity *key, struct rfs_err *err)
 {
 	struct backup_list list = {0};
 	struct scratch dir = {0};
@@ -337,9 +334,9 @@ static int open_remote(struct backup_input *in, struct ctl *ctl, const char *rem
 
 	if (rclone_check_remote(remote, err) != 0 || scratch_create(&dir, false, err) != 0)
 		return err->code;
-	rc = download_backups(ctl, remote, dir.path, &list, err);
+	rc = download_backups(req, remote, dir.path, &list, err);
 	if (rc == 0 && list.n > 0)
-		rc = choose_newest(ctl, dir.path, &list, key, err);
+		rc = choose_newest(req, dir.path, &list, key, err);
 	if (rc == 0) {
 		char *shown = list.n > 0 ? backup_remote_path(remote, list.at[0].text)
 		                         : mem_strdup(remote);
@@ -347,7 +344,7 @@ static int open_remote(struct backup_input *in, struct ctl *ctl, const char *rem
 		        mem_printf("%s/%s", dir.path, list.n > 0 ? list.at[0].text : ONLY_FILE);
 
 		(void)snprintf(in->path, sizeof(in->path), "%s", shown);
-		ctl_warn(ctl, "reading %s", shown);
+		dialog_warn(req->dialog, "reading %s", shown);
 		rc = open_file(in, path, key, err);
 		free(path);
 		free(shown);
@@ -358,16 +355,15 @@ static int open_remote(struct backup_input *in, struct ctl *ctl, const char *rem
 	return rc;
 }
 
-int backup_input_open(struct backup_input *in, struct ctl *ctl, const char *name,
-                      struct rfs_err *err)
+int backup_input_open(struct backup_input *in, struct backup_request request, struct rfs_err *err)
 {
-	struct identity key = {.path = ctl_args_option(&ctl->args, OPT_IDENTITY), .fd = -1};
+	struct identity key = {.path = request.identity, .fd = -1};
 	int rc;
 
 	*in = (struct backup_input){0};
-	if (rclone_is_remote(name))
-		rc = open_remote(in, ctl, name, &key, err);
-	else if ((rc = find_backup(ctl, name, &key, in, err)) == 0)
+	if (rclone_is_remote(request.name))
+		rc = open_remote(in, &request, request.name, &key, err);
+	else if ((rc = find_backup(&request, request.name, &key, in, err)) == 0)
 		rc = open_file(in, in->path, &key, err);
 	if (key.fd >= 0)
 		(void)close(key.fd);
@@ -376,6 +372,7 @@ int backup_input_open(struct backup_input *in, struct ctl *ctl, const char *name
 
 int backup_input_close(struct backup_input *in, int rc, struct rfs_err *err)
 {
+	rfs_check(in->file != NULL);
 	(void)fclose(in->file);
 	if (in->age_err.code != 0) {
 		*err = in->age_err;

@@ -1,22 +1,35 @@
-/* Opens the backup that is specified on the command line, and decrypts it. */
+/* Opens the backup that the user has named, and decrypts it. */
 #ifndef RFS_BACKUP_BACKUP_INPUT_H
 #define RFS_BACKUP_BACKUP_INPUT_H
 
 #include <limits.h>
-#include "../raftctl/core/ctl.h"
-#include "rclone.h"
+#include <stdio.h>
+#include "../base/dialog.h"
 
-// clang-format off
-#define BACKUP_INPUT_OPTIONS \
-	OPTION_PATH(OPT_IDENTITY, "FILE", "the private key for an encrypted backup"), \
-	RCLONE_OPTION_CONFIG
-// clang-format on
+/* Decides what happens if a directory has backups of several clusters. */
+enum backup_purpose {
+	BACKUP_TO_READ, /* the cluster with the latest backup is used */
+	/* The user must choose, because after a disaster the latest backup often belongs to a new and empty cluster. */
+	BACKUP_TO_RESTORE,
+};
 
-/* The paragraph of --help that explains the operand BACKUP. */
-#define BACKUP_INPUT_HELP                                                                          \
-	"BACKUP is a file, a directory of daily backups, or the word \"latest\" for this host's\n" \
-	"directory. In a directory, the backup with the newest data is used, whatever its date.\n" \
-	"An encrypted backup needs --identity. NAME:PATH is a path on an rclone remote.\n"
+/* Each pointer except `name` may be NULL. */
+struct backup_request {
+	/* A file, a directory of daily backups, NAME:PATH for rclone, or "latest" for this host's directory. */
+	const char *name;
+	enum backup_purpose purpose;
+	const char *identity; /* the file with the private key for an encrypted backup */
+	const char *rclone_config;
+
+	/* What the user has said about this host. It helps to find the host's directory. */
+	const char *cluster_file, *data_dir, *backup_dir;
+	bool is_foreground;
+
+	const struct dialog *dialog; /* is told which file was chosen, and why */
+	/* Ask the user whether to restore the cluster with this number in the list that `dialog` has shown. */
+	bool (*wants_cluster)(void *ctx, size_t number, bool is_last);
+	void *ctx;
+};
 
 struct backup_input {
 	char path[PATH_MAX];
@@ -26,13 +39,10 @@ struct backup_input {
 	struct rfs_err age_err;
 };
 
-/* Find and open the backup `name`, which has one of the forms in BACKUP_INPUT_HELP. An encrypted backup is decrypted
- * with the key of --identity. Prints the path if it differs from `name`. If a directory has backups of several
- * clusters, `init` and `restore` make the user choose one. `in` must stay at the same address until it is closed.
+/* Find and open a backup. `in` must stay at the same address until it is closed.
  *
  * Errors: RFS_ECONFIG if the key, the program age or the user's choice is missing; otherwise -errno. */
-int backup_input_open(struct backup_input *in, struct ctl *ctl, const char *name,
-                      struct rfs_err *err);
+int backup_input_open(struct backup_input *in, struct backup_request request, struct rfs_err *err);
 /* Close the backup, and return `rc`, the result of reading it. If decryption failed, return that error instead, because
  * it is the root cause. */
 int backup_input_close(struct backup_input *in, int rc, struct rfs_err *err);

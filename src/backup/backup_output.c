@@ -11,7 +11,7 @@
 #include "../base/mem.h"
 #include "../base/minmax.h"
 #include "../wire/codec.h"
-#include "../raftctl/core/output.h"
+#include "../model/shown.h"
 #include "age.h"
 #include "backup_dir.h"
 
@@ -30,7 +30,7 @@ static int start_encrypting(struct backup_output *o, struct rfs_err *err)
 	int key;
 
 	buf_put(&all, o->recipients->data, o->recipients->len);
-	key = o->file != stdout ? age_create_key(&all, &o->age_err) : 0;
+	key = o->stream == NULL ? age_create_key(&all, &o->age_err) : 0;
 	if (key >= 0) {
 		o->key = key;
 		o->plain = age_encrypt(&all, fileno(o->file), &o->age_err);
@@ -46,8 +46,7 @@ static int open_output(struct backup_output *o, struct rfs_err *err)
 
 	o->chunks = o->bytes = 0;
 	o->age_err = (struct rfs_err){0};
-	o->file =
-	        strcmp(o->path, "-") == 0 ? stdout : fsdir_new_unnamed(partial, o->temporary, err);
+	o->file = o->stream != NULL ? o->stream : fsdir_new_unnamed(partial, o->temporary, err);
 	free(partial);
 	if (o->file == NULL && err->code == -ENAMETOOLONG) {
 		*err = (struct rfs_err){0};
@@ -140,7 +139,7 @@ int backup_output_end(struct backup_output *o, int rc, struct rfs_err *err)
 		return rc != 0 ? rc : rfs_err_set(err, RFS_EPROTO, "the backup is empty");
 	rc = stop_encrypting(o, rc, err);
 	o->ms = progress_end(&o->progress);
-	if (o->file != stdout)
+	if (o->stream == NULL)
 		rc = fsdir_finish_file(o->file, o->temporary, o->path,
 		                       rc == 0 ? read_back(o, err) : rc, err);
 	if (o->key != 0)

@@ -1,4 +1,4 @@
-/* Writes a backup, chunk by chunk, to a file or to standard output, and encrypts it if requested.
+/* Writes a backup, chunk by chunk, to a file or to a stream, and encrypts it if requested.
  *
  * A file is read back and verified before it gets its final name. To make that possible, an encrypted file is also
  * encrypted to a temporary key, which exists only in memory and is discarded after the verification. If a newer release
@@ -13,7 +13,8 @@
 
 struct backup_output {
 	/* The caller sets these fields, and leaves the rest zero: */
-	const char *path; /* "-": standard output */
+	const char *path;
+	FILE *stream; /* if set, it gets the backup, and `path` is only its name in messages */
 	/* The public keys to encrypt to, one on each line. If this is empty, the backup is not encrypted. */
 	const struct buf *recipients;
 	/* If this is set, the backup fails when the disk gets nearly full. That leaves enough space for a node that

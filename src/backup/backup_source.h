@@ -2,10 +2,12 @@
 #ifndef RFS_BACKUP_BACKUP_SOURCE_H
 #define RFS_BACKUP_BACKUP_SOURCE_H
 
-#include "../raftctl/core/ctl.h"
+#include "../base/dialog.h"
+#include "../cluster/cluster.h"
 #include "backup_output.h"
 
 struct backup_source {
+	const struct dialog *dialog; /* gets the warnings */
 	/* The data directory of a stopped node to read from. If this is NULL, a running node sends the backup. */
 	const char *stopped_dir;
 	raft_index min_index; /* the backup must include the log entries up to this index */
@@ -20,19 +22,18 @@ struct backup_source {
 };
 
 /* Do a linearizable read, and set from->min_index so that the backup will have every change that was acknowledged
- * before this call. Returns the errors of cluster_wait(), without printing them. */
-int backup_source_ask_majority(struct backup_source *from, struct ctl *ctl);
+ * before this call. Returns the errors of cluster_wait(). */
+int backup_source_ask_majority(struct backup_source *from, struct cluster *c);
 /* For a backup without a majority: choose the running node that has applied the most entries. Errors: RFS_ENOQUORUM if
  * no node with data responds, and those of survey_refused(). */
-int backup_source_ask_nodes(struct backup_source *from, struct ctl *ctl, struct rfs_err *err);
+int backup_source_ask_nodes(struct backup_source *from, struct cluster *c, struct rfs_err *err);
 
-/* Write the whole backup to `to`, and finish it with backup_output_end(). If from->stopped_dir is set, `ctl` need not
+/* Write the whole backup to `to`, and finish it with backup_output_end(). If from->stopped_dir is set, `c` need not
  * be connected. */
-int backup_source_copy(struct backup_source *from, struct ctl *ctl, struct backup_output *to,
+int backup_source_copy(struct backup_source *from, struct cluster *c, struct backup_output *to,
                        struct rfs_err *err);
-/* Print the warnings about a backup that backup_source_copy() created. There are two: the backup could not be fully
+/* Warn about a backup that backup_source_copy() created. There are two reasons: the backup could not be fully
  * verified, or it may be missing changes because no majority confirmed it. */
-void backup_source_warn(const struct backup_source *from, const struct ctl *ctl,
-                        const struct backup_output *made);
+void backup_source_warn(const struct backup_source *from, const struct backup_output *made);
 
 #endif

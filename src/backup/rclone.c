@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -15,7 +16,8 @@
 #include "../base/mem.h"
 #include "../base/minmax.h"
 #include "../base/process/subprocess.h"
-#include "../raftctl/core/ctl.h"
+#include "../base/process/interrupts.h"
+#include "../base/text.h"
 
 /* rclone is considered to hang if it prints nothing for this many times its own timeout. One timeout is not enough,
  * because rclone retries each request. */

@@ -8,11 +8,6 @@
 #include "../base/buf.h"
 #include "../base/err.h"
 
-// clang-format off
-#define RCLONE_OPTION_CONFIG \
-	OPTION_PATH(OPT_RCLONE_CONFIG, "FILE", "the file that defines the remote (default: rclone's own)")
-// clang-format on
-
 struct rclone {
 	const char *config;  /* rclone's configuration file; NULL for its default */
 	uint64_t timeout_ms; /* rclone's timeout for connecting and for an idle transfer */

@@ -8,8 +8,7 @@
 #include "../../base/fsdir.h"
 #include "../../base/mem.h"
 #include "../../datadir/lock.h"
-#include "../../raftctl/core/survey.h"
-#include "../../backup/age.h"
+#include "../../status/facts.h"
 #include "../state/host_cluster.h"
 #include "../programs/host_runner.h"
 
@@ -66,8 +65,7 @@ static void find_variables_of_service(struct buf *text)
 }
 
 /* Like find_variables_of_service(), for a host with `raftctl --foreground`. The nightly backup and the node both
- * inherit that process's environment, so read the node's from /proc. Appends nothing if that fails, or if this command
- * itself has --foreground. */
+ * inherit that process's environment, so read the node's from /proc. Appends nothing if that fails. */
 static void find_variables_of_supervisor(const struct host *h, struct buf *text)
 {
 	char file[PATH_MAX], *entry = NULL;
@@ -75,8 +73,7 @@ static void find_variables_of_supervisor(const struct host *h, struct buf *text)
 	size_t size = 0;
 	FILE *f;
 
-	if (host_option(h, OPT_FOREGROUND) != NULL ||
-	    datadir_probe_lock(host_node_path(h, file), &node) != 0 || !node.is_held)
+	if (datadir_probe_lock(host_node_path(h, file), &node) != 0 || !node.is_held)
 		return;
 	(void)snprintf(file, sizeof(file), "/proc/%ld/environ", node.pid);
 	f = fopen(file, "re");
@@ -105,7 +102,7 @@ static int explain_rehearsal(const char *what, int rc, bool had_agent, struct rf
 	                : "");
 }
 
-int host_backups_rehearse(const struct host *h, const char *what,
+int host_backups_rehearse(const struct host *h, const struct backup_choices *c, const char *what,
                           int (*step)(const struct host *h, const void *ctx, struct rfs_err *err),
                           const void *ctx, struct rfs_err *err)
 {
@@ -115,10 +112,10 @@ int host_backups_rehearse(const struct host *h, const char *what,
 	size_t n = 0;
 	int rc;
 
-	if (h->foreground)
-		find_variables_of_supervisor(h, &text);
-	else
+	if (!h->foreground)
 		find_variables_of_service(&text);
+	else if (!c->becomes_supervisor)
+		find_variables_of_supervisor(h, &text);
 	nightly = mem_calloc(text.len + 1, sizeof(*nightly));
 	for (size_t at = 0; at < text.len; at += strlen(nightly[n++]) + 1)
 		nightly[n] = (char *)text.data + at;
@@ -138,15 +135,17 @@ static int try_keys(const struct host *h, const void *recipients, struct rfs_err
 	return age_rehearse(recipients, err);
 }
 
-int host_backups_check_keys(const struct host *h, const struct buf *recipients, struct rfs_err *err)
+int host_backups_check_keys(const struct host *h, const struct backup_choices *c,
+                            const struct buf *recipients, struct rfs_err *err)
 {
-	return recipients->len > 0 ? host_backups_rehearse(h, "encrypt", try_keys, recipients, err)
-	                           : 0;
+	return recipients->len > 0
+	               ? host_backups_rehearse(h, c, "encrypt", try_keys, recipients, err)
+	               : 0;
 }
 
 int host_backups_check_other_hosts(const struct host *h, struct rfs_err *err)
 {
-	struct ctl *client = host_connect(h, err);
+	struct cluster *client = host_connect(h, err);
 	struct buf names = {0};
 	const struct survey *s;
 	int rc = 0;
@@ -161,7 +160,7 @@ int host_backups_check_other_hosts(const struct host *h, struct rfs_err *err)
 		buf_printf(&names, "%s", names.len > 0 ? ", " : "");
 		status_put_node(&names, s, n->at.id);
 	}
-	ctl_free_second(h->ctl, client);
+	host_disconnect(h, client);
 	if (names.len > 0)
 		rc = rfs_err_set(err, RFS_ECONFIG,
 		                 "the nightly backup would not be able to encrypt on the host of "

@@ -12,7 +12,7 @@
 
 static struct rclone rclone_for(const struct host *h, const struct backup_target *to)
 {
-	return (struct rclone){to->config, h->ctl->cluster->timeout_ms, .ignores_variables = true};
+	return (struct rclone){to->config, h->timeout_ms, .ignores_variables = true};
 }
 
 static int check_encryption(const struct backup_target *to, bool is_encrypted, struct rfs_err *err)
@@ -57,20 +57,20 @@ static int set_config(const struct host *h, struct backup_target *to, const char
 
 /* Find rclone's configuration file. Its path is stored in the backup settings, because the nightly backup runs in a
  * different environment, and might not find the file. */
-static int find_config(const struct host *h, struct backup_target *to, struct rfs_err *err)
+static int find_config(const struct host *h, const struct backup_choices *c,
+                       struct backup_target *to, struct rfs_err *err)
 {
-	const char *given = host_option(h, OPT_RCLONE_CONFIG);
 	struct buf text = {0};
 	int rc = 0;
 
-	if (given != NULL)
-		return set_config(h, to, given, err);
+	if (c->rclone_config != NULL)
+		return set_config(h, to, c->rclone_config, err);
 	if (to->config[0] != '\0') {
 		char known[sizeof(to->config)];
 
 		return set_config(h, to, memcpy(known, to->config, sizeof(known)), err);
 	}
-	rc = rclone_read(&(struct rclone){.timeout_ms = h->ctl->cluster->timeout_ms},
+	rc = rclone_read(&(struct rclone){.timeout_ms = h->timeout_ms},
 	                 (struct rclone_call){"config", .operand = "file"}, &text, err);
 	if (rc == 0) {
 		char *rest = (char *)text.data;
@@ -118,17 +118,19 @@ static int probe_target(const struct host *h, const void *probe, struct rfs_err 
 	return rc == 0 || rc == -ENOEXEC ? rc : -EREMOTEIO;
 }
 
-static int try_target(const struct host *h, struct backup_plan *plan, struct rfs_err *err)
+static int try_target(const struct host *h, const struct backup_choices *c,
+                      struct backup_plan *plan, struct rfs_err *err)
 {
 	struct backup_remote_traits traits = {0};
 
-	if (host_backups_rehearse(h, "upload its copy", probe_target,
+	if (host_backups_rehearse(h, c, "upload its copy", probe_target,
 	                          &(struct probe){plan, &traits}, err) != 0)
 		return err->code;
 	if (!traits.deletes)
-		host_print_step("%s does not allow deletion, so this host will never rename or "
-		                "delete a copy. Configure the remote to expire old copies",
-		                plan->target.remote);
+		dialog_report(h->dialog,
+		              "%s does not allow deletion, so this host will never rename or "
+		              "delete a copy. Configure the remote to expire old copies",
+		              plan->target.remote);
 	plan->target.is_write_once |= !traits.deletes;
 	return host_check_interrupt(err);
 }
@@ -143,30 +145,28 @@ static int set_remote(struct backup_target *to, const char *remote, struct rfs_e
 	return 0;
 }
 
-int host_target_parse_options(const struct host *h, struct backup_plan *plan, struct rfs_err *err)
+int host_target_choose(const struct host *h, const struct backup_choices *c,
+                       struct backup_plan *plan, struct rfs_err *err)
 {
-	const char *remote = host_option(h, OPT_COPY_TO);
-	const bool is_new = remote != NULL || host_option(h, OPT_RCLONE_CONFIG) != NULL;
-	const bool insists = host_option(h, OPT_COPY_UNENCRYPTED) != NULL;
-	const bool writes_once = host_option(h, OPT_WRITE_ONCE) != NULL;
+	const bool is_new = c->copy_to != NULL || c->rclone_config != NULL;
 	struct backup_target *to = &plan->target;
 
-	if (host_option(h, OPT_NO_COPY) != NULL)
+	if (c->no_copy)
 		*to = (struct backup_target){0};
-	if (remote != NULL && set_remote(to, remote, err) != 0)
+	if (c->copy_to != NULL && set_remote(to, c->copy_to, err) != 0)
 		return err->code;
+	if (to->remote[0] == '\0' && (is_new || c->copy_unencrypted || c->write_once))
+		return rfs_err_set(
+		        err, RFS_ECONFIG,
+		        "--write-once, --rclone-config and --copy-unencrypted need --copy-to");
 	if (to->remote[0] == '\0')
-		return is_new || insists || writes_once
-		               ? rfs_err_set(err, RFS_ECONFIG,
-		                             "--write-once, --rclone-config and --copy-unencrypted "
-		                             "need --copy-to")
-		               : 0;
-	to->allows_plain |= insists;
-	to->is_write_once |= writes_once;
+		return 0;
+	to->allows_plain |= c->copy_unencrypted;
+	to->is_write_once |= c->write_once;
 	if (check_encryption(to, plan->recipients.len > 0, err) != 0 ||
-	    (is_new && find_config(h, to, err) != 0))
+	    (is_new && find_config(h, c, to, err) != 0))
 		return err->code;
-	return is_new ? try_target(h, plan, err) : 0;
+	return is_new ? try_target(h, c, plan, err) : 0;
 }
 
 /* ---- the copies ---- */
@@ -185,15 +185,17 @@ void host_target_update_report(struct wire_copy_report *r, const struct backup_p
 		r->enabled_s = clock_real_ns() / 1000000000u;
 }
 
-uint64_t host_warn_of_foreign_backups(const char *dir, const struct backup_list *list,
+uint64_t host_warn_of_foreign_backups(const struct host *h, const char *dir,
+                                      const struct backup_list *list,
                                       const struct backup_name *made)
 {
 	const size_t n = backup_list_count_foreign(list, made);
 
 	if (n > 0)
-		host_print_step("warning: %s contains %zu backup%s from other clusters, which this "
-		                "cluster never deletes",
-		                dir, n, n == 1 ? "" : "s");
+		dialog_report(h->dialog,
+		              "warning: %s contains %zu backup%s from other clusters, which this "
+		              "cluster never deletes",
+		              dir, n, n == 1 ? "" : "s");
 	return n;
 }
 
@@ -215,13 +217,13 @@ int host_target_send(const struct host *h, const struct backup_plan *plan, const
 	free(path);
 	if (!result->is_sent)
 		return err->code;
-	host_print_step("copied the backup to %s, and verified the copy", to->remote);
+	dialog_report(h->dialog, "copied the backup to %s, and verified the copy", to->remote);
 	rc = backup_remote_list(&r, to->remote, &list, err);
 	if (rc == 0 && list.n == 0)
 		return rfs_err_set(err, -ENOENT,
 		                   "the remote has the copy, but does not list it, so a restore "
 		                   "would not find it");
-	result->foreign = host_warn_of_foreign_backups(to->remote, &list, made);
+	result->foreign = host_warn_of_foreign_backups(h, to->remote, &list, made);
 	backup_list_select_maker(&list, maker);
 	backup_list_select_expired(&list, made, plan->keep);
 	if (rc == 0 && !to->is_write_once)

@@ -7,16 +7,19 @@
 #include "../../backup/backup_dir.h"
 #include "../../backup/backup_plan.h"
 #include "../state/host.h"
+#include "host_backup_choices.h"
 
-/* Apply the options of `raftctl backups on`, such as --copy-to, to plan->target. If they name a new destination, test
+/* Apply the choices of `raftctl backups on`, such as --copy-to, to plan->target. If they name a new destination, test
  * that it works. */
-int host_target_parse_options(const struct host *h, struct backup_plan *plan, struct rfs_err *err);
+int host_target_choose(const struct host *h, const struct backup_choices *c,
+                       struct backup_plan *plan, struct rfs_err *err);
 /* Set the destination in `r` to the one in `plan`. `r` is the node's report on the off-site copies of the backups. If
  * the destination changes, the results of earlier copies are cleared. */
 void host_target_update_report(struct wire_copy_report *r, const struct backup_plan *plan);
 /* Warn if `list`, the backups in `dir`, includes any from a different cluster than the backup `made`. Returns their
  * number. */
-uint64_t host_warn_of_foreign_backups(const char *dir, const struct backup_list *list,
+uint64_t host_warn_of_foreign_backups(const struct host *h, const char *dir,
+                                      const struct backup_list *list,
                                       const struct backup_name *made);
 
 struct host_copy_result {

@@ -13,8 +13,7 @@
 #include "../../base/fsdir.h"
 #include "../../datadir/paths.h"
 #include "../../datadir/lock.h"
-#include "../../raftctl/core/output.h"
-#include "../../raftctl/core/survey.h"
+#include "../../model/shown.h"
 #include "../../backup/backup_order.h"
 #include "../../backup/backup_source.h"
 #include "host_backup_copy.h"
@@ -59,7 +58,7 @@ static int lock_dir(struct job *j, struct rfs_err *err)
 
 /* Choose where the backup comes from: a majority of the nodes, or else a single running node, or else `dir`, the data
  * directory of this host's stopped node. */
-static int choose_source(struct ctl *client, const char *dir, struct backup_source *from,
+static int choose_source(struct cluster *client, const char *dir, struct backup_source *from,
                          struct rfs_err *err)
 {
 	struct rfs_err why = {0};
@@ -69,13 +68,13 @@ static int choose_source(struct ctl *client, const char *dir, struct backup_sour
 		return 0;
 	/* If the cluster rejects this host, do not fall back on the local node's directory. That node no longer
 	 * receives changes, so its data is outdated. */
-	if (ctl_exit_of(why.code) == CTL_REFUSED || datadir_check_unused(dir, err) != 0)
+	if (cluster_is_refused(why.code) || datadir_check_unused(dir, err) != 0)
 		return rfs_err_set(err, why.code, "%s", why.msg);
 	if (datadir_is_diverged(dir))
 		return rfs_err_set(err, RFS_ENOQUORUM,
 		                   "no other node responds, and this host's node has diverged. "
 		                   "Run: raftctl doctor");
-	*from = (struct backup_source){.stopped_dir = dir, .without_majority = true};
+	*from = (struct backup_source){from->dialog, .stopped_dir = dir, .without_majority = true};
 	return host_check_interrupt(err);
 }
 
@@ -93,15 +92,16 @@ static int follow_policy(struct job *j, bool has_majority, struct rfs_err *err)
 	if (!was_saved)
 		policy.keep = UINT64_MAX;
 	if (has_majority)
-		rc = host_policy_fetch(h, h->ctl->cluster->timeout_ms, &policy, err);
+		rc = host_policy_fetch(h, h->timeout_ms, &policy, err);
 	else if (!j->plan.has_own_keys && !was_saved)
 		rc = rfs_err_set(err, RFS_ENOQUORUM,
 		                 "no majority responds, and this host does not know whether the "
 		                 "cluster encrypts its backups. Run 'raftctl backups on' with "
 		                 "--encrypt-to or --no-encryption");
 	else if (!j->plan.has_own_keys && policy.recipients.len == 0)
-		host_print_step("warning: this backup is not encrypted. No majority responds, and "
-		                "the cluster had no encryption key when this host last checked");
+		dialog_report(h->dialog,
+		              "warning: this backup is not encrypted. No majority responds, and "
+		              "the cluster had no encryption key when this host last checked");
 	backup_plan_follow(&j->plan, &policy);
 	buf_free(&policy.recipients);
 	return rc;
@@ -110,7 +110,7 @@ static int follow_policy(struct job *j, bool has_majority, struct rfs_err *err)
 /* Returns the disk space that this host's node keeps free (its reserve) if the backups are on the same file system, or
  * else 0. The reserve cannot be computed from the current size of the file system, because a ZFS dataset shrinks as its
  * pool fills. */
-static uint64_t ask_node_reserve(const struct job *j, struct ctl *client)
+static uint64_t ask_node_reserve(const struct job *j, struct cluster *client)
 {
 	const struct survey_node *own;
 	struct stat backups, node;
@@ -120,18 +120,18 @@ static uint64_t ask_node_reserve(const struct job *j, struct ctl *client)
 	if (fstat(j->dir_fd, &backups) != 0 || stat(host_node_path(j->host, dir), &node) != 0 ||
 	    backups.st_dev != node.st_dev)
 		return 0;
-	own = survey_answer_of(cluster_survey(client->cluster, SURVEY_MS, SURVEY_MS), j->host->id);
+	own = survey_answer_of(cluster_survey(client, SURVEY_MS, SURVEY_MS), j->host->id);
 	bytes = own != NULL ? own->status.disk_reserve : 0;
-	cluster_surveys_end(client->cluster);
+	cluster_surveys_end(client);
 	return bytes;
 }
 
-static int write_backup(struct job *j, struct ctl *client, struct backup_name *name,
+static int write_backup(struct job *j, struct cluster *client, struct backup_name *name,
                         struct rfs_err *err)
 {
 	struct backup_output to = {.recipients = &j->plan.recipients, .spares_disk = true};
 	char dir[PATH_MAX], path[sizeof(j->report.file)];
-	struct backup_source from = {0};
+	struct backup_source from = {.dialog = j->host->dialog};
 
 	to.node_reserve_bytes = ask_node_reserve(j, client);
 	if (choose_source(client, host_node_path(j->host, dir), &from, err) != 0 ||
@@ -152,9 +152,10 @@ static int write_backup(struct job *j, struct ctl *client, struct backup_name *n
 	j->report.is_encrypted = name->is_encrypted;
 	j->report.without_majority = name->without_majority;
 	memcpy(j->report.file, path, sizeof(path));
-	host_print_step("wrote %s%s (%s)", backup_is_newer(&to.info) ? "" : "and verified ", path,
-	                shown_size(to.bytes).text);
-	backup_source_warn(&from, j->host->ctl, &to);
+	dialog_report(j->host->dialog, "wrote %s%s (%s)",
+	              backup_is_newer(&to.info) ? "" : "and verified ", path,
+	              shown_size(to.bytes).text);
+	backup_source_warn(&from, &to);
 	return 0;
 }
 
@@ -163,14 +164,14 @@ static int tidy_dir(struct job *j, struct rfs_err *err)
 	struct backup_list list = {0};
 	const int rc = backup_dir_list(j->plan.dir, NULL, &list, err);
 
-	j->report.foreign = host_warn_of_foreign_backups(j->plan.dir, &list, &j->made);
+	j->report.foreign = host_warn_of_foreign_backups(j->host, j->plan.dir, &list, &j->made);
 	free(list.at);
 	return rc != 0 ? rc : backup_order_add(j->plan.dir, j->maker, &j->made, j->plan.keep, err);
 }
 
 static int run_job(struct job *j, struct rfs_err *err)
 {
-	struct ctl *client;
+	struct cluster *client;
 	int rc;
 
 	/* The order matters. A cloned machine may share the backup directory with the original, and must not delete the
@@ -187,7 +188,7 @@ static int run_job(struct job *j, struct rfs_err *err)
 	if (client == NULL)
 		return err->code;
 	rc = write_backup(j, client, &j->made, err);
-	ctl_free_second(j->host->ctl, client);
+	host_disconnect(j->host, client);
 	return rc != 0 ? rc : tidy_dir(j, err);
 }
 

@@ -36,19 +36,19 @@ static void save_policy(const struct host *h, const struct backup_policy *policy
 static int call_cluster(const struct host *h, uint64_t timeout_ms, const struct fs_op *op,
                         struct reader *answer, struct rfs_err *err)
 {
-	struct ctl *client = host_connect(h, err);
+	struct cluster *client = host_connect(h, err);
 	int rc;
 
 	if (client == NULL)
 		return err->code;
-	client->cluster->timeout_ms = timeout_ms;
+	client->timeout_ms = timeout_ms;
 	/* This RENEW is sent only to learn the cluster's protocol version, which comes with every reply. */
-	rc = cluster_ask(client->cluster, &(struct fs_op){.kind = FS_OP_RENEW}, NULL);
+	rc = cluster_ask(client, &(struct fs_op){.kind = FS_OP_RENEW}, NULL);
 	if (rc == 0)
-		rc = client_protocol_version(client->cluster->client) >= FEATURE_BACKUP_POLICY
-		             ? cluster_ask_data(client->cluster, op, answer)
+		rc = client_protocol_version(client->client) >= FEATURE_BACKUP_POLICY
+		             ? cluster_ask_data(client, op, answer)
 		             : -EOPNOTSUPP;
-	ctl_free_second(h->ctl, client);
+	host_disconnect(h, client);
 	if (rc == -EOPNOTSUPP)
 		return rfs_err_set(err, rc,
 		                   "first upgrade all nodes, and remove protocol_version_max from "
@@ -79,9 +79,8 @@ bool host_policy_refresh(const struct host *h, struct backup_policy *policy)
 	const bool was_saved = host_policy_load(h, policy);
 	struct rfs_err ignored = {0};
 
-	return host_policy_fetch(
-	               h, h->state == HOST_UNFINISHED ? h->ctl->cluster->timeout_ms : REFRESH_MS,
-	               policy, &ignored) == 0 ||
+	return host_policy_fetch(h, h->state == HOST_UNFINISHED ? h->timeout_ms : REFRESH_MS,
+	                         policy, &ignored) == 0 ||
 	       was_saved;
 }
 
@@ -96,7 +95,7 @@ int host_policy_publish(const struct host *h, const struct backup_policy *policy
 		return rfs_err_set(err, RFS_ECONFIG, "--encrypt-to: the keys must be UTF-8");
 	op.write.data_len = (uint32_t)strlen(text);
 	rc = op.write.data_len <= FS_BACKUP_POLICY_BYTES_MAX
-	             ? call_cluster(h, h->ctl->cluster->timeout_ms, &op, &(struct reader){0}, err)
+	             ? call_cluster(h, h->timeout_ms, &op, &(struct reader){0}, err)
 	             : rfs_err_set(err, RFS_ECONFIG, "too many keys");
 	free(text);
 	if (rc != 0)

@@ -1,19 +1,18 @@
-/* Turns the daily backups on and off, and applies the backup options from the command line. */
+/* Turns the daily backups on and off, and applies what the user has chosen. */
 #include "host_backups.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/shell_line.h"
-#include "../../raftctl/core/confirm.h"
 #include "../../backup/kept_backups.h"
 #include "host_backup_checks.h"
 #include "host_backup_copy.h"
 #include "host_backup_files.h"
 #include "host_backup_policy.h"
-#include "../programs/host_command.h"
 #include "../programs/host_options.h"
 #include "../programs/host_runner.h"
 
@@ -24,15 +23,9 @@
 /* The keys given with --encrypt-to. They are read only once, because their file may be a pipe. */
 static struct buf given_recipients;
 
-bool host_has_backup_options(const struct host *h)
+static bool sets_keys(const struct backup_choices *c)
 {
-	return host_option(h, OPT_BACKUP_DIR) != NULL || host_option(h, OPT_BACKUP_KEEP) != NULL ||
-	       host_option(h, OPT_ENCRYPT_TO) != NULL;
-}
-
-static bool sets_keys(const struct host *h)
-{
-	return host_option(h, OPT_ENCRYPT_TO) != NULL || host_option(h, OPT_NO_ENCRYPTION) != NULL;
+	return c->encrypt_to.n > 0 || c->no_encryption;
 }
 
 static int parse_dir(const struct host *h, const char *given, struct backup_plan *plan,
@@ -53,41 +46,39 @@ static int parse_dir(const struct host *h, const char *given, struct backup_plan
 	return host_backups_set_dir(plan, dir, err);
 }
 
-static int parse_options(const struct host *h, struct backup_plan *plan, struct rfs_err *err)
+static int apply_choices(const struct host *h, const struct backup_choices *c,
+                         struct backup_plan *plan, struct rfs_err *err)
 {
-	const char *dir = host_option(h, OPT_BACKUP_DIR);
-	const bool encrypts = host_option(h, OPT_ENCRYPT_TO) != NULL;
-
-	if (ctl_args_number(&h->ctl->args, OPT_BACKUP_KEEP, &plan->keep, err) != 0)
+	if (host_parse_number("--backup-keep", c->keep, 1, BACKUP_KEEP_MAX, &plan->keep, err) != 0)
 		return err->code;
-	if (dir != NULL && parse_dir(h, dir, plan, err) != 0)
+	if (c->dir != NULL && parse_dir(h, c->dir, plan, err) != 0)
 		return err->code;
 	if (given_recipients.len == 0 &&
-	    age_parse_recipients(&given_recipients, &h->ctl->args, err) != 0)
+	    age_parse_recipients(&given_recipients, &c->encrypt_to, err) != 0)
 		return err->code;
-	if (host_option(h, OPT_FOLLOW_CLUSTER) != NULL)
+	if (c->follow_cluster)
 		plan->has_own_keep = plan->has_own_keys = false;
-	plan->with_history |= host_option(h, OPT_WITH_HISTORY) != NULL;
-	plan->with_history &= host_option(h, OPT_NO_HISTORY) == NULL;
-	plan->has_own_keep |= host_option(h, OPT_BACKUP_KEEP) != NULL;
-	plan->has_own_keys |= sets_keys(h);
-	if (sets_keys(h))
+	plan->with_history |= c->with_history;
+	plan->with_history &= !c->no_history;
+	plan->has_own_keep |= c->keep != NULL;
+	plan->has_own_keys |= sets_keys(c);
+	if (sets_keys(c))
 		buf_clear(&plan->recipients);
-	if (encrypts)
+	if (c->encrypt_to.n > 0)
 		buf_printf(&plan->recipients, "%s", (const char *)given_recipients.data);
 	return 0;
 }
 
 /* Implements --for-cluster: move the values that the options have set from this host's `plan` to the cluster-wide
  * `policy`. */
-static void move_to_policy(const struct host *h, struct backup_plan *plan,
+static void move_to_policy(const struct backup_choices *c, struct backup_plan *plan,
                            struct backup_policy *policy)
 {
-	if (host_option(h, OPT_BACKUP_KEEP) != NULL) {
+	if (c->keep != NULL) {
 		policy->keep = plan->keep;
 		plan->has_own_keep = false;
 	}
-	if (sets_keys(h)) {
+	if (sets_keys(c)) {
 		buf_free(&policy->recipients);
 		policy->recipients = plan->recipients;
 		plan->recipients = (struct buf){0};
@@ -95,7 +86,8 @@ static void move_to_policy(const struct host *h, struct backup_plan *plan,
 	}
 }
 
-int host_backups_check_options(const struct host *h, struct rfs_err *err)
+int host_backups_check_options(const struct host *h, const struct backup_choices *c,
+                               struct rfs_err *err)
 {
 	/* Test the keys and the directory only on a new host. A host that is already set up must start even if its
 	 * backups would fail; it prints a warning later. */
@@ -103,14 +95,13 @@ int host_backups_check_options(const struct host *h, struct rfs_err *err)
 	struct backup_plan plan = {0};
 	int rc;
 
-	if (host_has_backup_options(h) &&
-	    (host_option(h, OPT_MOUNT_ONLY) != NULL || host_option(h, OPT_NO_BACKUPS) != NULL))
+	if (backup_choices_have_settings(c) && (c->mount_only || c->no_backups))
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "with --mount-only or --no-backups, this host makes no backups. "
 		                   "Omit --backup-dir, --backup-keep and --encrypt-to");
-	rc = parse_options(h, &plan, err);
+	rc = apply_choices(h, c, &plan, err);
 	if (rc == 0 && is_new)
-		rc = host_backups_check_keys(h, &plan.recipients, err);
+		rc = host_backups_check_keys(h, c, &plan.recipients, err);
 	if (rc == 0 && is_new && plan.dir[0] != '\0' && !host_is_inside(plan.dir, h->data_dir))
 		rc = host_backups_prepare_dir(h, plan.dir, err);
 	buf_free(&plan.recipients);
@@ -164,10 +155,10 @@ static int confirm_plan(const struct host *h, const struct buf *old_keys,
 	describe_deletions(h, plan, &text);
 	describe_dropped_keys(old_keys, &plan->recipients, &text);
 	if (text.len > 0 && !may_ask)
-		ctl_warn(h->ctl, "%s", (const char *)text.data);
-	else if (text.len > 0)
-		rc = host_check_consent(ctl_confirm_if_typed(h->ctl, "%s", (const char *)text.data),
-		                        err);
+		dialog_warn(h->dialog, "%s", (const char *)text.data);
+	else if (text.len > 0 &&
+	         dialog_confirm_if_typed(h->dialog, NULL, "%s", (const char *)text.data) != 0)
+		rc = rfs_err_set(err, -ECANCELED, "nothing was changed");
 	buf_free(&text);
 	return rc;
 }
@@ -206,55 +197,60 @@ static int note_former_places(const struct host *h, const struct backup_plan *pl
 		rc = kept_backups_add(h->foreground ? h->data_dir : HOST_ETC_DIR, old.dir, err);
 	if (rc == 0 && old.target.remote[0] != '\0' &&
 	    strcmp(old.target.remote, plan->target.remote) != 0)
-		host_print_step("earlier copies stay in %s until you delete them",
-		                old.target.remote);
+		dialog_report(h->dialog, "earlier copies stay in %s until you delete them",
+		              old.target.remote);
 	return rc;
 }
 
 /* Save the new settings, and turn the systemd timer on or off. The timer comes last, so that no backup runs with the
  * old settings. A failure to enable the timer does not stay hidden: the node already reports that backups are on, so
  * `raftctl status` will show them as overdue. */
-static int apply_plan(const struct host *h, const struct backup_plan *plan, struct rfs_err *err)
+static int apply_plan(const struct host *h, const struct backup_choices *c,
+                      const struct backup_plan *plan, struct rfs_err *err)
 {
 	struct wire_backup_report report;
 
 	host_backups_read_report(h, &report);
 	report.enabled_s = plan->enabled_s;
 	host_target_update_report(&report.copy, plan);
-	if ((host_option(h, OPT_BACKUP_DIR) != NULL &&
-	     host_backups_prepare_dir(h, plan->dir, err) != 0) ||
+	if ((c->dir != NULL && host_backups_prepare_dir(h, plan->dir, err) != 0) ||
 	    note_former_places(h, plan, report.good_s != 0, err) != 0 ||
 	    host_backups_save(h, plan, err) != 0 ||
 	    host_backups_write_report(h, &report, NULL, err) != 0 ||
 	    switch_timer(h, plan->enabled_s != 0, err) != 0)
 		return err->code;
 	if (plan->enabled_s == 0)
-		host_print_step("daily backups are off on this host");
+		dialog_report(h->dialog, "daily backups are off on this host");
 	else
-		host_print_step("daily backups go to %s, %s; the newest %" PRIu64 " are kept",
-		                plan->dir, plan->recipients.len > 0 ? "encrypted" : "not encrypted",
-		                plan->keep);
+		dialog_report(h->dialog,
+		              "daily backups go to %s, %s; the newest %" PRIu64 " are kept",
+		              plan->dir, plan->recipients.len > 0 ? "encrypted" : "not encrypted",
+		              plan->keep);
 	if (!h->foreground && plan->enabled_s != 0 &&
 	    (host_is_inside(plan->dir, "/tmp") || host_is_inside(plan->dir, "/dev")))
-		host_print_step("warning: a reboot may delete %s, and backups would then fail",
-		                plan->dir);
-	if (host_option(h, OPT_WITH_HISTORY) != NULL)
-		host_print_step(
+		dialog_report(h->dialog,
+		              "warning: a reboot may delete %s, and backups would then fail",
+		              plan->dir);
+	if (c->with_history)
+		dialog_report(
+		        h->dialog,
 		        "this host's backups include the history. A value that 'raftctl destroy' "
 		        "removes stays in the earlier backups and their copies");
 	if (report.copy.enabled_s != 0)
-		host_print_step("this host copies each backup to %s", plan->target.remote);
-	if (host_option(h, OPT_FOR_CLUSTER) != NULL)
-		host_print_step("from their next backup on, all hosts use these keys and keep this "
-		                "many backups, unless they have their own settings. --copy-to "
-		                "applies only to this host");
-	else if (host_option(h, OPT_ENCRYPT_TO) != NULL)
-		host_print_step("the keys apply only to this host. To set them for all hosts: "
-		                "raftctl backups on --for-cluster --encrypt-to RECIPIENT");
-	else if (host_option(h, OPT_IDENTITY) != NULL && plan->enabled_s != 0 &&
-	         plan->recipients.len == 0)
-		host_print_step("warning: the new backups are not encrypted. To encrypt them: "
-		                "raftctl backups on --encrypt-to RECIPIENT");
+		dialog_report(h->dialog, "this host copies each backup to %s", plan->target.remote);
+	if (c->for_cluster)
+		dialog_report(h->dialog,
+		              "from their next backup on, all hosts use these keys and keep this "
+		              "many backups, unless they have their own settings. --copy-to "
+		              "applies only to this host");
+	else if (c->encrypt_to.n > 0)
+		dialog_report(h->dialog,
+		              "the keys apply only to this host. To set them for all hosts: "
+		              "raftctl backups on --for-cluster --encrypt-to RECIPIENT");
+	else if (c->has_identity && plan->enabled_s != 0 && plan->recipients.len == 0)
+		dialog_report(h->dialog,
+		              "warning: the new backups are not encrypted. To encrypt them: "
+		              "raftctl backups on --encrypt-to RECIPIENT");
 	return 0;
 }
 
@@ -266,13 +262,15 @@ static void learn_policy(const struct host *h, bool is_typed, struct backup_poli
 		return;
 	buf_free(&policy->recipients);
 	if (!host_policy_refresh(h, policy))
-		host_print_step("the cluster's backup settings are not known yet; the next backup "
-		                "will fetch them");
+		dialog_report(h->dialog,
+		              "the cluster's backup settings are not known yet; the next backup "
+		              "will fetch them");
 }
 
 /* Apply the options to `plan` and `policy`, and check the result. Nothing is saved. */
-static int change_plan(const struct host *h, struct backup_plan *plan, struct backup_policy *policy,
-                       bool may_ask, struct rfs_err *err)
+static int change_plan(const struct host *h, const struct backup_choices *c,
+                       struct backup_plan *plan, struct backup_policy *policy, bool may_ask,
+                       struct rfs_err *err)
 {
 	struct buf old_keys = {0};
 	int rc;
@@ -280,47 +278,46 @@ static int change_plan(const struct host *h, struct backup_plan *plan, struct ba
 	backup_plan_follow(plan, policy);
 	if (plan->recipients.len > 0)
 		buf_printf(&old_keys, "%s", (const char *)plan->recipients.data);
-	rc = parse_options(h, plan, err);
-	if (host_option(h, OPT_FOR_CLUSTER) != NULL)
-		move_to_policy(h, plan, policy);
+	rc = apply_choices(h, c, plan, err);
+	if (c->for_cluster)
+		move_to_policy(c, plan, policy);
 	backup_plan_follow(plan, policy);
-	if (rc == 0 && (rc = host_backups_check_keys(h, &plan->recipients, err)) != 0 && !may_ask &&
-	    !plan->has_own_keys) {
+	if (rc == 0 && (rc = host_backups_check_keys(h, c, &plan->recipients, err)) != 0 &&
+	    !may_ask && !plan->has_own_keys) {
 		/* This host cannot encrypt to the cluster's keys. During the host's setup, that is only a warning. The
 		 * backups are turned on anyway, so that each failed backup is reported. */
-		host_print_step("warning: %s", err->msg);
+		dialog_report(h->dialog, "warning: %s", err->msg);
 		rc = 0;
 	}
 	if (rc == 0 && may_ask)
-		rc = host_target_parse_options(h, plan, err);
+		rc = host_target_choose(h, c, plan, err);
 	if (rc == 0)
 		rc = confirm_plan(h, &old_keys, plan, may_ask, err);
 	buf_free(&old_keys);
 	return rc;
 }
 
-int host_backups_switch(const struct host *h, bool on, bool may_ask, struct rfs_err *err)
+int host_backups_switch(const struct host *h, const struct backup_choices *c, bool on, bool may_ask,
+                        struct rfs_err *err)
 {
-	const bool is_for_cluster = host_option(h, OPT_FOR_CLUSTER) != NULL;
 	struct backup_policy policy = {0};
 	struct backup_plan plan;
 	int rc = host_backups_load(h, &plan, err);
 
 	if (!on || plan.enabled_s == 0)
 		plan.enabled_s = on ? clock_real_ns() / 1000000000u : 0;
-	if (rc == 0 && is_for_cluster)
-		rc = host_policy_fetch(h, h->ctl->cluster->timeout_ms, &policy, err);
+	if (rc == 0 && c->for_cluster)
+		rc = host_policy_fetch(h, h->timeout_ms, &policy, err);
 	else if (rc == 0 && on)
 		learn_policy(h, may_ask, &policy);
 	if (rc == 0 && on)
-		rc = change_plan(h, &plan, &policy, may_ask, err);
-	if (rc == 0 && is_for_cluster && host_option(h, OPT_ENCRYPT_TO) != NULL &&
-	    host_option(h, OPT_YES) == NULL)
+		rc = change_plan(h, c, &plan, &policy, may_ask, err);
+	if (rc == 0 && c->for_cluster && c->encrypt_to.n > 0 && !c->is_sure)
 		rc = host_backups_check_other_hosts(h, err);
-	if (rc == 0 && is_for_cluster)
+	if (rc == 0 && c->for_cluster)
 		rc = host_policy_publish(h, &policy, err);
 	if (rc == 0)
-		rc = apply_plan(h, &plan, err);
+		rc = apply_plan(h, c, &plan, err);
 	buf_free(&policy.recipients);
 	buf_free(&plan.recipients);
 	return rc;
@@ -336,28 +333,29 @@ static void enable_timer_again(const struct host *h)
 
 	if (host_backups_load(h, &plan, &err) != 0 ||
 	    (plan.enabled_s != 0 && switch_timer(h, true, &err) != 0))
-		host_print_step("warning: cannot start the daily backups: %s", err.msg);
+		dialog_report(h->dialog, "warning: cannot start the daily backups: %s", err.msg);
 	else if (plan.enabled_s != 0)
 		learn_policy(h, false, &policy);
 	buf_free(&policy.recipients);
 	buf_free(&plan.recipients);
 }
 
-void host_backups_set_up(const struct host *h)
+void host_backups_set_up(const struct host *h, const struct backup_choices *c)
 {
-	const bool on = host_option(h, OPT_NO_BACKUPS) == NULL;
+	const bool on = !c->no_backups;
 	struct rfs_err err = {0};
 	char path[PATH_MAX];
 
 	if (!host_has_data(h))
 		return;
-	if (on && !host_has_backup_options(h) &&
+	if (on && !backup_choices_have_settings(c) &&
 	    access(host_config_path(h, BACKUP_PLAN_FILE, path), F_OK) == 0)
 		enable_timer_again(h);
-	else if (host_backups_switch(h, on, false, &err) != 0)
-		host_print_step("warning: cannot set up the daily backups: %s. To try again, run "
-		                "'%s' with your options",
-		                err.msg, SHELL_LINE("raftctl", "backups", on ? "on" : "off").text);
+	else if (host_backups_switch(h, c, on, false, &err) != 0)
+		dialog_report(h->dialog,
+		              "warning: cannot set up the daily backups: %s. To try again, run "
+		              "'%s' with your options",
+		              err.msg, SHELL_LINE("raftctl", "backups", on ? "on" : "off").text);
 }
 
 /* Tell the user that the backups in `dir` stay. Add `dir` to the list in kept_backups.h, so that commands still find
@@ -368,12 +366,14 @@ static void keep_backups(const struct host *h, const char *dir)
 	struct rfs_err err = {0};
 	char path[PATH_MAX];
 
-	host_print_step("kept the backups in %s; delete them when you no longer need them", dir);
+	dialog_report(h->dialog, "kept the backups in %s; delete them when you no longer need them",
+	              dir);
 	if (strcmp(dir, host_backups_default_dir(h, path)) == 0 &&
 	    access(host_config_path(h, KEPT_BACKUPS_FILE, path), F_OK) != 0)
 		return;
 	if (kept_backups_add(h->foreground ? h->data_dir : HOST_ETC_DIR, dir, &err) != 0)
-		host_print_step("warning: \"latest\" will not find these backups: %s", err.msg);
+		dialog_report(h->dialog, "warning: \"latest\" will not find these backups: %s",
+		              err.msg);
 }
 
 void host_backups_remove(const struct host *h)

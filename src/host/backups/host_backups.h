@@ -4,19 +4,20 @@
 #define RFS_HOST_BACKUPS_HOST_BACKUPS_H
 
 #include "../state/host.h"
+#include "host_backup_choices.h"
 
-/* Whether the command line has --backup-dir, --backup-keep or --encrypt-to. */
-bool host_has_backup_options(const struct host *h);
-/* Check the backup options of init or join. Call this before the command changes anything else. It creates the
+/* Check the choices of init or join. Call this before the command changes anything else. It creates the
  * directory of --backup-dir. */
-int host_backups_check_options(const struct host *h, struct rfs_err *err);
-/* Set up the daily backups during init, join or upgrade, according to the options. Without options, a host that has no
+int host_backups_check_options(const struct host *h, const struct backup_choices *c,
+                               struct rfs_err *err);
+/* Set up the daily backups during init, join or upgrade, according to the choices. Without any, a host that has no
  * backup settings gets the defaults. A host that has settings keeps them, and its timer is enabled again if its backups
- * are on. Errors are only printed, because the host works without backups. */
-void host_backups_set_up(const struct host *h);
-/* Apply the backup options, and turn the daily backups on or off. Warns if the new settings will delete backups or drop
+ * are on. Errors are only reported, because the host works without backups. */
+void host_backups_set_up(const struct host *h, const struct backup_choices *c);
+/* Apply the choices, and turn the daily backups on or off. Warns if the new settings will delete backups or drop
  * an encryption key. With `may_ask`, the user is asked, and declining gives -ECANCELED. */
-int host_backups_switch(const struct host *h, bool on, bool may_ask, struct rfs_err *err);
+int host_backups_switch(const struct host *h, const struct backup_choices *c, bool on, bool may_ask,
+                        struct rfs_err *err);
 /* Remove the backup timer and the backup settings when the host leaves its cluster. The backups themselves stay. */
 void host_backups_remove(const struct host *h);
 

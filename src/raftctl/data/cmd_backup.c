@@ -1,6 +1,6 @@
 /* The command 'raftctl backup': writes all files of the cluster to a backup file. */
 #include "../core/command.h"
-#include "../../backup/age.h"
+#include "../core/backup_options.h"
 
 static const struct ctl_option options[] = {
         OPTION_FLAG(OPT_WITH_HISTORY, "also write the history, with old and removed values"),

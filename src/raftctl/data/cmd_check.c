@@ -1,6 +1,6 @@
 /* The command 'raftctl check': checks the data of a stopped node, or a backup, for damage. */
 #include "../core/command.h"
-#include "../../backup/backup_input.h"
+#include "../core/backup_options.h"
 
 static const struct ctl_option options[] = {BACKUP_INPUT_OPTIONS, {0}};
 

@@ -1,6 +1,6 @@
 /* restore BACKUP: create a data directory from a backup. */
 #include "../core/command.h"
-#include "../../backup/backup_input.h"
+#include "../core/backup_options.h"
 
 static const struct ctl_option options[] = {
         OPTION_PATH(OPT_DATA_DIR, "DIR", "the directory to create (default: data_directory/N)"),

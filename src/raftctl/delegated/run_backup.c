@@ -3,11 +3,10 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../core/backup_options.h"
 #include "../core/confirm.h"
 #include "../core/output.h"
 #include "../core/failed.h"
-#include "../../backup/age.h"
-#include "../../backup/backup_source.h"
 #include "run.h"
 
 static bool has_digest(const struct backup_info *info)
@@ -67,9 +66,9 @@ static int choose_source(struct ctl *ctl, struct backup_source *from)
 	if (from->stopped_dir != NULL)
 		return CTL_DONE;
 	if ((ctl_open(ctl, &err) != 0) ||
-	    (!needs_majority && backup_source_ask_nodes(from, ctl, &err) != 0))
+	    (!needs_majority && backup_source_ask_nodes(from, ctl->cluster, &err) != 0))
 		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
-	rc = needs_majority ? backup_source_ask_majority(from, ctl) : 0;
+	rc = needs_majority ? backup_source_ask_majority(from, ctl->cluster) : 0;
 	if (!cluster_is_unanswered(rc))
 		return rc == 0 ? CTL_DONE : ctl_failed(ctl, "/", rc, false);
 	status = ctl_failed(ctl, "no backup was made", rc, false);
@@ -92,35 +91,39 @@ static int confirm_overwriting(struct ctl *ctl, const char *path)
 
 static int make_backup(struct ctl *ctl, const struct buf *recipients)
 {
-	struct backup_output to = {.path = ctl->args.operands[0], .recipients = recipients};
-	struct backup_source from = {.stopped_dir = ctl_args_option(&ctl->args, OPT_FROM_DATA),
+	const char *path = ctl->args.operands[0];
+	const bool is_file = strcmp(path, "-") != 0;
+	struct backup_output to = {path, is_file ? NULL : stdout, .recipients = recipients};
+	struct backup_source from = {.dialog = &ctl->dialog,
+	                             .stopped_dir = ctl_args_option(&ctl->args, OPT_FROM_DATA),
 	                             .with_history = ctl_has_option(ctl, OPT_WITH_HISTORY)};
 	struct rfs_err err = {0};
 	struct stat st;
-	int status = confirm_overwriting(ctl, to.path);
+	int status = confirm_overwriting(ctl, path);
 
 	if (status != CTL_DONE || (status = choose_source(ctl, &from)) != CTL_DONE)
 		return status;
-	if (strcmp(to.path, "-") != 0 && lstat(to.path, &st) == 0 && S_ISDIR(st.st_mode))
+	if (is_file && lstat(path, &st) == 0 && S_ISDIR(st.st_mode))
 		return ctl_error(ctl, CTL_NO,
 		                 "no backup was made: %s: Is a directory. Name the file to write",
-		                 to.path);
+		                 path);
 	/* Catch signals, so that an interrupted backup can remove its unfinished file. */
-	if (strcmp(to.path, "-") != 0)
+	if (is_file)
 		interrupts_catch_stop_signals();
-	if (backup_source_copy(&from, ctl, &to, &err) != 0)
+	if (backup_source_copy(&from, ctl->cluster, &to, &err) != 0)
 		return ctl_error(ctl, ctl_exit_of(err.code), "no backup was made: %s", err.msg);
-	if (strcmp(to.path, "-") != 0)
+	if (is_file)
 		print_backup(ctl, &from, &to);
-	backup_source_warn(&from, ctl, &to);
+	backup_source_warn(&from, &to);
 	return CTL_DONE;
 }
 
 int run_backup(struct ctl *ctl)
 {
+	const struct backup_choices choices = ctl_backup_choices(ctl);
 	struct buf recipients = {0};
 	struct rfs_err err = {0};
-	int status = age_parse_recipients(&recipients, &ctl->args, &err) == 0
+	int status = age_parse_recipients(&recipients, &choices.encrypt_to, &err) == 0
 	                     ? make_backup(ctl, &recipients)
 	                     : ctl_error(ctl, CTL_USAGE, "%s", err.msg);
 

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../core/backup_options.h"
 #include "../core/output.h"
 #include "../../backup/backup_order.h"
 #include "../../host/backups/host_backup_files.h"
@@ -18,68 +19,73 @@ static void print_settings(const struct host *h, const struct backup_plan *plan)
 	const char *keys = (const char *)plan->recipients.data;
 	struct wire_backup_report report;
 
-	host_print_step("daily backups: %s\ndirectory: %s\nkeep: %" PRIu64,
-	                plan->enabled_s != 0 ? "on" : "off", plan->dir, plan->keep);
+	dialog_report(h->dialog, "daily backups: %s\ndirectory: %s\nkeep: %" PRIu64,
+	              plan->enabled_s != 0 ? "on" : "off", plan->dir, plan->keep);
 	if (plan->with_history)
-		host_print_step("includes the history");
+		dialog_report(h->dialog, "includes the history");
 	if (plan->recipients.len == 0)
-		host_print_step("not encrypted");
+		dialog_report(h->dialog, "not encrypted");
 	for (size_t at = 0, len; at < plan->recipients.len; at += len + 1) {
 		len = strcspn(keys + at, "\n");
-		host_print_step("encrypted to: %.*s", (int)len, keys + at);
+		dialog_report(h->dialog, "encrypted to: %.*s", (int)len, keys + at);
 	}
 	host_backups_read_report(h, &report);
 	if (report.error[0] != '\0')
-		host_print_step("the last attempt, at %s, failed: %s",
-		                shown_local_date((int64_t)(report.tried_s * 1000000000u)).text,
-		                report.error);
+		dialog_report(h->dialog, "the last attempt, at %s, failed: %s",
+		              shown_local_date((int64_t)(report.tried_s * 1000000000u)).text,
+		              report.error);
 	if (plan->target.remote[0] != '\0')
-		host_print_step("copied to: %s%s%s\n"
-		                "rclone configuration: %s",
-		                plan->target.remote,
-		                plan->target.is_write_once ? ", which must delete old copies itself"
-		                                           : "",
-		                plan->target.allows_plain ? ", even if not encrypted" : "",
-		                plan->target.config);
+		dialog_report(h->dialog,
+		              "copied to: %s%s%s\n"
+		              "rclone configuration: %s",
+		              plan->target.remote,
+		              plan->target.is_write_once ? ", which must delete old copies itself"
+		                                         : "",
+		              plan->target.allows_plain ? ", even if not encrypted" : "",
+		              plan->target.config);
 	if (report.copy.error[0] != '\0')
-		host_print_step("the last copy failed: %s", report.copy.error);
+		dialog_report(h->dialog, "the last copy failed: %s", report.copy.error);
 }
 
 /* Print the cluster-wide backup settings that differ from the defaults, and whether this host follows or overrides
  * them. */
-static void print_policy(const struct backup_plan *plan, const struct backup_policy *policy)
+static void print_policy(const struct host *h, const struct backup_plan *plan,
+                         const struct backup_policy *policy)
 {
 	static const char own[] = "this host has its own setting",
 	                  follows[] = "this host uses that setting";
 
 	if (policy->keep != BACKUP_DEFAULT_KEEP)
-		host_print_step("the cluster keeps %s; %s",
-		                text_count(policy->keep, "backup", "backups").text,
-		                plan->has_own_keep ? own : follows);
+		dialog_report(h->dialog, "the cluster keeps %s; %s",
+		              text_count(policy->keep, "backup", "backups").text,
+		              plan->has_own_keep ? own : follows);
 	if (policy->recipients.len > 0)
-		host_print_step("the cluster encrypts backups; %s",
-		                plan->has_own_keys ? own : follows);
+		dialog_report(h->dialog, "the cluster encrypts backups; %s",
+		              plan->has_own_keys ? own : follows);
 }
 
-static void print_files(const struct backup_plan *plan, const struct backup_list *list)
+static void print_files(const struct host *h, const struct backup_plan *plan,
+                        const struct backup_list *list)
 {
 	for (size_t i = list->n; i-- > 0;) {
-		host_print_step("%10s  %s/%s", shown_size(list->at[i].bytes).text, plan->dir,
-		                list->at[i].text);
+		dialog_report(h->dialog, "%10s  %s/%s", shown_size(list->at[i].bytes).text,
+		              plan->dir, list->at[i].text);
 	}
 }
 
-static void warn_of_plain_files(const struct backup_plan *plan, const struct backup_list *list)
+static void warn_of_plain_files(const struct host *h, const struct backup_plan *plan,
+                                const struct backup_list *list)
 {
 	size_t n = 0;
 
 	for (size_t i = 0; i < list->n; i++)
 		n += !list->at[i].is_encrypted;
 	if (n > 0 && plan->recipients.len > 0)
-		host_print_step("warning: %s in %s %s not encrypted. Older backups remain until "
-		                "new ones replace them or you delete them",
-		                text_count(n, "older backup", "older backups").text, plan->dir,
-		                n == 1 ? "is" : "are");
+		dialog_report(h->dialog,
+		              "warning: %s in %s %s not encrypted. Older backups remain until "
+		              "new ones replace them or you delete them",
+		              text_count(n, "older backup", "older backups").text, plan->dir,
+		              n == 1 ? "is" : "are");
 }
 
 static int show_backups(const struct host *h, bool only_warnings, struct rfs_err *err)
@@ -95,18 +101,18 @@ static int show_backups(const struct host *h, bool only_warnings, struct rfs_err
 	backup_plan_follow(&plan, &policy);
 	if (rc == 0 && !only_warnings) {
 		print_settings(h, &plan);
-		print_policy(&plan, &policy);
+		print_policy(h, &plan, &policy);
 		if (!is_known)
-			host_print_step("the cluster-wide backup settings are unknown");
+			dialog_report(h->dialog, "the cluster-wide backup settings are unknown");
 	}
 	buf_free(&policy.recipients);
 	if (rc == 0 && (rc = host_backup_maker(h, maker, err)) == 0)
 		rc = backup_dir_list(plan.dir, maker, &list, err);
 	if (!only_warnings) {
 		backup_order_sort(plan.dir, &list, -1);
-		print_files(&plan, &list);
+		print_files(h, &plan, &list);
 	}
-	warn_of_plain_files(&plan, &list);
+	warn_of_plain_files(h, &plan, &list);
 	if (rc == 0 || rc == -ENOENT)
 		old_data_print_backups(h, plan.dir);
 	free(list.at);
@@ -114,9 +120,10 @@ static int show_backups(const struct host *h, bool only_warnings, struct rfs_err
 	return rc == -ENOENT ? 0 : rc;
 }
 
-static int manage_backups(struct host *h, struct rfs_err *err)
+static int manage_backups(struct ctl *ctl, struct host *h, struct rfs_err *err)
 {
-	const char *verb = h->ctl->args.n_operands > 0 ? h->ctl->args.operands[0] : "";
+	const char *verb = ctl->args.n_operands > 0 ? ctl->args.operands[0] : "";
+	const struct backup_choices choices = ctl_backup_choices(ctl);
 	int rc;
 
 	if (host_find(h, err) != 0)
@@ -134,7 +141,7 @@ static int manage_backups(struct host *h, struct rfs_err *err)
 		return host_backup_run(h, err) == 0 ? 0 : rfs_err_prefix(err, "backup");
 	if (host_lock(h, err) != 0)
 		return err->code;
-	rc = host_backups_switch(h, strcmp(verb, "on") == 0, true, err);
+	rc = host_backups_switch(h, &choices, strcmp(verb, "on") == 0, true, err);
 	return rc == 0 ? show_backups(h, true, err) : rc;
 }
 

@@ -7,8 +7,7 @@
 #include "../../datadir/check.h"
 #include "../../datadir/paths.h"
 #include "../core/output.h"
-#include "../../backup/backup_dir.h"
-#include "../../backup/backup_input.h"
+#include "../core/backup_options.h"
 #include "run.h"
 
 static const char *const sources[] = {
@@ -98,7 +97,7 @@ static int check_backup(struct ctl *ctl, const char *name)
 	struct backup_info info = {0};
 	struct rfs_err err = {0};
 
-	if (backup_input_open(&in, ctl, name, &err) != 0 ||
+	if (backup_input_open(&in, ctl_backup_request(ctl, name, BACKUP_TO_READ), &err) != 0 ||
 	    backup_input_close(&in, backup_import(in.file, in.path, "backup", NULL, &info, &err),
 	                       &err) != 0)
 		return check_failed(ctl, &err);

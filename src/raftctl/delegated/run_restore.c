@@ -7,7 +7,7 @@
 #include "../../datadir/restore.h"
 #include "../core/offer.h"
 #include "../core/output.h"
-#include "../../backup/backup_input.h"
+#include "../core/backup_options.h"
 #include "run.h"
 
 struct restoring {
@@ -89,7 +89,9 @@ int run_restore(struct ctl *ctl)
 	r = (struct restoring){0};
 	if (parse_options(ctl, &r, &err) != 0)
 		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
-	if (backup_input_open(&in, ctl, ctl->args.operands[0], &err) != 0 ||
+	if (backup_input_open(&in,
+	                      ctl_backup_request(ctl, ctl->args.operands[0], BACKUP_TO_RESTORE),
+	                      &err) != 0 ||
 	    backup_input_close(
 	            &in,
 	            datadir_restore(r.dir, in.file, in.path, &r.config, r.node->id, &r.info, &err),

@@ -1,7 +1,7 @@
 /* The command 'raftctl backups': shows, changes and runs the daily backups of this host. */
 #include "../core/command.h"
 #include "../core/confirm.h"
-#include "../../backup/rclone.h"
+#include "../core/backup_options.h"
 #include "../../host/programs/host_options.h"
 
 static const struct ctl_option options[] = {
