@@ -22,7 +22,7 @@
 
 /* Find out whether another machine runs a mount with this host's certificate. This machine may itself have additional
  * mounts with that certificate. Those have this machine's host name but a different mount point, and are ignored. */
-static enum host_original find_other_mount(const struct host *h, struct ctl *client,
+static enum host_original find_other_mount(const struct host *h, struct cluster *client,
                                            const struct survey *s)
 {
 	char hostname[WIRE_AUTHOR_BYTES] = "";
@@ -30,7 +30,7 @@ static enum host_original find_other_mount(const struct host *h, struct ctl *cli
 	size_t n = 0;
 
 	(void)gethostname(hostname, sizeof(hostname) - 1);
-	mount_list_fetch(client->cluster, s, &mounts);
+	mount_list_fetch(client, s, &mounts);
 	for (size_t i = 0; i < mounts.n; i++) {
 		const struct wire_mount *m = &mounts.at[i];
 
@@ -46,7 +46,7 @@ static enum host_original find_other_mount(const struct host *h, struct ctl *cli
 
 static enum host_original ask_nodes(const struct host *h)
 {
-	struct ctl *client = host_connect(h, NULL);
+	struct cluster *client = host_connect(h, NULL);
 	enum host_original found;
 	const struct survey *s;
 
@@ -54,9 +54,9 @@ static enum host_original ask_nodes(const struct host *h)
 	 * its commands cannot reach the cluster either. */
 	if (client == NULL)
 		return HOST_ORIGINAL_NONE;
-	s = cluster_survey(client->cluster, ASK_MS, GRACE_MS);
+	s = cluster_survey(client, ASK_MS, GRACE_MS);
 	found = host_has_node(h) ? host_find_original(h, s) : find_other_mount(h, client, s);
-	ctl_free_second(h->ctl, client);
+	host_disconnect(h, client);
 	return found;
 }
 
@@ -104,7 +104,7 @@ int host_check_not_clone(const struct host *h, struct rfs_err *err)
 
 int host_check_not_original(const struct host *h, struct rfs_err *err)
 {
-	struct ctl *client = host_has_node(h) ? host_connect(h, NULL) : NULL;
+	struct ctl *client = host_has_node(h) ? host_connect_ctl(h, NULL) : NULL;
 	bool is_original;
 
 	if (client == NULL)

@@ -37,7 +37,7 @@ int host_run_command(struct ctl *ctl, int (*command)(struct host *h, struct rfs_
 {
 	const struct ctl_args *args = &ctl->args;
 	struct buf next_command = {0};
-	struct host h = {.ctl = ctl, .next_command = &next_command};
+	struct host h = {.ctl = ctl, .dialog = &ctl->dialog, .timeout_ms = ctl->cluster->timeout_ms, .next_command = &next_command};
 	struct rfs_err err = {0};
 	int status;
 

@@ -192,7 +192,7 @@ static enum host_loss recall_host(struct host *h, const char *dir, const struct 
 enum host_loss host_find_loss(struct host *h, const char *data_dir)
 {
 	struct host unit = {.data_dir = HOST_DEFAULT_DATA_DIR};
-	struct host found = {.ctl = h->ctl, .mount = HOST_DEFAULT_MOUNT, .foreground = true};
+	struct host found = {.ctl = h->ctl, .dialog = h->dialog, .timeout_ms = h->timeout_ms, .mount = HOST_DEFAULT_MOUNT, .foreground = true};
 	const bool has_unit = read_mount_unit(&unit);
 	char dir[HOST_DIR_BYTES], path[PATH_MAX];
 	struct rfs_err ignored = {0};

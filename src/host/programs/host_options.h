@@ -2,7 +2,7 @@
 #ifndef RFS_HOST_PROGRAMS_HOST_OPTIONS_H
 #define RFS_HOST_PROGRAMS_HOST_OPTIONS_H
 
-#include "../../backup/age.h"
+#include "../../raftctl/core/backup_options.h"
 #include "../../backup/backup_plan.h"
 #include "../state/host.h"
 
@@ -10,7 +10,7 @@
 // clang-format off
 #define HOST_BACKUP_OPTIONS \
 	OPTION_PATH(OPT_BACKUP_DIR, "DIR", "where to keep daily backups (default: " BACKUP_DEFAULT_DIR ")"), \
-	OPTION_NUMBER(OPT_BACKUP_KEEP, "N", 1, 100000, "how many daily backups to keep (default: 7)"), \
+	OPTION_NUMBER(OPT_BACKUP_KEEP, "N", 1, BACKUP_KEEP_MAX, "how many daily backups to keep (default: 7)"), \
 	AGE_OPTION_ENCRYPT_TO
 #define HOST_NO_BACKUPS_OPTION OPTION_FLAG(OPT_NO_BACKUPS, "make no daily backups on this host")
 // clang-format on

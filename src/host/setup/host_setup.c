@@ -18,6 +18,7 @@
 #include "../../raftctl/core/survey.h"
 #include "../addresses/host_address.h"
 #include "../backups/host_backups.h"
+#include "../../raftctl/core/backup_options.h"
 #include "../state/host_cluster.h"
 #include "../programs/host_command.h"
 #include "../programs/host_data.h"
@@ -199,7 +200,7 @@ static int run_steps(struct attempt *a, struct rfs_err *err)
 	    host_wait_for_fresh_mount(h, err) != 0)
 		return err->code;
 	a->is_in_use = true;
-	host_backups_set_up(h);
+	host_backups_set_up(h, (struct backup_choices[]){ctl_backup_choices(h->ctl)});
 	h->state = HOST_READY;
 	return host_save(h, err);
 }
@@ -216,7 +217,7 @@ static void explain_foreign_top(const struct host *h)
 /* Whether the cluster has two voters, and would accept a witness as the third. */
 static bool lacks_witness(struct ctl *client)
 {
-	const struct wire_status *st = survey_membership(host_survey(client));
+	const struct wire_status *st = survey_membership(host_survey_ctl(client));
 	unsigned voters = 0;
 
 	for (size_t i = 0; st != NULL && i < st->n_members; i++) {
@@ -233,7 +234,7 @@ static void print_next_commands(const struct host *h)
 {
 	const char *wanted = getenv("RAFTFS_PRINT_TOKEN"); // NOLINT(concurrency-mt-unsafe)
 	struct rfs_err err = {0};
-	struct ctl *client = host_connect(h, &err);
+	struct ctl *client = host_connect_ctl(h, &err);
 	const bool prints_tokens = client != NULL && (wanted == NULL || strcmp(wanted, "1") == 0);
 	char command[CTL_JOIN_COMMAND_BYTES];
 
@@ -366,7 +367,7 @@ static int start_again(struct attempt *a, struct rfs_err *err)
 	    (host_has_node(h) && host_control(h, RUNNER_START, HOST_NODE, err) != 0) ||
 	    host_control(h, RUNNER_START, HOST_MOUNT, err) != 0)
 		return err->code;
-	host_backups_set_up(h);
+	host_backups_set_up(h, (struct backup_choices[]){ctl_backup_choices(h->ctl)});
 	host_copy_settings(h);
 	if (!is_no_room(a->listener)) /* otherwise host_supervise() unlocks */
 		host_unlock();
@@ -400,7 +401,7 @@ int host_set_up(struct host *h, const struct host_setup *setup, struct rfs_err *
 	if (host_check_no_loss(h->data_dir, err) != 0 ||
 	    (!h->foreground && host_check_no_loss(NULL, err) != 0))
 		return err->code;
-	if (find_earlier_run(&a, err) != 0 || host_backups_check_options(h, err) != 0 ||
+	if (find_earlier_run(&a, err) != 0 || host_backups_check_options(h, (struct backup_choices[]){ctl_backup_choices(h->ctl)}, err) != 0 ||
 	    (h->state == HOST_READY ? start_again(&a, err) : finish_setup(&a, err)) != 0)
 		return err->code;
 	host_sync_start(h);

@@ -133,3 +133,10 @@ const struct config_node *host_load_node(const struct host *h)
 		return NULL;
 	return config_node_by_id(&cfg, cfg.own_id);
 }
+
+int host_parse_number(const char *option, const char *text, uint64_t min, uint64_t max, uint64_t *out, struct rfs_err *err)
+{
+	const struct ctl_option o = OPTION_NUMBER(OPT_BACKUP_KEEP, "N", min, max, option);
+
+	return text != NULL ? ctl_parse_option(&o, text, out, err) : 0;
+}

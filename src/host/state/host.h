@@ -54,6 +54,8 @@ struct host {
 	uint16_t api_port;  /* port of etcd's API, only known during init and join; 0: none */
 	bool is_mount_only; /* only during join: --mount-only or the token says so */
 	struct ctl *ctl;
+	const struct dialog *dialog;
+	uint64_t timeout_ms;
 	struct buf *next_command; /* lines to print below the error; see host_offer() */
 	/* Runs the programs: host_services(), host_children() or host_remote(). */
 	int (*runner)(const struct host *h, enum runner_action action, enum host_program program,
@@ -79,6 +81,7 @@ static inline int host_control(const struct host *h, enum runner_action action,
 }
 
 const char *host_option(const struct host *h, enum option_id id);
+int host_parse_number(const char *option, const char *text, uint64_t min, uint64_t max, uint64_t *out, struct rfs_err *err);
 void host_mount_options(const struct host *h, char options[HOST_OPTIONS_BYTES]);
 void host_print_step(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 int host_check_interrupt(struct rfs_err *err);

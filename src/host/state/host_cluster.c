@@ -92,7 +92,7 @@ bool host_is_revoked(const struct host *h)
 	return access(host_data_path(h, HOST_TLS_DIR "/" HOST_REVOKED_FILE, proof), F_OK) == 0;
 }
 
-struct ctl *host_connect(const struct host *h, struct rfs_err *err)
+struct ctl *host_connect_ctl(const struct host *h, struct rfs_err *err)
 {
 	static char file[PATH_MAX];
 	struct ctl *client = ctl_new_second(h->ctl);
@@ -106,7 +106,7 @@ struct ctl *host_connect(const struct host *h, struct rfs_err *err)
 	return NULL;
 }
 
-const struct survey *host_survey(struct ctl *client)
+const struct survey *host_survey_ctl(struct ctl *client)
 {
 	return cluster_survey(client->cluster, client->cluster->timeout_ms, GRACE_MS);
 }
@@ -143,7 +143,7 @@ static void summarize_members(const struct wire_status *st, raft_id id,
 
 int host_view_node(const struct host *h, raft_id id, struct host_view *view, struct rfs_err *err)
 {
-	struct ctl *client = host_connect(h, err);
+	struct ctl *client = host_connect_ctl(h, err);
 	const struct survey_node *node, *leading;
 	const struct wire_status *members;
 	struct survey_leader leader;
@@ -152,7 +152,7 @@ int host_view_node(const struct host *h, raft_id id, struct host_view *view, str
 	*view = (struct host_view){0};
 	if (client == NULL)
 		return err->code;
-	s = host_survey(client);
+	s = host_survey_ctl(client);
 	survey_get_leader(s, &leader);
 	node = survey_answer_of(s, id);
 	leading = leader.known ? survey_answer_of(s, leader.id) : NULL;
@@ -181,12 +181,12 @@ bool host_is_standby(const struct host *h)
 
 int host_find_node(const struct host *h, const char *text, raft_id *id, struct rfs_err *err)
 {
-	struct ctl *client = host_connect(h, err);
+	struct ctl *client = host_connect_ctl(h, err);
 	int rc;
 
 	if (client == NULL)
 		return err->code;
-	rc = survey_find_node(host_survey(client), text, id, err);
+	rc = survey_find_node(host_survey_ctl(client), text, id, err);
 	ctl_free_second(h->ctl, client);
 	return rc;
 }
@@ -201,14 +201,14 @@ static int find_broken_links(const struct survey *s, raft_id id, struct rfs_err 
 
 void host_print_verdict(const struct host *h)
 {
-	struct ctl *client = host_connect(h, NULL);
+	struct ctl *client = host_connect_ctl(h, NULL);
 	struct verdict v;
 
 	if (client == NULL)
 		return;
 	/* A node that has just joined may still be connecting to the followers. */
 	(void)cluster_check_refusal(client->cluster, find_broken_links, h->id, SETTLE_MS, &(struct rfs_err){0});
-	verdict_begin(&v, host_survey(client));
+	verdict_begin(&v, host_survey_ctl(client));
 	verdict_print(&v);
 	verdict_end(&v);
 	ctl_free_second(h->ctl, client);
@@ -216,7 +216,7 @@ void host_print_verdict(const struct host *h)
 
 int host_check_refusal(const struct host *h, refusal_fn *refusal, struct rfs_err *err)
 {
-	struct ctl *client = host_connect(h, err);
+	struct ctl *client = host_connect_ctl(h, err);
 	int rc;
 
 	if (client == NULL)
@@ -230,7 +230,7 @@ static int change_member(const struct host *h, enum wire_admin_kind kind, raft_i
                          bool stays_learner, struct rfs_err *err)
 {
 	struct wire_admin what = {.kind = kind, .member = id, .learner = stays_learner};
-	struct ctl *client = host_connect(h, err);
+	struct ctl *client = host_connect_ctl(h, err);
 	char text[WIRE_TEXT_MAX];
 	int rc;
 
@@ -284,7 +284,7 @@ int host_take_top_directory(const struct host *h, struct rfs_err *err)
 	        .kind = FS_OP_SETATTR,
 	        .ino = FS_ROOT_INO,
 	        .attr = {.valid = FS_SET_UID | FS_SET_GID, .uid = geteuid(), .gid = getegid()}};
-	struct ctl *client = host_connect(h, err);
+	struct ctl *client = host_connect_ctl(h, err);
 	struct fs_result top;
 	int rc;
 
@@ -298,4 +298,27 @@ int host_take_top_directory(const struct host *h, struct rfs_err *err)
 	return rc == 0 ? 0
 	               : rfs_err_set(err, rc, "cannot give the top directory to user %u: %s",
 	                             op.attr.uid, rfs_strerror(rc));
+}
+
+struct cluster *host_connect(const struct host *h, struct rfs_err *err)
+{
+	static char file[PATH_MAX];
+	const struct connection_target to = {.file = host_config_path(h, HOST_CLUSTER_FILE, file)};
+	struct connection *c = connection_new(h->timeout_ms, h->dialog);
+
+	if (connection_open(c, &to, err != NULL ? err : &(struct rfs_err){0}) == 0)
+		return &c->cluster;
+	connection_free(c);
+	return NULL;
+}
+
+void host_disconnect(const struct host *h, struct cluster *c)
+{
+	(void)h;
+	connection_free(connection_of(c));
+}
+
+const struct survey *host_survey(struct cluster *c)
+{
+	return cluster_survey(c, c->timeout_ms, GRACE_MS);
 }

@@ -27,9 +27,12 @@ struct host_view {
 bool host_is_revoked(const struct host *h);
 /* Create a client with this host's certificate. Free it with ctl_free_second(). Returns NULL
  * after an error; `err` may be NULL. */
-struct ctl *host_connect(const struct host *h, struct rfs_err *err);
+struct ctl *host_connect_ctl(const struct host *h, struct rfs_err *err);
 /* Ask all nodes for their status. The result belongs to `client`. */
-const struct survey *host_survey(struct ctl *client);
+const struct survey *host_survey_ctl(struct ctl *client);
+struct cluster *host_connect(const struct host *h, struct rfs_err *err);
+void host_disconnect(const struct host *h, struct cluster *c);
+const struct survey *host_survey(struct cluster *c);
 int host_view_node(const struct host *h, raft_id id, struct host_view *view, struct rfs_err *err);
 bool host_is_standby(const struct host *h);
 /* Find the member that `text` names. Errors: those of survey_find_node(). */

@@ -33,7 +33,7 @@ static int pause_step(const struct host *h, enum host_program program, uint64_t 
 /* Asks only this host's node, so that a dead member does not delay the answer. */
 static bool node_answers(const struct host *h)
 {
-	struct ctl *client = host_connect(h, NULL);
+	struct ctl *client = host_connect_ctl(h, NULL);
 	bool answers;
 
 	if (client == NULL)

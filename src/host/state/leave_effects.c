@@ -339,7 +339,7 @@ static void print_left_changes(const struct host *h)
 
 enum leave_impact leave_print_effects(const struct host *h)
 {
-	struct effects e = {.host = h, .client = host_connect(h, NULL)};
+	struct effects e = {.host = h, .client = host_connect_ctl(h, NULL)};
 	const struct survey *s =
 	        e.client != NULL ? cluster_survey(e.client->cluster, SURVEY_MS, GRACE_MS) : NULL;
 	unsigned connections = 0;

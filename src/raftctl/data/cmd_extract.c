@@ -1,7 +1,7 @@
 /* The command 'raftctl extract': lists a backup, or copies files out of it, without a cluster. */
 #include "../core/command.h"
 #include "../../archive/archive.h"
-#include "../../backup/backup_input.h"
+#include "../core/backup_options.h"
 
 static const struct ctl_option options[] = {
         OPTION_FLAG(OPT_LIST, "list everything below KEY, as 'raftctl ls -l' does"),

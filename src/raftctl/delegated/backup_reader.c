@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include "../../base/mem.h"
 #include "../../datadir/backup_view.h"
-#include "../../backup/backup_input.h"
+#include "../core/backup_options.h"
 
 struct open_backup {
 	const struct ctl *ctl;
@@ -27,7 +27,7 @@ static int open_backup(struct ctl *ctl, struct backup_view **view, struct rfs_er
 {
 	struct backup_input in;
 
-	if (backup_input_open(&in, ctl, ctl->args.operands[0], err) != 0)
+	if (backup_input_open(&in, ctl_backup_request(ctl, ctl->args.operands[0], BACKUP_TO_READ), err) != 0)
 		return err->code;
 	return backup_input_close(
 	        &in, backup_view_open(view, in.file, in.path, in.is_encrypted, err), err);

@@ -145,6 +145,11 @@ static int manage_backups(struct ctl *ctl, struct host *h, struct rfs_err *err)
 	return rc == 0 ? show_backups(h, true, err) : rc;
 }
 
+static int run_on_host(struct host *h, struct rfs_err *err)
+{
+	return manage_backups(h->ctl, h, err);
+}
+
 int run_backups(struct ctl *ctl)
 {
 	const char *verb = ctl->args.n_operands > 0 ? ctl->args.operands[0] : NULL;
@@ -165,5 +170,5 @@ int run_backups(struct ctl *ctl)
 		return ctl_usage_error(
 		        ctl, "--for-cluster needs --encrypt-to, --no-encryption or --backup-keep",
 		        NULL);
-	return host_run_command(ctl, manage_backups);
+	return host_run_command(ctl, run_on_host);
 }

@@ -59,7 +59,7 @@ static int make_copy(struct ctl *ctl, const struct wire_status *standby, struct 
 {
 	const uint64_t began_ms = clock_mono_ms();
 	struct backup_source from = {
-	        .only_from = standby->node_id, .min_index = standby->applied, .with_history = true};
+	        .dialog = &ctl->dialog, .only_from = standby->node_id, .min_index = standby->applied, .with_history = true};
 	struct backup_output to = {.path = copy->backup,
 	                           .recipients = &(struct buf){0},
 	                           .spares_disk = true,
@@ -67,7 +67,7 @@ static int make_copy(struct ctl *ctl, const struct wire_status *standby, struct 
 
 	if (private_copy_prepare(copy, ctl->args.n_operands > 0 ? ctl->args.operands[0] : NULL,
 	                         standby->store_bytes, standby->disk_reserve, err) != 0 ||
-	    backup_source_copy(&from, ctl, &to, err) != 0 ||
+	    backup_source_copy(&from, ctl->cluster, &to, err) != 0 ||
 	    private_copy_start(copy, ctl, err) != 0)
 		return err->code;
 	(void)printf("%-9sa copy of node %llu's data (%s) is intact, and a temporary cluster "

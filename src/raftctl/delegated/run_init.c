@@ -1,7 +1,7 @@
 /* Runs 'raftctl init --restore'. Without that option, raftctl runs init itself. */
 #include <unistd.h>
 #include "../../datadir/restore.h"
-#include "../../backup/backup_input.h"
+#include "../core/backup_options.h"
 #include "../host/cmd_init.h"
 #include "../../host/programs/host_command.h"
 #include "run.h"
@@ -17,7 +17,7 @@ static int restore_data(const struct host *h, struct rfs_err *err)
 	if (access(host_node_path(h, dir), F_OK) == 0)
 		return 0;
 	if (config_load(&cfg, host_config_path(h, HOST_CLUSTER_FILE, file), err) != 0 ||
-	    backup_input_open(&in, h->ctl, backup, err) != 0 ||
+	    backup_input_open(&in, ctl_backup_request(h->ctl, backup, BACKUP_TO_RESTORE), err) != 0 ||
 	    backup_input_close(&in, datadir_restore(dir, in.file, in.path, &cfg, h->id, &info, err),
 	                       err) != 0)
 		return err->code;

@@ -9,7 +9,7 @@
 #include "../admin/admin.h"
 #include "../core/confirm.h"
 #include "../core/offer.h"
-#include "../../backup/backup_input.h"
+#include "../core/backup_options.h"
 #include "../../cluster/cluster.h"
 #include "../core/failed.h"
 #include "../merge/print.h"
@@ -67,7 +67,7 @@ static int open_backup(struct merging *r, struct rfs_err *err)
 {
 	struct backup_input in;
 
-	if (backup_input_open(&in, r->ctl, r->ctl->args.operands[0], err) != 0)
+	if (backup_input_open(&in, ctl_backup_request(r->ctl, r->ctl->args.operands[0], BACKUP_TO_READ), err) != 0)
 		return err->code;
 	return backup_input_close(
 	        &in, backup_view_open(&r->backup, in.file, in.path, in.is_encrypted, err), err);

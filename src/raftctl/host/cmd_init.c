@@ -4,7 +4,7 @@
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
 #include "../../tls/host_files.h"
-#include "../../backup/backup_input.h"
+#include "../core/backup_options.h"
 #include "cmd_init.h"
 #include "../../host/programs/host_command.h"
 #include "../../host/programs/host_options.h"

@@ -14,6 +14,7 @@
 #include "../core/survey.h"
 #include "../../host/addresses/host_address.h"
 #include "../../host/backups/host_backups.h"
+#include "../core/backup_options.h"
 #include "../../host/state/host_cluster.h"
 #include "../../host/programs/host_command.h"
 #include "../../host/addresses/host_nat.h"
@@ -137,7 +138,7 @@ static int follow_token(struct host *h, const struct host *saved, void *ctx, str
 		return err->code;
 	h->is_mount_only = token_is_mount_only(j->token) && find_node_option(h) == NULL;
 	h->is_witness = token_is_for_witness(j->token);
-	if (h->is_witness && host_has_backup_options(h))
+	if (h->is_witness && backup_choices_have_settings((struct backup_choices[]){ctl_backup_choices(h->ctl)}))
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "the token is for a witness, which has no data to back up");
 	if (saved != NULL && h->is_witness && !saved->is_witness)
@@ -239,7 +240,7 @@ static int join_on_retry(void *ctx, uint64_t waited_ms, const char *why, struct 
 
 static bool does_cluster_answer(const struct host *h)
 {
-	struct ctl *client = host_connect(h, NULL);
+	struct ctl *client = host_connect_ctl(h, NULL);
 	const bool answers = client == NULL || cluster_survey(client->cluster, ASK_MS, 0)->answered;
 
 	ctl_free_second(h->ctl, client);
@@ -332,7 +333,7 @@ static int return_certificate(const struct host *h, void *ctx, struct rfs_err *e
 
 static int remove_and_lock_out(const struct host *h, raft_id id, struct rfs_err *err)
 {
-	struct ctl *client = host_connect(h, err);
+	struct ctl *client = host_connect_ctl(h, err);
 	struct roster r;
 	int rc;
 
@@ -377,13 +378,13 @@ static int remove_dead_node(const struct host *h, const char *text, struct rfs_e
 /* If this host has asked for the name of the host that it replaces, it has that name now. */
 static int take_over_name(struct host *h, struct rfs_err *err)
 {
-	struct ctl *client = host_connect(h, err);
+	struct ctl *client = host_connect_ctl(h, err);
 	const struct wire_member *m;
 	bool is_renamed;
 
 	if (client == NULL)
 		return err->code;
-	m = survey_member_of(view_members(host_survey(client)), h->id);
+	m = survey_member_of(view_members(host_survey_ctl(client)), h->id);
 	is_renamed = m != NULL && cert_word_ok(m->name) && strcmp(m->name, h->name) != 0;
 	if (is_renamed)
 		(void)snprintf(h->name, sizeof(h->name), "%s", m->name);
@@ -433,7 +434,7 @@ static int add_node(struct host *h, void *ctx, struct rfs_err *err)
 
 static bool does_other_node_answer(const struct host *h)
 {
-	struct ctl *client = host_connect(h, NULL);
+	struct ctl *client = host_connect_ctl(h, NULL);
 	const struct survey *s = client != NULL ? cluster_survey(client->cluster, ASK_MS, ASK_MS) : NULL;
 	bool answers = s == NULL;
 

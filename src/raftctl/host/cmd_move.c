@@ -187,7 +187,7 @@ static int ask_nodes(const struct move *m, const struct config_node *old, struct
                      struct rfs_err *err)
 {
 	const struct host *h = m->host;
-	struct ctl *client = host_connect(h, err);
+	struct ctl *client = host_connect_ctl(h, err);
 	const struct roster_host *listed;
 	const struct survey_node *leading;
 	const struct roster *roster;

@@ -6,6 +6,7 @@
 #include "../../base/network/listen.h"
 #include "../../host/addresses/host_address.h"
 #include "../../host/backups/host_backups.h"
+#include "../core/backup_options.h"
 #include "../../host/programs/host_command.h"
 #include "../../host/programs/host_data.h"
 #include "../../host/programs/host_lost_settings.h"
@@ -102,7 +103,7 @@ static int stop_unknown_backups(const struct host *h, struct rfs_err *err)
 
 	if (!host_has_data(h) || access(host_config_path(h, BACKUP_PLAN_FILE, path), F_OK) == 0)
 		return 0;
-	if (host_backups_switch(h, false, false, err) != 0)
+	if (host_backups_switch(h, (struct backup_choices[]){ctl_backup_choices(h->ctl)}, false, false, err) != 0)
 		return err->code;
 	host_print_step(
 	        "the backup settings were lost. Run 'raftctl backups on' with your options");
@@ -131,7 +132,7 @@ static int start_programs(const struct host *h, struct rfs_err *err)
 	    (host_has_node(h) && host_control(h, RUNNER_START, HOST_NODE, err) != 0) ||
 	    host_control(h, RUNNER_START, HOST_MOUNT, err) != 0)
 		return err->code;
-	host_backups_set_up(h);
+	host_backups_set_up(h, (struct backup_choices[]){ctl_backup_choices(h->ctl)});
 	host_sync_start(h);
 	return 0;
 }

@@ -14,6 +14,7 @@
 #include "../../host/state/host.h"
 #include "../../host/addresses/host_address.h"
 #include "../../host/backups/host_backups.h"
+#include "../core/backup_options.h"
 #include "../../host/state/host_cluster.h"
 #include "../../host/programs/host_command.h"
 #include "../../host/state/host_mount_point.h"
@@ -102,7 +103,7 @@ static int find_locks(const struct host *h, struct ctl *client, bool prints, siz
 
 static int wait_for_locks(const struct host *h, struct rfs_err *err)
 {
-	struct ctl *client = host_connect(h, err);
+	struct ctl *client = host_connect_ctl(h, err);
 	const uint64_t deadline_ms = clock_mono_ms() + h->ctl->cluster->timeout_ms;
 	size_t n = 0;
 	int rc = client == NULL ? err->code : find_locks(h, client, false, &n, err);
@@ -266,7 +267,7 @@ static bool is_own_mount(const struct wire_mount *m, const void *ctx)
 static bool find_old_hosts(const struct host *h, struct old_hosts *hosts)
 {
 	struct own_mount own = {.mount_point = h->mount};
-	struct ctl *client = host_connect(h, NULL);
+	struct ctl *client = host_connect_ctl(h, NULL);
 	struct mount_list mounts;
 	const struct survey *s;
 	bool sees_all;
@@ -341,7 +342,7 @@ static int replace_programs(struct host *h, struct rfs_err *err)
 	    (plan != PLAN_HAND_OVER && !h->is_witness && replace_mount(h, force, plan, err) != 0) ||
 	    (!force && host_wait_for_fresh_mount(h, err) != 0))
 		return err->code;
-	host_backups_set_up(h);
+	host_backups_set_up(h, (struct backup_choices[]){ctl_backup_choices(h->ctl)});
 	host_sync_restart(h);
 	host_print_page(h);
 	return 0;

@@ -1,7 +1,7 @@
 /* The command 'raftctl merge'. A takeover or recovery can leave out nodes that have changes which the cluster lacks.
  * This command reads those changes from a backup of such a node, and applies them to the cluster. */
 #include "../core/command.h"
-#include "../../backup/backup_input.h"
+#include "../core/backup_options.h"
 
 static const struct ctl_option options[] = {
         OPTION_NUMBER(OPT_AFTER, "INDEX", 0, UINT64_MAX,

@@ -46,7 +46,7 @@ struct needs {
 static int ask_contact(const struct host *h, const char *contact, struct needs *needs,
                        struct rfs_err *err)
 {
-	struct ctl *client = host_connect(h, err);
+	struct ctl *client = host_connect_ctl(h, err);
 	const struct wire_member *own;
 	const struct survey_node *n;
 	int rc = 0;
