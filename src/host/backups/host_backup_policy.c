@@ -31,12 +31,13 @@ static void save_policy(const struct host *h, const struct backup_policy *policy
 	free(text);
 }
 
-/* Send `op` to the cluster, and let `answer` read the data of the reply. Returns -EOPNOTSUPP if the cluster's protocol
- * version is too old for cluster-wide backup settings. */
+/* Send `op` to the cluster, and append the data of the reply to `answer`, which may be NULL. Returns -EOPNOTSUPP if the
+ * cluster's protocol version is too old for cluster-wide backup settings. */
 static int call_cluster(const struct host *h, uint64_t timeout_ms, const struct fs_op *op,
-                        struct reader *answer, struct rfs_err *err)
+                        struct buf *answer, struct rfs_err *err)
 {
 	struct cluster *client = host_connect(h, err);
+	struct fs_result result;
 	int rc;
 
 	if (client == NULL)
@@ -44,10 +45,12 @@ static int call_cluster(const struct host *h, uint64_t timeout_ms, const struct 
 	client->timeout_ms = timeout_ms;
 	/* This RENEW is sent only to learn the cluster's protocol version, which comes with every reply. */
 	rc = cluster_ask(client, &(struct fs_op){.kind = FS_OP_RENEW}, NULL);
+	if (rc == 0 && client_protocol_version(client->client) < FEATURE_BACKUP_POLICY)
+		rc = -EOPNOTSUPP;
 	if (rc == 0)
-		rc = client_protocol_version(client->client) >= FEATURE_BACKUP_POLICY
-		             ? cluster_ask_data(client, op, answer)
-		             : -EOPNOTSUPP;
+		rc = cluster_ask(client, op, &result);
+	if (rc == 0 && answer != NULL)
+		buf_put(answer, result.data, result.data_len);
 	host_disconnect(h, client);
 	if (rc == -EOPNOTSUPP)
 		return rfs_err_set(err, rc,
@@ -59,14 +62,15 @@ static int call_cluster(const struct host *h, uint64_t timeout_ms, const struct 
 int host_policy_fetch(const struct host *h, uint64_t timeout_ms, struct backup_policy *policy,
                       struct rfs_err *err)
 {
-	struct reader text = reader_of("", 0);
+	struct buf text = {0};
 	int rc = call_cluster(h, timeout_ms, &(struct fs_op){.kind = FS_OP_BACKUP_POLICY_GET},
 	                      &text, err);
 
 	if (rc == 0 || rc == -EOPNOTSUPP)
-		rc = backup_policy_parse(policy, text.p, reader_left(&text))
+		rc = backup_policy_parse(policy, text.data, text.len)
 		             ? 0
 		             : rfs_err_set(err, RFS_EVERSION, "their format is unknown");
+	buf_free(&text);
 	if (rc != 0)
 		return rfs_err_prefix(err, "cannot read the cluster's backup settings");
 	*err = (struct rfs_err){0};
@@ -95,7 +99,7 @@ int host_policy_publish(const struct host *h, const struct backup_policy *policy
 		return rfs_err_set(err, RFS_ECONFIG, "--encrypt-to: the keys must be UTF-8");
 	op.write.data_len = (uint32_t)strlen(text);
 	rc = op.write.data_len <= FS_BACKUP_POLICY_BYTES_MAX
-	             ? call_cluster(h, h->timeout_ms, &op, &(struct reader){0}, err)
+	             ? call_cluster(h, h->timeout_ms, &op, NULL, err)
 	             : rfs_err_set(err, RFS_ECONFIG, "too many keys");
 	free(text);
 	if (rc != 0)
