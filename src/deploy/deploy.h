@@ -69,9 +69,6 @@ enum deploy_stop {
 struct deploy_rollouts {
 	struct sync_summaries *all; /* borrowed; the caller keeps it up to date */
 	bool is_urgent;             /* all hosts load the new version at once */
-	int (*give_order)(void *ctx, const struct sync_summary *s,
-	                  enum sync_order_kind kind); /* sync_tree_give_order() */
-	void *ctx;
 
 	/* One entry for each synced directory in `all`. */
 	struct deploy_rollout {

@@ -141,7 +141,7 @@ static int begin_rollout(struct deploy *d, const struct sync_summary *s, struct 
 	if (dir->new_id == 0 ||
 	    (!is_urgent && (dir->new_id == dir->old_id || !has_failed_earlier(d, s))))
 		return 0;
-	rc = d->rollouts.give_order(d->rollouts.ctx, s, is_urgent ? SYNC_URGENT : SYNC_RETRY);
+	rc = sync_tree_give_order(d->cluster, &s->head, is_urgent ? SYNC_URGENT : SYNC_RETRY);
 	dir->has_begun = !cluster_is_unanswered(rc);
 	if (rc == -EACCES && !is_urgent)
 		return 0; /* this client may not request a retry, so the version still counts as failed */

@@ -3,12 +3,6 @@
 #include "../core/offer.h"
 #include "deploying.h"
 
-static int give_order(void *ctl, const struct sync_summary *s, enum sync_order_kind kind)
-{
-	const struct sync_cluster cluster = ctl_sync_cluster(ctl);
-
-	return sync_tree_give_order(&cluster, &s->head, kind);
-}
 
 static int check_versions(void *deploy)
 {
@@ -22,8 +16,7 @@ int deploying_prepare_wait(struct deploying *g)
 	struct sync_summaries *all = &g->wait.all;
 	int status;
 
-	d->rollouts = (struct deploy_rollouts){all, ctl_has_option(ctl, OPT_URGENT), give_order,
-	                                       .ctx = ctl};
+	d->rollouts = (struct deploy_rollouts){all, .is_urgent = ctl_has_option(ctl, OPT_URGENT)};
 	g->waits = d->rollouts.is_urgent || ctl_has_option(ctl, OPT_WAIT) ||
 	           ctl_has_option(ctl, OPT_WAIT_TIMEOUT);
 	if (!g->waits)

@@ -8,6 +8,7 @@
 #include "../../base/units.h"
 #include "../../cluster/dirs.h"
 #include "../../history/settings.h"
+#include "../../status/history_loss.h"
 #include "../core/confirm.h"
 #include "../core/failed.h"
 #include "../core/offer.h"
@@ -298,7 +299,7 @@ static void put_status(struct buf *cells, const struct past_status *st)
 	           : st->is_sampling ? "all files, because there were too many changes recently"
 	                             : "only busy files");
 	if (st->lost_ns != 0) {
-		const struct ctl_history_loss loss = ctl_history_loss(st);
+		const struct history_loss loss = history_loss_of(st);
 
 		buf_printf(cells,
 		           "not kept\t%s\n"
