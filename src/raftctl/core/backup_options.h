@@ -27,4 +27,6 @@ struct backup_request ctl_backup_request(struct ctl *ctl, const char *name,
                                          enum backup_purpose purpose);
 struct backup_choices ctl_backup_choices(const struct ctl *ctl);
 
+enum backups_subcommand { BACKUPS_ON, BACKUPS_OFF, BACKUPS_NOW }; /* of `raftctl backups` */
+
 #endif

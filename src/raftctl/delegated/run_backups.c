@@ -122,7 +122,7 @@ static int show_backups(const struct host *h, bool only_warnings, struct rfs_err
 
 static int manage_backups(struct ctl *ctl, struct host *h, struct rfs_err *err)
 {
-	const char *verb = ctl->args.n_operands > 0 ? ctl->args.operands[0] : "";
+	const struct ctl_subcommand *sub = ctl_find_subcommand(&ctl->args);
 	const struct backup_choices choices = ctl_backup_choices(ctl);
 	int rc;
 
@@ -132,16 +132,16 @@ static int manage_backups(struct ctl *ctl, struct host *h, struct rfs_err *err)
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "only hosts with a node make daily backups, and witnesses do "
 		                   "not. 'raftctl status' shows where the newest backup is");
-	if (verb[0] == '\0')
+	if (sub == NULL)
 		return show_backups(h, false, err);
 	if (h->state != HOST_READY)
 		return rfs_err_set(err, -EBUSY,
 		                   "this host is still joining or leaving its cluster");
-	if (strcmp(verb, "now") == 0)
+	if (sub->variant == BACKUPS_NOW)
 		return host_backup_run(h, err) == 0 ? 0 : rfs_err_prefix(err, "backup");
 	if (host_lock(h, err) != 0)
 		return err->code;
-	rc = host_backups_switch(h, &choices, strcmp(verb, "on") == 0, true, err);
+	rc = host_backups_switch(h, &choices, sub->variant == BACKUPS_ON, true, err);
 	return rc == 0 ? show_backups(h, true, err) : rc;
 }
 
@@ -152,13 +152,6 @@ static int run_on_host(struct host *h, struct rfs_err *err)
 
 int run_backups(struct ctl *ctl)
 {
-	const char *verb = ctl->args.n_operands > 0 ? ctl->args.operands[0] : NULL;
-	const bool turns_on = verb != NULL && strcmp(verb, "on") == 0;
-
-	if (verb != NULL && !turns_on && strcmp(verb, "off") != 0 && strcmp(verb, "now") != 0)
-		return ctl_usage_error(ctl, "the argument must be on, off or now", verb);
-	if (!turns_on && ctl->args.n_given > (ctl_has_option(ctl, OPT_YES) ? 1u : 0u))
-		return ctl_usage_error(ctl, "only 'backups on' changes the settings", NULL);
 	if (ctl_has_option(ctl, OPT_ENCRYPT_TO) && ctl_has_option(ctl, OPT_NO_ENCRYPTION))
 		return ctl_usage_error(ctl, "use either --encrypt-to or --no-encryption", NULL);
 	if (ctl_has_option(ctl, OPT_WITH_HISTORY) && ctl_has_option(ctl, OPT_NO_HISTORY))

@@ -125,11 +125,6 @@ static int set_limits(struct ctl *ctl)
 	uint64_t keep_s = 0, bytes_max = 0;
 	int status;
 
-	if (ctl->args.n_operands > 1)
-		return ctl_usage_error(
-		        ctl,
-		        "history set does not take a DIR: the limits apply to the whole history",
-		        NULL);
 	if (keep == NULL && !ctl_has_option(ctl, OPT_BYTES))
 		return ctl_usage_error(ctl, "history set needs --keep, --bytes or both", NULL);
 	if (ctl_take_number(ctl, OPT_KEEP, &keep_s) != CTL_DONE ||
@@ -250,8 +245,9 @@ static int set_dir_mode(struct ctl *ctl, const char *dir, enum past_mode mode)
 	return CTL_DONE;
 }
 
-static int set_mode(struct ctl *ctl, enum past_mode mode)
+static int set_mode(struct ctl *ctl)
 {
+	const enum past_mode mode = (enum past_mode)ctl_find_subcommand(&ctl->args)->variant;
 	char dir[FS_PATH_BYTES_MAX + 1];
 	int status = ctl_take_folder(ctl, 1, dir);
 
@@ -379,26 +375,26 @@ static int print_summary(struct ctl *ctl)
 
 /* ---- the command ---- */
 
-static int history_run(struct ctl *ctl)
+static int forget_versions(struct ctl *ctl)
 {
-	const char *verb = ctl->args.n_operands > 0 ? ctl->args.operands[0] : NULL;
-
-	if (verb != NULL && strcmp(verb, "set") == 0)
-		return set_limits(ctl);
-	if (ctl_has_option(ctl, OPT_KEEP) || ctl_has_option(ctl, OPT_BYTES))
-		return ctl_usage_error(ctl, "--keep and --bytes only work with 'history set'",
-		                       NULL);
-	if (verb != NULL && strcmp(verb, "forget") == 0)
-		return ctl_destroy(ctl, 1, false);
-	if (verb == NULL)
-		return print_summary(ctl);
-	for (enum past_mode mode = PAST_INHERIT; mode <= PAST_OFF; mode++)
-		if (strcmp(verb, past_mode_name(mode)) == 0)
-			return set_mode(ctl, mode);
-	return ctl_usage_error(
-	        ctl, "the subcommand of history must be on, metadata, off, inherit, set or forget",
-	        verb);
+	return ctl_destroy(ctl, 1, false);
 }
+
+static const struct ctl_subcommand rows[] = {
+        {"on", set_mode, 0, 1, {OPERAND_KEY}, .variant = PAST_ON},
+        {"metadata", set_mode, 0, 1, {OPERAND_KEY}, .variant = PAST_METADATA},
+        {"off", set_mode, 0, 1, {OPERAND_KEY}, .variant = PAST_OFF},
+        {"inherit", set_mode, 0, 1, {OPERAND_KEY}, .variant = PAST_INHERIT},
+        {"set", set_limits, 0, 0, {OPERAND_KEY}, .options = CTL_OPTION_LIST(OPT_KEEP, OPT_BYTES), .too_many = "history set does not take a DIR: the limits apply to the whole history"},
+        {"forget", forget_versions, 0, 1, .kinds = {OPERAND_KEY}},
+        {0},
+};
+
+static const struct ctl_subcommands subcommands = {
+        .rows = rows,
+        .unknown = "the subcommand of history must be on, metadata, off, inherit, set or forget",
+        .foreign_option = "--keep and --bytes only work with 'history set'",
+};
 
 static const struct ctl_option options[] = {
         OPTION_PERIOD(OPT_KEEP, "TIME", 1, PAST_KEEP_S_MAX,
@@ -444,6 +440,7 @@ const struct ctl_command cmd_history = {
         .operands_max = 2,
         .options = options,
         .offers_commands = true,
-        .run = history_run,
+        .subcommands = &subcommands,
+        .run = print_summary,
         .leaves_session_empty = true,
 };

@@ -85,26 +85,32 @@ static int change_snapshot(struct ctl *ctl, enum fs_op_kind kind, const char *na
 	return CTL_DONE;
 }
 
-static int snapshot_run(struct ctl *ctl)
+static int create_or_delete(struct ctl *ctl)
 {
-	const char *verb = ctl->args.operands[0], *name = ctl->args.operands[1];
-	const bool creates = strcmp(verb, "create") == 0, lists = strcmp(verb, "list") == 0;
+	const enum fs_op_kind kind = (enum fs_op_kind)ctl_find_subcommand(&ctl->args)->variant;
+	const char *name = ctl->args.operands[1];
+	const bool is_valid = kind == FS_OP_PAST_NAME ? when_is_name(fs_str_of(name)) : strlen(name) <= PAST_NAME_BYTES_MAX;
 
-	if (!creates && !lists && strcmp(verb, "delete") != 0)
-		return ctl_usage_error(
-		        ctl, "the subcommand of snapshot must be create, list or delete", verb);
-	if (lists != (name == NULL))
-		return ctl_usage_error(ctl, lists ? "too many arguments" : "missing NAME", NULL);
-	if (lists)
-		return list_snapshots(ctl);
-	if (creates ? !when_is_name(fs_str_of(name)) : strlen(name) > PAST_NAME_BYTES_MAX)
+	if (!is_valid)
 		return ctl_error(ctl, CTL_USAGE,
 		                 "'%s' is not a valid snapshot name. A name must start with a "
 		                 "letter, consist of at most %u letters, digits, '.', '_' and '-', "
 		                 "and not be 'now', 'today' or 'yesterday'",
 		                 name, PAST_NAME_BYTES_MAX);
-	return change_snapshot(ctl, creates ? FS_OP_PAST_NAME : FS_OP_PAST_UNNAME, name);
+	return change_snapshot(ctl, kind, name);
 }
+
+static const struct ctl_subcommand rows[] = {
+        {"create", create_or_delete, 1, 1, .variant = FS_OP_PAST_NAME, .too_few = "missing NAME"},
+        {"list", list_snapshots, .operands_max = 0},
+        {"delete", create_or_delete, 1, 1, {OPERAND_SNAPSHOT}, .variant = FS_OP_PAST_UNNAME, .too_few = "missing NAME"},
+        {0},
+};
+
+static const struct ctl_subcommands subcommands = {
+        .rows = rows,
+        .unknown = "the subcommand of snapshot must be create, list or delete",
+};
 
 static const char details[] =
         "  raftctl snapshot create before-upgrade\n"
@@ -126,7 +132,7 @@ const struct ctl_command cmd_snapshot = {
         .details = details,
         .operands_min = 1,
         .operands_max = 2,
-        .run = snapshot_run,
+        .subcommands = &subcommands,
         .leaves_session_empty = true,
         .has_no_dash_operands = true,
 };

@@ -61,6 +61,20 @@ static const char details[] =
         "Exit codes: 0 done; 1 failed; 2 wrong usage, or the host is not set up; 3 the nodes did\n"
         "not respond in time; 4 permission denied.\n";
 
+static const struct ctl_subcommand rows[] = {
+        {"on", .owns_all_options = true, .variant = BACKUPS_ON},
+        {"off", .variant = BACKUPS_OFF},
+        {"now", .variant = BACKUPS_NOW},
+        {0},
+};
+
+static const struct ctl_subcommands subcommands = {
+        .rows = rows,
+        .unknown = "the argument must be on, off or now",
+        .foreign_option = "only 'backups on' changes the settings",
+        .checks_options_last = true,
+};
+
 const struct ctl_command cmd_backups = {
         .name = "backups",
         .operands = "[on|off|now]",
@@ -71,4 +85,5 @@ const struct ctl_command cmd_backups = {
         .options = options,
         .offline = true,
         .has_no_dash_operands = true,
+        .subcommands = &subcommands,
 };

@@ -8,9 +8,7 @@
 #include "../keys/calls/take_key.h"
 #include "rollout.h"
 
-enum verb { STATUS, WAIT, RETRY, URGENT, FORGET, VERBS };
-
-static const char *const verbs[VERBS] = {"status", "wait", "retry", "urgent", "forget"};
+enum verb { STATUS, WAIT, RETRY, URGENT, FORGET };
 
 static void print_hosts(struct ctl *ctl, const struct sync_summary *s)
 {
@@ -134,42 +132,17 @@ static int steer_rollout(struct rollout_wait *w, enum verb verb, char *key)
 	return status;
 }
 
-static int take_operands(struct ctl *ctl, enum verb *verb, char key[FS_PATH_BYTES_MAX + 1])
-{
-	const size_t n = ctl->args.n_operands;
-	size_t key_at = 0;
-	int status;
-
-	for (enum verb v = 0; n > 0 && v < VERBS; v++) {
-		if (strcmp(ctl->args.operands[0], verbs[v]) == 0) {
-			*verb = v;
-			key_at = 1;
-		}
-	}
-	if (key_at == 0 && n > 1)
-		return ctl_usage_error(
-		        ctl, "the subcommand must be status, wait, retry, urgent or forget",
-		        ctl->args.operands[0]);
-	if (*verb != STATUS && n < (*verb == FORGET ? 3 : 2))
-		return ctl_usage_error(ctl, "too few arguments", NULL);
-	if (*verb != FORGET && n > 2)
-		return ctl_usage_error(ctl, "too many arguments", NULL);
-	if (*verb != WAIT && ctl_has_option(ctl, OPT_WAIT_TIMEOUT))
-		return ctl_usage_error(ctl, "--wait-timeout can only be used with 'rollout wait'",
-		                       NULL);
-	status = ctl_take_folder(ctl, key_at, key);
-	if (status == CTL_DONE && *verb > WAIT && key[0] == '\0')
-		return ctl_usage_error(ctl, "KEY must be a synced directory", NULL);
-	return status;
-}
 
 static int rollout_run(struct ctl *ctl)
 {
+	const struct ctl_subcommand *sub = ctl_find_subcommand(&ctl->args);
+	const enum verb verb = sub != NULL ? (enum verb)sub->variant : STATUS;
 	char key[FS_PATH_BYTES_MAX + 1] = "";
-	enum verb verb = STATUS;
 	struct rollout_wait w;
-	int status = take_operands(ctl, &verb, key);
+	int status = ctl_take_folder(ctl, sub != NULL ? 1 : 0, key);
 
+	if (status == CTL_DONE && verb > WAIT && key[0] == '\0')
+		return ctl_usage_error(ctl, "KEY must be a synced directory", NULL);
 	if (status != CTL_DONE || (status = rollout_wait_begin(&w, ctl)) != CTL_DONE)
 		return status;
 	status = rollout_find(ctl, key, verb == WAIT, &w.all);
@@ -183,6 +156,23 @@ static int rollout_run(struct ctl *ctl)
 	sync_summaries_free(&w.all);
 	return status;
 }
+
+static const struct ctl_subcommand rows[] = {
+        {"status", rollout_run, 0, 1, {OPERAND_KEY}, .variant = STATUS},
+        {"wait", rollout_run, 1, 1, .variant = WAIT, .options = CTL_OPTION_LIST(OPT_WAIT_TIMEOUT)},
+        {"retry", rollout_run, 1, 1, .variant = RETRY},
+        {"urgent", rollout_run, 1, 1, {OPERAND_KEY}, .variant = URGENT},
+        {"forget", rollout_run, 2, CTL_OPERANDS_MAX, {OPERAND_KEY}, .variant = FORGET},
+        {0},
+};
+
+static const struct ctl_subcommands subcommands = {
+        .rows = rows,
+        .unknown = "the subcommand must be status, wait, retry, urgent or forget",
+        .foreign_option = "--wait-timeout can only be used with 'rollout wait'",
+        .checks_options_last = true,
+        .takes_lone_operand = true,
+};
 
 static const struct ctl_option options[] = {
         ROLLOUT_OPTION_TIMEOUT,
@@ -222,6 +212,7 @@ const struct ctl_command cmd_rollout = {
         .details = details,
         .options = options,
         .operands_max = CTL_OPERANDS_MAX,
+        .subcommands = &subcommands,
         .run = rollout_run,
         .has_no_dash_operands = true,
 };
