@@ -3,42 +3,16 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/magic.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 #include "../base/clock.h"
 #include "../base/fsdir.h"
 #include "../base/mem.h"
 #include "../model/acl.h"
-
-#define LINKS_MAX 40u /* the maximum number of symbolic links to follow, as in Linux */
-
-/* Follow symbolic links in the last component of `path`. Store the resulting path, which need not exist, in `target`,
- * and its directory in `dir`. Returns false for a link in /proc, because such a link refers to an open file and not to
- * a path. */
-static bool find_target(const char *path, char target[PATH_MAX], char dir[PATH_MAX])
-{
-	int len = snprintf(target, PATH_MAX, "%s", path);
-
-	for (unsigned i = 0; i < LINKS_MAX && len < PATH_MAX; i++) {
-		char next[PATH_MAX] = "";
-		struct statfs fs;
-
-		if (fsdir_parent(target, dir) != 0 || statfs(dir, &fs) != 0 ||
-		    fs.f_type == PROC_SUPER_MAGIC)
-			return false;
-		if (readlink(target, next, sizeof(next) - 1) < 0)
-			return true;
-		len = next[0] == '/' ? snprintf(target, PATH_MAX, "%s", next)
-		                     : snprintf(target, PATH_MAX, "%s/%s", dir, next);
-	}
-	return false;
-}
 
 static bool is_replaceable(const char *path, const struct statx *st)
 {
@@ -92,7 +66,7 @@ static int open_replacement(struct archive_file *f, const char *path)
 	int fd;
 
 	if ((exists ? !is_replaceable(path, &st) : errno != ENOENT) ||
-	    !find_target(path, f->target, dir))
+	    !fsdir_follow_links(path, f->target, dir))
 		return -EPERM;
 	fd = create_temporary(f, dir, exists ? 0600 : 0666);
 	if (fd < 0 || !exists || copy_attributes(path, &st, fd))

@@ -6,10 +6,12 @@
 #include <fcntl.h>
 #include <libgen.h>
 #include <stdbool.h>
+#include <linux/magic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 #include "clock.h"
 #include "files.h"
@@ -77,6 +79,34 @@ FILE *fsdir_new_file(const char *path, char temporary[PATH_MAX], struct rfs_err 
 	if (fd < 0)
 		(void)rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
 	return fd >= 0 ? fdopen(fd, "w") : NULL;
+}
+
+#define LINKS_MAX 40u /* the maximum number of symbolic links to follow, as in Linux */
+
+bool fsdir_follow_links(const char *path, char target[PATH_MAX], char dir[PATH_MAX])
+{
+	int len = snprintf(target, PATH_MAX, "%s", path);
+
+	for (unsigned i = 0; i < LINKS_MAX && len < PATH_MAX; i++) {
+		char next[PATH_MAX] = "";
+		struct statfs fs;
+
+		if (fsdir_parent(target, dir) != 0 || statfs(dir, &fs) != 0 ||
+		    fs.f_type == PROC_SUPER_MAGIC)
+			return false;
+		if (readlink(target, next, sizeof(next) - 1) < 0)
+			return true;
+		len = next[0] == '/' ? snprintf(target, PATH_MAX, "%s", next)
+		                     : snprintf(target, PATH_MAX, "%s/%s", dir, next);
+	}
+	return false;
+}
+
+bool fsdir_names_open_file(const char *path)
+{
+	char target[PATH_MAX], dir[PATH_MAX];
+
+	return access(path, F_OK) == 0 && !fsdir_follow_links(path, target, dir);
 }
 
 FILE *fsdir_new_unnamed(const char *path, char temporary[PATH_MAX], struct rfs_err *err)

@@ -22,6 +22,12 @@ int fsdir_make_temporary(const char *prefix, char path[PATH_MAX], struct rfs_err
 
 /* Get the path of the parent directory of `path`. Error: -ENAMETOOLONG. */
 int fsdir_parent(const char *path, char parent[PATH_MAX]);
+/* Follow symbolic links in the last component of `path`. Store the resulting path, which need not exist, in `target`,
+ * and its directory in `dir`. Returns false for a link in /proc, because such a link refers to an open file and not to
+ * a path. */
+bool fsdir_follow_links(const char *path, char target[PATH_MAX], char dir[PATH_MAX]);
+/* Whether `path` is a link to an open file, as /dev/stdout is. A rename over such a path would replace the link. */
+bool fsdir_names_open_file(const char *path);
 
 int fsdir_sync(const char *path); /* returns 0 or -errno */
 int fsdir_sync_parent(const char *path, struct rfs_err *err);

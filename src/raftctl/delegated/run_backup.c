@@ -3,6 +3,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../../base/fsdir.h"
 #include "../core/backup_options.h"
 #include "../core/confirm.h"
 #include "../core/output.h"
@@ -106,6 +107,10 @@ static int make_backup(struct ctl *ctl, const struct buf *recipients)
 	if (is_file && lstat(path, &st) == 0 && S_ISDIR(st.st_mode))
 		return ctl_error(ctl, CTL_NO,
 		                 "no backup was made: %s: Is a directory. Name the file to write",
+		                 path);
+	if (is_file && (fsdir_names_open_file(path) || (lstat(path, &st) == 0 && S_ISCHR(st.st_mode))))
+		return ctl_error(ctl, CTL_NO,
+		                 "no backup was made: %s is a device or an open file, and would be replaced. Use - for standard output",
 		                 path);
 	/* Catch signals, so that an interrupted backup can remove its unfinished file. */
 	if (is_file)

@@ -25,7 +25,8 @@ static int write_file( const struct cluster_value *v, const char *file,
 {
 	char temporary[CONFIG_PATH_MAX];
 	struct stat old;
-	bool there = stat(file, &old) == 0, replace = !there || S_ISREG(old.st_mode);
+	const bool there = stat(file, &old) == 0;
+	const bool replace = !there || (S_ISREG(old.st_mode) && !fsdir_names_open_file(file));
 	mode_t mask = umask(0);
 	FILE *f = replace ? fsdir_new_unnamed(file, temporary, err) : fopen(file, "we");
 	int rc;

@@ -38,3 +38,15 @@ def test_a_killed_download_leaves_no_local_file(env):
             done = subprocess.run(["strace", "-f", "-o", os.devnull, "-e", "inject=fsync:signal=KILL", program("raftctl"),
                                    "--cluster", cluster.toml, *args, env.dir / "out/file"], capture_output=True, timeout=slow(30))
             equal((done.returncode, os.listdir(env.dir / "out")), (-signal.SIGKILL, []), f"the result of {args[0]}")
+
+
+def test_a_download_does_not_replace_a_link_to_standard_output(env):
+    link, out = env.dir / "stdout", env.dir / "out"
+    link.symlink_to("/proc/self/fd/1")
+    with env.cluster(n=1) as cluster:
+        cluster.ctl("set", "key", "blue")
+        for args, expected in (["get", "key", "--out"], (0, "blue")), (["backup"], (1, "")):
+            with out.open("w") as file:
+                done = subprocess.run([program("raftctl"), "--cluster", cluster.toml, *args, link], stdout=file,
+                                      stderr=subprocess.DEVNULL, timeout=slow(30))
+            equal((link.is_symlink(), done.returncode, out.read_text()), (True, *expected), f"the result of {args[0]}")
