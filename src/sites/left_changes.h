@@ -1,16 +1,18 @@
-/* Preserves the changes that only this host's node has, before `raftctl rejoin` replaces the node's data. The node
- * itself counts these changes and saves them in a backup (src/replica/splits/fencing.h). */
+/* Finds the changes that only this host's node had, in the data that `raftctl rejoin` has moved aside. */
 #ifndef RFS_SITES_LEFT_CHANGES_H
 #define RFS_SITES_LEFT_CHANGES_H
 
-#include "../host/state/host.h"
+#include "../datadir/paths.h"
+#include "../host/state/host_machine.h"
 
-/* Ask this host's node to stop serving and to accept the takeover by the new site. Then wait until this host's node has
- * saved its unmerged changes, and the new site has recorded them. `contact` is the address of a node at the new
- * site. */
-int left_changes_secure(const struct host *h, const char *contact, struct rfs_err *err);
-/* Check whether the node's old data, which the latest `raftctl rejoin` moved aside, has changes that the cluster is
- * missing. If so, list the affected files, and print the command that merges the changes. */
-void left_changes_print(const struct host *h);
+struct left_changes {
+	enum { LEFT_NOTHING, LEFT_UNCOUNTED, LEFT_SAVED } kind;
+	/* LEFT_UNCOUNTED: the node's old directory, which may have changes. LEFT_SAVED: the backup that has them. */
+	char path[DATADIR_PATH_MAX];
+	struct split_changes changes; /* only with LEFT_SAVED */
+};
+
+/* Examine the data of the latest rejoin. This also gives the backup the name on which scripts rely. */
+void left_changes_find(const struct host *h, struct left_changes *found);
 
 #endif

@@ -13,9 +13,10 @@
 #include "../base/clock.h"
 #include "../base/network/listen.h"
 #include "../base/process/subprocess.h"
-#include "../raftctl/core/output.h"
+
 #include "../host/state/host.h"
 #include "../host/programs/host_options.h"
+#include "../model/shown.h"
 #include "../process/process.h"
 
 /* `raftctl drill` needs free space of COPIES times the size of the standby's data: one part for a backup of the data,
@@ -61,6 +62,7 @@ int private_copy_prepare(struct private_copy *c, const char *mount, uint64_t byt
 		(void)name_file(c, "mount", c->mount);
 	c->has_own_mount_point = access(c->mount, F_OK) != 0;
 	(void)name_file(c, "backup", c->backup);
+	(void)name_file(c, "log", c->log);
 	(void)name_file(c, "data/" HOST_CLUSTER_FILE, c->cluster_file);
 	return check_room(c, COPIES * bytes + reserve_bytes, err);
 }
@@ -105,7 +107,7 @@ static _Noreturn void become_init(const struct private_copy *c, char *const argv
 
 static int spawn_init(struct private_copy *c, struct rfs_err *err)
 {
-	char raftctl[PROCESS_PATH_MAX], path[PRIVATE_PATH_MAX], data[PRIVATE_PATH_MAX];
+	char raftctl[PROCESS_PATH_MAX], data[PRIVATE_PATH_MAX];
 	char address[32], name[32];
 	char *const argv[] = {raftctl,     "init",       "--foreground",
 	                      "--restore", c->backup,    "--data-dir",
@@ -114,11 +116,11 @@ static int spawn_init(struct private_copy *c, struct rfs_err *err)
 	                      name,        "--api-port", "0",
 	                      "--metrics", "off",        "--no-backups",
 	                      "--yes",     NULL};
-	const int log = open(name_file(c, "log", path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	const int log = open(c->log, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	pid_t pid;
 
 	if (log < 0)
-		return host_errno(err, "create", path);
+		return host_errno(err, "create", c->log);
 	process_find_program("raftctl", raftctl);
 	(void)name_file(c, "data", data);
 	(void)snprintf(address, sizeof(address), "127.0.0.1:%u", choose_port());
@@ -151,20 +153,6 @@ static bool is_ready(const struct private_copy *c)
 	       h.state == HOST_READY;
 }
 
-static int explain_early_end(const struct private_copy *c, struct rfs_err *err)
-{
-	char path[PRIVATE_PATH_MAX], line[1024];
-	FILE *log = fopen(name_file(c, "log", path), "re");
-
-	while (log != NULL && fgets(line, sizeof(line), log) != NULL)
-		(void)fprintf(stderr, "  %s", line);
-	if (log != NULL)
-		(void)fclose(log);
-	return rfs_err_set(
-	        err, -ECHILD,
-	        "the temporary copy of the cluster did not start. Its messages are above");
-}
-
 /* Test a write by updating the timestamps of the mount's root directory. Unlike creating a file, that cannot fail
  * because of a full quota or an existing name. */
 static int check_write(const struct private_copy *c, struct rfs_err *err)
@@ -179,16 +167,19 @@ static int check_write(const struct private_copy *c, struct rfs_err *err)
 	               : host_errno(err, "write to", c->mount);
 }
 
-int private_copy_start(struct private_copy *c, struct ctl *ctl, struct rfs_err *err)
+int private_copy_start(struct private_copy *c, struct cluster *idle, struct rfs_err *err)
 {
 	if (spawn_init(c, err) != 0)
 		return err->code;
 	while (!is_ready(c)) {
 		if (host_check_interrupt(err) != 0)
 			return err->code;
-		if (!private_copy_runs(c))
-			return explain_early_end(c, err);
-		cluster_turn(ctl->cluster, POLL_MS);
+		c->has_failed = !private_copy_runs(c);
+		if (c->has_failed)
+			return rfs_err_set(err, -ECHILD,
+			                   "the temporary copy of the cluster did not start. Its "
+			                   "messages are above");
+		cluster_turn(idle, POLL_MS);
 	}
 	(void)unlink(c->backup);
 	return check_write(c, err);

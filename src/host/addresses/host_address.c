@@ -10,7 +10,7 @@
 #include "../../config/page_address.h"
 #include "../../tls/host_files.h"
 #include "../../cluster/local/node_at.h"
-#include "host_clone.h"
+
 #include "host_nat.h"
 
 #define HOST_ADDRESS_MAX 128u /* what a configuration in the log can store */
@@ -73,7 +73,7 @@ void host_set_node(struct host *h, const struct config_node *node)
 
 int host_apply_address_options(const struct host *h, struct config_node *node, struct rfs_err *err)
 {
-	struct address_options given = {host_option(h, OPT_LISTEN), host_option(h, OPT_ADVERTISE)};
+	struct address_options given = {h->choices.listen, h->choices.advertise};
 
 	if (given.advertise != NULL && strcmp(given.advertise, "off") == 0) {
 		config_set_announced(node, config_listen_host(node), config_listen_port(node));
@@ -93,14 +93,14 @@ int host_check_name(const struct host *h, struct rfs_err *err)
 	if (listen_check_name(config_listen_host(&node), err) != 0)
 		return rfs_err_prefix(err, "--listen");
 	if (node.listen_port != 0 && listen_probe(node.host) == -EHOSTUNREACH)
-		host_print_step("warning: this host cannot look up the name %s. The other hosts must "
+		dialog_report(h->dialog, "warning: this host cannot look up the name %s. The other hosts must "
 		                "be able to",
 		                node.host);
 	if (listen_is_temporary(config_listen_host(&node)) || listen_is_temporary(node.host))
-		host_print_step("warning: the node's IPv6 address is a temporary one. The node fails "
+		dialog_report(h->dialog, "warning: the node's IPv6 address is a temporary one. The node fails "
 		                "when the kernel drops it");
 	else if (listen_is_deprecated(config_listen_host(&node)) || listen_is_deprecated(node.host))
-		host_print_step("warning: the node's IPv6 address is deprecated. The node fails if "
+		dialog_report(h->dialog, "warning: the node's IPv6 address is deprecated. The node fails if "
 		                "the kernel drops it");
 	return 0;
 }
@@ -112,7 +112,7 @@ int host_check_listen(const struct host *h, struct rfs_err *err)
 	const int rc = listen_try(config_listen_host(&node), config_listen_port(&node), &why);
 
 	if (rc == 0 && listen_probe(config_listen_host(&node)) == -EADDRNOTAVAIL)
-		host_print_step("warning: this host does not have the address %s now. The node "
+		dialog_report(h->dialog, "warning: this host does not have the address %s now. The node "
 		                "works only while it does",
 		                config_listen_host(&node));
 	if (rc == 0)
@@ -122,7 +122,7 @@ int host_check_listen(const struct host *h, struct rfs_err *err)
 	                  "ADDRESS:PORT",
 	                  node.listen_port != 0 ? h->listen : h->address,
 	                  rc == -EADDRNOTAVAIL ? "this host does not have that address" : why.msg);
-	if (rc == -EADDRNOTAVAIL && node.listen_port == 0 && host_option(h, OPT_LISTEN) != NULL)
+	if (rc == -EADDRNOTAVAIL && node.listen_port == 0 && h->choices.listen != NULL)
 		host_nat_explain_listen(h, err);
 	return rc;
 }
@@ -141,29 +141,13 @@ int host_check_address_unused(const struct host *h, struct rfs_err *err)
 	if (config_absolute(host_data_path(h, HOST_TLS_DIR, path), cfg.tls.managed, NULL) != 0 ||
 	    config_tls_load_managed(&cfg, &(struct rfs_err){0}) != 0)
 		return 0;
-	other = connection_find_node_at(&cfg, &h->ctl->args.target.tls, &node, ASK_MS);
+	other = connection_find_node_at(&cfg, &h->choices.tls, &node, ASK_MS);
 	if (other == 0 || other == h->id)
 		return host_check_interrupt(err);
 	return rfs_err_set(err, -EADDRINUSE,
 	                   "node %llu answers at %s, so this host's node cannot have that address. "
 	                   "Give --%s an address that leads to this host",
 	                   ull(other), h->address, node.listen_port != 0 ? "advertise" : "listen");
-}
-
-int host_check_unmoved(const struct host *h, struct rfs_err *err)
-{
-	const struct config_node node = host_get_node(h);
-
-	if (host_has_node(h) && host_check_not_clone(h, err) != 0)
-		return err->code;
-	if (!host_has_node(h) || listen_probe(config_listen_host(&node)) == 0)
-		return 0;
-	return rfs_err_set(
-	        err, -EADDRNOTAVAIL,
-	        "nothing was changed, because this host does not have the node's address "
-	        "%s. The node's data is not affected. If the address has changed, run: "
-	        "raftctl move",
-	        config_listen_host(&node));
 }
 
 static bool is_free_for_api(const struct config_node *node, uint64_t port)
@@ -177,11 +161,11 @@ int host_choose_api_port(struct host *h, struct rfs_err *err)
 	const struct config_node node = host_get_node(h);
 	uint64_t port = config_listen_port(&node);
 
-	if (host_option(h, OPT_API_PORT) == NULL) {
+	if (h->choices.api_port == NULL) {
 		port = port == HOST_DEFAULT_PORT ? HOST_DEFAULT_API_PORT : port + API_PORT_DISTANCE;
 		while (port < UINT16_MAX && !is_free_for_api(&node, port))
 			port++;
-	} else if (ctl_args_number(&h->ctl->args, OPT_API_PORT, &port, err) != 0) {
+	} else if (host_parse_number("--api-port", h->choices.api_port, 0, UINT16_MAX, &port, err) != 0) {
 		return err->code;
 	}
 	if (port != 0 && !is_free_for_api(&node, port))
@@ -209,7 +193,7 @@ void host_print_etcdctl(const struct host *h)
 	else
 		config_api_address(node, address);
 	tls = host_data_path(h, HOST_TLS_DIR, path);
-	host_print_step("for etcdctl: export ETCDCTL_ENDPOINTS='https://%s' "
+	dialog_report(h->dialog, "for etcdctl: export ETCDCTL_ENDPOINTS='https://%s' "
 	                "ETCDCTL_CACERT=%s/" HOST_CA_FILE " ETCDCTL_CERT=%s/" HOST_CERT_FILE
 	                " ETCDCTL_KEY=%s/" HOST_KEY_FILE,
 	                address, tls, tls, tls);

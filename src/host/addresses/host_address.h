@@ -27,9 +27,6 @@ int host_check_listen(const struct host *h, struct rfs_err *err);
 /* Check that no other node responds at the address that this host's node announces. Needs the host's certificate, but
  * no cluster file. Error: -EADDRINUSE. */
 int host_check_address_unused(const struct host *h, struct rfs_err *err);
-/* Check that this host is not a clone of a running machine, and that it still has the address that its node listens on.
- * A host without a node always passes. */
-int host_check_unmoved(const struct host *h, struct rfs_err *err);
 /* Set h->api_port to the value of --api-port, or choose a free port. */
 int host_choose_api_port(struct host *h, struct rfs_err *err);
 /* Print a shell command that exports the address and the certificate for etcdctl. Prints nothing unless this host's

@@ -5,12 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "../../base/clock.h"
+
 #include "../../base/log.h"
 #include "../../cluster/mount_list.h"
-#include "../state/host_cluster.h"
-#include "../state/host_mount_point.h"
 #include "../state/host_offer.h"
+#include "host_address.h"
 
 /* How long to wait for the nodes' status. It is shorter than --timeout, so that a host can leave a dead cluster
  * quickly. */
@@ -22,7 +21,7 @@
 
 /* Find out whether another machine runs a mount with this host's certificate. This machine may itself have additional
  * mounts with that certificate. Those have this machine's host name but a different mount point, and are ignored. */
-static enum host_original find_other_mount(const struct host *h, struct ctl *client,
+static enum host_original find_other_mount(const struct host *h, struct cluster *c,
                                            const struct survey *s)
 {
 	char hostname[WIRE_AUTHOR_BYTES] = "";
@@ -30,7 +29,7 @@ static enum host_original find_other_mount(const struct host *h, struct ctl *cli
 	size_t n = 0;
 
 	(void)gethostname(hostname, sizeof(hostname) - 1);
-	mount_list_fetch(client->cluster, s, &mounts);
+	mount_list_fetch(c, s, &mounts);
 	for (size_t i = 0; i < mounts.n; i++) {
 		const struct wire_mount *m = &mounts.at[i];
 
@@ -38,25 +37,25 @@ static enum host_original find_other_mount(const struct host *h, struct ctl *cli
 		     (strcmp(m->hostname, hostname) != 0 || strcmp(m->mount_point, h->mount) == 0);
 	}
 	free(mounts.at);
-	return n > 1 || (n == 1 && host_probe_mount(h) != 0) ? HOST_ORIGINAL_HEARD
-	                                                     : HOST_ORIGINAL_NONE;
+	return n > 1 || (n == 1 && !h->machine->has_mount(h, false)) ? HOST_ORIGINAL_HEARD
+	                                                             : HOST_ORIGINAL_NONE;
 }
 
 /* ---- the checks ---- */
 
 static enum host_original ask_nodes(const struct host *h)
 {
-	struct ctl *client = host_connect(h, NULL);
+	struct cluster *c = host_connect(h, NULL);
 	enum host_original found;
 	const struct survey *s;
 
 	/* Without a client, the nodes cannot be queried. It is safe to assume that this host is not a clone, because
 	 * its commands cannot reach the cluster either. */
-	if (client == NULL)
+	if (c == NULL)
 		return HOST_ORIGINAL_NONE;
-	s = cluster_survey(client->cluster, ASK_MS, GRACE_MS);
-	found = host_has_node(h) ? host_find_original(h, s) : find_other_mount(h, client, s);
-	ctl_free_second(h->ctl, client);
+	s = cluster_survey(c, ASK_MS, GRACE_MS);
+	found = host_has_node(h) ? host_find_original(h, s) : find_other_mount(h, c, s);
+	host_disconnect(h, c);
 	return found;
 }
 
@@ -79,38 +78,51 @@ int host_refuse_clone(const struct host *h, struct rfs_err *err)
 	return host_offer_leave(h, h, "--clone", err);
 }
 
-static bool confirm_original(const struct host *h, enum host_original found)
+bool host_confirm_original(const struct host *h, enum host_original found)
 {
-	const uint64_t end_ms = clock_mono_ms() + MOUNT_HEARD_MS;
+	const uint64_t deadline_ms = machine_now_ms(h) + MOUNT_HEARD_MS;
 
-	for (bool is_last = false;
-	     found == HOST_ORIGINAL_HEARD && !is_last && !interrupts_pending();) {
-		uv_sleep(POLL_MS);
-		is_last = clock_mono_ms() >= end_ms;
+	while (found == HOST_ORIGINAL_HEARD && machine_pause(h, POLL_MS, deadline_ms))
 		found = ask_nodes(h);
-	}
 	return found != HOST_ORIGINAL_NONE;
 }
 
 int host_check_not_clone(const struct host *h, struct rfs_err *err)
 {
-	const bool is_clone = (host_has_node(h) && host_node_failure(h, NULL) == -ENOTUNIQ) ||
-	                      confirm_original(h, ask_nodes(h));
+	const bool is_clone =
+	        (host_has_node(h) && h->machine->probe_node(h).failure.code == -ENOTUNIQ) ||
+	        host_confirm_original(h, ask_nodes(h));
 
-	if (host_check_interrupt(err) != 0)
+	if (machine_check_interrupt(h, err) != 0)
 		return err->code;
 	return is_clone ? host_refuse_clone(h, err) : 0;
 }
 
+int host_check_unmoved(const struct host *h, struct rfs_err *err)
+{
+	const struct config_node node = host_get_node(h);
+
+	if (host_has_node(h) && host_check_not_clone(h, err) != 0)
+		return err->code;
+	if (!host_has_node(h) || h->machine->probe_address(config_listen_host(&node)) == 0)
+		return 0;
+	return rfs_err_set(
+	        err, -EADDRNOTAVAIL,
+	        "nothing was changed, because this host does not have the node's address "
+	        "%s. The node's data is not affected. If the address has changed, run: "
+	        "raftctl move",
+	        config_listen_host(&node));
+}
+
 int host_check_not_original(const struct host *h, struct rfs_err *err)
 {
-	struct ctl *client = host_has_node(h) ? host_connect(h, NULL) : NULL;
+	struct cluster *c = host_has_node(h) ? host_connect(h, NULL) : NULL;
 	bool is_original;
 
-	if (client == NULL)
+	if (c == NULL)
 		return 0;
-	is_original = host_is_original(h, cluster_survey(client->cluster, ASK_MS, GRACE_MS));
-	ctl_free_second(h->ctl, client);
+	is_original = host_is_original(h, cluster_survey(c, ASK_MS, GRACE_MS));
+	host_disconnect(h, c);
 	if (!is_original)
 		return 0;
 	return rfs_err_set(err, -EBUSY,
@@ -122,5 +134,5 @@ int host_check_not_original(const struct host *h, struct rfs_err *err)
 
 bool host_has_original(const struct host *h, const struct survey *s)
 {
-	return confirm_original(h, host_find_original(h, s));
+	return host_confirm_original(h, host_find_original(h, s));
 }

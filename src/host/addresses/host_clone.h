@@ -6,9 +6,10 @@
 #ifndef RFS_HOST_ADDRESSES_HOST_CLONE_H
 #define RFS_HOST_ADDRESSES_HOST_CLONE_H
 
-#include "../../raftctl/core/survey.h"
-#include "../state/host.h"
+#include "../state/host_cluster.h"
 
+/* If `found` is not conclusive, ask the nodes again until it is. Returns whether this host is a clone. */
+bool host_confirm_original(const struct host *h, enum host_original found);
 /* Whether the nodes' status replies in `s` show that another machine runs this host's node, so that this host is a
  * clone. If the replies are not conclusive, the nodes are queried again. */
 bool host_has_original(const struct host *h, const struct survey *s);
@@ -19,6 +20,10 @@ bool host_has_original(const struct host *h, const struct survey *s);
  * exited for that reason, since the original may just be restarting. A host without a node is a clone if another
  * machine runs a mount with the same key. */
 int host_check_not_clone(const struct host *h, struct rfs_err *err);
+
+/* Check that this host is not a clone of a running machine, and that it still has the address that its node listens on.
+ * A host without a node always passes. */
+int host_check_unmoved(const struct host *h, struct rfs_err *err);
 
 /* Ask the nodes, and fail with -EBUSY if this machine runs the node that the cluster really uses. That keeps `leave
  * --clone` from being run on the original. */

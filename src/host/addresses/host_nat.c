@@ -7,45 +7,15 @@
 #include "../../tls/host_files.h"
 #include "../state/host_offer.h"
 
-/* Whether the command line contains a token, which must not be printed. */
-static bool has_token_operand(const struct ctl_args *args)
-{
-	return strcmp(args->command->name, "join") == 0 && args->n_operands > 1 &&
-	       strcmp(args->operands[1], "-") != 0;
-}
-
-/* Append the user's original command line, changed to have `--advertise announced`. A join token is replaced by the
- * word TOKEN, because the output may go to a log. */
-static void put_command(const struct host *h, const char *announced, bool keeps_listen,
-                        struct shell_line *command)
-{
-	const struct ctl_args *args = &h->ctl->args;
-
-	SHELL_ADD(command, "raftctl", args->command->name);
-	for (size_t i = 0; i < args->n_operands; i++) {
-		const char *word = args->operands[i];
-
-		SHELL_ADD(command, i == 1 && has_token_operand(args) ? "TOKEN" : word);
-	}
-	SHELL_ADD(command, "--advertise", announced);
-	for (const struct ctl_given *o = args->given; o < args->given + args->n_given; o++)
-		if (o->option->id != OPT_ADVERTISE && (keeps_listen || o->option->id != OPT_LISTEN))
-			SHELL_ADD(command, shell_format("--%s", option_name(o->option->id)).text,
-			          o->value[0] != '\0' ? o->value : NULL);
-	if (args->target.data_dir != NULL)
-		SHELL_ADD(command, "--data-dir", args->target.data_dir);
-}
-
 static void add_advice(const struct host *h, const char *condition, const char *announced,
                        bool keeps_listen, struct rfs_err *err)
 {
+	const struct host_caller *caller = h->caller;
 	const struct rfs_err cause = *err;
-	struct shell_line command = {0};
 
-	put_command(h, announced, keeps_listen, &command);
-	(void)host_offer(h, command, err);
+	(void)host_offer(h, caller->repeat_behind_nat(caller->ctx, announced, keeps_listen), err);
 	(void)rfs_err_set(err, cause.code, "%s. %s, run%s:", cause.msg, condition,
-	                  has_token_operand(&h->ctl->args) ? " this with the same token" : "");
+	                  caller->hides_token ? " this with the same token" : "");
 }
 
 void host_nat_explain_listen(const struct host *h, struct rfs_err *err)

@@ -1,5 +1,5 @@
 /* Adds advice to the error of a failed init, join or move if the cause may be that a host is behind NAT. The functions
- * may put a corrected command into h->next_command, which is printed below the error. */
+ * may offer a corrected command (host_offer.h). */
 #ifndef RFS_HOST_ADDRESSES_HOST_NAT_H
 #define RFS_HOST_ADDRESSES_HOST_NAT_H
 

@@ -57,7 +57,7 @@ static void find_free_port(struct config_node *node)
 
 static int choose_page(const struct host *h, struct config_node *node, struct rfs_err *err)
 {
-	const char *given = host_option(h, OPT_METRICS);
+	const char *given = h->choices.metrics;
 
 	*node = host_get_node(h);
 	config_default_page(node);
@@ -84,7 +84,7 @@ int host_check_page(const struct host *h, struct rfs_err *err)
 {
 	struct config_node node;
 
-	return host_option(h, OPT_METRICS) != NULL ? choose_page(h, &node, err) : 0;
+	return h->choices.metrics != NULL ? choose_page(h, &node, err) : 0;
 }
 
 int host_put_page_settings(const struct host *h, struct buf *text, struct rfs_err *err)
@@ -109,8 +109,8 @@ void host_print_page(const struct host *h)
 	if (node == NULL || node->metrics_port == 0)
 		return;
 	config_page_address(node, address);
-	host_print_step("the status page is at http://%s/%s", address,
-	                config_host_is_loopback(node->metrics_host)
-	                        ? " (reachable only from this host)"
-	                        : "");
+	dialog_report(h->dialog, "the status page is at http://%s/%s", address,
+	              config_host_is_loopback(node->metrics_host)
+	                      ? " (reachable only from this host)"
+	                      : "");
 }

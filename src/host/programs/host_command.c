@@ -1,4 +1,4 @@
-/* What all commands for this host do: find and lock the host, and handle signals. */
+/* What all commands for this host do: find and lock the host. */
 #include "host_command.h"
 
 #include <errno.h>
@@ -6,10 +6,9 @@
 #include <poll.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/stat.h>
+
 #include <unistd.h>
 #include "../../base/clock.h"
-#include "../../raftctl/core/offer.h"
 #include "host_lost_settings.h"
 #include "host_options.h"
 #include "../state/host_offer.h"
@@ -20,62 +19,6 @@
 #define PROBE_EVERY_MS 10
 
 static int lock_fd = -1;
-
-static int print_error_with_command(const struct host *h, const struct rfs_err *err)
-{
-	struct buf text = {0};
-	int status;
-
-	shell_put_explanation(&text, err->msg);
-	status = ctl_error(h->ctl, ctl_exit_of(err->code), "%s", (const char *)text.data);
-	(void)fputs((const char *)h->next_command->data, stderr);
-	buf_free(&text);
-	return status;
-}
-
-int host_run_command(struct ctl *ctl, int (*command)(struct host *h, struct rfs_err *err))
-{
-	const struct ctl_args *args = &ctl->args;
-	struct buf next_command = {0};
-	struct host h = {.ctl = ctl, .next_command = &next_command};
-	struct rfs_err err = {0};
-	int status;
-
-	if (ctl->shell != NULL)
-		return ctl_error(ctl, CTL_USAGE, "%s does not work in 'raftctl shell'",
-		                 args->command->name);
-	if (host_option(&h, OPT_FOREGROUND) != NULL)
-		(void)dup2(STDOUT_FILENO, STDERR_FILENO);
-	if (args->target.file != args->target.data_dir || args->target.n_endpoints > 0 ||
-	    args->json)
-		return ctl_error(ctl, CTL_USAGE,
-		                 "%s does not work with --cluster, --endpoint or --json. To "
-		                 "specify this host's data directory, use --data-dir DIR",
-		                 args->command->name);
-	(void)setvbuf(stdout, NULL, _IOLBF, 0);
-	(void)umask(022); /* the node's user must be able to enter directories created here */
-	interrupts_catch_stop_signals();
-	if (command(&h, &err) == 0) {
-		host_copy_settings(&h);
-		status = CTL_DONE;
-	} else if (err.code == -ECANCELED && err.msg[0] == '\0') {
-		status = CTL_NO;
-	} else if (next_command.len > 0) {
-		status = print_error_with_command(&h, &err);
-	} else {
-		status = ctl_print_failure(ctl, &err);
-	}
-	buf_free(&next_command);
-	return status;
-}
-
-int host_check_consent(int status, struct rfs_err *err)
-{
-	if (status == CTL_DONE)
-		return 0;
-	*err = (struct rfs_err){.code = -ECANCELED};
-	return err->code;
-}
 
 /* Commands take the lock in exclusive mode. `raftctl doctor` briefly takes it in shared mode, to check whether a
  * command is running. So retry as long as the lock is only held in shared mode. */
@@ -114,7 +57,7 @@ void host_unlock(void)
 
 int host_find(struct host *h, struct rfs_err *err)
 {
-	const char *given = h->ctl->args.target.data_dir;
+	const char *given = h->choices.data_dir;
 	char dir[HOST_DIR_BYTES] = HOST_DEFAULT_DATA_DIR;
 	int rc;
 
@@ -169,8 +112,7 @@ static const char *explain_token(const struct host *h)
 
 void host_print_start_command(const struct host *h)
 {
-	offer_print(stdout, build_start_command(h).text, "to start this host, run%s",
-	            explain_token(h));
+	host_suggest(h, build_start_command(h).text, "to start this host, run%s", explain_token(h));
 }
 
 int host_open_ready(struct host *h, struct rfs_err *err)

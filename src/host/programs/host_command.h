@@ -4,9 +4,6 @@
 
 #include "../state/host.h"
 
-/* Run a command that manages this host, such as init or leave. Calls `command` with an empty struct host, prints its
- * error if it fails, and returns an exit code. */
-int host_run_command(struct ctl *ctl, int (*command)(struct host *h, struct rfs_err *err));
 /* Lock the data directory against other commands, until host_unlock() is called or the process exits. */
 int host_lock(const struct host *h, struct rfs_err *err);
 void host_unlock(void);
@@ -23,9 +20,5 @@ int host_open_ready(struct host *h, struct rfs_err *err);
 
 /* For a stopped host that uses --foreground, print the command that starts it. */
 void host_print_start_command(const struct host *h);
-
-/* Convert the result of ctl_confirm() to 0 or -ECANCELED. The error has no message, because ctl_confirm()
- * has already printed one. */
-int host_check_consent(int status, struct rfs_err *err);
 
 #endif

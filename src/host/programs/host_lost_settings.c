@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/shell_line.h"
-#include "../../base/shell_line.h"
+#include "../../backup/backup_plan.h"
 #include "../../tls/host_files.h"
 #include "../../tls/issue.h"
 #include "host_options.h"
@@ -77,7 +77,7 @@ int host_put_copy_back(const struct host *h, const char *name, struct rfs_err *e
 		return -ENOENT;
 	rc = host_write_file(path, text, err);
 	if (rc == 0)
-		host_print_step("restored %s from its copy", path);
+		dialog_report(h->dialog, "restored %s from its copy", path);
 	free(text);
 	return rc;
 }
@@ -192,7 +192,13 @@ static enum host_loss recall_host(struct host *h, const char *dir, const struct 
 enum host_loss host_find_loss(struct host *h, const char *data_dir)
 {
 	struct host unit = {.data_dir = HOST_DEFAULT_DATA_DIR};
-	struct host found = {.ctl = h->ctl, .mount = HOST_DEFAULT_MOUNT, .foreground = true};
+	struct host found = {.choices = h->choices,
+	                     .dialog = h->dialog,
+	                     .timeout_ms = h->timeout_ms,
+	                     .ctl = h->ctl,
+	                     .machine = h->machine,
+	                     .mount = HOST_DEFAULT_MOUNT,
+	                     .foreground = true};
 	const bool has_unit = read_mount_unit(&unit);
 	char dir[HOST_DIR_BYTES], path[PATH_MAX];
 	struct rfs_err ignored = {0};
@@ -202,6 +208,7 @@ enum host_loss host_find_loss(struct host *h, const char *data_dir)
 	if (host_resolve_dir("", data_dir != NULL ? data_dir : unit.data_dir, dir, &ignored) != 0)
 		return HOST_LOST_NOTHING;
 	memcpy(found.data_dir, dir, sizeof(dir));
+
 	if (has_unit && strcmp(unit.data_dir, dir) == 0) {
 		memcpy(found.mount, unit.mount, sizeof(unit.mount));
 		found.foreground = false;

@@ -61,7 +61,7 @@ int host_resolve_dir(const char *option, const char *path, char dir[HOST_DIR_BYT
 static int parse_dirs(struct host *h, struct rfs_err *err)
 {
 	static const char *const own[] = {HOST_TLS_DIR, HOST_NODES_DIR, HOST_SAVED_DIR};
-	const char *data_dir = h->ctl->args.target.data_dir, *mount = host_option(h, OPT_MOUNT);
+	const char *data_dir = h->choices.data_dir, *mount = h->choices.mount;
 	char path[PATH_MAX];
 	bool overlap;
 
@@ -86,7 +86,7 @@ static int parse_dirs(struct host *h, struct rfs_err *err)
 
 static int parse_name(struct host *h, struct rfs_err *err)
 {
-	const char *name = host_option(h, OPT_NAME);
+	const char *name = h->choices.name;
 	char hostname[HOST_NAME_MAX + 1] = "";
 
 	if (name == NULL) {
@@ -106,10 +106,10 @@ int host_parse_options(struct host *h, struct rfs_err *err)
 {
 	struct config_node node = host_get_node(h);
 
-	h->foreground = host_option(h, OPT_FOREGROUND) != NULL;
-	h->is_mount_only = host_option(h, OPT_MOUNT_ONLY) != NULL;
+	h->foreground = h->choices.foreground;
+	h->is_mount_only = h->choices.mount_only;
 	h->runner = h->foreground ? host_children : host_services;
-	if (ctl_args_number(&h->ctl->args, OPT_ID, &h->id, err) != 0 ||
+	if (host_parse_number("--id", h->choices.id, 1, INT32_MAX, &h->id, err) != 0 ||
 	    host_apply_address_options(h, &node, err) != 0)
 		return err->code;
 	host_set_node(h, &node);
@@ -124,21 +124,21 @@ static const char *listen_address_of(const struct host *h)
 /* Returns the option that contradicts the record, or NULL. */
 static const char *find_other_option(const struct host *h, const struct host *saved)
 {
-	if (h->ctl->args.target.data_dir != NULL && strcmp(h->data_dir, saved->data_dir) != 0)
+	if (h->choices.data_dir != NULL && strcmp(h->data_dir, saved->data_dir) != 0)
 		return "--data-dir";
-	if (host_option(h, OPT_MOUNT) != NULL && strcmp(h->mount, saved->mount) != 0)
+	if (h->choices.mount != NULL && strcmp(h->mount, saved->mount) != 0)
 		return "--mount";
-	if (host_option(h, OPT_ADVERTISE) != NULL && host_has_node(h) &&
+	if (h->choices.advertise != NULL && host_has_node(h) &&
 	    strcmp(h->address, saved->address) != 0)
 		return "--advertise";
-	if (host_option(h, OPT_LISTEN) != NULL &&
+	if (h->choices.listen != NULL &&
 	    strcmp(listen_address_of(h), listen_address_of(saved)) != 0)
 		return "--listen";
 	if (h->id != 0 && h->id != saved->id)
 		return "--id";
 	if (h->is_mount_only == host_has_node(saved))
 		return "--mount-only";
-	if (host_option(h, OPT_CLUSTER_NAME) != NULL && strcmp(h->cluster, saved->cluster) != 0)
+	if (h->choices.cluster != NULL && strcmp(h->cluster, saved->cluster) != 0)
 		return "--cluster-name";
 	return NULL;
 }
@@ -147,10 +147,10 @@ static const char *find_other_option(const struct host *h, const struct host *sa
  * without --restore, or with the address of another node. */
 static bool is_same_command(const struct host *h, const struct host *saved)
 {
-	const char *command = h->ctl->args.command->name;
+	const bool joins = host_origin_of(h).kind == ORIGIN_JOIN;
 
-	if (h->foreground && saved->state == HOST_READY && host_option(h, OPT_RESTORE) == NULL)
-		return strncmp(saved->origin, command, strlen(command)) == 0;
+	if (h->foreground && saved->state == HOST_READY && h->choices.backup == NULL)
+		return joins == (host_origin_of(saved).kind == ORIGIN_JOIN);
 	return strcmp(h->origin, saved->origin) == 0;
 }
 

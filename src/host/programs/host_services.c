@@ -8,7 +8,6 @@
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "../../base/shell_line.h"
-#include "../../base/shell_line.h"
 #include "../../process/process.h"
 #include "host_runner.h"
 
@@ -180,7 +179,7 @@ static int install_service(const struct host *h, enum host_program program, stru
 	if (rc != 0 || host_systemctl("enable", unit, NULL, err) != 0) /* also reloads all units */
 		return err->code;
 	(void)fsdir_sync(HOST_UNITS_DIR "/multi-user.target.wants");
-	host_print_step("enabled %s", unit);
+	dialog_report(h->dialog, "enabled %s", unit);
 	return 0;
 }
 

@@ -13,7 +13,7 @@ static void control_units(const struct host *h, const char *verb, const char *un
 	struct rfs_err err = {0};
 
 	if (!h->foreground && host_systemctl(verb, units, option, &err) != 0)
-		host_print_step("warning: %s", err.msg);
+		dialog_report(h->dialog, "warning: %s", err.msg);
 }
 
 void host_sync_start(const struct host *h)

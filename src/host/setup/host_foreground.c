@@ -242,12 +242,12 @@ static void restart_if_ended(const struct host *h, enum host_program program)
 	if (!supervisor_is_due(&supervisor, program) ||
 	    (program == HOST_MOUNT && must_delay_mount(h)))
 		return;
-	host_print_step("%s; starting it again", why.msg);
+	dialog_report(h->dialog, "%s; starting it again", why.msg);
 	if (start_child(h, program, &err) != 0)
-		host_print_step("%s", err.msg);
+		dialog_report(h->dialog, "%s", err.msg);
 }
 
-static void kill_mount_if_silent(void)
+static void kill_mount_if_silent(const struct host *h)
 {
 	is_mount_watched |= manager.is_alive;
 	silent_ticks = manager.is_alive ? 0 : silent_ticks + 1;
@@ -255,7 +255,7 @@ static void kill_mount_if_silent(void)
 	if (!is_mount_watched || silent_ticks != WATCHDOG_MS / TICK_MS ||
 	    supervisor.children[HOST_MOUNT].pid == 0)
 		return;
-	host_print_step("raftfs has hung for %u s; killing it", WATCHDOG_MS / 1000);
+	dialog_report(h->dialog, "raftfs has hung for %u s; killing it", WATCHDOG_MS / 1000);
 	supervisor_signal(&supervisor, HOST_MOUNT, SIGKILL);
 }
 
@@ -269,7 +269,7 @@ static int finish_leaving(struct host *h, struct rfs_err *err)
 	    (saved.state != HOST_READY &&
 	     (host_note_leaving(h, err) != 0 || host_delete_files(&saved, err) != 0)))
 		return err->code;
-	host_print_step("this host has left cluster %s", h->cluster);
+	dialog_report(h->dialog, "this host has left cluster %s", h->cluster);
 	return 0;
 }
 
@@ -299,11 +299,11 @@ int host_supervise(struct host *h, int listener, struct rfs_err *err)
 		restart_if_ended(h, HOST_NODE);
 		restart_if_ended(h, HOST_MOUNT);
 		if (n == 0)
-			kill_mount_if_silent();
+			kill_mount_if_silent(h);
 		host_backup_start_if_due(h);
 	}
 	stop_children(h);
 	(void)unlink(host_data_path(h, HOST_CONTROL_SOCKET, path));
-	host_print_step("stopped; the data stays in %s", h->data_dir);
+	dialog_report(h->dialog, "stopped; the data stays in %s", h->data_dir);
 	return 0;
 }

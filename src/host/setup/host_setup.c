@@ -1,4 +1,4 @@
-/* The steps of init and join, and how they are undone.
+/* The steps of init and join, and how a failure or `raftctl leave` undoes them.
  *
  * Two files show how far an earlier run has come:
  *
@@ -9,13 +9,13 @@
 #include "host_setup.h"
 
 #include <errno.h>
-#include <stdlib.h>
+
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
+#include "../../base/check.h"
 #include "../../base/no_room.h"
 #include "../../tls/host_files.h"
-#include "../../raftctl/admin/cmd_token.h"
-#include "../../raftctl/core/survey.h"
 #include "../addresses/host_address.h"
 #include "../backups/host_backups.h"
 #include "../state/host_cluster.h"
@@ -29,15 +29,13 @@
 #include "../programs/host_options.h"
 #include "../programs/host_runner.h"
 #include "../programs/host_sync.h"
-#include "../state/host_wait.h"
+#include "../procedures/join.h"
+#include "../procedures/wait.h"
 #include "../state/old_data.h"
 
 #define REVOKED_TEXT                                                                               \
 	"the cluster has revoked this host's certificate, and a host that is set up uses no "      \
 	"token. To join again, first run 'raftctl leave'; 'raftctl doctor' prints all steps"
-
-#define ADD_WITNESS "to add a witness, which only votes and gets no data"
-#define ADD_NODE    "to add another host as a full node, which gets all data"
 
 struct attempt {
 	struct host *host;
@@ -45,8 +43,7 @@ struct attempt {
 	bool has_record;      /* an earlier run has written the host's record */
 	bool is_continued;    /* an earlier run has also written the cluster file */
 	bool has_certificate; /* `create_keys` has succeeded */
-	bool may_be_member;   /* `add_node` has begun */
-	bool has_started_mount;
+	struct join join;
 	bool is_in_use; /* programs may have written to the mount */
 	int listener;         /* the control socket, with --foreground */
 };
@@ -69,11 +66,11 @@ static int leave_lost_cluster(struct host *h, struct host *saved, struct rfs_err
 	    host_delete_files(saved, err) != 0)
 		return err->code;
 	host_unlock();
-	host_print_step("left cluster %s, which does not answer, and kept its files as %s/*.left-*",
+	dialog_report(h->dialog, "left cluster %s, which does not answer, and kept its files as %s/*.left-*",
 	                saved->cluster, saved->data_dir);
-	if (h->ctl->args.target.data_dir == NULL)
+	if (h->choices.data_dir == NULL)
 		memcpy(h->data_dir, saved->data_dir, sizeof(h->data_dir));
-	if (host_option(h, OPT_MOUNT) == NULL)
+	if (h->choices.mount == NULL)
 		memcpy(h->mount, saved->mount, sizeof(h->mount));
 	return 0;
 }
@@ -157,9 +154,9 @@ static int create_files(struct attempt *a, struct rfs_err *err)
 	a->has_certificate = rc == 0;
 	if (rc != 0 || host_save(h, err) != 0 || host_write_cluster_file(h, err) != 0)
 		return err->code;
-	host_print_step("wrote %s", host_config_path(h, HOST_CLUSTER_FILE, path));
+	dialog_report(h->dialog, "wrote %s", host_config_path(h, HOST_CLUSTER_FILE, path));
 	if (h->api_port != 0)
-		host_print_step("the node serves etcd's API on port %u", h->api_port);
+		dialog_report(h->dialog, "the node serves etcd's API on port %u", h->api_port);
 	return host_check_interrupt(err);
 }
 
@@ -169,11 +166,38 @@ static int prepare_runner(struct attempt *a, struct rfs_err *err)
 		return host_install_services(a->host, err);
 	a->listener = host_control_listen(a->host, err);
 	if (a->host->state == HOST_READY && is_no_room(a->listener)) {
-		host_print_step("warning: %s; trying again until there is room", err->msg);
+		dialog_report(a->host->dialog, "warning: %s; trying again until there is room", err->msg);
 		*err = (struct rfs_err){0};
 		return 0;
 	}
 	return a->listener < 0 ? a->listener : 0;
+}
+
+/* If the root directory of the cluster's files still belongs to root, change its owner to the user of this process. */
+static int take_top_directory(const struct host *h, struct rfs_err *err)
+{
+	const struct fs_op op = {
+	        .kind = FS_OP_SETATTR,
+	        .ino = FS_ROOT_INO,
+	        .attr = {.valid = FS_SET_UID | FS_SET_GID, .uid = geteuid(), .gid = getegid()}};
+	struct cluster *c = host_connect(h, err);
+	struct cluster_call change = {0};
+	struct fs_result top;
+	int rc;
+
+	if (c == NULL)
+		return err->code;
+	rc = cluster_ask(c, &(struct fs_op){.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO}, &top);
+	if (rc == 0 && top.attr.uid == 0 && top.attr.gid == 0) {
+		cluster_send(c, &change, &op);
+		client_set_source(change.req, &(struct change_source){0});  /* the history names no program */
+		rc = cluster_wait(c, &change);
+		cluster_call_end(&change);
+	}
+	host_disconnect(h, c);
+	return rc == 0 ? 0
+	               : rfs_err_set(err, rc, "cannot give the top directory to user %u: %s",
+	                             op.attr.uid, rfs_strerror(rc));
 }
 
 static int run_steps(struct attempt *a, struct rfs_err *err)
@@ -184,18 +208,10 @@ static int run_steps(struct attempt *a, struct rfs_err *err)
 	if (host_create_mount_point(h, err) != 0 ||
 	    (!a->is_continued && create_files(a, err) != 0) ||
 	    (host_has_node(h) && setup->contact != NULL && host_check_address_unused(h, err) != 0) ||
-	    (setup->create_data != NULL && setup->create_data(h, err) != 0) ||
-	    prepare_runner(a, err) != 0 ||
-	    (host_has_node(h) && host_start(h, HOST_NODE, err) != 0))
+	    (setup->create_data != NULL && setup->create_data(h, setup->ctx, err) != 0) || prepare_runner(a, err) != 0)
 		return err->code;
-	a->has_started_mount = !h->is_witness;
-	if (host_start(h, HOST_MOUNT, err) != 0)
-		return err->code;
-	/* Adding the node comes last, because the cluster depends on a node that votes. */
-	a->may_be_member = host_has_node(h) && setup->add_node != NULL;
-	if ((a->may_be_member && setup->add_node(h, setup->ctx, err) != 0) ||
-	    (host_has_node(h) && host_wait_for_vote(h, err) != 0) ||
-	    (setup->is_empty && geteuid() != 0 && host_take_top_directory(h, err) != 0) ||
+	a->join = (struct join){.adds_node = setup->contact != NULL, .replaced = setup->replaced, .now_s = time(NULL)};
+	if (join_start(h, &a->join, err) != 0 || (setup->is_empty && geteuid() != 0 && take_top_directory(h, err) != 0) ||
 	    host_wait_for_fresh_mount(h, err) != 0)
 		return err->code;
 	a->is_in_use = true;
@@ -204,68 +220,12 @@ static int run_steps(struct attempt *a, struct rfs_err *err)
 	return host_save(h, err);
 }
 
-/* The files of an existing cluster or of a backup keep their owners. */
-static void explain_foreign_top(const struct host *h)
-{
-	if (geteuid() != 0 && access(h->mount, W_OK) != 0 && errno == EACCES)
-		host_print_step("user %u may not create files in the top directory. To get a "
-		                "directory of this user, run: raftctl set DIR/KEY VALUE",
-		                (unsigned)geteuid());
-}
-
-/* Whether the cluster has two voters, and would accept a witness as the third. */
-static bool lacks_witness(struct ctl *client)
-{
-	const struct wire_status *st = survey_membership(host_survey(client));
-	unsigned voters = 0;
-
-	for (size_t i = 0; st != NULL && i < st->n_members; i++) {
-		if (st->members[i].is_witness)
-			return false;
-		voters += !st->members[i].learner;
-	}
-	return voters == 2 && st->protocol_version >= FS_VERSION_0_4;
-}
-
-/* Print the join command for the next host. An error here does not fail the setup. Scripts rely on that command
- * being the last line. A witness's join command looks the same, so it is not printed. */
-static void print_next_commands(const struct host *h)
-{
-	const char *wanted = getenv("RAFTFS_PRINT_TOKEN"); // NOLINT(concurrency-mt-unsafe)
-	struct rfs_err err = {0};
-	struct ctl *client = host_connect(h, &err);
-	const bool prints_tokens = client != NULL && (wanted == NULL || strcmp(wanted, "1") == 0);
-	char command[CTL_JOIN_COMMAND_BYTES];
-
-	if (client != NULL && lacks_witness(client))
-		host_print_step(ADD_WITNESS ", run: raftctl token create --role witness");
-	if (prints_tokens && ctl_create_join_command(client, command) == CTL_DONE) {
-		host_print_step(ADD_NODE ", run this command on that host within a day:");
-		host_print_step("%s", command);
-	} else {
-		host_print_step(ADD_NODE ", run: raftctl token create");
-	}
-	ctl_free_second(h->ctl, client);
-}
-
 /* ---- undoing ---- */
-
-/* Whether the cluster can commit the removal of this host's node while that node is stopped. A voter may be needed for
- * the majority, and a learner that receives data may become a voter at any moment. */
-static bool can_stop_node_early(const struct host *h)
-{
-	struct host_view view;
-
-	return host_view_node(h, h->id, &view, &(struct rfs_err){0}) == 0 && view.has_leader &&
-	       view.is_settled && !view.is_voter && view.applied == 0;
-}
 
 /* Make sure that the cluster does not know this host. */
 static int withdraw_host(const struct attempt *a, struct rfs_err *err)
 {
 	char key[PATH_MAX];
-	bool stops_node;
-	int rc;
 
 	if (a->setup->withdraw == NULL ||
 	    access(host_data_path(a->host, HOST_TLS_DIR "/" HOST_KEY_FILE, key), F_OK) != 0)
@@ -274,19 +234,7 @@ static int withdraw_host(const struct attempt *a, struct rfs_err *err)
 		return rfs_err_set(err, RFS_EUNKNOWN,
 		                   "the token may already be marked as used, and then works only "
 		                   "with this host's key");
-	/* A running mount or node would report that its certificate is revoked. */
-	if (a->has_started_mount)
-		(void)host_control(a->host, RUNNER_STOP, HOST_MOUNT, &(struct rfs_err){0});
-	stops_node = a->may_be_member && can_stop_node_early(a->host);
-	if (stops_node)
-		(void)host_control(a->host, RUNNER_STOP, HOST_NODE, &(struct rfs_err){0});
-	rc = host_begin_node_user(a->host, err);
-	if (rc == 0)
-		rc = a->setup->withdraw(a->host, a->setup->ctx, err);
-	host_end_node_user();
-	if (rc != 0 && stops_node)
-		(void)host_control(a->host, RUNNER_START, HOST_NODE, &(struct rfs_err){0});
-	return rc;
+	return join_withdraw(a->host, &a->join, err, a->setup->withdraw, a->setup->ctx);
 }
 
 static void undo_steps(const struct attempt *a)
@@ -296,24 +244,22 @@ static void undo_steps(const struct attempt *a)
 	const bool must_stay = a->is_continued || a->is_in_use;
 	bool is_withdrawn = !must_stay && withdraw_host(a, &why) == 0;
 
-	if (must_stay || (a->may_be_member && !is_withdrawn)) {
+	if (must_stay || (a->join.may_be_member && !is_withdrawn)) {
 		if (h->foreground)
 			(void)host_control(h, RUNNER_REMOVE, HOST_NODE, &err);
-		else if (a->has_started_mount)
+		else if (a->join.has_started_mount)
 			(void)host_control(h, RUNNER_START, HOST_MOUNT, &err);
-		host_print_step(
-		        "undid nothing, because the cluster may depend on this host. Repeat "
+		dialog_report(h->dialog, "undid nothing, because the cluster may depend on this host. Repeat "
 		        "the command to finish it, or run: raftctl leave");
 	} else if (host_control(h, RUNNER_REMOVE, HOST_NODE, &err) != 0 ||
 	           (is_withdrawn ? host_delete_files(h, &err) : host_delete_data(h, &err)) != 0) {
-		host_print_step("cannot undo the setup of this host: %s. To try again: raftctl "
+		dialog_report(h->dialog, "cannot undo the setup of this host: %s. To try again: raftctl "
 		                "leave --force",
 		                err.msg);
 	} else if (is_withdrawn) {
-		host_print_step("undid all steps on this host; the command can be repeated");
+		dialog_report(h->dialog, "undid all steps on this host; the command can be repeated");
 	} else {
-		host_print_step(
-		        "undid all steps, but kept this host's key for the next attempt: %s",
+		dialog_report(h->dialog, "undid all steps, but kept this host's key for the next attempt: %s",
 		        why.msg);
 	}
 }
@@ -325,12 +271,12 @@ static int finish_setup(struct attempt *a, struct rfs_err *err)
 	const struct host *h = a->host;
 
 	if (a->is_continued)
-		host_print_step("continuing an unfinished '%s'", host_origin_command(h).text);
+		dialog_report(h->dialog, "continuing an unfinished '%s'", host_origin_command(h).text);
 	else if (create_record(a, err) != 0)
 		return err->code;
 	if (run_steps(a, err) != 0) {
 		if (a->has_certificate && a->setup->explain_failure != NULL)
-			a->setup->explain_failure(h, a->setup->ctx, err);
+			a->setup->explain_failure(h, a->join.is_added, a->setup->ctx, err);
 		undo_steps(a);
 		return err->code;
 	}
@@ -338,20 +284,7 @@ static int finish_setup(struct attempt *a, struct rfs_err *err)
 	host_unlock();
 	host_print_page(h);
 	host_print_etcdctl(h);
-	if (a->setup->add_node != NULL && host_has_node(h))
-		host_print_verdict(h);
-	if (!host_has_data(h))
-		old_data_print(h);
-	if (h->is_witness) {
-		host_print_step("ready: this host is the witness of cluster %s", h->cluster);
-		return 0;
-	}
-	host_print_step("ready: %s is the directory of cluster %s", h->mount, h->cluster);
-	explain_foreign_top(h);
-	if (host_is_standby(h))
-		host_print_step("this host is a standby. To rehearse a takeover, run: raftctl drill");
-	else if (host_has_node(h))
-		print_next_commands(h);
+	h->caller->on_set_up(h->caller->ctx, h);
 	return 0;
 }
 
@@ -372,17 +305,17 @@ static int start_again(struct attempt *a, struct rfs_err *err)
 		host_unlock();
 	host_print_page(h);
 	host_print_etcdctl(h);
-	host_print_step("this host already belongs to cluster %s; starting it %s%s", h->cluster,
+	dialog_report(h->dialog, "this host already belongs to cluster %s; starting it %s%s", h->cluster,
 	                h->is_witness ? "as a witness" : "with the mount at ",
 	                h->is_witness ? "" : h->mount);
 	if (a->setup->contact != NULL && host_has_node(h))
-		host_print_step("to join another or a restored cluster, first run: raftctl leave");
+		dialog_report(h->dialog, "to join another or a restored cluster, first run: raftctl leave");
 	if (!host_is_revoked(h))
 		return 0;
 	/* The programs must run all the same, to notice if the cluster accepts this host again. */
 	if (!h->foreground)
 		return rfs_err_set(err, RFS_EIDENTITY, REVOKED_TEXT);
-	host_print_step("warning: " REVOKED_TEXT);
+	dialog_report(h->dialog, "warning: " REVOKED_TEXT);
 	return 0;
 }
 
@@ -405,4 +338,29 @@ int host_set_up(struct host *h, const struct host_setup *setup, struct rfs_err *
 		return err->code;
 	host_sync_start(h);
 	return h->foreground ? host_supervise(h, a.listener, err) : 0;
+}
+
+int host_take_down(const struct host *h, bool is_clone, struct rfs_err *err)
+{
+	rfs_check(h->state == HOST_REMOVED || h->state == HOST_ABANDONED);
+	host_sync_stop(h);
+	host_backups_remove(h);
+	if (host_control(h, RUNNER_REMOVE, HOST_NODE, err) != 0)
+		return err->code;
+	if (h->is_witness)
+		dialog_report(h->dialog, "stopped the witness");
+	else
+		dialog_report(h->dialog, "unmounted %s%s", h->mount,
+		                host_has_node(h) ? ", and stopped the node" : "");
+	if (host_delete_files(h, err) != 0)
+		return err->code;
+	if (h->state == HOST_REMOVED)
+		dialog_report(h->dialog, "deleted the data and the keys in %s", h->data_dir);
+	else
+		dialog_report(h->dialog, "kept the data and the keys as %s/*.left-*; delete them when you "
+		                "no longer need them, and 'raftctl split' lists nothing",
+		                h->data_dir);
+	if (!is_clone) /* backups with its name may be those of the original */
+		old_data_print(h);
+	return 0;
 }

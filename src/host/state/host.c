@@ -1,20 +1,22 @@
-/* What all parts of this folder use: options, messages, paths and files. */
+/* What all parts of this folder use: choices, errors, paths and files. */
 #include "host.h"
 
 #include <dirent.h>
 #include <errno.h>
-#include <stdarg.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/fsdir.h"
+#include "../../base/log.h"
 #include "../../datadir/paths.h"
 
-/* ---- options and messages ---- */
+/* ---- choices and errors ---- */
 
-const char *host_option(const struct host *h, enum option_id id)
+int host_parse_number(const char *option, const char *text, uint64_t min, uint64_t max, uint64_t *out, struct rfs_err *err)
 {
-	return ctl_args_option(&h->ctl->args, id);
+	if (text == NULL || (text_to_number(text, out) && *out >= min && *out <= max))
+		return 0;
+	return rfs_err_set(err, RFS_ECONFIG, "%s %s: must be a whole number from %llu to %llu", option, text, ull(min), ull(max));
 }
 
 void host_mount_options(const struct host *h, char options[HOST_OPTIONS_BYTES])
@@ -28,19 +30,18 @@ void host_mount_options(const struct host *h, char options[HOST_OPTIONS_BYTES])
 		               h->data_dir);
 }
 
-void host_print_step(const char *fmt, ...)
-{
-	va_list ap;
-
-	va_start(ap, fmt);
-	text_vprint(stdout, fmt, ap);
-	va_end(ap);
-	(void)putchar('\n');
-}
-
 int host_check_interrupt(struct rfs_err *err)
 {
 	return interrupts_pending() ? rfs_err_set(err, -EINTR, "interrupted") : 0;
+}
+
+int host_take_answer(const struct host *h, int rc, struct rfs_err *err)
+{
+	if (rc == 0)
+		return 0;
+	dialog_warn(h->dialog, "nothing was changed");
+	*err = (struct rfs_err){.code = -ECANCELED};
+	return err->code;
 }
 
 int host_errno(struct rfs_err *err, const char *verb, const char *path)

@@ -1,16 +1,32 @@
-/* Sets up this host and takes care of it: the parts that the commands init, join, leave, rebuild
- * and upgrade share. host_layout.h names the files and units. This header has the host itself, and
- * what all parts use: options, messages, paths and files.
+/* A host is a machine that `raftctl init` or `raftctl join` has set up: it has a certificate, a mount, and usually a
+ * node. This folder sets hosts up, changes them, and takes them down again.
  *
- * Each command is a series of steps, and each step can be repeated. So a command that was killed
- * continues when it is typed again. All functions block. Those with `err` return 0 or a negative
- * code: RFS_ECONFIG for wrong options, and -EINTR after Ctrl-C. */
+ * Each command is a series of steps, and each step can be repeated. So a command that was killed continues when it is
+ * typed again. A command first finds and locks its host (programs/host_command.h), then checks, and only then changes
+ * something. The folders, from the bottom up:
+ *
+ *   state/       this struct and its file host.json; host_layout.h names the files and units; host_machine.h is the
+ *                table through which procedures reach their machine; host_cluster.h asks and changes the cluster
+ *   addresses/   chooses and checks the node's addresses, and detects clones
+ *   procedures/  the order of checks, requests and waits in join, rebuild, leave, move and the changes of members. They
+ *                have no clock, file or process of their own, so the simulator runs them too (tests/sim/machines.c)
+ *   programs/    the data directory, and the node and the mount as systemd services or as children
+ *   backups/     the daily backups
+ *   setup/       the whole commands on this machine, and host_local.h, the real machine
+ *
+ * ../sites/ has the procedures for a second site. Nothing here prints: messages and questions go to host.dialog.
+ *
+ * All functions block. Those with `err` return 0 or a negative code: RFS_ECONFIG for a wrong choice, -EINTR after
+ * Ctrl-C, and -ECANCELED if the user declines. */
 #ifndef RFS_HOST_STATE_HOST_H
 #define RFS_HOST_STATE_HOST_H
 
 #include <limits.h>
+#include <stdio.h>
+#include "../../base/text.h"
+#include "../../cluster/local/connection.h"
 #include "../../roster/roster.h"
-#include "../../raftctl/core/ctl.h"
+#include "../../status/catch_up.h"
 #include "host_layout.h"
 
 #define HOST_DIR_BYTES         1024
@@ -37,6 +53,30 @@ enum runner_action {
 	RUNNER_HAND_OVER, /* start the installed raftfs, and wait until it has taken the mount over */
 };
 
+/* What the user has chosen, as it was typed; NULL: the default. Each value is checked where it is used. */
+struct host_choices {
+	const char *data_dir, *mount, *name, *cluster, *id;
+	const char *listen, *advertise, *api_port, *metrics;
+	const char *backup; /* that `init` restores */
+	bool foreground, mount_only;
+	struct config_tls_given tls;
+};
+
+struct host;
+
+/* What a procedure needs from its caller besides the dialog. */
+struct host_caller {
+	/* Show how far node `id` has caught up. `progress` is NULL when the wait has ended. May be NULL. */
+	void (*on_catch_up)(void *ctx, raft_id id, const struct catch_up *progress);
+	/* Called when init or join has set up a new host, before --foreground begins to supervise it. */
+	void (*on_set_up)(void *ctx, const struct host *h);
+	/* Returns the user's command, changed to announce the address `announced` (host_nat.h). */
+	struct shell_line (*repeat_behind_nat)(void *ctx, const char *announced, bool keeps_listen);
+	void *ctx;
+	bool hides_token;        /* that command has the word TOKEN in place of the token */
+	struct buf next_command; /* lines to show below the error; see host_offer() */
+};
+
 struct host {
 	/* host_save() writes the following fields to host.json: */
 	enum host_state state;
@@ -53,8 +93,18 @@ struct host {
 
 	uint16_t api_port;  /* port of etcd's API, only known during init and join; 0: none */
 	bool is_mount_only; /* only during join: --mount-only or the token says so */
+	/* The cluster has no roster, so only a request tells the leader the node's role. Only simulated hosts can be
+	 * like this, because raftctl manages no host that was set up by hand. */
+	bool has_no_roster;
+
+	/* The caller sets the following fields: */
+	struct host_choices choices;
+	const struct dialog *dialog;
+	struct host_caller *caller;
+	uint64_t timeout_ms; /* of one request */
 	struct ctl *ctl;
-	struct buf *next_command; /* lines to print below the error; see host_offer() */
+	const struct host_machine *machine;
+	void *machine_ctx;
 	/* Runs the programs: host_services(), host_children() or host_remote(). */
 	int (*runner)(const struct host *h, enum runner_action action, enum host_program program,
 	              struct rfs_err *err);
@@ -78,10 +128,13 @@ static inline int host_control(const struct host *h, enum runner_action action,
 	return h->runner(h, action, program, err);
 }
 
-const char *host_option(const struct host *h, enum option_id id);
+/* Parse the user's choice `text` for `option`. Leaves *out unchanged if `text` is NULL. */
+int host_parse_number(const char *option, const char *text, uint64_t min, uint64_t max, uint64_t *out, struct rfs_err *err);
 void host_mount_options(const struct host *h, char options[HOST_OPTIONS_BYTES]);
-void host_print_step(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
-int host_check_interrupt(struct rfs_err *err);
+int host_check_interrupt(struct rfs_err *err); /* for procedures: machine_check_interrupt() */
+/* Take the result `rc` of dialog_confirm(). If the user has declined, say so at once, before any step is undone, and
+ * return -ECANCELED without a message. */
+int host_take_answer(const struct host *h, int rc, struct rfs_err *err);
 /* Set `err` to "cannot VERB PATH: " and the text of errno. */
 int host_errno(struct rfs_err *err, const char *verb, const char *path);
 

@@ -3,29 +3,16 @@
 #include "host_cluster.h"
 
 #include <errno.h>
-#include <unistd.h>
-#include "../../base/network/listen.h"
-#include "../../datadir/lock.h"
-#include "../../tls/host_files.h"
-#include "../../raftctl/admin/admin.h"
-#include "../../status/verdict.h"
-#include "../../raftctl/core/survey.h"
+
+#include "../../base/check.h"
+#include "../../base/log.h"
+#include "../../client/health/tolerance.h"
+#include "../../cluster/admin.h"
 
 #define GRACE_MS 2000u /* a node that answers this much later than the first one counts as down */
-#define SETTLE_MS 2000u /* after a start, a node connects to the others within this time */
+
 
 /* ---- the answers of this host's node, and those of its original ---- */
-
-int host_node_failure(const struct host *h, bool *is_running)
-{
-	struct datadir_lock_state lock;
-	char dir[PATH_MAX];
-
-	(void)datadir_probe_lock(host_node_path(h, dir), &lock);
-	if (is_running != NULL)
-		*is_running = lock.is_held;
-	return lock.failure.code;
-}
 
 static bool is_answer_of(const struct survey_node *n, raft_id id)
 {
@@ -35,9 +22,9 @@ static bool is_answer_of(const struct survey_node *n, raft_id id)
 /* Whether the node of this host runs, and may be connected to other nodes. */
 static bool may_be_connected(const struct host *h)
 {
-	bool is_running;
+	const struct datadir_lock_state node = h->machine->probe_node(h);
 
-	return host_node_failure(h, &is_running) == 0 && is_running;
+	return node.is_held && node.failure.code == 0;
 }
 
 static const struct wire_status *find_own_answer(const struct host *h, const struct survey *s)
@@ -46,7 +33,7 @@ static const struct wire_status *find_own_answer(const struct host *h, const str
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
 		if (is_answer_of(n, h->id) &&
-		    (n->at.is_local || listen_probe(n->at.host) != -EADDRNOTAVAIL))
+		    (n->at.is_local || h->machine->probe_address(n->at.host) != -EADDRNOTAVAIL))
 			own = &n->status;
 	return own;
 }
@@ -85,30 +72,9 @@ enum host_original host_find_original(const struct host *h, const struct survey 
 
 /* ---- the members ---- */
 
-bool host_is_revoked(const struct host *h)
+const struct survey *host_survey(struct cluster *c)
 {
-	char proof[PATH_MAX];
-
-	return access(host_data_path(h, HOST_TLS_DIR "/" HOST_REVOKED_FILE, proof), F_OK) == 0;
-}
-
-struct ctl *host_connect(const struct host *h, struct rfs_err *err)
-{
-	static char file[PATH_MAX];
-	struct ctl *client = ctl_new_second(h->ctl);
-
-	client->args.command = h->ctl->args.command;
-	client->args.target.file = host_config_path(h, HOST_CLUSTER_FILE, file);
-	client->cluster->timeout_ms = h->ctl->cluster->timeout_ms;
-	if (ctl_open(client, err != NULL ? err : &(struct rfs_err){0}) == 0)
-		return client;
-	ctl_free_second(h->ctl, client);
-	return NULL;
-}
-
-const struct survey *host_survey(struct ctl *client)
-{
-	return cluster_survey(client->cluster, client->cluster->timeout_ms, GRACE_MS);
+	return cluster_survey(c, c->timeout_ms, GRACE_MS);
 }
 
 static bool is_refused_by_others(const struct survey *s, raft_id id)
@@ -143,16 +109,16 @@ static void summarize_members(const struct wire_status *st, raft_id id,
 
 int host_view_node(const struct host *h, raft_id id, struct host_view *view, struct rfs_err *err)
 {
-	struct ctl *client = host_connect(h, err);
+	struct cluster *c = host_connect(h, err);
 	const struct survey_node *node, *leading;
 	const struct wire_status *members;
 	struct survey_leader leader;
 	const struct survey *s;
 
 	*view = (struct host_view){0};
-	if (client == NULL)
+	if (c == NULL)
 		return err->code;
-	s = host_survey(client);
+	s = host_survey(c);
 	survey_get_leader(s, &leader);
 	node = survey_answer_of(s, id);
 	leading = leader.known ? survey_answer_of(s, leader.id) : NULL;
@@ -167,8 +133,8 @@ int host_view_node(const struct host *h, raft_id id, struct host_view *view, str
 	view->progress = catch_up_of(s, id);
 	if (members != NULL)
 		summarize_members(members, id, view);
-	ctl_free_second(h->ctl, client);
-	return host_check_interrupt(err);
+	host_disconnect(h, c);
+	return machine_check_interrupt(h, err);
 }
 
 bool host_is_standby(const struct host *h)
@@ -181,121 +147,55 @@ bool host_is_standby(const struct host *h)
 
 int host_find_node(const struct host *h, const char *text, raft_id *id, struct rfs_err *err)
 {
-	struct ctl *client = host_connect(h, err);
+	struct cluster *c = host_connect(h, err);
 	int rc;
 
-	if (client == NULL)
+	if (c == NULL)
 		return err->code;
-	rc = survey_find_node(host_survey(client), text, id, err);
-	ctl_free_second(h->ctl, client);
+	rc = survey_find_node(host_survey(c), text, id, err);
+	host_disconnect(h, c);
 	return rc;
-}
-
-static int find_broken_links(const struct survey *s, raft_id id, struct rfs_err *err)
-{
-	const struct tolerance t = tolerance_of_survey(s);
-
-	(void)id;
-	return t.is_healthy || t.working < t.voters ? 0 : rfs_err_set(err, -EAGAIN, "a link is broken");
-}
-
-void host_print_verdict(const struct host *h)
-{
-	struct ctl *client = host_connect(h, NULL);
-	struct verdict v;
-
-	if (client == NULL)
-		return;
-	/* A node that has just joined may still be connecting to the followers. */
-	(void)cluster_check_refusal(client->cluster, find_broken_links, h->id, SETTLE_MS, &(struct rfs_err){0});
-	verdict_begin(&v, host_survey(client));
-	verdict_print(&v);
-	verdict_end(&v);
-	ctl_free_second(h->ctl, client);
 }
 
 int host_check_refusal(const struct host *h, refusal_fn *refusal, struct rfs_err *err)
 {
-	struct ctl *client = host_connect(h, err);
+	struct cluster *c = host_connect(h, err);
 	int rc;
 
-	if (client == NULL)
+	if (c == NULL)
 		return err->code;
-	rc = cluster_check_refusal(client->cluster, refusal, h->id, SETTLE_MS, err);
-	ctl_free_second(h->ctl, client);
+	rc = cluster_check_refusal(c, refusal, h->id, HOST_SETTLE_MS, err);
+	host_disconnect(h, c);
 	return rc;
 }
 
-static int change_member(const struct host *h, enum wire_admin_kind kind, raft_id id,
-                         bool stays_learner, struct rfs_err *err)
+int host_admin(const struct host *h, struct wire_admin what, struct rfs_err *err)
 {
-	struct wire_admin what = {.kind = kind, .member = id, .learner = stays_learner};
-	struct ctl *client = host_connect(h, err);
+	struct cluster *c = host_connect(h, err);
 	char text[WIRE_TEXT_MAX];
 	int rc;
 
-	if (client == NULL)
+	if (c == NULL)
 		return err->code;
-	if (kind == WIRE_ADMIN_ADD)
-		(void)snprintf(what.address, sizeof(what.address), "%.*s",
-		               (int)sizeof(what.address) - 1, h->address);
-	rc = cluster_admin(client->cluster, NULL, &what, text);
-	ctl_free_second(h->ctl, client);
-	if (rc == 0 || (rc == -ENOENT && kind == WIRE_ADMIN_REMOVE))
+	rc = cluster_admin(c, NULL, &what, text);
+	host_disconnect(h, c);
+	if (rc == 0 || (rc == -ENOENT && what.kind == WIRE_ADMIN_REMOVE))
 		return 0;
 	return rfs_err_set(err, rc, "cannot %s node %llu: %s",
-	                   kind == WIRE_ADMIN_ADD ? "add" : "remove", (unsigned long long)id,
+	                   what.kind == WIRE_ADMIN_ADD ? "add" : "remove", ull(what.member),
 	                   text[0] != '\0' ? text : rfs_strerror(rc));
 }
 
-int host_admin(const struct host *h, enum wire_admin_kind kind, raft_id id, struct rfs_err *err)
+int host_remove_node(const struct host *h, raft_id id, struct rfs_err *err)
 {
-	return change_member(h, kind, id, false, err);
+	return host_admin(h, (struct wire_admin){.kind = WIRE_ADMIN_REMOVE, .member = id}, err);
 }
 
 int host_add_node(const struct host *h, bool stays_learner, struct rfs_err *err)
 {
-	return change_member(h, WIRE_ADMIN_ADD, h->id, stays_learner, err);
-}
+	struct wire_admin add = {.kind = WIRE_ADMIN_ADD, .member = h->id, .learner = stays_learner, .is_witness = h->is_witness && h->has_no_roster};
 
-/* ---- the top directory ---- */
-
-#define NO_RESULT 1 /* fs_result.err is never positive */
-
-static void keep_result(void *ctx, const struct fs_result *res)
-{
-	*(struct fs_result *)ctx = *res;
-}
-
-static int run_operation(struct ctl *client, const struct fs_op *op, struct fs_result *res)
-{
-	res->err = NO_RESULT;
-	uv_update_time(client->connection->loop);
-	client_set_uid(client_submit(client->cluster->client, op, client->cluster->timeout_ms, keep_result, res),
-	               getuid());
-	while (res->err == NO_RESULT)
-		cluster_turn(client->cluster, client->cluster->timeout_ms);
-	return res->err;
-}
-
-int host_take_top_directory(const struct host *h, struct rfs_err *err)
-{
-	const struct fs_op op = {
-	        .kind = FS_OP_SETATTR,
-	        .ino = FS_ROOT_INO,
-	        .attr = {.valid = FS_SET_UID | FS_SET_GID, .uid = geteuid(), .gid = getegid()}};
-	struct ctl *client = host_connect(h, err);
-	struct fs_result top;
-	int rc;
-
-	if (client == NULL)
-		return err->code;
-	rc = run_operation(client, &(struct fs_op){.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO},
-	                   &top);
-	if (rc == 0 && top.attr.uid == 0 && top.attr.gid == 0)
-		rc = run_operation(client, &op, &top);
-	ctl_free_second(h->ctl, client);
-	return rc == 0 ? 0
-	               : rfs_err_set(err, rc, "cannot give the top directory to user %u: %s",
-	                             op.attr.uid, rfs_strerror(rc));
+	rfs_check(host_has_node(h));
+	(void)snprintf(add.address, sizeof(add.address), "%.*s", (int)sizeof(add.address) - 1, h->address);
+	return host_admin(h, add, err);
 }

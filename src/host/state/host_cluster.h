@@ -3,9 +3,11 @@
 #define RFS_HOST_STATE_HOST_CLUSTER_H
 
 #include "../../client/health/refusals.h"
-#include "../../raftctl/core/catch_up.h"
-#include "../../raftctl/core/survey.h"
-#include "host.h"
+#include "../../client/health/standbys.h"
+#include "../../cluster/nodes.h"
+#include "host_machine.h"
+
+#define HOST_SETTLE_MS 2000u /* after a start, a node connects to the others within this time */
 
 /* A summary of what the nodes report about one node, and about the other members. */
 struct host_view {
@@ -24,28 +26,38 @@ struct host_view {
 };
 
 /* Whether this host has received proof from a node that the host's certificate is revoked. */
-bool host_is_revoked(const struct host *h);
-/* Create a client with this host's certificate. Free it with ctl_free_second(). Returns NULL
- * after an error; `err` may be NULL. */
-struct ctl *host_connect(const struct host *h, struct rfs_err *err);
-/* Ask all nodes for their status. The result belongs to `client`. */
-const struct survey *host_survey(struct ctl *client);
+static inline bool host_is_revoked(const struct host *h)
+{
+	return machine_has(h, ITEM_REVOCATION);
+}
+
+/* Connect with this host's certificate, until host_disconnect(). Returns NULL after an error; `err` may be NULL. */
+static inline struct cluster *host_connect(const struct host *h, struct rfs_err *err)
+{
+	return h->machine->connect(h, err != NULL ? err : &(struct rfs_err){0});
+}
+
+static inline void host_disconnect(const struct host *h, struct cluster *c)
+{
+	if (c != NULL)
+		h->machine->disconnect(c);
+}
+
+/* Ask all nodes for their status. The result belongs to `c`. */
+const struct survey *host_survey(struct cluster *c);
 int host_view_node(const struct host *h, raft_id id, struct host_view *view, struct rfs_err *err);
 bool host_is_standby(const struct host *h);
 /* Find the member that `text` names. Errors: those of survey_find_node(). */
 int host_find_node(const struct host *h, const char *text, raft_id *id, struct rfs_err *err);
-/* Print the warnings about the nodes, and how many failures the cluster survives. */
-void host_print_verdict(const struct host *h);
 /* Check that an action on this host's node is safe: ask the nodes for their status, and pass the replies to the
  * callback `refusal`, which decides. Returns 0 or the error. */
 int host_check_refusal(const struct host *h, refusal_fn *refusal, struct rfs_err *err);
-/* Ask the leader to add or remove node `id`, depending on `kind`. Removing a node that is not a member is treated as
- * success. */
-int host_admin(const struct host *h, enum wire_admin_kind kind, raft_id id, struct rfs_err *err);
+/* Send the leader a request about the node what.member. */
+int host_admin(const struct host *h, struct wire_admin what, struct rfs_err *err);
+/* Removing a node that is not a member is treated as success. */
+int host_remove_node(const struct host *h, raft_id id, struct rfs_err *err);
 /* Add this host's node. It becomes a voter when it has caught up, unless it `stays_learner`. */
 int host_add_node(const struct host *h, bool stays_learner, struct rfs_err *err);
-/* If the root directory of the cluster's files still belongs to root, change its owner to the user of this process. */
-int host_take_top_directory(const struct host *h, struct rfs_err *err);
 
 /* ---- clones: whether another machine, the original, runs this host's node ---- */
 
@@ -63,8 +75,5 @@ enum host_original {
 enum host_original host_find_original(const struct host *h, const struct survey *s);
 /* Whether the status replies in `s` show that the cluster uses the node on this machine, and not a clone of it. */
 bool host_is_original(const struct host *h, const struct survey *s);
-/* Returns the error with which this host's node last exited, as recorded in its lock file, or 0. Unless `is_running` is
- * NULL, it is set to whether the node is currently running. */
-int host_node_failure(const struct host *h, bool *is_running);
 
 #endif

@@ -111,7 +111,7 @@ void host_guard_mount_point(const struct host *h)
 	int rc = set_mount_point_immutable(h, true);
 
 	if (rc != 0)
-		host_print_step("warning: cannot make %s immutable (%s), so programs can write "
+		dialog_report(h->dialog, "warning: cannot make %s immutable (%s), so programs can write "
 		                "local files there while nothing is mounted",
 		                h->mount, rfs_strerror(rc));
 }

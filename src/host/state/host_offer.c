@@ -12,10 +12,22 @@ void host_add_data_dir(struct shell_line *command, const struct host *h)
 		SHELL_ADD(command, "--data-dir", h->data_dir);
 }
 
+void host_suggest(const struct host *h, const char *command, const char *fmt, ...)
+{
+	struct failure offer = {0};
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)failure_voffer(&offer, -EAGAIN, command, fmt, ap); /* escapes the explanation */
+	va_end(ap);
+	dialog_report(h->dialog, "%s:\n  %s", offer.text, command);
+	failure_free(&offer);
+}
+
 int host_offer(const struct host *h, struct shell_line command, const struct rfs_err *err)
 {
-	buf_clear(h->next_command);
-	buf_printf(h->next_command, "    %s\n", command.text);
+	buf_clear(&h->caller->next_command);
+	buf_printf(&h->caller->next_command, "    %s\n", command.text);
 	return err->code;
 }
 
@@ -24,8 +36,8 @@ int host_offer_leave(const struct host *h, const struct host *leaving, const cha
 {
 	const bool is_clone = option != NULL && strcmp(option, "--clone") == 0;
 
-	buf_clear(h->next_command);
-	buf_printf(h->next_command, "    # %s\n    %s\n",
+	buf_clear(&h->caller->next_command);
+	buf_printf(&h->caller->next_command, "    # %s\n    %s\n",
 	           leave_describe(host_get_leave_facts(leaving, is_clone)),
 	           SHELL_LINE("raftctl", "leave", option, "--data-dir", leaving->data_dir).text);
 	return err->code;
@@ -38,12 +50,10 @@ bool host_may_have_only_copy(const char *node_dir)
 
 struct leave_facts host_get_leave_facts(const struct host *h, bool is_clone)
 {
-	char dir[PATH_MAX];
-
 	return (struct leave_facts){
 	        .state = h->state,
 	        .is_clone = is_clone,
 	        .is_revoked = host_is_revoked(h),
-	        .may_have_only_copy = host_may_have_only_copy(host_node_path(h, dir)),
+	        .may_have_only_copy = machine_has(h, ITEM_ONLY_COPY),
 	};
 }

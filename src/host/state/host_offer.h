@@ -2,13 +2,16 @@
 #ifndef RFS_HOST_STATE_HOST_OFFER_H
 #define RFS_HOST_STATE_HOST_OFFER_H
 
-#include "../../raftctl/core/offer.h"
+#include "../../base/shell_line.h"
 #include "leave_plan.h"
 
 /* Append the option --data-dir to `command`, unless the host uses the default data directory. */
 void host_add_data_dir(struct shell_line *command, const struct host *h);
-/* Store `command` as the suggested next step, which host_run_command() prints below the error `err`. Returns
- * err->code. */
+/* Report the explanation `fmt`, and below it a command that the user can paste. The user may paste both lines, so `fmt`
+ * must begin with a fixed word that is not a command, and is escaped as by failure_offer(). */
+void host_suggest(const struct host *h, const char *command, const char *fmt, ...)
+        __attribute__((format(printf, 3, 4)));
+/* Store `command` as the next step that the caller shows below the error `err`. Returns err->code. */
 int host_offer(const struct host *h, struct shell_line command, const struct rfs_err *err);
 /* Like host_offer(), but suggest `raftctl leave OPTION` for the host `leaving`. `option` may be NULL. The suggestion
  * begins with a shell comment that says whether `raftctl leave` would delete or rename that host's data. */

@@ -1,11 +1,11 @@
 /* Prevents a host that has left its cluster from setting itself up again when its container or service restarts. */
 #include "host_permanent.h"
 
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "../../raftctl/core/offer.h"
+#include "host_machine.h"
+#include "host_offer.h"
 
 #define LEFT_FILE "has-left"
 #define POLL_MS   200
@@ -36,12 +36,11 @@ bool host_wait_while_left(const struct host *h)
 		(void)unlink(path);
 		return true;
 	}
-	offer_print(
-	        stdout, SHELL_LINE("rm", path).text,
+	host_suggest(
+	        h, SHELL_LINE("rm", path).text,
 	        "this host has left its cluster, so raftfs was not started. Remove the container "
 	        "or service that starts raftfs. To set the host up again instead, run");
-	while (access(path, F_OK) == 0 &&
-	       cluster_pause(h->ctl->cluster, POLL_MS, CLUSTER_NO_DEADLINE))
+	while (access(path, F_OK) == 0 && machine_pause(h, POLL_MS, CLUSTER_NO_DEADLINE))
 		continue;
 	return !interrupts_pending();
 }

@@ -12,10 +12,11 @@
 #include "../../base/log.h"
 #include "../../base/mem.h"
 #include "../../client/health/warnings.h"
-#include "../../datadir/split_files.h"
+
 #include "../../cluster/mount_list.h"
-#include "../../cluster/cluster.h"
+
 #include "../../cluster/lock_list.h"
+#include "../../status/facts.h"
 #include "../../process/process.h"
 #include "host_cluster.h"
 
@@ -36,7 +37,7 @@ struct names {
 struct effects {
 	const struct host *host;
 	/* The connection to the cluster. NULL if the host has no usable certificate or cluster file. */
-	struct ctl *client;
+	struct cluster *cluster;
 	/* The id of the mount's session with the cluster. 0 if it has none, or if the id is not known. */
 	uint64_t session;
 	struct statx mount;
@@ -57,12 +58,12 @@ static void add_name(struct names *names, const char *name, uint32_t pid)
 		buf_printf(&names->text, " (pid %u)", pid);
 }
 
-static void print_names(struct names *names, const char *effect)
+static void print_names(const struct host *h, struct names *names, const char *effect)
 {
 	if (names->n > NAMES_MAX)
 		buf_printf(&names->text, ", and %zu more", names->n - NAMES_MAX);
 	if (names->n > 0)
-		host_print_step("- %s: %s", effect, (const char *)names->text.data);
+		dialog_report(h->dialog, "- %s: %s", effect, (const char *)names->text.data);
 	buf_free(&names->text);
 }
 
@@ -73,9 +74,9 @@ static void print_loss_of_standby(const struct host *h, const struct survey *s)
 	struct wire_admin others;
 
 	standbys_plan_switchover(s, &h->id, 1, &others);
-	host_print_step("- the cluster loses %s, node %llu",
-	                others.n_members == 0 ? "its only standby" : "a standby", ull(h->id));
-	host_print_step("- unused join tokens become invalid");
+	dialog_report(h->dialog, "- the cluster loses %s, node %llu",
+	              others.n_members == 0 ? "its only standby" : "a standby", ull(h->id));
+	dialog_report(h->dialog, "- unused join tokens become invalid");
 }
 
 /* Print how many failures the cluster will survive without this host's node. Returns whether that node is a voter or a
@@ -93,24 +94,26 @@ static bool print_tolerance(const struct host *h, const struct survey *s)
 		return wire_member_is_standby(m);
 	if (refusal_of_removal(s, h->id, &(struct rfs_err){0}) == -EBUSY) {
 		standbys_plan_switchover(s, NULL, 0, &standbys);
-		host_print_step(
+		dialog_report(
+		        h->dialog,
 		        "- the cluster ceases to exist%s, because node %llu is its last voter%s",
 		        standbys.n_members > 0 ? " unless a standby takes over" : "", ull(h->id),
 		        after.voters > 0 ? " with data" : "");
 		return true;
 	}
 	if (now.leader == 0 && now.is_partial) {
-		host_print_step("- the effect on the cluster is unknown, because this host cannot "
-		                "reach enough nodes");
+		dialog_report(h->dialog,
+		              "- the effect on the cluster is unknown, because this host cannot "
+		              "reach enough nodes");
 		return true;
 	}
 	tolerance_describe(&after, &text);
-	host_print_step("- without node %llu, %s", ull(h->id), (const char *)text.data);
+	dialog_report(h->dialog, "- without node %llu, %s", ull(h->id), (const char *)text.data);
 	buf_free(&text);
 	if (after.voters == 2)
-		host_print_step("- warning: then %s", warnings_of_two_voters(s, h->id));
+		dialog_report(h->dialog, "- warning: then %s", warnings_of_two_voters(s, h->id));
 	if (!h->is_witness)
-		host_print_step("- unused join tokens become invalid");
+		dialog_report(h->dialog, "- unused join tokens become invalid");
 	return true;
 }
 
@@ -123,10 +126,10 @@ static void print_backups(const struct host *h, const struct survey *s)
 		return;
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
 		is_only &= n->at.id == h->id || n->status.backup.enabled_s == 0;
-	host_print_step("- this host stops making daily backups%s",
-	                is_only ? ", and no other reachable host makes any. Run 'raftctl backups "
-	                          "on' on another host"
-	                        : "");
+	dialog_report(h->dialog, "- this host stops making daily backups%s",
+	              is_only ? ", and no other reachable host makes any. Run 'raftctl backups "
+	                        "on' on another host"
+	                      : "");
 }
 
 /* Whether a line of /proc/net/tcp shows an established connection to the local `port`. A line begins like "0:
@@ -171,7 +174,8 @@ static unsigned print_api_clients(const struct host *h)
 	if (node == NULL || node->api_port == 0)
 		return 0;
 	n = count_connections(node->api_port);
-	host_print_step(
+	dialog_report(
+	        h->dialog,
 	        "- clients of etcd's API must switch to another host; port %u has %u connection%s",
 	        node->api_port, n, n == 1 ? "" : "s");
 	return n;
@@ -248,7 +252,7 @@ static void find_programs(struct effects *e)
 
 static void find_locks(struct effects *e)
 {
-	struct lock_list list = {.cluster = e->client->cluster};
+	struct lock_list list = {.cluster = e->cluster};
 
 	if (lock_list_get(&list, e->session) != 0)
 		e->session = 0;
@@ -267,7 +271,7 @@ static void find_session(struct effects *e, const struct survey *s)
 	const char *name = host_has_node(e->host) ? survey_name_of(s, e->host->id) : e->host->name;
 	struct mount_list mounts;
 
-	mount_list_fetch(e->client->cluster, s, &mounts);
+	mount_list_fetch(e->cluster, s, &mounts);
 	for (size_t i = 0; i < mounts.n; i++) {
 		const struct wire_mount *m = &mounts.at[i];
 
@@ -288,7 +292,7 @@ static void find_owned_files(struct effects *e)
 	     i++) {
 		struct fs_result result;
 
-		rc = cluster_ask(e->client->cluster,
+		rc = cluster_ask(e->cluster,
 		                 &(struct fs_op){.kind = FS_OP_GETATTR, .ino = e->files[i].ino},
 		                 &result);
 		if (rc == 0 && result.attr.owner == e->session)
@@ -300,9 +304,11 @@ static void find_owned_files(struct effects *e)
  * cannot be asked. */
 static void print_mount(struct effects *e, const struct survey *s)
 {
-	if (e->host->is_witness)
+	const struct host *h = e->host;
+
+	if (h->is_witness)
 		return;
-	host_print_step("- %s is unmounted", e->host->mount);
+	dialog_report(h->dialog, "- %s is unmounted", h->mount);
 	find_programs(e);
 	if (e->n_files > 0 && s != NULL && tolerance_of_survey(s).reaches_leader)
 		find_session(e, s);
@@ -310,44 +316,47 @@ static void print_mount(struct effects *e, const struct survey *s)
 		find_locks(e);
 	if (e->session != 0)
 		find_owned_files(e);
-	print_names(&e->programs,
+	print_names(h, &e->programs,
 	            "these programs lose access to their open files or working directory");
-	print_names(&e->locks,
+	print_names(h, &e->locks,
 	            "these locks are released, so programs on other hosts can acquire them");
-	print_names(&e->owned, "these files, which this mount owns, are removed");
+	print_names(h, &e->owned, "these files, which this mount owns, are removed");
 	if (e->n_files > 0 && e->session == 0)
-		host_print_step("- any locks that these programs hold are released, and any files "
-		                "that this mount owns are removed");
+		dialog_report(h->dialog,
+		              "- any locks that these programs hold are released, and any files "
+		              "that this mount owns are removed");
 	for (size_t i = 0; i < e->n_files; i++)
 		free(e->files[i].path);
 }
 
 static void print_left_changes(const struct host *h)
 {
-	char dir[PATH_MAX];
-	const struct fence_facts fence = fence_facts_read(host_node_path(h, dir));
+	const struct fence_facts fence = h->machine->read_fence(h);
 
 	if (fence.changes.node != 0)
-		host_print_step("- %s%llu of this node's changes will not be carried over to the "
-		                "cluster. To carry them over, use 'raftctl rejoin'",
-		                fence.changes.is_partial ? "at least " : "",
-		                ull(fence.changes.count));
+		dialog_report(h->dialog,
+		              "- %s%llu of this node's changes will not be carried over to the "
+		              "cluster. To carry them over, use 'raftctl rejoin'",
+		              fence.changes.is_partial ? "at least " : "",
+		              ull(fence.changes.count));
 	else if (fence.has_stopped && !fence.is_filed)
-		host_print_step("- changes that only this node has are not carried over to the "
-		                "cluster. To carry them over, use 'raftctl rejoin'");
+		dialog_report(h->dialog,
+		              "- changes that only this node has are not carried over to the "
+		              "cluster. To carry them over, use 'raftctl rejoin'");
 }
 
 enum leave_impact leave_print_effects(const struct host *h)
 {
-	struct effects e = {.host = h, .client = host_connect(h, NULL)};
+	struct effects e = {.host = h, .cluster = host_connect(h, NULL)};
 	const struct survey *s =
-	        e.client != NULL ? cluster_survey(e.client->cluster, SURVEY_MS, GRACE_MS) : NULL;
+	        e.cluster != NULL ? cluster_survey(e.cluster, SURVEY_MS, GRACE_MS) : NULL;
 	unsigned connections = 0;
 	bool votes = false;
 
-	host_print_step("when %s leaves cluster %s:", h->name, h->cluster);
+	dialog_report(h->dialog, "when %s leaves cluster %s:", h->name, h->cluster);
 	if (host_has_node(h) && host_is_revoked(h)) {
-		host_print_step(
+		dialog_report(
+		        h->dialog,
 		        "- the cluster does not change, because this host is no longer a member");
 		if (!h->is_witness)
 			print_left_changes(h);
@@ -359,10 +368,11 @@ enum leave_impact leave_print_effects(const struct host *h)
 	if (host_has_node(h))
 		connections = print_api_clients(h);
 	if (!host_has_node(h))
-		host_print_step("- this host's certificate is revoked, which also affects its "
-		                "templates and clones. To keep it valid for them, add --clone");
+		dialog_report(h->dialog,
+		              "- this host's certificate is revoked, which also affects its "
+		              "templates and clones. To keep it valid for them, add --clone");
 	print_mount(&e, s);
-	ctl_free_second(h->ctl, e.client);
+	host_disconnect(h, e.cluster);
 	if (connections > 0 || e.programs.n > 0)
 		return LEAVE_AFFECTS_USERS;
 	return votes ? LEAVE_AFFECTS_MAJORITY : LEAVE_AFFECTS_NOBODY;
@@ -373,11 +383,12 @@ enum leave_impact leave_print_local_effects(const struct host *h)
 	struct effects e = {.host = h};
 	const bool has_node = host_has_node(h);
 
-	host_print_step("when this machine stops being the host %s:", h->name);
+	dialog_report(h->dialog, "when this machine stops being the host %s:", h->name);
 	if (has_node)
-		host_print_step("- node %llu stays a member. Unless another machine runs it, the "
-		                "node will be down",
-		                ull(h->id));
+		dialog_report(h->dialog,
+		              "- node %llu stays a member. Unless another machine runs it, the "
+		              "node will be down",
+		              ull(h->id));
 	print_mount(&e, NULL);
 	return has_node || e.programs.n > 0 ? LEAVE_AFFECTS_USERS : LEAVE_AFFECTS_NOBODY;
 }

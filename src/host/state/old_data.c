@@ -10,11 +10,11 @@
 #include "../../datadir/fence_facts.h"
 #include "../../datadir/paths.h"
 #include "../../tls/host_files.h"
-#include "../../raftctl/core/offer.h"
 #include "../../base/process/probe.h"
 #include "../../backup/backup_dir.h"
 #include "../../backup/backup_plan.h"
 #include "../../backup/kept_backups.h"
+#include "host_offer.h"
 
 struct search {
 	const struct host *host;
@@ -228,26 +228,28 @@ void old_data_describe(const struct old_item *item, struct buf *text)
 
 static void print_found(const struct search *s)
 {
+	const struct host *h = s->host;
 	struct old_data *old = mem_zalloc(sizeof(*old));
 
-	old->code = probe_run(s, old, sizeof(*old), s->host->ctl->cluster->timeout_ms, probe_host);
+	old->code = probe_run(s, old, sizeof(*old), h->timeout_ms, probe_host);
 	for (size_t i = 0; i < old->n; i++) {
 		struct buf text = {0};
 
 		old_data_describe(&old->items[i], &text);
 		if (old->items[i].may_need_merge)
-			host_print_step("warning: %s. Keep it: once this host has joined again, "
-			                "'raftctl doctor' shows how to merge its changes",
-			                (const char *)text.data);
+			dialog_report(h->dialog,
+			              "warning: %s. Keep it: once this host has joined again, "
+			              "'raftctl doctor' shows how to merge its changes",
+			              (const char *)text.data);
 		else
-			offer_print(stdout, old_data_delete_command(&old->items[i]).text,
-			            "warning: %s. If you no longer need this data, run",
-			            (const char *)text.data);
+			host_suggest(h, old_data_delete_command(&old->items[i]).text,
+			             "warning: %s. If you no longer need this data, run",
+			             (const char *)text.data);
 		buf_free(&text);
 	}
 	if (old->code != 0)
-		host_print_step("warning: cannot search this host for old backups: %s",
-		                rfs_strerror(old->code));
+		dialog_report(h->dialog, "warning: cannot search this host for old backups: %s",
+		              rfs_strerror(old->code));
 	free(old);
 }
 

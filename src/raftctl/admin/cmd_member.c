@@ -1,13 +1,15 @@
 /* The command 'raftctl member': lists, adds, promotes and removes nodes of the cluster. */
-#include <errno.h>
+
 #include <inttypes.h>
 #include <string.h>
-#include "../../base/clock.h"
+#include <time.h>
+#include "../../host/procedures/membership.h"
 #include "../../status/verdict.h"
-#include "../core/catch_up.h"
+
 #include "../core/confirm.h"
 #include "../core/output.h"
 #include "../core/survey.h"
+#include "../host/on_host.h"
 #include "admin.h"
 #include "cert_removal.h"
 
@@ -73,104 +75,43 @@ static int list_members(struct ctl *ctl)
 
 /* ---- changes ---- */
 
-/* A removal stops the cluster until a majority of the remaining voters is up, so wait for that first. */
-static int wait_for_other_voters(struct ctl *ctl, raft_id id)
-{
-	struct rfs_err why = {0};
-	const int rc = cluster_check_refusal(ctl->cluster, refusal_of_removal, id, ctl->cluster->timeout_ms, &why);
-
-	if (rc != RFS_ENOQUORUM && rc != -EINTR)
-		return CTL_DONE; /* the leader gives the other refusals itself */
-	return ctl_error(ctl, CTL_NO_ANSWER,
-	                 "node %" PRIu64 " was not removed: %s. See 'raftctl status' and 'raftctl doctor'", id, why.msg);
-}
-
 static int remove_member(struct ctl *ctl, const struct wire_admin *what)
 {
-	int status = wait_for_other_voters(ctl, what->member);
-	struct roster after;
+	struct roster after = {0};
+	struct failure f = {0};
+	int status;
 
-	if (status != CTL_DONE)
-		return status;
-	cert_foresee_removal(ctl, what->member, &after);
-	status = cert_confirm_removal(ctl, &after, what->member);
-	if (status == CTL_DONE)
+	if (membership_await_others(ctl->cluster, what->member, &f) != 0 ||
+	    membership_confirm_removal(ctl->cluster, &ctl->dialog, what->member, time(NULL), &after, &f) != 0)
+		status = ctl_report(ctl, &f);
+	else
 		status = ctl_admin(ctl, NULL, what);
-	if (status == CTL_DONE)
-		status = cert_finish_removal(ctl, &after, what->member);
+	if (status == CTL_DONE && membership_finish_removal(ctl->cluster, &after, what->member, &f) != 0)
+		status = ctl_report(ctl, &f);
 	if (status == CTL_DONE)
 		cert_warn_of_old(ctl, &after);
 	roster_free(&after);
 	return status;
 }
 
-/* Whether the node that was added has all data, and the vote if it is to get one. */
-static bool has_caught_up(const struct survey *s, const struct wire_admin *added,
-                          const struct catch_up *c)
-{
-	const struct wire_status *st = view_members(s);
-	const struct wire_member *m = survey_member_of(st, added->member);
-
-	if (m == NULL || st->leader_id != st->node_id || c->is_snapshot)
-		return false;
-	if (m->learner && m->promote)
-		return false;
-	return !st->conf_joint && st->conf_index <= st->commit &&
-	       (m->match >= st->conf_index || added->kind == WIRE_ADMIN_PROMOTE);
-}
-
-/* There is no time limit while the node makes progress. */
 static int wait_for_node(struct ctl *ctl, const struct wire_admin *added)
 {
-	uint64_t progress_ms = clock_mono_ms();
-	struct catch_up_display display = {0};
-	struct catch_up before = {0};
-	bool is_done = false;
+	struct failure f = {0};
 
-	while (!is_done && !interrupts_pending() && clock_mono_ms() - progress_ms < ctl->cluster->timeout_ms) {
-		struct survey *s = cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, LIST_GRACE_MS);
-		const struct catch_up now = catch_up_of(s, added->member);
-
-		is_done = has_caught_up(s, added, &now);
-		survey_end(s);
-		if (now.is_snapshot || now.is_moving || now.done > before.done)
-			progress_ms = clock_mono_ms();
-		before = now;
-		catch_up_show(&display, added->member, &now);
-		uv_sleep(is_done ? 0 : POLL_MS);
-	}
-	catch_up_hide(&display);
-	if (!is_done)
-		return ctl_error(ctl, CTL_NO_ANSWER,
-		                 "node %" PRIu64
-		                 " is a member, but has not caught up. Check that it runs, "
-		                 "and that the other nodes can reach %s",
-		                 added->member, added->address[0] != '\0' ? added->address : "it");
+	if (membership_await_catch_up(ctl->cluster, added, &f, ctl_show_catch_up, ctl) != 0)
+		return ctl_report(ctl, &f);
 	if (!ctl->args.json && added->kind == WIRE_ADMIN_ADD)
 		(void)printf("node %" PRIu64 " has caught up\n", added->member);
 	return CTL_DONE;
 }
 
-/* The leader would only note the promotion, and make it whenever the learner returns. */
 static int promote_member(struct ctl *ctl, const struct wire_admin *what)
 {
-	const uint64_t deadline_ms = clock_mono_ms() + ctl->cluster->timeout_ms;
-	bool is_missing;
+	struct failure f = {0};
 	int status;
 
-	do {
-		struct survey *s = cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, POLL_MS);
-		const struct wire_status *st = view_members(s);
-		const struct wire_member *m = survey_member_of(st, what->member);
-
-		is_missing = m != NULL && m->learner && !m->up && st->leader_id == st->node_id;
-		survey_end(s);
-	} while (is_missing && cluster_pause(ctl->cluster, POLL_MS, deadline_ms));
-	if (is_missing)
-		return ctl_error(ctl, CTL_NO_ANSWER,
-		                 "node %" PRIu64 " was not promoted, because the leader cannot "
-		                 "reach it. Start it, or run 'raftctl doctor'",
-		                 what->member);
+	if (membership_await_learner(ctl->cluster, what->member, &f) != 0)
+		return ctl_report(ctl, &f);
 	status = ctl_admin(ctl, NULL, what);
 	(void)fflush(stdout);
 	return status == CTL_DONE ? wait_for_node(ctl, what) : status;

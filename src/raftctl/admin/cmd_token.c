@@ -1,11 +1,11 @@
 /* token create|list|revoke: the tokens with which hosts join the cluster */
 #include "cmd_token.h"
 
-#include <errno.h>
+
 #include <string.h>
 #include <time.h>
 #include "../../model/when.h"
-#include "../../tls/authority.h"
+#include "../../host/setup/host_tokens.h"
 #include "../core/offer.h"
 #include "../../cluster/own_rights.h"
 #include "admin.h"
@@ -25,14 +25,14 @@ static json_t *add_uses(json_t *object, const struct roster_token *t)
 
 /* ---- create ---- */
 
-static void format_join_command(struct ctl *ctl, const struct token *token,
+static void format_join_command(const struct cluster *c, const struct token *token,
                                 const struct roster_token *listed, char command[CTL_JOIN_COMMAND_BYTES])
 {
 	struct shell_line join = SHELL_LINE("raftctl", "join");
 	char text[TOKEN_TEXT_BYTES];
 	struct client_info info;
 
-	client_get_info(ctl->cluster->client, &info);
+	client_get_info(c->client, &info);
 	token_format(token, text);
 	SHELL_ADD(&join, info.leader_address, text,
 	          listed->role == CERT_NODE ? NULL : "--mount-only");
@@ -50,7 +50,7 @@ static void print_new_token(struct ctl *ctl, const struct token *token,
 
 	client_get_info(ctl->cluster->client, &info);
 	token_format(token, text);
-	format_join_command(ctl, token, listed, command);
+	format_join_command(ctl->cluster, token, listed, command);
 	if (ctl->args.json)
 		ctl_json_print(add_uses(
 		        json_pack("{s:s#, s:s, s:s, s:s, s:s, s:s, s:o}", "id", listed->hash,
@@ -123,52 +123,16 @@ json_t *ctl_json_groups(const char *groups)
 
 int ctl_withdraw_token(struct ctl *ctl, const struct roster_token *listed)
 {
-	struct wire_admin what = {.kind = WIRE_ADMIN_TOKEN_REVOKE};
-	char text[WIRE_TEXT_MAX];
-	int rc;
-
-	memcpy(what.name, listed->hash, sizeof(what.name));
-	rc = cluster_admin(ctl->cluster, NULL, &what, text);
-	return rc == -ENOENT ? 0 : rc;
+	return host_token_withdraw(ctl->cluster, listed);
 }
 
 int ctl_add_token(struct ctl *ctl, struct wire_admin *what, struct token *token,
                   struct roster_token *listed)
 {
-	const struct roster_token *found;
-	struct rfs_err err = {0};
-	struct roster r;
-	int status;
+	struct failure f = {0};
 
-	if (token_create_secret(token, (enum cert_role)what->role, what->is_witness, &err) != 0)
-		return ctl_error(ctl, CTL_NO, "%s", err.msg);
-	what->kind = WIRE_ADMIN_TOKEN_ADD;
-	token_hash_secret(token->secret, what->name);
-	status = ctl_admin_roster(ctl, what, &r);
-	if (status != CTL_DONE)
-		return status;
-	authority_fingerprint(r.authority, token->fingerprint);
-	found = roster_find_token(&r, what->name);
-	if (found == NULL) {
-		status = ctl_error(ctl, CTL_NO, "the leader's reply does not list the new token");
-	} else if (strcmp(found->groups, what->groups) != 0 ||
-	           strcmp(found->service, what->service) != 0) {
-		(void)ctl_withdraw_token(ctl, found); /* an old leader has ignored these fields */
-		status = ctl_error(ctl, CTL_NO, ROSTER_NEEDS_UPGRADE);
-	} else if (found->is_witness != what->is_witness) {
-		(void)ctl_withdraw_token(ctl, found);
-		status = ctl_error(ctl, CTL_NO, ROSTER_WITNESS_NEEDS_UPGRADE);
-	} else if (found->is_standby != what->learner) {
-		(void)ctl_withdraw_token(ctl, found);
-		status = ctl_error(ctl, CTL_NO, ROSTER_SITES_NEED_UPGRADE);
-	} else if (found->uses != what->uses) {
-		(void)ctl_withdraw_token(ctl, found);
-		status = ctl_error(ctl, CTL_NO, ROSTER_USES_NEED_UPGRADE);
-	} else {
-		*listed = *found;
-	}
-	roster_free(&r);
-	return status;
+	(void)host_token_add(ctl->cluster, what, token, listed, &f);
+	return ctl_report(ctl, &f);
 }
 
 static int create_token(struct ctl *ctl, struct wire_admin *what)
@@ -182,16 +146,16 @@ static int create_token(struct ctl *ctl, struct wire_admin *what)
 	return status;
 }
 
-int ctl_create_join_command(struct ctl *ctl, char command[CTL_JOIN_COMMAND_BYTES])
+int ctl_create_join_command(const struct ctl *ctl, struct cluster *c, char command[CTL_JOIN_COMMAND_BYTES])
 {
 	struct wire_admin what = {.role = CERT_NODE, .period_ms = TTL_S_DEFAULT * 1000};
 	struct roster_token listed = {0};
+	struct failure f = {0};
 	struct token token;
-	int status = ctl_add_token(ctl, &what, &token, &listed);
 
-	if (status == CTL_DONE)
-		format_join_command(ctl, &token, &listed, command);
-	return status;
+	if (host_token_add(c, &what, &token, &listed, &f) == 0)
+		format_join_command(c, &token, &listed, command);
+	return ctl_report(ctl, &f);
 }
 
 static int copy_groups(struct ctl *ctl, const struct roster_host *h, char out[ROSTER_GROUPS_BYTES])

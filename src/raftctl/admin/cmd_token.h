@@ -10,15 +10,12 @@
 
 /* Create a token for a node, and write "raftctl join ADDRESS TOKEN" to `command`. Prints
  * only errors, and returns an exit code. */
-int ctl_create_join_command(struct ctl *ctl, char command[CTL_JOIN_COMMAND_BYTES]);
+int ctl_create_join_command(const struct ctl *ctl, struct cluster *c,
+                            char command[CTL_JOIN_COMMAND_BYTES]);
 
-/* Create a join token with the role, period_ms, groups and service in `what`. The secret is generated here and stored
- * in `token`; the cluster receives only its hash. `listed` gets the cluster's record of the token. Prints only errors,
- * and returns an exit code. */
+/* As host_token_add() and host_token_withdraw(). The first prints its failure, and returns an exit code. */
 int ctl_add_token(struct ctl *ctl, struct wire_admin *what, struct token *token,
                   struct roster_token *listed);
-/* Revoke a token, without printing anything. Returns 0 or a negative error code. A token that no longer exists is not
- * an error. */
 int ctl_withdraw_token(struct ctl *ctl, const struct roster_token *listed);
 
 /* Validate the values of all --group options, and join them with commas. Returns an exit code. */

@@ -1,7 +1,6 @@
 /* recover DATA-DIR: begin a new epoch with fewer members in the data directory of a stopped node,
  * after a majority was lost (docs/operate/lost-majority.md). */
-#include "cmd_recover.h"
-
+#include "../../sites/sites.h"
 #include "../core/command.h"
 
 static const struct ctl_option options[] = {

@@ -9,49 +9,27 @@
 #include "../../sites/readiness.h"
 #include "run.h"
 
-#define START_MS 5000u /* time for a newly started standby to measure its replication lag */
-#define GRACE_MS 3000u
-#define TURN_MS  200u
+#define TURN_MS 200u
 
-/* Choose the standby to test. If this host runs a standby, choose that one, even if another is more up to date.
- * Otherwise choose the standby that a takeover would use. Returns NULL and sets `err` on failure. */
-static const struct survey_node *choose_standby(const struct ctl *ctl, const struct survey *s,
-                                                struct rfs_err *err)
+static void print_finding(enum readiness_result result, const char *text)
 {
-	const struct survey_node *n = survey_answer_of(s, ctl->cluster->own_id);
-	struct wire_admin unused;
+	static const char *const labels[] = {[READINESS_OK] = "ok",
+	                                     [READINESS_PROBLEM] = "PROBLEM",
+	                                     [READINESS_SKIPPED] = "skipped"};
 
-	if (survey_refused(s, err))
-		return NULL;
-	if (!standbys_include(s, ctl->cluster->own_id))
-		n = standbys_plan_takeover(s, &unused, err);
-	else if (n == NULL)
-		(void)rfs_err_set(err, RFS_ENOQUORUM, "the standby on this host does not respond");
-	if (n == NULL || standbys_include(s, n->at.id))
-		return n;
-	(void)rfs_err_set(err, -EBUSY, "a membership change is in progress");
-	return NULL;
+	(void)printf("%-9s%s\n", labels[result], text);
 }
 
-static bool is_any_standby_starting(const struct survey *s)
+static void print_log(const struct private_copy *copy)
 {
-	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
-		if (n->reachable && standbys_include(s, n->at.id) &&
-		    n->status.uptime_ms < START_MS && !standbys_age_of(s, n->at.id).is_known)
-			return true;
-	return false;
-}
+	FILE *log = fopen(copy->log, "re");
+	char line[1024];
 
-static const struct survey *survey_standbys(struct ctl *ctl)
-{
-	const struct survey *s = cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, GRACE_MS);
-
-	for (unsigned ms = 0; ms < START_MS && is_any_standby_starting(s); ms += GRACE_MS) {
-		cluster_surveys_end(ctl->cluster);
-		uv_sleep(GRACE_MS);
-		s = cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, GRACE_MS);
-	}
-	return s;
+	if (log == NULL)
+		return;
+	while (fgets(line, sizeof(line), log) != NULL)
+		(void)fprintf(stderr, "  %s", line);
+	(void)fclose(log);
 }
 
 static int make_copy(struct ctl *ctl, const struct wire_status *standby, struct private_copy *copy,
@@ -68,8 +46,11 @@ static int make_copy(struct ctl *ctl, const struct wire_status *standby, struct 
 	if (private_copy_prepare(copy, ctl->args.n_operands > 0 ? ctl->args.operands[0] : NULL,
 	                         standby->store_bytes, standby->disk_reserve, err) != 0 ||
 	    backup_source_copy(&from, ctl, &to, err) != 0 ||
-	    private_copy_start(copy, ctl, err) != 0)
+	    private_copy_start(copy, ctl->cluster, err) != 0) {
+		if (copy->has_failed)
+			print_log(copy);
 		return err->code;
+	}
 	(void)printf("%-9sa copy of node %llu's data (%s) is intact, and a temporary cluster "
 	             "restored from it accepted a write after %.1f s\n",
 	             "ok", ull(standby->node_id),
@@ -134,8 +115,7 @@ int run_drill(struct ctl *ctl)
 	const struct survey_node *standby;
 	struct private_copy copy;
 	struct rfs_err err = {0};
-	const struct survey *s;
-	unsigned problems;
+	struct readiness ready = {.on_finding = print_finding};
 	int status;
 
 	if (ctl->args.json)
@@ -144,16 +124,15 @@ int run_drill(struct ctl *ctl)
 	    (ctl->args.program != NULL && ctl->args.program[0] == NULL))
 		return ctl_usage_error(
 		        ctl, "specify DIR before --, and the command to run after --", NULL);
-	s = survey_standbys(ctl);
-	standby = choose_standby(ctl, s, &err);
+	standby = readiness_choose_standby(ctl->cluster, &err);
 	if (standby == NULL)
 		return ctl_error(ctl, ctl_exit_of(err.code),
 		                 "a takeover would not work, because %s", err.msg);
-	problems = readiness_report(ctl, s, standby);
+	readiness_check(&ready, ctl->connection, standby);
 	(void)fflush(stdout);
 	runner_catch_signals();
 	if (make_copy(ctl, &standby->status, &copy, &err) == 0)
-		status = use_copy(ctl, &copy, problems);
+		status = use_copy(ctl, &copy, ready.problems);
 	else
 		status = ctl_error(ctl,
 		                   err.code == RFS_ECONFIG || err.code == -EACCES

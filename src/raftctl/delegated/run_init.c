@@ -2,14 +2,14 @@
 #include <unistd.h>
 #include "../../datadir/restore.h"
 #include "../../backup/backup_input.h"
-#include "../host/cmd_init.h"
-#include "../../host/programs/host_command.h"
+#include "../../host/setup/host_setup.h"
+#include "../host/on_host.h"
 #include "run.h"
 
-static int restore_data(const struct host *h, struct rfs_err *err)
+static int restore_data(const struct host *h, void *ctl, struct rfs_err *err)
 {
 	static struct config cfg;
-	const char *backup = host_option(h, OPT_RESTORE);
+	const char *backup = h->choices.backup;
 	char file[PATH_MAX], dir[PATH_MAX];
 	struct backup_input in;
 	struct backup_info info;
@@ -17,25 +17,27 @@ static int restore_data(const struct host *h, struct rfs_err *err)
 	if (access(host_node_path(h, dir), F_OK) == 0)
 		return 0;
 	if (config_load(&cfg, host_config_path(h, HOST_CLUSTER_FILE, file), err) != 0 ||
-	    backup_input_open(&in, h->ctl, backup, err) != 0 ||
+	    backup_input_open(&in, ctl, backup, err) != 0 ||
 	    backup_input_close(&in, datadir_restore(dir, in.file, in.path, &cfg, h->id, &info, err),
 	                       err) != 0)
 		return err->code;
-	host_print_step("restored the files from %s", in.path);
+	dialog_report(h->dialog, "restored the files from %s", in.path);
 	if (rclone_is_remote(backup))
-		host_print_step("this host does not copy its own backups yet. Run: raftctl backups "
-		                "on --copy-to NAME:PATH");
-	host_print_step("certificates of the old cluster are not valid here: join its hosts again, "
-	                "and run 'raftctl cert create' again for its services");
+		dialog_report(h->dialog,
+		              "this host does not copy its own backups yet. Run: raftctl backups "
+		              "on --copy-to NAME:PATH");
+	dialog_report(h->dialog,
+	              "certificates of the old cluster are not valid here: join its hosts again, "
+	              "and run 'raftctl cert create' again for its services");
 	return 0;
 }
 
-static int init_from_backup(struct host *h, struct rfs_err *err)
+static int init_from_backup(struct ctl *ctl, struct host *h, struct rfs_err *err)
 {
-	return init_host(h, restore_data, err);
+	return host_init(h, err, restore_data, ctl);
 }
 
 int run_init(struct ctl *ctl)
 {
-	return host_run_command(ctl, init_from_backup);
+	return ctl_run_on_host(ctl, init_from_backup);
 }

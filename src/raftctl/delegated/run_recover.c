@@ -4,18 +4,15 @@
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
-#include "../../base/clock.h"
-#include "../../client/health/refusals.h"
+
 #include "../../datadir/fence_facts.h"
 #include "../../datadir/recover.h"
+#include "../../host/state/host_layout.h"
+#include "../../sites/sites.h"
 #include "../core/output.h"
 #include "../core/signs.h"
-#include "../data/cmd_recover.h"
-#include "../../host/state/host.h"
-#include "run.h"
 
-#define ASK_MS   3000u
-#define AGAIN_MS 200u
+#include "run.h"
 
 /* ---- output ---- */
 
@@ -127,54 +124,6 @@ static void warn_of_newer_nodes(const struct ctl *ctl, const struct survey *s,
 	}
 }
 
-/* Ask the nodes for their status, and treat those of other clusters as unreachable. Without a cluster file, the client
- * would accept a node of another cluster that has taken over the address of a lost member. */
-static struct survey *ask_own_cluster(struct ctl *ask, const char *cluster)
-{
-	struct survey *s = cluster_survey(ask->cluster, ASK_MS, ASK_MS);
-
-	for (struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
-		if (!n->reachable || strcmp(n->status.cluster, cluster) == 0)
-			continue;
-		n->reachable = false;
-		(void)rfs_err_set(&n->err, -ENXIO,
-		                  "%s: the node at this address belongs to another cluster",
-		                  n->address);
-	}
-	survey_choose_shown(s);
-	return s;
-}
-
-static int judge_other_nodes(const struct ctl *ctl, struct ctl *ask,
-                             const struct survivor_plan *plan, bool is_forced, json_t *others)
-{
-	struct survey *s = ask_own_cluster(ask, plan->cluster);
-	const uint64_t deadline_ms = clock_mono_ms() + ASK_MS;
-	struct rfs_err why = {0};
-
-	while (!is_forced &&
-	       refusal_of_offline_recovery(s, plan->node_id, plan->before.ids, plan->before.n,
-	                                   &why) == -EAGAIN &&
-	       clock_mono_ms() < deadline_ms) {
-		survey_end(s);
-		uv_sleep(AGAIN_MS);
-		why = (struct rfs_err){0};
-		s = ask_own_cluster(ask, plan->cluster);
-	}
-	if (interrupts_pending())
-		return ctl_error(ctl, CTL_NO, "interrupted; nothing was changed");
-	signs_report(ctl, s, plan->node_id, others);
-	if (why.code == 0) {
-		warn_of_newer_nodes(ctl, s, plan);
-		return CTL_DONE;
-	}
-	return ctl_error(ctl, CTL_NO,
-	                 "nothing was changed, because %s. Recovering would lock out the other "
-	                 "nodes and their mounts. Start this node, and run 'raftctl doctor'. To "
-	                 "abandon the other nodes' data, first stop them, or add --" RECOVER_SPLIT,
-	                 why.msg);
-}
-
 /* Warn and return true if this node is fenced: it stopped serving because another side of a split won. The other voters
  * on this node's side may still be running, but they have stopped serving too. */
 static bool warn_if_fenced(const struct ctl *ctl, const char *dir)
@@ -200,19 +149,23 @@ static int check_majority_is_lost(struct ctl *ctl, const char *dir, const struct
 {
 	const bool is_forced =
 	        warn_if_fenced(ctl, dir) || ctl_has_option(ctl, OPT_EVEN_IF_A_MAJORITY_RUNS);
-	struct ctl *ask = ctl_new_second(ctl);
+	struct connection *ask = connection_new(RECOVERY_ASK_MS, &ctl->dialog);
+	struct connection_target to = {.file = file};
+	const struct survey *answers;
 	struct rfs_err err = {0};
-	int status = CTL_DONE;
+	struct failure f = {0};
 
-	ask->args.target.file = file;
-	ask->args.target.n_endpoints = survivor_get_other_members(s, ask->args.target.endpoints);
-	ask->cluster->timeout_ms = ASK_MS;
-	if (ask->args.target.n_endpoints > 0 && ctl_open(ask, &err) == 0)
-		status = judge_other_nodes(ctl, ask, plan, is_forced, others);
+	to.n_endpoints = survivor_get_other_members(s, to.endpoints);
+	if (to.n_endpoints > 0 && connection_open(ask, &to, &err) == 0) {
+		if (recovery_check_others(&ask->cluster, plan, is_forced, &answers, &f) != -EINTR)
+			signs_report(ctl, answers, plan->node_id, others);
+		if (f.code == 0)
+			warn_of_newer_nodes(ctl, answers, plan);
+	}
 	if (err.code != 0)
 		ctl_warn(ctl, "cannot check whether the other nodes are running: %s", err.msg);
-	ctl_free_second(ctl, ask);
-	return status;
+	connection_free(ask);
+	return ctl_report(ctl, &f);
 }
 
 /* ---- the command ---- */

@@ -1,83 +1,17 @@
 /* The command 'raftctl init': makes this host the first one of a new cluster. */
-#include <inttypes.h>
-#include <string.h>
-#include "../../base/clock.h"
-#include "../../base/fsdir.h"
-#include "../../tls/host_files.h"
 #include "../../backup/backup_input.h"
-#include "cmd_init.h"
-#include "../../host/programs/host_command.h"
-#include "../../host/programs/host_options.h"
 #include "../../host/setup/host_setup.h"
+#include "on_host.h"
 
-static int choose_cluster_id(const char *dir, struct rfs_err *err)
+static int init_empty_host(struct ctl *ctl, struct host *h, struct rfs_err *err)
 {
-	struct roster r;
-	int rc = host_files_read_roster(dir, &r, err);
-
-	if (rc != 0)
-		return rc;
-	r.cluster_id = (uint32_t)clock_random_u64() | 1;
-	rc = host_files_write_roster(dir, &r, err);
-	roster_free(&r);
-	return rc;
-}
-
-static int create_authority(struct host *h, void *ctx, struct rfs_err *err)
-{
-	struct roster_host first = {.node_id = h->id != 0 ? h->id : 1};
-	char dir[PATH_MAX];
-
-	(void)ctx;
-	h->id = first.node_id;
-	memcpy(first.name, h->name, sizeof(first.name));
-	if (snprintf(first.address, sizeof(first.address), "%s", h->address) >=
-	    (int)sizeof(first.address))
-		return rfs_err_set(err, RFS_ECONFIG, "--listen: the address is too long");
-	/* A run that was killed may have left keys. No node has used them. */
-	(void)fsdir_remove_tree(host_data_path(h, HOST_TLS_DIR, dir));
-	if (host_files_create_cluster(dir, h->cluster, &first, err) != 0 ||
-	    (host_option(h, OPT_CLUSTER_NAME) != NULL && choose_cluster_id(dir, err) != 0))
-		return err->code;
-	host_print_step("created the certificate authority of cluster %s, and a certificate for %s",
-	                h->cluster, h->name);
-	return 0;
-}
-
-int init_host(struct host *h, int (*restore)(const struct host *h, struct rfs_err *err),
-              struct rfs_err *err)
-{
-	const char *name = host_option(h, OPT_CLUSTER_NAME), *backup = host_option(h, OPT_RESTORE);
-	const struct host_setup setup = {.create_keys = create_authority,
-	                                 .create_data = restore,
-	                                 .is_empty = backup == NULL};
-
-	/* h->origin is saved in a file that everybody can read. */
-	if (backup != NULL && rclone_is_remote(backup) && rclone_check_remote(backup, err) != 0)
-		return err->code;
-	if (name == NULL)
-		(void)snprintf(h->cluster, sizeof(h->cluster), "raftfs-%06" PRIx64,
-		               clock_random_u64() & 0xffffff);
-	else if (cert_word_ok(name))
-		(void)snprintf(h->cluster, sizeof(h->cluster), "%s", name);
-	else
-		return rfs_err_set(
-		        err, RFS_ECONFIG,
-		        "--cluster-name %s: use 1 to %u letters, digits, '.', '_' and '-'", name,
-		        CERT_WORD_MAX);
-	(void)snprintf(h->origin, sizeof(h->origin), "%s%s",
-	               backup != NULL ? "init --restore " : "init", backup != NULL ? backup : "");
-	return host_set_up(h, &setup, err);
-}
-
-static int init_empty_host(struct host *h, struct rfs_err *err)
-{
-	return init_host(h, NULL, err);
+	(void)ctl;
+	return host_init(h, err, NULL, NULL);
 }
 
 static int init_run(struct ctl *ctl)
 {
-	return host_run_command(ctl, init_empty_host);
+	return ctl_run_on_host(ctl, init_empty_host);
 }
 
 static const struct ctl_option options[] = {

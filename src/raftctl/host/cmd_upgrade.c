@@ -1,372 +1,41 @@
-/* The command 'raftctl upgrade': replaces the mount and the node by the installed programs.
- *
- * A mount is mounted again only if it cannot hand over: its raftfs is too old, or an option has
- * changed that the kernel fixes when it mounts. */
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/mount.h>
-#include <unistd.h>
-#include "../../base/clock.h"
-#include "../../status/old_hosts.h"
-#include "../../cluster/lock_list.h"
-#include "../../process/process.h"
-#include "../../host/state/host.h"
-#include "../../host/addresses/host_address.h"
-#include "../../host/backups/host_backups.h"
-#include "../../host/state/host_cluster.h"
+/* The command 'raftctl upgrade': replaces the mount and the node by the installed programs. */
 #include "../../host/programs/host_command.h"
-#include "../../host/state/host_mount_point.h"
-#include "../../host/addresses/host_page.h"
-#include "../../host/programs/host_runner.h"
-#include "../../host/programs/host_sync.h"
-#include "../../host/programs/host_trial.h"
-#include "../../host/state/host_wait.h"
-
-#define POLL_MS      100u
-#define OUTPUT_BYTES 400
-#define SURVEY_MS    2000u
-
-enum mount_plan {
-	PLAN_HAND_OVER,   /* programs only notice a pause */
-	PLAN_MOUNT_AGAIN, /* programs lose their open files and locks */
-	PLAN_START,       /* no raftfs runs */
-};
-
-/* Exit codes of `raftfs --take-over --check`. The second one means that only a new mount helps. */
-enum { EXIT_NOT_TAKEN_OVER = 5, EXIT_NO_PREDECESSOR = 6 };
-
-/* Get the number behind `key`, such as "pid: ", in the mount's .raft/status. */
-static int read_status(const struct host *h, const char *key, uint64_t *number, struct rfs_err *err)
-{
-	char path[PATH_MAX], *line = NULL;
-	bool found = false;
-	size_t size = 0;
-	FILE *f;
-
-	(void)snprintf(path, sizeof(path), "%s/.raft/status", h->mount);
-	f = fopen(path, "re");
-	if (f == NULL)
-		return host_errno(err, "read", path);
-	while (!found && getline(&line, &size, f) > 0)
-		found = strncmp(line, key, strlen(key)) == 0;
-	*number = found ? strtoull(line + strlen(key), NULL, 10) : 0;
-	free(line);
-	(void)fclose(f);
-	return found ? 0 : rfs_err_set(err, -EIO, "%s has no line '%s'", path, key);
-}
-
-/* ---- locks ---- */
-
-static void print_lock(const struct host *h, const struct named_lock *l)
-{
-	char name[PROCESS_NAME_BYTES];
-
-	host_print_step("  %s/%s, locked by process %u (%s)", h->mount,
-	                l->key != NULL ? l->key : "(a file without a name)", l->lock.pid,
-	                process_get_name((pid_t)l->lock.pid, name)
-	                        ? name
-	                        : "unknown, or exited: a child may hold the lock");
-}
-
-/* Count the locks that programs hold through the mount. If `prints`, also list them. */
-static int find_locks(const struct host *h, struct ctl *client, bool prints, size_t *n,
-                      struct rfs_err *err)
-{
-	struct lock_list locks = {.cluster = client->cluster};
-	uint64_t session = 0;
-	int rc;
-
-	if (read_status(h, "session: ", &session, err) != 0)
-		return err->code;
-	rc = session != 0 ? lock_list_get(&locks, session) : 0;
-	if (rc == 0 && prints && locks.n > 0)
-		(void)lock_list_find_keys(&locks, "");
-	*n = 0;
-	for (size_t i = 0; i < locks.n && rc == 0; i++) {
-		if (locks.at[i].lock.flags & FS_F_LOCK_WAIT)
-			continue;
-		(*n)++;
-		if (prints)
-			print_lock(h, &locks.at[i]);
-	}
-	lock_list_free(&locks);
-	if (rc != 0)
-		return rfs_err_set(
-		        err, rc,
-		        "cannot find out whether programs hold locks in %s: %s. To mount "
-		        "again anyway, add --force",
-		        h->mount, rfs_strerror(rc));
-	return 0;
-}
-
-static int wait_for_locks(const struct host *h, struct rfs_err *err)
-{
-	struct ctl *client = host_connect(h, err);
-	const uint64_t deadline_ms = clock_mono_ms() + h->ctl->cluster->timeout_ms;
-	size_t n = 0;
-	int rc = client == NULL ? err->code : find_locks(h, client, false, &n, err);
-
-	if (rc == 0 && n > 0)
-		host_print_step("waiting up to %g s (--timeout) until programs release their locks",
-		                (double)h->ctl->cluster->timeout_ms / 1000);
-	for (bool is_last = false; rc == 0 && n > 0 && !is_last;) {
-		uv_sleep(POLL_MS);
-		is_last = clock_mono_ms() >= deadline_ms;
-		rc = host_check_interrupt(err) != 0 ? err->code
-		                                    : find_locks(h, client, is_last, &n, err);
-	}
-	ctl_free_second(h->ctl, client);
-	if (rc != 0 || n == 0)
-		return rc;
-	return rfs_err_set(err, -EBUSY,
-	                   "the programs above would lose their locks, so the old mount continues. "
-	                   "Stop these programs, wait longer with --timeout, "
-	                   "or add --force");
-}
-
-/* ---- planning the replacement of the mount ---- */
-
-/* Get the mount options that a handover would use. -EOPNOTSUPP: the runner cannot hand over. */
-static int find_handover_options(const struct host *h, char options[HOST_ALL_OPTIONS_BYTES],
-                                 struct rfs_err *err)
-{
-	if (!h->foreground)
-		return host_get_service_options(h, options, err);
-	host_mount_options(h, options);
-	if (host_control(h, RUNNER_CAN_HAND_OVER, HOST_MOUNT, err) == 0)
-		return 0;
-	return err->code != -EIO ? err->code
-	                         : rfs_err_set(err, -EOPNOTSUPP,
-	                                       "the raftctl that runs with --foreground is too old "
-	                                       "for a handover");
-}
-
-/* Ask the installed raftfs whether it could take over. -EOPNOTSUPP: no; it needs a new mount. */
-static int check_handover(const struct host *h, bool force, struct rfs_err *err)
-{
-	char path[PROCESS_PATH_MAX], file[PATH_MAX], output[OUTPUT_BYTES];
-	char options[HOST_ALL_OPTIONS_BYTES];
-	char *argv[] = {path, (char *)h->mount, "--take-over", "--check", "--cluster", file,
-	                "-o", options,          NULL};
-	int code = 0;
-
-	if (find_handover_options(h, options, err) != 0)
-		return err->code;
-	process_find_program("raftfs", path);
-	(void)host_config_path(h, HOST_CLUSTER_FILE, file);
-	if (process_run(argv, output, sizeof(output), &code, err) != 0)
-		return err->code;
-	if (code == EXIT_NO_PREDECESSOR || (code == EXIT_NOT_TAKEN_OVER && force))
-		return rfs_err_set(err, -EOPNOTSUPP, "%s", output);
-	if (code == EXIT_NOT_TAKEN_OVER)
-		return rfs_err_set(err, -EIO, "%s. Try again, or mount again with --force", output);
-	if (code != 0)
-		return rfs_err_set(err, -EIO,
-		                   "nothing was changed, because the installed raftfs cannot start "
-		                   "(exit code %d)%s%s",
-		                   code, output[0] != '\0' ? ": " : "", output);
-	return 0;
-}
-
-/* Find out how the mount can be replaced. Changes nothing. If programs would lose locks, waits for
- * their release, and then fails with -EBUSY, unless `force` is set. */
-static int plan_mount(const struct host *h, bool force, enum mount_plan *plan, struct rfs_err *err)
-{
-	struct rfs_err why = {0};
-	int rc = host_probe_mount(h);
-
-	*plan = rc == -ENOENT || rc == -ENOTCONN ? PLAN_START : PLAN_MOUNT_AGAIN;
-	if (*plan == PLAN_START || (rc != 0 && force))
-		return 0;
-	if (rc != 0)
-		return rfs_err_set(
-		        err, -EIO,
-		        "the mount at %s does not respond: %s. To mount again, add --force; "
-		        "programs then lose their open files and locks",
-		        h->mount, rfs_strerror(rc));
-	rc = check_handover(h, force, &why);
-	if (rc == 0)
-		*plan = PLAN_HAND_OVER;
-	if (rc != -EOPNOTSUPP)
-		return rc == 0 ? 0 : rfs_err_set(err, rc, "%s", why.msg);
-	host_print_step("%s", why.msg);
-	host_print_step("%s must be mounted again, which ends its open files and locks", h->mount);
-	return force ? 0 : wait_for_locks(h, err);
-}
-
-/* ---- replacing the mount ---- */
-
-static int hand_over(const struct host *h, struct rfs_err *err)
-{
-	struct rfs_err why = {0};
-	uint64_t before = 0, after = 0;
-
-	if (read_status(h, "pid: ", &before, err) != 0)
-		return err->code;
-	if (host_control(h, RUNNER_HAND_OVER, HOST_MOUNT, &why) == 0) {
-		host_print_step("handed %s over to the new raftfs", h->mount);
-		return 0;
-	}
-	if (host_probe_mount(h) == 0 && read_status(h, "pid: ", &after, NULL) == 0 &&
-	    after == before)
-		return rfs_err_set(err, -EIO,
-		                   "the handover failed, and the old raftfs continues: %s",
-		                   why.msg);
-	return rfs_err_set(err, -EIO,
-	                   "the handover failed, and the old raftfs has exited, so programs may "
-	                   "have lost their open files and locks: %s",
-	                   why.msg);
-}
-
-/* raftfs unmounts only if its own mount is the topmost one. So below a bind mount it leaves a dead
- * mount instead of the empty directory. The next raftfs removes the bind mount. */
-static int mount_again(const struct host *h, struct rfs_err *err)
-{
-	bool is_pinned = host_probe_mount(h) != -ENOENT &&
-	                 mount(h->mount, h->mount, NULL, MS_BIND, NULL) == 0;
-
-	if (host_control(h, RUNNER_STOP, HOST_MOUNT, err) == 0)
-		return host_start(h, HOST_MOUNT, err);
-	if (is_pinned)
-		(void)umount2(h->mount, MNT_DETACH | UMOUNT_NOFOLLOW);
-	return err->code;
-}
-
-/* Replace the mount, and wait until the new one answers. The empty directory is never visible. */
-static int replace_mount(const struct host *h, bool force, enum mount_plan plan,
-                         struct rfs_err *err)
-{
-	if (plan == PLAN_HAND_OVER)
-		return hand_over(h, err);
-	/* A program may have taken a lock since the plan was made. */
-	if (plan == PLAN_MOUNT_AGAIN && !force && wait_for_locks(h, err) != 0)
-		return err->code;
-	return mount_again(h, err);
-}
-
-/* ---- the other hosts ---- */
-
-struct own_mount {
-	const char *host, *mount_point;
-	char hostname[HOST_NAME_MAX + 1];
-};
-
-static bool is_own_mount(const struct wire_mount *m, const void *ctx)
-{
-	const struct own_mount *own = ctx;
-
-	if (m->mount_point[0] == '\0') /* the host has not reported a mount */
-		return strcmp(m->host, own->host) == 0;
-	return strcmp(m->hostname, own->hostname) == 0 &&
-	       strcmp(m->mount_point, own->mount_point) == 0;
-}
-
-/* Returns false if no node has told this host about the mounts of all hosts. */
-static bool find_old_hosts(const struct host *h, struct old_hosts *hosts)
-{
-	struct own_mount own = {.mount_point = h->mount};
-	struct ctl *client = host_connect(h, NULL);
-	struct mount_list mounts;
-	const struct survey *s;
-	bool sees_all;
-
-	if (client == NULL)
-		return false;
-	own.host = cluster_cert_name(client->cluster);
-	(void)gethostname(own.hostname, sizeof(own.hostname) - 1);
-	s = cluster_survey(client->cluster, SURVEY_MS, SURVEY_MS);
-	mount_list_fetch(client->cluster, s, &mounts);
-	old_hosts_add_nodes(hosts, s, h->id);
-	old_hosts_add_mounts(hosts, s, &mounts, is_own_mount, &own);
-	sees_all = mounts.is_known && !cluster_is_limited(client->cluster);
-	free(mounts.at);
-	ctl_free_second(h->ctl, client);
-	return sees_all;
-}
+#include "../../host/setup/host_changes.h"
+#include "on_host.h"
 
 static void print_old_hosts(const struct old_hosts *hosts, bool sees_all)
 {
 	const bool is_last = sees_all && hosts->older.n + hosts->unknown.n == 0;
 
 	if (hosts->older.n > 0)
-		host_print_step("these hosts still need the upgrade: %s",
+		text_print(stdout, "these hosts still need the upgrade: %s\n",
 		                (const char *)hosts->older.text.data);
 	if (hosts->unknown.n > 0)
-		host_print_step("these hosts do not report their version: %s",
+		text_print(stdout, "these hosts do not report their version: %s\n",
 		                (const char *)hosts->unknown.text.data);
-	host_print_step("this host runs the installed version; %s",
+	text_print(stdout, "this host runs the installed version; %s\n",
 	                is_last ? "no other node or mount runs an older one"
 	                        : "continue with the next host");
 }
 
-/* ---- the node, and the whole command ---- */
-
-/* A host that all nodes refuse, perhaps for its version, cannot stop them by its restart. */
-static int check_quorum(const struct host *h, struct rfs_err *err)
+static int upgrade_host(struct ctl *ctl, struct host *h, struct rfs_err *err)
 {
-	struct rfs_err why = {0};
-	const int rc = host_check_refusal(h, refusal_of_restart, &why);
-
-	if (rc == 0 || rc == RFS_EIDENTITY || rc == RFS_EVERSION)
-		return 0;
-	return rfs_err_set(err, rc, "%s%s", why.msg,
-	                   rc == RFS_ENOQUORUM ? ". Run 'raftctl doctor', or add --force" : "");
-}
-
-/* Repeats the check, because the command may have waited for locks since the first one. */
-static int restart_node(const struct host *h, bool force, struct rfs_err *err)
-{
-	if ((!force && check_quorum(h, err) != 0) ||
-	    host_control(h, RUNNER_STOP, HOST_NODE, err) != 0 || host_start(h, HOST_NODE, err) != 0)
-		return err->code;
-	return force ? 0 : host_wait_for_vote(h, err);
-}
-
-/* All checks come before the first change. A handover comes before the restart of the node, because
- * its failure does no harm. A new mount comes after it, because it may need the node. */
-static int replace_programs(struct host *h, struct rfs_err *err)
-{
-	bool force = host_option(h, OPT_FORCE) != NULL;
-	enum mount_plan plan = PLAN_START;
-
-	if (host_try_programs(h, !force, err) != 0 ||
-	    (host_has_node(h) && !force && check_quorum(h, err) != 0) ||
-	    (!h->is_witness && plan_mount(h, force, &plan, err) != 0))
-		return err->code;
-	if (host_create_mount_point(h, err) != 0 ||
-	    (!h->foreground && host_install_services(h, err) != 0) ||
-	    (plan == PLAN_HAND_OVER && replace_mount(h, force, plan, err) != 0) ||
-	    (host_has_node(h) && restart_node(h, force, err) != 0) ||
-	    (plan != PLAN_HAND_OVER && !h->is_witness && replace_mount(h, force, plan, err) != 0) ||
-	    (!force && host_wait_for_fresh_mount(h, err) != 0))
-		return err->code;
-	host_backups_set_up(h);
-	host_sync_restart(h);
-	host_print_page(h);
-	return 0;
-}
-
-static int upgrade_host(struct host *h, struct rfs_err *err)
-{
-	struct old_hosts hosts = {0};
+	struct old_hosts others = {0};
 	bool sees_all;
 	int rc;
 
 	if (host_open_ready(h, err) != 0)
 		return err->code;
-	sees_all = find_old_hosts(
-	        h, &hosts); /* now, because a node that restarts forgets the mounts */
-	rc = host_check_interrupt(err) != 0 ? err->code : replace_programs(h, err);
+	rc = host_upgrade(h, ctl_has_option(ctl, OPT_FORCE), &others, &sees_all, err);
 	if (rc == 0)
-		print_old_hosts(&hosts, sees_all);
-	old_hosts_free(&hosts);
+		print_old_hosts(&others, sees_all);
+	old_hosts_free(&others);
 	return rc;
 }
 
 static int upgrade_run(struct ctl *ctl)
 {
-	return host_run_command(ctl, upgrade_host);
+	return ctl_run_on_host(ctl, upgrade_host);
 }
 
 static const struct ctl_option options[] = {

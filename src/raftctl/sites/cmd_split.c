@@ -3,34 +3,12 @@
 #include <string.h>
 #include "../../base/text.h"
 #include "../../client/health/splits.h"
-#include "../admin/admin.h"
+#include "../../sites/sites.h"
 #include "../core/confirm.h"
 #include "../core/output.h"
 #include "../core/survey.h"
 
-#define GRACE_MS 300u
-/* How long `raftctl split close` waits before it checks its result. If a node that was declared lost is in fact still
- * running, it contacts the cluster again within this time. */
-#define REPORT_MS 4000u
-
 /* ---- showing the split ---- */
-
-static int read_split(struct ctl *ctl, struct wire_split_status *split)
-{
-	const struct survey *s = cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, GRACE_MS);
-	struct rfs_err err = {0};
-	struct survey_leader leader;
-
-	*split = *splits_of_survey(s);
-	survey_get_leader(s, &leader);
-	if (survey_refused(s, &err))
-		return ctl_error(ctl, CTL_REFUSED, "%s. See 'raftctl doctor'", err.msg);
-	if (split->n_items == 0 && !leader.known)
-		return ctl_error(
-		        ctl, CTL_NO_ANSWER,
-		        "none of the nodes that respond knows of a leader. See 'raftctl doctor'");
-	return CTL_DONE;
-}
 
 static json_t *item_to_json(const struct wire_split_item *item)
 {
@@ -107,99 +85,37 @@ static int choose_nodes(const struct ctl *ctl, const struct wire_split_status *s
 	return CTL_DONE;
 }
 
-/* Set `text` to a description of those items of `split` that concern the nodes in `lost`, such as "node 2 has not been
- * heard from". With `only_changes`, include only the items about unmerged changes. Returns false if `text` stays
- * empty. */
-static bool describe_items(const struct wire_split_status *split, const struct wire_admin *lost,
-                           bool only_changes, struct buf *text)
-{
-	buf_clear(text);
-	for (const struct wire_split_item *item = split->items;
-	     item < split->items + split->n_items; item++) {
-		if (!wire_admin_names(lost, item->id) || (only_changes && !splits_is_changes(item)))
-			continue;
-		buf_printf(text, "%s", text->len > 0 ? "; " : "");
-		splits_put_item(item, text);
-	}
-	return text->len > 0;
-}
-
-/* Record in the cluster that the nodes in `lost` are permanently gone, and discard their unmerged changes. Only the
- * changes that the user was shown are discarded. If a node has reported more changes since then, those are kept. */
-static int send_requests(struct ctl *ctl, const struct wire_split_status *split,
-                         const struct wire_admin *lost)
-{
-	char text[WIRE_TEXT_MAX] = "";
-	int rc = lost->n_members > 0 ? cluster_admin(ctl->cluster, NULL, lost, text) : 0;
-	bool has_served = false;
-
-	for (const struct wire_split_item *item = split->items;
-	     rc == 0 && item < split->items + split->n_items; item++) {
-		const struct wire_admin discard = {.kind = WIRE_ADMIN_SPLIT_DISCARD,
-		                                   .member = item->id,
-		                                   .epoch = item->epoch,
-		                                   .newest = item->newest};
-
-		has_served |= item->serves && wire_admin_names(lost, item->id);
-		if (splits_is_changes(item) && wire_admin_names(lost, item->id))
-			rc = cluster_admin(ctl->cluster, NULL, &discard, text);
-	}
-	if (rc != 0)
-		return ctl_error(ctl, ctl_exit_of(rc), "cannot close the split: %s",
-		                 text[0] != '\0' ? text : rfs_strerror(rc));
-	if (has_served)
-		uv_sleep(REPORT_MS);
-	return CTL_DONE;
-}
-
-static int close_split(struct ctl *ctl, struct wire_split_status *split, struct buf *text)
+static int close_split(struct ctl *ctl, struct wire_split_status *split)
 {
 	struct wire_admin lost = {.kind = WIRE_ADMIN_SPLIT_LOST};
-	int status = choose_nodes(ctl, split, &lost);
+	struct failure f = {0};
 
-	if (status == CTL_DONE && !ctl_has_option(ctl, OPT_DISCARD) &&
-	    describe_items(split, &lost, true, text))
-		return ctl_error(ctl, CTL_NO,
-		                 "nothing was changed, because %s. 'raftctl doctor' shows how to "
-		                 "merge these changes. To discard them, add --discard",
-		                 (const char *)text->data);
-	if (status == CTL_DONE && describe_items(split, &lost, false, text))
-		status = ctl_confirm(ctl,
-		                     "closing the split declares the following nodes lost, and "
-		                     "abandons their data: %s",
-		                     (const char *)text->data);
-	if (status == CTL_DONE && (status = send_requests(ctl, split, &lost)) == CTL_DONE)
-		status = read_split(ctl, split);
-	if (status != CTL_DONE)
-		return status;
-	print_split(ctl, split);
-	return describe_items(split, &lost, false, text)
-	               ? ctl_error(ctl, CTL_NO,
-	                           "the split is still open: a node that you declared lost has "
-	                           "contacted the cluster again, so it is not lost")
-	               : CTL_DONE;
+	if (choose_nodes(ctl, split, &lost) != CTL_DONE)
+		return CTL_USAGE;
+	if (split_close(ctl->cluster, &ctl->dialog, &lost, ctl_has_option(ctl, OPT_DISCARD), split,
+	                &f) == 0) {
+		print_split(ctl, split);
+		(void)split_check_closed(split, &lost, &f);
+	}
+	return ctl_report(ctl, &f);
 }
 
 static int split_run(struct ctl *ctl)
 {
 	const bool closes = ctl->args.n_operands > 0;
 	struct wire_split_status split;
-	struct buf text = {0};
-	int status;
+	struct failure f = {0};
 
 	if (closes && strcmp(ctl->args.operands[0], "close") != 0)
 		return ctl_usage_error(ctl, "unknown action", ctl->args.operands[0]);
 	if (!closes && ctl_has_option(ctl, OPT_DISCARD))
 		return ctl_usage_error(ctl, "--discard needs 'split close'", NULL);
-	if ((status = read_split(ctl, &split)) != CTL_DONE)
-		return status;
-	if (!closes) {
-		print_split(ctl, &split);
-		return split.n_items > 0 ? CTL_NO : CTL_DONE;
-	}
-	status = close_split(ctl, &split, &text);
-	buf_free(&text);
-	return status;
+	if (split_fetch(ctl->cluster, &split, &f) != 0)
+		return ctl_report(ctl, &f);
+	if (closes)
+		return close_split(ctl, &split);
+	print_split(ctl, &split);
+	return split.n_items > 0 ? CTL_NO : CTL_DONE;
 }
 
 static const struct ctl_option options[] = {

@@ -1,15 +1,8 @@
 /* The command 'raftctl switchover': swaps the roles of the standbys and the voters. */
-#include <errno.h>
-#include <string.h>
-#include "../../base/clock.h"
 #include "../../base/log.h"
-#include "../admin/admin.h"
+#include "../../sites/sites.h"
 #include "../core/confirm.h"
-#include "../core/output.h"
-#include "../../sites/votes.h"
-
-#define AGAIN_MS   200u
-#define MEASURE_MS 3000u
+#include "voters.h"
 
 static int find_left_out(struct ctl *ctl, const struct survey *s, raft_id target,
                          raft_id ids[WIRE_MEMBERS_MAX], size_t *n)
@@ -31,11 +24,17 @@ static int find_left_out(struct ctl *ctl, const struct survey *s, raft_id target
 	return CTL_DONE;
 }
 
-static int confirm_switchover(struct ctl *ctl, const struct survey *s, const struct wire_admin *ask)
+static int confirm_switchover(struct ctl *ctl, const struct survey *s, raft_id target,
+                              struct wire_admin *ask)
 {
+	raft_id without[WIRE_MEMBERS_MAX];
 	struct buf names = {0};
-	int status;
+	size_t n;
+	int status = find_left_out(ctl, s, target, without, &n);
 
+	if (status != CTL_DONE)
+		return status;
+	standbys_plan_switchover(s, without, n, ask);
 	survey_put_nodes(&names, s, ask->members, ask->n_members);
 	status = ctl_confirm(ctl,
 	                     "the current voters (except a witness) will become standbys, and %s "
@@ -45,110 +44,31 @@ static int confirm_switchover(struct ctl *ctl, const struct survey *s, const str
 	return status;
 }
 
-/* Send the switchover request, and retry on -EAGAIN until the timeout. That error is often temporary: a standby lags
- * for a moment, or another membership change has to finish first. */
-static int request_switchover(struct ctl *ctl, const struct wire_admin *ask)
-{
-	const uint64_t deadline_ms = clock_mono_ms() + ctl->cluster->timeout_ms;
-	char text[WIRE_TEXT_MAX];
-	int rc;
-
-	while ((rc = cluster_admin(ctl->cluster, NULL, ask, text)) == -EAGAIN &&
-	       cluster_pause(ctl->cluster, AGAIN_MS, deadline_ms))
-		continue;
-	if (rc == 0 || rc == RFS_EUNKNOWN)
-		return CTL_DONE;
-	return ctl_error(ctl, rc == -EAGAIN ? CTL_NO : ctl_exit_of(rc), "nothing was changed: %s%s",
-	                 text[0] != '\0' ? text : rfs_strerror(rc),
-	                 rc == -EAGAIN ? ". See 'raftctl doctor'. If a standby is the cause, "
-	                                 "leave it out with --without NODE"
-	                 : rc == RFS_ENOQUORUM ? ". A switchover needs a majority of the current "
-	                                         "voters. If they are lost, use 'raftctl takeover'"
-	                                       : "");
-}
-
-static int begin_switchover(struct ctl *ctl, const struct survey *s, raft_id target,
-                            struct wire_admin *ask)
-{
-	raft_id without[WIRE_MEMBERS_MAX];
-	size_t n;
-	int status = find_left_out(ctl, s, target, without, &n);
-
-	if (status != CTL_DONE)
-		return status;
-	standbys_plan_switchover(s, without, n, ask);
-	status = confirm_switchover(ctl, s, ask);
-	return status == CTL_DONE ? request_switchover(ctl, ask) : status;
-}
-
-/* Returns -EAGAIN if the replication lag of a standby is unknown or high. A node that has just become a standby needs a
- * moment to measure its lag, and reports far too high a value until then. */
-static int find_unmeasured_standby(const struct survey *s, raft_id id, struct rfs_err *err)
-{
-	(void)id;
-	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
-		const struct standby_age age = standbys_age_of(s, n->at.id);
-
-		if (n->reachable && standbys_include(s, n->at.id) &&
-		    (!age.is_known || age.ms > WIRE_SWITCH_LAG_MS))
-			return rfs_err_set(err, -EAGAIN, "a standby is behind");
-	}
-	return 0;
-}
-
-static int finish_switchover(struct ctl *ctl, const struct wire_admin *ask)
-{
-	const struct survey *s = votes_wait(ctl, ask);
-
-	if (s != NULL) {
-		(void)cluster_check_refusal(ctl->cluster, find_unmeasured_standby, 0, MEASURE_MS,
-		                            &(struct rfs_err){0});
-		s = votes_wait(ctl, ask);
-	}
-	if (s == NULL)
-		return ctl_error(
-		        ctl, CTL_NO_ANSWER,
-		        "cannot confirm that the switchover has finished. It may still finish "
-		        "later, but only if a majority of the nodes at each site is reachable. You "
-		        "can "
-		        "safely repeat the command. If that fails too, run 'raftctl doctor'");
-	votes_print(ctl, s, json_object());
-	return CTL_DONE;
-}
-
 static int switchover_run(struct ctl *ctl)
 {
 	const struct survey *s =
-	        cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, VOTES_GRACE_MS);
-	struct wire_admin ask = {.n_members = 1};
-	const struct wire_member *m;
+	        cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, SITES_GRACE_MS);
+	struct wire_admin ask;
 	struct rfs_err err = {0};
-	int status = CTL_DONE;
+	struct failure f = {0};
+	raft_id id;
+	int status;
 
-	if (survey_find_node(s, ctl->args.operands[0], &ask.members[0], &err) != 0)
-		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
-	m = survey_member_of(view_members(s), ask.members[0]);
-	if (strcmp(view_members(s)->role, "removed") == 0)
-		return ctl_error(ctl, CTL_NO,
-		                 "the nodes that respond were removed from the cluster, for "
-		                 "example by a takeover. Run 'raftctl doctor'");
-	if (m->is_witness || (m->learner && m->promote))
-		return ctl_error(ctl, CTL_NO, "node %llu is not a standby, but %s", ull(m->id),
-		                 m->is_witness ? "a witness" : "a node that is joining as a voter");
-	if (m->only_old)
-		return ctl_error(ctl, CTL_NO,
-		                 "a membership change is in progress, after which node %llu will "
-		                 "no longer be a voter. Repeat the command once 'raftctl status' "
-		                 "shows that the change has finished. If it does not finish, run "
-		                 "'raftctl doctor'",
-		                 ull(m->id));
-	if (m->learner)
-		status = begin_switchover(ctl, s, m->id, &ask);
-	else
-		ctl_warn(ctl, "node %llu is already a voter", ull(m->id));
-	if (status != CTL_DONE)
+	if (survey_find_node(s, ctl->args.operands[0], &id, &err) != 0)
+		return ctl_print_failure(ctl, &err);
+	if (switchover_check(s, id, &f) != 0)
+		return ctl_report(ctl, &f);
+	if (!survey_member_of(view_members(s), id)->learner) {
+		ctl_warn(ctl, "node %llu is already a voter", ull(id));
+		ask = (struct wire_admin){.members = {id}, .n_members = 1};
+	} else if ((status = confirm_switchover(ctl, s, id, &ask)) != CTL_DONE) {
 		return status;
-	return finish_switchover(ctl, &ask);
+	} else if (switchover_start(ctl->cluster, &ask, &f) != 0) {
+		return ctl_report(ctl, &f);
+	}
+	if ((s = switchover_finish(ctl->cluster, &ask, &f)) != NULL)
+		voters_print(ctl, s, json_object());
+	return ctl_report(ctl, &f);
 }
 
 static const struct ctl_option options[] = {

@@ -1,115 +1,12 @@
 /* The command 'raftctl takeover': makes the standbys the voters after the main site is lost. */
-#include <errno.h>
 #include <unistd.h>
-#include "../../base/clock.h"
 #include "../../base/log.h"
-#include "../admin/admin.h"
+#include "../../sites/sites.h"
 #include "../core/confirm.h"
 #include "../core/offer.h"
 #include "../core/output.h"
 #include "../core/signs.h"
-#include "../data/cmd_recover.h"
-#include "../../sites/votes.h"
-
-#define ASK_MS   3000u
-#define AGAIN_MS 200u
-/* How long to retry a refused takeover. A takeover is refused while the standbys report contact with the main site, and
- * they keep reporting that for several seconds after the site has failed. */
-#define PATIENCE_MS 9000u
-
-struct takeover {
-	struct survey *survey;
-	/* The standby that takes over. NULL if no standby can, or if the takeover has already happened. */
-	const struct survey_node *chosen;
-	struct wire_admin ask;
-	bool has_begun;
-};
-
-/* ---- the plan ---- */
-
-/* Whether the cluster has standbys, but none of them is known to be running. This happens, for example, if the link to
- * the old site fails right after a switchover has turned its voters into standbys. */
-static bool is_other_site_silent(const struct survey *s)
-{
-	struct wire_admin standbys;
-
-	standbys_plan_switchover(s, NULL, 0, &standbys);
-	for (size_t i = 0; i < standbys.n_members; i++)
-		if (view_node_runs(s, standbys.members[i]))
-			return false;
-	return standbys.n_members > 0;
-}
-
-/* Whether this host's site has already taken over. Two conditions must hold. First, this host's node is a voter, or is
- * about to become one. Second, the cluster has a leader that works without the other site.
- *
- * If both hold, also set t->ask.members to the running nodes that are still waiting to become voters. */
-static bool has_begun(const struct ctl *ctl, struct takeover *t)
-{
-	const struct wire_status *st = view_members(t->survey);
-	const struct wire_member *own = survey_member_of(st, ctl->cluster->own_id);
-
-	if (own == NULL || standbys_may_take_over(st, own) || st->leader_id != st->node_id ||
-	    !(raft_has_recovery_between(1, st->term) || is_other_site_silent(t->survey)))
-		return false;
-	t->ask = (struct wire_admin){0};
-	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++)
-		if (m->learner && m->promote && view_node_runs(t->survey, m->id))
-			t->ask.members[t->ask.n_members++] = m->id;
-	return true;
-}
-
-static int plan_once(struct ctl *ctl, struct takeover *t, struct rfs_err *why)
-{
-	const bool is_forced = ctl_has_option(ctl, OPT_EVEN_IF_A_MAJORITY_RUNS);
-
-	cluster_surveys_end(ctl->cluster);
-	*why = (struct rfs_err){0};
-	*t = (struct takeover){.survey = cluster_survey(ctl->cluster, ASK_MS, ASK_MS)};
-	if (interrupts_pending())
-		return rfs_err_set(why, -EINTR, "the command was interrupted");
-	t->has_begun = has_begun(ctl, t);
-	if (t->has_begun || survey_refused(t->survey, why))
-		return why->code;
-	t->chosen = standbys_plan_takeover(t->survey, &t->ask, why);
-	t->ask.is_forced = is_forced;
-	if (t->chosen != NULL && !is_forced)
-		(void)refusal_of_recovery(t->survey, t->chosen->at.id, why);
-	return why->code;
-}
-
-static bool does_voter_answer(const struct survey *s)
-{
-	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
-		if (n->reachable &&
-		    !standbys_may_take_over(&n->status, survey_member_of(&n->status, n->at.id)))
-			return true;
-	return false;
-}
-
-static int make_plan(struct ctl *ctl, struct takeover *t, struct rfs_err *why)
-{
-	const uint64_t deadline_ms = clock_mono_ms() + PATIENCE_MS;
-
-	while ((plan_once(ctl, t, why) == -EAGAIN ||
-	        (why->code == -EBUSY && !does_voter_answer(t->survey))) &&
-	       cluster_pause(ctl->cluster, AGAIN_MS, deadline_ms))
-		continue;
-	return why->code;
-}
-
-static int refuse_takeover(const struct ctl *ctl, const struct takeover *t,
-                           const struct rfs_err *why)
-{
-	if (t->chosen == NULL)
-		return ctl_error(ctl, why->code == RFS_EVERSION ? CTL_NO : ctl_exit_of(why->code),
-		                 "nothing was changed, because %s. Run 'raftctl doctor'", why->msg);
-	return ctl_error(ctl, CTL_NO,
-	                 "nothing was changed, because %s. A takeover would lock out the other "
-	                 "site. To switch sites without data loss, use 'raftctl switchover'. To "
-	                 "abandon the other site, first stop its nodes, or add --" RECOVER_SPLIT,
-	                 why->msg);
-}
+#include "voters.h"
 
 /* ---- showing the plan, and asking for confirmation ---- */
 
@@ -208,12 +105,9 @@ static void show_plan(const struct ctl *ctl, const struct takeover *t, json_t *r
 	(void)fflush(stdout);
 }
 
-/* Ask the user to confirm the takeover. The main site may return while the prompt is waiting, so make the plan again
- * after the user agrees. */
 static int confirm_plan(struct ctl *ctl, struct takeover *t)
 {
-	const raft_id shown = t->chosen->at.id;
-	struct rfs_err why;
+	struct failure f = {0};
 
 	if (ctl_has_option(ctl, OPT_YES_I_MAY_LOSE_DATA))
 		return CTL_DONE;
@@ -222,56 +116,34 @@ static int confirm_plan(struct ctl *ctl, struct takeover *t)
 		                 "nothing was changed. To take over, add --" RECOVER_YES);
 	if (!ctl_user_agrees(ctl, "Take over?"))
 		return ctl_error(ctl, CTL_NO, "nothing was changed");
-	if (make_plan(ctl, t, &why) != 0)
-		return refuse_takeover(ctl, t, &why);
-	if (t->has_begun || t->chosen->at.id == shown)
-		return CTL_DONE;
-	return ctl_error(ctl, CTL_NO,
-	                 "nothing was changed, because node %llu is no longer the most up-to-date "
-	                 "standby that responds. Repeat the command",
-	                 ull(shown));
+	(void)takeover_plan_again(ctl->cluster, t, &f);
+	return ctl_report(ctl, &f);
 }
 
 /* ---- carrying out the takeover ---- */
 
 static int start_takeover(struct ctl *ctl, const struct takeover *t)
 {
-	const struct wire_admin alone = {.members = {t->chosen->at.id}, .n_members = 1};
-	const uint64_t deadline_ms = clock_mono_ms() + PATIENCE_MS;
-	char text[WIRE_TEXT_MAX];
-	int rc;
+	struct failure f = {0};
 
-	while ((rc = cluster_admin(ctl->cluster, &t->chosen->at, &t->ask, text)) == -EAGAIN &&
-	       cluster_pause(ctl->cluster, AGAIN_MS, deadline_ms))
-		continue;
-	/* The node restarts during a takeover, so its reply may be lost. RFS_EUNKNOWN is therefore not an error. */
-	if (rc != 0 && rc != RFS_EUNKNOWN)
-		return ctl_error(ctl, rc == -EACCES ? CTL_REFUSED : CTL_NO,
-		                 "nothing was changed: %s",
-		                 text[0] != '\0' ? text : rfs_strerror(rc));
-	if (votes_wait(ctl, &alone) == NULL)
-		return ctl_error(ctl, CTL_NO_ANSWER,
-		                 "node %llu is not the leader yet. You can safely repeat the "
-		                 "command, or check that node's log messages for the cause",
-		                 ull(alone.members[0]));
+	if (takeover_start(ctl->cluster, t, &f) != 0)
+		return ctl_report(ctl, &f);
 	if (!ctl->args.json)
 		(void)printf("\n"
 		             "node %llu has taken over, and the cluster accepts writes\n",
-		             ull(alone.members[0]));
+		             ull(t->chosen->at.id));
 	(void)fflush(stdout);
 	return CTL_DONE;
 }
 
 static int finish_takeover(struct ctl *ctl, const struct takeover *t, json_t *result)
 {
-	const struct survey *s = votes_wait(ctl, &t->ask);
+	struct failure f = {0};
+	const struct survey *s = takeover_finish(ctl->cluster, t, &f);
 
 	if (s == NULL)
-		return ctl_error(
-		        ctl, CTL_NO_ANSWER,
-		        "the takeover succeeded, but not all standbys are voters yet. Each becomes "
-		        "a voter once it has caught up. See 'raftctl status'");
-	votes_print(ctl, s, json_incref(result));
+		return ctl_report(ctl, &f);
+	voters_print(ctl, s, json_incref(result));
 	if (!t->has_begun && !ctl->args.json && ctl->connection->tls_files.managed[0] != '\0')
 		offer_print(stdout,
 		            ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "token", "create",
@@ -284,15 +156,15 @@ static int finish_takeover(struct ctl *ctl, const struct takeover *t, json_t *re
 
 static int take_over(struct ctl *ctl, json_t *result)
 {
-	struct takeover t;
-	struct rfs_err why;
+	struct takeover t = {.is_forced = ctl_has_option(ctl, OPT_EVEN_IF_A_MAJORITY_RUNS)};
+	struct failure f = {0};
 	int status;
 
-	(void)make_plan(ctl, &t, &why);
+	(void)takeover_plan(ctl->cluster, &t, &f);
 	if (t.chosen != NULL)
 		signs_report(ctl, t.survey, t.chosen->at.id, json_object_get(result, "others"));
-	if (why.code != 0)
-		return refuse_takeover(ctl, &t, &why);
+	if (f.code != 0)
+		return ctl_report(ctl, &f);
 	if (t.has_begun) {
 		ctl_warn(ctl,
 		         "there is nothing to take over: this host is already at the main site");

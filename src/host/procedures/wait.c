@@ -1,11 +1,10 @@
 /* The steps that wait for the node or the mount of this host. */
-#include "host_wait.h"
+#include "wait.h"
 
-#include "../../base/clock.h"
+
 #include "../../base/log.h"
-#include "../../raftctl/core/survey.h"
-#include "host_cluster.h"
-#include "host_mount_point.h"
+#include "../state/host_cluster.h"
+
 
 #define POLL_MS           50u
 #define SLOW_POLL_MS      1000u /* each poll takes bandwidth from a slow link */
@@ -13,17 +12,17 @@
 
 static uint64_t step_deadline_ms(const struct host *h)
 {
-	return clock_mono_ms() + TIMEOUTS_PER_STEP * h->ctl->cluster->timeout_ms;
+	return machine_now_ms(h) + TIMEOUTS_PER_STEP * h->timeout_ms;
 }
 
 /* Wait before the next attempt. Returns an error if there must be no next attempt. */
 static int pause_step(const struct host *h, enum host_program program, uint64_t deadline_ms,
                       struct rfs_err *err)
 {
-	uv_sleep(POLL_MS);
-	if (host_check_interrupt(err) != 0 || host_control(h, RUNNER_CHECK, program, err) != 0)
+	(void)machine_pause(h, POLL_MS, CLUSTER_NO_DEADLINE);
+	if (machine_check_interrupt(h, err) != 0 || host_control(h, RUNNER_CHECK, program, err) != 0)
 		return err->code;
-	if (clock_mono_ms() >= deadline_ms)
+	if (machine_now_ms(h) >= deadline_ms)
 		return rfs_err_set(err, RFS_ENOQUORUM, "the %s at %s did not get ready in time",
 		                   program == HOST_NODE ? "node" : "mount",
 		                   program == HOST_NODE ? h->address : h->mount);
@@ -33,16 +32,16 @@ static int pause_step(const struct host *h, enum host_program program, uint64_t 
 /* Asks only this host's node, so that a dead member does not delay the answer. */
 static bool node_answers(const struct host *h)
 {
-	struct ctl *client = host_connect(h, NULL);
+	struct cluster *c = host_connect(h, NULL);
 	bool answers;
 
-	if (client == NULL)
+	if (c == NULL)
 		return false;
-	client->cluster->n_nodes = 1;
-	client->cluster->nodes[0].id = h->id;
-	(void)config_parse_endpoint(h->address, client->cluster->nodes[0].host, &client->cluster->nodes[0].port);
-	answers = survey_answer_of(cluster_survey(client->cluster, client->cluster->timeout_ms, 0), h->id) != NULL;
-	ctl_free_second(h->ctl, client);
+	c->n_nodes = 1;
+	c->nodes[0].id = h->id;
+	(void)config_parse_endpoint(h->address, c->nodes[0].host, &c->nodes[0].port);
+	answers = survey_answer_of(cluster_survey(c, c->timeout_ms, 0), h->id) != NULL;
+	host_disconnect(h, c);
 	return answers;
 }
 
@@ -57,16 +56,22 @@ int host_start(const struct host *h, enum host_program program, struct rfs_err *
 	do {
 		if (pause_step(h, program, deadline_ms, err) != 0)
 			return err->code;
-	} while (program == HOST_NODE ? !node_answers(h) : host_probe_mount(h) != 0);
+	} while (program == HOST_NODE ? !node_answers(h) : !h->machine->has_mount(h, false));
 	if (program == HOST_NODE)
-		host_print_step("started node %llu at %s", ull(h->id), h->address);
+		dialog_report(h->dialog, "started node %llu at %s", ull(h->id), h->address);
 	else
-		host_print_step("mounted %s", h->mount);
+		dialog_report(h->dialog, "mounted %s", h->mount);
 	return 0;
 }
 
+static void show_progress(const struct host *h, const struct catch_up *progress)
+{
+	if (h->caller->on_catch_up != NULL)
+		h->caller->on_catch_up(h->caller->ctx, h->id, progress);
+}
+
 /* Returns 0 when the node has applied what was committed when it got its final role. */
-static int follow_catching_up(const struct host *h, struct catch_up_display *display,
+static int follow_catching_up(const struct host *h, 
                               struct host_view *view, struct rfs_err *err)
 {
 	uint64_t deadline_ms = step_deadline_ms(h), applied = 0, goal = 0;
@@ -83,22 +88,22 @@ static int follow_catching_up(const struct host *h, struct catch_up_display *dis
 			applied = view->applied;
 			deadline_ms = step_deadline_ms(h);
 		}
-		catch_up_show(display, h->id, &view->progress);
+		show_progress(h, &view->progress);
 		if (view->progress.is_moving)
-			uv_sleep(SLOW_POLL_MS);
+			(void)machine_pause(h, SLOW_POLL_MS, CLUSTER_NO_DEADLINE);
 	} while (pause_step(h, HOST_NODE, deadline_ms, err) == 0);
 	return err->code;
 }
 
 int host_wait_for_vote(const struct host *h, struct rfs_err *err)
 {
-	struct catch_up_display display = {0};
+	
 	struct host_view view;
-	int rc = follow_catching_up(h, &display, &view, err);
+	int rc = follow_catching_up(h, &view, err);
 
-	catch_up_hide(&display);
+	show_progress(h, NULL);
 	if (rc == 0)
-		host_print_step("node %llu %s; voters in the cluster: %u", ull(h->id),
+		dialog_report(h->dialog, "node %llu %s; voters in the cluster: %u", ull(h->id),
 		                view.stays_learner ? "has caught up as a standby, and does not vote" : "votes",
 		                view.other_voters + !view.stays_learner);
 	if (rc != RFS_ENOQUORUM)
@@ -113,7 +118,7 @@ int host_wait_for_fresh_mount(const struct host *h, struct rfs_err *err)
 {
 	uint64_t deadline_ms = step_deadline_ms(h);
 
-	while (!h->is_witness && !host_mount_is_fresh(h))
+	while (!h->is_witness && !h->machine->has_mount(h, true))
 		if (pause_step(h, HOST_MOUNT, deadline_ms, err) != 0)
 			return err->code;
 	return 0;

@@ -1,8 +1,8 @@
 /* Waits until this host's node or mount is ready. */
-#ifndef RFS_HOST_STATE_HOST_WAIT_H
-#define RFS_HOST_STATE_HOST_WAIT_H
+#ifndef RFS_HOST_PROCEDURES_WAIT_H
+#define RFS_HOST_PROCEDURES_WAIT_H
 
-#include "host.h"
+#include "../state/host.h"
 
 /* Start this host's node or mount, and wait until it responds. This needs no quorum. */
 int host_start(const struct host *h, enum host_program program, struct rfs_err *err);
