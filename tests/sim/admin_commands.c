@@ -1,12 +1,11 @@
-/* Does to simulated nodes what raftctl's commands do to real ones. Each command first runs raftctl's real
- * checks, which may refuse it. */
-#include <errno.h>
-#include <stdio.h>
-#include "../../src/client/health/refusals.h"
+/* Runs the real procedures of raftctl on the machines of simulated nodes. Only `raftctl recover` is imitated, because it
+ * works on real files. */
+#include "../../src/host/procedures/join.h"
+#include "../../src/host/procedures/leave.h"
+#include "../../src/host/procedures/membership.h"
+#include "../../src/host/procedures/rebuild.h"
 #include "../../src/raft/conf.h"
-#include "admin.h"
-#include "certs.h"
-#include "moves.h"
+#include "machines.h"
 #include "rollbacks.h"
 #include "splits.h"
 
@@ -30,61 +29,44 @@ void admin_start_node(struct sim_node *v)
 		node_start(v);
 }
 
-static bool is_refused(struct sim_node *on, refusal_fn *refusal, raft_id id)
-{
-	struct rfs_err why = {0};
-
-	if (refusal(admin_ask(on, ~0u), id, &why) != 0)
-		sim_trace(on->sim, "host %u: refuses: %s", on->at + 1, why.msg);
-	return why.code != 0;
-}
-
 /* ---- adding and removing members ---- */
 
-static bool request_removal(struct sim_node *leader, const struct sim_node *v)
+static void take_down(struct sim_node *v)
 {
-	const int rc = admin_request(
-	        leader, &(struct wire_admin){.kind = WIRE_ADMIN_REMOVE, .member = v->id});
-
-	admin_host_of(v)->was_removed |= leader != NULL;
-	return rc == 0 || rc == -ENOENT;
+	admin_stop_node(v);
+	machines_forget(v);
+	admin_host_of(v)->state = MACHINE_BLANK;
 }
 
-static bool request_addition(struct sim_node *leader, struct sim_node *v, bool is_standby)
+static int undo_enrollment(const struct host *h, void *token, struct rfs_err *err)
 {
-	struct wire_admin ask = {.kind = WIRE_ADMIN_ADD,
-	                         .member = v->id,
-	                         .learner = is_standby,
-	                         .is_witness = node_is_witness(v)};
+	const struct raftctl_run *run = h->machine_ctx;
 
-	(void)snprintf(ask.address, sizeof(ask.address), "%s", node_address(v));
-	node_wipe(v);
-	moves_update_file(v);
-	admin_host_of(v)->left_out = (struct raft_conf){0};
-	v->joins = true;
-	v->lost = admin_request(leader, &ask) != 0;
-	admin_host_of(v)->state = MACHINE_ON;
-	admin_start_node(v);
-	return !v->lost;
-}
-
-static bool request_rebuild(struct sim_node *v)
-{
-	struct sim_node *leader = admin_ask_for_leader(v);
-	struct admin_host *h = admin_host_of(v);
-	const struct wire_admin expect = {.kind = WIRE_ADMIN_EXPECT, .member = v->id};
-
-	if (leader != NULL && raft_conf_is_member(&leader->conf_now, v->id))
-		h->rebuilds_standby = raft_conf_is_standby(&leader->conf_now, v->id);
-	return (v->sim->certs == NULL || admin_request(leader, &expect) == 0) &&
-	       request_removal(leader, v) && request_addition(leader, v, h->rebuilds_standby);
+	(void)err;
+	return admin_ask_for_cert(run->contact, cert_host_of(run->on), token, true);
 }
 
 bool admin_join_at(struct sim_node *leader, struct sim_node *v, bool is_standby)
 {
+	const bool has_certs = v->sim->certs != NULL;
+	struct join j = {.adds_node = true, .stays_learner = is_standby && !has_certs};
+	char token[ROSTER_HASH_BYTES];
+	struct raftctl_run run;
+	int rc;
+
 	sim_trace(v->sim, "host %u: joins at node %u", v->at + 1, leader->at + 1);
-	return (v->sim->certs == NULL || admin_enroll(leader, cert_host_of(v), is_standby)) &&
-	       request_addition(leader, v, is_standby);
+	if (has_certs && !admin_enroll_with(leader, cert_host_of(v), is_standby, token))
+		return false;
+	machines_begin(&run, v);
+	run.contact = leader;
+	admin_stop_node(v);
+	machines_forget(v);
+	machines_wipe(&run);
+	rc = join_start(&run.host, &j, &run.err);
+	if (rc != 0 && has_certs &&
+	    join_withdraw(&run.host, &j, &(struct rfs_err){0}, undo_enrollment, token) == 0)
+		take_down(v);
+	return machines_end(&run, rc);
 }
 
 bool admin_is_expelled(const struct sim_node *v)
@@ -98,38 +80,45 @@ bool admin_is_expelled(const struct sim_node *v)
 
 bool admin_remove(struct sim_node *on, struct sim_node *v)
 {
-	struct sim_node *leader;
+	const struct wire_admin what = {.kind = WIRE_ADMIN_REMOVE, .member = v->id};
+	struct raftctl_run run;
+	struct cluster *c = machines_begin_connected(&run, on);
+	struct roster r;
+	int rc;
 
 	sim_trace(v->sim, "host %u: removes node %u", on->at + 1, v->at + 1);
-	if (is_refused(on, refusal_of_removal, v->id))
-		return false;
-	leader = admin_ask_for_leader(on);
-	if (!request_removal(leader, v))
-		return false;
-	if (on != v)
-		admin_finish_removal(leader, v);
-	return true;
+	if ((rc = membership_await_others(c, v->id, &run.failure)) != 0)
+		return machines_end(&run, rc);
+	(void)membership_confirm_removal(c, run.host.dialog, v->id, 0, &r, NULL);
+	admin_host_of(v)->was_removed = true;
+	rc = cluster_admin(c, NULL, &what, run.err.msg);
+	if (rc == 0)
+		rc = membership_finish_removal(c, &r, v->id, &run.failure);
+	roster_free(&r);
+	return machines_end(&run, rc) || rc == -ENOENT;
 }
 
 bool admin_rebuild(struct sim_node *v)
 {
-	if (is_refused(v, refusal_of_rebuild, v->id))
-		return false;
-	admin_stop_node(v);
-	v->sim->totals.rebuilds++;
-	if (request_rebuild(v))
-		return true;
-	admin_start_node(v);
-	return false;
+	struct raftctl_run run;
+	int rc;
+
+	machines_begin(&run, v);
+	rc = host_rebuild(&run.host, &run.err);
+	v->sim->totals.rebuilds += run.has_wiped;
+	return machines_end(&run, rc);
 }
 
 bool admin_leave(struct sim_node *v, bool is_forced)
 {
-	if (!admin_is_expelled(v) && !splits_is_revoked(v) && !admin_remove(v, v) && !is_forced)
-		return false;
-	admin_stop_node(v);
-	admin_host_of(v)->state = MACHINE_BLANK;
-	return true;
+	struct raftctl_run run;
+	int rc;
+
+	machines_begin(&run, v);
+	rc = leave_cluster(&run.host, &(struct leave_request){.is_forced = is_forced}, &run.err);
+	if (rc == 0)
+		take_down(v);
+	return machines_end(&run, rc);
 }
 
 bool admin_open_way(struct sim_node *v, const struct sim_node *contact)
@@ -149,7 +138,15 @@ bool admin_join(struct sim_node *v, bool is_standby)
 		return false;
 	if (node_is_witness(v) && raft_get_conf(leader->raft)->n_voters < 2)
 		sim_fail(v->sim, "the advice lets the witness join a cluster of one node");
-	return admin_open_way(v, leader) && admin_join_at(leader, v, is_standby);
+	if (!admin_open_way(v, leader))
+		return false;
+	if (admin_join_at(leader, v, is_standby))
+		return true;
+	/* A join that was undone advises opening the firewall, because doctor cannot see a node that is no member. */
+	FOR_EACH_NODE (v->sim, other)
+		if (admin_host_of(v)->state == MACHINE_BLANK)
+			admin_host_of(other)->cuts &= ~(1u << v->at);
+	return false;
 }
 
 /* ---- raftctl recover ---- */

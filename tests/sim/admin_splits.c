@@ -1,37 +1,24 @@
-/* Simulates the raftctl commands that open and close a split: `takeover`, `rejoin`, `merge` and `split close`. */
-#include <errno.h>
+/* Runs the real procedures that open and close a split: `takeover`, `rejoin`, `merge` and `split close`. */
 #include <stdlib.h>
-#include <string.h>
-#include "../../src/client/health/refusals.h"
-#include "../../src/client/health/splits.h"
-#include "../../src/client/health/standbys.h"
 #include "../../src/merge/merge.h"
+#include "../../src/sites/sites.h"
 #include "../../src/store/scrub.h"
-#include "admin.h"
-#include "host.h"
+#include "machines.h"
 #include "rollbacks.h"
 #include "splits.h"
-
-#define POLL_US   100000u
-#define FILING_US 15000000u
 
 /* ---- takeover ---- */
 
 bool admin_take_over(struct sim_node *on)
 {
-	struct sim_admin *a = on->sim->admin;
-	const struct survey_node *chosen;
-	struct rfs_err why = {0};
-	struct wire_admin ask;
-	struct sim_node *v;
+	struct raftctl_run run;
+	struct cluster *c = machines_begin_connected(&run, on);
+	struct takeover t = {0};
 
-	chosen = standbys_plan_takeover(admin_ask(on, ~0u), &ask, &why);
-	if (chosen == NULL || refusal_of_recovery(&a->survey, chosen->at.id, &why) != 0) {
-		sim_trace(on->sim, "host %u: refuses: %s", on->at + 1, why.msg);
-		return false;
-	}
-	v = &on->sim->nodes[chosen->at.id - 1];
-	return admin_request(v, &ask) == 0;
+	if (takeover_plan(c, &t, &run.failure) == 0 &&
+	    (t.has_begun || takeover_start(c, &t, &run.failure) == 0))
+		(void)takeover_finish(c, &t, &run.failure);
+	return machines_end(&run, run.failure.code);
 }
 
 static void rewrite_standby(void *node)
@@ -55,46 +42,25 @@ void admin_begin_takeover(struct sim_node *v, const struct raft_conf *members, r
 
 /* ---- rejoin ---- */
 
-static bool is_filed_at(struct sim_node *v, const struct sim_node *contact)
-{
-	const struct fence_facts fence = splits_read_fence(v);
-	bool is_winner = fence.has_yielded || !fence.has_record;
-
-	for (size_t i = 0; i < fence.n_winners; i++)
-		is_winner |= strcmp(fence.winners[i].address, node_address(contact)) == 0;
-	return fence.is_filed && is_winner;
-}
-
-/* Make `v` yield to the side of `contact`, and wait until that side has recorded the changes that only `v` has, as
- * left_changes_secure() does. A node that cannot start counts as a success, because raftctl's error message then
- * suggests --force. */
-static bool secure_changes(struct sim_node *v, const struct sim_node *contact)
-{
-	if (!is_filed_at(v, contact)) {
-		memcpy(v->yield_to, contact->address, sizeof(v->yield_to));
-		admin_stop_node(v);
-		admin_start_node(v);
-	}
-	if (v->up && raft_get_status(v->raft).last.index == 0)
-		return true;
-	for (uint64_t us = 0; us < FILING_US && !is_filed_at(v, contact); us += POLL_US)
-		admin_wait(v->sim, POLL_US);
-	return is_filed_at(v, contact) || v->broken;
-}
-
 bool admin_rejoin(struct sim_node *v)
 {
 	struct sim_node *contact = admin_find_leader(v->sim);
+	/* If the node cannot start, the command's error advises --force. */
+	struct rejoin r = {.token = "", .is_forced = v->broken};
+	struct raftctl_run run;
+	int rc;
 
-	if (contact == NULL || raft_conf_is_member(&contact->conf_now, v->id))
+	if (contact == NULL)
 		return false;
 	sim_trace(v->sim, "host %u: rejoins at node %u", v->at + 1, contact->at + 1);
-	if (!admin_open_way(v, contact) || !secure_changes(v, contact))
+	if (!admin_open_way(v, contact))
 		return false;
-	admin_stop_node(v);
-	admin_host_of(v)->state = MACHINE_BLANK;
-	v->sim->totals.rejoins++;
-	return admin_join_at(contact, v, true);
+	machines_begin(&run, v);
+	run.contact = contact;
+	r.contact = node_address(contact);
+	rc = rejoin_site(&run.host, &r, &run.err);
+	v->sim->totals.rejoins += run.has_wiped;
+	return machines_end(&run, rc);
 }
 
 /* ---- merge ---- */
@@ -145,8 +111,9 @@ bool admin_merge(struct sim_node *on, struct store *backup, raft_index common)
 {
 	struct sim *s = on->sim;
 	struct sim_node *leader = admin_ask_for_leader(on);
+	struct blocking raftctl;
 	struct merge m = {.backup = {ask_backup, .ctx = backup},
-	                  .cluster = {admin_submit, .ctx = s},
+	                  .cluster = {admin_submit, .ctx = &raftctl.cluster},
 	                  .common = common,
 	                  .epoch = store_epoch(backup),
 	                  .scrub_index = store_scrub_wanted(backup)};
@@ -164,8 +131,9 @@ bool admin_merge(struct sim_node *on, struct store *backup, raft_index common)
 	m.backup.roster = rosters[0];
 	m.cluster.roster = rosters[1];
 	host_boot_at(s->admin->raftctl, leader);
+	blocking_begin(&raftctl, s->admin->raftctl, RAFTCTL_TIMEOUT_MS);
 	rc = run_merge(s, &m);
-	host_switch_off(s->admin->raftctl);
+	blocking_end(&raftctl);
 	merge_free(&m);
 	roster_free(&rosters[0]);
 	roster_free(&rosters[1]);
@@ -177,24 +145,18 @@ bool admin_merge(struct sim_node *on, struct store *backup, raft_index common)
 
 bool admin_close_split(struct sim_node *on, unsigned nodes, bool discards)
 {
-	struct sim_node *leader = admin_ask_for_leader(on);
-	const struct wire_split_status split = *splits_of_survey(&on->sim->admin->survey);
 	struct wire_admin lost = {.kind = WIRE_ADMIN_SPLIT_LOST};
+	struct raftctl_run run;
+	struct cluster *c = machines_begin_connected(&run, on);
+	struct wire_split_status split;
 
 	FOR_EACH_NODE (on->sim, v)
 		if ((nodes >> v->at & 1) != 0)
 			lost.members[lost.n_members++] = v->id;
-	for (const struct wire_split_item *item = split.items; item < split.items + split.n_items;
-	     item++) {
-		const struct wire_admin discard = {.kind = WIRE_ADMIN_SPLIT_DISCARD,
-		                                   .member = item->id,
-		                                   .epoch = item->epoch,
-		                                   .newest = item->newest};
-
-		if (splits_is_changes(item) && wire_admin_names(&lost, item->id) &&
-		    (!discards || admin_request(leader, &discard) != 0))
-			return false;
+	if (split_fetch(c, &split, &run.failure) == 0 &&
+	    split_close(c, run.host.dialog, &lost, discards, &split, &run.failure) == 0) {
+		on->sim->totals.closed++;
+		(void)split_check_closed(&split, &lost, &run.failure);
 	}
-	on->sim->totals.closed++;
-	return admin_request(leader, &lost) == 0;
+	return machines_end(&run, run.failure.code);
 }

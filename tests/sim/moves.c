@@ -5,9 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/mem.h"
+#include "../../src/host/addresses/host_address.h"
+#include "../../src/host/procedures/move.h"
 #include "../../src/replica/replica_priv.h"
-#include "certs.h"
-#include "host.h"
+#include "machines.h"
 
 #define CONTACT_CHECK_US 100000u
 
@@ -133,7 +134,7 @@ bool moves_dials_right_address(struct sim_node *from, const struct sim_node *to)
 
 /* ---- moving nodes to new addresses ---- */
 
-static void move_node(struct sim_node *v, uint16_t port)
+static void change_port(struct sim_node *v, uint16_t port)
 {
 	struct sim *s = v->sim;
 
@@ -145,13 +146,30 @@ static void move_node(struct sim_node *v, uint16_t port)
 	node_set_port(v, port);
 	s->totals.moves++;
 	sim_note_fault(s, &s->plan.move_every_us);
-	sim_post(s, rng_below(&s->moves->rng, 500000), SIM_RESTART, v->at);
+}
+
+/* A fault: the machine goes down, and boots at another address. */
+static void move_node(struct sim_node *v, uint16_t port)
+{
+	change_port(v, port);
+	sim_post(v->sim, rng_below(&v->sim->moves->rng, 500000), SIM_RESTART, v->at);
 }
 
 void moves_move_node(struct sim_node *v)
 {
-	move_node(v, ++v->sim->moves->last_port);
-	moves_update_file(v);
+	struct raftctl_run run;
+	struct move m = {&run.host, .old = host_node(v->sim, v->at)};
+
+	m.node = m.old;
+	m.node.port = ++v->sim->moves->last_port;
+	machines_begin(&run, v);
+	host_set_node(&run.host, &m.node);
+	if (move_check(&m, &run.err) == 0) {
+		change_port(v, m.node.port);
+		moves_update_file(v);
+		(void)move_resume(&m, &run.err);
+	}
+	(void)machines_end(&run, run.err.code);
 }
 
 /* Move all nodes at once. About half of them take over the old address of another node. */

@@ -24,7 +24,7 @@ void moves_update_file(const struct sim_node *v);
 /* NULL if no node listens on that port. */
 struct sim_node *moves_find_node(struct sim *s, uint16_t port);
 struct sim_node *moves_find_address(struct sim *s, const char *address);
-/* Restart `v` at an address that no node has had. */
+/* Let the administrator run `raftctl move` on the host of `v`, with an address that no node has had. */
 void moves_move_node(struct sim_node *v);
 /* Returns what the simulation must still wait for on node `v` before it can end, or NULL. */
 const char *moves_find_work(const struct sim_node *v);

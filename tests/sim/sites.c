@@ -1,5 +1,5 @@
 /* The simulated administrator of a cluster with standbys. In a loop, it queries the status of all nodes (a *survey*),
- * and then sends at most one request. */
+ * and then runs at most one command. */
 #include "sites.h"
 
 #include <errno.h>
@@ -10,43 +10,30 @@
 #include "../../src/roster/callers.h"
 #include "certs.h"
 
-#define PAUSE_US   150000u
+#define PAUSE_MS   150u
 #define TIMEOUT_MS 1000u
 #define GRACE_MS   300u
 #define STEADY_US  (5000u * SITES_PATIENCE_MS)
 
-static void look(void *sites);
+/* ---- commands ---- */
 
-static void look_later(struct sim_sites *all)
+/* Until the faults end, a command often times out early, like one that the user has interrupted. */
+static struct cluster *begin_command(struct sim_sites *all)
 {
-	host_after(all->host, rng_between(&all->rng, 1, PAUSE_US), look, all);
+	all->raftctl.cluster.timeout_ms =
+	        rng_between(&all->rng, all->sim->calm ? TIMEOUT_MS : 1, TIMEOUT_MS);
+	return &all->raftctl.cluster;
 }
 
-/* ---- requests ---- */
-
-static void on_answer(void *sites, int code, const char *text)
+static void send_request(struct sim_sites *all, const struct wire_admin *ask)
 {
-	struct sim_sites *all = sites;
-
-	sim_trace(all->sim, "sites: the answer is %d: %s", code, text);
-	/* Abandon a switchover that was refused. EAGAIN means that a standby is not ready yet. After the last fault,
-	 * the standby must become ready, so the request is then retried. */
-	if (all->switching.kind != 0 &&
-	    (code == -ENOENT || code == -EINVAL || (code == -EAGAIN && !all->sim->calm)) &&
-	    EXCUSED(SWITCHOVER_IS_REFUSED))
-		all->switching.kind = 0;
-	look_later(all);
-}
-
-void sites_send(struct sim_sites *all, const struct sim_node *to, const struct wire_admin *ask)
-{
-	const struct config_node at = host_node(all->sim, to != NULL ? to->at : 0);
+	char text[WIRE_TEXT_MAX];
+	int rc;
 
 	sim_trace(all->sim, "sites: sends the request %d with %zu members", ask->kind,
 	          ask->n_members);
-	client_admin(all->host->client, to != NULL ? &at : NULL, ask,
-	             rng_between(&all->rng, all->sim->calm ? TIMEOUT_MS : 1, TIMEOUT_MS), on_answer,
-	             all);
+	rc = cluster_admin(begin_command(all), NULL, ask, text);
+	sim_trace(all->sim, "sites: the answer is %d: %s", rc, text);
 }
 
 /* A join can fail permanently, for example if its token expires during a long pause. */
@@ -75,7 +62,7 @@ static bool add_standby(struct sim_sites *all)
 			continue;
 		}
 		(void)snprintf(ask.address, sizeof(ask.address), "%s", node_address(v));
-		sites_send(all, NULL, &ask);
+		send_request(all, &ask);
 		return true;
 	}
 	return false;
@@ -109,22 +96,34 @@ static void plan_switchover(struct sim_sites *all)
 		all->switching.kind = 0;
 }
 
-/* Repeat the switchover request until the status of the nodes shows its effect, as a user would after an interruption.
- * Returns whether a request was sent. */
+/* Run `raftctl switchover`, or repeat it until it has finished. Returns false if no switchover is wanted. */
 static bool continue_switchover(struct sim_sites *all)
 {
+	struct cluster *c;
+	int rc = 0;
+
 	if (all->switching.kind == 0)
 		return false;
+	c = begin_command(all);
 	if (!standbys_have_votes(all->survey, &all->switching)) {
-		sites_send(all, NULL, &all->switching);
-		return true;
+		sim_trace(all->sim, "sites: switches over to %zu members",
+		          all->switching.n_members);
+		rc = switchover_start(c, &all->switching, NULL);
+		sim_trace(all->sim, "sites: the answer is %d", rc);
 	}
+	/* Abandon a switchover that was refused. EAGAIN means that a standby is not ready yet. After the last fault,
+	 * the standby must become ready, so the command is then repeated. */
+	if ((rc == -ENOENT || rc == -EINVAL || (rc == -EAGAIN && !all->sim->calm)) &&
+	    EXCUSED(SWITCHOVER_IS_REFUSED))
+		all->switching.kind = 0;
+	if (rc != 0 || switchover_finish(c, &all->switching, NULL) == NULL)
+		return true;
 	sim_trace(all->sim, "sites: the switchover is finished");
 	if (!all->sim->calm)
 		sim_note_fault(all->sim, &all->sim->plan.standbys);
 	all->sim->totals.switchovers++;
 	all->switching.kind = 0;
-	return false;
+	return true;
 }
 
 static bool is_preferable(const struct wire_member *m)
@@ -141,7 +140,7 @@ static void prefer_nodes(struct sim_sites *all, const struct wire_status *st)
 		            ? is_preferable(m) && m->id != st->leader_id && ask.n_members == 0
 		            : !m->is_witness && rng_permille(&all->rng, 400))
 			ask.members[ask.n_members++] = m->id;
-	sites_send(all, NULL, &ask);
+	send_request(all, &ask);
 }
 
 /* ---- after the last fault ---- */
@@ -183,7 +182,7 @@ static void await_preferred_leader(struct sim_sites *all, const struct wire_stat
 	}
 }
 
-static bool play_finale(struct sim_sites *all, const struct wire_status *st)
+static void play_finale(struct sim_sites *all, const struct wire_status *st)
 {
 	const struct sim_certs *certs = all->sim->certs;
 
@@ -191,20 +190,20 @@ static bool play_finale(struct sim_sites *all, const struct wire_status *st)
 	    (!is_all_data_sound(all) && EXCUSED(PROMOTED_STANDBYS_NEED_DISKS)) ||
 	    (certs != NULL && certs->absence.host != NULL && !certs->absence.is_over &&
 	     EXCUSED(ABSENCE_NEEDS_IDLE_CLUSTER)))
-		return false;
+		return;
 	switch (all->finale) {
 	case FINALE_SWITCH:
 		all->finale = FINALE_PREFER;
 		plan_switchover(all);
-		return continue_switchover(all);
+		(void)continue_switchover(all);
+		break;
 	case FINALE_PREFER:
 		all->finale = FINALE_LEAD;
 		prefer_nodes(all, st);
-		return true;
+		break;
 	case FINALE_LEAD: await_preferred_leader(all, st); break;
 	case FINALE_DONE: break;
 	}
-	return false;
 }
 
 const char *sites_find_work(const struct sim *s)
@@ -225,57 +224,54 @@ const char *sites_find_work(const struct sim *s)
 
 /* ---- the loop ---- */
 
-/* Choose the administrator's next action from the status of the nodes. Returns whether a request was sent. */
-static bool decide(struct sim_sites *all)
+/* Choose the administrator's next command from the status of the nodes, and run it. */
+static void decide(struct sim_sites *all)
 {
 	const struct wire_status *st = view_members(all->survey);
 	const uint64_t choice = rng_below(&all->rng, 100);
 	struct sim *s = all->sim;
 
-	if (st == NULL ||
+	if (st == NULL || takeovers_have_split(s) || takeovers_have_cut(s) ||
 	    (store_version(s->newest) < FS_VERSION_1_1 && EXCUSED(LOADS_AWAIT_THEIR_VERSION)))
-		return false;
-	if (all->takeover.state == TAKEOVER_WANTED || all->takeover.state == TAKEOVER_DONE)
-		return takeovers_decide(all);
+		return;
 	if (continue_switchover(all) || add_standby(all))
-		return true;
-	if (s->calm)
-		return all->unadded == 0 && play_finale(all, st);
+		return;
+	if (s->calm) {
+		if (all->unadded == 0)
+			play_finale(all, st);
+		return;
+	}
 	/* Half of the runs stop after one switchover, to test stable members too. */
 	if (s->seed % 2 == 0 && s->totals.switchovers > 0)
-		return false;
-	if (choice < 10) {
+		return;
+	if (choice < 10)
 		prefer_nodes(all, st);
-		return true;
-	}
-	if (choice < 35)
+	else if (choice < 35)
 		plan_switchover(all);
-	return continue_switchover(all);
+	(void)continue_switchover(all);
 }
 
-static void on_surveyed(void *sites)
+static void administer(void *sites)
 {
 	struct sim_sites *all = sites;
-	const bool has_sent = decide(all);
+	struct cluster *c = &all->raftctl.cluster;
 
-	survey_end(all->survey);
-	if (!has_sent && all->finale != FINALE_DONE)
-		look_later(all);
-}
-
-static void look(void *sites)
-{
-	struct sim_sites *all = sites;
-	struct config_node nodes[SIM_NODES_MAX];
-
-	for (unsigned i = 0; i < all->sim->plan.nodes; i++)
-		nodes[i] = host_node(all->sim, i);
-	/* Like a newly started raftctl, begin without connections. */
-	if (all->takeover.state == TAKEOVER_WANTED)
-		host_replace_client(all->host);
-	all->takeover.asked_us = all->sim->now_us;
-	all->survey = survey_start(all->host->client, nodes, all->sim->plan.nodes, TIMEOUT_MS,
-	                           GRACE_MS, on_surveyed, all);
+	while (all->finale != FINALE_DONE) {
+		(void)cluster_pause(c, rng_between(&all->rng, 1, PAUSE_MS), CLUSTER_NO_DEADLINE);
+		c->timeout_ms = TIMEOUT_MS;
+		for (c->n_nodes = 0; c->n_nodes < all->sim->plan.nodes; c->n_nodes++)
+			c->nodes[c->n_nodes] = host_node(all->sim, (unsigned)c->n_nodes);
+		if (takeovers_have_cut(all->sim)) {
+			/* Like a newly started raftctl, begin without connections. */
+			host_replace_client(all->host);
+			blocking_attach(&all->raftctl);
+			takeovers_run(all);
+		} else {
+			all->survey = cluster_survey(c, TIMEOUT_MS, GRACE_MS);
+			decide(all);
+		}
+		cluster_surveys_end(c);
+	}
 }
 
 bool sites_may_promote(const struct sim *s)
@@ -314,13 +310,14 @@ void sites_start(struct sim *s)
 	all->host = host_new(s, "sites", 0, 1000);
 	all->host->right = FS_RIGHT_ADMIN;
 	host_boot(all->host, &(struct client_opts){0});
-	look_later(all);
+	blocking_begin(&all->raftctl, all->host, TIMEOUT_MS);
+	blocking_spawn(&all->raftctl, administer, all);
 }
 
 void sites_stop(struct sim *s)
 {
 	if (s->sites != NULL && s->sites->host != NULL)
-		host_switch_off(s->sites->host);
+		blocking_end(&s->sites->raftctl);
 }
 
 void sites_free(struct sim *s)

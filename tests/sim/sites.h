@@ -1,6 +1,6 @@
 /* Simulates a cluster with standbys at a second site, in runs with the setting `standbys`. All nodes other than the
  * founders join as standbys. A simulated administrator performs switchovers and sets preferred leaders, using the real
- * client and the logic of raftctl (client/health/standbys.h). With the setting `takeover`, the main site is cut off
+ * client and the procedures of raftctl (src/sites/sites.h). With the setting `takeover`, the main site is cut off
  * once, and the administrator makes the standbys take over. The nodes of the old site then rejoin as standbys, and the
  * administrator fails back.
  *
@@ -19,8 +19,8 @@
 #ifndef RFS_SIM_SITES_H
 #define RFS_SIM_SITES_H
 
-#include "../../src/client/health/standbys.h"
-#include "host.h"
+#include "../../src/sites/sites.h"
+#include "blocking.h"
 #include "node.h"
 
 #define SITES_PATIENCE_MS 200u /* replica_opts.patience_ms */
@@ -28,7 +28,7 @@
 struct sim_takeover {
 	enum { TAKEOVER_NONE, TAKEOVER_WANTED, TAKEOVER_DONE, TAKEOVER_OVER } state;
 	unsigned old_site; /* a bit mask of the nodes at the original main site */
-	uint64_t asked_us; /* when the administrator last began to query the status of all nodes */
+
 	/* By its reported age, each standby has all changes from before this time. */
 	uint64_t safe_us[SIM_NODES_MAX];
 	struct raft_conf members;
@@ -40,6 +40,7 @@ struct sim_sites {
 	struct sim *sim;
 	struct rng rng;
 	struct sim_host *host;
+	struct blocking raftctl;
 	struct survey *survey;
 	unsigned unadded;            /* a mask of the nodes that must still join as standbys */
 	struct wire_admin switching; /* the request of the switchover in progress; kind 0: none */
@@ -64,16 +65,12 @@ void sites_place_host(struct sim_host *h);
 const char *sites_find_work(const struct sim *s);
 /* Whether a standby could be promoted to voter at any moment. The simulator must not destroy a standby's disk then. */
 bool sites_may_promote(const struct sim *s);
-/* Send a request to node `to`, or to the leader if `to` is NULL. After the reply, the administrator queries the status
- * of all nodes again. */
-void sites_send(struct sim_sites *all, const struct sim_node *to, const struct wire_admin *ask);
 
 /* takeovers.c */
 /* Cut the main site off. Returns false if that is not possible now. */
 bool takeovers_cause(struct sim *s);
-/* Request the takeover if the latest status of the nodes (all->survey) allows it. Returns whether a request was
- * sent. */
-bool takeovers_decide(struct sim_sites *all);
+/* Run `raftctl takeover`, unless the main site has returned. */
+void takeovers_run(struct sim_sites *all);
 void takeovers_begin(void *node, const struct raft_conf *members,
                      raft_term term_step); /* implements replica_shell.take_over */
 /* Call this regularly after a takeover. It checks that the old site stops leading, and then makes its nodes rejoin. */

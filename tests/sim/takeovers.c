@@ -1,6 +1,6 @@
-/* Cuts the main site off, takes over as `raftctl takeover` does, and brings the old site back as `raftctl rejoin`
- * does. */
-#include "../../src/client/health/refusals.h"
+/* Cuts the main site off, runs `raftctl takeover`, and checks that the old site stops. Its nodes then lose their data,
+ * and join again as standbys. */
+
 #include "../../src/raft/conf.h"
 #include "admin.h"
 #include "certs.h"
@@ -8,7 +8,9 @@
 #include "sites.h"
 #include "splits.h"
 
-#define ABSENCE_US_MAX 12000000u
+/* `raftctl takeover` waits for the silent nodes until their connections time out, which takes 2 s. */
+#define ABSENCE_US_MIN 3200000u
+#define ABSENCE_US_MAX 13700000u
 /* How long the old site may keep a leader once it can reach the new site. */
 #define TOLD_US 3000000u
 
@@ -47,7 +49,7 @@ bool takeovers_cause(struct sim *s)
 	struct sim_sites *all = s->sites;
 	const struct raft_conf *conf = &s->nodes[0].conf_now;
 	const uint64_t until_us =
-	        s->now_us + rng_between(&all->rng, ABSENCE_US_MAX / 8, ABSENCE_US_MAX);
+	        s->now_us + rng_between(&all->rng, ABSENCE_US_MIN, ABSENCE_US_MAX);
 	const unsigned loss_permille = rng_permille(&all->rng, 500) ? 0 : 700;
 	unsigned old_site = 0;
 
@@ -146,39 +148,44 @@ static bool is_site_away(const struct sim *s)
 	return false;
 }
 
-bool takeovers_decide(struct sim_sites *all)
+/* Note what the age of the chosen standby promises. */
+static void note_age(struct sim_sites *all, const struct takeover *plan)
 {
-	struct sim_takeover *t = &all->takeover;
+	const raft_id id = plan->chosen->at.id;
+	const struct standby_age age = standbys_age_of(plan->survey, id);
+	const uint64_t asked_us = plan->survey->began_ms * 1000 - all->host->jumped_us;
 	struct sim *s = all->sim;
-	const struct survey_node *chosen;
-	struct rfs_err why = {0};
-	struct standby_age age;
-	struct wire_admin ask;
 
-	if (t->state != TAKEOVER_WANTED)
-		return false;
+	if (!age.is_known && !EXCUSED(AGE_MAY_BE_UNKNOWN))
+		sim_fail(s, "the standby %llu takes over with an unknown age", ull(id));
+	all->takeover.safe_us[id - 1] = 0;
+	if (age.is_known && !(age.is_estimate && EXCUSED(AGE_NEEDS_RIGHT_CLOCK)))
+		all->takeover.safe_us[id - 1] = watch_ages_promise_us(s, asked_us, age.ms);
+}
+
+void takeovers_run(struct sim_sites *all)
+{
+	struct cluster *c = &all->raftctl.cluster;
+	struct takeover plan = {0};
+	struct sim *s = all->sim;
+	struct failure f = {0};
+
 	if (!is_site_away(s)) {
 		if (!EXCUSED(TAKEOVER_MAY_BE_REFUSED))
 			sim_fail(s, "the main site has returned before a takeover");
-		t->state = TAKEOVER_OVER;
-		return false;
+		all->takeover.state = TAKEOVER_OVER;
+		return;
 	}
-	chosen = standbys_plan_takeover(all->survey, &ask, &why);
-	if (chosen == NULL || refusal_of_recovery(all->survey, chosen->at.id, &why) != 0) {
-		sim_trace(s, "sites: no takeover, because %s", why.msg);
+	if (takeover_plan(c, &plan, &f) != 0) {
+		sim_trace(s, "sites: no takeover: %s", f.text);
 		if (!EXCUSED(TAKEOVER_MAY_BE_REFUSED))
-			sim_fail(s, "the takeover is refused: %s", why.msg);
-		return false;
+			sim_fail(s, "the takeover is refused: %s", f.text);
+		failure_free(&f);
+	} else if (takeovers_have_cut(s)) {
+		note_age(all, &plan);
+		if (takeover_start(c, &plan, NULL) == 0)
+			(void)takeover_finish(c, &plan, NULL);
 	}
-	age = standbys_age_of(all->survey, chosen->at.id);
-	if (!age.is_known && !EXCUSED(AGE_MAY_BE_UNKNOWN))
-		sim_fail(s, "the standby %llu takes over with an unknown age", ull(chosen->at.id));
-	t->safe_us[chosen->at.id - 1] =
-	        age.is_known && !(age.is_estimate && EXCUSED(AGE_NEEDS_RIGHT_CLOCK))
-	                ? watch_ages_promise_us(s, t->asked_us, age.ms)
-	                : 0;
-	sites_send(all, &s->nodes[chosen->at.id - 1], &ask);
-	return true;
 }
 
 /* ---- the return of the old site ---- */

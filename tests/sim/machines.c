@@ -1,0 +1,349 @@
+/* Implements struct host_machine and host.runner for the machine of a simulated node. */
+#include "machines.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include "../../src/base/check.h"
+#include "../../src/base/mem.h"
+#include "../../src/client/client_priv.h"
+#include "../../src/raft/conf.h"
+#include "moves.h"
+#include "splits.h"
+
+#define STALLED_MAX 64u
+
+static struct raftctl_run *run_of(const struct host *h)
+{
+	return h->machine_ctx;
+}
+
+static struct sim_node *node_of(const struct host *h)
+{
+	return run_of(h)->on;
+}
+
+/* ---- connections ---- */
+
+/* The latest connections that a node has accepted, and whose handshake never finishes. */
+static const struct client_conn *stalled[STALLED_MAX];
+static size_t n_stalled;
+
+static bool was_accepted(const struct client_conn *c)
+{
+	for (size_t i = 0; i < STALLED_MAX; i++)
+		if (stalled[i] == c)
+			return true;
+	return tcp_was_accepted(c);
+}
+
+/* Dial as tcp_dial() does, but fail as the administrator's model of the links and certificates says. */
+static struct client_conn *dial_from_machine(void *host, const struct client_dial *to)
+{
+	struct sim_host *h = host;
+	const struct sim_node *on = ((struct raftctl_run *)h->ctx)->on;
+	const struct sim_node *v = moves_find_node(h->sim, to->port);
+	struct client_dial dial = *to;
+	struct client_conn *c;
+	int rc;
+
+	if (v == NULL)
+		return tcp_dial(h, to);
+	rc = admin_try_to_ask(on, v);
+	h->firewall &= ~(1u << v->at);
+	if (rc == -ETIMEDOUT)
+		h->firewall |= 1u << v->at;
+	if (rc == RFS_EIDENTITY)
+		dial.node = UINT64_MAX; /* no node has this id, so the handshake fails */
+	c = tcp_dial(h, &dial);
+	if (rc == -ETIMEDOUT && v->up && (h->sim->admin->cuts_stall || admin_lines_stall(on, v)))
+		stalled[n_stalled++ % STALLED_MAX] = c;
+	return c;
+}
+
+/* Whether the files of the run's host name the node `v`. */
+static bool is_listed(const struct raftctl_run *run, const struct sim_node *v)
+{
+	if (v->sim->certs != NULL)
+		return roster_find_node(&cert_host_of(run->on)->roster, v->id) != NULL;
+	return run->contact == NULL || v == run->contact;
+}
+
+static struct cluster *connect_to_nodes(const struct host *h, struct rfs_err *err)
+{
+	struct raftctl_run *run = run_of(h);
+	struct cluster *c = &run->blocking.cluster;
+	struct sim *s = run->on->sim;
+	struct sim_host *raftctl = run->blocking.host;
+	struct client_opts opts = {
+	        .cluster = "sim", .fails_refused = true, .asks_with_hello = true};
+	struct client_shell shell;
+
+	(void)err;
+	rfs_check(raftctl->client == NULL);
+	admin_wait(s, 0);
+	opts.nodes[opts.n_nodes++] = host_node(s, run->on->at);
+	FOR_EACH_NODE (s, v)
+		if (v != run->on && is_listed(run, v))
+			opts.nodes[opts.n_nodes++] = host_node(s, v->at);
+	memcpy(c->nodes, opts.nodes, sizeof(c->nodes));
+	c->n_nodes = opts.n_nodes;
+	c->own_id = h->id;
+	run->blocking.roster = s->certs != NULL ? &cert_host_of(run->on)->roster : NULL;
+	/* Replace the host's usual client by one that dials from this machine. */
+	host_boot_at(raftctl, run->on);
+	shell = raftctl->client->core.shell;
+	shell.dial = dial_from_machine;
+	shell.was_accepted = was_accepted;
+	client_free(raftctl->client);
+	memset(stalled, 0, sizeof(stalled));
+	raftctl->firewall = admin_host_of(run->on)->cuts;
+	raftctl->client = client_open(&shell, &opts);
+	blocking_attach(&run->blocking);
+	return c;
+}
+
+static void disconnect(struct cluster *c)
+{
+	blocking_disconnect(c->shell_ctx);
+}
+
+static struct cluster *get_clock(const struct host *h)
+{
+	return &run_of(h)->blocking.cluster;
+}
+
+/* ---- the node ---- */
+
+static int control_node(const struct host *h, enum runner_action action, enum host_program program,
+                        struct rfs_err *err)
+{
+	struct sim_node *v = node_of(h);
+
+	if (program != HOST_NODE)
+		return 0;
+	if (action == RUNNER_START)
+		admin_start_node(v);
+	else if (action == RUNNER_STOP)
+		admin_stop_node(v);
+	return action == RUNNER_CHECK && !v->up ? rfs_err_set(err, -EIO, "the node has failed") : 0;
+}
+
+static bool has_item(const struct host *h, enum host_item item)
+{
+	const struct sim_node *v = node_of(h);
+	const struct admin_host *files = admin_host_of(v);
+
+	switch (item) {
+	case ITEM_CLUSTER_FILE:
+	case ITEM_NODE_DIR: return true;
+	case ITEM_REVOCATION: return splits_is_revoked(v);
+	case ITEM_NEW_KEYS: return files->new_keys != NULL;
+	case ITEM_NEW_CERT: return files->new_keys != NULL && files->new_keys->cert.authority != 0;
+	case ITEM_EMPTY_LOG:
+		return v->up ? raft_get_status(v->raft).last.index == 0 : !v->has_started;
+	case ITEM_LEARNER_MARK: return files->rebuilds_standby;
+	case ITEM_REJOIN_MARK: return files->is_rejoining;
+	case ITEM_ONLY_COPY: break; /* it only decides whether `raftctl leave` renames the data */
+	}
+	return false;
+}
+
+static int set_mark(const struct host *h, enum host_item mark, bool is_set, struct rfs_err *err)
+{
+	struct admin_host *files = admin_host_of(node_of(h));
+
+	(void)err;
+	*(mark == ITEM_LEARNER_MARK ? &files->rebuilds_standby : &files->is_rejoining) = is_set;
+	return 0;
+}
+
+static struct datadir_lock_state probe_node(const struct host *h)
+{
+	return (struct datadir_lock_state){.is_held = node_of(h)->up,
+	                                   .failure.code = node_of(h)->broken ? RFS_ECORRUPT : 0};
+}
+
+static struct fence_facts read_fence(const struct host *h)
+{
+	admin_wait(node_of(h)->sim, 0); /* lets the nodes notice that they are revoked */
+	return splits_read_fence(node_of(h));
+}
+
+static int ask_to_yield(const struct host *h, const char *contact, struct rfs_err *err)
+{
+	(void)err;
+	(void)snprintf(node_of(h)->yield_to, sizeof(node_of(h)->yield_to), "%s", contact);
+	return 0;
+}
+
+void machines_wipe(struct raftctl_run *run)
+{
+	struct sim_node *v = run->on;
+
+	rfs_check(!v->up);
+	node_wipe(v);
+	moves_update_file(v);
+	admin_host_of(v)->left_out = (struct raft_conf){0};
+	admin_host_of(v)->state = MACHINE_ON;
+	v->joins = run->has_wiped = true;
+}
+
+static int set_data_aside(const struct host *h, struct rfs_err *err)
+{
+	(void)err;
+	machines_wipe(run_of(h));
+	return 0;
+}
+
+/* ---- keys ---- */
+
+static void drop_new_keys(struct admin_host *files)
+{
+	if (files->new_keys != NULL)
+		roster_free(&files->new_keys->roster);
+	free(files->new_keys);
+	files->new_keys = NULL;
+}
+
+void machines_forget(struct sim_node *v)
+{
+	drop_new_keys(admin_host_of(v));
+	admin_host_of(v)->rebuilds_standby = admin_host_of(v)->is_rejoining = false;
+}
+
+static int enroll_again(const struct host *h, const char *contact, const char *unused_token,
+                        struct rfs_err *err)
+{
+	const struct raftctl_run *run = run_of(h);
+	struct admin_host *files = admin_host_of(run->on);
+	const bool is_new = files->new_keys == NULL;
+	char token[ROSTER_HASH_BYTES];
+	int rc = admin_add_token(run->contact, cert_host_of(run->on), true, token);
+
+	(void)unused_token;
+	if (rc != 0)
+		return rfs_err_set(err, rc, "%s gives no token", contact);
+	if (is_new) {
+		files->new_keys = mem_alloc(sizeof(*files->new_keys));
+		*files->new_keys = *cert_host_of(run->on);
+		files->new_keys->roster = (struct roster){0};
+		keyring_reset(files->new_keys);
+	}
+	rc = admin_ask_for_cert(run->contact, files->new_keys, token, false);
+	if (rc != 0 && is_new && !cluster_is_unanswered(rc))
+		drop_new_keys(files);
+	return rc == 0 ? 0 : rfs_err_set(err, rc, "%s gives no certificate", contact);
+}
+
+static int replace_keys(const struct host *h, struct rfs_err *err)
+{
+	struct admin_host *files = admin_host_of(node_of(h));
+	struct cert_host *used = cert_host_of(node_of(h));
+	const struct roster old = used->roster;
+
+	(void)err;
+	*used = *files->new_keys;
+	files->new_keys->roster = old;
+	drop_new_keys(files);
+	return 0;
+}
+
+static int return_certificate(const struct host *h, bool is_new, struct rfs_err *err)
+{
+	struct sim_node *leader = admin_find_leader(node_of(h)->sim);
+	int rc = RFS_ENOQUORUM;
+
+	rfs_check(is_new); /* each simulated machine has a node */
+	if (leader != NULL)
+		rc = admin_ask_for_cert(leader, admin_host_of(node_of(h))->new_keys, "", true);
+	return rc == 0 ? 0 : rfs_err_set(err, rc, "%s", rfs_strerror(rc));
+}
+
+/* ---- what cannot fail on a simulated machine ---- */
+
+static int succeed(const struct host *h, struct rfs_err *err)
+{
+	(void)h;
+	(void)err;
+	return 0;
+}
+
+static bool has_mount(const struct host *h, bool must_be_fresh)
+{
+	(void)h;
+	(void)must_be_fresh;
+	return true;
+}
+
+static int probe_address(const char *host)
+{
+	(void)host;
+	return 0;
+}
+
+/* ---- a run of raftctl ---- */
+
+static const struct host_machine simulated = {
+        .clock = get_clock,
+        .connect = connect_to_nodes,
+        .disconnect = disconnect,
+        .has = has_item,
+        .probe_node = probe_node,
+        .read_fence = read_fence,
+        .has_mount = has_mount,
+        .probe_address = probe_address,
+        .save = succeed,
+        .set_mark = set_mark,
+        .set_damaged_data_aside = set_data_aside,
+        .set_left_data_aside = set_data_aside,
+        .ask_to_yield = ask_to_yield,
+        .enroll_again = enroll_again,
+        .replace_keys = replace_keys,
+        .return_certificate = return_certificate,
+};
+
+void machines_begin(struct raftctl_run *run, struct sim_node *on)
+{
+	*run = (struct raftctl_run){.on = on};
+	blocking_begin(&run->blocking, on->sim->admin->raftctl, RAFTCTL_TIMEOUT_MS);
+	run->host = (struct host){.state = HOST_READY,
+	                          .cluster = "sim",
+	                          .id = on->id,
+	                          .is_witness = node_is_witness(on),
+	                          .has_no_roster = on->sim->certs == NULL,
+	                          .dialog = &run->blocking.dialog,
+	                          .caller = &run->caller,
+	                          .timeout_ms = RAFTCTL_TIMEOUT_MS,
+	                          .machine = &simulated,
+	                          .machine_ctx = run,
+	                          .runner = control_node};
+	(void)snprintf(run->host.name, sizeof(run->host.name), "host%u", on->at + 1);
+	(void)snprintf(run->host.address, sizeof(run->host.address), "%s", node_address(on));
+}
+
+struct cluster *machines_begin_connected(struct raftctl_run *run, struct sim_node *on)
+{
+	machines_begin(run, on);
+	return host_connect(&run->host, NULL);
+}
+
+bool machines_end(struct raftctl_run *run, int rc)
+{
+	struct sim_node *v = run->on;
+
+	blocking_end(&run->blocking);
+	run->blocking.host->firewall = 0;
+	if (run->has_wiped) {
+		const struct sim_node *leader = run->contact != NULL ? admin_leader_of(run->contact)
+		                                                     : admin_find_leader(v->sim);
+
+		v->lost = rc != 0 &&
+		          (leader == NULL || !raft_conf_is_member(&leader->conf_now, v->id));
+	}
+	if (rc != 0)
+		sim_trace(v->sim, "host %u: refuses: %s", v->at + 1,
+		          run->failure.code != 0 ? run->failure.text : run->err.msg);
+	failure_free(&run->failure);
+	buf_free(&run->caller.next_command);
+	return rc == 0;
+}
