@@ -194,6 +194,7 @@ enum host_loss host_find_loss(struct host *h, const char *data_dir)
 	struct host unit = {.data_dir = HOST_DEFAULT_DATA_DIR};
 	struct host found = {.choices = h->choices,
 	                     .dialog = h->dialog,
+	                     .caller = h->caller,
 	                     .timeout_ms = h->timeout_ms,
 	                     .ctl = h->ctl,
 	                     .machine = h->machine,
@@ -208,7 +209,6 @@ enum host_loss host_find_loss(struct host *h, const char *data_dir)
 	if (host_resolve_dir("", data_dir != NULL ? data_dir : unit.data_dir, dir, &ignored) != 0)
 		return HOST_LOST_NOTHING;
 	memcpy(found.data_dir, dir, sizeof(dir));
-
 	if (has_unit && strcmp(unit.data_dir, dir) == 0) {
 		memcpy(found.mount, unit.mount, sizeof(unit.mount));
 		found.foreground = false;
