@@ -93,15 +93,18 @@ int host_check_name(const struct host *h, struct rfs_err *err)
 	if (listen_check_name(config_listen_host(&node), err) != 0)
 		return rfs_err_prefix(err, "--listen");
 	if (node.listen_port != 0 && listen_probe(node.host) == -EHOSTUNREACH)
-		dialog_report(h->dialog, "warning: this host cannot look up the name %s. The other hosts must "
-		                "be able to",
-		                node.host);
+		dialog_report(h->dialog,
+		              "warning: this host cannot look up the name %s. The other hosts must "
+		              "be able to",
+		              node.host);
 	if (listen_is_temporary(config_listen_host(&node)) || listen_is_temporary(node.host))
-		dialog_report(h->dialog, "warning: the node's IPv6 address is a temporary one. The node fails "
-		                "when the kernel drops it");
+		dialog_report(h->dialog,
+		              "warning: the node's IPv6 address is a temporary one. The node fails "
+		              "when the kernel drops it");
 	else if (listen_is_deprecated(config_listen_host(&node)) || listen_is_deprecated(node.host))
-		dialog_report(h->dialog, "warning: the node's IPv6 address is deprecated. The node fails if "
-		                "the kernel drops it");
+		dialog_report(h->dialog,
+		              "warning: the node's IPv6 address is deprecated. The node fails if "
+		              "the kernel drops it");
 	return 0;
 }
 
@@ -112,9 +115,10 @@ int host_check_listen(const struct host *h, struct rfs_err *err)
 	const int rc = listen_try(config_listen_host(&node), config_listen_port(&node), &why);
 
 	if (rc == 0 && listen_probe(config_listen_host(&node)) == -EADDRNOTAVAIL)
-		dialog_report(h->dialog, "warning: this host does not have the address %s now. The node "
-		                "works only while it does",
-		                config_listen_host(&node));
+		dialog_report(h->dialog,
+		              "warning: this host does not have the address %s now. The node "
+		              "works only while it does",
+		              config_listen_host(&node));
 	if (rc == 0)
 		return 0;
 	(void)rfs_err_set(err, rc,
@@ -165,7 +169,8 @@ int host_choose_api_port(struct host *h, struct rfs_err *err)
 		port = port == HOST_DEFAULT_PORT ? HOST_DEFAULT_API_PORT : port + API_PORT_DISTANCE;
 		while (port < UINT16_MAX && !is_free_for_api(&node, port))
 			port++;
-	} else if (host_parse_number("--api-port", h->choices.api_port, 0, UINT16_MAX, &port, err) != 0) {
+	} else if (host_parse_number("--api-port", h->choices.api_port, 0, UINT16_MAX, &port,
+	                             err) != 0) {
 		return err->code;
 	}
 	if (port != 0 && !is_free_for_api(&node, port))
@@ -193,8 +198,9 @@ void host_print_etcdctl(const struct host *h)
 	else
 		config_api_address(node, address);
 	tls = host_data_path(h, HOST_TLS_DIR, path);
-	dialog_report(h->dialog, "for etcdctl: export ETCDCTL_ENDPOINTS='https://%s' "
-	                "ETCDCTL_CACERT=%s/" HOST_CA_FILE " ETCDCTL_CERT=%s/" HOST_CERT_FILE
-	                " ETCDCTL_KEY=%s/" HOST_KEY_FILE,
-	                address, tls, tls, tls);
+	dialog_report(h->dialog,
+	              "for etcdctl: export ETCDCTL_ENDPOINTS='https://%s' "
+	              "ETCDCTL_CACERT=%s/" HOST_CA_FILE " ETCDCTL_CERT=%s/" HOST_CERT_FILE
+	              " ETCDCTL_KEY=%s/" HOST_KEY_FILE,
+	              address, tls, tls, tls);
 }

@@ -1,10 +1,8 @@
 /* The steps that wait for the node or the mount of this host. */
 #include "wait.h"
 
-
 #include "../../base/log.h"
 #include "../state/host_cluster.h"
-
 
 #define POLL_MS           50u
 #define SLOW_POLL_MS      1000u /* each poll takes bandwidth from a slow link */
@@ -20,7 +18,8 @@ static int pause_step(const struct host *h, enum host_program program, uint64_t 
                       struct rfs_err *err)
 {
 	(void)machine_pause(h, POLL_MS, CLUSTER_NO_DEADLINE);
-	if (machine_check_interrupt(h, err) != 0 || host_control(h, RUNNER_CHECK, program, err) != 0)
+	if (machine_check_interrupt(h, err) != 0 ||
+	    host_control(h, RUNNER_CHECK, program, err) != 0)
 		return err->code;
 	if (machine_now_ms(h) >= deadline_ms)
 		return rfs_err_set(err, RFS_ENOQUORUM, "the %s at %s did not get ready in time",
@@ -71,8 +70,7 @@ static void show_progress(const struct host *h, const struct catch_up *progress)
 }
 
 /* Returns 0 when the node has applied what was committed when it got its final role. */
-static int follow_catching_up(const struct host *h, 
-                              struct host_view *view, struct rfs_err *err)
+static int follow_catching_up(const struct host *h, struct host_view *view, struct rfs_err *err)
 {
 	uint64_t deadline_ms = step_deadline_ms(h), applied = 0, goal = 0;
 
@@ -97,15 +95,15 @@ static int follow_catching_up(const struct host *h,
 
 int host_wait_for_vote(const struct host *h, struct rfs_err *err)
 {
-	
 	struct host_view view;
 	int rc = follow_catching_up(h, &view, err);
 
 	show_progress(h, NULL);
 	if (rc == 0)
 		dialog_report(h->dialog, "node %llu %s; voters in the cluster: %u", ull(h->id),
-		                view.stays_learner ? "has caught up as a standby, and does not vote" : "votes",
-		                view.other_voters + !view.stays_learner);
+		              view.stays_learner ? "has caught up as a standby, and does not vote"
+		                                 : "votes",
+		              view.other_voters + !view.stays_learner);
 	if (rc != RFS_ENOQUORUM)
 		return rc;
 	return rfs_err_set(err, RFS_ENOQUORUM,

@@ -66,8 +66,9 @@ static int leave_lost_cluster(struct host *h, struct host *saved, struct rfs_err
 	    host_delete_files(saved, err) != 0)
 		return err->code;
 	host_unlock();
-	dialog_report(h->dialog, "left cluster %s, which does not answer, and kept its files as %s/*.left-*",
-	                saved->cluster, saved->data_dir);
+	dialog_report(h->dialog,
+	              "left cluster %s, which does not answer, and kept its files as %s/*.left-*",
+	              saved->cluster, saved->data_dir);
 	if (h->choices.data_dir == NULL)
 		memcpy(h->data_dir, saved->data_dir, sizeof(h->data_dir));
 	if (h->choices.mount == NULL)
@@ -166,7 +167,8 @@ static int prepare_runner(struct attempt *a, struct rfs_err *err)
 		return host_install_services(a->host, err);
 	a->listener = host_control_listen(a->host, err);
 	if (a->host->state == HOST_READY && is_no_room(a->listener)) {
-		dialog_report(a->host->dialog, "warning: %s; trying again until there is room", err->msg);
+		dialog_report(a->host->dialog, "warning: %s; trying again until there is room",
+		              err->msg);
 		*err = (struct rfs_err){0};
 		return 0;
 	}
@@ -190,7 +192,8 @@ static int take_top_directory(const struct host *h, struct rfs_err *err)
 	rc = cluster_ask(c, &(struct fs_op){.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO}, &top);
 	if (rc == 0 && top.attr.uid == 0 && top.attr.gid == 0) {
 		cluster_send(c, &change, &op);
-		client_set_source(change.req, &(struct change_source){0});  /* the history names no program */
+		client_set_source(change.req,
+		                  &(struct change_source){0}); /* the history names no program */
 		rc = cluster_wait(c, &change);
 		cluster_call_end(&change);
 	}
@@ -207,11 +210,16 @@ static int run_steps(struct attempt *a, struct rfs_err *err)
 
 	if (host_create_mount_point(h, err) != 0 ||
 	    (!a->is_continued && create_files(a, err) != 0) ||
-	    (host_has_node(h) && setup->contact != NULL && host_check_address_unused(h, err) != 0) ||
-	    (setup->create_data != NULL && setup->create_data(h, setup->ctx, err) != 0) || prepare_runner(a, err) != 0)
+	    (host_has_node(h) && setup->contact != NULL &&
+	     host_check_address_unused(h, err) != 0) ||
+	    (setup->create_data != NULL && setup->create_data(h, setup->ctx, err) != 0) ||
+	    prepare_runner(a, err) != 0)
 		return err->code;
-	a->join = (struct join){.adds_node = setup->contact != NULL, .replaced = setup->replaced, .now_s = time(NULL)};
-	if (join_start(h, &a->join, err) != 0 || (setup->is_empty && geteuid() != 0 && take_top_directory(h, err) != 0) ||
+	a->join = (struct join){.adds_node = setup->contact != NULL,
+	                        .replaced = setup->replaced,
+	                        .now_s = time(NULL)};
+	if (join_start(h, &a->join, err) != 0 ||
+	    (setup->is_empty && geteuid() != 0 && take_top_directory(h, err) != 0) ||
 	    host_wait_for_fresh_mount(h, err) != 0)
 		return err->code;
 	a->is_in_use = true;
@@ -249,18 +257,22 @@ static void undo_steps(const struct attempt *a)
 			(void)host_control(h, RUNNER_REMOVE, HOST_NODE, &err);
 		else if (a->join.has_started_mount)
 			(void)host_control(h, RUNNER_START, HOST_MOUNT, &err);
-		dialog_report(h->dialog, "undid nothing, because the cluster may depend on this host. Repeat "
-		        "the command to finish it, or run: raftctl leave");
+		dialog_report(h->dialog,
+		              "undid nothing, because the cluster may depend on this host. Repeat "
+		              "the command to finish it, or run: raftctl leave");
 	} else if (host_control(h, RUNNER_REMOVE, HOST_NODE, &err) != 0 ||
 	           (is_withdrawn ? host_delete_files(h, &err) : host_delete_data(h, &err)) != 0) {
-		dialog_report(h->dialog, "cannot undo the setup of this host: %s. To try again: raftctl "
-		                "leave --force",
-		                err.msg);
+		dialog_report(h->dialog,
+		              "cannot undo the setup of this host: %s. To try again: raftctl "
+		              "leave --force",
+		              err.msg);
 	} else if (is_withdrawn) {
-		dialog_report(h->dialog, "undid all steps on this host; the command can be repeated");
+		dialog_report(h->dialog,
+		              "undid all steps on this host; the command can be repeated");
 	} else {
-		dialog_report(h->dialog, "undid all steps, but kept this host's key for the next attempt: %s",
-		        why.msg);
+		dialog_report(h->dialog,
+		              "undid all steps, but kept this host's key for the next attempt: %s",
+		              why.msg);
 	}
 }
 
@@ -271,7 +283,8 @@ static int finish_setup(struct attempt *a, struct rfs_err *err)
 	const struct host *h = a->host;
 
 	if (a->is_continued)
-		dialog_report(h->dialog, "continuing an unfinished '%s'", host_origin_command(h).text);
+		dialog_report(h->dialog, "continuing an unfinished '%s'",
+		              host_origin_command(h).text);
 	else if (create_record(a, err) != 0)
 		return err->code;
 	if (run_steps(a, err) != 0) {
@@ -305,11 +318,12 @@ static int start_again(struct attempt *a, struct rfs_err *err)
 		host_unlock();
 	host_print_page(h);
 	host_print_etcdctl(h);
-	dialog_report(h->dialog, "this host already belongs to cluster %s; starting it %s%s", h->cluster,
-	                h->is_witness ? "as a witness" : "with the mount at ",
-	                h->is_witness ? "" : h->mount);
+	dialog_report(h->dialog, "this host already belongs to cluster %s; starting it %s%s",
+	              h->cluster, h->is_witness ? "as a witness" : "with the mount at ",
+	              h->is_witness ? "" : h->mount);
 	if (a->setup->contact != NULL && host_has_node(h))
-		dialog_report(h->dialog, "to join another or a restored cluster, first run: raftctl leave");
+		dialog_report(h->dialog,
+		              "to join another or a restored cluster, first run: raftctl leave");
 	if (!host_is_revoked(h))
 		return 0;
 	/* The programs must run all the same, to notice if the cluster accepts this host again. */
@@ -351,15 +365,16 @@ int host_take_down(const struct host *h, bool is_clone, struct rfs_err *err)
 		dialog_report(h->dialog, "stopped the witness");
 	else
 		dialog_report(h->dialog, "unmounted %s%s", h->mount,
-		                host_has_node(h) ? ", and stopped the node" : "");
+		              host_has_node(h) ? ", and stopped the node" : "");
 	if (host_delete_files(h, err) != 0)
 		return err->code;
 	if (h->state == HOST_REMOVED)
 		dialog_report(h->dialog, "deleted the data and the keys in %s", h->data_dir);
 	else
-		dialog_report(h->dialog, "kept the data and the keys as %s/*.left-*; delete them when you "
-		                "no longer need them, and 'raftctl split' lists nothing",
-		                h->data_dir);
+		dialog_report(h->dialog,
+		              "kept the data and the keys as %s/*.left-*; delete them when you "
+		              "no longer need them, and 'raftctl split' lists nothing",
+		              h->data_dir);
 	if (!is_clone) /* backups with its name may be those of the original */
 		old_data_print(h);
 	return 0;

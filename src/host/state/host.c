@@ -12,11 +12,13 @@
 
 /* ---- choices and errors ---- */
 
-int host_parse_number(const char *option, const char *text, uint64_t min, uint64_t max, uint64_t *out, struct rfs_err *err)
+int host_parse_number(const char *option, const char *text, uint64_t min, uint64_t max,
+                      uint64_t *out, struct rfs_err *err)
 {
 	if (text == NULL || (text_to_number(text, out) && *out >= min && *out <= max))
 		return 0;
-	return rfs_err_set(err, RFS_ECONFIG, "%s %s: must be a whole number from %llu to %llu", option, text, ull(min), ull(max));
+	return rfs_err_set(err, RFS_ECONFIG, "%s %s: must be a whole number from %llu to %llu",
+	                   option, text, ull(min), ull(max));
 }
 
 void host_mount_options(const struct host *h, char options[HOST_OPTIONS_BYTES])

@@ -129,7 +129,8 @@ static inline int host_control(const struct host *h, enum runner_action action,
 }
 
 /* Parse the user's choice `text` for `option`. Leaves *out unchanged if `text` is NULL. */
-int host_parse_number(const char *option, const char *text, uint64_t min, uint64_t max, uint64_t *out, struct rfs_err *err);
+int host_parse_number(const char *option, const char *text, uint64_t min, uint64_t max,
+                      uint64_t *out, struct rfs_err *err);
 void host_mount_options(const struct host *h, char options[HOST_OPTIONS_BYTES]);
 int host_check_interrupt(struct rfs_err *err); /* for procedures: machine_check_interrupt() */
 /* Take the result `rc` of dialog_confirm(). If the user has declined, say so at once, before any step is undone, and

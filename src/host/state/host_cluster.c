@@ -11,7 +11,6 @@
 
 #define GRACE_MS 2000u /* a node that answers this much later than the first one counts as down */
 
-
 /* ---- the answers of this host's node, and those of its original ---- */
 
 static bool is_answer_of(const struct survey_node *n, raft_id id)
@@ -193,9 +192,13 @@ int host_remove_node(const struct host *h, raft_id id, struct rfs_err *err)
 
 int host_add_node(const struct host *h, bool stays_learner, struct rfs_err *err)
 {
-	struct wire_admin add = {.kind = WIRE_ADMIN_ADD, .member = h->id, .learner = stays_learner, .is_witness = h->is_witness && h->has_no_roster};
+	struct wire_admin add = {.kind = WIRE_ADMIN_ADD,
+	                         .member = h->id,
+	                         .learner = stays_learner,
+	                         .is_witness = h->is_witness && h->has_no_roster};
 
 	rfs_check(host_has_node(h));
-	(void)snprintf(add.address, sizeof(add.address), "%.*s", (int)sizeof(add.address) - 1, h->address);
+	(void)snprintf(add.address, sizeof(add.address), "%.*s", (int)sizeof(add.address) - 1,
+	               h->address);
 	return host_admin(h, add, err);
 }

@@ -111,9 +111,10 @@ void host_guard_mount_point(const struct host *h)
 	int rc = set_mount_point_immutable(h, true);
 
 	if (rc != 0)
-		dialog_report(h->dialog, "warning: cannot make %s immutable (%s), so programs can write "
-		                "local files there while nothing is mounted",
-		                h->mount, rfs_strerror(rc));
+		dialog_report(h->dialog,
+		              "warning: cannot make %s immutable (%s), so programs can write "
+		              "local files there while nothing is mounted",
+		              h->mount, rfs_strerror(rc));
 }
 
 void host_unguard_mount_point(const struct host *h)

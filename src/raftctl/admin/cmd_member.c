@@ -82,11 +82,13 @@ static int remove_member(struct ctl *ctl, const struct wire_admin *what)
 	int status;
 
 	if (membership_await_others(ctl->cluster, what->member, &f) != 0 ||
-	    membership_confirm_removal(ctl->cluster, &ctl->dialog, what->member, time(NULL), &after, &f) != 0)
+	    membership_confirm_removal(ctl->cluster, &ctl->dialog, what->member, time(NULL), &after,
+	                               &f) != 0)
 		status = ctl_report(ctl, &f);
 	else
 		status = ctl_admin(ctl, NULL, what);
-	if (status == CTL_DONE && membership_finish_removal(ctl->cluster, &after, what->member, &f) != 0)
+	if (status == CTL_DONE &&
+	    membership_finish_removal(ctl->cluster, &after, what->member, &f) != 0)
 		status = ctl_report(ctl, &f);
 	if (status == CTL_DONE)
 		cert_warn_of_old(ctl, &after);

@@ -1,7 +1,6 @@
 /* token create|list|revoke: the tokens with which hosts join the cluster */
 #include "cmd_token.h"
 
-
 #include <string.h>
 #include <time.h>
 #include "../../model/when.h"
@@ -26,7 +25,8 @@ static json_t *add_uses(json_t *object, const struct roster_token *t)
 /* ---- create ---- */
 
 static void format_join_command(const struct cluster *c, const struct token *token,
-                                const struct roster_token *listed, char command[CTL_JOIN_COMMAND_BYTES])
+                                const struct roster_token *listed,
+                                char command[CTL_JOIN_COMMAND_BYTES])
 {
 	struct shell_line join = SHELL_LINE("raftctl", "join");
 	char text[TOKEN_TEXT_BYTES];
@@ -146,7 +146,8 @@ static int create_token(struct ctl *ctl, struct wire_admin *what)
 	return status;
 }
 
-int ctl_create_join_command(const struct ctl *ctl, struct cluster *c, char command[CTL_JOIN_COMMAND_BYTES])
+int ctl_create_join_command(const struct ctl *ctl, struct cluster *c,
+                            char command[CTL_JOIN_COMMAND_BYTES])
 {
 	struct wire_admin what = {.role = CERT_NODE, .period_ms = TTL_S_DEFAULT * 1000};
 	struct roster_token listed = {0};

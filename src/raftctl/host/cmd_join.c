@@ -92,16 +92,19 @@ static int join_host(struct ctl *ctl, struct host *h, struct rfs_err *err)
 	                           .wait_ms = h->timeout_ms};
 	if (r->is_token_in_file && args->target.timeout_ms == 0)
 		r->wait_ms = UNATTENDED_WAIT_MS;
-	if (chosen->mount_only && (r->replaced != NULL || chosen->id != NULL || chosen->listen != NULL || chosen->advertise != NULL))
+	if (chosen->mount_only && (r->replaced != NULL || chosen->id != NULL ||
+	                           chosen->listen != NULL || chosen->advertise != NULL))
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "--mount-only runs no node, so it cannot be used with --listen, "
 		                   "--advertise, --id or --replace");
 	if (chosen->mount_only && chosen->api_port != NULL && strcmp(chosen->api_port, "0") != 0)
-		(void)puts("warning: --api-port has no effect, because only a node serves etcd's API");
+		(void)puts(
+		        "warning: --api-port has no effect, because only a node serves etcd's API");
 	if (r->replaced != NULL && r->replaced[0] == '\0')
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "--replace needs the id, host name or address of a node");
-	if (ctl_args_number(args, OPT_WAIT, &r->wait_ms, err) != 0 || host_parse_address(args->operands[0], r->contact, err) != 0)
+	if (ctl_args_number(args, OPT_WAIT, &r->wait_ms, err) != 0 ||
+	    host_parse_address(args->operands[0], r->contact, err) != 0)
 		return err->code;
 	return host_join(h, r, err);
 }

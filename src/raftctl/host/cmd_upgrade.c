@@ -9,13 +9,13 @@ static void print_old_hosts(const struct old_hosts *hosts, bool sees_all)
 
 	if (hosts->older.n > 0)
 		text_print(stdout, "these hosts still need the upgrade: %s\n",
-		                (const char *)hosts->older.text.data);
+		           (const char *)hosts->older.text.data);
 	if (hosts->unknown.n > 0)
 		text_print(stdout, "these hosts do not report their version: %s\n",
-		                (const char *)hosts->unknown.text.data);
+		           (const char *)hosts->unknown.text.data);
 	text_print(stdout, "this host runs the installed version; %s\n",
-	                is_last ? "no other node or mount runs an older one"
-	                        : "continue with the next host");
+	           is_last ? "no other node or mount runs an older one"
+	                   : "continue with the next host");
 }
 
 static int upgrade_host(struct ctl *ctl, struct host *h, struct rfs_err *err)
