@@ -1,6 +1,7 @@
 /* Cuts the main site off, runs `raftctl takeover`, and checks that the old site stops. Its nodes then lose their data,
  * and join again as standbys. */
 
+#include "../../src/base/minmax.h"
 #include "../../src/raft/conf.h"
 #include "admin.h"
 #include "certs.h"
@@ -148,13 +149,15 @@ static bool is_site_away(const struct sim *s)
 	return false;
 }
 
-/* Note what the age of the chosen standby promises. */
-static void note_age(struct sim_sites *all, const struct takeover *plan)
+/* Note what the age of the chosen standby promises. The command has begun at `began_us`. */
+static void note_age(struct sim_sites *all, const struct takeover *plan, uint64_t began_us)
 {
 	const raft_id id = plan->chosen->at.id;
 	const struct standby_age age = standbys_age_of(plan->survey, id);
-	const uint64_t asked_us = plan->survey->began_ms * 1000 - all->host->jumped_us;
 	struct sim *s = all->sim;
+	/* This is too long if the clocks have jumped during the survey. */
+	const uint64_t survey_us = host_now_us(all->host) - plan->survey->began_ms * 1000;
+	const uint64_t asked_us = s->now_us - min_u64(survey_us, s->now_us - began_us);
 
 	if (!age.is_known && !EXCUSED(AGE_MAY_BE_UNKNOWN))
 		sim_fail(s, "the standby %llu takes over with an unknown age", ull(id));
@@ -166,6 +169,7 @@ static void note_age(struct sim_sites *all, const struct takeover *plan)
 void takeovers_run(struct sim_sites *all)
 {
 	struct cluster *c = &all->raftctl.cluster;
+	const uint64_t began_us = all->sim->now_us;
 	struct takeover plan = {0};
 	struct sim *s = all->sim;
 	struct failure f = {0};
@@ -182,7 +186,7 @@ void takeovers_run(struct sim_sites *all)
 			sim_fail(s, "the takeover is refused: %s", f.text);
 		failure_free(&f);
 	} else if (takeovers_have_cut(s)) {
-		note_age(all, &plan);
+		note_age(all, &plan, began_us);
 		if (takeover_start(c, &plan, NULL) == 0)
 			(void)takeover_finish(c, &plan, NULL);
 	}
