@@ -129,19 +129,19 @@ const char *survey_sign_text(enum survey_sign sign)
 
 bool survey_refused(const struct survey *s, struct rfs_err *err)
 {
-	bool refused = false;
+	const struct survey_node *refusing = NULL;
 
 	for (size_t i = 0; i < s->n; i++) {
 		const struct survey_node *n = &s->nodes[i];
 
 		if (n->reachable)
 			return false;
-		if (n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION) {
-			refused = true;
-			*err = n->err;
-		}
+		if (n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION)
+			refusing = n;
 	}
-	return refused;
+	if (refusing != NULL)
+		*err = refusing->err;
+	return refusing != NULL;
 }
 
 /* Whether the node is a voter. While the members are unknown, every node counts as a voter. */
