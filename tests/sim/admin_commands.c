@@ -83,6 +83,7 @@ bool admin_remove(struct sim_node *on, struct sim_node *v)
 	const struct wire_admin what = {.kind = WIRE_ADMIN_REMOVE, .member = v->id};
 	struct raftctl_run run;
 	struct cluster *c = machines_begin_connected(&run, on);
+	const struct roster_host *listed;
 	struct roster r;
 	int rc;
 
@@ -92,6 +93,9 @@ bool admin_remove(struct sim_node *on, struct sim_node *v)
 	(void)membership_confirm_removal(c, run.host.dialog, v->id, 0, &r, NULL);
 	admin_host_of(v)->was_removed = true;
 	rc = cluster_admin(c, NULL, &what, run.err.msg);
+	if (rc == 0 && (listed = roster_find_node(&r, v->id)) != NULL &&
+	    listed->expected_until_s != 0)
+		sim_trace(v->sim, "host %u: has an unfinished rebuild, and is revoked", v->at + 1);
 	if (rc == 0)
 		rc = membership_finish_removal(c, &r, v->id, &run.failure);
 	roster_free(&r);

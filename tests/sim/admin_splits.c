@@ -1,6 +1,7 @@
 /* Runs the real procedures that open and close a split: `takeover`, `rejoin`, `merge` and `split close`. */
 #include <stdlib.h>
 #include "../../src/merge/merge.h"
+#include "../../src/raft/conf.h"
 #include "../../src/sites/sites.h"
 #include "../../src/store/scrub.h"
 #include "machines.h"
@@ -52,6 +53,11 @@ bool admin_rejoin(struct sim_node *v)
 
 	if (contact == NULL)
 		return false;
+	/* If several sides lead, the advice means the one that has left this node out. */
+	FOR_EACH_NODE (v->sim, other)
+		if (raft_conf_is_member(&contact->conf_now, v->id) && node_leads(other) &&
+		    !raft_conf_is_member(&other->conf_now, v->id))
+			contact = other;
 	sim_trace(v->sim, "host %u: rejoins at node %u", v->at + 1, contact->at + 1);
 	if (!admin_open_way(v, contact))
 		return false;

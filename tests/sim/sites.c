@@ -106,8 +106,8 @@ static bool continue_switchover(struct sim_sites *all)
 		return false;
 	c = begin_command(all);
 	if (!standbys_have_votes(all->survey, &all->switching)) {
-		sim_trace(all->sim, "sites: switches over to %zu members",
-		          all->switching.n_members);
+		sim_trace(all->sim, "sites: sends the request %d with %zu members",
+		          all->switching.kind, all->switching.n_members);
 		rc = switchover_start(c, &all->switching, NULL);
 		sim_trace(all->sim, "sites: the answer is %d", rc);
 	}
