@@ -284,7 +284,7 @@ const struct kept_plan kept_plans[] = {
          "{$b is on the side of $a, $a has the learner $b};"
          "{$b leads, $b has the learner $a}"},
         /* A standby takes over with a roster that is newer than its log. */
-        {"takeover_with_newer_roster", 34,
+        {"takeover_with_newer_roster", 41,
          "plain,certs=1,founders=2,standbys=1,takeover=1,errand_every_us=130000,drop=100,"
          "flush_entries=1,keep_entries=0",
          "node $a: begins epoch;"
@@ -322,7 +322,7 @@ const struct kept_plan kept_plans[] = {
          "run_us=12000000,pause=3,fault_every_us=1000000",
          "is unanswered change 24 of its key"},
         /* The only voter's disk hangs while it stores the new address of its standby. */
-        {"standby_moves_before_takeover", 916848729272,
+        {"standby_moves_before_takeover", 916848729476,
          "plain,nodes=2,founders=1,certs=1,history=1,idle_disks=1,sorting=1,clients=2,"
          "copies=1,crowd=1,any_key=1,jobs=2,scripts=17,slow_disk=42,mount_fault=14,"
          "host_fault=24,move_every_us=865639,standbys=1,takeover=1,disk_crash=4,partition=3,"
@@ -379,7 +379,7 @@ const struct kept_plan kept_plans[] = {
          "{$b outranks $a, $a is cut off from $b, $b is cut off from $a, "
          "not $a has the member $b, $a has recorded that $b serves}"},
         /* A node was last seen serving, and its host has joined with new data. */
-        {"serving_node_has_left", 884886547115,
+        {"serving_node_has_left", 884886547117,
          "loads=0,faults=0,untuned=0,disaster=1,founders=5,certs=1,witness=0,"
          "admin_seed=13135129466452837846",
          "{$a has recorded that $b serves};"
@@ -456,7 +456,7 @@ const struct kept_plan kept_plans[] = {
          "not $a has the voter $_};"
          "{$b follows $a}"},
         /* Only the witness has heard of a recovery whose node is lost. */
-        {"only_witness_stops", 100,
+        {"only_witness_stops", 102,
          "plain,disaster=1,founders=3,certs=1,witness=1,admin_seed=156559316924776758",
          "{$a is the witness, $a has stopped for $b, $b is on a lost side, "
          "$c is on the side of $a, not $c has stopped};"
@@ -575,7 +575,7 @@ const struct kept_plan kept_plans[] = {
          "doctor on {$a is lost, not $a has the voter $_, $b is on the side of $a, "
          "$b is a learner, $b runs}"},
         /* A recovered node has the loser's newer roster on its disk. */
-        {"losers_roster_keeps_ids", 138877049280,
+        {"losers_roster_keeps_ids", 138877049281,
          "loads=0,faults=0,untuned=0,disaster=1,founders=5,certs=1,witness=0,"
          "admin_seed=12010672680517906268",
          "node $a: is killed {$b outranks $a, $a has the roster of the side of $b, "
