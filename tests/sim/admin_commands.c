@@ -110,6 +110,9 @@ bool admin_rebuild(struct sim_node *v)
 	machines_begin(&run, v);
 	rc = host_rebuild(&run.host, &run.err);
 	v->sim->totals.rebuilds += run.has_wiped;
+	if (rc == RFS_ENOQUORUM && run.has_stopped && !run.has_wiped &&
+	    admin_host_of(v)->cuts != 0 && EXCUSED(REBUILD_FORGETS_MEMBERS))
+		admin_host_of(v)->cuts = 0;
 	return machines_end(&run, rc);
 }
 

@@ -121,6 +121,7 @@ static int control_node(const struct host *h, enum runner_action action, enum ho
 
 	if (program != HOST_NODE)
 		return 0;
+	run_of(h)->has_stopped |= action == RUNNER_STOP;
 	if (action == RUNNER_START)
 		admin_start_node(v);
 	else if (action == RUNNER_STOP)
