@@ -7,6 +7,7 @@
 #include "../../src/replica/disk/disk_health.h"
 #include "certs.h"
 #include "host.h"
+#include "machines.h"
 #include "rollbacks.h"
 #include "sites.h"
 #include "splits.h"
@@ -35,7 +36,8 @@ void admin_begin(struct sim *s)
 void admin_free(struct sim *s)
 {
 	if (s->admin != NULL)
-		buf_free(&s->admin->answer_data);
+		FOR_EACH_NODE (s, v)
+			machines_forget(v);
 	free(s->admin);
 }
 

@@ -22,9 +22,9 @@
  *   admin_advice.c      check 4: reads doctor's report
  *   admin_conditions.c  evaluates the conditions in the report
  *   admin_typing.c      interprets the command lines in the report
- *   admin_commands.c    simulates the advised commands
- *   admin_splits.c      simulates the commands that open and close a split
- *   admin_requests.c    sends the requests of these commands to the nodes */
+ *   admin_commands.c    runs the advised commands, on the machines of machines.h
+ *   admin_splits.c      runs the commands that open and close a split
+ *   admin_requests.c    sends single requests, and enrolls hosts */
 #ifndef RFS_SIM_ADMIN_H
 #define RFS_SIM_ADMIN_H
 
@@ -66,6 +66,8 @@ struct admin_host {
 	bool was_removed; /* A leader, on any side of a split, was asked to remove this node. */
 	/* The node was a standby when its `raftctl rebuild` began, so it must be added back as a standby. */
 	bool rebuilds_standby;
+	bool is_rejoining;          /* `raftctl rejoin` has not finished */
+	struct cert_host *new_keys; /* that it has got, and does not use yet; or NULL */
 };
 
 struct sim_admin {
@@ -85,7 +87,7 @@ struct sim_admin {
 	/* In a split brain, the administrator keeps the side of this node. NULL if no side was chosen. */
 	struct sim_node *favorite;
 	struct sim_host *raftctl;
-	struct buf answer_data;
+	
 };
 
 static inline struct admin_host *admin_host_of(const struct sim_node *v)
@@ -108,6 +110,8 @@ bool admin_drops_event(const struct sim *s, const struct sim_event *e);
  * they accept each other's certificates. In a run with degraded links (lines.h), the nodes' timeouts are three times as
  * long, and so is this wait. */
 void admin_wait(struct sim *s, uint64_t us);
+/* Returns 0 if raftctl on the host of `from` can connect to `to`, and each accepts the other; or else the error. */
+int admin_try_to_ask(const struct sim_node *from, const struct sim_node *to);
 /* Get the status of the nodes in the mask `asked`, as raftctl on the host of `from` would. The result is
  * valid until the next call. */
 const struct survey *admin_ask(struct sim_node *from, unsigned asked);
@@ -197,15 +201,10 @@ bool admin_close_split(struct sim_node *on, unsigned nodes, bool discards);
 /* admin_requests.c */
 /* Returns the leader on the same side of a split as `v`, or `v` itself if that side has no leader. */
 struct sim_node *admin_leader_of(struct sim_node *v);
-/* Send `ask` to the leader on the same side of a split as `to`, and return the reply's code. A takeover request goes to
- * `to` itself. Fails if `to` is NULL. */
+/* Send `ask` to the leader on the same side of a split as `to`, and return the reply's code. Fails if `to` is NULL. */
 int admin_request(struct sim_node *to, const struct wire_admin *ask);
-/* Call this after removing `v`. If a rebuild of `v` was interrupted, this revokes its certificate, as
- * cert_finish_removal() does. */
-void admin_finish_removal(struct sim_node *leader, const struct sim_node *v);
-/* Send `op` to the cluster, and wait for its result. Implements merge_side.ask. The simulated host sim_admin.raftctl
- * must be running. */
-int admin_submit(void *sim, const struct fs_op *op, struct fs_result *res);
+/* Implements merge_side.ask for a struct cluster. */
+int admin_submit(void *cluster, const struct fs_op *op, struct fs_result *res);
 /* Get a certificate for the host `h`, with a new key and a new join token. Returns whether that succeeded. */
 bool admin_enroll(struct sim_node *leader, struct cert_host *h, bool is_standby);
 

@@ -40,7 +40,7 @@ static bool knows_address(const struct sim_node *from, const struct sim_node *to
 
 /* Like try_to_connect(), but for raftctl on the host of `from`. In a run with managed certificates, both ends must also
  * accept each other's certificate. */
-static int try_to_ask(const struct sim_node *from, const struct sim_node *to)
+int admin_try_to_ask(const struct sim_node *from, const struct sim_node *to)
 {
 	const int rc = admin_lines_fail(from, to) ? -ETIMEDOUT : try_to_connect(from, to);
 
@@ -116,7 +116,7 @@ static unsigned find_known_nodes(const struct sim_node *from)
 		known |= 1u << v->at;
 		FOR_EACH_NODE (from->sim, member)
 			if (raft_conf_is_member(&v->conf_now, member->id) &&
-			    try_to_ask(from, v) == 0)
+			    admin_try_to_ask(from, v) == 0)
 				known |= 1u << member->at;
 	}
 	return known;
@@ -135,7 +135,7 @@ const struct survey *admin_ask(struct sim_node *from, unsigned asked)
 
 		if ((asked >> v->at & 1) == 0)
 			continue;
-		rc = try_to_ask(from, v);
+		rc = admin_try_to_ask(from, v);
 		s->n++;
 		*n = (struct survey_node){
 		        .survey = s, .at = address_of(v), .done = true, .reachable = rc == 0};
@@ -199,7 +199,7 @@ static void gather_node(struct sim_node *v, struct node_facts *node)
 static bool seems_to_run_outside(const struct sim_node *on, struct sim_node *v,
                                  const struct survey *answers)
 {
-	const int rc = try_to_ask(on, v);
+	const int rc = admin_try_to_ask(on, v);
 	const struct split_node *recorded = NULL;
 
 	if (!answers->answered || survey_member_of(survey_membership(answers), v->id) != NULL ||

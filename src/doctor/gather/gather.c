@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../client/health/warnings.h"
+#include "../../host/setup/host_local.h"
 #include "../../tls/host_files.h"
 #include "../../base/process/probe.h"
 #include "../../cluster/cluster.h"
@@ -181,8 +182,10 @@ void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 	f->user = geteuid();
 	(void)gethostname(f->hostname, sizeof(f->hostname) - 1);
 	gather_host(f, &connection->args);
-	/* host_has_original() may use this connection to ask the nodes again. */
-	f->host.ctl = connection;
+	/* host_has_original() may ask the nodes again. */
+	f->host.dialog = &connection->dialog;
+	f->host.timeout_ms = connection->cluster->timeout_ms;
+	f->host.machine = &host_local;
 	gather_own_nodes(f);
 	gather_locks(f, timeout_ms);
 	if (f->config_err.code == 0 && ctl_open(connection, &f->survey_err) == 0)

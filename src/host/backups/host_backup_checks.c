@@ -10,6 +10,7 @@
 #include "../../datadir/lock.h"
 #include "../../raftctl/core/survey.h"
 #include "../../backup/age.h"
+#include "../../raftctl/host/host_adapters.h"
 #include "../state/host_cluster.h"
 #include "../programs/host_runner.h"
 
@@ -146,14 +147,14 @@ int host_backups_check_keys(const struct host *h, const struct buf *recipients, 
 
 int host_backups_check_other_hosts(const struct host *h, struct rfs_err *err)
 {
-	struct ctl *client = host_connect(h, err);
+	struct ctl *client = host_connect_ctl(h, err);
 	struct buf names = {0};
 	const struct survey *s;
 	int rc = 0;
 
 	if (client == NULL)
 		return err->code;
-	s = host_survey(client);
+	s = host_survey(client->cluster);
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		if (!n->reachable || n->hidden || n->at.id == h->id ||
 		    n->status.backup.enabled_s == 0 || !n->status.backup.lacks_age)

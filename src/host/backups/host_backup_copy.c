@@ -8,6 +8,7 @@
 #include "../../base/clock.h"
 #include "../../base/mem.h"
 #include "../../backup/backup_remote.h"
+#include "../../raftctl/host/host_adapters.h"
 #include "host_backup_checks.h"
 
 static struct rclone rclone_for(const struct host *h, const struct backup_target *to)

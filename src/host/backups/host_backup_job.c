@@ -17,6 +17,7 @@
 #include "../../raftctl/core/survey.h"
 #include "../../backup/backup_order.h"
 #include "../../backup/backup_source.h"
+#include "../../raftctl/host/host_adapters.h"
 #include "host_backup_copy.h"
 #include "host_backup_files.h"
 #include "host_backup_policy.h"
@@ -183,7 +184,7 @@ static int run_job(struct job *j, struct rfs_err *err)
 	(void)snprintf(j->report.error, sizeof(j->report.error),
 	               "the backup was killed, or the host went down");
 	(void)host_backups_write_report(j->host, &j->report, &j->running, err);
-	client = host_connect(j->host, err);
+	client = host_connect_ctl(j->host, err);
 	if (client == NULL)
 		return err->code;
 	rc = write_backup(j, client, &j->made, err);

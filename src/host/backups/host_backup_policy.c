@@ -7,6 +7,7 @@
 #include <unistd.h>
 #include "../../model/features.h"
 #include "../../cluster/cluster.h"
+#include "../../raftctl/host/host_adapters.h"
 #include "../state/host_cluster.h"
 
 #define REFRESH_MS 2000u
@@ -36,7 +37,7 @@ static void save_policy(const struct host *h, const struct backup_policy *policy
 static int call_cluster(const struct host *h, uint64_t timeout_ms, const struct fs_op *op,
                         struct reader *answer, struct rfs_err *err)
 {
-	struct ctl *client = host_connect(h, err);
+	struct ctl *client = host_connect_ctl(h, err);
 	int rc;
 
 	if (client == NULL)

@@ -9,6 +9,7 @@
 #include "../../base/shell_line.h"
 #include "../../raftctl/core/confirm.h"
 #include "../../backup/kept_backups.h"
+#include "../../raftctl/host/host_adapters.h"
 #include "host_backup_checks.h"
 #include "host_backup_copy.h"
 #include "host_backup_files.h"

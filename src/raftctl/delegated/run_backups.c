@@ -11,6 +11,7 @@
 #include "../../host/backups/host_backups.h"
 #include "../../host/programs/host_command.h"
 #include "../../host/state/old_data.h"
+#include "../host/host_adapters.h"
 #include "run.h"
 
 static void print_settings(const struct host *h, const struct backup_plan *plan)
@@ -114,9 +115,9 @@ static int show_backups(const struct host *h, bool only_warnings, struct rfs_err
 	return rc == -ENOENT ? 0 : rc;
 }
 
-static int manage_backups(struct host *h, struct rfs_err *err)
+static int manage_backups(struct ctl *ctl, struct host *h, struct rfs_err *err)
 {
-	const char *verb = h->ctl->args.n_operands > 0 ? h->ctl->args.operands[0] : "";
+	const char *verb = ctl->args.n_operands > 0 ? ctl->args.operands[0] : "";
 	int rc;
 
 	if (host_find(h, err) != 0)
@@ -158,5 +159,5 @@ int run_backups(struct ctl *ctl)
 		return ctl_usage_error(
 		        ctl, "--for-cluster needs --encrypt-to, --no-encryption or --backup-keep",
 		        NULL);
-	return host_run_command(ctl, manage_backups);
+	return ctl_run_on_host(ctl, manage_backups);
 }

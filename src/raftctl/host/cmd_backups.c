@@ -2,7 +2,7 @@
 #include "../core/command.h"
 #include "../core/confirm.h"
 #include "../../backup/rclone.h"
-#include "../../host/programs/host_options.h"
+#include "on_host.h"
 
 static const struct ctl_option options[] = {
         HOST_BACKUP_OPTIONS,
