@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../client/health/warnings.h"
+#include "../../host/setup/host_local.h"
 #include "../../tls/host_files.h"
 #include "../../base/process/probe.h"
 #include "../../cluster/cluster.h"
@@ -184,6 +185,8 @@ void gather_facts(struct facts *f, struct connection *connection,
 	gather_host(f, target);
 	/* host_has_original() may ask the nodes again. */
 	f->host.dialog = connection->dialog;
+	f->host.timeout_ms = connection->cluster.timeout_ms;
+	f->host.machine = &host_local;
 	gather_own_nodes(f);
 	gather_locks(f, timeout_ms);
 	if (f->config_err.code == 0 && connection_open(connection, target, &f->survey_err) == 0)

@@ -12,6 +12,7 @@
 #include "../../host/backups/host_backups.h"
 #include "../../host/programs/host_command.h"
 #include "../../host/state/old_data.h"
+#include "../host/on_host.h"
 #include "run.h"
 
 static void print_settings(const struct host *h, const struct backup_plan *plan)
@@ -123,7 +124,6 @@ static int show_backups(const struct host *h, bool only_warnings, struct rfs_err
 static int manage_backups(struct ctl *ctl, struct host *h, struct rfs_err *err)
 {
 	const struct ctl_subcommand *sub = ctl_find_subcommand(&ctl->args);
-	const struct backup_choices choices = ctl_backup_choices(ctl);
 	int rc;
 
 	if (host_find(h, err) != 0)
@@ -141,14 +141,10 @@ static int manage_backups(struct ctl *ctl, struct host *h, struct rfs_err *err)
 		return host_backup_run(h, err) == 0 ? 0 : rfs_err_prefix(err, "backup");
 	if (host_lock(h, err) != 0)
 		return err->code;
-	rc = host_backups_switch(h, &choices, sub->variant == BACKUPS_ON, true, err);
+	rc = host_backups_switch(h, h->choices.backups, sub->variant == BACKUPS_ON, true, err);
 	return rc == 0 ? show_backups(h, true, err) : rc;
 }
 
-static int run_on_host(struct host *h, struct rfs_err *err)
-{
-	return manage_backups(h->ctl, h, err);
-}
 
 int run_backups(struct ctl *ctl)
 {
@@ -163,5 +159,5 @@ int run_backups(struct ctl *ctl)
 		return ctl_usage_error(
 		        ctl, "--for-cluster needs --encrypt-to, --no-encryption or --backup-keep",
 		        NULL);
-	return host_run_command(ctl, run_on_host);
+	return ctl_run_on_host(ctl, manage_backups);
 }
