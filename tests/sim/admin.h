@@ -87,7 +87,6 @@ struct sim_admin {
 	/* In a split brain, the administrator keeps the side of this node. NULL if no side was chosen. */
 	struct sim_node *favorite;
 	struct sim_host *raftctl;
-	
 };
 
 static inline struct admin_host *admin_host_of(const struct sim_node *v)

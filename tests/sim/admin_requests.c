@@ -8,7 +8,6 @@
 
 #define POLL_US 50000u
 
-
 struct sim_node *admin_leader_of(struct sim_node *v)
 {
 	FOR_EACH_NODE (v->sim, leader)

@@ -80,7 +80,6 @@ static void ask_backup(void *store, const struct fs_op *op, struct fs_result *re
 	res->index = store_applied(store).index;
 }
 
-
 static void decode_roster(struct roster *r, struct store *store)
 {
 	const struct store_roster stored = store_get_roster(store);
@@ -122,7 +121,7 @@ bool admin_merge(struct sim_node *on, struct store *backup, raft_index common)
 	struct blocking raftctl;
 	struct cluster old = cluster_of_answers(ask_backup, backup);
 	struct merge m = {.backup.cluster = &old,
-.cluster.cluster = &raftctl.cluster,
+	                  .cluster.cluster = &raftctl.cluster,
 	                  .common = common,
 	                  .epoch = store_epoch(backup),
 	                  .scrub_index = store_scrub_wanted(backup)};

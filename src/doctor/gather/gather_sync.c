@@ -17,9 +17,8 @@ void gather_sync(struct facts *f, struct connection *connection)
 	struct sync_facts *sync = &f->sync;
 	struct own_rights rights = {0};
 
-	sync->search_error = rollout_glance(
-	        &connection->cluster, f->survey,
-	        connection->cluster.timeout_ms, &sync->dirs);
+	sync->search_error = rollout_glance(&connection->cluster, f->survey,
+	                                    connection->cluster.timeout_ms, &sync->dirs);
 	/* Read the access rules only if the cluster has any. Without rules, the administrator has chosen to trust all
 	 * hosts, so doctor does not warn about their write access. */
 	if (sync->dirs.n == 0 || !is_fully_read(sync) || connection->tls == NULL ||

@@ -159,39 +159,30 @@ static int change_member(struct ctl *ctl, struct wire_admin *what)
 	                                       : promote_member(ctl, what);
 }
 
-static int change_members(struct ctl *ctl, enum wire_admin_kind kind)
+static int change_members(struct ctl *ctl)
 {
+	const enum wire_admin_kind kind = (enum wire_admin_kind)ctl_find_subcommand(&ctl->args)->variant;
 	struct wire_admin what = {.kind = kind};
-	size_t operands = kind == WIRE_ADMIN_ADD ? 3 : 2;
 	int status;
 
-	if (ctl->args.n_operands != operands)
-		return ctl_usage_error(ctl,
-		                       ctl->args.n_operands < operands ? "too few arguments"
-		                                                       : "too many arguments",
-		                       NULL);
 	status = kind == WIRE_ADMIN_ADD ? add_member(ctl, &what) : change_member(ctl, &what);
 	if (status == CTL_DONE)
 		warn_of_two_voters(ctl, cluster_survey(ctl->cluster, LIST_GRACE_MS, POLL_MS));
 	return status;
 }
 
-static int member_run(struct ctl *ctl)
-{
-	const char *verb = ctl->args.operands[0];
+static const struct ctl_subcommand rows[] = {
+        {"list", list_members, .operands_max = 0},
+        {"add", change_members, 2, 2, .variant = WIRE_ADMIN_ADD},
+        {"promote", change_members, 1, 1, {OPERAND_NODE}, .variant = WIRE_ADMIN_PROMOTE},
+        {"remove", change_members, 1, 1, {OPERAND_NODE}, .variant = WIRE_ADMIN_REMOVE},
+        {0},
+};
 
-	if (strcmp(verb, "list") == 0)
-		return ctl->args.n_operands == 1 ? list_members(ctl)
-		                                 : ctl_usage_error(ctl, "too many arguments", NULL);
-	if (strcmp(verb, "add") == 0)
-		return change_members(ctl, WIRE_ADMIN_ADD);
-	if (strcmp(verb, "promote") == 0)
-		return change_members(ctl, WIRE_ADMIN_PROMOTE);
-	if (strcmp(verb, "remove") == 0)
-		return change_members(ctl, WIRE_ADMIN_REMOVE);
-	return ctl_usage_error(ctl, "the subcommand of member must be list, add, promote or remove",
-	                       ctl->args.operands[0]);
-}
+static const struct ctl_subcommands subcommands = {
+        .rows = rows,
+        .unknown = "the subcommand of member must be list, add, promote or remove",
+};
 
 static const char details[] =
         "  raftctl member list              ID HOST:PORT voter|learner|witness ROLE\n"
@@ -236,5 +227,5 @@ const struct ctl_command cmd_member = {
         .operands_min = 1,
         .operands_max = 3,
         .options = options,
-        .run = member_run,
+        .subcommands = &subcommands,
 };

@@ -331,8 +331,9 @@ static void warn_of_used_token(struct ctl *ctl, struct roster *r, const char *id
 		         "cluster. See 'raftctl cert list' and 'raftctl cert revoke'");
 }
 
-static int revoke_token(struct ctl *ctl, const char *id)
+static int revoke_token(struct ctl *ctl)
 {
+	const char *id = ctl->args.operands[1];
 	char hash[ROSTER_HASH_BYTES];
 	struct token token;
 	struct roster before;
@@ -355,19 +356,24 @@ static int revoke_token(struct ctl *ctl, const char *id)
 	return status;
 }
 
-static int token_run(struct ctl *ctl)
+static int print_mistake(const struct ctl *ctl, enum ctl_mistake mistake, enum option_id option)
 {
-	size_t n = ctl->args.n_operands;
-	const char *verb = n > 0 ? ctl->args.operands[0] : "create";
-
-	if (strcmp(verb, "create") == 0 && n <= 1)
-		return create_run(ctl);
-	if (strcmp(verb, "list") == 0 && n == 1)
-		return list_tokens(ctl);
-	if (strcmp(verb, "revoke") == 0 && n == 2)
-		return revoke_token(ctl, ctl->args.operands[1]);
+	(void)mistake;
+	(void)option;
 	return ctl_usage_error(ctl, "the subcommand must be create, list or revoke ID", NULL);
 }
+
+static const struct ctl_subcommand rows[] = {
+        {"create", create_run, .operands_max = 0},
+        {"list", list_tokens, .operands_max = 0},
+        {"revoke", revoke_token, 1, 1, .kinds = {OPERAND_TOKEN_ID}},
+        {0},
+};
+
+static const struct ctl_subcommands subcommands = {
+        .rows = rows,
+        .print_mistake = print_mistake,
+};
 
 static const struct ctl_option options[] = {
         OPTION_SECONDS(OPT_EPHEMERAL, "TIME", ROSTER_EPHEMERAL_S_MIN, TTL_S_MAX, "create: remove a host after it has been offline this long, such as 1h"),
@@ -414,6 +420,7 @@ const struct ctl_command cmd_token = {
         .details = details,
         .operands_max = 2,
         .options = options,
-        .run = token_run,
+        .subcommands = &subcommands,
+        .run = create_run,
         .has_no_dash_operands = true,
 };

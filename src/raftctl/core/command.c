@@ -5,8 +5,8 @@ const struct ctl_option ctl_common_options[] = {
         OPTION_PATH(OPT_CLUSTER, "FILE", "the cluster file"),
         OPTION_PATH(OPT_DATA_DIR, "DIR", "the data directory of a host set up by init or join"),
         OPTION_OF(OPERAND_ENDPOINT, OPT_ENDPOINT, "HOST:PORT",
-                    "ask this node instead of those in the cluster file, which is then\n"
-                    "                        only used for [tls]; may be repeated"),
+                  "ask this node instead of those in the cluster file, which is then\n"
+                  "                        only used for [tls]; may be repeated"),
         OPTION_PATH(
                 OPT_CERT, "FILE",
                 "the TLS certificate to use, with --key FILE and --ca FILE\n"

@@ -43,9 +43,9 @@ struct ctl_command {
 	enum operand_kind kinds[OPERAND_KINDS_MAX];
 	/* Set this if an operand must exist. A word such as -y that names nothing is then an option. */
 	operand_find_fn *find_operand;
-	bool has_no_dash_operands; /* a word such as -y is always an option */
+	bool has_no_dash_operands;                 /* a word such as -y is always an option */
 	const struct ctl_subcommands *subcommands; /* may be NULL */
-	const struct ctl_option *options; /* the command's own options; may be NULL */
+	const struct ctl_option *options;          /* the command's own options; may be NULL */
 	/* The CTL_OPTION_* bits of the common options that have no effect on this command. --help and completion omit
 	 * them. */
 	unsigned ignores;

@@ -41,7 +41,7 @@ struct ctl_option {
 	const char *placeholder; /* names the value in --help, such as "FILE"; NULL for a flag */
 	/* The range of a numeric value, in the unit that option_parse() returns. */
 	uint64_t min, max;
-	const char *help; /* NULL: --help omits the option */
+	const char *help;       /* NULL: --help omits the option */
 	enum operand_kind kind; /* what the value names, for completion */
 };
 

@@ -34,7 +34,6 @@ const struct ctl_option *short_option_at(const struct ctl_args *a, size_t i)
 	return find_letter(a->command, word[1]);
 }
 
-
 bool short_options_fit_as_names(const struct ctl_args *a)
 {
 	const struct ctl_command *c = a->command;
@@ -44,7 +43,8 @@ bool short_options_fit_as_names(const struct ctl_args *a)
 		return true;
 	if (c->has_no_dash_operands || (c->subcommands != NULL && short_option_at(a, 0) != NULL))
 		return false;
-	return a->n_operands <= c->operands_max && (sub == NULL || a->n_operands - 1 <= sub->operands_max);
+	return a->n_operands <= c->operands_max &&
+	       (sub == NULL || a->n_operands - 1 <= sub->operands_max);
 }
 
 static void add_letters(struct ctl_args *a, const char *letters)

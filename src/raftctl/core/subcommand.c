@@ -40,8 +40,10 @@ static int check_operands(const struct ctl *ctl, const struct ctl_subcommand *su
 	if (sub->usage != NULL)
 		return ctl_error(ctl, CTL_USAGE, "usage: %s", sub->usage);
 	if (n - 1 < sub->operands_min)
-		return ctl_usage_error(ctl, sub->too_few != NULL ? sub->too_few : "too few arguments", NULL);
-	return ctl_usage_error(ctl, sub->too_many != NULL ? sub->too_many : "too many arguments", NULL);
+		return ctl_usage_error(
+		        ctl, sub->too_few != NULL ? sub->too_few : "too few arguments", NULL);
+	return ctl_usage_error(ctl, sub->too_many != NULL ? sub->too_many : "too many arguments",
+	                       NULL);
 }
 
 static bool owns_option(const struct ctl_subcommand *s, enum option_id id)
@@ -56,7 +58,8 @@ static bool owns_option(const struct ctl_subcommand *s, enum option_id id)
 static enum option_id find_foreign_option(const struct ctl *ctl, const struct ctl_subcommand *owner,
                                           const struct ctl_subcommand *sub)
 {
-	for (const struct ctl_option *o = ctl->args.command->options; o != NULL && o->id != OPTIONS_END; o++) {
+	for (const struct ctl_option *o = ctl->args.command->options;
+	     o != NULL && o->id != OPTIONS_END; o++) {
 		const bool is_allowed = sub != NULL && owns_option(sub, o->id);
 
 		if (ctl_has_option(ctl, o->id) && owns_option(owner, o->id) && !is_allowed)

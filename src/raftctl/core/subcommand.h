@@ -45,7 +45,8 @@ struct ctl_subcommands {
 	const char *foreign_option; /* the reason for an option that needs another subcommand */
 	/* May print a mistake in the command's own words. Returns CTL_USAGE if it has, and otherwise CTL_DONE. `option`
 	 * is set for CTL_FOREIGN_OPTION. May be NULL. */
-	int (*print_mistake)(const struct ctl *ctl, enum ctl_mistake mistake, enum option_id option);
+	int (*print_mistake)(const struct ctl *ctl, enum ctl_mistake mistake,
+	                     enum option_id option);
 	bool checks_options_last; /* of two mistakes, report the one in the operands */
 	/* A single operand that names no subcommand is an operand of ctl_command.run. */
 	bool takes_lone_operand;

@@ -170,7 +170,7 @@ const char *suggest_subcommand(const struct ctl_command *c, const char *word,
                                char out[SUGGESTION_BYTES])
 {
 	struct search s = begin_search(word, strlen(word));
-	
+
 	out[0] = '\0';
 	if (c->subcommands == NULL)
 		return out;

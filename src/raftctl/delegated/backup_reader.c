@@ -30,7 +30,8 @@ struct ctl *backup_reader_open(struct ctl *ctl, struct rfs_err *err)
 	struct open_backup *b;
 	struct ctl *reader;
 
-	if (backup_input_open(&in, ctl_backup_request(ctl, ctl->args.operands[0], BACKUP_TO_READ), err) != 0 ||
+	if (backup_input_open(&in, ctl_backup_request(ctl, ctl->args.operands[0], BACKUP_TO_READ),
+	                      err) != 0 ||
 	    backup_input_close(&in, backup_view_open(&view, in.file, in.path, in.is_encrypted, err),
 	                       err) != 0)
 		return NULL;

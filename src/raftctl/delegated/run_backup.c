@@ -108,9 +108,11 @@ static int make_backup(struct ctl *ctl, const struct buf *recipients)
 		return ctl_error(ctl, CTL_NO,
 		                 "no backup was made: %s: Is a directory. Name the file to write",
 		                 path);
-	if (is_file && (fsdir_names_open_file(path) || (lstat(path, &st) == 0 && S_ISCHR(st.st_mode))))
+	if (is_file &&
+	    (fsdir_names_open_file(path) || (lstat(path, &st) == 0 && S_ISCHR(st.st_mode))))
 		return ctl_error(ctl, CTL_NO,
-		                 "no backup was made: %s is a device or an open file, and would be replaced. Use - for standard output",
+		                 "no backup was made: %s is a device or an open file, and would be "
+		                 "replaced. Use - for standard output",
 		                 path);
 	/* Catch signals, so that an interrupted backup can remove its unfinished file. */
 	if (is_file)

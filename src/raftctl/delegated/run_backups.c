@@ -145,7 +145,6 @@ static int manage_backups(struct ctl *ctl, struct host *h, struct rfs_err *err)
 	return rc == 0 ? show_backups(h, true, err) : rc;
 }
 
-
 int run_backups(struct ctl *ctl)
 {
 	if (ctl_has_option(ctl, OPT_ENCRYPT_TO) && ctl_has_option(ctl, OPT_NO_ENCRYPTION))

@@ -36,8 +36,10 @@ static int make_copy(struct ctl *ctl, const struct wire_status *standby, struct 
                      struct rfs_err *err)
 {
 	const uint64_t began_ms = clock_mono_ms();
-	struct backup_source from = {
-	        .dialog = &ctl->dialog, .only_from = standby->node_id, .min_index = standby->applied, .with_history = true};
+	struct backup_source from = {.dialog = &ctl->dialog,
+	                             .only_from = standby->node_id,
+	                             .min_index = standby->applied,
+	                             .with_history = true};
 	struct backup_output to = {.path = copy->backup,
 	                           .recipients = &(struct buf){0},
 	                           .spares_disk = true,

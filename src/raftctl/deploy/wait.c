@@ -3,7 +3,6 @@
 #include "../core/offer.h"
 #include "deploying.h"
 
-
 static int check_versions(void *deploy)
 {
 	return deploy_check_rollouts(deploy);

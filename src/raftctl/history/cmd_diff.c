@@ -193,7 +193,7 @@ static int diff_run(struct ctl *ctl)
 
 static const struct ctl_option options[] = {
         OPTION_OF(OPERAND_POINT, OPT_FROM, "POINT",
-                    "the older state: 1207, 2h-ago, 2026-12-24T18:00 or a snapshot"),
+                  "the older state: 1207, 2h-ago, 2026-12-24T18:00 or a snapshot"),
         OPTION_OF(OPERAND_POINT, OPT_TO, "POINT", "the newer state (default: now)"),
         OPTION_FLAG(OPT_NAME_STATUS, "only list the keys that differ"),
         OPTION_FLAG(OPT_STAT, "list the keys, and count the added and removed lines"),

@@ -507,10 +507,10 @@ static int log_run(struct ctl *ctl)
 static const struct ctl_option options[] = {
         OPTION_FLAG(OPT_P, "also show the differences, as 'raftctl diff' does"),
         OPTION_OF(OPERAND_POINT, OPT_SINCE, "POINT",
-                    "only later changes: 2h, yesterday, 2026-12-24, 1207 or a snapshot"),
+                  "only later changes: 2h, yesterday, 2026-12-24, 1207 or a snapshot"),
         OPTION_OF(OPERAND_POINT, OPT_UNTIL, "POINT", "only changes up to this point"),
         OPTION_OF(OPERAND_CERT, OPT_BY, "AUTHOR",
-                    "only changes by this host, certificate or user: web1, deploy, uid:1000"),
+                  "only changes by this host, certificate or user: web1, deploy, uid:1000"),
         OPTION_NUMBER(OPT_N, "COUNT", 1, UINT64_MAX, "only the newest COUNT changes"),
         OPTION_FLAG(OPT_ALL, "list every name instead of summaries, including editor swap files"),
         {0},

@@ -89,7 +89,8 @@ static int create_or_delete(struct ctl *ctl)
 {
 	const enum fs_op_kind kind = (enum fs_op_kind)ctl_find_subcommand(&ctl->args)->variant;
 	const char *name = ctl->args.operands[1];
-	const bool is_valid = kind == FS_OP_PAST_NAME ? when_is_name(fs_str_of(name)) : strlen(name) <= PAST_NAME_BYTES_MAX;
+	const bool is_valid = kind == FS_OP_PAST_NAME ? when_is_name(fs_str_of(name))
+	                                              : strlen(name) <= PAST_NAME_BYTES_MAX;
 
 	if (!is_valid)
 		return ctl_error(ctl, CTL_USAGE,
@@ -103,7 +104,13 @@ static int create_or_delete(struct ctl *ctl)
 static const struct ctl_subcommand rows[] = {
         {"create", create_or_delete, 1, 1, .variant = FS_OP_PAST_NAME, .too_few = "missing NAME"},
         {"list", list_snapshots, .operands_max = 0},
-        {"delete", create_or_delete, 1, 1, {OPERAND_SNAPSHOT}, .variant = FS_OP_PAST_UNNAME, .too_few = "missing NAME"},
+        {"delete",
+         create_or_delete,
+         1,
+         1,
+         {OPERAND_SNAPSHOT},
+         .variant = FS_OP_PAST_UNNAME,
+         .too_few = "missing NAME"},
         {0},
 };
 

@@ -169,7 +169,8 @@ static int print_error(const struct ctl *ctl, const struct rfs_err *err,
 
 /* ---- the command ---- */
 
-static struct host_choices get_choices(const struct ctl_args *args, const struct backup_choices *backups)
+static struct host_choices get_choices(const struct ctl_args *args,
+                                       const struct backup_choices *backups)
 {
 	return (struct host_choices){
 	        .backups = backups,

@@ -70,11 +70,27 @@ static int check_run(struct ctl *ctl)
 }
 
 static const struct ctl_subcommand rows[] = {
-        {"grant", grant_run, 3, 3, {OPERAND_WHO, OPERAND_RIGHT, OPERAND_KEY}, .usage = "raftctl access grant WHO read|write DIR"},
-        {"revoke", revoke_run, 2, 2, {OPERAND_WHO, OPERAND_KEY}, .options = CTL_OPTION_LIST(OPT_RECURSIVE), .usage = "raftctl access revoke [--recursive] WHO DIR"},
+        {"grant",
+         grant_run,
+         3,
+         3,
+         {OPERAND_WHO, OPERAND_RIGHT, OPERAND_KEY},
+         .usage = "raftctl access grant WHO read|write DIR"},
+        {"revoke",
+         revoke_run,
+         2,
+         2,
+         {OPERAND_WHO, OPERAND_KEY},
+         .options = CTL_OPTION_LIST(OPT_RECURSIVE),
+         .usage = "raftctl access revoke [--recursive] WHO DIR"},
         {"reset", reset_run, 1, 1, {OPERAND_KEY}, .usage = "raftctl access reset DIR"},
         {"list", list_run, 0, 1, {OPERAND_KEY}, .usage = "raftctl access list [DIR]"},
-        {"check", check_run, 2, 3, {OPERAND_WHO, OPERAND_KEY, OPERAND_RIGHT}, .usage = "raftctl access check NAME KEY [read|write]"},
+        {"check",
+         check_run,
+         2,
+         3,
+         {OPERAND_WHO, OPERAND_KEY, OPERAND_RIGHT},
+         .usage = "raftctl access check NAME KEY [read|write]"},
         {0},
 };
 

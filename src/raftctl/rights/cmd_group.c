@@ -262,8 +262,19 @@ static int list_members(struct ctl *ctl)
 }
 
 static const struct ctl_subcommand rows[] = {
-        {"add", add_members, 2, CTL_OPERANDS_MAX, {OPERAND_GROUP, OPERAND_CERT, OPERAND_MORE}, .usage = "raftctl group add GROUP NAME..."},
-        {"remove", remove_members, 1, CTL_OPERANDS_MAX, {OPERAND_GROUP, OPERAND_CERT, OPERAND_MORE}, operand_find_member, .usage = "raftctl group remove GROUP [NAME...]"},
+        {"add",
+         add_members,
+         2,
+         CTL_OPERANDS_MAX,
+         {OPERAND_GROUP, OPERAND_CERT, OPERAND_MORE},
+         .usage = "raftctl group add GROUP NAME..."},
+        {"remove",
+         remove_members,
+         1,
+         CTL_OPERANDS_MAX,
+         {OPERAND_GROUP, OPERAND_CERT, OPERAND_MORE},
+         operand_find_member,
+         .usage = "raftctl group remove GROUP [NAME...]"},
         {"list", list_members, 0, CTL_OPERANDS_MAX, .kinds = {OPERAND_GROUP}},
         {0},
 };

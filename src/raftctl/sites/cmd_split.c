@@ -106,10 +106,6 @@ static int split_run(struct ctl *ctl)
 	struct wire_split_status split;
 	struct failure f = {0};
 
-	if (closes && strcmp(ctl->args.operands[0], "close") != 0)
-		return ctl_usage_error(ctl, "unknown action", ctl->args.operands[0]);
-	if (!closes && ctl_has_option(ctl, OPT_DISCARD))
-		return ctl_usage_error(ctl, "--discard needs 'split close'", NULL);
 	if (split_fetch(ctl->cluster, &split, &f) != 0)
 		return ctl_report(ctl, &f);
 	if (closes)
@@ -117,6 +113,18 @@ static int split_run(struct ctl *ctl)
 	print_split(ctl, &split);
 	return split.n_items > 0 ? CTL_NO : CTL_DONE;
 }
+
+static const struct ctl_subcommand rows[] = {
+        {"close", split_run, 0, WIRE_SPLIT_ITEMS_MAX, .options = CTL_OPTION_LIST(OPT_DISCARD)},
+        {0},
+};
+
+static const struct ctl_subcommands subcommands = {
+        .rows = rows,
+        .unknown = "unknown action",
+        .foreign_option = "--discard needs 'split close'",
+        .checks_options_last = true,
+};
 
 static const struct ctl_option options[] = {
         OPTION_FLAG(OPT_DISCARD, "also discard unmerged changes"),
@@ -149,5 +157,6 @@ const struct ctl_command cmd_split = {
         .details = details,
         .options = options,
         .operands_max = 1 + WIRE_SPLIT_ITEMS_MAX,
+        .subcommands = &subcommands,
         .run = split_run,
 };

@@ -132,7 +132,6 @@ static int steer_rollout(struct rollout_wait *w, enum verb verb, char *key)
 	return status;
 }
 
-
 static int rollout_run(struct ctl *ctl)
 {
 	const struct ctl_subcommand *sub = ctl_find_subcommand(&ctl->args);

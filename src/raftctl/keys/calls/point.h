@@ -9,8 +9,8 @@
 
 /* The entry for --at in a command's table of options. */
 #define CTL_OPTION_AT                                                                              \
-	OPTION_OF(OPERAND_POINT, OPT_AT, "POINT",                                                               \
-	            "read as of POINT: 1207, 2h-ago, 2026-12-24T18:00 or a snapshot")
+	OPTION_OF(OPERAND_POINT, OPT_AT, "POINT",                                                  \
+	          "read as of POINT: 1207, 2h-ago, 2026-12-24T18:00 or a snapshot")
 
 /* Parse `text`, the value of the option named `option`, as a time, a log index or a snapshot. Prints a notice if the
  * time lies in the future. Returns an exit code. */
