@@ -11,8 +11,11 @@ STORE="base model engine store/interface store/records"
 REPLICA="base model metrics raft wal store/interface roster wire legacy replica/replica.h replica/keyring.h replica/core"
 # What each folder of src/api/ but codec/ may include.
 API="base model metrics raft wal store/interface roster wire replica tls config api/codec api/exchange"
-# What each folder of commands in src/raftctl/ may include.
-RAFTCTL="base model metrics roster wire tls config datadir client status sync raftctl/core"
+# What a procedure may include that the simulator can run, and one that also works on this machine.
+PROCEDURE="base model roster wire config client status cluster"
+LOCAL="$PROCEDURE tls datadir"
+# What each folder of commands in src/raftctl/ may include. No other folder may include src/raftctl/.
+RAFTCTL="$LOCAL metrics process sync plan archive history deploy merge backup host sites doctor raftctl/core"
 
 # Folders that are divided by topic, with their parts in order. A part may include only the parts before it, and of the
 # files directly in the folder only those that are named here.
@@ -20,11 +23,8 @@ TOPICS="fuse/core shell.h state open_files locks requests caches dot_raft ops ha
 src/client client.h shell.h survey.h links nodes sessions caches services
 src/store/ops common files etcd past cluster
 src/raftctl/keys calls locks watching
-src/raftctl/sync directory
-src/raftctl/past reading undo destroy
-src/raftctl/data archives backups
-src/raftctl/host state addresses programs backups setup
-src/raftctl/doctor facts gather diagnose"
+src/host state addresses procedures programs backups setup
+src/doctor report facts gather diagnose"
 C_FILES_MAX=26 # side by side in one folder
 
 # Print the layers that a file may include, directly or through other headers. A layer is fuse/, or a folder
@@ -74,37 +74,48 @@ may_include() { # FILE
 	src/client/uv/*) echo "base model roster wire tls net config client" ;;
 	src/client/*) echo "base model roster wire config client" ;;
 	src/status/*) echo "base model metrics wire config client status" ;;
-	src/sync/*) echo "base model wire config client sync" ;;
+	src/cluster/local/*) echo "$PROCEDURE tls" ;;
+	src/cluster/*) echo "$PROCEDURE" ;;
+	src/process/runner/*) echo "$PROCEDURE tls process" ;;
+	src/process/*) echo "base process" ;;
+	src/sync/host/*) echo "$PROCEDURE tls net process sync" ;; # tests new connections
+	src/sync/*) echo "$PROCEDURE sync" ;;
+	src/plan/*) echo "$PROCEDURE tls plan" ;;
+	src/archive/*) echo "$PROCEDURE tls plan archive" ;;
+	src/history/*) echo "$PROCEDURE tls sync plan history" ;;
+	src/deploy/*) echo "$PROCEDURE tls sync plan archive history deploy" ;;
+	src/merge/*) echo "$PROCEDURE plan merge" ;;
+	src/backup/*) echo "$LOCAL backup host/state/host_layout.h" ;;
+	src/host/*) echo "$LOCAL process backup host" ;;
+	src/sites/*) echo "$LOCAL process host sites" ;;
+	src/doctor/*) echo "$LOCAL process sync host doctor" ;;
 	src/api/codec/*) echo "base model api/codec" ;;
 	src/api/exchange/*) echo "$API" ;;
 	src/api/transport/*) echo "$API datadir api/transport" ;;
 	src/api/methods/*) echo "$API datadir client api/methods" ;;
 	src/api/*/*) ;; # a new folder needs a row
 	src/api/*) echo "$API api" ;;
-	src/node/*) echo "base model metrics raft wal store/interface roster wire legacy replica tls net config datadir client status sync api node" ;;
+	src/node/*) echo "base model metrics raft wal store/interface roster wire legacy replica tls net config datadir client status cluster sync api node" ;;
 	src/raftd/*) echo "base model raft roster wire legacy tls config datadir client node raftd" ;;
 	src/raftctl/core/*) echo "$RAFTCTL" ;;
-	src/raftctl/process/*) echo "base raftctl/process" ;;
-	src/raftctl/run/*) echo "$RAFTCTL raftctl/process raftctl/run" ;;
-	src/raftctl/keys/*) echo "$RAFTCTL raftctl/process raftctl/run raftctl/keys" ;;
-	src/raftctl/sync/*) echo "$RAFTCTL" net raftctl/{process,run,keys,sync} ;; # tests new connections
-	src/raftctl/plan/*) echo "$RAFTCTL raftctl/keys raftctl/plan" ;;
-	src/raftctl/past/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/past raftctl/data/backups/kept_backups.h raftctl/sync/cluster_calls.h" ;;
-	src/raftctl/admin/*) echo "$RAFTCTL raftctl/keys raftctl/sync raftctl/admin" ;;
-	src/raftctl/rights/*) echo "$RAFTCTL raftctl/keys raftctl/admin raftctl/rights" ;;
-	src/raftctl/data/*) echo "$RAFTCTL raftctl/keys raftctl/plan raftctl/data raftctl/host/state/host_layout.h" ;;
-	src/raftctl/deploy/*) echo "$RAFTCTL" raftctl/{keys,sync,plan,past,data,deploy} ;;
-	src/raftctl/merge/*) echo "$RAFTCTL" raftctl/{keys,plan,data,merge} ;;
-	src/raftctl/local/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/local" ;;
-	src/raftctl/host/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/admin raftctl/data raftctl/host" ;;
-	src/raftctl/sites/*) echo "$RAFTCTL" raftctl/{process,run,admin,data,host,sites} ;;
-	src/raftctl/doctor/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/admin raftctl/data raftctl/host raftctl/sync raftctl/doctor" ;;
-	src/raftctl/shell/*) echo "$RAFTCTL raftctl/keys raftctl/admin raftctl/shell" ;;
+	src/raftctl/keys/*) echo "$RAFTCTL raftctl/keys" ;;
+	src/raftctl/sync/*) echo "$RAFTCTL" raftctl/{keys,sync} ;;
+	src/raftctl/history/*) echo "$RAFTCTL" raftctl/{keys,history} ;;
+	src/raftctl/data/*) echo "$RAFTCTL" raftctl/{keys,data} ;;
+	src/raftctl/deploy/*) echo "$RAFTCTL" raftctl/{sync,history,deploy} ;;
+	src/raftctl/merge/*) echo "$RAFTCTL" raftctl/{history,merge} ;;
+	src/raftctl/admin/*) echo "$RAFTCTL" raftctl/{keys,sync,admin} ;;
+	src/raftctl/rights/*) echo "$RAFTCTL" raftctl/{keys,admin,rights} ;;
+	src/raftctl/local/*) echo "$RAFTCTL raftctl/local" ;;
+	src/raftctl/host/*) echo "$RAFTCTL" raftctl/{admin,host} ;;
+	src/raftctl/sites/*) echo "$RAFTCTL" raftctl/{admin,host,sites} ;;
+	src/raftctl/doctor/*) echo "$RAFTCTL raftctl/doctor" ;;
+	src/raftctl/shell/*) echo "$RAFTCTL" raftctl/{admin,shell} ;;
 	src/raftctl/monitor/*) echo "$RAFTCTL raftctl/monitor" ;;
-	src/raftctl/start/*) echo "$RAFTCTL raftctl/process raftctl/start" ;;
-	src/raftctl/delegated/*) echo "$RAFTCTL" store/interface raftctl/{process,run,keys,plan,admin,data,deploy,merge,host,sites,start,delegated} ;;
+	src/raftctl/start/*) echo "$RAFTCTL raftctl/start" ;;
+	src/raftctl/delegated/*) echo "$RAFTCTL store/interface raftctl" ;;
 	src/raftctl/*/*) ;; # a new folder needs a row
-	src/raftctl/*) echo "$RAFTCTL raftctl/start raftctl/keys/calls/operands.h" ;;
+	src/raftctl/*) echo "$RAFTCTL raftctl/start raftctl/commands.def" ;;
 	fuse/start/*) echo "base model roster wire tls config datadir/paths.h client node raftctl/delegated fuse" ;; # may also start a node, or be raftctl
 	fuse/core/*) echo "base model roster wire tls config client fuse/core" ;;
 	fuse/*) echo "base model roster wire tls config client fuse" ;;
@@ -210,9 +221,21 @@ out=$(grep -rnE --include='*.[ch]' '#include <(uv|time|pthread|unistd|stdio|sys/
 [ -z "$out" ] || fail "src/raft/ must stay pure:"$'\n'"$out"
 
 # A replica, a client and the rules of the roster have no threads, sockets, clocks or randomness of their own.
-out=$(grep -rnE --include='*.[ch]' --exclude-dir=uv '#include (<(uv|time|pthread|sys/|unistd|openssl)|"(.*base/clock|uv/))' \
+out=$(grep -rnE --include='*.[ch]' --exclude-dir={uv,host,directory} '#include (<(uv|time|pthread|sys/|unistd|openssl)|"(.*base/clock|uv/))' \
 	src/replica src/client src/sync src/roster 2>&1)
 [ -z "$out" ] || fail "src/replica/, src/client/, src/sync/ and src/roster/ must not know the machine that they run on:"$'\n'"$out"
+
+# The simulator runs these procedures, so they use the clock of their cluster.
+out=$(grep -rnE --include='*.[ch]' --exclude-dir=local '#include <(uv|time|pthread)\.h>|\bclock_(mono|real)_' \
+	src/cluster src/merge src/host/procedures 2>/dev/null)
+[ -z "$out" ] || fail "these procedures must not know the machine that they run on:"$'\n'"$out"
+
+# Only raftctl knows its command line and its exit codes, and only it talks to the user.
+out=$(grep -HnE '\bstruct ctl\b|\bCTL_(DONE|NO|USAGE|NO_ANSWER|REFUSED)\b' "${files[@]}" | grep -v '^src/raftctl/')
+[ -z "$out" ] || fail "only src/raftctl/ may know struct ctl and its exit codes:"$'\n'"$out"
+out=$(grep -rnE --include='*.c' '\b(printf|puts)\(|(print|printf|puts|putc|write)\(.*\bstd(out|err)\b' \
+	src/{cluster,sync,plan,archive,history,deploy,merge,backup,host,sites,doctor} 2>/dev/null)
+[ -z "$out" ] || fail "a procedure must not print. Return a result, or use its struct dialog:"$'\n'"$out"
 
 # The core of a mount reaches the machine only through core/shell.h.
 out=$(grep -rnE --include='*.[ch]' '#include (<(uv|pthread|unistd|dirent|signal|sys/(syscall|ioctl|uio))|".*base/clock)' fuse/core 2>&1)

@@ -2,7 +2,7 @@
 #ifndef RFS_CLUSTER_AHEAD_H
 #define RFS_CLUSTER_AHEAD_H
 
-#include "cluster.h"
+#include "call.h"
 
 /* A read that was sent before its result is needed. The reads form a hash table, which is represented by a pointer to
  * its first read (NULL: empty). */

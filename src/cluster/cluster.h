@@ -14,7 +14,7 @@
  *   points.h        the point in the history that a time or a snapshot names
  *   lock_list.h     the locks
  *   own_rights.h    the access rules
- *   nodes.h         the status of all nodes; mount_list.h has their mounts
+ *   nodes.h         the status of all nodes; mount_list.h has their mounts, and old_hosts.h their releases
  *   admin.h         administrative requests
  *   explain.h       the messages for failed operations; old_protocol.h adds who keeps a cluster on an old version
  *   local/          what also needs this machine: the connection, values in local files, and paths in mounts
@@ -26,6 +26,7 @@
 #include "../client/client.h"
 #include "../model/access.h"
 #include "../roster/name.h"
+#include "call.h"
 
 #define CLUSTER_TIMEOUT_MS_DEFAULT 10000u
 #define CLUSTER_NO_DEADLINE        UINT64_MAX
@@ -46,14 +47,6 @@ struct cluster_shell {
 	/* Called before each cluster_send(), and after each cluster_wait(). Both may be NULL. */
 	void (*on_send)(void *ctx, const struct fs_op *op);
 	void (*on_reply)(void *ctx, const struct fs_result *result);
-};
-
-/* One operation that was sent to the cluster. Once `done` is set, `result` holds the reply. */
-struct cluster_call {
-	bool done;
-	struct client_req *req;  /* set while the operation is in progress */
-	struct fs_result result; /* result.data points into `data` */
-	struct buf data;
 };
 
 /* Why the nodes have answered an operation with -EACCES. */
@@ -110,11 +103,6 @@ void cluster_send(struct cluster *c, struct cluster_call *call, const struct fs_
 /* Wait for the reply, and return its result.err: a code of client_cb, or -EINTR after an interruption. If all nodes
  * refuse the connection, this returns RFS_EIDENTITY or RFS_EVERSION without waiting for the timeout. */
 int cluster_wait(struct cluster *c, struct cluster_call *call);
-/* Cancel the operation if it is in progress, and free the result. `call` may be all zero. */
-void cluster_call_end(struct cluster_call *call);
-/* A client_cb that copies the reply `r` into `call`, a struct cluster_call. */
-void cluster_call_finish(void *call, const struct fs_result *r);
-
 /* If `r` is the error -EACCES, save the reason in c->refusal. cluster_wait() calls this. */
 void cluster_note_refusal(struct cluster *c, const struct fs_result *r);
 

@@ -2,7 +2,7 @@
  * file, the *wanted* tree (plan/trees.h), in one operation. Its caller goes through these stages:
  *
  *   deploy_begin()            deploy.c     opens the source
- *   deploy_add_pattern()      patterns.c   decides which names are excluded
+ *   deploy_add_pattern()      readings.c   adds a pattern; patterns.c decides which names it excludes
  *   deploy_prepare()          readings.c   finds other interpretations of a pattern that matches nothing
  *                             target.c     reads the present tree
  *                             source.c     reads the wanted tree, and keeps the contents that differ (spool.h)
@@ -183,9 +183,6 @@ int deploy_check_patterns(struct deploy *d);
 
 /* ---- readings.c ---- */
 
-/* Record the other possible interpretations of the pattern `given`. Call this before the pattern is appended to
- * d->excluded. Returns whether `given` is a local path that leads into the source or the target. */
-bool deploy_add_readings(struct deploy *d, const char *given);
 /* Replace each pattern that matches nothing by its other interpretations that do match. This may read the source `fd`,
  * and rewinds it afterwards. */
 int deploy_choose_readings(struct deploy *d, int fd);

@@ -23,22 +23,6 @@ int deploy_check_patterns_fit(const struct deploy *d)
 	                   DEPLOY_EXCLUDED_BYTES_MAX);
 }
 
-int deploy_add_pattern(struct deploy *d, const char *given, const char *place)
-{
-	const char *pattern = given + (strncmp(given, "./", 2) == 0);
-
-	if (!deploy_add_readings(d, given) && !deploy_is_pattern(pattern))
-		return failure_set(
-		        &d->x->failure, RFS_ECONFIG,
-		        "%s must be a file name or a path, and may use only the wildcards "
-		        "*, ? and [a-z]. This pattern is invalid: '%s'",
-		        place, given);
-	buf_put(&d->excluded, pattern, strlen(pattern) + 1);
-	if (pattern != given)
-		buf_put(&d->dotted, given, strlen(given) + 1);
-	return deploy_check_patterns_fit(d);
-}
-
 const char *deploy_as_typed(const struct deploy *d, const char *pattern)
 {
 	const char *all = (const char *)d->dotted.data;

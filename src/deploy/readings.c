@@ -183,7 +183,9 @@ static char *tidy_pattern(const char *given)
 	return mem_strndup(start, (size_t)len);
 }
 
-bool deploy_add_readings(struct deploy *d, const char *given)
+/* Record the other possible interpretations of the pattern `given`. Call this before the pattern is appended to
+ * d->excluded. Returns whether `given` is a local path that leads into the source or the target. */
+static bool add_readings(struct deploy *d, const char *given)
 {
 	char *path = tidy_pattern(given);
 	const size_t len = strlen(path);
@@ -194,6 +196,22 @@ bool deploy_add_readings(struct deploy *d, const char *given)
 		is_local |= add_spelling(d, given, false);
 	free(path);
 	return is_local;
+}
+
+int deploy_add_pattern(struct deploy *d, const char *given, const char *place)
+{
+	const char *pattern = given + (strncmp(given, "./", 2) == 0);
+
+	if (!add_readings(d, given) && !deploy_is_pattern(pattern))
+		return failure_set(
+		        &d->x->failure, RFS_ECONFIG,
+		        "%s must be a file name or a path, and may use only the wildcards "
+		        "*, ? and [a-z]. This pattern is invalid: '%s'",
+		        place, given);
+	buf_put(&d->excluded, pattern, strlen(pattern) + 1);
+	if (pattern != given)
+		buf_put(&d->dotted, given, strlen(given) + 1);
+	return deploy_check_patterns_fit(d);
 }
 
 /* ---- testing the possible meanings of --exclude patterns against all file names ---- */

@@ -3,7 +3,7 @@
  *
  *   gather/     examines the host and asks the nodes, and fills in a struct facts (facts/facts.h). Only this stage
  *               does I/O. gather.c sets the order of its steps.
- *   diagnose/   finds the causes in the facts. diagnose.c sets the order of the checks, and the files diagnose_*.c
+ *   diagnose/   finds the causes in the facts. checks.c sets the order of the checks, and the files diagnose_*.c
  *               contain them. advice.c has the advice that several checks give.
  *   report/     holds the findings, and formats them as text or JSON.
  *

@@ -19,7 +19,7 @@
 
 #include "../base/dialog.h"
 #include "../base/progress.h"
-#include "../base/text_list.h"
+#include "../model/text_list.h"
 #include "../cluster/lock_list.h"
 #include "trees.h"
 

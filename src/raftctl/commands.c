@@ -1,17 +1,14 @@
-/* The list of commands. Only this file knows all folders:
+/* The list of commands. They parse their operands, call a procedure in another folder of src/, and print its result.
  *
- *   core/      what every command needs: the command line, the connection, the output
- *   process/   starts and supervises other programs
- *   run/       runs a command of the user, and forwards signals to it
+ *   core/      what every command needs: the command line, the output, the questions
  *   keys/      reads and changes keys
- *   sync/      keeps a local directory equal to one in the cluster, and shows rollouts
- *   plan/      compares two trees, shows the risks of the change, and asks
- *   past/      the history: log, diff, undo and snapshots
+ *   sync/      sync and rollout
+ *   history/   log, diff, undo, snapshots and destroy
+ *   data/      backups, tar files, the directory of a stopped node
+ *   deploy/    deploy
+ *   merge/     merge
  *   admin/     members, the leader, tokens, certificates and cluster files
  *   rights/    who may read and write where: rules and groups
- *   data/      copies of the data: backups, tar files, the directory of a stopped node
- *   deploy/    makes a directory equal to a source
- *   merge/     carries the changes of one side of a split over to the other
  *   local/     runs a whole cluster on this machine, for tests
  *   host/      sets up this host
  *   sites/     standbys at another site: takeover, switchover, the way back and drills
@@ -21,8 +18,7 @@
  *   start/     runs a command line, or delegates it to raftfs
  *   delegated/ runs the commands that need RocksDB or libarchive; only raftfs contains it
  *
- * A folder uses only folders above it in this list; scripts/layers.sh says which ones. A large folder has its commands
- * at the top, and their parts in folders by topic. */
+ * A folder uses only folders above it in this list; scripts/layers.sh says which ones. */
 #include <string.h>
 #include "core/command.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../src/base/mem.h"
-#include "../../src/status/old_hosts.h"
+#include "../../src/cluster/old_hosts.h"
 #include "../../src/cluster/old_protocol.h"
 #include "../../src/datadir/paths.h"
 #include "../../src/doctor/diagnose/diagnose.h"

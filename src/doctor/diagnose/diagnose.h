@@ -10,7 +10,7 @@
  * Each warning and each problem comes with a step to take. That step is never `raftctl status`, because that command
  * advises running doctor.
  *
- * This is the shared header of diagnose.c and the files diagnose_*.c, which contain the checks. */
+ * This is the shared header of checks.c and the files diagnose_*.c, which contain the checks. */
 #ifndef RFS_DOCTOR_DIAGNOSE_DIAGNOSE_H
 #define RFS_DOCTOR_DIAGNOSE_DIAGNOSE_H
 

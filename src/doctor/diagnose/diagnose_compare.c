@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/log.h"
-#include "../../status/old_hosts.h"
+#include "../../cluster/old_hosts.h"
 #include "advice.h"
 
 /* Clocks that differ by more than this are reported. Raft does not need synchronized clocks, but certificates, tokens

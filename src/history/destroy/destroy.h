@@ -5,7 +5,7 @@
 #define RFS_HISTORY_DESTROY_DESTROY_H
 
 #include "../../base/dialog.h"
-#include "../../base/text_list.h"
+#include "../../model/text_list.h"
 #include "../../cluster/cluster.h"
 
 struct destroy_numbers {

@@ -51,7 +51,7 @@ enum copy_sign {
 /* Judge whether `name` is the name of a copy of `original`. Both are file names without a directory. */
 enum copy_sign copy_sign_of(const char *name, const char *original);
 
-/* ---- destroy.c ---- */
+/* ---- erase.c ---- */
 
 /* One step of destroy_execute(): find the inode and content numbers of old contents that have no name anywhere in the
  * history. No user can read them, but any of them may contain the destroyed value. Only the records that were saved up

@@ -2,7 +2,7 @@
 #ifndef RFS_HOST_SETUP_HOST_CHANGES_H
 #define RFS_HOST_SETUP_HOST_CHANGES_H
 
-#include "../../status/old_hosts.h"
+#include "../../cluster/old_hosts.h"
 #include "../state/host.h"
 
 /* Give the node the address in h->choices, or detect its new one. `addresses` are new addresses of nodes, perhaps also

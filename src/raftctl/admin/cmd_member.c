@@ -9,7 +9,7 @@
 #include "../core/confirm.h"
 #include "../core/output.h"
 #include "../core/survey.h"
-#include "../host/on_host.h"
+#include "../core/catch_up.h"
 #include "admin.h"
 #include "cert_removal.h"
 

@@ -1,6 +1,7 @@
 /* Looks up options in a parsed command line. */
 #include "args.h"
 
+#include <string.h>
 #include "../../base/text.h"
 
 static const struct ctl_given *find_last(const struct ctl_args *a, enum option_id id)
@@ -23,6 +24,16 @@ const char *ctl_args_repeated(const struct ctl_args *a, enum option_id id, size_
 	for (size_t k = 0; k < a->n_given; k++)
 		if (a->given[k].option->id == id && i-- == 0)
 			return a->given[k].value;
+	return NULL;
+}
+
+const struct ctl_subcommand *ctl_find_subcommand(const struct ctl_args *a)
+{
+	if (a->command->subcommands == NULL || a->n_operands == 0)
+		return NULL;
+	for (const struct ctl_subcommand *s = a->command->subcommands->rows; s->name != NULL; s++)
+		if (strcmp(s->name, a->operands[0]) == 0)
+			return s;
 	return NULL;
 }
 

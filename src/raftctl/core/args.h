@@ -36,6 +36,9 @@ const char *ctl_args_option(const struct ctl_args *a, enum option_id id);
  * values. */
 const char *ctl_args_repeated(const struct ctl_args *a, enum option_id id, size_t i);
 
+/* Returns the subcommand that the first operand names, or NULL. */
+const struct ctl_subcommand *ctl_find_subcommand(const struct ctl_args *a);
+
 /* Parse the value of the command's numeric option `id`, using the type and range in the command's option table. Leaves
  * *out unchanged if the option was not given. Error: RFS_ECONFIG. */
 int ctl_args_number(const struct ctl_args *a, enum option_id id, uint64_t *out,

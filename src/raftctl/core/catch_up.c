@@ -32,3 +32,16 @@ void catch_up_hide(struct catch_up_display *d)
 		(void)fputs("\x1b[K", stderr);
 	d->has_line = false;
 }
+
+void ctl_show_catch_up(void *ctl, raft_id id, const struct catch_up *progress)
+{
+	static struct catch_up_display display; /* of the one terminal */
+
+	(void)ctl;
+	if (progress != NULL) {
+		catch_up_show(&display, id, progress);
+		return;
+	}
+	catch_up_hide(&display);
+	display = (struct catch_up_display){0};
+}

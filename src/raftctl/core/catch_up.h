@@ -13,5 +13,7 @@ struct catch_up_display {
 void catch_up_show(struct catch_up_display *d, raft_id id, const struct catch_up *c);
 /* Erase the progress line from the terminal. Call this before printing anything else. */
 void catch_up_hide(struct catch_up_display *d);
+/* Implements host_caller.on_catch_up. */
+void ctl_show_catch_up(void *ctl, raft_id id, const struct catch_up *progress);
 
 #endif

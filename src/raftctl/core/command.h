@@ -49,7 +49,7 @@ struct ctl_command {
 	/* The CTL_OPTION_* bits of the common options that have no effect on this command. --help and completion omit
 	 * them. */
 	unsigned ignores;
-	/* ctl_run() does not connect to a cluster before it calls `run`. */
+	/* raftctl does not connect to a cluster before it calls `run`. */
 	bool offline;
 	/* The command runs another program, as in `raftctl COMMAND OPERAND -- PROGRAM ARGS`. The words after "--" go to
 	 * ctl_args.program, but only if an operand precedes the "--". */

@@ -1,14 +1,11 @@
 #include "confirm.h"
 
-#include <ctype.h>
 #include <stdarg.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 #include "../../base/clock.h"
-#include "json_text.h"
-#include "short_options.h"
 #include "typed.h"
 
 #define SCRIPT_WAIT_S 5u
@@ -117,43 +114,4 @@ int ctl_confirm_if_typed(struct ctl *ctl, const char *fmt, ...)
 	if (ctl_may_continue(ctl, DIALOG_CONFIRM_IF_TYPED))
 		return CTL_DONE;
 	return ctl_error(ctl, CTL_NO, "nothing was changed");
-}
-
-static int confirm_operand(struct ctl *ctl, size_t i)
-{
-	const struct ctl_args *a = &ctl->args;
-	const struct ctl_option *o = short_option_at(a, i);
-	const char *word = a->operands[i];
-	const bool is_value = i < OPERAND_KINDS_MAX && a->command->kinds[i] == OPERAND_VALUE;
-
-	if (o != NULL && (!is_value || isatty(STDERR_FILENO)))
-		return ctl_confirm_if_typed(
-		        ctl,
-		        "%s is treated as a %s here, not as an option. If that is intended, put -- "
-		        "before it. For the option, use %s%s%s%s",
-		        word, is_value ? "value" : "name", option_dashes(o->id), option_name(o->id),
-		        o->type != VALUE_NONE ? " " : "", o->type != VALUE_NONE ? word + 2 : "");
-	if (is_value || word[0] != '-' || !isalpha((unsigned char)word[1]))
-		return CTL_DONE;
-	return ctl_confirm_if_typed(ctl,
-	                            "%s is not an option of %s, so it is treated as a name. If "
-	                            "that is intended, put -- before it",
-	                            word, a->command->name);
-}
-
-int ctl_confirm_and_run(struct ctl *ctl)
-{
-	int status = short_options_settle(ctl);
-
-	for (size_t i = 0; status == CTL_DONE && i < ctl->args.n_unescaped; i++)
-		status = confirm_operand(ctl, i);
-	if (status == CTL_DONE)
-		status = ctl_run(ctl);
-	if (ctl_json_take_failure())
-		status = ctl_error(ctl, status != CTL_DONE ? (enum ctl_exit)status : CTL_NO,
-		                   "the command ran, but its result cannot be printed as JSON, "
-		                   "because it contains text that is not valid UTF-8");
-	if (ctl->cluster->client != NULL && ctl->shell == NULL)
-		connection_close(ctl->connection);
-	return status;
 }

@@ -30,8 +30,4 @@ int ctl_confirm(struct ctl *ctl, const char *fmt, ...) __attribute__((format(pri
 int ctl_confirm_if_typed(struct ctl *ctl, const char *fmt, ...)
         __attribute__((format(printf, 2, 3)));
 
-/* Run the command with ctl_run(). If one of its operands looks like a short option, such as -y, first ask the user to
- * confirm that it is meant as an operand. */
-int ctl_confirm_and_run(struct ctl *ctl);
-
 #endif

@@ -1,17 +1,7 @@
-/* Runs a command, and prints its messages. */
+/* Prints the messages of a command, and reads its options. */
 #include "ctl.h"
 
 #include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-#include "../../base/check.h"
-#include "../../base/mem.h"
-#include "../../base/sentence.h"
-#include "../../base/time_zone.h"
-#include "../../client/uv/local_source.h"
-#include "confirm.h"
-#include "offer.h"
-#include "suggest.h"
 
 /* ---- messages ---- */
 
@@ -64,6 +54,31 @@ void ctl_warn(const struct ctl *ctl, const char *fmt, ...)
 	va_end(ap);
 }
 
+static void add_if_given(struct shell_line *command, const char *option, const char *value)
+{
+	if (value != NULL)
+		SHELL_ADD(command, option, value);
+}
+
+struct shell_line ctl_on_same_cluster(const struct ctl *ctl, struct shell_line command)
+{
+	const struct ctl_args *args = &ctl->args;
+	char address[CONNECTION_ADDRESS_BYTES];
+
+	if (ctl->shell != NULL) /* inside `raftctl shell`, the cluster is already selected */
+		return command;
+	add_if_given(&command, "--cluster", args->target.file);
+	for (const struct config_node *n = args->target.endpoints;
+	     n < args->target.endpoints + args->target.n_endpoints; n++) {
+		config_format_endpoint(n->host, n->port, address, sizeof(address));
+		SHELL_ADD(&command, "--endpoint", address);
+	}
+	add_if_given(&command, "--ca", args->target.tls.ca);
+	add_if_given(&command, "--cert", args->target.tls.cert);
+	add_if_given(&command, "--key", args->target.tls.key);
+	return command;
+}
+
 int ctl_report(const struct ctl *ctl, struct failure *f)
 {
 	const enum ctl_exit status = ctl_exit_of(f->code);
@@ -109,26 +124,7 @@ enum ctl_exit ctl_exit_of(int code)
 	return cluster_is_unanswered(code) ? CTL_NO_ANSWER : CTL_NO;
 }
 
-__attribute__((format(printf, 3, 0))) static bool show_dialog(void *ctl, enum dialog_kind kind,
-                                                              const char *fmt, va_list ap)
-{
-	if (kind == DIALOG_PROGRESS) {
-		text_vprint(stdout, fmt, ap);
-		(void)fputc('\n', stdout);
-		return true;
-	}
-	ctl_vprint_notice(ctl, fmt, ap);
-	return kind == DIALOG_WARNING || ctl_may_continue(ctl, kind);
-}
-
 /* ---- the connection ---- */
-
-void ctl_init(struct ctl *ctl)
-{
-	ctl->dialog = (struct dialog){show_dialog, ctl};
-	ctl->connection = connection_new(0, &ctl->dialog);
-	ctl->cluster = &ctl->connection->cluster;
-}
 
 int ctl_open(struct ctl *ctl, struct rfs_err *err)
 {
@@ -138,27 +134,6 @@ int ctl_open(struct ctl *ctl, struct rfs_err *err)
 		return 0;
 	to->notices_revocation = ctl->args.command != NULL && ctl->args.command->notices_revocation;
 	return connection_open(ctl->connection, to, err);
-}
-
-struct ctl *ctl_new_second(const struct ctl *ctl)
-{
-	struct ctl *second = mem_zalloc(sizeof(*second));
-
-	ctl_init(second);
-	second->delegated = ctl->delegated;
-	second->not_delegated = ctl->not_delegated;
-	second->place = ctl->place;
-	return second;
-}
-
-void ctl_free_second(struct ctl *ctl, struct ctl *second)
-{
-	if (second == NULL)
-		return;
-	connection_free(second->connection);
-	if (ctl->stdout_error == 0)
-		ctl->stdout_error = second->stdout_error;
-	free(second);
 }
 
 /* ---- the command ---- */
@@ -183,62 +158,6 @@ bool ctl_is_delegated(const struct ctl_args *args)
 	const bool has_function = c->run != NULL || (c->subcommands != NULL && c->subcommands->rows[0].run != NULL);
 
 	return !has_function || ctl_args_option(args, c->delegated_option) != NULL;
-}
-
-static int run_delegated(struct ctl *ctl)
-{
-	const struct ctl_delegated *d = ctl->delegated;
-
-	while (d->command != NULL && d->command != ctl->args.command)
-		d++;
-	rfs_check(d->command != NULL);
-	return d->run(ctl);
-}
-
-static int run_function(struct ctl *ctl)
-{
-	const struct ctl_subcommand *sub = ctl_find_subcommand(&ctl->args);
-
-	if (ctl_check_subcommand(ctl) != CTL_DONE)
-		return CTL_USAGE;
-	if (ctl_is_delegated(&ctl->args))
-		return run_delegated(ctl);
-	return sub != NULL ? sub->run(ctl) : ctl->args.command->run(ctl);
-}
-
-int ctl_run(struct ctl *ctl)
-{
-	const struct ctl_command *command = ctl->args.command;
-	char hint[SUGGESTION_BYTES];
-	struct rfs_err err = {0};
-	const char *zone_warning;
-	int status;
-
-	if (ctl_is_delegated(&ctl->args) && ctl->delegated == NULL)
-		return ctl_error(ctl, CTL_USAGE,
-		                 "%s needs the program raftfs, in the directory of raftctl or in "
-		                 "$PATH: %s",
-		                 command->name, ctl->not_delegated.msg);
-	if ((zone_warning = time_zone_take_warning()) != NULL)
-		ctl_warn(ctl, "%s", zone_warning);
-	ctl->cluster->timeout_ms = ctl->args.target.timeout_ms != 0 ? ctl->args.target.timeout_ms : CLUSTER_TIMEOUT_MS_DEFAULT;
-	ctl->cluster->keeps_session = ctl->shell != NULL;
-	if (!command->offline && ctl_open(ctl, &err) != 0)
-		status = ctl_print_failure(ctl, &err);
-	else
-		status = run_function(ctl);
-	if (status == CTL_USAGE && ctl->args.n_operands > 0 &&
-	    suggest_subcommand(command, ctl->args.operands[0], hint)[0] != '\0')
-		(void)fprintf(stderr, "%s\n", hint);
-	ctl->cluster->at = 0;
-	local_source_end_command();
-	cluster_drop_ahead(ctl->cluster);
-	if (ctl->cluster->client == NULL || ctl->shell != NULL)
-		return status;
-	if (status == CTL_DONE && command->leaves_session_empty)
-		client_declare_session_empty(ctl->cluster->client);
-	connection_close(ctl->connection);
-	return status;
 }
 
 void ctl_note_stdout_error(struct ctl *ctl)

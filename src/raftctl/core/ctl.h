@@ -47,9 +47,10 @@ bool ctl_has_option(const struct ctl *ctl, enum option_id id);
 int ctl_take_number(const struct ctl *ctl, enum option_id id, uint64_t *out);
 /* Whether only raftfs can run this command line (start/start.h). */
 bool ctl_is_delegated(const struct ctl_args *args);
-/* Run the command ctl->args.command. Connects to the cluster if necessary, and disconnects unless
- * the shell continues. Returns the exit code. */
-int ctl_run(struct ctl *ctl);
+/* Run the command ctl->args.command, and return its exit code. If an operand looks like a short option, such as -y, first
+ * ask the user to confirm that it is meant as an operand. Connects to the cluster if necessary, and disconnects unless
+ * the shell continues. */
+int ctl_confirm_and_run(struct ctl *ctl);
 
 /* Print "raftctl: message" on stderr, with names escaped as by text_print(). Returns `status`, so
  * that a command can return the result. */
@@ -68,6 +69,10 @@ void ctl_vprint_notice(const struct ctl *ctl, const char *fmt, va_list ap)
 /* Print an error such as "ID must be a number, not x" (x: `found`, or NULL) and the usage. */
 int ctl_usage_error(const struct ctl *ctl, const char *why, const char *found);
 enum ctl_exit ctl_exit_of(int code);
+
+/* Returns the raftctl command `command`, plus the options with which the user selected the cluster and the certificate.
+ * Without these options, the suggested command could change a different cluster. */
+struct shell_line ctl_on_same_cluster(const struct ctl *ctl, struct shell_line command);
 
 /* Remember errno after a failed write to standard output. main() reports it at the end. */
 void ctl_note_stdout_error(struct ctl *ctl);

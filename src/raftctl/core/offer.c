@@ -45,28 +45,3 @@ void offer_print(FILE *f, const char *command, const char *fmt, ...)
 	text_print(f, "%s\n  %s\n", (const char *)explanation.data, command);
 	buf_free(&explanation);
 }
-
-static void add_if_given(struct shell_line *command, const char *option, const char *value)
-{
-	if (value != NULL)
-		SHELL_ADD(command, option, value);
-}
-
-struct shell_line ctl_on_same_cluster(const struct ctl *ctl, struct shell_line command)
-{
-	const struct ctl_args *args = &ctl->args;
-	char address[CONNECTION_ADDRESS_BYTES];
-
-	if (ctl->shell != NULL) /* inside `raftctl shell`, the cluster is already selected */
-		return command;
-	add_if_given(&command, "--cluster", args->target.file);
-	for (const struct config_node *n = args->target.endpoints;
-	     n < args->target.endpoints + args->target.n_endpoints; n++) {
-		config_format_endpoint(n->host, n->port, address, sizeof(address));
-		SHELL_ADD(&command, "--endpoint", address);
-	}
-	add_if_given(&command, "--ca", args->target.tls.ca);
-	add_if_given(&command, "--cert", args->target.tls.cert);
-	add_if_given(&command, "--key", args->target.tls.key);
-	return command;
-}

@@ -17,8 +17,4 @@ int ctl_offer(const struct ctl *ctl, enum ctl_exit status, const char *command, 
 void offer_print(FILE *f, const char *command, const char *fmt, ...)
         __attribute__((format(printf, 3, 4)));
 
-/* Returns the raftctl command `command`, plus the options with which the user selected the cluster and the certificate.
- * Without these options, the suggested command could change a different cluster. */
-struct shell_line ctl_on_same_cluster(const struct ctl *ctl, struct shell_line command);
-
 #endif

@@ -16,7 +16,6 @@
 #include "option.h"
 
 struct ctl;
-struct ctl_args;
 
 #define CTL_OPTION_LIST(...) ((const enum option_id[]){__VA_ARGS__, OPTIONS_END})
 
@@ -51,11 +50,5 @@ struct ctl_subcommands {
 	/* A single operand that names no subcommand is an operand of ctl_command.run. */
 	bool takes_lone_operand;
 };
-
-/* Returns the subcommand that the first operand names, or NULL. */
-const struct ctl_subcommand *ctl_find_subcommand(const struct ctl_args *a);
-/* Check the command line against the subcommands, if the command has any. Prints a mistake, and returns an exit
- * code. */
-int ctl_check_subcommand(const struct ctl *ctl);
 
 #endif

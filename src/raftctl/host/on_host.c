@@ -106,20 +106,7 @@ static void print_new_host(void *ctl, const struct host *h)
 		print_next_commands(ctl, h);
 }
 
-/* ---- progress and errors ---- */
-
-void ctl_show_catch_up(void *ctl, raft_id id, const struct catch_up *progress)
-{
-	static struct catch_up_display display; /* of the one terminal */
-
-	(void)ctl;
-	if (progress != NULL) {
-		catch_up_show(&display, id, progress);
-		return;
-	}
-	catch_up_hide(&display);
-	display = (struct catch_up_display){0};
-}
+/* ---- errors ---- */
 
 /* Whether the command line contains a token, which must not be printed. */
 static bool has_token_operand(const struct ctl_args *args)

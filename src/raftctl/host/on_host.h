@@ -35,7 +35,5 @@
  * and returns an exit code. */
 int ctl_run_on_host(struct ctl *ctl,
                     int (*command)(struct ctl *ctl, struct host *h, struct rfs_err *err));
-/* Implements host_caller.on_catch_up. */
-void ctl_show_catch_up(void *ctl, raft_id id, const struct catch_up *progress);
 
 #endif

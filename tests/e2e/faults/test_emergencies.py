@@ -540,4 +540,4 @@ def test_the_cluster_replaces_certificates_from_the_future(env):
 
 def test_no_finding_advises_status(env):
     """`raftctl status` advises doctor. tests/unit/test_diagnose.c checks the reports; this also covers findings that no test causes."""
-    equal([path.name for path in (TREE / "src/raftctl/doctor").rglob("*.c") if '"raftctl status' in path.read_text()], [], "files")
+    equal([path.name for path in (TREE / "src/doctor").rglob("*.c") if '"raftctl status' in path.read_text()], [], "files")

@@ -1,18 +1,5 @@
-/* Finds the subcommand of a command line, and checks its operands and options. */
-#include "subcommand.h"
-
-#include <string.h>
-#include "ctl.h"
-
-const struct ctl_subcommand *ctl_find_subcommand(const struct ctl_args *a)
-{
-	if (a->command->subcommands == NULL || a->n_operands == 0)
-		return NULL;
-	for (const struct ctl_subcommand *s = a->command->subcommands->rows; s->name != NULL; s++)
-		if (strcmp(s->name, a->operands[0]) == 0)
-			return s;
-	return NULL;
-}
+/* Checks the operands and options of a subcommand against its row. */
+#include "mistakes.h"
 
 static int print_own_words(const struct ctl *ctl, enum ctl_mistake mistake, enum option_id option)
 {

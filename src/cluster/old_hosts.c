@@ -4,7 +4,7 @@
 #include <string.h>
 #include "../base/log.h"
 #include "../base/text.h"
-#include "facts.h"
+#include "../status/facts.h"
 
 static bool is_older_release(const char *release)
 {

@@ -1,6 +1,6 @@
 /* A growable list of strings, which it owns. A zeroed struct is an empty list. */
-#ifndef RFS_BASE_TEXT_LIST_H
-#define RFS_BASE_TEXT_LIST_H
+#ifndef RFS_MODEL_TEXT_LIST_H
+#define RFS_MODEL_TEXT_LIST_H
 
 #include <stddef.h>
 

@@ -2,10 +2,10 @@
  *
  * The nodes report their own releases, and those of the mounts (mount_list.h). A host with neither a node nor a mount
  * is not found. */
-#ifndef RFS_STATUS_OLD_HOSTS_H
-#define RFS_STATUS_OLD_HOSTS_H
+#ifndef RFS_CLUSTER_OLD_HOSTS_H
+#define RFS_CLUSTER_OLD_HOSTS_H
 
-#include "../cluster/mount_list.h"
+#include "mount_list.h"
 
 #define OLD_HOSTS_NAMED_MAX 10u
 

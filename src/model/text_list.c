@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include "check.h"
-#include "mem.h"
+#include "../base/check.h"
+#include "../base/mem.h"
 
 void text_list_add(struct text_list *list, const char *fmt, ...)
 {
