@@ -93,6 +93,7 @@ bool admin_remove(struct sim_node *on, struct sim_node *v)
 	(void)membership_confirm_removal(c, run.host.dialog, v->id, 0, &r, NULL);
 	admin_host_of(v)->was_removed = true;
 	rc = cluster_admin(c, NULL, &what, run.err.msg);
+	sim_trace(v->sim, "raftctl: the answer is %d: %s", rc, run.err.msg);
 	if (rc == 0 && (listed = roster_find_node(&r, v->id)) != NULL &&
 	    listed->expected_until_s != 0)
 		sim_trace(v->sim, "host %u: has an unfinished rebuild, and is revoked", v->at + 1);
@@ -121,6 +122,7 @@ bool admin_leave(struct sim_node *v, bool is_forced)
 	struct raftctl_run run;
 	int rc;
 
+	sim_trace(v->sim, "host %u: leaves", v->at + 1);
 	machines_begin(&run, v);
 	rc = leave_cluster(&run.host, &(struct leave_request){.is_forced = is_forced}, &run.err);
 	if (rc == 0)

@@ -36,6 +36,7 @@ static void rewrite_standby(void *node)
 
 void admin_begin_takeover(struct sim_node *v, const struct raft_conf *members, raft_term term_step)
 {
+	sim_trace(v->sim, "node %u is taking over", v->at + 1);
 	v->sim->admin->recovered = *members;
 	v->sim->admin->takeover_step = term_step;
 	sim_after(v->sim, 1, rewrite_standby, v);

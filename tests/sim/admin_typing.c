@@ -252,6 +252,8 @@ bool visit_carry_out(struct visit *w, const struct advice *a)
 	struct sim *s = v->sim;
 
 	sim_trace(s, "  host %u$ %s", v->at + 1, words_of(a));
+	for (size_t i = 0; a->command != NULL && i < a->n_remarks; i++)
+		sim_trace(s, "    # %s", a->remarks[i]);
 	switch (step->kind) {
 	case STEP_EXAMINE:
 	case STEP_DOCTOR_AGAIN:

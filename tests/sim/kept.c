@@ -432,11 +432,13 @@ const struct kept_plan kept_plans[] = {
         /* A node that was last seen serving is lost, with changes of an earlier split. */
         {"lost_rival_has_changes", 10544, "plain,disaster=1,certs=1,founders=2,admin_seed=2636",
          "{$a has recorded that $b serves, $b is lost};"
-         "raftctl split close*$b*--discard*stop waiting for the lost data"},
+         "raftctl split close*$b*--discard;"
+         "stop waiting for the lost data {soon}"},
         {"lost_member_has_changes", 262328, "plain,disaster=1,certs=1,founders=2,admin_seed=65582",
          "node $b: saves left-out;"
          "host $b is lost for good;"
-         "raftctl split close*$b*--discard*stop waiting for the lost data"},
+         "raftctl split close*$b*--discard;"
+         "stop waiting for the lost data {soon}"},
         /* A member of the winner serves a side without a quorum, which has removed the winner. */
         {"rival_is_a_member", 835624167693,
          "loads=0,faults=0,untuned=0,disaster=1,founders=5,certs=1,witness=0,"

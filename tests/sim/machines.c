@@ -191,8 +191,13 @@ void machines_wipe(struct raftctl_run *run)
 
 static int set_data_aside(const struct host *h, struct rfs_err *err)
 {
+	struct raftctl_run *run = run_of(h);
+
 	(void)err;
-	machines_wipe(run_of(h));
+	if (run->contact != NULL)
+		sim_trace(run->on->sim, "host %u: joins at node %u", run->on->at + 1,
+		          run->contact->at + 1);
+	machines_wipe(run);
 	return 0;
 }
 

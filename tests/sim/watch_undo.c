@@ -188,9 +188,11 @@ static bool plan_undo(struct trial *t, struct cluster *cluster, struct undo *u)
 	if (u->loss == HISTORY_LOSS_CERTAIN && t->from != 0)
 		sim_fail(t->w->sim, "the undo of entry %llu misses changes that have not expired",
 		         ull(t->last));
-	if (!is_planned || t->has_warned)
-		sim_trace(t->w->sim, "undo %llu: loss %d, reason %d: %s", ull(t->last), u->loss,
-		          u->reason, u->failure.code != 0 ? u->failure.text : "");
+	for (size_t i = 0; i < u->plan.warnings.n; i++)
+		sim_trace(t->w->sim, "undo %llu: raftctl: %s", ull(t->last),
+		          u->plan.warnings.at[i]);
+	if (u->failure.code != 0)
+		sim_trace(t->w->sim, "undo %llu: raftctl: %s", ull(t->last), u->failure.text);
 	for (size_t i = 0; i < u->part.n; i++) {
 		const struct history_line *line = &u->part.lines[i];
 
