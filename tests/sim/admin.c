@@ -23,6 +23,7 @@ void admin_begin(struct sim *s)
 	if (s->plan.admin_seed != 0)
 		s->admin->rng.s = s->plan.admin_seed;
 	sim_trace(s, "the administrator begins with admin_seed=%llu", ull(s->admin->rng.s));
+	s->admin->is_impatient = s->seed % 2 == 1;
 	s->admin->raftctl = host_new(s, "raftctl", 0, 1000);
 	s->admin->raftctl->right = FS_RIGHT_ADMIN;
 	s->calm = true;

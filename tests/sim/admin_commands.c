@@ -62,7 +62,11 @@ bool admin_join_at(struct sim_node *leader, struct sim_node *v, bool is_standby)
 	admin_stop_node(v);
 	machines_forget(v);
 	machines_wipe(&run);
+	if (v->sim->admin->is_impatient)
+		run.blocking.interruption = &j.is_added;
 	rc = join_start(&run.host, &j, &run.err);
+	if (cluster_is_interrupted(&run.blocking.cluster))
+		return machines_end(&run, 0); /* a killed command undoes nothing */
 	if (rc != 0 && has_certs &&
 	    join_withdraw(&run.host, &j, &(struct rfs_err){0}, undo_enrollment, token) == 0)
 		take_down(v);

@@ -14,12 +14,16 @@ bool admin_take_over(struct sim_node *on)
 {
 	struct raftctl_run run;
 	struct cluster *c = machines_begin_connected(&run, on);
+	struct sim_admin *a = on->sim->admin;
 	struct takeover t = {0};
 
+	a->has_begun_takeover = false;
+	if (a->is_impatient)
+		run.blocking.interruption = &a->has_begun_takeover;
 	if (takeover_plan(c, &t, &run.failure) == 0 &&
 	    (t.has_begun || takeover_start(c, &t, &run.failure) == 0))
 		(void)takeover_finish(c, &t, &run.failure);
-	return machines_end(&run, run.failure.code);
+	return machines_end(&run, cluster_is_interrupted(c) ? 0 : run.failure.code);
 }
 
 static void rewrite_standby(void *node)
@@ -31,6 +35,7 @@ static void rewrite_standby(void *node)
 		return;
 	node_crash(v, END_KILL);
 	s->totals.takeovers += recoveries_rewrite(v, &s->admin->recovered, s->admin->takeover_step);
+	s->admin->has_begun_takeover = true;
 	node_start(v);
 }
 

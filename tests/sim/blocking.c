@@ -62,10 +62,11 @@ static uint64_t read_clock(void *blocking)
 	return host_now_us(((struct blocking *)blocking)->host) / 1000;
 }
 
-static bool is_never_interrupted(void *blocking)
+static bool is_interrupted(void *blocking)
 {
-	(void)blocking;
-	return false;
+	const struct blocking *b = blocking;
+
+	return b->interruption != NULL && *b->interruption;
 }
 
 static const struct roster *get_roster(void *blocking)
@@ -96,7 +97,7 @@ void blocking_attach(struct blocking *b)
 
 void blocking_begin(struct blocking *b, struct sim_host *h, uint64_t timeout_ms)
 {
-	static const struct cluster_shell shell = {read_clock, wait_for_event, is_never_interrupted,
+	static const struct cluster_shell shell = {read_clock, wait_for_event, is_interrupted,
 	                                           .roster = get_roster};
 
 	*b = (struct blocking){.cluster = {&shell, b, .timeout_ms = timeout_ms},

@@ -15,6 +15,8 @@ struct blocking {
 	struct sim_host *host;
 	const struct roster *roster; /* see cluster_shell.roster */
 	bool has_event;              /* since the wait began */
+	/* The procedure is interrupted as soon as this flag is set. NULL: never. */
+	const bool *interruption;
 
 	struct fiber *fiber; /* NULL: none */
 	void (*run)(void *ctx);

@@ -128,7 +128,11 @@ static void fill_disk(struct sim_node *v)
 
 static void move_host(struct sim_node *v)
 {
-	if (v->up)
+	if (!v->up)
+		return;
+	if (v->sim->admin->is_impatient)
+		moves_move_unchecked(v);
+	else
 		moves_move_node(v);
 }
 

@@ -155,6 +155,12 @@ static void move_node(struct sim_node *v, uint16_t port)
 	sim_post(v->sim, rng_below(&v->sim->moves->rng, 500000), SIM_RESTART, v->at);
 }
 
+void moves_move_unchecked(struct sim_node *v)
+{
+	move_node(v, ++v->sim->moves->last_port);
+	moves_update_file(v);
+}
+
 void moves_move_node(struct sim_node *v)
 {
 	struct raftctl_run run;

@@ -26,6 +26,8 @@ struct sim_node *moves_find_node(struct sim *s, uint16_t port);
 struct sim_node *moves_find_address(struct sim *s, const char *address);
 /* Let the administrator run `raftctl move` on the host of `v`, with an address that no node has had. */
 void moves_move_node(struct sim_node *v);
+/* Reboot the machine of `v` at such an address at once, without the checks of `raftctl move`. */
+void moves_move_unchecked(struct sim_node *v);
 /* Returns what the simulation must still wait for on node `v` before it can end, or NULL. */
 const char *moves_find_work(const struct sim_node *v);
 
