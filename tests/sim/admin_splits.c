@@ -72,7 +72,13 @@ bool admin_rejoin(struct sim_node *v)
 	r.contact = node_address(contact);
 	rc = rejoin_site(&run.host, &r, &run.err);
 	v->sim->totals.rejoins += run.has_wiped;
-	return machines_end(&run, rc);
+	if (machines_end(&run, rc))
+		return true;
+	if (!run.has_wiped && v->sim->n_splits > 2 && node_leads(contact) &&
+	    raft_conf_is_member(&contact->conf_now, v->id) && splits_read_fence(v).has_stopped &&
+	    EXCUSED(THIRD_SIDE_BLOCKS_REJOIN))
+		(void)admin_remove(contact, v);
+	return false;
 }
 
 /* ---- merge ---- */

@@ -201,11 +201,24 @@ static bool add_second_server(struct visit *w, struct sim_node *v)
 	return has_two_servers(v->sim);
 }
 
+static bool remove_member(struct sim_node *on, struct sim_node *v)
+{
+	struct admin_host *h = admin_host_of(on);
+	const struct sim_node *leader;
+
+	if (admin_remove(on, v))
+		return true;
+	leader = admin_leader_of(on);
+	if ((h->cuts >> leader->at & 1) != 0 && EXCUSED(REMOVAL_CANNOT_REACH_LEADER))
+		h->cuts &= ~(1u << leader->at);
+	return false;
+}
+
 static bool type_join(struct visit *w, struct sim_node *v, raft_id replaced)
 {
 	if (replaced == 0)
 		return admin_join(w->removed != NULL ? w->removed : v, w->has_standby_token);
-	return admin_remove(w->on, visit_node(w, replaced)) &&
+	return remove_member(w->on, visit_node(w, replaced)) &&
 	       admin_join(visit_node(w, replaced), w->has_standby_token);
 }
 
@@ -288,7 +301,7 @@ bool visit_carry_out(struct visit *w, const struct advice *a)
 	case STEP_JOIN_NEW_HOST: return check_command(w, a, type_join(w, v, step->node));
 	case STEP_REMOVE_MEMBER:
 		w->removed = visit_node(w, step->node);
-		return check_command(w, a, admin_remove(v, w->removed));
+		return check_command(w, a, remove_member(v, w->removed));
 	case STEP_FREE_ID:
 		return check_command(w, a,
 		                     has_no_leader(w) || admin_remove(admin_find_leader(s), v));
