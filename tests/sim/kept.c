@@ -386,7 +386,7 @@ const struct kept_plan kept_plans[] = {
          "host $b: joins at {not $b is lost};"
          "{$a has the member $b, $b is on the side of $a, not $a has recorded that $b serves}"},
         /* The recovered node has a roster that is ahead of its log. */
-        {"left_out_id_is_free", 1434, "plain,disaster=1,certs=1,founders=2,admin_seed=357",
+        {"left_out_id_is_free", 1437, "plain,disaster=1,certs=1,founders=2,admin_seed=357",
          "node $a: is killed {$a has a roster ahead of its log};"
          "host $a: recovers;"
          "host $b: joins at node $a"},
@@ -418,7 +418,7 @@ const struct kept_plan kept_plans[] = {
          "doctor on host $a: {$a runs, $a knows that it is revoked, $b outranks $a, "
          "not $a has stopped for $b}"},
         /* Only an empty member, and perhaps a witness, are left of the winner. */
-        {"winner_with_only_an_empty_node", 835624166632,
+        {"winner_with_only_an_empty_node", 835624166633,
          "loads=0,faults=0,untuned=0,disaster=1,founders=5,certs=1,witness=0,"
          "admin_seed=851034628668782381",
          "{$a has stopped for $b};"
@@ -477,7 +477,7 @@ const struct kept_plan kept_plans[] = {
          "doctor on {$b outranks $a, $a runs, not $a has stopped, "
          "not $a is on a side with a leader, $b runs}"},
         /* A kept standby has the roster of a side that loses in turn. */
-        {"kept_standby_of_loser", 288, "plain,disaster=1,certs=1,admin_seed=359609",
+        {"kept_standby_of_loser", 1111, "plain,disaster=1,certs=1,admin_seed=1111",
          "{$a is a learner, $b outranks $a, $a has the roster of the side of $b, "
          "$b has the member $a};"
          "{$c outranks $b, $a has the roster of the side of $b, $c has the member $a}"},
@@ -529,9 +529,8 @@ const struct kept_plan kept_plans[] = {
          "node $a: begins epoch {$b outranks $a};"
          "{$b has stopped for $a}"},
         /* A stopped node has got the winner's roster, and is recovered. */
-        {"recovery_with_winners_roster", 183506043760,
-         "loads=0,faults=0,untuned=0,disaster=2,founders=3,certs=1,witness=0,"
-         "admin_seed=2391809949836546405",
+        {"recovery_with_winners_roster", 1190,
+         "loads=0,faults=0,untuned=0,disaster=2,founders=3,certs=1,witness=0,admin_seed=1190",
          "{$a has stopped for $b};"
          "node $a: begins epoch {$b outranks $a, $a has the roster of the side of $b}"},
         /* The old side replaces a lost standby that the new side has kept. */
@@ -570,7 +569,7 @@ const struct kept_plan kept_plans[] = {
          "node $a: begins epoch {$a lists an old address of $b, not $a is on the side of $b};"
          "{soon, $a runs, $a has the member $b}"},
         /* Only a standby without a vote has the data of a takeover. */
-        {"heir_has_no_vote", 138877048001,
+        {"heir_has_no_vote", 1,
          "loads=0,faults=0,untuned=0,disaster=2,founders=2,certs=1,witness=0,"
          "admin_seed=3707723702694029155",
          "node $a is taking over;"
