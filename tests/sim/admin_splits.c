@@ -14,12 +14,16 @@ bool admin_take_over(struct sim_node *on)
 {
 	struct raftctl_run run;
 	struct cluster *c = machines_begin_connected(&run, on);
+	struct sim_admin *a = on->sim->admin;
 	struct takeover t = {0};
 
+	a->has_begun_takeover = false;
+	if (a->is_impatient)
+		run.blocking.interruption = &a->has_begun_takeover;
 	if (takeover_plan(c, &t, &run.failure) == 0 &&
 	    (t.has_begun || takeover_start(c, &t, &run.failure) == 0))
 		(void)takeover_finish(c, &t, &run.failure);
-	return machines_end(&run, run.failure.code);
+	return machines_end(&run, cluster_is_interrupted(c) ? 0 : run.failure.code);
 }
 
 static void rewrite_standby(void *node)
@@ -31,11 +35,13 @@ static void rewrite_standby(void *node)
 		return;
 	node_crash(v, END_KILL);
 	s->totals.takeovers += recoveries_rewrite(v, &s->admin->recovered, s->admin->takeover_step);
+	s->admin->has_begun_takeover = true;
 	node_start(v);
 }
 
 void admin_begin_takeover(struct sim_node *v, const struct raft_conf *members, raft_term term_step)
 {
+	sim_trace(v->sim, "node %u is taking over", v->at + 1);
 	v->sim->admin->recovered = *members;
 	v->sim->admin->takeover_step = term_step;
 	sim_after(v->sim, 1, rewrite_standby, v);
@@ -66,7 +72,13 @@ bool admin_rejoin(struct sim_node *v)
 	r.contact = node_address(contact);
 	rc = rejoin_site(&run.host, &r, &run.err);
 	v->sim->totals.rejoins += run.has_wiped;
-	return machines_end(&run, rc);
+	if (machines_end(&run, rc))
+		return true;
+	if (!run.has_wiped && v->sim->n_splits > 2 && node_leads(contact) &&
+	    raft_conf_is_member(&contact->conf_now, v->id) && splits_read_fence(v).has_stopped &&
+	    EXCUSED(THIRD_SIDE_BLOCKS_REJOIN))
+		(void)admin_remove(contact, v);
+	return false;
 }
 
 /* ---- merge ---- */
