@@ -78,7 +78,7 @@ struct sim_admin {
 	 * So the next fault or command meets a member that has not caught up. It also moves hosts without any check. */
 	bool is_impatient;
 	bool has_begun_takeover; /* a standby has accepted the latest `raftctl takeover` */
-	struct survey survey; /* the nodes' answers to the latest admin_ask() */
+	struct survey survey;    /* the nodes' answers to the latest admin_ask() */
 	bool must_survive[ADMIN_WRITES_MAX];
 	/* For each write: it may be lost, because of lost disks or a merge conflict. This can be set before the
 	 * write is acknowledged. */
