@@ -1,4 +1,4 @@
-/* How a procedure reports its progress to the user who has started it, and asks for confirmation. raftctl implements
+/* Lets a procedure report its progress to the user, and ask for confirmation. raftctl implements
  * this with the terminal, and the simulator with its trace. A procedure with more to show has callbacks of its own.
  *
  * With a NULL dialog, messages are dropped and the user agrees. */

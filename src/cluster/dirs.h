@@ -8,7 +8,7 @@
 /* Get the attributes of the file whose path is the first `n` bytes of `path`; "" and "/" are the
  * top directory. Errors: those of cluster_wait(). */
 int cluster_resolve(struct cluster *c, const char *path, size_t n, struct fs_attr *attr);
-/* Prefetch the result of cluster_resolve() (core/ahead.h). */
+/* Prefetch the result of cluster_resolve(), as cluster_send_ahead() does. */
 void cluster_resolve_ahead(struct cluster *c, const char *path, size_t n);
 int cluster_lookup(struct cluster *c, uint64_t dir, struct fs_str name, struct fs_attr *attr);
 /* Get the target of a symbolic link. Errors: those of cluster_wait(). */

@@ -37,8 +37,10 @@ int cluster_refuse_right(const struct cluster *c, const char *what, enum access_
 	        key + (key[0] == '/'));
 }
 
-int cluster_explain_refusal(const struct cluster *c, const char *key, bool is_change,
-                            struct failure *f)
+/* An operation on `key` was refused as c->refusal says. With `is_change`, the message asks for write access, even if
+ * the refused operation was a read. */
+static int explain_refusal(const struct cluster *c, const char *key, bool is_change,
+                           struct failure *f)
 {
 	const struct cluster_refusal *r = &c->refusal;
 	const bool is_reader = cluster_certificate(c)->role == CERT_READER;
@@ -176,7 +178,7 @@ int cluster_explain(struct cluster *c, const char *key, int code, bool is_change
 	if (c->client != NULL)
 		client_get_info(c->client, &info);
 	if (code == -EACCES && cluster_certificate(c) != NULL && !info.is_revoked)
-		return cluster_explain_refusal(c, key, is_change, f);
+		return explain_refusal(c, key, is_change, f);
 	if (code == RFS_EIDENTITY || code == RFS_EVERSION || info.is_revoked)
 		text = info.last_error;
 	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)

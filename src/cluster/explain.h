@@ -19,7 +19,7 @@ int cluster_explain(struct cluster *c, const char *key, int code, bool is_change
 int cluster_explain_history(struct cluster *c, const char *key, int code, bool is_change,
                             struct failure *f);
 
-/* The next three need TLS, and return -EACCES. */
+/* The next two need TLS, and return -EACCES. */
 
 /* `what` needs a certificate with a higher role. */
 int cluster_refuse_role(const struct cluster *c, const char *what, enum cert_role needed,
@@ -27,9 +27,5 @@ int cluster_refuse_role(const struct cluster *c, const char *what, enum cert_rol
 /* `what` needs access to `key`. */
 int cluster_refuse_right(const struct cluster *c, const char *what, enum access_level needed,
                          const char *key, struct failure *f);
-/* An operation on `key` was refused as c->refusal says. With `is_change`, the message asks for write access, even if
- * the refused operation was a read. */
-int cluster_explain_refusal(const struct cluster *c, const char *key, bool is_change,
-                            struct failure *f);
 
 #endif

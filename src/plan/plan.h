@@ -100,7 +100,7 @@ struct plan {
 	/* Wait for an answer even from a script, if the script has a terminal. This is for commands that have prompted
 	 * in every release (base/dialog.h). */
 	bool asks_scripts;
-	bool needs_force; /* the same, and a user who cannot be asked does not agree */
+	bool needs_force; /* the same, but without a terminal the answer is no */
 	/* The command has read its data from standard input, so the user's answer must be read from /dev/tty. */
 	bool has_used_stdin;
 	/* The command makes a snapshot before its first change, so the old contents are kept even if the history is

@@ -37,14 +37,6 @@ int ctl_refuse_right(const struct ctl *ctl, const char *what, enum access_level 
 	return ctl_report(ctl, &f);
 }
 
-int ctl_explain_refusal(const struct ctl *ctl, const char *key, bool is_change)
-{
-	struct failure f = {0};
-
-	(void)cluster_explain_refusal(ctl->cluster, key, is_change, &f);
-	return ctl_report(ctl, &f);
-}
-
 int ctl_get_rights(struct ctl *ctl, struct own_rights *r, const char *prefix)
 {
 	struct failure f = {0};

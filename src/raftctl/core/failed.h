@@ -12,7 +12,6 @@ int ctl_past_failed(struct ctl *ctl, const char *key, int code, bool is_change);
 int ctl_refuse_role(const struct ctl *ctl, const char *what, enum cert_role needed);
 int ctl_refuse_right(const struct ctl *ctl, const char *what, enum access_level needed,
                      const char *key);
-int ctl_explain_refusal(const struct ctl *ctl, const char *key, bool is_change);
 /* Like own_rights_get_for_prefix(), in the name of the running command. */
 int ctl_get_rights(struct ctl *ctl, struct own_rights *r, const char *prefix);
 int ctl_old_protocol(struct ctl *ctl, const char *fmt, ...) __attribute__((format(printf, 2, 3)));

@@ -1,4 +1,4 @@
-/* What sync_run() is asked to do, and what it needs from its caller. */
+/* The arguments and callbacks of sync_run(). */
 #ifndef RFS_SYNC_HOST_REQUEST_H
 #define RFS_SYNC_HOST_REQUEST_H
 
