@@ -12,6 +12,7 @@
  *   found.h     combines these to all changes of one command or job
  *   gaps.h      finds versions that an undo needs, and that were not kept
  *   listing.h   lists the names that differ between two points; patch.h compares one file
+ *   log.h       chooses the commands and the lines of `raftctl log`
  *
  * `raftctl undo app` goes through these stages (undo/undo.h):
  *
@@ -33,13 +34,14 @@
  *
  * A revert replaces stages 2 and 3 with undo_read_point(), which reads a whole directory at both times.
  *
- * destroy/destroy.h erases all values of a key. settings.h predicts the effects of a new limit or mode. */
+ * destroy/destroy.h erases all values of a key. settings.h changes the limits and the modes. */
 #ifndef RFS_HISTORY_HISTORY_H
 #define RFS_HISTORY_HISTORY_H
 
 #include "destroy/destroy.h"
 #include "reading/author.h"
 #include "reading/listing.h"
+#include "reading/log.h"
 #include "reading/patch.h"
 #include "settings.h"
 #include "undo/recent.h"

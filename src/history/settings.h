@@ -1,28 +1,60 @@
-/* What the history keeps: its limits, the modes of directories, and what uses its space. Errors: those of
- * cluster_wait(). */
+/* What the history keeps: its limits, the modes of directories, and what uses its space. The functions without a
+ * struct failure return the errors of cluster_wait(). */
 #ifndef RFS_HISTORY_SETTINGS_H
 #define RFS_HISTORY_SETTINGS_H
 
 #include "../base/hash.h"
 #include "../cluster/points.h"
 
+/* ---- limits.c ---- */
+
+/* A limit that is 0 stays unchanged. */
+struct history_limits {
+	const char *keep; /* `keep_s` as the user has written it, or NULL */
+	uint64_t keep_s, bytes_max;
+};
+
+/* Asks first if the limits would delete old versions. */
+int history_set_limits(struct cluster *cluster, const struct history_limits *limits,
+                       const struct dialog *dialog, struct fs_result *result, struct failure *f);
+
+/* ---- modes.c ---- */
+
 /* Returns the directory at or above `key` whose history is off, or NULL if there is none. */
 const struct access_dir *history_find_off_dir(const struct access_table *t, const char *key);
-/* Whether the history has old versions that were replaced before `date_ns`. An age limit at that date would delete
- * them. */
-bool history_has_versions_before(struct cluster *cluster, const struct past_status *st,
-                                 int64_t date_ns);
-/* Snapshots share the contents of unchanged files with the present tree. Under a mode that keeps no contents, the next
- * change of a file therefore removes its contents from the existing snapshots too. Count the snapshots that giving
- * `dir` this mode would affect. */
-int history_mode_thins_snapshots(struct cluster *cluster, const char *dir, enum past_mode mode,
-                                 uint64_t *n_snapshots);
+
+struct history_mode_change {
+	const char *dir;
+	enum past_mode mode;
+	uint32_t uid, gid; /* the owner of the directory, if it is new */
+	/* history_find_mode_dir() sets the rest. */
+	bool is_new; /* the change will create the directory */
+	struct fs_attr attr;
+};
+
+int history_find_mode_dir(struct cluster *cluster, struct history_mode_change *c,
+                          struct failure *f);
+/* The next two functions ask first if existing snapshots would lose contents. PAST_OFF for the cluster deletes the whole
+ * history, and the caller must have asked for that. */
+int history_set_dir_mode(struct cluster *cluster, const struct history_mode_change *c,
+                         const struct dialog *dialog, struct fs_result *result, struct failure *f);
+int history_set_cluster_mode(struct cluster *cluster, enum past_mode mode,
+                             const struct dialog *dialog, struct fs_result *result,
+                             struct failure *f);
+/* Warn if the mode of `dir` has no effect yet, because the history is off above it or for the whole cluster. */
+void history_warn_if_overruled(struct cluster *cluster, const char *dir,
+                               const struct dialog *dialog);
+
+/* ---- new_zone.c ---- */
+
 /* Check whether the directory `ino` can get its own history mode. The check lists everything below the directory. Pass
  * 0 for a directory that does not exist yet.
  *
  * Returns the error with which FS_OP_ACCESS_SET would fail (-EUSERS, -E2BIG or -EXDEV), or an error of
  * own_rights_get(). Even if the result is 0, the cluster may still refuse: see docs/internals/rare-cases.md. */
 int history_check_new_zone(struct cluster *cluster, uint64_t ino);
+
+/* ---- usage.c ---- */
 
 /* The space that the old versions below one directory use. */
 struct history_use {

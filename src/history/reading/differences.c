@@ -118,6 +118,22 @@ static int report_gaps(struct history_diff *d)
 	return rc;
 }
 
+static int take_group(const struct history_group *g, void *diff)
+{
+	struct history_diff *d = diff;
+
+	d->from = g->from;
+	d->to = g->to;
+	return 1;
+}
+
+int history_diff_last_change(struct history_diff *d)
+{
+	const struct history_query q = {d->key, .to = d->to, .hides_reports = true};
+
+	return history_read_groups(d->cluster, &q, take_group, d);
+}
+
 int history_list_differences(struct history_diff *d)
 {
 	const struct history_query q = {d->key, MIN(d->from, d->to), .to = MAX(d->from, d->to),

@@ -39,6 +39,9 @@ struct history_diff {
 	uint64_t incomplete; /* directories that the history cannot compare; each gets a warning */
 };
 
+/* Set d->from and d->to to the points before and after the key's last change up to d->to. Returns 1 if there is such a
+ * change, 0, or an error of cluster_wait(). */
+int history_diff_last_change(struct history_diff *d);
 /* Fill d->listing, which the caller frees in any case. Errors: -ENOENT if the key exists at neither point, and those of
  * cluster_wait(). */
 int history_list_differences(struct history_diff *d);

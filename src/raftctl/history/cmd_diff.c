@@ -107,23 +107,11 @@ static int print_differences(struct diff *d)
 
 /* ---- the command ---- */
 
-static int take_group(const struct history_group *g, void *ctx)
-{
-	struct diff *d = ctx;
-
-	d->compared.from = g->from;
-	d->compared.to = g->to;
-	return 1;
-}
-
 /* Without --from: compare the history points just before and after the key's last change up to --to.
  * Returns an exit code. */
 static int find_last_change(struct diff *d)
 {
-	const int rc = history_read_groups(
-	        d->ctl->cluster,
-	        &(struct history_query){d->key, .to = d->compared.to, .hides_reports = true},
-	        take_group, d);
+	const int rc = history_diff_last_change(&d->compared);
 	char to[24] = "now";
 
 	if (rc < 0)

@@ -1,12 +1,7 @@
 /* The command 'raftctl history': shows and sets what the history keeps. */
-#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
-#include "../../base/clock.h"
-#include "../../base/units.h"
-#include "../../cluster/dirs.h"
 #include "../../history/settings.h"
 #include "../../status/history_loss.h"
 #include "../core/confirm.h"
@@ -17,128 +12,25 @@
 #include "../keys/calls/take_key.h"
 #include "cmd_destroy.h"
 
-/* Shortening --keep below this needs a confirmation, because the user has probably mistaken the unit. */
-#define SHORT_KEEP_S 86400u
-#define DIRS_SHOWN   10u
+#define DIRS_SHOWN 10u
 
-static const struct {
-	int code;
-	const char *text;
-} reasons[] = {
-        {-E2BIG, "contains more than 50,000 files and directories, too many to get its own history "
-                 "mode. Set the mode on an empty directory, and move the files into it"},
-        {-EXDEV,
-         "cannot have its own history mode: a file in it has a hard link outside the directory. "
-         "Find the file in a mount with 'find -type f -links +1', and replace it with a copy"},
-        {-EUSERS, "the limit of 1,024 directories with access rules or their own history mode is "
-                  "reached. Remove a mode with 'raftctl history inherit DIR'"},
-        {-ENOTDIR, "a component of this path is a file, but only directories can have a history "
-                   "mode. Move the file into a directory of its own"},
-};
-
-/* If the error `rc` is in `reasons`, print why the history mode cannot be set, and return CTL_NO. Otherwise return
- * CTL_DONE. */
-static int explain_refusal(struct ctl *ctl, const char *what, int rc)
-{
-	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
-		if (reasons[i].code == rc)
-			return ctl_error(ctl, CTL_NO, "%s: %s", what, reasons[i].text);
-	return CTL_DONE;
-}
-
-static int change_history(struct ctl *ctl, const char *what, const struct fs_op *op)
-{
-	struct fs_result result;
-	const int rc = cluster_ask(ctl->cluster, op, &result),
-	          status = explain_refusal(ctl, what, rc);
-
-	if (status != CTL_DONE)
-		return status;
-	if (rc == -EOPNOTSUPP)
-		return ctl_past_failed(ctl, what, rc, true);
-	return ctl_finish_change(ctl, what, rc, &result, NULL);
-}
-
-/* ---- limits ---- */
-
-/* Append to `out` a warning that says which old versions the new value of --keep would delete. Appends nothing if the
- * change is harmless. */
-static void put_loss_by_age(struct ctl *ctl, const struct past_status *st, const char *keep,
-                            uint64_t keep_s, struct buf *out)
-{
-	const int64_t limit_ns = (int64_t)clock_real_ns() - (int64_t)keep_s * (int64_t)NS_PER_S;
-	const bool loses_now =
-	        keep_s < st->keep_s && history_has_versions_before(ctl->cluster, st, limit_ns);
-	const int digits = (int)strspn(keep, "0123456789.");
-	char a[WHEN_TEXT_BYTES], b[WHEN_TEXT_BYTES];
-
-	if (!loses_now && (keep_s >= st->keep_s || keep_s >= SHORT_KEEP_S))
-		return;
-	buf_printf(out, " --keep %s shortens the history from %s to %s.", keep,
-	           when_format_duration(st->keep_s, a), when_format_duration(keep_s, b));
-	if (loses_now)
-		buf_printf(out, " The old versions from %s to %s will be permanently deleted",
-		           shown_local_date(st->oldest_ns).text, shown_local_date(limit_ns).text);
-	else
-		buf_printf(out, " Each old version will be permanently deleted after %s", b);
-	buf_printf(out, "%s.", st->n_names > 0 ? ", except in snapshots" : "");
-	if (strcmp(keep + digits, "m") == 0)
-		buf_printf(out, " If you meant months, use %.*smo.", digits, keep);
-}
-
-static void put_loss_by_size(const struct past_status *st, uint64_t bytes_max, struct buf *out)
-{
-	if (bytes_max >= st->bytes || bytes_max >= st->bytes_max)
-		return;
-	buf_printf(out,
-	           " --bytes shrinks the history from %s to %s. The oldest versions will be "
-	           "permanently deleted%s.",
-	           shown_size(st->bytes).text, shown_size(bytes_max).text,
-	           st->n_names > 0 ? ", except in snapshots" : "");
-}
-
-/* Ask the user before setting limits that would delete old versions. A limit that is passed as 0 is not changed.
- * Returns an exit code. */
-static int confirm_limits(struct ctl *ctl, const char *keep, uint64_t keep_s, uint64_t bytes_max)
-{
-	struct buf loss = {0};
-	struct past_status st;
-	const int rc = cluster_history_status(ctl->cluster, &st);
-	int status = CTL_DONE;
-
-	if (rc != 0)
-		return ctl_past_failed(ctl, "history", rc, false);
-	if (keep != NULL)
-		put_loss_by_age(ctl, &st, keep, keep_s, &loss);
-	if (bytes_max != 0)
-		put_loss_by_size(&st, bytes_max, &loss);
-	if (loss.len > 0)
-		status = ctl_confirm_if_typed(ctl, "history:%.*s", (int)loss.len,
-		                              (const char *)loss.data);
-	buf_free(&loss);
-	return status;
-}
+/* ---- limits and modes ---- */
 
 static int set_limits(struct ctl *ctl)
 {
-	const char *keep = ctl_args_option(&ctl->args, OPT_KEEP);
-	uint64_t keep_s = 0, bytes_max = 0;
-	int status;
+	struct history_limits limits = {.keep = ctl_args_option(&ctl->args, OPT_KEEP)};
+	struct fs_result result;
+	struct failure f = {0};
 
-	if (keep == NULL && !ctl_has_option(ctl, OPT_BYTES))
+	if (limits.keep == NULL && !ctl_has_option(ctl, OPT_BYTES))
 		return ctl_usage_error(ctl, "history set needs --keep, --bytes or both", NULL);
-	if (ctl_take_number(ctl, OPT_KEEP, &keep_s) != CTL_DONE ||
-	    ctl_take_number(ctl, OPT_BYTES, &bytes_max) != CTL_DONE)
+	if (ctl_take_number(ctl, OPT_KEEP, &limits.keep_s) != CTL_DONE ||
+	    ctl_take_number(ctl, OPT_BYTES, &limits.bytes_max) != CTL_DONE)
 		return CTL_USAGE;
-	if ((status = confirm_limits(ctl, keep, keep_s, bytes_max)) != CTL_DONE)
-		return status;
-	return change_history(
-	        ctl, "history",
-	        &(struct fs_op){FS_OP_PAST_SET,
-	                        .settings = {.keep_s = keep_s, .bytes_max = bytes_max}});
+	if (history_set_limits(ctl->cluster, &limits, &ctl->dialog, &result, &f) != 0)
+		return ctl_report(ctl, &f);
+	return ctl_finish_change(ctl, "history", 0, &result, NULL);
 }
-
-/* ---- modes ---- */
 
 /* Ask on the terminal whether the whole history may be deleted. Returns an exit code. */
 static int confirm_deletion(struct ctl *ctl)
@@ -163,75 +55,21 @@ static int confirm_deletion(struct ctl *ctl)
 	return ctl_error(ctl, CTL_NO, "nothing was changed");
 }
 
-/* Ask the user before setting a history mode that keeps no contents. Returns an exit code. */
-static int confirm_loss_in_snapshots(struct ctl *ctl, const char *dir, enum past_mode mode)
-{
-	uint64_t n;
-	const int rc = history_mode_thins_snapshots(ctl->cluster, dir, mode, &n);
-
-	if (rc != 0)
-		return ctl_past_failed(ctl, dir, rc, false);
-	if (n == 0)
-		return CTL_DONE;
-	return ctl_confirm_if_typed(
-	        ctl,
-	        "%s: from now on, when a file in this directory is changed or removed, its current "
-	        "contents are also lost from the existing snapshots (%" PRIu64
-	        "). To save a snapshot first, run 'raftctl export --at NAME'",
-	        dir[0] != '\0' ? dir : "/", n);
-}
-
-/* Warn if the new history mode of `dir` has no effect yet, because the history is off above it or for the whole
- * cluster. */
-static void warn_if_overruled(struct ctl *ctl, const char *dir)
-{
-	const struct access_dir *off;
-	struct own_rights rights;
-	struct past_status st;
-
-	if (cluster_history_status(ctl->cluster, &st) == 0 && st.mode == PAST_OFF) {
-		ctl_warn(ctl, "%s: nothing is kept until you run 'raftctl history on'", dir);
-	} else if (own_rights_get(ctl->cluster, &rights) == 0) {
-		if ((off = history_find_off_dir(rights.table, dir)) != NULL)
-			ctl_warn(ctl, "%s: nothing is kept while the history is off in %.*s", dir,
-			         (int)off->path.len, off->path.p);
-		own_rights_free(&rights);
-	}
-}
-
-/* Check in advance whether the history can be turned off in `dir`. The state machine would add a history point even for
- * a request that it then refuses. `attr` is NULL if `dir` does not exist. Prints errors, and returns an exit code. */
-static int check_off(struct ctl *ctl, const char *dir, const struct fs_attr *attr)
-{
-	const int rc = attr != NULL && !S_ISDIR(attr->mode)
-	                       ? -ENOTDIR
-	                       : history_check_new_zone(ctl->cluster, attr != NULL ? attr->ino : 0);
-	const int status = explain_refusal(ctl, dir, rc);
-
-	return rc == 0 || status != CTL_DONE ? status : ctl_past_failed(ctl, dir, rc, false);
-}
-
 static int set_dir_mode(struct ctl *ctl, const char *dir, enum past_mode mode)
 {
-	const struct fs_op op = {FS_OP_ACCESS_SET,
-	                         .access = {fs_str_of(dir), FS_ACCESS_HISTORY, mode,
-	                                    .uid = geteuid(), .gid = getegid()}};
-	struct fs_attr attr;
-	/* Find out whether the directory exists, so that its creation can be reported. After a typo, the user would
-	 * otherwise believe that the intended directory has the new mode. */
-	int rc = cluster_resolve(ctl->cluster, dir, strlen(dir), &attr), status;
-	const bool is_new = rc == -ENOENT && mode != PAST_INHERIT;
+	struct history_mode_change change = {dir, mode, geteuid(), .gid = getegid()};
+	struct fs_result result;
+	struct failure f = {0};
 
-	if (rc != 0 && !is_new)
-		return ctl_past_failed(ctl, dir, rc, false);
-	if ((status = ctl_check_new_key(ctl, dir)) != CTL_DONE)
-		return status;
-	if (mode == PAST_OFF && (status = check_off(ctl, dir, is_new ? NULL : &attr)) != CTL_DONE)
-		return status;
-	if ((!is_new && (status = confirm_loss_in_snapshots(ctl, dir, mode)) != CTL_DONE) ||
-	    (status = change_history(ctl, dir, &op)) != CTL_DONE)
-		return status;
-	if (is_new)
+	if (history_find_mode_dir(ctl->cluster, &change, &f) != 0)
+		return ctl_report(ctl, &f);
+	if (ctl_check_new_key(ctl, dir) != CTL_DONE)
+		return CTL_USAGE;
+	if (history_set_dir_mode(ctl->cluster, &change, &ctl->dialog, &result, &f) != 0)
+		return ctl_report(ctl, &f);
+	(void)ctl_finish_change(ctl, dir, 0, &result, NULL);
+	/* After a typo, the user would otherwise believe that the intended directory has the new mode. */
+	if (change.is_new)
 		ctl_warn(ctl, "%s: created this directory, because it did not exist", dir);
 	else if (mode == PAST_OFF || mode == PAST_METADATA)
 		(void)ctl_offer(
@@ -241,7 +79,7 @@ static int set_dir_mode(struct ctl *ctl, const char *dir, enum past_mode mode)
 		                .text,
 		        "%s: the existing old versions remain in the history. To delete them", dir);
 	if (mode == PAST_ON || mode == PAST_METADATA)
-		warn_if_overruled(ctl, dir);
+		history_warn_if_overruled(ctl->cluster, dir, &ctl->dialog);
 	return CTL_DONE;
 }
 
@@ -249,6 +87,8 @@ static int set_mode(struct ctl *ctl)
 {
 	const enum past_mode mode = (enum past_mode)ctl_find_subcommand(&ctl->args)->variant;
 	char dir[FS_PATH_BYTES_MAX + 1];
+	struct fs_result result;
+	struct failure f = {0};
 	int status = ctl_take_folder(ctl, 1, dir);
 
 	if (status != CTL_DONE)
@@ -258,25 +98,34 @@ static int set_mode(struct ctl *ctl)
 	if (mode == PAST_INHERIT)
 		return ctl_usage_error(ctl, "history inherit needs a DIR below the top directory",
 		                       NULL);
-	status =
-	        mode == PAST_OFF ? confirm_deletion(ctl) : confirm_loss_in_snapshots(ctl, "", mode);
-	if (status != CTL_DONE)
+	if (mode == PAST_OFF && (status = confirm_deletion(ctl)) != CTL_DONE)
 		return status;
-	return change_history(ctl, "history",
-	                      &(struct fs_op){FS_OP_PAST_SET, .settings.mode = mode});
+	if (history_set_cluster_mode(ctl->cluster, mode, &ctl->dialog, &result, &f) != 0)
+		return ctl_report(ctl, &f);
+	return ctl_finish_change(ctl, "history", 0, &result, NULL);
 }
 
 /* ---- the summary: each function adds its rows to the text table and to the JSON ---- */
 
 static void put_duration(struct buf *b, uint64_t s)
 {
-	const uint64_t unit = s % 86400 == 0 ? 86400 : s % 3600 == 0 ? 3600 : s % 60 == 0 ? 60 : 1;
+	if (s % 86400 == 0)
+		buf_printf(b, "%" PRIu64 "d", s / 86400);
+	else if (s % 3600 == 0)
+		buf_printf(b, "%" PRIu64 "h", s / 3600);
+	else if (s % 60 == 0)
+		buf_printf(b, "%" PRIu64 "m", s / 60);
+	else
+		buf_printf(b, "%" PRIu64 "s", s);
+}
 
-	buf_printf(b, "%" PRIu64 "%c", s / unit,
-	           unit == 86400  ? 'd'
-	           : unit == 3600 ? 'h'
-	           : unit == 60   ? 'm'
-	                          : 's');
+static const char *describe_sampling(const struct past_status *st)
+{
+	if (st->is_full)
+		return "stopped: the history is full. Delete snapshots, or increase --bytes";
+	if (st->is_sampling)
+		return "all files, because there were too many changes recently";
+	return "only busy files";
 }
 
 static void put_status(struct buf *cells, const struct past_status *st)
@@ -290,10 +139,7 @@ static void put_status(struct buf *cells, const struct past_status *st)
 	put_duration(cells, st->keep_s);
 	buf_printf(cells, ", %s", shown_size(st->bytes_max).text);
 	buf_printf(cells, "\nsnapshots\t%" PRIu64 "\nsampling\t%s\n", st->n_names,
-	           st->is_full
-	                   ? "stopped: the history is full. Delete snapshots, or increase --bytes"
-	           : st->is_sampling ? "all files, because there were too many changes recently"
-	                             : "only busy files");
+	           describe_sampling(st));
 	if (st->lost_ns != 0) {
 		const struct history_loss loss = history_loss_of(st);
 
