@@ -40,7 +40,7 @@ struct ctl_command {
 	 * indented paragraph keeps its layout. */
 	const char *details;
 	size_t operands_min, operands_max;
-	enum operand_kind kinds[OPERAND_KINDS_MAX];
+	enum operand_kind kinds[OPERAND_KINDS_MAX]; /* unless the first operand is a subcommand */
 	/* Set this if an operand must exist. A word such as -y that names nothing is then an option. */
 	operand_find_fn *find_operand;
 	bool has_no_dash_operands;                 /* a word such as -y is always an option */

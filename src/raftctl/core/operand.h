@@ -6,7 +6,7 @@
 
 struct ctl;
 
-#define OPERAND_KINDS_MAX 3
+#define OPERAND_KINDS_MAX 4
 
 /* A command lists the kinds of its operands in their order. They decide what the shell and bash complete. */
 enum operand_kind {

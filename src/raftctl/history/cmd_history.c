@@ -292,6 +292,7 @@ const struct ctl_command cmd_history = {
         .operands_max = 2,
         .options = options,
         .offers_commands = true,
+        .kinds = {OPERAND_OTHER, OPERAND_KEY},
         .subcommands = &subcommands,
         .run = print_summary,
         .leaves_session_empty = true,

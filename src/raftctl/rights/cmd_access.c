@@ -147,6 +147,7 @@ const struct ctl_command cmd_access = {
         .operands_max = 4,
         .options = options,
         .offers_commands = true,
+        .kinds = {OPERAND_OTHER, OPERAND_KEY},
         .subcommands = &subcommands,
         .leaves_session_empty = true,
 };

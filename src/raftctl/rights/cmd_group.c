@@ -315,6 +315,7 @@ const struct ctl_command cmd_group = {
         .operands_max = CTL_OPERANDS_MAX,
         .options = options,
         .offers_commands = true,
+        .kinds = {OPERAND_OTHER, OPERAND_GROUP, OPERAND_CERT, OPERAND_MORE},
         .subcommands = &subcommands,
         .leaves_session_empty = true,
 };
