@@ -13,6 +13,7 @@
 #include "../base/text.h"
 #include "../cluster/local/mount_path.h"
 #include "../model/access.h"
+#include "../model/shown.h"
 
 #define COPY_BYTES 65536u
 
@@ -111,8 +112,7 @@ bool archive_is_fine(const struct copying *x, int rc)
 void archive_missing(struct copying *x, const char *name, const char *what, const char *why)
 {
 	x->missing++;
-	dialog_warn(x->plan.user.dialog, "%s: cannot copy %s: %s", name[0] != '\0' ? name : "/",
-	            what, why);
+	dialog_warn(x->plan.user.dialog, "%s: cannot copy %s: %s", shown_key(name), what, why);
 }
 
 void archive_link(struct copying *x, struct archive_entry *e)

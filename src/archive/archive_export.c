@@ -253,7 +253,8 @@ static int read_file(struct copying *x, const struct tree_walk *w, const struct 
 	do {
 		free_exported(f);
 		f->value.attr = listed->attr;
-		rc = is_regular ? cluster_value_get_at(x->cluster, parent, listed->name, &f->value, err)
+		rc = is_regular ? cluster_value_get_at(x->cluster, parent, listed->name, &f->value,
+		                                       err)
 		                : 0;
 		if (rc != 0)
 			return rc;

@@ -119,7 +119,8 @@ static int create_or_replace(struct importing *im, const struct fs_op *op, struc
 	                   move = {FS_OP_RENAME, .entry = {.new_parent = p.parent, p.name}};
 	const int rc = change(im, &create);
 
-	return rc == -EEXIST ? cluster_create_and_rename(im->x->cluster, *op, move, &im->result) : rc;
+	return rc == -EEXIST ? cluster_create_and_rename(im->x->cluster, *op, move, &im->result)
+	                     : rc;
 }
 
 /* ---- attributes ---- */
@@ -276,8 +277,9 @@ static int import_regular(struct importing *im, struct archive_entry *e, struct 
 	if (rc != 0 || !S_ISREG(old.mode) || old.nlink > 1 ||
 	    im->x->key.len + STAGING_NAME_BYTES > FS_PATH_BYTES_MAX)
 		return create_regular(im, e, p, fd);
-	rc = cluster_value_store_fd(im->x->cluster, &(struct cluster_put){.key = archive_key(im->x)}, fd,
-	                        &im->result, &im->err);
+	rc = cluster_value_store_fd(im->x->cluster,
+	                            &(struct cluster_put){.key = archive_key(im->x)}, fd,
+	                            &im->result, &im->err);
 	return rc == 0 ? set_attributes(im, e, im->result.attr.ino, false) : rc;
 }
 
@@ -349,9 +351,11 @@ static int find_linked(struct importing *im, const char *path, uint64_t *ino)
 static int report_outcome(struct importing *im, int rc)
 {
 	if (rc != 0 && im->err.code != 0)
-		return failure_set(&im->x->failure, -EIO, "%s: %s", archive_key(im->x), im->err.msg);
+		return failure_set(&im->x->failure, -EIO, "%s: %s", archive_key(im->x),
+		                   im->err.msg);
 	if (rc != 0)
-		return cluster_explain(im->x->cluster, archive_key(im->x), rc, true, &im->x->failure);
+		return cluster_explain(im->x->cluster, archive_key(im->x), rc, true,
+		                       &im->x->failure);
 	return 0;
 }
 
@@ -588,8 +592,9 @@ static int import_entry(void *importing, struct archive_entry *e, int fd)
 		return report_outcome(im, rc);
 	bad = archive_set_key(x, path);
 	if (bad != NULL)
-		return failure_set(&im->x->failure, -EIO, "%s: cannot import the path %s, because %s",
-		                 x->path, path != NULL ? path : "(no name)", bad);
+		return failure_set(&im->x->failure, -EIO,
+		                   "%s: cannot import the path %s, because %s", x->path,
+		                   path != NULL ? path : "(no name)", bad);
 	if (x->key.len == x->root_len) /* a target that existed before keeps its attributes */
 		return x->made_top && type == AE_IFDIR
 		               ? report_outcome(im, import_file(im, e, 0, -1))

@@ -28,10 +28,8 @@ void dialog_report(const struct dialog *d, const char *fmt, ...)
         __attribute__((format(printf, 2, 3)));
 void dialog_warn(const struct dialog *d, const char *fmt, ...)
         __attribute__((format(printf, 2, 3)));
-/* Error of both functions: -ECANCELED if the user declines. */
-int dialog_confirm(const struct dialog *d, struct failure *f, const char *fmt, ...)
-        __attribute__((format(printf, 3, 4)));
-int dialog_confirm_if_typed(const struct dialog *d, struct failure *f, const char *fmt, ...)
-        __attribute__((format(printf, 3, 4)));
+/* `question` is DIALOG_CONFIRM or DIALOG_CONFIRM_IF_TYPED. Error: -ECANCELED if the user declines. */
+int dialog_confirm(const struct dialog *d, enum dialog_kind question, struct failure *f,
+                   const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 
 #endif

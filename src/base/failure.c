@@ -30,8 +30,8 @@ int failure_vset(struct failure *f, int code, const char *fmt, va_list ap)
 	if (f == NULL)
 		return code;
 	text_put_vformat(&text, fmt, ap);
-	if (strchr(fmt, '\n') !=
-	    NULL) { /* a second line may be a command, which must stay as it is */
+	/* A second line may be a command, which must stay as it is. */
+	if (strchr(fmt, '\n') != NULL) {
 		buf_put(&safe, text.data, text.len);
 	} else {
 		char *sentence = sentence_vformat(fmt, ap);

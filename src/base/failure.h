@@ -16,8 +16,8 @@ struct failure {
 	char *text; /* names in it are escaped for a terminal; it may have several lines */
 	/* The same for a place from which the user may paste it into a shell (sentence.h). */
 	char *safe_text;
-	struct shell_line
-	        *remedy; /* a command that the user can paste, or NULL; `text` leads up to it */
+	/* A command that the user can paste, or NULL. `text` leads up to it. */
+	struct shell_line *remedy;
 	/* The remedy is a raftctl command that still needs the options with which the user chose the cluster. */
 	bool remedy_needs_cluster;
 };

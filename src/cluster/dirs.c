@@ -83,7 +83,8 @@ int cluster_read_link(struct cluster *c, uint64_t ino, char target[FS_PATH_BYTES
 	return rc;
 }
 
-int cluster_find_link(struct cluster *c, const char *path, size_t *n, char target[FS_PATH_BYTES_MAX + 1])
+int cluster_find_link(struct cluster *c, const char *path, size_t *n,
+                      char target[FS_PATH_BYTES_MAX + 1])
 {
 	struct fs_attr attr;
 	const char *slash;
@@ -203,7 +204,8 @@ int cluster_add_table(struct cluster *c, struct dir_list *top)
 	return 0;
 }
 
-int cluster_list_table(struct cluster *c, const char *dir, struct fs_attr *table, struct dir_list *list)
+int cluster_list_table(struct cluster *c, const char *dir, struct fs_attr *table,
+                       struct dir_list *list)
 {
 	int rc = find_table(c, table);
 	size_t kept = 0;
@@ -221,7 +223,8 @@ int cluster_list_table(struct cluster *c, const char *dir, struct fs_attr *table
 	return rc;
 }
 
-int cluster_find_table_key(struct cluster *c, const char *key, char path[KEY_TABLE_PATH_BYTES_MAX + 1])
+int cluster_find_table_key(struct cluster *c, const char *key,
+                           char path[KEY_TABLE_PATH_BYTES_MAX + 1])
 {
 	enum etcd_spelling spelling = etcd_spelling_of(fs_str_of(key));
 	struct fs_attr table, file;

@@ -10,6 +10,7 @@
 #include "../model/key_table.h"
 #include "dirs.h"
 #include "old_protocol.h"
+#include "../model/shown.h"
 
 /* ---- refusals ---- */
 
@@ -162,7 +163,7 @@ int cluster_explain(struct cluster *c, const char *key, int code, bool is_change
 	struct client_info info = {0};
 	struct stat local;
 
-	key = key[0] != '\0' ? key : "/";
+	key = shown_key(key);
 	if (code == -EINTR && is_change)
 		return failure_set(f, RFS_EUNKNOWN,
 		                   "%s: interrupted; the change may or may not have happened", key);
@@ -209,7 +210,6 @@ int cluster_explain_history(struct cluster *c, const char *key, int code, bool i
 		        c, f,
 		        "the cluster's protocol version is too old for this use of the history");
 	if (code == -ESTALE)
-		return failure_set(f, code, "%s: %s", key[0] != '\0' ? key : "/",
-		                   CLUSTER_POINT_DROPPED);
+		return failure_set(f, code, "%s: %s", shown_key(key), CLUSTER_POINT_DROPPED);
 	return cluster_explain(c, key, code, is_change, f);
 }

@@ -105,19 +105,25 @@ static int explain_gap(struct cluster *c, uint64_t index, const struct past_poin
 	                   find_next_point(c, index, newest.stamp.index));
 }
 
+int cluster_search_exactly(struct cluster *c, struct exact_search *s)
+{
+	struct fs_result page;
+	int rc;
+
+	do {
+		(void)cluster_ask(c, &s->op, &page);
+		rc = exact_search_take(s, &page);
+	} while (rc == 1);
+	return rc;
+}
+
 static int find_exact_point(struct cluster *c, const struct cluster_moment *m, uint64_t *point,
                             const struct dialog *dialog, struct failure *f)
 {
 	struct exact_search s = exact_search_key(&m->when, fs_str_of(m->key), m->is_prefix);
 	struct rfs_err why = {0};
-	int rc;
+	const int rc = cluster_search_exactly(c, &s);
 
-	do {
-		struct fs_result page;
-
-		(void)cluster_ask(c, &s.op, &page);
-		rc = exact_search_take(&s, &page);
-	} while (rc == 1);
 	*point = s.at;
 	if (rc == RFS_ENOTKEPT)
 		return cluster_explain_point(c, m->text, rc, f);
@@ -158,6 +164,6 @@ int cluster_skip_unkept(const struct dialog *dialog, const char *key, int code, 
 	if (code != RFS_ENOTKEPT && code != RFS_EDESTROYED)
 		return code;
 	(*skipped)++;
-	dialog_warn(dialog, "%s: %s", key[0] != '\0' ? key : "/", rfs_strerror(code));
+	dialog_warn(dialog, "%s: %s", shown_key(key), rfs_strerror(code));
 	return 0;
 }

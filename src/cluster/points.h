@@ -24,6 +24,9 @@ void cluster_ask_point_ahead(struct cluster *c, const struct when *w);
 /* Say why cluster_ask_point() has failed with `code`. `text` is the point as the user has written it. */
 int cluster_explain_point(struct cluster *c, const char *text, int code, struct failure *f);
 
+/* Send the requests of `s` until it has ended. Returns the last result of exact_search_take(). */
+int cluster_search_exactly(struct cluster *c, struct exact_search *s);
+
 /* A moment, and the files that must be exactly as they were then. */
 struct cluster_moment {
 	struct when when;

@@ -9,6 +9,7 @@
 #include "../cluster/explain.h"
 #include "../cluster/own_rights.h"
 #include "../plan/plan.h"
+#include "../model/shown.h"
 
 const struct access_dir *history_find_off_dir(const struct access_table *t, const char *key)
 {
@@ -95,12 +96,12 @@ static int confirm_loss_in_snapshots(struct cluster *cluster, const struct histo
 		return cluster_explain_history(cluster, c->dir, rc, false, f);
 	if (n == 0)
 		return 0;
-	return dialog_confirm_if_typed(
-	        dialog, f,
+	return dialog_confirm(
+	        dialog, DIALOG_CONFIRM_IF_TYPED, f,
 	        "%s: from now on, when a file in this directory is changed or removed, its current "
 	        "contents are also lost from the existing snapshots (%" PRIu64
 	        "). To save a snapshot first, run 'raftctl export --at NAME'",
-	        c->dir[0] != '\0' ? c->dir : "/", n);
+	        shown_key(c->dir), n);
 }
 
 int history_set_cluster_mode(struct cluster *cluster, enum past_mode mode,

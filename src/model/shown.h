@@ -1,4 +1,4 @@
-/* Sizes and dates as messages show them. */
+/* Sizes, dates and keys as messages show them. */
 #ifndef RFS_MODEL_SHOWN_H
 #define RFS_MODEL_SHOWN_H
 
@@ -17,5 +17,11 @@ struct shown_date {
 struct shown_date shown_date(int64_t at_s); /* "2026-11-20T12:00:00Z" */
 struct shown_date
 shown_local_date(int64_t date_ns); /* "2026-12-24 18:03:11" in the local time zone */
+
+/* Returns `key`, or "/" for the top directory, whose key is empty. */
+static inline const char *shown_key(const char *key)
+{
+	return key[0] != '\0' ? key : "/";
+}
 
 #endif

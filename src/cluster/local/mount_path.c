@@ -13,6 +13,7 @@
 #include "../../model/mount_xattr.h"
 #include "../../base/process/probe.h"
 #include "../dirs.h"
+#include "../../model/shown.h"
 
 #define LINKS_MAX 40 /* the most symbolic links in a path, as in Linux */
 
@@ -284,7 +285,7 @@ int mount_path_finish(struct mount_path *p, struct rfs_err *err)
 		if (p->mount == NULL)
 			return rfs_err_set(err, -EINVAL,
 			                   "the path leads to %s, which is not in a raftfs mount",
-			                   p->path[0] != '\0' ? p->path : "/");
+			                   shown_key(p->path));
 		rc = step_inside(p, &is_done, err);
 	}
 	if (rc == 0 && has_moved(p->current_dir))

@@ -178,7 +178,8 @@ int cluster_value_get_at(struct cluster *c, uint64_t dir, const char *name, stru
 	return rc;
 }
 
-int cluster_value_get(struct cluster *c, const char *key, struct cluster_value *v, struct rfs_err *err)
+int cluster_value_get(struct cluster *c, const char *key, struct cluster_value *v,
+                      struct rfs_err *err)
 {
 	return cluster_value_get_at(c, 0, key, v, err);
 }
@@ -218,7 +219,8 @@ static int write_piece(FILE *to, const void *p, size_t n, int *write_errno, stru
 	return set_local_error(err, "cannot write the value");
 }
 
-int cluster_value_write(const struct cluster_value *v, FILE *to, int *write_errno, struct rfs_err *err)
+int cluster_value_write(const struct cluster_value *v, FILE *to, int *write_errno,
+                        struct rfs_err *err)
 {
 	char piece[65536];
 	size_t n;
@@ -246,7 +248,8 @@ void cluster_value_free(struct cluster_value *v)
 
 static uint8_t next_bytes[FS_WRITE_BYTES_MAX]; /* of the value that is being stored */
 
-struct fs_op cluster_put_op(const char *key, const struct cluster_modes *modes, const void *p, size_t n)
+struct fs_op cluster_put_op(const char *key, const struct cluster_modes *modes, const void *p,
+                            size_t n)
 {
 	return (struct fs_op){.kind = FS_OP_PUT,
 	                      .put = {.path = fs_str_of(key),
@@ -305,7 +308,8 @@ static int next_data(int fd, uint64_t *at, uint64_t *end, struct rfs_err *err)
 	return 0;
 }
 
-int cluster_value_write_fd(struct cluster *c, uint64_t ino, uint64_t at, int fd, struct rfs_err *err)
+int cluster_value_write_fd(struct cluster *c, uint64_t ino, uint64_t at, int fd,
+                           struct rfs_err *err)
 {
 	struct fs_op op = {
 	        .kind = FS_OP_WRITE, .ino = ino, .write = {.offset = at, .data = next_bytes}};
@@ -350,8 +354,9 @@ static int look_at_old(struct cluster *c, const char *key, struct fs_attr *old)
 
 /* Give the file `ino` everything that the key would keep if it were overwritten, or add a flag for it
  * to `rename`. `first` is the key's file from before the upload; mode 0: there was none. */
-static int inherit_from_key(struct cluster *c, const struct cluster_put *put, const struct fs_attr *first,
-                            uint64_t ino, struct fs_op *rename, struct rfs_err *err)
+static int inherit_from_key(struct cluster *c, const struct cluster_put *put,
+                            const struct fs_attr *first, uint64_t ino, struct fs_op *rename,
+                            struct rfs_err *err)
 {
 	struct fs_attr old;
 	int rc = look_at_old(c, put->key, &old);
@@ -473,8 +478,8 @@ static int upload(struct cluster *c, const struct cluster_put *put, int fd, size
 	return rc;
 }
 
-int cluster_value_store_fd(struct cluster *c, const struct cluster_put *put, int fd, struct fs_result *result,
-                       struct rfs_err *err)
+int cluster_value_store_fd(struct cluster *c, const struct cluster_put *put, int fd,
+                           struct fs_result *result, struct rfs_err *err)
 {
 	const bool sparse = is_sparse(fd);
 	const ssize_t n = sparse ? 0 : read_full(c, fd, next_bytes, sizeof(next_bytes), err);

@@ -12,6 +12,7 @@
 #include "../../cluster/dirs.h"
 #include "../../cluster/local/value.h"
 #include "../../cluster/xattrs.h"
+#include "../../model/shown.h"
 
 /* git's hash of an empty file. patch(1) needs this hash to create or remove an empty file. */
 #define EMPTY_HASH "e69de29"
@@ -134,7 +135,7 @@ static struct buf *begin_note(struct history_patch *p, const struct version *v,
 	if (p->obstacle == NULL)
 		p->obstacle = obstacle;
 	buf_printf(&p->text, "# ");
-	put_name(&p->text, "", v->path[0] != '\0' ? v->path : "/");
+	put_name(&p->text, "", shown_key(v->path));
 	buf_printf(&p->text, ": ");
 	return &p->text;
 }

@@ -18,8 +18,8 @@ struct undo_options {
 	bool skips_missing; /* restore the rest if the history lacks some changes or contents */
 	bool ignores_locks;
 	uint64_t lock_wait_ms; /* how long to wait for the locks of other programs */
-	uint32_t
-	        own_command; /* the command id that the history records for the undo's own changes */
+	/* The command id that the history records for the undo's own changes. */
+	uint32_t own_command;
 };
 
 /* Why an undo or revert has failed. Only the last two reasons can leave changed files behind. */
@@ -150,11 +150,11 @@ bool undo_find_covered(const struct undo *u, struct history_found *covered);
 struct undo_revert {
 	const char *key;
 	uint64_t point;
-	uint64_t
-	        command; /* if `point` is the state just before a command, its number; otherwise 0 */
+	/* If `point` is the state just before a command, its number; otherwise 0. */
+	uint64_t command;
 	enum { REVERT_WORKS, REVERT_REMOVES, REVERT_SKIPS_SOME, REVERT_FAILS } outlook;
-	struct text_list
-	        others; /* the files that it would change, but that the undone command did not */
+	/* The files that it would change, but that the undone command did not. */
+	struct text_list others;
 	struct failure *failure; /* set if the dry run has failed */
 };
 typedef void undo_revert_cb(void *ctx, const struct undo_revert *revert);

@@ -99,14 +99,8 @@ static bool is_kept_at(struct cluster *cluster, const char *key, uint64_t index)
 {
 	struct exact_search s = exact_search_key(&(struct when){PAST_BY_INDEX, .value = index},
 	                                         fs_str_of(key), false);
-	struct fs_result page;
-	int rc;
 
-	do {
-		(void)cluster_ask(cluster, &s.op, &page);
-		rc = exact_search_take(&s, &page);
-	} while (rc == 1);
-	return rc == 0 && s.at != 0;
+	return cluster_search_exactly(cluster, &s) == 0 && s.at != 0;
 }
 
 static bool is_changed_by(const struct history_found *command, const char *key)

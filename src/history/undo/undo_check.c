@@ -2,11 +2,7 @@
  * lost. */
 #include <errno.h>
 #include "undo_priv.h"
-
-static const char *shown_key(const char *key)
-{
-	return key[0] != '\0' ? key : "/";
-}
+#include "../../model/shown.h"
 
 int undo_fail_changed(struct undo *u, const char *key)
 {

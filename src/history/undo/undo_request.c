@@ -11,6 +11,7 @@
 #include "../../cluster/pipeline.h"
 #include "../../model/key_table.h"
 #include "undo_priv.h"
+#include "../../model/shown.h"
 
 /* ---- changes of other commands ---- */
 
@@ -34,8 +35,7 @@ static int check_no_gap(struct undo *u)
 	                   "not kept in the history. So undo cannot separate their changes. "
 	                   "The nearest kept versions are the one at history point %" PRIu64
 	                   " and %s. Nothing was changed",
-	                   u->gap.key[0] != '\0' ? u->gap.key : "/", u->part.number, u->gap.from,
-	                   later);
+	                   shown_key(u->gap.key), u->part.number, u->gap.from, later);
 }
 
 static int check_unshared(struct undo *u)

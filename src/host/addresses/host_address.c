@@ -42,7 +42,8 @@ int host_parse_node(const char *text, uint16_t default_port, struct config_node 
 	                   text);
 }
 
-int host_parse_address(const char *text, char address[CONNECTION_ADDRESS_BYTES], struct rfs_err *err)
+int host_parse_address(const char *text, char address[CONNECTION_ADDRESS_BYTES],
+                       struct rfs_err *err)
 {
 	struct config_node node;
 

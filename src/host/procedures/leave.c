@@ -124,19 +124,21 @@ static int begin_leaving(struct host *h, bool is_forced, struct rfs_err *err)
 static int ask_user(const struct host *h, const struct leave_request *r, enum leave_impact impact,
                     struct rfs_err *err)
 {
-	int (*confirm)(const struct dialog *, struct failure *, const char *, ...) =
-	        impact == LEAVE_AFFECTS_USERS ? dialog_confirm : dialog_confirm_if_typed;
+	const enum dialog_kind question =
+	        impact == LEAVE_AFFECTS_USERS ? DIALOG_CONFIRM : DIALOG_CONFIRM_IF_TYPED;
 	int rc;
 
 	if (impact == LEAVE_AFFECTS_NOBODY || r->is_forced)
 		return 0;
 	if (r->is_clone)
-		rc = confirm(h->dialog, NULL, "this machine stops being the host %s", h->name);
+		rc = dialog_confirm(h->dialog, question, NULL,
+		                    "this machine stops being the host %s", h->name);
 	else
-		rc = confirm(h->dialog, NULL, "%s leaves cluster %s, and its data and keys are %s",
-		             h->name, h->cluster,
-		             leave_deletes_data(host_get_leave_facts(h, false), true) ? "deleted"
-		                                                                      : "renamed");
+		rc = dialog_confirm(
+		        h->dialog, question, NULL,
+		        "%s leaves cluster %s, and its data and keys are %s", h->name, h->cluster,
+		        leave_deletes_data(host_get_leave_facts(h, false), true) ? "deleted"
+		                                                                 : "renamed");
 	return host_take_answer(h, rc, err);
 }
 

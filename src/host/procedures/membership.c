@@ -50,9 +50,9 @@ int membership_confirm_removal(struct cluster *c, const struct dialog *d, raft_i
 	if (n > 0)
 		(void)snprintf(tokens, sizeof(tokens), ", and invalidates %zu unused token%s", n,
 		               n == 1 ? "" : "s");
-	return dialog_confirm_if_typed(d, f, "removing node %llu also locks out host %s%s%s",
-	                               ull(id), node->name,
-	                               node->is_witness ? "" : " and its mounts", tokens);
+	return dialog_confirm(d, DIALOG_CONFIRM_IF_TYPED, f,
+	                      "removing node %llu also locks out host %s%s%s", ull(id), node->name,
+	                      node->is_witness ? "" : " and its mounts", tokens);
 }
 
 int membership_finish_removal(struct cluster *c, const struct roster *r, raft_id id,

@@ -47,13 +47,12 @@ static int confirm_witness(const struct host *h, struct rfs_err *err)
 		return 0;
 	return host_take_answer(
 	        h,
-	        dialog_confirm_if_typed(
-	                h->dialog, NULL,
-	                "warning: the token is for a witness, which has no files and "
-	                "ignores %s%s%s. "
-	                "For a full node, use a token from 'raftctl token create'",
-	                has_mount ? "--mount" : "", has_mount && has_api ? " and " : "",
-	                has_api ? "--api-port" : ""),
+	        dialog_confirm(h->dialog, DIALOG_CONFIRM_IF_TYPED, NULL,
+	                       "warning: the token is for a witness, which has no files and "
+	                       "ignores %s%s%s. "
+	                       "For a full node, use a token from 'raftctl token create'",
+	                       has_mount ? "--mount" : "", has_mount && has_api ? " and " : "",
+	                       has_api ? "--api-port" : ""),
 	        err);
 }
 

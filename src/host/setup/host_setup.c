@@ -347,7 +347,8 @@ int host_set_up(struct host *h, const struct host_setup *setup, struct rfs_err *
 	if (host_check_no_loss(h->data_dir, err) != 0 ||
 	    (!h->foreground && host_check_no_loss(NULL, err) != 0))
 		return err->code;
-	if (find_earlier_run(&a, err) != 0 || host_backups_check_options(h, h->choices.backups, err) != 0 ||
+	if (find_earlier_run(&a, err) != 0 ||
+	    host_backups_check_options(h, h->choices.backups, err) != 0 ||
 	    (h->state == HOST_READY ? start_again(&a, err) : finish_setup(&a, err)) != 0)
 		return err->code;
 	host_sync_start(h);

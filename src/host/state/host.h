@@ -44,8 +44,8 @@ enum host_program { HOST_NODE, HOST_MOUNT, HOST_PROGRAMS };
 
 /* What host_control() does with a program. The numbers are sent to raftctl of other releases. */
 enum runner_action {
-	RUNNER_START =
-	        1,   /* unless it runs, or is the mount of a witness; does not wait for an answer */
+	/* Unless it runs, or is the mount of a witness. Does not wait for an answer. */
+	RUNNER_START = 1,
 	RUNNER_STOP, /* if it runs, and wait for its end */
 	RUNNER_CHECK,         /* return an error if it has failed since its start */
 	RUNNER_REMOVE,        /* stop both programs permanently */

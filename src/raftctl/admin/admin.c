@@ -15,7 +15,8 @@ static int print_answer(const struct ctl *ctl, int code, const char *text)
 	if (code != 0)
 		(void)cluster_explain_admin(ctl->cluster, code, text, &f);
 	else if (ctl->args.json)
-		ctl_json_print(json_pack("{s:b, s:o}", "done", 1, "text", ctl_json_message(text, strlen(text))));
+		ctl_json_print(json_pack("{s:b, s:o}", "done", 1, "text",
+		                         ctl_json_message(text, strlen(text))));
 	else
 		text_print(stdout, "%s\n", text);
 	return ctl_report(ctl, &f);
@@ -46,7 +47,9 @@ int ctl_revoke(struct ctl *ctl, enum wire_admin_kind kind, const char *name)
 	rc = cluster_admin(ctl->cluster, NULL, &what, text);
 	if (rc == 0)
 		(void)snprintf(text, sizeof(text), "%s %s is revoked",
-		               kind == WIRE_ADMIN_TOKEN_REVOKE ? "token" : "the certificate of host", what.name);
+		               kind == WIRE_ADMIN_TOKEN_REVOKE ? "token"
+		                                               : "the certificate of host",
+		               what.name);
 	return print_answer(ctl, rc, text);
 }
 

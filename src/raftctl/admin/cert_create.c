@@ -21,6 +21,7 @@
 #include "../keys/calls/modes.h"
 #include "admin.h"
 #include "cmd_token.h"
+#include "../../host/setup/host_tokens.h"
 
 /* The new key is enrolled with a temporary token. That token stays valid for --timeout plus this time. */
 #define TOKEN_EXTRA_MS    60000u
@@ -165,24 +166,22 @@ static int create_with_token(struct creation *c)
 	                          .period_ms = c->ctl->cluster->timeout_ms + TOKEN_EXTRA_MS};
 	struct roster_token listed;
 	struct token token;
+	struct failure f = {0};
 	bool is_withdrawn;
 	int status;
 
 	memcpy(what.groups, c->groups, sizeof(what.groups));
 	memcpy(what.service, c->who.name, sizeof(what.service));
-	status = ctl_add_token(c->ctl, &what, &token, &listed);
-	if (status != CTL_DONE)
-		return status;
+	if (host_token_add(c->ctl->cluster, &what, &token, &listed, &f) != 0)
+		return ctl_report(c->ctl, &f);
 	status = interrupts_pending() ? ctl_error(c->ctl, CTL_NO, "interrupted")
 	                              : enroll_service(c, &token);
-	is_withdrawn = ctl_withdraw_token(c->ctl, &listed) == 0;
+	is_withdrawn = host_token_withdraw(c->ctl->cluster, &listed) == 0;
 	if (status != CTL_DONE && !(is_withdrawn && remove_service(c)))
-		(void)ctl_offer(c->ctl, CTL_NO,
-		                ctl_on_same_cluster(c->ctl, SHELL_LINE("raftctl", "cert", "revoke",
-		                                                       c->who.name))
-		                        .text,
-		                "the new key was deleted, but the cluster may still list its name. "
-		                "To free the name");
+		(void)ctl_offer_on_cluster(
+		        c->ctl, CTL_NO, SHELL_LINE("raftctl", "cert", "revoke", c->who.name),
+		        "the new key was deleted, but the cluster may still list its name. "
+		        "To free the name");
 	return status;
 }
 

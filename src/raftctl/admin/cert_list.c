@@ -6,8 +6,21 @@
 #include "../../model/access.h"
 #include "../core/survey.h"
 #include "admin.h"
-#include "cert_removal.h"
 #include "cmd_token.h"
+
+void cert_warn_of_old(const struct ctl *ctl, const struct roster *r)
+{
+	struct buf names = {0};
+
+	if (roster_name_old_certs(r, &names))
+		ctl_warn(ctl,
+		         "these certificates were issued by an old certificate authority: %s\n"
+		         "They still work, but their owners trust anyone who has the old "
+		         "authority's key, such as a removed node. For each certificate, run "
+		         "'raftctl cert renew DIR' on its host.",
+		         (const char *)names.data);
+	buf_free(&names);
+}
 
 static void put_host(const struct roster *r, const struct roster_host *h, const char *groups,
                      struct buf *cells, json_t *list)

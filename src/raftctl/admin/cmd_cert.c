@@ -246,7 +246,8 @@ static int roster_run(struct ctl *ctl)
 
 	if (take_days(ctl) < 0)
 		return CTL_USAGE;
-	if ((name != NULL && cert_word_check(name, "name for a host", &err) != 0) || ctl_open(ctl, &err) != 0)
+	if ((name != NULL && cert_word_check(name, "name for a host", &err) != 0) ||
+	    ctl_open(ctl, &err) != 0)
 		return cert_report_error(ctl, &err);
 	return name != NULL ? cert_revoke_run(ctl, name) : cert_list_run(ctl);
 }
@@ -270,7 +271,8 @@ static int renew_run(struct ctl *ctl)
 
 static int issue_run(struct ctl *ctl)
 {
-	return issue_certificate(ctl, (enum cert_role)ctl_find_subcommand(&ctl->args)->variant, false);
+	return issue_certificate(ctl, (enum cert_role)ctl_find_subcommand(&ctl->args)->variant,
+	                         false);
 }
 
 static int witness_run(struct ctl *ctl)
@@ -285,25 +287,63 @@ static int print_mistake(const struct ctl *ctl, enum ctl_mistake mistake, enum o
 	if (take_days(ctl) < 0)
 		return CTL_USAGE;
 	if (mistake == CTL_FOREIGN_OPTION)
-		return ctl_error(ctl, CTL_USAGE, "--%s is for 'cert create', not for 'cert %s'", option_name(option), name);
+		return ctl_error(ctl, CTL_USAGE, "--%s is for 'cert create', not for 'cert %s'",
+		                 option_name(option), name);
 	if (mistake == CTL_UNKNOWN_SUBCOMMAND)
-		return ctl_error(ctl, CTL_USAGE,
-		                 "cert %s: unknown subcommand. Use create, list, renew, revoke, init, "
-		                 "node, witness, client, reader, admin or show", name);
+		return ctl_error(
+		        ctl, CTL_USAGE,
+		        "cert %s: unknown subcommand. Use create, list, renew, revoke, init, "
+		        "node, witness, client, reader, admin or show",
+		        name);
 	return CTL_DONE;
 }
 
 static const struct ctl_subcommand rows[] = {
-        {"create", create_run, 1, 1, .usage = "cert create NAME --out DIR", .options = CTL_OPTION_LIST(OPT_GROUP, OPT_ROLE, OPT_OUT, OPT_OWNER, OPT_AUTHORITY)},
+        {"create", create_run, 1, 1, .usage = "cert create NAME --out DIR",
+         .options = CTL_OPTION_LIST(OPT_GROUP, OPT_ROLE, OPT_OUT, OPT_OWNER, OPT_AUTHORITY)},
         {"list", roster_run, .usage = "cert list"},
-        {"renew", renew_run, 1, 1, {OPERAND_FILE}, .usage = "cert renew DIR", .options = CTL_OPTION_LIST(OPT_AUTHORITY)},
+        {"renew",
+         renew_run,
+         1,
+         1,
+         {OPERAND_FILE},
+         .usage = "cert renew DIR",
+         .options = CTL_OPTION_LIST(OPT_AUTHORITY)},
         {"revoke", roster_run, 1, 1, {OPERAND_CERT}, .usage = "cert revoke NAME"},
         {"show", show_run, 1, 1, {OPERAND_FILE}, .usage = "cert show FILE"},
         {"init", init_run, 1, 1, {OPERAND_FILE}, .usage = "cert init DIR"},
-        {"reader", issue_run, 2, 2, {OPERAND_FILE}, .is_unlisted = true, .variant = CERT_READER, .usage = "cert reader DIR NAME"},
-        {"client", issue_run, 2, 2, {OPERAND_FILE}, .is_unlisted = true, .variant = CERT_CLIENT, .usage = "cert client DIR NAME"},
-        {"admin", issue_run, 2, 2, {OPERAND_FILE}, .is_unlisted = true, .variant = CERT_ADMIN, .usage = "cert admin DIR NAME"},
-        {"node", issue_run, 2, 2, {OPERAND_FILE}, .is_unlisted = true, .variant = CERT_NODE, .usage = "cert node DIR ID"},
+        {"reader",
+         issue_run,
+         2,
+         2,
+         {OPERAND_FILE},
+         .is_unlisted = true,
+         .variant = CERT_READER,
+         .usage = "cert reader DIR NAME"},
+        {"client",
+         issue_run,
+         2,
+         2,
+         {OPERAND_FILE},
+         .is_unlisted = true,
+         .variant = CERT_CLIENT,
+         .usage = "cert client DIR NAME"},
+        {"admin",
+         issue_run,
+         2,
+         2,
+         {OPERAND_FILE},
+         .is_unlisted = true,
+         .variant = CERT_ADMIN,
+         .usage = "cert admin DIR NAME"},
+        {"node",
+         issue_run,
+         2,
+         2,
+         {OPERAND_FILE},
+         .is_unlisted = true,
+         .variant = CERT_NODE,
+         .usage = "cert node DIR ID"},
         {"witness", witness_run, 2, 2, .is_unlisted = true, .usage = "cert witness DIR ID"},
         {0},
 };
@@ -315,13 +355,20 @@ static const struct ctl_subcommands subcommands = {
 
 static const struct ctl_option options[] = {
         OPTION_PATH(OPT_OUT, "DIR", "create: the directory for the new files"),
-        OPTION_OF(OPERAND_GROUP, OPT_GROUP, "GROUP", "create: the certificate joins this group; may be repeated"),
-        OPTION_OF(OPERAND_SERVICE_ROLE, OPT_ROLE, "ROLE", "create: client (default), reader or admin"),
-        OPTION_TEXT(OPT_OWNER, "USER[:GROUP]", "create: the owner of the files (default: the owner of DIR)"),
-        OPTION_PATH(OPT_AUTHORITY, "DIR", "create, renew: where ca.key is, in a cluster set up by hand"),
-        OPTION_FLAG(OPT_ALL, "init: also issue certificates for all nodes, a client and an administrator"),
-        OPTION_DAYS(OPT_DAYS, "N", 1, DAYS_MAX, "validity of a manually issued certificate: days, or 6mo, 1y (default: 730)"),
-        OPTION_TEXT(OPT_HOST, "HOST", "node: the node's host name or address, as etcd clients use it"),
+        OPTION_OF(OPERAND_GROUP, OPT_GROUP, "GROUP",
+                  "create: the certificate joins this group; may be repeated"),
+        OPTION_OF(OPERAND_SERVICE_ROLE, OPT_ROLE, "ROLE",
+                  "create: client (default), reader or admin"),
+        OPTION_TEXT(OPT_OWNER, "USER[:GROUP]",
+                    "create: the owner of the files (default: the owner of DIR)"),
+        OPTION_PATH(OPT_AUTHORITY, "DIR",
+                    "create, renew: where ca.key is, in a cluster set up by hand"),
+        OPTION_FLAG(OPT_ALL,
+                    "init: also issue certificates for all nodes, a client and an administrator"),
+        OPTION_DAYS(OPT_DAYS, "N", 1, DAYS_MAX,
+                    "validity of a manually issued certificate: days, or 6mo, 1y (default: 730)"),
+        OPTION_TEXT(OPT_HOST, "HOST",
+                    "node: the node's host name or address, as etcd clients use it"),
         OPTION_TEXT(OPT_NAME, "NAME", "init: the name of the cluster, if there is no cluster file"),
         CTL_OPTION_YES,
         {0},

@@ -37,4 +37,8 @@ int cert_call(struct ctl *ctl, const struct fs_op *op, struct buf *out);
  * them. */
 int cert_get_rights(struct ctl *ctl, struct access_table **rights);
 
+/* Warn of the certificates that a replaced certificate authority has signed. The cluster replaces its authority if a
+ * removed host may know the key. */
+void cert_warn_of_old(const struct ctl *ctl, const struct roster *r);
+
 #endif

@@ -48,7 +48,8 @@ static void print_config(const struct ctl *ctl, const struct config *cfg)
 static int check_config(struct ctl *ctl)
 {
 	static struct config cfg;
-	const char *given = ctl->args.n_operands > 1 ? ctl->args.operands[1] : ctl->args.target.file;
+	const char *given =
+	        ctl->args.n_operands > 1 ? ctl->args.operands[1] : ctl->args.target.file;
 	char path[CONFIG_PATH_MAX];
 	struct rfs_err err = {0};
 
@@ -119,12 +120,19 @@ static int print_mistake(const struct ctl *ctl, enum ctl_mistake mistake, enum o
 	(void)option;
 	if (mistake != CTL_UNKNOWN_SUBCOMMAND)
 		return CTL_DONE;
-	return ctl_error(ctl, CTL_USAGE, "config %s: unknown subcommand. Use 'config check' or 'config import'", ctl->args.operands[0]);
+	return ctl_error(ctl, CTL_USAGE,
+	                 "config %s: unknown subcommand. Use 'config check' or 'config import'",
+	                 ctl->args.operands[0]);
 }
 
 static const struct ctl_subcommand rows[] = {
         {"check", check_config, 0, 1, .kinds = {OPERAND_FILE}},
-        {"import", import_config, 1, 1, {OPERAND_FILE}, .too_few = "config import: say which FILE to import"},
+        {"import",
+         import_config,
+         1,
+         1,
+         {OPERAND_FILE},
+         .too_few = "config import: say which FILE to import"},
         {0},
 };
 

@@ -32,8 +32,8 @@ static bool ask_all_nodes(struct search *s, uint64_t timeout_ms)
 {
 	uint64_t now = clock_mono_ms();
 	struct survey_leader before = s->leader;
-	struct survey *survey =
-	        cluster_survey_start(s->ctl->cluster, timeout_ms < ROUND_MS ? timeout_ms : ROUND_MS, ROUND_MS);
+	struct survey *survey = cluster_survey_start(
+	        s->ctl->cluster, timeout_ms < ROUND_MS ? timeout_ms : ROUND_MS, ROUND_MS);
 	bool certain;
 
 	do {

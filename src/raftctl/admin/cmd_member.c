@@ -11,7 +11,7 @@
 #include "../core/survey.h"
 #include "../core/catch_up.h"
 #include "admin.h"
-#include "cert_removal.h"
+#include "cmd_cert.h"
 
 #define LIST_GRACE_MS 500u
 #define POLL_MS       200u
@@ -161,7 +161,8 @@ static int change_member(struct ctl *ctl, struct wire_admin *what)
 
 static int change_members(struct ctl *ctl)
 {
-	const enum wire_admin_kind kind = (enum wire_admin_kind)ctl_find_subcommand(&ctl->args)->variant;
+	const enum wire_admin_kind kind =
+	        (enum wire_admin_kind)ctl_find_subcommand(&ctl->args)->variant;
 	struct wire_admin what = {.kind = kind};
 	int status;
 

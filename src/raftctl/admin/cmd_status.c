@@ -232,8 +232,9 @@ static void judge_rollouts(struct ctl *ctl, const struct survey *s, uint64_t tim
 static int status_run(struct ctl *ctl)
 {
 	uint64_t given_ms = ctl->args.target.timeout_ms;
-	struct survey *s = cluster_survey(ctl->cluster, given_ms != 0 ? given_ms : STATUS_TIMEOUT_MS,
-	                              given_ms != 0 ? given_ms : STATUS_GRACE_MS);
+	struct survey *s =
+	        cluster_survey(ctl->cluster, given_ms != 0 ? given_ms : STATUS_TIMEOUT_MS,
+	                       given_ms != 0 ? given_ms : STATUS_GRACE_MS);
 	struct rfs_err err = {0};
 	struct mount_list mounts;
 	struct verdict v;

@@ -52,13 +52,14 @@ static void print_new_token(struct ctl *ctl, const struct token *token,
 	token_format(token, text);
 	format_join_command(ctl->cluster, token, listed, command);
 	if (ctl->args.json)
-		ctl_json_print(add_uses(
-		        json_pack("{s:s#, s:s, s:s, s:s, s:s, s:s, s:o}", "id", listed->hash,
-		                  ROSTER_TOKEN_ID_CHARS, "token", text, "role",
-		                  roster_token_role(listed), "expires",
-		                  shown_date(listed->expires_s).text, "address", info.leader_address,
-		                  "command", command, "groups", ctl_json_groups(listed->groups)),
-		        listed));
+		ctl_json_print(
+		        add_uses(json_pack("{s:s#, s:s, s:s, s:s, s:s, s:s, s:o}", "id",
+		                           listed->hash, ROSTER_TOKEN_ID_CHARS, "token", text,
+		                           "role", roster_token_role(listed), "expires",
+		                           shown_date(listed->expires_s).text, "address",
+		                           info.leader_address, "command", command, "groups",
+		                           ctl_json_groups(listed->groups)),
+		                 listed));
 	else
 		(void)puts(command);
 }
@@ -121,29 +122,15 @@ json_t *ctl_json_groups(const char *groups)
 	return list;
 }
 
-int ctl_withdraw_token(struct ctl *ctl, const struct roster_token *listed)
-{
-	return host_token_withdraw(ctl->cluster, listed);
-}
-
-int ctl_add_token(struct ctl *ctl, struct wire_admin *what, struct token *token,
-                  struct roster_token *listed)
-{
-	struct failure f = {0};
-
-	(void)host_token_add(ctl->cluster, what, token, listed, &f);
-	return ctl_report(ctl, &f);
-}
-
 static int create_token(struct ctl *ctl, struct wire_admin *what)
 {
 	struct roster_token listed = {0};
 	struct token token;
-	int status = ctl_add_token(ctl, what, &token, &listed);
+	struct failure f = {0};
 
-	if (status == CTL_DONE)
+	if (host_token_add(ctl->cluster, what, &token, &listed, &f) == 0)
 		print_new_token(ctl, &token, &listed);
-	return status;
+	return ctl_report(ctl, &f);
 }
 
 int ctl_create_join_command(const struct ctl *ctl, struct cluster *c,
@@ -298,10 +285,9 @@ static int list_tokens(struct ctl *ctl)
 		           t->ephemeral_s != 0 ? when_format_duration(t->ephemeral_s, absence)
 		                               : "-");
 		item = json_pack("{s:s#, s:s, s:s, s:s?, s:o}", "id", t->hash,
-		                 ROSTER_TOKEN_ID_CHARS, "role",
-		                 roster_token_role(t), "expires",
-		                 shown_date(t->expires_s).text, "used_by", h != NULL ? h->name : NULL,
-		                 "groups", ctl_json_groups(t->groups));
+		                 ROSTER_TOKEN_ID_CHARS, "role", roster_token_role(t), "expires",
+		                 shown_date(t->expires_s).text, "used_by",
+		                 h != NULL ? h->name : NULL, "groups", ctl_json_groups(t->groups));
 		(void)json_array_append_new(list, add_uses(item, t));
 	}
 	ctl_print_table(ctl, json_pack("{s:o}", "tokens", list), &cells);
@@ -315,13 +301,10 @@ static void warn_of_used_token(struct ctl *ctl, struct roster *r, const char *id
 	const struct roster_host *h = t != NULL ? roster_find_key(r, t->key) : NULL;
 
 	if (h != NULL)
-		(void)ctl_offer(
+		(void)ctl_offer_on_cluster(
 		        ctl, CTL_DONE,
-		        ctl_on_same_cluster(
-		                ctl, h->role == CERT_NODE
-		                             ? SHELL_LINE("raftctl", "member", "remove", h->name)
-		                             : SHELL_LINE("raftctl", "cert", "revoke", h->name))
-		                .text,
+		        h->role == CERT_NODE ? SHELL_LINE("raftctl", "member", "remove", h->name)
+		                             : SHELL_LINE("raftctl", "cert", "revoke", h->name),
 		        "warning: host %s has already joined with this token, and stays in the "
 		        "cluster. To remove it",
 		        h->name);
@@ -376,12 +359,17 @@ static const struct ctl_subcommands subcommands = {
 };
 
 static const struct ctl_option options[] = {
-        OPTION_SECONDS(OPT_EPHEMERAL, "TIME", ROSTER_EPHEMERAL_S_MIN, TTL_S_MAX, "create: remove a host after it has been offline this long, such as 1h"),
-        OPTION_OF(OPERAND_GROUP, OPT_GROUP, "GROUP", "create: the host joins this group; may be repeated"),
+        OPTION_SECONDS(OPT_EPHEMERAL, "TIME", ROSTER_EPHEMERAL_S_MIN, TTL_S_MAX,
+                       "create: remove a host after it has been offline this long, such as 1h"),
+        OPTION_OF(OPERAND_GROUP, OPT_GROUP, "GROUP",
+                  "create: the host joins this group; may be repeated"),
         OPTION_TEXT(OPT_LIKE, "NAME", "create: copy the role and the groups of this host"),
-        OPTION_OF(OPERAND_ROLE, OPT_ROLE, "ROLE", "create: node (default), standby, witness, admin, client or reader"),
-        OPTION_SECONDS(OPT_TTL, "TIME", 1, TTL_S_MAX, "create: how long the token is valid, such as 15m (default: 1d)"),
-        OPTION_NUMBER(OPT_USES, "N", 1, ROSTER_USES_MAX, "create: let N hosts join, as clients, readers or standbys"),
+        OPTION_OF(OPERAND_ROLE, OPT_ROLE, "ROLE",
+                  "create: node (default), standby, witness, admin, client or reader"),
+        OPTION_SECONDS(OPT_TTL, "TIME", 1, TTL_S_MAX,
+                       "create: how long the token is valid, such as 15m (default: 1d)"),
+        OPTION_NUMBER(OPT_USES, "N", 1, ROSTER_USES_MAX,
+                      "create: let N hosts join, as clients, readers or standbys"),
         {0},
 };
 

@@ -13,11 +13,6 @@
 int ctl_create_join_command(const struct ctl *ctl, struct cluster *c,
                             char command[CTL_JOIN_COMMAND_BYTES]);
 
-/* As host_token_add() and host_token_withdraw(). The first prints its failure, and returns an exit code. */
-int ctl_add_token(struct ctl *ctl, struct wire_admin *what, struct token *token,
-                  struct roster_token *listed);
-int ctl_withdraw_token(struct ctl *ctl, const struct roster_token *listed);
-
 /* Validate the values of all --group options, and join them with commas. Returns an exit code. */
 int ctl_get_groups(const struct ctl *ctl, char groups[ROSTER_GROUPS_BYTES]);
 /* Warn that `groups` will have no effect because `role` is exempt from the access rules. Does nothing for other roles,

@@ -11,37 +11,29 @@
 #define TERMINAL_MS 200u
 #define FILE_MS     5000u
 
-void catch_up_show(struct catch_up_display *d, raft_id id, const struct catch_up *c)
+/* The state of the one terminal. */
+static uint64_t next_ms;
+static bool has_line; /* it shows a progress line now */
+
+void ctl_show_catch_up(void *ctl, raft_id id, const struct catch_up *progress)
 {
 	const uint64_t now_ms = clock_mono_ms();
 	char text[CATCH_UP_TEXT_BYTES];
 
-	if (d->next_ms == 0)
-		d->next_ms = now_ms + FIRST_MS;
-	if (now_ms < d->next_ms)
-		return;
-	d->has_line = isatty(STDERR_FILENO) != 0;
-	d->next_ms = now_ms + (d->has_line ? TERMINAL_MS : FILE_MS);
-	(void)fprintf(stderr, "node %llu is catching up: %s%s", ull(id), catch_up_describe(c, text),
-	              d->has_line ? "\x1b[K\r" : "\n");
-}
-
-void catch_up_hide(struct catch_up_display *d)
-{
-	if (d->has_line)
-		(void)fputs("\x1b[K", stderr);
-	d->has_line = false;
-}
-
-void ctl_show_catch_up(void *ctl, raft_id id, const struct catch_up *progress)
-{
-	static struct catch_up_display display; /* of the one terminal */
-
 	(void)ctl;
-	if (progress != NULL) {
-		catch_up_show(&display, id, progress);
+	if (progress == NULL) {
+		if (has_line)
+			(void)fputs("\x1b[K", stderr);
+		has_line = false;
+		next_ms = 0;
 		return;
 	}
-	catch_up_hide(&display);
-	display = (struct catch_up_display){0};
+	if (next_ms == 0)
+		next_ms = now_ms + FIRST_MS;
+	if (now_ms < next_ms)
+		return;
+	has_line = isatty(STDERR_FILENO) != 0;
+	next_ms = now_ms + (has_line ? TERMINAL_MS : FILE_MS);
+	(void)fprintf(stderr, "node %llu is catching up: %s%s", ull(id),
+	              catch_up_describe(progress, text), has_line ? "\x1b[K\r" : "\n");
 }

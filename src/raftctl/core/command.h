@@ -59,8 +59,8 @@ struct ctl_command {
 	bool notices_revocation;
 	/* When the command succeeds, its session holds no locks and owns no files. */
 	bool leaves_session_empty;
-	/* The command may print messages that contain keys, and then suggest a command to paste. See
-	 * ctl_may_offer(). */
+	/* The command may print messages that contain keys, and then suggest a command to paste. Its messages
+	 * then follow base/sentence.h. */
 	bool offers_commands;
 	/* Runs the command, and returns an exit code. If no subcommand has a function either, NULL means that the
 	 * command needs RocksDB or libarchive, which raftctl does not link. raftctl then executes raftfs to run the

@@ -24,7 +24,8 @@ print_notice(const struct ctl *ctl, bool may_be_pasted, const char *fmt, va_list
 	failure_free(&notice);
 }
 
-bool ctl_may_offer(const struct ctl *ctl)
+/* Whether the running command may print both notices with keys and an offer. Its notices then follow base/sentence.h. */
+static bool may_offer(const struct ctl *ctl)
 {
 	return ctl->cluster->client != NULL && ctl->args.command != NULL &&
 	       ctl->args.command->offers_commands;
@@ -32,7 +33,7 @@ bool ctl_may_offer(const struct ctl *ctl)
 
 void ctl_vprint_notice(const struct ctl *ctl, const char *fmt, va_list ap)
 {
-	print_notice(ctl, ctl_may_offer(ctl), fmt, ap);
+	print_notice(ctl, may_offer(ctl), fmt, ap);
 }
 
 int ctl_error(const struct ctl *ctl, enum ctl_exit status, const char *fmt, ...)
@@ -40,7 +41,7 @@ int ctl_error(const struct ctl *ctl, enum ctl_exit status, const char *fmt, ...)
 	va_list ap;
 
 	va_start(ap, fmt);
-	print_notice(ctl, status != CTL_USAGE && ctl_may_offer(ctl), fmt, ap);
+	print_notice(ctl, status != CTL_USAGE && may_offer(ctl), fmt, ap);
 	va_end(ap);
 	return (int)status;
 }
@@ -82,7 +83,7 @@ struct shell_line ctl_on_same_cluster(const struct ctl *ctl, struct shell_line c
 int ctl_report(const struct ctl *ctl, struct failure *f)
 {
 	const enum ctl_exit status = ctl_exit_of(f->code);
-	const bool may_be_pasted = status != CTL_USAGE && ctl_may_offer(ctl);
+	const bool may_be_pasted = status != CTL_USAGE && may_offer(ctl);
 
 	if (f->code == 0)
 		return CTL_DONE;
@@ -90,7 +91,8 @@ int ctl_report(const struct ctl *ctl, struct failure *f)
 	if (f->remedy == NULL) {
 		(void)fprintf(stderr, "%s\n", may_be_pasted ? f->safe_text : f->text);
 	} else if (f->remedy_needs_cluster) {
-		text_print(stderr, "%s:\n  %s\n", f->text, ctl_on_same_cluster(ctl, *f->remedy).text);
+		text_print(stderr, "%s:\n  %s\n", f->text,
+		           ctl_on_same_cluster(ctl, *f->remedy).text);
 	} else {
 		text_print(stderr, "%s:\n  %s\n", f->text, f->remedy->text);
 	}
@@ -155,7 +157,8 @@ int ctl_take_number(const struct ctl *ctl, enum option_id id, uint64_t *out)
 bool ctl_is_delegated(const struct ctl_args *args)
 {
 	const struct ctl_command *c = args->command;
-	const bool has_function = c->run != NULL || (c->subcommands != NULL && c->subcommands->rows[0].run != NULL);
+	const bool has_function =
+	        c->run != NULL || (c->subcommands != NULL && c->subcommands->rows[0].run != NULL);
 
 	return !has_function || ctl_args_option(args, c->delegated_option) != NULL;
 }

@@ -62,8 +62,6 @@ void ctl_warn(const struct ctl *ctl, const char *fmt, ...) __attribute__((format
 int ctl_report(const struct ctl *ctl, struct failure *f);
 /* The same for `err`, which must be set. */
 int ctl_print_failure(const struct ctl *ctl, const struct rfs_err *err);
-/* Whether the running command may print both notices with keys and an offer. Its notices then follow base/sentence.h. */
-bool ctl_may_offer(const struct ctl *ctl);
 void ctl_vprint_notice(const struct ctl *ctl, const char *fmt, va_list ap)
         __attribute__((format(printf, 2, 0)));
 /* Print an error such as "ID must be a number, not x" (x: `found`, or NULL) and the usage. */

@@ -1,9 +1,6 @@
 /* Prints the failures of cluster/explain.h. */
 #include "failed.h"
 
-#include <limits.h>
-#include "../../cluster/old_protocol.h"
-
 int ctl_failed(struct ctl *ctl, const char *key, int code, bool is_change)
 {
 	struct failure f = {0};
@@ -42,18 +39,5 @@ int ctl_get_rights(struct ctl *ctl, struct own_rights *r, const char *prefix)
 	struct failure f = {0};
 
 	(void)own_rights_get_for_prefix(ctl->cluster, r, prefix, ctl->args.command->name, &f);
-	return ctl_report(ctl, &f);
-}
-
-int ctl_old_protocol(struct ctl *ctl, const char *fmt, ...)
-{
-	struct failure f = {0};
-	char what[2 * PATH_MAX];
-	va_list ap;
-
-	va_start(ap, fmt);
-	(void)vsnprintf(what, sizeof(what), fmt, ap);
-	va_end(ap);
-	(void)old_protocol_fail(ctl->cluster, &f, "%s", what);
 	return ctl_report(ctl, &f);
 }

@@ -1,5 +1,5 @@
-/* Prints why an operation has failed. Each function prints the failure of its namesake in cluster/explain.h or
- * cluster/old_protocol.h, and returns the exit code. */
+/* Prints why an operation has failed. Each function prints the failure of its namesake in cluster/explain.h,
+ * and returns the exit code. */
 #ifndef RFS_RAFTCTL_CORE_FAILED_H
 #define RFS_RAFTCTL_CORE_FAILED_H
 
@@ -14,6 +14,5 @@ int ctl_refuse_right(const struct ctl *ctl, const char *what, enum access_level 
                      const char *key);
 /* Like own_rights_get_for_prefix(), in the name of the running command. */
 int ctl_get_rights(struct ctl *ctl, struct own_rights *r, const char *prefix);
-int ctl_old_protocol(struct ctl *ctl, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
 #endif

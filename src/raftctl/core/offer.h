@@ -12,6 +12,9 @@
 /* Print the message `fmt` as ctl_error() does, and then the suggested `command` on its own line. Returns `status`. */
 int ctl_offer(const struct ctl *ctl, enum ctl_exit status, const char *command, const char *fmt,
               ...) __attribute__((format(printf, 4, 5)));
+/* The same for a raftctl command that still needs the options of ctl_on_same_cluster(). */
+int ctl_offer_on_cluster(const struct ctl *ctl, enum ctl_exit status, struct shell_line command,
+                         const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 /* Print the message `fmt` to `f` without a prefix, and then the suggested `command` on its own line. The user may paste
  * both lines into a shell, so `fmt` must begin with a fixed word that is not a command, such as "To". */
 void offer_print(FILE *f, const char *command, const char *fmt, ...)

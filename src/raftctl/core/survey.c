@@ -16,7 +16,8 @@ int ctl_parse_node(struct ctl *ctl, const char *text, raft_id *id)
 		               ? CTL_DONE
 		               : ctl_usage_error(ctl, "the ID of the node must be a number above 0",
 		                                 text);
-	if (survey_find_node(cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, GRACE_MS), text, id, &err) != 0)
+	if (survey_find_node(cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, GRACE_MS), text,
+	                     id, &err) != 0)
 		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
 	return CTL_DONE;
 }

@@ -55,7 +55,8 @@ static const char import_details[] =
         "response from a majority in time; 4 permission denied.\n";
 
 static const struct ctl_option export_options[] = {
-        OPTION_FLAG(OPT_PRIVILEGES, "also copy set-user-ID/set-group-ID bits, capabilities and devices"),
+        OPTION_FLAG(OPT_PRIVILEGES,
+                    "also copy set-user-ID/set-group-ID bits, capabilities and devices"),
         CTL_OPTION_AT,
         {0},
 };

@@ -11,6 +11,7 @@
 #include "backup_reader.h"
 #include "copy_files.h"
 #include "run.h"
+#include "../../model/shown.h"
 
 static int list_files(struct ctl *ctl, const char *key, const struct fs_attr *attr)
 {
@@ -34,8 +35,8 @@ static int print_file(struct ctl *ctl, const char *key, const struct fs_attr *at
 	int rc;
 
 	if (!S_ISREG(attr->mode))
-		return ctl_error(ctl, CTL_NO, "%s is a %s. Add --list, or --to DIR",
-		                 key[0] != '\0' ? key : "/", file_type_name(attr->mode));
+		return ctl_error(ctl, CTL_NO, "%s is a %s. Add --list, or --to DIR", shown_key(key),
+		                 file_type_name(attr->mode));
 	rc = cluster_value_get(ctl->cluster, key, &value, &err);
 	if (rc == 0)
 		rc = ctl_print_value(ctl, &value, &err);

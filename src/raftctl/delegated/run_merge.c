@@ -18,8 +18,8 @@ static void offer_undo(struct ctl *ctl, const struct merge_run *r)
 	        SHELL_LINE("raftctl", "undo", shell_number(r->plan.index).text);
 
 	if (r->plan.index != 0 && cluster_ask(ctl->cluster, &find, NULL) == 0)
-		(void)ctl_offer(ctl, CTL_DONE, ctl_on_same_cluster(ctl, undo).text,
-		                "the files were merged. To undo the merge, run");
+		(void)ctl_offer_on_cluster(ctl, CTL_DONE, undo,
+		                           "the files were merged. To undo the merge, run");
 }
 
 static int show_and_confirm(struct ctl *ctl, const struct merge_run *r)

@@ -15,6 +15,7 @@
 #include "../core/offer.h"
 #include "../keys/calls/take_key.h"
 #include "review.h"
+#include "../../model/shown.h"
 
 #define WAIT_S_DEFAULT 600u
 /* The maximum number of names in one printed list. */
@@ -260,7 +261,7 @@ static int take_arguments(struct destroy_command *d, size_t operand)
 	if (rc != 0)
 		return rc;
 	d->f.key = d->key;
-	d->shown = d->key[0] != '\0' ? d->key : "/";
+	d->shown = shown_key(d->key);
 	d->f.is_recursive = ctl_has_option(ctl, OPT_RECURSIVE) || ctl_has_option(ctl, OPT_R);
 	if (operand >= ctl->args.n_operands || ctl->args.operands[operand][0] == '\0')
 		return ctl_usage_error(ctl, "KEY is missing", NULL);

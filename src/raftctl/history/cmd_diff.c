@@ -7,6 +7,7 @@
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
 #include "print.h"
+#include "../../model/shown.h"
 
 #define OBSTACLES_SHOWN_MAX 10u
 
@@ -62,8 +63,7 @@ static void warn_of_obstacle(struct diff *d, const struct history_line *line, co
 	     !access_path_is_below(fs_str_of(line[1].path), fs_str_of(line->path))))
 		obstacle = "create or remove an empty directory";
 	if (obstacle != NULL && d->obstacles++ < OBSTACLES_SHOWN_MAX)
-		ctl_warn(d->ctl, "%s: patch cannot %s", line->path[0] != '\0' ? line->path : "/",
-		         obstacle);
+		ctl_warn(d->ctl, "%s: patch cannot %s", shown_key(line->path), obstacle);
 }
 
 static int print_line(struct diff *d, struct history_line *line)
@@ -118,7 +118,7 @@ static int find_last_change(struct diff *d)
 		return ctl_past_failed(d->ctl, d->key, rc, false);
 	if (rc == 0)
 		return ctl_error(d->ctl, CTL_NO, "%s: the history has no changes for this key",
-		                 d->key[0] != '\0' ? d->key : "/");
+		                 shown_key(d->key));
 	if (d->compared.to != PAST_NOW)
 		(void)snprintf(to, sizeof(to), "%" PRIu64, d->compared.to);
 	ctl_warn(d->ctl,

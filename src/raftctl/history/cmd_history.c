@@ -72,11 +72,10 @@ static int set_dir_mode(struct ctl *ctl, const char *dir, enum past_mode mode)
 	if (change.is_new)
 		ctl_warn(ctl, "%s: created this directory, because it did not exist", dir);
 	else if (mode == PAST_OFF || mode == PAST_METADATA)
-		(void)ctl_offer(
+		(void)ctl_offer_on_cluster(
 		        ctl, CTL_DONE,
-		        ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "history", "forget",
-		                                            "--recursive", shell_key(dir).text))
-		                .text,
+		        SHELL_LINE("raftctl", "history", "forget", "--recursive",
+		                   shell_key(dir).text),
 		        "%s: the existing old versions remain in the history. To delete them", dir);
 	if (mode == PAST_ON || mode == PAST_METADATA)
 		history_warn_if_overruled(ctl->cluster, dir, &ctl->dialog);

@@ -21,13 +21,11 @@ static int confirm_overlap(struct ctl *ctl, const char *key, const struct histor
 		return ctl_past_failed(ctl, key, rc, false);
 	if (rc == 0 || ctl_has_option(ctl, OPT_FORCE))
 		return CTL_DONE;
-	(void)ctl_offer(ctl, CTL_DONE,
-	                ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "undo",
-	                                                    shell_number(command->number).text))
-	                        .text,
-	                "another command changed %s while command %" PRIu64
-	                " was running, and that change would be reverted too. To keep it",
-	                other, command->number);
+	(void)ctl_offer_on_cluster(
+	        ctl, CTL_DONE, SHELL_LINE("raftctl", "undo", shell_number(command->number).text),
+	        "another command changed %s while command %" PRIu64
+	        " was running, and that change would be reverted too. To keep it",
+	        other, command->number);
 	(void)plan_confirm(&plan, &f);
 	return ctl_report(ctl, &f);
 }
@@ -58,9 +56,8 @@ static int find_point_before(struct ctl *ctl, const char *key, const char *text,
 		                   text);
 	else if (status == CTL_DONE &&
 	         (status = ctl_find_point(ctl, OPT_BEFORE, index, point)) == CTL_NO)
-		(void)ctl_offer(
-		        ctl, CTL_NO,
-		        ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "undo", text)).text,
+		(void)ctl_offer_on_cluster(
+		        ctl, CTL_NO, SHELL_LINE("raftctl", "undo", text),
 		        "the state just before command %s is point %s. To undo only this command",
 		        text, index);
 	if (status == CTL_DONE)

@@ -47,11 +47,9 @@ static int list_snapshots(struct ctl *ctl)
 static int explain_failure(struct ctl *ctl, const char *name, int code)
 {
 	if (code == -EEXIST)
-		return ctl_offer(
-		        ctl, CTL_NO,
-		        ctl_on_same_cluster(ctl, SHELL_LINE("raftctl", "snapshot", "delete", name))
-		                .text,
-		        "%s: this snapshot already exists. To delete it", name);
+		return ctl_offer_on_cluster(ctl, CTL_NO,
+		                            SHELL_LINE("raftctl", "snapshot", "delete", name),
+		                            "%s: this snapshot already exists. To delete it", name);
 	if (code == -EUSERS)
 		return ctl_error(
 		        ctl, CTL_NO,

@@ -15,6 +15,7 @@
 #include "keyboard.h"
 #include "restore.h"
 #include "screen.h"
+#include "../../model/shown.h"
 
 /* The terminal rows that the menu needs for its headings, the author, the line "and 9 more", the hints on which keys to
  * press, and the prompt. */
@@ -84,8 +85,8 @@ static void offer_revert(void *restoring, const struct undo_revert *v)
 		                " were not kept either. To see the remaining versions",
 		                v->key, v->point);
 	else
-		(void)ctl_offer(
-		        r->ctl, CTL_DONE, ctl_on_same_cluster(r->ctl, revert).text,
+		(void)ctl_offer_on_cluster(
+		        r->ctl, CTL_DONE, revert,
 		        "a revert also rolls back what other programs wrote%s. To revert "
 		        "to %s%s, and lose all later changes there",
 		        (const char *)others.data,
@@ -317,7 +318,7 @@ static int offer_choice(struct ctl *ctl, struct menu *m, const char *key)
 	int status;
 
 	m->has_asked = m->has_new_choice = false;
-	text_print(stderr, "Recent commands that changed %s:\n", key[0] != '\0' ? key : "/");
+	text_print(stderr, "Recent commands that changed %s:\n", shown_key(key));
 	rows = print_recent(&m->list, m->chosen);
 	(void)fprintf(stderr, "To undo %s[%zu]%s:\n", m->is_job ? "the whole job of " : "",
 	              m->chosen + 1,

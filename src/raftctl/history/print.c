@@ -6,6 +6,7 @@
 #include "../../cluster/dirs.h"
 #include "../core/failed.h"
 #include "../core/json_text.h"
+#include "../../model/shown.h"
 
 int ctl_print_lines(struct ctl *ctl, const struct buf *text, bool escapes)
 {
@@ -37,7 +38,7 @@ int ctl_print_item(struct ctl *ctl, json_t *item, uint64_t number)
 
 json_t *ctl_line_json(const struct history_line *line)
 {
-	const char *key = line->path[0] != '\0' ? line->path : "/";
+	const char *key = shown_key(line->path);
 	json_t *o = json_pack("{s:s}", "action", history_verb_name(line->verb));
 
 	ctl_json_set_bytes(o, "key", key, strlen(key));

@@ -7,6 +7,7 @@
 #include "../../client/uv/local_source.h"
 #include "../core/offer.h"
 #include "screen.h"
+#include "../../model/shown.h"
 
 #define SHOWN_STEPS_MIN 3u
 #define WARNING_ROWS    2u
@@ -27,6 +28,24 @@ static const char *action_of(const struct tree_step *step)
 	return "mtime";
 }
 
+/* Why a key is skipped (undo_skip.why), as a value in the JSON and as text. */
+struct skip_reason {
+	const char *name, *text;
+};
+
+static struct skip_reason reason_of(int why)
+{
+	if (why == 0)
+		return (struct skip_reason){"vanishes",
+		                            "it is owned by a session or has a time to live"};
+	if (why == UNDO_SCRATCH)
+		return (struct skip_reason){"scratch", "it looks like an editor's scratch file. To "
+		                                       "restore it, run undo with its key"};
+	if (why == RFS_EDESTROYED)
+		return (struct skip_reason){"destroyed", "its old contents were destroyed"};
+	return (struct skip_reason){"not_kept", "its old contents were not kept"};
+}
+
 static void print_json(const struct restoring *r)
 {
 	const struct plan_file *f = r->u.plan.files, *end = f + r->u.plan.n;
@@ -42,11 +61,7 @@ static void print_json(const struct restoring *r)
 		(void)json_array_append_new(steps, o);
 	}
 	for (const struct undo_skip *s = r->u.skips; s < r->u.skips + r->u.n_skips; s++) {
-		o = json_pack("{s:s}", "reason",
-		              s->why == 0                ? "vanishes"
-		              : s->why == UNDO_SCRATCH   ? "scratch"
-		              : s->why == RFS_EDESTROYED ? "destroyed"
-		                                         : "not_kept");
+		o = json_pack("{s:s}", "reason", reason_of(s->why).name);
 		ctl_json_set_bytes(o, "key", s->key, strlen(s->key));
 		(void)json_array_append_new(skipped, o);
 	}
@@ -98,10 +113,11 @@ static void print_text(const struct restoring *r)
 	if (n == 0)
 		return;
 	if (r->u.plan.user.is_dry)
-		(void)printf("dry run: %zu step%s, nothing was changed\n", n, n == 1 ? "" : "s");
+		(void)printf("dry run: %s, nothing was changed\n",
+		             text_count(n, "step", "steps").text);
 	else
-		(void)printf("done at index %" PRIu64 ": %zu step%s\n", r->u.plan.index, n,
-		             n == 1 ? "" : "s");
+		(void)printf("done at index %" PRIu64 ": %s\n", r->u.plan.index,
+		             text_count(n, "step", "steps").text);
 }
 
 /* Returns how many of the undo's steps fit on the terminal, below the warnings that are printed before them. */
@@ -127,17 +143,6 @@ static size_t count_fitting_steps(const struct restoring *r)
 
 /* ---- warnings and failures ---- */
 
-static const char *reason_of(int why)
-{
-	if (why == 0)
-		return "it is owned by a session or has a time to live";
-	if (why == UNDO_SCRATCH)
-		return "it looks like an editor's scratch file. To restore it, run undo with its "
-		       "key";
-	return why == RFS_EDESTROYED ? "its old contents were destroyed"
-	                             : "its old contents were not kept";
-}
-
 static void print_skips(const struct restoring *r)
 {
 	const size_t most = r->u.plan.user.is_dry ? SIZE_MAX : PLAN_LINES_MAX;
@@ -147,7 +152,7 @@ static void print_skips(const struct restoring *r)
 	for (const struct undo_skip *s = r->u.skips; s < r->u.skips + r->u.n_skips; s++)
 		if ((!fails || s->why < 0) && n++ < most)
 			ctl_warn(r->ctl, "%s %s: %s", fails ? "cannot restore" : "skipping",
-			         s->key[0] != '\0' ? s->key : "/", reason_of(s->why));
+			         shown_key(s->key), reason_of(s->why).text);
 	if (n > most)
 		ctl_warn(r->ctl, "and %zu more; --dry-run lists all", n - most);
 }
@@ -234,11 +239,9 @@ static int change_files(struct restoring *r)
 
 	if (undo_protect(u) == 0) {
 		if (u->snapshot[0] != '\0')
-			(void)ctl_offer(
+			(void)ctl_offer_on_cluster(
 			        r->ctl, CTL_DONE,
-			        ctl_on_same_cluster(r->ctl, SHELL_LINE("raftctl", "snapshot",
-			                                               "delete", u->snapshot))
-			                .text,
+			        SHELL_LINE("raftctl", "snapshot", "delete", u->snapshot),
 			        "the snapshot %s preserves the current state. To free its space "
 			        "later",
 			        u->snapshot);

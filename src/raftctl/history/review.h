@@ -8,8 +8,8 @@
 
 /* Returns the user of the running command. `progress` is borrowed, and may be NULL. */
 struct plan_user ctl_plan_user(struct ctl *ctl, struct progress *progress);
-bool ctl_is_decided(
-        const struct ctl *ctl); /* whether the command has --yes, --force or --dry-run */
+/* Whether the command has --yes, --force or --dry-run. */
+bool ctl_is_decided(const struct ctl *ctl);
 /* Add the arrays "lost", "locked" and "warnings" to the command's JSON output `o`. */
 void ctl_put_risks(json_t *o, const struct plan *plan);
 /* Returns an array with an object {member: text} for each text of `list`. */

@@ -16,8 +16,10 @@ static int init_run(struct ctl *ctl)
 
 static const struct ctl_option options[] = {
         HOST_SETUP_OPTIONS,
-        OPTION_TEXT(OPT_CLUSTER_NAME, "NAME", "the name of the cluster (default: raftfs- and a random number)"),
-        OPTION_OF(OPERAND_FILE, OPT_RESTORE, "BACKUP", "restore from a backup: a file, a directory, NAME:PATH, or latest"),
+        OPTION_TEXT(OPT_CLUSTER_NAME, "NAME",
+                    "the name of the cluster (default: raftfs- and a random number)"),
+        OPTION_OF(OPERAND_FILE, OPT_RESTORE, "BACKUP",
+                  "restore from a backup: a file, a directory, NAME:PATH, or latest"),
         BACKUP_INPUT_OPTIONS,
         CTL_OPTION_YES,
         {0},

@@ -123,9 +123,11 @@ static int join_run(struct ctl *ctl)
 static const struct ctl_option options[] = {
         HOST_SETUP_OPTIONS,
         OPTION_FLAG(OPT_MOUNT_ONLY, "mount the directory, but run no node"),
-        OPTION_OF(OPERAND_NODE, OPT_REPLACE, "NODE", "first remove this dead node: its id, host name or address"),
+        OPTION_OF(OPERAND_NODE, OPT_REPLACE, "NODE",
+                  "first remove this dead node: its id, host name or address"),
         OPTION_PATH(OPT_TOKEN_FILE, "FILE", "read the token from this file"),
-        OPTION_TIME(OPT_WAIT, "TIME", 1, OPTION_DAY_MS, "how long to wait for a cluster that is not up yet, such as 1h"),
+        OPTION_TIME(OPT_WAIT, "TIME", 1, OPTION_DAY_MS,
+                    "how long to wait for a cluster that is not up yet, such as 1h"),
         CTL_OPTION_YES,
         {0},
 };

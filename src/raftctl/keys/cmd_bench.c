@@ -302,7 +302,8 @@ static int connect_and_measure(struct bench *b)
 
 	create_dir(b);
 	while (b->n_clients < max_u64(b->connections, n_owners))
-		b->clients[b->n_clients++] = client_new(b->ctl->connection->loop, client_get_opts(b->ctl->cluster->client));
+		b->clients[b->n_clients++] = client_new(b->ctl->connection->loop,
+		                                        client_get_opts(b->ctl->cluster->client));
 	status = measure(b);
 	for (uint64_t i = 0; i < b->n_clients; i++)
 		client_close(b->clients[i], on_connection_closed, b);
@@ -320,10 +321,9 @@ static int remove_keys(struct bench *b)
 	rc = cluster_ask(b->ctl->cluster, &op, NULL);
 	if (rc == 0 || rc == -ENOENT || (rc == -EACCES && b->inos[0] == 0)) /* no key was created */
 		return CTL_DONE;
-	return ctl_offer(b->ctl, ctl_exit_of(rc),
-	                 ctl_on_same_cluster(b->ctl, SHELL_LINE("raftctl", "delete", "--recursive", b->dir)).text,
-	                 "cannot remove the keys: %s. If they are still there later, run",
-	                 rfs_strerror(rc));
+	return ctl_offer_on_cluster(
+	        b->ctl, ctl_exit_of(rc), SHELL_LINE("raftctl", "delete", "--recursive", b->dir),
+	        "cannot remove the keys: %s. If they are still there later, run", rfs_strerror(rc));
 }
 
 static int bench_run(struct ctl *ctl)

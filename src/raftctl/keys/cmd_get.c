@@ -48,7 +48,8 @@ static int write_file( const struct cluster_value *v, const char *file,
 
 /* Print a value (with --json, as JSON), or write it to the file that --out names. Only on a
  * terminal, add a newline if the value does not end with one. */
-static int print_value(struct ctl *ctl, const char *key, struct cluster_value *v, struct rfs_err *err)
+static int print_value(struct ctl *ctl, const char *key, struct cluster_value *v,
+                       struct rfs_err *err)
 {
 	const char *file = ctl_args_option(&ctl->args, OPT_OUT);
 	int rc = file != NULL ? write_file( v, file, err) : 0;
@@ -78,7 +79,8 @@ static int print_value(struct ctl *ctl, const char *key, struct cluster_value *v
 /* ---- getval ---- */
 
 /* Print the value of a key on one line, or "None" if `v` is NULL: then there is no such key. */
-static int print_line(struct ctl *ctl, const char *key, struct cluster_value *v, struct rfs_err *err)
+static int print_line(struct ctl *ctl, const char *key, struct cluster_value *v,
+                      struct rfs_err *err)
 {
 	struct buf line = {0};
 	int rc = v != NULL ? cluster_value_load(v, err) : 0;

@@ -60,7 +60,8 @@ static int store_key_again(struct holding *h)
 static void keep_key(struct holding *h)
 {
 	runner_turn(h->ctl->connection, RETRY_MS);
-	if (client_session(h->ctl->cluster->client) == h->session || clock_mono_ms() < h->retry_at_ms)
+	if (client_session(h->ctl->cluster->client) == h->session ||
+	    clock_mono_ms() < h->retry_at_ms)
 		return;
 	if (h->retry_at_ms == 0)
 		(void)ctl_error(h->ctl, CTL_NO,

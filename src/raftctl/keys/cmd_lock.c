@@ -160,7 +160,13 @@ static int print_mistake(const struct ctl *ctl, enum ctl_mistake mistake, enum o
 static const struct ctl_subcommand rows[] = {
         {"list", list_locks, 0, 1, .kinds = {OPERAND_KEY}},
         {"break", break_locks, 1, 1, {OPERAND_KEY}, .too_few = "lock break: missing KEY"},
-        {"run", lock_run_program, 0, 1, {OPERAND_KEY}, .owns_all_options = true, .takes_program = true},
+        {"run",
+         lock_run_program,
+         0,
+         1,
+         {OPERAND_KEY},
+         .owns_all_options = true,
+         .takes_program = true},
         {0},
 };
 

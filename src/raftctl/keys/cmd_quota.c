@@ -60,7 +60,8 @@ static int list_quotas(struct ctl *ctl)
 	struct fs_quota *all = NULL, q;
 	size_t n = 0, cap = 0;
 	struct reader r;
-	const int rc = cluster_ask_data(ctl->cluster, &(struct fs_op){.kind = FS_OP_QUOTA_LIST}, &r);
+	const int rc =
+	        cluster_ask_data(ctl->cluster, &(struct fs_op){.kind = FS_OP_QUOTA_LIST}, &r);
 	json_t *list;
 
 	if (rc != 0)
@@ -88,7 +89,8 @@ static int list_quotas(struct ctl *ctl)
 static int find_quota(struct ctl *ctl, const char *key, struct fs_quota *q)
 {
 	struct reader r;
-	const int rc = cluster_ask_data(ctl->cluster, &(struct fs_op){.kind = FS_OP_QUOTA_LIST}, &r);
+	const int rc =
+	        cluster_ask_data(ctl->cluster, &(struct fs_op){.kind = FS_OP_QUOTA_LIST}, &r);
 
 	while (fs_quota_next(&r, q))
 		if (fs_str_cmp(q->path, fs_str_of(key + (key[0] == '/'))) == 0)
@@ -197,7 +199,8 @@ enum action { GET, SET, REMOVE };
 
 static int run_on_key(struct ctl *ctl)
 {
-	static int (*const actions[])(struct ctl *ctl, const char *key) = {[GET] = show_quota, [SET] = set_quota, [REMOVE] = remove_quota};
+	static int (*const actions[])(struct ctl * ctl, const char *key) = {
+	        [GET] = show_quota, [SET] = set_quota, [REMOVE] = remove_quota};
 	const char *key = ctl->args.operands[1];
 	const int status = ctl_take_key(ctl, &key, CTL_KEY_EXISTING);
 
@@ -209,7 +212,14 @@ static int run_on_key(struct ctl *ctl)
 static const struct ctl_subcommand rows[] = {
         {"list", list_quotas, .operands_max = 0},
         {"get", run_on_key, 1, 1, {OPERAND_KEY}, .variant = GET, .too_few = "missing KEY"},
-        {"set", run_on_key, 1, 1, {OPERAND_KEY}, .variant = SET, .too_few = "missing KEY", .options = CTL_OPTION_LIST(OPT_BYTES, OPT_INODES)},
+        {"set",
+         run_on_key,
+         1,
+         1,
+         {OPERAND_KEY},
+         .variant = SET,
+         .too_few = "missing KEY",
+         .options = CTL_OPTION_LIST(OPT_BYTES, OPT_INODES)},
         {"remove", run_on_key, 1, 1, {OPERAND_KEY}, .variant = REMOVE, .too_few = "missing KEY"},
         {0},
 };

@@ -83,8 +83,9 @@ static int set_run(struct ctl *ctl)
 	else if (strcmp(value, "-") == 0)
 		rc = cluster_value_store_fd(ctl->cluster, &put, STDIN_FILENO, &result, &err);
 	else
-		rc = cluster_change(ctl->cluster, cluster_put_op(key, &put.modes, value, strlen(value)), &only_if,
-		                &result);
+		rc = cluster_change(ctl->cluster,
+		                    cluster_put_op(key, &put.modes, value, strlen(value)), &only_if,
+		                    &result);
 	if (err.code != 0)
 		return ctl_error(ctl, CTL_NO, "%s: %s", key, err.msg);
 	return ctl_finish_change(ctl, key, rc, &result, &only_if);

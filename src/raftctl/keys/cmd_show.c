@@ -193,7 +193,8 @@ static int finish_value(struct listing *l, struct cluster_call *call, const stru
 		print_key(l, k->name, "type", type, strlen(type));
 		return 0;
 	}
-	rc = S_ISREG(k->attr.mode) && is_too_long(k) ? -EAGAIN : cluster_wait(l->ctl->cluster, call);
+	rc = S_ISREG(k->attr.mode) && is_too_long(k) ? -EAGAIN
+	                                             : cluster_wait(l->ctl->cluster, call);
 	if (rc == 0 && S_ISLNK(k->attr.mode)) {
 		print_key(l, k->name, "target", call->data.data, call->data.len);
 		return 0;
@@ -280,7 +281,8 @@ static int list_and_print(struct listing *l)
 		return ctl_error(l->ctl, CTL_NO, "show: %s", err.msg);
 	if (rc != 0)
 		return ctl_failed(l->ctl, l->prefix[0] != '\0' ? l->prefix : "show", rc, false);
-	(void)own_rights_report_gaps(l->ctl->cluster, &l->rights, l->prefix, l->ctl->args.command->name, &l->ctl->dialog);
+	(void)own_rights_report_gaps(l->ctl->cluster, &l->rights, l->prefix,
+	                             l->ctl->args.command->name, &l->ctl->dialog);
 	return l->unkept == 0 ? CTL_DONE : CTL_NO;
 }
 

@@ -206,7 +206,8 @@ w->status = ctl_report(w->ctl, &f);
 		if (before->len > 0 && w->exec.command != NULL)
 			watch_exec_add_unknown(&w->exec);
 		if (w->status == CTL_DONE)
-			(void)own_rights_report_gaps(w->ctl->cluster, r, w->prefix.p, w->ctl->args.command->name, &w->ctl->dialog);
+			(void)own_rights_report_gaps(w->ctl->cluster, r, w->prefix.p,
+			                             w->ctl->args.command->name, &w->ctl->dialog);
 	}
 	buf_free(&w->rights.readable);
 	w->rights.readable = now;
@@ -256,8 +257,9 @@ static int watch_changes(struct ctl *ctl, struct watching *w)
 	const struct client_watch_opts silent = {.prefix = FS_STR(".raft/none"),
 	                                         .with_silent = true};
 	struct client_watch *rights =
-	        cluster_is_limited(ctl->cluster) ? client_watch(ctl->cluster->client, &silent, on_rights_events, w)
-	                            : NULL;
+	        cluster_is_limited(ctl->cluster)
+	                ? client_watch(ctl->cluster->client, &silent, on_rights_events, w)
+	                : NULL;
 	struct client_info info;
 
 	do {
@@ -280,8 +282,9 @@ static int watch_changes(struct ctl *ctl, struct watching *w)
 	return ctl_error(ctl, CTL_NO_ANSWER,
 	                 "no node responded within %g s%s%s%s\n'raftctl status' shows which "
 	                 "nodes are up.",
-	                 (double)ctl->cluster->timeout_ms / 1000, info.last_error[0] != '\0' ? " (" : "",
-	                 info.last_error, info.last_error[0] != '\0' ? ")" : "");
+	                 (double)ctl->cluster->timeout_ms / 1000,
+	                 info.last_error[0] != '\0' ? " (" : "", info.last_error,
+	                 info.last_error[0] != '\0' ? ")" : "");
 }
 
 static int open_state(struct watching *w)

@@ -45,7 +45,8 @@ static bool is_ready(struct ctl *ask, const struct local_choice *choice, size_t 
 }
 
 /* Print the last log lines of the nodes that do not answer. */
-static void show_logs(const struct local_cluster *c, const struct local_choice *choice, const bool *up)
+static void show_logs(const struct local_cluster *c, const struct local_choice *choice,
+                      const bool *up)
 {
 	char path[CLUSTER_PATH_MAX], text[TAIL_BYTES + 1];
 
@@ -88,7 +89,8 @@ static int wait_ready(const struct local_cluster *c, const struct local_choice *
 	if (ask == NULL)
 		return CTL_NO;
 	while (!(ready = is_ready(ask, choice, c->cfg.n_nodes, leader, up)) &&
-	       !has_child_ended(started, n_started) && cluster_await_event(ask->cluster, PAUSE_MS, give_up_ms))
+	       !has_child_ended(started, n_started) &&
+	       cluster_await_event(ask->cluster, PAUSE_MS, give_up_ms))
 		continue;
 	ctl_free_second(c->ctl, ask);
 	if (ready)
@@ -103,7 +105,8 @@ static int wait_ready(const struct local_cluster *c, const struct local_choice *
 
 /* ---- which nodes ---- */
 
-static int restart_changed(struct start *s, const struct config_node *node, const char *changed, bool is_shared)
+static int restart_changed(struct start *s, const struct config_node *node, const char *changed,
+                           bool is_shared)
 {
 	const struct local_choice one = {.nodes = {node}, .n = 1};
 	struct survey_leader leader;

@@ -118,13 +118,19 @@ enum action { START, STOP, RESTART, STATUS };
 static int run_action(struct ctl *ctl)
 {
 	static int (*const actions[])(const struct local_cluster *c) = {
-	        [START] = local_start, [STOP] = stop_cluster, [RESTART] = restart_node, [STATUS] = show_cluster_status};
+	        [START] = local_start,
+	        [STOP] = stop_cluster,
+	        [RESTART] = restart_node,
+	        [STATUS] = show_cluster_status};
 	const struct ctl_subcommand *sub = ctl_find_subcommand(&ctl->args);
 	struct local_cluster c = {.ctl = ctl};
 	struct rfs_err err = {0};
 
 	if (ctl->args.target.n_endpoints > 0)
-		return ctl_error(ctl, CTL_USAGE, "cluster %s: needs a cluster file (--cluster FILE), not --endpoint", sub->name);
+		return ctl_error(
+		        ctl, CTL_USAGE,
+		        "cluster %s: needs a cluster file (--cluster FILE), not --endpoint",
+		        sub->name);
 	if (local_load(&c, ctl->args.target.file, &err) != 0)
 		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
 	return actions[sub->variant](&c);
@@ -136,8 +142,11 @@ static int print_mistake(const struct ctl *ctl, enum ctl_mistake mistake, enum o
 
 	(void)option;
 	if (mistake == CTL_WRONG_COUNT)
-		return ctl_error(ctl, CTL_USAGE, "cluster %s: unexpected argument '%s'", words[0], words[1]);
-	return ctl_error(ctl, CTL_USAGE, "cluster %s: unknown subcommand. Use start, stop, restart ID or status", words[0]);
+		return ctl_error(ctl, CTL_USAGE, "cluster %s: unexpected argument '%s'", words[0],
+		                 words[1]);
+	return ctl_error(ctl, CTL_USAGE,
+	                 "cluster %s: unknown subcommand. Use start, stop, restart ID or status",
+	                 words[0]);
 }
 
 static const struct ctl_subcommand rows[] = {

@@ -189,9 +189,10 @@ static int write_key(const struct demo *d, const char *key, const char *value)
 	FILE *f;
 
 	if (!d->mounted)
-		return cluster_change(d->client->cluster,
-		                  cluster_put_op(key, &(struct cluster_modes){0}, value, strlen(value)),
-		                  NULL, NULL);
+		return cluster_change(
+		        d->client->cluster,
+		        cluster_put_op(key, &(struct cluster_modes){0}, value, strlen(value)), NULL,
+		        NULL);
 	(void)snprintf(path, sizeof(path), "%s/%s", d->mount, key);
 	f = fopen(path, "we");
 	if (f == NULL)
@@ -204,8 +205,8 @@ static bool has_value(const struct demo *d, const char *key, const char *value)
 {
 	struct rfs_err err = {0};
 	struct cluster_value v;
-	bool has = cluster_value_get(d->client->cluster, key, &v, &err) == 0 && v.data.len == strlen(value) &&
-	           memcmp(v.data.data, value, v.data.len) == 0;
+	bool has = cluster_value_get(d->client->cluster, key, &v, &err) == 0 &&
+	           v.data.len == strlen(value) && memcmp(v.data.data, value, v.data.len) == 0;
 
 	cluster_value_free(&v);
 	return has;

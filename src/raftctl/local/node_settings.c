@@ -82,7 +82,8 @@ void settings_record(const struct local_cluster *c, raft_id id)
 /* Whether a line of put_settings() has a setting that must be the same on all nodes. */
 static bool is_shared_setting(const char *line)
 {
-	return text_has_prefix(line, "cluster.name =") || text_has_prefix(line, "tls.mode =") || text_has_prefix(line, "node.address =");
+	return text_has_prefix(line, "cluster.name =") || text_has_prefix(line, "tls.mode =") ||
+	       text_has_prefix(line, "node.address =");
 }
 
 bool settings_changed(const struct local_cluster *c, raft_id id, struct buf *changed)
@@ -100,7 +101,8 @@ bool settings_changed(const struct local_cluster *c, raft_id id, struct buf *cha
 	for (line = (char *)now.data; (end = strchr(line + 1, '\n')) != NULL; line = end) {
 		if (memmem(was, strlen(was), line, (size_t)(end + 1 - line)) != NULL)
 			continue;
-		buf_printf(changed, "%s%.*s", changed->len > 0 ? ", " : "", (int)(end - line - 1), line + 1);
+		buf_printf(changed, "%s%.*s", changed->len > 0 ? ", " : "", (int)(end - line - 1),
+		           line + 1);
 		has_shared |= is_shared_setting(line + 1);
 	}
 	buf_free(&now);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include "../core/offer.h"
 #include "../history/review.h"
+#include "../../model/shown.h"
 
 static void describe_access(const struct merge_access *a, struct text_list *list)
 {
@@ -40,7 +41,7 @@ static void list_files(const struct merge *m, struct text_list *copied, struct t
 		const struct tree_name *name = step->name;
 
 		if (step->wanted != NULL)
-			text_list_add(copied, "%s", step->key[0] != '\0' ? step->key : "/");
+			text_list_add(copied, "%s", shown_key(step->key));
 		else if (name->match != NULL)
 			text_list_add(copied, "%s", name->match->key);
 		if (step->wanted == NULL && trees_find_rival(name) == NULL)
@@ -110,8 +111,8 @@ static void offer_erasure(const struct ctl *ctl, struct shell_line command,
 		struct shell_line line = command;
 
 		SHELL_ADD(&line, shell_key(keys->at[i]).text);
-		(void)ctl_offer(
-		        ctl, CTL_DONE, ctl_on_same_cluster(ctl, line).text,
+		(void)ctl_offer_on_cluster(
+		        ctl, CTL_DONE, line,
 		        "old contents of %s were erased in the cluster where the backup was made. "
 		        "To erase them in this cluster too, run this after the merge",
 		        keys->at[i]);
@@ -131,14 +132,12 @@ void merge_print_offers(const struct merge *m, const struct ctl *ctl)
 		const char *name = m->access[i].name.p;
 
 		if (m->access[i].kind == MERGE_DOUBTFUL_CERT)
-			(void)ctl_offer(ctl, CTL_DONE,
-			                ctl_on_same_cluster(
-			                        ctl, SHELL_LINE("raftctl", "cert", "revoke", name))
-			                        .text,
-			                "the certificate %s is missing from the backup. Either it "
-			                "was issued after the split, or the cluster that the "
-			                "backup came from revoked it. If it was revoked there, "
-			                "revoke it in this cluster too",
-			                name);
+			(void)ctl_offer_on_cluster(
+			        ctl, CTL_DONE, SHELL_LINE("raftctl", "cert", "revoke", name),
+			        "the certificate %s is missing from the backup. Either it "
+			        "was issued after the split, or the cluster that the "
+			        "backup came from revoked it. If it was revoked there, "
+			        "revoke it in this cluster too",
+			        name);
 	}
 }

@@ -184,8 +184,8 @@ bool monitor_work(struct monitor *m)
 	}
 	if (m->asked == NULL && now - m->asked_ms >= PERIOD_MS) {
 		m->asked_ms = now;
-		m->asked = survey_start(m->ctl->cluster->client, m->ctl->cluster->nodes, m->ctl->cluster->n_nodes, ANSWER_MS,
-		                        GRACE_MS, NULL, NULL);
+		m->asked = survey_start(m->ctl->cluster->client, m->ctl->cluster->nodes,
+		                        m->ctl->cluster->n_nodes, ANSWER_MS, GRACE_MS, NULL, NULL);
 	}
 	return false;
 }

@@ -217,8 +217,8 @@ static void send_request(struct screen *sc, enum wire_admin_kind kind)
 		                  suspends ? "asking node %" PRIu64 " to suspend"
 		                           : "transferring the leadership to node %" PRIu64,
 		                  sc->chosen);
-		client_admin(m->ctl->cluster->client, suspends ? &m->nodes[i]->at : NULL, &what, ADMIN_MS,
-		             on_admin, sc->m);
+		client_admin(m->ctl->cluster->client, suspends ? &m->nodes[i]->at : NULL, &what,
+		             ADMIN_MS, on_admin, sc->m);
 	}
 }
 

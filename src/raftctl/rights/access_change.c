@@ -16,6 +16,7 @@
 #include "../../cluster/dirs.h"
 #include "../keys/calls/take_key.h"
 #include "access_priv.h"
+#include "../../model/shown.h"
 
 /* When asking all nodes for their status: how long to wait for the others after the first has responded. */
 #define SURVEY_GRACE_MS 2000u
@@ -203,7 +204,7 @@ static int make_change(struct rights *r, struct change *c)
 		status = check_nodes_require_tls(r);
 	if (status != CTL_DONE)
 		return status;
-	op.access.path = fs_str_of(c->path[0] != '\0' ? c->path : "/");
+	op.access.path = fs_str_of(shown_key(c->path));
 	if (ctl_has_option(ctl, OPT_RECURSIVE))
 		op.flags |= FS_F_RECURSIVE;
 	c->was_missing = is_missing(ctl, c->path);

@@ -221,11 +221,9 @@ static int remove_run(struct rights *r)
 		access_change_put(&changes,
 		                  &(struct access_change){ACCESS_FORGET, {.id = group.id}});
 	else if (is_whole)
-		status = ctl_offer(
+		status = ctl_offer_on_cluster(
 		        r->ctl, CTL_NO,
-		        ctl_on_same_cluster(r->ctl, SHELL_LINE("raftctl", "access", "revoke",
-		                                               "--recursive", group.name, "/"))
-		                .text,
+		        SHELL_LINE("raftctl", "access", "revoke", "--recursive", group.name, "/"),
 		        "the group %s has no members. To remove the rules for this name",
 		        group.name);
 	if (is_whole && rights_token_names_group(r, group.name))

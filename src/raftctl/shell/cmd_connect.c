@@ -59,7 +59,8 @@ static int request_status(struct ctl *ctl, struct config_node *at, struct wire_s
 	rc = ctl_open(trial, err);
 	if (rc == 0) {
 		s = cluster_survey_start(trial->cluster, given_ms != 0 ? given_ms : CONNECT_MS, 0);
-		while (!s->nodes[0].done && cluster_await_event(trial->cluster, CONNECT_MS, CLUSTER_NO_DEADLINE))
+		while (!s->nodes[0].done &&
+		       cluster_await_event(trial->cluster, CONNECT_MS, CLUSTER_NO_DEADLINE))
 			continue;
 		if (!s->nodes[0].done)
 			(void)rfs_err_set(&s->nodes[0].err, -EINTR, "%s: interrupted", text);

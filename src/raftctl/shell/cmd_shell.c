@@ -27,7 +27,8 @@ static void copy_known_nodes(struct ctl *ctl, const struct client_info *info)
 
 static bool is_known_node(const struct ctl *ctl, const struct config_node *at)
 {
-	for (const struct config_node *n = ctl->cluster->nodes; n < ctl->cluster->nodes + ctl->cluster->n_nodes; n++)
+	for (const struct config_node *n = ctl->cluster->nodes;
+	     n < ctl->cluster->nodes + ctl->cluster->n_nodes; n++)
 		if (config_same_address(n, at))
 			return true;
 	return false;
@@ -138,7 +139,8 @@ static int run_args(struct shell *sh, struct ctl_args *args)
 	args->json = args->json || sh->base.json;
 	if (args->target.timeout_ms == 0)
 		args->target.timeout_ms = sh->base.target.timeout_ms;
-	if (args->target.tls.ca == NULL && args->target.tls.cert == NULL && args->target.tls.key == NULL)
+	if (args->target.tls.ca == NULL && args->target.tls.cert == NULL &&
+	    args->target.tls.key == NULL)
 		args->target.tls = sh->base.target.tls;
 	if (args->target.file != NULL || args->target.n_endpoints > 0)
 		return run_on_other_cluster(ctl, args);

@@ -7,6 +7,7 @@
 #include "../core/offer.h"
 #include "../keys/calls/take_key.h"
 #include "rollout.h"
+#include "../../model/shown.h"
 
 enum verb { STATUS, WAIT, RETRY, URGENT, FORGET };
 
@@ -78,7 +79,7 @@ static int give_order(struct ctl *ctl, const struct sync_summary *s, enum sync_o
 		text_print(stdout,
 		           "The request was recorded. It takes effect when a host starts to sync "
 		           "%s.\n",
-		           s->key[0] != '\0' ? s->key : "/");
+		           shown_key(s->key));
 	else if (s->state == SYNC_STATE_DONE && sync_count_hosts(s, SYNC_HOST_FAILED) == 0)
 		(void)puts("All running hosts already have the newest version, so they will only "
 		           "verify their files.\n"

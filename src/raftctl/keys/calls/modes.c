@@ -97,6 +97,7 @@ int ctl_modes_take(const struct ctl *ctl, struct cluster_modes *m)
 int ctl_modes_fit_version(struct ctl *ctl, const char *key, struct cluster_modes *m)
 {
 	const uint32_t masked = m->new_file & ~m->more.umask;
+	struct failure f = {0};
 	int rc = 0;
 
 	/* The client learns the cluster's protocol version from any reply. So send a cheap request: FS_OP_RENEW reads
@@ -109,13 +110,15 @@ int ctl_modes_fit_version(struct ctl *ctl, const char *key, struct cluster_modes
 		return CTL_DONE;
 	/* Protocol versions before FEATURE_MODES cannot carry --mode and --owner. They cannot carry the mode 0000
 	 * either, because the nodes interpret 0 as the default, 0644. */
-	if (m->more.valid != 0 || masked == 0)
-		return ctl_old_protocol(
-		        ctl,
+	if (m->more.valid != 0 || masked == 0) {
+		(void)old_protocol_fail(
+		        ctl->cluster, &f,
 		        "%s: nothing was stored: %s protocol version %u, but the cluster uses an "
 		        "older one",
 		        key, masked == 0 ? "this umask needs" : "--mode and --owner need",
 		        FEATURE_MODES);
+		return ctl_report(ctl, &f);
+	}
 	*m = (struct cluster_modes){.new_file = masked};
 	return CTL_DONE;
 }

@@ -52,21 +52,13 @@ void ctl_set_point_key(const char *key, bool is_prefix)
 	wanted.is_prefix = is_prefix;
 }
 
-int ctl_take_moment(const struct ctl *ctl, enum option_id option, const char *text,
-                    struct cluster_moment *m)
-{
-	*m = (struct cluster_moment){
-	        .text = text, .key = wanted.key, .is_prefix = wanted.is_prefix};
-	return ctl_parse_when(ctl, option, text, &m->when);
-}
-
 int ctl_find_point(struct ctl *ctl, enum option_id option, const char *text, uint64_t *point)
 {
-	struct cluster_moment m;
+	struct cluster_moment m = {.text = text, .key = wanted.key, .is_prefix = wanted.is_prefix};
 	struct failure f = {0};
 
 	*point = PAST_NOW;
-	if (ctl_take_moment(ctl, option, text, &m) != CTL_DONE)
+	if (ctl_parse_when(ctl, option, text, &m.when) != CTL_DONE)
 		return CTL_USAGE;
 	(void)cluster_find_point(ctl->cluster, &m, point, &ctl->dialog, &f);
 	return ctl_report(ctl, &f);

@@ -18,10 +18,7 @@ int ctl_parse_when(const struct ctl *ctl, enum option_id option, const char *tex
 /* Remember which key the command works on, so that ctl_find_point() can look for that key's versions. `key` has no
  * leading slash. ctl_take_key() calls this. */
 void ctl_set_point_key(const char *key, bool is_prefix);
-/* Like ctl_parse_when(), for the key from ctl_set_point_key(). */
-int ctl_take_moment(const struct ctl *ctl, enum option_id option, const char *text,
-                    struct cluster_moment *m);
-/* ctl_take_moment() and cluster_find_point(). Returns an exit code. */
+/* ctl_parse_when() and cluster_find_point(), for the key from ctl_set_point_key(). Returns an exit code. */
 int ctl_find_point(struct ctl *ctl, enum option_id option, const char *text, uint64_t *point);
 /* Set ctl->cluster->at from the option --at, if it is given. Returns an exit code. */
 int ctl_take_at(struct ctl *ctl);

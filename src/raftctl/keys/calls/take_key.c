@@ -10,6 +10,7 @@
 #include "../../../cluster/dirs.h"
 #include "../../../cluster/local/mount_path.h"
 #include "point.h"
+#include "../../../model/shown.h"
 
 /* The timeout for the checks of a key prefix. It is short, because a watch must start even if the cluster has no
  * majority. */
@@ -185,7 +186,7 @@ static int take_path(struct ctl *ctl, struct mount_path *p, const char **text, e
 		ctl_warn(ctl,
 		         "%s exists as a key, so the command uses that key. For the file at this "
 		         "path, use %s",
-		         *text, p->key[0] != '\0' ? p->key : "/");
+		         *text, shown_key(p->key));
 	if (spelled == 0)
 		return CTL_DONE;
 	if (err.code != 0)

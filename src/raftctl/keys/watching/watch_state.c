@@ -53,7 +53,8 @@ static int read_state(const struct ctl *ctl, const char *path, json_t **json, st
 static json_t *describe_watch(struct ctl *ctl, struct fs_str prefix)
 {
 	const struct survey_node *nodes[SURVEY_NODES_MAX];
-	size_t n = survey_sort_nodes(cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, GRACE_MS), nodes);
+	size_t n = survey_sort_nodes(
+	        cluster_survey(ctl->cluster, ctl->cluster->timeout_ms, GRACE_MS), nodes);
 	json_t *ids = json_object(), *json;
 	struct buf text = {0};
 
@@ -91,7 +92,8 @@ static bool is_same_watch(const json_t *a, const json_t *b)
 static int find_end(struct ctl *ctl, struct watch_pos *end)
 {
 	struct fs_result result;
-	int rc = cluster_ask(ctl->cluster, &(struct fs_op){.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO}, &result);
+	int rc = cluster_ask(ctl->cluster,
+	                     &(struct fs_op){.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO}, &result);
 
 	*end = (struct watch_pos){.index = result.index + 1};
 	return rc == 0 ? CTL_DONE : ctl_failed(ctl, "watch", rc, false);
