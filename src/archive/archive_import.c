@@ -9,15 +9,15 @@
 #include <unistd.h>
 #include <utlist.h>
 #include "../base/check.h"
+#include "../base/mem.h"
+#include "../cluster/dirs.h"
+#include "../cluster/local/value.h"
 #include "../cluster/protocol.h"
+#include "../cluster/staging.h"
+#include "../cluster/xattrs.h"
 #include "../model/acl.h"
 #include "../model/etcd.h"
 #include "../model/file_step.h"
-#include "../base/mem.h"
-#include "../cluster/dirs.h"
-#include "../cluster/staging.h"
-#include "../cluster/local/value.h"
-#include "../cluster/xattrs.h"
 
 /* A file that is stored after all others: see enum archive_key_kind. */
 struct postponed {

@@ -11,9 +11,9 @@
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
-#include "../model/acl.h"
 #include "../base/mem.h"
 #include "../cluster/local/value.h"
+#include "../model/acl.h"
 
 static const char *name_of(struct archive_entry *e)
 {

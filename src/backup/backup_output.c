@@ -10,8 +10,8 @@
 #include "../base/fsdir.h"
 #include "../base/mem.h"
 #include "../base/minmax.h"
-#include "../wire/codec.h"
 #include "../model/shown.h"
+#include "../wire/codec.h"
 #include "age.h"
 #include "backup_dir.h"
 

@@ -3,11 +3,11 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include "../datadir/stopped_backup.h"
 #include "../base/check.h"
 #include "../base/process/interrupts.h"
 #include "../base/text.h"
 #include "../cluster/nodes.h"
+#include "../datadir/stopped_backup.h"
 #include "../roster/roster.h"
 
 #define SURVEY_GRACE_MS 1000u

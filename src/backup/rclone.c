@@ -15,8 +15,8 @@
 #include "../base/clock.h"
 #include "../base/mem.h"
 #include "../base/minmax.h"
-#include "../base/process/subprocess.h"
 #include "../base/process/interrupts.h"
+#include "../base/process/subprocess.h"
 #include "../base/text.h"
 
 /* rclone is considered to hang if it prints nothing for this many times its own timeout. One timeout is not enough,

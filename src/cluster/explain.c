@@ -8,9 +8,9 @@
 #include <sys/stat.h>
 #include "../base/sentence.h"
 #include "../model/key_table.h"
+#include "../model/shown.h"
 #include "dirs.h"
 #include "old_protocol.h"
-#include "../model/shown.h"
 
 /* ---- refusals ---- */
 

@@ -8,8 +8,8 @@
 #include "../cluster/dirs.h"
 #include "../cluster/explain.h"
 #include "../cluster/own_rights.h"
-#include "../plan/plan.h"
 #include "../model/shown.h"
+#include "../plan/plan.h"
 
 const struct access_dir *history_find_off_dir(const struct access_table *t, const char *key)
 {

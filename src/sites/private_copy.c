@@ -13,9 +13,8 @@
 #include "../base/clock.h"
 #include "../base/network/listen.h"
 #include "../base/process/subprocess.h"
-
-#include "../host/state/host.h"
 #include "../host/programs/host_options.h"
+#include "../host/state/host.h"
 #include "../model/shown.h"
 #include "../process/process.h"
 

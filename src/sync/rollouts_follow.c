@@ -1,7 +1,6 @@
 /* Waits for rollouts to finish. This code polls, so an outage or a change of leader needs no special handling. */
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 #include "../base/mem.h"
 #include "../base/minmax.h"
 #include "rollouts.h"

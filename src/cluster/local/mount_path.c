@@ -9,11 +9,11 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 #include <jansson.h>
+#include "../../base/process/probe.h"
 #include "../../model/key_table.h"
 #include "../../model/mount_xattr.h"
-#include "../../base/process/probe.h"
-#include "../dirs.h"
 #include "../../model/shown.h"
+#include "../dirs.h"
 
 #define LINKS_MAX 40 /* the most symbolic links in a path, as in Linux */
 

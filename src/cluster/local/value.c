@@ -4,7 +4,6 @@
 #include "value.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -12,7 +11,6 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/files.h"
-#include "../../base/mem.h"
 #include "../../base/minmax.h"
 #include "../../model/modes.h"
 #include "../dirs.h"

@@ -8,11 +8,11 @@
 #include <unistd.h>
 #include "../../base/process/subprocess.h"
 #include "../../base/text.h"
-#include "../../sync/version.h"
 #include "../../cluster/dirs.h"
 #include "../../cluster/local/value.h"
 #include "../../cluster/xattrs.h"
 #include "../../model/shown.h"
+#include "../../sync/version.h"
 
 /* git's hash of an empty file. patch(1) needs this hash to create or remove an empty file. */
 #define EMPTY_HASH "e69de29"

@@ -1,8 +1,8 @@
 /* Plans an undo or revert, and checks that it may be sent: the user must have write access, and no later change may be
  * lost. */
 #include <errno.h>
-#include "undo_priv.h"
 #include "../../model/shown.h"
+#include "undo_priv.h"
 
 int undo_fail_changed(struct undo *u, const char *key)
 {

@@ -10,8 +10,8 @@
 #include "../../base/mem.h"
 #include "../../cluster/pipeline.h"
 #include "../../model/key_table.h"
-#include "undo_priv.h"
 #include "../../model/shown.h"
+#include "undo_priv.h"
 
 /* ---- changes of other commands ---- */
 

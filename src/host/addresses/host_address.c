@@ -4,13 +4,12 @@
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
-#include "../../base/network/listen.h"
 #include "../../base/log.h"
+#include "../../base/network/listen.h"
+#include "../../cluster/local/node_at.h"
 #include "../../config/address_options.h"
 #include "../../config/page_address.h"
 #include "../../tls/host_files.h"
-#include "../../cluster/local/node_at.h"
-
 #include "host_nat.h"
 
 #define HOST_ADDRESS_MAX 128u /* what a configuration in the log can store */

@@ -9,8 +9,8 @@
 #include "../../base/mem.h"
 #include "../../datadir/lock.h"
 #include "../../status/facts.h"
-#include "../state/host_cluster.h"
 #include "../programs/host_runner.h"
+#include "../state/host_cluster.h"
 
 #define SYSTEMD_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "../../backup/backup_remote.h"
 #include "../../base/clock.h"
 #include "../../base/mem.h"
-#include "../../backup/backup_remote.h"
 #include "host_backup_checks.h"
 
 static struct rclone rclone_for(const struct host *h, const struct backup_target *to)

@@ -9,18 +9,18 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "../../base/clock.h"
-#include "../../base/fsdir.h"
-#include "../../datadir/paths.h"
-#include "../../datadir/lock.h"
-#include "../../model/shown.h"
 #include "../../backup/backup_order.h"
 #include "../../backup/backup_source.h"
+#include "../../base/clock.h"
+#include "../../base/fsdir.h"
+#include "../../datadir/lock.h"
+#include "../../datadir/paths.h"
+#include "../../model/shown.h"
+#include "../addresses/host_clone.h"
+#include "../state/host_cluster.h"
 #include "host_backup_copy.h"
 #include "host_backup_files.h"
 #include "host_backup_policy.h"
-#include "../addresses/host_clone.h"
-#include "../state/host_cluster.h"
 
 #define SURVEY_MS 1000u
 

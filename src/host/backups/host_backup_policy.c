@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "../../model/features.h"
 #include "../../cluster/cluster.h"
+#include "../../model/features.h"
 #include "../state/host_cluster.h"
 
 #define REFRESH_MS 2000u

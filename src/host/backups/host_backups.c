@@ -6,15 +6,15 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include "../../backup/kept_backups.h"
 #include "../../base/clock.h"
 #include "../../base/shell_line.h"
-#include "../../backup/kept_backups.h"
+#include "../programs/host_options.h"
+#include "../programs/host_runner.h"
 #include "host_backup_checks.h"
 #include "host_backup_copy.h"
 #include "host_backup_files.h"
 #include "host_backup_policy.h"
-#include "../programs/host_options.h"
-#include "../programs/host_runner.h"
 
 #define KEY_SHOWN_BYTES 100u
 

@@ -9,10 +9,10 @@
 
 #include <unistd.h>
 #include "../../base/clock.h"
-#include "host_lost_settings.h"
-#include "host_options.h"
 #include "../state/host_offer.h"
 #include "../state/host_origin.h"
+#include "host_lost_settings.h"
+#include "host_options.h"
 #include "host_runner.h"
 
 #define PROBE_WAIT_MS  5000u

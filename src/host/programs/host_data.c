@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "../../base/fsdir.h"
 #include "../../backup/backup_plan.h"
+#include "../../base/fsdir.h"
 #include "../addresses/host_address.h"
-#include "../state/host_mount_point.h"
 #include "../addresses/host_page.h"
+#include "../state/host_mount_point.h"
 
 /* ---- the user who runs the node ---- */
 

@@ -9,8 +9,8 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "../../base/shell_line.h"
 #include "../../backup/backup_plan.h"
+#include "../../base/shell_line.h"
 #include "../../tls/host_files.h"
 #include "../../tls/issue.h"
 #include "host_options.h"

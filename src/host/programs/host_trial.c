@@ -8,8 +8,8 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
-#include "../../base/shell_line.h"
 #include "../../base/process/subprocess.h"
+#include "../../base/shell_line.h"
 #include "../../process/process.h"
 #include "host_runner.h"
 

@@ -18,14 +18,14 @@
 #include "../../process/manager.h"
 #include "../../process/process.h"
 #include "../../process/supervisor.h"
-#include "../state/host.h"
 #include "../backups/host_backup_timer.h"
 #include "../programs/host_command.h"
 #include "../programs/host_data.h"
+#include "../programs/host_runner.h"
+#include "../state/host.h"
 #include "../state/host_cluster.h"
 #include "../state/host_mount_point.h"
 #include "../state/host_permanent.h"
-#include "../programs/host_runner.h"
 
 #define TICK_MS     100
 #define WATCHDOG_MS 15000u

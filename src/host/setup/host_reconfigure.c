@@ -9,12 +9,11 @@
 #include "../programs/host_command.h"
 #include "../programs/host_data.h"
 #include "../programs/host_lost_settings.h"
-#include "../state/host_mount_point.h"
-#include "../state/host_offer.h"
 #include "../programs/host_options.h"
-
 #include "../programs/host_runner.h"
 #include "../programs/host_sync.h"
+#include "../state/host_mount_point.h"
+#include "../state/host_offer.h"
 #include "host_changes.h"
 
 /* Choose the node's addresses after all copies of the settings are lost. The default is the node's address in the

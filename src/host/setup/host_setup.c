@@ -10,27 +10,26 @@
 
 #include <errno.h>
 
-#include <string.h>
 #include <time.h>
 #include <unistd.h>
 #include "../../base/check.h"
 #include "../../base/no_room.h"
 #include "../../tls/host_files.h"
 #include "../addresses/host_address.h"
+#include "../addresses/host_page.h"
 #include "../backups/host_backups.h"
-#include "../state/host_cluster.h"
+#include "../procedures/join.h"
+#include "../procedures/wait.h"
 #include "../programs/host_command.h"
 #include "../programs/host_data.h"
 #include "../programs/host_lost_settings.h"
-#include "../state/host_mount_point.h"
-#include "../state/host_origin.h"
-#include "../addresses/host_page.h"
-#include "../state/host_permanent.h"
 #include "../programs/host_options.h"
 #include "../programs/host_runner.h"
 #include "../programs/host_sync.h"
-#include "../procedures/join.h"
-#include "../procedures/wait.h"
+#include "../state/host_cluster.h"
+#include "../state/host_mount_point.h"
+#include "../state/host_origin.h"
+#include "../state/host_permanent.h"
 #include "../state/old_data.h"
 
 #define REVOKED_TEXT                                                                               \

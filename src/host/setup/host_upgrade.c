@@ -8,20 +8,16 @@
 #include <sys/mount.h>
 #include <unistd.h>
 #include "../../base/clock.h"
-
 #include "../../cluster/lock_list.h"
 #include "../../process/process.h"
-
-#include "../addresses/host_address.h"
-#include "../backups/host_backups.h"
-#include "../state/host_cluster.h"
-
-#include "../state/host_mount_point.h"
 #include "../addresses/host_page.h"
+#include "../backups/host_backups.h"
+#include "../procedures/wait.h"
 #include "../programs/host_runner.h"
 #include "../programs/host_sync.h"
 #include "../programs/host_trial.h"
-#include "../procedures/wait.h"
+#include "../state/host_cluster.h"
+#include "../state/host_mount_point.h"
 #include "host_changes.h"
 
 #define POLL_MS      100u

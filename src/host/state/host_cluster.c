@@ -6,7 +6,6 @@
 
 #include "../../base/check.h"
 #include "../../base/log.h"
-#include "../../client/health/tolerance.h"
 #include "../../cluster/admin.h"
 
 #define GRACE_MS 2000u /* a node that answers this much later than the first one counts as down */

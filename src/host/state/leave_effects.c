@@ -12,12 +12,10 @@
 #include "../../base/log.h"
 #include "../../base/mem.h"
 #include "../../client/health/warnings.h"
-
-#include "../../cluster/mount_list.h"
-
 #include "../../cluster/lock_list.h"
-#include "../../status/facts.h"
+#include "../../cluster/mount_list.h"
 #include "../../process/process.h"
+#include "../../status/facts.h"
 #include "host_cluster.h"
 
 /* How long to wait for the nodes' status. It is shorter than --timeout, so that a host can leave a dead cluster

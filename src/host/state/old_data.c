@@ -6,14 +6,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include "../../base/mem.h"
-#include "../../datadir/fence_facts.h"
-#include "../../datadir/paths.h"
-#include "../../tls/host_files.h"
-#include "../../base/process/probe.h"
 #include "../../backup/backup_dir.h"
 #include "../../backup/backup_plan.h"
 #include "../../backup/kept_backups.h"
+#include "../../base/mem.h"
+#include "../../base/process/probe.h"
+#include "../../datadir/fence_facts.h"
+#include "../../datadir/paths.h"
+#include "../../tls/host_files.h"
 #include "host_offer.h"
 
 struct search {

@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <unistd.h>
 #include "../../base/fsdir.h"
+#include "../../cluster/cluster.h"
 #include "../../model/features.h"
 #include "../../tls/host_files.h"
-#include "../../cluster/cluster.h"
 
 int cert_report_error(const struct ctl *ctl, const struct rfs_err *err)
 {

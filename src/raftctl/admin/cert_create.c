@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include "../../base/mem.h"
 #include "../../client/uv/enroll.h"
+#include "../../host/setup/host_tokens.h"
 #include "../../model/access.h"
 #include "../../model/features.h"
 #include "../../tls/authority.h"
@@ -21,7 +22,6 @@
 #include "../keys/calls/modes.h"
 #include "admin.h"
 #include "cmd_token.h"
-#include "../../host/setup/host_tokens.h"
 
 /* The new key is enrolled with a temporary token. That token stays valid for --timeout plus this time. */
 #define TOKEN_EXTRA_MS    60000u

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <time.h>
 #include "../../tls/issue.h"
-#include "../core/confirm.h"
 #include "../core/output.h"
 
 #define DAY_S     86400
@@ -253,7 +252,6 @@ static int roster_run(struct ctl *ctl)
 }
 
 /* ---- the command ---- */
-
 
 static int create_run(struct ctl *ctl)
 {

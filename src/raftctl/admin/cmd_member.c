@@ -1,15 +1,12 @@
 /* The command 'raftctl member': lists, adds, promotes and removes nodes of the cluster. */
 
 #include <inttypes.h>
-#include <string.h>
 #include <time.h>
 #include "../../host/procedures/membership.h"
 #include "../../status/verdict.h"
-
-#include "../core/confirm.h"
+#include "../core/catch_up.h"
 #include "../core/output.h"
 #include "../core/survey.h"
-#include "../core/catch_up.h"
 #include "admin.h"
 #include "cmd_cert.h"
 

@@ -2,12 +2,12 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../../cluster/mount_list.h"
 #include "../../status/history_loss.h"
 #include "../core/backup_status.h"
 #include "../core/output.h"
 #include "../sync/rollout.h"
 #include "host_table.h"
-#include "../../cluster/mount_list.h"
 
 #define STATUS_TIMEOUT_MS 2000u
 #define STATUS_GRACE_MS   700u /* how long to wait for other nodes after the first answer */

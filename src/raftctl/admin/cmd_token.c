@@ -3,10 +3,10 @@
 
 #include <string.h>
 #include <time.h>
-#include "../../model/when.h"
-#include "../../host/setup/host_tokens.h"
-#include "../core/offer.h"
 #include "../../cluster/own_rights.h"
+#include "../../host/setup/host_tokens.h"
+#include "../../model/when.h"
+#include "../core/offer.h"
 #include "admin.h"
 
 #define TTL_S_DEFAULT 86400u

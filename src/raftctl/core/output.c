@@ -5,14 +5,9 @@
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 #include <unistd.h>
-#include "../../base/progress.h"
 #include "../../base/check.h"
 #include "../../base/mem.h"
-#include "../../base/shell_line.h"
-#include "../../base/time_zone.h"
-#include "../../model/when.h"
 #include "../../status/facts.h"
 #include "json_text.h"
 

@@ -6,8 +6,8 @@
 #include "../../base/fsdir.h"
 #include "../core/backup_options.h"
 #include "../core/confirm.h"
-#include "../core/output.h"
 #include "../core/failed.h"
+#include "../core/output.h"
 #include "run.h"
 
 static bool has_digest(const struct backup_info *info)

@@ -3,8 +3,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../core/backup_options.h"
-#include "../core/output.h"
 #include "../../backup/backup_order.h"
 #include "../../host/backups/host_backup_files.h"
 #include "../../host/backups/host_backup_job.h"
@@ -12,6 +10,8 @@
 #include "../../host/backups/host_backups.h"
 #include "../../host/programs/host_command.h"
 #include "../../host/state/old_data.h"
+#include "../core/backup_options.h"
+#include "../core/output.h"
 #include "../host/on_host.h"
 #include "run.h"
 

@@ -6,8 +6,8 @@
 #include <sys/stat.h>
 #include "../../datadir/check.h"
 #include "../../datadir/paths.h"
-#include "../core/output.h"
 #include "../core/backup_options.h"
+#include "../core/output.h"
 #include "run.h"
 
 static const char *const sources[] = {

@@ -1,12 +1,12 @@
 /* Runs 'raftctl drill', which tests whether a takeover would work, on a temporary copy of a standby's data. */
 #include <errno.h>
+#include "../../backup/backup_source.h"
 #include "../../base/clock.h"
 #include "../../base/log.h"
-#include "../core/offer.h"
-#include "../../backup/backup_source.h"
 #include "../../process/runner/runner.h"
 #include "../../sites/private_copy.h"
 #include "../../sites/readiness.h"
+#include "../core/offer.h"
 #include "run.h"
 
 #define TURN_MS 200u

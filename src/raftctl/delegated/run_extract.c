@@ -2,16 +2,16 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
-#include "../core/output.h"
-#include "../keys/cmd_ls.h"
-#include "../core/failed.h"
-#include "../keys/calls/take_key.h"
-#include "../../cluster/tree_walk.h"
 #include "../../cluster/local/value.h"
+#include "../../cluster/tree_walk.h"
+#include "../../model/shown.h"
+#include "../core/failed.h"
+#include "../core/output.h"
+#include "../keys/calls/take_key.h"
+#include "../keys/cmd_ls.h"
 #include "backup_reader.h"
 #include "copy_files.h"
 #include "run.h"
-#include "../../model/shown.h"
 
 static int list_files(struct ctl *ctl, const char *key, const struct fs_attr *attr)
 {

@@ -1,7 +1,7 @@
 /* Runs 'raftctl init --restore'. Without that option, raftctl runs init itself. */
 #include <unistd.h>
-#include "../../datadir/restore.h"
 #include "../../backup/backup_input.h"
+#include "../../datadir/restore.h"
 #include "../../host/setup/host_setup.h"
 #include "../host/on_host.h"
 #include "run.h"

@@ -5,9 +5,9 @@
 #include "../../base/sentence.h"
 #include "../../datadir/paths.h"
 #include "../../datadir/restore.h"
+#include "../core/backup_options.h"
 #include "../core/offer.h"
 #include "../core/output.h"
-#include "../core/backup_options.h"
 #include "run.h"
 
 struct restoring {

@@ -1,5 +1,4 @@
 /* The command 'raftctl doctor'. doctor/doctor.h describes its parts. */
-#include "../core/offer.h"
 #include "../core/output.h"
 #include "../../doctor/doctor.h"
 

@@ -8,14 +8,13 @@
 #include "../../base/log.h"
 #include "../../base/sentence.h"
 #include "../../history/history.h"
+#include "../../model/shown.h"
 #include "../../sync/summary.h"
 #include "../core/confirm.h"
 #include "../core/failed.h"
 #include "../core/json_text.h"
-#include "../core/offer.h"
 #include "../keys/calls/take_key.h"
 #include "review.h"
-#include "../../model/shown.h"
 
 #define WAIT_S_DEFAULT 600u
 /* The maximum number of names in one printed list. */

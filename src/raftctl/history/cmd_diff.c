@@ -2,12 +2,12 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <unistd.h>
+#include "../../model/shown.h"
 #include "../core/failed.h"
 #include "../keys/calls/operands.h"
 #include "../keys/calls/point.h"
 #include "../keys/calls/take_key.h"
 #include "print.h"
-#include "../../model/shown.h"
 
 #define OBSTACLES_SHOWN_MAX 10u
 

@@ -4,7 +4,6 @@
 #include <unistd.h>
 #include "../../history/settings.h"
 #include "../../status/history_loss.h"
-#include "../core/confirm.h"
 #include "../core/failed.h"
 #include "../core/offer.h"
 #include "../keys/calls/condition.h"

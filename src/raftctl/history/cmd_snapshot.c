@@ -3,10 +3,10 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../../history/reading/changes.h"
 #include "../core/failed.h"
 #include "../core/offer.h"
 #include "../keys/calls/point.h"
-#include "../../history/reading/changes.h"
 
 static int by_age(const void *a, const void *b)
 {

@@ -8,6 +8,7 @@
 #include "../../base/clock.h"
 #include "../../base/mem.h"
 #include "../../client/uv/local_source.h"
+#include "../../model/shown.h"
 #include "../core/offer.h"
 #include "../core/typed.h"
 #include "../keys/calls/operands.h"
@@ -15,7 +16,6 @@
 #include "keyboard.h"
 #include "restore.h"
 #include "screen.h"
-#include "../../model/shown.h"
 
 /* The terminal rows that the menu needs for its headings, the author, the line "and 9 more", the hints on which keys to
  * press, and the prompt. */

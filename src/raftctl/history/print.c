@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <string.h>
 #include "../../cluster/dirs.h"
+#include "../../model/shown.h"
 #include "../core/failed.h"
 #include "../core/json_text.h"
-#include "../../model/shown.h"
 
 int ctl_print_lines(struct ctl *ctl, const struct buf *text, bool escapes)
 {

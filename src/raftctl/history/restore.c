@@ -5,9 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../client/uv/local_source.h"
+#include "../../model/shown.h"
 #include "../core/offer.h"
 #include "screen.h"
-#include "../../model/shown.h"
 
 #define SHOWN_STEPS_MIN 3u
 #define WARNING_ROWS    2u

@@ -1,7 +1,5 @@
 /* The command 'raftctl backups': shows, changes and runs the daily backups of this host. */
 #include "../core/command.h"
-#include "../core/confirm.h"
-#include "../../backup/rclone.h"
 #include "on_host.h"
 
 static const struct ctl_option options[] = {

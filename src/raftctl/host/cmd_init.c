@@ -1,5 +1,4 @@
 /* The command 'raftctl init': makes this host the first one of a new cluster. */
-#include "../../backup/backup_input.h"
 #include "../../host/setup/host_setup.h"
 #include "on_host.h"
 

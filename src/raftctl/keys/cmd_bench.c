@@ -2,20 +2,19 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/log.h"
 #include "../../base/mem.h"
 #include "../../base/minmax.h"
-#include "../../model/etcd.h"
-#include "../core/offer.h"
-#include "../core/output.h"
 #include "../../client/uv/client_uv.h"
 #include "../../client/uv/local_source.h"
 #include "../../cluster/cluster.h"
-#include "../core/failed.h"
 #include "../../cluster/dirs.h"
+#include "../../model/etcd.h"
+#include "../core/failed.h"
+#include "../core/offer.h"
+#include "../core/output.h"
 
 #define SECONDS_MAX     86400u
 #define CONCURRENCY_MAX 4096u
@@ -25,7 +24,6 @@
 #define FILL_WORKERS    64u        /* at least so many workers create the keys */
 
 enum workload { WORK_PUT, WORK_GET, WORK_MIXED, WORK_APPEND, WORK_LOCK, WORKLOADS };
-
 
 /* Sends one request at a time. */
 struct worker {

@@ -1,10 +1,10 @@
 /* The command 'raftctl delete': removes a key, or a directory with everything in it. */
 #include <errno.h>
-#include "../core/confirm.h"
 #include "../../cluster/cluster.h"
-#include "calls/condition.h"
 #include "../../cluster/dirs.h"
 #include "../../cluster/own_rights.h"
+#include "../core/confirm.h"
+#include "calls/condition.h"
 #include "calls/take_key.h"
 
 static void mention_table_keys(struct ctl *ctl, const char *key)

@@ -4,13 +4,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/fsdir.h"
-#include "../core/output.h"
 #include "../../cluster/cluster.h"
-#include "../core/failed.h"
 #include "../../cluster/dirs.h"
+#include "../../cluster/local/value.h"
+#include "../core/failed.h"
+#include "../core/output.h"
 #include "calls/point.h"
 #include "calls/take_key.h"
-#include "../../cluster/local/value.h"
 
 static bool ends_with_newline(const struct cluster_value *v)
 {

@@ -2,15 +2,14 @@
 #include <errno.h>
 #include <string.h>
 #include "../../base/clock.h"
-#include "../core/die.h"
 #include "../../cluster/cluster.h"
-#include "calls/condition.h"
-#include "../core/failed.h"
 #include "../../cluster/dirs.h"
+#include "../../cluster/local/value.h"
+#include "../core/die.h"
+#include "../core/failed.h"
 #include "calls/modes.h"
 #include "calls/session_timeout.h"
 #include "calls/take_key.h"
-#include "../../cluster/local/value.h"
 
 #define RETRY_MS 1000u
 

@@ -2,15 +2,15 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
-#include "../core/output.h"
 #include "../../cluster/cluster.h"
-#include "../core/failed.h"
-#include "calls/session_timeout.h"
 #include "../../cluster/lock_list.h"
-#include "locks/lock_run.h"
 #include "../../cluster/own_rights.h"
+#include "../core/failed.h"
+#include "../core/output.h"
+#include "calls/session_timeout.h"
 #include "calls/take_key.h"
 #include "calls/who.h"
+#include "locks/lock_run.h"
 
 /* ---- list ---- */
 

@@ -7,8 +7,8 @@
 #include <time.h>
 #include <unistd.h>
 #include "../../base/time_zone.h"
-#include "../core/output.h"
 #include "../core/failed.h"
+#include "../core/output.h"
 #include "calls/operands.h"
 #include "calls/point.h"
 #include "calls/take_key.h"

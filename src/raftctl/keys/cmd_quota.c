@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
-#include "../core/confirm.h"
-#include "../core/output.h"
 #include "../../cluster/cluster.h"
-#include "calls/condition.h"
-#include "../core/failed.h"
 #include "../../cluster/own_rights.h"
+#include "../core/confirm.h"
+#include "../core/failed.h"
+#include "../core/output.h"
+#include "calls/condition.h"
 #include "calls/take_key.h"
 
 static bool is_root(const char *key)

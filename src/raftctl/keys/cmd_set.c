@@ -4,13 +4,13 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "../core/offer.h"
 #include "../../cluster/cluster.h"
+#include "../../cluster/local/value.h"
+#include "../core/offer.h"
 #include "calls/condition.h"
 #include "calls/modes.h"
 #include "calls/operands.h"
 #include "calls/take_key.h"
-#include "../../cluster/local/value.h"
 
 static int store_file(struct ctl *ctl, const struct cluster_put *put, const char *file,
                       struct fs_result *result, struct rfs_err *err)

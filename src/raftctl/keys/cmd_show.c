@@ -4,18 +4,18 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "../../base/minmax.h"
 #include "../../base/mem.h"
+#include "../../base/minmax.h"
 #include "../../base/text.h"
-#include "../core/output.h"
 #include "../../cluster/cluster.h"
-#include "../core/failed.h"
 #include "../../cluster/dirs.h"
+#include "../../cluster/local/value.h"
 #include "../../cluster/own_rights.h"
+#include "../../cluster/tree_walk.h"
+#include "../core/failed.h"
+#include "../core/output.h"
 #include "calls/point.h"
 #include "calls/take_key.h"
-#include "../../cluster/tree_walk.h"
-#include "../../cluster/local/value.h"
 
 /* Limits for the values that are requested at a time. */
 #define VALUES_WINDOW       256u

@@ -5,18 +5,18 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "../../base/text.h"
 #include "../../base/mem.h"
+#include "../../base/text.h"
+#include "../../cluster/cluster.h"
+#include "../../cluster/local/value.h"
 #include "../../model/txn.h"
+#include "../core/failed.h"
 #include "../core/json_text.h"
 #include "../core/output.h"
 #include "../core/shell_words.h"
-#include "../../cluster/cluster.h"
-#include "../core/failed.h"
 #include "calls/modes.h"
 #include "calls/operands.h"
 #include "calls/take_key.h"
-#include "../../cluster/local/value.h"
 
 #define TEXT_BYTES_MAX (8u << 20)
 

@@ -1,21 +1,20 @@
 /* The command 'raftctl watch': prints each change of the cluster's files when it happens. */
 #include <string.h>
-#include "../../base/log.h"
-#include "../../base/text.h"
 #include "../../base/clock.h"
+#include "../../base/log.h"
+#include "../../cluster/cluster.h"
+#include "../../cluster/own_rights.h"
 #include "../../model/key_table.h"
 #include "../../model/sync_boards.h"
+#include "../core/die.h"
 #include "../core/failed.h"
 #include "../core/json_text.h"
 #include "../core/offer.h"
 #include "../core/output.h"
-#include "../core/die.h"
-#include "../../cluster/cluster.h"
-#include "../../cluster/own_rights.h"
 #include "calls/take_key.h"
+#include "calls/who.h"
 #include "watching/watch_exec.h"
 #include "watching/watch_state.h"
-#include "calls/who.h"
 
 struct watching {
 	struct ctl *ctl;

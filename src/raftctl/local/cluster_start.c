@@ -1,15 +1,14 @@
 /* cluster start: choose the nodes to start, start them, and wait until they are up. */
 #include <inttypes.h>
-#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../datadir/founder_ids.h"
 #include "../../datadir/paths.h"
+#include "../../process/process.h"
 #include "../core/offer.h"
 #include "../core/output.h"
 #include "../core/survey.h"
-#include "../../process/process.h"
 #include "cluster.h"
 #include "processes.h"
 

@@ -1,6 +1,5 @@
 /* cluster start|stop|restart ID|status: run the nodes of a cluster file on this machine */
 #include <inttypes.h>
-#include <string.h>
 #include "../core/output.h"
 #include "../core/survey.h"
 #include "cluster.h"

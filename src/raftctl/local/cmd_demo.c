@@ -12,10 +12,10 @@
 #include "../../base/fsdir.h"
 #include "../../base/network/listen.h"
 #include "../../base/process/subprocess.h"
-#include "../core/output.h"
-#include "../core/survey.h"
 #include "../../cluster/local/value.h"
 #include "../../process/process.h"
+#include "../core/output.h"
+#include "../core/survey.h"
 #include "cluster.h"
 #include "processes.h"
 

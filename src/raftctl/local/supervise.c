@@ -11,8 +11,8 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/log.h"
-#include "../../base/shell_line.h"
 #include "../../base/process/subprocess.h"
+#include "../../base/shell_line.h"
 #include "../../process/process.h"
 #include "../../process/supervisor.h"
 #include "cluster.h"

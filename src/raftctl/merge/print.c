@@ -2,9 +2,9 @@
 #include "print.h"
 
 #include <string.h>
+#include "../../model/shown.h"
 #include "../core/offer.h"
 #include "../history/review.h"
-#include "../../model/shown.h"
 
 static void describe_access(const struct merge_access *a, struct text_list *list)
 {

@@ -4,7 +4,6 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../core/failed.h"
-#include "../core/survey.h"
 #include "../core/output.h"
 #include "monitor.h"
 

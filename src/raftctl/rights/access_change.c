@@ -8,15 +8,15 @@
 #include "../../base/mem.h"
 #include "../../base/sentence.h"
 #include "../../base/shell_line.h"
+#include "../../cluster/cluster.h"
+#include "../../cluster/dirs.h"
+#include "../../model/shown.h"
 #include "../admin/admin.h"
 #include "../core/confirm.h"
 #include "../core/output.h"
 #include "../core/survey.h"
-#include "../../cluster/cluster.h"
-#include "../../cluster/dirs.h"
 #include "../keys/calls/take_key.h"
 #include "access_priv.h"
-#include "../../model/shown.h"
 
 /* When asking all nodes for their status: how long to wait for the others after the first has responded. */
 #define SURVEY_GRACE_MS 2000u

@@ -1,8 +1,7 @@
 /* The command 'raftctl access': controls who may read and write which directories. */
 #include <string.h>
-#include "../core/confirm.h"
-#include "../core/failed.h"
 #include "../../cluster/dirs.h"
+#include "../core/failed.h"
 #include "../keys/calls/take_key.h"
 #include "access_priv.h"
 

@@ -3,7 +3,6 @@
 #include <string.h>
 #include "../../base/mem.h"
 #include "../admin/admin.h"
-#include "../core/confirm.h"
 #include "../core/failed.h"
 #include "../core/offer.h"
 #include "../core/output.h"

@@ -9,10 +9,9 @@
 #include "../../base/sentence.h"
 #include "../../model/features.h"
 #include "../admin/admin.h"
+#include "../core/failed.h"
 #include "../core/offer.h"
 #include "../core/output.h"
-#include "../keys/calls/condition.h"
-#include "../core/failed.h"
 
 int rights_run(struct ctl *ctl, int (*run)(struct rights *r))
 {

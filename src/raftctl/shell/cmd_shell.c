@@ -7,7 +7,6 @@
 #include "../../base/check.h"
 #include "../../base/clock.h"
 #include "../core/command.h"
-#include "../core/confirm.h"
 #include "../core/parser.h"
 #include "../core/shell_words.h"
 #include "../core/survey.h"

@@ -7,13 +7,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/mem.h"
+#include "../../cluster/cluster.h"
+#include "../../cluster/dirs.h"
+#include "../../cluster/own_rights.h"
 #include "../../tls/managed.h"
 #include "../admin/admin.h"
 #include "../core/parser.h"
 #include "../core/survey.h"
-#include "../../cluster/cluster.h"
-#include "../../cluster/dirs.h"
-#include "../../cluster/own_rights.h"
 #include "shell.h"
 
 #define ANSWER_MS  700u /* the timeout for fetching names from the cluster */

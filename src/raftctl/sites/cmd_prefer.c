@@ -2,7 +2,6 @@
 #include "../../base/log.h"
 #include "../../model/features.h"
 #include "../admin/admin.h"
-#include "../core/failed.h"
 #include "../core/output.h"
 #include "../core/survey.h"
 #include "../../cluster/old_protocol.h"

@@ -4,7 +4,6 @@
 #include "../../base/text.h"
 #include "../../client/health/splits.h"
 #include "../../sites/sites.h"
-#include "../core/confirm.h"
 #include "../core/output.h"
 #include "../core/survey.h"
 

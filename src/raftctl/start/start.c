@@ -7,17 +7,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
-#include "../../base/process/inherited.h"
 #include "../../base/log.h"
 #include "../../base/mem.h"
-#include "../../base/shell_line.h"
+#include "../../base/process/inherited.h"
 #include "../../base/process/subprocess.h"
+#include "../../base/shell_line.h"
 #include "../../base/time_zone.h"
+#include "../../process/process.h"
 #include "../core/command.h"
-#include "../core/confirm.h"
 #include "../core/ctl.h"
 #include "../core/parser.h"
-#include "../../process/process.h"
 
 /* Flush standard output. Returns `status`, or an error if the output is incomplete. */
 static int flush_stdout(const struct ctl *ctl, int status)

@@ -3,11 +3,11 @@
 #include <inttypes.h>
 #include <string.h>
 #include "../../base/text.h"
+#include "../../model/shown.h"
 #include "../../sync/forget.h"
 #include "../core/offer.h"
 #include "../keys/calls/take_key.h"
 #include "rollout.h"
-#include "../../model/shown.h"
 
 enum verb { STATUS, WAIT, RETRY, URGENT, FORGET };
 

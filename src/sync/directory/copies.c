@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 #include "../../base/err.h"
 #include "../../base/no_room.h"
 #include "../report.h"

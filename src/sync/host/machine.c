@@ -1,8 +1,6 @@
 #include "machine.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <stdlib.h>
 #include "../../base/clock.h"
 #include "../../process/runner/runner.h"
 #include "../directory/aside.h"

@@ -1,7 +1,6 @@
 #include "steps.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -10,9 +9,7 @@
 #include "../../base/clock.h"
 #include "../../base/mem.h"
 #include "../../base/shell_line.h"
-#include "../../base/process/subprocess.h"
 #include "../../process/runner/runner.h"
-#include "../directory/disk.h"
 #include "capture.h"
 
 #define GRACE_MS       2000u /* the time between SIGTERM and SIGKILL */

@@ -3,10 +3,9 @@
 
 #include <inttypes.h>
 #include <string.h>
-#include "../../../base/text.h"
-#include "../../core/output.h"
 #include "../../../cluster/cluster.h"
 #include "../../core/failed.h"
+#include "../../core/output.h"
 
 int ctl_condition_take(struct ctl *ctl, const char *key, struct cluster_condition *c)
 {

@@ -8,9 +8,9 @@
 #include <sys/stat.h>
 #include "../../../base/mem.h"
 #include "../../../base/text.h"
-#include "../../../model/features.h"
-#include "../../../cluster/old_protocol.h"
 #include "../../../cluster/cluster.h"
+#include "../../../cluster/old_protocol.h"
+#include "../../../model/features.h"
 #include "../../core/failed.h"
 
 static int take_mode(const struct ctl *ctl, const char *text, struct fs_modes *m)

@@ -4,13 +4,13 @@
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
-#include "../../core/confirm.h"
 #include "../../../cluster/cluster.h"
-#include "../../core/failed.h"
 #include "../../../cluster/dirs.h"
 #include "../../../cluster/local/mount_path.h"
-#include "point.h"
 #include "../../../model/shown.h"
+#include "../../core/confirm.h"
+#include "../../core/failed.h"
+#include "point.h"
 
 /* The timeout for the checks of a key prefix. It is short, because a watch must start even if the cluster has no
  * majority. */

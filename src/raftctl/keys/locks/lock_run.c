@@ -11,17 +11,16 @@
 #include "../../../base/minmax.h"
 #include "../../../client/holder.h"
 #include "../../../client/uv/local_source.h"
-#include "../../../tls/managed.h"
-#include "../../../process/descendants.h"
-#include "../../core/die.h"
 #include "../../../cluster/cluster.h"
-#include "../calls/condition.h"
-#include "../../core/failed.h"
 #include "../../../cluster/dirs.h"
+#include "../../../cluster/local/value.h"
+#include "../../../process/descendants.h"
+#include "../../../tls/managed.h"
+#include "../../core/die.h"
+#include "../../core/failed.h"
 #include "../calls/modes.h"
 #include "../calls/session_timeout.h"
 #include "../calls/take_key.h"
-#include "../../../cluster/local/value.h"
 
 enum { EXIT_NOT_GOT = 75, EXIT_LOST = 76 };
 

@@ -8,8 +8,8 @@
 #include "../../../base/clock.h"
 #include "../../../base/hash.h"
 #include "../../../base/mem.h"
-#include "../../../process/runner/runner.h"
 #include "../../../cluster/local/value.h"
+#include "../../../process/runner/runner.h"
 #include "../calls/who.h"
 
 #define QUIET_MS       250u  /* a burst has ended if nothing has changed for this time */

@@ -9,10 +9,10 @@
 #include "../../../base/clock.h"
 #include "../../../base/fsdir.h"
 #include "../../../base/mem.h"
-#include "../../core/survey.h"
 #include "../../../cluster/cluster.h"
-#include "../../core/failed.h"
 #include "../../../cluster/local/mount_path.h"
+#include "../../core/failed.h"
+#include "../../core/survey.h"
 
 #define GRACE_MS 500u /* how long to wait for the other nodes when one has answered */
 #define IDLE_SAVE_MS 5000u /* how often to save the position while only other keys change */
