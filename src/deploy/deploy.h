@@ -213,10 +213,12 @@ int deploy_send_xattrs(const struct deploy *d, const struct tree_name *name, uin
 const char *deploy_find_obstacle(const struct deploy *d);
 /* Save the files that deploy_send() will replace or remove, for a rollback. Call this before deploy_send(). */
 int deploy_keep_old(struct deploy *d);
-/* Errors of these two: RFS_EPRECONDITION if the directory has changed since the deployment, and those of
- * cluster_wait(). If the rollback fails later, it sets d->x->failure, and returns RFS_EUNKNOWN or -ECANCELED. */
+/* Errors: RFS_EPRECONDITION if the directory has changed since the deployment, and those of cluster_wait(). */
 int deploy_check_unchanged(struct deploy *d);
-int deploy_go_back(struct deploy *d);
+/* Roll back, with a second attempt if the cluster does not respond. Errors: those of deploy_check_unchanged(). An
+ * attempt that fails later sets d->x->failure, and gives RFS_EUNKNOWN or -ECANCELED. `on_attempt` is called after each
+ * attempt, and can report that failure. */
+int deploy_go_back(struct deploy *d, void (*on_attempt)(void *ctx), void *ctx);
 
 /* ---- rollouts.c ---- */
 

@@ -251,14 +251,15 @@ static void restore_xattrs_of_dirs(const struct deploy *back)
 	}
 }
 
-int deploy_go_back(struct deploy *d)
+static int try_to_go_back(struct deploy *d)
 {
 	const uint64_t timeout_ms = d->cluster->timeout_ms;
 	struct copying x = {d->cluster, .plan = {d->cluster, d->x->plan.user}};
 	struct deploy back;
 	int rc;
 
-	rfs_check(d->index != 0 && d->x->failure.code == 0);
+	rfs_check(d->index != 0);
+	failure_free(&d->x->failure);
 	d->cluster->timeout_ms = MAX(timeout_ms, GO_BACK_TIMEOUT_MS);
 	if ((rc = begin_way_back(d, &back)) == 0) {
 		back.x = &x;
@@ -278,4 +279,20 @@ int deploy_go_back(struct deploy *d)
 	buf_free(&back.piece);
 	trees_free(&back.trees);
 	return rc;
+}
+
+int deploy_go_back(struct deploy *d, void (*on_attempt)(void *ctx), void *ctx)
+{
+	const int first = try_to_go_back(d);
+	int second;
+
+	on_attempt(ctx);
+	if (!cluster_is_unanswered(first) || cluster_is_interrupted(d->cluster))
+		return first;
+	/* The rollback may have failed only because an outage ended this client's session, so try once more. It cannot
+	 * be applied twice: the nodes refuse it if the directory has changed since the deployment. Such a refusal
+	 * leaves the result of the first attempt unknown. */
+	second = try_to_go_back(d);
+	on_attempt(ctx);
+	return second == 0 ? 0 : first;
 }

@@ -77,12 +77,9 @@ static int await_return(struct deploying *g)
 	return CTL_NO;
 }
 
-static int go_back(struct deploying *g)
+static void report_attempt(void *deploying)
 {
-	const int rc = deploy_go_back(&g->d);
-
-	(void)deploying_report_failure(g);
-	return rc;
+	(void)deploying_report_failure(deploying);
 }
 
 static int undo_rejected(struct deploying *g)
@@ -99,12 +96,7 @@ static int undo_rejected(struct deploying *g)
 	if (reason != NULL)
 		return offer_status(g, ROLLOUT_UNFINISHED,
 		                    "the deployment was rejected, but not undone", reason);
-	rc = go_back(g);
-	/* The rollback may have failed only because an outage ended this client's session. So if the cluster did not
-	 * respond, try once more. The rollback cannot be applied twice: the nodes refuse it if the directory has
-	 * changed since the deployment. */
-	if (cluster_is_unanswered(rc) && !interrupts_pending() && go_back(g) == 0)
-		rc = 0;
+	rc = deploy_go_back(&g->d, report_attempt, g);
 	if (cluster_is_unanswered(rc))
 		return offer_status(
 		        g, CTL_NO_ANSWER,
