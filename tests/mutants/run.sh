@@ -31,7 +31,7 @@ build() { # NAME OBJECT…
 		gcc -pthread "${linker[@]}" -Wl,--as-needed,--strip-debug -o "$work/$name" "$work/$name.o" "$@" \
 			"$B/libsupport.a" "$B/libraftfs.a" \
 			-luv -lrocksdb -lisal -lxxhash -lfuse3 -ljansson -ledit -lncursesw -ltinfo -lmicrohttpd -lnghttp2 -lssl -lcrypto -lm -lstdc++ \
-			-lcheck -lsubunit
+			-larchive -lzstd -lcheck -lsubunit
 }
 
 # Print the settings of the mutant; the file explains its rules.

@@ -122,6 +122,15 @@ void blocking_spawn(struct blocking *b, void (*run)(void *ctx), void *ctx)
 	(void)fiber_start(b->fiber, run_until_killed, b);
 }
 
+void blocking_interrupt(struct blocking *b)
+{
+	static const bool is_set = true;
+
+	b->interruption = &is_set;
+	while (b->is_waiting)
+		(void)fiber_resume(b->fiber);
+}
+
 void blocking_disconnect(struct blocking *b)
 {
 	cluster_drop_replies(&b->cluster);

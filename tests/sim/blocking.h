@@ -32,6 +32,8 @@ void blocking_begin(struct blocking *b, struct sim_host *h, uint64_t timeout_ms)
 void blocking_attach(struct blocking *b);
 /* Call `run` in a fiber, which continues after each event of the host. */
 void blocking_spawn(struct blocking *b, void (*run)(void *ctx), void *ctx);
+/* Interrupt the function of the fiber, and let it return before any time passes. It then frees its memory. */
+void blocking_interrupt(struct blocking *b);
 /* End the host's client, like the exit of raftctl. The procedure may boot a new one. */
 void blocking_disconnect(struct blocking *b);
 /* Disconnect, and kill the function of the fiber wherever it waits. May be repeated. */

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/mem.h"
-#include "../../src/model/deploy.h"
+#include "deployment.h"
 #include "jobs.h"
 #include "mount_limits.h"
 #include "node.h"
@@ -19,12 +19,12 @@
 #define N_NAMES (N_FILES + 3)
 
 struct sim_deployer {
+	struct blocking raftctl; /* first, because it is the context of `shell` */
+	struct cluster_shell shell;
 	struct sim *sim;
 	struct sim_host *writer, *reader;
 	struct tree_copier copier;
-	/* The number of the running deployment, and the hash of the tree that it expects to replace. */
-	uint64_t number, fingerprint;
-	struct buf steps;
+	bool has_failed_call; /* an operation of the running deployment has failed with a valid cause */
 	const char *path;     /* of the file that the reader wants */
 	struct fs_str unread; /* the part of its path that the reader has not looked up yet */
 	bool has_file;        /* the reader has looked up its whole path, and now reads the file */
@@ -47,120 +47,107 @@ static uint64_t number_in(struct sim *s, const char *path)
 	return res.err == 0 && res.data_len >= 8 ? get_le64(res.data) : 0;
 }
 
-/* Compute the hash of the tree that FS_OP_DEPLOY uses to detect concurrent changes. Returns the number of names in the
- * tree. */
-static size_t survey_tree(struct sim_deployer *d, struct store *store, uint64_t *fingerprint)
-{
-	const struct tree_copy t = tree_list(&d->copier, store, d->writer->load->dir);
-
-	*fingerprint = 0;
-	for (const struct copied_file *f = t.files; f < t.files + t.n; f++)
-		*fingerprint +=
-		        f->dir == FS_ROOT_INO
-		                ? f->attr.ino
-		                : deploy_hash_name(f->dir, fs_str_of(copied_name(f)), &f->attr);
-	free(t.files);
-	return t.n;
-}
-
 /* ---- the host that deploys ---- */
 
-static void stage_files(void *deployer);
+static bool is_conflict(int code)
+{
+	return code == -ESTALE || code == -ENOENT || code == RFS_EPRECONDITION;
+}
+
+static void check_reply(void *deployer, const struct fs_result *res)
+{
+	struct sim_deployer *d = deployer;
+
+	if (res->err == 0 || is_conflict(res->err) || cluster_is_interrupted(&d->raftctl.cluster))
+		return;
+	mount_check_result(d->writer, res->err, TIMEOUT_MS);
+	d->has_failed_call = true;
+}
+
+static void check_result(struct sim_deployer *d, const struct failure *f)
+{
+	if (f->code != 0 && !d->has_failed_call &&
+	    !(is_conflict(f->code) && EXCUSED(DEPLOYER_MEETS_ITSELF)))
+		sim_fail(d->sim, "a valid deployment fails: %s", f->text);
+	if (f->code == 0 || (f->code == -EDQUOT && EXCUSED(QUOTA_OUTLASTS_FAULTS)))
+		load_note_host_success(d->writer);
+}
+
+static void deploy_next_tree(struct sim_deployer *d)
+{
+	static char data[STORE_INLINE_BYTES + 1];
+	struct sim *s = d->sim;
+	const uint64_t number = number_in(s, "+app/a") + 1;
+	struct deployed_file files[N_FILES + 1] = {[N_FILES] = {"same", .link_target = "a"}};
+	struct failure failure = {0};
+
+	/* In the log, a sector of zeros resembles one that was never written. */
+	memset(data, number % 4 == 0 ? 'x' : 0, sizeof(data));
+	put_le64((uint8_t *)data, number);
+	for (unsigned i = 0; i < N_FILES; i++)
+		files[i] = (struct deployed_file){
+		        path_of(i, number) + strlen("+app/"),
+		        .data = {data, rng_permille(&s->rng, 100) ? sizeof(data) : 8}};
+	d->has_failed_call = false;
+	s->totals.deployments +=
+	        deployment_run(&d->raftctl, "+app", files, N_FILES + 1, &failure) != 0;
+	if (!cluster_is_interrupted(&d->raftctl.cluster))
+		check_result(d, &failure);
+	failure_free(&failure);
+}
+
+static void keep_deploying(void *deployer)
+{
+	struct sim_deployer *d = deployer;
+
+	for (uint64_t ms = 1; cluster_pause(&d->raftctl.cluster, ms, CLUSTER_NO_DEADLINE) &&
+	                      !cluster_is_interrupted(&d->raftctl.cluster);
+	     ms = rng_between(&d->sim->rng, 1, 100))
+		deploy_next_tree(d);
+}
+
+static void kill_writer(struct sim *s)
+{
+	blocking_interrupt(&s->deployer->raftctl);
+	blocking_end(&s->deployer->raftctl);
+}
+
+static void boot_writer(void *deployer);
+
+/* The faults begin with the upload, because a deployment that has only read leaves nothing behind. */
+static void disturb_upload(void *deployer, const struct fs_op *op)
+{
+	struct sim_deployer *d = deployer;
+	struct sim *s = d->sim;
+
+	if (op->kind != FS_OP_STAGE)
+		return;
+	if (sim_chance(s, 200))
+		host_after(d->writer, rng_below(&s->rng, 50000), boot_writer, d);
+	else if (sim_strikes(s, &s->plan.host_fault))
+		host_cause_fault(d->writer, 300000);
+}
+
+static void label_change(void *deployer, struct client_req *request)
+{
+	jobs_label(((struct sim_deployer *)deployer)->writer, request);
+}
 
 static void boot_writer(void *deployer)
 {
 	struct sim_deployer *d = deployer;
 
 	if (d->writer->client != NULL)
-		host_kill(d->writer);
+		kill_writer(d->sim);
 	host_boot(d->writer,
 	          &(struct client_opts){.session_timeout_ms = (uint32_t)d->sim->plan.session_ms});
-	host_after(d->writer, 1000, stage_files, d);
-}
-
-static void on_deployed(void *deployer, const struct fs_result *res)
-{
-	struct sim_deployer *d = deployer;
-
-	if (res->err == -EINVAL)
-		sim_fail(d->sim, "a valid deployment is refused");
-	if (!((res->err == -ESTALE || res->err == -ENOENT || res->err == RFS_EPRECONDITION) &&
-	      EXCUSED(DEPLOYER_MEETS_ITSELF)))
-		mount_check_result(d->writer, res->err, TIMEOUT_MS);
-	if (res->err == 0 || (res->err == -EDQUOT && EXCUSED(QUOTA_OUTLASTS_FAULTS)))
-		load_note_host_success(d->writer);
-	d->sim->totals.deployments += res->err == 0;
-	host_after(d->writer, rng_between(&d->sim->rng, 1000, 200000), stage_files, d);
-}
-
-static void add_step(struct sim_deployer *d, enum file_step_kind kind, uint64_t depth,
-                     const char *name, uint64_t ino)
-{
-	file_step_put(&d->steps, &(struct file_step){kind, fs_str_of(name), depth,
-	                                             ino != 0 ? S_IFREG : S_IFDIR, .ino = ino});
-}
-
-static void put_plan(struct sim_deployer *d, uint64_t ino)
-{
-	buf_clear(&d->steps);
-	add_step(d, FILE_STEP_PUT, 0, "+app", 0);
-	for (unsigned i = 0; i < N_FILES - 1; i++)
-		add_step(d, FILE_STEP_PUT, 1, path_of(i, 0) + strlen("+app/"), ino++);
-	for (unsigned i = d->number == 1; i < 2; i++) {
-		const enum file_step_kind kind =
-		        d->number % 2 == i ? FILE_STEP_PUT : FILE_STEP_REMOVE;
-
-		add_step(d, kind, 1, i == 0 ? "d0" : "d1", 0);
-		add_step(d, kind, 2, "a", ino);
-	}
-	if (d->number == 1)
-		file_step_put(&d->steps, &(struct file_step){FILE_STEP_PUT, FS_STR("same"), 1,
-		                                             S_IFLNK, .data = FS_STR("a")});
-}
-
-static void on_staged(void *deployer, const struct fs_result *res)
-{
-	struct sim_deployer *d = deployer;
-	struct fs_op op = {FS_OP_DEPLOY, .deploy = {FS_STR("+app"), .fingerprint = d->fingerprint}};
-
-	if (res->err != 0) {
-		on_deployed(d, res);
-		return;
-	}
-	put_plan(d, res->attr.ino + 1 - N_FILES);
-	op.deploy.steps = d->steps.data;
-	op.deploy.steps_len = (uint32_t)d->steps.len;
-	jobs_label(d->writer, client_submit(d->writer->client, &op, TIMEOUT_MS, on_deployed, d));
-}
-
-static void stage_files(void *deployer)
-{
-	static uint8_t data[STORE_INLINE_BYTES + 1];
-	struct sim_deployer *d = deployer;
-	struct sim *s = d->sim;
-
-	d->number = number_in(s, "+app/a") + 1;
-	(void)survey_tree(d, s->newest, &d->fingerprint);
-	/* In the log, a sector of zeros resembles one that was never written. */
-	memset(data, d->number % 4 == 0 ? 'x' : 0, sizeof(data));
-	put_le64(data, d->number);
-	buf_clear(&d->steps);
-	for (unsigned i = 0; i < N_FILES; i++)
-		file_step_put(&d->steps,
-		              &(struct file_step){FILE_STEP_PUT, fs_str_of(path_of(i, d->number)),
-		                                  .mode = S_IFREG | 0644,
-		                                  .data = {(char *)data, rng_permille(&s->rng, 100)
-		                                                                 ? sizeof(data)
-		                                                                 : 8}});
-	jobs_label(d->writer,
-	           client_submit(d->writer->client,
-	                         &(struct fs_op){FS_OP_STAGE,
-	                                         .txn = {d->steps.data, (uint32_t)d->steps.len}},
-	                         TIMEOUT_MS, on_staged, d));
-	if (sim_chance(s, 200))
-		host_after(d->writer, rng_below(&s->rng, 50000), boot_writer, d);
-	else if (sim_strikes(s, &s->plan.host_fault))
-		host_cause_fault(d->writer, 300000);
+	blocking_begin(&d->raftctl, d->writer, TIMEOUT_MS);
+	d->shell = *d->raftctl.cluster.shell;
+	d->shell.on_send = disturb_upload;
+	d->shell.on_change = label_change;
+	d->shell.on_reply = check_reply;
+	d->raftctl.cluster.shell = &d->shell;
+	blocking_spawn(&d->raftctl, keep_deploying, d);
 }
 
 /* ---- the host that reads ---- */
@@ -229,16 +216,17 @@ static void read_any_file(void *deployer)
 static void check_deployment(struct sim *s, const struct store_cmd *cmd,
                              const struct fs_result *res)
 {
-	uint64_t number;
+	const uint64_t number = number_in(s, "+app/a");
+	const struct tree_copy t = tree_list(&s->deployer->copier, s->newest, "+app");
 
 	(void)cmd;
 	(void)res;
-	number = number_in(s, "+app/a");
+	free(t.files);
 	for (unsigned i = 0; i < N_FILES; i++)
 		if (number_in(s, path_of(i, number)) != number)
 			sim_fail(s, "%s is not from deployment %llu", path_of(i, number),
 			         ull(number));
-	if (survey_tree(s->deployer, s->newest, &(uint64_t){0}) != (number != 0 ? N_NAMES : 0))
+	if (t.n != (number != 0 ? N_NAMES : 0))
 		sim_fail(s, "deployment %llu has a wrong number of names", ull(number));
 }
 
@@ -281,7 +269,6 @@ static void start_deployer(struct sim_load *load)
 static void free_deployer(struct sim *s)
 {
 	tree_copier_free(&s->deployer->copier);
-	buf_free(&s->deployer->steps);
 	free(s->deployer);
 }
 
@@ -291,5 +278,6 @@ const struct load_kind deployer_load = {
         .version = FS_VERSION_0_3,
         .start = start_deployer,
         .check = check_deployment,
+        .stop = kill_writer,
         .free = free_deployer,
 };
