@@ -1,12 +1,12 @@
 /* Simulates a cluster that manages its own certificates (docs/operate/certificates.md), in simulations with the setting
  * `certs`. As after `raftctl init`, the cluster begins with one node, and the other founders join with tokens. A node
  * can only reach nodes that trust it. With the setting `errand_every_us`, hosts keep joining, and are removed and
- * revoked. An *errand* is one simulated raftctl command, and the *roster* is the cluster's list of accepted
- * certificates.
+ * revoked. An *errand* is a short list of requests to the leader, and the *roster* is the cluster's list of
+ * accepted certificates.
  *
  *   certs.c          the start, the passing of time, and lost keys
  *   certs_absence.c  a voter that is off for a long time, and is needed for a majority when it returns
- *   certs_errands.c  the commands that users run on the hosts, as sequences of requests
+ *   certs_errands.c  the errands, which test the leader's rules
  *   certs_links.c    connections, which depend on the rosters at both ends, and their messages
  *   certs_keyring.c  the files of a host, and certificates without cryptography
  *   watch_roster.c   checks the invariants */
@@ -129,11 +129,11 @@ struct cert_host {
 
 	/* The incarnation that the host's node had when it was last added to the members. */
 	uint64_t added_incarnation;
-	bool must_vote; /* the simulator runs commands on this host until its node is a voter */
+	bool must_vote; /* the simulator runs errands on this host until its node is a voter */
 	bool stands_by; /* with must_vote: the node only has to become a standby */
 
-	/* The simulated raftctl command (errand) that is running on the host: */
-	const enum errand_step *step; /* the command's current step; NULL if no command runs */
+	/* The errand that is running on the host: */
+	const enum errand_step *step; /* its current step; NULL if no errand runs */
 	uint64_t request;             /* the id of the request that the current step has sent */
 	struct wire_nonce nonce;
 	uint64_t repeat_at_us;
@@ -242,13 +242,12 @@ bool absence_begin(struct cert_host *h);
 void absence_work(struct sim *s);
 
 /* certs_errands.c */
-/* If the node of `h` must become a voter, or has lost its disk, start the next raftctl command that is needed for
- * that. */
+/* If the node of `h` must become a voter, or has lost its disk, start the next errand that is needed for that. */
 void errand_mend(struct cert_host *h);
 void errand_join_as_standby(struct cert_host *h);
-/* Start a random raftctl command on `h`, unless it is busy. */
+/* Start a random errand on `h`, unless it is busy. */
 void errand_begin(struct cert_host *h);
-/* Resend the request of the host's running raftctl command if its retry timer has expired. */
+/* Resend the request of the host's running errand if its retry timer has expired. */
 void errand_work(struct cert_host *h);
 /* Call this when the host's node acknowledges the newest log entry. */
 void errand_note_caught_up(struct cert_host *h);

@@ -1,6 +1,9 @@
-/* Simulates the raftctl commands that users run on the hosts. Each command, called an errand here, is the sequence of
- * requests that raftctl would send. The host repeats each request until the answer is final. An error ends the
- * command. */
+/* A load that tests the leader's rules for tokens, certificates and members. Hosts send single requests, concurrently,
+ * to any node, and without the checks and waits of raftctl. So the leader must refuse whatever is unsafe. The commands
+ * themselves run in admin_commands.c.
+ *
+ * An errand is a list of requests, each of which is possible only after the previous one. The host repeats each request
+ * until the answer is final. An error ends the errand. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,8 +14,7 @@
 #define UNDO_US   300000u /* the longest pause before a host undoes its join */
 #define SILENT_US 150000u /* how long a host waits for an answer */
 
-/* The steps of each simulated raftctl command, up to STEP_END. If STEP_JOIN comes without STEP_CREATE_TOKEN, the host
- * reuses an earlier token. */
+/* The errands. If STEP_JOIN comes without STEP_CREATE_TOKEN, the host reuses an earlier token. */
 static const enum errand_step join[] = {STEP_CREATE_TOKEN, STEP_JOIN, STEP_ADD, STEP_END};
 static const enum errand_step join_and_undo[] = {STEP_CREATE_TOKEN, STEP_JOIN, STEP_ADD,
                                                  STEP_UNDO_JOIN, STEP_END};
@@ -23,22 +25,26 @@ static const enum errand_step create_token[] = {STEP_CREATE_TOKEN, STEP_END};
 static const enum errand_step add[] = {STEP_ADD, STEP_END};
 static const enum errand_step promote[] = {STEP_PROMOTE, STEP_END};
 static const enum errand_step lead[] = {STEP_LEAD, STEP_END};
-static const enum errand_step rebuild[] = {STEP_EXPECT, STEP_REMOVE, STEP_WIPE, STEP_ADD, STEP_END};
-static const enum errand_step replace_disk[] = {STEP_EXPECT, STEP_REMOVE, STEP_ADD, STEP_END};
+static const enum errand_step wipe_and_readd[] = {STEP_EXPECT, STEP_REMOVE, STEP_WIPE, STEP_ADD,
+                                                  STEP_END};
+static const enum errand_step readd[] = {STEP_EXPECT, STEP_REMOVE, STEP_ADD, STEP_END};
 static const enum errand_step remove_node[] = {STEP_REMOVE, STEP_END};
 static const enum errand_step revoke_host[] = {STEP_REVOKE_HOST, STEP_END};
 
-static const char *const step_names[] = {
-        [STEP_CREATE_TOKEN] = "create a token",
-        [STEP_REVOKE_TOKEN] = "revoke its token",
-        [STEP_JOIN] = "join",
-        [STEP_UNDO_JOIN] = "undo the join",
-        [STEP_ADD] = "add its node",
-        [STEP_PROMOTE] = "promote its node",
-        [STEP_LEAD] = "make its node the leader",
-        [STEP_EXPECT] = "keep its node listed",
-        [STEP_REMOVE] = "remove its node",
-        [STEP_REVOKE_HOST] = "revoke its certificate",
+static const struct {
+	const char *name;
+	enum wire_admin_kind kind; /* unused for an enrollment */
+} requests[] = {
+        [STEP_CREATE_TOKEN] = {"create a token", WIRE_ADMIN_TOKEN_ADD},
+        [STEP_REVOKE_TOKEN] = {"revoke its token", WIRE_ADMIN_TOKEN_REVOKE},
+        [STEP_JOIN] = {.name = "join"},
+        [STEP_UNDO_JOIN] = {.name = "undo the join"},
+        [STEP_ADD] = {"add its node", WIRE_ADMIN_ADD},
+        [STEP_PROMOTE] = {"promote its node", WIRE_ADMIN_PROMOTE},
+        [STEP_LEAD] = {"make its node the leader", WIRE_ADMIN_TRANSFER},
+        [STEP_EXPECT] = {"keep its node listed", WIRE_ADMIN_EXPECT},
+        [STEP_REMOVE] = {"remove its node", WIRE_ADMIN_REMOVE},
+        [STEP_REVOKE_HOST] = {"revoke its certificate", WIRE_ADMIN_CERT_REVOKE},
 };
 
 /* ---- requests ---- */
@@ -86,20 +92,10 @@ static void send_admin(struct cert_host *h, enum wire_admin_kind kind)
 static void send_request(struct cert_host *h)
 {
 	h->repeat_at_us = h->sim->now_us + SILENT_US;
-	switch (*h->step) {
-	case STEP_JOIN:
-	case STEP_UNDO_JOIN: send_enrollment(h); break;
-	case STEP_CREATE_TOKEN: send_admin(h, WIRE_ADMIN_TOKEN_ADD); break;
-	case STEP_REVOKE_TOKEN: send_admin(h, WIRE_ADMIN_TOKEN_REVOKE); break;
-	case STEP_ADD: send_admin(h, WIRE_ADMIN_ADD); break;
-	case STEP_PROMOTE: send_admin(h, WIRE_ADMIN_PROMOTE); break;
-	case STEP_LEAD: send_admin(h, WIRE_ADMIN_TRANSFER); break;
-	case STEP_EXPECT: send_admin(h, WIRE_ADMIN_EXPECT); break;
-	case STEP_REMOVE: send_admin(h, WIRE_ADMIN_REMOVE); break;
-	case STEP_REVOKE_HOST: send_admin(h, WIRE_ADMIN_CERT_REVOKE); break;
-	case STEP_WIPE:
-	case STEP_END: break;
-	}
+	if (*h->step == STEP_JOIN || *h->step == STEP_UNDO_JOIN)
+		send_enrollment(h);
+	else
+		send_admin(h, requests[*h->step].kind);
 }
 
 /* Choose the node to which a host sends its next request. Any running node will do, even a removed one. */
@@ -132,7 +128,7 @@ void errand_work(struct cert_host *h)
 	h->contact = draw_contact(h->sim);
 }
 
-/* ---- the steps of a command ---- */
+/* ---- the steps of an errand ---- */
 
 /* Delete the data of the host's node, if the node is not a member and the cluster can afford to lose that data. Returns
  * whether the node now has no data. */
@@ -180,7 +176,7 @@ static void begin_step(struct cert_host *h, const enum errand_step *step)
 		me->is_token_dead = me->token->is_dead;
 	me->undoes = me->undoes || *step == STEP_UNDO_JOIN;
 	me->may_go = me->may_go || me->undoes || step == remove_node || step == revoke_host;
-	sim_trace(h->sim, "%s: asks to %s", me->key, step_names[*step]);
+	sim_trace(h->sim, "%s: asks to %s", me->key, requests[*step].name);
 	if (*step == STEP_UNDO_JOIN && h->node != NULL)
 		h->repeat_at_us = h->sim->now_us + UNDO_US;
 	else
@@ -198,8 +194,8 @@ static void finish_step(struct cert_host *h, int code)
 	static const enum errand_step end = STEP_END;
 	struct sim_identity *me = h->identity;
 
-	sim_trace(h->sim, "%s: the answer to its request to %s: %s", me->key, step_names[*h->step],
-	          code == 0 ? "done" : rfs_strerror(code));
+	sim_trace(h->sim, "%s: the answer to its request to %s: %s", me->key,
+	          requests[*h->step].name, code == 0 ? "done" : rfs_strerror(code));
 	if (code == 0) {
 		if (!(h->sim->is_forked && EXCUSED(ROSTER_FOLLOWS_ONE_HISTORY)))
 			watch_acknowledged(h);
@@ -208,7 +204,7 @@ static void finish_step(struct cert_host *h, int code)
 		me->must_go = me->must_go || h->step == remove_node || h->step == revoke_host;
 	}
 	if (code != 0 && !(is_refusal(code) && EXCUSED(ERRANDS_MAY_BE_REFUSED)))
-		sim_fail(h->sim, "%s cannot %s: %s", me->key, step_names[*h->step],
+		sim_fail(h->sim, "%s cannot %s: %s", me->key, requests[*h->step].name,
 		         rfs_strerror(code));
 	if (cert_host_is_witness(h) && code == -EINVAL && h->sim->now_us > h->sim->began_us &&
 	    h->must_vote && EXCUSED(REFUSED_WITNESS_STAYS_OUT))
@@ -251,7 +247,7 @@ void errand_take_answer(struct cert_host *h, const struct wire_message *m)
 		finish_step(h, code);
 }
 
-/* ---- choosing the next raftctl command ---- */
+/* ---- choosing the next errand ---- */
 
 static struct sim_token *new_token(struct sim *s, enum cert_role role)
 {
@@ -318,11 +314,11 @@ static const enum errand_step *prepare_join(struct cert_host *h)
 	return errand;
 }
 
-/* Choose the next raftctl command for `h`. Returns its steps, or NULL if the host does nothing now. */
+/* Choose the next errand for `h`. Returns its steps, or NULL if the host does nothing now. */
 static const enum errand_step *choose_errand(struct cert_host *h)
 {
-	static const enum errand_step *const of_members[] = {remove_node, remove_node, rebuild,
-	                                                     promote,     revoke_host, lead};
+	static const enum errand_step *const of_members[] = {
+	        remove_node, remove_node, wipe_and_readd, promote, revoke_host, lead};
 	struct rng *r = &h->sim->rng;
 
 	/* In a small cluster, mostly transfer the leadership instead of removing a member. The cluster then grows until
@@ -372,14 +368,14 @@ static bool has_lost_disk(const struct cert_host *h)
 	               h->node->incarnation;
 }
 
-/* Choose the next raftctl command that helps to make the node of `h` a voter. Returns NULL if the node needs no
- * command, or if no command can help. */
+/* Choose the next errand that helps to make the node of `h` a voter. Returns NULL if the node needs none,
+ * or if none can help. */
 static const enum errand_step *choose_repair(struct cert_host *h)
 {
 	const struct raft_conf *conf = &h->sim->certs->conf;
 
 	if (has_lost_disk(h))
-		return replace_disk;
+		return readd;
 	if (watch_is_member(h))
 		return raft_conf_is_voter(conf, h->node->id) || h->stands_by ? NULL : promote;
 	if (!watch_is_listed(h))
