@@ -322,14 +322,9 @@ const struct kept_plan kept_plans[] = {
          "run_us=12000000,pause=3,fault_every_us=1000000",
          "is unanswered change 24 of its key"},
         /* The only voter's disk hangs while it stores the new address of its standby. */
-        {"standby_moves_before_takeover", 916848729476,
-         "plain,nodes=2,founders=1,certs=1,history=1,idle_disks=1,sorting=1,clients=2,"
-         "copies=1,crowd=1,any_key=1,jobs=2,scripts=17,slow_disk=42,mount_fault=14,"
-         "host_fault=24,move_every_us=865639,standbys=1,takeover=1,disk_crash=4,partition=3,"
-         "full=1,hang=2,rot=1,expire=4,fault_every_us=807888,run_us=6000000,"
-         "client_timeout_ms=424,delay_min_us=36,delay_max_us=9539,disk_max_us=13380,"
-         "job_us=31405,chunk_bytes=3463,flush_entries=4,keep_entries=0,lease_ms=430,"
-         "lease_quiet_ms=430,keep_s=5,history_bytes=65536,past_steps=27,old_version=4",
+        {"standby_moves_before_takeover", 7,
+         "plain,nodes=2,founders=1,certs=1,clients=1,client_think_us=200000,move_every_us=865639,"
+         "standbys=1,takeover=1,hang=2,fault_every_us=807888,run_us=6000000",
          "node $b: moves {$b is a learner};"
          "{$a has a hanging disk, $a is storing its members, "
          "not $a lists an old address of $b};"

@@ -310,8 +310,13 @@ static const struct host_machine simulated = {
 
 void machines_begin(struct raftctl_run *run, struct sim_node *on)
 {
+	machines_begin_on(run, on, on->sim->admin->raftctl);
+}
+
+void machines_begin_on(struct raftctl_run *run, struct sim_node *on, struct sim_host *raftctl)
+{
 	*run = (struct raftctl_run){.on = on};
-	blocking_begin(&run->blocking, on->sim->admin->raftctl, RAFTCTL_TIMEOUT_MS);
+	blocking_begin(&run->blocking, raftctl, RAFTCTL_TIMEOUT_MS);
 	run->host = (struct host){.state = HOST_READY,
 	                          .cluster = "sim",
 	                          .id = on->id,

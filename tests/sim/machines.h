@@ -23,6 +23,8 @@ struct raftctl_run {
 };
 
 void machines_begin(struct raftctl_run *run, struct sim_node *on);
+/* Like machines_begin(), but `raftctl` provides the client. The caller replaces what needs the administrator. */
+void machines_begin_on(struct raftctl_run *run, struct sim_node *on, struct sim_host *raftctl);
 /* Like machines_begin(), for a command that has one connection. */
 struct cluster *machines_begin_connected(struct raftctl_run *run, struct sim_node *on);
 /* Trace the error if `rc` is one, and return whether it is 0. */

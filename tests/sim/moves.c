@@ -1,6 +1,7 @@
 /* Moves nodes to new addresses. */
 #include "moves.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,10 +20,19 @@ struct cluster_file {
 	const struct sim_node *contact_node; /* NULL also after the file has got all addresses */
 };
 
+/* `raftctl move` on the machine of a node, beside the loads and the faults. */
+struct move_command {
+	struct raftctl_run run;
+	uint16_t
+	        port; /* the new one; 0: the node keeps its address, and gets those of the others */
+	bool is_running;
+};
+
 struct sim_moves {
 	struct rng rng;
 	uint16_t last_port;
 	struct cluster_file files[SIM_NODES_MAX];
+	struct move_command commands[SIM_NODES_MAX];
 };
 
 static const char *format_port(uint16_t port)
@@ -56,6 +66,19 @@ void moves_start(struct sim *s)
 		return;
 	sim_post(s, s->plan.move_every_us, SIM_MOVES, 0);
 	sim_after(s, CONTACT_CHECK_US, replace_useless_contacts, s);
+}
+
+static void kill_command(struct move_command *command)
+{
+	if (command->run.on != NULL)
+		blocking_end(&command->run.blocking);
+	command->is_running = false;
+}
+
+void moves_stop(struct sim *s)
+{
+	for (unsigned i = 0; s->moves != NULL && i < s->plan.nodes; i++)
+		kill_command(&s->moves->commands[i]);
 }
 
 void moves_free(struct sim *s)
@@ -109,6 +132,8 @@ static bool has_old_address(const struct sim *s, const struct raft_conf *conf)
 
 const char *moves_find_work(const struct sim_node *v)
 {
+	if (v->sim->moves != NULL && v->sim->moves->commands[v->at].is_running)
+		return "still runs raftctl move";
 	/* Skip the check while the log has no configuration entry, because the log then contains no addresses. */
 	if (v->sim->moves == NULL || raft_get_status(v->raft).conf_index == 0)
 		return NULL;
@@ -134,6 +159,29 @@ bool moves_dials_right_address(struct sim_node *from, const struct sim_node *to)
 
 /* ---- moving nodes to new addresses ---- */
 
+static void list_nodes(void *host)
+{
+	struct config_node nodes[SIM_NODES_MAX];
+	struct sim_host *h = host;
+
+	for (unsigned i = 0; i < h->sim->plan.nodes; i++)
+		nodes[i] = host_node(h->sim, i);
+	if (h->client != NULL)
+		client_list_nodes(h->client, nodes, h->sim->plan.nodes);
+}
+
+static void tell_clients(struct sim *s)
+{
+	for (struct sim_host *h = s->hosts; h != NULL; h = h->next)
+		if (EXCUSED(CLIENTS_ARE_TOLD_OF_MOVES))
+			host_after(h, 1, list_nodes, h);
+}
+
+static bool may_move(struct sim *s)
+{
+	return sim_has_faults(s) && !(s->is_forked && EXCUSED(FORK_KEEPS_MEMBERS));
+}
+
 static void change_port(struct sim_node *v, uint16_t port)
 {
 	struct sim *s = v->sim;
@@ -148,9 +196,10 @@ static void change_port(struct sim_node *v, uint16_t port)
 	sim_note_fault(s, &s->plan.move_every_us);
 }
 
-/* A fault: the machine goes down, and boots at another address. */
+/* A fault: the machine goes down, and boots at another address, with a cluster file that was edited by hand. */
 static void move_node(struct sim_node *v, uint16_t port)
 {
+	kill_command(&v->sim->moves->commands[v->at]);
 	change_port(v, port);
 	sim_post(v->sim, rng_below(&v->sim->moves->rng, 500000), SIM_RESTART, v->at);
 }
@@ -161,22 +210,112 @@ void moves_move_unchecked(struct sim_node *v)
 	moves_update_file(v);
 }
 
+/* ---- raftctl move ---- */
+
+/* Run the real procedure. The move to `port` is dropped if the faults end first. 0: the node keeps its address. */
+static void run_move(struct raftctl_run *run, uint16_t port)
+{
+	struct sim_node *v = run->on;
+	const bool is_fault = run->blocking.fiber != NULL;
+	struct move m = {&run->host, .old = host_node(v->sim, v->at)};
+
+	m.node = m.old;
+	if (port != 0)
+		m.node.port = port;
+	host_set_node(&run->host, &m.node);
+	if (move_check(&m, &run->err) != 0 || (port != 0 && is_fault && !may_move(v->sim)))
+		return;
+	if (port != 0)
+		change_port(v, port);
+	if (port != 0 && is_fault)
+		tell_clients(v->sim);
+	v->sim->moves->files[v->at].contact_node = NULL;
+	moves_update_file(v);
+	(void)move_resume(&m, &run->err);
+}
+
 void moves_move_node(struct sim_node *v)
 {
 	struct raftctl_run run;
-	struct move m = {&run.host, .old = host_node(v->sim, v->at)};
 
-	m.node = m.old;
-	m.node.port = ++v->sim->moves->last_port;
 	machines_begin(&run, v);
-	host_set_node(&run.host, &m.node);
-	if (move_check(&m, &run.err) == 0) {
-		change_port(v, m.node.port);
-		moves_update_file(v);
-		(void)move_resume(&m, &run.err);
-	}
+	run_move(&run, ++v->sim->moves->last_port);
 	(void)machines_end(&run, run.err.code);
 }
+
+/* During the faults, there is no administrator with a model of the machines. So the next two functions replace those of
+ * machines.c. */
+static struct cluster *connect_as_listed(const struct host *h, struct rfs_err *err)
+{
+	struct raftctl_run *run = h->machine_ctx;
+	struct cluster *c = &run->blocking.cluster;
+	const struct sim *s = run->on->sim;
+
+	(void)err;
+	for (c->n_nodes = 0; c->n_nodes < s->plan.nodes; c->n_nodes++) {
+		const unsigned at = (unsigned)((run->on->at + c->n_nodes) % s->plan.nodes);
+
+		c->nodes[c->n_nodes] = host_node(s, at);
+		c->nodes[c->n_nodes].port = s->moves->files[run->on->at].ports[at];
+	}
+	host_boot_at(run->blocking.host, run->on);
+	blocking_attach(&run->blocking);
+	return c;
+}
+
+static int restart_by_events(const struct host *h, enum runner_action action,
+                             enum host_program program, struct rfs_err *err)
+{
+	struct sim_node *v = ((struct raftctl_run *)h->machine_ctx)->on;
+
+	if (program != HOST_NODE)
+		return 0;
+	if (action == RUNNER_STOP && v->up)
+		node_crash(v, END_KILL);
+	if (action == RUNNER_START)
+		sim_post(v->sim, 1, SIM_RESTART, v->at);
+	return action == RUNNER_CHECK && !v->up ? rfs_err_set(err, -EIO, "the node has failed") : 0;
+}
+
+static void run_command(void *move_command)
+{
+	struct move_command *command = move_command;
+	struct raftctl_run *run = &command->run;
+	struct host_machine machine = *run->host.machine;
+
+	machine.connect = connect_as_listed;
+	run->host.machine = &machine;
+	run->host.runner = restart_by_events;
+	run->blocking.roster = &cert_host_of(run->on)->roster;
+	sim_trace(run->on->sim, "host %u: runs raftctl move", run->on->at + 1);
+	run_move(run, command->port);
+	if (run->err.code == -ENOTUNIQ)
+		sim_fail(run->on->sim, "raftctl move takes host %u for a clone", run->on->at + 1);
+	if (run->err.code != 0)
+		sim_trace(run->on->sim, "host %u: refuses: %s", run->on->at + 1, run->err.msg);
+	command->is_running = false;
+}
+
+/* Only `raftctl init` and `raftctl join` set up a host for this command, and such hosts have certificates. */
+static bool has_raftctl_move(const struct sim_node *v)
+{
+	return v->sim->certs != NULL && v->up;
+}
+
+static void start_command(struct sim_node *v, uint16_t port)
+{
+	struct move_command *command = &v->sim->moves->commands[v->at];
+	struct sim_host *h = command->run.blocking.host;
+
+	kill_command(command);
+	machines_begin_on(&command->run, v,
+	                  h != NULL ? h : host_new(v->sim, "move", v->at + 1, 1000));
+	command->port = port;
+	command->is_running = true;
+	blocking_spawn(&command->run.blocking, run_command, command);
+}
+
+/* ---- the faults ---- */
 
 /* Move all nodes at once. About half of them take over the old address of another node. */
 static void move_all(struct sim *s, const struct sim_node *contact)
@@ -198,17 +337,6 @@ static void move_all(struct sim *s, const struct sim_node *contact)
 	}
 }
 
-static void list_nodes(void *host)
-{
-	struct config_node nodes[SIM_NODES_MAX];
-	struct sim_host *h = host;
-
-	for (unsigned i = 0; i < h->sim->plan.nodes; i++)
-		nodes[i] = host_node(h->sim, i);
-	if (h->client != NULL)
-		client_list_nodes(h->client, nodes, h->sim->plan.nodes);
-}
-
 static void move_some(struct sim *s)
 {
 	struct sim_moves *ms = s->moves;
@@ -217,13 +345,13 @@ static void move_some(struct sim *s)
 
 	if (rng_permille(&ms->rng, 400)) {
 		move_all(s, v);
+	} else if (has_raftctl_move(v) && rng_permille(&ms->rng, 500)) {
+		start_command(v, ++ms->last_port);
 	} else {
 		move_node(v, moves_find_node(s, port) == NULL ? port : ++ms->last_port);
 		moves_update_file(v);
 	}
-	for (struct sim_host *h = s->hosts; h != NULL; h = h->next)
-		if (EXCUSED(CLIENTS_ARE_TOLD_OF_MOVES))
-			host_after(h, 1, list_nodes, h);
+	tell_clients(s);
 }
 
 static bool has_left(const struct cert_host *h)
@@ -248,14 +376,18 @@ static bool has_useless_contact(const struct sim_node *v)
 	return false;
 }
 
-/* As `raftctl move` with the addresses of all nodes, on each host whose contact cannot help. */
+/* Give each host whose contact cannot help the addresses of all nodes: with `raftctl move`, or else by hand. */
 static void replace_useless_contacts(void *sim)
 {
 	struct sim *s = sim;
 
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
-		if (!has_useless_contact(v))
+		if (s->moves->commands[v->at].is_running || !has_useless_contact(v))
 			continue;
+		if (has_raftctl_move(v)) {
+			start_command(v, 0);
+			continue;
+		}
 		s->moves->files[v->at].contact_node = NULL;
 		moves_update_file(v);
 		if (v->up)
@@ -266,7 +398,7 @@ static void replace_useless_contacts(void *sim)
 
 void moves_work(struct sim *s)
 {
-	if (sim_has_faults(s) && !(s->is_forked && EXCUSED(FORK_KEEPS_MEMBERS)))
+	if (may_move(s))
 		move_some(s);
 	if (!s->calm)
 		sim_post(s, rng_below(&s->moves->rng, 2 * s->plan.move_every_us), SIM_MOVES, 0);

@@ -1,4 +1,4 @@
-/* Moves nodes to new addresses.
+/* Moves nodes to new addresses, with the real `raftctl move`, or by a reboot with an edited cluster file.
  *
  * A node that moves gets a new cluster file. The other nodes keep their old cluster files. If all nodes move at once,
  * each gets only its own new address and that of one contact node, the same for all. */
@@ -8,6 +8,7 @@
 #include "node.h"
 
 void moves_start(struct sim *s); /* call this before the nodes start */
+void moves_stop(struct sim *s);  /* kills each `raftctl move` that still runs */
 void moves_free(struct sim *s);
 void moves_work(struct sim *s); /* handles the event SIM_MOVES */
 

@@ -52,6 +52,7 @@ struct sim *sim_new(uint64_t seed, const struct sim_plan *plan)
 void sim_free(struct sim *s)
 {
 	sites_stop(s);
+	moves_stop(s);
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_free(&s->nodes[i]);
 	clones_free(s);
