@@ -13,6 +13,7 @@
  *
  *   check.h           looks for damage
  *   recover.h         continues with fewer voters, after a majority was lost
+ *   survivor.h        the decisions of recover.h, which the simulator runs too
  *   restore.h         creates the directory from a backup (backup_file.h)
  *   new_epoch.h       the last step of recover.h and restore.h; private
  *   stopped_backup.h  makes a backup from the directory

@@ -42,16 +42,21 @@ int datadir_set_aside(const char *dir, char kept[PATH_MAX], struct rfs_err *err)
 	return fsdir_rename_aside(dir, "damaged", kept, err);
 }
 
-bool datadir_is_diverged(const char *dir)
+bool datadir_is_diverged_on(const struct file_ops *files, const char *dir)
 {
 	struct lineage_records records = {0};
 	char path[DATADIR_PATH_MAX];
 	struct buf bytes = {0};
-	const int rc = lineage_format_read(
-	        &file_ops_posix, datadir_path(path, dir, DATADIR_LINEAGE), &bytes, &records);
+	const int rc = lineage_format_read(files, datadir_path(path, dir, DATADIR_LINEAGE), &bytes,
+	                                   &records);
 
 	buf_free(&bytes);
 	return rc == 0 && records.is_diverged;
+}
+
+bool datadir_is_diverged(const char *dir)
+{
+	return datadir_is_diverged_on(&file_ops_posix, dir);
 }
 
 /* Whether a file exists whose path is `dir` followed by a match of the glob pattern `suffix`. If `holds` is not NULL,

@@ -40,6 +40,8 @@
 /* Enough for a directory of PATH_MAX bytes and a name in it, so a path is never truncated. */
 #define DATADIR_PATH_MAX (PATH_MAX + 64)
 
+struct file_ops;
+
 /* Write "DIR/NAME" to `path`, and return `path`. */
 char *datadir_path(char path[DATADIR_PATH_MAX], const char *dir, const char *name);
 bool datadir_has(const char *dir, const char *name);
@@ -57,6 +59,7 @@ int datadir_check_has_data(const char *dir, struct rfs_err *err);
 /* Whether the node of `dir` has recorded that its data conflicts with that of the other nodes
  * (replica/agreement/comparison.h). The node may be running. */
 bool datadir_is_diverged(const char *dir);
+bool datadir_is_diverged_on(const struct file_ops *files, const char *dir);
 /* Whether the node has set aside an old copy of its data that still exists. The node keeps such a copy when its data
  * conflicts with the cluster's, or is replaced. These paths count: DIR.sides-…, DIR/store.replaced-…, a
  * DIR.damaged-… for which datadir_is_diverged() is true, and the backups of a split. */

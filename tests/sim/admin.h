@@ -29,6 +29,7 @@
 #define RFS_SIM_ADMIN_H
 
 #include "../../src/client/survey.h"
+#include "../../src/datadir/left_out.h"
 #include "loads.h"
 #include "witness.h"
 
@@ -57,10 +58,8 @@ enum machine_state {
 /* The simulated machine on which a node runs, as if `raftctl join` had set it up. */
 struct admin_host {
 	enum machine_state state;
-	unsigned cuts; /* bit i: this host cannot connect to sim.nodes[i] */
-	/* The voters that `raftctl recover` on this host removed from the cluster, with their addresses at that
-	 * time. */
-	struct raft_conf left_out;
+	unsigned cuts;            /* bit i: this host cannot connect to sim.nodes[i] */
+	struct left_out left_out; /* as in the file DATADIR_LEFT_OUT */
 	/* This machine, or an earlier one with the same node id, was permanently lost. */
 	bool was_lost;
 	bool was_removed; /* A leader, on any side of a split, was asked to remove this node. */

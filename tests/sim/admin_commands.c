@@ -1,10 +1,12 @@
-/* Runs the real procedures of raftctl on the machines of simulated nodes. Only `raftctl recover` is imitated, because it
- * works on real files. */
+/* Runs the real procedures of raftctl on the machines of simulated nodes. */
+#include "../../src/datadir/survivor.h"
+#include "../../src/datadir/survivor_priv.h"
 #include "../../src/host/procedures/join.h"
 #include "../../src/host/procedures/leave.h"
 #include "../../src/host/procedures/membership.h"
 #include "../../src/host/procedures/rebuild.h"
 #include "../../src/raft/conf.h"
+#include "../../src/sites/sites.h"
 #include "machines.h"
 #include "rollbacks.h"
 #include "splits.h"
@@ -164,74 +166,43 @@ bool admin_join(struct sim_node *v, bool is_standby)
 
 /* ---- raftctl recover ---- */
 
-/* Returns the Raft configuration that `raftctl recover` on `v` creates. `v` becomes a voter, and the voters and
- * standbys in the mask `kept` keep their roles, as with survivor_keep(). */
-static struct raft_conf plan_recovery(const struct sim_node *v, unsigned kept)
+static bool is_majority_lost(struct sim_node *v, const struct survivor *survivor)
 {
-	const struct raft_conf *old = &v->conf_now;
-	struct raft_conf next = {0};
+	const struct fence_facts fence = splits_read_fence(v);
+	struct raftctl_run run;
+	struct cluster *c = machines_begin_connected(&run, v);
+	const struct survey *answers;
+	struct survivor_plan plan;
 
-	for (const struct raft_member *m = old->members; m < old->members + old->n_members; m++) {
-		const bool is_kept = (kept >> (m->id - 1) & 1) != 0;
-
-		if (m->id == v->id || (is_kept && raft_conf_is_voter(old, m->id)))
-			next.voters[next.n_voters++] = m->id;
-		else if (is_kept && raft_conf_is_standby(old, m->id))
-			next.learners[next.n_learners++] = m->id;
-		else
-			continue;
-		(void)raft_conf_set_member(&next, m->id, m->address, false);
-		(void)raft_conf_set_incarnation(&next, m->id,
-		                                m->id == v->id ? v->incarnation : m->incarnation);
-		if (m->is_witness)
-			(void)raft_conf_set_witness(&next, m->id);
-	}
-	return next;
-}
-
-static bool is_recovery_refused(struct sim_node *v)
-{
-	struct rfs_err why = {0};
-
-	if (admin_judge_recovery(v, admin_ask_for_recovery(v), &why) != 0)
-		sim_trace(v->sim, "host %u: refuses: %s", v->at + 1, why.msg);
-	return why.code != 0;
-}
-
-/* Record on the host of `v` which voters the recovery removes, as note_left_out() in src/datadir/recover.c does. */
-static void note_left_out(const struct sim_node *v, const struct raft_conf *members)
-{
-	struct raft_conf dropped = {0};
-
-	FOR_EACH_NODE (v->sim, other)
-		if (raft_conf_is_voter(&v->conf_now, other->id) &&
-		    !raft_conf_is_member(members, other->id))
-			dropped.members[dropped.n_members++] =
-			        *raft_conf_member(&v->conf_now, other->id);
-	if (dropped.n_members > 0)
-		admin_host_of(v)->left_out = dropped;
+	survivor_get_plan(survivor, &plan);
+	c->n_nodes = survivor_get_other_members(survivor, c->nodes);
+	if (c->n_nodes > 0)
+		(void)recovery_check_others(c, &plan, fence.has_stopped && !fence.will_follow,
+		                            &answers, &run.failure);
+	return machines_end(&run, run.failure.code);
 }
 
 bool admin_recover(struct sim_node *v, unsigned kept)
 {
-	const struct raft_conf members = plan_recovery(v, kept);
 	const bool has_stopped = splits_read_fence(v).has_stopped;
 	struct sim *s = v->sim;
+	struct survivor survivor;
 
 	/* Wait until the running nodes have noticed that some nodes were just stopped. */
 	admin_wait(s, ADMIN_SETTLE_US);
-	if ((v->full && EXCUSED(RECOVERY_NEEDS_SOUND_DISK)) ||
-	    !raft_conf_is_member(&members, v->id) || is_recovery_refused(v))
+	if (v->full && EXCUSED(RECOVERY_NEEDS_SOUND_DISK))
 		return false;
-	if (node_is_witness(v) || v->spoiled || v->broken ||
-	    ((v->lost || admin_find_leader(s) != NULL) &&
-	     !(s->disaster != NULL && EXCUSED(DISASTER_HAS_RASH_RECOVERIES))))
+	if (v->up || node_is_witness(v) || v->spoiled || v->broken)
+		sim_fail(s, "the advice recovers node %u, which runs or has no data", v->at + 1);
+	if (!recoveries_plan(v, kept, &survivor) || !is_majority_lost(v, &survivor))
+		return false;
+	if ((v->lost || admin_find_leader(s) != NULL) &&
+	    !(s->disaster != NULL && EXCUSED(DISASTER_HAS_RASH_RECOVERIES)))
 		sim_fail(s, "the advice recovers node %u without its data, or beside a leader",
 		         v->at + 1);
 	sim_trace(s, "host %u: recovers, and keeps the nodes %#x", v->at + 1, kept);
-	if (!recoveries_rewrite(v, &members, 0))
+	if (!recoveries_rewrite(v, kept))
 		return false;
-	note_left_out(v, &members);
 	s->totals.recoveries++;
 	s->totals.comebacks += has_stopped;
 	return true;

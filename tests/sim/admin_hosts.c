@@ -215,17 +215,23 @@ static bool seems_to_run_outside(const struct sim_node *on, struct sim_node *v,
 	                 : recorded != NULL && recorded->state == SPLIT_STOPPED);
 }
 
+static bool is_left_out(const struct sim_node *on, const struct sim_node *v)
+{
+	const struct left_out *list = &admin_host_of(on)->left_out;
+
+	for (const struct config_node *n = list->nodes; n < list->nodes + list->n; n++)
+		if (n->id == v->id && n->port == v->port)
+			return true;
+	return false;
+}
+
 static void gather_other_hosts(const struct sim_node *on, struct facts *f)
 {
 	FOR_EACH_NODE (on->sim, v) {
-		const struct raft_member *dropped =
-		        raft_conf_member(&admin_host_of(on)->left_out, v->id);
-
 		if (connection_is_up(v, on) && try_to_connect(v, on) == 0 &&
 		    try_to_connect(on, v) == -ETIMEDOUT)
 			f->heard_node = v->id;
-		if (dropped != NULL && strcmp(dropped->address, node_address(v)) == 0 &&
-		    seems_to_run_outside(on, v, f->survey))
+		if (is_left_out(on, v) && seems_to_run_outside(on, v, f->survey))
 			*(node_is_witness(v) ? &f->former_witness : &f->outsider) = address_of(v);
 	}
 }

@@ -34,7 +34,8 @@ static void rewrite_standby(void *node)
 	if (!v->up || ((v->dying || v->full) && EXCUSED(RECOVERY_NEEDS_SOUND_DISK)))
 		return;
 	node_crash(v, END_KILL);
-	s->totals.takeovers += recoveries_rewrite(v, &s->admin->recovered, s->admin->takeover_step);
+	s->totals.takeovers +=
+	        recoveries_take_over(v, &s->admin->recovered, s->admin->takeover_step);
 	s->admin->has_begun_takeover = true;
 	node_start(v);
 }

@@ -184,7 +184,7 @@ void machines_wipe(struct raftctl_run *run)
 	rfs_check(!v->up);
 	node_wipe(v);
 	moves_update_file(v);
-	admin_host_of(v)->left_out = (struct raft_conf){0};
+	admin_host_of(v)->left_out.n = 0;
 	admin_host_of(v)->state = MACHINE_ON;
 	v->joins = run->has_wiped = true;
 }

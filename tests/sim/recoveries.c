@@ -1,57 +1,81 @@
-/* Simulates `raftctl recover --keep` on one node, with all other nodes kept as members. These other nodes may be a
- * majority with newer data.
+/* Runs the real recovery (src/datadir/survivor.h) on a simulated disk. As a fault, `raftctl recover --keep` runs on one
+ * node, and keeps all other voters and standbys. These other nodes may be a majority with newer data.
  *
  * Until they hear from the recovered node, they may elect a leader among themselves, and acknowledge changes that are
  * lost later. The manual warns of that. This file checks two promises:
  *   - A node that has heard from the recovered one supports no candidate with the old data.
  *   - In the end, all nodes have the state of the recovered one. */
-#include "../../src/base/check.h"
-#include "../../src/datadir/paths.h"
-#include "../../src/datadir/recovery.h"
-#include "../../src/raft/conf.h"
-#include "../../src/wal/lineage_format.h"
+#include "../../src/datadir/survivor.h"
+#include "../../src/datadir/survivor_priv.h"
+#include "admin.h"
 #include "programs.h"
 #include "rollbacks.h"
 #include "watch.h"
 #include "witness.h"
 
-/* Whether the Raft log matches the store's last applied entry, so that it can be replayed. It may not match if the node
- * has crashed while installing a Raft snapshot. The real `raftctl recover` refuses such a node, too. */
-static bool continues_state(struct wal *wal, const struct wal_recovered *log,
-                            struct raft_pos applied)
-{
-	struct raft_entry e = {.pos = log->base};
+/* ---- the shell of the real recovery ---- */
 
-	return (applied.index == e.pos.index || wal_entry_at(wal, applied.index, &e)) &&
-	       e.pos.term == applied.term;
+static void cancel_yield(void *node)
+{
+	((struct sim_node *)node)->yield_to[0] = '\0';
 }
 
-static bool was_diverged(const struct sim_node *v)
+static int write_left_out(void *node, const struct left_out *list, struct rfs_err *err)
 {
-	struct lineage_records records = {0};
-	struct buf bytes = {0};
-	const int rc = lineage_format_read(memfs_ops(v->disk), NODE_DIR "/" DATADIR_LINEAGE, &bytes,
-	                                   &records);
+	const struct sim_node *v = node;
 
-	buf_free(&bytes);
-	return rc == 0 && records.is_diverged;
+	(void)err;
+	if (v->sim->admin != NULL)
+		admin_host_of(v)->left_out = *list;
+	return 0;
 }
 
-static bool begin_epoch(struct sim_node *v, struct store *store, struct wal *wal,
-                        const struct wal_recovered *log, void *recovery)
+static int write_end_of_log(void *node, const struct wire_recovery *end, struct rfs_err *err)
 {
-	struct recovery *r = recovery;
+	(void)err;
+	((struct sim_node *)node)->recovery = *end;
+	return 0;
+}
+
+struct command {
+	struct survivor survivor;
+	unsigned kept; /* a mask of the nodes to keep, if they are voters or standbys */
+	const struct raft_conf *members; /* of a takeover, or NULL */
+	raft_term term_step;
+	uint64_t random;
+	bool is_dry, is_planned;
+};
+
+static int plan_command(struct command *c, struct rfs_err *err)
+{
+	if (survivor_read(&c->survivor, err) != 0)
+		return err->code;
+	if (c->members != NULL) {
+		survivor_plan_takeover(&c->survivor, c->members, c->term_step);
+		return 0;
+	}
+	for (unsigned i = 0; i < SIM_NODES_MAX; i++)
+		if ((c->kept >> i & 1) != 0)
+			(void)survivor_keep(&c->survivor, i + 1);
+	return survivor_find_addresses(&c->survivor, err);
+}
+
+static bool run_command(struct sim_node *v, struct store *store, struct wal *wal,
+                        const struct wal_recovered *log, void *command)
+{
+	const struct survivor_shell shell = {node_shell.founders, cancel_yield, write_left_out,
+	                                     write_end_of_log};
+	struct command *c = command;
 	struct rfs_err err = {0};
 
-	if (!continues_state(wal, log, store_applied(store)))
+	c->survivor = (struct survivor){&shell, v,    memfs_ops(v->disk), NODE_DIR,
+	                                wal,    *log, .store = store};
+	c->is_planned = plan_command(c, &err) == 0;
+	if (!c->is_planned)
+		sim_trace(v->sim, "host %u: refuses: %s", v->at + 1, err.msg);
+	if (!c->is_planned || c->is_dry)
 		return false;
-	r->log = log;
-	r->is_diverged = was_diverged(v);
-	v->recovery = r->is_diverged
-	                      ? (struct wire_recovery){0}
-	                      : (struct wire_recovery){log->last, store_applied(store).index};
-	v->yield_to[0] = '\0';
-	if (recovery_write(store, wal, r, &err) != 0)
+	if (survivor_rewrite(&c->survivor, node_date_us(v) * 1000, c->random, &err) != 0)
 		sim_fail(v->sim, "node %u cannot be recovered: %s", v->at + 1, err.msg);
 	sim_trace(v->sim, "node %u: begins epoch %llu in term %llu", v->at + 1,
 	          ull(store_epoch(store)), ull(store_applied(store).term));
@@ -60,21 +84,31 @@ static bool begin_epoch(struct sim_node *v, struct store *store, struct wal *wal
 	return true;
 }
 
-bool recoveries_rewrite(struct sim_node *v, const struct raft_conf *members,
-                        raft_term takeover_step)
+bool recoveries_plan(struct sim_node *v, unsigned kept, struct survivor *survivor)
 {
-	struct recovery r = {.files = memfs_ops(v->disk),
-	                     .dir = NODE_DIR,
-	                     .before = &v->conf_now,
-	                     .after = members,
-	                     .term_step =
-	                             takeover_step != 0 ? takeover_step : RAFT_RECOVERY_TERM_STEP,
-	                     .is_takeover = takeover_step != 0,
-	                     .date_ns = node_date_us(v) * 1000,
-	                     .random = rng_next(&v->sim->rng)};
+	struct command c = {.kept = kept, .is_dry = true};
 
-	return node_change_data(v, begin_epoch, &r);
+	(void)node_change_data(v, run_command, &c);
+	*survivor = c.survivor;
+	return c.is_planned;
 }
+
+bool recoveries_rewrite(struct sim_node *v, unsigned kept)
+{
+	struct command c = {.kept = kept, .random = rng_next(&v->sim->rng)};
+
+	return node_change_data(v, run_command, &c);
+}
+
+bool recoveries_take_over(struct sim_node *v, const struct raft_conf *members, raft_term term_step)
+{
+	struct command c = {
+	        .members = members, .term_step = term_step, .random = rng_next(&v->sim->rng)};
+
+	return node_change_data(v, run_command, &c);
+}
+
+/* ---- a recovery as a fault ---- */
 
 bool recoveries_recover(struct sim_node *chosen, bool is_late)
 {
@@ -83,7 +117,7 @@ bool recoveries_recover(struct sim_node *chosen, bool is_late)
 
 	node_crash(chosen, END_KILL);
 	sim_post(s, rng_between(&all->rng, 1, is_late ? 3000000 : 10000), SIM_RESTART, chosen->at);
-	if (!recoveries_rewrite(chosen, &chosen->conf_now, 0))
+	if (!recoveries_rewrite(chosen, ~0u))
 		return false;
 	all->epoch_term = chosen->seen.term;
 	sim_trace(s, "node %u: is recovered", chosen->at + 1);

@@ -112,6 +112,7 @@ bool rollbacks_cuts_off(const struct sim *s, unsigned from, unsigned to);
 bool rollbacks_has_dropped(const struct sim_node *v, const struct sim_message *m);
 
 /* recoveries.c */
+struct survivor;
 /* Run `raftctl recover --keep` on a random node. Returns false if that is not possible now. */
 bool recoveries_cause(struct sim *s);
 /* Like recoveries_cause(), for the running node `chosen`. With `is_late`, that node may restart long after
@@ -121,10 +122,12 @@ void recoveries_watch_received(const struct sim_node *v, const struct wire_compa
 void recoveries_watch_turn(struct sim_node *v);
 /* Check that all nodes have adopted the recovered node's state. After a recovery, this replaces watch_forks_judge(). */
 void recoveries_judge(struct sim *s);
-/* Rewrite the data of the stopped node `v` as `raftctl recover` does, or as a takeover does if `takeover_step` is not 0.
- * Returns false if raftctl would refuse. */
-bool recoveries_rewrite(struct sim_node *v, const struct raft_conf *members,
-                        raft_term takeover_step);
+/* Run `raftctl recover` on the data of the stopped node `v`, and keep the voters and standbys in the mask `kept`. These
+ * three functions return false if the data is refused. */
+bool recoveries_rewrite(struct sim_node *v, unsigned kept);
+/* Only plan that. The store and the log of `survivor` are closed when this returns. */
+bool recoveries_plan(struct sim_node *v, unsigned kept, struct survivor *survivor);
+bool recoveries_take_over(struct sim_node *v, const struct raft_conf *members, raft_term term_step);
 
 /* replay.c */
 /* Put the nodes in the mask `nodes` back into their state at `at_us`. A node continues to run if it was

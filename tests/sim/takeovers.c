@@ -119,7 +119,7 @@ static void rewrite_data(void *node)
 	watch_ages_check(v, t->safe_us[v->at], "in a takeover");
 	node_crash(v, END_KILL);
 	sim_post(s, rng_between(&s->sites->rng, 1, 100000), SIM_RESTART, v->at);
-	if (!recoveries_rewrite(v, &t->members, t->term_step))
+	if (!recoveries_take_over(v, &t->members, t->term_step))
 		return;
 	t->epoch_term = v->seen.term;
 	sim_trace(s, "node %u: takes over", v->at + 1);
