@@ -241,10 +241,12 @@ static void gather_backups(const struct sim_node *on, struct facts *f)
 	const struct wire_split_status *split = splits_of_survey(f->survey);
 
 	for (size_t i = 0; i < split->n_items; i++) {
-		const struct split_backup_name name = split_backup_name(split->items[i].newest);
+		struct split_source *source = &f->split_sources[i];
 
-		if (splits_find_backup(on, name.text) != NULL)
-			SET_TEXT(f->split_sources[i].path, NODE_DIR "/%s", name.text);
+		SET_TEXT(source->path, NODE_DIR "/%s",
+		         split_backup_name(split->items[i].newest).text);
+		if (splits_find_backup(on, source->path) == NULL)
+			source->path[0] = '\0';
 	}
 }
 

@@ -1,5 +1,6 @@
 /* Runs the real procedures that open and close a split: `takeover`, `rejoin`, `merge` and `split close`. */
 #include <stdlib.h>
+#include "../../src/cluster/admin.h"
 #include "../../src/merge/merge.h"
 #include "../../src/raft/conf.h"
 #include "../../src/sites/sites.h"
@@ -93,13 +94,6 @@ static void ask_backup(void *store, const struct fs_op *op, struct fs_result *re
 	res->index = store_applied(store).index;
 }
 
-static void decode_roster(struct roster *r, struct store *store)
-{
-	const struct store_roster stored = store_get_roster(store);
-
-	(void)roster_decode(r, stored.data, stored.len, &(struct rfs_err){0});
-}
-
 static void remove_quotas(struct sim *s)
 {
 	for (const struct sim_load *l = s->loads; l < s->loads + SIM_LOADS; l++)
@@ -108,59 +102,55 @@ static void remove_quotas(struct sim *s)
 			        s, &(struct fs_op){FS_OP_QUOTA_SET, .quota = {fs_str_of(l->dir)}});
 }
 
-static int run_merge(struct sim *s, struct merge *m)
+static int run_merge(struct sim *s, struct merge_run *r, struct store *backup)
 {
-	int rc = merge_decide(m);
+	const struct merge *m = &r->merge;
+	int rc = merge_plan(r);
 
-	if (rc == 0 && m->fit != MERGE_FITS)
+	if (m->fit != MERGE_FITS)
 		sim_fail(s, "merge refuses the advised backup with the reason %d", m->fit);
 	if (rc == 0)
-		rc = merge_apply(m);
-	if (rc == 0)
-		rc = merge_write_receipt(m);
+		rc = merge_execute(r);
 	sim_trace(s, "raftctl: the merge after %llu has %zu steps and %zu conflicts: %d",
 	          ull(m->common), m->trees.n_steps, m->conflicts.n, rc);
 	if (rc == -EDQUOT && EXCUSED(ADMIN_REMOVES_QUOTAS))
 		remove_quotas(s);
-	for (size_t i = 0; rc == 0 && i < m->conflicts.n; i++)
-		admin_accept_conflict(s, m->backup.cluster->answer_ctx, m->conflicts.at[i]);
-	return rc;
+	if (rc != 0)
+		return rc;
+	for (size_t i = 0; i < m->conflicts.n; i++)
+		admin_accept_conflict(s, backup, m->conflicts.at[i]);
+	merge_finish(r, store_applied(backup));
+	s->totals.merges++;
+	return 0;
 }
 
 bool admin_merge(struct sim_node *on, struct store *backup, raft_index common)
 {
-	struct sim *s = on->sim;
-	struct sim_node *leader = admin_ask_for_leader(on);
-	struct blocking raftctl;
+	const struct store_roster roster = store_get_roster(backup);
 	struct cluster old = cluster_of_answers(ask_backup, backup);
-	struct merge m = {.backup.cluster = &old,
-	                  .cluster.cluster = &raftctl.cluster,
-	                  .common = common,
-	                  .epoch = store_epoch(backup),
-	                  .scrub_index = store_scrub_wanted(backup)};
-	const struct wire_admin merged = {.kind = WIRE_ADMIN_SPLIT_MERGED,
-	                                  .epoch = m.epoch,
-	                                  .common = common,
-	                                  .newest = store_applied(backup)};
-	struct roster rosters[2];
+	struct raftctl_run run;
+	struct cluster *c = machines_begin_connected(&run, on);
+	struct merge_run r = {.input = {.backup.cluster = &old,
+	                                .cluster.cluster = c,
+	                                .common = common,
+	                                .epoch = store_epoch(backup),
+	                                .scrub_index = store_scrub_wanted(backup)},
+	                      .plan = {c, .user = {"merge", run.host.dialog}}};
 	int rc;
 
-	if (leader == NULL)
-		return false;
-	decode_roster(&rosters[0], backup);
-	decode_roster(&rosters[1], leader->store);
-	m.backup.roster = rosters[0];
-	m.cluster.roster = rosters[1];
-	host_boot_at(s->admin->raftctl, leader);
-	blocking_begin(&raftctl, s->admin->raftctl, RAFTCTL_TIMEOUT_MS);
-	rc = run_merge(s, &m);
-	blocking_end(&raftctl);
-	merge_free(&m);
+	(void)roster_decode(&r.input.backup.roster, roster.data, roster.len, &run.err);
+	if (on->sim->certs != NULL)
+		cluster_try_roster(c, c->timeout_ms, &r.input.cluster.roster);
+	rc = run_merge(on->sim, &r, backup);
+	run.failure = r.failure.code != 0 ? r.failure : r.obstacle;
+	if (r.failure.code != 0)
+		failure_free(&r.obstacle);
+	plan_free(&r.plan);
+	merge_free(&r.merge);
+	roster_free(&r.input.backup.roster);
+	roster_free(&r.input.cluster.roster);
 	cluster_drop_replies(&old);
-	roster_free(&rosters[0]);
-	roster_free(&rosters[1]);
-	s->totals.merges += rc == 0;
-	return rc == 0 && admin_request(leader, &merged) == 0;
+	return machines_end(&run, rc);
 }
 
 /* ---- split close ---- */

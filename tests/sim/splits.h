@@ -13,7 +13,7 @@
  * data directory. */
 struct sim_backup {
 	const struct sim_node *host; /* NULL: the machine is lost */
-	struct split_backup_name name;
+	char path[sizeof(NODE_DIR) + sizeof(struct split_backup_name)];
 	struct store *store;
 	struct sim_backup *next;
 };
@@ -45,8 +45,8 @@ int splits_save_changes(void *node, const char *name, raft_index newest, struct 
  * closes the copy. */
 struct store *splits_copy_data(const struct sim_node *v, struct wal *wal, raft_index last,
                                struct rfs_err *err);
-/* The backup on the host of `v` whose name occurs in `text`, or NULL. */
-const struct sim_backup *splits_find_backup(const struct sim_node *v, const char *text);
+/* The backup at `path` on the host of `v`, or NULL. */
+const struct sim_backup *splits_find_backup(const struct sim_node *v, const char *path);
 void splits_free_backups(struct sim *s);
 
 #endif

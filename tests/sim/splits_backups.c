@@ -34,18 +34,18 @@ int splits_save_changes(void *node, const char *name, raft_index newest, struct 
 		return rfs_err_set(err, -EAGAIN, "the Raft log changed while it was being read");
 	if ((b.store = splits_copy_data(v, v->wal, last, err)) == NULL)
 		return err->code;
-	(void)snprintf(b.name.text, sizeof(b.name.text), "%s", name);
+	(void)snprintf(b.path, sizeof(b.path), NODE_DIR "/%s", name);
 	sim_trace(v->sim, "node %u: saves %s", v->at + 1, name);
 	v->sim->backups = mem_dup(&b, sizeof(b));
 	v->sim->totals.saved++;
 	return 0;
 }
 
-const struct sim_backup *splits_find_backup(const struct sim_node *v, const char *text)
+const struct sim_backup *splits_find_backup(const struct sim_node *v, const char *path)
 {
 	const struct sim_backup *b = v->sim->backups;
 
-	while (b != NULL && (b->host != v || strstr(text, b->name.text) == NULL))
+	while (b != NULL && (b->host != v || strcmp(b->path, path) != 0))
 		b = b->next;
 	return b;
 }
