@@ -74,7 +74,8 @@ struct sim_admin {
 	struct admin_host hosts[SIM_NODES_MAX];
 	bool cuts_stall; /* a cut link drops only large packets: TCP connects, but TLS stalls */
 	/* The administrator kills `raftctl join` and `raftctl takeover` as soon as the cluster has accepted their request.
-	 * So the next fault or command meets a member that has not caught up. It also moves hosts without any check. */
+	 * So the next fault or command meets a member that has not caught up. It also moves hosts without any check,
+	 * and sometimes kills a rebuild or a rejoin half way, and runs it again. */
 	bool is_impatient;
 	bool has_begun_takeover; /* a standby has accepted the latest `raftctl takeover` */
 	struct survey survey;    /* the nodes' answers to the latest admin_ask() */

@@ -109,13 +109,18 @@ bool admin_remove(struct sim_node *on, struct sim_node *v)
 	return machines_end(&run, rc) || rc == -ENOENT;
 }
 
+static int run_rebuild(struct raftctl_run *run)
+{
+	return host_rebuild(&run->host, &run->err);
+}
+
 bool admin_rebuild(struct sim_node *v)
 {
 	struct raftctl_run run;
 	int rc;
 
 	machines_begin(&run, v);
-	rc = host_rebuild(&run.host, &run.err);
+	rc = machines_run_with_kills(&run, run_rebuild);
 	v->sim->totals.rebuilds += run.has_wiped;
 	if (rc == RFS_ENOQUORUM && run.has_stopped && !run.has_wiped &&
 	    admin_host_of(v)->cuts != 0 && EXCUSED(REBUILD_FORGETS_MEMBERS))

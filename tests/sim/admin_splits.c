@@ -51,11 +51,17 @@ void admin_begin_takeover(struct sim_node *v, const struct raft_conf *members, r
 
 /* ---- rejoin ---- */
 
+static int run_rejoin(struct raftctl_run *run)
+{
+	/* If the node cannot start, the command's error advises --force. */
+	const struct rejoin r = {.contact = node_address(run->contact), .token = "", .is_forced = run->on->broken};
+
+	return rejoin_site(&run->host, &r, &run->err);
+}
+
 bool admin_rejoin(struct sim_node *v)
 {
 	struct sim_node *contact = admin_find_leader(v->sim);
-	/* If the node cannot start, the command's error advises --force. */
-	struct rejoin r = {.token = "", .is_forced = v->broken};
 	struct raftctl_run run;
 	int rc;
 
@@ -71,8 +77,7 @@ bool admin_rejoin(struct sim_node *v)
 		return false;
 	machines_begin(&run, v);
 	run.contact = contact;
-	r.contact = node_address(contact);
-	rc = rejoin_site(&run.host, &r, &run.err);
+	rc = machines_run_with_kills(&run, run_rejoin);
 	v->sim->totals.rejoins += run.has_wiped;
 	if (machines_end(&run, rc))
 		return true;

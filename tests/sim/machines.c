@@ -11,6 +11,7 @@
 #include "splits.h"
 
 #define STALLED_MAX 64u
+#define KILL_STEPS  20u /* about as many as a rebuild or a rejoin has */
 
 static struct raftctl_run *run_of(const struct host *h)
 {
@@ -20,6 +21,13 @@ static struct raftctl_run *run_of(const struct host *h)
 static struct sim_node *node_of(const struct host *h)
 {
 	return run_of(h)->on;
+}
+
+/* Call this before each step that changes the machine, or that begins or ends a request. */
+static void kill_if_due(struct raftctl_run *run)
+{
+	if (run->steps_until_kill > 0 && --run->steps_until_kill == 0)
+		siglongjmp(run->killed, 1);
 }
 
 /* ---- connections ---- */
@@ -79,6 +87,7 @@ static struct cluster *connect_to_nodes(const struct host *h, struct rfs_err *er
 	struct client_shell shell;
 
 	(void)err;
+	kill_if_due(run);
 	rfs_check(raftctl->client == NULL);
 	admin_wait(s, 0);
 	opts.nodes[opts.n_nodes++] = host_node(s, run->on->at);
@@ -105,6 +114,7 @@ static struct cluster *connect_to_nodes(const struct host *h, struct rfs_err *er
 static void disconnect(struct cluster *c)
 {
 	blocking_disconnect(c->shell_ctx);
+	kill_if_due(c->shell_ctx);
 }
 
 static struct cluster *get_clock(const struct host *h)
@@ -121,6 +131,7 @@ static int control_node(const struct host *h, enum runner_action action, enum ho
 
 	if (program != HOST_NODE)
 		return 0;
+	kill_if_due(run_of(h));
 	run_of(h)->has_stopped |= action == RUNNER_STOP;
 	if (action == RUNNER_START)
 		admin_start_node(v);
@@ -154,6 +165,7 @@ static int set_mark(const struct host *h, enum host_item mark, bool is_set, stru
 	struct admin_host *files = admin_host_of(node_of(h));
 
 	(void)err;
+	kill_if_due(run_of(h));
 	*(mark == ITEM_LEARNER_MARK ? &files->rebuilds_standby : &files->is_rejoining) = is_set;
 	return 0;
 }
@@ -173,6 +185,7 @@ static struct fence_facts read_fence(const struct host *h)
 static int ask_to_yield(const struct host *h, const char *contact, struct rfs_err *err)
 {
 	(void)err;
+	kill_if_due(run_of(h));
 	(void)snprintf(node_of(h)->yield_to, sizeof(node_of(h)->yield_to), "%s", contact);
 	return 0;
 }
@@ -194,6 +207,7 @@ static int set_data_aside(const struct host *h, struct rfs_err *err)
 	struct raftctl_run *run = run_of(h);
 
 	(void)err;
+	kill_if_due(run);
 	if (run->contact != NULL)
 		sim_trace(run->on->sim, "host %u: joins at node %u", run->on->at + 1,
 		          run->contact->at + 1);
@@ -248,6 +262,7 @@ static int replace_keys(const struct host *h, struct rfs_err *err)
 	const struct roster old = used->roster;
 
 	(void)err;
+	kill_if_due(run_of(h));
 	*used = *files->new_keys;
 	files->new_keys->roster = old;
 	drop_new_keys(files);
@@ -336,6 +351,31 @@ struct cluster *machines_begin_connected(struct raftctl_run *run, struct sim_nod
 {
 	machines_begin(run, on);
 	return host_connect(&run->host, NULL);
+}
+
+static bool is_killed_in(struct raftctl_run *run, machines_procedure_fn *procedure, int *rc)
+{
+	if (sigsetjmp(run->killed, 0) != 0)
+		return true;
+	*rc = procedure(run);
+	run->steps_until_kill = 0;
+	return false;
+}
+
+int machines_run_with_kills(struct raftctl_run *run, machines_procedure_fn *procedure)
+{
+	struct sim *s = run->on->sim;
+	int rc;
+
+	while (s->admin->is_impatient && rng_permille(&s->admin->rng, 400)) {
+		run->steps_until_kill = rng_between(&s->admin->rng, 1, KILL_STEPS);
+		if (!is_killed_in(run, procedure, &rc))
+			return rc;
+		sim_trace(s, "host %u: raftctl is killed, and will be run again", run->on->at + 1);
+		run->err = (struct rfs_err){0};
+		admin_wait(s, rng_below(&s->admin->rng, ADMIN_SETTLE_US));
+	}
+	return procedure(run);
 }
 
 bool machines_end(struct raftctl_run *run, int rc)

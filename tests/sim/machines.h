@@ -20,13 +20,21 @@ struct raftctl_run {
 	/* The procedure sets one of these two. */
 	struct rfs_err err;
 	struct failure failure;
+
+	uint64_t steps_until_kill; /* 0: it is not killed */
+	sigjmp_buf killed;
 };
+
+typedef int machines_procedure_fn(struct raftctl_run *run);
 
 void machines_begin(struct raftctl_run *run, struct sim_node *on);
 /* Like machines_begin(), but `raftctl` provides the client. The caller replaces what needs the administrator. */
 void machines_begin_on(struct raftctl_run *run, struct sim_node *on, struct sim_host *raftctl);
 /* Like machines_begin(), for a command that has one connection. */
 struct cluster *machines_begin_connected(struct raftctl_run *run, struct sim_node *on);
+/* Return the result of `procedure`. An impatient administrator first kills it between two of its steps, any number of
+ * times. It must hold no memory there. */
+int machines_run_with_kills(struct raftctl_run *run, machines_procedure_fn *procedure);
 /* Trace the error if `rc` is one, and return whether it is 0. */
 bool machines_end(struct raftctl_run *run, int rc);
 /* Give the stopped node of the run an empty disk. */
