@@ -16,7 +16,7 @@
 
 const struct load_kind admin_load = {.setting = PLAN_FIELD(admin)};
 
-void admin_begin(struct sim *s)
+void admin_begin_beside_loads(struct sim *s)
 {
 	s->admin = mem_zalloc(sizeof(*s->admin));
 	s->admin->rng.s = rng_next(&s->rng);
@@ -26,6 +26,12 @@ void admin_begin(struct sim *s)
 	s->admin->is_impatient = s->seed % 2 == 1;
 	s->admin->raftctl = host_new(s, "raftctl", 0, 1000);
 	s->admin->raftctl->right = FS_RIGHT_ADMIN;
+}
+
+void admin_begin(struct sim *s)
+{
+	admin_begin_beside_loads(s);
+	s->admin->is_alone = true;
 	s->calm = true;
 	if (EXCUSED(ADMIN_STOPS_LOADS)) {
 		s->is_forked = s->lacks_reference = true;
@@ -40,14 +46,16 @@ void admin_free(struct sim *s)
 		FOR_EACH_NODE (s, v)
 			machines_forget(v);
 	free(s->admin);
+	s->admin = NULL;
 }
 
 bool admin_drops_event(const struct sim *s, const struct sim_event *e)
 {
+	if (s->admin == NULL || !s->admin->is_alone)
+		return false;
 	if (e->kind == SIM_CERTS_TIMER || e->kind == SIM_CERTS_TO_HOST)
-		return s->admin != NULL && EXCUSED(ADMIN_STOPS_LOADS);
-	return s->admin != NULL && e->kind > SIM_RESTART && e->kind != SIM_CALL &&
-	       e->kind != SIM_ON_HOST;
+		return EXCUSED(ADMIN_STOPS_LOADS);
+	return e->kind > SIM_RESTART && e->kind != SIM_CALL && e->kind != SIM_ON_HOST;
 }
 
 /* ---- faults ---- */

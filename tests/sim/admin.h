@@ -72,6 +72,7 @@ struct admin_host {
 struct sim_admin {
 	struct rng rng;
 	struct admin_host hosts[SIM_NODES_MAX];
+	bool is_alone;   /* the loads and the events of the faults have stopped */
 	bool cuts_stall; /* a cut link drops only large packets: TCP connects, but TLS stalls */
 	/* The administrator kills `raftctl join` and `raftctl takeover` as soon as the cluster has accepted their request.
 	 * So the next fault or command meets a member that has not caught up. It also moves hosts without any check,
@@ -101,6 +102,8 @@ static inline struct admin_host *admin_host_of(const struct sim_node *v)
 /* admin.c */
 extern const struct load_kind admin_load;
 void admin_begin(struct sim *s);
+/* Like admin_begin(), for a few commands in a run that continues after admin_free(). */
+void admin_begin_beside_loads(struct sim *s);
 void admin_run(struct sim *s);
 void admin_free(struct sim *s);
 void admin_switch_off(struct sim_node *v, enum machine_state state);

@@ -54,7 +54,8 @@ void admin_begin_takeover(struct sim_node *v, const struct raft_conf *members, r
 static int run_rejoin(struct raftctl_run *run)
 {
 	/* If the node cannot start, the command's error advises --force. */
-	const struct rejoin r = {.contact = node_address(run->contact), .token = "", .is_forced = run->on->broken};
+	const struct rejoin r = {
+	        .contact = node_address(run->contact), .token = "", .is_forced = run->on->broken};
 
 	return rejoin_site(&run->host, &r, &run->err);
 }

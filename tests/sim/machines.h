@@ -1,5 +1,5 @@
 /* One run of raftctl on the machine of a simulated node. The real procedures of src/host/ and src/sites/ get `host` or
- * a connection, and so see that machine's disk, certificate and firewall. Only the administrator (admin.h) runs them. */
+ * a connection, and so see that machine's disk, certificate and firewall. They need the administrator (admin.h). */
 #ifndef RFS_SIM_MACHINES_H
 #define RFS_SIM_MACHINES_H
 

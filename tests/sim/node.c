@@ -10,6 +10,7 @@
 #include "../../src/model/object.h"
 #include "../../src/raft/conf.h"
 #include "../../src/replica/replica_priv.h"
+#include "admin.h"
 #include "api_clients.h"
 #include "certs.h"
 #include "clones.h"
@@ -110,7 +111,8 @@ void node_end_turn(struct sim_node *v)
 	/* Sometimes end the turn before all committed entries are applied, as a busy node does. */
 	while (more && !slices_must_wait(v) && !rng_permille(&s->rng, 20))
 		more = replica_apply(v->replica);
-	while (s->admin != NULL && replica_is_mid_entry(v->replica) && EXCUSED(ADMIN_SEES_NO_HALF_DEAD_NODE))
+	while (s->admin != NULL && s->admin->is_alone && replica_is_mid_entry(v->replica) &&
+	       EXCUSED(ADMIN_SEES_NO_HALF_DEAD_NODE))
 		more = replica_apply(v->replica);
 	replica_end_turn(v->replica);
 	api_node_work(v);

@@ -212,6 +212,8 @@ static void await_sites(struct sim *s)
 		if (s->now_us > s->ends_us + PHASE_US)
 			sim_fail(s, "%u s after the last fault, the administrator of the sites %s",
 			         PHASE_US / 1000000, work);
+		if (takeovers_have_split(s))
+			takeovers_rejoin(s);
 		sim_run_until(s, s->now_us + CHECK_US);
 	}
 	sites_stop(s);

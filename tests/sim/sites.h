@@ -73,8 +73,10 @@ bool takeovers_cause(struct sim *s);
 void takeovers_run(struct sim_sites *all);
 void takeovers_begin(void *node, const struct raft_conf *members,
                      raft_term term_step); /* implements replica_shell.take_over */
-/* Call this regularly after a takeover. It checks that the old site stops leading, and then makes its nodes rejoin. */
+/* Call this regularly after a takeover. It checks that the old site stops leading. */
 void takeovers_work(struct sim *s);
+/* Once the old site must have stopped, run `raftctl rejoin` on its hosts. Must not be called from an event. */
+void takeovers_rejoin(struct sim *s);
 /* Whether the main site is cut off, and the administrator wants to take over. */
 bool takeovers_have_cut(const struct sim *s);
 /* A takeover is done, and the old site has not rejoined yet. */

@@ -1,5 +1,5 @@
-/* Cuts the main site off, runs `raftctl takeover`, and checks that the old site stops. Its nodes then lose their data,
- * and join again as standbys. */
+/* Cuts the main site off, runs `raftctl takeover`, and checks that the old site stops. Its hosts then run
+ * `raftctl rejoin`. */
 
 #include "../../src/base/minmax.h"
 #include "../../src/raft/conf.h"
@@ -221,35 +221,54 @@ static bool have_standbys_followed(const struct sim *s, const struct sim_node *l
 	return conf->n_old == 0;
 }
 
-static void rejoin_host(struct sim_node *v)
+/* A witness cannot rejoin. It leaves, and sites.c lets it join again. */
+static void leave_with_witness(struct sim_node *v)
 {
-	struct sim *s = v->sim;
-
-	if (v->up)
-		node_crash(v, END_KILL);
+	if (!admin_leave(v, true))
+		sim_fail(v->sim, "the witness cannot leave after the takeover");
 	node_wipe(v);
 	v->joins = true;
 	v->lost = false;
-	v->absent = s->certs != NULL;
+	v->absent = v->sim->certs != NULL;
 	node_start(v);
-	s->sites->unadded |= 1u << v->at;
-	if (s->certs == NULL)
-		return;
-	cert_host_of(v)->step = NULL;
-	cert_host_of(v)->request = 0;
-	cert_host_of(v)->must_vote = cert_host_of(v)->stands_by = false;
 }
 
-static void rejoin_old_site(struct sim *s, const struct sim_node *leader)
+static void bring_back(struct sim_node *v)
 {
+	struct sim *s = v->sim;
+
+	if (s->certs != NULL) {
+		cert_host_of(v)->step = NULL;
+		cert_host_of(v)->request = 0;
+		cert_host_of(v)->must_vote = cert_host_of(v)->stands_by = false;
+	}
+	if (node_is_witness(v))
+		leave_with_witness(v);
+	else if (!admin_rejoin(v))
+		sim_fail(s, "host %u cannot rejoin after the takeover", v->at + 1);
+	s->sites->unadded |= 1u << v->at;
+}
+
+void takeovers_rejoin(struct sim *s)
+{
+	struct sim_node *leader = find_new_leader(s);
+	struct raft_conf members;
+
+	if (leader == NULL || s->now_us <= s->rollbacks->quiet_since_us + TOLD_US + 1000000 ||
+	    !have_standbys_followed(s, leader))
+		return;
 	/* Only runs with `disaster` merge the old site's changes. */
 	if (!EXCUSED(RECOVERY_LOSES_CHANGES))
 		sim_fail(s, "the old site gives up its changes");
 	if (s->certs != NULL)
 		watch_roster_follow(leader);
-	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
-		if (!raft_conf_is_member(&leader->conf_now, v->id))
-			rejoin_host(v);
+	members = leader->conf_now;
+	admin_begin_beside_loads(s);
+	s->admin->favorite = leader;
+	FOR_EACH_NODE (s, v)
+		if (!raft_conf_is_member(&members, v->id))
+			bring_back(v);
+	admin_free(s);
 	sim_trace(s, "sites: the old site has given up its data");
 	s->sites->takeover.state = TAKEOVER_OVER;
 	s->rollbacks->is_judged = true;
@@ -295,7 +314,6 @@ static void check_old_leader(struct sim_node *v)
 void takeovers_work(struct sim *s)
 {
 	struct sim_takeover *t = &s->sites->takeover;
-	const struct sim_node *leader = find_new_leader(s);
 
 	if (t->state != TAKEOVER_DONE)
 		return;
@@ -307,7 +325,4 @@ void takeovers_work(struct sim *s)
 		if (node_leads(v) && last_term_of(v) < t->epoch_term &&
 		    (can_sites_meet(s) || !EXCUSED(OLD_SITE_CANNOT_KNOW)))
 			check_old_leader(v);
-	if (s->now_us > s->rollbacks->quiet_since_us + TOLD_US + 1000000 && leader != NULL &&
-	    have_standbys_followed(s, leader))
-		rejoin_old_site(s, leader);
 }
