@@ -453,7 +453,7 @@ const struct kept_plan kept_plans[] = {
          "not $a has the voter $_};"
          "{$b follows $a}"},
         /* Only the witness has heard of a recovery whose node is lost. */
-        {"only_witness_stops", 102,
+        {"only_witness_stops", 105,
          "plain,disaster=1,founders=3,certs=1,witness=1,admin_seed=156559316924776758",
          "{$a is the witness, $a has stopped for $b, $b is on a lost side, "
          "$c is on the side of $a, not $c has stopped};"
