@@ -24,6 +24,7 @@
  *   admin_typing.c      carries out the steps in the report
  *   admin_commands.c    runs the advised commands, on the machines of machines.h
  *   admin_splits.c      runs the commands that open and close a split
+ *   admin_merge.c       runs `raftctl merge`
  *   admin_requests.c    sends single requests, and enrolls hosts */
 #ifndef RFS_SIM_ADMIN_H
 #define RFS_SIM_ADMIN_H
@@ -201,8 +202,10 @@ bool admin_take_over(struct sim_node *on);
 /* Implements replica_shell.take_over. */
 void admin_begin_takeover(struct sim_node *v, const struct raft_conf *members, raft_term term_step);
 bool admin_rejoin(struct sim_node *v);
-bool admin_merge(struct sim_node *on, struct store *backup, raft_index common);
 bool admin_close_split(struct sim_node *on, unsigned nodes, bool discards);
+
+/* admin_merge.c */
+bool admin_merge(struct sim_node *on, struct store *backup, raft_index common);
 
 /* admin_requests.c */
 /* Returns the leader on the same side of a split as `v`, or `v` itself if that side has no leader. */
