@@ -363,8 +363,9 @@ static void make_parts(struct replica *r)
 	        site_requests_new(core, r->peer_health, r->members, r->settings, r->standby_lag);
 
 	r->ledger = ledger_new(core, r->changes, r->members, r->incarnations, r->trust, r->registrar);
-	r->fencing = fencing_new(core, r->members, r->ledger);
-	r->envoy = envoy_new(core, r->addresses, r->ledger, r->fencing);
+	r->cloned_sides = cloned_sides_new(core, r->peer_health);
+	r->fencing = fencing_new(core, r->members, r->ledger, r->cloned_sides);
+	r->envoy = envoy_new(core, r->addresses, r->ledger, r->fencing, r->cloned_sides);
 
 	r->checking = checking_new(core);
 	r->lineage_file = lineage_file_new(core);
@@ -480,6 +481,7 @@ static void free_parts(struct replica *r)
 
 	envoy_free(r->envoy);
 	fencing_free(r->fencing);
+	cloned_sides_free(r->cloned_sides);
 	ledger_free(r->ledger);
 
 	site_requests_free(r->site_requests);

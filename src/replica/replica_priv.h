@@ -117,6 +117,7 @@ struct replica {
 	struct site_requests *site_requests;
 
 	struct ledger *ledger;
+	struct cloned_sides *cloned_sides;
 	struct fencing *fencing;
 	struct envoy *envoy;
 

@@ -295,6 +295,7 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	comparison_get_status(r->comparison, st);
 	ledger_get_status(r->ledger, &st->split);
 	st->split.has_stopped = fencing_has_winner(r->fencing);
+	cloned_sides_get_status(r->cloned_sides, &st->split.copy);
 	fill_load(r, st);
 	fill_history(r, st);
 }

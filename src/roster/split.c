@@ -61,6 +61,14 @@ const struct split_epoch *split_find_child(const struct split_record *r, raft_in
 	return NULL;
 }
 
+const struct split_epoch *split_find_fork(const struct split_record *r, struct split_rank rank)
+{
+	for (const struct split_epoch *e = r->epochs; e < r->epochs + r->n_epochs; e++)
+		if (split_outranks((struct split_rank){e->term, .epoch = e->index}, rank))
+			return e;
+	return NULL;
+}
+
 void split_add_epoch(struct split_record *r, const struct split_epoch *e)
 {
 	if (r->n_epochs == SPLIT_EPOCHS_MAX)

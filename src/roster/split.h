@@ -115,6 +115,8 @@ struct split_epoch split_last_epoch(const struct split_record *r);
 struct split_rank split_rank_of(const struct split_record *r); /* leaves `generation` at 0 */
 const struct split_epoch *split_find_epoch(const struct split_record *r, raft_index index);
 const struct split_epoch *split_find_child(const struct split_record *r, raft_index parent);
+/* Returns the first epoch of `r` that outranks the side `rank`, or NULL. */
+const struct split_epoch *split_find_fork(const struct split_record *r, struct split_rank rank);
 void split_add_epoch(struct split_record *r, const struct split_epoch *e);
 
 /* ---- nodes ---- */

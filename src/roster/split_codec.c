@@ -53,6 +53,7 @@ static const struct field report[] = {
 	[60] = CHANGES_FIELDS(own.),
 	[80] = FIELD(voucher), FIELD(has_yielded), FIELD(is_saved), FIELD(save_error),
 	[84] = FIELD_ARRAY(pending, n_pending, changes_fields), FIELD_DATA(roster, roster_len), FIELD(will_follow),
+	[87] = FIELD_ARRAY(copies, n_copies, epoch_fields),
 };
 #undef STRUCT
 static const struct fields report_fields = FIELDS(report, struct split_report);

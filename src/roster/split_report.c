@@ -51,6 +51,15 @@ bool split_are_related(const struct split_side *a, const struct split_side *b)
 	return false;
 }
 
+const struct split_epoch *split_report_find_copy(const struct split_report *r,
+                                                 const struct split_side *side)
+{
+	for (const struct split_epoch *e = r->copies; e < r->copies + r->n_copies; e++)
+		if (split_find_epoch(&side->record, e->index) != NULL)
+			return e;
+	return NULL;
+}
+
 void split_report_clear_winner(struct split_report *r)
 {
 	memset(&r->winner, 0, sizeof(r->winner));

@@ -6,6 +6,7 @@
 #include "roster.h"
 
 #define SPLIT_MEMBERS_MAX 16u
+#define SPLIT_COPIES_MAX  8u
 
 struct split_side {
 	struct split_rank rank;
@@ -40,6 +41,10 @@ struct split_report {
 	struct split_changes pending[SPLIT_CHANGES_MAX];
 	size_t n_pending;
 
+	/* The first epochs of sides that were recovered from a copy of a node that kept running on the sender's side. */
+	struct split_epoch copies[SPLIT_COPIES_MAX];
+	size_t n_copies;
+
 	/* Only in a reply: the part of the sender's roster (roster.h) that the requesting host may see. */
 	const void *roster;
 	uint32_t roster_len;
@@ -65,6 +70,9 @@ static inline bool split_report_has_winner(const struct split_report *r)
 	return r->winner.rank.term != 0;
 }
 
+/* Returns the entry of r->copies from which `side` descends, or NULL. */
+const struct split_epoch *split_report_find_copy(const struct split_report *r,
+                                                 const struct split_side *side);
 void split_report_clear_winner(struct split_report *r);
 /* Whether the data of the node that made the report `r` may be replaced. That requires that the node has saved its
  * unmerged changes in a backup, and that the winning side lists them in its split record. */

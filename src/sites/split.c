@@ -16,6 +16,8 @@ int split_fetch(struct cluster *c, struct wire_split_status *split, struct failu
 	struct survey_leader leader;
 
 	*split = *splits_of_survey(s);
+	if (splits_find_copy(s) != NULL)
+		split->copy = *splits_find_copy(s);
 	survey_get_leader(s, &leader);
 	if (survey_refused(s, &err))
 		return failure_set(f, err.code, "%s. See 'raftctl doctor'", err.msg);

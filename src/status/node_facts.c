@@ -44,13 +44,14 @@ static json_t *list_differing_nodes(const struct wire_status *st)
 
 static void put_split(const struct fact_output *out, const struct wire_split_status *split)
 {
-	uint64_t serving = 0;
+	const bool has_copy = split->copy.original != 0;
+	uint64_t serving = has_copy && !split->copy.is_own_side;
 
 	for (size_t i = 0; i < split->n_items; i++)
 		serving += split->items[i].serves;
 	const struct fact facts[] = {
-	        {fact_flag(split->n_items > 0 || split->has_stopped), .ctl = "split.open",
-	         .metric = "raftfs_split_open",
+	        {fact_flag(split->n_items > 0 || split->has_stopped || has_copy),
+	         .ctl = "split.open", .metric = "raftfs_split_open",
 	         .help = "1 after a takeover or recovery, while the excluded nodes may still serve "
 	                 "the old data, or have changes that are not merged yet. Also 1 on a node "
 	                 "that stopped serving because the cluster continued without it."},

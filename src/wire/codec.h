@@ -402,6 +402,13 @@ struct wire_split_item {
 	uint64_t incarnation; /* of a node; 0: not known */
 };
 
+/* A second cluster that was recovered from a copy of a node that still runs (src/replica/splits/cloned_sides.h). */
+struct wire_copy {
+	uint64_t original;           /* the id of that node; 0: no copy was seen lately */
+	char address[WIRE_TEXT_MAX]; /* of a node of the other cluster */
+	bool is_own_side;            /* the node that reports this belongs to the copy */
+};
+
 #define WIRE_SPLIT_ITEMS_MAX 16u /* further items appear when these are settled */
 struct wire_split_status {
 	struct wire_split_item items[WIRE_SPLIT_ITEMS_MAX]; /* the nodes, and then the newest changes first */
@@ -412,6 +419,7 @@ struct wire_split_status {
 	bool has_record;  /* now or earlier, the cluster has recorded a split */
 	bool needs_couriers; /* see src/client/services/courier.h */
 	bool has_stopped; /* this node, because another side continues */
+	struct wire_copy copy;
 };
 
 /* A node's status. Only the leader fills in `match` of the members. */

@@ -153,6 +153,8 @@ bool visit_holds(struct visit *w, const struct advice *a)
 	case IF_KEEPING_OTHER_SIDE: return prefers_other_side(w);
 	case IF_THIRD_SIDE_WORKS: return are_missing_nodes_lost(w) && prefers_other_side(w);
 	case IF_EXCLUDED_HOST_IS_UNAWARE: return is_named_host_unaware(w);
+	case IF_TEST_COPY_IS_WANTED:
+	case IF_COPY_REPLACES_CLUSTER: return false;
 	case IF_NODE_STILL_SERVES: return !splits_read_fence(w->on).has_stopped;
 	case IF_LEADER_LOGS_LOSS:
 		return w->on->lost;

@@ -34,6 +34,7 @@ struct sim_clones {
 	/* If the clone has copied the original's memory, this is the random id (replica_run.number) that both processes
 	 * now share. Otherwise it is 0. */
 	uint64_t inherited_run;
+	struct recovered_clone recovered;
 	struct acquaintance known[SIM_NODES_MAX][SIM_NODES_MAX];
 };
 
@@ -168,6 +169,8 @@ static void start_clone(struct sim *s)
 	struct sim_clones *all = s->clones;
 	struct sim_node *clone = &s->nodes[s->plan.nodes];
 	const struct sim_node *original = &s->nodes[rng_below(&all->rng, s->plan.nodes)];
+	const bool is_recovered = s->plan.clone == CLONE_IS_RECOVERED &&
+	                          !node_is_witness(original) && !calendar_is_upgrading(s);
 
 	if (calendar_is_upgrading(s) && s->plan.old_version < FEATURE_COMPARISON &&
 	    EXCUSED(OLD_RELEASE_COMPARES_NOTHING))
@@ -180,14 +183,23 @@ static void start_clone(struct sim *s)
 	all->start_us = s->now_us;
 	all->clone = clone;
 	all->inherited_run = run_of(original, 0).number;
-	replay_clone_node(clone, original, rng_permille(&all->rng, 400), &all->rng);
+	replay_clone_node(clone, original, !is_recovered && rng_permille(&all->rng, 400),
+	                  &all->rng);
 	sim_trace(s, "node %u: is a clone of the %s of node %u", clone->at + 1,
 	          clone->up ? "memory" : "disk", original->at + 1);
 	s->totals.clones++;
 	if (clone->up)
 		return;
 	all->inherited_run = 0;
+	if (is_recovered && recoveries_rewrite(clone, 0))
+		all->recovered.node = clone;
 	node_start(clone);
+}
+
+bool clones_is_behind_firewall(const struct sim_node *v)
+{
+	return v->is_clone && v->sim->clones->recovered.node == v &&
+	       !v->sim->clones->recovered.is_open;
 }
 
 /* Whether the clone is connected to a node that does not have it as a member. That can happen because a node with an
@@ -223,7 +235,10 @@ void clones_work(struct sim *s)
 	if (s->clones->clone == NULL && sim_has_faults(s) &&
 	    s->now_us - s->began_us >= s->clones->delay_us)
 		start_clone(s);
-	probe_original(s);
+	if (s->clones->recovered.node != NULL)
+		recovered_clone_work(&s->clones->recovered);
+	else
+		probe_original(s);
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
 		if (v->up && replica_is_clone(v->replica))
 			sim_fail(s, "node %u is the original, but takes itself for a clone",
@@ -251,6 +266,8 @@ const char *clones_find_work(const struct sim *s)
 {
 	const struct sim_node *clone = s->clones != NULL ? s->clones->clone : NULL;
 
+	if (clone != NULL && s->clones->recovered.node != NULL)
+		return recovered_clone_find_work(&s->clones->recovered);
 	if (clone == NULL || !clone->up || replica_is_clone(clone->replica) ||
 	    (!can_be_refused(clone) && EXCUSED(CLONE_NEEDS_PEERS)))
 		return NULL;

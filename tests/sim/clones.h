@@ -4,7 +4,11 @@
  *
  * In such a simulation, the real code of src/replica/agreement/runs.h checks all connections between nodes. No node may
  * accept the clone while the original answers, and the clone must find out that it is a clone. The original must never
- * conclude that it is a clone. All other invariants must hold, too. */
+ * conclude that it is a clone. All other invariants must hold, too.
+ *
+ * With `clone=2`, `recover` runs on the clone's disk behind a firewall, which opens while the original is healthy. The
+ * original must never stop for that copy, nor a node that knows it as one. In the end all nodes serve, and both sides
+ * have warned. */
 #ifndef RFS_SIM_CLONES_H
 #define RFS_SIM_CLONES_H
 
@@ -22,5 +26,19 @@ void clones_node_killed(const struct sim_node *v);
 void clones_note_reached(struct sim_node *v, const struct sim_node *to);
 /* The simulation cannot end until the clone has recognized that it is a clone. Returns a text that says so, or NULL. */
 const char *clones_find_work(const struct sim *s);
+
+/* ---- recovered_clone.c ---- */
+
+struct recovered_clone {
+	struct sim_node *node; /* NULL: the clone was not recovered */
+	bool is_open;          /* its firewall */
+	bool has_warned;       /* a node of the original cluster */
+	bool is_ignored_by[SIM_NODES_MAX];
+	uint64_t lives[SIM_NODES_MAX]; /* in which the nodes were last seen */
+};
+
+bool clones_is_behind_firewall(const struct sim_node *v);
+void recovered_clone_work(struct recovered_clone *c);
+const char *recovered_clone_find_work(const struct recovered_clone *c);
 
 #endif

@@ -50,7 +50,7 @@ bool connection_was_refused(const struct sim_node *from, const struct sim_node *
 
 bool connection_is_blocked(const struct sim_node *from, const struct sim_node *to)
 {
-	return from->sim->blocked[from->at][to->at] ||
+	return from->sim->blocked[from->at][to->at] || clones_is_behind_firewall(from) ||
 	       rollbacks_cuts_off(from->sim, from->at, to->at);
 }
 

@@ -74,6 +74,7 @@ static const struct counter {
         COUNTER(splits, "clusters without an agreeing majority", 4),
         COUNTER(overwritten, "states lost without a report", 30),
         COUNTER(clones, "clones", 20),
+        COUNTER(recovered_clones, "recovered clones that reach their cluster", 30),
         COUNTER(clones_accepted, "connections accepted from clones", 20),
         COUNTER(ages, "ages of standbys checked", 2000),
         COUNTER(switchovers, "switchovers", 200),

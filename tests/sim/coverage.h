@@ -21,7 +21,7 @@ struct sim_totals {
 	uint64_t moves;
 	uint64_t decisions, voided, spoiled, repairs;
 	uint64_t rollbacks, thawed, noticed, forged, diverged, splits, overwritten;
-	uint64_t clones, clones_accepted;
+	uint64_t clones, recovered_clones, clones_accepted;
 	uint64_t ages, switchovers, takeovers, preferred;
 	uint64_t verdicts, tried_failures, advised, rebuilds, recoveries;
 	uint64_t carried, saved, merges, conflicts, rejoins, closed, split_brains, comebacks,

@@ -399,7 +399,7 @@ static void take_notice(struct sim_node *v, const struct raft_notice *n)
 		return;
 	v->conf_changed = true;
 	conf = raft_get_conf_at(v->raft, n->index, NULL);
-	if (n->kind == RAFT_NOTE_CONF_COMMITTED && conf != NULL)
+	if (n->kind == RAFT_NOTE_CONF_COMMITTED && conf != NULL && !v->is_clone)
 		operator_committed(v->sim, n->index, conf);
 }
 

@@ -58,6 +58,8 @@ enum sim_history {
 	SIM_HISTORY_BY_ADMIN, /* an admin turns the history on, as after an upgrade */
 };
 
+#define CLONE_IS_RECOVERED 2
+
 /* A feature, a load or a fault is off if its field is 0. Probabilities are in permille. */
 struct sim_plan {
 	/* ---- the cluster ---- */
@@ -138,7 +140,7 @@ struct sim_plan {
 	uint64_t handover_us;   /* average time until a mount is handed over to a new process */
 	uint64_t move_every_us; /* average time between two changes of a node's address (moves.h) */
 	uint64_t rollback, fork, forge, recover; /* see rollbacks.h */
-	uint64_t clone;                          /* see clones.h */
+	uint64_t clone;                          /* 1, or CLONE_IS_RECOVERED; see clones.h */
 	uint64_t standbys, takeover;             /* see sites.h */
 	uint64_t disaster;                       /* see disaster.h */
 	uint64_t absence;                        /* see certs_absence.c */

@@ -79,6 +79,8 @@ static bool run_command(struct sim_node *v, struct store *store, struct wal *wal
 		sim_fail(v->sim, "node %u cannot be recovered: %s", v->at + 1, err.msg);
 	sim_trace(v->sim, "node %u: begins epoch %llu in term %llu", v->at + 1,
 	          ull(store_epoch(store)), ull(store_applied(store).term));
+	if (v->is_clone)
+		return true;
 	v->sim->n_splits++;
 	watch_recovered(v, store, wal);
 	return true;

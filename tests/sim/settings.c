@@ -99,7 +99,7 @@ const struct setting sim_settings[PLAN_FIELDS] = {
         FAULT(fork, 44, 1, 1),
         FAULT(forge, 22, 1, 1),
         FAULT(recover, 21, 1, 1),
-        FAULT(clone, 30, 1, 1),
+        FAULT(clone, 30, 1, CLONE_IS_RECOVERED),
         FAULT(standbys, 60, 1, 3),
         FAULT(takeover, 25, 1, 1),
         FAULT(absence, 60, 1, 1),

@@ -34,6 +34,29 @@ const struct survey_node *splits_find_stopped(const struct survey *s)
 	return splits_of_survey(s)->has_record ? NULL : stopped;
 }
 
+const struct wire_copy *splits_find_copy(const struct survey *s)
+{
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (n->reachable && n->status.split.copy.original != 0)
+			return &n->status.split.copy;
+	return NULL;
+}
+
+void splits_put_copy(const struct wire_copy *copy, struct buf *out)
+{
+	buf_printf(out, "split brain: %s",
+	           copy->is_own_side ? "this cluster is a copy of the one at "
+	                             : "a copy of this cluster runs at ");
+	text_put_printable(out, copy->address, strlen(copy->address));
+	buf_printf(out,
+	           ". A recovery or takeover ran on a clone of node %llu, but the original node "
+	           "still runs. %s",
+	           ull(copy->original),
+	           copy->is_own_side
+	                   ? "Changes that are made here do not reach the original cluster"
+	                   : "This cluster ignores the copy");
+}
+
 void splits_put_item(const struct wire_split_item *item, struct buf *out)
 {
 	const char *name = item->name[0] != '\0' ? item->name : item->address;
@@ -57,7 +80,14 @@ bool splits_put_warning(const struct survey *s, struct buf *out)
 {
 	const struct wire_split_status *split = splits_of_survey(s);
 	const struct survey_node *stopped = splits_find_stopped(s);
+	const struct wire_copy *copy = splits_find_copy(s);
 
+	if (copy != NULL) {
+		splits_put_copy(copy, out);
+		if (copy->is_own_side || (stopped == NULL && split->n_items == 0))
+			return true;
+		buf_printf(out, ". Also, ");
+	}
 	if (stopped != NULL)
 		buf_printf(out,
 		           "the cluster is split: node %llu has stopped serving, because a "

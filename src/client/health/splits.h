@@ -14,6 +14,10 @@ const struct wire_split_status *splits_of_survey(const struct survey *s);
  * responded. */
 const struct survey_node *splits_find_stopped(const struct survey *s);
 
+/* Returns what a node has lately seen of a second cluster that began on a cloned disk, or NULL. */
+const struct wire_copy *splits_find_copy(const struct survey *s);
+void splits_put_copy(const struct wire_copy *copy, struct buf *out);
+
 static inline bool splits_is_changes(const struct wire_split_item *item)
 {
 	return item->newest.index != 0;

@@ -413,7 +413,7 @@ void diagnose_agreement(struct diagnosis *d)
 	bool is_well = first == NULL && d->facts->outsider.id == 0, has_compared = false;
 	bool is_any_rolled_back = false;
 
-	if (!diagnose_split(d) && d->facts->outsider.id != 0)
+	if (!diagnose_copy(d) && !diagnose_split(d) && d->facts->outsider.id != 0)
 		report_outsider(d);
 	if (d->facts->former_witness.id != 0)
 		report_former_witness(d);

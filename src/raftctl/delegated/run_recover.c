@@ -72,6 +72,9 @@ static void print_plan(const char *dir, const struct survivor_plan *p)
 		             "one. Keep their data,\n"
 		             "so they can then save their changes. If they are permanently lost, "
 		             "run 'raftctl split close'.\n");
+	(void)printf(
+	        "Do not recover a clone to make a test copy: it can stop the real cluster while "
+	        "the original\nnode is down. Use 'raftctl init --restore BACKUP' on a new host.\n");
 }
 
 static void print_next_steps(const struct survivor_plan *p)

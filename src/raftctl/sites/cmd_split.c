@@ -27,6 +27,11 @@ static json_t *item_to_json(const struct wire_split_item *item)
 	return o;
 }
 
+static bool is_open(const struct wire_split_status *split)
+{
+	return split->n_items > 0 || split->copy.original != 0;
+}
+
 static void print_split(const struct ctl *ctl, const struct wire_split_status *split)
 {
 	json_t *nodes = json_array();
@@ -37,13 +42,18 @@ static void print_split(const struct ctl *ctl, const struct wire_split_status *s
 		splits_put_item(&split->items[i], &text);
 		buf_printf(&text, "\n");
 	}
-	buf_printf(&text, "%s\n",
-	           split->n_items > 0 ? "a split is open: a takeover or recovery excluded nodes "
-	                                "that may still be serving, or whose changes are not "
-	                                "merged. 'raftctl doctor' shows the next step"
-	                              : "no split is open");
+	if (split->copy.original != 0) {
+		splits_put_copy(&split->copy, &text);
+		buf_printf(&text, ". 'raftctl doctor' shows the next step\n");
+	} else if (split->n_items > 0) {
+		buf_printf(&text, "a split is open: a takeover or recovery excluded nodes that may "
+		                  "still be serving, or whose changes are not merged. 'raftctl "
+		                  "doctor' shows the next step\n");
+	} else {
+		buf_printf(&text, "no split is open\n");
+	}
 	if (ctl->args.json)
-		ctl_json_print(json_pack("{s:b, s:O}", "open", split->n_items > 0, "nodes", nodes));
+		ctl_json_print(json_pack("{s:b, s:O}", "open", is_open(split), "nodes", nodes));
 	else
 		(void)fputs((const char *)text.data, stdout);
 	json_decref(nodes);
@@ -110,7 +120,7 @@ static int split_run(struct ctl *ctl)
 	if (closes)
 		return close_split(ctl, &split);
 	print_split(ctl, &split);
-	return split.n_items > 0 ? CTL_NO : CTL_DONE;
+	return is_open(&split) ? CTL_NO : CTL_DONE;
 }
 
 static const struct ctl_subcommand rows[] = {

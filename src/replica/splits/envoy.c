@@ -18,6 +18,7 @@ struct envoy {
 	struct addresses *addresses;
 	struct ledger *ledger;
 	struct fencing *fencing;
+	struct cloned_sides *cloned_sides;
 
 	char contact[WIRE_TEXT_MAX]; /* an extra address to send the next report to, or "" */
 	uint64_t due_ms, pause_ms;
@@ -31,11 +32,11 @@ struct letter {
 };
 
 struct envoy *envoy_new(struct core *core, struct addresses *addresses, struct ledger *ledger,
-                        struct fencing *fencing)
+                        struct fencing *fencing, struct cloned_sides *cloned_sides)
 {
 	struct envoy *e = mem_alloc(sizeof(*e));
 
-	*e = (struct envoy){core, addresses, ledger, .fencing = fencing};
+	*e = (struct envoy){core, addresses, ledger, fencing, .cloned_sides = cloned_sides};
 	return e;
 }
 
@@ -94,10 +95,14 @@ static void send_to_winner(const struct envoy *e, struct letter *l, const struct
 		send_letter(e, l, listed);
 }
 
-static void send_round(const struct envoy *e, struct letter *l)
+static void send_round(const struct envoy *e, struct letter *l, bool has_news)
 {
 	const struct split_report *own = l->report;
 	const struct split_record *record = &own->side.record;
+	/* A member that was down must learn of a copy before that copy reaches it. */
+	const bool warns_of_copy =
+	        own->n_copies > 0 && (has_news || cloned_sides_is_seen(e->cloned_sides));
+	const bool tells_members = split_report_has_winner(own) || warns_of_copy;
 
 	for (const struct split_node *n = record->nodes; n < record->nodes + record->n_nodes; n++)
 		if (split_node_is_watched(n, core_date_s(e->core)))
@@ -107,7 +112,7 @@ static void send_round(const struct envoy *e, struct letter *l)
 			                    : n->address);
 	for (size_t i = 0; i < own->winner.n_members; i++)
 		send_to_winner(e, l, &own->winner.members[i]);
-	for (size_t i = 0; split_report_has_winner(own) && i < own->side.n_members; i++)
+	for (size_t i = 0; tells_members && i < own->side.n_members; i++)
 		send_letter(e, l, addresses_of(e->addresses, own->side.members[i].id));
 	if (own->n_pending > 0 && ledger_take_report(e->ledger, &own->side, own, true))
 		send_letter(e, l, find_leader(e));
@@ -122,7 +127,7 @@ void envoy_work(struct envoy *e, bool has_news)
 	if ((!has_news && core_now_ms(e->core) < e->due_ms) || !has_side(e))
 		return;
 	l.report = fencing_report(e->fencing);
-	send_round(e, &l);
+	send_round(e, &l, has_news);
 	e->contact[0] = '\0';
 	e->pause_ms = has_news || l.bytes.len == 0
 	                      ? PAUSE_MS_MIN
@@ -148,14 +153,33 @@ static bool is_authentic(const struct envoy *e, const struct wire_split *m,
 	return keyring->has_signed_report(r->sender.key, m->report, m->report_len, m->signature);
 }
 
-static void relay_to_leader(const struct envoy *e, struct wire_split m)
+static void relay_message(const struct envoy *e, struct wire_split m, const char *address)
 {
 	const struct replica_shell *sh = core_shell(e->core);
 
-	if (m.is_relayed || find_leader(e)[0] == '\0')
+	if (m.is_relayed || address[0] == '\0')
 		return;
 	m.is_relayed = true;
-	sh->carry_split(sh->ctx, find_leader(e), &m);
+	sh->carry_split(sh->ctx, address, &m);
+}
+
+/* Pass a report on to whoever must act on it. A copy stays out of the record, so that nobody is advised to merge it,
+ * unless an administrator has given it up in favour of this side. */
+static void record_report(const struct envoy *e, const struct wire_split *m,
+                          const struct split_report *r, bool is_signed)
+{
+	const struct split_report *own = fencing_report(e->fencing);
+	const raft_id original = cloned_sides_find_original(e->cloned_sides, own, &r->side);
+
+	if (fencing_has_winner(e->fencing))
+		return;
+	if (original == 0 || r->has_yielded) {
+		if (ledger_take_report(e->ledger, &own->side, r, is_signed))
+			relay_message(e, *m, find_leader(e));
+	} else if (is_signed && original != core_id(e->core)) {
+		/* The copy does not know where its original is, which alone can expose it. */
+		relay_message(e, *m, addresses_of(e->addresses, original));
+	}
 }
 
 /* Process the split report in `m`. Returns false if the report is invalid or comes from an unrelated cluster. If `m` is
@@ -181,9 +205,10 @@ static bool take_message(struct envoy *e, const struct wire_split *m, const char
 		fencing_yield(e->fencing, r);
 	else if (is_signed)
 		fencing_take_report(e->fencing, r);
-	if (is_related && !fencing_has_winner(e->fencing) &&
-	    ledger_take_report(e->ledger, &own->side, r, is_signed))
-		relay_to_leader(e, *m);
+	if (is_signed)
+		cloned_sides_note_report(e->cloned_sides, own, r);
+	if (is_related)
+		record_report(e, m, r, is_signed);
 	free(r);
 	return is_related;
 }

@@ -10,7 +10,7 @@
 struct envoy;
 
 struct envoy *envoy_new(struct core *core, struct addresses *addresses, struct ledger *ledger,
-                        struct fencing *fencing);
+                        struct fencing *fencing, struct cloned_sides *cloned_sides);
 void envoy_free(struct envoy *e);
 
 /* Call this in each turn of the event loop. It sends this node's split report periodically, or immediately if

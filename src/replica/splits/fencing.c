@@ -1,5 +1,5 @@
-/* Decides whether this node is on the losing side of a split. If so, backs up the changes that this node has and the
- * winning side does not. See fencing.h. */
+/* Feeds the facts about this node into standing.h, and stores the result. On a losing side, backs up the changes that
+ * this node has and the winning side does not. */
 #include "fencing.h"
 
 #include <errno.h>
@@ -11,6 +11,7 @@
 #include "../../raft/conf.h"
 #include "../../wal/split_report_file.h"
 #include "measure.h"
+#include "standing.h"
 
 /* A large jump in the Raft term shows that another node ran a recovery. But only that node's split report says where
  * its log and this node's log fork. So wait this long for the report before counting this node's unmerged changes. */
@@ -23,10 +24,12 @@ struct fencing {
 	struct core *core;
 	struct members *members;
 	const struct ledger *ledger;
+	const struct cloned_sides *cloned_sides;
 
 	struct split_report report;
 	struct buf written;
-	bool is_dirty;
+	bool is_dirty; /* `report` must be written to its file */
+	bool has_news; /* the other nodes should get `report` at once */
 	/* The takeover or recovery that began the other side of the split, as learned from a handshake. Used only if
 	 * that side sends no split reports; see fencing_take_recovery(). */
 	struct split_epoch hearsay;
@@ -42,13 +45,15 @@ struct fencing {
 	struct rfs_err save_err;
 };
 
-struct fencing *fencing_new(struct core *core, struct members *members, const struct ledger *ledger)
+struct fencing *fencing_new(struct core *core, struct members *members, const struct ledger *ledger,
+                            const struct cloned_sides *cloned_sides)
 {
 	struct fencing *f = mem_zalloc(sizeof(*f));
 
 	f->core = core;
 	f->members = members;
 	f->ledger = ledger;
+	f->cloned_sides = cloned_sides;
 	return f;
 }
 
@@ -70,11 +75,12 @@ static bool may_vouch(const struct fencing *f, const char *key, int64_t now_s)
 	const struct roster *roster = ledger_roster(f->ledger);
 	const struct roster_host *h = roster != NULL ? roster_find_key(roster, key) : NULL;
 
-	if (roster == NULL)
+	if (roster == NULL || key[0] == '\0')
 		return key[0] != '\0';
-	return h != NULL ? h->role == CERT_NODE && !h->is_witness
-	                 : split_may_continue(ledger_record(f->ledger), key, now_s) ||
-	                           split_may_continue(&roster->split, key, now_s);
+	if (h != NULL)
+		return h->role == CERT_NODE && !h->is_witness;
+	return split_may_continue(ledger_record(f->ledger), key, now_s) ||
+	       split_may_continue(&roster->split, key, now_s);
 }
 
 static bool has_missed_recovery(const struct fencing *f)
@@ -102,19 +108,19 @@ bool fencing_has_winner(const struct fencing *f)
 raft_term fencing_term_to_follow(const struct fencing *f)
 {
 	const struct split_report *r = &f->report;
+	const bool has_followed = !split_is_same_side(r->side.rank, ledger_rank(f->ledger));
 
-	if (r->voucher[0] == '\0' || !split_has_member(&r->winner, &r->sender) ||
+	if (!standing_is_decided(r) || !split_has_member(&r->winner, &r->sender) ||
 	    !raft_has_recovery_between(r->side.rank.term, r->winner.rank.term))
 		return 0;
-	return core_status(f->core).last.index < r->winner.rank.epoch ||
-	                       !split_is_same_side(r->side.rank, ledger_rank(f->ledger))
-	               ? r->winner.rank.term
-	               : 0;
+	if (!has_followed && core_status(f->core).last.index >= r->winner.rank.epoch)
+		return 0;
+	return r->winner.rank.term;
 }
 
 bool fencing_is_fenced(const struct fencing *f)
 {
-	return f->report.voucher[0] != '\0' && fencing_term_to_follow(f) == 0;
+	return standing_is_decided(&f->report) && fencing_term_to_follow(f) == 0;
 }
 
 static bool is_measured(const struct fencing *f)
@@ -138,35 +144,50 @@ static void add_pending(struct split_report *r, const struct split_changes *c)
 		r->pending[r->n_pending++] = *c;
 }
 
-static void clear_winner(struct fencing *f)
+/* Whether the evidence for the winner no longer holds. */
+static bool has_lapsed(const struct fencing *f)
 {
-	split_report_clear_winner(&f->report);
-	f->is_dirty = true;
+	const struct split_report *r = &f->report;
+
+	if (standing_of(r) == STANDING_PRESUMES)
+		return core_now_ms(f->core) >= f->measure_ms && !has_given_up(f);
+	/* A node that yields vouches for itself, but a removed node may not know its own key. */
+	return r->voucher[0] != '\0' && !may_vouch(f, r->voucher, 0);
 }
 
-/* Forget which side won the split (f->report.winner) if that information is no longer valid. This happens when a Raft
- * snapshot or a recovery has moved this node to a different side, or when no trusted node confirms the winner. Call
- * this before using f->report. */
+static enum standing_event find_withdrawal(const struct fencing *f)
+{
+	const struct split_report *r = &f->report;
+
+	if (standing_of(r) == STANDING_SERVES)
+		return STANDING_NO_NEWS;
+	if (!split_is_same_side(ledger_rank(f->ledger), r->side.rank))
+		return STANDING_ON_NEW_SIDE;
+	if (standing_of(r) != STANDING_YIELDED && split_report_find_copy(r, &r->winner) != NULL)
+		return STANDING_ON_COPY;
+	return has_lapsed(f) ? STANDING_ON_LAPSE : STANDING_NO_NEWS;
+}
+
+/* Withdraw the winner if it is no longer valid. Call this before using f->report. */
 static void review_winner(struct fencing *f)
 {
+	const enum standing_event event = find_withdrawal(f);
 	struct split_report *r = &f->report;
-	const struct split_rank own = ledger_rank(f->ledger);
 
-	if (!fencing_has_winner(f))
+	if (event == STANDING_NO_NEWS)
 		return;
-	if (!split_is_same_side(own, r->side.rank)) {
+	if (event == STANDING_ON_NEW_SIDE) {
 		if (r->own.node != 0)
 			add_pending(r, &r->own);
 		f->hearsay = (struct split_epoch){0};
-		clear_winner(f);
-	} else if (r->voucher[0] != '\0'
-	                   ? !may_vouch(f, r->voucher, 0)
-	                   : core_now_ms(f->core) >= f->measure_ms && !has_given_up(f)) {
-		log_warn(
-		        "this node is serving its data again: it had stopped because other nodes "
-		        "seemed to have taken over the cluster, but no trusted node confirms that");
-		clear_winner(f);
+	} else {
+		log_warn("this node is serving its data again: it had stopped because other nodes "
+		         "seemed to have taken over the cluster, but %s",
+		         event == STANDING_ON_COPY ? "they are only a copy of it"
+		                                   : "no trusted node confirms that");
 	}
+	standing_apply(r, event, NULL, NULL);
+	f->is_dirty = true;
 }
 
 const struct split_report *fencing_report(struct fencing *f)
@@ -176,35 +197,47 @@ const struct split_report *fencing_report(struct fencing *f)
 	return &f->report;
 }
 
-static void set_winner(struct fencing *f, const struct split_side *winner, const char *voucher,
-                       bool has_yielded)
+/* What decides which of this node's changes the winner lacks. */
+struct fork_point {
+	struct split_rank rank;
+	raft_index end;
+};
+
+static struct fork_point fork_point_of(const struct split_side *winner)
+{
+	return (struct fork_point){winner->rank, split_last_epoch(&winner->record).end.index};
+}
+
+static bool is_same_fork(struct fork_point a, struct fork_point b)
+{
+	return split_is_same_side(a.rank, b.rank) && a.rank.epoch == b.rank.epoch && a.end == b.end;
+}
+
+static void accept_winner(struct fencing *f, enum standing_event event,
+                          const struct split_side *winner, const char *voucher)
 {
 	struct split_report *r = &f->report;
-	const raft_index old_end = split_last_epoch(&r->winner.record).end.index;
-	const bool is_new = !fencing_has_winner(f) ||
-	                    !split_is_same_side(r->winner.rank, winner->rank) ||
-	                    r->winner.rank.epoch != winner->rank.epoch;
+	const struct fork_point before = fork_point_of(&r->winner);
+	const bool has_served = standing_of(r) == STANDING_SERVES;
+	bool awaits_report;
 
-	if (!fencing_has_winner(f))
+	if (has_served)
 		log_warn("the cluster continues on other nodes after a takeover or recovery; this "
 		         "node stops serving its data");
 	ledger_describe(f->ledger, r);
-	r->winner = *winner;
+	standing_apply(r, event, winner, voucher);
 	if (winner->record.n_epochs == 0 && f->hearsay.founder != 0)
 		split_add_epoch(&r->winner.record, &f->hearsay);
-	if (is_new || voucher[0] != '\0')
-		(void)snprintf(r->voucher, sizeof(r->voucher), "%s", voucher);
-	r->has_yielded = has_yielded || (r->has_yielded && !is_new);
 	f->is_dirty = true;
-	if (!is_new && old_end == split_last_epoch(&r->winner.record).end.index)
+	if (!has_served && is_same_fork(before, fork_point_of(&r->winner)))
 		return;
+	/* Count the changes again. */
 	r->sender.state = SPLIT_UNHEARD;
 	r->sender.serial++;
 	f->measured = (struct raft_pos){0};
-	f->measure_ms = core_now_ms(f->core) +
-	                (winner->n_members == 0 || (r->winner.record.n_epochs == 0 && !has_yielded)
-	                         ? REPORT_WAIT_MS
-	                         : 0);
+	awaits_report = winner->n_members == 0 ||
+	                (r->winner.record.n_epochs == 0 && event != STANDING_ON_CHOICE);
+	f->measure_ms = core_now_ms(f->core) + (awaits_report ? REPORT_WAIT_MS : 0);
 }
 
 static const char *key_of(const struct fencing *f, const struct split_node *node)
@@ -212,70 +245,62 @@ static const char *key_of(const struct fencing *f, const struct split_node *node
 	return ledger_roster(f->ledger) != NULL ? node->key : ANY_VOUCHER;
 }
 
-/* Whether the report `r` comes from a member of the side that this node already accepts as the winner of the split. */
-static bool is_from_winner(const struct fencing *f, const struct split_report *r)
+/* Whether a node that this working cluster has removed began `side`. Managed certificates show that by a revoked key. */
+static bool has_removed_founder(const struct fencing *f, const struct split_side *side)
 {
-	const struct split_side *winner = &f->report.winner;
-	const struct split_node *member =
-	        split_find_node(winner->members, winner->n_members, &r->sender);
+	const struct split_epoch *fork = split_find_fork(&side->record, f->report.side.rank);
+	const struct split_record *own = ledger_record(f->ledger);
+	const struct split_node *left_out;
 
-	return member != NULL && strcmp(member->key, r->sender.key) == 0 &&
-	       split_is_same_side(winner->rank, r->side.rank);
+	if (ledger_roster(f->ledger) != NULL || fork == NULL || core_status(f->core).leader == 0 ||
+	    has_given_up(f) || raft_conf_is_member(core_conf(f->core), fork->founder))
+		return false;
+	left_out = split_find_node(own->nodes, own->n_nodes,
+	                           &(struct split_node){.id = fork->founder});
+	return left_out == NULL || !left_out->may_continue ||
+	       left_out->until_s <= core_date_s(f->core);
 }
 
-static void choose_winner(struct fencing *f, const struct split_report *r)
-{
-	const struct split_report *own = &f->report;
-	const bool is_direct = !split_report_has_winner(r);
-	const struct split_side *side = is_direct ? &r->side : &r->winner;
-	const char *voucher = is_direct ? key_of(f, &r->sender) : r->voucher;
-	const bool is_vouched = may_vouch(f, key_of(f, &r->sender), core_date_s(f->core)) &&
-	                        may_vouch(f, voucher, core_date_s(f->core));
-	const bool has_yielded = r->has_yielded &&
-	                         split_is_same_side(r->side.rank, own->side.rank) &&
-	                         !split_is_same_side(side->rank, own->side.rank);
-
-	/* Ignore a report that does not give the members or the epoch of `side`. (An epoch is the period since the last
-	 * restore or recovery.) A witness, or a node with a damaged store, does not know its epoch, and so sends such
-	 * reports. */
-	if (side->n_members == 0 ||
-	    (side->rank.epoch == 0 && raft_has_recovery_between(0, side->rank.term)))
-		return;
-	if (own->voucher[0] != '\0' && !split_outranks(side->rank, own->winner.rank)) {
-		if (is_direct && (is_from_winner(f, r) ||
-		                  (is_vouched && split_is_same_side(side->rank, own->winner.rank))))
-			set_winner(f, side, "", false);
-	} else if (own->has_yielded && core_opts(f->core)->yield_to[0] != '\0') {
-		return;
-	} else if (is_vouched && (has_yielded || split_outranks(side->rank, own->side.rank))) {
-		set_winner(f, side, voucher, has_yielded);
-	} else if (is_direct && own->voucher[0] == '\0' && has_given_up(f) &&
-	           split_outranks(side->rank, own->side.rank) &&
-	           !split_outranks(own->winner.rank, side->rank)) {
-		set_winner(f, side, "", false);
-	}
-}
-
-/* Use the report `r` to decide which side won the split. If `r` comes from the winning side, and that side still lists
- * this node as a member, also adopt the roster (the list of trusted hosts) in `r`. A normal connection might never
- * deliver that roster: if this node's old roster revoked the winning nodes, this node refuses their connections. */
 void fencing_take_report(struct fencing *f, const struct split_report *r)
 {
-	choose_winner(f, r);
-	if (r->roster_len > 0 && f->report.voucher[0] != '\0' && is_from_winner(f, r) &&
-	    split_has_member(&r->side, &f->report.sender))
+	struct split_report *own = &f->report;
+	const struct split_side *claim = standing_claim_of(r);
+	const char *sender = key_of(f, &r->sender);
+	const char *voucher = split_report_has_winner(r) ? r->voucher : sender;
+	const bool trusts_sender = may_vouch(f, sender, core_date_s(f->core));
+	struct standing_facts facts;
+	enum standing_event event;
+
+	if (trusts_sender && cloned_sides_learn(f->cloned_sides, own, r)) {
+		f->is_dirty = f->has_news = true;
+		review_winner(f);
+		ledger_describe(f->ledger, own);
+	}
+	facts = (struct standing_facts){
+	        .is_trusted = trusts_sender && may_vouch(f, voucher, core_date_s(f->core)),
+	        .is_void = cloned_sides_find_original(f->cloned_sides, own, claim) != 0 ||
+	                   has_removed_founder(f, claim),
+	        .has_given_up = has_given_up(f),
+	        .is_rejoining = core_opts(f->core)->yield_to[0] != '\0'};
+	event = standing_judge(own, r, &facts);
+	if (event != STANDING_NO_NEWS)
+		accept_winner(f, event, claim, facts.is_trusted ? voucher : "");
+	/* A member that the winner has kept may never get the winner's roster otherwise: if its old roster has revoked
+	 * the winning nodes, it refuses their connections. */
+	if (r->roster_len > 0 && standing_is_decided(own) && standing_is_from_winner(own, r) &&
+	    split_has_member(&r->side, &own->sender))
 		ledger_take_roster(f->ledger, r);
 }
 
-/* Accept as the winner of the split the side that sent the report `to`, even if split_outranks() disagrees. An
- * administrator chose that side by running `raftctl rejoin`. The chosen side may be this node's own side, but only if
- * it no longer lists this node as a member. */
 void fencing_yield(struct fencing *f, const struct split_report *to)
 {
-	if (!split_report_has_winner(to) &&
-	    (!split_is_same_side(to->side.rank, f->report.side.rank) ||
-	     !split_has_member(&to->side, &f->report.sender)))
-		set_winner(f, &to->side, key_of(f, &f->report.sender), true);
+	const struct split_report *own = &f->report;
+	const bool is_companion = split_is_same_side(to->side.rank, own->side.rank) &&
+	                          split_has_member(&to->side, &own->sender);
+
+	/* A side whose term is 0 has no log, and cannot be stored as a winner. */
+	if (standing_of(to) == STANDING_SERVES && !is_companion && to->side.rank.term != 0)
+		accept_winner(f, STANDING_ON_CHOICE, &to->side, key_of(f, &own->sender));
 }
 
 void fencing_take_recovery(struct fencing *f, raft_id id, const struct wire_recovery *at)
@@ -293,18 +318,21 @@ void fencing_take_recovery(struct fencing *f, raft_id id, const struct wire_reco
 	                                          raft_conf_may_take_over(core_conf(f->core), id)};
 }
 
+/* Presume a winner that sends no reports, if a hello or a jump of the term has shown that it exists. */
 static void presume_winner(struct fencing *f)
 {
 	const struct split_side *known = &f->report.winner;
+	const raft_term term = ledger_rank(f->ledger).term + RAFT_RECOVERY_TERM_STEP;
+	bool has_sign;
 
-	if (known->n_members > 0 || known->record.n_epochs > 0)
+	if (standing_is_decided(&f->report) || known->n_members > 0 || known->record.n_epochs > 0)
 		return;
-	if (f->hearsay.founder != 0 ? has_given_up(f)
-	                            : !fencing_has_winner(f) && has_missed_recovery(f))
-		set_winner(f,
-		           &(struct split_side){.rank.term = ledger_rank(f->ledger).term +
-		                                             RAFT_RECOVERY_TERM_STEP},
-		           "", false);
+	if (f->hearsay.founder != 0)
+		has_sign = has_given_up(f);
+	else
+		has_sign = !fencing_has_winner(f) && has_missed_recovery(f);
+	if (has_sign)
+		accept_winner(f, STANDING_ON_RUMOUR, &(struct split_side){.rank.term = term}, "");
 }
 
 /* ---- changes that the winning side does not have ---- */
@@ -402,9 +430,8 @@ static void forget_recorded_changes(struct fencing *f)
 /* ---- the report file ---- */
 
 /* Write this node's split report to its file. Other nodes must not see the state SPLIT_STOPPED before it is on disk.
- * Otherwise this node could restart and serve again while they believe that it has stopped. Returns true if this call
- * changed the state to SPLIT_STOPPED. */
-static bool write_report(struct fencing *f)
+ * Otherwise this node could restart and serve again while they believe that it has stopped. */
+static void write_report(struct fencing *f)
 {
 	struct split_report *r = &f->report;
 	const uint32_t state = r->sender.state;
@@ -415,13 +442,14 @@ static bool write_report(struct fencing *f)
 	r->will_follow = fencing_has_winner(f) && !members_is_removed(f->members);
 	f->is_dirty = split_report_write(core_opts(f->core)->log.ops, core_dir(f->core), r,
 	                                 &f->written, &err) != 0;
-	if (!f->is_dirty)
-		return r->sender.state != state;
+	if (!f->is_dirty) {
+		f->has_news |= r->sender.state != state;
+		return;
+	}
 	if (f->write_ms == 0)
 		log_error("%s", err.msg);
 	r->sender.state = state;
 	f->write_ms = core_now_ms(f->core) + RETRY_MS;
-	return false;
 }
 
 void fencing_begin(struct fencing *f)
@@ -429,19 +457,20 @@ void fencing_begin(struct fencing *f)
 	struct split_report *r = &f->report;
 
 	split_report_read(core_opts(f->core)->log.ops, core_dir(f->core), r);
-	if (r->sender.incarnation != core_opts(f->core)->raft.incarnation) {
+	if (r->sender.incarnation != core_opts(f->core)->raft.incarnation)
 		memset(r, 0, sizeof(*r));
-		r->sender.state = SPLIT_SERVES;
-	}
+	standing_normalize(r);
 	if (split_last_epoch(&r->winner.record).index == 0)
 		f->hearsay = split_last_epoch(&r->winner.record);
-	f->measure_ms = core_now_ms(f->core) + (r->voucher[0] == '\0' ? REPORT_WAIT_MS : 0);
+	f->measure_ms = core_now_ms(f->core) + (standing_is_decided(r) ? 0 : REPORT_WAIT_MS);
 	review_winner(f);
 	members_set_fenced(f->members, fencing_is_fenced(f));
 }
 
 bool fencing_work(struct fencing *f)
 {
+	bool has_news;
+
 	review_winner(f);
 	members_set_fenced(f->members, fencing_is_fenced(f));
 	presume_winner(f);
@@ -449,5 +478,9 @@ bool fencing_work(struct fencing *f)
 		keep_changes(f);
 	else
 		forget_recorded_changes(f);
-	return f->is_dirty && core_now_ms(f->core) >= f->write_ms && write_report(f);
+	if (f->is_dirty && core_now_ms(f->core) >= f->write_ms)
+		write_report(f);
+	has_news = f->has_news;
+	f->has_news = false;
+	return has_news;
 }

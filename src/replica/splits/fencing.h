@@ -4,12 +4,13 @@
 #ifndef RFS_REPLICA_FENCING_H
 #define RFS_REPLICA_FENCING_H
 
+#include "cloned_sides.h"
 #include "ledger.h"
 
 struct fencing;
 
-struct fencing *fencing_new(struct core *core, struct members *members,
-                            const struct ledger *ledger);
+struct fencing *fencing_new(struct core *core, struct members *members, const struct ledger *ledger,
+                            const struct cloned_sides *cloned_sides);
 void fencing_free(struct fencing *f);
 /* Load this node's saved report about the split (split_report.h) from disk. Call this after the first ledger_work(). */
 void fencing_begin(struct fencing *f);
@@ -19,12 +20,10 @@ bool fencing_work(struct fencing *f);
 
 /* Returns this node's report about the split. It is valid until the next call of any fencing_*() function. */
 const struct split_report *fencing_report(struct fencing *f);
-/* Handle another node's split report `r`. The caller must have verified its signature.
- *
- * This node stops serving if `r` describes a side of the split that wins against this node's side (split_outranks()),
- * and this node trusts the sender of `r`. The sender may be on a losing side itself, and only pass on which side won.
- * In that case, this node must also trust the node from which that information originally came (r->voucher). */
+/* Handle another node's split report `r` by the rules of standing.h. The caller must have verified its signature. */
 void fencing_take_report(struct fencing *f, const struct split_report *r);
+/* Accept the sender's side as the winner, whatever the ranks say, because `raftctl rejoin` has named it. It may be this
+ * node's own side, but only if that no longer lists this node as a member. */
 void fencing_yield(struct fencing *f, const struct split_report *to);
 /* Record that a recovery ran on node `id`. `at` says where that node's log ended before the recovery. This function is
  * needed for nodes of releases before 1.2.0, which send no split reports. */

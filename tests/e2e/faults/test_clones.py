@@ -1,5 +1,6 @@
 """Clones of hosts with a node, and of hosts that only mount (docs/operate/virtual-machines.md)."""
 
+import contextlib
 import json
 import os
 import shutil
@@ -10,6 +11,7 @@ from harness import FULL, Proc, check, equal, errno_of, limit, program, run, tex
 from hosts import HostCluster
 from managed import ManagedCluster
 from night import Night
+from sites import wait_applied, writes
 
 
 @limit(150)
@@ -121,7 +123,8 @@ def test_the_other_nodes_refuse_a_clone_that_cannot_reach_its_original(env):
             clone.proc.terminate()
             cluster.pause(2)
             wait_for(lambda: cluster.ctl("set", "color", "red", code=None).returncode == 0, 30, "a write without node 2")
-            clone.start()
+            clone.launch()
+            wait_says(clone, "status", "leader")
             wait_for(lambda: cluster.host("copy") in text_of(cluster.ctl("member", "list", code=None)), 30, "the address of the copy")
             cluster.resume(2)
             wait_for_verdict(cluster.nodes[2])
@@ -147,3 +150,66 @@ def test_a_clone_does_not_replace_an_original_that_restarts(env):
 
 if not FULL:
     del test_a_clone_does_not_replace_an_original_that_restarts
+
+
+@contextlib.contextmanager
+def recovered_clone(env):
+    """Three hosts, and a copy of the third that was recovered behind a firewall, which is still closed."""
+    with ManagedCluster(env.dir, namespaces=["a", "b", "c", "copy"], quick_end=True) as cluster:
+        a = cluster.host("a").init()
+        b, c = (cluster.host(name).join(a.invite()) for name in "bc")
+        cluster.network.isolate("copy")
+        with Clone(cluster, c, "copy") as clone:
+            (clone.copy / "control").unlink()
+            said = clone.ctl("recover", c.data / "nodes/3", "--cluster", c.data / "cluster.toml", "--yes-i-may-lose-data")
+            check("init --restore" in said, f"recover does not say how to make a test copy: {said}")
+            clone.launch()
+            wait_for((clone.copy / "control").exists, 30, "the copy to start")
+            wait_for(lambda: "changed the address" in clone.ctl("move", "--listen", clone.ip, code=None), 40, "the copy to move")
+            clone.ctl("set", "color", "test")
+            # A process that still looks for its old address would find the original, and stop as any clone does.
+            clone.proc.terminate()
+            clone.launch()
+            wait_says(clone, "status", "leader")
+            a.ctl("set", "color", "production")
+            wait_applied(c, a)
+            yield cluster.network, (a, b, c), clone
+
+
+def wait_says(host, command, text):
+    wait_for(lambda: text in host.ctl(command, code=None), 40, f"{command} on {host.name} to say {text!r}", every=0.3)
+
+
+def check_production_works(hosts, value):
+    for host in hosts:
+        wait_for(lambda: writes(host / host.name, value), 40, f"the mount of {host.name} to take a write", every=0.2)
+        equal((host / "color").read_text(), "production", f"the file on {host.name}")
+
+
+@limit(150)
+def test_a_recovered_clone_does_not_stop_its_original(env):
+    with recovered_clone(env) as (network, hosts, clone):
+        a, b, c = hosts
+        network.heal()
+        for command in "status", "doctor", "split":
+            wait_says(a, command, "a copy of this cluster runs at")
+            wait_says(clone, command, "this cluster is a copy")
+        wait_for(lambda: all("ignores that copy" in host.log.read_text() for host in hosts), 40, "all nodes to know the copy")
+        c.kill()
+        b.stop()
+        b.start()
+        wait_says(b, "status", "a copy of this cluster runs at")
+        check_production_works([a, b], "without c")
+        equal([host.name for host in hosts if "stops serving" in host.log.read_text()], [], "the nodes that have stopped")
+
+
+@limit(150)
+def test_a_cluster_that_has_stopped_for_a_clone_serves_again_when_the_original_returns(env):
+    with recovered_clone(env) as (network, hosts, clone):
+        a, b, c = hosts
+        c.kill()
+        network.heal()
+        wait_for(lambda: all("stops serving" in host.log.read_text() for host in (a, b)), 40, "the other nodes to stop")
+        c.launch()
+        check_production_works(hosts, "with c")
+        equal(clone.ctl("get", "color").strip(), "test", "the file of the copy")
