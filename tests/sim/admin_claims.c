@@ -167,10 +167,10 @@ static void take_verdict(struct sim_node *on, const struct survey *answers, stru
 	sim_trace(on->sim, "host %u: %s", on->at + 1, (const char *)text.data);
 	buf_free(&text);
 	on->sim->totals.verdicts++;
-	c->has_no_quorum |= 2 * t.connected <= t.voters && !t.is_partial &&
-	                    !(is_on_other_side(on) && EXCUSED(VERDICT_KNOWS_ONE_SIDE)) &&
-	                    !(!is_on_other_side(on) && misses_membership_change(on->sim, answers) &&
-	                      EXCUSED(VERDICT_TRUSTS_OLD_MEMBERS));
+	c->has_no_quorum |=
+	        2 * t.connected <= t.voters && !t.is_partial &&
+	        !(is_on_other_side(on) && EXCUSED(VERDICT_KNOWS_ONE_SIDE)) &&
+	        !(t.basis.may_be_outdated && misses_membership_change(on->sim, answers));
 	if (t.takes_writes && !misses_old_hang(on->sim, answers)) {
 		c->takes_writes = true;
 		c->failures = (unsigned)max_u64(c->failures, t.failures);

@@ -28,7 +28,11 @@ static const struct example {
         {"vvn", "+++", "survives no more failures: 2 of 2 voters work (the voters are being"},
         {"vvo", "+++", "survives no more failures: 2 of 2"},
         {"vvo", "+-+", "no quorum: 1 of 2"},
-        {"vvv", "+--", "no quorum: 1 of 3 voters works, but a quorum needs 2"},
+        {"vvv", "+--",
+         "no quorum, as far as this host can see: 1 of 3 voters works, but a quorum needs 2. This "
+         "rests on the member list of node 1, as of log entry 0. Nodes 2 and 3 do not respond. If "
+         "the members have changed since, other hosts may have a quorum"},
+        {"vv", "+-", "no quorum: 1 of 2 voters works, but a quorum needs 2. This rests on"},
         {"vvv", "ccc", "no quorum: 3 of 3 voters work, but there is no leader"},
         {"vvv", "---", "no quorum, as far as this host can see: no member"},
         {"vvv", "++f", "survives no more failures: 2 of 3 voters work (1 disk is full)"},

@@ -1,6 +1,8 @@
 /* Predicts from a view whether the voters commit after some of them have stopped. */
 #include "tolerance.h"
 
+#include "../../base/log.h"
+
 /* ---- one set of failures ---- */
 
 struct abilities {
@@ -198,6 +200,29 @@ static bool has_gaps(const struct view *v)
 	return unreachable != 0 || node_set_count(find_voters_with(v, NODE_WORKS) & ~v->reported) > 1;
 }
 
+/* Whether `n` has certainly not stored a later change of the members. A node that has lost data may have forgotten one. */
+static bool confirms_members(const struct view *v, const struct view_node *n)
+{
+	return n->report.id != 0 && n->report.conf_index <= v->members->conf_index &&
+	       !n->report.is_rolled_back && !lacks_data(v, n);
+}
+
+/* A change of the members needs a majority of the voters. So the list is current if no majority is possible without a
+ * node that confirms it. That a node is down now proves nothing, because it may have voted before it stopped. */
+static struct tolerance_basis find_basis(const struct view *v)
+{
+	struct tolerance_basis b = {.source = v->members->node_id, .last = v->members->last};
+	node_set confirming = 0;
+
+	for (const struct view_node *n = v->nodes; n < v->nodes + v->n; n++) {
+		confirming |= confirms_members(v, n) ? n->bit : 0;
+		if (n->report.id == 0)
+			b.silent[b.n_silent++] = n->id;
+	}
+	b.may_be_outdated = view_may_be_majority(v, ~confirming);
+	return b;
+}
+
 static bool reaches_leader(const struct view *v)
 {
 	for (const struct view_node *n = v->nodes; v->leader != NULL && n < v->nodes + v->n; n++)
@@ -227,6 +252,8 @@ struct tolerance tolerance_without(const struct survey *s, raft_id id)
 	t.reaches_leader = t.has_quorum && reaches_leader(&v);
 	t.takes_writes = t.has_quorum && count_spare_voters(&t) >= 0 && knows_present_members(&v) &&
 	                 tolerance_survives(&v, 0, NEED_WRITES);
+	if (!t.has_quorum)
+		t.basis = find_basis(&v);
 	if (!t.takes_writes)
 		return t;
 	t.failures = count_survivable_failures(&v, (unsigned)count_spare_voters(&t));
@@ -258,8 +285,33 @@ static void describe_outcome(const struct tolerance *t, struct buf *out)
 		           t->failures == 1 ? "" : "s");
 }
 
+static void describe_basis(const struct tolerance *t, struct buf *out)
+{
+	const struct tolerance_basis *b = &t->basis;
+
+	if (b->n_silent == 0 && !b->may_be_outdated && !t->is_partial)
+		return;
+	buf_printf(out, ". This rests on the member list of node %llu, as of log entry %llu",
+	           ull(b->source), ull(b->last));
+	for (size_t i = 0; i < b->n_silent; i++) {
+		if (i == 0)
+			buf_printf(out, ". Node%s ", b->n_silent > 1 ? "s" : "");
+		else
+			buf_printf(out, "%s", i + 1 < b->n_silent ? ", " : " and ");
+		buf_printf(out, "%llu", ull(b->silent[i]));
+	}
+	if (b->n_silent > 0)
+		buf_printf(out, " %s not respond", b->n_silent > 1 ? "do" : "does");
+	if (t->is_partial)
+		buf_printf(out, ". The nodes that this host cannot reach may have a quorum");
+	else if (b->may_be_outdated)
+		buf_printf(out, ". If the members have changed since, other hosts may have a quorum");
+}
+
 void tolerance_describe(const struct tolerance *t, struct buf *out)
 {
+	const bool is_uncertain = t->is_partial || t->basis.may_be_outdated;
+
 	if (t->voters == 0) {
 		buf_printf(out, "no quorum, as far as this host can see: no member of the cluster "
 		                "answers");
@@ -267,7 +319,7 @@ void tolerance_describe(const struct tolerance *t, struct buf *out)
 	}
 	describe_outcome(t, out);
 	buf_printf(out, "%s: %u of %u voters work%s",
-	           t->is_partial ? ", as far as this host can see" : "", t->working, t->voters,
+	           is_uncertain ? ", as far as this host can see" : "", t->working, t->voters,
 	           t->working == 1 ? "s" : "");
 	if (count_spare_voters(t) < 0)
 		buf_printf(out, ", but a %s needs %u", t->has_quorum ? "write" : "quorum",
@@ -281,6 +333,6 @@ void tolerance_describe(const struct tolerance *t, struct buf *out)
 		buf_printf(out, " (%u %s full)", t->full, t->full == 1 ? "disk is" : "disks are");
 	if (t->joint)
 		buf_printf(out, " (the voters are being changed)");
-	if (t->is_partial && !t->has_quorum)
-		buf_printf(out, ". The nodes that this host cannot reach may have a quorum");
+	if (!t->has_quorum)
+		describe_basis(t, out);
 }

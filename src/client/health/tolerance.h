@@ -8,6 +8,16 @@
 
 #include "view.h"
 
+/* What a verdict without a quorum rests on. */
+struct tolerance_basis {
+	raft_id source;  /* the node whose list of members was counted */
+	raft_index last; /* the end of that node's log */
+	/* Too few voters confirm that list. The others may have changed the members, and then stopped. */
+	bool may_be_outdated;
+	raft_id silent[WIRE_MEMBERS_MAX]; /* the members of which this host has no report */
+	size_t n_silent;
+};
+
 struct tolerance {
 	/* A joint configuration needs a majority of the old voters and one of the new voters. The
 	 * numbers of voters then describe the weaker group. */
@@ -24,6 +34,7 @@ struct tolerance {
 	bool reaches_leader;
 	bool has_unreliable_link; /* between two voters */
 	bool is_healthy; /* all voters work, and exchange messages with each other */
+	struct tolerance_basis basis; /* zeros if `has_quorum` */
 };
 
 struct tolerance tolerance_of_survey(const struct survey *s);
