@@ -128,8 +128,9 @@ static unsigned put_early_services(const struct roster *r, const struct survey *
 	return n;
 }
 
-/* Check that the services (programs with a certificate from `raftctl cert create`) know the addresses of the standbys.
- * A service gets the list of nodes together with its certificate, so it may not know of standbys that joined later. */
+/* Warn of services (programs with a certificate from `raftctl cert create`) that may not know the addresses of the
+ * standbys. A service gets the list of nodes together with its certificate. It can also learn of later nodes while it
+ * runs, or have their addresses in its own settings, and the cluster sees neither. */
 static void check_services(struct readiness *r, const struct cluster *c, const struct survey *s)
 {
 	const struct roster *roster = cluster_own_roster(c);
@@ -148,7 +149,7 @@ static void check_services(struct readiness *r, const struct cluster *c, const s
 	        "renew DIR' on its certificate directory",
 	        (const char *)names.data);
 	buf_free(&names);
-	add_check(r, false, &text);
+	add_finding(r, READINESS_WARNING, &text);
 }
 
 static bool has_running_mount(const struct mount_list *list, const char *host)

@@ -6,7 +6,12 @@
 #include "../client/survey.h"
 #include "../cluster/local/connection.h"
 
-enum readiness_result { READINESS_OK, READINESS_PROBLEM, READINESS_SKIPPED };
+enum readiness_result {
+	READINESS_OK,
+	READINESS_WARNING, /* something may fail after a takeover, but the drill cannot tell */
+	READINESS_PROBLEM, /* something would certainly fail */
+	READINESS_SKIPPED,
+};
 
 struct readiness {
 	void (*on_finding)(enum readiness_result result,

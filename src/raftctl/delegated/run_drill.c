@@ -14,6 +14,7 @@
 static void print_finding(enum readiness_result result, const char *text)
 {
 	static const char *const labels[] = {[READINESS_OK] = "ok",
+	                                     [READINESS_WARNING] = "warning",
 	                                     [READINESS_PROBLEM] = "PROBLEM",
 	                                     [READINESS_SKIPPED] = "skipped"};
 

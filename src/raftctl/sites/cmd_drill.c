@@ -21,8 +21,9 @@ static const char details[] =
         "DIR must be empty or new. COMMAND runs with RAFTFS_CLUSTER set, so that raftctl uses\n"
         "the copy unless --cluster or --data-dir is given.\n"
         "\n"
-        "Exit codes: 0 a takeover would work; 1 it would not, or the copy or COMMAND failed;\n"
-        "2 wrong usage or configuration; 3 no standby responds; 4 permission denied.\n";
+        "Exit codes: 0 a takeover would work, also with warnings; 1 it would not, or the copy or\n"
+        "COMMAND failed; 2 wrong usage or configuration; 3 no standby responds;\n"
+        "4 permission denied.\n";
 
 const struct ctl_command cmd_drill = {
         .name = "drill",
