@@ -45,6 +45,9 @@ struct takeover {
 	const struct survey_node *chosen;
 	struct wire_admin ask;
 	bool has_begun; /* this host's site has taken over, so only takeover_finish() is left to do */
+	/* The standby has taken over, and now rejects this host, which belongs to the old site. */
+	bool locks_out_host;
+	bool awaits_voters; /* the cluster works, but some standbys are not voters yet */
 };
 
 /* Ask the nodes, and choose the standby. Changes nothing, but ends all earlier surveys. After a refusal because the
@@ -52,11 +55,11 @@ struct takeover {
 int takeover_plan(struct cluster *c, struct takeover *t, struct failure *f);
 /* Call this after a question to the user, because the main site may have returned. Fails if the choice has changed. */
 int takeover_plan_again(struct cluster *c, struct takeover *t, struct failure *f);
-/* Returns when the chosen standby leads. */
-int takeover_start(struct cluster *c, const struct takeover *t, struct failure *f);
-/* Wait until the other standbys vote. Returns the status of all nodes, or NULL after RFS_ENOQUORUM. */
-const struct survey *takeover_finish(struct cluster *c, const struct takeover *t,
-                                     struct failure *f);
+/* Returns when the chosen standby leads, or has locked out this host. */
+int takeover_start(struct cluster *c, struct takeover *t, struct failure *f);
+/* Wait until the other standbys vote, or make no more progress. Returns the status of all nodes. Returns NULL after
+ * RFS_ENOQUORUM, and without an error if t->locks_out_host. */
+const struct survey *takeover_finish(struct cluster *c, struct takeover *t, struct failure *f);
 
 /* ---- recovery ---- */
 

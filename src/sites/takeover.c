@@ -2,6 +2,7 @@
 #include <errno.h>
 #include "../base/check.h"
 #include "../base/log.h"
+#include "../client/health/tolerance.h"
 #include "votes.h"
 
 #define ASK_MS   3000u
@@ -110,7 +111,7 @@ int takeover_plan_again(struct cluster *c, struct takeover *t, struct failure *f
 
 /* ---- carrying out the takeover ---- */
 
-int takeover_start(struct cluster *c, const struct takeover *t, struct failure *f)
+int takeover_start(struct cluster *c, struct takeover *t, struct failure *f)
 {
 	const uint64_t deadline_ms = cluster_now_ms(c) + PATIENCE_MS;
 	struct wire_admin alone = {.n_members = 1};
@@ -126,7 +127,9 @@ int takeover_start(struct cluster *c, const struct takeover *t, struct failure *
 	if (rc != 0 && rc != RFS_EUNKNOWN)
 		return failure_set(f, rc == -EACCES ? rc : -EBUSY, "nothing was changed: %s",
 		                   text[0] != '\0' ? text : rfs_strerror(rc));
-	if (votes_wait(c, &alone) == NULL)
+	/* The standby has accepted this host until now. So if it rejects this host, it has taken over. */
+	if (votes_wait_unless_locked_out(c, &alone, alone.members[0], &t->locks_out_host) == NULL &&
+	    !t->locks_out_host)
 		return failure_set(f, RFS_ENOQUORUM,
 		                   "node %llu is not the leader yet. You can safely repeat the "
 		                   "command, or check that node's log messages for the cause",
@@ -134,14 +137,22 @@ int takeover_start(struct cluster *c, const struct takeover *t, struct failure *
 	return 0;
 }
 
-const struct survey *takeover_finish(struct cluster *c, const struct takeover *t, struct failure *f)
+const struct survey *takeover_finish(struct cluster *c, struct takeover *t, struct failure *f)
 {
-	const struct survey *s = votes_wait(c, &t->ask);
+	const raft_id chosen = t->chosen != NULL ? t->chosen->at.id : 0;
+	const struct survey *s = NULL;
 
-	if (s == NULL)
-		(void)failure_set(
-		        f, RFS_ENOQUORUM,
-		        "the takeover succeeded, but not all standbys are voters yet. Each becomes "
-		        "a voter once it has caught up. See 'raftctl status'");
-	return s;
+	if (!t->locks_out_host)
+		s = votes_wait_unless_locked_out(c, &t->ask, chosen, &t->locks_out_host);
+	if (s != NULL || t->locks_out_host)
+		return s;
+	s = cluster_survey(c, ASK_MS, SITES_GRACE_MS);
+	t->awaits_voters = tolerance_of_survey(s).takes_writes;
+	if (t->awaits_voters)
+		return s;
+	(void)failure_set(
+	        f, RFS_ENOQUORUM,
+	        "a standby has taken over, but this host now finds no cluster that accepts "
+	        "writes. Run 'raftctl doctor'");
+	return NULL;
 }

@@ -17,7 +17,21 @@ static bool is_any_catching_up(const struct survey *s, const struct wire_admin *
 	return false;
 }
 
+static bool is_rejected_by(const struct survey *s, raft_id id)
+{
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (id != 0 && n->at.id == id && n->err.code == RFS_EIDENTITY)
+			return survey_answer_of(s, id) == NULL;
+	return false;
+}
+
 const struct survey *votes_wait(struct cluster *c, const struct wire_admin *ask)
+{
+	return votes_wait_unless_locked_out(c, ask, 0, &(bool){false});
+}
+
+const struct survey *votes_wait_unless_locked_out(struct cluster *c, const struct wire_admin *ask,
+                                                  raft_id id, bool *is_locked_out)
 {
 	uint64_t progress_ms = cluster_now_ms(c);
 
@@ -28,7 +42,9 @@ const struct survey *votes_wait(struct cluster *c, const struct wire_admin *ask)
 			return s;
 		if (is_any_catching_up(s, ask))
 			progress_ms = cluster_now_ms(c);
+		*is_locked_out = is_rejected_by(s, id);
 		survey_end(s);
-	} while (cluster_pause(c, POLL_MS, progress_ms + TIMEOUTS_PER_STEP * c->timeout_ms));
+	} while (!*is_locked_out &&
+	         cluster_pause(c, POLL_MS, progress_ms + TIMEOUTS_PER_STEP * c->timeout_ms));
 	return NULL;
 }

@@ -8,5 +8,8 @@
  * one of these nodes makes progress in catching up. Returns the status of all nodes, or NULL after a timeout or
  * Ctrl-C. */
 const struct survey *votes_wait(struct cluster *c, const struct wire_admin *ask);
+/* Like votes_wait(), but also set `*is_locked_out` and return NULL as soon as node `id` rejects this host. */
+const struct survey *votes_wait_unless_locked_out(struct cluster *c, const struct wire_admin *ask,
+                                                  raft_id id, bool *is_locked_out);
 
 #endif

@@ -122,27 +122,51 @@ static int confirm_plan(struct ctl *ctl, struct takeover *t)
 
 /* ---- carrying out the takeover ---- */
 
-static int start_takeover(struct ctl *ctl, const struct takeover *t)
+static int start_takeover(struct ctl *ctl, struct takeover *t)
 {
 	struct failure f = {0};
 
 	if (takeover_start(ctl->cluster, t, &f) != 0)
 		return ctl_report(ctl, &f);
 	if (!ctl->args.json)
-		(void)printf("\n"
-		             "node %llu has taken over, and the cluster accepts writes\n",
-		             ull(t->chosen->at.id));
+		(void)printf("\nnode %llu has taken over%s\n", ull(t->chosen->at.id),
+		             t->locks_out_host ? "" : ", and the cluster accepts writes");
 	(void)fflush(stdout);
 	return CTL_DONE;
 }
 
-static int finish_takeover(struct ctl *ctl, const struct takeover *t, json_t *result)
+/* This host can no longer ask for the members, so the only voter that it knows is the node that took over. */
+static int report_lockout(struct ctl *ctl, const struct takeover *t, json_t *result)
+{
+	const raft_id id = t->chosen->at.id;
+
+	ctl_warn(
+	        ctl,
+	        "the takeover has locked out this host, because it belongs to the old site. To see "
+	        "the new voters, run 'raftctl status' on %s. To bring this host back, run "
+	        "'raftctl doctor' here",
+	        t->chosen->at.host);
+	(void)json_object_update_new(result, json_pack("{s:b, s:o, s:[o], s:[]}", "done", true,
+	                                               "leader", ctl_json_id(id), "voters",
+	                                               ctl_json_id(id), "standbys"));
+	if (ctl->args.json)
+		ctl_json_print(json_incref(result));
+	return CTL_DONE;
+}
+
+static int finish_takeover(struct ctl *ctl, struct takeover *t, json_t *result)
 {
 	struct failure f = {0};
 	const struct survey *s = takeover_finish(ctl->cluster, t, &f);
 
+	if (t->locks_out_host)
+		return report_lockout(ctl, t, result);
 	if (s == NULL)
 		return ctl_report(ctl, &f);
+	if (t->awaits_voters)
+		ctl_warn(ctl,
+		         "warning: not all standbys are voters yet. Each becomes a voter once it "
+		         "has caught up");
 	voters_print(ctl, s, json_incref(result));
 	if (!t->has_begun && !ctl->args.json && ctl->connection->tls_files.managed[0] != '\0')
 		offer_print(stdout,
@@ -209,7 +233,8 @@ static const char details[] =
         "The standbys become the voters. They use the data of the most up-to-date standby that\n"
         "responds. All other nodes are locked out until 'raftctl rejoin' adds them. Mount-only\n"
         "hosts switch to the new voters automatically. All sessions end, and all locks are\n"
-        "released. Repeating the command on the same host is safe.\n"
+        "released. Repeating the command on the same host is safe. On a voter's host the command\n"
+        "works too, but that host is then locked out, and cannot show the new voters.\n"
         "\n"
         "Exit codes: 0 done; 1 not done (not confirmed, a majority is running, no standby);\n"
         "2 wrong usage or configuration; 3 no response in time; 4 permission denied.\n";
