@@ -5,7 +5,8 @@
 #include "../addresses/host_clone.h"
 #include "wait.h"
 
-static int check_other_nodes(const struct host *h, bool *stays_learner, struct rfs_err *err)
+static int check_other_nodes(const struct host *h, bool *stays_learner,
+                             struct host_contacts *others, struct rfs_err *err)
 {
 	struct rfs_err why = {0};
 	struct host_view view;
@@ -15,6 +16,7 @@ static int check_other_nodes(const struct host *h, bool *stays_learner, struct r
 	if (host_view_node(h, h->id, &view, err) != 0)
 		return err->code;
 	*stays_learner = view.is_member ? view.stays_learner : machine_has(h, ITEM_LEARNER_MARK);
+	*others = view.others;
 	if (view.is_refused)
 		return rfs_err_set(
 		        err, RFS_EIDENTITY,
@@ -44,8 +46,14 @@ int host_rebuild(const struct host *h, struct rfs_err *err)
 {
 	const struct host_machine *machine = h->machine;
 	bool stays_learner = false;
+	/* Only the node may know the newer members, so remember them for the time when it is stopped. */
+	struct host_contacts others = {0};
+	struct host informed = *h;
 
-	if (host_check_unmoved(h, err) != 0 || check_other_nodes(h, &stays_learner, err) != 0 ||
+	informed.contacts = &others;
+	h = &informed;
+	if (host_check_unmoved(h, err) != 0 ||
+	    check_other_nodes(h, &stays_learner, &others, err) != 0 ||
 	    machine->set_mark(h, ITEM_LEARNER_MARK, stays_learner, err) != 0)
 		return err->code;
 	if (remove_stopped_node(h, err) != 0 || machine->set_damaged_data_aside(h, err) != 0 ||

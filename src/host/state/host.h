@@ -103,6 +103,8 @@ struct host {
 	const struct dialog *dialog;
 	struct host_caller *caller;
 	uint64_t timeout_ms; /* of one request */
+	/* Nodes at which host_admin() also looks for the leader, although this host's files may not list them; or NULL. */
+	const struct host_contacts *contacts;
 	const struct host_machine *machine;
 	void *machine_ctx;
 	/* Runs the programs: host_services(), host_children() or host_remote(). */

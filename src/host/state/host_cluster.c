@@ -129,6 +129,9 @@ int host_view_node(const struct host *h, raft_id id, struct host_view *view, str
 	        id != 0 && id == h->id && host_find_original(h, s) == HOST_ORIGINAL_ANSWERS;
 	view->applied = node != NULL ? node->status.applied : 0;
 	view->progress = catch_up_of(s, id);
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (n->reachable && n->at.id != id)
+			view->others.at[view->others.n++] = n->at;
 	if (members != NULL)
 		summarize_members(members, id, view);
 	host_disconnect(h, c);
@@ -175,6 +178,8 @@ int host_admin(const struct host *h, struct wire_admin what, struct rfs_err *err
 
 	if (c == NULL)
 		return err->code;
+	if (h->contacts != NULL)
+		client_list_nodes(c->client, h->contacts->at, h->contacts->n);
 	rc = cluster_admin(c, NULL, &what, text);
 	host_disconnect(h, c);
 	if (rc == 0 || (rc == -ENOENT && what.kind == WIRE_ADMIN_REMOVE))

@@ -9,6 +9,11 @@
 
 #define HOST_SETTLE_MS 2000u /* after a start, a node connects to the others within this time */
 
+struct host_contacts {
+	struct config_node at[SURVEY_NODES_MAX];
+	size_t n;
+};
+
 /* A summary of what the nodes report about one node, and about the other members. */
 struct host_view {
 	bool has_leader;
@@ -23,6 +28,7 @@ struct host_view {
 	struct catch_up progress;
 	uint64_t applied, leader_commit;
 	unsigned other_voters;
+	struct host_contacts others; /* the other nodes that responded */
 };
 
 /* Whether this host has received proof from a node that the host's certificate is revoked. */
