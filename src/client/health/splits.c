@@ -4,11 +4,14 @@
 #include "../../base/log.h"
 #include "../../base/text.h"
 
+/* A follower can report the record of the split a moment after it has applied it, so the leader wins a tie. */
 static bool is_ahead(const struct wire_status *a, const struct wire_status *b)
 {
 	if (raft_has_recovery_between(a->last_term, b->last_term))
 		return false;
-	return raft_has_recovery_between(b->last_term, a->last_term) || a->applied > b->applied;
+	if (raft_has_recovery_between(b->last_term, a->last_term))
+		return true;
+	return a->applied != b->applied ? a->applied > b->applied : a->leader_id == a->node_id;
 }
 
 const struct wire_split_status *splits_of_survey(const struct survey *s)
