@@ -433,6 +433,20 @@ START_TEST(test_a_learner_ahead_of_rolled_back_voters_is_recovered)
 }
 END_TEST
 
+START_TEST(test_a_stopped_node_is_rebuilt_only_while_the_winning_side_works)
+{
+	f->has_record = false;
+	own->fence = (struct fence_facts){.has_stopped = true, .founder = 2, .is_filed = true};
+	set_nodes("cL+");
+	run();
+	ASSERT(insists_on("--rebuild"));
+	set_nodes("c--");
+	run();
+	ASSERT(!says("--rebuild") && !insists_on("systemctl stop") && insists_on("on host2"));
+	ASSERT(says("shows how to rebuild the node") && says("raftctl recover"));
+}
+END_TEST
+
 START_TEST(test_the_removal_is_named_with_a_rejoin)
 {
 	set_nodes("+rr");
@@ -982,6 +996,7 @@ int main(void)
 	tcase_add_test(tc, test_no_state_of_three_nodes_gets_harmful_advice);
 	tcase_add_test(tc, test_the_advice_to_leave_says_what_happens_to_the_data);
 	tcase_add_test(tc, test_a_step_on_this_host_changes_the_examined_cluster);
+	tcase_add_test(tc, test_a_stopped_node_is_rebuilt_only_while_the_winning_side_works);
 	suite_add_tcase(suite, tc);
 	srunner_run_all(runner, CK_ENV);
 	failed = srunner_ntests_failed(runner);

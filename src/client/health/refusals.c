@@ -70,6 +70,22 @@ static bool do_all_voters_run(const struct view *v)
 	return true;
 }
 
+int refusal_of_request(const struct survey *s, raft_id id, struct rfs_err *err)
+{
+	const struct tolerance t = tolerance_of_survey(s);
+	struct view v;
+
+	(void)init_view_for(&v, s, id);
+	if (!t.has_quorum)
+		return refuse(&v, 0, "this host finds no leader with a quorum", err);
+	if (!t.reaches_leader)
+		return rfs_err_set(err, RFS_ENOQUORUM,
+		                   "this host cannot reach the leader, node %llu", ull(t.leader));
+	if (!tolerance_survives(&v, 0, NEED_COMMITS))
+		return refuse(&v, 0, "too few voters can store a change", err);
+	return 0;
+}
+
 int refusal_of_restart(const struct survey *s, raft_id id, struct rfs_err *err)
 {
 	struct view v;

@@ -10,6 +10,9 @@
 
 typedef int refusal_fn(const struct survey *s, raft_id id, struct rfs_err *err);
 
+/* Check whether a request from this host can reach a leader that can commit it. Each command that changes the cluster
+ * needs that, and otherwise fails after its timeout. `id` is not used. Error: RFS_ENOQUORUM. */
+int refusal_of_request(const struct survey *s, raft_id id, struct rfs_err *err);
 /* Check whether `raftctl upgrade` may restart the node without stopping the cluster. A cluster of one or two voters
  * pauses during every restart, so such a cluster passes the check if all its voters are running. Error:
  * RFS_ENOQUORUM. */

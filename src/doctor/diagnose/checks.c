@@ -69,6 +69,8 @@ void diagnose(const struct facts *f, struct report *r)
 	}
 	for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++)
 		run_check(&d, &checks[i]);
+	if (f->survey != NULL)
+		diagnose_preconditions(&d);
 	if (f->is_being_changed && r->n_problems > 0)
 		report_running_command(&d);
 	diagnose_sync(&f->sync, r);

@@ -3,9 +3,9 @@
  * Only a root cause is reported as a problem. Causes are checked before their effects. An effect is skipped, or becomes
  * a warning if the user should know about it.
  *
- * A step that discards data or removes a member is advised only if the facts prove that it is right, and that it can
- * succeed. No fact can prove that another host is permanently lost. So steps that assume this are marked with
- * ONLY_IF(), and are omitted if a fact contradicts the assumption.
+ * A step that discards data or removes a member is advised only if the facts prove that it is right. No fact can prove
+ * that another host is permanently lost. So steps that assume this are marked with ONLY_IF(), and are omitted if a fact
+ * contradicts the assumption. A check need not ask whether the cluster can carry out a step now: preconditions.c does.
  *
  * Each warning and each problem comes with a step to take. That step is never `raftctl status`, because that command
  * advises running doctor.
@@ -101,6 +101,9 @@ void diagnose_lost_majority(struct diagnosis *d);
 /* Advise a recovery if rolled-back voters cannot elect a leader because a learner has the newest log. Call this only if
  * all nodes respond. */
 void diagnose_learner_ahead(struct diagnosis *d);
+
+/* preconditions.c. After all checks, replace the steps that would fail now by those that must come first. */
+void diagnose_preconditions(struct diagnosis *d);
 
 /* diagnose_sync.c; adds no finding if no directory is synced */
 void diagnose_sync(const struct sync_facts *sync, struct report *r);

@@ -418,6 +418,17 @@ static void advise_if_third_side_works(struct diagnosis *d)
 	advise_rejoining(d);
 }
 
+/* The cluster may continue on hosts that this host's nodes do not list, after a takeover, a recovery or a change of the
+ * members that they have missed. Only those hosts know that. */
+static void advise_asking_all_hosts(struct diagnosis *d)
+{
+	ONLY_IF(d->report, IF_MISSING_NODES_STAY_DOWN);
+	ADVISE(d, STEP_DOCTOR_THERE,
+	       .on.name = "every other host, including standbys and removed hosts");
+	report_remark(d->report, "shows whether the cluster continues there, for example after a "
+	                         "takeover or recovery");
+}
+
 static void report_missing_majority(struct diagnosis *d, struct buf *text)
 {
 	const struct facts *f = d->facts;
@@ -462,8 +473,10 @@ static void report_missing_majority(struct diagnosis *d, struct buf *text)
 	}
 	for (size_t i = 0; i < n_missing; i++)
 		advise_if_left_out(d, missing[i]);
-	if (n_missing > 0)
+	if (n_missing > 0) {
+		advise_asking_all_hosts(d);
 		advise_if_third_side_works(d);
+	}
 	diagnose_lost_majority(d);
 	d->explains_no_quorum = true;
 }

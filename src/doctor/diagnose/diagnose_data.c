@@ -226,6 +226,57 @@ bool diagnose_node_data(struct diagnosis *d, const struct node_facts *node)
 
 /* ---- damage that running nodes have found in their stores ---- */
 
+/* Whether this host runs a node that becomes a voter if `standby` takes over. A takeover locks out all other nodes, so
+ * on their hosts the command could not show its result. */
+static bool is_at_site_of(const struct diagnosis *d, const struct survey_node *standby)
+{
+	const struct wire_status *st = &standby->status;
+
+	for (size_t i = 0; i < d->facts->n_nodes; i++)
+		if (standbys_may_take_over(st, survey_member_of(st, d->facts->nodes[i].at.id)))
+			return true;
+	return false;
+}
+
+static void refer_to_standby(struct diagnosis *d, const struct survey_node *standby)
+{
+	advise_doctor_on(d, standby);
+	report_remark(d->report, "shows how this standby can take over");
+}
+
+/* Whether the damaged node `n` is a voter, and no voter that could send it an intact store is known to run. */
+static bool is_last_server(const struct survey *s, const struct survey_node *n)
+{
+	const struct other_voters others = find_other_voters(s, n->at.id);
+
+	return is_voter(s, n->at.id) && others.newest == NULL && !others.is_any_hidden;
+}
+
+/* Report a damaged node that only a voter which does not run could repair. Together with a witness, the node can still
+ * win elections. A takeover refuses to run beside a leader, so the node must be stopped first. */
+static void report_damaged_last_server(struct diagnosis *d, const struct survey_node *n,
+                                       const struct survey_node *standby)
+{
+	report_add(d->report, FINDING_PROBLEM,
+	           "the store of node %llu is damaged, and no other voter with intact data "
+	           "responds: %s",
+	           ull(n->at.id), n->status.damage);
+	for (size_t i = 0; i < d->n_sorted; i++)
+		if (d->sorted[i] != n && is_voter(d->survey, d->sorted[i]->at.id) &&
+		    !d->sorted[i]->status.is_witness)
+			advise_doctor_on(d, d->sorted[i]);
+	advise_doctor(d, "run this again once another voter has its data");
+	advise_if_any_running(d);
+	ONLY_IF(d->report, IF_OTHER_SERVERS_ARE_LOST, .node = n->at.id);
+	if (is_at_site_of(d, standby)) {
+		ADVISE(d, STEP_STOP_THERE, .on = step_host_of(&n->at));
+		ADVISE(d, STEP_TAKE_OVER);
+	} else {
+		refer_to_standby(d, standby);
+	}
+	d->explains_no_quorum = true;
+}
+
 /* Report a node whose store is damaged. The node replaces the store automatically, with a copy from the leader. If no
  * copy is available yet, this is only a warning, because the user must first solve the problem that prevents the
  * copy. */
@@ -294,12 +345,16 @@ static void check_history(struct diagnosis *d)
 
 void diagnose_stores(struct diagnosis *d)
 {
+	const struct survey_node *standby =
+	        standbys_plan_takeover(d->survey, &(struct wire_admin){0}, &(struct rfs_err){0});
 	bool is_intact = true, is_checked = false;
 
 	for (size_t i = 0; i < d->n_sorted; i++) {
 		const struct wire_status *st = &d->sorted[i]->status;
 
-		if (st->is_damaged)
+		if (st->is_damaged && standby != NULL && is_last_server(d->survey, d->sorted[i]))
+			report_damaged_last_server(d, d->sorted[i], standby);
+		else if (st->is_damaged)
 			report_damaged_store(d, d->sorted[i]);
 		else if (status_keeps_damaged_store(st))
 			report_replaced_store(d, d->sorted[i]);
@@ -428,10 +483,10 @@ void diagnose_lost_majority(struct diagnosis *d)
 	if (standby != NULL && standby->status.split.has_stopped) {
 		all.newest = find_newest_member(d->survey, standby);
 	} else if (standby != NULL) {
-		if (d->facts->n_nodes > 0 && !d->facts->host.is_witness)
+		if (is_at_site_of(d, standby))
 			ADVISE(d, STEP_TAKE_OVER);
 		else
-			advise_doctor_on(d, standby);
+			refer_to_standby(d, standby);
 		return;
 	}
 	advise_recovering(d, all.newest);

@@ -91,7 +91,8 @@ void report_add(struct report *r, enum finding_result result, const char *fmt, .
 	f.text = keep_line(r, fmt, ap);
 	va_end(ap);
 	r->findings = mem_grow(r->findings, &r->findings_cap, r->n_findings + 1, sizeof(f));
-	r->findings[r->n_findings++] = f;
+	r->latest = r->n_findings++;
+	r->findings[r->latest] = f;
 	r->n_problems += result == FINDING_PROBLEM;
 	r->n_warnings += result == FINDING_WARNING;
 	ONLY_IF(r, IF_NONE);
@@ -100,7 +101,7 @@ void report_add(struct report *r, enum finding_result result, const char *fmt, .
 static struct finding *latest_finding(const struct report *r)
 {
 	rfs_check(r->n_findings > 0);
-	return &r->findings[r->n_findings - 1];
+	return &r->findings[r->latest];
 }
 
 void report_about(struct report *r, enum finding_topic topic, struct node_ids nodes)
@@ -145,6 +146,29 @@ struct advice *report_add_step(struct report *r, const struct step *step)
 	a->condition = word_condition(r, &a->only_if);
 	r->begins_branch = false;
 	return a;
+}
+
+struct advice *report_take_steps(struct report *r, size_t index, size_t *n_steps)
+{
+	struct finding *f = &r->findings[index];
+	struct advice *steps = f->steps;
+
+	*n_steps = f->n_steps;
+	f->steps = NULL;
+	f->n_steps = f->steps_cap = 0;
+	r->latest = index;
+	ONLY_IF(r, IF_NONE);
+	return steps;
+}
+
+void report_keep_step(struct report *r, const struct advice *taken)
+{
+	struct advice *a = report_add_step(r, &taken->step);
+
+	a->command = taken->command;
+	a->is_elsewhere = taken->is_elsewhere;
+	memcpy(a->remarks, taken->remarks, sizeof(a->remarks));
+	a->n_remarks = taken->n_remarks;
 }
 
 static struct advice *latest_step(const struct report *r)

@@ -82,6 +82,7 @@ struct report {
 	size_t n_findings, findings_cap, n_problems, n_warnings;
 
 	enum report_check check; /* the check that is running */
+	size_t latest;           /* the index of the finding to which steps are added */
 	/* The condition of the next steps, and whether the next step begins a branch. */
 	struct condition only_if;
 	bool begins_branch;
@@ -102,6 +103,10 @@ void report_only_if(struct report *r, struct condition condition);
 
 /* Add a step without words to the latest finding. The result is valid until the next step is added. */
 struct advice *report_add_step(struct report *r, const struct step *step);
+/* Remove all steps of the finding `index`, and make it the latest finding. The caller frees the array that is returned. */
+struct advice *report_take_steps(struct report *r, size_t index, size_t *n_steps);
+/* Add a step from report_take_steps() again, under the current condition. */
+void report_keep_step(struct report *r, const struct advice *taken);
 /* Give the latest step its command. */
 void report_set_command(struct report *r, const struct shell_line *command);
 /* Add a line to the remarks of the latest step. Avoid shell metacharacters such as parentheses, which

@@ -88,6 +88,23 @@ def test_the_new_site_takes_over_after_a_broken_switchover(env):
 
 
 @limit(90)
+def test_a_takeover_is_advised_on_the_standby_and_succeeds_on_a_voter(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a, b, c = cluster.grow("a", "b", "c")
+        d, = join_standbys(cluster, a, "d")
+        b.kill()
+        a.ctl("set", "color", "blue", "--timeout", slow(20))
+        wait_applied(d, a)
+        a.kill()
+        c.kill()
+        b.launch()
+        doctor_says(d, "raftctl takeover")
+        check("raftctl takeover" not in doctor_says(b, r"(?s).*this standby can take over.*")[0], "doctor advises a takeover on a voter")
+        says(b.ctl("takeover", CONFIRM), f"node {d.id} has taken over")
+        d.ctl("set", "after", "x")
+
+
+@limit(90)
 def test_takeover_succeeds_if_the_switchover_has_finished(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         a = cluster.host("a").init()
@@ -121,10 +138,10 @@ def test_a_service_and_a_client_from_before_the_standby_find_it(env):
         d, = join_standbys(cluster, a, "d")
         a.ctl("cert", "create", "late", "--out", env.dir / "late")
         a.ctl("set", "color", "blue")
-        says(d.ctl("drill", code=1), r"PROBLEM .*services are early\. For each service, run 'raftctl cert renew")
+        says(d.ctl("drill"), r"warning .*services are early\. For each service, run 'raftctl cert renew", "a takeover would work")
         wait_for(lambda: time.time() > created + 1, 5, "a later date for the new certificate")
         a.ctl("cert", "renew", env.dir / "early")
-        wait_for(lambda: "a takeover would work" in d.ctl("drill", code=None), 20, "the drill to pass")
+        wait_for(lambda: "services are early" not in d.ctl("drill"), 20, "the warning to end")
 
         a.kill()
         d.ctl("takeover", CONFIRM)
