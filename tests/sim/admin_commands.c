@@ -122,9 +122,6 @@ bool admin_rebuild(struct sim_node *v)
 	machines_begin(&run, v);
 	rc = machines_run_with_kills(&run, run_rebuild);
 	v->sim->totals.rebuilds += run.has_wiped;
-	if (rc == RFS_ENOQUORUM && run.has_stopped && !run.has_wiped &&
-	    admin_host_of(v)->cuts != 0 && EXCUSED(REBUILD_FORGETS_MEMBERS))
-		admin_host_of(v)->cuts = 0;
 	return machines_end(&run, rc);
 }
 

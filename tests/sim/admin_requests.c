@@ -112,17 +112,17 @@ int admin_add_token(struct sim_node *leader, const struct cert_host *h, bool is_
 	return admin_request(leader, &add);
 }
 
-/* If an earlier `raftctl join` of `h` was interrupted, revoke the certificate that it left in the roster. In reality,
- * the error message of the second `raftctl join` advises this. */
+/* If an earlier `raftctl join` of `h` was interrupted, revoke the certificate that it left in the roster. A real host
+ * would join with a new node id, but a simulated machine always has the same one. */
 static void revoke_interrupted_join(struct sim_node *leader, const struct cert_host *h)
 {
 	struct wire_admin revoke = {.kind = WIRE_ADMIN_CERT_REVOKE};
 	const struct roster_host *listed;
 
-	if (h->identity == NULL || h->node == NULL || h->node->has_started)
+	if (h->identity == NULL || h->node == NULL)
 		return;
 	listed = roster_find_node(&cert_host_of(leader)->roster, h->node->id);
-	if (listed == NULL)
+	if (listed == NULL || (h->node->has_started && listed->expected_until_s == 0))
 		return;
 	(void)snprintf(revoke.name, sizeof(revoke.name), "%.63s", listed->name);
 	(void)admin_request(leader, &revoke);

@@ -84,7 +84,8 @@ static bool rejoin_instead(struct visit *w, struct sim_node *v)
 	find_working_host(w, AS_SERVER);
 	if (!has_no_leader(w) && raft_conf_is_member(&admin_find_leader(v->sim)->conf_now, v->id))
 		(void)admin_remove(admin_find_leader(v->sim), v);
-	if (!admin_rejoin(v) && !EXCUSED(ADVICE_MAY_FAIL))
+	if (!has_no_leader(w) && !admin_rejoin(v) &&
+	    !visit_excuses_failure(w, &(struct step){.kind = STEP_REJOIN}))
 		sim_fail(v->sim, "the advised rejoin fails");
 	w->has_acted = true;
 	return false;
@@ -201,24 +202,11 @@ static bool add_second_server(struct visit *w, struct sim_node *v)
 	return has_two_servers(v->sim);
 }
 
-static bool remove_member(struct sim_node *on, struct sim_node *v)
-{
-	struct admin_host *h = admin_host_of(on);
-	const struct sim_node *leader;
-
-	if (admin_remove(on, v))
-		return true;
-	leader = admin_leader_of(on);
-	if ((h->cuts >> leader->at & 1) != 0 && EXCUSED(REMOVAL_CANNOT_REACH_LEADER))
-		h->cuts &= ~(1u << leader->at);
-	return false;
-}
-
 static bool type_join(struct visit *w, struct sim_node *v, raft_id replaced)
 {
 	if (replaced == 0)
 		return admin_join(w->removed != NULL ? w->removed : v, w->has_standby_token);
-	return remove_member(w->on, visit_node(w, replaced)) &&
+	return admin_remove(w->on, visit_node(w, replaced)) &&
 	       admin_join(visit_node(w, replaced), w->has_standby_token);
 }
 
@@ -253,7 +241,7 @@ static const char *words_of(const struct advice *a)
 static bool check_command(struct visit *w, const struct advice *a, bool has_succeeded)
 {
 	w->has_acted = true;
-	if (!has_succeeded && !EXCUSED(ADVICE_MAY_FAIL))
+	if (!has_succeeded && !visit_excuses_failure(w, &a->step))
 		sim_fail(w->on->sim, "the advised command fails: %s", words_of(a));
 	return has_succeeded;
 }
@@ -301,7 +289,7 @@ bool visit_carry_out(struct visit *w, const struct advice *a)
 	case STEP_JOIN_NEW_HOST: return check_command(w, a, type_join(w, v, step->node));
 	case STEP_REMOVE_MEMBER:
 		w->removed = visit_node(w, step->node);
-		return check_command(w, a, remove_member(v, w->removed));
+		return check_command(w, a, admin_remove(v, w->removed));
 	case STEP_FREE_ID:
 		return check_command(w, a,
 		                     has_no_leader(w) || admin_remove(admin_find_leader(s), v));

@@ -132,7 +132,6 @@ static int control_node(const struct host *h, enum runner_action action, enum ho
 	if (program != HOST_NODE)
 		return 0;
 	kill_if_due(run_of(h));
-	run_of(h)->has_stopped |= action == RUNNER_STOP;
 	if (action == RUNNER_START)
 		admin_start_node(v);
 	else if (action == RUNNER_STOP)
@@ -391,6 +390,8 @@ bool machines_end(struct raftctl_run *run, int rc)
 		v->lost = rc != 0 &&
 		          (leader == NULL || !raft_conf_is_member(&leader->conf_now, v->id));
 	}
+	if (rc != 0 && v->sim->admin != NULL)
+		v->sim->admin->failure = (struct admin_failure){rc, run->has_wiped ? v : NULL};
 	if (rc != 0)
 		sim_trace(v->sim, "host %u: refuses: %s", v->at + 1,
 		          run->failure.code != 0 ? run->failure.text : run->err.msg);

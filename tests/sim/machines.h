@@ -16,7 +16,7 @@ struct raftctl_run {
 	struct sim_node *contact; /* of a join or a rejoin, or NULL */
 	struct host host;
 	struct host_caller caller;
-	bool has_stopped, has_wiped; /* the node */
+	bool has_wiped; /* the node */
 	/* The procedure sets one of these two. */
 	struct rfs_err err;
 	struct failure failure;
