@@ -10,8 +10,8 @@
  *      must be true. A cluster without faults gets no warning.
  *   3. `recover` must refuse if a node that it can reach is in contact with a leader, or if a
  *      majority accepts its connections and then stalls.
- *   4. Following the steps that doctor advises must lead to one healthy cluster. No acknowledged write
- *      may be lost, unless doctor has named that loss in a condition.
+ *   4. Following the steps that doctor advises must lead to one healthy cluster. Each advised command must succeed.
+ *      No acknowledged write may be lost, unless doctor has named that loss in a condition.
  *
  *   admin.c             the faults, and the order of the steps
  *   admin_hosts.c       the facts that raftctl gathers on a host
@@ -70,6 +70,12 @@ struct admin_host {
 	struct cert_host *new_keys; /* that it has got, and does not use yet; or NULL */
 };
 
+/* How a command has failed. */
+struct admin_failure {
+	int code;
+	struct sim_node *emptied; /* the node that the command has started without data, or NULL */
+};
+
 struct sim_admin {
 	struct rng rng;
 	struct admin_host hosts[SIM_NODES_MAX];
@@ -79,8 +85,9 @@ struct sim_admin {
 	 * So the next fault or command meets a member that has not caught up. It also moves hosts without any check,
 	 * and sometimes kills a rebuild or a rejoin half way, and runs it again. */
 	bool is_impatient;
-	bool has_begun_takeover; /* a standby has accepted the latest `raftctl takeover` */
-	struct survey survey;    /* the nodes' answers to the latest admin_ask() */
+	bool has_begun_takeover;      /* a standby has accepted the latest `raftctl takeover` */
+	struct survey survey;         /* the nodes' answers to the latest admin_ask() */
+	struct admin_failure failure; /* of the latest command that failed */
 	bool must_survive[ADMIN_WRITES_MAX];
 	/* For each write: it may be lost, because of lost disks or a merge conflict. This can be set before the
 	 * write is acknowledged. */

@@ -29,10 +29,60 @@ static const struct finding *find_first(const struct report *r, enum finding_res
 	return NULL;
 }
 
+static bool is_for_all_hosts(const struct step *step)
+{
+	return step->kind == STEP_DOCTOR_THERE && step->on.node == 0;
+}
+
+/* Whether the step needs "a host whose node works", and there is none. The steps after it need its token. */
+static bool gets_no_token(struct visit *w, const struct step *step)
+{
+	return (step->kind == STEP_GET_TOKEN || step->kind == STEP_GET_TOKEN_ON_KEPT_SIDE) &&
+	       has_no_leader(w);
+}
+
+/* Whether a rebuild that was killed had already done its work. The second run then refuses, if the other voters need the
+ * node. */
+static bool was_rebuilt_before_kill(const struct sim_node *v)
+{
+	const struct sim_node *leader = admin_find_leader(v->sim);
+
+	return v->sim->admin->is_impatient && v->up && leader != NULL &&
+	       raft_conf_is_voter(&leader->conf_now, v->id);
+}
+
+bool visit_excuses_failure(const struct visit *w, const struct step *step)
+{
+	const struct admin_failure *f = &w->on->sim->admin->failure;
+
+	if (step->kind == STEP_MERGE)
+		return f->code == RFS_EPRECONDITION && EXCUSED(MERGE_MEETS_WRITER);
+	if (f->code != RFS_ENOQUORUM || f->emptied == NULL)
+		return false;
+	if (step->kind == STEP_REBUILD && was_rebuilt_before_kill(f->emptied))
+		return true;
+	return (w->firewalled >> f->emptied->at & 1) != 0 && EXCUSED(NEW_NODE_MEETS_FIREWALL);
+}
+
+/* Returns false if the remaining steps must be skipped. */
+static bool follow_step(struct visit *w, const struct advice *a)
+{
+	struct sim *s = w->on->sim;
+
+	/* The nodes must notice that the previous step has stopped one of them. */
+	if (a->step.kind == STEP_TAKE_OVER && !a->begins_branch)
+		admin_wait(s, ADMIN_SETTLE_US);
+	s->admin->failure = (struct admin_failure){0};
+	w->firewalled = 0;
+	FOR_EACH_NODE (s, v)
+		w->firewalled |= admin_host_of(v)->cuts;
+	return visit_carry_out(w, a) && !gets_no_token(w, &a->step);
+}
+
 static void follow_steps(struct visit *w)
 {
 	const struct advice *steps = w->finding->steps, *end = steps + w->finding->n_steps;
-	bool applies = true;
+	bool applies = true, asks_all_hosts = false;
 
 	/* For a node that a split has stopped, doctor offers two alternatives, and only the second has a condition. If
 	 * that condition holds, skip the steps of the first alternative. */
@@ -46,9 +96,16 @@ static void follow_steps(struct visit *w)
 			sim_trace(w->on->sim, "  only if %s: %s", a->condition,
 			          applies ? "yes" : "no");
 		}
-		if (applies && !visit_carry_out(w, a))
+		if (!applies)
+			continue;
+		asks_all_hosts |= is_for_all_hosts(&a->step);
+		if (!follow_step(w, a))
 			break;
 	}
+	/* Doctor runs on one host at a time, so other hosts are visited only if this visit has changed nothing. */
+	if (asks_all_hosts && !w->has_acted)
+		FOR_EACH_NODE (w->on->sim, v)
+			visit_host(w, v);
 	FOR_EACH_NODE (w->on->sim, v)
 		if ((w->stopped >> v->at & 1) != 0)
 			admin_start_node(v);
@@ -129,7 +186,6 @@ static bool solve_first_problem(struct visit *w)
 	has_problem = finding != NULL;
 	if (has_problem) {
 		check_finding(w, &report);
-		w->lacks_quorum = finding->topic == TOPIC_NO_QUORUM;
 		w->on->sim->totals.advised++;
 		if (!learns_of_split(w))
 			follow_steps(w);
@@ -217,41 +273,6 @@ static void check_no_fault_is_left(struct sim *s)
 			         v->at + 1);
 }
 
-/* Returns a voter that runs with a damaged store, and that no other voter can repair because they have all lost their
- * data. Returns NULL if there is none, or if no standby could take over. */
-static struct sim_node *find_damaged_last_server(struct sim *s)
-{
-	FOR_EACH_NODE (s, v) {
-		bool has_source = false, has_standby = false;
-
-		if (!v->up || !replica_is_damaged(v->replica) || node_is_witness(v) ||
-		    !raft_conf_is_voter(&v->conf_now, v->id))
-			continue;
-		FOR_EACH_NODE (s, other) {
-			if (other == v || node_is_witness(other) ||
-			    admin_host_of(other)->state >= MACHINE_LOST)
-				continue;
-			has_source |= raft_conf_is_voter(&v->conf_now, other->id);
-			has_standby |= raft_conf_is_standby(&v->conf_now, other->id);
-		}
-		if (!has_source && has_standby)
-			return v;
-	}
-	return NULL;
-}
-
-/* Follow the workaround of the known problem: give up the damaged server, so that doctor reports the lost quorum. */
-static void give_up_damaged_last_server(struct sim *s)
-{
-	struct sim_node *v = find_damaged_last_server(s);
-
-	if (v == NULL || !EXCUSED(DAMAGED_LAST_SERVER_HIDES_TAKEOVER))
-		return;
-	sim_trace(s, "host %u: is given up with its damaged store", v->at + 1);
-	admin_switch_off(v, MACHINE_LOST);
-	admin_wait(s, ADMIN_SETTLE_US);
-}
-
 void admin_follow_advice(struct sim *s)
 {
 	struct sim_node *on = admin_choose_host(s), *next;
@@ -262,12 +283,6 @@ void admin_follow_advice(struct sim *s)
 		        .on = admin_host_of(on)->state == MACHINE_ON ? on : admin_choose_host(s)};
 		const bool has_problem = solve_first_problem(&w);
 
-		if (w.lacks_quorum && s->n_splits > 0 && visits % 16 >= 14 &&
-		    EXCUSED(DOCTOR_MISSES_THE_OTHER_SIDE))
-			FOR_EACH_NODE (s, v)
-				visit_host(&w, v);
-		if (visits >= VISITS_MAX / 2)
-			give_up_damaged_last_server(s);
 		referrals |= w.referrals;
 		next = take_referral(s, &referrals);
 		if (next == NULL && !has_problem &&

@@ -28,6 +28,17 @@ static bool is_majority_lost(struct visit *w)
 	return true;
 }
 
+/* Whether no voter except the `damaged` one has data. The administrator then gives up the data of that one too. */
+static bool are_other_servers_lost(struct visit *w, const struct sim_node *damaged)
+{
+	FOR_EACH_NODE (w->on->sim, v)
+		if (v != damaged && !node_is_witness(v) && !has_lost_data(v) && !v->spoiled &&
+		    raft_conf_is_voter(&damaged->conf_now, v->id))
+			return false;
+	admin_accept_loss(w->on->sim, ~(1u << damaged->at));
+	return true;
+}
+
 static bool choose_side(struct visit *w, unsigned nodes)
 {
 	if (w->has_chosen_side || rng_permille(&w->on->sim->admin->rng, 300))
@@ -127,6 +138,8 @@ bool visit_holds(struct visit *w, const struct advice *a)
 	case IF_NONE: return true;
 	case IF_MAJORITY_IS_LOST:
 	case IF_SWITCHOVER_IS_ABANDONED: return is_majority_lost(w);
+	case IF_MISSING_NODES_STAY_DOWN: return !w->has_acted;
+	case IF_OTHER_SERVERS_ARE_LOST: return are_other_servers_lost(w, visit_node(w, id));
 	case IF_NODE_RUNS: return visit_node(w, id)->up;
 	case IF_HOST_IS_LOST: return admin_host_of(visit_node(w, id))->state == MACHINE_LOST;
 	case IF_KEEPING_MAJORITY: return choose_side(w, ~(1u << w->on->at));
@@ -148,7 +161,7 @@ bool visit_holds(struct visit *w, const struct advice *a)
 		return (admin_host_of(w->on)->cuts >> visit_node(w, id)->at & 1) != 0;
 	case IF_CHANGES_ARE_GIVEN_UP: return is_backup_gone(w, visit_node(w, id));
 	case IF_NODE_IS_LOST:
-	case IF_NODES_ARE_LOST: return is_named_data_gone(w);
+	case IF_NODES_ARE_LOST: return w->unaware == NULL && is_named_data_gone(w);
 	case IF_KEEPING_LOSING_SIDE: return is_winner_lost(w);
 	case IF_KEEPING_OTHER_SIDE: return prefers_other_side(w);
 	case IF_THIRD_SIDE_WORKS: return are_missing_nodes_lost(w) && prefers_other_side(w);

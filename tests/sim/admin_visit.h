@@ -16,11 +16,13 @@ struct visit {
 	unsigned referrals; /* a mask of the hosts on which to run doctor next */
 	/* A mask of the nodes that were stopped for the repair, and are started again after it. */
 	unsigned stopped;
+	unsigned
+	        firewalled; /* a mask of the nodes that some host could not reach before the latest step */
 	/* The node that an earlier `raftctl member remove` removed. The next `raftctl join` replaces this node. */
 	struct sim_node *removed;
 	/* A node that is not aware of the split. If set, `raftctl rejoin` is run on its host. */
 	struct sim_node *unaware;
-	bool has_standby_token, lacks_quorum;
+	bool has_standby_token;
 	bool has_acted, has_chosen_side;
 };
 
@@ -49,6 +51,10 @@ static inline bool is_named(const struct visit *w, const struct sim_node *v)
 {
 	return (mask_of_ids(&w->finding->nodes) >> v->at & 1) != 0;
 }
+
+/* admin_advice.c */
+/* Whether the command of `step` has just failed for a reason that doctor could not see beforehand. */
+bool visit_excuses_failure(const struct visit *w, const struct step *step);
 
 /* admin_conditions.c */
 bool visit_holds(struct visit *w, const struct advice *a); /* evaluates the condition of `a` */
