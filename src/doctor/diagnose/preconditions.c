@@ -4,8 +4,21 @@
  * If one refuses, the advice ends before that command. It names what must be repaired first, and asks the user to run
  * doctor again. Each *branch*, the steps that share a condition, is judged separately. */
 #include <stdlib.h>
+#include "../../base/log.h"
 #include "../../client/health/tolerance.h"
 #include "advice.h"
+
+/* A follower can forward a request, but a node on this host needs its own connection to the leader. */
+static int refusal_of_own_node(const struct survey *s, raft_id id, struct rfs_err *err)
+{
+	const raft_id leader = tolerance_of_survey(s).leader;
+
+	if (survey_answer_of(s, leader) != NULL)
+		return 0;
+	return rfs_err_set(err, RFS_ENOQUORUM,
+	                   "node %llu needs a direct connection to the leader, node %llu", ull(id),
+	                   ull(leader));
+}
 
 /* The steps that need a leader which this host reaches. A takeover or recovery needs the opposite, which
  * diagnose_lost_majority() checks. A host that must join or rejoin cannot query the cluster. */
@@ -15,6 +28,7 @@ static const struct precondition {
 	refusal_fn *refusal; /* for the node of the step; NULL: the leader is enough */
 } preconditions[] = {
         {STEP_REBUILD, "rebuild the node", refusal_of_rebuild},
+        {STEP_REBUILD, "rebuild the node", refusal_of_own_node},
         {STEP_REBUILD_THERE, "rebuild the node", refusal_of_rebuild},
         {STEP_ADD_OR_STOP_NODE, "add the node", NULL},
         {STEP_REMOVE_MEMBER, "remove the node", refusal_of_removal},
