@@ -84,7 +84,7 @@ may_include() { # FILE
 	src/archive/*) echo "$PROCEDURE tls plan archive" ;;
 	src/history/*) echo "$PROCEDURE tls sync plan history" ;;
 	src/deploy/*) echo "$PROCEDURE tls sync plan archive history deploy" ;;
-	src/merge/*) echo "$PROCEDURE plan merge" ;;
+	src/merge/*) echo "$PROCEDURE plan merge store/interface" ;;
 	src/backup/*) echo "$LOCAL backup host/state/host_layout.h" ;;
 	src/host/*) echo "$LOCAL process backup host" ;;
 	src/sites/*) echo "$LOCAL process host sites" ;;

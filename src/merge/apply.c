@@ -9,7 +9,6 @@
  * because a file cannot be renamed into a directory that has different access rules. */
 #include <errno.h>
 #include <string.h>
-#include "../model/key_table.h"
 #include "merge_priv.h"
 
 /* ---- access ---- */
@@ -210,11 +209,12 @@ int merge_apply(struct merge *m)
 
 	if (rc != 0)
 		return rc;
-	if ((rc = run_phase(m, PHASE_NAMES)) != 0) {
+	if ((rc = merge_write_pending(m)) != 0 || (rc = run_phase(m, PHASE_NAMES)) != 0) {
 		(void)set_rules(m, false);
 		return rc;
 	}
-	if ((rc = set_rules(m, true)) != 0 || (rc = run_phase(m, PHASE_CONTENTS)) != 0)
+	if ((rc = set_rules(m, true)) != 0 || (rc = run_phase(m, PHASE_CONTENTS)) != 0 ||
+	    (rc = run_phase(m, PHASE_LINKS)) != 0)
 		return rc;
-	return run_phase(m, PHASE_LINKS);
+	return merge_remove_pending(m);
 }

@@ -1,180 +1,225 @@
-/* Decides for each file whether the merge (merge.h) keeps the data that is in the cluster, or takes the data from the
- * backup. Which paths the file has after the merge is decided separately, because the file may have been renamed,
- * linked or unlinked in the cluster or in the backup. */
-#include <string.h>
-#include "../model/key_table.h"
+/* Gives each path its verdict: which sides have touched it since the split, and whether they ended up the same. */
+#include "../base/minmax.h"
+#include "../base/text.h"
 #include "merge_priv.h"
 
-static bool is_mergeable(const struct tree_file *f)
+void merge_set_verdict(const struct tree_name *name, enum merge_verdict verdict)
 {
-	return !f->is_spared && !S_ISSOCK(f->attr.mode) &&
-	       strcmp(f->names->key, KEY_TABLE_NAME) != 0;
+	merge_name(name)->verdict = verdict;
+	if (merge_name(name)->twin != NULL)
+		merge_name(merge_name(name)->twin)->verdict = verdict;
 }
 
-void merge_add_conflict(struct merge *m, const struct tree_name *name)
-{
-	text_list_add(&m->conflicts, "%s", name->parent != NULL ? name->key : "/");
-}
+/* ---- the backup's side ---- */
 
-void merge_keep_names(const struct tree_file *b)
+/* Returns the log index of the backup's last change of the path. For a path that the backup lacks, this is the last
+ * change of the directory from which it may have been removed. A directory does not change with its entries. */
+static uint64_t find_last_change(struct merge_path p)
 {
-	MERGE_EACH_NAME (name, b) {
-		const struct tree_name *rival = trees_find_rival(name);
+	const struct tree_name *above;
 
-		if (rival != NULL && rival->file->counterpart == NULL)
-			merge_name(rival)->is_dropped = false;
-		merge_name(name)->is_added = false;
-		merge_name(name)->is_refused = true;
+	if (p.backup != NULL) {
+		const struct merge_name *n = merge_name(p.backup);
+
+		return max_u64(n->placed_at, trees_is_dir(p.backup) ? n->age.rewritten_at
+		                                                    : p.backup->file->attr.version);
 	}
-	if (b->counterpart != NULL)
-		MERGE_EACH_NAME (name, b->counterpart)
-			merge_name(name)->is_dropped = false;
+	above = merge_name(p.cluster->parent)->twin;
+	if (above == NULL)
+		return merge_name(p.cluster->parent)->changed_at;
+	return max_u64(merge_name(above)->placed_at, above->file->attr.version);
 }
 
-/* ---- files in both the backup and the cluster; choose_names() and choose_data() return 1 for a conflict ---- */
-
-static bool is_on_both_sides(const struct tree_name *name)
+/* Whether the backup's side has touched the path, as far as that differs from the cluster's. Returns 1, 0 or an error. */
+static int is_touched_by_backup(const struct merge *m, struct merge_path p, bool is_by_cluster)
 {
-	const struct tree_name *rival = trees_find_rival(name);
-
-	return name->parent == NULL || (rival != NULL && rival->file == name->file->counterpart);
+	if (p.backup != NULL)
+		return merge_name(p.backup)->changed_at > m->common;
+	if (!is_by_cluster || merge_name(p.cluster)->is_old)
+		return 1;
+	return merge_name(p.cluster)->changed_at > m->common ? merge_had_path(m, p.cluster) : 0;
 }
 
-static int choose_names(const struct merge *m, const struct tree_file *b)
+/* ---- the cluster's side ---- */
+
+static bool has_stayed(const struct tree_name *c)
 {
-	bool adds = false, keeps = false, has_moved = false;
+	return merge_is_in_place(c) && merge_inode(c->file)->is_shared;
+}
+
+/* An interrupted merge has changed the entries of the directories that it was about to move or remove. */
+static bool is_pending_dir(const struct tree_name *c)
+{
+	const struct merge_inode *inode = merge_inode(c->file);
+
+	return trees_is_dir(c) && merge_name(c)->is_pending && (inode->is_shared || inode->is_gone);
+}
+
+/* Set `is_old` in the cluster's name `c`. Its parent has been checked. */
+static int check_path_age(const struct merge *m, const struct tree_name *c)
+{
+	int rc = 1;
+
+	if (has_stayed(c))
+		rc = 1;
+	else if (!merge_name(c->parent)->is_old)
+		rc = 0;
+	else if (!is_pending_dir(c) && !text_has_prefix(c->text, TREES_ASIDE_PREFIX))
+		rc = merge_is_old_name(m, c);
+	merge_name(c)->is_old = rc == 1;
+	return rc < 0 ? rc : 0;
+}
+
+/* Whether the cluster's file `c` has a change that the backup lacks. Returns 1, 0 or an error. */
+static int has_own_change(const struct merge *m, const struct tree_name *c)
+{
+	const struct tree_file *b = c->file->counterpart;
 	int rc;
 
-	MERGE_EACH_NAME (name, b) {
-		if (is_on_both_sides(name))
-			continue;
-		if ((rc = merge_is_old_name(m, name)) < 0)
-			return rc;
-		merge_name(name)->is_added = rc == 0;
-		adds |= rc == 0;
-	}
-	MERGE_EACH_NAME (name, b->counterpart) {
-		const bool is_shared = is_on_both_sides(name);
-
-		if ((rc = is_shared ? 0 : merge_is_old_name(m, name)) < 0)
-			return rc;
-		merge_name(name)->is_dropped = rc == 1;
-		keeps |= rc == 0;
-		has_moved |= rc == 0 && !is_shared;
-	}
-	return adds ? has_moved : !keeps;
+	if (!merge_is_mergeable(c) || !merge_name(c)->is_old)
+		return 1;
+	if ((b != NULL && merge_inode(b)->is_equal) || is_pending_dir(c))
+		return 0;
+	rc = merge_has_old_data(m, c->file);
+	return rc < 0 ? rc : !rc;
 }
 
-static int choose_data(const struct merge *m, struct tree_file *b)
+/* Whether the cluster has touched the path, or has removed the backup's file under another name. Returns 1, 0 or an
+ * error. */
+static int is_touched_by_cluster(const struct merge *m, struct merge_path p)
+{
+	if (p.backup != NULL && merge_inode(p.backup->file)->is_gone &&
+	    !merge_inode(p.backup->file)->is_equal)
+		return 1;
+	if (p.cluster != NULL)
+		return has_own_change(m, p.cluster);
+	return merge_name(p.backup)->is_pending ? 0 : merge_had_path(m, p.backup);
+}
+
+/* ---- verdicts ---- */
+
+/* Compare the backup's file `b` with its counterpart, unless their versions make that unnecessary. */
+static int compare_with_counterpart(const struct merge *m, struct tree_file *b)
+{
+	const bool is_changed = merge_is_changed(m, b->counterpart),
+	           is_moved_here = !merge_inode(b)->is_shared &&
+	                           merge_name(b->names)->placed_at > m->common;
+	int rc;
+
+	if (!merge_is_changed(m, b) && !is_moved_here && !(is_changed && S_ISDIR(b->attr.mode))) {
+		merge_inode(b)->is_equal = !is_changed;
+		return 0;
+	}
+	rc = merge_compare(m, b, b->counterpart, &b->likeness);
+	merge_inode(b)->is_equal = b->likeness == TREE_SAME;
+	return rc;
+}
+
+/* Both sides have touched the path, and have put unrelated files there. Returns 1 if these are equal, 0 or an error. */
+static int have_ended_alike(const struct merge *m, struct merge_path p)
 {
 	enum tree_likeness likeness;
-	int rc = merge_compare(m, b, &likeness);
+	int rc;
 
-	if (rc != 0)
-		return rc;
-	rc = likeness == TREE_SAME ? 1 : merge_has_old_data(m, b->counterpart);
-	if (rc == 1) {
-		b->likeness = likeness;
-		MERGE_EACH_NAME (name, b->counterpart)
-			merge_name(name)->is_equal = true;
-	} else if (rc == 0 && b->attr.ino == b->counterpart->attr.ino) {
-		rc = merge_has_old_data(m, b);
-	}
-	return rc < 0 ? rc : rc == 0;
+	if (p.backup == NULL || p.cluster == NULL || merge_is_in_place(p.backup) ||
+	    merge_name(p.backup)->changed_at <= m->common)
+		return 0;
+	rc = merge_compare(m, p.backup->file, p.cluster->file, &likeness);
+	return rc != 0 ? rc : likeness == TREE_SAME;
 }
 
-static int choose_for_pair(struct merge *m, struct tree_file *b)
+/* Returns the verdict, or an error. */
+static int judge_path(const struct merge *m, struct merge_path p)
 {
-	const bool is_settled = merge_is_settled(m, b->attr.version);
-	int data, names;
+	uint64_t changed_at = merge_name(merge_name_of(p))->changed_at;
+	int by_cluster, by_backup, rc;
 
-	if (is_settled && b->counterpart->attr.version > m->receipt.at)
-		return 0;
-	if ((data = b->counterpart->is_spared ? 1 : choose_data(m, b)) < 0)
-		return data;
-	if ((names = choose_names(m, b)) < 0)
-		return names;
-	if (data == 1 || names == 1) {
-		b->likeness = TREE_SAME;
-		merge_keep_names(b);
-		merge_add_conflict(m, b->names);
-		merge_name(b->names)->is_conflict = true;
+	if (p.backup != NULL && merge_is_in_place(p.backup) &&
+	    merge_inode(p.backup->file)->is_equal)
+		return MERGE_SAME;
+	if ((by_cluster = is_touched_by_cluster(m, p)) < 0)
+		return by_cluster;
+	if (by_cluster && (rc = have_ended_alike(m, p)) != 0)
+		return rc < 0 ? rc : MERGE_SAME;
+	if (by_cluster && p.cluster != NULL && merge_inode(p.cluster->file)->is_gone) {
+		changed_at =
+		        m->backup.index; /* the backup does not show when it removed that inode */
+		by_backup = 1;
+	} else if ((by_backup = is_touched_by_backup(m, p, by_cluster)) < 0) {
+		return by_backup;
 	}
+	if (merge_is_settled(m, changed_at) || merge_is_settled(m, m->backup.index))
+		return merge_is_open_conflict(m, p) ? MERGE_CONFLICT : MERGE_KEEP;
+	if (!by_backup)
+		return MERGE_KEEP;
+	return by_cluster ? MERGE_CONFLICT : MERGE_TAKE;
+}
+
+static bool is_ignored(const struct merge *m, const struct tree_name *name)
+{
+	const struct tree_file *b = trees_find_file(&m->sides.wanted, name->file->attr.ino);
+
+	return merge_name(name)->twin == NULL &&
+	       (!merge_is_mergeable(name) || (b != NULL && b->is_spared));
+}
+
+static int choose_for_path(const struct merge *m, struct merge_path p)
+{
+	const struct tree_name *name = merge_name_of(p);
+	struct merge_name *n = merge_name(name);
+	int rc;
+
+	n->changed_at = find_last_change(p);
+	n->is_pending = text_has_prefix(name->text, TREES_ASIDE_PREFIX) ||
+	                merge_is_pending(m, name) ||
+	                (name->parent != NULL && merge_name(name->parent)->is_pending);
+	if (n->twin != NULL) {
+		merge_name(n->twin)->changed_at = n->changed_at;
+		merge_name(n->twin)->is_pending = n->is_pending;
+	}
+	if (p.cluster != NULL && (rc = check_path_age(m, p.cluster)) != 0)
+		return rc;
+	if (is_ignored(m, name))
+		rc = MERGE_IGNORE;
+	else if (merge_is_key_table(name))
+		rc = p.cluster != NULL ? MERGE_SAME : MERGE_KEEP;
+	else if ((rc = judge_path(m, p)) < 0)
+		return rc;
+	if (rc == MERGE_CONFLICT && p.cluster == NULL && merge_is_made_on_demand(m, name))
+		rc = MERGE_KEEP;
+	merge_set_verdict(name, (enum merge_verdict)rc);
 	return 0;
 }
 
-/* ---- files that are only in the backup, or only in the cluster ---- */
-
-static void choose_for_backup_file(struct merge *m, const struct tree_file *b)
+bool merge_is_made_on_demand(const struct merge *m, const struct tree_name *b)
 {
-	MERGE_EACH_NAME (name, b) {
-		const struct tree_name *top = name, *rival;
+	return trees_is_dir(b) &&
+	       (merge_name(b)->age.is_implicit || merge_is_key_table(b) || m->fit != MERGE_FITS);
+}
 
-		if (!merge_is_settled(m, b->attr.version)) {
-			merge_name(name)->is_added = true;
-			continue;
-		}
-		/* An earlier merge already handled the backup's file `b`, so do not add `b` again. But if a different
-		 * file occupies the path of `b` in the cluster, and has not changed since the earlier merge, report
-		 * that conflict again. */
-		while (top->parent->match == NULL)
-			top = top->parent;
-		rival = trees_find_rival(top);
-		if (rival != NULL && rival->file->attr.version <= m->receipt.at)
-			merge_add_conflict(m, name);
-	}
+static void take_needed_dirs(const struct merge *m, const struct tree_name *b)
+{
+	while ((b = b->parent) != NULL && b->file->counterpart == NULL &&
+	       merge_name(b)->twin == NULL && merge_is_made_on_demand(m, b))
+		merge_set_verdict(b, MERGE_TAKE);
 }
 
 int merge_choose(struct merge *m)
 {
-	int rc;
+	int rc = 0;
 
-	MERGE_EACH_IN_TREE (name, m->sides.present.root) {
-		const struct tree_file *f = name->file;
-
-		merge_name(name)->is_dropped =
-		        f->counterpart == NULL && is_mergeable(f) && !merge_is_changed(m, f) &&
-		        trees_find_file(&m->sides.wanted, f->attr.ino) == NULL;
-	}
-	MERGE_EACH_IN_TREE (name, m->sides.wanted.root) {
-		struct tree_file *b = name->file;
-
-		if (name != b->names || !is_mergeable(b) || !merge_is_changed(m, b))
+	for (struct tree_file *f = m->sides.files; f != NULL && rc == 0; f = f->next)
+		if (!f->names->is_present && f->counterpart != NULL)
+			rc = compare_with_counterpart(m, f);
+	MERGE_EACH_IN_TREE (c, m->sides.present.root)
+		if (rc == 0)
+			rc = choose_for_path(m, merge_path_of(c));
+	MERGE_EACH_IN_TREE (b, m->sides.wanted.root) {
+		if (rc != 0 || merge_name(b)->twin != NULL)
 			continue;
-		if (b->counterpart == NULL)
-			choose_for_backup_file(m, b);
-		else if ((rc = choose_for_pair(m, b)) != 0)
-			return rc;
+		rc = choose_for_path(m, merge_path_of(b));
+		if (merge_name(b)->verdict == MERGE_TAKE)
+			take_needed_dirs(m, b);
 	}
-	return 0;
-}
-
-/* List in m->kept the files that were removed on the backup's side of the split, but that the merge keeps in the
- * cluster.
- *
- * Consider a file that only the cluster has. If it existed before the split, the backup's side removed it; otherwise
- * it is new. `last_shared` is the highest inode number that both sides have. Inode numbers only increase, so a file
- * with a lower number existed before the split. For a file with a higher number, this function looks in the history. */
-int merge_list_kept(struct merge *m)
-{
-	uint64_t last_shared = 0;
-
-	for (const struct tree_file *f = m->sides.present.by_ino; f != NULL; f = f->hh.next)
-		if (f->attr.ino > last_shared &&
-		    trees_find_file(&m->sides.wanted, f->attr.ino) != NULL)
-			last_shared = f->attr.ino;
-	MERGE_EACH_IN_TREE (name, m->sides.present.root) {
-		const struct tree_file *f = name->file;
-		int rc;
-
-		if (f->counterpart != NULL || !is_mergeable(f) || merge_name(name)->is_dropped)
-			continue;
-		rc = f->attr.ino < last_shared ? 1 : merge_is_old_inode(m, f->attr.ino);
-		if (rc < 0)
-			return rc;
-		if (rc == 1)
-			text_list_add(&m->kept, "%s", name->key);
-	}
-	text_list_sort(&m->kept, NULL);
-	return 0;
+	return rc;
 }

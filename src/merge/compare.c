@@ -1,8 +1,8 @@
 /* Compares files for `raftctl merge`. A file is compared either with the corresponding file on the other side of the
  * split, or with its own state at the time of the split. */
+#include <errno.h>
 #include <string.h>
 #include <xxhash.h>
-#include "../base/text.h"
 #include "merge_priv.h"
 
 /* A file on one side of the split, at the history point `at` (0: the current state). */
@@ -70,9 +70,10 @@ static struct file_state present_state(const struct merge *m, const struct tree_
 	return (struct file_state){f->names->is_present ? &m->cluster : &m->backup, &f->attr, 0};
 }
 
-int merge_compare(const struct merge *m, const struct tree_file *b, enum tree_likeness *likeness)
+int merge_compare(const struct merge *m, const struct tree_file *b, const struct tree_file *c,
+                  enum tree_likeness *likeness)
 {
-	return compare_states(present_state(m, b->counterpart), present_state(m, b), likeness);
+	return compare_states(present_state(m, c), present_state(m, b), likeness);
 }
 
 /* Returns the side (backup or cluster) whose history has the files exactly as they were at the split, or NULL if
@@ -84,56 +85,119 @@ static const struct merge_side *find_base(const struct merge *m)
 	return m->backup.has_base ? &m->backup : m->cluster.has_base ? &m->cluster : NULL;
 }
 
-int merge_has_old_data(const struct merge *m, const struct tree_file *f)
+static bool is_untouched(const struct merge *m, const struct tree_file *c)
+{
+	return !merge_is_changed(m, c) || merge_inode(c)->is_intact_copy;
+}
+
+/* Send a read of the history, and return 1 if it succeeds, 0 if the file is unavailable, or an error. */
+static int ask_history(const struct merge_side *s, struct fs_op op, struct fs_result *res)
+{
+	int rc;
+
+	if (s == NULL || s->point == 0)
+		return 0;
+	op.at = s->point;
+	if ((rc = merge_ask(s, &op, res)) == 0)
+		return 1;
+	return merge_is_unavailable(rc) || rc == -ELOOP || rc == -ENAMETOOLONG ? 0 : rc;
+}
+
+/* `raftctl undo` brings a removed file back as a new inode. So a new inode is compared with the old file at its path. */
+static bool may_be_restored(const struct merge *m, const struct tree_file *c)
+{
+	return !merge_inode(c)->is_shared && !merge_inode(c)->is_gone &&
+	       merge_horizon(m) == m->common;
+}
+
+int merge_has_old_data(const struct merge *m, const struct tree_file *c)
 {
 	const struct merge_side *base = find_base(m);
+	struct fs_op op = {FS_OP_GETATTR, .ino = c->attr.ino};
 	enum tree_likeness likeness;
 	struct fs_result old;
 	int rc;
 
-	if (!merge_is_changed(m, f) || base == NULL)
-		return !merge_is_changed(m, f);
-	rc = merge_ask(base, &(struct fs_op){FS_OP_GETATTR, .ino = f->attr.ino, .at = base->point},
-	               &old);
-	if (rc != 0)
-		return merge_is_unavailable(rc) ? 0 : rc;
-	if (!S_ISDIR(f->attr.mode) && old.attr.mtime_ns != f->attr.mtime_ns)
+	if (is_untouched(m, c))
+		return 1;
+	if (may_be_restored(m, c))
+		op = (struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(c->names->key)};
+	if ((rc = ask_history(base, op, &old)) != 1)
+		return rc;
+	if (!S_ISDIR(c->attr.mode) && old.attr.mtime_ns != c->attr.mtime_ns)
 		return 0;
-	rc = compare_states((struct file_state){base, &old.attr, base->point}, present_state(m, f),
+	rc = compare_states((struct file_state){base, &old.attr, base->point}, present_state(m, c),
 	                    &likeness);
 	return rc != 0 ? rc : likeness == TREE_SAME;
 }
 
-int merge_is_old_name(const struct merge *m, const struct tree_name *name)
+int merge_is_old_name(const struct merge *m, const struct tree_name *c)
 {
-	const struct merge_side *base = find_base(m);
-	struct fs_op op = {FS_OP_LOOKUP,
-	                   .entry = {name->parent->file->attr.ino, fs_str_of(name->text)}};
+	const struct fs_op op = {FS_OP_LOOKUP,
+	                         .entry = {c->parent->file->attr.ino, fs_str_of(c->text)}};
 	struct fs_result old;
 	int rc;
 
-	/* `name` existed before the split if its file or its directory has not changed since the split. A temporary
-	 * name (TREES_ASIDE_PREFIX) in the cluster also counts as old, because an interrupted merge may have renamed
-	 * the file from its original name. */
-	if (!merge_is_changed(m, name->file) || !merge_is_changed(m, name->parent->file) ||
-	    (name->is_present && text_has_prefix(name->text, TREES_ASIDE_PREFIX)))
+	if (is_untouched(m, c->file) || !merge_is_changed(m, c->parent->file))
 		return 1;
-	if (base == NULL)
-		return 0;
-	op.at = base->point;
-	rc = merge_ask(base, &op, &old);
-	if (rc != 0)
-		return merge_is_unavailable(rc) ? 0 : rc;
-	return old.attr.ino == name->file->attr.ino;
+	if (may_be_restored(m, c->file))
+		return ask_history(find_base(m),
+		                   (struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(c->key)}, NULL);
+	rc = ask_history(find_base(m), op, &old);
+	return rc != 1 ? rc : old.attr.ino == c->file->attr.ino;
 }
 
-int merge_is_old_inode(const struct merge *m, uint64_t ino)
+/* Whether the cluster has had a regular file at the path of `c` since the split. Only etcd's API shows when a path was
+ * created. */
+static int is_old_key(const struct merge *m, const struct tree_name *c)
 {
-	const struct merge_side *base = find_base(m);
+	struct etcd_result result;
+	struct buf steps = {0};
+	struct fs_result res;
+	struct etcd_key key;
+	struct reader r;
 	int rc;
 
-	if (base == NULL)
+	etcd_step_put(&steps, &(struct etcd_step){ETCD_RANGE,
+	                                          {fs_str_of(c->key), .dialect = ETCD_LOOSE},
+	                                          .keys_only = true});
+	rc = merge_ask(&m->cluster,
+	               &(struct fs_op){FS_OP_ETCD_READ, FS_F_ANY_KEY,
+	                               .etcd = {steps.data, (uint32_t)steps.len}},
+	               &res);
+	buf_free(&steps);
+	if (rc != 0)
+		return rc == -EOPNOTSUPP || rc == -EINVAL ? 0 : rc;
+	r = reader_of(res.data, res.data_len);
+	return etcd_result_next(&r, &result) && result.n_keys == 1 && etcd_key_next(&r, &key) &&
+	       key.create_revision <= m->common;
+}
+
+int merge_had_path(const struct merge *m, const struct tree_name *name)
+{
+	const struct merge_side *base = find_base(m);
+	struct merge_side later = {.cluster = m->backup.cluster};
+	int rc;
+
+	if (m->fit != MERGE_FITS)
 		return 0;
-	rc = merge_ask(base, &(struct fs_op){FS_OP_GETATTR, .ino = ino, .at = base->point}, NULL);
-	return rc == 0 ? 1 : merge_is_unavailable(rc) ? 0 : rc;
+	if (!name->is_present && merge_name(name)->placed_at <= merge_horizon(m))
+		return 1;
+	if (merge_horizon(m) > m->common) {
+		if ((rc = merge_find_point(&later, merge_horizon(m))) != 0)
+			return rc;
+		base = later.has_base ? &later : NULL;
+	}
+	rc = ask_history(base, (struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(name->key)}, NULL);
+	if (rc == 0 && name->is_present && S_ISREG(name->file->attr.mode))
+		rc = is_old_key(m, name);
+	return rc;
+}
+
+int merge_had_inode(const struct merge *m, uint64_t ino)
+{
+	const struct merge_side *newer =
+	        m->backup.point >= m->cluster.point ? &m->backup : &m->cluster;
+
+	return ask_history(newer, (struct fs_op){FS_OP_GETATTR, .ino = ino}, NULL);
 }

@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include "../model/key_table.h"
 #include "merge_priv.h"
 
 #define SET_RIGHTS (FS_SET_MODE | FS_SET_UID | FS_SET_GID)
@@ -261,7 +260,7 @@ static int replace_name(const struct merge *m, const struct tree_name *name)
 	char text[48];
 	int rc;
 
-	(void)snprintf(text, sizeof(text), ".raftctl-merge-%" PRIu64, source_of(f)->ino);
+	(void)snprintf(text, sizeof(text), MERGE_TEMPORARY_PREFIX "%" PRIu64, source_of(f)->ino);
 	unlink.entry.name = rename.entry.name = fs_str_of(text);
 	if ((rc = merge_ask(&m->cluster, &unlink, NULL)) != 0 && rc != -ENOENT)
 		return rc;

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
-#include "../model/key_table.h"
 #include "merge_priv.h"
 
 #define READ_TRIES 5u
@@ -38,7 +37,8 @@ static int read_trees(struct merge *m, bool follows_inodes)
 
 	for (unsigned i = 0; rc == -EAGAIN && i < READ_TRIES; i++) {
 		trees_free(t);
-		*t = (struct trees){follows_inodes, .name_bytes = sizeof(struct merge_name)};
+		*t = (struct trees){follows_inodes, .name_bytes = sizeof(struct merge_name),
+		                    .file_bytes = sizeof(struct merge_inode)};
 		trees_begin(t);
 		rc = merge_read_tree(&m->cluster, 0, t, t->present.root);
 	}
@@ -81,44 +81,59 @@ static bool needs_new_inode(const struct tree_file *b)
 	        !key_table_has_path(fs_str_of(b->names->key), &in_table));
 }
 
-static void add_wanted(struct merge *m, struct tree_name *dir, const struct tree_name *from)
+static struct tree_name *add_wanted_name(struct merge *m, struct tree_name *dir,
+                                         const struct tree_name *from)
 {
 	const struct tree_file *c = from->is_present ? from->file : from->file->counterpart;
 	const struct tree_file *b = from->is_present ? from->file->counterpart : from->file;
-	const bool updates = c != NULL && b != NULL && b->likeness != TREE_SAME;
-	struct fs_attr attr = updates ? b->attr : from->file->attr;
+	struct fs_attr attr = from->file->attr;
 	struct tree_name *name;
 
 	attr.ino = c != NULL ? c->attr.ino : attr.ino | NEW_INODE;
 	name = add_name(m, dir, from->text, attr);
-	if (name->file->n_names == 1 || updates)
-		*merge_file(name->file) =
-		        (struct merge_file){b, c, .ino = c != NULL ? attr.ino : 0};
+	*merge_file(name->file) = (struct merge_file){b, c, .ino = c != NULL ? attr.ino : 0};
 	if (c == NULL) {
 		name->file->likeness = TREE_UNLIKE;
-	} else if (updates) {
+	} else if (!from->is_present) {
 		name->file->replaces = needs_new_inode(b);
 		name->file->likeness = name->file->replaces ? TREE_OTHER_CONTENTS : b->likeness;
 	}
-	if (c != NULL)
-		TREES_EACH_CHILD (child, c->names)
-			if (!merge_name(child)->is_dropped)
-				add_wanted(m, name, child);
-	if (b != NULL)
-		TREES_EACH_CHILD (child, b->names)
-			if (merge_name(child)->is_added)
-				add_wanted(m, name, child);
+	return name;
+}
+
+/* Add the path of `either` and all paths below it, each from the side that its verdict names. */
+static void add_wanted(struct merge *m, struct tree_name *dir, const struct tree_name *either)
+{
+	const struct merge_path p = merge_path_of(either);
+	const struct tree_name *from =
+	        merge_name(either)->verdict == MERGE_TAKE ? p.backup : p.cluster;
+	const struct tree_file *in_cluster;
+
+	if (from == NULL)
+		return;
+	dir = add_wanted_name(m, dir, from);
+	if (p.cluster != NULL)
+		TREES_EACH_CHILD (child, p.cluster)
+			if (merge_name(child)->verdict != MERGE_IGNORE)
+				add_wanted(m, dir, child);
+	if (p.backup != NULL)
+		TREES_EACH_CHILD (child, p.backup)
+			if (merge_name(child)->twin == NULL)
+				add_wanted(m, dir, child);
+	/* A file that is not merged stays in its directory, wherever that moves. */
+	if ((in_cluster = merge_file(dir->file)->in_cluster) != NULL)
+		TREES_EACH_CHILD (child, in_cluster->names)
+			if (merge_name(child)->verdict == MERGE_IGNORE)
+				add_wanted(m, dir, child);
 }
 
 static int list_steps(struct merge *m)
 {
 	int rc;
 
-	trees_pair(&m->sides);
-	if ((rc = merge_choose(m)) != 0 || (rc = merge_reconcile(m)) != 0)
+	if ((rc = merge_find_origins(m)) != 0 || (rc = merge_choose(m)) != 0 ||
+	    (rc = merge_find_wholes(m)) != 0 || (rc = merge_reconcile(m)) != 0)
 		return rc;
-	text_list_sort(&m->conflicts, NULL);
-	text_list_sort(&m->open_dirs, NULL);
 	m->trees = (struct trees){.follows_inodes = true, .file_bytes = sizeof(struct merge_file)};
 	trees_begin(&m->trees);
 	add_present(m, m->trees.present.root, m->sides.present.root);
@@ -138,18 +153,18 @@ static int decide_for_fitting_backup(struct merge *m)
 	 * already done that, but merge_judge_fit() may have raised m->common since. */
 	if ((rc = merge_find_point(&m->backup, m->common)) != 0 ||
 	    (rc = merge_find_point(&m->cluster, m->common)) != 0 ||
-	    (rc = merge_read_receipt(m)) != 0 || (rc = list_steps(m)) != 0)
+	    (rc = merge_read_receipts(m)) != 0 || (rc = list_steps(m)) != 0)
 		return rc;
 	if (!m->keeps_access)
 		merge_compare_access(m);
-	rc = merge_list_kept(m);
-	return rc != 0 ? rc : merge_find_destroyed(m);
+	return merge_find_destroyed(m);
 }
 
 int merge_decide(struct merge *m)
 {
 	int rc;
 
+	m->knows_common = m->common != 0;
 	if ((rc = read_side(&m->backup, m->common)) != 0 ||
 	    (rc = read_side(&m->cluster, m->common)) != 0)
 		return rc;
@@ -196,4 +211,7 @@ void merge_free(struct merge *m)
 	access_free(m->backup.access);
 	access_free(m->cluster.access);
 	free(m->access);
+	free(m->receipt.copies);
+	buf_free(&m->receipt.conflicts);
+	buf_free(&m->receipt.pending);
 }

@@ -6,17 +6,18 @@
  * After a takeover or recovery, the two sides assign inode numbers from different ranges. So an inode number that
  * exists on both sides means the same file.
  *
- * If both sides changed a file, the history may show that one side only renamed it and the other only wrote to it. Both
- * changes are then kept. Otherwise the file is a conflict, and stays as it is in the cluster.
+ * Each path gets the backup's state if only the backup's side touched it. If both sides touched it and it differs, it is
+ * a conflict, and keeps the cluster's state. Any change counts: a write, a chmod, a link, a removal, and a rename of the
+ * file or of a directory above it. Paths that belong together come from one side.
  *
  * A merge has these stages (run.c):
  *
  *   merge_plan()     merge_decide() reads both trees (sides.c, decide.c), checks that they have a common origin (fit.c),
- *                    decides for each file (choose.c, compare.c), cancels decisions that do not fit together
- *                    (reconcile.c), and compares the access rules (protections.c) and what was erased (destroyed.c).
- *                    Then the user sees the risks (plan/plan.h).
+ *                    pairs their files (origins.c), judges each path (choose.c, compare.c), holds back what belongs
+ *                    to a conflict (wholes.c, reconcile.c), and compares the access rules (protections.c) and what was
+ *                    erased (destroyed.c). Then the user sees the risks (plan/plan.h).
  *   merge_execute()  revokes certificates, locks the files, and decides once more. merge_apply() changes the cluster
- *                    (apply.c, copy.c), and merge_write_receipt() records that (receipt.c).
+ *                    (apply.c, copy.c), and a receipt records that (receipt.c).
  *   merge_finish()   notifies the leader.
  *
  * The functions with a struct merge return the errors of cluster_wait(). */
@@ -25,6 +26,8 @@
 
 #include "../plan/plan.h"
 #include "../roster/roster.h"
+
+struct store;
 
 struct merge_side {
 	struct cluster *cluster; /* the backup gets only reads */
@@ -80,15 +83,26 @@ struct merge_access {
 	uint32_t level;
 };
 
-/* The record of a finished merge, stored in the cluster. That merge covered the backup's log entries from after + 1 to
- * `upto`. `at` is the cluster's log index when the merge finished. */
+/* A file of the cluster that corresponded to a file of the backup at the end of an earlier merge. */
+struct merge_copy {
+	uint64_t backup_ino, backup_version;
+	uint64_t cluster_ino, cluster_version; /* version 0: the two files differed */
+	bool is_inherited; /* the present backup's log has the entry backup_version too */
+};
+
+/* What the cluster has recorded about earlier merges of backups that share changes with this one. They covered the
+ * backup's log entries from after + 1 to `upto`. `at` is the cluster's log index when the last one finished. */
 struct merge_receipt {
 	uint64_t after, upto, at;
+	struct merge_copy *copies;
+	size_t n_copies, cap_copies;
+	struct buf conflicts, pending; /* sorted hashes of paths, 8 bytes each */
 };
 
 /* The caller sets the fields up to and including `keeps_access`, and zeroes the rest. */
 struct merge {
 	struct merge_side backup, cluster;
+	struct store *store; /* the data of the backup; borrowed */
 	/* The last log index that the backup and the cluster share. merge_decide() raises this index if both sides have
 	 * the same change at a later index. */
 	uint64_t common;
@@ -99,6 +113,7 @@ struct merge {
 	bool keeps_access; /* do not compare or change certificates, groups and access rules */
 
 	enum merge_fit fit;
+	bool knows_common; /* the caller has set `common`; it is 0 after a rollback */
 	/* The two sides assigned the same inode number to different files. */
 	bool has_reused_inodes;
 	/* The files of both sides: sides.present is the cluster's tree, and sides.wanted is the backup's tree. */
@@ -109,7 +124,7 @@ struct merge {
 	struct text_list conflicts; /* the paths of the conflicting files, sorted */
 	struct text_list destroyed,
 	        forgotten; /* paths erased on the backup's side by `destroy` and `history forget` */
-	/* Files that the backup's side removed, but that the merge keeps because the cluster changed them. */
+	/* The conflicts in which the backup's side removed the file. */
 	struct text_list kept;
 	/* Directories that both sides changed, and whose permissions admit more users in the cluster than in the
 	 * backup. The merge copies nothing into these directories, because that could expose private files. Each entry
@@ -117,8 +132,6 @@ struct merge {
 	struct text_list open_dirs;
 	struct merge_access *access;
 	size_t n_access, cap_access;
-	/* The record of an earlier merge of this backup, or of another backup from the same side of the split. All
-	 * zeros if there was no such merge. */
 	struct merge_receipt receipt;
 	const char *failed_key; /* the path on which merge_apply() failed; may be NULL */
 };
@@ -136,9 +149,6 @@ int merge_apply(struct merge *m);
 /* Like merge_apply(), but changes no files. It only restricts the cluster's groups and access rules where the backup's
  * are stricter. Rules for directories that do not exist in the cluster yet are skipped. */
 int merge_apply_access_only(struct merge *m);
-/* Record the merge in the cluster, so that later merges do not repeat its changes. Call this after merge_apply()
- * succeeded. */
-int merge_write_receipt(const struct merge *m);
 void merge_free(struct merge *m);
 
 /* A whole merge. The caller sets `input`, and the cluster and the user of `plan`. It frees `merge`, `plan` and the

@@ -2,23 +2,61 @@
 #ifndef RFS_MERGE_MERGE_PRIV_H
 #define RFS_MERGE_MERGE_PRIV_H
 
+#include <string.h>
 #include "../base/err.h"
+#include "../model/key_table.h"
+#include "../store/ages.h"
 #include "merge.h"
 
-#define MERGE_RECEIPT_PREFIX "trusted.raftfs.merged."
+#define MERGE_RECEIPT_PREFIX   "trusted.raftfs.merged."
+#define MERGE_TEMPORARY_PREFIX ".raftctl-merge-"
+#define MERGE_PAGE_BYTES       (256u << 10)
 
-/* What the merge has decided about one name in merge.sides. Stored in tree_name.own. */
+/* What the merge does with a path. Only MERGE_TAKE changes the cluster. */
+enum merge_verdict {
+	MERGE_SAME,     /* both sides have the same there */
+	MERGE_KEEP,     /* only the cluster has touched it, or an earlier merge has handled it */
+	MERGE_TAKE,     /* it gets the backup's state, which may be that it does not exist */
+	MERGE_CONFLICT, /* the backup's change is not merged */
+	MERGE_IGNORE,   /* only one side has it, and merge_is_mergeable() is false */
+};
+
+/* What the merge knows about one name in merge.sides. Stored in tree_name.own. */
 struct merge_name {
-	bool is_added;   /* this name from the backup will be added to the cluster */
-	bool is_refused; /* this name from the backup cannot be added to the cluster */
-	bool is_dropped; /* this name will be removed from the cluster */
-	bool is_zone;    /* this directory of the cluster has its own access rules */
+	struct tree_name *twin; /* the same path on the other side, or NULL */
+	bool is_whole;          /* see wholes.c */
+
+	/* These three describe the path, so they are equal in both twins. */
+	enum merge_verdict verdict;
+	uint64_t changed_at; /* the backup's side has not touched the path after this log index */
+	bool is_pending;     /* an interrupted merge was changing this path, or one above it */
+
+	/* Only in the backup's tree: */
+	struct store_age age;
+	uint64_t placed_at; /* the newest age.named_at of the path's components */
+
+	/* Only in the cluster's tree: */
+	bool is_old;  /* the file had this path before the split, or has it on both sides */
+	bool is_zone; /* this directory has its own access rules */
 	bool has_quota;
-	/* This file of the backup conflicts with the corresponding file in the cluster. */
-	bool is_conflict;
-	/* Set for a file of the cluster if its data is the same as in the backup, or has not changed since the
-	 * split. */
-	bool is_equal;
+};
+
+/* What the merge knows about one file in merge.sides. Stored in tree_file.own. */
+struct merge_inode {
+	/* The counterpart is the same inode, or its copy from an earlier merge. Otherwise it only has the same name. */
+	bool is_shared;
+	bool is_gone; /* the other side had this inode too, and has removed it */
+	bool is_equal; /* only in the backup's tree: the counterpart has the same contents and attributes */
+
+	/* Only in the cluster's tree: */
+	uint64_t
+	        original; /* the backup's inode that corresponded to it in an earlier merge, or 0 */
+	bool is_intact_copy; /* it is as that merge left it, and the backup has those changes too */
+};
+
+/* The names that a path has in merge.sides. One of them may be NULL. */
+struct merge_path {
+	const struct tree_name *backup, *cluster;
 };
 
 /* The merge's state for one file in merge.trees. Stored in tree_file.own. */
@@ -50,6 +88,47 @@ static inline struct merge_file *merge_file(const struct tree_file *f)
 	return f->own;
 }
 
+static inline struct merge_inode *merge_inode(const struct tree_file *f)
+{
+	return f->own;
+}
+
+static inline struct merge_path merge_path_of(const struct tree_name *name)
+{
+	const struct tree_name *twin = merge_name(name)->twin;
+
+	return name->is_present ? (struct merge_path){twin, name} : (struct merge_path){name, twin};
+}
+
+static inline const struct tree_name *merge_name_of(struct merge_path p)
+{
+	return p.cluster != NULL ? p.cluster : p.backup;
+}
+
+static inline const char *merge_key_of(const struct tree_name *name)
+{
+	return name->parent != NULL ? name->key : "/";
+}
+
+/* Whether the other side has the counterpart of this file at the same path. */
+static inline bool merge_is_in_place(const struct tree_name *name)
+{
+	const struct tree_name *twin = merge_name(name)->twin;
+
+	return twin != NULL && twin->file == name->file->counterpart;
+}
+
+static inline bool merge_is_key_table(const struct tree_name *name)
+{
+	return strcmp(name->key, KEY_TABLE_NAME) == 0;
+}
+
+/* The backup's changes up to this log index have reached the cluster, before the split or by an earlier merge. */
+static inline uint64_t merge_horizon(const struct merge *m)
+{
+	return m->receipt.upto > m->common ? m->receipt.upto : m->common;
+}
+
 static inline bool merge_is_changed(const struct merge *m, const struct tree_file *f)
 {
 	return f->attr.version > m->common;
@@ -73,14 +152,20 @@ struct tree_name *merge_next_name(const struct tree_name *name);
 
 /* ---- compare.c ---- */
 
-/* Compare the backup's file `b` with the corresponding file in the cluster. Timestamps are ignored. */
-int merge_compare(const struct merge *m, const struct tree_file *b, enum tree_likeness *likeness);
-/* Test whether something dates from before the split. merge_has_old_data() tests the data and attributes of a file,
- * merge_is_old_name() tests a name, and merge_is_old_inode() tests an inode. Each returns 1 for yes, 0 for no or
- * unknown, or a negative error. */
-int merge_has_old_data(const struct merge *m, const struct tree_file *f);
-int merge_is_old_name(const struct merge *m, const struct tree_name *name);
-int merge_is_old_inode(const struct merge *m, uint64_t ino);
+/* Compare the backup's file `b` with the cluster's file `c`. Timestamps are ignored. */
+int merge_compare(const struct merge *m, const struct tree_file *b, const struct tree_file *c,
+                  enum tree_likeness *likeness);
+
+/* The next four functions return 1 for yes, 0 for no or unknown, or a negative error. */
+
+/* Whether the cluster has left the contents and attributes of its file `c` alone since the split. */
+int merge_has_old_data(const struct merge *m, const struct tree_file *c);
+/* Whether the cluster's file has had the name `c`, in the same directory, since the split. */
+int merge_is_old_name(const struct merge *m, const struct tree_name *c);
+/* Whether any file had the path of `name` at merge_horizon(). */
+int merge_had_path(const struct merge *m, const struct tree_name *name);
+/* Whether the history shows that the inode existed before the split. */
+int merge_had_inode(const struct merge *m, uint64_t ino);
 
 /* ---- fit.c ---- */
 
@@ -90,25 +175,44 @@ void merge_judge_fit(struct merge *m);
 
 /* ---- receipt.c ---- */
 
-int merge_read_receipt(struct merge *m);
+/* Set m->receipt. */
+int merge_read_receipts(struct merge *m);
 /* Whether an earlier merge already handled the backup's log entry `index`. */
 bool merge_is_settled(const struct merge *m, uint64_t index);
+/* Whether an earlier merge named the path as a conflict, and the cluster's file has not changed since. */
+bool merge_is_open_conflict(const struct merge *m, struct merge_path p);
+/* Record the paths at which the steps pass through a state that neither side has. Call this before the first step, and
+ * merge_remove_pending() after the last one. merge_is_pending() tests what an interrupted merge has recorded. */
+int merge_write_pending(const struct merge *m);
+int merge_remove_pending(const struct merge *m);
+bool merge_is_pending(const struct merge *m, const struct tree_name *name);
+bool merge_needs_receipt(const struct merge *m);
+/* Record the merge `m` in the cluster. `merged` is the result of merge_decide() after the steps of `m`. */
+int merge_write_receipt(const struct merge *m, const struct merge *merged);
+
+/* ---- origins.c ---- */
+
+/* Pair the paths and the files of the two sides, read the ages of the backup's names, and fill struct merge_inode. */
+int merge_find_origins(struct merge *m);
+/* Returns false for sockets, files that vanish by themselves, and the merge's temporary files. */
+bool merge_is_mergeable(const struct tree_name *name);
 
 /* ---- choose.c ---- */
 
-/* Decide for each file, without regard to other files, what the merge does with it. Sets the flags in each name's
- * struct merge_name. A file of the backup that must be copied gets a `likeness` other than TREE_SAME. */
+/* Give each path a verdict, without regard to other paths. Sets `likeness` in the backup's files. */
 int merge_choose(struct merge *m);
-int merge_list_kept(struct merge *m);
-void merge_add_conflict(struct merge *m, const struct tree_name *name);
-/* Cancel all renames, links and unlinks that are planned for the backup's file `b`. The corresponding file in the
- * cluster keeps its names. If a name of `b` would have replaced another file of the cluster, that file is kept too. */
-void merge_keep_names(const struct tree_file *b);
+void merge_set_verdict(const struct tree_name *name, enum merge_verdict verdict);
+/* Whether the backup's name `b` is a directory that exists only for the files in it. Its removal is no change. */
+bool merge_is_made_on_demand(const struct merge *m, const struct tree_name *b);
+
+/* ---- wholes.c ---- */
+
+int merge_find_wholes(const struct merge *m); /* sets merge_name.is_whole */
 
 /* ---- reconcile.c ---- */
 
-/* Cancel those decisions of merge_choose() that are invalid in combination. Examples are two renames that form a cycle,
- * and an SQLite database that would get its main file from one side and its journal from the other. */
+/* Turn MERGE_TAKE into MERGE_CONFLICT where a path belongs to another one that keeps the cluster's state. Fills
+ * m->conflicts, m->kept and m->open_dirs. */
 int merge_reconcile(struct merge *m);
 
 /* ---- protections.c ---- */

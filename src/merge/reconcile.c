@@ -1,81 +1,64 @@
-/* choose.c decides for each file separately what the merge does with it. This module finds the decisions that are
- * invalid in combination, such as two renames that form a cycle, and turns them into conflicts. */
+/* choose.c judges each path alone. But some paths must come from the same side: the names of one file, a directory and
+ * its files if the directory moves, the files of a database, and everything in a whole (wholes.c). If the cluster's
+ * state stays at one of these paths, this module holds the backup's changes of the others back, as conflicts. */
 #include <stdio.h>
 #include <string.h>
 #include "merge_priv.h"
 
-/* ---- SQLite databases: a database and its journal files must all come from the same side ---- */
-
-enum { MAIN, JOURNAL, WAL, SHM, N_MEMBERS };
-static const char *const suffixes[N_MEMBERS] = {"", "-journal", "-wal", "-shm"};
-
-/* One file of an SQLite database, with its name in the backup's tree and in the cluster's tree. A name is NULL if that
- * side does not have the file. */
-struct member {
-	struct tree_name *backup, *cluster;
-};
-
-static struct tree_name *find_regular(const struct tree_name *dir, const char *text)
+static bool is_taken(const struct tree_name *name)
 {
-	struct tree_name *name = trees_find_name(dir, text);
-
-	return name != NULL && S_ISREG(name->file->attr.mode) ? name : NULL;
+	return name != NULL && merge_name(name)->verdict == MERGE_TAKE;
 }
 
-static struct member find_member(const struct tree_name *companion, size_t stem, size_t kind)
+/* Whether the path differs between the sides, and keeps the cluster's state. */
+static bool stays_different(const struct tree_name *name)
 {
-	char text[FS_NAME_BYTES_MAX + sizeof("-journal")];
-	struct tree_name *own, *other;
-
-	(void)snprintf(text, sizeof(text), "%.*s%s", (int)stem, companion->text, suffixes[kind]);
-	own = find_regular(companion->parent, text);
-	other = find_regular(companion->parent->match, text);
-	return companion->is_present ? (struct member){other, own} : (struct member){own, other};
+	return name != NULL && (merge_name(name)->verdict == MERGE_KEEP ||
+	                        merge_name(name)->verdict == MERGE_CONFLICT);
 }
 
-static bool is_changed_by_cluster(const struct merge *m, struct member f, size_t kind)
+/* Returns whether the verdict has changed, like the other hold_back_*() functions. */
+static bool hold_back(const struct tree_name *name)
 {
-	if (f.cluster == NULL)
-		return kind == MAIN && f.backup != NULL && !merge_name(f.backup)->is_added;
-	return kind != SHM && (kind == MAIN || f.cluster->file->attr.size > 0) &&
-	       merge_is_changed(m, f.cluster->file) && !merge_name(f.cluster)->is_equal;
+	if (!is_taken(name))
+		return false;
+	merge_set_verdict(name, MERGE_CONFLICT);
+	return true;
 }
 
-static void keep_member(struct merge *m, struct member f)
+/* ---- the names of one file ---- */
+
+/* Returns the verdicts of all names of `f` as a bit mask. `f` may be NULL. */
+static unsigned collect_verdicts(const struct tree_file *f)
 {
-	if (f.backup != NULL &&
-	    (merge_name(f.backup)->is_added || f.backup->file->likeness != TREE_SAME)) {
-		f.backup->file->likeness = TREE_SAME;
-		merge_keep_names(f.backup->file);
-		merge_add_conflict(m, f.backup);
+	unsigned verdicts = 0;
+
+	if (f == NULL)
+		return 0;
+	MERGE_EACH_NAME (name, f) {
+		const enum merge_verdict v = merge_name(name)->verdict;
+
+		verdicts |= 1u << (v == MERGE_SAME && !merge_is_in_place(name) ? MERGE_KEEP : v);
 	}
-	if (f.cluster != NULL && merge_name(f.cluster)->is_dropped) {
-		merge_name(f.cluster)->is_dropped = false;
-		if (f.cluster->file->counterpart != NULL)
-			merge_keep_names(f.cluster->file->counterpart);
-		merge_add_conflict(m, f.cluster);
-	}
+	return verdicts;
 }
 
-static void reconcile_database(struct merge *m, const struct tree_name *companion, size_t stem)
+static bool hold_back_names(const struct tree_file *f)
 {
-	bool is_changed = false;
+	const unsigned verdicts = collect_verdicts(f) | collect_verdicts(f->counterpart),
+	               wanted = 1u << MERGE_TAKE | 1u << MERGE_CONFLICT,
+	               staying = 1u << MERGE_KEEP | 1u << MERGE_CONFLICT | 1u << MERGE_IGNORE;
+	bool has_changed = false;
 
-	for (size_t k = 0; k < N_MEMBERS; k++)
-		is_changed |= is_changed_by_cluster(m, find_member(companion, stem, k), k);
-	for (size_t k = 0; k < N_MEMBERS && is_changed; k++)
-		keep_member(m, find_member(companion, stem, k));
-}
-
-static void reconcile_databases(struct merge *m, struct tree_name *root)
-{
-	MERGE_EACH_IN_TREE (name, root) {
-		const char *dash = strrchr(name->text, '-');
-
-		for (size_t k = JOURNAL; dash != NULL && k < N_MEMBERS; k++)
-			if (strcmp(dash, suffixes[k]) == 0)
-				reconcile_database(m, name, (size_t)(dash - name->text));
+	if ((verdicts & wanted) == 0 || (verdicts & staying) == 0)
+		return false;
+	MERGE_EACH_NAME (name, f) {
+		if (is_taken(name) || merge_name(name)->verdict == MERGE_KEEP) {
+			merge_set_verdict(name, MERGE_CONFLICT);
+			has_changed = true;
+		}
 	}
+	return has_changed;
 }
 
 /* ---- the shape of the tree ---- */
@@ -101,90 +84,152 @@ static int mark_boundaries(const struct merge *m)
 	return 0;
 }
 
-/* Returns the directory that will contain `name` after the merge. If that directory already exists in the cluster, the
- * result points into the cluster's tree, and otherwise into the backup's tree. */
-static const struct tree_name *future_parent(const struct tree_name *name)
+/* Returns the cluster's nearest directory above `name` that has access rules or a quota, or NULL. */
+static const struct tree_file *find_boundary(const struct tree_name *name)
 {
-	if (name->is_present && name->match != NULL && merge_name(name->match)->is_added)
-		name = name->match;
-	return name->is_present || name->parent->match == NULL ? name->parent : name->parent->match;
+	while ((name = name->parent) != NULL) {
+		const struct tree_file *dir =
+		        name->is_present ? name->file : name->file->counterpart;
+
+		if (dir != NULL &&
+		    (merge_name(dir->names)->is_zone || merge_name(dir->names)->has_quota))
+			return dir;
+	}
+	return NULL;
 }
 
-/* Whether the parents of `name` would form a cycle after the merge. That happens if one side moved directory A into B,
- * and the other side moved B into A. */
-static bool leads_into_cycle(const struct tree_name *name)
+/* Whether the merge can change the entry `name` in its directory. */
+static bool has_its_parent(const struct merge *m, const struct tree_name *name)
 {
-	for (const struct tree_name *fast = future_parent(name); fast != NULL;
-	     fast = future_parent(fast)) {
-		if ((fast = future_parent(fast)) == NULL)
-			break;
-		if ((name = future_parent(name)) == fast)
-			return true;
+	const struct tree_name *dir = name->parent;
+
+	if (dir == NULL || is_taken(dir))
+		return true;
+	if (name->is_present)
+		return dir->file->counterpart == NULL || merge_is_in_place(dir);
+	return merge_is_in_place(dir) &&
+	       (!merge_inode(dir->file)->is_gone || merge_is_made_on_demand(m, dir));
+}
+
+/* A file that is not merged moves with its directory, if its name is free there. */
+static bool can_move_along(const struct tree_name *c)
+{
+	const struct tree_file *dir = c->parent->file->counterpart;
+	const struct tree_name *rival = dir != NULL ? trees_find_name(dir->names, c->text) : NULL;
+
+	return dir != NULL && (rival == NULL || merge_name(rival)->verdict == MERGE_IGNORE);
+}
+
+/* Whether the entries of `dir` let the merge move or remove it. */
+static bool has_its_children(const struct tree_name *dir)
+{
+	if (merge_is_in_place(dir) || (!dir->is_present && dir->file->counterpart == NULL))
+		return true;
+	TREES_EACH_CHILD (child, dir) {
+		const bool is_ignored = merge_name(child)->verdict == MERGE_IGNORE;
+
+		if (stays_different(child) ||
+		    (is_ignored && child->is_present && !can_move_along(child)))
+			return false;
 	}
+	return true;
+}
+
+static bool fits_into_tree(const struct merge *m, const struct tree_name *name)
+{
+	const struct tree_file *other = name->file->counterpart;
+
+	if (!has_its_parent(m, name) || !has_its_children(name))
+		return false;
+	if (other == NULL)
+		return !merge_name(name)->is_zone;
+	return name->is_present || find_boundary(name) == find_boundary(other->names);
+}
+
+/* ---- SQLite databases ---- */
+
+enum { MAIN, JOURNAL, WAL, SHM, N_MEMBERS };
+static const char *const suffixes[N_MEMBERS] = {"", "-journal", "-wal", "-shm"};
+
+static const struct tree_name *find_member(const struct tree_name *companion, int stem, size_t kind)
+{
+	char text[FS_NAME_BYTES_MAX + sizeof("-journal")];
+	const struct tree_name *name;
+
+	(void)snprintf(text, sizeof(text), "%.*s%s", stem, companion->text, suffixes[kind]);
+	name = trees_find_name(companion->parent, text);
+	if (name == NULL)
+		name = trees_find_name(merge_name(companion->parent)->twin, text);
+	return name != NULL && S_ISREG(name->file->attr.mode) ? name : NULL;
+}
+
+static bool has_bytes(const struct tree_name *name)
+{
+	return name != NULL && name->file->attr.size > 0;
+}
+
+/* A reader changes the -shm file, and creates or removes empty logs. That does not count as a change. */
+static bool hold_back_database(const struct tree_name *companion, int stem)
+{
+	bool stays = false, has_changed = false;
+
+	for (size_t k = MAIN; k < SHM; k++) {
+		const struct tree_name *name = find_member(companion, stem, k);
+
+		stays |= stays_different(name) &&
+		         (k == MAIN || has_bytes(name) || has_bytes(merge_name(name)->twin));
+	}
+	for (size_t k = MAIN; k < N_MEMBERS && stays; k++)
+		has_changed |= hold_back(find_member(companion, stem, k));
+	return has_changed;
+}
+
+static bool hold_back_if_database(const struct tree_name *name)
+{
+	const char *dash = strrchr(name->text, '-');
+
+	for (size_t k = JOURNAL; dash != NULL && k < N_MEMBERS; k++)
+		if (strcmp(dash, suffixes[k]) == 0)
+			return hold_back_database(name, (int)(dash - name->text));
 	return false;
 }
 
-static const struct tree_name *find_boundary(const struct tree_name *name)
-{
-	do
-		name = name->is_present ? name->parent : future_parent(name);
-	while (name->parent != NULL && !merge_name(name)->is_zone && !merge_name(name)->has_quota);
-	return name;
-}
+/* ---- wholes ---- */
 
-static bool can_add(const struct tree_name *name)
+/* Whether `top` or a name below it has the verdict. `top` may be NULL. */
+static bool contains(const struct tree_name *top, enum merge_verdict verdict)
 {
-	const struct tree_name *rival = trees_find_rival(name);
-	const struct tree_file *now = name->file->counterpart;
-
-	if ((rival != NULL && !merge_name(rival)->is_dropped) ||
-	    (name->parent->match == NULL && merge_name(name->parent)->is_refused))
+	if (top == NULL)
 		return false;
-	return now == NULL ||
-	       (!leads_into_cycle(name) && find_boundary(name) == find_boundary(now->names));
+	TREES_EACH_CHILD (child, top)
+		if (contains(child, verdict))
+			return true;
+	return merge_name(top)->verdict == verdict;
 }
 
-/* Check each name that the merge plans to add to the cluster, and cancel the addition if can_add() rejects it. Returns
- * whether any addition was cancelled. */
-static bool check_added_names(struct merge *m)
+static bool whole_contains(const struct tree_name *top, enum merge_verdict verdict)
 {
-	bool has_withdrawn = false;
-
-	MERGE_EACH_IN_TREE (name, m->sides.wanted.root) {
-		if (!merge_name(name)->is_added || can_add(name))
-			continue;
-		if (merge_is_changed(m, name->file))
-			MERGE_EACH_NAME (link, name->file)
-				merge_add_conflict(m, link);
-		merge_name(name)->is_conflict = name->file->counterpart != NULL;
-		name->file->likeness = TREE_SAME;
-		merge_keep_names(name->file);
-		has_withdrawn = true;
-	}
-	return has_withdrawn;
+	return contains(top, verdict) || contains(merge_name(top)->twin, verdict);
 }
 
-static void add_needed_dirs(const struct merge *m)
+static bool hold_back_tree(const struct tree_name *top)
 {
-	MERGE_EACH_IN_TREE (name, m->sides.wanted.root)
-		for (struct tree_name *dir = name->parent;
-		     merge_name(name)->is_added && dir->match == NULL; dir = dir->parent)
-			merge_name(dir)->is_added = true;
+	bool has_changed = hold_back(top);
+
+	if (top != NULL)
+		TREES_EACH_CHILD (child, top)
+			has_changed |= hold_back_tree(child);
+	return has_changed;
 }
 
-static void keep_needed_dirs(struct merge *m)
+static bool hold_back_whole(const struct tree_name *top)
 {
-	MERGE_EACH_IN_TREE (name, m->sides.present.root) {
-		struct merge_name *choice = merge_name(name);
+	bool has_changed;
 
-		if (choice->is_dropped && choice->is_zone && name->match == NULL) {
-			choice->is_dropped = false;
-			merge_add_conflict(m, name);
-		}
-		for (struct tree_name *dir = name->parent;
-		     !choice->is_dropped && dir != NULL && dir->match == NULL; dir = dir->parent)
-			merge_name(dir)->is_dropped = false;
-	}
+	if (!whole_contains(top, MERGE_KEEP) && !whole_contains(top, MERGE_CONFLICT))
+		return false;
+	has_changed = hold_back_tree(top);
+	return hold_back_tree(merge_name(top)->twin) || has_changed;
 }
 
 /* ---- private files that the merge would expose to more users ---- */
@@ -196,52 +241,67 @@ static bool admits_more(const struct fs_attr *now, const struct fs_attr *old)
 	       (now->gid != old->gid && (now->mode & S_IXGRP) != 0);
 }
 
-static void note_open_dir(struct merge *m, const struct tree_name *dir)
+/* `dir` is a name of the backup. */
+static bool hold_back_exposed_files(struct merge *m, const struct tree_name *dir)
 {
 	const struct fs_attr *a = &dir->file->attr;
+	bool has_changed = false;
 
-	text_list_add(&m->open_dirs, "/%s (mode %04o, owner %u:%u)", dir->key, a->mode & 07777,
-	              a->uid, a->gid);
+	if (!stays_different(dir) || !merge_is_in_place(dir) || (a->mode & S_IXOTH) != 0 ||
+	    merge_name(dir)->changed_at <= m->common ||
+	    !admits_more(&dir->file->counterpart->attr, a))
+		return false;
+	TREES_EACH_CHILD (child, dir)
+		has_changed |= hold_back_tree(child);
+	if (has_changed)
+		text_list_add(&m->open_dirs, "/%s (mode %04o, owner %u:%u)", dir->key,
+		              a->mode & 07777, a->uid, a->gid);
+	return has_changed;
 }
 
-/* Whether the backup's file `name` will still be below the directory `dir` after the merge. The cluster may have moved
- * the file, or one of its parent directories, elsewhere. */
-static bool ends_up_below(const struct tree_name *name, const struct tree_name *dir)
-{
-	if (!merge_name(name)->is_added && name->match == NULL && name->file->counterpart != NULL)
-		name = name->file->counterpart->names;
-	if (leads_into_cycle(name))
-		/* The parent directories form a cycle, so the loop below might never end. check_added_names() breaks
-		 * the cycle later. */
-		return true;
-	while ((name = future_parent(name)) != NULL)
-		if (name == dir || name == dir->match)
-			return true;
-	return false;
-}
+/* ---- all rules ---- */
 
-static bool check_exposure(struct merge *m, const struct tree_name *name)
+static bool hold_back_side(struct merge *m, struct tree_name *root)
 {
-	for (const struct tree_name *dir = name->parent; dir != NULL; dir = dir->parent) {
-		if ((dir->file->attr.mode & S_IXOTH) != 0 || !merge_is_changed(m, dir->file))
-			continue;
-		if (!ends_up_below(name, dir))
-			return true;
-		if (merge_name(dir)->is_conflict &&
-		    admits_more(&dir->file->counterpart->attr, &dir->file->attr)) {
-			note_open_dir(m, dir);
-			return true;
-		}
+	bool has_changed = false;
+
+	MERGE_EACH_IN_TREE (name, root) {
+		if (is_taken(name) && !fits_into_tree(m, name))
+			has_changed |= hold_back(name);
+		if (name == name->file->names)
+			has_changed |= hold_back_names(name->file);
+		has_changed |= hold_back_if_database(name);
+		if (merge_name(name)->is_whole)
+			has_changed |= hold_back_whole(name);
+		if (!name->is_present && !m->keeps_access)
+			has_changed |= hold_back_exposed_files(m, name);
 	}
-	return false;
+	return has_changed;
 }
 
-static void hold_back_exposed_files(struct merge *m)
+/* Whether `name` is a conflict only because one side has moved a directory above it. */
+static bool is_only_carried(const struct merge *m, const struct tree_name *name)
 {
-	MERGE_EACH_IN_TREE (name, m->sides.wanted.root)
-		if ((merge_name(name)->is_added || name->file->likeness != TREE_SAME) &&
-		    check_exposure(m, name))
-			keep_member(m, (struct member){.backup = name});
+	const struct tree_file *f = name->file;
+
+	return name->parent != NULL && merge_name(name->parent)->verdict == MERGE_CONFLICT &&
+	       merge_inode(f)->is_shared && !merge_is_changed(m, f) &&
+	       !merge_is_changed(m, f->counterpart);
+}
+
+static void list_conflicts(struct merge *m, struct tree_name *root)
+{
+	MERGE_EACH_IN_TREE (name, root) {
+		const struct merge_name *n = merge_name(name);
+		const bool is_conflict = n->verdict == MERGE_CONFLICT;
+
+		if ((is_conflict && !is_only_carried(m, name)) ||
+		    (n->is_whole && whole_contains(name, MERGE_CONFLICT)))
+			text_list_add(&m->conflicts, "%s", merge_key_of(name));
+		if (is_conflict && name->is_present && n->twin == NULL &&
+		    name->file->counterpart == NULL)
+			text_list_add(&m->kept, "%s", name->key);
+	}
 }
 
 int merge_reconcile(struct merge *m)
@@ -250,13 +310,14 @@ int merge_reconcile(struct merge *m)
 
 	if (rc != 0)
 		return rc;
-	add_needed_dirs(m);
-	do {
-		reconcile_databases(m, m->sides.present.root);
-		reconcile_databases(m, m->sides.wanted.root);
-		if (!m->keeps_access)
-			hold_back_exposed_files(m);
-		keep_needed_dirs(m);
-	} while (check_added_names(m));
+	for (bool has_changed = true; has_changed;) {
+		has_changed = hold_back_side(m, m->sides.wanted.root);
+		has_changed |= hold_back_side(m, m->sides.present.root);
+	}
+	list_conflicts(m, m->sides.present.root);
+	list_conflicts(m, m->sides.wanted.root);
+	text_list_sort(&m->conflicts, NULL);
+	text_list_sort(&m->kept, NULL);
+	text_list_sort(&m->open_dirs, NULL);
 	return 0;
 }

@@ -5,7 +5,7 @@
 #include "../base/log.h"
 #include "../cluster/admin.h"
 #include "../cluster/explain.h"
-#include "merge.h"
+#include "merge_priv.h"
 
 static int check_fit(struct merge_run *r)
 {
@@ -40,6 +40,21 @@ static int check_fit(struct merge_run *r)
 	return 0;
 }
 
+/* No operation overwrites more than FS_WRITE_BYTES_MAX atomically, and the cluster does not know who has a file open. */
+static void warn_of_replaced_files(struct merge_run *r)
+{
+	TREES_EACH_STEP (step, &r->merge.trees)
+		if (step->kind == RESTORE_UPDATE && step->wanted->replaces &&
+		    S_ISREG(step->wanted->attr.mode))
+			plan_warn(&r->plan,
+			          "%s is larger than 1 MiB, so the merge replaces it with a new "
+			          "file. "
+			          "Programs that have it open would keep writing to the old file: "
+			          "stop "
+			          "them before the merge, and restart them afterwards",
+			          step->key);
+}
+
 int merge_plan(struct merge_run *r)
 {
 	struct merge *in = &r->input;
@@ -62,6 +77,7 @@ int merge_plan(struct merge_run *r)
 	r->plan.database_steps = &r->merge.trees;
 	plan_take_steps(&r->plan, &r->merge.trees);
 	plan_warn_of_removals(&r->plan, "");
+	warn_of_replaced_files(r);
 	return plan_review(&r->plan, &r->failure);
 }
 
@@ -122,6 +138,20 @@ static bool is_complete(const struct merge_run *r)
 	return r->obstacle.code == 0 && !r->lacks_roster && r->merge.open_dirs.n == 0;
 }
 
+/* Other programs may have written between the steps. So compare the sides again, to record only what really is equal. */
+static int record_merge(const struct merge_run *r)
+{
+	struct merge merged = r->input;
+	int rc;
+
+	if (r->merge.trees.n_steps == 0)
+		return merge_write_receipt(&r->merge, &r->merge);
+	if ((rc = merge_decide(&merged)) == 0)
+		rc = merge_write_receipt(&r->merge, &merged);
+	merge_free(&merged);
+	return rc;
+}
+
 int merge_execute(struct merge_run *r)
 {
 	struct merge *m = &r->merge;
@@ -133,8 +163,8 @@ int merge_execute(struct merge_run *r)
 		(void)check_steps(r);
 	rc = r->obstacle.code == 0 ? merge_apply(m) : merge_apply_access_only(m);
 	plan_unlock(&r->plan);
-	if (rc == 0 && is_complete(r))
-		rc = merge_write_receipt(m);
+	if (rc == 0 && is_complete(r) && merge_needs_receipt(m))
+		rc = record_merge(r);
 	if (rc == 0)
 		return r->obstacle.code;
 	key = m->failed_key != NULL && m->failed_key[0] != '\0' ? m->failed_key : "/";

@@ -2,12 +2,10 @@
 #include <errno.h>
 #include <string.h>
 #include "../base/text.h"
-#include "../model/key_table.h"
 #include "../model/sync_boards.h"
 #include "merge_priv.h"
 
-#define PAGE_BYTES (256u << 10)
-#define DEPTH_MAX  4096u /* limits the recursion in the functions of plan/trees.h */
+#define DEPTH_MAX 4096u /* limits the recursion in the functions of plan/trees.h */
 
 int merge_ask(const struct merge_side *s, const struct fs_op *op, struct fs_result *res)
 {
@@ -23,8 +21,8 @@ int merge_ask(const struct merge_side *s, const struct fs_op *op, struct fs_resu
 
 bool merge_is_unavailable(int rc)
 {
-	return rc == -ENOENT || rc == -ESTALE || rc == -ENODATA || rc == RFS_ENOTKEPT ||
-	       rc == RFS_EDESTROYED;
+	return rc == -ENOENT || rc == -ENOTDIR || rc == -ESTALE || rc == -ENODATA ||
+	       rc == RFS_ENOTKEPT || rc == RFS_EDESTROYED;
 }
 
 struct tree_name *merge_next_name(const struct tree_name *name)
@@ -52,7 +50,7 @@ static int read_entries(const struct merge_side *s, uint64_t at, struct trees *t
                         struct tree_name *dir)
 {
 	struct fs_op op = {FS_OP_READDIR, .ino = dir->file->attr.ino, .at = at,
-	                   .list.bytes_max = PAGE_BYTES};
+	                   .list.bytes_max = MERGE_PAGE_BYTES};
 	struct fs_result res = {0};
 	struct fs_dirent d;
 	int rc = 0;

@@ -51,6 +51,7 @@ bool admin_merge(struct sim_node *on, struct store *backup, raft_index common)
 	struct cluster *c = machines_begin_connected(&run, on);
 	struct merge_run r = {.input = {.backup.cluster = &old,
 	                                .cluster.cluster = c,
+	                                .store = backup,
 	                                .common = common,
 	                                .epoch = store_epoch(backup),
 	                                .scrub_index = store_scrub_wanted(backup)},

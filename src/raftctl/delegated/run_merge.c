@@ -49,8 +49,8 @@ static int report_conflicts(struct ctl *ctl, const struct merge_run *r)
 	                 SHELL_LINE("raftctl", "extract", shell_path(ctl->args.operands[0]).text,
 	                            "KEY", "--to", "DIR")
 	                         .text,
-	                 "everything was merged except for %zu conflict%s, for which the files in "
-	                 "the cluster were kept. To extract such a file from the backup",
+	                 "everything was merged except for %zu conflict%s, for which the cluster's "
+	                 "state was kept. To get the backup's version of a file or directory",
 	                 n, n == 1 ? "" : "s");
 }
 
@@ -90,6 +90,7 @@ static int merge_backup(struct ctl *ctl, struct merge_run *r, struct store *back
 	struct rfs_err err = {0};
 	int status;
 
+	r->input.store = backup;
 	r->input.epoch = store_epoch(backup);
 	r->input.scrub_index = store_scrub_wanted(backup);
 	if (roster_decode(&r->input.backup.roster, roster.data, roster.len, &err) != 0)

@@ -20,7 +20,7 @@ mkdir -m 700 private; echo 0 >private/f"""
 LEFT_OUT = r"""echo 1 >ours; echo 1 >alike; rm -r we-remove removed; chmod 4711 chmod; mv old-name new-name; mv moved arrived
 echo 1 >shared/ours; ln shared/ours hard; ln -s ours soft; chown 7:8 ours; echo 1 >"$(printf 'odd\377\nname')"; echo 1 >private/f"""
 RECOVERED = """echo 2 >theirs; echo 1 >alike; echo 2 >both; echo 2 >kept; rm they-remove; mv they-move there; echo 2 >shared/theirs
-rm -r kind; echo 2 >kind"""
+rm -r kind private; echo 2 >kind"""
 DESCRIBE = r"find * -printf '%p %M %U:%G %l' -type f -printf ' %n ' -exec cat {} ';' -o -printf '\n' | LC_ALL=C sort"
 
 
@@ -53,7 +53,7 @@ def test_merge_keeps_the_changes_of_both_sides_and_names_conflicts(env):
         shell(env, mount, LEFT_OUT + "; echo 1 >both; rm kept; echo 1 >kind/sub/f")
         common = continue_with_node_1(cluster, backup)
         mount = cluster.mount("b").path
-        shell(env, mount, RECOVERED + "; rm -r private")
+        shell(env, mount, RECOVERED)
 
         before = shell(env, mount, DESCRIBE)
         cluster.ctl("merge", backup, "--after", common, "--dry-run")
@@ -61,7 +61,7 @@ def test_merge_keeps_the_changes_of_both_sides_and_names_conflicts(env):
         equal(shell(env, mount, DESCRIBE), before, "the files after a dry run and a refusal")
         for _ in range(2):
             told = json.loads(cluster.ctl("merge", backup, "--after", common, "--json", code=1).stdout)
-            equal([file["key"] for file in told["conflicts"]], ["both", "kind/sub/f"], "the conflicts")
+            equal([file["key"] for file in told["conflicts"]], ["both", "kept", "kind/sub/f", "private/f"], "the conflicts")
             equal(shell(env, mount, DESCRIBE), shell(env, model, DESCRIBE), "the merged files")
         check({"key": "kept"} in told["keep"], f"a removal was dropped silently: {told}")
         equal((told["copy"], told["remove"]), ([], []), "the changes of a second merge")
@@ -130,17 +130,44 @@ RENAMES = ("mkdir d p q; for f in a b c c1 d/f x y; do echo $f >$f; done",
            "echo 2 >a; mv b b2; mv c c2; mv d d2; mv q p")
 
 
-def test_merge_combines_a_rename_with_an_edit(env):
+def test_merge_names_a_rename_and_an_edit_as_a_conflict(env):
     with split(env, *RENAMES) as s:
-        equal(s.merge(1)["conflicts"], ["c1", "q/p"], "the conflicts")
-        equal(s.files(), ["a1:2", "b2:1", "c1:c1", "c2:c", "d2/f:1", "x:y", "y:x"], "the files")
-        equal(s.merge(1), {"conflicts": ["c1", "q/p"]}, "a second merge")
+        conflicts = ["a", "a1", "b", "b2", "c1", "c2", "d/f", "d2/f", "p", "q/p"]
+        equal(s.merge(1)["conflicts"], conflicts, "the conflicts")
+        equal(s.files(), ["a:2", "b2:b", "c1:c1", "c2:c", "d2/f:d/f", "x:y", "y:x"], "the files")
+        equal(s.merge(1), {"conflicts": conflicts}, "a second merge")
 
 
-def test_merge_without_history_names_a_rename_and_an_edit_as_a_conflict(env):
-    with split(env, *RENAMES, history=False) as s:
-        equal(s.merge(1)["conflicts"], ["a1", "b", "c1", "q", "q/p"], "the conflicts")
-        equal(s.files(), ["a:2", "b2:b", "c1:c1", "c2:c", "d2/f:1", "x:y", "y:x"], "the files")
+def test_merge_without_history_brings_no_removed_file_back(env):
+    with split(env, "for f in key edited secret; do echo 0 >$f; done", "chmod 600 key; sed -i s/0/1/ edited; mv secret old; echo 1 >new",
+               "rm key edited", history=False) as s:
+        s.cluster.ctl("destroy", "secret", "--yes", "--timeout", 1, code=None)
+        equal(s.merge(1), {"copy": ["new"], "conflicts": ["edited", "key", "old"]}, "the merge")
+        equal(s.files(), ["new:1"], "the files")
+
+
+@limit(90)
+def test_merge_takes_a_deployed_directory_from_one_side(env):
+    def deploy(key, x, y):
+        shell(env, env.dir, f"mkdir -p tree/a tree/b; echo {x} >tree/a/x; echo {y} >tree/b/y")
+        cluster.ctl("deploy", env.dir / "tree", key)
+
+    with env.cluster() as cluster:
+        cluster.ctl("history", "off", "--yes")
+        for key in "both", "busy", "ours", "theirs":
+            deploy(f"apps/{key}", 0, 0)
+        deploy("apps/busy", 0, 3)
+        cluster.wait_agreed()
+        cluster.stop(1)
+        deploy("apps/both", 1, 0)
+        deploy("apps/busy", 1, 3)
+        deploy("apps/ours", 1, 1)
+        s = Split(env, cluster)
+        deploy("apps/both", 0, 2)
+        deploy("apps/busy", 0, 2)
+        deploy("apps/theirs", 2, 2)
+        equal(s.merge(1), {"copy": ["apps/ours/a/x", "apps/ours/b/y"],
+                           "conflicts": [f"apps/{key}{path}" for key in ("both", "busy") for path in ("", "/a", "/a/x")]}, "the merge")
 
 
 def test_merge_with_a_low_index_loses_nothing(env):
@@ -168,6 +195,8 @@ def test_merge_copies_large_special_and_many_files(env):
     describe = r"find * -printf '%p %M %n %l\n' | sort; cat big twin third sparse kind/* | cksum"
     wanted = shell(env, env.dir, f"mkdir model; cd model; {common}; {left_out}; {describe}").decode()
     with split(env, common, left_out) as s:
+        said = text_of(s.cluster.ctl("merge", s.backup, "--after", s.common, "--dry-run"))
+        equal(len(re.findall("larger than 1 MiB.*restart them", said)), 1, "the warnings about replaced files")
         s.merge()
         equal(s.shell(describe), wanted, "the files")
         equal(os.getxattr(s.mount / "kind/1", "user.a"), b"1", "an extended attribute")
@@ -281,6 +310,6 @@ def test_merge_copies_no_secret_into_a_directory_that_stays_open(env):
 
 @limit(90)
 def test_merge_copies_no_secret_out_of_its_directory(env):
-    with split(env, "mkdir -p d/sub; touch d/a d/b", "chmod 700 d; echo 1 | tee d/a d/b d/sub/new", "mv d/a d/sub .; mv d/b d/c") as sides:
-        equal(sides.merge(code=1)["conflicts"], ["d/a", "d/sub/new"], "the conflicts")
-        equal(sides.files(), ["d/c:1"], "the copied contents")
+    with split(env, "mkdir -p d/sub; touch d/a d/b", "chmod 700 d; echo 1 | tee d/a d/b d/sub/new", "mv d/a d/sub .") as sides:
+        equal(sides.merge(code=1)["conflicts"], ["a", "d/a", "d/sub/new"], "the conflicts")
+        equal(sides.files(), ["d/b:1"], "the copied contents")
