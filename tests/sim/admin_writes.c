@@ -4,7 +4,7 @@
 #include <string.h>
 #include "../../src/base/check.h"
 #include "../../src/replica/replica_priv.h"
-#include "admin.h"
+#include "disaster.h"
 #include "splits.h"
 
 #define POLL_US  20000u
@@ -28,11 +28,29 @@ struct fs_str admin_path_of(const struct sim *s, unsigned number)
 	return fs_str_of(path);
 }
 
+/* Returns NULL if the write is one of those that this file describes. */
+static const struct disaster_change *find_change(const struct sim *s, unsigned number)
+{
+	const struct disaster_change *c =
+	        s->disaster != NULL ? &s->disaster->changes[number] : NULL;
+
+	return c != NULL && c->kind != CHANGE_NONE ? c : NULL;
+}
+
+static bool concerns(const struct sim *s, unsigned number, const char *key)
+{
+	const struct disaster_change *c = find_change(s, number);
+
+	return c != NULL ? disaster_concerns(c, key) : strcmp(admin_path_of(s, number).p, key) == 0;
+}
+
 static bool is_in_store(const struct sim *s, struct store *store, unsigned number)
 {
 	struct fs_op op = {FS_OP_RESOLVE, .path = admin_path_of(s, number)};
 	struct fs_result res;
 
+	if (find_change(s, number) != NULL)
+		return disaster_has_change(store, find_change(s, number), number);
 	if (store_read(store, &op, &res, NULL) != 0 || res.err != 0)
 		return false;
 	if (s->admin->shared_file[number] == 0)
@@ -141,7 +159,7 @@ void admin_accept_conflict(struct sim *s, struct store *backup, const char *key)
 	sim_trace(s, "raftctl: conflict: %s", key);
 	s->totals.conflicts++;
 	for (unsigned i = 0; i < s->admin->n_writes; i++)
-		if (strcmp(admin_path_of(s, i).p, key) == 0 && is_in_store(s, backup, i) &&
+		if (concerns(s, i, key) && is_in_store(s, backup, i) &&
 		    EXCUSED(MERGE_REPORTS_CONFLICT))
 			s->admin->is_excused[i] = true;
 }

@@ -241,6 +241,8 @@ static void build_sites(struct sim *s)
 			admin_switch_off(v, MACHINE_BLANK);
 	heal_all_links(s->nodes);
 	disaster_start_writers(s);
+	if (draw(s, 4) > 0)
+		disaster_deploy(s->nodes);
 	if (s->plan.nodes > SIM_WITNESS + 1 && draw(s, 2) == 0)
 		(void)admin_leave(&s->nodes[SIM_WITNESS], false);
 	if (draw(s, 4) > 0)
@@ -296,11 +298,17 @@ void disaster_run(struct sim *s)
 	if (s->plan.disaster == DISASTER_WITH_FAULTS)
 		begin_faults(s);
 	split_cluster(s);
+	if (draw(s, 2) == 0) {
+		disaster_deploy(s->nodes);
+		disaster_deploy(&s->nodes[s->plan.nodes - 1]);
+	}
 	for (uint64_t n = draw(s, EVENTS_MAX); n > 0; n--) {
 		struct sim_node *v = &s->nodes[draw(s, s->plan.nodes)];
 
 		admin_wait(s, draw(s, draw(s, 3) == 0 ? 50000 : NOTICE_US));
 		cause_event(v);
+		if (draw(s, 8) == 0)
+			disaster_deploy(v);
 	}
 	end_faults(s);
 	s->disaster->think_us *= 4;
@@ -309,4 +317,5 @@ void disaster_run(struct sim *s)
 	admin_follow_advice(s);
 	disaster_await_writers(s);
 	admin_check_writes(s);
+	disaster_check_deployment(s);
 }

@@ -1,5 +1,5 @@
 /* The clients in a run with the setting `disaster`, one at each site. Each write has a number. It either creates a
- * file, or appends that number to a shared file. */
+ * file, appends that number to a shared file, or changes an item (disaster_changes.c). */
 #include <errno.h>
 #include "certs.h"
 #include "disaster.h"
@@ -8,7 +8,6 @@
 
 #define SHARED_FILES 8u
 #define THINK_US     800000u
-#define TIMEOUT_MS   1500u
 #define FOLLOW_US    20000000u
 
 static void begin_write(void *writer);
@@ -43,7 +42,12 @@ static void check_answer(struct disaster_writer *w, const struct fs_result *res)
 static void submit(struct disaster_writer *w, const struct fs_op *op, client_cb cb)
 {
 	w->asked_us = w->host->sim->now_us;
-	(void)client_submit(w->host->client, op, TIMEOUT_MS, cb, w);
+	(void)client_submit(w->host->client, op, DISASTER_TIMEOUT_MS, cb, w);
+}
+
+static bool changes_item(const struct disaster_writer *w)
+{
+	return w->host->sim->disaster->changes[w->number].kind != CHANGE_NONE;
 }
 
 static void on_written(void *writer, const struct fs_result *res)
@@ -56,12 +60,15 @@ static void on_written(void *writer, const struct fs_result *res)
 	 * old side. */
 	if (res->err == -ESTALE && w->has_gone_back)
 		return;
+	/* Another site may have removed or renamed the item. */
+	if (changes_item(w) && (res->err == -ENOENT || res->err == -ESTALE))
+		return;
 	if (!(res->err == -ENOENT && EXCUSED(SHARED_FILE_MAY_BE_MISSING)))
-		mount_check_result(w->host, res->err, TIMEOUT_MS);
+		mount_check_result(w->host, res->err, DISASTER_TIMEOUT_MS);
 	if (res->err != 0)
 		return;
 	sim_trace(s, "%s: write-%u to %s is entry %llu", w->host->name, w->number,
-	          admin_path_of(s, w->number).p, ull(res->index));
+	          changes_item(w) ? w->name : admin_path_of(s, w->number).p, ull(res->index));
 	check_answer(w, res);
 	s->admin->must_survive[w->number] = true;
 	w->acknowledged_us = s->now_us;
@@ -70,16 +77,17 @@ static void on_written(void *writer, const struct fs_result *res)
 static void on_resolved(void *writer, const struct fs_result *res)
 {
 	struct disaster_writer *w = writer;
+	struct fs_op op = {FS_OP_WRITE, .ino = res->attr.ino, .flags = FS_F_APPEND,
+	                   .write = {.data = &w->number, .data_len = sizeof(w->number)}};
 
 	if (res->err != 0) {
 		on_written(w, res);
 		return;
 	}
 	check_answer(w, res);
-	submit(w,
-	       &(struct fs_op){FS_OP_WRITE, .ino = res->attr.ino, .flags = FS_F_APPEND,
-	                       .write = {.data = &w->number, .data_len = sizeof(w->number)}},
-	       on_written);
+	if (changes_item(w))
+		op = disaster_make_change(w, res->attr.ino);
+	submit(w, &op, on_written);
 }
 
 static void begin_write(void *writer)
@@ -87,8 +95,13 @@ static void begin_write(void *writer)
 	struct disaster_writer *w = writer;
 	struct sim *s = w->host->sim;
 	const bool is_shared = rng_permille(&s->rng, 500);
+	struct fs_op first;
 
 	w->has_gone_back = false;
+	if (rng_permille(&s->rng, 500) && disaster_draw_change(w, &first)) {
+		submit(w, &first, on_resolved);
+		return;
+	}
 	w->number =
 	        admin_add_write(s, is_shared ? (unsigned)rng_between(&s->rng, 1, SHARED_FILES) : 0);
 	if (is_shared)
@@ -125,6 +138,7 @@ void disaster_start_writers(struct sim *s)
 		propose_at_leaders(
 		        s, &(struct fs_op){FS_OP_PUT,
 		                           .put.path = admin_path_of(s, admin_add_write(s, file))});
+	disaster_create_items(s);
 	for (unsigned site = 0; site < DISASTER_SITES; site++) {
 		struct disaster_writer *w = &s->disaster->writers[site];
 
