@@ -289,7 +289,7 @@ int merge_copy_file(const struct merge *m, const struct tree_name *name)
 	const struct tree_file *f = name->file;
 	const struct fs_attr *a = source_of(f);
 	const uint64_t dir = merge_file(name->parent->file)->ino;
-	struct buf key = {0}, xattrs = {0};
+	struct buf key = {0};
 	enum etcd_dialect dialect;
 	int rc;
 
@@ -297,18 +297,15 @@ int merge_copy_file(const struct merge *m, const struct tree_name *name)
 		return replace_inode(m, f);
 	if (!S_ISREG(a->mode))
 		return create_inode(m, f, dir, fs_str_of(name->text));
-	if ((rc = find_etcd_key(m, name, &key, &dialect)) == 0 &&
-	    (rc = merge_list_xattrs(&m->backup, 0, a->ino, &xattrs)) == 0) {
-		if (key.len > 0)
-			rc = put_etcd_key(
-			        m, f, (struct etcd_range){fs_str_of_buf(&key), .dialect = dialect});
-		else if (f->counterpart != NULL ||
-		         (a->size <= FS_WRITE_BYTES_MAX && xattrs.len == 0))
-			rc = put_file(m, name);
-		else
-			rc = create_inode(m, f, dir, fs_str_of(name->text));
-	}
+	rc = find_etcd_key(m, name, &key, &dialect);
+	if (rc == 0 && key.len > 0)
+		rc = put_etcd_key(m, f,
+		                  (struct etcd_range){fs_str_of_buf(&key), .dialect = dialect});
+	else if (rc == 0 && f->counterpart != NULL)
+		rc = put_file(m, name);
+	else if (rc ==
+	         0) /* FS_OP_PUT would recreate a directory that was just renamed or removed */
+		rc = create_inode(m, f, dir, fs_str_of(name->text));
 	buf_free(&key);
-	buf_free(&xattrs);
 	return rc;
 }

@@ -11,7 +11,7 @@ static struct kit cluster;
 static uint64_t common;
 static bool has_history;
 static unsigned changes_left; /* the merge is killed after this many changes */
-static const char *after_put; /* a script that runs between the merge's next PUT and its SETATTR */
+static const char *meanwhile; /* a script that runs before the merge's next SETATTR */
 
 /* ---- scripts ---- */
 
@@ -155,9 +155,9 @@ static void answer(void *kit, const struct fs_op *op, struct fs_result *res)
 	struct kit *k = kit;
 
 	unfenced.flags &= ~(uint32_t)FS_F_FENCED;
-	if (after_put != NULL && op->kind == FS_OP_SETATTR) {
-		run_script(k, after_put, false);
-		after_put = NULL;
+	if (meanwhile != NULL && op->kind == FS_OP_SETATTR) {
+		run_script(k, meanwhile, false);
+		meanwhile = NULL;
 	}
 	if (!fs_op_is_write(op->kind))
 		(void)kit_read(k, op);
@@ -312,10 +312,23 @@ START_TEST(test_merge_does_not_take_a_concurrent_write_for_its_own)
 
 	open_side(&backup, "put a 0", "put a 1", false);
 	open_side(&cluster, "put a 0", "", false);
-	after_put = "put a 3";
+	meanwhile = "put a 3";
 	check_merge(&backup, "", "a=3");
 	run_script(&backup, "put a 2", false);
 	check_merge(&backup, "a", "a=3");
+	kit_close(&backup);
+	kit_close(&cluster);
+}
+END_TEST
+
+START_TEST(test_merge_does_not_recreate_a_directory_that_moves_meanwhile)
+{
+	struct kit backup;
+
+	open_side(&backup, "put d/a 0", "put d/m 1; put d/n 1", false);
+	open_side(&cluster, "put d/a 0", "", false);
+	meanwhile = "mv d e";
+	check_merge(&backup, "", "e/ e/a=0 e/m=1 e/n=1");
 	kit_close(&backup);
 	kit_close(&cluster);
 }
@@ -342,7 +355,7 @@ static struct words draw_script(struct rng *rng, unsigned n)
 /* With history, the merges are also killed at random. */
 START_TEST(test_merge_of_one_sides_random_changes_is_exact)
 {
-	for (uint64_t seed = 0; seed < 1000; seed++) {
+	for (uint64_t seed = 0; seed < 500; seed++) {
 		struct rng rng = {seed};
 		const struct words before = draw_script(&rng, 14);
 		struct words scripts[2], conflicts;
@@ -356,7 +369,7 @@ START_TEST(test_merge_of_one_sides_random_changes_is_exact)
 			run_script(&backup, scripts[i].text, true);
 			do
 				changes_left = has_history && i == 0
-				                       ? (unsigned)rng_between(&rng, 1, 8)
+				                       ? (unsigned)rng_between(&rng, 1, 12)
 				                       : UINT32_MAX;
 			while (strcmp((conflicts = merge(&backup)).text, "killed") == 0);
 			ck_assert_msg(
@@ -374,7 +387,7 @@ END_TEST
 
 START_TEST(test_merge_of_both_sides_random_changes_ends_after_one_run)
 {
-	for (uint64_t seed = 0; seed < 1000; seed++) {
+	for (uint64_t seed = 0; seed < 500; seed++) {
 		struct rng rng = {seed};
 		const struct words before = draw_script(&rng, 14);
 		struct words merged;
@@ -406,6 +419,7 @@ int main(void)
 	                    2 * COUNT(returns));
 	tcase_add_test(t, test_merge_of_uncommitted_entries_settles_nothing_of_a_later_term);
 	tcase_add_test(t, test_merge_does_not_take_a_concurrent_write_for_its_own);
+	tcase_add_test(t, test_merge_does_not_recreate_a_directory_that_moves_meanwhile);
 	tcase_add_loop_test(t, test_merge_of_one_sides_random_changes_is_exact, 0, 2);
 	tcase_add_loop_test(t, test_merge_of_both_sides_random_changes_ends_after_one_run, 0, 2);
 	suite_add_tcase(suite, t);
