@@ -134,7 +134,7 @@ test-systemd: deps-test
 	@scripts/deps.sh deb
 	@scripts/build-release.sh 0.2.0 0.3.0 0.4.0 1.0.0 1.1.0 1.2.0
 	@$(MAKE) $(PARALLEL) programs
-	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py booted_backups.py booted_sites.py booted_sync.py
+	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py booted_backups.py booted_return.py booted_sites.py booted_sync.py
 
 RECIPE_PROGRAMS ?= build/recipe-programs
 ## test-recipes: the files of examples/recipes/ with real services on hosts with systemd (installs them; needs root and micromamba)

@@ -24,6 +24,7 @@ struct fence_facts fence_facts_of(const struct split_report *r)
 		return (struct fence_facts){0};
 	facts.is_distrusted = facts.has_record && !facts.is_member && r->sender.key[0] != '\0' &&
 	                      !split_may_continue(&winner->record, r->sender.key, 0);
+	facts.role = split_role_to_rejoin(&r->sender, &r->side.record, &winner->record);
 	memcpy(facts.save_error, r->save_error, sizeof(facts.save_error));
 	for (size_t i = 0; i < winner->n_members; i++) {
 		facts.winners[i].id = winner->members[i].id;

@@ -14,7 +14,8 @@ struct fence_facts {
 	/* The node on which `raftctl recover` or `takeover` ran to create the winning side of the split; 0: unknown. */
 	raft_id founder;
 	bool is_takeover;
-	bool has_record; /* the winning side recorded the split (old releases do not) */
+	enum split_role role; /* in which this host should rejoin */
+	bool has_record;      /* the winning side recorded the split (old releases do not) */
 	struct {
 		raft_id id;
 		char address[SPLIT_ADDRESS_BYTES];

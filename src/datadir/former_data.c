@@ -84,6 +84,13 @@ raft_index former_data_find_node(const char *dir, const struct wire_split_status
 	return find_common_entry(split, log.last);
 }
 
+struct raft_pos former_data_last_entry(const char *dir)
+{
+	struct wal_recovered log;
+
+	return read_log(dir, &log) ? log.last : (struct raft_pos){0};
+}
+
 bool former_data_is_empty(const char *dir)
 {
 	struct wal_recovered log;

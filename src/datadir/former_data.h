@@ -17,6 +17,8 @@ void former_data_find_backup(const char *dir, struct raft_pos newest, char path[
 raft_index former_data_find_node(const char *dir, const struct wire_split_status *split,
                                  const struct wire_split_item *node, char path[DATADIR_PATH_MAX]);
 
+/* Returns the position of the last entry of the log in `dir`, or zeros if that log cannot be read. */
+struct raft_pos former_data_last_entry(const char *dir);
 /* Whether `dir` has an intact log that has never contained an entry. */
 bool former_data_is_empty(const char *dir);
 

@@ -20,6 +20,7 @@ struct restoring {
 	const struct config_node *node; /* the node to create */
 	const char *dir;                /* data directory of that node */
 	struct backup_info *info;
+	struct roster *former;
 };
 
 /* ---- the log ---- */
@@ -90,6 +91,9 @@ static int fill_directory(struct restoring *r, const char *dir, struct rfs_err *
 		rc = store_open(&s, store_dir, &opts, err);
 	if (rc != 0)
 		return rc;
+	if (r->former != NULL)
+		(void)roster_decode(r->former, store_get_roster(s).data, store_get_roster(s).len,
+		                    &(struct rfs_err){0});
 	rc = write_log(r, wal_dir, s, err);
 	store_close(s);
 	return rc;
@@ -128,10 +132,15 @@ static int make_directory(void *restoring, struct rfs_err *err)
 }
 
 int datadir_restore(const char *dir, FILE *file, const char *backup, const struct config *cfg,
-                    raft_id id, struct backup_info *info, struct rfs_err *err)
+                    raft_id id, struct backup_info *info, struct roster *former,
+                    struct rfs_err *err)
 {
-	struct restoring r = {
-	        .backup = backup, .file = file, .config = cfg, .dir = dir, .info = info};
+	struct restoring r = {.backup = backup,
+	                      .file = file,
+	                      .config = cfg,
+	                      .dir = dir,
+	                      .info = info,
+	                      .former = former};
 
 	r.node = config_node_by_id(cfg, id);
 	if (r.node == NULL)

@@ -9,15 +9,17 @@
 #define RFS_DATADIR_RESTORE_H
 
 #include "../config/config.h"
+#include "../roster/roster.h"
 #include "backup_file.h"
 
 /* Create `dir` for node `id` of `cfg` from `file`, the open backup with the name `backup`, and
- * describe the backup in *info.
+ * describe the backup in *info. Unless `former` is NULL, it gets the backup's roster, which the caller frees.
  * `dir` is absolute, has no slash at its end, and is empty or does not exist. It appears only when
  * it is complete. If root calls this, the files belong to the owner of the parent directory. Shows
  * its progress if standard error is a terminal.
  * Errors: RFS_ECONFIG: no such node; -EEXIST; those of backup_import(); -errno. */
 int datadir_restore(const char *dir, FILE *file, const char *backup, const struct config *cfg,
-                    raft_id id, struct backup_info *info, struct rfs_err *err);
+                    raft_id id, struct backup_info *info, struct roster *former,
+                    struct rfs_err *err);
 
 #endif

@@ -292,7 +292,7 @@ static void on_revocation_change(void *node)
 	else
 		log_error("%s, because node %llu was removed, replaced, or left out by 'raftctl "
 		          "recover'. It answers no requests any more, but its data is still in %s. "
-		          "Run 'raftctl doctor' before 'raftctl leave'",
+		          "'raftctl doctor' shows how to rejoin",
 		          why, ull(n->id), n->dir.path);
 }
 

@@ -59,6 +59,7 @@ static const struct field roster[] = {
 	[6] = FIELD_ARRAY(tokens, n_tokens, token_fields),
 	[7] = FIELD(chain), FIELD(cluster_id), FIELD(clients_version),
 	[10] = FIELD_ARRAY(introductions, n_introductions, roster_introduction_fields),
+	[20] = FIELD(restored.cluster), FIELD(restored.cluster_id), FIELD(restored.index),
 	/* from 30 on: split_codec.c */
 };
 #undef STRUCT
@@ -132,7 +133,7 @@ void roster_encode(const struct roster *r, struct buf *out)
 void roster_encode_for(const struct roster *r, const struct roster_host *to, struct buf *out)
 {
 	struct roster nodes = {
-	        .generation = r->generation, .version = r->version, .cluster_id = r->cluster_id};
+	        .generation = r->generation, .version = r->version, .cluster_id = r->cluster_id, .restored = r->restored};
 
 	if (to->role == CERT_NODE && !to->is_witness) {
 		roster_encode(r, out);
@@ -218,6 +219,13 @@ struct roster_token *roster_find_token(struct roster *r, const char *hash)
 bool roster_may_know_key(const struct roster_host *h)
 {
 	return (h->has_voted || h->has_stood_by) && !h->is_witness;
+}
+
+enum split_role roster_role_of_node(const struct roster_host *h)
+{
+	if (h->is_witness)
+		return SPLIT_WITNESS;
+	return h->is_standby ? SPLIT_STANDBY : SPLIT_VOTER;
 }
 
 const char *roster_token_role(const struct roster_token *t)

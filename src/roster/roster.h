@@ -115,6 +115,13 @@ struct roster_introduction {
 
 extern const struct fields roster_introduction_fields;
 
+/* Identifies a cluster, and a point in its log. */
+struct roster_origin {
+	char cluster[CERT_WORD_MAX + 1]; /* "": none */
+	uint32_t cluster_id;
+	uint64_t index;
+};
+
 struct roster {
 	/* `generation` grows with each new authority, even if a backup was restored. `version`
 	 * grows with each change. Version 0: `raftctl init` wrote this roster, and no node has run
@@ -129,6 +136,7 @@ struct roster {
 	/* Random; it tells apart clusters to which `init` was given the same name. 0: the name itself is
 	 * random, or a release before 0.4 has created the cluster. */
 	uint32_t cluster_id;
+	struct roster_origin restored; /* the backup from which `init --restore` made this cluster */
 	struct roster_host *hosts;
 	size_t n_hosts;
 	struct roster_token tokens[ROSTER_TOKENS_MAX];
@@ -169,6 +177,7 @@ struct roster_token *roster_find_token(struct roster *r, const char *hash);
 /* Whether the host may have the key of the authority. A standby needs that key, so that after a takeover the old authority
  * can sign the new one. */
 bool roster_may_know_key(const struct roster_host *h);
+enum split_role roster_role_of_node(const struct roster_host *h);
 const char *roster_token_role(const struct roster_token *t); /* such as "client" or "standby" */
 uint32_t roster_uses_left(const struct roster_token *t);
 /* Whether the host `h`, which may be NULL, has joined with the token `t`. */

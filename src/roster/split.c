@@ -99,6 +99,25 @@ bool split_node_is_open(const struct split_node *node)
 	return node->state != SPLIT_STOPPED && node->state != SPLIT_LOST;
 }
 
+static bool has_own_takeover(const struct split_record *r, const struct split_record *other)
+{
+	for (const struct split_epoch *e = r->epochs; e < r->epochs + r->n_epochs; e++)
+		if (e->is_takeover && split_find_epoch(other, e->index) == NULL)
+			return true;
+	return false;
+}
+
+enum split_role split_role_to_rejoin(const struct split_node *node, const struct split_record *own,
+                                     const struct split_record *winner)
+{
+	if (node->role == SPLIT_WITNESS)
+		return SPLIT_WITNESS;
+	if (node->role == SPLIT_STANDBY || has_own_takeover(own, winner) ||
+	    has_own_takeover(winner, own))
+		return SPLIT_STANDBY;
+	return node->role == SPLIT_VOTER ? SPLIT_VOTER : SPLIT_NO_ROLE;
+}
+
 bool split_node_is_watched(const struct split_node *node, int64_t now_s)
 {
 	return split_node_is_open(node) || now_s < node->until_s;
@@ -126,7 +145,7 @@ struct split_node *split_add_node(struct split_record *r, const struct split_nod
 	entry->state = SPLIT_UNHEARD;
 	entry->serial = 0;
 	entry->until_s = now_s + SPLIT_WATCH_S;
-	entry->may_continue = false;
+	entry->may_continue = entry->is_awaited = false;
 	return entry;
 }
 
@@ -156,7 +175,7 @@ void split_declare_lost(struct split_record *r, raft_id id)
 			continue;
 		if (split_node_is_open(n))
 			n->state = SPLIT_LOST;
-		n->may_continue = false;
+		n->may_continue = n->is_awaited = false;
 		r->defeated_generation = r->rival.generation;
 	}
 }

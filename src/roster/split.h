@@ -54,6 +54,9 @@ enum split_state {
 	SPLIT_LOST = 3,    /* an administrator declared the node lost */
 };
 
+/* The role of a node. The numbers are part of the protocol. Release 1.2.0 records none. */
+enum split_role { SPLIT_NO_ROLE = 0, SPLIT_VOTER = 1, SPLIT_STANDBY = 2, SPLIT_WITNESS = 3 };
+
 struct split_node {
 	raft_id id;
 	uint64_t incarnation;      /* random id of the node's data directory; 0: unknown */
@@ -67,6 +70,10 @@ struct split_node {
 	/* The node is no longer a member, but the cluster still trusts it until `until_s`. If `raftctl recover` runs on
 	 * the node before then, the cluster that holds this record stops serving. */
 	bool may_continue;
+	/* enum split_role. In a record, this is the role in which the node's host should rejoin. */
+	uint32_t role;
+	/* The node was heard from, but its host has not rejoined, and was not given up. This keeps no split open. */
+	bool is_awaited;
 };
 
 /* Changes that a node of the losing side has, and the winning side does not. */
@@ -131,6 +138,10 @@ struct split_node *split_find_node(const struct split_node *nodes, size_t n,
 struct split_node *split_add_node(struct split_record *r, const struct split_node *node,
                                   int64_t now_s);
 bool split_node_is_open(const struct split_node *node);
+/* Returns the role in which the host of `node` should rejoin. `own` is the record of the node's side, and `winner` that
+ * of the side that it rejoins. The host keeps its role, but a takeover by either side makes a voter a standby. */
+enum split_role split_role_to_rejoin(const struct split_node *node, const struct split_record *own,
+                                     const struct split_record *winner);
 /* Make the cluster keep polling `node` for its state, although that node was removed from the cluster. If `r` does not
  * list the node yet, this function adds it with the state SPLIT_LOST, so that the node does not keep the split open. */
 void split_watch_node(struct split_record *r, const struct split_node *node, int64_t now_s);

@@ -13,7 +13,7 @@
 /* clang-format off */
 /* NOLINTBEGIN(bugprone-macro-parentheses): `p` is the beginning of a member's name */
 #define NODE_FIELDS(p) FIELD(p id), FIELD(p incarnation), FIELD(p key), FIELD(p name), FIELD(p address), \
-	FIELD(p state), FIELD(p serial), FIELD(p until_s), FIELD(p may_continue)
+	FIELD(p state), FIELD(p serial), FIELD(p until_s), FIELD(p may_continue), FIELD(p role), FIELD(p is_awaited)
 #define CHANGES_FIELDS(p) FIELD(p node), FIELD(p name), FIELD(p epoch), FIELD(p newest.index), FIELD(p newest.term), \
 	FIELD(p common), FIELD(p count), FIELD(p is_partial), FIELD(p is_merged), FIELD(p is_discarded)
 #define RANK_FIELDS(p) FIELD(p term), FIELD(p epoch), FIELD(p generation)

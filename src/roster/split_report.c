@@ -21,6 +21,7 @@ struct split_node split_describe_node(raft_id id, uint64_t incarnation, const ch
 	if (h != NULL) {
 		memcpy(node.key, h->key, sizeof(node.key));
 		memcpy(node.name, h->name, sizeof(node.name));
+		node.role = roster_role_of_node(h);
 	}
 	return node;
 }
@@ -148,6 +149,19 @@ static void update_entry(struct split_node *entry, const struct split_node *send
 		memcpy(entry->address, sender->address, sizeof(entry->address));
 }
 
+/* Call this before the authentic report `r` changes the state of `entry`. The cluster awaits the host of a node that
+ * has stopped. A witness cannot serve alone, so it is awaited as soon as it is heard from. */
+static void await_host(struct split_node *entry, const struct split_side *own,
+                       const struct split_report *r, bool has_given_way)
+{
+	const struct split_node *known = r->sender.role != SPLIT_NO_ROLE ? &r->sender : entry;
+
+	entry->role = split_role_to_rejoin(known, &r->side.record, &own->record);
+	if (entry->role == SPLIT_WITNESS ? entry->state == SPLIT_UNHEARD
+	                                 : has_given_way && split_node_is_open(entry))
+		entry->is_awaited = !split_has_member(own, entry);
+}
+
 void split_take_report(struct split_record *record, const struct split_side *own,
                        const struct split_report *r, bool is_authentic, int64_t now_s)
 {
@@ -171,6 +185,8 @@ void split_take_report(struct split_record *record, const struct split_side *own
 	if (entry == NULL)
 		return;
 	is_authentic &= entry->key[0] == '\0' || strcmp(entry->key, r->sender.key) == 0;
+	if (is_authentic && (is_other || r->has_yielded))
+		await_host(entry, own, r, has_given_way);
 	if (is_other && r->sender.state == SPLIT_SERVES && r->sender.serial >= entry->serial) {
 		update_entry(entry,
 		             is_authentic ? &r->sender

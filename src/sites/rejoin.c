@@ -10,6 +10,7 @@
 #include "../base/log.h"
 #include "../host/addresses/host_address.h"
 #include "../host/addresses/host_clone.h"
+#include "../host/procedures/join.h"
 #include "../host/procedures/wait.h"
 #include "../tls/token.h"
 #include "sites.h"
@@ -19,21 +20,52 @@
 /* ---- finding out which steps are still needed ---- */
 
 struct needs {
-	bool keys; /* get new TLS keys, because the new site rejects this host's certificate */
-	/* Move the node's data aside. Set if the new site does not list this node as a member, because the node then
-	 * still has the data of the old site. */
+	bool keys; /* get new TLS keys, because the cluster rejects this host's certificate */
+	/* Move the node's data aside. Set if the cluster does not list this node as a member, because the node then
+	 * still has its old data. */
 	bool data;
-	/* Add the node as a standby, and start it. False only if the node is already a voter, which happens if an
-	 * interrupted `raftctl rejoin` was followed by a switchover. */
-	bool start;
 };
 
-static int ask_contact(const struct host *h, const char *contact, struct needs *needs,
-                       struct rfs_err *err)
+/* Whether this host has got its certificate with `text`, a token for a voter. */
+static bool has_used_token(const struct roster *r, raft_id id, const char *text)
+{
+	char hash[ROSTER_HASH_BYTES];
+	struct token token;
+
+	if (r == NULL || token_parse(&token, text, NULL) != 0)
+		return false;
+	token_hash_secret(token.secret, hash);
+	for (const struct roster_token *t = r->tokens; t < r->tokens + r->n_tokens; t++)
+		if (strcmp(t->hash, hash) == 0)
+			return !t->is_standby && roster_has_used(roster_find_node(r, id), t);
+	return false;
+}
+
+/* A member only continues or repeats a rejoin. */
+static int check_member(const struct host *h, const char *contact, bool may_repeat,
+                        struct rfs_err *err)
+{
+	const struct fence_facts fence = h->machine->read_fence(h);
+
+	if (fence.has_stopped && !fence.will_follow)
+		return host_refuse_listed_node(h, contact, err);
+	if (may_repeat || h->is_witness || machine_has(h, ITEM_REJOIN_MARK))
+		return 0;
+	return rfs_err_set(
+	        err, -EEXIST,
+	        "nothing was changed: rejoin is for a host that the cluster has left out, "
+	        "but the node at %s lists this host as a voter. Specify the address of a "
+	        "node that continues without this host, or run 'raftctl doctor'",
+	        contact);
+}
+
+static int ask_contact(const struct host *h, const char *contact, const char *token,
+                       struct needs *needs, struct rfs_err *err)
 {
 	struct cluster *c = host_connect(h, err);
 	const struct wire_member *own;
 	const struct survey_node *n;
+	bool may_repeat;
 	int rc = 0;
 
 	if (c == NULL)
@@ -43,39 +75,33 @@ static int ask_contact(const struct host *h, const char *contact, struct needs *
 	(void)config_parse_endpoint(contact, c->nodes[0].host, &c->nodes[0].port);
 	n = &cluster_survey(c, c->timeout_ms, 0)->nodes[0];
 	own = survey_member_of(&n->status, h->id);
-	*needs = (struct needs){.keys = !n->reachable,
-	                        .data = own == NULL,
-	                        .start = own == NULL || wire_member_is_standby(own)};
+	*needs = (struct needs){.keys = !n->reachable, .data = own == NULL};
+	may_repeat =
+	        wire_member_is_standby(own) || has_used_token(cluster_own_roster(c), h->id, token);
 	if (!n->reachable && n->err.code != RFS_EIDENTITY)
 		rc = rfs_err_set(err, RFS_ENOQUORUM, "nothing was changed: %s", n->err.msg);
-	else if (!needs->start && !machine_has(h, ITEM_REJOIN_MARK))
-		rc = rfs_err_set(
-		        err, -EEXIST,
-		        "nothing was changed: rejoin is for a host that a takeover has removed "
-		        "from the cluster, but the node at %s lists this host as a voter. Specify "
-		        "the address of a node that took over, or run 'raftctl doctor'",
-		        contact);
 	host_disconnect(h, c);
-	return rc;
+	return rc != 0 || needs->data ? rc : check_member(h, contact, may_repeat, err);
 }
 
-static int check_host_and_token(const struct host *h, const char *token, struct rfs_err *err)
+/* The token chooses between a voter and a standby. A witness or a host without a node has other settings, so only
+ * `raftctl leave` and `join` change these roles. */
+static int check_token(const struct host *h, const char *token, struct rfs_err *err)
 {
-	if (!host_has_node(h))
+	if (!host_has_node(h) && !token_is_mount_only(token))
 		return rfs_err_set(err, RFS_ECONFIG,
-		                   "this host has no node, so it does not need to rejoin. After a "
-		                   "takeover, its mount switches to the new site automatically. If "
-		                   "the mount has not switched, run: raftctl doctor");
-	if (h->is_witness)
-		return rfs_err_set(err, RFS_ECONFIG,
-		                   "this host is a witness, which stores no files, so it cannot be "
-		                   "a standby. To see the commands that add it to the cluster "
-		                   "again, run: raftctl doctor");
-	if (token_is_mount_only(token) || token_is_for_witness(token))
+		                   "this host has no node, so it needs a token from 'raftctl token "
+		                   "create --role client', or with the role reader or admin");
+	if (h->is_witness && !token_is_for_witness(token))
+		return rfs_err_set(
+		        err, RFS_ECONFIG,
+		        "this host is a witness, so it needs a token from 'raftctl token "
+		        "create --role witness'");
+	if (host_has_data(h) && (token_is_mount_only(token) || token_is_for_witness(token)))
 		return rfs_err_set(err, -EACCES,
-		                   "the token is only for a witness or for a host without a node, "
-		                   "so it cannot add a standby. Create a suitable token with "
-		                   "'raftctl token create --role standby'");
+		                   "the token is only for a witness or for a host without a node. "
+		                   "Create one with 'raftctl token create', and add '--role "
+		                   "standby' for a standby");
 	return 0;
 }
 
@@ -118,14 +144,15 @@ static int explain_failure(const struct host *h, struct rfs_err *err)
 		        "node %llu cannot start, so its unmerged changes cannot be saved. To "
 		        "rejoin without saving them, add --force. The node failed with: %s",
 		        ull(h->id), lock.failure.msg);
-	return rfs_err_set(err, RFS_ENOQUORUM,
-	                   "node %llu has not found out which of its changes the cluster is "
-	                   "missing. Make sure that the node is running, and can reach all hosts "
-	                   "of the new site. To rejoin without saving those changes, add --force",
-	                   ull(h->id));
+	return rfs_err_set(
+	        err, RFS_ENOQUORUM,
+	        "node %llu has not found out which of its changes the cluster is "
+	        "missing. Make sure that the node is running, and can reach all hosts "
+	        "of the working cluster. To rejoin without saving those changes, add --force",
+	        ull(h->id));
 }
 
-/* Make the node stop serving and accept the takeover. Then wait until it has saved its unmerged changes, and the side
+/* Make the node stop serving and accept the other side. Then wait until it has saved its unmerged changes, and the side
  * of `contact` has recorded them. */
 static int secure_changes(const struct host *h, const char *contact, struct rfs_err *err)
 {
@@ -153,55 +180,70 @@ static int secure_changes(const struct host *h, const char *contact, struct rfs_
 static int stop_programs(const struct host *h, struct rfs_err *err)
 {
 	if (machine_check_interrupt(h, err) != 0 ||
-	    host_control(h, RUNNER_STOP, HOST_MOUNT, err) != 0 ||
-	    host_control(h, RUNNER_STOP, HOST_NODE, err) != 0)
+	    (!h->is_witness && host_control(h, RUNNER_STOP, HOST_MOUNT, err) != 0) ||
+	    (host_has_node(h) && host_control(h, RUNNER_STOP, HOST_NODE, err) != 0))
 		return err->code;
-	dialog_report(h->dialog, "stopped node %llu and the mount", ull(h->id));
+	dialog_report(h->dialog, "stopped raftfs on this host");
 	return 0;
 }
 
 static int set_data_aside(const struct host *h, const char *contact, bool is_forced,
                           struct rfs_err *err)
 {
-	if (!machine_has(h, ITEM_NODE_DIR))
+	if (!host_has_node(h) || !machine_has(h, ITEM_NODE_DIR))
 		return stop_programs(h, err);
-	if (secure_changes(h, contact, err) != 0 && !machine_is_interrupted(h) && !is_forced)
+	/* A restored cluster takes no report from the old nodes, so their data is saved afterwards (left_changes.h). */
+	if (host_has_data(h) && !machine_has(h, ITEM_RESTORED_KEYS) &&
+	    secure_changes(h, contact, err) != 0 && !machine_is_interrupted(h) && !is_forced)
 		return err->code;
 	*err = (struct rfs_err){0};
 	return stop_programs(h, err) != 0 ? err->code : h->machine->set_left_data_aside(h, err);
 }
 
-static int start_standby(const struct host *h, struct rfs_err *err)
+static int switch_keys(struct host *h, struct rfs_err *err)
 {
-	if (host_add_node(h, true, err) != 0 || host_start(h, HOST_NODE, err) != 0 ||
-	    host_start(h, HOST_MOUNT, err) != 0 || host_wait_for_vote(h, err) != 0)
-		return err->code;
-	return host_wait_for_fresh_mount(h, err);
+	return h->machine->replace_keys(h, err) != 0 ? err->code
+	                                             : h->machine->adopt_identity(h, err);
 }
 
-int rejoin_site(const struct host *h, const struct rejoin *r, struct rfs_err *err)
+static int find_needs(struct host *h, const char *contact, const char *token, struct needs *needs,
+                      struct rfs_err *err)
 {
-	char contact[CONNECTION_ADDRESS_BYTES];
-	struct needs needs = {true, true, true};
+	const bool has_new_keys = machine_has(h, ITEM_NEW_KEYS);
 
-	if (check_host_and_token(h, r->token, err) != 0 || host_check_unmoved(h, err) != 0 ||
-	    host_parse_address(r->contact, contact, err) != 0)
+	*needs = (struct needs){true, true};
+	if (!has_new_keys && machine_has(h, ITEM_REJOIN_MARK) &&
+	    h->machine->adopt_identity(h, err) != 0)
 		return err->code;
-	if (!machine_has(h, ITEM_NEW_KEYS) && ask_contact(h, contact, &needs, err) != 0)
+	if (host_check_unmoved(h, err) != 0)
+		return err->code;
+	return has_new_keys ? 0 : ask_contact(h, contact, token, needs, err);
+}
+
+int rejoin_host(struct host *h, const struct rejoin *r, struct rfs_err *err)
+{
+	struct join j = {.adds_node = true, .stays_learner = r->stays_learner};
+	char contact[CONNECTION_ADDRESS_BYTES];
+	struct needs needs;
+
+	if (check_token(h, r->token, err) != 0 ||
+	    host_parse_address(r->contact, contact, err) != 0 ||
+	    find_needs(h, contact, r->token, &needs, err) != 0)
 		return err->code;
 	if (needs.keys) {
 		if (h->machine->enroll_again(h, contact, r->token, err) != 0)
 			return err->code;
-		dialog_report(h->dialog, "received a new certificate from cluster %s", h->cluster);
+		dialog_report(h->dialog, "received a new certificate from %s", contact);
 	}
 	/* A node must never run with the old data and the new keys, so its data is moved aside first. */
 	rfs_check(needs.data || !needs.keys);
+	needs.data &= host_has_node(h) || needs.keys;
 	if (h->machine->set_mark(h, ITEM_REJOIN_MARK, true, err) != 0 ||
 	    (needs.data && set_data_aside(h, contact, r->is_forced, err) != 0) ||
-	    (needs.keys && h->machine->replace_keys(h, err) != 0) ||
-	    (needs.start && start_standby(h, err) != 0))
-		return rfs_err_prefix(err, "the host is not a standby yet, so repeat the command");
+	    (needs.keys && switch_keys(h, err) != 0) || join_start(h, &j, err) != 0 ||
+	    host_wait_for_fresh_mount(h, err) != 0)
+		return rfs_err_prefix(err, "the host has not rejoined yet, so repeat the command");
 	if (r->on_ready != NULL)
-		r->on_ready(h, needs.start);
+		r->on_ready(h);
 	return h->machine->set_mark(h, ITEM_REJOIN_MARK, false, err);
 }

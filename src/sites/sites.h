@@ -3,7 +3,7 @@
  *   switchover.c    swaps the standbys and the voters while both sites work; nothing is lost
  *   takeover.c      makes the standbys the voters after the main site is lost. That opens a split
  *   recovery.c      checks that the majority is lost, before datadir/recover.h opens a split without standbys
- *   rejoin.c        turns a host of the old site into a standby; left_changes.h finds the changes that it has saved
+ *   rejoin.c        brings back a host that was left out or revoked; left_changes.h finds the changes that it has saved
  *   split.c         shows a split, and closes it for nodes that will never return
  *   readiness.h     whether a takeover would work; private_copy.h rehearses one
  *
@@ -75,16 +75,17 @@ int recovery_check_others(struct cluster *c, const struct survivor_plan *plan, b
 /* ---- rejoin ---- */
 
 struct rejoin {
-	const char *contact; /* the address of a node that took over */
-	const char *token;
-	bool is_forced; /* continue even if the unmerged changes cannot be saved */
-	/* Called when the node is a member again, before the rejoin is marked as finished. May be NULL. The node is a
-	 * voter if an interrupted rejoin was followed by a switchover. */
-	void (*on_ready)(const struct host *h, bool is_standby);
+	const char *contact; /* the address of a node of the working cluster */
+	const char *token;   /* it chooses the role */
+	bool stays_learner;  /* as in struct join */
+	bool is_forced;      /* continue even if the unmerged changes cannot be saved */
+	/* Called when the host works again, before the rejoin is marked as finished. May be NULL. */
+	void (*on_ready)(const struct host *h);
 };
 
-/* The host keeps its name, its id and its settings, and gets new keys and a new copy of the data. */
-int rejoin_site(const struct host *h, const struct rejoin *r, struct rfs_err *err);
+/* The host keeps its settings, and gets new keys and a new copy of the data. It keeps its name and its id, unless
+ * another host has them. */
+int rejoin_host(struct host *h, const struct rejoin *r, struct rfs_err *err);
 
 /* ---- split ---- */
 

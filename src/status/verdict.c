@@ -148,6 +148,8 @@ void verdict_begin(struct verdict *v, const struct survey *s)
 			verdict_add_warning(v, &text, true);
 	if (splits_put_warning(s, &text))
 		verdict_add_warning(v, &text, true);
+	if (splits_warn_of_awaited(s, &text))
+		verdict_add_warning(v, &text, true);
 	if (verdict_has_two_voters(s))
 		(void)json_array_append_new(v->warnings, json_string(warnings_of_two_voters(s, 0)));
 }

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <openssl/err.h>
+#include <stdio.h>
 #include "tls_priv.h"
 
 int authority_create(struct authority *a, const char *cluster, int64_t now_s, struct rfs_err *err)
@@ -93,4 +94,16 @@ void authority_fingerprint(const char *cert, char fingerprint[ROSTER_HASH_BYTES]
 
 	tls_fingerprint(ca, fingerprint);
 	X509_free(ca);
+}
+
+struct roster_origin authority_identify(const struct roster *r)
+{
+	struct roster_origin origin = {.cluster_id = r->cluster_id};
+	X509 *ca = tls_cert_of_pem(r->authority);
+	char uri[CERT_URI_MAX];
+
+	if (ca != NULL && tls_cert_uri(ca, uri, sizeof(uri)))
+		(void)sscanf(uri, "raftfs://%63[^/]/ca", origin.cluster);
+	X509_free(ca);
+	return origin;
 }

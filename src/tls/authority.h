@@ -23,6 +23,8 @@ int authority_create_key(char pem[ROSTER_PEM_BYTES], char key[ROSTER_KEY_BYTES],
 
 /* When the certificate `cert` expires, in seconds since 1970; 0: `cert` is not valid. */
 int64_t authority_expiry_s(const char *cert);
+/* Returns the name and the id of the cluster that has the roster `r`. The name is "" if `r` has no valid authority. */
+struct roster_origin authority_identify(const struct roster *r);
 /* The SHA-256 of the public key in `cert`; "": `cert` is not valid. */
 void authority_fingerprint(const char *cert, char fingerprint[ROSTER_HASH_BYTES]);
 

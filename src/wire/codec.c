@@ -171,7 +171,7 @@ static const struct field split[] = {
 static const struct field split_item[] = {
 	[1] = FIELD(id), FIELD(name), FIELD(address), FIELD(serves), FIELD(newest.index),
 	[6] = FIELD(newest.term), FIELD(epoch), FIELD(common), FIELD(count), FIELD(is_partial),
-	[11] = FIELD(incarnation),
+	[11] = FIELD(incarnation), FIELD(role),
 };
 #undef STRUCT
 static const struct fields split_item_fields = FIELDS(split_item, struct wire_split_item);
@@ -209,6 +209,7 @@ static const struct field status[] = {
 	[129] = FIELD(is_withheld), FIELD_ARRAY(reports, n_reports, health_fields), FIELD(is_busy),
 	[132] = FIELD(disk_reserve), FIELD(file_system),
 	[134] = FIELD(split.end.index), FIELD(split.end.term), FIELD(split.parent), FIELD(split.commit),
+	[138] = FIELD_ARRAY(split.awaited, split.n_awaited, split_item_fields),
 	[100] = FIELD(last_change.date_ns), FIELD(last_change.path), FIELD(last_change.author),
 	[87] = FIELD(checked_s), FIELD(is_damaged), FIELD(repairs), FIELD(damage),
 	[91] = FIELD(history.lost_ns), FIELD(history.lost_bytes),

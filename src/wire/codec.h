@@ -400,6 +400,7 @@ struct wire_split_item {
 	uint64_t epoch, common, count;
 	bool is_partial;
 	uint64_t incarnation; /* of a node; 0: not known */
+	uint32_t role;        /* of a node: as in struct split_node */
 };
 
 /* A second cluster that was recovered from a copy of a node that still runs (src/replica/splits/cloned_sides.h). */
@@ -409,10 +410,14 @@ struct wire_copy {
 	bool is_own_side;            /* the node that reports this belongs to the copy */
 };
 
+#define WIRE_SPLIT_AWAITED_MAX 8u
 #define WIRE_SPLIT_ITEMS_MAX 16u /* further items appear when these are settled */
 struct wire_split_status {
 	struct wire_split_item items[WIRE_SPLIT_ITEMS_MAX]; /* the nodes, and then the newest changes first */
 	size_t n_items;
+	/* The left-out nodes that keep no split open, but whose hosts have not rejoined. */
+	struct wire_split_item awaited[WIRE_SPLIT_AWAITED_MAX];
+	size_t n_awaited;
 	/* As in the last struct split_epoch. */
 	struct raft_pos end;
 	uint64_t parent, commit;

@@ -208,7 +208,7 @@ bool admin_recover(struct sim_node *v, unsigned kept);
 bool admin_take_over(struct sim_node *on);
 /* Implements replica_shell.take_over. */
 void admin_begin_takeover(struct sim_node *v, const struct raft_conf *members, raft_term term_step);
-bool admin_rejoin(struct sim_node *v);
+bool admin_rejoin(struct sim_node *v, bool is_standby);
 bool admin_close_split(struct sim_node *on, unsigned nodes, bool discards);
 
 /* admin_merge.c */

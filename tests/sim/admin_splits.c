@@ -3,6 +3,7 @@
 #include "../../src/cluster/admin.h"
 #include "../../src/raft/conf.h"
 #include "../../src/sites/sites.h"
+#include "../../src/tls/token.h"
 #include "machines.h"
 #include "rollbacks.h"
 #include "splits.h"
@@ -49,16 +50,26 @@ void admin_begin_takeover(struct sim_node *v, const struct raft_conf *members, r
 
 /* ---- rejoin ---- */
 
+#define ZEROS "00000000000000000000000000000000"
+
 static int run_rejoin(struct raftctl_run *run)
 {
-	/* If the node cannot start, the command's error advises --force. */
+	const struct token witness = {ZEROS ZEROS, "0000000f"
+	                                           "000000000000000000000000" ZEROS};
+	char token[TOKEN_TEXT_BYTES] = "";
 	const struct rejoin r = {
-	        .contact = node_address(run->contact), .token = "", .is_forced = run->on->broken};
+	        .contact = node_address(run->contact),
+	        .token = token,
+	        .stays_learner = run->has_standby_token && run->host.has_no_roster,
+	        /* If the node cannot start, the command's error advises --force. */
+	        .is_forced = run->on->broken};
 
-	return rejoin_site(&run->host, &r, &run->err);
+	if (run->host.is_witness) /* only the mark in the token matters here */
+		token_format(&witness, token);
+	return rejoin_host(&run->host, &r, &run->err);
 }
 
-bool admin_rejoin(struct sim_node *v)
+bool admin_rejoin(struct sim_node *v, bool is_standby)
 {
 	struct sim_node *contact = admin_find_leader(v->sim);
 	struct raftctl_run run;
@@ -76,6 +87,7 @@ bool admin_rejoin(struct sim_node *v)
 		return false;
 	machines_begin(&run, v);
 	run.contact = contact;
+	run.has_standby_token = is_standby;
 	rc = machines_run_with_kills(&run, run_rejoin);
 	v->sim->totals.rejoins += run.has_wiped;
 	if (machines_end(&run, rc))

@@ -79,35 +79,26 @@ static void run_client(struct sim_node *v, unsigned seconds)
 
 /* Run `raftctl rejoin` instead of the remaining steps of the advice. Returns false, so that the caller skips those
  * steps. */
-static bool rejoin_instead(struct visit *w, struct sim_node *v)
+static bool rejoin_instead(struct visit *w, struct sim_node *v, enum step_role role)
 {
-	find_working_host(w, AS_SERVER);
+	find_working_host(w, role);
 	if (!has_no_leader(w) && raft_conf_is_member(&admin_find_leader(v->sim)->conf_now, v->id))
 		(void)admin_remove(admin_find_leader(v->sim), v);
-	if (!has_no_leader(w) && !admin_rejoin(v) &&
+	if (!has_no_leader(w) && !admin_rejoin(v, w->has_standby_token) &&
 	    !visit_excuses_failure(w, &(struct step){.kind = STEP_REJOIN}))
 		sim_fail(v->sim, "the advised rejoin fails");
 	w->has_acted = true;
 	return false;
 }
 
-static bool rejoin_if_awaited(struct visit *w, struct sim_node *v)
-{
-	const struct sim_node *leader = admin_find_leader(v->sim);
-
-	return leader == NULL ||
-	       !split_awaits_node(ledger_record(leader->replica->ledger), v->id) ||
-	       rejoin_instead(w, v);
-}
-
-static bool rejoin_if_winner_is_gone(struct visit *w, struct sim_node *v)
+static bool rejoin_if_winner_is_gone(struct visit *w, struct sim_node *v, enum step_role role)
 {
 	const struct sim_node *leader = admin_find_leader(v->sim);
 
 	if (leader != NULL && split_last_epoch(ledger_record(leader->replica->ledger)).founder ==
 	                              splits_read_fence(v).founder)
 		return true;
-	return rejoin_instead(w, v);
+	return rejoin_instead(w, v, role);
 }
 
 static void open_firewall(struct visit *w, struct sim_node *v, bool is_incoming)
@@ -246,6 +237,19 @@ static bool check_command(struct visit *w, const struct advice *a, bool has_succ
 	return has_succeeded;
 }
 
+/* A host that is lost or has left cannot run the command, so the next steps apply. */
+static bool type_rejoin(struct visit *w, const struct advice *a, struct sim_node *v)
+{
+	if (admin_host_of(v)->state >= MACHINE_LOST)
+		return true;
+	if (admin_host_of(v)->state == MACHINE_OFF)
+		admin_start_node(v);
+	if (check_command(w, a, admin_rejoin(v, w->has_standby_token)))
+		return a->step.on.node == 0;
+	refer_to(w, v, false);
+	return false;
+}
+
 bool visit_carry_out(struct visit *w, const struct advice *a)
 {
 	const struct step *step = &a->step;
@@ -279,9 +283,8 @@ bool visit_carry_out(struct visit *w, const struct advice *a)
 		return true;
 	case STEP_UPDATE_ADDRESSES: update_cluster_file(w, v); return true;
 	case STEP_ADD_SECOND_SERVER: return add_second_server(w, v);
-	case STEP_REJOIN_IF_AWAITED: return rejoin_if_awaited(w, v);
 	case STEP_REJOIN_IF_WINNER_REPLACED:
-		return rejoin_if_winner_is_gone(w, v);
+		return rejoin_if_winner_is_gone(w, v, step->role);
 
 		/* The commands of raftctl that change the cluster. */
 	case STEP_LEAVE: return check_command(w, a, admin_leave(v, step->is_forced));
@@ -303,8 +306,7 @@ bool visit_carry_out(struct visit *w, const struct advice *a)
 	case STEP_TAKE_OVER: return check_command(w, a, admin_take_over(v));
 	case STEP_REJOIN:
 	case STEP_GIVE_UP_SIDE:
-	case STEP_REJOIN_EXCLUDED:
-		return check_command(w, a, admin_rejoin(w->unaware != NULL ? w->unaware : v));
+	case STEP_REJOIN_EXCLUDED: return type_rejoin(w, a, w->unaware != NULL ? w->unaware : v);
 	case STEP_MERGE:
 		if (step->backup == NULL)
 			return true;

@@ -154,6 +154,7 @@ static bool has_item(const struct host *h, enum host_item item)
 		return v->up ? raft_get_status(v->raft).last.index == 0 : !v->has_started;
 	case ITEM_LEARNER_MARK: return files->rebuilds_standby;
 	case ITEM_REJOIN_MARK: return files->is_rejoining;
+	case ITEM_RESTORED_KEYS:
 	case ITEM_ONLY_COPY: break; /* it only decides whether `raftctl leave` renames the data */
 	}
 	return false;
@@ -230,6 +231,16 @@ void machines_forget(struct sim_node *v)
 	admin_host_of(v)->rebuilds_standby = admin_host_of(v)->is_rejoining = false;
 }
 
+/* After an unfinished rejoin, doctor advises the role of the new keys. */
+static bool takes_standby_token(const struct raftctl_run *run)
+{
+	const struct cert_host *keys = admin_host_of(run->on)->new_keys;
+	const struct roster_host *listed =
+	        keys != NULL ? roster_find_node(&keys->roster, run->on->id) : NULL;
+
+	return listed != NULL ? listed->is_standby : run->has_standby_token;
+}
+
 static int enroll_again(const struct host *h, const char *contact, const char *unused_token,
                         struct rfs_err *err)
 {
@@ -237,7 +248,8 @@ static int enroll_again(const struct host *h, const char *contact, const char *u
 	struct admin_host *files = admin_host_of(run->on);
 	const bool is_new = files->new_keys == NULL;
 	char token[ROSTER_HASH_BYTES];
-	int rc = admin_add_token(run->contact, cert_host_of(run->on), true, token);
+	int rc = admin_add_token(run->contact, cert_host_of(run->on), takes_standby_token(run),
+	                         token);
 
 	(void)unused_token;
 	if (rc != 0)
@@ -288,6 +300,11 @@ static int succeed(const struct host *h, struct rfs_err *err)
 	return 0;
 }
 
+static int keep_identity(struct host *h, struct rfs_err *err)
+{
+	return succeed(h, err);
+}
+
 static bool has_mount(const struct host *h, bool must_be_fresh)
 {
 	(void)h;
@@ -319,6 +336,7 @@ static const struct host_machine simulated = {
         .ask_to_yield = ask_to_yield,
         .enroll_again = enroll_again,
         .replace_keys = replace_keys,
+        .adopt_identity = keep_identity,
         .return_certificate = return_certificate,
 };
 

@@ -14,6 +14,7 @@ struct raftctl_run {
 	struct blocking blocking; /* first, because sim_host.ctx points to it */
 	struct sim_node *on;
 	struct sim_node *contact; /* of a join or a rejoin, or NULL */
+	bool has_standby_token;   /* of a rejoin */
 	struct host host;
 	struct host_caller caller;
 	bool has_wiped; /* the node */

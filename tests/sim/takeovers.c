@@ -221,7 +221,7 @@ static bool have_standbys_followed(const struct sim *s, const struct sim_node *l
 	return conf->n_old == 0;
 }
 
-/* A witness cannot rejoin. It leaves, and sites.c lets it join again. */
+/* A witness can rejoin only two voters. So it leaves, and sites.c lets it join again. */
 static void leave_with_witness(struct sim_node *v)
 {
 	if (!admin_leave(v, true))
@@ -244,7 +244,7 @@ static void bring_back(struct sim_node *v)
 	}
 	if (node_is_witness(v))
 		leave_with_witness(v);
-	else if (!admin_rejoin(v))
+	else if (!admin_rejoin(v, true))
 		sim_fail(s, "host %u cannot rejoin after the takeover", v->at + 1);
 	s->sites->unadded |= 1u << v->at;
 }

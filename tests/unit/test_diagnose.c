@@ -250,19 +250,19 @@ START_TEST(test_a_running_command_gets_no_advice_but_to_wait)
 }
 END_TEST
 
-START_TEST(test_a_removed_host_leaves_only_with_proof)
+START_TEST(test_a_removed_host_rejoins_only_with_proof)
 {
 	set_nodes("+rr");
-	expect_one_problem("reject this host", "raftctl leave");
-	ASSERT(!insists_on("leave"));
+	expect_one_problem("reject this host", "raftctl rejoin");
+	ASSERT(!insists_on("raftctl rejoin") && says("restored from a backup"));
 	set_nodes("+Lr");
-	expect_one_problem("cannot reach node 3", "recovered on host3 without this host");
-	ASSERT(says("stop node 2") && !insists_on("leave"));
+	expect_one_problem("cannot reach node 3", "on host3 without this host");
+	ASSERT(!insists_on("raftctl rejoin") && !insists_on("leave"));
 	ASSERT(says("you want to keep the data of this side") && says("--replace 3"));
 	set_nodes("+rr");
 	f->is_revoked = true;
-	expect_one_problem("has removed or replaced", "raftctl join");
-	ASSERT(insists_on("leave") && !says("--force"));
+	expect_one_problem("has removed or replaced", "raftctl rejoin");
+	ASSERT(insists_on("raftctl rejoin") && !says("raftctl leave"));
 }
 END_TEST
 
@@ -447,11 +447,16 @@ START_TEST(test_a_stopped_node_is_rebuilt_only_while_the_winning_side_works)
 }
 END_TEST
 
-START_TEST(test_the_removal_is_named_with_a_rejoin)
+START_TEST(test_a_host_rejoins_in_its_former_role)
 {
 	set_nodes("+rr");
 	f->is_revoked = true;
-	expect_one_problem("use 'raftctl rejoin'", "first run 'raftctl member remove 1'");
+	f->node_role = SPLIT_STANDBY;
+	expect_one_problem("has removed or replaced", "raftctl token --role standby");
+	f->node_role = SPLIT_VOTER;
+	expect_one_problem("has removed or replaced", "raftctl token\n");
+	f->nodes[0].fence.role = SPLIT_STANDBY; /* after a takeover */
+	expect_one_problem("has removed or replaced", "raftctl token --role standby");
 }
 END_TEST
 
@@ -953,12 +958,12 @@ int main(void)
 	tcase_add_checked_fixture(tc, set_up, tear_down);
 	tcase_add_test(tc, test_a_healthy_host_has_no_findings);
 	tcase_add_test(tc, test_only_an_old_lock_file_is_judged_by_its_message);
-	tcase_add_test(tc, test_the_removal_is_named_with_a_rejoin);
+	tcase_add_test(tc, test_a_host_rejoins_in_its_former_role);
 	tcase_add_test(tc, test_a_node_in_a_restart_loop_is_a_problem_although_its_process_exists);
 	tcase_add_test(tc, test_a_slow_restart_loop_is_a_warning);
 	tcase_add_test(tc, test_a_new_address_hides_its_effects_and_needs_no_rebuild);
 	tcase_add_test(tc, test_a_running_command_gets_no_advice_but_to_wait);
-	tcase_add_test(tc, test_a_removed_host_leaves_only_with_proof);
+	tcase_add_test(tc, test_a_removed_host_rejoins_only_with_proof);
 	tcase_add_test(tc, test_a_silent_host_is_replaced_only_if_the_leader_misses_it_too);
 	tcase_add_test(tc, test_only_the_newest_survivor_is_recovered);
 	tcase_add_test(tc, test_a_recovery_counts_the_voters_that_only_its_own_node_knows);

@@ -3,6 +3,7 @@
 #include <string.h>
 #include "../../base/log.h"
 #include "../../base/text.h"
+#include "../../roster/split.h"
 
 /* A follower can report the record of the split a moment after it has applied it, so the leader wins a tie. */
 static bool is_ahead(const struct wire_status *a, const struct wire_status *b)
@@ -60,13 +61,35 @@ void splits_put_copy(const struct wire_copy *copy, struct buf *out)
 	                   : "This cluster ignores the copy");
 }
 
-void splits_put_item(const struct wire_split_item *item, struct buf *out)
+bool splits_must_delay_merge(const struct wire_split_status *split)
+{
+	for (size_t i = 0; i < split->n_items; i++)
+		if (!splits_is_changes(&split->items[i]) && split->items[i].role != SPLIT_WITNESS)
+			return true;
+	return false;
+}
+
+const struct wire_split_item *splits_find_newest(const struct wire_split_status *split,
+                                                 uint64_t epoch)
+{
+	for (size_t i = 0; i < split->n_items; i++)
+		if (splits_is_changes(&split->items[i]) && split->items[i].epoch == epoch)
+			return &split->items[i];
+	return NULL;
+}
+
+static void put_node(const struct wire_split_item *item, struct buf *out)
 {
 	const char *name = item->name[0] != '\0' ? item->name : item->address;
 
 	buf_printf(out, "node %llu%s", ull(item->id), name[0] != '\0' ? " (" : "");
 	text_put_printable(out, name, strlen(name));
 	buf_printf(out, "%s ", name[0] != '\0' ? ")" : "");
+}
+
+void splits_put_item(const struct wire_split_item *item, struct buf *out)
+{
+	put_node(item, out);
 	if (!splits_is_changes(item))
 		buf_printf(out, "%s",
 		           item->serves ? "is still running on the other side of the split"
@@ -77,6 +100,34 @@ void splits_put_item(const struct wire_split_item *item, struct buf *out)
 		buf_printf(out, "has %s%llu %s not merged", item->is_partial ? "at least " : "",
 		           ull(item->count),
 		           item->count == 1 ? "change that is" : "changes that are");
+}
+
+void splits_put_awaited(const struct wire_split_item *item, struct buf *out)
+{
+	put_node(item, out);
+	buf_printf(out, "was left out by a takeover or recovery, and has not rejoined");
+}
+
+bool splits_warn_of_awaited(const struct survey *s, struct buf *out)
+{
+	static const char *const options[] = {[SPLIT_VOTER] = "",
+	                                      [SPLIT_STANDBY] = " --role standby",
+	                                      [SPLIT_WITNESS] = " --role witness"};
+	const struct wire_split_status *split = splits_of_survey(s);
+
+	for (const struct wire_split_item *item = split->awaited;
+	     item < split->awaited + split->n_awaited; item++) {
+		buf_printf(out, "%s", item > split->awaited ? "; " : "");
+		splits_put_awaited(item, out);
+		if (item->role == SPLIT_NO_ROLE || item->role > SPLIT_WITNESS)
+			buf_printf(out, ": run 'raftctl doctor' on its host");
+		else
+			buf_printf(out,
+			           ": run 'raftctl rejoin' on its host, with a token from 'raftctl "
+			           "token create%s'",
+			           options[item->role]);
+	}
+	return split->n_awaited > 0;
 }
 
 bool splits_put_warning(const struct survey *s, struct buf *out)

@@ -23,8 +23,19 @@ static inline bool splits_is_changes(const struct wire_split_item *item)
 	return item->newest.index != 0;
 }
 
+/* Whether a left-out node has not reported yet, and so may have newer changes than the other nodes. */
+bool splits_must_delay_merge(const struct wire_split_status *split);
+/* Returns the newest changes of the side `epoch` that are not merged, or NULL. They include those of all other nodes of
+ * that side. */
+const struct wire_split_item *splits_find_newest(const struct wire_split_status *split,
+                                                 uint64_t epoch);
+
 /* Append a clause such as "node 2 (beta) has 3 changes that are not merged". */
 void splits_put_item(const struct wire_split_item *item, struct buf *out);
+/* Append a clause which says that the host of `item`, one of wire_split_status.awaited, has not rejoined. */
+void splits_put_awaited(const struct wire_split_item *item, struct buf *out);
+/* Append a warning that names the hosts that have not rejoined, and the commands that bring them back. */
+bool splits_warn_of_awaited(const struct survey *s, struct buf *out);
 /* Append a warning if the cluster has an unresolved split. This is a warning_fn (warnings.h). */
 bool splits_put_warning(const struct survey *s, struct buf *out);
 

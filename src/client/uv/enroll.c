@@ -169,9 +169,8 @@ static int ask_with_token(struct enrolling *e, const struct enroll_opts *opts, s
 	return rc;
 }
 
-/* Read this host's identity from the certificate that it has just received. A node's certificate
- * contains the node's id but not its name, so the name is read from the roster. */
-static int read_own_name(const char *dir, struct cert_name *me, struct rfs_err *err)
+/* A node's certificate contains the node's id but not its name, so the name is read from the roster. */
+int enroll_read_name(const char *dir, struct cert_name *me, struct rfs_err *err)
 {
 	const struct roster_host *h;
 	char path[TLS_PATH_MAX];
@@ -215,7 +214,7 @@ int enroll_join(const struct enroll_opts *opts, struct cert_name *me, struct rfs
 	if (new_key < 0)
 		return new_key;
 	if (ask_with_token(&e, opts, err) == 0 && save_answer(&e, opts->dir, err) == 0)
-		return read_own_name(opts->dir, me, err);
+		return enroll_read_name(opts->dir, me, err);
 	if (new_key && (!e.may_have_effect || err->code == -EACCES) &&
 	    host_files_path(opts->dir, HOST_KEY_FILE, path, NULL) == 0) {
 		(void)unlink(path);

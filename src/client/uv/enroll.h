@@ -39,6 +39,9 @@ struct enroll_opts {
  * bound the token to it, because a second attempt then needs this key. */
 int enroll_join(const struct enroll_opts *opts, struct cert_name *me, struct rfs_err *err);
 
+/* Read `me` again, from the files that enroll_join() has written in `dir`. */
+int enroll_read_name(const char *dir, struct cert_name *me, struct rfs_err *err);
+
 /* Like enroll_join(), but for a private key in memory, and without any file; opts->dir is not used.
  * After success, the caller frees `r` with roster_free(). */
 int enroll_key(const struct enroll_opts *opts, const char *key_pem, char cert[ROSTER_PEM_BYTES],

@@ -114,36 +114,9 @@ void advise_joining_again(struct diagnosis *d, bool force, bool replaces)
 	advise_same_rules(d);
 }
 
-static void advise_listing_old_data(struct diagnosis *d)
-{
-	const struct host *h = &d->facts->host;
-	struct shell_line command = SHELL_LINE("ls", "-d", h->data_dir);
-
-	SHELL_ADD_SYNTAX(&command, "/" HOST_NODES_DIR ".left-*/");
-	shell_line_extend(&command, shell_number(h->id).text);
-	report_explained(d->report, STEP_EXAMINE, command, ADVICE_OLD_DATA);
-}
-
-/* Advise how a host that the cluster no longer accepts can leave and join again.
- *
- * `raftctl recover` may have excluded other nodes together with this host's node, and the excluded nodes may still run
- * as a cluster of their own. That cluster could confirm this host's removal, and `raftctl leave` would then delete this
- * host's data. So first advise stopping all other nodes that respond, unless this host has proof that its certificate
- * is revoked. */
 void advise_returning(struct diagnosis *d)
 {
-	const struct facts *f = d->facts;
-
-	for (size_t i = 0; !f->is_revoked && f->survey != NULL && i < f->survey->n; i++) {
-		const struct survey_node *n = &f->survey->nodes[i];
-
-		if (n->reachable && !n->hidden && facts_own_node(f, n->at.id) == NULL &&
-		    host_has_node(&f->host))
-			ADVISE(d, STEP_STOP_EXCLUDED, .on = step_host_of(&n->at));
-	}
-	advise_joining_again(d, false, false);
-	if (host_has_node(&f->host) && !f->host.is_witness)
-		advise_listing_old_data(d);
+	advise_rejoining(d);
 }
 
 void advise_quota(struct diagnosis *d, uint64_t bytes_max, uint64_t inodes_max)
@@ -264,7 +237,7 @@ void advise_node_resume(struct diagnosis *d, const struct node_facts *node)
 		advise_node_start(d, node);
 }
 
-static bool has_two_servers(const struct diagnosis *d)
+bool advice_has_two_servers(const struct diagnosis *d)
 {
 	const struct wire_status *st = d->survey != NULL ? view_members(d->survey) : NULL;
 	unsigned servers = 0;
@@ -279,7 +252,7 @@ void advise_before_adding(struct diagnosis *d, const struct node_facts *node)
 	if (d->survey != NULL &&
 	    refusal_of_rebuild(d->survey, node->at.id, &(struct rfs_err){0}) != 0)
 		advise_doctor_elsewhere(d);
-	if (!has_two_servers(d) && (node->at.is_witness || d->facts->host.is_witness))
+	if (!advice_has_two_servers(d) && (node->at.is_witness || d->facts->host.is_witness))
 		ADVISE(d, STEP_ADD_SECOND_SERVER);
 }
 
@@ -305,7 +278,7 @@ void advise_replacing_host(struct diagnosis *d, raft_id lost)
 		ADVISE(d, STEP_REMOVE_MEMBER, .node = lost);
 	} else if (m != NULL && m->is_witness) {
 		ADVISE(d, STEP_REMOVE_MEMBER, .node = lost);
-		if (!has_two_servers(d))
+		if (!advice_has_two_servers(d))
 			ADVISE(d, STEP_ADD_SECOND_SERVER);
 		advise_token(d, AS_WITNESS);
 		ADVISE(d, STEP_JOIN_NEW_HOST, .on.name = "the new host");
@@ -338,16 +311,41 @@ void advise_freeing_id(struct diagnosis *d)
 	ADVISE(d, STEP_FREE_ID, .node = d->facts->host.id);
 }
 
+enum step_role advice_role_of(enum split_role role)
+{
+	if (role == SPLIT_WITNESS)
+		return AS_WITNESS;
+	return role == SPLIT_STANDBY ? AS_STANDBY : AS_SERVER;
+}
+
+enum step_role advice_role_to_rejoin(const struct facts *f)
+{
+	const enum split_role recorded = f->n_nodes > 0 ? f->nodes[0].fence.role : SPLIT_NO_ROLE;
+
+	if (f->host.is_witness)
+		return AS_WITNESS;
+	return advice_role_of(f->has_new_keys || recorded == SPLIT_NO_ROLE ? f->node_role
+	                                                                   : recorded);
+}
+
 void advise_rejoining(struct diagnosis *d)
 {
-	if (d->facts->host.foreground && !d->facts->is_supervised) {
+	const struct host *h = &d->facts->host;
+
+	if (h->foreground && !d->facts->is_supervised) {
 		ADVISE(d, STEP_REPEAT_SETUP);
 		report_task(d->report, STEP_FIX,
 		            "leave the previous command running, even though it cannot "
 		            "mount the directory");
 	}
-	advise_token(d, AS_STANDBY);
+	if (h->is_witness)
+		ADVISE(d, STEP_ADD_SECOND_SERVER);
+	if (host_has_node(h))
+		advise_token(d, advice_role_to_rejoin(d->facts));
+	else
+		advise_same_token(d, false);
 	ADVISE(d, STEP_REJOIN);
+	advise_same_rules(d);
 }
 
 void advise_restore(struct diagnosis *d)

@@ -44,11 +44,10 @@ void advise_adding_hosts(struct diagnosis *d);
 /* ---- advice that discards data or removes a member ---- */
 
 void advise_rebuild(struct diagnosis *d, const struct node_facts *node);
-/* Advise running `raftctl leave` and `raftctl join` on this host, keeping its name and access rules. `force` adds
- * --force to `leave`. Set `replaces` if the cluster still lists the host, so that its old entry must be replaced. */
+/* Advise running `raftctl leave` and `raftctl join` on this host, keeping its name and access rules. This is only
+ * for a host that cannot rejoin, because its setup or its keys are incomplete. `force` adds --force to `leave`. Set `replaces` if the cluster still lists the host, so that its old entry must be replaced. */
 void advise_joining_again(struct diagnosis *d, bool force, bool replaces);
-/* Like advise_joining_again(), for a host whose certificate the cluster no longer accepts. */
-void advise_returning(struct diagnosis *d);
+void advise_returning(struct diagnosis *d); /* the same as advise_rejoining() */
 /* Advise setting the cluster's quota to these limits. A limit of 0 is left out of the command. */
 void advise_quota(struct diagnosis *d, uint64_t bytes_max, uint64_t inodes_max);
 /* Advise creating a new certificate for a service, with the role and groups of its current certificate. */
@@ -58,11 +57,15 @@ void advise_replacing_host(struct diagnosis *d, raft_id lost);
  * nodes that are to stay members. */
 void advise_recover(struct diagnosis *d, const struct node_facts *node,
                     const struct node_ids *kept);
-/* Advise `raftctl rejoin` on this host, which a takeover excluded from the cluster. */
+enum step_role advice_role_of(enum split_role role);
+/* Returns the role in which this host's node should rejoin. */
+enum step_role advice_role_to_rejoin(const struct facts *f);
+/* Advise `raftctl rejoin` on this host, which the cluster has left out or no longer accepts. */
 void advise_rejoining(struct diagnosis *d);
 /* Advise removing this host's node id from the other side of a split. The host cannot rejoin while that side has a
  * member with the same id. */
 void advise_freeing_id(struct diagnosis *d);
+bool advice_has_two_servers(const struct diagnosis *d);
 /* Advise what the cluster needs before it can add `node`: a working majority, and two servers for a witness. */
 void advise_before_adding(struct diagnosis *d, const struct node_facts *node);
 void advise_restore(struct diagnosis *d);

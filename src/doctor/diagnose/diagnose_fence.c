@@ -72,21 +72,43 @@ static void advise_starting_winners(struct diagnosis *d, const struct fence_fact
 				advise_doctor_on(d, n);
 }
 
+static const struct survey_node *find_running(const struct survey *s, raft_id id)
+{
+	for (size_t i = 0; s != NULL && i < s->n; i++)
+		if (s->nodes[i].at.id == id && survey_sign_of(&s->nodes[i]) <= SIGN_REJECTS)
+			return &s->nodes[i];
+	return NULL;
+}
+
+/* Whether the side that this host rejoins may list a node with its id. That is so if the winning side does. If no node
+ * of that side runs, a third side may be the one that works, and may still have this node as a member. */
+static bool may_be_listed(const struct diagnosis *d, const struct node_facts *node)
+{
+	const struct fence_facts *f = &node->fence;
+	bool does_winner_run = !f->has_record;
+
+	for (size_t i = 0; i < f->n_winners; i++) {
+		if (f->winners[i].id == node->at.id)
+			return true;
+		does_winner_run |= find_running(d->survey, f->winners[i].id) != NULL;
+	}
+	return !does_winner_run;
+}
+
 static void advise_following(struct diagnosis *d, const struct node_facts *node)
 {
 	const struct fence_facts *f = &node->fence;
 	const bool has_host = d->facts->has_record;
 
-	for (size_t i = 0; has_host && !f->is_member && i < f->n_winners; i++)
-		if (f->winners[i].id == node->at.id)
+	if (has_host && !f->is_member) {
+		if (may_be_listed(d, node))
 			advise_freeing_id(d);
-	if (has_host && !f->is_member && !is_witness(d, node) &&
-	    (f->is_takeover || f->has_yielded || !f->is_filed)) {
 		advise_rejoining(d);
 		return;
 	}
 	if (has_host && f->has_record && !is_witness(d, node))
-		ADVISE(d, STEP_REJOIN_IF_WINNER_REPLACED, .node = f->founder);
+		ADVISE(d, STEP_REJOIN_IF_WINNER_REPLACED, .node = f->founder,
+		       .role = advice_role_to_rejoin(d->facts));
 	if (!f->is_filed && !is_witness(d, node)) {
 		if (!node->lock.is_held)
 			advise_node_resume(d, node);
@@ -99,23 +121,12 @@ static void advise_following(struct diagnosis *d, const struct node_facts *node)
 	}
 	if (!has_host)
 		advise_starting_winners(d, f);
-	if (has_host && !f->is_member)
-		advise_joining_again(d, !d->facts->is_revoked, false);
-	else
-		advise_rebuild(d, node);
+	advise_rebuild(d, node);
 	if (f->changes.node != 0 && f->has_record)
 		advise_doctor(
 		        d, "prints the command that merges the missing changes into the cluster");
 	else if (f->changes.node != 0)
 		advise_merging_by_hand(d, &f->changes);
-}
-
-static const struct survey_node *find_running(const struct survey *s, raft_id id)
-{
-	for (size_t i = 0; s != NULL && i < s->n; i++)
-		if (s->nodes[i].at.id == id && survey_sign_of(&s->nodes[i]) <= SIGN_REJECTS)
-			return &s->nodes[i];
-	return NULL;
 }
 
 /* Advise running doctor on each *companion* that rejects this host's certificate. A companion is a node that was on the
@@ -200,7 +211,7 @@ bool diagnose_fence(struct diagnosis *d)
 	advise_doctor_on(d, stopped);
 	if (d->facts->has_record) {
 		ONLY_IF(d->report, IF_WINNERS_WORK);
-		advise_joining_again(d, true, false);
+		advise_rejoining(d);
 	}
 	return true;
 }

@@ -304,23 +304,24 @@ static void report_revocation(struct diagnosis *d)
 	        "the cluster has removed or replaced this host, or has revoked its certificate%s",
 	        host_has_data(&d->facts->host)
 	                ? ". If 'raftctl recover' or a takeover excluded this host, its data may "
-	                  "contain changes that the cluster does not have. In that case, first let "
-	                  "its node run and contact the recovered node, then run this command again"
+	                  "contain changes that the cluster does not have"
 	                : "");
-	if (host_has_data(&d->facts->host)) {
+	if (host_has_data(&d->facts->host))
 		report_about(d->report, TOPIC_REVOKED_SERVER, node_ids_of(d->facts->host.id));
-		ADVISE(d, STEP_REJOIN_IF_AWAITED);
-	}
-	advise_returning(d);
+	advise_rejoining(d);
 }
 
 /* Report that the other nodes refuse this host. That does not prove that the host was removed, because another cluster
- * may now be at their addresses. So the advice to join again is conditional. */
+ * may now be at their addresses. So the advice to rejoin is conditional. */
 static void report_refusal(struct diagnosis *d, const struct survey_node *by)
 {
 	if (report_unaware_node(d))
 		return;
-	report_add(d->report, FINDING_PROBLEM, "the other nodes reject this host: %s", by->err.msg);
+	report_add(d->report, FINDING_PROBLEM, "the other nodes reject this host: %s%s",
+	           by->err.msg,
+	           host_has_data(&d->facts->host) ? ". If the cluster was recovered, or restored "
+	                                            "from a backup, this host may have newer data"
+	                                          : "");
 	if (d->facts->host.foreground && !d->facts->is_supervised &&
 	    host_has_node(&d->facts->host)) {
 		ADVISE(d, STEP_REPEAT_SETUP);
@@ -328,16 +329,17 @@ static void report_refusal(struct diagnosis *d, const struct survey_node *by)
 		            "while that command is running, run 'raftctl doctor' again");
 		return;
 	}
-	if (d->facts->has_record && !host_has_node(&d->facts->host))
-		report_task(d->report, STEP_FIX,
-		            "if the cluster was restored from a backup, just run its "
-		            "'raftctl join' command here");
 	report_elsewhere(d->report, STEP_EXAMINE, SHELL_LITERAL("raftctl cert list"), "on %s",
 	                 by->at.host);
+	if (!host_has_node(&d->facts->host))
+		report_remark(
+		        d->report,
+		        "if this host is listed, it knows none of the present nodes. Then remove "
+		        "it from the list with 'raftctl cert revoke'");
 	advise_doctor_elsewhere(d);
 	advise_if_any_running(d);
 	ONLY_IF(d->report, IF_HOST_IS_NOT_LISTED, .host = d->facts->host.name);
-	advise_returning(d);
+	advise_rejoining(d);
 }
 
 /* Report a node that is not a member, although the cluster accepts its certificate. On a host that `raftctl init` or

@@ -1,6 +1,6 @@
 /* A takeover or recovery splits a cluster into two sides, because it excludes some nodes. This file reports the
- * excluded nodes that are still running or have not been heard from. It also reports changes of excluded nodes that are
- * not merged yet.
+ * excluded nodes that are still running or have not been heard from. It also reports the hosts that have not rejoined,
+ * and the changes that are not merged yet.
  *
  * These checks apply if this host's side of the split still serves requests. diagnose_fence.c handles a side that has
  * stopped serving. */
@@ -9,15 +9,27 @@
 #include "../../client/health/splits.h"
 #include "advice.h"
 
+static struct step_host host_of(const struct wire_split_item *item, char host[CONFIG_HOST_MAX + 1])
+{
+	uint16_t port;
+
+	if (config_parse_endpoint(item->address, host, &port) != 0)
+		(void)snprintf(host, CONFIG_HOST_MAX + 1, "the host of node %llu", ull(item->id));
+	return (struct step_host){host, item->id};
+}
+
 static void advise_doctor_at(struct diagnosis *d, const struct wire_split_item *item)
 {
 	const bool is_unheard = !splits_is_changes(item) && !item->serves;
 	char host[CONFIG_HOST_MAX + 1];
-	uint16_t port;
 
-	if (config_parse_endpoint(item->address, host, &port) != 0)
-		(void)snprintf(host, sizeof(host), "the host of node %llu", ull(item->id));
-	ADVISE(d, STEP_DOCTOR_ON_EXCLUDED, .on = {host, item->id}, .must_start = is_unheard);
+	ADVISE(d, STEP_DOCTOR_ON_EXCLUDED, .on = host_of(item, host), .must_start = is_unheard);
+}
+
+/* If the role is not recorded, advise a standby, because a standby changes no majority. */
+static enum step_role role_of(const struct wire_split_item *item)
+{
+	return item->role == SPLIT_NO_ROLE ? AS_STANDBY : advice_role_of(item->role);
 }
 
 static bool lacks_admin_role(const struct facts *f)
@@ -32,7 +44,8 @@ static struct step_host admin_host(const struct diagnosis *d)
 	return (struct step_host){.name = lacks_admin_role(d->facts) ? ADVICE_WORKING_HOST : NULL};
 }
 
-static void advise_giving_way(struct diagnosis *d)
+/* The role of `rival` shows whether a takeover separates the sides. */
+static void advise_giving_way(struct diagnosis *d, const struct wire_split_item *rival)
 {
 	if (!d->facts->has_record || !host_has_data(&d->facts->host)) {
 		ADVISE(d, STEP_CHOOSE_SIDE);
@@ -41,7 +54,7 @@ static void advise_giving_way(struct diagnosis *d)
 	ONLY_IF(d->report, IF_KEEPING_OTHER_SIDE);
 	advise_freeing_id(d);
 	ADVISE(d, STEP_GET_TOKEN_ON_KEPT_SIDE, .on.name = "a host of the side that you keep",
-	       .role = AS_STANDBY);
+	       .role = rival->role == SPLIT_VOTER ? advice_role_to_rejoin(d->facts) : AS_STANDBY);
 	ADVISE(d, STEP_GIVE_UP_SIDE);
 }
 
@@ -50,7 +63,7 @@ static void advise_giving_way(struct diagnosis *d)
  * know the other side's address. */
 static void advise_fetching(struct diagnosis *d, const struct wire_split_item *first)
 {
-	if (!facts_is_managed(d->facts) || !d->has_quorum)
+	if (!facts_is_managed(d->facts) || !d->has_quorum || first->role == SPLIT_WITNESS)
 		return;
 	ONLY_IF(d->report, IF_EXCLUDED_HOST_IS_UNAWARE);
 	if (first->serves && survey_member_of(view_members(d->survey), first->id) != NULL) {
@@ -58,7 +71,7 @@ static void advise_fetching(struct diagnosis *d, const struct wire_split_item *f
 		report_remark(d->report,
 		              "frees the id of the excluded node, so that the node can rejoin");
 	}
-	advise_token(d, AS_STANDBY);
+	advise_token(d, role_of(first));
 	ADVISE(d, STEP_REJOIN_EXCLUDED);
 }
 
@@ -98,6 +111,14 @@ static bool has_changes(const struct wire_split_status *split, raft_id id)
 	return false;
 }
 
+static const struct wire_split_item *find_newest_changes(const struct wire_split_status *split)
+{
+	for (size_t i = 0; i < split->n_items; i++)
+		if (splits_is_changes(&split->items[i]))
+			return &split->items[i];
+	return NULL;
+}
+
 static bool report_nodes(struct diagnosis *d, const struct wire_split_status *split, bool serves)
 {
 	const struct wire_split_item *found[WIRE_SPLIT_ITEMS_MAX];
@@ -123,6 +144,12 @@ static bool report_nodes(struct diagnosis *d, const struct wire_split_status *sp
 	}
 	if (ids.n == 0)
 		return false;
+	if (!serves && splits_must_delay_merge(split) && find_newest_changes(split) != NULL) {
+		buf_printf(&text, "; ");
+		splits_put_item(find_newest_changes(split), &text);
+		buf_printf(&text, ". Only the newest changes are merged, so the merge waits until "
+		                  "each node has reported or is declared lost");
+	}
 	/* If this host's side of the split has no quorum, report a split brain only as a warning. Without a quorum,
 	 * this side accepts no writes, and what it knows about the other side may be outdated. */
 	report_add(d->report, serves && d->has_quorum ? FINDING_PROBLEM : FINDING_WARNING,
@@ -136,7 +163,7 @@ static bool report_nodes(struct diagnosis *d, const struct wire_split_status *sp
 	for (size_t i = 0; i < ids.n; i++)
 		advise_doctor_at(d, found[i]);
 	if (serves)
-		advise_giving_way(d);
+		advise_giving_way(d, found[0]);
 	advise_fetching(d, found[0]);
 	ONLY_IF(d->report, ids.n > 1 ? IF_NODES_ARE_LOST : IF_NODE_IS_LOST);
 	ADVISE(d, STEP_CLOSE_SPLIT, .on = admin_host(d), .nodes = ids, .discards = must_discard);
@@ -144,26 +171,43 @@ static bool report_nodes(struct diagnosis *d, const struct wire_split_status *sp
 	return true;
 }
 
+static void report_awaited_host(struct diagnosis *d, const struct wire_split_item *item)
+{
+	char host[CONFIG_HOST_MAX + 1];
+	struct buf text = {0};
+
+	splits_put_awaited(item, &text);
+	report_add(d->report, FINDING_WARNING, "%s", (const char *)text.data);
+	buf_free(&text);
+	report_about(d->report, TOPIC_OPEN_SPLIT, node_ids_of(item->id));
+	if (!facts_is_managed(d->facts) || item->role == SPLIT_NO_ROLE) {
+		advise_doctor_at(d, item);
+	} else {
+		if (item->role == SPLIT_WITNESS && !advice_has_two_servers(d))
+			ADVISE(d, STEP_ADD_SECOND_SERVER);
+		ADVISE(d, STEP_GET_TOKEN, .on = admin_host(d), .role = role_of(item));
+		ADVISE(d, STEP_REJOIN, .on = host_of(item, host));
+	}
+	if (has_changes(splits_of_survey(d->survey), item->id))
+		return; /* report_changes() shows how to give it up */
+	ONLY_IF(d->report, IF_NODE_IS_LOST);
+	ADVISE(d, STEP_CLOSE_SPLIT, .on = admin_host(d), .nodes = node_ids_of(item->id));
+	report_remark(d->report, "makes the cluster stop waiting for that host");
+}
+
 /* Report the changes of an excluded node that are not merged into the cluster yet. An excluded node is one that a
  * takeover or recovery left out of the cluster. If several excluded nodes have unmerged changes, report only the node
  * with the newest changes, because that node also has the changes of the other nodes on its side of the split. */
 static void report_changes(struct diagnosis *d, const struct wire_split_status *split)
 {
-	const struct wire_split_item *item = split->items;
+	const struct wire_split_item *item = find_newest_changes(split);
 	struct buf text = {0};
 	const char *backup;
 
-	while (item < split->items + split->n_items && !splits_is_changes(item))
-		item++;
-	if (item == split->items + split->n_items)
+	if (item == NULL || splits_must_delay_merge(split))
 		return;
 	backup = d->facts->split_sources[item - split->items].path;
 	splits_put_item(item, &text);
-	if (item > split->items)
-		buf_printf(&text,
-		           ". Other nodes that the takeover or recovery excluded may have newer "
-		           "changes. If you can, merge only after those nodes have reported "
-		           "their changes");
 	report_add(d->report, FINDING_WARNING, "since a takeover or recovery, %s",
 	           (const char *)text.data);
 	buf_free(&text);
@@ -193,7 +237,13 @@ bool diagnose_split(struct diagnosis *d)
 	const bool has_rival = report_nodes(d, split, true);
 
 	(void)report_nodes(d, split, false);
-	if (!has_rival)
-		report_changes(d, split);
-	return has_rival;
+	if (has_rival)
+		return true;
+	/* The servers come first, because a witness needs two of them. */
+	for (int is_witness = 0; d->has_quorum && is_witness <= 1; is_witness++)
+		for (size_t i = 0; i < split->n_awaited; i++)
+			if ((split->awaited[i].role == SPLIT_WITNESS) == is_witness)
+				report_awaited_host(d, &split->awaited[i]);
+	report_changes(d, split);
+	return false;
 }

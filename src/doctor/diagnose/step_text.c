@@ -204,16 +204,16 @@ static void word_rebuild(struct wording *w, const struct node_facts *node)
 		              m != NULL && m->learner && !m->promote ? "follower" : "voter");
 }
 
-static void word_rejoin_instead(struct wording *w, const char *when)
+static void word_rejoin_instead(struct wording *w, const struct step *s)
 {
 	report_remark(
 	        w->report,
-	        "if %s, use 'raftctl rejoin' instead of the next steps. If the cluster that "
-	        "you rejoin still lists the node of this host as a member, first run '%s' on a "
-	        "working host of that cluster",
-	        when,
-	        SHELL_LINE("raftctl", "member", "remove", shell_number(w->facts->host.id).text)
-	                .text);
+	        "if the side of node %llu, which won this split, has since been replaced by "
+	        "another takeover or recovery, use 'raftctl rejoin' instead of the next steps. "
+	        "If the cluster that you rejoin still lists the node of this host as a "
+	        "member, first run 'raftctl member remove %llu' on a working host of that "
+	        "cluster",
+	        ull(s->node), ull(w->facts->host.id));
 }
 
 static void word_merge(struct wording *w, const struct step *s)
@@ -319,7 +319,7 @@ static void word_step(struct wording *w, const struct step *s)
 	case STEP_GET_TOKEN_ON_KEPT_SIDE:
 		SHELL_ADD(c, "raftctl", "token", s->kind == STEP_GET_TOKEN ? NULL : "create");
 		add_role(c, s->role);
-		name_host(w);
+		aim_at_cluster(w);
 		report_remark(r, "prints ADDRESS and TOKEN");
 		break;
 	case STEP_GET_TOKEN_HERE:
@@ -339,8 +339,8 @@ static void word_step(struct wording *w, const struct step *s)
 	case STEP_ADD_SECOND_SERVER:
 		report_remark(r,
 		              "a witness needs two servers. If the cluster has only one, first add "
-		              "the second: "
-		              "'raftctl token' there prints the command. Standbys do not count, so "
+		              "the second: let an old server rejoin, or add a new one with "
+		              "'raftctl token'. Standbys do not count, so "
 		              "after a takeover, "
 		              "let the old servers rejoin, and run 'raftctl switchover' to them");
 		break;
@@ -384,10 +384,12 @@ static void word_step(struct wording *w, const struct step *s)
 	case STEP_REJOIN:
 	case STEP_GIVE_UP_SIDE:
 		SHELL_ADD(c, "raftctl", "rejoin", "ADDRESS", "TOKEN");
-		host_add_data_dir(c, &f->host);
+		name_host(w);
+		if (s->on.name == NULL)
+			host_add_data_dir(c, &f->host);
 		if (s->kind == STEP_REJOIN)
-			report_remark(r, "makes this host a standby, and saves the changes that "
-			                 "exist only here");
+			report_remark(r, "keeps the settings and backups of the host, and saves "
+			                 "any changes that the cluster is missing");
 		else
 			report_remark(r, "stops all nodes on the same side of the split as this "
 			                 "host, and saves their changes for a merge");
@@ -398,16 +400,7 @@ static void word_step(struct wording *w, const struct step *s)
 		report_remark(r, "stops that node and all other nodes on the same side of the "
 		                 "split, and saves their changes for a merge");
 		break;
-	case STEP_REJOIN_IF_AWAITED:
-		word_rejoin_instead(w, "'raftctl split' on a working host lists this node");
-		break;
-	case STEP_REJOIN_IF_WINNER_REPLACED:
-		word_rejoin_instead(
-		        w, shell_format("the side of node %llu, which won this split, has since "
-		                        "been replaced by another takeover or recovery",
-		                        ull(s->node))
-		                   .text);
-		break;
+	case STEP_REJOIN_IF_WINNER_REPLACED: word_rejoin_instead(w, s); break;
 	case STEP_FREE_ID:
 		SHELL_ADD(c, "raftctl", "member", "remove", shell_number(s->node).text);
 		w->advice->is_elsewhere = true;

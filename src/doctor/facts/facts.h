@@ -201,6 +201,9 @@ struct facts {
 	struct buf old_certificates;
 	/* The role in this host's certificate, if the cluster has issued it. 0 if it is not known. */
 	enum cert_role role;
+	/* The role of this host's node in its roster. During a rejoin, that is the roster that came with the new keys. */
+	enum split_role node_role;
+	bool has_new_keys;
 	/* The access rules and groups that concern this host. NULL if they are not known, or if this host is exempt
 	 * from them. */
 	struct access_table *rights;

@@ -133,6 +133,29 @@ static void add_identity(struct facts *f, raft_id node_id, uid_t user, uint64_t 
 	f->identities[f->n_identities++] = who;
 }
 
+static enum split_role read_node_role(const struct host *h, const char *keys)
+{
+	enum split_role role = SPLIT_NO_ROLE;
+	char dir[PATH_MAX];
+	struct roster r;
+
+	if (host_files_read_roster(host_data_path(h, keys, dir), &r, &(struct rfs_err){0}) != 0)
+		return role;
+	for (const struct roster_host *n = r.hosts; n < r.hosts + r.n_hosts; n++)
+		if (n->role == CERT_NODE && strcmp(n->address, h->address) == 0)
+			role = roster_role_of_node(n);
+	roster_free(&r);
+	return role;
+}
+
+static void gather_node_role(struct facts *f)
+{
+	f->node_role = read_node_role(&f->host, HOST_NEW_TLS_DIR);
+	f->has_new_keys = f->node_role != SPLIT_NO_ROLE;
+	if (!f->has_new_keys)
+		f->node_role = read_node_role(&f->host, HOST_TLS_DIR);
+}
+
 /* Examine the certificate that the cluster has issued to this host, which all of the host's programs share. The node's
  * user must own its directory, in order to renew it. */
 static void gather_managed_files(struct facts *f, uint64_t timeout_ms)
@@ -165,6 +188,8 @@ static void gather_managed_files(struct facts *f, uint64_t timeout_ms)
 
 void gather_certificates(struct facts *f, uint64_t timeout_ms)
 {
+	if (f->has_record)
+		gather_node_role(f);
 	if (!f->cfg.tls.on)
 		return;
 	examine_public_file(f, f->cfg.tls.ca);

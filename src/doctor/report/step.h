@@ -50,12 +50,11 @@ enum step_kind {
 	STEP_TAKE_OVER,
 	STEP_RESTORE,
 
-	STEP_REJOIN,
+	STEP_REJOIN,          /* on */
 	STEP_GIVE_UP_SIDE,    /* a rejoin of this host's whole side of a split */
 	STEP_REJOIN_EXCLUDED, /* a rejoin on the host of an excluded node */
 	/* A rejoin that replaces the following steps, if the user finds that it applies. */
-	STEP_REJOIN_IF_AWAITED,
-	STEP_REJOIN_IF_WINNER_REPLACED, /* node: the founder of the winning side */
+	STEP_REJOIN_IF_WINNER_REPLACED, /* node: the founder of the winning side; role */
 	STEP_FREE_ID,                   /* node: removed from the other side of a split */
 	STEP_REACH_WINNERS,
 	STEP_UPDATE_ADDRESSES,

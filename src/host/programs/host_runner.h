@@ -28,6 +28,8 @@ int host_get_service_options(const struct host *h, char options[HOST_ALL_OPTIONS
 int host_check_services(const struct host *h, struct rfs_err *err);
 /* Configure the units, and enable them for the next boot. */
 int host_install_services(const struct host *h, struct rfs_err *err);
+/* Replace the unit of the stopped node of `old` by that of `h`, and keep the settings of `systemctl edit`. */
+int host_renumber_service(const struct host *old, const struct host *h, struct rfs_err *err);
 
 /* ---- host_foreground.c: this process runs the node and the mount as its children ---- */
 

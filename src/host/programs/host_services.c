@@ -231,6 +231,21 @@ static int remove_service(const struct host *h, enum host_program program, struc
 	return 0;
 }
 
+int host_renumber_service(const struct host *old, const struct host *h, struct rfs_err *err)
+{
+	char unit[HOST_UNIT_BYTES], from[PATH_MAX], to[PATH_MAX], path[PATH_MAX];
+
+	if (remove_service(old, HOST_NODE, err) != 0)
+		return err->code;
+	(void)host_name_unit(old, HOST_NODE, unit);
+	name_drop_in(unit, from, path);
+	(void)host_name_unit(h, HOST_NODE, unit);
+	name_drop_in(unit, to, path);
+	if (rename(from, to) != 0 && errno != ENOENT)
+		return host_errno(err, "rename", from);
+	return host_install_services(h, err);
+}
+
 static int remove_services(const struct host *h, struct rfs_err *err)
 {
 	if (!h->is_witness && remove_service(h, HOST_MOUNT, err) != 0)

@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include "../../base/clock.h"
@@ -284,6 +285,18 @@ static int listen_late(const struct host *h)
 	return listener;
 }
 
+/* `raftctl rejoin` may have changed the host's identity before it asks to start the programs. */
+static void reload_identity(struct host *h)
+{
+	struct host saved = *h;
+
+	if (host_load(&saved, h->data_dir, &(struct rfs_err){0}) != 0)
+		return;
+	h->id = saved.id;
+	memcpy(h->name, saved.name, sizeof(h->name));
+	memcpy(h->cluster, saved.cluster, sizeof(h->cluster));
+}
+
 int host_supervise(struct host *h, int listener, struct rfs_err *err)
 {
 	struct pollfd request = {.fd = listener, .events = POLLIN};
@@ -292,6 +305,8 @@ int host_supervise(struct host *h, int listener, struct rfs_err *err)
 	while (!interrupts_pending()) {
 		int n = poll(&request, 1, TICK_MS);
 
+		if (n == 1)
+			reload_identity(h);
 		if (n == 1 && !host_control_serve(h, request.fd))
 			return finish_leaving(h, err);
 		if (request.fd < 0)

@@ -149,7 +149,8 @@ static int check_same_cluster(const struct host *h, void *ctx, struct rfs_err *e
 	}
 	(void)rfs_err_set(err, RFS_ECONFIG,
 	                  "the token and %s belong to another cluster than this host, or to a "
-	                  "restored one. To join it, first run:",
+	                  "restored one. To return to a restored cluster, use 'raftctl rejoin'. To "
+	                  "join another one, first run:",
 	                  j->request->contact);
 	return host_offer_leave(h, h, NULL, err);
 }

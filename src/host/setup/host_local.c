@@ -15,6 +15,7 @@
 #include "../programs/host_data.h"
 #include "../state/host_mount_point.h"
 #include "../state/host_offer.h"
+#include "host_keys.h"
 
 /* ---- the clock, and connections ---- */
 
@@ -64,6 +65,7 @@ static bool has_item(const struct host *h, enum host_item item)
 	case ITEM_REVOCATION: return has_file(h, HOST_TLS_DIR "/" HOST_REVOKED_FILE);
 	case ITEM_NEW_KEYS: return has_file(h, HOST_NEW_TLS_DIR);
 	case ITEM_NEW_CERT: return has_file(h, HOST_NEW_TLS_DIR "/" HOST_CERT_FILE);
+	case ITEM_RESTORED_KEYS: return host_keys_find_restore(h) != 0;
 	case ITEM_NODE_DIR: return access(host_node_path(h, path), F_OK) == 0;
 	case ITEM_EMPTY_LOG: return former_data_is_empty(host_node_path(h, path));
 	case ITEM_ONLY_COPY: return host_may_have_only_copy(host_node_path(h, path));
@@ -145,6 +147,22 @@ static int set_damaged_data_aside(const struct host *h, struct rfs_err *err)
 	return rc == -ENOENT ? 0 : rc;
 }
 
+static int note_restore(const struct host *h, struct rfs_err *err)
+{
+	const uint64_t index = host_keys_find_restore(h);
+	char path[PATH_MAX];
+	int rc;
+
+	if (index == 0)
+		return 0;
+	rc = host_begin_node_user(h, err);
+	if (rc == 0)
+		rc = host_write_file(host_data_path(h, HOST_NODES_DIR "/" HOST_RESTORED_FILE, path),
+		                     shell_number(index).text, err);
+	host_end_node_user();
+	return rc;
+}
+
 /* Move the directory with the node's data aside, and create an empty one. The old directory also holds the report of
  * this host's daily backups. That report is still valid, so copy it into the new directory. */
 static int set_left_data_aside(const struct host *h, struct rfs_err *err)
@@ -154,7 +172,7 @@ static int set_left_data_aside(const struct host *h, struct rfs_err *err)
 	int rc;
 
 	host_backups_read_report(h, &report);
-	if (host_keep_aside(h, HOST_NODES_DIR, err) != 0)
+	if (note_restore(h, err) != 0 || host_keep_aside(h, HOST_NODES_DIR, err) != 0)
 		return err->code;
 	dialog_report(h->dialog,
 	              "kept the old data in %s/*.left-*. It contains all secrets, so delete it "
@@ -179,59 +197,6 @@ static int ask_to_yield(const struct host *h, const char *contact, struct rfs_er
 }
 
 /* ---- keys ---- */
-
-static int enroll_in_own_cluster(const struct host *h, const char *contact, const char *token,
-                                 struct rfs_err *err)
-{
-	char dir[PATH_MAX];
-	const struct enroll_opts opts = {.dir = host_data_path(h, HOST_NEW_TLS_DIR, dir),
-	                                 .contact = contact,
-	                                 .token = token,
-	                                 .name = h->name,
-	                                 .address = h->address,
-	                                 .node_id = h->id,
-	                                 .timeout_ms = h->timeout_ms};
-	struct cert_name me;
-
-	if (enroll_join(&opts, &me, err) != 0)
-		return err->code;
-	if (strcmp(me.cluster, h->cluster) == 0)
-		return 0;
-	(void)enroll_undo(&opts, &(struct rfs_err){0});
-	(void)fsdir_remove_tree(dir);
-	return rfs_err_set(err, RFS_EIDENTITY,
-	                   "nothing was changed, because the node at %s belongs to cluster %s, but "
-	                   "this host belongs to cluster %s",
-	                   contact, me.cluster, h->cluster);
-}
-
-static int enroll_again(const struct host *h, const char *contact, const char *token,
-                        struct rfs_err *err)
-{
-	int rc = host_begin_node_user(h, err);
-
-	if (rc == 0)
-		rc = enroll_in_own_cluster(h, contact, token, err);
-	host_end_node_user();
-	return rc;
-}
-
-static int replace_keys(const struct host *h, struct rfs_err *err)
-{
-	char from[PATH_MAX], to[PATH_MAX];
-	int rc;
-
-	if (host_keep_aside(h, HOST_TLS_DIR, err) != 0)
-		return err->code;
-	rc = host_begin_node_user(h, err);
-	if (rc == 0 && rename(host_data_path(h, HOST_NEW_TLS_DIR, from),
-	                      host_data_path(h, HOST_TLS_DIR, to)) != 0)
-		rc = host_errno(err, "rename", from);
-	if (rc == 0)
-		rc = fsdir_sync_parent(to, err);
-	host_end_node_user();
-	return rc;
-}
 
 static int return_certificate(const struct host *h, bool is_new, struct rfs_err *err)
 {
@@ -265,7 +230,8 @@ const struct host_machine host_local = {
         .set_damaged_data_aside = set_damaged_data_aside,
         .set_left_data_aside = set_left_data_aside,
         .ask_to_yield = ask_to_yield,
-        .enroll_again = enroll_again,
-        .replace_keys = replace_keys,
+        .enroll_again = host_keys_enroll,
+        .replace_keys = host_keys_replace,
+        .adopt_identity = host_keys_adopt_identity,
         .return_certificate = return_certificate,
 };

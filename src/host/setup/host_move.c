@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/check.h"
 #include "../../base/fsdir.h"
@@ -17,6 +16,7 @@
 #include "../state/host_machine.h"
 #include "../state/host_offer.h"
 #include "host_changes.h"
+#include "host_cluster_file.h"
 
 struct moving {
 	struct move move;
@@ -168,33 +168,22 @@ static int check_listener(const struct move *m, struct rfs_err *err)
 
 /* ---- the cluster file, and the file with addresses of other nodes ---- */
 
-/* Returns where the value begins if `line` sets `key`, otherwise NULL. */
-static const char *find_value(const char *line, const char *key)
-{
-	const char *at = line + strspn(line, " \t");
-
-	if (strncmp(at, key, strlen(key)) != 0)
-		return NULL;
-	at += strlen(key);
-	at += strspn(at, " \t");
-	return *at == '=' ? at + 1 + strspn(at + 1, " \t") : NULL;
-}
-
 /* Copy one line of the cluster file to `out`, replacing an address or a port of `old` by that of `node`. There is no
  * need to track the current TOML table, because only [[node]] has these keys. The old `advertise` line is dropped, and
  * the new one is written before the line `port`. */
-static void put_line(FILE *out, const char *line, const struct config_node *old,
-                     const struct config_node *node)
+static void put_line(FILE *out, const char *line, const void *move)
 {
+	const struct config_node *old = &((const struct move *)move)->old;
+	const struct config_node *node = &((const struct move *)move)->node;
 	const struct {
 		const char *key, *old, *value;
 	} hosts[] = {{"host", config_listen_host(old), config_listen_host(node)},
 	             {"api_host", old->api_host, node->api_host},
 	             {"metrics_host", old->metrics_host, node->metrics_host}};
-	const char *value = find_value(line, "port");
+	const char *value = cluster_file_find_value(line, "port");
 	char announced[CONNECTION_ADDRESS_BYTES];
 
-	if (find_value(line, "advertise") != NULL)
+	if (cluster_file_find_value(line, "advertise") != NULL)
 		return;
 	if (value != NULL && node->listen_port != 0) {
 		config_format_endpoint(node->host, node->port, announced, sizeof(announced));
@@ -204,64 +193,17 @@ static void put_line(FILE *out, const char *line, const struct config_node *old,
 		(void)fprintf(out, "%.*s%u", (int)(value - line), line, config_listen_port(node));
 	for (size_t i = 0; value == NULL && i < sizeof(hosts) / sizeof(hosts[0]); i++)
 		if (strcmp(hosts[i].old, hosts[i].value) != 0 &&
-		    (value = find_value(line, hosts[i].key)) != NULL)
+		    (value = cluster_file_find_value(line, hosts[i].key)) != NULL)
 			(void)fprintf(out, "%.*s\"%s\"", (int)(value - line), line, hosts[i].value);
-	(void)fputs(value != NULL ? value + strcspn(value, " \t\r\n#") : line, out);
+	(void)fputs(value != NULL ? cluster_file_skip_value(value) : line, out);
 }
 
-static int copy_lines(const char *path, FILE *out, const struct config_node *old,
-                      const struct config_node *node, struct rfs_err *err)
+static bool has_new_address(const struct config *edited, const void *move)
 {
-	FILE *in = fopen(path, "re");
-	char *line = NULL;
-	size_t size = 0;
-	struct stat st;
-	int rc = 0;
+	const struct config_node *node = &((const struct move *)move)->node;
 
-	if (in == NULL)
-		return host_errno(err, "read", path);
-	while (getline(&line, &size, in) >= 0)
-		put_line(out, line, old, node);
-	if (ferror(in) || fflush(out) != 0 || fstat(fileno(in), &st) != 0 ||
-	    fchmod(fileno(out), st.st_mode & 0777) != 0)
-		rc = host_errno(err, "copy", path);
-	free(line);
-	(void)fclose(in);
-	return rc;
-}
-
-/* Check that the edited cluster file really has the new addresses. It may not, because put_line() understands only one
- * of the ways to write a table in TOML. */
-static int check_copy(const char *copy, const char *path, const struct config_node *node,
-                      struct rfs_err *err)
-{
-	static struct config cfg;
-
-	if (config_load(&cfg, copy, err) != 0)
-		return rfs_err_prefix(err, "%s would not be valid with the new address", path);
-	if (config_same_address(&cfg.nodes[0], node) &&
-	    move_keeps_listener(&(struct move){.old = cfg.nodes[0], .node = *node}))
-		return 0;
-	return rfs_err_set(err, RFS_ECONFIG,
-	                   "cannot find the node's address in %s. Write each key of [[node]] "
-	                   "on its own line, and repeat the command",
-	                   path);
-}
-
-/* Change the node's addresses in the cluster file from `old` to `node`. All other text in the file stays as it is. */
-static int rewrite_node(const struct host *h, const struct config_node *old,
-                        const struct config_node *node, struct rfs_err *err)
-{
-	char path[PATH_MAX], copy[PATH_MAX];
-	FILE *out = fsdir_new_file(host_config_path(h, HOST_CLUSTER_FILE, path), copy, err);
-	int rc;
-
-	if (out == NULL)
-		return err->code;
-	rc = copy_lines(path, out, old, node, err);
-	if (rc == 0)
-		rc = check_copy(copy, path, node, err);
-	return fsdir_finish_file(out, copy, path, rc, err);
+	return config_same_address(&edited->nodes[0], node) &&
+	       move_keeps_listener(&(struct move){.old = edited->nodes[0], .node = *node});
 }
 
 /* Write the addresses at which this host should look for other nodes to HOST_CONTACTS_FILE. If `n` is 0, delete that
@@ -306,6 +248,7 @@ static int write_files(const struct moving *m, struct rfs_err *err)
 {
 	const struct config_node *old = &m->move.old;
 	const struct host *h = m->move.host;
+	const struct cluster_file_edit edit = {put_line, has_new_address, "address", &m->move};
 	char address[CONNECTION_ADDRESS_BYTES];
 
 	if (m->n_contacts > 0 && write_contacts(h, m->contacts, m->n_contacts, err) != 0)
@@ -323,7 +266,7 @@ static int write_files(const struct moving *m, struct rfs_err *err)
 			        "command with --advertise and that address");
 		return host_save(h, err);
 	}
-	if (rewrite_node(h, old, &m->move.node, err) != 0 || host_save(h, err) != 0)
+	if (host_edit_cluster_file(h, &edit, err) != 0 || host_save(h, err) != 0)
 		return err->code;
 	config_format_endpoint(old->host, old->port, address, sizeof(address));
 	if (!config_same_address(old, &m->move.node))

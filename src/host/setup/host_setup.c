@@ -34,7 +34,7 @@
 
 #define REVOKED_TEXT                                                                               \
 	"the cluster has revoked this host's certificate, and a host that is set up uses no "      \
-	"token. To join again, first run 'raftctl leave'; 'raftctl doctor' prints all steps"
+	"token. Use 'raftctl rejoin' instead; 'raftctl doctor' prints all steps"
 
 struct attempt {
 	struct host *host;
@@ -322,7 +322,7 @@ static int start_again(struct attempt *a, struct rfs_err *err)
 	              h->is_witness ? "" : h->mount);
 	if (a->setup->contact != NULL && host_has_node(h))
 		dialog_report(h->dialog,
-		              "to join another or a restored cluster, first run: raftctl leave");
+		              "to return to a recovered or restored cluster, use 'raftctl rejoin'");
 	if (!host_is_revoked(h))
 		return 0;
 	/* The programs must run all the same, to notice if the cluster accepts this host again. */
@@ -356,6 +356,9 @@ int host_set_up(struct host *h, const struct host_setup *setup, struct rfs_err *
 
 int host_take_down(const struct host *h, bool is_clone, struct rfs_err *err)
 {
+	/* No cluster has confirmed that it continues without this host's data. */
+	const bool may_be_newest = h->state == HOST_ABANDONED && !host_is_revoked(h);
+
 	rfs_check(h->state == HOST_REMOVED || h->state == HOST_ABANDONED);
 	host_sync_stop(h);
 	host_backups_remove(h);
@@ -376,6 +379,6 @@ int host_take_down(const struct host *h, bool is_clone, struct rfs_err *err)
 		              "no longer need them, and 'raftctl split' lists nothing",
 		              h->data_dir);
 	if (!is_clone) /* backups with its name may be those of the original */
-		old_data_print(h);
+		old_data_print(h, may_be_newest);
 	return 0;
 }

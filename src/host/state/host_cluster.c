@@ -206,3 +206,12 @@ int host_add_node(const struct host *h, bool stays_learner, struct rfs_err *err)
 	               h->address);
 	return host_admin(h, add, err);
 }
+
+int host_refuse_listed_node(const struct host *h, const char *contact, struct rfs_err *err)
+{
+	return rfs_err_set(err, -EEXIST,
+	                   "nothing was changed, because the cluster at %s still lists the old node "
+	                   "of this host. Run 'raftctl member remove %llu' there, create a new "
+	                   "token, and repeat the command",
+	                   contact, ull(h->id));
+}

@@ -65,6 +65,9 @@ int host_remove_node(const struct host *h, raft_id id, struct rfs_err *err);
 /* Add this host's node. It becomes a voter when it has caught up, unless it `stays_learner`. */
 int host_add_node(const struct host *h, bool stays_learner, struct rfs_err *err);
 
+/* Fail with -EEXIST, because the cluster at `contact` lists this host's stopped node. The error names the remedy. */
+int host_refuse_listed_node(const struct host *h, const char *contact, struct rfs_err *err);
+
 /* ---- clones: whether another machine, the original, runs this host's node ---- */
 
 enum host_original {

@@ -14,6 +14,8 @@
 #define HOST_CONTROL_SOCKET "control" /* exists while `--foreground` runs */
 #define HOST_NEW_TLS_DIR    "tls.new" /* from `raftctl rejoin`, until it replaces HOST_TLS_DIR */
 #define HOST_REJOIN_MARK    ".rejoin" /* an empty directory: `raftctl rejoin` has not finished */
+/* In nodes.left-TIME: the host has rejoined a cluster that was restored from a backup with this log index. */
+#define HOST_RESTORED_FILE  "restored-index"
 #define HOST_COPY_SUFFIX    ".copy"   /* of the copies of the settings (host_lost_settings.h) */
 
 /* With --foreground, this file and HOST_RECORD_FILE are in the data directory. With services they are in

@@ -11,9 +11,10 @@
 /* What a host may have on its disk. */
 enum host_item {
 	ITEM_CLUSTER_FILE,
-	ITEM_REVOCATION, /* proof from a node that the host's certificate is revoked */
-	ITEM_NEW_KEYS,   /* HOST_NEW_TLS_DIR: a rejoin has begun to enroll */
-	ITEM_NEW_CERT,   /* it has also received a certificate */
+	ITEM_REVOCATION,    /* proof from a node that the host's certificate is revoked */
+	ITEM_NEW_KEYS,      /* HOST_NEW_TLS_DIR: a rejoin has begun to enroll */
+	ITEM_NEW_CERT,      /* it has also received a certificate */
+	ITEM_RESTORED_KEYS, /* that certificate is from a cluster that was restored from a backup */
 	ITEM_NODE_DIR,
 	ITEM_EMPTY_LOG,    /* the node's log has never had an entry */
 	ITEM_ONLY_COPY,    /* see leave_facts.may_have_only_copy */
@@ -51,6 +52,8 @@ struct host_machine {
 	int (*enroll_again)(const struct host *h, const char *contact, const char *token,
 	                    struct rfs_err *err);
 	int (*replace_keys)(const struct host *h, struct rfs_err *err);
+	/* Take the host's name, its id and the name of its cluster from the certificate in use. */
+	int (*adopt_identity)(struct host *h, struct rfs_err *err);
 	/* Ask the cluster to revoke the certificate of a host without a node, or with `is_new` ITEM_NEW_CERT. */
 	int (*return_certificate)(const struct host *h, bool is_new, struct rfs_err *err);
 };

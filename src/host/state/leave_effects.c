@@ -362,6 +362,12 @@ enum leave_impact leave_print_effects(const struct host *h)
 		votes = print_tolerance(h, s);
 		if (!h->is_witness)
 			print_backups(h, s);
+		if (!h->is_witness && !tolerance_of_survey(s).has_quorum)
+			dialog_report(
+			        h->dialog,
+			        "- if the cluster was recovered, or restored from a backup, this "
+			        "node may have newer data. 'raftctl rejoin' saves that data, and "
+			        "keeps this host's settings");
 	}
 	if (host_has_node(h))
 		connections = print_api_clients(h);

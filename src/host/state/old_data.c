@@ -24,6 +24,7 @@ struct search {
 	/* The cluster's list of hosts. It is empty if this host has left the cluster. */
 	struct roster roster;
 	struct old_data *found;
+	bool may_be_newest; /* see old_data_print() */
 };
 
 static void scan_dir(struct search *s, const char *dir,
@@ -241,6 +242,14 @@ static void print_found(const struct search *s)
 			              "warning: %s. Keep it: once this host has joined again, "
 			              "'raftctl doctor' shows how to merge its changes",
 			              (const char *)text.data);
+		else if (s->may_be_newest && old->items[i].kind == OLD_NODE)
+			dialog_report(
+			        h->dialog,
+			        "warning: %s. Keep it: it may be newer than the cluster's data, "
+			        "for example after a restore from a backup. 'raftctl backup FILE "
+			        "--with-history --from-data %s/ID' saves it for 'raftctl merge "
+			        "FILE --after 0'",
+			        (const char *)text.data, old->items[i].dir);
 		else
 			host_suggest(h, old_data_delete_command(&old->items[i]).text,
 			             "warning: %s. If you no longer need this data, run",
@@ -253,9 +262,9 @@ static void print_found(const struct search *s)
 	free(old);
 }
 
-void old_data_print(const struct host *h)
+void old_data_print(const struct host *h, bool may_be_newest)
 {
-	print_found(&(struct search){.host = h});
+	print_found(&(struct search){.host = h, .may_be_newest = may_be_newest});
 }
 
 void old_data_print_backups(const struct host *h, const char *used_dir)

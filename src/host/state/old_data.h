@@ -34,8 +34,9 @@ void old_data_find(struct old_data *old, const struct host *h, uint64_t timeout_
 /* Append a sentence about the item to `text`. */
 void old_data_describe(const struct old_item *item, struct buf *text);
 struct shell_line old_data_delete_command(const struct old_item *item);
-/* Search this host for old data, and print a warning for each item, with the command that deletes it. */
-void old_data_print(const struct host *h);
+/* Search this host for old data, and print a warning for each item, with the command that deletes it. If the
+ * data of a node `may_be_newest`, print the command that backs it up instead. */
+void old_data_print(const struct host *h, bool may_be_newest);
 /* Like old_data_print(), but only for backups outside `used_dir`, the current backup directory. */
 void old_data_print_backups(const struct host *h, const char *used_dir);
 

@@ -42,6 +42,16 @@ static void format_join_command(const struct cluster *c, const struct token *tok
 	               join.text);
 }
 
+static bool awaits_host_for(const struct roster *r, const struct roster_token *listed)
+{
+	for (size_t i = 0; r != NULL && listed->role == CERT_NODE && i < r->split.n_nodes; i++)
+		if (r->split.nodes[i].is_awaited &&
+		    (r->split.nodes[i].role == SPLIT_WITNESS) == listed->is_witness)
+			return true;
+	return false;
+}
+
+/* Scripts run the standard output, so that has only the command for a new host. */
 static void print_new_token(struct ctl *ctl, const struct token *token,
                             const struct roster_token *listed)
 {
@@ -62,6 +72,10 @@ static void print_new_token(struct ctl *ctl, const struct token *token,
 		                 listed));
 	else
 		(void)puts(command);
+	(void)fflush(stdout);
+	if (!ctl->args.json && awaits_host_for(cluster_own_roster(ctl->cluster), listed))
+		offer_print(stderr, SHELL_LINE("raftctl", "rejoin", info.leader_address, text).text,
+		            "On a host that a takeover or recovery has left out, run instead");
 }
 
 int ctl_get_groups(const struct ctl *ctl, char groups[ROSTER_GROUPS_BYTES])
@@ -386,6 +400,7 @@ static const char details[] =
         "A token lets one host join a cluster created with 'raftctl init'. Keep it secret until\n"
         "it is used. The cluster stores only a hash, so it cannot print a token again, and list\n"
         "shows no secrets. All tokens become invalid when a node with data is removed.\n"
+        "A host that is already set up uses a token with 'raftctl rejoin'.\n"
         "\n"
         "A host with a node has all data, and access rules do not apply to nodes or admins. So\n"
         "--group implies the role client. With admin, client and reader, the host only mounts.\n"

@@ -92,10 +92,10 @@ int run_restore(struct ctl *ctl)
 	if (backup_input_open(&in,
 	                      ctl_backup_request(ctl, ctl->args.operands[0], BACKUP_TO_RESTORE),
 	                      &err) != 0 ||
-	    backup_input_close(
-	            &in,
-	            datadir_restore(r.dir, in.file, in.path, &r.config, r.node->id, &r.info, &err),
-	            &err) != 0)
+	    backup_input_close(&in,
+	                       datadir_restore(r.dir, in.file, in.path, &r.config, r.node->id,
+	                                       &r.info, NULL, &err),
+	                       &err) != 0)
 		return ctl_error(ctl,
 		                 (err.code == RFS_ECONFIG && in.has_older) ||
 		                                 (in.is_encrypted &&

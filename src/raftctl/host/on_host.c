@@ -93,7 +93,7 @@ static void print_new_host(void *ctl, const struct host *h)
 	if (host_origin_of(h).kind == ORIGIN_JOIN && host_has_node(h))
 		print_verdict(h);
 	if (!host_has_data(h))
-		old_data_print(h);
+		old_data_print(h, false);
 	if (h->is_witness) {
 		text_print(stdout, "ready: this host is the witness of cluster %s\n", h->cluster);
 		return;

@@ -1,9 +1,11 @@
-/* The command 'raftctl rejoin': after a takeover, turns a host of the old site into a standby. */
+/* The command 'raftctl rejoin': brings back a host that its cluster has left out or revoked. */
 #include <unistd.h>
 #include "../../base/log.h"
 #include "../../base/process/subprocess.h"
 #include "../../host/programs/host_command.h"
+#include "../../host/programs/host_data.h"
 #include "../../host/programs/host_sync.h"
+#include "../../host/state/host_cluster.h"
 #include "../../host/state/host_offer.h"
 #include "../../process/process.h"
 #include "../../sites/left_changes.h"
@@ -11,9 +13,9 @@
 #include "../core/offer.h"
 #include "../host/on_host.h"
 
-/* Run raftctl with `argv` as a child process; this function fills in argv[0]. The caller uses this to run `raftctl
- * merge`. It cannot call that command's code directly, because the code is linked only into the program raftfs. */
-static void run_raftctl(char **argv)
+/* Run raftctl with `argv` as a child process, and return whether it succeeded; this function fills in argv[0]. The code
+ * of `raftctl merge` and `backup` cannot be called directly, because it is linked only into the program raftfs. */
+static bool run_raftctl(char **argv)
 {
 	const int fds[] = {-1, STDOUT_FILENO, STDERR_FILENO};
 	char raftctl[PROCESS_PATH_MAX];
@@ -21,70 +23,120 @@ static void run_raftctl(char **argv)
 	process_find_program("raftctl", raftctl);
 	argv[0] = raftctl;
 	(void)fflush(stdout);
-	(void)subprocess_wait(
-	        subprocess_start(&(struct subprocess){.argv = argv, .fds = fds, .n_fds = 3}));
+	return subprocess_wait(subprocess_start(
+	               &(struct subprocess){.argv = argv, .fds = fds, .n_fds = 3})) == 0;
 }
 
-static void print_uncounted_data(const char *node_dir)
+static void offer_backup(const char *file, const char *node_dir)
 {
-	const struct shell_arg file = shell_format("%s.backup", node_dir);
-
 	offer_print(stdout,
-	            SHELL_LINE("raftctl", "backup", file.text, "--with-history", "--from-data",
-	                       node_dir)
+	            SHELL_LINE("raftctl", "backup", file, "--with-history", "--from-data", node_dir)
 	                    .text,
 	            "The old data on this host may contain changes that the cluster is "
 	            "missing. To save that data as a backup that 'raftctl extract' can read, run");
 }
 
-/* List the files that the saved changes concern, and print the command that merges them. */
-static void print_saved_changes(const struct host *h, struct left_changes *left)
+static void list_changed_files(const struct host *h, struct left_changes *left)
 {
-	const struct split_changes *changes = &left->changes;
-	struct shell_digits after = shell_number(changes->common);
-	struct shell_line merge = SHELL_LINE("raftctl", "merge", left->path, "--after", after.text);
+	struct shell_digits after = shell_number(left->changes.common);
 	char cluster[PATH_MAX];
 
-	text_print(stdout, "%s%llu %s made only at the old site, and %s kept in %s:\n",
+	(void)run_raftctl((char *[]){NULL, "merge", left->backup, "--after", after.text,
+	                             "--cluster", host_config_path(h, HOST_CLUSTER_FILE, cluster),
+	                             "--dry-run", NULL});
+}
+
+static void offer_merge(const struct host *h, const struct left_changes *left)
+{
+	struct shell_line merge = SHELL_LINE("raftctl", "merge", left->backup, "--after",
+	                                     shell_number(left->changes.common).text);
+
+	host_add_data_dir(&merge, h);
+	offer_print(stdout, merge.text, "To merge these changes into the cluster, run");
+}
+
+static void print_saved_changes(const struct host *h, struct left_changes *left, bool is_standby)
+{
+	const struct split_changes *changes = &left->changes;
+	struct shell_line doctor = SHELL_LINE("raftctl", "doctor");
+
+	text_print(stdout, "%s%llu %s made only %s, and %s kept in %s:\n",
 	           changes->is_partial ? "at least " : "", ull(changes->count),
 	           changes->count == 1 ? "change was" : "changes were",
-	           changes->count == 1 ? "is" : "are", left->path);
-	run_raftctl((char *[]){NULL, "merge", left->path, "--after", after.text, "--cluster",
-	                       host_config_path(h, HOST_CLUSTER_FILE, cluster), "--dry-run", NULL});
-	host_add_data_dir(&merge, h);
-	offer_print(stdout, merge.text,
-	            "To merge these changes into the cluster, run the following command. If "
-	            "several hosts saved changes, merge on the host that saved the most");
+	           is_standby ? "at the old site" : "on the side that was left out",
+	           changes->count == 1 ? "is" : "are", left->backup);
+	list_changed_files(h, left);
+	host_add_data_dir(&doctor, h);
+	if (left_changes_are_next(h, left))
+		offer_merge(h, left);
+	else
+		offer_print(stdout, doctor.text,
+		            "Another host may have newer changes, and only the newest are merged. "
+		            "For the next step, run");
 }
 
-static void finish_rejoin(const struct host *h, bool is_standby)
+static void save_newer_data(const struct host *h, struct left_changes *left)
 {
+	bool is_saved = access(left->backup, F_OK) == 0;
+
+	if (!is_saved && host_begin_node_user(h, &(struct rfs_err){0}) == 0)
+		is_saved = run_raftctl((char *[]){NULL, "backup", left->backup, "--with-history",
+		                                  "--from-data", left->dir, NULL});
+	host_end_node_user();
+	text_print(stdout,
+	           "the cluster was restored from a backup of log entry %llu, but this host had "
+	           "newer data, up to entry %llu. If several old hosts return, merge only the data "
+	           "with the highest entry\n",
+	           ull(left->changes.common), ull(left->changes.newest.index));
+	if (is_saved)
+		list_changed_files(h, left);
+	else
+		offer_backup(left->backup, left->dir);
+	offer_merge(h, left);
+}
+
+static const char *describe_role(const struct host *h, bool is_standby)
+{
+	if (!host_has_node(h))
+		return "a client";
+	if (h->is_witness)
+		return "the witness";
+	return is_standby ? "a standby" : "a voter";
+}
+
+static void finish_rejoin(const struct host *h)
+{
+	const bool is_standby = host_is_standby(h);
 	struct left_changes left;
 
-	if (is_standby)
-		host_sync_restart(h);
-	text_print(stdout, "ready: this host is a %s of cluster %s\n",
-	           is_standby ? "standby" : "voter", h->cluster);
+	host_sync_restart(h);
+	host_sync_start(h);
+	text_print(stdout, "ready: this host is %s of cluster %s\n", describe_role(h, is_standby),
+	           h->cluster);
 	left_changes_find(h, &left);
-	if (left.kind == LEFT_UNCOUNTED)
-		print_uncounted_data(left.path);
-	else if (left.kind == LEFT_SAVED)
-		print_saved_changes(h, &left);
+	switch (left.kind) {
+	case LEFT_NOTHING: break;
+	case LEFT_UNCOUNTED:
+		offer_backup(shell_format("%s.backup", left.dir).text, left.dir);
+		break;
+	case LEFT_BEFORE_RESTORE: save_newer_data(h, &left); break;
+	case LEFT_SAVED: print_saved_changes(h, &left, is_standby); break;
+	}
 }
 
-static int rejoin_host(struct ctl *ctl, struct host *h, struct rfs_err *err)
+static int rejoin_on_host(struct ctl *ctl, struct host *h, struct rfs_err *err)
 {
 	const struct rejoin r = {.contact = ctl->args.operands[0],
 	                         .token = ctl->args.operands[1],
 	                         .is_forced = ctl_has_option(ctl, OPT_FORCE),
 	                         .on_ready = finish_rejoin};
 
-	return host_open_ready(h, err) != 0 ? err->code : rejoin_site(h, &r, err);
+	return host_open_ready(h, err) != 0 ? err->code : rejoin_host(h, &r, err);
 }
 
 static int rejoin_run(struct ctl *ctl)
 {
-	return ctl_run_on_host(ctl, rejoin_host);
+	return ctl_run_on_host(ctl, rejoin_on_host);
 }
 
 static const struct ctl_option options[] = {
@@ -95,31 +147,32 @@ static const struct ctl_option options[] = {
 static const char details[] =
         "  raftctl rejoin 10.1.0.4 TOKEN\n"
         "\n"
-        "Run this on each host of the old site when it returns after 'raftctl takeover'.\n"
-        "ADDRESS is a node that took over. To get ADDRESS and TOKEN, run\n"
-        "'raftctl token create --role standby' on the host of such a node. With --uses 3,\n"
-        "one token works for three hosts.\n"
+        "Run this on a host that 'raftctl recover' or 'takeover' has left out, that was removed\n"
+        "or revoked, or whose cluster was restored from a backup. To get ADDRESS and TOKEN, run\n"
+        "'raftctl token create' on a working host. The token chooses the role: a voter, or with\n"
+        "--role a standby. A witness, or a host without a node, needs a token for that role.\n"
         "\n"
-        "This host becomes a standby, and keeps its name, id and settings. Its mount restarts.\n"
-        "If its node has changes that the cluster is missing, the command saves them in a\n"
-        "backup, lists the files, and prints the command that merges them. The old data stays\n"
-        "in the data directory as nodes.left-TIME.\n"
+        "The host keeps its settings, sync jobs and backups. It keeps its name and id, unless\n"
+        "another host has them. Its mount restarts. If its node has changes that the cluster is\n"
+        "missing, the command saves them in a backup, and lists the files. It prints the command\n"
+        "that merges them, unless another host may have newer ones; 'raftctl doctor' then prints\n"
+        "it later. The old data stays in the data directory as nodes.left-TIME.\n"
         "\n"
         "In a split brain, the command also stops the other nodes on this host's side.\n"
         "\n"
         "This host's node can find its unmerged changes only if it is running and can reach\n"
-        "the new site. Otherwise the command fails. With --force, the command continues, and\n"
+        "the cluster. Otherwise the command fails. With --force, the command continues, and\n"
         "prints the command that backs up the old data.\n"
         "\n"
         "Repeating the command is safe. To fail back to this site, use 'raftctl switchover'.\n"
         "\n"
-        "Exit codes: 0 the host is a standby; 1 failed; 2 wrong usage, or the host is not set\n"
+        "Exit codes: 0 the host has rejoined; 1 failed; 2 wrong usage, or the host is not set\n"
         "up; 3 no response in time; 4 the token was rejected, or permission denied.\n";
 
 const struct ctl_command cmd_rejoin = {
         .name = "rejoin",
         .operands = "ADDRESS TOKEN",
-        .summary = "make a host of the old site a standby after a takeover",
+        .summary = "bring back a host that the cluster has left out or revoked",
         .details = details,
         .ignores = CTL_OPTIONS_NOT_FOR_HOST,
         .options = options,

@@ -68,22 +68,29 @@ static void add_node(struct wire_admin *lost, raft_id id)
 		lost->members[lost->n_members++] = id;
 }
 
+static raft_id find_node(const char *text, const struct wire_split_item *items, size_t n)
+{
+	while (n-- > 0)
+		if (roster_text_names_node(text, items[n].id, items[n].name, items[n].address))
+			return items[n].id;
+	return 0;
+}
+
 /* Fill `lost` with the nodes named in `raftctl split close NODE...`. If the user named none, use all nodes that `split`
- * lists. Any numeric id is accepted, because a node that has stopped serving may no longer be listed in `split`. */
+ * lists or awaits. Any numeric id is accepted, because a node that has stopped serving may no longer be listed in `split`. */
 static int choose_nodes(const struct ctl *ctl, const struct wire_split_status *split,
                         struct wire_admin *lost)
 {
 	for (size_t i = 0; ctl->args.n_operands == 1 && i < split->n_items; i++)
 		add_node(lost, split->items[i].id);
+	for (size_t i = 0; ctl->args.n_operands == 1 && i < split->n_awaited; i++)
+		add_node(lost, split->awaited[i].id);
 	for (size_t i = 1; i < ctl->args.n_operands; i++) {
 		const char *text = ctl->args.operands[i];
-		raft_id id = 0;
+		raft_id id = find_node(text, split->items, split->n_items);
 
-		for (const struct wire_split_item *item = split->items;
-		     item < split->items + split->n_items; item++)
-			id = roster_text_names_node(text, item->id, item->name, item->address)
-			             ? item->id
-			             : id;
+		if (id == 0)
+			id = find_node(text, split->awaited, split->n_awaited);
 		if (id == 0 && !text_to_number(text, &id))
 			return ctl_error(ctl, CTL_USAGE,
 			                 "node %s is not part of an open split. To list the nodes "
@@ -150,8 +157,9 @@ static const char details[] =
         "cluster, or have unmerged changes. The split is open until each of them has stopped and\n"
         "its changes are merged. Without 'close', the command lists these nodes.\n"
         "\n"
-        "'close' declares the given nodes lost (default: all listed). It deletes no files. If a\n"
-        "lost node returns with changes, the split reopens.\n"
+        "'close' declares the given nodes lost (default: all listed, and all whose hosts have\n"
+        "not rejoined). 'status' and 'doctor' then no longer name them. It deletes no files. If\n"
+        "a lost node returns with changes, the split reopens.\n"
         "\n"
         "Running 'raftctl recover' on an excluded node can make this cluster stop serving. Once\n"
         "the node is declared lost, that is no longer possible.\n"

@@ -132,10 +132,17 @@ static void note_member(struct ledger *l, raft_id id)
 	                               peer.match < core_status(l->core).commit))
 		return;
 	for (struct split_node *n = l->draft.nodes; n < l->draft.nodes + l->draft.n_nodes; n++) {
+		const bool has_address = strcmp(n->address, member.address) == 0;
+
 		if (split_find_node(n, 1, &member) != NULL && !split_outranks(l->draft.rival, own))
 			n->state = SPLIT_STOPPED;
-		if (strcmp(n->address, member.address) != 0)
+		if (has_address || (n->name[0] != '\0' && strcmp(n->name, member.name) == 0))
+			n->is_awaited = false;
+		if (!has_address)
 			continue;
+		if (member.role == SPLIT_WITNESS && n->role == SPLIT_WITNESS)
+			n->state =
+			        SPLIT_STOPPED; /* it had no data, so there is nothing to report */
 		if (!split_node_is_open(n))
 			n->until_s = 0;
 		else if (split_find_node(n, 1, &member) == NULL)
@@ -301,6 +308,27 @@ static struct wire_split_item describe_changes(const struct split_record *r,
 	return item;
 }
 
+static struct wire_split_item describe_node(const struct split_record *r,
+                                            const struct split_node *node)
+{
+	struct wire_split_item item = {node->id, .serves = node->state == SPLIT_SERVES,
+	                               .incarnation = node->incarnation, .role = node->role};
+
+	if (node->state == SPLIT_UNHEARD && node->role != SPLIT_WITNESS &&
+	    split_last_epoch(r).is_takeover)
+		item.role = SPLIT_STANDBY;
+	memcpy(item.name, node->name, sizeof(node->name));
+	memcpy(item.address, node->address, sizeof(node->address));
+	return item;
+}
+
+/* A witness that still runs is no second cluster. If it has servers, the record lists them too. */
+static bool keeps_split_open(const struct split_node *node)
+{
+	return split_node_is_open(node) &&
+	       !(node->role == SPLIT_WITNESS && node->state == SPLIT_SERVES);
+}
+
 static int compare_items(const void *a, const void *b)
 {
 	const struct wire_split_item *x = a, *y = b;
@@ -315,16 +343,14 @@ void ledger_get_status(const struct ledger *l, struct wire_split_status *st)
 	const struct split_record *r = &l->applied;
 	size_t n = 0, n_nodes;
 
+	st->n_awaited = 0;
 	for (const struct split_node *node = r->nodes;
 	     node < r->nodes + r->n_nodes && n < WIRE_SPLIT_ITEMS_MAX; node++) {
 		st->needs_couriers |= split_node_is_watched(node, core_date_s(l->core));
-		if (!split_node_is_open(node))
-			continue;
-		st->items[n] =
-		        (struct wire_split_item){node->id, .serves = node->state == SPLIT_SERVES,
-		                                 .incarnation = node->incarnation};
-		memcpy(st->items[n].name, node->name, sizeof(node->name));
-		memcpy(st->items[n++].address, node->address, sizeof(node->address));
+		if (keeps_split_open(node))
+			st->items[n++] = describe_node(r, node);
+		else if (node->is_awaited && st->n_awaited < WIRE_SPLIT_AWAITED_MAX)
+			st->awaited[st->n_awaited++] = describe_node(r, node);
 	}
 	n_nodes = n;
 	for (size_t i = 0; i < r->n_changes && n < WIRE_SPLIT_ITEMS_MAX; i++)
@@ -337,5 +363,6 @@ void ledger_get_status(const struct ledger *l, struct wire_split_status *st)
 		st->parent = split_last_epoch(r).parent;
 		st->commit = split_last_epoch(r).commit;
 	}
-	st->has_record = r->n_nodes > 0 && (r->n_epochs > 0 || r->rival.term != 0 || n > 0);
+	st->has_record =
+	        r->n_nodes > 0 && (r->n_epochs > 0 || r->rival.term != 0 || n + st->n_awaited > 0);
 }

@@ -57,7 +57,7 @@ def test_a_revoked_host_takes_no_local_writes_and_keeps_its_data(env):
         web.stop()
         web.launch().wait_said("was revoked; nothing is mounted")
         wait_for(lambda: "cannot make" in web.said() or not os.access(web.mount, os.W_OK), 15, "the guard of the mount point")
-        check("first run 'raftctl leave'" in web.said(), web.said())
+        check("Use 'raftctl rejoin'" in web.said(), web.said())
         if "cannot make" not in web.said():  # the file system has no immutable directories
             equal(errno_of((web.mount / "file").write_text, "local"), "EPERM", "a write while nothing is mounted")
         check("kept the data and the keys" in web.ctl("leave"), "leave deletes what doctor says that it keeps")

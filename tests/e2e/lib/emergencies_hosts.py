@@ -144,7 +144,7 @@ def left_out_hosts_return(night):
         restart(host)
     for host in others:
         host.wait_said("was revoked")
-    night.find(first, "changes that are not merged", at_once=False, result="warning")
+    wait_for(lambda: "changes that are not merged" in first.ctl("doctor", code=None), 30, "doctor to name the changes")
     for host in others:
         night.solve(host, working=first)
     merge(night, others[0])
@@ -166,7 +166,7 @@ def two_hosts_recovered(night):
         host.stop()
     for host in night.places:
         host.start()
-    advice_of(first, "leave")
+    advice_of(first, "rejoin")
     night.solve(first, working=second)
     merge(night, first)
 

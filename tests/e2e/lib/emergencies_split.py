@@ -55,7 +55,7 @@ def split(night):
         host.wait_said("is missing 3 of this node's changes")
     recovered.ctl("set", "of-recovered", "new")  # an earlier request could still reach the old leader
     for host in others:
-        advice_of(host, "leave")
+        advice_of(host, "rejoin")
     finding = night.find(others[0])
     check("is missing 3 of" in finding.text and "removed" not in finding.text, finding.text)
     return finding
@@ -85,7 +85,7 @@ def keep_this_side(night):
     finding = split(night)
     finding.steps[:] = [step for step in finding.steps if step[0]]
     night.follow(first, finding, true="keep this side instead", hands=stopping(first))
-    advice_of(recovered, "leave")
+    advice_of(recovered, "rejoin")
     night.solve(recovered, working=first)
     merge(night, recovered)
     equal(errno_of((recovered / "removed").stat), "ENOENT", "the file that the majority has removed")

@@ -212,11 +212,11 @@ def test_a_removed_node_answers_no_reads(env):
         with paused(a, b):
             node = start_node("unaware")
             wait_for(lambda: answers_local_reads(c), 15, "a local read from the node that is alone")
-        wait_for(lambda: "raftctl leave" in node.said(), 15, "the node to learn of its removal")
+        wait_for(lambda: "how to rejoin" in node.said(), 15, "the node to learn of its removal")
         check(not answers_local_reads(c), "the removed node answers")
         node.terminate()
         with paused(a, b):
-            check("raftctl leave" in start_node("aware").said(), "the node has forgotten its removal")
+            check("how to rejoin" in start_node("aware").said(), "the node has forgotten its removal")
             check(not answers_local_reads(c), "the removed node answers after a restart")
             check("was revoked" in refusal_of(c, IMPATIENT), "the message of the mount")
         check(any(c.data.glob("nodes/*/store")), "the node's data is gone")
