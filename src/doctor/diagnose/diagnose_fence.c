@@ -80,19 +80,22 @@ static const struct survey_node *find_running(const struct survey *s, raft_id id
 	return NULL;
 }
 
-/* Whether the side that this host rejoins may list a node with its id. That is so if the winning side does. If no node
- * of that side runs, a third side may be the one that works, and may still have this node as a member. */
+/* Whether the side that this host rejoins may list a node with its id. That is so if the winning side does. If that
+ * side was asked and does not run, a third side may be the one that works, and may still have this node as a member. */
 static bool may_be_listed(const struct diagnosis *d, const struct node_facts *node)
 {
 	const struct fence_facts *f = &node->fence;
-	bool does_winner_run = !f->has_record;
+	const struct survey *s = d->survey;
+	bool was_asked = false, does_run = false;
 
 	for (size_t i = 0; i < f->n_winners; i++) {
 		if (f->winners[i].id == node->at.id)
 			return true;
-		does_winner_run |= find_running(d->survey, f->winners[i].id) != NULL;
+		for (size_t k = 0; s != NULL && k < s->n; k++)
+			was_asked |= s->nodes[k].at.id == f->winners[i].id;
+		does_run |= find_running(s, f->winners[i].id) != NULL;
 	}
-	return !does_winner_run;
+	return was_asked && !does_run;
 }
 
 static void advise_following(struct diagnosis *d, const struct node_facts *node)

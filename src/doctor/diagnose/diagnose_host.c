@@ -319,9 +319,10 @@ static void report_refusal(struct diagnosis *d, const struct survey_node *by)
 		return;
 	report_add(d->report, FINDING_PROBLEM, "the other nodes reject this host: %s%s",
 	           by->err.msg,
-	           host_has_data(&d->facts->host) ? ". If the cluster was recovered, or restored "
-	                                            "from a backup, this host may have newer data"
-	                                          : "");
+	           host_has_data(&d->facts->host)
+	                   ? ". If the cluster continues without it, or was restored "
+	                     "from a backup, this host may have newer data"
+	                   : "");
 	if (d->facts->host.foreground && !d->facts->is_supervised &&
 	    host_has_node(&d->facts->host)) {
 		ADVISE(d, STEP_REPEAT_SETUP);
