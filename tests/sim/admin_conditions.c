@@ -54,23 +54,10 @@ static bool chooses_own_side(struct visit *w)
 	return choose_side(w, 1u << w->on->at);
 }
 
-static bool is_lone_witness(struct sim_node *witness)
-{
-	FOR_EACH_NODE (witness->sim, v)
-		if (v != witness && !has_lost_data(v) &&
-		    raft_conf_is_member(&witness->conf_now, v->id))
-			return false;
-	return node_is_witness(witness) && witness->up;
-}
-
 /* Whether all nodes that the finding names have lost their data. Data that `raftctl leave` or `raftctl rebuild` has
  * moved aside counts as lost. If that loses an acknowledged write, admin_check_writes() fails the run. */
 static bool is_named_data_gone(struct visit *w)
 {
-	FOR_EACH_NODE (w->on->sim, v)
-		if (is_named(w, v) && is_lone_witness(v) &&
-		    w->finding->topic == TOPIC_SPLIT_BRAIN && EXCUSED(LONE_WITNESS_GETS_NO_ADVICE))
-			w->has_acted |= admin_leave(v, true);
 	FOR_EACH_NODE (w->on->sim, v)
 		if (is_named(w, v) && !has_lost_data(v) &&
 		    !(v->lost_before && watch_epoch_of(v) == watch_epoch_of(w->on)))
@@ -182,6 +169,7 @@ bool visit_holds(struct visit *w, const struct advice *a)
 	case IF_OTHER_HAS_NAT:
 	case IF_OTHER_HAS_PRIVATE_ADDRESS:
 	case IF_ALL_DATA_IS_LOST:
+	case IF_CLUSTER_WAS_RESTORED:
 	case IF_KEEPING_LATER_NODES:
 	case IF_KEEPING_UNRECOVERED_SIDE:
 	case IF_SIDES_ARE_NOT_NEEDED:

@@ -210,7 +210,7 @@ static bool seems_to_run_outside(const struct sim_node *on, struct sim_node *v,
 
 		recorded = split_find_node(r->nodes, r->n_nodes, &(struct split_node){.id = v->id});
 	}
-	return node_is_witness(v) ||
+	return !node_is_witness(v) &&
 	       !(rc == 0 ? splits_read_fence(v).has_stopped
 	                 : recorded != NULL && recorded->state == SPLIT_STOPPED);
 }
@@ -232,7 +232,7 @@ static void gather_other_hosts(const struct sim_node *on, struct facts *f)
 		    try_to_connect(on, v) == -ETIMEDOUT)
 			f->heard_node = v->id;
 		if (is_left_out(on, v) && seems_to_run_outside(on, v, f->survey))
-			*(node_is_witness(v) ? &f->former_witness : &f->outsider) = address_of(v);
+			f->outsider = address_of(v);
 	}
 }
 
@@ -274,6 +274,9 @@ void admin_run_doctor(struct sim_node *on, struct report *report)
 		gather_other_hosts(on, f);
 	}
 	f->is_revoked = splits_is_revoked(on);
+	if (f->has_record && roster_find_node(&cert_host_of(on)->roster, on->id) != NULL)
+		f->node_role =
+		        roster_role_of_node(roster_find_node(&cert_host_of(on)->roster, on->id));
 	gather_backups(on, f);
 	diagnose(f, report);
 	facts_free(f);

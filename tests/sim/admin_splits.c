@@ -90,13 +90,7 @@ bool admin_rejoin(struct sim_node *v, bool is_standby)
 	run.has_standby_token = is_standby;
 	rc = machines_run_with_kills(&run, run_rejoin);
 	v->sim->totals.rejoins += run.has_wiped;
-	if (machines_end(&run, rc))
-		return true;
-	if (!run.has_wiped && v->sim->n_splits > 2 && node_leads(contact) &&
-	    raft_conf_is_member(&contact->conf_now, v->id) && splits_read_fence(v).has_stopped &&
-	    EXCUSED(THIRD_SIDE_BLOCKS_REJOIN))
-		(void)admin_remove(contact, v);
-	return false;
+	return machines_end(&run, rc);
 }
 
 /* ---- split close ---- */

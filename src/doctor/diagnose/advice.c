@@ -114,11 +114,6 @@ void advise_joining_again(struct diagnosis *d, bool force, bool replaces)
 	advise_same_rules(d);
 }
 
-void advise_returning(struct diagnosis *d)
-{
-	advise_rejoining(d);
-}
-
 void advise_quota(struct diagnosis *d, uint64_t bytes_max, uint64_t inodes_max)
 {
 	struct shell_line command = SHELL_LINE("raftctl", "quota", "set", "/");

@@ -47,7 +47,6 @@ void advise_rebuild(struct diagnosis *d, const struct node_facts *node);
 /* Advise running `raftctl leave` and `raftctl join` on this host, keeping its name and access rules. This is only
  * for a host that cannot rejoin, because its setup or its keys are incomplete. `force` adds --force to `leave`. Set `replaces` if the cluster still lists the host, so that its old entry must be replaced. */
 void advise_joining_again(struct diagnosis *d, bool force, bool replaces);
-void advise_returning(struct diagnosis *d); /* the same as advise_rejoining() */
 /* Advise setting the cluster's quota to these limits. A limit of 0 is left out of the command. */
 void advise_quota(struct diagnosis *d, uint64_t bytes_max, uint64_t inodes_max);
 /* Advise creating a new certificate for a service, with the role and groups of its current certificate. */

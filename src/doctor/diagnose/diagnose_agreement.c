@@ -369,7 +369,6 @@ static const struct survey_node *find_main_diverged(const struct facts *f)
 static void report_outsider(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
-	const struct wire_status *members = survey_membership(f->survey);
 
 	/* Without a quorum, this side cannot add the excluded node again. This is then only a warning, so that the user
 	 * restores the quorum first. */
@@ -380,8 +379,8 @@ static void report_outsider(struct diagnosis *d)
 	report_about(d->report, TOPIC_OUTSIDER, node_ids_of(f->outsider.id));
 	ADVISE(d, STEP_DOCTOR_THERE, .on = step_host_of(&f->outsider));
 	ONLY_IF(d->report, IF_OUTSIDER_IS_KEPT);
-	if (f->has_record && members != NULL && members->n_members == 1)
-		advise_joining_again(d, true, false);
+	if (f->has_record)
+		advise_rejoining(d);
 	else
 		report_task(d->report, STEP_FIX,
 		            "back up this side with 'raftctl backup', stop its nodes, "
@@ -393,19 +392,6 @@ static void report_outsider(struct diagnosis *d)
 	                                     .text));
 }
 
-static void report_former_witness(struct diagnosis *d)
-{
-	const struct config_node *at = &d->facts->former_witness;
-
-	report_add(d->report, FINDING_WARNING,
-	           "'raftctl recover' excluded the witness, node %llu. It stores no data, and can "
-	           "join again once the cluster has two servers",
-	           ull(at->id));
-	if (tolerance_of_survey(d->survey).voters < 2)
-		advise_adding_hosts(d);
-	ADVISE(d, STEP_DOCTOR_THERE, .on = step_host_of(at));
-}
-
 void diagnose_agreement(struct diagnosis *d)
 {
 	const struct survey *s = d->survey;
@@ -415,8 +401,6 @@ void diagnose_agreement(struct diagnosis *d)
 
 	if (!diagnose_copy(d) && !diagnose_split(d) && d->facts->outsider.id != 0)
 		report_outsider(d);
-	if (d->facts->former_witness.id != 0)
-		report_former_witness(d);
 	if (first != NULL)
 		report_diverged(d, first);
 	for (size_t i = 0; i < d->n_sorted; i++) {

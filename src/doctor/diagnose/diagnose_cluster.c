@@ -82,7 +82,7 @@ static void advise_if_left_out(struct diagnosis *d, const struct survey_node *n)
 		advise_replacing_host(d, n->at.id);
 	}
 	ONLY_IF(d->report, IF_RECOVERED_WITHOUT_HOST, .host = n->at.host);
-	advise_returning(d);
+	advise_rejoining(d);
 }
 
 /* Whether `n` is on another host, and accepts connections but does not respond. */
@@ -476,6 +476,10 @@ static void report_missing_majority(struct diagnosis *d, struct buf *text)
 	if (n_missing > 0) {
 		advise_asking_all_hosts(d);
 		advise_if_third_side_works(d);
+	}
+	if (has_unreachable && f->has_record) {
+		ONLY_IF(d->report, IF_CLUSTER_WAS_RESTORED);
+		advise_rejoining(d);
 	}
 	diagnose_lost_majority(d);
 	d->explains_no_quorum = true;

@@ -249,8 +249,6 @@ struct facts {
 	/* A node that still runs although `raftctl recover` has excluded it from the cluster. Its id is 0 if there is
 	 * none. */
 	struct config_node outsider;
-	/* Like `outsider`, but for a witness, which cannot form a second cluster. */
-	struct config_node former_witness;
 	/* The quota of the whole cluster; its `path` is not set. All zeros if there is no quota, or if it is not
 	 * known. */
 	struct fs_quota quota;

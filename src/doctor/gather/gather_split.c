@@ -52,19 +52,18 @@ static bool has_stopped(const struct facts *f, raft_id id, const struct survey_n
 }
 
 /* `at` is the address of a node that `raftctl recover` excluded. If the responses in `s` show that this node is still
- * running, store `at` in f->outsider, or in f->former_witness for a witness. A node that causes a certificate error
+ * running, store `at` in f->outsider. A node that causes a certificate error
  * (RFS_EIDENTITY) also counts as running. */
 static void take_answer(struct facts *f, const struct config_node *at, const struct survey *s)
 {
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
-		if (config_same_address(&n->at, at) &&
-		    (at->is_witness || !has_stopped(f, at->id, n)) &&
+		if (config_same_address(&n->at, at) && !has_stopped(f, at->id, n) &&
 		    (n->reachable || n->err.code == RFS_EIDENTITY ||
 		     survey_sign_of(n) == SIGN_STALLS))
-			*(at->is_witness ? &f->former_witness : &f->outsider) = *at;
+			f->outsider = *at;
 }
 
-/* Check whether the nodes that `raftctl recover` excluded are still running. Sets f->outsider and f->former_witness. */
+/* Check whether the nodes that `raftctl recover` excluded are still running. Sets f->outsider. */
 static void gather_left_out(struct facts *f, const struct dialog *dialog, uint64_t timeout_ms)
 {
 	struct connection_target to = {.file = f->config_path};
@@ -78,7 +77,7 @@ static void gather_left_out(struct facts *f, const struct dialog *dialog, uint64
 		return;
 	ask = connection_new(0, dialog);
 	for (size_t i = 0; i < list.n; i++)
-		if (!belongs_to_member(f, &list.nodes[i]))
+		if (!list.nodes[i].is_witness && !belongs_to_member(f, &list.nodes[i]))
 			to.endpoints[to.n_endpoints++] = list.nodes[i];
 	if (to.n_endpoints > 0 && connection_open(ask, &to, &ignored) == 0) {
 		s = cluster_survey(&ask->cluster, timeout_ms, timeout_ms);
