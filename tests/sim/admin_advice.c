@@ -38,7 +38,7 @@ static bool is_for_all_hosts(const struct step *step)
 static bool gets_no_token(struct visit *w, const struct step *step)
 {
 	return (step->kind == STEP_GET_TOKEN || step->kind == STEP_GET_TOKEN_ON_KEPT_SIDE) &&
-	       has_no_leader(w);
+	       visit_lacks_working_host(w);
 }
 
 /* Whether a rebuild that was killed had already done its work. The second run then refuses, if the other voters need the

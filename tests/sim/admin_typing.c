@@ -1,5 +1,6 @@
 /* Carries out the steps that doctor advises. `v` is the node on whose host a step is carried out. */
 #include <string.h>
+#include "../../src/client/health/tolerance.h"
 #include "../../src/raft/conf.h"
 #include "../../src/client/health/view.h"
 #include "../../src/replica/replica_priv.h"
@@ -41,14 +42,24 @@ static void visit_named_hosts(struct visit *w, bool must_start)
 			visit_host(w, v);
 }
 
+bool visit_lacks_working_host(struct visit *w)
+{
+	struct sim *s = w->on->sim;
+	const unsigned all = (1u << s->plan.nodes) - 1;
+
+	return has_no_leader(w) ||
+	       !tolerance_of_survey(admin_ask(admin_find_leader(s), all)).takes_writes;
+}
+
 /* Handle a step that needs a working cluster: creating a token, or reaching the leader of the other side. If there is
- * no leader, schedule a run of doctor on the other hosts. */
+ * none, schedule a run of doctor on the other hosts. */
 static void find_working_host(struct visit *w, enum step_role role)
 {
 	w->has_standby_token = role == AS_STANDBY;
+	if (!visit_lacks_working_host(w) || !EXCUSED(ADMIN_STARTS_HOSTS_UNASKED))
+		return;
 	FOR_EACH_NODE (w->on->sim, v)
-		if (has_no_leader(w) && EXCUSED(ADMIN_STARTS_HOSTS_UNASKED))
-			visit_host(w, v);
+		visit_host(w, v);
 }
 
 static void restart_node(struct sim_node *v)

@@ -66,5 +66,7 @@ bool visit_has_two_voters(struct sim *s);
 void visit_promote_second_server(struct sim *s);
 /* Returns false if the remaining steps must be skipped. */
 bool visit_carry_out(struct visit *w, const struct advice *a);
+/* Whether there is no "host whose node works", as `raftctl status` on the leader's host shows. */
+bool visit_lacks_working_host(struct visit *w);
 
 #endif

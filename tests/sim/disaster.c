@@ -229,6 +229,12 @@ static void cause_event(struct sim_node *v)
 
 /* Assign the nodes to the sites, and start the writers. The last node is always at site 1. In a quarter of the runs,
  * there is no switchover to site 0, so all sites keep their voters. */
+/* Returns true in `n` of `of` calls. */
+static bool deploys(struct sim *s, uint64_t n, uint64_t of)
+{
+	return s->plan.only_appends == 0 && draw(s, of) < n;
+}
+
 static void build_sites(struct sim *s)
 {
 	const uint64_t n_main = rng_between(&s->admin->rng, s->plan.witness != 0 ? SIM_WITNESS : 1,
@@ -241,7 +247,7 @@ static void build_sites(struct sim *s)
 			admin_switch_off(v, MACHINE_BLANK);
 	heal_all_links(s->nodes);
 	disaster_start_writers(s);
-	if (draw(s, 4) > 0)
+	if (deploys(s, 3, 4))
 		disaster_deploy(s->nodes);
 	if (s->plan.nodes > SIM_WITNESS + 1 && draw(s, 2) == 0)
 		(void)admin_leave(&s->nodes[SIM_WITNESS], false);
@@ -298,7 +304,7 @@ void disaster_run(struct sim *s)
 	if (s->plan.disaster == DISASTER_WITH_FAULTS)
 		begin_faults(s);
 	split_cluster(s);
-	if (draw(s, 2) == 0) {
+	if (deploys(s, 1, 2)) {
 		disaster_deploy(s->nodes);
 		disaster_deploy(&s->nodes[s->plan.nodes - 1]);
 	}
@@ -307,7 +313,7 @@ void disaster_run(struct sim *s)
 
 		admin_wait(s, draw(s, draw(s, 3) == 0 ? 50000 : NOTICE_US));
 		cause_event(v);
-		if (draw(s, 8) == 0)
+		if (deploys(s, 1, 8))
 			disaster_deploy(v);
 	}
 	end_faults(s);

@@ -98,7 +98,8 @@ static void begin_write(void *writer)
 	struct fs_op first;
 
 	w->has_gone_back = false;
-	if (rng_permille(&s->rng, 500) && disaster_draw_change(w, &first)) {
+	if (s->plan.only_appends == 0 && rng_permille(&s->rng, 500) &&
+	    disaster_draw_change(w, &first)) {
 		submit(w, &first, on_resolved);
 		return;
 	}
@@ -138,7 +139,8 @@ void disaster_start_writers(struct sim *s)
 		propose_at_leaders(
 		        s, &(struct fs_op){FS_OP_PUT,
 		                           .put.path = admin_path_of(s, admin_add_write(s, file))});
-	disaster_create_items(s);
+	if (s->plan.only_appends == 0)
+		disaster_create_items(s);
 	for (unsigned site = 0; site < DISASTER_SITES; site++) {
 		struct disaster_writer *w = &s->disaster->writers[site];
 

@@ -277,7 +277,7 @@ const struct kept_plan kept_plans[] = {
          "syncer $M: rolled back to version {soon};"
          "syncer $M: the service falls sick {soon}"},
         /* The old site returns as standbys, and the administrator switches back. */
-        {"takeover_and_way_back", 1,
+        {"takeover_and_way_back", 21,
          "plain,clients=1,client_think_us=200000,certs=1,standbys=2,takeover=1",
          "the main site is cut off {$a has the voter $b, $a is a learner};"
          "node $a: takes over;"
@@ -338,56 +338,58 @@ const struct kept_plan kept_plans[] = {
          "takeovers"},
         /* The winner is lost, and the stopped nodes are a majority. */
         {"stopped_majority_recovers", 39,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=3,certs=1,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=3,certs=1,witness=0,"
          "admin_seed=16864973265221035459",
          "{$a has stopped for $b};"
          "{$b is on a lost side, $a belongs to a stopped majority};"
          "host $a: recovers"},
         /* Two recoveries have the same term, and the loser's roster lacks a kept member. */
         {"loser_revokes_kept_member", 21,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=3,certs=1,witness=1,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=3,certs=1,witness=1,"
          "admin_seed=12553426957479273195",
          "node $a: begins epoch * in term $N;"
          "node $b: begins epoch * in term $N;"
          "{$b outranks $a, $b has the member $c, $a distrusts $c}"},
         /* A side that is lost has revoked the recovered node, with a clock that was ahead. */
         {"recovered_node_stays_revoked", 1024,
-         "plain,disaster=1,certs=1,witness=1,admin_seed=847872",
+         "plain,disaster=1,only_appends,certs=1,witness=1,admin_seed=847872",
          "node $a: begins epoch {$b is on a lost side, $b distrusts $a, "
          "$b has a later date than $a, $a knows that it is revoked};"
          "{$a leads, not $a knows that it is revoked}"},
         /* The loser revokes a kept member, and the next recovery keeps all members. */
-        {"kept_member_stays_revoked", 12, "plain,disaster=1,certs=1,admin_seed=303707",
+        {"kept_member_stays_revoked", 12, "plain,disaster=1,only_appends,certs=1,admin_seed=303707",
          "{$b knows that it is revoked};"
          "node $a: begins epoch {$b knows that it is revoked};"
          "{soon, $a runs, $a has the member $b};"
          "{$b follows $a, not $b knows that it is revoked}"},
         /* Only a client of the old side reaches the standby that this side has removed. */
-        {"client_finds_removed_standby", 59, "plain,disaster=1,certs=1,admin_seed=543422",
+        {"client_finds_removed_standby", 59,
+         "plain,disaster=1,only_appends,certs=1,admin_seed=543422",
          "host $a: removes node $b {$a has the learner $b};"
          "{$b outranks $a, $a is cut off from $b, $b is cut off from $a, "
          "not $a has the member $b, $a has recorded that $b serves}"},
         {"client_finds_removed_founder", 884886547223,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=4,certs=1,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=4,certs=1,witness=0,"
          "admin_seed=18193175268736493775",
          "node $b: begins epoch;"
          "{$b outranks $a, $a is cut off from $b, $b is cut off from $a, "
          "not $a has the member $b, $a has recorded that $b serves}"},
         /* A node was last seen serving, and its host has joined with new data. */
         {"serving_node_has_left", 884886547117,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=5,certs=1,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=5,certs=1,witness=0,"
          "admin_seed=13135129466452837846",
          "{$a has recorded that $b serves};"
          "host $b: joins at {not $b is lost};"
          "{$a has the member $b, $b is on the side of $a, not $a has recorded that $b serves}"},
         /* The recovered node has a roster that is ahead of its log. */
-        {"left_out_id_is_free", 1437, "plain,disaster=1,certs=1,founders=2,admin_seed=357",
+        {"left_out_id_is_free", 1439,
+         "plain,disaster=1,only_appends,certs=1,founders=2,admin_seed=357",
          "node $a: is killed {$a has a roster ahead of its log};"
          "host $a: recovers;"
          "host $b: joins at node $a"},
         /* Without certificates, both sides move after the second recovery. */
         {"both_sides_move", 530542193747,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=1,certs=0,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=1,certs=0,witness=0,"
          "admin_seed=12814668962750355085",
          "begins epoch;"
          "node $a: begins epoch;"
@@ -395,58 +397,61 @@ const struct kept_plan kept_plans[] = {
          "node $a: moves;"
          "node $b: moves {$a outranks $b, not $b has stopped}"},
         /* The side that has kept a diverged node gives way to a third one. */
-        {"winner_of_member_yields", 9, "plain,disaster=1,certs=1,admin_seed=433624",
+        {"winner_of_member_yields", 9, "plain,disaster=1,only_appends,certs=1,admin_seed=433624",
          "{$a has stopped for $b, $b has the member $a};"
          "{$b has stopped for $c, $b outranks $a, not $a is on the side of $c}"},
         /* A new member moves before it has any data. */
         {"empty_member_moves", 530542194463,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=4,certs=0,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=4,certs=0,witness=0,"
          "admin_seed=11919050419852604585",
          "host $a: joins at;"
          "node $a: moves {$_ has the learner $a, not $a is on the side of $_};"
          "{$a is empty, $_ lists an old address of $a}"},
         /* A node learns that it is revoked, but gets no report, because both sides have moved. */
         {"revoked_without_report", 721362844289,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=3,certs=1,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=3,certs=1,witness=0,"
          "admin_seed=13907150281306830842",
          "node $b: moves;"
          "doctor on host $a: {$a runs, $a knows that it is revoked, $b outranks $a, "
          "not $a has stopped for $b}"},
         /* Only an empty member, and perhaps a witness, are left of the winner. */
         {"winner_with_only_an_empty_node", 835624166633,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=5,certs=1,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=5,certs=1,witness=0,"
          "admin_seed=851034628668782381",
          "{$a has stopped for $b};"
          "doctor on {$b is on a lost side, $b has the member $c, $c is empty}"},
         {"winner_without_data", 721362845059,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=3,certs=0,witness=1,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=3,certs=0,witness=1,"
          "admin_seed=13267450310666876603",
          "{$a has stopped for $b};"
          "doctor on {$b is on a lost side, $c is the witness, $c runs, "
          "$c is on the side of $b}"},
         /* A node that was last seen serving is lost, with changes of an earlier split. */
-        {"lost_rival_has_changes", 10544, "plain,disaster=1,certs=1,founders=2,admin_seed=2636",
+        {"lost_rival_has_changes", 10544,
+         "plain,disaster=1,only_appends,certs=1,founders=2,admin_seed=2636",
          "{$a has recorded that $b serves, $b is lost};"
          "raftctl split close*$b*--discard;"
          "stop waiting for the lost data {soon}"},
-        {"lost_member_has_changes", 262328, "plain,disaster=1,certs=1,founders=2,admin_seed=65582",
+        {"lost_member_has_changes", 262328,
+         "plain,disaster=1,only_appends,certs=1,founders=2,admin_seed=65582",
          "node $b: saves left-out;"
          "host $b is lost for good;"
          "raftctl split close*$b*--discard;"
          "stop waiting for the lost data {soon}"},
         /* A member of the winner serves a side without a quorum, which has removed the winner. */
         {"rival_is_a_member", 835624167693,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=5,certs=1,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=5,certs=1,witness=0,"
          "admin_seed=5585341970016629400",
          "doctor on {$a leads, $a has the member $b, $a has recorded that $b serves, "
          "not $b has the member $a, not $b is on a side with a leader}"},
         /* A side without a quorum has an outdated record. */
-        {"split_brain_without_quorum", 1006, "plain,disaster=1,certs=1,witness=1,admin_seed=734555",
+        {"split_brain_without_quorum", 1006,
+         "plain,disaster=1,only_appends,certs=1,witness=1,admin_seed=734555",
          "doctor on {$a has recorded that $b serves, not $a has stopped, "
          "not $a is on a side with a leader}"},
         /* A stopped witness returns to a single server. */
         {"witness_after_takeover", 88,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=3,certs=0,witness=1,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=3,certs=0,witness=1,"
          "admin_seed=13657742282893544802",
          "node $a is taking over;"
          "doctor on {$b is the witness, $b has stopped for $a, $a leads, "
@@ -454,48 +459,48 @@ const struct kept_plan kept_plans[] = {
          "{$b follows $a}"},
         /* Only the witness has heard of a recovery whose node is lost. */
         {"only_witness_stops", 105,
-         "plain,disaster=1,founders=3,certs=1,witness=1,admin_seed=156559316924776758",
+         "plain,disaster=1,only_appends,founders=3,certs=1,witness=1,admin_seed=156559316924776758",
          "{$a is the witness, $a has stopped for $b, $b is on a lost side, "
          "$c is on the side of $a, not $c has stopped};"
          "doctor on {$a has stopped, $c runs, not $c has stopped}"},
         /* The old side moves after it has revoked the new one. */
         {"old_side_moves_away", 227,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=1,certs=1,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=1,certs=1,witness=0,"
          "admin_seed=2655214698677753981",
          "node $a: moves {$b outranks $a, $a distrusts $b, not $b is lost};"
          "{soon, $a runs, not $a has stopped}"},
         /* The old side revokes the new one, and then loses its quorum. */
         {"old_side_cannot_record", 381,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=2,certs=1,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=2,certs=1,witness=0,"
          "admin_seed=9449423139154022753",
          "{$a leads, $b outranks $a, $a distrusts $b};"
          "doctor on {$b outranks $a, $a runs, not $a has stopped, "
          "not $a is on a side with a leader, $b runs}"},
         /* A kept standby has the roster of a side that loses in turn. */
-        {"kept_standby_of_loser", 1111, "plain,disaster=1,certs=1,admin_seed=1111",
+        {"kept_standby_of_loser", 1111, "plain,disaster=1,only_appends,certs=1,admin_seed=1111",
          "{$a is a learner, $b outranks $a, $a has the roster of the side of $b, "
          "$b has the member $a};"
          "{$c outranks $b, $a has the roster of the side of $b, $c has the member $a}"},
         /* The losing side has the higher log indexes, and the winner has no leader. */
         {"loser_has_newer_members", 702,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=5,certs=0,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=5,certs=0,witness=0,"
          "admin_seed=13276933405867306979",
          "doctor on {$a outranks $b, $b has a higher last index than $a, "
          "not $a is on a side with a leader}"},
         /* A stopped node meets a rebuilt member of the winner. */
-        {"stopped_node_compares", 194, "plain,disaster=1,certs=1,admin_seed=558236",
+        {"stopped_node_compares", 194, "plain,disaster=1,only_appends,certs=1,admin_seed=558236",
          "host $b: joins at;"
          "{$a has stopped for $b, $a has the member $b, $b is connected to $a}"},
         /* The founder is lost while a kept standby still lists the old voters. */
         {"founder_lost_early", 1035,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=3,certs=1,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=3,certs=1,witness=0,"
          "admin_seed=17358211165450015816",
          "node $a: begins epoch;"
          "host $a is lost for good {$a has the member $b, $b is a learner, $a outranks $b, "
          "not $b is lost}"},
         /* A removed node has stopped for a side that then yields to the first epoch. */
         {"rejoin_to_own_epoch", 1342,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=5,certs=1,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=5,certs=1,witness=0,"
          "admin_seed=9289078993139140545",
          "{$a is in the first epoch, $a has stopped for $b};"
          "{$b has stopped for $c, $c is in the first epoch, not $c has the member $a, "
@@ -503,40 +508,44 @@ const struct kept_plan kept_plans[] = {
          "host $a: *joins at"},
         /* A recovered node has no quorum, and the left-out nodes refuse it. */
         {"left_out_nodes_refuse", 1508,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=3,certs=1,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=3,certs=1,witness=0,"
          "admin_seed=9591781363485139155",
          "host $a: recovers;"
          "doctor on host $a: no quorum {$a outranks $b, $b runs, not $a has the member $b, "
          "$b distrusts $a}"},
         /* Two nodes with slow clocks recover against the same winner. */
-        {"same_epoch_twice", 1017, "plain,disaster=1,certs=1,witness=1,admin_seed=851817",
+        {"same_epoch_twice", 1017,
+         "plain,disaster=1,only_appends,certs=1,witness=1,admin_seed=851817",
          "node $a: begins epoch {$c has a later date than $a, $c outranks $a};"
          "node $b: begins epoch {$c has a later date than $b, $c outranks $b}"},
         /* A node stops for one side and rejoins it, and that side then yields. */
-        {"stopped_node_is_inherited", 14432, "plain,disaster=1,certs=1,founders=2,admin_seed=3608",
+        {"stopped_node_is_inherited", 14432,
+         "plain,disaster=1,only_appends,certs=1,founders=2,admin_seed=3608",
          "{$a has stopped for $b};"
          "host $a: joins at node $b;"
          "host *: rejoins at node $c {$a is on the side of $b};"
          "{$b has stopped for $c}"},
         /* Only a hello has revealed the winner, whose clock is ahead. */
-        {"winner_has_fast_clock", 2904, "plain,disaster=1,certs=1,founders=2,admin_seed=726",
+        {"winner_has_fast_clock", 2904,
+         "plain,disaster=1,only_appends,certs=1,founders=2,admin_seed=726",
          "{$a has stopped without a report, $b outranks $a, $b has a later date than $a};"
          "node $a: begins epoch {$b outranks $a};"
          "{$b has stopped for $a}"},
         /* A stopped node has got the winner's roster, and is recovered. */
         {"recovery_with_winners_roster", 1190,
-         "loads=0,faults=0,untuned=0,disaster=2,founders=3,certs=1,witness=0,admin_seed=1190",
+         "loads=0,faults=0,untuned=0,disaster=2,only_appends,founders=3,certs=1,witness=0,admin_"
+         "seed=1190",
          "{$a has stopped for $b};"
          "node $a: begins epoch {$b outranks $a, $a has the roster of the side of $b}"},
         /* The old side replaces a lost standby that the new side has kept. */
         {"id_is_in_both_sides", 183506044251,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=3,certs=1,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=3,certs=1,witness=0,"
          "admin_seed=16432371298178239301",
          "host $a is lost for good {$a is a learner};"
          "host $a: joins at node $b {$c outranks $b, $c has the member $a, not $c is lost}"},
         /* Two standbys take over, and the loser removes the winner. */
         {"loser_removes_winner", 183506045778,
-         "loads=0,faults=0,untuned=0,disaster=2,founders=3,certs=1,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=2,only_appends,founders=3,certs=1,witness=0,"
          "admin_seed=3272459341289984801",
          "node $a is taking over;"
          "host $a: removes node $b;"
@@ -544,7 +553,7 @@ const struct kept_plan kept_plans[] = {
          "takeovers"},
         /* A node has stopped for a side that is then lost, and returns to a third one. */
         {"winner_is_not_the_cluster", 218474813653,
-         "loads=0,faults=0,untuned=0,disaster=2,founders=3,certs=1,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=2,only_appends,founders=3,certs=1,witness=0,"
          "admin_seed=15455579406566028447",
          "{$a has stopped for $b};"
          "{$b is on a lost side, $a has stopped for $b, $c leads, "
@@ -552,27 +561,27 @@ const struct kept_plan kept_plans[] = {
          "host $a: joins at node $c"},
         /* The founder of a takeover is lost before another standby votes. */
         {"standby_waits_for_lost_founder", 218474813047,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=3,certs=1,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=3,certs=1,witness=0,"
          "admin_seed=2790655355946522265",
          "node $a is taking over;"
          "doctor on {$a is lost, $a has the learner $b, $b has stopped for $a}"},
         /* A recovery keeps a member that has moved on another side. */
         {"kept_member_has_moved", 218474814514,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=4,certs=1,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=4,certs=1,witness=0,"
          "admin_seed=15733040599987044238",
          "node $b: moves;"
          "node $a: begins epoch {$a lists an old address of $b, not $a is on the side of $b};"
          "{soon, $a runs, $a has the member $b}"},
         /* Only a standby without a vote has the data of a takeover. */
         {"heir_has_no_vote", 1,
-         "loads=0,faults=0,untuned=0,disaster=2,founders=2,certs=1,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=2,only_appends,founders=2,certs=1,witness=0,"
          "admin_seed=3707723702694029155",
          "node $a is taking over;"
          "doctor on {$a is lost, not $a has the voter $_, $b is on the side of $a, "
          "$b is a learner, $b runs}"},
         /* A recovered node has the loser's newer roster on its disk. */
         {"losers_roster_keeps_ids", 138877049281,
-         "loads=0,faults=0,untuned=0,disaster=1,founders=5,certs=1,witness=0,"
+         "loads=0,faults=0,untuned=0,disaster=1,only_appends,founders=5,certs=1,witness=0,"
          "admin_seed=12010672680517906268",
          "node $a: is killed {$b outranks $a, $a has the roster of the side of $b, "
          "$a has a roster ahead of its log};"

@@ -172,6 +172,8 @@ struct sim_plan {
 	uint64_t untuned; /* plan.c does not tune the sizes and times to the loads and faults */
 	/* If not 0, seeds the events of a disaster and the administrator's choices. */
 	uint64_t admin_seed;
+	/* In a disaster, the clients only create files and append to them. Kept plans need their exact timing. */
+	uint64_t only_appends;
 	/* Varies the random numbers, for another run with the same settings and faults. */
 	uint64_t variant;
 };

@@ -164,6 +164,7 @@ const struct setting sim_settings[PLAN_FIELDS] = {
         OPTION(untuned, 100, 1, 1),
         OPTION(admin_seed, 0, 1, 999999),
         NUMBER(variant, 0, 0),
+        OPTION(only_appends, 0, 1, 1),
 };
 
 size_t setting_find(const char *name, size_t len)

@@ -52,6 +52,7 @@ def test_a_removal_lifts_no_rejection_and_frees_no_turn(env):
             w.wait_results(**{name: "ok"})
             w.ctl("set", "app/conf", conf)
             w.wait_results(**{name: "failed"})
+            w.wait_metrics(rejected=1, hosts_unhealthy=unhealthy)
             stop(sync)
             host.kill()
             w.ctl("cert", "revoke", name)
