@@ -26,29 +26,52 @@ struct needs {
 	bool data;
 };
 
-/* Whether this host has got its certificate with `text`, a token for a voter. */
-static bool has_used_token(const struct roster *r, raft_id id, const char *text)
+/* Returns the entry of `text` in the roster, if it is a token for a voter. */
+static const struct roster_token *find_voter_token(const struct roster *r, const char *text)
 {
 	char hash[ROSTER_HASH_BYTES];
 	struct token token;
 
 	if (r == NULL || token_parse(&token, text, NULL) != 0)
-		return false;
+		return NULL;
 	token_hash_secret(token.secret, hash);
 	for (const struct roster_token *t = r->tokens; t < r->tokens + r->n_tokens; t++)
-		if (strcmp(t->hash, hash) == 0)
-			return !t->is_standby && roster_has_used(roster_find_node(r, id), t);
-	return false;
+		if (strcmp(t->hash, hash) == 0 && !t->is_standby)
+			return t;
+	return NULL;
 }
 
-/* A member only continues or repeats a rejoin. */
-static int check_member(const struct host *h, const char *contact, bool may_repeat,
-                        struct rfs_err *err)
+static int refuse_stopped_contact(const struct host *h, const char *contact, struct rfs_err *err)
 {
 	const struct fence_facts fence = h->machine->read_fence(h);
 
+	return rfs_err_set(
+	        err, -EEXIST,
+	        "nothing was changed, because the node at %s was left out too. Specify a "
+	        "node of the working cluster%s%s",
+	        contact, fence.n_winners > 0 ? ", such as " : "",
+	        fence.n_winners > 0 ? fence.winners[0].address : "");
+}
+
+/* A member only continues or repeats a rejoin. `own` is its entry at the contact. */
+static int check_member(const struct host *h, const char *contact, const struct wire_member *own,
+                        const struct roster *roster, const char *token, struct rfs_err *err)
+{
+	const struct fence_facts fence = h->machine->read_fence(h);
+	const struct roster_token *for_voter = find_voter_token(roster, token);
+	const bool has_used_it =
+	        for_voter != NULL && roster_has_used(roster_find_node(roster, h->id), for_voter);
+	const bool may_repeat = wire_member_is_standby(own) || has_used_it;
+
 	if (fence.has_stopped && !fence.will_follow)
 		return host_refuse_listed_node(h, contact, err);
+	if (wire_member_is_standby(own) && for_voter != NULL && !has_used_it &&
+	    !machine_has(h, ITEM_REJOIN_MARK))
+		return rfs_err_set(
+		        err, -EEXIST,
+		        "nothing was changed, because this host is already a standby of the "
+		        "cluster. To make it a voter, run: raftctl member promote %llu",
+		        ull(h->id));
 	if (may_repeat || h->is_witness || machine_has(h, ITEM_REJOIN_MARK))
 		return 0;
 	return rfs_err_set(
@@ -65,7 +88,6 @@ static int ask_contact(const struct host *h, const char *contact, const char *to
 	struct cluster *c = host_connect(h, err);
 	const struct wire_member *own;
 	const struct survey_node *n;
-	bool may_repeat;
 	int rc = 0;
 
 	if (c == NULL)
@@ -76,12 +98,15 @@ static int ask_contact(const struct host *h, const char *contact, const char *to
 	n = &cluster_survey(c, c->timeout_ms, 0)->nodes[0];
 	own = survey_member_of(&n->status, h->id);
 	*needs = (struct needs){.keys = !n->reachable, .data = own == NULL};
-	may_repeat =
-	        wire_member_is_standby(own) || has_used_token(cluster_own_roster(c), h->id, token);
 	if (!n->reachable && n->err.code != RFS_EIDENTITY)
 		rc = rfs_err_set(err, RFS_ENOQUORUM, "nothing was changed: %s", n->err.msg);
+	else if (!needs->data && n->status.split.has_stopped &&
+	         strcmp(n->status.role, "removed") == 0)
+		rc = refuse_stopped_contact(h, contact, err);
+	else if (!needs->data)
+		rc = check_member(h, contact, own, cluster_own_roster(c), token, err);
 	host_disconnect(h, c);
-	return rc != 0 || needs->data ? rc : check_member(h, contact, may_repeat, err);
+	return rc;
 }
 
 /* The token chooses between a voter and a standby. A witness or a host without a node has other settings, so only

@@ -333,6 +333,11 @@ void advise_rejoining(struct diagnosis *d)
 		            "leave the previous command running, even though it cannot "
 		            "mount the directory");
 	}
+	if (d->facts->n_nodes > 0 && d->facts->nodes[0].lacks_address)
+		advise_host_command(
+		        d, SHELL_LITERAL("raftctl move"),
+		        "gives the node this host's new address. It is expected that no "
+		        "other node responds");
 	if (h->is_witness)
 		ADVISE(d, STEP_ADD_SECOND_SERVER);
 	if (host_has_node(h))

@@ -52,12 +52,17 @@ def test_each_host_is_named_until_it_is_back_in_its_role(env):
         says(a.ctl("token", "create"), "raftctl rejoin ")
         a.ctl("split", "close", "e")
         says(w.ctl("rejoin", *a.invite(), code=2), "--role witness")
+        says(d.ctl("rejoin", b.address, a.invite("--role", "standby")[1], code=1), "was left out too", re.escape(a.address))
         for host, role in (b, "a voter"), (d, "a standby"), (w, "the witness"):
             said, invitation = rejoin_as_advised(host, a)
             for text in said, host.ctl("rejoin", *invitation):
                 says(text, f"this host is {role}")
         equal((voters_of(a), list(standbys_of(a))), ([a.id, b.id], [d.id]), "the voters and the standbys")
         wait_for(lambda: not awaited_by(a), 20, "status to name no host")
+        invitation = a.invite()
+        wait_for(lambda: f"member promote {d.id}" in d.ctl("rejoin", *invitation, code=None), 20, "rejoin to refuse another role")
+        a.ctl("member", "promote", d.id)
+        wait_for(lambda: d.id in voters_of(a), 20, "the standby to vote")
 
 
 @limit(180)
