@@ -5,6 +5,18 @@
 #include "../base/mem.h"
 #include "../wal/split_report_file.h"
 
+static void note_moved_founder(struct fence_facts *facts, const struct split_report *r)
+{
+	const struct split_node like = {.id = facts->founder};
+	const struct split_node *here = split_find_node(r->side.members, r->side.n_members, &like);
+	const struct split_node *there =
+	        split_find_node(r->winner.members, r->winner.n_members, &like);
+
+	if (here != NULL && there != NULL && split_has_member(&r->winner, here) &&
+	    strcmp(here->address, there->address) != 0)
+		memcpy(facts->founder_was_at, here->address, SPLIT_ADDRESS_BYTES);
+}
+
 struct fence_facts fence_facts_of(const struct split_report *r)
 {
 	const struct split_side *winner = &r->winner;
@@ -25,6 +37,7 @@ struct fence_facts fence_facts_of(const struct split_report *r)
 	facts.is_distrusted = facts.has_record && !facts.is_member && r->sender.key[0] != '\0' &&
 	                      !split_may_continue(&winner->record, r->sender.key, 0);
 	facts.role = split_role_to_rejoin(&r->sender, &r->side.record, &winner->record);
+	note_moved_founder(&facts, r);
 	memcpy(facts.save_error, r->save_error, sizeof(facts.save_error));
 	for (size_t i = 0; i < winner->n_members; i++) {
 		facts.winners[i].id = winner->members[i].id;

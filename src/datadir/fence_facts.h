@@ -14,6 +14,8 @@ struct fence_facts {
 	/* The node on which `raftctl recover` or `takeover` ran to create the winning side of the split; 0: unknown. */
 	raft_id founder;
 	bool is_takeover;
+	/* The founder's address on this node's side, if it has another one on the winning side. Otherwise "". */
+	char founder_was_at[SPLIT_ADDRESS_BYTES];
 	enum split_role role; /* in which this host should rejoin */
 	bool has_record;      /* the winning side recorded the split (old releases do not) */
 	struct {

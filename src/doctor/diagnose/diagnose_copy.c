@@ -9,8 +9,7 @@ static void advise_on_original(struct diagnosis *d, const char *host)
 	            "stop raftfs on the copy at %s, or block its connections to this cluster",
 	            host);
 	ADVISE(d, STEP_DOCTOR_THERE, .on.name = host);
-	report_remark(d->report,
-	              "shows how to make a separate test cluster, or how to keep the copy");
+	report_remark(d->report, "shows what else you can do with the copy");
 }
 
 static void advise_on_copy(struct diagnosis *d)
@@ -24,8 +23,8 @@ static void advise_on_copy(struct diagnosis *d)
 	if (!facts_is_managed(d->facts))
 		return;
 	ONLY_IF(d->report, IF_COPY_REPLACES_CLUSTER);
-	advise_token(d, AS_SERVER);
-	ADVISE(d, STEP_REJOIN_EXCLUDED);
+	ADVISE(d, STEP_GET_TOKEN, .on.name = "a host of this copy", .role = AS_SERVER);
+	ADVISE(d, STEP_REJOIN, .on.name = "each host of the original cluster");
 }
 
 bool diagnose_copy(struct diagnosis *d)

@@ -40,6 +40,13 @@ static void report_cause(struct diagnosis *d, const struct node_facts *node)
 	else if (f->is_filed)
 		buf_printf(&text,
 		           ". The winning side of the split has all of this node's file changes");
+	if (f->founder_was_at[0] != '\0' && !f->has_yielded)
+		buf_printf(
+		        &text,
+		        ". But node %llu has another address there, so that may be a clone. If it "
+		        "is, skip the steps below, and start the original at %s. This node then "
+		        "serves again",
+		        ull(f->founder), f->founder_was_at);
 	report_add(d->report, FINDING_PROBLEM, "%s", (const char *)text.data);
 	buf_free(&text);
 }

@@ -210,6 +210,7 @@ def test_a_cluster_that_has_stopped_for_a_clone_serves_again_when_the_original_r
         c.kill()
         network.heal()
         wait_for(lambda: all("stops serving" in host.log.read_text() for host in (a, b)), 40, "the other nodes to stop")
+        wait_says(a, "doctor", f"start the original at {c.address}")
         c.launch()
         check_production_works(hosts, "with c")
         equal(clone.ctl("get", "color").strip(), "test", "the file of the copy")
