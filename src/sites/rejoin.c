@@ -70,8 +70,8 @@ static int check_member(const struct host *h, const char *contact, const struct 
 		return rfs_err_set(
 		        err, -EEXIST,
 		        "nothing was changed, because this host is already a standby of the "
-		        "cluster. To make it a voter, run: raftctl member promote %llu",
-		        ull(h->id));
+		        "cluster. To make it a voter, run: %s",
+		        SHELL_LINE("raftctl", "member", "promote", shell_number(h->id).text).text);
 	if (may_repeat || h->is_witness || machine_has(h, ITEM_REJOIN_MARK))
 		return 0;
 	return rfs_err_set(

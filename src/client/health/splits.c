@@ -110,9 +110,10 @@ void splits_put_awaited(const struct wire_split_item *item, struct buf *out)
 
 bool splits_warn_of_awaited(const struct survey *s, struct buf *out)
 {
-	static const char *const options[] = {[SPLIT_VOTER] = "",
-	                                      [SPLIT_STANDBY] = " --role standby",
-	                                      [SPLIT_WITNESS] = " --role witness"};
+	static const char *const commands[] = {
+	        [SPLIT_VOTER] = "raftctl token create",
+	        [SPLIT_STANDBY] = "raftctl token create --role standby",
+	        [SPLIT_WITNESS] = "raftctl token create --role witness"};
 	const struct wire_split_status *split = splits_of_survey(s);
 
 	for (const struct wire_split_item *item = split->awaited;
@@ -123,9 +124,8 @@ bool splits_warn_of_awaited(const struct survey *s, struct buf *out)
 			buf_printf(out, ": run 'raftctl doctor' on its host");
 		else
 			buf_printf(out,
-			           ": run 'raftctl rejoin' on its host, with a token from 'raftctl "
-			           "token create%s'",
-			           options[item->role]);
+			           ": run 'raftctl rejoin' on its host, with a token from '%s'",
+			           commands[item->role]);
 	}
 	return split->n_awaited > 0;
 }

@@ -336,7 +336,7 @@ void advise_rejoining(struct diagnosis *d)
 	if (d->facts->n_nodes > 0 && d->facts->nodes[0].lacks_address)
 		advise_host_command(
 		        d, SHELL_LITERAL("raftctl move"),
-		        "gives the node this host's new address. It is expected that no "
+		        "gives the node the new address of this host. It is expected that no "
 		        "other node responds");
 	if (h->is_witness)
 		ADVISE(d, STEP_ADD_SECOND_SERVER);

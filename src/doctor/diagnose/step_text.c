@@ -211,9 +211,11 @@ static void word_rejoin_instead(struct wording *w, const struct step *s)
 	        "if the side of node %llu, which won this split, has since been replaced by "
 	        "another takeover or recovery, use 'raftctl rejoin' instead of the next steps. "
 	        "If the cluster that you rejoin still lists the node of this host as a "
-	        "member, first run 'raftctl member remove %llu' on a working host of that "
+	        "member, first run '%s' on a working host of that "
 	        "cluster",
-	        ull(s->node), ull(w->facts->host.id));
+	        ull(s->node),
+	        SHELL_LINE("raftctl", "member", "remove", shell_number(w->facts->host.id).text)
+	                .text);
 }
 
 static void word_merge(struct wording *w, const struct step *s)

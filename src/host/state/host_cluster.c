@@ -211,7 +211,7 @@ int host_refuse_listed_node(const struct host *h, const char *contact, struct rf
 {
 	return rfs_err_set(err, -EEXIST,
 	                   "nothing was changed, because the cluster at %s still lists the old node "
-	                   "of this host. Run 'raftctl member remove %llu' there, create a new "
+	                   "of this host. Run '%s' there, create a new "
 	                   "token, and repeat the command",
-	                   contact, ull(h->id));
+	                   contact, SHELL_LINE("raftctl", "member", "remove", shell_number(h->id).text).text);
 }

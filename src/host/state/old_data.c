@@ -246,10 +246,13 @@ static void print_found(const struct search *s)
 			dialog_report(
 			        h->dialog,
 			        "warning: %s. Keep it: it may be newer than the cluster's data, "
-			        "for example after a restore from a backup. 'raftctl backup FILE "
-			        "--with-history --from-data %s/ID' saves it for 'raftctl merge "
-			        "FILE --after 0'",
-			        (const char *)text.data, old->items[i].dir);
+			        "for example after a restore from a backup. '%s' saves it for "
+			        "'raftctl merge FILE --after 0'",
+			        (const char *)text.data,
+			        SHELL_LINE("raftctl", "backup", "FILE", "--with-history",
+			                   "--from-data",
+			                   shell_format("%s/ID", old->items[i].dir).text)
+			                .text);
 		else
 			host_suggest(h, old_data_delete_command(&old->items[i]).text,
 			             "warning: %s. If you no longer need this data, run",
