@@ -2,29 +2,17 @@
 #include "left_changes.h"
 
 #include <glob.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "../base/files.h"
 #include "../client/health/splits.h"
 #include "../datadir/former_data.h"
 #include "../datadir/split_files.h"
+#include "../host/state/before_restore.h"
 #include "../host/state/host_cluster.h"
 #include "sites.h"
 
-/* The file name of the backup that contains a node's unmerged changes. Scripts rely on this name. */
-#define BACKUP_FILE "/changes.backup"
-#define REPORTS_MS  5000u /* the nodes that run report their changes within this time */
-#define POLL_MS     200u
-
-static uint64_t read_restored_index(const char *old_nodes)
-{
-	char path[DATADIR_PATH_MAX], text[32];
-
-	(void)files_read_start(datadir_path(path, old_nodes, HOST_RESTORED_FILE), text,
-	                       sizeof(text));
-	return strtoull(text, NULL, 10);
-}
+#define REPORTS_MS 5000u /* the nodes that run report their changes within this time */
+#define POLL_MS    200u
 
 static void find_backup(const char *old_nodes, const char *dir, struct left_changes *found)
 {
@@ -32,9 +20,11 @@ static void find_backup(const char *old_nodes, const char *dir, struct left_chan
 	char saved[DATADIR_PATH_MAX];
 
 	(void)snprintf(found->dir, sizeof(found->dir), "%s", dir);
-	(void)snprintf(found->backup, sizeof(found->backup), "%s" BACKUP_FILE, old_nodes);
+	(void)snprintf(found->backup, sizeof(found->backup), "%s/" HOST_CHANGES_FILE, old_nodes);
 	(void)datadir_path(saved, dir, split_backup_name(fence.changes.newest).text);
-	if ((found->changes.common = read_restored_index(old_nodes)) != 0) {
+	if ((found->changes.common = before_restore_read_index(old_nodes)) != 0) {
+		if (before_restore_is_merged(old_nodes))
+			return;
 		found->changes.newest = former_data_last_entry(dir);
 		if (found->changes.newest.index == 0)
 			found->kind = LEFT_UNCOUNTED;

@@ -171,7 +171,6 @@ bool visit_holds(struct visit *w, const struct advice *a)
 	case IF_ALL_DATA_IS_LOST:
 	case IF_CLUSTER_WAS_RESTORED:
 	case IF_KEEPING_LATER_NODES:
-	case IF_KEEPING_UNRECOVERED_SIDE:
 	case IF_SIDES_ARE_NOT_NEEDED:
 	case IF_OUTSIDER_IS_KEPT:
 	case IF_OUTSIDER_IS_UNRELATED:

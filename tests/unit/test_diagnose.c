@@ -258,7 +258,7 @@ START_TEST(test_a_removed_host_rejoins_only_with_proof)
 	set_nodes("+Lr");
 	expect_one_problem("cannot reach node 3", "on host3 without this host");
 	ASSERT(!insists_on("raftctl rejoin") && !insists_on("leave"));
-	ASSERT(says("you want to keep the data of this side") && says("--replace 3"));
+	ASSERT(says("raftctl rejoin") && !says("raftctl leave") && !says("--replace"));
 	set_nodes("+rr");
 	f->is_revoked = true;
 	expect_one_problem("has removed or replaced", "raftctl rejoin");

@@ -84,6 +84,8 @@ bool diagnose_fence(struct diagnosis *d);
 /* diagnose_split.c. Report the excluded nodes and unmerged changes that keep a split open. Returns whether the other
  * side is known to be running. */
 bool diagnose_split(struct diagnosis *d);
+/* diagnose_restore.c. Report the running nodes and the unmerged data of the cluster before a restore. */
+void diagnose_restore(struct diagnosis *d);
 /* diagnose_copy.c. Returns whether this host belongs to the copy. */
 bool diagnose_copy(struct diagnosis *d);
 

@@ -401,6 +401,7 @@ void diagnose_agreement(struct diagnosis *d)
 
 	if (!diagnose_copy(d) && !diagnose_split(d) && d->facts->outsider.id != 0)
 		report_outsider(d);
+	diagnose_restore(d);
 	if (first != NULL)
 		report_diverged(d, first);
 	for (size_t i = 0; i < d->n_sorted; i++) {

@@ -69,18 +69,12 @@ static bool is_reached_by_a_node(const struct survey *s, const struct survey_nod
 
 /* If node `n` refuses this host's certificate, an administrator may have run `raftctl recover` on `n`, and so excluded
  * this host. Add advice for that case. Do so even if this host sees a quorum, because several excluded nodes can elect
- * their own leader. */
+ * their own leader. Doctor on the host of `n` shows how to give up that side instead. */
 static void advise_if_left_out(struct diagnosis *d, const struct survey_node *n)
 {
 	if (n->reachable || n->err.code != RFS_EIDENTITY || !d->facts->has_record ||
 	    d->facts->answers_instead[n - d->survey->nodes] != 0)
 		return;
-	if (d->has_quorum && n->at.id != 0) {
-		ONLY_IF(d->report, IF_KEEPING_UNRECOVERED_SIDE, .node = n->at.id);
-		report_task(d->report, STEP_FIX, "on %s, run 'raftctl leave --force'. That %s",
-		            n->at.host, leave_describe((struct leave_facts){.state = HOST_READY}));
-		advise_replacing_host(d, n->at.id);
-	}
 	ONLY_IF(d->report, IF_RECOVERED_WITHOUT_HOST, .host = n->at.host);
 	advise_rejoining(d);
 }

@@ -9,6 +9,7 @@
 #include "../../sync/summary.h"
 #include "../../cluster/mount_list.h"
 #include "../../status/facts.h"
+#include "../../host/state/before_restore.h"
 #include "../../host/state/host.h"
 #include "../../host/programs/host_lost_settings.h"
 #include "../../host/state/host_origin.h"
@@ -249,6 +250,9 @@ struct facts {
 	/* A node that still runs although `raftctl recover` has excluded it from the cluster. Its id is 0 if there is
 	 * none. */
 	struct config_node outsider;
+	/* What remains of the former cluster, if this host has rejoined a restored one. */
+	struct unmerged_backup unmerged_backup;
+	struct former_nodes former_nodes;
 	/* The quota of the whole cluster; its `path` is not set. All zeros if there is no quota, or if it is not
 	 * known. */
 	struct fs_quota quota;

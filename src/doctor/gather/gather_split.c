@@ -118,6 +118,31 @@ static int probe_sources(const void *facts, void *sources)
 	return 0;
 }
 
+/* ---- what remains of the cluster before a restore ---- */
+
+static int probe_unmerged_backup(const void *host, void *backup)
+{
+	before_restore_find_backup(host, backup);
+	return 0;
+}
+
+static int probe_former_nodes(const void *host, void *list)
+{
+	before_restore_list_nodes(host, list);
+	return 0;
+}
+
+static void gather_restore(struct facts *f, uint64_t timeout_ms)
+{
+	if (!f->has_record || !host_has_node(&f->host))
+		return;
+	(void)probe_run(&f->host, &f->unmerged_backup, sizeof(f->unmerged_backup), timeout_ms,
+	                probe_unmerged_backup);
+	if (probe_run(&f->host, &f->former_nodes, sizeof(f->former_nodes), timeout_ms,
+	              probe_former_nodes) == 0)
+		before_restore_probe_nodes(&f->host, &f->former_nodes);
+}
+
 void gather_split(struct facts *f, const struct dialog *dialog, uint64_t timeout_ms)
 {
 	if (f->survey == NULL)
@@ -126,6 +151,7 @@ void gather_split(struct facts *f, const struct dialog *dialog, uint64_t timeout
 		(void)probe_run(f, &f->split_record, sizeof(f->split_record), timeout_ms,
 		                probe_record);
 	gather_left_out(f, dialog, timeout_ms);
+	gather_restore(f, timeout_ms);
 	if (splits_of_survey(f->survey)->n_items > 0)
 		(void)probe_run(f, f->split_sources, sizeof(f->split_sources), timeout_ms,
 		                probe_sources);

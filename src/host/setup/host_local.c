@@ -176,8 +176,11 @@ static int set_left_data_aside(const struct host *h, struct rfs_err *err)
 		return err->code;
 	dialog_report(h->dialog,
 	              "kept the old data in %s/*.left-*. It contains all secrets, so delete it "
-	              "once its changes are merged and 'raftctl split' lists nothing",
-	              h->data_dir);
+	              "once its changes are merged and %s",
+	              h->data_dir,
+	              host_keys_find_restore(h) != 0
+	                      ? "'raftctl doctor' on this host no longer warns"
+	                      : "'raftctl split' lists nothing");
 	rc = host_begin_node_user(h, err);
 	if (rc == 0)
 		rc = fsdir_make(host_data_path(h, HOST_NODES_DIR, dir), err);

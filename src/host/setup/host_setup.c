@@ -376,7 +376,8 @@ int host_take_down(const struct host *h, bool is_clone, struct rfs_err *err)
 	else
 		dialog_report(h->dialog,
 		              "kept the data and the keys as %s/*.left-*; delete them when you "
-		              "no longer need them, and 'raftctl split' lists nothing",
+		              "no longer need them, 'raftctl split' lists nothing, and no warning "
+		              "below says to keep them",
 		              h->data_dir);
 	if (!is_clone) /* backups with its name may be those of the original */
 		old_data_print(h, may_be_newest);

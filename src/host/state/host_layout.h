@@ -16,6 +16,8 @@
 #define HOST_REJOIN_MARK    ".rejoin" /* an empty directory: `raftctl rejoin` has not finished */
 /* In nodes.left-TIME: the host has rejoined a cluster that was restored from a backup with this log index. */
 #define HOST_RESTORED_FILE  "restored-index"
+/* In nodes.left-TIME: the backup that contains the unmerged changes of the node. Scripts rely on this name. */
+#define HOST_CHANGES_FILE   "changes.backup"
 #define HOST_COPY_SUFFIX    ".copy"   /* of the copies of the settings (host_lost_settings.h) */
 
 /* With --foreground, this file and HOST_RECORD_FILE are in the data directory. With services they are in

@@ -14,6 +14,7 @@
 #include "../../datadir/fence_facts.h"
 #include "../../datadir/paths.h"
 #include "../../tls/host_files.h"
+#include "before_restore.h"
 #include "host_offer.h"
 
 struct search {
@@ -80,7 +81,8 @@ static void note_node(struct search *s, const char *nodes_dir, const char *name)
 	if ((datadir_has(dir, DATADIR_LOG) || datadir_has(dir, DATADIR_STORE)) &&
 	    !datadir_has(dir, DATADIR_WITNESS) &&
 	    (item = note_item(s->found, OLD_NODE, nodes_dir, "")) != NULL)
-		item->may_need_merge |= may_need_merge(s, dir, strtoull(name, NULL, 10));
+		item->may_need_merge |= before_restore_needs_merge(nodes_dir) ||
+		                        may_need_merge(s, dir, strtoull(name, NULL, 10));
 }
 
 static void note_renamed(struct search *s, const char *data_dir, const char *name)

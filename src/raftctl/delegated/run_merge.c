@@ -1,5 +1,6 @@
 /* Runs 'raftctl merge', which copies into the cluster the changes that only a backup has (merge/merge.h). */
 #include "../../cluster/admin.h"
+#include "../../host/state/before_restore.h"
 #include "../../store/scrub.h"
 #include "../../store/store.h"
 #include "../core/confirm.h"
@@ -85,6 +86,19 @@ static int report_failures(struct ctl *ctl, struct merge_run *r)
 	                 "the merge is incomplete. To continue, run the command again");
 }
 
+/* A restored cluster has no split that merge_finish() could close, so doctor needs a mark on this host. */
+static void mark_backup(struct ctl *ctl, const struct merge_run *r)
+{
+	const char *backup = ctl->args.operands[0];
+	int rc;
+
+	if (r->lacks_roster || r->merge.open_dirs.n > 0)
+		return;
+	if ((rc = before_restore_mark_merged(backup, r->input.common)) != 0)
+		ctl_warn(ctl, "cannot mark %s as merged, so 'raftctl doctor' still reports it: %s",
+		         backup, rfs_strerror(rc));
+}
+
 static int merge_backup(struct ctl *ctl, struct merge_run *r, struct store *backup)
 {
 	const struct store_roster roster = store_get_roster(backup);
@@ -107,6 +121,7 @@ static int merge_backup(struct ctl *ctl, struct merge_run *r, struct store *back
 		return report_failures(ctl, r);
 	offer_undo(ctl, r);
 	merge_finish(r, store_applied(backup));
+	mark_backup(ctl, r);
 	return r->merge.open_dirs.n > 0 ? report_open_dirs(ctl, r) : report_conflicts(ctl, r);
 }
 

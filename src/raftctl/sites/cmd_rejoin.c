@@ -5,6 +5,7 @@
 #include "../../host/programs/host_command.h"
 #include "../../host/programs/host_data.h"
 #include "../../host/programs/host_sync.h"
+#include "../../host/state/before_restore.h"
 #include "../../host/state/host_cluster.h"
 #include "../../host/state/host_offer.h"
 #include "../../process/process.h"
@@ -85,14 +86,49 @@ static void save_newer_data(const struct host *h, struct left_changes *left)
 	host_end_node_user();
 	text_print(stdout,
 	           "the cluster was restored from a backup of log entry %llu, but this host had "
-	           "newer data, up to entry %llu. If several old hosts return, merge only the data "
-	           "with the highest entry\n",
+	           "newer data, up to entry %llu. If several old hosts return, merge the data "
+	           "with the highest entry first\n",
 	           ull(left->changes.common), ull(left->changes.newest.index));
 	if (is_saved)
 		list_changed_files(h, left);
 	else
 		offer_backup(left->backup, left->dir);
 	offer_merge(h, left);
+}
+
+static void offer_rejoin(const struct host *h, const struct former_node *node)
+{
+	struct shell_line token = SHELL_LINE("raftctl", "token", "create");
+
+	if (node->role == SPLIT_STANDBY || node->role == SPLIT_WITNESS)
+		SHELL_ADD(&token, "--role", node->role == SPLIT_STANDBY ? "standby" : "witness");
+	if (!h->is_witness)
+		host_add_data_dir(&token, h);
+	offer_print(stdout, token.text, "To get ADDRESS and TOKEN for %s, run on %s", node->name,
+	            h->is_witness ? "a server of the restored cluster" : "this host");
+	offer_print(stdout, "raftctl rejoin ADDRESS TOKEN", "Then run on %s", node->at.host);
+}
+
+/* The old nodes do not trust the restored cluster, so they keep serving until their own hosts rejoin. */
+static void warn_of_former_nodes(const struct host *h)
+{
+	static const char *const states[] = {
+	        [FORMER_UNSEEN] = "this host cannot see whether its node runs. If it does",
+	        [FORMER_STOPPED] = "its node is stopped. If it starts again",
+	        [FORMER_RUNS] = "its node still runs. Until it rejoins",
+	};
+	struct former_nodes former;
+
+	before_restore_list_nodes(h, &former);
+	before_restore_probe_nodes(h, &former);
+	for (const struct former_node *n = former.at; n < former.at + former.n; n++) {
+		text_print(
+		        stdout,
+		        "warning: the old host %s (%s) has not rejoined, and %s, the old cluster "
+		        "may accept writes that the restored cluster does not receive\n",
+		        n->name, n->at.host, states[n->state]);
+		offer_rejoin(h, n);
+	}
 }
 
 static const char *describe_role(const struct host *h, bool is_standby)
@@ -122,6 +158,7 @@ static void finish_rejoin(const struct host *h)
 	case LEFT_BEFORE_RESTORE: save_newer_data(h, &left); break;
 	case LEFT_SAVED: print_saved_changes(h, &left, is_standby); break;
 	}
+	warn_of_former_nodes(h);
 }
 
 static int rejoin_on_host(struct ctl *ctl, struct host *h, struct rfs_err *err)
@@ -158,7 +195,9 @@ static const char details[] =
         "that merges them, unless another host may have newer ones; 'raftctl doctor' then prints\n"
         "it later. The old data stays in the data directory as nodes.left-TIME.\n"
         "\n"
-        "In a split brain, the command also stops the other nodes on this host's side.\n"
+        "In a split brain after a takeover or recovery, the command also stops the other nodes\n"
+        "on this host's side. After a restore it does not: they may accept writes until their\n"
+        "hosts rejoin too, so the command names them.\n"
         "\n"
         "This host's node can find its unmerged changes only if it is running and can reach\n"
         "the cluster. Otherwise the command fails. With --force, the command continues, and\n"

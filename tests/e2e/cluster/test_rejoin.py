@@ -113,3 +113,39 @@ def test_an_old_host_rejoins_a_restored_cluster_with_its_newer_data(env):
         says(a.ctl("backups"), "keep: 30")
         new.kill()
         check(not re.search(r"rm -r \S*/nodes", a.ctl("leave", "--force", "--timeout", 1)), "leave suggests deleting the data")
+
+
+@limit(240)
+def test_the_old_cluster_is_named_after_a_restore_until_its_hosts_and_data_are_back(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a, b, c = cluster.grow("a", "b", "c")
+        a.ctl("set", "color", "blue")
+        a.ctl("backup", env.dir / "old.backup")
+        a.ctl("set", "color", "green")
+        wait_applied(c, a)
+        new = cluster.host("new").init("--restore", env.dir / "old.backup")
+
+        said = c.ctl("rejoin", *new.invite())
+        says(said, *(rf"old host {name} .*still runs.*accept writes.*\n(.*\n){{3}} *raftctl rejoin" for name in "ab"))
+        check("raftctl split" not in said, f"rejoin relies on a split: {said}")
+        says(c.ctl("doctor"), "old host a ", "old host b ", "not merged", "raftctl merge")
+        advice = b.ctl("doctor", code=1)
+        check("raftctl rejoin" in advice and not re.search("raftctl leave|--replace", advice), f"wrong advice: {advice}")
+
+        wait_for(lambda: b.ctl("set", "color", "red", code=None) == "", 30, "a write in the old cluster")
+        said = b.ctl("rejoin", *new.invite())
+        equal(re.findall(r"old host (\w+)", said), ["a"], "the hosts that have not rejoined")
+        check("old host a" not in a.ctl("rejoin", *new.invite()), "a host names itself")
+        b.ctl("merge", *advice_of(b, "merge")[1:], "--dry-run")
+        merge_as_advised(b)
+        check(not re.search("old host|raftctl merge", b.ctl("doctor")), "doctor still warns")
+        merge_as_advised(c)
+        check("raftctl merge" not in c.ctl("doctor"), "doctor still advises the older backup")
+        equal(new.ctl("get", "color"), "red", "the newest value")
+
+        backup, = a.data.glob("nodes.left-*/changes.backup")
+        backup.rename(env.dir / "moved.backup")
+        check("raftctl merge" not in a.ctl("doctor"), "doctor advises a backup that was moved away")
+        (env.dir / "moved.backup").rename(backup)
+        said = a.ctl("leave")
+        check("Keep it" in said and not re.search(r"rm -r \S*/nodes", said), f"leave suggests deleting the data: {said}")

@@ -1,0 +1,36 @@
+/* Reports what remains of the former cluster after this host has rejoined a restored one (host/state/before_restore.h). */
+#include "../../base/log.h"
+#include "advice.h"
+
+static void report_running_node(struct diagnosis *d, const struct former_node *node)
+{
+	report_add(d->report, FINDING_WARNING,
+	           "this cluster was restored from a backup, but a node still runs at the address "
+	           "of the old host %s (%s). The old cluster may still accept writes, which this "
+	           "cluster does not receive",
+	           node->name, node->at.host);
+	ADVISE(d, STEP_GET_TOKEN, .role = advice_role_of(node->role),
+	       .on.name = d->facts->host.is_witness ? "a server of this cluster" : NULL);
+	ADVISE(d, STEP_REJOIN, .on.name = node->at.host);
+}
+
+static void report_unmerged_backup(struct diagnosis *d, const struct unmerged_backup *backup)
+{
+	report_add(d->report, FINDING_WARNING,
+	           "this cluster was restored from a backup of log entry %llu, and the newer data "
+	           "that this host had is not merged yet. Keep %s until it is merged",
+	           ull(backup->common), backup->path);
+	ADVISE(d, STEP_MERGE, .backup = backup->path, .after = backup->common);
+	report_remark(d->report, "to do without these changes, move the file to another directory");
+}
+
+void diagnose_restore(struct diagnosis *d)
+{
+	const struct former_nodes *former = &d->facts->former_nodes;
+
+	for (size_t i = 0; i < former->n; i++)
+		if (former->at[i].state == FORMER_RUNS)
+			report_running_node(d, &former->at[i]);
+	if (d->facts->unmerged_backup.path[0] != '\0')
+		report_unmerged_backup(d, &d->facts->unmerged_backup);
+}
