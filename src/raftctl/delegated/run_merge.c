@@ -46,14 +46,13 @@ static int report_conflicts(struct ctl *ctl, const struct merge_run *r)
 
 	if (n == 0)
 		return CTL_DONE;
-	return ctl_offer(
-	        ctl, CTL_NO,
-	        SHELL_LINE("raftctl", "extract", shell_path(ctl->args.operands[0]).text, "KEY",
-	                   "--to", "DIR")
-	                .text,
-	        "everything was merged except for %zu conflict%s, for which the state of "
-	        "the cluster was kept. To get a file or directory from the backup",
-	        n, n == 1 ? "" : "s");
+	return ctl_offer(ctl, CTL_NO,
+	                 SHELL_LINE("raftctl", "extract", shell_path(ctl->args.operands[0]).text,
+	                            "KEY", "--to", "DIR")
+	                         .text,
+	                 "everything was merged except for %zu conflict%s, for which the state of "
+	                 "the cluster was kept. To get a file or directory from the backup",
+	                 n, n == 1 ? "" : "s");
 }
 
 static int report_open_dirs(struct ctl *ctl, const struct merge_run *r)

@@ -245,22 +245,6 @@ static const char *key_of(const struct fencing *f, const struct split_node *node
 	return ledger_roster(f->ledger) != NULL ? node->key : ANY_VOUCHER;
 }
 
-/* Whether a node that this working cluster has removed began `side`. Managed certificates show that by a revoked key. */
-static bool has_removed_founder(const struct fencing *f, const struct split_side *side)
-{
-	const struct split_epoch *fork = split_find_fork(&side->record, f->report.side.rank);
-	const struct split_record *own = ledger_record(f->ledger);
-	const struct split_node *left_out;
-
-	if (ledger_roster(f->ledger) != NULL || fork == NULL || core_status(f->core).leader == 0 ||
-	    has_given_up(f) || raft_conf_is_member(core_conf(f->core), fork->founder))
-		return false;
-	left_out = split_find_node(own->nodes, own->n_nodes,
-	                           &(struct split_node){.id = fork->founder});
-	return left_out == NULL || !left_out->may_continue ||
-	       left_out->until_s <= core_date_s(f->core);
-}
-
 void fencing_take_report(struct fencing *f, const struct split_report *r)
 {
 	struct split_report *own = &f->report;
@@ -278,8 +262,7 @@ void fencing_take_report(struct fencing *f, const struct split_report *r)
 	}
 	facts = (struct standing_facts){
 	        .is_trusted = trusts_sender && may_vouch(f, voucher, core_date_s(f->core)),
-	        .is_void = cloned_sides_find_original(f->cloned_sides, own, claim) != 0 ||
-	                   has_removed_founder(f, claim),
+	        .is_copy = cloned_sides_find_original(f->cloned_sides, own, claim) != 0,
 	        .has_given_up = has_given_up(f),
 	        .is_rejoining = core_opts(f->core)->yield_to[0] != '\0'};
 	event = standing_judge(own, r, &facts);

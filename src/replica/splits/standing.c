@@ -111,7 +111,7 @@ enum standing_event standing_judge(const struct split_report *own, const struct 
 		return STANDING_NO_NEWS;
 	if (facts->is_trusted && passes_on_choice(own, r))
 		return STANDING_ON_CHOICE;
-	if (facts->is_void || !split_outranks(claim->rank, own->side.rank))
+	if (facts->is_copy || !split_outranks(claim->rank, own->side.rank))
 		return STANDING_NO_NEWS;
 	if (facts->is_trusted)
 		return STANDING_ON_DEFEAT;

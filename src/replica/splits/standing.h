@@ -34,8 +34,7 @@ enum standing_event {
 /* What a node knows besides the two reports. */
 struct standing_facts {
 	bool is_trusted; /* both the sender of the report and its voucher */
-	/* The claimed winner may be a copy (cloned_sides.h), or a removed node has begun it. Its rank does not count. */
-	bool is_void;
+	bool is_copy;    /* the claimed winner is a copy, or may be one (cloned_sides.h) */
 	bool has_given_up; /* this node has missed a recovery or was removed, so a lie costs no outage */
 	bool is_rejoining; /* `raftctl rejoin` has named the side to which this node must yield */
 };
