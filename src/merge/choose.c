@@ -93,7 +93,9 @@ static int is_touched_by_cluster(const struct merge *m, struct merge_path p)
 		return 1;
 	if (p.cluster != NULL)
 		return has_own_change(m, p.cluster);
-	return merge_name(p.backup)->is_pending ? 0 : merge_had_path(m, p.backup);
+	if (merge_name(p.backup)->is_pending)
+		return 0;
+	return merge_name(p.backup)->is_removed ? 1 : merge_had_path(m, p.backup);
 }
 
 /* ---- verdicts ---- */

@@ -34,6 +34,11 @@ struct merge_name {
 	/* Only in the backup's tree: */
 	struct store_age age;
 	uint64_t placed_at; /* the newest age.named_at of the path's components */
+	/* Set by removals.c, for files that the cluster lacks: */
+	bool is_removed; /* the cluster has removed an earlier version of the file, or a file at its path */
+	bool is_doubtful; /* the cluster may have removed this name, and the history does not show it */
+	/* The merge's own steps can make it look as if the cluster had removed an earlier version. */
+	bool is_successor;
 
 	/* Only in the cluster's tree: */
 	bool is_old;  /* the file had this path before the split, or has it on both sides */
@@ -196,6 +201,12 @@ int merge_write_receipt(const struct merge *m, const struct merge *merged);
 int merge_find_origins(struct merge *m);
 /* Returns false for sockets, files that vanish by themselves, and the merge's temporary files. */
 bool merge_is_mergeable(const struct tree_name *name);
+
+/* ---- removals.c ---- */
+
+/* Set `is_removed`, `is_doubtful` and `is_successor` in the backup's names. All inodes of the backup up to `last_old`
+ * existed at merge_horizon(). */
+int merge_find_removals(const struct merge *m, uint64_t last_old);
 
 /* ---- choose.c ---- */
 

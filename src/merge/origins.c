@@ -128,7 +128,7 @@ static int mark_gone(const struct merge *m)
 			merge_inode(f)->is_gone = !merge_inode(f)->is_shared;
 		rc = check_gone(m, f, f->names->is_present ? last_of_cluster : last_of_backup);
 	}
-	return rc;
+	return rc != 0 ? rc : merge_find_removals(m, last_of_backup);
 }
 
 int merge_find_origins(struct merge *m)

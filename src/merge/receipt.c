@@ -237,6 +237,14 @@ static void put_pending(struct buf *value, const struct tree_name *c)
 			put_pending(value, child);
 }
 
+static void put_successors(struct buf *value, struct tree_name *root)
+{
+	MERGE_EACH_IN_TREE (b, root)
+		if (merge_name(b)->is_successor && merge_name(b)->verdict == MERGE_TAKE &&
+		    value->len / 4 < HASHES_MAX)
+			buf_put_u32(value, hash_path(b->key));
+}
+
 int merge_write_pending(const struct merge *m)
 {
 	struct buf value = {0};
@@ -246,6 +254,7 @@ int merge_write_pending(const struct merge *m)
 	for (size_t i = 0; i < m->receipt.pending.len / 8 && i < HASHES_MAX; i++)
 		buf_put_u32(&value, (uint32_t)get_le64(m->receipt.pending.data + 8 * i));
 	put_pending(&value, m->sides.present.root);
+	put_successors(&value, m->sides.wanted.root);
 	if (m->fit == MERGE_FITS && value.len > 8)
 		rc = set_attribute(m, PENDING_NAME, value.data, value.len);
 	buf_free(&value);

@@ -55,6 +55,22 @@ static void warn_of_replaced_files(struct merge_run *r)
 			          step->key);
 }
 
+static void warn_of_doubtful_files(struct merge_run *r)
+{
+	const char *first = NULL;
+	size_t n = 0;
+
+	MERGE_EACH_IN_TREE (b, r->merge.sides.wanted.root)
+		if (merge_name(b)->is_doubtful && merge_name(b)->verdict == MERGE_TAKE && n++ == 0)
+			first = b->key;
+	if (n > 0)
+		plan_warn(&r->plan,
+		          "the history from the time of the split is missing, so the merge cannot "
+		          "tell a new file from one that the cluster removed or destroyed. Check "
+		          "the 'copy' lines. Files in doubt: %zu, such as %s",
+		          n, first);
+}
+
 int merge_plan(struct merge_run *r)
 {
 	struct merge *in = &r->input;
@@ -78,6 +94,7 @@ int merge_plan(struct merge_run *r)
 	plan_take_steps(&r->plan, &r->merge.trees);
 	plan_warn_of_removals(&r->plan, "");
 	warn_of_replaced_files(r);
+	warn_of_doubtful_files(r);
 	return plan_review(&r->plan, &r->failure);
 }
 

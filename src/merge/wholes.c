@@ -12,6 +12,8 @@
 #include "merge_priv.h"
 
 #define REPORT_SUFFIX ".report" /* SYNC_REPORT in sync/board.h */
+/* A deployment creates its files without names, and normally names them within this time. */
+#define STAGING_NS_MAX (600 * 1000000000ll)
 
 /* ---- git ---- */
 
@@ -101,14 +103,31 @@ static bool came_with_tree(const struct tree_name *b)
 	       dir->file->attr.atime_ns % 1000000000 != 0;
 }
 
+/* Whether the name `b` was created with its directory, and a later deployment seems to have replaced its file. An append
+ * to a file that an editor has just replaced leaves the same trace. */
+static bool seems_redeployed(const struct tree_name *b)
+{
+	const struct fs_attr *a = &b->file->attr;
+
+	return is_stamped(a) && merge_name(b)->age.rewritten_at != a->version &&
+	       named_at(b) == named_at(b->parent) && a->atime_ns > b->parent->file->attr.atime_ns &&
+	       a->atime_ns > a->mtime_ns - STAGING_NS_MAX;
+}
+
+/* How strongly `b` shows that a deployment created its name. */
+static unsigned weigh_name(const struct tree_name *b)
+{
+	if (is_deployed(b) && came_with_tree(b))
+		return PROOF;
+	return seems_redeployed(b) ? HINT : 0;
+}
+
 static void trace_backup(const struct merge *m, struct traces *all)
 {
 	MERGE_EACH_IN_TREE (b, m->sides.wanted.root) {
-		const bool is_proof = is_deployed(b);
-
-		add_trace(all, b, b->file->attr.version, is_proof ? PROOF : 0);
+		add_trace(all, b, b->file->attr.version, is_deployed(b) ? PROOF : 0);
 		if (named_at(b) != b->file->attr.version)
-			add_trace(all, b, named_at(b), is_proof && came_with_tree(b) ? PROOF : 0);
+			add_trace(all, b, named_at(b), weigh_name(b));
 	}
 }
 

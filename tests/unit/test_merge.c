@@ -1,6 +1,7 @@
 /* Tests `raftctl merge` between stores in memory. Each side is built by a script of shell-like commands, which are
  * separated by semicolons. */
 #include "../../src/merge/merge_priv.h"
+#include "../../src/model/file_step.h"
 #include "../support/rng.h"
 #include "store_kit.h"
 
@@ -10,6 +11,7 @@
 static struct kit cluster;
 static uint64_t common;
 static bool has_history;
+static size_t n_warnings;     /* of the last merge */
 static unsigned changes_left; /* the merge is killed after this many changes */
 static const char *meanwhile; /* a script that runs before the merge's next SETATTR */
 
@@ -34,6 +36,40 @@ static const char *last_name(const char *path)
 	return strrchr(path, '/') != NULL ? strrchr(path, '/') + 1 : path;
 }
 
+/* Deploy to the top-level directory `dir`. Each character of `names` is a file, which `kind` writes or removes. */
+static int deploy(struct kit *k, const char *dir, const char *names, enum file_step_kind kind)
+{
+	struct buf plan = {0}, staged = {0};
+	int rc;
+
+	kit_open_session(k);
+	file_step_put(&plan,
+	              &(struct file_step){FILE_STEP_PUT, kit_str(dir), .mode = S_IFDIR | 0755});
+	for (const char *name = names; *name != '\0'; name++) {
+		struct file_step step = {kind, {name, 1}, .depth = 1};
+		char path[40];
+
+		if (kind == FILE_STEP_PUT) {
+			(void)snprintf(path, sizeof(path), "%s/%c", dir, *name);
+			buf_clear(&staged);
+			file_step_put(&staged, &(struct file_step){kind, kit_str(path),
+			                                           .mode = S_IFREG | 0644,
+			                                           .data = FS_STR("0")});
+			OK(kit_do(k, &(struct fs_op){FS_OP_STAGE,
+			                             .txn = {staged.data, (uint32_t)staged.len}}));
+			step.mode = S_IFREG;
+			step.ino = k->res.attr.ino;
+		}
+		file_step_put(&plan, &step);
+	}
+	/* A missing directory passes the check for concurrent changes. */
+	rc = kit_do(k, &(struct fs_op){FS_OP_DEPLOY, .deploy = {FS_STR("none"), .steps = plan.data,
+	                                                        (uint32_t)plan.len}});
+	buf_free(&plan);
+	buf_free(&staged);
+	return rc;
+}
+
 static int run_command(struct kit *k, const char *verb, const char *a, const char *b)
 {
 	const uint64_t ino = find_ino(k, a, strlen(a)), from = find_parent(k, a),
@@ -43,6 +79,15 @@ static int run_command(struct kit *k, const char *verb, const char *a, const cha
 		return kit_put(k, a, b);
 	if (strcmp(verb, "rm") == 0)
 		return kit_delete(k, a, FS_F_RECURSIVE);
+	if (strcmp(verb, "deploy") == 0)
+		return deploy(k, a, b, FILE_STEP_PUT);
+	if (strcmp(verb, "drop") == 0)
+		return deploy(k, a, b, FILE_STEP_REMOVE);
+	if (strcmp(verb, "symlink") == 0)
+		return kit_do(k,
+		              &(struct fs_op){FS_OP_MKNOD, .create = {from, fs_str_of(last_name(a)),
+		                                                      .mode = S_IFLNK | 0777,
+		                                                      .target = fs_str_of(b)}});
 	if (ino == 0 || to == 0)
 		return -ENOENT;
 	if (strcmp(verb, "mv") == 0)
@@ -181,6 +226,7 @@ static struct words merge(struct kit *backup)
 	struct words conflicts = {"killed"};
 
 	ck_assert_msg(merge_plan(&r) == 0, "%s", r.failure.text);
+	n_warnings = r.plan.warnings.n;
 	if (merge_execute(&r) == 0)
 		conflicts = join_words(&r.merge.conflicts);
 	else
@@ -232,11 +278,17 @@ static const struct {
         {"put d/a 0", "rm d", "put d/n 2", "d", "d/ d/n=2"},
         {"put d/a 0", "mv d e", "put d/n 2", "d e", "d/ d/a=0 d/n=2"},
         {"put d/a 0; put d/b 0", "mv d e", "rm d/a", "d e e/a", "d/ d/b=0"},
+        {"put d/a 0; put d/b 0", "mv d e; put t 1; mv t e/a", "rm d/a", "d e e/a", "d/ d/b=0"},
+        {"put a 0; put z 0", "mv a a~; put a 1; put n 1", "rm a", "a a~", "n=1 z=0"},
+        {"symlink a x", "symlink t y; mv t a", "rm a", "a", ""},
+        {"put d/a 0; put d/k 0", "put n/a 0; put n/k 0; rm d; mv n d", "rm d/k", "d/k", "d/ d/a=0"},
         {"put p/a 0; put q/b 0", "mv p q/p", "mv q p/q", "p q/p", "p/ p/a=0 p/q/ p/q/b=0"},
         {"put x 0; put x-wal 0", "put x 1; put x-wal 1", "rm x-wal", "x x-wal", "x=0"},
         {GIT, "put r/.git/refs/m 1; put o 1", "put r/f 2", "r r/.git/refs/m",
          "o=1 r/ r/.git/ r/.git/HEAD=0 r/.git/objects/ r/.git/objects/o=0 r/.git/refs/ "
          "r/.git/refs/m=0 r/f=2"},
+        {"deploy w fgh; deploy w f; deploy w g; deploy w h", "drop w h", "drop w g", "w w/h",
+         "w/ w/f=0 w/h=0"},
         {"put r/.git/a 0", "put r/.git/a 1", "put r/f 2", "", "r/ r/.git/ r/.git/a=1 r/f=2"},
         {"put a 0; put b 0; put c 0", "rm a; mv b d; put c 1; put n 1",
          "rm a; mv b d; put c 1; put n 1", "", "c=1 d=0 n=1"},
@@ -252,6 +304,46 @@ START_TEST(test_merge_keeps_the_clusters_state_of_what_both_sides_touched)
 	open_side(&cluster, splits[_i / 2].before, splits[_i / 2].cluster, false);
 	check_merge(&backup, splits[_i / 2].conflicts, splits[_i / 2].files);
 	check_merge(&backup, splits[_i / 2].conflicts, splits[_i / 2].files);
+	kit_close(&backup);
+	kit_close(&cluster);
+}
+END_TEST
+
+/* Only the history shows these conflicts. */
+static const struct {
+	const char *backup, *cluster, *conflicts, *files;
+} removals[] = {
+        {"mv a b; put t 1; mv t b; put n 1", "rm a", "b", "n=1 z=0"},
+        {"put t 1; mv t a; mv a b", "rm a", "b", "z=0"},
+        {"mv a b; mv b c; put b 1; rm c", "rm a", "b", "z=0"},
+        {"put n 1; put o 1", "put n 2; rm n", "n", "a=0 o=1 z=0"},
+        {"put d/n 1", "put d/n 2; rm d; put d/m 2", "d/n", "a=0 d/ d/m=2 z=0"},
+};
+
+START_TEST(test_merge_finds_removals_in_the_history)
+{
+	struct kit backup;
+
+	has_history = true;
+	open_side(&backup, "put a 0; put z 0", removals[_i].backup, false);
+	open_side(&cluster, "put a 0; put z 0", removals[_i].cluster, false);
+	check_merge(&backup, removals[_i].conflicts, removals[_i].files);
+	check_merge(&backup, removals[_i].conflicts, removals[_i].files);
+	kit_close(&backup);
+	kit_close(&cluster);
+}
+END_TEST
+
+START_TEST(test_merge_warns_if_a_new_file_may_be_a_removed_one)
+{
+	const bool removes = _i / 2 == 1;
+	struct kit backup;
+
+	has_history = _i % 2 == 1;
+	open_side(&backup, "put a 0", "put n 1", false);
+	open_side(&cluster, "put a 0", removes ? "rm a" : "put a 2", false);
+	check_merge(&backup, "", removes ? "n=1" : "a=2 n=1");
+	ck_assert_uint_eq(n_warnings, removes && !has_history);
 	kit_close(&backup);
 	kit_close(&cluster);
 }
@@ -417,6 +509,8 @@ int main(void)
 	                    2 * COUNT(splits));
 	tcase_add_loop_test(t, test_merge_of_a_lagging_host_hides_no_later_change, 0,
 	                    2 * COUNT(returns));
+	tcase_add_loop_test(t, test_merge_finds_removals_in_the_history, 0, COUNT(removals));
+	tcase_add_loop_test(t, test_merge_warns_if_a_new_file_may_be_a_removed_one, 0, 4);
 	tcase_add_test(t, test_merge_of_uncommitted_entries_settles_nothing_of_a_later_term);
 	tcase_add_test(t, test_merge_does_not_take_a_concurrent_write_for_its_own);
 	tcase_add_test(t, test_merge_does_not_recreate_a_directory_that_moves_meanwhile);
