@@ -154,6 +154,8 @@ bool merge_is_unavailable(int rc);
  * merges (MERGE_RECEIPT_PREFIX) are skipped. */
 int merge_list_xattrs(const struct merge_side *s, uint64_t at, uint64_t ino, struct buf *names);
 struct tree_name *merge_next_name(const struct tree_name *name);
+/* Returns false for sockets, files that vanish by themselves, and the merge's temporary files. */
+bool merge_is_mergeable(const struct tree_name *name);
 
 /* ---- compare.c ---- */
 
@@ -199,8 +201,6 @@ int merge_write_receipt(const struct merge *m, const struct merge *merged);
 
 /* Pair the paths and the files of the two sides, read the ages of the backup's names, and fill struct merge_inode. */
 int merge_find_origins(struct merge *m);
-/* Returns false for sockets, files that vanish by themselves, and the merge's temporary files. */
-bool merge_is_mergeable(const struct tree_name *name);
 
 /* ---- removals.c ---- */
 

@@ -1,15 +1,8 @@
 /* Finds out which files of the two sides belong together, and which of them already existed before the split. */
 #include "../base/minmax.h"
-#include "../base/text.h"
 #include "merge_priv.h"
 
 /* ---- paths ---- */
-
-bool merge_is_mergeable(const struct tree_name *name)
-{
-	return !name->file->is_spared && !S_ISSOCK(name->file->attr.mode) &&
-	       !(name->is_present && text_has_prefix(name->text, MERGE_TEMPORARY_PREFIX));
-}
 
 static void find_twins(struct tree_name *b, struct tree_name *c)
 {

@@ -128,3 +128,9 @@ int merge_list_xattrs(const struct merge_side *s, uint64_t at, uint64_t ino, str
 	}
 	return rc;
 }
+
+bool merge_is_mergeable(const struct tree_name *name)
+{
+	return !name->file->is_spared && !S_ISSOCK(name->file->attr.mode) &&
+	       !(name->is_present && text_has_prefix(name->text, MERGE_TEMPORARY_PREFIX));
+}
