@@ -15,7 +15,7 @@
  *   merge_plan()     merge_decide() reads both trees (sides.c, decide.c), checks that they have a common origin (fit.c),
  *                    pairs their files (origins.c, removals.c), judges each path (choose.c, compare.c), holds back what
  *                    belongs to a conflict (wholes.c, reconcile.c), and compares the access rules (protections.c) and
- *                    what was erased (destroyed.c). Then the user sees the risks (plan/plan.h).
+ *                    the erased files (destroyed.c). Then the user sees the risks (plan/plan.h).
  *   merge_execute()  revokes certificates, locks the files, and decides once more. merge_apply() changes the cluster
  *                    (apply.c, copy.c), and a receipt records that (receipt.c).
  *   merge_finish()   notifies the leader.

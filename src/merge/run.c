@@ -40,7 +40,7 @@ static int check_fit(struct merge_run *r)
 	return 0;
 }
 
-/* No operation overwrites more than FS_WRITE_BYTES_MAX atomically, and the cluster does not know who has a file open. */
+/* No operation overwrites more than FS_WRITE_BYTES_MAX atomically, and the cluster does not track open files. */
 static void warn_of_replaced_files(struct merge_run *r)
 {
 	TREES_EACH_STEP (step, &r->merge.trees)
@@ -48,10 +48,8 @@ static void warn_of_replaced_files(struct merge_run *r)
 		    S_ISREG(step->wanted->attr.mode))
 			plan_warn(&r->plan,
 			          "%s is larger than 1 MiB, so the merge replaces it with a new "
-			          "file. "
-			          "Programs that have it open would keep writing to the old file: "
-			          "stop "
-			          "them before the merge, and restart them afterwards",
+			          "file. Programs that have it open would keep writing to the old "
+			          "file: stop them before the merge, and restart them afterwards",
 			          step->key);
 }
 

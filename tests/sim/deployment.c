@@ -44,7 +44,7 @@ uint64_t deployment_run(struct blocking *b, const char *key, const struct deploy
 	rfs_check(deploy_begin(&d, &x, key) == 0);
 	(void)close(d.fd);
 	d.fd = tar_fd; /* instead of standard input */
-	/* A run must not depend on the user who has started the simulator. */
+	/* A run must not depend on the user id of the simulator. */
 	d.owner.valid = FS_SET_UID | FS_SET_GID;
 	if (deploy_prepare(&d) == 0 && plan_review(&x.plan, &x.failure) == 0 && d.n_changes > 0)
 		(void)deploy_send(&d);

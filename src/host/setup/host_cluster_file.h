@@ -10,7 +10,7 @@ struct cluster_file_edit {
 	/* Check the result before it replaces the file. TOML has several ways to write a table, and `put_line` may
 	 * understand only one. */
 	bool (*is_done)(const struct config *edited, const void *ctx);
-	const char *subject; /* what is changed, for messages */
+	const char *subject; /* names the value in error messages */
 	const void *ctx;
 };
 

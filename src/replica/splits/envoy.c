@@ -163,8 +163,8 @@ static void relay_message(const struct envoy *e, struct wire_split m, const char
 	sh->carry_split(sh->ctx, address, &m);
 }
 
-/* Pass a report on to whoever must act on it. A copy stays out of the record, so that nobody is advised to merge it,
- * unless an administrator has given it up in favour of this side. */
+/* Enter a report into the record of the split. A copy stays out of the record, because doctor would advise merging it.
+ * The exception is a copy that an administrator has given up in favour of this side. */
 static void record_report(const struct envoy *e, const struct wire_split *m,
                           const struct split_report *r, bool is_signed)
 {
