@@ -22,7 +22,7 @@ static void delivery_on_frame(struct net_conn *conn, const struct frame *f)
 	struct wire_split *m = f->type == FRAME_SPLIT ? wire_get(f, &(struct rfs_err){0}) : NULL;
 
 	if (m != NULL && d->carrier != NULL) {
-		m->is_unvouched = !net_conn_peer(conn)->plain && net_conn_peer(conn)->witness != 0;
+		m->is_unvouched |= !net_conn_peer(conn)->plain && net_conn_peer(conn)->witness != 0;
 		d->carrier->on_answer(d->carrier->ctx, d->address, m);
 	}
 	free(m);

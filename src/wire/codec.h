@@ -644,7 +644,8 @@ struct wire_split {
 	const void *report; /* encoded; empty: only a question, or no answer */
 	uint32_t report_len;
 	char signature[WIRE_PROOF_MAX]; /* by the report's sender; "" without a roster */
-	/* Without a roster, the connection vouches for the report. This says that an earlier one on its way has not. */
+	/* Without a roster, the connection vouches for the report. This says that an earlier one on its way has not,
+	 * or that the sender is giving up its side. */
 	bool is_unvouched;
 	bool is_relayed; /* by a follower to its leader */
 };

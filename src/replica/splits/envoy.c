@@ -61,6 +61,13 @@ static const char *find_leader(const struct envoy *e)
 
 /* ---- sending ---- */
 
+/* Whether `raftctl rejoin` has given up this node's side, and the winner has yet to describe itself. The report must
+ * not count meanwhile, because it would stop the winner if this side has the higher rank. */
+static bool is_about_to_yield(const struct envoy *e, const struct split_report *own)
+{
+	return core_opts(e->core)->yield_to[0] != '\0' && !split_report_has_winner(own);
+}
+
 static const struct wire_split *seal_letter(const struct envoy *e, struct letter *l)
 {
 	const struct replica_shell *sh = core_shell(e->core);
@@ -69,7 +76,8 @@ static const struct wire_split *seal_letter(const struct envoy *e, struct letter
 		return &l->message;
 	split_report_encode(l->report, &l->bytes);
 	l->message = (struct wire_split){l->bytes.data, .report_len = (uint32_t)l->bytes.len};
-	if (sh->keyring != NULL)
+	l->message.is_unvouched = is_about_to_yield(e, l->report);
+	if (sh->keyring != NULL && !l->message.is_unvouched)
 		sh->keyring->sign_report(sh->ctx, l->bytes.data, l->bytes.len,
 		                         l->message.signature);
 	return &l->message;
