@@ -84,7 +84,7 @@ const char *recovered_clone_find_work(const struct recovered_clone *c)
 			return "is in a cluster in which a node has stopped for a copy";
 	if (!c->has_warned)
 		return "is in a cluster that has not warned of its copy";
-	if (!warns(c->node, &s->nodes[c->node->id - 1]))
+	if (!c->node->up || !warns(c->node, &s->nodes[c->node->id - 1]))
 		return "has a copy that does not warn";
 	return NULL;
 }
