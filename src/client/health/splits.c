@@ -69,6 +69,15 @@ bool splits_must_delay_merge(const struct wire_split_status *split)
 	return false;
 }
 
+bool splits_awaits_voter(const struct wire_split_status *split)
+{
+	for (size_t i = 0; i < split->n_awaited; i++)
+		if (split->awaited[i].role == SPLIT_VOTER ||
+		    split->awaited[i].role == SPLIT_WITNESS)
+			return true;
+	return false;
+}
+
 const struct wire_split_item *splits_find_newest(const struct wire_split_status *split,
                                                  uint64_t epoch)
 {

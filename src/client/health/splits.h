@@ -25,6 +25,8 @@ static inline bool splits_is_changes(const struct wire_split_item *item)
 
 /* Whether a left-out node has not reported yet, and so may have newer changes than the other nodes. */
 bool splits_must_delay_merge(const struct wire_split_status *split);
+/* Whether a left-out host that had a vote has yet to rejoin. */
+bool splits_awaits_voter(const struct wire_split_status *split);
 /* Returns the newest changes of the side `epoch` that are not merged, or NULL. They include those of all other nodes of
  * that side. */
 const struct wire_split_item *splits_find_newest(const struct wire_split_status *split,

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 #include "../../base/log.h"
+#include "splits.h"
 #include "standbys.h"
 
 /* ---- one node ---- */
@@ -120,6 +121,9 @@ const char *warnings_of_two_voters(const struct survey *s, raft_id without)
 	if (joining > 0)
 		return "until the joining node becomes a voter, the cluster stops if either voter "
 		       "fails";
+	if (splits_awaits_voter(splits_of_survey(s)))
+		return "the cluster has two voters, so it stops if either one fails, until a third "
+		       "one has rejoined";
 	return "the cluster has two voters, so it stops if either one fails. Add a third host; a "
 	       "small one is enough, and as a witness it stores no data: raftctl token create "
 	       "--role witness";

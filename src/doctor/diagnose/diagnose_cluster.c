@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include "../../base/log.h"
+#include "../../client/health/splits.h"
 #include "../../client/health/warnings.h"
 #include "advice.h"
 
@@ -524,7 +525,8 @@ void diagnose_quorum(struct diagnosis *d)
 	}
 	if (!t.has_quorum)
 		report_about(r, TOPIC_NO_QUORUM, (struct node_ids){0});
-	if (is_healthy && t.voters == 2 && !t.joint) {
+	/* diagnose_split() shows how a left-out voter returns. */
+	if (is_healthy && t.voters == 2 && !t.joint && !splits_awaits_voter(splits_of_survey(s))) {
 		report_add(r, FINDING_WARNING, "%s", warnings_of_two_voters(s, 0));
 		advise_adding_hosts(d);
 	}

@@ -3,6 +3,7 @@
 
 #include <string.h>
 #include "../../base/log.h"
+#include "../../base/text.h"
 #include "../../host/state/host_offer.h"
 
 /* ---- parts of commands ---- */
@@ -220,17 +221,17 @@ static void word_rejoin_instead(struct wording *w, const struct step *s)
 
 static void word_merge(struct wording *w, const struct step *s)
 {
+	const char *options = w->report->cluster_options;
+
 	SHELL_ADD(&w->command, "raftctl", "merge",
 	          s->backup != NULL ? shell_path(s->backup).text : "BACKUP", "--after",
 	          shell_number(s->after).text);
-	if (s->on.name == NULL)
-		SHELL_ADD(&w->command, "--cluster", w->facts->cfg.path);
-	if (s->backup == NULL)
-		return;
 	aim_at_cluster(w);
-	report_remark(
-	        w->report,
-	        "merges the changes into the cluster, and lists the files that both sides changed");
+	if (s->on.name == NULL && (options == NULL || !text_has_prefix(options, "--cluster ")))
+		SHELL_ADD(&w->command, "--cluster", w->facts->cfg.path);
+	if (s->backup != NULL)
+		report_remark(w->report, "merges the changes into the cluster, and lists the files "
+		                         "that both sides changed");
 }
 
 /* ---- all steps ---- */

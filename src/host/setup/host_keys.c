@@ -184,7 +184,8 @@ int host_keys_adopt_identity(struct host *h, struct rfs_err *err)
 	    (me.name[0] == '\0' || strcmp(me.name, h->name) == 0))
 		return 0;
 	h->id = me.node_id;
-	memcpy(h->name, me.name, sizeof(h->name));
+	if (me.name[0] != '\0')
+		memcpy(h->name, me.name, sizeof(h->name));
 	memcpy(h->cluster, me.cluster, sizeof(h->cluster));
 	if (host_edit_cluster_file(h, &edit, err) != 0 ||
 	    (!h->foreground && h->id != old.id && host_renumber_service(&old, h, err) != 0) ||

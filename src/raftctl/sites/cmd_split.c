@@ -174,6 +174,7 @@ const struct ctl_command cmd_split = {
         .details = details,
         .options = options,
         .operands_max = 1 + WIRE_SPLIT_ITEMS_MAX,
+        .has_no_dash_operands = true,
         .subcommands = &subcommands,
         .run = split_run,
 };

@@ -50,13 +50,14 @@ def test_each_host_is_named_until_it_is_back_in_its_role(env):
         equal(a.ctl("split"), "no split is open\n", "the split")
         says(a.ctl("doctor"), r"\(d\) was left out.*\n.*\n.*raftctl token --role standby.*\n(.*#.*\n)*.*raftctl rejoin")
         says(a.ctl("token", "create"), "raftctl rejoin ")
-        a.ctl("split", "close", "e")
+        a.ctl("split", "close", "e", "-y")
         says(w.ctl("rejoin", *a.invite(), code=2), "--role witness")
         says(d.ctl("rejoin", b.address, a.invite("--role", "standby")[1], code=1), "was left out too", re.escape(a.address))
         for host, role in (b, "a voter"), (d, "a standby"), (w, "the witness"):
             said, invitation = rejoin_as_advised(host, a)
             for text in said, host.ctl("rejoin", *invitation):
                 says(text, f"this host is {role}")
+            check("a third host" not in a.ctl("status") + a.ctl("doctor"), "a new host is advised while the witness is awaited")
         equal((voters_of(a), list(standbys_of(a))), ([a.id, b.id], [d.id]), "the voters and the standbys")
         wait_for(lambda: not awaited_by(a), 20, "status to name no host")
         invitation = a.invite()
