@@ -326,6 +326,7 @@ void node_crash(struct sim_node *v, enum node_end end)
 			node_work(v, &v->jobs[i]);
 	for (unsigned i = 0; i < SIM_NODES_MAX; i++)
 		v->met[i] = incarnations_of(v->replica->incarnations, i + 1);
+	v->had_entries = raft_get_status(v->raft).last.index != 0;
 	place_crash(v->place, end_life(v));
 }
 

@@ -151,7 +151,9 @@ static bool has_item(const struct host *h, enum host_item item)
 	case ITEM_NEW_KEYS: return files->new_keys != NULL;
 	case ITEM_NEW_CERT: return files->new_keys != NULL && files->new_keys->cert.authority != 0;
 	case ITEM_EMPTY_LOG:
-		return v->up ? raft_get_status(v->raft).last.index == 0 : !v->has_started;
+		if (v->up)
+			return raft_get_status(v->raft).last.index == 0;
+		return !v->has_started || !v->had_entries;
 	case ITEM_LEARNER_MARK: return files->rebuilds_standby;
 	case ITEM_REJOIN_MARK: return files->is_rejoining;
 	case ITEM_RESTORED_KEYS:

@@ -91,6 +91,7 @@ struct sim_node {
 	bool absent;      /* it does not start, because its host has no certificate (certs.h) */
 	bool full;
 	bool has_started; /* with this disk */
+	bool had_entries; /* in its log, when it last stopped */
 	bool is_clone; /* see clones.h; watch.h does not check it */
 	bool is_old; /* its program supports only sim_plan.old_version */
 	uint64_t boot_id; /* this and last_current: see struct replica_opts */
