@@ -63,7 +63,10 @@ static int try_to_enroll(struct sim_node *leader, struct cert_host *h, const cha
 	struct frame f;
 	int rc = 0;
 
-	(void)snprintf(ask.name, sizeof(ask.name), "host%u", h->at + 1);
+	if (h->kept_name[0] != '\0')
+		(void)snprintf(ask.name, sizeof(ask.name), "%s", h->kept_name);
+	else
+		(void)snprintf(ask.name, sizeof(ask.name), "host%u", h->at + 1);
 	(void)snprintf(ask.address, sizeof(ask.address), "%s",
 	               h->node != NULL ? node_address(h->node) : "");
 	(void)snprintf(e.token_hash, sizeof(e.token_hash), "%s", token);

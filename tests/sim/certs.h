@@ -108,6 +108,7 @@ struct cert_host {
 	struct roster roster;
 	struct sim_cert cert;
 	char authority_key[ROSTER_PEM_BYTES];
+	char kept_name[CERT_WORD_MAX + 1]; /* under which the host rejoins; "": a new one */
 	/* The number of the certificate authority that signed the host's voter proof (src/tls/voter_proof.h); 0:
 	 * none. */
 	uint64_t proof;

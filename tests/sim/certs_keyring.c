@@ -332,7 +332,7 @@ void keyring_reset(struct cert_host *h)
 	h->cert = (struct sim_cert){0};
 	h->listing = h->lacking = (struct roster_edition){0};
 	h->renewal = (struct cert_renewal){0};
-	h->authority_key[0] = '\0';
+	h->authority_key[0] = h->kept_name[0] = '\0';
 	h->proof = 0;
 	h->date_s = h->seen_date_s = 0;
 }

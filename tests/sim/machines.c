@@ -257,10 +257,15 @@ static int enroll_again(const struct host *h, const char *contact, const char *u
 	if (rc != 0)
 		return rfs_err_set(err, rc, "%s gives no token", contact);
 	if (is_new) {
+		const struct cert_host *old = cert_host_of(run->on);
+		const struct roster_host *own = roster_find_key(&old->roster, old->identity->key);
+
 		files->new_keys = mem_alloc(sizeof(*files->new_keys));
-		*files->new_keys = *cert_host_of(run->on);
+		*files->new_keys = *old;
 		files->new_keys->roster = (struct roster){0};
 		keyring_reset(files->new_keys);
+		if (own != NULL)
+			memcpy(files->new_keys->kept_name, own->name, sizeof(own->name));
 	}
 	rc = admin_ask_for_cert(run->contact, files->new_keys, token, false);
 	if (rc != 0 && is_new && !cluster_is_unanswered(rc))
