@@ -42,13 +42,15 @@ static bool belongs_to_member(const struct facts *f, const struct config_node *a
 	return false;
 }
 
+/* An empty node serves nothing either. An interrupted rejoin leaves one behind. */
 static bool has_stopped(const struct facts *f, raft_id id, const struct survey_node *answer)
 {
 	const struct split_node *node = split_find_node(
 	        f->split_record.nodes, f->split_record.n_nodes, &(struct split_node){.id = id});
 
-	return answer->reachable ? answer->status.split.has_stopped
-	                         : node != NULL && node->state == SPLIT_STOPPED;
+	if (answer->reachable)
+		return answer->status.split.has_stopped || answer->status.last == 0;
+	return node != NULL && node->state == SPLIT_STOPPED;
 }
 
 /* `at` is the address of a node that `raftctl recover` excluded. If the responses in `s` show that this node is still
