@@ -97,6 +97,7 @@ struct merge_receipt {
 	struct merge_copy *copies;
 	size_t n_copies, cap_copies;
 	struct buf conflicts, pending; /* sorted hashes of paths, 8 bytes each */
+	bool is_interrupted; /* a later merge has begun, and has neither finished nor been undone */
 };
 
 /* The caller sets the fields up to and including `keeps_access`, and zeroes the rest. */

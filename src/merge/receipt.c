@@ -12,8 +12,9 @@
  *   varints      up to the end, for each struct merge_copy that fits: the differences of its four numbers from those of
  *                the previous one, in zigzag encoding
  *
- * While a merge runs, the attribute PENDING_NAME has the hashes of the paths that it leaves empty or half-changed for a
- * moment. After an interruption, the next merge does not take these states for changes of the cluster. */
+ * While a merge runs, the attribute PENDING_NAME has the epoch, and the hashes of the paths that it leaves empty or
+ * half-changed for a moment. After an interruption, the next merge does not take these states for changes of the
+ * cluster. If they do not all fit, it names the remaining ones as conflicts. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -185,10 +186,12 @@ static int read_attribute(struct merge *m, const char *name)
 	if (rc != 0)
 		return merge_is_unavailable(rc) ? 0 : rc;
 	r = reader_of(res.data, res.data_len);
-	if (text_to_number(name + strlen(MERGE_RECEIPT_PREFIX), &epoch))
+	if (text_to_number(name + strlen(MERGE_RECEIPT_PREFIX), &epoch)) {
 		read_receipt(m, epoch, r);
-	else if (strcmp(name, PENDING_NAME) == 0 && reader_u64(&r) == m->epoch)
+	} else if (strcmp(name, PENDING_NAME) == 0 && reader_u64(&r) == m->epoch) {
+		m->receipt.is_interrupted = true;
 		read_hashes(&r, reader_left(&r) / 4, &m->receipt.pending);
+	}
 	return 0;
 }
 
@@ -255,7 +258,7 @@ int merge_write_pending(const struct merge *m)
 		buf_put_u32(&value, (uint32_t)get_le64(m->receipt.pending.data + 8 * i));
 	put_pending(&value, m->sides.present.root);
 	put_successors(&value, m->sides.wanted.root);
-	if (m->fit == MERGE_FITS && value.len > 8)
+	if (m->fit == MERGE_FITS && m->trees.n_steps > 0)
 		rc = set_attribute(m, PENDING_NAME, value.data, value.len);
 	buf_free(&value);
 	return rc == -ENOSPC ? 0 : rc;

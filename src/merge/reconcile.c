@@ -259,6 +259,37 @@ static bool hold_back_exposed_files(struct merge *m, const struct tree_name *dir
 	return has_changed;
 }
 
+static bool is_below(const struct tree_name *name, const struct tree_name *dir)
+{
+	while (name != NULL && name != dir)
+		name = name->parent;
+	return name != NULL;
+}
+
+/* Hold back the names outside of the backup's directory `dir` that its side has given to files below the cluster's
+ * name `c`. */
+static bool hold_back_escapes(const struct tree_name *c, const struct tree_name *dir)
+{
+	bool has_changed = false;
+
+	if (c->file->counterpart != NULL)
+		MERGE_EACH_NAME (b, c->file->counterpart)
+			has_changed |= !is_below(b, dir) && hold_back(b);
+	TREES_EACH_CHILD (child, c)
+		has_changed |= hold_back_escapes(child, dir);
+	return has_changed;
+}
+
+/* If the cluster has made its directory `c` private, no file is moved or linked out of it. */
+static bool hold_back_moves_from_private_dir(const struct tree_name *c)
+{
+	const struct fs_attr *a = &c->file->attr;
+
+	return trees_is_dir(c) && stays_different(c) && merge_is_in_place(c) &&
+	       (a->mode & S_IXOTH) == 0 && admits_more(&c->file->counterpart->attr, a) &&
+	       hold_back_escapes(c, merge_name(c)->twin);
+}
+
 /* ---- all rules ---- */
 
 static bool hold_back_side(struct merge *m, struct tree_name *root)
@@ -273,7 +304,9 @@ static bool hold_back_side(struct merge *m, struct tree_name *root)
 		has_changed |= hold_back_if_database(name);
 		if (merge_name(name)->is_whole)
 			has_changed |= hold_back_whole(name);
-		if (!name->is_present && !m->keeps_access)
+		if (name->is_present)
+			has_changed |= hold_back_moves_from_private_dir(name);
+		else if (!m->keeps_access)
 			has_changed |= hold_back_exposed_files(m, name);
 	}
 	return has_changed;

@@ -205,8 +205,15 @@ static int follow_backup_history(const struct merge *m, uint64_t last_old)
 
 /* ---- paths that the cluster has created and removed ---- */
 
-/* The cluster has removed its files at and below the path of `b` after the history point `at`. A file with the
- * backup's mtime does not count: it was the copy of a merge that has been undone. A directory does not show that. */
+/* Whether the removed file `old` was the copy of `b` by a merge that has been undone. */
+static bool is_undone_copy(const struct merge *m, const struct tree_name *b,
+                           const struct fs_attr *old)
+{
+	return old->mtime_ns == b->file->attr.mtime_ns && !m->receipt.is_interrupted;
+}
+
+/* The cluster has removed its files at and below the path of `b` after the history point `at`. Directories do not count,
+ * because they do not show whether an undo has removed them. */
 static int mark_removed_tree(const struct merge *m, const struct tree_name *b, uint64_t at)
 {
 	const struct fs_op op = {FS_OP_RESOLVE, .path = fs_str_of(b->key), .at = at};
@@ -217,7 +224,7 @@ static int mark_removed_tree(const struct merge *m, const struct tree_name *b, u
 		return 0;
 	if ((rc = merge_ask(&m->cluster, &op, &old)) != 0)
 		return merge_is_unavailable(rc) || rc == -ELOOP || rc == -ENAMETOOLONG ? 0 : rc;
-	if (!trees_is_dir(b) && old.attr.mtime_ns != b->file->attr.mtime_ns)
+	if (!trees_is_dir(b) && !is_undone_copy(m, b, &old.attr))
 		merge_name(b)->is_removed = true;
 	TREES_EACH_CHILD (child, b)
 		if ((rc = mark_removed_tree(m, child, at)) != 0)

@@ -55,18 +55,12 @@ static void warn_of_replaced_files(struct merge_run *r)
 
 static void warn_of_doubtful_files(struct merge_run *r)
 {
-	const char *first = NULL;
-	size_t n = 0;
-
 	MERGE_EACH_IN_TREE (b, r->merge.sides.wanted.root)
-		if (merge_name(b)->is_doubtful && merge_name(b)->verdict == MERGE_TAKE && n++ == 0)
-			first = b->key;
-	if (n > 0)
-		plan_warn(&r->plan,
-		          "the history from the time of the split is missing, so the merge cannot "
-		          "tell a new file from one that the cluster removed or destroyed. Check "
-		          "the 'copy' lines. Files in doubt: %zu, such as %s",
-		          n, first);
+		if (merge_name(b)->is_doubtful && merge_name(b)->verdict == MERGE_TAKE)
+			plan_warn(&r->plan,
+			          "%s is copied, but the cluster may have removed or destroyed it. "
+			          "The history from the time of the split is missing",
+			          b->key);
 }
 
 int merge_plan(struct merge_run *r)

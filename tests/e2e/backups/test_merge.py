@@ -313,3 +313,19 @@ def test_merge_copies_no_secret_out_of_its_directory(env):
     with split(env, "mkdir -p d/sub; touch d/a d/b", "chmod 700 d; echo 1 | tee d/a d/b d/sub/new", "mv d/a d/sub .") as sides:
         equal(sides.merge(code=1)["conflicts"], ["a", "d/a", "d/sub/new"], "the conflicts")
         equal(sides.files(), ["d/b:1"], "the copied contents")
+
+
+def test_merge_moves_no_file_out_of_a_directory_that_the_cluster_has_closed(env):
+    with split(env, "mkdir d open; echo 0 | tee d/a d/b d/c", "mv d/a open; ln d/b open; mv d/c d/e", "chmod 700 d") as sides:
+        equal(sides.merge(code=1), {"copy": ["d/e"], "remove": ["d/c"], "conflicts": ["d/a", "open/a", "open/b"]}, "the merge")
+
+
+def test_merge_keeps_a_removal_that_follows_its_interruption(env):
+    with split(env, "mkdir d", "echo 1 | tee d/a d/b d/c") as s:
+        s.cluster.ctl("quota", "set", "d", "--inodes", 2)
+        s.cluster.ctl("merge", s.backup, "--after", s.common, "--yes", code=1)
+        copied = s.shell("find d -type f -print -delete").split()
+        check(0 < len(copied) < 3, f"the quota did not interrupt the merge: {copied}")
+        s.cluster.ctl("quota", "set", "d", "--inodes", 100)
+        equal(s.merge(1)["conflicts"], sorted(copied), "the conflicts")
+        equal(len(s.files()), 3 - len(copied), "the number of files")
