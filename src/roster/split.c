@@ -78,9 +78,15 @@ void split_add_epoch(struct split_record *r, const struct split_epoch *e)
 
 /* ---- nodes ---- */
 
+/* A report has UINT64_MAX for a voter that its sender knows by two incarnations (replica/members/incarnations.c). */
+static bool has_incarnation(const struct split_node *node)
+{
+	return node->incarnation != 0 && node->incarnation != UINT64_MAX;
+}
+
 static bool has_same_data(const struct split_node *a, const struct split_node *b)
 {
-	if (a->incarnation != 0 && b->incarnation != 0)
+	if (has_incarnation(a) && has_incarnation(b))
 		return a->incarnation == b->incarnation;
 	return a->key[0] == '\0' || b->key[0] == '\0' || strcmp(a->key, b->key) == 0;
 }
