@@ -117,6 +117,18 @@ static bool is_named_host_unaware(struct visit *w)
 	return w->unaware != NULL;
 }
 
+static bool is_reported_again(const struct visit *w)
+{
+	struct report again = {0};
+	bool is_found = false;
+
+	admin_run_doctor(w->on, &again);
+	for (size_t i = 0; i < again.n_findings; i++)
+		is_found |= again.findings[i].topic == w->finding->topic;
+	report_clear(&again);
+	return is_found;
+}
+
 bool visit_holds(struct visit *w, const struct advice *a)
 {
 	const raft_id id = a->only_if.node;
@@ -155,7 +167,8 @@ bool visit_holds(struct visit *w, const struct advice *a)
 	case IF_EXCLUDED_HOST_IS_UNAWARE: return is_named_host_unaware(w);
 	case IF_TEST_COPY_IS_WANTED:
 	case IF_COPY_REPLACES_CLUSTER: return false;
-	case IF_NODE_STILL_SERVES: return !splits_read_fence(w->on).has_stopped;
+	case IF_NODE_STILL_SERVES:
+		return !splits_read_fence(w->on).has_stopped && is_reported_again(w);
 	case IF_LEADER_LOGS_LOSS:
 		return w->on->lost;
 
