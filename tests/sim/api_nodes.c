@@ -32,6 +32,9 @@ struct api_server {
 	struct config_node self;
 	struct connection *connections;
 	uint64_t wake_at_us;
+	/* The node's last applied entry, and since when it is the last one, on the node's clock. */
+	raft_index applied;
+	uint64_t applied_us;
 };
 
 /* Returns the API server of `v`, or NULL if the node runs no API. */
@@ -257,6 +260,24 @@ static void send_answer(struct api_server *sv, struct connection *conn)
 
 /* ---- the node ---- */
 
+/* A serializable read has the puts that its node has acknowledged, unless that node has stopped making progress. */
+static void lower_floors_if_stalled(struct api_server *sv)
+{
+	const uint64_t now_us = node_now_us(sv->node);
+	struct connection *conn;
+
+	if (sv->applied_us == 0 || sv->applied != api_applied(sv->api)) {
+		sv->applied = api_applied(sv->api);
+		sv->applied_us = now_us;
+	}
+	if (now_us / 1000 - sv->applied_us / 1000 < API_CATCH_UP_MS)
+		return;
+	DL_FOREACH (sv->connections, conn)
+		if (conn->call->is_serializable && conn->call->floor > sv->applied &&
+		    EXCUSED(ETCD_ALLOWS_OLD_REVISION))
+			conn->call->floor = sv->applied;
+}
+
 void api_node_work(struct sim_node *v)
 {
 	struct api_server *sv = find_server(v);
@@ -274,6 +295,7 @@ void api_node_work(struct sim_node *v)
 		else if (!conn->has_begun)
 			receive_request(sv->api, conn);
 	}
+	lower_floors_if_stalled(sv);
 	api_service_work(sv->api);
 	DL_FOREACH_SAFE (sv->connections, conn, next)
 		send_answer(sv, conn);
@@ -307,6 +329,7 @@ void api_node_stop(struct sim_node *v)
 	api_unref(sv->api);
 	rfs_check(sv->api == NULL);
 	v->sim->api->acknowledged[v->at] = 0;
+	sv->applied_us = 0;
 }
 
 void api_nodes_lose_replies(struct sim *s)

@@ -20,6 +20,19 @@ raft_index api_applied(const struct api *a)
 	return outline_applied(api_outline(a)).index;
 }
 
+bool api_must_catch_up(struct api *a, raft_index acknowledged)
+{
+	const raft_index next = api_applied(a) + 1;
+
+	if (next > acknowledged)
+		return false;
+	if (a->missing != next) {
+		a->missing = next;
+		a->missing_since_ms = api_now_ms(a);
+	}
+	return api_now_ms(a) - a->missing_since_ms < API_CATCH_UP_MS;
+}
+
 bool api_knows_leader(const struct api *a)
 {
 	const struct raft *raft = replica_raft(a->opts.replica);

@@ -32,6 +32,10 @@ struct api_client {
 	        changes; /* see struct api */
 };
 
+/* After this time without applying an entry, a node stops waiting for api.acknowledged. It is longer than an ordinary
+ * election, and shorter than etcdctl's timeout. */
+#define API_CATCH_UP_MS 3000u
+
 struct exchange;
 
 struct api {
@@ -49,6 +53,9 @@ struct api {
 	/* The highest log index in the leader's answers to this node's calls. A request that this node answers
 	 * from its own state first waits until it has applied what was acknowledged before the request. */
 	raft_index acknowledged;
+	/* The next entry that this node must apply while such a request waits, and since when one has waited for it. */
+	raft_index missing;
+	uint64_t missing_since_ms;
 	struct log_limit refusals;
 
 	struct api_listener *tcp, *local; /* NULL: none */
@@ -84,6 +91,10 @@ void api_unref(void *api);
 struct store *api_store(const struct api *a);
 const struct outline *api_outline(const struct api *a);
 raft_index api_applied(const struct api *a);
+/* Whether a request that this node answers from its own state must still wait for the entry `acknowledged`. It waits
+ * only while the node makes progress, because a node without a majority or without disk space may never get the
+ * entry. */
+bool api_must_catch_up(struct api *a, raft_index acknowledged);
 bool api_knows_leader(const struct api *a);
 /* Complete `request` as an FS_OP_ETCD_READ, and pass it to this node's replica. A read without steps
  * only waits until the node has applied all acknowledged changes. */

@@ -431,9 +431,8 @@ void call_try_read(struct call *c)
 {
 	struct calls *all = c->api->calls;
 
-	/* Wait until this node has applied the log up to c->min_index. If the leader has died, the wait lasts until the
-	 * next leader reports that this index is committed. */
-	if (api_applied(all->api) < c->min_index) {
+	/* If the leader has died, this node learns only from the next leader that c->min_index is committed. */
+	if (api_must_catch_up(all->api, c->min_index)) {
 		all->awaited = all->awaited != 0 ? MIN(all->awaited, c->min_index) : c->min_index;
 		return;
 	}

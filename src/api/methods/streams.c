@@ -488,7 +488,8 @@ static bool take_step(struct stream *s)
 			end_as_full(s);
 	} else if (!exchange_can_send(s->exchange)) {
 		return false;
-	} else if (s->requests != NULL && s->barrier == 0 && s->all->applied >= s->acknowledged) {
+	} else if (s->requests != NULL && s->barrier == 0 &&
+	           !api_must_catch_up(s->all->api, s->acknowledged)) {
 		execute_first_request(s);
 	} else if (s->requests == NULL && !is_json(s) && receive_requests(s)) {
 		return true;
@@ -546,8 +547,8 @@ static void serve_stream(struct stream *s, uint64_t end_ns)
 /* Whether the stream has work because time has passed, or because the barrier has advanced. */
 static bool is_due(const struct stream *s)
 {
-	return !s->has_ended && (s->barrier != 0 || s->lacks_memory || has_lost_leader(s) ||
-	                         s->all->now_ms >= s->progress_ms);
+	return !s->has_ended && (s->barrier != 0 || s->requests != NULL || s->lacks_memory ||
+	                         has_lost_leader(s) || s->all->now_ms >= s->progress_ms);
 }
 
 /* Any new entry may have changed the rights. Most entries affect few watches. Returns whether the

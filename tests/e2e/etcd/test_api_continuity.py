@@ -78,3 +78,33 @@ def test_a_serializable_read_during_an_election_has_the_changes_of_its_node(env)
             equal(api.get(key=b"k", serializable=True), [(b"k", b"new")] if change == "put" else [], f"the key after a {change}")
             cluster.start(leader)
             cluster.wait_ready()
+
+
+def stop_others_before_the_follower_applies_a_put(cluster, id, etcd):
+    """Returns whether the others have stopped before the follower learned that the put is committed."""
+    leader = cluster.wait_leader()
+    etcd.put(b"k", b"old")
+    etcd.get(key=b"k")
+    revision = etcd.put(b"k", b"new")
+    for other in sorted(set(cluster.ids) - {id}, key=lambda other: other != leader):
+        cluster.pause(other)
+    if etcd.call("KV/Range", key=b"k", serializable=True)["header"]["revision"] < revision:
+        return True
+    for other in cluster.ids:
+        cluster.resume(other)
+    return False
+
+
+@limit(90)
+def test_a_node_that_loses_its_majority_just_after_a_put_answers_from_its_own_copy(env):
+    with api_cluster(env) as cluster, connect(cluster, id := cluster.follower()) as etcd:
+        w = Watches(etcd)
+        w.create(key=b"other")
+        wait_for(lambda: stop_others_before_the_follower_applies_a_put(cluster, id, etcd), 60, "the follower to miss a put")
+        equal(etcd.get(key=b"k", serializable=True), [(b"k", b"old")], "a serializable read")
+        for method in "Maintenance/Status", "Maintenance/Alarm", "Maintenance/HashKV", "Cluster/MemberList":
+            etcd.call(method)
+        equal(w.until_progress(), {}, "the messages before the answer to a progress request")
+        for other in cluster.ids:
+            cluster.resume(other)
+        wait_for(lambda: etcd.get(key=b"k", serializable=True) == [(b"k", b"new")], 30, "the follower to catch up")
