@@ -141,6 +141,40 @@ START_TEST(test_a_request_that_fails_changes_nothing)
 }
 END_TEST
 
+/* Begin a store that has the protocol version 8 if `is_old` is set, and otherwise the newest one. */
+static void set_version(bool is_old)
+{
+	k.pos = (struct raft_pos){1, 1};
+	OK(store_set_version(k.s, k.pos, is_old ? FS_VERSION_1_2 : FS_VERSION_MAX, &k.err));
+}
+
+/* In both shapes, the keys and their directories are far fewer than ETCD_SEARCHED_MAX. */
+START_TEST(test_nested_and_long_keys_are_deleted_by_their_prefix)
+{
+	static const struct {
+		unsigned keys, dirs, name_bytes;
+	} shapes[] = {{3000, 10, 1}, {1100, 16, 240}};
+	const unsigned keys = shapes[_i / 2].keys;
+	const bool is_old = _i % 2 == 1;
+	struct buf path = {0};
+
+	set_version(is_old);
+	for (unsigned i = 0; i < keys; i++) {
+		buf_clear(&path);
+		buf_printf(&path, "jobs/%u", i);
+		for (unsigned depth = 0; depth < shapes[_i / 2].dirs; depth++)
+			buf_printf(&path, "/%0*u", (int)shapes[_i / 2].name_bytes, depth);
+		rfs_check(CHANGE({ETCD_PUT, .range.key = fs_str_of_buf(&path)}) == 0);
+	}
+	buf_free(&path);
+	ck_assert_int_eq(CHANGE({ETCD_TXN, .n_success = 2},
+	                        {ETCD_DELETE, .range = {FS_STR("jobs/"), FS_STR("jobs0")}},
+	                        {PUT("done", "")}),
+	                 is_old ? -E2BIG : 0);
+	ck_assert_int_eq(kit_lookup(&k, FS_ROOT_INO, "jobs"), is_old ? 0 : -ENOENT);
+}
+END_TEST
+
 START_TEST(test_a_repeated_request_gets_its_first_result)
 {
 	OK(kit_put(&k, "a", "old"));
@@ -405,6 +439,7 @@ int main(void)
 	tcase_add_test(tc, test_keys_are_in_the_byte_order_of_their_whole_paths);
 	tcase_add_test(tc, test_comparisons_see_the_old_state_and_ranges_the_new_one);
 	tcase_add_test(tc, test_a_request_that_fails_changes_nothing);
+	tcase_add_loop_test(tc, test_nested_and_long_keys_are_deleted_by_their_prefix, 0, 4);
 	tcase_add_test(tc, test_a_repeated_request_gets_its_first_result);
 	tcase_add_test(tc, test_values_and_renames_change_revisions_but_chmod_does_not);
 	tcase_add_test(tc, test_only_directories_from_a_put_vanish_with_their_last_key);

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include "../../base/mem.h"
 #include "../lifetime/load.h"
@@ -25,6 +26,17 @@ int store_search_spend(struct store_search *q, uint64_t cost)
 	if (cost > q->budget)
 		return -E2BIG;
 	q->budget -= cost;
+	return 0;
+}
+
+/* Charge the budget for `names`. The allowance pays for `more` work, and the budget only for the rest of it. */
+static int spend_on_names(struct store_search *q, uint64_t names, uint64_t more)
+{
+	const uint64_t allowed = MIN(more, q->allowance);
+
+	if (store_search_spend(q, names + more - allowed) != 0)
+		return -E2BIG;
+	q->allowance -= allowed;
 	return 0;
 }
 
@@ -100,7 +112,7 @@ static int add_entry(struct store *s, const struct record_dentry *d, void *dir_s
 		add_found(q, &q->dirs, f, path);
 	else if (path.len > FS_PATH_BYTES_MAX || !S_ISREG(type) || !add_key(q, ds->range, f, path))
 		q->has_others = true;
-	return store_search_spend(q, 1 + path.len / PATH_BYTES_PER_COST);
+	return spend_on_names(q, 1, path.len / PATH_BYTES_PER_COST);
 }
 
 static int add_sorted_entry(struct store *s, const struct record_dentry *e, void *dir_search)
@@ -184,7 +196,7 @@ static int list_found_dirs(struct store *s, struct store_search *q, const struct
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < q->dirs.n; i++)
-		if ((rc = store_search_spend(q, COST_OF_DIR)) == 0)
+		if ((rc = spend_on_names(q, 0, COST_OF_DIR)) == 0)
 			rc = search_names(s, &(struct dir_search){q, range, .dir = q->dirs.at[i]});
 	s->path_bytes += q->paths.len - paths_before;
 	return rc;
@@ -275,7 +287,7 @@ void store_search_sort(struct store_search *q)
 
 int store_search_spend_on_key(struct store_search *q, uint64_t value_bytes)
 {
-	return store_search_spend(q, COST_OF_INODE + value_bytes / VALUE_BYTES_PER_COST);
+	return spend_on_names(q, 0, COST_OF_INODE + value_bytes / VALUE_BYTES_PER_COST);
 }
 
 void store_search_free(struct store_search *q)

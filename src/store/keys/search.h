@@ -49,6 +49,9 @@ struct store_search {
 	/* The caller sets this if it can retry later. The search then fails instead of listing a large directory whose
 	 * sorted index is still being built. */
 	bool can_wait;
+	/* The caller may set this. It pays for opening directories, for long paths and for reading keys, so that the
+	 * budget limits only the number of names. When it is spent, the budget pays for that work too. */
+	uint64_t allowance;
 	struct buf paths;
 };
 
@@ -66,8 +69,8 @@ struct fs_str store_found_path(const struct store_search *q, const struct store_
 struct store_key_name store_found_name(const struct store_search *q, const struct store_found *f);
 /* Subtract `cost` from the work that the search may still do. Returns -E2BIG if the budget is spent. */
 int store_search_spend(struct store_search *q, uint64_t cost);
-/* Charge the search's budget of work for reading one key with this many bytes of its value. Returns -E2BIG if the
- * budget is spent. */
+/* Charge the search for reading one key with this many bytes of its value. Returns -E2BIG if the allowance and the
+ * budget are spent. */
 int store_search_spend_on_key(struct store_search *q, uint64_t value_bytes);
 void store_search_free(struct store_search *q);
 

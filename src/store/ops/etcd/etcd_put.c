@@ -102,10 +102,11 @@ static int make_room_and_put(struct store *s, void *ctx)
 
 static int put_in_taken_place(struct store *s, struct put *put)
 {
-	const uint64_t budget = put->rq->search.budget;
+	const uint64_t budget = put->rq->search.budget, allowance = put->rq->search.allowance;
 	const int rc = put->rq->has_trial ? 0 : store_try(s, make_room_and_put, put);
 
 	put->rq->search.budget = budget;
+	put->rq->search.allowance = allowance;
 	return rc != 0 ? rc : make_room_and_put(s, put);
 }
 

@@ -16,6 +16,10 @@
 #include "etcd_steps.h"
 #include "../common/trial.h"
 
+/* The store_search.allowance of a change. It is enough if all ETCD_SEARCHED_MAX names are directories, and their paths
+ * have about 250 bytes. */
+#define CHANGE_ALLOWANCE (12u * ETCD_SEARCHED_MAX)
+
 struct chosen_step {
 	struct etcd_step step;
 	uint32_t number; /* among all steps, from 1 */
@@ -102,7 +106,7 @@ static int execute_step(struct store *s, struct store_request *rq, const struct 
 static int execute_plan(struct store *s, void *plan)
 {
 	struct plan *p = plan;
-	uint64_t budget = p->rq.search.budget;
+	const uint64_t budget = p->rq.search.budget, allowance = p->rq.search.allowance;
 	int rc = 0;
 
 	buf_clear(&s->out);
@@ -112,6 +116,7 @@ static int execute_plan(struct store *s, void *plan)
 		rc = execute_step(s, &p->rq, &p->chosen[i]);
 	}
 	p->rq.search.budget = budget; /* this may have been a trial */
+	p->rq.search.allowance = allowance;
 	return rc;
 }
 
@@ -176,14 +181,14 @@ static int execute_request(struct store *s, struct store_request rq, struct fs_r
 
 int store_op_etcd_change(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	uint32_t bytes_max =
-	        op->etcd.is_large != 0 ? ETCD_LARGE_RESULT_BYTES_MAX : ETCD_RESULT_BYTES_MAX;
+	struct store_request rq = {op, .search = {ETCD_SEARCHED_MAX, .can_wait = true},
+	                           .bytes_max = ETCD_RESULT_BYTES_MAX};
 
-	return execute_request(
-	        s,
-	        (struct store_request){op, .search = {ETCD_SEARCHED_MAX, .can_wait = true},
-	                               .bytes_max = bytes_max},
-	        res);
+	if (store_has(s, FEATURE_SEARCH_ALLOWANCE))
+		rq.search.allowance = CHANGE_ALLOWANCE;
+	if (op->etcd.is_large != 0)
+		rq.bytes_max = ETCD_LARGE_RESULT_BYTES_MAX;
+	return execute_request(s, rq, res);
 }
 
 int store_op_etcd_read(struct store *s, const struct fs_op *op, struct fs_result *res)
