@@ -239,7 +239,9 @@ enum fs_op_kind {
 	FS_OP_QUOTA_LIST = 78, /* returns the limits of all directory trees, in any order */
 	FS_OP_RENEW = 79,      /* returns nothing, but the leader renews the client's lease */
 
-	FS_OP_ETCD_READ = 80, /* like ETCD_CHANGE, for a request without PUT and DELETE */
+	/* Like ETCD_CHANGE, but can read past revisions. If it would have to execute a PUT or a DELETE, it fails with
+	 * -EROFS, or with -ESTALE if it would also read a given revision. */
+	FS_OP_ETCD_READ = 80,
 	/* Returns the ms that a lease has left. The returned bytes are its whole time to live in ms
 	 * (8 bytes) and, with the flag NAMES, its keys without values, as they were put. Only the
 	 * leader answers. -ESRCH: the lease does not exist; -EMSGSIZE. */

@@ -134,10 +134,25 @@ START_TEST(test_a_request_that_fails_changes_nothing)
 	ck_assert_uint_eq(k.res.value, 3);
 	ck_assert_int_eq(CHANGE({PUT("a", ""), .lease = 7}), -ESRCH);
 	ck_assert_int_eq(CHANGE({ETCD_TXN, .n_success = 2}, {PUT("a", "")}), -EINVAL);
-	ck_assert_int_eq(READ({PUT("a", "")}), -EINVAL);
+	ck_assert_int_eq(READ({PUT("a", "")}), -EROFS);
 	ck_assert_int_eq(CHANGE({ETCD_RANGE, ALL, .revision = 1}), -ESTALE);
 	ck_assert_uint_eq(kit_digest(&k), digest);
 	ck_assert(!store_history_get(k.s, store_history_find(k.s, 0), &e));
+}
+END_TEST
+
+START_TEST(test_a_read_may_have_changes_in_a_branch_that_it_does_not_execute)
+{
+	const struct etcd_step old = {ETCD_RANGE, KEY("a"), .revision = 1};
+
+	OK(CHANGE({PUT("a", "old")}));
+	OK(CHANGE({PUT("a", "new")}));
+	OK(READ({ETCD_TXN, .n_success = 1, .n_failure = 1}, {ETCD_RANGE, KEY("a")},
+	        {PUT("a", "")}));
+	ck_assert_int_eq(READ({ETCD_TXN, .n_success = 1, .n_failure = 1}, {PUT("a", "")}, old),
+	                 -EROFS);
+	ck_assert_int_eq(READ({ETCD_TXN, .n_success = 2}, {ETCD_DELETE, ALL}, old), -ESTALE);
+	ck_assert_str_eq(all_keys(), "[1 a=new 1,2,2]");
 }
 END_TEST
 
@@ -439,6 +454,7 @@ int main(void)
 	tcase_add_test(tc, test_keys_are_in_the_byte_order_of_their_whole_paths);
 	tcase_add_test(tc, test_comparisons_see_the_old_state_and_ranges_the_new_one);
 	tcase_add_test(tc, test_a_request_that_fails_changes_nothing);
+	tcase_add_test(tc, test_a_read_may_have_changes_in_a_branch_that_it_does_not_execute);
 	tcase_add_loop_test(tc, test_nested_and_long_keys_are_deleted_by_their_prefix, 0, 4);
 	tcase_add_test(tc, test_a_repeated_request_gets_its_first_result);
 	tcase_add_test(tc, test_values_and_renames_change_revisions_but_chmod_does_not);

@@ -49,11 +49,36 @@ static void answer_change(struct call *c)
 	answer_result(c);
 }
 
-/* A change whose result is too large has changed nothing. */
+static void begin_change(struct call *c);
+
+static bool names_revision(const struct call *c)
+{
+	struct reader steps = reader_of(c->steps.data, c->steps.len);
+	struct etcd_step step;
+
+	while (etcd_step_next(&steps, &step))
+		if (step.kind == ETCD_RANGE && step.revision > 0)
+			return true;
+	return false;
+}
+
+/* -EROFS: the keys have changed since the attempt as a change, and the comparisons now choose another branch. */
+static void answer_change_as_read(struct call *c)
+{
+	if (c->result.err == -EROFS)
+		call_wait_for_memory(c, begin_change);
+	else
+		answer_result(c);
+}
+
+/* A change that fails has changed nothing, so it can run again. Only a read can return an old revision. That is
+ * enough if the changes of the transaction are all in branches that it does not execute. */
 static void answer_or_repeat_change(struct call *c)
 {
 	if (c->result.err == -EMSGSIZE && outline_version(api_outline(c->api)) >= FS_VERSION_0_2)
 		send_change(c, true, answer_change);
+	else if (c->result.err == -ESTALE && names_revision(c))
+		call_read(c, answer_change_as_read);
 	else
 		answer_change(c);
 }

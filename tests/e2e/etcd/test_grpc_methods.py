@@ -44,6 +44,23 @@ def check_keys(etcd, api):
     equal(etcd.call("KV/DeleteRange", **prefix(b"/k/"))["deleted"], 2, "deleted")
 
 
+def check_old_revisions_in_transactions(etcd):
+    old = etcd.put(b"/past", b"old")
+    etcd.put(b"/past", b"new")
+    read, put = {"request_range": {"key": b"/past", "revision": old}}, {"request_put": {"key": b"/past", "value": b"wrong"}}
+    delete = {"request_delete_range": {"key": b"/past"}}
+    for value, branches in ((b"new", {"success": [read], "failure": [put]}),
+                            (b"other", {"success": [{"request_txn": {"success": [delete]}}], "failure": [read]})):
+        answer = etcd.call("KV/Txn", compare=[{"target": "VALUE", "key": b"/past", "value": value}], **branches)
+        equal((answer.get("succeeded", False), [r["response_range"]["kvs"][0]["value"] for r in answer["responses"]]),
+              (value == b"new", [b"old"]), "a read of an old revision, with a change in the other branch")
+    equal(etcd.error("KV/Txn", success=[put, read]), ("OUT_OF_RANGE", "etcdserver: mvcc: required revision has been compacted"),
+          "a read of an old revision, with a change in the same branch")
+    equal(etcd.get(key=b"/past"), [(b"/past", b"new")], "the key")
+    etcd.call("KV/Txn", success=[delete], failure=[read])
+    equal(etcd.get(key=b"/past"), [], "the key after a delete, with a read of an old revision in the other branch")
+
+
 def check_large_values(etcd):
     large = os.urandom(REQUEST_BYTES_MAX - 32)
     etcd.put(b"big", large)
@@ -128,6 +145,11 @@ def test_keys_and_leases_through_a_follower(env):
             check_errors(etcd)
             check_leases(etcd)
             check_without_leader(cluster, follower, etcd, impatient)
+
+
+def test_a_transaction_reads_an_old_revision_unless_the_same_branch_changes_keys(env):
+    with api_cluster(env, 1) as cluster, Grpc(f"127.0.0.1:{cluster.api_ports[1]}") as etcd:
+        check_old_revisions_in_transactions(etcd)
 
 
 def test_protocol_version_1_has_reads_and_refuses_changes(env):

@@ -39,14 +39,19 @@ struct plan {
 static int choose_steps(struct store *s, struct plan *p, uint32_t count, bool is_chosen,
                         unsigned depth);
 
+static bool is_change(const struct etcd_step *step)
+{
+	return step->kind == ETCD_PUT || step->kind == ETCD_DELETE;
+}
+
 static bool read_step(struct plan *p, struct etcd_step *step)
 {
 	if (++p->number > ETCD_STEPS_MAX || !etcd_step_next(&p->steps, step))
 		return false;
 	if (step->range.dialect > ((p->rq.op->flags & FS_F_ANY_KEY) != 0 ? ETCD_EXACT : ETCD_PATHS))
 		return false;
-	if (step->kind == ETCD_PUT || step->kind == ETCD_DELETE)
-		return p->rq.op->kind == FS_OP_ETCD_CHANGE;
+	if (is_change(step))
+		return true;
 	return step->kind >= ETCD_RANGE && step->kind <= ETCD_COMPARE &&
 	       step->target <= ETCD_LEASE && step->relation <= ETCD_NOT_EQUAL;
 }
@@ -89,6 +94,23 @@ static int choose_steps(struct store *s, struct plan *p, uint32_t count, bool is
 	return rc;
 }
 
+/* ETCD_READ may have changes only in the branches that were not chosen. Otherwise the error says whether ETCD_CHANGE
+ * could execute the plan (-EROFS), or could not, because the plan also reads a given revision (-ESTALE). */
+static int check_read_only(const struct plan *p)
+{
+	bool changes = false, has_revision = false;
+
+	for (size_t i = 0; i < p->n; i++) {
+		const struct etcd_step *step = &p->chosen[i].step;
+
+		changes |= is_change(step);
+		has_revision |= step->kind == ETCD_RANGE && step->revision > 0;
+	}
+	if (!changes)
+		return 0;
+	return has_revision ? -ESTALE : -EROFS;
+}
+
 /* ---- executing ---- */
 
 static int execute_step(struct store *s, struct store_request *rq, const struct chosen_step *c)
@@ -124,7 +146,7 @@ static int execute_plan(struct store *s, void *plan)
 static bool needs_trial(const struct plan *p)
 {
 	for (size_t i = 0; i + 1 < p->n; i++)
-		if (p->chosen[i].step.kind == ETCD_PUT || p->chosen[i].step.kind == ETCD_DELETE)
+		if (is_change(&p->chosen[i].step))
 			return true;
 	return false;
 }
@@ -159,6 +181,8 @@ static int execute_request(struct store *s, struct store_request rq, struct fs_r
 		store_history_enlarge(s);
 	if (rc == 0 && reader_left(&p.steps) > 0)
 		rc = -EINVAL;
+	if (rc == 0 && rq.op->kind == FS_OP_ETCD_READ)
+		rc = check_read_only(&p);
 	p.rq.has_trial = needs_trial(&p);
 	if (rc == 0 && p.rq.has_trial)
 		rc = store_try(s, execute_plan, &p);
