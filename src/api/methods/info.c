@@ -1,6 +1,7 @@
 /* The methods that describe the node and the cluster. They need no right. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/un.h>
 #include "../../base/log.h"
 #include "../../config/page_address.h"
@@ -53,20 +54,25 @@ void method_status(struct call *c)
 	struct replica *r = c->api->opts.replica;
 	struct wire_status st = {0};
 	struct emitter *e;
+	uint64_t bytes;
 
 	(void)body_next(&c->body);
 	replica_get_status(r, &st);
+	bytes = st.store_bytes + st.log_bytes;
 	e = call_begin_answer(c, st.applied);
 	emit_text(e, 2, "version", ETCD_SERVER_VERSION);
-	emit_number(e, 3, "dbSize", st.store_bytes + st.log_bytes);
+	emit_number(e, 3, "dbSize", bytes);
 	emit_number(e, 4, "leader", st.leader_id);
 	emit_number(e, 5, "raftIndex", st.commit);
 	emit_number(e, 6, "raftTerm", st.term);
 	emit_number(e, 7, "raftAppliedIndex", st.applied);
 	emit_errors(e, &st);
-	emit_number(e, 9, "dbSizeInUse", st.store_bytes + st.log_bytes);
+	emit_number(e, 9, "dbSizeInUse", bytes);
 	emit_flag(e, 10, "isLearner",
 	          raft_conf_is_learner(raft_get_conf(replica_raft(r)), st.node_id));
+	/* The fields of etcd 3.6. A node has no quota, so it reports the size at which its disk would be full. */
+	emit_text(e, 11, "storageVersion", ETCD_CLUSTER_VERSION);
+	emit_number(e, 12, "dbSizeQuota", bytes + st.disk_free - MIN(st.disk_reserve, st.disk_free));
 }
 
 /* ---- the members ---- */

@@ -28,6 +28,7 @@ struct sessions {
 	struct core *core;
 	struct changes *changes;
 	struct session_table table;
+	struct buf sorted_leases; /* the last result of sort_leases() */
 	bool complete;        /* the table contains all sessions */
 	uint64_t expired_ms;  /* last call of sessions_find_silent() */
 	/* A session was silent at `silent_ms`, and ends when `silent_round` is confirmed. A round of 0: none was. */
@@ -55,6 +56,7 @@ void sessions_free(struct sessions *ss)
 	session_table_clear(&ss->table);
 	ending_leases_clear(&ss->ending);
 	suspensions_clear(&ss->suspensions);
+	buf_free(&ss->sorted_leases);
 	free(ss);
 }
 
@@ -227,10 +229,47 @@ void sessions_expire_files(struct sessions *ss)
 
 /* ---- leases of etcd's API ---- */
 
+struct listed_lease {
+	uint64_t left_ms, session, id;
+};
+
+static int compare_expiry(const void *left, const void *right)
+{
+	const struct listed_lease *a = left, *b = right;
+
+	if (a->left_ms != b->left_ms)
+		return a->left_ms > b->left_ms ? 1 : -1;
+	return (a->session > b->session) - (a->session < b->session);
+}
+
+/* Replace the data of `res`, which are the ids of leases, by the same ids in the order of their expiry. */
+static void sort_leases(struct sessions *ss, struct fs_result *res)
+{
+	const size_t n = res->data_len / sizeof(uint64_t);
+	struct listed_lease *leases = mem_calloc(n, sizeof(*leases));
+	struct reader ids = reader_of(res->data, res->data_len);
+
+	for (struct listed_lease *l = leases; l < leases + n; l++) {
+		l->id = reader_u64(&ids);
+		l->session = store_session_of_lease(core_store(ss->core), l->id);
+		if (!session_table_is_ending(&ss->table, l->session))
+			l->left_ms = session_table_left_ms(&ss->table, l->session, core_now_ms(ss->core));
+	}
+	qsort(leases, n, sizeof(*leases), compare_expiry);
+	buf_clear(&ss->sorted_leases);
+	for (size_t i = 0; i < n; i++)
+		buf_put_u64(&ss->sorted_leases, leases[i].id);
+	res->data = ss->sorted_leases.data;
+	free(leases);
+}
+
 void sessions_finish_read(struct sessions *ss, const struct fs_op *op, struct fs_result *res)
 {
 	uint64_t id = res->value;
 
+	if (op->kind == FS_OP_ETCD_LEASES && res->err == 0 && res->data_len > 0 &&
+	    core_leads(ss->core) && complete_table(ss))
+		sort_leases(ss, res);
 	if (!fs_op_has(op->kind, FS_RETURNS_TIME_LEFT) || res->err != 0)
 		return;
 	if (!core_leads(ss->core) || !complete_table(ss)) {

@@ -42,8 +42,8 @@ void sessions_note_waiting_clients(struct sessions *ss);
 /* Propose the removal of files whose time to live has passed. Call this in every turn. */
 void sessions_expire_files(struct sessions *ss);
 
-/* If `op` asks how long an etcd lease has left, put that time into `res`. Call this after the read
- * round. */
+/* If `op` asks how long an etcd lease has left, put that time into `res`. If it lists the leases, a leader sorts them
+ * by that time, and `res` borrows the list until the next call. Call this after the read round. */
 void sessions_finish_read(struct sessions *ss, const struct fs_op *op, struct fs_result *res);
 /* Answer a read with FS_RETURNS_TIME_LEFT after its round, although entries are not applied yet.
  * `data` gets the bytes of the result. Returns false if the answer could depend on these entries, or is an error. */

@@ -17,6 +17,7 @@ ALL = prefix(b"/")
 EVERY_KEY = {"key": b"\0", "range_end": b"\0"}
 IDS = {"cluster_id", "member_id", "raft_term"}
 REVISIONS = {"revision", "create_revision", "mod_revision"}
+STATUS_FIELDS_OF_3_6 = {"storageVersion", "dbSizeQuota"}
 # raftfs answers as etcd 3.4 does. These requests are not sent to a later etcd.
 CHANGED_AFTER_3_4 = [
     ("watch", "{"), ("lease/keepalive", "{"), # etcd 3.5 can hang on a stream that is cut off
@@ -255,7 +256,7 @@ def conversation(api, left_out):
         stream = api.stream(requests[:count])
         said.append((requests[:count], [stream.next() for _ in range(count)]))
     for path, verb in ("maintenance/status", "POST"), ("cluster/member/list", "POST"), ("/version", "GET"):
-        said.append((path, sorted(api.send(path, {}, verb)[1] or [])))
+        said.append((path, sorted(set(api.send(path, {}, verb)[1] or []) - STATUS_FIELDS_OF_3_6)))
     changes = sorted({int(event["kv"]["mod_revision"]) for event in past_events(api, last)})
     ask_compaction(ask, changes[-2], last)
     return [(request, ranked(answer, changes)) for request, answer in said]

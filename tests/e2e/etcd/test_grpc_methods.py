@@ -152,6 +152,25 @@ def test_a_transaction_reads_an_old_revision_unless_the_same_branch_changes_keys
         check_old_revisions_in_transactions(etcd)
 
 
+def test_leases_are_listed_by_their_expiry(env):
+    with api_cluster(env, 1) as cluster, Grpc(f"127.0.0.1:{cluster.api_ports[1]}") as etcd:
+        def listed():
+            return [lease["ID"] for lease in etcd.call("Lease/LeaseLeases")["leases"]]
+
+        for id, ttl in (1, 9000), (4, 600), (3, 600), (2, 300):
+            etcd.call("Lease/LeaseGrant", ID=id, TTL=ttl)
+        equal(listed(), [2, 4, 3, 1], "the leases")
+        wait_for(lambda: cluster.api(1).call("lease/keepalive", ID=4) and listed() == [2, 3, 4, 1], 10, "a renewed lease to move back")
+
+
+def test_status_has_a_quota_and_a_storage_version(env):
+    with api_cluster(env, 1) as cluster, Grpc(f"127.0.0.1:{cluster.api_ports[1]}") as etcd:
+        disk = os.statvfs(env.dir)
+        for status in etcd.call("Maintenance/Status"), cluster.api(1).call("maintenance/status"):
+            equal(status.get("storageVersion"), "3.5.0", "the storage version")
+            check(0 < int(status["dbSizeQuota"]) - int(status["dbSize"]) < disk.f_blocks * disk.f_frsize, f"the quota in {status}")
+
+
 def test_protocol_version_1_has_reads_and_refuses_changes(env):
     with api_cluster(env, 1, start=False) as cluster:
         cluster.toml.write_text(cluster.toml.read_text().replace("[cluster]\n", "[cluster]\nprotocol_version_max = 1\n"))

@@ -57,7 +57,7 @@ MESSAGES = {
     "LeaseTimeToLiveResponse": "header:Header ID TTL grantedTTL keys:[bytes]",
     "LeaseLeasesResponse": "header:Header leases:[Lease]",
     "StatusResponse": "header:Header version:str dbSize leader raftIndex raftTerm raftAppliedIndex errors:[str] "
-                      "dbSizeInUse isLearner:bool",
+                      "dbSizeInUse isLearner:bool storageVersion:str dbSizeQuota",
     "Member": "ID name:str peerURLs:[str] clientURLs:[str] isLearner:bool",
     "MemberList": "linearizable:bool",
     "MemberListResponse": "header:Header members:[Member]",
