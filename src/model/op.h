@@ -590,7 +590,7 @@ struct fs_op {
 		uint32_t steps_len;
 		uint32_t uid, gid;  /* of new files */
 		uint32_t mode;      /* of new files; 0: 0644. Directories add x to each r. */
-		uint32_t bytes_max; /* ETCD_READ: largest result; 0: ETCD_RESULT_BYTES_MAX */
+		uint32_t bytes_max; /* largest result; 0: the default. See FEATURE_RESULT_LIMIT. */
 		uint32_t
 		        is_large; /* ETCD_CHANGE; not 0: allow a result of ETCD_LARGE_RESULT_BYTES_MAX */
 		uint64_t revision; /* ETCD_COMPACT */

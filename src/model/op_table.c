@@ -434,7 +434,7 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   FS_CHANGES | FS_GROWS,
 	   FS_F_ANY_KEY,
 	   ARGS(etcd, BYTES(ETCD_STEPS, etcd.steps), NUMBER(etcd.uid), NUMBER(etcd.gid),
-	        NUMBER(etcd.mode), NUMBER(etcd.is_large)),
+	        NUMBER(etcd.mode), NUMBER(etcd.bytes_max), NUMBER(etcd.is_large)),
 	   .grows_if = has_etcd_put)
 	OP(FS_OP_ETCD_COMPACT, "etcd-compact", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES,

@@ -163,6 +163,19 @@ static void set_version(bool is_old)
 	OK(store_set_version(k.s, k.pos, is_old ? FS_VERSION_1_2 : FS_VERSION_MAX, &k.err));
 }
 
+START_TEST(test_a_change_whose_result_exceeds_its_own_limit_changes_nothing)
+{
+	struct fs_op op;
+
+	set_version(_i == 1);
+	OK(CHANGE({PUT("a", "a value of more than 20 bytes")}));
+	op = *make_request(FS_OP_ETCD_CHANGE, STEPS({ETCD_DELETE, ALL, .prev_kv = true}));
+	op.etcd.bytes_max = 20;
+	ck_assert_int_eq(kit_do(&k, &op), _i == 1 ? 0 : -EMSGSIZE);
+	ck_assert_int_eq(kit_lookup(&k, FS_ROOT_INO, "a"), _i == 1 ? -ENOENT : 0);
+}
+END_TEST
+
 /* In both shapes, the keys and their directories are far fewer than ETCD_SEARCHED_MAX. */
 START_TEST(test_nested_and_long_keys_are_deleted_by_their_prefix)
 {
@@ -455,6 +468,8 @@ int main(void)
 	tcase_add_test(tc, test_comparisons_see_the_old_state_and_ranges_the_new_one);
 	tcase_add_test(tc, test_a_request_that_fails_changes_nothing);
 	tcase_add_test(tc, test_a_read_may_have_changes_in_a_branch_that_it_does_not_execute);
+	tcase_add_loop_test(tc, test_a_change_whose_result_exceeds_its_own_limit_changes_nothing, 0,
+	                    2);
 	tcase_add_loop_test(tc, test_nested_and_long_keys_are_deleted_by_their_prefix, 0, 4);
 	tcase_add_test(tc, test_a_repeated_request_gets_its_first_result);
 	tcase_add_test(tc, test_values_and_renames_change_revisions_but_chmod_does_not);

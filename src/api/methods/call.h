@@ -51,10 +51,11 @@ struct call {
 	enum call_state state;
 	bool is_stream, has_begun_answer;
 	bool is_renewal;    /* see enum call_kind */
-	bool has_reserved;  /* memory for the result of its change */
 	bool is_local;      /* its method has not run yet, and will wait for api.acknowledged */
 	bool is_confirmed;  /* the read needs no majority any more, and runs when it has its turn */
-	uint32_t bytes_max; /* of the read's result; 0: the read only gets its confirmation */
+	uint32_t bytes_max; /* of the operation's result; 0: a read only gets its confirmation */
+	/* The memory that the call has reserved for the result of its change; 0: the change returns no values. */
+	size_t reserved_bytes;
 	uint64_t queued_ms;
 	call_fn then;
 	uint64_t deadline_ms;
@@ -83,12 +84,16 @@ void call_read(struct call *c, call_fn next);
  * sets it if the client's role does not allow `op`. If the cluster's protocol version lacks `op`,
  * the result is -EOPNOTSUPP. */
 void call_leader(struct call *c, const struct fs_op *op, call_fn next);
-/* The same for an FS_OP_ETCD_CHANGE with c->steps, these flags, and fs_op.etcd.is_large. */
-void call_change(struct call *c, uint32_t flags, bool is_large, call_fn next);
+/* The same for an FS_OP_ETCD_CHANGE with c->steps and these flags. After call_wait_for_memory(), the change fails
+ * with -EMSGSIZE if its result is much larger than the reserved memory. */
+void call_change(struct call *c, uint32_t flags, call_fn next);
 /* Let the leader create a revision that changes no key. Every role may do this. */
 void call_new_revision(struct call *c, call_fn next);
 /* Run `next` when there is memory for the values that a change will return. */
 void call_wait_for_memory(struct call *c, call_fn next);
+/* The same for a larger result, after a change has failed with -EMSGSIZE. Returns false, and does nothing, if no larger
+ * result is allowed. */
+bool call_wait_for_more_memory(struct call *c, call_fn next);
 /* Call this when a change has its final result. Later changes reserve as much as recent ones have returned. */
 void call_note_result_size(struct call *c);
 /* Run `next` after about `ms`. */
@@ -115,7 +120,7 @@ bool call_check_result(struct call *c);
 /* Set c->error, which names `what`, unless the client is an admin or a node. Returns whether the
  * call has no error. */
 bool call_check_admin(struct call *c, const char *what);
-/* If the leader's reply to a change has no data, get the data from this node, if it has it.
+/* If this node has kept the data of the change's result, move it into the call. The leader's reply may lack it.
  * See replica_take_result(). */
 void call_take_kept_result(struct call *c);
 /* Answer one request with many messages, which the method sends itself. May be repeated. Returns

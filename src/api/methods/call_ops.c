@@ -25,6 +25,8 @@
 #define READER_BYTES (1u << 20)
 /* The least memory that is reserved for the result of a change, before its real size is known. */
 #define CHANGE_BYTES_MIN (64u << 10)
+/* The least memory that is reserved for the second attempt of a change. Any one value fits into it. */
+#define REPEATED_CHANGE_BYTES (2u << 20)
 /* The hard limit for each of the budgets medium_reads, large_reads and changes. */
 #define RESULTS_BYTES_MAX (128u << 20)
 /* Limits for the linearizable reads that wait in the replica. The first limit applies to a read of one key, and the
@@ -53,8 +55,12 @@ void call_set_state(struct call *c, enum call_state state)
 
 	if (c->state == CALL_READING)
 		HASH_DEL(all->reading, c);
+	if (c->state == CALL_AT_LEADER && c->reserved_bytes > 0)
+		all->n_reserved_at_leader--;
 	budget_stop_waiting(&c->waiter);
 	c->state = state;
+	if (state == CALL_AT_LEADER && c->reserved_bytes > 0)
+		all->n_reserved_at_leader++;
 	if (state == CALL_READING)
 		HASH_ADD(hh, all->reading, id, sizeof(c->id), c);
 }
@@ -166,12 +172,16 @@ static void wait_for_turn(struct call *c, struct budget_account *account)
 	api_wake(c->api, 0);
 }
 
+static size_t estimate_result_bytes(const struct calls *all)
+{
+	return MAX(CHANGE_BYTES_MIN, all->mean_result_bytes);
+}
+
 static void reserve_for_change(struct call *c)
 {
-	c->has_reserved = true;
+	c->reserved_bytes = MAX(c->bytes_max, estimate_result_bytes(c->api->calls));
 	c->memory.evict = NULL;
-	budget_set(&c->api->changes, &c->memory,
-	           MAX(CHANGE_BYTES_MIN, c->api->calls->mean_result_bytes));
+	budget_set(&c->api->changes, &c->memory, c->reserved_bytes);
 	call_wake(c);
 }
 
@@ -179,12 +189,13 @@ void call_note_result_size(struct call *c)
 {
 	struct calls *all = c->api->calls;
 
-	if (c->has_reserved)
+	if (c->reserved_bytes > 0)
 		all->mean_result_bytes = (7 * all->mean_result_bytes + c->result.data_len) / 8;
 }
 
-void call_wait_for_memory(struct call *c, call_fn next)
+static void wait_for_result_bytes(struct call *c, uint32_t bytes, call_fn next)
 {
+	c->bytes_max = bytes;
 	c->then = next;
 	c->is_confirmed = false;
 	c->deadline_ms = api_now_ms(c->api) + c->timeout_ms;
@@ -193,6 +204,39 @@ void call_wait_for_memory(struct call *c, call_fn next)
 		reserve_for_change(c);
 	else
 		wait_for_turn(c, &c->client->changes);
+}
+
+void call_wait_for_memory(struct call *c, call_fn next)
+{
+	wait_for_result_bytes(c, 0, next);
+}
+
+bool call_wait_for_more_memory(struct call *c, call_fn next)
+{
+	if (c->bytes_max < REPEATED_CHANGE_BYTES)
+		wait_for_result_bytes(c, REPEATED_CHANGE_BYTES, next);
+	else if (c->bytes_max < ETCD_RESULT_BYTES_MAX)
+		wait_for_result_bytes(c, ETCD_RESULT_BYTES_MAX, next);
+	else if (c->bytes_max < ETCD_LARGE_RESULT_BYTES_MAX &&
+	         outline_version(api_outline(c->api)) >= FS_VERSION_0_2)
+		wait_for_result_bytes(c, ETCD_LARGE_RESULT_BYTES_MAX, next);
+	else
+		return false;
+	return true;
+}
+
+/* The size limit for the result of a change. A change that exceeds it must be sent again, so it is more than the
+ * reservation: twice the estimate, and the n-th of the changes that are under way may return 1/n of the largest result.
+ * For 250 changes, these fractions add up to six such results. */
+static uint32_t choose_result_limit(const struct call *c)
+{
+	const struct calls *all = c->api->calls;
+	const size_t fraction = ETCD_RESULT_BYTES_MAX / (all->n_reserved_at_leader + 1);
+	size_t bytes = ETCD_RESULT_BYTES_MAX;
+
+	if (outline_version(api_outline(c->api)) >= FEATURE_RESULT_LIMIT)
+		bytes = MIN(bytes, MAX(2 * estimate_result_bytes(all), fraction));
+	return MAX(c->bytes_max, (uint32_t)bytes);
 }
 
 /* ---- operations that are sent to the leader ---- */
@@ -274,20 +318,26 @@ void call_leader(struct call *c, const struct fs_op *op, call_fn next)
 	call_new_revision(c, send_held_op);
 }
 
-void call_change(struct call *c, uint32_t flags, bool is_large, call_fn next)
+void call_change(struct call *c, uint32_t flags, call_fn next)
 {
 	struct fs_op op = {FS_OP_ETCD_CHANGE, flags,
-	                   .etcd = {c->steps.data, (uint32_t)c->steps.len, .is_large = is_large}};
+	                   .etcd = {c->steps.data, (uint32_t)c->steps.len}};
 
+	c->bytes_max = c->reserved_bytes > 0 ? choose_result_limit(c) : ETCD_RESULT_BYTES_MAX;
+	op.etcd.bytes_max = c->bytes_max < ETCD_RESULT_BYTES_MAX ? c->bytes_max : 0;
+	op.etcd.is_large = c->bytes_max > ETCD_RESULT_BYTES_MAX;
 	new_keys_set_modes(&op, c->api->opts.config, c->format == API_PROTOBUF);
 	call_leader(c, &op, next);
 }
 
 void call_take_kept_result(struct call *c)
 {
-	buf_free(&c->result_bytes);
-	if (!replica_take_result(c->api->opts.replica, c->result.index, &c->result_bytes))
+	struct buf kept = {0};
+
+	if (!replica_take_result(c->api->opts.replica, c->result.index, &kept))
 		return;
+	buf_free(&c->result_bytes);
+	c->result_bytes = kept;
 	c->result.data = c->result_bytes.data;
 	c->result.data_len = (uint32_t)c->result_bytes.len;
 	call_count_memory(c);

@@ -18,6 +18,7 @@ struct calls {
 	uint32_t last_command;
 	/* A moving average of the result sizes of changes that return values. The next such change reserves this much. */
 	size_t mean_result_bytes;
+	size_t n_reserved_at_leader; /* the changes that return values and wait for the leader's reply */
 	/* The connections to the local replica and to the leader. Each is created at its first use. */
 	struct replica_client *replica;
 	struct client *leader;

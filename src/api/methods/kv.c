@@ -28,11 +28,6 @@ static void answer_result(struct call *c)
 		              ull(r->index));
 }
 
-static void send_change(struct call *c, bool is_large, call_fn next)
-{
-	call_change(c, call_dialect(c) != ETCD_PATHS ? FS_F_ANY_KEY : 0, is_large, next);
-}
-
 /* The leader's reply lacks a large result. This node computes the result when it applies the change. */
 static void answer_change(struct call *c)
 {
@@ -43,7 +38,8 @@ static void answer_change(struct call *c)
 		call_wait(c, APPLY_POLL_MS, answer_change);
 		return;
 	}
-	if (lacks_data)
+	/* If the reply has a large result, this frees the node's second copy of it. */
+	if (lacks_data || c->result.data_len > STORE_REPLY_DATA_MAX)
 		call_take_kept_result(c);
 	call_note_result_size(c);
 	answer_result(c);
@@ -75,9 +71,9 @@ static void answer_change_as_read(struct call *c)
  * enough if the changes of the transaction are all in branches that it does not execute. */
 static void answer_or_repeat_change(struct call *c)
 {
-	if (c->result.err == -EMSGSIZE && outline_version(api_outline(c->api)) >= FS_VERSION_0_2)
-		send_change(c, true, answer_change);
-	else if (c->result.err == -ESTALE && names_revision(c))
+	if (c->result.err == -EMSGSIZE && call_wait_for_more_memory(c, begin_change))
+		return;
+	if (c->result.err == -ESTALE && names_revision(c))
 		call_read(c, answer_change_as_read);
 	else
 		answer_change(c);
@@ -113,7 +109,7 @@ static void answer_range(struct call *c)
 
 static void begin_change(struct call *c)
 {
-	send_change(c, false, answer_or_repeat_change);
+	call_change(c, call_dialect(c) != ETCD_PATHS ? FS_F_ANY_KEY : 0, answer_or_repeat_change);
 }
 
 static bool returns_values(const struct call *c)

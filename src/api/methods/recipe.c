@@ -67,7 +67,7 @@ void recipe_grant_lease(struct call *c, call_fn next)
 
 void recipe_send_change(struct call *c, call_fn next)
 {
-	call_change(c, FS_F_ANY_KEY, false, next);
+	call_change(c, FS_F_ANY_KEY, next);
 }
 
 /* ---- results ---- */

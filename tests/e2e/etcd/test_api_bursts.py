@@ -182,6 +182,23 @@ def test_bursts_beside_a_slow_reader_wait_and_do_not_fail(env):
 
 
 @limit(120)
+def test_a_sudden_burst_of_changes_with_large_results_loses_no_answer(env):
+    """The node has seen no large result before, so it cannot know how much memory these changes need."""
+    with filled_node(env) as port:
+        request = {"success": [{"request_put": {"key": b"/txn"}}, {"request_range": {"key": b"/huge/0", "range_end": b"/huge/2"}}]}
+        with contextlib.ExitStack() as stack:
+            clients = [stack.enter_context(Grpc(f"127.0.0.1:{port}")) for _ in range(4)]
+            for etcd in clients:
+                etcd.get(key=b"/txn")
+            data = encode(messages_of("KV/Txn")[0], request)
+            methods = [etcd.channel.unary_unary("/etcdserverpb.KV/Txn", response_deserializer=len) for etcd in clients]
+            calls = [method.future(data, slow(100)) for method in methods for _ in range(50)]
+            errors = [call.exception().details() if call.exception() else call.result() < 2 << 20 and "too short" for call in calls]
+            equal(collections.Counter(filter(None, errors)), {}, "failed requests")
+            equal(clients[0].call("KV/Range", key=b"/txn")["kvs"][0]["version"], len(calls), "the number of executed puts")
+
+
+@limit(120)
 def test_stalled_connections_lose_their_places_with_a_code_that_clients_retry(env):
     with filled_node(env) as port, Grpc(f"127.0.0.1:{port}") as etcd:
         stalled = [request_huge_lists(port, 20) for _ in range(300)]

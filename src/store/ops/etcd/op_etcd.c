@@ -6,6 +6,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include "../../../base/mem.h"
 #include "../../../base/spares.h"
 #include "../../watch_backlog.h"
@@ -212,6 +213,8 @@ int store_op_etcd_change(struct store *s, const struct fs_op *op, struct fs_resu
 		rq.search.allowance = CHANGE_ALLOWANCE;
 	if (op->etcd.is_large != 0)
 		rq.bytes_max = ETCD_LARGE_RESULT_BYTES_MAX;
+	if (store_has(s, FEATURE_RESULT_LIMIT) && op->etcd.bytes_max != 0)
+		rq.bytes_max = MIN(rq.bytes_max, op->etcd.bytes_max);
 	return execute_request(s, rq, res);
 }
 
