@@ -136,6 +136,8 @@ enum store_feature {
 	/* In earlier protocol versions, mounts grant no byte-range locks themselves, and an inode does not record when
 	 * its bytes were last locked exclusively. */
 	FEATURE_KEPT_RANGES = FS_VERSION_1_3,
+	/* In earlier protocol versions, SCRUB also erases the data of stored replies that contain no value. */
+	FEATURE_SCRUB_ONLY_VALUES = FS_VERSION_1_3,
 	/* In earlier protocol versions, ETCD_CHANGE ignores etcd.bytes_max. */
 	FEATURE_RESULT_LIMIT = FS_VERSION_1_3,
 	/* In earlier protocol versions, a change through etcd's API has one budget for names and for all other work. So

@@ -172,7 +172,7 @@ enum fs_op_kind {
 	 * destroy.numbers, if the entry destroy.upto or an earlier one has made them old. Returns the cursor
 	 * for the next request as bytes. */
 	FS_OP_PAST_DESTROY = 41,
-	/* Remove the data from all stored replies. At the end, each node begins to remove everything from
+	/* Remove the values from all stored replies. At the end, each node begins to remove everything from
 	 * its disk that is not in the present records. The cursor is as for PAST_DESTROY. */
 	FS_OP_SCRUB = 42,
 	/* Bring files of the past back, atomically: txn.steps are those of restore.h. Returns their

@@ -224,13 +224,22 @@ static bool is_refusal_justified(const struct rpc *c)
 	return says(c, "no leader") && rpc_has_met_outage(c);
 }
 
+/* Whether `raftctl destroy` may have erased the stored reply. Only puts and deletes ask for previous values. */
+static bool may_be_scrubbed(const struct rpc *c)
+{
+	const struct sim_api *all = c->sim->api;
+	const bool returns_value = c->kind == RPC_PUT || c->kind == RPC_DELETE;
+
+	return (returns_value ? all->scrubbed : all->scrubbed_all) > c->floor;
+}
+
 static bool may_lack_result(const struct rpc *c)
 {
 	if (says(c, "connection reset")) /* only by a node that is down, or refuses all clients */
 		return true;
 	if (says(c, "timed out"))
 		return rpc_has_met_outage(c);
-	return says(c, "answer was lost") && c->sim->api->scrubbed > c->floor &&
+	return says(c, "answer was lost") && may_be_scrubbed(c) &&
 	       (c->kind != RPC_PUT || c->made_at != 0) && EXCUSED(DESTROY_ERASES_OTHER_ANSWERS);
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 #include "../../src/base/mem.h"
 #include "../../src/model/etcd.h"
+#include "../../src/model/features.h"
 #include "../../src/store/store.h"
 #include "api_load.h"
 #include "tree_copy.h"
@@ -224,6 +225,8 @@ void api_model_follow(struct sim *s, const struct store_cmd *cmd, const struct f
 		api_nodes_lose_replies(s);
 	if (cmd->op->kind == FS_OP_SCRUB)
 		all->scrubbed = store_applied(s->newest).index;
+	if (cmd->op->kind == FS_OP_SCRUB && store_version(s->newest) < FEATURE_SCRUB_ONLY_VALUES)
+		all->scrubbed_all = all->scrubbed;
 	if (cmd->op->kind == FS_OP_ETCD_GRANT && res->err == 0 && load_is_new_command(s, cmd, res))
 		note_grant(s, cmd->op->lease.id);
 	for (uint64_t lease = API_PLAIN_KEYS; lease < all->n_keys; lease++) {

@@ -203,6 +203,29 @@ START_TEST(test_nested_and_long_keys_are_deleted_by_their_prefix)
 }
 END_TEST
 
+START_TEST(test_a_scrub_erases_only_replies_with_values)
+{
+	const struct etcd_step steps[] = {{ETCD_RANGE, KEY("a"), .keys_only = true},
+	                                  {PUT("b", ""), .prev_kv = true},
+	                                  {ETCD_RANGE, KEY("a")}};
+
+	set_version(_i == 1);
+	OK(kit_put(&k, "a", "secret"));
+	kit_open_session(&k);
+	for (unsigned i = 0; i < 3; i++) {
+		const uint64_t session = k.session;
+
+		OK(CHANGE({ETCD_TXN, .n_success = 2}, {PUT("c", "")}, steps[i]));
+		k.session = 0;
+		OK(kit_do(&k, &(struct fs_op){.kind = FS_OP_SCRUB}));
+		k.session = session;
+		k.seq--;
+		OK(CHANGE({ETCD_TXN, .n_success = 2}, {PUT("c", "")}, steps[i]));
+		ck_assert_int_eq(k.res.data_len == 0, _i == 1 || i == 2);
+	}
+}
+END_TEST
+
 START_TEST(test_a_repeated_request_gets_its_first_result)
 {
 	OK(kit_put(&k, "a", "old"));
@@ -471,6 +494,7 @@ int main(void)
 	tcase_add_loop_test(tc, test_a_change_whose_result_exceeds_its_own_limit_changes_nothing, 0,
 	                    2);
 	tcase_add_loop_test(tc, test_nested_and_long_keys_are_deleted_by_their_prefix, 0, 4);
+	tcase_add_loop_test(tc, test_a_scrub_erases_only_replies_with_values, 0, 2);
 	tcase_add_test(tc, test_a_repeated_request_gets_its_first_result);
 	tcase_add_test(tc, test_values_and_renames_change_revisions_but_chmod_does_not);
 	tcase_add_test(tc, test_only_directories_from_a_put_vanish_with_their_last_key);

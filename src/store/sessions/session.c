@@ -310,6 +310,23 @@ void store_session_leave(struct store *s, const struct store_cmd *cmd, const str
 	store_state_put(s, &k, s->rec.data, s->rec.len);
 }
 
+/* Returns false only if `res` is a result of etcd's API in which no key has a value. */
+static bool may_contain_value(const struct fs_result *res)
+{
+	struct reader r = reader_of(res->data, res->data_len);
+	struct etcd_result result;
+	struct etcd_key key;
+
+	while (reader_left(&r) > 0) {
+		if (!etcd_result_next(&r, &result))
+			return true;
+		for (uint32_t i = 0; i < result.n_keys; i++)
+			if (!etcd_key_next(&r, &key) || key.value.len > 0)
+				return true;
+	}
+	return false;
+}
+
 /* A reply of etcd's API may contain values. A client that repeats its request then gets no data, as if
  * the reply had been too large to store. The data of an error contains no value. */
 int store_replies_scrub(struct store *s, struct past_cursor *next, uint64_t most)
@@ -324,6 +341,8 @@ int store_replies_scrub(struct store *s, struct past_cursor *next, uint64_t most
 	for (uint64_t steps = 0; (rc = store_walk_next(s, &w)) == 1 && steps < most; steps++) {
 		steps += w.value.len / STORE_INLINE_BYTES;
 		if (record_get_reply(w.value, &r) != NULL || r.res.err != 0 || r.res.data_len == 0)
+			continue;
+		if (store_has(s, FEATURE_SCRUB_ONLY_VALUES) && !may_contain_value(&r.res))
 			continue;
 		r.res.data_len = 0;
 		k = record_key(RECORD_REPLY, w.key.first, w.key.second);
