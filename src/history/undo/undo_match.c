@@ -242,6 +242,18 @@ static void skip_vanishing(struct undo *u, struct tree_name *name)
 		skip_vanishing(u, child);
 }
 
+/* A missing directory that only leads to old files is created for their sake. So skip it if all of them are skipped. */
+static void skip_needless_frames(struct tree_name *name)
+{
+	bool is_needed = !name->is_frame || name->match != NULL;
+
+	TREES_EACH_CHILD (child, name) {
+		skip_needless_frames(child);
+		is_needed |= !child->is_skipped;
+	}
+	name->is_skipped |= !is_needed;
+}
+
 void undo_match(struct undo *u)
 {
 	(void)progress_end(u->plan.user.progress);
@@ -252,6 +264,7 @@ void undo_match(struct undo *u)
 	if (u->failure.code != 0)
 		return;
 	skip_vanishing(u, u->trees.wanted.root);
+	skip_needless_frames(u->trees.wanted.root);
 	trees_list_steps(&u->trees);
 	skip_vanishing(u, u->trees.present.root);
 }

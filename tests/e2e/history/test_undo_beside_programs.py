@@ -118,3 +118,14 @@ def test_removed_scratch_files_come_back_or_are_named(env):
         check(b"skipping app/.b.swp" in done.stderr, text_of(done))
         cluster.ctl("undo", "app/.b.swp")
         equal((top / ".b.swp").read_text(), "x", "the named file")
+
+
+def test_undo_restores_no_directory_for_a_file_that_it_skips(env):
+    with env.cluster(n=1) as cluster:
+        mount = cluster.mount()
+        cluster.ctl("set", "dir/brief", "1")
+        os.setxattr(mount / "dir/brief", "user.raft.ttl", b"1000")
+        number = json.loads(cluster.ctl("delete", "dir/brief", "--json").stdout)["index"]
+        cluster.ctl("delete", "--recursive", "dir")
+        done = json.loads(cluster.ctl("undo", number, "--json").stdout)
+        equal((done["steps"], done["skipped"]), ([], [{"reason": "vanishes", "key": "dir/brief"}]), "the undo")
