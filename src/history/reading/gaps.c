@@ -90,8 +90,7 @@ static int take_change(const struct past_change *c, void *search)
 	named.path = fs_str_of(path);
 	if (is_gap(s, c) && (!history_change_is_scratch(&named) || strcmp(path, s->key) == 0))
 		note_gap(s->gap, path, c->from, c->to);
-	s->gap->removes_scratch |=
-	        c->after.ino == 0 && is_own(own, &c->stamp) && history_change_is_scratch(&named);
+	s->gap->changes_scratch |= is_own(own, &c->stamp) && history_change_is_scratch(&named);
 	s->covers_own = s->covers_other_job = false;
 	return 0;
 }
@@ -128,7 +127,7 @@ int history_find_gap(struct cluster *cluster, const struct history_found *found,
 	struct gap_search s = {found, is_job, key, .gap = gap};
 
 	gap->from = 0;
-	gap->removes_scratch = false;
+	gap->changes_scratch = false;
 	for (size_t i = 0; i < found->n; i++) {
 		const struct history_line *line = &found->lines[i];
 

@@ -11,8 +11,8 @@ struct history_gap {
 	char key[FS_PATH_BYTES_MAX + 1];
 	/* The history points before and after the gap. `from` is 0 if there is no gap, and `to` may be PAST_NOW. */
 	uint64_t from, to;
-	/* Whether the command being undone removed an editor's swap or lock file. */
-	bool removes_scratch;
+	/* Whether the command being undone created, changed or removed an editor's swap or lock file. */
+	bool changes_scratch;
 };
 
 /* Whether `before` and `after` are the same inode, and that file belongs to a session or has a time to live. An undo

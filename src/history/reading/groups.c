@@ -221,6 +221,38 @@ static size_t simplify_lines(const struct history_grouper *g, struct history_gro
 	return kept;
 }
 
+static int by_number(const void *a, const void *b)
+{
+	return ORDER(*(const uint64_t *)a, *(const uint64_t *)b);
+}
+
+/* A file that the command also changed under an ordinary name is not an editor's scratch file. So a rename to or from a
+ * name such as .a.swp keeps both of its halves. */
+static void include_renamed_scratch(struct history_edit **edits, size_t n)
+{
+	uint64_t *inos = mem_calloc(2 * n, sizeof(*inos));
+	size_t n_inos = 0, n_scratch = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		const struct past_change *c = &edits[i]->c;
+
+		n_scratch += edits[i]->is_left_out;
+		if (!edits[i]->is_left_out && c->before.ino != 0)
+			inos[n_inos++] = c->before.ino;
+		if (!edits[i]->is_left_out && c->after.ino != 0)
+			inos[n_inos++] = c->after.ino;
+	}
+	if (n_scratch > 0)
+		qsort(inos, n_inos, sizeof(*inos), by_number);
+	for (struct history_edit **e = edits; e < edits + n; e++)
+		if ((*e)->is_left_out)
+			(*e)->is_left_out = bsearch(&(*e)->c.before.ino, inos, n_inos,
+			                            sizeof(*inos), by_number) == NULL &&
+			                    bsearch(&(*e)->c.after.ino, inos, n_inos, sizeof(*inos),
+			                            by_number) == NULL;
+	free(inos);
+}
+
 /* Build the group for the changes of one command, and pass it to the callback. `edits` is sorted by path, and then by
  * time. */
 static int report_group(const struct history_grouper *g, struct history_edit **edits, size_t n)
@@ -232,9 +264,12 @@ static int report_group(const struct history_grouper *g, struct history_edit **e
 	                              .lines = lines,
 	                              .indexes = indexes,
 	                              .n_indexes = n};
+	bool is_shown = false;
 	int rc = 0;
 
+	include_renamed_scratch(edits, n);
 	for (size_t i = 0, first = 0; i < n; i++) {
+		is_shown |= !edits[i]->is_left_out;
 		indexes[i] = edits[i]->c.stamp.index;
 		group.first_index =
 		        MIN(group.first_index, history_change_first_index(&edits[i]->c));
@@ -242,8 +277,9 @@ static int report_group(const struct history_grouper *g, struct history_edit **e
 			group.stamp = edits[i]->c.stamp;
 		if (i + 1 < n && fs_str_cmp(edits[i]->c.path, edits[i + 1]->c.path) == 0)
 			continue;
-		if (!edits[i]->is_left_out)
+		if (is_shown)
 			sum_up_name(edits + first, i + 1 - first, &lines[group.n_lines++]);
+		is_shown = false;
 		first = i + 1;
 	}
 	group.n_lines = simplify_lines(g, &group, lines, group.n_lines);

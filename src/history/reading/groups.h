@@ -81,7 +81,8 @@ typedef int history_group_cb(const struct history_group *g, void *ctx);
 /* Create a *grouper*, which joins single changes into one group for each user command. It passes each complete group to
  * `cb`. It borrows `key` and `choice`.
  *
- * The groups omit the swap and test files of text editors, unless `has_scratch` is set or the file is `key` itself.
+ * The groups omit the swap and test files of text editors, unless `has_scratch` is set, the file is `key` itself, or the
+ * command also changed it under an ordinary name.
  *
  * If `choice` is not NULL, only the commands that it lists are reported, all in a single group. A directory that they
  * have created, removed or renamed then gets one line, and the names inside it get none. */

@@ -65,6 +65,8 @@ struct undo {
 	const char *left_key;
 	struct history_gap gap;
 	enum history_loss loss;
+	/* The directories at, above or below `key` whose history is off. The command may have changed them too. */
+	struct text_list off_dirs;
 
 	/* ---- the files ---- */
 	/* The directory that `raftctl revert` restores. NULL for an undo, and for the revert of a single file. */

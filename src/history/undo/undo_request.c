@@ -84,12 +84,18 @@ static int check_complete(struct undo *u)
 	return 0;
 }
 
-/* Call this if the command being undone removed an editor's scratch files, such as swap files. u->part, the list of
- * changes to undo, omits these removals.
+static bool is_created_and_gone(struct undo *u, const struct history_line *line)
+{
+	return line->before.ino == 0 && cluster_resolve(u->cluster, line->path, strlen(line->path),
+	                                                &(struct fs_attr){0}) == -ENOENT;
+}
+
+/* Call this if the command being undone changed an editor's scratch files, such as swap files. u->part, the list of
+ * changes to undo, omits them.
  *
  * If the command also removed the directory that held a scratch file, the file should be restored with that directory.
  * So this function makes undo read the directory from an earlier history point, at which the file still existed. Other
- * scratch files are only reported as skipped, because an editor normally removes its swap file when it exits. */
+ * scratch files are only reported as skipped, because an editor creates and removes its swap file itself. */
 static void add_scratch_files(struct undo *u)
 {
 	struct history_found *g = &u->part, all = {0};
@@ -100,7 +106,7 @@ static void add_scratch_files(struct undo *u)
 	for (const struct history_line *line = all.lines; line < all.lines + all.n; line++) {
 		struct history_line *known = history_found_line(g, line->path);
 
-		if (known == NULL && line->verb == HISTORY_REMOVED) {
+		if (known == NULL && !is_created_and_gone(u, line)) {
 			undo_skip(u, line->path, UNDO_SCRATCH);
 		} else if (known != NULL && line->from < known->from) {
 			known->from = line->from;
@@ -108,6 +114,19 @@ static void add_scratch_files(struct undo *u)
 		}
 	}
 	history_found_free(&all);
+}
+
+/* Nothing records whether the command has also changed a directory whose history is off. So list each such directory
+ * that the undo would cover. */
+static void list_off_dirs(struct undo *u)
+{
+	const struct access_table *t = u->rights.table;
+	const struct fs_str key = fs_str_of(u->key != NULL ? u->key : "");
+
+	for (const struct access_dir *dir = t->dirs; dir < t->dirs + t->n_dirs; dir++)
+		if (dir->history == PAST_OFF &&
+		    (key_path_is_within(dir->path, key) || key_path_is_within(key, dir->path)))
+			text_list_add(&u->off_dirs, "%.*s", (int)dir->path.len, dir->path.p);
 }
 
 /* ---- building the old and the present tree (undo.h) ---- */
@@ -346,8 +365,9 @@ int undo_read_changes(struct undo *u)
 	}
 	if ((rc = check_complete(u)) != 0)
 		return rc;
-	if (u->gap.removes_scratch)
+	if (u->gap.changes_scratch)
 		add_scratch_files(u);
+	list_off_dirs(u);
 	add_lines(u, &u->part, false);
 	add_lines(u, &u->undos, true);
 	if (u->key != NULL)

@@ -308,6 +308,7 @@ void undo_end(struct undo *u)
 	for (size_t i = 0; i < u->n_skips; i++)
 		free(u->skips[i].key);
 	free(u->skips);
+	text_list_free(&u->off_dirs);
 	history_found_free(&u->part);
 	history_found_free(&u->all);
 	history_found_free(&u->undos);

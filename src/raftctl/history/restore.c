@@ -40,10 +40,23 @@ static struct skip_reason reason_of(int why)
 		                            "it is owned by a session or has a time to live"};
 	if (why == UNDO_SCRATCH)
 		return (struct skip_reason){"scratch", "it looks like an editor's scratch file. To "
-		                                       "restore it, run undo with its key"};
+		                                       "undo its change, run undo with its key"};
 	if (why == RFS_EDESTROYED)
 		return (struct skip_reason){"destroyed", "its old contents were destroyed"};
 	return (struct skip_reason){"not_kept", "its old contents were not kept"};
+}
+
+static json_t *list_off_dirs(const struct undo *u)
+{
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < u->off_dirs.n; i++) {
+		json_t *o = json_object();
+
+		ctl_json_set_bytes(o, "key", u->off_dirs.at[i], strlen(u->off_dirs.at[i]));
+		(void)json_array_append_new(list, o);
+	}
+	return list;
 }
 
 static void print_json(const struct restoring *r)
@@ -70,6 +83,8 @@ static void print_json(const struct restoring *r)
 	              skipped);
 	ctl_json_set_nonzero(o, "index", r->u.plan.index);
 	ctl_put_risks(o, &r->u.plan);
+	if (r->u.off_dirs.n > 0)
+		(void)json_object_set_new(o, "history_off", list_off_dirs(&r->u));
 	if (r->who != NULL)
 		ctl_json_set_bytes(o, "by", r->who, strlen(r->who));
 	if (r->u.snapshot[0] != '\0')
@@ -124,7 +139,7 @@ static void print_text(const struct restoring *r)
 static size_t count_fitting_steps(const struct restoring *r)
 {
 	const struct undo *u = &r->u;
-	size_t rows = r->ask_rows + WARNING_ROWS * u->n_skips, n = 0;
+	size_t rows = r->ask_rows + WARNING_ROWS * (u->n_skips + (u->off_dirs.n > 0)), n = 0;
 
 	for (size_t i = 0; i < u->plan.n; i++)
 		if (u->plan.files[i].loss != NULL || u->plan.files[i].is_locked)
@@ -155,6 +170,21 @@ static void print_skips(const struct restoring *r)
 			         shown_key(s->key), reason_of(s->why).text);
 	if (n > most)
 		ctl_warn(r->ctl, "and %zu more; --dry-run lists all", n - most);
+}
+
+static void print_off_dirs(const struct restoring *r)
+{
+	const struct text_list *dirs = &r->u.off_dirs;
+
+	if (dirs->n == 1)
+		ctl_warn(r->ctl, "the history is off in %s, so changes there are not undone",
+		         dirs->at[0]);
+	else if (dirs->n > 1)
+		ctl_warn(r->ctl,
+		         "the history is off in %s and %s, so changes there are not undone. "
+		         "'raftctl history' lists these directories",
+		         dirs->at[0],
+		         text_count(dirs->n - 1, "other directory", "other directories").text);
 }
 
 static void print_blocked_files(const struct ctl *ctl, const struct plan *plan)
@@ -220,6 +250,7 @@ static int confirm_steps(struct restoring *r)
 	if (undo_plan(&r->u) != 0)
 		return restoring_report(r);
 	print_skips(r);
+	print_off_dirs(r);
 	if (undo_review(&r->u) != 0)
 		return restoring_report(r);
 	if (r->ask != NULL) {

@@ -107,3 +107,18 @@ def test_diff_warns_if_patch_cannot_apply_it(env):
             says(c.ctl("diff", "a", *line.split()), "a/app: patch cannot replace a directory", "a/file: patch cannot replace",
                  "a/empty: patch", "a/pipe: patch", "a/binary: patch", "(keys: 5)")
         is_silent(c, "diff b --from s", "diff a --from s --stat")
+
+
+def test_undo_names_the_directories_whose_history_is_off(env):
+    with env.cluster(1) as c:
+        ctl, mount = with_history(c), c.mount()
+        set_many(ctl, ["app/conf", "app/cache/file", "web/conf"])
+        ctl("history off app/cache")
+        shell(mount, "rm app/conf app/cache/file")
+        number = json.loads(c.ctl("log", "app/conf", "--json").stdout)[0]["index"]
+        for operand in "app", number:
+            done = c.ctl("undo", operand, "--dry-run", "--json")
+            says(done, "history is off in app/cache")
+            equal(json.loads(done.stdout)["history_off"], [{"key": "app/cache"}], "the directories")
+        ctl("set web/conf changed")
+        check("history is off" not in text_of(c.ctl("undo", "web")), "undo names an unrelated directory")

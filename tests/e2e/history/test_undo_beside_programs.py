@@ -120,6 +120,18 @@ def test_removed_scratch_files_come_back_or_are_named(env):
         equal((top / ".b.swp").read_text(), "x", "the named file")
 
 
+def test_a_rename_to_or_from_a_scratch_name_is_undone(env):
+    with env.cluster(n=1) as cluster:
+        top = make_tree(cluster.mount() / "app", {"a": "1", "b": "2", ".b.swp": "3"})
+        for line, key in ("mv a .a.swp", "app"), ("mv a .a.swp", "app/a"), ("mv .b.swp b", "app"), ("mv a .b.swp", "app"):
+            in_own_job(line, top)
+            cluster.ctl("undo", key)
+            equal({p.name: p.read_text() for p in top.iterdir()}, {"a": "1", "b": "2", ".b.swp": "3"}, f"the undo of {line}")
+        in_own_job("echo 4 | tee a .b.swp .new.swp", top)
+        skipped = json.loads(cluster.ctl("undo", "app", "--json").stdout)["skipped"]
+        equal([s["key"] for s in skipped], ["app/.b.swp", "app/.new.swp"], "the skipped files")
+
+
 def test_undo_restores_no_directory_for_a_file_that_it_skips(env):
     with env.cluster(n=1) as cluster:
         mount = cluster.mount()
