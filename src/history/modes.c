@@ -11,6 +11,10 @@
 #include "../model/shown.h"
 #include "../plan/plan.h"
 
+#define POLL_MS 100u
+/* The leader frees a removed file after 2 s, or after 10 s if a mount is silent or the leader is new. */
+#define DRAIN_MS 13000u
+
 const struct access_dir *history_find_off_dir(const struct access_table *t, const char *key)
 {
 	bool is_exact;
@@ -62,11 +66,18 @@ static int check_off(struct cluster *cluster, const struct history_mode_change *
 	return S_ISDIR(c->attr.mode) ? history_check_new_zone(cluster, c->attr.ino) : -ENOTDIR;
 }
 
-/* Snapshots share the contents of unchanged files with the present tree. Under a mode that keeps no contents, the next
- * change of a file therefore removes its contents from the existing snapshots too. Count the snapshots that giving
- * `dir` this mode would affect. */
-static int count_thinned_snapshots(struct cluster *cluster, const char *dir, enum past_mode mode,
-                                   uint64_t *n_snapshots)
+/* What a new mode would do to the contents that the history keeps. */
+struct mode_effect {
+	/* Snapshots share the contents of unchanged files with the present tree. Under a mode that keeps no contents,
+	 * the next change of a file therefore removes its contents from this many existing snapshots too. */
+	uint64_t n_snapshots;
+	/* The new mode would also apply to files that are already removed or truncated, but not yet freed. They are
+	 * safe if the directory becomes a new zone, because they stay in their old one. */
+	bool covers_removed;
+};
+
+static int find_effect(struct cluster *cluster, const char *dir, enum past_mode mode,
+                       struct mode_effect *effect)
 {
 	const char *slash = strrchr(dir, '/');
 	const struct fs_str above = {dir, slash != NULL ? (uint32_t)(slash - dir) : 0};
@@ -74,34 +85,68 @@ static int count_thinned_snapshots(struct cluster *cluster, const char *dir, enu
 	struct past_status st;
 	int rc = cluster_history_status(cluster, &st);
 
-	*n_snapshots = 0;
-	if (rc != 0 || st.n_names == 0 || mode == PAST_ON ||
-	    (rc = own_rights_get(cluster, &rights)) != 0)
+	*effect = (struct mode_effect){0};
+	if (rc != 0 || mode == PAST_ON || (rc = own_rights_get(cluster, &rights)) != 0)
 		return rc;
 	if (mode == PAST_INHERIT)
 		mode = plan_history_mode(rights.table, st.mode, above);
-	if (mode != PAST_ON && plan_history_mode(rights.table, st.mode, fs_str_of(dir)) == PAST_ON)
-		*n_snapshots = st.n_names;
+	if (mode != PAST_ON &&
+	    plan_history_mode(rights.table, st.mode, fs_str_of(dir)) == PAST_ON) {
+		effect->n_snapshots = st.n_names;
+		(void)access_find_path(rights.table, fs_str_of(dir), &effect->covers_removed);
+	}
 	own_rights_free(&rights);
 	return 0;
 }
 
-static int confirm_loss_in_snapshots(struct cluster *cluster, const struct history_mode_change *c,
-                                     const struct dialog *dialog, struct failure *f)
+/* The old contents of a removed or truncated file enter the history only when they are freed, by the mode of that
+ * moment. So have them freed now. Warns if some are left. */
+static int drain_removed(struct cluster *cluster, const struct dialog *dialog)
 {
-	uint64_t n;
-	const int rc = count_thinned_snapshots(cluster, c->dir, c->mode, &n);
+	const uint64_t deadline_ms = cluster_now_ms(cluster) + DRAIN_MS;
+	struct fs_op op = {FS_OP_PAST_DRAIN, .destroy.upto = PAST_NOW};
+	struct fs_result res;
+	int rc;
+
+	while ((rc = cluster_ask(cluster, &op, &res)) == 0) {
+		struct reader r = reader_of(res.data, res.data_len);
+		const bool has_ended = res.value != 0;
+
+		if (has_ended && reader_u64(&r) == 0)
+			return 0;
+		if (has_ended && op.destroy.upto == PAST_NOW)
+			op.destroy.upto = res.index;
+		if (cluster_pause(cluster, has_ended ? POLL_MS : 0, deadline_ms))
+			continue;
+		if (cluster_is_interrupted(cluster))
+			return -EINTR;
+		dialog_warn(dialog,
+		            "some removed files are still open or are still being freed, so the "
+		            "history may lose their old contents");
+		break;
+	}
+	return rc;
+}
+
+/* Ask if snapshots would lose contents, and save the contents that the present mode still has to keep. */
+static int prepare_mode(struct cluster *cluster, const struct history_mode_change *c,
+                        const struct dialog *dialog, struct failure *f)
+{
+	struct mode_effect effect;
+	int rc = find_effect(cluster, c->dir, c->mode, &effect);
 
 	if (rc != 0)
 		return cluster_explain_history(cluster, c->dir, rc, false, f);
-	if (n == 0)
-		return 0;
-	return dialog_confirm(
-	        dialog, DIALOG_CONFIRM_IF_TYPED, f,
-	        "%s: from now on, when a file in this directory is changed or removed, its current "
-	        "contents are also lost from the existing snapshots (%" PRIu64
-	        "). To save a snapshot first, run 'raftctl export --at NAME'",
-	        shown_key(c->dir), n);
+	if (effect.n_snapshots > 0)
+		rc = dialog_confirm(dialog, DIALOG_CONFIRM_IF_TYPED, f,
+		                    "%s: from now on, when a file in this directory is changed or "
+		                    "removed, its current "
+		                    "contents are also lost from the existing snapshots (%" PRIu64
+		                    "). To save a snapshot first, run 'raftctl export --at NAME'",
+		                    shown_key(c->dir), effect.n_snapshots);
+	if (rc == 0 && effect.covers_removed && (rc = drain_removed(cluster, dialog)) != 0)
+		return cluster_explain_history(cluster, "history", rc, false, f);
+	return rc;
 }
 
 int history_set_cluster_mode(struct cluster *cluster, enum past_mode mode,
@@ -111,7 +156,7 @@ int history_set_cluster_mode(struct cluster *cluster, enum past_mode mode,
 	const struct history_mode_change top = {"", .mode = mode};
 	int rc;
 
-	if (mode != PAST_OFF && (rc = confirm_loss_in_snapshots(cluster, &top, dialog, f)) != 0)
+	if (mode != PAST_OFF && (rc = prepare_mode(cluster, &top, dialog, f)) != 0)
 		return rc;
 	rc = cluster_ask(cluster, &(struct fs_op){FS_OP_PAST_SET, .settings.mode = mode}, result);
 	return rc == 0 ? 0 : explain_failure(cluster, "history", rc, true, f);
@@ -127,7 +172,7 @@ int history_set_dir_mode(struct cluster *cluster, const struct history_mode_chan
 
 	if (c->mode == PAST_OFF && (rc = check_off(cluster, c)) != 0)
 		return explain_failure(cluster, c->dir, rc, false, f);
-	if (!c->is_new && (rc = confirm_loss_in_snapshots(cluster, c, dialog, f)) != 0)
+	if (!c->is_new && (rc = prepare_mode(cluster, c, dialog, f)) != 0)
 		return rc;
 	rc = cluster_ask(cluster, &op, result);
 	return rc == 0 ? 0 : explain_failure(cluster, c->dir, rc, true, f);

@@ -34,8 +34,9 @@ struct history_mode_change {
 
 int history_find_mode_dir(struct cluster *cluster, struct history_mode_change *c,
                           struct failure *f);
-/* The next two functions ask first if existing snapshots would lose contents. PAST_OFF for the cluster deletes the whole
- * history, and the caller must have asked for that. */
+/* The next two functions ask first if existing snapshots would lose contents, and may wait some seconds until
+ * removed files are freed. PAST_OFF for the cluster deletes the whole history, and the caller must have asked for
+ * that. */
 int history_set_dir_mode(struct cluster *cluster, const struct history_mode_change *c,
                          const struct dialog *dialog, struct fs_result *result, struct failure *f);
 int history_set_cluster_mode(struct cluster *cluster, enum past_mode mode,

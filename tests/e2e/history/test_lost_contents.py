@@ -122,3 +122,14 @@ def test_undo_names_the_directories_whose_history_is_off(env):
             equal(json.loads(done.stdout)["history_off"], [{"key": "app/cache"}], "the directories")
         ctl("set web/conf changed")
         check("history is off" not in text_of(c.ctl("undo", "web")), "undo names an unrelated directory")
+
+
+def test_the_mode_metadata_keeps_what_was_removed_before(env):
+    with env.cluster(1) as c:
+        ctl, data = with_history(c), os.urandom(100_000)
+        ctl("set file -", data=data)
+        ctl("snapshot create s")
+        ctl("delete file")
+        ctl("history metadata --yes")
+        ctl("destroy unrelated --yes")  # waits until the removed files are freed
+        check(c.ctl("get", "file", "--at", "s").stdout == data, "the old contents differ")
