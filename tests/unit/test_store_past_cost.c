@@ -228,27 +228,71 @@ static void note_lingering(void *inos, uint64_t ino, uint64_t index, uint64_t by
 	buf_put_u64(inos, ino);
 }
 
-/* With one command for all, most files have a name at no point. */
-START_TEST(test_the_usage_includes_files_that_were_freed_late)
+static void put_large(const char *path)
 {
-	static char text[20000];
+	static char text[100000];
+
+	memset(text, 'x', sizeof(text) - 1);
+	OK(put(path, text));
+}
+
+/* Free the removed files after some other commands. Returns which percentage of the history is then charged to
+ * `dir`. */
+static uint64_t free_late_and_measure(const char *dir)
+{
 	struct buf inos = {0};
 	size_t pages;
 
-	memset(text, 'x', sizeof(text) - 1);
-	for (uint32_t i = 0; i < 60; i++) {
-		as.source = (struct change_source){1, .command = _i == 0 ? 1 : i + 1};
-		OK(put("app/queue/job", text));
-		OK(RUN(FS_OP_DELETE, .path = FS_STR("app/queue/job")));
-	}
 	for (uint64_t job = 2; job < 6; job++)
 		run_command(job, "other");
 	(void)store_each_lingering(k.s, 0, 60, note_lingering, &inos);
 	ck_assert_uint_gt(inos.len, 0);
 	OK(administer(&(struct fs_op){
 	        FS_OP_FREE, .linger = {.inos = inos.data, .inos_len = (uint32_t)inos.len}}));
-	ck_assert_uint_gt(usage_of("app", &pages), store_past_status(k.s).bytes / 10 * 9);
 	buf_free(&inos);
+	return 100 * usage_of(dir, &pages) / store_past_status(k.s).bytes;
+}
+
+/* With one command for all, most files have a name at no point. */
+START_TEST(test_the_usage_includes_files_that_were_freed_late)
+{
+	for (uint32_t i = 0; i < 60; i++) {
+		as.source = (struct change_source){1, .command = _i == 0 ? 1 : i + 1};
+		put_large("app/queue/job");
+		OK(RUN(FS_OP_DELETE, .path = FS_STR("app/queue/job")));
+	}
+	ck_assert_uint_gt(free_late_and_measure("app"), 90);
+}
+END_TEST
+
+START_TEST(test_files_that_no_point_shows_are_not_charged_to_a_neighbour)
+{
+	run_command(1, "app/calm/dir/file");
+	run_command(1, "app/queue/file");
+	for (uint32_t i = 0; i < 40; i++) {
+		put_large("app/queue/job");
+		OK(RUN(FS_OP_DELETE, .path = FS_STR("app/queue/job")));
+	}
+	OK(RUN(FS_OP_DELETE, .path = FS_STR("app/calm/dir/file")));
+	ck_assert_uint_lt(free_late_and_measure("app/calm"), 5);
+}
+END_TEST
+
+START_TEST(test_a_removed_file_is_charged_to_its_last_directory)
+{
+	uint64_t from, to;
+
+	run_command(1, "upload/dir/file");
+	put_large("upload/dir/file");
+	run_command(1, "app/dir/other");
+	OK(RUN(FS_OP_RESOLVE, .path = FS_STR("upload/dir")));
+	from = k.res.attr.ino;
+	OK(RUN(FS_OP_RESOLVE, .path = FS_STR("app/dir")));
+	to = k.res.attr.ino;
+	OK(RUN(FS_OP_RENAME, .entry = {from, FS_STR("file"), to, FS_STR("file")}));
+	run_command(1, "other");
+	OK(RUN(FS_OP_DELETE, .path = FS_STR("app/dir/file")));
+	ck_assert_uint_gt(free_late_and_measure("app"), 80);
 }
 END_TEST
 
@@ -267,6 +311,8 @@ int main(void)
 	tcase_add_test(tc, test_the_usage_is_paged_and_omits_closed_directories);
 	tcase_add_loop_test(tc, test_a_search_costs_no_more_beside_more_commands, 0, N_VARIANTS);
 	tcase_add_loop_test(tc, test_the_usage_includes_files_that_were_freed_late, 0, 2);
+	tcase_add_test(tc, test_files_that_no_point_shows_are_not_charged_to_a_neighbour);
+	tcase_add_test(tc, test_a_removed_file_is_charged_to_its_last_directory);
 	tcase_add_test(tc, test_a_diff_finds_what_has_changed_while_its_directory_was_elsewhere);
 	suite_add_tcase(suite, tc);
 	return kit_run(suite);

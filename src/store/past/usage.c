@@ -7,6 +7,7 @@
 #include "pages.h"
 
 #include <errno.h>
+#include <string.h>
 #include <sys/stat.h>
 #include "past_rights.h"
 #include "past_tree.h"
@@ -14,6 +15,8 @@
 #define SAMPLES 4096u
 /* The maximum number of before-images that are examined to find the directory of one sample. */
 #define TRIES_MAX 16u
+/* find_common_dir() chooses the root if a history point has more before-images than this. */
+#define COMMON_IMAGES_MAX 256u
 
 struct usage {
 	struct store *s;
@@ -39,22 +42,55 @@ static bool find_dir_at(struct usage *u, uint64_t point, uint64_t ino)
 	       access_level_of_path(u->s->view, u->tree.dir_path.text) >= ACCESS_READ;
 }
 
-/* Call find_dir_at() for the oldest history points that have an old value of the inode, until a call succeeds. */
-static bool find_former_dir(struct usage *u, uint64_t ino)
+/* Call find_dir_at() for the newest history point at which `ino` still had a path. It had one at `point`. */
+static bool find_last_dir(struct usage *u, uint64_t point, uint64_t ino)
+{
+	const struct store_points *all = u->s->points;
+	size_t named = store_points_before(u->s, point),
+	       gone = store_points_before(u->s, u->next.point);
+
+	/* A binary search. It tries the next point first, because most files lost their name there. */
+	for (size_t i = named + 1; i < gone; i = named + (gone - named + 1) / 2) {
+		const uint64_t tried = store_point_at(u->s, all->at[i].stamp.index)->stamp.index;
+
+		if (find_dir_at(u, tried, ino)) {
+			named = i;
+			point = tried;
+		} else {
+			gone = i;
+		}
+	}
+	return find_dir_at(u, point, ino);
+}
+
+static bool has_path_at(struct usage *u, const struct record_point *p, uint64_t ino)
+{
+	return p != NULL && find_dir_at(u, p->stamp.index, ino);
+}
+
+/* Returns a history point at which the removed file `ino` had a path, or NULL. `first` is the first point after its
+ * creation, or NULL. The inodes of a large removed tree change only later, so the point before an image counts too. */
+static const struct record_point *find_point_with_path(struct usage *u, uint64_t ino,
+                                                       const struct record_point *first)
 {
 	const struct past_subject of = {RECORD_INODE, ino, 0};
 	uint64_t point = 0;
 
 	for (unsigned i = 0;
-	     i < TRIES_MAX && store_image_seek(u->s, of, point, NULL, &point, NULL) == 1; i++)
-		if (find_dir_at(u, point++, ino))
-			return true;
-	return false;
+	     i < TRIES_MAX && store_image_seek(u->s, of, point, NULL, &point, NULL) == 1;
+	     i++, point++) {
+		if (has_path_at(u, store_point_at(u->s, point), ino))
+			return store_point_at(u->s, point);
+		if (has_path_at(u, store_point_at(u->s, point - 1), ino))
+			return store_point_at(u->s, point - 1);
+	}
+	return has_path_at(u, first, ino) ? first : NULL;
 }
 
-/* Returns the position in `all` of the first history point after this inode or content number was allocated. */
-static size_t find_birth(const struct store_points *all, uint64_t number)
+/* Returns the last history point before this inode or content number was allocated, or NULL. */
+static const struct record_point *find_point_before_birth(const struct store *s, uint64_t number)
 {
+	const struct store_points *all = s->points;
 	size_t low = 0, high = all->n;
 
 	while (low < high) {
@@ -65,48 +101,90 @@ static size_t find_birth(const struct store_points *all, uint64_t number)
 		else
 			high = middle;
 	}
-	return low;
+	return low > 0 ? store_point_at(s, all->at[low - 1].stamp.index) : NULL;
 }
 
-/* Guess the directory of a file that does not appear in any history point. `point` is the last point before the file
- * was created. The guess is a directory that changed after `point`, or else the directory of a file that changed then.
- * Sets u->tree.dir_path, and returns false if there is no candidate. */
-static bool guess_dir(struct usage *u, uint64_t point)
+static bool is_image_of_dir(struct store *s, struct past_subject of, uint64_t point)
+{
+	struct record_image image;
+	struct store_inode n;
+
+	return store_image_get(s, of, point, &image) == 1 &&
+	       record_get_inode_head(image.value, of.first, &n, &(size_t){0}) == NULL &&
+	       S_ISDIR(n.attr.mode);
+}
+
+static bool is_inode_at(struct usage *u, uint64_t point, uint64_t number)
 {
 	struct past_inode file;
+
+	store_past_close(&u->tree);
+	return store_past_open(u->s, point, &u->tree) == 0 &&
+	       store_past_inode(&u->tree, number, &file) == 0;
+}
+
+/* Shorten `common` to the deepest directory that also contains `dir`. */
+static void widen_to(struct fs_str *common, struct fs_str dir)
+{
+	while (common->len > 0 && fs_str_cmp(dir, *common) != 0 &&
+	       !access_path_is_below(dir, *common))
+		while (common->len > 0 && common->p[--common->len] != '/')
+			continue;
+}
+
+/* No history point shows the file, so only this is known: its inode or content number was allocated by one of the
+ * changes after `point`. Set u->tree.dir_path to the deepest directory that contains all these changes. If
+ * `is_inode` is set, only changes of directories count, because a new file has changed its directory. */
+static void find_common_dir(struct usage *u, uint64_t point, bool is_inode)
+{
+	char bytes[sizeof(u->tree.dir_path.bytes)];
+	struct fs_str common = {0};
 	struct past_subject of;
 	struct store_walk w;
-	uint64_t found = 0;
-	bool is_dir = false;
+	unsigned n = 0;
 
 	store_journal_open(u->s, &w, (struct past_cursor){.point = point});
-	for (unsigned i = 0; !is_dir && i < TRIES_MAX && store_walk_next(u->s, &w) == 1; i++) {
-		if (!store_journal_subject(&w.key, &of) || !find_dir_at(u, point, of.first))
+	while (store_walk_next(u->s, &w) == 1 && ++n <= COMMON_IMAGES_MAX) {
+		if (!store_journal_subject(&w.key, &of) || of.kind != RECORD_INODE ||
+		    (is_inode && !is_image_of_dir(u->s, of, point)) ||
+		    !find_dir_at(u, point, of.first))
 			continue;
-		found = of.first;
-		is_dir = store_past_inode(&u->tree, found, &file) == 0 && S_ISDIR(file.n.attr.mode);
+		if (common.p == NULL)
+			common = (struct fs_str){
+			        memcpy(bytes, u->tree.dir_path.bytes, u->tree.dir_path.text.len),
+			        u->tree.dir_path.text.len};
+		widen_to(&common, u->tree.dir_path.text);
+		if (common.len == 0)
+			break;
 	}
 	store_walk_close(&w);
-	return found != 0 && find_dir_at(u, point, found);
+	common.len = n <= COMMON_IMAGES_MAX ? common.len : 0;
+	u->tree.dir_path.text =
+	        (struct fs_str){memcpy(u->tree.dir_path.bytes, bytes, common.len), common.len};
 }
 
 /* Set u->tree.dir_path to the directory to charge for an old value of `ino`. A removed file is freed with a delay, so
- * it often has no path at the history point that holds its contents. Older points are then tried, and finally a guess.
- * If access rules restrict the caller, only the previous point is tried, because the file may have been in a directory
- * that the caller may not read. */
+ * it often has no path at the history point that holds its contents. Older points are then tried. If access rules
+ * restrict the caller, only the previous point is tried, because the file may have been in a directory that the caller
+ * may not read. */
 static bool find_dir(struct usage *u, uint64_t ino)
 {
-	const struct record_point *before = store_point_at(u->s, u->next.point - 1);
-	const struct store_points *all = u->s->points;
-	const size_t birth = find_birth(all, ino);
+	const struct record_point *unborn, *named;
 
 	if (find_dir_at(u, u->next.point, ino) ||
-	    (before != NULL && find_dir_at(u, before->stamp.index, ino)))
+	    has_path_at(u, store_point_at(u->s, u->next.point - 1), ino))
 		return true;
-	return u->s->view == NULL &&
-	       (find_former_dir(u, ino) ||
-	        (birth < all->n && find_dir_at(u, all->at[birth].stamp.index, ino)) ||
-	        (birth > 0 && guess_dir(u, all->at[birth - 1].stamp.index)));
+	if (u->s->view != NULL)
+		return false;
+	unborn = find_point_before_birth(u->s, ino);
+	named = find_point_with_path(
+	        u, ino, store_point_after(u->s, unborn != NULL ? unborn->stamp.index : 0));
+	if (named != NULL)
+		return find_last_dir(u, named->stamp.index, ino);
+	if (unborn == NULL)
+		return false;
+	find_common_dir(u, unborn->stamp.index, is_inode_at(u, u->next.point, ino));
+	return true;
 }
 
 /* Add to the result that the directory of the inode `ino` uses u->bytes of the history. */
