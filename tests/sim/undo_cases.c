@@ -195,6 +195,21 @@ static void return_with_other_cookie(struct undo_case *c)
 	        c, apply_change(c, UNDONE, PAST_KEEP_VERSIONS, put_op("+dir/file")).index);
 }
 
+/* One command creates a name, and the next one overwrites it. The undo of the second must not remove the file, even if
+ * the name has taken the position of a removed one. */
+static void overwrite_new_siblings(struct undo_case *c)
+{
+	uint32_t by = OTHER;
+
+	for (char path[] = "+dir/0"; path[5] <= '9'; path[5]++) {
+		(void)apply_change(c, OTHER, PAST_KEEP_NOTHING, put_op(path));
+		if (plan_case(c, apply_change(c, ++by, PAST_KEEP_NOTHING, put_op(path)).index))
+			sim_fail(c->w->sim, "an undo removes '/%s', which another command created",
+			         path);
+		(void)apply_change(c, OTHER, PAST_KEEP_NOTHING, delete_op(path));
+	}
+}
+
 static void pass_cookie_on(struct undo_case *c)
 {
 	raft_index index;
@@ -206,6 +221,7 @@ static void pass_cookie_on(struct undo_case *c)
 	check_beside_siblings(c, index);
 	change_siblings(c, OTHER, PAST_KEEP_NOTHING, delete_op);
 	check_beside_siblings(c, index);
+	overwrite_new_siblings(c);
 }
 
 static void read_between_chmods(struct undo_case *c)
