@@ -98,7 +98,9 @@ struct past_watch {
 	struct watched_point *points; /* the points that the history still has */
 	size_t n_points;
 	struct past_status status;
-	bool has_excess; /* the history is too large, and has a point that can be dropped */
+	uint64_t
+	        trimmed_us; /* at the end of the run, the leader has until then to trim the history */
+	bool has_excess;    /* the history is too large, and has a point that can be dropped */
 	/* The bytes of old file contents that the leader could discard: those in history points that are not
 	 * snapshots. */
 	uint64_t removable_bytes;

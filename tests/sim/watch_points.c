@@ -14,6 +14,9 @@
 /* Before protocol version 5, the leader does not drop the history's newest point to save space if that point is smaller
  * than this. */
 #define NEWEST_BYTES 1024u
+/* Old names and attributes may exceed the history's limit by that limit, or by this much (docs/internals/past.md). */
+#define NAMES_BYTES_LEAST (32ull << 20)
+#define TRIMMING_US       3000000u
 /* A change may wait this long in the leader before it is appended to the log. */
 #define WAIT_S 3u
 /* Before protocol version 5, the store may stop making a history point for each change once the history has grown too
@@ -290,10 +293,20 @@ static bool add_contents(void *watch, const struct store_listed *image)
 	return true;
 }
 
+/* The size of the history without the users' snapshots, which the leader must keep. */
+static uint64_t count_droppable_bytes(const struct past_watch *w)
+{
+	uint64_t bytes = w->status.bytes;
+
+	for (const struct watched_point *p = w->points; p < w->points + w->n_points; p++)
+		bytes -= p->p.has_name ? MIN(p->p.bytes, bytes) : 0;
+	return bytes;
+}
+
 /* If the history is too large, allow the leader to drop any point; person.c checks that it picks the right ones.
  *
- * Returns whether the simulation must wait for the leader to discard more old file contents. It waits only if these
- * contents alone are above the size limit, because old names and attributes may exceed it. */
+ * Returns whether the leader has no excuse for this size: the old file contents alone are above the limit, or the
+ * history exceeds what old names and attributes may add. */
 static bool mark_any_point(struct past_watch *w)
 {
 	w->removable_bytes = 0;
@@ -307,7 +320,8 @@ static bool mark_any_point(struct past_watch *w)
 			                       add_contents, w);
 	}
 	return w->removable_bytes > MIN(w->bytes_max, watch_past_disk_limit_bytes(w)) ||
-	       (w->sim->calm && !EXCUSED(HISTORY_STAYS_TOO_LARGE));
+	       count_droppable_bytes(w) > MIN(w->bytes_max + MAX(w->bytes_max, NAMES_BYTES_LEAST),
+	                                      watch_past_disk_limit_bytes(w));
 }
 
 static void follow_points(struct past_watch *w)
@@ -369,13 +383,22 @@ void watch_points_applied(struct past_watch *w, const struct store_cmd *cmd,
 	else if (watch_past_has_point_policy(w))
 		w->has_excess = mark_any_point(w);
 	else
-		w->has_excess = (mark_excess(w, true) || mark_excess(w, false) ||
-		                 (w->sim->calm && status.bytes > w->bytes_max &&
-		                  !EXCUSED(HISTORY_STAYS_TOO_LARGE))) &&
+		w->has_excess = (mark_excess(w, true) || mark_excess(w, false)) &&
 		                watch_loads_is_too_large(w);
 }
 
 /* ---- the end of the simulation ---- */
+
+/* Whether the run must wait because the history is above its limit. The leader first gets time to trim it. */
+static bool awaits_trimming(struct past_watch *w)
+{
+	if (!watch_past_has_point_policy(w) ||
+	    count_droppable_bytes(w) <= MIN(w->bytes_max, watch_past_disk_limit_bytes(w)))
+		return false;
+	if (w->trimmed_us == 0)
+		w->trimmed_us = w->sim->now_us + TRIMMING_US;
+	return w->sim->now_us < w->trimmed_us || !EXCUSED(HISTORY_STAYS_TOO_LARGE);
+}
 
 const char *watch_points_find_work(const struct sim *s)
 {
@@ -386,7 +409,7 @@ const char *watch_points_find_work(const struct sim *s)
 		return NULL;
 	if (w->status.is_dropping || (w->mode == PAST_OFF && w->status.bytes > 0))
 		return "has not finished dropping points";
-	if (w->has_excess)
+	if (w->has_excess || awaits_trimming(s->past))
 		return "has a history with too many bytes";
 	now_ns = store_steady_ns(s->newest);
 	for (size_t i = 0; i + 1 < w->n_points; i++) {
