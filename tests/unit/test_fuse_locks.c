@@ -735,6 +735,25 @@ START_TEST(test_getlk_reports_the_conflicting_lock)
 }
 END_TEST
 
+/* An optimistic lock would not keep writers away until the mount has upgraded it. */
+START_TEST(test_the_cluster_grants_a_shared_lock_if_the_outage_ends_during_the_request)
+{
+	struct call *c;
+
+	m.stale = true;
+	c = start_range(open_file(), ALICE, F_RDLCK, false);
+	m.stale = false;
+	(void)expect_sent(0, FS_OP_LOCK_TEST);
+	answer(0, 0, 0);
+	(void)expect_sent(1, FS_OP_GETATTR);
+	answer(1, 0, 0);
+	ck_assert_int_eq(c->err, 1);
+	ck_assert_uint_eq(expect_sent(2, FS_OP_LOCK)->flags, FS_F_LOCK_BYTES | FS_F_LOCK_SHARED);
+	answer(2, 0, 50);
+	ck_assert_int_eq(c->err, 0);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("fuse locks");
@@ -770,6 +789,7 @@ int main(void)
 	tcase_add_test(tc, test_waiting_for_an_unlock_ends_with_the_timeout);
 	tcase_add_test(tc, test_any_signal_ends_the_wait_for_a_lock);
 	tcase_add_test(tc, test_getlk_reports_the_conflicting_lock);
+	tcase_add_test(tc, test_the_cluster_grants_a_shared_lock_if_the_outage_ends_during_the_request);
 	suite_add_tcase(s, tc);
 	r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);

@@ -189,6 +189,10 @@ static void file_done(struct request *r, const struct fs_result *res)
 		handle_error(r, res->err);
 		return;
 	}
+	if (!optimistic_is_needed(r->mount, f, &op)) { /* the outage has ended meanwhile */
+		r->args.lock.restart(request_take(r), f, &op);
+		return;
+	}
 	if (!r->is_stale)
 		f->lacks_write = ops_lacks_level(&res->attr, ACCESS_WRITE);
 	if (own != NULL && own->version != res->attr.version) {
@@ -197,7 +201,7 @@ static void file_done(struct request *r, const struct fs_result *res)
 		reading_end(r->mount, &f->reading);
 		reading_note_lock(r->mount, r->caller);
 		request_reply_code(r, -optimistic_add(r->mount, f, r->caller, &op, res));
-		if (!r->mount->stale && !f->lacks_write) /* the outage has ended meanwhile */
+		if (!r->mount->stale && !f->lacks_write) /* the lock can become a real one */
 			mount_set_timer(r->mount, MOUNT_TIMER_LOCKS, 0);
 	} else if (r->args.tries < QUICK_TRIES) {
 		start_test(request_take(r), r->args);
