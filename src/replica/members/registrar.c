@@ -90,6 +90,18 @@ static bool can_propose(const struct registrar *rg)
 	       core_conf(rg->core)->n_old == 0 && !core_is_mid_entry(rg->core) && !is_proposal_pending(rg);
 }
 
+/* Whether a promotion of the learner `id` waits for its probe. It goes ahead even if the learner falls behind again. */
+static bool is_being_promoted(const struct registrar *rg, raft_id id)
+{
+	const struct raft_conf *next;
+	raft_index index;
+
+	for (size_t i = 0; (next = members_get_probe(rg->members, i, &index)) != NULL; i++)
+		if (raft_conf_is_voter(next, id))
+			return true;
+	return false;
+}
+
 /* Whether `h` is a learner that becomes a voter next. It gets the authority's key before its vote, because nodes that
  * have missed its join accept it only with a proof from that key. */
 static bool is_next_voter(const struct registrar *rg, const struct roster_host *h)
@@ -97,8 +109,12 @@ static bool is_next_voter(const struct registrar *rg, const struct roster_host *
 	const struct raft_conf *conf = core_conf(rg->core);
 	struct raft_peer_status ps;
 
-	return store_version(core_store(rg->core)) >= FS_VERSION_1_1 && !h->is_witness &&
-	       raft_conf_is_learner(conf, h->node_id) && !raft_conf_is_standby(conf, h->node_id) &&
+	if (store_version(core_store(rg->core)) < FS_VERSION_1_1 || h->is_witness ||
+	    !raft_conf_is_learner(conf, h->node_id))
+		return false;
+	if (is_being_promoted(rg, h->node_id))
+		return true;
+	return !raft_conf_is_standby(conf, h->node_id) &&
 	       raft_get_peer(core_raft(rg->core), h->node_id, &ps) && ps.caught_up;
 }
 
