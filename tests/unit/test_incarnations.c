@@ -1,5 +1,6 @@
 /* Tests which messages a node accepts from another node that has lost its data. */
 #include <check.h>
+#include <errno.h>
 #include <stdlib.h>
 #include "../../src/base/fsdir.h"
 #include "../../src/raft/raft_priv.h"
@@ -120,6 +121,20 @@ START_TEST(test_a_late_message_of_its_predecessor_does_not_lock_out_a_new_learne
 }
 END_TEST
 
+START_TEST(test_a_node_that_cannot_write_its_records_still_hears_a_new_learner)
+{
+	struct core core = {.conf = {.voters = {1}, .n_voters = 1, .learners = {3}, .n_learners = 1, .members = {{.id = 3}}, .n_members = 1},
+	                    .dir = "/tmp/raftfs-incarnations-XXXXXX"};
+	struct incarnations *in = incarnations_new(&core);
+
+	ck_assert_ptr_nonnull(mkdtemp(core.dir));
+	ck_assert_int_eq(fsdir_remove_tree(core.dir), 0);
+	ck_assert_int_eq(receive(in, 100, (struct raft_msg){.kind = RAFT_MSG_APPEND}), 0);
+	ck_assert_int_eq(receive(in, 100, (struct raft_msg){.kind = RAFT_MSG_APPEND_RESP}), -ENOENT);
+	incarnations_free(in);
+}
+END_TEST
+
 /* Node 3 may have been added again meanwhile, and may need the vote of node 1. */
 START_TEST(test_a_new_incarnation_is_accepted_once_its_removal_is_in_the_log)
 {
@@ -172,6 +187,7 @@ int main(void)
 	tcase_add_test(c, test_a_new_incarnation_is_accepted_once_its_removal_is_in_the_log);
 	tcase_add_loop_test(c, test_a_rebuilt_candidate_with_a_newer_log_is_heard_but_its_vote_is_refused, 0, 3);
 	tcase_add_test(c, test_a_late_message_of_its_predecessor_does_not_lock_out_a_new_learner);
+	tcase_add_test(c, test_a_node_that_cannot_write_its_records_still_hears_a_new_learner);
 	tcase_add_loop_test(c, test_a_founder_is_judged_by_what_another_founder_knows, 0, 3);
 	suite_add_tcase(s, c);
 	r = srunner_create(s);

@@ -201,10 +201,16 @@ int incarnations_check(struct incarnations *in, uint64_t incarnation, const stru
 	 * and may need this node's vote. */
 	if (known == incarnation || !raft_conf_is_member(core_conf(in->core), sender.id))
 		return 0;
+	/* Only the acknowledgements of such a learner depend on its record, so a full disk must not lock it out. */
+	if (is_unproven_learner(in, sender.id) && m->kind != RAFT_MSG_APPEND_RESP) {
+		if (known == 0)
+			(void)add_record(in, sender, &(struct rfs_err){0});
+		return 0;
+	}
 	if (known == 0)
 		return add_record(in, sender, err);
 	if (is_unproven_learner(in, sender.id))
-		return m->kind == RAFT_MSG_APPEND_RESP ? replace_learner(in, sender, err) : 0;
+		return replace_learner(in, sender, err);
 	if (!may_be_added_again(in, m, is_rolled_back)) {
 		in->refused = sender.id;
 		in->refused_until_ms = core_now_ms(in->core) + REFUSE_MS;
