@@ -18,18 +18,31 @@ static bool needs_whole_entries(const struct wire_message *m)
 	return m->type == FRAME_LEASE || m->type == FRAME_ADMIN || m->type == FRAME_BACKUP;
 }
 
+/* Returns the error with which to refuse the request `q` instead of postponing it, or 0. A client would wait for a
+ * follower's refusal although the leader could make its change. */
+static int find_early_refusal(const struct replica *r, const struct wire_request *q)
+{
+	if (fs_op_is_write(q->op.kind) && !core_leads(r->core))
+		return RFS_ENOTLEADER;
+	return postponed_is_full(r->postponed, q->op_len) ? RFS_EBUSYLIMIT : 0;
+}
+
 /* Each event that may need the state machine passes here first. Returns false if the caller must handle the event
- * now. Otherwise handle_postponed() gets it after the entry, unless it was refused because the queue is full. */
+ * now. Otherwise handle_postponed() gets it after the entry, unless it was refused. */
 static bool postpone(struct replica *r, enum postponed_kind kind, struct replica_client *c,
                      const struct wire_message *m, struct replica_job *job)
 {
+	int refusal = 0;
+
 	if (!core_is_mid_entry(r->core) || (kind == POSTPONED_REQUEST && !needs_whole_entries(m)))
 		return false;
+	if (m != NULL && m->type == FRAME_REQUEST)
+		refusal = find_early_refusal(r, m->request);
 	if (m == NULL) {
 		postponed_add(r->postponed, (struct postponed_event){kind, c, .job = job});
-	} else if (m->type == FRAME_REQUEST && postponed_is_full(r->postponed, m->request->op_len)) {
+	} else if (refusal != 0) {
 		client_begin_request(c);
-		client_refuse(c, m->request->id, RFS_EBUSYLIMIT);
+		client_refuse(c, m->request->id, refusal);
 	} else {
 		postponed_add(r->postponed, (struct postponed_event){kind, c, .message = *m});
 	}
