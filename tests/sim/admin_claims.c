@@ -158,6 +158,16 @@ static bool misses_old_hang(struct sim *s, const struct survey *answers)
 	return false;
 }
 
+/* Whether a node counts as working only because it does not probe its hanging disk. */
+static bool misses_idle_hang(struct sim *s, const struct survey *answers)
+{
+	FOR_EACH_NODE (s, v)
+		if (v->hung_until > s->now_us && view_health_of(answers, v->id) == NODE_WORKS &&
+		    admin_may_overlook_fault(v))
+			return true;
+	return false;
+}
+
 static void take_verdict(struct sim_node *on, const struct survey *answers, struct claims *c)
 {
 	const struct tolerance t = tolerance_of_survey(answers);
@@ -171,7 +181,8 @@ static void take_verdict(struct sim_node *on, const struct survey *answers, stru
 	        2 * t.connected <= t.voters && !t.is_partial &&
 	        !(is_on_other_side(on) && EXCUSED(VERDICT_KNOWS_ONE_SIDE)) &&
 	        !(t.basis.may_be_outdated && misses_membership_change(on->sim, answers));
-	if (t.takes_writes && !misses_old_hang(on->sim, answers)) {
+	if (t.takes_writes && !misses_old_hang(on->sim, answers) &&
+	    !misses_idle_hang(on->sim, answers)) {
 		c->takes_writes = true;
 		c->failures = (unsigned)max_u64(c->failures, t.failures);
 	}

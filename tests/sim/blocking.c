@@ -19,8 +19,9 @@ static void on_timer(void *blocking)
 {
 	struct blocking *b = blocking;
 
-	if (b->timer_us != b->host->sim->now_us)
-		return; /* an earlier timer has replaced this one */
+	/* An earlier timer may have replaced this one. The timer of a frozen host fires late. */
+	if (b->timer_us == 0 || b->timer_us > b->host->sim->now_us)
+		return;
 	b->timer_us = 0;
 	on_event(b);
 }

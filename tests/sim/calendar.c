@@ -3,6 +3,7 @@
 #include "certs.h"
 #include "editors.h"
 #include "node.h"
+#include "rollbacks.h"
 
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
 #define US_PER_S       1000000
@@ -104,7 +105,7 @@ static void turn_page(void *sim)
 	struct sim_node *chosen = &s->nodes[rng_below(&s->rng, s->plan.nodes)];
 
 	sim_after(s, rng_between(&s->rng, 10000, 300000), turn_page, s);
-	if (!calendar_has_old_release(s))
+	if (!calendar_has_old_release(s) && (s->calm || !rollbacks_pauses_faults(s)))
 		upgrade_a_node(s);
 	if (sim_strikes(s, &s->plan.long_pause))
 		pause_all(s);

@@ -16,6 +16,12 @@ static bool is_old(const struct sim_node *v)
 	return v->up && v->is_old;
 }
 
+/* Whether the entry that `v` is applying takes at least another second. */
+static bool is_in_slow_entry(const struct sim_node *v)
+{
+	return v->up && v->slow_entry.until_us > v->sim->now_us + 1000000;
+}
+
 static bool is_spoiled(const struct sim_node *v)
 {
 	return v->spoiled;
@@ -216,6 +222,7 @@ const struct fact node_facts[] = {
         {"$ is the witness", .of_node = node_is_witness},
         {"$ is lost", .of_node = is_lost},
         {"$ is old", .of_node = is_old},
+        {"$ is in a slow entry", .of_node = is_in_slow_entry},
         {"$ is spoiled", .of_node = is_spoiled},
         {"$ has a full disk", .of_node = has_full_disk},
         {"$ has a hanging disk", .of_node = has_hanging_disk},

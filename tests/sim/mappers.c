@@ -24,8 +24,10 @@ static void begin_round(void *mapper);
 
 static void submit(struct sim_mapper *m, enum fs_op_kind kind, uint32_t flags, client_cb next)
 {
-	(void)client_submit(m->host->client, &(struct fs_op){kind, flags, .ino = m->ino},
-	                    TIMEOUT_MS, next, m);
+	/* The list of locks shows a cover with the owner 0, so a mapper needs another one. */
+	const struct fs_op op = {kind, flags, .ino = m->ino, .lock_owner = kind != FS_OP_LOCK_MAP};
+
+	(void)client_submit(m->host->client, &op, TIMEOUT_MS, next, m);
 }
 
 static void check_lock_result(const struct sim_mapper *m, int result)

@@ -362,6 +362,13 @@ static bool is_added_too_late(const struct sim_node *v, int code)
 	return raft_conf_decode(&conf, bytes, len) && !raft_conf_is_member(&conf, v->id);
 }
 
+/* Whether `v` has failed at a rise of the protocol version, because a rollback has brought back its old program. */
+static bool has_lost_upgrade(const struct sim_node *v, int code)
+{
+	return v->is_old && code == RFS_EVERSION && v->sim->rollbacks != NULL &&
+	       v->sim->rollbacks->nodes[v->at].is_downgraded;
+}
+
 static void failed(void *ctx, const struct rfs_err *err)
 {
 	struct sim_node *v = ctx;
@@ -369,7 +376,8 @@ static void failed(void *ctx, const struct rfs_err *err)
 	/* A damaged node stops if it has had no healthy leader for long, and clocks can jump that far. */
 	if (!((is_planned_error(v, err->code) || (v->spoiled && err->code == RFS_ECORRUPT)) &&
 	      EXCUSED(FAULTY_DISK_STOPS_NODE)) &&
-	    !(is_added_too_late(v, err->code) && EXCUSED(OLD_RELEASE_CANNOT_JOIN)))
+	    !((is_added_too_late(v, err->code) || has_lost_upgrade(v, err->code)) &&
+	      EXCUSED(OLD_RELEASE_CANNOT_JOIN)))
 		sim_fail(v->sim,
 		         "node %u reports a fatal error, although its disk has no fault: %s",
 		         v->at + 1, err->msg);

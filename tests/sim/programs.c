@@ -400,7 +400,8 @@ static void note_heard(const struct sim_worker *c)
 			p->heard_us = c->asked_us;
 		p->heard_session = session;
 	} else if (c->asked_us > p->heard_us) {
-		if (c->asked_us - p->heard_us >= p->host->sim->plan.session_ms * 1000)
+		/* The change may have reached the leader only just now. */
+		if (sim_true_us(p->host->sim) - p->heard_us >= p->host->sim->plan.session_ms * 1000)
 			p->woke_us = c->asked_us;
 		p->heard_us = c->asked_us;
 	}

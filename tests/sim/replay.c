@@ -106,6 +106,8 @@ void replay_restore_nodes(struct sim *s, uint64_t at_us, unsigned nodes, unsigne
 		    EXCUSED(ROLLED_BACK_LEADER_FORKS))
 			with_memory &= ~(1u << i);
 		take_snapshot(&past->nodes[i], (with_memory >> i & 1) != 0, &s->rollbacks->rng);
+		s->rollbacks->nodes[i].is_downgraded =
+		        past->nodes[i].up && past->nodes[i].is_old && !calendar_has_old_release(s);
 		s->rollbacks->nodes[i].date_lag_us += calendar_right_date_us(v);
 		exchange_nodes(v, &past->nodes[i]);
 		s->rollbacks->nodes[i].date_lag_us -= calendar_right_date_us(v);

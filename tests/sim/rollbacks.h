@@ -31,6 +31,7 @@ struct rollback_node {
 	 * by its last rollback. */
 	uint64_t first_connection;
 	int64_t date_lag_us; /* its date has gone back with its memory, until the faults end */
+	bool is_downgraded; /* its last rollback has brought back the running program of the old release */
 
 	/* Only in simulations with the setting `rollback`: */
 	bool has_gone_back;

@@ -54,7 +54,7 @@ static bool add_standby(struct sim_sites *all)
 		     EXCUSED(STANDBY_FAILS_TO_JOIN)))
 			all->unadded &= ~(1u << v->at);
 		if ((all->unadded >> v->at & 1) == 0 ||
-		    (v->is_old && s->plan.old_version < FS_VERSION_1_1 &&
+		    (v->up && v->is_old && s->plan.old_version < FS_VERSION_1_1 &&
 		     EXCUSED(OLD_RELEASE_COMPARES_NOTHING)))
 			continue;
 		if (s->certs != NULL) {
