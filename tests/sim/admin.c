@@ -33,7 +33,7 @@ void admin_begin(struct sim *s)
 	admin_begin_beside_loads(s);
 	s->admin->is_alone = true;
 	s->calm = true;
-	if (EXCUSED(ADMIN_STOPS_LOADS)) {
+	if (EXCUSED(CHECKS_KNOW_ONE_HISTORY)) {
 		s->is_forked = s->lacks_reference = true;
 		loads_stop(s, NULL);
 		sites_stop(s);
@@ -54,7 +54,7 @@ bool admin_drops_event(const struct sim *s, const struct sim_event *e)
 	if (s->admin == NULL || !s->admin->is_alone)
 		return false;
 	if (e->kind == SIM_CERTS_TIMER || e->kind == SIM_CERTS_TO_HOST)
-		return EXCUSED(ADMIN_STOPS_LOADS);
+		return EXCUSED(CHECKS_KNOW_ONE_HISTORY);
 	return e->kind > SIM_RESTART && e->kind != SIM_CALL && e->kind != SIM_ON_HOST;
 }
 
@@ -206,7 +206,7 @@ static struct sim_node *choose_server(struct sim *s)
 void admin_run(struct sim *s)
 {
 	freeze_faults(s);
-	if (s->plan.old_message != 0 && EXCUSED(LATE_MESSAGES_HIDE_CUTS))
+	if (s->plan.old_message != 0 && EXCUSED(DELAYS_OUTLAST_FAULTS))
 		admin_wait(s, sim_news_us(s));
 	for (unsigned round = 0; round < ROUNDS + s->plan.idle_disks; round++) {
 		if (round >= ROUNDS)

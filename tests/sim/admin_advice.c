@@ -56,12 +56,12 @@ bool visit_excuses_failure(const struct visit *w, const struct step *step)
 	const struct admin_failure *f = &w->on->sim->admin->failure;
 
 	if (step->kind == STEP_MERGE)
-		return f->code == RFS_EPRECONDITION && EXCUSED(MERGE_MEETS_WRITER);
+		return f->code == RFS_EPRECONDITION && EXCUSED(ADVICE_CANNOT_FORESEE);
 	if (f->code != RFS_ENOQUORUM || f->emptied == NULL)
 		return false;
 	if (step->kind == STEP_REBUILD && was_rebuilt_before_kill(f->emptied))
 		return true;
-	return (w->firewalled >> f->emptied->at & 1) != 0 && EXCUSED(NEW_NODE_MEETS_FIREWALL);
+	return (w->firewalled >> f->emptied->at & 1) != 0 && EXCUSED(ADVICE_CANNOT_FORESEE);
 }
 
 /* Returns false if the remaining steps must be skipped. */

@@ -83,9 +83,9 @@ static void check_node_health(const struct sim_node *on, const struct survey *an
 		is_true = EXCUSED(HEALTH_IS_NOT_PREDICTED);
 	FOR_EACH_NODE (s, other)
 		if (health == NODE_DOWN && survey_answer_of(answers, other->id) != NULL)
-			is_true &= !can_tell_that_runs(other, v) ||
-			           (are_old_followers(other, v) &&
-			            EXCUSED(OLD_RELEASE_REPORTS_NO_HEALTH));
+			is_true &=
+			        !can_tell_that_runs(other, v) ||
+			        (are_old_followers(other, v) && EXCUSED(OLD_RELEASE_LACKS_FEATURE));
 	if (!is_true)
 		sim_fail(s, "host %u wrongly calls node %u \"%s\"", on->at + 1, v->at + 1,
 		         node_health_name(health));
@@ -154,7 +154,7 @@ static bool misses_old_hang(struct sim *s, const struct survey *answers)
 	for (const struct view_node *n = view.nodes; n < view.nodes + view.n; n++)
 		if (has_old_node && n->health == NODE_WORKS && n->report.id == 0 &&
 		    s->nodes[n->id - 1].hung_until > s->now_us)
-			return EXCUSED(OLD_RELEASE_REPORTS_NO_HEALTH);
+			return EXCUSED(OLD_RELEASE_LACKS_FEATURE);
 	return false;
 }
 
@@ -179,7 +179,7 @@ static void take_verdict(struct sim_node *on, const struct survey *answers, stru
 	on->sim->totals.verdicts++;
 	c->has_no_quorum |=
 	        2 * t.connected <= t.voters && !t.is_partial &&
-	        !(is_on_other_side(on) && EXCUSED(VERDICT_KNOWS_ONE_SIDE)) &&
+	        !(is_on_other_side(on) && EXCUSED(SIDES_ANSWER_APART)) &&
 	        !(t.basis.may_be_outdated && misses_membership_change(on->sim, answers));
 	if (t.takes_writes && !misses_old_hang(on->sim, answers) &&
 	    !misses_idle_hang(on->sim, answers)) {
@@ -204,7 +204,7 @@ static void ask_on_host(struct sim_node *on, struct claims *c)
 
 	take_verdict(on, answers, c);
 	if (on->up && refusal_of_restart(answers, on->id, &(struct rfs_err){0}) == 0 &&
-	    !(is_needed_for_majority(answers, on->id) && EXCUSED(RESTART_STOPS_TWO_VOTERS)))
+	    !(is_needed_for_majority(answers, on->id) && EXCUSED(TWO_VOTERS_NEED_EACH_OTHER)))
 		c->may_restart |= 1u << on->at;
 	/* A node's metrics also say whether the cluster is healthy, but they use only that node's own status. So also
 	 * test the health verdict that is computed from that single status. */
@@ -249,7 +249,7 @@ static void check_survives(struct sim *s, unsigned stopped, const char *claim)
 		s->totals.tried_failures++;
 	}
 	if (!admin_write(s, WRITE_US, true) &&
-	    !(stopped == 0 && needs_unsteady_line(s) && EXCUSED(UNSTEADY_LINE_BREAKS_QUORUM)))
+	    !(stopped == 0 && needs_unsteady_line(s) && EXCUSED(UNSTEADY_LINE_CHANGES_QUORUM)))
 		sim_fail(s, "no write succeeds without the nodes %#x, although %s", stopped, claim);
 }
 
@@ -288,7 +288,7 @@ void admin_check_claims(struct sim *s)
 			ask_on_host(v, &c);
 	FOR_EACH_NODE (s, v)
 		if (c.has_no_quorum && admin_line_is_unsteady(v) &&
-		    EXCUSED(UNSTEADY_LINE_RESTORES_QUORUM))
+		    EXCUSED(UNSTEADY_LINE_CHANGES_QUORUM))
 			c.has_no_quorum = false;
 	if (c.has_no_quorum && admin_write(s, 500000, false))
 		sim_fail(s, "a write succeeds, although a verdict says that there is no quorum");

@@ -33,7 +33,7 @@ void admin_break_idle_disk(struct sim *s)
 	if (!v->up)
 		return;
 	life = v->life;
-	if (v->clock.rate != 1000 && EXCUSED(DISK_PROBES_NEED_A_TRUE_CLOCK))
+	if (v->clock.rate != 1000 && EXCUSED(NODES_USE_OWN_CLOCKS))
 		node_set_clock(v, 0, 1000);
 	sim_trace(s, "node %u: its idle disk %s", v->at + 1, hangs ? "hangs" : "fails");
 	if (hangs)

@@ -44,7 +44,7 @@ static void check_links_of(struct sim_node *on, const struct sim_node *spoiled,
 	for (struct poor_link l = {0}; poor_links_next(&v, &l);)
 		if ((is_perfect(&lines[l.a->id - 1]) && is_perfect(&lines[l.b->id - 1])) ||
 		    (l.a->id != spoiled->id && l.b->id != spoiled->id &&
-		     !EXCUSED(WEAK_LINK_MAY_BE_ACCUSED)))
+		     !EXCUSED(LINK_FAULT_IS_NOT_PREDICTED)))
 			sim_fail(s, "host %u accuses the good link between the nodes %llu and %llu",
 			         on->at + 1, ull(l.a->id), ull(l.b->id));
 	if (!could_talk(on, spoiled) || view_find(&v, on->id) == NULL ||
@@ -53,8 +53,8 @@ static void check_links_of(struct sim_node *on, const struct sim_node *spoiled,
 		return;
 	seen = view_link_between(view_find(&v, on->id), view_find(&v, spoiled->id));
 	s->totals.named_links++;
-	if (!seen.is_unreliable ||
-	    (seen.fault != fault && (is_perfect(&lines[on->at]) || !EXCUSED(LINK_HAS_TWO_FAULTS))))
+	if (!seen.is_unreliable || (seen.fault != fault && (is_perfect(&lines[on->at]) ||
+	                                                    !EXCUSED(LINK_FAULT_IS_NOT_PREDICTED))))
 		sim_fail(s, "the line of node %u %s, but host %u says \"%s\", and %s it",
 		         spoiled->at + 1, wire_link_fault_name(fault), on->at + 1,
 		         wire_link_fault_name(seen.fault),

@@ -218,7 +218,7 @@ static bool is_refusal_justified(const struct rpc *c)
 	if (says(c, "has been compacted"))
 		return c->kind == RPC_RANGE && c->revision != 0 && EXCUSED(BACKLOG_IS_NOT_MODELLED);
 	if (says(c, "newer protocol version"))
-		return c->is_too_new && EXCUSED(OLD_RELEASE_LACKS_METHODS);
+		return c->is_too_new && EXCUSED(OLD_RELEASE_LACKS_FEATURE);
 	if (says(c, "space exceeded"))
 		return client_errors_allow_no_space(c->sim);
 	return says(c, "no leader") && rpc_has_met_outage(c);

@@ -26,7 +26,7 @@
  * cluster has to recover. */
 static uint64_t choose_chunk_bytes(const struct sim_plan *p)
 {
-	if (p->history == SIM_HISTORY_NONE || !EXCUSED(CHUNKS_GROW_WITH_HISTORY))
+	if (p->history == SIM_HISTORY_NONE || !EXCUSED(TINY_CHUNKS_OUTLAST_RUN))
 		return p->chunk_bytes;
 	return p->chunk_bytes + (p->hog != 0 ? 16384 : p->editors != 0 ? 4096 : 1024);
 }

@@ -85,7 +85,7 @@ static void stop_minority(struct sim *s)
 
 		if (!h->node->up || !raft_conf_is_voter(&all->conf, h->node->id) ||
 		    (i < s->plan.nodes && !links_trusts(a->host, h)) ||
-		    (!has_other_server(h) && EXCUSED(ABSENCE_KEEPS_A_SERVER)))
+		    (!has_other_server(h) && EXCUSED(WITNESS_HAS_NO_COPY)))
 			continue;
 		node_crash(h->node, END_POWER);
 		h->node->absent = true;

@@ -203,11 +203,11 @@ static void finish_step(struct cert_host *h, int code)
 			load_note_success(&h->sim->loads[LOAD_ERRANDS]);
 		me->must_go = me->must_go || h->step == remove_node || h->step == revoke_host;
 	}
-	if (code != 0 && !(is_refusal(code) && EXCUSED(ERRANDS_MAY_BE_REFUSED)))
+	if (code != 0 && !(is_refusal(code) && EXCUSED(COMMANDS_MAY_BE_REFUSED)))
 		sim_fail(h->sim, "%s cannot %s: %s", me->key, requests[*h->step].name,
 		         rfs_strerror(code));
 	if (cert_host_is_witness(h) && code == -EINVAL && h->sim->now_us > h->sim->began_us &&
-	    h->must_vote && EXCUSED(REFUSED_WITNESS_STAYS_OUT))
+	    h->must_vote && EXCUSED(COMMANDS_MAY_BE_REFUSED))
 		h->must_vote = false;
 	h->sim->totals.turned_away += *h->step == STEP_JOIN && code != 0;
 	/* ENOENT counts as success: the request was a retry, and the first attempt has already removed the node or the

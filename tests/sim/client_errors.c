@@ -7,5 +7,5 @@ bool client_errors_allow_no_space(const struct sim *s)
 	const uint64_t shortages = p->weights[FAULT_FULL] + p->weights[FAULT_QUOTA] + p->short_us +
 	                           p->pool + p->shrinks + p->full_witness;
 
-	return shortages != 0 && EXCUSED(ANY_SHORTAGE_EXPLAINS_NO_SPACE);
+	return shortages != 0 && EXCUSED(CALLS_MAY_LACK_SPACE);
 }

@@ -173,7 +173,7 @@ static void start_clone(struct sim *s)
 	                          !node_is_witness(original) && !calendar_is_upgrading(s);
 
 	if (calendar_is_upgrading(s) && s->plan.old_version < FEATURE_COMPARISON &&
-	    EXCUSED(OLD_RELEASE_COMPARES_NOTHING))
+	    EXCUSED(OLD_RELEASE_LACKS_FEATURE))
 		return;
 	if ((!node_has_sound_data(original) || !operator_is_settled(s, original) ||
 	     original->conf_now.n_voters < 2) &&

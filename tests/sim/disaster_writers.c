@@ -185,7 +185,7 @@ void disaster_await_writers(struct sim *s)
 	for (struct disaster_writer *w = s->disaster->writers;
 	     w < s->disaster->writers + DISASTER_SITES; w++) {
 		if (s->totals.moves > 0 && !knows_a_server_address(w->host) &&
-		    EXCUSED(WRITERS_GET_NEW_ADDRESSES))
+		    EXCUSED(HOST_KNOWS_NO_ADDRESS))
 			client_list_nodes(w->host->client, nodes, s->plan.nodes);
 		if (!has_a_server(w->host) && EXCUSED(CLIENT_JOINS_AGAIN_AFTER_SPLIT)) {
 			host_switch_off(w->host);

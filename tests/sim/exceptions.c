@@ -18,7 +18,7 @@ static const struct exception {
          "certs history witness rights_every_us deploys maps locks shares holds api copies admin "
          "ranges updates sync_turns upgrade_us move_every_us rollback fork forge recover clone "
          "standbys",
-         &excuse_FIRST_VERSION_LACKS_FEATURES},
+         &excuse_OLD_RELEASE_LACKS_FEATURE},
         {"transfers", "loads faults history first_version slow_entries",
          &excuse_TRANSFERS_RUN_ALONE},
         {"disaster", "loads faults first_version transfers slow_entries",

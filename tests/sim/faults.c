@@ -133,7 +133,7 @@ static void transfer(struct sim *s, struct sim_node *v, struct rng *r)
 static bool can_change(struct sim *s, const struct sim_node *v)
 {
 	(void)v;
-	return !(s->is_forked && EXCUSED(FORK_KEEPS_MEMBERS));
+	return !(s->is_forked && EXCUSED(FORK_NEEDS_FIXED_MEMBERS));
 }
 
 static void change(struct sim *s, struct sim_node *v, struct rng *r)
@@ -232,12 +232,12 @@ static void clock_jump(struct sim *s, struct sim_node *v, struct rng *r)
 	/* A monotonic clock jumps only if this time has really passed, for example in a suspend.
 	 * Leases rely on that, so the time passes for the hosts, too. */
 	for (struct sim_host *h = s->hosts; h != NULL; h = h->next)
-		host_jump(h, us != 0 && EXCUSED(MONOTONIC_CLOCKS_AGREE) ? us : 0);
+		host_jump(h, us != 0 && EXCUSED(CLOCKS_KEEP_PACE) ? us : 0);
 }
 
 static void clock_drift(struct sim *s, struct sim_node *v, struct rng *r)
 {
-	unsigned rate = (unsigned)rng_between(r, 700, EXCUSED(MONOTONIC_CLOCKS_AGREE) ? 1100 : 5000);
+	unsigned rate = (unsigned)rng_between(r, 700, EXCUSED(CLOCKS_KEEP_PACE) ? 1100 : 5000);
 
 	sim_trace(s, "node %u: its clock runs at %u permille of the normal speed", v->at + 1, rate);
 	node_set_clock(v, 0, rate);

@@ -102,7 +102,7 @@ void history_check_events(void *program, const struct wire_events *ev)
 	raft_index index = p->watched != 0 ? p->watched : ev->next_index;
 	size_t i = 0;
 
-	if (s->lacks_reference && EXCUSED(PROGRAMS_KNOW_ONE_HISTORY))
+	if (s->lacks_reference && EXCUSED(CHECKS_KNOW_ONE_HISTORY))
 		return;
 	if (ev->lost_to != 0 && EXCUSED(BACKLOG_IS_NOT_MODELLED))
 		index = ev->next_index;

@@ -131,7 +131,7 @@ static void on_result(void *ctx, const struct fs_result *res)
 		m->locked = res->err == 0;
 	if (r->op.kind == FS_OP_SETATTR && res->err == RFS_ENOQUORUM)
 		m->refused_mtime_ns = r->op.attr.mtime_ns;
-	if (m->is_local && EXCUSED(LOCAL_MOUNTS_READ_OLD_DATA)) {
+	if (m->is_local && EXCUSED(STALE_READ_IS_OLD)) {
 		watch_local_answered(r, res);
 	} else if (r == &m->read) {
 		watch_read_answered(s, r, res);
@@ -297,7 +297,7 @@ static bool read_once(struct sim *s, struct sim_mount *m, const struct fs_op *op
 {
 	if (client_answer_cached(m->host->client, op, res)) {
 		s->totals.cached++;
-		if (!(m->is_local && EXCUSED(LOCAL_MOUNTS_READ_OLD_DATA)))
+		if (!(m->is_local && EXCUSED(STALE_READ_IS_OLD)))
 			history_add_read(s, op, s->now_us, res);
 		return true;
 	}

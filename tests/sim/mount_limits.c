@@ -12,7 +12,7 @@
 
 uint64_t mount_draw_clock_rate(struct sim *s)
 {
-	return rng_between(&s->rng, EXCUSED(HOST_CLOCKS_KEEP_PACE) ? 910 : 300, 1200);
+	return rng_between(&s->rng, EXCUSED(CLOCKS_KEEP_PACE) ? 910 : 300, 1200);
 }
 
 static bool means_outage(int code)

@@ -179,7 +179,7 @@ static void tell_clients(struct sim *s)
 
 static bool may_move(struct sim *s)
 {
-	return sim_has_faults(s) && !(s->is_forked && EXCUSED(FORK_KEEPS_MEMBERS));
+	return sim_has_faults(s) && !(s->is_forked && EXCUSED(FORK_NEEDS_FIXED_MEMBERS));
 }
 
 static void change_port(struct sim_node *v, uint16_t port)
@@ -368,11 +368,11 @@ static bool has_useless_contact(const struct sim_node *v)
 	if (contact == NULL || contact == v)
 		return false;
 	if (contact->port != s->moves->files[v->at].contact && v->conf_now.n_voters == 0)
-		return EXCUSED(CONTACT_IS_A_MEMBER);
+		return EXCUSED(HOST_KNOWS_NO_ADDRESS);
 	if (contact->lost || contact->absent ||
 	    (s->certs != NULL && has_left(cert_host_of(contact))) ||
 	    (contact->up && members_is_removed(contact->replica->members)))
-		return EXCUSED(CONTACT_IS_A_MEMBER);
+		return EXCUSED(HOST_KNOWS_NO_ADDRESS);
 	return false;
 }
 

@@ -149,7 +149,7 @@ bool node_is_watched(const struct sim_node *v)
 
 bool node_has_reference(const struct sim_node *v)
 {
-	return node_is_watched(v) && !v->sim->lacks_reference && (watch_epoch_of(v) == 0 || !EXCUSED(FORK_ENDS_LOADS));
+	return node_is_watched(v) && !v->sim->lacks_reference && (watch_epoch_of(v) == 0 || !EXCUSED(CHECKS_KNOW_ONE_HISTORY));
 }
 
 bool node_has_sound_data(const struct sim_node *v)
@@ -226,7 +226,7 @@ static bool is_witness(void *ctx, raft_id id)
 /* Slow jobs are a fault too: two snapshots in tiny chunks would take half a minute. */
 static uint64_t shorten_late(const struct sim *s, uint64_t us)
 {
-	return s->calm && s->now_us - s->ends_us > SLOW_JOBS_US && EXCUSED(SLOW_JOBS_END) ? us / 10 : us;
+	return s->calm && s->now_us - s->ends_us > SLOW_JOBS_US && EXCUSED(TINY_CHUNKS_OUTLAST_RUN) ? us / 10 : us;
 }
 
 static void start_job(void *ctx, struct replica_job *job)

@@ -53,7 +53,7 @@ static void change_all(struct sim *s, struct rng *r)
 {
 	static const enum place any[] = {OUTSIDE, LEARNER, VOTER, VOTER, VOTER};
 
-	if (takeovers_have_split(s) && EXCUSED(FORK_KEEPS_MEMBERS))
+	if (takeovers_have_split(s) && EXCUSED(FORK_NEEDS_FIXED_MEMBERS))
 		return;
 	for (unsigned i = 0; i < s->plan.nodes; i++) {
 		struct sim_node *leader = &s->nodes[i];
@@ -226,7 +226,7 @@ static bool can_pass_for_new(const struct raft_conf *c, const struct sim_node *v
 	for (unsigned i = 0; i < c->n_voters; i++)
 		if (c->voters[i] != v->id && is_unaware(v, c->voters[i]))
 			return calendar_is_upgrading(v->sim) && v->sim->plan.old_version < FEATURE_COMPARISON &&
-			       EXCUSED(OLD_RELEASE_COMPARES_NOTHING);
+			       EXCUSED(OLD_RELEASE_LACKS_FEATURE);
 	return false;
 }
 

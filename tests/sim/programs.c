@@ -25,7 +25,7 @@ static void on_result(void *ctx, const struct fs_result *r);
 
 static bool is_unjudged(const struct sim *s)
 {
-	return s->lacks_reference && EXCUSED(PROGRAMS_KNOW_ONE_HISTORY);
+	return s->lacks_reference && EXCUSED(CHECKS_KNOW_ONE_HISTORY);
 }
 
 /* The clock of a node may run 10 % too fast. */
@@ -230,7 +230,7 @@ static struct fs_op lock_or_unlock(struct sim *s, struct sim_worker *c)
 		host_after(c->program->host, rng_below(&s->rng, 5 * s->plan.client_think_us),
 		           stop_waiting, c);
 	/* A fork of the Raft logs can lose an unlock. The lock would then stay held for ever, so limit the wait. */
-	else if (waits && s->plan.fork + s->plan.recover > 0 && EXCUSED(PROGRAMS_KNOW_ONE_HISTORY))
+	else if (waits && s->plan.fork + s->plan.recover > 0 && EXCUSED(CHECKS_KNOW_ONE_HISTORY))
 		host_after(c->program->host, FORKED_LOCK_WAIT_US, stop_waiting, c);
 	return (struct fs_op){.kind = unlock ? FS_OP_UNLOCK : FS_OP_LOCK,
 	                      .ino = s->keys[c->key].ino,
@@ -422,7 +422,7 @@ static void take_answer(struct sim *s, struct sim_worker *c, const struct fs_res
 		sim_fail(s, "%s: the operation %s on key %u failed with the unexpected error %d",
 		         p->host->name, fs_op_name(c->op.kind), c->key, r->err);
 	if (r->err == 0 && c->op.kind == FS_OP_READ && p->reads_local && !c->recorded &&
-	    !EXCUSED(OLD_CONTENTS_ARE_UNKNOWN))
+	    !EXCUSED(OLD_RESULTS_ARE_FORGOTTEN))
 		sim_fail(s, "%s: no model knows the contents after entry %llu", p->host->name,
 		         ull(r->index));
 	history_answered(s, c, r);

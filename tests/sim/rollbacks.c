@@ -44,10 +44,8 @@ void rollbacks_free(struct sim *s)
 
 bool rollbacks_pauses_faults(const struct sim *s)
 {
-	return s->rollbacks != NULL &&
-	       (s->rollbacks->leader != NULL
-	                ? EXCUSED(ROLLBACK_NEEDS_LEADER)
-	                : s->rollbacks->is_saving && EXCUSED(REPORT_OF_ROLLBACK_IS_UNSAVED));
+	return s->rollbacks != NULL && (s->rollbacks->leader != NULL || s->rollbacks->is_saving) &&
+	       EXCUSED(ROLLBACK_NEEDS_LEADER);
 }
 
 bool rollbacks_have_lost_entries(const struct sim *s)
@@ -64,7 +62,7 @@ void rollbacks_begin_fork(struct sim *s)
 	                  : s->plan.recover != 0  ? &s->plan.recover
 	                  : s->plan.takeover != 0 ? &s->plan.takeover
 	                                          : &s->plan.fork);
-	if (EXCUSED(FORK_ENDS_LOADS)) {
+	if (EXCUSED(CHECKS_KNOW_ONE_HISTORY)) {
 		loads_stop(s, &s->loads[LOAD_PROGRAMS]);
 		s->lacks_reference = true;
 	}
@@ -363,7 +361,7 @@ static bool can_judge(const struct sim *s)
 {
 	if (calendar_is_upgrading(s) &&
 	    s->plan.old_version < (s->plan.takeover != 0 ? FEATURE_STANDBYS : FEATURE_COMPARISON) &&
-	    EXCUSED(OLD_RELEASE_COMPARES_NOTHING))
+	    EXCUSED(OLD_RELEASE_LACKS_FEATURE))
 		return false;
 	if (s->plan.rollback != 0)
 		return true;

@@ -167,7 +167,7 @@ static const char *find_work(const struct sim_node *v, const struct sim_node *fi
 static bool is_split(const struct sim *s)
 {
 	return s->is_forked && s->rollbacks != NULL && s->rollbacks->is_split &&
-	       EXCUSED(FORK_WITHOUT_MAJORITY);
+	       EXCUSED(FORK_LEAVES_NO_MAJORITY);
 }
 
 /* Returns why the cluster is not ready for the end of the run, or NULL if it is ready. Sets *who to the node that is
@@ -191,7 +191,7 @@ static const char *find_any_work(struct sim *s, unsigned *who)
 		work = find_work(&s->nodes[i], first);
 		*who = i;
 	}
-	if (work != NULL || (s->is_forked && EXCUSED(LAST_CHECKS_NEED_ONE_HISTORY)))
+	if (work != NULL || (s->is_forked && EXCUSED(CHECKS_KNOW_ONE_HISTORY)))
 		return work;
 	if (s->certs != NULL)
 		work = watch_roster_find_work(s, who);
@@ -259,7 +259,7 @@ static void verify_running_stores(struct sim *s)
 static void check_end(struct sim *s)
 {
 	watch_rollbacks_end(s);
-	if (s->is_forked && EXCUSED(LAST_CHECKS_NEED_ONE_HISTORY)) {
+	if (s->is_forked && EXCUSED(CHECKS_KNOW_ONE_HISTORY)) {
 		verify_running_stores(s);
 		return;
 	}

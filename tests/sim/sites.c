@@ -92,7 +92,7 @@ static void plan_switchover(struct sim_sites *all)
 
 	standbys_plan_switchover(all->survey, &without, !all->sim->calm, &all->switching);
 	if (all->switching.n_members == 0 ||
-	    (!is_all_data_sound(all) && EXCUSED(PROMOTED_STANDBYS_NEED_DISKS)))
+	    (!is_all_data_sound(all) && EXCUSED(MAJORITY_KEEPS_DATA)))
 		all->switching.kind = 0;
 }
 
@@ -114,7 +114,7 @@ static bool continue_switchover(struct sim_sites *all)
 	/* Abandon a switchover that was refused. EAGAIN means that a standby is not ready yet. After the last fault,
 	 * the standby must become ready, so the command is then repeated. */
 	if ((rc == -ENOENT || rc == -EINVAL || (rc == -EAGAIN && !all->sim->calm)) &&
-	    EXCUSED(SWITCHOVER_IS_REFUSED))
+	    EXCUSED(COMMANDS_MAY_BE_REFUSED))
 		all->switching.kind = 0;
 	if (rc != 0 || switchover_finish(c, &all->switching, NULL) == NULL)
 		return true;
@@ -187,7 +187,7 @@ static void play_finale(struct sim_sites *all, const struct wire_status *st)
 	const struct sim_certs *certs = all->sim->certs;
 
 	if (!standbys_have_votes(all->survey, &(struct wire_admin){0}) ||
-	    (!is_all_data_sound(all) && EXCUSED(PROMOTED_STANDBYS_NEED_DISKS)) ||
+	    (!is_all_data_sound(all) && EXCUSED(MAJORITY_KEEPS_DATA)) ||
 	    (certs != NULL && certs->absence.host != NULL && !certs->absence.is_over &&
 	     EXCUSED(ABSENCE_NEEDS_IDLE_CLUSTER)))
 		return;
@@ -277,7 +277,7 @@ static void administer(void *sites)
 bool sites_may_promote(const struct sim *s)
 {
 	return (takeovers_have_cut(s) || (s->sites != NULL && s->sites->switching.kind != 0)) &&
-	       EXCUSED(PROMOTED_STANDBYS_NEED_DISKS);
+	       EXCUSED(MAJORITY_KEEPS_DATA);
 }
 
 void sites_place_host(struct sim_host *h)

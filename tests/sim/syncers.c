@@ -494,7 +494,7 @@ static void act(void *syncers)
 
 static uint64_t draw_clock_rate(struct sim *s)
 {
-	return rng_between(&s->rng, EXCUSED(HOST_CLOCKS_KEEP_PACE) ? 910 : 300,
+	return rng_between(&s->rng, EXCUSED(CLOCKS_KEEP_PACE) ? 910 : 300,
 	                   EXCUSED(FAST_CLOCK_SHORTENS_TIMES) ? 1100 : 3000);
 }
 

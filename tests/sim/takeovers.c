@@ -86,7 +86,7 @@ static void leave_loads_at_old_site(struct sim *s)
 {
 	sim_note_fault(s, &s->plan.takeover);
 	s->is_forked = true;
-	if (!EXCUSED(FORK_ENDS_LOADS))
+	if (!EXCUSED(CHECKS_KNOW_ONE_HISTORY))
 		return;
 	load_stop(&s->loads[LOAD_API]);
 	load_stop(&s->loads[LOAD_ERRANDS]);
@@ -175,14 +175,14 @@ void takeovers_run(struct sim_sites *all)
 	struct failure f = {0};
 
 	if (!is_site_away(s)) {
-		if (!EXCUSED(TAKEOVER_MAY_BE_REFUSED))
+		if (!EXCUSED(COMMANDS_MAY_BE_REFUSED))
 			sim_fail(s, "the main site has returned before a takeover");
 		all->takeover.state = TAKEOVER_OVER;
 		return;
 	}
 	if (takeover_plan(c, &plan, &f) != 0) {
 		sim_trace(s, "sites: no takeover: %s", f.text);
-		if (!EXCUSED(TAKEOVER_MAY_BE_REFUSED))
+		if (!EXCUSED(COMMANDS_MAY_BE_REFUSED))
 			sim_fail(s, "the takeover is refused: %s", f.text);
 		failure_free(&f);
 	} else if (takeovers_have_cut(s)) {

@@ -198,9 +198,9 @@ static struct sim_node *choose_spare_node(struct sim *s, bool may_lead)
 	for (;;) {
 		struct sim_node *v = &s->nodes[rng_below(&s->lines->rng, s->plan.nodes)];
 
-		if (node_leads(v) ? may_lead && !(s->plan.witness != 0 &&
-		                                  EXCUSED(WITNESS_NEEDS_CURRENT_SERVER))
-		                  : rng_permille(&s->lines->rng, 400))
+		if (node_leads(v)
+		            ? may_lead && !(s->plan.witness != 0 && EXCUSED(WITNESS_HAS_NO_COPY))
+		            : rng_permille(&s->lines->rng, 400))
 			return v;
 	}
 }
@@ -312,7 +312,7 @@ void transfers_run(struct sim *s)
 	t.file_bytes = rng_between(r, 20000, rng_permille(r, 300) ? FILE_BYTES_MAX : 100000);
 	t.trouble = (enum trouble)rng_below(r, TROUBLES);
 	if (s->plan.nodes < 3 && (t.trouble == TROUBLE_LINE || t.trouble == TROUBLE_LATE_NODE) &&
-	    (s->plan.nodes == 1 || EXCUSED(TRANSFER_NEEDS_MAJORITY)))
+	    (s->plan.nodes == 1 || EXCUSED(TWO_VOTERS_NEED_EACH_OTHER)))
 		t.trouble = TROUBLE_NONE;
 	take_lock(&t);
 	if (t.trouble == TROUBLE_LATE_NODE)

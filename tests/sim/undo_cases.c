@@ -267,7 +267,7 @@ void undo_cases_try_late_point(struct past_watch *w)
 	if (cluster_ask(undo_copy_cluster(c.copy), &read, &res) == 0 &&
 	    res.attr.mode != file.mode &&
 	    !(store_version(w->sim->newest) < FEATURE_EXACT_IMAGES &&
-	      EXCUSED(OLD_PROTOCOL_SHOWS_LATER_INODE)))
+	      EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
 		sim_fail(w->sim, "the point before a chmod shows the later mode");
 	undo_copy_free(c.copy);
 }

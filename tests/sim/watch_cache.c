@@ -139,7 +139,7 @@ void watch_cache(void *mount)
 	struct client_info info;
 	struct fs_result res;
 
-	if (m->is_local && EXCUSED(LOCAL_MOUNTS_READ_OLD_DATA)) {
+	if (m->is_local && EXCUSED(STALE_READ_IS_OLD)) {
 		watch_local_cache(m);
 		return;
 	}

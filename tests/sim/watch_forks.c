@@ -446,7 +446,7 @@ static void check_split(struct sim *s)
 
 static uint64_t time_to_report_us(const struct sim_node *v)
 {
-	return v->clock.rate < 1000 && EXCUSED(SLOW_CLOCK_DELAYS_REPORT)
+	return v->clock.rate < 1000 && EXCUSED(NODES_USE_OWN_CLOCKS)
 	               ? REPORT_US * 1000ull / v->clock.rate
 	               : REPORT_US;
 }

@@ -89,7 +89,7 @@ static void check_name(struct past_watch *w, const struct keeping *k,
 	if (old == NULL && find_version(w, made - 1, name)->cookie != name->cookie &&
 	    watch_past_may_confuse_names(w, made))
 		return;
-	if (job == 0 ? !may_omit(w, k, old) && !EXCUSED(VERSION_OF_UNNAMED_JOB)
+	if (job == 0 ? !may_omit(w, k, old) && !EXCUSED(CHANGE_NAMES_NO_JOB)
 	             : job != w->entries[index].job && !may_omit(w, k, old))
 		sim_fail(w->sim,
 		         "entry %llu replaces the version of '/%s' that another job has made in "

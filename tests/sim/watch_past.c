@@ -98,7 +98,7 @@ static void check_restored(struct past_watch *w, const struct fs_op *op)
 	old = tree_find_inode(&w->entries[step.point].tree, step.old_ino);
 	now = tree_find_path(watch_past_present(w->sim), step.key);
 	if ((old->mode == PAST_OFF && EXCUSED(RESTORE_NAMES_UNKEPT_FILE)) ||
-	    (w->entries[step.point].is_inexact && EXCUSED(OLD_PROTOCOL_SHOWS_LATER_INODE)))
+	    (w->entries[step.point].is_inexact && EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
 		return;
 	if (now == NULL || now->attr.mode != old->attr.mode || now->attr.uid != old->attr.uid ||
 	    now->parts[COPIED_CONTENT].hash != old->parts[COPIED_CONTENT].hash ||
@@ -221,14 +221,14 @@ bool watch_past_may_have_omitted(const struct past_watch *w, raft_index index)
 bool watch_past_may_blame_cleanup(const struct past_watch *w, raft_index index)
 {
 	return w->entries[index].version < FEATURE_HIDDEN_CHANGES &&
-	       EXCUSED(OLD_PROTOCOL_BLAMES_CLEANUP);
+	       EXCUSED(HISTORY_OF_OLD_PROTOCOL);
 }
 
 bool watch_past_may_confuse_names(const struct past_watch *w, raft_index index)
 {
 	return w->sim->plan.name_hashes != 0 &&
 	       w->entries[index].version < FEATURE_COLLIDING_NAMES &&
-	       EXCUSED(OLD_PROTOCOL_CONFUSES_NAMES);
+	       EXCUSED(HISTORY_OF_OLD_PROTOCOL);
 }
 
 void watch_past_allow_destroying(struct sim *s, uint64_t ino)

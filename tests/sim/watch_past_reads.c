@@ -400,7 +400,7 @@ static void check_node(struct sim_node *v, unsigned times)
 			continue;
 		}
 		/* The checks below also read later points. */
-		if (p.index <= last_inexact && EXCUSED(OLD_PROTOCOL_SHOWS_LATER_INODE))
+		if (p.index <= last_inexact && EXCUSED(HISTORY_OF_OLD_PROTOCOL))
 			continue;
 		check_point(&c, p.index);
 		watch_times_check(w, v->store, p.index);

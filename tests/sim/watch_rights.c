@@ -256,7 +256,7 @@ static void check_read(const struct sim_node *v, const struct sent_request *r,
 	if (fs_op_has(r->op->kind, FS_RETURNS_TIME_LEFT) && (r->op->flags & FS_F_NAMES) == 0 &&
 	    judge_at(s, r, r->newest) == judge_at(s, r, res->index))
 		return;
-	if (res->index < changed_at && !(r->is_local && EXCUSED(LOCAL_READS_USE_OLD_RIGHTS)))
+	if (res->index < changed_at && !(r->is_local && EXCUSED(STALE_READ_IS_OLD)))
 		sim_fail(s, "the %s of %s ignores the earlier change of rights in entry %llu",
 		         fs_op_name(r->op->kind), model_subjects[r->user], ull(changed_at));
 }
@@ -311,11 +311,11 @@ bool watch_rights_answered(const struct sim_node *v, const struct sim_host *h, u
 	    is_foreign(s, store_applied(v->store).index, m->keep_alive_reply->session, user))
 		sim_fail(s, "%s keeps another's session alive", model_subjects[user]);
 	if (m->type == FRAME_EVENTS && is_limited(user) &&
-	    !(watch_epoch_of(v) != 0 && EXCUSED(FORK_ENDS_LOADS)))
+	    !(watch_epoch_of(v) != 0 && EXCUSED(CHECKS_KNOW_ONE_HISTORY)))
 		watch_event_leaks(v, user, m->events);
 	/* A node of the old site can answer a waiting read after it has got the state of the new site. */
 	if (m->type == FRAME_REPLY && m->reply->id != 0 &&
-	    !(watch_epoch_of(v) != 0 && EXCUSED(FORK_ENDS_LOADS)))
+	    !(watch_epoch_of(v) != 0 && EXCUSED(CHECKS_KNOW_ONE_HISTORY)))
 		check_reply(v, find_request(h, life, m->reply->id), m->reply);
 	return !(m->type == FRAME_REPLY && m->reply->id >= USER_FORGED) &&
 	       !(m->type == FRAME_EVENTS && m->events->id >= USER_FORGED);

@@ -61,7 +61,7 @@ void watch_absences(struct sim *s)
 			continue;
 		if (silent_us > id->token->ephemeral_s * 1000000ull ||
 		    (silent_us + id->paused_us > id->token->ephemeral_s * 500000ull &&
-		     EXCUSED(ABSENCE_BY_LEADERS_CLOCK)))
+		     EXCUSED(NODES_USE_OWN_CLOCKS)))
 			id->may_go = true;
 	}
 }

@@ -178,7 +178,7 @@ static uint64_t stretch_keep_files_us(const struct sim *s)
 	unsigned rate = 1000;
 
 	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
-		if (node_leads(v) && v->clock.rate < rate && EXCUSED(SLOW_CLOCK_KEEPS_FILES))
+		if (node_leads(v) && v->clock.rate < rate && EXCUSED(NODES_USE_OWN_CLOCKS))
 			rate = v->clock.rate;
 	return KEEP_FILES_US * 1000ull / rate;
 }

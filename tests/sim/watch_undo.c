@@ -83,7 +83,7 @@ static bool find_command(struct trial *t, raft_index index)
 	const struct watched_entry *all = t->w->entries, *own = &all[index];
 	bool has_ended = false;
 
-	if (!own->is_in_history || (own->job == 0 && EXCUSED(UNDO_OF_UNNAMED_COMMAND)))
+	if (!own->is_in_history || (own->job == 0 && EXCUSED(CHANGE_NAMES_NO_JOB)))
 		return false;
 	for (raft_index i = 1; i < t->w->n_entries; i++) {
 		if (!all[i].is_in_history && !all[i].owns_tree)
@@ -683,7 +683,7 @@ void watch_undo_applied(struct past_watch *w, const struct store_cmd *cmd)
 	    w->entries[newest].tree.n == 1)
 		undo_cases_try_late_point(w);
 	if (w->mode == PAST_OFF || (rng_below(&rng, EVERY_ENTRIES) != 0 && !drops) ||
-	    (!watch_past_has_point_policy(w) && EXCUSED(UNDO_NEEDS_POINT_POLICY)))
+	    (!watch_past_has_point_policy(w) && EXCUSED(HISTORY_OF_OLD_PROTOCOL)))
 		return;
 	if (!w->has_tried_case && w->mode == PAST_ON && w->sim->plan.editors != 0) {
 		w->has_tried_case = true;

@@ -209,7 +209,7 @@ static void allow_last_script(struct workstation *w)
 {
 	propose_at_leaders(w->host->sim,
 	                   &(struct fs_op){FS_OP_QUOTA_SET, .quota = {FS_STR(SCRIPT_DIR), 0}});
-	if (EXCUSED(LAST_SCRIPT_GETS_TIME))
+	if (EXCUSED(TIMEOUT_IS_SHORTER_THAN_CALL))
 		w->kernel.options.timeout_ms = w->kernel.options.outage_ms = TIMEOUT_MS_MAX;
 }
 
