@@ -8,6 +8,7 @@ from pathlib import Path
 
 TABLE = Path("tests/sim/excuses.def")
 PAGES = {"NO_PROMISE": Path("docs/reference/guarantees.md"), "KNOWN_FAULT": Path("docs/reference/known-problems.md")}
+MARK = "†"  # ends each known problem that a row quotes
 ROW = re.compile(r'^(\w+)\((\w+),\s+".*",\s+(?:"(.*)",\s+)?\d+,', re.M)
 
 
@@ -26,8 +27,12 @@ def find_faults(table: str, code: str) -> Iterator[str]:
             yield f"{name}: {PAGES[kind]} does not say '{quote}'"
     known = [plain_text(quote) for kind, _, quote in rows if kind == "KNOWN_FAULT"]
     for problem in PAGES["KNOWN_FAULT"].read_text().split("\n* ")[1:]:
-        if not any(quote in plain_text(problem) for quote in known):
-            yield f"no row shows the known problem '{plain_text(problem)[:60]}'"
+        text = plain_text(problem)
+        has_row = any(quote in text for quote in known)
+        if MARK in text and not has_row:
+            yield f"no row shows the known problem '{text[:60]}'"
+        elif has_row and MARK not in text:
+            yield f"the known problem '{text[:60]}' has a row, but no {MARK}"
 
 
 def main() -> int:
