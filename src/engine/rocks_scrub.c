@@ -15,9 +15,10 @@
 
 /* This file contains the number (mark) of the last completed scrub, in decimal. */
 #define MARK_FILE "SCRUBBED"
-/* The value of RocksDB's option BottommostLevelCompaction::kForceOptimized. With it, a manual compaction also rewrites
- * the tables of the last level, except those that it has just written itself. */
-#define BOTTOMMOST_FORCE 3
+/* The value of RocksDB's option BottommostLevelCompaction::kForce. With it, a manual compaction ends by rewriting all
+ * tables of the last level. kForceOptimized would spare those that it has just written, but it stops at the first of
+ * them that follows an old table. */
+#define BOTTOMMOST_FORCE 2
 
 /* Returns the number in a table file name such as "000123.sst" or "/000123.sst", or 0 for any other name. */
 static uint64_t table_number(const char *name)

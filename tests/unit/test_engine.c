@@ -392,6 +392,26 @@ START_TEST(test_compactions_do_not_rewrite_chunks_and_their_images)
 }
 END_TEST
 
+/* The compaction merges the new value of "M" into the last level, between two tables that it has no other reason to
+ * rewrite. */
+START_TEST(test_a_scrub_rewrites_old_tables_on_both_sides_of_a_new_one)
+{
+	struct rfs_err err = {0};
+	struct fixture f;
+	int rc;
+
+	setup(&f, 1);
+	for (const char *kind = "AMZM"; *kind != '\0'; kind++) {
+		put(&f, (char[]){*kind, '\0'}, kind);
+		commit(&f);
+		ck_assert_int_eq(engine_flush(f.e, NULL), 0);
+	}
+	rc = f.e->vt->scrub(f.e, 1, &err);
+	ck_assert_msg(rc == 0 || rc == -EAGAIN, "%s", err.msg);
+	teardown(&f);
+}
+END_TEST
+
 /* RocksDB links the file of a flush into the database, and then removes its first name. */
 START_TEST(test_a_file_that_a_crashed_flush_has_left_is_not_overwritten)
 {
@@ -757,6 +777,7 @@ int main(void)
 	tcase_add_test(tc, test_undone_changes_do_not_pile_up_in_the_order_of_keys);
 	tcase_add_test(tc, test_a_flush_of_two_table_files_adds_both_or_none);
 	tcase_add_loop_test(tc, test_compactions_do_not_rewrite_chunks_and_their_images, 0, 2);
+	tcase_add_test(tc, test_a_scrub_rewrites_old_tables_on_both_sides_of_a_new_one);
 	tcase_add_test(tc, test_a_file_that_a_crashed_flush_has_left_is_not_overwritten);
 	tcase_add_test(tc, test_a_key_in_the_database_that_is_too_long_is_an_error);
 	tcase_add_test(tc, test_disk_engine_is_refused_to_a_second_opener);

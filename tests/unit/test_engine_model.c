@@ -170,7 +170,7 @@ static void scrub_database(struct model *m)
 	struct rfs_err err = {0};
 	const int rc = m->e->vt->scrub(m->e, ++m->scrubs, &err);
 
-	EXPECT(m, rc == 0 || rc == -EAGAIN || strstr(err.msg, "did not rewrite") != NULL, err.msg);
+	EXPECT(m, rc == 0 || rc == -EAGAIN, err.msg);
 }
 
 static void open_engine(struct model *m)
