@@ -62,6 +62,7 @@ struct destruction {
 	uint64_t scrub_index;
 	struct scrubbing_node nodes[WIRE_MEMBERS_MAX];
 	size_t n_nodes;
+	uint64_t progress_ms; /* when to report the progress next; 0: the clock has not started */
 };
 
 /* The stages, in their order. Errors: those of cluster_wait(). */

@@ -12,6 +12,10 @@ void destroy_sort_numbers(struct destroy_numbers *set);
 bool destroy_has_number(const struct destroy_numbers *sorted, uint64_t number);
 void destroy_free_numbers(struct destroy_numbers *set);
 
+/* Whether to tell the user now what the command waits for. A quick command stays silent. These messages are warnings
+ * of the dialog, because scripts read the standard output. */
+bool destroy_progress_is_due(struct destruction *f);
+
 /* An operation that works on many records, and may take several requests. */
 struct destroy_step {
 	struct fs_op op;

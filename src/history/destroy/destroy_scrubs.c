@@ -3,7 +3,7 @@
 #include "../../base/log.h"
 #include "../../cluster/nodes.h"
 #include "../../model/shown.h"
-#include "destroy.h"
+#include "destroy_priv.h"
 
 #define POLL_MS       100u
 #define SURVEY_MS     1000u
@@ -65,11 +65,28 @@ static void warn_of_scarce_space(const struct destruction *f)
 			        shown_size(n->store_bytes).text);
 }
 
+static void report_progress(const struct destruction *f, uint64_t waited_ms)
+{
+	for (const struct scrubbing_node *n = f->nodes; n < f->nodes + f->n_nodes; n++) {
+		if (n->is_done)
+			continue;
+		if (n->answers)
+			dialog_warn(f->dialog,
+			            "waiting for node %llu to scrub its disk (a database of %s; "
+			            "%llu s so far)",
+			            ull(n->id), shown_size(n->store_bytes).text,
+			            ull(waited_ms / 1000));
+		else
+			dialog_warn(f->dialog, "waiting for node %llu to respond", ull(n->id));
+	}
+}
+
 void destroy_await_scrubs(struct destruction *f, uint64_t wait_ms)
 {
 	const uint64_t began_ms = cluster_now_ms(f->cluster), silent_ms = f->cluster->timeout_ms;
 	bool has_warned = false;
 
+	f->progress_ms = 0;
 	for (;; (void)cluster_pause(f->cluster, POLL_MS, CLUSTER_NO_DEADLINE)) {
 		bool waits;
 		uint64_t now;
@@ -83,6 +100,8 @@ void destroy_await_scrubs(struct destruction *f, uint64_t wait_ms)
 			         (f->nodes[i].answers || now - f->nodes[i].heard_ms < silent_ms);
 		if (!waits || now - began_ms >= wait_ms || cluster_is_interrupted(f->cluster))
 			return;
+		if (destroy_progress_is_due(f))
+			report_progress(f, now - began_ms);
 		if (!has_warned && now - began_ms >= SLOW_SCRUB_MS) {
 			warn_of_scarce_space(f);
 			has_warned = true;

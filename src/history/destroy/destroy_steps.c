@@ -5,6 +5,9 @@
 #include "../../base/minmax.h"
 #include "destroy_priv.h"
 
+#define FIRST_PROGRESS_MS 3000u
+#define PROGRESS_MS       10000u
+
 void destroy_add_number(struct destroy_numbers *set, uint64_t number)
 {
 	set->at = mem_grow(set->at, &set->cap, set->n + 1, sizeof(*set->at));
@@ -35,6 +38,21 @@ void destroy_free_numbers(struct destroy_numbers *set)
 	*set = (struct destroy_numbers){0};
 }
 
+bool destroy_progress_is_due(struct destruction *f)
+{
+	uint64_t now_ms;
+
+	if (f->dialog == NULL)
+		return false;
+	now_ms = cluster_now_ms(f->cluster);
+	if (f->progress_ms == 0)
+		f->progress_ms = now_ms + FIRST_PROGRESS_MS;
+	if (now_ms < f->progress_ms)
+		return false;
+	f->progress_ms = now_ms + PROGRESS_MS;
+	return true;
+}
+
 void destroy_repeat_step(struct destroy_step *step)
 {
 	struct destruction *f = step->f;
@@ -51,6 +69,10 @@ void destroy_repeat_step(struct destroy_step *step)
 		f->error = r.bad ? RFS_EPROTO : 0;
 		if (step->res.value != 0)
 			return;
+		if (destroy_progress_is_due(f))
+			dialog_warn(f->dialog, "still %s the history",
+			            op.kind == FS_OP_PAST_TRACE ? "searching"
+			                                        : "erasing values from");
 	}
 }
 
