@@ -6,7 +6,7 @@
 #include <string.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
-#include "../../src/store/records/state.h"
+#include "../../src/store/records/ancestry_record.h"
 #include "../support/engine_mem.h"
 #include "../support/flush.h"
 #include "node.h"
@@ -171,6 +171,14 @@ bool place_contains(struct sim_place *p, const char *text)
 	return is_found;
 }
 
+static bool is_ancestry(struct engine_bytes key)
+{
+	struct record_key_parts parts;
+
+	return record_key_parse(key, &parts) == NULL && parts.kind == RECORD_HISTORY &&
+	       parts.first == RECORD_ANCESTRY_GROUP;
+}
+
 static struct record_key choose_record(struct sim_place *p, struct rng *r)
 {
 	struct engine_cursor *c = p->real->cursor_open_all(p->engine);
@@ -179,8 +187,7 @@ static struct record_key choose_record(struct sim_place *p, struct rng *r)
 	struct engine_bytes key, value;
 
 	for (uint64_t n = 0; !takes_main && p->real->cursor_next(c, &key, &value, NULL) == 1;) {
-		if (key.p[0] == RECORD_META ||
-		    (!record_is_replicated(key.p[0]) && EXCUSED(LOCAL_RECORDS_STAY_INTACT)) ||
+		if (key.p[0] == RECORD_META || (is_ancestry(key) && EXCUSED(LOCAL_RECORDS_STAY_INTACT)) ||
 		    rng_below(r, ++n) != 0)
 			continue;
 		chosen = (struct record_key){.len = (uint8_t)key.len};

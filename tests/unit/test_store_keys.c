@@ -1,5 +1,7 @@
 /* Tests files as keys of etcd's API: ranges, transactions, revisions, owners and the history. */
 #include "../../src/base/check.h"
+#include "../../src/store/check.h"
+#include "../../src/store/snapshot.h"
 #include "../../src/store/watch_backlog.h"
 #include "../support/any_op.h"
 #include "../support/rng.h"
@@ -351,6 +353,77 @@ START_TEST(test_a_damaged_history_is_reported)
 }
 END_TEST
 
+/* Copy the value of a part of the saved history to `b`. */
+static void read_part(uint64_t part, struct buf *b)
+{
+	const struct record_key key = record_key(RECORD_HISTORY, 0, part);
+	struct engine_bytes value;
+
+	ck_assert_int_eq(engine_get(engine, record_key_bytes(&key), &value, NULL), 1);
+	buf_clear(b);
+	buf_put(b, value.p, value.len);
+}
+
+static void write_part(uint64_t part, const struct buf *b)
+{
+	const struct record_key key = record_key(RECORD_HISTORY, 0, part);
+
+	engine_put(engine, record_key_bytes(&key), (struct engine_bytes){b->data, b->len});
+	engine_commit(engine);
+	OK(engine_flush(engine, NULL));
+}
+
+static int check_store(void)
+{
+	struct store_check *check = store_check_open(k.s);
+	const int rc = store_check_continue(check, UINT64_MAX, NULL);
+
+	store_check_close(check);
+	return rc;
+}
+
+static int read_snapshot_for_node(void)
+{
+	struct store_snapshot *snapshot;
+	int rc;
+
+	OK(store_snapshot_open(k.s, 0, &snapshot, NULL));
+	store_snapshot_add_events(snapshot);
+	do {
+		buf_clear(&text);
+		rc = store_snapshot_next(snapshot, &text, NULL);
+	} while (rc == 1);
+	store_snapshot_close(snapshot);
+	return rc;
+}
+
+/* The events still decode: a value has another byte, or with `_i`, the last flush is lost in one part. */
+START_TEST(test_a_changed_history_does_not_match_its_digest)
+{
+	struct store *reopened;
+	struct buf part = {0};
+
+	k.pos = (struct raft_pos){k.pos.index + 1, 1};
+	OK(store_set_version(k.s, k.pos, FS_VERSION_MAX, NULL));
+	OK(kit_put(&k, "a", "first"));
+	OK(flush_store(k.s, &(struct raft_pos){0}, NULL));
+	read_part(1, &part);
+	if (_i == 0)
+		*(char *)memmem(part.data, part.len, "first", 5) = 'F';
+	else
+		OK(kit_put(&k, "a", "second"));
+	OK(flush_store(k.s, &(struct raft_pos){0}, NULL));
+	OK(check_store());
+	OK(read_snapshot_for_node());
+	write_part(1, &part);
+	ck_assert_int_eq(check_store(), RFS_ECORRUPT);
+	ck_assert_int_eq(read_snapshot_for_node(), RFS_ECORRUPT);
+	ck_assert_int_eq(store_open(&reopened, "", &(struct store_opts){.engine = engine}, NULL),
+	                 RFS_ECORRUPT);
+	buf_free(&part);
+}
+END_TEST
+
 START_TEST(test_the_history_is_bounded_and_large_values_evict_no_events)
 {
 	static char large[FS_WRITE_BYTES_MAX];
@@ -503,6 +576,7 @@ int main(void)
 	tcase_add_test(tc, test_a_write_saves_a_file_whose_removal_is_already_proposed);
 	tcase_add_test(tc, test_the_history_is_bounded_and_large_values_evict_no_events);
 	tcase_add_test(tc, test_a_damaged_history_is_reported);
+	tcase_add_loop_test(tc, test_a_changed_history_does_not_match_its_digest, 0, 2);
 	tcase_add_loop_test(tc, test_a_client_that_watches_knows_what_ranges_return, 0, 12);
 	suite_add_tcase(s, tc);
 	return kit_run(s);

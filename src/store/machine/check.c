@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include "../../base/mem.h"
+#include "../records/backlog_digest.h"
 #include "flush.h"
 
 /* The fixed cost of reading a record, expressed as the number of value bytes that take equally long. */
@@ -20,6 +21,7 @@ struct store_check {
 	/* Running sums over the records read so far: the digest of the current records, and that of the history's
 	 * records. */
 	uint64_t digest, past_digest;
+	struct backlog_digest backlog;
 };
 
 struct store_check *store_check_open(struct store *s)
@@ -55,6 +57,8 @@ static const char *add_record(struct store_check *c, struct engine_bytes key,
 	if (record_is_replicated(parts.kind))
 		*(record_is_past(parts.kind) ? &c->past_digest : &c->digest) +=
 		        store_weight(key, value);
+	else
+		backlog_digest_add(&c->backlog, key, value);
 	return NULL;
 }
 
@@ -64,9 +68,10 @@ static const char *compare_digests(const struct store_check *c)
 		return "the last flush is missing";
 	if (c->digest != c->meta.digest)
 		return "records are missing or changed: they do not match their digest";
-	return c->past_digest != c->past.digest ? "records of the history are missing or changed: "
-	                                          "they do not match their digest"
-	                                        : NULL;
+	if (c->past_digest != c->past.digest)
+		return "records of the history are missing or changed: they do not match their "
+		       "digest";
+	return backlog_digest_compare(&c->backlog);
 }
 
 int store_check_continue(struct store_check *c, uint64_t bytes, struct rfs_err *err)

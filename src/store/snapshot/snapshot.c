@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../records/backlog_digest.h"
 #include "../records/state.h"
 #include "chunk.h"
 #include "nameless.h"
@@ -18,6 +19,7 @@ struct mark {
 	struct record_key from;       /* if `kind` is CHUNK_RECORDS: the key of the first record */
 	uint32_t link;                /* checksum of the chunk before */
 	uint64_t digest, past_digest; /* of all records before this chunk */
+	struct backlog_digest backlog;
 };
 
 struct store_snapshot {
@@ -194,7 +196,9 @@ static int put_records(struct store_snapshot *sn, struct buf *out, struct mark *
 			rc = empty ? damaged(sn, "a record is too long", err) : 0;
 			break;
 		}
-		if (parts.kind != RECORD_PAST && parts.kind != RECORD_HISTORY)
+		if (parts.kind == RECORD_HISTORY)
+			backlog_digest_add(&next->backlog, key, value);
+		else if (parts.kind != RECORD_PAST)
 			*(record_is_past(parts.kind) ? &next->past_digest : &next->digest) +=
 			        store_weight(key, value);
 		if (sn->omits_past)
@@ -210,6 +214,8 @@ static int put_records(struct store_snapshot *sn, struct buf *out, struct mark *
 static int put_body(struct store_snapshot *sn, struct buf *out, struct mark *next,
                     struct rfs_err *err)
 {
+	const char *bad;
+
 	switch (next->kind) {
 	case CHUNK_HEAD:
 		if (sn->omits_past && sn->nameless.view == NULL) {
@@ -224,9 +230,10 @@ static int put_body(struct store_snapshot *sn, struct buf *out, struct mark *nex
 	case CHUNK_END: next->kind = CHUNK_NONE; break;
 	case CHUNK_NONE: break;
 	}
-	return next->digest == sn->info.digest && next->past_digest == sn->past_digest
-	               ? 0
-	               : damaged(sn, "the digest of the records is wrong", err);
+	if (next->digest != sn->info.digest || next->past_digest != sn->past_digest)
+		return damaged(sn, "the digest of the records is wrong", err);
+	bad = backlog_digest_compare(&next->backlog);
+	return bad == NULL ? 0 : damaged(sn, bad, err);
 }
 
 int store_snapshot_next(struct store_snapshot *sn, struct buf *out, struct rfs_err *err)

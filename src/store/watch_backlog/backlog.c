@@ -13,6 +13,7 @@
 #include "../../base/sparse.h"
 #include "../access.h"
 #include "../inodes/zones.h"
+#include "../records/backlog_digest.h"
 
 /* The limits until store_history_enlarge(). */
 #define SMALL_EVENTS_MAX 40000u
@@ -64,14 +65,6 @@ enum event_number {
 	EVENT_NUMBERS,
 };
 
-/* The header of the saved history. It is stored in the database as the record of type Z with
- * number 0. The Z records with the numbers 1 to `parts` contain the events. */
-struct saved {
-	uint64_t start, applied; /* first and last log index whose events are saved */
-	uint64_t parts;
-	uint64_t is_enlarged;
-};
-
 struct store_history {
 	struct fifo memory;
 	struct buf encoded;    /* the event that is being added */
@@ -96,7 +89,10 @@ struct store_history {
 	raft_index entry; /* the last log entry with large values, and their size */
 	uint64_t entry_bytes;
 
-	struct saved saved;
+	struct backlog_header saved;
+	/* Part 1 contains the digest, which covers the header, so it is written again with each header. */
+	struct buf first_part;
+	struct backlog_digest later_parts;
 	bool has_unsaved;
 };
 
@@ -364,6 +360,7 @@ void store_backlog_free(struct store *s)
 		evict_event(h);
 	free(h->summary.at);
 	buf_free(&h->encoded);
+	buf_free(&h->first_part);
 	free(h->events);
 	free(h);
 	s->backlog = NULL;
@@ -593,15 +590,20 @@ static raft_index choose_saved_start(const struct store_history *h, size_t end, 
 	return MAX(h->start, last);
 }
 
-/* These records are not part of the digest, so they go directly to the engine. */
-static void write_part(struct store *s, uint64_t part, const uint8_t *p, size_t len)
+/* These records are not part of the store's digest, so they go directly to the engine. The part is added to `d`. */
+static void write_part(struct store *s, uint64_t part, struct engine_bytes value, struct backlog_digest *d)
 {
 	const struct record_key k = record_key(RECORD_HISTORY, 0, part);
 
-	if (len > 0)
-		engine_put(s->e, record_key_bytes(&k), (struct engine_bytes){p, len});
-	else
-		engine_del(s->e, record_key_bytes(&k));
+	engine_put(s->e, record_key_bytes(&k), value);
+	backlog_digest_add(d, record_key_bytes(&k), value);
+}
+
+static void delete_part(struct store *s, uint64_t part)
+{
+	const struct record_key k = record_key(RECORD_HISTORY, 0, part);
+
+	engine_del(s->e, record_key_bytes(&k));
 }
 
 /* Events from before a scrub may have destroyed values. They stay in memory for a moment, so that
@@ -617,7 +619,7 @@ static bool saves_scrubbed_events(const struct store *s)
 static void save_events(struct store *s, struct store_history *h, size_t bytes_max)
 {
 	size_t end = store_history_find(s, s->committed.index + 1);
-	uint64_t parts = 0;
+	uint64_t parts = 1;
 	struct buf b = {0};
 
 	h->saved.start = choose_saved_start(h, end, bytes_max);
@@ -629,11 +631,14 @@ static void save_events(struct store *s, struct store_history *h, size_t bytes_m
 	put_summary(&b, h);
 	for (size_t i = store_history_find(s, h->saved.start); i < end; i++)
 		put_event(&b, decode_event(h->events[i]), &h->encoded);
-	for (size_t at = 0; at < b.len; at += PART_BYTES)
-		write_part(s, ++parts, b.data + at,
-		           b.len - at < PART_BYTES ? b.len - at : PART_BYTES);
+	buf_clear(&h->first_part);
+	buf_put(&h->first_part, b.data, MIN(b.len, PART_BYTES));
+	h->later_parts = (struct backlog_digest){0};
+	for (size_t at = PART_BYTES; at < b.len; at += PART_BYTES)
+		write_part(s, ++parts, (struct engine_bytes){b.data + at, MIN(b.len - at, PART_BYTES)},
+		           &h->later_parts);
 	while (h->saved.parts > parts)
-		write_part(s, h->saved.parts--, NULL, 0);
+		delete_part(s, h->saved.parts--);
 	h->saved.parts = parts;
 	h->has_unsaved = false;
 	buf_free(&b);
@@ -643,6 +648,7 @@ void store_backlog_save(struct store *s, bool is_stopping)
 {
 	struct store_history *h = s->backlog;
 	const bool saves_more = is_stopping && h->is_enlarged && h->saved.start > h->start;
+	struct backlog_digest digest;
 
 	if (s->opts.read_only || (h->saved.applied == s->committed.index && !saves_more))
 		return;
@@ -653,15 +659,26 @@ void store_backlog_save(struct store *s, bool is_stopping)
 	h->saved.is_enlarged = h->is_enlarged;
 	buf_clear(&s->rec);
 	record_put_numbers(&s->rec, &h->saved, sizeof(h->saved));
-	write_part(s, 0, s->rec.data, s->rec.len);
+	digest = h->later_parts;
+	write_part(s, 0, (struct engine_bytes){s->rec.data, s->rec.len}, &digest);
+	backlog_digest_store(digest, &h->first_part);
+	write_part(s, 1, (struct engine_bytes){h->first_part.data, h->first_part.len}, &digest);
 	engine_commit(s->e);
 }
 
-static const char *load_part(struct store *s, const struct store_walk *w, void *bytes)
+struct loaded_parts {
+	struct buf bytes;
+	struct backlog_digest digest;
+};
+
+static const char *load_part(struct store *s, const struct store_walk *w, void *ctx)
 {
+	struct loaded_parts *loaded = ctx;
+
+	backlog_digest_add(&loaded->digest, w->key_bytes, w->value);
 	if (w->key.second == 0)
-		return record_get_numbers(w->value, &s->backlog->saved, sizeof(struct saved));
-	buf_put(bytes, w->value.p, w->value.len);
+		return record_get_numbers(w->value, &s->backlog->saved, sizeof(s->backlog->saved));
+	buf_put(&loaded->bytes, w->value.p, w->value.len);
 	return NULL;
 }
 
@@ -691,8 +708,9 @@ int store_backlog_load(struct store *s)
 {
 	const struct record_key prefix = record_prefix_of(RECORD_HISTORY, 0);
 	struct store_history *h = s->backlog = mem_zalloc(sizeof(*h));
-	struct buf bytes = {0};
-	int rc = store_each_record(s, &prefix, load_part, &bytes);
+	struct loaded_parts loaded = {0};
+	int rc = store_each_record(s, &prefix, load_part, &loaded);
+	const char *bad = backlog_digest_compare(&loaded.digest);
 
 	h->start = s->m.applied.index + 1;
 	h->summary.unknown = s->m.applied.index;
@@ -700,10 +718,10 @@ int store_backlog_load(struct store *s)
 	h->is_enlarged = h->saved.is_enlarged != 0;
 	h->has_unsaved = true;
 	h->moved_at = h->rezoned_move_at = s->m.applied.index;
-	if (rc == 0 && h->saved.parts != (bytes.len + PART_BYTES - 1) / PART_BYTES)
-		rc = store_fail(s, RFS_ECORRUPT, "the saved history of key changes is incomplete");
+	if (rc == 0 && bad != NULL)
+		rc = store_fail(s, RFS_ECORRUPT, "%s", bad);
 	if (rc == 0 && h->saved.start != 0 && h->saved.applied == s->m.applied.index)
-		rc = load_events(s, &bytes);
-	buf_free(&bytes);
+		rc = load_events(s, &loaded.bytes);
+	buf_free(&loaded.bytes);
 	return rc;
 }
